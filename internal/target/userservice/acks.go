@@ -8,6 +8,7 @@ import (
 	"spillway/internal/result"
 	"spillway/internal/run/lifecycle"
 	"spillway/internal/validate"
+	"spillway/internal/validate/diagnosis"
 )
 
 // ackPoll is how often the run checks whether a service has settled what it holds.
@@ -31,9 +32,13 @@ func (u *System) countAcks(o *lifecycle.Outcome, m *result.Messages) {
 	if u.unchecked() { // the count is then unknown, not 0
 		return
 	}
-	acks := validate.Acks{Account: &o.Account, Drain: o.Drain, TimedOut: u.recorder.TimedOut(o.Exceptions)}
-	if u.seesWire() {
-		acks.HeldIdle = new(u.recorder.NeverAcked(o.Exceptions))
-	}
+	acks := validate.Acks{Account: &o.Account, Drain: o.Drain}
+	seesWire := u.seesWire()
+	u.recorder.Read(func(w *diagnosis.Wire) {
+		acks.TimedOut = w.TimedOut(o.Exceptions)
+		if seesWire {
+			acks.HeldIdle = new(w.NeverAcked(o.Exceptions))
+		}
+	})
 	acks.Count(u.Profile, m)
 }

@@ -4,6 +4,7 @@ import (
 	"slices"
 	"testing"
 
+	"spillway/internal/observe/deliveries"
 	"spillway/internal/observe/ledger"
 	"spillway/internal/observe/wiretap"
 	"spillway/internal/profile"
@@ -11,13 +12,12 @@ import (
 	"spillway/internal/run/lifecycle"
 	"spillway/internal/target"
 	"spillway/internal/validate/account"
-	"spillway/internal/validate/diagnosis"
 )
 
 func TestCountAcks_unknownAfterConsumerTimeout(t *testing.T) {
 	t.Parallel()
 	u := New(&target.Env{Profile: &profile.Profile{Service: profile.UserService{Queue: "work", Done: profile.Done{SQL: "select"}}}})
-	u.recorder = diagnosis.NewRecorder(true)
+	u.recorder = deliveries.NewRecorder(true)
 	u.recorder.Observe(&wiretap.Event{Kind: wiretap.Revoked, Queue: "work"})
 	var m result.Messages
 	u.countAcks(&lifecycle.Outcome{Account: account.Account{Unacked: 1}, Exceptions: slices.Values([]account.Exception{{Problems: account.Unacked}})}, &m)
@@ -29,7 +29,7 @@ func TestCountAcks_unknownAfterConsumerTimeout(t *testing.T) {
 func TestCountAcks_unackedIsNullAfterIncompleteAudit(t *testing.T) {
 	t.Parallel()
 	u := New(&target.Env{Profile: &profile.Profile{Service: profile.UserService{Queue: "work", Done: profile.Done{SQL: "select"}}}})
-	u.recorder = diagnosis.NewRecorder(false)
+	u.recorder = deliveries.NewRecorder(false)
 	for _, unaudited := range [][]string{nil, {"the queues"}} {
 		var res result.Result
 		u.countAcks(&lifecycle.Outcome{Account: account.Account{Unaudited: unaudited}, Exceptions: slices.Values([]account.Exception{})}, &res.Messages)

@@ -5,11 +5,11 @@ import (
 	"strings"
 	"time"
 
+	"spillway/internal/observe/deliveries"
 	"spillway/internal/profile"
 	"spillway/internal/result"
 	"spillway/internal/run/lifecycle"
 	"spillway/internal/validate"
-	"spillway/internal/validate/account"
 	"spillway/internal/validate/diagnosis"
 )
 
@@ -17,7 +17,7 @@ import (
 // and the wire: the service's AMQP traffic, as seen by the run's proxy.
 type diagnoser struct {
 	lifecycle.None
-	*diagnosis.Recorder
+	*deliveries.Recorder
 	system *System
 }
 
@@ -27,12 +27,14 @@ func (d *diagnoser) Report(o *lifecycle.Outcome, res *result.Result, f *validate
 	d.Missed(u.wireIncomplete())
 	res.Service = d.Summary()
 	audit := diagnosis.Audit{
-		Exceptions: u.effects.Load().Judgement().Unexplained(o.Exceptions), Bad: u.wiring.Load().IsBad, Failing: exceededProblems(&u.Profile.Expect, o), MaxWithoutEffect: u.Profile.Expect.WithoutEffect,
-		Disruptions: disruptions(u.Profile.Faults), HealedAt: d.lastHealedAt(res.Faults), Exits: len(u.service.Exits()), DeadLettering: u.vhost.DeadLettering(),
+		Exceptions: u.effects.Load().Judgement().Unexplained(o.Exceptions), Bad: u.wiring.Load().IsBad, Failing: diagnosis.Exceeded(&u.Profile.Expect, &o.Account, o.Drain), MaxWithoutEffect: u.Profile.Expect.WithoutEffect,
+		Disruptions: diagnosis.Disruptions(u.Profile.Faults), HealedAt: d.lastHealedAt(res.Faults), Exits: len(u.service.Exits()), DeadLettering: u.vhost.DeadLettering(),
 	}
 	audit.QueueDeleted = u.Plan.Transient && (audit.Disruptions+audit.Exits > 0 || u.vhost.DroppedWorkQueue())
 	compared := u.commits.Diagnoses(o) // these name the writes, so they replace others with their code
-	others := slices.DeleteFunc(d.Diagnose(audit), func(other result.Finding) bool {
+	var others []result.Finding
+	d.Read(func(w *diagnosis.Wire) { others = w.Diagnose(audit) })
+	others = slices.DeleteFunc(others, func(other result.Finding) bool {
 		return slices.ContainsFunc(compared, func(c result.Finding) bool { return c.Code == other.Code })
 	})
 	f.Diagnosed(slices.Concat(compared, u.effects.Load().Judgement().Diagnoses(&o.Account), u.diagnoseHosted(o, &audit), others))
@@ -69,33 +71,4 @@ func (d *diagnoser) lastHealedAt(faults []result.Fault) time.Time {
 		seconds = max(seconds, f.EndSeconds)
 	}
 	return d.system.wiring.Clock.Start().Add(time.Duration(seconds * float64(time.Second)))
-}
-
-// exceededProblems returns the problems whose counts exceed what the profile allows.
-func exceededProblems(e *profile.Expect, o *lifecycle.Outcome) (problems account.Problem) {
-	a := &o.Account
-	for problem, exceeded := range map[account.Problem]bool{
-		account.Lost:          a.Lost > e.Lost,
-		account.Duplicated:    a.DuplicateEffects > e.DuplicateEffects,
-		account.Stuck:         e.Queued != nil && a.Queued > *e.Queued && !o.Drain.TooShort(),
-		account.WithoutEffect: e.WithoutEffect != nil && a.WithoutEffect > *e.WithoutEffect,
-	} {
-		if exceeded {
-			problems |= problem
-		}
-	}
-	return problems
-}
-
-// disruptions returns how many times the faults may close a service's connections to the broker.
-func disruptions(faults []profile.Fault) (n int) {
-	for _, f := range faults {
-		switch {
-		case f.Kind == profile.FaultCrashAfterCommit:
-			n += profile.MaxCommitShapes
-		case !strings.HasPrefix(f.Kind, "postgres.") && f.Target != profile.TargetDatabase:
-			n += max(1, f.Times)
-		}
-	}
-	return n
 }

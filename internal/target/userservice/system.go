@@ -13,6 +13,7 @@ import (
 	"spillway/internal/broker/admin"
 	"spillway/internal/fault/injector"
 	"spillway/internal/observe/commits"
+	"spillway/internal/observe/deliveries"
 	"spillway/internal/observe/ledger"
 	"spillway/internal/observe/stages"
 	"spillway/internal/observe/statements"
@@ -27,7 +28,6 @@ import (
 	"spillway/internal/target/process"
 	"spillway/internal/target/workergroup"
 	"spillway/internal/validate/account"
-	"spillway/internal/validate/diagnosis"
 )
 
 // System implements system.System. A service that the run starts gets a namespace and a database of
@@ -55,7 +55,7 @@ type System struct {
 	vhost     *process.Vhost                  // nil if only the plan's queues are watched
 	resources *process.Resources              // nil if the processes are not sampled
 	counted   atomic.Pointer[process.Counted]
-	recorder  *diagnosis.Recorder
+	recorder  *deliveries.Recorder
 	suspicion result.Finding                 // why the set-up is suspect; set by the audit
 	events    atomic.Pointer[process.Events] // nil without service.done.event
 
@@ -106,7 +106,7 @@ func (u *System) Start(ctx context.Context, dir string) (target.Traits, error) {
 
 // Assemble implements system.System.
 func (u *System) Assemble(w target.Wiring) (target.Consumers, error) {
-	u.wiring, u.recorder = w, diagnosis.NewRecorder(u.tap != nil)
+	u.wiring, u.recorder = w, deliveries.NewRecorder(u.tap != nil)
 	if !u.Plan.InUse { // a running service shares its virtual host
 		u.vhost = u.newVhostWatcher()
 	}

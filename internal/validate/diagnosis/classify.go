@@ -5,7 +5,7 @@ import "spillway/internal/validate/account"
 // This file finds the cause of each message that has a problem.
 
 func (j *join) add(e account.Exception) {
-	t := j.trails.At(e.Seq)
+	t := j.Histories.At(e.Seq)
 	if e.Problems&account.Duplicated != 0 {
 		j.addToGroup(j.whyDuplicated(e.Seq, &t), e.Seq, &t)
 	}
@@ -13,10 +13,10 @@ func (j *join) add(e account.Exception) {
 		j.addWithoutEffect(e.Seq, &t)
 	}
 	switch {
-	case e.Problems&account.Lost != 0 && j.audit.QueueDeleted && !t.has(acked|autoAcked|rejected):
+	case e.Problems&account.Lost != 0 && j.audit.QueueDeleted && !t.Has(Acked|AutoAcked|Rejected):
 		j.groups[lostWithQueue].messages++
-		j.groups[lostWithQueue].queue = &queue{} // its name changes
-	case !j.sawAllTraffic():
+		j.groups[lostWithQueue].queue = &Queue{} // its name changes
+	case !j.Complete:
 	case e.Problems&account.Lost != 0:
 		j.addLooping(j.whyLost(e.Seq, &t), e.Seq, &t)
 	case e.Problems&(account.Stuck|account.Unacked) != 0:
@@ -26,15 +26,15 @@ func (j *join) add(e account.Exception) {
 	}
 }
 
-func (j *join) whyDuplicated(seq int64, t *trail) cause {
-	switch republished := j.republished.At(seq); {
-	case j.sawAllTraffic() && t.has(delivered) && !t.has(deliveredAgain):
+func (j *join) whyDuplicated(seq int64, t *History) cause {
+	switch republished := j.Republished.At(seq); {
+	case j.Complete && t.Has(Delivered) && !t.Has(DeliveredAgain):
 		return duplicatedInOneDelivery
 	case republished:
 		return duplicatedByPublish
-	case t.has(redelivered):
+	case t.Has(Redelivered):
 		return duplicatedByRedelivery
-	case t.has(retried):
+	case t.Has(Retried):
 		return duplicatedByRetry
 	default:
 		return duplicated
@@ -42,9 +42,9 @@ func (j *join) whyDuplicated(seq int64, t *trail) cause {
 }
 
 // addWithoutEffect distinguishes a likely refusal from a message whose first attempt failed.
-func (j *join) addWithoutEffect(seq int64, t *trail) {
+func (j *join) addWithoutEffect(seq int64, t *History) {
 	j.addToGroup(withoutEffect, seq, t)
-	if t.has(redelivered | retried) {
+	if t.Has(Redelivered | Retried) {
 		j.addToGroup(withoutEffectAfterRetry, seq, t)
 	} else {
 		j.refusals++
@@ -52,77 +52,77 @@ func (j *join) addWithoutEffect(seq int64, t *trail) {
 }
 
 // whyLost derives the cause from how the last delivery ended.
-func (j *join) whyLost(seq int64, t *trail) cause {
+func (j *join) whyLost(seq int64, t *History) cause {
 	switch {
-	case t.has(rejected|requeued) && j.audit.DeadLettering[j.queues.at(t.queue).counts.Queue]:
+	case t.Has(Rejected|Requeued) && j.audit.DeadLettering[j.queueAt(t.Queue).Counts.Queue]:
 		return lostAsDeadLetter
-	case t.has(rejected):
+	case t.Has(Rejected):
 		return lostByReject
-	case t.has(requeued) && j.loops[seq].requeues >= loopThreshold:
+	case t.Has(Requeued) && j.Loops[seq].Requeues >= loopThreshold:
 		return lostInRequeueLoop
-	case t.has(requeued):
+	case t.Has(Requeued):
 		return lostAfterRequeue
-	case t.has(released) && j.inCrashLoop(t):
+	case t.Has(Released) && j.inCrashLoop(t):
 		return lostInCrashLoop
-	case !t.has(acked | autoAcked):
+	case !t.Has(Acked | AutoAcked):
 		return unknownCause // the broker still had it
 	case j.copied(t):
 		return j.whyCopyLost(t)
-	case t.has(autoAcked):
+	case t.Has(AutoAcked):
 		return lostByAutoAck
 	default:
 		return lostByAck
 	}
 }
 
-func (j *join) whyCopyLost(t *trail) cause {
-	switch r := j.routes.used[t.route-1]; {
-	case t.copy == copyReturned:
+func (j *join) whyCopyLost(t *History) cause {
+	switch r := j.Routes[t.Route-1]; {
+	case t.Copy == CopyReturned:
 		return copyWasReturned
-	case t.copy == copyNacked:
+	case t.Copy == CopyNacked:
 		return copyWasNacked
-	case t.copy == copyUnconfirmed && r.failure != "":
+	case t.Copy == CopyUnconfirmed && r.Failure != "":
 		return copyClosedChannel
-	case t.copy == copyConfirmed && !r.notMandatory:
+	case t.Copy == CopyConfirmed && !r.NotMandatory:
 		return copyWasDropped
 	default:
 		return copyVanished
 	}
 }
 
-func (j *join) inCrashLoop(t *trail) bool {
-	return int(t.releases) >= j.audit.Disruptions+crashThreshold
+func (j *join) inCrashLoop(t *History) bool {
+	return int(t.Releases) >= j.audit.Disruptions+crashThreshold
 }
 
 // addLooping adds a message to the group of its cause and, if the cause is a loop, records how
 // often the message came back.
-func (j *join) addLooping(c cause, seq int64, t *trail) {
+func (j *join) addLooping(c cause, seq int64, t *History) {
 	g := j.addToGroup(c, seq, t)
 	switch c {
 	case lostInCrashLoop, stuckInCrashLoop, parkedAfterCrashLoop:
-		g.repeats = max(g.repeats, int64(t.releases))
+		g.repeats = max(g.repeats, int64(t.Releases))
 	case lostInRequeueLoop, stuckInRequeueLoop:
-		g.repeats += j.loops[seq].requeues
+		g.repeats += j.Loops[seq].Requeues
 		j.explained[seq] = true
 	}
 }
 
 // addStuck classifies a message that is still in a queue. One that was already handled can block
 // its queue too.
-func (j *join) addStuck(e account.Exception, t *trail) {
+func (j *join) addStuck(e account.Exception, t *History) {
 	handled := e.Problems&account.Unacked != 0
 	switch {
 	case j.heldIdle(t):
 		if g := j.addToGroup(heldUnsettled, e.Seq, t); handled {
 			g.handled++
 		}
-	case j.loops[e.Seq].requeues >= loopThreshold && j.loops[e.Seq].last.After(j.audit.HealedAt):
+	case j.Loops[e.Seq].Requeues >= loopThreshold && j.Loops[e.Seq].Last.After(j.audit.HealedAt):
 		j.addLooping(stuckInRequeueLoop, e.Seq, t)
 	case j.inCrashLoop(t):
 		j.addLooping(stuckInCrashLoop, e.Seq, t)
-	case t.has(revoked|takenBack) && j.byTimeout(t) && !handled:
+	case t.Has(Revoked|TakenBack) && j.byTimeout(t) && !handled:
 		j.addToGroup(stuckAfterTimeout, e.Seq, t)
-	case t.has(revoked) && !t.has(takenBack) && j.byTimeout(t): // addRisks counts those that were redelivered
+	case t.Has(Revoked) && !t.Has(TakenBack) && j.byTimeout(t): // addRisks counts those that were redelivered
 		j.addToGroup(heldUntilTimeout, e.Seq, t)
 	case !handled:
 		j.addWaiting(e)
@@ -131,15 +131,15 @@ func (j *join) addStuck(e account.Exception, t *trail) {
 
 // byTimeout reports whether a revoked message that is back in its queue proves a consumer timeout.
 // The queue was not deleted, so only a fault of its node could also have cancelled the consumer.
-func (j *join) byTimeout(t *trail) bool {
-	return j.queues.at(t.queue).timeoutNamed || j.audit.Disruptions == 0
+func (j *join) byTimeout(t *History) bool {
+	return j.queueAt(t.Queue).TimeoutNamed || j.audit.Disruptions == 0
 }
 
 // addWaiting records a stuck message that shows no cause of its own. Its queue may have lost its
 // consumer.
 func (j *join) addWaiting(e account.Exception) {
 	for _, name := range e.Queues {
-		if j.queues.byName[name] != nil {
+		if j.QueuesByName[name] != nil {
 			j.waiting[name]++
 			return
 		}
@@ -148,11 +148,11 @@ func (j *join) addWaiting(e account.Exception) {
 
 // addParked finds risks that only a parked message proves: the message looped until a delivery
 // limit, or its copy had no confirm.
-func (j *join) addParked(seq int64, t *trail) {
+func (j *join) addParked(seq int64, t *History) {
 	switch {
-	case t.has(released) && j.inCrashLoop(t) && j.audit.Exits >= crashThreshold:
+	case t.Has(Released) && j.inCrashLoop(t) && j.audit.Exits >= crashThreshold:
 		j.addLooping(parkedAfterCrashLoop, seq, t)
-	case t.has(ackedUnconfirmed) && !t.has(ackedEarly) && j.copied(t):
+	case t.Has(AckedUnconfirmed) && !t.Has(AckedEarly) && j.copied(t):
 		j.addToGroup(ackedBeforeConfirm, seq, t)
 	}
 }

@@ -3,8 +3,10 @@ package diagnosis
 import (
 	"iter"
 	"slices"
+	"strings"
 	"time"
 
+	"spillway/internal/profile"
 	"spillway/internal/result"
 	"spillway/internal/validate/account"
 )
@@ -32,10 +34,8 @@ type Audit struct {
 const crashThreshold = 2
 
 // Diagnose returns the defects that the evidence shows, most severe first, and then the risks.
-func (r *Recorder) Diagnose(a Audit) []result.Finding {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	j := &join{Recorder: r, audit: a, waiting: map[string]int64{}, explained: map[int64]bool{}}
+func (w *Wire) Diagnose(a Audit) []result.Finding {
+	j := &join{Wire: w, audit: a, waiting: map[string]int64{}, explained: map[int64]bool{}}
 	j.countOutputs()
 	for e := range a.Exceptions {
 		j.add(e)
@@ -47,14 +47,12 @@ func (r *Recorder) Diagnose(a Audit) []result.Finding {
 
 // NeverAcked counts the handled messages that the service held without an ack until it was stopped,
 // while idle for longer than any delivery had taken. It is 0 if the wire observation is incomplete.
-func (r *Recorder) NeverAcked(exceptions iter.Seq[account.Exception]) (n int64) {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	if !r.sawAllTraffic() {
+func (w *Wire) NeverAcked(exceptions iter.Seq[account.Exception]) (n int64) {
+	if !w.Complete {
 		return 0
 	}
 	for e := range exceptions {
-		if t := r.trails.At(e.Seq); e.Problems&account.Unacked != 0 && r.heldIdle(&t) {
+		if t := w.Histories.At(e.Seq); e.Problems&account.Unacked != 0 && w.heldIdle(&t) {
 			n++
 		}
 	}
@@ -63,11 +61,9 @@ func (r *Recorder) NeverAcked(exceptions iter.Seq[account.Exception]) (n int64) 
 
 // TimedOut counts the handled messages that are still in a queue after the broker stopped their
 // consumer. The broker ignores a late ack, so they do not show that an ack is missing.
-func (r *Recorder) TimedOut(exceptions iter.Seq[account.Exception]) (n int64) {
-	r.mu.Lock()
-	defer r.mu.Unlock()
+func (w *Wire) TimedOut(exceptions iter.Seq[account.Exception]) (n int64) {
 	for e := range exceptions {
-		if t := r.trails.At(e.Seq); e.Problems&account.Unacked != 0 && t.has(revoked|takenBack) && !r.heldIdle(&t) {
+		if t := w.Histories.At(e.Seq); e.Problems&account.Unacked != 0 && t.Has(Revoked|TakenBack) && !w.heldIdle(&t) {
 			n++
 		}
 	}
@@ -77,20 +73,20 @@ func (r *Recorder) TimedOut(exceptions iter.Seq[account.Exception]) (n int64) {
 // heldIdle reports whether an idle consumer held the message until the end. It excludes the
 // service's own copies, which frameworks hold on purpose until a retry is due, and deliveries that
 // the broker has revoked.
-func (r *Recorder) heldIdle(t *trail) bool {
-	return t.unsettled() && !t.has(ownCopy|revoked) && r.queues.at(t.queue).atStop.idleFor > 0
+func (w *Wire) heldIdle(t *History) bool {
+	return t.unsettled() && !t.Has(OwnCopy|Revoked) && w.queueAt(t.Queue).AtStop.IdleFor > 0
 }
 
-// join is the state of one Diagnose call: it joins the recorder's evidence with the audit, and
+// join is the state of one Diagnose call: it joins the evidence with the audit, and
 // groups the messages with a problem by cause.
 type join struct {
-	*Recorder
+	*Wire
 
 	audit          Audit
 	groups         [numCauses]group
 	waiting        map[string]int64     // stuck messages without a cause of their own, by queue
 	explained      map[int64]bool       // looping messages that already have a cause
-	healthyByRoute [maxPlaces + 1]int64 // by route: messages that were published to it, and took effect at their only delivery
+	healthyByRoute [MaxPlaces + 1]int64 // by route: messages that were published to it, and took effect at their only delivery
 	refusals       int64                // likely business refusals: valid messages without an effect that were delivered only once
 }
 
@@ -100,8 +96,8 @@ type group struct {
 	bad      int64 // subset of messages: invalid on purpose
 	handled  int64 // subset of messages: had an effect
 	repeats  int64 // total requeues, or the maximum releases of one message
-	queue    *queue
-	route    *route
+	queue    *Queue
+	route    *Route
 	several  bool // the messages span several queues or routes
 }
 
@@ -114,35 +110,35 @@ const outputThreshold = 10
 // countOutputs fills healthyByRoute: it counts the messages that were delivered once, and subtracts
 // those with a problem.
 func (j *join) countOutputs() {
-	for _, t := range j.trails.All() {
-		if !t.has(deliveredAgain) {
-			j.healthyByRoute[t.route]++
+	for _, t := range j.Histories.All() {
+		if !t.Has(DeliveredAgain) {
+			j.healthyByRoute[t.Route]++
 		}
 	}
 	for e := range j.audit.Exceptions {
-		if t := j.trails.At(e.Seq); !t.has(deliveredAgain) {
-			j.healthyByRoute[t.route]--
+		if t := j.Histories.At(e.Seq); !t.Has(DeliveredAgain) {
+			j.healthyByRoute[t.Route]--
 		}
 	}
 }
 
 // copied reports whether the service's publish after the message's last delivery was a copy of the
 // message, as for a retry, and not an output event.
-func (j *join) copied(t *trail) bool {
-	return t.copy == copyNacked || t.copy != noCopy && j.healthyByRoute[t.route] < outputThreshold
+func (j *join) copied(t *History) bool {
+	return t.Copy == CopyNacked || t.Copy != NoCopy && j.healthyByRoute[t.Route] < outputThreshold
 }
 
-func (j *join) addToGroup(c cause, seq int64, t *trail) *group {
+func (j *join) addToGroup(c cause, seq int64, t *History) *group {
 	g := &j.groups[c]
-	q := j.queues.at(t.queue)
-	var r *route
-	if t.route != 0 && c.isLostCopy() {
-		r = j.routes.used[t.route-1]
+	q := j.queueAt(t.Queue)
+	var r *Route
+	if t.Route != 0 && c.isLostCopy() {
+		r = j.Routes[t.Route-1]
 	}
 	if g.messages == 0 {
 		g.queue, g.route = q, r
 	}
-	g.several = g.several || r != g.route || r == nil && q.id != g.queue.id
+	g.several = g.several || r != g.route || r == nil && q.ID != g.queue.ID
 	g.count(j.audit.Bad(seq))
 	return g
 }
@@ -163,12 +159,12 @@ func (j *join) addStalled() {
 	crashing := j.groups[stuckInCrashLoop].queue
 	g := &j.groups[withoutConsumer]
 	for name, n := range j.waiting {
-		q := j.queues.byName[name]
-		if q.atStop.abandonedFor == 0 || q == crashing {
+		q := j.QueuesByName[name]
+		if q.AtStop.AbandonedFor == 0 || q == crashing {
 			continue
 		}
 		g.several = g.queue != nil
-		if g.queue == nil || name < g.queue.counts.Queue {
+		if g.queue == nil || name < g.queue.Counts.Queue {
 			g.queue = q
 		}
 		g.messages += n
@@ -176,43 +172,43 @@ func (j *join) addStalled() {
 }
 
 // countWaiting returns the number of messages that wait in the queue of a group.
-func (j *join) countWaiting(g *group) int64 { return j.waiting[g.queue.counts.Queue] }
+func (j *join) countWaiting(g *group) int64 { return j.waiting[g.queue.Counts.Queue] }
 
 // addRisks finds unsafe patterns that did no harm in this run.
 func (j *join) addRisks() {
-	for seq, l := range j.loops {
-		if t := j.trails.At(seq); l.hot() && !j.explained[seq] {
-			j.addToGroup(hotLoop, seq, &t).repeats += l.requeues
+	for seq, l := range j.Loops {
+		if t := j.Histories.At(seq); l.hot() && !j.explained[seq] {
+			j.addToGroup(hotLoop, seq, &t).repeats += l.Requeues
 		}
 	}
-	for seq, t := range j.trails.All() {
-		if t.has(ackedEarly) && j.sawAllTraffic() {
+	for seq, t := range j.Histories.All() {
+		if t.Has(AckedEarly) && j.Complete {
 			j.addToGroup(ackedBeforeConfirm, seq, &t)
 		}
-		if t.has(takenBack) && j.byTimeout(&t) {
+		if t.Has(TakenBack) && j.byTimeout(&t) {
 			j.addToGroup(heldUntilTimeout, seq, &t)
 		}
 	}
-	for _, q := range j.queues.used {
-		if q.counts.AutoAck {
+	for _, q := range j.Queues {
+		if q.Counts.AutoAck {
 			j.groups[usesAutoAck].addQueue(q)
 		}
-		if q.unlimited {
+		if q.Unlimited {
 			j.groups[unlimitedPrefetch].addQueue(q)
 		}
 	}
 }
 
-func (g *group) addQueue(q *queue) {
+func (g *group) addQueue(q *Queue) {
 	if g.several = g.queue != nil; !g.several {
 		g.queue = q
 	}
-	g.messages += q.counts.Deliveries
+	g.messages += q.Counts.Deliveries
 }
 
 // diagnoses describes each group that is worth a finding.
 func (j *join) diagnoses() []result.Finding {
-	all := j.refused.diagnoses(&j.audit)
+	all := j.Refused.diagnoses(&j.audit)
 	for c := unknownCause + 1; c < numCauses; c++ {
 		if j.groups[c].messages == 0 || !j.isReportable(c) {
 			continue
@@ -236,7 +232,7 @@ func (j *join) isReportable(c cause) bool {
 	case withoutEffect: // the profile sets the allowed number of refusals
 		return j.audit.MaxWithoutEffect != nil && j.groups[c].messages > *j.audit.MaxWithoutEffect
 	case withoutEffectAfterRetry: // without that limit, only a service with no other refusals is suspect
-		return j.audit.MaxWithoutEffect == nil && j.refusals == 0 && j.sawAllTraffic()
+		return j.audit.MaxWithoutEffect == nil && j.refusals == 0 && j.Complete
 	case usesAutoAck:
 		return j.groups[lostByAutoAck].messages == 0
 	case heldUntilTimeout:
@@ -246,4 +242,32 @@ func (j *join) isReportable(c cause) bool {
 	default:
 		return true
 	}
+}
+
+// Exceeded returns the problems whose counts exceed what the profile allows.
+func Exceeded(e *profile.Expect, a *account.Account, d *result.Drain) (problems account.Problem) {
+	for problem, exceeded := range map[account.Problem]bool{
+		account.Lost:          a.Lost > e.Lost,
+		account.Duplicated:    a.DuplicateEffects > e.DuplicateEffects,
+		account.Stuck:         e.Queued != nil && a.Queued > *e.Queued && !d.TooShort(),
+		account.WithoutEffect: e.WithoutEffect != nil && a.WithoutEffect > *e.WithoutEffect,
+	} {
+		if exceeded {
+			problems |= problem
+		}
+	}
+	return problems
+}
+
+// Disruptions returns how many times the faults may close a service's connections to the broker.
+func Disruptions(faults []profile.Fault) (n int) {
+	for _, f := range faults {
+		switch {
+		case f.Kind == profile.FaultCrashAfterCommit:
+			n += profile.MaxCommitShapes
+		case !strings.HasPrefix(f.Kind, "postgres.") && f.Target != profile.TargetDatabase:
+			n += max(1, f.Times)
+		}
+	}
+	return n
 }

@@ -1,9 +1,8 @@
-package diagnosis
+package diagnosis_test
 
 import (
 	"encoding/json"
 	"fmt"
-	"os"
 	"regexp"
 	"slices"
 	"strings"
@@ -11,10 +10,12 @@ import (
 	"time"
 
 	"spillway/internal/event"
+	"spillway/internal/observe/deliveries"
 	"spillway/internal/observe/wiretap"
 	"spillway/internal/result"
 	"spillway/internal/testutil/must"
 	"spillway/internal/validate/account"
+	"spillway/internal/validate/diagnosis"
 )
 
 // steps are the words of a script. Each is an event about message 0, on the queue "orders" or the
@@ -51,9 +52,9 @@ var epoch = time.Unix(1_000_000, 0)
 
 // play records a script. Events are 1 ms apart. "wait" advances 5 s, "replay" is a duplicate
 // publish, and "stop" starts the service's shutdown.
-func play(t *testing.T, onWire bool, script string) *Recorder {
+func play(t *testing.T, onWire bool, script string) *deliveries.Recorder {
 	t.Helper()
-	r, now, deliveredAt := NewRecorder(onWire), epoch, epoch
+	r, now, deliveredAt := deliveries.NewRecorder(onWire), epoch, epoch
 	for word := range strings.FieldsSeq(script) {
 		now = now.Add(time.Millisecond)
 		e, known := steps[word]
@@ -78,14 +79,14 @@ func play(t *testing.T, onWire bool, script string) *Recorder {
 }
 
 // audit gives messages 0, 1, ... a problem each. All problems fail the run.
-func audit(problems ...account.Problem) Audit {
+func audit(problems ...account.Problem) diagnosis.Audit {
 	var all []account.Exception
 	for seq, p := range problems {
 		if p != 0 {
 			all = append(all, account.Exception{Seq: int64(seq), Problems: p, Queues: []string{"orders"}})
 		}
 	}
-	return Audit{Exceptions: slices.Values(all), Bad: func(int64) bool { return false }, Failing: ^account.Problem(0)}
+	return diagnosis.Audit{Exceptions: slices.Values(all), Bad: func(int64) bool { return false }, Failing: ^account.Problem(0)}
 }
 
 func lines(all []result.Finding) (out []string) {
@@ -100,13 +101,13 @@ func TestDiagnose(t *testing.T) {
 	const lost, stuck, twice, idle, parked = account.Lost, account.Stuck, account.Duplicated, account.WithoutEffect, account.Parked
 	loop := "consume deliver requeue " + strings.Repeat("redeliver requeue ", 11)
 	crashes := "consume deliver release cancel consume redeliver release cancel wait stop"
-	bad := func(a *Audit) { a.Bad = func(int64) bool { return true } }
-	faulted := func(a *Audit) { a.Disruptions, a.HealedAt = 1, epoch.Add(time.Second) }
-	refusals := func(n int64) func(*Audit) { return func(a *Audit) { a.MaxWithoutEffect = &n } }
+	bad := func(a *diagnosis.Audit) { a.Bad = func(int64) bool { return true } }
+	faulted := func(a *diagnosis.Audit) { a.Disruptions, a.HealedAt = 1, epoch.Add(time.Second) }
+	refusals := func(n int64) func(*diagnosis.Audit) { return func(a *diagnosis.Audit) { a.MaxWithoutEffect = &n } }
 	for name, row := range map[string]struct {
 		script        string
 		problem, next account.Problem // of message 0, and of one that was never delivered
-		change        func(*Audit)
+		change        func(*diagnosis.Audit)
 		outside       bool
 		want          string // the start of the only diagnosis; "" for none
 	}{
@@ -117,7 +118,7 @@ func TestDiagnose(t *testing.T) {
 		"acked and lost after a retry": {
 			script: "consume deliver publish-safe confirm deliver ack ack", problem: lost, want: "error acked-without-effect",
 		},
-		"an allowed loss": {script: "consume deliver ack", problem: lost, change: func(a *Audit) { a.Failing = stuck }, want: "warning acked-without-effect"},
+		"an allowed loss": {script: "consume deliver ack", problem: lost, change: func(a *diagnosis.Audit) { a.Failing = stuck }, want: "warning acked-without-effect"},
 		"a bad message":   {script: "consume deliver ack", problem: lost, change: bad, want: "error acked-without-effect: 1 message that load.bad broke on purpose was acked"},
 		"another message": {script: "consume deliver ack", next: lost},
 		"lost by broker":  {script: "consume deliver release", problem: lost},
@@ -125,7 +126,7 @@ func TestDiagnose(t *testing.T) {
 
 		"rejected": {script: "consume deliver reject", problem: lost, want: "error rejected-without-dead-letter: 1 message was rejected"},
 		"dead letter dropped": {
-			script: "consume deliver reject", problem: lost, change: func(a *Audit) { a.DeadLettering = map[string]bool{"orders": true} },
+			script: "consume deliver reject", problem: lost, change: func(a *diagnosis.Audit) { a.DeadLettering = map[string]bool{"orders": true} },
 			want: "error rejected-without-dead-letter: 1 message was rejected and lost from orders: the dead-letter queue rejected",
 		},
 		"rejected and parked":  {script: "consume deliver reject", problem: parked},
@@ -141,7 +142,7 @@ func TestDiagnose(t *testing.T) {
 		"a handled message loops": {script: loop + "stop", problem: account.Unacked, next: stuck, want: "error requeue-loop: .* with 1 more waiting:"},
 		"loop to the limit":       {script: loop, problem: lost, want: "error requeue-loop: 1 message was requeued 12 times and lost"},
 		"hot loop that ended":     {script: loop + "redeliver ack", want: "warning requeue-loop: 1 message was requeued 12 times to orders without a backoff"},
-		"backlog after an outage": {script: loop + "stop", problem: stuck, change: func(a *Audit) { a.HealedAt = epoch.Add(time.Second) }, want: "warning requeue-loop"},
+		"backlog after an outage": {script: loop + "stop", problem: stuck, change: func(a *diagnosis.Audit) { a.HealedAt = epoch.Add(time.Second) }, want: "warning requeue-loop"},
 		"requeues with a backoff": {script: "consume " + strings.Repeat("redeliver requeue wait ", 12) + "redeliver ack"},
 
 		"full prefetch":      {script: "consume-1 deliver wait stop release", problem: stuck, next: stuck, want: "error prefetch-stalled: 1 message was held from orders for 5.00 s without an ack or reject, with 1 more waiting: the prefetch of 1 is full"},
@@ -155,10 +156,10 @@ func TestDiagnose(t *testing.T) {
 		"reconnected":         {script: "consume cancel disconnect consume wait stop cancel", next: stuck},
 		"just disconnected":   {script: "consume wait cancel disconnect stop", next: stuck},
 		"polls by basic.get":  {script: "deliver ack wait stop", next: stuck},
-		"crash loop":          {script: crashes, problem: stuck, next: stuck, change: func(a *Audit) { a.Exits = 2 }, want: "error crash-loop: 1 message was delivered up to 2 times from orders and never settled, with 1 more waiting: the service crashes"},
-		"crashed and parked":  {script: crashes, problem: parked, change: func(a *Audit) { a.Exits = 2 }, want: "warning crash-loop"},
+		"crash loop":          {script: crashes, problem: stuck, next: stuck, change: func(a *diagnosis.Audit) { a.Exits = 2 }, want: "error crash-loop: 1 message was delivered up to 2 times from orders and never settled, with 1 more waiting: the service crashes"},
+		"crashed and parked":  {script: crashes, problem: parked, change: func(a *diagnosis.Audit) { a.Exits = 2 }, want: "warning crash-loop"},
 		"crashed and lost":    {script: crashes, problem: lost, want: "error crash-loop: .*closes its channel"},
-		"killed by the fault": {script: "consume deliver release redeliver release redeliver stop release", problem: stuck, change: func(a *Audit) { a.Disruptions = 1 }},
+		"killed by the fault": {script: "consume deliver release redeliver release redeliver stop release", problem: stuck, change: func(a *diagnosis.Audit) { a.Disruptions = 1 }},
 
 		"timed out": {
 			script: "consume deliver wait revoke cancel ack consume redeliver ack",
@@ -189,7 +190,7 @@ func TestDiagnose(t *testing.T) {
 		"among other refusals":     {script: "consume deliver requeue redeliver ack", problem: idle, next: idle},
 		"refusals within expect":   {script: "consume deliver requeue redeliver ack", problem: idle, change: refusals(1)},
 		"refusals beyond expect":   {outside: true, problem: idle, change: refusals(0), want: "error claimed-without-effect: 1 message was recorded"},
-		"a refused bad message":    {script: "consume deliver requeue redeliver ack", problem: idle, change: func(a *Audit) { bad(a); refusals(0)(a) }},
+		"a refused bad message":    {script: "consume deliver requeue redeliver ack", problem: idle, change: func(a *diagnosis.Audit) { bad(a); refusals(0)(a) }},
 
 		"unlimited prefetch":     {script: "consume-all deliver ack", want: "warning unlimited-prefetch"},
 		"qos after consume":      {script: "consume-all qos deliver ack"},
@@ -211,7 +212,7 @@ func TestDiagnose(t *testing.T) {
 		if row.change != nil {
 			row.change(&a)
 		}
-		got := lines(play(t, !row.outside, row.script).Diagnose(a))
+		got := lines(wireOf(play(t, !row.outside, row.script)).Diagnose(a))
 		if row.want == "" && len(got) > 0 || row.want != "" && (len(got) != 1 || !regexp.MustCompile("^"+row.want).MatchString(got[0])) {
 			t.Errorf("%s:\ngot  %q\nwant %q", name, got, row.want)
 		}
@@ -221,41 +222,18 @@ func TestDiagnose(t *testing.T) {
 func TestDiagnose_outputEventIsNotRetryCopy(t *testing.T) {
 	t.Parallel()
 	r := play(t, true, "consume")
-	for seq := range int64(outputThreshold + 1) {
+	for seq := range int64(diagnosis.OutputThreshold + 1) {
 		for _, e := range []wiretap.Event{steps["deliver"], steps["publish"], steps["ack"]} {
 			e.Seq, e.Queue = seq, "orders"
 			r.Observe(&e)
 		}
 	}
-	for want, a := range map[string]Audit{
+	for want, a := range map[string]diagnosis.Audit{
 		result.CodeAckedWithoutEffect: audit(account.Lost),
-		result.CodeRetryUnroutable:    audit(slices.Repeat([]account.Problem{account.Lost}, outputThreshold)...),
+		result.CodeRetryUnroutable:    audit(slices.Repeat([]account.Problem{account.Lost}, diagnosis.OutputThreshold)...),
 	} {
-		if got := r.Diagnose(a); len(got) != 1 || got[0].Code != want {
+		if got := wireOf(r).Diagnose(a); len(got) != 1 || got[0].Code != want {
 			t.Errorf("got %q, want %s", lines(got), want)
-		}
-	}
-}
-
-func TestCauses_haveCodeCountAndRemedy(t *testing.T) {
-	t.Parallel()
-	j := &join{}
-	for c := unknownCause + 1; c < numCauses; c++ {
-		j.groups[c] = group{messages: 1200, queue: &queue{}}
-		f := j.finding(c)
-		if !result.IsDiagnosis(kinds[c].code) || !strings.HasPrefix(f.Message(), "1,200 messages were ") || !strings.Contains(f.Headline(), ": ") ||
-			f.Remedy() == "" || strings.Contains(f.Message(), "{") {
-			t.Errorf("cause %d: code %q, message %q", c, kinds[c].code, f.Message())
-		}
-	}
-}
-
-func TestEveryCodeIsDocumented(t *testing.T) {
-	t.Parallel()
-	page := string(must.Get(os.ReadFile("../../../docs/reference/diagnoses.md"))(t))
-	for _, code := range result.Codes[result.KindDiagnosis] {
-		if !strings.Contains(page, "| `"+code+"` |") {
-			t.Errorf("docs/reference/diagnoses.md has no row for %s", code)
 		}
 	}
 }
@@ -268,7 +246,7 @@ func TestNeverAcked(t *testing.T) {
 		"consume deliver release cancel wait stop":       0,
 		"consume deliver blind wait stop release cancel": 0,
 	} {
-		if got := play(t, true, script).NeverAcked(audit(account.Unacked).Exceptions); got != want {
+		if got := wireOf(play(t, true, script)).NeverAcked(audit(account.Unacked).Exceptions); got != want {
 			t.Errorf("%s: %d, want %d", script, got, want)
 		}
 	}
@@ -283,7 +261,7 @@ func TestTimedOut(t *testing.T) {
 		"consume deliver time-out release redeliver wait stop release": {0, 1},
 	} {
 		r, unacked := play(t, true, script), audit(account.Unacked).Exceptions
-		if got := [2]int64{r.TimedOut(unacked), r.NeverAcked(unacked)}; got != want {
+		if got := [2]int64{wireOf(r).TimedOut(unacked), wireOf(r).NeverAcked(unacked)}; got != want {
 			t.Errorf("%s: timed out and never acked %v, want %v", script, got, want)
 		}
 	}
@@ -301,7 +279,7 @@ func TestBusy(t *testing.T) {
 func TestSummary(t *testing.T) {
 	t.Parallel()
 	const others = `"latency_end":"","commits":null,"effects":null,"cpu_seconds_per_message":null,"cpu_cores":null,"memory_peak_bytes":null,"memory_growth_bytes_per_message":null`
-	for want, r := range map[string]*Recorder{
+	for want, r := range map[string]*deliveries.Recorder{
 		`{"observed":"outside",` + others + `,"incomplete":"","connections":null,"consumers":null,"publishes":null}`: play(t, false, ""),
 		`{"observed":"wire",` + others + `,"incomplete":"TLS","connections":null,"consumers":null,"publishes":null}`: play(t, true, "consume deliver blind"),
 		`{"observed":"wire",` + others + `,"incomplete":"","connections":0,"consumers":[{"queue":"orders","prefetch":2,"auto_ack":false,"deliveries":4,"acked":1,` +
@@ -314,22 +292,8 @@ func TestSummary(t *testing.T) {
 	}
 }
 
-func TestMemoryIsBounded(t *testing.T) {
-	t.Parallel()
-	r := NewRecorder(true)
-	r.Observe(&wiretap.Event{Kind: wiretap.Delivered, Seq: 1 << 50, Queue: "damaged id"})
-	for seq := range int64(maxLoops + 10) {
-		name := fmt.Sprint("q", seq)
-		for _, e := range []wiretap.Event{steps["consume"], steps["deliver"], steps["publish"], steps["requeue"]} {
-			e.Seq, e.Queue, e.RoutingKey = seq, name, name
-			r.Observe(&e)
-		}
-	}
-	s := r.Summary()
-	if len(r.loops) != maxLoops || len(r.queues.byName) > maxQueues+maxPlaces || len(s.Consumers) != maxPlaces || len(s.Publishes) != maxPlaces {
-		t.Errorf("%d loops, %d queues, %d consumers, %d routes", len(r.loops), len(r.queues.byName), len(s.Consumers), len(s.Publishes))
-	}
-	if others := s.Consumers[0]; others.Queue != otherPlaces || others.Deliveries != maxLoops+10-(maxPlaces-1) {
-		t.Errorf("the other queues are %+v", others)
-	}
+// wireOf returns the evidence of a recorder that gets no further event.
+func wireOf(r *deliveries.Recorder) (wire *diagnosis.Wire) {
+	r.Read(func(w *diagnosis.Wire) { wire = w })
+	return wire
 }

@@ -1,4 +1,4 @@
-package diagnosis
+package diagnosis_test
 
 import (
 	"slices"
@@ -7,23 +7,24 @@ import (
 
 	"spillway/internal/profile"
 	"spillway/internal/validate/account"
+	"spillway/internal/validate/diagnosis"
 )
 
 func TestHosted_diagnosesFromCounts(t *testing.T) {
 	t.Parallel()
 	for name, row := range map[string]struct {
-		Hosted
+		diagnosis.Hosted
 		problem account.Problem
 		want    string
 	}{
-		"lost":                     {Hosted{Broker: profile.BrokerKafka}, account.Lost, "acked-without-effect: the group committed past them"},
-		"lost in a broker's fault": {Hosted{Broker: profile.BrokerKafka, BrokerFault: true}, account.Lost, ""},
-		"retried for ever":         {Hosted{Broker: profile.BrokerSQS, IdleRepeats: 20}, account.Stuck, "requeue-loop: about 11 times each"},
-		"retried with a backoff":   {Hosted{Broker: profile.BrokerSQS, IdleRepeats: 19, Stalled: true}, account.Stuck, ""},
-		"a blocked partition":      {Hosted{Broker: profile.BrokerKafka, Stalled: true}, account.Stuck, "requeue-loop: blocks its partition"},
-		"a slow partition":         {Hosted{Broker: profile.BrokerKafka}, account.Stuck, ""},
+		"lost":                     {diagnosis.Hosted{Broker: profile.BrokerKafka}, account.Lost, "acked-without-effect: the group committed past them"},
+		"lost in a broker's fault": {diagnosis.Hosted{Broker: profile.BrokerKafka, BrokerFault: true}, account.Lost, ""},
+		"retried for ever":         {diagnosis.Hosted{Broker: profile.BrokerSQS, IdleRepeats: 20}, account.Stuck, "requeue-loop: about 11 times each"},
+		"retried with a backoff":   {diagnosis.Hosted{Broker: profile.BrokerSQS, IdleRepeats: 19, Stalled: true}, account.Stuck, ""},
+		"a blocked partition":      {diagnosis.Hosted{Broker: profile.BrokerKafka, Stalled: true}, account.Stuck, "requeue-loop: blocks its partition"},
+		"a slow partition":         {diagnosis.Hosted{Broker: profile.BrokerKafka}, account.Stuck, ""},
 	} {
-		found := row.Diagnose(&Audit{
+		found := row.Diagnose(&diagnosis.Audit{
 			Exceptions: slices.Values([]account.Exception{{Seq: 1, Problems: row.problem}, {Seq: 2, Problems: row.problem}}), Bad: func(seq int64) bool { return seq == 1 },
 		})
 		code, text, _ := strings.Cut(row.want, ": ")

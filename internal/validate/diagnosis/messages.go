@@ -68,15 +68,15 @@ func (j *join) finding(c cause) result.Finding {
 }
 
 func (j *join) placeholders(g *group, c cause) *strings.Replacer {
-	state := g.queue.atStop
+	state := g.queue.AtStop
 	var route, failure string
 	if g.route != nil {
-		route, failure = g.route.String()+when(g.several, " and others"), g.route.failure
+		route, failure = g.route.String()+when(g.several, " and others"), g.route.Failure
 	}
 	retried := j.groups[withoutEffectAfterRetry].messages
 	stall := "the service leaves some deliveries unsettled"
-	if state.fullPrefetch > 0 {
-		stall = fmt.Sprintf("the prefetch of %d is full, so the broker delivers no more", state.fullPrefetch)
+	if state.FullPrefetch > 0 {
+		stall = fmt.Sprintf("the prefetch of %d is full, so the broker delivers no more", state.FullPrefetch)
 	}
 	crashes := "closes its channel or connection each time it holds such a message"
 	if j.audit.Exits >= crashThreshold {
@@ -84,17 +84,17 @@ func (j *join) placeholders(g *group, c cause) *strings.Replacer {
 	}
 	return strings.NewReplacer(
 		"{messages}", g.subject(kinds[c].problem != 0),
-		"{queue}", g.queue.counts.Queue+when(g.several, " and other queues"),
+		"{queue}", g.queue.Counts.Queue+when(g.several, " and other queues"),
 		"{route}", route,
 		"{failure}", failure,
 		"{repeats}", number(g.repeats),
 		"{behind}", when(j.countWaiting(g) > 0, ", with "+number(j.countWaiting(g))+" more waiting"),
 		"{retried}", when(retried > 0, ", "+number(retried)+" after a second delivery"),
-		"{idle}", formatDuration(state.idleFor),
-		"{abandoned}", formatDuration(state.abandonedFor),
-		"{reason}", when(state.reason != "", " ("+state.reason+")"),
+		"{idle}", formatDuration(state.IdleFor),
+		"{abandoned}", formatDuration(state.AbandonedFor),
+		"{reason}", when(state.Reason != "", " ("+state.Reason+")"),
 		"{stall}", stall,
-		"{timeout}", "the broker stopped the consumer when it had held a delivery for "+formatDuration(g.queue.revokedAfter),
+		"{timeout}", "the broker stopped the consumer when it had held a delivery for "+formatDuration(g.queue.RevokedAfter),
 		"{crashes}", crashes,
 	)
 }

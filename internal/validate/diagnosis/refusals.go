@@ -4,42 +4,35 @@ import (
 	"time"
 
 	"spillway/internal/broker/rabbit/frame"
-	"spillway/internal/observe/wiretap"
 	"spillway/internal/result"
 )
 
-// brokerRefusals counts the logins and requests of the service that the broker refused.
-type brokerRefusals struct {
-	count   int64
-	first   wiretap.Event
-	several bool // the broker gave several reasons
-	last    time.Time
-}
-
-func (r *brokerRefusals) add(e *wiretap.Event) {
-	if r.count == 0 {
-		r.first = *e
-	}
-	r.count, r.several, r.last = r.count+1, r.several || e.Text != r.first.Text, e.At
+// Refusals counts the logins and requests of the service that the broker refused.
+type Refusals struct {
+	Count   int64
+	Code    int    // the broker's first reply code
+	Text    string // and its reason
+	Several bool   // the broker gave several reasons
+	Last    time.Time
 }
 
 // diagnoses returns the finding about the refusals, if any. Refusals that ended with the faults may
 // be their effect: a node that restarts has no queues yet, and a lost connection still holds its
 // exclusive ones.
-func (r *brokerRefusals) diagnoses(a *Audit) []result.Finding {
-	if r.count == 0 || a.Disruptions > 0 && !r.last.After(a.HealedAt) {
+func (r *Refusals) diagnoses(a *Audit) []result.Finding {
+	if r.Count == 0 || a.Disruptions > 0 && !r.Last.After(a.HealedAt) {
 		return nil
 	}
 	times := "once"
-	if r.count > 1 {
-		times = number(r.count) + " times"
+	if r.Count > 1 {
+		times = number(r.Count) + " times"
 	}
-	what := "the broker refused the service " + times + when(r.several, ", at first with")
-	return []result.Finding{{Severity: result.Warning, Code: result.CodeBrokerRefused, What: what, Why: r.first.Text, Fix: r.remedy()}}
+	what := "the broker refused the service " + times + when(r.Several, ", at first with")
+	return []result.Finding{{Severity: result.Warning, Code: result.CodeBrokerRefused, What: what, Why: r.Text, Fix: r.remedy()}}
 }
 
-func (r *brokerRefusals) remedy() string {
-	switch r.first.Code {
+func (r *Refusals) remedy() string {
+	switch r.Code {
 	case frame.NotFound:
 		return "if something other than the service declares it in production, add it to setup.definitions"
 	case frame.AccessRefused, frame.NotAllowed:

@@ -1,46 +1,34 @@
-package diagnosis
+package deliveries
 
 import (
-	"fmt"
-
 	"spillway/internal/observe/wiretap"
+	"spillway/internal/validate/diagnosis"
 )
 
 // routes counts the service's publishes of the run's messages, by route: an exchange and a routing
 // key.
 type routes struct {
-	byAddress map[address]*route
+	byAddress map[diagnosis.Address]*route
 	used      []*route // indexed by id - 1
 }
 
-type address struct{ exchange, key string }
-
-func (a address) String() string {
-	if a.exchange == "" {
-		return fmt.Sprintf("routing key %q of the default exchange", a.key)
-	}
-	return fmt.Sprintf("exchange %q with routing key %q", a.exchange, a.key)
-}
-
 type route struct {
-	address
-	id placeID
+	diagnosis.Route
+	id diagnosis.PlaceID
 
 	published, confirmed, nacked, returned int64
 	confirming, mandatory                  bool // set if any publish used publisher confirms, or the mandatory flag
-	notMandatory                           bool // set if any publish was not mandatory
 
 	lastChannel channel
-	failure     string // why the broker closed lastChannel
 }
 
 // count adds a publish or its response, and returns the route.
 func (rs *routes) count(e *wiretap.Event) *route {
-	r := rs.register(address{e.Exchange, e.RoutingKey})
+	r := rs.register(diagnosis.Address{Exchange: e.Exchange, Key: e.RoutingKey})
 	switch e.Kind {
 	case wiretap.Published:
 		r.published++
-		r.confirming, r.mandatory, r.notMandatory = r.confirming || e.Confirming, r.mandatory || e.Mandatory, r.notMandatory || !e.Mandatory
+		r.confirming, r.mandatory, r.NotMandatory = r.confirming || e.Confirming, r.mandatory || e.Mandatory, r.NotMandatory || !e.Mandatory
 		r.lastChannel = channelOf(e)
 	case wiretap.Confirmed:
 		r.confirmed++
@@ -52,17 +40,17 @@ func (rs *routes) count(e *wiretap.Event) *route {
 	return r
 }
 
-func (rs *routes) register(a address) *route {
+func (rs *routes) register(a diagnosis.Address) *route {
 	if r := rs.byAddress[a]; r != nil {
 		return r
 	}
 	switch len(rs.used) {
-	case maxPlaces:
-		return rs.used[maxPlaces-1]
-	case maxPlaces - 1:
-		a = address{otherPlaces, otherPlaces}
+	case diagnosis.MaxPlaces:
+		return rs.used[diagnosis.MaxPlaces-1]
+	case diagnosis.MaxPlaces - 1:
+		a = diagnosis.Address{Exchange: otherPlaces, Key: otherPlaces}
 	}
-	r := &route{address: a, id: placeID(len(rs.used) + 1)}
+	r := &route{Route: diagnosis.Route{Address: a}, id: diagnosis.PlaceID(len(rs.used) + 1)}
 	rs.byAddress[a], rs.used = r, append(rs.used, r)
 	return r
 }
@@ -74,7 +62,7 @@ func (rs *routes) closed(e *wiretap.Event) {
 	}
 	for _, r := range rs.used {
 		if r.lastChannel.closedBy(e) {
-			r.failure = e.Text
+			r.Failure = e.Text
 		}
 	}
 }

@@ -1,19 +1,15 @@
-package diagnosis
+package deliveries
 
 import (
 	"time"
 
 	"spillway/internal/observe/wiretap"
 	"spillway/internal/result"
+	"spillway/internal/validate/diagnosis"
 )
 
-// placeID numbers the queues or routes that had messages of the run, from 1.
-type placeID uint8
-
 const (
-	// maxPlaces bounds the queues, and the routes, that are counted individually. The last entry
-	// counts all others, under the name otherPlaces.
-	maxPlaces   = 255
+	// otherPlaces is the name of all queues or routes beyond diagnosis.MaxPlaces.
 	otherPlaces = "(others)"
 	// maxQueues bounds the queues whose consumers are tracked. Most are a framework's temporary
 	// queues, which are dropped with their consumer.
@@ -27,13 +23,11 @@ type queues struct {
 }
 
 type queue struct {
-	id     placeID // 0 until the queue delivers a message of the run
-	counts result.ServiceConsumer
+	diagnosis.Queue
 
 	consumers int
 	prefetch  int  // prefetch of the newest consumer
 	consumed  bool // the queue has had a consumer, and not only basic.get
-	unlimited bool // the queue has delivered to a consumer without a prefetch limit
 
 	held         int           // unsettled deliveries of the run's messages
 	lastActivity time.Time     // time of the last delivery or settlement
@@ -41,10 +35,6 @@ type queue struct {
 	cancel       cancellation  // when and why the last consumer stopped
 	lastChannel  channel       // channel of the newest consumer
 
-	revokedAfter time.Duration // the longest time from a delivery until the broker stopped its consumer
-	timeoutNamed bool          // the broker gave its consumer timeout as the reason
-
-	atStop queueState
 }
 
 type cancellation struct {
@@ -65,14 +55,6 @@ func (c channel) closedBy(e *wiretap.Event) bool {
 	return c.connection == e.Connection && (e.Kind == wiretap.Disconnected || c.number == e.Channel)
 }
 
-// queueState is what the consumers of a queue were doing at one time.
-type queueState struct {
-	idleFor      time.Duration // time since the last settlement while deliveries are held; 0 unless stalled
-	fullPrefetch int           // the prefetch limit if the consumers have reached it, otherwise 0
-	abandonedFor time.Duration // time since the last consumer stopped
-	reason       string        // why the last consumer stopped
-}
-
 func (qs *queues) consumerChanged(e *wiretap.Event) {
 	q := qs.byName[e.Queue]
 	if q == nil {
@@ -84,7 +66,7 @@ func (qs *queues) consumerChanged(e *wiretap.Event) {
 	switch e.Kind {
 	case wiretap.Consuming:
 		if !q.consumed {
-			q.counts.Prefetch = e.Prefetch
+			q.Counts.Prefetch = e.Prefetch
 		}
 		q.consumers++
 		q.consumed, q.prefetch, q.lastChannel, q.cancel = true, e.Prefetch, channelOf(e), cancellation{}
@@ -92,14 +74,14 @@ func (qs *queues) consumerChanged(e *wiretap.Event) {
 		q.prefetch = e.Prefetch
 	default:
 		q.consumers, q.cancel.at = max(0, q.consumers-1), e.At
-		if q.consumers == 0 && q.id == 0 && len(qs.byName) > maxQueues/2 {
+		if q.consumers == 0 && q.ID == 0 && len(qs.byName) > maxQueues/2 {
 			delete(qs.byName, e.Queue)
 		}
 	}
 }
 
 func (qs *queues) add(name string) *queue {
-	q := &queue{counts: result.ServiceConsumer{Queue: name}}
+	q := &queue{Queue: diagnosis.Queue{Counts: result.ServiceConsumer{Queue: name}}}
 	qs.byName[name] = q
 	return q
 }
@@ -121,38 +103,30 @@ func (qs *queues) closed(e *wiretap.Event) {
 func (qs *queues) register(name string) *queue {
 	q := qs.byName[name]
 	switch {
-	case q != nil && q.id != 0:
+	case q != nil && q.ID != 0:
 		return q
-	case len(qs.used) == maxPlaces:
-		return qs.used[maxPlaces-1]
-	case len(qs.used) == maxPlaces-1:
-		q = &queue{counts: result.ServiceConsumer{Queue: otherPlaces}}
+	case len(qs.used) == diagnosis.MaxPlaces:
+		return qs.used[diagnosis.MaxPlaces-1]
+	case len(qs.used) == diagnosis.MaxPlaces-1:
+		q = &queue{Queue: diagnosis.Queue{Counts: result.ServiceConsumer{Queue: otherPlaces}}}
 	case q == nil:
 		q = qs.add(name)
 	}
 	qs.used = append(qs.used, q)
-	q.id = placeID(len(qs.used))
+	q.ID = diagnosis.PlaceID(len(qs.used))
 	return q
-}
-
-// at returns the queue of a trail, or an empty queue for a message that was never delivered.
-func (qs *queues) at(id placeID) *queue {
-	if id == 0 {
-		return &queue{}
-	}
-	return qs.used[id-1]
 }
 
 func (qs *queues) delivered(e *wiretap.Event) *queue {
 	q := qs.register(e.Queue)
-	q.counts.Deliveries++
+	q.Counts.Deliveries++
 	q.lastActivity = e.At
 	if e.AutoAck {
-		q.counts.AutoAck = true
+		q.Counts.AutoAck = true
 		return q
 	}
 	q.held++
-	q.unlimited = q.unlimited || q.consumers > 0 && q.prefetch == 0
+	q.Unlimited = q.Unlimited || q.consumers > 0 && q.prefetch == 0
 	return q
 }
 
@@ -161,21 +135,21 @@ func (qs *queues) settled(e *wiretap.Event) {
 	q.held, q.lastActivity = max(0, q.held-1), e.At
 	switch {
 	case e.Kind == wiretap.Released:
-		q.counts.Released++
+		q.Counts.Released++
 		return
 	case e.Kind == wiretap.Acked:
-		q.counts.Acked++
+		q.Counts.Acked++
 	case e.Requeue:
-		q.counts.Requeued++
+		q.Counts.Requeued++
 	default:
-		q.counts.Rejected++
+		q.Counts.Rejected++
 	}
 	q.holdMax = max(q.holdMax, e.At.Sub(e.DeliveredAt))
 }
 
 func (qs *queues) revoked(e *wiretap.Event) {
 	q := qs.register(e.Queue)
-	q.revokedAfter, q.timeoutNamed = max(q.revokedAfter, e.At.Sub(e.DeliveredAt)), q.timeoutNamed || e.Text != ""
+	q.RevokedAfter, q.TimeoutNamed = max(q.RevokedAfter, e.At.Sub(e.DeliveredAt)), q.TimeoutNamed || e.Text != ""
 }
 
 // stalled reports whether the consumers have been idle for the longest time that they took to
@@ -184,15 +158,15 @@ func (q *queue) stalled(now time.Time, grace time.Duration) bool {
 	return now.Sub(q.lastActivity) >= q.holdMax+grace
 }
 
-func (q *queue) state(now time.Time, grace time.Duration) (s queueState) {
+func (q *queue) state(now time.Time, grace time.Duration) (s diagnosis.QueueState) {
 	if q.held > 0 && q.stalled(now, grace) {
-		s.idleFor = now.Sub(q.lastActivity)
+		s.IdleFor = now.Sub(q.lastActivity)
 	}
 	if q.consumers > 0 && q.prefetch > 0 && q.held >= q.prefetch*q.consumers {
-		s.fullPrefetch = q.prefetch
+		s.FullPrefetch = q.prefetch
 	}
 	if q.consumed && q.consumers == 0 && now.Sub(q.cancel.at) >= grace {
-		s.abandonedFor, s.reason = now.Sub(q.cancel.at), q.cancel.reason
+		s.AbandonedFor, s.Reason = now.Sub(q.cancel.at), q.cancel.reason
 	}
 	return s
 }

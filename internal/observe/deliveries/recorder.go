@@ -1,11 +1,7 @@
-// Package diagnosis identifies the defects of a user's service. A Recorder receives the events of
-// the wire observer (package wiretap), a proxy between the service and the broker, and keeps a few
-// bytes per message. After the audit, Diagnose joins those events with the messages that were lost,
-// duplicated or stuck, so each diagnosis rests on evidence about its own messages.
-//
-// The package decides no verdict. If the wire observer missed traffic, it concludes nothing from
-// the absence of an event.
-package diagnosis
+// Package deliveries records what a user's service does with each message. A Recorder receives the events of
+// package wiretap, a proxy between the service and the broker. What it keeps is the evidence for package
+// diagnosis.
+package deliveries
 
 import (
 	"cmp"
@@ -16,12 +12,14 @@ import (
 
 	"spillway/internal/event"
 	"spillway/internal/observe/wiretap"
+	"spillway/internal/result"
 	"spillway/internal/sys/sparse"
+	"spillway/internal/validate/diagnosis"
 )
 
 // maxAhead is how far a sequence number on the wire may exceed the highest one known to be due,
 // since other instances report their arrivals late. A higher number comes from a corrupt id, and
-// must not grow the table of trails.
+// must not grow the table of histories.
 const maxAhead = 1 << 24
 
 // Recorder collects the evidence of one run. It is safe for concurrent use. It takes at most 8
@@ -37,19 +35,19 @@ type Recorder struct {
 	onWire       bool
 	missedReason string // why some traffic was not observed; "" if all was
 	connections  int64
-	trails       sparse.Table[trail]
+	histories    sparse.Table[diagnosis.History]
 	republished  sparse.Table[bool] // whether the producer published the message more than once
 	loops        loops
 	queues       queues
 	routes       routes
-	refused      brokerRefusals
+	refused      diagnosis.Refusals
 	stopping     bool // the run has started to stop the service
 }
 
 // NewRecorder returns a recorder. onWire is set if the service's broker connections pass through
 // the wire observer; otherwise only its queues and tables are seen.
 func NewRecorder(onWire bool) *Recorder {
-	return &Recorder{onWire: onWire, loops: loops{}, queues: queues{byName: map[string]*queue{}}, routes: routes{byAddress: map[address]*route{}}}
+	return &Recorder{onWire: onWire, loops: loops{}, queues: queues{byName: map[string]*queue{}}, routes: routes{byAddress: map[diagnosis.Address]*route{}}}
 }
 
 // Arrived tracks the highest sequence number that was due.
@@ -83,7 +81,7 @@ func (r *Recorder) Observe(e *wiretap.Event) {
 		r.queues.closed(e)
 		r.routes.closed(e)
 	case wiretap.Refused:
-		r.refused.add(e)
+		r.addRefusal(e)
 	case wiretap.Revoked:
 		r.revoked(e)
 	case wiretap.Consuming, wiretap.PrefetchChanged, wiretap.Cancelled:
@@ -97,6 +95,15 @@ func (r *Recorder) Observe(e *wiretap.Event) {
 	}
 }
 
+func (r *Recorder) addRefusal(e *wiretap.Event) {
+	if r.refused.Count == 0 {
+		r.refused.Code, r.refused.Text = e.Code, e.Text
+	}
+	r.refused.Count++
+	r.refused.Several = r.refused.Several || e.Text != r.refused.Text
+	r.refused.Last = e.At
+}
+
 func (r *Recorder) inRun(e *wiretap.Event) bool {
 	return e.Seq >= 0 && e.Seq <= r.highestSeq.Load()+maxAhead
 }
@@ -106,9 +113,9 @@ func (r *Recorder) delivered(e *wiretap.Event) {
 		return
 	}
 	q := r.queues.delivered(e)
-	t := r.trails.At(e.Seq)
-	t.deliver(e, q.id, r.republished.At(e.Seq))
-	r.trails.Set(e.Seq, t)
+	t := r.histories.At(e.Seq)
+	deliver(&t, e, q.ID, r.republished.At(e.Seq))
+	r.histories.Set(e.Seq, t)
 }
 
 func (r *Recorder) settled(e *wiretap.Event) {
@@ -116,9 +123,9 @@ func (r *Recorder) settled(e *wiretap.Event) {
 		return
 	}
 	r.queues.settled(e)
-	t := r.trails.At(e.Seq)
-	t.settle(e, r.stopping)
-	r.trails.Set(e.Seq, t)
+	t := r.histories.At(e.Seq)
+	settle(&t, e, r.stopping)
+	r.histories.Set(e.Seq, t)
 	if e.Kind == wiretap.Rejected && e.Requeue {
 		r.loops.add(e.Seq, e.At)
 	}
@@ -129,9 +136,9 @@ func (r *Recorder) revoked(e *wiretap.Event) {
 		return
 	}
 	r.queues.revoked(e)
-	t := r.trails.At(e.Seq)
-	t.flags |= revoked
-	r.trails.Set(e.Seq, t)
+	t := r.histories.At(e.Seq)
+	t.Flags |= diagnosis.Revoked
+	r.histories.Set(e.Seq, t)
 }
 
 // Publishes returns how many messages the service has published since the load began, whatever their id.
@@ -144,9 +151,9 @@ func (r *Recorder) published(e *wiretap.Event) {
 	if !r.inRun(e) {
 		return
 	}
-	t := r.trails.At(e.Seq)
-	t.publish(e, r.routes.count(e).id)
-	r.trails.Set(e.Seq, t)
+	t := r.histories.At(e.Seq)
+	publish(&t, e, r.routes.count(e).id)
+	r.histories.Set(e.Seq, t)
 }
 
 // Busy reports whether the service holds deliveries that it may still settle. It is assumed not to
@@ -165,7 +172,7 @@ func (r *Recorder) Stopping(now time.Time, grace time.Duration) {
 	defer r.mu.Unlock()
 	r.stopping = true
 	for _, q := range r.queues.byName {
-		q.atStop = q.state(now, grace)
+		q.AtStop = q.state(now, grace)
 	}
 }
 
@@ -179,3 +186,58 @@ func (r *Recorder) Missed(reason string) {
 
 // sawAllTraffic reports whether all of the service's traffic was observed.
 func (r *Recorder) sawAllTraffic() bool { return r.onWire && r.missedReason == "" }
+
+// Summary returns the observed activity on the service's broker connections.
+func (r *Recorder) Summary() *result.UserService {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if !r.onWire {
+		return &result.UserService{Observed: result.ObservedOutside}
+	}
+	s := &result.UserService{Observed: result.ObservedWire, Incomplete: r.missedReason}
+	if !r.sawAllTraffic() {
+		return s
+	}
+	s.Connections, s.Consumers, s.Publishes = countIf(true, r.connections), []result.ServiceConsumer{}, []result.ServicePublishes{}
+	for _, q := range r.queues.used {
+		s.Consumers = append(s.Consumers, q.Counts)
+	}
+	for _, p := range r.routes.used {
+		s.Publishes = append(s.Publishes, result.ServicePublishes{
+			Exchange: p.Exchange, RoutingKey: p.Key, Published: p.published,
+			Confirmed: countIf(p.confirming, p.confirmed), Nacked: countIf(p.confirming, p.nacked), Returned: countIf(p.mandatory, p.returned),
+		})
+	}
+	slices.SortFunc(s.Consumers, func(a, b result.ServiceConsumer) int { return cmp.Compare(a.Queue, b.Queue) })
+	slices.SortFunc(s.Publishes, func(a, b result.ServicePublishes) int {
+		return cmp.Or(cmp.Compare(a.Exchange, b.Exchange), cmp.Compare(a.RoutingKey, b.RoutingKey))
+	})
+	return s
+}
+
+func countIf(known bool, n int64) *int64 {
+	if !known {
+		return nil
+	}
+	return &n
+}
+
+// Read calls judge with the evidence so far, which is valid only during that call.
+func (r *Recorder) Read(judge func(*diagnosis.Wire)) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	w := &diagnosis.Wire{
+		Complete: r.sawAllTraffic(), Histories: &r.histories, Republished: &r.republished, Loops: r.loops, Refused: r.refused,
+		QueuesByName: map[string]*diagnosis.Queue{},
+	}
+	for name, q := range r.queues.byName {
+		w.QueuesByName[name] = &q.Queue
+	}
+	for _, q := range r.queues.used {
+		w.Queues = append(w.Queues, &q.Queue)
+	}
+	for _, used := range r.routes.used {
+		w.Routes = append(w.Routes, &used.Route)
+	}
+	judge(w)
+}

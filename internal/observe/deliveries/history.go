@@ -1,0 +1,106 @@
+package deliveries
+
+import (
+	"time"
+
+	"spillway/internal/observe/wiretap"
+	"spillway/internal/validate/diagnosis"
+)
+
+// maxCount is the value at which the counters of a history stop.
+const maxCount = 255
+
+// deliver starts a delivery. republished is set if the producer sent the message twice, so a second
+// delivery need not be the service's copy.
+func deliver(t *diagnosis.History, e *wiretap.Event, queue diagnosis.PlaceID, republished bool) {
+	next := t.Flags&^diagnosis.OfLastDelivery | diagnosis.Delivered
+	if t.Has(diagnosis.Delivered) {
+		next |= diagnosis.DeliveredAgain
+	}
+	switch {
+	case e.Redelivered:
+		next |= diagnosis.Redelivered | t.Flags&diagnosis.OwnCopy
+		if t.Has(diagnosis.Revoked) {
+			next |= diagnosis.TakenBack
+		}
+	case t.Copy != diagnosis.NoCopy:
+		next |= diagnosis.OwnCopy | diagnosis.Retried
+		if !republished && (t.Has(diagnosis.AckedUnconfirmed) || t.Has(diagnosis.CopiedAfterAck) && queue == t.Queue) {
+			next |= diagnosis.AckedEarly
+		}
+	}
+	if e.AutoAck {
+		next |= diagnosis.AutoAcked
+	} else if t.Held < maxCount {
+		t.Held++
+	}
+	t.Flags, t.Queue, t.Copy, t.Route = next, queue, diagnosis.NoCopy, 0
+}
+
+// settle ends a delivery. stopping is set if the run is stopping the service.
+func settle(t *diagnosis.History, e *wiretap.Event, stopping bool) {
+	if t.Held > 0 {
+		t.Held--
+	}
+	switch {
+	case e.Kind == wiretap.Acked:
+		t.Flags |= diagnosis.Acked
+		if t.Copy == diagnosis.CopyUnconfirmed && t.Held == 0 { // otherwise the copy may belong to another delivery
+			t.Flags |= diagnosis.AckedUnconfirmed
+		}
+	case e.Kind == wiretap.Rejected && e.Requeue:
+		t.Flags |= diagnosis.Requeued
+	case e.Kind == wiretap.Rejected:
+		t.Flags |= diagnosis.Rejected
+	case stopping:
+		t.Flags |= diagnosis.Released | diagnosis.HeldAtStop
+	default:
+		t.Flags |= diagnosis.Released
+		if t.Releases < maxCount && !t.Has(diagnosis.Revoked) {
+			t.Releases++
+		}
+	}
+}
+
+// publish tracks a copy from its publish to the broker's response.
+func publish(t *diagnosis.History, e *wiretap.Event, route diagnosis.PlaceID) {
+	if e.Kind == wiretap.Published {
+		t.Copy, t.Route = diagnosis.CopyUnconfirmed, route
+		if e.Transacted {
+			t.Copy = diagnosis.CopyConfirmed
+		} else if t.Has(diagnosis.Acked) && t.Held == 0 {
+			t.Flags |= diagnosis.CopiedAfterAck
+		}
+		return
+	}
+	if t.Copy == diagnosis.NoCopy || t.Route != route { // the copy was already delivered, or superseded
+		return
+	}
+	switch e.Kind {
+	case wiretap.Confirmed:
+		t.Copy = diagnosis.CopyConfirmed
+	case wiretap.Nacked:
+		t.Copy = diagnosis.CopyNacked
+	default:
+		t.Copy = diagnosis.CopyReturned
+	}
+}
+
+// maxLoops bounds the messages whose requeues are counted, to about 5 MiB. The first messages
+// are enough to detect a loop.
+const maxLoops = 1 << 16
+
+// loops counts the requeues of each message that had one.
+type loops map[int64]diagnosis.Loop
+
+func (l loops) add(seq int64, at time.Time) {
+	entry, known := l[seq]
+	if !known {
+		if len(l) == maxLoops {
+			return
+		}
+		entry.First = at
+	}
+	entry.Requeues, entry.Last = entry.Requeues+1, at
+	l[seq] = entry
+}

@@ -1,0 +1,33 @@
+package diagnosis
+
+import (
+	"os"
+	"strings"
+	"testing"
+
+	"spillway/internal/result"
+	"spillway/internal/testutil/must"
+)
+
+func TestCauses_haveCodeCountAndRemedy(t *testing.T) {
+	t.Parallel()
+	j := &join{}
+	for c := unknownCause + 1; c < numCauses; c++ {
+		j.groups[c] = group{messages: 1200, queue: &Queue{}}
+		f := j.finding(c)
+		if !result.IsDiagnosis(kinds[c].code) || !strings.HasPrefix(f.Message(), "1,200 messages were ") || !strings.Contains(f.Headline(), ": ") ||
+			f.Remedy() == "" || strings.Contains(f.Message(), "{") {
+			t.Errorf("cause %d: code %q, message %q", c, kinds[c].code, f.Message())
+		}
+	}
+}
+
+func TestEveryCodeIsDocumented(t *testing.T) {
+	t.Parallel()
+	page := string(must.Get(os.ReadFile("../../../docs/reference/diagnoses.md"))(t))
+	for _, code := range result.Codes[result.KindDiagnosis] {
+		if !strings.Contains(page, "| `"+code+"` |") {
+			t.Errorf("docs/reference/diagnoses.md has no row for %s", code)
+		}
+	}
+}

@@ -137,7 +137,7 @@ func (s *Series) timeLeft(jobs []Job) (left time.Duration) {
 	overhead := s.overheads.Mean(series.DefaultOverhead)
 	for _, job := range jobs {
 		if job.Unsupported == nil {
-			left += job.loadTime() + overhead
+			left += series.LoadTime(job.Profile) + overhead
 		}
 	}
 	return left
@@ -153,29 +153,16 @@ func (s *Series) suiteTimeLeft(suite *Suite, drills []ServiceDrill, setDuration 
 		if planned.skip != "" {
 			continue
 		}
-		hasFaults := len(planned.faults) > 0
-		endsEarly := d.UntilHealed || hasFaults && suite.lengthIsFree() && setDuration == 0
-		left += expectedLoad(cmp.Or(setDuration, planned.duration), endsEarly) + overhead
+		load, hasFaults := cmp.Or(setDuration, planned.duration), len(planned.faults) > 0
+		if d.UntilHealed || hasFaults && suite.lengthIsFree() && setDuration == 0 {
+			load = min(load, longestLoad) // it ends with its faults, or once the service has caught up
+		}
+		left += load + overhead
 		if hasFaults {
 			left += suite.warmup()
 		}
 	}
 	return left
-}
-
-// expectedLoad returns how long a load will last. If it ends with its faults, or once the service has
-// caught up, its duration is only a limit.
-func expectedLoad(duration time.Duration, endsEarly bool) time.Duration {
-	if endsEarly {
-		return min(duration, longestLoad)
-	}
-	return duration
-}
-
-// loadTime returns how long the job is expected to offer load, including its warm-up.
-func (j Job) loadTime() time.Duration {
-	endsEarly := j.Trial != nil && (j.Trial.Drill.UntilHealed || j.Trial.CatchUp)
-	return j.Profile.Load.Warmup + expectedLoad(j.Profile.Load.Duration, endsEarly)
 }
 
 // notStarted records a drill whose servers did not start, which also cancels the remaining drills.
@@ -224,7 +211,9 @@ func (s *Series) runOnce(ctx context.Context, job Job) Outcome {
 		defer cancel()
 	}
 	o := s.Runner.Run(ctx, job, filepath.Join(s.Dir, job.Name))
-	s.overheads.Add(job.loadTime(), time.Duration(o.Seconds*float64(time.Second)))
+	if job.Trial == nil || !job.Trial.Drill.UntilHealed { // otherwise the length of its load is unknown
+		s.overheads.Add(series.LoadTime(job.Profile), time.Duration(o.Seconds*float64(time.Second)))
+	}
 	if errors.Is(context.Cause(ctx), errTimeout) {
 		o.failOnTimeout()
 	}

@@ -28,8 +28,8 @@ const acceptNoise = "Accept noisy timings"
 
 // answerText is the answer of a command with several runs, in its forms for a terminal.
 type answerText struct {
-	screen func(columns int) result.Screen // without links; nil if there is only the full form
-	full   func(w io.Writer) error         // without links
+	screen func(columns int) terminal.Screen // without links; nil if there is only the full form
+	full   func(w io.Writer) error           // without links
 	next   []series.Next
 	page   string // path of report.html, beside answer.json; "" if the answer was not saved
 }
@@ -67,26 +67,26 @@ const (
 
 // withLinks adds the end of a screen. A command is never cut: if it does not fit, only the full form
 // has it.
-func (t answerText) withLinks(s result.Screen) result.Screen {
-	room := max(minCommandLines, result.ScreenLines-otherLinkLines-strings.Count(s.Text(commandColumns), "\n"))
+func (t answerText) withLinks(s terminal.Screen) terminal.Screen {
+	room := max(minCommandLines, terminal.ScreenLines-otherLinkLines-strings.Count(s.Text(commandColumns), "\n"))
 	details := "add --verbose"
 	if t.page != "" {
 		details = "spillway report " + profile.ShellPath(filepath.Dir(t.page))
 	}
-	links, label := []result.Field{{Label: "Details", Text: details}}, "Next"
+	links, label := []terminal.Field{{Label: "Details", Text: details}}, "Next"
 	for _, n := range t.next {
 		if n.Command == "" {
 			continue
 		}
-		why := result.Field{Label: label, Text: "# " + result.Capitalised(n.Why)}
+		why := terminal.Field{Label: label, Text: "# " + result.Capitalised(n.Why)}
 		if room -= 2 + utf8.RuneCountInString(n.Command)/commandColumns; room < 0 {
 			why.Text += ": see Details"
 			links = append(links, why)
 			break
 		}
-		links, label = append(links, why, result.Field{Text: n.Command}), ""
+		links, label = append(links, why, terminal.Field{Text: n.Command}), ""
 	}
-	s.Links = slices.Concat(links, []result.Field{{Label: "Report", Text: t.page}})
+	s.Links = slices.Concat(links, []terminal.Field{{Label: "Report", Text: t.page}})
 	return s
 }
 

@@ -71,7 +71,7 @@ func worstGates(t *testing.T) map[string]answerText {
 		g := gate.Gate{Policy: gate.Default(), Metrics: must.Get(compare.Parse(paths))(t)}
 		r := must.Get(g.Judge(compare.Side{Runs: troubledRuns(10, 40, 1)}, compare.Side{Runs: runs}, true))(t)
 		r.Caveat = longText
-		texts[name] = answerText{screen: func(columns int) result.Screen { return terminal.GateScreen(r, columns) }}
+		texts[name] = answerText{screen: func(columns int) terminal.Screen { return terminal.GateScreen(r, columns) }}
 	}
 	return texts
 }
@@ -99,7 +99,7 @@ func worstSearch(t *testing.T, loads int) answerText {
 	if err := s.Go(t.Context()); !s.TooBusy() {
 		t.Fatalf("the search ended with %v", err)
 	}
-	return answerText{screen: func(columns int) result.Screen { return terminal.SearchScreen(s, columns) }}
+	return answerText{screen: func(columns int) terminal.Screen { return terminal.SearchScreen(s, columns) }}
 }
 
 // sweepOf runs a sweep over axes of two values each. change modifies the runs of a cell.
@@ -169,7 +169,7 @@ func TestAnswer_fitsAScreen(t *testing.T) {
 					t.Errorf("%s: a line of %d columns in\n%s", word, width, got)
 				}
 			}
-			if lines > result.ScreenLines || !strings.HasPrefix(got, word) || !strings.HasSuffix(got, " "+text.page+"\n") || strings.Contains(got, "\x1b") {
+			if lines > terminal.ScreenLines || !strings.HasPrefix(got, word) || !strings.HasSuffix(got, " "+text.page+"\n") || strings.Contains(got, "\x1b") {
 				t.Errorf("%s, with commands of %d runes: %d lines\n%s", word, runes, lines, got)
 			}
 		}
@@ -233,7 +233,7 @@ func TestReport_printsWhatVerbosePrints(t *testing.T) {
 	} {
 		dir := t.TempDir()
 		_, want, _ := runCommand(t, "", append(args, "--verbose", "-o", dir)...)
-		if _, got, errs := runCommand(t, "", "report", dir); got != want || strings.Count(got, "\n") <= result.ScreenLines/2 {
+		if _, got, errs := runCommand(t, "", "report", dir); got != want || strings.Count(got, "\n") <= terminal.ScreenLines/2 {
 			t.Errorf("%s%s\nwant\n%s", got, errs, want)
 		}
 	}
@@ -251,7 +251,7 @@ func TestScreen_masksSecretsBeforeWrapping(t *testing.T) {
 	secrets, token := &secret.Set{}, strings.Repeat("Zq81LeakMe77", 10)
 	secrets.Add(token)
 	a := &app{stdout: secrets.Documents(&out)}
-	must.Do(t, a.printScreen(result.Screen{Verdict: "PASS", Fields: []result.Field{{Label: "Changed", Text: "argument " + token}}}))
+	must.Do(t, a.printScreen(terminal.Screen{Verdict: "PASS", Fields: []terminal.Field{{Label: "Changed", Text: "argument " + token}}}))
 	if got := out.String(); strings.Contains(got, "LeakMe") || !strings.Contains(got, "argument ") {
 		t.Errorf("the token, or not the text around it, is in\n%s", got)
 	}

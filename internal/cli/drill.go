@@ -15,6 +15,8 @@ import (
 	"spillway/internal/drill/crosscheck"
 	"spillway/internal/fault"
 	"spillway/internal/profile"
+	"spillway/internal/report"
+	"spillway/internal/report/terminal"
 	"spillway/internal/result"
 	"spillway/internal/run"
 	"spillway/profiles"
@@ -145,7 +147,7 @@ func (a *app) drill(cmd *cobra.Command, names []string, f *drillFlags) error {
 	if len(series.Outcomes) == 0 && err != nil {
 		return err // no outcomes to print
 	}
-	err = errors.Join(err, a.printDrills(series.Outcomes, f, func(w io.Writer) error { return drill.Table(w, series.Outcomes) }))
+	err = errors.Join(err, a.printDrills(series.Outcomes, f, func(w io.Writer) error { return terminal.Drills(w, series.Outcomes) }))
 	if f.random > 0 && f.json != "-" {
 		fmt.Fprintln(a.stdout)
 		err = errors.Join(err, series.Coverage.Table(a.stdout))
@@ -255,7 +257,7 @@ func (a *app) appendDrill(jobs []drill.Job, name string, source profile.Source, 
 
 func (a *app) printDrills(outcomes []drill.Outcome, f *drillFlags, asText func(io.Writer) error) error {
 	asJSON := func(w io.Writer) error { return drill.JSON(w, outcomes) }
-	asJUnit := func(w io.Writer) error { return drill.JUnit(w, outcomes) }
+	asJUnit := func(w io.Writer) error { return report.DrillsJUnit(w, outcomes) }
 	if f.json == "-" {
 		return errors.Join(asJSON(a.stdout), writeFile(f.junit, asJUnit))
 	}

@@ -16,6 +16,8 @@ import (
 
 	"spillway/internal/drill"
 	"spillway/internal/profile"
+	"spillway/internal/report"
+	"spillway/internal/report/terminal"
 	"spillway/internal/run"
 	"spillway/internal/stack"
 	"spillway/profiles"
@@ -51,7 +53,7 @@ func (a *app) drillService(cmd *cobra.Command, args []string, f *drillFlags) err
 		return listServiceDrills(a.stdout, drills)
 	}
 	a.warnIgnoredInstances()
-	page := filepath.Join(dir, drill.FilePage)
+	page := filepath.Join(dir, report.FileSuite)
 	if err := run.CheckDir(dir); err != nil {
 		return environmentError(err)
 	}
@@ -73,12 +75,12 @@ func (a *app) drillService(cmd *cobra.Command, args []string, f *drillFlags) err
 	if len(outcomes) == 0 {
 		return err
 	}
-	report := &drill.Report{Name: r.suite.Profile.Name, Drills: outcomes}
-	pageErr := cmp.Or(checkWritable(page), writeFile(page, report.HTML))
+	suite := &drill.Report{Name: r.suite.Profile.Name, Drills: outcomes}
+	pageErr := cmp.Or(checkWritable(page), writeFile(page, bind(report.Suite, suite)))
 	if pageErr == nil {
-		report.Page = page
+		suite.Page = page
 	}
-	return withWriteError(f.exit(ctx, outcomes), errors.Join(err, pageErr, a.printDrills(outcomes, f, report.Text)))
+	return withWriteError(f.exit(ctx, outcomes), errors.Join(err, pageErr, a.printDrills(outcomes, f, bind(terminal.Suite, suite))))
 }
 
 // chooseDrills reads the profile, and returns the drills of --only, or all, in the order of its suite.

@@ -8,6 +8,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"spillway/internal/report"
+	"spillway/internal/report/terminal"
 	"spillway/internal/result"
 	"spillway/internal/result/journal"
 	"spillway/internal/result/stored"
@@ -72,14 +73,14 @@ func explanationOf(res *result.Result, ids []string) (document any, text string,
 		if err != nil {
 			return nil, "", err
 		}
-		text = s.Text(res.Dir)
+		text = terminal.Journal(s, res.Dir)
 		return s, text, nil
 	}
 	e, err := journal.Explain(res, ids[0])
 	if err != nil {
 		return nil, "", err
 	}
-	text = e.Text()
+	text = terminal.Explanation(e)
 	return e, text, nil
 }
 

@@ -9,7 +9,7 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
-	"spillway/internal/result"
+	"spillway/internal/report/terminal"
 )
 
 // Layout of the help, in columns.
@@ -175,7 +175,7 @@ func writeFlags(b *strings.Builder, cmd *cobra.Command) {
 			if f.Shorthand == "" {
 				syntax = "    " + syntax
 			}
-			for _, line := range result.Wrap(flagDescription(f), helpWidth-flagColumn, 0) {
+			for _, line := range terminal.Wrap(flagDescription(f), helpWidth-flagColumn, 0) {
 				fmt.Fprintf(b, "  %-*s %s\n", flagColumn-3, syntax, line)
 				syntax = ""
 			}

@@ -235,7 +235,7 @@ func (a *app) printPlan(ctx context.Context, f *planFlags, pl *planning) error {
 // planText returns the forms of a plan. See plan.Plan.Screen for run.
 func planText(p *plan.Plan, run *result.Result) answerText {
 	return answerText{
-		screen: func(columns int) result.Screen { return terminal.PlanScreen(p, run, columns) },
+		screen: func(columns int) terminal.Screen { return terminal.PlanScreen(p, run, columns) },
 		full:   func(w io.Writer) error { return terminal.Plan(w, p) },
 		next:   p.Next,
 	}

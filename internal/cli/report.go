@@ -17,6 +17,7 @@ import (
 	"spillway/internal/observe/metrics/remotewrite"
 	"spillway/internal/profile"
 	"spillway/internal/report"
+	"spillway/internal/report/terminal"
 	"spillway/internal/result"
 )
 
@@ -204,7 +205,7 @@ func writeText(w io.Writer, _ *reportFlags, runs []*report.Run) error {
 		if i > 0 {
 			fmt.Fprint(w, "\n\n")
 		}
-		if err := result.Summary(w, r.Result); err != nil {
+		if err := terminal.Summary(w, r.Result); err != nil {
 			return err
 		}
 	}

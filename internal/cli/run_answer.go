@@ -8,6 +8,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"spillway/internal/profile"
+	"spillway/internal/report/terminal"
 	"spillway/internal/result"
 	"spillway/internal/result/journal"
 )
@@ -18,14 +19,14 @@ func (a *app) printRun(res *result.Result, f *runFlags, next, dashboard string) 
 		fmt.Fprintln(a.stdout) // below the progress
 	}
 	if f.verbose {
-		err := result.Summary(a.stdout, res)
+		err := terminal.Summary(a.stdout, res)
 		if dashboard != "" {
 			fmt.Fprintln(a.stdout, "Grafana:", dashboard)
 		}
 		return err
 	}
-	s := res.Answer()
-	s.Links = append(slices.Insert(s.Links, min(1, len(s.Links)), result.Field{Label: "Next", Text: next}), result.Field{Label: "Grafana", Text: dashboard})
+	s := terminal.RunScreen(res)
+	s.Links = append(slices.Insert(s.Links, min(1, len(s.Links)), terminal.Field{Label: "Next", Text: next}), terminal.Field{Label: "Grafana", Text: dashboard})
 	return a.printScreen(s)
 }
 

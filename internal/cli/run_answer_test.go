@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"spillway/internal/profile"
+	"spillway/internal/report/terminal"
 	"spillway/internal/result"
 	"spillway/internal/result/journal"
 	"spillway/internal/result/stored"
@@ -68,8 +69,8 @@ func TestAnswer_ofReleasedResults(t *testing.T) {
 		res, err := stored.Read(path)
 		must.Do(t, err)
 		seen++
-		got := res.Answer().Text(80)
-		if !strings.HasPrefix(got, res.Verdict.Word()+"  ") || strings.Count(got, "\n") > result.ScreenLines || !strings.Contains(got, " offered") || strings.Contains(got, "NaN") {
+		got := terminal.RunScreen(res).Text(80)
+		if !strings.HasPrefix(got, res.Verdict.Word()+"  ") || strings.Count(got, "\n") > terminal.ScreenLines || !strings.Contains(got, " offered") || strings.Contains(got, "NaN") {
 			t.Errorf("%s:\n%s", path, got)
 		}
 		return nil

@@ -11,7 +11,7 @@ import (
 
 	"spillway/internal/input/secret"
 	"spillway/internal/profile"
-	"spillway/internal/result"
+	"spillway/internal/report/terminal"
 )
 
 func addVerboseFlag(cmd *cobra.Command, verbose *bool) {
@@ -20,7 +20,7 @@ func addVerboseFlag(cmd *cobra.Command, verbose *bool) {
 
 // printScreen prints a command's answer. Its commands name the program as the user did, if that was
 // a relative path such as bin/spillway.
-func (a *app) printScreen(s result.Screen) error {
+func (a *app) printScreen(s terminal.Screen) error {
 	if masking, ok := a.stdout.(*secret.Writer); ok { // it would not find a secret that was wrapped or cut
 		s.Headline, s.Fields = masking.Redact(s.Headline), slices.Clone(s.Fields)
 		for i := range s.Fields {

@@ -104,7 +104,7 @@ func probeSettings(s *search.Search, p *profile.Profile, tried float64) string {
 // runs.
 func (a *app) printSearch(ctx context.Context, s *search.Series, next []series.Next, f *searchFlags) error {
 	answer, dir := s.Report(next), ""
-	text := answerText{screen: func(columns int) result.Screen { return terminal.SearchScreen(s, columns) }, full: bind(terminal.Search, answer)}
+	text := answerText{screen: func(columns int) terminal.Screen { return terminal.SearchScreen(s, columns) }, full: bind(terminal.Search, answer)}
 	if len(s.Searches[0].Probes) > 0 {
 		dir = s.Dir
 	}

@@ -245,7 +245,7 @@ func (a *app) printSweep(r *sweep.Report, dir string, f *sweepFlags) error {
 }
 
 func sweepText(r *sweep.Report) answerText {
-	return answerText{screen: func(columns int) result.Screen { return terminal.SweepScreen(r, columns) }, full: bind(terminal.Sweep, r), next: r.Next}
+	return answerText{screen: func(columns int) terminal.Screen { return terminal.SweepScreen(r, columns) }, full: bind(terminal.Sweep, r), next: r.Next}
 }
 
 func sweepExit(r *sweep.Report) error {

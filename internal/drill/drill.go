@@ -5,7 +5,6 @@
 package drill
 
 import (
-	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -13,7 +12,6 @@ import (
 	"math"
 	"slices"
 	"strings"
-	"text/tabwriter"
 	"time"
 
 	"spillway/internal/fault"
@@ -58,11 +56,13 @@ type Outcome struct {
 	Details     string           `json:"details,omitempty"`   // command that explains an affected message
 	Reproduce   string           `json:"reproduce,omitempty"` // command that runs the drill alone
 
-	counted     []string         // see result.Result.CountedText
-	missed      bool             // the fault did not hit
-	startedAt   time.Time        // start of the run
-	problems    []result.Problem // why a service failed the drill
-	notMeasured []string         // see result.Result.NotMeasured
+	// Not part of the JSON.
+	StartedAt   time.Time        `json:"-"` // start of the run
+	Problems    []result.Problem `json:"-"` // why a service failed the drill
+	NotMeasured []string         `json:"-"` // see result.Result.NotMeasured
+
+	counted []string // see result.Result.CountedText
+	missed  bool     // the fault did not hit
 }
 
 // MarshalJSON writes the message counts as result.json has them: null if they were not measured.
@@ -70,7 +70,7 @@ func (o Outcome) MarshalJSON() ([]byte, error) {
 	type plain Outcome // the same fields without this method, to avoid recursion
 	var messages json.RawMessage
 	if o.Messages != nil {
-		messages = (&result.Result{Messages: *o.Messages, NotMeasured: o.notMeasured}).MessagesJSON()
+		messages = (&result.Result{Messages: *o.Messages, NotMeasured: o.NotMeasured}).MessagesJSON()
 	}
 	return json.Marshal(struct {
 		plain
@@ -115,8 +115,8 @@ func (o *Outcome) Redact(redact func(string) string) {
 			texts[i] = redact(texts[i])
 		}
 	}
-	for i, p := range o.problems {
-		o.problems[i] = result.Problem{What: redact(p.What), Why: redact(p.Why), Fix: redact(p.Fix)}
+	for i, p := range o.Problems {
+		o.Problems[i] = result.Problem{What: redact(p.What), Why: redact(p.Why), Fix: redact(p.Fix)}
 	}
 	for i := range o.Warnings {
 		o.Warnings[i].Redact(redact)
@@ -139,12 +139,12 @@ func (o *Outcome) RecordPrevious(before *Outcome) {
 
 func (o *Outcome) fillFromResult(res *result.Result) {
 	o.RunID, o.Folder, o.ExitCode, o.Messages = res.Run.ID, res.Dir, res.Run.ExitCode, &res.Messages
-	o.startedAt = res.Run.StartedAt
+	o.StartedAt = res.Run.StartedAt
 	if c := res.Commits(); c != nil && c.Compared {
 		o.Tables = c.Tables
 	}
 	o.counted = res.CountedText()
-	o.Checks, o.notMeasured, o.missed = res.Checks, res.NotMeasured, hasFinding(res, result.CodeFaultWithoutEvidence, result.CodeFaultMissing)
+	o.Checks, o.NotMeasured, o.missed = res.Checks, res.NotMeasured, hasFinding(res, result.CodeFaultWithoutEvidence, result.CodeFaultMissing)
 	for _, f := range res.Faults {
 		for name, value := range f.Evidence {
 			o.Evidence[name] += value
@@ -180,76 +180,18 @@ func missedThresholdText(t result.ThresholdOutcome) string {
 	case t.Observed == nil:
 		return t.Expression + ": " + result.NotMeasured
 	default:
-		return t.Expression + ": observed " + valueText(*t.Observed)
+		return t.Expression + ": observed " + ValueText(*t.Observed)
 	}
 }
 
-// valueText formats x with four significant digits, or as an integer if it is 1000 or more in
+// ValueText formats x with four significant digits, or as an integer if it is 1000 or more in
 // magnitude.
-func valueText(x float64) string {
+func ValueText(x float64) string {
 	if math.Abs(x) >= 1000 {
 		return fmt.Sprintf("%.0f", x)
 	}
 	return fmt.Sprintf("%.4g", x)
 }
-
-// evidenceText summarises the evidence of the faults, followed by the message counts.
-func (o *Outcome) evidenceText() string {
-	var parts []string
-	for name, value := range o.Evidence {
-		parts = append(parts, strings.ReplaceAll(name, "_", " ")+" "+valueText(value))
-	}
-	slices.Sort(parts)
-	if m := o.Messages; m != nil {
-		parts = append(parts, fmt.Sprintf("%d offered, %d applied, %d parked, %d duplicates absorbed", m.Offered, m.Applied, m.Parked, m.DuplicateDeliveries))
-		if !slices.Contains(o.notMeasured, "messages.lost") {
-			parts = append(parts, fmt.Sprintf("%d lost", m.Lost))
-		}
-		if m.Lost > 0 && o.Status == Pass {
-			parts = append(parts, "which this drill expects")
-		}
-	}
-	return strings.Join(parts, ", ") + result.NotChecked(o.Checks.Unchecked())
-}
-
-// Table writes the outcomes as a text table.
-func Table(w io.Writer, all []Outcome) error {
-	t := tabwriter.NewWriter(w, 0, 0, 2, ' ', 0)
-	fmt.Fprintln(t, "drill\toutcome\tseconds\tevidence")
-	for i := range all {
-		o := &all[i]
-		fmt.Fprintf(t, "%s\t%s\t%.1f\t%s\n", o.Name, o.statusText(), o.Seconds, o.evidenceText())
-		for _, line := range slices.Concat(o.Reasons, o.earlierAttemptLines(), o.Notes) {
-			fmt.Fprintf(t, "\t\t\t  %s\n", plain(line))
-		}
-	}
-	return t.Flush()
-}
-
-// statusText returns the status, with the attempt number if it was not the first.
-func (o *Outcome) statusText() string {
-	if o.Attempts > 1 {
-		return fmt.Sprintf("%s (attempt %d)", o.Status, o.Attempts)
-	}
-	return string(o.Status)
-}
-
-// earlierAttemptLines describes the earlier attempts, one per line.
-func (o *Outcome) earlierAttemptLines() []string {
-	all := make([]string, len(o.Earlier))
-	for i, summary := range o.Earlier {
-		all[i] = fmt.Sprintf("attempt %d %s", i+1, summary)
-	}
-	return all
-}
-
-// commands returns the follow-up commands of a drill.
-func (o *Outcome) commands() []string {
-	return slices.DeleteFunc([]string{o.Details, o.Reproduce}, func(command string) bool { return command == "" })
-}
-
-// plain puts a server's text on one line, and removes terminal control characters.
-func plain(text string) string { return result.Plain(strings.ReplaceAll(text, "\n", " ")) }
 
 // JSON writes the outcomes as JSON.
 func JSON(w io.Writer, all []Outcome) error {
@@ -259,22 +201,4 @@ func JSON(w io.Writer, all []Outcome) error {
 		Schema string    `json:"schema"`
 		Drills []Outcome `json:"drills"`
 	}{"spillway.drills/1", all})
-}
-
-// JUnit writes the outcomes as JUnit XML.
-func JUnit(w io.Writer, all []Outcome) error {
-	s := result.Suite{Name: "spillway drill"}
-	for i := range all {
-		o := &all[i]
-		c := result.Case{Name: o.Name, Class: "spillway.drill", Seconds: o.Seconds, Output: plain(strings.Join(slices.Concat(o.earlierAttemptLines(), []string{cmp.Or(o.Summary, o.evidenceText())}, o.Notes, o.commands()), "; "))}
-		why := cmp.Or(plain(strings.Join(o.Reasons, "; ")), string(o.Status))
-		switch o.Status {
-		case Skipped:
-			c.Skipped = &result.Reason{Message: why}
-		case Fail, Inconclusive:
-			c.Failure = &result.Reason{Message: why}
-		}
-		s.Cases = append(s.Cases, c)
-	}
-	return result.WriteJUnit(w, s)
 }

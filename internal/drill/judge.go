@@ -242,7 +242,7 @@ func (j *Judgement) Apply(o *Outcome) {
 			o.Remedies = append(o.Remedies, remedy)
 		}
 	}
-	o.Warnings, o.Checks, o.missed, o.problems = j.Warnings, j.Checks, j.missed, j.problems
+	o.Warnings, o.Checks, o.missed, o.Problems = j.Warnings, j.Checks, j.missed, j.problems
 	switch {
 	case j.Status == Pass:
 	case j.Status == Fail && o.ExitCode != result.ExitBroken:

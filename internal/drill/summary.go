@@ -2,8 +2,6 @@ package drill
 
 import (
 	"cmp"
-	"fmt"
-	"io"
 	"slices"
 	"strings"
 
@@ -101,61 +99,5 @@ func (r *Report) Warnings() (messages []string) {
 	return messages
 }
 
-// Word returns the status as it is displayed.
-func (s Status) Word() string {
-	return map[Status]string{Pass: "pass", Fail: "FAIL", Inconclusive: "????", Skipped: "skip"}[s]
-}
-
 // Line returns what the drill showed, or why it did not pass.
 func (o *Outcome) Line() string { return cmp.Or(o.Summary, strings.Join(o.Reasons, "; ")) }
-
-// Text writes the report for a terminal.
-func (r *Report) Text(w io.Writer) error {
-	var b strings.Builder
-	fmt.Fprintf(&b, "%s  %s: %s\n\n", r.Verdict().Word(), plain(r.Name), r.Headline())
-	width := 0
-	for i := range r.Drills {
-		width = max(width, len(r.Drills[i].Title))
-	}
-	for i := range r.Drills {
-		o := &r.Drills[i]
-		fmt.Fprintf(&b, "  %s  %-*s  %s\n", o.Status.Word(), width, o.Title, plain(o.Line()))
-		for _, note := range slices.Concat(o.earlierAttemptLines(), o.Notes) {
-			fmt.Fprintf(&b, "        %-*s  %s\n", width, "", plain(note))
-		}
-	}
-	if footer := r.footer(); len(footer) > 0 {
-		fmt.Fprintf(&b, "\n  %s\n", strings.Join(footer, "\n  "))
-	}
-	_, err := io.WriteString(w, b.String())
-	return err
-}
-
-// footer returns each distinct remedy and warning, and the commands for the first failed drill, or
-// else for the first inconclusive one.
-func (r *Report) footer() (lines []string) {
-	add := func(label string, texts ...string) {
-		for _, text := range texts {
-			if line := fmt.Sprintf("%-11s %s", label+":", plain(text)); text != "" && !slices.Contains(lines, line) {
-				lines = append(lines, line)
-			}
-		}
-	}
-	for i := range r.Drills {
-		add("Fix", r.Drills[i].Remedies...)
-	}
-	add("Covered", r.Covered())
-	for _, c := range Unchecked(r.Drills) {
-		add("Unchecked", c.Name+": "+c.Evidence)
-	}
-	add("Warning", r.Warnings()...)
-	for _, status := range []Status{Fail, Inconclusive} {
-		if i := slices.IndexFunc(r.Drills, func(o Outcome) bool { return o.Status == status }); i >= 0 {
-			add("Details", r.Drills[i].Details)
-			add("Reproduce", r.Drills[i].Reproduce)
-			break
-		}
-	}
-	add("Report", r.Page)
-	return lines
-}

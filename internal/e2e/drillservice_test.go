@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"spillway/internal/drill"
+	"spillway/internal/report"
 	"spillway/internal/testutil/must"
 )
 
@@ -34,7 +35,7 @@ func TestDrill_passesOnHealthyService(t *testing.T) {
 	t.Parallel()
 	long(t)
 	outcomes, dir := drillExample(t, sharedServers(t).env(), 0, nil, "--only", "crash-before-ack,broker-restart,retry-queue-unavailable")
-	page := string(must.Get(os.ReadFile(filepath.Join(dir, drill.FilePage)))(t))
+	page := string(must.Get(os.ReadFile(filepath.Join(dir, report.FileSuite)))(t))
 	for i, want := range []drill.Status{drill.Pass, drill.Skipped, drill.Pass} { // the broker is given by address
 		o := outcomes[i]
 		_, err := os.Stat(filepath.Join(dir, o.Name, "report.html"))

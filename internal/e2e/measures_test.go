@@ -8,6 +8,7 @@ import (
 	"strings"
 	"testing"
 
+	"spillway/internal/report/terminal"
 	"spillway/internal/result"
 	"spillway/internal/testutil/must"
 )
@@ -34,7 +35,7 @@ func TestFourMeasuresAgree(t *testing.T) {
 	for _, m := range result.Measures() {
 		wants = append(wants, strings.Replace(m.Text(r.Result), "messages/s", "msg/s", 1))
 	}
-	if strings.Count(screen, "\n") > result.ScreenLines {
+	if strings.Count(screen, "\n") > terminal.ScreenLines {
 		t.Errorf("the answer does not fit a screen:\n%s", screen)
 	}
 	for _, want := range wants {

@@ -15,6 +15,7 @@ import (
 	"testing"
 	"time"
 
+	"spillway/internal/report/terminal"
 	"spillway/internal/result"
 	"spillway/internal/result/stored"
 	"spillway/internal/testutil/must"
@@ -219,7 +220,7 @@ func readRun(t *testing.T, end exitResult, dir string, want int) run {
 	if strings.Contains(end.output(), "starting the load with ") {
 		t.Errorf("the load waited for connections that nobody makes:\n%s", end.output())
 	}
-	if answer := res.Answer().Text(80); strings.Count(answer, "\n") > result.ScreenLines || !strings.HasPrefix(answer, res.Verdict.Word()+"  ") {
+	if answer := terminal.RunScreen(res).Text(80); strings.Count(answer, "\n") > terminal.ScreenLines || !strings.HasPrefix(answer, res.Verdict.Word()+"  ") {
 		t.Errorf("the answer does not start with the verdict, or does not fit a screen:\n%s", answer)
 	}
 	return run{end, dir, res}

@@ -2,29 +2,104 @@ package report
 
 import (
 	"cmp"
+	"encoding/xml"
 	"fmt"
 	"io"
+	"slices"
+	"strings"
 
 	"spillway/internal/analysis/gate"
+	"spillway/internal/drill"
+	"spillway/internal/report/table"
 	"spillway/internal/result"
 )
 
 // GateJUnit writes a test case for each check. Undecided checks are failures.
 func GateJUnit(w io.Writer, r *gate.Report) error {
-	s := result.Suite{Name: "spillway gate " + result.Plain(r.Name)}
+	s := junitSuite{Name: "spillway gate " + result.Plain(r.Name)}
 	for _, c := range r.Checks {
-		testCase := result.Case{Name: result.Plain(c.Name), Class: "spillway.gate"}
+		testCase := junitCase{Name: result.Plain(c.Name), Class: "spillway.gate"}
 		switch why := result.Plain(fmt.Sprintf("%s: %s", c.Status, cmp.Or(c.Reason, "not judged"))); c.Status {
 		case gate.Pass:
 		case gate.Noisy, gate.Unknown, gate.Info, gate.Accepted:
-			testCase.Skipped = &result.Reason{Message: why}
+			testCase.Skipped = &junitReason{Message: why}
 		default:
-			testCase.Failure = &result.Reason{Message: why}
+			testCase.Failure = &junitReason{Message: why}
 		}
 		if c.Row != nil && c.Row.NoData == "" {
 			testCase.Output = fmt.Sprintf("baseline %g, candidate %g, worse by %s, allowed %s", c.Row.A, c.Row.B, c.Change(), c.FormatShare(c.Allowed))
 		}
 		s.Cases = append(s.Cases, testCase)
 	}
-	return result.WriteJUnit(w, s)
+	return writeJUnit(w, s)
+}
+
+// junitSuite is a JUnit XML test suite. writeJUnit fills in the counts.
+type junitSuite struct {
+	XMLName  xml.Name    `xml:"testsuite"`
+	Name     string      `xml:"name,attr"`
+	Tests    int         `xml:"tests,attr"`
+	Failures int         `xml:"failures,attr"`
+	Skipped  int         `xml:"skipped,attr"`
+	Seconds  float64     `xml:"time,attr"`
+	Cases    []junitCase `xml:"testcase"`
+}
+
+// junitCase is a JUnit test case. Failure and Skipped are nil for a pass. The caller must escape control
+// characters in untrusted text.
+type junitCase struct {
+	Name    string       `xml:"name,attr"`
+	Class   string       `xml:"classname,attr"`
+	Seconds float64      `xml:"time,attr"`
+	Failure *junitReason `xml:"failure"`
+	Skipped *junitReason `xml:"skipped"`
+	Output  string       `xml:"system-out,omitempty"`
+}
+
+// junitReason explains why a case failed or was skipped.
+type junitReason struct {
+	Message string `xml:"message,attr"`
+}
+
+// writeJUnit computes the counts of a suite and writes it to w.
+func writeJUnit(w io.Writer, s junitSuite) error {
+	s.Tests = len(s.Cases)
+	for _, c := range s.Cases {
+		s.Seconds += c.Seconds
+		if c.Failure != nil {
+			s.Failures++
+		}
+		if c.Skipped != nil {
+			s.Skipped++
+		}
+	}
+	data, err := xml.MarshalIndent(s, "", "  ")
+	if err != nil {
+		return err
+	}
+	_, err = io.WriteString(w, xml.Header+string(data)+"\n")
+	return err
+}
+
+// drillCommands returns the follow-up commands of a drill.
+func drillCommands(o *drill.Outcome) []string {
+	return slices.DeleteFunc([]string{o.Details, o.Reproduce}, func(command string) bool { return command == "" })
+}
+
+// DrillsJUnit writes the outcomes as JUnit XML.
+func DrillsJUnit(w io.Writer, all []drill.Outcome) error {
+	s := junitSuite{Name: "spillway drill"}
+	for i := range all {
+		o := &all[i]
+		c := junitCase{Name: o.Name, Class: "spillway.drill", Seconds: o.Seconds, Output: table.OneLine(strings.Join(slices.Concat(table.EarlierAttempts(o), []string{cmp.Or(o.Summary, table.DrillEvidence(o))}, o.Notes, drillCommands(o)), "; "))}
+		why := cmp.Or(table.OneLine(strings.Join(o.Reasons, "; ")), string(o.Status))
+		switch o.Status {
+		case drill.Skipped:
+			c.Skipped = &junitReason{Message: why}
+		case drill.Fail, drill.Inconclusive:
+			c.Failure = &junitReason{Message: why}
+		}
+		s.Cases = append(s.Cases, c)
+	}
+	return writeJUnit(w, s)
 }

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"slices"
+	"strconv"
 	"strings"
 
 	"spillway/internal/analysis/format"
@@ -21,15 +22,15 @@ func Markdown(w io.Writer, runs ...*Run) error {
 	var b strings.Builder
 	for _, r := range runs {
 		lead := LeadOf(r.Result)
-		b.WriteString("**" + r.Result.Verdict.Word() + "** " + result.EscapeMarkdown(r.Result.Run.Name+": "+lead.Headline) + "  \n")
+		b.WriteString("**" + r.Result.Verdict.Word() + "** " + escapeMarkdown(r.Result.Run.Name+": "+lead.Headline) + "  \n")
 		for _, n := range slices.Concat(lead.Problems, lead.Notes) {
-			b.WriteString("- **" + n.Label + ":** " + result.EscapeMarkdown(n.Text) + "\n")
+			b.WriteString("- **" + n.Label + ":** " + escapeMarkdown(n.Text) + "\n")
 		}
 		b.WriteString("\n")
 	}
 	b.WriteString("|  |")
 	for i, r := range runs {
-		b.WriteString(" " + result.EscapeMarkdown(r.Result.Run.ID) + " |")
+		b.WriteString(" " + escapeMarkdown(r.Result.Run.ID) + " |")
 		if i > 0 {
 			b.WriteString(" difference |")
 		}
@@ -37,9 +38,9 @@ func Markdown(w io.Writer, runs ...*Run) error {
 	b.WriteString("\n|---|" + strings.Repeat("--:|", max(0, 2*len(runs)-1)) + "\n")
 	figures, unmeasured := figureRows(runs)
 	for _, row := range append(padDifferenceColumns(environmentDiffs(runs)), figures...) {
-		b.WriteString("| " + result.EscapeMarkdown(row.Name) + " |")
+		b.WriteString("| " + escapeMarkdown(row.Name) + " |")
 		for _, cell := range row.Cells {
-			b.WriteString(" " + result.EscapeMarkdown(cell) + " |")
+			b.WriteString(" " + escapeMarkdown(cell) + " |")
 		}
 		b.WriteString("\n")
 	}
@@ -113,13 +114,13 @@ func walk(path string, v any, visit func(path string, value any)) {
 func GateMarkdown(w io.Writer, r *gate.Report) error {
 	var b strings.Builder
 	a := r.Answer("")
-	fmt.Fprintf(&b, "**%s**\n", result.EscapeMarkdown(format.Names(a.Headline)))
+	fmt.Fprintf(&b, "**%s**\n", escapeMarkdown(format.Names(a.Headline)))
 	if a.Certainty != "" {
-		fmt.Fprintf(&b, "\n%s\n", result.EscapeMarkdown(format.Names(a.Certainty)))
+		fmt.Fprintf(&b, "\n%s\n", escapeMarkdown(format.Names(a.Certainty)))
 	}
 	for i, row := range table.Gate(a) {
 		for k := range row {
-			row[k] = result.EscapeMarkdown(row[k])
+			row[k] = escapeMarkdown(row[k])
 		}
 		if i == 0 {
 			fmt.Fprintf(&b, "\n| %s |\n|---|%s\n", strings.Join(row, " | "), strings.Repeat("---:|", len(row)-1))
@@ -131,8 +132,25 @@ func GateMarkdown(w io.Writer, r *gate.Report) error {
 		fmt.Fprintln(&b)
 	}
 	for _, note := range a.Notes {
-		fmt.Fprintf(&b, "- %s\n", result.EscapeMarkdown(format.Names(note)))
+		fmt.Fprintf(&b, "- %s\n", escapeMarkdown(format.Names(note)))
 	}
 	_, err := io.WriteString(w, b.String())
 	return err
+}
+
+// escapeMarkdown escapes text so that it renders literally, without markup, HTML, mentions or issue
+// links.
+func escapeMarkdown(text string) string {
+	var b strings.Builder
+	for _, c := range result.Plain(text) {
+		switch {
+		case strings.ContainsRune("\\`*_{}[]|~$", c):
+			b.WriteString("\\" + string(c))
+		case strings.ContainsRune("<>&@#:", c):
+			b.WriteString("&#" + strconv.Itoa(int(c)) + ";") // a backslash does not keep GitHub from linking
+		default:
+			b.WriteRune(c)
+		}
+	}
+	return b.String()
 }

@@ -143,7 +143,7 @@ func markdownStages(b *strings.Builder, runs []*Run) {
 	for i, r := range runs {
 		v := stagesOf(r.Result)
 		if v == nil {
-			b.WriteString("\n" + result.EscapeMarkdown(r.Result.Run.ID) + ": " + noStagesText + "\n")
+			b.WriteString("\n" + escapeMarkdown(r.Result.Run.ID) + ": " + noStagesText + "\n")
 			continue
 		}
 		for _, s := range v.Stages {
@@ -204,13 +204,13 @@ func (c sparseTable) markdown(b *strings.Builder, title string, runs []*Run, mis
 	}
 	b.WriteString("\n| " + title + " |")
 	for _, r := range runs {
-		b.WriteString(" " + result.EscapeMarkdown(r.Result.Run.ID) + " |")
+		b.WriteString(" " + escapeMarkdown(r.Result.Run.ID) + " |")
 	}
 	b.WriteString("\n|---|" + strings.Repeat("---|", len(runs)) + "\n")
 	for _, row := range c {
-		b.WriteString("| " + result.EscapeMarkdown(row.name) + " |")
+		b.WriteString("| " + escapeMarkdown(row.name) + " |")
 		for i, r := range runs {
-			b.WriteString(" " + result.EscapeMarkdown(cmp.Or(row.cells[i], missing(r.Result))) + " |")
+			b.WriteString(" " + escapeMarkdown(cmp.Or(row.cells[i], missing(r.Result))) + " |")
 		}
 		b.WriteString("\n")
 	}

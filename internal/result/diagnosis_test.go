@@ -1,6 +1,7 @@
 package result
 
 import (
+	"reflect"
 	"slices"
 	"testing"
 )
@@ -52,5 +53,32 @@ func TestDiagnoses(t *testing.T) {
 	}
 	if loop.Headline() != "3 looped: no limit" || loop.Remedy() != "add one; or two" {
 		t.Errorf("headline %q, remedy %q", loop.Headline(), loop.Remedy())
+	}
+}
+
+func TestProblems(t *testing.T) {
+	t.Parallel()
+	r := sample()
+	r.Verdict, r.Messages.DuplicateEffects, r.Messages.Lost, r.Thresholds[0].OK = Fail, 1, 7, false
+	r.Findings = []Finding{
+		{Severity: Error, Code: "lost", What: "lost: 7, allowed 0", Detail: "x-seq [1]"}, {Severity: Error, Code: "duplicate-effects", What: "duplicates: 1, allowed 0", Detail: "x-seq [2]"},
+		{Severity: Error, Code: "order-violations", What: "3 events were out of sequence", Detail: "x-seq [3]"}, {Severity: Error, Code: "threads-waited", What: "threads waited", Fix: "stop it"},
+		{Severity: Error, Code: "gc-pauses", What: "pauses"}, {Severity: Error, Code: "out-of-time", What: "--max-time expired", Fix: "raise it"}, {Severity: Error, Code: CodeThreshold, What: "it does not hold"},
+		{Severity: Error, Code: CodeAutoAck, What: "7 messages were lost", Why: "auto-ack", Fix: "ack by hand"}, {Severity: Warning, Code: CodeNotIdempotent, What: "allowed", Why: "yes", Fix: "nothing"},
+	}
+	want := []Problem{
+		{"7 messages were lost", "auto-ack", "ack by hand"},
+		{"1 message was applied twice", "", "record the message id under a unique key in the transaction of the effect"},
+		{What: "3 events were out of sequence"},
+		{"timings and rates cannot be trusted", "threads waited (and 1 more)", ""},
+		{"--max-time expired", "", "raise it"},
+		{What: "threshold latency_seconds.confirm.p99<50ms was missed: 12.3 ms"},
+	}
+	if got := r.Problems(); !reflect.DeepEqual(got, want) {
+		t.Errorf("got  %q\nwant %q", got, want)
+	}
+	r.Run.ExitCode = ExitBroken
+	if got, want := r.FirstError(), "7 messages were lost: auto-ack; ack by hand"; got != want {
+		t.Errorf("the first error is %q, want %q", got, want)
 	}
 }

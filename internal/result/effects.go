@@ -61,7 +61,7 @@ func (r *Result) EffectsText() (text string) {
 		if e.Unnamed > 0 {
 			noun += " (and " + CountText(e.Unnamed) + " about no message)"
 		}
-		text = joined(", ", text, CountText(e.Total)+" "+noun)
+		text = Joined(", ", text, CountText(e.Total)+" "+noun)
 	}
 	return text
 }

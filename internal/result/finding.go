@@ -37,13 +37,13 @@ func (f *Finding) WithFix(format string, args ...any) *Finding {
 
 // WithDetail adds to the further evidence, and returns f.
 func (f *Finding) WithDetail(format string, args ...any) *Finding {
-	f.Detail = joined("; ", f.Detail, fmt.Sprintf(format, args...))
+	f.Detail = Joined("; ", f.Detail, fmt.Sprintf(format, args...))
 	return f
 }
 
 // Headline returns what happened, and why.
 func (f Finding) Headline() string {
-	headline := joined(": ", f.What, f.Why)
+	headline := Joined(": ", f.What, f.Why)
 	if f.Fix == "" {
 		return headline
 	}
@@ -55,11 +55,11 @@ func (f Finding) Remedy() string {
 	if f.Fix == "" {
 		return ""
 	}
-	return joined("; ", f.Fix, f.OrFix, f.Detail)
+	return Joined("; ", f.Fix, f.OrFix, f.Detail)
 }
 
 // Message returns the whole finding as one line. It is "" for the zero value.
-func (f Finding) Message() string { return joined("; ", f.Headline(), f.Fix, f.OrFix, f.Detail) }
+func (f Finding) Message() string { return Joined("; ", f.Headline(), f.Fix, f.OrFix, f.Detail) }
 
 // Redact replaces each text with its masked form.
 func (f *Finding) Redact(mask func(string) string) {

@@ -4,7 +4,7 @@ import "slices"
 
 // Shares of the machine's CPU time that other programs used.
 const (
-	minOthersShare   = 0.25 // they are named as a cause: half a CPU out of two
+	MinOthersShare   = 0.25 // they are named as a cause: half a CPU out of two
 	noisyOthersShare = 0.5  // they slow the servers, even if spillway itself was on time
 )
 
@@ -12,10 +12,10 @@ const (
 // that. With expect.busy_machine, such a run can pass.
 func (r *Result) Noise() string {
 	issues := slices.DeleteFunc(slices.Clone(r.Findings), func(f Finding) bool { return !f.IsHostIssue() })
-	others := r.others(minOthersShare)
+	others := r.OthersText(MinOthersShare)
 	switch {
 	case len(issues) == 0:
-		return r.others(noisyOthersShare)
+		return r.OthersText(noisyOthersShare)
 	case others == "":
 		return issues[0].Headline() + andMore(len(issues)-1)
 	default:
@@ -23,8 +23,8 @@ func (r *Result) Noise() string {
 	}
 }
 
-// others describes the CPU time of other programs, if it reached a share.
-func (r *Result) others(minShare float64) string {
+// OthersText describes the CPU time of other programs, if it reached a share.
+func (r *Result) OthersText(minShare float64) string {
 	if share := r.Process.OthersShareOfMachine; share != nil && *share >= minShare {
 		return "other programs used " + PercentText(*share) + " of the CPU time"
 	}
@@ -37,7 +37,7 @@ func (r *Result) Advice() string {
 		return ""
 	}
 	advice := "rerun when the machine is less busy, or at a lower rate"
-	if r.others(minOthersShare) != "" {
+	if r.OthersText(MinOthersShare) != "" {
 		advice = "stop the other programs, and rerun"
 	} else if r.InvalidOnlyByCPUSteal() {
 		advice = "rerun, or use a machine with dedicated CPUs"

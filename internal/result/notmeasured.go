@@ -50,19 +50,3 @@ func (r *Result) encodeAt(out *bytes.Buffer, v reflect.Value, path string) error
 	out.WriteString("}")
 	return nil
 }
-
-// traffic prints the counts of publishes, deliveries and retries. They come from the events of the
-// producer and the workers, not from the audit, so some may not have been measured.
-func (s *summary) traffic() {
-	m := &s.r.Messages
-	s.printf("  %s publishes (%s republished), ", CountText(m.Publishes), CountText(m.Republished))
-	switch {
-	case !s.r.Known("messages.delivered"):
-		s.printf("deliveries and retries %s\n", NotMeasured)
-	case !s.r.Known("messages.duplicate_deliveries"):
-		s.printf("%s deliveries (%s redelivered), %s retries through the broker\n", CountText(m.Delivered), CountText(m.Redelivered), CountText(m.RetriesScheduled))
-	default:
-		s.printf("%s deliveries (%s redelivered), %s duplicates absorbed, %s retries\n",
-			CountText(m.Delivered), CountText(m.Redelivered), CountText(m.DuplicateDeliveries), CountText(m.RetriesScheduled))
-	}
-}

@@ -225,7 +225,7 @@ func (r *Result) Interrupted() bool {
 // guarantee, whose finding lists message ids, it returns the first of Problems.
 func (r *Result) FirstError() string {
 	if problems := r.Problems(); r.BrokeGuarantee() && len(problems) > 0 {
-		return joined("; ", joined(": ", problems[0].What, problems[0].Why), problems[0].Fix)
+		return Joined("; ", Joined(": ", problems[0].What, problems[0].Why), problems[0].Fix)
 	}
 	for _, f := range r.Findings {
 		if f.Severity == Error {

@@ -271,3 +271,27 @@ func TestRead_doesNotAliasBuffer(t *testing.T) {
 
 // noChecks is a Checker for tests that read no checks.
 func noChecks(*Result, *profile.Profile) Checks { return nil }
+
+func TestThreshold_takesSizeForBytes(t *testing.T) {
+	t.Parallel()
+	for text, want := range map[string]float64{"service.memory_peak_bytes<200MiB": 200 << 20, "service.memory_growth_bytes_per_message<100kB": 1e5} {
+		if got := must.Get(profile.ParseThreshold(text))(t); got.Value != want {
+			t.Errorf("%s has the limit %v, want %v", text, got.Value, want)
+		}
+	}
+	if _, err := profile.ParseThreshold("messages.parked<1kB"); err == nil {
+		t.Error("a count accepts a size")
+	}
+}
+
+func TestRead_masksStoredSecrets(t *testing.T) {
+	t.Parallel()
+	r, dir := sample(), t.TempDir()
+	const address = "mysql://app:hunter2@db"
+	r.Profile = []byte(`{"service": {"env": {"DB": "` + address + `"}}}`)
+	r.Run.Labels["db"], r.Findings[0].What = address, "the service said "+address
+	must.Do(t, Write(dir, r))
+	if read := string(must.Get(json.Marshal(must.Get(ReadWith(dir, noChecks))(t)))(t)); strings.Count(read, "app:xxxxx@db") != 3 {
+		t.Errorf("want three masked addresses in %s", read)
+	}
+}

@@ -5,7 +5,7 @@ import "strings"
 // Sentence returns the first line of the summary: why the run failed, what happened to the
 // messages, how many are parked, and what was not checked.
 func (r *Result) Sentence() string {
-	account, reason := r.accountSentence(), r.reason()
+	account, reason := r.AccountSentence(), r.reason()
 	switch {
 	case reason == "":
 	case r.Verdict == Fail:
@@ -13,12 +13,12 @@ func (r *Result) Sentence() string {
 	default:
 		account += ": " + reason
 	}
-	return account + "; " + r.parkedSentence() + NotChecked(r.Unchecked())
+	return account + "; " + r.ParkedSentence() + NotChecked(r.Unchecked())
 }
 
-// parkedSentence counts the parked messages. With a fault, valid messages (those not made invalid
+// ParkedSentence counts the parked messages. With a fault, valid messages (those not made invalid
 // on purpose) may be parked without failing the run, so their number is shown too.
-func (r *Result) parkedSentence() string {
+func (r *Result) ParkedSentence() string {
 	m := &r.Messages
 	parked := CountText(m.Parked) + " parked"
 	if m.NotAudited > 0 { // some unaudited messages may be parked
@@ -30,10 +30,10 @@ func (r *Result) parkedSentence() string {
 	return parked
 }
 
-// accountSentence states the most important fact about the message counts, and then what cannot be
+// AccountSentence states the most important fact about the message counts, and then what cannot be
 // trusted.
-func (r *Result) accountSentence() string {
-	accounted, complete := r.countSentence()
+func (r *Result) AccountSentence() string {
+	accounted, complete := r.CountSentence()
 	switch {
 	case !complete:
 		return accounted
@@ -43,16 +43,16 @@ func (r *Result) accountSentence() string {
 		return accounted
 	case r.InvalidOnlyByHost():
 		return accounted + ", but timings and rates cannot be trusted"
-	case r.Verdict == Invalid && r.countsValid():
+	case r.Verdict == Invalid && r.CountsValid():
 		return accounted + ", but the measurement cannot be trusted"
 	default:
 		return "the measurement cannot be trusted"
 	}
 }
 
-// countSentence states the most important fact about the message counts. complete is false if that
+// CountSentence states the most important fact about the message counts. complete is false if that
 // is a violation or a gap in the audit.
-func (r *Result) countSentence() (text string, complete bool) {
+func (r *Result) CountSentence() (text string, complete bool) {
 	m := &r.Messages
 	var broken []string
 	for _, v := range []struct {
@@ -97,8 +97,8 @@ func (r *Result) consumers() string {
 	return "workers"
 }
 
-// countsValid reports whether messages were offered and no finding disputes their counts.
-func (r *Result) countsValid() bool {
+// CountsValid reports whether messages were offered and no finding disputes their counts.
+func (r *Result) CountsValid() bool {
 	_, disputed := r.FindingMessage(CodeAccount)
 	return r.Messages.Offered > 0 && !disputed
 }

@@ -30,11 +30,11 @@ func Comparison(w io.Writer, s compare.Summary) error {
 	}
 	fmt.Fprintf(&b, "A  %s, %s\nB  %s, %s\n", result.Plain(s.A.Name), result.RunsText(len(s.A.Dirs)), result.Plain(s.B.Name), result.RunsText(len(s.B.Dirs)))
 	if len(s.Rows) > 0 {
-		fmt.Fprintf(&b, "\n%s\n", strings.Join(result.AlignTable(comparisonTable(s)), "\n"))
+		fmt.Fprintf(&b, "\n%s\n", strings.Join(alignTable(comparisonTable(s)), "\n"))
 		fmt.Fprintf(&b, "\n  Values are medians, and the change is shown with its %s. p is from the %s, Holm-adjusted. ~ means not significant.\n", result.Plain(s.Interval), test)
 	}
-	result.WriteList(&b, "Settings that differ", s.Settings)
-	result.WriteList(&b, "Warnings", format.AllNames(s.Warnings))
+	writeList(&b, "Settings that differ", s.Settings)
+	writeList(&b, "Warnings", format.AllNames(s.Warnings))
 	if len(s.Absent) > 0 {
 		fmt.Fprintf(&b, "\nNo run has %s.\n", strings.Join(format.AllNames(s.Absent), ", "))
 	}

@@ -7,7 +7,6 @@ import (
 
 	"spillway/internal/analysis/compare"
 	"spillway/internal/analysis/format"
-	"spillway/internal/result"
 )
 
 // Limits of a screen's parts, in runes.
@@ -21,7 +20,7 @@ const (
 // line. It returns nil if there is only the header. The screen keeps up to minRows of the table if
 // it is full. If the table is too wide for the terminal's columns (0 for a pipe), the optional
 // columns are dropped in the given order, and then the longest cells are cut.
-func tableFields(rows [][]string, minRows, columns int, optional ...int) []result.Field {
+func tableFields(rows [][]string, minRows, columns int, optional ...int) []Field {
 	if len(rows) < 2 {
 		return nil
 	}
@@ -33,7 +32,7 @@ func tableFields(rows [][]string, minRows, columns int, optional ...int) []resul
 	for cell := tableColumns / 2; cell >= minCell && longest(lines) > width; cell-- {
 		lines = aligned(rows, optional, cell)
 	}
-	return []result.Field{{Table: lines, Lines: 1 + minRows}, {Table: []string{""}, Lines: 1}}
+	return []Field{{Table: lines, Lines: 1 + minRows}, {Table: []string{""}, Lines: 1}}
 }
 
 // aligned formats a table without some columns, and with cells of at most maxCell runes.
@@ -42,11 +41,11 @@ func aligned(rows [][]string, without []int, maxCell int) []string {
 	for i, row := range rows {
 		for k, cell := range row {
 			if !slices.Contains(without, k) {
-				kept[i] = append(kept[i], result.Clip(cell, maxCell))
+				kept[i] = append(kept[i], clip(cell, maxCell))
 			}
 		}
 	}
-	return result.AlignTable(kept)
+	return alignTable(kept)
 }
 
 func longest(lines []string) (n int) {
@@ -57,18 +56,18 @@ func longest(lines []string) (n int) {
 }
 
 // listField returns a field that joins the non-empty items. It is left out of a screen without any.
-func listField(label string, lines int, items ...string) result.Field {
-	return result.Field{Label: label, Text: format.Clauses(items...), Lines: lines}
+func listField(label string, lines int, items ...string) Field {
+	return Field{Label: label, Text: format.Clauses(items...), Lines: lines}
 }
 
 // busyFields returns the cause for a screen, and the remedy if the answer is undecided.
-func busyFields(b compare.Busy, undecided bool) []result.Field {
+func busyFields(b compare.Busy, undecided bool) []Field {
 	if b.Noisy == 0 {
 		return nil
 	}
-	rows := []result.Field{{Label: "Machine", Text: "timings are " + b.Text(), Lines: 4}}
+	rows := []Field{{Label: "Machine", Text: "timings are " + b.Text(), Lines: 4}}
 	if undecided {
-		rows = append(rows, result.Field{Label: "Fix", Text: b.Remedy(), Lines: 4})
+		rows = append(rows, Field{Label: "Fix", Text: b.Remedy(), Lines: 4})
 	}
 	return rows
 }

@@ -25,7 +25,7 @@ var longChecksum = regexp.MustCompile(`(sha256:[0-9a-f]{8})[0-9a-f]{56}`)
 
 // GateScreen returns the answer that fits a screen, without its links. columns is the width of the
 // terminal, or 0.
-func GateScreen(r *gate.Report, columns int) result.Screen {
+func GateScreen(r *gate.Report, columns int) Screen {
 	verdict, outcome := r.Verdict()
 	reason, fields := gateProblem(r)
 	if reason == "" {
@@ -34,7 +34,7 @@ func GateScreen(r *gate.Report, columns int) result.Screen {
 	if reason != "" {
 		outcome += "; " + reason
 	}
-	s := result.Screen{Verdict: verdict, Headline: result.Clip(r.Name, maxName) + ": " + outcome + result.Clip(r.Limits(), maxClause)}
+	s := Screen{Verdict: verdict, Headline: clip(r.Name, maxName) + ": " + outcome + clip(r.Limits(), maxClause)}
 	unjudged := r.NotJudged()
 	switch {
 	case r.Comparable():
@@ -44,8 +44,8 @@ func GateScreen(r *gate.Report, columns int) result.Screen {
 	default:
 		unjudged = nil // the verdict says that nothing was judged
 	}
-	revisions := []result.Field{listField("Accepted", 2, r.AcceptedFor...), listField("To accept", 2, r.HowToAccept()), listField("Base", 2, r.Base)}
-	s.Fields = slices.Concat(s.Fields, fields, revisions, busyFields(r.Comparison.Busy(), r.Status == gate.Undecided || r.TooBusy()), []result.Field{
+	revisions := []Field{listField("Accepted", 2, r.AcceptedFor...), listField("To accept", 2, r.HowToAccept()), listField("Base", 2, r.Base)}
+	s.Fields = slices.Concat(s.Fields, fields, revisions, busyFields(r.Comparison.Busy(), r.Status == gate.Undecided || r.TooBusy()), []Field{
 		listField("Confidence", 2, format.Names(r.Certainty())),
 		listField("Not checked", 2, unjudged...),
 		listField("Changed", 1, longChecksum.ReplaceAllString(strings.Join(r.Comparison.Summary("").Settings, "; "), "$1")),
@@ -56,29 +56,29 @@ func GateScreen(r *gate.Report, columns int) result.Screen {
 
 // gateProblem returns what broke a guarantee in the candidate, and fields with cause and fix. what
 // is "" if nothing did, or if the run does not tell.
-func gateProblem(r *gate.Report) (what string, fields []result.Field) {
+func gateProblem(r *gate.Report) (what string, fields []Field) {
 	for _, b := range r.Comparison.Broken {
 		if problems := b.Run.Problems(); b.Side == r.Comparison.B.Name && len(problems) > 0 {
 			p := problems[0]
-			return result.Clip(p.What, maxClause), []result.Field{listField("Why", 3, p.Why), listField("Fix", 3, p.Fix)}
+			return clip(p.What, maxClause), []Field{listField("Why", 3, p.Why), listField("Fix", 3, p.Fix)}
 		}
 	}
 	return "", nil
 }
 
 // gateReasons returns the reason for the headline, and the others that the table does not show.
-func gateReasons(r *gate.Report) (first string, fields []result.Field) {
+func gateReasons(r *gate.Report) (first string, fields []Field) {
 	if r.Status == gate.Pass {
-		return result.Clip(format.Names(r.Reason()), maxClause), nil
+		return clip(format.Names(r.Reason()), maxClause), nil
 	}
 	reasons, regressions := r.Reasons()
 	if len(reasons) == 0 || utf8.RuneCountInString(result.Plain(reasons[0])) > maxClause {
-		return "", []result.Field{listField("Why", 3, reasons...)}
+		return "", []Field{listField("Why", 3, reasons...)}
 	}
 	if first = reasons[0]; regressions > 0 && r.Status == gate.Fail {
 		first += fmt.Sprintf(" (and %d more)", regressions)
 	}
-	return first, []result.Field{listField("Also", 3, reasons[1:]...)}
+	return first, []Field{listField("Also", 3, reasons[1:]...)}
 }
 
 // gateTable returns the judged metrics and the tails, worst first. It leaves out those that are 0
@@ -104,9 +104,9 @@ func Gate(w io.Writer, a *gate.Answer) error {
 		fmt.Fprintf(&b, "%s\n", result.Plain(format.Names(a.Certainty)))
 	}
 	if rows := table.Gate(a); rows != nil {
-		fmt.Fprintf(&b, "\n%s\n", strings.Join(result.AlignTable(rows), "\n"))
+		fmt.Fprintf(&b, "\n%s\n", strings.Join(alignTable(rows), "\n"))
 	}
-	result.WriteList(&b, "Notes", format.AllNames(a.Notes))
+	writeList(&b, "Notes", format.AllNames(a.Notes))
 	_, err := io.WriteString(w, b.String())
 	return err
 }

@@ -19,8 +19,8 @@ const minDrainRows = 4
 // PlanScreen returns the answer that fits a screen, without its links. run is the one that was to verify
 // the plan, or nil; it was passed to Check.Judge or to NoteUnusable. columns is the width of the
 // terminal, or 0.
-func PlanScreen(p *plan.Plan, run *result.Result, columns int) result.Screen {
-	s, notes, unusable := result.Screen{Verdict: p.Verdict(), Headline: p.Headline()}, p.Notes, run != nil && p.Verification == nil
+func PlanScreen(p *plan.Plan, run *result.Result, columns int) Screen {
+	s, notes, unusable := Screen{Verdict: p.Verdict(), Headline: p.Headline()}, p.Notes, run != nil && p.Verification == nil
 	if run != nil {
 		s.Fields = busyFields(compare.BusyOf(run), run.InvalidOnlyByHost())
 	}
@@ -30,7 +30,7 @@ func PlanScreen(p *plan.Plan, run *result.Result, columns int) result.Screen {
 	if unusable && !run.InvalidOnlyByHost() {
 		s.Fields = slices.Insert(s.Fields, 0, listField("Run", 3, run.FirstError()))
 	}
-	s.Fields = slices.Concat(tableFields(drainTable(p), minDrainRows, columns, 3, 2), s.Fields, []result.Field{
+	s.Fields = slices.Concat(tableFields(drainTable(p), minDrainRows, columns, 3, 2), s.Fields, []Field{
 		listField("Why", 3, append(p.OtherMisses(), p.Undecided)...),
 		listField("Objectives", 2, objectiveTexts(p)...),
 		listField("Settings", 5, settingsText(p)),
@@ -89,7 +89,7 @@ func instanceTexts(p *plan.Plan) (out []string) {
 }
 
 // figuresField returns what the verification run measured, or else what the plan predicts.
-func figuresField(p *plan.Plan) result.Field {
+func figuresField(p *plan.Plan) Field {
 	var figures []string
 	if v := p.Verification; v != nil {
 		for _, row := range v.Rows {
@@ -100,7 +100,7 @@ func figuresField(p *plan.Plan) result.Field {
 				figures = append(figures, cells[0]+" "+cells[2])
 			}
 		}
-		return result.Field{Label: verificationWord(v), Text: "by a run: " + v.Run + ". " + strings.Join(figures, "; "), Lines: 3}
+		return Field{Label: verificationWord(v), Text: "by a run: " + v.Run + ". " + strings.Join(figures, "; "), Lines: 3}
 	}
 	for i, row := range table.Expected(p) {
 		if i > 0 && row[1] != "-" && row[1] != "0" {

@@ -18,8 +18,8 @@ const valuesBeside = 3
 
 // SearchScreen returns the answer that fits a screen, without its links. columns is the width of the
 // terminal, or 0.
-func SearchScreen(s *search.Series, columns int) result.Screen {
-	screen, started := result.Screen{Headline: search.NoRun}, s.Started()
+func SearchScreen(s *search.Series, columns int) Screen {
+	screen, started := Screen{Headline: search.NoRun}, s.Started()
 	switch len(started) {
 	case 0:
 	case 1:
@@ -40,18 +40,18 @@ func SearchScreen(s *search.Series, columns int) result.Screen {
 }
 
 // searchFields describes one search. If the machine was too busy, other fields explain spillway's own limit.
-func searchFields(s *search.Search, columns int, tooBusy bool) []result.Field {
+func searchFields(s *search.Search, columns int, tooBusy bool) []Field {
 	low, high := s.Answer()
 	rows := tableFields(searchTable(s), valuesBeside+1, columns, 2, 1)
 	if !math.IsInf(high, 1) && (!tooBusy || !s.HitOwnLimit(high)) {
-		rows = append(rows, result.Field{Label: "Failed", Text: "at " + s.ValueText(high) + ": " + s.FailureReason(high), Lines: 3})
+		rows = append(rows, Field{Label: "Failed", Text: "at " + s.ValueText(high) + ": " + s.FailureReason(high), Lines: 3})
 	}
 	if b, at := s.Bottleneck(); b.Identified() || b != nil && b.Label() == result.BottleneckUnclear {
-		rows = append(rows, result.Field{Label: "Limit", Text: fmt.Sprintf("%s, at %s. %s", b.Name, s.ValueText(at), limitText(b)), Lines: 3})
+		rows = append(rows, Field{Label: "Limit", Text: fmt.Sprintf("%s, at %s. %s", b.Name, s.ValueText(at), limitText(b)), Lines: 3})
 	}
 	rows = append(rows, listField("Confidence", 2, append([]string{s.Support(low, high)}, s.Doubts()...)...))
 	if knee := s.Knee(); knee != nil && *knee < low && s.IsRate() {
-		rows = append(rows, result.Field{Label: "Knee", Text: fmt.Sprintf("above %s, the p99 is more than twice that at %s", s.ValueText(*knee), s.ValueText(s.Values()[0]))})
+		rows = append(rows, Field{Label: "Knee", Text: fmt.Sprintf("above %s, the p99 is more than twice that at %s", s.ValueText(*knee), s.ValueText(s.Values()[0]))})
 	}
 	return rows
 }
@@ -100,7 +100,7 @@ func valueOutcome(s *search.Search, value float64) string {
 }
 
 // loadFields returns the result at each load, and why each found no longer outage.
-func loadFields(searches []*search.Search, columns int) []result.Field {
+func loadFields(searches []*search.Search, columns int) []Field {
 	rows, reasons := [][]string{loadHeader}, []string{}
 	for _, s := range searches {
 		load := s.Load()

@@ -54,7 +54,7 @@ func outageSearch(w io.Writer, r search.OutageReport) error {
 	}
 	tables := outcomeTable(rows, outcomes)
 	if len(loads) > 2 {
-		tables += "\n" + strings.Join(result.AlignTable(loads), "\n") + "\n"
+		tables += "\n" + strings.Join(alignTable(loads), "\n") + "\n"
 	}
 	return writeSearch(w, &r.Summary, tables)
 }
@@ -66,7 +66,7 @@ func writeSearch(w io.Writer, s *search.Summary, tables string) error {
 		fmt.Fprintf(&b, "  %s\n", result.Plain(line))
 	}
 	b.WriteString(tables)
-	result.WriteList(&b, "Notes", s.Notes)
+	writeList(&b, "Notes", s.Notes)
 	_, err := io.WriteString(w, b.String())
 	return err
 }
@@ -79,7 +79,7 @@ func outcomeTable(rows [][]string, outcomes []string) string {
 	}
 	var b strings.Builder
 	b.WriteString("\n")
-	for i, line := range result.AlignTable(rows) {
+	for i, line := range alignTable(rows) {
 		fmt.Fprintf(&b, "%s  %s\n", line, result.Plain(outcomes[i]))
 	}
 	return b.String()

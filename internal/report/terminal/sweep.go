@@ -21,10 +21,10 @@ const (
 
 // SweepScreen returns the answer that fits a screen, without its links. columns is the width of the
 // terminal, or 0.
-func SweepScreen(r *sweep.Report, columns int) result.Screen {
+func SweepScreen(r *sweep.Report, columns int) Screen {
 	rows, optional := sweepTable(r)
 	outcome, _ := r.Outcome()
-	s := result.Screen{Verdict: r.Verdict(), Headline: result.Clip(r.Conclusion(), maxClause), Fields: tableFields(rows, minCellsShown, columns, optional...)}
+	s := Screen{Verdict: r.Verdict(), Headline: clip(r.Conclusion(), maxClause), Fields: tableFields(rows, minCellsShown, columns, optional...)}
 	if r.Broken() {
 		s.Headline += "; a run BROKE A GUARANTEE"
 	}
@@ -94,18 +94,18 @@ func shortKeys(r *sweep.Report) (short []string) {
 }
 
 // finalFields describes the final by the numbers of its cells, which the table explains.
-func finalFields(r *sweep.Report) []result.Field {
+func finalFields(r *sweep.Report) []Field {
 	c := r.Choice
 	switch {
 	case c == nil || c.RunnerUp == nil:
 		return nil
 	case c.Final == nil:
-		return []result.Field{listField("Final", 2, "not run, so the order of the finalists may be chance")}
+		return []Field{listField("Final", 2, "not run, so the order of the finalists may be chance")}
 	case c.Final.Pairs == 0:
-		return []result.Field{listField("Final", 2, "no valid pair of runs, so the order of the finalists may be chance")}
+		return []Field{listField("Final", 2, "no valid pair of runs, so the order of the finalists may be chance")}
 	}
 	text := r.FinalText(fmt.Sprintf("cell %d", c.Best+1), fmt.Sprintf("cell %d", *c.RunnerUp+1), "")
-	rows := []result.Field{listField("Final", 3, text)}
+	rows := []Field{listField("Final", 3, text)}
 	if tie := c.Final.Tie; tie != nil {
 		why := "neither is cheaper, so the one listed first wins"
 		if tie.Because != "" {
@@ -124,9 +124,9 @@ func Sweep(w io.Writer, r *sweep.Report) error {
 		fmt.Fprintf(&b, "  %s\n", result.Plain(line))
 	}
 	if len(r.Objectives) > 0 { // otherwise no run is valid
-		fmt.Fprintf(&b, "\n%s\n\n  %s\n", strings.Join(result.AlignTable(table.Sweep(r)), "\n"), strings.Join(table.SweepLegend(r), "\n  "))
+		fmt.Fprintf(&b, "\n%s\n\n  %s\n", strings.Join(alignTable(table.Sweep(r)), "\n"), strings.Join(table.SweepLegend(r), "\n  "))
 	}
-	result.WriteList(&b, "Notes", r.Notes())
+	writeList(&b, "Notes", r.Notes())
 	_, err := io.WriteString(w, b.String())
 	return err
 }

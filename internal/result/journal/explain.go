@@ -40,7 +40,7 @@ type Explanation struct {
 	Log     *Log          `json:"log"`     // null without logs of a service
 	Notes   []string      `json:"notes"`
 
-	summary *Summary
+	Summary *Summary `json:"-"`
 }
 
 // FaultWindow is the time in which a fault was active.
@@ -116,7 +116,7 @@ func Explain(res *result.Result, text string) (*Explanation, error) {
 			return nil, err
 		}
 	}
-	e := &Explanation{Run: s.Run, Seq: q.seq, Message: m, Faults: []FaultWindow{}, Notes: s.Notes, summary: s}
+	e := &Explanation{Run: s.Run, Seq: q.seq, Message: m, Faults: []FaultWindow{}, Notes: s.Notes, Summary: s}
 	switch {
 	case m != nil:
 		e.Seq, e.Status, e.Faults = m.Seq, StatusListed, windowsOf(res.Faults, m)

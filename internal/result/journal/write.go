@@ -82,7 +82,7 @@ func writeMessages(w io.Writer, s *Summary, messages iter.Seq[*Message]) error {
 func rowOf(s *Summary, m *Message) []string {
 	var due, lastSeen, lastEvent string
 	if m.DueSeconds != nil {
-		due = s.wallTime(*m.DueSeconds).Format(timeLayout)
+		due = s.WallTime(*m.DueSeconds).Format(timeLayout)
 	}
 	if n := len(m.Events); n > 0 {
 		lastSeen, lastEvent = secondsCell(&m.Events[n-1].AtSeconds), m.Events[n-1].String()
@@ -93,8 +93,8 @@ func rowOf(s *Summary, m *Message) []string {
 	}
 }
 
-// wallTime converts seconds on the run's clock to UTC.
-func (s *Summary) wallTime(seconds float64) time.Time {
+// WallTime converts seconds on the run's clock to UTC.
+func (s *Summary) WallTime(seconds float64) time.Time {
 	return s.ClockStart.Add(time.Duration(seconds * float64(time.Second))).UTC()
 }
 

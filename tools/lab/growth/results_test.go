@@ -97,7 +97,7 @@ func reports(t *testing.T, n int) func() any {
 		for i, folder := range folders {
 			runs[i], err = report.Read(filepath.Join(dir, folder.Name()))
 			check(t, err)
-			check(t, result.Summary(io.Discard, runs[i].Result))
+			check(t, terminal.Summary(io.Discard, runs[i].Result))
 		}
 		check(t, report.CSV(io.Discard, runs...), report.Markdown(io.Discard, runs...))
 		return runs

@@ -1,8 +1,10 @@
-package result
+package terminal
 
 import (
 	"fmt"
 	"strings"
+
+	"spillway/internal/result"
 )
 
 // minStageShare hides stages that would be shown as 0 %.
@@ -17,10 +19,10 @@ func (s *summary) stages() {
 	rows := [][]string{{"Time from due to done", "share", "mean"}}
 	for _, stage := range st.List() {
 		if x := stage.Seconds; x != nil && *x / *st.Total >= minStageShare {
-			rows = append(rows, []string{stage.Title, PercentText(*x / *st.Total), DurationText(*x)})
+			rows = append(rows, []string{stage.Title, result.PercentText(*x / *st.Total), result.DurationText(*x)})
 		}
 	}
-	s.table(append(rows, []string{"total", "", DurationText(*st.Total)}))
+	s.table(append(rows, []string{"total", "", result.DurationText(*st.Total)}))
 }
 
 // utilization shows how busy the resources were. Conditions that did not occur are left out.
@@ -40,13 +42,13 @@ func (s *summary) utilization() {
 		{"broker blocked", u.BrokerBlocked, false}, {"flow control", u.BrokerFlow, false},
 	} {
 		if m.share != nil && (m.always || *m.share >= minStageShare) {
-			parts = append(parts, m.name+" "+PercentText(*m.share))
+			parts = append(parts, m.name+" "+result.PercentText(*m.share))
 		}
 	}
 	s.section("Utilization under load")
 	for _, text := range append([]string{strings.Join(parts, ", "), databaseText(u)}, u.Unknown...) {
 		if text != "" {
-			s.printf("  %s\n", Plain(text))
+			s.printf("  %s\n", result.Plain(text))
 		}
 	}
 }
@@ -57,11 +59,11 @@ const (
 	minWaitSessions = 0.1
 )
 
-func databaseText(u *Utilization) string {
+func databaseText(u *result.Utilization) string {
 	if u.DatabaseRoundTripSeconds == nil {
 		return ""
 	}
-	text, separator := "database round trip "+DurationText(*u.DatabaseRoundTripSeconds), "; mean sessions by wait event: "
+	text, separator := "database round trip "+result.DurationText(*u.DatabaseRoundTripSeconds), "; mean sessions by wait event: "
 	for _, w := range u.DatabaseWaits[:min(len(u.DatabaseWaits), maxWaitsShown)] {
 		if w.Sessions >= minWaitSessions {
 			text += fmt.Sprintf("%s%s %.1f", separator, strings.TrimSuffix(w.Type+":"+w.Event, ":"), w.Sessions)

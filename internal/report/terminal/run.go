@@ -1,4 +1,4 @@
-package result
+package terminal
 
 import (
 	"cmp"
@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"spillway/internal/profile"
+	"spillway/internal/result"
 )
 
 // Limits of the answer. Summary has the rest.
@@ -16,107 +17,107 @@ const (
 	maxListed       = 2   // further problems, unknown checks, warnings and faults, each
 )
 
-// Answer returns what a run prints: its verdict, and only the figures that apply to it.
-func (r *Result) Answer() Screen {
+// RunScreen returns what a run prints: its verdict, and only the figures that apply to it.
+func RunScreen(r *result.Result) Screen {
 	p, problems := profile.Recorded(r.Profile), r.Problems()
-	s := Screen{Verdict: r.Verdict.Word(), Headline: r.headline(problems)}
-	s.Fields = slices.Concat(problemFields(problems), r.uncheckedFields(), r.figures(p), r.limitFields(), r.warningFields(), []Field{r.machineField()})
+	s := Screen{Verdict: r.Verdict.Word(), Headline: runHeadline(r, problems)}
+	s.Fields = slices.Concat(problemFields(problems), uncheckedFields(r), figures(r, p), limitFields(r), warningFields(r), []Field{machineField(r)})
 	if r.Dir != "" {
-		s.Links = []Field{{Label: "Details", Text: "spillway report " + profile.ShellPath(r.Dir)}, {Label: "Report", Text: r.reportPath()}}
+		s.Links = []Field{{Label: "Details", Text: "spillway report " + profile.ShellPath(r.Dir)}, {Label: "Report", Text: reportPath(r)}}
 	}
 	return s
 }
 
 // reportPath returns the path of report.html, or "" if the run has none.
-func (r *Result) reportPath() string {
-	if r.Dir == "" || !slices.Contains(r.Files, FileReport) {
+func reportPath(r *result.Result) string {
+	if r.Dir == "" || !slices.Contains(r.Files, result.FileReport) {
 		return ""
 	}
-	return filepath.Join(r.Dir, FileReport)
+	return filepath.Join(r.Dir, result.FileReport)
 }
 
-// headline states the first problem or else the account, and then what limits the verdict.
-func (r *Result) headline(problems []Problem) string {
-	text := r.accountSentence()
+// runHeadline states the first problem or else the account, and then what limits the verdict.
+func runHeadline(r *result.Result, problems []result.Problem) string {
+	text := r.AccountSentence()
 	switch {
 	case len(problems) > 0:
-		text = Clip(problems[0].What, maxHeadlinePart)
-		if counts, _ := r.countSentence(); r.Verdict == Invalid && r.countsValid() {
+		text = clip(problems[0].What, maxHeadlinePart)
+		if counts, _ := r.CountSentence(); r.Verdict == result.Invalid && r.CountsValid() {
 			text += "; " + counts
 		}
 	case r.FellBehind() && len(r.Thresholds) == 0:
 		text += "; no threshold is set"
 	}
-	if r.Verdict == Pass && r.Messages.Parked > 0 {
-		text += "; " + r.parkedSentence()
+	if r.Verdict == result.Pass && r.Messages.Parked > 0 {
+		text += "; " + r.ParkedSentence()
 	}
 	if r.Interrupted() {
 		text += "; interrupted"
 	}
-	if r.noisy() {
+	if noisy(r) {
 		text += "; timings are noisy"
 	}
 	unchecked := r.Unchecked()
-	if tail := NotChecked(unchecked); len(tail) <= maxHeadlinePart {
+	if tail := result.NotChecked(unchecked); len(tail) <= maxHeadlinePart {
 		text += tail
 	} else {
-		text += "; " + CountText(int64(len(unchecked))) + " checks were not made"
+		text += "; " + result.CountText(int64(len(unchecked))) + " checks were not made"
 	}
-	return Clip(cmp.Or(r.Run.Name, "unknown"), maxHeadlinePart) + ": " + text
+	return clip(cmp.Or(r.Run.Name, "unknown"), maxHeadlinePart) + ": " + text
 }
 
 // problemFields explains the problem of the headline, and names the others.
-func problemFields(problems []Problem) []Field {
+func problemFields(problems []result.Problem) []Field {
 	if len(problems) == 0 {
 		return nil
 	}
 	first := problems[0]
 	fields := []Field{{Label: "Why", Text: first.Why, Lines: 3}, {Label: "Fix", Text: first.Fix, Lines: 3}}
-	if Clip(first.What, maxHeadlinePart) != Plain(first.What) {
+	if clip(first.What, maxHeadlinePart) != result.Plain(first.What) {
 		fields = slices.Insert(fields, 0, Field{Label: "What", Text: first.What, Lines: 4})
 	}
 	var others []string
 	for _, p := range problems[1:] {
-		others = append(others, joined(": ", p.What, p.Why))
+		others = append(others, result.Joined(": ", p.What, p.Why))
 	}
 	return append(fields, listed("Also", others, 2)...)
 }
 
 // uncheckedFields says how to make the checks that the headline names. An unknown threshold is among
 // the problems.
-func (r *Result) uncheckedFields() []Field {
-	unknown := slices.DeleteFunc(r.Checks.With(CheckUnknown), func(c Check) bool { return c.Evidence == NotMeasured })
+func uncheckedFields(r *result.Result) []Field {
+	unknown := slices.DeleteFunc(r.Checks.With(result.CheckUnknown), func(c result.Check) bool { return c.Evidence == result.NotMeasured })
 	return listed("Not checked", unknown.Reasons(), 2)
 }
 
 // limitFields names the bottleneck and its remedy. That there was none matters only after a pass.
-func (r *Result) limitFields() []Field {
+func limitFields(r *result.Result) []Field {
 	b := r.Bottleneck
 	switch {
-	case b == nil, b.Name == BottleneckNone && r.Verdict != Pass:
+	case b == nil, b.Name == result.BottleneckNone && r.Verdict != result.Pass:
 		return nil
-	case b.Name == BottleneckNone:
+	case b.Name == result.BottleneckNone:
 		text := "none was reached"
 		if u := r.Utilization; u != nil && u.Handlers != nil {
-			text += "; handlers were busy " + PercentText(*u.Handlers) + " of the time"
+			text += "; handlers were busy " + result.PercentText(*u.Handlers) + " of the time"
 		} else if u != nil && u.UnackedMean != nil {
 			buffer, _, _ := strings.Cut(b.Evidence, ". ") // its first sentence
 			text += ". " + buffer + "."
 		}
 		return []Field{{Label: "Limit", Text: text, Lines: 1}}
 	case len(b.Faults) > 0:
-		return []Field{{Label: "Limit", Text: joined(" ", b.Evidence, b.Advice), Lines: 2}}
+		return []Field{{Label: "Limit", Text: result.Joined(" ", b.Evidence, b.Advice), Lines: 2}}
 	default:
 		return []Field{{Label: "Limit", Text: b.Name + ". " + b.Evidence, Lines: 4}, {Label: "Advice", Text: b.Advice, Lines: 2}}
 	}
 }
 
 // warningFields lists the warnings that no other field covers.
-func (r *Result) warningFields() []Field {
-	covered := []string{CodeFellBehind, CodeInterrupted, CodeEffectsNotChecked, CodeMetastable}
+func warningFields(r *result.Result) []Field {
+	covered := []string{result.CodeFellBehind, result.CodeInterrupted, result.CodeEffectsNotChecked, result.CodeMetastable}
 	var texts []string
 	for _, f := range r.Findings {
-		if f.Severity == Warning && !f.IsHostIssue() && !slices.Contains(covered, f.Code) {
+		if f.Severity == result.Warning && !f.IsHostIssue() && !slices.Contains(covered, f.Code) {
 			texts = append(texts, f.Message())
 		}
 	}
@@ -125,16 +126,16 @@ func (r *Result) warningFields() []Field {
 
 // noisy reports whether a verdict stands although the timings are distorted. For an invalid run,
 // the noise is among the problems.
-func (r *Result) noisy() bool { return r.Verdict != Invalid && r.Noise() != "" }
+func noisy(r *result.Result) bool { return r.Verdict != result.Invalid && r.Noise() != "" }
 
-func (r *Result) machineField() Field {
+func machineField(r *result.Result) Field {
 	switch {
-	case r.noisy():
+	case noisy(r):
 		return Field{Label: "Machine", Text: "* noisy: " + r.Noise(), Lines: 2}
 	case r.Noise() != "", r.Process.GOMAXPROCS == 0: // 0 if the run ended before its load
 		return Field{}
 	default:
-		return Field{Label: "Machine", Text: cmp.Or(r.others(minOthersShare), "no interference was detected")}
+		return Field{Label: "Machine", Text: cmp.Or(r.OthersText(result.MinOthersShare), "no interference was detected")}
 	}
 }
 
@@ -148,9 +149,4 @@ func listed(label string, texts []string, lines int) (fields []Field) {
 		fields, label, lines = append(fields, Field{Label: label, Text: text, Lines: lines}), "", 0
 	}
 	return fields
-}
-
-// joined joins the parts that are not empty.
-func joined(separator string, parts ...string) string {
-	return strings.Join(slices.DeleteFunc(parts, func(part string) bool { return part == "" }), separator)
 }

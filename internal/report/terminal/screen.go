@@ -1,10 +1,17 @@
-package result
+// Package terminal lays out the answers of the commands as text. It judges nothing: verdicts and their
+// reasons come from a result, an analysis or a drill.
+//
+// Each command has its files, such as run.go and gate.go. Most answers have two forms: a Screen of at
+// most 25 lines, and a full text for --verbose and the command report. That of a run is in summary.go.
+package terminal
 
 import (
 	"cmp"
 	"slices"
 	"strings"
 	"unicode/utf8"
+
+	"spillway/internal/result"
 )
 
 // Sizes of a screen. A terminal that is narrower than screenColumns gets the same text on more
@@ -28,7 +35,7 @@ type Screen struct {
 // Field is a labelled text, a table, or both. A field with neither is left out.
 type Field struct {
 	Label, Text string
-	Table       []string // lines below the text, such as those of AlignTable; a cut drops the last ones
+	Table       []string // lines below the text, such as those of alignTable; a cut drops the last ones
 	// Lines is the number of lines that the field deserves. If the screen is full, the fields that most
 	// exceed theirs are cut first. If that is not enough, fields with 0 are left out, from the end.
 	Lines int
@@ -41,7 +48,7 @@ func (s Screen) Text(columns int) string {
 	s.Fields = s.fitted(max(width, screenColumns))
 	lines := s.headline(width)
 	if columns == 0 {
-		lines = []string{s.prefix() + Plain(s.Headline)}
+		lines = []string{s.prefix() + result.Plain(s.Headline)}
 	}
 	for _, part := range [][]string{s.body(width), s.links()} {
 		if len(part) > 0 {
@@ -52,7 +59,7 @@ func (s Screen) Text(columns int) string {
 }
 
 func (s Screen) headline(width int) []string {
-	return hanging(s.prefix(), Plain(s.Headline), width)
+	return hanging(s.prefix(), result.Plain(s.Headline), width)
 }
 
 func (s Screen) prefix() string { return strings.TrimLeft(s.Verdict+"  ", " ") }
@@ -71,7 +78,7 @@ func (s Screen) body(width int) (lines []string) {
 func (s Screen) links() (lines []string) {
 	for _, link := range s.Links {
 		if link.Text != "" {
-			lines = append(lines, padded(link.Label, s.Links)+Plain(link.Text))
+			lines = append(lines, padded(link.Label, s.Links)+result.Plain(link.Text))
 		}
 	}
 	return lines
@@ -86,7 +93,7 @@ func (s Screen) fitted(width int) []Field {
 	}
 	textWidth, sizes := width-len("  "+padded("", fields)), make([]int, len(fields))
 	for i := range fields {
-		fields[i].Text = Plain(fields[i].Text)
+		fields[i].Text = result.Plain(fields[i].Text)
 		sizes[i] = min(ScreenLines, fields[i].textLines(textWidth)+len(fields[i].Table))
 		room -= sizes[i]
 	}
@@ -139,7 +146,7 @@ func (r Field) cut(lines, width int) Field {
 	if shown := lines - text; shown <= 0 {
 		r.Table = nil
 	} else if shown < len(r.Table) {
-		r.Table = append(slices.Clone(r.Table[:shown-1]), "  … and "+CountText(int64(len(r.Table)-shown+1))+" more rows")
+		r.Table = append(slices.Clone(r.Table[:shown-1]), "  … and "+result.CountText(int64(len(r.Table)-shown+1))+" more rows")
 	}
 	if lines == 0 {
 		r.Text = ""

@@ -1,4 +1,4 @@
-package result
+package terminal
 
 import (
 	"cmp"
@@ -7,107 +7,16 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"spillway/internal/result"
 )
-
-// account prints what happened to the messages. Rows with a zero count are omitted, unless the zero
-// itself is a result.
-func (s *summary) account() {
-	m := &s.r.Messages
-	if s.requests(); s.r.EndsAtQueue() {
-		return
-	}
-	s.section("Message accounting             messages")
-	s.row(0, "offered", m.Offered, true)
-	s.row(1, "confirmed by the broker", m.Confirmed, true)
-	s.row(1, "returned, no queue bound", m.Returned, false)
-	s.row(1, "nacked by the broker", m.Nacked, false)
-	s.row(1, "unknown, never confirmed", m.Unknown, false)
-	s.row(1, "shed, never sent", m.Shed, true)
-	s.row(1, "waiting in the outbox", m.OutboxPending, false)
-	s.printf("  final state\n")
-	s.row(1, "settled, effects unknown", m.Settled, false)
-	s.rowIfKnown(1, "applied to the database", "messages.applied", m.Applied)
-	s.appliedDetails()
-	s.row(1, "refused by business rule", m.Refused, false)
-	s.row(1, "ignored", m.Ignored, false)
-	s.row(1, "parked", m.Parked, true)
-	parkings := int64(0)
-	for _, reason := range slices.Sorted(maps.Keys(m.ParkedByReason)) {
-		parkings += m.ParkedByReason[reason]
-		if m.ParkedByReason[reason] == 0 {
-			continue // ParkedByReason also holds the reasons that did not occur
-		}
-		s.row(2, reason, m.ParkedByReason[reason], false)
-	}
-	s.note(m.WhereParked())
-	s.row(1, "still queued at the end", m.QueuedAtEnd, true)
-	s.note(m.WhereQueued())
-	s.row(1, "expired in parking", m.Expired, false)
-	s.rowIfKnown(1, "lost", "messages.lost", m.Lost)
-	s.row(1, "unaudited, possibly lost", m.NotAudited, false)
-	s.rowIfKnown(0, "duplicate effects", "messages.duplicate_effects", m.DuplicateEffects)
-	s.rowIfKnown(0, "missing effects", "messages.missing_effects", m.MissingEffects)
-	s.row(0, "found in two states", m.Overlaps, false)
-	if m.OrderViolations != nil {
-		s.row(0, "out of order", *m.OrderViolations, true)
-	}
-	if parkings > m.Parked {
-		s.printf("  the reasons above count %s parking events; %s messages remained parked\n", CountText(parkings), CountText(m.Parked))
-	}
-	if o := s.r.Order; o != nil {
-		s.printf("  order policy %s: %s version regressions, %s version gaps, %s overtaken; %s deferred for up to %s; shards blocked for %s\n", Plain(o.Policy),
-			CountText(o.WentBack), CountText(o.Skipped), CountText(o.Overtaken), CountText(o.Waiters), DurationText(o.WaitedSecondsMax), DurationText(o.BlockedSeconds))
-	}
-	if e := s.r.Inbox.Events; e != nil && e.Refused+e.Rows+e.Distinct > 0 {
-		s.printf("  %s refusals: %s events in the outbox, %s at the broker (plus %s duplicates)\n",
-			CountText(e.Refused), CountText(e.Rows), CountText(e.Distinct), CountText(e.Duplicates))
-	}
-	if f := s.r.Inbox.Retention; f != nil {
-		s.printf("  %s inbox claims removed in %s purges (longest %s)\n", CountText(f.Claims), CountText(f.Purges), DurationText(f.LongestSeconds))
-	}
-	if e := s.r.Effect; e != nil && e.Service != nil {
-		s.printf("  %s effects at the called service from %s calls: %s duplicated, %s missing\n",
-			CountText(e.Service.Effects), CountText(e.Service.Calls), CountText(e.Service.Duplicates), CountText(e.Service.Missing))
-	}
-	if e := s.r.Effect; e != nil && e.Command != nil {
-		s.printf("  %s commands started; %s exited, %s timed out, %s sent an invalid response\n",
-			CountText(e.Command.Started), CountText(e.Command.Died), CountText(e.Command.Silent), CountText(e.Command.Garbled))
-	}
-	if b := s.r.Subscriber; b != nil {
-		s.printf("  %s deliveries to the second subscriber, %s of them leaked retries\n", CountText(b.Deliveries), CountText(b.Retries))
-	}
-	s.traffic()
-}
-
-// row writes one line of the account, indented by depth.
-func (s *summary) row(depth int, name string, n int64, always bool) {
-	if n != 0 || always {
-		s.printf("  %-27s%10s\n", strings.Repeat("  ", depth)+Plain(name), CountText(n))
-	}
-}
-
-// rowIfKnown writes the line of a count that may not have been measured.
-func (s *summary) rowIfKnown(depth int, name, path string, n int64) {
-	if s.r.Known(path) {
-		s.row(depth, name, n, true)
-		return
-	}
-	s.printf("  %-25s%12s\n", strings.Repeat("  ", depth)+name, NotMeasured)
-}
-
-// note writes a line under a row of the account, unless it is empty.
-func (s *summary) note(text string) {
-	if text != "" {
-		s.printf("      %s\n", text)
-	}
-}
 
 // rate formats an optional value, with "-" for nil.
 func rate(x *float64) string {
 	if x == nil {
 		return "-"
 	}
-	return NumberText(*x)
+	return result.NumberText(*x)
 }
 
 func (s *summary) rates() {
@@ -119,7 +28,7 @@ func (s *summary) rates() {
 	}
 	s.printf("  offered %s   confirmed %s   delivered %s   applied %s   acked %s   parked %s\n",
 		rate(r.Offered), rate(r.Confirmed), rate(r.Delivered), rate(r.Applied), rate(r.Acked), rate(r.Parked))
-	if s.r.settledMore() {
+	if settledMore(s.r) {
 		s.printf("  left the queues %s, including messages that no commit names\n", rate(r.Settled))
 	}
 }
@@ -129,7 +38,7 @@ func (s *summary) latencies() {
 	rows := [][]string{{"Latency", "p50", "p99", "p99.9", "max", "samples"}}
 	for _, row := range []struct {
 		name    string
-		latency *Latency
+		latency *result.Latency
 	}{
 		{"response (from due time)", l.Response},
 		{"confirm (from send time)", l.Confirm},
@@ -143,7 +52,7 @@ func (s *summary) latencies() {
 		{"tier delay error", l.DelayError},
 	} {
 		if row.latency != nil {
-			rows = append(rows, []string{row.name, DurationText(row.latency.P50), DurationText(row.latency.P99), DurationText(row.latency.P999), DurationText(row.latency.Max), CountText(row.latency.Count)})
+			rows = append(rows, []string{row.name, result.DurationText(row.latency.P50), result.DurationText(row.latency.P99), result.DurationText(row.latency.P999), result.DurationText(row.latency.Max), result.CountText(row.latency.Count)})
 		}
 	}
 	s.table(rows)
@@ -158,7 +67,7 @@ func (s *summary) latencies() {
 
 // table writes the header row as a section title, and the other rows below it.
 func (s *summary) table(rows [][]string) {
-	lines, name := AlignTable(rows), rows[0][0]
+	lines, name := alignTable(rows), rows[0][0]
 	s.section(name + "  " + strings.TrimPrefix(lines[0], "  "+name)) // unindented, with the columns still aligned
 	for _, line := range lines[1:] {
 		s.printf("%s\n", line)
@@ -175,20 +84,20 @@ func (s *summary) resources() {
 	}
 	s.section("Resources")
 	if s.r.Service.MemoryPeakBytes == nil {
-		s.printf("  %s\n", strings.Join(Wrap(ResourcesUnseen, screenColumns-2, 0), "\n  "))
+		s.printf("  %s\n", strings.Join(Wrap(result.ResourcesUnseen, screenColumns-2, 0), "\n  "))
 		return
 	}
-	for _, path := range ResourcePaths() {
-		s.printf("  %-34s%13s\n", NameOf(path), s.r.TextAt(path))
+	for _, path := range result.ResourcePaths() {
+		s.printf("  %-34s%13s\n", result.NameOf(path), s.r.TextAt(path))
 	}
 }
 
 func (s *summary) ages() {
 	a := &s.r.OldestAge
 	rows := [][]string{{"Oldest-message age", "p50", "p99", "max", "end"}}
-	add := func(name string, age *Age) {
+	add := func(name string, age *result.Age) {
 		if age != nil {
-			rows = append(rows, []string{name, DurationText(age.P50), DurationText(age.P99), DurationText(age.Max), DurationText(age.End)})
+			rows = append(rows, []string{name, result.DurationText(age.P50), result.DurationText(age.P99), result.DurationText(age.Max), result.DurationText(age.End)})
 		}
 	}
 	add("in the work queue", a.Work)
@@ -225,7 +134,7 @@ func byDelay(a, b string) int {
 // storm prints the run's worst fault window, without the values that were not measured.
 func (s *summary) storm() {
 	storm := &s.r.RetryStorm
-	if storm.Outcome == "" && OrZero(storm.DebtMax) == 0 && s.r.amplificationText() == "" { // no fault, and no retries
+	if storm.Outcome == "" && result.OrZero(storm.DebtMax) == 0 && amplificationText(s.r) == "" { // no fault, and no retries
 		return
 	}
 	s.section("Retry storm: " + stormOutcome(storm))
@@ -241,19 +150,19 @@ func (s *summary) storm() {
 		{"messages above capacity", storm.AreaMessages},
 	} {
 		if row.x != nil {
-			s.printf("  %-27s%10s\n", row.name, NumberText(*row.x))
+			s.printf("  %-27s%10s\n", row.name, result.NumberText(*row.x))
 		}
 	}
 }
 
 // stormOutcome formats the outcome and the recovery time.
-func stormOutcome(st *Storm) string {
-	text := Plain(st.Outcome)
+func stormOutcome(st *result.Storm) string {
+	text := result.Plain(st.Outcome)
 	if text == "" {
 		text = "not applicable, no fault was injected"
 	}
 	if st.RecoverySeconds != nil {
-		text += " after " + DurationText(*st.RecoverySeconds)
+		text += " after " + result.DurationText(*st.RecoverySeconds)
 	}
 	return text
 }
@@ -264,7 +173,7 @@ func (s *summary) faults() {
 	}
 	s.section("Faults")
 	for _, f := range s.r.Faults {
-		s.printf("  %s from %s to %s: %s\n", Plain(f.Kind), DurationText(f.StartSeconds), DurationText(f.EndSeconds), evidence(f.Evidence))
+		s.printf("  %s from %s to %s: %s\n", result.Plain(f.Kind), result.DurationText(f.StartSeconds), result.DurationText(f.EndSeconds), evidence(f.Evidence))
 		if f.Storm != nil && len(s.r.Faults) > 1 { // the storm of a single fault is already shown above
 			s.printf("    %s, %s deliveries per message\n", stormOutcome(f.Storm), rate(f.Storm.Amplification))
 		}
@@ -274,7 +183,7 @@ func (s *summary) faults() {
 func evidence(values map[string]float64) string {
 	var parts []string
 	for _, name := range slices.Sorted(maps.Keys(values)) {
-		parts = append(parts, Plain(name)+" "+ValueText(name, values[name]))
+		parts = append(parts, result.Plain(name)+" "+result.ValueText(name, values[name]))
 	}
 	if len(parts) == 0 {
 		return "no observed effect"
@@ -294,7 +203,7 @@ func (s *summary) signals() {
 		{signals.Nacks, "publishes nacked"}, {signals.Unknowns, "publishes with unknown outcome"}, {signals.CatchUp.Late, "messages behind schedule at the publisher"}, {signals.CatchUp.Bursts, "bursts"},
 	} {
 		if c.n > 0 {
-			parts = append(parts, CountText(c.n)+" "+c.what)
+			parts = append(parts, result.CountText(c.n)+" "+c.what)
 		}
 	}
 	for _, d := range []struct {
@@ -302,14 +211,14 @@ func (s *summary) signals() {
 		what string
 	}{{signals.BlockedSeconds, "blocked"}, {signals.BreakerOpenSeconds, "with the breaker open"}, {signals.PoolWaitSeconds, "waiting for database connections"}} {
 		if d.x != nil && *d.x >= 0.001 {
-			parts = append(parts, DurationText(*d.x)+" "+d.what)
+			parts = append(parts, result.DurationText(*d.x)+" "+d.what)
 		}
 	}
 	if l := signals.ConcurrencyLimit; l != nil {
-		parts = append(parts, CountText(l.Min)+" to "+CountText(l.Max)+" concurrent handlers")
+		parts = append(parts, result.CountText(l.Min)+" to "+result.CountText(l.Max)+" concurrent handlers")
 	}
 	if signals.WorkersMax != nil {
-		parts = append(parts, "up to "+CountText(*signals.WorkersMax)+" workers")
+		parts = append(parts, "up to "+result.CountText(*signals.WorkersMax)+" workers")
 	}
 	if len(parts) > 0 {
 		s.section("Signals")
@@ -331,18 +240,29 @@ func (s *summary) traces() {
 		last = m.Why
 		took := ""
 		if m.Seconds != nil {
-			took = DurationText(*m.Seconds)
+			took = result.DurationText(*m.Seconds)
 		}
-		s.printf("  %-8s %9s  x-seq %-8d trace %s\n", Plain(m.Why), took, m.Seq, Plain(m.TraceID))
+		s.printf("  %-8s %9s  x-seq %-8d trace %s\n", result.Plain(m.Why), took, m.Seq, result.Plain(m.TraceID))
 	}
 }
 
-// appliedDetails adds what is known of the messages that a user's service has applied.
-func (s *summary) appliedDetails() {
-	if n := s.r.Messages.WithoutEffect; n != nil {
-		s.row(2, "handled without effect", *n, true)
+func (s *summary) backlog() {
+	b := s.r.Backlog
+	if b == nil {
+		return
 	}
-	if n := s.r.Messages.Unacked; n != nil {
-		s.row(2, "never acked", *n, false)
+	s.section("Backlog")
+	s.printf("  %s messages, published in %s before the consumers started\n", result.NumberText(float64(b.Messages)), result.DurationText(b.FillSeconds))
+	if b.DrainSeconds == nil || b.DrainPerSecond == nil || b.ProcessedPerSecond == nil {
+		s.printf("  the backlog had not drained when the run ended; raise load.duration or drain.timeout, or add consumers\n")
+		return
+	}
+	s.printf("  drained in %s, at %s msg/s", result.DurationText(*b.DrainSeconds), result.NumberText(*b.DrainPerSecond))
+	if *b.ProcessedPerSecond > *b.DrainPerSecond {
+		s.printf(" (%s msg/s processed, including new arrivals)", result.NumberText(*b.ProcessedPerSecond))
+	}
+	s.printf("\n")
+	if b.OutlastedLoad {
+		s.printf("  the load ended before the backlog drained; raise load.duration to measure the drain time under load\n")
 	}
 }

@@ -1,4 +1,4 @@
-package result
+package terminal
 
 import (
 	"cmp"
@@ -9,12 +9,12 @@ import (
 	"strings"
 	"time"
 
-	"spillway/internal/profile"
+	"spillway/internal/result"
 )
 
 // Summary writes all of a result for a terminal: the verdict, the findings, what happened to the
-// messages, and every measurement. Result.Answer is the short form.
-func Summary(w io.Writer, r *Result) error {
+// messages, and every measurement. RunScreen is the short form.
+func Summary(w io.Writer, r *result.Result) error {
 	s := &summary{r: r}
 	s.verdict()
 	s.findings()
@@ -41,37 +41,34 @@ func Summary(w io.Writer, r *Result) error {
 
 // summary builds the text of Summary.
 type summary struct {
-	r    *Result
+	r    *result.Result
 	text strings.Builder
 }
 
 // printf appends text. Untrusted arguments (names, labels, errors) must go through Plain.
 func (s *summary) printf(format string, args ...any) { fmt.Fprintf(&s.text, format, args...) }
 
-// Plain escapes untrusted text for a terminal and keeps it on one line.
-func Plain(text string) string { return profile.Printable(text) }
-
 func (s *summary) section(title string) { s.printf("\n%s\n", title) }
 
 func (s *summary) verdict() {
 	r := s.r
-	s.printf("%s  %s: %s\n", r.Verdict.Word(), Plain(cmp.Or(r.Run.Name, "unknown")), r.Sentence())
+	s.printf("%s  %s: %s\n", r.Verdict.Word(), result.Plain(cmp.Or(r.Run.Name, "unknown")), r.Sentence())
 	if advice := r.Advice(); advice != "" {
-		s.printf("      why: %s\n      what to do: %s\n", Plain(r.Noise()), advice)
+		s.printf("      why: %s\n      what to do: %s\n", result.Plain(r.Noise()), advice)
 	}
-	s.printf("      run %s, %s, seed %d, spillway %s\n", Plain(cmp.Or(r.Run.ID, "unknown")),
-		DurationText(r.Run.FinishedAt.Sub(r.Run.StartedAt).Truncate(100*time.Millisecond).Seconds()), r.Run.Seed, Plain(cmp.Or(r.Run.Version, "unknown")))
+	s.printf("      run %s, %s, seed %d, spillway %s\n", result.Plain(cmp.Or(r.Run.ID, "unknown")),
+		result.DurationText(r.Run.FinishedAt.Sub(r.Run.StartedAt).Truncate(100*time.Millisecond).Seconds()), r.Run.Seed, result.Plain(cmp.Or(r.Run.Version, "unknown")))
 	e, where := &r.Environment, ""
 	if others := r.Run.OtherInstances(); others != "" {
 		where = ", with " + others
 	} else if e.Colocated {
 		where = ", all on one machine"
 	}
-	database := ", PostgreSQL " + Plain(cmp.Or(e.Postgres.Version, "unknown"))
+	database := ", PostgreSQL " + result.Plain(cmp.Or(e.Postgres.Version, "unknown"))
 	if e.Postgres.Version == "" && r.Service != nil { // a service need not have one
 		database = ""
 	}
-	s.printf("      %s %s%s, %d CPUs%s\n", Plain(cmp.Or(e.Broker.Product, "broker")), Plain(cmp.Or(e.Broker.Version, "unknown")), database, e.Host.CPUs, where)
+	s.printf("      %s %s%s, %d CPUs%s\n", result.Plain(cmp.Or(e.Broker.Product, "broker")), result.Plain(cmp.Or(e.Broker.Version, "unknown")), database, e.Host.CPUs, where)
 	if len(r.Run.Labels) > 0 {
 		s.printf("      %s\n", labels(r.Run.Labels))
 	}
@@ -80,7 +77,7 @@ func (s *summary) verdict() {
 func labels(values map[string]string) string {
 	var out []string
 	for _, name := range slices.Sorted(maps.Keys(values)) {
-		out = append(out, Plain(name)+"="+Plain(values[name]))
+		out = append(out, result.Plain(name)+"="+result.Plain(values[name]))
 	}
 	return strings.Join(out, " ")
 }
@@ -90,20 +87,20 @@ func (s *summary) findings() {
 		return
 	}
 	s.section("Findings")
-	rank := []Severity{Error, Warning, Info}
+	rank := []result.Severity{result.Error, result.Warning, result.Info}
 	sorted := slices.Clone(s.r.Findings)
-	slices.SortStableFunc(sorted, func(a, b Finding) int { return slices.Index(rank, a.Severity) - slices.Index(rank, b.Severity) })
+	slices.SortStableFunc(sorted, func(a, b result.Finding) int { return slices.Index(rank, a.Severity) - slices.Index(rank, b.Severity) })
 	for _, f := range sorted {
-		s.printf("  %-8s %s (%s)\n", Plain(string(f.Severity)), Plain(f.Message()), Plain(f.Code))
+		s.printf("  %-8s %s (%s)\n", result.Plain(string(f.Severity)), result.Plain(f.Message()), result.Plain(f.Code))
 	}
 }
 
 // unchecked explains the checks that could not be made. The thresholds have their own section.
 func (s *summary) unchecked() {
 	title := "\nNot checked\n"
-	for _, c := range s.r.Checks.With(CheckUnknown) {
-		if c.Evidence != NotMeasured {
-			s.printf("%s  %-11s %s\n", title, Plain(c.Name), Plain(c.Evidence))
+	for _, c := range s.r.Checks.With(result.CheckUnknown) {
+		if c.Evidence != result.NotMeasured {
+			s.printf("%s  %-11s %s\n", title, result.Plain(c.Name), result.Plain(c.Evidence))
 			title = ""
 		}
 	}
@@ -115,22 +112,22 @@ func (s *summary) thresholds() {
 	}
 	s.section("Thresholds")
 	for _, t := range s.r.Thresholds {
-		word, observed := "missed", NotMeasured
+		word, observed := "missed", result.NotMeasured
 		if t.OK {
 			word = "met"
 		}
 		if text := t.Text(); text != "" {
-			observed = "observed " + Plain(text)
+			observed = "observed " + result.Plain(text)
 		}
-		s.printf("  %-8s %s, %s\n", word, Plain(t.Expression), observed)
+		s.printf("  %-8s %s, %s\n", word, result.Plain(t.Expression), observed)
 	}
 }
 
 func (s *summary) measures() {
 	s.section("Measures")
-	for _, m := range Measures() {
+	for _, m := range result.Measures() {
 		text := m.Text(s.r)
-		if text != NotMeasured {
+		if text != result.NotMeasured {
 			text += " (" + m.Statistic + ")"
 		}
 		s.printf("  %-20s%s\n", m.Name, text)
@@ -139,7 +136,7 @@ func (s *summary) measures() {
 
 func (s *summary) bottleneck() {
 	if s.r.Bottleneck != nil {
-		s.section(strings.Join(Wrap(Plain(s.r.Bottleneck.String()), screenColumns, 0), "\n  "))
+		s.section(strings.Join(Wrap(result.Plain(s.r.Bottleneck.String()), screenColumns, 0), "\n  "))
 	}
 }
 
@@ -149,15 +146,15 @@ func (s *summary) files() {
 		return
 	}
 	s.section("Files")
-	s.printf("  %s\n", Plain(s.r.Dir))
+	s.printf("  %s\n", result.Plain(s.r.Dir))
 	var names []string
 	for _, name := range s.r.Files {
 		names = append(names, strings.SplitAfter(name, "/")[0])
 	}
 	if len(names) > 0 {
-		s.printf("  %s\n", Plain(strings.Join(slices.Compact(names), "  ")))
+		s.printf("  %s\n", result.Plain(strings.Join(slices.Compact(names), "  ")))
 	}
-	if path := s.r.reportPath(); path != "" {
-		s.printf("\nReport: %s\n", Plain(path))
+	if path := reportPath(s.r); path != "" {
+		s.printf("\nReport: %s\n", result.Plain(path))
 	}
 }

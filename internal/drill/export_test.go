@@ -1,0 +1,8 @@
+package drill
+
+const SteadyLoad = steadyLoad
+
+var (
+	NewTrial = trial
+	NotRun   = notRun
+)

@@ -1,0 +1,81 @@
+package report
+
+import (
+	_ "embed"
+	"fmt"
+	"html/template"
+	"io"
+	"slices"
+
+	"spillway/internal/drill"
+	"spillway/internal/report/table"
+	"spillway/internal/report/web"
+	"spillway/internal/result"
+)
+
+// FileSuite is the name of the suite's HTML page, next to the directories of its drills.
+const FileSuite = "drills.html"
+
+//go:embed drill.html
+var suiteTemplate string
+
+// suitePage is the data of drill.html.
+type suitePage struct {
+	*drill.Report
+	Started, FirstRun string        // date and id of the first run; "" if no drill ran
+	Failed            []failedDrill // the failed drills, then the inconclusive ones
+	Others            []*drill.Outcome
+	Unchecked         []string
+}
+
+// failedDrill is a drill with what happened, why, and the fix.
+type failedDrill struct {
+	*drill.Outcome
+	Lead Lead
+}
+
+// Suite writes the report as one page without scripts. Its links to the reports of the runs are
+// relative, so the directory can be moved.
+func Suite(w io.Writer, r *drill.Report) error {
+	classes := map[string]string{string(drill.Pass): "good", string(drill.Fail): "bad", string(drill.Inconclusive): "warn", string(result.Invalid): "warn", string(drill.Skipped): "skipped"}
+	t, err := template.New(FileSuite).Funcs(template.FuncMap{
+		"style":  func() template.CSS { return template.CSS(web.Report().Style) },
+		"class":  func(status any) string { return classes[fmt.Sprint(status)] },
+		"report": func(o *drill.Outcome) string { return o.Name + "/" + result.FileReport },
+		"notes":  func(o *drill.Outcome) []string { return slices.Concat(table.EarlierAttempts(o), o.Notes) },
+	}).Parse(suiteTemplate)
+	if err != nil {
+		return err
+	}
+	return t.Execute(w, suitePageOf(r))
+}
+
+func suitePageOf(r *drill.Report) *suitePage {
+	p := &suitePage{Report: r, Unchecked: drill.Unchecked(r.Drills).Reasons()}
+	var inconclusive []failedDrill
+	for i := range r.Drills {
+		o := &r.Drills[i]
+		if p.FirstRun == "" && o.RunID != "" {
+			p.Started, p.FirstRun = web.Date(o.StartedAt), o.RunID
+		}
+		switch o.Status {
+		case drill.Fail:
+			p.Failed = append(p.Failed, failedDrill{o, drillLead(o)})
+		case drill.Inconclusive:
+			inconclusive = append(inconclusive, failedDrill{o, drillLead(o)})
+		default:
+			p.Others = append(p.Others, o)
+		}
+	}
+	p.Failed = append(p.Failed, inconclusive...)
+	return p
+}
+
+// drillLead returns the problems of a drill that did not pass. Its line stands in for them if no run was
+// judged to have failed.
+func drillLead(o *drill.Outcome) Lead {
+	if len(o.Problems) == 0 {
+		return Lead{Headline: o.Line()}
+	}
+	return LeadOfProblems(o.Problems)
+}

@@ -1,0 +1,41 @@
+package table
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"spillway/internal/drill"
+	"spillway/internal/result"
+)
+
+// DrillEvidence summarises the evidence of the faults, followed by the message counts.
+func DrillEvidence(o *drill.Outcome) string {
+	var parts []string
+	for name, value := range o.Evidence {
+		parts = append(parts, strings.ReplaceAll(name, "_", " ")+" "+drill.ValueText(value))
+	}
+	slices.Sort(parts)
+	if m := o.Messages; m != nil {
+		parts = append(parts, fmt.Sprintf("%d offered, %d applied, %d parked, %d duplicates absorbed", m.Offered, m.Applied, m.Parked, m.DuplicateDeliveries))
+		if !slices.Contains(o.NotMeasured, "messages.lost") {
+			parts = append(parts, fmt.Sprintf("%d lost", m.Lost))
+		}
+		if m.Lost > 0 && o.Status == drill.Pass {
+			parts = append(parts, "which this drill expects")
+		}
+	}
+	return strings.Join(parts, ", ") + result.NotChecked(o.Checks.Unchecked())
+}
+
+// EarlierAttempts describes the earlier attempts, one per line.
+func EarlierAttempts(o *drill.Outcome) []string {
+	all := make([]string, len(o.Earlier))
+	for i, summary := range o.Earlier {
+		all[i] = fmt.Sprintf("attempt %d %s", i+1, summary)
+	}
+	return all
+}
+
+// OneLine puts a server's text on one line, and removes terminal control characters.
+func OneLine(text string) string { return result.Plain(strings.ReplaceAll(text, "\n", " ")) }

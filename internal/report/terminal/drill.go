@@ -1,0 +1,90 @@
+package terminal
+
+import (
+	"fmt"
+	"io"
+	"slices"
+	"strings"
+	"text/tabwriter"
+
+	"spillway/internal/drill"
+	"spillway/internal/report/table"
+)
+
+// statusWord returns the status as it is displayed.
+func statusWord(s drill.Status) string {
+	return map[drill.Status]string{drill.Pass: "pass", drill.Fail: "FAIL", drill.Inconclusive: "????", drill.Skipped: "skip"}[s]
+}
+
+// Suite writes the report for a terminal.
+func Suite(w io.Writer, r *drill.Report) error {
+	var b strings.Builder
+	fmt.Fprintf(&b, "%s  %s: %s\n\n", r.Verdict().Word(), table.OneLine(r.Name), r.Headline())
+	width := 0
+	for i := range r.Drills {
+		width = max(width, len(r.Drills[i].Title))
+	}
+	for i := range r.Drills {
+		o := &r.Drills[i]
+		fmt.Fprintf(&b, "  %s  %-*s  %s\n", statusWord(o.Status), width, o.Title, table.OneLine(o.Line()))
+		for _, note := range slices.Concat(table.EarlierAttempts(o), o.Notes) {
+			fmt.Fprintf(&b, "        %-*s  %s\n", width, "", table.OneLine(note))
+		}
+	}
+	if footer := suiteFooter(r); len(footer) > 0 {
+		fmt.Fprintf(&b, "\n  %s\n", strings.Join(footer, "\n  "))
+	}
+	_, err := io.WriteString(w, b.String())
+	return err
+}
+
+// suiteFooter returns each distinct remedy and warning, and the commands for the first failed drill, or
+// else for the first inconclusive one.
+func suiteFooter(r *drill.Report) (lines []string) {
+	add := func(label string, texts ...string) {
+		for _, text := range texts {
+			if line := fmt.Sprintf("%-11s %s", label+":", table.OneLine(text)); text != "" && !slices.Contains(lines, line) {
+				lines = append(lines, line)
+			}
+		}
+	}
+	for i := range r.Drills {
+		add("Fix", r.Drills[i].Remedies...)
+	}
+	add("Covered", r.Covered())
+	for _, c := range drill.Unchecked(r.Drills) {
+		add("Unchecked", c.Name+": "+c.Evidence)
+	}
+	add("Warning", r.Warnings()...)
+	for _, status := range []drill.Status{drill.Fail, drill.Inconclusive} {
+		if i := slices.IndexFunc(r.Drills, func(o drill.Outcome) bool { return o.Status == status }); i >= 0 {
+			add("Details", r.Drills[i].Details)
+			add("Reproduce", r.Drills[i].Reproduce)
+			break
+		}
+	}
+	add("Report", r.Page)
+	return lines
+}
+
+// Drills writes the outcomes as a text table.
+func Drills(w io.Writer, all []drill.Outcome) error {
+	t := tabwriter.NewWriter(w, 0, 0, 2, ' ', 0)
+	fmt.Fprintln(t, "drill\toutcome\tseconds\tevidence")
+	for i := range all {
+		o := &all[i]
+		fmt.Fprintf(t, "%s\t%s\t%.1f\t%s\n", o.Name, statusText(o), o.Seconds, table.DrillEvidence(o))
+		for _, line := range slices.Concat(o.Reasons, table.EarlierAttempts(o), o.Notes) {
+			fmt.Fprintf(t, "\t\t\t  %s\n", table.OneLine(line))
+		}
+	}
+	return t.Flush()
+}
+
+// statusText returns the status, with the attempt number if it was not the first.
+func statusText(o *drill.Outcome) string {
+	if o.Attempts > 1 {
+		return fmt.Sprintf("%s (attempt %d)", o.Status, o.Attempts)
+	}
+	return string(o.Status)
+}

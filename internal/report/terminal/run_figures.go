@@ -1,0 +1,323 @@
+package terminal
+
+import (
+	"cmp"
+	"math"
+	"slices"
+	"strings"
+
+	"spillway/internal/profile"
+	"spillway/internal/result"
+)
+
+// figures returns the load, the account, the four measures, and what the faults did.
+func figures(r *result.Result, p *profile.Profile) []Field {
+	timing := func(label, text string) Field {
+		if noisy(r) && text != result.NotMeasured && text != "" {
+			text += " *" // machineField explains it
+		}
+		return Field{Label: label, Text: text, Lines: 1}
+	}
+	m := result.Measures()
+	oldest, confirm, storm := m[0], m[1], m[2]
+	throughput := timing("Throughput", throughputText(r, p))
+	throughput.Lines = 2
+	latency := timing("Latency", latencyText(r))
+	if r.LatencyEnd() == result.EndRow {
+		latency.Lines = 2
+	}
+	retries := withStatistic(storm, r)
+	if r.Service == nil { // otherwise perMessageText has it
+		retries = result.Joined("; ", retries, amplificationText(r))
+	}
+	account := accountText(r)
+	if r.EndsAtQueue() { // the requests are the whole account
+		account, retries = "", ""
+	}
+	return slices.Concat([]Field{{Label: "Load", Text: loadText(r, p)}}, requestFields(r, timing), []Field{
+		throughput,
+		{Label: "Messages", Text: account, Lines: 2},
+		latency,
+		timing("Oldest age", withStatistic(oldest, r)),
+		timing("Confirms", withStatistic(confirm, r)),
+		timing("Retry storm", retries),
+		timing("Backlog", backlogText(r.Backlog)),
+		{Label: "Per message", Text: perMessageText(r), Lines: 1},
+	}, listed("Fault", faultTexts(r), 1), []Field{{Label: "Thresholds", Text: thresholdsText(r)}})
+}
+
+// withStatistic returns a measure with its statistic, such as "p99 144 ms".
+func withStatistic(m result.Measure, r *result.Result) string {
+	if x, ok := m.Value(r); !ok || x == 0 {
+		return m.Text(r)
+	}
+	return m.Statistic + " " + m.Text(r)
+}
+
+// loadText describes what was offered, and to whom.
+func loadText(r *result.Result, p *profile.Profile) string {
+	load := ""
+	if seconds, offered := phaseSeconds(r, "load"), r.Rates.Offered; offered != nil && !p.Load.BacklogOnly() {
+		if planned := p.Load.Duration.Seconds(); math.Abs(planned-seconds) < 1 { // the phase ends with the last arrival
+			seconds = planned
+		}
+		if load = result.NumberText(*offered) + " msg/s for " + result.DurationText(seconds); r.Requests != nil {
+			load = strings.Replace(load, "msg", "requests", 1)
+		}
+	}
+	if len(r.Profile) == 0 {
+		return load
+	}
+	if !p.Service.Configured() {
+		return result.Joined("; ", load, result.Plural(p.Workers.Count, "worker")+", "+prefetchText(p.Workers.Prefetch))
+	}
+	instances, prefetch := "", ""
+	if !p.ServiceAlreadyRunning() {
+		instances = result.Plural(max(1, p.Service.Count), "instance")
+	}
+	if r.Service != nil {
+		for _, c := range r.Service.Consumers {
+			if c.Queue == p.Service.Queue && !c.AutoAck {
+				prefetch = prefetchText(c.Prefetch)
+			}
+		}
+	}
+	return result.Joined("; ", load, result.Joined(", ", instances, prefetch))
+}
+
+func prefetchText(n int) string {
+	if n == 0 {
+		return "unlimited prefetch"
+	}
+	return "prefetch " + result.CountText(int64(n))
+}
+
+// phaseSeconds returns the length of a phase, or 0 if the run had none.
+func phaseSeconds(r *result.Result, name string) float64 {
+	if i := slices.IndexFunc(r.Phases, func(p result.Phase) bool { return p.Name == name }); i >= 0 {
+		return r.Phases[i].EndSeconds - r.Phases[i].StartSeconds
+	}
+	return 0
+}
+
+// A run kept up if it finished all but this much of its load while that lasted.
+const (
+	keptUpSeconds = 1.0
+	keptUpShare   = 0.9
+)
+
+// throughputText returns the inbox throughput, and whether it matched the load. Between keeping up
+// and the warning fell-behind, it gives only the share.
+func throughputText(r *result.Result, p *profile.Profile) string {
+	text, rates := finishedText(r), &r.Rates
+	if text == result.NotMeasured || result.OrZero(rates.Offered) == 0 || p.Load.Closed() || p.Load.Backlog > 0 && !r.FellBehind() {
+		return text
+	}
+	done := max(result.OrZero(rates.Applied), result.OrZero(rates.Settled), result.OrZero(r.Inbox.ClaimsPerSecond)) + result.OrZero(rates.Parked)
+	offered := *rates.Offered
+	short := offered - done
+	switch {
+	case r.FellBehind():
+		return text + "; " + behindText(r, short)
+	case r.Messages.Shed+r.Messages.Lost > 0 || done < keptUpShare*offered || short*phaseSeconds(r, "load") > keptUpSeconds*offered:
+		return text + "; finished " + result.PercentText(done/offered) + " of the offered rate"
+	case r.Bottleneck != nil && r.Bottleneck.Name == result.BottleneckNone:
+		return text + "; kept up"
+	default:
+		return text + "; kept up on average"
+	}
+}
+
+// finishedText returns the rate at which messages were applied, or left the queues.
+func finishedText(r *result.Result) string {
+	switch applied, ok := result.Measures()[3].Value(r); {
+	case ok && settledMore(r):
+		return result.NumberText(applied) + " msg/s applied, " + result.NumberText(*r.Rates.Settled) + " msg/s left the queues"
+	case ok:
+		return result.NumberText(applied) + " msg/s"
+	case r.Rates.Settled != nil:
+		return result.NumberText(*r.Rates.Settled) + " msg/s left the queues"
+	default:
+		return result.NotMeasured
+	}
+}
+
+// settledMore reports whether the applied rate omits messages, because no commit names them.
+func settledMore(r *result.Result) bool {
+	return r.Messages.Settled > 0 && result.OrZero(r.Rates.Settled) > result.OrZero(r.Rates.Applied)
+}
+
+// behindText describes the backlog of a run that finished this many messages per second too few.
+func behindText(r *result.Result, short float64) string {
+	if m := &r.Messages; m.Lost+m.NotAudited+m.Offered-m.Confirmed > 0 || short <= 0 { // not all of them are a backlog
+		return "fell behind"
+	}
+	text := "the backlog grew by " + result.NumberText(short) + " msg/s"
+	switch {
+	case r.Drain == nil:
+		return text
+	case r.Drain.Completed:
+		return text + ", and drained in " + result.DurationText(phaseSeconds(r, "drain"))
+	default:
+		return text + ", and did not drain"
+	}
+}
+
+// accountText says where the messages ended. It omits a count of 0, unless that is a guarantee.
+func accountText(r *result.Result) string {
+	m := &r.Messages
+	some := func(n int64, what string) string {
+		if n == 0 {
+			return ""
+		}
+		return result.CountText(n) + " " + what
+	}
+	known := func(path, check string, n int64, what string) string {
+		if !r.Known("messages."+path) || n == 0 && (m.NotAudited > 0 || r.Checks.Named(check).Status == result.CheckUnknown) { // the headline names it
+			return ""
+		}
+		return result.CountText(n) + " " + what
+	}
+	elsewhere := ""
+	if r.Effect != nil && r.Effect.Service != nil {
+		elsewhere = some(r.Effect.Service.Duplicates, "duplicate calls took effect")
+	}
+	unconfirmed := result.Joined(", ", some(m.Shed, "shed"), some(m.OutboxPending, "in the outbox"), some(m.Returned, "returned"), some(m.Nacked, "nacked"), some(m.Unknown, "unconfirmed"))
+	if r.Requests != nil { // requestFields has them
+		unconfirmed = ""
+	} else if unconfirmed != "" {
+		unconfirmed = "(" + unconfirmed + ")"
+	}
+	return result.Joined("; ",
+		result.Joined(", ", result.Joined(" ", result.CountText(m.Offered)+" offered", unconfirmed), known("applied", result.CheckLoss, m.Applied, "applied"), some(m.Settled, "left the queues"),
+			some(m.Refused, "refused"), some(m.Ignored, "ignored"), some(m.QueuedAtEnd, "still queued"), some(m.Expired, "expired")),
+		result.Joined(", ", known("lost", result.CheckLoss, m.Lost, "lost"), some(m.NotAudited, "not audited"), known("duplicate_effects", result.CheckDuplicates, m.DuplicateEffects, "duplicated"),
+			elsewhere, some(max(m.MissingEffects, result.OrZero(m.WithoutEffect)), "without effect"), some(result.OrZero(m.OrderViolations), "out of order"), known("parked", result.CheckParking, m.Parked, "parked")),
+		r.EffectsText())
+}
+
+// latencyText returns the end-to-end latency, and the stage that took most of it.
+func latencyText(r *result.Result) string {
+	l := r.Latency.Sojourn
+	if l == nil {
+		return result.NotMeasured
+	}
+	text := "p50 " + result.DurationText(l.P50) + ", p99 " + result.DurationText(l.P99)
+	switch end := r.LatencyEnd(); {
+	case end == result.EndRow:
+		text += " to " + result.EndText(end) + " (now() omits the time inside the transaction)"
+	case end == result.EndAck, end == result.EndEvent, end == result.EndEffect:
+		text += " to " + result.EndText(end)
+	case end == result.EndCommit && r.Service != nil:
+		text += " to commit"
+	default:
+		text += " end to end"
+	}
+	if r.Stages == nil || result.OrZero(r.Stages.Total) <= 0 {
+		return text
+	}
+	longest := slices.MaxFunc(r.Stages.List(), func(a, b result.Stage) int { return cmp.Compare(result.OrZero(a.Seconds), result.OrZero(b.Seconds)) })
+	return text + "; " + result.PercentText(result.OrZero(longest.Seconds) / *r.Stages.Total) + " " + longest.Title
+}
+
+func amplificationText(r *result.Result) string {
+	const noticeable = 1.005 // shown as 1.01
+	if x := result.OrZero(r.RetryStorm.Amplification); x >= noticeable {
+		return result.NumberText(x) + " deliveries per message"
+	}
+	return ""
+}
+
+// notableGrowth is the share of its peak by which a service's memory must grow in a run for the
+// answer to mention it.
+const notableGrowth = 0.25
+
+// perMessageText says what a message cost a user's service, as far as that was measured.
+func perMessageText(r *result.Result) string {
+	s := r.Service
+	if s == nil {
+		return ""
+	}
+	count := func(path, one, many string) string {
+		switch text := strings.TrimSuffix(r.TextAt(path), ".00"); text {
+		case result.NotMeasured:
+			return ""
+		case "1":
+			return "1 " + one
+		default:
+			return text + " " + many
+		}
+	}
+	cpu, peak, growth := "", "", ""
+	if s.CPUSecondsPerMessage != nil {
+		cpu = result.DurationText(*s.CPUSecondsPerMessage) + " CPU"
+	}
+	if s.MemoryPeakBytes != nil {
+		peak = "peak memory " + result.BytesText(*s.MemoryPeakBytes)
+		if x := result.OrZero(s.MemoryGrowthBytesPerMessage); x*float64(r.Messages.Offered) / *s.MemoryPeakBytes > notableGrowth {
+			growth = "growing by " + result.BytesText(x) + " per message"
+		}
+	}
+	costs := result.Joined(", ", count("retry_storm.amplification", "delivery", "deliveries"), count("work.statements_per_message", "statement", "statements"), cpu)
+	return result.Joined("; ", costs, result.Joined(", ", peak, growth))
+}
+
+func faultTexts(r *result.Result) (texts []string) {
+	for _, f := range r.Faults {
+		text := f.Kind + " for " + result.DurationText(f.EndSeconds-f.StartSeconds)
+		switch storm := f.Storm; {
+		case storm == nil:
+		case storm.Outcome == result.StormStable:
+			text += "; ages and retries stayed low"
+		case storm.Outcome == result.StormMetastable:
+			text += "; did not recover (metastable)"
+		case storm.RecoverySeconds != nil:
+			text += "; recovered in " + result.DurationText(*storm.RecoverySeconds)
+		default:
+			text += "; the load ended before recovery"
+		}
+		texts = append(texts, text)
+	}
+	return texts
+}
+
+// thresholdsText counts the thresholds that were met. Those that were missed are problems.
+func thresholdsText(r *result.Result) string {
+	met := slices.DeleteFunc(slices.Clone(r.Thresholds), func(t result.ThresholdOutcome) bool { return !t.OK })
+	if len(met) == 0 {
+		return ""
+	}
+	return result.CountText(int64(len(met))) + " of " + result.CountText(int64(len(r.Thresholds))) + " met"
+}
+
+// backlogText describes the drain in one clause. It is "" for nil.
+func backlogText(b *result.Backlog) string {
+	switch {
+	case b == nil:
+		return ""
+	case b.DrainSeconds == nil || b.DrainPerSecond == nil:
+		return result.CountText(b.Messages) + " messages, not drained when the run ended"
+	}
+	text := result.CountText(b.Messages) + " messages, drained in " + result.DurationText(*b.DrainSeconds) + " at " + result.NumberText(*b.DrainPerSecond) + " msg/s"
+	if b.OutlastedLoad {
+		text += ", partly after the load had ended"
+	}
+	return text
+}
+
+// requestFields returns the lines of an answer about requests.
+func requestFields(r *result.Result, timing func(label, text string) Field) []Field {
+	if r.Requests == nil {
+		return nil
+	}
+	states, response := []string{result.CountText(r.Messages.Offered) + " offered"}, ""
+	for _, c := range r.RequestCounts() {
+		if result.OrZero(c.Count) > 0 {
+			states = append(states, result.CountText(*c.Count)+" "+c.Name)
+		}
+	}
+	if l := r.Latency.Response; l != nil {
+		response = "p50 " + result.DurationText(l.P50) + ", p99 " + result.DurationText(l.P99)
+	}
+	return []Field{{Label: "Requests", Text: strings.Join(states, ", "), Lines: 2}, timing("Responses", result.Joined("; ", response, r.Requests.StatusText()))}
+}

@@ -16,18 +16,18 @@ import (
 
 	"spillway/internal/fault"
 	"spillway/internal/result"
+	"spillway/internal/validate/trial"
 )
 
 // Status is the result of one drill.
-type Status string
+type Status = trial.Status
 
-// Statuses of a drill. Inconclusive means that the fault left no evidence or the measurement is
-// invalid: the drill proves nothing, and counts as failed.
+// Statuses of a drill.
 const (
-	Pass         Status = "pass"
-	Fail         Status = "fail"
-	Inconclusive Status = "inconclusive"
-	Skipped      Status = "skipped" // the drill does not apply to this service, machine or broker
+	Pass         = trial.Pass
+	Fail         = trial.Fail
+	Inconclusive = trial.Inconclusive
+	Skipped      = trial.Skipped
 )
 
 // Outcome is the report of one drill.
@@ -144,7 +144,7 @@ func (o *Outcome) fillFromResult(res *result.Result) {
 		o.Tables = c.Tables
 	}
 	o.counted = res.CountedText()
-	o.Checks, o.NotMeasured, o.missed = res.Checks, res.NotMeasured, hasFinding(res, result.CodeFaultWithoutEvidence, result.CodeFaultMissing)
+	o.Checks, o.NotMeasured, o.missed = res.Checks, res.NotMeasured, res.HasFinding(result.CodeFaultWithoutEvidence, result.CodeFaultMissing)
 	for _, f := range res.Faults {
 		for name, value := range f.Evidence {
 			o.Evidence[name] += value

@@ -8,6 +8,7 @@ import (
 
 	"spillway/internal/profile"
 	"spillway/internal/result"
+	"spillway/internal/validate/trial"
 )
 
 // This file has what drills do about effects outside PostgreSQL.
@@ -15,8 +16,8 @@ import (
 // perMessage returns the settings that hold a drill to the number of effects that every message had under
 // steady load, in the sources for which the profile has none.
 func (s *Suite) perMessage(d *ServiceDrill) (sets []profile.Set) {
-	steady := s.results[steadyLoad]
-	if steady == nil || d.Name == steadyLoad || d.Name == reordering { // a service may skip an outdated event
+	steady := s.results[trial.SteadyLoad]
+	if steady == nil || d.Name == trial.SteadyLoad || d.Name == trial.Reordering { // a service may skip an outdated event
 		return nil
 	}
 	for _, e := range steady.Counted() {
@@ -33,7 +34,7 @@ func (s *Suite) planLostResponse() plan {
 
 func (s *Suite) needsCalls() string {
 	isHTTP := func(e result.Effects) bool { return e.Source == profile.SourceHTTP }
-	switch steady := s.results[steadyLoad]; {
+	switch steady := s.results[trial.SteadyLoad]; {
 	case !s.Profile.Service.Has(profile.SourceHTTP):
 		return "the service is not given {{dependency}}"
 	case steady != nil && !slices.ContainsFunc(steady.Counted(), isHTTP):
@@ -41,12 +42,4 @@ func (s *Suite) needsCalls() string {
 	default:
 		return ""
 	}
-}
-
-func hitLostResponse(res *result.Result) result.Check {
-	return hitIf(res, evidence(res, "responses_lost"), "responses lost", "the service made no call whose response could be lost")
-}
-
-func summaryLostResponses(t *Trial) string {
-	return count(evidence(t.Result, "responses_lost"), "response") + " dropped: nothing lost"
 }

@@ -3,6 +3,6 @@ package drill
 const SteadyLoad = steadyLoad
 
 var (
-	NewTrial = trial
+	NewTrial = trialOf
 	NotRun   = notRun
 )

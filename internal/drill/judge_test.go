@@ -9,11 +9,12 @@ import (
 	"spillway/internal/profile"
 	"spillway/internal/result"
 	"spillway/internal/validate"
+	"spillway/internal/validate/trial"
 )
 
-// trial returns a run of a drill in which 500 messages were applied and the fault occurred, after
+// trialOf returns a run of a drill in which 500 messages were applied and the fault occurred, after
 // change. Its verdict is that of a real run.
-func trial(t *testing.T, name string, change func(*Trial, *result.Messages, *validate.Findings)) *Trial {
+func trialOf(t *testing.T, name string, change func(*Trial, *result.Messages, *validate.Findings)) *Trial {
 	t.Helper()
 	p, _ := newSuite(t).derive(t, name)
 	res := published()
@@ -71,17 +72,17 @@ func TestJudge(t *testing.T) {
 		status  Status
 		summary string
 	}{
-		"a long back-off passes":     {databaseOutage, left(150, "retry.3m", result.RoleRetry), Pass, "150 still waiting for a retry"},
-		"parked valid messages pass": {databaseOutage, left(150, "error", result.RoleParking), Pass, "150 valid messages parked in error"},
-		"parking after the outage":   {databaseOutage, left(450, "error", result.RoleParking), Fail, "only 50 of 500 applied"},
-		"retrying after the outage":  {databaseOutage, left(450, "retry.3m", result.RoleRetry), Fail, "only 50 of 500 applied"},
+		"a long back-off passes":     {trial.DatabaseOutage, left(150, "retry.3m", result.RoleRetry), Pass, "150 still waiting for a retry"},
+		"parked valid messages pass": {trial.DatabaseOutage, left(150, "error", result.RoleParking), Pass, "150 valid messages parked in error"},
+		"parking after the outage":   {trial.DatabaseOutage, left(450, "error", result.RoleParking), Fail, "only 50 of 500 applied"},
+		"retrying after the outage":  {trial.DatabaseOutage, left(450, "retry.3m", result.RoleRetry), Fail, "only 50 of 500 applied"},
 		"a stalled consumer":         {"broker-restart", left(150, "work", result.RoleWork), Fail, "150 messages still queued"},
-		"retries without a fault":    {steadyLoad, left(3, "retry.3m", result.RoleRetry), Fail, "3 messages still queued"},
-		"parked poison":              {poisonMessage, left(10, "error", result.RoleParking), Pass, "10 parked in error"},
-		"poison in a long back-off":  {poisonMessage, left(10, "retry.3m", result.RoleRetry), Pass, "10 still waiting"},
-		"no poison was seen":         {poisonMessage, left(0, "error", result.RoleParking), Inconclusive, "no invalid message"},
+		"retries without a fault":    {trial.SteadyLoad, left(3, "retry.3m", result.RoleRetry), Fail, "3 messages still queued"},
+		"parked poison":              {trial.PoisonMessage, left(10, "error", result.RoleParking), Pass, "10 parked in error"},
+		"poison in a long back-off":  {trial.PoisonMessage, left(10, "retry.3m", result.RoleRetry), Pass, "10 still waiting"},
+		"no poison was seen":         {trial.PoisonMessage, left(0, "error", result.RoleParking), Inconclusive, "no invalid message"},
 		"doubled retries still wait": {"lost-ack-after-retry", left(9, "retry.3m", result.RoleRetry), Pass, "; duplicates not checked"},
-		"an outage without effect":   {databaseOutage, noEvidence, Inconclusive, "did not notice"},
+		"an outage without effect":   {trial.DatabaseOutage, noEvidence, Inconclusive, "did not notice"},
 		"no process was killed":      {"crash-before-ack", noEvidence, Inconclusive, "was not killed"},
 		"no ack was dropped":         {"crash-before-ack", without("acks_dropped"), Inconclusive, "no ack was dropped"},
 		"the kill hit no work":       {"crash-before-ack", without("messages_in_hand"), Inconclusive, "did not hit a consumer at work"},
@@ -89,7 +90,7 @@ func TestJudge(t *testing.T) {
 		"a quorum parking queue": {"parking-unavailable", func(t *Trial, _ *result.Messages, _ *validate.Findings) {
 			t.Result.Faults[0].Evidence = map[string]float64{"enqueued_anyway": 9}
 		}, Skipped, "cannot be made to reject"},
-		"a retry falls due during the audit": {poisonMessage, func(t *Trial, m *result.Messages, _ *validate.Findings) {
+		"a retry falls due during the audit": {trial.PoisonMessage, func(t *Trial, m *result.Messages, _ *validate.Findings) {
 			leave(m, 1, "work", result.RoleWork)
 			t.Result.Drain.Waiting = 0
 		}, Pass, "1 still waiting for a retry"},
@@ -97,27 +98,27 @@ func TestJudge(t *testing.T) {
 			leave(m, 115, "work", result.RoleWork)
 			t.Result.Drain.Timer, t.Result.Drain.NeededSeconds = "the group's rebalance", new(54.2)
 		}, Inconclusive, "set drain.timeout to 55s or more"},
-		"a loop that nobody counted": {poisonMessage, func(t *Trial, m *result.Messages, _ *validate.Findings) {
+		"a loop that nobody counted": {trial.PoisonMessage, func(t *Trial, m *result.Messages, _ *validate.Findings) {
 			leave(m, 10, "retry.2s", result.RoleRetry)
 			m.Delivered, t.Result.Observed = 650, result.SeeAll&^result.SeeDeliveries
 		}, Pass, "; loops not checked"},
-		"unconfirmed messages": {steadyLoad, func(_ *Trial, m *result.Messages, _ *validate.Findings) {
+		"unconfirmed messages": {trial.SteadyLoad, func(_ *Trial, m *result.Messages, _ *validate.Findings) {
 			m.Confirmed, m.Applied = 490, 490
 		}, Inconclusive, "confirmed only 490"},
-		"an incomplete audit": {steadyLoad, func(_ *Trial, m *result.Messages, _ *validate.Findings) {
+		"an incomplete audit": {trial.SteadyLoad, func(_ *Trial, m *result.Messages, _ *validate.Findings) {
 			m.NotAudited, m.Applied = 10, 490
 		}, Inconclusive, "10 messages could not be audited"},
-		"the broker refuses the service": {steadyLoad, func(_ *Trial, m *result.Messages, f *validate.Findings) {
+		"the broker refuses the service": {trial.SteadyLoad, func(_ *Trial, m *result.Messages, f *validate.Findings) {
 			m.Lost = 4
 			f.Broken("lost", "lost")
 			f.Warn(result.CodeBrokerRefused, "no exchange 'shipping'; add it")
 		}, Inconclusive, "no exchange 'shipping'"},
-		"nothing took effect": {steadyLoad, func(_ *Trial, m *result.Messages, f *validate.Findings) {
+		"nothing took effect": {trial.SteadyLoad, func(_ *Trial, m *result.Messages, f *validate.Findings) {
 			leave(m, 500, "error", result.RoleParking)
 			m.ParkedValid = new(int64(500))
 			f.Warn(result.CodeSetupSuspect, "column sku does not exist; check")
 		}, Inconclusive, "column sku"},
-		"no service.done": {steadyLoad, func(t *Trial, _ *result.Messages, _ *validate.Findings) {
+		"no service.done": {trial.SteadyLoad, func(t *Trial, _ *result.Messages, _ *validate.Findings) {
 			t.Result.Observed &^= result.SeeEffects
 		}, Inconclusive, "a lost message could not be detected: set service.done.sql"},
 		"a kill without the wire": {"crash-before-ack", func(t *Trial, _ *result.Messages, _ *validate.Findings) {
@@ -127,41 +128,41 @@ func TestJudge(t *testing.T) {
 		"SIGTERM hit no process":       {"rolling-restart", noEvidence, Inconclusive, "no process"},
 		"parking rejected nothing":     {"parking-unavailable", noEvidence, Inconclusive, "rejected no message"},
 		"a side fault without effect":  {"rolling-restart", invalid(result.CodeFaultWithoutEvidence), Pass, "nothing lost"},
-		"a hot loop in an outage":      {databaseOutage, hotLoop, Fail, "requeued at once"},
+		"a hot loop in an outage":      {trial.DatabaseOutage, hotLoop, Fail, "requeued at once"},
 		"a hot loop without parking":   {"parking-unavailable", hotLoop, Pass, "rejected 4 messages"},
-		"a busy machine":               {steadyLoad, invalid("probe-gap"), Pass, "500 of 500 applied"},
-		"the database did not restart": {databaseOutage, invalid(result.CodeFaultFailed), Inconclusive, result.CodeFaultFailed},
-		"a server died":                {steadyLoad, invalid("server-died"), Inconclusive, "server-died"},
-		"retries held in the work queue": {databaseOutage, func(t *Trial, m *result.Messages, _ *validate.Findings) {
+		"a busy machine":               {trial.SteadyLoad, invalid("probe-gap"), Pass, "500 of 500 applied"},
+		"the database did not restart": {trial.DatabaseOutage, invalid(result.CodeFaultFailed), Inconclusive, result.CodeFaultFailed},
+		"a server died":                {trial.SteadyLoad, invalid("server-died"), Inconclusive, "server-died"},
+		"retries held in the work queue": {trial.DatabaseOutage, func(t *Trial, m *result.Messages, _ *validate.Findings) {
 			leave(m, 150, "work", result.RoleWork)
 			t.Result.Service.Publishes = []result.ServicePublishes{{RoutingKey: "work", Published: 150}}
 		}, Pass, "150 still waiting"},
-		"retries block the work queue": {databaseOutage, func(t *Trial, m *result.Messages, _ *validate.Findings) {
+		"retries block the work queue": {trial.DatabaseOutage, func(t *Trial, m *result.Messages, _ *validate.Findings) {
 			leave(m, 396, "work", result.RoleWork)
 			t.Result.Service.Publishes = []result.ServicePublishes{{RoutingKey: "work", Published: 18}}
 			t.Result.Service.Consumers = []result.ServiceConsumer{{Queue: "work", Prefetch: 8, Released: 8}}
 		}, Fail, "fill the prefetch of 8"},
-		"an early end hides no failure to recover": {databaseOutage, func(t *Trial, m *result.Messages, _ *validate.Findings) {
+		"an early end hides no failure to recover": {trial.DatabaseOutage, func(t *Trial, m *result.Messages, _ *validate.Findings) {
 			t.CatchUp, t.Profile.Load.Duration = true, 40*time.Second
 			leave(m, 250, "error", result.RoleParking)
 		}, Fail, "only 250 of 500 applied"},
-		"a warm-up hides no failure to recover": {databaseOutage, func(t *Trial, m *result.Messages, _ *validate.Findings) {
+		"a warm-up hides no failure to recover": {trial.DatabaseOutage, func(t *Trial, m *result.Messages, _ *validate.Findings) {
 			t.Profile.Load.Warmup = 4 * time.Second
 			leave(m, 250, "error", result.RoleParking)
 		}, Fail, "only 250 of 500 applied"},
-		"a slow service": {steadyLoad, func(t *Trial, m *result.Messages, _ *validate.Findings) {
+		"a slow service": {trial.SteadyLoad, func(t *Trial, m *result.Messages, _ *validate.Findings) {
 			leave(m, 150, "work", result.RoleWork)
 			t.Result.Drain.IdleSeconds = 0.2
 		}, Inconclusive, "was still working on 150 messages"},
-		"poison circles through a retry queue": {poisonMessage, func(_ *Trial, m *result.Messages, _ *validate.Findings) {
+		"poison circles through a retry queue": {trial.PoisonMessage, func(_ *Trial, m *result.Messages, _ *validate.Findings) {
 			leave(m, 10, "retry.2s", result.RoleRetry)
 			m.Delivered += 150
 		}, Fail, "after about 16 deliveries each"},
-		"poison took effect": {poisonMessage, func(_ *Trial, m *result.Messages, f *validate.Findings) {
+		"poison took effect": {trial.PoisonMessage, func(_ *Trial, m *result.Messages, f *validate.Findings) {
 			m.InvalidApplied = new(int64(3))
 			f.Missed(result.CodeExpectation, "3 took effect; none may")
 		}, Fail, "3 deliberately invalid messages took effect"},
-		"a wrong routing key": {steadyLoad, func(_ *Trial, m *result.Messages, _ *validate.Findings) {
+		"a wrong routing key": {trial.SteadyLoad, func(_ *Trial, m *result.Messages, _ *validate.Findings) {
 			m.Returned, m.Confirmed, m.Applied = 500, 0, 0
 		}, Inconclusive, "message.routing_key"},
 		"a loss although the fault left no evidence": {"rolling-restart", func(t *Trial, m *result.Messages, f *validate.Findings) {
@@ -177,7 +178,7 @@ func TestJudge(t *testing.T) {
 			t.Result.Observed &^= result.SeeDuplicates
 		}, Pass, "duplicates not checked"},
 	} {
-		tr := trial(t, row.drill, row.change)
+		tr := trialOf(t, row.drill, row.change)
 		j := tr.Judge()
 		if j.Status != row.status || !strings.Contains(j.Summary, row.summary) {
 			t.Errorf("%s: %s with %q, want %s with %q", name, j.Status, j.Summary, row.status, row.summary)

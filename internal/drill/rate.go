@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"spillway/internal/profile"
+	"spillway/internal/validate/trial"
 )
 
 // This file decides how many messages a drill sends.
@@ -26,7 +27,7 @@ const (
 // one if most messages waited for longer than the load lasted, and usualRate if they took no time.
 func (s *Suite) sustainedRate() float64 {
 	rate := min(cmp.Or(s.Profile.Load.Rate, maxRate), maxRate) // a closed-loop load or a replay has none
-	switch steady := s.results[steadyLoad]; {
+	switch steady := s.results[trial.SteadyLoad]; {
 	case steady == nil || steady.Latency.Sojourn == nil:
 		return rate
 	case steady.Latency.Sojourn.P50 > steadyDuration.Seconds():

@@ -10,6 +10,7 @@ import (
 
 	"spillway/internal/observe/commits"
 	"spillway/internal/profile"
+	"spillway/internal/validate/trial"
 	"spillway/internal/validate/writes"
 )
 
@@ -92,12 +93,12 @@ func (s *Series) pairing(ctx context.Context, suite *Suite, d *ServiceDrill, p *
 		suite.references = &referenceRuns{reversed: map[*writes.Tally]*writes.Tally{}}
 	}
 	switch {
-	case !p.ComparesWrites() || d.Name == reordering: // the order decides what its messages write
+	case !p.ComparesWrites() || d.Name == trial.Reordering: // the order decides what its messages write
 		return nil
-	case d.Name == steadyLoad:
+	case d.Name == trial.SteadyLoad:
 		return &commits.Pairing{Record: func(t *writes.Tally) { suite.references.forward = []*writes.Tally{t} }} // the last attempt counts
 	}
-	steady := suite.results[steadyLoad]
+	steady := suite.results[trial.SteadyLoad]
 	refuses := steady != nil && steady.Messages.WithoutEffect != nil && *steady.Messages.WithoutEffect > 0
 	return &commits.Pairing{Refuses: refuses, References: referencesOf{suite.references, p, func(job Job) Outcome {
 		s.Logf("drill %s: running %s to compare the writes", d.Name, job.Name)

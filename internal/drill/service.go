@@ -8,76 +8,44 @@ import (
 	"time"
 
 	"spillway/internal/profile"
-	"spillway/internal/result"
+	"spillway/internal/validate/trial"
 )
 
-// ServiceDrill is one drill of the suite for a user's service.
+// ServiceDrill is one drill of the suite for a user's service. Package trial has its rules, under its name.
 type ServiceDrill struct {
 	Name string // directory name, and the name for --only
 	Doc  string
 	// UntilHealed means that the load only serves the faults, and ends once they are healed.
 	UntilHealed bool
 
-	plan    func(*Suite) plan
-	hit     func(*result.Result) result.Check // checks that the fault hit
-	summary func(*Trial) string               // summarises a pass
-
-	poisons     bool // some messages are invalid
-	blocksQueue bool // a retry or parking queue rejects publishes
-	stopsServer bool // its fault stops a server, which can go wrong for reasons unrelated to the service
-	mustRecover bool // the load outlasts the fault long enough to show recovery
+	plan func(*Suite) plan
 }
 
 // Title returns the name with spaces for dashes.
 func (d *ServiceDrill) Title() string { return strings.ReplaceAll(d.Name, "-", " ") }
 
-// Names of the drills that other code refers to.
-const (
-	steadyLoad     = "steady-load"
-	poisonMessage  = "poison-message"
-	databaseOutage = "database-outage"
-	reordering     = "reordering"
-	lostRetryAck   = "lost-ack-after-retry"
-)
-
 // ServiceDrills returns the suite in the order in which it runs.
 func ServiceDrills() []ServiceDrill {
 	return []ServiceDrill{
-		{Name: steadyLoad, Doc: "Valid messages arrive, and nothing fails.",
-			plan: func(*Suite) plan { return plan{duration: steadyDuration} }, hit: noFault, summary: summaryApplied},
-		{Name: "duplicate-delivery", Doc: "One message in five is published again with the same id.",
-			plan: (*Suite).planDuplicates, hit: hitDuplicates, summary: summaryDuplicates},
+		{Name: trial.SteadyLoad, Doc: "Valid messages arrive, and nothing fails.", plan: func(*Suite) plan { return plan{duration: steadyDuration} }},
+		{Name: "duplicate-delivery", Doc: "One message in five is published again with the same id.", plan: (*Suite).planDuplicates},
 		{Name: "crash-before-ack", Doc: "Acks are lost with their connection, and then the service is killed while it works.", UntilHealed: true,
-			plan: (*Suite).planCrash, hit: hitCrash, summary: summaryCrash},
+			plan: (*Suite).planCrash},
 		{Name: "crash-after-commit", Doc: "The service is killed after a commit and before its ack, once for each shape of transaction.", UntilHealed: true,
-			plan: (*Suite).planCrashAfterCommit, hit: hitHeld, summary: summaryHeld("SIGKILL after")},
-		{Name: "lost-commit-response", Doc: "A commit succeeds, but the service gets an error, once for each shape of transaction.",
-			plan: (*Suite).planLostCommitResponse, hit: hitHeld, summary: summaryHeld("no response to")},
-		{Name: "serialization-failure", Doc: "Some commits fail with a serialization failure.",
-			plan: (*Suite).planSerializationFailure, hit: hitFailedCommits, summary: summaryFailedCommits},
-		{Name: "lost-response", Doc: "An HTTP call takes effect, but gets no response until the SDK has given up.",
-			plan: (*Suite).planLostResponse, hit: hitLostResponse, summary: summaryLostResponses},
-		{Name: poisonMessage, Doc: "Some messages are invalid.", poisons: true,
-			plan: (*Suite).planPoison, hit: hitPoison, summary: summaryPoison},
-		{Name: databaseOutage, Doc: "The database is down for 3 s.", stopsServer: true, mustRecover: true,
-			plan: (*Suite).planOutage, hit: hitServer("the service did not notice the outage"), summary: summaryOutage},
-		{Name: "broker-restart", Doc: "The broker is stopped and started again.", stopsServer: true,
-			plan: (*Suite).planBrokerRestart, hit: hitServer("the restart interrupted no connection"), summary: fixedSummary("reconnected, nothing lost")},
-		{Name: "rolling-restart", Doc: "The service gets SIGTERM while it works, and is started again.",
-			plan: (*Suite).planRollingRestart, hit: hitRestart, summary: fixedSummary("nothing lost after SIGTERM")},
-		{Name: lostRetryAck, Doc: "The service publishes a retry, and its ack of the original is lost.",
-			plan: (*Suite).planLostRetryAck, hit: hitLostRetryAck, summary: fixedSummary("original and retry both delivered: nothing lost")},
-		{Name: "retry-queue-unavailable", Doc: "The retry queues reject publishes during a database outage.", blocksQueue: true,
-			plan: (*Suite).planRetryUnavailable, hit: hitRetryQueue, summary: summaryBlocked},
-		{Name: "parking-unavailable", Doc: "The parking queue rejects publishes while invalid messages arrive.", poisons: true, blocksQueue: true,
-			plan: (*Suite).planParkingUnavailable, hit: hitParkingQueue, summary: summaryBlocked},
-		{Name: reordering, Doc: "Events about one order arrive out of order.",
-			plan: (*Suite).planReordering, hit: hitReordering, summary: fixedSummary("every order kept its newest version")},
+			plan: (*Suite).planCrashAfterCommit},
+		{Name: "lost-commit-response", Doc: "A commit succeeds, but the service gets an error, once for each shape of transaction.", plan: (*Suite).planLostCommitResponse},
+		{Name: "serialization-failure", Doc: "Some commits fail with a serialization failure.", plan: (*Suite).planSerializationFailure},
+		{Name: "lost-response", Doc: "An HTTP call takes effect, but gets no response until the SDK has given up.", plan: (*Suite).planLostResponse},
+		{Name: trial.PoisonMessage, Doc: "Some messages are invalid.", plan: (*Suite).planPoison},
+		{Name: trial.DatabaseOutage, Doc: "The database is down for 3 s.", plan: (*Suite).planOutage},
+		{Name: "broker-restart", Doc: "The broker is stopped and started again.", plan: (*Suite).planBrokerRestart},
+		{Name: "rolling-restart", Doc: "The service gets SIGTERM while it works, and is started again.", plan: (*Suite).planRollingRestart},
+		{Name: trial.LostRetryAck, Doc: "The service publishes a retry, and its ack of the original is lost.", plan: (*Suite).planLostRetryAck},
+		{Name: "retry-queue-unavailable", Doc: "The retry queues reject publishes during a database outage.", plan: (*Suite).planRetryUnavailable},
+		{Name: "parking-unavailable", Doc: "The parking queue rejects publishes while invalid messages arrive.", plan: (*Suite).planParkingUnavailable},
+		{Name: trial.Reordering, Doc: "Events about one order arrive out of order.", plan: (*Suite).planReordering},
 	}
 }
-
-// blockEvidence names the evidence that a queue rejected publishes.
-var blockEvidence = []string{"copies_refused", "not_enqueued"}
 
 func (s *Suite) planDuplicates() plan {
 	return plan{duration: 4 * time.Second, sets: []profile.Set{set("publish.replay", fmt.Sprintf("{share: %.4g, after: 500ms}", s.share(0.2)))}}
@@ -190,11 +158,11 @@ func (s *Suite) planParkingUnavailable() plan {
 		skip: cmp.Or(s.needsStarted(), s.needsWire()), duration: 5 * time.Second, sets: []profile.Set{s.poison()},
 		faults: []string{"{kind: topology.parking-unavailable, from: 0s, for: 4500ms}"},
 	}
-	poisoned := s.results[poisonMessage]
+	poisoned := s.results[trial.PoisonMessage]
 	if poisoned != nil && poisoned.Messages.Parked == 0 {
 		p.skip = cmp.Or(p.skip, "the service parked no poison message")
 	}
-	if names := parkingQueues(poisoned); s.Profile.Service.Parking == "" && len(names) > 0 {
+	if names := trial.ParkingQueues(poisoned); s.Profile.Service.Parking == "" && len(names) > 0 {
 		p.sets = append(p.sets, set("service.parking", names[0]))
 	}
 	return p

@@ -10,6 +10,7 @@ import (
 
 	"spillway/internal/profile"
 	"spillway/internal/result"
+	"spillway/internal/validate/trial"
 )
 
 // Suite derives the drills of a user's service from its profile. Later drills use what earlier ones
@@ -49,7 +50,7 @@ func (s *Suite) Settings(d *ServiceDrill) (sets []profile.Set, skip string) {
 	}
 	rate := s.rate(p.duration)
 	expect := "{busy_machine: true}"
-	if n := s.Profile.Expect.WithoutEffect; n != nil && !d.poisons { // a refused poison message has no effect
+	if n := s.Profile.Expect.WithoutEffect; n != nil && !trial.Poisons(d.Name) { // a refused poison message has no effect
 		expect = fmt.Sprintf("{busy_machine: true, without_effect: %d}", *n)
 	}
 	sets = append(s.resets(),
@@ -94,7 +95,7 @@ func (s *Suite) Record(o *Outcome, res *result.Result) {
 	}
 	s.results[o.Name] = res
 	switch {
-	case o.Name != steadyLoad:
+	case o.Name != trial.SteadyLoad:
 	case o.Status != Pass && !s.onlyLossUnknown(o):
 		s.failedStart = new(*o)
 	case res != nil && len(res.Phases) > 0:
@@ -115,7 +116,7 @@ const maxWarmup = 10 * time.Second
 // to be applied in the steady-load drill, rounded down to seconds. A service that is still warming
 // up would miss a short fault.
 func (s *Suite) warmup() time.Duration {
-	steady := s.results[steadyLoad]
+	steady := s.results[trial.SteadyLoad]
 	if steady == nil || steady.Latency.Sojourn == nil {
 		return 0
 	}
@@ -135,14 +136,12 @@ func (s *Suite) needsWire() string {
 	if s.Profile.Hosted() {
 		return "it needs the wire observer, which supports only RabbitMQ"
 	}
-	steady := s.results[steadyLoad]
+	steady := s.results[trial.SteadyLoad]
 	if s.Profile.Service.Observe == profile.ObserveOutside || steady != nil && steady.Observed.Lacks(result.SeeEachDelivery) {
-		return notOnWire
+		return trial.NotOnWire
 	}
 	return ""
 }
-
-const notOnWire = "the service is not observed on the wire: see service.observe"
 
 func (s *Suite) needsDatabase() string {
 	if s.Profile.Service.UsesDatabase() {
@@ -153,7 +152,7 @@ func (s *Suite) needsDatabase() string {
 
 // needsCommits skips a drill if the steady-load drill has read no commit.
 func (s *Suite) needsCommits() string {
-	steady := s.results[steadyLoad]
+	steady := s.results[trial.SteadyLoad]
 	if why := cmp.Or(s.needsStarted(), s.needsDatabase()); why != "" || steady == nil {
 		return why
 	}
@@ -187,7 +186,7 @@ func (s *Suite) needsBrokerRestart() string {
 // does not skip if that drill did not run or the service's publishes were not observed. Parked
 // copies do not count as retries.
 func (s *Suite) needsRetries() string {
-	outage := s.results[databaseOutage]
+	outage := s.results[trial.DatabaseOutage]
 	if outage == nil || outage.Observed.Lacks(result.SeeEachDelivery) {
 		return ""
 	}
@@ -204,39 +203,19 @@ func (s *Suite) needsRetries() string {
 // outageRoutes returns the routes to which the service published in the database outage, and not
 // under steady load.
 func (s *Suite) outageRoutes() []result.ServicePublishes {
-	steady := publishesOf(s.results[steadyLoad])
-	return slices.DeleteFunc(slices.Clone(publishesOf(s.results[databaseOutage])), func(p result.ServicePublishes) bool {
+	steady := trial.PublishesOf(s.results[trial.SteadyLoad])
+	return slices.DeleteFunc(slices.Clone(trial.PublishesOf(s.results[trial.DatabaseOutage])), func(p result.ServicePublishes) bool {
 		return slices.ContainsFunc(steady, func(u result.ServicePublishes) bool { return u.Exchange == p.Exchange && u.RoutingKey == p.RoutingKey })
 	})
-}
-
-func publishesOf(res *result.Result) []result.ServicePublishes {
-	if res == nil || res.Service == nil {
-		return nil
-	}
-	return res.Service.Publishes
 }
 
 // retryQueues returns the queues to which the service published retries directly, through the
 // default exchange. It omits the work queue, since blocking that would block the load.
 func (s *Suite) retryQueues() (names []string) {
-	parking := slices.Concat(parkingQueues(s.results[poisonMessage]), parkingQueues(s.results[databaseOutage]))
+	parking := slices.Concat(trial.ParkingQueues(s.results[trial.PoisonMessage]), trial.ParkingQueues(s.results[trial.DatabaseOutage]))
 	for _, route := range s.outageRoutes() {
 		if name := route.RoutingKey; route.Exchange == "" && name != s.Profile.Service.Queue && !slices.Contains(parking, name) {
 			names = append(names, name)
-		}
-	}
-	return names
-}
-
-// parkingQueues returns the parking queues that held messages at the end of a run.
-func parkingQueues(res *result.Result) (names []string) {
-	if res == nil {
-		return nil
-	}
-	for _, q := range res.Messages.Queues {
-		if q.Role == result.RoleParking && q.Messages > 0 {
-			names = append(names, q.Name)
 		}
 	}
 	return names

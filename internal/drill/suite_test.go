@@ -11,6 +11,7 @@ import (
 	"spillway/internal/profile"
 	"spillway/internal/result"
 	"spillway/internal/testutil/must"
+	"spillway/internal/validate/trial"
 )
 
 // usersProfile has many settings that a drill must not inherit.
@@ -92,7 +93,7 @@ func TestSuite_replacesLoadFaultsAndThresholds(t *testing.T) {
 			if frozen || len(p.Thresholds) > 0 || p.Expect.Lost != 0 || p.Expect.Parked != nil || !p.Expect.BusyMachine {
 				t.Errorf("%s: faults %+v, thresholds %v, expect %+v", d.Name, p.Faults, p.Thresholds, p.Expect)
 			}
-			if len(p.Load.Bad) > 0 != d.poisons || p.Publish.Replay.Share > 0 != (d.Name == "duplicate-delivery") {
+			if len(p.Load.Bad) > 0 != trial.Poisons(d.Name) || p.Publish.Replay.Share > 0 != (d.Name == "duplicate-delivery") {
 				t.Errorf("%s: bad %v, replay %v", d.Name, p.Load.Bad, p.Publish.Replay)
 			}
 			if backlog := p.Load.Rate * p.Load.Duration.Seconds() / s.Profile.Load.Rate; p.Drain.Timeout.Seconds() < backlog {
@@ -151,14 +152,14 @@ func TestSuite_doesNotStopGivenServers(t *testing.T) {
 	if got := s.skipped("--uri"); !slices.Equal(got, []string{"broker-restart"}) {
 		t.Errorf("skipped %v", got)
 	}
-	if p, _ := s.derive(t, databaseOutage); p.Faults[0].Kind != profile.FaultReset {
+	if p, _ := s.derive(t, trial.DatabaseOutage); p.Faults[0].Kind != profile.FaultReset {
 		t.Errorf("the outage is %s", p.Faults[0].Kind)
 	}
 }
 
 func TestSuite_poisonUsesProfileKinds(t *testing.T) {
 	t.Parallel()
-	p, _ := newSuite(t, "load.bad=[{kind: missing-field, field: /sku, share: 0.0001}]").derive(t, poisonMessage)
+	p, _ := newSuite(t, "load.bad=[{kind: missing-field, field: /sku, share: 0.0001}]").derive(t, trial.PoisonMessage)
 	if want := []profile.Bad{{Kind: "missing-field", Field: "/sku", Share: poisonShare}}; !slices.Equal(p.Load.Bad, want) {
 		t.Errorf("load.bad is %v, want %v", p.Load.Bad, want)
 	}
@@ -174,19 +175,19 @@ func TestSuite_usesEarlierResults(t *testing.T) {
 	events := result.ServicePublishes{Exchange: "events", RoutingKey: "done", Published: 200}
 	steady := published(events)
 	steady.Phases = []result.Phase{{EndSeconds: 5}}
-	s.Record(&Outcome{Name: steadyLoad, Status: Pass, Seconds: 25}, steady)
-	s.Record(&Outcome{Name: poisonMessage}, published())
+	s.Record(&Outcome{Name: trial.SteadyLoad, Status: Pass, Seconds: 25}, steady)
+	s.Record(&Outcome{Name: trial.PoisonMessage}, published())
 	parkedOnly := published(events, result.ServicePublishes{Exchange: "errors", Published: 7})
 	parkedOnly.Messages.Parked = 7
-	s.Record(&Outcome{Name: databaseOutage}, parkedOnly)
+	s.Record(&Outcome{Name: trial.DatabaseOutage}, parkedOnly)
 	if retries, parking := s.skipped("no retries"), s.skipped("parked no"); len(retries) != 2 || len(parking) != 1 {
 		t.Errorf("skipped %v and %v", retries, parking)
 	}
 
 	poisoned := published()
 	poisoned.Messages = result.Messages{Parked: 9, Queues: []result.QueueAtEnd{{Name: "dead", Role: result.RoleParking, Messages: 9}}}
-	s.Record(&Outcome{Name: poisonMessage}, poisoned)
-	s.Record(&Outcome{Name: databaseOutage}, published(events, result.ServicePublishes{RoutingKey: "work.DQ", Published: 9},
+	s.Record(&Outcome{Name: trial.PoisonMessage}, poisoned)
+	s.Record(&Outcome{Name: trial.DatabaseOutage}, published(events, result.ServicePublishes{RoutingKey: "work.DQ", Published: 9},
 		result.ServicePublishes{RoutingKey: "work", Published: 9}, result.ServicePublishes{RoutingKey: "dead", Published: 1}))
 	if p, _ := s.derive(t, "retry-queue-unavailable"); !slices.Equal(p.Service.Retry, []string{"work.DQ"}) {
 		t.Errorf("service.retry is %v", p.Service.Retry)
@@ -200,9 +201,9 @@ func TestSuite_warmsUpBeforeFaults(t *testing.T) {
 	t.Parallel()
 	s := newSuite(t)
 	for slowest, want := range map[float64]time.Duration{0.9: 0, 4.2: 4 * time.Second, 60: maxWarmup} {
-		s.Record(&Outcome{Name: steadyLoad, Status: Pass}, &result.Result{Latency: result.Latencies{Sojourn: &result.Latency{Max: slowest}}})
-		outage, _ := s.derive(t, databaseOutage)
-		poison, _ := s.derive(t, poisonMessage)
+		s.Record(&Outcome{Name: trial.SteadyLoad, Status: Pass}, &result.Result{Latency: result.Latencies{Sojourn: &result.Latency{Max: slowest}}})
+		outage, _ := s.derive(t, trial.DatabaseOutage)
+		poison, _ := s.derive(t, trial.PoisonMessage)
 		if outage.Load.Warmup != want || poison.Load.Warmup != 0 {
 			t.Errorf("slowest message %v s: warm-up of %v with a fault and %v without, want %v and 0", slowest, outage.Load.Warmup, poison.Load.Warmup, want)
 		}
@@ -223,8 +224,8 @@ func TestSuite_sendsSlowServiceFewerMessages(t *testing.T) {
 		"fast, and little used": {"1", &result.Latency{P50: 0.002, Max: 0.1}, 30, 30, poisonShare},
 	} {
 		s := newSuite(t, "load.rate="+row.rate)
-		s.Record(&Outcome{Name: steadyLoad, Status: Pass}, &result.Result{Messages: result.Messages{Offered: 120}, Latency: result.Latencies{Sojourn: row.steady}})
-		poison, _ := s.derive(t, poisonMessage)
+		s.Record(&Outcome{Name: trial.SteadyLoad, Status: Pass}, &result.Result{Messages: result.Messages{Offered: 120}, Latency: result.Latencies{Sojourn: row.steady}})
+		poison, _ := s.derive(t, trial.PoisonMessage)
 		crash, _ := s.derive(t, "crash-before-ack")
 		if poison.Load.Rate != row.poison || crash.Load.Rate != row.crash || poison.Load.Bad[0].Share != row.invalid {
 			t.Errorf("%s: rates %v and %v with %v invalid, want %+v", name, poison.Load.Rate, crash.Load.Rate, poison.Load.Bad, row)
@@ -236,7 +237,7 @@ func TestSuite_dropsBacklogAndKeepsDrainTimeout(t *testing.T) {
 	t.Parallel()
 	s := newSuite(t, "load={rate: 50, duration: 1m, backlog: 200}", "faults=[]", "drain.timeout=7s")
 	s.DefaultDrain = false
-	s.Record(&Outcome{Name: steadyLoad, Status: Pass}, &result.Result{Latency: result.Latencies{Sojourn: &result.Latency{Max: 2}}})
+	s.Record(&Outcome{Name: trial.SteadyLoad, Status: Pass}, &result.Result{Latency: result.Latencies{Sojourn: &result.Latency{Max: 2}}})
 	if p, _ := s.derive(t, "broker-restart"); p.Load.Backlog != 0 || p.Load.Warmup == 0 || p.Drain.Timeout != 7*time.Second {
 		t.Errorf("load %+v, drain %+v", p.Load, p.Drain)
 	}
@@ -244,7 +245,7 @@ func TestSuite_dropsBacklogAndKeepsDrainTimeout(t *testing.T) {
 
 func TestSuite_endsWhenCaughtUp(t *testing.T) {
 	t.Parallel()
-	for name, want := range map[string]bool{steadyLoad: false, poisonMessage: false, "database-outage": true, "rolling-restart": true} {
+	for name, want := range map[string]bool{trial.SteadyLoad: false, trial.PoisonMessage: false, "database-outage": true, "rolling-restart": true} {
 		s := newSuite(t)
 		p, _ := s.derive(t, name)
 		if got := s.endsWhenCaughtUp(serviceDrill(name), p); got != want {
@@ -266,7 +267,7 @@ func (r scripted) Run(_ context.Context, job Job, _ string) Outcome { return r.o
 
 func TestRunSuite_whatDidNotHappenIsInconclusive(t *testing.T) {
 	t.Parallel()
-	drills := []ServiceDrill{*serviceDrill(steadyLoad), *serviceDrill("rolling-restart")}
+	drills := []ServiceDrill{*serviceDrill(trial.SteadyLoad), *serviceDrill("rolling-restart")}
 	for name, row := range map[string]struct {
 		steady, restart Outcome
 		invalid         error
@@ -281,12 +282,12 @@ func TestRunSuite_whatDidNotHappenIsInconclusive(t *testing.T) {
 	} {
 		suite := newSuite(t)
 		s := &Series{RepeatMissed: row.byDefault, Runner: scripted{outcome: func(name string) Outcome {
-			o := map[bool]Outcome{true: row.steady, false: row.restart}[name == steadyLoad]
+			o := map[bool]Outcome{true: row.steady, false: row.restart}[name == trial.SteadyLoad]
 			o.Name, o.Attempts = name, 1
 			return o
 		}}}
 		s.RunSuite(t.Context(), suite.Suite, drills, false, func(d *ServiceDrill) (*profile.Profile, string, error) {
-			if d.Name == steadyLoad {
+			if d.Name == trial.SteadyLoad {
 				return suite.Profile, "", nil
 			}
 			return suite.Profile, "", row.invalid
@@ -300,13 +301,13 @@ func TestRunSuite_whatDidNotHappenIsInconclusive(t *testing.T) {
 func TestSuite_holdsDrillsToTheEffectsOfSteadyLoad(t *testing.T) {
 	t.Parallel()
 	s := newSuite(t, "service.env.SMTP={{smtp_port}}", "service.done.command=[c]", "service.done.per_message.command=3")
-	s.Record(&Outcome{Name: steadyLoad, Status: Pass}, &result.Result{Service: &result.UserService{Effects: []result.Effects{
+	s.Record(&Outcome{Name: trial.SteadyLoad, Status: Pass}, &result.Result{Service: &result.UserService{Effects: []result.Effects{
 		{Source: "command", Total: 9, Fewest: 1, Most: 1}, {Source: "http", Total: 9, Most: 1}, {Source: "mail", Total: 9, Fewest: 2, Most: 2},
 	}}})
 	if p, _ := s.derive(t, "duplicate-delivery"); p.Service.Done.PerMessage != (profile.PerMessage{Command: 3, Mail: 2}) {
 		t.Errorf("per message: %+v", p.Service.Done.PerMessage)
 	}
-	s.results[steadyLoad].Service.Effects[1].Total = 0
+	s.results[trial.SteadyLoad].Service.Effects[1].Total = 0
 	if got := s.skipped("no call to {{dependency}}"); !slices.Equal(got, []string{"lost-response"}) {
 		t.Errorf("without calls, skipped %v", got)
 	}

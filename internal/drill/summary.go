@@ -38,14 +38,14 @@ func (r *Report) Verdict() result.Verdict {
 
 // Headline counts the drills by their status, and names what those that passed could not check.
 func (r *Report) Headline() string {
-	ofTotal := " of " + count(int64(len(r.Drills)), "drill")
+	ofTotal := " of " + result.Plural(len(r.Drills), "drill")
 	var parts []string
 	for _, row := range []struct {
 		status Status
 		word   string
 	}{{Fail, "failed"}, {Inconclusive, "inconclusive"}, {Pass, "passed"}, {Skipped, "skipped"}} {
 		if n := r.count(row.status); n > 0 {
-			parts, ofTotal = append(parts, number(n)+ofTotal+" "+row.word), ""
+			parts, ofTotal = append(parts, result.CountText(n)+ofTotal+" "+row.word), ""
 		}
 	}
 	return strings.Join(parts, ", ") + result.NotChecked(Unchecked(r.Drills).Unchecked())

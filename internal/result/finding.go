@@ -119,6 +119,11 @@ func (r *Result) Finding(code string) (Finding, bool) {
 	return Finding{}, false
 }
 
+// HasFinding reports whether a finding has one of the codes.
+func (r *Result) HasFinding(codes ...string) bool {
+	return slices.ContainsFunc(r.Findings, func(f Finding) bool { return slices.Contains(codes, f.Code) })
+}
+
 // FindingMessage is like Finding, and returns the message.
 func (r *Result) FindingMessage(code string) (message string, found bool) {
 	f, found := r.Finding(code)

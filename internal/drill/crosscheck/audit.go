@@ -19,6 +19,7 @@ import (
 	"spillway/internal/profile"
 	"spillway/internal/result"
 	"spillway/internal/run"
+	"spillway/internal/validate/trial"
 )
 
 // publishLog is the file in a random drill's directory that lists its publishes.
@@ -30,7 +31,7 @@ func Attach(o *run.Options) {
 	servers, id, path := o.Servers, o.RunID, filepath.Join(o.Dir, publishLog)
 	o.Publishes = log
 	o.Judged = func(ctx context.Context, res *result.Result, left run.Leftovers) {
-		drill.DropFaultOrder(res)
+		trial.DropFaultOrder(res)
 		err := log.Close()
 		where, addressErr := auditedRun(servers, left)
 		if err == nil {

@@ -1,4 +1,4 @@
-package drill
+package trial
 
 import (
 	"fmt"
@@ -69,14 +69,14 @@ func summaryPoison(t *Trial) string {
 	if res.Messages.Parked > 0 {
 		parts = append(parts, number(res.Messages.Parked)+" parked"+parkedIn(res))
 	}
-	if n := withoutEffect(&res.Messages); n > 0 {
+	if n := result.OrZero(res.Messages.WithoutEffect); n > 0 {
 		parts = append(parts, number(n)+" handled without effect")
 	}
 	return strings.Join(append(parts, "nothing lost"), ", ")
 }
 
 func parkedIn(res *result.Result) string {
-	if names := parkingQueues(res); len(names) > 0 {
+	if names := ParkingQueues(res); len(names) > 0 {
 		return " in " + strings.Join(names, " and ")
 	}
 	return ""
@@ -97,4 +97,31 @@ func summaryOutage(t *Trial) string {
 func summaryBlocked(t *Trial) string {
 	res := t.Result
 	return "the unavailable queue rejected " + count(evidence(res, blockEvidence...), "message") + ", nothing lost"
+}
+
+func summaryLostResponses(t *Trial) string {
+	return count(evidence(t.Result, "responses_lost"), "response") + " dropped: nothing lost"
+}
+
+func summaryRefused(t *Trial) string {
+	return "publishes refused " + count(evidence(t.Result, blockEvidence...), "time")
+}
+
+func summaryCount(counter, noun, what string) func(*Trial) string {
+	return func(t *Trial) string { return count(evidence(t.Result, counter), noun) + " " + what }
+}
+
+func summaryPublished(t *Trial) string {
+	res := t.Result
+	text := number(res.Requests.Published) + " of " + number(res.Messages.Offered) + " requests published"
+	if n := res.Requests.NotTaken; n > 0 {
+		text += ", " + number(n) + " not taken"
+	}
+	if n := res.Requests.Repeated; n > 0 {
+		text += ", " + number(n) + " more than once"
+	}
+	if !res.EndsAtQueue() {
+		text += ", " + number(res.Messages.Applied) + " applied"
+	}
+	return text
 }

@@ -1,4 +1,4 @@
-package drill
+package trial
 
 import (
 	"slices"
@@ -8,13 +8,14 @@ import (
 	"spillway/internal/result"
 )
 
-// Trial is one run of a service drill. Its judgement depends only on what the run saves.
+// Trial is one run of a drill.
 type Trial struct {
-	Drill   *ServiceDrill
+	Name    string // of the drill
 	Profile *profile.Profile
 	Result  *result.Result
-	// CatchUp means that the load ends once the faults are healed and the service has caught up.
-	CatchUp bool
+	CatchUp bool // the load ended once the faults were healed and the service had caught up
+
+	rules
 }
 
 // Judgement is the verdict on a trial.
@@ -25,12 +26,16 @@ type Judgement struct {
 	Failures []result.Finding // findings that failed the drill, diagnoses first
 	Warnings []result.Finding
 
-	problems []result.Problem // Failures, for a reader
-	missed   bool             // the drill is inconclusive because its fault did not hit
+	Problems []result.Problem // Failures, for a reader
+	Missed   bool             // the drill is inconclusive because its fault did not hit
 }
 
 // Judge decides a trial by its checks.
-func (t *Trial) Judge() Judgement {
+func Judge(t Trial) Judgement {
+	t.rules = consumerRules[t.Name]
+	if t.Profile.SendsRequests() {
+		t.rules = producerRules[t.Name]
+	}
 	checks := t.checks()
 	suspicion := t.suspectedSetup()
 	for i, c := range checks {
@@ -70,7 +75,9 @@ func (t *Trial) suspectedSetup() *result.Finding {
 func (t *Trial) decide(checks result.Checks) Judgement {
 	failed := checks.With(result.CheckFail)
 	if len(failed) > 0 && t.Result.BrokeGuarantee() {
-		return t.fail(t.findings(func(f result.Finding) bool { return f.Severity == result.Error && slices.Contains(guarantees, f.Code) }))
+		return t.fail(t.findings(func(f result.Finding) bool {
+			return f.Severity == result.Error && result.KindOf(f.Code) == result.KindViolation
+		}))
 	}
 	if why := t.invalidReason(); why != "" {
 		return Judgement{Status: Inconclusive, Summary: why}
@@ -92,24 +99,19 @@ func (t *Trial) passOrDoubt(checks result.Checks) Judgement {
 		return Judgement{Status: Inconclusive, Summary: t.needed(checks).Name + " not checked: " + t.needed(checks).Evidence}
 	case progress.Status == result.CheckUnknown:
 		return Judgement{Status: Inconclusive, Summary: progress.Evidence}
-	case hit.Status == result.CheckNotApplicable && t.Drill.Name != steadyLoad:
+	case hit.Status == result.CheckNotApplicable && t.Name != SteadyLoad:
 		return Judgement{Status: Skipped, Summary: hit.Evidence}
 	case len(differing) > 0:
 		return Judgement{Status: Inconclusive, Summary: differing[0].Headline(), Failures: differing}
-	case loss.Status == result.CheckUnknown && !t.isCalmRun() && !t.Result.EndsAtQueue(): // a twin shows which messages write nothing
+	case loss.Status == result.CheckUnknown && !t.isReferenceRun() && !t.Result.EndsAtQueue(): // a twin shows which messages write nothing
 		return Judgement{Status: Inconclusive, Summary: "a lost message could not be detected: " + loss.Evidence}
-	case t.Drill.Name == reordering && order.Status == result.CheckUnknown:
+	case t.Name == Reordering && order.Status == result.CheckUnknown:
 		return Judgement{Status: Inconclusive, Summary: order.Evidence}
 	case hit.Status == result.CheckUnknown:
-		return Judgement{Status: Inconclusive, Summary: hit.Evidence, missed: true}
+		return Judgement{Status: Inconclusive, Summary: hit.Evidence, Missed: true}
 	default:
-		return Judgement{Status: Pass, Summary: t.Drill.summary(t) + t.effectsText(checks) + t.unappliedText() + result.NotChecked(checks.Unchecked())}
+		return Judgement{Status: Pass, Summary: t.summary(t) + t.effectsText(checks) + t.unappliedText() + result.NotChecked(checks.Unchecked())}
 	}
-}
-
-var guarantees = []string{
-	result.CodeLost, result.CodeDuplicateEffects, result.CodeMissingEffects, result.CodeOrderViolations,
-	result.CodeOrderWithoutEvent, result.CodeEventWithoutOrder, result.CodeAcceptedWithoutOrder, result.CodeChangedEventID,
 }
 
 func (t *Trial) findings(keep func(result.Finding) bool) []result.Finding {
@@ -119,7 +121,7 @@ func (t *Trial) findings(keep func(result.Finding) bool) []result.Finding {
 // diagnoses returns the diagnoses that explain a failure.
 func (t *Trial) diagnoses() []result.Finding {
 	return t.findings(func(f result.Finding) bool {
-		return f.Severity == result.Error && result.IsDiagnosis(f.Code) || f.Code == result.CodeRequeueLoop && !t.Drill.blocksQueue
+		return f.Severity == result.Error && result.IsDiagnosis(f.Code) || f.Code == result.CodeRequeueLoop && !t.blocksQueue
 	})
 }
 
@@ -138,8 +140,8 @@ func (t *Trial) asFindings(failed result.Checks) (all []result.Finding) {
 
 func (t *Trial) fail(harm []result.Finding) Judgement {
 	j := Judgement{Status: Fail, Failures: append(t.diagnoses(), harm...)}
-	j.Summary, j.problems = j.Failures[0].Headline(), t.problems(j.Failures)
-	if len(t.diagnoses()) == 0 && t.Result.BrokeGuarantee() && !hasFinding(t.Result, result.CodeOrderViolations) && t.Result.Requests == nil {
+	j.Summary, j.Problems = j.Failures[0].Headline(), t.problems(j.Failures)
+	if len(t.diagnoses()) == 0 && t.Result.BrokeGuarantee() && !t.Result.HasFinding(result.CodeOrderViolations) && t.Result.Requests == nil {
 		j.Summary = strings.TrimSuffix(t.Result.Sentence(), result.NotChecked(t.Result.Unchecked()))
 	}
 	return j
@@ -160,7 +162,7 @@ func (t *Trial) invalidReason() string {
 	res, m := t.Result, &t.Result.Messages
 	invalid := t.findings(func(f result.Finding) bool {
 		if f.Code == result.CodeFaultFailed {
-			return t.Drill.stopsServer
+			return t.stopsServer
 		}
 		judged := []string{result.CodeThreshold, result.CodeExpectation, result.CodeFaultWithoutEvidence, result.CodeFaultMissing, result.CodeTooFewSamples, result.CodeDrainTooShort}
 		return f.Severity == result.Error && !f.IsHostIssue() && !result.IsDiagnosis(f.Code) && !slices.Contains(judged, f.Code)
@@ -194,7 +196,7 @@ func (t *Trial) effectsText(checks result.Checks) string {
 // unappliedText describes the messages of a passed drill that were not applied.
 func (t *Trial) unappliedText() (text string) {
 	m := &t.Result.Messages
-	if m.Parked > 0 && !t.Drill.poisons {
+	if m.Parked > 0 && !t.poisons {
 		text += "; " + count(m.Parked, "valid message") + " parked" + parkedIn(t.Result)
 	}
 	if m.QueuedAtEnd > 0 {
@@ -231,23 +233,19 @@ func DropFaultOrder(res *result.Result) {
 	res.Findings = slices.DeleteFunc(res.Findings, func(f result.Finding) bool { return f.Code == result.CodeFaultOrder })
 }
 
-// Apply writes the judgement into the outcome of the run.
-func (j *Judgement) Apply(o *Outcome) {
-	o.Status, o.Summary, o.Reasons = j.Status, j.Summary, []string{}
-	for _, f := range j.Failures {
-		o.Reasons = append(o.Reasons, f.Message())
-		if f.Code == result.CodeWritesDiffer { // each line to paste is a remedy of its own
-			o.Remedies = append(o.Remedies, f.Fix, f.OrFix)
-		} else if remedy := f.Remedy(); remedy != "" && (result.IsDiagnosis(f.Code) || f.Headline() == j.Summary) {
-			o.Remedies = append(o.Remedies, remedy)
-		}
-	}
-	o.Warnings, o.Checks, o.missed, o.Problems = j.Warnings, j.Checks, j.missed, j.problems
-	switch {
-	case j.Status == Pass:
-	case j.Status == Fail && o.ExitCode != result.ExitBroken:
-		o.ExitCode = result.ExitMissed
-	case j.Status != Fail:
-		o.Reasons, o.ExitCode = []string{j.Summary}, result.ExitInvalid
-	}
+// Status is the result of one drill.
+type Status string
+
+// Statuses of a drill. Inconclusive means that the fault left no evidence or the measurement is
+// invalid: the drill proves nothing, and counts as failed.
+const (
+	Pass         Status = "pass"
+	Fail         Status = "fail"
+	Inconclusive Status = "inconclusive"
+	Skipped      Status = "skipped" // the drill does not apply to this service, machine or broker
+)
+
+// Word returns the status as it is displayed.
+func (s Status) Word() string {
+	return map[Status]string{Pass: "pass", Fail: "FAIL", Inconclusive: "????", Skipped: "skip"}[s]
 }

@@ -1,4 +1,4 @@
-package drill
+package trial
 
 import (
 	"cmp"
@@ -16,18 +16,6 @@ func evidence(res *result.Result, names ...string) (sum int64) {
 		}
 	}
 	return sum
-}
-
-func hasFinding(res *result.Result, codes ...string) bool {
-	return slices.ContainsFunc(res.Findings, func(f result.Finding) bool { return slices.Contains(codes, f.Code) })
-}
-
-// withoutEffect returns the number of messages that the service handled without an effect.
-func withoutEffect(m *result.Messages) int64 {
-	if m.WithoutEffect == nil {
-		return 0
-	}
-	return *m.WithoutEffect
 }
 
 // The functions below make a drill's check that its fault hit. Unknown means that it missed, and not
@@ -51,7 +39,7 @@ func hitIf(res *result.Result, n int64, what, miss string) result.Check {
 // hitServer returns the check of a drill whose only fault disrupts a server.
 func hitServer(miss string) func(*result.Result) result.Check {
 	return func(res *result.Result) result.Check {
-		if len(res.Faults) == 0 || hasFinding(res, result.CodeFaultWithoutEvidence, result.CodeFaultUnseen) {
+		if len(res.Faults) == 0 || res.HasFinding(result.CodeFaultWithoutEvidence, result.CodeFaultUnseen) {
 			return faultCheck.With(result.CheckUnknown, "%s", miss)
 		}
 		return faultCheck.With(result.CheckPass, "%s had an effect", res.Faults[0].Kind)
@@ -97,8 +85,8 @@ func hitRestart(res *result.Result) result.Check {
 
 func hitPoison(res *result.Result) result.Check {
 	m := &res.Messages
-	seen := m.Parked + m.QueuedAtEnd + m.Lost + withoutEffect(m)
-	if seen == 0 && (hasFinding(res, result.CodeBadNotJudged) || m.InvalidApplied != nil && *m.InvalidApplied > 0) {
+	seen := m.Parked + m.QueuedAtEnd + m.Lost + result.OrZero(m.WithoutEffect)
+	if seen == 0 && (res.HasFinding(result.CodeBadNotJudged) || m.InvalidApplied != nil && *m.InvalidApplied > 0) {
 		return faultCheck.With(result.CheckPass, "the service handled invalid messages")
 	}
 	return hitIf(res, seen, "messages without an effect", "no invalid message was seen")
@@ -124,8 +112,8 @@ func hitRetryQueue(res *result.Result) result.Check {
 func cannotRetry(res *result.Result) string {
 	switch {
 	case res.Observed.Lacks(result.SeeEachDelivery):
-		return notOnWire
-	case len(publishesOf(res)) == 0:
+		return NotOnWire
+	case len(PublishesOf(res)) == 0:
 		return "the service published no retries in the database outage"
 	case !slices.ContainsFunc(res.Service.Consumers, func(c result.ServiceConsumer) bool { return !c.AutoAck }):
 		return "the service uses auto-ack"
@@ -135,7 +123,7 @@ func cannotRetry(res *result.Result) string {
 }
 
 func hitParkingQueue(res *result.Result) result.Check {
-	if evidence(res, blockEvidence...) == 0 && res.Messages.Parked == 0 && withoutEffect(&res.Messages) > 0 {
+	if evidence(res, blockEvidence...) == 0 && res.Messages.Parked == 0 && result.OrZero(res.Messages.WithoutEffect) > 0 {
 		return faultCheck.With(result.CheckNotApplicable, "the service parked no poison message")
 	}
 	return hitBlocked(res, "the parking queue rejected no message")
@@ -156,3 +144,24 @@ const maxOvershoot = 1
 func hitReordering(res *result.Result) result.Check {
 	return hitIf(res, res.Messages.Confirmed, "events published in the order 1, 3, 2", "no event was published")
 }
+
+// blockEvidence names the evidence that a queue rejected publishes.
+var blockEvidence = []string{"copies_refused", "not_enqueued"}
+
+func hitLostResponse(res *result.Result) result.Check {
+	return hitIf(res, evidence(res, "responses_lost"), "responses lost", "the service made no call whose response could be lost")
+}
+
+func hitOvertaken(res *result.Result) result.Check {
+	if evidence(res, "commits_delayed") > 0 && evidence(res, "commits_overtaken") == 0 {
+		return faultCheck.With(result.CheckNotApplicable, "no commit overtook a slow one: the service commits one order at a time")
+	}
+	return hitIf(res, evidence(res, "commits_overtaken"), "commits overtaken", "no commit was delayed")
+}
+
+func hitQueueFull(res *result.Result) result.Check {
+	return hitBlocked(res, "the queue rejected no event")
+}
+
+// NotOnWire is why a drill that needs the proxy does not apply.
+const NotOnWire = "the service is not observed on the wire: see service.observe"

@@ -1,4 +1,4 @@
-package drill
+package trial
 
 import (
 	"cmp"
@@ -19,25 +19,25 @@ func (t *Trial) checks() (all result.Checks) {
 		case result.CheckLoops:
 			all = append(all, t.loops(c))
 		case result.CheckDuplicates:
-			all = append(all, t.unlessCalm(t.duplicates(c)))
+			all = append(all, t.unlessReference(t.duplicates(c)))
 		case result.CheckEffects:
-			all = append(all, t.unlessCalm(c))
+			all = append(all, t.unlessReference(c))
 		case result.CheckQueued, "expect.shed", "expect.confirmed_shortage", "expect.without_effect":
 		default:
 			all = append(all, c)
 		}
 	}
-	return append(all, t.progress(), t.recovery(), t.Drill.hit(t.Result))
+	return append(all, t.progress(), t.recovery(), t.hit(t.Result))
 }
 
-// isCalmRun reports whether the trial is the one whose writes the others are compared with.
-func (t *Trial) isCalmRun() bool {
-	return t.Drill.Name == steadyLoad && t.Profile.ComparesWrites() && t.Result.Commits() != nil && t.Result.Known("messages.applied")
+// isReferenceRun reports whether the trial is the one whose writes the others are compared with.
+func (t *Trial) isReferenceRun() bool {
+	return t.Name == SteadyLoad && t.Profile.ComparesWrites() && t.Result.Commits() != nil && t.Result.Known("messages.applied")
 }
 
-// unlessCalm replaces a check that is unknown because the run has no twin.
-func (t *Trial) unlessCalm(c result.Check) result.Check {
-	if c.Status == result.CheckUnknown && t.isCalmRun() && t.Result.Messages.NotAudited == 0 {
+// unlessReference replaces a check that is unknown because the run has no twin.
+func (t *Trial) unlessReference(c result.Check) result.Check {
+	if c.Status == result.CheckUnknown && t.isReferenceRun() && t.Result.Messages.NotAudited == 0 {
 		return c.With(result.CheckNotApplicable, "this is the calm run, whose writes the other drills are compared with")
 	}
 	return c
@@ -46,7 +46,7 @@ func (t *Trial) unlessCalm(c result.Check) result.Check {
 // duplicates is unknown while the second delivery that the drill provoked may still be waiting.
 func (t *Trial) duplicates(c result.Check) result.Check {
 	res := t.Result
-	if c.Status == result.CheckPass && t.Drill.Name == lostRetryAck && (res.Messages.QueuedAtEnd > 0 || hasFinding(res, result.CodeNotDrained)) {
+	if c.Status == result.CheckPass && t.Name == LostRetryAck && (res.Messages.QueuedAtEnd > 0 || res.HasFinding(result.CodeNotDrained)) {
 		return c.With(result.CheckUnknown, "retries were still waiting at the end, so a duplicate effect could not be detected yet: raise drain.timeout")
 	}
 	return c
@@ -57,10 +57,10 @@ func (t *Trial) duplicates(c result.Check) result.Check {
 // since the service then has nowhere else to put the message.
 func (t *Trial) loops(c result.Check) result.Check {
 	res, m := t.Result, &t.Result.Messages
-	if i := slices.IndexFunc(res.Findings, func(f result.Finding) bool { return f.Code == result.CodeRequeueLoop }); i >= 0 && !t.Drill.blocksQueue {
+	if i := slices.IndexFunc(res.Findings, func(f result.Finding) bool { return f.Code == result.CodeRequeueLoop }); i >= 0 && !t.blocksQueue {
 		return c.With(result.CheckFail, "%s", res.Findings[i].Headline())
 	}
-	if c.Status == result.CheckFail || !t.Drill.poisons || m.QueuedAtEnd == 0 || len(t.Profile.Faults) > 0 || res.Observed.Lacks(result.SeeEachDelivery) {
+	if c.Status == result.CheckFail || !t.poisons || m.QueuedAtEnd == 0 || len(t.Profile.Faults) > 0 || res.Observed.Lacks(result.SeeEachDelivery) {
 		return c
 	}
 	if each := 1 + (m.Delivered-m.Offered)/(m.QueuedAtEnd+m.Parked); each >= diagnosis.MaxPoisonDeliveries {
@@ -112,7 +112,7 @@ func mayLackAcks(m *result.Messages) bool {
 // the end of the drain limits it, since a retry can fall due after the service has been stopped.
 func (t *Trial) stuckCount() (n int64) {
 	m := &t.Result.Messages
-	if m.Queues == nil || len(t.Profile.Faults) == 0 && !t.Drill.poisons {
+	if m.Queues == nil || len(t.Profile.Faults) == 0 && !t.poisons {
 		return m.QueuedAtEnd
 	}
 	for _, q := range m.Queues {
@@ -129,7 +129,7 @@ func (t *Trial) stuckCount() (n int64) {
 // copiesTo returns how many retries the service published to a queue that it consumes. Celery and
 // Dramatiq hold them unacked until they are due.
 func (t *Trial) copiesTo(queue string) (n int64) {
-	for _, route := range publishesOf(t.Result) {
+	for _, route := range PublishesOf(t.Result) {
 		if route.RoutingKey == queue {
 			n += route.Published
 		}
@@ -162,7 +162,7 @@ const minRecoveryLoadSeconds = 3
 func (t *Trial) recovery() result.Check {
 	c, res := result.Check{Name: result.CheckRecovery}, t.Result
 	i := slices.IndexFunc(res.Phases, func(p result.Phase) bool { return p.Name == "load" })
-	if !t.Drill.mustRecover || i < 0 || len(res.Faults) == 0 {
+	if !t.mustRecover || i < 0 || len(res.Faults) == 0 {
 		return c.With(result.CheckNotApplicable, "the drill has no outage to recover from")
 	}
 	if res.Requests != nil {
@@ -189,4 +189,64 @@ func (t *Trial) recovery() result.Check {
 			summaryApplied(t), after*3/4).
 			WithFix("make it replace broken connections")
 	}
+}
+
+// producerRecovery is recovery for a producer, which must publish a request that was due after its faults.
+func (t *Trial) producerRecovery(c result.Check, loadEnd float64) result.Check {
+	healed, last := 0.0, t.Result.Requests.LastPublishedDueSeconds
+	for _, f := range t.Result.Faults {
+		healed = max(healed, f.EndSeconds)
+	}
+	switch after := loadEnd - healed; {
+	case last != nil && *last >= healed:
+		return c.With(result.CheckPass, "a request after the fault was published")
+	case after < minRecoveryLoadSeconds:
+		return c.With(result.CheckUnknown, "only %.1f s of load followed the fault", max(0, after))
+	case t.Result.Requests.Pending+t.Result.Requests.NotAudited > 0:
+		return c.With(result.CheckUnknown, "the service may yet publish the later requests")
+	default:
+		return c.With(result.CheckFail, "no request was published in the %.0f s after the fault", after).
+			WithFix("make the service replace broken connections")
+	}
+}
+
+// needed returns the check without which the drill of a producer shows nothing.
+func (t *Trial) needed(checks result.Checks) result.Check {
+	if t.Result.Requests == nil {
+		return result.Check{}
+	}
+	names := []string{result.CheckEvents}
+	if t.Name == FailedCommit {
+		names = append(names, result.CheckPhantoms)
+	}
+	if !t.Result.EndsAtQueue() {
+		names = append(names, result.CheckLoss)
+	}
+	for _, name := range names {
+		if c := checks.Named(name); c.Status == result.CheckUnknown {
+			return c
+		}
+	}
+	return result.Check{}
+}
+
+// PublishesOf returns what the service has published, by route. res may be nil.
+func PublishesOf(res *result.Result) []result.ServicePublishes {
+	if res == nil || res.Service == nil {
+		return nil
+	}
+	return res.Service.Publishes
+}
+
+// ParkingQueues returns the parking queues that held messages at the end of a run.
+func ParkingQueues(res *result.Result) (names []string) {
+	if res == nil {
+		return nil
+	}
+	for _, q := range res.Messages.Queues {
+		if q.Role == result.RoleParking && q.Messages > 0 {
+			names = append(names, q.Name)
+		}
+	}
+	return names
 }

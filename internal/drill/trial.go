@@ -1,0 +1,45 @@
+package drill
+
+import (
+	"spillway/internal/profile"
+	"spillway/internal/result"
+	"spillway/internal/validate/trial"
+)
+
+// Trial is one run of a service drill.
+type Trial struct {
+	Drill   *ServiceDrill
+	Profile *profile.Profile
+	Result  *result.Result
+	// CatchUp means that the load ends once the faults are healed and the service has caught up.
+	CatchUp bool
+}
+
+// Judgement is the verdict on a trial.
+type Judgement struct{ trial.Judgement }
+
+// Judge has package trial decide the run.
+func (t *Trial) Judge() Judgement {
+	return Judgement{trial.Judge(trial.Trial{Name: t.Drill.Name, Profile: t.Profile, Result: t.Result, CatchUp: t.CatchUp})}
+}
+
+// Apply writes the judgement into the outcome of the run.
+func (j *Judgement) Apply(o *Outcome) {
+	o.Status, o.Summary, o.Reasons = j.Status, j.Summary, []string{}
+	for _, f := range j.Failures {
+		o.Reasons = append(o.Reasons, f.Message())
+		if f.Code == result.CodeWritesDiffer { // each line to paste is a remedy of its own
+			o.Remedies = append(o.Remedies, f.Fix, f.OrFix)
+		} else if remedy := f.Remedy(); remedy != "" && (result.IsDiagnosis(f.Code) || f.Headline() == j.Summary) {
+			o.Remedies = append(o.Remedies, remedy)
+		}
+	}
+	o.Warnings, o.Checks, o.missed, o.Problems = j.Warnings, j.Checks, j.Missed, j.Problems
+	switch {
+	case j.Status == Pass:
+	case j.Status == Fail && o.ExitCode != result.ExitBroken:
+		o.ExitCode = result.ExitMissed
+	case j.Status != Fail:
+		o.Reasons, o.ExitCode = []string{j.Summary}, result.ExitInvalid
+	}
+}

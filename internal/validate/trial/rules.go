@@ -1,0 +1,83 @@
+// Package trial judges a run of a user's service as a drill. That is stricter than a run: the fault must have
+// hit, no message may be stuck, and the service must recover. The judgement depends only on what the run saves.
+package trial
+
+import "spillway/internal/result"
+
+// rules are what sets the judgement of one drill apart.
+type rules struct {
+	hit     func(*result.Result) result.Check // checks that the fault hit
+	summary func(*Trial) string               // summarises a pass
+
+	poisons     bool // some messages are invalid
+	blocksQueue bool // a retry or parking queue rejects publishes
+	stopsServer bool // its fault stops a server, which can go wrong for reasons unrelated to the service
+	mustRecover bool // the load outlasts the fault long enough to show recovery
+}
+
+// Names of the drills that other code refers to.
+const (
+	SteadyLoad     = "steady-load"
+	PoisonMessage  = "poison-message"
+	DatabaseOutage = "database-outage"
+	Reordering     = "reordering"
+	LostRetryAck   = "lost-ack-after-retry"
+	FailedCommit   = "failed-commit"
+)
+
+// consumerRules has the rules for each drill of a consumer.
+var consumerRules = map[string]rules{
+	SteadyLoad:                {hit: noFault, summary: summaryApplied},
+	"duplicate-delivery":      {hit: hitDuplicates, summary: summaryDuplicates},
+	"crash-before-ack":        {hit: hitCrash, summary: summaryCrash},
+	"crash-after-commit":      {hit: hitHeld, summary: summaryHeld("SIGKILL after")},
+	"lost-commit-response":    {hit: hitHeld, summary: summaryHeld("no response to")},
+	"serialization-failure":   {hit: hitFailedCommits, summary: summaryFailedCommits},
+	"lost-response":           {hit: hitLostResponse, summary: summaryLostResponses},
+	PoisonMessage:             {hit: hitPoison, summary: summaryPoison, poisons: true},
+	DatabaseOutage:            {hit: hitServer("the service did not notice the outage"), summary: summaryOutage, stopsServer: true, mustRecover: true},
+	"broker-restart":          {hit: hitServer("the restart interrupted no connection"), summary: fixedSummary("reconnected, nothing lost"), stopsServer: true},
+	"rolling-restart":         {hit: hitRestart, summary: fixedSummary("nothing lost after SIGTERM")},
+	LostRetryAck:              {hit: hitLostRetryAck, summary: fixedSummary("original and retry both delivered: nothing lost")},
+	"retry-queue-unavailable": {hit: hitRetryQueue, summary: summaryBlocked, blocksQueue: true},
+	"parking-unavailable":     {hit: hitParkingQueue, summary: summaryBlocked, poisons: true, blocksQueue: true},
+	Reordering:                {hit: hitReordering, summary: fixedSummary("every order kept its newest version")},
+}
+
+// producerRules has the rules for each drill of a producer.
+var producerRules = map[string]rules{
+	SteadyLoad:             {hit: noFault, summary: summaryPublished},
+	FailedCommit:           counted("commits_failed", "commit", "failed"),
+	"slow-commit":          ofProducer(hitOvertaken, summaryCount("commits_overtaken", "commit", "overtaken")),
+	"broker-unreachable":   ofProducer(hitServer("the service sent nothing to the broker"), fixedSummary("connections reset")),
+	"crash-before-publish": counted("messages_in_hand", "request", "in hand at SIGKILL"),
+	"lost-confirm":         counted("confirms_dropped", "confirm", "dropped"),
+	"queue-full":           ofProducer(hitQueueFull, summaryRefused),
+	"unroutable":           counted("returned", "return", "from the broker"),
+	"broker-restart":       stoppingServer("the service published nothing around the restart", "reconnected"),
+	DatabaseOutage:         stoppingServer("the service did not notice the outage", "reconnected"),
+	"broker-blocked":       stoppingServer("the service published nothing during the alarm", "memory alarm"),
+}
+
+// ofProducer returns the rules for a drill of a producer with a fault. fault says what that has done.
+func ofProducer(hit func(*result.Result) result.Check, fault func(*Trial) string) rules {
+	return rules{hit: hit, mustRecover: true, summary: func(t *Trial) string { return fault(t) + ": " + summaryPublished(t) }}
+}
+
+// counted is ofProducer for a fault that has hit if a counter is positive.
+func counted(counter, noun, what string) rules {
+	hit := func(res *result.Result) result.Check {
+		return hitIf(res, evidence(res, counter), noun+"s "+what, "the fault missed: 0 "+noun+"s "+what)
+	}
+	return ofProducer(hit, summaryCount(counter, noun, what))
+}
+
+// stoppingServer is ofProducer for a fault that stops a server.
+func stoppingServer(miss, summary string) rules {
+	r := ofProducer(hitServer(miss), fixedSummary(summary))
+	r.stopsServer = true
+	return r
+}
+
+// Poisons reports whether the drill of a consumer sends invalid messages.
+func Poisons(drill string) bool { return consumerRules[drill].poisons }

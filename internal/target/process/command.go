@@ -16,6 +16,7 @@ import (
 
 	"spillway/internal/broker"
 	"spillway/internal/envelope"
+	"spillway/internal/observe/completion"
 	"spillway/internal/profile"
 	"spillway/internal/result"
 	"spillway/internal/run/lifecycle"
@@ -64,11 +65,6 @@ const (
 // maxOfLoad is above the sequence numbers of every load.
 const maxOfLoad = 1 << 30
 
-// permanentError marks an error that a further attempt would only repeat.
-type permanentError struct{ error }
-
-func isPermanent(err error) bool { return errors.As(err, &permanentError{}) }
-
 func commandError(format string, args ...any) error {
 	return fmt.Errorf("service.done.command "+format, args...)
 }
@@ -85,7 +81,7 @@ func (c *Command) Check(ctx context.Context) error {
 }
 
 // Poll implements Counter. Row.At is zero.
-func (c *Command) Poll(ctx context.Context, last bool) (rows []Row, err error) {
+func (c *Command) Poll(ctx context.Context, last bool) (rows []completion.Row, err error) {
 	attempts := 1
 	if last {
 		attempts = commandAttempts
@@ -97,7 +93,7 @@ func (c *Command) Poll(ctx context.Context, last bool) (rows []Row, err error) {
 	for seq, n := range p.effects.All() {
 		if n > c.highest.At(seq) {
 			c.highest.Set(seq, n)
-			rows = append(rows, Row{Seq: seq})
+			rows = append(rows, completion.Row{Seq: seq})
 		}
 	}
 	c.last = p
@@ -107,14 +103,14 @@ func (c *Command) Poll(ctx context.Context, last bool) (rows []Row, err error) {
 // read runs the command, and counts the effects of the messages that were sent.
 func (c *Command) read(ctx context.Context, attempts int) (p printed, err error) {
 	output, err := c.run(ctx)
-	for ; err != nil && !isPermanent(err) && attempts > 1 && broker.Wait(ctx, commandBackoff); attempts-- {
+	for ; err != nil && !completion.IsPermanent(err) && attempts > 1 && broker.Wait(ctx, commandBackoff); attempts-- {
 		output, err = c.run(ctx)
 	}
 	if err != nil {
 		return p, err
 	}
 	if p = c.parse(output); p.other > 0 && p.keys == 0 {
-		return p, permanentError{errors.New(c.otherText(&p).Message())}
+		return p, completion.Permanent(errors.New(c.otherText(&p).Message()))
 	}
 	return p, nil
 }
@@ -125,7 +121,7 @@ func (c *Command) run(ctx context.Context) ([]byte, error) {
 		program.Args, err = withLogs(program.Args, c.Service)
 	}
 	if err != nil {
-		return nil, permanentError{commandError("cannot be run: %w", err)}
+		return nil, completion.Permanent(commandError("cannot be run: %w", err))
 	}
 	limited, cancel := context.WithTimeout(ctx, c.Timeout)
 	defer cancel()
@@ -137,13 +133,13 @@ func (c *Command) run(ctx context.Context) ([]byte, error) {
 	case ctx.Err() != nil:
 		return nil, context.Cause(ctx)
 	case stdout.overflowed:
-		return nil, permanentError{commandError("printed more than %d MiB; print only the ids, and leave out those of earlier runs", maxOutput>>20)}
+		return nil, completion.Permanent(commandError("printed more than %d MiB; print only the ids, and leave out those of earlier runs", maxOutput>>20))
 	case err == nil, silent && cmd.ProcessState.ExitCode() == 1: // as grep does without a match
 		return stdout.data, nil
 	case limited.Err() != nil:
-		return nil, permanentError{commandError("did not finish within %v, and was killed; it must print the ids so far and exit", c.Timeout)}
+		return nil, completion.Permanent(commandError("did not finish within %v, and was killed; it must print the ids so far and exit", c.Timeout))
 	case cmd.ProcessState == nil:
-		return nil, permanentError{commandError("cannot be started: %w; install the program, or give its path", err)}
+		return nil, completion.Permanent(commandError("cannot be started: %w; install the program, or give its path", err))
 	default:
 		return nil, commandError("failed with %w and the output %s; it must succeed from before the first message until after the service has exited, "+
 			"so create its table or file in setup.command", err, quote(cmp.Or(stderr.String(), lastLine(stdout.data))))
@@ -202,7 +198,7 @@ func (c *Command) parse(output []byte) (p printed) {
 		line = strings.Trim(line, " \t\r\n\"'")
 		seq := match(line)
 		if seq < 0 {
-			seq = sequence(c.Run, strings.ToLower(line))
+			seq = completion.Sequence(c.Run, strings.ToLower(line))
 		}
 		isKey := seq < 0 && ofAnyRun.MatchString(line)
 		if isKey && c.Find != nil {

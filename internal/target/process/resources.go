@@ -10,6 +10,7 @@ import (
 
 	"spillway/internal/broker"
 	"spillway/internal/event"
+	"spillway/internal/observe/completion"
 	"spillway/internal/result"
 	"spillway/internal/run/lifecycle"
 	"spillway/internal/sys/child"
@@ -60,7 +61,7 @@ func (r *Resources) Start(hardStopCtx context.Context) error {
 		var polling sync.WaitGroup
 		defer polling.Wait()
 		if r.cfg.Consumers != nil {
-			polling.Go(func() { lifecycle.Every(ctx, queuesInterval, func() { r.pollConsumers(ctx) }) })
+			polling.Go(func() { lifecycle.Every(ctx, time.Second, func() { r.pollConsumers(ctx) }) })
 		}
 		for pause := sampleInterval; broker.Wait(ctx, pause); {
 			cost := cpuTimeOf(func() { r.Sample() })
@@ -82,7 +83,7 @@ func cpuTimeOf(f func()) time.Duration {
 }
 
 func (r *Resources) pollConsumers(ctx context.Context) {
-	ctx, cancel := context.WithTimeout(ctx, pollTimeout)
+	ctx, cancel := context.WithTimeout(ctx, completion.PollTimeout)
 	defer cancel()
 	_, generation := r.cfg.Service.running()
 	if consumers, err := r.cfg.Consumers(ctx); err == nil {
@@ -140,7 +141,7 @@ func (r *Resources) Report(o *lifecycle.Outcome, res *result.Result, _ *validate
 		return
 	}
 	countFinished(r.samples, o.History)
-	steady := steadyStretches(r.samples, r.load[0])
+	steady := steadyIntervals(r.samples, r.load[0])
 	s.CPUSecondsPerMessage, s.CPUCores, s.MemoryGrowthBytesPerMessage = cpuPerMessage(steady), cpuCores(steady, r.load[1]), memoryGrowth(steady)
 }
 

@@ -1,14 +1,11 @@
-// Package process runs and observes the user's own program, the consumer that a profile describes
+// Package process runs the user's own program, the consumer that a profile describes
 // under the key "service". In such a run it is the system under test, in place of spillway's
 // built-in workers.
 //
 // A [Service] supervises the program's processes. They start before the run's clock, since the load
 // must wait until the program is ready, and are stopped with the run whatever its outcome.
 //
-// A [Watcher] learns which messages were handled from the program's database or events (see
-// [Done]), and which were delivered from the AMQP proxy. It reports both as the same events that
-// the built-in workers emit. [Queues] polls the depths of the program's queues, and [Resources]
-// samples its CPU time and memory.
+// [Resources] samples its CPU time and memory, and a [Command] lists its effects.
 package process
 
 import (

@@ -4,8 +4,8 @@ import (
 	"net/url"
 
 	"spillway/internal/broker/admin"
+	"spillway/internal/observe/completion"
 	"spillway/internal/profile"
-	"spillway/internal/target/process"
 )
 
 // startCounting starts to count deliveries on a broker without a wire observer. It may point address at a proxy.
@@ -22,7 +22,7 @@ func (u *System) startCounting(address *url.URL) (err error) {
 // addCounted adds the part that reports those deliveries.
 func (u *System) addCounted() {
 	if w := &u.wiring; u.counter != nil {
-		u.counted.Store(process.NewCounted(process.CountedConfig{Counter: u.counter, Base: w.Clock, Counts: w.Messages.Counts, Observer: w.Observer()}))
+		u.counted.Store(completion.NewCounted(completion.CountedConfig{Counter: u.counter, Base: w.Clock, Counts: w.Messages.Counts, Observer: w.Observer()}))
 		w.Add(u.counted.Load())
 	}
 }

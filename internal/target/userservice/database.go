@@ -8,11 +8,11 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 
 	"spillway/internal/envelope"
+	"spillway/internal/observe/completion"
 	"spillway/internal/postgres"
 	"spillway/internal/postgres/migration"
 	"spillway/internal/profile"
 	"spillway/internal/target"
-	"spillway/internal/target/process"
 )
 
 // serviceDatabase is the database of a run with a user's service. It is a separate database rather
@@ -43,10 +43,10 @@ func (u *System) openServiceDatabase(ctx context.Context, name string) (target.D
 }
 
 // queries returns the queries that find the messages that the service has handled.
-func (d *serviceDatabase) queries() *process.Queries {
+func (d *serviceDatabase) queries() *completion.Queries {
 	done := &d.env.Profile.Service.Done
 	key, _ := envelope.ParseKey(done.Key) // validated with the profile
-	return &process.Queries{
+	return &completion.Queries{
 		Run: d.env.RunID, SQL: done.SQL, Effects: done.Effects, Versions: done.Versions, Key: key,
 		Pool: d.Pool(), AwaitTransactions: d.AwaitTransactions, Shared: d.env.Plan.InUse,
 	}
@@ -136,7 +136,7 @@ func (d *serviceDatabase) Drop(ctx context.Context) error {
 // OpenAll does nothing, because the service opens its own connections.
 func (d *serviceDatabase) OpenAll(context.Context) {}
 
-// Claims yields nothing; service.Done reports what the service has handled.
+// Claims yields nothing; completion.Done reports what the service has handled.
 func (d *serviceDatabase) Claims(context.Context, func(seq int64) error) error { return nil }
 
 // Effects yields nothing; see Claims.

@@ -1,18 +1,18 @@
 package userservice
 
 import (
+	"spillway/internal/observe/completion"
 	"spillway/internal/target"
-	"spillway/internal/target/process"
 )
 
 // doneSource returns the source that reports which messages the user's service has handled.
-func (u *System) doneSource() process.Done {
+func (u *System) doneSource() completion.Done {
 	done := &u.Profile.Service.Done
 	switch {
 	case u.Profile.EndsAtQueue():
-		return process.Handed(u.producer.Handed)
+		return completion.Handed(u.producer.Handed)
 	case !done.Configured():
-		return &process.Unchecked{Ledger: u.wiring.Messages}
+		return &completion.Unchecked{Ledger: u.wiring.Messages}
 	case done.SQL != "":
 		q := u.db.queries()
 		q.Started, q.Span = u.wiring.Clock.Start(), u.wiring.Messages.Span
@@ -27,9 +27,9 @@ func (u *System) doneSource() process.Done {
 	}
 }
 
-func (u *System) newEvents() *process.Events {
+func (u *System) newEvents() *completion.Events {
 	queue := u.Plan.Extra.Queues[0].Name
-	u.events.Store(process.NewEvents(process.EventsConfig{
+	u.events.Store(completion.NewEvents(completion.EventsConfig{
 		Run: u.RunID, From: u.Profile.Service.Done.Event, Queue: queue, Driver: u.directDriver(), Header: u.Namespace.Header, Depth: target.ReadyIn(u.Namespace, queue),
 		Span: u.wiring.Messages.Span, KeepsRunning: u.Plan.InUse,
 	}))
@@ -47,7 +47,7 @@ func (u *System) seesDuplicates() bool {
 // has a query for it.
 func (u *System) addVersions() {
 	if p := u.Profile; p.Service.Done.Versions != "" && p.ChecksOrder() {
-		u.wiring.Add(&process.Versions{
+		u.wiring.Add(&completion.Versions{
 			Queries: u.db.queries(), AllowedStale: p.Expect.OrderViolations,
 			OrderVersion: func(seq int64) (int64, int64) { return u.wiring.Load().OrderVersion(seq) },
 			IsBad:        func(seq int64) bool { return u.wiring.Load().IsBad(seq) },

@@ -6,6 +6,7 @@ import (
 	"spillway/internal/event"
 	"spillway/internal/fault/injector"
 	"spillway/internal/observe/attribution"
+	"spillway/internal/observe/completion"
 	"spillway/internal/observe/standin"
 	"spillway/internal/profile"
 	"spillway/internal/run/lifecycle"
@@ -69,8 +70,8 @@ func (u *System) dependencyTarget() injector.Dependency {
 }
 
 // newEffects connects the sources to the run. It returns nil if there are none.
-func (u *System) newEffects() *process.Effects {
-	w, counters := &u.wiring, map[string]process.Counter{}
+func (u *System) newEffects() *completion.Effects {
+	w, counters := &u.wiring, map[string]completion.Counter{}
 	if u.Profile.Service.Has(profile.SourceEvent) {
 		counters[profile.SourceEvent] = u.newEvents()
 	}
@@ -78,29 +79,29 @@ func (u *System) newEffects() *process.Effects {
 		u.command.Span, counters[profile.SourceCommand] = w.Messages.Span, u.command
 	}
 	if u.dependency != nil {
-		counters[profile.SourceHTTP] = process.StandIn{Tally: u.dependency.Tally, Source: profile.SourceHTTP}
+		counters[profile.SourceHTTP] = completion.StandIn{Tally: u.dependency.Tally, Source: profile.SourceHTTP}
 	}
 	if u.mail != nil {
-		counters[profile.SourceMail] = process.StandIn{Tally: u.mail.Tally, Source: profile.SourceMail}
+		counters[profile.SourceMail] = completion.StandIn{Tally: u.mail.Tally, Source: profile.SourceMail}
 	}
 	if u.dependency != nil || u.mail != nil || u.command != nil {
 		u.teachNames(counters)
 	}
-	return process.NewEffects(process.EffectsConfig{
+	return completion.NewEffects(completion.EffectsConfig{
 		Profile: u.Profile, Counters: counters, Messages: w.Messages, IsBad: func(seq int64) bool { return w.Load().IsBad(seq) },
 		RowsCount: func() bool { return u.Profile.Service.Done.Effects != "" || u.commits.KnowsEffects() },
 	})
 }
 
 // teachNames lets the stand-ins and the command recognise a message as commits do.
-func (u *System) teachNames(counters map[string]process.Counter) {
+func (u *System) teachNames(counters map[string]completion.Counter) {
 	reversed := int64(0)
 	if u.Pairing != nil {
 		reversed = u.Pairing.Reversed
 	}
 	names := attribution.NewNames(u.RunID, u.Files.BusinessKeys(u.Profile), u.wiring.Messages.Span, reversed)
 	for _, c := range counters {
-		if standIn, ok := c.(process.StandIn); ok {
+		if standIn, ok := c.(completion.StandIn); ok {
 			standIn.Watch(names.Find)
 		}
 	}

@@ -13,8 +13,10 @@ import (
 	"spillway/internal/broker/admin"
 	"spillway/internal/fault/injector"
 	"spillway/internal/observe/commits"
+	"spillway/internal/observe/completion"
 	"spillway/internal/observe/deliveries"
 	"spillway/internal/observe/ledger"
+	"spillway/internal/observe/queues"
 	"spillway/internal/observe/stages"
 	"spillway/internal/observe/statements"
 	"spillway/internal/observe/utilization"
@@ -51,16 +53,16 @@ type System struct {
 	commitsUnread string              // why the server does not allow that, or ""
 
 	wiring    target.Wiring
-	watcher   atomic.Pointer[process.Watcher] // atomic because a metrics scrape may read it during Assemble
-	vhost     *process.Vhost                  // nil if only the plan's queues are watched
-	resources *process.Resources              // nil if the processes are not sampled
-	counted   atomic.Pointer[process.Counted]
+	watcher   atomic.Pointer[completion.Watcher] // atomic because a metrics scrape may read it during Assemble
+	vhost     *queues.Vhost                      // nil if only the plan's queues are watched
+	resources *process.Resources                 // nil if the processes are not sampled
+	counted   atomic.Pointer[completion.Counted]
 	recorder  *deliveries.Recorder
-	suspicion result.Finding                 // why the set-up is suspect; set by the audit
-	events    atomic.Pointer[process.Events] // nil without service.done.event
+	suspicion result.Finding                    // why the set-up is suspect; set by the audit
+	events    atomic.Pointer[completion.Events] // nil without service.done.event
 
 	sources
-	effects atomic.Pointer[process.Effects] // nil without sources
+	effects atomic.Pointer[completion.Effects] // nil without sources
 }
 
 // New returns the system.
@@ -93,7 +95,7 @@ func (u *System) Start(ctx context.Context, dir string) (target.Traits, error) {
 	}
 	u.openWork(ctx) // first, so that the commit of its extension is not read
 	u.openCommits(ctx)
-	t := target.Traits{UnseenFor: process.StatisticsLag, Polled: true, Tap: u.tap}
+	t := target.Traits{UnseenFor: completion.StatisticsLag, Polled: true, Tap: u.tap}
 	t.Service = func(name string) injector.Service { return faultTarget{u.service.Select(name), u} }
 	if u.producer != nil {
 		t.Requests, t.Producer = u.producer, u.producer
@@ -140,7 +142,7 @@ func (u *System) addWatchers() {
 	if !u.Profile.EndsAtQueue() {
 		u.effects.Store(u.newEffects())
 	}
-	c := process.WatcherConfig{Service: u.service, Done: u.doneSource(), Effects: u.effects.Load(), Commits: u.commits, Base: w.Clock, Observer: w.Observer(), Plan: u.Plan, SetDepths: w.Messages.SetDepths}
+	c := completion.WatcherConfig{Exits: u.service.Exits, Done: u.doneSource(), Effects: u.effects.Load(), Commits: u.commits, Base: w.Clock, Observer: w.Observer(), Plan: u.Plan, SetDepths: w.Messages.SetDepths}
 	if p := u.Pairing; p != nil && p.References != nil && !p.Refuses && len(u.Profile.Faults) > 0 { // a missing write would fail the drill
 		c.AwaitsRest = func(seq int64) bool { return !w.Load().IsBad(seq) }
 	}
@@ -151,7 +153,7 @@ func (u *System) addWatchers() {
 	if observed && u.tap != nil && u.tapNamesDeliveries() {
 		c.SettledByService = fullLedger.SettledByService
 	}
-	watcher := process.NewWatcher(c)
+	watcher := completion.NewWatcher(c)
 	if observed {
 		fullLedger.SetPoller(watcher.Polled)
 	}
@@ -159,7 +161,7 @@ func (u *System) addWatchers() {
 		w.Add(watcher)
 		return
 	}
-	queues := process.NewQueues(process.QueuesConfig{
+	queues := queues.NewQueues(queues.QueuesConfig{
 		Run: u.RunID, Plan: u.Plan, Base: w.Clock, Observer: watcher.Parking(), SetDepths: watcher.SetDepths, Stats: u.Namespace, Vhost: u.vhost,
 		Peek: u.peekFunc(), ParkedBefore: u.initialReady[u.Plan.Parking],
 	})
@@ -293,7 +295,7 @@ func (u *System) Stopping(ctx context.Context, o *lifecycle.Outcome) {
 }
 
 // ReadDatabase implements system.System. It only waits until the database responds. The profile's
-// queries are run afterwards, by the Audit method of service.Watcher.
+// queries are run afterwards, by the Audit method of completion.Watcher.
 func (u *System) ReadDatabase(ctx context.Context, _ *lifecycle.Outcome, truth *account.Truth) {
 	if err := u.AwaitDatabase(ctx); err != nil && !errors.Is(err, target.ErrNoDatabase) {
 		truth.UnreadDatabase(err.Error())

@@ -12,29 +12,30 @@ import (
 	"spillway/internal/broker"
 	"spillway/internal/broker/admin"
 	"spillway/internal/envelope"
-	"spillway/internal/target/process"
+	"spillway/internal/observe/completion"
+	"spillway/internal/observe/queues"
 	"spillway/internal/validate/account"
 )
 
 // newVhostWatcher returns the watcher of all queues of a started service, or nil if the broker cannot list
 // queues.
-func (u *System) newVhostWatcher() *process.Vhost {
-	namespace, ok := u.Namespace.(process.VhostAdmin)
+func (u *System) newVhostWatcher() *queues.Vhost {
+	namespace, ok := u.Namespace.(queues.VhostAdmin)
 	if !ok {
 		return nil
 	}
-	c := process.VhostConfig{Run: u.RunID, Admin: namespace, WorkQueue: u.Plan.Work, Transient: u.Plan.Transient, NamedRoles: u.namedQueues(), LoadRoutes: sync.OnceValue(u.loadRoutes), Unacked: u.exactUnacked}
+	c := queues.VhostConfig{Run: u.RunID, Admin: namespace, WorkQueue: u.Plan.Work, Transient: u.Plan.Transient, NamedRoles: u.namedQueues(), LoadRoutes: sync.OnceValue(u.loadRoutes), Unacked: u.exactUnacked}
 	if u.Plan.Extra != nil {
 		c.Ignored = u.Plan.Extra.QueueNames()
 	}
-	return process.NewVhost(c)
+	return queues.NewVhost(c)
 }
 
 // namedQueues returns the queue roles that the profile specifies. It omits roles that the plan
 // inferred, so that evidence from the run can override them.
 func (u *System) namedQueues() map[string]account.Place {
 	p := &u.Profile.Service
-	named := map[string]account.Place{u.Plan.Work + process.DramatiqRetrySuffix: account.InTier} // Dramatiq's delay queue is a retry queue, although the service consumes it
+	named := map[string]account.Place{u.Plan.Work + completion.DramatiqRetrySuffix: account.InTier} // Dramatiq's delay queue is a retry queue, although the service consumes it
 	for _, name := range p.Retry {
 		named[name] = account.InTier
 	}
@@ -48,16 +49,16 @@ func (u *System) namedQueues() map[string]account.Place {
 // routeSample is the number of messages sampled to find the routes of the load.
 const routeSample = 500
 
-func (u *System) loadRoutes() (routes []process.Route) {
+func (u *System) loadRoutes() (routes []queues.Route) {
 	if u.producer != nil {
 		for _, r := range u.producer.Routes() {
-			routes = append(routes, process.Route{Exchange: r.Exchange, Key: r.RoutingKey})
+			routes = append(routes, queues.Route{Exchange: r.Exchange, Key: r.RoutingKey})
 		}
 		return routes
 	}
 	for seq := range int64(routeSample) {
 		m := u.wiring.Load().Message(seq, 0)
-		if route := (process.Route{Exchange: m.Exchange, Key: m.RoutingKey}); !slices.Contains(routes, route) {
+		if route := (queues.Route{Exchange: m.Exchange, Key: m.RoutingKey}); !slices.Contains(routes, route) {
 			routes = append(routes, route)
 		}
 	}
@@ -74,13 +75,13 @@ func (u *System) exactUnacked() map[string]int {
 }
 
 // readVhost reads the ids in every queue of the run's virtual host.
-func (u *System) readVhost(ctx context.Context, vhost *process.Vhost, truth *account.Truth) {
+func (u *System) readVhost(ctx context.Context, vhost *queues.Vhost, truth *account.Truth) {
 	snapshot, err := pollForAudit(ctx, vhost)
 	if err != nil {
 		truth.Unaudited(fmt.Sprintf("read the queues: %v", err))
 		return
 	}
-	reading := &vhostAudit{System: u, truth: truth, queues: map[string]process.Queue{}, recorded: map[string]int{}, mayHoldEvents: map[string]bool{}}
+	reading := &vhostAudit{System: u, truth: truth, queues: map[string]queues.Queue{}, recorded: map[string]int{}, mayHoldEvents: map[string]bool{}}
 	var names []string
 	for _, q := range snapshot {
 		if q.Unreadable == "" && !q.OtherSubscriber {
@@ -101,7 +102,7 @@ func (u *System) readVhost(ctx context.Context, vhost *process.Vhost, truth *acc
 	truth.Unreadable(contents.Unreadable)
 	truth.QueuesRead()
 	places := vhost.Unreadable()
-	if slices.ContainsFunc(snapshot, func(q process.Count) bool { return q.Stream }) && u.wiring.Messages.Account(truth).Lost > 0 {
+	if slices.ContainsFunc(snapshot, func(q queues.Count) bool { return q.Stream }) && u.wiring.Messages.Account(truth).Lost > 0 {
 		_, _ = vhost.Poll(ctx, 0) // a stream's depth lags; on error, keep the last poll
 		places = vhost.Unreadable()
 	}
@@ -112,16 +113,16 @@ func (u *System) readVhost(ctx context.Context, vhost *process.Vhost, truth *acc
 
 // doubtWorkQueue records that the load began too early if the service has declared the profile's queue
 // after all (see serverNamedWait).
-func (u *System) doubtWorkQueue(snapshot process.Snapshot, truth *account.Truth) {
+func (u *System) doubtWorkQueue(snapshot queues.Snapshot, truth *account.Truth) {
 	named := u.Profile.Service.Queue
-	if named != u.Plan.Work && slices.ContainsFunc(snapshot, func(q process.Count) bool { return q.Name == named }) {
+	if named != u.Plan.Work && slices.ContainsFunc(snapshot, func(q queues.Count) bool { return q.Name == named }) {
 		truth.Inconclusive(fmt.Sprintf("the service declared queue %q only after the load had begun; declare it before the queue that the broker names", named))
 	}
 }
 
 // pollForAudit retries after a timeout, because the management API of a busy or restarted broker
 // responds slowly.
-func pollForAudit(ctx context.Context, vhost *process.Vhost) (process.Snapshot, error) {
+func pollForAudit(ctx context.Context, vhost *queues.Vhost) (queues.Snapshot, error) {
 	const attempts, pause = 4, time.Second
 	for attempt := 1; ; attempt++ {
 		snapshot, err := vhost.Poll(ctx, 0)
@@ -136,12 +137,12 @@ const maxListedQueues = 5
 
 // vhostAudit records the contents of a virtual host's queues in the audit. A service may publish
 // output events that carry the id of the message that caused them. In a queue that the load's
-// messages do not pass through (see service.Queue.OnPath), the id of a handled message is therefore
+// messages do not pass through (see queues.Queue.OnPath), the id of a handled message is therefore
 // taken for such an event.
 type vhostAudit struct {
 	*System
 	truth         *account.Truth
-	queues        map[string]process.Queue
+	queues        map[string]queues.Queue
 	recorded      map[string]int  // number of messages already recorded, by queue
 	mayHoldEvents map[string]bool // parking queues that may hold output events
 }
@@ -197,16 +198,16 @@ func (a *vhostAudit) readOtherVhost(ctx context.Context, scope string) error {
 	contents, err := namespace.Read(ctx, names, func(map[string][]admin.Stored) bool { return false })
 	for name, messages := range contents.Found {
 		name += " in " + scope
-		a.queues[name] = process.Queue{Queue: admin.Queue{Name: name}, Role: account.InParking}
+		a.queues[name] = queues.Queue{Queue: admin.Queue{Name: name}, Role: account.InParking}
 		a.record(map[string][]admin.Stored{name: messages})
 	}
 	return err
 }
 
-func (a *vhostAudit) classify(queue string, o process.Overlap) {
+func (a *vhostAudit) classify(queue string, o queues.Overlap) {
 	content := o.Content()
-	a.mayHoldEvents[queue] = content != process.ParkedMessages
-	if content == process.Ambiguous && o.Unhandled > 0 {
+	a.mayHoldEvents[queue] = content != queues.ParkedMessages
+	if content == queues.Ambiguous && o.Unhandled > 0 {
 		a.truth.Inconclusive(fmt.Sprintf("queue %q has the ids of %d handled and %d unhandled messages, so the unhandled ones are either parked there or were lost after an output event; "+
 			"if it is a parking queue, name it in service.parking", queue, o.Handled, o.Unhandled))
 	}
@@ -214,15 +215,15 @@ func (a *vhostAudit) classify(queue string, o process.Overlap) {
 
 // isMessage reports whether an id found in q stands for a message to account for, rather than for
 // an output event.
-func (a *vhostAudit) isMessage(q *process.Queue, seq int64) bool {
+func (a *vhostAudit) isMessage(q *queues.Queue, seq int64) bool {
 	return q.OnPath || seq != envelope.NoSeq && !a.mayHoldEvents[q.Name] && !a.truth.Handled(seq)
 }
 
 // overlap compares the ids in a queue with those of the handled messages. If the service does not
 // report what it handled, every message counts as handled.
-func (a *vhostAudit) overlap(messages []admin.Stored) process.Overlap {
+func (a *vhostAudit) overlap(messages []admin.Stored) queues.Overlap {
 	c, unchecked := a.wiring.Messages.Counts(), a.unchecked()
-	o := process.Overlap{AllHandled: a.truth.HandledCount(), Repeats: c.Republished + c.Redelivered}
+	o := queues.Overlap{AllHandled: a.truth.HandledCount(), Repeats: c.Republished + c.Redelivered}
 	if unchecked {
 		o.AllHandled = c.Confirmed - c.Repeated
 		o.Repeats = o.AllHandled // so that only a queue with nearly all ids counts as certainly holding output events

@@ -5,8 +5,8 @@ import (
 	"time"
 
 	"spillway/internal/event"
+	"spillway/internal/observe/completion"
 	"spillway/internal/observe/ledger"
-	"spillway/internal/target/process"
 )
 
 // visibility is how much a run observes of a world's consumers.
@@ -36,7 +36,7 @@ type outside struct {
 	counted   time.Duration // when the broker last counted unacked messages
 	held      int           // that count
 	busy      time.Duration // when a message was last in progress
-	unchecked process.Unchecked
+	unchecked completion.Unchecked
 
 	done, knownParked map[int]bool // messages known to be done, and known to be parked
 }

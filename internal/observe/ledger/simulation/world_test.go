@@ -7,9 +7,9 @@ import (
 	"spillway/internal/broker"
 	"spillway/internal/broker/redrive"
 	"spillway/internal/event"
+	"spillway/internal/observe/completion"
 	"spillway/internal/observe/ledger"
 	"spillway/internal/observe/storm"
-	"spillway/internal/target/process"
 )
 
 // world simulates a broker, a database and workers in memory. It is driven by steps, so that it can
@@ -121,11 +121,11 @@ func newWorld(config [3]byte) *world {
 		delayed = longest
 	}
 	if w.visibility = visibilityOf(config[2]); w.visibility != inside {
-		w.returned, w.rejected, w.retention, delayed = false, false, 0, process.StatisticsLag
+		w.returned, w.rejected, w.retention, delayed = false, false, 0, completion.StatisticsLag
 	}
 	w.ledger = ledger.New([]string{"retry"}, w.retention, delayed)
 	if w.visibility != inside {
-		w.outside = outside{late: config[2]/32%2 == 0, unchecked: process.Unchecked{Ledger: w.ledger}, done: map[int]bool{}, knownParked: map[int]bool{}}
+		w.outside = outside{late: config[2]/32%2 == 0, unchecked: completion.Unchecked{Ledger: w.ledger}, done: map[int]bool{}, knownParked: map[int]bool{}}
 		w.poll()
 	}
 	return w

@@ -1,0 +1,287 @@
+// Package completion learns which messages a user's service has handled, and when.
+//
+// A [Watcher] polls the service's database, events, commits or other effects (see [Done]), and gets the
+// deliveries from the AMQP proxy. It reports both as the same events that the built-in workers emit.
+package completion
+
+import (
+	"cmp"
+	"context"
+	"sync"
+	"time"
+
+	"spillway/internal/broker"
+	"spillway/internal/broker/topology"
+	"spillway/internal/event"
+	"spillway/internal/observe/commits"
+	"spillway/internal/observe/ledger"
+	"spillway/internal/result"
+	"spillway/internal/run/lifecycle"
+	"spillway/internal/validate"
+	"spillway/internal/validate/account"
+)
+
+// Watcher is the part of a run that reports the service's work as the events that spillway's own
+// workers would emit. It polls Done for the messages that took effect. If the service's AMQP
+// traffic (the wire) passes the run's proxy, the Watcher also translates its deliveries, acks and
+// publishes; see Observe.
+type Watcher struct {
+	lifecycle.None
+	event.NopLoad
+
+	cfg           WatcherConfig
+	unchecked     *Unchecked    // cfg.Done if the profile has no service.done, otherwise nil; see isUnchecked
+	manyGoneAt    time.Duration // see SetDepths, whose caller owns it
+	polling       lifecycle.Background
+	pollSucceeded bool  // a poll has succeeded; the polling goroutine owns it and firstErr
+	firstErr      error // first error of a poll
+
+	mu         sync.Mutex             // guards all below; held while events are reported, to keep their order
+	unresolved map[int64]*message     // messages by sequence, until they are added to history
+	sightings  map[int64]*observation // the unresolved messages that a poll has returned
+	history    *ledger.History
+	polledAt   time.Time     // start of the last poll; zero if it failed
+	handledAt  time.Duration // when the last result was seen
+	wire       wire
+	ends       map[string]int64 // messages by what ended their latency
+	earlyAcks  int64            // messages that were acked before their first commit
+
+	endedBeforePoll, endedSincePoll time.Duration // see ledger.PollState.Ended
+}
+
+// WatcherConfig configures a Watcher.
+type WatcherConfig struct {
+	Exits   func() []string // describes each unexpected exit of a process of the service
+	Done    Done
+	Effects *Effects          // nil if none are counted outside PostgreSQL
+	Commits *commits.Observer // nil if they are not read
+	// AwaitsRest reports whether a message that has only a part of the usual writes may get the rest
+	// until the drain ends, as from an inbox whose worker was killed. It may be nil.
+	AwaitsRest       func(seq int64) bool
+	Base             *event.Clock
+	Observer         event.WorkObserver
+	Plan             *topology.Plan                                    // the service's queues
+	SetDepths        func(at time.Duration, depths ledger.QueueDepths) // see ledger.Ledger.SetDepths
+	SettledByService func(seq int64, expected bool)                    // see ledger.Ledger.SettledByService; nil without a proxy
+}
+
+// message is the state of a message that has no result yet. Times are 0 until the event has
+// happened.
+type message struct {
+	due, sent time.Duration
+	warmup    bool
+	parked    time.Duration // when the message was found in the parking queue
+	acked     time.Duration // its first ack since it last came back
+	autoAcked bool
+	delivery  // the latest delivery that the proxy saw
+}
+
+// NewWatcher returns a watcher, which must receive the events of the load.
+func NewWatcher(cfg WatcherConfig) *Watcher {
+	unchecked, _ := cfg.Done.(*Unchecked)
+	return &Watcher{
+		cfg: cfg, unchecked: unchecked, unresolved: map[int64]*message{}, sightings: map[int64]*observation{}, ends: map[string]int64{},
+		history: ledger.NewHistory(), wire: newWire(cfg.Plan),
+	}
+}
+
+// isUnchecked reports whether nothing tells, so far, which messages were handled.
+func (w *Watcher) isUnchecked() bool {
+	return w.unchecked != nil && !w.cfg.Commits.Names() && !w.cfg.Effects.Names()
+}
+
+// done returns the source of the handled messages.
+func (w *Watcher) done() Done {
+	switch {
+	case w.unchecked != nil && w.cfg.Commits.Names():
+		return fromCommits{w.cfg.Commits}
+	case w.unchecked != nil && w.cfg.Effects.Names():
+		return w.cfg.Effects.Done()
+	default:
+		return w.cfg.Done
+	}
+}
+
+// Arrived implements event.LoadObserver.
+func (w *Watcher) Arrived(e event.Arrival) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	if w.unchecked == nil || w.seesDeliveries() || w.cfg.Commits.MayName() || w.cfg.Effects != nil { // otherwise nothing would ever remove the entry
+		w.unresolved[e.Seq] = &message{due: e.Scheduled, warmup: e.Warmup}
+	}
+}
+
+// Sent implements event.LoadObserver.
+func (w *Watcher) Sent(e event.Sent) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	if m := w.unresolved[e.Seq]; m != nil && m.sent == 0 {
+		m.sent = e.At
+	}
+	if e.Republish && w.seesDeliveries() {
+		w.wire.addDuplicates(e.Seq, 1)
+	}
+}
+
+// Settled implements event.LoadObserver. A message that the broker returned as unroutable never
+// reaches the service, so it is forgotten like a shed one.
+func (w *Watcher) Settled(e event.Settled) {
+	if e.Outcome != broker.Returned && e.Outcome != broker.Nacked {
+		return
+	}
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	if w.seesDeliveries() { // this publish put no copy into a queue
+		w.wire.addDuplicates(e.Seq, -1)
+	}
+	if e.Final && !e.Replay && e.Outcome == broker.Returned {
+		w.forget(e.Seq)
+	}
+}
+
+// Shed implements event.LoadObserver.
+func (w *Watcher) Shed(seq int64, _ time.Duration) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	w.forget(seq)
+}
+
+func (w *Watcher) forget(seq int64) {
+	delete(w.unresolved, seq)
+	delete(w.sightings, seq)
+	delete(w.wire.unreported, seq)
+}
+
+// Parking returns the observer to which parked messages must be reported. It records them in the
+// Watcher, and passes them on to WatcherConfig.Observer.
+func (w *Watcher) Parking() event.WorkObserver { return parkingObserver{w.cfg.Observer, w} }
+
+type parkingObserver struct {
+	event.WorkObserver
+	w *Watcher
+}
+
+// Parked implements event.WorkObserver.
+func (p parkingObserver) Parked(e event.Parked) {
+	p.w.mu.Lock()
+	defer p.w.mu.Unlock()
+	if m := p.w.unresolved[e.Seq]; m != nil {
+		m.parked = e.At
+		p.w.ended(m, cmp.Or(m.settled, m.parked))
+		delete(p.w.wire.unreported, e.Seq)
+	}
+	p.WorkObserver.Parked(e)
+}
+
+// The run stops waiting for a commit that names a message once manyGone messages have been out of the queues
+// for abandonAfter. Until then it keeps the times of each.
+const manyGone, abandonAfter = 10_000, 30 * time.Second
+
+// SetDepths passes the broker's queue depths on to the ledger.
+func (w *Watcher) SetDepths(at time.Duration, depths ledger.QueueDepths) {
+	if w.unchecked != nil && w.unchecked.sample(at, &depths) > manyGone && w.cfg.Commits != nil {
+		if w.manyGoneAt = cmp.Or(w.manyGoneAt, at); at-w.manyGoneAt > abandonAfter {
+			w.cfg.Commits.Abandon()
+		}
+	}
+	if w.isUnchecked() && !w.Polled().Wire {
+		w.unchecked.SetDepths(at, depths)
+		return
+	}
+	w.cfg.SetDepths(at, depths)
+}
+
+// Polled returns what the ledger cannot know from events; see ledger.Ledger.SetPoller.
+func (w *Watcher) Polled() ledger.PollState {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	p := ledger.PollState{Wire: w.seesDeliveries(), Unreported: len(w.wire.unreported), Ended: w.endedBeforePoll, Copied: w.wire.oldestCopied}
+	if !w.polledAt.IsZero() && !w.isUnchecked() {
+		p.Lag = time.Since(w.polledAt)
+	}
+	return p
+}
+
+// PolledSince reports whether the results are known from a poll that started after t.
+func (w *Watcher) PolledSince(t time.Time) bool {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	return w.polledAt.After(t)
+}
+
+// LastHandled returns when a message was last seen to be handled, or 0 if none was.
+func (w *Watcher) LastHandled() time.Duration {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	return w.handledAt
+}
+
+// Audit implements part.Part.
+func (w *Watcher) Audit(ctx context.Context, truth *account.Truth) error {
+	return w.done().Audit(ctx, truth)
+}
+
+// Reconcile adds the effects outside PostgreSQL to truth, once that has the queues and the commits.
+func (w *Watcher) Reconcile(truth *account.Truth) {
+	_, leading := w.done().(fromEffects)
+	w.cfg.Effects.reconcile(truth, leading)
+}
+
+// History resolves the open messages from the audit's outcome, and returns when each message ended,
+// or nil if that is unknown. Call it once.
+func (w *Watcher) History(o *lifecycle.Outcome) *ledger.History {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	if w.isUnchecked() && !w.seesDeliveries() || !w.pollSucceeded {
+		return nil
+	}
+	for e := range o.Exceptions {
+		if m := w.unresolved[e.Seq]; m != nil {
+			w.resolve(m, e.Problems, o)
+			w.forget(e.Seq)
+		}
+	}
+	for _, m := range w.unresolved {
+		w.resolve(m, 0, o)
+	}
+	return w.history
+}
+
+// resolve adds a message without a result to the history, as of when it was last seen. One that
+// vanished without being seen gets the end time 0, so it has no age.
+func (w *Watcher) resolve(m *message, problems account.Problem, o *lifecycle.Outcome) {
+	end := cmp.Or(m.settled, m.parked)
+	gone := problems&account.Parked != 0 || problems&account.Lost != 0 && o.Account.Lost > 0
+	switch {
+	case problems&(account.Stuck|account.EventPending) != 0, end == 0 && !gone && !o.Drained:
+		w.history.Open(m.due)
+	case w.isUnchecked() && end > 0 && m.parked == 0 && !gone:
+		w.history.Done(m.due, end)
+	default:
+		w.history.Dropped(m.due, end)
+	}
+}
+
+// Report implements part.Part.
+func (w *Watcher) Report(o *lifecycle.Outcome, res *result.Result, f *validate.Findings) {
+	for _, exit := range w.cfg.Exits() {
+		f.Warn(result.CodeServiceEnded, "%s", exit)
+	}
+	if !w.pollSucceeded && w.firstErr != nil {
+		f.Warn(result.CodeServiceUnseen, "every poll of service.done failed during the run, so the times at which messages were handled are unknown: %v", w.firstErr)
+	}
+	if why := w.Incomplete(); why != "" {
+		f.Warn(result.CodeWireIncomplete, "deliveries, retries and storm size were not measured: %s", why).
+			WithFix("connect the service to {{amqp}} with AMQP 0-9-1, or set service.observe to outside")
+	}
+	w.reportTimes(res, f)
+	w.done().Report(o, res, f)
+	w.cfg.Effects.report(o, res, f)
+}
+
+// Close implements part.Part.
+func (w *Watcher) Close() {
+	w.polling.Stop()
+	w.cfg.Done.Close()
+	w.cfg.Effects.close()
+}

@@ -1,0 +1,137 @@
+package completion
+
+import (
+	"cmp"
+	"context"
+	"maps"
+	"slices"
+	"time"
+
+	"spillway/internal/broker"
+	"spillway/internal/event"
+)
+
+// This file polls for the messages that the service has handled.
+
+// A slow poll is followed by a pause nine times as long, so that polling does not starve the
+// service. The pause is capped at the poll timeout, because a frozen server also makes a poll slow,
+// and the run cannot finish draining before the next poll.
+const (
+	pollInterval = 250 * time.Millisecond
+	pauseFactor  = 9
+	maxPollPause = PollTimeout
+)
+
+// PauseAfter returns the pause after a poll of the given duration.
+func PauseAfter(took time.Duration) time.Duration { return min(pauseFactor*took, maxPollPause) }
+
+// Start implements part.Part.
+func (w *Watcher) Start(hardStopCtx context.Context) error {
+	w.polling.Start(hardStopCtx, func(ctx context.Context) {
+		for {
+			start := time.Now()
+			w.poll(ctx, false)
+			if !broker.Wait(ctx, max(pollInterval, PauseAfter(time.Since(start)), w.cfg.Effects.pause())) {
+				return
+			}
+		}
+	})
+	return nil
+}
+
+// Finish implements part.Part. The service has exited, so this poll sees its last results.
+func (w *Watcher) Finish(ctx context.Context) {
+	w.polling.Stop()
+	w.awaitDisconnect(ctx)
+	w.CheckConnected()
+	w.poll(ctx, true)
+}
+
+// poll reports new results. Whatever a failed poll misses is found by the next one, or by the
+// audit.
+func (w *Watcher) poll(ctx context.Context, last bool) {
+	start := time.Now()
+	w.cfg.Effects.poll(ctx, last)
+	done := w.done()
+	rows, err := done.Poll(ctx, last)
+	_, fromCommit := done.(fromCommits)
+	if !fromCommit && len(rows) > 0 {
+		w.catchUp(ctx)
+	}
+	w.pollSucceeded, w.firstErr = w.pollSucceeded || err == nil, cmp.Or(w.firstErr, err)
+	for _, r := range rows {
+		w.sight(r, fromCommit)
+	}
+	for _, seq := range w.sighted() {
+		w.handled(seq, last)
+	}
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	if w.polledAt = start; err != nil {
+		w.polledAt = time.Time{}
+	}
+	w.updateAges(w.cfg.Base.Offset(start))
+	w.endedBeforePoll, w.endedSincePoll = w.endedSincePoll, 0
+}
+
+// ended records the age at which a message ended, as precise as ledger.History has it.
+func (w *Watcher) ended(m *message, at time.Duration) {
+	w.endedSincePoll = max(w.endedSincePoll, (at - m.due).Truncate(time.Millisecond))
+}
+
+// catchUp waits for the commits of the rows that a poll has returned. Without them, their acks stand in.
+func (w *Watcher) catchUp(ctx context.Context) {
+	ctx, cancel := context.WithTimeout(ctx, PollTimeout)
+	defer cancel()
+	_ = w.cfg.Commits.CatchUp(ctx)
+}
+
+// sight records that a poll has returned a message. Of service.done, its first row counts.
+func (w *Watcher) sight(r Row, fromCommit bool) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	if w.unresolved[r.Seq] == nil || w.sightings[r.Seq] != nil && !fromCommit {
+		return
+	}
+	s := &observation{Row: r, seen: w.cfg.Base.Now(), fromCommit: fromCommit}
+	if !w.polledAt.IsZero() {
+		s.notBefore = w.cfg.Base.Offset(w.polledAt)
+	}
+	w.sightings[r.Seq] = s
+}
+
+func (w *Watcher) sighted() []int64 {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	return slices.Sorted(maps.Keys(w.sightings))
+}
+
+// handled reports a sighted message as applied, unless it is too early for that.
+func (w *Watcher) handled(seq int64, last bool) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	s, m, now := w.sightings[seq], w.unresolved[seq], w.cfg.Base.Now()
+	if s == nil || w.postponed(s, m, now, last) {
+		return
+	}
+	at, end := w.timeOf(s, m)
+	w.forget(seq)
+	w.cfg.Commits.Forget(seq)
+	w.cfg.Effects.expect(seq)
+	w.handledAt = now
+	w.history.Done(m.due, min(at, now))
+	w.history.Undated = w.history.Undated || end == ""
+	if end != "" {
+		w.ends[end]++
+		w.ended(m, min(at, now))
+	}
+	w.cfg.Observer.Handled(event.Handled{
+		Seq: seq, Attempt: max(1, m.attempt), Scheduled: m.due, SentAt: m.sent, Finished: at, Result: event.Applied,
+		Warmup: m.warmup || end == "", // either condition keeps the message out of the latencies
+	})
+	if w.cfg.SettledByService == nil {
+		w.cfg.Observer.Acked(1, now) // without a proxy the real ack is not seen, but a run without a ledger needs one to drain
+		return
+	}
+	w.wire.handled(seq, m)
+}

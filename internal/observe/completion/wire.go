@@ -1,0 +1,308 @@
+package completion
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"time"
+
+	"spillway/internal/broker"
+	"spillway/internal/broker/topology"
+	"spillway/internal/event"
+	"spillway/internal/observe/wiretap"
+	"spillway/internal/sys/sparse"
+)
+
+// wire is what the Watcher knows from the service's AMQP traffic, as seen by the run's proxy.
+type wire struct {
+	routes *routes
+
+	connects, connected int    // total and current connections
+	whyIncomplete       string // why some traffic was not seen; "" if all was
+
+	unreported   map[int64]*message // messages settled with the broker, but neither done, parked nor in a retry queue with a known delay
+	agedAt       time.Duration      // start of the last poll that updateAges has seen
+	oldestCopied time.Duration      // see ledger.PollState.Copied
+	acked        []int64            // if effects are not checked: messages to resolve, in ack order
+
+	duplicates sparse.Table[int32] // by sequence, the producer's extra copies that are yet to be delivered
+}
+
+func newWire(plan *topology.Plan) wire {
+	return wire{routes: newRoutes(plan), unreported: map[int64]*message{}}
+}
+
+func (w *wire) addDuplicates(seq int64, n int32) {
+	if seq >= 0 {
+		w.duplicates.Set(seq, w.duplicates.At(seq)+n)
+	}
+}
+
+// takeDuplicate reports whether a repeated delivery is that of a copy that the producer published,
+// and so no retry. Such copies look like the service's own, so the next delivery is taken for it.
+func (w *wire) takeDuplicate(e *wiretap.Event) bool {
+	if e.Redelivered || !w.routes.isInput(e.Queue) || w.duplicates.At(e.Seq) <= 0 {
+		return false
+	}
+	w.addDuplicates(e.Seq, -1)
+	return true
+}
+
+// delivery is the latest delivery of a message, not counting onward ones (see deliveryKind).
+type delivery struct {
+	attempt   int
+	queue     string
+	delivered time.Duration
+	settled   time.Duration // when the service last settled any delivery of the message
+	held      bool
+	copied    bool // the message was republished or rejected since this delivery
+	retried   bool // a retry was reported for this delivery
+}
+
+// seesDeliveries reports whether the proxy has seen every delivery to the service. The caller holds mu.
+func (w *Watcher) seesDeliveries() bool {
+	return w.cfg.SettledByService != nil && w.wire.whyIncomplete == ""
+}
+
+// Incomplete returns why the proxy has missed some of the service's traffic, or "" if it has not or
+// there is no proxy.
+func (w *Watcher) Incomplete() string {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	return w.wire.whyIncomplete
+}
+
+// Observe implements wiretap.Observer.
+func (w *Watcher) Observe(e *wiretap.Event) {
+	if w.cfg.SettledByService == nil {
+		return
+	}
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	switch e.Kind {
+	case wiretap.Connected:
+		w.wire.connects++
+		w.wire.connected++
+	case wiretap.Disconnected:
+		w.wire.connected--
+	case wiretap.Blind:
+		w.wire.whyIncomplete = cmp.Or(w.wire.whyIncomplete, e.Text)
+	default:
+		if e.Seq >= 0 && w.seesDeliveries() {
+			w.translate(e)
+		}
+	}
+}
+
+func (w *Watcher) translate(e *wiretap.Event) {
+	m, at := w.unresolved[e.Seq], w.cfg.Base.Offset(e.At)
+	if m == nil {
+		m = &message{} // a copy of a resolved message, which is only counted
+	}
+	switch e.Kind {
+	case wiretap.Delivered:
+		w.delivered(e, m, at)
+	case wiretap.Acked, wiretap.Rejected, wiretap.Released:
+		w.settled(e, m, at, w.cfg.Base.Offset(e.DeliveredAt))
+	case wiretap.Published:
+		w.published(e, m, at)
+	case wiretap.Confirmed:
+		w.cfg.Observer.Republished(broker.Confirmed, at)
+		w.reportRetry(e, m, at)
+	case wiretap.Nacked:
+		w.cfg.Observer.Republished(broker.Nacked, at)
+	case wiretap.Returned:
+		w.cfg.Observer.Republished(broker.Returned, at)
+	default:
+	}
+}
+
+func (w *Watcher) delivered(e *wiretap.Event, m *message, at time.Duration) {
+	if kind := w.wire.routes.recordDelivery(e.Seq, e.Queue, e.Redelivered); kind != onwardDelivery {
+		isReturn := kind == repeatDelivery && !w.wire.takeDuplicate(e)
+		attempt := 1
+		if isReturn {
+			attempt = max(1, m.attempt) + 1
+		}
+		if isReturn && m.copied && !m.retried { // only this delivery shows that the copy was a retry
+			since := max(m.delivered, m.settled)
+			w.cfg.Observer.Retried(event.Retried{Seq: e.Seq, Attempt: m.attempt, Delay: at - since, At: since})
+		}
+		if isReturn || m.copied || m.retried { // the ack after a copy did not finish the message
+			m.acked = 0
+		}
+		m.delivery = delivery{attempt: max(attempt, m.attempt), queue: e.Queue, delivered: at, held: true}
+		delete(w.wire.unreported, e.Seq)
+		w.cfg.Observer.Delivered(event.Delivered{Seq: e.Seq, Attempt: attempt, Redelivered: e.Redelivered, At: at})
+	}
+	if e.AutoAck {
+		w.settled(e, m, at, at)
+	}
+}
+
+// settled handles the end of a delivery: an ack, also an automatic one, a reject, or the loss of
+// its channel.
+func (w *Watcher) settled(e *wiretap.Event, m *message, at, delivered time.Duration) {
+	if !w.wire.routes.isRetryQueue(e.Queue) { // a retry queue only forwards the message
+		m.settled = at
+	}
+	fromInput := w.wire.routes.isInput(e.Queue)
+	isCurrent := m.held && m.queue == e.Queue && m.delivered == delivered
+	if isCurrent {
+		m.endDelivery(e, at)
+	}
+	shouldReport := isCurrent || fromInput && w.unresolved[e.Seq] == nil
+	switch {
+	case e.Kind == wiretap.Released:
+		if shouldReport {
+			w.cfg.Observer.Released(event.Released{Seq: e.Seq, Attempt: m.attempt, Delivered: delivered, At: at})
+		}
+		return
+	case e.Requeue:
+		if shouldReport {
+			m.retried = true
+			w.cfg.Observer.Retried(event.Retried{Seq: e.Seq, Attempt: m.attempt, At: at})
+		}
+	case shouldReport:
+		m.copied = m.copied || e.Kind == wiretap.Rejected // the broker may dead-letter it
+		w.markLeftQueues(e.Seq, m)
+	}
+	if fromInput {
+		w.cfg.Observer.Acked(1, at)
+	}
+}
+
+// endDelivery ends the latest delivery, and keeps the time of the first ack.
+func (m *message) endDelivery(e *wiretap.Event, at time.Duration) {
+	if m.held = false; m.acked == 0 && (e.Kind == wiretap.Acked || e.AutoAck) {
+		m.acked, m.autoAcked = at, e.Kind != wiretap.Acked
+	}
+}
+
+// markLeftQueues records that the service has settled a message, and that no queue is known to hold it.
+// It tells the ledger whether a result or another delivery is still expected.
+func (w *Watcher) markLeftQueues(seq int64, m *message) {
+	switch {
+	case w.unresolved[seq] == nil:
+		w.cfg.SettledByService(seq, false)
+	case m.retried && !m.copied, m.parked > 0:
+	case w.isUnchecked() && !m.copied:
+		w.cfg.SettledByService(seq, false)
+		w.wire.acked = append(w.wire.acked, seq)
+		w.ended(m, m.settled)
+	default:
+		w.cfg.SettledByService(seq, true)
+		w.wire.unreported[seq] = m
+	}
+}
+
+func (w *Watcher) published(e *wiretap.Event, m *message, at time.Duration) {
+	if m.attempt > 0 && !m.retried {
+		m.copied = true
+		if !m.held { // the service acked the message before publishing the copy
+			w.markLeftQueues(e.Seq, m)
+		}
+	}
+	if !e.Confirming {
+		w.reportRetry(e, m, at)
+	}
+}
+
+// reportRetry reports a copy as a retry if its route leads to a retry queue.
+func (w *Watcher) reportRetry(e *wiretap.Event, m *message, at time.Duration) {
+	tier, delay, isRetry := w.wire.routes.retryTier(e.RoutingKey)
+	resolved := w.unresolved[e.Seq] == nil // a service retries even a message that took effect, if it missed the response to its commit
+	if !isRetry || !resolved && (!m.copied || m.retried) {
+		return
+	}
+	m.retried = true
+	w.cfg.Observer.Retried(event.Retried{Seq: e.Seq, Attempt: m.attempt, Tier: tier, Delay: delay, At: at})
+	if delay == 0 { // the ledger cannot tell when the retry is due
+		w.markLeftQueues(e.Seq, m)
+		return
+	}
+	m.copied = false // the ledger tracks the message from here
+	delete(w.wire.unreported, e.Seq)
+}
+
+// handled records that a message took effect. Its delivery must be known by then, since the proxy
+// reports a delivery before forwarding it.
+func (w *wire) handled(seq int64, m *message) {
+	if m.attempt == 0 && w.whyIncomplete == "" {
+		w.whyIncomplete = fmt.Sprintf("message %d took effect, but its delivery did not pass the proxy", seq)
+	}
+}
+
+// lateCopyWindow is how long a published copy still counts as a retry of a message that the service has
+// already acked, if effects are not checked.
+const lateCopyWindow = 30 * time.Second
+
+// updateAges updates the ages of the unreported messages after a poll that started at the given time.
+// A message that the poll did not find was at least as old as at its ack or reject. From then on it
+// does not age, because it may be lost: if a result follows, that has its age. These ages are for
+// live monitoring; Watcher.history has the exact ones.
+func (w *Watcher) updateAges(at time.Duration) {
+	s := &w.wire
+	if w.isUnchecked() {
+		w.resolveAcked(at - lateCopyWindow)
+		return
+	}
+	s.oldestCopied = 0
+	for _, m := range s.unreported {
+		if s.agedAt <= m.settled && m.settled < at {
+			w.ended(m, m.settled)
+		}
+		if m.copied {
+			s.oldestCopied = max(s.oldestCopied, at-m.due)
+		}
+	}
+	s.agedAt = at
+}
+
+// resolveAcked adds to the history, as done, the messages that were acked before cutoff and not
+// seen since.
+func (w *Watcher) resolveAcked(cutoff time.Duration) {
+	for s := &w.wire; len(s.acked) > 0; s.acked = s.acked[1:] {
+		m := w.unresolved[s.acked[0]]
+		switch {
+		case m == nil || m.held || m.copied || m.retried:
+		case m.settled >= cutoff:
+			return
+		default:
+			w.history.Done(m.due, m.settled)
+			w.forget(s.acked[0])
+		}
+	}
+}
+
+// Bounds of the wait for the proxy to forward the last frames of a service that has exited.
+const (
+	disconnectTimeout = 2 * time.Second
+	disconnectPoll    = 5 * time.Millisecond
+)
+
+func (w *Watcher) awaitDisconnect(ctx context.Context) {
+	ctx, cancel := context.WithTimeout(ctx, disconnectTimeout)
+	defer cancel()
+	for w.connections() > 0 {
+		if !broker.Wait(ctx, disconnectPoll) {
+			return
+		}
+	}
+}
+
+func (w *Watcher) connections() int {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	return w.wire.connected
+}
+
+// CheckConnected records that traffic was missed if no connection has passed the proxy. Call it
+// once the service should have connected.
+func (w *Watcher) CheckConnected() {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	if w.seesDeliveries() && w.wire.connects == 0 {
+		w.wire.whyIncomplete = "the service did not connect through the proxy"
+	}
+}

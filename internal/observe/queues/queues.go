@@ -1,0 +1,279 @@
+// Package queues watches the queues of a user's service. A [Vhost] finds them and their roles, such as retry
+// or parking, and [Queues] polls their depths.
+package queues
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"spillway/internal/broker"
+	"spillway/internal/broker/admin"
+	"spillway/internal/broker/topology"
+	"spillway/internal/envelope"
+	"spillway/internal/event"
+	"spillway/internal/observe/completion"
+	"spillway/internal/observe/ledger"
+	"spillway/internal/observe/wiretap"
+	"spillway/internal/result"
+	"spillway/internal/run/lifecycle"
+	"spillway/internal/validate"
+	"spillway/internal/validate/account"
+)
+
+// Queues is the part of a run that polls the queues of the user's service. It reports how many
+// messages are ready, unacked and parked. It identifies the parked ones only if peeking does not
+// raise their delivery count.
+type Queues struct {
+	lifecycle.None
+
+	cfg     QueuesConfig
+	polling lifecycle.Background
+	parking parking
+}
+
+// QueuesConfig configures Queues.
+type QueuesConfig struct {
+	Run       string
+	Plan      *topology.Plan
+	Base      *event.Clock
+	Observer  event.WorkObserver
+	SetDepths func(at time.Duration, depths ledger.QueueDepths) // receives the queue depths
+	Stats     QueueStats
+	Vhost     *Vhost // nil if the service was already running; then only the plan's queues are watched
+
+	Peek         func(ctx context.Context, queue string) ([]admin.Stored, error) // see admin.Peeker; nil if a peek counts as a delivery
+	ParkedBefore int                                                             // depth of the parking queue before the run
+}
+
+// QueueStats is the part of admin.Namespace that reports on queues.
+type QueueStats interface {
+	Depth(ctx context.Context, queue string) (admin.Depth, error)
+	Traffic(ctx context.Context, queue string) (admin.Traffic, error)
+}
+
+// NewQueues returns a Queues. Polling begins with Start.
+func NewQueues(cfg QueuesConfig) *Queues {
+	cfg.SetDepths(0, ledger.QueueDepths{}) // so that retry queues are not assumed empty before the first poll
+	if cfg.Vhost != nil && cfg.Peek != nil {
+		cfg.Peek = cfg.Vhost.Peek
+	}
+	return &Queues{cfg: cfg, parking: parking{run: cfg.Run, queue: cfg.Plan.Parking, peek: cfg.Peek, seen: cfg.ParkedBefore, reported: map[int64]struct{}{}}}
+}
+
+// Vhost returns QueuesConfig.Vhost.
+func (q *Queues) Vhost() *Vhost { return q.cfg.Vhost }
+
+// Observe implements wiretap.Observer.
+func (q *Queues) Observe(e *wiretap.Event) {
+	if q.cfg.Vhost != nil {
+		q.cfg.Vhost.Observe(e)
+	}
+}
+
+// queuesInterval is the pause between two polls. If hundreds of queues make a poll slow, the pause
+// is three times its duration.
+const queuesInterval = time.Second
+
+// Start implements part.Part.
+func (q *Queues) Start(hardStopCtx context.Context) error {
+	q.polling.Start(hardStopCtx, func(ctx context.Context) {
+		for {
+			start := time.Now()
+			q.poll(ctx)
+			if !broker.Wait(ctx, max(queuesInterval, completion.PauseAfter(time.Since(start))/3)) {
+				return
+			}
+		}
+	})
+	return nil
+}
+
+// Finish implements part.Part. The service has exited, so this poll sees the last messages that it
+// parked.
+func (q *Queues) Finish(ctx context.Context) {
+	q.polling.Stop()
+	q.parking.nextPeek = time.Time{}
+	q.poll(ctx)
+}
+
+// Audit implements part.Part. If the service was already running and its dead-letter queue is
+// unknown, a missing message cannot be declared lost.
+func (q *Queues) Audit(_ context.Context, truth *account.Truth) error {
+	if why := q.cfg.Plan.ParkingUnknown; why != "" && q.cfg.Vhost == nil {
+		truth.Inconclusive("missing messages may have been dead-lettered, since " + why + "; name their queue in service.parking")
+	}
+	return nil
+}
+
+// Report implements part.Part.
+func (q *Queues) Report(_ *lifecycle.Outcome, res *result.Result, f *validate.Findings) {
+	unseen := res.Messages.Parked // minus those with a reason: messages in queues that were not watched during the load
+	for _, n := range res.Messages.ParkedByReason {
+		unseen -= n
+	}
+	if unseen > 0 && q.cfg.Vhost != nil {
+		res.Messages.ParkedByReason[event.ReasonUnseen] += unseen
+	}
+	const maxListed = 5
+	omitted := q.cfg.Plan.Omitted
+	if more := len(omitted) - maxListed; more > 0 {
+		omitted = append(omitted[:maxListed:maxListed], fmt.Sprintf("and %d more", more))
+	}
+	if len(omitted) > 0 {
+		f.Warn(result.CodeDefinitionsOmitted, "omitted from setup.definitions: %s", strings.Join(omitted, "; "))
+	}
+}
+
+// poll reports queue depths and newly parked messages. If the broker is unreachable, the last
+// values stay.
+func (q *Queues) poll(ctx context.Context) {
+	ctx, cancel := context.WithTimeout(ctx, completion.PollTimeout)
+	defer cancel()
+	count := q.countPlanQueues
+	if q.cfg.Vhost != nil {
+		count = q.countVhostQueues
+	}
+	depths, err := count(ctx)
+	if err != nil {
+		return
+	}
+	parked, err := q.parking.poll(ctx, q.cfg.Stats)
+	if err != nil {
+		return
+	}
+	depths.Parked = q.parking.unidentified
+	now := q.cfg.Base.Now()
+	q.cfg.SetDepths(now, depths) // first, so that the messages below do not also count as unidentified
+	for _, seq := range parked {
+		q.cfg.Observer.Parked(event.Parked{Seq: seq, Attempt: 1, Reason: event.ReasonUnseen, At: now})
+	}
+}
+
+// countVhostQueues counts the messages in all work and retry queues of the virtual host. It also sets
+// q.parking.queue, if that queue can be peeked into.
+func (q *Queues) countVhostQueues(ctx context.Context) (depths ledger.QueueDepths, err error) {
+	snapshot, err := q.cfg.Vhost.Poll(ctx, listEvery)
+	if err != nil {
+		return depths, err
+	}
+	tierOf := map[string]string{}
+	for _, tier := range q.cfg.Plan.Tiers {
+		for _, queue := range tier.Queues {
+			tierOf[queue.Queue] = tier.Name
+		}
+	}
+	depths.Tiers, q.parking.queue = map[string]int{}, ""
+	for _, c := range snapshot {
+		switch {
+		case c.Stream:
+		case c.Role == account.InWork:
+			depths.Ready, depths.Held = depths.Ready+c.Ready, depths.Held+c.Unacked
+		case c.Role == account.InTier:
+			depths.Tiers[cmp.Or(tierOf[c.Name], c.Name)] += c.Ready + c.Unacked
+		case c.Name == q.cfg.Plan.Parking && c.Unreadable == "" && !c.AutoDelete:
+			q.parking.queue = c.Name
+		}
+	}
+	return depths, nil
+}
+
+// countPlanQueues counts the messages in the plan's work queue and retry queues.
+func (q *Queues) countPlanQueues(ctx context.Context) (depths ledger.QueueDepths, err error) {
+	work, err := q.cfg.Stats.Depth(ctx, q.cfg.Plan.Work)
+	if err != nil {
+		return depths, err
+	}
+	depths.Ready, depths.Tiers = work.Ready, map[string]int{}
+	for _, tier := range q.cfg.Plan.Tiers {
+		for _, queue := range tier.Queues {
+			depth, err := q.cfg.Stats.Depth(ctx, queue.Queue)
+			if err != nil {
+				return depths, err
+			}
+			depths.Tiers[tier.Name] += depth.Ready
+		}
+	}
+	if traffic, err := q.cfg.Stats.Traffic(ctx, q.cfg.Plan.Work); err == nil { // without statistics, unacked messages are unknown
+		depths.Held = traffic.Unacked
+	}
+	return depths, nil
+}
+
+// parking tracks the parking queue. It is not safe for concurrent use.
+type parking struct {
+	run, queue  string
+	peek        func(ctx context.Context, queue string) ([]admin.Stored, error) // nil if a peek counts as a delivery
+	failedPeeks int                                                             // failed peeks; each may have counted as a delivery
+
+	reported     map[int64]struct{} // sequences that poll has returned
+	seen         int                // messages in the queue that are accounted for, including those not from this run
+	unidentified int                // new messages whose sequences are unknown
+	nextPeek     time.Time          // earliest time of the next peek
+}
+
+// maxFailedPeeks limits failed peeks, since each may count as a delivery of the parked messages.
+// RabbitMQ's default delivery limit is 20, and the service may have used some of it.
+const maxFailedPeeks = 3
+
+// poll returns the sequences of newly parked messages, with envelope.NoSeq for each that will never
+// be identified.
+func (p *parking) poll(ctx context.Context, stats QueueStats) (parked []int64, err error) {
+	if p.queue == "" {
+		return nil, nil
+	}
+	depth, err := stats.Depth(ctx, p.queue)
+	if err != nil {
+		return nil, err
+	}
+	p.seen = min(p.seen, depth.Ready) // some have expired
+	added := depth.Ready - p.seen
+	switch {
+	case added == 0:
+		return nil, nil
+	case p.peek == nil:
+		return p.addUnidentified(added), nil
+	case time.Now().Before(p.nextPeek):
+		p.unidentified = added
+		return nil, nil
+	}
+	start := time.Now()
+	found, err := p.peek(ctx, p.queue)
+	p.nextPeek = time.Now().Add(completion.PauseAfter(time.Since(start)))
+	switch {
+	case err == nil:
+		p.seen, p.unidentified = len(found), max(0, depth.Ready-len(found))
+		return p.newSequences(found), nil
+	case errors.Is(err, errors.ErrUnsupported), p.failedPeeks == maxFailedPeeks:
+		p.peek, p.unidentified = nil, 0
+		return p.addUnidentified(added), nil
+	default:
+		p.failedPeeks++
+		p.unidentified = added
+		return nil, nil
+	}
+}
+
+// addUnidentified accounts for messages of which only the count is known, and returns
+// envelope.NoSeq for each.
+func (p *parking) addUnidentified(added int) []int64 {
+	p.seen += added
+	p.unidentified += added
+	return slices.Repeat([]int64{envelope.NoSeq}, added)
+}
+
+// newSequences returns the run's messages among found that were not reported yet.
+func (p *parking) newSequences(found []admin.Stored) (parked []int64) {
+	for _, m := range found {
+		seq := m.Sequence(p.run)
+		if _, reported := p.reported[seq]; seq != envelope.NoSeq && !reported {
+			p.reported[seq] = struct{}{}
+			parked = append(parked, seq)
+		}
+	}
+	return parked
+}

@@ -1,6 +1,8 @@
 package drill
 
-const SteadyLoad = steadyLoad
+import "spillway/internal/validate/trial"
+
+const SteadyLoad = trial.SteadyLoad
 
 var (
 	NewTrial = trialOf

@@ -39,3 +39,25 @@ func checkBadKind(b *publish.Bad, bodies []publish.Body) error {
 	}
 	return nil
 }
+
+// InvalidParked returns how many of the offered messages were deliberately invalid and are, or may
+// be, parked. Call it after the audit.
+func (ld *Load) InvalidParked(offered int64) (n int64) {
+	if len(ld.cfg.Profile.Load.Bad) == 0 {
+		return 0
+	}
+	for seq := range offered {
+		if ld.orderFactory.BadKind(seq) != "" && (ld.truth.Parked(seq) || !ld.truth.Found(seq)) { // the audit does not read a queue that is in use, so a message that it did not find may be parked
+			n++
+		}
+	}
+	return n
+}
+
+// IsBad reports whether load.bad makes a message invalid.
+func (ld *Load) IsBad(seq int64) bool {
+	return len(ld.cfg.Profile.Load.Bad) > 0 && ld.orderFactory.BadKind(seq) != ""
+}
+
+// OrderVersion returns the number of the order that a message is about, and the version of that order.
+func (ld *Load) OrderVersion(seq int64) (order, version int64) { return ld.orderFactory.Event(seq) }

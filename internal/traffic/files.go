@@ -260,3 +260,12 @@ func (fs Files) listAll() []result.Replay {
 	slices.SortFunc(out, func(a, b result.Replay) int { return cmp.Compare(a.File, b.File) })
 	return out
 }
+
+// FileNamesByKey returns the files that a profile names, by profile key, such as "message.body".
+func FileNamesByKey(p *profile.Profile) map[string]string {
+	names := map[string]string{}
+	for _, f := range filesOf(p) {
+		names[f.key] = *f.name
+	}
+	return names
+}

@@ -204,3 +204,7 @@ func (r *Runner) ObserveView(v ledger.View) {
 		r.storm.Sample(storm.Sample{At: v.At, Age: v.Unsettled, Debt: v.RetryDebt})
 	}
 }
+
+// Postpone delays all faults, for a load that starts later than planned. Call it between Prepare
+// and Run.
+func (r *Runner) Postpone(delay time.Duration) { r.timeline.Postpone(delay) }

@@ -1,6 +1,7 @@
 package injector
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -8,6 +9,7 @@ import (
 
 	"spillway/internal/fault"
 	"spillway/internal/observe/storm"
+	"spillway/internal/profile"
 	"spillway/internal/result"
 	"spillway/internal/run/lifecycle"
 	"spillway/internal/validate"
@@ -160,4 +162,24 @@ func faultResult(w fault.Window, s *result.Storm) result.Fault {
 		out.Evidence[m.Name] = m.Value
 	}
 	return out
+}
+
+// orderFaults sorts faults, which arrive in the profile's order, according to fault_order. Release
+// fa378d8 numbered faults by end time, so if the profile's order differs from that, a finding
+// points to the setting.
+func orderFaults(p *profile.Profile, faults []result.Fault, f *validate.Findings) {
+	byEnd := func(a, b result.Fault) int { return cmp.Compare(a.EndSeconds, b.EndSeconds) }
+	if p.FaultOrder == profile.FaultOrderEnd {
+		slices.SortStableFunc(faults, byEnd)
+		return
+	}
+	if slices.IsSortedFunc(faults, byEnd) {
+		return
+	}
+	note := f.Info
+	if slices.ContainsFunc(p.Thresholds, func(t string) bool { return strings.Contains(t, "faults.") }) {
+		note = f.Warn
+	}
+	note(result.CodeFaultOrder, "faults.0 is the first fault in the profile, although the faults ended in a different order").
+		WithFix("to number them by end time, set fault_order: end")
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"time"
 
+	"spillway/internal/observe/commits"
 	"spillway/internal/result"
 	"spillway/internal/run/lifecycle"
 	"spillway/internal/validate"
@@ -32,3 +33,49 @@ type Row struct {
 	// Partial means that the service may have done only a part of its work; see writes.Progress.
 	Partial bool
 }
+
+// Handed implements Done for a run that follows a request only until its event is at the broker. It is
+// requests.Tracker.Handed, whose audit also decides which events were really enqueued.
+type Handed func(each func(seq int64, at time.Time))
+
+// Poll implements Done.
+func (h Handed) Poll(context.Context, bool) (rows []Row, err error) {
+	h(func(seq int64, at time.Time) { rows = append(rows, Row{Seq: seq, At: at, End: result.EndEvent}) })
+	return rows, nil
+}
+
+// Audit implements Done.
+func (Handed) Audit(context.Context, *account.Truth) error { return nil }
+
+// Report implements Done.
+func (Handed) Report(*lifecycle.Outcome, *result.Result, *validate.Findings) {}
+
+// Close implements Done.
+func (Handed) Close() {}
+
+// fromCommits implements Done by the messages that the service's commits name. It replaces Unchecked from
+// the first such commit on. The observer is a part of its own, which reports and closes itself.
+type fromCommits struct{ observer *commits.Observer }
+
+// Poll implements Done. Row.At is the newest commit of a message.
+func (c fromCommits) Poll(ctx context.Context, _ bool) (rows []Row, err error) {
+	ctx, cancel := context.WithTimeout(ctx, PollTimeout)
+	defer cancel()
+	err = c.observer.CatchUp(ctx)
+	for _, p := range c.observer.Open() {
+		rows = append(rows, Row{Seq: p.Seq, At: p.Last, Partial: p.Partial})
+	}
+	return rows, err
+}
+
+// Audit implements Done.
+func (c fromCommits) Audit(_ context.Context, truth *account.Truth) error {
+	c.observer.MarkHandled(truth)
+	return nil
+}
+
+// Report implements Done.
+func (fromCommits) Report(*lifecycle.Outcome, *result.Result, *validate.Findings) {}
+
+// Close implements Done.
+func (fromCommits) Close() {}

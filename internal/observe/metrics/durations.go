@@ -137,3 +137,7 @@ func (h dualHistogram) Write(out *dto.Metric) error {
 	both.PositiveSpan, both.PositiveDelta = n.PositiveSpan, n.PositiveDelta
 	return nil
 }
+
+// LatencyBuckets returns a copy of the classic bucket bounds of every latency histogram, in
+// seconds.
+func LatencyBuckets() []float64 { return slices.Clone(latencyBuckets) }

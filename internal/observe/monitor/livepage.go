@@ -2,6 +2,7 @@ package monitor
 
 import (
 	"context"
+	"math"
 	"runtime/pprof"
 	"time"
 
@@ -77,4 +78,17 @@ func recentQuantiles(r *latency.Recorder) *live.Quantiles {
 		return nil
 	}
 	return live.QuantilesOf(q[0], q[1])
+}
+
+// offeredRate returns the scheduled rate in msg/s. It is 0 outside the warm-up and load phases, and
+// NaN without a schedule.
+func offeredRate(shape arrival.Shape, at time.Duration, phase string) float64 {
+	switch {
+	case shape == nil:
+		return math.NaN()
+	case phase != lifecycle.PhaseWarmup && phase != lifecycle.PhaseLoad:
+		return 0
+	default:
+		return shape.Rate(at - lifecycle.LeadTime)
+	}
 }

@@ -51,7 +51,7 @@ type Outcome struct {
 	Description string           `json:"description,omitempty"`
 	Summary     string           `json:"summary,omitempty"` // the diagnosis, or what the drill showed
 	Remedies    []string         `json:"remedies,omitempty"`
-	Tables      []string         `json:"tables,omitempty"` // whose writes were compared with those of a calm run
+	Tables      []string         `json:"tables,omitempty"` // whose writes were compared with those of a reference run
 	Warnings    []result.Finding `json:"warnings,omitempty"`
 	Details     string           `json:"details,omitempty"`   // command that explains an affected message
 	Reproduce   string           `json:"reproduce,omitempty"` // command that runs the drill alone

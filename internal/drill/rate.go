@@ -44,7 +44,7 @@ func (s *Suite) rate(duration time.Duration) float64 {
 	return float64(int(100*max(s.sustainedRate(), minMessages/duration.Seconds()))) / 100
 }
 
-// lengthIsFree reports whether a drill may have any number of messages. Otherwise each number needs a twin of its own,
+// lengthIsFree reports whether a drill may have any number of messages. Otherwise each number needs a reference run of its own,
 // which costs more time than an early end saves.
 func (s *Suite) lengthIsFree() bool {
 	return s.references == nil || len(s.references.forward) == 0 || s.references.forward[0].AllOwned()

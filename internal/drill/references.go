@@ -14,10 +14,10 @@ import (
 	"spillway/internal/validate/writes"
 )
 
-// DirReferences is the directory, next to those of the drills, of the calm runs that they are compared with.
+// DirReferences is the directory, next to those of the drills, of the reference runs that they are compared with.
 const DirReferences = "twins"
 
-// referenceRuns keeps the calm runs of a suite. The first is usually the steady-load drill.
+// referenceRuns keeps the reference runs of a suite. The first is usually the steady-load drill.
 type referenceRuns struct {
 	forward  []*writes.Tally
 	reversed map[*writes.Tally]*writes.Tally // by reference
@@ -73,7 +73,7 @@ func (t referencesOf) Reversed(reference *writes.Tally) (*writes.Tally, error) {
 // runWithoutFaults offers the drill's first n messages without its faults, duplicates and invalid messages.
 func (t referencesOf) runWithoutFaults(name string, n, reversed int64) (tally *writes.Tally, err error) {
 	p := *t.profile
-	p.Description, p.Faults, p.Thresholds, p.Publish.Replay.Share = "A calm run, whose writes a drill is compared with.", nil, nil, 0
+	p.Description, p.Faults, p.Thresholds, p.Publish.Replay.Share = "A reference run, whose writes a drill is compared with.", nil, nil, 0
 	p.Load.Bad, p.Load.Warmup = nil, 0
 	p.Load.Duration = time.Duration((float64(n) + 0.25) / p.Load.Rate * float64(time.Second)).Round(time.Microsecond)
 	o := t.run(Job{Name: name, Profile: &p, Nested: true, Pairing: &commits.Pairing{Reversed: reversed, Record: func(t *writes.Tally) { tally = t }}})

@@ -24,7 +24,7 @@ type Job struct {
 	Trial       *Trial // nil for a built-in drill
 	// Pairing is nil unless the run's writes are compared with those of others.
 	Pairing *commits.Pairing
-	// Nested marks a calm run that a drill has asked for. That drill is still in its audit, and has the servers.
+	// Nested marks a reference run that a drill has asked for. That drill is still in its audit, and has the servers.
 	Nested bool
 }
 

@@ -104,7 +104,7 @@ var exampleBinary = sync.OnceValues(func() (binary string, err error) {
 type change struct{ file, from, to string }
 
 // exampleQueries is a service.done for the examples with a table of reservations. In place of their
-// service.writes, it lets a single run count duplicates, and spares a drill its calm runs.
+// service.writes, it lets a single run count duplicates, and spares a drill its reference runs.
 const exampleQueries = `{sql: "select message_id, processed_at from processed_messages where processed_at >= $1", ` +
 	`effects: "select message_id, count(*) from reservations group by message_id"}`
 

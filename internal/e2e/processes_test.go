@@ -81,13 +81,13 @@ func servers(t *testing.T, pid int) []proc {
 }
 
 // frozen returns how many of a stack's servers are stopped by a signal. A server is the child of a
-// keeper.
+// supervisor.
 func (o *ownStack) frozen(t *testing.T) int {
 	t.Helper()
-	keepers, n := map[int]bool{}, 0
+	supervisors, n := map[int]bool{}, 0
 	for _, p := range descendants(t, o.cmd.Process.Pid) {
-		keepers[p.pid] = p.parent == o.cmd.Process.Pid
-		if keepers[p.parent] && p.state == "T" {
+		supervisors[p.pid] = p.parent == o.cmd.Process.Pid
+		if supervisors[p.parent] && p.state == "T" {
 			n++
 		}
 	}

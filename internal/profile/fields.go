@@ -139,7 +139,7 @@ var keyTable = []Field{
 	{Path: "service.dependency.response", Doc: "File with the body of every response, in which {{seq}} is the number of the request's message. If empty, the body is {}."},
 	{Path: "service.dependency.headers", Doc: "Headers of every response."},
 	{Path: "service.dependency.key", Doc: "Location of a request's idempotency key: the name of a header, or body:/path/to/field for a JSON body. A call that repeats its key is no second effect.", Default: "Idempotency-Key"},
-	{Path: "service.writes", Doc: "What the service's writes mean. A drill compares them with those of a calm run, and is inconclusive if a write differs that neither list has."},
+	{Path: "service.writes", Doc: "What the service's writes mean. A drill compares them with those of a reference run, and is inconclusive if a write differs that neither list has."},
 	{Path: "service.writes.effects", Doc: "Business effects: a drill fails if one is repeated or missing. A table stands for its inserted and deleted rows, or for its columns if the service only updates it."},
 	{Path: "service.writes.effects[]", Doc: "A table, or a column as table.column. Outside the schema public, the table is schema.table.", Required: true},
 	{Path: "service.writes.ignore", Doc: "Bookkeeping, which may differ: an audit log, a count of attempts, a heartbeat. A table stands for all writes to it."},

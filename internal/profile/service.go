@@ -49,7 +49,7 @@ func (w *Writes) Configured() bool { return len(w.Effects)+len(w.Ignore) > 0 }
 // ReadsCommits reports whether a run reads the commits of its service, if the server allows it.
 func (p *Profile) ReadsCommits() bool { return !p.ServiceAlreadyRunning() && p.Service.UsesDatabase() }
 
-// ComparesWrites reports whether drills compare the writes of the service with those of a calm run.
+// ComparesWrites reports whether drills compare the writes of the service with those of a reference run.
 func (p *Profile) ComparesWrites() bool {
 	return p.ReadsCommits() && !p.SendsRequests() && (p.Service.Unchecked() || p.Service.Writes.Configured())
 }

@@ -44,7 +44,7 @@ const (
 type Commits struct {
 	Count       int64    `json:"count"`        // those that changed a row
 	Tables      []string `json:"tables"`       // the tables that they changed, except for ignored ones
-	Compared    bool     `json:"compared"`     // a drill has compared all writes with those of a calm run
+	Compared    bool     `json:"compared"`     // a drill has compared all writes with those of a reference run
 	NotCompared string   `json:"not_compared"` // why a drill could not; "" in other runs
 }
 

@@ -28,7 +28,7 @@ import (
 	"spillway/internal/traffic"
 )
 
-// assembly holds the parts of a run: the components that each own one concern (see part.Part).
+// assembly holds the parts of a run: the components that each own one concern (see lifecycle.Part).
 type assembly struct {
 	parts     []lifecycle.Part // in reporting order; includes the parts that also have a field below
 	usage     *host.Usage
@@ -183,7 +183,7 @@ func (r *run) newMessageLog() target.MessageLog {
 	return ledger.New(r.Plan.TierNames(), r.Profile.Topology.ParkingRetention, r.traits.UnseenFor).WithLateCounts(admin.CountAge(r.Namespace))
 }
 
-// loadObserver returns all observers of load events, including more, which package load supplies.
+// loadObserver returns all observers of load events, including more, which package traffic supplies.
 func (r *run) loadObserver(more ...event.LoadObserver) event.LoadObserver {
 	if r.Unobserved {
 		return r.ledger

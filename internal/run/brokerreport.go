@@ -21,7 +21,7 @@ type brokerReport struct {
 	profile *profile.Profile
 }
 
-// Report implements part.Part.
+// Report implements lifecycle.Part.
 func (b *brokerReport) Report(o *lifecycle.Outcome, res *result.Result, f *validate.Findings) {
 	res.Messages.OnlyCounted = new(o.Account.OnlyCounted())
 	if len(b.profile.Adapted) > 0 {

@@ -81,7 +81,7 @@ type drainer struct {
 	// reveal, because no event reports them. It is nil if there are no such queues.
 	parked func(ctx context.Context) int
 
-	missing       func(ctx context.Context) int // see system.Consumers.Missing; may be nil
+	missing       func(ctx context.Context) int // see target.Consumers.Missing; may be nil
 	watch         *drainWatch                   // nil for a drain that only ctx limits
 	workersExited *atomic.Bool                  // whether all workers have exited
 

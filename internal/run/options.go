@@ -1,5 +1,5 @@
 // Package run executes one run: preflight, provision, warm-up, load with faults, drain,
-// audit and save. It wires the run's components (see part.Part) together and makes no decisions
+// audit and save. It wires the run's components (see lifecycle.Part) together and makes no decisions
 // about messages. The verdict follows from the ledger, which records what happened to each message,
 // and from the profile's thresholds.
 //
@@ -93,7 +93,7 @@ type Options struct {
 	// Shorten, if not nil, is polled during the load. If it returns a reason, the load ends, and there is no drain.
 	Shorten func(dir string) *result.Shortened
 	Page    *live.Page // live view in the browser; nil for none
-	// Pairing has the writes of a service compared between runs. Its Twins may run further experiments on the
+	// Pairing has the writes of a service compared between runs. Its References may make further runs on the
 	// same servers, during the audit. It is nil outside drills.
 	Pairing *commits.Pairing
 

@@ -16,7 +16,7 @@ import (
 )
 
 // run is one experiment in progress. A single goroutine fills in its fields as the steps proceed.
-// The parts (see part.Part) do their own synchronisation.
+// The parts (see lifecycle.Part) do their own synchronisation.
 type run struct {
 	servers           // connections and created resources
 	outputDir         // where the run's files are written

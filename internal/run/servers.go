@@ -28,7 +28,7 @@ type servers struct {
 // serversOf returns the servers of a run, not yet connected.
 func serversOf(o *Options) servers { return servers{Env: envOf(o), opts: o} }
 
-// envOf returns the settings of a system.Env.
+// envOf returns the settings of a target.Env.
 func envOf(o *Options) target.Env {
 	address := o.Servers.Broker
 	address.Dedicated = address.Dedicated && o.Profile.Service.Configured()

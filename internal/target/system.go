@@ -1,5 +1,5 @@
 // Package target defines the boundary between a run and the system under test. Package builtin
-// implements it for spillway's own workers, and package user for a user's service. A System owns its
+// implements it for spillway's own workers, and package userservice for a user's service. A System owns its
 // state and declares what it observes; it never refers to the run.
 package target
 

@@ -154,7 +154,7 @@ func (ld *Load) Message(seq int64, due time.Duration) (m broker.Message) {
 	return m
 }
 
-// Close implements part.Part.
+// Close implements lifecycle.Part.
 func (ld *Load) Close() {
 	if ld.db != nil {
 		ld.db.Close()

@@ -15,7 +15,7 @@ import (
 	"spillway/loadgen/outbox"
 )
 
-// Report implements part.Part.
+// Report implements lifecycle.Part.
 func (ld *Load) Report(o *lifecycle.Outcome, res *result.Result, f *validate.Findings) {
 	res.Publish.Mode, res.Publish.Relay = ld.published.Mode, ld.published.Relay
 	if ld.db != nil {
@@ -32,7 +32,7 @@ func (ld *Load) Report(o *lifecycle.Outcome, res *result.Result, f *validate.Fin
 	ld.rejected.warn(f, o.Account.Offered)
 }
 
-// Audit implements part.Part. It reads the tables that the load writes: the orders, the pending
+// Audit implements lifecycle.Part. It reads the tables that the load writes: the orders, the pending
 // outbox rows, and the rows that the relay skipped.
 func (ld *Load) Audit(ctx context.Context, truth *account.Truth) error {
 	ld.truth = truth

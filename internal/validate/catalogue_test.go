@@ -207,7 +207,7 @@ var catalogue = []section{
 			},
 			{
 				"twin-failed", "error",
-				"The calm run with which a drill compares the writes of your service failed, so they could not be compared.",
+				"The reference run with which a drill compares the writes of your service failed, so they could not be compared.",
 				"Fix the cause in the message, and repeat the drill.",
 			},
 			{
@@ -473,7 +473,7 @@ var catalogue = []section{
 			},
 			{
 				"writes-differ", "warning",
-				"In a drill, the service's writes differ from those of a calm run, and it is unknown whether they are effects or bookkeeping.",
+				"In a drill, the service's writes differ from those of a reference run, and it is unknown whether they are effects or bookkeeping.",
 				"List them in `service.writes.effects` or `service.writes.ignore`. The message has the lines to paste.",
 			},
 			{

@@ -78,11 +78,11 @@ func (j checker) whyNotCounted() string {
 	case c.NotCompared != "":
 		return c.NotCompared
 	default:
-		return j.whyUnknown("run spillway drill, which compares the service's writes with those of a calm run")
+		return j.whyUnknown("run spillway drill, which compares the service's writes with those of a reference run")
 	}
 }
 
-// compared returns the tables whose writes equal those of a calm run, or "" if that is not known.
+// compared returns the tables whose writes equal those of a reference run, or "" if that is not known.
 func (j checker) compared() string {
 	if c := j.r.Commits(); c != nil && c.Compared {
 		return strings.Join(c.Tables, ", ")
@@ -198,7 +198,7 @@ func (j checker) effects() result.Check {
 	}
 }
 
-// countedEffects judges effects that no calm run was compared with, and that exceed no limit.
+// countedEffects judges effects that no reference run was compared with, and that exceed no limit.
 func (j checker) countedEffects(c result.Check) result.Check {
 	done, without, limit := &j.p.Service.Done, j.m.WithoutEffect, j.p.Expect.WithoutEffect
 	switch {

@@ -65,7 +65,7 @@ func ways(broker string) []way {
 
 func (w way) String() string { return w.observe + "+" + w.done }
 
-// byCommits reports whether the run reads the service's commits, and compares drills with a twin.
+// byCommits reports whether the run reads the service's commits, and compares drills with a reference run.
 func (w way) byCommits() bool { return len(completions[w.done]) == 0 }
 
 // within reports whether w is other with observations taken away.

@@ -33,8 +33,8 @@ func (r report) status(name string) string {
 	return "unknown"
 }
 
-// asTwin marks the checks that a twin cannot make of itself as unknown. They may still not pass.
-func (r report) asTwin() {
+// asReference marks the checks that a reference run cannot make of itself as unknown. They may still not pass.
+func (r report) asReference() {
 	for i, c := range r.Checks {
 		if (c.Name == "effects" || c.Name == "duplicates") && c.Status == "not_applicable" {
 			r.Checks[i].Status = "unknown"
@@ -45,7 +45,7 @@ func (r report) asTwin() {
 // truth has the number of messages that really violate each check.
 type truth map[string]int
 
-// linesOf returns the part of a record that is about a database. Twins and earlier attempts of the
+// linesOf returns the part of a record that is about a database. Reference runs and earlier attempts of the
 // drill have others.
 func linesOf(record, database string) (lines []string) {
 	var current string

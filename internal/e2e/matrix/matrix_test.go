@@ -228,7 +228,7 @@ func (b *bench) drill(t *testing.T, c cell, drain string) outcome {
 	}
 	o.report, o.found = reports[0], truth{}
 	if c.drill == steady && c.way.byCommits() {
-		o.report.asTwin()
+		o.report.asReference()
 	}
 	if len(record) > 0 {
 		o.found = readRecord(string(record), databaseOf(o.report.RunID), c.way.done == "event")

@@ -121,7 +121,7 @@ var services = []service{
 	{name: "nest-auto-ack", program: "nestjs", env: "auto-ack", defect: "consumes without acks", shows: serialisation, truth: reservations, effects: "reservations"},
 }
 
-// A suite is one call of spillway drill, whose drills share their twins.
+// A suite is one call of spillway drill, whose drills share their reference runs.
 type suite struct {
 	service
 	writes bool // whether the profile has service.writes
@@ -159,7 +159,7 @@ func sampleSuites(seed uint64) (suites []suite) {
 		s := all[random.IntN(len(all))]
 		drill := s.shows
 		if drill == "" {
-			drill = commonDrills[1+random.IntN(len(commonDrills)-2)] // neither the twin nor the crashes
+			drill = commonDrills[1+random.IntN(len(commonDrills)-2)] // neither the reference run nor the crashes
 		}
 		suites = append(suites, suite{s, true, []string{drill}})
 	}

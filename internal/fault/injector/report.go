@@ -15,7 +15,7 @@ import (
 	"spillway/internal/validate"
 )
 
-// Report implements part.Part. It writes each fault and the worst retry storm into the result, and
+// Report implements lifecycle.Part. It writes each fault and the worst retry storm into the result, and
 // records faults that tested nothing.
 func (r *Runner) Report(o *lifecycle.Outcome, res *result.Result, f *validate.Findings) {
 	res.Faults, res.RetryStorm = r.faultsAndWorstStorm(o, res)

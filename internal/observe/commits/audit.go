@@ -60,7 +60,7 @@ func (o *Observer) evidence(outcome *lifecycle.Outcome) writes.Evidence {
 	return e
 }
 
-// Report implements part.Part. res.Service must be set.
+// Report implements lifecycle.Part. res.Service must be set.
 func (o *Observer) Report(outcome *lifecycle.Outcome, res *result.Result, f *validate.Findings) {
 	if err := o.gap.Load(); err != nil {
 		report := f.Info
@@ -93,25 +93,25 @@ func exposedUntil(p *profile.Profile) time.Duration {
 	return until
 }
 
-// Compared reports whether the audit has compared all writes with those of a calm run. The observer may be
+// Compared reports whether the audit has compared all writes with those of a reference run. The observer may be
 // nil.
 func (o *Observer) Compared() bool { return o != nil && o.compared.Load() }
 
 // KnowsEffects reports whether the audit has marked the messages without an effect. The observer may be nil.
 func (o *Observer) KnowsEffects() bool { return o != nil && o.judgement.KnowsEffects }
 
-// References provides the calm runs that a drill is compared with.
+// References provides the reference runs that a drill is compared with.
 type References interface {
-	// Reference returns the tally of a calm run of the first n messages, or of more if it is AllOwned.
+	// Reference returns the tally of a reference run of the first n messages, or of more if it is AllOwned.
 	Reference(n int64) (*writes.Tally, error)
-	// Reversed returns the tally of the twin's messages in reverse order.
+	// Reversed returns the tally of the reference run's messages in reverse order.
 	Reversed(reference *writes.Tally) (*writes.Tally, error)
 }
 
 // Pairing connects a run to the others of its drills.
 type Pairing struct {
-	References References          // nil for a calm run
-	Record     func(*writes.Tally) // receives the tally of a calm run if all its commits were read; may be nil
+	References References          // nil for a reference run
+	Record     func(*writes.Tally) // receives the tally of a reference run if all its commits were read; may be nil
 	Reversed   int64               // see writes.Content
 	Refuses    bool                // under steady load, the service left some messages without an effect
 }

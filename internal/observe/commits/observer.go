@@ -114,7 +114,7 @@ func (o *Observer) Arrived(e event.Arrival) {
 	}
 }
 
-// Start implements part.Part.
+// Start implements lifecycle.Part.
 func (o *Observer) Start(hardStopCtx context.Context) error {
 	o.reading.Start(hardStopCtx, func(ctx context.Context) {
 		if o.reader.Run(ctx, handler{o, ctx.Done()}); ctx.Err() == nil {
@@ -220,7 +220,7 @@ func (o *Observer) Quiet(drained time.Time) bool {
 // finishTimeout bounds the wait for the last commits. The server decodes a million rows in some seconds.
 const finishTimeout = 3 * time.Minute
 
-// Finish implements part.Part. The service has exited, so it reads the last commits.
+// Finish implements lifecycle.Part. The service has exited, so it reads the last commits.
 func (o *Observer) Finish(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, finishTimeout)
 	defer cancel()
@@ -243,7 +243,7 @@ func (o *Observer) readRest(ctx context.Context) (err error) {
 	return o.reader.Sync(ctx)
 }
 
-// Close implements part.Part. It removes the slot, which would make the server keep its WAL.
+// Close implements lifecycle.Part. It removes the slot, which would make the server keep its WAL.
 func (o *Observer) Close() {
 	o.finished.Store(true)
 	o.reading.Stop()

@@ -44,7 +44,7 @@ const (
 	countTimeout  = 30 * time.Second
 )
 
-// Start implements part.Part.
+// Start implements lifecycle.Part.
 func (c *Counted) Start(ctx context.Context) error {
 	c.polling.Start(ctx, func(ctx context.Context) {
 		lifecycle.Every(ctx, countInterval, func() { _ = c.poll(ctx) }) // the counts are cumulative, so the next poll makes up for an error
@@ -81,7 +81,7 @@ func (c *Counted) poll(ctx context.Context) error {
 	return nil
 }
 
-// Finish implements part.Part. It must follow the Watcher's: a message that was applied without a
+// Finish implements lifecycle.Part. It must follow the Watcher's: a message that was applied without a
 // delivery shows that the count is incomplete.
 func (c *Counted) Finish(ctx context.Context) {
 	c.polling.Stop()
@@ -104,5 +104,5 @@ func (c *Counted) IdleRepeats() int64 {
 	return c.sum.Repeated - c.idleFrom
 }
 
-// Close implements part.Part.
+// Close implements lifecycle.Part.
 func (c *Counted) Close() { c.polling.Stop() }

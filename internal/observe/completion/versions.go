@@ -31,7 +31,7 @@ type Versions struct {
 // orderNumber finds {{order}} at the end of an order's id.
 var orderNumber = regexp.MustCompile(`[0-9]+$`)
 
-// Audit implements part.Part.
+// Audit implements lifecycle.Part.
 func (v *Versions) Audit(ctx context.Context, truth *account.Truth) error {
 	found := &validate.Versions{}
 	var version int64
@@ -55,7 +55,7 @@ func (v *Versions) Audit(ctx context.Context, truth *account.Truth) error {
 	return nil
 }
 
-// Report implements part.Part.
+// Report implements lifecycle.Part.
 func (v *Versions) Report(_ *lifecycle.Outcome, res *result.Result, f *validate.Findings) {
 	if v.found != nil {
 		res.Messages.OrderViolations = f.Versions(v.found, v.AllowedStale)

@@ -36,15 +36,15 @@ type Watcher struct {
 	pollSucceeded bool  // a poll has succeeded; the polling goroutine owns it and firstErr
 	firstErr      error // first error of a poll
 
-	mu         sync.Mutex             // guards all below; held while events are reported, to keep their order
-	unresolved map[int64]*message     // messages by sequence, until they are added to history
-	sightings  map[int64]*observation // the unresolved messages that a poll has returned
-	history    *ledger.History
-	polledAt   time.Time     // start of the last poll; zero if it failed
-	handledAt  time.Duration // when the last result was seen
-	wire       wire
-	ends       map[string]int64 // messages by what ended their latency
-	earlyAcks  int64            // messages that were acked before their first commit
+	mu           sync.Mutex             // guards all below; held while events are reported, to keep their order
+	unresolved   map[int64]*message     // messages by sequence, until they are added to history
+	observations map[int64]*observation // the unresolved messages that a poll has returned
+	history      *ledger.History
+	polledAt     time.Time     // start of the last poll; zero if it failed
+	handledAt    time.Duration // when the last result was seen
+	wire         wire
+	ends         map[string]int64 // messages by what ended their latency
+	earlyAcks    int64            // messages that were acked before their first commit
 
 	endedBeforePoll, endedSincePoll time.Duration // see ledger.PollState.Ended
 }
@@ -80,7 +80,7 @@ type message struct {
 func NewWatcher(cfg WatcherConfig) *Watcher {
 	unchecked, _ := cfg.Done.(*Unchecked)
 	return &Watcher{
-		cfg: cfg, unchecked: unchecked, unresolved: map[int64]*message{}, sightings: map[int64]*observation{}, ends: map[string]int64{},
+		cfg: cfg, unchecked: unchecked, unresolved: map[int64]*message{}, observations: map[int64]*observation{}, ends: map[string]int64{},
 		history: ledger.NewHistory(), wire: newWire(cfg.Plan),
 	}
 }
@@ -148,7 +148,7 @@ func (w *Watcher) Shed(seq int64, _ time.Duration) {
 
 func (w *Watcher) forget(seq int64) {
 	delete(w.unresolved, seq)
-	delete(w.sightings, seq)
+	delete(w.observations, seq)
 	delete(w.wire.unreported, seq)
 }
 
@@ -216,7 +216,7 @@ func (w *Watcher) LastHandled() time.Duration {
 	return w.handledAt
 }
 
-// Audit implements part.Part.
+// Audit implements lifecycle.Part.
 func (w *Watcher) Audit(ctx context.Context, truth *account.Truth) error {
 	return w.done().Audit(ctx, truth)
 }
@@ -262,7 +262,7 @@ func (w *Watcher) resolve(m *message, problems account.Problem, o *lifecycle.Out
 	}
 }
 
-// Report implements part.Part.
+// Report implements lifecycle.Part.
 func (w *Watcher) Report(o *lifecycle.Outcome, res *result.Result, f *validate.Findings) {
 	for _, exit := range w.cfg.Exits() {
 		f.Warn(result.CodeServiceEnded, "%s", exit)
@@ -279,7 +279,7 @@ func (w *Watcher) Report(o *lifecycle.Outcome, res *result.Result, f *validate.F
 	w.cfg.Effects.report(o, res, f)
 }
 
-// Close implements part.Part.
+// Close implements lifecycle.Part.
 func (w *Watcher) Close() {
 	w.polling.Stop()
 	w.cfg.Done.Close()

@@ -25,7 +25,7 @@ const (
 // PauseAfter returns the pause after a poll of the given duration.
 func PauseAfter(took time.Duration) time.Duration { return min(pauseFactor*took, maxPollPause) }
 
-// Start implements part.Part.
+// Start implements lifecycle.Part.
 func (w *Watcher) Start(hardStopCtx context.Context) error {
 	w.polling.Start(hardStopCtx, func(ctx context.Context) {
 		for {
@@ -39,7 +39,7 @@ func (w *Watcher) Start(hardStopCtx context.Context) error {
 	return nil
 }
 
-// Finish implements part.Part. The service has exited, so this poll sees its last results.
+// Finish implements lifecycle.Part. The service has exited, so this poll sees its last results.
 func (w *Watcher) Finish(ctx context.Context) {
 	w.polling.Stop()
 	w.awaitDisconnect(ctx)
@@ -90,27 +90,27 @@ func (w *Watcher) catchUp(ctx context.Context) {
 func (w *Watcher) sight(r Row, fromCommit bool) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	if w.unresolved[r.Seq] == nil || w.sightings[r.Seq] != nil && !fromCommit {
+	if w.unresolved[r.Seq] == nil || w.observations[r.Seq] != nil && !fromCommit {
 		return
 	}
 	s := &observation{Row: r, seen: w.cfg.Base.Now(), fromCommit: fromCommit}
 	if !w.polledAt.IsZero() {
 		s.notBefore = w.cfg.Base.Offset(w.polledAt)
 	}
-	w.sightings[r.Seq] = s
+	w.observations[r.Seq] = s
 }
 
 func (w *Watcher) sighted() []int64 {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	return slices.Sorted(maps.Keys(w.sightings))
+	return slices.Sorted(maps.Keys(w.observations))
 }
 
 // handled reports a sighted message as applied, unless it is too early for that.
 func (w *Watcher) handled(seq int64, last bool) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	s, m, now := w.sightings[seq], w.unresolved[seq], w.cfg.Base.Now()
+	s, m, now := w.observations[seq], w.unresolved[seq], w.cfg.Base.Now()
 	if s == nil || w.postponed(s, m, now, last) {
 		return
 	}

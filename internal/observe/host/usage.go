@@ -21,7 +21,7 @@ import (
 	"spillway/internal/validate"
 )
 
-// Usage is the part of a run (see part.Part) that reports this process's resource use.
+// Usage is the part of a run (see lifecycle.Part) that reports this process's resource use.
 type Usage struct {
 	lifecycle.None
 
@@ -51,7 +51,7 @@ func NewUsage() *Usage {
 	return &Usage{start: readTotals()}
 }
 
-// Measure implements part.Part. It takes a reading at the start and at the end of the measured
+// Measure implements lifecycle.Part. It takes a reading at the start and at the end of the measured
 // load.
 func (u *Usage) Measure(_ context.Context, at time.Duration) {
 	now := reading{at, readTotals()}
@@ -77,7 +77,7 @@ func (u *Usage) loadPressure() (p validate.Pressure, ok bool) {
 // CPU returns the CPU time of this process since NewUsage.
 func (u *Usage) CPU() time.Duration { return cpuTime() - u.start.cpu }
 
-// Report implements part.Part. It writes the CPU time, memory and scheduling delays into the
+// Report implements lifecycle.Part. It writes the CPU time, memory and scheduling delays into the
 // result, and records a finding for each exceeded limit.
 func (u *Usage) Report(o *lifecycle.Outcome, res *result.Result, f *validate.Findings) {
 	now, p := readTotals(), &res.Process

@@ -23,7 +23,7 @@ const (
 // localPort matches the ephemeral port in a network error, which differs for each connection.
 var localPort = regexp.MustCompile(`:\d+->`)
 
-// Errors counts the handlers' errors by text and class. It is a part.Part and an
+// Errors counts the handlers' errors by text and class. It is a lifecycle.Part and an
 // event.WorkObserver, and is safe for concurrent use.
 type Errors struct {
 	lifecycle.None
@@ -58,7 +58,7 @@ func (e *Errors) Handled(h event.Handled) {
 	e.counts[key]++
 }
 
-// Report implements part.Part. The most frequent error comes first, and the unlisted ones last.
+// Report implements lifecycle.Part. The most frequent error comes first, and the unlisted ones last.
 func (e *Errors) Report(_ *lifecycle.Outcome, res *result.Result, _ *validate.Findings) {
 	counts := e.redacted()
 	for i, key := range byFrequency(counts) {

@@ -170,5 +170,5 @@ func (m *Monitor) ShowVerdict(res *result.Result) {
 	m.Metrics.SetResult(res)
 }
 
-// Close implements part.Part.
+// Close implements lifecycle.Part.
 func (m *Monitor) Close() { m.endExport(m.result) }

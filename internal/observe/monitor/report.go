@@ -9,7 +9,7 @@ import (
 	"spillway/internal/validate"
 )
 
-// Report implements part.Part. It writes the latencies, ages and signals into the result, and
+// Report implements lifecycle.Part. It writes the latencies, ages and signals into the result, and
 // checks the validity limits and the clients' connections.
 func (m *Monitor) Report(o *lifecycle.Outcome, res *result.Result, f *validate.Findings) {
 	res.Latency = m.LatencySummaries()

@@ -79,7 +79,7 @@ func (q *Queues) Observe(e *wiretap.Event) {
 // is three times its duration.
 const queuesInterval = time.Second
 
-// Start implements part.Part.
+// Start implements lifecycle.Part.
 func (q *Queues) Start(hardStopCtx context.Context) error {
 	q.polling.Start(hardStopCtx, func(ctx context.Context) {
 		for {
@@ -93,7 +93,7 @@ func (q *Queues) Start(hardStopCtx context.Context) error {
 	return nil
 }
 
-// Finish implements part.Part. The service has exited, so this poll sees the last messages that it
+// Finish implements lifecycle.Part. The service has exited, so this poll sees the last messages that it
 // parked.
 func (q *Queues) Finish(ctx context.Context) {
 	q.polling.Stop()
@@ -101,7 +101,7 @@ func (q *Queues) Finish(ctx context.Context) {
 	q.poll(ctx)
 }
 
-// Audit implements part.Part. If the service was already running and its dead-letter queue is
+// Audit implements lifecycle.Part. If the service was already running and its dead-letter queue is
 // unknown, a missing message cannot be declared lost.
 func (q *Queues) Audit(_ context.Context, truth *account.Truth) error {
 	if why := q.cfg.Plan.ParkingUnknown; why != "" && q.cfg.Vhost == nil {
@@ -110,7 +110,7 @@ func (q *Queues) Audit(_ context.Context, truth *account.Truth) error {
 	return nil
 }
 
-// Report implements part.Part.
+// Report implements lifecycle.Part.
 func (q *Queues) Report(_ *lifecycle.Outcome, res *result.Result, f *validate.Findings) {
 	unseen := res.Messages.Parked // minus those with a reason: messages in queues that were not watched during the load
 	for _, n := range res.Messages.ParkedByReason {

@@ -102,7 +102,7 @@ func (c *Counter) normalised(text string) string {
 // underLoad reports whether the work is counted from the start of the measured load to its end.
 func (c *Counter) underLoad() bool { return c.cfg.Load.Warmup > 0 && c.cfg.Load.Backlog == 0 }
 
-// Measure implements part.Part. It reads in the background, so that the other parts are not late.
+// Measure implements lifecycle.Part. It reads in the background, so that the other parts are not late.
 func (c *Counter) Measure(ctx context.Context, _ time.Duration) {
 	into := &c.load[c.measures]
 	if c.measures++; c.underLoad() || c.measures == 1 && c.cfg.Load.Backlog > 0 {
@@ -138,7 +138,7 @@ const (
 	exitPoll    = 10 * time.Millisecond
 )
 
-// Finish implements part.Part. The sessions report the rest of their times as they end.
+// Finish implements lifecycle.Part. The sessions report the rest of their times as they end.
 func (c *Counter) Finish(ctx context.Context) {
 	if c.underLoad() {
 		return
@@ -150,5 +150,5 @@ func (c *Counter) Finish(ctx context.Context) {
 	}
 }
 
-// Close implements part.Part.
+// Close implements lifecycle.Part.
 func (c *Counter) Close() { c.measuring.Wait() }

@@ -13,7 +13,7 @@ import (
 	"spillway/internal/validate"
 )
 
-// Report implements part.Part. res.Service must be complete.
+// Report implements lifecycle.Part. res.Service must be complete.
 func (c *Counter) Report(o *lifecycle.Outcome, res *result.Result, f *validate.Findings) {
 	c.measuring.Wait()
 	from, to, last := c.span()

@@ -179,7 +179,7 @@ func (p *Problem) noun() string {
 	case WithoutEffect:
 		return n + " " + messages + " without effect"
 	case WritesDiffer:
-		return n + " " + messages + " with other writes than in a calm run"
+		return n + " " + messages + " with other writes than in a reference run"
 	case OrderWithoutEvent, EventWithoutOrder, AcceptedWithoutOrder, ChangedEventID, EventPending:
 		return n + strings.Replace(messages, "message", " request", 1) + " (" + strings.ReplaceAll(p.Name, "-", " ") + ")"
 	default:

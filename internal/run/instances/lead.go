@@ -188,7 +188,7 @@ func (l *Lead) Lost() <-chan struct{} { return l.lost }
 // closeTimeout bounds the wait for instances to disconnect.
 const closeTimeout = 5 * time.Second
 
-// Close implements part.Part. It notifies all instances that the run is over.
+// Close implements lifecycle.Part. It notifies all instances that the run is over.
 func (l *Lead) Close() {
 	l.mu.Lock()
 	first := !l.closing

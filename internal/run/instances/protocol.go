@@ -35,7 +35,7 @@ type Task struct {
 	Files      map[string][]byte // the files that the profile names
 	Seed       uint64
 	Prefix     string // prefix of the run's names at the broker
-	TraceEvery int64  // one message in this many is traced; see load.Config.TraceEvery
+	TraceEvery int64  // one message in this many is traced; see traffic.Config.TraceEvery
 }
 
 // start tells an instance where the provisioned run is and what its share is. The instance then

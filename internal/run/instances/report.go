@@ -16,7 +16,7 @@ func (l *Lead) allMembers() []*member {
 	return slices.Concat(l.withRole(RoleLoad), l.withRole(RoleWork))
 }
 
-// Measure implements part.Part. Every instance samples its resource usage at the start and end of
+// Measure implements lifecycle.Part. Every instance samples its resource usage at the start and end of
 // the measured load.
 func (l *Lead) Measure(_ context.Context, at time.Duration) {
 	for _, m := range l.allMembers() {
@@ -49,7 +49,7 @@ func (l *Lead) Metrics() (all []metrics.Instance) {
 	return all
 }
 
-// Report implements part.Part. It records lost instances and each instance's findings.
+// Report implements lifecycle.Part. It records lost instances and each instance's findings.
 func (l *Lead) Report(_ *lifecycle.Outcome, res *result.Result, f *validate.Findings) {
 	l.mu.Lock()
 	for _, lost := range l.losses {

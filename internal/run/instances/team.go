@@ -91,7 +91,7 @@ func (l *Lead) Publishers(plan *topology.Plan, scope string, links event.LinkObs
 	return &Publishers{team: l.team(RoleLoad), plan: requested, scope: scope, links: links, scheduleEnded: make(chan struct{})}
 }
 
-// Run implements load.Remote. It gives each load instance its share of the schedule, and passes
+// Run implements traffic.Remote. It gives each load instance its share of the schedule, and passes
 // their events to observer until all are done.
 func (p *Publishers) Run(ctx context.Context, observer event.LoadObserver) error {
 	go func() {
@@ -104,15 +104,15 @@ func (p *Publishers) Run(ctx context.Context, observer event.LoadObserver) error
 	return nil
 }
 
-// Begin implements load.Remote. It sends the run's clock to the instances and starts their
+// Begin implements traffic.Remote. It sends the run's clock to the instances and starts their
 // schedules.
 func (p *Publishers) Begin() { p.send(instruction{Clock: p.clockOrigin(), Begin: true}) }
 
-// Walked implements load.Remote. The channel is closed when every instance has reached the end of
+// Walked implements traffic.Remote. The channel is closed when every instance has reached the end of
 // its schedule or is lost.
 func (p *Publishers) Walked() <-chan struct{} { return p.scheduleEnded }
 
-// Punctuality implements load.Remote. It returns how well each instance kept to its schedule.
+// Punctuality implements traffic.Remote. It returns how well each instance kept to its schedule.
 func (p *Publishers) Punctuality() (all []traffic.Punctuality) {
 	for _, m := range p.members {
 		m.mu.Lock()

@@ -12,7 +12,7 @@ import (
 	"spillway/internal/validate/account"
 )
 
-// ReadDatabase implements system.System.
+// ReadDatabase implements target.System.
 func (s *System) ReadDatabase(ctx context.Context, o *lifecycle.Outcome, truth *account.Truth) {
 	if o.Drained {
 		s.markQuiescent(ctx)
@@ -78,7 +78,7 @@ func (s *System) readInbox(ctx context.Context, o *lifecycle.Outcome, truth *acc
 	}
 }
 
-// ReadQueues implements system.System. It also checks the events queue against the output events
+// ReadQueues implements target.System. It also checks the events queue against the output events
 // that the workers must have published.
 func (s *System) ReadQueues(ctx context.Context, _ *lifecycle.Outcome, truth *account.Truth) {
 	stored, read := s.ReadPlanQueues(ctx, &s.wiring, truth)

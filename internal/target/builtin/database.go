@@ -97,7 +97,7 @@ type conflicts struct {
 	system *System
 }
 
-// Report implements part.Part.
+// Report implements lifecycle.Part.
 func (c *conflicts) Report(_ *lifecycle.Outcome, _ *result.Result, f *validate.Findings) {
 	n := c.system.wiring.Messages.Counts().Conflicts
 	if n == 0 {

@@ -24,7 +24,7 @@ import (
 	"spillway/workers/inbox"
 )
 
-// System implements system.System.
+// System implements target.System.
 type System struct {
 	*target.Env
 
@@ -42,7 +42,7 @@ func New(env *target.Env) (*System, error) {
 	return s, err
 }
 
-// OpenDatabase implements system.System.
+// OpenDatabase implements target.System.
 func (s *System) OpenDatabase(ctx context.Context) (target.Database, cleanup.Resource, error) {
 	created := cleanup.Resource{Schema: target.SchemaPrefix + s.RunID}
 	if w := &s.Profile.Workers; w.PoolSize > 0 && w.Processes == 0 {
@@ -56,7 +56,7 @@ func (s *System) OpenDatabase(ctx context.Context) (target.Database, cleanup.Res
 	return db, created, nil
 }
 
-// MakePlan implements system.System.
+// MakePlan implements target.System.
 func (s *System) MakePlan(context.Context) (err error) {
 	s.Plan, err = s.Broker.Plan(s.BrokerVersion, s.TopologySettings())
 	switch {
@@ -69,7 +69,7 @@ func (s *System) MakePlan(context.Context) (err error) {
 	}
 }
 
-// Start implements system.System. It starts nothing, because the workers are one of the run's
+// Start implements target.System. It starts nothing, because the workers are one of the run's
 // parts, and connect when the publishers do.
 func (s *System) Start(context.Context, string) (target.Traits, error) {
 	t := target.Traits{UnseenFor: s.Plan.MaxRedeliveryDelay(), Stages: stages.Config{RetriesSleep: s.Profile.Topology.Strategy == profile.StrategySleep}}
@@ -79,7 +79,7 @@ func (s *System) Start(context.Context, string) (target.Traits, error) {
 	return t, nil
 }
 
-// Assemble implements system.System.
+// Assemble implements target.System.
 func (s *System) Assemble(w target.Wiring) (target.Consumers, error) {
 	s.wiring = w
 	if err := s.addInventory(); err != nil { // first, because some of its parts observe the workers
@@ -160,19 +160,19 @@ func (s *System) configureMeter(c *utilization.Config) {
 	c.PoolSize = perProcess * max(1, p.Workers.Processes)
 }
 
-// Observes implements system.System.
+// Observes implements target.System.
 func (*System) Observes() result.Observed { return result.SeeAll }
 
-// Pending implements system.System.
+// Pending implements target.System.
 func (s *System) Pending(ctx context.Context) (int, error) { return s.ReadyInPlan(ctx) }
 
-// Stopping implements system.System.
+// Stopping implements target.System.
 func (*System) Stopping(context.Context, *lifecycle.Outcome) {}
 
-// History implements system.System.
+// History implements target.System.
 func (*System) History(*lifecycle.Outcome) *ledger.History { return nil }
 
-// Close implements system.System. The run closes the workers with its other parts.
+// Close implements target.System. The run closes the workers with its other parts.
 func (*System) Close() {}
 
 // PerformedEffects returns the effects at the built-in HTTP service, or nil if that is not used.

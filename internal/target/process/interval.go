@@ -89,11 +89,11 @@ func cpuCores(all []steadyInterval, loadEnd time.Duration) *float64 {
 	return result.Number(busy.Seconds() / total.Seconds())
 }
 
-// minGrowthSamples gives each third of a stretch a median that one outlier does not move.
+// minGrowthSamples gives each third of an interval a median that one outlier does not move.
 const minGrowthSamples = 9
 
-// memoryGrowth returns the bytes per message by which memory kept rising, or nil if no stretch is
-// long enough to tell. It compares the medians of the thirds of the longest stretch, and takes the
+// memoryGrowth returns the bytes per message by which memory kept rising, or nil if no interval is
+// long enough to tell. It compares the medians of the thirds of the longest interval, and takes the
 // lower of the two slopes: a leak has both, but a heap that grows once or levels off has only one.
 func memoryGrowth(all []steadyInterval) *float64 {
 	var longest steadyInterval

@@ -55,7 +55,7 @@ const (
 	samplesPerRun    = 1000
 )
 
-// Start implements part.Part.
+// Start implements lifecycle.Part.
 func (r *Resources) Start(hardStopCtx context.Context) error {
 	r.sampling.Start(hardStopCtx, func(ctx context.Context) {
 		var polling sync.WaitGroup
@@ -117,7 +117,7 @@ func (r *Resources) Sample() time.Duration {
 	return s.at
 }
 
-// Measure implements part.Part.
+// Measure implements lifecycle.Part.
 func (r *Resources) Measure(context.Context, time.Duration) {
 	at := r.Sample()
 	r.mu.Lock()
@@ -125,10 +125,10 @@ func (r *Resources) Measure(context.Context, time.Duration) {
 	r.load = append(r.load, at)
 }
 
-// Finish implements part.Part.
+// Finish implements lifecycle.Part.
 func (r *Resources) Finish(context.Context) { r.sampling.Stop() }
 
-// Report implements part.Part. res.Service must be set.
+// Report implements lifecycle.Part. res.Service must be set.
 func (r *Resources) Report(o *lifecycle.Outcome, res *result.Result, _ *validate.Findings) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -145,5 +145,5 @@ func (r *Resources) Report(o *lifecycle.Outcome, res *result.Result, _ *validate
 	s.CPUSecondsPerMessage, s.CPUCores, s.MemoryGrowthBytesPerMessage = cpuPerMessage(steady), cpuCores(steady, r.load[1]), memoryGrowth(steady)
 }
 
-// Close implements part.Part.
+// Close implements lifecycle.Part.
 func (r *Resources) Close() { r.sampling.Stop() }

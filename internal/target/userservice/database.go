@@ -55,7 +55,7 @@ func (d *serviceDatabase) queries() *completion.Queries {
 // Provision creates the database, runs setup.sql in it, and checks the profile's queries against
 // the tables.
 func (d *serviceDatabase) Provision(ctx context.Context, _ postgres.Settings) error {
-	if d.env.BrokerAddress.Dedicated && d.env.Temporary { // as with the broker, a calm run starts before its drill has ended
+	if d.env.BrokerAddress.Dedicated && d.env.Temporary { // as with the broker, a reference run starts before its drill has ended
 		if err := d.Reset(ctx); err != nil {
 			return err
 		}

@@ -14,7 +14,7 @@ import (
 
 // This file has what keeps a run from reporting a failure without proof.
 
-// missing implements system.Consumers.Missing.
+// missing implements target.Consumers.Missing.
 func (u *System) missing(ctx context.Context) int {
 	if u.producer != nil {
 		if n := u.producer.Outstanding(ctx); n > 0 || u.Profile.EndsAtQueue() {
@@ -41,7 +41,7 @@ func (u *System) unfinished() int {
 	return int(c.Confirmed - c.Repeated - c.Applied - c.Parked)
 }
 
-// timer implements system.Consumers.Timer. A stall of the database pauses a service as a rebalance does.
+// timer implements target.Consumers.Timer. A stall of the database pauses a service as a rebalance does.
 func (u *System) timer(ctx context.Context) (admin.Progress, error) {
 	p, err := u.brokerTimer(ctx)
 	if err == nil && !p.Paused && u.db != nil && !u.Plan.InUse && u.db.Stalled(ctx) {
@@ -51,7 +51,7 @@ func (u *System) timer(ctx context.Context) (admin.Progress, error) {
 }
 
 // brokerTimer returns the broker's timer. On RabbitMQ that is the TTL of a retry queue. It matters only
-// in a calm run: after a fault or an invalid message, retries are expected to wait.
+// in a run without faults: after a fault or an invalid message, retries are expected to wait.
 func (u *System) brokerTimer(ctx context.Context) (p admin.Progress, err error) {
 	if namespace, ok := u.Namespace.(admin.Timed); ok {
 		return namespace.Progress(ctx, u.Plan.Work)

@@ -30,7 +30,7 @@ import (
 
 // This file connects a load of HTTP requests (see package requests).
 
-// producer implements load.Requests and injector.Producer.
+// producer implements traffic.Requests and injector.Producer.
 type producer struct {
 	*requests.Tracker
 	system  *System
@@ -40,7 +40,7 @@ type producer struct {
 	faults  atomic.Int64
 }
 
-// Port implements load.Requests.
+// Port implements traffic.Requests.
 func (p *producer) Port() string { return p.port }
 
 // newProducer checks the request's host and variables, before anything is started.
@@ -93,7 +93,7 @@ func (p *producer) listening(ctx context.Context) error {
 // startFunc starts a service, and waits until c.Ready passes.
 type startFunc func(ctx context.Context, c process.Config) (*process.Service, error)
 
-// start is service.Start with a first request as soon as the service is up. The rest of c.Ready follows that,
+// start is process.Start with a first request as soon as the service is up. The rest of c.Ready follows that,
 // since the request may make the service declare its queue, and then the wait for the request's event. After a
 // fault, the service only has to be up.
 func (p *producer) start(ctx context.Context, c process.Config) (*process.Service, error) {

@@ -1,5 +1,5 @@
 // Package userservice is the system under test of a profile with a service: the user's own program, which
-// the run starts, or which is already running. It connects the parts of package service, the wire
+// the run starts, or which is already running. It connects the parts of package completion, the wire
 // observer and the diagnosis.
 package userservice
 
@@ -32,7 +32,7 @@ import (
 	"spillway/internal/validate/account"
 )
 
-// System implements system.System. A service that the run starts gets a namespace and a database of
+// System implements target.System. A service that the run starts gets a namespace and a database of
 // its own. One that is already running (Plan.InUse) shares them, so the run does not modify them.
 type System struct {
 	*target.Env
@@ -68,7 +68,7 @@ type System struct {
 // New returns the system.
 func New(env *target.Env) *System { return &System{Env: env} }
 
-// OpenDatabase implements system.System.
+// OpenDatabase implements target.System.
 func (u *System) OpenDatabase(ctx context.Context) (target.Database, cleanup.Resource, error) {
 	if u.Profile.ServiceAlreadyRunning() {
 		db, err := u.openDatabaseInUse(ctx)
@@ -79,7 +79,7 @@ func (u *System) OpenDatabase(ctx context.Context) (target.Database, cleanup.Res
 	return db, cleanup.Resource{Database: name}, err
 }
 
-// MakePlan implements system.System.
+// MakePlan implements target.System.
 func (u *System) MakePlan(ctx context.Context) (err error) {
 	if u.Profile.ServiceAlreadyRunning() {
 		u.Plan, err = u.planInUse(ctx, u.serviceQueuePath())
@@ -88,7 +88,7 @@ func (u *System) MakePlan(ctx context.Context) (err error) {
 	return u.planStartedService(ctx)
 }
 
-// Start implements system.System.
+// Start implements target.System.
 func (u *System) Start(ctx context.Context, dir string) (target.Traits, error) {
 	if err := u.start(ctx, dir); err != nil {
 		return target.Traits{}, err
@@ -106,7 +106,7 @@ func (u *System) Start(ctx context.Context, dir string) (target.Traits, error) {
 	return t, nil
 }
 
-// Assemble implements system.System.
+// Assemble implements target.System.
 func (u *System) Assemble(w target.Wiring) (target.Consumers, error) {
 	u.wiring, u.recorder = w, deliveries.NewRecorder(u.tap != nil)
 	if !u.Plan.InUse { // a running service shares its virtual host
@@ -231,7 +231,7 @@ func (u *System) pause(ctx context.Context) (func(context.Context) error, error)
 	}, nil
 }
 
-// Observes implements system.System.
+// Observes implements target.System.
 func (u *System) Observes() (seen result.Observed) {
 	seen = result.SeeMessages
 	if u.seesWire() && u.tapNamesDeliveries() && !u.Unobserved {
@@ -249,7 +249,7 @@ func (u *System) Observes() (seen result.Observed) {
 	return seen
 }
 
-// Pending implements system.System. Messages that may belong to another producer, or may be the
+// Pending implements target.System. Messages that may belong to another producer, or may be the
 // service's output events, count only up to the number of the run's unresolved messages.
 func (u *System) Pending(ctx context.Context) (int, error) {
 	if u.Profile.EndsAtQueue() {
@@ -268,7 +268,7 @@ func (u *System) Pending(ctx context.Context) (int, error) {
 
 func (u *System) view() *ledger.View { return new(u.wiring.Messages.View(u.wiring.Clock.Now())) }
 
-// Stopping implements system.System. It gives a drained service time to ack, and then records the
+// Stopping implements target.System. It gives a drained service time to ack, and then records the
 // state of its consumers for the diagnosis.
 func (u *System) Stopping(ctx context.Context, o *lifecycle.Outcome) {
 	u.effects.Load().Await(ctx, o.Drained)
@@ -294,7 +294,7 @@ func (u *System) Stopping(ctx context.Context, o *lifecycle.Outcome) {
 	u.recorder.Stopping(time.Now(), result.AckGrace)
 }
 
-// ReadDatabase implements system.System. It only waits until the database responds. The profile's
+// ReadDatabase implements target.System. It only waits until the database responds. The profile's
 // queries are run afterwards, by the Audit method of completion.Watcher.
 func (u *System) ReadDatabase(ctx context.Context, _ *lifecycle.Outcome, truth *account.Truth) {
 	if err := u.AwaitDatabase(ctx); err != nil && !errors.Is(err, target.ErrNoDatabase) {
@@ -302,7 +302,7 @@ func (u *System) ReadDatabase(ctx context.Context, _ *lifecycle.Outcome, truth *
 	}
 }
 
-// ReadQueues implements system.System.
+// ReadQueues implements target.System.
 func (u *System) ReadQueues(ctx context.Context, o *lifecycle.Outcome, truth *account.Truth) {
 	switch {
 	case u.Plan.InUse:
@@ -325,7 +325,7 @@ func (u *System) ReadQueues(ctx context.Context, o *lifecycle.Outcome, truth *ac
 	u.watcher.Load().Reconcile(truth)
 }
 
-// History implements system.System.
+// History implements target.System.
 func (u *System) History(o *lifecycle.Outcome) *ledger.History {
 	if u.Unobserved {
 		return nil
@@ -333,7 +333,7 @@ func (u *System) History(o *lifecycle.Outcome) *ledger.History {
 	return u.watcher.Load().History(o)
 }
 
-// Close implements system.System.
+// Close implements target.System.
 func (u *System) Close() {
 	if u.service != nil {
 		u.service.Close()

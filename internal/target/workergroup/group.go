@@ -192,7 +192,7 @@ func (g *Group) Pool() postgres.PoolStats {
 	}
 }
 
-// Report implements part.Part. It writes the peak number of workers, the pool wait and the
+// Report implements lifecycle.Part. It writes the peak number of workers, the pool wait and the
 // concurrency limit into the result, and records processes that died.
 func (g *Group) Report(_ *lifecycle.Outcome, res *result.Result, f *validate.Findings) {
 	s := &res.Signals

@@ -12,7 +12,7 @@ import (
 	"spillway/internal/validate/orders"
 )
 
-// Audit implements part.Part. The service has exited.
+// Audit implements lifecycle.Part. The service has exited.
 func (t *Tracker) Audit(ctx context.Context, _ *account.Truth) (err error) {
 	t.audited, err = t.readOrders(ctx)
 	return err
@@ -65,7 +65,7 @@ func (t *Tracker) settleLedger(r *request, seq int64, hasEvent bool) {
 	t.wiring.Enqueued(seq, hasEvent)
 }
 
-// Report implements part.Part.
+// Report implements lifecycle.Part.
 func (t *Tracker) Report(_ *lifecycle.Outcome, res *result.Result, f *validate.Findings) {
 	t.mu.Lock()
 	defer t.mu.Unlock()

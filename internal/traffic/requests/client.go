@@ -56,7 +56,7 @@ func newClient(r *profile.Request) *client {
 	}}
 }
 
-// do sends the request that load.RequestTemplates has rendered as m.
+// do sends the request that traffic.RequestTemplates has rendered as m.
 func (c *client) do(ctx context.Context, m *broker.Message) response {
 	ctx, cancel := context.WithTimeout(ctx, c.timeout)
 	defer cancel()

@@ -64,11 +64,11 @@ func (t *Tracker) strayKeys() (n int64) {
 	return n
 }
 
-// keysInterval is the pause between two queries for the keys. As in package service, a slow query is followed
+// keysInterval is the pause between two queries for the keys. As in package completion, a slow query is followed
 // by a pause nine times as long.
 const keysInterval, keysPauseFactor = 250 * time.Millisecond, 9
 
-// Start implements part.Part.
+// Start implements lifecycle.Part.
 func (t *Tracker) Start(hardStopCtx context.Context) error {
 	if t.keyAt == nil {
 		return nil
@@ -83,7 +83,7 @@ func (t *Tracker) Start(hardStopCtx context.Context) error {
 	return nil
 }
 
-// Finish implements part.Part. It must precede the last poll of service.done.
+// Finish implements lifecycle.Part. It must precede the last poll of service.done.
 func (t *Tracker) Finish(ctx context.Context) {
 	if t.polling.Stop(); t.keyAt != nil {
 		_, _ = t.queryCommitted(ctx) // the audit reports an error

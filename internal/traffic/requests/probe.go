@@ -86,7 +86,7 @@ func (t *Tracker) AwaitEvent(ctx context.Context, queues admin.Lister) error {
 		if err != nil {
 			return err
 		}
-		if missing == nil || time.Now().After(deadline) || t.hopeless(deadline) {
+		if missing == nil || time.Now().After(deadline) || t.hadEnoughTime(deadline) {
 			return missing
 		}
 		if !broker.Wait(ctx, probePoll) {
@@ -95,8 +95,8 @@ func (t *Tracker) AwaitEvent(ctx context.Context, queues admin.Lister) error {
 	}
 }
 
-// hopeless reports whether the service has published, and has then had some time to do the rest.
-func (t *Tracker) hopeless(deadline time.Time) bool {
+// hadEnoughTime reports whether the service has published, and has then had some time to do the rest.
+func (t *Tracker) hadEnoughTime(deadline time.Time) bool {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	return len(t.observations) > 0 && time.Until(deadline) < eventTimeout-2*startingFor

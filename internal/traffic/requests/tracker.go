@@ -118,7 +118,7 @@ func (t *Tracker) at(seq int64) *request {
 	return &t.requests[seq]
 }
 
-// Close implements part.Part.
+// Close implements lifecycle.Part.
 func (t *Tracker) Close() {
 	t.polling.Stop()
 	t.client.transport.CloseIdleConnections()

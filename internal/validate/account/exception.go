@@ -27,7 +27,7 @@ const (
 	Parked
 	// Unacked: handled, and still in a work queue.
 	Unacked
-	// WritesDiffer: it wrote something else than in a calm run, which need not be an effect.
+	// WritesDiffer: it wrote something else than in a reference run, which need not be an effect.
 	WritesDiffer
 	// OrderWithoutEvent: the order of a request is committed, and its event is nowhere.
 	OrderWithoutEvent

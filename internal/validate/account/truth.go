@@ -49,8 +49,8 @@ const (
 	markConfirmed       // confirmed by the broker; set by Account if effects are unchecked
 	markEffect          // it has a row in the effect log
 	markDuplicateEffect // it has more than one row in the effect log
-	markIncomplete      // it lacks an effect that it has in a calm run
-	markDiffers         // it wrote something else than in a calm run
+	markIncomplete      // it lacks an effect that it has in a reference run
+	markDiffers         // it wrote something else than in a reference run
 
 	markEffectRows = markEffect | markDuplicateEffect
 	markHandled    = markApplied | markRefused | markIgnored
@@ -240,7 +240,7 @@ func (t *Truth) Repeated(seq int64) {
 // Incomplete records that a message lacks an effect.
 func (t *Truth) Incomplete(seq int64) { t.add(seq, markIncomplete) }
 
-// Differs records that a message wrote something else than in a calm run, which need not be an effect.
+// Differs records that a message wrote something else than in a reference run, which need not be an effect.
 func (t *Truth) Differs(seq int64) { t.add(seq, markDiffers) }
 
 // Unattributed records repeated and missing effects whose messages are unknown. They may be the same as

@@ -103,7 +103,7 @@ func (t *Trial) passOrDoubt(checks result.Checks) Judgement {
 		return Judgement{Status: Skipped, Summary: hit.Evidence}
 	case len(differing) > 0:
 		return Judgement{Status: Inconclusive, Summary: differing[0].Headline(), Failures: differing}
-	case loss.Status == result.CheckUnknown && !t.isReferenceRun() && !t.Result.EndsAtQueue(): // a twin shows which messages write nothing
+	case loss.Status == result.CheckUnknown && !t.isReferenceRun() && !t.Result.EndsAtQueue(): // a reference run shows which messages write nothing
 		return Judgement{Status: Inconclusive, Summary: "a lost message could not be detected: " + loss.Evidence}
 	case t.Name == Reordering && order.Status == result.CheckUnknown:
 		return Judgement{Status: Inconclusive, Summary: order.Evidence}

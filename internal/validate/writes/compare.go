@@ -15,16 +15,16 @@ const (
 	Duplicate Meaning = iota // an effect was repeated
 	Missing                  // an effect is missing
 	Unlisted                 // the user has not said whether the kind is an effect
-	Unstable                 // the kind also differs between calm runs, or the service was still writing it
+	Unstable                 // the kind also differs between reference runs, or the service was still writing it
 )
 
-// Difference is a kind that a drill wrote differently from its twin.
+// Difference is a kind that a drill wrote differently from its reference run.
 type Difference struct {
 	Kind    Kind
 	Meaning Meaning
 	More    bool    // the drill wrote more
 	Seqs    []int64 // the messages concerned; nil if only the totals differ
-	// Writes and CalmWrites count the written rows in the drill and in its twin: those of the first
+	// Writes and ReferenceWrites count the written rows in the drill and in its reference run: those of the first
 	// message, or all.
 	Writes, ReferenceWrites int64
 }
@@ -34,8 +34,8 @@ type Verdict struct {
 	Differences []Difference
 	// Unknown is why some writes could not be compared, or "".
 	Unknown string
-	// LossKnown means that the twin tells which of the absent messages are lost. The others, Ignored, write
-	// nothing in a calm run either.
+	// LossKnown means that the reference run tells which of the absent messages are lost. The others, Ignored, write
+	// nothing in a reference run either.
 	LossKnown bool
 	Ignored   []int64
 }
@@ -88,7 +88,7 @@ func (c *comparison) namesAlike() bool {
 }
 
 // waitedLongEnough reports whether the drill gave the service the time that its later commits take in a
-// calm run.
+// reference run.
 func (c *comparison) waitedLongEnough() bool {
 	return c.reference.QuietTime() == minQuiet || len(c.drill.Busy) > 0 || c.drill.Quiet >= c.reference.QuietTime()/2
 }
@@ -103,11 +103,11 @@ func (c *comparison) blindSpot() string {
 	case len(blind) > 0:
 		return "the updates of " + blind[0] + " do not show what they changed; create the table before the service is ready, or with replica identity full, or list it in service.writes.ignore"
 	case len(kinds) == 0:
-		return "the service wrote nothing in the calm run"
+		return "the service wrote nothing in the reference run"
 	}
 	for _, entry := range rules.Effects {
 		if !slices.ContainsFunc(kinds, func(k Kind) bool { return listed([]string{entry}, k.Name()) || listed([]string{entry}, k.Table) }) {
-			return fmt.Sprintf("service.writes.effects has %s, which the calm run did not write; it wrote %s", entry, namesOf(kinds))
+			return fmt.Sprintf("service.writes.effects has %s, which the reference run did not write; it wrote %s", entry, namesOf(kinds))
 		}
 	}
 	return ""
@@ -153,7 +153,7 @@ func (c *comparison) judge(k Kind) (decided bool) {
 	return true
 }
 
-// meaning returns what a difference means. stable is set if the reversed run wrote its kind as the twin did.
+// meaning returns what a difference means. stable is set if the reversed run wrote its kind as the reference run did.
 func (c *comparison) meaning(d *Difference, stable bool) Meaning {
 	switch busy := slices.Contains(slices.Concat(c.drill.Busy, c.reference.Busy, c.reversed.Busy), d.Kind); {
 	case !stable || busy || !d.More && !c.waitedLongEnough():
@@ -168,7 +168,7 @@ func (c *comparison) meaning(d *Difference, stable bool) Meaning {
 }
 
 // isEffect reports whether the user has listed a kind. A table stands for its rows, and for its columns only
-// if a calm run adds no row and removes none: next to rows, a column may well count revisions.
+// if a reference run adds no row and removes none: next to rows, a column may well count revisions.
 func (c *comparison) isEffect(k Kind) bool {
 	effects := c.drill.Rules.Effects
 	hasRows := len(c.reference.Amounts[Kind{Table: k.Table}])+len(c.reference.Amounts[Kind{Table: k.Table, Deletes: true}]) > 0

@@ -139,7 +139,7 @@ func (j *Judgement) apply(v *Verdict, truth *account.Truth) {
 	}
 	for _, d := range v.Differences {
 		if !d.More && !truth.Complete() {
-			j.notCompared = "fewer writes than in a calm run prove nothing, since the broker may still hold messages"
+			j.notCompared = "fewer writes than in a reference run prove nothing, since the broker may still hold messages"
 			continue
 		}
 		j.differences = append(j.differences, d)
@@ -167,7 +167,7 @@ func mark(d *Difference, truth *account.Truth) {
 	}
 }
 
-// judgeSilent decides about messages that left the queues without a commit, when no twin does. A service
+// judgeSilent decides about messages that left the queues without a commit, when no reference run does. A service
 // may well ignore some messages, so they are lost only with further evidence. Otherwise loss is unknown.
 func (j *Judgement) judgeSilent(absent []int64, truth *account.Truth) {
 	valid := slices.DeleteFunc(slices.Clone(absent), j.evidence.IsBad)

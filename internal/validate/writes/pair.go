@@ -65,9 +65,9 @@ func (p *pair) difference(got, want Amount) Difference {
 	return d
 }
 
-// alikeApartFromOrder reports whether a kind whose amounts vary between calm runs shows no trace of a defect.
-// That is so if each message wrote it as often as in the twin, as with a random value. It is also so if the
-// totals are equal and no message wrote more often than any in a calm run, as when the first one to
+// alikeApartFromOrder reports whether a kind whose amounts vary between reference runs shows no trace of a defect.
+// That is so if each message wrote it as often as in the reference run, as with a random value. It is also so if the
+// totals are equal and no message wrote more often than any in a reference run, as when the first one to
 // come creates a shared row.
 func (p *pair) alikeApartFromOrder(reversed *Tally) bool {
 	if len(p.differences(func(a, b Amount) bool { return a.Writes == b.Writes })) == 0 {

@@ -69,11 +69,11 @@ func describe(d *Difference) string {
 	}
 	switch {
 	case d.Writes == d.ReferenceWrites:
-		return fmt.Sprintf("%s %s as often as in a calm run, with another result", subject, action)
+		return fmt.Sprintf("%s %s as often as in a reference run, with another result", subject, action)
 	case d.Writes > d.ReferenceWrites != d.More:
-		return fmt.Sprintf("%s %s by %s than in a calm run", subject, action, map[bool]string{true: "more", false: "less"}[d.More])
+		return fmt.Sprintf("%s %s by %s than in a reference run", subject, action, map[bool]string{true: "more", false: "less"}[d.More])
 	default:
-		return fmt.Sprintf("%s %s %s, and %s in a calm run", subject, action, times(d.Writes), times(d.ReferenceWrites))
+		return fmt.Sprintf("%s %s %s, and %s in a reference run", subject, action, times(d.Writes), times(d.ReferenceWrites))
 	}
 }
 

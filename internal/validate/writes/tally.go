@@ -72,7 +72,7 @@ func (t *Tally) End(messages int64, unfinished func(seq int64) bool) {
 	}
 }
 
-// AllOwned reports whether every write that matters belongs to one message. The tally can then be the twin
+// AllOwned reports whether every write that matters belongs to one message. The tally can then be the reference run
 // of a run with fewer messages.
 func (t *Tally) AllOwned() bool {
 	return !slices.ContainsFunc(kindsOf(t), func(k Kind) bool { return t.Amounts[k][Unowned].Writes > 0 })

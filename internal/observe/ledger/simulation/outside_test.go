@@ -29,7 +29,7 @@ func visibilityOf(choice byte) visibility {
 	}
 }
 
-// outside is what a run knows of a user's service. It polls as package service does.
+// outside is what a run knows of a user's service. It polls as package completion does.
 type outside struct {
 	late      bool          // counts are as stale as allowed; otherwise a poll follows every step
 	polled    time.Duration // time of the last poll

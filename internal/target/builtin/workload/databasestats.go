@@ -33,16 +33,16 @@ func NewDatabaseStats(ctx context.Context, db *postgres.DB, m *metrics.Metrics) 
 	return s, err
 }
 
-// Start implements part.Part.
+// Start implements lifecycle.Part.
 func (s *DatabaseStats) Start(hardStopCtx context.Context) error {
 	s.polling.Start(hardStopCtx, func(ctx context.Context) { lifecycle.Every(ctx, databaseStatsInterval, func() { s.poll(ctx) }) })
 	return nil
 }
 
-// Finish implements part.Part.
+// Finish implements lifecycle.Part.
 func (s *DatabaseStats) Finish(context.Context) { s.polling.Stop() }
 
-// Close implements part.Part.
+// Close implements lifecycle.Part.
 func (s *DatabaseStats) Close() { s.db.Close() }
 
 // poll takes one sample. Writes that a failed poll misses are included in the next successful one.

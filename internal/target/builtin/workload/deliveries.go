@@ -31,7 +31,7 @@ func (c *DeliveryCounts) Delivered(e event.Delivered) {
 	c.byAcquiredCount[min(e.AcquiredCount, lastBucket)].Add(1)
 }
 
-// Report implements part.Part. Empty buckets are omitted.
+// Report implements lifecycle.Part. Empty buckets are omitted.
 func (c *DeliveryCounts) Report(_ *lifecycle.Outcome, res *result.Result, _ *validate.Findings) {
 	res.Messages.ByDeliveryCount, res.Messages.ByAcquiredCount = countsOf(&c.byDeliveryCount), countsOf(&c.byAcquiredCount)
 }

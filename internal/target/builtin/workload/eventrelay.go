@@ -77,13 +77,13 @@ func NewEventRelay(cfg EventsConfig) *EventRelay {
 	return r
 }
 
-// Start implements part.Part.
+// Start implements lifecycle.Part.
 func (r *EventRelay) Start(hardStopCtx context.Context) error {
 	r.working.Start(hardStopCtx, func(ctx context.Context) { _ = r.relays.Run(ctx) }) // the error is always nil
 	return nil
 }
 
-// Finish implements part.Part. It lets the relays publish the remaining rows, for up to
+// Finish implements lifecycle.Part. It lets the relays publish the remaining rows, for up to
 // drain.timeout. The workers have stopped, so an empty outbox stays empty.
 func (r *EventRelay) Finish(ctx context.Context) {
 	if !r.cfg.ServerDied() {
@@ -99,7 +99,7 @@ func (r *EventRelay) Finish(ctx context.Context) {
 	r.working.Wait()
 }
 
-// Audit implements part.Part. It reads the refusals and their outbox rows, and runs before the
+// Audit implements lifecycle.Part. It reads the refusals and their outbox rows, and runs before the
 // queues are read.
 func (r *EventRelay) Audit(ctx context.Context, _ *account.Truth) error {
 	db := r.cfg.DB
@@ -143,7 +143,7 @@ func (r *EventRelay) Stored(run, messageID string, truth *account.Truth) {
 // QueueRead marks the event queue as completely read. Unless it is called, Report reports nothing.
 func (r *EventRelay) QueueRead() { r.queueRead = true }
 
-// Report implements part.Part. It reconciles refusals, outbox rows and published events. After an
+// Report implements lifecycle.Part. It reconciles refusals, outbox rows and published events. After an
 // incomplete audit it reports nothing, since the run is invalid anyway.
 func (r *EventRelay) Report(_ *lifecycle.Outcome, res *result.Result, f *validate.Findings) {
 	if r.result == nil || !r.queueRead {
@@ -156,5 +156,5 @@ func (r *EventRelay) Report(_ *lifecycle.Outcome, res *result.Result, f *validat
 	f.Relay(out.Relay)
 }
 
-// Close implements part.Part.
+// Close implements lifecycle.Part.
 func (r *EventRelay) Close() { r.cfg.DB.Close() }

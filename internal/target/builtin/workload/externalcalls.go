@@ -113,7 +113,7 @@ func (ec *ExternalCalls) PerformedEffects() func(each func(messageID string, eff
 	return func(each func(string, int64)) { ec.service.EachEffect(each) }
 }
 
-// Start implements part.Part.
+// Start implements lifecycle.Part.
 func (ec *ExternalCalls) Start(hardStopCtx context.Context) error {
 	if ec.relay != nil {
 		ec.relaying.Start(hardStopCtx, func(ctx context.Context) { ec.relayErr = ec.relay.Run(ctx) })
@@ -121,7 +121,7 @@ func (ec *ExternalCalls) Start(hardStopCtx context.Context) error {
 	return nil
 }
 
-// Finish implements part.Part. It lets the relay perform the remaining effects, for up to
+// Finish implements lifecycle.Part. It lets the relay perform the remaining effects, for up to
 // drain.timeout, and then stops it.
 func (ec *ExternalCalls) Finish(ctx context.Context) {
 	if ec.relay == nil {
@@ -149,7 +149,7 @@ func (ec *ExternalCalls) Effect(e postgres.EffectRow) {
 	}
 }
 
-// Audit implements part.Part. It reads the effects that are still pending in the relay.
+// Audit implements lifecycle.Part. It reads the effects that are still pending in the relay.
 func (ec *ExternalCalls) Audit(ctx context.Context, truth *account.Truth) error {
 	if ec.relay == nil {
 		return nil
@@ -161,7 +161,7 @@ func (ec *ExternalCalls) Audit(ctx context.Context, truth *account.Truth) error 
 	})
 }
 
-// Report implements part.Part. It compares the simulated service's record with the applied
+// Report implements lifecycle.Part. It compares the simulated service's record with the applied
 // messages.
 func (ec *ExternalCalls) Report(_ *lifecycle.Outcome, res *result.Result, f *validate.Findings) {
 	e, allowed := &ec.cfg.Profile.Effect, &ec.cfg.Profile.Expect
@@ -242,7 +242,7 @@ func (ec *ExternalCalls) compare() *result.Service {
 	return out
 }
 
-// Close implements part.Part.
+// Close implements lifecycle.Part.
 func (ec *ExternalCalls) Close() {
 	if ec.service != nil {
 		_ = ec.service.Close() // the service holds only sockets

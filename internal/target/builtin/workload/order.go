@@ -115,7 +115,7 @@ func (o *Order) Effect(e postgres.EffectRow) {
 	}
 }
 
-// Audit implements part.Part. It counts the state changes that went backwards or skipped a version.
+// Audit implements lifecycle.Part. It counts the state changes that went backwards or skipped a version.
 func (o *Order) Audit(ctx context.Context, _ *account.Truth) error {
 	return o.breaches(ctx, func(b postgres.OrderBreach) error {
 		o.found.Changed(b.Seq, b.Backwards())
@@ -123,7 +123,7 @@ func (o *Order) Audit(ctx context.Context, _ *account.Truth) error {
 	})
 }
 
-// Report implements part.Part.
+// Report implements lifecycle.Part.
 func (o *Order) Report(_ *lifecycle.Outcome, res *result.Result, f *validate.Findings) {
 	o.mu.Lock()
 	defer o.mu.Unlock()

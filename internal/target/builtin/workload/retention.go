@@ -52,17 +52,17 @@ func (r *Retention) recordPurged(seqs []int64) {
 	}
 }
 
-// Start implements part.Part.
+// Start implements lifecycle.Part.
 func (r *Retention) Start(hardStopCtx context.Context) error {
 	r.purge.Start(hardStopCtx, r.inbox.Run)
 	return nil
 }
 
-// Finish implements part.Part. It stops purging, so that the audit can read the remaining claims
+// Finish implements lifecycle.Part. It stops purging, so that the audit can read the remaining claims
 // from the inbox.
 func (r *Retention) Finish(context.Context) { r.purge.Stop() }
 
-// Audit implements part.Part. It adds the purged claims to truth.
+// Audit implements lifecycle.Part. It adds the purged claims to truth.
 func (r *Retention) Audit(_ context.Context, truth *account.Truth) error {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -70,7 +70,7 @@ func (r *Retention) Audit(_ context.Context, truth *account.Truth) error {
 	return nil
 }
 
-// Report implements part.Part.
+// Report implements lifecycle.Part.
 func (r *Retention) Report(o *lifecycle.Outcome, res *result.Result, f *validate.Findings) {
 	c := r.inbox.Counts()
 	res.Inbox.Retention = &result.Retention{
@@ -82,7 +82,7 @@ func (r *Retention) Report(o *lifecycle.Outcome, res *result.Result, f *validate
 	}
 }
 
-// Close implements part.Part.
+// Close implements lifecycle.Part.
 func (r *Retention) Close() { r.db.Close() }
 
 // bitset is a set of small non-negative integers.

@@ -54,13 +54,13 @@ const (
 	subscriberPoll  = 100 * time.Millisecond
 )
 
-// Start implements part.Part.
+// Start implements lifecycle.Part.
 func (s *Subscriber) Start(hardStopCtx context.Context) error {
 	s.consuming.Start(hardStopCtx, s.consume)
 	return nil
 }
 
-// Finish implements part.Part. It waits until the queue is drained.
+// Finish implements lifecycle.Part. It waits until the queue is drained.
 func (s *Subscriber) Finish(ctx context.Context) {
 	defer s.consuming.Stop()
 	if s.cfg.ServerDied() {
@@ -77,7 +77,7 @@ func (s *Subscriber) Finish(ctx context.Context) {
 	}
 }
 
-// Report implements part.Part.
+// Report implements lifecycle.Part.
 func (s *Subscriber) Report(_ *lifecycle.Outcome, res *result.Result, _ *validate.Findings) {
 	res.Subscriber = &result.Subscriber{Deliveries: s.deliveries.Load(), Retries: s.retries.Load()}
 }

@@ -209,14 +209,6 @@ func (l linker) runs(dirs ...string) cell {
 	return c
 }
 
-// orUnmeasured formats a value that may be null.
-func orUnmeasured(x *float64, text func(float64) string) string {
-	if x == nil {
-		return result.NotMeasured
-	}
-	return text(*x)
-}
-
 // IsReplaceable reports whether an answer page may be written to path: the file is missing, empty,
 // or an answer page.
 func IsReplaceable(path string) bool {

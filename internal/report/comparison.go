@@ -2,7 +2,6 @@ package report
 
 import (
 	"fmt"
-	"math"
 	"slices"
 	"strconv"
 	"strings"
@@ -11,6 +10,7 @@ import (
 	"spillway/internal/analysis/format"
 	"spillway/internal/analysis/gate"
 	"spillway/internal/analysis/stats"
+	"spillway/internal/report/table"
 	"spillway/internal/result"
 )
 
@@ -43,7 +43,7 @@ func comparePage(a *compare.Answer, links linker) *answerPage {
 				continue
 			}
 			changes = append(changes, s.change(&r))
-			metrics.Rows = append(metrics.Rows, append(metricCells(&r), cells(orDash(r.Noise, format.Magnitude), orDash(r.P, func(p float64) string { return fmt.Sprintf("%.3f", p) }))...))
+			metrics.Rows = append(metrics.Rows, append(metricCells(&r), cells(table.Or(noValue, r.Noise, format.Magnitude), table.Or(noValue, r.P, func(p float64) string { return fmt.Sprintf("%.3f", p) }))...))
 		}
 		p.add(
 			section{Title: prefix + "Changes", Changes: changesOf(s.axisTitle(), s.legend(changes), changes), Table: metrics, Hint: notMeasuredSentence(unmeasured)},
@@ -117,23 +117,14 @@ func (s *sides) change(r *compare.RowSummary) change {
 		return c
 	}
 	c.values = metricValue(r, r.A) + " → " + metricValue(r, r.B)
-	c.median = new(1 + orInfinite(r.Change))
+	c.median = new(1 + table.OrInfinite(r.Change))
 	if r.Low != nil {
-		c.low, c.high = new(1+*r.Low), new(1+orInfinite(r.High))
+		c.low, c.high = new(1+*r.Low), new(1+table.OrInfinite(r.High))
 	}
 	if s.paired {
 		c.pairs = pairRatios(r)
 	}
 	return c
-}
-
-// orInfinite returns a relative change, or +Inf for nil. For a metric that has data, nil means an
-// increase from 0.
-func orInfinite(change *float64) float64 {
-	if change == nil {
-		return math.Inf(1)
-	}
-	return *change
 }
 
 func pairRatios(r *compare.RowSummary) []float64 {
@@ -148,10 +139,10 @@ func pairRatios(r *compare.RowSummary) []float64 {
 func metricCells(r *compare.RowSummary) []cell {
 	change, interval := "–", "–"
 	if r.A != nil {
-		change = format.Change(orInfinite(r.Change))
+		change = format.Change(table.OrInfinite(r.Change))
 	}
-	if r.Low != nil && *r.Low != orInfinite(r.High) {
-		interval = format.Change(*r.Low) + " to " + format.Change(orInfinite(r.High))
+	if r.Low != nil && *r.Low != table.OrInfinite(r.High) {
+		interval = format.Change(*r.Low) + " to " + format.Change(table.OrInfinite(r.High))
 	}
 	row := []cell{{Text: result.NameOf(r.Metric)}, {Text: r.Outcome, Class: outcomeClasses[r.Outcome]}}
 	return append(row, cells(metricValue(r, r.A), metricValue(r, r.B), change, interval)...)
@@ -197,11 +188,4 @@ func (s *sides) runsSection(prefix string, rows []compare.RowSummary, links link
 		}
 	}
 	return section{Title: prefix + "Pairs", Text: []string{"The change of each metric within each pair of runs."}, Table: g}
-}
-
-func orDash(x *float64, text func(float64) string) string {
-	if x == nil {
-		return "–"
-	}
-	return text(*x)
 }

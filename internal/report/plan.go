@@ -2,7 +2,6 @@ package report
 
 import (
 	"cmp"
-	"fmt"
 	"slices"
 	"strconv"
 	"strings"
@@ -85,13 +84,8 @@ func settingsSection(a *plan.Plan) section {
 func objectivesTable(a *plan.Plan) *grid {
 	g := &grid{Head: []string{"objective", "outcome", "predicted"}}
 	for _, o := range a.Objectives {
-		outcome := cell{Text: "missed", Class: "bad"}
-		switch {
-		case o.OK:
-			outcome = cell{Text: "met", Class: "good"}
-		case a.Undecided != "":
-			outcome = cell{Text: "open", Class: "warn"}
-		}
+		status := table.ObjectiveStatus(a, o)
+		outcome := cell{Text: status, Class: map[string]string{"met": "good", "open": "warn", "missed": "bad"}[status]}
 		if a.Verification != nil {
 			outcome.Text += " in the run"
 		}
@@ -130,11 +124,7 @@ func instancesSection(rows []plan.InstanceRow) section {
 	g := &grid{Head: []string{"instances", "measured msg/s", "state", "run"}}
 	line := plotLine{name: "measured", colour: "teal"}
 	for _, r := range rows {
-		state := "not saturated"
-		if r.Saturated {
-			state = "saturated"
-		}
-		g.Rows = append(g.Rows, cells(strconv.Itoa(r.Count), result.NumberText(r.RatePerSecond), state, r.Run))
+		g.Rows = append(g.Rows, cells(append(table.InstanceCells(r, strconv.Itoa), r.Run)...))
 		line.points = append(line.points, point{float64(r.Count), &r.RatePerSecond, !r.Saturated})
 	}
 	return section{
@@ -155,14 +145,11 @@ func drainSection(a *plan.Plan) section {
 	g := &grid{Head: []string{unit, "drain time", "msg/s", "rate", "limited by"}}
 	line, deadline := plotLine{name: "predicted", colour: "teal"}, plotLine{name: "objective", colour: "orange", dashed: true}
 	for _, r := range a.Drain {
-		drain, rate := "never", "untested"
-		if r.Seconds != nil {
-			drain = result.DurationText(*r.Seconds)
-		}
+		rate := "untested"
 		if r.Measured {
 			rate = "reached in a run"
 		}
-		g.Rows = append(g.Rows, cells(strconv.Itoa(r.Workers), drain, result.NumberText(r.RatePerSecond), rate, r.LimitedBy))
+		g.Rows = append(g.Rows, cells(append(table.DrainCells(r, strconv.Itoa), rate, r.LimitedBy)...))
 		line.points = append(line.points, point{float64(r.Workers), r.Seconds, !r.Measured})
 		deadline.points = append(deadline.points, point{x: float64(r.Workers), y: &a.Asked.WithinSeconds})
 	}
@@ -179,11 +166,8 @@ func planLimits(a *plan.Plan) (lines []string) {
 	for _, l := range a.Limits {
 		lines = append(lines, "Above "+format.Rate(l.RatePerSecond)+": "+l.What+".")
 	}
-	if s := a.Alarms.DiskSeconds; s != nil {
-		lines = append(lines, "An outage of "+result.DurationText(*s)+" triggers the broker's disk alarm.")
-	}
-	if s := a.Alarms.MemorySeconds; s != nil {
-		lines = append(lines, "An outage of "+result.DurationText(*s)+" triggers the broker's memory alarm.")
+	for _, alarm := range table.Alarms(a.Alarms) {
+		lines = append(lines, sentence(alarm))
 	}
 	for _, v := range a.Variants {
 		lines = append(lines, sentence(v.Name+": "+v.Outcome))
@@ -194,8 +178,7 @@ func planLimits(a *plan.Plan) (lines []string) {
 func daySection(day []plan.DayInterval) section {
 	g := &grid{Head: []string{"from", "msg/s", "utilization", "workers needed", "oldest message"}}
 	for _, h := range day {
-		minutes := int(h.FromSeconds) / 60
-		g.Rows = append(g.Rows, cells(fmt.Sprintf("%02d:%02d", minutes/60, minutes%60), result.NumberText(h.RatePerSecond), format.Share(h.Utilisation), strconv.Itoa(h.Workers), result.DurationText(h.OldestSeconds)))
+		g.Rows = append(g.Rows, cells(table.DayCells(h, format.Share)...))
 	}
 	return section{Title: "Over a day", Table: g}
 }

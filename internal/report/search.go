@@ -7,6 +7,7 @@ import (
 
 	"spillway/internal/analysis/format"
 	"spillway/internal/analysis/search"
+	"spillway/internal/report/table"
 	"spillway/internal/result"
 )
 
@@ -55,7 +56,7 @@ func rateTiles(r *search.RateReport) []tile {
 		}
 		t := tile{Name: name, Value: result.NumberText(*rate), Unit: "msg/s"}
 		if i := slices.IndexFunc(r.Rates, func(p search.RatePoint) bool { return p.Rate == *rate }); i >= 0 {
-			t.Statistic = "p99 " + orUnmeasured(r.Rates[i].P99, result.DurationText)
+			t.Statistic = "p99 " + table.Or(result.NotMeasured, r.Rates[i].P99, result.DurationText)
 		}
 		tiles = append(tiles, t)
 	}
@@ -121,8 +122,8 @@ func rateTable(rates []search.RatePoint, links linker) *grid {
 		if p.OwnLimit {
 			row[1] = cell{Text: "not offered", Class: "warn"}
 		}
-		row = append(row, cells(orUnmeasured(p.Goodput, result.NumberText), orUnmeasured(p.P50, result.DurationText), orUnmeasured(p.P95, result.DurationText), orUnmeasured(p.P99, result.DurationText), bottleneckName(p.Bottleneck))...)
-		g.Rows = append(g.Rows, append(row, links.runs(p.Dirs...), cell{Text: p.Because, Class: "prose"}))
+		row = append(row, cells(table.RateCells(p, result.NotMeasured)...)...)
+		g.Rows = append(g.Rows, append(row, cell{Text: bottleneckName(p.Bottleneck)}, links.runs(p.Dirs...), cell{Text: p.Because, Class: "prose"}))
 	}
 	return g
 }
@@ -201,10 +202,7 @@ func recoveryPlot(l *search.LoadReport) plot {
 func outageTable(probes []search.OutageProbe, links linker) *grid {
 	g := &grid{Head: []string{"outage", "outcome", "recovery", "bottleneck", "run", "reason"}}
 	for _, p := range probes {
-		recovery := "not seen"
-		if p.RecoverySeconds != nil {
-			recovery = result.DurationText(*p.RecoverySeconds)
-		}
+		recovery := table.Or("not seen", p.RecoverySeconds, result.DurationText)
 		g.Rows = append(g.Rows, []cell{
 			{Text: result.DurationText(p.Outage)}, outcomeCell(p.Holds, "survived"), {Text: recovery}, {Text: bottleneckName(p.Bottleneck)}, links.runs(p.Dir), {Text: p.Because, Class: "prose"},
 		})

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"slices"
 
+	"spillway/internal/report/table"
 	"spillway/internal/result"
 )
 
@@ -20,7 +21,7 @@ var stormColumns = []struct {
 	text             func(*result.Storm) string
 }{
 	{"outcome", "stable", func(s *result.Storm) string { return cmp.Or(s.Outcome, result.NotMeasured) }},
-	{"recovery", "recovery_seconds", func(s *result.Storm) string { return orDash(s.RecoverySeconds, result.DurationText) }},
+	{"recovery", "recovery_seconds", func(s *result.Storm) string { return table.Or(noValue, s.RecoverySeconds, result.DurationText) }},
 	{"deliveries per message", "Amplification and retry storms", func(s *result.Storm) string { return optionalNumber(s.Amplification) }},
 	{"arrivals/s before", "baseline_per_second", func(s *result.Storm) string { return optionalNumber(s.BaselinePerSecond) }},
 	{"peak retries/s from tiers", "peak_returns_per_second", func(s *result.Storm) string { return optionalNumber(s.PeakReturnsPerSecond) }},

@@ -1,7 +1,6 @@
 package table
 
 import (
-	"cmp"
 	"math"
 
 	"spillway/internal/analysis/compare"
@@ -18,12 +17,11 @@ func MetricCells(r compare.RowSummary) []string {
 	if r.A == nil || r.B == nil {
 		return []string{name, "-", "-", "-", "-", "-"}
 	}
-	orInfinite := func(x *float64) float64 { return *cmp.Or(x, new(math.Inf(1))) }
 	bounds := "-"
 	if r.Low != nil {
-		bounds = compare.BoundsText(stats.Interval{Low: 1 + *r.Low, High: 1 + orInfinite(r.High)})
+		bounds = compare.BoundsText(stats.Interval{Low: 1 + *r.Low, High: 1 + OrInfinite(r.High)})
 	}
-	return []string{name, result.ValueText(r.Metric, *r.A), result.ValueText(r.Metric, *r.B), format.Change(orInfinite(r.Change)), bounds, format.Magnitude(orInfinite(r.Noise))}
+	return []string{name, result.ValueText(r.Metric, *r.A), result.ValueText(r.Metric, *r.B), format.Change(OrInfinite(r.Change)), bounds, format.Magnitude(OrInfinite(r.Noise))}
 }
 
 // Gate returns the table of metrics, or nil if there are none.
@@ -36,4 +34,13 @@ func Gate(a *gate.Answer) [][]string {
 		rows = append(rows, append(MetricCells(m.RowSummary), m.WorseBy, m.Allowed, m.Outcome))
 	}
 	return rows
+}
+
+// OrInfinite returns a relative change, or +Inf for nil. For a metric that has data, nil means an
+// increase from 0.
+func OrInfinite(change *float64) float64 {
+	if change == nil {
+		return math.Inf(1)
+	}
+	return *change
 }

@@ -1,7 +1,9 @@
 package table
 
 import (
+	"fmt"
 	"slices"
+	"strconv"
 
 	"spillway/internal/analysis/format"
 	"spillway/internal/analysis/plan"
@@ -59,4 +61,37 @@ func Alarms(a plan.Alarms) (out []string) {
 		out = append(out, "an outage of "+result.DurationText(*s)+" triggers the broker's memory alarm")
 	}
 	return out
+}
+
+// ObjectiveStatus returns "met", "missed", or "open" if only a further run can tell.
+func ObjectiveStatus(p *plan.Plan, o result.ThresholdOutcome) string {
+	switch {
+	case o.OK:
+		return "met"
+	case p.Undecided != "":
+		return "open"
+	default:
+		return "missed"
+	}
+}
+
+// InstanceCells returns the number of instances, their rate, and whether they were saturated.
+func InstanceCells(row plan.InstanceRow, count func(int) string) []string {
+	state := "not saturated"
+	if row.Saturated {
+		state = "saturated"
+	}
+	return []string{count(row.Count), result.NumberText(row.RatePerSecond), state}
+}
+
+// DrainCells returns the number of workers, their drain time and their rate.
+func DrainCells(row plan.DrainRow, count func(int) string) []string {
+	return []string{count(row.Workers), Or("never", row.Seconds, result.DurationText), result.NumberText(row.RatePerSecond)}
+}
+
+// DayCells returns an interval's start, rate, utilization, workers and oldest message.
+func DayCells(h plan.DayInterval, percent func(float64) string) []string {
+	minutes := int(h.FromSeconds) / 60
+	start := fmt.Sprintf("%02d:%02d", minutes/60, minutes%60)
+	return []string{start, result.NumberText(h.RatePerSecond), percent(h.Utilisation), strconv.Itoa(h.Workers), result.DurationText(h.OldestSeconds)}
 }

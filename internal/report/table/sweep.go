@@ -1,7 +1,6 @@
 package table
 
 import (
-	"cmp"
 	"fmt"
 	"slices"
 	"strconv"
@@ -51,7 +50,7 @@ func Sweep(r *sweep.Report) [][]string {
 			cells = append(cells, OrDash(x.Recovery, result.DurationText), OrDash(x.PeakReturns, result.NumberText), OrDash(x.Parked, result.NumberText))
 		}
 		if bottlenecks {
-			cells = append(cells, cmp.Or(row.Bottleneck, &result.Bottleneck{Name: "-"}).Label())
+			cells = append(cells, Bottleneck(row.Bottleneck))
 		}
 		rows = append(rows, append(cells, mark(&row)))
 	}

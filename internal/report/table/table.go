@@ -2,14 +2,29 @@
 // which each format escapes and aligns in its own way.
 package table
 
-import "spillway/internal/result"
+import (
+	"spillway/internal/analysis/search"
+	"spillway/internal/result"
+)
 
-// OrDash formats a value, or returns "-" for nil.
-func OrDash(x *float64, text func(float64) string) string {
+// Or formats a value, or returns missing for nil.
+func Or(missing string, x *float64, text func(float64) string) string {
 	if x == nil {
-		return "-"
+		return missing
 	}
 	return text(*x)
+}
+
+// OrDash formats a value, or returns "-" for nil.
+func OrDash(x *float64, text func(float64) string) string { return Or("-", x, text) }
+
+// RateCells returns the goodput and the p50, p95 and p99 of a rate that a search has tested.
+func RateCells(p search.RatePoint, missing string) []string {
+	cells := []string{Or(missing, p.Goodput, result.NumberText)}
+	for _, latency := range []*float64{p.P50, p.P95, p.P99} {
+		cells = append(cells, Or(missing, latency, result.DurationText))
+	}
+	return cells
 }
 
 // Bottleneck returns the label of a bottleneck, or "-" for nil.

@@ -130,11 +130,7 @@ func (w *planWriter) instances(p *plan.Plan) {
 	}
 	rows := [][]string{{"Instances", "measured msg/s", ""}}
 	for _, row := range p.Instances {
-		state := "not saturated"
-		if row.Saturated {
-			state = "saturated"
-		}
-		rows = append(rows, []string{format.Count(row.Count), result.NumberText(row.RatePerSecond), state})
+		rows = append(rows, table.InstanceCells(row, format.Count[int]))
 	}
 	w.table(rows)
 }
@@ -151,14 +147,11 @@ func drainTable(p *plan.Plan) [][]string {
 		rows[0][0], rows[0][3] = "Instances", ""
 	}
 	for _, row := range p.Drain {
-		drain, note := "never", "untested rate"
-		if row.Seconds != nil {
-			drain = result.DurationText(*row.Seconds)
-		}
+		note := "untested rate"
 		if row.Measured {
 			note = ""
 		}
-		rows = append(rows, []string{format.Count(row.Workers), drain, result.NumberText(row.RatePerSecond), row.LimitedBy, note})
+		rows = append(rows, append(table.DrainCells(row, format.Count[int]), row.LimitedBy, note))
 	}
 	return rows
 }
@@ -166,13 +159,7 @@ func drainTable(p *plan.Plan) [][]string {
 // objectiveText returns whether an objective is met, missed or open, and the objective with its
 // predicted value.
 func objectiveText(p *plan.Plan, o result.ThresholdOutcome) (status, text string) {
-	status, observed := "missed", "no value"
-	switch {
-	case o.OK:
-		status = "met"
-	case p.Undecided != "":
-		status = "open"
-	}
+	status, observed := table.ObjectiveStatus(p, o), "no value"
 	switch {
 	case o.Observed == nil && len(p.Instances) > 0:
 		return status, o.Expression
@@ -219,8 +206,8 @@ func (w *planWriter) day(p *plan.Plan) {
 	}
 	w.line("\n%-10s%14s%14s%10s%18s", "From", "msg/s", "utilization", "workers", "oldest message")
 	for _, h := range p.Day {
-		minutes := int(h.FromSeconds) / 60
-		w.line("  %02d:%02d   %14s%14s%10d%18s", minutes/60, minutes%60, result.NumberText(h.RatePerSecond), format.Percent(h.Utilisation), h.Workers, result.DurationText(h.OldestSeconds))
+		c := table.DayCells(h, format.Percent)
+		w.line("  %s   %14s%14s%10s%18s", c[0], c[1], c[2], c[3], c[4])
 	}
 }
 

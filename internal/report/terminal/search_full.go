@@ -30,10 +30,8 @@ func Search(w io.Writer, r search.Report) error {
 func rateSearch(w io.Writer, r search.RateReport) error {
 	rows, outcomes := [][]string{{"offered/s", "goodput/s", "end-to-end p50", "p95", "p99", "runs", "bottleneck"}}, []string{"outcome"}
 	for _, p := range r.Rates {
-		rows = append(rows, []string{
-			result.NumberText(p.Rate), table.OrDash(p.Goodput, result.NumberText), table.OrDash(p.P50, result.DurationText), table.OrDash(p.P95, result.DurationText),
-			table.OrDash(p.P99, result.DurationText), strconv.Itoa(len(p.Dirs)), table.Bottleneck(p.Bottleneck),
-		})
+		row := append([]string{result.NumberText(p.Rate)}, table.RateCells(p, "-")...)
+		rows = append(rows, append(row, strconv.Itoa(len(p.Dirs)), table.Bottleneck(p.Bottleneck)))
 		outcomes = append(outcomes, search.Rate{}.VerdictText(search.Probe{Holds: p.Holds, Because: p.Because}))
 	}
 	return writeSearch(w, &r.Summary, outcomeTable(rows, outcomes))

@@ -3,7 +3,6 @@ package report
 import (
 	"cmp"
 	"slices"
-	"strings"
 
 	"spillway/internal/analysis/format"
 	"spillway/internal/analysis/search"
@@ -33,7 +32,7 @@ func ratePage(r *search.RateReport, links linker) *answerPage {
 	if r.Bottleneck != nil && r.BottleneckRate != nil {
 		p.Bottleneck = bottleneckOf(r.Bottleneck)
 		p.Bottleneck.Where = " at " + format.Rate(*r.BottleneckRate)
-		p.Details = slices.DeleteFunc(p.Details, isBottleneckLine)
+		p.Details = r.Summary.DetailsWithoutBottleneck()
 	}
 	p.Tiles = rateTiles(r)
 	p.add(
@@ -45,8 +44,6 @@ func ratePage(r *search.RateReport, links linker) *answerPage {
 	)
 	return p
 }
-
-func isBottleneckLine(line string) bool { return strings.HasPrefix(line, "Bottleneck at ") }
 
 func rateTiles(r *search.RateReport) []tile {
 	var tiles []tile

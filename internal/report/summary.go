@@ -13,7 +13,7 @@ import (
 func summary(r *result.Result) []string {
 	var out []string
 	if r.Latency.Sojourn != nil {
-		out = append(out, strings.TrimSpace(sojournSentence(r)+" "+r.LatencyEndSentence()))
+		out = append(out, strings.TrimSpace(sojournSentence(r)+" "+strings.Join(r.LatencyEndClauses(), "; ")))
 	}
 	if s := retryCostSentence(r); s != "" {
 		out = append(out, s)

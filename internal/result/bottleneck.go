@@ -1,5 +1,7 @@
 package result
 
+import "strings"
+
 // Values of Bottleneck.Name.
 const (
 	BottleneckNone    = "none"
@@ -72,4 +74,10 @@ func (b *Bottleneck) String() string {
 		}
 	}
 	return text
+}
+
+// MainEvidence returns the first sentence of the evidence, which result.json stores as one text.
+func (b *Bottleneck) MainEvidence() string {
+	first, _, _ := strings.Cut(b.Evidence, ". ")
+	return first + "."
 }

@@ -84,6 +84,12 @@ func (s *Search) details() []string {
 	return lines
 }
 
+// DetailsWithoutBottleneck returns the details of a stored answer, except the line that repeats
+// RateReport.Bottleneck.
+func (s *Summary) DetailsWithoutBottleneck() []string {
+	return slices.DeleteFunc(slices.Clone(s.Details), func(line string) bool { return strings.HasPrefix(line, "Bottleneck at ") })
+}
+
 // Doubts returns sentences on why the system's limit may differ from the result.
 func (s *Search) Doubts() (lines []string) {
 	_, high := s.Answer()

@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"path/filepath"
 	"slices"
-	"strings"
 
 	"spillway/internal/profile"
 	"spillway/internal/result"
@@ -101,8 +100,7 @@ func limitFields(r *result.Result) []Field {
 		if u := r.Utilization; u != nil && u.Handlers != nil {
 			text += "; handlers were busy " + result.PercentText(*u.Handlers) + " of the time"
 		} else if u != nil && u.UnackedMean != nil {
-			buffer, _, _ := strings.Cut(b.Evidence, ". ") // its first sentence
-			text += ". " + buffer + "."
+			text += ". " + b.MainEvidence()
 		}
 		return []Field{{Label: "Limit", Text: text, Lines: 1}}
 	case len(b.Faults) > 0:

@@ -61,9 +61,11 @@ func loadText(r *result.Result, p *profile.Profile) string {
 		if planned := p.Load.Duration.Seconds(); math.Abs(planned-seconds) < 1 { // the phase ends with the last arrival
 			seconds = planned
 		}
-		if load = result.NumberText(*offered) + " msg/s for " + result.DurationText(seconds); r.Requests != nil {
-			load = strings.Replace(load, "msg", "requests", 1)
+		unit := "msg/s"
+		if r.Requests != nil {
+			unit = "requests/s"
 		}
+		load = result.NumberText(*offered) + " " + unit + " for " + result.DurationText(seconds)
 	}
 	if len(r.Profile) == 0 {
 		return load

@@ -60,8 +60,9 @@ func (s *summary) latencies() {
 		s.printf("  Due time: the scheduled send time. Acceptance: until the broker confirms, including republishes.\n")
 		s.printf("  Sojourn: end to end, until the message is done. Both exclude the warm-up.\n")
 	}
-	if end := s.r.LatencyEndSentence(); end != "" {
-		s.printf("  %s\n", strings.Replace(end, "; ", ";\n  ", 1))
+	clauses := s.r.LatencyEndClauses()
+	if clauses != nil {
+		s.printf("  %s\n", strings.Join(clauses, ";\n  "))
 	}
 }
 

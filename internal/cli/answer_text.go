@@ -5,10 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"path/filepath"
-	"slices"
-	"strings"
-	"unicode/utf8"
 
 	"spillway/internal/analysis/compare"
 	"spillway/internal/analysis/gate"
@@ -17,10 +13,8 @@ import (
 	"spillway/internal/analysis/series"
 	"spillway/internal/analysis/sweep"
 	"spillway/internal/input/textfile"
-	"spillway/internal/profile"
 	"spillway/internal/report"
 	"spillway/internal/report/terminal"
-	"spillway/internal/result"
 )
 
 // acceptNoise is the reason for repeating a command with compare.SetBusyMachine.
@@ -53,58 +47,9 @@ func (a *app) finishAnswer(ctx context.Context, dir string, answer any, text ans
 // printAnswer prints an answer on one screen, or in full.
 func (a *app) printAnswer(t answerText, verbose bool) error {
 	if verbose || t.screen == nil {
-		return errors.Join(t.full(a.stdout), t.writeLinks(a.stdout))
+		return errors.Join(t.full(a.stdout), terminal.Links(a.stdout, t.next, t.page))
 	}
-	return a.printScreen(t.withLinks(t.screen(a.columns())))
-}
-
-// Room for the commands on a screen and their reasons.
-const (
-	minCommandLines = 8  // they get more only if the screen is not full
-	commandColumns  = 70 // beside the labels
-	otherLinkLines  = 5  // a blank line, Details and Report, which may wrap
-)
-
-// withLinks adds the end of a screen. A command is never cut: if it does not fit, only the full form
-// has it.
-func (t answerText) withLinks(s terminal.Screen) terminal.Screen {
-	room := max(minCommandLines, terminal.ScreenLines-otherLinkLines-strings.Count(s.Text(commandColumns), "\n"))
-	details := "add --verbose"
-	if t.page != "" {
-		details = "spillway report " + profile.ShellPath(filepath.Dir(t.page))
-	}
-	links, label := []terminal.Field{{Label: "Details", Text: details}}, "Next"
-	for _, n := range t.next {
-		if n.Command == "" {
-			continue
-		}
-		why := terminal.Field{Label: label, Text: "# " + result.Capitalised(n.Why)}
-		if room -= 2 + utf8.RuneCountInString(n.Command)/commandColumns; room < 0 {
-			why.Text += ": see Details"
-			links = append(links, why)
-			break
-		}
-		links, label = append(links, why, terminal.Field{Text: n.Command}), ""
-	}
-	s.Links = slices.Concat(links, []terminal.Field{{Label: "Report", Text: t.page}})
-	return s
-}
-
-// writeLinks writes the end of an answer's full form.
-func (t answerText) writeLinks(w io.Writer) error {
-	var b strings.Builder
-	title := "\nNext\n"
-	for _, n := range t.next {
-		if n.Command != "" {
-			fmt.Fprintf(&b, "%s  # %s\n  %s\n", title, result.Plain(result.Capitalised(n.Why)), result.Plain(n.Command))
-			title = ""
-		}
-	}
-	if t.page != "" {
-		fmt.Fprintf(&b, "\nReport: %s\n", result.Plain(t.page))
-	}
-	_, err := io.WriteString(w, b.String())
-	return err
+	return a.printScreen(t.screen(a.columns()).WithLinks(t.next, t.page))
 }
 
 // savedText returns the full form of a saved answer. Errors wrap report.ErrNotAnswer.

@@ -1,0 +1,63 @@
+package terminal
+
+import (
+	"fmt"
+	"io"
+	"path/filepath"
+	"slices"
+	"strings"
+	"unicode/utf8"
+
+	"spillway/internal/analysis/series"
+	"spillway/internal/profile"
+	"spillway/internal/result"
+)
+
+// Room for the commands on a screen and their reasons.
+const (
+	minCommandLines = 8  // they get more only if the screen is not full
+	commandColumns  = 70 // beside the labels
+	otherLinkLines  = 5  // a blank line, Details and Report, which may wrap
+)
+
+// WithLinks adds the end of a screen: the next commands, and the path of report.html unless that is
+// "". A command is never cut: if it does not fit, only the full form has it.
+func (s Screen) WithLinks(next []series.Next, page string) Screen {
+	room := max(minCommandLines, ScreenLines-otherLinkLines-strings.Count(s.Text(commandColumns), "\n"))
+	details := "add --verbose"
+	if page != "" {
+		details = "spillway report " + profile.ShellPath(filepath.Dir(page))
+	}
+	links, label := []Field{{Label: "Details", Text: details}}, "Next"
+	for _, n := range next {
+		if n.Command == "" {
+			continue
+		}
+		why := Field{Label: label, Text: "# " + result.Capitalised(n.Why)}
+		if room -= 2 + utf8.RuneCountInString(n.Command)/commandColumns; room < 0 {
+			why.Text += ": see Details"
+			links = append(links, why)
+			break
+		}
+		links, label = append(links, why, Field{Text: n.Command}), ""
+	}
+	s.Links = slices.Concat(links, []Field{{Label: "Report", Text: page}})
+	return s
+}
+
+// Links writes the end of an answer's full form.
+func Links(w io.Writer, next []series.Next, page string) error {
+	var b strings.Builder
+	title := "\nNext\n"
+	for _, n := range next {
+		if n.Command != "" {
+			fmt.Fprintf(&b, "%s  # %s\n  %s\n", title, result.Plain(result.Capitalised(n.Why)), result.Plain(n.Command))
+			title = ""
+		}
+	}
+	if page != "" {
+		fmt.Fprintf(&b, "\nReport: %s\n", result.Plain(page))
+	}
+	_, err := io.WriteString(w, b.String())
+	return err
+}

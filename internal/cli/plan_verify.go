@@ -53,7 +53,8 @@ func (a *app) verify(ctx context.Context, f *planFlags, pl *planning) error {
 	if err != nil {
 		return withWriteError(runError(ctx, err), closeErr)
 	}
-	switch pl.run = res; {
+	pl.run = res
+	switch {
 	case res.BrokeGuarantee():
 		err = &exitError{result.ExitBroken, fmt.Errorf("the verification run broke a guarantee; see %s", dir)}
 	case res.InvalidOnlyByHost() && !f.json: // the answer has cause and remedy

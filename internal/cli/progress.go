@@ -171,7 +171,8 @@ func (a aboveStatus) Write(p []byte) (int, error) {
 		l.draw("")
 	}
 	n, err := a.to.Write(p)
-	if l.midLine = p[len(p)-1] != '\n'; l.text != "" && !l.midLine {
+	l.midLine = p[len(p)-1] != '\n'
+	if l.text != "" && !l.midLine {
 		l.draw(l.text)
 	}
 	return n, err

@@ -196,7 +196,8 @@ func suggestFurtherSearch(finished *search.Search, r rerun, f *searchFlags) []se
 	case unbounded:
 		why, r = "Test higher rates", r.set("load.rate="+plainNumber(finished.Clamp(2*low)))
 	case b != nil && len(b.Set) > 0:
-		if why, r = "Search again with the advised setting", r.set(b.Set...); f.goal == forRate {
+		why, r = "Search again with the advised setting", r.set(b.Set...)
+		if f.goal == forRate {
 			r = r.set("load.rate=" + plainNumber(high))
 		}
 	default:

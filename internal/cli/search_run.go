@@ -22,7 +22,8 @@ type earlyEnd struct {
 }
 
 func (s earlyEnd) attach(o *run.Options) {
-	if o.SkipDrain = s.skipDrain; s.objective == "" {
+	o.SkipDrain = s.skipDrain
+	if s.objective == "" {
 		return
 	}
 	o.Shorten = func(dir string) *result.Shortened {

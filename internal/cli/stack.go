@@ -77,7 +77,8 @@ func (a *app) stackSetup(ctx context.Context, source string, with []string) erro
 		return usageError(err)
 	}
 	o := stack.Options{Root: a.getenv("SPILLWAY_STACK_ROOT"), Source: stack.Source(source), Progress: a.stderr}
-	if o.Services = with; o.Root == "" { // a custom root needs only the servers of --with; the cache also gets the default ones
+	o.Services = with
+	if o.Root == "" { // a custom root needs only the servers of --with; the cache also gets the default ones
 		o.Services = slices.DeleteFunc(stack.AllServices(), func(s string) bool {
 			return !slices.Contains(with, s) && !slices.Contains(stack.DefaultServices(), s)
 		})

@@ -70,7 +70,8 @@ func byReason(checks []Check) (out []string) {
 	var reasons []string
 	names := map[string][]string{}
 	for _, c := range checks {
-		if names[c.Reason] = append(names[c.Reason], result.NameOf(c.Name)); len(names[c.Reason]) == 1 {
+		names[c.Reason] = append(names[c.Reason], result.NameOf(c.Name))
+		if len(names[c.Reason]) == 1 {
 			reasons = append(reasons, c.Reason)
 		}
 	}

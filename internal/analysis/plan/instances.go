@@ -42,7 +42,8 @@ func BuildInstances(req Request, p *profile.Profile, runs []Run) (*Plan, error) 
 	if err := ip.selectRuns(runs); err != nil {
 		return nil, err
 	}
-	if ip.findSharedLimit(); len(ip.plan.Instances) == 1 && ip.shared == nil {
+	ip.findSharedLimit()
+	if len(ip.plan.Instances) == 1 && ip.shared == nil {
 		ip.requestRun()
 		return ip.plan, nil
 	}
@@ -167,7 +168,8 @@ func (ip *instancePlanner) capacity(count int) float64 {
 		}
 		gain := (high.RatePerSecond - low.RatePerSecond) / float64(high.Count-low.Count)
 		if perInstance := high.RatePerSecond / float64(high.Count); count > high.Count {
-			if gain = min(gain, perInstance); !high.Saturated {
+			gain = min(gain, perInstance)
+			if !high.Saturated {
 				gain = perInstance
 			} else if gain < minMargin*perInstance { // so small a gain is within the noise between two runs
 				gain = 0
@@ -199,7 +201,8 @@ func (ip *instancePlanner) recommendedCount() (n int, reason string, enough bool
 		drain := ip.drainSeconds(ip.capacity(n))
 		return n, "as given with --set", drain != nil && len(missedDrain(drain, ip.req.Within)) == 0
 	}
-	if n = ip.p.Service.Count; ip.req.Backlog > 0 && ip.req.Within == 0 && ip.enough(n) {
+	n = ip.p.Service.Count
+	if ip.req.Backlog > 0 && ip.req.Within == 0 && ip.enough(n) {
 		return n, "as measured; use --within to size the instances for a drain time", true
 	}
 	for n = 1; n <= maximumOf("service.count"); n++ {

@@ -127,7 +127,8 @@ func (s *Series) probe(ctx context.Context, search *Search, value float64) error
 	if err != nil {
 		return err
 	}
-	if s.Results = append(s.Results, r); r.BrokeGuarantee() {
+	s.Results = append(s.Results, r)
+	if r.BrokeGuarantee() {
 		s.BrokenDir = filepath.Join(s.Dir, dir)
 		return fmt.Errorf("at %s %w: see %s", search.ValueText(value), ErrBroken, s.BrokenDir)
 	}

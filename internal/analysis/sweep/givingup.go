@@ -48,10 +48,12 @@ func (r *Row) countGivenUp(run *result.Result) {
 		return
 	}
 	n, known := givenUp(run)
-	if r.lossUnknown = r.lossUnknown || !known; r.GivenUp != nil {
+	r.lossUnknown = r.lossUnknown || !known
+	if r.GivenUp != nil {
 		n = max(n, *r.GivenUp)
 	}
-	if r.GivenUp = &n; n == 0 && r.lossUnknown {
+	r.GivenUp = &n
+	if n == 0 && r.lossUnknown {
 		r.GivenUp = nil
 	}
 }

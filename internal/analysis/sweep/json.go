@@ -71,7 +71,8 @@ type answer struct {
 func (r *Report) JSON(w io.Writer) error {
 	a := answer{Report: r}
 	var cell int
-	if a.Outcome, cell = r.Outcome(); a.Outcome == Recommended {
+	a.Outcome, cell = r.Outcome()
+	if a.Outcome == Recommended {
 		a.Recommended = map[string]string{}
 		for i, v := range r.Rows[cell].Cell {
 			if !IsCondition(r.Axes[i]) {

@@ -193,7 +193,8 @@ func (s *Series) final(ctx context.Context, report *Report) error {
 		if err != nil && !errors.Is(err, compare.ErrNoUsableRuns) { // not an error of the sweep: the final is then undecided
 			return err
 		}
-		if report.Decide(comparison); c.Final.Broken {
+		report.Decide(comparison)
+		if c.Final.Broken {
 			return nil
 		}
 		if report.withdraw(runs[compare.A], runs[compare.B]) {

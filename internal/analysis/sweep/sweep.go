@@ -208,7 +208,8 @@ type cellCounts map[string]int
 
 func (c cellCounts) swap(a, b Cell, axis int) {
 	for _, cell := range []Cell{a, b} {
-		if c[cell.Key()]--; c[cell.Key()] == 0 {
+		c[cell.Key()]--
+		if c[cell.Key()] == 0 {
 			delete(c, cell.Key())
 		}
 	}

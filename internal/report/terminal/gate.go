@@ -75,7 +75,8 @@ func gateReasons(r *gate.Report) (first string, fields []Field) {
 	if len(reasons) == 0 || utf8.RuneCountInString(result.Plain(reasons[0])) > maxClause {
 		return "", []Field{listField("Why", 3, reasons...)}
 	}
-	if first = reasons[0]; regressions > 0 && r.Status == gate.Fail {
+	first = reasons[0]
+	if regressions > 0 && r.Status == gate.Fail {
 		first += fmt.Sprintf(" (and %d more)", regressions)
 	}
 	return first, []Field{listField("Also", 3, reasons[1:]...)}

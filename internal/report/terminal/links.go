@@ -34,7 +34,8 @@ func (s Screen) WithLinks(next []series.Next, page string) Screen {
 			continue
 		}
 		why := Field{Label: label, Text: "# " + result.Capitalised(n.Why)}
-		if room -= 2 + utf8.RuneCountInString(n.Command)/commandColumns; room < 0 {
+		room -= 2 + utf8.RuneCountInString(n.Command)/commandColumns
+		if room < 0 {
 			why.Text += ": see Details"
 			links = append(links, why)
 			break

@@ -118,7 +118,8 @@ func nextCut(fields []Field, sizes []int) int {
 			cut = i
 		}
 		if sizes[i] == 1 {
-			if last = i; field.Lines == 0 {
+			last = i
+			if field.Lines == 0 {
 				optional = i
 			}
 		}

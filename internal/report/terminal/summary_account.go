@@ -12,7 +12,8 @@ import (
 // itself is a result.
 func (s *summary) account() {
 	m := &s.r.Messages
-	if s.requests(); s.r.EndsAtQueue() {
+	s.requests()
+	if s.r.EndsAtQueue() {
 		return
 	}
 	s.section("Message accounting             messages")

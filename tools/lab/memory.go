@@ -121,3 +121,11 @@ func offeredSoFar(dir string) (sum int) {
 	}
 	return sum
 }
+
+func leadMemory() benchmark {
+	return benchmark{
+		name:  "lead-memory",
+		sides: []side{leadSide("100000000x")},
+		rows:  []row{{label: "peak memory of a lead instance, 100 million messages", key: "lead MB", wanted: atMost, bound: 1000, noInterval: true, needRounds: 1}},
+	}
+}

@@ -5,7 +5,10 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"maps"
+	"net/http"
+	"net/http/httptest"
 	"regexp"
 	"slices"
 
@@ -161,4 +164,42 @@ func writeSpeed(measured records, replaceAll bool) error {
 		err = runs.Save(speedFile, measured)
 	}
 	return err
+}
+
+// leadSide returns a side that benchmarks the lead, the instance that coordinates a run on several
+// machines. benchtime is the number of messages, in the form of go test's -benchtime: "1000x".
+func leadSide(benchtime string) side {
+	return goBenchmark("lead", "./internal/run/instances", "Lead", benchtime)
+}
+
+func leadSpeed() benchmark {
+	return benchmark{
+		name:  "lead",
+		sides: []side{leadSide("5000000x")},
+		rows:  []row{{label: "CPU of a lead instance per message, at 500,000/s", key: "lead us/msg", wanted: atMost, bound: 2, digits: 2}},
+	}
+}
+
+// traceOverhead measures the CPU cost of tracing one message in 100, under the closed-loop load.
+func traceOverhead() benchmark {
+	return benchmark{
+		name:  "traces",
+		sides: []side{{"on", measureTraced}, spillwaySide("off", "closed", "load.duration=20s")},
+		rows: []row{
+			{label: "share of the CPU for traces of one message in 100", key: "on %", summary: mean, wanted: atMost, bound: 3, digits: 1},
+			{label: "CPU per message, traces on against off", key: "on us/msg", baseKey: "off us/msg", digits: 3},
+		},
+	}
+}
+
+// traceFuncs matches the functions that build and export traces. It includes the whole HTTP client,
+// since nothing else in a run sends much over HTTP.
+var traceFuncs = regexp.MustCompile(`^(spillway/internal/(observe/trace|observe/traceexport)|net/http\.\(\*(Transport|persistConn)\))\.`)
+
+// measureTraced runs the load with tracing on. This process receives the traces, so receiving them adds
+// nothing to the run's CPU time.
+func measureTraced(ctx context.Context) (round, error) {
+	receiver := httptest.NewServer(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) { _, _ = io.Copy(io.Discard, r.Body) }))
+	defer receiver.Close()
+	return measureProfiled(ctx, traceFuncs, "--otlp", receiver.URL)
 }

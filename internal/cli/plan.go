@@ -111,10 +111,10 @@ func (f *planFlags) register(cmd *cobra.Command, getenv func(string) string) {
 	durationVar(flags, &f.within, "within", 0, "target drain time for --backlog, such as 15m")
 	flags.BoolVar(&f.verify, "verify", false, "run the recommended settings and compare predicted with measured values")
 	durationVar(flags, &f.verifyFor, "verify-for", 0, "length of the --verify run, after any outage (default 30s, longer at low rates)")
-	useCommandVariable(flags, "plan", "out")
 	addVerboseFlag(cmd, &f.verbose)
 	addSetFlag(cmd, &f.sets)
 	f.registerShared(flags, getenv, "`directory` for answer.json, report.html and the --verify run (default results/plan-<id>)")
+	useCommandVariable(flags, "plan", "out")
 }
 
 // check requires --from, and rejects flags that --predict would ignore. Values from the environment

@@ -99,16 +99,25 @@ func (f *Finding) UnmarshalJSON(data []byte) error {
 		return err
 	}
 	*f = Finding(stored)
-	f.What, f.Fix, _ = strings.Cut(secret.Mask("", stored.What), "; ")
+	f.What, f.Fix = splitClauses(secret.Mask("", stored.What), "; ")
 	switch {
 	case IsDiagnosis(f.Code):
-		f.What, f.Why, _ = strings.Cut(f.What, ": ")
+		f.What, f.Why = splitClauses(f.What, ": ")
 	case f.Code == CodeWritesDiffer:
-		f.Fix, f.OrFix, _ = strings.Cut(f.Fix, "; ")
+		f.Fix, f.OrFix = splitClauses(f.Fix, "; ")
 	case strings.HasPrefix(f.Fix, "x-seq "):
 		f.Fix, f.Detail = "", f.Fix
 	}
 	return nil
+}
+
+// splitClauses splits a text at the first separator, unless a side would be empty.
+func splitClauses(text, separator string) (before, after string) {
+	before, after, _ = strings.Cut(text, separator)
+	if before == "" || after == "" {
+		return text, ""
+	}
+	return before, after
 }
 
 // Finding returns the first finding with a code, and whether there is one.

@@ -115,3 +115,65 @@ func TestCheckRun_namesTheSourcesOfEffects(t *testing.T) {
 		}
 	}
 }
+
+func TestCheckRun_producer(t *testing.T) {
+	t.Parallel()
+	violates := func(code string) func(*result.Result) {
+		return func(r *result.Result) { r.Findings = []result.Finding{{Severity: result.Error, Code: code}} }
+	}
+	for want, change := range map[string]func(*result.Result){
+		"":                                 func(*result.Result) {},
+		"events fail":                      violates(result.CodeOrderWithoutEvent),
+		"phantoms fail":                    violates(result.CodeEventWithoutOrder),
+		"acceptance fail":                  violates(result.CodeAcceptedWithoutOrder),
+		"event-ids fail":                   violates(result.CodeChangedEventID),
+		"events unknown":                   func(r *result.Result) { r.Requests.Pending = 1 },
+		"events unknown, phantoms unknown": func(r *result.Result) { r.Publish = result.Publish{} },
+		"events unknown, responses fail": func(r *result.Result) {
+			r.Requests.OrdersFrom, r.Requests.Accepted, r.Requests.Unknown = result.OrdersFromResponses, 8, 1
+		},
+		"event-ids unknown":        func(r *result.Result) { r.Requests.ChangedEventIDs = nil },
+		"event-ids not_applicable": func(r *result.Result) { r.Requests.Repeated = 0 },
+		"loss unknown":             func(r *result.Result) { r.Requests.Delivered = 1 },
+	} {
+		none := new(int64)
+		r := &result.Result{
+			Messages: result.Messages{Offered: 9}, Publish: result.Publish{OrdersWithoutEvent: none, EventsWithoutOrder: none},
+			Requests: &result.Requests{EndsAtQueue: true, Accepted: 9, Published: 9, Repeated: 1, AcceptedWithoutOrder: none, ChangedEventIDs: none},
+		}
+		change(r)
+		var got []string
+		for _, c := range CheckRun(r, &profile.Profile{Expect: profile.Expect{ConfirmedShortage: none}}) {
+			if c.Status != result.CheckPass {
+				got = append(got, c.Name+" "+string(c.Status))
+			}
+		}
+		if strings.Join(got, ", ") != want {
+			t.Errorf("got %q, want %q", got, want)
+		}
+	}
+}
+
+func TestCheckRun_sourcesOfEffects(t *testing.T) {
+	t.Parallel()
+	mails := func(fewest, most int) []result.Effects {
+		return []result.Effects{{Source: profile.SourceMail, Total: 90, Fewest: fewest, Most: most}}
+	}
+	for _, row := range []struct {
+		service             result.UserService
+		duplicates, effects string
+	}{
+		{result.UserService{Effects: mails(1, 1)}, "pass no second effect in the mails", "pass no effect is missing in the mails"},
+		{result.UserService{Effects: mails(1, 2)}, "unknown a message had 1 to 2 effects", "unknown a message had 1 to 2 effects"},
+		{result.UserService{Effects: mails(0, 1)}, "pass", "unknown a message had 0 to 1 effects"},
+		{result.UserService{Commits: &result.Commits{Compared: true, Tables: []string{"a", "b"}}}, "pass no second effect in a, b", "pass no effect is missing in a, b"},
+	} {
+		r, p := serviceRun()
+		r.Service, p.Service.Done = &row.service, profile.Done{}
+		for name, want := range map[string]string{result.CheckDuplicates: row.duplicates, result.CheckEffects: row.effects} {
+			if c := CheckRun(r, p).Named(name); !strings.HasPrefix(string(c.Status)+" "+c.Evidence, want) {
+				t.Errorf("%+v, want %q", c, want)
+			}
+		}
+	}
+}

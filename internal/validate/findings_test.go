@@ -9,11 +9,11 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
-	"regexp"
 	"slices"
 	"strings"
 	"testing"
 
+	"spillway/internal/result"
 	"spillway/internal/testutil/must"
 )
 
@@ -81,26 +81,33 @@ type emission struct {
 	severity   string // "" if it is decided elsewhere
 }
 
-// severityOf maps the methods of verdict.Findings to the severity that they record.
+// severityOf maps the methods of validate.Findings to the severity that they record.
 var severityOf = map[string]string{
 	"Broken": "error", "Invalid": "error", "HostIssue": "error", "Missed": "error", "Cause": "error",
-	"Warn": "warning", "Info": "info",
+	"Warn": "warning", "WarnOf": "warning", "Info": "info",
 }
 
-var codeLiteral = regexp.MustCompile(`^"([a-z][a-z0-9-]*)"$`)
-
-// emissions finds the finding codes in the non-test sources under internal.
+// emissions finds the finding codes in the non-test sources under internal, apart from their table.
 func emissions(t *testing.T) (all []emission) {
 	t.Helper()
 	files := parseSources(t)
-	constants := codeConstants(files)
+	constants := codeConstants(files["result/codes.go"])
 	for name, file := range files {
 		ast.Inspect(file, func(n ast.Node) bool {
-			candidates, severity := codeExprs(name, n)
-			for _, expr := range candidates {
-				if code := codeOf(expr, constants); code != "" {
-					all = append(all, emission{"internal/" + name, code, severity})
+			switch n := n.(type) {
+			case *ast.SelectorExpr:
+				if code := constants[n.Sel.Name]; code != "" {
+					all = append(all, emission{name, code, ""})
+				}
+			case *ast.CallExpr:
+				severity := severityOf[nameOf(n.Fun)]
+				if severity == "" || len(n.Args) < 2 {
 					break
+				}
+				if literal, ok := n.Args[0].(*ast.BasicLit); ok {
+					t.Errorf("%s emits the finding %s; use a constant of result/codes.go", name, literal.Value)
+				} else if code := constants[nameOf(n.Args[0])]; code != "" {
+					all = append(all, emission{name, code, severity})
 				}
 			}
 			return true
@@ -109,54 +116,48 @@ func emissions(t *testing.T) (all []emission) {
 	return all
 }
 
-// codeExprs returns the expressions of a node that may be the code of an emitted finding.
-func codeExprs(file string, n ast.Node) (candidates []ast.Expr, severity string) {
-	switch n := n.(type) {
-	case *ast.CallExpr:
-		name := nameOf(n.Fun)
-		if severity, ok := severityOf[name]; ok && len(n.Args) > 1 {
-			return n.Args[:1], severity
+func TestCodes_haveTheKindOfTheirSection(t *testing.T) {
+	t.Parallel()
+	for i, kinds := range [][]result.Kind{
+		{result.KindViolation}, {result.KindMiss}, {result.KindInvalidity}, {result.KindOwnLimit, result.KindInterference},
+		{result.KindDiagnosis}, {result.KindObservation}, {result.KindRemark},
+	} {
+		var inTable, inPage []string
+		for _, kind := range kinds {
+			inTable = append(inTable, result.Codes[kind]...)
 		}
-		// Callbacks through which the parts of a run report findings.
-		if _, local := n.Fun.(*ast.Ident); local && (name == "found" || name == "add" || name == "addFinding") && (strings.HasPrefix(file, "run/") || strings.HasPrefix(file, "traffic/") || strings.HasPrefix(file, "observe/host/")) {
-			return n.Args, ""
+		for _, e := range catalogue[i].entries {
+			inPage = append(inPage, e.code)
 		}
-	case *ast.KeyValueExpr: // of a result.Finding literal
-		if nameOf(n.Key) == "Code" {
-			return []ast.Expr{n.Value}, ""
-		}
-	case *ast.ReturnStmt: // of guaranteeCode
-		if file == "run/judge.go" {
-			return n.Results, ""
-		}
-	case *ast.SelectorExpr: // in the tables of diagnoses
-		if strings.HasPrefix(file, "validate/diagnosis/") || strings.HasPrefix(file, "traffic/requests/") {
-			return []ast.Expr{n}, ""
+		slices.Sort(inTable)
+		slices.Sort(inPage)
+		if !slices.Equal(inTable, inPage) {
+			t.Errorf("%s: result.Codes has %v, and the catalogue %v", catalogue[i].title, inTable, inPage)
 		}
 	}
-	return nil, ""
 }
 
-// codeOf returns the code that a string literal or a constant stands for, or "".
-func codeOf(expr ast.Expr, constants map[string]string) string {
-	if literal, ok := expr.(*ast.BasicLit); ok {
-		if match := codeLiteral.FindStringSubmatch(literal.Value); match != nil {
-			return match[1]
-		}
-	}
-	return constants[nameOf(expr)]
-}
-
-// codeConstants returns the values of the constants whose names start with Code.
-func codeConstants(files map[string]*ast.File) map[string]string {
-	constants := map[string]string{}
-	for _, file := range files {
-		ast.Inspect(file, func(n ast.Node) bool {
-			if spec, ok := n.(*ast.ValueSpec); ok && len(spec.Values) == 1 && strings.HasPrefix(spec.Names[0].Name, "Code") {
-				constants[spec.Names[0].Name] = codeOf(spec.Values[0], nil)
+// The linter keeps sockets, locks and the clock out of validate, but has no rule for a statement.
+func TestValidate_startsNoGoroutine(t *testing.T) {
+	t.Parallel()
+	for name, file := range parseSources(t) {
+		for n := range ast.Preorder(file) {
+			if _, ok := n.(*ast.GoStmt); ok && strings.HasPrefix(name, "validate/") {
+				t.Errorf("%s starts a goroutine", name)
 			}
-			return true
-		})
+		}
+	}
+}
+
+// codeConstants returns the values of the string constants of a file.
+func codeConstants(file *ast.File) map[string]string {
+	constants := map[string]string{}
+	for n := range ast.Preorder(file) {
+		if spec, ok := n.(*ast.ValueSpec); ok && len(spec.Values) == 1 {
+			if literal, ok := spec.Values[0].(*ast.BasicLit); ok {
+				constants[spec.Names[0].Name] = strings.Trim(literal.Value, `"`)
+			}
+		}
 	}
 	return constants
 }

@@ -8,6 +8,7 @@ import (
 	"spillway/internal/profile"
 	"spillway/internal/result"
 	"spillway/internal/testutil/must"
+	"spillway/internal/validate/account"
 )
 
 func TestUnexplainedParked(t *testing.T) {
@@ -36,6 +37,39 @@ func TestUnexplainedParked(t *testing.T) {
 		c := CheckRun(&result.Result{Messages: *m}, p).Named(result.CheckParking)
 		if failed := c.Status == result.CheckFail; failed != (row.want > 0) || failed && !strings.HasPrefix(c.Evidence, fmt.Sprint(row.want, " valid")) {
 			t.Errorf("%s: %+v, want %d unexplained", name, c, row.want)
+		}
+	}
+}
+
+func TestPoison(t *testing.T) {
+	t.Parallel()
+	kindOf := func(seq int64) string { return map[int64]string{1: "bad-json"}[seq] }
+	for name, row := range map[string]struct {
+		parked, countsEffects bool
+		want                  result.CheckStatus
+	}{
+		"parked":                   {true, false, result.CheckPass},
+		"applied":                  {false, true, result.CheckFail},
+		"only recorded as handled": {false, false, result.CheckUnknown},
+	} {
+		res, p := serviceRun()
+		res.Messages.ParkedByReason = map[string]int64{}
+		if !row.countsEffects {
+			p.Service.Done.Effects, res.Messages.WithoutEffect = "", nil
+		}
+		truth := account.NewTruth(2)
+		truth.Effects(0, 1, 0)
+		if row.parked {
+			truth.Stored(1, account.InParking)
+		} else {
+			truth.Effects(1, 1, 0)
+		}
+		var f Findings
+		f.Poison(kindOf, truth, &account.Account{Offered: 2}, res, p)
+		f.Conclude(res, p, false, false)
+		c := res.Checks.Named(result.CheckPoison)
+		if c.Status != row.want || (res.Verdict == result.Fail) != (row.want == result.CheckFail) || (res.Messages.ParkedByReason["bad-json"] == 1) != row.parked {
+			t.Errorf("%s: %s with %+v and the reasons %v", name, res.Verdict, c, res.Messages.ParkedByReason)
 		}
 	}
 }

@@ -47,3 +47,35 @@ func TestNeverAcked(t *testing.T) {
 		}
 	}
 }
+
+func TestDoubtUnfinished(t *testing.T) {
+	t.Parallel()
+	for drain, doubted := range map[*result.Drain]bool{nil: false, {Completed: true}: false, {IdleSeconds: 1}: false, {IdleSeconds: 0.9}: true} {
+		truth := account.NewTruth(1)
+		DoubtUnfinished(drain, truth)
+		if truth.Complete() == doubted {
+			t.Errorf("%+v: want doubted = %t", drain, doubted)
+		}
+	}
+}
+
+func TestSetupIsSuspect(t *testing.T) {
+	t.Parallel()
+	for name, row := range map[string]struct {
+		profile            profile.Profile
+		confirmed, applied int64
+		want               bool
+	}{
+		"nothing took effect":   {confirmed: 9, want: true},
+		"one message did":       {confirmed: 9, applied: 1},
+		"nothing was confirmed": {},
+		"there was a fault":     {profile: profile.Profile{Faults: []profile.Fault{{}}}, confirmed: 9},
+		"all were invalid":      {profile: profile.Profile{Load: profile.Load{Bad: []profile.Bad{{Share: 0.5}, {Share: 0.5}}}}, confirmed: 9},
+	} {
+		truth := account.NewTruth(9)
+		truth.Effects(0, row.applied, 0)
+		if got := SetupIsSuspect(&row.profile, row.confirmed, truth); got != row.want {
+			t.Errorf("%s: %t", name, got)
+		}
+	}
+}

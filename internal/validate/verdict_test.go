@@ -91,7 +91,7 @@ func TestExpectations_nameQueues(t *testing.T) {
 	res := result.Result{Messages: result.Messages{QueuedAtEnd: 3, Queues: []result.QueueAtEnd{{Name: "orders", Role: result.RoleWork, Messages: 3}}}}
 	f.Check(&res, &profile.Profile{Expect: profile.Expect{Queued: new(int64)}})
 	f.AddDetail(result.CodeExpectation, "!")
-	if got, want := f.All()[0].Message(), "queued_at_end is 3, expected at most 0; 3 in orders (work)!"; got != want {
+	if got, want := f.All()[0].Message(), "queued_at_end is 3, expected at most 0; 3 in orders (work); !"; got != want {
 		t.Errorf("got %q, want %q", got, want)
 	}
 }

@@ -20,7 +20,7 @@ var _ admin.Owner = (*namespace)(nil)
 func (o *Options) usesDefaultVhost() bool { return o.Dedicated && !o.NamedVhost }
 
 // reset makes a dedicated broker like a new one. A run does this before it starts, and not when it
-// ends, because the calm runs of a drill start before the drill has ended.
+// ends, because the reference runs of a drill start before the drill has ended.
 func (ns *namespace) reset(ctx context.Context) error {
 	vhosts, err := ns.ListVhosts(ctx, "")
 	if err != nil {

@@ -45,13 +45,14 @@ func TestNames_find(t *testing.T) {
 	}
 }
 
-// run plays a service on a database with one counter.
+// run plays a service on a database with a counter, accounts and vouchers.
 type run struct {
 	log     *Log
 	tally   *Tally
 	tx      *Transaction
 	counter int64
-	seq     int64 // of the message in hand
+	debited map[string]int64 // by account
+	seq     int64            // of the message in hand
 	content int64
 }
 
@@ -71,6 +72,23 @@ func (r *run) set(n int64) *run {
 
 func (r *run) add() *run { return r.set(r.counter + 1 + r.content) }
 
+// debit takes an amount from one of several accounts.
+func (r *run) debit(id string, amount int64) *run {
+	row := func() []decoding.Column {
+		return []decoding.Column{{Name: "id", Type: "text", Value: id}, {Name: "balance", Type: "numeric", Value: fmt.Sprint(1000-r.debited[id], ".50")}}
+	}
+	old := row()
+	r.debited[id] += amount
+	r.tx.Add(&decoding.Change{Table: "accounts", Op: decoding.Update, WholeOld: true, Old: old, New: row()})
+	return r
+}
+
+// takeVoucher deletes a row that names no message.
+func (r *run) takeVoucher() *run {
+	r.tx.Add(&decoding.Change{Table: "vouchers", Op: decoding.Delete, WholeOld: true, Old: []decoding.Column{{Name: "kind", Type: "text", Value: "gift"}}})
+	return r
+}
+
 func (r *run) commit() *run {
 	r.tally.Add(r.tx, time.Time{}, r.log.Add(r.tx, time.Time{}))
 	r.tx.Reset()
@@ -80,7 +98,7 @@ func (r *run) commit() *run {
 // play handles each message, and message 2 with odd, if that is not nil.
 func play(rules *writes.Rules, reversed int64, handle, odd func(*run), unfinished int64) *writes.Tally {
 	names := namesOfRun(reversed)
-	r := &run{log: NewLog(rules), tally: NewTally(rules, names), tx: NewTransaction(names, true)}
+	r := &run{log: NewLog(rules), tally: NewTally(rules, names), tx: NewTransaction(names, true), debited: map[string]int64{}}
 	for r.seq = range int64(messageCount) {
 		if r.content = names.content(r.seq); r.seq == 2 && odd != nil {
 			odd(r)
@@ -98,6 +116,8 @@ func TestCompare(t *testing.T) {
 	twoCommits := func(r *run) { r.insert("inbox").commit().add().commit() }
 	audited := func(r *run) { r.insert("audit").commit().insert("inbox").add().commit() }
 	overwrites := func(r *run) { r.insert("inbox").set(r.content*r.content + 1).commit() }
+	pays := func(r *run) { r.insert("inbox").debit("a", 5).debit("b", 1+r.content).takeVoucher().commit() }
+	payment := writes.Rules{Effects: []string{"accounts.balance", "vouchers"}}
 	nothing := func(*run) {}
 	counter := writes.Rules{Effects: []string{"stock.reserved"}}
 	for name, c := range map[string]struct {
@@ -116,6 +136,12 @@ func TestCompare(t *testing.T) {
 		"audited twice":            {counter, audited, func(r *run) { r.insert("audit").commit(); audited(r) }, false, "audit unlisted [2]"},
 		"audited twice, ignored":   {writes.Rules{Ignore: []string{"audit"}}, audited, func(r *run) { r.insert("audit").commit(); audited(r) }, false, ""},
 		"depends on the order":     {counter, overwrites, func(r *run) { r.insert("inbox").set(50).set(60).commit() }, false, "stock.reserved unstable [2 3]"},
+		"debits and a delete":      {payment, pays, pays, false, ""},
+		"debited twice":            {payment, pays, func(r *run) { pays(r.debit("a", 5)) }, false, "accounts.balance duplicate [2]"},
+		"debited again later":      {payment, pays, func(r *run) { pays(r); r.debit("b", 3).commit() }, false, "accounts.balance duplicate []"},
+		"second row not debited":   {payment, pays, func(r *run) { r.insert("inbox").debit("a", 5).takeVoucher().commit() }, false, "accounts.balance missing [2]"},
+		"deleted twice":            {payment, pays, func(r *run) { pays(r.takeVoucher()) }, false, "vouchers duplicate [2]"},
+		"not deleted":              {payment, pays, func(r *run) { r.insert("inbox").debit("a", 5).debit("b", 3).commit() }, false, "vouchers missing [2]"},
 		"writes nothing":           {writes.Rules{}, nothing, nothing, false, "unknown"},
 		"misspelt effect":          {writes.Rules{Effects: []string{"stocks"}}, sound, sound, false, "unknown"},
 	} {

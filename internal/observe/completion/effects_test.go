@@ -100,6 +100,7 @@ func (r *effectsRun) audit(ctx context.Context) string {
 	return strings.Join(facts, ", ")
 }
 
+// The rules have their test in package effects. This one checks that the evidence reaches them.
 func TestEffects_audit(t *testing.T) {
 	t.Parallel()
 	errRead := errors.New("failed")
@@ -107,25 +108,15 @@ func TestEffects_audit(t *testing.T) {
 		effectsRun
 		want string
 	}{
-		"two different mails each":      {effectsRun{mails: "ab ab ab", inbox: true}, ""},
 		"an identical one":              {effectsRun{mails: "a a aa", inbox: true}, "1 doubled, not-idempotent"},
-		"a different one":               {effectsRun{mails: "a a ab", inbox: true}, "doubtful"},
-		"one more than each has":        {effectsRun{mails: "a a ab", inbox: true, perMessage: 1}, "1 doubled, not-idempotent"},
-		"one in place of another":       {effectsRun{mails: "ab ab aa", inbox: true, perMessage: 2}, "1 doubled, not-idempotent"},
-		"identical ones by design":      {effectsRun{mails: "aa aa aa", inbox: true, perMessage: 2}, ""},
-		"none, which may be meant":      {effectsRun{mails: "a a -", inbox: true}, "1 without"},
-		"one of two is missing":         {effectsRun{mails: "ab ab a", inbox: true, perMessage: 2}, "1 missing, claimed-without-effect"},
 		"none, which is allowed":        {effectsRun{mails: "a a -", inbox: true, perMessage: 1, without: new(int64(1))}, "1 without"},
 		"a retry may send it yet":       {effectsRun{mails: "a a -", inbox: true, perMessage: 1, queued: true}, ""},
 		"an invalid message needs none": {effectsRun{mails: "a a -", inbox: true, perMessage: 1, bad: true}, "1 without"},
 		"it may have been missed":       {effectsRun{mails: "a a -", inbox: true, perMessage: 1, doubt: "huge"}, "1 without, 1 unaudited"},
 		"the source failed":             {effectsRun{mails: "a a -", inbox: true, perMessage: 1, err: errRead}, "1 unaudited, doubtful"},
-
-		"no trace, which may be meant": {effectsRun{mails: "a a -"}, "1 unaudited"},
-		"no trace, which is allowed":   {effectsRun{mails: "a a -", without: new(int64(1))}, "1 without"},
-		"no trace of a due mail":       {effectsRun{mails: "a a -", perMessage: 1}, "1 lost"},
-		"no trace, with a doubt":       {effectsRun{mails: "a a -", perMessage: 1, doubt: "huge"}, "1 unaudited"},
-		"no trace in a failed source":  {effectsRun{mails: "a a -", perMessage: 1, err: errRead}, "1 unaudited, doubtful"},
+		"no trace, which is allowed":    {effectsRun{mails: "a a -", without: new(int64(1))}, "1 without"},
+		"no trace of a due mail":        {effectsRun{mails: "a a -", perMessage: 1}, "1 lost"},
+		"no trace in a failed source":   {effectsRun{mails: "a a -", perMessage: 1, err: errRead}, "1 unaudited, doubtful"},
 	} {
 		if got := row.audit(t.Context()); got != row.want {
 			t.Errorf("%s: %q, want %q", name, got, row.want)

@@ -1,6 +1,8 @@
 package requests
 
 import (
+	"context"
+	"net"
 	"net/http"
 	"net/http/httptest"
 	"strconv"
@@ -80,7 +82,10 @@ func TestClient_endlessAndSilentResponses(t *testing.T) {
 	released := make(chan struct{})
 	defer close(released)
 	c, server = serve(t, "POST", 50*time.Millisecond, func(http.ResponseWriter, *http.Request) { <-released })
-	if got := send(t, c, server.URL, "{}"); got.status != statusTimeout && got.status != statusRefused { // on a busy machine, the dial can time out
+	conn := must.Get(net.Dial("tcp", server.Listener.Addr().String()))(t) // beforehand, so that only the response can time out
+	defer conn.Close()
+	c.transport.DialContext = func(context.Context, string, string) (net.Conn, error) { return conn, nil }
+	if got := send(t, c, server.URL, "{}"); got.status != statusTimeout || got.class != orders.Unknown {
 		t.Errorf("silence gives %+v", got)
 	}
 }

@@ -232,7 +232,7 @@ func (a *app) printPlan(ctx context.Context, f *planFlags, pl *planning) error {
 	return errors.Join(saveErr, a.printAnswer(text, f.verbose))
 }
 
-// planText returns the forms of a plan. See plan.Plan.Screen for run.
+// planText returns the forms of a plan. See terminal.PlanScreen for run.
 func planText(p *plan.Plan, run *result.Result) answerText {
 	return answerText{
 		screen: func(columns int) terminal.Screen { return terminal.PlanScreen(p, run, columns) },

@@ -1,4 +1,4 @@
-// Package drill runs and reports drills: runs that inject a fault, and whose profile holds the
+// Package drill runs drills: runs that inject a fault, and whose profile holds the
 // conditions for passing. It also generates random drills, derives drills from the profile of a
 // user's service, and judges those. A Series executes drills through a Runner; the package itself
 // connects to no server.

@@ -1,6 +1,7 @@
-// Package report renders results as a self-contained HTML page, a Markdown comment for a pull
-// request, or CSV. It only reads the directories of finished runs. It neither runs nor judges them:
-// every statement about a run comes from its result.json.
+// Package report renders runs, drills and the answers of the analyses as self-contained HTML pages,
+// Markdown, CSV, JUnit XML and Go benchmarks. Package terminal has their text, and package table the
+// rows that both show. None of them runs or judges anything: every statement about a run comes from
+// its result.json.
 //
 // All strings in a result are untrusted: names, labels and error texts come from profiles, brokers
 // and command lines. HTML is written only by html/template, and the page's Content-Security-Policy

@@ -59,8 +59,8 @@ const (
 	bestShade = 0
 )
 
-// shadeOf returns how dark a cell is in the map of the k-th objective: from 0 (BestShade) to 4,
-// or NoShade. cell is an index in r.Rows.
+// shadeOf returns how dark a cell is in the map of the k-th objective: from 0 (bestShade) to 4,
+// or noShade. cell is an index in r.Rows.
 func shadeOf(r *sweep.Report, cell, k int) int {
 	row := &r.Rows[cell]
 	switch {

@@ -1,4 +1,4 @@
-// Package result defines the output of a run: result.json, series.csv and the terminal summary. It
+// Package result defines the output of a run: result.json and series.csv. It
 // reads and writes the files, looks up numbers by path, and evaluates thresholds. It measures
 // nothing: package run fills in a Result, and report, compare and gate read it.
 //

@@ -105,7 +105,7 @@ func (r *Result) CountsValid() bool {
 
 // reason returns the headline of the error that decided the verdict, and the number of further
 // errors. In a failed run, a diagnosis replaces the error that it explains. The result is "" for a
-// pass, and if accountSentence already gives the reason.
+// pass, and if AccountSentence already gives the reason.
 func (r *Result) reason() string {
 	var errs, diagnoses []Finding
 	for _, f := range r.Findings {
@@ -137,7 +137,7 @@ func andMore(n int) string {
 	return " (and " + CountText(int64(n)) + " more)"
 }
 
-// accountShows reports whether accountSentence already covers the finding with this code.
+// accountShows reports whether AccountSentence already covers the finding with this code.
 func (r *Result) accountShows(code string) bool {
 	m := &r.Messages
 	return map[string]int64{CodeLost: m.Lost, CodeDuplicateEffects: m.DuplicateEffects, CodeMissingEffects: m.MissingEffects}[code] > 0

@@ -120,7 +120,7 @@ func numberAt(r *result.Result, path string) *float64 {
 	return nil
 }
 
-// RangeText formats a range from reportedRange.
+// RangeText formats a range from ReportedRange.
 func RangeText(from, to float64, show func(float64) string) string {
 	low := show(from)
 	if math.IsInf(to, 1) {

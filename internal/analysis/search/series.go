@@ -28,10 +28,11 @@ type Series struct {
 	Run func(ctx context.Context, job Job) (*result.Result, *result.Series, error)
 	series.Reporter
 
-	BrokenDir string // directory of the run that broke a guarantee; set by Series.Go
-
+	// Set by Series.Go.
+	BrokenDir string           // directory of the run that broke a guarantee
 	Results   []*result.Result // of all runs so far
 	Stopped   string           // why Go ended early, or ""
+
 	overheads series.Overheads // of the runs that broke no guarantee
 }
 

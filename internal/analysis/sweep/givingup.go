@@ -112,7 +112,7 @@ func (r *Report) mostGivenUp() []int64 {
 	return most
 }
 
-// maxCellsNamed limits the cells in givingUpText. The table marks all of them.
+// maxCellsNamed limits the cells in GivingUpText. The table marks all of them.
 const maxCellsNamed = 4
 
 // GivingUpText names the cells that gave up, or returns "" if there are none.

@@ -13,7 +13,7 @@ import (
 // ErrNotReport is returned by Read for JSON whose parts do not fit together.
 var ErrNotReport = errors.New("not the report of a sweep")
 
-// Read decodes what Report.JSON wrote, as far as Report.Text needs it. It returns ErrNotReport or
+// Read decodes what Report.JSON wrote, as far as its full text needs it. It returns ErrNotReport or
 // an error of the decoder.
 func Read(data []byte) (*Report, error) {
 	r := &Report{uncounted: !bytes.Contains(data, []byte(`"given_up"`))}

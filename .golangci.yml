@@ -101,6 +101,10 @@ linters:
           msg: print to the writer that was passed in
         - pattern: ^csv\.NewWriter$
           msg: use textfile.NewTableWriter, so that a spreadsheet evaluates no text
+        - pattern: ^time\.(Now|Since|Until|After|AfterFunc|Tick|NewTimer|NewTicker)$
+          msg: validate has no clock; put the time into the evidence
+        - pattern: ^validate\.Findings\.(Broken|HostIssue|Missed|Cause)$
+          msg: only validate judges; pass it the evidence
 
     gocritic:
       enabled-tags: [diagnostic, performance]
@@ -186,16 +190,41 @@ linters:
           files:
             - "**/*.go"
             - "!**/cmd/**"
-            - "!**/internal/{cli,experiment,stack}/**"
+            - "!**/internal/{cli,drill/crosscheck,fault/injector,run,stack,target}/**"
             - "!**/{brokertest,jetstreamtest}/**"
             - "!**/tools/lab/**"
             - "!$test"
           deny:
-            - { pkg: spillway/internal/run, desc: take a run function or a result }
+            - { pkg: spillway/internal/run$, desc: take a run function or a result }
+            - { pkg: spillway/internal/target, desc: take what is needed as a parameter }
             - { pkg: spillway/internal/stack, desc: take server addresses }
+        validate-is-pure: # no socket, file, lock or context; forbidigo keeps the clock out
+          list-mode: strict
+          files: ["**/internal/validate/**", "!$test"]
+          allow:
+            - cmp$
+            - errors$
+            - fmt$
+            - iter$
+            - maps$
+            - math$
+            - math/bits$
+            - regexp$
+            - slices$
+            - strconv$
+            - strings$
+            - time$
+            - spillway/internal/broker$
+            - spillway/internal/broker/rabbit/frame$
+            - spillway/internal/event$
+            - spillway/internal/profile$
+            - spillway/internal/result$
+            - spillway/internal/sys/sparse$
+            - spillway/internal/validate
+            - spillway/workers/retry$
         analysis-reads-results: # and never touches a server
           list-mode: strict
-          files: ["**/internal/analysis/**", "!$test"]
+          files: ["**/internal/analysis/**", "!**/*test/*.go", "!$test"]
           allow:
             - $gostd
             - github.com/HdrHistogram/hdrhistogram-go$
@@ -207,16 +236,20 @@ linters:
             - spillway/internal/observe/storm$
             - spillway/internal/profile$
             - spillway/internal/result$
+            - spillway/internal/result/stored$
             - spillway/internal/profile/settings$
             - spillway/loadgen/arrival$
             - spillway/workers/
-        measure-only-observes:
+        observe-only-records:
           list-mode: lax
           files: ["**/internal/observe/**", "!$test"]
+          allow: [spillway/internal/report/live$, spillway/loadgen/arrival$] # the monitor feeds the live page, with the offered rate
           deny:
             - { pkg: spillway/internal/analysis, desc: higher layer }
-            - { pkg: spillway/internal/ui, desc: higher layer }
+            - { pkg: spillway/internal/drill, desc: higher layer }
+            - { pkg: spillway/internal/report, desc: higher layer }
             - { pkg: spillway/internal/fault, desc: observers do not change a run }
+            - { pkg: spillway/internal/traffic, desc: observers receive events }
             - { pkg: spillway/loadgen, desc: observers receive events }
             - { pkg: spillway/workers$, desc: observers receive events }
         auditor-is-independent: # it shares no code with the ledger or the drivers
@@ -224,6 +257,7 @@ linters:
           files: ["**/internal/drill/auditor/**", "!$test"]
           deny:
             - { pkg: spillway/internal/observe, desc: the auditor keeps its own account }
+            - { pkg: spillway/internal/validate, desc: the auditor keeps its own account }
             - { pkg: spillway/internal/broker/, desc: the auditor uses the client libraries directly }
             - { pkg: spillway/internal/postgres, desc: the auditor uses the client libraries directly }
             - { pkg: spillway/internal/envelope, desc: the auditor decodes messages itself }
@@ -237,13 +271,15 @@ linters:
           deny: [{ pkg: spillway/loadgen, desc: producer and workers meet only at the broker }]
         lower-layers: # they know nothing of measurement, analysis or the two sides of a run
           list-mode: lax
-          files: ["**/internal/{broker,envelope,event,input,postgres,profile,result,stack,sys}/**", "!$test"]
+          files: ["**/internal/{broker,envelope,event,input,postgres,profile,result,stack,sys}/**", "!**/internal/{profile/settings,result/stored}/**", "!$test"]
           deny:
             - { pkg: spillway/internal/analysis, desc: higher layer }
             - { pkg: spillway/internal/fault, desc: higher layer }
             - { pkg: spillway/internal/observe, desc: higher layer }
             - { pkg: spillway/internal/profile/settings, desc: higher layer }
-            - { pkg: spillway/internal/ui, desc: higher layer }
+            - { pkg: spillway/internal/report, desc: higher layer }
+            - { pkg: spillway/internal/traffic, desc: higher layer }
+            - { pkg: spillway/internal/validate, desc: higher layer }
             - { pkg: spillway/loadgen, desc: higher layer }
             - { pkg: spillway/workers, desc: higher layer }
         drivers-are-opened-in-one-place:
@@ -260,7 +296,7 @@ linters:
           files:
             - "**/*.go"
             - "!**/internal/broker/{jetstream,kafka,rabbit,sqs}/**"
-            - "!**/internal/{stack,measure/auditor}/**"
+            - "!**/internal/{stack,drill/auditor}/**"
             - "!**/examples/**"
             - "!$test"
           deny:
@@ -271,7 +307,7 @@ linters:
         standard-library-only:
           list-mode: strict
           files:
-            - "**/internal/{analysis/plan/queueing,broker/rabbit/frame,broker/topology,envelope,input/secret,measure/sparse}/*.go"
+            - "**/internal/{analysis/plan/queueing,broker/rabbit/frame,broker/topology,envelope,input/secret,sys/sparse}/*.go"
             - "**/loadgen/random/*.go"
             - "**/workers/{breaker,retry,scale}/*.go"
             - "**/tools/lab/tap/*.go" # the independent observer of make calibrate
@@ -281,9 +317,9 @@ linters:
           list-mode: lax
           files:
             - "**/internal/analysis/**"
-            - "**/internal/{broker/topology,experiment/drill,input/textfile,measure/ledger/worlds,measure/sparse,postgres/migration}/*.go"
+            - "**/internal/{broker/topology,drill,input/textfile,observe/ledger/simulation,sys/sparse,postgres/migration}/*.go"
             - "**/loadgen/{arrival,captured,random,template}/*.go"
-            - "**/tools/lab/{growth,known}/*.go"
+            - "**/tools/lab/{growth,simulated}/*.go"
             - "**/workers/breaker/*.go"
           deny:
             - { pkg: sync, desc: first remove the package from `alone` or `covered_alone` in tools/test.sh }
@@ -297,6 +333,9 @@ linters:
       - { linters: [forbidigo], path: main_test\.go$, text: os\.Exit }
       # Tests wait on conditions in small sleeps, bounded by a deadline; outside tests nothing sleeps.
       - { linters: [forbidigo, noctx], path: '(_test\.go$|(postgres|rabbit)test/)', text: 'time\.|net\.' }
+      # The boundary between observe and validate.
+      - { linters: [forbidigo], path-except: ^internal/validate/, text: validate has no clock }
+      - { linters: [forbidigo], path: '(^internal/validate/|_test\.go$)', text: only validate judges }
       # Only a Close after a write needs its error checked.
       - { linters: [errcheck], source: "^\\s*defer .*\\.Close\\(" }
       - { linters: [errcheck], source: "^\\s*defer os\\.Remove" }

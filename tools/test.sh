@@ -118,20 +118,33 @@ concurrent_tests() {
 
 # These packages compute in one goroutine, which the linter holds them to (depguard, single-goroutine). The race detector would find nothing in
 # them and make them ten times slower.
-alone=(./internal/analysis/{compare,gate,plan,plan/sim,search,stats,sweep} ./internal/observe/ledger/simulation ./internal/sys/sparse ./internal/drill
+alone=(./internal/analysis/{compare,gate,plan,plan/sim,search,stats,sweep} ./internal/observe/ledger/simulation ./internal/sys/sparse
 	./internal/input/textfile ./tools/lab/{growth,simulated} ./loadgen/{captured,random,template})
-# What these do can all be reached by their own tests, so nine tenths of it must be. Those that share nothing are like the ones above.
-covered_alone=(./internal/broker/topology ./loadgen/arrival ./workers/breaker)
-covered=(./internal/observe/ledger ./workers/retry "${covered_alone[@]}")
+# Tests without servers can reach all that these do, so they must reach nine tenths of each.
+floor=./internal/validate/...,./internal/observe/ledger,./internal/broker/topology,./loadgen/arrival,./workers/breaker,./workers/retry
+# The tests that count for it. Some judges get their evidence from the real observer. The first list is like `alone`.
+covered_alone=(./internal/validate/... ./internal/drill ./internal/broker/topology ./loadgen/arrival ./workers/breaker)
+covered_concurrent=(./internal/observe/{attribution,commits,ledger} ./workers/retry)
 
-# low_coverage prints the covered packages of which less than 90 % is known to be reached, from the output of go test.
-low_coverage() {
-	local package
-	for package in "${covered[@]}"; do
-		awk -v package="spillway/${package#./}" '
-			$2 == package { for (i = 1; i < NF; i++) if ($i == "coverage:") reached = $(i + 1) + 0 }
-			END { if (reached < 90) print package ": " reached + 0 " % of the statements are covered, want 90" }' "$1"
-	done
+# coverage prints the share of statements that the tests reach in each package of the floor, and fails below 90 %.
+coverage() {
+	# shellcheck disable=SC2086 # a list of patterns
+	go list ${floor//,/ } | awk '
+		NR == FNR { packages[++n] = $1; next }
+		FNR > 1 {
+			package = $1
+			sub("/[^/]*$", "", package)
+			if (!seen[$1]++) all[package] += $2
+			if ($3 > 0 && !hit[$1]++) reached[package] += $2
+		}
+		END {
+			for (i = 1; i <= n; i++) {
+				share = all[packages[i]] ? 100 * reached[packages[i]] / all[packages[i]] : 0
+				printf "%5.1f %% covered: %s%s\n", share, packages[i], share < 90 ? ", want 90" : ""
+				low += share < 90
+			}
+			exit (low > 0)
+		}' - "$work"/*.cover
 }
 
 # Tests of servers wait most of the time. The others take what those leave of the machine, so that all are over sooner.
@@ -140,12 +153,12 @@ mapfile -t served < <(grep -rlE 'rabbittest\.|postgrestest\.|brokertest\.(Server
 served=(./internal/stack "${served[@]}") # the slowest starts first; go list drops the duplicate
 mapfile -t others < <(comm -23 \
 	<(go list -f '{{if or .TestGoFiles .XTestGoFiles}}{{.ImportPath}}{{end}}' ./... | sort) \
-	<(go list "$whole" "$matrix" "${served[@]}" "${alone[@]}" "${covered[@]}" | sort))
+	<(go list "$whole" "$matrix" "${served[@]}" "${alone[@]}" "${covered_alone[@]}" "${covered_concurrent[@]}" | sort))
 compute() {
 	local failed=0
 	tests "${alone[@]}" || failed=1
-	tests -cover "${covered_alone[@]}" || failed=1
-	concurrent_tests -cover ./internal/observe/ledger ./workers/retry || failed=1
+	tests -coverpkg="$floor" -coverprofile="$work/alone.cover" "${covered_alone[@]}" || failed=1
+	concurrent_tests -coverpkg="$floor" -coverprofile="$work/concurrent.cover" "${covered_concurrent[@]}" || failed=1
 	concurrent_tests "${others[@]}" || failed=1
 	[ "$tier" = short ] || step "servers on PATH" tools/test-host.sh || failed=1
 	return "$failed"
@@ -165,10 +178,8 @@ cat "$computed"
 step "matrix of drills" concurrent_tests "$matrix" || failed=1
 step "tests of the whole program" concurrent_tests "$whole" || failed=1
 "$testlog" slowest "$log"
-low=$(low_coverage "$computed")
-if [ -n "$low" ] && [ "$resumed" = no ]; then # otherwise the run that began the log has checked it
-	echo "$low"
-	failed=1
+if [ "$resumed" = no ]; then # otherwise the run that began the log has checked it
+	coverage || failed=1
 fi
 if [ "$tier" = short ]; then
 	cat <<-END

@@ -186,7 +186,7 @@ func metricLines(t *testing.T) (lines []string) {
 
 var findingRow = regexp.MustCompile("(?m)^\\| `([a-z-]+)` \\|")
 
-// findingLines lists the codes of docs/reference/findings.md, which a test in package verdict compares with
+// findingLines lists the codes of docs/reference/findings.md, which a test in package validate compares with
 // the codes that the source emits.
 func findingLines(t *testing.T) (lines []string) {
 	t.Helper()

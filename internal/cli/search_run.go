@@ -64,12 +64,12 @@ func (rn *runner) claim(dir string, variants ...*profile.Profile) (*profile.Prof
 // runProbe performs one run of a search, or loads it if it is stored, and returns its result and
 // its time series. It is the Run function of a search.Series.
 func (rn *runner) runProbe(ctx context.Context, job search.Job) (*result.Result, *result.Series, error) {
-	hopeless := func(dir string) bool {
+	failsEarly := func(dir string) bool {
 		series, err := result.ReadSeries(dir)
-		return err == nil && job.Search.Hopeless(series, job.Value)
+		return err == nil && job.Search.FailsEarly(series, job.Value)
 	}
 	variants := job.Search.ProfileVariants(job.Value)
-	res, err := rn.runOnce(ctx, job.Dir, probeSettings(job.Search, variants[0], job.Value), earlyEnd{hopeless, job.Objective}, variants...)
+	res, err := rn.runOnce(ctx, job.Dir, probeSettings(job.Search, variants[0], job.Value), earlyEnd{failsEarly, job.Objective}, variants...)
 	if err != nil || res.BrokeGuarantee() {
 		return res, nil, err
 	}

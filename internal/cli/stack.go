@@ -105,7 +105,7 @@ type stackFlags struct {
 	detach     bool
 	asJSON     bool
 	supervisor bool   // print one status line for the parent process
-	lifeline   bool   // exit when standard input closes
+	parentPipe bool   // exit when standard input closes
 	socket     string // control socket; "" for the default
 }
 
@@ -141,7 +141,7 @@ Exit codes:
 	flags.StringSliceVar(&f.stack.Services, "services", nil, "comma-separated `servers` to start: rabbitmq, jetstream, kafka, sqs, postgres, prometheus (default: rabbitmq, postgres, prometheus)")
 	flags.BoolVar(&f.asJSON, "json", false, "print the state as JSON, including credentials")
 	flags.BoolVar(&f.supervisor, "supervisor", false, "")
-	flags.BoolVar(&f.lifeline, "lifeline", false, "")
+	flags.BoolVar(&f.parentPipe, "lifeline", false, "")
 	flags.StringVar(&f.socket, "socket", "", "")
 	for _, internal := range []string{"supervisor", "lifeline", "socket"} {
 		_ = flags.MarkHidden(internal) // fails only for an unknown flag
@@ -231,7 +231,7 @@ func (a *app) stackDetach(ctx context.Context, f stackFlags) error {
 // stackSupervise runs the supervisor, in the foreground or as the child of --detach.
 func (a *app) stackSupervise(ctx context.Context, f stackFlags) error {
 	o := stack.SuperviseOptions{Stack: f.stack, TTL: f.ttl, Socket: f.socket}
-	if f.lifeline {
+	if f.parentPipe {
 		o.ParentPipe = os.Stdin
 	}
 	ready := false

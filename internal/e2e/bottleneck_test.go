@@ -8,15 +8,15 @@ import (
 	"spillway/internal/result"
 )
 
-// plantedRun runs a profile with extra settings. The planted delays are long enough to dominate on
+// injectedRun runs a profile with extra settings. The injected delays are long enough to dominate on
 // a busy machine.
-func plantedRun(t *testing.T, yaml string, set ...string) run {
+func injectedRun(t *testing.T, yaml string, set ...string) run {
 	t.Helper()
 	args := []string{"run", "-", "--quiet"}
 	for _, s := range set {
 		args = append(args, "--set", s)
 	}
-	return runProfile(t, call{args: args, stdin: "name: planted\n" + yaml}, result.ExitPass)
+	return runProfile(t, call{args: args, stdin: "name: injected\n" + yaml}, result.ExitPass)
 }
 
 func TestBottleneck_identifiesPlantedCause(t *testing.T) {
@@ -33,7 +33,7 @@ workers: {rate_limit: 25}`,
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			r := plantedRun(t, yaml)
+			r := injectedRun(t, yaml)
 			if r.Bottleneck.Name != name || len(r.Bottleneck.Set) == 0 || !strings.Contains(r.stdout, "Bottleneck: "+name+".") {
 				t.Errorf("want %s with a setting, got %+v\n%s", name, r.Bottleneck, r.output())
 			}
@@ -45,12 +45,12 @@ func TestBottleneck_adviceRemovesIt(t *testing.T) {
 	t.Parallel()
 	long(t)
 	const yaml = "load: {rate: 40, duration: 4s}\nworkers: {concurrency: 4, service: {mean: 800ms}}"
-	before := plantedRun(t, yaml)
+	before := injectedRun(t, yaml)
 	behind, _ := before.FindingMessage(result.CodeFellBehind)
 	if before.Bottleneck.Name != result.BottleneckConcurrency || !strings.Contains(behind, "in a prefetch buffer") {
 		t.Fatalf("want concurrency and a warning that says where messages waited:\n%s", before.output())
 	}
-	after := plantedRun(t, yaml, before.Bottleneck.Set...)
+	after := injectedRun(t, yaml, before.Bottleneck.Set...)
 	if was, is := before.Latency.Sojourn.P95, after.Latency.Sojourn.P95; is > was/2 {
 		t.Errorf("with %v the sojourn p95 went from %.2f s to %.2f s, want half at most", before.Bottleneck.Set, was, is)
 	}
@@ -59,7 +59,7 @@ func TestBottleneck_adviceRemovesIt(t *testing.T) {
 func TestBottleneck_ignoresSlowHandlers(t *testing.T) {
 	t.Parallel()
 	long(t)
-	r := plantedRun(t, "load: {rate: 40, duration: 4s}\nworkers: {concurrency: 100, prefetch: 100, pool_size: 10, service: {mean: 3s}}")
+	r := injectedRun(t, "load: {rate: 40, duration: 4s}\nworkers: {concurrency: 100, prefetch: 100, pool_size: 10, service: {mean: 3s}}")
 	if _, behind := r.FindingMessage(result.CodeFellBehind); behind || r.Bottleneck.Identified() {
 		t.Errorf("want no bottleneck and no backlog:\n%s", r.output())
 	}

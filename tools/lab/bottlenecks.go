@@ -15,26 +15,26 @@ import (
 )
 
 const (
-	minNamedShare   = 0.9 // required share of runs that name the planted bottleneck
+	minNamedShare   = 0.9 // required share of runs that name the injected bottleneck
 	maxSojournShare = 0.5 // advice helps if it lowers the sojourn p95 to this share of what it was
 )
 
 var errNoBottleneck = errors.New("the result has no bottleneck or no sojourn times")
 
-// plantRuns are the runs of one planted bottleneck: one for each size, and one that follows the
+// caseRuns are the runs of one injected bottleneck: one for each size, and one that follows the
 // advice.
-type plantRuns struct {
+type caseRuns struct {
 	name    string
 	runs    []*result.Result
 	advice  []string // overrides that the first run advised
 	advised *result.Result
 }
 
-// checkBottlenecks plants (deliberately causes) bottlenecks on real servers, and counts how often a
+// checkBottlenecks injects bottlenecks on real servers, and counts how often a
 // run's result names the right one. It then checks that following the result's advice helps.
 func checkBottlenecks(ctx context.Context, o options) (table string, complete bool, err error) {
 	const calmName = "calm"
-	picked, err := pick(o, append(slices.Clone(plants), plant{name: calmName}), func(p plant) string { return p.name })
+	picked, err := pick(o, append(slices.Clone(injectedBottlenecks), injectedBottleneck{name: calmName}), func(p injectedBottleneck) string { return p.name })
 	if err != nil {
 		return "", false, err
 	}
@@ -45,23 +45,23 @@ func checkBottlenecks(ctx context.Context, o options) (table string, complete bo
 		}
 		defer os.RemoveAll(dir)
 	}
-	var planted []plantRuns
+	var injected []caseRuns
 	var controls []*result.Result
 	for _, p := range picked {
 		if p.name == calmName {
 			controls, err = runControls(ctx, dir)
 		} else {
-			planted = append(planted, plantRuns{name: p.name})
-			err = planted[len(planted)-1].measure(ctx, dir, p)
+			injected = append(injected, caseRuns{name: p.name})
+			err = injected[len(injected)-1].measure(ctx, dir, p)
 		}
 		if err != nil {
 			return "", false, err
 		}
 	}
-	return bottleneckTable(planted, controls), o.only == nil, nil
+	return bottleneckTable(injected, controls), o.only == nil, nil
 }
 
-func (pr *plantRuns) measure(ctx context.Context, dir string, p plant) error {
+func (pr *caseRuns) measure(ctx context.Context, dir string, p injectedBottleneck) error {
 	for i, size := range p.sizes {
 		r, err := runBottleneck(ctx, filepath.Join(dir, fmt.Sprintf("%s-%d", p.name, i+1)), i+1, strings.Fields(size))
 		if err != nil {
@@ -104,10 +104,10 @@ func runBottleneck(ctx context.Context, dir string, seed int, changes []string) 
 
 // bottleneckTable tabulates and grades the bottlenecks that the runs named. It needs at least one
 // run.
-func bottleneckTable(planted []plantRuns, controls []*result.Result) string {
-	rows := [][]string{{"planted", "named", "advice", "sojourn p95 before", "after", evidence.TargetColumn}}
+func bottleneckTable(injected []caseRuns, controls []*result.Result) string {
+	rows := [][]string{{"injected", "named", "advice", "sojourn p95 before", "after", evidence.TargetColumn}}
 	all, named, wrong := slices.Clone(controls), 0, 0
-	for _, p := range planted {
+	for _, p := range injected {
 		var answers []string
 		for _, r := range p.runs {
 			answers = append(answers, r.Bottleneck.Name)

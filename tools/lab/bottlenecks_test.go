@@ -8,10 +8,10 @@ import (
 	"spillway/tools/lab/runs"
 )
 
-func TestPlantsAreValidProfiles(t *testing.T) {
+func TestInjectedBottlenecksAreValidProfiles(t *testing.T) {
 	t.Parallel()
 	var all []string
-	for _, p := range plants {
+	for _, p := range injectedBottlenecks {
 		all = append(append(all, p.sizes[:]...), p.sizes[0]+" "+p.remedy)
 	}
 	for _, c := range controlRuns {
@@ -41,8 +41,8 @@ func TestBottleneckTable(t *testing.T) {
 		"a calm run has one":     {"pool", "pool", 1, "no false alarm: " + missed, 1},
 		"the advice is too weak": {"pool", "none", 1.1, "1.10 s | " + missed, 1},
 	} {
-		planted := plantRuns{name: "pool", runs: []*result.Result{run("pool", 2), run(tt.second, 2)}, advice: []string{"a=1"}, advised: run("none", tt.after)}
-		table := bottleneckTable([]plantRuns{planted}, []*result.Result{run(tt.calm, 1)})
+		injected := caseRuns{name: "pool", runs: []*result.Result{run("pool", 2), run(tt.second, 2)}, advice: []string{"a=1"}, advised: run("none", tt.after)}
+		table := bottleneckTable([]caseRuns{injected}, []*result.Result{run(tt.calm, 1)})
 		if !strings.Contains(table, tt.want) || strings.Count(table, missed) != tt.misses {
 			t.Errorf("%s: want %q and %d misses in\n%s", name, tt.want, tt.misses, table)
 		}

@@ -205,15 +205,15 @@ func TestARateHoldsWhileNoMessageGrowsOlder(t *testing.T) {
 	}
 }
 
-func TestOnlyAQueueThatGrowsFastIsHopeless(t *testing.T) {
+func TestOnlyAQueueThatGrowsFastIsFailsEarly(t *testing.T) {
 	t.Parallel()
 	for growth, want := range map[float64]bool{0: false, 0.05: false, 0.3: true} {
-		if got := (search.Rate{}).Hopeless(backlogSeries(growth), 100); got != want {
-			t.Errorf("work that waits longer by %v s each second is hopeless: %v, want %v", growth, got, want)
+		if got := (search.Rate{}).FailsEarly(backlogSeries(growth), 100); got != want {
+			t.Errorf("work that waits longer by %v s each second fails early: %v, want %v", growth, got, want)
 		}
 	}
-	if (search.Rate{}).Hopeless(&result.Series{}, 100) {
-		t.Error("a load of which nothing is known is hopeless")
+	if (search.Rate{}).FailsEarly(&result.Series{}, 100) {
+		t.Error("a load of which nothing is known fails early")
 	}
 }
 
@@ -230,7 +230,7 @@ func TestMessagesThatPileUpBeforeTheBrokerAreNotSustained(t *testing.T) {
 		if err != nil || p.Holds != (want == "") || p.Because != want || !p.Decisive {
 			t.Errorf("%v more messages each second without a confirm: %+v, %v; want %q", more, p, err, want)
 		}
-		if (search.Rate{}).Hopeless(s, 100) != (want != "") {
+		if (search.Rate{}).FailsEarly(s, 100) != (want != "") {
 			t.Errorf("%v more messages each second without a confirm: a drain says nothing new, or is left out without reason", more)
 		}
 	}
@@ -298,8 +298,8 @@ func TestNoiseIsNotGrowth(t *testing.T) {
 	if err != nil || !p.Holds || p.FellBehind || p.Decisive {
 		t.Errorf("Judge = %+v, %v, want a rate that holds and is not clear", p, err)
 	}
-	if (search.Rate{}).Hopeless(s, 100) {
-		t.Error("Hopeless = true, want false")
+	if (search.Rate{}).FailsEarly(s, 100) {
+		t.Error("FailsEarly = true, want false")
 	}
 }
 

@@ -102,8 +102,8 @@ func (o Outage) Judge(r *result.Result, s *result.Series, slos []profile.Thresho
 	return p, nil
 }
 
-// Hopeless returns false, because an outage can be judged only once its retries have returned.
-func (Outage) Hopeless(*result.Series, float64) bool { return false }
+// FailsEarly returns false, because an outage can be judged only once its retries have returned.
+func (Outage) FailsEarly(*result.Series, float64) bool { return false }
 
 // recoveredUnderLoad reports whether the system recovered before the load ended. outageEnd is in
 // seconds.

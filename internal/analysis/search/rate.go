@@ -129,8 +129,8 @@ func (rt Rate) Judge(r *result.Result, s *result.Series, slos []profile.Threshol
 	return p, nil
 }
 
-// Hopeless reports whether a wait grew during the load by more than noise can explain.
-func (rt Rate) Hopeless(s *result.Series, rate float64) bool {
+// FailsEarly reports whether a wait grew during the load by more than noise can explain.
+func (rt Rate) FailsEarly(s *result.Series, rate float64) bool {
 	trend, seconds := rt.trend(s, rate, 0)
 	return seconds >= minTrendSeconds && trend.Low > decisiveGrowth
 }

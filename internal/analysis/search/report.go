@@ -99,7 +99,10 @@ type OutageProbe struct {
 }
 
 // Report is a RateReport or an OutageReport.
-type Report any
+type Report interface{ isReport() }
+
+func (RateReport) isReport()   {}
+func (OutageReport) isReport() {}
 
 // Report returns the result: a RateReport, or an OutageReport with every load.
 func (s *Series) Report(next []series.Next) Report {

@@ -35,9 +35,9 @@ type Goal interface {
 	ProfileFor(value float64) *profile.Profile
 	// Judge decides from a run whether the value holds. Errors wrap ErrUndecided.
 	Judge(r *result.Result, s *result.Series, slos []profile.Threshold, value float64) (Probe, error)
-	// Hopeless reports whether the load phase alone shows that the value fails, so that the drain
+	// FailsEarly reports whether the load phase alone shows that the value fails, so that the drain
 	// can be skipped.
-	Hopeless(s *result.Series, value float64) bool
+	FailsEarly(s *result.Series, value float64) bool
 	// ValueText formats a value with its unit, VerdictText the outcome of a probe, and AnswerText the
 	// final result, whose low and high are those of Search.Answer. ownLimit means that spillway
 	// itself could not reach high. A low of 0 means that no value held.

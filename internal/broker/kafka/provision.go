@@ -125,7 +125,7 @@ func (ns *namespace) create(ctx context.Context, settings Topics) (created []str
 	if err := ns.writePlan(ctx); err != nil || !ns.driver.scope.layout.plan.Hosted {
 		return created, err
 	}
-	ns.endsBefore, _ = ns.otherTopics(ctx, (*kadm.Client).ListEndOffsets) // without them, all topics count as new, which accuses no one
+	ns.endsBefore, _ = ns.otherTopics(ctx, (*kadm.Client).ListEndOffsets) // without them, all topics count as new, which fails no service
 	return created, ns.commitStart(ctx)
 }
 

@@ -65,9 +65,6 @@ func NewQueues(cfg QueuesConfig) *Queues {
 	return &Queues{cfg: cfg, parking: parking{run: cfg.Run, queue: cfg.Plan.Parking, peek: cfg.Peek, seen: cfg.ParkedBefore, reported: map[int64]struct{}{}}}
 }
 
-// Vhost returns QueuesConfig.Vhost.
-func (q *Queues) Vhost() *Vhost { return q.cfg.Vhost }
-
 // Observe implements wiretap.Observer.
 func (q *Queues) Observe(e *wiretap.Event) {
 	if q.cfg.Vhost != nil {

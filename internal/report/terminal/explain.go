@@ -21,7 +21,7 @@ var meanings = map[string]string{
 	journal.Stuck:         "not handled, and still in a work or retry queue",
 	journal.Parked:        "not handled, and moved to a dead-letter queue",
 	journal.Unacked:       "handled, but still in a work queue",
-	journal.WritesDiffer:  "caused other writes than in a calm run",
+	journal.WritesDiffer:  "caused other writes than in a reference run",
 
 	journal.OrderWithoutEvent:    "the order is committed, and its event was neither delivered nor found in a queue",
 	journal.EventWithoutOrder:    "the event was published, and no order is committed",

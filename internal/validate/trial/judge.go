@@ -244,8 +244,3 @@ const (
 	Inconclusive Status = "inconclusive"
 	Skipped      Status = "skipped" // the drill does not apply to this service, machine or broker
 )
-
-// Word returns the status as it is displayed.
-func (s Status) Word() string {
-	return map[Status]string{Pass: "pass", Fail: "FAIL", Inconclusive: "????", Skipped: "skip"}[s]
-}

@@ -4,17 +4,17 @@ import "spillway/internal/result"
 
 const bottleneckProfile = "tools/lab/profiles/bottleneck.yaml"
 
-// plant is a bottleneck that is caused deliberately, in three variants (sizes). Each is a
+// injectedBottleneck is a bottleneck that is caused deliberately, in three variants (sizes). Each is a
 // space-separated list of overrides for bottleneckProfile.
-type plant struct {
+type injectedBottleneck struct {
 	name   string
 	sizes  [3]string
 	remedy string // overrides that remove the bottleneck, for when the run's advice names no profile key
 }
 
-// plants are sized so that the limit is half to three quarters of the offered 100 msg/s, which
+// injectedBottlenecks are sized so that the limit is half to three quarters of the offered 100 msg/s, which
 // keeps the drain short.
-var plants = []plant{
+var injectedBottlenecks = []injectedBottleneck{
 	{name: result.BottleneckPrefetch, sizes: [3]string{
 		"workers.count=1 workers.prefetch=1 workers.service.mean=2ms network.broker_delay=12ms",
 		"workers.count=1 workers.prefetch=2 workers.service.mean=4ms network.broker_delay=25ms",

@@ -95,7 +95,7 @@ func TestThePageOfBrokersTellsWhatWasProvedOnly(t *testing.T) {
 			"RabbitMQ, NATS JetStream, Kafka and Pigeons ran the same load, workers, database and faults, alternating, with 5 runs each. No run of the table lost a message",
 			"Measured on 2026-12-24 with 2 CPUs, RabbitMQ 4.4, NATS JetStream 4.4, Kafka 4.4, PigeonMQ, PostgreSQL 18.6 and spillway 1.2.3 (0123456789ab).",
 			"parked after | 5 deliveries | 5 deliveries | 5 deliveries | 5 deliveries |\n",
-			"[Worker killed](../profiles/study-brokers/killed-worker.yaml): maximum sojourn | **1.20 s (1.00 s to 1.40 s)** | 6.20 s (6.00 s to 6.40 s) | 6.20 s",
+			"[Worker killed](../../profiles/study-brokers/killed-worker.yaml): maximum sojourn | **1.20 s (1.00 s to 1.40 s)** | 6.20 s (6.00 s to 6.40 s) | 6.20 s",
 			"out of order | 8.2 % (8.0 % to 8.4 %) | 8.2 % (8.0 % to 8.4 %) | **0.0 %** | 8.2 % (8.0 % to 8.4 %) |\n",
 			"killed-broker.yaml): maximum sojourn | 1.20 s (1.00 s to 1.40 s) | 1.20 s (1.00 s to 1.40 s) | 1.20 s (1.00 s to 1.40 s) | - |\n",
 			"confirmed msg/s | 10,002 (10,000 to 10,004) | **11,502 (10,500 to 12,504)** | **11,502 (10,500 to 12,504)** | - |\n",

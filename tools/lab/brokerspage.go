@@ -56,7 +56,7 @@ func (s *study) table() (rows [][]string, notes []string) {
 		if !isComparable(cells) {
 			continue
 		}
-		row, best := []string{fmt.Sprintf("[%s](../%s%s.yaml): %s", c.event, brokerProfiles, c.file, c.label)}, leaders(cells)
+		row, best := []string{fmt.Sprintf("[%s](../../%s%s.yaml): %s", c.event, brokerProfiles, c.file, c.label)}, leaders(cells)
 		for _, brokerCell := range cells {
 			text := medianAndRange(brokerCell.values(&c.figure), s.rounds, c.figure.text)
 			if slices.Contains(best, brokerCell) {

@@ -27,12 +27,15 @@ func TestAccept_onlySlowdowns(t *testing.T) {
 		change func(i int, r *result.Result)
 		want   gate.Status
 	}{
-		"slower":                  {func(int, *result.Result) {}, gate.Pass},
-		"a threshold on latency":  {misses("latency_seconds.sojourn.p99<1s"), gate.Pass},
-		"a threshold on messages": {misses("messages.parked==0"), gate.Fail},
-		"an expectation":          {func(_ int, r *result.Result) { surprise(r) }, gate.Fail},
-		"a lost message":          {func(_ int, r *result.Result) { gatetest.Loses(r) }, gate.Broken},
-		"and noise in another":    {func(i int, r *result.Result) { r.Rates.Applied = result.Number(800 + 200*float64(i%2*2-1)) }, gate.Pass},
+		"slower":                    {func(int, *result.Result) {}, gate.Pass},
+		"a threshold on latency":    {misses("latency_seconds.sojourn.p99<1s"), gate.Pass},
+		"a threshold on messages":   {misses("messages.parked==0"), gate.Fail},
+		"a threshold on CPU time":   {misses("service.cpu_cores<1"), gate.Pass},
+		"a threshold on duplicates": {misses("messages.duplicate_effects==0"), gate.Fail},
+		"a threshold on retries":    {misses("retry_storm.amplification<1"), gate.Fail},
+		"an expectation":            {func(_ int, r *result.Result) { surprise(r) }, gate.Fail},
+		"a lost message":            {func(_ int, r *result.Result) { gatetest.Loses(r) }, gate.Broken},
+		"and noise in another":      {func(i int, r *result.Result) { r.Rates.Applied = result.Number(800 + 200*float64(i%2*2-1)) }, gate.Pass},
 	} {
 		was, now := resulttest.Runs(10, 40, 1), resulttest.Runs(10, 60, 2)
 		for i, r := range now {
@@ -42,6 +45,29 @@ func TestAccept_onlySlowdowns(t *testing.T) {
 		r := must.Get(gate.Gate{Policy: gate.Default(), AcceptFor: []string{"why"}}.Judge(compare.Side{Runs: was}, compare.Side{Runs: now}, true))(t)
 		if r.Status != c.want {
 			t.Errorf("%s: %s, want %s", name, r.Headline(), c.want)
+		}
+	}
+}
+
+func TestAccept_chosenMetrics(t *testing.T) {
+	t.Parallel()
+	for _, c := range []struct {
+		metric  string
+		reasons []string
+		want    gate.Status
+	}{
+		{"latency_seconds.sojourn.p50", nil, gate.Fail},
+		{"latency_seconds.sojourn.p50", []string{"why"}, gate.Pass},
+		{"messages.parked", nil, gate.Fail},
+	} {
+		was, now := resulttest.Runs(10, 40, 1), resulttest.Runs(10, 60, 2)
+		for i := range now {
+			was[i].Messages.Parked, now[i].Messages.Parked = 10, 900
+		}
+		g := gate.Gate{Policy: gate.Default(), Metrics: must.Get(compare.Parse([]string{c.metric}))(t), AcceptFor: c.reasons}
+		r := must.Get(g.Judge(compare.Side{Runs: was}, compare.Side{Runs: now}, true))(t)
+		if r.Status != c.want || len(r.AcceptedFor) != len(c.reasons) {
+			t.Errorf("%s with the reasons %q: %s, want %s", c.metric, c.reasons, r.Headline(), c.want)
 		}
 	}
 }

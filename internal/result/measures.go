@@ -1,5 +1,11 @@
 package result
 
+import (
+	"cmp"
+	"slices"
+	"strings"
+)
+
 // Messages accounts for every message of the run, warm-up included. Fields count distinct messages
 // unless noted. An effect is what handling a message writes to the database, a tier is a retry
 // queue with a fixed delay, and the audit reads the database and the queues after the run.
@@ -333,4 +339,49 @@ type ErrorCount struct {
 	Text  string `json:"text"`  // with secrets masked; "" stands for all errors of the class that are not listed
 	Class string `json:"class"` // transient, permanent or unknown
 	Count int64  `json:"count"` // attempts, warm-up included
+}
+
+// Backlog describes the messages that were published before any consumer started (load.backlog).
+//
+// The backlog has drained when each of its messages is handled or parked and the work queue has
+// caught up with the ongoing load. Times count from the start of the consumers. DrainSeconds and
+// the two rates are null if it did not drain.
+type Backlog struct {
+	Messages           int64    `json:"messages"`             // messages confirmed when the consumers started
+	FillSeconds        float64  `json:"fill_seconds"`         // time to publish them
+	DrainSeconds       *float64 `json:"drain_seconds"`        // time to drain
+	DrainPerSecond     *float64 `json:"drain_per_second"`     // Messages / DrainSeconds: how fast the queue shrank
+	ProcessedPerSecond *float64 `json:"processed_per_second"` // consumer throughput, including new arrivals
+	OutlastedLoad      bool     `json:"outlasted_load"`       // the load ended first, so DrainSeconds is optimistic
+}
+
+// maxQueuesNamed limits the number of queues named in one sentence.
+const maxQueuesNamed = 3
+
+// WhereParked names the queues of the parked messages: "8 in orders.error". It is "" if they are
+// not known.
+func (m *Messages) WhereParked() string { return m.where(true) }
+
+// WhereQueued names the work and retry queues that hold messages: "544 in delayed (retry), 57 in
+// orders (work)". It is "" if they are not known.
+func (m *Messages) WhereQueued() string { return m.where(false) }
+
+func (m *Messages) where(parked bool) string {
+	queues := slices.DeleteFunc(slices.Clone(m.Queues), func(q QueueAtEnd) bool { return (q.Role == RoleParking) != parked })
+	slices.SortStableFunc(queues, func(a, b QueueAtEnd) int { return cmp.Compare(b.Messages, a.Messages) })
+	var parts []string
+	for _, q := range queues[:min(len(queues), maxQueuesNamed)] {
+		part := CountText(q.Messages) + " in " + Plain(q.Name)
+		if !parked {
+			part += " (" + Plain(q.Role) + ")"
+		}
+		parts = append(parts, part)
+	}
+	switch more := len(queues) - maxQueuesNamed; {
+	case more == 1:
+		parts = append(parts, "and 1 more queue")
+	case more > 1:
+		parts = append(parts, "and "+CountText(int64(more))+" more queues")
+	}
+	return strings.Join(parts, ", ")
 }

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"math"
 	"slices"
 	"sync"
@@ -11,6 +12,7 @@ import (
 	"time"
 
 	"spillway/internal/broker"
+	"spillway/internal/observe/standin"
 	"spillway/internal/profile"
 	"spillway/internal/result"
 	"spillway/internal/run/lifecycle"
@@ -271,3 +273,47 @@ func Permanent(err error) error { return permanentError{err} }
 
 // IsPermanent reports whether Permanent has marked an error.
 func IsPermanent(err error) bool { return errors.As(err, &permanentError{}) }
+
+// StandIn implements Counter by what a stand-in has received. The run owns the stand-in.
+type StandIn struct {
+	*standin.Tally
+	Source string // profile.SourceHTTP or profile.SourceMail
+}
+
+// Poll implements Counter.
+func (s StandIn) Poll(context.Context, bool) (rows []Row, _ error) {
+	for _, a := range s.Take() {
+		rows = append(rows, Row{Seq: a.Seq, At: a.At, End: result.EndEffect})
+	}
+	return rows, nil
+}
+
+// Doubt implements Counter.
+func (s StandIn) Doubt() result.Finding {
+	t := s.Totals()
+	if t.TooLarge == 0 {
+		return result.Finding{}
+	}
+	return result.Finding{
+		What: fmt.Sprintf("%d of %s had more than %d MiB, and the rest was not searched for a message's id", t.TooLarge, result.SourceText(s.Source), standin.MaxBytes>>20),
+		Fix:  "put the id near the start, or send less in a test",
+	}
+}
+
+// Report implements Counter.
+func (s StandIn) Report(_ *lifecycle.Outcome, _ *result.Result, f *validate.Findings) {
+	f.WarnOf(result.CodeEffectsUnread, s.Doubt())
+	switch t := s.Totals(); {
+	case t.Named > 0:
+	case t.Unnamed > 0:
+		f.Warn(result.CodeNoKnownID, "none of %s (%d) names a message, so they were not counted",
+			result.SourceText(s.Source), t.Unnamed).
+			WithFix("put {{id}}, or a key such as order-{{seq}}, into a field of the message that the service passes on")
+	default:
+		f.Warn(result.CodeEffectsUnread, "%s were not counted, since the stand-in received none", result.SourceText(s.Source)).
+			WithFix("check the service's settings and its log")
+	}
+}
+
+// Close implements Counter.
+func (StandIn) Close() {}

@@ -24,6 +24,9 @@ import (
 
 	"spillway/internal/broker"
 	"spillway/internal/broker/admin"
+	"spillway/internal/broker/jetstream"
+	"spillway/internal/broker/kafka"
+	"spillway/internal/broker/sqs"
 	"spillway/internal/envelope"
 	"spillway/internal/profile"
 )
@@ -205,4 +208,45 @@ func Driver(a Address, scope string, heartbeat time.Duration) (broker.Driver, er
 	}
 	defer b.Close() // closes only the admin client, which is unused here
 	return b.Attach(scope).Driver(heartbeat), nil
+}
+
+// ErrCredentials is wrapped when a credentials file cannot be used.
+var ErrCredentials = jetstream.ErrCredentials
+
+// maxReplicas limits the replicas of a stream in a larger cluster. It matches RabbitMQ's default
+// for a quorum queue.
+const maxReplicas = 3
+
+func openJetStream(a *Address) (admin.Broker, error) {
+	return jetstream.Open(jetstream.Config{
+		URIs: a.URIs, Username: a.Username, Password: a.Password, CredentialsFile: a.Credentials, TLS: a.TLS, Scope: a.Scope, DialTimeout: a.Timeout, Dial: a.Dial,
+		ID: a.Run.idPlace(),
+	}, jetstream.Options{
+		Lease: a.Run.lease(), Replicas: min(a.Run.Nodes, maxReplicas),
+		MaxBytes: a.Run.JetStream.MaxBytes, MaxAckPending: a.Run.JetStream.MaxAckPending, MaxDeliver: a.Run.JetStream.MaxDeliver,
+	})
+}
+
+func openKafka(a *Address) (admin.Broker, error) {
+	if a.Credentials != "" {
+		return nil, fmt.Errorf("%w: Kafka logs in with a user and a password", ErrCredentials)
+	}
+	return kafka.Open(kafka.Config{
+		URIs: a.URIs, AllowHosts: a.AllowHosts, Username: a.Username, Password: a.Password, TLS: a.TLS, Scope: a.Scope, DialTimeout: a.Timeout, Dial: a.Dial, ID: a.Run.idPlace(),
+		Lease: a.Run.lease(), PlainCommits: a.Run.Kafka.Commit == profile.CommitPlain, StaticMembers: a.Run.Kafka.Membership == profile.MembershipStatic,
+	}, kafka.Topics{
+		Share: a.Run.Kafka.Group == profile.GroupShare, Partitions: a.Run.Kafka.Partitions, Replicas: a.Run.Kafka.Replicas,
+		MinReplicas: a.Run.Kafka.MinReplicas, Retention: a.Run.Kafka.Retention,
+	})
+}
+
+func openSQS(a *Address) (admin.Broker, error) {
+	b, err := sqs.Open(sqs.Config{
+		URIs: a.URIs, Username: a.Username, Password: a.Password, CredentialsFile: a.Credentials, TLS: a.TLS, Scope: a.Scope, DialTimeout: a.Timeout, Dial: a.Dial,
+		FixedVisibility: a.Run.SQS.FixedVisibility, ID: a.Run.idPlace(),
+	}, sqs.Options{Lease: a.Run.lease(), RedrivePolicy: a.Run.SQS.RedrivePolicy})
+	if errors.Is(err, sqs.ErrBadCredentials) {
+		err = fmt.Errorf("%w: %w", ErrCredentials, err)
+	}
+	return b, err
 }

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # tools/jars.sh: asks Maven for the jars of Kafka and ElasticMQ, and writes their paths and checksums to internal/stack/jars. For another version, change it
-# here, in internal/stack/jars.go and in compose.yml.
+# here, in internal/stack/maven.go and in compose.yml.
 set -euo pipefail
 cd "$(dirname "$0")/.."
 . tools/pom.sh

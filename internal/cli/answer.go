@@ -39,7 +39,8 @@ func saveAnswer(ctx context.Context, dir string, answer any) (page string, err e
 		return "", err
 	}
 	page = filepath.Join(dir, result.FileReport)
-	switch err = savePage(saved, page, false); {
+	err = savePage(saved, page, false)
+	switch {
 	case errors.Is(err, report.ErrNoPage):
 		return "", nil
 	case err != nil:

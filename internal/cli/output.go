@@ -98,7 +98,8 @@ func checkWritable(paths ...string) error {
 		if err != nil {
 			return environmentError(err)
 		}
-		if err = file.Close(); missing {
+		err = file.Close()
+		if missing {
 			err = errors.Join(err, os.Remove(path))
 		}
 		if err != nil {

@@ -69,7 +69,8 @@ func (a *app) push(ctx context.Context, args []string, receiver *remoteWriteFlag
 		if errors.Is(err, errAborted) {
 			return err
 		}
-		if failure = err; !errors.Is(err, remotewrite.ErrTooOld) { // after a run that is too old, newer ones may succeed
+		failure = err
+		if !errors.Is(err, remotewrite.ErrTooOld) { // after a run that is too old, newer ones may succeed
 			break
 		}
 	}

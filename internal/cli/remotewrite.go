@@ -107,11 +107,13 @@ func readCredential(getenv func(string) string, name string) (string, error) {
 		if err != nil {
 			return "", usageError(fmt.Errorf("$%s: %w; name a text file with the value alone", name, err))
 		}
-		if value = strings.TrimSpace(string(data)); value == "" {
+		value = strings.TrimSpace(string(data))
+		if value == "" {
 			return "", usageError(fmt.Errorf("$%s: %s is empty; write the value into it", name, path))
 		}
 	}
-	if value = strings.TrimRight(value, "\r\n"); strings.ContainsFunc(value, unicode.IsControl) {
+	value = strings.TrimRight(value, "\r\n")
+	if strings.ContainsFunc(value, unicode.IsControl) {
 		return "", usageError(fmt.Errorf("$%s has several lines or a control character; give the value alone", name))
 	}
 	return value, nil

@@ -170,7 +170,8 @@ func (d *draws) drawRetries(s *setting) {
 	switch s.retryStrategy {
 	case profile.StrategyTTLTiers:
 		s.tierShards = pick(d, 1, 3)
-		if s.budgetRatio = pick(d, 0, 0.2); s.budgetRatio > 0 {
+		s.budgetRatio = pick(d, 0, 0.2)
+		if s.budgetRatio > 0 {
 			s.overBudget = pick(d, profile.OverPark, profile.OverDefer)
 		}
 	case profile.StrategyDelayedRetry:
@@ -208,7 +209,8 @@ func (d *draws) drawLossySettings(s *setting) {
 	if !s.retriesByCopy() {
 		return
 	}
-	if s.ack = pick(d, profile.AckAfterCommit, profile.AckBeforeCommit, profile.AckOnDelivery, profile.AckAuto); s.ack == profile.AckBeforeCommit {
+	s.ack = pick(d, profile.AckAfterCommit, profile.AckBeforeCommit, profile.AckOnDelivery, profile.AckAuto)
+	if s.ack == profile.AckBeforeCommit {
 		s.inboxStrategy = "transaction"
 	}
 	if s.ack == profile.AckAfterCommit && s.retryStrategy == profile.StrategyTTLTiers && d.IntN(2) == 0 {

@@ -53,7 +53,8 @@ func producerDrill(name, doc string, skip func(*Suite) string, faults ...string)
 
 func (s *Suite) planBlocked() plan {
 	p := plan{duration: producerLoad, faults: []string{"{kind: broker.memory-alarm, from: 1s, for: 3s}"}}
-	if p.sets = []profile.Set{set("request.timeout", min(s.Profile.Request.Timeout, 2*time.Second).String())}; !s.OwnBroker {
+	p.sets = []profile.Set{set("request.timeout", min(s.Profile.Request.Timeout, 2*time.Second).String())}
+	if !s.OwnBroker {
 		p.skip = "an alarm affects the whole broker, so spillway raises one only on its own: omit --uri"
 	}
 	return p

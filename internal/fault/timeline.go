@@ -145,7 +145,8 @@ func (t *Timeline) execute(ctx context.Context, e Entry) Window {
 	if w.Err == nil {
 		broker.Wait(ctx, e.For) // counted from the end of Inject, which can be slow
 	}
-	if w.Truncated = ctx.Err() != nil; w.Truncated {
+	w.Truncated = ctx.Err() != nil
+	if w.Truncated {
 		w.Err = nil // Inject was only cancelled
 	}
 	healCtx, cancel := context.WithTimeout(context.WithoutCancel(ctx), healTimeout)

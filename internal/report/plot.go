@@ -155,7 +155,8 @@ func (p *plot) lineView(l plotLine, x, y scale) lineView {
 		if last != nil {
 			v.Segments = append(v.Segments, segment{last.X, last.Y, d.X, d.Y})
 		}
-		if last = &d; !l.dashed {
+		last = &d
+		if !l.dashed {
 			v.Dots = append(v.Dots, d)
 		}
 	}

@@ -53,7 +53,8 @@ func (r *Result) Outcome(path string) (string, error) {
 func (r *Result) find(path string) reflect.Value {
 	v := reflect.ValueOf(r).Elem()
 	for part := range strings.SplitSeq(path, ".") {
-		if v = step(v, part); !v.IsValid() {
+		v = step(v, part)
+		if !v.IsValid() {
 			return v
 		}
 	}
@@ -115,7 +116,8 @@ func CheckPath(path string) error {
 func typeAt(path string) reflect.Type {
 	t := reflect.TypeFor[Result]()
 	for part := range strings.SplitSeq(path, ".") {
-		if t = stepType(t, part); t == nil {
+		t = stepType(t, part)
+		if t == nil {
 			return nil
 		}
 	}

@@ -120,7 +120,8 @@ func (r *run) offer(offerCtx, sendCtx context.Context, abandonUnconfirmed contex
 	defer stop()
 	var faultsGroup, confirmLimitGroup errgroup.Group
 	faultsGroup.Go(func() error {
-		if r.faults.Run(offerCtx); r.opts.UntilHealed {
+		r.faults.Run(offerCtx)
+		if r.opts.UntilHealed {
 			r.awaitRecovery(offerCtx)
 			r.load.Stop()
 		}

@@ -133,7 +133,8 @@ func (p *postponedShape) start() time.Duration { return time.Duration(p.delay.Lo
 
 // Rate implements arrival.Shape.
 func (p *postponedShape) Rate(t time.Duration) float64 {
-	if t -= p.start(); t >= 0 {
+	t -= p.start()
+	if t >= 0 {
 		return p.shape.Rate(t)
 	}
 	return 0

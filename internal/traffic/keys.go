@@ -35,13 +35,15 @@ func (fs Files) keyTemplates(p *profile.Profile, seq int64) (texts []string) {
 		return nil
 	}
 	m := testMessage()
-	if m.Seq, m.SKU = seq, envelope.SKU(int(seq%2)); p.Load.Aggregates.Versions <= 1 {
+	m.Seq, m.SKU = seq, envelope.SKU(int(seq%2))
+	if p.Load.Aggregates.Versions <= 1 {
 		m.Order = seq
 	}
 	id, _ := envelope.ParseUUID(m.ID)
 	placeholders := strings.NewReplacer(strconv.FormatInt(seq, 10), "{{seq}}", strconv.FormatInt(id.RunNumber(), 10), "{{run}}")
 	for _, text := range word.FindAllString(render(&t, m), -1) {
-		if text = placeholders.Replace(text); strings.Contains(text, "{{seq}}") {
+		text = placeholders.Replace(text)
+		if strings.Contains(text, "{{seq}}") {
 			texts = append(texts, text)
 		}
 	}

@@ -45,7 +45,8 @@ func (f *Findings) Poison(kindOf func(seq int64) string, truth *account.Truth, a
 		invalid++
 		switch {
 		case truth.TookEffect(seq), truth.Settled(seq) && res.Messages.WithoutEffect == nil: // a message that left the queues may have taken effect
-			if applied++; applied == 1 {
+			applied++
+			if applied == 1 {
 				first = seq
 			}
 		case truth.Parked(seq):

@@ -95,7 +95,8 @@ func (o Outage) Judge(r *result.Result, s *result.Series, slos []profile.Thresho
 	case r.RetryStorm.Outcome == result.StormMetastable:
 		p.fail("metastable: retries kept goodput low after the outage")
 	case !recoveredUnderLoad(r, outageEnd):
-		if p.RemainingDrainSeconds = remainingDrain(s, outageEnd); p.RemainingDrainSeconds == nil {
+		p.RemainingDrainSeconds = remainingDrain(s, outageEnd)
+		if p.RemainingDrainSeconds == nil {
 			p.fail("the backlog did not shrink while the load continued")
 		}
 	}

@@ -80,7 +80,8 @@ const (
 func retryWarmup(p *profile.Profile) (wait time.Duration) {
 	reach := 1.0
 	for _, tier := range p.Topology.Tiers {
-		if reach *= p.Workers.Fail.Transient; reach < minTierShare {
+		reach *= p.Workers.Fail.Transient
+		if reach < minTierShare {
 			break
 		}
 		wait += time.Duration(float64(tier) * p.Topology.TimeScale * (1 + tierJitter))

@@ -92,7 +92,8 @@ func (a Address) ForRun(p *profile.Profile, runID, prefix string) Address {
 		Isolation: t.Isolation, Declare: t.Declare, Management: t.Management, Prefix: prefix, Nodes: t.Nodes,
 		ID: runID, NamedVhost: p.Service.Uses("vhost"), Heartbeat: p.Workers.Heartbeat, JetStream: p.JetStream, SQS: p.SQS,
 	}
-	switch a.Run.Kafka = p.Kafka; {
+	a.Run.Kafka = p.Kafka
+	switch {
 	case p.Kafka.Partitions > 0:
 	case p.Kafka.Group == profile.GroupShare: // with more partitions, one could stay assigned to a dead worker until the group notices
 		a.Run.Kafka.Partitions = 1

@@ -40,7 +40,8 @@ func (l *Log) write(seq int64, word string) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if l.file == nil && l.err == nil {
-		if l.file, l.err = os.Create(l.path); l.err == nil {
+		l.file, l.err = os.Create(l.path)
+		if l.err == nil {
 			l.out = bufio.NewWriter(l.file)
 		}
 	}

@@ -91,7 +91,8 @@ func (ev evidence) consume(ctx context.Context, r Run, readers []reader, emptyPo
 			if err != nil {
 				return n, fmt.Errorf("queue %s: %w", rd.queue, err)
 			}
-			if n += received; received > 0 || state.Messages > 0 {
+			n += received
+			if received > 0 || state.Messages > 0 {
 				empty, detail = -1, fmt.Sprintf(": queue %s has %d undelivered messages, after %d were delivered", rd.queue, state.Messages, n)
 			}
 		}

@@ -121,7 +121,8 @@ var (
 // userOf returns the user info of a URL, with name and password taking precedence if set.
 func userOf(in *url.Userinfo, name, password string) *url.Userinfo {
 	own, _ := in.Password()
-	if name = cmp.Or(name, in.Username()); name == "" {
+	name = cmp.Or(name, in.Username())
+	if name == "" {
 		return nil
 	}
 	return url.UserPassword(name, cmp.Or(password, own))

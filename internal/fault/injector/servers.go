@@ -149,7 +149,8 @@ func (r *Runner) closeConnections(f profile.Fault) fault.Fault {
 		eval = func(ctx context.Context, code string) error { return control.Eval(ctx, stack.RabbitMQ, code) }
 	}
 	c := &fault.Repeated{Name: f.Kind, Times: f.Times, For: f.For, Counters: r.reconnectEvidence, Ping: r.pingBroker}
-	if c.Do = r.Broker.ConnectionCloser(connectionsOf(f.Side), eval); c.Do == nil {
+	c.Do = r.Broker.ConnectionCloser(connectionsOf(f.Side), eval)
+	if c.Do == nil {
 		c.Unavailable = CannotCloseConnections
 	}
 	return c

@@ -70,7 +70,8 @@ func (l *Log) Add(t *Transaction, at time.Time) bool {
 		if before|wrote != before {
 			l.footprints.Set(seq, before|wrote)
 			l.messages[before|wrote]++
-			if l.messages[before]--; l.messages[before] <= 0 {
+			l.messages[before]--
+			if l.messages[before] <= 0 {
 				delete(l.messages, before)
 			}
 		}
@@ -88,7 +89,8 @@ func (h *history) with(at time.Time, grew bool) *history {
 	if len(h.commits) == maxHistory {
 		h.commits = slices.Delete(h.commits, 1, 2)
 	}
-	if h.commits = append(h.commits, at); grew {
+	h.commits = append(h.commits, at)
+	if grew {
 		h.grown = at
 	}
 	return h
@@ -99,7 +101,8 @@ func (l *Log) footprintOf(table string) footprint {
 	if known || l.rules.IgnoresTable(table) {
 		return f
 	}
-	if f = 1 << len(l.tables); f == 0 || f > otherTables {
+	f = 1 << len(l.tables)
+	if f == 0 || f > otherTables {
 		f = otherTables
 	}
 	if l.rules.HasEffectIn(table) {

@@ -69,7 +69,8 @@ func eachUUID(text string, each func(envelope.UUID)) {
 	for _, mark := range [...]string{"-8", envelope.Version4Mark} {
 		for from := versionAt; from < len(text); from++ {
 			i := strings.Index(text[from:], mark)
-			if from += i; i < 0 || from-versionAt+length > len(text) {
+			from += i
+			if i < 0 || from-versionAt+length > len(text) {
 				break
 			}
 			if id, ok := envelope.ParseUUID(text[from-versionAt:][:length]); ok {
@@ -113,7 +114,8 @@ func (n *Names) find(c *decoding.Column, m *mentions) {
 func (n *Names) findIn(text string, m *mentions) {
 	lower, span := strings.ToLower(text), n.span()
 	for rest, found := lower, true; found; {
-		if _, rest, found = strings.Cut(rest, n.idStart[:4]); !found {
+		_, rest, found = strings.Cut(rest, n.idStart[:4])
+		if !found {
 			break
 		}
 		digits, ok := strings.CutPrefix(strings.TrimPrefix(rest, "-"), n.idStart[4:])

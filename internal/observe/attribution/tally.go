@@ -33,7 +33,8 @@ const maxUnnamed = 3 * time.Second
 
 // Add adds a commit. counts is the result of Log.Add.
 func (t *Tally) Add(tx *Transaction, at time.Time, counts bool) {
-	if t.Overflow = t.Overflow || tx.overflow || len(t.Amounts) > writes.MaxKinds; t.Overflow {
+	t.Overflow = t.Overflow || tx.overflow || len(t.Amounts) > writes.MaxKinds
+	if t.Overflow {
 		return
 	}
 	named, owner := tx.named(), int64(writes.Unowned)
@@ -41,7 +42,8 @@ func (t *Tally) Add(tx *Transaction, at time.Time, counts bool) {
 		if len(named) == 1 {
 			owner = seq
 		}
-		if seq = t.names.content(seq); counts {
+		seq = t.names.content(seq)
+		if counts {
 			if t.Named[seq] == nil {
 				t.Named[seq] = &writes.Span{First: at}
 			}
@@ -88,7 +90,8 @@ func (t *Tally) Settled(drained time.Time) bool {
 	now, quietTime := time.Now(), t.QuietTime()
 	t.Busy, t.Quiet = nil, time.Hour
 	for k, at := range t.written {
-		if t.Quiet = min(t.Quiet, now.Sub(at)); now.Sub(at) < quietTime {
+		t.Quiet = min(t.Quiet, now.Sub(at))
+		if now.Sub(at) < quietTime {
 			t.Busy = append(t.Busy, k)
 		}
 	}

@@ -25,7 +25,8 @@ func (h handler) holdIfRequested(shape string, c decoding.Commit) {
 	if t == nil || shape == "" {
 		return
 	}
-	if t.skipsLeft--; shape != t.shape && t.skipsLeft > 0 || !h.hold.CompareAndSwap(t, nil) {
+	t.skipsLeft--
+	if shape != t.shape && t.skipsLeft > 0 || !h.hold.CompareAndSwap(t, nil) {
 		return
 	}
 	if shape != t.shape {

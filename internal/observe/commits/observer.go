@@ -99,7 +99,8 @@ func (o *Observer) Wire(w Wiring) {
 		reversed = o.cfg.Pairing.Reversed
 	}
 	o.wiring, o.names, o.log = w, attribution.NewNames(o.cfg.Run, o.cfg.Keys, w.Messages.Span, reversed), attribution.NewLog(&o.rules)
-	if o.tx = attribution.NewTransaction(o.names, o.cfg.Pairing != nil); o.cfg.Pairing != nil {
+	o.tx = attribution.NewTransaction(o.names, o.cfg.Pairing != nil)
+	if o.cfg.Pairing != nil {
 		o.tally = attribution.NewTally(&o.rules, o.names)
 	}
 }
@@ -117,7 +118,8 @@ func (o *Observer) Arrived(e event.Arrival) {
 // Start implements lifecycle.Part.
 func (o *Observer) Start(hardStopCtx context.Context) error {
 	o.reading.Start(hardStopCtx, func(ctx context.Context) {
-		if o.reader.Run(ctx, handler{o, ctx.Done()}); ctx.Err() == nil {
+		o.reader.Run(ctx, handler{o, ctx.Done()})
+		if ctx.Err() == nil {
 			o.gap.CompareAndSwap(nil, new(o.reader.Err()))
 		}
 	})

@@ -108,11 +108,13 @@ func (e *Effects) poll(ctx context.Context, last bool) {
 	defer func(start time.Time) { e.took = time.Since(start) }(time.Now())
 	for _, s := range e.sources {
 		var rows []Row
-		if rows, s.evidence.Err = s.Poll(ctx, last); len(rows) > 0 {
+		rows, s.evidence.Err = s.Poll(ctx, last)
+		if len(rows) > 0 {
 			s.changedAt = time.Now()
 			e.counted.Store(true)
 		}
-		if s.failures++; s.evidence.Err == nil {
+		s.failures++
+		if s.evidence.Err == nil {
 			s.failures = 0
 		}
 		if s.evidence.Leads {
@@ -217,7 +219,8 @@ func (e *Effects) report(o *lifecycle.Outcome, res *result.Result, f *validate.F
 		if standIn, ok := s.Counter.(StandIn); ok {
 			totals.Unnamed, totals.Absorbed = standIn.Totals().Unnamed, standIn.Totals().Absorbed
 		}
-		if res.Service.Effects = append(res.Service.Effects, totals); totals.Total > 0 && s.evidence.Err == nil {
+		res.Service.Effects = append(res.Service.Effects, totals)
+		if totals.Total > 0 && s.evidence.Err == nil {
 			res.Messages.WithoutEffect = &o.Account.WithoutEffect
 		}
 	}

@@ -71,7 +71,8 @@ func (w *Watcher) commitTime(s *observation, m *message) (at time.Duration, ok b
 	base := w.cfg.Base
 	var from, ack time.Time
 	if _, byQuery := w.cfg.Done.(*Queries); byQuery {
-		if from = s.At; from.IsZero() && s.notBefore > 0 {
+		from = s.At
+		if from.IsZero() && s.notBefore > 0 {
 			from = base.Wall(s.notBefore)
 		}
 	}
@@ -98,7 +99,8 @@ func (w *Watcher) commitTime(s *observation, m *message) (at time.Duration, ok b
 func (w *Watcher) reportTimes(res *result.Result, f *validate.Findings) {
 	var dated int64
 	for _, end := range []string{result.EndRow, result.EndEvent, result.EndEffect, result.EndAck, result.EndCommit} {
-		if dated += w.ends[end]; w.ends[end] > w.ends[res.Service.LatencyEnd] {
+		dated += w.ends[end]
+		if w.ends[end] > w.ends[res.Service.LatencyEnd] {
 			res.Service.LatencyEnd = end
 		}
 	}

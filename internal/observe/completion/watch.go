@@ -180,7 +180,8 @@ const manyGone, abandonAfter = 10_000, 30 * time.Second
 // SetDepths passes the broker's queue depths on to the ledger.
 func (w *Watcher) SetDepths(at time.Duration, depths ledger.QueueDepths) {
 	if w.unchecked != nil && w.unchecked.sample(at, &depths) > manyGone && w.cfg.Commits != nil {
-		if w.manyGoneAt = cmp.Or(w.manyGoneAt, at); at-w.manyGoneAt > abandonAfter {
+		w.manyGoneAt = cmp.Or(w.manyGoneAt, at)
+		if at-w.manyGoneAt > abandonAfter {
 			w.cfg.Commits.Abandon()
 		}
 	}

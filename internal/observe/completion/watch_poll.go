@@ -67,7 +67,8 @@ func (w *Watcher) poll(ctx context.Context, last bool) {
 	}
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	if w.polledAt = start; err != nil {
+	w.polledAt = start
+	if err != nil {
 		w.polledAt = time.Time{}
 	}
 	w.updateAges(w.cfg.Base.Offset(start))

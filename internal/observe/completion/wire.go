@@ -174,7 +174,8 @@ func (w *Watcher) settled(e *wiretap.Event, m *message, at, delivered time.Durat
 
 // endDelivery ends the latest delivery, and keeps the time of the first ack.
 func (m *message) endDelivery(e *wiretap.Event, at time.Duration) {
-	if m.held = false; m.acked == 0 && (e.Kind == wiretap.Acked || e.AutoAck) {
+	m.held = false
+	if m.acked == 0 && (e.Kind == wiretap.Acked || e.AutoAck) {
 		m.acked, m.autoAcked = at, e.Kind != wiretap.Acked
 	}
 }

@@ -107,7 +107,8 @@ func quantile(h *metrics.Float64Histogram, q float64) time.Duration {
 	total := valueCount(h)
 	rank, seen := max(1, uint64(math.Ceil(float64(total)*q))), uint64(0)
 	for i, n := range h.Counts {
-		if seen += n; n > 0 && seen >= min(rank, total) {
+		seen += n
+		if n > 0 && seen >= min(rank, total) {
 			return time.Duration(upperEdge(h.Buckets[i], h.Buckets[i+1]) * float64(time.Second))
 		}
 	}

@@ -130,7 +130,8 @@ func (r *Recorder) PartMeans(n int) []time.Duration {
 			taken := min(count, room)
 			sum += taken * value
 			count -= taken
-			if room -= taken; room <= size*1e-9 { // the part is full, within rounding error
+			room -= taken
+			if room <= size*1e-9 { // the part is full, within rounding error
 				out[part] = time.Duration(sum / size)
 				part, room, sum = part+1, size, 0
 			}

@@ -71,7 +71,8 @@ func (l *Ledger) scan(now, goneBefore time.Duration) pageSummary {
 	total := emptySummary()
 	l.active = slices.DeleteFunc(l.active, func(p *page) bool {
 		summary, done := p.summary(now, goneBefore)
-		if p.active = !done; p.active {
+		p.active = !done
+		if p.active {
 			total.merge(summary)
 		}
 		return done

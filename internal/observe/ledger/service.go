@@ -77,7 +77,8 @@ func (v *View) addUnreported(p *PollState, d *QueueDepths) {
 // little here: the broker also confirms an event that has no route, and a producer need not ask for confirms.
 func (l *Ledger) Enqueued(seq int64, enqueued bool) {
 	l.update(seq, func(r *record) {
-		switch r.set(lastPublish, true); {
+		r.set(lastPublish, true)
+		switch {
 		case enqueued:
 			r.outcome = broker.Confirmed
 		case r.outcome == broker.Confirmed:

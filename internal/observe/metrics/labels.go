@@ -45,7 +45,8 @@ func seriesLabels(allLabels prometheus.Labels) prometheus.Labels {
 	slices.SortFunc(userLabelNames, func(a, b string) int { return cmp.Or(size(a)-size(b), strings.Compare(a, b)) })
 	totalBytes := 0
 	for _, name := range userLabelNames {
-		if totalBytes += size(name); totalBytes > maxLabelBytes {
+		totalBytes += size(name)
+		if totalBytes > maxLabelBytes {
 			break
 		}
 		out[name] = allLabels[name]

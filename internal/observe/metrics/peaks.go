@@ -73,7 +73,8 @@ func (s *state) WithPeaks(g prometheus.Gatherer) prometheus.Gatherer {
 		mu.Lock()
 		defer mu.Unlock()
 		from, now := previous, time.Now()
-		if previous = now; now.Sub(from) < minPeakWindow {
+		previous = now
+		if now.Sub(from) < minPeakWindow {
 			from = now.Add(-minPeakWindow)
 		}
 		families, err := g.Gather()

@@ -235,7 +235,8 @@ func (v *Vhost) Pending(ctx context.Context) (onPath, others int, err error) {
 	v.mu.Lock()
 	snapshot, fresh := v.last, time.Since(v.polledAt) < 3*v.pollDuration
 	v.mu.Unlock()
-	if onPath, others = snapshot.pending(); fresh && onPath+others > 0 {
+	onPath, others = snapshot.pending()
+	if fresh && onPath+others > 0 {
 		return onPath, others, nil
 	}
 	snapshot, err = v.Poll(ctx, time.Second)

@@ -133,7 +133,8 @@ func (ex *extraction) addListed(p *journal.Problem, problem account.Problem) {
 		if t.Problems&problem == 0 {
 			continue
 		}
-		if p.Listed++; p.Listed <= maxFirstIDs {
+		p.Listed++
+		if p.Listed <= maxFirstIDs {
 			p.FirstIDs = append(p.FirstIDs, ex.id(t))
 		}
 		for _, kind := range t.laterFaults(ex.faults) {

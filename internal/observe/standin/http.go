@@ -69,7 +69,8 @@ func (d *Dependency) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	}
 	seq := int64(0)
 	if seqs := d.count(r, body, tooLarge); len(seqs) > 0 {
-		if seq = seqs[0]; d.losses.lose(r, seq, time.Now()) {
+		seq = seqs[0]
+		if d.losses.lose(r, seq, time.Now()) {
 			panic(http.ErrAbortHandler) // closes the connection
 		}
 	}

@@ -104,7 +104,8 @@ func (r *record) add(e effect) bool {
 	if e.identity != 0 && slices.ContainsFunc(r.effects, func(other effect) bool { return other.identity == e.identity }) {
 		return false
 	}
-	if r.Effects++; r.Repeats == 0 {
+	r.Effects++
+	if r.Repeats == 0 {
 		r.Keyed = e.keyed
 	}
 	if slices.ContainsFunc(r.effects, func(other effect) bool { return other.content == e.content }) {

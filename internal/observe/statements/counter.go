@@ -105,7 +105,8 @@ func (c *Counter) underLoad() bool { return c.cfg.Load.Warmup > 0 && c.cfg.Load.
 // Measure implements lifecycle.Part. It reads in the background, so that the other parts are not late.
 func (c *Counter) Measure(ctx context.Context, _ time.Duration) {
 	into := &c.load[c.measures]
-	if c.measures++; c.underLoad() || c.measures == 1 && c.cfg.Load.Backlog > 0 {
+	c.measures++
+	if c.underLoad() || c.measures == 1 && c.cfg.Load.Backlog > 0 {
 		c.measuring.Go(func() { *into = c.read(context.WithoutCancel(ctx)) })
 	}
 }
@@ -144,7 +145,8 @@ func (c *Counter) Finish(ctx context.Context) {
 		return
 	}
 	for start := time.Now(); ; {
-		if c.stopped = c.read(ctx); c.stopped.times.Open == 0 || time.Since(start) > exitTimeout || !broker.Wait(ctx, exitPoll) {
+		c.stopped = c.read(ctx)
+		if c.stopped.times.Open == 0 || time.Since(start) > exitTimeout || !broker.Wait(ctx, exitPoll) {
 			return
 		}
 	}

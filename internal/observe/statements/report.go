@@ -37,7 +37,8 @@ func (c *Counter) Report(o *lifecycle.Outcome, res *result.Result, f *validate.F
 		w.PublishesPerMessage = perMessage(w, to.publishes-from.publishes)
 		w.IdlePublishesPerSecond = c.idleRate(c.idle[1].publishes - c.idle[0].publishes)
 	}
-	if res.Work = w; res.Commits() != nil {
+	res.Work = w
+	if res.Commits() != nil {
 		w.CommitsPerMessage = perMessage(w, last.commits-from.commits)
 	}
 	if c.statements == nil || err != nil {

@@ -193,7 +193,8 @@ func synchronisation(bins []int, peak int) float64 {
 	}
 	last, total := first, 0
 	for i, n := range bins {
-		if total += n; n > 0 {
+		total += n
+		if n > 0 {
 			last = i
 		}
 	}

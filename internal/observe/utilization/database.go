@@ -49,7 +49,8 @@ func (m *Meter) watchDatabase(ctx context.Context) {
 
 func (d *databaseSamples) add(a postgres.Activity, err error) {
 	if a.RoundTrip > 0 {
-		if d.roundTripCount++; d.roundTripCount <= maxRoundTrips {
+		d.roundTripCount++
+		if d.roundTripCount <= maxRoundTrips {
 			d.roundTrips = append(d.roundTrips, a.RoundTrip)
 		} else if i := rand.N(d.roundTripCount); i < maxRoundTrips {
 			d.roundTrips[i] = a.RoundTrip
@@ -61,7 +62,8 @@ func (d *databaseSamples) add(a postgres.Activity, err error) {
 	case err != nil:
 		d.err = cmp.Or(d.err, err)
 	default:
-		if d.n++; d.sessions == nil {
+		d.n++
+		if d.sessions == nil {
 			d.sessions = map[postgres.Wait]int{}
 		}
 		for _, w := range a.Waits {
@@ -79,7 +81,8 @@ func (d *databaseSamples) add(a postgres.Activity, err error) {
 func (d *databaseSamples) peak() (sessions int, share float64) {
 	const outliers = 0.05
 	for sessions = len(d.busy) - 1; sessions > 0; sessions-- {
-		if share += float64(d.busy[sessions]) / float64(d.n); share > outliers {
+		share += float64(d.busy[sessions]) / float64(d.n)
+		if share > outliers {
 			return sessions, share
 		}
 	}

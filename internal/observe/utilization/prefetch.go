@@ -80,7 +80,8 @@ func (w *WirePrefetch) Observe(e *wiretap.Event) {
 	default:
 		c.consumers--
 	}
-	if w.channels[id] = c; c.consumers <= 0 {
+	w.channels[id] = c
+	if c.consumers <= 0 {
 		delete(w.channels, id)
 	}
 }

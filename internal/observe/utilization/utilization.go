@@ -170,7 +170,8 @@ func (m *Meter) Polled(ready, workers int) {
 func (m *Meter) Measure(_ context.Context, at time.Duration) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	if m.measureCalls++; m.measureCalls == 1 {
+	m.measureCalls++
+	if m.measureCalls == 1 {
 		m.cfg.Tracker.Begin(at)
 	} else {
 		m.cfg.Tracker.End(at)
@@ -244,7 +245,8 @@ func (m *Meter) reportBusy(u *result.Utilization) {
 		return
 	}
 	u.PoolWait, u.Database = share(busy.PoolWait, busy.Handlers.Seconds()), share(busy.Database, busy.Handlers.Seconds())
-	if u.Pool = m.pool.value(); c.Acquired == nil {
+	u.Pool = m.pool.value()
+	if c.Acquired == nil {
 		u.Pool = share(busy.Database, span*float64(c.PoolSize))
 	}
 }

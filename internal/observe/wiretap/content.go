@@ -57,7 +57,8 @@ func (t *tracker) readHeader(in *content, f *frame.Frame) error {
 	if err := h.Read(f.View(), &t.header); err != nil {
 		return err
 	}
-	if in.event.Persistent = h.Persistent && in.event.Kind == Published; t.identify != nil {
+	in.event.Persistent = h.Persistent && in.event.Kind == Published
+	if t.identify != nil {
 		in.awaits, in.remaining, in.keepsBody, in.header = frame.TypeBody, h.BodySize, true, string(f.Payload)
 		if h.BodySize > maxBody {
 			return errBodySize

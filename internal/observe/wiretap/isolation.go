@@ -48,7 +48,8 @@ func (s *session) leavesByAMQP10(chunk []byte) bool {
 	}
 	s.handshake = append(s.handshake, chunk...)
 	open, complete := openFrame(s.handshake)
-	if s.handshakeSeen = complete || len(s.handshake) > maxHandshake; s.handshakeSeen {
+	s.handshakeSeen = complete || len(s.handshake) > maxHandshake
+	if s.handshakeSeen {
 		s.handshake = nil
 	}
 	if open == nil || bytes.Contains(open, []byte("vhost:"+s.tracker.vhost)) {

@@ -30,7 +30,8 @@ func (s *stream) next(chunk []byte, f *frame.Frame) (used int, complete bool, er
 		return used, false, err
 	}
 	if len(s.partial) == 0 {
-		if complete, err = split(f, chunk); complete {
+		complete, err = split(f, chunk)
+		if complete {
 			return f.Size, true, nil
 		}
 		s.partial = append(s.partial, chunk...)

@@ -150,7 +150,8 @@ type queueCounts struct {
 func (q *queueCounts) add(queue string, n int) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
-	if n += q.counts[queue]; n == 0 {
+	n += q.counts[queue]
+	if n == 0 {
 		delete(q.counts, queue)
 	} else {
 		q.counts[queue] = n

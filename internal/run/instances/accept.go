@@ -125,7 +125,8 @@ func (l *Lead) handleDisconnect(m *member, cause error) {
 	default:
 		at := l.cfg.Clock.Now()
 		l.cfg.Logf("%s (%s) was lost at %.1fs: %v", m.Name, m.Role, at.Seconds(), cause)
-		if l.losses = append(l.losses, loss{m, at, cause}); len(l.losses) == 1 {
+		l.losses = append(l.losses, loss{m, at, cause})
+		if len(l.losses) == 1 {
 			close(l.lost)
 		}
 	}

@@ -61,7 +61,8 @@ func newWorkShare(ctx context.Context, i *instance, s *start) (share, error) {
 	if err != nil {
 		return nil, fmt.Errorf("broker: %w", err)
 	}
-	if s.Database.URI = ""; s.Database.Schema != "" { // never use an address from the lead
+	s.Database.URI = ""
+	if s.Database.Schema != "" { // never use an address from the lead
 		s.Database.URI = i.servers.Postgres
 	}
 	deps := workergroup.Deps{Base: i.clock.runClock, Driver: driver, Observer: i.events, Links: i.events, Breakers: i.events}

@@ -73,7 +73,8 @@ func (c *Checkout) Redirect(text string) string {
 			return b.String() + text
 		}
 		b.WriteString(text[:at[3]] + c.Root)
-		if text = text[at[4]:]; strings.HasPrefix(text, "/") { // the rest of this path starts no other
+		text = text[at[4]:]
+		if strings.HasPrefix(text, "/") { // the rest of this path starts no other
 			b.WriteByte('/')
 			text = text[1:]
 		}
@@ -82,7 +83,8 @@ func (c *Checkout) Redirect(text string) string {
 
 // Path returns the file that a command means by name.
 func (c *Checkout) Path(name string) string {
-	if name = c.Redirect(name); c == nil || filepath.IsAbs(name) {
+	name = c.Redirect(name)
+	if c == nil || filepath.IsAbs(name) {
 		return name
 	}
 	return filepath.Join(c.Dir, name)

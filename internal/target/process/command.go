@@ -109,7 +109,8 @@ func (c *Command) read(ctx context.Context, attempts int) (p printed, err error)
 	if err != nil {
 		return p, err
 	}
-	if p = c.parse(output); p.other > 0 && p.keys == 0 {
+	p = c.parse(output)
+	if p.other > 0 && p.keys == 0 {
 		return p, completion.Permanent(errors.New(c.otherText(&p).Message()))
 	}
 	return p, nil
@@ -180,7 +181,8 @@ type cappedBuffer struct {
 }
 
 func (b *cappedBuffer) Write(p []byte) (int, error) {
-	if b.overflowed = b.overflowed || len(b.data)+len(p) > maxOutput; b.overflowed {
+	b.overflowed = b.overflowed || len(b.data)+len(p) > maxOutput
+	if b.overflowed {
 		b.full()
 	} else {
 		b.data = append(b.data, p...)

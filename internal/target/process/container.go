@@ -131,7 +131,8 @@ func (c *container) pause() (resume func(), err error) {
 	return func() {
 		c.mu.Lock()
 		defer c.mu.Unlock()
-		if c.pauses--; c.pauses == 0 {
+		c.pauses--
+		if c.pauses == 0 {
 			_ = c.do("unpause") // it may have ended
 		}
 	}, nil

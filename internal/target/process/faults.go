@@ -45,7 +45,8 @@ func (s Selection) nextTargets() (targets []*process) {
 	defer s.mu.Unlock()
 	for n := 0; n < len(s.processes) && (targets == nil || s.name == profile.ProcessAll); n++ {
 		i := s.next % len(s.processes)
-		if s.next++; s.processes[i] != nil && s.has(i) {
+		s.next++
+		if s.processes[i] != nil && s.has(i) {
 			targets = append(targets, s.processes[i])
 		}
 	}

@@ -83,7 +83,8 @@ func redirect(link *fault.Link, server *string) (hostChanged bool, err error) {
 	if err != nil {
 		return false, fmt.Errorf("address %s: %w", *server, err)
 	}
-	if hostChanged = !address.IsLoopback(host); hostChanged {
+	hostChanged = !address.IsLoopback(host)
+	if hostChanged {
 		host = proxyHost
 	}
 	port, err := link.Listen(host, *server)

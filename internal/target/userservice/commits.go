@@ -82,7 +82,8 @@ func (u *System) addCommits() {
 }
 
 func (u *System) committed(seq int64, at time.Duration, shape string) {
-	if u.wiring.Committed(seq, at, shape); u.producer != nil {
+	u.wiring.Committed(seq, at, shape)
+	if u.producer != nil {
 		u.producer.Committed(seq, at, shape)
 		u.commits.Forget(seq) // the watcher does not ask for its times
 	}

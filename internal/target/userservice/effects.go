@@ -26,7 +26,8 @@ func (u *System) startStandIns(servers *process.Servers) (err error) {
 	p := &u.Profile.Service
 	if p.Has(profile.SourceHTTP) {
 		c := standin.DependencyConfig{Response: "{}", Headers: p.Dependency.Headers}
-		if c.Key, _ = p.Dependency.KeyPlace(); p.Dependency.Response != "" { // validated with the profile
+		c.Key, _ = p.Dependency.KeyPlace()
+		if p.Dependency.Response != "" { // validated with the profile
 			c.Response = string(u.Files.Text(p.Dependency.Response))
 		}
 		dependency, err := standin.StartDependency(c)

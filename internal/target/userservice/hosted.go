@@ -23,7 +23,8 @@ import (
 // planHosted plans the service's queues from their names.
 func (u *System) planHosted(path topology.Path) error {
 	p := u.Profile
-	if u.Plan = topology.Hosted(path); p.Broker == profile.BrokerSQS {
+	u.Plan = topology.Hosted(path)
+	if p.Broker == profile.BrokerSQS {
 		u.Plan = topology.HostedOnSQS(path, p.Topology.DeliveryLimit)
 	}
 	used := slices.DeleteFunc([]string{"queue", "parking", "retry", "group", "stream", "consumer"}, func(name string) bool { return !p.Service.Uses(name + `\b`) })

@@ -42,7 +42,8 @@ func CheckStandardPorts(p *profile.Profile, startsBroker, startsDatabase bool) e
 	}
 	var ports []int
 	if startsBroker {
-		if ports = brokerPorts(p.Broker); !p.Hosted() {
+		ports = brokerPorts(p.Broker)
+		if !p.Hosted() {
 			ports = append(ports, managementPort)
 		}
 	}

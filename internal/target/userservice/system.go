@@ -157,7 +157,8 @@ func (u *System) addWatchers() {
 	if observed {
 		fullLedger.SetPoller(watcher.Polled)
 	}
-	if u.watcher.Store(watcher); u.Profile.EndsAtQueue() {
+	u.watcher.Store(watcher)
+	if u.Profile.EndsAtQueue() {
 		w.Add(watcher)
 		return
 	}

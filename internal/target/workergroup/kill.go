@@ -62,7 +62,8 @@ func (p *Processes) Freeze(ctx context.Context) (silent func() time.Duration, re
 	release = func() error {
 		c.freezeMu.Lock()
 		defer c.freezeMu.Unlock()
-		if c.freezes--; c.freezes > 0 { // another fault keeps the process frozen
+		c.freezes--
+		if c.freezes > 0 { // another fault keeps the process frozen
 			return nil
 		}
 		return c.cmd.Process.Signal(syscall.SIGCONT)

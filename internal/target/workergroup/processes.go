@@ -106,7 +106,8 @@ func (p *Processes) supervise(ctx context.Context, s *slot) error {
 			deaths = 0
 		case err != nil && ctx.Err() == nil:
 			p.recordExit(err)
-			if deaths++; deaths == maxDeaths {
+			deaths++
+			if deaths == maxDeaths {
 				return err
 			}
 			broker.Wait(ctx, broker.ReconnectBackoff.Delay(deaths, rand.Float64()))

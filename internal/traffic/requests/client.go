@@ -91,7 +91,8 @@ func (c *client) request(ctx context.Context, m *broker.Message) (*http.Request,
 	if err != nil {
 		return nil, err
 	}
-	if r.GetBody = nil; c.method == http.MethodGet && len(m.Body) == 0 {
+	r.GetBody = nil
+	if c.method == http.MethodGet && len(m.Body) == 0 {
 		r.Body = io.NopCloser(strings.NewReader(""))
 	}
 	if m.ContentType != "" {

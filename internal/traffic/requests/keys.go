@@ -85,7 +85,8 @@ func (t *Tracker) Start(hardStopCtx context.Context) error {
 
 // Finish implements lifecycle.Part. It must precede the last poll of service.done.
 func (t *Tracker) Finish(ctx context.Context) {
-	if t.polling.Stop(); t.keyAt != nil {
+	t.polling.Stop()
+	if t.keyAt != nil {
 		_, _ = t.queryCommitted(ctx) // the audit reports an error
 	}
 }

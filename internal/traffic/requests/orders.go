@@ -26,7 +26,8 @@ type storedOrders struct {
 // thus pending, or on the wire.
 func (t *Tracker) readOrders(ctx context.Context) (o storedOrders, err error) {
 	s := &t.cfg.Profile.Service
-	if o.from = result.OrdersFromQuery; s.Committed == "" {
+	o.from = result.OrdersFromQuery
+	if s.Committed == "" {
 		o.from, o.committed = t.inferOrders(ctx)
 	} else if o.committed, err = t.queryCommitted(ctx); err != nil {
 		return storedOrders{}, err
@@ -56,7 +57,8 @@ func (t *Tracker) queryCommitted(ctx context.Context) (committed sparse.Table[bo
 		t.mu.Lock()
 		defer t.mu.Unlock()
 		for _, seq := range named {
-			if t.learnKey(key, seq); t.at(seq) != nil {
+			t.learnKey(key, seq)
+			if t.at(seq) != nil {
 				committed.Set(seq, true)
 			}
 		}
@@ -105,7 +107,8 @@ func (t *Tracker) inferOrders(ctx context.Context) (from string, committed spars
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	needed := t.orderShapes()
-	if from = result.OrdersFromCommits; needed == 0 {
+	from = result.OrdersFromCommits
+	if needed == 0 {
 		from = result.OrdersFromResponses
 	}
 	for seq := range t.requests {

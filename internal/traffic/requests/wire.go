@@ -45,7 +45,8 @@ const maxIDs = 64
 var idSeed = maphash.MakeSeed()
 
 func (r *publishHistory) addPublish(id string) {
-	if r.publishes++; len(r.IDs) < maxIDs {
+	r.publishes++
+	if len(r.IDs) < maxIDs {
 		r.IDs = append(r.IDs, maphash.String(idSeed, id))
 	}
 }
@@ -148,7 +149,8 @@ func (t *Tracker) observe(e *wiretap.Event) (own bool) {
 			t.publish(r, e, at)
 		}
 	case wiretap.Confirmed, wiretap.Nacked, wiretap.Returned:
-		if own = t.producers[e.Connection] && t.leadsToQueue(Route{e.Exchange, e.RoutingKey}); own {
+		own = t.producers[e.Connection] && t.leadsToQueue(Route{e.Exchange, e.RoutingKey})
+		if own {
 			t.settle(r, e, at)
 		}
 	default:

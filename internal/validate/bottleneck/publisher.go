@@ -140,7 +140,8 @@ func outboxWriters(r *run) *finding {
 func slowProducer(r *run) *finding {
 	response := finite(latency(r.result.Latency.Response).Mean)
 	f := &finding{unsure: true, evidence: fmt.Sprintf("A response takes %s, and an event is published after %s.", formatSeconds(response), formatSeconds(r.wait.publish))}
-	if f.advice.text = "Events wait for the relay: let it poll more often, or publish larger batches."; response >= dominant*r.wait.publish {
+	f.advice.text = "Events wait for the relay: let it poll more often, or publish larger batches."
+	if response >= dominant*r.wait.publish {
 		f.advice.text = "Requests wait in the API: look at its workers, its pool and its statements."
 	}
 	return f

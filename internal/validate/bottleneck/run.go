@@ -41,7 +41,8 @@ func newRun(r *result.Result, p *profile.Profile) *run {
 		m.retriedShare = float64(n.RetriesScheduled) / float64(n.RetriesScheduled+max(1, n.Applied+n.Refused+n.Ignored+n.Settled+n.Parked))
 	}
 	m.attempts = m.done / (1 - m.retriedShare)
-	if m.ready = orNaN(m.util.ReadyMean); m.util.ReadyMean == nil { // the queue depth is unknown: polls of a very distant broker time out
+	m.ready = orNaN(m.util.ReadyMean)
+	if m.util.ReadyMean == nil { // the queue depth is unknown: polls of a very distant broker time out
 		m.ready = m.done * orNaN(r.Stages.Ready) // Little's law
 	}
 	_, fellBehind := r.FindingMessage(result.CodeFellBehind)

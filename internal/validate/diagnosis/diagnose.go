@@ -200,7 +200,8 @@ func (j *join) addRisks() {
 }
 
 func (g *group) addQueue(q *Queue) {
-	if g.several = g.queue != nil; !g.several {
+	g.several = g.queue != nil
+	if !g.several {
 		g.queue = q
 	}
 	g.messages += q.Counts.Deliveries

@@ -118,17 +118,20 @@ func (s *source) measure(truth *account.Truth, isBad func(int64) bool) {
 	fewest, repeats := math.MaxInt, math.MaxInt
 	for seq := range truth.Span() {
 		c := s.Count(seq)
-		if s.totals.Total += int64(c.Effects); isBad(seq) {
+		s.totals.Total += int64(c.Effects)
+		if isBad(seq) {
 			continue
 		}
-		if s.totals.Most = max(s.totals.Most, s.Number(c)); isFinished(truth, seq) {
+		s.totals.Most = max(s.totals.Most, s.Number(c))
+		if isFinished(truth, seq) {
 			fewest = min(fewest, s.Number(c))
 		}
 		if c.Effects >= s.PerMessage {
 			repeats = min(repeats, c.Repeats)
 		}
 	}
-	if s.totals.Fewest = min(fewest, s.totals.Most); s.PerMessage > 0 {
+	s.totals.Fewest = min(fewest, s.totals.Most)
+	if s.PerMessage > 0 {
 		s.usualRepeats = min(repeats, s.PerMessage-1)
 	}
 }
@@ -234,7 +237,8 @@ func (j *Judgement) Unexplained(all iter.Seq[account.Exception]) iter.Seq[accoun
 	}
 	return func(yield func(account.Exception) bool) {
 		for x := range all {
-			if x.Problems &^= j.explained[x.Seq]; !yield(x) {
+			x.Problems &^= j.explained[x.Seq]
+			if !yield(x) {
 				return
 			}
 		}

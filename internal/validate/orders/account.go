@@ -124,7 +124,8 @@ func (j *Judgement) compareIDs(r *Request, usual int) account.Problem {
 	if len(r.IDs) <= usual {
 		return 0
 	}
-	if j.counts.Repeated++; !j.idsKnown || r.distinctIDs() <= usual {
+	j.counts.Repeated++
+	if !j.idsKnown || r.distinctIDs() <= usual {
 		return 0
 	}
 	j.changedIDs++

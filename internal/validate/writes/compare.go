@@ -65,13 +65,15 @@ func (c *comparison) run(absent []int64) (decided bool) {
 			c.absent[seq] = true
 		}
 	}
-	if c.LossKnown = len(c.absent) == 0; !c.LossKnown {
+	c.LossKnown = len(c.absent) == 0
+	if !c.LossKnown {
 		if c.reversed == nil {
 			return false
 		}
 		c.LossKnown = c.namesAlike() && c.waitedLongEnough() && !slices.ContainsFunc(absent, func(seq int64) bool { return c.reference.unfinished[seq] })
 	}
-	if c.Unknown = c.blindSpot(); c.drill.Overflow || c.reference.Overflow {
+	c.Unknown = c.blindSpot()
+	if c.drill.Overflow || c.reference.Overflow {
 		return true
 	}
 	for _, k := range kindsOf(c.drill, c.reference) {

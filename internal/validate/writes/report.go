@@ -97,7 +97,8 @@ func doubtText(doubts []Difference) string {
 func (j *Judgement) answers(doubts []Difference) (fix, orFix string) {
 	var unlisted, all []string
 	for _, d := range doubts {
-		if all = append(all, d.Kind.Name()); d.Meaning == Unlisted {
+		all = append(all, d.Kind.Name())
+		if d.Meaning == Unlisted {
 			unlisted = append(unlisted, d.Kind.Name())
 		}
 	}

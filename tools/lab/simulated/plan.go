@@ -68,10 +68,12 @@ func (pl planned) find(source *rand.Rand) (Verdict, int, error) {
 	if err != nil || !met {
 		return Wrong, calibrationRuns, err
 	}
-	if p.Workers.Count /= 2; p.Workers.Count == 0 {
+	p.Workers.Count /= 2
+	if p.Workers.Count == 0 {
 		return Right, calibrationRuns, nil
 	}
-	if met, err = pl.meets(p, slo); met {
+	met, err = pl.meets(p, slo)
+	if met {
 		return Undecided, calibrationRuns, err
 	}
 	return Right, calibrationRuns, err

@@ -86,7 +86,8 @@ func batches(samples iter.Seq[Sample], size int) iter.Seq[[]Sample] {
 			if len(batch) > 0 && s.at != batch[len(batch)-1].at {
 				complete = len(batch)
 			}
-			if batch = append(batch, s); len(batch) > size && complete > 0 {
+			batch = append(batch, s)
+			if len(batch) > size && complete > 0 {
 				if !yield(batch[:complete]) {
 					return
 				}

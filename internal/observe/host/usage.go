@@ -2,7 +2,7 @@
 // measurement is invalid if spillway itself was the bottleneck.
 //
 // A busy machine alone does not invalidate a run, because the load, the workers and the servers
-// often share and saturate one. The limits in bounds.go are therefore several times what busy runs
+// often share and saturate one. The limits in package validate are therefore several times what busy runs
 // showed. Below them, latencies may still include some of this process's own scheduling delay.
 package host
 

@@ -71,7 +71,10 @@ func (s *signals) Blocked(role string, blocked bool, at time.Duration) {
 	defer s.mu.Unlock()
 	if blocked {
 		s.blockedLinks[role]++
-	} else if s.blockedLinks[role]--; s.blockedLinks[role] <= 0 {
+	} else {
+		s.blockedLinks[role]--
+	}
+	if s.blockedLinks[role] <= 0 {
 		delete(s.blockedLinks, role)
 	}
 	s.blocked.set(len(s.blockedLinks) > 0, at)

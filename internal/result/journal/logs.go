@@ -101,7 +101,8 @@ func (l *Log) search(name string, text []byte, spellings [][]byte) {
 		if offset < 0 {
 			continue
 		}
-		if l.Matches++; len(l.Lines) < maxLogLines {
+		l.Matches++
+		if len(l.Lines) < maxLogLines {
 			l.Lines = append(l.Lines, LogLine{File: name, Line: number, Text: excerpt(line, offset)})
 		}
 	}

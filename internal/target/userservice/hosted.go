@@ -141,8 +141,11 @@ func (a *adoption) poll(ctx context.Context) error {
 	}
 	if _, astray := errors.AsType[admin.AstrayError](a.lastErr); !astray {
 		a.astraySince = time.Time{}
-	} else if a.astraySince = cmp.Or(a.astraySince, a.now()); a.now().Sub(a.astraySince) >= astrayTimeout {
-		a.abort(a.lastErr)
+	} else {
+		a.astraySince = cmp.Or(a.astraySince, a.now())
+		if a.now().Sub(a.astraySince) >= astrayTimeout {
+			a.abort(a.lastErr)
+		}
 	}
 	if a.lastErr != nil {
 		return a.lastErr

@@ -7,6 +7,7 @@ import (
 	"spillway/internal/fault"
 	"spillway/internal/postgres"
 	"spillway/internal/profile"
+	"spillway/internal/stack"
 )
 
 // poolSqueeze takes pool connections away from the handlers.
@@ -76,5 +77,13 @@ func (r *Runner) rowLock(f profile.Fault) fault.Fault {
 		Counters: func() []fault.Evidence {
 			return []fault.Evidence{{Name: "sessions_waiting", Value: float64(waiting.Load())}}
 		},
+	}
+}
+
+func databaseFault(d stack.Disruption) func(*Runner, profile.Fault) fault.Fault {
+	return func(r *Runner, f profile.Fault) fault.Fault {
+		h := r.serverFault(f, stack.PostgreSQL, d)
+		h.Ping, h.Counters = r.Database.Ping, r.databaseEvidence
+		return h
 	}
 }

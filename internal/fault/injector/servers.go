@@ -42,14 +42,6 @@ func (r *Runner) serverFault(f profile.Fault, service string, d stack.Disruption
 	return h
 }
 
-func databaseFault(d stack.Disruption) func(*Runner, profile.Fault) fault.Fault {
-	return func(r *Runner, f profile.Fault) fault.Fault {
-		h := r.serverFault(f, stack.PostgreSQL, d)
-		h.Ping, h.Counters = r.Database.Ping, r.databaseEvidence
-		return h
-	}
-}
-
 func brokerFault(d stack.Disruption) func(*Runner, profile.Fault) fault.Fault {
 	return func(r *Runner, f profile.Fault) fault.Fault {
 		h := r.serverFault(f, r.broker(), d)

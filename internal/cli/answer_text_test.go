@@ -161,7 +161,7 @@ func TestAnswer_fitsAScreen(t *testing.T) {
 		s := text.screen(80)
 		for _, runes := range []int{20, 130, 400, 3000} {
 			command := "spillway " + strings.Repeat("x", runes)
-			text.next, text.page = []series.Next{{"why", command}, {"why", command}}, "results/gate-20261201t101500-1a2b/report.html"
+			text.next, text.page = []series.Next{{Why: "why", Command: command}, {Why: "why", Command: command}}, "results/gate-20261201t101500-1a2b/report.html"
 			got, lines := s.WithLinks(text.next, text.page).Text(80), 0
 			for line := range strings.Lines(got) {
 				width := utf8.RuneCountInString(line) - 1

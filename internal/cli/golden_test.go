@@ -120,7 +120,7 @@ const childVariable = "GOLDEN_TEST_CHILD"
 //	go test ./internal/cli -run 'TestGolden$' -update -binary /path/to/spillway
 func TestGolden(t *testing.T) {
 	if os.Getenv(childVariable) != "" {
-		os.Exit(Run(t.Context(), flag.Args(), os.Stdout, os.Stderr))
+		os.Exit(Run(t.Context(), flag.Args(), os.Stdout, os.Stderr)) //nolint:forbidigo // this process is the command
 	}
 	t.Parallel()
 	// A search or a sweep starts servers unless it is given addresses, even if it has nothing to run.

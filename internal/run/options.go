@@ -1,7 +1,6 @@
 // Package run executes one run: preflight, provision, warm-up, load with faults, drain,
 // audit and save. It wires the run's components (see lifecycle.Part) together and makes no decisions
-// about messages. The verdict follows from the ledger, which records what happened to each message,
-// and from the profile's thresholds.
+// about messages. Package validate derives the verdict from what those have recorded.
 //
 // When the caller's context is cancelled, the load stops immediately, the backlog drains for up to
 // drain.timeout, and the run is audited and saved normally. By default, a run that passes or that

@@ -1,6 +1,6 @@
 // Package commits is the part of a run that reads the commits of a user's service. It tells when each
-// message took effect, and without service.done which ones did. Package writes judges
-// them. It also holds a commit for the faults that strike there.
+// message took effect, and without service.done which ones did. It also
+// holds a commit for the faults that strike there. Package writes judges the commits.
 //
 // Invariant: if a commit may have been missed, none is evidence.
 package commits

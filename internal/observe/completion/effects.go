@@ -36,8 +36,8 @@ type Counter interface {
 }
 
 // Effects combines the counters of a run. Package effects judges what they have counted.
-// Which messages were handled is up to the Done. If a
-// run has no other, Effects.Done is it. The methods that a run always calls accept a nil receiver.
+// Which messages were handled is up to the Done. If a run has no other, Effects.Done is it.
+// The methods that a run always calls accept a nil receiver.
 type Effects struct {
 	cfg      EffectsConfig
 	failing  atomic.Bool // a leading source keeps failing

@@ -31,13 +31,13 @@ import (
 type Queues struct {
 	lifecycle.None
 
-	cfg     QueuesConfig
+	cfg     Config
 	polling lifecycle.Background
 	parking parking
 }
 
-// QueuesConfig configures Queues.
-type QueuesConfig struct {
+// Config configures Queues.
+type Config struct {
 	Run       string
 	Plan      *topology.Plan
 	Base      *event.Clock
@@ -56,8 +56,8 @@ type QueueStats interface {
 	Traffic(ctx context.Context, queue string) (admin.Traffic, error)
 }
 
-// NewQueues returns a Queues. Polling begins with Start.
-func NewQueues(cfg QueuesConfig) *Queues {
+// New returns a Queues. Polling begins with Start.
+func New(cfg Config) *Queues {
 	cfg.SetDepths(0, ledger.QueueDepths{}) // so that retry queues are not assumed empty before the first poll
 	if cfg.Vhost != nil && cfg.Peek != nil {
 		cfg.Peek = cfg.Vhost.Peek

@@ -65,7 +65,7 @@ func (h *queuesRecorder) Parked(e event.Parked) { h.parked = append(h.parked, e.
 
 func watching(site *peekableBroker) (*Queues, *queuesRecorder) {
 	h := &queuesRecorder{}
-	return NewQueues(QueuesConfig{
+	return New(Config{
 		Run: "r", Base: event.NewClock(), Observer: h, SetDepths: func(_ time.Duration, w ledger.QueueDepths) { h.where = w }, Stats: site, Peek: site.Peek,
 		Plan: &topology.Plan{Work: "work", Parking: "lot", Tiers: []topology.Tier{{Name: "5s", Queues: []topology.TierQueue{{Queue: "a"}, {Queue: "b"}}}}},
 	}), h

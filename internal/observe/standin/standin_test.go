@@ -59,14 +59,14 @@ func TestDependency_countsEffects(t *testing.T) {
 		calls string
 		want  effects.Count
 	}{
-		"no key":           {"POST|/a||order-7 POST|/a||order-7", effects.Count{2, 1, false}},
-		"the same key":     {"POST|/a|k|order-7 POST|/a|k|order-7,retry", effects.Count{1, 0, true}},
-		"a new key":        {"POST|/a|k|order-7 POST|/a|l|order-7 POST|/b||order-7", effects.Count{3, 1, true}},
-		"different calls":  {"POST|/a|k|order-7 POST|/b|k|order-7 POST|/a||order-7,b", effects.Count{3, 0, false}},
-		"PUT":              {"PUT|/order-7||a PUT|/order-7||b", effects.Count{1, 0, false}},
+		"no key":           {"POST|/a||order-7 POST|/a||order-7", effects.Count{Effects: 2, Repeats: 1}},
+		"the same key":     {"POST|/a|k|order-7 POST|/a|k|order-7,retry", effects.Count{Effects: 1, Keyed: true}},
+		"a new key":        {"POST|/a|k|order-7 POST|/a|l|order-7 POST|/b||order-7", effects.Count{Effects: 3, Repeats: 1, Keyed: true}},
+		"different calls":  {"POST|/a|k|order-7 POST|/b|k|order-7 POST|/a||order-7,b", effects.Count{Effects: 3}},
+		"PUT":              {"PUT|/order-7||a PUT|/order-7||b", effects.Count{Effects: 1}},
 		"GET":              {"GET|/order-7||", effects.Count{}},
-		"only in the key":  {"POST|/a|order-7|", effects.Count{1, 0, true}},
-		"after an escape":  {`POST|/a||x=%22order%2D7%22 POST|/a||"a\norder-7"`, effects.Count{2, 0, false}},
+		"only in the key":  {"POST|/a|order-7|", effects.Count{Effects: 1, Keyed: true}},
+		"after an escape":  {`POST|/a||x=%22order%2D7%22 POST|/a||"a\norder-7"`, effects.Count{Effects: 2}},
 		"in a longer word": {"POST|/a||reorder-7,order-77", effects.Count{}},
 	} {
 		d := dependency(t, DependencyConfig{Key: envelope.IDPlace{Header: "key"}})
@@ -143,14 +143,14 @@ func TestMail_countsEffects(t *testing.T) {
 		want   effects.Count
 		totals Totals
 	}{
-		"twice":             {[]string{"Message-ID: <1@a>\n" + plain, "Message-ID: <2@a>\n" + plain}, effects.Count{2, 1, true}, Totals{Named: 2}},
-		"same Message-ID":   {[]string{"Message-ID: <1@a>\n" + plain, "Message-ID: <1@a>\n" + plain}, effects.Count{1, 0, true}, Totals{Named: 2, Absorbed: 1}},
-		"different mails":   {[]string{plain, "Subject: b\n\norder-7", "Subject: c\n\nnothing"}, effects.Count{2, 0, false}, Totals{Named: 2, Unnamed: 1}},
-		"quoted-printable":  {[]string{"Content-Transfer-Encoding: quoted-printable\n\nord=\ner=2D7"}, effects.Count{1, 0, false}, Totals{Named: 1}},
-		"multipart, base64": {[]string{multipart("x"), multipart("y")}, effects.Count{2, 1, false}, Totals{Named: 2}},
-		"encoded header":    {[]string{"Subject: =?koi8-r?Q?ord?=\n =?UTF-8?B?ZXItNw==?=\n\n"}, effects.Count{1, 0, false}, Totals{Named: 1}},
-		"no header":         {[]string{"your order-7"}, effects.Count{1, 0, false}, Totals{Named: 1}},
-		"huge":              {[]string{plain + strings.Repeat("\n"+strings.Repeat("x", 1<<16), MaxBytes>>16)}, effects.Count{1, 0, false}, Totals{Named: 1, TooLarge: 1}},
+		"twice":             {[]string{"Message-ID: <1@a>\n" + plain, "Message-ID: <2@a>\n" + plain}, effects.Count{Effects: 2, Repeats: 1, Keyed: true}, Totals{Named: 2}},
+		"same Message-ID":   {[]string{"Message-ID: <1@a>\n" + plain, "Message-ID: <1@a>\n" + plain}, effects.Count{Effects: 1, Keyed: true}, Totals{Named: 2, Absorbed: 1}},
+		"different mails":   {[]string{plain, "Subject: b\n\norder-7", "Subject: c\n\nnothing"}, effects.Count{Effects: 2}, Totals{Named: 2, Unnamed: 1}},
+		"quoted-printable":  {[]string{"Content-Transfer-Encoding: quoted-printable\n\nord=\ner=2D7"}, effects.Count{Effects: 1}, Totals{Named: 1}},
+		"multipart, base64": {[]string{multipart("x"), multipart("y")}, effects.Count{Effects: 2, Repeats: 1}, Totals{Named: 2}},
+		"encoded header":    {[]string{"Subject: =?koi8-r?Q?ord?=\n =?UTF-8?B?ZXItNw==?=\n\n"}, effects.Count{Effects: 1}, Totals{Named: 1}},
+		"no header":         {[]string{"your order-7"}, effects.Count{Effects: 1}, Totals{Named: 1}},
+		"huge":              {[]string{plain + strings.Repeat("\n"+strings.Repeat("x", 1<<16), MaxBytes>>16)}, effects.Count{Effects: 1}, Totals{Named: 1, TooLarge: 1}},
 	} {
 		m := must.Get(StartMail())(t)
 		watch(t, m.Tally)

@@ -54,6 +54,12 @@ func (s *summary) account() {
 	if parkings > m.Parked {
 		s.printf("  the reasons above count %s parking events; %s messages remained parked\n", result.CountText(parkings), result.CountText(m.Parked))
 	}
+	s.workload()
+	s.traffic()
+}
+
+// workload prints the counts that only the built-in workers have.
+func (s *summary) workload() {
 	if o := s.r.Order; o != nil {
 		s.printf("  order policy %s: %s version regressions, %s version gaps, %s overtaken; %s deferred for up to %s; shards blocked for %s\n", result.Plain(o.Policy),
 			result.CountText(o.WentBack), result.CountText(o.Skipped), result.CountText(o.Overtaken), result.CountText(o.Waiters), result.DurationText(o.WaitedSecondsMax), result.DurationText(o.BlockedSeconds))
@@ -76,7 +82,6 @@ func (s *summary) account() {
 	if b := s.r.Subscriber; b != nil {
 		s.printf("  %s deliveries to the second subscriber, %s of them leaked retries\n", result.CountText(b.Deliveries), result.CountText(b.Retries))
 	}
-	s.traffic()
 }
 
 // row writes one line of the account, indented by depth.

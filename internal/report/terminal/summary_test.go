@@ -204,7 +204,7 @@ func TestSummary_showsStagesAndUtilization(t *testing.T) {
 		Stages: &result.Stages{Total: new(2.0), BeforePublish: new(0.001), Ready: new(1.5), Unseen: new(0.499)},
 		Utilization: &result.Utilization{
 			Prefetch: new(0.98), BrokerBlocked: new(0.0), BrokerFlow: new(0.5), DatabaseRoundTripSeconds: new(0.02),
-			DatabaseWaits: []result.DatabaseWait{{"Lock", "tuple", 6.5}, {"CPU", "", 0.5}, {"IO", "WalSync", 0.01}}, Unknown: []string{"Something is unknown."},
+			DatabaseWaits: []result.DatabaseWait{{Type: "Lock", Event: "tuple", Sessions: 6.5}, {Type: "CPU", Event: "", Sessions: 0.5}, {Type: "IO", Event: "WalSync", Sessions: 0.01}}, Unknown: []string{"Something is unknown."},
 		},
 	})
 	const want = `

@@ -162,7 +162,7 @@ func (u *System) addWatchers() {
 		w.Add(watcher)
 		return
 	}
-	queues := queues.NewQueues(queues.QueuesConfig{
+	queues := queues.New(queues.Config{
 		Run: u.RunID, Plan: u.Plan, Base: w.Clock, Observer: watcher.Parking(), SetDepths: watcher.SetDepths, Stats: u.Namespace, Vhost: u.vhost,
 		Peek: u.peekFunc(), ParkedBefore: u.initialReady[u.Plan.Parking],
 	})

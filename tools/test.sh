@@ -121,15 +121,16 @@ concurrent_tests() {
 alone=(./internal/analysis/{compare,gate,plan,plan/sim,search,stats,sweep} ./internal/observe/ledger/simulation ./internal/sys/sparse ./internal/report/terminal
 	./internal/input/textfile ./tools/lab/{growth,simulated} ./loadgen/{captured,random,template})
 # Tests without servers can reach all that these do, so they must reach nine tenths of each.
-floor=./internal/validate/...,./internal/observe/ledger,./internal/broker/topology,./loadgen/arrival,./workers/breaker,./workers/retry
-# The tests that count for it. Some judges get their evidence from the real observer. The first list is like `alone`.
+floor_alone=./internal/validate/...,./internal/broker/topology,./loadgen/arrival,./workers/breaker
+floor_concurrent=./internal/validate/...,./internal/observe/ledger,./workers/retry
+# The tests that count for each list. Some judges get their evidence from the real observer. The first are like `alone`.
 covered_alone=(./internal/validate/... ./internal/drill ./internal/broker/topology ./loadgen/arrival ./workers/breaker)
 covered_concurrent=(./internal/observe/{attribution,commits,ledger} ./workers/retry)
 
 # coverage prints the share of statements that the tests reach in each package of the floor, and fails below 90 %.
 coverage() {
 	# shellcheck disable=SC2086 # a list of patterns
-	go list ${floor//,/ } | awk '
+	go list ${floor_alone//,/ } ${floor_concurrent//,/ } | awk '
 		NR == FNR { packages[++n] = $1; next }
 		FNR > 1 {
 			package = $1
@@ -157,8 +158,8 @@ mapfile -t others < <(comm -23 \
 compute() {
 	local failed=0
 	tests "${alone[@]}" || failed=1
-	tests -coverpkg="$floor" -coverprofile="$work/alone.cover" "${covered_alone[@]}" || failed=1
-	concurrent_tests -coverpkg="$floor" -coverprofile="$work/concurrent.cover" "${covered_concurrent[@]}" || failed=1
+	tests -coverpkg="$floor_alone" -coverprofile="$work/alone.cover" "${covered_alone[@]}" || failed=1
+	concurrent_tests -coverpkg="$floor_concurrent" -coverprofile="$work/concurrent.cover" "${covered_concurrent[@]}" || failed=1
 	concurrent_tests "${others[@]}" || failed=1
 	[ "$tier" = short ] || step "servers on PATH" tools/test-host.sh || failed=1
 	return "$failed"

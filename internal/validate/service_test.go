@@ -79,3 +79,14 @@ func TestSetupIsSuspect(t *testing.T) {
 		}
 	}
 }
+
+func TestAcks_unknownWhileHandledMessagesMayBeHidden(t *testing.T) {
+	t.Parallel()
+	truth := account.NewTruth(0)
+	truth.Unreadable(3)
+	a, m := account.Log{}.Account(truth), &result.Messages{}
+	Acks{Account: &a}.Count(&profile.Profile{}, m)
+	if m.Unacked != nil || m.NeverAcked != nil {
+		t.Errorf("unacked %v, never acked %v; want both unknown", m.Unacked, m.NeverAcked)
+	}
+}

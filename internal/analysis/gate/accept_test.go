@@ -56,8 +56,8 @@ func TestAccept_chosenMetrics(t *testing.T) {
 		reasons []string
 		want    gate.Status
 	}{
-		{"latency_seconds.sojourn.p50", nil, gate.Fail},
-		{"latency_seconds.sojourn.p50", []string{"why"}, gate.Pass},
+		{"latency_seconds.service.p50", nil, gate.Fail},
+		{"latency_seconds.service.p50", []string{"why"}, gate.Pass},
 		{"messages.parked", nil, gate.Fail},
 	} {
 		was, now := resulttest.Runs(10, 40, 1), resulttest.Runs(10, 60, 2)

@@ -118,7 +118,7 @@ func TestWarnDrops(t *testing.T) {
 	f := &validate.Findings{}
 	troubles.warnDrops(f)
 	want := []result.Finding{{Severity: result.Warning, Code: "disconnected", What: "2 connection(s) of workers closed, although the profile has no fault: " +
-		"409 Exceeded MaxRequestBatch of 100; this can explain duplicates, delays and a backlog"}}
+		"409 Exceeded MaxRequestBatch of 100", Detail: "this can explain duplicates, delays and a backlog"}}
 	if got := f.All(); !slices.Equal(got, want) {
 		t.Errorf("got %v, want %v", got, want)
 	}

@@ -5,7 +5,6 @@ import (
 	"testing"
 
 	"spillway/internal/observe/deliveries"
-	"spillway/internal/observe/ledger"
 	"spillway/internal/observe/wiretap"
 	"spillway/internal/profile"
 	"spillway/internal/result"
@@ -36,16 +35,5 @@ func TestCountAcks_unackedIsNullAfterIncompleteAudit(t *testing.T) {
 		if known := res.Messages.Unacked != nil; known != (unaudited == nil) {
 			t.Errorf("unaudited %q: unacked is known: %v", unaudited, known)
 		}
-	}
-}
-
-func TestCountAcks_unknownWhileHandledMessagesMayBeHidden(t *testing.T) {
-	t.Parallel()
-	truth := account.NewTruth(0)
-	truth.Unreadable(3)
-	u, m := &System{Env: &target.Env{Profile: &profile.Profile{}}}, &result.Messages{}
-	u.countAcks(&lifecycle.Outcome{Account: ledger.New(nil, 0, 0).Account(truth)}, m)
-	if m.Unacked != nil || m.NeverAcked != nil {
-		t.Errorf("unacked %v, never acked %v; want both unknown", m.Unacked, m.NeverAcked)
 	}
 }

@@ -49,14 +49,15 @@ type Failures struct {
 
 // sqlFailures creates the objects of Failures in the schema %[1]s. Sequences count, because a failed
 // transaction does not roll them back. A table's rows 1 and 21, after its offset, are due: far enough
-// apart that a retry succeeds.
+// apart that a retry succeeds. The fault is off while the sequence ended has a value, as it has at first.
 const sqlFailures = `
 create schema %[1]s;
 grant usage on schema %[1]s to public;
 create sequence %[1]s.raised;
 create sequence %[1]s.ended;
+select nextval('%[1]s.ended');
 create function %[1]s.due(counter regclass, first int) returns boolean language sql security definer set search_path = pg_catalog as
-  $$ select nextval(counter) in (first, first + 20) and not is_called from %[1]s.ended $$;
+  $$ select case when is_called then false else nextval(counter) in (first, first + 20) end from %[1]s.ended $$;
 create function %[1]s.fail() returns trigger language plpgsql security definer set search_path = pg_catalog as $$
 begin
   perform nextval('%[1]s.raised');
@@ -83,10 +84,27 @@ func FailCommits(ctx context.Context, pool *pgxpool.Pool, id int, tables []strin
 	for i := 0; i < len(names) && err == nil; i++ {
 		err = alter(ctx, pool, fmt.Sprintf(sqlFailTable, f.schema, names[i], i, 1+apart*(i%offsets)))
 	}
+	if err == nil {
+		err = f.arm(ctx)
+	}
 	if err != nil {
 		return nil, fmt.Errorf("create the triggers that fail commits: %w", err)
 	}
 	return f, nil
+}
+
+// arm turns the fault on. That is the last step, so that an earlier error leaves no trigger armed.
+func (f *Failures) arm(ctx context.Context) error {
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), closeTimeout) // a cancelled statement may still take effect
+	defer cancel()
+	_, err := f.pool.Exec(ctx, fmt.Sprintf("set local synchronous_commit = off; select setval('%s.ended', 1, false)", f.schema))
+	if err != nil { // only the response may have been lost
+		ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), closeTimeout)
+		defer cancel()
+		_, endErr := f.End(ctx)
+		return errors.Join(err, endErr)
+	}
+	return nil
 }
 
 // quotedNames returns the names for SQL of those tables that exist.

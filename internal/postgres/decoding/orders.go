@@ -15,9 +15,10 @@ create schema %[1]s;
 grant usage on schema %[1]s to public;
 create sequence %[1]s.raised;
 create sequence %[1]s.ended;
+select nextval('%[1]s.ended');
 create sequence %[1]s.inserted;
 create function %[1]s.due() returns boolean language sql security definer set search_path = pg_catalog as
-  $$ select %[2]s and not is_called from nextval('%[1]s.inserted') as n, %[1]s.ended $$;
+  $$ select case when is_called then false else (select %[2]s from nextval('%[1]s.inserted') as n) end from %[1]s.ended $$;
 create function %[1]s.strike() returns trigger language plpgsql security definer set search_path = pg_catalog as $$
 begin
   perform nextval('%[1]s.raised');
@@ -50,6 +51,9 @@ func disturb(ctx context.Context, pool *pgxpool.Pool, id int, table, condition, 
 	}
 	if err == nil && len(names) > 0 {
 		err = alter(ctx, pool, fmt.Sprintf(sqlOrderTrigger, f.schema, names[0]))
+	}
+	if err == nil {
+		err = f.arm(ctx)
 	}
 	if err != nil {
 		return nil, fmt.Errorf("create the trigger on the orders' commits: %w", err)

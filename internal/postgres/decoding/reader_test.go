@@ -132,3 +132,29 @@ func TestFailCommits_failsTwoForEachTable(t *testing.T) {
 		t.Errorf("%d failures were counted, and the commits %v failed; want 0 and 20", n, failed)
 	}
 }
+
+func TestFailCommits_errorLeavesNothingArmed(t *testing.T) {
+	t.Parallel()
+	c := database(t, `create table a (n int); create table b (n int);
+		create trigger spillway_fault_1 before update on b for each row execute function suppress_redundant_updates_trigger()`)
+	if _, err := decoding.FailCommits(t.Context(), c.Pool, 1, []string{"a", "b"}); err == nil {
+		t.Fatal("the name of the second table's trigger is taken, but there was no error")
+	}
+	exec(t, c.Pool, "insert into a select generate_series(1, 30)")
+}
+
+func TestFailOrders_failsEveryTenthUntilItsEnd(t *testing.T) {
+	t.Parallel()
+	c := database(t, "create table orders (n int)")
+	failures := must.Get(decoding.FailOrders(t.Context(), c.Pool, 1, "orders"))(t)
+	var failed []int
+	for i := range 12 {
+		if _, err := c.Pool.Exec(t.Context(), "insert into orders values (1)"); err != nil {
+			failed = append(failed, i)
+		}
+	}
+	if n := must.Get(failures.End(t.Context()))(t); n != 2 || !slices.Equal(failed, []int{0, 10}) {
+		t.Errorf("%d commits failed: %v, want 0 and 10", n, failed)
+	}
+	exec(t, c.Pool, "insert into orders select generate_series(1, 30)")
+}

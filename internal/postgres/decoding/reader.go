@@ -41,9 +41,10 @@ type Reader struct {
 	ahead, clockError time.Duration // of the server's clock, at comparedAt
 	comparedAt        time.Time
 
-	change      Change
-	open        bool // between BEGIN and COMMIT
-	confirmedAt time.Time
+	change       Change
+	open         bool // between BEGIN and COMMIT
+	confirmedAt  time.Time
+	retainedFrom uint64 // the LSN from which a shared server keeps its WAL for the slot; 0 before the first confirm
 
 	position      atomic.Uint64 // the LSN up to which the commits were passed on
 	marks, marked atomic.Int64  // the last marker that was written, and that was read
@@ -193,14 +194,6 @@ func (r *Reader) decode(ctx context.Context, line string, h Handler) error {
 		return errSyntax
 	}
 	return nil
-}
-
-func (r *Reader) confirm(ctx context.Context, requested bool) error {
-	if atOnce := requested || r.cfg.Standby && !r.open; !atOnce && time.Since(r.confirmedAt) < confirmInterval {
-		return nil
-	}
-	r.confirmedAt = time.Now()
-	return pglogrepl.SendStandbyStatusUpdate(ctx, r.conn, pglogrepl.StandbyStatusUpdate{WALWritePosition: pglogrepl.LSN(r.position.Load())})
 }
 
 // Sync waits until every transaction that has committed was passed on. It commits a marker, which also

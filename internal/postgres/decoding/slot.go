@@ -25,11 +25,15 @@ type Config struct {
 	Database postgres.Config
 	Pool     *pgxpool.Pool // on the same database
 	Slot     string        // lower-case letters, digits and underscores
+	// Owned means that spillway has started the server. On any other, the reader never counts as a standby.
+	Owned bool
+	// MaxRetained is how many bytes of WAL another server may keep for the slot; 0 means DefaultMaxRetained.
+	MaxRetained uint64
 	// Durable keeps the slot through a restart of the server. If the process is then killed, the slot
 	// stays until its database is dropped.
 	Durable bool
 	// Standby makes the reader confirm each commit at once, as a synchronous standby has to. Its name is
-	// Database.ApplicationName.
+	// Database.ApplicationName. It needs Owned.
 	Standby bool
 }
 

@@ -28,7 +28,7 @@ func (u *System) openCommits(ctx context.Context) {
 		return slices.ContainsFunc(p.Faults, func(f profile.Fault) bool { return slices.Contains(kinds, f.Kind) })
 	}
 	reader := decoding.Config{
-		Database: u.db.runConfig, Pool: u.db.Pool(), Slot: slotName(u.db.name),
+		Database: u.db.runConfig, Pool: u.db.Pool(), Slot: slotName(u.db.name), Owned: u.OwnDatabase,
 		Durable: u.OwnDatabase && has(profile.FaultPostgresStop, profile.FaultPostgresFreeze),
 		Standby: u.OwnDatabase && has(profile.FaultCrashAfterCommit, profile.FaultLostCommitResponse),
 	}

@@ -203,6 +203,7 @@ linters:
           files: ["**/internal/validate/**", "!$test"]
           allow:
             - cmp$
+            - encoding/json$
             - errors$
             - fmt$
             - iter$

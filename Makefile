@@ -10,7 +10,7 @@ WEB := internal/report/web/node_modules/.package-lock.json
 LINT := go run github.com/golangci/golangci-lint/v2/cmd/golangci-lint@v2.15.0 run ./...
 
 .DEFAULT_GOAL := help
-.PHONY: help build needs install uninstall package web setup demo bench calibrate bench-self peers bench-memory growth gate-builds answers gate-power check-bottlenecks check-search validate-plan validate-plan-drawn study study-brokers test test-needs test-all test-java test-again verify schema reference released metrics dashboards screenshots lint vuln fmt fmt-check tidy-check api api-data smoke drills drills-random drills-nightly drills-jetstream matrix matrix-commits frameworks-nightly compose-nightly workflows-nightly machines-nightly kube clean
+.PHONY: help build needs install uninstall package web setup demo bench calibrate bench-self peers bench-memory growth gate-builds answers gate-power check-bottlenecks check-search validate-plan validate-plan-drawn study study-brokers test test-needs test-all test-java test-again verify schema reference released metrics dashboards screenshots lint vuln fmt fmt-check tidy-check api api-data smoke drills drills-random drills-nightly drills-jetstream matrix matrix-commits matrix-generated frameworks-nightly compose-nightly workflows-nightly machines-nightly kube clean
 
 help:
 	@awk -F ':.*## ' '/^##@ / {printf "\n%s\n", substr($$0, 5)} /^[a-z-]+:.*## / {printf "  %-20s %s\n", $$1, $$2}' $(MAKEFILE_LIST)
@@ -210,6 +210,9 @@ matrix: setup ## drill sound and defective consumers on four brokers, and produc
 
 matrix-commits: setup ## drill 49 services without service.done, and compare the verdicts with their tables: half an hour (ONLY=django/with-writes)
 	@ONLY='$(ONLY)' tools/test-matrix.sh Commits
+
+matrix-generated: setup ## judge 2,000 generated services on PostgreSQL, and count right, unknown and wrong verdicts (SEED=1 N=2000)
+	@SEED='$(SEED)' N='$(N)' tools/test-matrix.sh Generated
 
 frameworks-nightly: setup ## run the framework examples in four scenarios and compare with their own logs; drill each
 	@tools/test-frameworks.sh

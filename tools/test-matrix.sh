@@ -2,6 +2,7 @@
 # Runs every cell of internal/e2e/matrix, or those that $ONLY matches: BEHAVIOUR/DRILL/BROKER/START/OBSERVATION, as for go test -run.
 # With the argument Commits, it runs the services that spillway knows only by their commits: SERVICE/with-writes or without-writes.
 # With Requests, it drills a producer: DEFECT/DRILL/queue, path or key.
+# With Generated, it judges $N generated services from the seed $SEED on, by default 2,000 new ones.
 set -euo pipefail
 cd "$(dirname "$0")/.."
 . tools/stack.sh
@@ -9,7 +10,7 @@ trap stack_down EXIT
 
 stack_life=2h # for a busy machine
 part=${1:-Matrix}
-if [ "$part" = Requests ]; then
+if [ "$part" = Requests ] || [ "$part" = Generated ]; then
 	stack_up --services rabbitmq,postgres
 elif [ "$part" = Commits ]; then
 	tools/test-needs.sh npm pip mvn javac
@@ -20,5 +21,9 @@ else
 fi
 eval "$(bin/spillway stack env --prefix SPILLWAY_TEST_)"
 export SPILLWAY_TEST_EXECUTABLE=$PWD/bin/spillway CGO_ENABLED=0
+if [ "$part" = Generated ]; then
+	go test -C internal/e2e/generated -vet=off -count=1 -timeout 2h -cases "${N:-2000}" -first "${SEED:-$(date +%s)000}"
+	exit
+fi
 # Without a package argument, go test also prints the counts of a test that passes.
 go test -C internal/e2e/matrix -vet=off -count=1 -timeout 2h -run "Test$part/${ONLY:-}" -whole

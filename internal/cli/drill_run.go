@@ -105,6 +105,9 @@ func (r *drillRunner) Run(ctx context.Context, job drill.Job, dir string) drill.
 	if job.Trial != nil {
 		trial.attach(&options)
 	}
+	if job.Pairing != nil {
+		job.Pairing.Diff = nil // of an earlier attempt
+	}
 	res, err := run.Run(ctx, options)
 	o := drill.NewOutcome(job.Name, res, err, time.Since(started).Seconds())
 	if res == nil && err != nil {
@@ -112,6 +115,9 @@ func (r *drillRunner) Run(ctx context.Context, job drill.Job, dir string) drill.
 	}
 	if res != nil && err != nil {
 		o.Notes = append(o.Notes, err.Error())
+	}
+	if job.Pairing != nil {
+		o.Diff = job.Pairing.Diff
 	}
 	if job.Trial != nil {
 		trial.finish(&o, secret.From(ctx))

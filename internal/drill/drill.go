@@ -47,18 +47,20 @@ type Outcome struct {
 	Folder   string             `json:"folder"` // directory of the run's files
 
 	// Set only for the drills of a user's service.
-	Title       string           `json:"title,omitempty"`
-	Description string           `json:"description,omitempty"`
-	Summary     string           `json:"summary,omitempty"` // the diagnosis, or what the drill showed
-	Remedies    []string         `json:"remedies,omitempty"`
-	Tables      []string         `json:"tables,omitempty"` // whose writes were compared with those of a reference run
-	Warnings    []result.Finding `json:"warnings,omitempty"`
-	Details     string           `json:"details,omitempty"`   // command that explains an affected message
-	Reproduce   string           `json:"reproduce,omitempty"` // command that runs the drill alone
+	Title       string            `json:"title,omitempty"`
+	Description string            `json:"description,omitempty"`
+	Summary     string            `json:"summary,omitempty"` // the diagnosis, or what the drill showed
+	Remedies    []string          `json:"remedies,omitempty"`
+	Tables      []string          `json:"tables,omitempty"` // whose writes were compared with those of a reference run
+	Equal       *result.EqualRows `json:"equal,omitempty"`  // the limits of that comparison, if it found no difference
+	Warnings    []result.Finding  `json:"warnings,omitempty"`
+	Details     string            `json:"details,omitempty"`   // command that explains an affected message
+	Reproduce   string            `json:"reproduce,omitempty"` // command that runs the drill alone
 
 	// Not part of the JSON.
 	StartedAt   time.Time        `json:"-"` // start of the run
 	Problems    []result.Problem `json:"-"` // why a service failed the drill
+	Diff        []string         `json:"-"` // rows that differ from a reference run; their values stay out of files
 	NotMeasured []string         `json:"-"` // see result.Result.NotMeasured
 
 	counted []string // see result.Result.CountedText
@@ -110,7 +112,7 @@ func NewOutcome(name string, res *result.Result, err error, seconds float64) Out
 // Redact masks secrets in the texts, which may quote servers and the service, and go into files.
 func (o *Outcome) Redact(redact func(string) string) {
 	o.Summary, o.Reproduce = redact(o.Summary), redact(o.Reproduce)
-	for _, texts := range [][]string{o.Reasons, o.Notes, o.Remedies} {
+	for _, texts := range [][]string{o.Reasons, o.Notes, o.Remedies, o.Diff} {
 		for i := range texts {
 			texts[i] = redact(texts[i])
 		}
@@ -141,7 +143,7 @@ func (o *Outcome) fillFromResult(res *result.Result) {
 	o.RunID, o.Folder, o.ExitCode, o.Messages = res.Run.ID, res.Dir, res.Run.ExitCode, &res.Messages
 	o.StartedAt = res.Run.StartedAt
 	if c := res.Commits(); c != nil && c.Compared {
-		o.Tables = c.Tables
+		o.Tables, o.Equal = c.Tables, c.Equal
 	}
 	o.counted = res.CountedText()
 	o.Checks, o.NotMeasured, o.missed = res.Checks, res.NotMeasured, res.HasFinding(result.CodeFaultWithoutEvidence, result.CodeFaultMissing)

@@ -47,7 +47,7 @@ func (s *Suite) rate(duration time.Duration) float64 {
 // lengthIsFree reports whether a drill may have any number of messages. Otherwise each number needs a reference run of its own,
 // which costs more time than an early end saves.
 func (s *Suite) lengthIsFree() bool {
-	return s.references == nil || len(s.references.forward) == 0 || s.references.forward[0].AllOwned()
+	return s.references.Steady == nil || s.references.Steady.AllOwned()
 }
 
 // endsWhenCaughtUp returns Trial.CatchUp. A duration from --set is kept.

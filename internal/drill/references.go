@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"path/filepath"
+	"slices"
 	"time"
 
 	"spillway/internal/observe/commits"
@@ -17,91 +18,94 @@ import (
 // DirReferences is the directory, next to those of the drills, of the reference runs that they are compared with.
 const DirReferences = "twins"
 
-// referenceRuns keeps the reference runs of a suite. The first is usually the steady-load drill.
+// referenceRuns keeps the reference runs of a suite.
 type referenceRuns struct {
-	forward  []*writes.Tally
-	reversed map[*writes.Tally]*writes.Tally // by reference
-}
-
-func (c *referenceRuns) record(t *writes.Tally) { c.forward = append(c.forward, t) }
-
-// referencesOf implements commits.References for one drill. It makes the runs that are missing.
-type referencesOf struct {
-	*referenceRuns
-	profile *profile.Profile
-	run     func(Job) Outcome
+	writes.References
+	names    map[string]int // how many directories have each name
+	madeLong bool
 }
 
 // longestLoad is the load of the longest drill that does not end with its faults.
 const longestLoad = 10 * time.Second
 
-// Reference implements commits.References.
-func (t referencesOf) Reference(n int64) (*writes.Tally, error) {
-	for _, reference := range t.forward {
-		if reference.Messages == n || reference.Messages > n && reference.AllOwned() {
-			return reference, nil
-		}
+// pairing returns how the writes of a drill are compared, or nil if they are not. isLast is set if no
+// drill follows.
+func (s *Series) pairing(ctx context.Context, suite *Suite, d *ServiceDrill, p *profile.Profile, isLast bool) *commits.Pairing {
+	if !p.ComparesWrites() || d.Name == trial.Reordering { // the order decides what its messages write
+		return nil
 	}
-	if len(t.forward) > 0 && t.forward[len(t.forward)-1].AllOwned() { // so that it serves the later drills too
-		if reference, err := t.runReference(max(n, int64(longestLoad.Seconds()*t.profile.Load.Rate))); err != nil || reference.Messages == n || reference.AllOwned() {
-			return reference, err
-		}
+	runs := &suite.references
+	runs.trim()
+	steady := suite.results[trial.SteadyLoad]
+	pairing := &commits.Pairing{
+		References: &runs.References, IsSteady: d.Name == trial.SteadyLoad,
+		Refuses: steady != nil && steady.Messages.WithoutEffect != nil && *steady.Messages.WithoutEffect > 0,
+		Make: func(r *writes.Request) (*writes.Tally, error) {
+			if r.MayBeLonger && !isLast && !runs.madeLong { // so that it serves the later drills too
+				runs.madeLong = true
+				r = &writes.Request{Order: writes.FirstMessages(max(int64(len(r.Order)), int64(longestLoad.Seconds()*max(p.Load.Rate, usualRate))))}
+			}
+			name := runs.name(r.Order)
+			s.Logf("drill %s: running %s to compare the writes", d.Name, name)
+			return s.runReference(ctx, name, p, r)
+		},
 	}
-	return t.runReference(n)
+	if pairing.IsSteady {
+		pairing.Record = func(t *writes.Tally) { runs.addSteady(t, p) }
+	}
+	return pairing
 }
 
-func (t referencesOf) runReference(n int64) (*writes.Tally, error) {
-	reference, err := t.runWithoutFaults(fmt.Sprintf("calm-%d", n), n, 0)
-	if err == nil {
-		t.record(reference)
+// addSteady keeps the last attempt of steady-load. With one instance, it is a reference run too.
+func (r *referenceRuns) addSteady(t *writes.Tally, p *profile.Profile) {
+	r.Steady = t
+	if p.Service.Count <= 1 {
+		r.Runs = append(r.Runs, t)
 	}
-	return reference, err
 }
 
-// Reversed implements commits.References.
-func (t referencesOf) Reversed(reference *writes.Tally) (*writes.Tally, error) {
-	if reversed := t.reversed[reference]; reversed != nil {
-		return reversed, nil
-	}
-	reversed, err := t.runWithoutFaults(fmt.Sprintf("calm-%d-reversed", reference.Messages), reference.Messages, reference.Messages)
-	if err == nil {
-		t.reversed[reference] = reversed
-	}
-	return reversed, err
+// trim drops the newest runs while they take more memory than one run may.
+func (r *referenceRuns) trim() {
+	total := 0
+	r.Runs = slices.DeleteFunc(r.Runs, func(t *writes.Tally) bool {
+		total += t.Bytes
+		return total > writes.MaxBytes
+	})
 }
 
-// runWithoutFaults offers the drill's first n messages without its faults, duplicates and invalid messages.
-func (t referencesOf) runWithoutFaults(name string, n, reversed int64) (tally *writes.Tally, err error) {
-	p := *t.profile
+// name returns a new directory for a run: calm-N for N messages, with a number if there are several.
+func (r *referenceRuns) name(order writes.Order) string {
+	name := fmt.Sprintf("calm-%d", len(order))
+	if order[0] > order[len(order)-1] {
+		name += "-reversed"
+	}
+	if r.names == nil {
+		r.names = map[string]int{}
+	}
+	r.names[name]++
+	if n := r.names[name]; n > 1 {
+		return fmt.Sprintf("%s-%d", name, n)
+	}
+	return name
+}
+
+// runReference offers some messages of a drill to one instance, without the drill's faults and duplicates.
+func (s *Series) runReference(ctx context.Context, name string, drill *profile.Profile, r *writes.Request) (tally *writes.Tally, err error) {
+	p, n := *drill, len(r.Order)
 	p.Description, p.Faults, p.Thresholds, p.Publish.Replay.Share = "A reference run, whose writes a drill is compared with.", nil, nil, 0
-	p.Load.Bad, p.Load.Warmup = nil, 0
-	p.Load.Duration = time.Duration((float64(n) + 0.25) / p.Load.Rate * float64(time.Second)).Round(time.Microsecond)
-	o := t.run(Job{Name: name, Profile: &p, Nested: true, Pairing: &commits.Pairing{Reversed: reversed, Record: func(t *writes.Tally) { tally = t }}})
+	p.Load.Warmup, p.Load.Duration = 0, time.Duration((float64(n)+0.25)/p.Load.Rate*float64(time.Second)).Round(time.Microsecond)
+	p.Service.Count, p.Drain.Timeout = 1, p.Drain.Timeout+time.Duration(max(0, drill.Service.Count-1))*(p.Load.Duration+p.Drain.Timeout)
+	if !r.Invalid {
+		p.Load.Bad = nil
+	}
+	job := Job{Name: name, Profile: &p, Nested: true, Pairing: &commits.Pairing{Order: r.Order, Record: func(t *writes.Tally) { tally = t }}}
+	o := s.Runner.Run(ctx, job, filepath.Join(s.Dir, DirReferences, name))
 	switch {
 	case tally == nil:
 		return nil, errors.New(cmp.Or(o.Line(), "not all of its messages and commits were seen"))
-	case tally.Messages != n:
-		return nil, fmt.Errorf("it has %d messages instead of %d; it needs a constant load.rate", tally.Messages, n)
+	case len(tally.Order) != n:
+		return nil, fmt.Errorf("it has %d messages instead of %d; it needs a constant load.rate", len(tally.Order), n)
 	default:
 		return tally, nil
 	}
-}
-
-// pairing returns how the writes of a drill are compared, or nil if they are not.
-func (s *Series) pairing(ctx context.Context, suite *Suite, d *ServiceDrill, p *profile.Profile) *commits.Pairing {
-	if suite.references == nil {
-		suite.references = &referenceRuns{reversed: map[*writes.Tally]*writes.Tally{}}
-	}
-	switch {
-	case !p.ComparesWrites() || d.Name == trial.Reordering: // the order decides what its messages write
-		return nil
-	case d.Name == trial.SteadyLoad:
-		return &commits.Pairing{Record: func(t *writes.Tally) { suite.references.forward = []*writes.Tally{t} }} // the last attempt counts
-	}
-	steady := suite.results[trial.SteadyLoad]
-	refuses := steady != nil && steady.Messages.WithoutEffect != nil && *steady.Messages.WithoutEffect > 0
-	return &commits.Pairing{Refuses: refuses, References: referencesOf{suite.references, p, func(job Job) Outcome {
-		s.Logf("drill %s: running %s to compare the writes", d.Name, job.Name)
-		return s.Runner.Run(ctx, job, filepath.Join(s.Dir, DirReferences, job.Name))
-	}}}
 }

@@ -112,7 +112,7 @@ func (s *Series) RunSuite(ctx context.Context, suite *Suite, drills []ServiceDri
 			o = notRun(d.Name, "the drill's profile is invalid: "+err.Error(), result.ExitInvalid)
 		default:
 			trial := &Trial{Drill: d, Profile: p, CatchUp: suite.endsWhenCaughtUp(d, p)}
-			job := Job{Name: d.Name, Profile: p, Trial: trial, Pairing: s.pairing(ctx, suite, d, p)}
+			job := Job{Name: d.Name, Profile: p, Trial: trial, Pairing: s.pairing(ctx, suite, d, p, i == len(drills)-1)}
 			if p.Load.Duration != d.plan(suite).duration {
 				setDuration = p.Load.Duration
 			}

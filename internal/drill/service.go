@@ -30,13 +30,14 @@ func (d *ServiceDrill) Title() string { return strings.ReplaceAll(d.Name, "-", "
 func ServiceDrills() []ServiceDrill {
 	return []ServiceDrill{
 		{Name: trial.SteadyLoad, Doc: "Valid messages arrive, and nothing fails.", plan: func(*Suite) plan { return plan{duration: steadyDuration} }},
-		{Name: "duplicate-delivery", Doc: "One message in five is published again with the same id.", plan: (*Suite).planDuplicates},
+		{Name: "duplicate-delivery", Doc: "One message in five is published again with the same id, half of them at once.", plan: (*Suite).planDuplicates},
 		{Name: "crash-before-ack", Doc: "Acks are lost with their connection, and then the service is killed while it works.", UntilHealed: true,
 			plan: (*Suite).planCrash},
 		{Name: "crash-after-commit", Doc: "The service is killed after a commit and before its ack, once for each shape of transaction.", UntilHealed: true,
 			plan: (*Suite).planCrashAfterCommit},
 		{Name: "lost-commit-response", Doc: "A commit succeeds, but the service gets an error, once for each shape of transaction.", plan: (*Suite).planLostCommitResponse},
 		{Name: "serialization-failure", Doc: "Some commits fail with a serialization failure.", plan: (*Suite).planSerializationFailure},
+		{Name: "deadlock", Doc: "Some statements fail in the middle of their transaction, as in a deadlock.", plan: (*Suite).planDeadlock},
 		{Name: "lost-response", Doc: "An HTTP call takes effect, but gets no response until the SDK has given up.", plan: (*Suite).planLostResponse},
 		{Name: trial.PoisonMessage, Doc: "Some messages are invalid.", plan: (*Suite).planPoison},
 		{Name: trial.DatabaseOutage, Doc: "The database is down for 3 s.", plan: (*Suite).planOutage},
@@ -50,7 +51,7 @@ func ServiceDrills() []ServiceDrill {
 }
 
 func (s *Suite) planDuplicates() plan {
-	return plan{duration: 4 * time.Second, sets: []profile.Set{set("publish.replay", fmt.Sprintf("{share: %.4g, after: 500ms}", s.share(0.2)))}}
+	return plan{duration: 4 * time.Second, sets: []profile.Set{set("publish.replay", fmt.Sprintf("{share: %.4g, after: 500ms, immediate: 0.5}", s.share(0.2)))}}
 }
 
 // planCrash kills the service, which exposes early acks. If the run's proxy observes the service's
@@ -79,6 +80,10 @@ func (s *Suite) planSerializationFailure() plan {
 	return plan{skip: s.needsCommits(), duration: 4 * time.Second, faults: []string{"{kind: service.serialization-failure, from: 1s, for: 2500ms}"}}
 }
 
+func (s *Suite) planDeadlock() plan {
+	return plan{skip: s.needsCommits(), duration: 4 * time.Second, faults: []string{"{kind: service.deadlock, from: 1s, for: 2500ms}"}}
+}
+
 // slowDatabase returns a fault that delays the database for 1.5 s, so that a process that exits in
 // that time has uncommitted work. It returns nil if the service does not use the run's database.
 func (s *Suite) slowDatabase(from string) []string {
@@ -101,11 +106,14 @@ func (s *Suite) planPoison() plan {
 const poisonShare = 0.06
 
 // poison returns the setting for invalid messages: the kinds in the profile, or else a truncated
-// body. The kinds divide poisonShare among them, but each gets at least a third of it.
+// body and one that PostgreSQL refuses. The kinds divide poisonShare among them, but each gets at least a third of it.
 func (s *Suite) poison() profile.Set {
 	kinds := s.Profile.Load.Bad
 	if len(kinds) == 0 {
 		kinds = []profile.Bad{{Kind: "bad-json"}}
+		if s.HasJSONText && s.Profile.Service.UsesDatabase() {
+			kinds = append(kinds, profile.Bad{Kind: profile.BadNULCharacter})
+		}
 	}
 	items, share := make([]string, len(kinds)), s.share(poisonShare)
 	for i, bad := range kinds {

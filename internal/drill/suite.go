@@ -22,11 +22,13 @@ type Suite struct {
 	OwnBroker, OwnDatabase bool
 	// DefaultDrain means that the user has not set drain.timeout, so the drills choose it.
 	DefaultDrain bool
+	// HasJSONText means that every body is JSON with a text, which a NUL character can spoil.
+	HasJSONText bool
 
 	results     map[string]*result.Result // by drill name
 	startup     time.Duration             // time that the steady-load drill spent outside its phases; estimates the service's start-up time
 	failedStart *Outcome                  // the steady-load drill, if it makes the others pointless
-	references  *referenceRuns
+	references  referenceRuns
 	seed        uint64 // of all drills, if their writes are compared
 }
 
@@ -96,7 +98,7 @@ func (s *Suite) Record(o *Outcome, res *result.Result) {
 	s.results[o.Name] = res
 	switch {
 	case o.Name != trial.SteadyLoad:
-	case o.Status != Pass && !s.onlyLossUnknown(o):
+	case o.Status != Pass && !s.onlyLossUnknown(o) && !onlyWritesUnknown(o, res):
 		s.failedStart = new(*o)
 	case res != nil && len(res.Phases) > 0:
 		s.startup = time.Duration(max(0, o.Seconds-res.Phases[len(res.Phases)-1].EndSeconds) * float64(time.Second))
@@ -107,6 +109,13 @@ func (s *Suite) Record(o *Outcome, res *result.Result) {
 // Later drills can still find loops and stalls.
 func (s *Suite) onlyLossUnknown(o *Outcome) bool {
 	return s.Profile.Unchecked() && o.Status == Inconclusive && o.Checks.Named(result.CheckProgress).Status == result.CheckPass
+}
+
+// onlyWritesUnknown reports whether a drill was inconclusive because of the comparison of its writes. Later
+// drills can still find losses.
+func onlyWritesUnknown(o *Outcome, res *result.Result) bool {
+	return o.Status == Inconclusive && res != nil && o.Checks.Named(result.CheckProgress).Status == result.CheckPass &&
+		res.HasFinding(result.CodeWritesDiffer, result.CodeEffectNotCompared, result.CodeReferenceFailed)
 }
 
 // maxWarmup limits the time that a slow service adds to each drill.

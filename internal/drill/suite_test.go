@@ -105,7 +105,7 @@ func TestSuite_replacesLoadFaultsAndThresholds(t *testing.T) {
 
 func TestSuite_skipsOnlyDrillsThatDoNotApply(t *testing.T) {
 	t.Parallel()
-	const atCommits = "crash-after-commit lost-commit-response serialization-failure "
+	const atCommits = "crash-after-commit lost-commit-response serialization-failure deadlock "
 	running := []string{"service={queue: work, done: {sql: s, effects: e}}", "setup={}", "faults=[]", "topology.isolation=predeclared"}
 	for reason, row := range map[string]struct {
 		changes []string

@@ -2,6 +2,7 @@ package drill
 
 import (
 	"cmp"
+	"fmt"
 	"slices"
 	"strings"
 
@@ -80,10 +81,36 @@ func (r *Report) Covered() string {
 	}
 	slices.Sort(tables)
 	writes := "the writes to " + strings.Join(slices.Compact(tables), ", ")
+	if e := r.equal(); e != nil {
+		writes = "the final rows of " + strings.Join(slices.Compact(tables), ", ")
+		if e.TimeToleranceSeconds > 0 {
+			writes += fmt.Sprintf(" (times within %.0f s)", e.TimeToleranceSeconds)
+		}
+	}
 	if counted == nil {
 		return writes + "; effects outside PostgreSQL are not seen"
 	}
 	return writes + ", and " + strings.Join(counted, " and ") + "; other effects are not seen"
+}
+
+// Omitted names what the passed drills have left out when they compared rows, or returns "".
+func (r *Report) Omitted() string {
+	if e := r.equal(); e != nil && len(e.Omitted) > 0 {
+		return "not compared, since it differs in every run: " + strings.Join(e.Omitted, ", ")
+	}
+	return ""
+}
+
+// equal returns the widest limits of the passed drills that have compared rows, or nil.
+func (r *Report) equal() (all *result.EqualRows) {
+	for i := range r.Drills {
+		if e := r.Drills[i].Equal; e != nil && r.Drills[i].Status == Pass {
+			all = cmp.Or(all, &result.EqualRows{})
+			all.Omitted = slices.Compact(slices.Sorted(slices.Values(slices.Concat(all.Omitted, e.Omitted))))
+			all.TimeToleranceSeconds = max(all.TimeToleranceSeconds, e.TimeToleranceSeconds)
+		}
+	}
+	return all
 }
 
 // Warnings returns the first warning of each code.

@@ -120,7 +120,7 @@ func TestDrill_asksAboutRepeatedWrite(t *testing.T) {
 	t.Parallel()
 	long(t)
 	o, end := drillProcedure(t, "duplicate-delivery", "insert into audit values ('got ' || m); "+claimSQL, "{}", 5)
-	for _, want := range []string{"inserted into audit 2 times, and once in a reference run", "writes: {effects: [audit]}", "writes: {ignore: [audit]}"} {
+	for _, want := range []string{"more than in a reference run", "]: 2 rows, reference 1 row", "writes: {effects: [audit]}", "writes: {ignore: [audit]}"} {
 		if !strings.Contains(end.stdout, want) {
 			t.Errorf("no %q in\n%s", want, end.stdout)
 		}

@@ -64,9 +64,9 @@ var keyTable = []Field{
 	{Path: "load.schemas.v3", Doc: "Fraction of messages with schema version 3, which the workers cannot read.", Default: "0", Range: from(0, 0.5)},
 	{Path: "load.schemas.v3_type", Doc: "Message type of version 3 messages. same: they replace messages that the workers can read. own: they have a separate type and accompany the same event in version 2, so workers that do not know the type can skip them.", Default: SchemaTypeSame, Choices: []string{SchemaTypeSame, SchemaTypeOwn}},
 	{Path: "load.bad", Doc: "Deliberately invalid messages, one item per kind. The shares must add up to at most 1. An invalid message must have no effect."},
-	{Path: "load.bad[].kind", Doc: "What makes the message invalid. out-of-range orders more units than the database allows, so only the constraint detects it. For your own service, bad-json truncates the body in the middle, out-of-range sets a field to 2,000,000,000, and empty-id removes the id from the location in message.id.", Required: true, Choices: []string{"bad-json", "missing-field", "unknown-schema", "empty-id", "out-of-range"}},
+	{Path: "load.bad[].kind", Doc: "What makes the message invalid. out-of-range orders more units than the database allows, so only the constraint detects it. For your own service, bad-json truncates the body in the middle, out-of-range sets a field to 2,000,000,000, empty-id removes the id from the location in message.id, and nul-character appends \\u0000 to a text, which PostgreSQL refuses. Only a message of that last kind may take effect.", Required: true, Choices: []string{"bad-json", "missing-field", "unknown-schema", "empty-id", "out-of-range", BadNULCharacter}},
 	{Path: "load.bad[].share", Doc: "Fraction of all messages that are invalid in this way.", Required: true, Range: above(0, 1)},
-	{Path: "load.bad[].field", Doc: "For your own service: the path of the body field that is removed, or set to an unknown version or the out-of-range number, such as /order/count. A number selects an array element, counting from 0: /0/1."},
+	{Path: "load.bad[].field", Doc: "For your own service: the path of the body field that is removed, or set to an unknown version or the out-of-range number, such as /order/count. A number selects an array element, counting from 0: /0/1. For nul-character it is optional: by default, the texts of the body take turns."},
 
 	{Path: "publish", Doc: "How messages reach the broker."},
 	{Path: "publish.mode", Doc: "direct: messages are published from memory, without a database. outbox: the order and its event are written in one transaction, and a relay publishes the event. db-first and publish-first: the two dual writes, which lose data if the process crashes between the two steps.", Default: "direct", Choices: []string{"direct", "outbox", "db-first", "publish-first"}},
@@ -80,6 +80,7 @@ var keyTable = []Field{
 	{Path: "publish.kill_share", Doc: "Probability of a simulated crash between the two steps: per order for the dual writes, and per relay step for outbox.", Default: "0", Range: from(0, 0.5)},
 	{Path: "publish.replay", Doc: "For direct mode: confirmed messages are published again with the same id, as in a replay from an archive."},
 	{Path: "publish.replay.share", Doc: "Fraction of messages that are replayed, once each.", Default: "0", Range: from(0, 1)},
+	{Path: "publish.replay.immediate", Doc: "Fraction of the replays that follow the confirm at once, so that they race with their originals.", Default: "0", Range: from(0, 1)},
 	{Path: "publish.replay.after", Doc: "Delay from a message's confirm to its replay.", Default: "10s", Range: from(0, maxSeconds)},
 
 	{Path: "request", Doc: "The HTTP request that is sent to your own producer instead of a message. Its texts may contain the placeholders of message, and its URL and headers also {{port}} and {{env \"NAME\"}}."},
@@ -139,6 +140,7 @@ var keyTable = []Field{
 	{Path: "service.dependency.response", Doc: "File with the body of every response, in which {{seq}} is the number of the request's message. If empty, the body is {}."},
 	{Path: "service.dependency.headers", Doc: "Headers of every response."},
 	{Path: "service.dependency.key", Doc: "Location of a request's idempotency key: the name of a header, or body:/path/to/field for a JSON body. A call that repeats its key is no second effect.", Default: "Idempotency-Key"},
+	{Path: "service.discards_invalid", Doc: "If true, the service may drop the messages that load.bad or a drill has made invalid. They then count as ignored, not lost. It never allows the loss of a valid message.", Default: "false"},
 	{Path: "service.writes", Doc: "What the service's writes mean. A drill compares them with those of a reference run, and is inconclusive if a write differs that neither list has."},
 	{Path: "service.writes.effects", Doc: "Business effects: a drill fails if one is repeated or missing. A table stands for its inserted and deleted rows, or for its columns if the service only updates it."},
 	{Path: "service.writes.effects[]", Doc: "A table, or a column as table.column. Outside the schema public, the table is schema.table.", Required: true},

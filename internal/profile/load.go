@@ -110,10 +110,13 @@ type Schemas struct {
 
 // Bad makes a fraction of the messages invalid in one way.
 type Bad struct {
-	Kind  string  `yaml:"kind"`  // "bad-json", "missing-field", "unknown-schema", "empty-id" or "out-of-range"
+	Kind  string  `yaml:"kind"`  // "bad-json", "missing-field", "unknown-schema", "empty-id", "out-of-range" or BadNULCharacter
 	Share float64 `yaml:"share"` // fraction of all messages, above 0; the shares add up to at most 1
 	Field string  `yaml:"field"` // for the user's service: path of the body field to corrupt
 }
+
+// BadNULCharacter is the kind of message that is valid JSON, but has a text that PostgreSQL refuses.
+const BadNULCharacter = "nul-character"
 
 // Publish is how messages reach the broker.
 type Publish struct {
@@ -125,8 +128,9 @@ type Publish struct {
 
 // Replay republishes confirmed messages with the same ids, like a replay from an archive.
 type Replay struct {
-	Share float64       `yaml:"share"` // fraction of messages, replayed once each
-	After time.Duration `yaml:"after"` // delay after the confirm
+	Share     float64       `yaml:"share"`     // fraction of messages, replayed once each
+	After     time.Duration `yaml:"after"`     // delay after the confirm
+	Immediate float64       `yaml:"immediate"` // fraction of the replays that have no delay
 }
 
 // Outbox configures the database side of the producer: the writers, which insert orders, and the

@@ -231,6 +231,8 @@ func checkBadFields(v *validator) {
 		needsField := bad.Kind == "missing-field" || bad.Kind == "unknown-schema" || bad.Kind == "out-of-range"
 		_, err := envelope.ParseIDPlace("body:" + bad.Field)
 		switch {
+		case !v.Service.Configured() && bad.Kind == BadNULCharacter:
+			v.report(pathPrefix+"kind", "%s applies only to a service of your own", bad.Kind)
 		case !v.Service.Configured() && bad.Field != "":
 			v.report(pathPrefix+"field", "applies only to your own service; spillway knows the fields of its built-in messages")
 		case !v.Service.Configured():
@@ -241,8 +243,8 @@ func checkBadFields(v *validator) {
 			v.report(pathPrefix+"kind", "%s needs a field for a service of your own, such as field: /order/count", bad.Kind)
 		case needsField && err != nil:
 			v.report(pathPrefix+"field", "%s is not a field path; want slash-separated names, such as /order/sku", quoteShort(bad.Field))
-		case !needsField && bad.Field != "":
-			v.report(pathPrefix+"field", "does not apply to %s, only to missing-field, unknown-schema and out-of-range", bad.Kind)
+		case !needsField && bad.Field != "" && bad.Kind != BadNULCharacter:
+			v.report(pathPrefix+"field", "does not apply to %s, only to missing-field, unknown-schema, out-of-range and nul-character", bad.Kind)
 		}
 	}
 }

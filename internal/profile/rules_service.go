@@ -180,7 +180,7 @@ func checkCommitFaults(v *validator) {
 			return other.Kind != f.Kind && kind.Server == "postgres" && f.From < other.From+other.For && other.From < f.From+f.For
 		}
 		switch {
-		case (holds || slices.Contains([]string{FaultSerializationFailure, FaultCommitFails, FaultCommitDelay}, f.Kind)) && len(v.Service.Command) > 0 && !v.ReadsCommits():
+		case (holds || slices.Contains([]string{FaultSerializationFailure, FaultDeadlock, FaultCommitFails, FaultCommitDelay}, f.Kind)) && len(v.Service.Command) > 0 && !v.ReadsCommits():
 			v.report(fmt.Sprintf("faults.%d.kind", i), "%s %s", f.Kind, needsRunDatabase)
 		case holds && slices.ContainsFunc(v.Faults, overlaps):
 			v.report(fmt.Sprintf("faults.%d.from", i), "overlaps with another fault that needs PostgreSQL to itself")

@@ -32,6 +32,8 @@ type UserService struct {
 	Dependency Dependency `yaml:"dependency"`
 	Writes     Writes     `yaml:"writes"`
 
+	DiscardsInvalid bool `yaml:"discards_invalid"` // it may drop the messages of load.bad
+
 	// Templates has the text of each template of Files, under the same key, once a Check has read
 	// them. It is never saved, since a configuration file can hold secrets in any syntax.
 	Templates map[string]string `yaml:"-"`

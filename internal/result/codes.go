@@ -50,7 +50,7 @@ var Codes = map[Kind][]string{
 		CodeBadNotJudged, CodeCommitsUnread, CodeDefinitionsOmitted, CodeEffectsNotChecked, CodeEffectsUnread, CodeEventKinds,
 		CodeEventsUnnamed, CodeEventsWithoutID, CodeFaultUnseen, CodeForeignEvents, CodeLeftBehind, CodeNoEvents, CodeNoKnownID,
 		CodeNoKnownOrder, CodeNotRead, CodeRowTimesOff, CodeServiceEnded, CodeServiceUnseen, CodeSetupSuspect, CodeStatementsUnread,
-		CodeWireIncomplete, CodeWritesDiffer,
+		CodeWireIncomplete, CodeWritesDiffer, CodeEffectNotCompared, CodeAsynchronousCommit,
 	},
 	KindRemark: {
 		CodeAdapted, CodeBrokerRetries, CodeBrokerThrottled, CodeClosedLoad, CodeCommandFailed, CodeDisconnected, CodeEffectConflict,
@@ -202,5 +202,7 @@ const (
 	CodeUnlimitedPrefetch         = "unlimited-prefetch"
 	CodeWireIncomplete            = "wire-incomplete"
 	CodeWorkerDied                = "worker-died"
+	CodeEffectNotCompared         = "effect-not-compared"
+	CodeAsynchronousCommit        = "asynchronous-commit"
 	CodeWritesDiffer              = "writes-differ"
 )

@@ -46,6 +46,14 @@ type Commits struct {
 	Tables      []string `json:"tables"`       // the tables that they changed, except for ignored ones
 	Compared    bool     `json:"compared"`     // a drill has compared all writes with those of a reference run
 	NotCompared string   `json:"not_compared"` // why a drill could not; "" in other runs
+	// Equal is nil unless the final rows equal those of a reference run.
+	Equal *EqualRows `json:"equal,omitempty"`
+}
+
+// EqualRows has the limits of a comparison that found no difference.
+type EqualRows struct {
+	Omitted              []string `json:"omitted"`                // what was not compared, such as a serial key
+	TimeToleranceSeconds float64  `json:"time_tolerance_seconds"` // for times that move with the run; 0 without any
 }
 
 // Commits returns what the run has read of its service's commits, or nil.

@@ -156,10 +156,7 @@ func (r *run) addLoad() (err error) {
 		Profile: r.Profile, Run: r.RunID, Seed: r.id.Seed, Files: r.Files, Base: r.clock, Driver: r.Namespace.Driver(0), Plan: r.Plan,
 		Postgres:  func(conns int) postgres.Config { return r.DatabaseConfig(r.DB.Schema(), conns, "spillway-orders") },
 		Observers: r.loadObserver, Unobserved: r.Unobserved, Links: r.monitor.Links(), Latencies: r.monitor.Latencies, Metrics: r.monitor.Metrics,
-		TraceEvery: r.opts.Traces.sampleInterval(), Requests: r.traits.Requests,
-	}
-	if r.Pairing != nil {
-		c.Reversed = r.Pairing.Reversed
+		TraceEvery: r.opts.Traces.sampleInterval(), Requests: r.traits.Requests, Contents: r.Pairing.Contents(),
 	}
 	if r.opts.Instances.Load > 0 {
 		c.Remote = r.remotePublishers()

@@ -25,7 +25,7 @@ func badKinds(p *profile.Profile) (kinds []publish.Bad) {
 // checkBadKind returns an error if a kind of load.bad cannot be applied to one of the user's
 // messages.
 func checkBadKind(b *publish.Bad, bodies []publish.Body) error {
-	if b.Kind != publish.BadJSON && b.Field == nil {
+	if b.Kind != publish.BadJSON && b.Kind != publish.NULCharacter && b.Field == nil {
 		return nil // validated with the profile
 	}
 	for i, body := range bodies {
@@ -40,6 +40,12 @@ func checkBadKind(b *publish.Bad, bodies []publish.Body) error {
 	return nil
 }
 
+// HasJSONText reports whether the messages of a profile can be of the kind nul-character.
+func (fs Files) HasJSONText(p *profile.Profile) bool {
+	t, _ := fs.templates(p) // validated when the profile was read
+	return len(t.Bodies) > 0 && checkBadKind(&publish.Bad{Kind: publish.NULCharacter}, t.Bodies) == nil
+}
+
 // InvalidParked returns how many of the offered messages were deliberately invalid and are, or may
 // be, parked. Call it after the audit.
 func (ld *Load) InvalidParked(offered int64) (n int64) {
@@ -47,7 +53,7 @@ func (ld *Load) InvalidParked(offered int64) (n int64) {
 		return 0
 	}
 	for seq := range offered {
-		if ld.orderFactory.BadKind(seq) != "" && (ld.truth.Parked(seq) || !ld.truth.Found(seq)) { // the audit does not read a queue that is in use, so a message that it did not find may be parked
+		if ld.IsBad(seq) && (ld.truth.Parked(seq) || !ld.truth.Found(seq)) { // the audit does not read a queue that is in use, so a message that it did not find may be parked
 			n++
 		}
 	}
@@ -55,8 +61,17 @@ func (ld *Load) InvalidParked(offered int64) (n int64) {
 }
 
 // IsBad reports whether load.bad makes a message invalid.
-func (ld *Load) IsBad(seq int64) bool {
-	return len(ld.cfg.Profile.Load.Bad) > 0 && ld.orderFactory.BadKind(seq) != ""
+func (ld *Load) IsBad(seq int64) bool { return ld.badKind(seq) != "" }
+
+// badKind returns the kind of load.bad that a message has, or "".
+func (ld *Load) badKind(seq int64) string {
+	if len(ld.cfg.Profile.Load.Bad) == 0 {
+		return ""
+	}
+	if seq >= 0 && seq < int64(len(ld.cfg.Contents)) {
+		seq = ld.cfg.Contents[seq]
+	}
+	return ld.orderFactory.BadKind(seq)
 }
 
 // OrderVersion returns the number of the order that a message is about, and the version of that order.

@@ -70,8 +70,8 @@ type Config struct {
 	Links      event.LinkObserver
 	Latencies  *latency.Set
 	Metrics    *metrics.Metrics
-	TraceEvery int64 // one in this many messages is marked as sampled; 0 means all
-	Reversed   int64 // see publish.Templates
+	TraceEvery int64   // one in this many messages is marked as sampled; 0 means all
+	Contents   []int64 // see publish.Templates
 }
 
 // generator is a load with or without a schedule; see loadgen.Generator and publish.Closed.
@@ -209,7 +209,7 @@ func (ld *Load) buildMessages() (publish.Messages, error) {
 		return factory, err
 	}
 	templates, _ := ld.cfg.Files.templates(ld.cfg.Profile) // validated when the profile was read
-	templates.Factory, templates.Reversed = factory, ld.cfg.Reversed
+	templates.Factory, templates.Contents = factory, ld.cfg.Contents
 	ld.messages = &templates
 	return &templates, nil
 }

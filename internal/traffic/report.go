@@ -27,7 +27,7 @@ func (ld *Load) Report(o *lifecycle.Outcome, res *result.Result, f *validate.Fin
 	}
 	ld.reportPunctuality(o.Account.Offered, res, f)
 	f.Relay(res.Publish.Relay)
-	f.Poison(ld.orderFactory.BadKind, ld.truth, &o.Account, res, ld.cfg.Profile)
+	f.Poison(ld.badKind, ld.truth, &o.Account, res, ld.cfg.Profile)
 	f.WarnOf(result.CodeLiteralValues, ld.cfg.Files.bodyWarning(ld.cfg.Profile))
 	ld.rejected.warn(f, o.Account.Offered)
 }

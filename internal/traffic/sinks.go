@@ -94,9 +94,10 @@ func (ld *Load) replay() publish.Replay {
 	if p.Replay.Share == 0 || p.Mode != modeDirect {
 		return publish.Replay{}
 	}
-	return publish.Replay{
-		Chosen: func(seq int64) bool { return random.Chance(ld.cfg.Seed^replaySalt, uint64(seq)) < p.Replay.Share }, After: p.Replay.After,
+	share := func(share float64) func(int64) bool {
+		return func(seq int64) bool { return random.Chance(ld.cfg.Seed^replaySalt, uint64(seq)) < share }
 	}
+	return publish.Replay{Chosen: share(p.Replay.Share), After: p.Replay.After, Immediate: share(p.Replay.Share * p.Replay.Immediate)}
 }
 
 // newCatchUp builds the catch-up policy, which decides what happens to overdue messages, for one of n

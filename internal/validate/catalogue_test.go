@@ -477,6 +477,16 @@ var catalogue = []section{
 				"List them in `service.writes.effects` or `service.writes.ignore`. The message has the lines to paste.",
 			},
 			{
+				"effect-not-compared", "warning",
+				"A drill could not compare an entry of `service.writes.effects` with a reference run, so it is inconclusive.",
+				"The message has the cause, such as an unlogged table or a misspelt name. Otherwise count the effect with `service.done.effects`.",
+			},
+			{
+				"asynchronous-commit", "warning",
+				"The service commits with `synchronous_commit` off. A crash of PostgreSQL loses the last commits, although their messages were acked.",
+				"Turn it on for the transactions that precede an ack.",
+			},
+			{
 				"definitions-omitted", "warning",
 				"Parts of `setup.definitions` were not applied.",
 				"Check that the service does not depend on those that the message lists.",

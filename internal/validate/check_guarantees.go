@@ -126,8 +126,20 @@ func (j checker) duplicates() result.Check {
 	case j.m.DuplicateEffects > 0:
 		return c.With(result.CheckPass, "%s duplicate effects in %s, allowed %d", result.CountText(j.m.DuplicateEffects), j.effectSource(), j.p.Expect.DuplicateEffects)
 	default:
-		return c.With(result.CheckPass, "no second effect in %s", j.effectSource())
+		return c.With(result.CheckPass, "%s", j.noDifference("no second effect in"))
 	}
+}
+
+// noDifference says what shows that no effect is repeated or missing. claim is for effects that were counted.
+func (j checker) noDifference(claim string) string {
+	if j.compared() == "" || j.r.Commits().Equal == nil {
+		return claim + " " + j.effectSource()
+	}
+	text := "equal rows in " + j.compared()
+	if counted := j.r.CountedText(); len(counted) > 0 {
+		text += ", and " + claim + " " + strings.Join(counted, " or ")
+	}
+	return text
 }
 
 // effectSource names everything in which the run has counted effects.
@@ -192,7 +204,7 @@ func (j checker) effects() result.Check {
 	case j.writesLeftOut() && limit == nil:
 		return c.With(result.CheckUnknown, "%s", j.whyNotCounted())
 	case j.m.MissingEffects == 0 && (j.compared() != "" || len(j.r.Counted()) > 0 && without != nil && *without == 0 && j.m.NotAudited == 0):
-		return c.With(result.CheckPass, "no effect is missing in %s", j.effectSource())
+		return c.With(result.CheckPass, "%s", j.noDifference("no effect is missing in"))
 	default:
 		return j.countedEffects(c)
 	}

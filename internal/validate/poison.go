@@ -29,6 +29,19 @@ func unprocessable(p *profile.Profile, m *result.Messages, invalid int64) int64 
 	return invalid
 }
 
+// AllowDiscarded marks the invalid messages that were found nowhere as ignored, if the profile says that
+// the service discards them.
+func AllowDiscarded(p *profile.Profile, isBad func(seq int64) bool, truth *account.Truth) {
+	if !p.Service.DiscardsInvalid || len(p.Load.Bad) == 0 {
+		return
+	}
+	for seq := range truth.Span() {
+		if isBad(seq) && !truth.Found(seq) {
+			truth.Ignored(seq, 1)
+		}
+	}
+}
+
 // Poison judges the outcome of the deliberately invalid messages: they may be rejected or parked,
 // but none may take effect. kindOf returns the kind of load.bad that a message has, or "".
 func (f *Findings) Poison(kindOf func(seq int64) string, truth *account.Truth, a *account.Account, res *result.Result, p *profile.Profile) {
@@ -44,6 +57,7 @@ func (f *Findings) Poison(kindOf func(seq int64) string, truth *account.Truth, a
 		}
 		invalid++
 		switch {
+		case kind == profile.BadNULCharacter && !truth.Parked(seq): // a service that can apply it has not failed
 		case truth.TookEffect(seq), truth.Settled(seq) && res.Messages.WithoutEffect == nil: // a message that left the queues may have taken effect
 			applied++
 			if applied == 1 {

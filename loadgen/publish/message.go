@@ -17,7 +17,8 @@ const (
 	MissingField  = "missing-field"
 	UnknownSchema = "unknown-schema"
 	EmptyID       = "empty-id"
-	OutOfRange    = "out-of-range" // an order for more units than the database's constraint allows
+	OutOfRange    = "out-of-range"  // an order for more units than the database's constraint allows
+	NULCharacter  = "nul-character" // only for Templates: a text ends in \u0000, which PostgreSQL refuses
 )
 
 // Bad makes a fraction of the messages invalid in one way. Kind is one of the kinds above, such as

@@ -62,6 +62,15 @@ type Arrival struct {
 type Replay struct {
 	Chosen func(seq int64) bool // nil chooses none
 	After  time.Duration
+	// Immediate chooses the replays that do not wait for After; nil chooses none.
+	Immediate func(seq int64) bool
+}
+
+func (r *Replay) delay(seq int64) time.Duration {
+	if r.Immediate != nil && r.Immediate(seq) {
+		return 0
+	}
+	return r.After
 }
 
 // Publisher publishes the arrivals that it is offered. In a Closed load, do not call Offer, Finish
@@ -377,7 +386,7 @@ func (p *Publisher) settle(e *broker.Settlement) (final bool) {
 	switch {
 	case replay:
 		s.replay = true
-		p.replays.add(s, p.cfg.Replay.After)
+		p.replays.add(s, p.cfg.Replay.delay(s.arrival.Seq))
 	case !final:
 		p.republishes.add(int(e.Token), republishDelay(s.tries))
 	}

@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -15,13 +16,19 @@ var (
 	errCannotTruncate = errors.New("only JSON and XML can be made invalid by truncation")
 	errNoField        = errors.New("there is no field")
 	errNoVersion      = errors.New("the field is neither a number nor a string")
+	errNoText         = errors.New("there is no JSON string that could have a NUL character")
 	errNoNumber       = errors.New("the field is not a number")
 )
 
 // Spoil corrupts a user's message body as b specifies, in place if possible. It returns an error if
 // the body cannot be made invalid in that way.
-func (b *Bad) Spoil(body []byte) ([]byte, error) {
+func (b *Bad) Spoil(body []byte) ([]byte, error) { return b.spoil(body, 0) }
+
+// spoil is Spoil for the message with a sequence number.
+func (b *Bad) spoil(body []byte, seq int64) ([]byte, error) {
 	switch {
+	case b.Kind == NULCharacter && b.Field == nil:
+		return appendNUL(body, plainTexts(body), seq)
 	case b.Kind == BadJSON:
 		return truncate(body)
 	case b.Kind == EmptyID && b.Field == nil: // the id is not in the body
@@ -33,6 +40,10 @@ func (b *Bad) Spoil(body []byte) ([]byte, error) {
 		return body, fmt.Errorf("%w /%s", errNoField, strings.Join(b.Field, "/"))
 	case b.Kind == UnknownSchema:
 		return unknownVersion(body, field)
+	case b.Kind == NULCharacter && body[field.Value] != '"':
+		return body, errNoText
+	case b.Kind == NULCharacter:
+		return appendNUL(body, []int{field.End - 1}, 0)
 	case b.Kind == OutOfRange:
 		return outOfRange(body, field)
 	default:
@@ -93,13 +104,41 @@ func outOfRange(body []byte, f envelope.Field) ([]byte, error) {
 	return slices.Replace(body, begin, end, []byte(outOfRangeNumber)...), nil
 }
 
+// appendNUL inserts an escaped NUL character at one of the ends of some strings. They take turns.
+func appendNUL(body []byte, ends []int, seq int64) ([]byte, error) {
+	if len(ends) == 0 {
+		return body, errNoText
+	}
+	return slices.Insert(body, ends[seq%int64(len(ends))], []byte(`\u0000`)...), nil
+}
+
+var (
+	jsonString = regexp.MustCompile(`("(?:[^"\\]|\\.)*")\s*:?`)
+	// parsedText matches the start of a UUID or a time, and a number. A service would fail to parse those,
+	// and never send them to its database.
+	parsedText = regexp.MustCompile(`^"([[:xdigit:]]{8}-[[:xdigit:]]{4}-|\d{4}-\d\d-\d\d|[\d.-]+")`)
+)
+
+// plainTexts returns the offsets of the closing quotes of the free texts in a JSON document.
+func plainTexts(body []byte) (ends []int) {
+	if !json.Valid(body) {
+		return nil
+	}
+	for _, match := range jsonString.FindAllSubmatchIndex(body, -1) {
+		if isName := body[match[1]-1] == ':'; !isName && !parsedText.Match(body[match[2]:match[3]]) {
+			ends = append(ends, match[3]-1)
+		}
+	}
+	return ends
+}
+
 // spoilOrTruncate returns body, corrupted as b specifies. A body that cannot be made invalid in that way is
 // truncated instead.
-func (b *Bad) spoilOrTruncate(body []byte) []byte {
+func (b *Bad) spoilOrTruncate(body []byte, seq int64) []byte {
 	if b.Kind == "" {
 		return body
 	}
-	broken, err := b.Spoil(body)
+	broken, err := b.spoil(body, seq)
 	if err != nil {
 		broken, _ = truncate(body)
 	}

@@ -25,6 +25,7 @@ type Templates struct {
 	TypedHeaders []Named            // the same, with values in JSON
 	ID           envelope.IDPlace   // where the id goes in addition to the message id property; an id in the body is left to the body's template
 	Reversed     int64              // the first Reversed messages keep their ids, but have their contents in reverse order
+	Contents     []int64            // message i keeps its id, but has the content of message Contents[i]; it replaces Reversed
 }
 
 // Body is the template of one message body. Of is the head of the captured message that the body
@@ -44,7 +45,7 @@ type Named struct {
 // Make implements Messages.
 func (t *Templates) Make(m *broker.Message, body []byte, seq int64, scheduled, _ time.Duration) []byte {
 	inputs, bad := t.head(m, seq, scheduled)
-	m.Body = bad.spoilOrTruncate(t.bodyOf(inputs.Seq).Text.Append(body[:0], inputs))
+	m.Body = bad.spoilOrTruncate(t.bodyOf(inputs.Seq).Text.Append(body[:0], inputs), inputs.Seq)
 	return m.Body
 }
 
@@ -60,7 +61,9 @@ func (t *Templates) bodyOf(seq int64) *Body { return &t.Bodies[seq%int64(len(t.B
 func (t *Templates) head(m *broker.Message, seq int64, scheduled time.Duration) (inputs *template.Message, bad *Bad) {
 	due := t.Base.Wall(scheduled)
 	uuid := envelope.Identity{Run: t.Run, Instance: t.Instance, Seq: seq}.UUID(due)
-	if seq < t.Reversed {
+	if seq < int64(len(t.Contents)) {
+		seq = t.Contents[seq]
+	} else if seq < t.Reversed {
 		seq = t.Reversed - 1 - seq
 	}
 	d := t.draw(seq)

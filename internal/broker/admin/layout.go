@@ -48,6 +48,9 @@ type Queue struct {
 	DeadLettersTo []string // the queues that its dead letters may reach
 	// DeadLettersByKey means that each dead letter goes to the queue that its own routing key names.
 	DeadLettersByKey bool
+
+	DeadLetterExchange        string // "" for none, or the default exchange
+	DeadLetterExchangeMissing bool
 }
 
 // Identifier is a Namespace that can read queues whose messages a user's service has made.

@@ -168,6 +168,8 @@ func (t routeTable) describe(q *listedQueue) admin.Queue {
 	switch {
 	case !hasExchange:
 	case exchange != "":
+		_, exists := t[exchange]
+		out.DeadLetterExchange, out.DeadLetterExchangeMissing = exchange, !exists
 		out.DeadLettersTo = t.reachableQueues(exchange, func(e *exchangeRoute, binding string) bool { return !hasKey || e.matches(binding, key) })
 	case hasKey:
 		out.DeadLettersTo = []string{key}

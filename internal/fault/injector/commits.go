@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"spillway/internal/fault"
+	"spillway/internal/postgres/decoding"
 	"spillway/internal/profile"
 	"spillway/internal/run/lifecycle"
 	"spillway/internal/stack"
@@ -16,7 +17,7 @@ import (
 type Commits interface {
 	Shapes() (shapes []string, commits int64)
 	Hold(ctx context.Context, shape string, act func(terminate func() bool)) (seen bool, err error)
-	FailCommits(ctx context.Context) (end func(context.Context) (int64, error), err error)
+	FailWrites(ctx context.Context, at decoding.Moment) (end func(context.Context) (int64, error), err error)
 }
 
 const (
@@ -122,12 +123,21 @@ func (c *heldCommits) counts() []fault.Evidence {
 
 // serializationFailure makes some commits of the user's service fail with SQLSTATE 40001.
 func (r *Runner) serializationFailure(f profile.Fault) fault.Fault {
+	return r.failWrites(f, decoding.AtCommit, "commits_failed")
+}
+
+func (r *Runner) deadlock(f profile.Fault) fault.Fault {
+	return r.failWrites(f, decoding.AtStatement, "statements_failed")
+}
+
+// failWrites returns a fault that fails some writes to each table, and counts them under a name.
+func (r *Runner) failWrites(f profile.Fault, at decoding.Moment, counter string) fault.Fault {
 	var failed atomic.Int64
 	return &fault.HeldFault{
 		Name: f.Kind, Unavailable: r.CommitsUnavailable, Ping: r.Database.Ping,
 		Hold: func(ctx context.Context) (func(context.Context) error, error) {
 			r.awaitSample(ctx)
-			end, err := r.Commits.FailCommits(ctx)
+			end, err := r.Commits.FailWrites(ctx, at)
 			if err != nil {
 				return nil, err
 			}
@@ -138,7 +148,7 @@ func (r *Runner) serializationFailure(f profile.Fault) fault.Fault {
 			}, nil
 		},
 		Counters: func() []fault.Evidence {
-			return []fault.Evidence{{Name: "commits_failed", Value: float64(failed.Load())}}
+			return []fault.Evidence{{Name: counter, Value: float64(failed.Load())}}
 		},
 	}
 }

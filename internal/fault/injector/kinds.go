@@ -46,6 +46,7 @@ var builders = map[string]func(*Runner, profile.Fault) fault.Fault{
 
 	profile.FaultCrashAfterCommit:     (*Runner).crashAfterCommit,
 	profile.FaultLostCommitResponse:   (*Runner).lostCommitResponse,
+	profile.FaultDeadlock:             (*Runner).deadlock,
 	profile.FaultSerializationFailure: (*Runner).serializationFailure,
 	profile.FaultLostResponse:         (*Runner).lostResponse,
 

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"spillway/internal/sys/sparse"
+	"spillway/internal/validate/rows"
 	"spillway/internal/validate/writes"
 )
 
@@ -22,7 +23,7 @@ const (
 
 // Log follows the commits of a run. It takes almost no memory for messages that were handled alike.
 type Log struct {
-	rules *writes.Rules
+	rules *rows.Rules
 
 	commits    int64
 	tables     map[string]footprint // without the ignored ones
@@ -45,7 +46,7 @@ type history struct {
 const maxHistory = 16
 
 // NewLog returns an empty log.
-func NewLog(rules *writes.Rules) *Log {
+func NewLog(rules *rows.Rules) *Log {
 	return &Log{rules: rules, tables: map[string]footprint{}, shapes: map[string]int64{}, messages: map[footprint]int64{}, open: map[int64]*history{}}
 }
 

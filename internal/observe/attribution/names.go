@@ -2,6 +2,7 @@ package attribution
 
 import (
 	"encoding/hex"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -16,13 +17,22 @@ import (
 // Names finds the messages that a value names: by their id, by a business key, or by a UUID that only
 // their content has.
 type Names struct {
-	idStart  string // the hexadecimal digits that all ids of the run have before their sequence number
-	keys     []func(text string, each func(n int64))
-	span     func() int64
-	reversed int64
+	idStart   string // the hexadecimal digits that all ids of the run have before their sequence number
+	idPattern *regexp.Regexp
+	runNumber string // the value of {{run}}
+	keys      []func(text string, each func(n int64))
+	span      func() int64
+	order     writes.Order
+	seqOf     map[int64]int64 // by content; nil without an order
 
 	mu           sync.Mutex // guards the maps
-	uuids, older map[envelope.UUID]int64
+	uuids, older map[envelope.UUID]origin
+}
+
+// origin is the message that has a UUID, and which of its UUIDs that is.
+type origin struct {
+	seq   int64
+	index int32
 }
 
 const (
@@ -35,11 +45,17 @@ const (
 )
 
 // NewNames returns the names of a run's messages. span returns a bound above every sequence number that
-// was due. reversed is the number of messages of a run that sends their contents in reverse order;
-// otherwise it is 0.
-func NewNames(run string, keys []envelope.Key, span func() int64, reversed int64) *Names {
+// was due. order is nil unless the run is a reference run.
+func NewNames(run string, keys []envelope.Key, span func() int64, order writes.Order) *Names {
 	id := envelope.Identity{Run: run}.UUID(time.Time{})
-	n := &Names{idStart: hex.EncodeToString(id[8:11]), span: span, reversed: reversed}
+	n := &Names{idStart: hex.EncodeToString(id[8:11]), runNumber: strconv.FormatInt(id.RunNumber(), 10), span: span, order: order}
+	n.idPattern = regexp.MustCompile(`(?i)[0-9a-f]{8}-?[0-9a-f]{4}-?7[0-9a-f]{3}-?` + n.idStart[:4] + `-?` + n.idStart[4:] + `[0-9a-f]{10}`)
+	if order != nil {
+		n.seqOf = map[int64]int64{}
+	}
+	for seq, content := range order {
+		n.seqOf[content] = int64(seq)
+	}
 	for _, k := range keys {
 		if k.Distinctive() {
 			n.keys = append(n.keys, k.Finder(run))
@@ -48,19 +64,28 @@ func NewNames(run string, keys []envelope.Key, span func() int64, reversed int64
 	return n
 }
 
-func (n *Names) content(seq int64) int64 { return writes.Content(seq, n.reversed) }
-
 // Learn remembers the values of {{uuid}} in the text of a message, and reports whether it has any.
 func (n *Names) Learn(seq int64, text string) (found bool) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
+	index := int32(0)
 	eachUUID(text, func(id envelope.UUID) {
 		if n.uuids == nil || len(n.uuids) >= uuidGeneration {
-			n.uuids, n.older = map[envelope.UUID]int64{}, n.uuids
+			n.uuids, n.older = map[envelope.UUID]origin{}, n.uuids
 		}
-		n.uuids[id], found = seq+1, true
+		index++
+		n.uuids[id] = origin{seq, index}
 	})
-	return found
+	return index > 0
+}
+
+func (n *Names) originOf(id envelope.UUID) (o origin, found bool) {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	if o, found = n.uuids[id]; !found {
+		o, found = n.older[id]
+	}
+	return o, found
 }
 
 // eachUUID finds the UUIDs that {{uuid}} and {{uuid 4}} may have made.
@@ -127,17 +152,23 @@ func (n *Names) findIn(text string, m *mentions) {
 		}
 	}
 	for _, find := range n.keys {
-		find(text, func(number int64) {
-			if seq := n.content(number); seq < span {
+		find(text, func(content int64) {
+			seq, sent := n.seqOf[content]
+			if n.seqOf == nil {
+				seq, sent = content, true
+			}
+			if sent && seq < span {
 				m.byKey = append(m.byKey, seq)
 			}
 		})
 	}
 	eachUUID(lower, func(id envelope.UUID) {
-		n.mu.Lock()
-		defer n.mu.Unlock()
-		if next := max(n.uuids[id], n.older[id]); next > 0 {
-			m.byKey = append(m.byKey, next-1)
+		if o, found := n.originOf(id); found {
+			m.byKey = append(m.byKey, o.seq)
 		}
 	})
+}
+
+func isNumber(typ string) bool {
+	return slices.Contains([]string{"smallint", "integer", "bigint", "numeric", "real", "double precision"}, typ)
 }

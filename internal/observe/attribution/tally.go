@@ -1,31 +1,43 @@
 // Package attribution finds the messages that a service's commits, calls and events are about.
 //
-// A Log attributes each commit to the messages that its rows name. In a drill, a Tally also reduces the
-// commits to amounts by kind of write, which package writes judges.
+// A Log attributes each commit to the messages that its rows name. In a drill, a Tally also keeps the changed
+// rows, which package writes judges.
 //
-// Invariant: the memory for a transaction does not grow with its rows. Only Names is safe for concurrent use.
+// Invariant: without a Tally, the memory for a transaction does not grow with its rows. Only Names is safe for
+// concurrent use.
 package attribution
 
 import (
 	"maps"
 	"time"
 
+	"spillway/internal/validate/rows"
 	"spillway/internal/validate/writes"
 )
 
 // Tally fills a writes.Tally while the service runs.
 type Tally struct {
 	*writes.Tally
-	names *Names
-	// written has the time at which each kind was last seen written, and lastNamed that of a commit that
-	// named a message.
-	written   map[writes.Kind]time.Time
+	names   *Names
+	commits int
+	// written has the time at which each table or column was last seen written, and lastNamed that of a commit
+	// that named a message.
+	written   map[string]time.Time
 	lastNamed time.Time
 }
 
-// NewTally returns an empty tally.
-func NewTally(rules *writes.Rules, names *Names) *Tally {
-	return &Tally{Tally: writes.NewTally(rules, names.reversed), names: names, written: map[writes.Kind]time.Time{}}
+// NewTally returns an empty tally. start is when the set-up of the database began.
+func NewTally(rules *rows.Rules, names *Names, start time.Time) *Tally {
+	t := &Tally{Tally: writes.NewTally(rules, names.order), names: names, written: map[string]time.Time{}}
+	t.Start, t.End = start, start
+	return t
+}
+
+// NewTransaction returns an empty transaction that keeps its rows for Add.
+func (t *Tally) NewTransaction() *Transaction {
+	tx := NewTransaction(t.names)
+	tx.rows = &keptRows{rules: t.Rules, names: t.names, blind: map[string]bool{}}
+	return tx
 }
 
 // maxUnnamed is how long writes that name no message are waited out. They may never end.
@@ -33,55 +45,41 @@ const maxUnnamed = 3 * time.Second
 
 // Add adds a commit. counts is the result of Log.Add.
 func (t *Tally) Add(tx *Transaction, at time.Time, counts bool) {
-	t.Overflow = t.Overflow || tx.overflow || len(t.Amounts) > writes.MaxKinds
-	if t.Overflow {
+	named := tx.named()
+	for seq := range named {
+		if content := t.Order.Content(seq); counts {
+			if t.Named[content] == nil {
+				t.Named[content] = &writes.Span{First: at}
+			}
+			t.Named[content].Last, t.lastNamed = at, time.Now()
+		}
+	}
+	t.Bytes += tx.rows.bytes
+	if t.Overflow = t.Overflow || tx.overflow || t.Bytes > writes.MaxBytes; t.Overflow {
+		t.Changes, t.Bytes = nil, 0
 		return
 	}
-	named, owner := tx.named(), int64(writes.Unowned)
-	for seq := range named {
-		if len(named) == 1 {
-			owner = seq
+	owner := int64(rows.Unowned)
+	if len(named) == 1 {
+		owner = tx.Messages()[0]
+	}
+	t.commits++
+	for _, c := range tx.rows.changes {
+		if !named[c.Owner] {
+			c.Owner = owner
 		}
-		seq = t.names.content(seq)
-		if counts {
-			if t.Named[seq] == nil {
-				t.Named[seq] = &writes.Span{First: at}
-			}
-			t.Named[seq].Last, t.lastNamed = at, time.Now()
-		}
+		c.Owner, c.Commit, c.InBatch = t.Order.Content(c.Owner), t.commits, len(named) > 1
+		t.add(&c, at)
 	}
-	net := map[share]writes.Amount{} // so that a delete cancels an insert of the same transaction
-	for s, a := range tx.amounts {
-		if !named[s.owner] {
-			s.owner = owner
-		}
-		net[s] = net[s].Plus(a)
-	}
-	for k, c := range tx.columns {
-		t.Columns[k] = writes.Column{Numeric: c.Numeric, Updated: c.Updated || t.Columns[k].Updated}
-	}
-	for s, a := range net {
-		t.add(s, a)
-	}
-	maps.Copy(t.Blind, tx.blind)
+	maps.Copy(t.Blind, tx.rows.blind)
 }
 
-func (t *Tally) add(s share, a writes.Amount) {
-	if a.Equals(writes.Amount{}) {
-		return
+func (t *Tally) add(c *keptChange, at time.Time) {
+	for _, name := range c.written {
+		t.written[name] = time.Now()
 	}
-	if s.Column == "" {
-		s.Deletes, a.Whole = a.Whole < 0, max(a.Whole, -a.Whole)
-		a.Writes = a.Whole
-	}
-	if t.Amounts[s.Kind] == nil {
-		t.Amounts[s.Kind] = map[int64]writes.Amount{}
-	}
-	owner := t.names.content(s.owner)
-	t.Amounts[s.Kind][owner] = t.Amounts[s.Kind][owner].Plus(a)
-	if t.Matters(s.Kind) {
-		t.written[s.Kind] = time.Now()
-	}
+	c.Bookkeeping = len(c.written) == 0 && (c.Owner == rows.Unowned || !c.setsTime)
+	t.Changes, t.End = append(t.Changes, c.Change), at
 }
 
 // Settled reports whether there is no point in waiting for more writes of a service whose queues have
@@ -89,10 +87,10 @@ func (t *Tally) add(s share, a writes.Amount) {
 func (t *Tally) Settled(drained time.Time) bool {
 	now, quietTime := time.Now(), t.QuietTime()
 	t.Busy, t.Quiet = nil, time.Hour
-	for k, at := range t.written {
+	for name, at := range t.written {
 		t.Quiet = min(t.Quiet, now.Sub(at))
 		if now.Sub(at) < quietTime {
-			t.Busy = append(t.Busy, k)
+			t.Busy = append(t.Busy, name)
 		}
 	}
 	return len(t.Busy) == 0 || now.Sub(t.lastNamed) >= quietTime+maxUnnamed && now.Sub(drained) >= maxUnnamed

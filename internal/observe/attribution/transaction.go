@@ -4,7 +4,6 @@ import (
 	"maps"
 	"slices"
 	"strings"
-	"time"
 
 	"spillway/internal/postgres/decoding"
 	"spillway/internal/validate/writes"
@@ -16,30 +15,20 @@ type write struct {
 	op    decoding.Op
 }
 
-// share identifies the writes of one kind whose rows name the same message.
-type share struct {
-	writes.Kind
-	owner int64
-}
-
 // Transaction collects the changes of one transaction.
 type Transaction struct {
-	names   *Names
-	started time.Time
-	tallied bool // amounts are needed
+	names *Names
 
 	writes map[write]bool
 	// fresh are the messages whose names were written, and kept those whose rows were changed.
 	fresh, kept map[int64]bool
-	amounts     map[share]writes.Amount
-	columns     map[writes.Kind]writes.Column
-	blind       map[string]bool // tables that were updated without their old rows
-	overflow    bool            // it wrote more than maxTables
+	rows        *keptRows // nil unless it is for a Tally
+	overflow    bool      // it wrote more than writes.MaxTables
 }
 
-// NewTransaction returns an empty transaction. tallied is set if it is for a Tally too.
-func NewTransaction(names *Names, tallied bool) *Transaction {
-	t := &Transaction{names: names, started: time.Now(), tallied: tallied}
+// NewTransaction returns an empty transaction.
+func NewTransaction(names *Names) *Transaction {
+	t := &Transaction{names: names}
 	t.Reset()
 	return t
 }
@@ -47,8 +36,8 @@ func NewTransaction(names *Names, tallied bool) *Transaction {
 // Reset empties the transaction.
 func (t *Transaction) Reset() {
 	t.writes, t.fresh, t.kept, t.overflow = map[write]bool{}, map[int64]bool{}, map[int64]bool{}, false
-	if t.tallied {
-		t.amounts, t.columns, t.blind = map[share]writes.Amount{}, map[writes.Kind]writes.Column{}, map[string]bool{}
+	if t.rows != nil {
+		t.rows.reset()
 	}
 }
 
@@ -62,9 +51,13 @@ func (t *Transaction) Add(c *decoding.Change) {
 	t.writes[w] = true
 	var fresh, kept mentions
 	for i := range c.New {
-		if to := &c.New[i]; c.Op == decoding.Insert || c.WholeOld && changed(valueIn(c.Old, i, to.Name), to) {
+		to := &c.New[i]
+		switch from := valueIn(c.Old, i, to.Name); {
+		case c.Op == decoding.Insert:
 			t.names.find(to, &fresh)
-		} else {
+		case c.WholeOld && changed(from, to):
+			t.findAdded(from, to, &fresh, &kept)
+		default:
 			t.names.find(to, &kept)
 		}
 	}
@@ -78,8 +71,30 @@ func (t *Transaction) Add(c *decoding.Change) {
 	for _, seq := range named {
 		into[seq] = true
 	}
-	if t.tallied {
-		t.addAmounts(c, named)
+	if t.rows != nil {
+		t.rows.add(c, named)
+	}
+}
+
+// findAdded adds the names in a changed value to fresh, or to kept if it had them before, as a list does.
+// from may be nil.
+func (t *Transaction) findAdded(from, to *decoding.Column, fresh, kept *mentions) {
+	var before, now mentions
+	t.names.find(to, &now)
+	if from != nil && len(now.best()) > 0 {
+		t.names.find(from, &before)
+	}
+	old := before.best()
+	for _, seq := range now.best() {
+		into := fresh
+		if _, had := slices.BinarySearch(old, seq); had {
+			into = kept
+		}
+		if len(now.byID) > 0 {
+			into.byID = append(into.byID, seq)
+		} else {
+			into.byKey = append(into.byKey, seq)
+		}
 	}
 }
 
@@ -98,43 +113,6 @@ func changed(from, to *decoding.Column) bool {
 		return !to.Null && !to.Unchanged
 	}
 	return !to.Unchanged && (to.Null || from.Value != to.Value)
-}
-
-// addAmounts adds the amounts of a row. The columns of an inserted or deleted row count too, so that an
-// upsert adds the same whether or not it comes first.
-func (t *Transaction) addAmounts(c *decoding.Change, named []int64) {
-	owner, v := int64(writes.Unowned), valuer{t.names, t.started, len(named) > 0}
-	if len(named) == 1 {
-		owner = named[0]
-	}
-	add := func(k writes.Kind, a writes.Amount) { t.amounts[share{k, owner}] = t.amounts[share{k, owner}].Plus(a) }
-	addColumn := func(of, from, to *decoding.Column) {
-		if a := v.step(from, to); !a.Equals(writes.Amount{}) {
-			k := writes.Kind{Table: c.Table, Column: of.Name}
-			if _, known := t.columns[k]; !known {
-				k.Column = strings.Clone(k.Column) // not to keep the whole row
-			}
-			t.columns[k] = writes.Column{Numeric: isNumber(of.Type), Updated: t.columns[k].Updated || c.Op == decoding.Update}
-			add(k, a)
-		}
-	}
-	switch {
-	case c.Op == decoding.Update && !c.WholeOld:
-		t.blind[c.Table] = true
-		return
-	case c.Op == decoding.Insert:
-		add(writes.Kind{Table: c.Table}, writes.Amount{Whole: 1})
-	case c.Op != decoding.Update:
-		add(writes.Kind{Table: c.Table}, writes.Amount{Whole: -1})
-	}
-	for i := range c.New {
-		if from, to := valueIn(c.Old, i, c.New[i].Name), &c.New[i]; changed(from, to) {
-			addColumn(to, from, to)
-		}
-	}
-	for i := 0; i < len(c.Old) && c.Op == decoding.Delete; i++ {
-		addColumn(&c.Old[i], &c.Old[i], nil)
-	}
 }
 
 // named returns the messages that the transaction is about. Names that it wrote take precedence.

@@ -29,15 +29,18 @@ func (o *Observer) Reconcile(outcome *lifecycle.Outcome, truth *account.Truth) {
 	}
 	e, pairing := o.evidence(outcome), o.cfg.Pairing
 	o.judgement = writes.Judge(e, truth)
-	for o.judgement.Needs != writes.NeedsNothing {
-		if runs := e.References; o.judgement.Needs == writes.NeedsReference {
-			runs.Forward, runs.Err = pairing.References.Reference(e.Tally.Messages)
-		} else {
-			runs.Reversed, runs.Err = pairing.References.Reversed(runs.Forward)
+	for o.judgement.Needs != nil {
+		made, err := pairing.Make(o.judgement.Needs)
+		if err == nil {
+			pairing.References.Runs = append(pairing.References.Runs, made)
 		}
+		e.ReferenceErr = err
 		o.judgement = writes.Judge(e, truth)
 	}
 	o.compared.Store(o.judgement.Compared)
+	if pairing != nil {
+		pairing.Diff = o.judgement.Diff()
+	}
 	if o.judgement.IsReference && pairing.Record != nil {
 		pairing.Record(e.Tally)
 	}
@@ -45,8 +48,8 @@ func (o *Observer) Reconcile(outcome *lifecycle.Outcome, truth *account.Truth) {
 
 func (o *Observer) evidence(outcome *lifecycle.Outcome) writes.Evidence {
 	e := writes.Evidence{
-		Profile: o.cfg.Profile, Rules: &o.rules, Messages: o.wiring.Messages, IsBad: o.wiring.IsBad,
-		LastExposed: o.lastExposed.Load(), Unlogged: o.unlogged, Interrupted: outcome.Interrupted,
+		Profile: o.cfg.Profile, Rules: &o.rules, Messages: o.wiring.Messages, IsBad: o.wiring.IsBad, Rejected: o.wiring.Rejected,
+		LastExposed: o.lastExposed.Load(), Unlogged: o.unlogged, Interrupted: outcome.Interrupted, Asynchronous: o.asynchronous.Load(),
 	}
 	if o.cfg.Profile.Unchecked() && o.Names() {
 		e.Named, e.KnowsEffects = o.log.Named(), o.log.KnowsEffects()
@@ -54,8 +57,8 @@ func (o *Observer) evidence(outcome *lifecycle.Outcome) writes.Evidence {
 	if o.tally != nil {
 		e.Tally = o.tally.Tally
 	}
-	if o.cfg.Pairing != nil && o.cfg.Pairing.References != nil {
-		e.References = &writes.References{}
+	if p := o.cfg.Pairing; p != nil {
+		e.References, e.IsSteady = p.References, p.IsSteady
 	}
 	return e
 }
@@ -100,18 +103,23 @@ func (o *Observer) Compared() bool { return o != nil && o.compared.Load() }
 // KnowsEffects reports whether the audit has marked the messages without an effect. The observer may be nil.
 func (o *Observer) KnowsEffects() bool { return o != nil && o.judgement.KnowsEffects }
 
-// References provides the reference runs that a drill is compared with.
-type References interface {
-	// Reference returns the tally of a reference run of the first n messages, or of more if it is AllOwned.
-	Reference(n int64) (*writes.Tally, error)
-	// Reversed returns the tally of the reference run's messages in reverse order.
-	Reversed(reference *writes.Tally) (*writes.Tally, error)
-}
-
 // Pairing connects a run to the others of its drills.
 type Pairing struct {
-	References References          // nil for a reference run
-	Record     func(*writes.Tally) // receives the tally of a reference run if all its commits were read; may be nil
-	Reversed   int64               // see writes.Content
-	Refuses    bool                // under steady load, the service left some messages without an effect
+	Order  writes.Order        // the messages of a reference run; nil for a drill
+	Record func(*writes.Tally) // receives a complete tally that drills can be compared with; may be nil
+
+	// The others are for a drill.
+	References *writes.References                           // Reconcile adds the runs that it has made
+	Make       func(*writes.Request) (*writes.Tally, error) // makes a reference run
+	IsSteady   bool                                         // see writes.Evidence
+	Refuses    bool                                         // under steady load, the service left some messages without an effect
+	Diff       []string                                     // set by Reconcile; see writes.Judgement.Diff
+}
+
+// Contents returns Order. The pairing may be nil.
+func (p *Pairing) Contents() writes.Order {
+	if p == nil {
+		return nil
+	}
+	return p.Order
 }

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -18,15 +19,18 @@ import (
 	"spillway/internal/run/lifecycle"
 	"spillway/internal/validate"
 	"spillway/internal/validate/account"
+	"spillway/internal/validate/rows"
 	"spillway/internal/validate/writes"
 )
 
 // scenario is a run of a service, with a word for each message. Each letter of a word is an insert that names
 // the message: i into inbox, e into effects, and a into audit. An s inserts into effects without naming it, and
-// q leaves it in the work queue.
+// q leaves it in the work queue, and r rejects it.
 type scenario struct {
 	words               string
-	reference, reversed string // the words of the reference runs, if it is a drill; "!" fails
+	reference, reversed string // the words of the reference runs by message, if it is a drill; "!" fails
+	repeated            string // of a second run in the same order
+	steady              bool
 	change              func(*Observer, *account.Truth)
 
 	made []string // the reference runs
@@ -35,9 +39,10 @@ type scenario struct {
 // play commits the words, and audits the run.
 func (s *scenario) play(pairing *Pairing) (*Observer, *lifecycle.Outcome) {
 	p := &profile.Profile{Service: profile.UserService{Queue: "work"}}
-	o := &Observer{cfg: Config{Run: "run", Profile: p, Pairing: pairing}, rules: writes.Rules{Effects: []string{"effects"}}}
+	o := &Observer{cfg: Config{Run: "run", Profile: p, Pairing: pairing}, rules: rows.Rules{Effects: []string{"effects"}}}
 	messages, words := ledger.New(nil, 0, 0), strings.Fields(s.words)
-	o.Wire(Wiring{Clock: event.NewClock(), Messages: messages, IsBad: func(int64) bool { return false }, Committed: func(int64, time.Duration, string) {}})
+	rejected := func(seq int64) bool { return strings.Contains(words[seq], "r") }
+	o.Wire(Wiring{Clock: event.NewClock(), Messages: messages, IsBad: func(int64) bool { return false }, Rejected: rejected, Committed: func(int64, time.Duration, string) {}})
 	truth, h := account.NewTruth(int64(len(words))), handler{Observer: o}
 	for seq := range truth.Span() {
 		messages.Arrived(event.Arrival{Seq: seq})
@@ -65,18 +70,23 @@ func (s *scenario) play(pairing *Pairing) (*Observer, *lifecycle.Outcome) {
 	return o, outcome
 }
 
-func (s *scenario) Reference(int64) (*writes.Tally, error) { return s.run("forward", s.reference, 0) }
-
-func (s *scenario) Reversed(reference *writes.Tally) (*writes.Tally, error) {
-	return s.run("reversed", cmp.Or(s.reversed, s.reference), reference.Messages)
-}
-
-func (s *scenario) run(name, words string, reversed int64) (tally *writes.Tally, err error) {
+// make makes a reference run.
+func (s *scenario) make(r *writes.Request) (tally *writes.Tally, err error) {
+	name, words := "forward", s.reference
+	if r.Order[0] > r.Order[len(r.Order)-1] {
+		name, words = "reversed", cmp.Or(s.reversed, words)
+	} else if slices.Contains(s.made, "reversed") {
+		name, words = "repeated", cmp.Or(s.repeated, words)
+	}
 	s.made = append(s.made, name)
 	if words == "!" {
 		return nil, errors.New("it did not start")
 	}
-	(&scenario{words: words}).play(&Pairing{Reversed: reversed, Record: func(t *writes.Tally) { tally = t }})
+	var sent []string
+	for _, m := range r.Order {
+		sent = append(sent, strings.Fields(words)[m])
+	}
+	(&scenario{words: strings.Join(sent, " ")}).play(&Pairing{Order: r.Order, Record: func(t *writes.Tally) { tally = t }})
 	return tally, nil
 }
 
@@ -84,7 +94,7 @@ func (s *scenario) run(name, words string, reversed int64) (tally *writes.Tally,
 func (s *scenario) judge() (facts, texts string) {
 	var pairing *Pairing
 	if s.reference != "" {
-		pairing = &Pairing{References: s}
+		pairing = &Pairing{References: &writes.References{}, Make: s.make, IsSteady: s.steady}
 	}
 	o, outcome := s.play(pairing)
 	all, a := s.made, &outcome.Account
@@ -106,6 +116,9 @@ func (s *scenario) judge() (facts, texts string) {
 	if c := res.Commits(); c != nil {
 		texts += c.NotCompared
 	}
+	if pairing != nil {
+		texts += strings.Join(pairing.Diff, "")
+	}
 	return strings.Join(all, ", "), texts
 }
 
@@ -120,6 +133,12 @@ func TestReconcile(t *testing.T) {
 	invalid := func(o *Observer, _ *account.Truth) { o.wiring.IsBad = func(seq int64) bool { return seq == 1 } }
 	hidden := func(_ *Observer, truth *account.Truth) { truth.Inconclusive("a queue hides messages") }
 	unlogged := func(o *Observer, _ *account.Truth) { o.unlogged = []string{"cache"} }
+	unloggedEffect := func(o *Observer, _ *account.Truth) { o.unlogged = []string{"effects"} }
+	misspelt := func(o *Observer, _ *account.Truth) { o.rules.Effects = []string{"effect"} }
+	overflow := func(o *Observer, _ *account.Truth) { o.tally.Overflow = true }
+	blind := func(o *Observer, _ *account.Truth) { o.tally.Blind["effects"] = true }
+	busy := func(o *Observer, _ *account.Truth) { o.tally.Busy = []string{"effects"} }
+	asynchronous := func(o *Observer, _ *account.Truth) { o.asynchronous.Store(true) }
 	gap := func(o *Observer, _ *account.Truth) { o.gap.Store(new(errors.New("the slot is gone"))) }
 	for name, row := range map[string]struct {
 		scenario
@@ -135,24 +154,41 @@ func TestReconcile(t *testing.T) {
 		"a burst in a fault":         {scenario{words: burst, change: inFault}, "10 lost", ""},
 		"a burst without a fault":    {scenario{words: burst}, "10 unknown, warning effects-not-checked", ""},
 
+		"synchronous_commit off": {scenario{words: sound, change: asynchronous}, "warning asynchronous-commit", "a crash of PostgreSQL"},
+
 		"a sound drill":                {scenario{words: sound, reference: sound}, "forward, compared", ""},
-		"lost":                         {scenario{words: "ie - ie", reference: sound}, "forward, reversed, compared, 1 lost", ""},
+		"lost":                         {scenario{words: "ie - ie", reference: sound}, "forward, reversed, 1 lost", "since messages are missing"},
 		"always filtered out":          {scenario{words: "ie - ie", reference: "ie - ie"}, "forward, compared, 1 ignored", ""},
-		"sold out in any order":        {scenario{words: "ie - -", reference: "ie ie -"}, "forward, reversed, compared, 1 unknown, 1 ignored, warning effects-not-checked", ""},
-		"a queued message is left out": {scenario{words: "ie iq ie", reference: sound}, "forward, compared, 1 queued", ""},
+		"rejected, and applied before": {scenario{words: "ie r ie", reference: "ie ie r"}, "forward, 1 lost", ""},
+		"rejected, next to a filter":   {scenario{words: "- r - ie", reference: "- ie ie ie"}, "forward, 2 lost, 1 ignored", ""},
+		"sold out in any order": {scenario{words: "ie - -", reference: "ie ie -", reversed: "- ie ie"},
+			"forward, reversed, repeated, 1 unknown, 1 ignored, warning writes-differ, warning effects-not-checked", "inbox has 1 row fewer"},
+		"a queued message is left out":      {scenario{words: "ie iq ie", reference: sound}, "forward, compared, 1 queued", ""},
+		"a queued message may have written": {scenario{words: "is sq is", reference: "is is is"}, "forward, reversed, 1 queued, warning writes-differ", "some messages were not applied"},
 		"applied twice": {scenario{words: "ie iee ie", reference: sound}, "forward, reversed, compared, 1 doubled, error not-idempotent",
-			"1 message took effect more than once: message 1 inserted into effects 2 times, and once in a reference run; record the message id"},
-		"some message applied twice": {scenario{words: "is isss is", reference: "is is is"}, "forward, reversed, compared, 2 doubled, error not-idempotent", "the service inserted into effects 5 times"},
+			"1 message took effect more than once: effects has 1 row more than in a reference run, starting with message 1; record the message id"},
+		"the diff":                   {scenario{words: "ie iee ie", reference: sound}, "forward, reversed, compared, 1 doubled, error not-idempotent", "effects[id=<id 1>]: 2 rows, reference 1 row"},
+		"some message applied twice": {scenario{words: "is isss is", reference: "is is is"}, "forward, reversed, compared, 2 doubled, error not-idempotent", "effects has 2 rows more"},
 		"claimed only":               {scenario{words: "ie i ie", reference: sound}, "forward, reversed, compared, 1 missing, 1 without, error claimed-without-effect", "did not take effect"},
 		"some message claimed only":  {scenario{words: "is i is", reference: "is is is"}, "forward, reversed, compared, 1 missing, error claimed-without-effect", "some messages did not"},
-		"the broker may hold it":     {scenario{words: "ie i ie", reference: sound, change: hidden}, "forward, reversed, 1 without", "prove nothing"},
+		"the broker may hold it":     {scenario{words: "ie i ie", reference: sound, change: hidden}, "forward, reversed, 1 without, warning writes-differ", "prove nothing"},
+		"still writing":              {scenario{words: "ie iee ie", reference: sound, change: busy}, "forward, reversed, warning writes-differ", "still writing"},
 		"an unlisted write": {scenario{words: "ie iea ie", reference: sound}, "forward, reversed, warning writes-differ",
 			"writes: {effects: [effects, audit]}; if it is bookkeeping, put under service: writes: {effects: [effects], ignore: [audit]}"},
-		"an effect that varies":   {scenario{words: "ie iee ie", reference: sound, reversed: "iee ie ie"}, "forward, reversed, warning writes-differ", "also varies without a fault"},
-		"an unlogged table":       {scenario{words: sound, reference: sound, change: unlogged}, "forward", "list cache in service.writes.ignore"},
-		"no reference run":        {scenario{words: "ie - ie", reference: "!"}, "forward, 1 unknown, error twin-failed, warning effects-not-checked", "since the reference run failed: it did not start"},
-		"no reversed run":         {scenario{words: "ie iee ie", reference: sound, reversed: "!"}, "forward, reversed, error twin-failed", "since the reversed reference run failed"},
-		"a commit may be missing": {scenario{words: "ie iee ie", reference: sound, change: gap}, "info commits-unread", "the slot is gone"},
+		"an effect that depends on the order": {scenario{words: "ie iee ie", reference: sound, reversed: "iee ie ie"}, "forward, reversed, repeated, compared, 1 doubled, error not-idempotent", ""},
+		"an effect that varies": {scenario{words: "ie iee ie", reference: sound, reversed: "iee ie ie", repeated: "ie ie iee"}, "forward, reversed, repeated, warning writes-differ",
+			"also varies without a fault; if its values are not random"},
+		"steady load":                    {scenario{words: sound, reference: sound, steady: true}, "forward", ""},
+		"steady load with a race":        {scenario{words: "ie iee ie", reference: sound, steady: true}, "forward, reversed, compared, 1 doubled, error not-idempotent", ""},
+		"steady load with noise":         {scenario{words: "iea ie ie", reference: sound, reversed: "ie iea ie", steady: true}, "forward, reversed", ""},
+		"an unlogged table":              {scenario{words: sound, reference: sound, change: unlogged}, "forward", "list cache in service.writes.ignore"},
+		"an unlogged effect":             {scenario{words: sound, reference: sound, change: unloggedEffect}, "warning effect-not-compared", "make it a logged table, or count it"},
+		"an effect without its old rows": {scenario{words: sound, reference: sound, change: blind}, "warning effect-not-compared", "replica identity full"},
+		"a misspelt effect":              {scenario{words: sound, reference: sound, change: misspelt}, "forward, warning effect-not-compared", "the service wrote effects, inbox"},
+		"too many rows":                  {scenario{words: sound, reference: sound, change: overflow}, "warning effect-not-compared", "more than 256 MiB"},
+		"no reference run":               {scenario{words: "ie - ie", reference: "!"}, "forward, 1 unknown, error twin-failed, warning effects-not-checked", "since the reference run failed: it did not start"},
+		"an unfinished reference":        {scenario{words: sound, reference: "ie q ie"}, "forward, error twin-failed", "it did not finish message 1"},
+		"a commit may be missing":        {scenario{words: "ie iee ie", reference: sound, change: gap}, "info commits-unread", "the slot is gone"},
 	} {
 		if got, texts := row.judge(); got != row.want || !strings.Contains(texts, row.text) {
 			t.Errorf("%s: %q with %q, want %q with %q", name, got, texts, row.want, row.text)

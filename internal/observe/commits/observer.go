@@ -19,12 +19,14 @@ import (
 	"spillway/internal/profile"
 	"spillway/internal/run/lifecycle"
 	"spillway/internal/validate/account"
+	"spillway/internal/validate/rows"
 	"spillway/internal/validate/writes"
 )
 
 // Config configures an Observer.
 type Config struct {
 	Run               string
+	SetUpAt           time.Time // when the set-up of the database began
 	Profile           *profile.Profile
 	Reader            decoding.Config
 	Keys              []envelope.Key
@@ -37,6 +39,7 @@ type Wiring struct {
 	Clock    *event.Clock
 	Messages Messages
 	IsBad    func(seq int64) bool                      // whether load.bad made a message invalid
+	Rejected func(seq int64) bool                      // whether the service was seen to reject it for good
 	Text     func(seq int64, due time.Duration) string // renders a message
 	// Committed receives each commit that names a message, with the tables that it changed.
 	Committed func(seq int64, at time.Duration, shape string)
@@ -62,13 +65,14 @@ type Observer struct {
 	hold    atomic.Pointer[holdRequest]
 
 	named, abandoned, finished, withoutUUIDs atomic.Bool
+	asynchronous                             atomic.Bool           // a commit of a message did not wait for the disk
 	gap                                      atomic.Pointer[error] // why commits may have been missed
 	lastExposed                              atomic.Int64          // the last message that a fault may have reached
 	exposedUntil                             time.Duration
-	failures                                 atomic.Int64 // calls of FailCommits
+	failures                                 atomic.Int64 // calls of FailWrites
 
 	mu    sync.Mutex // guards log and tally
-	rules writes.Rules
+	rules rows.Rules
 	log   *attribution.Log
 	tally *attribution.Tally // nil without a pairing
 
@@ -89,19 +93,17 @@ func Open(ctx context.Context, c Config) (*Observer, error) {
 		return nil, err
 	}
 	w := &c.Profile.Service.Writes
-	return &Observer{cfg: c, reader: reader, rules: writes.Rules{Effects: w.Effects, Ignore: w.Ignore}, exposedUntil: exposedUntil(c.Profile)}, nil
+	return &Observer{cfg: c, reader: reader, rules: rows.Rules{Effects: w.Effects, Ignore: w.Ignore}, exposedUntil: exposedUntil(c.Profile)}, nil
 }
 
 // Wire connects the observer to the run.
 func (o *Observer) Wire(w Wiring) {
-	reversed := int64(0)
+	o.wiring, o.log = w, attribution.NewLog(&o.rules)
+	o.names = attribution.NewNames(o.cfg.Run, o.cfg.Keys, w.Messages.Span, o.cfg.Pairing.Contents())
+	o.tx = attribution.NewTransaction(o.names)
 	if o.cfg.Pairing != nil {
-		reversed = o.cfg.Pairing.Reversed
-	}
-	o.wiring, o.names, o.log = w, attribution.NewNames(o.cfg.Run, o.cfg.Keys, w.Messages.Span, reversed), attribution.NewLog(&o.rules)
-	o.tx = attribution.NewTransaction(o.names, o.cfg.Pairing != nil)
-	if o.cfg.Pairing != nil {
-		o.tally = attribution.NewTally(&o.rules, o.names)
+		o.tally = attribution.NewTally(&o.rules, o.names, o.cfg.SetUpAt)
+		o.tx = o.tally.NewTransaction()
 	}
 }
 
@@ -143,8 +145,11 @@ func (h handler) Commit(c decoding.Commit) {
 	}
 	h.named.Store(h.log.NamesAny())
 	h.mu.Unlock()
-	shape := h.tx.Shape()
-	for _, seq := range h.tx.Messages() {
+	shape, messages := h.tx.Shape(), h.tx.Messages()
+	if c.Asynchronous && counts && len(messages) > 0 {
+		h.asynchronous.Store(true)
+	}
+	for _, seq := range messages {
 		h.wiring.Committed(seq, h.wiring.Clock.Offset(c.At), shape)
 	}
 	h.holdIfRequested(shape, c)
@@ -242,7 +247,15 @@ func (o *Observer) readRest(ctx context.Context) (err error) {
 	if o.unlogged, err = decoding.Unlogged(ctx, o.cfg.Reader.Pool); err != nil {
 		return fmt.Errorf("list the unlogged tables: %w", err)
 	}
-	return o.reader.Sync(ctx)
+	if err := o.reader.Sync(ctx); err != nil || o.tally == nil {
+		return err
+	}
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	if o.tally.Tables, err = decoding.Schema(ctx, o.cfg.Reader.Pool, o.log.Tables()); err != nil {
+		return fmt.Errorf("read the keys of the tables: %w", err)
+	}
+	return nil
 }
 
 // Close implements lifecycle.Part. It removes the slot, which would make the server keep its WAL.

@@ -241,3 +241,11 @@ func (r *Recorder) Read(judge func(*diagnosis.Wire)) {
 	}
 	judge(w)
 }
+
+// Rejected reports whether the service rejected the last delivery of a message, without a requeue.
+func (r *Recorder) Rejected(seq int64) bool {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	history := r.histories.At(seq)
+	return history.Has(diagnosis.Rejected)
+}

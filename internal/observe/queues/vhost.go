@@ -317,6 +317,27 @@ func (v *Vhost) DeadLettering() map[string]bool {
 	return routed
 }
 
+// BrokenDeadLettering says for each queue with a dead-letter exchange why that reaches no queue. It returns
+// nil for a nil Vhost.
+func (v *Vhost) BrokenDeadLettering() map[string]string {
+	if v == nil {
+		return nil
+	}
+	v.mu.Lock()
+	defer v.mu.Unlock()
+	broken := map[string]string{}
+	for _, q := range v.layout.Queues {
+		switch {
+		case q.DeadLetterExchange == "" || len(q.DeadLettersTo) > 0:
+		case q.DeadLetterExchangeMissing:
+			broken[q.Name] = fmt.Sprintf("its dead-letter exchange %q does not exist", q.DeadLetterExchange)
+		default:
+			broken[q.Name] = fmt.Sprintf("its dead-letter exchange %q routes them to no queue", q.DeadLetterExchange)
+		}
+	}
+	return broken
+}
+
 // Stopping records that the run is about to stop the service. Poll just before.
 func (v *Vhost) Stopping() {
 	v.wireMu.Lock()

@@ -40,16 +40,25 @@ func Terminate(ctx context.Context, pool *pgxpool.Pool, c Commit, pid int) (ende
 
 func (c Commit) xid() string { return strconv.FormatUint(uint64(c.XID), 10) }
 
-// Failures makes commits fail with a serialization failure, by a deferred trigger. That also reaches a
-// statement under autocommit.
+// Moment is when a write fails, and with which error.
+type Moment struct{ trigger, raise string }
+
+var (
+	// AtCommit is a serialization failure. Its deferred trigger also reaches a statement under autocommit.
+	AtCommit = Moment{"deferrable initially deferred", "'could not serialize access due to read/write dependencies among transactions' using errcode = 'serialization_failure'"}
+	// AtStatement is a deadlock. A service can catch that at a savepoint, and still commit the rest.
+	AtStatement = Moment{"not deferrable", "'deadlock detected' using errcode = 'deadlock_detected'"}
+)
+
+// Failures makes writes fail, by a trigger.
 type Failures struct {
 	pool   *pgxpool.Pool
 	schema string
 }
 
-// sqlFailures creates the objects of Failures in the schema %[1]s. Sequences count, because a failed
-// transaction does not roll them back. A table's rows 1 and 21, after its offset, are due: far enough
-// apart that a retry succeeds. The fault is off while the sequence ended has a value, as it has at first.
+// sqlFailures creates the objects of Failures in the schema %[1]s, for the error %[2]s. Sequences count,
+// because a failed transaction does not roll them back. A table's rows 1 and 21, after its offset, are due:
+// far enough apart that a retry succeeds. The fault is off while the sequence ended has a value, as at first.
 const sqlFailures = `
 create schema %[1]s;
 grant usage on schema %[1]s to public;
@@ -61,7 +70,7 @@ create function %[1]s.due(counter regclass, first int) returns boolean language 
 create function %[1]s.fail() returns trigger language plpgsql security definer set search_path = pg_catalog as $$
 begin
   perform nextval('%[1]s.raised');
-  raise 'could not serialize access due to read/write dependencies among transactions' using errcode = 'serialization_failure';
+  raise %[2]s;
 end $$;
 grant execute on all functions in schema %[1]s to public`
 
@@ -69,26 +78,26 @@ grant execute on all functions in schema %[1]s to public`
 // A row that is not due queues no event, which would keep its transaction from altering the table.
 const sqlFailTable = `
 create sequence %[1]s.rows_%[3]d;
-create constraint trigger %[1]s after insert or update or delete on %[2]s deferrable initially deferred
+create constraint trigger %[1]s after insert or update or delete on %[2]s %[5]s
   for each row when (%[1]s.due('%[1]s.rows_%[3]d', %[4]d)) execute function %[1]s.fail()`
 
-// FailCommits makes two commits fail for each of the tables, which are named as in Change. id tells
+// FailWrites makes two writes fail for each of the tables, which are named as in Change. id tells
 // several calls apart.
-func FailCommits(ctx context.Context, pool *pgxpool.Pool, id int, tables []string) (*Failures, error) {
+func FailWrites(ctx context.Context, pool *pgxpool.Pool, id int, tables []string, at Moment) (*Failures, error) {
 	f := &Failures{pool, "spillway_fault_" + strconv.Itoa(id)}
 	names, err := quotedNames(ctx, pool, tables)
 	if err == nil {
-		_, err = pool.Exec(ctx, fmt.Sprintf(sqlFailures, f.schema))
+		_, err = pool.Exec(ctx, fmt.Sprintf(sqlFailures, f.schema, at.raise))
 	}
 	const apart, offsets = 3, 6 // so that the tables of one transaction do not fail the same message in turn
 	for i := 0; i < len(names) && err == nil; i++ {
-		err = alter(ctx, pool, fmt.Sprintf(sqlFailTable, f.schema, names[i], i, 1+apart*(i%offsets)))
+		err = alter(ctx, pool, fmt.Sprintf(sqlFailTable, f.schema, names[i], i, 1+apart*(i%offsets), at.trigger))
 	}
 	if err == nil {
 		err = f.arm(ctx)
 	}
 	if err != nil {
-		return nil, fmt.Errorf("create the triggers that fail commits: %w", err)
+		return nil, fmt.Errorf("create the triggers that fail writes: %w", err)
 	}
 	return f, nil
 }

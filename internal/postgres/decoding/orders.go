@@ -33,8 +33,7 @@ const sqlOrderTrigger = `create constraint trigger %[1]s after insert on %[2]s d
 // FailOrders makes the commit of every tenth row that is inserted into a table fail. The table is named as
 // in Change, and id tells several calls apart.
 func FailOrders(ctx context.Context, pool *pgxpool.Pool, id int, table string) (*Failures, error) {
-	return disturb(ctx, pool, id, table, "n % 10 = 1",
-		"raise 'could not serialize access due to read/write dependencies among transactions' using errcode = 'serialization_failure'")
+	return disturb(ctx, pool, id, table, "n % 10 = 1", "raise "+AtCommit.raise)
 }
 
 // DelayOrders is like FailOrders, but delays three commits by a second. They are far enough apart for others

@@ -19,6 +19,8 @@ import (
 type Commit struct {
 	XID uint32
 	At  time.Time // just before the commit was flushed, on this process's clock
+	// Asynchronous means that it was seen before it was flushed. Only calls of CatchUp look for that.
+	Asynchronous bool
 }
 
 // Handler receives the committed transactions. Change must not keep its argument.
@@ -48,6 +50,7 @@ type Reader struct {
 
 	position      atomic.Uint64 // the LSN up to which the commits were passed on
 	marks, marked atomic.Int64  // the last marker that was written, and that was read
+	visibility    visibility
 	ended         chan struct{}
 	err           error // why Run has returned; read it only after ended is closed
 }
@@ -152,7 +155,7 @@ func (r *Reader) receive(ctx context.Context, data []byte, h Handler) error {
 	if err != nil {
 		return errSyntax
 	}
-	if err := r.decode(ctx, string(record.WALData), h); err != nil {
+	if err := r.decode(ctx, string(record.WALData), uint64(record.WALStart), h); err != nil {
 		return err
 	}
 	if !r.open {
@@ -164,7 +167,8 @@ func (r *Reader) receive(ctx context.Context, data []byte, h Handler) error {
 // markerStart is how test_decoding shows a marker of Sync, up to its size.
 const markerStart = "transactional: 1 prefix: spillway, sz: "
 
-func (r *Reader) decode(ctx context.Context, line string, h Handler) error {
+// decode passes a line to h. The LSN of a commit is that of its end.
+func (r *Reader) decode(ctx context.Context, line string, lsn uint64, h Handler) error {
 	switch word, rest, _ := strings.Cut(line, " "); word {
 	case "BEGIN":
 		r.open = true
@@ -183,7 +187,7 @@ func (r *Reader) decode(ctx context.Context, line string, h Handler) error {
 		if err != nil {
 			return err
 		}
-		r.open, c.At = false, c.At.Add(-r.ahead)
+		r.open, c.At, c.Asynchronous = false, c.At.Add(-r.ahead), r.visibility.wasEarly(c.XID, lsn)
 		h.Commit(c)
 	case "message:":
 		if _, content, _ := strings.Cut(rest, " content:"); strings.HasPrefix(rest, markerStart) {
@@ -213,12 +217,13 @@ func (r *Reader) Sync(ctx context.Context) error {
 // CatchUp waits until the commits that are flushed were passed on, but no longer than patience: the
 // flushed WAL may end in the middle of a record. It writes nothing.
 func (r *Reader) CatchUp(ctx context.Context, patience time.Duration) error {
-	var flushed uint64
-	if err := r.cfg.Pool.QueryRow(ctx, "select (pg_current_wal_flush_lsn() - '0/0')::bigint").Scan(&flushed); err != nil {
+	var s sample
+	if err := r.cfg.Pool.QueryRow(ctx, sqlSample).Scan(&s.next, &s.running, &s.flushed); err != nil {
 		return err
 	}
+	r.visibility.add(s)
 	deadline := time.Now().Add(patience)
-	return r.await(ctx, func() bool { return r.position.Load() >= flushed || time.Now().After(deadline) })
+	return r.await(ctx, func() bool { return r.position.Load() >= s.flushed || time.Now().After(deadline) })
 }
 
 func (r *Reader) await(ctx context.Context, reached func() bool) error {

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 
 	"github.com/jackc/pgx/v5/pgxpool"
@@ -118,10 +119,10 @@ func TestOpen_namesTheMissingRight(t *testing.T) {
 	}
 }
 
-func TestFailCommits_failsTwoForEachTable(t *testing.T) {
+func TestFailWrites_failsTwoForEachTable(t *testing.T) {
 	t.Parallel()
 	c := database(t, "create table t (n int); create table other (n int)")
-	failures := must.Get(decoding.FailCommits(t.Context(), c.Pool, 1, []string{"t"}))(t)
+	failures := must.Get(decoding.FailWrites(t.Context(), c.Pool, 1, []string{"t"}, decoding.AtCommit))(t)
 	var failed []int
 	for i := range 30 {
 		if _, err := c.Pool.Exec(t.Context(), "insert into other values (1); insert into t values (1)"); err != nil && strings.Contains(err.Error(), "SQLSTATE 40001") {
@@ -133,11 +134,11 @@ func TestFailCommits_failsTwoForEachTable(t *testing.T) {
 	}
 }
 
-func TestFailCommits_errorLeavesNothingArmed(t *testing.T) {
+func TestFailWrites_errorLeavesNothingArmed(t *testing.T) {
 	t.Parallel()
 	c := database(t, `create table a (n int); create table b (n int);
 		create trigger spillway_fault_1 before update on b for each row execute function suppress_redundant_updates_trigger()`)
-	if _, err := decoding.FailCommits(t.Context(), c.Pool, 1, []string{"a", "b"}); err == nil {
+	if _, err := decoding.FailWrites(t.Context(), c.Pool, 1, []string{"a", "b"}, decoding.AtCommit); err == nil {
 		t.Fatal("the name of the second table's trigger is taken, but there was no error")
 	}
 	exec(t, c.Pool, "insert into a select generate_series(1, 30)")
@@ -157,4 +158,66 @@ func TestFailOrders_failsEveryTenthUntilItsEnd(t *testing.T) {
 		t.Errorf("%d commits failed: %v, want 0 and 10", n, failed)
 	}
 	exec(t, c.Pool, "insert into orders select generate_series(1, 30)")
+}
+
+func TestFailWrites_atStatementCanBeCaught(t *testing.T) {
+	t.Parallel()
+	c := database(t, "create table t (n int); create table other (n int)")
+	failures := must.Get(decoding.FailWrites(t.Context(), c.Pool, 1, []string{"t"}, decoding.AtStatement))(t)
+	exec(t, c.Pool, "do $$ begin insert into t values (1); exception when deadlock_detected then insert into other values (1); end $$")
+	var inT, inOther int
+	must.Do(t, c.Pool.QueryRow(t.Context(), "select (select count(*) from t), count(*) from other").Scan(&inT, &inOther))
+	if n := must.Get(failures.End(t.Context()))(t); n != 1 || inT != 0 || inOther != 1 {
+		t.Errorf("%d failures, %d rows in t and %d in other; want 1, 0 and 1", n, inT, inOther)
+	}
+}
+
+func TestSchema_hasKeysAndBaseTypes(t *testing.T) {
+	t.Parallel()
+	c := database(t, `
+		create domain ratio as real; create domain share as ratio; create schema s;
+		create table s.p (code text, id int generated always as identity primary key, unique (code) include (id));
+		create table t (id serial, p int references s.p, v share) partition by hash (id);
+		create table t_0 partition of t for values with (modulus 1, remainder 0); create table unwritten ()`)
+	got := must.Get(decoding.Schema(t.Context(), c.Pool, []string{"s.p", "t", "dropped"}))(t)
+	const want = "map[s.p:{map[code:{text false  } id:{integer true  }] [[id] [code]]} t:{map[id:{integer true  } p:{integer false s.p id} v:{real false  }] []}]"
+	if fmt.Sprint(got) != want {
+		t.Errorf("%v, want %s", got, want)
+	}
+}
+
+// durability notes whether a commit was asynchronous.
+type durability struct {
+	record
+	asynchronous atomic.Bool
+}
+
+func (d *durability) Commit(c decoding.Commit) {
+	if c.Asynchronous {
+		d.asynchronous.Store(true)
+	}
+}
+
+func TestReader_findsOnlyAsynchronousCommits(t *testing.T) {
+	t.Parallel()
+	c, seen := database(t, "create table t (n int)"), &durability{}
+	reader := must.Get(decoding.Open(t.Context(), c))(t)
+	var running sync.WaitGroup
+	running.Go(func() { reader.Run(t.Context(), seen) })
+	t.Cleanup(func() {
+		running.Wait()
+		reader.Close()
+	})
+	commit := func(setting string) bool {
+		exec(t, c.Pool, "set local synchronous_commit = "+setting+"; insert into t values (1)")
+		must.Do(t, reader.CatchUp(t.Context(), 0))
+		must.Do(t, reader.Sync(t.Context()))
+		return seen.asynchronous.Load()
+	}
+	for range 10 {
+		if commit("local") {
+			t.Fatal("a commit that waited for the disk counts as asynchronous")
+		}
+	}
+	postgrestest.Eventually(t, "an asynchronous commit is seen", func() bool { return commit("off") })
 }

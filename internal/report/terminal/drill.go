@@ -27,7 +27,7 @@ func Suite(w io.Writer, r *drill.Report) error {
 	for i := range r.Drills {
 		o := &r.Drills[i]
 		fmt.Fprintf(&b, "  %s  %-*s  %s\n", statusWord(o.Status), width, o.Title, table.OneLine(o.Line()))
-		for _, note := range slices.Concat(table.EarlierAttempts(o), o.Notes) {
+		for _, note := range slices.Concat(o.Diff, table.EarlierAttempts(o), o.Notes) {
 			fmt.Fprintf(&b, "        %-*s  %s\n", width, "", table.OneLine(note))
 		}
 	}
@@ -52,6 +52,7 @@ func suiteFooter(r *drill.Report) (lines []string) {
 		add("Fix", r.Drills[i].Remedies...)
 	}
 	add("Covered", r.Covered())
+	add("Omitted", r.Omitted())
 	for _, c := range drill.Unchecked(r.Drills) {
 		add("Unchecked", c.Name+": "+c.Evidence)
 	}

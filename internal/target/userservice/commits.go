@@ -37,7 +37,7 @@ func (u *System) openCommits(ctx context.Context) {
 	}
 	var err error
 	u.commits, err = commits.Open(ctx, commits.Config{
-		Run: u.RunID, Profile: p, Reader: reader, Keys: u.Files.BusinessKeys(p), Pairing: u.Pairing, AwaitTransactions: u.db.AwaitTransactions,
+		Run: u.RunID, SetUpAt: u.setUpAt, Profile: p, Reader: reader, Keys: u.Files.BusinessKeys(p), Pairing: u.Pairing, AwaitTransactions: u.db.AwaitTransactions,
 	})
 	if err != nil {
 		u.commitsUnread = "the service's commits cannot be read: " + err.Error()
@@ -74,7 +74,7 @@ func (u *System) addCommits() {
 	}
 	w := &u.wiring
 	u.commits.Wire(commits.Wiring{
-		Clock: w.Clock, Messages: w.Messages, Committed: u.committed,
+		Clock: w.Clock, Messages: w.Messages, Committed: u.committed, Rejected: u.recorder.Rejected,
 		IsBad: func(seq int64) bool { return w.Load().IsBad(seq) },
 		Text:  func(seq int64, due time.Duration) string { return w.Load().Text(seq, due) },
 	})

@@ -32,6 +32,7 @@ func (d *diagnoser) Report(o *lifecycle.Outcome, res *result.Result, f *validate
 		Exceptions: u.effects.Load().Judgement().Unexplained(o.Exceptions), Bad: u.wiring.Load().IsBad, Failing: diagnosis.Exceeded(&u.Profile.Expect, &o.Account, o.Drain), MaxWithoutEffect: u.Profile.Expect.WithoutEffect,
 		Disruptions: diagnosis.Disruptions(u.Profile.Faults), HealedAt: d.lastHealedAt(res.Faults), Exits: len(u.service.Exits()), DeadLettering: u.vhost.DeadLettering(),
 	}
+	audit.BrokenDeadLettering = u.vhost.BrokenDeadLettering()
 	audit.QueueDeleted = u.Plan.Transient && (audit.Disruptions+audit.Exits > 0 || u.vhost.DroppedWorkQueue())
 	compared := u.commits.Diagnoses(o) // these name the writes, so they replace others with their code
 	var others []result.Finding

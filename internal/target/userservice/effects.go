@@ -96,11 +96,7 @@ func (u *System) newEffects() *completion.Effects {
 
 // teachNames lets the stand-ins and the command recognise a message as commits do.
 func (u *System) teachNames(counters map[string]completion.Counter) {
-	reversed := int64(0)
-	if u.Pairing != nil {
-		reversed = u.Pairing.Reversed
-	}
-	names := attribution.NewNames(u.RunID, u.Files.BusinessKeys(u.Profile), u.wiring.Messages.Span, reversed)
+	names := attribution.NewNames(u.RunID, u.Files.BusinessKeys(u.Profile), u.wiring.Messages.Span, u.Pairing.Contents())
 	for _, c := range counters {
 		if standIn, ok := c.(completion.StandIn); ok {
 			standIn.Watch(names.Find)

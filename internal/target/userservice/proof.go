@@ -28,7 +28,24 @@ func (u *System) missing(ctx context.Context) int {
 	if n > 0 && u.vhost != nil {
 		n -= u.parkedInVhost(ctx)
 	}
+	if u.mayHaveDiscarded(n) {
+		return 0
+	}
 	return n
+}
+
+// mayHaveDiscarded reports whether a drain need not wait for n messages, since they may be invalid ones that
+// the service has dropped, and it has stopped finishing any.
+func (u *System) mayHaveDiscarded(n int) bool {
+	if !u.Profile.Service.DiscardsInvalid || len(u.Profile.Load.Bad) == 0 || u.wiring.Clock.Now()-u.watcher.Load().LastHandled() < result.StallTime {
+		return false
+	}
+	for seq := int64(0); seq < u.wiring.Messages.Span() && n > 0; seq++ {
+		if u.wiring.Load().IsBad(seq) {
+			n--
+		}
+	}
+	return n <= 0
 }
 
 // unfinished returns the number of confirmed messages that no event has reported as applied or parked.

@@ -29,6 +29,7 @@ import (
 	"spillway/internal/target/cleanup"
 	"spillway/internal/target/process"
 	"spillway/internal/target/workergroup"
+	"spillway/internal/validate"
 	"spillway/internal/validate/account"
 )
 
@@ -38,6 +39,7 @@ type System struct {
 	*target.Env
 
 	db           *serviceDatabase // nil without a database
+	setUpAt      time.Time        // when that was created
 	initialReady map[string]int   // for a running service: ready messages by queue at the start
 	service      *process.Service
 	files        process.Files    // the rendered service.files
@@ -74,6 +76,7 @@ func (u *System) OpenDatabase(ctx context.Context) (target.Database, cleanup.Res
 		db, err := u.openDatabaseInUse(ctx)
 		return db, cleanup.Resource{}, err
 	}
+	u.setUpAt = time.Now()
 	name := target.SchemaPrefix + strings.ReplaceAll(u.RunID, "-", "_") // scripts use it without quotes
 	db, err := u.openServiceDatabase(ctx, name)
 	return db, cleanup.Resource{Database: name}, err
@@ -319,6 +322,7 @@ func (u *System) ReadQueues(ctx context.Context, o *lifecycle.Outcome, truth *ac
 		u.producer.Reconcile(o, truth, u.seesWire())
 	}
 	u.doubtLosses(o, truth)
+	validate.AllowDiscarded(u.Profile, u.wiring.Load().IsBad, truth)
 	u.release() // Reconcile may start a nested run
 	if u.commits != nil {
 		u.commits.Reconcile(o, truth)

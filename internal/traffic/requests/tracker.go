@@ -95,7 +95,7 @@ type request struct {
 // New returns a Tracker.
 func New(c Config) *Tracker {
 	t := &Tracker{
-		cfg: c, client: newClient(&c.Profile.Request), byStatus: map[string]int64{}, names: attribution.NewNames(c.Run, c.Keys, func() int64 { return firstProbe + 1 }, 0),
+		cfg: c, client: newClient(&c.Profile.Request), byStatus: map[string]int64{}, names: attribution.NewNames(c.Run, c.Keys, func() int64 { return firstProbe + 1 }, nil),
 		wire: wire{reaches: map[Route]bool{}, producers: map[int]bool{}, closedAt: map[int]time.Duration{}, byEventID: map[string]int64{}},
 		keys: keys{known: map[string]int64{}, waiting: map[string][]wiretap.Event{}, stored: map[string]bool{}},
 	}

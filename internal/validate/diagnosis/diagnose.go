@@ -25,6 +25,8 @@ type Audit struct {
 	Exits int
 	// DeadLettering names the queues whose dead letters have a route to a queue.
 	DeadLettering map[string]bool
+	// BrokenDeadLettering says for each queue with a dead-letter exchange why that reaches no queue.
+	BrokenDeadLettering map[string]string
 	// QueueDeleted means that the work queue dies with the service's connection, and that this has ended in the run.
 	QueueDeleted bool
 }

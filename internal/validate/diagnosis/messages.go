@@ -20,6 +20,9 @@ const (
 	findCrash       = "find the crash in the service's log, and let a delivery limit dead-letter such a message"
 )
 
+// AllowDiscards ends the fix for a loss of messages that were all invalid.
+const AllowDiscards = ", or, if it drops invalid messages on purpose, put under service: discards_invalid: true"
+
 // texts has the finding of each cause. The method placeholders fills in the names in braces.
 var texts = [numCauses]struct{ what, why, fix string }{
 	lostWithQueue:     {"{messages} lost, and the work queue is exclusive or auto-delete", "the broker deletes it with its messages when the service disconnects, and drops what arrives until there is a new one", "consume from a durable queue with a fixed name"},
@@ -61,10 +64,18 @@ var texts = [numCauses]struct{ what, why, fix string }{
 
 func (j *join) finding(c cause) result.Finding {
 	fill, kind := j.placeholders(&j.groups[c], c).Replace, kinds[c]
-	return result.Finding{
+	f := result.Finding{
 		Severity: result.ErrorIf(j.audit.Failing&kind.problem != 0), Code: kind.code,
 		What: fill(texts[c].what), Why: fill(texts[c].why), Fix: texts[c].fix,
 	}
+	g := &j.groups[c]
+	if route := j.audit.BrokenDeadLettering[g.queue.Counts.Queue]; route != "" && c == lostByReject {
+		f.Why, f.Fix = route, "declare that exchange, and bind a queue to it"
+	}
+	if g.bad == g.messages && (c == lostByReject || c == lostByAck || c == lostByAutoAck) {
+		f.Fix += AllowDiscards
+	}
+	return f
 }
 
 func (j *join) placeholders(g *group, c cause) *strings.Replacer {

@@ -79,13 +79,17 @@ func hitFailedCommits(res *result.Result) result.Check {
 	return hitIf(res, evidence(res, "commits_failed"), "commits failed", "no commit of the service failed")
 }
 
+func hitDeadlock(res *result.Result) result.Check {
+	return hitIf(res, evidence(res, "statements_failed"), "statements failed", "no statement of the service failed")
+}
+
 func hitRestart(res *result.Result) result.Check {
 	return hitIf(res, evidence(res, "processes_ended"), "processes ended", "no process of the service was stopped")
 }
 
 func hitPoison(res *result.Result) result.Check {
 	m := &res.Messages
-	seen := m.Parked + m.QueuedAtEnd + m.Lost + result.OrZero(m.WithoutEffect)
+	seen := m.Parked + m.QueuedAtEnd + m.Lost + m.Ignored + result.OrZero(m.WithoutEffect)
 	if seen == 0 && (res.HasFinding(result.CodeBadNotJudged) || m.InvalidApplied != nil && *m.InvalidApplied > 0) {
 		return faultCheck.With(result.CheckPass, "the service handled invalid messages")
 	}

@@ -58,6 +58,7 @@ func Judge(t Trial) Judgement {
 // measurement quality, which does not matter to a drill.
 var setupWarnings = []string{
 	result.CodeNoKnownID, result.CodeNoEvents, result.CodeEventsWithoutID, result.CodeEventKinds, result.CodeDefinitionsOmitted, result.CodeMaskedSecret, result.CodeLeftBehind, result.CodeServiceEnded, result.CodeForeign, result.CodeCommitsUnread, result.CodeEffectsUnread,
+	result.CodeAsynchronousCommit,
 }
 
 // suspectedSetup returns the finding that the broker refused the service or that nothing took effect,
@@ -93,7 +94,9 @@ func (t *Trial) decide(checks result.Checks) Judgement {
 // they are what it is for: loss, progress, its fault, and in one drill the order.
 func (t *Trial) passOrDoubt(checks result.Checks) Judgement {
 	progress, loss, hit := checks.Named(result.CheckProgress), checks.Named(result.CheckLoss), checks.Named(result.CheckFault)
-	differing := t.findings(func(f result.Finding) bool { return f.Code == result.CodeWritesDiffer })
+	differing := t.findings(func(f result.Finding) bool {
+		return f.Code == result.CodeWritesDiffer || f.Code == result.CodeEffectNotCompared
+	})
 	switch order := checks.Named(result.CheckOrder); {
 	case t.needed(checks).Name != "":
 		return Judgement{Status: Inconclusive, Summary: t.needed(checks).Name + " not checked: " + t.needed(checks).Evidence}

@@ -33,6 +33,7 @@ var consumerRules = map[string]rules{
 	"crash-after-commit":      {hit: hitHeld, summary: summaryHeld("SIGKILL after")},
 	"lost-commit-response":    {hit: hitHeld, summary: summaryHeld("no response to")},
 	"serialization-failure":   {hit: hitFailedCommits, summary: summaryFailedCommits},
+	"deadlock":                {hit: hitDeadlock, summary: summaryDeadlock},
 	"lost-response":           {hit: hitLostResponse, summary: summaryLostResponses},
 	PoisonMessage:             {hit: hitPoison, summary: summaryPoison, poisons: true},
 	DatabaseOutage:            {hit: hitServer("the service did not notice the outage"), summary: summaryOutage, stopsServer: true, mustRecover: true},

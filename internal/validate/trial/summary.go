@@ -63,6 +63,10 @@ func summaryFailedCommits(t *Trial) string {
 	return count(evidence(t.Result, "commits_failed"), "commit") + " failed: nothing lost"
 }
 
+func summaryDeadlock(t *Trial) string {
+	return count(evidence(t.Result, "statements_failed"), "statement") + " failed: nothing lost"
+}
+
 func summaryPoison(t *Trial) string {
 	res := t.Result
 	var parts []string
@@ -71,6 +75,9 @@ func summaryPoison(t *Trial) string {
 	}
 	if n := result.OrZero(res.Messages.WithoutEffect); n > 0 {
 		parts = append(parts, number(n)+" handled without effect")
+	}
+	if n := res.Messages.Ignored; n > 0 && t.Profile.Service.DiscardsInvalid {
+		parts = append(parts, number(n)+" discarded")
 	}
 	return strings.Join(append(parts, "nothing lost"), ", ")
 }

@@ -1,178 +1,182 @@
 package writes
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"slices"
-	"strings"
+
+	"spillway/internal/validate/rows"
 )
 
-// Meaning is what a difference means.
-type Meaning uint8
-
-// The meanings. Only the first two are proof of a defect.
-const (
-	Duplicate Meaning = iota // an effect was repeated
-	Missing                  // an effect is missing
-	Unlisted                 // the user has not said whether the kind is an effect
-	Unstable                 // the kind also differs between reference runs, or the service was still writing it
-)
-
-// Difference is a kind that a drill wrote differently from its reference run.
-type Difference struct {
-	Kind    Kind
-	Meaning Meaning
-	More    bool    // the drill wrote more
-	Seqs    []int64 // the messages concerned; nil if only the totals differ
-	// Writes and ReferenceWrites count the written rows in the drill and in its reference run: those of the first
-	// message, or all.
-	Writes, ReferenceWrites int64
-}
-
-// Verdict is the result of a comparison.
-type Verdict struct {
-	Differences []Difference
-	// Unknown is why some writes could not be compared, or "".
-	Unknown string
-	// LossKnown means that the reference run tells which of the absent messages are lost. The others, Ignored, write
-	// nothing in a reference run either.
-	LossKnown bool
-	Ignored   []int64
-}
-
-// comparison is the state of Compare.
+// comparison compares the rows of a drill with those of reference runs. It asks for as few of them as it can:
+//
+//  1. Equality with any run of the same messages is a pass. So is equality with a part of a longer one.
+//  2. Otherwise a run gets the messages in the order of the drill's commits.
+//  3. If that differs too, a run in reverse order shows which fields vary.
+//  4. If an effect varies, a second run in the drill's order tells order from chance.
 type comparison struct {
-	Verdict
-	drill, reference, reversed *Tally
-	absent                     map[int64]bool
+	*Evidence
+	applied    Order // the messages that the drill has finished, in the order of their commits
+	orderKnown bool
+	isApplied  map[int64]bool
+	state      *rows.State // of those messages
 }
 
-// Compare judges the tally of a drill. absent are the messages that neither a commit names nor a queue
-// holds. reversed may be nil. It is needed only if something differs, and without it decided is then false.
-func Compare(drill, reference, reversed *Tally, absent []int64) (v Verdict, decided bool) {
-	c := &comparison{drill: drill, reference: reference, reversed: reversed, absent: map[int64]bool{}}
-	if !c.run(absent) {
-		return Verdict{}, false
+// verdict is the result of a comparison.
+type verdict struct {
+	rows.Comparison
+	reference *Tally
+}
+
+func newComparison(e *Evidence) *comparison {
+	c := &comparison{Evidence: e, isApplied: map[int64]bool{}}
+	finished := slices.DeleteFunc(slices.Clone(e.Tally.Order), func(m int64) bool { return e.Tally.sent[m].unfinished })
+	for _, m := range finished {
+		c.isApplied[m] = true
 	}
-	return c.Verdict, true
+	c.applied, c.orderKnown = e.Tally.commitOrder(finished)
+	c.state = c.ofApplied(e.Tally)
+	return c
 }
 
-func (c *comparison) run(absent []int64) (decided bool) {
-	for _, seq := range absent {
-		if c.reference.Named[seq] == nil && !c.reference.unfinished[seq] {
-			c.Ignored = append(c.Ignored, seq)
-		} else {
-			c.absent[seq] = true
+func (c *comparison) ofApplied(t *Tally) *rows.State {
+	return t.state().Only(func(owner int64) bool { return owner == rows.Unowned || c.isApplied[owner] })
+}
+
+// run returns the verdict, or a request for the next reference run.
+func (c *comparison) run() (verdict, *Request, error) {
+	candidates := slices.DeleteFunc(slices.Clone(c.References.Runs), func(t *Tally) bool { return !c.isCoveredBy(t) })
+	if v, decided := c.tryKnownRuns(candidates); decided {
+		return v, nil, nil
+	}
+	sendsAll := len(c.applied) == len(c.Tally.Order) && !slices.ContainsFunc(c.applied, c.Tally.isInvalid)
+	if len(candidates) == 0 && sendsAll && len(c.References.inOrder(c.Tally.Order, c.Tally.isInvalid)) == 0 {
+		return verdict{}, &Request{Order: c.Tally.Order, MayBeLonger: c.Tally.AllOwned()}, nil
+	}
+	ordered := firstOther(c.References.inOrder(c.applied, c.Tally.isInvalid), nil)
+	if ordered == nil {
+		return verdict{}, c.Tally.request(c.applied), nil
+	}
+	reversed := c.References.reverseOf(ordered)
+	for _, t := range []*Tally{ordered, reversed, c.References.repeatOf(ordered)} {
+		if t != nil && !c.isCoveredBy(t) {
+			return verdict{}, nil, whyIncomplete(t, c.applied)
 		}
 	}
-	c.LossKnown = len(c.absent) == 0
-	if !c.LossKnown {
-		if c.reversed == nil {
-			return false
+	if reversed == nil {
+		return verdict{}, c.Tally.request(c.applied.reversed()), nil
+	}
+	varies := c.References.variationOf(ordered)
+	v := c.against(ordered, varies)
+	if varies.repeated == nil && c.orderMayDecide(&v) {
+		return verdict{}, c.Tally.request(c.applied), nil
+	}
+	for i := range v.Differences {
+		d := &v.Differences[i]
+		d.Doubt = cmp.Or(d.Doubt, c.doubtOfOrder(d, ordered, varies.repeated))
+	}
+	return v, nil, nil
+}
+
+// isCoveredBy reports whether a reference run shows what the applied messages write.
+func (c *comparison) isCoveredBy(t *Tally) bool {
+	differs := func(m int64) bool {
+		theirs, sent := t.sent[m]
+		return !sent || theirs != c.Tally.sent[m]
+	}
+	return !t.Overflow && !slices.ContainsFunc(c.applied, differs) && (len(t.Order) == len(c.applied) || t.AllOwned())
+}
+
+func whyIncomplete(t *Tally, messages Order) error {
+	if i := slices.IndexFunc(messages, func(m int64) bool { return t.sent[m].unfinished }); i >= 0 {
+		return fmt.Errorf("it did not finish message %d", messages[i])
+	}
+	return errOverflow
+}
+
+var errOverflow = fmt.Errorf("the service changed more than %d MiB of rows, or more than %d tables", MaxBytes>>20, MaxTables)
+
+// tryKnownRuns is the first step. It also accepts differences that no further run would make a proof.
+func (c *comparison) tryKnownRuns(candidates []*Tally) (best verdict, decided bool) {
+	if len(candidates) == 0 {
+		return best, false
+	}
+	varies := c.References.knownVariation()
+	mayChange := func(d rows.Difference) bool {
+		if d.Stability == rows.Varies {
+			return varies.repeated == nil
 		}
-		c.LossKnown = c.namesAlike() && c.waitedLongEnough() && !slices.ContainsFunc(absent, func(seq int64) bool { return c.reference.unfinished[seq] })
+		return d.IsEffect || d.Stability != rows.Stable
 	}
-	c.Unknown = c.blindSpot()
-	if c.drill.Overflow || c.reference.Overflow {
-		return true
-	}
-	for _, k := range kindsOf(c.drill, c.reference) {
-		if !c.judge(k) {
-			return false
+	for _, t := range slices.Backward(candidates) {
+		if len(c.ofApplied(t).Mixed) > 0 {
+			continue
+		}
+		v := c.against(t, varies)
+		if len(v.Differences) == 0 {
+			return v, true
+		}
+		if !decided && varies.Variation != nil && !slices.ContainsFunc(v.Differences, mayChange) {
+			best, decided = v, true
 		}
 	}
-	return true
+	return best, decided
 }
 
-// namesAlike reports whether the order of the messages has no bearing on which of them write.
-func (c *comparison) namesAlike() bool {
-	return maps.EqualFunc(c.reference.Named, c.reversed.Named, func(_, _ *Span) bool { return true })
+// against compares the drill with one reference run.
+func (c *comparison) against(t *Tally, varies variation) verdict {
+	v := verdict{rows.Compare(c.state, c.ofApplied(t), c.Rules, varies.Variation), t}
+	v.Differences = slices.DeleteFunc(v.Differences, func(d rows.Difference) bool {
+		unlistedNoise := c.IsSteady && !d.IsEffect && d.Stability != rows.Stable // the drills with a fault ask about it
+		return unlistedNoise || c.Tally.Blind[d.Table] || t.Blind[d.Table]
+	})
+	for i := range v.Differences {
+		d := &v.Differences[i]
+		d.Doubt = cmp.Or(c.doubt(d, t), d.Doubt)
+	}
+	return v
 }
 
-// waitedLongEnough reports whether the drill gave the service the time that its later commits take in a
-// reference run.
-func (c *comparison) waitedLongEnough() bool {
-	return c.reference.QuietTime() == minQuiet || len(c.drill.Busy) > 0 || c.drill.Quiet >= c.reference.QuietTime()/2
+// orderMayDecide reports whether a second run in the drill's order could change the verdict.
+func (c *comparison) orderMayDecide(v *verdict) bool {
+	return slices.ContainsFunc(v.Differences, func(d rows.Difference) bool { return d.Stability == rows.Varies })
 }
 
-// blindSpot returns why equal amounts would not show that the effects are equal, or "".
-func (c *comparison) blindSpot() string {
-	rules, kinds := c.drill.Rules, kindsOf(c.reference)
-	blind := slices.DeleteFunc(slices.Concat(slices.Sorted(maps.Keys(c.drill.Blind)), slices.Sorted(maps.Keys(c.reference.Blind))), rules.IgnoresTable)
+const doubtUnfinished = "some messages were not applied, and their writes cannot be told from the others"
+
+// doubt returns why a difference from a reference run is no proof, apart from their orders, or "".
+func (c *comparison) doubt(d *rows.Difference, t *Tally) string {
+	busy := slices.Concat(c.Tally.Busy, t.Busy)
+	validLeft := slices.Contains(slices.Collect(maps.Values(c.Tally.sent)), message{unfinished: true})
 	switch {
-	case c.drill.Overflow || c.reference.Overflow:
-		return fmt.Sprintf("the service wrote more than %d tables or %d columns", MaxTables, MaxKinds)
-	case len(blind) > 0:
-		return "the updates of " + blind[0] + " do not show what they changed; create the table before the service is ready, or with replica identity full, or list it in service.writes.ignore"
-	case len(kinds) == 0:
-		return "the service wrote nothing in the reference run"
-	}
-	for _, entry := range rules.Effects {
-		if !slices.ContainsFunc(kinds, func(k Kind) bool { return listed([]string{entry}, k.Name()) || listed([]string{entry}, k.Table) }) {
-			return fmt.Sprintf("service.writes.effects has %s, which the reference run did not write; it wrote %s", entry, namesOf(kinds))
-		}
-	}
-	return ""
-}
-
-func namesOf(kinds []Kind) string {
-	const maxListed = 10
-	var names []string
-	for _, k := range kinds[:min(len(kinds), maxListed)] {
-		names = append(names, k.Name())
-	}
-	return strings.Join(slices.Compact(names), ", ")
-}
-
-// judge records how a kind differs.
-func (c *comparison) judge(k Kind) (decided bool) {
-	if c.drill.Blind[k.Table] || c.reference.Blind[k.Table] {
-		return true
-	}
-	p := pair{got: c.drill, want: c.reference, kind: k, absent: c.absent}
-	found := p.differences(Amount.Equals)
-	if len(found) == 0 {
-		return true
-	}
-	if found[0].Seqs == nil && !p.hasSameMessages() {
-		if c.Unknown == "" {
-			c.Unknown = "the commits that write " + k.Name() + " do not each name one message, and some messages were not applied, so the totals say nothing"
-		}
-		return true
-	}
-	if c.reversed == nil {
-		return false
-	}
-	references := pair{got: c.reversed, want: c.reference, kind: k}
-	stable := len(references.differences(Amount.Equals)) == 0
-	if !stable && p.alikeApartFromOrder(c.reversed) {
-		return true
-	}
-	for _, d := range found {
-		d.Meaning = c.meaning(&d, stable)
-		c.Differences = append(c.Differences, d)
-	}
-	return true
-}
-
-// meaning returns what a difference means. stable is set if the reversed run wrote its kind as the reference run did.
-func (c *comparison) meaning(d *Difference, stable bool) Meaning {
-	switch busy := slices.Contains(slices.Concat(c.drill.Busy, c.reference.Busy, c.reversed.Busy), d.Kind); {
-	case !stable || busy || !d.More && !c.waitedLongEnough():
-		return Unstable
-	case !c.isEffect(d.Kind):
-		return Unlisted
-	case d.More:
-		return Duplicate
+	case c.state.Mixed[d.Table] || validLeft && c.state.HasUnowned(d.Table):
+		return doubtUnfinished
+	case d.Stability == rows.Varies:
+		return "that also varies without a fault"
+	case slices.Contains(busy, d.Table) || slices.Contains(busy, d.Name()):
+		return "the service was still writing there at the end"
+	case d.HasMissing() && !waitedLongEnough(c.Tally, t):
+		return "the service may not have made its later commits yet"
+	case d.HasRepeats() && slices.ContainsFunc(c.applied, func(m int64) bool { return c.Tally.Named[m] != nil && t.Named[m] == nil }):
+		return "the reference run has no commit for some of the messages"
 	default:
-		return Missing
+		return ""
 	}
 }
 
-// isEffect reports whether the user has listed a kind. A table stands for its rows, and for its columns only
-// if a reference run adds no row and removes none: next to rows, a column may well count revisions.
-func (c *comparison) isEffect(k Kind) bool {
-	effects := c.drill.Rules.Effects
-	hasRows := len(c.reference.Amounts[Kind{Table: k.Table}])+len(c.reference.Amounts[Kind{Table: k.Table, Deletes: true}]) > 0
-	return listed(effects, k.Name()) || listed(effects, k.Table) && !hasRows
+// doubtOfOrder returns why the order of the commits may explain a difference, or "".
+func (c *comparison) doubtOfOrder(d *rows.Difference, ordered, repeated *Tally) string {
+	if d.Stability != rows.Ordered {
+		return ""
+	}
+	inBatch := func(change rows.Change) bool { return change.Table == d.Table && change.InBatch }
+	follows := func(t *Tally) bool {
+		order, _ := t.commitOrder(c.applied)
+		return slices.Equal(order, c.applied)
+	}
+	if c.orderKnown && !c.state.HasUnowned(d.Table) && !slices.ContainsFunc(c.Tally.Changes, inBatch) && follows(ordered) && follows(repeated) {
+		return ""
+	}
+	return "that depends on the order of the commits, which could not be repeated"
 }

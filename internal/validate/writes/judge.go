@@ -1,22 +1,31 @@
+// Package writes judges a user's service by its commits: which messages it handled, and in a drill whether
+// it repeated or missed an effect.
+//
+// [Judge] compares the [Tally] of a drill with that of a reference run, which sends the messages that the drill
+// applied to one instance, without faults. Package rows compares the rows; this one chooses the runs, and
+// decides what a difference proves.
+//
+// Invariants: only Judgement.Diff has the values of rows, and what the evidence does not decide is unknown.
 package writes
 
 import (
 	"iter"
 	"math"
 	"slices"
-	"strings"
 	"time"
 
 	"spillway/internal/profile"
 	"spillway/internal/validate/account"
+	"spillway/internal/validate/rows"
 )
 
 // Evidence is what a run has learnt from a service's commits. No commit may have been missed.
 type Evidence struct {
 	Profile  *profile.Profile
-	Rules    *Rules
+	Rules    *rows.Rules
 	Messages account.Messages
 	IsBad    func(seq int64) bool // whether load.bad made a message invalid
+	Rejected func(seq int64) bool // whether the service was seen to reject a message for good
 
 	// Named yields the messages that a commit names. It is nil unless the commits stand in for service.done.
 	Named        iter.Seq[Progress]
@@ -24,37 +33,27 @@ type Evidence struct {
 	LastExposed  int64    // the last message that a fault may have reached
 	Unlogged     []string // tables whose writes the commits do not show
 	Interrupted  bool
+	Asynchronous bool // a commit of a message did not wait for the disk
 
-	Tally      *Tally      // nil unless the run is a drill or a reference run
-	References *References // nil unless its writes are to be compared
+	Tally        *Tally      // nil unless the run is a drill or a reference run
+	References   *References // nil unless its writes are to be compared
+	ReferenceErr error       // why the last requested run is missing
+	// IsSteady means that the drill has no fault, like a reference run. It can differ from one by a race, but
+	// equality shows nothing about the effects.
+	IsSteady bool
 }
-
-// References has the reference runs that were made so far, or the error of the next one.
-type References struct {
-	Forward, Reversed *Tally
-	Err               error
-}
-
-// Need is a further run without which there is no judgement.
-type Need uint8
-
-// The needs. A reference run sends at least the Messages of the drill's tally.
-const (
-	NeedsNothing Need = iota
-	NeedsReference
-	NeedsReversed
-)
 
 // Judgement is what the commits show, besides what Judge adds to the truth.
 type Judgement struct {
-	Needs        Need
-	IsReference  bool // the run's tally is complete, so that drills can be compared with it
-	Compared     bool // all writes were compared with those of a reference run
-	KnowsEffects bool // the messages without an effect are marked
+	Needs        *Request // a further run without which there is no judgement, or nil
+	IsReference  bool     // the run's tally is complete, so that drills can be compared with it
+	Compared     bool     // all writes were compared with those of a reference run
+	KnowsEffects bool     // the messages without an effect are marked
 
 	evidence        Evidence
-	differences     []Difference
-	notCompared     string // why Compared is false; "" if there is no reference run
+	equal           *rows.Comparison // nil unless all rows are equal
+	proofs, doubts  []rows.Difference
+	gap             gap // why Compared is false, if not for doubts
 	referenceFailed bool
 	silent          []int64 // the messages that left the queues without a commit, if loss is unknown
 }
@@ -70,17 +69,18 @@ func Judge(e Evidence, truth *account.Truth) Judgement {
 	absent, unfinished := e.notHandled(truth, a)
 	lossKnown := false
 	if e.Tally != nil && a.Confirmed == a.Offered && !e.Interrupted {
-		e.Tally.End(a.Offered, func(seq int64) bool { return unfinished[seq] || e.IsBad(seq) })
-		lossKnown = j.compare(absent, truth)
+		e.Tally.end(a.Offered, func(seq int64) message { return message{invalid: e.IsBad(seq), unfinished: unfinished[seq]} })
+		j.IsReference = truth.Complete() && (e.References == nil || e.IsSteady)
+		lossKnown = e.References != nil && j.compare(absent, truth)
 	}
-	if j.Needs == NeedsNothing && !lossKnown && len(absent) > 0 {
+	if j.Needs == nil && !lossKnown && len(absent) > 0 {
 		j.judgeSilent(absent, truth)
 	}
 	return j
 }
 
 // notHandled returns the messages that neither a commit names nor a queue holds, and for a tally the others
-// that were not finished.
+// that were not applied.
 func (e *Evidence) notHandled(truth *account.Truth, a account.Account) (absent []int64, unfinished map[int64]bool) {
 	const notFound = account.Lost | account.NotAudited
 	unfinished = map[int64]bool{}
@@ -96,24 +96,87 @@ func (e *Evidence) notHandled(truth *account.Truth, a account.Account) (absent [
 
 // compare judges the tally. It reports whether the absent messages that it leaves unmarked are lost.
 func (j *Judgement) compare(absent []int64, truth *account.Truth) (lossKnown bool) {
-	switch runs := j.evidence.References; {
-	case runs == nil:
-		j.IsReference = truth.Complete()
-	case runs.Err != nil && runs.Forward == nil:
-		j.notCompared, j.referenceFailed = "the reference run failed: "+runs.Err.Error(), true
-	case runs.Err != nil:
-		j.notCompared, j.referenceFailed = "the reversed reference run failed: "+runs.Err.Error(), true
-	case runs.Forward == nil:
-		j.Needs = NeedsReference
-	default:
-		if v, decided := Compare(j.evidence.Tally, runs.Forward, runs.Reversed, absent); decided {
-			j.apply(&v, truth)
-			return v.LossKnown
-		}
-		j.Needs = NeedsReversed
+	e := &j.evidence
+	if e.ReferenceErr != nil {
+		j.failReference(e.ReferenceErr)
+		return false
 	}
-	return false
+	var a absences
+	if a, j.Needs = e.judgeAbsent(absent); j.Needs != nil {
+		return false
+	}
+	if len(a.lost) > 0 {
+		j.gap = gap{why: "the rows were not compared, since messages are missing"}
+	} else if reference := j.compareRows(truth); j.equal != nil && !slices.ContainsFunc(a.undecided, func(seq int64) bool { return !reference.ignores(seq) }) {
+		a.ignored, a.undecided = append(a.ignored, a.undecided...), nil
+	}
+	if j.Needs != nil || e.IsSteady && len(a.lost) == 0 {
+		return false
+	}
+	for _, seq := range a.ignored {
+		truth.Ignored(seq, 1)
+	}
+	return len(a.undecided) == 0
 }
+
+func (j *Judgement) failReference(err error) {
+	j.gap, j.referenceFailed = gap{why: "the reference run failed: " + err.Error()}, true
+}
+
+// compareRows adds the differences from a reference run to truth, and returns that run.
+func (j *Judgement) compareRows(truth *account.Truth) *Tally {
+	e := &j.evidence
+	c := newComparison(e)
+	if j.gap = c.obstacle(); j.gap.why != "" {
+		return nil
+	}
+	v, needs, err := c.run()
+	if err != nil {
+		j.failReference(err)
+	}
+	if j.Needs = needs; v.reference == nil {
+		return nil
+	}
+	j.gap = c.blindSpot(&v)
+	for i := range v.Differences {
+		j.record(&v.Differences[i], truth)
+	}
+	complete := j.gap.why == "" && len(j.doubts) == 0
+	if complete && len(j.proofs) == 0 {
+		j.equal = &v.Comparison
+	}
+	j.Compared = complete && (!e.IsSteady || len(j.proofs) > 0)
+	return v.reference
+}
+
+// record marks the messages that a difference blames.
+func (j *Judgement) record(d *rows.Difference, truth *account.Truth) {
+	if d.Doubt == "" && d.HasMissing() && !truth.Complete() {
+		d.Doubt = doubtHeld
+	}
+	switch {
+	case d.IsEffect && d.Doubt == "":
+		j.proofs = append(j.proofs, *d)
+		for _, seq := range d.Repeated {
+			truth.Repeated(seq)
+		}
+		for _, seq := range d.Missing {
+			truth.Incomplete(seq)
+		}
+		truth.Unattributed(d.UnnamedRepeats, d.UnnamedMissing)
+	case !d.IsEffect && (d.Doubt == doubtUnfinished || d.Doubt == doubtHeld): // no entry in service.writes would settle it
+		if j.gap.why == "" {
+			j.gap.why = d.Name() + " was not compared: " + d.Doubt
+		}
+	default:
+		j.doubts = append(j.doubts, *d)
+		for _, seq := range slices.Concat(d.Repeated, d.Missing) {
+			truth.Differs(seq)
+		}
+	}
+}
+
+const doubtHeld = "fewer writes prove nothing, since the broker may still hold messages"
 
 // markPartial adds the named messages that no queue holds to truth, and marks those without an effect.
 func (j *Judgement) markPartial(truth *account.Truth) {
@@ -125,45 +188,6 @@ func (j *Judgement) markPartial(truth *account.Truth) {
 		if j.KnowsEffects && !p.HasEffect && truth.Handled(p.Seq) {
 			truth.NoEffect(p.Seq)
 		}
-	}
-}
-
-// apply adds the result of a comparison to truth.
-func (j *Judgement) apply(v *Verdict, truth *account.Truth) {
-	j.notCompared = v.Unknown
-	if unseen := slices.DeleteFunc(slices.Clone(j.evidence.Unlogged), j.evidence.Rules.IgnoresTable); len(unseen) > 0 {
-		j.notCompared = "the commits do not show the writes to unlogged tables; list " + strings.Join(unseen, ", ") + " in service.writes.ignore if no effect is there"
-	}
-	for _, seq := range v.Ignored {
-		truth.Ignored(seq, 1)
-	}
-	for _, d := range v.Differences {
-		if !d.More && !truth.Complete() {
-			j.notCompared = "fewer writes than in a reference run prove nothing, since the broker may still hold messages"
-			continue
-		}
-		j.differences = append(j.differences, d)
-		mark(&d, truth)
-	}
-	j.Compared = j.notCompared == "" && !slices.ContainsFunc(j.differences, isDoubt)
-}
-
-func isDoubt(d Difference) bool {
-	return d.Meaning == Unlisted || d.Meaning == Unstable
-}
-
-func mark(d *Difference, truth *account.Truth) {
-	record := map[Meaning]func(int64){Duplicate: truth.Repeated, Missing: truth.Incomplete}[d.Meaning]
-	if record == nil {
-		record = truth.Differs
-	}
-	for _, seq := range d.Seqs {
-		record(seq)
-	}
-	if n := max(1, d.Writes-d.ReferenceWrites, d.ReferenceWrites-d.Writes); d.Seqs == nil && d.Meaning == Duplicate {
-		truth.Unattributed(n, 0)
-	} else if d.Seqs == nil && d.Meaning == Missing {
-		truth.Unattributed(0, n)
 	}
 }
 

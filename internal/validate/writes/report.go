@@ -1,8 +1,8 @@
 package writes
 
 import (
-	"cmp"
 	"fmt"
+	"math"
 	"regexp"
 	"slices"
 	"strconv"
@@ -11,103 +11,148 @@ import (
 	"spillway/internal/result"
 	"spillway/internal/validate"
 	"spillway/internal/validate/account"
+	"spillway/internal/validate/rows"
 )
 
 // Report adds the judgement to a result that has its service's commits.
 func (j *Judgement) Report(a *account.Account, res *result.Result, f *validate.Findings) {
 	c := res.Service.Commits
-	c.Compared, c.NotCompared = j.Compared, j.notCompared
+	c.Compared, c.NotCompared = j.Compared, j.gap.why
 	if j.KnowsEffects {
 		res.Messages.WithoutEffect = &a.WithoutEffect
 	}
-	if doubts := slices.DeleteFunc(slices.Clone(j.differences), func(d Difference) bool { return !isDoubt(d) }); len(doubts) > 0 {
-		c.NotCompared = doubtText(doubts)
-		fix, orFix := j.answers(doubts)
+	if j.equal != nil {
+		c.Equal = &result.EqualRows{Omitted: append([]string{}, j.equal.Omitted...), TimeToleranceSeconds: math.Ceil(j.equal.Tolerance.Seconds())}
+	}
+	if j.gap.fix != "" && j.gap.hidesEffect {
+		f.WarnOf(result.CodeEffectNotCompared, result.Finding{What: j.gap.why, Fix: j.gap.fix})
+	} else if j.gap.fix != "" {
+		c.NotCompared += "; " + j.gap.fix
+	}
+	if len(j.doubts) > 0 {
+		c.NotCompared = doubtText(j.doubts)
+		fix, orFix := j.answers()
 		f.WarnOf(result.CodeWritesDiffer, result.Finding{What: c.NotCompared, Fix: fix, OrFix: orFix})
 	}
+	if j.evidence.Asynchronous {
+		f.Warn(result.CodeAsynchronousCommit, "the service commits with synchronous_commit off, so a crash of PostgreSQL loses the last messages that it has acked").
+			WithFix("turn it on for the transactions that precede an ack")
+	}
 	if j.referenceFailed {
-		f.Invalid(result.CodeReferenceFailed, "the writes could not be compared, since %s", j.notCompared)
+		f.Invalid(result.CodeReferenceFailed, "the writes could not be compared, since %s", j.gap.why)
 	}
 	if len(j.silent) > 0 {
+		fix := "allow a number without an effect in expect.without_effect"
+		if len(j.evidence.Rules.Effects) == 0 {
+			fix = "list its effects in service.writes.effects, and allow a number without any in expect.without_effect"
+		}
 		f.Warn(result.CodeEffectsNotChecked, "%s left the queues without a commit that names them, starting with message %d, and the service may mean to ignore them", result.Plural(len(j.silent), "message"), j.silent[0]).
-			WithFix("list its effects in service.writes.effects, and allow a number without any in expect.without_effect")
+			WithFix("%s", fix)
 	}
+}
+
+// Diff shows the first rows that differ from those of the reference run. It has their values, which must not
+// reach a file.
+func (j *Judgement) Diff() (lines []string) {
+	const maxLines = 4
+	differences := j.proofs
+	if len(differences) == 0 {
+		differences = j.doubts
+	}
+	for i := range differences {
+		each := max(1, maxLines/len(differences))
+		lines = append(lines, differences[i].Lines[:min(each, len(differences[i].Lines))]...)
+	}
+	return lines[:min(maxLines, len(lines))]
 }
 
 // Diagnoses describes the repeated and the missing effects.
 func (j *Judgement) Diagnoses(a *account.Account) (all []result.Finding) {
-	if len(j.differences) == 0 {
-		return nil
+	if i := slices.IndexFunc(j.proofs, func(d rows.Difference) bool { return d.HasRepeats() }); i >= 0 {
+		d := &j.proofs[i]
+		all = append(all, result.Finding{
+			Severity: result.ErrorIf(a.DuplicateEffects > j.evidence.Profile.Expect.DuplicateEffects), Code: result.CodeNotIdempotent,
+			What: subject(d.Repeated) + " took effect more than once", Why: describe(d, d.Repeated),
+			Fix: "record the message id under a unique key in the transaction of the effect, and skip the effect if it is there",
+		})
 	}
-	expect := &j.evidence.Profile.Expect
-	for _, kind := range []struct {
-		meaning            Meaning
-		code, what, remedy string
-		failing            bool
-	}{
-		{Duplicate, result.CodeNotIdempotent, "took effect more than once", "record the message id under a unique key in the transaction of the effect, and skip the effect if it is there",
-			a.DuplicateEffects > expect.DuplicateEffects},
-		{Missing, result.CodeClaimedWithoutEffect, "did not take effect", "commit id and effect in one transaction, and ack only after it",
-			a.MissingEffects > expect.MissingEffects},
-	} {
-		if i := slices.IndexFunc(j.differences, func(d Difference) bool { return d.Meaning == kind.meaning }); i >= 0 {
-			d, subject := &j.differences[i], "some messages"
-			if d.Seqs != nil {
-				subject = result.Plural(len(d.Seqs), "message")
-			}
-			all = append(all, result.Finding{Severity: result.ErrorIf(kind.failing), Code: kind.code, What: subject + " " + kind.what, Why: describe(d), Fix: kind.remedy})
+	if i := slices.IndexFunc(j.proofs, func(d rows.Difference) bool { return d.HasMissing() }); i >= 0 {
+		d := &j.proofs[i]
+		missing := result.Finding{
+			Severity: result.ErrorIf(a.MissingEffects > j.evidence.Profile.Expect.MissingEffects), Code: result.CodeClaimedWithoutEffect,
+			What: subject(d.Missing) + " did not take effect", Why: describe(d, d.Missing),
+			Fix: "commit id and effect in one transaction, and ack only after it",
 		}
+		if d.Column != "" && (j.evidence.IsSteady || d.Writes == d.ReferenceWrites && !d.HasRepeats()) {
+			missing.Fix = "if handlers read and then write that row, they lose updates: change it in one statement, lock it, or retry on a conflict"
+		}
+		all = append(all, missing)
 	}
 	return all
 }
 
-// describe shows a difference by its numbers of writes. Its amounts would reveal the values of rows.
-func describe(d *Difference) string {
-	subject, action := "the service", d.Kind.Action()
-	if d.Seqs != nil {
-		subject = "message " + strconv.FormatInt(d.Seqs[0], 10)
+func subject(messages []int64) string {
+	if len(messages) == 0 {
+		return "some messages"
 	}
-	switch {
-	case d.Writes == d.ReferenceWrites:
-		return fmt.Sprintf("%s %s as often as in a reference run, with another result", subject, action)
-	case d.Writes > d.ReferenceWrites != d.More:
-		return fmt.Sprintf("%s %s by %s than in a reference run", subject, action, map[bool]string{true: "more", false: "less"}[d.More])
-	default:
-		return fmt.Sprintf("%s %s %s, and %s in a reference run", subject, action, times(d.Writes), times(d.ReferenceWrites))
-	}
+	return result.Plural(len(slices.Compact(slices.Sorted(slices.Values(messages)))), "message")
 }
 
-func times(n int64) string {
-	if n == 1 {
-		return "once"
+// describe names a difference and its first message, without the values of rows.
+func describe(d *rows.Difference, messages []int64) string {
+	var text string
+	switch more := d.Writes - d.ReferenceWrites; {
+	case d.Column != "":
+		text = d.Name() + " differs from a reference run"
+	case more > 0:
+		text = fmt.Sprintf("%s has %s more than in a reference run", d.Table, result.Plural(int(more), "row"))
+	case more < 0:
+		text = fmt.Sprintf("%s has %s fewer than in a reference run", d.Table, result.Plural(int(-more), "row"))
+	default:
+		text = d.Table + " has other rows than in a reference run"
 	}
-	return result.NumberText(float64(n)) + " times"
+	if len(messages) > 0 {
+		text += ", starting with message " + strconv.FormatInt(slices.Min(messages), 10)
+	}
+	return text
 }
 
 // doubtText describes the first difference that is no proof, preferring one that the user can settle.
-func doubtText(doubts []Difference) string {
-	d := slices.MinFunc(doubts, func(a, b Difference) int { return cmp.Compare(a.Meaning, b.Meaning) })
-	if d.Meaning == Unstable {
-		return describe(&d) + ", but that also varies without a fault"
+func doubtText(doubts []rows.Difference) string {
+	d := &doubts[max(0, slices.IndexFunc(doubts, func(d rows.Difference) bool { return d.Doubt == "" }))]
+	text := describe(d, slices.Concat(d.Repeated, d.Missing))
+	if d.Doubt != "" {
+		return text + ", but " + d.Doubt
 	}
-	return describe(&d) + ", and service.writes does not say whether that is an effect"
+	return text + ", and service.writes does not say whether that is an effect"
 }
 
-// answers returns the two ways to settle the doubts.
-func (j *Judgement) answers(doubts []Difference) (fix, orFix string) {
-	var unlisted, all []string
-	for _, d := range doubts {
-		all = append(all, d.Kind.Name())
-		if d.Meaning == Unlisted {
-			unlisted = append(unlisted, d.Kind.Name())
+const countEffects = "count it with service.done.sql and service.done.effects"
+
+// answers returns the two ways to settle the doubts. Neither ignores a listed effect.
+func (j *Judgement) answers() (fix, orFix string) {
+	var provable, unlisted []string
+	for i := range j.doubts {
+		d := &j.doubts[i]
+		if !d.IsEffect {
+			unlisted = append(unlisted, d.Name())
+		}
+		if !d.IsEffect && d.Doubt == "" {
+			provable = append(provable, d.Name())
 		}
 	}
-	effects := slices.DeleteFunc(slices.Clone(j.evidence.Rules.Effects), func(name string) bool { return slices.Contains(all, name) })
-	ignore := "if it is bookkeeping, put under service: " + writesLine(effects, slices.Concat(j.evidence.Rules.Ignore, all))
-	if len(unlisted) == 0 {
-		return ignore, "if it is a business effect, count it with service.done.sql and service.done.effects"
+	rules := j.evidence.Rules
+	ignore := "if it is bookkeeping, put under service: " + writesLine(rules.Effects, slices.Concat(rules.Ignore, unlisted))
+	switch {
+	case len(provable) > 0:
+		return "if it is a business effect, put under service: " + writesLine(slices.Concat(rules.Effects, provable), rules.Ignore), ignore
+	case len(unlisted) > 0:
+		return ignore, "if it is a business effect, " + countEffects
+	case j.doubts[0].Stability == rows.Varies:
+		return "if its values are not random, look for handlers that read and then write the same row", "if they are, " + countEffects
+	default:
+		return "repeat the drill, with a longer drain.timeout if messages were left", "or " + countEffects
 	}
-	return "if it is a business effect, put under service: " + writesLine(slices.Concat(j.evidence.Rules.Effects, unlisted), j.evidence.Rules.Ignore), ignore
 }
 
 // plainName matches the names that YAML takes for text without quotes.

@@ -1,50 +1,76 @@
 package writes
 
 import (
-	"math"
+	"cmp"
 	"slices"
 	"time"
+
+	"spillway/internal/validate/rows"
 )
 
-// Tally has the amounts that a run wrote, by kind and message. It numbers the messages by their content
-// (see Content), so a reversed run compares directly. Its memory grows with the messages, so it is for drills.
+// Tally is what a run has written. It numbers the messages by their contents (see Order), so that runs in
+// different orders compare directly. Its memory grows with the changed rows, so it is for drills.
 type Tally struct {
-	Rules    *Rules
-	reversed int64 // see Content
+	Rules *rows.Rules
+	Order Order // complete after End
+	rows.Run
 
-	Amounts  map[Kind]map[int64]Amount // by message, or unowned
-	Columns  map[Kind]Column
-	Blind    map[string]bool // tables that were updated without their old rows
-	Overflow bool            // it exceeded MaxTables or MaxKinds
+	Blind    map[string]bool // tables that were changed without their old rows
+	Bytes    int             // of the changes
+	Overflow bool            // they exceeded MaxBytes or MaxTables, and were dropped
 	Named    map[int64]*Span // the messages that a commit names
 
 	Quiet time.Duration // how long the service had written nothing when it was stopped
-	Busy  []Kind        // the kinds that it was still writing
+	Busy  []string      // the tables and columns that it was still writing
 
-	// Messages is the number of messages of the run. Unfinished are those whose writes say nothing: the
-	// invalid ones, and those that are still in a queue. Both are set by End.
-	Messages   int64
-	unfinished map[int64]bool
+	sent  map[int64]message
+	added *rows.State
+}
+
+// Limits of a tally.
+const (
+	MaxBytes  = 256 << 20
+	MaxTables = 1000 // also in one transaction
+)
+
+// Order has the content of each message of a reference run: the sequence number that it has in a drill.
+type Order []int64
+
+// Content returns the content of a message. Without an order, that is its own number.
+func (o Order) Content(seq int64) int64 {
+	if seq >= 0 && seq < int64(len(o)) {
+		return o[seq]
+	}
+	return seq
+}
+
+// FirstMessages returns the order of a drill with n messages.
+func FirstMessages(n int64) Order {
+	o := make(Order, n)
+	for i := range o {
+		o[i] = int64(i)
+	}
+	return o
+}
+
+func (o Order) reversed() Order {
+	reversed := slices.Clone(o)
+	slices.Reverse(reversed)
+	return reversed
+}
+
+// message is what became of a message of a run.
+type message struct {
+	invalid    bool // load.bad has made it so
+	unfinished bool // it is parked or queued, and was not applied
 }
 
 // Span is the time from the first commit of a message to its last.
 type Span struct{ First, Last time.Time }
 
-// MaxKinds bounds a tally, for a service that creates tables without end.
-const MaxKinds = 20 * MaxTables
-
-// NewTally returns an empty tally.
-func NewTally(rules *Rules, reversed int64) *Tally {
-	return &Tally{
-		Rules: rules, reversed: reversed, Amounts: map[Kind]map[int64]Amount{}, Columns: map[Kind]Column{}, Blind: map[string]bool{},
-		Named: map[int64]*Span{}, unfinished: map[int64]bool{},
-	}
-}
-
-// Matters reports whether a kind is compared. A column that is never updated follows its rows, and may well
-// have a serial number.
-func (t *Tally) Matters(k Kind) bool {
-	return (k.Column == "" || t.Columns[k].Updated || listed(t.Rules.Effects, k.Name())) && !t.Rules.ignores(k)
+// NewTally returns an empty tally. order is nil unless the run is a reference run.
+func NewTally(rules *rows.Rules, order Order) *Tally {
+	return &Tally{Rules: rules, Order: order, Blind: map[string]bool{}, Named: map[int64]*Span{}}
 }
 
 // minQuiet is how long a service must have written nothing to count as finished. It exceeds the delay
@@ -62,70 +88,53 @@ func (t *Tally) QuietTime() time.Duration {
 	return max(minQuiet, 4*lags[len(lags)/2])
 }
 
-// End completes the tally of a run with the given number of messages.
-func (t *Tally) End(messages int64, unfinished func(seq int64) bool) {
-	t.Messages = messages
-	for seq := range messages {
-		if unfinished(seq) {
-			t.unfinished[Content(seq, t.reversed)] = true
-		}
+// end completes the tally of a run with n messages. outcome takes their sequence numbers.
+func (t *Tally) end(n int64, outcome func(seq int64) message) {
+	order := make(Order, n)
+	t.sent = map[int64]message{}
+	for seq := range n {
+		order[seq] = t.Order.Content(seq)
+		t.sent[order[seq]] = outcome(seq)
 	}
+	t.Order = order
 }
 
-// AllOwned reports whether every write that matters belongs to one message. The tally can then be the reference run
-// of a run with fewer messages.
+func (t *Tally) state() *rows.State {
+	if t.added == nil {
+		t.added = t.State()
+	}
+	return t.added
+}
+
+// AllOwned reports whether every write belongs to one message. The tally can then be the reference run of a
+// run with fewer messages.
 func (t *Tally) AllOwned() bool {
-	return !slices.ContainsFunc(kindsOf(t), func(k Kind) bool { return t.Amounts[k][Unowned].Writes > 0 })
+	return !slices.ContainsFunc(t.Changes, func(c rows.Change) bool { return c.Owner == rows.Unowned && !c.Bookkeeping })
 }
 
-// kindsOf returns the kinds that matter in any of the tallies.
-func kindsOf(tallies ...*Tally) (kinds []Kind) {
-	for _, t := range tallies {
-		for k := range t.Amounts {
-			if t.Matters(k) {
-				kinds = append(kinds, k)
-			}
+// ignores reports whether the run has finished a valid message without a commit that names it.
+func (t *Tally) ignores(content int64) bool {
+	m, sent := t.sent[content]
+	return sent && m == message{} && t.Named[content] == nil
+}
+
+// commitOrder sorts messages by their first commit with a listed effect, or else their first commit. A
+// message without any follows the one before it, and known is then false.
+func (t *Tally) commitOrder(messages []int64) (order Order, known bool) {
+	position, hasEffect := map[int64]int{}, map[int64]bool{}
+	for i := range t.Changes {
+		c := &t.Changes[i]
+		if _, seen := position[c.Owner]; c.Bookkeeping || hasEffect[c.Owner] || seen && !t.Rules.HasEffectIn(c.Table) {
+			continue
 		}
+		position[c.Owner], hasEffect[c.Owner] = i, t.Rules.HasEffectIn(c.Table)
 	}
-	slices.SortFunc(kinds, compareKinds)
-	return slices.Compact(kinds)
-}
-
-// Amount is the size of some writes of one kind. A row counts 1. For a column it is the change of the
-// column's sum, with anything but a number hashed, so intermediate states cancel.
-type Amount struct {
-	Whole    int64 // it may overflow
-	Fraction float64
-	Writes   int64 // rows that were inserted, deleted or changed
-}
-
-// Plus returns the sum.
-func (a Amount) Plus(b Amount) Amount {
-	return Amount{a.Whole + b.Whole, a.Fraction + b.Fraction, a.Writes + b.Writes}
-}
-
-// Equals allows for the rounding of floating-point columns.
-func (a Amount) Equals(b Amount) bool {
-	const tolerance = 1e-6
-	return a.Whole == b.Whole && math.Abs(a.Fraction-b.Fraction) <= tolerance*max(math.Abs(a.Fraction), math.Abs(b.Fraction))
-}
-
-func (a Amount) size() float64 { return math.Abs(float64(a.Whole) + a.Fraction) }
-
-// Unowned is the owner of a write that belongs to no message, or to several.
-const Unowned = -1
-
-// MaxTables is the number of tables that are told apart, in a transaction and in a run.
-const MaxTables = 1000
-
-// Column is what is known about a kind that is a column.
-type Column struct{ Numeric, Updated bool }
-
-// Content returns the sequence number that a message has when the order is not reversed, and the other way
-// round. reversed is the number of messages of a reversed reference run, and 0 for any other run.
-func Content(seq, reversed int64) int64 {
-	if seq >= 0 && seq < reversed {
-		return reversed - 1 - seq
+	known, last := true, -1
+	for _, m := range messages {
+		if _, seen := position[m]; !seen {
+			position[m], known = last, false
+		}
+		last = position[m]
 	}
-	return seq
+	return slices.SortedStableFunc(slices.Values(messages), func(a, b int64) int { return cmp.Compare(position[a], position[b]) }), known
 }

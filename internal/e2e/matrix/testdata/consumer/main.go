@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"github.com/jackc/pgx/v5"
+	"github.com/jackc/pgx/v5/pgconn"
 	"github.com/jackc/pgx/v5/pgxpool"
 )
 
@@ -169,6 +170,9 @@ func (c *consumer) apply(id string, body []byte) (fresh bool, err error) {
 	}
 	repeats, omits := behaviour == "not-idempotent", behaviour == "id-without-effect" && m.Seq%10 == 5
 	err = c.db.QueryRow(context.Background(), applySQL, id, m.Order, m.Version, repeats, omits, behaviour == "overwrites-newer").Scan(&fresh)
+	if refused, ok := errors.AsType[*pgconn.PgError](err); ok && refused.Code[:2] == "22" { // a data exception
+		return false, errPoison
+	}
 	if err != nil || omits || os.Getenv("EVENTS") == "" {
 		return fresh, err
 	}

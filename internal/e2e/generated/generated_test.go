@@ -1,0 +1,103 @@
+// Package generated tests how drills judge a service's writes. It draws services from seeds, and runs their
+// statements on PostgreSQL itself, so it needs no broker and knows the truth. The package contains only tests.
+package generated
+
+import (
+	"flag"
+	"fmt"
+	"math/rand/v2"
+	"os"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"testing"
+)
+
+var (
+	first = flag.Uint64("first", 1, "the first seed")
+	cases = flag.Int("cases", 60, "the number of seeds")
+)
+
+const (
+	messages = 30
+	// databases is the number of cases at a time. A case waits for its commits about as long as it computes.
+	databases = 3
+	// maxUnknown is the share of unknown verdicts that is allowed. A sample below minCases may have twice that.
+	maxUnknown, minCases = 0.1, 500
+)
+
+const (
+	right, unknown, wrong, blindSpot = "right", "unknown", "wrong", "blind spot"
+)
+
+func TestJudge_generatedServices(t *testing.T) {
+	t.Parallel()
+	var mu sync.Mutex
+	var next atomic.Uint64
+	var running sync.WaitGroup
+	marks := map[string]int{}
+	for i := range databases {
+		running.Go(func() {
+			t.Run(fmt.Sprint("database ", i), func(t *testing.T) {
+				b := newBench(t)
+				for n := next.Add(1); n <= uint64(*cases); n = next.Add(1) {
+					mark := b.check(*first + n - 1)
+					mu.Lock()
+					marks[mark]++
+					mu.Unlock()
+				}
+			})
+		})
+	}
+	running.Wait()
+	fmt.Fprintf(os.Stdout, "%d seeds from %d: %d right, %d unknown, %d wrong, %d passed in a blind spot\n", *cases, *first, marks[right], marks[unknown], marks[wrong], marks[blindSpot])
+	allowed := maxUnknown * float64(*cases)
+	if *cases < minCases {
+		allowed = 2*allowed + 1
+	}
+	if float64(marks[unknown]) > allowed {
+		t.Errorf("%d verdicts are unknown, want at most %.0f; -v shows them", marks[unknown], allowed)
+	}
+}
+
+// check judges the case of a seed. If the verdict is wrong, it reports the smallest case with a wrong one.
+func (b *bench) check(seed uint64) string {
+	d, v, mark := b.grade(seed, messages)
+	switch mark {
+	case unknown:
+		b.t.Logf("seed %d is unknown: %+v: %s", seed, d.service, v.text)
+	case wrong:
+		for n := 4; n < messages; n += 2 {
+			if small, smallVerdict, smallMark := b.grade(seed, n); smallMark == wrong {
+				d, v = small, smallVerdict
+				break
+			}
+		}
+		b.t.Errorf("-first %d -cases 1: the verdict is %s: %s\n%s", seed, v.word, v.text, d.String())
+	}
+	return mark
+}
+
+func (b *bench) grade(seed uint64, n int) (d drill, v verdict, mark string) {
+	r := rand.New(rand.NewPCG(seed, 0))
+	d = drawDrill(r, n)
+	switch v = b.judge(&d, r); {
+	case v.word == unknown:
+		return d, v, unknown
+	case (v.word == "pass") == (d.Defect == sound):
+		return d, v, right
+	case d.isBlindSpot():
+		return d, v, blindSpot
+	default:
+		return d, v, wrong
+	}
+}
+
+func (d *drill) String() string {
+	var b strings.Builder
+	fmt.Fprintf(&b, "%+v\n%s;\n%s;\nfor each message: %s;\n", d.service, d.schema(), d.seed(d.size), strings.Join(d.statements(), "; "))
+	for _, x := range d.deliveries {
+		fmt.Fprintf(&b, "message %d %+v: wrote %+v, rolled back: %t\n", x.message, d.messages[x.message], x.effect, x.rolledBack)
+	}
+	return b.String()
+}

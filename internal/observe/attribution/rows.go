@@ -1,0 +1,104 @@
+package attribution
+
+import (
+	"strings"
+	"unique"
+
+	"spillway/internal/postgres/decoding"
+	"spillway/internal/validate/rows"
+	"spillway/internal/validate/writes"
+)
+
+// keptRows has the changed rows of a transaction, with values that are the same in every run.
+type keptRows struct {
+	rules *rows.Rules
+	names *Names
+
+	changes []keptChange
+	bytes   int             // beyond writes.MaxBytes, no more changes are kept
+	blind   map[string]bool // tables that were changed without their old rows
+}
+
+// keptChange is a change whose Owner is still the sequence number that its own row names.
+type keptChange struct {
+	rows.Change
+	written  []string // its table, or the columns of an update, apart from ignored ones and unlisted times
+	setsTime bool     // it updated such a time, as a heartbeat does too
+}
+
+// The memory of a change and of a value, apart from their texts.
+const changeBytes, valueBytes = 200, 48
+
+func (k *keptRows) reset() {
+	k.changes, k.bytes = nil, 0
+	clear(k.blind)
+}
+
+// add keeps a change whose row names the given messages.
+func (k *keptRows) add(c *decoding.Change, named []int64) {
+	if k.bytes > writes.MaxBytes || k.rules.IgnoresTable(c.Table) {
+		return
+	}
+	if (c.Op == decoding.Update || c.Op == decoding.Delete) && !c.WholeOld {
+		k.blind[c.Table] = true
+		return
+	}
+	kept := keptChange{Change: rows.Change{Table: c.Table, Owner: rows.Unowned}}
+	if len(named) == 1 {
+		kept.Owner = named[0]
+	}
+	if c.WholeOld {
+		kept.Old = k.row(c.Old, nil)
+	}
+	if c.Op == decoding.Insert || c.Op == decoding.Update {
+		kept.New = k.row(c.New, c.Old)
+	}
+	if c.Op == decoding.Update {
+		k.noteUpdated(c, &kept)
+	} else {
+		kept.written = []string{c.Table}
+	}
+	k.changes = append(k.changes, kept)
+	k.bytes += changeBytes
+}
+
+func (k *keptRows) noteUpdated(c *decoding.Change, kept *keptChange) {
+	for i := range c.New {
+		to := &c.New[i]
+		if !changed(valueIn(c.Old, i, to.Name), to) {
+			continue
+		}
+		column := intern(to.Name)
+		kept.Updated = append(kept.Updated, column)
+		switch {
+		case k.rules.Ignores(c.Table, column):
+		case strings.HasPrefix(to.Type, "timestamp") && !k.rules.Lists(c.Table, column):
+			kept.setsTime = true
+		default:
+			kept.written = append(kept.written, rows.Name(c.Table, column))
+		}
+	}
+}
+
+// row converts the columns. Those that an update has left out come from the old row.
+func (k *keptRows) row(columns, old []decoding.Column) rows.Row {
+	row := make(rows.Row, 0, len(columns))
+	for i := range columns {
+		c := &columns[i]
+		if c.Unchanged {
+			c = valueIn(old, i, c.Name)
+		}
+		if c == nil || c.Null {
+			continue
+		}
+		var m mentions
+		k.names.find(c, &m)
+		text := k.names.neutral(c)
+		row = append(row, rows.Value{Column: intern(c.Name), Text: text, Names: len(m.best()) > 0})
+		k.bytes += valueBytes + len(text)
+	}
+	return row
+}
+
+// intern returns a name that does not keep the text of its whole row in memory.
+func intern(name string) string { return unique.Make(name).Value() }

@@ -1,0 +1,227 @@
+package rows
+
+import (
+	"maps"
+	"math"
+	"slices"
+	"strconv"
+	"strings"
+)
+
+// This file explains a difference: which messages caused it, and how its rows look.
+
+// Blame says whether a difference has too much of an effect or too little, and of which messages.
+type Blame struct {
+	Repeated, Missing []int64 // a message may be in them more than once
+	// UnnamedRepeats and UnnamedMissing count the effects whose messages are unknown.
+	UnnamedRepeats, UnnamedMissing int64
+	// Writes and ReferenceWrites count the rows that differ, or for a column the commits that wrote them.
+	Writes, ReferenceWrites int64
+}
+
+// HasRepeats reports whether the drill has more of the effect than the reference run, in some row.
+func (b *Blame) HasRepeats() bool { return len(b.Repeated) > 0 || b.UnnamedRepeats > 0 }
+
+// HasMissing reports whether it has less in some row.
+func (b *Blame) HasMissing() bool { return len(b.Missing) > 0 || b.UnnamedMissing > 0 }
+
+// add blames a message, or Unowned, for a surplus of effects. A negative one is missing.
+func (b *Blame) add(owner, surplus int64) {
+	switch {
+	case owner == Unowned:
+		b.UnnamedRepeats += max(surplus, 0)
+		b.UnnamedMissing += max(-surplus, 0)
+	case surplus > 0:
+		b.Repeated = append(b.Repeated, owner)
+	case surplus < 0:
+		b.Missing = append(b.Missing, owner)
+	}
+}
+
+// writers counts writes by their owners.
+type writers struct {
+	byOwner map[int64]int64
+	total   int64
+	batches bool // some are from commits of several messages, whose number is an accident
+}
+
+func (w writers) equals(other writers) bool {
+	return !w.batches && !other.batches && maps.Equal(w.byOwner, other.byOwner)
+}
+
+// commitsOf counts the commits that wrote a column of the items.
+func (t *table) commitsOf(items []*item, column string) writers {
+	w, seen := writers{byOwner: map[int64]int64{}}, map[[2]int64]bool{}
+	for _, it := range items {
+		for _, c := range it.steps {
+			if id := [2]int64{int64(c.Commit), c.Owner}; !seen[id] && c.writes(column) {
+				seen[id], w.batches = true, w.batches || c.InBatch
+				w.byOwner[c.Owner]++
+				w.total++
+			}
+		}
+	}
+	return w
+}
+
+// blameCommits blames the messages that wrote more or less often than in the reference run, and reports
+// whether there are any. countable means that their numbers are the same in all reference runs.
+func (b *Blame) blameCommits(got, want writers, countable bool) (found bool) {
+	b.Writes += got.total
+	b.ReferenceWrites += want.total
+	if !countable || got.batches || want.batches || got.equals(want) {
+		return false
+	}
+	b.addSurplus(got.byOwner, want.byOwner)
+	return true
+}
+
+func (b *Blame) addSurplus(got, want map[int64]int64) {
+	surplus := maps.Clone(got)
+	for owner, n := range want {
+		surplus[owner] -= n
+	}
+	for _, owner := range slices.Sorted(maps.Keys(surplus)) {
+		b.add(owner, surplus[owner])
+	}
+}
+
+// blameSize blames a value for being larger or smaller, and its message if only one has written it.
+func (b *Blame) blameSize(larger bool, items []*item) {
+	b.add(soleOwner(items), map[bool]int64{true: 1, false: -1}[larger])
+}
+
+func soleOwner(items []*item) int64 {
+	owners := map[int64]bool{}
+	for _, it := range items {
+		for _, c := range it.steps {
+			owners[c.Owner] = true
+		}
+	}
+	if len(owners) != 1 {
+		return Unowned
+	}
+	return slices.Collect(maps.Keys(owners))[0]
+}
+
+// blameRows blames a group that has more rows on one side. Fewer seeded rows are more deletions.
+func (b *Blame) blameRows(got, want []*item) {
+	b.Writes += int64(len(got))
+	b.ReferenceWrites += int64(len(want))
+	all, surplus := slices.Concat(got, want), int64(len(got)-len(want))
+	if !slices.ContainsFunc(all, func(it *item) bool { return !it.seeded() }) {
+		b.add(Unowned, -surplus)
+		return
+	}
+	gotBy, wantBy := inserters(got), inserters(want)
+	var byMessage Blame
+	byMessage.addSurplus(gotBy, wantBy)
+	if byMessage.HasRepeats() == byMessage.HasMissing() { // which message inserts a shared row is an accident
+		b.add(Unowned, surplus)
+	} else {
+		b.addSurplus(gotBy, wantBy)
+	}
+}
+
+func inserters(items []*item) map[int64]int64 {
+	byOwner := map[int64]int64{}
+	for _, it := range items {
+		if !it.seeded() {
+			byOwner[it.steps[0].Owner]++
+		}
+	}
+	return byOwner
+}
+
+// size returns how far a run has moved a field: numbers from where they started, and anything else by its
+// length.
+func (t *table) size(f *field, cells []cell) (size float64) {
+	sum := func(atoms []atom) (n float64) {
+		for _, a := range atoms {
+			n += map[bool]float64{true: a.number, false: float64(1 + len(a.text))}[a.isNumber]
+		}
+		return n
+	}
+	for _, c := range cells {
+		var before []atom
+		if text, found := c.before.text(f.column); found {
+			before = split(f.column, t.schema.Columns[f.column].Type, text)[f.fieldID]
+		}
+		size += math.Abs(sum(c.atoms) - sum(before))
+	}
+	return size
+}
+
+// maxLines is the number of rows that a difference shows.
+const maxLines = 3
+
+func (d *Difference) addLine(where, got, want string) {
+	if len(d.Lines) < maxLines {
+		d.Lines = append(d.Lines, where+": "+got+", reference "+want)
+	}
+}
+
+func (t *table) labelOf(it *item) string {
+	if len(it.label) == 0 {
+		return t.name
+	}
+	return t.name + "[" + strings.Join(it.label, ", ") + "]"
+}
+
+func rowsText(n int) string {
+	if n == 1 {
+		return "1 row"
+	}
+	return strconv.Itoa(n) + " rows"
+}
+
+// show returns the value of some cells, or the number of their values.
+func show(cells []cell) string {
+	switch texts := textsOf(cells); len(texts) {
+	case 0:
+		return "null"
+	case 1:
+		return shorten(texts[0])
+	default:
+		return strconv.Itoa(len(texts)) + " values"
+	}
+}
+
+// showDifference is show for both sides. Of several values, it adds one that the other side lacks.
+func showDifference(m *mismatch) (got, want string) {
+	describe := func(cells, others []cell) string {
+		texts, left := textsOf(cells), map[string]int{}
+		for _, text := range textsOf(others) {
+			left[text]++
+		}
+		for _, text := range texts {
+			left[text]--
+			if left[text] < 0 && len(texts) > 1 {
+				return show(cells) + " (with an extra " + shorten(text) + ")"
+			}
+		}
+		return show(cells)
+	}
+	return describe(m.got, m.want), describe(m.want, m.got)
+}
+
+func textsOf(cells []cell) (texts []string) {
+	for _, c := range cells {
+		for _, a := range c.atoms {
+			texts = append(texts, a.key+a.text)
+		}
+	}
+	return texts
+}
+
+// shorten returns a value that fits on a line, without control characters.
+func shorten(text string) string {
+	const maxBytes = 48
+	if len(text) > maxBytes {
+		text = strings.ToValidUTF8(text[:maxBytes], "") + "…"
+	}
+	if quoted := strconv.Quote(text); text == "" || strings.ContainsFunc(text, func(r rune) bool { return !strconv.IsPrint(r) || r == '\uFFFD' }) {
+		return quoted
+	}
+	return text
+}

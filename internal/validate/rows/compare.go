@@ -1,0 +1,247 @@
+package rows
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"slices"
+	"time"
+)
+
+// Comparison is the result of Compare.
+type Comparison struct {
+	Differences []Difference
+	// Omitted names what was not compared, such as "orders.id".
+	Omitted []string
+	// Tolerance is how far times could be apart and count as equal; 0 if no time needed it.
+	Tolerance time.Duration
+	// TooWide has the tables that exceed MaxFields, and were not compared.
+	TooWide []string
+}
+
+// Difference is a column, or the rows of a table, in which a drill differs from a reference run.
+type Difference struct {
+	Table, Column string // Column is "" for the rows
+	IsEffect      bool   // the rules list it
+	Stability     Stability
+	Doubt         string // how a sound service could have caused it, or ""
+	Blame
+	// Lines show the first rows, such as "accounts[id=1].balance: 99880, reference 99893".
+	Lines []string
+}
+
+// Name returns the table or column as the rules list it.
+func (d *Difference) Name() string { return Name(d.Table, d.Column) }
+
+// Compare compares the state of a drill with that of a reference run. v may be nil.
+func Compare(got, want *State, rules *Rules, v *Variation) (c Comparison) {
+	for _, name := range tablesOf(got, want) {
+		t := newTable(name, got, want, rules, v)
+		if t == nil {
+			c.TooWide = append(c.TooWide, name)
+			continue
+		}
+		found := t.compare(v, &c)
+		if len(found) == 0 {
+			found = t.cancellations(v)
+		}
+		if len(found) > 0 {
+			t.qualify(found, v)
+		}
+		c.Differences = append(c.Differences, found...)
+	}
+	slices.Sort(c.Omitted)
+	c.Omitted = slices.Compact(c.Omitted)
+	return c
+}
+
+// compare matches the rows by the fields that identify them, and then compares the others. It notes in c
+// what it leaves out.
+func (t *table) compare(v *Variation, c *Comparison) (found []Difference) {
+	for column := range t.numbered {
+		c.Omitted = append(c.Omitted, Name(t.name, column))
+	}
+	var exact, inexact []*field
+	identity := Stable
+	for _, f := range t.fields {
+		switch b, e := v.of(t.name, f.fieldID), t.equalityOf(f, v); {
+		case b.Stability == noise && f.part == layout:
+			c.Omitted = append(c.Omitted, "the order within "+Name(t.name, f.column))
+		case b.Stability == noise:
+			c.Omitted = append(c.Omitted, Name(t.name, f.column)+map[bool]string{true: " in part"}[f.path != ""])
+		case !e.isExact() || b.Stability != Stable && !f.identifies:
+			inexact = append(inexact, f)
+		case f.identifies:
+			t.divide(f, e)
+			identity = max(identity, b.Stability)
+		default:
+			exact = append(exact, f)
+		}
+	}
+	if d, differs := t.compareRows(); differs {
+		d.Stability = identity
+		found = append(found, d)
+	}
+	if d, differs := t.leftovers(); differs {
+		found = append(found, d)
+	}
+	for _, f := range slices.Concat(exact, inexact) {
+		if d, differs := t.compareField(f, v); differs && !slices.ContainsFunc(found, func(o Difference) bool { return o.Column == d.Column && o.Stability <= d.Stability }) {
+			found = append(found, d)
+		}
+	}
+	t.noteWeakEqualities(v, c)
+	return found
+}
+
+func (t *table) equalityOf(f *field, v *Variation) equality {
+	if e := v.of(t.name, f.fieldID).equality; e != nil {
+		return *e
+	}
+	return t.usualEquality(f)
+}
+
+func (t *table) noteWeakEqualities(v *Variation, c *Comparison) {
+	for _, f := range t.fields {
+		e := t.equalityOf(f, v)
+		if e.scale != 0 {
+			c.Tolerance = tolerance(t.got.run, t.want.run)
+		}
+		if e.masksUUIDs {
+			c.Omitted = append(c.Omitted, "random UUIDs in "+Name(t.name, f.column))
+		}
+	}
+}
+
+// sides returns the items of each state.
+func (t *table) sides() (got, want []*item) { return sidesOf(t.items) }
+
+func sidesOf(items []*item) (got, want []*item) {
+	for _, it := range items {
+		if it.ofGot {
+			got = append(got, it)
+		} else {
+			want = append(want, it)
+		}
+	}
+	return got, want
+}
+
+func (t *table) itemsByGroup() map[int][]*item {
+	groups := map[int][]*item{}
+	for _, it := range t.items {
+		groups[it.group] = append(groups[it.group], it)
+	}
+	return groups
+}
+
+// compareRows finds the groups that have more rows on one side.
+func (t *table) compareRows() (d Difference, differs bool) {
+	groups := t.itemsByGroup()
+	for _, id := range slices.Sorted(maps.Keys(groups)) {
+		got, want := sidesOf(groups[id])
+		if len(got) == len(want) {
+			continue
+		}
+		differs = true
+		d.blameRows(got, want)
+		d.addLine(t.labelOf(groups[id][0]), rowsText(len(got)), rowsText(len(want)))
+		for _, it := range groups[id] {
+			it.settled = true
+		}
+	}
+	return d, differs
+}
+
+// leftovers finds the rows that the drill has left in a table which the reference run has emptied.
+func (t *table) leftovers() (d Difference, differs bool) {
+	_, remaining := t.got.countNew(t.name)
+	if !t.emptied || remaining == 0 {
+		return d, false
+	}
+	d.Doubt, d.Writes = "the service may yet remove those that are left", int64(remaining)
+	d.addLine(t.name, rowsText(remaining), rowsText(0))
+	return d, true
+}
+
+func (t *table) compareField(f *field, v *Variation) (d Difference, differs bool) {
+	e := t.equalityOf(f, v)
+	mismatches := t.mismatches(f, e)
+	if mismatches == nil {
+		if e.isExact() {
+			t.divide(f, e)
+		}
+		return d, false
+	}
+	d.Column, d.Stability = f.column, v.of(t.name, f.fieldID).Stability
+	groups, countable := t.itemsByGroup(), v.of(t.name, fieldID{column: f.column, part: commits}).Stability == Stable
+	for i := range mismatches {
+		m := &mismatches[i]
+		got, want := sidesOf(groups[m.group])
+		if !d.blameCommits(t.commitsOf(got, f.column), t.commitsOf(want, f.column), countable) {
+			d.blameSize(t.size(f, m.got) > t.size(f, m.want), groups[m.group])
+		}
+		gotText, wantText := showDifference(m)
+		d.addLine(t.labelOf(groups[m.group][0])+"."+f.column+f.path, gotText, wantText)
+	}
+	return d, true
+}
+
+// effects returns the listed columns, and "" if the rows are listed.
+func (t *table) effects() (columns []string) {
+	if t.rules.Lists(t.name, "") {
+		columns = append(columns, "")
+	}
+	for _, f := range t.fields {
+		if f.isEffect && !slices.Contains(columns, f.column) {
+			columns = append(columns, f.column)
+		}
+	}
+	return columns
+}
+
+// cancellations finds a missing effect for which a repeated one has made up, so that the rows are equal.
+func (t *table) cancellations(v *Variation) (found []Difference) {
+	got, want := t.sides()
+	for _, column := range t.effects() {
+		d, wrote := Difference{Column: column}, t.commitsOf(got, column)
+		d.blameCommits(wrote, t.commitsOf(want, column), v.of(t.name, fieldID{column: column, part: commits}).Stability == Stable)
+		d.Missing = slices.DeleteFunc(d.Missing, func(message int64) bool { return wrote.byOwner[message] > 0 })
+		if len(d.Missing) == 0 || len(d.Repeated) == 0 && d.UnnamedRepeats == 0 {
+			continue
+		}
+		if len(d.Repeated) == 0 {
+			d.Doubt = "a commit that names no message made up for it"
+		}
+		d.Lines = []string{fmt.Sprintf("%s: equal, but message %d never wrote it, and another commit made up for that", Name(t.name, column), d.Missing[0])}
+		found = append(found, d)
+	}
+	return found
+}
+
+// qualify adds what holds for all differences of the table.
+func (t *table) qualify(found []Difference, v *Variation) {
+	doubt := t.doubt(v)
+	for i := range found {
+		d := &found[i]
+		d.Table, d.IsEffect, d.Doubt = t.name, t.isEffect(d.Column), cmp.Or(d.Doubt, doubt)
+		d.Stability = max(d.Stability, v.of(t.name, fieldID{part: rowCount}).Stability)
+	}
+}
+
+// doubt returns why even equal reference runs do not show what a sound service writes to the table, or "".
+func (t *table) doubt(v *Variation) string {
+	inserted, _ := t.got.countNew(t.name)
+	wantInserted, wantRemaining := t.want.countNew(t.name)
+	got, want := t.sides()
+	switch {
+	case t.clockHasTurned():
+		return "the start of a new minute, hour or day may explain that"
+	case v != nil && v.pools[t.name] && len(t.got.tables[t.name]) == len(t.want.tables[t.name]):
+		return "each message takes any free row, and as many were taken"
+	case inserted == wantInserted && wantRemaining < wantInserted && len(got) != len(want):
+		return "the service also removes rows there, and it inserted as many"
+	default:
+		return ""
+	}
+}

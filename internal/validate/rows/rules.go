@@ -1,0 +1,68 @@
+package rows
+
+import (
+	"slices"
+	"strings"
+)
+
+// Rules is what only the user knows: which writes are business effects, and which are bookkeeping. Each
+// entry is a table, or a column as table.column.
+type Rules struct{ Effects, Ignore []string }
+
+// Name returns a column as the rules list it, or for "" the table.
+func Name(table, column string) string {
+	if column == "" {
+		return table
+	}
+	return table + "." + column
+}
+
+func listed(names []string, name string) bool {
+	return slices.ContainsFunc(names, func(entry string) bool {
+		return strings.EqualFold(entry, name) || strings.EqualFold(entry, "public."+name)
+	})
+}
+
+// Lists reports whether a column, or for "" a table, is itself an entry of Effects.
+func (r *Rules) Lists(table, column string) bool { return listed(r.Effects, Name(table, column)) }
+
+// Ignores reports whether a column is bookkeeping. An entry for a column outranks that for its table.
+func (r *Rules) Ignores(table, column string) bool {
+	return listed(r.Ignore, Name(table, column)) || listed(r.Ignore, table) && !r.Lists(table, column)
+}
+
+// IgnoresTable reports whether all writes to a table are bookkeeping.
+func (r *Rules) IgnoresTable(table string) bool {
+	return listed(r.Ignore, table) && !r.HasEffectIn(table)
+}
+
+// HasEffectIn reports whether a table or one of its columns is an effect.
+func (r *Rules) HasEffectIn(table string) bool {
+	return listed(r.Effects, table) || slices.ContainsFunc(r.Effects, func(entry string) bool {
+		dot := strings.LastIndex(entry, ".")
+		return dot > 0 && listed([]string{entry[:dot]}, table)
+	})
+}
+
+// Unwritten returns the entries of Effects that no change of a state has written.
+func (r *Rules) Unwritten(s *State) []string {
+	written := map[string]bool{}
+	for table, rows := range s.tables {
+		written[table] = true
+		columns := map[string]bool{}
+		for _, row := range rows {
+			row.eachWritten(func(column string) { columns[column] = true })
+		}
+		for column := range columns {
+			written[Name(table, column)] = true
+		}
+	}
+	return slices.DeleteFunc(slices.Clone(r.Effects), func(entry string) bool {
+		for name := range written {
+			if listed([]string{entry}, name) {
+				return true
+			}
+		}
+		return false
+	})
+}

@@ -1,0 +1,82 @@
+// Package rows compares what two runs of a service left in its tables.
+//
+// A [Run] has every changed row of a run, and its [State] is what those changes add up to. [Compare] splits
+// the rows of two states into fields, and compares them as multisets. [Learn] finds the fields that differ
+// even between two reference runs, such as generated keys.
+//
+// Invariants: no value is reduced to a sum or a hash, and whatever is left out of a comparison is named in
+// its result. Only Difference.Lines has the values of rows.
+package rows
+
+import (
+	"slices"
+	"time"
+)
+
+// Run is what a service has changed in one run.
+type Run struct {
+	Changes []Change         // in the order of their commits
+	Tables  map[string]Table // may lack a table that was dropped
+	// Start and End enclose the set-up of the database and all commits.
+	Start, End time.Time
+}
+
+// Change is one changed row. Old is nil for an insert, New for a delete, and both for a truncation.
+type Change struct {
+	Table    string
+	Old, New Row
+	Updated  []string // the columns that an update has changed
+	Commit   int      // counts the commits of the run
+	Owner    int64    // the message that it belongs to, or Unowned
+	InBatch  bool     // its commit names several messages
+	// Bookkeeping means that it changed only ignored columns, or only the time of a heartbeat.
+	Bookkeeping bool
+}
+
+// Unowned is the owner of a change that belongs to no message, or to several.
+const Unowned = -1
+
+// Row has the columns of a row that are not null.
+type Row []Value
+
+// Value is a column of a row as text, in which the ids of messages are the same in every run.
+type Value struct {
+	Column, Text string
+	Names        bool // it names a message
+}
+
+func (r Row) text(column string) (text string, found bool) {
+	i := slices.IndexFunc(r, func(v Value) bool { return v.Column == column })
+	if i < 0 {
+		return "", false
+	}
+	return r[i].Text, true
+}
+
+// writes reports whether the change gave a column a new value, or for "" inserted or deleted the row.
+func (c *Change) writes(column string) bool {
+	if c.Old != nil && c.New != nil {
+		return slices.Contains(c.Updated, column)
+	}
+	_, inNew := c.New.text(column)
+	_, inOld := c.Old.text(column)
+	return column == "" || inNew || inOld
+}
+
+// Table is what the catalog says about a table.
+type Table struct {
+	Columns map[string]Column
+	Keys    [][]string // the columns of each unique index, the primary key first
+}
+
+// Column is what the catalog says about a column.
+type Column struct {
+	Type   string // of a domain, its base type
+	Serial bool   // a sequence provides its default
+	// Parent and ParentColumn are what a foreign key of this column alone refers to.
+	Parent, ParentColumn string
+}
+
+func (t *Table) isKey(column string) bool {
+	return slices.ContainsFunc(t.Keys, func(key []string) bool { return slices.Contains(key, column) })
+}

@@ -1,0 +1,208 @@
+package rows
+
+import (
+	"encoding/json"
+	"maps"
+	"math"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+)
+
+// This file splits the value of a column into fields, so that one part of it can vary while the others are
+// compared.
+
+// fieldID identifies a part of a column.
+type fieldID struct {
+	column string
+	path   string // within a document or an array, such as /lines/*/count
+	part   part
+}
+
+type part uint8
+
+const (
+	content   part = iota // the values, with a placeholder for each time
+	times                 // the times within them
+	layout                // the order of items, and which values form one item
+	seededKey             // the content of a key in a seeded row, which no sequence renumbers
+	parent                // what a foreign key refers to
+	rowCount              // stands for the number of rows
+	commits               // stands for the number of commits in which each message wrote the column
+)
+
+// atom is one value of a field. A field of an array or a list has several in one row.
+type atom struct {
+	key      string // the keys of the maps around it, see isMapKey
+	text     string
+	number   float64 // of a time, its seconds since 1970
+	isNumber bool
+}
+
+// splitter collects the fields of one column.
+type splitter struct {
+	column string
+	fields map[fieldID][]atom
+}
+
+// maxDepth is the nesting beyond which a document is compared as one text.
+const maxDepth = 32
+
+// split returns the fields of a value of the given type.
+func split(column, typ, text string) map[fieldID][]atom {
+	s := splitter{column, map[fieldID][]atom{}}
+	if strings.HasSuffix(typ, "[]") {
+		s.walk("", "", arrayItems(text), 0)
+		s.add("", layout, atom{text: blurred(text)})
+	} else {
+		s.walk("", "", text, 0)
+	}
+	return s.fields
+}
+
+func (s *splitter) add(path string, p part, a atom) {
+	id := fieldID{s.column, path, p}
+	s.fields[id] = append(s.fields[id], a)
+}
+
+// walk adds a value as encoding/json decodes it. A string may be a document again.
+func (s *splitter) walk(path, key string, value any, depth int) {
+	switch v := value.(type) {
+	case string:
+		if document, ok := parseDocument(v); ok && depth < maxDepth {
+			s.walk(path, key, document, depth+1)
+		} else {
+			s.text(path, key, v)
+		}
+	case map[string]any:
+		if len(v) == 0 || depth >= maxDepth {
+			s.add(path, content, atom{key: key, text: encode(v)})
+			return
+		}
+		for _, name := range slices.Sorted(maps.Keys(v)) {
+			if isMapKey(name) {
+				s.mapEntry(path+"/*", key, name, v[name], depth+1)
+			} else {
+				s.walk(path+"/"+name, key, v[name], depth+1)
+			}
+		}
+	case []any:
+		if len(v) == 0 || depth >= maxDepth {
+			s.add(path, content, atom{key: key, text: encode(v)})
+			return
+		}
+		s.add(path, layout, atom{key: key, text: blurred(encode(v))})
+		for _, item := range v {
+			s.walk(path+"/*", key, item, depth+1)
+			if _, isObject := item.(map[string]any); isObject {
+				s.add(path+"/*", layout, atom{key: key, text: blurred(encode(item))})
+			}
+		}
+	case json.Number:
+		s.text(path, key, v.String())
+	default: // a boolean or null
+		s.add(path, content, atom{key: key, text: encode(v)})
+	}
+}
+
+// isMapKey tells the key of a map, such as an id, from the name of a member. Keys would make a field each.
+func isMapKey(name string) bool {
+	return strings.ContainsAny(name, "0123456789") && !memberName.MatchString(name)
+}
+
+var memberName = regexp.MustCompile(`^[A-Za-z_]+\d[A-Za-z_]*$`) // such as line2 or utf8Name
+
+func (s *splitter) mapEntry(path, key, name string, value any, depth int) {
+	s.walk(path, key+s.withoutTimes(path, key, name)+": ", value, depth)
+}
+
+// text adds a text. If it has delimiters, it is a list of items.
+func (s *splitter) text(path, key, text string) {
+	if digits, isNumber := plainNumber(text); isNumber {
+		number, _ := strconv.ParseFloat(digits, 64) // beyond the range, it is infinite
+		s.add(path, content, atom{key: key, text: digits, number: number, isNumber: !math.IsInf(number, 0)})
+		return
+	}
+	text = s.withoutTimes(path, key, text)
+	items := delimiter.Split(text, -1)
+	for _, item := range items {
+		s.add(path, content, atom{key: key, text: item})
+	}
+	if len(items) > 1 {
+		s.add(path, layout, atom{key: key, text: text})
+	}
+}
+
+// withoutTimes moves the times in a text to a field of their own.
+func (s *splitter) withoutTimes(path, key, text string) string {
+	return timePattern.ReplaceAllStringFunc(text, func(found string) string {
+		seconds, ok := parseTime(found)
+		if !ok {
+			return found
+		}
+		s.add(path, times, atom{key: key, text: found, number: seconds, isNumber: true})
+		return "<time>"
+	})
+}
+
+var (
+	delimiter     = regexp.MustCompile(`[,;|\n]`)
+	numberPattern = regexp.MustCompile(`^-?(\$[\d,]+|\d+)(\.\d+)?([eE][+-]?\d+)?$`) // also money
+	longFraction  = regexp.MustCompile(`\d+\.\d{9,}`)
+	arrayItem     = regexp.MustCompile(`"(?:[^"\\]|\\.)*"|[^{},]+`)
+	arrayEscape   = regexp.MustCompile(`(?s)\\(.)`)
+	uuidPattern   = regexp.MustCompile(`[[:xdigit:]]{8}(?:-[[:xdigit:]]{4}){3}-[[:xdigit:]]{12}`)
+)
+
+// plainNumber returns a number without a currency sign, and without zeros at the end of its fraction.
+func plainNumber(text string) (digits string, isNumber bool) {
+	if !numberPattern.MatchString(text) {
+		return "", false
+	}
+	digits = strings.ReplaceAll(strings.ReplaceAll(text, "$", ""), ",", "")
+	if strings.Contains(digits, ".") && !strings.ContainsAny(digits, "eE") {
+		digits = strings.TrimSuffix(strings.TrimRight(digits, "0"), ".")
+	}
+	return digits, true
+}
+
+// blurred returns a text for a layout: without the times, and with rounded floating-point numbers. Other
+// fields compare those.
+func blurred(text string) string {
+	return longFraction.ReplaceAllStringFunc(timePattern.ReplaceAllString(text, "<time>"), func(digits string) string {
+		number, _ := strconv.ParseFloat(digits, 64) // the pattern has only numbers
+		return strconv.FormatFloat(number, 'g', 8, 64)
+	})
+}
+
+// arrayItems returns the items of an array in PostgreSQL's text format, of any number of dimensions.
+func arrayItems(text string) (items []any) {
+	for _, item := range arrayItem.FindAllString(text, -1) {
+		if len(item) > 1 && item[0] == '"' {
+			item = arrayEscape.ReplaceAllString(item[1:len(item)-1], "$1")
+		}
+		items = append(items, item)
+	}
+	return items
+}
+
+// parseDocument parses a JSON object or array.
+func parseDocument(text string) (document any, ok bool) {
+	if text == "" || text[0] != '{' && text[0] != '[' || !json.Valid([]byte(text)) {
+		return nil, false
+	}
+	decoder := json.NewDecoder(strings.NewReader(text))
+	decoder.UseNumber()
+	err := decoder.Decode(&document)
+	return document, err == nil
+}
+
+// encode returns a decoded value as JSON, with sorted keys.
+func encode(value any) string {
+	var b strings.Builder
+	encoder := json.NewEncoder(&b)
+	encoder.SetEscapeHTML(false)
+	_ = encoder.Encode(value) // it was decoded from JSON
+	return strings.TrimSuffix(b.String(), "\n")
+}

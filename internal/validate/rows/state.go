@@ -1,0 +1,175 @@
+package rows
+
+import (
+	"maps"
+	"slices"
+	"strconv"
+	"strings"
+)
+
+// State has the rows that a run has changed, as they were at its end. Rows that it left alone are not in it,
+// so the size of a table does not matter.
+type State struct {
+	run    *Run
+	tables map[string][]*row // in the order of their first changes
+	// Mixed has the tables in which Only could not separate the changes of some messages from the others.
+	Mixed map[string]bool
+
+	parents map[parentKey]map[string]*row // see parentOf
+	uuids   map[string]bool               // see hasUUID
+}
+
+// row is the history of one row.
+type row struct {
+	before Row // nil if the run has inserted it; otherwise it is a seeded row
+	after  Row // nil if the run has deleted it
+	steps  []*Change
+}
+
+func (r *row) seeded() bool { return r.before != nil }
+
+// eachWritten passes the columns that the steps have written, some more than once.
+func (r *row) eachWritten(each func(column string)) {
+	for _, c := range r.steps {
+		for _, column := range c.Updated {
+			each(column)
+		}
+		if c.Old == nil || c.New == nil {
+			for _, v := range slices.Concat(c.Old, c.New) {
+				each(v.Column)
+			}
+		}
+	}
+}
+
+// State adds up the changes. A change finds its row by the whole old row, so a table needs no key.
+func (r *Run) State() *State {
+	s := &State{run: r, tables: map[string][]*row{}}
+	live := map[string]map[string][]*row{} // by table and image
+	for i := range r.Changes {
+		c := &r.Changes[i]
+		if c.Old == nil && c.New == nil {
+			s.truncate(c, live[c.Table])
+			continue
+		}
+		if live[c.Table] == nil {
+			live[c.Table] = map[string][]*row{}
+		}
+		changed := take(live[c.Table], c.Old)
+		if changed == nil {
+			changed = &row{before: c.Old}
+			s.tables[c.Table] = append(s.tables[c.Table], changed)
+		}
+		changed.after, changed.steps = c.New, append(changed.steps, c)
+		if c.New != nil {
+			image := c.New.image()
+			live[c.Table][image] = append(live[c.Table][image], changed)
+		}
+	}
+	return s
+}
+
+// take removes and returns a row with the given values, or nil.
+func take(live map[string][]*row, values Row) *row {
+	image := values.image()
+	rows := live[image]
+	if values == nil || len(rows) == 0 {
+		return nil
+	}
+	live[image] = rows[:len(rows)-1]
+	if len(rows) == 1 {
+		delete(live, image)
+	}
+	return rows[len(rows)-1]
+}
+
+// truncate deletes the known rows of a table. One deleted row stands for the seeded ones, which the commit
+// does not show.
+func (s *State) truncate(c *Change, live map[string][]*row) {
+	for _, rows := range live {
+		for _, r := range rows {
+			r.after, r.steps = nil, append(r.steps, c)
+		}
+	}
+	clear(live)
+	if rows := s.tables[c.Table]; len(rows) == 0 || rows[0].steps[0].New != nil || rows[0].steps[0].Old != nil {
+		s.tables[c.Table] = slices.Insert(rows, 0, &row{before: Row{}, steps: []*Change{c}})
+	}
+}
+
+// image returns a text that only equal rows share.
+func (r Row) image() string {
+	var b strings.Builder
+	for _, v := range r {
+		b.WriteString(v.Column + "\x00" + strconv.Itoa(len(v.Text)) + ":")
+		b.WriteString(v.Text)
+	}
+	return b.String()
+}
+
+// Only returns the state without the changes whose owners keep rejects. That is possible for a row if those
+// changes came last. Any other row stays whole, and its table is Mixed.
+func (s *State) Only(keep func(owner int64) bool) *State {
+	only := &State{run: s.run, tables: map[string][]*row{}, Mixed: map[string]bool{}}
+	dropped := func(c *Change) bool { return !c.Bookkeeping && !keep(c.Owner) }
+	kept := func(c *Change) bool { return !c.Bookkeeping && keep(c.Owner) }
+	for table, rows := range s.tables {
+		for _, r := range rows {
+			switch cut := slices.IndexFunc(r.steps, dropped); {
+			case cut < 0:
+			case slices.ContainsFunc(r.steps[cut:], kept):
+				only.Mixed[table] = true
+			case cut == 0:
+				continue
+			default:
+				r = &row{before: r.before, after: r.steps[cut-1].New, steps: r.steps[:cut]}
+			}
+			only.tables[table] = append(only.tables[table], r)
+		}
+	}
+	return only
+}
+
+// Tables returns the tables that have a changed row.
+func (s *State) Tables() []string { return slices.Sorted(maps.Keys(s.tables)) }
+
+// HasUnowned reports whether a table has a change that belongs to no single message.
+func (s *State) HasUnowned(table string) bool {
+	return slices.ContainsFunc(s.tables[table], func(r *row) bool {
+		return slices.ContainsFunc(r.steps, func(c *Change) bool { return c.Owner == Unowned && !c.Bookkeeping })
+	})
+}
+
+// parentKey is a column that a foreign key refers to.
+type parentKey struct{ table, column string }
+
+// parentOf returns the row that the run has inserted with a value of a key, or nil.
+func (s *State) parentOf(key parentKey, value string) *row {
+	if s.parents[key] == nil {
+		if s.parents == nil {
+			s.parents = map[parentKey]map[string]*row{}
+		}
+		s.parents[key] = map[string]*row{}
+		for _, r := range s.tables[key.table] {
+			if text, found := r.steps[0].New.text(key.column); found && !r.seeded() {
+				s.parents[key][text] = r
+			}
+		}
+	}
+	return s.parents[key][value]
+}
+
+// hasUUID reports whether any row of the run ever had a UUID, which is in lower case.
+func (s *State) hasUUID(id string) bool {
+	if s.uuids == nil {
+		s.uuids = map[string]bool{}
+		for i := range s.run.Changes {
+			for _, v := range slices.Concat(s.run.Changes[i].Old, s.run.Changes[i].New) {
+				for _, found := range uuidPattern.FindAllString(v.Text, -1) {
+					s.uuids[strings.ToLower(found)] = true
+				}
+			}
+		}
+	}
+	return s.uuids[id]
+}

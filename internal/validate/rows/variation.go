@@ -1,0 +1,211 @@
+package rows
+
+import (
+	"maps"
+	"slices"
+)
+
+// Variation is how the rows of a service vary without a fault. A nil Variation knows of none.
+type Variation struct {
+	tables map[string]map[fieldID]behaviour
+	pools  map[string]bool // see drawsFromPool
+}
+
+// behaviour is what reference runs have shown of a field.
+type behaviour struct {
+	Stability
+	equality *equality // nil for the usual one
+}
+
+// Stability is whether a field is the same in all reference runs.
+type Stability uint8
+
+// The stabilities, from the most to the least that a difference proves.
+const (
+	Stable  Stability = iota
+	Ordered           // it is the same only if the messages come in the same order
+	Varies            // it varies, but may be an effect
+	noise             // it varies, and is not compared
+)
+
+func (v *Variation) of(table string, id fieldID) behaviour {
+	if v == nil {
+		return behaviour{}
+	}
+	return v.tables[table][id]
+}
+
+// isGenerated reports whether the values of a key differ in every run.
+func (v *Variation) isGenerated(key parentKey) bool {
+	b := v.of(key.table, fieldID{column: key.column})
+	return b.Stability == noise || b.equality != nil
+}
+
+// Learn compares a reference run with one of the same messages in reverse order. repeated is a further run
+// in the first order, or nil. It tells what depends on the order from what varies by chance.
+func Learn(forward, reversed, repeated *State, rules *Rules) *Variation {
+	v := &Variation{tables: map[string]map[fieldID]behaviour{}, pools: map[string]bool{}}
+	for _, name := range tablesOf(forward, reversed) {
+		t := newTable(name, reversed, forward, rules, nil)
+		if t == nil {
+			continue // Compare reports it
+		}
+		found := t.learn(t.renumbered())
+		v.tables[name], v.pools[name] = found, t.drawsFromPool()
+		if repeated == nil {
+			continue
+		}
+		if again := newTable(name, repeated, forward, rules, nil); again != nil {
+			v.tables[name] = again.refine(found)
+		}
+	}
+	return v
+}
+
+func tablesOf(a, b *State) []string {
+	return slices.Compact(slices.Sorted(slices.Values(slices.Concat(a.Tables(), b.Tables()))))
+}
+
+// learn adds the behaviours of the other fields to those that are known to vary.
+func (t *table) learn(found map[fieldID]behaviour) map[fieldID]behaviour {
+	got, want := t.sides()
+	if len(got) != len(want) {
+		found[fieldID{part: rowCount}] = behaviour{Stability: Varies}
+		return found
+	}
+	var inexact []*field // they do not divide the groups, so they come when those are smallest
+	for _, f := range t.fields {
+		switch e := t.usualEquality(f); {
+		case found[f.fieldID].Stability != Stable:
+		case f.part == times || !e.isExact():
+			inexact = append(inexact, f)
+		case !f.isRandomSeed() && t.mismatches(f, e) == nil:
+			t.divide(f, e)
+		case f.hasUUID() && t.mismatches(f, equality{masksUUIDs: true}) == nil:
+			found[f.fieldID] = behaviour{equality: &equality{masksUUIDs: true}}
+			t.divide(f, equality{masksUUIDs: true})
+		default:
+			inexact = append(inexact, f)
+		}
+	}
+	for _, f := range inexact {
+		found[f.fieldID] = t.learnInexact(f)
+	}
+	for _, column := range t.effects() {
+		if !t.commitsOf(got, column).equals(t.commitsOf(want, column)) {
+			found[fieldID{column: column, part: commits}] = behaviour{Stability: noise}
+		}
+	}
+	return found
+}
+
+func (t *table) learnInexact(f *field) behaviour {
+	moving := equality{scale: 1}
+	if f.part != times {
+		moving.scale = t.epochScale(f)
+	}
+	switch {
+	case f.isRandomSeed():
+		return behaviour{Stability: noise}
+	case t.mismatches(f, t.usualEquality(f)) == nil:
+		return behaviour{}
+	case moving.scale != 0 && t.mismatches(f, moving) == nil:
+		return behaviour{equality: &moving}
+	default:
+		return t.varying(f)
+	}
+}
+
+// isRandomSeed reports whether a key of seeded rows has no value in both runs, as if setup.sql draws it. The
+// sides would still agree, since each gets the other's rows as they were before.
+func (f *field) isRandomSeed() bool {
+	runOf := map[atom]*Run{}
+	for _, c := range f.cells {
+		if first := runOf[c.atoms[0]]; f.part != seededKey || first != nil && first != c.run {
+			return false
+		}
+		runOf[c.atoms[0]] = c.run
+	}
+	return true
+}
+
+func (f *field) hasUUID() bool {
+	return !f.all(func(a atom) bool { return !uuidPattern.MatchString(a.key + a.text) })
+}
+
+// varying returns the behaviour of a field that varies. It is only noise if it cannot be an effect: a number
+// that is updated in place may have lost an update, and a name shows which messages have a row.
+func (t *table) varying(f *field) behaviour {
+	inPlace := t.updated[f.column] && f.part == content && f.all(func(a atom) bool { return a.isNumber })
+	if f.part != layout && (f.isEffect || inPlace || f.names && f.identifies && t.rules.Lists(t.name, "")) {
+		return behaviour{Stability: Varies}
+	}
+	return behaviour{Stability: noise}
+}
+
+// renumbered returns the fields that rise from one new row to the next in both runs, although their orders
+// are opposite. They are serial numbers that the catalog does not show, and a rollback leaves gaps in them.
+func (t *table) renumbered() map[fieldID]behaviour {
+	const minRises, risesPerFall = 3, 4 // concurrent handlers commit some numbers late
+	found := map[fieldID]behaviour{}
+	for _, f := range t.fields {
+		if f.part != content || t.updated[f.column] || !f.all(isInteger) {
+			continue
+		}
+		balance := map[bool]int{} // by side
+		for i := 1; i < len(f.cells); i++ {
+			switch a, b := f.cells[i-1], f.cells[i]; {
+			case a.ofGot != b.ofGot || a.seeded() || b.seeded():
+			case a.atoms[0].number < b.atoms[0].number:
+				balance[a.ofGot]++
+			case a.atoms[0].number > b.atoms[0].number:
+				balance[a.ofGot] -= risesPerFall
+			}
+		}
+		if min(balance[true], balance[false]) >= minRises {
+			found[f.fieldID] = t.varying(f)
+		}
+	}
+	return found
+}
+
+// refine returns the behaviours that a reversed run has shown, with those that are stable in this pair of
+// runs in the same order as Ordered.
+func (t *table) refine(reversed map[fieldID]behaviour) map[fieldID]behaviour {
+	known := maps.Clone(reversed)
+	maps.DeleteFunc(known, func(_ fieldID, b behaviour) bool { return b.Stability != noise })
+	found := t.learn(known)
+	for id, b := range reversed {
+		switch again := found[id]; {
+		case again.Stability != Stable:
+		case b.Stability == Varies && found[fieldID{part: rowCount}].Stability == Stable:
+			found[id] = behaviour{Ordered, again.equality}
+		case again.equality == nil:
+			found[id] = b
+		}
+	}
+	return found
+}
+
+// drawsFromPool reports whether each message takes the next free one of the seeded rows, such as a seat.
+// After a rollback, a sound service may then take others.
+func (t *table) drawsFromPool() bool {
+	takenBy, same, other := map[string]int64{}, 0, 0
+	for _, s := range []*State{t.got, t.want} {
+		for _, r := range s.tables[t.name] {
+			owner := r.steps[0].Owner
+			if !r.seeded() || owner == Unowned || slices.ContainsFunc(r.steps, func(c *Change) bool { return c.Owner != owner }) {
+				continue
+			}
+			switch first, taken := takenBy[t.seedID(r)]; {
+			case s == t.got:
+				takenBy[t.seedID(r)] = owner
+			case taken && first == owner:
+				same++
+			case taken:
+				other++
+			}
+		}
+	}
+	return other > same
+}

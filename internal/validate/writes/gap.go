@@ -1,0 +1,83 @@
+package writes
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"spillway/internal/validate/rows"
+)
+
+// gap is why some writes were not compared.
+type gap struct {
+	why, fix    string
+	hidesEffect bool // a listed effect is among them, so the drill is inconclusive
+}
+
+// obstacle returns why no reference run is worth making.
+func (c *comparison) obstacle() gap {
+	listsEffects := len(c.Rules.Effects) > 0
+	if unseen := c.unseen(c.Tally, nil); unseen.hidesEffect && len(c.Rules.Effects) == 1 {
+		return unseen
+	}
+	switch {
+	case c.Tally.Overflow:
+		return gap{errOverflow.Error(), "list its largest tables in service.writes.ignore, unless they have effects, or lower load.rate", listsEffects}
+	case len(c.applied) == 0:
+		return gap{why: "the service applied no message"}
+	case c.IsSteady && len(c.Tally.Changes) == 0 && !listsEffects:
+		return gap{why: "the service wrote nothing"}
+	default:
+		return gap{}
+	}
+}
+
+// blindSpot returns why equal rows do not show that all effects are equal.
+func (c *comparison) blindSpot(v *verdict) gap {
+	unseen := c.unseen(v.reference, v.TooWide)
+	if unseen.hidesEffect {
+		return unseen
+	}
+	state := c.ofApplied(v.reference)
+	if unwritten := c.Rules.Unwritten(state); len(unwritten) > 0 {
+		why := fmt.Sprintf("service.writes.effects has %s, which the reference run did not write", unwritten[0])
+		return gap{why, "check its spelling and the message: the service wrote " + tableList(state.Tables()), true}
+	}
+	if unseen.why == "" && len(state.Tables()) == 0 {
+		return gap{why: "the service wrote nothing in the reference run"}
+	}
+	return unseen
+}
+
+// unseen returns a table whose rows the commits do not show, preferring one with a listed effect.
+func (c *comparison) unseen(reference *Tally, tooWide []string) (found gap) {
+	blind := slices.Concat(slices.Sorted(maps.Keys(c.Tally.Blind)), slices.Sorted(maps.Keys(reference.Blind)))
+	for _, kind := range []struct {
+		tables   []string
+		why, fix string
+	}{
+		{c.Unlogged, "the commits do not show the writes to the unlogged table %s", "make it a logged table"},
+		{blind, "the commits do not show what changed in %s", "create that table before the service is ready, or with replica identity full"},
+		{tooWide, fmt.Sprintf("the documents in %%s have more than %d paths", rows.MaxFields), "send simpler messages"},
+	} {
+		for _, table := range kind.tables {
+			why := fmt.Sprintf(kind.why, table)
+			if c.Rules.HasEffectIn(table) {
+				return gap{why, kind.fix + ", or " + countEffects, true}
+			}
+			if found.why == "" && !c.Rules.IgnoresTable(table) {
+				found = gap{why: why, fix: kind.fix + ", or list " + table + " in service.writes.ignore if no effect is there"}
+			}
+		}
+	}
+	return found
+}
+
+func tableList(tables []string) string {
+	const maxListed = 10
+	if len(tables) == 0 {
+		return "nothing"
+	}
+	return strings.Join(tables[:min(len(tables), maxListed)], ", ")
+}

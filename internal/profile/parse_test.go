@@ -176,7 +176,7 @@ var mistakes = []struct{ name, yaml, want string }{
 	{"a field of spillway's own", "name: a\nload: {rate: 1, duration: 1s, bad: [{kind: missing-field, share: 0.1, field: /sku}]}\n", "load.bad.0.field: applies only to your own service"},
 	{"a missing field without a name", spoilt + "{kind: missing-field, share: 0.1}]}\n", "load.bad.0.kind: missing-field needs a field for a service of your own, such as field: /order/count"},
 	{"a field that is none", spoilt + "{kind: unknown-schema, share: 0.1, field: version}]}\n", `load.bad.0.field: "version" is not a field path; want slash-separated names`},
-	{"a field of a whole body", spoilt + "{kind: bad-json, share: 0.1, field: /sku}]}\n", "load.bad.0.field: does not apply to bad-json, only to missing-field, unknown-schema and out-of-range"},
+	{"a field of a whole body", spoilt + "{kind: bad-json, share: 0.1, field: /sku}]}\n", "load.bad.0.field: does not apply to bad-json, only to missing-field, unknown-schema, out-of-range and nul-character"},
 	{"a number without a name", spoilt + "{kind: out-of-range, share: 0.1}]}\n", "load.bad.0.kind: out-of-range needs a field for a service of your own, such as field: /order/count"},
 	{"a message that nobody could find again", spoilt + "{kind: empty-id, share: 0.1}]}\n", "load.bad.0.kind: empty-id is not possible with message.id: message_id, because the run could not track a message without it"},
 	{"the same field twice", spoilt + "{kind: missing-field, share: 0.1, field: /a}, {kind: missing-field, share: 0.1, field: /b}, {kind: missing-field, share: 0.1, field: /a}]}\n", `load.bad.2.kind: "missing-field" duplicates item 0`},

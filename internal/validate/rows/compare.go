@@ -2,7 +2,6 @@ package rows
 
 import (
 	"cmp"
-	"fmt"
 	"maps"
 	"slices"
 	"time"
@@ -43,7 +42,7 @@ func Compare(got, want *State, rules *Rules, v *Variation) (c Comparison) {
 		}
 		found := t.compare(v, &c)
 		if len(found) == 0 {
-			found = t.cancellations(v)
+			found = append(t.cancellations(v), t.rewrites(v)...)
 		}
 		if len(found) > 0 {
 			t.qualify(found, v)
@@ -65,6 +64,7 @@ func (t *table) compare(v *Variation, c *Comparison) (found []Difference) {
 	identity := Stable
 	for _, f := range t.fields {
 		switch b, e := v.of(t.name, f.fieldID), t.equalityOf(f, v); {
+		case f.part == parent && v != nil && t.byID[fieldID{column: f.column}] != nil && v.of(t.name, fieldID{column: f.column}) == behaviour{}: // the key itself is compared
 		case b.Stability == noise && f.part == layout:
 			c.Omitted = append(c.Omitted, "the order within "+Name(t.name, f.column))
 		case b.Stability == noise:
@@ -174,49 +174,22 @@ func (t *table) compareField(f *field, v *Variation) (d Difference, differs bool
 		return d, false
 	}
 	d.Column, d.Stability = f.column, v.of(t.name, f.fieldID).Stability
-	groups, countable := t.itemsByGroup(), v.of(t.name, fieldID{column: f.column, part: commits}).Stability == Stable
+	groups := t.itemsByGroup()
+	var bySize Blame // only if no commits are to blame, since one wrong value can shift all later ones
 	for i := range mismatches {
 		m := &mismatches[i]
 		got, want := sidesOf(groups[m.group])
-		if !d.blameCommits(t.commitsOf(got, f.column), t.commitsOf(want, f.column), countable) {
-			d.blameSize(t.size(f, m.got) > t.size(f, m.want), groups[m.group])
+		if !d.blameCommits(t.commitsOf(got, f.column), t.commitsOf(want, f.column), t.isCountable(f.column, v)) {
+			bySize.blameSize(t.size(f, m.got) > t.size(f, m.want), groups[m.group])
 		}
 		gotText, wantText := showDifference(m)
 		d.addLine(t.labelOf(groups[m.group][0])+"."+f.column+f.path, gotText, wantText)
 	}
+	if !d.HasRepeats() && !d.HasMissing() {
+		bySize.Writes, bySize.ReferenceWrites = d.Writes, d.ReferenceWrites
+		d.Blame = bySize
+	}
 	return d, true
-}
-
-// effects returns the listed columns, and "" if the rows are listed.
-func (t *table) effects() (columns []string) {
-	if t.rules.Lists(t.name, "") {
-		columns = append(columns, "")
-	}
-	for _, f := range t.fields {
-		if f.isEffect && !slices.Contains(columns, f.column) {
-			columns = append(columns, f.column)
-		}
-	}
-	return columns
-}
-
-// cancellations finds a missing effect for which a repeated one has made up, so that the rows are equal.
-func (t *table) cancellations(v *Variation) (found []Difference) {
-	got, want := t.sides()
-	for _, column := range t.effects() {
-		d, wrote := Difference{Column: column}, t.commitsOf(got, column)
-		d.blameCommits(wrote, t.commitsOf(want, column), v.of(t.name, fieldID{column: column, part: commits}).Stability == Stable)
-		d.Missing = slices.DeleteFunc(d.Missing, func(message int64) bool { return wrote.byOwner[message] > 0 })
-		if len(d.Missing) == 0 || len(d.Repeated) == 0 && d.UnnamedRepeats == 0 {
-			continue
-		}
-		if len(d.Repeated) == 0 {
-			d.Doubt = "a commit that names no message made up for it"
-		}
-		d.Lines = []string{fmt.Sprintf("%s: equal, but message %d never wrote it, and another commit made up for that", Name(t.name, column), d.Missing[0])}
-		found = append(found, d)
-	}
-	return found
 }
 
 // qualify adds what holds for all differences of the table.

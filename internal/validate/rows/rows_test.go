@@ -81,6 +81,7 @@ func TestCompare(t *testing.T) {
 	}
 	const transfer = "0 t id=1 v=100 > id=1 v=90 | 0 t id=2 v=100 > id=2 v=110"
 	const twoOrders = "0 p > id=1 k=order-0 | 1 p > id=2 k=order-1 | 0 t > p=1 v=5 | 1 t > p=2 v=6"
+	const linked = "0 p > id=UUID1 k=order-0 | 1 p > id=UUID2 k=order-1 | 0 t > p=UUID1 v=5 | 1 t > p=UUID2 v=5"
 	const counted = "0 t id=1 v=0 > id=1 v=1 | 1 t id=1 v=1 > id=1 v=2"
 	const numbered = "0 t > id=1 v=7 | 1 t > id=2 v=7 | 2 t > id=3 v=7 | 3 t > id=4 v=7"
 	for name, c := range map[string]struct {
@@ -111,14 +112,22 @@ func TestCompare(t *testing.T) {
 			want: "omitted the order within t.v"},
 		"a list with an extra item": {tables: keyed, drill: "0 t > id=a v=x,y,y", reference: "0 t > id=a v=x,y", reversed: "0 t > id=a v=y,x",
 			want: "t[id=a].v: 3 values (with an extra y), reference 2 values +[0]; omitted the order within t.v"},
-		"an hour more":                 {tables: keyed, drill: "0 t > id=a v=LATER", reference: "0 t > id=a v=NOW", want: "t[id=a].v: 2027-03-01T13:07:10Z, reference 2027-03-01T12:08:40Z +[0]"},
-		"fixed times do not move":      {tables: keyed, drill: "0 t > id=a v=2030-01-01T00:00:01Z | 1 t > id=b v=2031-01-01T00:00:01Z", reference: "0 t > id=a v=2030-01-01T00:00:01Z | 1 t > id=b v=2031-01-01T00:01:31Z", want: "t[id=b].v: 2031-01-01T00:00:01Z, reference 2031-01-01T00:01:31Z -[1]"},
-		"milliseconds since 1970":      {tables: keyed, drill: "0 t > id=a v=EPOCH", reversed: "0 t > id=a v=EPOCH"},
-		"a bucket of the minute":       {tables: keyed, drill: "0 t > id=MINUTE v=2"},
-		"two buckets":                  {tables: keyed, drill: "0 t > id=2027-03-01T12:06 v=1 | 1 t > id=MINUTE v=1", reference: "0 t > id=MINUTE v=2", want: "t[id=<time>]: 2 rows, reference 1 row doubt +[1]"},
-		"a bucket as a number":         {tables: keyed, drill: "0 t > id=1207 v=2", reference: "0 t > id=1208 v=2", want: "t[id=1207]: 1 row, reference 0 rows / t[id=1208]: 0 rows, reference 1 row doubt +[0] -[0]"},
-		"random keys":                  {tables: keyed, drill: "0 t > id=UUID1 v=2", reversed: "0 t > id=UUID2 v=2", want: "omitted random UUIDs in t.id"},
+		"an hour more":               {tables: keyed, drill: "0 t > id=a v=LATER", reference: "0 t > id=a v=NOW", want: "t[id=a].v: 2027-03-01T13:07:10Z, reference 2027-03-01T12:08:40Z +[0]"},
+		"fixed times do not move":    {tables: keyed, drill: "0 t > id=a v=2030-01-01T00:00:01Z | 1 t > id=b v=2031-01-01T00:00:01Z", reference: "0 t > id=a v=2030-01-01T00:00:01Z | 1 t > id=b v=2031-01-01T00:01:31Z", want: "t[id=b].v: 2031-01-01T00:00:01Z, reference 2031-01-01T00:01:31Z -[1]"},
+		"milliseconds since 1970":    {tables: keyed, drill: "0 t > id=a v=EPOCH", reversed: "0 t > id=a v=EPOCH"},
+		"a bucket of the minute":     {tables: keyed, drill: "0 t > id=MINUTE v=2"},
+		"two buckets":                {tables: keyed, drill: "0 t > id=2027-03-01T12:06 v=1 | 1 t > id=MINUTE v=1", reference: "0 t > id=MINUTE v=2", want: "t[id=<time>]: 2 rows, reference 1 row doubt +[1]"},
+		"a bucket as a number":       {tables: keyed, drill: "0 t > id=1207 v=2", reference: "0 t > id=1208 v=2", want: "t[id=1207]: 1 row, reference 0 rows / t[id=1208]: 0 rows, reference 1 row doubt +[0] -[0]"},
+		"random keys":                {tables: keyed, drill: "0 t > id=UUID1 v=2", reversed: "0 t > id=UUID2 v=2", want: "omitted random UUIDs in t.id"},
 		"random keys of seeded rows": {tables: keyed, drill: "0 t id=UUID1 v=0 > id=UUID1 v=2", reversed: "0 t id=UUID1 v=0 > id=UUID1 v=2", want: "omitted random UUIDs in t.id"},
+		"a link without a constraint": {tables: map[string]Table{"p": {Keys: [][]string{{"id"}}}}, drill: strings.ReplaceAll(linked, "p=UUID2", "p=UUID1"), reference: linked, reversed: linked,
+			want: "t[p=p[k=order-0]]: 2 rows, reference 1 row / t[p=p[k=order-1]]: 0 rows, reference 1 row +[1] -[1]; omitted random UUIDs in p.id"},
+		"added again below the rounding": {tables: typed("real"), drill: "0 t id=1 v=1000000 > id=1 v=1000001 | ? t id=1 v=1000001 > id=1 v=1000002", reference: "0 t id=1 v=1000000 > id=1 v=1000001",
+			want: "t.v: written in 2 commits, reference 1 doubt +[]"},
+		"a random code that is replaced": {tables: keyed, drill: "0 t > id=a v=UUID1 | 0 t id=a v=UUID1 > id=a v=UUID2", reference: "0 t > id=a v=UUID1", reversed: "0 t > id=a v=UUID1",
+			want: "t.v: written in 2 commits, reference 1 doubt +[0]; omitted random UUIDs in t.v"},
+		"noise that is written again": {tables: keyed, drill: "0 t > id=a x=p | 0 t id=a x=p > id=a x=s", reference: "0 t > id=a x=q", reversed: "0 t > id=a x=r",
+			want: "t.x: written in 2 commits, reference 1 doubt +[0]; omitted t.x"},
 		"a sequence with gaps":         {tables: keyed, drill: strings.ReplaceAll(numbered, "id=4", "id=9"), reference: numbered, reversed: numbered, want: "omitted t.id"},
 		"parents with other numbers":   {tables: family, drill: "1 p > id=1 k=order-1 | 0 p > id=5 k=order-0 | 0 t > p=5 v=5 | 1 t > p=1 v=6", reference: twoOrders, want: "omitted p.id"},
 		"a child of the wrong parent":  {tables: family, drill: strings.ReplaceAll(twoOrders, "p=2", "p=1"), reference: twoOrders, want: "t[p=p[k=order-0]]: 2 rows, reference 1 row / t[p=p[k=order-1]]: 0 rows, reference 1 row +[1] -[1]; omitted p.id"},

@@ -15,6 +15,7 @@ type State struct {
 	// Mixed has the tables in which Only could not separate the changes of some messages from the others.
 	Mixed map[string]bool
 
+	keys    []parentKey                   // see primaryKeys
 	parents map[parentKey]map[string]*row // see parentOf
 	uuids   map[string]bool               // see hasUUID
 }
@@ -142,6 +143,19 @@ func (s *State) HasUnowned(table string) bool {
 
 // parentKey is a column that a foreign key refers to.
 type parentKey struct{ table, column string }
+
+// primaryKeys returns those that have one column.
+func (s *State) primaryKeys() []parentKey {
+	if s.keys == nil {
+		s.keys = []parentKey{}
+		for _, table := range s.Tables() {
+			if keys := s.run.Tables[table].Keys; len(keys) > 0 && len(keys[0]) == 1 {
+				s.keys = append(s.keys, parentKey{table, keys[0][0]})
+			}
+		}
+	}
+	return s.keys
+}
 
 // parentOf returns the row that the run has inserted with a value of a key, or nil.
 func (s *State) parentOf(key parentKey, value string) *row {

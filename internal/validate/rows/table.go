@@ -122,11 +122,10 @@ func (t *table) seedID(r *row) string {
 func (t *table) addItem(it *item, values Row, s *State, v *Variation) {
 	it.run, t.items = s.run, append(t.items, it)
 	for _, value := range values {
-		column := t.schema.Columns[value.Column]
-		key := parentKey{column.Parent, column.ParentColumn}
 		if t.rules.Ignores(t.name, value.Column) {
 			continue
 		}
+		column, key := t.schema.Columns[value.Column], t.referredKey(value, s)
 		if p := s.parentOf(key, value.Text); p != nil {
 			t.addCell(fieldID{column: value.Column, part: parent}, it, false, []atom{{text: parentLabel(p, key, s)}})
 			if s.run.Tables[key.table].Columns[key.column].Serial || v.isGenerated(key) {
@@ -144,6 +143,21 @@ func (t *table) addItem(it *item, values Row, s *State, v *Variation) {
 			t.addCell(id, it, value.Names, atoms)
 		}
 	}
+}
+
+// referredKey returns the key that a value refers to, if any. A UUID needs no constraint for that.
+func (t *table) referredKey(value Value, s *State) parentKey {
+	column := t.schema.Columns[value.Column]
+	const uuidLength = 36
+	if column.Parent != "" || len(value.Text) != uuidLength || !uuidPattern.MatchString(value.Text) {
+		return parentKey{column.Parent, column.ParentColumn}
+	}
+	for _, key := range s.primaryKeys() {
+		if key != (parentKey{t.name, value.Column}) && s.parentOf(key, value.Text) != nil {
+			return key
+		}
+	}
+	return parentKey{}
 }
 
 func (t *table) addCell(id fieldID, it *item, names bool, atoms []atom) {
@@ -180,7 +194,7 @@ func (t *table) identifies(f *field) bool {
 	if t.updated[f.column] || f.part == times || f.part == layout {
 		return false
 	}
-	return f.names || t.schema.isKey(f.column) || t.schema.Columns[f.column].Parent != ""
+	return f.names || f.part == parent || t.schema.isKey(f.column) || t.schema.Columns[f.column].Parent != ""
 }
 
 // isEffect reports whether the user has listed a column, or for "" the rows. A table stands for its rows. It

@@ -91,7 +91,7 @@ func (t *table) learn(found map[fieldID]behaviour) map[fieldID]behaviour {
 	for _, f := range inexact {
 		found[f.fieldID] = t.learnInexact(f)
 	}
-	for _, column := range t.effects() {
+	for _, column := range slices.Concat(t.effects(), slices.Sorted(maps.Keys(t.updated))) {
 		if !t.commitsOf(got, column).equals(t.commitsOf(want, column)) {
 			found[fieldID{column: column, part: commits}] = behaviour{Stability: noise}
 		}

@@ -151,7 +151,7 @@ func (j *Judgement) answers() (fix, orFix string) {
 	case j.doubts[0].Stability == rows.Varies:
 		return "if its values are not random, look for handlers that read and then write the same row", "if they are, " + countEffects
 	default:
-		return "repeat the drill, with a longer drain.timeout if messages were left", "or " + countEffects
+		return countEffects, "if the service had not finished, raise drain.timeout and repeat the drill"
 	}
 }
 

@@ -79,7 +79,7 @@ func TestJudge(t *testing.T) {
 		"a stalled consumer":         {"broker-restart", left(150, "work", result.RoleWork), Fail, "150 messages still queued"},
 		"retries without a fault":    {trial.SteadyLoad, left(3, "retry.3m", result.RoleRetry), Fail, "3 messages still queued"},
 		"parked poison":              {trial.PoisonMessage, left(10, "error", result.RoleParking), Pass, "10 parked in error"},
-		"poison in a long back-off":  {trial.PoisonMessage, left(10, "retry.3m", result.RoleRetry), Pass, "10 still waiting"},
+		"poison in a long back-off":  {trial.PoisonMessage, left(10, "retry.3m", result.RoleRetry), Inconclusive, "may never give up"},
 		"no poison was seen":         {trial.PoisonMessage, left(0, "error", result.RoleParking), Inconclusive, "no invalid message"},
 		"doubled retries still wait": {"lost-ack-after-retry", left(9, "retry.3m", result.RoleRetry), Pass, "; duplicates not checked"},
 		"an outage without effect":   {trial.DatabaseOutage, noEvidence, Inconclusive, "did not notice"},
@@ -93,7 +93,7 @@ func TestJudge(t *testing.T) {
 		"a retry falls due during the audit": {trial.PoisonMessage, func(t *Trial, m *result.Messages, _ *validate.Findings) {
 			leave(m, 1, "work", result.RoleWork)
 			t.Result.Drain.Waiting = 0
-		}, Pass, "1 still waiting for a retry"},
+		}, Inconclusive, "may never give up"},
 		"a rebalance outlasts the drain": {"crash-before-ack", func(t *Trial, m *result.Messages, _ *validate.Findings) {
 			leave(m, 115, "work", result.RoleWork)
 			t.Result.Drain.Timer, t.Result.Drain.NeededSeconds = "the group's rebalance", new(54.2)

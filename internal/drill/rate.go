@@ -47,7 +47,10 @@ func (s *Suite) rate(duration time.Duration) float64 {
 // lengthIsFree reports whether a drill may have any number of messages. Otherwise each number needs a reference run of its own,
 // which costs more time than an early end saves.
 func (s *Suite) lengthIsFree() bool {
-	return s.references.Steady == nil || s.references.Steady.AllOwned()
+	if steady := s.references.Steady; steady != nil {
+		return steady.AllOwned()
+	}
+	return len(s.references.Runs) == 0 || s.references.Runs[0].AllOwned()
 }
 
 // endsWhenCaughtUp returns Trial.CatchUp. A duration from --set is kept.

@@ -74,7 +74,9 @@ func insert(table string, seq int64) *decoding.Change {
 
 func TestTransaction_namesOnlyWhatWasAppended(t *testing.T) {
 	t.Parallel()
-	list := func(text string) []decoding.Column { return []decoding.Column{{Name: "items", Type: "text[]", Value: text}} }
+	list := func(text string) []decoding.Column {
+		return []decoding.Column{{Name: "items", Type: "text[]", Value: text}}
+	}
 	tx := NewTransaction(namesOfRun(nil))
 	tx.Add(&decoding.Change{Table: "carts", Op: decoding.Update, WholeOld: true, Old: list("{order-1,order-2}"), New: list("{order-1,order-2,order-4}")})
 	if got := tx.Messages(); !slices.Equal(got, []int64{4}) {

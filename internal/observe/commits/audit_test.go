@@ -138,6 +138,10 @@ func TestReconcile(t *testing.T) {
 	overflow := func(o *Observer, _ *account.Truth) { o.tally.Overflow = true }
 	blind := func(o *Observer, _ *account.Truth) { o.tally.Blind["effects"] = true }
 	busy := func(o *Observer, _ *account.Truth) { o.tally.Busy = []string{"effects"} }
+	discarded := func(o *Observer, truth *account.Truth) {
+		invalid(o, truth)
+		o.cfg.Profile.Service.DiscardsInvalid = true
+	}
 	asynchronous := func(o *Observer, _ *account.Truth) { o.asynchronous.Store(true) }
 	gap := func(o *Observer, _ *account.Truth) { o.gap.Store(new(errors.New("the slot is gone"))) }
 	for name, row := range map[string]struct {
@@ -158,6 +162,7 @@ func TestReconcile(t *testing.T) {
 
 		"a sound drill":                {scenario{words: sound, reference: sound}, "forward, compared", ""},
 		"lost":                         {scenario{words: "ie - ie", reference: sound}, "forward, reversed, 1 lost", "since messages are missing"},
+		"it may be discarded":          {scenario{words: "ie - ie", reference: sound, change: discarded}, "forward, compared, 1 lost", ""}, // until AllowDiscarded
 		"always filtered out":          {scenario{words: "ie - ie", reference: "ie - ie"}, "forward, compared, 1 ignored", ""},
 		"rejected, and applied before": {scenario{words: "ie r ie", reference: "ie ie r"}, "forward, 1 lost", ""},
 		"rejected, next to a filter":   {scenario{words: "- r - ie", reference: "- ie ie ie"}, "forward, 2 lost, 1 ignored", ""},
@@ -185,7 +190,7 @@ func TestReconcile(t *testing.T) {
 		"an unlogged effect":             {scenario{words: sound, reference: sound, change: unloggedEffect}, "warning effect-not-compared", "make it a logged table, or count it"},
 		"an effect without its old rows": {scenario{words: sound, reference: sound, change: blind}, "warning effect-not-compared", "replica identity full"},
 		"a misspelt effect":              {scenario{words: sound, reference: sound, change: misspelt}, "forward, warning effect-not-compared", "the service wrote effects, inbox"},
-		"too many rows":                  {scenario{words: sound, reference: sound, change: overflow}, "warning effect-not-compared", "more than 256 MiB"},
+		"too many rows":                  {scenario{words: sound, reference: sound, change: overflow}, "warning effect-not-compared", "more than 64 MiB"},
 		"no reference run":               {scenario{words: "ie - ie", reference: "!"}, "forward, 1 unknown, error twin-failed, warning effects-not-checked", "since the reference run failed: it did not start"},
 		"an unfinished reference":        {scenario{words: sound, reference: "ie q ie"}, "forward, error twin-failed", "it did not finish message 1"},
 		"a commit may be missing":        {scenario{words: "ie iee ie", reference: sound, change: gap}, "info commits-unread", "the slot is gone"},

@@ -35,6 +35,7 @@ type Recorder struct {
 	onWire       bool
 	missedReason string // why some traffic was not observed; "" if all was
 	connections  int64
+	withoutID    int64 // see result.UserService.DeliveriesWithoutID
 	histories    sparse.Table[diagnosis.History]
 	republished  sparse.Table[bool] // whether the producer published the message more than once
 	loops        loops
@@ -110,6 +111,9 @@ func (r *Recorder) inRun(e *wiretap.Event) bool {
 
 func (r *Recorder) delivered(e *wiretap.Event) {
 	if !r.inRun(e) {
+		if q := r.queues.byName[e.Queue]; q != nil && q.ID != 0 {
+			r.withoutID++
+		}
 		return
 	}
 	q := r.queues.delivered(e)
@@ -199,6 +203,7 @@ func (r *Recorder) Summary() *result.UserService {
 		return s
 	}
 	s.Connections, s.Consumers, s.Publishes = countIf(true, r.connections), []result.ServiceConsumer{}, []result.ServicePublishes{}
+	s.DeliveriesWithoutID = r.withoutID
 	for _, q := range r.queues.used {
 		s.Consumers = append(s.Consumers, q.Counts)
 	}

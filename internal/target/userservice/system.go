@@ -322,12 +322,12 @@ func (u *System) ReadQueues(ctx context.Context, o *lifecycle.Outcome, truth *ac
 		u.producer.Reconcile(o, truth, u.seesWire())
 	}
 	u.doubtLosses(o, truth)
-	validate.AllowDiscarded(u.Profile, u.wiring.Load().IsBad, truth)
 	u.release() // Reconcile may start a nested run
 	if u.commits != nil {
 		u.commits.Reconcile(o, truth)
 	}
 	u.watcher.Load().Reconcile(truth)
+	validate.AllowDiscarded(u.Profile, u.wiring.Load().IsBad, truth)
 }
 
 // History implements target.System.

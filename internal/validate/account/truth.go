@@ -154,6 +154,9 @@ func (t *Truth) Inconclusive(reason string) { t.inconclusive = append(t.inconclu
 // known to have left the queues.
 func (t *Truth) Unchecked() { t.unchecked = true }
 
+// ChecksEffects reports whether Unchecked was not called.
+func (t *Truth) ChecksEffects() bool { return !t.unchecked }
+
 // UnreadDatabase records that claims and effects could not be read, so their absence proves
 // nothing.
 func (t *Truth) UnreadDatabase(reason string) {

@@ -59,7 +59,7 @@ func (h *Hosted) Diagnose(a *Audit) (all []result.Finding) {
 	}
 	if lost.messages > 0 && !h.BrokerFault {
 		what := lost.subject(true) + " lost from " + h.Queue
-		add(result.CodeAckedWithoutEffect, account.Lost, what, texts.removed+" before the effect, or after an error", texts.keep)
+		add(result.CodeAckedWithoutEffect, account.Lost, what, texts.removed+" before the effect, or after an error", texts.keep+lost.allowDiscards())
 	}
 	switch {
 	case stuck.messages > 0 && h.IdleRepeats >= MaxPoisonDeliveries*queued:

@@ -20,9 +20,6 @@ const (
 	findCrash       = "find the crash in the service's log, and let a delivery limit dead-letter such a message"
 )
 
-// AllowDiscards ends the fix for a loss of messages that were all invalid.
-const AllowDiscards = ", or, if it drops invalid messages on purpose, put under service: discards_invalid: true"
-
 // texts has the finding of each cause. The method placeholders fills in the names in braces.
 var texts = [numCauses]struct{ what, why, fix string }{
 	lostWithQueue:     {"{messages} lost, and the work queue is exclusive or auto-delete", "the broker deletes it with its messages when the service disconnects, and drops what arrives until there is a new one", "consume from a durable queue with a fixed name"},
@@ -72,8 +69,8 @@ func (j *join) finding(c cause) result.Finding {
 	if route := j.audit.BrokenDeadLettering[g.queue.Counts.Queue]; route != "" && c == lostByReject {
 		f.Why, f.Fix = route, "declare that exchange, and bind a queue to it"
 	}
-	if g.bad == g.messages && (c == lostByReject || c == lostByAck || c == lostByAutoAck) {
-		f.Fix += AllowDiscards
+	if c == lostByReject || c == lostByAck || c == lostByAutoAck {
+		f.Fix += g.allowDiscards()
 	}
 	return f
 }
@@ -108,6 +105,11 @@ func (j *join) placeholders(g *group, c cause) *strings.Replacer {
 		"{timeout}", "the broker stopped the consumer when it had held a delivery for "+formatDuration(g.queue.RevokedAfter),
 		"{crashes}", crashes,
 	)
+}
+
+// allowDiscards returns the end of the fix for lost messages, if all of them were invalid.
+func (g *group) allowDiscards() string {
+	return when(g.bad == g.messages, ", or, if it drops invalid messages on purpose, put under service: discards_invalid: true")
 }
 
 // subject returns the start of a message, such as "3 messages were". If the group was harmed, and

@@ -70,7 +70,7 @@ func (t *table) usualEquality(f *field) equality {
 		return equality{}
 	case typ == "real":
 		return equality{maxError: maxErrorOfReal}
-	case typ == "double precision" || !f.all(func(a atom) bool { return !longFraction.MatchString(a.text) }):
+	case typ == "double precision" || !f.all(func(a atom) bool { return isInteger(a) || !longFraction.MatchString(a.text) }):
 		return equality{maxError: maxErrorOfDouble}
 	default:
 		return equality{}
@@ -124,6 +124,9 @@ func (t *table) agree(m *mismatch, e equality) bool {
 
 // render returns a text that equal cells share. The atoms of a cell are a multiset.
 func (t *table) render(c cell, e equality) string {
+	if len(c.atoms) == 1 && !e.masksUUIDs {
+		return c.atoms[0].key + c.atoms[0].text
+	}
 	texts := make([]string, len(c.atoms))
 	for i, a := range c.atoms {
 		texts[i] = a.key + a.text

@@ -125,17 +125,21 @@ func (s *splitter) text(path, key, text string) {
 		return
 	}
 	text = s.withoutTimes(path, key, text)
-	items := delimiter.Split(text, -1)
-	for _, item := range items {
-		s.add(path, content, atom{key: key, text: item})
+	if !strings.ContainsAny(text, delimiters) {
+		s.add(path, content, atom{key: key, text: text})
+		return
 	}
-	if len(items) > 1 {
-		s.add(path, layout, atom{key: key, text: text})
+	s.add(path, layout, atom{key: key, text: text})
+	for item := range strings.FieldsFuncSeq(text, func(r rune) bool { return strings.ContainsRune(delimiters, r) }) {
+		s.add(path, content, atom{key: key, text: item})
 	}
 }
 
 // withoutTimes moves the times in a text to a field of their own.
 func (s *splitter) withoutTimes(path, key, text string) string {
+	if strings.Count(text, "-") < 2 { // most values, and much faster than the pattern
+		return text
+	}
 	return timePattern.ReplaceAllStringFunc(text, func(found string) string {
 		seconds, ok := parseTime(found)
 		if !ok {
@@ -146,8 +150,9 @@ func (s *splitter) withoutTimes(path, key, text string) string {
 	})
 }
 
+const delimiters = ",;|\n"
+
 var (
-	delimiter     = regexp.MustCompile(`[,;|\n]`)
 	numberPattern = regexp.MustCompile(`^-?(\$[\d,]+|\d+)(\.\d+)?([eE][+-]?\d+)?$`) // also money
 	longFraction  = regexp.MustCompile(`\d+\.\d{9,}`)
 	arrayItem     = regexp.MustCompile(`"(?:[^"\\]|\\.)*"|[^{},]+`)
@@ -157,6 +162,9 @@ var (
 
 // plainNumber returns a number without a currency sign, and without zeros at the end of its fraction.
 func plainNumber(text string) (digits string, isNumber bool) {
+	if _, err := strconv.ParseUint(text, 10, 64); err == nil {
+		return text, true
+	}
 	if !numberPattern.MatchString(text) {
 		return "", false
 	}

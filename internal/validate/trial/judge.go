@@ -91,13 +91,14 @@ func (t *Trial) decide(checks result.Checks) Judgement {
 }
 
 // passOrDoubt decides a valid run in which no check has failed. A drill passes with unknown checks, unless
-// they are what it is for: loss, progress, its fault, and in one drill the order.
+// they are what it is for: loss, progress, its fault, the listed effects, the end of a poison message, and the order.
 func (t *Trial) passOrDoubt(checks result.Checks) Judgement {
 	progress, loss, hit := checks.Named(result.CheckProgress), checks.Named(result.CheckLoss), checks.Named(result.CheckFault)
 	differing := t.findings(func(f result.Finding) bool {
 		return f.Code == result.CodeWritesDiffer || f.Code == result.CodeEffectNotCompared
 	})
-	switch order := checks.Named(result.CheckOrder); {
+	order, loops := checks.Named(result.CheckOrder), checks.Named(result.CheckLoops)
+	switch {
 	case t.needed(checks).Name != "":
 		return Judgement{Status: Inconclusive, Summary: t.needed(checks).Name + " not checked: " + t.needed(checks).Evidence}
 	case progress.Status == result.CheckUnknown:
@@ -108,6 +109,8 @@ func (t *Trial) passOrDoubt(checks result.Checks) Judgement {
 		return Judgement{Status: Inconclusive, Summary: differing[0].Headline(), Failures: differing}
 	case loss.Status == result.CheckUnknown && !t.isReferenceRun() && !t.Result.EndsAtQueue(): // a reference run shows which messages write nothing
 		return Judgement{Status: Inconclusive, Summary: "a lost message could not be detected: " + loss.Evidence}
+	case t.Name == PoisonMessage && loops.Status == result.CheckUnknown && !t.Result.Observed.Lacks(result.SeeDeliveries): // a longer drain would tell
+		return Judgement{Status: Inconclusive, Summary: loops.Evidence}
 	case t.Name == Reordering && order.Status == result.CheckUnknown:
 		return Judgement{Status: Inconclusive, Summary: order.Evidence}
 	case hit.Status == result.CheckUnknown:

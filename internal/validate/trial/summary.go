@@ -97,6 +97,9 @@ func summaryOutage(t *Trial) string {
 	}
 	if a := res.RetryStorm.Amplification; a != nil {
 		text += fmt.Sprintf(", %.1f deliveries per message", *a)
+		if res.Service != nil && res.Service.DeliveriesWithoutID > 0 {
+			text += ", not counting " + number(res.Service.DeliveriesWithoutID) + " without a message id"
+		}
 	}
 	return text
 }

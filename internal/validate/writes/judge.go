@@ -85,7 +85,8 @@ func (e *Evidence) notHandled(truth *account.Truth, a account.Account) (absent [
 	const notFound = account.Lost | account.NotAudited
 	unfinished = map[int64]bool{}
 	for x := range e.Messages.Exceptions(truth, a) {
-		if e.Named != nil && x.Problems&notFound != 0 {
+		mayBeDiscarded := e.Profile.Service.DiscardsInvalid && e.IsBad(x.Seq)
+		if e.Named != nil && x.Problems&notFound != 0 && !mayBeDiscarded {
 			absent = append(absent, x.Seq)
 		} else if e.Tally != nil && x.Problems&(notFound|account.Stuck|account.Parked) != 0 {
 			unfinished[x.Seq] = true

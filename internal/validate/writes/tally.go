@@ -29,7 +29,7 @@ type Tally struct {
 
 // Limits of a tally.
 const (
-	MaxBytes  = 256 << 20
+	MaxBytes  = 64 << 20
 	MaxTables = 1000 // also in one transaction
 )
 

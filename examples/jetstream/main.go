@@ -107,7 +107,7 @@ func reserve(ctx context.Context, db *pgxpool.Pool, id string, body []byte) erro
 	tag, err := db.Exec(ctx, reserveSQL, id, order.ID, order.SKU, order.Count)
 	var refused *pgconn.PgError
 	switch {
-	case errors.As(err, &refused) && strings.HasPrefix(refused.Code, "23"): // a constraint violation
+	case errors.As(err, &refused) && (strings.HasPrefix(refused.Code, "22") || strings.HasPrefix(refused.Code, "23")): // invalid data, or a constraint violation
 		return errors.Join(errInvalid, err)
 	case err != nil:
 	case tag.RowsAffected() == 0:

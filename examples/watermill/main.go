@@ -100,7 +100,7 @@ func reserve(db *pgxpool.Pool, m *message.Message) error {
 	tag, err := db.Exec(m.Context(), reserveSQL, m.UUID, order.ID, order.SKU, order.Count)
 	var refused *pgconn.PgError
 	switch {
-	case errors.As(err, &refused) && strings.HasPrefix(refused.Code, "23"): // a constraint violation
+	case errors.As(err, &refused) && (strings.HasPrefix(refused.Code, "22") || strings.HasPrefix(refused.Code, "23")): // invalid data, or a constraint violation
 		return errors.Join(errInvalid, err)
 	case err != nil:
 		logEvent("failed", m.UUID)

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"math"
 	"reflect"
+	"slices"
 	"strings"
 
 	"spillway/internal/envelope"
@@ -210,7 +211,7 @@ func checkMessageCount(v *validator) {
 // can track.
 const maxOffered = 1 << 30
 
-// checkBadShares rejects duplicate items of load.bad, and shares that add up to more than 1.
+// checkBadShares rejects duplicate or unusable items of load.bad, and shares that add up to more than 1.
 func checkBadShares(v *validator) {
 	sum, indexOf := 0.0, map[string]int{}
 	for i, bad := range v.Load.Bad {
@@ -219,6 +220,9 @@ func checkBadShares(v *validator) {
 			v.report(fmt.Sprintf("load.bad.%d.kind", i), "%q duplicates item %d", bad.Kind, earlier)
 		}
 		indexOf[bad.Kind+bad.Field] = i
+		if bad.Kind == BadNULCharacter && !v.Service.Configured() {
+			v.report(fmt.Sprintf("load.bad.%d.kind", i), "%s applies only to a service of your own", bad.Kind)
+		}
 	}
 	v.checkShareSum("load.bad", sum)
 }
@@ -228,11 +232,10 @@ func checkBadShares(v *validator) {
 func checkBadFields(v *validator) {
 	for i, bad := range v.Load.Bad {
 		pathPrefix := fmt.Sprintf("load.bad.%d.", i)
-		needsField := bad.Kind == "missing-field" || bad.Kind == "unknown-schema" || bad.Kind == "out-of-range"
+		needsField := slices.Contains([]string{"missing-field", "unknown-schema", "out-of-range"}, bad.Kind)
+		takesField := needsField || bad.Kind == BadNULCharacter
 		_, err := envelope.ParseIDPlace("body:" + bad.Field)
 		switch {
-		case !v.Service.Configured() && bad.Kind == BadNULCharacter:
-			v.report(pathPrefix+"kind", "%s applies only to a service of your own", bad.Kind)
 		case !v.Service.Configured() && bad.Field != "":
 			v.report(pathPrefix+"field", "applies only to your own service; spillway knows the fields of its built-in messages")
 		case !v.Service.Configured():
@@ -243,7 +246,7 @@ func checkBadFields(v *validator) {
 			v.report(pathPrefix+"kind", "%s needs a field for a service of your own, such as field: /order/count", bad.Kind)
 		case needsField && err != nil:
 			v.report(pathPrefix+"field", "%s is not a field path; want slash-separated names, such as /order/sku", quoteShort(bad.Field))
-		case !needsField && bad.Field != "" && bad.Kind != BadNULCharacter:
+		case !takesField && bad.Field != "":
 			v.report(pathPrefix+"field", "does not apply to %s, only to missing-field, unknown-schema, out-of-range and nul-character", bad.Kind)
 		}
 	}

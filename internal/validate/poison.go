@@ -57,8 +57,7 @@ func (f *Findings) Poison(kindOf func(seq int64) string, truth *account.Truth, a
 		}
 		invalid++
 		switch {
-		case kind == profile.BadNULCharacter && !truth.Parked(seq): // a service that can apply it has not failed
-		case truth.TookEffect(seq), truth.Settled(seq) && res.Messages.WithoutEffect == nil: // a message that left the queues may have taken effect
+		case wronglyApplied(seq, kind, truth, &res.Messages):
 			applied++
 			if applied == 1 {
 				first = seq
@@ -85,4 +84,10 @@ func (f *Findings) Poison(kindOf func(seq int64) string, truth *account.Truth, a
 			applied, invalid, first, kindOf(first)).
 			WithFix("validate a message before its effect, and dead-letter an invalid one")
 	}
+}
+
+// wronglyApplied reports whether an invalid message took effect, or may have, since it left the queues. A
+// service that can apply a NUL character has not failed.
+func wronglyApplied(seq int64, kind string, truth *account.Truth, m *result.Messages) bool {
+	return kind != profile.BadNULCharacter && (truth.TookEffect(seq) || truth.Settled(seq) && m.WithoutEffect == nil)
 }

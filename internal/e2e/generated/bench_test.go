@@ -35,6 +35,7 @@ type bench struct {
 	reader *decoding.Reader
 	now    time.Time
 	runs   int
+	tables map[string]decoding.Table // of the current case
 
 	mu      sync.Mutex
 	current *recording // nil between runs
@@ -98,11 +99,11 @@ type verdict struct{ word, text string }
 func (b *bench) judge(d *drill, r *rand.Rand) verdict {
 	must.Get(b.pool.Exec(b.t.Context(), "drop schema public cascade; create schema public;"+d.schema()))(b.t)
 	must.Do(b.t, decoding.LogOldRows(b.t.Context(), b.pool))
-	tables := must.Get(decoding.Schema(b.t.Context(), b.pool, []string{"inbox", "quota", "parent", "t"}))(b.t)
+	b.tables = must.Get(decoding.Schema(b.t.Context(), b.pool, []string{"inbox", "quota", "parent", "t"}))(b.t)
 	rules := &rows.Rules{Effects: d.effects(), Ignore: []string{"inbox.attempts"}}
 	b.now = time.Date(2027, time.March, 1, 0, 0, r.IntN(24*60*60), 123e6, time.UTC)
 	e, truth := b.run(d, d.deliveries, nil, rules, r)
-	e.Tally.Tables, e.References = tables, &writes.References{}
+	e.References = &writes.References{}
 	e.Unlogged = must.Get(decoding.Unlogged(b.t.Context(), b.pool))(b.t)
 	j := writes.Judge(e, truth)
 	for ; j.Needs != nil; j = writes.Judge(e, truth) {
@@ -115,7 +116,6 @@ func (b *bench) judge(d *drill, r *rand.Rand) verdict {
 			deliveries = append(deliveries, delivery{message: m, effect: &d.messages[m]})
 		}
 		reference, referenceTruth := b.run(d, deliveries, order, rules, r)
-		reference.Tally.Tables = tables
 		if !writes.Judge(reference, referenceTruth).IsReference || len(e.References.Runs) > 4 {
 			b.t.Fatalf("reference run %d is incomplete, or one too many:\n%s", len(e.References.Runs)+1, d)
 		}
@@ -154,6 +154,7 @@ func (b *bench) run(d *drill, deliveries []delivery, order writes.Order, rules *
 	names := attribution.NewNames(run, []envelope.Key{must.Get(envelope.ParseKey("order-{{seq}}"))(b.t)}, func() int64 { return n }, order)
 	rec := &recording{log: attribution.NewLog(rules), tally: attribution.NewTally(rules, names, b.now)}
 	rec.tx, rec.end = rec.tally.NewTransaction(), b.now.Add(time.Duration(len(deliveries))*interval)
+	rec.tally.Describe(b.tables)
 	const reset = `delete from t; delete from parent; delete from inbox; delete from quota;
 		select setval(oid, 1, false) from pg_class where relkind = 'S';`
 	b.exec(reset+b.fill(d.seed(d.size), "", &effect{}), rec)

@@ -11,6 +11,7 @@ import (
 	"maps"
 	"time"
 
+	"spillway/internal/postgres/decoding"
 	"spillway/internal/validate/rows"
 	"spillway/internal/validate/writes"
 )
@@ -80,6 +81,18 @@ func (t *Tally) add(c *keptChange, at time.Time) {
 	}
 	c.Bookkeeping = len(c.written) == 0 && (c.Owner == rows.Unowned || !c.setsTime)
 	t.Changes, t.End = append(t.Changes, c.Change), at
+}
+
+// Describe adds the columns and keys of the tables.
+func (t *Tally) Describe(tables map[string]decoding.Table) {
+	t.Tables = map[string]rows.Table{}
+	for name, table := range tables {
+		columns := map[string]rows.Column{}
+		for column, a := range table.Columns {
+			columns[column] = rows.Column(a)
+		}
+		t.Tables[name] = rows.Table{Columns: columns, Keys: table.Keys}
+	}
 }
 
 // Settled reports whether there is no point in waiting for more writes of a service whose queues have

@@ -252,9 +252,11 @@ func (o *Observer) readRest(ctx context.Context) (err error) {
 	}
 	o.mu.Lock()
 	defer o.mu.Unlock()
-	if o.tally.Tables, err = decoding.Schema(ctx, o.cfg.Reader.Pool, o.log.Tables()); err != nil {
+	tables, err := decoding.Schema(ctx, o.cfg.Reader.Pool, o.log.Tables())
+	if err != nil {
 		return fmt.Errorf("read the keys of the tables: %w", err)
 	}
+	o.tally.Describe(tables)
 	return nil
 }
 

@@ -25,7 +25,7 @@ import (
 func watch(t *testing.T, tally *Tally) {
 	t.Helper()
 	key := must.Get(envelope.ParseKey("order-{{seq}}"))(t)
-	tally.Watch(attribution.NewNames("run", []envelope.Key{key}, func() int64 { return 100 }, 0).Find)
+	tally.Watch(attribution.NewNames("run", []envelope.Key{key}, func() int64 { return 100 }, nil).Find)
 }
 
 func dependency(t *testing.T, cfg DependencyConfig) *Dependency {

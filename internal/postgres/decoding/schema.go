@@ -5,11 +5,23 @@ import (
 
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgxpool"
-
-	"spillway/internal/validate/rows"
 )
 
-// sqlSchema describes each table in the JSON of rows.Table. A partition has its parent's description.
+// Table is what the catalog says about a table.
+type Table struct {
+	Columns map[string]Attribute
+	Keys    [][]string // the columns of each unique index, the primary key first
+}
+
+// Attribute is what the catalog says about a column.
+type Attribute struct {
+	Type   string // of a domain, its base type
+	Serial bool   // a sequence provides its default
+	// Parent and ParentColumn are what a foreign key of this column alone refers to.
+	Parent, ParentColumn string
+}
+
+// sqlSchema describes each table in the JSON of Table. A partition has its parent's description.
 const sqlSchema = `
 with recursive named as (select distinct root.oid, name` + sqlTables + `),
 based (oid, base) as (
@@ -34,13 +46,13 @@ select name, json_build_object(
   from named where name = any($1)`
 
 // Schema returns the columns and keys of those tables that exist. They are named as in Change.
-func Schema(ctx context.Context, pool *pgxpool.Pool, tables []string) (map[string]rows.Table, error) {
-	all := map[string]rows.Table{}
+func Schema(ctx context.Context, pool *pgxpool.Pool, tables []string) (map[string]Table, error) {
+	all := map[string]Table{}
 	var name string
-	var t rows.Table
-	found, _ := pool.Query(ctx, sqlSchema, tables) // ForEachRow returns the error
-	_, err := pgx.ForEachRow(found, []any{&name, &t}, func() error {
-		all[name], t = t, rows.Table{}
+	var t Table
+	rows, _ := pool.Query(ctx, sqlSchema, tables) // ForEachRow returns the error
+	_, err := pgx.ForEachRow(rows, []any{&name, &t}, func() error {
+		all[name], t = t, Table{}
 		return nil
 	})
 	return all, err

@@ -82,7 +82,7 @@ func TestCommand_countsUUIDsOfMessages(t *testing.T) {
 	}
 	c := shellCommand(t, "", "echo "+uuidOf("run")+"; echo "+uuidOf("earlier"))
 	c.Span = func() int64 { return 3 }
-	names := attribution.NewNames("run", nil, c.Span, 0)
+	names := attribution.NewNames("run", nil, c.Span, nil)
 	c.Find = names.Find
 	names.Learn(2, `{"order": "`+uuidOf("run")+`"}`)
 	if rows := must.Get(c.Poll(t.Context(), false))(t); len(rows) != 1 || rows[0].Seq != 2 || c.Doubt().Message() != "" {

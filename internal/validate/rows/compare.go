@@ -57,18 +57,12 @@ func Compare(got, want *State, rules *Rules, v *Variation) (c Comparison) {
 // compare matches the rows by the fields that identify them, and then compares the others. It notes in c
 // what it leaves out.
 func (t *table) compare(v *Variation, c *Comparison) (found []Difference) {
-	for column := range t.numbered {
-		c.Omitted = append(c.Omitted, Name(t.name, column))
-	}
+	t.noteLimits(v, c)
 	var exact, inexact []*field
 	identity := Stable
 	for _, f := range t.fields {
 		switch b, e := v.of(t.name, f.fieldID), t.equalityOf(f, v); {
-		case f.part == parent && v != nil && t.byID[fieldID{column: f.column}] != nil && v.of(t.name, fieldID{column: f.column}) == behaviour{}: // the key itself is compared
-		case b.Stability == noise && f.part == layout:
-			c.Omitted = append(c.Omitted, "the order within "+Name(t.name, f.column))
-		case b.Stability == noise:
-			c.Omitted = append(c.Omitted, Name(t.name, f.column)+map[bool]string{true: " in part"}[f.path != ""])
+		case b.Stability == noise || t.isRedundant(f, v):
 		case !e.isExact() || b.Stability != Stable && !f.identifies:
 			inexact = append(inexact, f)
 		case f.identifies:
@@ -86,12 +80,23 @@ func (t *table) compare(v *Variation, c *Comparison) (found []Difference) {
 		found = append(found, d)
 	}
 	for _, f := range slices.Concat(exact, inexact) {
-		if d, differs := t.compareField(f, v); differs && !slices.ContainsFunc(found, func(o Difference) bool { return o.Column == d.Column && o.Stability <= d.Stability }) {
+		d, differs := t.compareField(f, v)
+		if differs && !slices.ContainsFunc(found, d.addsNothingTo) {
 			found = append(found, d)
 		}
 	}
-	t.noteWeakEqualities(v, c)
 	return found
+}
+
+// addsNothingTo reports whether another difference of the table proves as much about the same column.
+func (d *Difference) addsNothingTo(other Difference) bool {
+	return other.Column == d.Column && other.Stability <= d.Stability
+}
+
+// isRedundant reports whether a field stands for a foreign key that is itself the same in every run.
+func (t *table) isRedundant(f *field, v *Variation) bool {
+	key := fieldID{column: f.column}
+	return f.part == parent && v != nil && t.byID[key] != nil && v.of(t.name, key) == behaviour{}
 }
 
 func (t *table) equalityOf(f *field, v *Variation) equality {
@@ -101,14 +106,25 @@ func (t *table) equalityOf(f *field, v *Variation) equality {
 	return t.usualEquality(f)
 }
 
-func (t *table) noteWeakEqualities(v *Variation, c *Comparison) {
+// noteLimits adds to c what the comparison of the table leaves out, or tolerates.
+func (t *table) noteLimits(v *Variation, c *Comparison) {
+	for column := range t.numbered {
+		c.Omitted = append(c.Omitted, Name(t.name, column))
+	}
 	for _, f := range t.fields {
-		e := t.equalityOf(f, v)
-		if e.scale != 0 {
+		name, isNoise := Name(t.name, f.column), v.of(t.name, f.fieldID).Stability == noise
+		switch e := t.equalityOf(f, v); {
+		case t.isRedundant(f, v):
+		case isNoise && f.part == layout:
+			c.Omitted = append(c.Omitted, "the order within "+name)
+		case isNoise && f.path != "":
+			c.Omitted = append(c.Omitted, "a part of "+name)
+		case isNoise:
+			c.Omitted = append(c.Omitted, name)
+		case e.masksUUIDs:
+			c.Omitted = append(c.Omitted, "random UUIDs in "+name)
+		case e.scale != 0:
 			c.Tolerance = tolerance(t.got.run, t.want.run)
-		}
-		if e.masksUUIDs {
-			c.Omitted = append(c.Omitted, "random UUIDs in "+Name(t.name, f.column))
 		}
 	}
 }

@@ -76,33 +76,41 @@ func (s *splitter) walk(path, key string, value any, depth int) {
 			s.text(path, key, v)
 		}
 	case map[string]any:
-		if len(v) == 0 || depth >= maxDepth {
-			s.add(path, content, atom{key: key, text: encode(v)})
-			return
-		}
-		for _, name := range slices.Sorted(maps.Keys(v)) {
-			if isMapKey(name) {
-				s.mapEntry(path+"/*", key, name, v[name], depth+1)
-			} else {
-				s.walk(path+"/"+name, key, v[name], depth+1)
-			}
-		}
+		s.object(path, key, v, depth)
 	case []any:
-		if len(v) == 0 || depth >= maxDepth {
-			s.add(path, content, atom{key: key, text: encode(v)})
-			return
-		}
-		s.add(path, layout, atom{key: key, text: blurred(encode(v))})
-		for _, item := range v {
-			s.walk(path+"/*", key, item, depth+1)
-			if _, isObject := item.(map[string]any); isObject {
-				s.add(path+"/*", layout, atom{key: key, text: blurred(encode(item))})
-			}
-		}
+		s.array(path, key, v, depth)
 	case json.Number:
 		s.text(path, key, v.String())
 	default: // a boolean or null
 		s.add(path, content, atom{key: key, text: encode(v)})
+	}
+}
+
+func (s *splitter) object(path, key string, members map[string]any, depth int) {
+	if len(members) == 0 || depth >= maxDepth {
+		s.add(path, content, atom{key: key, text: encode(members)})
+		return
+	}
+	for _, name := range slices.Sorted(maps.Keys(members)) {
+		if isMapKey(name) {
+			s.walk(path+"/*", key+s.withoutTimes(path+"/*", key, name)+": ", members[name], depth+1)
+		} else {
+			s.walk(path+"/"+name, key, members[name], depth+1)
+		}
+	}
+}
+
+func (s *splitter) array(path, key string, items []any, depth int) {
+	if len(items) == 0 || depth >= maxDepth {
+		s.add(path, content, atom{key: key, text: encode(items)})
+		return
+	}
+	s.add(path, layout, atom{key: key, text: blurred(encode(items))})
+	for _, item := range items {
+		s.walk(path+"/*", key, item, depth+1)
+		if _, isObject := item.(map[string]any); isObject {
+			s.add(path+"/*", layout, atom{key: key, text: blurred(encode(item))})
+		}
 	}
 }
 
@@ -112,10 +120,6 @@ func isMapKey(name string) bool {
 }
 
 var memberName = regexp.MustCompile(`^[A-Za-z_]+\d[A-Za-z_]*$`) // such as line2 or utf8Name
-
-func (s *splitter) mapEntry(path, key, name string, value any, depth int) {
-	s.walk(path, key+s.withoutTimes(path, key, name)+": ", value, depth)
-}
 
 // text adds a text. If it has delimiters, it is a list of items.
 func (s *splitter) text(path, key, text string) {

@@ -109,7 +109,7 @@ func (t *Trial) passOrDoubt(checks result.Checks) Judgement {
 		return Judgement{Status: Inconclusive, Summary: differing[0].Headline(), Failures: differing}
 	case loss.Status == result.CheckUnknown && !t.isReferenceRun() && !t.Result.EndsAtQueue(): // a reference run shows which messages write nothing
 		return Judgement{Status: Inconclusive, Summary: "a lost message could not be detected: " + loss.Evidence}
-	case t.Name == PoisonMessage && loops.Status == result.CheckUnknown && !t.Result.Observed.Lacks(result.SeeDeliveries): // a longer drain would tell
+	case t.mayRetryForEver(loops):
 		return Judgement{Status: Inconclusive, Summary: loops.Evidence}
 	case t.Name == Reordering && order.Status == result.CheckUnknown:
 		return Judgement{Status: Inconclusive, Summary: order.Evidence}
@@ -118,6 +118,11 @@ func (t *Trial) passOrDoubt(checks result.Checks) Judgement {
 	default:
 		return Judgement{Status: Pass, Summary: t.summary(t) + t.effectsText(checks) + t.unappliedText() + result.NotChecked(checks.Unchecked())}
 	}
+}
+
+// mayRetryForEver reports whether a longer drain would tell if the service gives up on poison messages.
+func (t *Trial) mayRetryForEver(loops result.Check) bool {
+	return t.Name == PoisonMessage && loops.Status == result.CheckUnknown && !t.Result.Observed.Lacks(result.SeeDeliveries)
 }
 
 func (t *Trial) findings(keep func(result.Finding) bool) []result.Finding {

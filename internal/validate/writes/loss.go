@@ -40,8 +40,7 @@ func (e *Evidence) judgeAbsent(absent []int64) (a absences, needs *Request) {
 		if reversed == nil {
 			return a, reference.request(reference.Order.reversed())
 		}
-		unfinished := slices.ContainsFunc(a.undecided, func(seq int64) bool { return reference.sent[seq].unfinished })
-		if unfinished || !namesAlike(reference, reversed) || !waitedLongEnough(e.Tally, reference) {
+		if !e.wouldHaveWritten(a.undecided, reference, reversed) {
 			return a, nil
 		}
 	}
@@ -54,6 +53,13 @@ func (e *Evidence) judgeAbsent(absent []int64) (a absences, needs *Request) {
 	}
 	a.undecided = nil
 	return a, nil
+}
+
+// wouldHaveWritten reports whether a sound service would have made a commit for each of some messages by the
+// end of the drill.
+func (e *Evidence) wouldHaveWritten(messages []int64, reference, reversed *Tally) bool {
+	unfinished := slices.ContainsFunc(messages, func(seq int64) bool { return reference.sent[seq].unfinished })
+	return !unfinished && namesAlike(reference, reversed) && waitedLongEnough(e.Tally, reference)
 }
 
 // anyRun reports whether a test holds for a run without faults.

@@ -80,9 +80,10 @@ func (r *Report) Covered() string {
 		return ""
 	}
 	slices.Sort(tables)
-	writes := "the writes to " + strings.Join(slices.Compact(tables), ", ")
+	names := strings.Join(slices.Compact(tables), ", ")
+	writes := "the writes to " + names
 	if e := r.equal(); e != nil {
-		writes = "the final rows of " + strings.Join(slices.Compact(tables), ", ")
+		writes = "the final rows of " + names
 		if e.TimeToleranceSeconds > 0 {
 			writes += fmt.Sprintf(" (times within %.0f s)", e.TimeToleranceSeconds)
 		}

@@ -81,7 +81,7 @@ var keyTable = []Field{
 	{Path: "publish.replay", Doc: "For direct mode: confirmed messages are published again with the same id, as in a replay from an archive."},
 	{Path: "publish.replay.share", Doc: "Fraction of messages that are replayed, once each.", Default: "0", Range: from(0, 1)},
 	{Path: "publish.replay.after", Doc: "Delay from a message's confirm to its replay.", Default: "10s", Range: from(0, maxSeconds)},
-	{Path: "publish.replay.immediate", Doc: "Fraction of the replays that follow the confirm at once, so that they race with their originals.", Default: "0", Range: from(0, 1)},
+	{Path: "publish.replay.immediate", Doc: "Fraction of the replays that follow their originals at once, before the confirm, so that the two race.", Default: "0", Range: from(0, 1)},
 
 	{Path: "request", Doc: "The HTTP request that is sent to your own producer instead of a message. Its texts may contain the placeholders of message, and its URL and headers also {{port}} and {{env \"NAME\"}}."},
 	{Path: "request.url", Doc: "URL, such as http://127.0.0.1:{{port}}/orders. {{port}} is a free port, which service.env and the service's commands can have too. If empty, the load is messages."},

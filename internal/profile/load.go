@@ -130,7 +130,7 @@ type Publish struct {
 type Replay struct {
 	Share     float64       `yaml:"share"`     // fraction of messages, replayed once each
 	After     time.Duration `yaml:"after"`     // delay after the confirm
-	Immediate float64       `yaml:"immediate"` // fraction of the replays that have no delay
+	Immediate float64       `yaml:"immediate"` // fraction of the replays that do not wait for the confirm
 }
 
 // Outbox configures the database side of the producer: the writers, which insert orders, and the

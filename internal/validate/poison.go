@@ -31,11 +31,11 @@ func unprocessable(p *profile.Profile, m *result.Messages, invalid int64) int64 
 
 // AllowDiscarded marks the invalid messages that were found nowhere as ignored, if the profile says that
 // the service discards them. It must be the last step of the audit.
-func AllowDiscarded(p *profile.Profile, isBad func(seq int64) bool, truth *account.Truth) {
+func AllowDiscarded(p *profile.Profile, offered int64, isBad func(seq int64) bool, truth *account.Truth) {
 	if !p.Service.DiscardsInvalid || len(p.Load.Bad) == 0 || !truth.Complete() || !truth.ChecksEffects() {
 		return
 	}
-	for seq := range truth.Span() {
+	for seq := range offered {
 		if isBad(seq) && !truth.Found(seq) {
 			truth.Ignored(seq, 1)
 		}

@@ -78,10 +78,10 @@ func TestAllowDiscarded_neverExcusesValidMessage(t *testing.T) {
 	t.Parallel()
 	for _, discards := range []bool{false, true} {
 		p := &profile.Profile{Service: profile.UserService{DiscardsInvalid: discards}, Load: profile.Load{Bad: []profile.Bad{{Kind: "bad-json"}}}}
-		truth := account.NewTruth(3)
+		truth := account.NewTruth(9)
 		truth.Stored(2, account.InParking)
-		AllowDiscarded(p, func(seq int64) bool { return seq > 0 }, truth)
-		if truth.Found(0) || truth.Handled(1) != discards || truth.Handled(2) {
+		AllowDiscarded(p, 3, func(seq int64) bool { return seq > 0 }, truth)
+		if truth.Found(0) || truth.Handled(1) != discards || truth.Handled(2) || truth.Found(3) {
 			t.Errorf("discards_invalid: %t: valid %t, dropped %t, parked %t", discards, truth.Found(0), truth.Handled(1), truth.Handled(2))
 		}
 	}

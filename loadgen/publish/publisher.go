@@ -62,15 +62,9 @@ type Arrival struct {
 type Replay struct {
 	Chosen func(seq int64) bool // nil chooses none
 	After  time.Duration
-	// Immediate chooses the replays that do not wait for After; nil chooses none.
+	// Immediate chooses messages whose replay follows at once, without waiting for the confirm, so that the
+	// two race at the consumers. nil chooses none.
 	Immediate func(seq int64) bool
-}
-
-func (r *Replay) delay(seq int64) time.Duration {
-	if r.Immediate != nil && r.Immediate(seq) {
-		return 0
-	}
-	return r.After
 }
 
 // Publisher publishes the arrivals that it is offered. In a Closed load, do not call Offer, Finish
@@ -358,6 +352,10 @@ func (p *Publisher) prepare(i int, now time.Duration) {
 	a := s.arrival
 	p.body = p.cfg.Factory.Make(&p.message, p.body, a.Seq, a.Scheduled, now)
 	p.cfg.Observer.Sent(event.Sent{Seq: a.Seq, Scheduled: a.Scheduled, At: now, Republish: s.tries > 1, Warmup: a.Warmup})
+	if immediate := p.cfg.Replay.Immediate; s.tries == 1 && immediate != nil && immediate(a.Seq) {
+		s.race = &race{}
+		p.replays.add(*s, 0)
+	}
 }
 
 // settled receives the outcomes of publishes, on the driver's goroutine.
@@ -379,6 +377,10 @@ func (p *Publisher) settle(e *broker.Settlement) (final bool) {
 	}
 	replay := e.Outcome == broker.Confirmed && !s.replay && p.cfg.Replay.Chosen != nil && p.cfg.Replay.Chosen(s.arrival.Seq)
 	final = !replay && !needsRepublish(e.Outcome)
+	if s.race != nil {
+		replay = false
+		s.replay, final = s.race.settle(e.Outcome)
+	}
 	p.cfg.Observer.Settled(event.Settled{
 		Seq: s.arrival.Seq, Scheduled: s.arrival.Scheduled, Sent: s.sent, At: p.cfg.Base.Offset(e.At), Outcome: e.Outcome,
 		Warmup: s.arrival.Warmup, Final: final, Replay: s.replay,
@@ -386,8 +388,8 @@ func (p *Publisher) settle(e *broker.Settlement) (final bool) {
 	switch {
 	case replay:
 		s.replay = true
-		p.replays.add(s, p.cfg.Replay.delay(s.arrival.Seq))
-	case !final:
+		p.replays.add(s, p.cfg.Replay.After)
+	case needsRepublish(e.Outcome):
 		p.republishes.add(int(e.Token), republishDelay(s.tries))
 	}
 	return final

@@ -297,6 +297,27 @@ func TestAReplayWaitsForASlotAndHoldsNobodyUp(t *testing.T) {
 	})
 }
 
+func TestReplay_immediateDoesNotWaitForTheConfirm(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		all := func(int64) bool { return true }
+		d, p, b, now, ended := puppeteer(t, 10, func(c *publish.Config) { c.Replay = publish.Replay{Chosen: all, After: time.Hour, Immediate: all} })
+		p.Offer(publish.Arrival{Seq: 0, Scheduled: now.Now()})
+		p.Finish()
+		synctest.Wait()
+		want(t, "before any answer", d.seqs(), []int64{0, 0})
+		d.answer(0, broker.Nacked)
+		d.answer(1, broker.Confirmed)
+		time.Sleep(time.Second)
+		want(t, "after a refusal", d.seqs(), []int64{0, 0, 0})
+		d.answer(2, broker.Confirmed)
+		must.Do(t, <-ended)
+		if got := b.count(broker.Confirmed); got != 2 || len(d.seqs()) != 3 {
+			t.Errorf("%d confirms of %d publishes, want 2 of 3", got, len(d.seqs()))
+		}
+	})
+}
+
 func TestAnUnknownPublishWaitsBeforeItGoesOutAgain(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {

@@ -40,7 +40,7 @@ func (u *System) mayHaveDiscarded(n int) bool {
 	if !u.Profile.Service.DiscardsInvalid || len(u.Profile.Load.Bad) == 0 || u.wiring.Clock.Now()-u.watcher.Load().LastHandled() < result.StallTime {
 		return false
 	}
-	for seq := int64(0); seq < u.wiring.Messages.Span() && n > 0; seq++ {
+	for seq := range u.wiring.Messages.Counts().Offered {
 		if u.wiring.Load().IsBad(seq) {
 			n--
 		}

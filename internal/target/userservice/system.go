@@ -327,7 +327,7 @@ func (u *System) ReadQueues(ctx context.Context, o *lifecycle.Outcome, truth *ac
 		u.commits.Reconcile(o, truth)
 	}
 	u.watcher.Load().Reconcile(truth)
-	validate.AllowDiscarded(u.Profile, u.wiring.Load().IsBad, truth)
+	validate.AllowDiscarded(u.Profile, u.wiring.Messages.Counts().Offered, u.wiring.Load().IsBad, truth)
 }
 
 // History implements target.System.

@@ -94,9 +94,7 @@ func (t *Trial) decide(checks result.Checks) Judgement {
 // they are what it is for: loss, progress, its fault, the listed effects, the end of a poison message, and the order.
 func (t *Trial) passOrDoubt(checks result.Checks) Judgement {
 	progress, loss, hit := checks.Named(result.CheckProgress), checks.Named(result.CheckLoss), checks.Named(result.CheckFault)
-	differing := t.findings(func(f result.Finding) bool {
-		return f.Code == result.CodeWritesDiffer || f.Code == result.CodeEffectNotCompared
-	})
+	differing := t.doubtsOfWrites()
 	order, loops := checks.Named(result.CheckOrder), checks.Named(result.CheckLoops)
 	switch {
 	case t.needed(checks).Name != "":
@@ -118,6 +116,15 @@ func (t *Trial) passOrDoubt(checks result.Checks) Judgement {
 	default:
 		return Judgement{Status: Pass, Summary: t.summary(t) + t.effectsText(checks) + t.unappliedText() + result.NotChecked(checks.Unchecked())}
 	}
+}
+
+// doubtsOfWrites returns the findings that a write differs, or that a listed effect was not compared.
+func (t *Trial) doubtsOfWrites() []result.Finding {
+	codes := []string{result.CodeWritesDiffer, result.CodeEffectNotCompared}
+	if t.Profile.ComparesWrites() && len(t.Profile.Service.Writes.Effects) > 0 && t.Name != SteadyLoad && t.Name != Reordering {
+		codes = append(codes, result.CodeCommitsUnread)
+	}
+	return t.findings(func(f result.Finding) bool { return slices.Contains(codes, f.Code) })
 }
 
 // mayRetryForEver reports whether a longer drain would tell if the service gives up on poison messages.

@@ -80,3 +80,15 @@ func TestJudge_producer(t *testing.T) {
 		}
 	}
 }
+
+func TestJudge_listedEffectNeedsTheCommits(t *testing.T) {
+	t.Parallel()
+	for want, writes := range map[trial.Status]profile.Writes{trial.Pass: {Ignore: []string{"audit"}}, trial.Inconclusive: {Effects: []string{"orders"}}} {
+		p, res := soundRun(false)
+		p.Service.Env, p.Service.Writes = map[string]string{"DATABASE": "{{postgres}}"}, writes
+		res.Findings = []result.Finding{{Severity: result.Warning, Code: result.CodeCommitsUnread, What: "the slot is gone"}}
+		if j := trial.Judge(trial.Trial{Name: "duplicate-delivery", Profile: p, Result: res}); j.Status != want {
+			t.Errorf("%+v: %s, %s; want %s", writes, j.Status, j.Summary, want)
+		}
+	}
+}

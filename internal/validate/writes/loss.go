@@ -19,7 +19,8 @@ func (e *Evidence) judgeAbsent(absent []int64) (a absences, needs *Request) {
 	}
 	runs := e.References.Runs
 	i := slices.IndexFunc(runs, func(t *Tally) bool {
-		return !slices.ContainsFunc(absent, func(seq int64) bool { m, sent := t.sent[seq]; return !sent || m.invalid })
+		allValid := !slices.ContainsFunc(t.Order, t.isInvalid) // another drill could not send its invalid ones again
+		return allValid && !slices.ContainsFunc(absent, func(seq int64) bool { return !t.hasSent(seq) })
 	})
 	if i < 0 {
 		return a, &Request{Order: e.Tally.Order, MayBeLonger: e.Tally.AllOwned()}
@@ -38,7 +39,7 @@ func (e *Evidence) judgeAbsent(absent []int64) (a absences, needs *Request) {
 	if len(a.undecided) > 0 && len(a.lost) == 0 {
 		reversed := e.References.reverseOf(reference)
 		if reversed == nil {
-			return a, reference.request(reference.Order.reversed())
+			return a, &Request{Order: reference.Order.reversed()}
 		}
 		if !e.wouldHaveWritten(a.undecided, reference, reversed) {
 			return a, nil

@@ -112,6 +112,11 @@ func (t *Tally) AllOwned() bool {
 	return !slices.ContainsFunc(t.Changes, func(c rows.Change) bool { return c.Owner == rows.Unowned && !c.Bookkeeping })
 }
 
+func (t *Tally) hasSent(content int64) bool {
+	_, sent := t.sent[content]
+	return sent
+}
+
 // ignores reports whether the run has finished a valid message without a commit that names it.
 func (t *Tally) ignores(content int64) bool {
 	m, sent := t.sent[content]

@@ -165,8 +165,14 @@ func mnesiaBase(dir string) string {
 func (r *rabbitmq) arguments() string {
 	port := r.port(rabbitDistribution)
 	return "-start_epmd false -config settings.config -sname " + r.cluster.names[r.node] +
-		" -kernel inet_dist_use_interface {127,0,0,1} inet_dist_listen_min " + port + " inet_dist_listen_max " + port
+		" -kernel inet_dist_use_interface {127,0,0,1} inet_dist_listen_min " + port + " inet_dist_listen_max " + port +
+		" -eval " + reviveDeadLettering
 }
+
+// reviveDeadLettering restarts the supervisor of at-least-once dead-lettering whenever it has stopped. If a
+// queue is deleted during its declaration, its worker crashes until the supervisor gives up, and the node can
+// then declare no such queue (rabbitmq-server#16652, 4.3.6). The start script splits arguments at spaces.
+const reviveDeadLettering = "spawn(fun()->timer:apply_interval(1000,supervisor,restart_child,[rabbit_sup,rabbit_fifo_dlx_sup]),timer:sleep(infinity)end)"
 
 // verify checks that a cluster node knows all its peers. A single node is verified by its
 // password.

@@ -77,6 +77,7 @@ func TestStack_allServers(t *testing.T) {
 			"RabbitMQ is among Prometheus's targets": awaitTargets,
 			"quorum queues report every second":      awaitReports,
 			"a broker's troubles come and go":        troubleBroker,
+			"dead-lettering comes back":              stopDeadLettering,
 		} {
 			t.Run(name, func(t *testing.T) {
 				t.Parallel()
@@ -114,6 +115,18 @@ func awaitTargets(t *testing.T, s *Stack) {
 		err := getJSON(t.Context(), s.Addresses().Prometheus+"/api/v1/query?query=sum(up%7Bservice%3D%22rabbitmq%22%7D)", &up)
 		return err == nil && len(up.Data.Result) == 1 && up.Data.Result[0].Value[1] == "2"
 	})
+}
+
+func stopDeadLettering(t *testing.T, s *Stack) {
+	t.Helper()
+	must.Do(t, s.Eval(t.Context(), RabbitMQ, "ok = supervisor:terminate_child(rabbit_sup, rabbit_fifo_dlx_sup)."))
+	eventually(t, func() bool {
+		return s.Eval(t.Context(), RabbitMQ, "true = is_pid(whereis(rabbit_fifo_dlx_sup)).") == nil
+	})
+	channel := must.Get(joinRabbitMQ(t, s).Channel())(t)
+	must.Get(channel.QueueDeclare("retry", true, false, false, false, amqp.Table{
+		"x-queue-type": "quorum", "x-overflow": "reject-publish", "x-dead-letter-exchange": "", "x-dead-letter-strategy": "at-least-once",
+	}))(t)
 }
 
 func awaitReports(t *testing.T, s *Stack) {

@@ -82,7 +82,10 @@ func (m *Management) Definitions(ctx context.Context, vhost string) ([]byte, err
 
 // Import imports definitions into a virtual host. They must not name a virtual host themselves.
 func (m *Management) Import(ctx context.Context, vhost string, definitions []byte) error {
-	if err := m.do(ctx, http.MethodPost, apiPath("definitions", vhost), json.RawMessage(definitions), nil); err != nil {
+	err := declareWhole(ctx, func(ctx context.Context) error {
+		return m.do(ctx, http.MethodPost, apiPath("definitions", vhost), json.RawMessage(definitions), nil)
+	})
+	if err != nil {
 		if errors.Is(err, ErrManagement) {
 			return fmt.Errorf("import setup.definitions: %w; remove that part from the file, or run with --uri on a broker that supports it", err)
 		}

@@ -110,7 +110,7 @@ func (c *comparison) tryKnownRuns(candidates []*Tally) (best verdict, decided bo
 		return d.IsEffect || d.Stability != rows.Stable
 	}
 	for _, t := range slices.Backward(candidates) {
-		if len(c.ofApplied(t).Mixed) > 0 {
+		if len(c.ofApplied(t).Mixed) > 0 || c.needsOwnOrder(t) {
 			continue
 		}
 		v := c.against(t, varies)
@@ -122,6 +122,16 @@ func (c *comparison) tryKnownRuns(candidates []*Tally) (best verdict, decided bo
 		}
 	}
 	return best, decided
+}
+
+// needsOwnOrder reports whether a message has written a listed effect in a run of another order, and none in the
+// drill. That order may have overwritten the effect, so equal rows do not show that the drill needed none.
+func (c *comparison) needsOwnOrder(t *Tally) bool {
+	if order, _ := t.commitOrder(c.applied); slices.Equal(order, c.applied) {
+		return false
+	}
+	ours, theirs := c.Tally.withEffect(), t.withEffect()
+	return slices.ContainsFunc(c.applied, func(m int64) bool { return theirs[m] && !ours[m] })
 }
 
 // against compares the drill with one reference run.

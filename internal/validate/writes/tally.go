@@ -143,3 +143,14 @@ func (t *Tally) commitOrder(messages []int64) (order Order, known bool) {
 	}
 	return slices.SortedStableFunc(slices.Values(messages), func(a, b int64) int { return cmp.Compare(position[a], position[b]) }), known
 }
+
+// withEffect returns the messages that have written a table with a listed effect.
+func (t *Tally) withEffect() map[int64]bool {
+	owners := map[int64]bool{}
+	for i := range t.Changes {
+		if c := &t.Changes[i]; !c.Bookkeeping && t.Rules.HasEffectIn(c.Table) {
+			owners[c.Owner] = true
+		}
+	}
+	return owners
+}

@@ -211,8 +211,9 @@ matrix: setup ## drill sound and defective consumers on four brokers, and produc
 matrix-commits: setup ## drill 49 services without service.done, and compare the verdicts with their tables: half an hour (ONLY=django/with-writes)
 	@ONLY='$(ONLY)' tools/test-matrix.sh Commits
 
-matrix-generated: setup ## judge 2,000 generated services on PostgreSQL, and count right, unknown and wrong verdicts (SEED=1 N=2000)
-	@SEED='$(SEED)' N='$(N)' tools/test-matrix.sh Generated
+matrix-generated: setup ## judge 2,000 generated consumers and 100 producers, and count right, unknown and wrong verdicts (SEED=1 N=10 ONLY=consumers)
+	@$(if $(filter producers,$(ONLY)),true,SEED='$(SEED)' N='$(N)' tools/test-matrix.sh Generated)
+	@$(if $(filter consumers,$(ONLY)),true,SEED='$(SEED)' N='$(N)' ONLY= tools/test-matrix.sh Producers)
 
 frameworks-nightly: setup ## run the framework examples in four scenarios and compare with their own logs; drill each
 	@tools/test-frameworks.sh

@@ -3,6 +3,7 @@
 # With the argument Commits, it runs the services that spillway knows only by their commits: SERVICE/with-writes or without-writes.
 # With Requests, it drills a producer: DEFECT/DRILL/queue, path or key.
 # With Generated, it judges $N generated services from the seed $SEED on, by default 2,000 new ones.
+# With Producers, it drills that many generated producers, by default 100.
 set -euo pipefail
 cd "$(dirname "$0")/.."
 . tools/stack.sh
@@ -10,7 +11,7 @@ trap stack_down EXIT
 
 stack_life=2h # for a busy machine
 part=${1:-Matrix}
-if [ "$part" = Requests ] || [ "$part" = Generated ]; then
+if [ "$part" = Requests ] || [ "$part" = Generated ] || [ "$part" = Producers ]; then
 	stack_up --services rabbitmq,postgres
 elif [ "$part" = Commits ]; then
 	tools/test-needs.sh npm pip mvn javac
@@ -26,4 +27,4 @@ if [ "$part" = Generated ]; then
 	exit
 fi
 # Without a package argument, go test also prints the counts of a test that passes.
-go test -C internal/e2e/matrix -vet=off -count=1 -timeout 2h -run "Test$part/${ONLY:-}" -whole
+go test -C internal/e2e/matrix -vet=off -count=1 -timeout 2h -run "Test$part/${ONLY:-}" -whole -producers "${N:-100}" -first "${SEED:-$(date +%s)}"

@@ -91,11 +91,14 @@ func (r *drillRunner) Run(ctx context.Context, job drill.Job, dir string) drill.
 	options := run.Options{
 		Profile: job.Profile, Servers: r.servers.current, RunID: newRunID(started), Dir: dir, Version: version, Revision: revision(),
 		Keep: keepPolicy(r.flags.keep, run.KeepNone), AllowHosts: r.flags.servers.allowHosts, Files: r.app.files, Log: r.panel, Progress: r.panel.show,
-		DefaultDrain: r.defaultDrain, Pairing: job.Pairing, Drill: job.Nested,
+		DefaultDrain: r.defaultDrain, Pairing: job.Pairing, Reference: job.Reference, Drill: job.Nested,
 	}
-	if job.Nested {
+	switch {
+	case job.Nested:
 		options.Servers.Shared, options.Keep = nil, run.KeepNone // a second lease could wait for the first
-	} else {
+	case job.IsReference:
+		options.Keep = run.KeepNone
+	default:
 		r.export.add(&options, job.Name)
 	}
 	if drill.IsRandom(job.Name) {

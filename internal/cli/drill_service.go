@@ -107,7 +107,10 @@ func (r *suiteRun) chooseDrills(args []string, stdin io.Reader) ([]drill.Service
 			return nil, usageError(fmt.Errorf("%w: --only %q: want one of %s", errFlag, name, strings.Join(names, ", ")))
 		}
 	}
-	return slices.DeleteFunc(drills, func(d drill.ServiceDrill) bool { return len(f.only) > 0 && !slices.Contains(f.only, d.Name) }), nil
+	if f.list {
+		return slices.DeleteFunc(drills, func(d drill.ServiceDrill) bool { return len(f.only) > 0 && !slices.Contains(f.only, d.Name) }), nil
+	}
+	return drill.Select(r.suite.Profile, drills, f.only), nil
 }
 
 func listServiceDrills(to io.Writer, drills []drill.ServiceDrill) error {
@@ -163,7 +166,7 @@ func (r *suiteRun) parse(sets ...[]profile.Set) (*profile.Profile, error) {
 func (r *suiteRun) runAll(ctx context.Context, runner *drillRunner, dir string, drills []drill.ServiceDrill) (_ []drill.Outcome, err error) {
 	var servers run.Servers
 	best := drill.Suite{Profile: r.suite.Profile, OwnBroker: true, OwnDatabase: true}
-	if slices.ContainsFunc(drills, func(d drill.ServiceDrill) bool { _, skip := best.Settings(&d); return skip == "" }) {
+	if slices.ContainsFunc(drills, func(d drill.ServiceDrill) bool { _, skip := best.Settings(&d); return d.IsNamed() && skip == "" }) {
 		if err := r.app.build(ctx, runner.panel, r.suite.Profile); err != nil {
 			return nil, err
 		}

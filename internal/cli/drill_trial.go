@@ -40,7 +40,7 @@ func (t *serviceTrial) finish(o *drill.Outcome, secrets *secret.Set) {
 		o.Details = explainCommand(t.Result)
 		saved := profile.ShellWord(filepath.Join(o.Folder, result.FileProfile))
 		o.Reproduce = "spillway run " + saved + t.servers.explicitFlags()
-		if t.Profile.ComparesWrites() && t.Result.Commits() != nil { // a single run has no reference run
+		if t.Profile.SendsRequests() || t.Profile.ComparesWrites() && t.Result.Commits() != nil { // a single run has no reference run
 			o.Reproduce = "spillway drill " + saved + " --only " + t.Drill.Name + t.servers.explicitFlags()
 		}
 	}

@@ -50,6 +50,9 @@ func (s *Series) pairing(ctx context.Context, suite *Suite, d *ServiceDrill, p *
 			return s.runReference(ctx, name, p, r)
 		},
 	}
+	if d.unnamed { // its own writes need no verdict
+		pairing.References = nil
+	}
 	if pairing.IsSteady {
 		pairing.Record = func(t *writes.Tally) { runs.addSteady(t, p) }
 	}

@@ -20,29 +20,31 @@ func DrillsOf(p *profile.Profile) []ServiceDrill {
 		{Name: trial.SteadyLoad, Doc: "Valid requests arrive, and nothing fails.", plan: func(*Suite) plan { return plan{duration: steadyDuration} }},
 		producerDrill(trial.FailedCommit, "One commit in ten fails.", (*Suite).needsCommits,
 			"{kind: postgres.commit-fails, from: 1s, for: 2s}"),
+		producerDrill(trial.RepeatedRequest, "The client repeats requests that got no response, while some commits fail.", (*Suite).needsCommits,
+			"{kind: service.repeated-request, from: 500ms, for: 2500ms}", "{kind: postgres.commit-fails, from: 1s, for: 1500ms}"),
 		producerDrill("slow-commit", "Three commits take a second, so later ones overtake them.", (*Suite).needsCommits,
 			"{kind: postgres.commit-delay, from: 1s, for: 3s}"),
-		producerDrill("broker-unreachable", "Connections to the broker are reset for 2 s.", started, unreachable),
+		producerDrill("broker-unreachable", "Connections to the broker are reset for 2 s or more.", started, unreachable),
 		producerDrill("crash-before-publish", "The broker is unreachable, and then all processes are killed.", started,
 			unreachable, "{kind: service.kill, process: all, from: 2500ms, for: 400ms}"),
 		producerDrill("lost-confirm", "An event arrives, but its confirm is lost with the connection.", (*Suite).needsConfirms,
 			"{kind: service.lost-confirm, from: 1s, for: 500ms}"),
-		producerDrill("queue-full", "The queue rejects events for 2 s.", started,
+		producerDrill("queue-full", "The queue rejects events for 2 s or more.", started,
 			"{kind: topology.queue-full, from: 1s, for: 2s}"),
-		producerDrill("unroutable", "The queue has no binding for 2 s.", (*Suite).needsMandatory,
+		producerDrill("unroutable", "The queue has no binding for 2 s or more.", (*Suite).needsMandatory,
 			"{kind: topology.binding-removed, binding: orders, from: 1s, for: 2s}"),
 		producerDrill("broker-restart", "The broker is stopped and started again.", (*Suite).needsBrokerRestart,
 			"{kind: broker.restart, from: 1s, for: 500ms}"),
-		{Name: trial.DatabaseOutage, Doc: "The database is down for 3 s.", UntilHealed: true,
+		{Name: trial.DatabaseOutage, Doc: "The database is down for 3 s or more.", UntilHealed: true,
 			plan: func(s *Suite) plan { p := s.planOutage(); p.duration = producerLoad; return p }},
 		{Name: "broker-blocked", Doc: "The broker blocks publishers for longer than a request may take.", UntilHealed: true,
 			plan: (*Suite).planBlocked},
 	}
 }
 
-// producerLoad is enough for a restart of the broker, and for a client's backoff after it. The load ends
+// producerLoad is enough for a fault that waits for its hit, and for a client's backoff after it. The load ends
 // as soon as the service has recovered.
-const producerLoad = 40 * time.Second
+const producerLoad = 75 * time.Second
 
 func producerDrill(name, doc string, skip func(*Suite) string, faults ...string) ServiceDrill {
 	return ServiceDrill{

@@ -15,6 +15,7 @@ import (
 	"spillway/internal/observe/commits"
 	"spillway/internal/profile"
 	"spillway/internal/result"
+	"spillway/internal/validate/orders"
 )
 
 // Job is a drill to run.
@@ -25,8 +26,12 @@ type Job struct {
 	Trial       *Trial // nil for a built-in drill
 	// Pairing is nil unless the run's writes are compared with those of others.
 	Pairing *commits.Pairing
+	// Reference is nil unless the run is a drill of a producer.
+	Reference *orders.Reference
 	// Nested marks a reference run that a drill has asked for. That drill is still in its audit, and has the servers.
 	Nested bool
+	// IsReference marks a drill that runs only for the sake of others. Nothing of it is kept or exported.
+	IsReference bool
 }
 
 // Runner executes the runs of a Series.
@@ -105,27 +110,48 @@ func (s *Series) RunSuite(ctx context.Context, suite *Suite, drills []ServiceDri
 		}
 		o := Skip(d.Name, skip)
 		switch {
-		case skip != "":
+		case skip != "", d.unnamed && !suite.mayRunAny(drills[i+1:]):
 		case suite.failedStart != nil:
 			o = notRun(d.Name, "not run: steady load did not pass", suite.failedStart.ExitCode)
 		case err != nil:
 			o = notRun(d.Name, "the drill's profile is invalid: "+err.Error(), result.ExitInvalid)
 		default:
-			trial := &Trial{Drill: d, Profile: p, CatchUp: suite.endsWhenCaughtUp(d, p)}
-			job := Job{Name: d.Name, Profile: p, Trial: trial, Pairing: s.pairing(ctx, suite, d, p, i == len(drills)-1)}
 			if p.Load.Duration != d.plan(suite).duration {
 				setDuration = p.Load.Duration
 			}
 			s.Announce(stepText(i, len(drills), d.Title()), i, len(drills), s.suiteTimeLeft(suite, drills[i:], setDuration))
-			o = s.untilConclusive(ctx, job)
-			suite.Record(&o, job.Trial.Result)
+			o = s.runTrial(ctx, suite, d, p, i == len(drills)-1)
 		}
-		if ctx.Err() != nil && o.Status != Pass && o.Status != Fail && !slices.ContainsFunc(s.Outcomes, wasInterrupted) {
-			o.Status, o.ExitCode = Inconclusive, result.ExitInterrupted // so that the suite does not pass
+		if !d.unnamed {
+			s.addOutcome(ctx, d, o)
 		}
-		o.Title, o.Description = d.Title(), d.Doc
-		s.Outcomes = append(s.Outcomes, o)
 	}
+}
+
+// runTrial runs a drill of a service, and records what later ones learn from it. One that is not named counts as a
+// reference run, so its verdict stops no other.
+func (s *Series) runTrial(ctx context.Context, suite *Suite, d *ServiceDrill, p *profile.Profile, isLast bool) (o Outcome) {
+	job := Job{Name: d.Name, Profile: p, Trial: &Trial{Drill: d, Profile: p, CatchUp: suite.endsWhenCaughtUp(d, p)}, Pairing: s.pairing(ctx, suite, d, p, isLast)}
+	if p.SendsRequests() {
+		job.Reference = &suite.requests
+	}
+	if !d.unnamed {
+		o = s.untilConclusive(ctx, job)
+		suite.Record(&o, job.Trial.Result)
+		return o
+	}
+	job.IsReference = true
+	o = s.Runner.Run(ctx, job, filepath.Join(s.Dir, DirReferences, d.Name))
+	suite.learn(&o, job.Trial.Result)
+	return o
+}
+
+func (s *Series) addOutcome(ctx context.Context, d *ServiceDrill, o Outcome) {
+	if ctx.Err() != nil && o.Status != Pass && o.Status != Fail && !slices.ContainsFunc(s.Outcomes, wasInterrupted) {
+		o.Status, o.ExitCode = Inconclusive, result.ExitInterrupted // so that the suite does not pass
+	}
+	o.Title, o.Description = d.Title(), d.Doc
+	s.Outcomes = append(s.Outcomes, o)
 }
 
 func wasInterrupted(o Outcome) bool { return o.ExitCode == result.ExitInterrupted }

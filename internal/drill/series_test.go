@@ -124,3 +124,24 @@ func TestSeries_resume(t *testing.T) {
 		}
 	}
 }
+
+func TestRunSuite_learnsFromDrillsThatAreNotNamed(t *testing.T) {
+	t.Parallel()
+	source := profile.Source{Name: "p.yaml", Data: []byte("{name: p, load: {rate: 1, duration: 1s}, message: {routing_key: q, body: b.json}, service: {command: [s], queue: q}}")}
+	suite := &drill.Suite{Profile: must.Get(profile.Parse(source, nil))(t)}
+	runner := &fakeRunner{statuses: []drill.Status{drill.Fail, drill.Fail}}
+	s := runner.series()
+	s.RunSuite(t.Context(), suite, drill.Select(suite.Profile, drill.ServiceDrills(), []string{"parking-unavailable"}), true,
+		func(d *drill.ServiceDrill) (*profile.Profile, string, error) {
+			sets, skip := suite.Settings(d)
+			p, err := profile.Parse(source, sets)
+			return p, skip, err
+		})
+	var ran []string
+	for _, job := range runner.jobs {
+		ran = append(ran, fmt.Sprint(job.Name, " ", job.IsReference))
+	}
+	if !slices.Equal(ran, []string{"steady-load true", "poison-message true", "parking-unavailable false"}) || len(s.Outcomes) != 1 || s.Outcomes[0].Status != drill.Pass {
+		t.Errorf("ran %q, with the outcomes %+v", ran, s.Outcomes)
+	}
+}

@@ -21,6 +21,43 @@ type ServiceDrill struct {
 	UntilHealed bool
 
 	plan func(*Suite) plan
+	// needs returns the drills besides steady-load from which plan learns what the profile does not say; it may be nil.
+	needs   func(*profile.UserService) []string
+	unnamed bool // it runs only since another needs it
+}
+
+// Select returns the drills with some names, or all for none, in the order of the suite. It adds those that they
+// learn from, which have no outcome, so that no verdict depends on which other drills are named.
+func Select(p *profile.Profile, drills []ServiceDrill, names []string) (selected []ServiceDrill) {
+	needed := []string{trial.SteadyLoad}
+	for _, d := range drills {
+		if slices.Contains(names, d.Name) && d.needs != nil {
+			needed = append(needed, d.needs(&p.Service)...)
+		}
+	}
+	for _, d := range drills {
+		if d.unnamed = len(names) > 0 && !slices.Contains(names, d.Name); !d.unnamed || slices.Contains(needed, d.Name) {
+			selected = append(selected, d)
+		}
+	}
+	return selected
+}
+
+// IsNamed reports whether the drill has an outcome.
+func (d *ServiceDrill) IsNamed() bool { return !d.unnamed }
+
+func findsRetryQueues(s *profile.UserService) []string {
+	if len(s.Retry) > 0 {
+		return nil
+	}
+	return []string{trial.PoisonMessage, trial.DatabaseOutage}
+}
+
+func findsParking(s *profile.UserService) []string {
+	if s.Parking != "" {
+		return nil
+	}
+	return []string{trial.PoisonMessage}
 }
 
 // Title returns the name with spaces for dashes.
@@ -40,12 +77,12 @@ func ServiceDrills() []ServiceDrill {
 		{Name: "deadlock", Doc: "Some statements fail in the middle of their transaction, as in a deadlock.", plan: (*Suite).planDeadlock},
 		{Name: "lost-response", Doc: "An HTTP call takes effect, but gets no response until the SDK has given up.", plan: (*Suite).planLostResponse},
 		{Name: trial.PoisonMessage, Doc: "Some messages are invalid.", plan: (*Suite).planPoison},
-		{Name: trial.DatabaseOutage, Doc: "The database is down for 3 s.", plan: (*Suite).planOutage},
+		{Name: trial.DatabaseOutage, Doc: "The database is down for 3 s or more.", plan: (*Suite).planOutage},
 		{Name: "broker-restart", Doc: "The broker is stopped and started again.", plan: (*Suite).planBrokerRestart},
 		{Name: "rolling-restart", Doc: "The service gets SIGTERM while it works, and is started again.", plan: (*Suite).planRollingRestart},
 		{Name: trial.LostRetryAck, Doc: "The service publishes a retry, and its ack of the original is lost.", plan: (*Suite).planLostRetryAck},
-		{Name: "retry-queue-unavailable", Doc: "The retry queues reject publishes during a database outage.", plan: (*Suite).planRetryUnavailable},
-		{Name: "parking-unavailable", Doc: "The parking queue rejects publishes while invalid messages arrive.", plan: (*Suite).planParkingUnavailable},
+		{Name: "retry-queue-unavailable", Doc: "The retry queues reject publishes during a database outage.", plan: (*Suite).planRetryUnavailable, needs: findsRetryQueues},
+		{Name: "parking-unavailable", Doc: "The parking queue rejects publishes while invalid messages arrive.", plan: (*Suite).planParkingUnavailable, needs: findsParking},
 		{Name: trial.Reordering, Doc: "Events about one order arrive out of order.", plan: (*Suite).planReordering},
 	}
 }
@@ -127,7 +164,9 @@ func (s *Suite) planOutage() plan {
 	if !s.OwnDatabase {
 		outage = "{kind: network.reset, target: database, from: 1s, for: 3s}"
 	}
-	return plan{skip: cmp.Or(s.needsStarted(), s.needsDatabase()), duration: longestLoad, faults: []string{outage}}
+	// The outage outlasts the pauses of a slow service. With more than this, an early end would miss the bar of recovery.
+	const maxExtension = 6 * time.Second
+	return plan{skip: cmp.Or(s.needsStarted(), s.needsDatabase()), duration: longestLoad + min(s.warmup(), maxExtension), faults: []string{outage}}
 }
 
 func (s *Suite) planBrokerRestart() plan {

@@ -10,6 +10,7 @@ import (
 
 	"spillway/internal/profile"
 	"spillway/internal/result"
+	"spillway/internal/validate/orders"
 	"spillway/internal/validate/trial"
 )
 
@@ -29,7 +30,8 @@ type Suite struct {
 	startup     time.Duration             // time that the steady-load drill spent outside its phases; estimates the service's start-up time
 	failedStart *Outcome                  // the steady-load drill, if it makes the others pointless
 	references  referenceRuns
-	seed        uint64 // of all drills, if their writes are compared
+	requests    orders.Reference // of a producer
+	seed        uint64           // of all drills, if their writes are compared
 }
 
 // plan is what a drill adds to the profile, or why it is skipped.
@@ -51,13 +53,9 @@ func (s *Suite) Settings(d *ServiceDrill) (sets []profile.Set, skip string) {
 		warmup = s.warmup()
 	}
 	rate := s.rate(p.duration)
-	expect := "{busy_machine: true}"
-	if n := s.Profile.Expect.WithoutEffect; n != nil && !trial.Poisons(d.Name) { // a refused poison message has no effect
-		expect = fmt.Sprintf("{busy_machine: true, without_effect: %d}", *n)
-	}
 	sets = append(s.resets(),
 		set("description", d.Doc), set("load.warmup", warmup.String()), set("load.rate", strconv.FormatFloat(rate, 'f', -1, 64)),
-		set("load.duration", p.duration.String()), set("faults", "["+strings.Join(p.faults, ", ")+"]"), set("expect", expect))
+		set("load.duration", p.duration.String()), set("faults", "["+strings.Join(p.faults, ", ")+"]"), set("expect", s.expect(d)))
 	if s.Profile.ComparesWrites() {
 		s.seed = cmp.Or(s.seed, s.Profile.Seed, uint64(time.Now().UnixMicro()))
 		sets = append(sets, set("seed", strconv.FormatUint(s.seed, 10)))
@@ -66,6 +64,22 @@ func (s *Suite) Settings(d *ServiceDrill) (sets []profile.Set, skip string) {
 		sets = append(sets, set("drain.timeout", s.drainTimeout(rate*(warmup+p.duration).Seconds()).String()))
 	}
 	return slices.Concat(sets, s.perMessage(d), p.sets), ""
+}
+
+// expect returns what a drill allows: of the profile's expectations, only those that describe the service.
+func (s *Suite) expect(d *ServiceDrill) string {
+	e, pairs := &s.Profile.Expect, []string{"busy_machine: true"}
+	if e.WithoutEffect != nil && !trial.Poisons(d.Name) { // a refused poison message has no effect
+		pairs = append(pairs, fmt.Sprint("without_effect: ", *e.WithoutEffect))
+	}
+	switch {
+	case !s.Profile.SendsRequests():
+	case e.ConfirmedShortage == nil:
+		pairs = append(pairs, "confirmed_shortage: any")
+	default:
+		pairs = append(pairs, fmt.Sprint("confirmed_shortage: ", *e.ConfirmedShortage))
+	}
+	return "{" + strings.Join(pairs, ", ") + "}"
 }
 
 // inherited lists the keys that a drill takes from the user's profile: what the messages are, and where
@@ -92,17 +106,26 @@ func set(path, value string) profile.Set {
 
 // Record stores the outcome of a drill that was run. res is nil if the run has no result.
 func (s *Suite) Record(o *Outcome, res *result.Result) {
+	s.learn(o, res)
+	if o.Name == trial.SteadyLoad && o.Status != Pass && !s.onlyLossUnknown(o) && !onlyWritesUnknown(o, res) {
+		s.failedStart = new(*o)
+	}
+}
+
+// learn keeps what later drills use of a run.
+func (s *Suite) learn(o *Outcome, res *result.Result) {
 	if s.results == nil {
 		s.results = map[string]*result.Result{}
 	}
 	s.results[o.Name] = res
-	switch {
-	case o.Name != trial.SteadyLoad:
-	case o.Status != Pass && !s.onlyLossUnknown(o) && !onlyWritesUnknown(o, res):
-		s.failedStart = new(*o)
-	case res != nil && len(res.Phases) > 0:
+	if o.Name == trial.SteadyLoad && res != nil && len(res.Phases) > 0 {
 		s.startup = time.Duration(max(0, o.Seconds-res.Phases[len(res.Phases)-1].EndSeconds) * float64(time.Second))
 	}
+}
+
+// mayRunAny reports whether some named drill is not known to be skipped.
+func (s *Suite) mayRunAny(drills []ServiceDrill) bool {
+	return slices.ContainsFunc(drills, func(d ServiceDrill) bool { return !d.unnamed && d.plan(s).skip == "" })
 }
 
 // onlyLossUnknown reports whether a drill was inconclusive just because the profile has no service.done.

@@ -51,7 +51,14 @@ type Entry struct {
 	// Server names the target. The fault waits until earlier faults of the same server are healed;
 	// with "" it waits for none.
 	Server string
+
+	// These may be nil. Each is polled for up to MaxWait.
+	Due    func(ctx context.Context) bool // the fault starts only once this is true
+	HasHit func(ctx context.Context) bool // the fault outlasts For until this is true
 }
+
+// MaxWait is how long a fault waits for Entry.Due, and for Entry.HasHit.
+const MaxWait = 30 * time.Second
 
 // endsBefore reports whether e has the same server as other, and is scheduled to end before other
 // starts.
@@ -66,12 +73,13 @@ type Window struct {
 	End       time.Duration // when the target was verified to be healthy
 	Evidence  []Evidence
 	Truncated bool  // the run was stopped before the fault's end
+	Missed    bool  // it waited in vain for Entry.HasHit
 	Err       error // error from Inject or Heal
 }
 
 // HadEffect reports whether any evidence proves an effect.
 func (w Window) HadEffect() bool {
-	return slices.ContainsFunc(w.Evidence, func(m Evidence) bool { return m.Value > 0 && !m.Informative })
+	return !w.Missed && slices.ContainsFunc(w.Evidence, func(m Evidence) bool { return m.Value > 0 && !m.Informative })
 }
 
 // evidenceDelta returns the difference between two readings of the same counters.

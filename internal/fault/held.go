@@ -24,6 +24,8 @@ type HeldFault struct {
 	Ping func(ctx context.Context) error
 	// Counters returns the counters that show the effect of the fault.
 	Counters func() []Evidence
+	// HasHit is for Entry.HasHit; nil if the fault cannot miss.
+	HasHit func(ctx context.Context) bool
 
 	release func(ctx context.Context) error // nil while nothing is held
 }

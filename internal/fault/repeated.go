@@ -22,9 +22,10 @@ type Repeated struct {
 	Ping func(ctx context.Context) error
 	// Do performs the action once, and reports whether it found a target. Do is retried until it
 	// finds one.
-	Do    func(ctx context.Context) (bool, error)
-	Times int           // number of rounds, spread evenly over the window
-	For   time.Duration // length of the window
+	Do        func(ctx context.Context) (bool, error)
+	Times     int           // number of rounds, spread evenly over the window
+	For       time.Duration // length of the window
+	Prolonged bool          // the timeline has waited for HasHit
 	// Counters returns the counters that show the effect of the fault, other than the number of rounds.
 	Counters func() []Evidence
 
@@ -92,7 +93,21 @@ func (r *Repeated) round(ctx context.Context) error {
 	}
 }
 
-var errFewRounds = errors.New("the fault ended before all rounds ran: raise faults[].for, or lower faults[].times")
+// HasHit is for Entry.HasHit: it reports whether the rounds have ended.
+func (r *Repeated) HasHit(context.Context) bool {
+	select {
+	case <-r.ended:
+		return true
+	default:
+		return false
+	}
+}
+
+// Errors of a fault whose rounds found too few targets. A drill has chosen the window itself.
+var (
+	errFewRounds = errors.New("the fault ended before all rounds ran")
+	errShort     = fmt.Errorf("%w: raise faults[].for, or lower faults[].times", errFewRounds)
+)
 
 // Heal implements Fault. It ends the rounds and waits until the target is healthy.
 func (r *Repeated) Heal(ctx context.Context) error {
@@ -106,7 +121,11 @@ func (r *Repeated) Heal(ctx context.Context) error {
 
 // finish ends the rounds, after waiting up to maxOverrun for overdue ones.
 func (r *Repeated) finish(ctx context.Context) error {
-	overrunCtx, cancel := context.WithTimeout(ctx, maxOverrun)
+	overrun, tooFew := maxOverrun, errShort
+	if r.Prolonged {
+		overrun, tooFew = 0, errFewRounds
+	}
+	overrunCtx, cancel := context.WithTimeout(ctx, overrun)
 	defer cancel()
 	select {
 	case <-r.ended:
@@ -115,7 +134,7 @@ func (r *Repeated) finish(ctx context.Context) error {
 	r.cancel()
 	<-r.ended
 	if n := r.rounds.Load(); r.err == nil && n < int64(r.Times) && !r.runStopped() {
-		return fmt.Errorf("%d of %d rounds: %w", n, r.Times, errFewRounds)
+		return fmt.Errorf("%d of %d rounds: %w", n, r.Times, tooFew)
 	}
 	return r.err
 }

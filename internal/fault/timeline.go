@@ -26,6 +26,9 @@ const evidencePoll = 20 * time.Millisecond
 
 // Timeline injects and heals faults on a schedule.
 type Timeline struct {
+	// Idle reports whether every message is finished. It may be nil. Set it before Run.
+	Idle func() bool
+
 	clock    *event.Clock
 	loadEnd  time.Duration
 	entries  []Entry
@@ -72,6 +75,7 @@ func (t *Timeline) Run(ctx context.Context) {
 				close(finished[i])
 				return
 			}
+			t.await(ctx, e.Due)
 			before := e.Fault.Evidence()
 			w := t.execute(ctx, e)
 			w.Evidence = evidenceDelta(before, e.Fault.Evidence())
@@ -144,6 +148,7 @@ func (t *Timeline) execute(ctx context.Context, e Entry) Window {
 	w.Err = e.Fault.Inject(ctx)
 	if w.Err == nil {
 		broker.Wait(ctx, e.For) // counted from the end of Inject, which can be slow
+		w.Missed = !t.awaitHit(ctx, e)
 	}
 	w.Truncated = ctx.Err() != nil
 	if w.Truncated {
@@ -159,11 +164,40 @@ func (t *Timeline) execute(ctx context.Context, e Entry) Window {
 	return w
 }
 
+// afterHit is how long a fault goes on if it has hit only after its window, so that it meets more than the start
+// of a batch.
+const afterHit = 500 * time.Millisecond
+
+// awaitHit prolongs a fault until it has hit, and reports whether it has.
+func (t *Timeline) awaitHit(ctx context.Context, e Entry) bool {
+	if e.HasHit == nil || e.HasHit(ctx) {
+		return true
+	}
+	hit := t.await(ctx, e.HasHit)
+	if hit {
+		broker.Wait(ctx, afterHit)
+	}
+	return hit
+}
+
+// await polls a condition, which may be nil, for up to MaxWait. It gives up once there is nothing left to hit.
+func (t *Timeline) await(ctx context.Context, condition func(context.Context) bool) bool {
+	for deadline := t.clock.Now() + MaxWait; condition != nil && !condition(ctx); {
+		if now := t.clock.Now(); now > deadline || now > t.loadEnd+afterLoad && t.Idle != nil && t.Idle() || !broker.Wait(ctx, evidencePoll) {
+			return false
+		}
+	}
+	return true
+}
+
+// afterLoad is how long the last messages of the load may take to reach their consumer.
+const afterLoad = 2 * time.Second
+
 // mayStillHaveEffect reports whether the first evidence of a healed fault can still arrive.
 // Evidence cannot be attributed once another fault has started; started is the number of faults
 // that had started when this one ended.
 func (t *Timeline) mayStillHaveEffect(w *Window, started int64) bool {
-	return len(w.Evidence) > 0 && !w.HadEffect() && t.started.Load() == started && t.clock.Now() < w.End+lateEvidence
+	return len(w.Evidence) > 0 && !w.Missed && !w.HadEffect() && t.started.Load() == started && t.clock.Now() < w.End+lateEvidence
 }
 
 // joinErrors joins two errors on one line. The first may be nil.

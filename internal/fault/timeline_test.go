@@ -363,3 +363,27 @@ func TestTimeline_Available(t *testing.T) {
 		t.Errorf("Available returned %v", err)
 	}
 }
+
+func TestTimeline_prolongsAFaultUntilItHasHit(t *testing.T) {
+	t.Parallel()
+	for name, row := range map[string]struct {
+		hitAt, healedBy time.Duration
+		idle, missed    bool
+	}{
+		"in its window":       {hitAt: 2 * sec, healedBy: 3 * sec},
+		"later":               {hitAt: 9 * sec, healedBy: 10 * sec},
+		"never":               {hitAt: time.Hour, healedBy: 4*sec + fault.MaxWait, missed: true},
+		"nothing left to hit": {hitAt: time.Hour, healedBy: loadEnd + 3*sec, idle: true, missed: true},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			var s *stage
+			f := &scripted{name: "f", marks: func() []fault.Evidence { return []fault.Evidence{{Value: s.base.Now().Seconds()}} }}
+			s = newStage(fault.Entry{Fault: f, From: sec, For: 2 * sec, HasHit: func(context.Context) bool { return s.base.Now() >= row.hitAt }})
+			s.timeline.Idle = func() bool { return row.idle }
+			s.timeline.Run(t.Context())
+			if w := s.timeline.Windows()[0]; w.End > row.healedBy || w.End <= row.healedBy-sec || w.HadEffect() == row.missed {
+				t.Errorf("%s: %+v", name, w)
+			}
+		})
+	}
+}

@@ -42,6 +42,7 @@ const (
 	FaultDeadlock             = "service.deadlock"
 	FaultSerializationFailure = "service.serialization-failure"
 	FaultLostResponse         = "service.lost-response"
+	FaultRepeatedRequest      = "service.repeated-request"
 	FaultLostConfirm          = "service.lost-confirm"
 	FaultWorkersFail          = "workers.fail"
 	FaultWorkersKill          = "workers.kill"
@@ -129,7 +130,9 @@ var (
 	evidenceCopiesRefused  = Evidence{Name: "copies_refused", Doc: "publishes to a retry tier or the parking queue that the broker returned or nacked"}
 	evidenceNotEnqueued    = Evidence{Name: "not_enqueued", Doc: "messages that your own service rejected, or published without confirms, and that never reached the unavailable queue"}
 	evidenceEnqueuedAnyway = Evidence{Name: "enqueued_anyway", Doc: "messages of your own service that reached the unavailable queue in spite of its limit", Informative: true}
-	evidenceServicePackets = Evidence{Name: "service_packets", Doc: "packets between your own service and the target; the only evidence of `network.*` for such a service"}
+	evidenceServicePackets = Evidence{Name: "service_packets", Doc: "packets between your own service and the target during the fault; the only evidence of `network.*` for such a service"}
+	evidenceClosed         = Evidence{Name: "connections_closed", Doc: "closed connections of your own service"}
+	evidenceRefused        = Evidence{Name: "connections_refused", Doc: "connections that your own service tried to open to an unreachable broker"}
 	evidenceSlow           = Evidence{Name: "slow_answers", Doc: "confirms (for database faults: handler calls) that took longer than the delay, or than 0.1 s for `network.bandwidth`"}
 )
 
@@ -188,13 +191,15 @@ func serviceFaultKinds() []FaultKind {
 // producerFaultKinds are the faults that need a profile with a request.
 func producerFaultKinds() []FaultKind {
 	return []FaultKind{
-		{Name: FaultCommitFails, Doc: "One in ten commits of your producer's orders fails with SQLSTATE 40001.", Evidence: []Evidence{evidenceCommitsFailed}},
+		{Name: FaultCommitFails, Doc: "One in ten commits of your producer's orders, and of their outbox rows, fails with SQLSTATE 40001.", Evidence: []Evidence{evidenceCommitsFailed}},
 		{Name: FaultCommitDelay, Doc: "Three commits of your producer's orders take a second longer.",
 			Evidence: []Evidence{{Name: "commits_delayed", Doc: "commits of your own service that the fault delayed"},
 				{Name: "commits_overtaken", Doc: "orders that were committed well after a later one", Informative: true}}},
 		{Name: FaultLostConfirm, Keys: []string{"times"}, Doc: "The confirm of your producer's event is dropped and its connection is closed. `times` is the number of repetitions.",
 			Evidence: []Evidence{{Name: "confirms_dropped", Doc: "confirms that did not reach your own service"}, evidenceRounds}},
 		{Name: FaultQueueFull, Doc: "`service.queue` rejects your producer's events.", Evidence: []Evidence{evidenceCopiesRefused, evidenceNotEnqueued, evidenceEnqueuedAnyway}},
+		{Name: FaultRepeatedRequest, Doc: "The client sends a request again, as if it had got no response: each that failed, and with `request.idempotent` every one.",
+			Evidence: []Evidence{{Name: "requests_repeated", Doc: "requests that were sent twice"}}},
 	}
 }
 
@@ -216,17 +221,17 @@ func databaseFaultKinds() []FaultKind {
 
 func brokerFaultKinds() []FaultKind {
 	down := []Evidence{evidenceSilence, evidenceReconnect, evidencePublished}
+	stopped := append(slices.Clone(down), evidenceClosed, evidenceRefused)
 	return []FaultKind{
-		{Name: FaultBrokerRestart, Server: "rabbitmq", Doc: "The broker is stopped gracefully.", Evidence: down},
-		{Name: FaultBrokerKill, Server: "rabbitmq", Doc: "The broker is killed (SIGKILL).", Evidence: down},
+		{Name: FaultBrokerRestart, Server: "rabbitmq", Doc: "The broker is stopped gracefully.", Evidence: stopped},
+		{Name: FaultBrokerKill, Server: "rabbitmq", Doc: "The broker is killed (SIGKILL).", Evidence: stopped},
 		{Name: FaultBrokerFreeze, Server: "rabbitmq", Doc: "The broker's processes are frozen.", Evidence: down},
 		{Name: FaultMemoryAlarm, Server: "rabbitmq", Doc: "RabbitMQ raises its memory alarm and blocks publishing connections.",
 			Evidence: []Evidence{evidenceBlocked, evidencePublished}},
 		{Name: FaultDiskAlarm, Server: "rabbitmq", Doc: "RabbitMQ raises its disk alarm and blocks publishing connections.",
 			Evidence: []Evidence{evidenceBlocked, evidencePublished}},
 		{Name: FaultCloseConnections, Keys: []string{"times", "side"}, Doc: "RabbitMQ closes the connections of one `side` or both; Kafka removes the workers from their group. `times` is the number of repetitions.",
-			Evidence: []Evidence{evidenceReconnect, {Name: "connections_closed", Doc: "closed connections of your own service"},
-				evidenceRounds}},
+			Evidence: []Evidence{evidenceReconnect, evidenceClosed, evidenceRounds}},
 		{Name: FaultOffsetRewind, Keys: []string{"times"}, Doc: "The Kafka consumer group is reset to the start of the work topic. `times` is the number of repetitions.",
 			Evidence: []Evidence{{Name: "duplicates_absorbed", Doc: "deliveries that the inbox recognised as duplicates", Informative: true},
 				{Name: "records_rewound", Doc: "committed records that the group has to consume again"}, evidenceRounds}},
@@ -268,7 +273,7 @@ func networkFaultKinds() []FaultKind {
 		{Name: FaultDelay, Keys: []string{"target", "delay"}, Doc: "Every response from `target` is delayed by `delay`.", Evidence: []Evidence{evidenceSlow, evidenceServicePackets}},
 		{Name: FaultJitter, Keys: []string{"target", "delay"}, Doc: "Every response from `target` is delayed by a random time of up to twice `delay`.", Evidence: []Evidence{evidenceSlow, evidenceServicePackets}},
 		{Name: FaultReset, Keys: []string{"target"}, Doc: "Connections to `target` are closed as soon as they carry data.",
-			Evidence: []Evidence{evidenceSilence, evidenceReconnect, evidenceTransient, evidenceServicePackets}},
+			Evidence: []Evidence{evidenceSilence, evidenceReconnect, evidenceTransient, evidenceServicePackets, evidenceRefused}},
 		{Name: FaultBandwidth, Keys: []string{"target", "bandwidth"}, Doc: "Each connection to `target` is limited to `bandwidth` in each direction.", Evidence: []Evidence{evidenceSlow, evidenceServicePackets}},
 	}
 }

@@ -27,23 +27,57 @@ func checkRequest(v *validator) {
 		{"service.observe", s.Observe == ObserveOutside, "must be auto or wire with request, since only the proxy sees the service's publishes"},
 		{"service.committed", s.Committed != "" && !s.UsesDatabase(), needsRunDatabase},
 		{"service.pending", s.Pending != "" && !s.UsesDatabase(), needsRunDatabase},
-		{"service.writes", s.Writes.Configured(), "does not apply with request; set service.done.sql and service.done.effects"},
-		{"message.request_key", v.Message.RequestKey != "" && s.Committed == "", "needs service.committed, with that key as its second column"},
+		{"service.pending_timeout", s.PendingTimeout > 0 && s.Pending == "", "needs service.pending"},
+		{"message.request_key", v.Message.RequestKey != "" && s.Committed == "" && v.Request.Key == "", "needs request.key, or service.committed with that key as its second column"},
 		{"load.mode", v.Load.Closed(), "must be open with request"},
 		{"load.backlog", v.Load.Backlog > 0, "does not apply with request"},
 		{"load.bad", len(v.Load.Bad) > 0, "does not apply with request"},
 		{"load.publishers", v.Load.Publishers > 1, "does not apply with request, which opens as many connections as the schedule needs"},
-		{"publish.replay", v.Publish.Replay.Share > 0, "does not apply with request: no request is repeated"},
+		{"publish.replay", v.Publish.Replay.Share > 0, "does not apply with request; use the fault service.repeated-request"},
 		{"load.rate", v.Load.Rate*(v.Load.Warmup+v.Load.Duration).Seconds() > MaxRequests, "exceeds the limit of 10 million requests per run; lower the rate or the duration"},
 	})
 	if _, err := envelope.ParseIDPlace(v.Message.RequestKey); err != nil {
 		v.report("message.request_key", "%s is not a valid location: %v", quoteShort(v.Message.RequestKey), err)
 	}
-	for _, name := range slices.Sorted(maps.Keys(v.Request.Headers)) {
+	checkHeaderNames(v, "request.headers", v.Request.Headers)
+	checkResponse(v)
+	checkLogin(v)
+}
+
+func checkHeaderNames(v *validator, key string, headers map[string]string) {
+	for _, name := range slices.Sorted(maps.Keys(headers)) {
 		if !headerName.MatchString(name) {
-			v.report(join("request.headers", name), "is not the name of an HTTP header")
+			v.report(join(key, name), "is not the name of an HTTP header")
 		}
 	}
+}
+
+const wantResponsePlace = "want body:/path/to/field or header:NAME"
+
+// isResponsePlace reports whether a text is empty, or a location in an HTTP response.
+func isResponsePlace(text string) bool {
+	place, err := envelope.ParseIDPlace(text)
+	return text == "" || err == nil && (place.Body != nil || place.Header != "")
+}
+
+func checkResponse(v *validator) {
+	r := &v.Request
+	v.reject("", []rejection{
+		{"request.refusal", slices.ContainsFunc(r.Refusal, func(status int) bool { return slices.Contains(r.Success, status) }), "has a status that request.success has too"},
+		{"request.key", !isResponsePlace(r.Key), wantResponsePlace},
+		{"request.key", r.Key != "" && v.Message.RequestKey == "", "needs message.request_key, which says where the event has that key"},
+	})
+}
+
+func checkLogin(v *validator) {
+	l, usesToken := &v.Request.Login, slices.ContainsFunc(slices.Collect(maps.Values(v.Request.Headers)), TokenPlaceholder.MatchString)
+	v.reject("", []rejection{
+		{"request.login.url", (l.URL != "" || l.Body != "" || l.Token != "" || len(l.Headers) > 0) && !isRequestURL(l.URL), "want an http or https URL, such as http://127.0.0.1:{{port}}/login"},
+		{"request.login.token", !isResponsePlace(l.Token), wantResponsePlace},
+		{"request.login.token", l.Token != "" && !usesToken, "is not used: add a header such as Authorization: 'Bearer {{token}}' to request.headers"},
+		{"request.headers", l.Token == "" && usesToken, "has {{token}}, which needs request.login.token"},
+	})
+	checkHeaderNames(v, "request.login.headers", l.Headers)
 }
 
 // headerName matches a token of RFC 9110, section 5.6.2.
@@ -62,9 +96,10 @@ func checkWithoutRequest(v *validator) {
 	v.rejectOtherKeys(&v.Request, &def, nil, "request", needsURL)
 	v.reject(needsURL, []rejection{
 		{"message.request_key", v.Message.RequestKey != "", ""}, {"service.committed", v.Service.Committed != "", ""}, {"service.pending", v.Service.Pending != "", ""},
+		{"service.pending_timeout", v.Service.PendingTimeout > 0, ""},
 	})
 	for i, f := range v.Faults {
-		if slices.Contains([]string{FaultCommitFails, FaultCommitDelay, FaultLostConfirm, FaultQueueFull}, f.Kind) {
+		if slices.Contains([]string{FaultCommitFails, FaultCommitDelay, FaultLostConfirm, FaultQueueFull, FaultRepeatedRequest}, f.Kind) {
 			v.report(fmt.Sprintf("faults.%d.kind", i), "%s %s", f.Kind, needsURL)
 		}
 	}

@@ -5,6 +5,7 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+	"time"
 )
 
 // UserService is the user's service, which consumes instead of spillway's workers. The zero value
@@ -22,9 +23,10 @@ type UserService struct {
 	Retry   []string            `yaml:"retry"`   // retry queues; if empty, discovered from dead-letter settings
 	Parking string              `yaml:"parking"` // parking queue; if empty, discovered from dead-letter settings
 
-	Committed     string `yaml:"committed"`      // with a request: query for the requests whose order is committed
-	Pending       string `yaml:"pending"`        // with a request: query for those whose event is still in the outbox
-	StandardPorts bool   `yaml:"standard_ports"` // the servers are also reachable at their standard ports
+	Committed      string        `yaml:"committed"`       // with a request: query for the requests whose order is committed
+	Pending        string        `yaml:"pending"`         // with a request: query for those whose event is still in the outbox
+	PendingTimeout time.Duration `yaml:"pending_timeout"` // after which such an event counts as lost; 0 for never
+	StandardPorts  bool          `yaml:"standard_ports"`  // the servers are also reachable at their standard ports
 
 	Observe string `yaml:"observe"` // how deliveries are seen: "wire" (AMQP proxy), "outside" (queue depths) or "auto"
 	Done    Done   `yaml:"done"`

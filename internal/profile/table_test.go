@@ -95,7 +95,7 @@ func TestTheFaultKindsAreKnownByName(t *testing.T) {
 		"topology.binding-removed", "topology.parking-unavailable", "topology.policy-removed",
 		"network.delay", "network.jitter", "network.reset", "network.bandwidth", "workers.fail", "workers.kill", "workers.freeze", "service.kill", "service.freeze", "service.stop", "service.lost-ack",
 		"service.crash-after-commit", "service.lost-commit-response", "service.serialization-failure", "service.deadlock", "service.lost-response",
-		"postgres.commit-fails", "postgres.commit-delay", "service.lost-confirm", "topology.queue-full",
+		"postgres.commit-fails", "postgres.commit-delay", "service.lost-confirm", "topology.queue-full", "service.repeated-request",
 	}; !slices.Equal(got, want) {
 		t.Errorf("kinds %v, want %v", got, want)
 	}

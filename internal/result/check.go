@@ -164,5 +164,6 @@ const (
 	CheckPhantoms   = "phantoms"   // every event has its order
 	CheckAcceptance = "acceptance" // every accepted request has its order
 	CheckEventIDs   = "event-ids"  // an event that was published again kept its id
+	CheckRepeats    = "repeats"    // a request that the client repeated was taken once
 	CheckResponses  = "responses"  // without faults, every request was accepted
 )

@@ -22,6 +22,7 @@ var Codes = map[Kind][]string{
 	KindViolation: {
 		CodeAcceptedWithoutOrder, CodeChangedEventID, CodeDuplicateEffects, CodeEventWithoutOrder, CodeEventsMismatch, CodeLost,
 		CodeMissingEffects, CodeOrderViolations, CodeOrderWithoutEvent, CodeRemoteDuplicates, CodeRemoteMissing, CodeRowsSkipped,
+		CodeSecondOrder,
 	},
 	KindMiss: {
 		CodeExpectation, CodeThreshold,
@@ -30,7 +31,7 @@ var Codes = map[Kind][]string{
 		CodeAccount, CodeAuditor, CodeBacklogIncomplete, CodeDrainTooShort, CodeEventPending, CodeFaultFailed, CodeFaultMissing,
 		CodeFaultWithoutEvidence, CodeInstanceGone, CodeInterrupted, CodeNeverConnected, CodeNotReconnected, CodeOutOfTime,
 		CodeRecorderOverflow, CodeRedriveEnded, CodeRelayDied, CodeServerDied, CodeTooFewSamples, CodeReferenceFailed,
-		CodeWorkerDied,
+		CodeWorkerDied, CodeRequestUndecided,
 	},
 	KindOwnLimit: {
 		CodeGeneratorLagged, CodeGoroutinesWaited, CodeOwnCPU, CodePublisherSlow, CodeThreadsWaited, CodeThrottledCPU,
@@ -45,6 +46,7 @@ var Codes = map[Kind][]string{
 		CodeNoReconnect, CodeNotIdempotent, CodeNotMandatory, CodePrefetchStalled, CodePublishedBeforeCommit,
 		CodeRejectedWithoutDeadLetter, CodeRequestsBlocked, CodeRequeueLoop, CodeRetryUnroutable, CodeReturnIgnored, CodeTransient,
 		CodeTransientQueue, CodeUnconfirmedNotRepeated, CodeUnlimitedPrefetch,
+		CodeAttemptsUsedUp, CodeConnectionReused, CodeKeyShared, CodeMarkedBeforeConfirm, CodeSeparateCommits, CodeStaleClaim,
 	},
 	KindObservation: {
 		CodeBadNotJudged, CodeCommitsUnread, CodeDefinitionsOmitted, CodeEffectsNotChecked, CodeEffectsUnread, CodeEventKinds,
@@ -80,6 +82,7 @@ const (
 	CodeAckBeforeConfirm          = "ack-before-confirm"
 	CodeAckedWithoutEffect        = "acked-without-effect"
 	CodeAdapted                   = "adapted"
+	CodeAttemptsUsedUp            = "attempts-used-up"
 	CodeAuditor                   = "auditor"
 	CodeAutoAck                   = "auto-ack"
 	CodeBacklogIncomplete         = "backlog-incomplete"
@@ -94,6 +97,7 @@ const (
 	CodeClosedLoad                = "closed-load"
 	CodeCommandFailed             = "command-failed"
 	CodeCommitsUnread             = "commits-unread"
+	CodeConnectionReused          = "connection-reused"
 	CodeConsumerTimeout           = "consumer-timeout"
 	CodeCrashLoop                 = "crash-loop"
 	CodeDefinitionsOmitted        = "definitions-omitted"
@@ -132,10 +136,12 @@ const (
 	CodeInstanceGone              = "instance-gone"
 	CodeInterrupted               = "interrupted"
 	CodeKeyChangesOnRetry         = "key-changes-on-retry"
+	CodeKeyShared                 = "key-shared"
 	CodeLateCommitSkipped         = "late-commit-skipped"
 	CodeLeftBehind                = "left-behind"
 	CodeLiteralValues             = "literal-values"
 	CodeLost                      = "lost"
+	CodeMarkedBeforeConfirm       = "marked-before-confirm"
 	CodeMaskedSecret              = "masked-secret"
 	CodeMembersRemoved            = "members-removed"
 	CodeMetastable                = "metastable"
@@ -175,17 +181,21 @@ const (
 	CodeRemoteDuplicates          = "remote-duplicates"
 	CodeRemoteMissing             = "remote-missing"
 	CodeRemoteNotAudited          = "remote-not-audited"
+	CodeRequestUndecided          = "request-undecided"
 	CodeRequestsBlocked           = "requests-blocked"
 	CodeRequeueLoop               = "requeue-loop"
 	CodeRetryUnroutable           = "retry-unroutable"
 	CodeReturnIgnored             = "return-ignored"
 	CodeRowTimesOff               = "row-times-off"
 	CodeRowsSkipped               = "rows-skipped"
+	CodeSecondOrder               = "second-order"
+	CodeSeparateCommits           = "separate-commits"
 	CodeSerializationFailures     = "serialization-failures"
 	CodeServerDied                = "server-died"
 	CodeServiceEnded              = "service-ended"
 	CodeServiceUnseen             = "service-unseen"
 	CodeSetupSuspect              = "setup-suspect"
+	CodeStaleClaim                = "stale-claim"
 	CodeStandIn                   = "stand-in"
 	CodeStatementsUnread          = "statements-unread"
 	CodeStaticMembers             = "static-members"

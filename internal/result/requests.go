@@ -12,21 +12,31 @@ import (
 //
 //	messages.offered = accepted + rejected + unknown + unsent
 type Requests struct {
-	Accepted int64            `json:"accepted"`  // 2xx
-	Rejected int64            `json:"rejected"`  // 4xx
-	Unknown  int64            `json:"unknown"`   // 3xx, 5xx, a timeout or a broken connection
-	Unsent   int64            `json:"unsent"`    // no connection, or too many requests in flight
-	ByStatus map[string]int64 `json:"by_status"` // by status code, or by why there was none
+	Accepted      int64            `json:"accepted"`                  // 2xx, or listed in request.success
+	Rejected      int64            `json:"rejected"`                  // 4xx, or listed in request.refusal
+	Unknown       int64            `json:"unknown"`                   // 3xx, 5xx, a timeout or a broken connection
+	Unsent        int64            `json:"unsent"`                    // no connection, or too many requests in flight
+	ByStatus      map[string]int64 `json:"by_status"`                 // by status code, or by why there was none
+	Refused       int64            `json:"refused,omitempty"`         // of the rejected, those that request.refusal lists
+	BrokenOnReuse int64            `json:"broken_on_reuse,omitempty"` // of the unknown, those whose reused connection broke before any response
 
-	OrdersFrom           string `json:"orders_from"`            // OrdersFromQuery or one of the others
-	Published            int64  `json:"published"`              // order and event
-	Pending              int64  `json:"pending"`                // an order whose event may yet be published
-	NotTaken             int64  `json:"not_taken"`              // neither order nor event, and not accepted
-	NotAudited           int64  `json:"not_audited"`            // an order whose event may be in a place that was not read
-	AcceptedWithoutOrder *int64 `json:"accepted_without_order"` // null with OrdersFromResponses
-	Repeated             int64  `json:"repeated"`               // the event was published more often than usual
-	Delivered            int64  `json:"delivered"`              // the event was delivered from service.queue
-	ChangedEventIDs      *int64 `json:"changed_event_ids"`      // of those, under a new id; null if that cannot be told
+	OrdersFrom           string `json:"orders_from"`             // OrdersFromQuery or one of the others
+	Published            int64  `json:"published"`               // order and all its events
+	WithoutEvent         int64  `json:"without_event,omitempty"` // an order of a kind that has no event
+	Undecided            int64  `json:"undecided,omitempty"`     // it may be a part of a request, or a whole one of another kind
+	Pending              int64  `json:"pending"`                 // an order whose event may yet be published
+	NotTaken             int64  `json:"not_taken"`               // neither order nor event, and not accepted
+	NotAudited           int64  `json:"not_audited"`             // an order whose event may be in a place that was not read
+	AcceptedWithoutOrder *int64 `json:"accepted_without_order"`  // null with OrdersFromResponses
+	Repeated             int64  `json:"repeated"`                // the event was published more often than usual
+	Delivered            int64  `json:"delivered"`               // the event was delivered from service.queue
+	ChangedEventIDs      *int64 `json:"changed_event_ids"`       // of those, under a new id; null if that cannot be told
+	SecondOrders         *int64 `json:"second_orders,omitempty"` // requests that the client repeated, and that were taken twice; only with request.idempotent
+
+	// FailedAttempts is the most failed attempts that the relay is seen to have made at an event that it then published.
+	FailedAttempts int `json:"failed_attempts,omitempty"`
+	// UncheckedRoutes are the routes of the events that do not lead to service.queue, as exchange/key.
+	UncheckedRoutes []string `json:"unchecked_routes,omitempty"`
 
 	// These are true if every publish of an event had the setting.
 	Confirms   bool `json:"confirms"`
@@ -57,6 +67,14 @@ func (q *Requests) StatusText() string {
 	return strings.Join(parts, ", ")
 }
 
+// UncheckedText names the routes whose events were not followed to a queue, or is "".
+func (q *Requests) UncheckedText() string {
+	if len(q.UncheckedRoutes) == 0 {
+		return ""
+	}
+	return "arrival not checked for " + Plain(strings.Join(q.UncheckedRoutes, ", "))
+}
+
 // RequestCount is a line of the account of requests.
 type RequestCount struct {
 	Name  string
@@ -70,9 +88,15 @@ func (r *Result) RequestCounts() []RequestCount {
 	if q == nil {
 		return nil
 	}
-	return []RequestCount{
+	counts := []RequestCount{
 		{"published", &q.Published, false}, {"pending", &q.Pending, false}, {"not taken", &q.NotTaken, false}, {"not audited", &q.NotAudited, false},
 		{"order without event", r.Publish.OrdersWithoutEvent, true}, {"event without order", r.Publish.EventsWithoutOrder, true},
 		{"accepted without order", q.AcceptedWithoutOrder, true}, {"changed event id", q.ChangedEventIDs, true},
 	}
+	for _, c := range []RequestCount{{"needing no event", &q.WithoutEvent, false}, {"undecided", &q.Undecided, false}, {"taken twice", q.SecondOrders, true}} {
+		if OrZero(c.Count) > 0 {
+			counts = append(counts, c)
+		}
+	}
+	return counts
 }

@@ -69,7 +69,7 @@ func (r *Result) CountSentence() (text string, complete bool) {
 	if m.NotAudited > 0 {
 		return CountText(m.NotAudited) + " of " + CountText(m.Offered) + " messages could not be audited", false
 	}
-	if q := r.Requests; q != nil && q.Published+q.NotTaken < m.Offered {
+	if q := r.Requests; q != nil && q.Published+q.WithoutEvent+q.NotTaken < m.Offered {
 		return CountText(q.Published) + " of " + CountText(m.Offered) + " requests were published", false
 	} else if q != nil {
 		return "every one of " + CountText(m.Offered) + " requests is accounted for", true

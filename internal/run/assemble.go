@@ -127,7 +127,7 @@ func (r *run) addMonitor() (err error) {
 func (r *run) addFaults() error {
 	r.faults = injector.New(injector.Config{
 		Profile: r.Profile, Plan: r.Plan, Base: r.clock, Messages: r.ledger, Links: r.monitor, FaultChanged: r.monitor.FaultChanged, Observed: r.observed,
-		Control: r.controlOf, Login: r.Broker.ServerInfo, Depths: r.ReadyDepths, Broker: r.Namespace, DeclaredAt: r.DeclaredAt,
+		UntilHit: r.opts.Drill, Control: r.controlOf, Login: r.Broker.ServerInfo, Depths: r.ReadyDepths, Broker: r.Namespace, DeclaredAt: r.DeclaredAt,
 		Commits: r.traits.Commits, CommitsUnavailable: r.traits.CommitsUnavailable, Dependency: r.traits.Dependency,
 		Processes: r.traits.Service, Producer: r.traits.Producer, Tap: r.traits.Tap, Database: r.DB, BrokerLink: r.BrokerLink, DatabaseLink: r.DatabaseLink,
 	})

@@ -26,6 +26,7 @@ import (
 	"spillway/internal/target"
 	"spillway/internal/target/process"
 	"spillway/internal/traffic"
+	"spillway/internal/validate/orders"
 )
 
 // ErrEnvironment is wrapped by the errors that prevent a run with a valid profile from starting.
@@ -79,7 +80,8 @@ type Options struct {
 	// Counts is for the runs of a gate that judges what a service does for each message. The drained service
 	// is watched for the work of its timers, and a busy machine does not invalidate its run.
 	Counts bool
-	// Drill marks the run of a service's drill, which does not wait for a whole second to start.
+	// Drill marks the run of a service's drill, which does not wait for a whole second to start, and whose faults
+	// last until they have hit.
 	Drill bool
 	// UntilHealed ends the load as soon as all faults are healed. With CatchUp, it goes on until the consumers have
 	// applied more messages than were offered by then.
@@ -95,6 +97,8 @@ type Options struct {
 	// Pairing has the writes of a service compared between runs. Its References may make further runs on the
 	// same servers, during the audit. It is nil outside drills.
 	Pairing *commits.Pairing
+	// Reference is the same for HTTP load; see requests.Config.
+	Reference *orders.Reference
 
 	// Hooks for an independent audit; both may be nil. Publishes is an additional observer of the
 	// load. Judged is called after the verdict, before the result is saved or anything is removed.

@@ -20,6 +20,7 @@ import (
 	"spillway/internal/profile/settings"
 	"spillway/internal/target/process"
 	"spillway/internal/traffic"
+	"spillway/internal/validate/orders"
 )
 
 // Env is what a run provides to its system: the settings and the servers. The run fills in the
@@ -37,10 +38,11 @@ type Env struct {
 
 	BrokerAddress drivers.Address // as the user gave it
 	PostgresURI   string
-	OwnDatabase   bool             // spillway has started that server
-	Temporary     bool             // every server was started for this command
-	Pairing       *commits.Pairing // see run.Options
-	Counts        bool             // the same
+	OwnDatabase   bool              // spillway has started that server
+	Temporary     bool              // every server was started for this command
+	Pairing       *commits.Pairing  // see run.Options
+	Reference     *orders.Reference // the same
+	Counts        bool              // the same
 
 	BrokerLink, DatabaseLink *fault.Link // proxies that inject network faults; nil unless a fault or network delay needs them
 

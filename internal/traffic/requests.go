@@ -1,9 +1,12 @@
 package traffic
 
 import (
+	"encoding/json"
 	"errors"
 	"fmt"
 	"maps"
+	"net/textproto"
+	"net/url"
 	"os"
 	"path/filepath"
 	"slices"
@@ -37,25 +40,53 @@ func RequestTemplates(c Config, port string) (publish.Messages, error) {
 		return nil, err
 	}
 	var unset []error
-	t, problems := c.Files.requestTemplates(c.Profile, port, func(name string) string {
-		value, set := os.LookupEnv(name)
-		if !set || strings.Contains(value, "{{") || strings.ContainsAny(value, "\r\n") {
-			unset = append(unset, fmt.Errorf("request: $%s is not set, or contains a line break or {{", name))
-			return ""
-		}
-		return value
-	})
+	t, problems := c.Files.requestTemplates(c.Profile, port, lookUp(&unset))
 	t.Factory = factory
 	return &t, errors.Join(slices.AppendSeq(unset, maps.Values(problems))...)
 }
 
+// lookUp returns a function that returns the value of a variable, or adds an error.
+func lookUp(problems *[]error) func(name string) string {
+	return func(name string) string {
+		value, set := os.LookupEnv(name)
+		if !set || strings.Contains(value, "{{") || strings.ContainsAny(value, "\r\n") {
+			*problems = append(*problems, fmt.Errorf("request: $%s is not set, or contains a line break or {{", name))
+			return ""
+		}
+		return value
+	}
+}
+
+// fillRun fills in the placeholders that are the same for the whole run. env returns the value of a variable.
+func fillRun(text, port string, env func(name string) string) string {
+	return profile.EnvPlaceholder.ReplaceAllStringFunc(profile.PortPlaceholder.ReplaceAllLiteralString(text, port), func(found string) string {
+		return env(profile.EnvPlaceholder.FindStringSubmatch(found)[1])
+	})
+}
+
+// Login returns a profile's login with its placeholders filled in, and with a Content-Type.
+func Login(p *profile.Profile, port string) (profile.Login, error) {
+	var unset []error
+	from, env := &p.Request.Login, lookUp(&unset)
+	l := profile.Login{URL: fillRun(from.URL, port, env), Token: from.Token, Headers: map[string]string{"Content-Type": "application/x-www-form-urlencoded"}}
+	escape := url.QueryEscape
+	if body := strings.TrimSpace(from.Body); strings.HasPrefix(body, "{") && !strings.HasPrefix(body, "{{") {
+		l.Headers["Content-Type"] = "application/json"
+		escape = func(value string) string {
+			quoted, _ := json.Marshal(value) // every string has a JSON form
+			return string(quoted[1 : len(quoted)-1])
+		}
+	}
+	l.Body = fillRun(from.Body, port, func(name string) string { return escape(env(name)) })
+	for name, text := range from.Headers {
+		l.Headers[textproto.CanonicalMIMEHeaderKey(name)] = fillRun(text, port, env)
+	}
+	return l, errors.Join(unset...)
+}
+
 // requestTemplates is templates for a request. env returns the value of a variable.
 func (fs Files) requestTemplates(p *profile.Profile, port string, env func(name string) string) (publish.Templates, map[string]error) {
-	fill := func(text string) string {
-		return profile.EnvPlaceholder.ReplaceAllStringFunc(profile.PortPlaceholder.ReplaceAllLiteralString(text, port), func(found string) string {
-			return env(profile.EnvPlaceholder.FindStringSubmatch(found)[1])
-		})
-	}
+	fill := func(text string) string { return fillRun(text, port, env) }
 	r, as := &p.Request, *p
 	as.Message = profile.Message{Body: r.Body, RoutingKey: fill(r.URL), Headers: map[string]string{}, Properties: map[string]string{}}
 	if strings.EqualFold(filepath.Ext(r.Body), ".json") {
@@ -65,7 +96,7 @@ func (fs Files) requestTemplates(p *profile.Profile, port string, env func(name 
 		if strings.EqualFold(name, "Content-Type") {
 			as.Message.Properties["content_type"] = fill(text)
 		} else {
-			as.Message.Headers[name] = fill(text)
+			as.Message.Headers[name] = fill(profile.TokenPlaceholder.ReplaceAllLiteralString(text, profile.TokenMark))
 		}
 	}
 	t, found := fs.messageTemplates(&as)
@@ -73,8 +104,8 @@ func (fs Files) requestTemplates(p *profile.Profile, port string, env func(name 
 	for key, err := range found {
 		problems[requestKeys.Replace(key)] = errors.New(requestKeys.Replace(err.Error()))
 	}
-	if len(problems) == 0 && !namesRequest(&t) {
-		problems["request.url"] = errors.New("no part of the request has {{id}}, {{uuid}} or {{seq}}, so the run could not find its order and its event; put {{id}} into a field that the service stores")
+	if len(problems) == 0 && r.Key == "" && !namesRequest(&t) {
+		problems["request.url"] = errors.New("no part of the request has {{id}}, {{uuid}} or {{seq}}, so the run could not find its order and its event; put {{id}} into a field that the service stores, or set request.key")
 	}
 	return t, problems
 }

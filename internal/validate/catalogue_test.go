@@ -48,7 +48,7 @@ var catalogue = []section{
 			},
 			{
 				"order-without-event", "error",
-				"With `request`: an order is committed, and its event is neither in the queue nor pending.",
+				"With `request`: an order is committed, and one of its events is neither in the queue nor pending.",
 				"See the diagnosis. If an outbox may still have the event, set `service.pending`.",
 			},
 			{
@@ -65,6 +65,11 @@ var catalogue = []section{
 				"changed-event-id", "error",
 				"An event was published again under another id.",
 				"Choose the id once, and store it with the event.",
+			},
+			{
+				"second-order", "error",
+				"With `request.idempotent`: a request that the client repeated committed a second order or outbox row.",
+				"Store the idempotency key under a unique constraint, in the transaction of the order.",
 			},
 			{
 				"rows-skipped", "error",
@@ -167,7 +172,12 @@ var catalogue = []section{
 			{
 				"event-pending", "error, warning",
 				"Orders still lacked their events when the drain ended, and may yet get them. A backlog without faults is judged like `expect.queued` (exit code 3).",
-				"Raise `drain.timeout`, or find out why the relay is late.",
+				"Raise `drain.timeout`. If the relay is [stuck](requests.md#a-stuck-relay), `service.pending_timeout` decides it.",
+			},
+			{
+				"request-undecided", "error",
+				"A request may be incomplete, or a whole one of [another kind](requests.md#what-a-request-must-have).",
+				"Name the order's tables in `service.writes`, or the orders that need an event in `service.committed`.",
 			},
 			{
 				"drain-too-short", "error",
@@ -334,7 +344,7 @@ var catalogue = []section{
 			},
 			{
 				"no-reconnect", "error, warning",
-				"Messages wait in a queue whose last consumer is gone.",
+				"Messages wait in a queue whose last consumer is gone, or events in the outbox of a relay that has fallen silent.",
 				"Reconnect and consume again, or exit and be restarted.",
 			},
 			{
@@ -394,7 +404,37 @@ var catalogue = []section{
 				"Write the event to an outbox in the transaction of the order.",
 			},
 			{
-				"late-commit-skipped", "error",
+				"separate-commits", "error",
+				"An order was committed without its outbox row, or the other way round.",
+				"Commit both in one transaction.",
+			},
+			{
+				"marked-before-confirm", "error",
+				"An event left the outbox, and the broker never had it.",
+				"Mark or delete a row only after its confirm.",
+			},
+			{
+				"attempts-used-up", "error, warning",
+				"The relay made several attempts at an event, and then none while later events passed.",
+				"Do not count an outage of the broker as an attempt, or retry for ever with a backoff.",
+			},
+			{
+				"stale-claim", "error, warning",
+				"The relay changed the outbox row of an event once, and did not publish it while later events passed.",
+				"Let a claim expire, or hold a row lock instead.",
+			},
+			{
+				"connection-reused", "warning",
+				"A reused HTTP connection broke before any response, in a run without faults.",
+				"Add `Connection: close` to `request.headers`.",
+			},
+			{
+				"key-shared", "error, warning",
+				"An HTTP call had no effect, because another message had used its idempotency key.",
+				"Derive the key from the message id.",
+			},
+			{
+				"late-commit-skipped", "error, warning",
 				"An order that was committed after later ones has no publish on the wire.",
 				"Let the relay select the unsent rows, not those after the last id or time.",
 			},
@@ -441,7 +481,7 @@ var catalogue = []section{
 			{
 				"requests-blocked", "warning",
 				"Requests timed out during an alarm of the broker.",
-				"Respond without waiting for the broker: use an outbox.",
+				"Respond without waiting for the broker: let a relay publish.",
 			},
 			{
 				"unlimited-prefetch", "warning",

@@ -9,7 +9,8 @@
 //
 // The cells share the servers of SPILLWAY_TEST_*, so none of their drills stops a server.
 //
-// TestCommits does the same for many ways of writing to PostgreSQL: see services_test.go. TestRequests drills a producer.
+// TestCommits does the same for many ways of writing to PostgreSQL: see services_test.go. TestRequests drills
+// the example of a producer, and TestProducers generated ones.
 package matrix
 
 import (

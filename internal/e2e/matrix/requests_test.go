@@ -2,14 +2,12 @@ package matrix
 
 import (
 	"cmp"
-	"os"
 	"os/exec"
 	"path/filepath"
 	"strings"
 	"sync"
 	"testing"
 
-	"spillway/internal/broker/brokertest"
 	"spillway/internal/testutil/must"
 )
 
@@ -30,7 +28,7 @@ var producerCells = []producerCell{
 	{"always-201", "failed-commit", "2xx response and no order", false},
 	{"ignore-refusals", "queue-full", "nacked", false},
 	{"ignore-refusals", "unroutable", "returned", false},
-	{"", "failed-commit", "", false}, {"", "slow-commit", "", false}, {"", "broker-unreachable", "", false}, {"", "crash-before-publish", "", true},
+	{"", "failed-commit", "", false}, {"", "repeated-request", "", false}, {"", "slow-commit", "", false}, {"", "broker-unreachable", "", false}, {"", "crash-before-publish", "", true},
 	{"", "lost-confirm", "", true}, {"", "queue-full", "", false}, {"", "unroutable", "", false},
 }
 
@@ -73,10 +71,7 @@ func TestRequests_verdictsAreTrue(t *testing.T) {
 
 func (c producerCell) run(t *testing.T, spillway string, profile object) {
 	t.Helper()
-	cmd := exec.CommandContext(t.Context(), spillway, "drill")
-	cmd.Env = append(os.Environ(), "SPILLWAY_URI="+brokertest.SharedServerURI(t, "SPILLWAY_TEST_URI"),
-		"SPILLWAY_POSTGRES="+brokertest.SharedServerURI(t, "SPILLWAY_TEST_POSTGRES"), "SPILLWAY_MANAGEMENT="+os.Getenv("SPILLWAY_TEST_MANAGEMENT"))
-	r := must.Get(runDrills(t, cmd, t.TempDir(), profile, c.drill))(t)[0]
+	r := must.Get(runDrills(t, producerCommand(t, spillway), t.TempDir(), profile, c.drill))(t)[0]
 	t.Logf("%s: %s", r.Status, r.Summary)
 	if c.cause == "" && r.Status != "pass" || c.cause != "" && (r.Status != "fail" || !strings.Contains(strings.Join(r.Reasons, " "), c.cause)) {
 		t.Errorf("%s, want %q: %q", r.Status, cmp.Or(c.cause, "a pass"), r.Reasons)

@@ -3,6 +3,7 @@ package injector
 import (
 	"context"
 	"errors"
+	"slices"
 	"sync/atomic"
 	"time"
 
@@ -17,7 +18,7 @@ import (
 type Commits interface {
 	Shapes() (shapes []string, commits int64)
 	Hold(ctx context.Context, shape string, act func(terminate func() bool)) (seen bool, err error)
-	FailWrites(ctx context.Context, at decoding.Moment) (end func(context.Context) (int64, error), err error)
+	FailWrites(ctx context.Context, at decoding.Moment) (*decoding.Failures, error)
 }
 
 const (
@@ -132,23 +133,43 @@ func (r *Runner) deadlock(f profile.Fault) fault.Fault {
 
 // failWrites returns a fault that fails some writes to each table, and counts them under a name.
 func (r *Runner) failWrites(f profile.Fault, at decoding.Moment, counter string) fault.Fault {
-	var failed atomic.Int64
+	h, failed := r.triggerFault(f, func(ctx context.Context) ([]*decoding.Failures, error) {
+		r.awaitSample(ctx)
+		failures, err := r.Commits.FailWrites(ctx, at)
+		if err != nil {
+			return nil, err
+		}
+		return []*decoding.Failures{failures}, nil
+	})
+	h.Counters = func() []fault.Evidence { return []fault.Evidence{{Name: counter, Value: float64(failed.Load())}} }
+	return h
+}
+
+// triggerFault returns a fault of triggers without its counters, and how many writes it has hit once it is healed.
+// With an error, arm returns what it has armed so far.
+func (r *Runner) triggerFault(f profile.Fault, arm func(context.Context) ([]*decoding.Failures, error)) (*fault.HeldFault, *atomic.Int64) {
+	var hit atomic.Int64
+	var armed []*decoding.Failures
+	end := func(ctx context.Context) (err error) {
+		for _, failures := range armed {
+			n, endErr := failures.End(ctx)
+			hit.Add(n)
+			err = errors.Join(err, endErr)
+		}
+		return err
+	}
 	return &fault.HeldFault{
 		Name: f.Kind, Unavailable: r.CommitsUnavailable, Ping: r.Database.Ping,
-		Hold: func(ctx context.Context) (func(context.Context) error, error) {
-			r.awaitSample(ctx)
-			end, err := r.Commits.FailWrites(ctx, at)
-			if err != nil {
-				return nil, err
+		Hold: func(ctx context.Context) (_ func(context.Context) error, err error) {
+			if armed, err = arm(ctx); err != nil {
+				ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), proofTimeout)
+				defer cancel()
+				return nil, errors.Join(err, end(ctx))
 			}
-			return func(ctx context.Context) error {
-				n, err := end(ctx)
-				failed.Store(n)
-				return err
-			}, nil
+			return end, nil
 		},
-		Counters: func() []fault.Evidence {
-			return []fault.Evidence{{Name: counter, Value: float64(failed.Load())}}
+		HasHit: func(ctx context.Context) bool {
+			return !slices.ContainsFunc(armed, func(failures *decoding.Failures) bool { return !failures.HasHit(ctx) })
 		},
-	}
+	}, &hit
 }

@@ -1,6 +1,7 @@
 package injector
 
 import (
+	"cmp"
 	"sync/atomic"
 	"time"
 
@@ -102,6 +103,8 @@ const minSilence = 250 * time.Millisecond
 type responseGaps struct {
 	last atomic.Int64 // time of the last response in nanoseconds; 0 if none
 	sum  atomic.Int64
+
+	first, longest atomic.Int64
 }
 
 // observe records a response.
@@ -109,7 +112,22 @@ func (g *responseGaps) observe(at time.Duration) {
 	last := g.last.Swap(int64(at))
 	if gap := int64(at) - last; last != 0 && gap >= int64(minSilence) {
 		g.sum.Add(gap)
+		g.longest.Store(max(gap, g.longest.Load()))
 	}
+	if last == 0 {
+		g.first.Store(int64(at))
+	}
+}
+
+// period returns how long the responses may pause without a fault. A single burst may have ended a pause that
+// began before the load, so the wait for it counts twice.
+func (g *responseGaps) period(now time.Duration) time.Duration {
+	first, last := cmp.Or(time.Duration(g.first.Load()), now), cmp.Or(time.Duration(g.last.Load()), now)
+	period := max(time.Duration(g.longest.Load()), now-last)
+	if last-first < minSilence {
+		return max(period, 2*(first-lifecycle.LeadTime))
+	}
+	return period
 }
 
 // total returns the sum so far, including a gap that is still open.

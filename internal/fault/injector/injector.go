@@ -4,6 +4,7 @@ package injector
 
 import (
 	"context"
+	"sync/atomic"
 	"time"
 
 	"spillway/internal/broker/admin"
@@ -36,7 +37,8 @@ type Runner struct {
 	evidence     evidence
 	slow         *slowResponses // nil unless the run has a fault proxy
 
-	watchers []wiretap.Observer // faults whose evidence comes from Tap; appended to in Prepare only
+	disconnects atomic.Int64       // of the service, on the wire
+	watchers    []wiretap.Observer // faults whose evidence comes from Tap; appended to in Prepare only
 }
 
 // Config configures a Runner.
@@ -47,6 +49,7 @@ type Config struct {
 	Messages     Messages
 	Links        Links
 	Observed     func() result.Observed                           // returns what the run can see so far; nil for everything
+	UntilHit     bool                                             // a fault outlasts its window until it has hit
 	FaultChanged func(kind string, active bool, at time.Duration) // called when a fault starts or is healed
 
 	// What faults act on, and how they check it.
@@ -143,6 +146,7 @@ func (r *Runner) Prepare(w Workers) error {
 	r.workers = w
 	l := &r.Profile.Load
 	r.timeline = fault.NewTimeline(r.Base, lifecycle.LeadTime+l.Warmup+l.Duration, r.timelineEntries(), r.FaultChanged)
+	r.timeline.Idle = func() bool { return new(r.Messages.View(r.Base.Now())).Unresolved() == 0 }
 	return r.timeline.Available()
 }
 
@@ -188,6 +192,9 @@ func (r *Runner) retryReturnObserver(counter event.WorkObserver) event.WorkObser
 // Observe implements wiretap.Observer. It passes the service's AMQP traffic to the faults that take
 // their evidence from it.
 func (r *Runner) Observe(e *wiretap.Event) {
+	if e.Kind == wiretap.Disconnected {
+		r.disconnects.Add(1)
+	}
 	for _, w := range r.watchers {
 		w.Observe(e)
 	}

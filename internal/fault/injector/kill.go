@@ -7,7 +7,6 @@ import (
 
 	"spillway/internal/broker"
 	"spillway/internal/fault"
-	"spillway/internal/observe/wiretap"
 	"spillway/internal/profile"
 	"spillway/internal/result"
 )
@@ -38,21 +37,13 @@ type kills struct {
 	aimUntil time.Time // these belong to the goroutine of the rounds
 	offsets  *int64    // the committed offsets at the last attempt
 
-	inHand, disconnects atomic.Int64
+	inHand atomic.Int64
 }
 
 func (r *Runner) serviceKill(f profile.Fault) fault.Fault {
 	k := &kills{runner: r, targets: r.Processes(f.Process)}
 	k.Repeated = fault.Repeated{Name: f.Kind, Times: f.Times, For: f.For, Ping: r.service.Ready, Do: k.kill, Counters: k.counts}
-	r.watchers = append(r.watchers, k)
 	return k
-}
-
-// Observe implements wiretap.Observer.
-func (k *kills) Observe(e *wiretap.Event) {
-	if e.Kind == wiretap.Disconnected {
-		k.disconnects.Add(1)
-	}
 }
 
 func (k *kills) counts() []fault.Evidence {
@@ -85,7 +76,7 @@ func (k *kills) kill(ctx context.Context) (bool, error) {
 		counting, cancel := context.WithTimeout(ctx, proofTimeout)
 		defer cancel()
 		inHand, _ = r.service.InHand(counting) // 0 if it is unknown
-		held, disconnects = gate.Held(), k.disconnects.Load()
+		held, disconnects = gate.Held(), r.disconnects.Load()
 		return inHand > 0 || !aiming
 	}
 	killed := k.targets.Kill(ctx, aim)
@@ -127,7 +118,7 @@ func (k *kills) awaitClosed(ctx context.Context, gate *fault.Gate, held, disconn
 	if r.Observed().Lacks(result.SeeEachDelivery) {
 		return closed
 	}
-	return eventually(ctx, proofTimeout, func() bool { return k.disconnects.Load() > disconnects })
+	return eventually(ctx, proofTimeout, func() bool { return r.disconnects.Load() > disconnects })
 }
 
 // eventually polls a condition, and reports whether it held within the timeout.

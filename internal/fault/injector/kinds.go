@@ -50,10 +50,11 @@ var builders = map[string]func(*Runner, profile.Fault) fault.Fault{
 	profile.FaultSerializationFailure: (*Runner).serializationFailure,
 	profile.FaultLostResponse:         (*Runner).lostResponse,
 
-	profile.FaultCommitFails: (*Runner).orderCommitFault,
-	profile.FaultCommitDelay: (*Runner).orderCommitFault,
-	profile.FaultLostConfirm: (*Runner).lostConfirm,
-	profile.FaultQueueFull:   func(r *Runner, f profile.Fault) fault.Fault { return r.blockQueues(f, admin.WorkQueues) },
+	profile.FaultCommitFails:     (*Runner).orderCommitFault,
+	profile.FaultCommitDelay:     (*Runner).orderCommitFault,
+	profile.FaultLostConfirm:     (*Runner).lostConfirm,
+	profile.FaultRepeatedRequest: (*Runner).repeatedRequest,
+	profile.FaultQueueFull:       func(r *Runner, f profile.Fault) fault.Fault { return r.blockQueues(f, admin.WorkQueues) },
 
 	profile.FaultWorkersFail:   (*Runner).workersFail,
 	profile.FaultWorkersKill:   (*Runner).workersKill,
@@ -74,6 +75,9 @@ func (r *Runner) timelineEntries() []fault.Entry {
 			e.Server = profile.FaultServiceKill + " " + f.Target
 		}
 		entries = append(entries, e)
+	}
+	if r.UntilHit {
+		r.prolong(entries)
 	}
 	return entries
 }

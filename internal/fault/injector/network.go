@@ -49,16 +49,27 @@ func (r *Runner) networkFault(f profile.Fault) fault.Fault {
 			h.Counters = r.databaseEvidence
 		}
 	}
-	if _, external := link.ExternalPackets(); external { // the user's service uses the proxy, so count its packets instead
-		h.Counters = func() []fault.Evidence {
-			packets, _ := link.ExternalPackets()
-			return []fault.Evidence{{Name: "service_packets", Value: float64(packets)}}
-		}
-	}
 	h.Hold = func(ctx context.Context) (func(context.Context) error, error) {
 		return link.Hold(ctx, f.Kind, degradation)
 	}
+	if _, external := link.ExternalPackets(); external {
+		r.watchPackets(h, link, f)
+	}
 	return h
+}
+
+// watchPackets replaces the evidence of a network fault by the packets of the user's service. A heartbeat is a
+// packet too, so a reset has hit only once it has outlasted the service's pauses.
+func (r *Runner) watchPackets(h *fault.HeldFault, link *fault.Link, f profile.Fault) {
+	packets := whileHeld(h, func() int64 { n, _ := link.ExternalPackets(); return n })
+	h.Counters = func() []fault.Evidence { return []fault.Evidence{{Name: "service_packets", Value: float64(packets())}} }
+	if f.Kind != profile.FaultReset {
+		return
+	}
+	if f.Target != profile.TargetDatabase && r.Tap != nil {
+		addEvidence(h, fault.Evidence{Name: evidenceRefused, Informative: true}, whileHeld(h, r.Tap.Accepted))
+	}
+	r.outlastPauses(h, func() bool { return packets() > 0 })
 }
 
 // slowEvidence counts the target's responses that take longer than the sum of bound and the

@@ -4,43 +4,46 @@ import (
 	"context"
 	"errors"
 	"sync/atomic"
+	"time"
 
 	"spillway/internal/broker/admin"
 	"spillway/internal/fault"
+	"spillway/internal/postgres/decoding"
 	"spillway/internal/profile"
 )
 
 // Producer is what faults do to a user's producer, and how they check it; see requests.Tracker.
 type Producer interface {
-	// OrderTable returns a table of the orders, or "" if none is known yet.
-	OrderTable() string
-	// Disturb starts a fault of the commits that insert into a table. end returns how many it has hit.
-	Disturb(ctx context.Context, kind, table string) (end func(context.Context) (int64, error), err error)
+	// OrderTables returns a table of each transaction of an order, or none if they are not known yet.
+	OrderTables() []string
+	// Disturb starts a fault of the commits that insert into a table.
+	Disturb(ctx context.Context, kind, table string) (*decoding.Failures, error)
 	Overtaken() int64
 	Traffic() (published, delivered int64)
+	// Period returns the longest time for which the relay may sleep, or 0 if that is unknown.
+	Period() time.Duration
+	RepeatRequests(on bool)
+	Repeated() int64
 }
 
 var errNoOrderTable = errors.New("no commit could be recognised as that of an order; set service.committed to a query of the orders' table")
 
 // orderCommitFault makes some commits of orders fail, or delays them.
 func (r *Runner) orderCommitFault(f profile.Fault) fault.Fault {
-	var hit atomic.Int64
-	h := &fault.HeldFault{Name: f.Kind, Unavailable: r.CommitsUnavailable, Ping: r.Database.Ping}
-	h.Hold = func(ctx context.Context) (func(context.Context) error, error) {
-		var table string
-		if !eventually(ctx, sampleTimeout, func() bool { table = r.Producer.OrderTable(); return table != "" }) {
+	h, hit := r.triggerFault(f, func(ctx context.Context) (armed []*decoding.Failures, _ error) {
+		var tables []string
+		if !eventually(ctx, sampleTimeout, func() bool { tables = r.Producer.OrderTables(); return len(tables) > 0 }) {
 			return nil, errNoOrderTable
 		}
-		end, err := r.Producer.Disturb(ctx, f.Kind, table)
-		if err != nil {
-			return nil, err
+		for _, table := range tables {
+			failures, err := r.Producer.Disturb(ctx, f.Kind, table)
+			if err != nil {
+				return armed, err
+			}
+			armed = append(armed, failures)
 		}
-		return func(ctx context.Context) error {
-			n, err := end(ctx)
-			hit.Store(n)
-			return err
-		}, nil
-	}
+		return armed, nil
+	})
 	h.Counters = func() []fault.Evidence {
 		if f.Kind == profile.FaultCommitFails {
 			return []fault.Evidence{{Name: "commits_failed", Value: float64(hit.Load())}}
@@ -69,22 +72,38 @@ func (r *Runner) lostConfirm(f profile.Fault) fault.Fault {
 	}
 }
 
-// withPublishes adds the producer's publishes, if there is one, to the evidence of a fault of the broker.
-func (r *Runner) withPublishes(counters func() []fault.Evidence) func() []fault.Evidence {
+// repeatedRequest makes the client send requests again.
+func (r *Runner) repeatedRequest(f profile.Fault) fault.Fault {
+	return &fault.HeldFault{
+		Name: f.Kind,
+		Hold: func(context.Context) (func(context.Context) error, error) {
+			r.Producer.RepeatRequests(true)
+			return func(context.Context) error { r.Producer.RepeatRequests(false); return nil }, nil
+		},
+		Counters: func() []fault.Evidence {
+			return []fault.Evidence{{Name: "requests_repeated", Value: float64(r.Producer.Repeated())}}
+		},
+	}
+}
+
+// watchPublishes adds the producer's publishes to the evidence of a fault of the broker, and returns their counter.
+// Without a producer it returns nil.
+func (r *Runner) watchPublishes(h *fault.HeldFault) func() int64 {
 	if r.Producer == nil {
-		return counters
+		return nil
 	}
-	return func() []fault.Evidence {
-		published, _ := r.Producer.Traffic()
-		return append(counters(), fault.Evidence{Name: "events_published", Value: float64(published)})
-	}
+	published := whileHeld(h, func() int64 { n, _ := r.Producer.Traffic(); return n })
+	addEvidence(h, fault.Evidence{Name: "events_published"}, published)
+	return published
 }
 
 // unrouteEvents removes the bindings of the queue that the producer's events must reach.
 func (r *Runner) unrouteEvents(f profile.Fault, unbound admin.Disruption) fault.Fault {
-	h := &fault.HeldFault{Name: f.Kind, Ping: unbound.Ping, Hold: unbound.Inject, Counters: r.withPublishes(func() []fault.Evidence {
+	h := &fault.HeldFault{Name: f.Kind, Ping: unbound.Ping, Hold: unbound.Inject, Counters: func() []fault.Evidence {
 		return []fault.Evidence{{Name: "returned", Value: float64(r.Messages.Counts().Returned)}}
-	})}
+	}}
+	published := r.watchPublishes(h)
+	r.outlastPauses(h, func() bool { return published() > 0 })
 	if len(r.Plan.Bindings) == 0 {
 		h.Unavailable = "the events go through the default exchange, whose routes cannot be removed"
 	}

@@ -36,6 +36,10 @@ func (r *Runner) blockQueues(f profile.Fault, target admin.Target) fault.Fault {
 	default:
 		h.Ping, h.Hold = blocker.Block(w.queues).Ping, w.hold(blocker)
 		r.watchers = append(r.watchers, w)
+		h.HasHit = func(context.Context) bool { return w.hasHit() }
+		if r.Producer != nil {
+			r.outlastPauses(h, w.hasHit)
+		}
 	}
 	return h
 }
@@ -73,6 +77,9 @@ func (w *blockWatch) Observe(e *wiretap.Event) {
 		w.refused.Add(1)
 	}
 }
+
+// hasHit reports whether a message was refused, or more were sent than a quorum queue takes beyond its limit.
+func (w *blockWatch) hasHit() bool { return w.refused.Load() > 0 || w.withoutConfirm.Load() > 1 }
 
 // mayRoute reports whether a publish can take one of the bindings. A pattern, or the empty key of a
 // fanout or headers exchange, matches every key.

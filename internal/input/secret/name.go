@@ -83,7 +83,7 @@ func isSecret(name, value string) bool {
 
 func likelihoodOf(name string) (l likelihood) {
 	switch {
-	case !containsAny(strings.ToLower(name), stems) || strings.ContainsFunc(name, isNotInName), name == "message.request_key": // a location, unlike REQUEST_KEY
+	case !containsAny(strings.ToLower(name), stems) || strings.ContainsFunc(name, isNotInName), slices.Contains(locations, name):
 		return never
 	case HasSecretSuffix(name):
 		return certain
@@ -146,3 +146,6 @@ func hasSecretName(text string) bool {
 	}
 	return false
 }
+
+// locations are the profile keys that say where a key or a token is. They hold none, unlike REQUEST_KEY.
+var locations = []string{"message.request_key", "request.key", "request.login.token"}

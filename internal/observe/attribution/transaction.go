@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"spillway/internal/envelope"
 	"spillway/internal/postgres/decoding"
 	"spillway/internal/validate/writes"
 )
@@ -15,6 +16,12 @@ type write struct {
 	op    decoding.Op
 }
 
+// newRow is a table, and the message of a row that is inserted into it: the last that it names, or envelope.NoSeq.
+type newRow struct {
+	table string
+	seq   int64
+}
+
 // Transaction collects the changes of one transaction.
 type Transaction struct {
 	names *Names
@@ -22,8 +29,9 @@ type Transaction struct {
 	writes map[write]bool
 	// fresh are the messages whose names were written, and kept those whose rows were changed.
 	fresh, kept map[int64]bool
-	rows        *keptRows // nil unless it is for a Tally
-	overflow    bool      // it wrote more than writes.MaxTables
+	rows        *keptRows      // nil unless it is for a Tally
+	inserts     map[newRow]int // nil unless CountInserts was called
+	overflow    bool           // it wrote more than writes.MaxTables
 }
 
 // NewTransaction returns an empty transaction.
@@ -36,6 +44,7 @@ func NewTransaction(names *Names) *Transaction {
 // Reset empties the transaction.
 func (t *Transaction) Reset() {
 	t.writes, t.fresh, t.kept, t.overflow = map[write]bool{}, map[int64]bool{}, map[int64]bool{}, false
+	clear(t.inserts)
 	if t.rows != nil {
 		t.rows.reset()
 	}
@@ -74,6 +83,29 @@ func (t *Transaction) Add(c *decoding.Change) {
 	if t.rows != nil {
 		t.rows.add(c, named)
 	}
+	if t.inserts != nil && c.Op == decoding.Insert {
+		t.inserts[newRow{c.Table, slices.Max(append(named, envelope.NoSeq))}]++
+	}
+}
+
+// CountInserts makes Inserts work.
+func (t *Transaction) CountInserts() { t.inserts = map[newRow]int{} }
+
+// Inserts returns the new rows of a message, by table. Rows that name none are divided among the messages.
+func (t *Transaction) Inserts(seq int64) map[string]int {
+	rows := map[string]int{}
+	for w := range t.writes {
+		n := t.inserts[newRow{w.table, seq}]
+		if unnamed := t.inserts[newRow{w.table, envelope.NoSeq}]; len(t.named()) == 1 {
+			n += unnamed
+		} else if n == 0 && unnamed > 0 {
+			n = max(1, unnamed/len(t.named()))
+		}
+		if n > 0 {
+			rows[intern(w.table)] = n
+		}
+	}
+	return rows
 }
 
 // findAdded adds the names in a changed value to fresh, or to kept if it had them before, as a list does.
@@ -130,7 +162,7 @@ func (t *Transaction) Messages() []int64 { return slices.Sorted(maps.Keys(t.name
 // stock (update)". It is "" if there are none.
 func (t *Transaction) Shape() string {
 	var parts []string
-	for _, table := range t.tables() {
+	for _, table := range t.Tables() {
 		var ops []string
 		for op := range decoding.Truncate + 1 {
 			if t.writes[write{table, op}] {
@@ -142,7 +174,8 @@ func (t *Transaction) Shape() string {
 	return strings.Join(parts, ", ")
 }
 
-func (t *Transaction) tables() (names []string) {
+// Tables returns the tables that the transaction changed.
+func (t *Transaction) Tables() (names []string) {
 	for w := range t.writes {
 		names = append(names, w.table)
 	}

@@ -12,6 +12,7 @@ import (
 	"spillway/internal/broker"
 	"spillway/internal/envelope"
 	"spillway/internal/event"
+	"spillway/internal/observe/attribution"
 	"spillway/internal/observe/ledger"
 	"spillway/internal/postgres/decoding"
 	"spillway/internal/profile"
@@ -42,7 +43,7 @@ func (s *scenario) play(pairing *Pairing) (*Observer, *lifecycle.Outcome) {
 	o := &Observer{cfg: Config{Run: "run", Profile: p, Pairing: pairing}, rules: rows.Rules{Effects: []string{"effects"}}}
 	messages, words := ledger.New(nil, 0, 0), strings.Fields(s.words)
 	rejected := func(seq int64) bool { return strings.Contains(words[seq], "r") }
-	o.Wire(Wiring{Clock: event.NewClock(), Messages: messages, IsBad: func(int64) bool { return false }, Rejected: rejected, Committed: func(int64, time.Duration, string) {}})
+	o.Wire(Wiring{Clock: event.NewClock(), Messages: messages, IsBad: func(int64) bool { return false }, Rejected: rejected, Committed: func(int64, time.Duration, string, *attribution.Transaction) {}})
 	truth, h := account.NewTruth(int64(len(words))), handler{Observer: o}
 	for seq := range truth.Span() {
 		messages.Arrived(event.Arrival{Seq: seq})

@@ -85,14 +85,10 @@ func (o *Observer) actOn(ctx context.Context, c decoding.Commit, act func(termin
 	return err
 }
 
-// FailWrites makes two writes fail for each table that the service has written. end returns how many have.
-func (o *Observer) FailWrites(ctx context.Context, at decoding.Moment) (end func(context.Context) (int64, error), err error) {
+// FailWrites makes two writes fail for each table that the service has written.
+func (o *Observer) FailWrites(ctx context.Context, at decoding.Moment) (*decoding.Failures, error) {
 	o.mu.Lock()
 	tables := o.log.Tables()
 	o.mu.Unlock()
-	failures, err := decoding.FailWrites(ctx, o.cfg.Reader.Pool, int(o.failures.Add(1)), tables, at)
-	if err != nil {
-		return nil, err
-	}
-	return failures.End, nil
+	return decoding.FailWrites(ctx, o.cfg.Reader.Pool, int(o.failures.Add(1)), tables, at)
 }

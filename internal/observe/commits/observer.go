@@ -42,7 +42,7 @@ type Wiring struct {
 	Rejected func(seq int64) bool                      // whether the service was seen to reject it for good
 	Text     func(seq int64, due time.Duration) string // renders a message
 	// Committed receives each commit that names a message, with the tables that it changed.
-	Committed func(seq int64, at time.Duration, shape string)
+	Committed func(seq int64, at time.Duration, shape string, tx *attribution.Transaction)
 }
 
 // Messages is the part of the ledger that an Observer reads.
@@ -101,6 +101,9 @@ func (o *Observer) Wire(w Wiring) {
 	o.wiring, o.log = w, attribution.NewLog(&o.rules)
 	o.names = attribution.NewNames(o.cfg.Run, o.cfg.Keys, w.Messages.Span, o.cfg.Pairing.Contents())
 	o.tx = attribution.NewTransaction(o.names)
+	if o.cfg.Profile.SendsRequests() {
+		o.tx.CountInserts()
+	}
 	if o.cfg.Pairing != nil {
 		o.tally = attribution.NewTally(&o.rules, o.names, o.cfg.SetUpAt)
 		o.tx = o.tally.NewTransaction()
@@ -150,7 +153,7 @@ func (h handler) Commit(c decoding.Commit) {
 		h.asynchronous.Store(true)
 	}
 	for _, seq := range messages {
-		h.wiring.Committed(seq, h.wiring.Clock.Offset(c.At), shape)
+		h.wiring.Committed(seq, h.wiring.Clock.Offset(c.At), shape, h.tx)
 	}
 	h.holdIfRequested(shape, c)
 }

@@ -2,17 +2,17 @@ package standin
 
 import (
 	"bytes"
-	"compress/gzip"
+	"compress/flate"
 	"encoding/json"
 	"fmt"
 	"io"
 	"net/http"
-	"regexp"
 	"strconv"
 	"strings"
 	"time"
 
 	"spillway/internal/envelope"
+	"spillway/internal/observe/attribution"
 )
 
 // Server is an HTTP server on a free loopback port.
@@ -37,7 +37,8 @@ func Serve(handler http.Handler) (*Server, error) {
 // Close stops the server immediately.
 func (s *Server) Close() error { return s.server.Close() }
 
-// Dependency stands in for an HTTP API. It accepts every request, and gives each the same response.
+// Dependency stands in for an HTTP API. It accepts every request, and gives each the same response, but for
+// the number of its message.
 type Dependency struct {
 	*Tally
 	*Server
@@ -86,40 +87,30 @@ func (d *Dependency) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 
 func readBody(r *http.Request) (body []byte, tooLarge bool, err error) {
 	body, tooLarge, err = readStart(r.Body)
-	if err != nil || r.Header.Get("Content-Encoding") != "gzip" {
-		return body, tooLarge, err
-	}
-	unzipped, err := gzip.NewReader(bytes.NewReader(body))
 	if err != nil {
 		return nil, false, err
 	}
-	body, _ = io.ReadAll(io.LimitReader(unzipped, MaxBytes)) // the start of a truncated body is still useful
-	return body, tooLarge || len(body) == MaxBytes, nil
+	expanded, expandsBeyond := attribution.Decompress(body, MaxBytes)
+	if bytes.Equal(expanded, body) && r.Header.Get("Content-Encoding") == "deflate" { // some clients omit zlib's header
+		expanded, expandsBeyond, _ = readStart(io.LimitReader(flate.NewReader(bytes.NewReader(body)), MaxBytes+1))
+	}
+	return expanded, tooLarge || expandsBeyond, nil
 }
 
-// count records the effect of a request, and returns the messages that it names. Safe methods have no
-// effect, and PUT and DELETE have one for each URL (RFC 9110, section 9.2).
+// count records the effect of a request, and returns the messages that its response is about. Safe methods have
+// no effect, and PUT and DELETE have one for each URL (RFC 9110, section 9.2).
 func (d *Dependency) count(r *http.Request, body []byte, tooLarge bool) []int64 {
 	target, key := r.Method+" "+r.RequestURI+"\n", d.cfg.Key.Find("", "", r.Header.Get, body)
 	e := effect{content: d.hash(target + string(body)), keyed: key != ""}
 	switch {
 	case r.Method == http.MethodGet, r.Method == http.MethodHead, r.Method == http.MethodOptions, r.Method == http.MethodTrace:
 		return nil
+	case bytes.Contains(body, []byte("grant_type")): // it asks for a token (RFC 6749, section 4)
+		return nil
 	case r.Method == http.MethodPut, r.Method == http.MethodDelete:
 		e.identity = d.hash(target)
 	case e.keyed:
-		e.identity = d.hash(target + key)
+		e.identity, e.key = d.hash(target+key), d.hash(key)
 	}
-	return d.add(escapes.ReplaceAllStringFunc(fmt.Sprintln(target, r.Header, string(body)), unescape), e, tooLarge)
-}
-
-// escapes matches those of URLs, forms and JSON, whose last character would seem to be part of a key
-// that follows.
-var escapes = regexp.MustCompile(`%[0-9A-Fa-f]{2}|\\u[0-9A-Fa-f]{4}|\\[nrt]`)
-
-func unescape(escape string) string {
-	if code, err := strconv.ParseUint(strings.TrimLeft(escape, `%\u`), 16, 16); err == nil {
-		return string(rune(code))
-	}
-	return " "
+	return d.add(fmt.Sprintln(target, r.Header, string(body)), e, tooLarge)
 }

@@ -123,6 +123,8 @@ func decode(data []byte) decoded {
 		for fields := part.Header.Fields(); fields.Next(); {
 			headers.WriteString(headerText(fields.Value()) + "\n")
 		}
+		_, params, _ := part.Header.ContentDisposition() // RFC 2231 may have split a name
+		headers.WriteString(params["filename"] + "\n")
 		if part.MultipartReader() == nil {
 			_, _ = io.Copy(&body, part.Body) // the start of a truncated part is still useful
 			body.WriteByte('\n')

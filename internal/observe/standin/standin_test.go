@@ -2,7 +2,9 @@ package standin
 
 import (
 	"bytes"
+	"compress/flate"
 	"compress/gzip"
+	"compress/zlib"
 	"encoding/base64"
 	"io"
 	"net"
@@ -25,7 +27,7 @@ import (
 func watch(t *testing.T, tally *Tally) {
 	t.Helper()
 	key := must.Get(envelope.ParseKey("order-{{seq}}"))(t)
-	tally.Watch(attribution.NewNames("run", []envelope.Key{key}, func() int64 { return 100 }, nil).Find)
+	tally.Watch(attribution.NewNames("run", []envelope.Key{key}, func() int64 { return 100 }, nil).FindEncoded)
 }
 
 func dependency(t *testing.T, cfg DependencyConfig) *Dependency {
@@ -174,4 +176,35 @@ func FuzzDecode(f *testing.F) {
 			t.Errorf("%d bytes became %d", len(data), len(mail.body))
 		}
 	})
+}
+
+func TestDependency_keyOfAnotherMessage(t *testing.T) {
+	t.Parallel()
+	d := dependency(t, DependencyConfig{Key: envelope.IDPlace{Header: "Key"}, Response: "{{seq}}"})
+	for _, text := range []string{"POST|/charges|k|order-1", "POST|/charges|k|order-2", "POST|/orders/order-3/charge|k|"} {
+		if _, body, err := call(t, d, text); err != nil || body != "1" {
+			t.Errorf("%s gets %q, %v; want the first response", text, body, err)
+		}
+	}
+	taken := effects.Count{KeyTaken: true}
+	if d.Count(1).Effects != 1 || d.Count(2) != taken || d.Count(3) != taken || d.Totals().Absorbed != 2 {
+		t.Errorf("%+v, %+v, %+v; %+v", d.Count(1), d.Count(2), d.Count(3), d.Totals())
+	}
+}
+
+func TestDependency_deflate(t *testing.T) {
+	t.Parallel()
+	d := dependency(t, DependencyConfig{})
+	var raw, wrapped bytes.Buffer
+	for _, w := range []io.WriteCloser{must.Get(flate.NewWriter(&raw, flate.BestCompression))(t), zlib.NewWriter(&wrapped)} {
+		must.Get(io.WriteString(w, strings.Repeat("order-1 ", 50)))(t)
+		must.Do(t, w.Close())
+	}
+	for _, text := range []string{"POST|/a||" + raw.String(), "POST|/b||" + wrapped.String()} {
+		_, _, err := call(t, d, text, "Content-Encoding", "deflate")
+		must.Do(t, err)
+	}
+	if _, _, err := call(t, d, "POST|/token||grant_type=client_credentials"); err != nil || d.Count(1).Effects != 2 || d.Totals().Unnamed != 0 {
+		t.Errorf("%+v, %+v, %v", d.Count(1), d.Totals(), err)
+	}
 }

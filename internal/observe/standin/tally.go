@@ -25,13 +25,17 @@ const maxRemembered = 256
 // Tally counts effects by message. It is safe for concurrent use.
 type Tally struct {
 	seed maphash.Seed
-	find atomic.Pointer[func(text string) []int64]
+	find atomic.Pointer[Finder]
 
 	mu       sync.Mutex // guards all below
 	messages map[int64]*record
+	keys     map[uint64]int64 // the first message of each idempotency key
 	arrivals []Arrival
 	totals   Totals
 }
+
+// Finder returns the messages that a text names; see attribution.Names.FindEncoded.
+type Finder func(text string) (seqs []int64, tooLarge bool)
 
 // Arrival is one effect of a message.
 type Arrival struct {
@@ -56,27 +60,30 @@ type record struct {
 type effect struct {
 	content  uint64
 	identity uint64 // equal for those that the receiver performs once; 0 if it cannot tell
+	key      uint64 // of a call that the receiver ignores if another message has used it; otherwise 0
 	keyed    bool
 }
 
-func newTally() *Tally { return &Tally{seed: maphash.MakeSeed(), messages: map[int64]*record{}} }
+func newTally() *Tally {
+	return &Tally{seed: maphash.MakeSeed(), messages: map[int64]*record{}, keys: map[uint64]int64{}}
+}
 
-// Watch starts to count. find returns the messages that a text names. What came earlier is part of the
-// service's start-up.
-func (t *Tally) Watch(find func(text string) []int64) { t.find.Store(&find) }
+// Watch starts to count. What came earlier is part of the service's start-up.
+func (t *Tally) Watch(find Finder) { t.find.Store(&find) }
 
 func (t *Tally) hash(text string) uint64 { return maphash.String(t.seed, text) | 1 }
 
-// add counts an effect for each message that text names, and returns these.
+// add counts an effect for each message that text names, and returns these. If another message has used
+// its key, it counts none, and returns that message.
 func (t *Tally) add(text string, e effect, tooLarge bool) []int64 {
 	find := t.find.Load()
 	if find == nil {
 		return nil
 	}
-	seqs := (*find)(text)
+	seqs, expandsBeyond := (*find)(text)
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	if tooLarge {
+	if tooLarge || expandsBeyond {
 		t.totals.TooLarge++
 	}
 	if len(seqs) == 0 {
@@ -84,17 +91,26 @@ func (t *Tally) add(text string, e effect, tooLarge bool) []int64 {
 		return nil
 	}
 	t.totals.Named++
-	before := len(t.arrivals)
+	first, used := t.keys[e.key]
+	if !used && e.key != 0 {
+		t.keys[e.key] = seqs[0]
+	}
+	taken, before := used && !slices.Contains(seqs, first), len(t.arrivals)
 	for _, seq := range seqs {
 		if t.messages[seq] == nil {
 			t.messages[seq] = &record{}
 		}
-		if t.messages[seq].add(e) {
+		if taken {
+			t.messages[seq].KeyTaken = true
+		} else if t.messages[seq].add(e) {
 			t.arrivals = append(t.arrivals, Arrival{seq, time.Now()})
 		}
 	}
 	if len(t.arrivals) == before {
 		t.totals.Absorbed++
+	}
+	if taken {
+		return []int64{first}
 	}
 	return seqs
 }

@@ -99,6 +99,8 @@ type Event struct {
 type Origin struct {
 	EventID string // "" if it has none
 	Key     string // if it has a key instead of the request's id; Seq is then envelope.NoSeq
+	Body    uint32 // a hash
+	Others  string // the earlier requests that it names besides Seq, in a form that Config.Identify chooses
 }
 
 // Observer receives events one at a time. An effect never comes before its cause, such as an ack

@@ -8,6 +8,7 @@ import (
 	"net"
 	"strconv"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"spillway/internal/envelope"
@@ -35,6 +36,7 @@ type Config struct {
 
 // Proxy forwards connections to the broker and observes them. Its methods are safe for concurrent use.
 type Proxy struct {
+	accepted atomic.Int64
 	tracker  *tracker
 	upstream string
 	opaque   bool
@@ -75,7 +77,7 @@ func listenOnLoopback(host string, port int) (*net.TCPListener, error) {
 }
 
 func (p *Proxy) accept(ctx context.Context) {
-	for id := 1; ; {
+	for {
 		client, err := p.listener.AcceptTCP()
 		switch {
 		case errors.Is(err, net.ErrClosed):
@@ -86,9 +88,8 @@ func (p *Proxy) accept(ctx context.Context) {
 			case <-time.After(acceptRetryDelay):
 			}
 		default:
-			s := newSession(p.tracker, id)
+			s := newSession(p.tracker, int(p.accepted.Add(1)))
 			s.done = p.opaque
-			id++
 			p.running.Go(func() { p.serve(ctx, client, s) })
 		}
 	}
@@ -104,6 +105,9 @@ func (p *Proxy) serve(ctx context.Context, client *net.TCPConn, s *session) {
 	r := relay{session: s, conns: [2]*net.TCPConn{fromService: client, fromBroker: broker.(*net.TCPConn)}}
 	r.run(ctx)
 }
+
+// Accepted returns the number of connections that the service has tried to open.
+func (p *Proxy) Accepted() int64 { return p.accepted.Load() }
 
 // Port returns the port that the proxy listens on.
 func (p *Proxy) Port() string { return strconv.Itoa(p.listener.Addr().(*net.TCPAddr).Port) }

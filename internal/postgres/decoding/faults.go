@@ -121,6 +121,11 @@ func quotedNames(ctx context.Context, pool *pgxpool.Pool, tables []string) ([]st
 	return queryNames(ctx, pool, "select distinct format('%I.%I', rn.nspname, root.relname)"+sqlTables+" and name = any($1) order by 1", tables)
 }
 
+// HasHit reports whether a write is known to have failed.
+func (f *Failures) HasHit(ctx context.Context) (hit bool) {
+	return f.pool.QueryRow(ctx, fmt.Sprintf("select is_called from %s.raised", f.schema)).Scan(&hit) == nil && hit
+}
+
 // End lets all commits succeed, and returns how many have failed. The triggers stay, since dropping them
 // would lock all their tables at once.
 func (f *Failures) End(ctx context.Context) (failed int64, err error) {

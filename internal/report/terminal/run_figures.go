@@ -321,5 +321,6 @@ func requestFields(r *result.Result, timing func(label, text string) Field) []Fi
 	if l := r.Latency.Response; l != nil {
 		response = "p50 " + result.DurationText(l.P50) + ", p99 " + result.DurationText(l.P99)
 	}
-	return []Field{{Label: "Requests", Text: strings.Join(states, ", "), Lines: 2}, timing("Responses", result.Joined("; ", response, r.Requests.StatusText()))}
+	account := result.Joined("; ", strings.Join(states, ", "), r.Requests.UncheckedText())
+	return []Field{{Label: "Requests", Text: account, Lines: 3}, timing("Responses", result.Joined("; ", response, r.Requests.StatusText()))}
 }

@@ -60,7 +60,8 @@ func AddSecrets(p *profile.Profile, to *secret.Set) {
 	for _, text := range p.Service.Texts() {
 		_, _ = t.fill(text) // Environment reports an invalid template
 	}
-	for _, text := range append(slices.Collect(maps.Values(p.Request.Headers)), p.Request.URL) {
+	r := &p.Request
+	for _, text := range slices.Concat(slices.Collect(maps.Values(r.Headers)), slices.Collect(maps.Values(r.Login.Headers)), []string{r.URL, r.Login.URL, r.Login.Body}) {
 		for _, placeholder := range profile.EnvPlaceholder.FindAllString(text, -1) {
 			_, _ = t.fill(placeholder) // it is valid
 		}

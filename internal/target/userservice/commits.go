@@ -8,6 +8,7 @@ import (
 
 	"spillway/internal/broker"
 	"spillway/internal/fault/injector"
+	"spillway/internal/observe/attribution"
 	"spillway/internal/observe/commits"
 	"spillway/internal/observe/statements"
 	"spillway/internal/postgres/decoding"
@@ -15,6 +16,7 @@ import (
 	"spillway/internal/result"
 	"spillway/internal/run/lifecycle"
 	"spillway/internal/stack"
+	"spillway/internal/validate/orders"
 )
 
 // openCommits starts to read the commits of a service that uses the run's database. If the server does not
@@ -81,10 +83,10 @@ func (u *System) addCommits() {
 	w.Add(u.commits)
 }
 
-func (u *System) committed(seq int64, at time.Duration, shape string) {
+func (u *System) committed(seq int64, at time.Duration, shape string, tx *attribution.Transaction) {
 	u.wiring.Committed(seq, at, shape)
 	if u.producer != nil {
-		u.producer.Committed(seq, at, shape)
+		u.producer.Committed(seq, at, &orders.Transaction{Shape: shape, Tables: tx.Tables(), Inserts: tx.Inserts(seq)})
 		u.commits.Forget(seq) // the watcher does not ask for its times
 	}
 }

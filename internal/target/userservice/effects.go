@@ -99,7 +99,7 @@ func (u *System) teachNames(counters map[string]completion.Counter) {
 	names := attribution.NewNames(u.RunID, u.Files.BusinessKeys(u.Profile), u.wiring.Messages.Span, u.Pairing.Contents())
 	for _, c := range counters {
 		if standIn, ok := c.(completion.StandIn); ok {
-			standIn.Watch(names.Find)
+			standIn.Watch(names.FindEncoded)
 		}
 	}
 	if u.command != nil {

@@ -60,6 +60,9 @@ func (u *System) unfinished() int {
 
 // timer implements target.Consumers.Timer. A stall of the database pauses a service as a rebalance does.
 func (u *System) timer(ctx context.Context) (admin.Progress, error) {
+	if timeout := u.Profile.Service.PendingTimeout; timeout > 0 && u.producer.InOutbox() > 0 {
+		return admin.Progress{Timer: "service.pending_timeout", Hold: timeout, Hidden: u.producer.InOutbox()}, nil
+	}
 	p, err := u.brokerTimer(ctx)
 	if err == nil && !p.Paused && u.db != nil && !u.Plan.InUse && u.db.Stalled(ctx) {
 		p.Timer, p.Paused = "a stall of PostgreSQL", true

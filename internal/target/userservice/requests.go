@@ -5,8 +5,10 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io/fs"
 	"net"
 	"net/url"
+	"os"
 	"path/filepath"
 	"slices"
 	"sync/atomic"
@@ -17,6 +19,7 @@ import (
 	"spillway/internal/envelope"
 	"spillway/internal/event"
 	"spillway/internal/input/address"
+	"spillway/internal/input/secret"
 	"spillway/internal/observe/ledger"
 	"spillway/internal/postgres/decoding"
 	"spillway/internal/profile"
@@ -38,6 +41,8 @@ type producer struct {
 	address string           // host and port of the URL
 	first   publish.Messages // renders the requests before the load
 	faults  atomic.Int64
+	logDir  string
+	secrets *secret.Set // nil before the start
 }
 
 // Port implements traffic.Requests.
@@ -67,10 +72,40 @@ func (u *System) newProducer() (p *producer, err error) {
 	if p.listening(context.Background()) == nil && address.IsLoopback(endpoint.Hostname()) {
 		return nil, target.Errorf("request.url: something listens at %s before the service has started, and would get its requests; stop it, or use {{port}}", p.address)
 	}
+	login, err := u.login()
+	if err != nil {
+		return nil, target.Errorf("request.login: %w", err)
+	}
 	p.Tracker = requests.New(requests.Config{
-		Run: u.RunID, Profile: u.Profile, Keys: u.Files.BusinessKeys(u.Profile), Pool: u.DB.Pool, Redact: u.Redact,
+		Run: u.RunID, Profile: u.Profile, Keys: u.Files.BusinessKeys(u.Profile), Login: login, Reference: u.Reference, Pool: u.DB.Pool, Redact: u.Redact,
 	})
 	return p, nil
+}
+
+// login returns the profile's login, whose host must be allowed like that of the requests.
+func (u *System) login() (profile.Login, error) {
+	login, err := traffic.Login(u.Profile, u.port)
+	if err != nil || login.URL == "" {
+		return login, err
+	}
+	endpoint, err := url.Parse(login.URL)
+	if err != nil {
+		return login, errors.Unwrap(err) // without the URL, which may have a secret
+	}
+	return login, target.CheckHosts([]string{endpoint.Hostname()}, u.AllowHosts)
+}
+
+// redactLogs masks the cookies and tokens that the service has logged before the run knew them.
+func (p *producer) redactLogs() {
+	if p == nil || p.secrets == nil || p.system.Profile.Request.Login.URL == "" {
+		return
+	}
+	logs, _ := fs.Glob(os.DirFS(p.logDir), process.Logs) // the pattern is valid
+	for _, name := range logs {
+		if err := p.secrets.RedactFile(filepath.Join(p.logDir, name)); err != nil {
+			p.system.Logf("%v", err)
+		}
+	}
 }
 
 // withPort fills in {{port}} in a command.
@@ -97,6 +132,7 @@ type startFunc func(ctx context.Context, c process.Config) (*process.Service, er
 // since the request may make the service declare its queue, and then the wait for the request's event. After a
 // fault, the service only has to be up.
 func (p *producer) start(ctx context.Context, c process.Config) (*process.Service, error) {
+	p.logDir, p.secrets = c.Dir, secret.From(ctx)
 	starting, abort := context.WithCancelCause(ctx)
 	defer abort(nil)
 	up, declared := p.listening, c.Ready
@@ -139,7 +175,7 @@ func (p *producer) awaitEvent(ctx context.Context) error {
 		return fmt.Errorf("request: %w by this broker", errors.ErrUnsupported)
 	}
 	namespace.IdentifyBy(p.StoredID)
-	return p.AwaitEvent(ctx, namespace)
+	return p.AwaitEvent(ctx, p.first, namespace)
 }
 
 // addProducer adds the part that follows the requests. It must finish before the watcher's last poll.
@@ -168,14 +204,10 @@ func (u *System) readEvents(ctx context.Context, truth *account.Truth) {
 }
 
 // Disturb implements injector.Producer.
-func (p *producer) Disturb(ctx context.Context, kind, table string) (end func(context.Context) (int64, error), err error) {
+func (p *producer) Disturb(ctx context.Context, kind, table string) (*decoding.Failures, error) {
 	disturb := decoding.FailOrders
 	if kind == profile.FaultCommitDelay {
 		disturb = decoding.DelayOrders
 	}
-	f, err := disturb(ctx, p.system.DB.Pool(), int(p.faults.Add(1)), table)
-	if err != nil {
-		return nil, err
-	}
-	return f.End, nil
+	return disturb(ctx, p.system.DB.Pool(), int(p.faults.Add(1)), table)
 }

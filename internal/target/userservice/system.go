@@ -343,6 +343,7 @@ func (u *System) Close() {
 	if u.service != nil {
 		u.service.Close()
 	}
+	u.producer.redactLogs()
 	u.sources.close()
 	u.release()
 	if u.commits != nil {

@@ -2,20 +2,40 @@ package requests
 
 import (
 	"context"
+	"slices"
+	"time"
 
 	"spillway/internal/event"
 	"spillway/internal/result"
 	"spillway/internal/run/lifecycle"
-	"spillway/internal/sys/sparse"
 	"spillway/internal/validate"
 	"spillway/internal/validate/account"
 	"spillway/internal/validate/orders"
 )
 
 // Audit implements lifecycle.Part. The service has exited.
-func (t *Tracker) Audit(ctx context.Context, _ *account.Truth) (err error) {
-	t.audited, err = t.readOrders(ctx)
+func (t *Tracker) Audit(ctx context.Context, _ *account.Truth) error {
+	err := t.readOrders(ctx)
+	t.audited = err == nil
+	t.Overtaken()
 	return err
+}
+
+// evidence returns what is known so far. The caller holds mu for as long as it uses it.
+func (t *Tracker) evidence() *orders.Evidence {
+	p := t.cfg.Profile
+	return &orders.Evidence{
+		Profile: p, Requests: t.all, Reference: t.reference, Risks: t.Risks, Strays: t.strays(),
+		HasQuery: p.Service.Committed != "", HasCommits: t.wiring.Commits.MayName() && !t.overflow,
+		LoadStart: lifecycle.LeadTime + p.Load.Warmup, ProbeEvents: t.probeEvents, PendingClears: t.pendingClears,
+		Timeouts: t.byStatus[statusTimeout], BrokenOnReuse: t.brokenOnReuse,
+	}
+}
+
+func (t *Tracker) all(yield func(int64, *orders.Request) bool) {
+	for i := 0; i < len(t.requests) && yield(int64(i), &t.requests[i].Request); {
+		i++
+	}
 }
 
 // Reconcile has the requests judged, once truth has the queues. sawAll means that the proxy has missed no
@@ -23,46 +43,61 @@ func (t *Tracker) Audit(ctx context.Context, _ *account.Truth) (err error) {
 func (t *Tracker) Reconcile(o *lifecycle.Outcome, truth *account.Truth, sawAll bool) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	p := t.cfg.Profile
-	t.judgement = orders.Judge(orders.Evidence{
-		Profile: p, Requests: t.all, Risks: t.Risks, OrdersFrom: t.audited.from, SawAll: sawAll,
-		Cut:       o.Drain == nil || o.Interrupted || !o.Drained && t.wiring.Clock.Now()-t.progressAt < result.StallTime,
-		LoadStart: lifecycle.LeadTime + p.Load.Warmup, ProbeEvents: len(t.usual.IDs), StrayKeys: t.strayKeys(), Timeouts: t.byStatus[statusTimeout],
-	}, truth)
+	if t.unreadable != nil {
+		truth.Unaudited(t.unreadable.Error())
+	}
 	for seq, r := range t.all {
-		hasEvent := r.HasEvent(seq, truth)
-		t.settleLedger(t.at(seq), seq, hasEvent)
-		if !hasEvent && truth.Flags(seq)&(account.OrderWithoutEvent|account.EventPending) == 0 {
+		r.Found = r.Found || truth.Found(seq)
+	}
+	e, end := t.evidence(), t.wiring.Clock.Offset(t.readAt)
+	e.Unread, e.SawAll, e.Waited, e.Silent = !t.audited, sawAll, t.readAt.Sub(t.startedAt), end-t.lastPublishAt
+	e.Cut = o.Drain == nil || o.Interrupted || !o.Drained && t.wiring.Clock.Now()-t.progressAt < result.StallTime
+	t.judgement = orders.Judge(e, truth)
+	for seq, r := range t.all {
+		t.settleLedger(t.at(seq), seq)
+		if !r.HasEvent() && truth.Flags(seq)&(account.OrderWithoutEvent|account.EventPending) == 0 {
 			t.wiring.Forget(seq)
 		}
 	}
+	if t.cfg.Reference != nil && len(t.cfg.Profile.Faults) == 0 {
+		*t.cfg.Reference = t.asReference()
+	}
 }
 
-// all yields the evidence of each request. The caller holds mu.
-func (t *Tracker) all(yield func(int64, orders.Request) bool) {
-	var overtaken sparse.Table[bool]
-	t.eachOvertaken(func(seq int64) { overtaken.Set(seq, true) })
-	for seq := range int64(len(t.requests)) {
-		r := t.at(seq)
-		evidence := orders.Request{
-			Publishes: r.Publishes, Due: r.due, Class: r.class, Delivered: r.deliveredAt > 0,
-			HasOrder: t.audited.committed.At(seq), Pending: t.audited.pending.At(seq), Overtaken: overtaken.At(seq),
-		}
-		if !yield(seq, evidence) {
-			return
-		}
+// longLag is the time from a request to its event beyond which a relay must have slept.
+const longLag = time.Second
+
+// asReference returns what the run has shown. A relay that sleeps has begun to do so at the event of the probe.
+func (t *Tracker) asReference() orders.Reference {
+	reference := orders.Reference{Period: t.longestLag}
+	if t.longestLag > longLag {
+		reference.Period += t.began.Sub(t.probeEventAt)
 	}
+	for _, r := range t.all {
+		kept := *r
+		kept.Commits, kept.Events = slices.Clone(r.Commits), slices.Clone(r.Events)
+		reference.Requests = append(reference.Requests, kept)
+	}
+	return reference
+}
+
+// Period returns the longest time for which the relay may sleep, or 0 without a reference.
+func (t *Tracker) Period() time.Duration {
+	if t.reference == nil {
+		return 0
+	}
+	return t.reference.Period
 }
 
 // settleLedger makes the ledger's account agree with what has reached the queue.
-func (t *Tracker) settleLedger(r *request, seq int64, hasEvent bool) {
-	if r.class == orders.Unsent {
+func (t *Tracker) settleLedger(r *request, seq int64) {
+	if r.Class == orders.Unsent {
 		return
 	}
-	if hasEvent && r.publishes == 0 { // its publish has bypassed the proxy
-		t.observer.Sent(event.Sent{Seq: seq, Scheduled: r.due, At: r.due, Relayed: true, Warmup: true})
+	if r.HasEvent() && r.publishes == 0 { // its publish has bypassed the proxy
+		t.observer.Sent(event.Sent{Seq: seq, Scheduled: r.Due, At: r.Due, Relayed: true, Warmup: true})
 	}
-	t.wiring.Enqueued(seq, hasEvent)
+	t.wiring.Enqueued(seq, r.HasEvent())
 }
 
 // Report implements lifecycle.Part.

@@ -7,11 +7,18 @@ import (
 	"io"
 	"net"
 	"net/http"
+	"net/http/httptrace"
+	"net/url"
+	"path"
+	"slices"
 	"strconv"
 	"strings"
+	"sync/atomic"
 	"time"
 
 	"spillway/internal/broker"
+	"spillway/internal/envelope"
+	"spillway/internal/input/secret"
 	"spillway/internal/profile"
 	"spillway/internal/validate/orders"
 )
@@ -29,6 +36,10 @@ type response struct {
 	class  orders.Class
 	status string
 	detail string // the start of the body of an error, or why there was no response
+	key    string // see request.key
+
+	onReuse     bool // its reused connection broke before any response
+	loginDenied bool
 }
 
 const (
@@ -46,53 +57,94 @@ const (
 // client sends requests. It follows no redirect, uses no proxy, and repeats no request.
 type client struct {
 	transport *http.Transport
-	method    string
-	timeout   time.Duration
+	profile   *profile.Request
+	keyAt     envelope.IDPlace
+	session   session
+	secrets   *secret.Set // receives the cookies and tokens
+	closes    atomic.Bool // no connection is reused
 }
 
-func newClient(r *profile.Request) *client {
-	return &client{method: r.Method, timeout: r.Timeout, transport: &http.Transport{
+func newClient(r *profile.Request, login profile.Login) *client {
+	c := &client{profile: r, session: session{login: login, turn: make(chan struct{}, 1)}, secrets: &secret.Set{}, transport: &http.Transport{
 		MaxIdleConnsPerHost: maxInFlight, IdleConnTimeout: idleTimeout, MaxResponseHeaderBytes: maxHeaders, DisableCompression: true,
 	}}
+	c.keyAt, _ = envelope.ParseIDPlace(r.Key) // validated with the profile
+	return c
 }
 
 // do sends the request that traffic.RequestTemplates has rendered as m.
 func (c *client) do(ctx context.Context, m *broker.Message) response {
-	ctx, cancel := context.WithTimeout(ctx, c.timeout)
+	ctx, cancel := context.WithTimeout(ctx, c.profile.Timeout)
 	defer cancel()
-	request, err := c.request(ctx, m)
-	if err != nil {
-		return response{orders.Unsent, statusRefused, err.Error()}
+	credentials, failed := c.credentials(ctx)
+	if failed != nil {
+		return *failed
 	}
+	var reused, responded atomic.Bool
+	request, err := c.request(httptrace.WithClientTrace(ctx, &httptrace.ClientTrace{
+		GotConn:              func(info httptrace.GotConnInfo) { reused.Store(info.Reused) },
+		GotFirstResponseByte: func() { responded.Store(true) },
+	}), m)
+	if err != nil {
+		return response{class: orders.Unsent, status: statusRefused, detail: err.Error()}
+	}
+	credentials.addTo(request)
+	out := c.send(request)
+	out.onReuse = out.status == statusBroken && reused.Load() && !responded.Load()
+	c.session.check(credentials, &out)
+	return out
+}
+
+func (c *client) send(request *http.Request) response {
 	r, err := c.transport.RoundTrip(request)
 	if err != nil {
-		return failure(ctx, err)
+		return failure(request.Context(), err)
 	}
 	defer func() { _ = r.Body.Close() }() // the status is known
-	out := response{class: orders.Unknown, status: strconv.Itoa(r.StatusCode)}
-	switch r.StatusCode / 100 {
-	case 2:
-		out.class = orders.Accepted
-	case 4:
-		out.class = orders.Rejected
-	}
-	if out.class != orders.Accepted {
+	out := response{class: c.classOf(r.StatusCode), status: strconv.Itoa(r.StatusCode)}
+	switch {
+	case out.class != orders.Accepted:
 		start, _ := io.ReadAll(io.LimitReader(r.Body, maxDetail)) // a part will do
 		out.detail = string(start)
+	case c.profile.Key != "":
+		out.key = c.keyOf(r)
 	}
 	_, _ = io.CopyN(io.Discard, r.Body, maxBody) // so that the connection can be used again
 	return out
 }
 
+func (c *client) classOf(status int) orders.Class {
+	switch {
+	case slices.Contains(c.profile.Refusal, status):
+		return orders.Refused
+	case status/100 == 2, slices.Contains(c.profile.Success, status):
+		return orders.Accepted
+	case status/100 == 4:
+		return orders.Rejected
+	default:
+		return orders.Unknown
+	}
+}
+
+// keyOf returns the key of the order in a response, or "".
+func (c *client) keyOf(r *http.Response) string {
+	body, _ := io.ReadAll(io.LimitReader(r.Body, maxBody)) // a part has no key
+	key := valueAt(&c.keyAt, r.Header, body)
+	if location, err := url.Parse(key); err == nil && key != "" && strings.EqualFold(c.keyAt.Header, "Location") {
+		return path.Base(location.Path)
+	}
+	return key
+}
+
 // request builds a request that net/http does not consider replayable (Request.isReplayable, Go 1.26).
 // It would silently send such a request again after a broken connection.
 func (c *client) request(ctx context.Context, m *broker.Message) (*http.Request, error) {
-	r, err := http.NewRequestWithContext(ctx, c.method, m.RoutingKey, bytes.NewReader(m.Body))
+	r, err := http.NewRequestWithContext(ctx, c.profile.Method, m.RoutingKey, bytes.NewReader(m.Body))
 	if err != nil {
 		return nil, err
 	}
-	r.GetBody = nil
-	if c.method == http.MethodGet && len(m.Body) == 0 {
+	r.GetBody, r.Close = nil, c.closes.Load()
+	if r.Method == http.MethodGet && len(m.Body) == 0 {
 		r.Body = io.NopCloser(strings.NewReader(""))
 	}
 	if m.ContentType != "" {
@@ -102,6 +154,8 @@ func (c *client) request(ctx context.Context, m *broker.Message) (*http.Request,
 		switch name := http.CanonicalHeaderKey(h.Key); name {
 		case "Host":
 			r.Host = h.Value
+		case "Connection": // it reuses connections regardless of the header (RFC 9112, section 9.6)
+			r.Header[name], r.Close = []string{h.Value}, r.Close || strings.Contains(strings.ToLower(h.Value), "close")
 		case "Idempotency-Key", "X-Idempotency-Key": // it looks only for these spellings
 			r.Header[strings.ToLower(name)] = []string{h.Value}
 		default:
@@ -114,10 +168,10 @@ func (c *client) request(ctx context.Context, m *broker.Message) (*http.Request,
 func failure(ctx context.Context, err error) response {
 	switch op, ok := errors.AsType[*net.OpError](err); {
 	case ok && op.Op == "dial":
-		return response{orders.Unsent, statusRefused, err.Error()}
+		return response{class: orders.Unsent, status: statusRefused, detail: err.Error()}
 	case ctx.Err() != nil:
-		return response{orders.Unknown, statusTimeout, "see request.timeout"}
+		return response{class: orders.Unknown, status: statusTimeout, detail: "see request.timeout"}
 	default:
-		return response{orders.Unknown, statusBroken, err.Error()}
+		return response{class: orders.Unknown, status: statusBroken, detail: err.Error()}
 	}
 }

@@ -1,11 +1,14 @@
 package requests
 
 import (
+	"bufio"
 	"context"
+	"io"
 	"net"
 	"net/http"
 	"net/http/httptest"
 	"strconv"
+	"sync"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -23,7 +26,7 @@ func send(t *testing.T, c *client, url, body string, headers ...broker.Header) r
 
 func serve(t *testing.T, method string, timeout time.Duration, h http.HandlerFunc) (*client, *httptest.Server) {
 	t.Helper()
-	server, c := httptest.NewServer(h), newClient(&profile.Request{Method: method, Timeout: timeout})
+	server, c := httptest.NewServer(h), newClient(&profile.Request{Method: method, Timeout: timeout}, profile.Login{})
 	t.Cleanup(func() { c.transport.CloseIdleConnections(); server.Close() })
 	return c, server
 }
@@ -63,9 +66,38 @@ func TestClient_repeatsNothing(t *testing.T) {
 			}
 		})
 		first, second := send(t, c, server.URL, row.body, key), send(t, c, server.URL, row.body, key)
-		if first.class != orders.Accepted || second.class != orders.Unknown || second.status != statusBroken || calls.Load() != 2 {
+		if first.class != orders.Accepted || second.class != orders.Unknown || second.status != statusBroken || !second.onReuse || calls.Load() != 2 {
 			t.Errorf("%+v: %+v and %+v after %d calls", row, first, second, calls.Load())
 		}
+	}
+}
+
+func TestClient_obeysConnectionClose(t *testing.T) {
+	t.Parallel()
+	listener := must.Get(net.Listen("tcp", "127.0.0.1:0"))(t)
+	var accepted atomic.Int64
+	var serving sync.WaitGroup
+	serving.Go(func() {
+		for conn, err := listener.Accept(); err == nil; conn, err = listener.Accept() {
+			accepted.Add(1)
+			serving.Go(func() { // it ignores the header, unlike net/http
+				defer conn.Close()
+				for in := bufio.NewReader(conn); ; _, _ = io.WriteString(conn, "HTTP/1.1 204 No Content\r\n\r\n") {
+					if _, err := http.ReadRequest(in); err != nil {
+						return
+					}
+				}
+			})
+		}
+	})
+	c := newClient(&profile.Request{Method: "POST", Timeout: time.Minute}, profile.Login{})
+	for range 3 {
+		send(t, c, "http://"+listener.Addr().String(), "", broker.Header{Key: "connection", Value: "Close"})
+	}
+	c.transport.CloseIdleConnections()
+	must.Do(t, listener.Close())
+	if serving.Wait(); accepted.Load() != 3 {
+		t.Errorf("3 requests used %d connections", accepted.Load())
 	}
 }
 

@@ -1,7 +1,7 @@
 package requests
 
 import (
-	"cmp"
+	"fmt"
 	"math"
 	"slices"
 	"strings"
@@ -10,119 +10,70 @@ import (
 	"spillway/internal/validate/orders"
 )
 
-// This file tells the commit of an order from the others that name its request: those of a relay, of a
-// consumer, or of a log of requests.
+// Both limits are far above what a service needs for its kinds of request.
+const maxTransactions, maxCommits = 4096, 64
 
-// shapes numbers the shapes of the transactions that insert; see attribution.Transaction.Shape.
-type shapes struct{ shapeNames []string }
-
-// commit is a transaction that has named a request.
-type commit struct {
-	at    time.Duration
-	shape uint8
+// transactions has each transaction that has named a request, once.
+type transactions struct {
+	byText   map[string]*orders.Transaction
+	overflow bool // a commit was dropped
 }
-
-// Both limits are far above what a service needs for one kind of request.
-const maxShapes, maxCommits = 64, 8
-
-const inserts = " (insert"
 
 // Committed records a commit that names a request.
-func (t *Tracker) Committed(seq int64, at time.Duration, shape string) {
+func (t *Tracker) Committed(seq int64, at time.Duration, tx *orders.Transaction) {
+	text := fmt.Sprint(tx.Shape, tx.Inserts)
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	r, i := t.at(seq), slices.Index(t.shapeNames, shape)
-	if r == nil || !strings.Contains(shape, inserts) || len(r.commits) == maxCommits || i < 0 && len(t.shapeNames) == maxShapes {
+	r := t.at(seq)
+	if r == nil {
 		return
 	}
-	if i < 0 {
-		i, t.shapeNames = len(t.shapeNames), append(t.shapeNames, shape)
+	if t.byText[text] == nil && len(t.byText) < maxTransactions {
+		t.byText[text] = tx
 	}
-	if len(r.commits) == 0 {
+	if len(r.Commits) == 0 {
 		t.progressAt = max(t.progressAt, at)
 	}
-	r.commits = append(r.commits, commit{at, uint8(i)})
+	switch i := slices.IndexFunc(r.Commits, func(c orders.Commit) bool { return c.Transaction == t.byText[text] }); {
+	case i >= 0:
+		r.Commits[i].Times++
+	case t.byText[text] == nil || len(r.Commits) == maxCommits:
+		t.overflow = true
+	default:
+		r.Commits = append(r.Commits, orders.Commit{Transaction: t.byText[text], At: at, Times: 1})
+	}
 }
 
-// shapes returns the set of the shapes that were committed for a request until a time.
-func (r *request) shapes(until time.Duration) (set uint64) {
-	for _, c := range r.commits {
-		if c.at <= until {
-			set |= 1 << c.shape
-		}
-	}
-	return set
-}
-
-// orderShapes returns the shapes that together make an order, or 0 if that is unknown. Such a shape precedes
-// the 2xx response of nine in ten requests with any commit. It must also be known not to be a consumer's,
-// which never precedes the delivery. The caller holds mu.
-func (t *Tracker) orderShapes() (set uint64) {
-	if !t.wiring.Commits.MayName() {
-		return 0
-	}
-	var total int
-	var beforeResponse, beforeDelivery [maxShapes]int
-	for i := range t.requests {
-		r := &t.requests[i]
-		if r.class != orders.Accepted || len(r.commits) == 0 {
-			continue
-		}
-		total++
-		early, undelivered := r.shapes(r.responded), r.shapes(cmp.Or(r.deliveredAt, math.MaxInt64))
-		for shape := range t.shapeNames {
-			beforeResponse[shape] += int(early >> shape & 1)
-			beforeDelivery[shape] += int(undelivered >> shape & 1)
-		}
-	}
-	for shape := range t.shapeNames {
-		if 10*beforeResponse[shape] >= 9*total && 10*beforeDelivery[shape] > total { // a tenth allows for the error of the clocks
-			set |= 1 << shape
-		}
-	}
-	return set
-}
-
-// OrderTable returns a table into which only the commit of an order inserts, or "" if none is known yet.
-func (t *Tracker) OrderTable() string {
+// OrderTables returns a table of each transaction of the order and its outbox, or none if they are not known yet.
+// The commits need not name a request if a query has their table.
+func (t *Tracker) OrderTables() []string {
+	shapes, _ := t.wiring.Commits.Shapes()
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	orders, others := t.orderShapes(), ""
-	if orders == 0 && t.cfg.Profile.Service.Committed != "" {
-		return t.tableOfQuery()
+	s, layout := &t.cfg.Profile.Service, t.evidence().LearnLayout()
+	tables := layout.Targets()
+	if len(tables) == 0 {
+		tables = appendMentioned(tables, shapes, s.Committed)
 	}
-	for i, shape := range t.shapeNames {
-		if orders>>i&1 == 0 {
-			others += ", " + shape
-		}
+	if len(tables) > 0 && !layout.HasOutbox() {
+		tables = appendMentioned(tables, shapes, s.Pending)
 	}
-	for i, shape := range slices.Backward(t.shapeNames) {
-		for _, table := range insertedTables(shape) {
-			if orders>>i&1 == 1 && !strings.Contains(others, ", "+table+inserts) {
-				return table
-			}
-		}
-	}
-	return ""
+	return tables
 }
 
-// tableOfQuery returns a table that has had inserts, and that service.committed mentions.
-func (t *Tracker) tableOfQuery() string {
-	words := strings.FieldsFunc(t.cfg.Profile.Service.Committed, func(r rune) bool { return strings.ContainsRune(" \t\r\n,;()\"", r) })
-	for _, shape := range t.shapeNames {
-		for _, table := range insertedTables(shape) {
-			if slices.Contains(words, table) {
-				return table
+// appendMentioned appends the first table that a query mentions and a shape inserts into, unless that shape has one
+// of the tables already.
+func appendMentioned(tables, shapes []string, query string) []string {
+	for _, shape := range shapes {
+		var inserted []string
+		for part := range strings.SplitSeq(shape, "), ") {
+			if table, _, inserts := strings.Cut(part, " (insert"); inserts {
+				inserted = append(inserted, table)
 			}
 		}
-	}
-	return ""
-}
-
-func insertedTables(shape string) (tables []string) {
-	for part := range strings.SplitSeq(shape, "), ") {
-		if table, _, inserted := strings.Cut(part, inserts); inserted {
-			tables = append(tables, table)
+		i := slices.IndexFunc(inserted, func(table string) bool { return orders.Mentions(query, table) })
+		if i >= 0 && !slices.ContainsFunc(inserted, func(table string) bool { return slices.Contains(tables, table) }) {
+			return append(tables, inserted[i])
 		}
 	}
 	return tables
@@ -131,23 +82,26 @@ func insertedTables(shape string) (tables []string) {
 // overtakenBy is how long after a later order a commit counts as overtaken. postgres.commit-delay takes 1 s.
 const overtakenBy = 300 * time.Millisecond
 
-// eachOvertaken calls each for the requests whose first commit came well after that of a later one.
-func (t *Tracker) eachOvertaken(each func(seq int64)) {
-	earliest := time.Duration(math.MaxInt64)
-	for seq := len(t.requests) - 1; seq >= 0; seq-- {
-		if commits := t.requests[seq].commits; len(commits) > 0 {
-			if commits[0].at-overtakenBy > earliest {
-				each(int64(seq))
-			}
-			earliest = min(earliest, commits[0].at)
-		}
-	}
-}
-
-// Overtaken returns the number of those requests.
+// Overtaken marks the requests that have inserted well after a later one did the same, and returns their number.
 func (t *Tracker) Overtaken() (n int64) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	t.eachOvertaken(func(int64) { n++ })
+	earliest := map[string]time.Duration{} // by shape
+	for i := range slices.Backward(t.requests) {
+		r := &t.requests[i]
+		r.Overtaken = false
+		for _, c := range r.Commits {
+			later, seen := earliest[c.Shape]
+			if !seen {
+				later = math.MaxInt64
+			}
+			isConsumers := r.DeliveredAt > 0 && c.At > r.DeliveredAt
+			r.Overtaken = r.Overtaken || len(c.Inserts) > 0 && !isConsumers && c.At-overtakenBy > later
+			earliest[c.Shape] = min(later, c.At)
+		}
+		if r.Overtaken {
+			n++
+		}
+	}
 	return n
 }

@@ -1,6 +1,7 @@
 package requests
 
 import (
+	"cmp"
 	"context"
 	"slices"
 	"time"
@@ -15,45 +16,54 @@ import (
 const (
 	// quiet is how long a service must have been idle if a request had no response, since it may still work on it.
 	quiet = 500 * time.Millisecond
-	// closingWindow is how long before the end of its connection a publish without confirms may have been lost.
-	closingWindow = time.Second
 	// drainInterval is the least time between two readings of the database in a drain.
 	drainInterval = 100 * time.Millisecond
+	// recoveryTimeout is enough for a client's backoff after a restart of the broker.
+	recoveryTimeout = 35 * time.Second
 )
 
-// Outstanding returns how many events a drain has to wait for. Without service.pending those are all that
-// an order lacks. With it, an event that is not in the outbox is awaited only while the service makes progress.
+// drain is the state of the drain, which belongs to the caller of Outstanding.
+type drain struct {
+	outstanding, inOutbox int // as of readAt
+	startedAt, readAt     time.Time
+}
+
+// Outstanding returns how many requests a drain has to wait for.
 func (t *Tracker) Outstanding(ctx context.Context) (n int) {
 	if t.outstanding > 0 && time.Since(t.readAt) < drainInterval {
 		return t.outstanding
 	}
-	o, err := t.readOrders(ctx)
+	t.startedAt = cmp.Or(t.startedAt, time.Now())
+	err := t.readOrders(ctx)
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	idle := t.wiring.Clock.Now() - t.progressAt
+	idle, timeout := t.wiring.Clock.Now()-t.progressAt, t.cfg.Profile.Service.PendingTimeout
 	if err != nil || t.byStatus[statusTimeout]+t.byStatus[statusBroken] > 0 && idle < quiet {
 		n++
 	}
-	awaitsAll := t.cfg.Profile.Service.Pending == "" || idle < result.StallTime
-	for seq := range o.committed.All() {
-		if !t.isHanded(t.at(seq)) && (awaitsAll || o.pending.At(seq)) {
+	model, isBusy, isOverdue := orders.Learn(t.evidence()), idle < result.StallTime, timeout > 0 && time.Since(t.startedAt) > timeout
+	t.inOutbox = 0
+	for _, r := range t.all {
+		wait := model.WaitFor(r)
+		if wait == orders.UntilDeadline && r.Pending {
+			t.inOutbox++
+		}
+		if wait != orders.Done && isBusy || wait == orders.UntilDeadline && (!r.Pending || !isOverdue) {
 			n++
 		}
 	}
-	for seq := range o.pending.All() { // its relay may have missed the confirm, and publish again
-		if len(t.cfg.Profile.Faults) > 0 && t.isHanded(t.at(seq)) && idle < result.StallTime {
-			n++
-		}
+	if n += int(model.Strays.PendingOrders); isBusy {
+		n += int(model.Strays.Orders)
 	}
 	t.outstanding, t.readAt = n, time.Now()
 	return n
 }
 
-// isHanded reports whether the producer has no reason to publish a request's event again.
-func (t *Tracker) isHanded(r *request) bool {
-	closedAt, closed := t.closedAt[int(r.connection)]
-	doubtful := closed && closedAt-r.PublishedAt < closingWindow && len(t.cfg.Profile.Faults) > 0
-	return r.State == orders.Confirmed || r.deliveredAt > 0 || r.State == orders.WithoutConfirms && !doubtful
+// InOutbox returns how many of the outstanding requests service.pending has listed.
+func (t *Tracker) InOutbox() int { return t.inOutbox }
+
+func (r *request) isHanded() bool {
+	return r.DeliveredAt > 0 || slices.ContainsFunc(r.Events, func(e orders.Event) bool { return e.ToQueue && e.IsHanded() })
 }
 
 // InHand returns the number of requests that the service may have taken, and not handed to the broker.
@@ -61,21 +71,23 @@ func (t *Tracker) InHand() (n int) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	for i := range t.requests {
-		if r := &t.requests[i]; (r.class == orders.InFlight || r.class == orders.Accepted || len(r.commits) > 0) && !t.isHanded(r) {
+		if r := &t.requests[i]; (r.Class == orders.InFlight || r.Class == orders.Accepted || len(r.Commits) > 0) && !r.isHanded() {
 			n++
 		}
 	}
 	return n
 }
 
-// AwaitRecovery waits until a request that is due from now on has its event, or until ctx is done.
+// AwaitRecovery waits until a request that is due from now on has an event, but no longer than recoveryTimeout.
 func (t *Tracker) AwaitRecovery(ctx context.Context) {
+	ctx, cancel := context.WithTimeout(ctx, recoveryTimeout)
+	defer cancel()
 	t.mu.Lock()
 	first := len(t.requests)
 	t.mu.Unlock()
 	for recovered := false; !recovered && broker.Wait(ctx, probePoll); {
 		t.mu.Lock()
-		recovered = slices.ContainsFunc(t.requests[first:], func(r request) bool { return r.class == orders.Accepted && t.isHanded(&r) })
+		recovered = slices.ContainsFunc(t.requests[first:], func(r request) bool { return r.Class == orders.Accepted && r.isHanded() })
 		t.mu.Unlock()
 	}
 }

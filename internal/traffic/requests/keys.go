@@ -9,14 +9,17 @@ import (
 	"spillway/internal/envelope"
 	"spillway/internal/observe/wiretap"
 	"spillway/internal/result"
+	"spillway/internal/validate/orders"
 )
 
 // keys joins events that have only a key (message.request_key) with their requests. An event usually comes
-// before service.committed has returned its key, so it waits. Its times stay exact.
+// before a response or service.committed has returned its key, so it waits. Its times stay exact.
 type keys struct {
-	known   map[string]int64 // the request of each key; envelope.NoSeq for one that is not the load's
+	known   map[string]int64 // the request of each key; envelope.NoSeq for an order of the set-up
 	waiting map[string][]wiretap.Event
 	stored  map[string]bool // the unknown keys that the audit found in a queue
+
+	strayOrders, strayPending map[string]bool // the unknown keys that the queries have returned
 }
 
 // maxWaiting bounds the events that wait for one key.
@@ -31,18 +34,20 @@ func (t *Tracker) observeKeyed(e *wiretap.Event) {
 }
 
 func (t *Tracker) replay(e wiretap.Event, seq int64) {
-	e.Seq = seq
-	t.observe(&e)
+	if e.Seq = seq; t.at(seq) == nil {
+		e.Seq = envelope.NoSeq
+	}
+	t.observe(&e, false)
 	t.wiring.Timeline.Observe(&e)
 }
 
 // learnKey records the key of a request. The caller holds mu.
 func (t *Tracker) learnKey(key string, seq int64) {
-	if _, ok := t.known[key]; ok || t.keyAt == nil {
+	if owner, ok := t.known[key]; ok && owner != envelope.NoSeq || t.keyAt == nil || key == "" {
 		return
 	}
-	if t.at(seq) == nil {
-		seq = envelope.NoSeq
+	if r := t.at(seq); r != nil {
+		r.Keyless = false
 	}
 	t.known[key] = seq
 	for _, e := range t.waiting[key] {
@@ -51,17 +56,43 @@ func (t *Tracker) learnKey(key string, seq int64) {
 	delete(t.waiting, key)
 }
 
-// strayKeys returns the number of keys without an order whose events have reached the queue.
-func (t *Tracker) strayKeys() (n int64) {
-	for key, events := range t.waiting {
-		published := slices.ContainsFunc(events, func(e wiretap.Event) bool {
-			return e.Kind == wiretap.Published && t.leadsToQueue(Route{e.Exchange, e.RoutingKey})
-		})
-		if published && (t.stored[key] || slices.ContainsFunc(events, func(e wiretap.Event) bool { return e.Kind == wiretap.Delivered })) {
-			n++
+// keyOf returns a key of a request, or "". The caller holds mu.
+func (t *Tracker) keyOf(seq int64) string {
+	for key, owner := range t.known {
+		if owner == seq {
+			return key
 		}
 	}
-	return n
+	return ""
+}
+
+// strays counts the keys that no request is known to have. The caller holds mu.
+func (t *Tracker) strays() (s orders.Strays) {
+	for key := range t.waiting {
+		if t.hasEvent(key) && !t.strayOrders[key] {
+			s.Events++
+		}
+	}
+	for key := range t.strayOrders {
+		switch _, known := t.known[key]; {
+		case known || t.hasEvent(key):
+		case t.strayPending[key]:
+			s.PendingOrders++
+		default:
+			s.Orders++
+		}
+	}
+	return s
+}
+
+// hasEvent reports whether an event with an unknown key has reached the queue.
+func (t *Tracker) hasEvent(key string) bool {
+	has := func(kind wiretap.Kind) bool {
+		return slices.ContainsFunc(t.waiting[key], func(e wiretap.Event) bool {
+			return e.Kind == kind && (kind == wiretap.Delivered || t.routeOf(Route{e.Exchange, e.RoutingKey}).ToQueue)
+		})
+	}
+	return has(wiretap.Published) && (t.stored[key] || has(wiretap.Delivered) || !t.audited && has(wiretap.Confirmed))
 }
 
 // keysInterval is the pause between two queries for the keys. As in package completion, a slow query is followed
@@ -70,7 +101,7 @@ const keysInterval, keysPauseFactor = 250 * time.Millisecond, 9
 
 // Start implements lifecycle.Part.
 func (t *Tracker) Start(hardStopCtx context.Context) error {
-	if t.keyAt == nil {
+	if t.keyAt == nil || t.cfg.Profile.Request.Key != "" {
 		return nil
 	}
 	t.polling.Start(hardStopCtx, func(ctx context.Context) {
@@ -89,20 +120,4 @@ func (t *Tracker) Finish(ctx context.Context) {
 	if t.keyAt != nil {
 		_, _ = t.queryCommitted(ctx) // the audit reports an error
 	}
-}
-
-// StoredID implements admin.Identifier: it returns the id of the request that a message in a queue names.
-func (t *Tracker) StoredID(c *envelope.Content) string {
-	seq, origin := t.Identify(c)
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	if known, ok := t.known[origin.Key]; ok {
-		seq = known
-	} else if origin.Key != "" {
-		t.stored[origin.Key] = true
-	}
-	if seq == envelope.NoSeq {
-		return ""
-	}
-	return envelope.Identity{Run: t.cfg.Run, Seq: seq}.MessageID(time.Time{})
 }

@@ -5,65 +5,78 @@ import (
 	"context"
 	"encoding/hex"
 	"fmt"
-	"math"
 	"slices"
 	"time"
 
 	"github.com/jackc/pgx/v5"
 
-	"spillway/internal/result"
+	"spillway/internal/observe/attribution"
 	"spillway/internal/sys/sparse"
-	"spillway/internal/validate/orders"
 )
 
-// storedOrders is what the database says about the requests at one moment.
-type storedOrders struct {
-	from               string // see result.Requests.OrdersFrom; "" if the database was not read
-	committed, pending sparse.Table[bool]
+// listing is what a query has returned.
+type listing struct {
+	requests sparse.Table[bool]
+	probes   map[int64]bool
+	strays   map[string]bool // keys that no request is known to have; only with request.key
 }
 
-// readOrders reads the orders, and then the pending events. An event that is published in between is
-// thus pending, or on the wire.
-func (t *Tracker) readOrders(ctx context.Context) (o storedOrders, err error) {
-	s := &t.cfg.Profile.Service
-	o.from = result.OrdersFromQuery
-	if s.Committed == "" {
-		o.from, o.committed = t.inferOrders(ctx)
-	} else if o.committed, err = t.queryCommitted(ctx); err != nil {
-		return storedOrders{}, err
-	}
-	err = t.eachRow(ctx, "service.pending", s.Pending, func(first, _ string) {
-		t.mu.Lock()
-		defer t.mu.Unlock()
-		named := t.names.Find(first)
-		if seq, ok := t.known[first]; ok {
-			named = []int64{seq}
-		}
-		for _, seq := range named {
-			if t.at(seq) != nil {
-				o.pending.Set(seq, true)
-			}
-		}
-	})
+// readOrders reads the orders, and then the pending events, and marks their requests. An event that is published
+// in between is thus pending, or on the wire.
+func (t *Tracker) readOrders(ctx context.Context) error {
+	_ = t.wiring.Commits.CatchUp(ctx) // the audit comes after the reader has finished
+	committed, err := t.queryCommitted(ctx)
 	if err != nil {
-		return storedOrders{}, err
+		return err
 	}
-	return o, nil
+	pending, err := t.queryPending(ctx)
+	if err != nil {
+		return err
+	}
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	for seq := range int64(len(t.requests)) {
+		t.at(seq).Listed, t.at(seq).Pending = committed.requests.At(seq), pending.requests.At(seq)
+	}
+	t.strayOrders, t.strayPending = committed.strays, pending.strays
+	return nil
 }
 
-func (t *Tracker) queryCommitted(ctx context.Context) (committed sparse.Table[bool], err error) {
-	err = t.eachRow(ctx, "service.committed", t.cfg.Profile.Service.Committed, func(first, key string) {
-		named := t.names.Find(first)
+func (t *Tracker) queryCommitted(ctx context.Context) (*listing, error) {
+	return t.list(ctx, "service.committed", t.cfg.Profile.Service.Committed, true)
+}
+
+func (t *Tracker) queryPending(ctx context.Context) (*listing, error) {
+	return t.list(ctx, "service.pending", t.cfg.Profile.Service.Pending, false)
+}
+
+// list runs a query whose first column names a request or is its key. hasKeys means that a second one is the key.
+func (t *Tracker) list(ctx context.Context, name, query string, hasKeys bool) (*listing, error) {
+	l := &listing{probes: map[int64]bool{}, strays: map[string]bool{}}
+	return l, t.eachRow(ctx, name, query, func(first, second string) {
+		named, _ := t.names.FindEncoded(first)
 		t.mu.Lock()
 		defer t.mu.Unlock()
+		key := first
+		if hasKeys && second != "" {
+			key = second
+			for _, seq := range named {
+				t.learnKey(key, seq)
+			}
+		}
+		if seq, known := t.known[key]; known {
+			named = append(named, seq)
+		} else if len(named) == 0 && t.cfg.Profile.Request.Key != "" {
+			l.strays[key] = true
+		}
 		for _, seq := range named {
-			t.learnKey(key, seq)
 			if t.at(seq) != nil {
-				committed.Set(seq, true)
+				l.requests.Set(seq, true)
+			} else if t.began.IsZero() {
+				l.probes[seq] = true
 			}
 		}
 	})
-	return committed, err
 }
 
 // queryTimeout is enough for ten million rows.
@@ -95,26 +108,8 @@ func (t *Tracker) eachRow(ctx context.Context, key, query string, each func(firs
 func asText(column []byte) string {
 	if digits, ok := bytes.CutPrefix(column, []byte(`\x`)); ok {
 		if decoded, err := hex.AppendDecode(nil, digits); err == nil {
-			return string(decoded)
+			column, _ = attribution.Decompress(decoded, attribution.MaxExpanded)
 		}
 	}
 	return string(column)
-}
-
-// inferOrders finds the orders without a query: from the commits, or else from the responses.
-func (t *Tracker) inferOrders(ctx context.Context) (from string, committed sparse.Table[bool]) {
-	_ = t.wiring.Commits.CatchUp(ctx) // the audit comes after the reader has finished
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	needed := t.orderShapes()
-	from = result.OrdersFromCommits
-	if needed == 0 {
-		from = result.OrdersFromResponses
-	}
-	for seq := range t.requests {
-		if r := &t.requests[seq]; needed == 0 && r.class == orders.Accepted || needed != 0 && r.shapes(math.MaxInt64)&needed == needed {
-			committed.Set(int64(seq), true)
-		}
-	}
-	return from, committed
 }

@@ -41,7 +41,7 @@ func (s *sink) Offer(a publish.Arrival) {
 	if s.began.IsZero() {
 		s.began = time.Now()
 	}
-	s.requests = append(s.requests, request{due: a.Scheduled, warmup: a.Warmup})
+	s.requests = append(s.requests, request{Request: orders.Request{Due: a.Scheduled, Keyless: s.cfg.Profile.Request.Key != ""}, warmup: a.Warmup})
 	s.mu.Unlock()
 	s.observer.Arrived(event.Arrival{Seq: a.Seq, Scheduled: a.Scheduled, Warmup: a.Warmup})
 	select {
@@ -67,8 +67,32 @@ func (s *sink) send(a publish.Arrival) {
 	if !a.Warmup {
 		s.wiring.Latencies.ScheduleLag.Record(sent - a.Scheduled)
 	}
-	s.responded(a, sent, s.client.do(s.ctx, m))
+	r := s.client.do(s.ctx, m)
+	if s.repeats.Load() && (r.class == orders.Unknown || r.class == orders.Accepted && s.cfg.Profile.Request.Idempotent) {
+		r = s.repeat(a.Seq, m, r)
+	}
+	s.responded(a, sent, r)
 }
+
+// repeat sends a request again, as a client does that has got no response. A success stands, whatever follows it.
+func (s *sink) repeat(seq int64, m *broker.Message, first response) response {
+	second := s.client.do(s.ctx, m)
+	s.repeated.Add(1)
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.at(seq).Resent = true
+	s.learnKey(second.key, seq)
+	if first.class == orders.Accepted || second.class == orders.Unsent {
+		return first
+	}
+	return second
+}
+
+// RepeatRequests starts or ends the fault service.repeated-request.
+func (t *Tracker) RepeatRequests(on bool) { t.repeats.Store(on) }
+
+// Repeated returns the number of requests that were sent twice.
+func (t *Tracker) Repeated() int64 { return t.repeated.Load() }
 
 // render builds a request, and learns its values of {{uuid}}.
 func (t *Tracker) render(messages publish.Messages, seq int64, due time.Duration) *broker.Message {
@@ -94,7 +118,12 @@ func (t *Tracker) responded(a publish.Arrival, sent time.Duration, r response) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	q := t.at(a.Seq)
-	q.class, q.responded = r.class, now
+	q.Class, q.Responded = r.class, now
+	t.learnKey(r.key, a.Seq)
+	if r.onReuse {
+		t.brokenOnReuse++
+		t.client.closes.Store(len(t.cfg.Profile.Faults) == 0) // otherwise a fault may have broken it
+	}
 	t.byStatus[r.status]++
 	switch {
 	case r.class == orders.Unsent:

@@ -2,13 +2,14 @@
 // is what the service commits for it, and its event what the service publishes.
 //
 // A [Tracker] sends the requests (sink.go), finds their events on the wire (wire.go) and their orders in the
-// database (orders.go), and after the run has them judged (audit.go). It reports the service's publishes
+// database (commits.go, orders.go), and after the run has them judged (audit.go). It reports the service's publishes
 // as the events of a load, so the rest of the run follows them like messages of its own.
 package requests
 
 import (
 	"context"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/jackc/pgx/v5/pgxpool"
@@ -28,8 +29,11 @@ type Config struct {
 	Run     string
 	Profile *profile.Profile
 	Keys    []envelope.Key // by which a text may name a request, besides its id
-	Pool    func() *pgxpool.Pool
-	Redact  func(string) string
+	Login   profile.Login  // with its placeholders filled in
+	// Reference is what the drills of a suite share, or nil. A run without faults fills it, and the others are held to it.
+	Reference *orders.Reference
+	Pool      func() *pgxpool.Pool
+	Redact    func(string) string
 }
 
 // Wiring is what a Tracker needs of the assembled run.
@@ -53,6 +57,7 @@ type Timeline interface {
 type Commits interface {
 	MayName() bool // no commit was missed
 	CatchUp(ctx context.Context) error
+	Shapes() (shapes []string, commits int64)
 }
 
 // Tracker follows every request. Call New, Probe, AwaitEvent and Wire in this order.
@@ -67,37 +72,46 @@ type Tracker struct {
 
 	observer  event.LoadObserver // set by Sink
 	polling   lifecycle.Background
-	audited   storedOrders      // set by Audit
+	reference *orders.Reference // nil unless the run is held to one
+	audited   bool              // Audit has read the database
 	judgement *orders.Judgement // set by Reconcile
 
-	outstanding int // the last result of Outstanding, whose caller owns it and readAt
-	readAt      time.Time
+	repeats  atomic.Bool // see RepeatRequests
+	repeated atomic.Int64
+	drain
 
-	mu       sync.Mutex // guards all below; held while events are reported, to keep their order
-	requests []request  // by sequence number
-	byStatus map[string]int64
-	began    time.Time // of the load; zero before
+	mu            sync.Mutex // guards all below; held while events are reported, to keep their order
+	requests      []request  // by sequence number
+	byStatus      map[string]int64
+	brokenOnReuse int64
+	began         time.Time // of the load; zero before
 	probes
 	wire
 	keys
-	shapes
+	routes
+	transactions
 }
 
-// request is what is known of one request. Times are 0 until the event has happened.
+// request is what is known of one request. The fields besides the evidence follow its publishes to the queue as those
+// of one message.
 type request struct {
-	due, responded time.Duration
-	commits        []commit
-	publishHistory
-	class  orders.Class
-	warmup bool
+	orders.Request
+	sentAt, handedAt time.Duration // the last publish; the first confirm, or publish without confirms
+	publishes, held  int32
+	state            orders.PublishState // of the last publish, unless one was confirmed
+	warmup           bool
 }
 
 // New returns a Tracker.
 func New(c Config) *Tracker {
 	t := &Tracker{
-		cfg: c, client: newClient(&c.Profile.Request), byStatus: map[string]int64{}, names: attribution.NewNames(c.Run, c.Keys, func() int64 { return firstProbe + 1 }, nil),
-		wire: wire{reaches: map[Route]bool{}, producers: map[int]bool{}, closedAt: map[int]time.Duration{}, byEventID: map[string]int64{}},
+		cfg: c, client: newClient(&c.Profile.Request, c.Login), byStatus: map[string]int64{}, names: attribution.NewNames(c.Run, c.Keys, func() int64 { return firstProbe + 1 }, nil),
+		wire:   wire{connections: map[int]*connection{}, byEventID: map[string]int64{}, batchIDs: map[string]bool{}},
+		routes: routes{byKey: map[Route]*orders.Route{}, byName: map[orders.Route]*orders.Route{}}, transactions: transactions{byText: map[string]*orders.Transaction{}},
 		keys: keys{known: map[string]int64{}, waiting: map[string][]wiretap.Event{}, stored: map[string]bool{}},
+	}
+	if len(c.Profile.Faults) > 0 {
+		t.reference = c.Reference
 	}
 	t.idAt, _ = envelope.ParseIDPlace(c.Profile.Message.ID) // validated with the profile, as is the key
 	if at := c.Profile.Message.RequestKey; at != "" {

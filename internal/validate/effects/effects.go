@@ -43,6 +43,8 @@ type Count struct {
 	Effects int
 	Repeats int  // effects that were identical to an earlier one
 	Keyed   bool // the first repeat, or else the last effect, had an idempotency key
+	// KeyTaken means that a call had no effect, since another message had used its idempotency key.
+	KeyTaken bool
 }
 
 // Judgement is what the sources show, besides what Judge adds to the truth. The zero value has no sources.
@@ -62,6 +64,7 @@ type source struct {
 	usualRepeats    int     // identical effects that every message has by design
 	repeated, keyed []int64 // messages with a second effect; keyed has those whose repeat had a new idempotency key
 	missing         []int64
+	keyTaken        []int64 // messages that lack an effect because of Count.KeyTaken
 }
 
 // Judge completes truth, which must have the handled messages and the queues.
@@ -148,7 +151,11 @@ func (j *Judgement) judge(seq int64, counted []*source, truth *account.Truth) {
 		if c.Effects == 0 {
 			none++
 		}
-		if finished && !bad && s.lacks(c, &j.evidence.Profile.Expect) {
+		switch {
+		case bad:
+		case c.KeyTaken && c.Effects < max(s.PerMessage, s.totals.Most):
+			j.markKeyTaken(s, seq, truth)
+		case finished && s.lacks(c, &j.evidence.Profile.Expect):
 			s.missing = append(s.missing, seq)
 		}
 	}
@@ -178,6 +185,16 @@ func (j *Judgement) markRepeated(s *source, seq int64, c Count, truth *account.T
 	} else {
 		s.repeated = append(s.repeated, seq)
 	}
+}
+
+// markKeyTaken marks a message whose call was ignored. That call shows that the message was handled.
+func (j *Judgement) markKeyTaken(s *source, seq int64, truth *account.Truth) {
+	if j.evidence.Leading && !truth.Handled(seq) {
+		truth.Effects(seq, 1, 0)
+	}
+	truth.Incomplete(seq)
+	j.explained[seq] |= account.WithoutEffect
+	s.keyTaken = append(s.keyTaken, seq)
 }
 
 // markMissing marks the messages that lack an effect, if that is proof.
@@ -274,6 +291,8 @@ func (j *Judgement) Diagnoses(a *account.Account) (all []result.Finding) {
 			add(s.repeated, result.CodeNotIdempotent, ofRepeated, repeated, "the service is not idempotent", remedies[s.Name])
 		}
 		add(s.keyed, result.CodeKeyChangesOnRetry, ofRepeated, repeated, "the repeated call has a new idempotency key", remedies[s.Name])
+		add(s.keyTaken, result.CodeKeyShared, ofMissing, "lacked an effect in "+result.SourceText(s.Name),
+			"another message had used the idempotency key of its call, which therefore got the first response", "derive the idempotency key from the message id")
 		add(s.missing, result.CodeClaimedWithoutEffect, ofMissing, "lacked an effect in "+result.SourceText(s.Name),
 			fmt.Sprintf("the service finished without it, and each should have %d", s.PerMessage),
 			"ack and record a message only after its effects, or commit them to an outbox")

@@ -14,7 +14,7 @@ import (
 
 // effectsRun has three confirmed messages, and their effects in one source.
 type effectsRun struct {
-	mails      string // a word for each message, and in it a letter for each effect, or "-" for none; a capital has a key
+	mails      string // a word for each message, and in it a letter for each effect, or "-" for none; a capital has a key, and "!" that of another message
 	http       bool   // they are calls instead
 	inbox      bool   // a query has found all messages; otherwise the source leads
 	perMessage int
@@ -28,6 +28,7 @@ type effectsRun struct {
 
 func (r *effectsRun) count(seq int64) (c Count) {
 	word := strings.Trim(strings.Fields(r.mails)[seq], "-")
+	word, c.KeyTaken = strings.CutSuffix(word, "!")
 	for i := range word {
 		if strings.Contains(word[:i], word[i:i+1]) {
 			c.Repeats++
@@ -112,6 +113,7 @@ func TestJudge(t *testing.T) {
 
 		"a call without a key":       {effectsRun{mails: "a a aa", http: true}, "1 doubled, no-idempotency-key"},
 		"a call with a new key":      {effectsRun{mails: "A A AA", http: true}, "1 doubled, key-changes-on-retry"},
+		"a call with another's key":  {effectsRun{mails: "A ! !", http: true, doubt: "unnamed"}, "2 missing, key-shared"},
 		"mails were still coming":    {effectsRun{mails: "a a -", perMessage: 1, busy: true}, "1 unaudited"},
 		"an invalid message has one": {effectsRun{mails: "a a a", inbox: true, bad: true}, ""},
 	} {

@@ -1,7 +1,9 @@
 package orders
 
 import (
-	"math"
+	"cmp"
+	"maps"
+	"slices"
 	"time"
 
 	"spillway/internal/result"
@@ -10,38 +12,43 @@ import (
 
 // Judgement is the account of all requests.
 type Judgement struct {
-	evidence Evidence
+	*Model
 
-	counts                                                               result.Requests
-	orders, withoutEvent, withoutOrder, acceptedWithoutOrder, changedIDs int64
+	counts                                                                             result.Requests
+	orders, withoutEvent, withoutOrder, acceptedWithoutOrder, changedIDs, secondOrders int64
 
-	causes   map[string]int64 // orders without an event, by the code of their diagnosis
-	complete bool             // every queue was read
-	idsKnown bool
+	causes     map[cause]int64 // of the violations
+	stuck      map[cause]int64 // of the pending events
+	doubts     map[doubt]int64
+	complete   bool          // every queue was read
+	partial    bool          // an order that lacks an event has another
+	idsUnknown bool          // a copy of some event cannot be told from a further event
+	lastWhole  time.Duration // when the last request that has all its events was due
 }
 
 // Judge gives each request its final state, and flags its problems in truth, which must have the queues.
-func Judge(e Evidence, truth *account.Truth) *Judgement {
-	fewest, most := e.usualEvents()
-	j := &Judgement{
-		evidence: e, counts: result.Requests{OrdersFrom: e.OrdersFrom}, causes: map[string]int64{},
-		complete: truth.Complete() && e.SawAll, idsKnown: fewest == most && !e.NoID,
+func Judge(e *Evidence, truth *account.Truth) *Judgement {
+	j := &Judgement{Model: Learn(e), causes: map[cause]int64{}, stuck: map[cause]int64{}, doubts: map[doubt]int64{}, complete: truth.Complete() && e.SawAll}
+	j.idsUnknown = e.NoID || len(j.batched) > 0
+	if !e.Unread {
+		j.counts.OrdersFrom = j.ordersFrom
 	}
+	for _, r := range e.Requests {
+		if j.stateOf(r, j.tallyOf(r), j.count(r, (*Event).exists)) == published {
+			j.lastWhole, j.counts.LastPublishedDueSeconds = r.Due, result.Seconds(r.Due)
+		}
+	}
+	strays := e.Strays.Events
 	for seq, r := range e.Requests {
-		hasEvent := r.HasEvent(seq, truth)
-		if hasEvent && r.Class != Unsent && e.Profile.EndsAtQueue() && !truth.Handled(seq) {
+		if r.HasEvent() && r.Class != Unsent && e.Profile.EndsAtQueue() && !truth.Handled(seq) {
 			truth.Effects(seq, 1, 0)
 		}
 		j.countResponse(r.Class)
-		problem := j.classify(&r, hasEvent)
-		truth.Flag(seq, problem|j.compareIDs(&r, most))
-		if hasEvent && problem == 0 {
-			j.counts.LastPublishedDueSeconds = result.Seconds(r.Due)
-		}
+		t := j.tallyOf(r)
+		truth.Flag(seq, j.classify(r, t, &strays)|j.compareCopies(r, t))
 	}
-	if e.OrdersFrom == result.OrdersFromQuery {
-		j.withoutOrder += e.StrayKeys
-	}
+	j.countStrays(strays)
+	j.counts.UncheckedRoutes = slices.Sorted(maps.Keys(j.otherRoutes))
 	return j
 }
 
@@ -49,6 +56,9 @@ func (j *Judgement) countResponse(c Class) {
 	switch c {
 	case Accepted:
 		j.counts.Accepted++
+	case Refused:
+		j.counts.Refused++
+		j.counts.Rejected++
 	case Rejected:
 		j.counts.Rejected++
 	case Unsent:
@@ -58,76 +68,141 @@ func (j *Judgement) countResponse(c Class) {
 	}
 }
 
-// classify counts a request under its final state, and returns its problem.
-func (j *Judgement) classify(r *Request, hasEvent bool) account.Problem {
-	hasOrder := r.HasOrder || hasEvent && j.evidence.OrdersFrom == result.OrdersFromResponses
-	if hasOrder {
+// classify counts a request under its final state, and returns its problem. A request whose key is unknown
+// takes one of the stray events, which may be its own.
+func (j *Judgement) classify(r *Request, t tally, strays *int64) account.Problem {
+	s := j.stateOf(r, t, j.count(r, (*Event).exists))
+	if slices.Contains([]state{published, withoutEvent, lacksEvent, mayLackEvent}, s) {
 		j.orders++
 	}
 	switch {
-	case j.evidence.OrdersFrom == "":
+	case j.Unread:
 		j.counts.NotAudited++
 		return account.NotAudited
-	case hasOrder && hasEvent:
-		j.counts.Published++
-		return 0
-	case hasOrder:
-		return j.lacksEvent(r)
-	case hasEvent:
+	case r.Keyless && (s == onlyAccepted || s == lacksEvent && *strays > 0):
+		*strays = max(0, *strays-1)
+		return j.undecided(doubtKey)
+	case s == lacksEvent || s == mayLackEvent:
+		return j.lacksEvent(r, t, s)
+	case s == partOfOrder:
+		return j.undecided(doubtOrder)
+	case s == lacksOrder:
 		j.withoutOrder++
+		j.causes[j.causeOfPhantom(t)]++
 		return account.EventWithoutOrder
-	case r.Class == Accepted:
-		j.acceptedWithoutOrder++
-		return account.AcceptedWithoutOrder
+	case s == onlyAccepted:
+		return j.onlyAccepted(r)
+	}
+	j.countSound(r, t, s)
+	return 0
+}
+
+func (j *Judgement) countSound(r *Request, t tally, s state) {
+	switch s {
+	case published:
+		j.counts.Published++
+		j.counts.FailedAttempts = max(j.counts.FailedAttempts, j.failedAttempts(r, t))
+	case withoutEvent:
+		j.counts.WithoutEvent++
 	default:
 		j.counts.NotTaken++
-		return 0
 	}
 }
 
-// lacksEvent is classify for an order whose event was not found.
-func (j *Judgement) lacksEvent(r *Request) account.Problem {
+// failedAttempts returns a lower bound of the relay's failed attempts at a request. Each is a refused or
+// unconfirmed publish, or as many commits to its outbox row as a success takes.
+func (j *Judgement) failedAttempts(r *Request, t tally) (n int) {
+	if len(j.Profile.Faults) == 0 {
+		return 0
+	}
+	for i := range r.Events {
+		if e := &r.Events[i]; j.isOwed(e) && !e.Foreign {
+			n = max(n, int(e.Publishes)-1)
+		}
+	}
+	return max(n, t.updates/max(1, j.highest().updates)-1)
+}
+
+func (j *Judgement) undecided(d doubt) account.Problem {
+	j.counts.Undecided++
+	j.doubts[d]++
+	return account.NotAudited
+}
+
+func (j *Judgement) onlyAccepted(r *Request) account.Problem {
+	if j.Cut && j.isAsynchronous() {
+		j.counts.Pending++
+		return account.EventPending
+	}
+	j.acceptedWithoutOrder++
+	if r.Resent {
+		j.causes[claimedFirst]++
+	} else {
+		j.causes[respondsFirst]++
+	}
+	return account.AcceptedWithoutOrder
+}
+
+// lacksEvent is classify for an order with fewer events than it may need.
+func (j *Judgement) lacksEvent(r *Request, t tally, s state) account.Problem {
+	timeout := j.Profile.Service.PendingTimeout
+	j.partial = j.partial || j.count(r, (*Event).exists) > 0
 	switch {
 	case !r.Pending && !j.complete:
 		j.counts.NotAudited++
 		return account.NotAudited
-	case r.Pending || j.evidence.Cut:
+	case j.Cut:
 		j.counts.Pending++
 		return account.EventPending
+	case r.Pending && (timeout == 0 || j.Waited < timeout || !j.complete):
+		j.counts.Pending++
+		j.stuck[j.causeOfStuck(r, t)]++
+		return account.EventPending
+	case r.Pending:
+		j.causes[j.causeOfStuck(r, t)]++
+	case s == mayLackEvent:
+		return j.undecided(doubtEvents)
 	default:
-		j.withoutEvent++
-		j.causes[j.evidence.causeOf(r)]++
-		return account.OrderWithoutEvent
+		j.causes[j.causeOfLoss(r, t)]++
+	}
+	j.withoutEvent++
+	return account.OrderWithoutEvent
+}
+
+// countStrays counts the orders and the events that no request is known to have.
+func (j *Judgement) countStrays(events int64) {
+	if j.ordersFrom != result.OrdersFromResponses && events > 0 {
+		j.withoutOrder += events
+		j.causes[j.causeOfPhantom(tally{})] += events
+	}
+	j.counts.Pending += j.Strays.PendingOrders
+	switch fewest, _ := j.estimate(form{listed: true}, Unknown); {
+	case j.Strays.Orders == 0:
+	case fewest == 0 || j.Cut || !j.complete:
+		j.counts.Undecided += j.Strays.Orders
+		j.doubts[doubtEvents] += j.Strays.Orders
+	default:
+		j.withoutEvent += j.Strays.Orders
+		j.causes[j.causeOfLoss(&Request{}, tally{})] += j.Strays.Orders
 	}
 }
 
-// usualEvents returns the fewest and the most events of a request that no fault can have reached.
-func (e *Evidence) usualEvents() (fewest, most int) {
-	firstFault := time.Duration(math.MaxInt64)
-	for _, f := range e.Profile.Faults {
-		firstFault = min(firstFault, e.LoadStart+f.From)
+// compareCopies counts a request that has more commits or publishes than usual, and returns its problem.
+func (j *Judgement) compareCopies(r *Request, t tally) account.Problem {
+	if r.Resent && j.Profile.Request.Idempotent && t.commits > cmp.Or(j.highest().commits, 1) {
+		j.secondOrders++
+		return account.Duplicated
 	}
-	fewest = math.MaxInt
-	for _, r := range e.Requests {
-		if r.HandedAt > 0 && r.PublishedAt < firstFault {
-			fewest, most = min(fewest, len(r.IDs)), max(most, len(r.IDs))
-		}
-	}
-	if most == 0 {
-		return max(1, e.ProbeEvents), max(1, e.ProbeEvents)
-	}
-	return fewest, most
-}
-
-// compareIDs counts a request that has more publishes than usual, and returns its problem.
-func (j *Judgement) compareIDs(r *Request, usual int) account.Problem {
-	if len(r.IDs) <= usual {
+	fewest, most := j.owed(t.form, r.Class)
+	publishes, ids := j.copies(r)
+	if publishes <= most {
 		return 0
 	}
 	j.counts.Repeated++
-	if !j.idsKnown || r.distinctIDs() <= usual {
+	if j.idsUnknown = j.idsUnknown || fewest != most; j.NoID || len(j.batched) > 0 || fewest != most || ids <= most || most == 0 {
 		return 0
 	}
 	j.changedIDs++
+	j.causes[newID]++
 	return account.ChangedEventID
 }

@@ -1,6 +1,8 @@
 package orders
 
 import (
+	"cmp"
+	"maps"
 	"slices"
 	"strings"
 
@@ -9,36 +11,127 @@ import (
 	"spillway/internal/validate"
 )
 
-// causeOf returns the code of the diagnosis of an order without an event, or "" if there is no evidence.
-func (e *Evidence) causeOf(r *Request) string {
+// cause is the diagnosis of a request. The zero value means that there is no evidence for one.
+type cause struct {
+	code string
+	symptom
+	why, fix string
+}
+
+// symptom is what has happened to some orders, events or requests.
+type symptom struct{ noun, what string }
+
+var (
+	noEvent = symptom{"order", "had no event"}
+	noOrder = symptom{"event", "had no order"}
+	only2xx = symptom{"request", "had a 2xx response and no order"}
+)
+
+const (
+	useOutbox      = "write the event to an outbox in the transaction of the order, and let a relay publish it"
+	useSameOutbox  = "write this event to the outbox too, in the transaction of the order, and let only the relay publish"
+	useConfirms    = "publish with confirms, and keep each event until it is confirmed"
+	markLast       = "mark or delete a row only after its confirm"
+	oneTransaction = "commit the order and its outbox row in one transaction"
+)
+
+var (
+	publishesFirst = cause{result.CodePublishedBeforeCommit, noOrder, "the service publishes before its commit", useOutbox}
+	outboxFirst    = cause{result.CodeSeparateCommits, noOrder, "the order and its outbox row are separate commits", oneTransaction}
+	respondsFirst  = cause{result.CodeAcceptedWithoutCommit, only2xx, "the service responds before its commit, or hides the error", "respond with 2xx only after the commit"}
+	claimedFirst   = cause{result.CodeAcceptedWithoutCommit, only2xx, "the first attempt failed, and its repetition was taken for a duplicate", "commit the idempotency key in the transaction of the order"}
+	newID          = cause{result.CodeIDChangesOnRetry, symptom{"event", "came again under a new id"}, "an inbox cannot recognise the copy", "choose the id once, and store it with the event"}
+
+	orderFirst   = cause{result.CodeSeparateCommits, noEvent, "the order was committed without its outbox row", oneTransaction}
+	onlyInMemory = cause{result.CodeEventOnlyInMemory, noEvent, "no publish was seen on the wire, so after the commit the event was only in memory", useOutbox}
+	markedFirst  = cause{result.CodeMarkedBeforeConfirm, noEvent, "the relay took it out of the outbox before the broker had it", markLast}
+	gaveUp       = cause{result.CodeAttemptsUsedUp, noEvent, "the relay gave up after some attempts", "do not count an outage of the broker as an attempt, or retry for ever with a backoff"}
+	staleClaim   = cause{result.CodeStaleClaim, noEvent, "the relay claimed its row and never came back to it, while later events passed", "let a claim expire, or hold a row lock instead"}
+	noReconnect  = cause{result.CodeNoReconnect, noEvent, "the relay has stopped publishing, although the broker is reachable", "make it reconnect, or exit and be restarted"}
+	cursor       = cause{result.CodeLateCommitSkipped, noEvent, "the relay passed over a commit that came after later ones", "select the unsent rows, not those after the last id or time"}
+	noConfirms   = cause{result.CodeNoConfirms, noEvent, "the service publishes without confirms, and did not notice the loss", useConfirms}
+	unconfirmed  = cause{result.CodeUnconfirmedNotRepeated, noEvent, "a publish had no confirm, and was not repeated", useOutbox}
+	nacked       = cause{result.CodeNackIgnored, noEvent, "the broker nacked the publish, and it was not repeated", "treat a nack as a failure, and publish again"}
+	returned     = cause{result.CodeReturnIgnored, noEvent, "the broker returned the publish as unroutable, and it was not repeated", "treat a return as a failure, although a confirm follows it"}
+	transient    = cause{result.CodeTransient, noEvent, "a transient message does not survive a restart of the broker", "publish with delivery mode 2 to a durable queue"}
+	notMandatory = cause{result.CodeNotMandatory, noEvent, "the broker drops an unroutable publish silently", "set mandatory, and handle returns"}
+)
+
+func (j *Judgement) hasOutbox() bool { return j.HasOutbox() || j.Profile.Service.Pending != "" }
+
+func (j *Judgement) causeOfPhantom(t tally) cause {
+	if t.rows > 0 {
+		return outboxFirst
+	}
+	return publishesFirst
+}
+
+// causeOfLoss is the cause for an order whose event is nowhere.
+func (j *Judgement) causeOfLoss(r *Request, t tally) cause {
+	e, rowsLeft := j.missing(r), j.lacksOutboxEvent(r, t)
 	switch {
-	case r.State != Unpublished:
-		return e.causeAfterPublish(r)
-	case e.disturbsPublishing():
-		return result.CodeEventOnlyInMemory
-	case r.Overtaken:
-		return result.CodeLateCommitSkipped
+	case rowsLeft && j.failedAttempts(r, t) > 0:
+		return gaveUp
+	case e != nil && (e.State != Unconfirmed || !rowsLeft):
+		return j.causeAfterPublish(e)
+	case j.HasOutbox() && t.rows == 0 && j.HasCommits && len(r.Commits) > 0:
+		return orderFirst
+	case !j.disturbsPublishing() && r.Overtaken:
+		return cursor
+	case !j.disturbsPublishing():
+		return cause{}
+	case rowsLeft:
+		return markedFirst
 	default:
-		return ""
+		return onlyInMemory
 	}
 }
 
-func (e *Evidence) causeAfterPublish(r *Request) string {
+// lacksOutboxEvent reports whether an event that is missing has had a row in the outbox. If the service also
+// publishes directly, the relay's success at the row shows that it has not.
+func (j *Judgement) lacksOutboxEvent(r *Request, t tally) bool {
+	if !j.HasOutbox() {
+		return j.hasOutbox() && len(j.shapes) == 0
+	}
+	return j.count(r, (*Event).exists) < t.rows
+}
+
+func (j *Judgement) causeAfterPublish(e *Event) cause {
 	switch {
-	case r.State == Nacked:
-		return result.CodeNackIgnored
-	case r.State == Returned:
-		return result.CodeReturnIgnored
-	case r.State == Unconfirmed:
-		return result.CodeUnconfirmedNotRepeated
-	case r.Transient && e.hadFault(profile.FaultBrokerRestart, profile.FaultBrokerKill):
-		return result.CodeTransient
-	case e.NotMandatory && e.hadFault(profile.FaultBindingRemoved):
-		return result.CodeNotMandatory
-	case r.State == WithoutConfirms && e.NoConfirms:
-		return result.CodeNoConfirms
+	case e.State == Nacked:
+		return nacked
+	case e.State == Returned:
+		return returned
+	case e.State == Unconfirmed:
+		return unconfirmed
+	case e.Transient && j.hadFault(profile.FaultBrokerRestart, profile.FaultBrokerKill):
+		return transient
+	case j.NotMandatory && j.hadFault(profile.FaultBindingRemoved):
+		return notMandatory
+	case e.State == WithoutConfirms && j.NoConfirms:
+		return noConfirms
 	default:
-		return ""
+		return cause{}
+	}
+}
+
+// causeOfStuck is the cause for an event that is still in the outbox, although the relay is not merely behind.
+func (j *Judgement) causeOfStuck(r *Request, t tally) cause {
+	switch overtaken := j.lastWhole > r.Due; {
+	case !overtaken && j.Silent >= result.StallTime:
+		return noReconnect
+	case !overtaken:
+		return cause{}
+	case t.updates > 1 || j.failedAttempts(r, t) > 0:
+		return gaveUp
+	case t.updates == 1:
+		return staleClaim
+	case j.missing(r) != nil:
+		return j.causeAfterPublish(j.missing(r))
+	case j.HasOutbox() && j.HasCommits || r.Overtaken:
+		return cursor
+	default:
+		return cause{}
 	}
 }
 
@@ -49,53 +142,55 @@ func (e *Evidence) hadFault(kinds ...string) bool {
 // disturbsPublishing reports whether a fault may have come between a commit and its publish.
 func (e *Evidence) disturbsPublishing() bool {
 	return slices.ContainsFunc(e.Profile.Faults, func(f profile.Fault) bool {
-		return !strings.HasPrefix(f.Kind, "postgres.") && f.Target != profile.TargetDatabase
+		return !strings.HasPrefix(f.Kind, "postgres.") && f.Target != profile.TargetDatabase && f.Kind != profile.FaultRepeatedRequest
 	})
 }
 
-const (
-	useOutbox   = "write the event to an outbox in the transaction of the order, and let a relay publish it"
-	useConfirms = "publish with confirms, and keep each event until it is confirmed"
-)
-
-// losses has the cause and the fix of each way to lose an event, in the order in which they are reported.
-var losses = []struct{ code, why, fix string }{
-	{result.CodeEventOnlyInMemory, "no publish was seen on the wire, so after the commit the event was only in memory", useOutbox},
-	{result.CodeLateCommitSkipped, "the relay passed over a commit that came after later ones", "select the unsent rows, not those after the last id or time"},
-	{result.CodeNoConfirms, "the service publishes without confirms, and did not notice the loss", useConfirms},
-	{result.CodeUnconfirmedNotRepeated, "a publish had no confirm, and was not repeated", "keep each event in an outbox until it is confirmed"},
-	{result.CodeNackIgnored, "the broker nacked the publish, and it was not repeated", "treat a nack as a failure, and publish again"},
-	{result.CodeReturnIgnored, "the broker returned the publish as unroutable, and it was not repeated", "treat a return as a failure, although a confirm follows it"},
-	{result.CodeTransient, "a transient message does not survive a restart of the broker", "publish with delivery mode 2 to a durable queue"},
-	{result.CodeNotMandatory, "the broker drops an unroutable publish silently", "set mandatory, and handle returns"},
+// fixFor returns a fix that does not tell a service with an outbox to get one.
+func (j *Judgement) fixFor(fix string) string {
+	if fix == useOutbox && j.hasOutbox() {
+		return useSameOutbox
+	}
+	return fix
 }
 
-// diagnose records the cause of each violation, and warns of the settings that risk one.
-func (j *Judgement) diagnose(f *validate.Findings) {
-	e := &j.evidence
-	cause := func(n int64, code, noun, what, why, fix string) {
-		if n > 0 {
-			f.Cause(code, "%s %s", count(n, noun), what).WithWhy("%s", why).WithFix("%s", fix)
-		}
-	}
-	cause(j.withoutOrder, result.CodePublishedBeforeCommit, "event", "had no order", "the service publishes before its commit", useOutbox)
-	for _, loss := range losses {
-		cause(j.causes[loss.code], loss.code, "order", "had no event", loss.why, loss.fix)
-	}
-	cause(j.acceptedWithoutOrder, result.CodeAcceptedWithoutCommit, "request",
-		"had a 2xx response and no order", "the service responds before its commit, or hides the error", "respond with 2xx only after the commit")
-	cause(j.changedIDs, result.CodeIDChangesOnRetry, "event",
-		"came again under a new id", "an inbox cannot recognise the copy", "choose the id once, and store it with the event")
+// byFrequency returns the known causes, the most frequent first.
+func byFrequency(counts map[cause]int64) []cause {
+	known := slices.DeleteFunc(slices.Collect(maps.Keys(counts)), func(c cause) bool { return c.code == "" })
+	slices.SortFunc(known, func(a, b cause) int { return cmp.Or(cmp.Compare(counts[b], counts[a]), cmp.Compare(a.why, b.why)) })
+	return known
+}
 
+func (j *Judgement) finding(c cause, n int64, severity result.Severity) result.Finding {
+	if c.symptom == noEvent && j.partial {
+		c.what = "lacked an event"
+	}
+	return result.Finding{Severity: severity, Code: c.code, What: count(n, c.noun) + " " + c.what, Why: c.why, Fix: j.fixFor(c.fix)}
+}
+
+// diagnose records the cause of each violation and of each stuck event, and warns of the settings that risk one.
+func (j *Judgement) diagnose(f *validate.Findings) {
+	var all []result.Finding
+	for _, c := range byFrequency(j.causes) {
+		all = append(all, j.finding(c, j.causes[c], result.Error))
+	}
+	for _, c := range byFrequency(j.stuck) {
+		n := j.stuck[c]
+		c.what = "had an event stuck in the outbox"
+		all = append(all, j.finding(c, n, result.Warning))
+	}
 	warn := func(applies bool, code, what, why, fix string) {
-		if applies && j.causes[code] == 0 {
-			f.WarnOf(code, result.Finding{What: what, Why: why, Fix: fix})
+		if applies && !slices.ContainsFunc(all, func(f result.Finding) bool { return f.Code == code }) {
+			all = append(all, result.Finding{Severity: result.Warning, Code: code, What: what, Why: why, Fix: j.fixFor(fix)})
 		}
 	}
-	warn(e.NoConfirms, result.CodeNoConfirms, "the service publishes without confirms", "it cannot notice a lost event", useConfirms)
-	warn(e.NotPersistent, result.CodeTransient, "the service publishes transient messages", "a restart of the broker can lose them", "use delivery mode 2")
-	warn(e.NoID, result.CodeNoEventID, "events have no id at message.id", "an inbox cannot recognise a copy", "give each a stable id, or set message.id to where it is")
-	warn(e.NotMandatory, result.CodeNotMandatory, "the service publishes without mandatory", "the broker drops an unroutable event silently", "set it if the event must have a subscriber")
-	warn(e.Timeouts > 0 && e.hadFault(profile.FaultMemoryAlarm, profile.FaultDiskAlarm), result.CodeRequestsBlocked,
-		count(e.Timeouts, "request")+" timed out while the broker blocked publishers", "the service publishes before it responds", useOutbox)
+	warn(j.NoConfirms, result.CodeNoConfirms, "the service publishes without confirms", "it cannot notice a lost event", useConfirms)
+	warn(j.NotPersistent, result.CodeTransient, "the service publishes transient messages", "a restart of the broker can lose them", "use delivery mode 2")
+	warn(j.NoID, result.CodeNoEventID, "events have no id at message.id", "an inbox cannot recognise a copy", "give each a stable id, or set message.id to where it is")
+	warn(j.NotMandatory, result.CodeNotMandatory, "the service publishes without mandatory", "the broker drops an unroutable event silently", "set it if the event must have a subscriber")
+	warn(j.Timeouts > 0 && j.hadFault(profile.FaultMemoryAlarm, profile.FaultDiskAlarm), result.CodeRequestsBlocked,
+		count(j.Timeouts, "request")+" timed out while the broker blocked publishers", "the service publishes before it responds", useOutbox)
+	warn(j.BrokenOnReuse > 0 && len(j.Profile.Faults) == 0, result.CodeConnectionReused, count(j.BrokenOnReuse, "request")+" broke on a reused connection before any response",
+		"the server closes connections without announcing it, so the run stopped reusing them", "add Connection: close to request.headers")
+	f.Diagnosed(all)
 }

@@ -1,61 +1,125 @@
 // Package orders judges a user's producer under HTTP load. A request's order is what the service commits
-// for it, and its event what the service publishes. Each must have the other.
+// for it, and its events what the service publishes. A request must have all that a request of its kind
+// has without faults, or nothing.
 //
-// Invariant: a confirm is no proof. An event exists only if it was delivered, or found in a queue.
+// A [Model] learns that from reference requests: layout.go tells the transactions of the order and its outbox
+// from the others, and model.go what each kind of request publishes. [Judge] holds every request to it.
+//
+// Invariant: a confirm is no proof. An event for service.queue exists only if it was delivered, or found in a queue.
 package orders
 
 import (
 	"iter"
-	"slices"
 	"time"
 
 	"spillway/internal/profile"
-	"spillway/internal/validate/account"
 )
 
-// Evidence is what a run has learnt of its requests, after the service has exited.
+// Evidence is what a run has learnt of its requests.
 type Evidence struct {
-	Profile  *profile.Profile
-	Requests iter.Seq2[int64, Request] // by sequence number
+	Profile   *profile.Profile
+	Requests  iter.Seq2[int64, *Request] // by sequence number
+	Reference *Reference                 // nil if the run's own requests must serve
 	Risks
+	Strays
 
-	OrdersFrom  string        // see result.Requests.OrdersFrom; "" if the database was not read
-	SawAll      bool          // the proxy has missed no traffic
-	Cut         bool          // the drain ended while the service was still publishing
-	LoadStart   time.Duration // on the run's clock, after the warm-up
-	ProbeEvents int           // events of the request that was sent before the load
-	StrayKeys   int64         // keys without an order whose events have reached the queue
-	Timeouts    int64         // requests that had no response in time
+	HasQuery   bool // service.committed has set Request.Listed
+	HasCommits bool // no commit was missed
+	Unread     bool // the database was not read
+	SawAll     bool // the proxy has missed no traffic, and could read every event
+
+	LoadStart     time.Duration // on the run's clock, after the warm-up
+	ProbeEvents   int           // events of the request that was sent before the load
+	PendingClears bool          // service.pending has stopped to list that request
+	Timeouts      int64         // requests that had no response in time
+	BrokenOnReuse int64         // see result.Requests
+
+	Cut    bool          // the drain ended while the service was still publishing
+	Waited time.Duration // the length of the drain
+	Silent time.Duration // the time since the last publish
 }
 
-// Request is what is known of one request.
+// Reference is what a run without faults has shown.
+type Reference struct {
+	Requests []Request     // empty before that run
+	Period   time.Duration // the longest time for which the relay may sleep
+}
+
+// Strays counts the keys that no request is known to have; see message.request_key.
+type Strays struct {
+	Events        int64 // an event has reached the queue, and no order has its key
+	Orders        int64 // an order has no event
+	PendingOrders int64 // the same, but service.pending lists it
+}
+
+// Request is what is known of one request. Times are 0 until the event has happened.
 type Request struct {
-	Publishes
-	Due       time.Duration
+	Due, Responded time.Duration
+	PublishedAt    time.Duration // the first publish
+	DeliveredAt    time.Duration // the first delivery
+	Commits        []Commit
+	Events         []Event
+
 	Class     Class
-	Delivered bool // its event was delivered
-	HasOrder  bool
-	Pending   bool // service.pending lists its event
+	Resent    bool // the client has sent it twice
+	Keyless   bool // its events cannot be recognised, since its key is unknown
+	Found     bool // the audit has found it in a queue, or among the handled messages
+	Listed    bool // by service.committed
+	Pending   bool // service.pending lists it
 	Overtaken bool // its first commit came well after that of a later request
 }
 
-// HasEvent reports whether the event of the request with this sequence number has reached the queue.
-func (r *Request) HasEvent(seq int64, truth *account.Truth) bool {
-	return r.Delivered || truth.Found(seq)
+// Commit is a transaction that has named a request, once or several times.
+type Commit struct {
+	*Transaction
+	At    time.Duration // the first time
+	Times int32
 }
 
-// Publishes is what the wire has shown of a request's events. Times are 0 until the event has happened.
-type Publishes struct {
-	PublishedAt time.Duration // the last publish
-	HandedAt    time.Duration // the first confirm, or publish without confirms
-	IDs         []uint64      // hashes of the publishes' ids, without those that the broker refused
-	State       PublishState  // of the last publish, unless one was confirmed
-	Transient   bool
+// Transaction is what a commit has written. Requests share it.
+type Transaction struct {
+	Shape   string // see attribution.Transaction.Shape
+	Tables  []string
+	Inserts map[string]int // the rows of one request, by table
 }
 
-func (p *Publishes) distinctIDs() int {
-	return len(slices.Compact(slices.Sorted(slices.Values(p.IDs))))
+// Event is a message that names a request. Publishes with the same route, id and body are one event.
+type Event struct {
+	*Route
+	ID, Body  uint32 // hashes; ID is 0 if it has none
+	Publishes uint16
+	Refusals  uint16       // nacks and returns
+	State     PublishState // of the last publish, unless one was confirmed
+
+	Arrived   bool // it was delivered from service.queue, or found in a queue
+	Doubtful  bool // its connection ended just after a publish without confirms
+	Transient bool
+	Early     bool // it preceded the request's first delivery, so no consumer has published it
+	Foreign   bool // it may be a consumer's
+	Mention   bool // it names a later request too
 }
+
+// MaxEvents bounds the events of a request, for a service that publishes in a loop.
+const MaxEvents = 256
+
+// Route is where events are published. Requests share it.
+type Route struct {
+	Name    string // exchange/key
+	ToQueue bool   // it leads to service.queue
+}
+
+// IsHanded reports whether the producer has no reason to publish the event again.
+func (e *Event) IsHanded() bool {
+	return e.Arrived || e.State == Confirmed || e.State == WithoutConfirms && !e.Doubtful
+}
+
+// exists reports whether the event counts in the audit. On other routes, the run sees only that the broker took it.
+func (e *Event) exists() bool {
+	return e.Arrived || !e.ToQueue && (e.State == Confirmed || e.State == WithoutConfirms)
+}
+
+// HasEvent reports whether some event of the request has reached the queue.
+func (r *Request) HasEvent() bool { return r.DeliveredAt > 0 || r.Found }
 
 // Risks are the ways in which some publish of the service was unsafe.
 type Risks struct{ NoConfirms, NotMandatory, NotPersistent, NoID bool }
@@ -66,14 +130,15 @@ type Class uint8
 // The classes.
 const (
 	InFlight Class = iota
-	Accepted       // 2xx
+	Accepted       // 2xx, or listed in request.success
 	Rejected       // 4xx
+	Refused        // listed in request.refusal
 	Unknown        // the service may have taken it
 	Unsent         // the service has not seen it
 )
 
 func (c Class) String() string {
-	return [...]string{"in flight", "accepted", "rejected", "unknown", "unsent"}[c]
+	return [...]string{"in flight", "accepted", "rejected", "rejected", "unknown", "unsent"}[c]
 }
 
 // PublishState is what became of a publish.

@@ -2,6 +2,7 @@ package orders
 
 import (
 	"fmt"
+	"hash/crc32"
 	"slices"
 	"strings"
 	"testing"
@@ -13,140 +14,305 @@ import (
 	"spillway/internal/validate/account"
 )
 
-// judged returns the result and the problems of requests whose evidence is complete, after change.
-func judged(change func(*Evidence), requests ...Request) (*result.Result, *account.Truth) {
-	e := Evidence{Profile: &profile.Profile{}, OrdersFrom: result.OrdersFromQuery, SawAll: true}
-	e.Requests = func(yield func(int64, Request) bool) {
-		for seq, r := range requests {
-			if !yield(int64(seq), r) {
-				return
+const ms = time.Millisecond
+
+var toQueue, billing = &Route{"shop/order", true}, &Route{"shop/invoice", false}
+
+// request builds a request from words:
+//
+//	2xx 409 4xx 5xx unsent  its response
+//	a+b+b                   a transaction before the response, which inserts a row into a and two into b
+//	>a, >>a                 one between response and publish, and one after the delivery
+//	~a                      an update before the publish
+//	e:ID                    an event that has arrived; see event
+func request(text string) Request {
+	r := Request{Responded: 10 * ms}
+	flags := map[string]*bool{"listed": &r.Listed, "pending": &r.Pending, "overtaken": &r.Overtaken, "resent": &r.Resent, "keyless": &r.Keyless, "found": &r.Found}
+	for word := range strings.FieldsSeq(text) {
+		if class, ok := map[string]Class{"2xx": Accepted, "409": Refused, "4xx": Rejected, "5xx": Unknown, "unsent": Unsent}[word]; ok {
+			r.Class = class
+		} else if flag := flags[word]; flag != nil {
+			*flag = true
+		} else if text, ok := strings.CutPrefix(word, "e:"); ok {
+			e := event(text)
+			if r.Events, r.PublishedAt = append(r.Events, e), 20*ms; e.Arrived {
+				r.DeliveredAt = 30 * ms
 			}
+		} else {
+			r.Commits = append(r.Commits, commit(word))
 		}
 	}
-	change(&e)
-	truth, res, f := account.NewTruth(int64(len(requests))), &result.Result{Drain: &result.Drain{}}, &validate.Findings{}
-	Judge(e, truth).Report(res, f)
+	return r
+}
+
+func commit(word string) Commit {
+	c := Commit{Transaction: &Transaction{Inserts: map[string]int{}}, Times: 1}
+	c.At = map[int]time.Duration{0: 5 * ms, 1: 15 * ms, 2: 40 * ms}[strings.Count(word, ">")+strings.Count(word, "~")]
+	for table := range strings.SplitSeq(strings.Trim(word, ">~"), "+") {
+		if c.Tables = append(c.Tables, table); word[0] != '~' {
+			c.Inserts[table]++
+		}
+	}
+	c.Tables = slices.Compact(c.Tables)
+	c.Shape = fmt.Sprint(c.Tables, len(c.Inserts))
+	return c
+}
+
+// event reads an id, and options after commas.
+func event(text string) Event {
+	options := strings.Split(text, ",")
+	id := crc32.ChecksumIEEE([]byte(options[0]))
+	e := Event{Route: toQueue, ID: id, Body: id, Publishes: 1, State: Confirmed, Arrived: true, Early: true}
+	for _, option := range options[1:] {
+		if state, ok := map[string]PublishState{"nacked": Nacked, "returned": Returned, "unconfirmed": Unconfirmed, "unsafe": WithoutConfirms, "dropped": Confirmed}[option]; ok {
+			e.State, e.Arrived = state, false
+		}
+		switch option {
+		case "billing":
+			e.Route, e.Arrived = billing, false
+		case "late":
+			e.Early = false
+		case "edited":
+			e.Body++
+		case "thrice":
+			e.Publishes = 3
+		case "mention":
+			e.Mention = true
+		case "foreign":
+			e.Foreign = true
+		case "transient":
+			e.Transient = true
+		}
+	}
+	return e
+}
+
+func requests(texts string) (all []Request) {
+	for text := range strings.SplitSeq(texts, ";") {
+		all = append(all, request(text))
+		all[len(all)-1].Due = time.Duration(len(all)) * time.Second
+	}
+	return all
+}
+
+// evidence returns that of a drill with a reference, or for "" of a run without faults.
+func evidence(reference, run string, changes ...func(*Evidence)) *Evidence {
+	all := requests(run)
+	e := &Evidence{Profile: &profile.Profile{}, HasQuery: strings.Contains(reference+run, "listed"), HasCommits: true, SawAll: true, Waited: time.Minute, Silent: time.Minute}
+	e.Requests = func(yield func(int64, *Request) bool) {
+		for seq := 0; seq < len(all) && yield(int64(seq), &all[seq]); {
+			seq++
+		}
+	}
+	if reference != "" {
+		e.Reference, e.Profile.Faults = &Reference{Requests: requests(reference)}, []profile.Fault{{Kind: profile.FaultReset}}
+	}
+	for _, change := range changes {
+		change(e)
+	}
+	return e
+}
+
+// judged returns the exit code, the counts that are not 0, and the codes of the diagnoses.
+func judged(t *testing.T, e *Evidence) (string, *result.Result) {
+	t.Helper()
+	res, f := &result.Result{Drain: &result.Drain{}}, &validate.Findings{}
+	Judge(e, account.NewTruth(100)).Report(res, f)
 	f.Decide(res, false)
-	return res, truth
-}
-
-func unchanged(*Evidence) {}
-
-// countsOf lists the counts that are not 0, with "?" for the unknown ones.
-func countsOf(res *result.Result) string {
-	q, p := res.Requests, &res.Publish
-	var all []string
-	for name, n := range map[string]*int64{
-		"2xx": &q.Accepted, "4xx": &q.Rejected, "5xx": &q.Unknown, "unsent": &q.Unsent, "published": &q.Published, "pending": &q.Pending,
-		"not-taken": &q.NotTaken, "not-audited": &q.NotAudited, "orders": p.Orders,
-		"lost": p.OrdersWithoutEvent, "phantoms": p.EventsWithoutOrder, "false-2xx": q.AcceptedWithoutOrder,
-	} {
-		if n == nil {
-			all = append(all, name+"=?")
-		} else if *n != 0 {
-			all = append(all, fmt.Sprint(name, "=", *n))
+	q, words := res.Requests, []string{}
+	for _, c := range append(res.RequestCounts(), result.RequestCount{Name: "attempts", Count: new(int64(q.FailedAttempts))}) {
+		if result.OrZero(c.Count) > 0 {
+			words = append(words, fmt.Sprint(*c.Count, " ", c.Name))
 		}
 	}
-	slices.Sort(all)
-	return strings.Join(all, " ")
+	for _, d := range res.Diagnoses() {
+		if words = append(words, d.Code); d.What == "" || d.Why == "" || d.Fix == "" {
+			t.Errorf("incomplete diagnosis %+v", d)
+		}
+	}
+	return fmt.Sprint(res.Run.ExitCode, ": ", strings.Join(append(words, q.UncheckedRoutes...), ", ")), res
 }
 
-func TestJudge_finalStates(t *testing.T) {
+func fault(kind string) func(*Evidence) {
+	return func(e *Evidence) { e.Profile.Faults = []profile.Fault{{Kind: kind}} }
+}
+
+type row struct {
+	reference, run, want string
+	change               func(*Evidence)
+}
+
+func check(t *testing.T, rows map[string]row) {
+	t.Helper()
+	for name, row := range rows {
+		e := evidence(row.reference, row.run)
+		if row.change != nil {
+			row.change(e)
+		}
+		got, res := judged(t, e)
+		if got != row.want {
+			t.Errorf("%s: got %q, want %q", name, got, row.want)
+		}
+		if strings.Contains(row.reference+row.run, "outbox") && strings.Contains(fmt.Sprint(res.Findings), "an outbox in the transaction") {
+			t.Errorf("%s: a service with an outbox is told to get one: %v", name, res.Findings)
+		}
+	}
+}
+
+const whole, direct = "2xx orders+outbox e:a ~outbox", "2xx orders e:a"
+
+func TestJudge_transactions(t *testing.T) {
 	t.Parallel()
-	from := func(source string) func(*Evidence) { return func(e *Evidence) { e.OrdersFrom = source } }
-	ordered, published := Request{Class: Accepted, HasOrder: true}, Request{Class: Accepted, HasOrder: true, Delivered: true}
-	phantom := Request{Class: Unknown, Delivered: true}
-	for name, row := range map[string]struct {
-		change  func(*Evidence)
-		request Request
-		problem account.Problem
-		exit    int
-		counts  string
-	}{
-		"published":                   {unchanged, published, 0, 0, "2xx=1 orders=1 published=1"},
-		"published in spite of a 500": {unchanged, Request{Class: Unknown, HasOrder: true, Delivered: true}, 0, 0, "5xx=1 orders=1 published=1"},
-		"lost after a 500":            {unchanged, Request{Class: Unknown, HasOrder: true}, account.OrderWithoutEvent, 4, "5xx=1 lost=1 orders=1"},
-		"in the outbox":               {unchanged, Request{Class: Accepted, HasOrder: true, Pending: true}, account.EventPending, 5, "2xx=1 orders=1 pending=1"},
-		"still publishing":            {func(e *Evidence) { e.Cut = true }, ordered, account.EventPending, 0, "2xx=1 orders=1 pending=1"},
-		"more behind than expected":   {func(e *Evidence) { e.Cut, e.Profile.Expect.Queued = true, new(int64) }, ordered, account.EventPending, 3, "2xx=1 orders=1 pending=1"},
-		"traffic was missed":          {func(e *Evidence) { e.SawAll = false }, ordered, account.NotAudited, 5, "2xx=1 lost=? not-audited=1 orders=1 phantoms=?"},
-		"the database was not read":   {from(""), phantom, account.NotAudited, 5, "5xx=1 false-2xx=? lost=? not-audited=1 orders=? phantoms=?"},
-		"phantom":                     {unchanged, phantom, account.EventWithoutOrder, 4, "5xx=1 phantoms=1"},
-		"events of unknown keys":      {func(e *Evidence) { e.StrayKeys = 2 }, published, 0, 4, "2xx=1 orders=1 phantoms=2 published=1"},
-		"no phantom without orders":   {from(result.OrdersFromResponses), phantom, 0, 0, "5xx=1 false-2xx=? orders=1 phantoms=? published=1"},
-		"false 2xx":                   {unchanged, Request{Class: Accepted}, account.AcceptedWithoutOrder, 4, "2xx=1 false-2xx=1"},
-		"rejected":                    {unchanged, Request{Class: Rejected}, 0, 0, "4xx=1 not-taken=1"},
-		"without a response":          {unchanged, Request{Class: InFlight}, 0, 0, "5xx=1 not-taken=1"},
-		"unsent":                      {unchanged, Request{Class: Unsent}, 0, 0, "not-taken=1 unsent=1"},
-	} {
-		res, truth := judged(row.change, row.request)
-		if truth.Flags(0) != row.problem || res.Run.ExitCode != row.exit || countsOf(res) != row.counts {
-			t.Errorf("%s: problem %b, exit code %d, %s; want %b, %d, %s", name, truth.Flags(0), res.Run.ExitCode, countsOf(res), row.problem, row.exit, row.counts)
-		}
-	}
+	const split, unclear = "2xx orders outbox e:a", "2xx calls orders+outbox e:a"
+	check(t, map[string]row{
+		"all or nothing":       {whole, whole + "; 5xx; 4xx; unsent; 5xx orders+outbox e:a", "0: 2 published, 3 not taken", nil},
+		"only the order":       {split, "5xx orders", "4: 1 order without event, separate-commits", nil},
+		"only the outbox row":  {split, "5xx outbox e:a", "4: 1 event without order, separate-commits", nil},
+		"a swallowed error":    {whole, "2xx orders", "4: 1 order without event, separate-commits", nil},
+		"a publish first":      {direct, "5xx e:a", "4: 1 event without order, published-before-commit", nil},
+		"a false 2xx":          {whole, "2xx", "4: 1 accepted without order, accepted-without-commit", nil},
+		"only an audit row":    {"2xx audit orders+outbox e:a", "5xx audit", "0: 1 not taken", nil},
+		"an audit row with it": {"2xx orders audit+outbox e:a", "5xx orders", "4: 1 order without event, separate-commits", nil},
+		"a consumer's commit":  {whole + " >>inbox", whole, "0: 1 published", nil},
+		"an unclear table":     {unclear, "5xx calls", "5: 1 undecided", nil},
+		"it is ignored":        {unclear, "5xx calls", "0: 1 not taken", func(e *Evidence) { e.Profile.Service.Writes.Ignore = []string{"calls"} }},
+		"it is the effect":     {unclear, "5xx calls", "4: 1 order without event, separate-commits", func(e *Evidence) { e.Profile.Service.Writes.Effects = []string{"calls"} }},
+		"the URL tells":        {unclear, "5xx calls", "0: 1 not taken", func(e *Evidence) { e.Profile.Request.URL = "http://localhost/api/order/?x=1" }},
+		"a dropped job":        {"2xx jobs >orders+outbox e:a", "2xx jobs", "4: 1 order without event, separate-commits", nil},
+		"a late order":         {"2xx >orders+outbox e:a", "2xx", "5: 1 pending", func(e *Evidence) { e.Cut = true }},
+		"no commits were read": {direct, "5xx e:a; 5xx found; 5xx", "0: 2 published, 1 not taken", func(e *Evidence) { e.HasCommits = false }},
+		"no database was read": {direct, direct, "5: 1 not audited", func(e *Evidence) { e.Unread = true }},
+		"traffic was missed":   {direct, "2xx orders", "5: 1 not audited", func(e *Evidence) { e.SawAll = false }},
+	})
 }
 
-func TestJudge_eventIDs(t *testing.T) {
+func TestJudge_events(t *testing.T) {
 	t.Parallel()
-	publishedAt := func(at time.Duration, ids []uint64) Request {
-		return Request{Class: Accepted, HasOrder: true, Delivered: true, Publishes: Publishes{PublishedAt: at, HandedAt: at, IDs: ids}}
-	}
-	for name, row := range map[string]struct {
-		usual, inFault []uint64
-		noID           bool
-		repeated       int64
-		want           account.Problem
-	}{
-		"the same id again":       {[]uint64{9}, []uint64{1, 1}, false, 1, 0},
-		"a new id":                {[]uint64{9}, []uint64{1, 2}, false, 1, account.ChangedEventID},
-		"some events have no id":  {[]uint64{9}, []uint64{1, 2}, true, 1, 0},
-		"two events as usual":     {[]uint64{8, 9}, []uint64{1, 2}, false, 0, 0},
-		"one of two events again": {[]uint64{8, 9}, []uint64{1, 2, 1}, false, 1, 0},
-	} {
-		change := func(e *Evidence) { e.NoID, e.Profile.Faults = row.noID, []profile.Fault{{From: time.Minute}} }
-		res, truth := judged(change, publishedAt(time.Second, row.usual), publishedAt(time.Hour, row.inFault))
-		if q := res.Requests; truth.Flags(1) != row.want || q.Repeated != row.repeated || (q.ChangedEventIDs == nil) != row.noID {
-			t.Errorf("%s: problem %b, %+v", name, truth.Flags(1), q)
-		}
-	}
+	const some, two = whole + "; 2xx orders", "2xx orders+outbox e:a e:b"
+	check(t, map[string]row{
+		"one of two":               {two, whole, "4: 1 order without event, event-only-in-memory", nil},
+		"a copy is not the other":  {two, whole + " e:a,edited", "4: 1 order without event, event-only-in-memory", nil},
+		"two under one id":         {whole + " e:a,edited", whole, "4: 1 order without event, event-only-in-memory", nil},
+		"another route":            {whole + " e:b,billing", whole + " e:b,billing; " + whole, "4: 1 published, 1 order without event, event-only-in-memory, shop/invoice", nil},
+		"perhaps a consumer's":     {whole + " e:b,billing,late", whole, "0: 1 published, shop/invoice", nil},
+		"a consumer's retry":       {whole + " e:b,foreign", whole, "0: 1 published", nil},
+		"some have none":           {"", some, "0: 1 published, 1 needing no event", nil},
+		"but this one had a row":   {some, "2xx orders; 2xx orders+outbox", "4: 1 order without event, 1 needing no event, marked-before-confirm", nil},
+		"a part, or another kind":  {"2xx orders outbox e:a; 2xx orders", "5xx orders", "5: 1 undecided", nil},
+		"direct, for some":         {"", direct + "; 2xx orders", "5: 1 published, 1 undecided", nil},
+		"the query tells":          {"", direct + " listed; 2xx orders", "0: 1 published, 1 needing no event", nil},
+		"the query promises one":   {"", direct + " listed; 2xx orders listed", "4: 1 published, 1 order without event", nil},
+		"one or two":               {"", direct + "; " + direct + " e:b", "0: 2 published", nil},
+		"one or two, in a fault":   {direct + "; " + direct + " e:b", direct, "5: 1 undecided", nil},
+		"a row without its event":  {"", whole + "; 2xx orders+outbox", "4: 1 published, 1 order without event", nil},
+		"none at all":              {"", "2xx orders", "4: 1 order without event", nil},
+		"more rows than ever":      {whole, "2xx orders+outbox+outbox e:a", "4: 1 order without event, marked-before-confirm", nil},
+		"a stored refusal":         {direct + "; 409 orders", "409 orders; 409", "0: 1 not taken, 1 needing no event", nil},
+		"a batch":                  {"2xx orders+outbox+outbox e:a e:b", "2xx orders+outbox+outbox e:a,mention", "0: 1 published", nil},
+		"a batch in the reference": {"", "2xx orders+outbox e:a,mention; " + whole, "0: 2 published", nil},
+		"a mention is no event":    {whole + " e:b,mention", "2xx orders+outbox e:b,mention", "4: 1 order without event, marked-before-confirm", nil},
+		"the relay has died":       {"", whole + " pending", "5: 1 pending, no-reconnect", func(e *Evidence) { e.PendingClears = true }},
+		"before the fault": {"", two + "; " + two + "; " + whole, "4: 2 published, 1 order without event, event-only-in-memory", func(e *Evidence) {
+			e.Profile.Faults = []profile.Fault{{Kind: profile.FaultReset, From: time.Second}}
+		}},
+	})
+}
+
+func TestJudge_copiesAndKeys(t *testing.T) {
+	t.Parallel()
+	idempotent := func(e *Evidence) { e.Profile.Request.Idempotent = true }
+	strays := func(s Strays) func(*Evidence) { return func(e *Evidence) { e.Strays = s } }
+	check(t, map[string]row{
+		"the same id again":     {whole, "2xx orders+outbox e:a,thrice", "0: 1 published, 2 attempts", nil},
+		"attempts in the table": {whole, whole + " ~outbox ~outbox ~outbox", "0: 1 published, 3 attempts", nil},
+		"a new id":              {whole, whole + " e:b", "4: 1 published, 1 changed event id, id-changes-on-retry", nil},
+		"no id":                 {whole, whole + " e:b", "0: 1 published, no-event-id", func(e *Evidence) { e.NoID = true }},
+		"a second order":        {whole, whole + " orders+outbox e:b resent", "4: 1 published, 1 taken twice", idempotent},
+		"one order":             {whole, whole + " resent", "0: 1 published", idempotent},
+		"a claim without order": {"2xx idempotency orders+outbox e:a", "2xx idempotency resent", "4: 1 accepted without order, accepted-without-commit", nil},
+		"a stray event":         {direct, direct, "4: 1 published, 2 event without order, published-before-commit", strays(Strays{Events: 2})},
+		"it may be this one's":  {direct, "5xx orders keyless", "5: 1 undecided", strays(Strays{Events: 1})},
+		"a stray order":         {direct + " listed", "5xx", "4: 1 not taken, 1 order without event, event-only-in-memory", strays(Strays{Orders: 1})},
+		"a pending one":         {direct + " listed", "5xx", "5: 1 pending, 1 not taken", strays(Strays{PendingOrders: 1})},
+	})
 }
 
 func TestJudge_causeOfLostEvent(t *testing.T) {
 	t.Parallel()
-	unsafe := Risks{NoConfirms: true, NotMandatory: true}
+	const lost = "4: 1 order without event, "
+	risky := func(kind string, risks Risks) func(*Evidence) {
+		return func(e *Evidence) { fault(kind)(e); e.Risks = risks }
+	}
+	check(t, map[string]row{
+		"memory":      {direct, "2xx orders", lost + "event-only-in-memory", nil},
+		"cursor":      {whole, "2xx orders+outbox overtaken", lost + "late-commit-skipped", fault(profile.FaultCommitDelay)},
+		"no evidence": {whole, "2xx orders+outbox", "4: 1 order without event", fault(profile.FaultCommitDelay)},
+		"no confirms": {direct, "2xx orders e:a,unsafe", lost + "no-confirms", risky(profile.FaultReset, Risks{NoConfirms: true})},
+		"unconfirmed": {direct, "2xx orders e:a,unconfirmed", lost + "unconfirmed-not-repeated", nil},
+		"marked":      {whole, "2xx orders+outbox ~outbox e:a,unconfirmed", lost + "marked-before-confirm", nil},
+		"gave up":     {whole, "2xx orders+outbox ~outbox ~outbox", lost + "attempts-used-up", nil},
+		"nacked":      {whole, "2xx orders+outbox e:a,nacked", lost + "nack-ignored", nil},
+		"returned":    {whole, "2xx orders+outbox e:a,returned", lost + "return-ignored", nil},
+		"unroutable":  {whole, "2xx orders+outbox e:a,dropped", lost + "not-mandatory", risky(profile.FaultBindingRemoved, Risks{NotMandatory: true})},
+		"transient":   {whole, "2xx orders+outbox e:a,dropped,transient", lost + "transient", fault(profile.FaultBrokerRestart)},
+		"vanished":    {whole, "2xx orders+outbox e:a,dropped", "4: 1 order without event", fault(profile.FaultBrokerRestart)},
+	})
+}
+
+func TestJudge_stuckRelay(t *testing.T) {
+	t.Parallel()
+	const stuck, later = "2xx orders+outbox pending", "; " + whole
+	timeout := func(d time.Duration) func(*Evidence) {
+		return func(e *Evidence) { e.Profile.Service.PendingTimeout = d }
+	}
+	check(t, map[string]row{
+		"silent":           {whole, stuck, "5: 1 pending, no-reconnect", nil},
+		"publishing":       {whole, stuck, "5: 1 pending", func(e *Evidence) { e.Silent = 0 }},
+		"a claim":          {whole, stuck + " ~outbox" + later, "5: 1 published, 1 pending, stale-claim", nil},
+		"attempts":         {whole, stuck + " ~outbox ~outbox" + later, "5: 1 published, 1 pending, attempts-used-up", nil},
+		"a cursor":         {whole, stuck + later, "5: 1 published, 1 pending, late-commit-skipped", nil},
+		"past a nack":      {whole, stuck + " e:a,nacked" + later, "5: 1 published, 1 pending, nack-ignored", nil},
+		"beyond its limit": {whole, stuck, "4: 1 order without event, no-reconnect", timeout(time.Second)},
+		"within its limit": {whole, stuck, "5: 1 pending, no-reconnect", timeout(time.Hour)},
+		"a backlog":        {"", stuck, "0: 1 pending", func(e *Evidence) { e.Cut = true }},
+		"too large a one":  {"", stuck, "3: 1 pending", func(e *Evidence) { e.Cut, e.Profile.Expect.Queued = true, new(int64) }},
+	})
+}
+
+func TestModel_waitFor(t *testing.T) {
+	t.Parallel()
 	for _, row := range []struct {
-		fault     string
-		publishes Publishes
-		risks     Risks
-		overtaken bool
-		want      string
+		reference, request, pending string
+		want                        Wait
 	}{
-		{profile.FaultReset, Publishes{}, unsafe, false, result.CodeEventOnlyInMemory},
-		{profile.FaultCommitDelay, Publishes{}, unsafe, true, result.CodeLateCommitSkipped},
-		{profile.FaultCommitDelay, Publishes{}, unsafe, false, ""},
-		{profile.FaultReset, Publishes{State: WithoutConfirms, Transient: true}, unsafe, false, result.CodeNoConfirms},
-		{profile.FaultReset, Publishes{State: WithoutConfirms}, Risks{NotMandatory: true}, false, ""}, // in a transaction
-		{profile.FaultReset, Publishes{State: Unconfirmed}, unsafe, false, result.CodeUnconfirmedNotRepeated},
-		{profile.FaultQueueFull, Publishes{State: Nacked}, unsafe, false, result.CodeNackIgnored},
-		{profile.FaultBindingRemoved, Publishes{State: Returned}, unsafe, false, result.CodeReturnIgnored},
-		{profile.FaultBindingRemoved, Publishes{State: Confirmed}, unsafe, false, result.CodeNotMandatory},
-		{profile.FaultBindingRemoved, Publishes{State: Confirmed}, Risks{NoConfirms: true}, false, ""},
-		{profile.FaultBrokerRestart, Publishes{State: Confirmed, Transient: true}, unsafe, false, result.CodeTransient},
-		{profile.FaultBrokerRestart, Publishes{State: Confirmed}, unsafe, false, ""},
+		{whole, whole, "", Done},
+		{whole + " e:b", whole, "", UntilDeadline},
+		{whole, "2xx orders+outbox", "select", WhileBusy},
+		{whole, "2xx orders+outbox pending", "select", UntilDeadline},
+		{whole, whole + " pending", "select", WhileBusy},
+		{whole + "; 2xx orders", "2xx orders", "", Done},
+		{whole, "2xx", "", Done},
+		{"2xx >orders+outbox e:a", "2xx", "select", UntilDeadline},
+		{"2xx calls orders e:a", "5xx calls", "", WhileBusy},
 	} {
-		change := func(e *Evidence) { e.Risks, e.Profile.Faults = row.risks, []profile.Fault{{Kind: row.fault}} }
-		res, _ := judged(change, Request{Class: Accepted, HasOrder: true, Publishes: row.publishes, Overtaken: row.overtaken})
-		got := ""
-		for _, d := range res.Diagnoses() {
-			if d.Severity == result.Error {
-				got += d.Code
-			}
-			if d.What == "" || d.Why == "" || d.Fix == "" {
-				t.Errorf("incomplete diagnosis %+v", d)
-			}
+		m := Learn(evidence(row.reference, row.request, func(e *Evidence) { e.Profile.Service.Pending = row.pending }))
+		if got := m.WaitFor(new(request(row.request))); got != row.want {
+			t.Errorf("%+v: %d", row, got)
 		}
-		if got != row.want {
-			t.Errorf("%+v: %q", row, got)
+	}
+}
+
+func TestLayout_targets(t *testing.T) {
+	t.Parallel()
+	for reference, want := range map[string]string{
+		whole:                                    "orders",
+		"2xx audit orders outbox e:a":            "orders outbox",
+		"2xx jobs >orders+outbox e:a":            "jobs orders",
+		"2xx orders+outbox e:a >>inbox+orders":   "outbox",
+		"2xx orders+outbox e:a; 2xx orders; 5xx": "orders",
+	} {
+		if got := strings.Join(evidence(reference, "").LearnLayout().Targets(), " "); got != want {
+			t.Errorf("%s: got %q, want %q", reference, got, want)
 		}
 	}
 }

@@ -1,7 +1,9 @@
 package orders
 
 import (
+	"fmt"
 	"slices"
+	"strings"
 
 	"spillway/internal/result"
 	"spillway/internal/validate"
@@ -10,43 +12,49 @@ import (
 // Report adds the counts to the result, and records the violations with their causes.
 func (j *Judgement) Report(res *result.Result, f *validate.Findings) {
 	out := &res.Publish
-	res.Requests = &j.counts
+	res.Requests, j.counts.BrokenOnReuse = &j.counts, j.BrokenOnReuse
 	if j.counts.OrdersFrom != "" {
 		out.Orders = &j.orders
 	}
-	if j.counts.OrdersFrom != "" && (j.counts.NotAudited == 0 || j.withoutEvent > 0) {
+	if j.counts.OrdersFrom != "" && (j.counts.NotAudited+j.counts.Undecided == 0 || j.withoutEvent > 0) {
 		out.OrdersWithoutEvent = &j.withoutEvent
 	}
 	if j.counts.OrdersFrom == result.OrdersFromQuery || j.counts.OrdersFrom == result.OrdersFromCommits {
 		j.counts.AcceptedWithoutOrder = &j.acceptedWithoutOrder
-		if j.complete || j.withoutOrder > 0 {
+		if j.complete && j.doubts[doubtOrder] == 0 || j.withoutOrder > 0 {
 			out.EventsWithoutOrder = &j.withoutOrder
 		}
 	}
-	if j.idsKnown {
+	if !j.idsUnknown || j.changedIDs > 0 {
 		j.counts.ChangedEventIDs = &j.changedIDs
+	}
+	if j.Profile.Request.Idempotent && j.HasCommits && len(j.order) > 0 {
+		j.counts.SecondOrders = &j.secondOrders
 	}
 	j.reportViolations(f)
 	j.reportPending(res, f)
+	j.reportDoubts(f)
 	j.diagnose(f)
 }
 
 func (j *Judgement) reportViolations(f *validate.Findings) {
 	late := "find out why in the timeline of a request"
-	if j.evidence.Profile.Service.Pending == "" {
+	if j.Profile.Service.Pending == "" {
 		late = "if an outbox may still have them, set service.pending, or raise drain.timeout"
 	}
 	for _, v := range []struct {
-		n               int64
-		code, what, fix string
+		n int64
+		cause
 	}{
-		{j.withoutEvent, result.CodeOrderWithoutEvent, count(j.withoutEvent, result.CodeOrder) + " had no event", late},
-		{j.withoutOrder, result.CodeEventWithoutOrder, count(j.withoutOrder, "event") + " had no order", "publish only what is committed"},
-		{j.acceptedWithoutOrder, result.CodeAcceptedWithoutOrder, count(j.acceptedWithoutOrder, "request") + " had a 2xx response and no order", "respond after the commit"},
-		{j.changedIDs, result.CodeChangedEventID, count(j.changedIDs, "event") + " came again under a new id", "keep the id"},
+		{j.withoutEvent, cause{result.CodeOrderWithoutEvent, noEvent, "", late}},
+		{j.withoutOrder, cause{result.CodeEventWithoutOrder, noOrder, "", "publish only what is committed"}},
+		{j.acceptedWithoutOrder, cause{result.CodeAcceptedWithoutOrder, only2xx, "", "respond after the commit"}},
+		{j.changedIDs, cause{result.CodeChangedEventID, newID.symptom, "", "keep the id"}},
+		{j.secondOrders, cause{result.CodeSecondOrder, symptom{"repeated request", "committed a second order or event"}, "",
+			"store the idempotency key under a unique constraint, in the transaction of the order"}},
 	} {
 		if v.n > 0 {
-			f.Broken(v.code, "%s", v.what).WithFix("%s", v.fix)
+			f.Broken(v.code, "%s", j.finding(v.cause, v.n, result.Error).What).WithFix("%s", v.fix)
 		}
 	}
 }
@@ -54,12 +62,12 @@ func (j *Judgement) reportViolations(f *validate.Findings) {
 // reportPending judges the events that may yet be published. Those of a service that is merely behind are a
 // backlog, like queued messages. Otherwise the run cannot tell late from lost.
 func (j *Judgement) reportPending(res *result.Result, f *validate.Findings) {
-	p := j.evidence.Profile
+	p := j.Profile
 	if reported := slices.ContainsFunc(f.All(), func(x result.Finding) bool { return x.Code == result.CodeAccount }); j.counts.NotAudited > 0 && !reported {
 		f.Invalid(result.CodeAccount, "%s could not be audited, since a queue or some of the service's traffic was not read", count(j.counts.NotAudited, "request"))
 	}
 	record := f.Invalid
-	switch behind := j.evidence.Cut && len(p.Faults) == 0; {
+	switch behind := j.Cut && len(p.Faults) == 0; {
 	case j.counts.Pending == 0:
 		return
 	case res.Drain == nil, behind && (p.Expect.Queued == nil || j.counts.Pending <= *p.Expect.Queued):
@@ -67,8 +75,42 @@ func (j *Judgement) reportPending(res *result.Result, f *validate.Findings) {
 	case behind:
 		record = f.Missed
 	}
-	record(result.CodeEventPending, "%s still lacked an event when the drain ended", count(j.counts.Pending, "order")).
-		WithFix("raise drain.timeout (%v), or find out why the relay is late", p.Drain.Timeout)
+	pending := record(result.CodeEventPending, "%s still lacked an event when the drain ended", count(j.counts.Pending, "order"))
+	pending.WithFix("raise drain.timeout (%v), or find out why the relay is late", p.Drain.Timeout)
+	if causes := byFrequency(j.stuck); len(causes) > 0 && res.Drain != nil {
+		pending.WithWhy("%s", causes[0].why).WithFix("%s; %s", j.fixFor(causes[0].fix), j.decidingWait())
+	}
+}
+
+// decidingWait says which wait would tell a stuck event from a late one.
+func (j *Judgement) decidingWait() string {
+	if timeout := j.Profile.Service.PendingTimeout; timeout > 0 {
+		return fmt.Sprintf("to decide it, raise drain.timeout above service.pending_timeout (%v)", timeout)
+	}
+	return fmt.Sprintf("the run waited %.0f s; to decide it, set service.pending_timeout to the relay's longest lease or backoff", j.Waited.Seconds())
+}
+
+// doubt is why a request is undecided.
+type doubt uint8
+
+const (
+	doubtOrder doubt = iota
+	doubtEvents
+	doubtKey
+)
+
+func (j *Judgement) reportDoubts(f *validate.Findings) {
+	report := func(d doubt, what, why, fix string) {
+		if j.doubts[d] > 0 {
+			f.Invalid(result.CodeRequestUndecided, "%s %s", count(j.doubts[d], "request"), what).WithWhy("%s", why).WithFix("%s", fix)
+		}
+	}
+	report(doubtOrder, "made only some of the usual commits", "it is unknown which of "+result.Plain(strings.Join(j.order, ", "))+" is the order",
+		"list the order's tables in service.writes.effects, or the others in service.writes.ignore")
+	report(doubtEvents, "may lack an event", "without faults, requests with the same commits differ in their number of events",
+		"let service.committed return only the orders that need an event, or send one kind of request")
+	report(doubtKey, "had no key in a response", "their events cannot be recognised",
+		"check request.key, or let service.committed return the request's id and the key")
 }
 
 func count(n int64, noun string) string { return result.Plural(int(n), noun) }

@@ -202,7 +202,7 @@ func (t *Trial) producerRecovery(c result.Check, loadEnd float64) result.Check {
 		return c.With(result.CheckPass, "a request after the fault was published")
 	case after < minRecoveryLoadSeconds:
 		return c.With(result.CheckUnknown, "only %.1f s of load followed the fault", max(0, after))
-	case t.Result.Requests.Pending+t.Result.Requests.NotAudited > 0:
+	case t.Result.Requests.Pending+t.Result.Requests.NotAudited+t.Result.Requests.Undecided > 0:
 		return c.With(result.CheckUnknown, "the service may yet publish the later requests")
 	default:
 		return c.With(result.CheckFail, "no request was published in the %.0f s after the fault", after).
@@ -216,8 +216,11 @@ func (t *Trial) needed(checks result.Checks) result.Check {
 		return result.Check{}
 	}
 	names := []string{result.CheckEvents}
-	if t.Name == FailedCommit {
+	switch t.Name {
+	case FailedCommit:
 		names = append(names, result.CheckPhantoms)
+	case RepeatedRequest:
+		names = append(names, result.CheckAcceptance, result.CheckRepeats)
 	}
 	if !t.Result.EndsAtQueue() {
 		names = append(names, result.CheckLoss)

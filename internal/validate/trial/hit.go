@@ -163,6 +163,17 @@ func hitOvertaken(res *result.Result) result.Check {
 	return hitIf(res, evidence(res, "commits_overtaken"), "commits overtaken", "no commit was delayed")
 }
 
+func hitRepeated(res *result.Result) result.Check {
+	switch failed := evidence(res, "commits_failed"); {
+	case failed == 0:
+		return hitFailedCommits(res)
+	case evidence(res, "requests_repeated") == 0 && res.Requests.Unknown == 0:
+		return faultCheck.With(result.CheckNotApplicable, "no request failed, so none was repeated; if the API is idempotent, set request.idempotent")
+	default:
+		return hitIf(res, evidence(res, "requests_repeated"), "requests repeated", "no request was repeated")
+	}
+}
+
 func hitQueueFull(res *result.Result) result.Check {
 	return hitBlocked(res, "the queue rejected no event")
 }

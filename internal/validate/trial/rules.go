@@ -17,12 +17,13 @@ type rules struct {
 
 // Names of the drills that other code refers to.
 const (
-	SteadyLoad     = "steady-load"
-	PoisonMessage  = "poison-message"
-	DatabaseOutage = "database-outage"
-	Reordering     = "reordering"
-	LostRetryAck   = "lost-ack-after-retry"
-	FailedCommit   = "failed-commit"
+	SteadyLoad      = "steady-load"
+	PoisonMessage   = "poison-message"
+	DatabaseOutage  = "database-outage"
+	Reordering      = "reordering"
+	LostRetryAck    = "lost-ack-after-retry"
+	FailedCommit    = "failed-commit"
+	RepeatedRequest = "repeated-request"
 )
 
 // consumerRules has the rules for each drill of a consumer.
@@ -49,14 +50,15 @@ var consumerRules = map[string]rules{
 var producerRules = map[string]rules{
 	SteadyLoad:             {hit: noFault, summary: summaryPublished},
 	FailedCommit:           counted("commits_failed", "commit", "failed"),
+	RepeatedRequest:        ofProducer(hitRepeated, summaryRepeated),
 	"slow-commit":          ofProducer(hitOvertaken, summaryCount("commits_overtaken", "commit", "overtaken")),
-	"broker-unreachable":   ofProducer(hitServer("the service sent nothing to the broker"), fixedSummary("connections reset")),
+	"broker-unreachable":   ofProducer(hitServer("the service sent nothing to the broker"), summaryOutageOf("connections reset")),
 	"crash-before-publish": counted("messages_in_hand", "request", "in hand at SIGKILL"),
 	"lost-confirm":         counted("confirms_dropped", "confirm", "dropped"),
 	"queue-full":           ofProducer(hitQueueFull, summaryRefused),
 	"unroutable":           counted("returned", "return", "from the broker"),
-	"broker-restart":       stoppingServer("the service published nothing around the restart", "reconnected"),
-	DatabaseOutage:         stoppingServer("the service did not notice the outage", "reconnected"),
+	"broker-restart":       stoppingServer("the service had no connection during the restart", "down"),
+	DatabaseOutage:         stoppingServer("the service did not notice the outage", "down"),
 	"broker-blocked":       stoppingServer("the service published nothing during the alarm", "memory alarm"),
 }
 
@@ -75,7 +77,7 @@ func counted(counter, noun, what string) rules {
 
 // stoppingServer is ofProducer for a fault that stops a server.
 func stoppingServer(miss, summary string) rules {
-	r := ofProducer(hitServer(miss), fixedSummary(summary))
+	r := ofProducer(hitServer(miss), summaryOutageOf(summary))
 	r.stopsServer = true
 	return r
 }

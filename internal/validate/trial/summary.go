@@ -117,6 +117,25 @@ func summaryRefused(t *Trial) string {
 	return "publishes refused " + count(evidence(t.Result, blockEvidence...), "time")
 }
 
+func summaryRepeated(t *Trial) string {
+	if n := evidence(t.Result, "requests_repeated"); !t.Profile.Request.Idempotent {
+		return count(n, "failed request") + " repeated (request.idempotent repeats the others too)"
+	}
+	return summaryCount("requests_repeated", "request", "repeated")(t)
+}
+
+// summaryOutageOf says how long an outage the producer has survived.
+func summaryOutageOf(what string) func(*Trial) string {
+	return func(t *Trial) string {
+		f := &t.Result.Faults[0]
+		text := fmt.Sprintf("%s for %.1f s", what, f.EndSeconds-f.StartSeconds)
+		if n := evidence(t.Result, "connections_refused"); n > 0 {
+			text += ", " + count(n, "connection") + " refused"
+		}
+		return text
+	}
+}
+
 func summaryCount(counter, noun, what string) func(*Trial) string {
 	return func(t *Trial) string { return count(evidence(t.Result, counter), noun) + " " + what }
 }
@@ -124,6 +143,9 @@ func summaryCount(counter, noun, what string) func(*Trial) string {
 func summaryPublished(t *Trial) string {
 	res := t.Result
 	text := number(res.Requests.Published) + " of " + number(res.Messages.Offered) + " requests published"
+	if n := res.Requests.WithoutEvent; n > 0 {
+		text += ", " + number(n) + " needing no event"
+	}
 	if n := res.Requests.NotTaken; n > 0 {
 		text += ", " + number(n) + " not taken"
 	}
@@ -133,5 +155,8 @@ func summaryPublished(t *Trial) string {
 	if !res.EndsAtQueue() {
 		text += ", " + number(res.Messages.Applied) + " applied"
 	}
-	return text
+	if n := res.Requests.FailedAttempts; n > 0 {
+		text += "; an event survived " + count(int64(n), "failed attempt")
+	}
+	return result.Joined("; ", text, res.Requests.UncheckedText())
 }

@@ -1,0 +1,177 @@
+package matrix
+
+import (
+	"bytes"
+	"cmp"
+	"flag"
+	"fmt"
+	"io/fs"
+	"maps"
+	"math/rand/v2"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"slices"
+	"strings"
+	"sync"
+	"testing"
+
+	"spillway/internal/broker/brokertest"
+	"spillway/internal/testutil/must"
+)
+
+var (
+	producerCount = flag.Int("producers", 4, "the number of generated producers")
+	firstProducer = flag.Uint64("first", 0, "the seed of the first generated producer; by default one from the commit")
+)
+
+// design is a generated producer: a setting of testdata/producer, and a drill. It is sound unless it has a defect.
+type design struct{ transactions, events, relay, api, defect, drill string }
+
+func (d design) String() string {
+	return strings.Join([]string{cmp.Or(d.defect, "sound"), d.drill, d.transactions, d.events, d.relay, d.api}, ",")
+}
+
+// producerDefects has the drill that exposes each defect, and the words of which its diagnosis must have some.
+var producerDefects = map[string]struct{ drill, causes string }{
+	"split":          {"failed-commit", "without its outbox row"},
+	"outbox-first":   {"failed-commit", "separate commits"},
+	"second-direct":  {"broker-unreachable", "only in memory|had no confirm"},
+	"mark-first":     {"queue-full", "nacked|out of the outbox"},
+	"no-reconnect":   {"broker-unreachable", "stopped publishing"},
+	"stale-claim":    {"crash-before-publish", "claimed its row"},
+	"cursor":         {"slow-commit", "passed over a commit"},
+	"gives-up":       {"broker-unreachable", "gave up"},
+	"claim-first":    {"repeated-request", "taken for a duplicate"},
+	"not-idempotent": {"repeated-request", "second order"},
+}
+
+func drawDesign(seed uint64) design {
+	random := rand.New(rand.NewPCG(seed, 0))
+	one := func(choices ...string) string { return choices[random.IntN(len(choices))] }
+	d := design{drill: one("failed-commit", "repeated-request", "slow-commit", "broker-unreachable", "crash-before-publish", "lost-confirm", "queue-full", "unroutable")}
+	if random.IntN(2) == 0 {
+		d.defect = one(slices.Sorted(maps.Keys(producerDefects))...)
+		d.drill = producerDefects[d.defect].drill
+	}
+	for d.api == "" || !d.isPossible() {
+		d.transactions = one("one", "audit-first", "audit-last", "claim", "job")
+		d.events = one("one", "two", "routes", "some", "varying", "batch", "gzip", "base64")
+		d.relay = one("marking", "deleting", "leasing", "sleeping", "counting")
+		d.api = one("plain", "refusing", "cookie", "token", "key")
+	}
+	return d
+}
+
+// isPossible reports whether the settings go together, and whether the drill can trigger the defect.
+func (d design) isPossible() bool {
+	switch {
+	case d.api == "key" && (d.transactions == "job" || d.events == "batch" || d.events == "base64"):
+		return false
+	case d.defect == "claim-first":
+		return d.transactions == "claim"
+	case d.defect == "cursor": // a commit must be overtaken while the relay looks
+		return d.transactions != "job" && d.relay != "sleeping"
+	case d.defect == "not-idempotent": // two jobs of one request may be done as one
+		return d.transactions != "job"
+	default:
+		return true
+	}
+}
+
+func (d design) profile(producer, dir string) object {
+	data := func(name string) string { return filepath.Join(dir, name) }
+	request := object{"url": "http://127.0.0.1:{{port}}/checkout", "body": data("order.json"), "idempotent": true}
+	service := object{
+		"command": []string{producer, "api"}, "also": object{"relay": []string{producer, "relay"}}, "queue": "shipping",
+		"pending": "select ref from outbox where state <> 'sent'", "pending_timeout": "8s",
+		"env": object{
+			"PORT": "{{port}}", "AMQP": "{{amqp}}", "DATABASE": "{{postgres}}", "PASSWORD": `{{env "LOGIN"}}`,
+			"TRANSACTIONS": d.transactions, "EVENTS": d.events, "RELAY": d.relay, "API": d.api, "DEFECT": d.defect,
+		},
+	}
+	login, message := object{"url": "http://127.0.0.1:{{port}}/login", "body": `user=ann&password={{env "LOGIN"}}`}, object{}
+	switch d.api {
+	case "refusing":
+		request["refusal"] = []int{409}
+	case "cookie":
+		request["login"], request["success"] = login, []int{302}
+	case "token":
+		request["login"], request["headers"], login["token"] = login, object{"Authorization": "Bearer {{token}}"}, "body:/access"
+	case "key":
+		request["key"], message["request_key"] = "body:/id", "body:/order"
+		service["committed"], service["pending"] = "select ref, id from orders", "select order_id from outbox where state <> 'sent'"
+	}
+	return object{"name": "generated", "load": object{"rate": 30}, "request": request, "message": message, "service": service, "setup": object{"sql": []string{data("schema.sql")}}}
+}
+
+func (d design) grade(r report) string {
+	reasons := strings.Join(r.Reasons, " ")
+	hasCause := slices.ContainsFunc(strings.Split(producerDefects[d.defect].causes, "|"), func(words string) bool { return strings.Contains(reasons, words) })
+	switch {
+	case r.Status == "inconclusive", r.Status == "skipped" && d.defect != "":
+		return unknown
+	case d.defect == "" && r.Status != "fail", d.defect != "" && r.Status == "fail" && hasCause:
+		return right
+	default:
+		return wrong
+	}
+}
+
+// TestProducers_noVerdictIsWrong drills generated producers. No sound one may fail, no defect may pass or get
+// another's diagnosis, and no file may have a secret of the login.
+func TestProducers_noVerdictIsWrong(t *testing.T) {
+	t.Parallel()
+	if testing.Short() {
+		t.Skip("it drills several producers")
+	}
+	spillway, producer, first := executable(t), build(t, "./testdata/producer"), *firstProducer
+	if first == 0 {
+		first = seed(t) % 1e9
+	}
+	const atOnce = 4
+	turns, marks := make(chan struct{}, atOnce), make([]string, *producerCount)
+	var running sync.WaitGroup
+	for i := range marks {
+		d := drawDesign(first + uint64(i))
+		turns <- struct{}{}
+		running.Go(func() {
+			defer func() { <-turns }()
+			t.Run(fmt.Sprint(first+uint64(i), ",", d), func(t *testing.T) { marks[i] = d.run(t, spillway, producer) })
+		})
+	}
+	running.Wait()
+	counts := map[string]int{}
+	for _, mark := range marks {
+		counts[mark]++
+	}
+	fmt.Fprintf(os.Stdout, "%d producers from seed %d: %d right, %d unknown, %d wrong\n", len(marks), first, counts[right], counts[unknown], counts[wrong])
+}
+
+func (d design) run(t *testing.T, spillway, producer string) (mark string) {
+	t.Helper()
+	const password = "pass&word=4711"
+	cmd, dir := producerCommand(t, spillway), t.TempDir()
+	cmd.Env = append(cmd.Env, "LOGIN="+password)
+	r := must.Get(runDrills(t, cmd, dir, d.profile(producer, must.Get(filepath.Abs("testdata/producer"))(t)), d.drill))(t)[0]
+	mark = d.grade(r)
+	if t.Logf("%s: %s, %s", mark, r.Status, r.Summary); mark == wrong {
+		t.Errorf("wrong: %q", r.Reasons)
+	}
+	must.Do(t, filepath.WalkDir(dir, func(path string, _ fs.DirEntry, err error) error {
+		if text, _ := os.ReadFile(path); bytes.Contains(text, []byte("issued-")) || bytes.Contains(text, []byte(password)) { // a directory has none
+			t.Errorf("%s has a secret", path)
+		}
+		return err
+	}))
+	return mark
+}
+
+// producerCommand returns the start of a command spillway drill on the shared servers.
+func producerCommand(t *testing.T, spillway string) *exec.Cmd {
+	t.Helper()
+	cmd := exec.CommandContext(t.Context(), spillway, "drill")
+	cmd.Env = append(os.Environ(), "SPILLWAY_URI="+brokertest.SharedServerURI(t, "SPILLWAY_TEST_URI"),
+		"SPILLWAY_POSTGRES="+brokertest.SharedServerURI(t, "SPILLWAY_TEST_POSTGRES"), "SPILLWAY_MANAGEMENT="+os.Getenv("SPILLWAY_TEST_MANAGEMENT"))
+	return cmd
+}

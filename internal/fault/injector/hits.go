@@ -1,0 +1,127 @@
+package injector
+
+import (
+	"context"
+	"sync"
+	"time"
+
+	"spillway/internal/fault"
+	"spillway/internal/profile"
+)
+
+// This file confines evidence to the time of a fault, and makes the faults of a drill last until they have hit.
+
+// span is the growth of a counter between two moments. It is safe for concurrent use.
+type span struct {
+	count func() int64
+
+	mu             sync.Mutex
+	from, to       int64
+	started, ended bool
+}
+
+func (s *span) start() {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.from, s.started = s.count(), true
+}
+
+func (s *span) end() {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.to, s.ended = s.count(), true
+}
+
+func (s *span) growth() int64 {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	switch {
+	case s.ended:
+		return s.to - s.from
+	case s.started:
+		return s.count() - s.from
+	default:
+		return 0
+	}
+}
+
+// whileHeld returns by how much a counter grows while a fault is in effect. The fault must have its Hold.
+func whileHeld(h *fault.HeldFault, count func() int64) func() int64 {
+	s, hold := &span{count: count}, h.Hold
+	h.Hold = beforeRelease(func(ctx context.Context) (func(context.Context) error, error) {
+		release, err := hold(ctx)
+		if err == nil {
+			s.start()
+		}
+		return release, err
+	}, func(context.Context) { s.end() })
+	return s.growth
+}
+
+// fromInjection is whileHeld for an effect that comes while the fault begins.
+func fromInjection(h *fault.HeldFault, count func() int64) func() int64 {
+	s, hold := &span{count: count}, h.Hold
+	h.Hold = beforeRelease(func(ctx context.Context) (func(context.Context) error, error) {
+		s.start()
+		return hold(ctx)
+	}, func(context.Context) { s.end() })
+	return s.growth
+}
+
+// addEvidence adds a counter to those of a fault.
+func addEvidence(h *fault.HeldFault, as fault.Evidence, count func() int64) {
+	others := h.Counters
+	h.Counters = func() []fault.Evidence {
+		return append(others(), fault.Evidence{Name: as.Name, Value: float64(count()), Informative: as.Informative})
+	}
+}
+
+// outage is how long a fault has been in effect, and how long the service may sleep by itself.
+type outage struct{ length, period func() time.Duration }
+
+// outlastPauses makes a fault hit once it has been noticed, and has lasted too long for the service to sleep through it.
+func (r *Runner) outlastPauses(h *fault.HeldFault, noticed func() bool) outage {
+	period := sync.OnceValue(func() time.Duration {
+		if r.Producer != nil {
+			return r.Producer.Period()
+		}
+		return r.evidence.handlerCalls.period(r.Base.Now())
+	})
+	hold := h.Hold
+	h.Hold = func(ctx context.Context) (func(context.Context) error, error) {
+		period() // before the fault has added its own pause
+		return hold(ctx)
+	}
+	length := whileHeld(h, func() int64 { return int64(r.Base.Now()) })
+	o := outage{length: func() time.Duration { return time.Duration(length()) }}
+	o.period = func() time.Duration {
+		if o.length() == 0 {
+			return 0
+		}
+		return period()
+	}
+	h.HasHit = func(context.Context) bool { return o.length() > o.period()*5/4+minSilence && noticed() }
+	return o
+}
+
+// prolong makes the faults last until they have hit. A kill within an outage of a producer waits for the outage to hit,
+// which in turn lasts until the kill.
+func (r *Runner) prolong(entries []fault.Entry) {
+	for i := range entries {
+		switch f := entries[i].Fault.(type) {
+		case *fault.HeldFault:
+			entries[i].HasHit = f.HasHit
+		case *fault.Repeated:
+			entries[i].HasHit, f.Prolonged = f.HasHit, true
+		case *lostAcks:
+			entries[i].HasHit, f.Prolonged = f.HasHit, true
+		}
+	}
+	for i := 1; i < len(entries) && r.Producer != nil; i++ {
+		outer, kill := &entries[i-1], &entries[i]
+		if hasHit := outer.HasHit; kill.Fault.Kind() == profile.FaultServiceKill && hasHit != nil && kill.From < outer.From+outer.For {
+			kill.Due = hasHit
+			outer.HasHit = func(ctx context.Context) bool { ended, _ := r.service.FaultCounts(); return hasHit(ctx) && ended > 0 }
+		}
+	}
+}

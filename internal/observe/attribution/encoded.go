@@ -1,0 +1,75 @@
+package attribution
+
+import (
+	"bytes"
+	"compress/gzip"
+	"compress/zlib"
+	"encoding/base64"
+	"io"
+	"regexp"
+	"strconv"
+	"strings"
+)
+
+// MaxExpanded is how many bytes the compressed parts of one event, call or mail may expand to.
+const MaxExpanded = 16 << 20
+
+// Decompress returns the first limit bytes of what gzip or zlib has compressed, and whether there are more.
+// Other data is returned as it is. The start of a truncated stream is still useful.
+func Decompress(data []byte, limit int) (start []byte, tooLarge bool) {
+	var r io.Reader
+	var err error
+	switch {
+	case bytes.HasPrefix(data, []byte("\x1f\x8b")):
+		r, err = gzip.NewReader(bytes.NewReader(data))
+	case bytes.HasPrefix(data, []byte("\x78")):
+		r, err = zlib.NewReader(bytes.NewReader(data))
+	}
+	if r == nil || err != nil {
+		return data, false
+	}
+	if start, _ = io.ReadAll(io.LimitReader(r, int64(limit)+1)); len(start) == 0 {
+		return data, false
+	}
+	return start[:min(len(start), limit)], len(start) > limit
+}
+
+// FindEncoded is Find for a text that may have the escapes of URLs or JSON, or parts in base64, which may be
+// compressed. tooLarge means that it has not searched all of those.
+func (n *Names) FindEncoded(text string) (seqs []int64, tooLarge bool) {
+	plain := text
+	if strings.ContainsAny(text, `%\`) {
+		plain = escapes.ReplaceAllStringFunc(text, unescape)
+		text += "\n" + plain
+	}
+	if seqs = n.Find(text); len(seqs) > 0 {
+		return seqs, false
+	}
+	var decoded []byte
+	for _, part := range base64Part.FindAllString(plain, -1) {
+		data, _ := base64.RawStdEncoding.DecodeString(toStandard.Replace(part)) // it returns what precedes an error
+		data, exceeds := Decompress(data, max(0, MaxExpanded-len(decoded)))
+		if decoded = append(append(decoded, data...), '\n'); exceeds {
+			return n.Find(string(decoded)), true
+		}
+	}
+	return n.Find(string(decoded)), false
+}
+
+var (
+	// escapes matches those of URLs, forms and JSON, whose last character would seem to be part of a key
+	// that follows.
+	escapes    = regexp.MustCompile(`%[0-9A-Fa-f]{2}|\\u[0-9A-Fa-f]{4}|\\[nrt/]`)
+	base64Part = regexp.MustCompile(`[\w+/-]{8,}`)
+	toStandard = strings.NewReplacer("-", "+", "_", "/")
+)
+
+func unescape(escape string) string {
+	if escape == `\/` {
+		return "/"
+	}
+	if code, err := strconv.ParseUint(strings.TrimLeft(escape, `%\u`), 16, 16); err == nil {
+		return string(rune(code))
+	}
+	return " "
+}

@@ -1,0 +1,109 @@
+package orders
+
+import (
+	"iter"
+	"maps"
+	"slices"
+)
+
+// counter counts the events of a request, in the way that the reference calls for.
+type counter struct {
+	// otherRoutes has the producer's routes that do not lead to service.queue, and whether their events count. They do
+	// if one has preceded a delivery, since the others may be a consumer's.
+	otherRoutes map[string]bool
+	// mentioning has the routes whose events name an earlier request that has an event of its own. On those in
+	// batched, an event is that of all requests that it names.
+	mentioning, batched map[string]bool
+	sharesIDs           bool // the events of a request do not each have an id of their own
+}
+
+func newCounter(reference, run iter.Seq[*Request]) counter {
+	c := counter{otherRoutes: map[string]bool{}, mentioning: map[string]bool{}, batched: map[string]bool{}}
+	for r := range reference {
+		for i := range r.Events {
+			c.learn(r, &r.Events[i])
+		}
+	}
+	maps.DeleteFunc(c.mentioning, func(route string, _ bool) bool { return c.batched[route] })
+	for r := range run {
+		for i := range r.Events {
+			if e := &r.Events[i]; e.Mention && !c.mentioning[e.Name] { // a backlog may have made the first batch
+				c.batched[e.Name] = true
+			}
+		}
+	}
+	return c
+}
+
+func (c *counter) learn(r *Request, e *Event) {
+	if e.Foreign {
+		return
+	}
+	if !e.ToQueue {
+		c.otherRoutes[e.Name] = c.otherRoutes[e.Name] || e.Early
+	}
+	isOwn := func(other Event) bool { return other.Name == e.Name && !other.Mention }
+	switch {
+	case !e.Mention:
+	case slices.ContainsFunc(r.Events, isOwn):
+		c.mentioning[e.Name] = true
+	default:
+		c.batched[e.Name] = true
+	}
+	c.sharesIDs = c.sharesIDs || slices.ContainsFunc(r.Events, func(other Event) bool {
+		return !other.Foreign && other.Name == e.Name && other.ID == e.ID && other.Body != e.Body
+	})
+}
+
+// isOwed reports whether an event is one that the producer owes.
+func (c *counter) isOwed(e *Event) bool {
+	return (e.ToQueue && !e.Foreign || c.otherRoutes[e.Name]) && (!e.Mention || !c.mentioning[e.Name])
+}
+
+// count returns the number of a request's events that meet a condition. A copy does not count, even if it has
+// another time in its body. Batches count once, since the relay may divide the events among them in any way.
+func (c *counter) count(r *Request, has func(*Event) bool) (n int) {
+	for i := range r.Events {
+		e := &r.Events[i]
+		isCopy := func(earlier Event) bool {
+			return c.isOwed(&earlier) && has(&earlier) && earlier.Name == e.Name && (c.batched[e.Name] || earlier.ID == e.ID && e.ID != 0 && !c.sharesIDs)
+		}
+		if c.isOwed(e) && has(e) && !slices.ContainsFunc(r.Events[:i], isCopy) {
+			n++
+		}
+	}
+	if len(r.Events) == 0 && r.HasEvent() {
+		return 1 // its publish has bypassed the proxy
+	}
+	return n
+}
+
+// missing returns a published event of a request that is nowhere, and has no copy. It is nil if there is none.
+func (c *counter) missing(r *Request) *Event {
+	for i := range slices.Backward(r.Events) {
+		e := &r.Events[i]
+		stands := func(other Event) bool {
+			return other.exists() && other.Name == e.Name && (other.Body == e.Body || other.ID == e.ID && e.ID != 0 && !c.sharesIDs)
+		}
+		if c.isOwed(e) && !slices.ContainsFunc(r.Events, stands) {
+			return e
+		}
+	}
+	return nil
+}
+
+// copies returns the publishes of a request that the broker has not refused, and how many ids they have.
+func (c *counter) copies(r *Request) (publishes, ids int) {
+	for i := range r.Events {
+		e := &r.Events[i]
+		isTaken := func(e *Event) bool { return c.isOwed(e) && !e.Foreign && e.Publishes > e.Refusals }
+		if !isTaken(e) {
+			continue
+		}
+		publishes += int(e.Publishes - e.Refusals)
+		if !slices.ContainsFunc(r.Events[:i], func(earlier Event) bool { return isTaken(&earlier) && earlier.ID == e.ID }) {
+			ids++
+		}
+	}
+	return publishes, ids
+}

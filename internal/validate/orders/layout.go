@@ -1,0 +1,185 @@
+package orders
+
+import (
+	"iter"
+	"maps"
+	"regexp"
+	"slices"
+	"strings"
+
+	"spillway/internal/profile"
+	"spillway/internal/validate/rows"
+)
+
+// Layout tells the commits of an order and its outbox from the others that name a request: those of a relay,
+// of a consumer, or of a log.
+type Layout struct {
+	shapes []*shape        // of the producer, in the order of their first commits
+	tables map[string]bool // that those write, without the ignored ones
+	others map[string]bool // that other shapes insert into
+
+	outbox, order []string
+	isCertain     bool // the profile or the URL has named the order's tables
+}
+
+// shape counts the accepted requests with a commit of one shape, by what the first has preceded.
+type shape struct {
+	*Transaction
+	total, beforeResponse, beforeDelivery int
+	published, beforePublish              int
+}
+
+// precedesResponse allows a tenth for the error of the clocks. A consumer's commit never precedes the delivery.
+func (s *shape) precedesResponse() bool {
+	return 10*s.beforeResponse >= 9*s.total && 10*s.beforeDelivery > s.total
+}
+
+func (s *shape) precedesPublish() bool { return s.published > 0 && 10*s.beforePublish >= 9*s.published }
+
+func (s *shape) add(r *Request, c *Commit) {
+	count := func(n *int, applies bool) {
+		if applies {
+			*n++
+		}
+	}
+	s.total++
+	count(&s.beforeResponse, c.At <= r.Responded)
+	count(&s.beforeDelivery, r.DeliveredAt == 0 || c.At <= r.DeliveredAt)
+	count(&s.published, r.PublishedAt > 0)
+	count(&s.beforePublish, c.At <= r.PublishedAt)
+}
+
+// LearnLayout returns the layout that some requests show.
+func LearnLayout(p *profile.Profile, requests iter.Seq[*Request]) *Layout {
+	l := &Layout{tables: map[string]bool{}, others: map[string]bool{}}
+	all, inserted := shapesOf(requests), map[string]bool{}
+	for _, s := range all {
+		into := l.others
+		if s.precedesResponse() || s.precedesPublish() {
+			into = inserted
+		}
+		for table := range s.Inserts {
+			into[table] = true
+		}
+	}
+	rules := rows.Rules{Effects: p.Service.Writes.Effects, Ignore: p.Service.Writes.Ignore}
+	for _, s := range all {
+		onlyUpdates := len(s.Inserts) == 0 // as a relay does, to the rows that the producer has inserted
+		if onlyUpdates && slices.ContainsFunc(s.Tables, func(table string) bool { return inserted[table] }) || !s.precedesResponse() && (onlyUpdates || !s.precedesPublish()) {
+			continue
+		}
+		l.shapes = append(l.shapes, s)
+		for _, table := range s.Tables {
+			l.tables[table] = !rules.IgnoresTable(table)
+		}
+	}
+	l.findRoles(p, &rules, slices.Sorted(maps.Keys(inserted)))
+	return l
+}
+
+func shapesOf(requests iter.Seq[*Request]) (all []*shape) {
+	byName := map[string]*shape{}
+	for r := range requests {
+		for i := 0; i < len(r.Commits) && r.Class == Accepted; i++ {
+			c := &r.Commits[i]
+			if byName[c.Shape] == nil {
+				byName[c.Shape] = &shape{Transaction: c.Transaction}
+				all = append(all, byName[c.Shape])
+			}
+			if !slices.ContainsFunc(r.Commits[:i], func(earlier Commit) bool { return earlier.Shape == c.Shape }) {
+				byName[c.Shape].add(r, c)
+			}
+		}
+	}
+	return all
+}
+
+var (
+	outboxName      = regexp.MustCompile(`(?i)outbox`)
+	bookkeepingName = regexp.MustCompile(`(?i)audit|idem|dedup|history|attempt|(^|[_.])logs?($|_)`)
+)
+
+// findRoles finds the tables of the outbox and of the order, each by the best evidence that names any.
+func (l *Layout) findRoles(p *profile.Profile, rules *rows.Rules, inserted []string) {
+	where := func(tables []string, keep func(string) bool) []string {
+		return slices.DeleteFunc(slices.Clone(tables), func(table string) bool { return !keep(table) })
+	}
+	tables := where(slices.Sorted(maps.Keys(l.tables)), func(table string) bool { return l.tables[table] })
+	pending := where(inserted, func(table string) bool { return Mentions(p.Service.Pending, table) })
+	named := firstNonEmpty(
+		where(tables, rules.HasEffectIn),
+		where(tables, func(table string) bool { return Mentions(p.Service.Committed, table) }),
+		where(tables, func(table string) bool { return isResource(p.Request.URL, table) }))
+	l.outbox = firstNonEmpty(
+		where(pending, outboxName.MatchString),
+		where(pending, func(table string) bool { return !slices.Contains(named, table) }),
+		pending, where(inserted, outboxName.MatchString))
+	rest := where(tables, func(table string) bool { return !slices.Contains(l.outbox, table) })
+	l.order = firstNonEmpty(named, where(rest, func(table string) bool { return !bookkeepingName.MatchString(table) }), l.outbox, rest)
+	l.isCertain = len(named) > 0
+}
+
+func firstNonEmpty(lists ...[]string) []string {
+	for _, list := range lists {
+		if len(list) > 0 {
+			return list
+		}
+	}
+	return nil
+}
+
+// Mentions reports whether a query has the name of a table.
+func Mentions(query, table string) bool {
+	words := strings.FieldsFunc(strings.ReplaceAll(query, `"`, ""), func(r rune) bool { return strings.ContainsRune(" \t\r\n,;()", r) })
+	return slices.ContainsFunc(words, func(word string) bool { return strings.EqualFold(strings.TrimPrefix(word, "public."), table) })
+}
+
+// isResource reports whether a table is named after the last segment of a URL, as shop_order is after /api/orders.
+func isResource(url, table string) bool {
+	path, _, _ := strings.Cut(url, "?")
+	path = strings.TrimRight(path, "/")
+	singular := func(name string) string { return strings.TrimSuffix(strings.ToLower(name), "s") }
+	return singular(path[strings.LastIndex(path, "/")+1:]) == singular(table[strings.LastIndexAny(table, "._")+1:]) && !bookkeepingName.MatchString(table)
+}
+
+// isProducers reports whether a transaction is the producer's. A fault may have given it a new shape.
+func (l *Layout) isProducers(t *Transaction) bool {
+	isForeign := func(table string) bool { _, known := l.tables[table]; return !known }
+	return slices.ContainsFunc(l.shapes, func(s *shape) bool { return s.Shape == t.Shape }) || len(t.Inserts) > 0 && !slices.ContainsFunc(t.Tables, isForeign)
+}
+
+// isAsynchronous reports whether some order is committed after its response.
+func (l *Layout) isAsynchronous() bool {
+	return slices.ContainsFunc(l.shapes, func(s *shape) bool { return !s.precedesResponse() && hasAny(s.Tables, l.order) })
+}
+
+func hasAny(tables, wanted []string) bool {
+	return slices.ContainsFunc(tables, func(table string) bool { return slices.Contains(wanted, table) })
+}
+
+// significant returns the tables of a transaction that are no bookkeeping.
+func (l *Layout) significant(t *Transaction) []string {
+	return slices.DeleteFunc(slices.Clone(t.Tables), func(table string) bool {
+		return !slices.Contains(l.order, table) && !slices.Contains(l.outbox, table) && (!l.tables[table] || bookkeepingName.MatchString(table))
+	})
+}
+
+// Targets returns a table that each regular transaction of the producer inserts into, for a fault at its commits. It
+// prefers one that no consumer writes.
+func (l *Layout) Targets() (tables []string) {
+	most := 0
+	for _, s := range l.shapes {
+		most = max(most, s.total)
+	}
+	for _, s := range l.shapes {
+		candidates := slices.DeleteFunc(l.significant(s.Transaction), func(table string) bool { return s.Inserts[table] == 0 })
+		own := slices.DeleteFunc(slices.Clone(candidates), func(table string) bool { return l.others[table] })
+		if 10*s.total >= most && len(candidates) > 0 && !hasAny(candidates, tables) {
+			tables = append(tables, firstNonEmpty(own, candidates)[0])
+		}
+	}
+	return tables
+}
+
+// HasOutbox reports whether a table is known to be the outbox.
+func (l *Layout) HasOutbox() bool { return len(l.outbox) > 0 }

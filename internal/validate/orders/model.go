@@ -1,0 +1,229 @@
+package orders
+
+import (
+	"iter"
+	"math"
+	"slices"
+	"strings"
+	"time"
+
+	"spillway/internal/result"
+)
+
+// Model is what requests commit and publish when nothing fails.
+type Model struct {
+	*Evidence
+	*Layout
+	counter
+	ordersFrom string // see result.Requests.OrdersFrom
+	kinds      map[form]*usual
+
+	roles      map[*Transaction]role
+	signatures []string // the tables of each transaction that counts; see form
+	orderBits  uint64   // those of them that write the order
+}
+
+// form is what a request has committed. Requests of one form are of one kind.
+type form struct {
+	transactions    uint64 // a bit for each of Model.signatures
+	rows            int    // in the outbox
+	listed, refused bool
+}
+
+// usual is the range of what the reference requests of a kind have.
+type usual struct {
+	fewest, most     int // events
+	commits, updates int // the most; see tally
+}
+
+// role is what a transaction means for a request.
+type role struct {
+	bit     uint64 // 0 unless it writes the order or the outbox
+	rows    int
+	isRelay bool // it changes the outbox, and is not the producer's
+}
+
+// tally is a form, with the number of its commits and of the relay's.
+type tally struct {
+	form
+	commits, updates int
+}
+
+// Learn returns the model of a run's requests.
+func Learn(e *Evidence) *Model {
+	all, sample := values(e.Requests), e.undisturbed()
+	if e.Reference != nil && len(e.Reference.Requests) > 0 {
+		sample = e.Reference.All
+	}
+	m := &Model{Evidence: e, Layout: e.LearnLayout(), kinds: map[form]*usual{}, roles: map[*Transaction]role{}}
+	m.counter = newCounter(sample, all)
+	switch {
+	case e.HasQuery:
+		m.ordersFrom = result.OrdersFromQuery
+	case e.HasCommits && len(m.order) > 0:
+		m.ordersFrom = result.OrdersFromCommits
+	default:
+		m.ordersFrom = result.OrdersFromResponses
+	}
+	for r := range sample {
+		if r.Class == Accepted || r.Class == Refused {
+			m.add(m.tallyOf(r), m.count(r, (*Event).IsHanded))
+		}
+	}
+	return m
+}
+
+// LearnLayout returns the layout of the reference, or else of the run itself.
+func (e *Evidence) LearnLayout() *Layout {
+	if e.Reference != nil && len(e.Reference.Requests) > 0 {
+		return LearnLayout(e.Profile, e.Reference.All)
+	}
+	return LearnLayout(e.Profile, values(e.Requests))
+}
+
+// All yields the requests.
+func (r *Reference) All(yield func(*Request) bool) {
+	for i := 0; i < len(r.Requests) && yield(&r.Requests[i]); {
+		i++
+	}
+}
+
+func values(requests iter.Seq2[int64, *Request]) iter.Seq[*Request] {
+	return func(yield func(*Request) bool) {
+		requests(func(_ int64, r *Request) bool { return yield(r) })
+	}
+}
+
+// settleTime is how much longer than a later request an earlier one may take to be complete.
+const settleTime = 200 * time.Millisecond
+
+// undisturbed yields the requests that no fault can have reached: those well before the last that was
+// published in time.
+func (e *Evidence) undisturbed() iter.Seq[*Request] {
+	if len(e.Profile.Faults) == 0 {
+		return values(e.Requests)
+	}
+	firstFault, until := time.Duration(math.MaxInt64), time.Duration(0)
+	for _, f := range e.Profile.Faults {
+		firstFault = min(firstFault, e.LoadStart+f.From)
+	}
+	for _, r := range e.Requests {
+		if r.PublishedAt > 0 && r.PublishedAt < firstFault {
+			until = r.Due - settleTime
+		}
+	}
+	return func(yield func(*Request) bool) {
+		e.Requests(func(_ int64, r *Request) bool { return r.Due <= until && yield(r) })
+	}
+}
+
+func (m *Model) add(t tally, events int) {
+	if t.rows > 0 { // a row in the outbox is a promise, also in the reference
+		events = max(1, events)
+	}
+	u := m.kinds[t.form]
+	if u == nil {
+		u = &usual{fewest: events}
+		m.kinds[t.form] = u
+	}
+	*u = usual{min(u.fewest, events), max(u.most, events), max(u.commits, t.commits), max(u.updates, t.updates)}
+}
+
+func (m *Model) tallyOf(r *Request) tally {
+	t := tally{form: form{listed: r.Listed, refused: r.Class == Refused}}
+	for i := 0; i < len(r.Commits) && m.HasCommits; i++ {
+		switch role, times := m.roleOf(r.Commits[i].Transaction), int(r.Commits[i].Times); {
+		case role.bit != 0:
+			t.transactions, t.rows, t.commits = t.transactions|role.bit, t.rows+role.rows*times, t.commits+times
+		case role.isRelay:
+			t.updates += times
+		}
+	}
+	return t
+}
+
+// maxSignatures is the number of bits in a form. Further transactions share the last.
+const maxSignatures = 64
+
+func (m *Model) roleOf(t *Transaction) role {
+	r, known := m.roles[t]
+	if known {
+		return r
+	}
+	for _, table := range m.outbox {
+		r.rows += t.Inserts[table]
+	}
+	if isOrder := hasAny(t.Tables, m.order); !m.isProducers(t) {
+		r = role{isRelay: hasAny(t.Tables, m.outbox) && r.rows == 0}
+	} else if isOrder || r.rows > 0 {
+		signature := strings.Join(m.significant(t), " ")
+		if !slices.Contains(m.signatures, signature) {
+			m.signatures = append(m.signatures, signature)
+		}
+		r.bit = 1 << min(slices.Index(m.signatures, signature), maxSignatures-1)
+		if isOrder {
+			m.orderBits |= r.bit
+		}
+	}
+	m.roles[t] = r
+	return r
+}
+
+func isProperSubset(bits, of uint64) bool { return bits != of && bits&of == bits }
+
+// owed returns the range of the events of a request. If it has only some of the transactions of another kind, the
+// range includes that kind's, since it may be a part of one.
+func (m *Model) owed(f form, class Class) (fewest, most int) {
+	u := m.kinds[f]
+	if u == nil || !m.publishesAny() {
+		return m.estimate(f, class)
+	}
+	most = u.most
+	for other, u := range m.kinds {
+		if isProperSubset(f.transactions, other.transactions) && other.refused == f.refused {
+			most = max(most, u.most)
+		}
+	}
+	return u.fewest, most
+}
+
+func (m *Model) publishesAny() bool {
+	for _, u := range m.kinds {
+		if u.most > 0 {
+			return true
+		}
+	}
+	return false
+}
+
+// estimate is owed for a form that the reference lacks.
+func (m *Model) estimate(f form, class Class) (fewest, most int) {
+	fewest, surplus := math.MaxInt, map[int]bool{} // of events over outbox rows
+	for other, u := range m.kinds {
+		if other.refused && class == Accepted || other.listed != f.listed || f.rows > 0 && other.rows == 0 {
+			continue
+		}
+		fewest, most = min(fewest, u.fewest), max(most, u.most)
+		surplus[u.fewest-other.rows], surplus[u.most-other.rows] = true, true
+	}
+	if most == 0 {
+		fewest, most = max(1, m.ProbeEvents), max(1, m.ProbeEvents)
+	}
+	for n := range surplus {
+		if len(surplus) == 1 && f.rows > 0 && len(m.batched) == 0 {
+			return max(1, f.rows+n), max(1, f.rows+n)
+		}
+	}
+	if f.refused && f.rows == 0 {
+		return 0, most
+	}
+	return fewest, most
+}
+
+// highest returns the most commits and updates of any reference request.
+func (m *Model) highest() (u usual) {
+	for _, kind := range m.kinds {
+		u.commits, u.updates = max(u.commits, kind.commits), max(u.updates, kind.updates)
+	}
+	return u
+}

@@ -1,0 +1,116 @@
+package orders
+
+import "spillway/internal/result"
+
+// state is what a request has, beside what it must have.
+type state uint8
+
+const (
+	notTaken     state = iota
+	published          // all of it
+	withoutEvent       // all of it, which for its kind is no event
+	lacksEvent
+	lacksOrder   // it has an event
+	onlyAccepted // it has neither, in spite of its response
+	partOfOrder  // some of its commits are missing, which may be bookkeeping
+	mayLackEvent // the reference has requests of its kind with as few events, and with more
+)
+
+// stateOf judges a request that has a number of events.
+func (m *Model) stateOf(r *Request, t tally, events int) state {
+	switch some, all := m.orderOf(r, t.form, events); {
+	case all:
+		return m.stateOfOrder(r, t.form, events)
+	case some && !m.isCertain && (events > 0 || r.Class != Accepted):
+		return partOfOrder
+	case events > 0:
+		return lacksOrder
+	case some:
+		return lacksEvent
+	case r.Class != Accepted:
+		return notTaken
+	case m.isLeftOut(t.form):
+		return withoutEvent
+	default:
+		return onlyAccepted
+	}
+}
+
+// orderOf reports whether some of the commits of a request's order were made, and whether all.
+func (m *Model) orderOf(r *Request, f form, events int) (some, all bool) {
+	switch m.ordersFrom {
+	case result.OrdersFromQuery:
+		return r.Listed, r.Listed
+	case result.OrdersFromResponses:
+		some = r.Class == Accepted || events > 0
+		return some, some
+	}
+	own, isPart := f.transactions&m.orderBits, false
+	for other := range m.kinds {
+		if own != 0 && own == other.transactions&m.orderBits {
+			return true, true
+		}
+		isPart = isPart || isProperSubset(own, other.transactions&m.orderBits)
+	}
+	return own != 0, own != 0 && !isPart
+}
+
+// isLeftOut reports whether service.committed leaves out the orders of a kind, which has no event.
+func (m *Model) isLeftOut(f form) bool {
+	return f.transactions&m.orderBits != 0 && m.kinds[f] != nil && m.kinds[f].most == 0 && m.publishesAny()
+}
+
+// stateOfOrder is stateOf for a request whose order is committed.
+func (m *Model) stateOfOrder(r *Request, f form, events int) state {
+	fewest, most := m.owed(f, r.Class)
+	isReference := len(m.Profile.Faults) == 0 && (r.Class == Accepted || r.Class == Refused)
+	switch {
+	case isReference && r.Pending && m.PendingClears: // what it has so far would be taken for all
+		return lacksEvent
+	case len(r.Events) == MaxEvents:
+		return mayLackEvent
+	case events == 0 && most == 0:
+		return withoutEvent
+	case events >= most:
+		return published
+	case events < fewest, m.isPromised(r, f, events, most):
+		return lacksEvent
+	case isReference && events > 0:
+		return published
+	default:
+		return mayLackEvent
+	}
+}
+
+// isPromised reports whether a request itself shows that it must have more events.
+func (m *Model) isPromised(r *Request, f form, events, most int) bool {
+	return events < min(f.rows, most) || events == 0 && r.Listed || m.missing(r) != nil
+}
+
+// Wait says how long a drain must wait for a request.
+type Wait uint8
+
+// The waits.
+const (
+	Done          Wait = iota
+	WhileBusy          // as long as the service publishes
+	UntilDeadline      // until the drain's time is up
+)
+
+// WaitFor returns how long a drain must wait for a request. With service.pending, an event that is not in the
+// outbox can only be on its way.
+func (m *Model) WaitFor(r *Request) Wait {
+	t, events := m.tallyOf(r), m.count(r, (*Event).IsHanded)
+	s := m.stateOf(r, t, events)
+	_, most := m.owed(t.form, r.Class)
+	switch lacks := s == lacksEvent || s == mayLackEvent; {
+	case lacks && !r.Keyless && (r.Pending || m.Profile.Service.Pending == ""), s == onlyAccepted && m.isAsynchronous():
+		return UntilDeadline
+	case lacks, r.Pending: // its relay may have missed the confirm, and publish again
+		return WhileBusy
+	case s == published && events < most, s == partOfOrder, s == lacksOrder && m.isAsynchronous():
+		return WhileBusy
+	default:
+		return Done
+	}
+}

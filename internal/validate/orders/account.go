@@ -109,15 +109,15 @@ func (j *Judgement) countSound(r *Request, t tally, s state) {
 	}
 }
 
-// failedAttempts returns a lower bound of the relay's failed attempts at a request. Each is a refused or
-// unconfirmed publish, or as many commits to its outbox row as a success takes.
+// failedAttempts returns a lower bound of the relay's failed attempts at a request. Each is a refused
+// publish, or as many commits to its outbox row as a success takes.
 func (j *Judgement) failedAttempts(r *Request, t tally) (n int) {
 	if len(j.Profile.Faults) == 0 {
 		return 0
 	}
 	for i := range r.Events {
 		if e := &r.Events[i]; j.isOwed(e) && !e.Foreign {
-			n = max(n, int(e.Publishes)-1)
+			n = max(n, min(int(e.Publishes)-1, max(1, int(e.Refusals)))) // a relay may also repeat what has succeeded
 		}
 	}
 	return max(n, t.updates/max(1, j.highest().updates)-1)

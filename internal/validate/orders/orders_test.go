@@ -75,7 +75,7 @@ func event(text string) Event {
 		case "edited":
 			e.Body++
 		case "thrice":
-			e.Publishes = 3
+			e.Publishes, e.Refusals = 3, 2
 		case "mention":
 			e.Mention = true
 		case "foreign":

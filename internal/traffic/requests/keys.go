@@ -75,7 +75,9 @@ func (t *Tracker) strays() (s orders.Strays) {
 	}
 	for key := range t.strayOrders {
 		switch _, known := t.known[key]; {
-		case known || t.hasEvent(key):
+		case known:
+		case t.hasEvent(key):
+			s.Published++
 		case t.strayPending[key]:
 			s.PendingOrders++
 		default:

@@ -169,13 +169,17 @@ func (j *Judgement) lacksEvent(r *Request, t tally, s state) account.Problem {
 	return account.OrderWithoutEvent
 }
 
-// countStrays counts the orders and the events that no request is known to have.
+// countStrays counts the orders and the events that no request is known to have. Such an order is that of a request
+// without a response, which has seemed not to be taken.
 func (j *Judgement) countStrays(events int64) {
 	if j.ordersFrom != result.OrdersFromResponses && events > 0 {
 		j.withoutOrder += events
 		j.causes[j.causeOfPhantom(tally{})] += events
 	}
 	j.counts.Pending += j.Strays.PendingOrders
+	j.counts.Published += min(j.counts.NotTaken, j.Strays.Published)
+	j.counts.NotTaken = max(0, j.counts.NotTaken-j.Strays.Published-j.Strays.PendingOrders-j.Strays.Orders)
+	j.orders += j.Strays.Published + j.Strays.PendingOrders + j.Strays.Orders
 	switch fewest, _ := j.estimate(form{listed: true}, Unknown); {
 	case j.Strays.Orders == 0:
 	case fewest == 0 || j.Cut || !j.complete:

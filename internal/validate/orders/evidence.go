@@ -47,6 +47,7 @@ type Reference struct {
 
 // Strays counts the keys that no request is known to have; see message.request_key.
 type Strays struct {
+	Published     int64 // an order has an event
 	Events        int64 // an event has reached the queue, and no order has its key
 	Orders        int64 // an order has no event
 	PendingOrders int64 // the same, but service.pending lists it

@@ -232,8 +232,9 @@ func TestJudge_copiesAndKeys(t *testing.T) {
 		"a claim without order": {"2xx idempotency orders+outbox e:a", "2xx idempotency resent", "4: 1 accepted without order, accepted-without-commit", nil},
 		"a stray event":         {direct, direct, "4: 1 published, 2 event without order, published-before-commit", strays(Strays{Events: 2})},
 		"it may be this one's":  {direct, "5xx orders keyless", "5: 1 undecided", strays(Strays{Events: 1})},
-		"a stray order":         {direct + " listed", "5xx", "4: 1 not taken, 1 order without event, event-only-in-memory", strays(Strays{Orders: 1})},
-		"a pending one":         {direct + " listed", "5xx", "5: 1 pending, 1 not taken", strays(Strays{PendingOrders: 1})},
+		"a stray order":         {direct + " listed", "5xx", "4: 1 order without event, event-only-in-memory", strays(Strays{Orders: 1})},
+		"a pending one":         {direct + " listed", "5xx", "5: 1 pending", strays(Strays{PendingOrders: 1})},
+		"a whole one":           {direct + " listed", "5xx; 5xx", "0: 1 published, 1 not taken", strays(Strays{Published: 1})},
 	})
 }
 

@@ -54,6 +54,19 @@ func TestAMessageOfTheUsersHasNothingOfOurs(t *testing.T) {
 	}
 }
 
+func TestTemplates_contentsKeepTheID(t *testing.T) {
+	t.Parallel()
+	f := templates(t)
+	f.Contents, f.Reversed = []int64{7, 3}, 2
+	for seq, content := range []string{"c-7", "c-3", "c-2"} {
+		var m broker.Message
+		f.Make(&m, nil, int64(seq), time.Second, time.Second)
+		if m.CorrelationID != content || envelope.Sequence(f.Run, &m.Headers, m.MessageID) != int64(seq) {
+			t.Errorf("message %d has the id %s and the content %s, want %s", seq, m.MessageID, m.CorrelationID, content)
+		}
+	}
+}
+
 func TestAMessageOfTheUsersSaysToWhichTraceItBelongsWhereTracesAreMade(t *testing.T) {
 	t.Parallel()
 	f := templates(t)

@@ -2,7 +2,6 @@ package publish
 
 import (
 	"sync"
-	"sync/atomic"
 	"time"
 
 	"spillway/internal/broker"
@@ -32,21 +31,6 @@ type slot struct {
 	tries   int
 	replay  bool  // already confirmed, and being replayed
 	race    *race // shared with the slot of its immediate replay; nil without one
-}
-
-// race is a message that is in flight twice. The copy that is confirmed first counts as the original.
-type race struct {
-	confirmed atomic.Bool
-	finished  atomic.Int32
-}
-
-// settle records the outcome of one copy. final is set for the last one.
-func (r *race) settle(o broker.Outcome) (isReplay, final bool) {
-	isReplay = r.confirmed.Load()
-	if o == broker.Confirmed {
-		r.confirmed.Store(true)
-	}
-	return isReplay, !needsRepublish(o) && r.finished.Add(1) == 2
 }
 
 func newWindow(size int) *window {

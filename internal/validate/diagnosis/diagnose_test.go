@@ -238,6 +238,26 @@ func TestDiagnose_outputEventIsNotRetryCopy(t *testing.T) {
 	}
 }
 
+func TestDiagnose_namesBrokenDeadLettering(t *testing.T) {
+	t.Parallel()
+	a := audit(account.Lost)
+	a.BrokenDeadLettering = map[string]string{"orders": "its exchange is missing"}
+	if got := wireOf(play(t, true, "consume deliver reject")).Diagnose(a); len(got) != 1 || got[0].Why != "its exchange is missing" {
+		t.Errorf("got %q", lines(got))
+	}
+}
+
+func TestSummary_countsDeliveriesWithoutID(t *testing.T) {
+	t.Parallel()
+	r := play(t, true, "consume deliver ack")
+	for _, queue := range []string{"orders", "replies"} { // no message of the run was in the second
+		r.Observe(&wiretap.Event{Kind: wiretap.Delivered, Queue: queue, Seq: -1})
+	}
+	if got := r.Summary().DeliveriesWithoutID; got != 1 {
+		t.Errorf("got %d, want 1", got)
+	}
+}
+
 func TestNeverAcked(t *testing.T) {
 	t.Parallel()
 	for script, want := range map[string]int64{

@@ -106,17 +106,18 @@ func (l *Layout) findRoles(p *profile.Profile, rules *rows.Rules, inserted []str
 	}
 	tables := where(slices.Sorted(maps.Keys(l.tables)), func(table string) bool { return l.tables[table] })
 	pending := where(inserted, func(table string) bool { return Mentions(p.Service.Pending, table) })
-	named := firstNonEmpty(
-		where(tables, rules.HasEffectIn),
-		where(tables, func(table string) bool { return Mentions(p.Service.Committed, table) }),
-		where(tables, func(table string) bool { return isResource(p.Request.URL, table) }))
+	byProfile := firstNonEmpty(where(tables, rules.HasEffectIn), where(tables, func(table string) bool { return Mentions(p.Service.Committed, table) }))
+	named := firstNonEmpty(byProfile, where(tables, func(table string) bool { return isResource(p.Request.URL, table) }))
 	l.outbox = firstNonEmpty(
 		where(pending, outboxName.MatchString),
 		where(pending, func(table string) bool { return !slices.Contains(named, table) }),
 		pending, where(inserted, outboxName.MatchString))
 	rest := where(tables, func(table string) bool { return !slices.Contains(l.outbox, table) })
-	l.order = firstNonEmpty(named, where(rest, func(table string) bool { return !bookkeepingName.MatchString(table) }), l.outbox, rest)
-	l.isCertain = len(named) > 0
+	unnamed := where(rest, func(table string) bool { return !bookkeepingName.MatchString(table) })
+	l.order, l.isCertain = firstNonEmpty(named, unnamed, l.outbox, rest), len(named) > 0
+	if len(byProfile) == 0 && hasAny(named, l.outbox) { // the URL may be named after the events
+		l.order, l.isCertain = append(unnamed, named...), false
+	}
 }
 
 func firstNonEmpty(lists ...[]string) []string {

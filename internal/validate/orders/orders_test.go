@@ -178,11 +178,15 @@ func TestJudge_transactions(t *testing.T) {
 		"it is ignored":        {unclear, "5xx calls", "0: 1 not taken", func(e *Evidence) { e.Profile.Service.Writes.Ignore = []string{"calls"} }},
 		"it is the effect":     {unclear, "5xx calls", "4: 1 order without event, separate-commits", func(e *Evidence) { e.Profile.Service.Writes.Effects = []string{"calls"} }},
 		"the URL tells":        {unclear, "5xx calls", "0: 1 not taken", func(e *Evidence) { e.Profile.Request.URL = "http://localhost/api/order/?x=1" }},
-		"a dropped job":        {"2xx jobs >orders+outbox e:a", "2xx jobs", "4: 1 order without event, separate-commits", nil},
-		"a late order":         {"2xx >orders+outbox e:a", "2xx", "5: 1 pending", func(e *Evidence) { e.Cut = true }},
-		"no commits were read": {direct, "5xx e:a; 5xx found; 5xx", "0: 2 published, 1 not taken", func(e *Evidence) { e.HasCommits = false }},
-		"no database was read": {direct, direct, "5: 1 not audited", func(e *Evidence) { e.Unread = true }},
-		"traffic was missed":   {direct, "2xx orders", "5: 1 not audited", func(e *Evidence) { e.SawAll = false }},
+		"the URL names the outbox": {"2xx orders events e:a", "5xx orders", "5: 1 undecided", func(e *Evidence) {
+			e.Profile.Request.URL, e.Profile.Service.Pending = "http://localhost/events", "select ref from events"
+		}},
+		"only an event, by design": {"", whole + "; 2xx outbox e:a; 409 e:a", "0: 3 published", nil},
+		"a dropped job":            {"2xx jobs >orders+outbox e:a", "2xx jobs", "4: 1 order without event, separate-commits", nil},
+		"a late order":             {"2xx >orders+outbox e:a", "2xx", "5: 1 pending", func(e *Evidence) { e.Cut = true }},
+		"no commits were read":     {direct, "5xx e:a; 5xx found; 5xx", "0: 2 published, 1 not taken", func(e *Evidence) { e.HasCommits = false }},
+		"no database was read":     {direct, direct, "5: 1 not audited", func(e *Evidence) { e.Unread = true }},
+		"traffic was missed":       {direct, "2xx orders", "5: 1 not audited", func(e *Evidence) { e.SawAll = false }},
 	})
 }
 

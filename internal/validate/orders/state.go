@@ -38,6 +38,9 @@ func (m *Model) stateOf(r *Request, t tally, events int) state {
 
 // orderOf reports whether some of the commits of a request's order were made, and whether all.
 func (m *Model) orderOf(r *Request, f form, events int) (some, all bool) {
+	if u := m.kinds[f]; u != nil && u.fewest > 0 && (f.refused || f.rows > 0 && !m.HasQuery) { // its kind has an event instead of an order
+		return true, true
+	}
 	switch m.ordersFrom {
 	case result.OrdersFromQuery:
 		return r.Listed, r.Listed

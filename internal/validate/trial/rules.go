@@ -64,7 +64,14 @@ var producerRules = map[string]rules{
 
 // ofProducer returns the rules for a drill of a producer with a fault. fault says what that has done.
 func ofProducer(hit func(*result.Result) result.Check, fault func(*Trial) string) rules {
-	return rules{hit: hit, mustRecover: true, summary: func(t *Trial) string { return fault(t) + ": " + summaryPublished(t) }}
+	hitByAll := func(res *result.Result) result.Check {
+		c := hit(res)
+		if missed, found := res.Finding(result.CodeFaultWithoutEvidence); found && c.Status == result.CheckPass {
+			return c.With(result.CheckUnknown, "%s", missed.Headline())
+		}
+		return c
+	}
+	return rules{hit: hitByAll, mustRecover: true, summary: func(t *Trial) string { return fault(t) + ": " + summaryPublished(t) }}
 }
 
 // counted is ofProducer for a fault that has hit if a counter is positive.

@@ -151,7 +151,10 @@ func (p *producer) start(ctx context.Context, c process.Config) (*process.Servic
 		if err != nil || started {
 			return err
 		}
-		return declared(starting)
+		if err = declared(starting); err != nil {
+			p.ProbeAgain(starting, p.first)
+		}
+		return err
 	}
 	s, err := process.Start(starting, c)
 	if err != nil {

@@ -40,6 +40,7 @@ const (
 type probes struct {
 	sent         int64
 	accepted     []int64
+	probedAt     time.Time
 	failingSince time.Time
 	observations []observation
 
@@ -102,9 +103,16 @@ func (t *Tracker) fixFor(r *response) string {
 	}
 }
 
+// ProbeAgain sends a further request, if the last has had the time for its event.
+func (t *Tracker) ProbeAgain(ctx context.Context, messages publish.Messages) {
+	if time.Since(t.probedAt) >= nextProbe {
+		t.sendProbe(ctx, messages)
+	}
+}
+
 func (t *Tracker) sendProbe(ctx context.Context, messages publish.Messages) response {
 	seq := firstProbe - t.sent
-	t.sent++
+	t.sent, t.probedAt = t.sent+1, time.Now()
 	r := t.client.do(ctx, t.render(messages, seq, 0))
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -119,7 +127,7 @@ func (t *Tracker) sendProbe(ctx context.Context, messages publish.Messages) resp
 // the outbox.
 func (t *Tracker) AwaitEvent(ctx context.Context, messages publish.Messages, queues admin.Lister) error {
 	deadline := time.Now().Add(eventTimeout)
-	for next := time.Now().Add(nextProbe); ; {
+	for {
 		seq, missing, err := t.findProbe(ctx, queues)
 		if err == nil && missing == nil {
 			return t.awaitRelay(ctx, seq, deadline)
@@ -127,10 +135,7 @@ func (t *Tracker) AwaitEvent(ctx context.Context, messages publish.Messages, que
 		if err != nil || time.Now().After(deadline) || t.hadEnoughTime(deadline) {
 			return cmp.Or(err, missing)
 		}
-		if time.Now().After(next) {
-			t.sendProbe(ctx, messages)
-			next = time.Now().Add(nextProbe)
-		}
+		t.ProbeAgain(ctx, messages)
 		if !broker.Wait(ctx, probePoll) {
 			return context.Cause(ctx)
 		}

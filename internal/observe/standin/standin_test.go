@@ -182,7 +182,7 @@ func TestDependency_keyOfAnotherMessage(t *testing.T) {
 	t.Parallel()
 	d := dependency(t, DependencyConfig{Key: envelope.IDPlace{Header: "Key"}, Response: "{{seq}}"})
 	for _, text := range []string{"POST|/charges|k|order-1", "POST|/charges|k|order-2", "POST|/orders/order-3/charge|k|"} {
-		if _, body, err := call(t, d, text); err != nil || body != "1" {
+		if _, body, err := call(t, d, text); err != nil || body != "1" { //nolint:bodyclose // call does
 			t.Errorf("%s gets %q, %v; want the first response", text, body, err)
 		}
 	}
@@ -201,10 +201,10 @@ func TestDependency_deflate(t *testing.T) {
 		must.Do(t, w.Close())
 	}
 	for _, text := range []string{"POST|/a||" + raw.String(), "POST|/b||" + wrapped.String()} {
-		_, _, err := call(t, d, text, "Content-Encoding", "deflate")
+		_, _, err := call(t, d, text, "Content-Encoding", "deflate") //nolint:bodyclose // call does
 		must.Do(t, err)
 	}
-	if _, _, err := call(t, d, "POST|/token||grant_type=client_credentials"); err != nil || d.Count(1).Effects != 2 || d.Totals().Unnamed != 0 {
+	if _, _, err := call(t, d, "POST|/token||grant_type=client_credentials"); err != nil || d.Count(1).Effects != 2 || d.Totals().Unnamed != 0 { //nolint:bodyclose // call does
 		t.Errorf("%+v, %+v, %v", d.Count(1), d.Totals(), err)
 	}
 }

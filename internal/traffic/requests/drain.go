@@ -37,11 +37,19 @@ func (t *Tracker) Outstanding(ctx context.Context) (n int) {
 	err := t.readOrders(ctx)
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	idle, timeout := t.wiring.Clock.Now()-t.progressAt, t.cfg.Profile.Service.PendingTimeout
+	idle := t.wiring.Clock.Now() - t.progressAt
+	n = t.countAwaited(idle < result.StallTime)
 	if err != nil || t.byStatus[statusTimeout]+t.byStatus[statusBroken] > 0 && idle < quiet {
 		n++
 	}
-	model, isBusy, isOverdue := orders.Learn(t.evidence()), idle < result.StallTime, timeout > 0 && time.Since(t.startedAt) > timeout
+	t.outstanding, t.readAt = n, time.Now()
+	return n
+}
+
+// countAwaited counts the requests that may yet get an order or an event. The caller holds mu.
+func (t *Tracker) countAwaited(isBusy bool) (n int) {
+	model, timeout := orders.Learn(t.evidence()), t.cfg.Profile.Service.PendingTimeout
+	isOverdue := timeout > 0 && time.Since(t.startedAt) > timeout
 	t.inOutbox = 0
 	for _, r := range t.all {
 		wait := model.WaitFor(r)
@@ -52,11 +60,10 @@ func (t *Tracker) Outstanding(ctx context.Context) (n int) {
 			n++
 		}
 	}
-	if n += int(model.Strays.PendingOrders); isBusy {
+	if isBusy {
 		n += int(model.Strays.Orders)
 	}
-	t.outstanding, t.readAt = n, time.Now()
-	return n
+	return n + int(model.Strays.PendingOrders)
 }
 
 // InOutbox returns how many of the outstanding requests service.pending has listed.

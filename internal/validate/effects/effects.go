@@ -151,12 +151,8 @@ func (j *Judgement) judge(seq int64, counted []*source, truth *account.Truth) {
 		if c.Effects == 0 {
 			none++
 		}
-		switch {
-		case bad:
-		case c.KeyTaken && c.Effects < max(s.PerMessage, s.totals.Most):
-			j.markKeyTaken(s, seq, truth)
-		case finished && s.lacks(c, &j.evidence.Profile.Expect):
-			s.missing = append(s.missing, seq)
+		if !bad {
+			j.findMissing(s, seq, c, finished, truth)
 		}
 	}
 	switch {
@@ -187,8 +183,15 @@ func (j *Judgement) markRepeated(s *source, seq int64, c Count, truth *account.T
 	}
 }
 
-// markKeyTaken marks a message whose call was ignored. That call shows that the message was handled.
-func (j *Judgement) markKeyTaken(s *source, seq int64, truth *account.Truth) {
+// findMissing notes a valid message that lacks an effect. If its call was ignored, that is proof, and shows that the
+// message was handled.
+func (j *Judgement) findMissing(s *source, seq int64, c Count, finished bool, truth *account.Truth) {
+	if !c.KeyTaken || c.Effects >= max(s.PerMessage, s.totals.Most) {
+		if finished && s.lacks(c, &j.evidence.Profile.Expect) {
+			s.missing = append(s.missing, seq)
+		}
+		return
+	}
 	if j.evidence.Leading && !truth.Handled(seq) {
 		truth.Effects(seq, 1, 0)
 	}

@@ -116,7 +116,7 @@ func (l *Layout) findRoles(p *profile.Profile, rules *rows.Rules, inserted []str
 	unnamed := where(rest, func(table string) bool { return !bookkeepingName.MatchString(table) })
 	l.order, l.isCertain = firstNonEmpty(named, unnamed, l.outbox, rest), len(named) > 0
 	if len(byProfile) == 0 && hasAny(named, l.outbox) { // the URL may be named after the events
-		l.order, l.isCertain = append(unnamed, named...), false
+		l.order, l.isCertain = slices.Concat(unnamed, named), false
 	}
 }
 

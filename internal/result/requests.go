@@ -35,7 +35,7 @@ type Requests struct {
 
 	// FailedAttempts is the most failed attempts that the relay is seen to have made at an event that it then published.
 	FailedAttempts int `json:"failed_attempts,omitempty"`
-	// UncheckedRoutes are the routes of the events that do not lead to service.queue, as exchange/key.
+	// UncheckedRoutes are the routes of the events that do not lead to service.queue or name no request, as exchange/key.
 	UncheckedRoutes []string `json:"unchecked_routes,omitempty"`
 
 	// These are true if every publish of an event had the setting.

@@ -46,7 +46,10 @@ func (n *Names) FindEncoded(text string) (seqs []int64, tooLarge bool) {
 		return seqs, false
 	}
 	var decoded []byte
-	for _, part := range base64Part.FindAllString(plain, -1) {
+	for part := range strings.FieldsFuncSeq(plain, isNotBase64) {
+		if len(part) < minBase64 {
+			continue
+		}
 		data, _ := base64.RawStdEncoding.DecodeString(toStandard.Replace(part)) // it returns what precedes an error
 		data, exceeds := Decompress(data, max(0, MaxExpanded-len(decoded)))
 		if decoded = append(append(decoded, data...), '\n'); exceeds {
@@ -60,9 +63,15 @@ var (
 	// escapes matches those of URLs, forms and JSON, whose last character would seem to be part of a key
 	// that follows.
 	escapes    = regexp.MustCompile(`%[0-9A-Fa-f]{2}|\\u[0-9A-Fa-f]{4}|\\[nrt/]`)
-	base64Part = regexp.MustCompile(`[\w+/-]{8,}`)
 	toStandard = strings.NewReplacer("-", "+", "_", "/")
 )
+
+// minBase64 is the length of the shortest key in base64.
+const minBase64 = 8
+
+func isNotBase64(r rune) bool {
+	return (r < 'a' || r > 'z') && (r < 'A' || r > 'Z') && (r < '0' || r > '9') && r != '+' && r != '/' && r != '-' && r != '_'
+}
 
 func unescape(escape string) string {
 	if escape == `\/` {

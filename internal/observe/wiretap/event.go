@@ -101,6 +101,7 @@ type Origin struct {
 	Key     string // if it has a key instead of the request's id; Seq is then envelope.NoSeq
 	Body    uint32 // a hash
 	Others  string // the earlier requests that it names besides Seq, in a form that Config.Identify chooses
+	Unnamed bool   // it has neither a key nor the id of any request
 }
 
 // Observer receives events one at a time. An effect never comes before its cause, such as an ack

@@ -2,6 +2,7 @@ package requests
 
 import (
 	"context"
+	"maps"
 	"slices"
 	"time"
 
@@ -51,6 +52,7 @@ func (t *Tracker) Reconcile(o *lifecycle.Outcome, truth *account.Truth, sawAll b
 	}
 	e, end := t.evidence(), t.wiring.Clock.Offset(t.readAt)
 	e.Unread, e.SawAll, e.Waited, e.Silent = !t.audited, sawAll, t.readAt.Sub(t.startedAt), end-t.lastPublishAt
+	e.UnnamedRoutes = slices.Collect(maps.Keys(t.unnamed))
 	e.Cut = o.Drain == nil || o.Interrupted || !o.Drained && t.wiring.Clock.Now()-t.progressAt < result.StallTime
 	t.judgement = orders.Judge(e, truth)
 	for seq, r := range t.all {

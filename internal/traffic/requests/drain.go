@@ -26,11 +26,12 @@ const (
 type drain struct {
 	outstanding, inOutbox int // as of readAt
 	startedAt, readAt     time.Time
+	took                  time.Duration // the last count, which holds up the proxy
 }
 
 // Outstanding returns how many requests a drain has to wait for.
 func (t *Tracker) Outstanding(ctx context.Context) (n int) {
-	if t.outstanding > 0 && time.Since(t.readAt) < drainInterval {
+	if t.outstanding > 0 && time.Since(t.readAt) < max(drainInterval, 4*t.took) {
 		return t.outstanding
 	}
 	t.startedAt = cmp.Or(t.startedAt, time.Now())
@@ -38,7 +39,9 @@ func (t *Tracker) Outstanding(ctx context.Context) (n int) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	idle := t.wiring.Clock.Now() - t.progressAt
+	start := time.Now()
 	n = t.countAwaited(idle < result.StallTime)
+	t.took = time.Since(start)
 	if err != nil || t.byStatus[statusTimeout]+t.byStatus[statusBroken] > 0 && idle < quiet {
 		n++
 	}

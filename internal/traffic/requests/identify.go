@@ -42,7 +42,7 @@ func (t *Tracker) Identify(c *envelope.Content) (seq int64, o wiretap.Origin) {
 	o.EventID, o.Body = strings.Clone(plain.At(&t.idAt)), uint32(maphash.Bytes(hashSeed, plain.Body))
 	if t.keyAt != nil {
 		o.Key = strings.Clone(plain.At(t.keyAt))
-	} else {
+	} else if !expands {
 		named, partsExpand = t.names.FindEncoded(plain.Text())
 	}
 	t.mu.Lock()
@@ -53,7 +53,7 @@ func (t *Tracker) Identify(c *envelope.Content) (seq int64, o wiretap.Origin) {
 	if c.Published && t.began.IsZero() && len(t.observations) < maxObservations {
 		t.observations = append(t.observations, observation{Route{c.Exchange, c.RoutingKey}, o, slices.Clone(named), time.Now()})
 	}
-	seq = envelope.NoSeq
+	seq, o.Unnamed = envelope.NoSeq, len(named) == 0 && o.Key == ""
 	for _, next := range named {
 		if t.at(next) != nil && seq != envelope.NoSeq {
 			o.Others += strconv.FormatInt(seq, 10) + " "

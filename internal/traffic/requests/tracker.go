@@ -106,7 +106,7 @@ type request struct {
 func New(c Config) *Tracker {
 	t := &Tracker{
 		cfg: c, client: newClient(&c.Profile.Request, c.Login), byStatus: map[string]int64{}, names: attribution.NewNames(c.Run, c.Keys, func() int64 { return firstProbe + 1 }, nil),
-		wire:   wire{connections: map[int]*connection{}, byEventID: map[string]int64{}, batchIDs: map[string]bool{}},
+		wire:   wire{connections: map[int]*connection{}, byEventID: map[string]int64{}, batchIDs: map[string]bool{}, unnamed: map[string]bool{}},
 		routes: routes{byKey: map[Route]*orders.Route{}, byName: map[orders.Route]*orders.Route{}}, transactions: transactions{byText: map[string]*orders.Transaction{}},
 		keys: keys{known: map[string]int64{}, waiting: map[string][]wiretap.Event{}, stored: map[string]bool{}},
 	}

@@ -18,6 +18,7 @@ type wire struct {
 	reconnects  bool             // a connection of the producer has ended
 	byEventID   map[string]int64 // the request of the first id that was delivered for it
 	batchIDs    map[string]bool  // those of them that are the first of several requests
+	unnamed     map[string]bool  // the routes of the events that name no request
 	fresh       []int64          // see Handed
 	unreadable  error            // why some event cannot be told
 
@@ -45,6 +46,8 @@ func (f front) Observe(e *wiretap.Event) {
 	case t.began.IsZero() || e.At.Before(t.began):
 	case e.Kind == wiretap.Disconnected:
 		t.disconnected(e.Connection, t.wiring.Clock.Offset(e.At))
+	case e.Kind == wiretap.Published && e.Unnamed && !t.connection(e.Connection).consumes:
+		t.unnamed[t.routeOf(Route{e.Exchange, e.RoutingKey}).Name] = true
 	case e.Key != "":
 		t.observeKeyed(e)
 	default:

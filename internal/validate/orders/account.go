@@ -48,7 +48,7 @@ func Judge(e *Evidence, truth *account.Truth) *Judgement {
 		truth.Flag(seq, j.classify(r, t, &strays)|j.compareCopies(r, t))
 	}
 	j.countStrays(strays)
-	j.counts.UncheckedRoutes = slices.Sorted(maps.Keys(j.otherRoutes))
+	j.counts.UncheckedRoutes = slices.Compact(slices.Sorted(slices.Values(slices.AppendSeq(e.UnnamedRoutes, maps.Keys(j.otherRoutes)))))
 	return j
 }
 

@@ -34,6 +34,8 @@ type Evidence struct {
 	Timeouts      int64         // requests that had no response in time
 	BrokenOnReuse int64         // see result.Requests
 
+	UnnamedRoutes []string // of the events that name no request
+
 	Cut    bool          // the drain ended while the service was still publishing
 	Waited time.Duration // the length of the drain
 	Silent time.Duration // the time since the last publish

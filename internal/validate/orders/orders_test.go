@@ -199,6 +199,7 @@ func TestJudge_events(t *testing.T) {
 		"two under one id":         {whole + " e:a,edited", whole, "4: 1 order without event, event-only-in-memory", nil},
 		"another route":            {whole + " e:b,billing", whole + " e:b,billing; " + whole, "4: 1 published, 1 order without event, event-only-in-memory, shop/invoice", nil},
 		"perhaps a consumer's":     {whole + " e:b,billing,late", whole, "0: 1 published, shop/invoice", nil},
+		"one that names nothing":   {whole, whole, "0: 1 published, shop/paid", func(e *Evidence) { e.UnnamedRoutes = []string{"shop/paid"} }},
 		"a consumer's retry":       {whole + " e:b,foreign", whole, "0: 1 published", nil},
 		"some have none":           {"", some, "0: 1 published, 1 needing no event", nil},
 		"but this one had a row":   {some, "2xx orders; 2xx orders+outbox", "4: 1 order without event, 1 needing no event, marked-before-confirm", nil},

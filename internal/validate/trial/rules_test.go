@@ -67,6 +67,13 @@ func TestJudge_producer(t *testing.T) {
 		{"queue-full", func(*result.Result) {}, trial.Pass, "publishes refused 2 times: 97 of 100 requests published, 3 not taken, 1 more than once, 100 applied"},
 		{"queue-full", func(r *result.Result) { r.Faults[0].Evidence = map[string]float64{"enqueued_anyway": 2} }, trial.Skipped, "beyond its limit"},
 		{"slow-commit", func(r *result.Result) { r.Faults[0].Evidence = map[string]float64{"commits_delayed": 3} }, trial.Skipped, "one order at a time"},
+		{"broker-unreachable", func(r *result.Result) {
+			r.Faults[0].Evidence["connections_refused"], r.Requests.FailedAttempts, r.Requests.WithoutEvent = 7, 3, 1
+		}, trial.Pass, "for 4.0 s, 7 connections refused: 97 of 100 requests published, 1 needing no event, 3 not taken, 1 more than once, 100 applied; an event survived 3 failed attempts"},
+		{"crash-before-publish", func(r *result.Result) {
+			r.Findings = []result.Finding{{Severity: result.Error, Code: result.CodeFaultWithoutEvidence, What: "the reset missed"}}
+		}, trial.Inconclusive, "the reset missed"},
+		{"repeated-request", func(r *result.Result) { r.Faults[0].Evidence["requests_repeated"] = 0 }, trial.Skipped, "set request.idempotent"},
 		{"broker-restart", silent(10), trial.Fail, "no request was published in the 6 s after the fault"},
 		{"broker-restart", silent(6), trial.Pass, "recovery not checked"},
 		{"broker-restart", func(r *result.Result) { r.Requests.Pending = 1 }, trial.Inconclusive, "events not checked"},

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io"
 	"net/http"
+	"regexp"
 	"strconv"
 	"strings"
 	"time"
@@ -105,7 +106,7 @@ func (d *Dependency) count(r *http.Request, body []byte, tooLarge bool) []int64 
 	switch {
 	case r.Method == http.MethodGet, r.Method == http.MethodHead, r.Method == http.MethodOptions, r.Method == http.MethodTrace:
 		return nil
-	case bytes.Contains(body, []byte("grant_type")): // it asks for a token (RFC 6749, section 4)
+	case tokenRequest.Match(body):
 		return nil
 	case r.Method == http.MethodPut, r.Method == http.MethodDelete:
 		e.identity = d.hash(target)
@@ -114,3 +115,6 @@ func (d *Dependency) count(r *http.Request, body []byte, tooLarge bool) []int64 
 	}
 	return d.add(fmt.Sprintln(target, r.Header, string(body)), e, tooLarge)
 }
+
+// tokenRequest matches the body of a request for an OAuth token (RFC 6749, sections 4 and 6).
+var tokenRequest = regexp.MustCompile(`grant_type\W{1,8}(authorization_code|client_credentials|password|refresh_token|urn)\b`)

@@ -207,4 +207,7 @@ func TestDependency_deflate(t *testing.T) {
 	if _, _, err := call(t, d, "POST|/token||grant_type=client_credentials"); err != nil || d.Count(1).Effects != 2 || d.Totals().Unnamed != 0 { //nolint:bodyclose // call does
 		t.Errorf("%+v, %+v, %v", d.Count(1), d.Totals(), err)
 	}
+	if _, _, err := call(t, d, `POST|/awards||{"grant_type": "scholarship"}`); err != nil || d.Totals().Unnamed != 1 { //nolint:bodyclose // call does
+		t.Errorf("a field that is only named like that of OAuth: %+v, %v", d.Totals(), err)
+	}
 }

@@ -1,13 +1,15 @@
 // Package loadgen is the load generator. It follows a schedule of arrivals (an arrival is a message
 // that becomes due) and passes each, on time, to a sink that never blocks. The schedule is
 // open-loop: its times are fixed offsets on the run's clock. So a slow broker does not slow the
-// arrivals, and latencies can be measured from each message's scheduled time.
+// arrivals, and latencies can be measured from each message's scheduled time. Above 4,000 arrivals
+// per second, the generator wakes once in each [publish.ScheduleStep].
 //
 // The package depends on neither the workers nor a concrete broker driver.
 package loadgen
 
 import (
 	"context"
+	"math"
 	"sync"
 	"time"
 
@@ -126,36 +128,43 @@ func (g *Generator) waitForStart(ctx context.Context) bool {
 	}
 }
 
-// offerAll follows the schedule and offers each arrival to its sink.
+// offerAll follows the schedule. Each time it wakes, it offers all arrivals that are due.
 func (g *Generator) offerAll(ctx context.Context) {
-	sinks := make([]Sink, g.cfg.Of) // nil for the sinks of other processes
-	for i, sink := range g.cfg.Sinks {
-		sinks[i] = sink
-	}
-	defer func() {
-		for _, sink := range g.cfg.Sinks {
-			sink.Finish()
-		}
-	}()
+	batch := newBatch(&g.cfg)
+	defer batch.finish()
 	if !g.waitForStart(ctx) {
 		return
 	}
 	pacer := newPacer(g.cfg.Base, g.stopped, g.cfg.newAlarm())
 	defer pacer.close()
+	woke := time.Duration(math.MinInt64)
 	for seq := g.firstSeq; ; seq++ {
 		due, more := g.schedule.Next()
 		if !more {
 			return
 		}
-		sink := sinks[seq%int64(g.cfg.Of)]
-		if sink == nil {
+		if !batch.hasSink(seq) {
 			continue
 		}
 		due += g.cfg.Start
-		if !pacer.waitUntil(ctx, due) {
-			return
+		if due > woke || batch.full() {
+			batch.offer()
+			if !pacer.waitUntil(ctx, g.wakeTime(due)) {
+				return
+			}
+			woke = g.cfg.Base.Now()
 		}
-		g.cfg.Lag.Record(g.cfg.Base.Now() - due)
-		sink.Offer(publish.Arrival{Seq: seq, Scheduled: due, Warmup: due < g.cfg.Start+g.cfg.Warmup})
+		batch.add(publish.Arrival{Seq: seq, Scheduled: due, Warmup: due < g.cfg.Start+g.cfg.Warmup})
 	}
+}
+
+// wakeTime returns when to wake for an arrival: at its due time, or at the end of its step if this
+// process has more than one arrival per step.
+func (g *Generator) wakeTime(due time.Duration) time.Duration {
+	const step = publish.ScheduleStep
+	rate := g.cfg.Shape.Rate(due-g.cfg.Start) * float64(len(g.cfg.Sinks)) / float64(g.cfg.Of)
+	if rate <= float64(time.Second/step) {
+		return due
+	}
+	return (due + step - 1).Truncate(step)
 }

@@ -104,6 +104,75 @@ func TestEveryArrivalOfTheScheduleIsOfferedOnceAtItsInstant(t *testing.T) {
 	}
 }
 
+// batchLog is a log that also records the size of each batch.
+type batchLog struct {
+	log
+	sizes []int
+}
+
+func (l *batchLog) OfferAll(arrivals []publish.Arrival) {
+	l.sizes = append(l.sizes, len(arrivals))
+	for _, a := range arrivals {
+		l.Offer(a)
+	}
+}
+
+func TestGenerator_wakesOnceAStepAbove4000PerSecond(t *testing.T) {
+	t.Parallel()
+	for _, row := range []struct {
+		rate     float64
+		arrivals string
+		of       int // this process has one of them
+		stepped  bool
+	}{
+		{4000, arrival.Constant, 1, false},
+		{3000, arrival.Poisson, 1, false}, // although half of its gaps are shorter than a step
+		{6000, arrival.Constant, 2, false},
+		{4100, arrival.Constant, 1, true},
+		{10_000, arrival.Constant, 1, true},
+		{10_000, arrival.Poisson, 1, true},
+		{20_000, arrival.Constant, 2, true},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			base, recorded := event.NewClock(), make(lags, 20_000)
+			sink := &batchLog{log: log{base: base, finished: make(chan struct{})}}
+			g := must.Get(New(Config{
+				Base: base, Start: 123 * time.Microsecond, Shape: must.Get(arrival.NewFlat(row.rate, time.Second))(t), Arrivals: row.arrivals, Seed: 1,
+				Lag: recorded, Sinks: map[int]Sink{0: sink}, Of: row.of,
+			}))(t)
+			must.Do(t, g.Run(t.Context()))
+			if want := int(row.rate) / row.of; len(sink.arrivals) != want || len(sink.sizes) > 4001 {
+				t.Fatalf("%+v: %d arrivals in %d batches, want %d in one batch per step", row, len(sink.arrivals), len(sink.sizes), want)
+			}
+			for i, a := range sink.arrivals {
+				want := a.Scheduled
+				if row.stepped {
+					want += (publish.ScheduleStep - want%publish.ScheduleStep) % publish.ScheduleStep
+				}
+				if lag := <-recorded; sink.at[i] != want || lag != want-a.Scheduled || a.Seq != int64(i*row.of) {
+					t.Fatalf("%+v: %+v was offered at %v with a lag of %v, want at %v", row, a, sink.at[i], lag, want)
+				}
+			}
+		})
+	}
+}
+
+func TestGenerator_limitsTheBatchesOfALateSchedule(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		base := event.NewClock()
+		sink := &batchLog{log: log{base: base, finished: make(chan struct{})}}
+		g := must.Get(New(Config{
+			Base: base, Shape: must.Get(arrival.NewFlat(600, time.Second))(t), Arrivals: arrival.Constant, Lag: make(lags, 600), Sinks: map[int]Sink{0: sink}, Of: 1,
+		}))(t)
+		time.Sleep(time.Minute)
+		must.Do(t, g.Run(t.Context()))
+		if want := []int{256, 256, 88}; !slices.Equal(sink.sizes, want) {
+			t.Errorf("batches of %v, want %v", sink.sizes, want)
+		}
+	})
+}
+
 func TestAStopEndsTheOffering(t *testing.T) {
 	t.Parallel()
 	for name, row := range map[string]struct {

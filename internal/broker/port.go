@@ -128,7 +128,8 @@ type BufferedPublisher interface {
 	// Flush writes the buffered messages. The publishing goroutine must call it before it blocks on
 	// anything.
 	Flush()
-	// Idle reports whether everything has been written, so that a Publish within the window does not block.
+	// Idle reports whether nothing waits for the socket, so that a Publish within the window does not
+	// block. Messages may wait for Flush.
 	Idle() bool
 }
 

@@ -157,25 +157,28 @@ func (p *Producer) publishOn(ctx context.Context, publisher Publisher, token uin
 	}
 }
 
-// TryPublish is Publish and Flush for a caller that must not block. Only if the connection is open and idle, it
-// calls build, and publishes unless that returns nil. It reports whether it has published.
-func (p *Producer) TryPublish(build func() (token uint64, m *Message)) bool {
+// TryPublish is Publish of up to limit messages and one Flush, for a caller that must not block. It calls
+// build with 0, 1 and so on, as long as the connection is open and idle and build returns a message.
+// It returns the number of messages that it has published.
+func (p *Producer) TryPublish(limit int, build func(n int) (token uint64, m *Message)) (published int) {
 	select {
 	case p.writeLock <- struct{}{}:
 		defer func() { <-p.writeLock }()
 	default:
-		return false
+		return 0
 	}
 	publisher := p.buffered()
-	if publisher == nil || !publisher.Idle() {
-		return false
-	}
-	token, m := build()
-	if m != nil {
+	for ; publisher != nil && published < limit && publisher.Idle(); published++ {
+		token, m := build(published)
+		if m == nil {
+			break
+		}
 		p.publishOn(context.Background(), publisher, token, m)
+	}
+	if published > 0 {
 		publisher.Flush()
 	}
-	return m != nil
+	return published
 }
 
 // Flush writes the buffered messages; see ProducerConfig.Buffered. Messages buffered in a publisher

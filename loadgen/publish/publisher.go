@@ -97,47 +97,6 @@ func New(cfg Config) *Publisher {
 	return p
 }
 
-// Offer submits one arrival. It never blocks, and is safe for concurrent use.
-func (p *Publisher) Offer(a Arrival) {
-	p.cfg.Observer.Arrived(event.Arrival(a))
-	if p.sendAtOnce(a) {
-		return
-	}
-	p.queued.Add(1)
-	select {
-	case p.backlog <- a:
-	default:
-		p.queued.Add(-1)
-		p.shed(a)
-		if p.window.hasFreeSlot() {
-			p.selfDelay.slow.Add(1)
-		}
-	}
-}
-
-// maxOwnLag is the lag up to which Offer sends an arrival itself. A caller that is later has no time to spare.
-const maxOwnLag = 200 * time.Microsecond
-
-// sendAtOnce sends an arrival on the caller's goroutine, if that involves no wait and overtakes no other.
-// Waking the publishing goroutine would cost more than the send.
-func (p *Publisher) sendAtOnce(a Arrival) bool {
-	now := p.cfg.Base.Now()
-	if now-a.Scheduled > maxOwnLag || !p.turn.TryLock() {
-		return false
-	}
-	defer p.turn.Unlock()
-	return p.queued.Load() == 0 && p.producer.TryPublish(func() (uint64, *broker.Message) {
-		i, ok := p.window.acquire()
-		if !ok {
-			return 0, nil
-		}
-		p.catchUp(context.Background(), a.Scheduled, now-a.Scheduled) // a punctual arrival passes at once
-		p.window.begin(i, a)
-		p.prepare(i, now)
-		return uint64(i), &p.message
-	})
-}
-
 // Finish signals that there are no more arrivals. Offer must not be called afterwards.
 func (p *Publisher) Finish() { close(p.backlog) }
 

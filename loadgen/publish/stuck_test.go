@@ -31,6 +31,8 @@ type puppet struct {
 	hold    time.Duration // how long the first publish blocks
 	answers time.Duration // confirm latency of every publish; 0 leaves confirms to the test
 	busy    bool          // never idle, so that only the publishing goroutine sends
+	room    int           // held messages at which it is no longer idle; 0 for no limit
+	writes  int           // flushes that wrote something
 }
 
 type written struct {
@@ -61,12 +63,13 @@ func (p *puppet) Publish(_ context.Context, token uint64, m *broker.Message) err
 }
 
 func (p *puppet) EnableBuffering() {}
-func (p *puppet) Idle() bool       { return p.hold == 0 && !p.busy }
+func (p *puppet) Idle() bool       { return p.hold == 0 && !p.busy && (p.room == 0 || len(p.held) < p.room) }
 
 func (p *puppet) Flush() {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.written = append(p.written, p.held...)
+	p.writes += min(1, len(p.held))
 	for _, w := range p.held {
 		if p.answers > 0 {
 			time.AfterFunc(p.answers, func() { p.settled([]broker.Settlement{{Token: w.token, Outcome: broker.Confirmed, At: time.Now()}}) })
@@ -164,6 +167,35 @@ func TestOfferSendsOnlyWithoutWaitingOrOvertaking(t *testing.T) {
 		must.Do(t, <-ended)
 		b.balance(t, 4, true)
 	})
+}
+
+func TestOfferAll_writesTogetherWhatNeedsNoWait(t *testing.T) {
+	t.Parallel()
+	for name, row := range map[string]struct{ window, room, writes, written int }{
+		"all fit":               {window: 5, writes: 1, written: 5},
+		"the window fills":      {window: 3, writes: 1, written: 3},
+		"the socket is blocked": {window: 5, room: 2, writes: 2, written: 5}, // the publishing goroutine writes the rest
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			d, p, b, now, ended := puppeteer(t, row.window)
+			synctest.Wait()
+			d.room = row.room
+			time.Sleep(publish.ScheduleStep) // the first arrival of a step is this late
+			p.OfferAll([]publish.Arrival{{Seq: 0}, {Seq: 1}, {Seq: 2}, {Seq: 3}, {Seq: 4, Scheduled: now.Now()}})
+			synctest.Wait()
+			want(t, name, d.seqs(), []int64{0, 1, 2, 3, 4}[:row.written])
+			if row.room == 0 && d.writes != row.writes || d.writes < row.writes {
+				t.Errorf("%s: %d writes, want %d", name, d.writes, row.writes)
+			}
+			for i := range 5 {
+				d.answer(i, broker.Confirmed)
+				synctest.Wait()
+			}
+			p.Finish()
+			must.Do(t, <-ended)
+			b.balance(t, 5, true)
+		})
+	}
 }
 
 func TestOfferDoesNotWaitForABlockedConnection(t *testing.T) {

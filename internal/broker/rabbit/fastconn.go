@@ -123,11 +123,12 @@ func (fc *fastConn) writeHeld() {
 	fc.writeNow()
 }
 
-// idle reports whether all bytes have been written.
+// idle reports whether no bytes wait for the socket. Held bytes are fewer than holdLimit, so a send
+// does not block then.
 func (fc *fastConn) idle() bool {
 	fc.mu.Lock()
 	defer fc.mu.Unlock()
-	return len(fc.pending) == 0 && !fc.writing
+	return !fc.flushDue && !fc.writing
 }
 
 // writeNow writes, on the caller's goroutine, as much as the socket accepts without blocking, and

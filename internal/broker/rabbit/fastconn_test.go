@@ -230,6 +230,21 @@ func blockedConn(t *testing.T) (*fastConn, <-chan error) {
 	return w, ended
 }
 
+// A caller that must not block sends only while the connection is idle.
+func TestFastConn_isIdleUntilTheSocketIsFull(t *testing.T) {
+	t.Parallel()
+	near, _ := tcpPair(t) // the far end never reads
+	w := newFastConn(near, rawio.New(near))
+	t.Cleanup(w.abort)
+	must.Do(t, w.send(t.Context(), []byte("held"), true))
+	if !w.idle() {
+		t.Fatal("not idle with a few held bytes")
+	}
+	for w.idle() { // hangs if a send blocks
+		must.Do(t, w.send(t.Context(), make([]byte, 3*writeBufferLimit), true))
+	}
+}
+
 func TestFastConn_abortUnblocksWrite(t *testing.T) {
 	t.Parallel()
 	w, ended := blockedConn(t)

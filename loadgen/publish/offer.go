@@ -37,7 +37,7 @@ func (p *Publisher) sendAtOnce(arrivals []Arrival) (sent int) {
 		return 0
 	}
 	defer p.turn.Unlock()
-	if p.queued.Load() > 0 {
+	if !p.backlog.empty() {
 		return 0
 	}
 	return p.producer.TryPublish(len(arrivals), func(n int) (uint64, *broker.Message) {
@@ -58,14 +58,11 @@ func (p *Publisher) sendAtOnce(arrivals []Arrival) (sent int) {
 
 // enqueue leaves an arrival to the publishing goroutine, or sheds it if too many wait.
 func (p *Publisher) enqueue(a Arrival) {
-	p.queued.Add(1)
-	select {
-	case p.backlog <- a:
-	default:
-		p.queued.Add(-1)
-		p.shed(a)
-		if p.window.hasFreeSlot() {
-			p.selfDelay.slow.Add(1)
-		}
+	if p.backlog.add(a) {
+		return
+	}
+	p.shed(a)
+	if p.window.hasFreeSlot() {
+		p.selfDelay.slow.Add(1)
 	}
 }

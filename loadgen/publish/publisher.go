@@ -16,7 +16,6 @@ package publish
 import (
 	"context"
 	"sync"
-	"sync/atomic"
 	"time"
 
 	"golang.org/x/sync/errgroup"
@@ -62,14 +61,13 @@ type Publisher struct {
 	cfg         Config
 	producer    *broker.Producer
 	window      *window
-	backlog     chan Arrival
+	backlog     *backlog
 	republishes *delayQueue[int]  // slots of the messages to republish
 	replays     *delayQueue[slot] // confirmed messages to replay; they hold no slot while they wait
 	selfDelay   selfDelay
 
 	// turn is held by the publishing goroutine, except while it waits for work. Offer then takes its place.
-	turn   sync.Mutex
-	queued atomic.Int64 // arrivals in backlog, or on their way from it to the holder of turn
+	turn sync.Mutex
 
 	// Scratch space of the publishing goroutine.
 	timer     *time.Timer
@@ -78,14 +76,10 @@ type Publisher struct {
 	unflushed bool // the driver may have unflushed messages
 }
 
-// maxBacklog limits the arrivals that wait for a slot, 24 bytes each. That is 13 seconds of load at
-// 20,000 msg/s. Further arrivals are shed immediately.
-const maxBacklog = 1 << 18
-
 // New returns a publisher; Run must be called for anything to be sent.
 func New(cfg Config) *Publisher {
 	p := &Publisher{
-		cfg: cfg, window: newWindow(cfg.Window), backlog: make(chan Arrival, maxBacklog), republishes: newDelayQueue[int](),
+		cfg: cfg, window: newWindow(cfg.Window), backlog: newBacklog(), republishes: newDelayQueue[int](),
 		replays: newDelayQueue[slot](), timer: time.NewTimer(never),
 	}
 	p.producer = broker.NewProducer(broker.ProducerConfig{
@@ -98,7 +92,7 @@ func New(cfg Config) *Publisher {
 }
 
 // Finish signals that there are no more arrivals. Offer must not be called afterwards.
-func (p *Publisher) Finish() { close(p.backlog) }
+func (p *Publisher) Finish() { p.backlog.close() }
 
 // Run publishes until every arrival has its final outcome, or until ctx is done (a hard stop).
 // Unsent arrivals then count as shed, and sent ones keep their current outcome.
@@ -129,42 +123,41 @@ func (p *Publisher) run(ctx context.Context, work func(context.Context)) error {
 func (p *Publisher) loop(ctx context.Context) {
 	p.turn.Lock()
 	defer p.turn.Unlock()
-	for arrivals := (<-chan Arrival)(p.backlog); ; {
-		if ctx.Err() != nil {
-			p.abandon(arrivals)
-			return
-		}
+	for exhausted := false; ctx.Err() == nil; {
 		wait := p.republishAndReplay(ctx)
-		if len(arrivals) > 0 { // fast path at high rates: a plain receive is much cheaper than a select
-			p.sendOrShed(ctx, <-arrivals)
-			continue
-		}
-		p.flush()
-		p.timer.Reset(wait)
-		var a Arrival
-		var arrived, drained bool
-		p.turn.Unlock()
-		select {
-		case <-ctx.Done():
-		case <-p.window.drained:
-			drained = true
-		case <-p.timer.C:
-		case <-p.republishes.wake:
-		case <-p.replays.wake:
-		case a, arrived = <-arrivals:
-			if !arrived {
-				arrivals = nil
-				p.window.markExhausted()
-			}
-		}
-		p.turn.Lock()
-		if drained {
-			return
-		}
+		a, arrived, ended := p.backlog.take()
 		if arrived {
 			p.sendOrShed(ctx, a)
+			continue
+		}
+		if ended && !exhausted {
+			exhausted = true
+			p.window.markExhausted()
+		}
+		p.flush()
+		if drained := p.awaitWork(ctx, wait); drained {
+			return
 		}
 	}
+	p.abandon()
+}
+
+// awaitWork gives up the turn until there may be work, for at most wait. It reports whether the window
+// has drained.
+func (p *Publisher) awaitWork(ctx context.Context, wait time.Duration) (drained bool) {
+	p.timer.Reset(wait)
+	p.turn.Unlock()
+	defer p.turn.Lock()
+	select {
+	case <-p.window.drained:
+		return true
+	case <-ctx.Done():
+	case <-p.timer.C:
+	case <-p.republishes.wake:
+	case <-p.replays.wake:
+	case <-p.backlog.wake:
+	}
+	return false
 }
 
 // flush writes the messages that the driver has buffered. It must precede every wait, because an
@@ -190,7 +183,6 @@ func (p *Publisher) republishDue(ctx context.Context) time.Duration {
 
 // sendOrShed sends a new arrival once a slot is free, or sheds it.
 func (p *Publisher) sendOrShed(ctx context.Context, a Arrival) {
-	p.queued.Add(-1)
 	if !p.catchUp(ctx, a.Scheduled, p.cfg.Base.Now()-a.Scheduled) {
 		p.shed(a)
 		return
@@ -322,11 +314,15 @@ func (p *Publisher) shed(a Arrival) { p.cfg.Observer.Shed(a.Seq, p.cfg.Base.Now(
 
 // abandon sheds all unsent arrivals after a hard stop. It keeps shedding new ones until Finish is
 // called, which follows soon.
-func (p *Publisher) abandon(arrivals <-chan Arrival) {
-	if arrivals == nil {
-		return
-	}
-	for a := range arrivals {
-		p.shed(a)
+func (p *Publisher) abandon() {
+	for {
+		switch a, arrived, ended := p.backlog.take(); {
+		case arrived:
+			p.shed(a)
+		case ended:
+			return
+		default:
+			<-p.backlog.wake
+		}
 	}
 }

@@ -50,6 +50,7 @@ func (j *journalPart) Close() { j.Recorder.Close() }
 // Report saves the timelines, and adds the first affected message ids to the findings. A failure to
 // write the files does not change the verdict.
 func (j *journalPart) Report(o *lifecycle.Outcome, res *result.Result, f *validate.Findings) {
+	defer j.Close()
 	summary, messages := j.Extract(recorder.Audit{Exceptions: o.Exceptions, Messages: &res.Messages, Faults: res.Faults, OfferedUntil: o.OfferedUntil})
 	if summary == nil {
 		return

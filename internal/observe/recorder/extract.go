@@ -1,10 +1,8 @@
 package recorder
 
 import (
-	"errors"
 	"fmt"
 	"iter"
-	"math"
 	"strings"
 	"time"
 
@@ -31,7 +29,9 @@ type Audit struct {
 // extraction picks the entries of the selected messages out of the recording.
 type extraction struct {
 	*selection
+	recorder     *Recorder
 	cfg          *Config
+	groups       []group
 	faults       []result.Fault
 	limits       limits
 	due          [len(problemNames)]*dueTimes
@@ -42,16 +42,16 @@ type extraction struct {
 	parseFailure *string
 }
 
-// Extract closes the recorder and returns the content of the run's journal: a summary of the
-// problems, and the timelines of the listed messages. Both are nil if no message had a problem.
+// Extract stops the recorder and returns the content of the run's journal: a summary of the
+// problems, and the timelines of the listed messages, which can be read until Close. Both are nil if
+// no message had a problem.
 func (r *Recorder) Extract(a Audit) (*journal.Summary, iter.Seq[*journal.Message]) {
 	return r.extract(a, journal.MaxListed)
 }
 
 func (r *Recorder) extract(a Audit, maxListed int64) (*journal.Summary, iter.Seq[*journal.Message]) {
 	r.stop()
-	defer r.Close()
-	x := &extraction{selection: selectMessages(a.Exceptions, maxListed), cfg: &r.cfg, faults: a.Faults, texts: map[string]string{}}
+	x := &extraction{selection: selectMessages(a.Exceptions, maxListed), recorder: r, cfg: &r.cfg, faults: a.Faults, texts: map[string]string{}}
 	if x.total == 0 {
 		return nil, nil
 	}
@@ -59,34 +59,10 @@ func (r *Recorder) extract(a Audit, maxListed int64) (*journal.Summary, iter.Seq
 	for i := range x.due {
 		x.due[i] = newDueTimes(r.cfg.Start, a.OfferedUntil)
 	}
-	err := r.spool.scan(x.visit)
-	for i := range r.shards {
-		err = errors.Join(err, r.shards[i].scan(x.visit))
-	}
-	if err != nil {
-		x.dropped = droppedRange{err: fmt.Errorf("read the recording: %w", err), maxSeq: math.MaxInt64}
-	}
+	x.index()
 	s := x.summary(a.Messages.Offered)
 	s.Notes = x.notes(r.onWire.Load())
 	return s, x.messages
-}
-
-func (ex *extraction) visit(seq int64, e *entry) {
-	ex.sequences = max(ex.sequences, seq+1)
-	problems := ex.problems.At(seq)
-	if problems == 0 {
-		return
-	}
-	if e.kind == due {
-		for i := range problemIndexes(problems) {
-			ex.due[i].add(e.at, ex.faults)
-		}
-	}
-	if t := ex.bySeq[seq]; t != nil {
-		kept := *e
-		kept.text, kept.extra = ex.redact(e.text), ex.redact(e.extra)
-		t.add(kept, ex.limits)
-	}
 }
 
 // redact masks the secrets in a text and then truncates it. Truncating first could split a secret.
@@ -116,32 +92,40 @@ func (ex *extraction) summary(offered int64) *journal.Summary {
 		Schema: journal.Schema, Run: ex.cfg.Run, ClockStart: ex.cfg.Clock.Wall(0).UTC(),
 		Offered: offered, Sequences: max(ex.sequences, offered), Messages: ex.total, Listed: int64(len(ex.listed)),
 	}
+	var problems [len(problemNames)]listedProblem
+	for t := range ex.timelines {
+		later := t.laterFaults(ex.faults)
+		for i := range problemIndexes(t.Problems) {
+			problems[i].add(ex.id, t, later)
+		}
+	}
 	for i, name := range problemNames {
 		if ex.counts[i] > 0 {
 			p := ex.due[i].problem(name, ex.counts[i])
-			ex.addListed(&p, 1<<i)
+			p.Listed, p.FirstIDs, p.InFlightAt = problems[i].count, problems[i].firstIDs, byCount(problems[i].inFlight)
 			s.Problems = append(s.Problems, p)
 		}
 	}
 	return s
 }
 
-// addListed adds to the summary of a problem what only timelines show.
-func (ex *extraction) addListed(p *journal.Problem, problem account.Problem) {
-	inFlight := map[string]int64{}
-	for _, t := range ex.listed {
-		if t.Problems&problem == 0 {
-			continue
-		}
-		p.Listed++
-		if p.Listed <= maxFirstIDs {
-			p.FirstIDs = append(p.FirstIDs, ex.id(t))
-		}
-		for _, kind := range t.laterFaults(ex.faults) {
-			inFlight[kind]++
-		}
+// listedProblem is the part of a problem's summary that only timelines show.
+type listedProblem struct {
+	count    int64
+	firstIDs []string
+	inFlight map[string]int64 // by the kind of fault
+}
+
+func (p *listedProblem) add(id func(*timeline) string, t *timeline, laterFaults []string) {
+	if p.count++; p.count == 1 {
+		p.inFlight = map[string]int64{}
 	}
-	p.InFlightAt = byCount(inFlight)
+	if p.count <= maxFirstIDs {
+		p.firstIDs = append(p.firstIDs, id(t))
+	}
+	for _, kind := range laterFaults {
+		p.inFlight[kind]++
+	}
 }
 
 // notes returns the limitations of the timelines.
@@ -173,7 +157,7 @@ func (ex *extraction) id(t *timeline) string {
 }
 
 func (ex *extraction) messages(yield func(*journal.Message) bool) {
-	for _, t := range ex.listed {
+	for t := range ex.timelines {
 		if !yield(ex.message(t)) {
 			return
 		}

@@ -171,6 +171,33 @@ func TestConcurrentEventsSurviveTheTemporaryFile(t *testing.T) {
 	process(r, many) // a late event is ignored
 }
 
+func TestExtract_readsEveryGroupOfALongList(t *testing.T) {
+	t.Parallel()
+	r := setup(t, false)
+	const listed = 2*groupSize + 7
+	var all []account.Exception
+	for seq := range int64(2 * listed) {
+		process(r, seq)
+		if seq%2 == 0 {
+			all = append(all, account.Exception{Seq: seq, Problems: account.Stuck})
+		}
+	}
+	for _, e := range slices.Backward(all) { // so that a message has entries in distant blocks
+		r.Delivered(event.Delivered{Seq: e.Seq, Attempt: int(e.Seq), At: time.Hour})
+	}
+	s, messages := extract(r, listed, all)
+	if len(messages) != listed || s.Problems[0].Listed != listed || len(s.Notes) > 0 {
+		t.Fatalf("%d messages, summary %+v; want %d", len(messages), s, listed)
+	}
+	for i, m := range messages {
+		if m.Seq != int64(2*i) || *m.DueSeconds != float64(2*i)/1000 || t.Failed() {
+			t.Fatalf("message %d is %+v", i, m)
+		}
+		wantEvents(t, m, "sent by the producer", "confirmed by the broker", "delivered to a worker, attempt 1", "handled as applied",
+			fmt.Sprint("delivered to a worker, attempt ", m.Seq))
+	}
+}
+
 func TestRecorder_hotLoop(t *testing.T) {
 	t.Parallel()
 	r := setup(t, false)

@@ -39,14 +39,13 @@ type selection struct {
 	problems sparse.Table[account.Problem]
 	total    int64
 	counts   perProblem
-	listed   []*timeline // in sequence order
-	bySeq    map[int64]*timeline
+	listed   []account.Exception // in sequence order
 }
 
 // selectMessages lists at most limit messages: the first of each problem, so that a large backlog
 // cannot displace a few lost ones.
 func selectMessages(exceptions iter.Seq[account.Exception], limit int64) *selection {
-	s := &selection{bySeq: map[int64]*timeline{}}
+	s := &selection{}
 	var byWorst perProblem
 	for e := range exceptions {
 		s.problems.Set(e.Seq, e.Problems)
@@ -57,15 +56,20 @@ func selectMessages(exceptions iter.Seq[account.Exception], limit int64) *select
 		}
 	}
 	quotas := fairShares(byWorst, limit)
+	s.listed = make([]account.Exception, 0, min(s.total, limit))
 	for e := range exceptions {
 		if quota := &quotas[worstProblem(e.Problems)]; *quota > 0 {
 			*quota--
 			e.Queues = slices.Clone(e.Queues)
-			t := &timeline{Exception: e}
-			s.listed, s.bySeq[e.Seq] = append(s.listed, t), t
+			s.listed = append(s.listed, e)
 		}
 	}
 	return s
+}
+
+// indexOf returns the position of a message in listed.
+func indexOf(listed []account.Exception, seq int64) (i int, found bool) {
+	return slices.BinarySearchFunc(listed, seq, func(e account.Exception, seq int64) int { return cmp.Compare(e.Seq, seq) })
 }
 
 // fairShares divides total equally among the demands. The unused part of a small demand's share

@@ -53,10 +53,10 @@ type spool struct {
 	writing     sync.WaitGroup
 
 	// The writing goroutine owns the next four fields until stop returns.
-	file    *os.File
-	size    int64
-	lengths []int32 // lengths of the blocks in the file
-	err     error   // the first write error; nothing is written after it
+	file *os.File
+	size int64
+	ends []int64 // offset of the end of each block in the file
+	err  error   // the first write error; nothing is written after it
 
 	mu      sync.Mutex
 	dropped droppedRange // guarded by mu
@@ -134,7 +134,7 @@ func (s *spool) write(data []byte) error {
 		return err
 	}
 	s.size += int64(len(data))
-	s.lengths = append(s.lengths, int32(len(data)))
+	s.ends = append(s.ends, s.size)
 	return nil
 }
 
@@ -144,24 +144,23 @@ func (s *spool) stop() {
 	s.writing.Wait()
 }
 
-// scan visits the entries in the file of a stopped spool.
-func (s *spool) scan(visit func(seq int64, e *entry)) error {
-	buffer, offset := make([]byte, blockSize), int64(0)
-	for _, length := range s.lengths {
-		if _, err := s.file.ReadAt(buffer[:length], offset); err != nil {
-			return err
-		}
-		if err := decode(buffer[:length], visit); err != nil {
-			return err
-		}
-		offset += int64(length)
+// scan visits the entries of block i in the file of a stopped spool.
+func (s *spool) scan(i int, visit func(seq int64, e *entry)) error {
+	var start int64
+	if i > 0 {
+		start = s.ends[i-1]
 	}
-	return nil
+	data := s.buffer()[:s.ends[i]-start]
+	defer s.recycle(data)
+	if _, err := s.file.ReadAt(data, start); err != nil {
+		return err
+	}
+	return decode(data, visit)
 }
 
 func (s *spool) close() {
 	if s.file != nil {
 		_ = s.file.Close() // its content is no longer needed
-		s.file, s.lengths = nil, nil
+		s.file = nil
 	}
 }

@@ -10,7 +10,7 @@ import (
 	"spillway/internal/validate/account"
 )
 
-// maxEvents is the number of events in all timelines together, which bounds the memory to extract them.
+// maxEvents is the number of events in all timelines together, which bounds the size of their file.
 const maxEvents = journal.MaxListed * 16
 
 // limits are the numbers of events kept from the start and the end of each timeline.

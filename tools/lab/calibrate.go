@@ -21,6 +21,9 @@ type tappedLoad struct {
 func tappedLoads() []tappedLoad {
 	return []tappedLoad{
 		{name: "schedule"},
+		{name: "steps", changes: []string{ // fast enough for the schedule to have steps
+			"load.rate=5000", "load.duration=10s", "load.confirm_window=1000", "faults=[{kind: workers.fail, from: 1s, for: 200ms, fail: {transient: 1}}]",
+		}},
 		{name: "closed", changes: []string{
 			"load={mode: closed, duration: 8s, publishers: 1, size: 512, confirm_window: 200}",
 			"faults=[{kind: workers.fail, from: 1s, for: 2s, fail: {transient: 1}}]",

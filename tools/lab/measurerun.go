@@ -7,6 +7,8 @@ import (
 	"fmt"
 	"math"
 	"os"
+	"runtime"
+	"syscall"
 	"time"
 
 	"spillway/internal/profile"
@@ -23,11 +25,11 @@ func measureRun(ctx context.Context, name string, changes []string, flags ...str
 		return nil, err
 	}
 	return untilUsable(ctx, func() (round, error) {
-		r, cpuTime, err := runOnce(ctx, p, nil, flags...)
+		r, used, err := runOnce(ctx, p, nil, flags...)
 		if err != nil {
 			return nil, err
 		}
-		return figuresOfRun(p, r, cpuTime), nil
+		return figuresOfRun(p, r, used), nil
 	})
 }
 
@@ -41,19 +43,34 @@ func untilUsable(ctx context.Context, measure func() (round, error)) (figures ro
 	return figures, err
 }
 
-// runOnce performs a run, and returns its result and the CPU time of its process. watch, if not
+// usage is what a process has used until its exit. Unlike result.json, it includes the writing of a run's
+// files.
+type usage struct {
+	cpuTime   time.Duration
+	peakBytes int64
+}
+
+func usageOf(state *os.ProcessState) usage {
+	peak := state.SysUsage().(*syscall.Rusage).Maxrss // bytes on Darwin, KiB elsewhere
+	if runtime.GOOS != "darwin" {
+		peak *= 1024
+	}
+	return usage{cpuTime: state.UserTime() + state.SystemTime(), peakBytes: peak}
+}
+
+// runOnce performs a run, and returns its result and the usage of its process. watch, if not
 // nil, is called with the running process and its output directory.
-func runOnce(ctx context.Context, p *profile.Profile, watch func(*os.Process, string), flags ...string) (*result.Result, time.Duration, error) {
+func runOnce(ctx context.Context, p *profile.Profile, watch func(*os.Process, string), flags ...string) (*result.Result, usage, error) {
 	dir, err := os.MkdirTemp("", "spillway-lab-")
 	if err != nil {
-		return nil, 0, err
+		return nil, usage{}, err
 	}
 	defer os.RemoveAll(dir)
 	var output bytes.Buffer
 	cmd := runs.Command(ctx, dir, p, flags...)
 	cmd.Stdout, cmd.Stderr = &output, &output
 	if err := cmd.Start(); err != nil {
-		return nil, 0, err
+		return nil, usage{}, err
 	}
 	if watch != nil {
 		watch(cmd.Process, dir)
@@ -61,12 +78,12 @@ func runOnce(ctx context.Context, p *profile.Profile, watch func(*os.Process, st
 	waitErr := cmd.Wait() // a run without an audit exits with a non-zero code
 	r, err := stored.Read(dir)
 	if err != nil {
-		return nil, 0, fmt.Errorf("%w\n%s", errors.Join(err, waitErr), output.Bytes())
+		return nil, usage{}, fmt.Errorf("%w\n%s", errors.Join(err, waitErr), output.Bytes())
 	}
 	if !p.NeedsDatabase() {
 		err = removeQueues(ctx, p, r.Run.ID)
 	}
-	return r, cmd.ProcessState.UserTime() + cmd.ProcessState.SystemTime(), errors.Join(err, checkUsable(p, r))
+	return r, usageOf(cmd.ProcessState), errors.Join(err, checkUsable(p, r))
 }
 
 var errUnusable = errors.New("the run cannot be used")
@@ -102,12 +119,12 @@ const (
 	maxRateDeviation = 0.005 // how far one second's messages may deviate from the rate, as a share of it
 )
 
-// figuresOfRun returns the figures of a run that table rows use. Three keys of a scheduled load are
-// bare units: "ms" is the p99 of the schedule lag, "messages" is how far the count was off the
+// figuresOfRun returns the figures of a run that table rows use. Some keys are bare units: "MB" is
+// the peak memory. For a scheduled load, "ms" is the p99 of the schedule lag, "messages" is how far the count was off the
 // plan, and "s" is the number of seconds that kept to the rate.
-func figuresOfRun(p *profile.Profile, r *result.Result, cpuTime time.Duration) round {
+func figuresOfRun(p *profile.Profile, r *result.Result, used usage) round {
 	offered, confirmed := float64(r.Messages.Offered), float64(r.Messages.Confirmed)
-	figures := round{"us/msg": float64(cpuTime.Microseconds()) / confirmed}
+	figures := round{"us/msg": float64(used.cpuTime.Microseconds()) / confirmed, "MB": float64(used.peakBytes) / megabyte}
 	if rate := r.Rates.Confirmed; rate != nil {
 		figures["msg/s"] = *rate
 		if share := r.Process.CPUShareOfMachine; share != nil { // only during the measured load, without setup and audit
@@ -122,7 +139,7 @@ func figuresOfRun(p *profile.Profile, r *result.Result, cpuTime time.Duration) r
 	}
 	if lag := r.Latency.ScheduleLag; lag != nil && !p.Load.Closed() {
 		planned := p.Load.Rate * (p.Load.Warmup + p.Load.Duration).Seconds()
-		figures["ms"] = 1000 * lag.P99
+		figures["ms"], figures["median ms"] = 1000*lag.P99, 1000*lag.P50
 		figures["messages"] = max(math.Abs(planned-offered), math.Abs(planned-confirmed))
 		figures["s"] = 0
 		for _, n := range r.Publish.SentEachSecond {

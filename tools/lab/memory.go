@@ -58,11 +58,11 @@ func measureMemory(ctx context.Context) (round, error) {
 		return nil, err
 	}
 	var rssByMillion [][]float64
-	r, _, err := runOnce(ctx, p, func(process *os.Process, dir string) { rssByMillion = sampleMemory(process, dir) })
+	_, used, err := runOnce(ctx, p, func(process *os.Process, dir string) { rssByMillion = sampleMemory(process, dir) })
 	if err != nil {
 		return nil, err
 	}
-	return memoryOf(rssByMillion, r.Process.MaxRSSBytes)
+	return memoryOf(rssByMillion, used.peakBytes)
 }
 
 // memoryOf returns the peak memory, and the median during each million messages.

@@ -71,32 +71,39 @@ select to_timestamp(min(due)), max(done - due),
        count(*) filter (where done < (select min(due) from times) + $1::float8) / $1::float8
   from times`
 
-// runTapped runs a profile through the tap, and keeps the run's queues and schema.
-func runTapped(ctx context.Context, p *profile.Profile) (*result.Result, tap.Log, error) {
+// throughTap calls work with the address of a tap in front of RabbitMQ, and returns what the tap saw.
+func throughTap(ctx context.Context, work func(address *url.URL) error) (tap.Log, error) {
 	address, err := url.Parse(os.Getenv(addressVariable(profile.BrokerRabbitMQ)))
 	if err != nil || address.Scheme != "amqp" || address.Port() == "" {
-		return nil, tap.Log{}, errNoTap
+		return tap.Log{}, errNoTap
 	}
-	dir, err := os.MkdirTemp("", "spillway-lab-")
-	if err != nil {
-		return nil, tap.Log{}, err
-	}
-	defer os.RemoveAll(dir)
 	wire, err := tap.Listen(context.WithoutCancel(ctx), address.Host) // an interrupted run still drains through the tap
 	if err != nil {
-		return nil, tap.Log{}, err
+		return tap.Log{}, err
 	}
 	address.Host = wire.Addr()
-	cmd := runs.Command(ctx, dir, p, "--keep")
-	cmd.Env = append(os.Environ(), // not arguments, since the addresses have passwords
-		"SPILLWAY_URI="+address.String(), "SPILLWAY_MANAGEMENT="+os.Getenv(variableManagement), "SPILLWAY_POSTGRES="+os.Getenv(variablePostgres))
-	output, runErr := cmd.CombinedOutput()
-	log := wire.Close()
-	r, err := stored.Read(dir)
+	err = work(address)
+	return wire.Close(), err
+}
+
+// runTapped runs a profile through the tap, and keeps the run's queues and schema.
+func runTapped(ctx context.Context, p *profile.Profile) (r *result.Result, log tap.Log, err error) {
+	dir, err := os.MkdirTemp("", "spillway-lab-")
 	if err != nil {
-		return nil, log, fmt.Errorf("%w\n%s", errors.Join(err, runErr), output)
+		return nil, log, err
 	}
-	return r, log, nil
+	defer os.RemoveAll(dir)
+	log, err = throughTap(ctx, func(address *url.URL) (err error) {
+		cmd := runs.Command(ctx, dir, p, "--keep")
+		cmd.Env = append(os.Environ(), // not arguments, since the addresses have passwords
+			"SPILLWAY_URI="+address.String(), "SPILLWAY_MANAGEMENT="+os.Getenv(variableManagement), "SPILLWAY_POSTGRES="+os.Getenv(variablePostgres))
+		output, runErr := cmd.CombinedOutput()
+		if r, err = stored.Read(dir); err != nil {
+			return fmt.Errorf("%w\n%s", errors.Join(err, runErr), output)
+		}
+		return nil
+	})
+	return r, log, err
 }
 
 // clockAtStart is what the run's clock reads when the load starts (docs/reference/measurement.md). spillway

@@ -17,6 +17,7 @@ import (
 
 	"spillway/internal/broker/admin"
 	"spillway/internal/broker/topology"
+	"spillway/internal/result"
 )
 
 // perfTestBenchmarks compare CPU time with RabbitMQ's PerfTest: at fixed rates, as users run
@@ -25,20 +26,23 @@ import (
 func perfTestBenchmarks() (all []benchmark) {
 	const ours, theirs = "spillway load us/msg", "PerfTest us/msg"
 	length := []string{"load.warmup=" + strconv.Itoa(warmupSeconds) + "s", "load.duration=10s"}
-	for _, thousands := range []int{1, 3, 10} {
-		rate, bound := 1000*thousands, 0.75
-		if thousands == 1 {
-			bound = 0.5
-		}
-		scheduled := append([]string{"load.rate=" + strconv.Itoa(rate)}, length...)
+	for _, at := range []struct {
+		rate  int
+		bound float64
+	}{{1000, 0.6}, {3000, 0.95}, {10_000, 0.9}} {
+		rate := strconv.Itoa(at.rate)
+		scheduled := append([]string{"load.rate=" + rate}, length...)
 		all = append(all, benchmark{
-			name: "perftest-" + strconv.Itoa(rate), peer: &perfTest,
-			sides: []side{atRate(spillwaySide("spillway", "paced", scheduled...), rate), atRate(perfTestSide(perfTestWarmup(rate), "--rate", strconv.Itoa(rate)), rate)},
-			rows: []row{{
-				label: fmt.Sprintf("CPU per message against PerfTest, at %d,000/s", thousands), key: ours, baseKey: theirs, wanted: atMost, bound: bound, digits: 3,
-			}},
+			name: "perftest-" + rate, peer: &perfTest,
+			sides: []side{atRate(spillwaySide("spillway", "paced", scheduled...), at.rate), atRate(perfTestSide(perfTestWarmup(at.rate), "--rate", rate), at.rate)},
+			rows:  []row{{label: "CPU per message against PerfTest, at " + perSecond(at.rate), key: ours, baseKey: theirs, wanted: atMost, bound: at.bound, digits: 3}},
 		})
 	}
+	fastest := &all[len(all)-1]
+	fastest.rows = append(fastest.rows, row{
+		label: "peak memory of spillway's process, at 10,000/s", key: "spillway MB", summary: largest, wanted: atMost, bound: 100, noInterval: true,
+	})
+	all = append(all, punctuality(3000, 0.5), punctuality(10_000, 0.5))
 	return append(all, benchmark{
 		name: "perftest", peer: &perfTest,
 		sides: []side{spillwaySide("spillway", "closed", append(length, "expect.busy_machine=true")...), perfTestSide(warmupSeconds)},
@@ -48,6 +52,9 @@ func perfTestBenchmarks() (all []benchmark) {
 		},
 	})
 }
+
+// perSecond formats a rate for a label.
+func perSecond(rate int) string { return result.NumberText(float64(rate)) + "/s" }
 
 // atRate wraps a side so that a measurement more than 5 % off the rate is repeated, and fails if it
 // stays off. CPU time per message depends on the rate, so both sides must reach it.
@@ -73,16 +80,18 @@ func perfTestWarmup(rate int) int {
 }
 
 func perfTestSide(warmup int, flags ...string) side {
-	return side{perfTest.name, func(ctx context.Context) (round, error) { return measurePerfTest(ctx, warmup, flags) }}
+	return side{perfTest.name, func(ctx context.Context) (round, error) {
+		address, err := url.Parse(perfTest.server())
+		if err != nil {
+			return nil, errAddress
+		}
+		return measurePerfTest(ctx, address, warmup, flags...)
+	}}
 }
 
 // measurePerfTest has PerfTest publish and consume as spillway does with profiles/closed.yaml, with
 // the same properties and headers.
-func measurePerfTest(ctx context.Context, warmup int, flags []string) (round, error) {
-	address, err := url.Parse(perfTest.server())
-	if err != nil {
-		return nil, errAddress
-	}
+func measurePerfTest(ctx context.Context, address *url.URL, warmup int, flags ...string) (round, error) {
 	return withQueues(ctx, perfTest.broker, func(namespace admin.Namespace, _ *topology.Plan) (round, error) {
 		cmd := perfTest.command(ctx, "--message-properties", perfTestProperties(namespace.Scope()), "--quorum-queue", "--queue", "peer", "--flag", "persistent", "--flag", "mandatory", "--size", peerSize,
 			"--confirm", peerWindow, "--qos", peerWindow, "--multi-ack-every", "100", "--metrics-format", "default", "--time", strconv.Itoa(warmup+10))

@@ -154,9 +154,9 @@ func measureTemplates(ctx context.Context) (round, error) {
 	if err != nil {
 		return nil, err
 	}
-	r, cpuTime, err := runOnce(ctx, p, nil)
+	r, used, err := runOnce(ctx, p, nil)
 	if err != nil {
 		return nil, err
 	}
-	return round{"us/msg": float64(cpuTime.Microseconds()) / float64(r.Messages.Confirmed)}, nil
+	return round{"us/msg": float64(used.cpuTime.Microseconds()) / float64(r.Messages.Confirmed)}, nil
 }

@@ -42,6 +42,7 @@ func benchmarks() []benchmark {
 			name: "schedule", roundsPerPair: 0.5,
 			sides: []side{spillwaySide("spillway", "schedule")},
 			rows: []row{
+				{label: "schedule lag at 5,000/s, median", key: "spillway median ms", wanted: atMost, bound: 0.2, digits: 2, noInterval: true, needRounds: 5},
 				{label: "schedule lag at 5,000/s, p99", key: "spillway ms", wanted: atMost, bound: 2, digits: 2, noInterval: true, needRounds: 5},
 				{label: "seconds out of 30 within 0.5 % of 5,000/s", key: "spillway s", summary: smallest},
 				{label: "messages offered above or below the plan", key: "spillway messages", summary: largest, wanted: atMost, bound: 0, noInterval: true, needRounds: 5},

@@ -115,16 +115,16 @@ func TestOnlyWhatBelongsToARunIsForgiven(t *testing.T) {
 func TestTheFiguresOfARun(t *testing.T) {
 	t.Parallel()
 	r := &result.Result{Messages: result.Messages{Offered: 155_000, Confirmed: 154_998, Applied: 40_000}}
-	r.Latency.ScheduleLag = &result.Latency{P99: 0.0015}
+	r.Latency.ScheduleLag = &result.Latency{P50: 0.000125, P99: 0.0015}
 	r.Rates.Confirmed, r.Process.CPUShareOfMachine, r.Environment.Host.CPUs = result.Number(5000), result.Number(0.05), 2
 	r.Publish.SentEachSecond = []int64{5000, 4975, 5025, 4974, 5026, 5000}
 	r.Phases = []result.Phase{{Name: "warm-up", EndSeconds: 1}, {Name: "load", StartSeconds: 1, EndSeconds: 2.5}, {Name: "drain", StartSeconds: 2.5, EndSeconds: 5}}
 	for name, want := range map[string]round{
-		"schedule": {"us/msg": 26, "load us/msg": 20, "msg/s": 5000, "ms": 1.5, "s": 4, "messages": 2},
-		"backlog":  {"us/msg": 26, "load us/msg": 20, "msg/s": 5000, "effects/s": 10_000},
+		"schedule": {"us/msg": 26, "load us/msg": 20, "msg/s": 5000, "MB": 80, "median ms": 0.125, "ms": 1.5, "s": 4, "messages": 2},
+		"backlog":  {"us/msg": 26, "load us/msg": 20, "msg/s": 5000, "MB": 80, "effects/s": 10_000},
 	} {
 		p := must.Get(runs.Profile("profiles/" + name + ".yaml"))(t)
-		if got := figuresOfRun(p, r, 154_998*26*time.Microsecond); !maps.Equal(got, want) {
+		if got := figuresOfRun(p, r, usage{154_998 * 26 * time.Microsecond, 80e6}); !maps.Equal(got, want) {
 			t.Errorf("%s: %v, want %v", name, got, want)
 		}
 	}

@@ -98,6 +98,7 @@ func (c *connection) fromClient(data []byte, at time.Time) {
 		case ch.inFlight == nil:
 		case f.method == basicPublish:
 			ch.tag++
+			c.log.Publishes = append(c.log.Publishes, at)
 			ch.inFlight[ch.tag] = publish{at: at}
 		case f.method == 0 && bytes.Contains(f.payload, []byte(retryHeader)):
 			ch.inFlight[ch.tag] = publish{at: at, retry: true}

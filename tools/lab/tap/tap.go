@@ -10,8 +10,10 @@ import (
 	"time"
 )
 
-// Log is what a tap has seen. A publish that the broker nacked is not recorded.
+// Log is what a tap has seen on channels with confirms. A publish that the broker nacked is only in
+// Publishes.
 type Log struct {
+	Publishes        []time.Time     // when each message arrived from its client
 	ConfirmLatencies []time.Duration // from publish to confirm, of original messages
 	RetryConfirms    []time.Time     // when the broker confirmed each copy sent to a retry tier
 	RetryDeliveries  []time.Time     // when each such copy was first delivered, after its delay

@@ -70,6 +70,7 @@ func TestLogIsTheSameForAnyReadSize(t *testing.T) {
 		}
 		slices.Sort(log.ConfirmLatencies)
 		if !slices.Equal(log.ConfirmLatencies, []time.Duration{3 * time.Millisecond, 5 * time.Millisecond, 7 * time.Millisecond}) ||
+			!slices.Equal(log.Publishes, []time.Time{at(1), at(2), at(3), at(3), at(3), at(4)}) ||
 			!slices.Equal(log.RetryConfirms, []time.Time{at(7)}) || !slices.Equal(log.RetryDeliveries, []time.Time{at(10)}) {
 			t.Errorf("reads of %d bytes: %+v", size, log)
 		}

@@ -10,8 +10,9 @@ import (
 	"spillway/internal/result"
 )
 
-// column maps a column of series.csv to a metric. For a counter, the cells are added up row by row.
-// A label that a live run has but the file lacks, such as the tier of retries, is left out.
+// column maps a column of series.csv, or the sum of several joined by "+", to a metric. For a
+// counter, the cells are added up row by row. A label that a live run has but the file lacks, such as
+// the tier of retries, is left out.
 type column struct {
 	name, metric string
 	label        label
@@ -42,6 +43,9 @@ var columns = []column{
 	{"oldest_parking_seconds", "oldest_age_seconds", label{"place", "parking"}},
 	{"oldest_unsettled_seconds", "oldest_age_seconds", label{"place", "unsettled"}},
 	{"storm_returns_per_second", "retry_storm_per_second", label{}},
+	{"status_2xx", "responses_total", label{"class", "accepted"}},
+	{"status_4xx", "responses_total", label{"class", "rejected"}},
+	{"status_3xx+status_5xx+status_other", "responses_total", label{"class", "unknown"}},
 }
 
 // checkTable rejects a series.csv whose elapsed times are not finite and increasing, since they
@@ -62,7 +66,7 @@ func checkTable(dir string, table *result.Series) error {
 
 func (r *Run) addColumns(table *result.Series) {
 	for _, c := range columns {
-		cells := table.Numbers[c.name]
+		cells := c.cells(table)
 		if !slices.ContainsFunc(cells, func(x float64) bool { return !math.IsNaN(x) }) {
 			continue
 		}
@@ -75,6 +79,17 @@ func (r *Run) addColumns(table *result.Series) {
 	r.addStates("phase", "phase", table.Texts["phase"], math.NaN())
 	r.addStates("breaker_state", "state", table.Texts["breaker_state"], math.NaN())
 	r.addStates("fault_active", "kind", table.Texts["fault"], 0)
+}
+
+func (c *column) cells(table *result.Series) []float64 {
+	names := strings.Split(c.name, "+")
+	sums := slices.Clone(table.Numbers[names[0]])
+	for _, name := range names[1:] {
+		for row, x := range table.Numbers[name][:min(len(sums), len(table.Numbers[name]))] {
+			sums[row] += x
+		}
+	}
+	return sums
 }
 
 // accumulate turns counts per row into a counter that starts at 0.

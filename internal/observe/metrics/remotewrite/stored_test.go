@@ -20,10 +20,10 @@ import (
 	"spillway/internal/testutil/must"
 )
 
-const table = `elapsed_seconds,phase,offered,applied,ready,fault,oldest_retry_seconds
-1,load,10,,5,,
-2,load,20,,,postgres.stop+workers.fail,
-3,drain,0,,0,,
+const table = `elapsed_seconds,phase,offered,applied,ready,fault,oldest_retry_seconds,status_2xx,status_3xx,status_5xx,status_other
+1,load,10,,5,,,9,1,0,0
+2,load,20,,,postgres.stop+workers.fail,,14,0,2,4
+3,drain,0,,0,,,0,0,0,0
 `
 
 // storedRun starts at 1000 s in Unix time. Its clock starts 2 s later, and it confirms 4 messages
@@ -70,6 +70,8 @@ func TestStoredSamples(t *testing.T) {
 		`confirm_latency_seconds_bucket{le="0.005",}`:  "0@2 2@3 4@4 4@5 4@6",
 		`confirm_latency_seconds_count{}`:              "0@2 2@3 4@4 4@5 4@6",
 		`sojourn_seconds_count{}`:                      "",
+		`responses_total{class="accepted",}`:           "0@2 9@3 23@4 23@5",
+		`responses_total{class="unknown",}`:            "0@2 1@3 7@4 7@5",
 		`run_info{}`:                                   "1@2 1@3 1@4 1@5 1@6",
 		`verdict{,verdict="pass"}`:                     "1@6",
 	} {

@@ -10,8 +10,11 @@ import (
 const minSections = 5
 
 // sectionHeading matches a visible heading of a template. Users' texts are escaped, so they cannot form
-// one, and the heading's text is safe to repeat.
-var sectionHeading = regexp.MustCompile(`<h2>([^<]+)</h2>`)
+// one or a tag, and the heading's text is safe to repeat.
+var (
+	sectionHeading = regexp.MustCompile(`<h2>(.+?)</h2>`)
+	tag            = regexp.MustCompile(`<[^>]*>`)
+)
 
 // withContents returns a rendered page with links to its sections below its header, if it has many.
 func withContents(page []byte) []byte {
@@ -19,7 +22,7 @@ func withContents(page []byte) []byte {
 	sections := 0
 	anchored := sectionHeading.ReplaceAllFunc(page, func(heading []byte) []byte {
 		sections++
-		links = fmt.Appendf(links, `<li><a href="#section-%d">%s</a></li>`, sections, sectionHeading.FindSubmatch(heading)[1])
+		links = fmt.Appendf(links, `<li><a href="#section-%d">%s</a></li>`, sections, tag.ReplaceAll(heading, nil))
 		return fmt.Appendf(nil, `<div class="anchor" id="section-%d"></div>%s`, sections, heading)
 	})
 	if sections < minSections {

@@ -58,7 +58,7 @@ func writeSuite(w io.Writer, a *drill.Answer, href func(*drill.Outcome) string) 
 	if err != nil {
 		return err
 	}
-	return t.Execute(w, suitePageOf(a))
+	return execute(w, t, suitePageOf(a))
 }
 
 func suitePageOf(a *drill.Answer) *suitePage {

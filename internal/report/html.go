@@ -99,17 +99,22 @@ func HTML(w io.Writer, runs ...*Run) error {
 	return render(w, "page.html", p)
 }
 
-// render executes a template, and writes to w only if that succeeds. A long page gets a table of contents.
+// render executes one of the pages.
 func render(w io.Writer, name string, data any) error {
 	t, err := template.New(name).Funcs(template.FuncMap{"anchor": definitionID, "pathParts": pathParts, "proseParts": proseParts}).ParseFS(pages, name, "parts.html")
 	if err != nil {
 		return err
 	}
+	return execute(w, t, data)
+}
+
+// execute writes to w only if the template succeeds. A long page gets a table of contents.
+func execute(w io.Writer, t *template.Template, data any) error {
 	var out bytes.Buffer
 	if err := t.Execute(&out, data); err != nil {
 		return err
 	}
-	_, err = w.Write(withContents(out.Bytes()))
+	_, err := w.Write(withContents(out.Bytes()))
 	return err
 }
 

@@ -55,6 +55,14 @@ const (
 	OrdersFromResponses = "responses" // it does not, and takes a 2xx response for a commit
 )
 
+// NotTaken returns the number of requests that left neither an order nor an event; 0 for a load of messages.
+func (r *Result) NotTaken() int64 {
+	if r.Requests == nil {
+		return 0
+	}
+	return r.Requests.NotTaken
+}
+
 // EndsAtQueue reports whether the run followed its requests only until their events were in the queue.
 func (r *Result) EndsAtQueue() bool { return r.Requests != nil && r.Requests.EndsAtQueue }
 

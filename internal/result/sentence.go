@@ -37,6 +37,8 @@ func (r *Result) AccountSentence() string {
 	switch {
 	case !complete:
 		return accounted
+	case r.Verdict == Pass && r.FellBehind() && r.NotTaken() > 0:
+		return accounted + ", but the service did not take " + CountText(r.NotTaken())
 	case r.Verdict == Pass && r.FellBehind():
 		return accounted + ", but the " + r.consumers() + " fell behind"
 	case r.Verdict == Pass || r.Verdict == Fail:

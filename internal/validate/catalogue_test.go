@@ -695,7 +695,7 @@ var catalogue = []section{
 			{
 				"fell-behind", "warning",
 				"Less than 90 % of the offered messages were processed during the load, and more than 1 s of load was left" +
-					" as a backlog.",
+					" as a backlog or, of requests, was not taken.",
 				"Lower the rate, or relieve the bottleneck that the run names.",
 			},
 			{

@@ -101,3 +101,18 @@ func TestConclude_strictNeedsEveryCheck(t *testing.T) {
 		}
 	}
 }
+
+func TestProgress_callsRefusedRequestsNoBacklog(t *testing.T) {
+	t.Parallel()
+	res := &result.Result{Verdict: result.Pass, Messages: result.Messages{Offered: 1200}, Requests: &result.Requests{Published: 712, NotTaken: 488}}
+	var f Findings
+	f.Progress(Progress{Span: 12 * time.Second, Offered: 1200, Done: 708}, res, &profile.Profile{})
+	f.Conclude(res, &profile.Profile{}, false, false)
+	warning, _ := res.FindingMessage(result.CodeFellBehind)
+	if want := "100 requests/s were offered, but only 59 were processed each second during the load: 488 were not taken"; warning != want {
+		t.Errorf("got %q, want %q", warning, want)
+	}
+	if got, want := res.AccountSentence(), "every one of 1,200 requests is accounted for, but the service did not take 488"; got != want {
+		t.Errorf("got %q, want %q", got, want)
+	}
+}

@@ -31,12 +31,18 @@ type Progress struct {
 func (f *Findings) Progress(e Progress, res *result.Result, p *profile.Profile) {
 	rate := float64(e.Offered) / e.Span.Seconds()
 	onTime := e.Done + e.InRetry + int64(bottleneck.InProgress(res, p, rate))
-	if float64(onTime) < minProcessedShare*float64(e.Offered) && float64(e.Offered-onTime) > rate*maxInProgress.Seconds() {
-		f.Warn(result.CodeFellBehind, "%s msg/s were offered, but only %s msg/s were processed during the load, which left a backlog of %s messages: "+
-			"message ages and sojourn times grow for as long as this load lasts",
-			result.NumberText(rate), result.NumberText(float64(e.Done)/e.Span.Seconds()), result.NumberText(float64(e.Offered-e.Done))).
-			WithDetail("%s", bottleneck.Waits(res))
+	if float64(onTime) >= minProcessedShare*float64(e.Offered) || float64(e.Offered-onTime) <= rate*maxInProgress.Seconds() {
+		return
 	}
+	offered, done := result.NumberText(rate), result.NumberText(float64(e.Done)/e.Span.Seconds())
+	if notTaken := res.NotTaken(); notTaken > 0 { // they are in no backlog, so its size is unknown
+		f.Warn(result.CodeFellBehind, "%s requests/s were offered, but only %s were processed each second during the load: %s were not taken",
+			offered, done, result.CountText(notTaken))
+		return
+	}
+	f.Warn(result.CodeFellBehind, "%s msg/s were offered, but only %s msg/s were processed during the load, which left a backlog of %s messages: "+
+		"message ages and sojourn times grow for as long as this load lasts", offered, done, result.NumberText(float64(e.Offered-e.Done))).
+		WithDetail("%s", bottleneck.Waits(res))
 }
 
 // Backlog invalidates a run whose load.backlog was not published in full.

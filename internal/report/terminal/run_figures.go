@@ -122,9 +122,9 @@ func throughputText(r *result.Result, p *profile.Profile) string {
 	offered := *rates.Offered
 	short := offered - done
 	switch {
-	case r.FellBehind():
+	case r.FellBehind() && r.NotTaken() == 0:
 		return text + "; " + behindText(r, short)
-	case r.Messages.Shed+r.Messages.Lost > 0 || done < keptUpShare*offered || short*phaseSeconds(r, "load") > keptUpSeconds*offered:
+	case r.Messages.Shed+r.Messages.Lost > 0 || r.FellBehind() || done < keptUpShare*offered || short*phaseSeconds(r, "load") > keptUpSeconds*offered:
 		return text + "; finished " + result.PercentText(done/offered) + " of the offered rate"
 	case r.Bottleneck != nil && r.Bottleneck.Name == result.BottleneckNone:
 		return text + "; kept up"

@@ -34,6 +34,12 @@ func useCommandVariable(flags *pflag.FlagSet, command, name string) {
 	f.Usage += " ($" + variableOf(f) + ")"
 }
 
+// addJSONFlag adds --json to a command that was released without it.
+func addJSONFlag(cmd *cobra.Command, command string, asJSON *bool, usage string) {
+	cmd.Flags().BoolVar(asJSON, "json", false, usage)
+	useCommandVariable(cmd.Flags(), command, "json")
+}
+
 // variableOf returns the name of the environment variable that can set a flag: SPILLWAY_MAX_TIME
 // for "max-time".
 func variableOf(f *pflag.Flag) string {

@@ -70,7 +70,7 @@ var commandFlagGroups = map[string][]flagGroup{
 	"spillway redrive": {
 		{"Queues", "from to vhost"},
 		{"Filters", "type error-class id ids id-at run older-than younger-than"},
-		{"Redrive", "rate limit stop-share routing-key drop-user-id work remove dry-run show-body"},
+		{"Redrive", "rate limit stop-share routing-key drop-user-id work remove dry-run show-body json"},
 	},
 }
 

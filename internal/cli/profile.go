@@ -31,12 +31,15 @@ func (a *app) newProfile() *cobra.Command {
 }
 
 func (a *app) newProfileList() *cobra.Command {
-	return &cobra.Command{
+	var asJSON bool
+	cmd := &cobra.Command{
 		Use:   "list",
 		Short: "List the built-in profiles",
 		Args:  cobra.NoArgs,
-		RunE:  func(*cobra.Command, []string) error { return a.listProfiles(profiles.List(), profiles.Get, false) },
+		RunE:  func(*cobra.Command, []string) error { return a.listProfiles(profiles.List(), profiles.Get, asJSON) },
 	}
+	addJSONFlag(cmd, "profile", &asJSON, "print the list as JSON")
+	return cmd
 }
 
 // listProfiles prints each profile's name and the first sentence of its description.
@@ -82,7 +85,7 @@ func firstSentence(text string) string {
 
 func (a *app) newProfileShow() *cobra.Command {
 	var sets []string
-	var effective bool
+	var effective, asJSON bool
 	cmd := &cobra.Command{
 		Use:   "show NAME|FILE|-",
 		Short: "Print a profile",
@@ -102,7 +105,7 @@ Exit codes:
 			if err != nil {
 				return err
 			}
-			if !effective && len(sets) == 0 {
+			if !effective && !asJSON && len(sets) == 0 {
 				_, err := a.stdout.Write(a.withoutSecrets(source))
 				return err
 			}
@@ -110,11 +113,15 @@ Exit codes:
 			if err != nil {
 				return err
 			}
+			if asJSON {
+				return printJSON(a.stdout, p)
+			}
 			_, err = a.stdout.Write(profile.Marshal(p))
 			return err
 		},
 	}
 	cmd.Flags().BoolVar(&effective, "effective", false, "print the profile with all defaults and --set values written out")
+	addJSONFlag(cmd, "profile", &asJSON, "print the effective profile as result.json has it")
 	addSetFlag(cmd, &sets)
 	return cmd
 }
@@ -131,65 +138,6 @@ func (a *app) withoutSecrets(source profile.Source) []byte {
 		return masked
 	}
 	return source.Data
-}
-
-func (a *app) newProfileValidate() *cobra.Command {
-	var sets []string
-	cmd := &cobra.Command{
-		Use:   "validate NAME|FILE|- ...",
-		Short: "Validate profiles and print every problem with its position",
-		Long: `Validate profiles and the files that they refer to, and print every problem with its position. Each
-argument is a built-in profile, a file, or standard input (-).
-
-Exit codes:
-  0    all profiles are valid
-  2    invalid flags or profile`,
-		Example: `  spillway profile validate mine.yaml`,
-		Args:    cobra.MinimumNArgs(1),
-
-		ValidArgsFunction: completeProfiles,
-		RunE: func(cmd *cobra.Command, args []string) error {
-			invalid := false
-			for _, arg := range args {
-				err := interruptibleErr(a, func() error { return a.validateOne(arg, sets, cmd.InOrStdin()) })
-				if errors.Is(err, errAborted) {
-					return err
-				}
-				if err != nil {
-					fmt.Fprintln(a.stderr, err)
-					invalid = true
-				}
-			}
-			if invalid {
-				return exitWith(result.ExitUsage)
-			}
-			return nil
-		},
-	}
-	addSetFlag(cmd, &sets)
-	return cmd
-}
-
-// validateOne prints "ok" for a valid profile, or returns its problems.
-func (a *app) validateOne(arg string, sets []string, stdin io.Reader) error {
-	source, err := resolveProfile(arg, stdin)
-	if err != nil {
-		return err
-	}
-	settings, err := parseSets(sets)
-	if err != nil {
-		return err
-	}
-	files := traffic.Files{}
-	p, err := profiles.Parse(source, settings, result.CheckThresholds, files.Reader(profileDir(source)), process.Check(nil))
-	if err != nil {
-		return err
-	}
-	fmt.Fprintf(a.stdout, "%s: ok\n", profile.Printable(source.Name))
-	for _, line := range notices(files, source, p) {
-		fmt.Fprintf(a.stdout, "  %s\n", line)
-	}
-	return nil
 }
 
 func (a *app) newProfileSchema() *cobra.Command {

@@ -1,6 +1,8 @@
 package cli
 
 import (
+	"bytes"
+	"encoding/json"
 	"os"
 	"path/filepath"
 	"strings"
@@ -95,6 +97,26 @@ func TestProfileValidate_reportsAllProblemsOfAllFiles(t *testing.T) {
 	} {
 		if !strings.Contains(errs, want) {
 			t.Errorf("%q is not in\n%s", want, errs)
+		}
+	}
+}
+
+func TestJSON_ofProfilesAndVersion(t *testing.T) {
+	t.Parallel()
+	for args, want := range map[string]string{
+		"version":                               `"version":"` + version + `"`,
+		"profile list":                          `{"name":"steady","description":"A constant load`,
+		"profile show steady --set load.rate=7": `"rate":7,`,
+		"profile validate steady -": `[{"name":"profiles/steady.yaml","valid":true,"problems":[],"notices":[]},` +
+			`{"name":"-","valid":false,"problems":["stdin:1:1: load.duration: is required`,
+	} {
+		code, out, errs := runCommand(t, "name: x\n", append(strings.Fields(args), "--json")...)
+		var compact bytes.Buffer
+		if err := json.Compact(&compact, []byte(out)); err != nil || !strings.Contains(compact.String(), want) || strings.Contains(errs, "required") {
+			t.Errorf("%s: %v; want %s in\n%s%s", args, err, want, out, errs)
+		}
+		if invalid := strings.Contains(args, "validate"); (code == result.ExitUsage) != invalid {
+			t.Errorf("%s: exit %d", args, code)
 		}
 	}
 }

@@ -41,6 +41,7 @@ type redriveFlags struct {
 	remove     bool
 	work       bool
 	showBody   bool
+	json       bool
 }
 
 func (a *app) newRedrive() *cobra.Command {
@@ -100,6 +101,7 @@ Exit codes:
 	flags.BoolVar(&f.remove, "remove", false, "permanently delete the messages instead of moving them; requires --run, --id or --ids")
 	flags.BoolVar(&f.work, "work", false, "process the moved messages with the workers of the run's profile, and report the outcome")
 	flags.BoolVar(&f.showBody, "show-body", false, "print message bodies in a dry run; they may contain sensitive data")
+	addJSONFlag(cmd, "redrive", &f.json, "print the counts, and the messages of a dry run, as JSON")
 	f.servers.register(flags, a.getenv)
 	return cmd
 }
@@ -126,27 +128,44 @@ func (a *app) redrive(cmd *cobra.Command, args []string, f *redriveFlags) error 
 	defer func() { _ = stop() }() // a server started for this command exits with the process anyway
 	parking.RoutingKey, parking.DropUserID = f.routingKey, f.dropUserID
 	parking.Warn = func(text string) { fmt.Fprintf(a.stderr, "warning: %s\n", text) }
-	sum, processed, err := parking.Redrive(cmd.Context(), a.redriveOptions(f), f.work)
+	var selected []parkedMessage
+	sum, processed, err := parking.Redrive(cmd.Context(), a.redriveOptions(f, &selected), f.work)
 	if (err == nil || sum.Parked > 0) && !errors.Is(err, broker.ErrUnsafeCopy) { // otherwise the redrive never started
-		a.printRedrive(sum, processed, f)
+		if a.printUnmatched(sum, f); f.json {
+			err = cmp.Or(err, a.printRedriveJSON(&sum, &processed, selected, f))
+		} else {
+			a.printRedrive(sum, processed, f)
+		}
 	}
+	return redriveError(cmd.Context(), err)
+}
+
+// redriveError gives the error of a redrive its exit code.
+func redriveError(ctx context.Context, err error) error {
 	switch {
 	case err == nil:
 		return nil
 	case errors.Is(err, redrive.ErrParkedAgain):
 		return &exitError{result.ExitMissed, err}
-	case errors.Is(context.Cause(cmd.Context()), errInterrupted):
+	case errors.Is(context.Cause(ctx), errInterrupted):
 		return exitWith(result.ExitInterrupted)
 	default:
 		return environmentError(err)
 	}
 }
 
-func (a *app) redriveOptions(f *redriveFlags) redrive.Options {
+// redriveOptions prints what a dry run selects, or with --json appends it to selected.
+func (a *app) redriveOptions(f *redriveFlags, selected *[]parkedMessage) redrive.Options {
 	o := redrive.Options{Filter: f.filter, Rate: f.rate, Limit: f.limit, DryRun: f.dryRun, Remove: f.remove, StopShare: f.stopShare, IDPlace: f.idPlace}
 	o.OnSkip = func(why error) { fmt.Fprintf(a.stderr, "skipped %v\n", why) }
 	if f.dryRun {
-		o.OnSelect = func(d *broker.Delivery, id string, failedAt time.Time) { a.showParked(d, id, failedAt, f.showBody) }
+		o.OnSelect = func(d *broker.Delivery, id string, failedAt time.Time) {
+			if m := parkedMessageOf(d, id, failedAt, f.showBody); f.json {
+				*selected = append(*selected, m)
+			} else {
+				a.showParked(&m, f.showBody)
+			}
+		}
 	} else {
 		o.Progress = func(s redrive.Summary) {
 			fmt.Fprintf(a.stderr, "%d of %d moved, %d parked again\n", s.Moved, s.Parked, s.NewlyParked)
@@ -266,77 +285,6 @@ func keptRun(dir string) (*result.Result, *profile.Profile, error) {
 	}
 	p, err := readProfile(filepath.Join(dir, result.FileProfile), nil)
 	return kept, p, err
-}
-
-// showParked prints one line about a message. Its fields are untrusted, so they are quoted.
-func (a *app) showParked(d *broker.Delivery, id string, failedAt time.Time, body bool) {
-	f := &d.Headers.Failure
-	first := "unknown"
-	if !failedAt.IsZero() {
-		first = failedAt.UTC().Format(time.RFC3339)
-	}
-	fmt.Fprintf(a.stdout, "%q type %q class %q retries %d first failed %s error %q\n", id, d.Type, f.Class, d.Headers.Retries, first, f.LastError)
-	if body {
-		fmt.Fprintf(a.stdout, "  %q\n", d.Body)
-	}
-}
-
-func (a *app) printRedrive(s redrive.Summary, processed run.Processed, f *redriveFlags) {
-	a.printUnmatched(s, f)
-	verb := "moved"
-	if f.remove {
-		verb = "removed"
-	}
-	switch {
-	case f.dryRun && s.Complete():
-		fmt.Fprintf(a.stdout, "dry run: %d of %d parked messages would be %s; nothing was changed\n", s.Selected-s.Skipped, s.Parked, verb)
-		return
-	case f.dryRun:
-		fmt.Fprintf(a.stdout, "dry run, ended after %d of %d parked messages: %d of these would be %s; nothing was changed\n", s.Seen, s.Parked, s.Selected-s.Skipped, verb)
-		return
-	case f.remove:
-		fmt.Fprintf(a.stdout, "%d of %d parked messages removed\n", s.Moved, s.Parked)
-		return
-	}
-	fmt.Fprintf(a.stdout, "%d of %d parked messages moved back (%d selected); %d were parked during the redrive\n", s.Moved, s.Parked, s.Selected, s.NewlyParked)
-	if f.work {
-		fmt.Fprintf(a.stdout, "processed: %d applied, %d refused, %d duplicates absorbed, %d retries, %d parked again\n",
-			processed.Applied, processed.Refused, processed.Duplicates, processed.Retried, processed.Parked)
-	}
-}
-
-// printUnmatched reports the ids and classes that matched no message, and other consumers that may
-// hold messages.
-func (a *app) printUnmatched(s redrive.Summary, f *redriveFlags) {
-	const maxListed = 5
-	if n := len(s.AbsentIDs); n > 0 {
-		fmt.Fprintf(a.stderr, "%d of the %d ids match no parked message: %.200q", n, len(f.filter.IDs), s.AbsentIDs[:min(n, maxListed)])
-		if n > maxListed {
-			fmt.Fprint(a.stderr, " and others")
-		}
-		fmt.Fprintln(a.stderr)
-	}
-	if len(f.filter.ErrorClasses) > 0 && s.Selected == 0 && s.Seen > 0 {
-		fmt.Fprintln(a.stderr, noClassMatched(s, f.filter.ErrorClasses))
-	}
-	if s.OtherConsumers > 0 {
-		fmt.Fprintf(a.stderr, "%s on the parking queue: their unacked messages are not counted\n", result.Plural(s.OtherConsumers, "other consumer"))
-	}
-}
-
-// noClassMatched explains why --error-class selected nothing.
-func noClassMatched(s redrive.Summary, wanted []string) string {
-	classes := strings.Join(wanted, " or ")
-	switch {
-	case s.ClassMatches > 0:
-		return fmt.Sprintf("%d of %d parked messages have error class %s, but the other filters exclude them", s.ClassMatches, s.Seen, classes)
-	case s.Unclassified > 0:
-		return fmt.Sprintf("--error-class matched nothing: %d of %d parked messages have no x-error-class header. spillway's workers set it, but the broker "+
-			"does not; omit --error-class, or select by --type, --ids or --older-than", s.Unclassified, s.Seen)
-	default:
-		return fmt.Sprintf("--error-class matched nothing: x-error-class is not %s in any of %d parked messages; --dry-run without the filter lists their classes",
-			classes, s.Seen)
-	}
 }
 
 // newestKeptRun returns the directory of the newest run or drill under dir that was kept on its

@@ -19,13 +19,24 @@ const unknownRevision = "unknown"
 var version, thisRevision = versionAndRevision(debug.ReadBuildInfo())
 
 func (a *app) newVersion() *cobra.Command {
-	return &cobra.Command{
+	var asJSON bool
+	cmd := &cobra.Command{
 		Use:   "version",
 		Short: "Print the version, revision and Go version",
 		Long:  `Print the version, revision and Go version. "spillway --version" does the same.`,
 		Args:  cobra.NoArgs,
-		Run:   func(*cobra.Command, []string) { fmt.Fprintln(a.stdout, versionLine()) },
+		RunE: func(*cobra.Command, []string) error {
+			if asJSON {
+				return printJSON(a.stdout, map[string]string{
+					"version": version, "revision": revision(), "go": runtime.Version(), "os": runtime.GOOS, "arch": runtime.GOARCH,
+				})
+			}
+			fmt.Fprintln(a.stdout, versionLine())
+			return nil
+		},
 	}
+	addJSONFlag(cmd, "version", &asJSON, "print them as JSON")
+	return cmd
 }
 
 func versionLine() string {

@@ -38,6 +38,19 @@ func TestRedrive_movesSelectedMessages(t *testing.T) {
 	if text := redrive(0, "--dry-run", "--show-body", "--limit", "1"); !strings.Contains(text, "sku") {
 		t.Errorf("no body in %q", text)
 	}
+	var answer struct {
+		Parked, Selected, Moved int
+		Messages                []struct {
+			Class string
+			Body  []byte `json:"body_base64"`
+		}
+	}
+	awaitReady(t, lot, parkingLot, n)
+	end := spillway(t, call{args: []string{"redrive", r.dir, "--dry-run", "--show-body", "--json"}, env: s.env()})
+	must.Do(t, json.Unmarshal([]byte(end.stdout), &answer))
+	if m := answer.Messages; answer.Parked != n || answer.Selected != n || answer.Moved != 0 || len(m) != n || m[0].Class != "permanent" || !strings.Contains(string(m[0].Body), "sku") {
+		t.Errorf("a dry run of %d parked messages as JSON:\n%.2000s", n, end.stdout)
+	}
 	if text := redrive(0, "--error-class", "transient"); !strings.Contains(text, "0 of ") {
 		t.Errorf("a class that no message has: %q", text)
 	}

@@ -99,7 +99,13 @@ func (p *Parking) attach(ctx context.Context) (admin.Namespace, admin.Broker, er
 }
 
 // Processed counts how the workers handled the messages after a redrive.
-type Processed struct{ Applied, Refused, Duplicates, Retried, Parked int64 }
+type Processed struct {
+	Applied    int64 `json:"applied"`
+	Refused    int64 `json:"refused"`
+	Duplicates int64 `json:"duplicates"`
+	Retried    int64 `json:"retried"`
+	Parked     int64 `json:"parked"`
+}
 
 // Redrive moves parked messages back; see redrive.Run. If withWorkers is set, the workers of the
 // run's profile process them concurrently, until the work queue and the retry tiers are empty and

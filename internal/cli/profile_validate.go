@@ -1,0 +1,100 @@
+package cli
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"io"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"spillway/internal/profile"
+	"spillway/internal/result"
+	"spillway/internal/target/process"
+	"spillway/internal/traffic"
+	"spillway/profiles"
+)
+
+func (a *app) newProfileValidate() *cobra.Command {
+	var sets []string
+	var asJSON bool
+	cmd := &cobra.Command{
+		Use:   "validate NAME|FILE|- ...",
+		Short: "Validate profiles and print every problem with its position",
+		Long: `Validate profiles and the files that they refer to, and print every problem with its position. Each
+argument is a built-in profile, a file, or standard input (-).
+
+Exit codes:
+  0    all profiles are valid
+  2    invalid flags or profile`,
+		Example: `  spillway profile validate mine.yaml`,
+		Args:    cobra.MinimumNArgs(1),
+
+		ValidArgsFunction: completeProfiles,
+		RunE: func(cmd *cobra.Command, args []string) error {
+			return a.validateAll(args, sets, cmd.InOrStdin(), asJSON)
+		},
+	}
+	addSetFlag(cmd, &sets)
+	addJSONFlag(cmd, "profile", &asJSON, "print the problems and notices of each profile as JSON")
+	return cmd
+}
+
+// validation is what validate says of one profile.
+type validation struct {
+	Name     string   `json:"name"`
+	Valid    bool     `json:"valid"`
+	Problems []string `json:"problems"`
+	Notices  []string `json:"notices"`
+}
+
+func (a *app) validateAll(args, sets []string, stdin io.Reader, asJSON bool) (err error) {
+	var all []validation
+	for _, arg := range args {
+		v, problems := interruptible(a, func() (validation, error) { return validateOne(arg, sets, stdin) })
+		if errors.Is(problems, errAborted) {
+			return problems
+		}
+		if problems != nil {
+			v = validation{Name: arg, Problems: strings.Split(problems.Error(), "\n"), Notices: []string{}}
+			err = exitWith(result.ExitUsage)
+		}
+		if all = append(all, v); !asJSON {
+			a.printValidation(&v)
+		}
+	}
+	if asJSON {
+		return cmp.Or(printJSON(a.stdout, all), err)
+	}
+	return err
+}
+
+// validateOne returns the notices of a valid profile, or its problems as the error.
+func validateOne(arg string, sets []string, stdin io.Reader) (validation, error) {
+	source, err := resolveProfile(arg, stdin)
+	if err != nil {
+		return validation{}, err
+	}
+	settings, err := parseSets(sets)
+	if err != nil {
+		return validation{}, err
+	}
+	files := traffic.Files{}
+	p, err := profiles.Parse(source, settings, result.CheckThresholds, files.Reader(profileDir(source)), process.Check(nil))
+	if err != nil {
+		return validation{}, err
+	}
+	return validation{Name: source.Name, Valid: true, Problems: []string{}, Notices: append([]string{}, notices(files, source, p)...)}, nil
+}
+
+func (a *app) printValidation(v *validation) {
+	if !v.Valid {
+		fmt.Fprintln(a.stderr, strings.Join(v.Problems, "\n"))
+		return
+	}
+	fmt.Fprintf(a.stdout, "%s: ok\n", profile.Printable(v.Name))
+	for _, line := range v.Notices {
+		fmt.Fprintf(a.stdout, "  %s\n", line)
+	}
+}

@@ -37,11 +37,21 @@ func (l *log) lastWords() string {
 			break
 		}
 	}
+	words, _, _ = strings.Cut(words, `\n `) // a trace in a JSON string
 	return inert(withoutRows(words), maxQuotedLine)
 }
 
 // LogEnd returns the end of the log of a service's process, indented and without the values of rows.
-func LogEnd(path string) string { return lastLines(path, withoutRows) }
+func LogEnd(path string) string { return lastLines(path, quotable) }
+
+// quotable returns what may be shown of a line. Of a line that is a JSON document, that is only its error.
+func quotable(line string) string {
+	if strings.HasPrefix(line, `{"`) {
+		line, _ = errorIn(line)
+		line, _, _ = strings.Cut(line, `\n `)
+	}
+	return withoutRows(line)
+}
 
 // lastLines returns the end of a log, indented, with filter applied to each line. If a stack trace has pushed the
 // error out of it, it returns that and fewer lines.

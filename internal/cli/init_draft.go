@@ -128,8 +128,20 @@ func (d *draft) files() ([]draftFile, error) {
 		err = json.Indent(&definitions, d.definitions, "", "  ")
 		files = append(files, draftFile{"definitions.json", append(definitions.Bytes(), '\n')})
 	}
+	if !d.FromBroker && d.URL != "" {
+		name, _ := asJSON(d.Queue) // a string has no error
+		files = append(files, draftFile{"definitions.json", fmt.Appendf(nil, subscriberDefinitions, name)})
+	}
 	return files, err
 }
+
+// subscriberDefinitions binds a queue to the exchange of a producer, whose subscriber is another service.
+const subscriberDefinitions = `{
+  "exchanges": [{"name": "EXCHANGE", "type": "topic", "durable": true}],
+  "queues": [{"name": %[1]s, "durable": true}],
+  "bindings": [{"source": "EXCHANGE", "destination": %[1]s, "destination_type": "queue", "routing_key": "#"}]
+}
+`
 
 func asJSON(value any) (string, error) {
 	text, err := json.Marshal(value)
@@ -177,12 +189,13 @@ service:
 {{- if .URL}}
   # also: {relay: [./shop, relay]} # further processes, such as the relay of an outbox
   env: {PORT: "{{"{{port}}"}}", {{slice .Framework.Env 1}}
-  # pending: select id from outbox where not sent # with an outbox, so that a late event is not taken for a lost one
+  # With an outbox, the id or key of each request whose event waits, so that a late event is not taken for a lost one:
+  # pending: select payload->>'order_id' from outbox where not sent
 {{- else}}
   env: {{.Framework.Env}}
 {{- end}}
 {{- end}}
-  queue: {{json .Queue}}{{if .URL}} # the events must reach it{{end}}
+  queue: {{json .Queue}}{{if .URL}} # the events must reach it{{else if eq .Broker "jetstream"}} # the name of the consumer{{end}}
 {{- with .Unassigned}}
   # Queues without a role: {{.}}.
   # If the service uses any of them for retries or dead letters, list it under retry or parking.
@@ -212,6 +225,8 @@ topology: {isolation: predeclared} # use the existing queues unchanged
 setup:
 {{- if .FromBroker}}
   definitions: definitions.json
+{{- else if .URL}}
+  # definitions: definitions.json # if no process of the service declares the queue; put its exchange into that file
 {{- else if not .Broker}}
   # definitions: definitions.json # if the service does not declare its queue: an export of RabbitMQ, such as init --uri writes
 {{- end}}

@@ -31,7 +31,7 @@ const (
 	jsonProperties = "{content_type: application/json}"
 	goBuild        = "[go, build, -o, inventory]"
 	genericEnv     = `{AMQP_URL: "{{amqp}}", DATABASE_URL: "{{postgres}}"}` + renameHint
-	renameHint     = " # rename them to the variables that your service reads"
+	renameHint     = " # rename them as your service needs; for parts such as {{postgres_host}}: `spillway profile keys service.env`"
 	fillPayload    = `{{fill "a message of your producer, such as {\"order_id\": \"order-{{seq}}\"}"}}`
 )
 
@@ -43,8 +43,11 @@ var noFramework = framework{
 
 // brokerVariables are the variables by which a service finds its queues on each broker but RabbitMQ.
 var brokerVariables = map[string][]string{
-	profile.BrokerJetStream: {`NATS_URL: "{{broker}}"`, `STREAM: "{{stream}}"`, `CONSUMER: "{{consumer}}"`, `SUBJECTS: "{{queue}}"`, `PARKING_SUBJECT: "{{parking}}"`},
-	profile.BrokerKafka:     {`KAFKA_BOOTSTRAP_SERVERS: "{{bootstrap_servers}}"`, `KAFKA_GROUP_ID: "{{group}}"`, `TOPIC: "{{queue}}"`, `PARKING_TOPIC: "{{parking}}"`},
+	profile.BrokerJetStream: {
+		`NATS_URL: "nats://{{broker_host}}:{{broker_port}}" # {{broker}} adds a login, which nats.js ignores in a URL`,
+		`STREAM: "{{stream}}"`, `CONSUMER: "{{consumer}}"`, `SUBJECTS: "{{queue}}"`, `PARKING_SUBJECT: "{{parking}}"`,
+	},
+	profile.BrokerKafka: {`KAFKA_BOOTSTRAP_SERVERS: "{{bootstrap_servers}}"`, `KAFKA_GROUP_ID: "{{group}}"`, `TOPIC: "{{queue}}"`, `PARKING_TOPIC: "{{parking}}"`},
 	profile.BrokerSQS: {
 		`AWS_ENDPOINT_URL: "{{broker}}"`, `AWS_REGION: "{{region}}"`, `AWS_ACCESS_KEY_ID: "{{access_key_id}}"`, `AWS_SECRET_ACCESS_KEY: "{{secret_access_key}}"`,
 		`AWS_SESSION_TOKEN: "{{session_token}}"`, `QUEUE_URL: "{{queue}}"`, `PARKING_URL: "{{parking}}"`,

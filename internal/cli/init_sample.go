@@ -57,11 +57,13 @@ type identifier struct {
 	path  []string
 	start int    // offset of the value in the sample
 	value string // without quotes
+	keep  bool   // it is never replaced, but a table may want it unique, like an e-mail address
 }
 
 var (
 	identifierName  = regexp.MustCompile(`(^|[_.-])(?i:id|uuid|guid|ref|reference|number)$|[a-z0-9](I[dD]|U(uid|UID)|Guid|Ref|Reference|Number)$`)
 	identifierValue = regexp.MustCompile(`^\w[\w-]{0,99}$`)
+	uniqueName      = regexp.MustCompile(`(?i)(e_?mail|user_?name|slug)$`)
 	messageIDName   = regexp.MustCompile(`(?i)^((message|msg|event|request)[_-]?(id|uuid)|idempotency[_-]?key)$`)
 )
 
@@ -91,6 +93,9 @@ func identifiers(d *json.Decoder, text []byte, path []string) (found []identifie
 		f.start, f.value = f.start+1, raw[1:len(raw)-1]
 	}
 	if len(path) > 0 && (identifierName.MatchString(f.name()) || messageIDName.MatchString(f.name())) && identifierValue.MatchString(f.value) && (quoted || f.isInteger()) {
+		return []identifier{f}
+	}
+	if f.keep = quoted && len(path) > 0 && uniqueName.MatchString(f.name()); f.keep {
 		return []identifier{f}
 	}
 	return nil
@@ -175,13 +180,14 @@ func chooseFields(fields []identifier, subject string) (id, key int) {
 // propose makes a template of a sample, and keeps all its other text.
 func propose(text string, fields []identifier, subject string) (s sample) {
 	slices.SortStableFunc(fields, func(a, b identifier) int { return len(a.path) - len(b.path) })
-	id, key := chooseFields(fields, subject)
+	candidates := slices.DeleteFunc(slices.Clone(fields), func(f identifier) bool { return f.keep })
+	id, key := chooseFields(candidates, subject)
 	templates := map[[2]string]string{} // by entity and value, so that a key that is repeated stays equal
 	for _, i := range []int{id, key} {
 		if i < 0 {
 			continue
 		}
-		f, value := fields[i], fields[i].unique()
+		f, value := candidates[i], candidates[i].unique()
 		if i == id && f.isUUID() {
 			value, s.idPlace = "{{id}}", "body:"+f.pointer()
 		}
@@ -230,5 +236,5 @@ func describeKept(pointers []string, nothingReplaced bool) []string {
 	if len(pointers) > maxListed {
 		text += " and " + result.Plural(len(pointers)-maxListed, "other field")
 	}
-	return []string{"the same in every message: " + text}
+	return []string{"the same in every message: " + text + "; add {{seq}} to any that must be unique"}
 }

@@ -22,6 +22,7 @@ func TestReadSample_proposesIDAndKey(t *testing.T) {
 		{`{"paid": 1, "id": null, "a_id": 1.5, "b_id": "a\"", "c_id": ""}`, "", "", "no field looks like an id"},
 		{`{"n": {{seq}}}`, "", "", "copied unchanged"},
 		{`{"id": 12.0, "customer_id": 7}`, `{"id": {{run}}{{seq}}.0, "customer_id": 7}`, "", ""},
+		{`{"email": "a@b.c", "id": "UUID"}`, `{"email": "a@b.c", "id": "{{id}}"}`, "body:/id", "the same in every message: /email"},
 		{`7`, "", "", "no field looks like an id"},
 	} {
 		path := filepath.Join(t.TempDir(), "sample.json")

@@ -53,6 +53,7 @@ var Codes = map[Kind][]string{
 		CodeEventsUnnamed, CodeEventsWithoutID, CodeFaultUnseen, CodeForeignEvents, CodeLeftBehind, CodeNoEvents, CodeNoKnownID,
 		CodeNoKnownOrder, CodeNotRead, CodeRowTimesOff, CodeServiceEnded, CodeServiceUnseen, CodeSetupSuspect, CodeStatementsUnread,
 		CodeWireIncomplete, CodeWritesDiffer, CodeEffectNotCompared, CodeAsynchronousCommit, CodeNotShortened, CodeLoggedError,
+		CodeConstraintViolations,
 	},
 	KindRemark: {
 		CodeAdapted, CodeBrokerRetries, CodeBrokerThrottled, CodeClosedLoad, CodeCommandFailed, CodeDisconnected, CodeEffectConflict,
@@ -141,6 +142,7 @@ const (
 	CodeLeftBehind                = "left-behind"
 	CodeLiteralValues             = "literal-values"
 	CodeLoggedError               = "logged-error"
+	CodeConstraintViolations      = "constraint-violations"
 	CodeLost                      = "lost"
 	CodeMarkedBeforeConfirm       = "marked-before-confirm"
 	CodeMaskedSecret              = "masked-secret"

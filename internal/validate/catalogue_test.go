@@ -583,6 +583,12 @@ var catalogue = []section{
 				"If the run did not pass, fix that error first.",
 			},
 			{
+				"constraint-violations", "warning",
+				"Without a fault, PostgreSQL logged a violated constraint for at least every other message, and the profile does not say what an effect is. " +
+					"A commit that names such a message may only record its failure, so a drill is inconclusive.",
+				"Vary the field in the message, or add the row that it refers to. If the service expects the violations, set `service.writes.effects`.",
+			},
+			{
 				"effects-unread", "warning",
 				"[Effects](other-effects.md) may have been missed: `service.done.command` printed other text or dropped an id, a call or mail exceeded 10 MiB, or a stand-in received nothing.",
 				"Follow the message. Until then, an effect that is not found there is not called lost or missing.",

@@ -53,6 +53,9 @@ func (j checker) loops() result.Check {
 		return c.With(result.CheckNotApplicable, "no fault or invalid message made the service retry")
 	case j.r.Observed.Lacks(result.SeeDeliveries):
 		return c.With(result.CheckUnknown, "deliveries were not counted: that needs AMQP 0-9-1 or SQS without TLS, JetStream, or service.retry on Kafka")
+	case j.m.QueuedAtEnd > 0 && len(j.p.Load.Bad) > 0 && j.r.HasFinding(result.CodeServiceEnded):
+		return c.With(result.CheckUnknown, "the service exited, and %s messages were still queued; if an invalid message crashes it, catch that error and park the message",
+			result.CountText(j.m.QueuedAtEnd))
 	case j.m.QueuedAtEnd > 0 && (len(j.p.Load.Bad) > 0 || j.r.Observed.Lacks(result.SeeEachDelivery)):
 		return c.With(result.CheckUnknown, "%s messages were still queued, and the service may never give up on them; raise drain.timeout", result.CountText(j.m.QueuedAtEnd))
 	default:

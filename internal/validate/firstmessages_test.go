@@ -58,3 +58,28 @@ func TestLoggedErrors_replaceAdviceOnlyIfMostMessagesFail(t *testing.T) {
 		}
 	}
 }
+
+// A service may answer a violated constraint with a row that records the failure, and so names the message.
+func TestLoggedErrors_doubtCommitsAfterViolatedConstraints(t *testing.T) {
+	t.Parallel()
+	for name, c := range map[string]struct {
+		logged  LoggedError
+		change  func(*profile.Profile)
+		doubted bool
+	}{
+		"most messages":     {LoggedError{Count: 99, Constraint: true}, func(*profile.Profile) {}, true},
+		"a few":             {LoggedError{Count: 49, Constraint: true}, func(*profile.Profile) {}, false},
+		"deadlocks":         {LoggedError{Count: 99}, func(*profile.Profile) {}, false},
+		"with duplicates":   {LoggedError{Count: 99, Constraint: true}, func(p *profile.Profile) { p.Publish.Replay.Share = 1 }, false},
+		"effects are named": {LoggedError{Count: 99, Constraint: true}, func(p *profile.Profile) { p.Service.Writes.Effects = []string{"orders"} }, false},
+		"with service.done": {LoggedError{Count: 99, Constraint: true}, func(p *profile.Profile) { p.Service.Done.SQL = "select id from orders" }, false},
+	} {
+		p := &profile.Profile{Service: profile.UserService{Queue: "orders"}}
+		c.change(p)
+		var f Findings
+		f.LoggedErrors([]LoggedError{c.logged}, p, 100, false)
+		if res := (&result.Result{Findings: f.All()}); res.HasFinding(result.CodeConstraintViolations) != c.doubted {
+			t.Errorf("%s: %v", name, res.Findings)
+		}
+	}
+}

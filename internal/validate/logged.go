@@ -9,6 +9,8 @@ import (
 type LoggedError struct {
 	Quote string // with its source and count
 	Count int64
+	// Constraint is set if PostgreSQL logged it, about a violated constraint.
+	Constraint bool
 }
 
 // IsCalm reports whether a run breaks nothing on purpose.
@@ -20,11 +22,16 @@ func IsCalm(p *profile.Profile) bool {
 // message: a service may well log a few.
 func (f *Findings) LoggedErrors(all []LoggedError, p *profile.Profile, offered int64, noEffect bool) {
 	for _, l := range all {
-		record := f.Info
-		if noEffect || IsCalm(p) && 2*l.Count >= offered {
+		record, ofMost := f.Info, IsCalm(p) && 2*l.Count >= offered
+		if noEffect || ofMost {
 			record = f.Warn
 		}
 		record(result.CodeLoggedError, "%s", l.Quote)
+		if ofMost && l.Constraint && !noEffect && p.Unchecked() && len(p.Service.Writes.Effects) == 0 {
+			f.Warn(result.CodeConstraintViolations, "PostgreSQL refused %s writes for %s messages, so their commits may only record a failure",
+				result.CountText(l.Count), result.CountText(offered)).
+				WithFix("vary the field in the message with {{seq}}, or add the row that it refers to; if the service expects the violations, set service.writes.effects")
+		}
 	}
 }
 

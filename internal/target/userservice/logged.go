@@ -15,17 +15,21 @@ import (
 
 // loggedErrors returns the most frequent errors of the service and of PostgreSQL so far.
 func (u *System) loggedErrors() (all []validate.LoggedError) {
-	add := func(who string, l process.Logged) {
+	add := func(who string, l process.Logged, constraint bool) {
 		if l.Count > 0 {
-			all = append(all, validate.LoggedError{Quote: l.Quote(who), Count: int64(l.Count)})
+			all = append(all, validate.LoggedError{Quote: l.Quote(who), Count: int64(l.Count), Constraint: constraint})
 		}
 	}
 	if !u.Plan.InUse { // the run has neither the log nor the database to itself
-		add("the service", process.LoggedError(u.logDir))
-		add("PostgreSQL", u.databaseError())
+		add("the service", process.LoggedError(u.logDir), false)
+		l := u.databaseError()
+		add("PostgreSQL", l, violatedConstraint.MatchString(l.Text))
 	}
 	return all
 }
+
+// violatedConstraint matches PostgreSQL's messages for the errors of class 23, which its log has without their code.
+var violatedConstraint = regexp.MustCompile(`violates (?:unique|foreign key|check|not-null|exclusion) constraint`)
 
 func (u *System) databaseError() process.Logged {
 	if !u.OwnDatabase || !u.Profile.Service.UsesDatabase() {

@@ -73,10 +73,10 @@ var setupWarnings = []string{
 	result.CodeAsynchronousCommit,
 }
 
-// suspectedSetup returns the finding that the broker refused the service or that nothing took effect,
+// suspectedSetup returns the finding that the broker refused the service or that the messages had no effect,
 // in a drill without faults. What follows from that says nothing about the service.
 func (t *Trial) suspectedSetup() *result.Finding {
-	for _, code := range []string{result.CodeBrokerRefused, result.CodeSetupSuspect} {
+	for _, code := range []string{result.CodeBrokerRefused, result.CodeSetupSuspect, result.CodeConstraintViolations} {
 		if found := t.findings(func(f result.Finding) bool { return f.Code == code }); len(found) > 0 && len(t.Profile.Faults) == 0 {
 			return &found[0]
 		}

@@ -52,7 +52,7 @@ func (j checker) loops() result.Check {
 	case !provoked && j.m.QueuedAtEnd+j.m.Parked == 0:
 		return c.With(result.CheckNotApplicable, "no fault or invalid message made the service retry")
 	case j.r.Observed.Lacks(result.SeeDeliveries):
-		return c.With(result.CheckUnknown, "deliveries were not counted: that needs AMQP 0-9-1 or SQS without TLS, JetStream, or service.retry on Kafka")
+		return c.With(result.CheckUnknown, "deliveries were not counted: that needs AMQP 0-9-1 without TLS, SQS through {{broker}}, JetStream, or service.retry on Kafka")
 	case j.m.QueuedAtEnd > 0 && len(j.p.Load.Bad) > 0 && j.r.HasFinding(result.CodeServiceEnded):
 		return c.With(result.CheckUnknown, "the service exited, and %s messages were still queued; if an invalid message crashes it, catch that error and park the message",
 			result.CountText(j.m.QueuedAtEnd))

@@ -8,6 +8,7 @@ import (
 	"strconv"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"spillway/internal/envelope"
@@ -112,8 +113,35 @@ func TestTally_keepsWhatMatters(t *testing.T) {
 		"inbox3 [{id <id 3> true}] false", "stock3 [{n 2 false} {large text false}] false",
 		"stock-1 [{tries 2 false} {large text false}] true", "stock-1 [{beat 2 false} {large text false}] true",
 	}
-	if !slices.Equal(got, want) || !tally.Blind["late"] || !tally.AllOwned() || tally.Settled(time.Now()) && len(tally.Busy) > 0 {
+	if !slices.Equal(got, want) || !tally.Blind["late"] || !tally.AllOwned() || tally.Settled(time.Now(), 0) && len(tally.Busy) > 0 {
 		t.Errorf("%q, want %q; blind: %v", got, want, tally.Blind)
+	}
+}
+
+// With auto-ack, a slow service has an empty queue long before it has written its last row.
+func TestTally_waitsForCommitsThatNameNoMessage(t *testing.T) {
+	t.Parallel()
+	for name, c := range map[string]struct {
+		pause    time.Duration
+		messages int64
+		want     time.Duration
+	}{
+		"a buffer":         {100 * time.Millisecond, 80, 8 * time.Second},
+		"a fast heartbeat": {100 * time.Millisecond, 10, maxUnnamed},
+		"a slow heartbeat": {750 * time.Millisecond, 80, maxUnnamed},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			tally, drained := NewTally(&rows.Rules{}, namesOfRun(nil), time.Time{}), time.Now()
+			for settled := false; !settled; settled = tally.Settled(drained, c.messages) {
+				tx := tally.NewTransaction()
+				tx.Add(&decoding.Change{Table: "readings", Op: decoding.Insert, New: []decoding.Column{{Name: "n", Type: "integer", Value: "1"}}})
+				tally.Add(tx, time.Now(), true)
+				time.Sleep(c.pause)
+			}
+			if got := time.Since(drained); got != c.want {
+				t.Errorf("%s: waited %v, want %v", name, got, c.want)
+			}
+		})
 	}
 }
 

@@ -44,6 +44,9 @@ func (t *Tally) NewTransaction() *Transaction {
 // maxUnnamed is how long writes that name no message are waited out. They may never end.
 const maxUnnamed = 3 * time.Second
 
+// maxWorkPause is the longest time between two commits of a service that works off a buffer. A heartbeat is slower.
+const maxWorkPause = 500 * time.Millisecond
+
 // Add adds a commit. counts is the result of Log.Add.
 func (t *Tally) Add(tx *Transaction, at time.Time, counts bool) {
 	named := tx.named()
@@ -96,8 +99,9 @@ func (t *Tally) Describe(tables map[string]decoding.Table) {
 }
 
 // Settled reports whether there is no point in waiting for more writes of a service whose queues have
-// been empty since the given time. The last call must come just before the service is stopped.
-func (t *Tally) Settled(drained time.Time) bool {
+// been empty since the given time, after it got this many messages. The last call must come just
+// before the service is stopped.
+func (t *Tally) Settled(drained time.Time, messages int64) bool {
 	now, quietTime := time.Now(), t.QuietTime()
 	t.Busy, t.Quiet = nil, time.Hour
 	for name, at := range t.written {
@@ -106,5 +110,7 @@ func (t *Tally) Settled(drained time.Time) bool {
 			t.Busy = append(t.Busy, name)
 		}
 	}
-	return len(t.Busy) == 0 || now.Sub(t.lastNamed) >= quietTime+maxUnnamed && now.Sub(drained) >= maxUnnamed
+	// With auto-ack, the queues are empty at once. If no commit names a message, only their number shows that work remains.
+	worksOffBuffer := t.lastNamed.IsZero() && int64(t.commits) < messages && t.Quiet < maxWorkPause
+	return len(t.Busy) == 0 || !worksOffBuffer && now.Sub(t.lastNamed) >= quietTime+maxUnnamed && now.Sub(drained) >= maxUnnamed
 }

@@ -234,7 +234,7 @@ func (o *Observer) ClockError(at time.Time) time.Duration { return o.reader.Cloc
 func (o *Observer) Quiet(drained time.Time) bool {
 	o.mu.Lock()
 	defer o.mu.Unlock()
-	return o.tally == nil || o.gap.Load() != nil || o.tally.Settled(drained)
+	return o.tally == nil || o.gap.Load() != nil || o.tally.Settled(drained, o.wiring.Messages.Span())
 }
 
 // finishTimeout bounds the wait for the last commits. The server decodes a million rows in some seconds.

@@ -73,8 +73,8 @@ func TestSQS_redriveIgnoresStaleCounts(t *testing.T) {
 	// A message is parked twice if the server stalls for a visibility timeout.
 	var moved, parked int64
 	_, err := fmt.Sscanf(end.stdout, "%d of %d parked messages moved back", &moved, &parked)
-	if end.code != 0 || err != nil || moved != parked || moved < r.Messages.Parked {
-		t.Errorf("want all moved back, and at least %d:\n%s", r.Messages.Parked, end.output())
+	if end.code != 0 || err != nil || moved != parked || moved < r.Messages.Parked || moved > r.Messages.Parked+r.Messages.Redelivered {
+		t.Errorf("want all %d moved back, and a copy for at most %d redeliveries:\n%s", r.Messages.Parked, r.Messages.Redelivered, end.output())
 	}
 }
 

@@ -247,7 +247,8 @@ func (r *Request) checkBacklog() error {
 // checkKeysSetByUser rejects a --set of a key that the request itself determines.
 func (r *Request) checkKeysSetByUser() error {
 	for _, key := range [][2]string{
-		{"load.rate", "--rate"}, {"load.backlog", "--backlog"}, {"load.mode", "--rate"}, {"load.shape", "--day"}, {"faults", "--outage"}, {"thresholds", "--slo"},
+		{"load.rate", "--rate"}, {"load.backlog", "--backlog"}, {"load.mode", "--rate"},
+		{"load.shape", "--day or, for a service, --traffic"}, {"faults", "--outage"}, {"thresholds", "--slo"},
 	} {
 		if r.setByUser(key[0]) {
 			return fmt.Errorf("%w: the plan sets %s itself; use %s, or --predict for a whole profile", ErrRequest, key[0], key[1])

@@ -22,7 +22,7 @@ func readThrottling(root string) throttling {
 		return throttling{} // not Linux
 	}
 	for line := range strings.Lines(string(groups)) {
-		for _, dir := range cgroupDirs(strings.TrimSpace(line)) {
+		for _, dir := range cgroupDirs(strings.TrimSpace(line), "cpu") {
 			if text, err := os.ReadFile(filepath.Join(root, dir, "cpu.stat")); err == nil {
 				if l := parseThrottling(string(text)); l.periods > 0 {
 					return l
@@ -33,18 +33,18 @@ func readThrottling(root string) throttling {
 	return throttling{}
 }
 
-// cgroupDirs returns the directories that may hold the CPU cgroup named by a line of
+// cgroupDirs returns the directories that may hold a controller's cgroup named by a line of
 // /proc/self/cgroup. The format is ID:CONTROLLERS:PATH, with no controllers in version 2
 // (cgroups(7)). The mount point itself is a candidate, because a container sees its own group there
 // even if PATH is the group's path on the host.
-func cgroupDirs(line string) []string {
+func cgroupDirs(line, controller string) []string {
 	_, rest, _ := strings.Cut(line, ":")
 	controllers, path, _ := strings.Cut(rest, ":")
 	mountPoint := "sys/fs/cgroup"
 	switch {
 	case controllers == "":
-	case strings.Contains(","+controllers+",", ",cpu,"):
-		mountPoint += "/cpu"
+	case strings.Contains(","+controllers+",", ","+controller+","):
+		mountPoint += "/" + controller
 	default:
 		return nil
 	}

@@ -1,8 +1,6 @@
 package host
 
 import (
-	"bufio"
-	"bytes"
 	"os"
 	"runtime"
 	"slices"
@@ -29,23 +27,6 @@ func firstLine(path string) string {
 	}
 	line, _, _ := strings.Cut(string(data), "\n")
 	return line
-}
-
-// MemoryBytes returns the machine's total memory from /proc/meminfo, or 0 if it is unknown.
-func MemoryBytes() int64 {
-	data, err := os.ReadFile("/proc/meminfo")
-	if err != nil {
-		return 0
-	}
-	lines := bufio.NewScanner(bytes.NewReader(data))
-	for lines.Scan() {
-		fields := strings.Fields(lines.Text())
-		if len(fields) >= 2 && fields[0] == "MemTotal:" {
-			kib, _ := strconv.ParseInt(fields[1], 10, 64)
-			return kib * 1024
-		}
-	}
-	return 0
 }
 
 // cpuTimes holds the first line of /proc/stat: the total, busy and steal time of all CPUs, in

@@ -71,13 +71,19 @@ func (l runLine) has(names ...string) bool {
 
 func (l runLine) namesNetwork() bool { return l.has("--network", "--net", "--pod") }
 
-// Warnings returns a line for each container of a service whose published ports have no effect,
-// because it gets the host's network (Docker's manual, "Host network driver").
-func Warnings(s *profile.UserService) (lines []string) {
+// commandsOf returns the commands of a service's processes, by profile key.
+func commandsOf(s *profile.UserService) map[string][]string {
 	commands := map[string][]string{"service.command": s.Command}
 	for name, command := range s.Also {
 		commands["service.also."+name] = command
 	}
+	return commands
+}
+
+// Warnings returns a line for each container of a service whose published ports have no effect,
+// because it gets the host's network (Docker's manual, "Host network driver").
+func Warnings(s *profile.UserService) (lines []string) {
+	commands := commandsOf(s)
 	for _, key := range slices.Sorted(maps.Keys(commands)) {
 		if line, ok := parseRun(commands[key]); ok && !line.namesNetwork() && line.has("-p", "--publish", "-P", "--publish-all") {
 			lines = append(lines, "warning: "+profile.Printable(key)+": no port is published, since the container gets the host's network to reach the run's servers; "+

@@ -23,6 +23,8 @@ type referenceRuns struct {
 	writes.References
 	names    map[string]int // how many directories have each name
 	madeLong bool
+	making   []*writes.Request // what the lanes are making now
+	shared   []*writes.Tally   // those of Runs that were made beside other drills
 }
 
 // longestLoad is the load of the longest drill that does not end with its faults.
@@ -30,7 +32,7 @@ const longestLoad = 10 * time.Second
 
 // pairing returns how the writes of a drill are compared, or nil if they are not. longerFollows is set if a later
 // drill may have more messages than steady-load.
-func (s *Series) pairing(ctx context.Context, suite *Suite, d *ServiceDrill, p *profile.Profile, longerFollows bool) *commits.Pairing {
+func (s *Series) pairing(ctx context.Context, t *task, suite *Suite, d *ServiceDrill, p *profile.Profile, longerFollows bool) *commits.Pairing {
 	if !p.ComparesWrites() || d.Name == trial.Reordering { // the order decides what its messages write
 		return nil
 	}
@@ -38,16 +40,18 @@ func (s *Series) pairing(ctx context.Context, suite *Suite, d *ServiceDrill, p *
 	runs.trim()
 	steady := suite.results[trial.SteadyLoad]
 	pairing := &commits.Pairing{
-		References: &runs.References, IsSteady: d.Name == trial.SteadyLoad,
+		References: &runs.References, Lock: &s.mu, IsSteady: d.Name == trial.SteadyLoad,
 		Refuses: steady != nil && steady.Messages.WithoutEffect != nil && *steady.Messages.WithoutEffect > 0,
 		Make: func(r *writes.Request) (*writes.Tally, error) {
+			if runs.isMaking(r) {
+				s.changed.Wait()
+				return nil, nil //nolint:nilnil // see commits.Pairing
+			}
 			if r.MayBeLonger && longerFollows && !runs.madeLong { // so that it serves the later drills too
 				runs.madeLong = true
 				r = &writes.Request{Order: writes.FirstMessages(max(int64(len(r.Order)), int64(longestLoad.Seconds()*max(p.Load.Rate, usualRate))))}
 			}
-			name := runs.name(r.Order)
-			s.Logf("drill %s: running %s to compare the writes", d.Name, name)
-			return s.runReference(ctx, name, p, r)
+			return s.makeReference(ctx, t, runs, p, r)
 		},
 	}
 	if d.unnamed { // its own writes need no verdict
@@ -57,6 +61,37 @@ func (s *Series) pairing(ctx context.Context, suite *Suite, d *ServiceDrill, p *
 		pairing.Record = func(t *writes.Tally) { runs.addSteady(t, p) }
 	}
 	return pairing
+}
+
+// makeReference makes a reference run on the lane of a drill, and tells the other lanes of it.
+func (s *Series) makeReference(ctx context.Context, t *task, runs *referenceRuns, p *profile.Profile, r *writes.Request) (*writes.Tally, error) {
+	name := runs.name(r.Order)
+	s.Logf("drill %s: running %s to compare the writes", t.name, name)
+	runs.making = append(runs.making, r)
+	tally, err := s.runReference(ctx, t.lane, name, p, r)
+	runs.making = slices.DeleteFunc(runs.making, func(other *writes.Request) bool { return other == r })
+	if err == nil && !t.alone {
+		runs.shared = append(runs.shared, tally)
+	}
+	s.changed.Broadcast()
+	return tally, err
+}
+
+// isMaking reports whether a lane is making a run that would serve a request.
+func (r *referenceRuns) isMaking(want *writes.Request) bool {
+	return slices.ContainsFunc(r.making, func(other *writes.Request) bool {
+		order := other.Order
+		if want.MayBeLonger {
+			order = order[:min(len(order), len(want.Order))]
+		}
+		return other.Invalid == want.Invalid && slices.Equal(order, want.Order)
+	})
+}
+
+// dropShared drops the runs that another lane may have disturbed, so that no failure rests on them.
+func (r *referenceRuns) dropShared() {
+	r.Runs = slices.DeleteFunc(r.Runs, func(t *writes.Tally) bool { return slices.Contains(r.shared, t) })
+	r.shared = nil
 }
 
 // mayBeLonger reports whether one of the drills may have more messages than steady-load.
@@ -79,6 +114,7 @@ func (r *referenceRuns) trim() {
 		total += t.Bytes
 		return total > writes.MaxBytes
 	})
+	r.shared = slices.DeleteFunc(r.shared, func(t *writes.Tally) bool { return !slices.Contains(r.Runs, t) })
 }
 
 // name returns a new directory for a run: calm-N for N messages, with a number if there are several.
@@ -98,7 +134,7 @@ func (r *referenceRuns) name(order writes.Order) string {
 }
 
 // runReference offers some messages of a drill to one instance, without the drill's faults and duplicates.
-func (s *Series) runReference(ctx context.Context, name string, drill *profile.Profile, r *writes.Request) (tally *writes.Tally, err error) {
+func (s *Series) runReference(ctx context.Context, lane Runner, name string, drill *profile.Profile, r *writes.Request) (tally *writes.Tally, err error) {
 	p, n := *drill, len(r.Order)
 	p.Description, p.Faults, p.Thresholds, p.Publish.Replay.Share = "A reference run, whose writes a drill is compared with.", nil, nil, 0
 	p.Load.Warmup, p.Load.Duration = 0, time.Duration((float64(n)+0.25)/p.Load.Rate*float64(time.Second)).Round(time.Microsecond)
@@ -107,7 +143,7 @@ func (s *Series) runReference(ctx context.Context, name string, drill *profile.P
 		p.Load.Bad = nil
 	}
 	job := Job{Name: name, Profile: &p, Nested: true, Pairing: &commits.Pairing{Order: r.Order, Record: func(t *writes.Tally) { tally = t }}}
-	o := s.Runner.Run(ctx, job, filepath.Join(s.Dir, DirReferences, name))
+	o := s.runOn(ctx, lane, job, filepath.Join(s.Dir, DirReferences, name))
 	switch {
 	case tally == nil:
 		return nil, errors.New(cmp.Or(o.Line(), "not all of its messages and commits were seen"))

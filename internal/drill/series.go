@@ -1,13 +1,13 @@
 package drill
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"path/filepath"
 	"slices"
 	"strings"
+	"sync"
 	"time"
 
 	"spillway/internal/analysis/series"
@@ -45,161 +45,95 @@ type Runner interface {
 	ExitCode(err error) int
 }
 
-// Series runs drills in sequence. Outcomes holds the finished ones, even if a later drill fails to
-// start.
+// Series runs drills, in sequence unless it has Lanes. Outcomes holds the finished ones in the order
+// of the drills, even if a later one fails to start.
 type Series struct {
 	Runner       Runner
-	Dir          string // parent of the drills' directories
-	MaxRepeats   int    // how often an inconclusive drill may be repeated
-	RepeatMissed bool   // a drill whose fault missed is repeated once, even if MaxRepeats is 0
-	Keep         bool   // the runs leave their queues and schemas for inspection
-	Resume       *Build // random drills that this build has passed in Dir are not run again; nil runs all
-	ReplayFlags  string // appended to the command that replays a random drill; starts with a space
+	Lanes        []Runner // further runners, whose servers have started; see lanes.go
+	Dir          string   // parent of the drills' directories
+	MaxRepeats   int      // how often an inconclusive drill may be repeated
+	RepeatMissed bool     // a drill whose fault missed is repeated once, even if MaxRepeats is 0
+	Keep         bool     // the runs leave their queues and schemas for inspection
+	Resume       *Build   // random drills that this build has passed in Dir are not run again; nil runs all
+	ReplayFlags  string   // appended to the command that replays a random drill; starts with a space
 
 	series.Reporter
 
 	Outcomes []Outcome
 	Coverage Coverage // covers the drills that passed or failed
 
+	mu         sync.Mutex // guards the series, its tasks and its suite; a lane releases it only for a run
+	changed    sync.Cond  // a task or a reference run has ended
 	persistent bool
 	overheads  series.Overheads
 }
 
 // Run runs built-in drills. It stops at a drill whose servers cannot be started, since later drills
 // would need them too. If that is the first drill, it returns the error.
-func (s *Series) Run(ctx context.Context, jobs []Job) error {
-	for i := 0; i < len(jobs) && ctx.Err() == nil; i++ {
-		job := jobs[i]
-		if job.Unsupported != nil {
-			s.Outcomes = append(s.Outcomes, NewOutcome(job.Name, nil, job.Unsupported, 0))
-			continue
-		}
-		if before, ok := s.passedBefore(job); ok {
-			s.Outcomes = append(s.Outcomes, before)
-			s.Coverage.Cover(job.Profile)
-			continue
-		}
-		s.Announce(stepText(i, len(jobs), job.Name), i, len(jobs), s.timeLeft(jobs[i:]))
-		var err error
-		if s.persistent, err = s.Runner.Prepare(ctx, job.Profile); errors.Is(err, fault.ErrUnavailable) {
-			s.Outcomes = append(s.Outcomes, NewOutcome(job.Name, nil, err, 0))
-			continue
-		}
-		if err != nil {
-			return s.notStarted(job.Name, err, len(jobs)-i-1)
-		}
-		o := s.untilConclusive(ctx, job)
-		if o.Status == Pass || o.Status == Fail {
-			s.Coverage.Cover(job.Profile)
-		}
-		s.Outcomes = append(s.Outcomes, o)
-	}
-	return nil
-}
-
-// RunSuite runs the drills of a user's service on servers that the caller has prepared. derive
-// returns the profile of a drill, or the reason to skip it, or an error if the profile is invalid.
-func (s *Series) RunSuite(ctx context.Context, suite *Suite, drills []ServiceDrill, persistent bool, derive func(*ServiceDrill) (p *profile.Profile, skip string, err error)) {
-	s.persistent = persistent
-	var setDuration time.Duration // from --set, which applies to every drill; 0 if there is none
-	for i := range drills {
-		d := &drills[i]
-		p, skip, err := (*profile.Profile)(nil), "interrupted", error(nil)
-		if ctx.Err() == nil {
-			p, skip, err = derive(d)
-		}
-		o := Skip(d.Name, skip)
-		switch {
-		case skip != "", d.unnamed && !suite.mayRunAny(drills[i+1:]):
-		case suite.failedStart != nil:
-			o = notRun(d.Name, "not run: steady load did not pass", suite.failedStart.ExitCode)
-		case err != nil:
-			o = notRun(d.Name, "the drill's profile is invalid: "+err.Error(), result.ExitInvalid)
-		default:
-			if p.Load.Duration != d.plan(suite).duration {
-				setDuration = p.Load.Duration
+func (s *Series) Run(ctx context.Context, jobs []Job) (err error) {
+	tasks, stopped := make([]*task, len(jobs)), false
+	for i, job := range jobs {
+		t := &task{name: job.Name, alone: len(s.Lanes) == 0 || job.Profile.Topology.Nodes > 1} // a cluster for each lane would not fit
+		tasks[i] = t
+		t.run = func() {
+			if ctx.Err() != nil || stopped && !t.doubted {
+				return
 			}
-			s.Announce(stepText(i, len(drills), d.Title()), i, len(drills), s.suiteTimeLeft(suite, drills[i:], setDuration))
-			o = s.runTrial(ctx, suite, d, p, suite.mayBeLonger(drills[i+1:]))
-		}
-		if !d.unnamed {
-			s.addOutcome(ctx, d, o)
-		}
-	}
-}
-
-// runTrial runs a drill of a service, and records what later ones learn from it. One that is not named counts as a
-// reference run, so its verdict stops no other.
-func (s *Series) runTrial(ctx context.Context, suite *Suite, d *ServiceDrill, p *profile.Profile, longerFollows bool) (o Outcome) {
-	p.Service.Dependency.Busy, p.Service.Dependency.Down = 0, 0 // even from --set: random failures would spoil the reference runs
-	job := Job{Name: d.Name, Profile: p, Trial: &Trial{Drill: d, Profile: p, CatchUp: suite.endsWhenCaughtUp(d, p)}, Pairing: s.pairing(ctx, suite, d, p, longerFollows)}
-	if p.SendsRequests() {
-		job.Reference = &suite.requests
-	}
-	if !d.unnamed {
-		o = s.untilConclusive(ctx, job)
-		suite.Record(&o, job.Trial.Result)
-		return o
-	}
-	job.IsReference = true
-	o = s.Runner.Run(ctx, job, filepath.Join(s.Dir, DirReferences, d.Name))
-	suite.learn(&o, job.Trial.Result)
-	return o
-}
-
-func (s *Series) addOutcome(ctx context.Context, d *ServiceDrill, o Outcome) {
-	if ctx.Err() != nil && o.Status != Pass && o.Status != Fail && !slices.ContainsFunc(s.Outcomes, wasInterrupted) {
-		o.Status, o.ExitCode = Inconclusive, result.ExitInterrupted // so that the suite does not pass
-	}
-	o.Title, o.Description = d.Title(), d.Doc
-	s.Outcomes = append(s.Outcomes, o)
-}
-
-func wasInterrupted(o Outcome) bool { return o.ExitCode == result.ExitInterrupted }
-
-func stepText(i, total int, name string) string {
-	return fmt.Sprintf("drill %d of %d: %s", i+1, total, name)
-}
-
-func (s *Series) timeLeft(jobs []Job) (left time.Duration) {
-	overhead := s.overheads.Mean(series.DefaultOverhead)
-	for _, job := range jobs {
-		if job.Unsupported == nil {
-			left += series.LoadTime(job.Profile) + overhead
+			announce := func() { s.announce(tasks, t, job.Name, func(i int) time.Duration { return s.timeOf(jobs[i]) }) }
+			if startErr := s.runJob(ctx, t, job, announce); startErr != nil {
+				stopped, err = true, s.notStarted(tasks, t, startErr)
+			}
 		}
 	}
-	return left
-}
-
-// suiteTimeLeft estimates the time of a service's drills from their plans, since the profile of each
-// is derived only after the one before has ended. The median overhead keeps one slow drill from
-// being charged to all the others.
-func (s *Series) suiteTimeLeft(suite *Suite, drills []ServiceDrill, setDuration time.Duration) (left time.Duration) {
-	overhead := s.overheads.Median(series.DefaultOverhead)
-	for _, d := range drills {
-		planned := d.plan(suite)
-		if planned.skip != "" {
+	s.schedule(ctx, tasks)
+	for i, t := range tasks {
+		if t.outcome == nil {
 			continue
 		}
-		load, hasFaults := cmp.Or(setDuration, planned.duration), len(planned.faults) > 0
-		if d.UntilHealed || hasFaults && suite.lengthIsFree() && setDuration == 0 {
-			load = min(load, longestLoad) // it ends with its faults, or once the service has caught up
-		}
-		left += load + overhead
-		if hasFaults {
-			left += suite.warmup()
+		s.Outcomes = append(s.Outcomes, *t.outcome)
+		if t.outcome.Status == Pass || t.outcome.Status == Fail {
+			s.Coverage.Cover(jobs[i].Profile)
 		}
 	}
-	return left
+	return err
+}
+
+// runJob runs a built-in drill, unless its outcome is known. It fails if the servers do not start.
+func (s *Series) runJob(ctx context.Context, t *task, job Job, announce func()) (err error) {
+	if job.Unsupported != nil {
+		t.outcome = new(NewOutcome(job.Name, nil, job.Unsupported, 0))
+		return nil
+	}
+	if before, ok := s.passedBefore(job); ok && !t.doubted {
+		t.outcome = &before
+		return nil
+	}
+	announce()
+	if s.persistent, err = t.lane.Prepare(ctx, job.Profile); errors.Is(err, fault.ErrUnavailable) {
+		t.outcome, t.doubted = new(NewOutcome(job.Name, nil, err, 0)), false
+		return nil
+	}
+	if err == nil {
+		s.attempt(ctx, t, job)
+	}
+	return err
+}
+
+func (s *Series) timeOf(job Job) time.Duration {
+	if job.Unsupported != nil {
+		return 0
+	}
+	return series.LoadTime(job.Profile) + s.overheads.Mean(series.DefaultOverhead)
 }
 
 // notStarted records a drill whose servers did not start, which also cancels the remaining drills.
 // If it is the first, it returns the error instead.
-func (s *Series) notStarted(name string, err error, remaining int) error {
-	if len(s.Outcomes) == 0 {
+func (s *Series) notStarted(tasks []*task, t *task, err error) error {
+	remaining := len(slices.DeleteFunc(slices.Clone(tasks), func(other *task) bool { return other == t || other.outcome != nil }))
+	if remaining == len(tasks)-1 && !t.doubted {
 		return err
 	}
-	o := NewOutcome(name, nil, err, 0)
+	o := NewOutcome(t.name, nil, err, 0)
 	o.ExitCode, o.Attempts = s.Runner.ExitCode(err), 0
 	switch {
 	case remaining == 1:
@@ -207,15 +141,19 @@ func (s *Series) notStarted(name string, err error, remaining int) error {
 	case remaining > 1:
 		o.Reasons = append(o.Reasons, fmt.Sprintf("%d later drills were not run for the same reason", remaining))
 	}
-	s.Outcomes = append(s.Outcomes, o)
+	t.outcome, t.doubted = &o, false
 	return nil
 }
 
-// untilConclusive runs a drill, and repeats it up to MaxRepeats times while it is inconclusive.
-func (s *Series) untilConclusive(ctx context.Context, job Job) Outcome {
-	o := s.runOnce(ctx, job)
-	for again := 0; o.Status == Inconclusive && (again < s.MaxRepeats || again == 0 && s.RepeatMissed && o.missed) && ctx.Err() == nil; again++ {
-		next := s.runOnce(ctx, job)
+// untilConclusive runs a drill, and repeats it up to MaxRepeats times while it is inconclusive. before is
+// its attempt beside other drills, or nil.
+func (s *Series) untilConclusive(ctx context.Context, lane Runner, job Job, before *Outcome) Outcome {
+	o := s.runOnce(ctx, lane, job)
+	if before != nil {
+		o.RecordPrevious(before)
+	}
+	for again := 0; o.Status == Inconclusive && !job.IsReference && (again < s.MaxRepeats || again == 0 && s.RepeatMissed && o.missed) && ctx.Err() == nil; again++ {
+		next := s.runOnce(ctx, lane, job)
 		next.RecordPrevious(&o)
 		o = next
 	}
@@ -228,7 +166,10 @@ const drillTimeout = 4 * time.Minute
 
 var errTimeout = fmt.Errorf("the drill timed out after %v", drillTimeout)
 
-func (s *Series) runOnce(ctx context.Context, job Job) Outcome {
+func (s *Series) runOnce(ctx context.Context, lane Runner, job Job) Outcome {
+	if job.IsReference {
+		return s.runOn(ctx, lane, job, filepath.Join(s.Dir, DirReferences, job.Name))
+	}
 	var dropped []string
 	if s.Keep && s.persistent {
 		job.Profile, dropped = withoutRedrive(job.Profile)
@@ -238,7 +179,7 @@ func (s *Series) runOnce(ctx context.Context, job Job) Outcome {
 		ctx, cancel = context.WithTimeoutCause(ctx, drillTimeout, errTimeout)
 		defer cancel()
 	}
-	o := s.Runner.Run(ctx, job, filepath.Join(s.Dir, job.Name))
+	o := s.runOn(ctx, lane, job, filepath.Join(s.Dir, job.Name))
 	if job.Trial == nil || !job.Trial.Drill.UntilHealed { // otherwise the length of its load is unknown
 		s.overheads.Add(series.LoadTime(job.Profile), time.Duration(o.Seconds*float64(time.Second)))
 	}

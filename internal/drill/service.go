@@ -23,7 +23,8 @@ type ServiceDrill struct {
 	plan func(*Suite) plan
 	// needs returns the drills besides steady-load from which plan learns what the profile does not say; it may be nil.
 	needs   func(*profile.UserService) []string
-	unnamed bool // it runs only since another needs it
+	reads   []string // the drills besides steady-load whose results plan reads, so that it must wait for them
+	unnamed bool     // it runs only since another needs it
 }
 
 // Select returns the drills with some names, or all for none, in the order of the suite. It adds those that they
@@ -100,9 +101,12 @@ func ServiceDrills() []ServiceDrill {
 		{Name: trial.DependencyOutage, Doc: "Every HTTP call gets a 503 response for 3 s or more.", plan: (*Suite).planDependencyOutage},
 		{Name: "broker-restart", Doc: "The broker is stopped and started again.", plan: (*Suite).planBrokerRestart},
 		{Name: "rolling-restart", Doc: "The service gets SIGTERM while it works, and is started again.", plan: (*Suite).planRollingRestart},
-		{Name: trial.LostRetryAck, Doc: "The service publishes a retry, and its ack of the original is lost.", plan: (*Suite).planLostRetryAck},
-		{Name: "retry-queue-unavailable", Doc: "The retry queues reject publishes during a database outage.", plan: (*Suite).planRetryUnavailable, needs: findsRetryQueues},
-		{Name: "parking-unavailable", Doc: "The parking queue rejects publishes while invalid messages arrive.", plan: (*Suite).planParkingUnavailable, needs: findsParking},
+		{Name: trial.LostRetryAck, Doc: "The service publishes a retry, and its ack of the original is lost.", plan: (*Suite).planLostRetryAck,
+			reads: []string{trial.DatabaseOutage}},
+		{Name: "retry-queue-unavailable", Doc: "The retry queues reject publishes during a database outage.", plan: (*Suite).planRetryUnavailable,
+			needs: findsRetryQueues, reads: []string{trial.PoisonMessage, trial.DatabaseOutage}},
+		{Name: "parking-unavailable", Doc: "The parking queue rejects publishes while invalid messages arrive.", plan: (*Suite).planParkingUnavailable,
+			needs: findsParking, reads: []string{trial.PoisonMessage}},
 		{Name: trial.Reordering, Doc: "Events about one order arrive out of order.", plan: (*Suite).planReordering},
 	}
 }

@@ -15,7 +15,7 @@ import (
 )
 
 // Suite derives the drills of a user's service from its profile. Later drills use what earlier ones
-// saw, so call Settings and Record for each drill in the order of ServiceDrills.
+// saw, so call Settings for a drill only after Record for steady-load, and for those that it reads.
 type Suite struct {
 	// Profile is the user's profile. Its message, service and setup apply to every drill.
 	Profile *profile.Profile

@@ -1,6 +1,7 @@
 package commits
 
 import (
+	"sync"
 	"time"
 
 	"spillway/internal/profile"
@@ -28,10 +29,14 @@ func (o *Observer) Reconcile(outcome *lifecycle.Outcome, truth *account.Truth) {
 		return
 	}
 	e, pairing := o.evidence(outcome), o.cfg.Pairing
+	if pairing != nil && pairing.Lock != nil {
+		pairing.Lock.Lock()
+		defer pairing.Lock.Unlock()
+	}
 	o.judgement = writes.Judge(e, truth)
 	for o.judgement.Needs != nil {
 		made, err := pairing.Make(o.judgement.Needs)
-		if err == nil {
+		if made != nil {
 			pairing.References.Runs = append(pairing.References.Runs, made)
 		}
 		e.ReferenceErr = err
@@ -122,8 +127,9 @@ type Pairing struct {
 	Record func(*writes.Tally) // receives a complete tally that drills can be compared with; may be nil
 
 	// The others are for a drill.
+	Lock       sync.Locker                                  // guards References and their tallies; Reconcile holds it, and Make may release it meanwhile
 	References *writes.References                           // Reconcile adds the runs that it has made
-	Make       func(*writes.Request) (*writes.Tally, error) // makes a reference run
+	Make       func(*writes.Request) (*writes.Tally, error) // makes a reference run, or waits for that of another drill and returns nil
 	IsSteady   bool                                         // see writes.Evidence
 	Refuses    bool                                         // under steady load, the service left some messages without an effect
 	Diff       []string                                     // set by Reconcile; see writes.Judgement.Diff

@@ -1,0 +1,163 @@
+package drill
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"time"
+
+	"spillway/internal/result"
+)
+
+// This file decides when and on which lane a drill runs. A lane is a Runner with servers of its own.
+//
+// Lanes still share the machine, and a service may own a port or a file that spillway does not know
+// of. So only a pass counts beside other drills, and every other outcome is that of a repeat alone.
+
+// task is a drill of a series. Series.mu guards it.
+type task struct {
+	name    string
+	after   []*task // it is derived from their final outcomes
+	alone   bool    // no other drill may run beside it
+	unnamed bool    // its outcome is not reported
+	run     func()  // sets outcome, unless the drill is not reached
+
+	lane    Runner // nil unless it is running
+	number  int    // counts the tasks in the order of their first starts, from 1
+	done    bool
+	doubted bool // the outcome is from a run beside others, and awaits the repeat
+	outcome *Outcome
+}
+
+// schedule runs the tasks until all are done. They run with s.mu held.
+func (s *Series) schedule(ctx context.Context, tasks []*task) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.changed.L = &s.mu
+	free := append([]Runner{s.Runner}, s.Lanes...)
+	for started := 0; ; {
+		idle := len(free) > len(s.Lanes)
+		t := nextTask(tasks, idle)
+		if t == nil && idle {
+			return
+		}
+		if t == nil || len(free) == 0 {
+			s.changed.Wait()
+			continue
+		}
+		if t.number == 0 {
+			started++
+			t.number = started
+		}
+		if t.alone {
+			t.lane = s.Runner
+			t.step(ctx)
+			continue
+		}
+		t.lane, free = free[0], free[1:]
+		go func(lane Runner) {
+			s.mu.Lock()
+			defer s.mu.Unlock()
+			t.step(ctx)
+			free = append(free, lane)
+			s.changed.Broadcast()
+		}(t.lane)
+	}
+}
+
+// nextTask returns the task to start, or nil. One that others wait for goes first, so that no lane is
+// left without work. Those that run alone go last, and only if no lane is busy.
+func nextTask(tasks []*task, idle bool) *task {
+	ready := slices.DeleteFunc(slices.Clone(tasks), func(t *task) bool {
+		return t.done || t.lane != nil || slices.ContainsFunc(t.after, func(earlier *task) bool { return !earlier.done })
+	})
+	isAwaited := func(t *task) bool {
+		return slices.ContainsFunc(tasks, func(later *task) bool { return slices.Contains(later.after, t) })
+	}
+	for _, fits := range []func(*task) bool{
+		func(t *task) bool { return !t.alone && isAwaited(t) },
+		func(t *task) bool { return !t.alone },
+		func(*task) bool { return idle },
+	} {
+		if i := slices.IndexFunc(ready, fits); i >= 0 {
+			return ready[i]
+		}
+	}
+	return nil
+}
+
+// step runs the task once, and frees its lane.
+func (t *task) step(ctx context.Context) {
+	if !t.doubted || ctx.Err() == nil {
+		t.run()
+	}
+	if t.doubted && ctx.Err() != nil {
+		t.doubted = false
+		t.outcome.withdraw()
+	}
+	t.lane, t.done = nil, !t.doubted
+}
+
+// withdraw replaces the verdict of a run beside others that an interrupt has left without its repeat.
+func (o *Outcome) withdraw() {
+	reason := "interrupted"
+	if o.Status == Fail {
+		reason += " before it could be repeated alone; beside other drills: " + o.Line()
+	}
+	o.Status, o.ExitCode, o.Summary, o.Reasons = Inconclusive, result.ExitInterrupted, "", []string{reason}
+	o.Problems, o.Remedies, o.Diff, o.Checks = nil, nil, nil, result.Checks{}
+}
+
+// attempt runs the job of a task. It reports whether the outcome is final.
+func (s *Series) attempt(ctx context.Context, t *task, job Job) (final bool) {
+	if t.alone {
+		var before *Outcome
+		if t.doubted {
+			before = &Outcome{Status: t.outcome.Status, Attempts: 1, Reasons: []string{fmt.Sprintf("%s (%s)", RepeatedAlone, t.outcome.Line())}}
+		}
+		t.outcome, t.doubted = new(s.untilConclusive(ctx, t.lane, job, before)), false
+		return true
+	}
+	t.outcome = new(s.runOnce(ctx, t.lane, job))
+	t.doubted = mayBeDisturbed(job, t.outcome)
+	t.alone = t.doubted
+	return !t.doubted
+}
+
+// RepeatedAlone is in the entry of Outcome.Earlier for a run beside others.
+const RepeatedAlone = "it ran beside other drills, so it was repeated alone"
+
+// mayBeDisturbed reports whether another lane could have caused an outcome. The built-in workers share
+// only the CPUs with other lanes, which excuses neither a broken guarantee nor a wrong count.
+func mayBeDisturbed(job Job, o *Outcome) bool {
+	isOwnDefect := job.Trial == nil && o.Status == Fail && (o.ExitCode == result.ExitBroken || o.ExitCode == result.ExitInternal)
+	return o.Status != Pass && o.Attempts > 0 && !isOwnDefect
+}
+
+// runOn makes one run on a lane. The caller holds s.mu, which the other lanes get meanwhile.
+func (s *Series) runOn(ctx context.Context, lane Runner, job Job, dir string) Outcome {
+	s.mu.Unlock()
+	defer s.mu.Lock()
+	return lane.Run(ctx, job, dir)
+}
+
+// announce reports that a task starts. timeOf estimates the task with an index.
+func (s *Series) announce(tasks []*task, t *task, title string, timeOf func(i int) time.Duration) {
+	var done int
+	var alone, shared time.Duration
+	for i, other := range tasks {
+		switch {
+		case other.done:
+			done++
+		case other.alone:
+			alone += timeOf(i)
+		default:
+			shared += timeOf(i)
+		}
+	}
+	step := fmt.Sprintf("drill %d of %d: %s", t.number, len(tasks), title)
+	if t.doubted {
+		step = "repeating alone: " + title
+	}
+	s.Announce(step, done, len(tasks), alone+shared/time.Duration(1+len(s.Lanes)))
+}

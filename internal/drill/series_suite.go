@@ -1,0 +1,125 @@
+package drill
+
+import (
+	"cmp"
+	"context"
+	"slices"
+	"time"
+
+	"spillway/internal/analysis/series"
+	"spillway/internal/profile"
+	"spillway/internal/result"
+	"spillway/internal/validate/trial"
+)
+
+// This file has the part of a Series that runs the drills of a user's service.
+
+// Derive returns the profile of a drill, or the reason to skip it, or an error if the profile is invalid.
+type Derive func(*ServiceDrill) (p *profile.Profile, skip string, err error)
+
+// RunSuite runs the drills of a user's service on servers that the caller has prepared.
+func (s *Series) RunSuite(ctx context.Context, suite *Suite, drills []ServiceDrill, persistent bool, derive Derive) {
+	s.persistent = persistent
+	var setDuration time.Duration // from --set, which applies to every drill; 0 if there is none
+	timeOf := func(i int) time.Duration { return s.timeOfTrial(suite, &drills[i], setDuration) }
+	tasks := s.tasksOf(drills)
+	for i, t := range tasks {
+		d := &drills[i]
+		t.run = func() {
+			p, instead := suite.profileOf(ctx, d, drills[i+1:], derive)
+			if p == nil {
+				t.outcome, t.doubted = &instead, false
+			} else {
+				if p.Load.Duration != d.plan(suite).duration {
+					setDuration = p.Load.Duration
+				}
+				s.announce(tasks, t, d.Title(), timeOf)
+				s.runTrial(ctx, t, suite, d, p, suite.mayBeLonger(drills[i+1:]))
+			}
+			if ctx.Err() != nil && !d.unnamed {
+				markInterrupted(t, tasks)
+			}
+		}
+	}
+	s.schedule(ctx, tasks)
+	for i, t := range tasks {
+		if d := &drills[i]; !d.unnamed {
+			t.outcome.Title, t.outcome.Description = d.Title(), d.Doc
+			s.Outcomes = append(s.Outcomes, *t.outcome)
+		}
+	}
+}
+
+// tasksOf returns a task for each drill. steady-load runs alone, since all others adapt to its latency.
+func (s *Series) tasksOf(drills []ServiceDrill) (tasks []*task) {
+	for _, d := range drills {
+		after := slices.DeleteFunc(slices.Clone(tasks), func(t *task) bool { return t.name != trial.SteadyLoad && !slices.Contains(d.reads, t.name) })
+		tasks = append(tasks, &task{name: d.Name, after: after, alone: len(s.Lanes) == 0 || d.Name == trial.SteadyLoad, unnamed: d.unnamed})
+	}
+	return tasks
+}
+
+// profileOf returns the profile of a drill, or nil and the outcome of one that is not run.
+func (s *Suite) profileOf(ctx context.Context, d *ServiceDrill, later []ServiceDrill, derive Derive) (*profile.Profile, Outcome) {
+	if ctx.Err() != nil {
+		return nil, Skip(d.Name, "interrupted")
+	}
+	switch p, skip, err := derive(d); {
+	case skip != "", d.unnamed && !s.mayRunAny(later):
+		return nil, Skip(d.Name, skip)
+	case s.failedStart != nil:
+		return nil, notRun(d.Name, "not run: steady load did not pass", s.failedStart.ExitCode)
+	case err != nil:
+		return nil, notRun(d.Name, "the drill's profile is invalid: "+err.Error(), result.ExitInvalid)
+	default:
+		return p, Outcome{}
+	}
+}
+
+// runTrial runs a drill of a service, and records what later ones learn from it. One that is not named counts as a
+// reference run, so its verdict stops no other.
+func (s *Series) runTrial(ctx context.Context, t *task, suite *Suite, d *ServiceDrill, p *profile.Profile, longerFollows bool) {
+	p.Service.Dependency.Busy, p.Service.Dependency.Down = 0, 0 // even from --set: random failures would spoil the reference runs
+	if t.alone {
+		suite.references.dropShared()
+	}
+	job := Job{Name: d.Name, Profile: p, IsReference: d.unnamed, Trial: &Trial{Drill: d, Profile: p, CatchUp: suite.endsWhenCaughtUp(d, p)}}
+	job.Pairing = s.pairing(ctx, t, suite, d, p, longerFollows)
+	if p.SendsRequests() {
+		job.Reference = &suite.requests
+	}
+	switch final := s.attempt(ctx, t, job); {
+	case final && d.unnamed:
+		suite.learn(t.outcome, job.Trial.Result)
+	case final:
+		suite.Record(t.outcome, job.Trial.Result)
+	}
+}
+
+// markInterrupted makes the first named drill that an interrupt leaves without a verdict inconclusive, so that
+// the suite does not pass.
+func markInterrupted(t *task, tasks []*task) {
+	isMarked := func(other *task) bool {
+		return other.done && !other.unnamed && other.outcome.ExitCode == result.ExitInterrupted
+	}
+	if o := t.outcome; o.Status != Pass && o.Status != Fail && !slices.ContainsFunc(tasks, isMarked) {
+		o.Status, o.ExitCode = Inconclusive, result.ExitInterrupted
+	}
+}
+
+// timeOfTrial estimates the time of a service's drill from its plan, since its profile is derived only
+// when it starts. The median overhead keeps one slow drill from being charged to all the others.
+func (s *Series) timeOfTrial(suite *Suite, d *ServiceDrill, setDuration time.Duration) time.Duration {
+	planned := d.plan(suite)
+	if planned.skip != "" {
+		return 0
+	}
+	load, hasFaults := cmp.Or(setDuration, planned.duration), len(planned.faults) > 0
+	if d.UntilHealed || hasFaults && suite.lengthIsFree() && setDuration == 0 {
+		load = min(load, longestLoad) // it ends with its faults, or once the service has caught up
+	}
+	if hasFaults {
+		load += suite.warmup()
+	}
+	return load + s.overheads.Median(series.DefaultOverhead)
+}

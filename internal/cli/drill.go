@@ -33,6 +33,7 @@ type drillFlags struct {
 	random     int
 	seed       uint64
 	maxReruns  int
+	parallel   int
 	againGiven bool // --again was set
 	strict     bool
 	out        string
@@ -49,7 +50,7 @@ func (a *app) newDrill() *cobra.Command {
 		Use:   "drill PROFILE | NAME... | --all | --random N",
 		Short: "Inject faults and check what happens to every message",
 		Long: `A drill is a run under load with an injected fault and conditions for passing. Drills run one after
-another on shared servers; those that need a cluster run last.
+another on shared servers, or with --parallel side by side; those that need a cluster run last.
 
 Your own service: given a PROFILE with a service section, drill tests that service with duplicates,
 crashes, poison messages, outages and restarts, and names each defect. The drills use the profile's
@@ -79,6 +80,7 @@ Exit codes:
   130  interrupted`,
 		Example: `  spillway drill load/spillway.yaml --markdown drills.md --junit drills.xml
   spillway drill load/spillway.yaml --only poison-message,database-outage
+  spillway drill load/spillway.yaml --parallel 3
   spillway drill crash-after-commit
   spillway drill reorder contract-migration
   spillway drill --all -o results/drills --junit drills.xml
@@ -97,6 +99,7 @@ Exit codes:
 	flags.IntVar(&f.random, "random", 0, "number of random drills to run")
 	flags.Uint64Var(&f.seed, "seed", 1, "seed of the first random drill")
 	flags.IntVar(&f.maxReruns, "again", 0, "maximum number of reruns of an inconclusive drill; by default, only one whose fault missed is rerun, once")
+	flags.IntVar(&f.parallel, "parallel", 1, parallelUsage)
 	flags.BoolVar(&f.strict, "strict", false, strictUsage)
 	flags.BoolVar(&f.list, "list", false, "list the drills and exit")
 	addSetFlag(cmd, &f.sets)
@@ -133,6 +136,14 @@ func (a *app) drill(cmd *cobra.Command, names []string, f *drillFlags) error {
 	if err != nil {
 		return err
 	}
+	return a.drillBuiltIn(cmd, drills, f)
+}
+
+func (a *app) drillBuiltIn(cmd *cobra.Command, drills []drill.Job, f *drillFlags) error {
+	shared := slices.DeleteFunc(slices.Clone(drills), func(job drill.Job) bool { return job.Unsupported != nil || job.Profile.Topology.Nodes > 1 })
+	if err := a.checkParallel(cmd.Context(), f.parallel, f.servers, &f.export, slices.Concat(shared, drills)[0].Profile); err != nil {
+		return err
+	}
 	if err := checkWritable(f.outputFiles()...); err != nil {
 		return err
 	}
@@ -145,6 +156,11 @@ func (a *app) drill(cmd *cobra.Command, names []string, f *drillFlags) error {
 	runner, err := a.newDrillRunner(cmd.Context(), f)
 	if err != nil {
 		return err
+	}
+	if lanes := min(f.parallel, len(shared)); lanes > 1 {
+		if _, err := runner.startLanes(cmd.Context(), lanes, shared[0].Profile); err != nil {
+			return errors.Join(runError(cmd.Context(), err), runner.close())
+		}
 	}
 	series := runner.series(dir)
 	err = errors.Join(series.Run(cmd.Context(), drills), runner.close())

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"strings"
 	"time"
 
@@ -27,6 +28,9 @@ type drillRunner struct {
 	servers *drillServers
 	export  *exporter
 
+	lanes      []*drillRunner // the further ones of --parallel
+	namesDrill bool           // log lines say which drill they are about
+
 	files        traffic.Files
 	checkout     *process.Checkout // where the service runs; nil is the working directory
 	defaultDrain bool              // see run.Options.DefaultDrain
@@ -41,13 +45,13 @@ func (a *app) newDrillRunner(ctx context.Context, f *drillFlags) (*drillRunner, 
 	}
 	panel := a.newPanel(f.quiet || f.json == "-")
 	panel.showFaults = true
-	return &drillRunner{app: a, flags: f, panel: panel, export: export, files: a.files, servers: &drillServers{app: a, flags: f.servers, panel: panel}}, nil
+	return &drillRunner{app: a, flags: f, panel: panel, export: export, files: a.files, servers: &drillServers{app: a, flags: f.servers, log: panel}}, nil
 }
 
 // close stops the servers and clears the progress display.
 func (r *drillRunner) close() error {
 	r.export.stopServing()
-	err := r.servers.release()
+	err := errors.Join(r.stopLanes(), r.servers.release())
 	r.panel.close()
 	r.export.close()
 	r.export.printLink(r.app.stderr, r.export.runIDs, time.Now())
@@ -62,6 +66,9 @@ func (f *drillFlags) dir() string {
 func (r *drillRunner) series(dir string) *drill.Series {
 	f := r.flags
 	s := &drill.Series{Runner: r, Dir: dir, MaxRepeats: f.maxReruns, RepeatMissed: !f.againGiven, Keep: f.keep, ReplayFlags: f.replayFlags(), Reporter: r.panel.reporter()}
+	for _, lane := range r.lanes {
+		s.Lanes = append(s.Lanes, lane)
+	}
 	if f.out != "" {
 		s.Resume = &drill.Build{Version: version, Revision: revision()}
 	}
@@ -96,6 +103,9 @@ func (r *drillRunner) Run(ctx context.Context, job drill.Job, dir string) drill.
 		Profile: job.Profile, Servers: r.servers.current, RunID: newRunID(started), Dir: dir, Version: version, Revision: revision(),
 		Keep: keepPolicy(r.flags.keep, run.KeepNone), AllowHosts: r.flags.servers.allowHosts, Files: r.files, Checkout: r.checkout, Log: r.panel, Progress: r.panel.show,
 		DefaultDrain: r.defaultDrain, Pairing: job.Pairing, Reference: job.Reference, Drill: job.Nested,
+	}
+	if r.namesDrill {
+		options.Log = drillLog{r.panel, job.Name}
 	}
 	switch {
 	case job.Nested:
@@ -137,7 +147,7 @@ func (r *drillRunner) Run(ctx context.Context, job drill.Job, dir string) drill.
 type drillServers struct {
 	app   *app
 	flags serverFlags
-	panel *panel
+	log   io.Writer
 
 	nodes   int // node count of the current broker; 0 if there is none
 	current run.Servers
@@ -153,7 +163,7 @@ func (s *drillServers) acquire(ctx context.Context, p *profile.Profile) (run.Ser
 	if err := s.release(); err != nil {
 		return run.Servers{}, err
 	}
-	servers, stop, err := s.app.acquireServers(ctx, s.flags, p, s.panel)
+	servers, stop, err := s.app.acquireServers(ctx, s.flags, p, s.log)
 	if errors.Is(err, stack.ErrNoCluster) {
 		return servers, fmt.Errorf("%w: %w", fault.ErrUnavailable, err)
 	}
@@ -184,7 +194,7 @@ func ownServers(servers run.Servers, p *profile.Profile) (broker, database bool)
 
 // drillProfiles returns the function that derives the profile of each drill of a suite, or the reason to skip it. parse
 // applies settings to the suite's profile.
-func drillProfiles(suite *drill.Suite, parse func([]profile.Set) (*profile.Profile, error)) func(*drill.ServiceDrill) (*profile.Profile, string, error) {
+func drillProfiles(suite *drill.Suite, parse func([]profile.Set) (*profile.Profile, error)) drill.Derive {
 	return func(d *drill.ServiceDrill) (p *profile.Profile, skip string, err error) {
 		sets, skip := suite.Settings(d)
 		if skip != "" {

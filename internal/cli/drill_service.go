@@ -50,6 +50,9 @@ func (a *app) drillService(cmd *cobra.Command, args []string, f *drillFlags) err
 		return a.listServiceDrills(drills, f.json == "-")
 	}
 	a.warnIgnoredInstances()
+	if err := a.checkParallel(ctx, f.parallel, f.servers, &f.export, r.suite.Profile); err != nil {
+		return err
+	}
 	page := filepath.Join(dir, report.FileSuite)
 	if err := run.CheckDir(dir); err != nil {
 		return environmentError(err)
@@ -167,7 +170,7 @@ func (r *suiteRun) runAll(ctx context.Context, runner *drillRunner, dir string, 
 		if err := r.app.build(ctx, runner.panel, r.suite.Profile); err != nil {
 			return nil, err
 		}
-		if servers, err = runner.servers.acquire(ctx, r.suite.Profile); err != nil {
+		if servers, err = runner.startLanes(ctx, lanesFor(r.flags.parallel, r.suite.Profile, drills), r.suite.Profile); err != nil {
 			return nil, runError(ctx, err)
 		}
 	}

@@ -30,6 +30,7 @@ type gateFlags struct {
 	sets      []string
 	metrics   []string
 	drills    []string
+	parallel  int
 	policy    gate.Policy
 	undecided string
 	stopEarly bool
@@ -137,6 +138,7 @@ func (a *app) addGateFlags(cmd *cobra.Command, f *gateFlags) {
 	flags := cmd.Flags()
 	flags.StringVar(&f.base, "base", "", "compare the working tree with its merge base with this Git `revision`")
 	flags.StringSliceVar(&f.drills, "drills", nil, "with --base, run the drills with these comma-separated `names`, or all, or none (default: the few that find most defects)")
+	flags.IntVar(&f.parallel, "parallel", 1, "with --base, "+parallelUsage)
 	flags.StringVar(&f.baseline, "baseline", "", "`directory` of the baseline")
 	flags.StringVar(&f.results, "results", "", "judge the existing runs in this `directory` instead of running any")
 	flags.StringVar(&f.against, "against", "", "use the runs in this `directory` as the baseline; they must have alternated with those of --results, pair by pair")
@@ -172,6 +174,8 @@ func (f *gateFlags) check() error {
 		return usageError(fmt.Errorf("%w: --undecided %q: want %s or %s", errFlag, f.undecided, undecidedFails, undecidedPasses))
 	case f.policy.MinWaitEffect < 0:
 		return usageError(fmt.Errorf("%w: --min-wait-effect %v: want 0 or more", errFlag, f.policy.MinWaitEffect))
+	case f.base == "" && f.pairs.servers.onCommandLine("parallel"):
+		return usageError(fmt.Errorf("%w: --parallel requires --base, since it applies only to drills", errFlag))
 	case f.validDays < 1:
 		return usageError(fmt.Errorf("%w: --valid-days %d: want 1 or more", errFlag, f.validDays))
 	default:

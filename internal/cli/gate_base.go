@@ -61,10 +61,7 @@ func (a *app) gateBase(cmd *cobra.Command, arg string, f *gateFlags, g gate.Gate
 	if err := b.readProfiles(cmd, arg); err != nil {
 		return nil, err
 	}
-	if err := checkDoneSignal(f, b.profiles); err != nil {
-		return nil, err
-	}
-	if err := checkLoadSize(&b.profiles[compare.A].Load, b.base.files, raiseBaseLoad); err != nil {
+	if err := b.checkProfiles(ctx); err != nil {
 		return nil, err
 	}
 	if err := b.claimOutput(); err != nil {
@@ -84,6 +81,18 @@ func (a *app) gateBase(cmd *cobra.Command, arg string, f *gateFlags, g gate.Gate
 		a.warn("%s", environment)
 	}
 	return report, b.explainRoute(err)
+}
+
+// checkProfiles refuses what would otherwise fail only after the builds, or the pairs.
+func (b *baseGate) checkProfiles(ctx context.Context) error {
+	f := b.flags
+	if err := checkDoneSignal(f, b.profiles); err != nil {
+		return err
+	}
+	if err := checkLoadSize(&b.profiles[compare.A].Load, b.base.files, raiseBaseLoad); err != nil {
+		return err
+	}
+	return b.app.checkParallel(ctx, f.parallel, f.pairs.servers, &f.pairs.export, b.profiles[compare.B]) // the baseline runs one drill at a time
 }
 
 // caveat returns what limits the verdict, for the headline.

@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -54,6 +55,7 @@ func (f *gateFlags) drillNames(p *profile.Profile) ([]string, error) {
 
 // gateDrills runs the drills of a gate on the servers of its pairs. The keys of its maps are the sides.
 type gateDrills struct {
+	app      *app
 	flags    *gateFlags
 	runner   *runner
 	profiles map[string]*profile.Profile
@@ -70,8 +72,12 @@ func (g *gateDrills) run(ctx context.Context, side string, names []string) (outc
 	}
 	g.series[side]++
 	runner := &drillRunner{
-		flags: &drillFlags{servers: g.flags.pairs.servers}, panel: rn.panel, export: rn.export, servers: &drillServers{current: rn.servers},
+		app: g.app, flags: &drillFlags{servers: g.flags.pairs.servers}, panel: rn.panel, export: rn.export, servers: &drillServers{current: rn.servers, nodes: p.Topology.Nodes},
 		files: rn.files, checkout: rn.checkout, defaultDrain: g.suites[side].DefaultDrain,
+	}
+	drills := g.suites[side].Select(names)
+	if len(names) > 1 { // the further lanes start only now, so that they disturb no pair
+		_, _ = runner.startLanes(ctx, lanesFor(g.flags.parallel, p, drills), p) // the first lane has its servers, so it cannot fail
 	}
 	series := runner.series(filepath.Join(g.flags.pairs.out, "drills-"+side, strconv.Itoa(g.series[side])))
 	series.Progress = func(step string, done, total int, left time.Duration) {
@@ -81,7 +87,8 @@ func (g *gateDrills) run(ctx context.Context, side string, names []string) (outc
 	derive := drillProfiles(g.suites[side], func(sets []profile.Set) (*profile.Profile, error) {
 		return parseProfile(source, overrides{flags: sets}, process.Check(rn.checkout))
 	})
-	series.RunSuite(ctx, g.suites[side], g.suites[side].Select(names), rn.servers.Persistent, derive)
+	series.RunSuite(ctx, g.suites[side], drills, rn.servers.Persistent, derive)
+	stopErr := runner.stopLanes()
 	for _, name := range names { // a consumer has other drills than a producer
 		if !slices.ContainsFunc(series.Outcomes, func(o drill.Outcome) bool { return o.Name == name }) {
 			series.Outcomes = append(series.Outcomes, drill.NewOutcome(name, nil, errNoSuchDrill, 0))
@@ -90,13 +97,16 @@ func (g *gateDrills) run(ctx context.Context, side string, names []string) (outc
 	for i := range series.Outcomes {
 		outcomes = append(outcomes, gateOutcome(&series.Outcomes[i]))
 	}
-	return outcomes, context.Cause(ctx)
+	return outcomes, cmp.Or(context.Cause(ctx), stopErr)
 }
 
 func gateOutcome(o *drill.Outcome) gate.DrillOutcome {
 	out := gate.DrillOutcome{
 		Name: o.Name, Status: gate.DrillStatus(o.Status), ExitCode: o.ExitCode, Summary: o.Line(), Details: o.Details,
 		Checks: o.Checks, Evidence: o.Evidence, Messages: o.Messages,
+	}
+	if o.Status == drill.Pass && len(o.Earlier) > 0 && strings.Contains(o.Earlier[0], drill.RepeatedAlone) {
+		out.Summary += "; attempt 1 " + o.Earlier[0]
 	}
 	if len(o.Problems) > 0 {
 		out.Problem = o.Problems[0]

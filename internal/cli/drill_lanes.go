@@ -23,11 +23,11 @@ import (
 
 const parallelUsage = "run up to `N` drills side by side, each on servers of its own; one that does not pass is repeated alone"
 
-// What a lane needs. A drill mostly waits for its load and its faults, but with more lanes so many faults
-// miss that the repeats take the time that was saved.
+// What a lane needs. A drill mostly waits for its load and its faults, so two can share a CPU. A lane with
+// RabbitMQ 4.3.6, PostgreSQL 18 and examples/inventory takes 270 MiB; the rest is for a JVM or Kafka.
 const (
 	lanesPerCPU = 2
-	laneMemory  = 1 << 30 // see wantedMemory
+	laneMemory  = 1 << 30
 )
 
 // checkParallel refuses --parallel n for the drills of a profile, if the lanes are known to clash or not to fit.

@@ -23,7 +23,6 @@ type task struct {
 	run     func()  // sets outcome, unless the drill is not reached
 
 	lane    Runner // nil unless it is running
-	number  int    // counts the tasks in the order of their first starts, from 1
 	done    bool
 	doubted bool // the outcome is from a run beside others, and awaits the repeat
 	outcome *Outcome
@@ -33,9 +32,9 @@ type task struct {
 func (s *Series) schedule(ctx context.Context, tasks []*task) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.changed.L = &s.mu
+	s.changed.L, s.started = &s.mu, 0
 	free := append([]Runner{s.Runner}, s.Lanes...)
-	for started := 0; ; {
+	for {
 		idle := len(free) > len(s.Lanes)
 		t := nextTask(tasks, idle)
 		if t == nil && idle {
@@ -45,20 +44,16 @@ func (s *Series) schedule(ctx context.Context, tasks []*task) {
 			s.changed.Wait()
 			continue
 		}
-		if t.number == 0 {
-			started++
-			t.number = started
-		}
 		if t.alone {
 			t.lane = s.Runner
-			t.step(ctx)
+			s.step(ctx, t)
 			continue
 		}
 		t.lane, free = free[0], free[1:]
 		go func(lane Runner) {
 			s.mu.Lock()
 			defer s.mu.Unlock()
-			t.step(ctx)
+			s.step(ctx, t)
 			free = append(free, lane)
 			s.changed.Broadcast()
 		}(t.lane)
@@ -86,8 +81,11 @@ func nextTask(tasks []*task, idle bool) *task {
 	return nil
 }
 
-// step runs the task once, and frees its lane.
-func (t *task) step(ctx context.Context) {
+// step runs a task once, and frees its lane.
+func (s *Series) step(ctx context.Context, t *task) {
+	if !t.doubted {
+		s.started++
+	}
 	if !t.doubted || ctx.Err() == nil {
 		t.run()
 	}
@@ -155,7 +153,7 @@ func (s *Series) announce(tasks []*task, t *task, title string, timeOf func(i in
 			shared += timeOf(i)
 		}
 	}
-	step := fmt.Sprintf("drill %d of %d: %s", t.number, len(tasks), title)
+	step := fmt.Sprintf("drill %d of %d: %s", s.started, len(tasks), title)
 	if t.doubted {
 		step = "repeating alone: " + title
 	}

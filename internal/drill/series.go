@@ -64,6 +64,7 @@ type Series struct {
 
 	mu         sync.Mutex // guards the series, its tasks and its suite; a lane releases it only for a run
 	changed    sync.Cond  // a task or a reference run has ended
+	started    int        // tasks, without their repeats
 	persistent bool
 	overheads  series.Overheads
 }

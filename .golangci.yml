@@ -318,7 +318,7 @@ linters:
           list-mode: lax
           files:
             - "**/internal/analysis/**"
-            - "**/internal/{broker/topology,drill,input/textfile,observe/ledger/simulation,sys/sparse,postgres/migration,report/terminal}/*.go"
+            - "**/internal/{broker/topology,input/textfile,observe/ledger/simulation,sys/sparse,postgres/migration,report/terminal}/*.go"
             - "**/loadgen/{arrival,captured,random,template}/*.go"
             - "**/tools/lab/{growth,simulated}/*.go"
             - "**/workers/breaker/*.go"

@@ -124,8 +124,8 @@ alone=(./internal/analysis/{compare,gate,plan,plan/sim,search,stats,sweep} ./int
 floor_alone=./internal/validate/...,./internal/broker/topology,./loadgen/arrival,./workers/breaker
 floor_concurrent=./internal/validate/...,./internal/observe/ledger,./workers/retry
 # The tests that count for each list. Some judges get their evidence from the real observer. The first are like `alone`.
-covered_alone=(./internal/validate/... ./internal/drill ./internal/broker/topology ./loadgen/arrival ./workers/breaker)
-covered_concurrent=(./internal/observe/{attribution,commits,ledger} ./workers/retry)
+covered_alone=(./internal/validate/... ./internal/broker/topology ./loadgen/arrival ./workers/breaker)
+covered_concurrent=(./internal/drill ./internal/observe/{attribution,commits,ledger} ./workers/retry)
 
 # coverage prints the share of statements that the tests reach in each package of the floor, and fails below 90 %.
 coverage() {

@@ -72,6 +72,7 @@ func (l *fakeLane) enter(job Job) *bool {
 }
 
 func (m *machine) series(t *testing.T, lanes int) *Series {
+	t.Helper()
 	m.t, m.running, m.profiles = t, map[*fakeLane]*bool{}, map[string]string{}
 	s := &Series{Runner: &fakeLane{machine: m}}
 	for range lanes - 1 {
@@ -82,6 +83,7 @@ func (m *machine) series(t *testing.T, lanes int) *Series {
 
 // drill runs some drills of a suite, or all.
 func (m *machine) drill(ctx context.Context, t *testing.T, lanes int, suite testSuite, names ...string) []Outcome {
+	t.Helper()
 	s := m.series(t, lanes)
 	s.RunSuite(ctx, suite.Suite, suite.Select(names), false, func(d *ServiceDrill) (*profile.Profile, string, error) {
 		p, skip := suite.derive(t, d.Name)

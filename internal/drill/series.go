@@ -103,7 +103,7 @@ func (s *Series) Run(ctx context.Context, jobs []Job) (err error) {
 func (s *Series) runJob(ctx context.Context, t *task, job Job, announce func()) (err error) {
 	if job.Unsupported != nil {
 		t.outcome = new(NewOutcome(job.Name, nil, job.Unsupported, 0))
-		return nil
+		return nil //nolint:nilerr // the drill is skipped
 	}
 	if before, ok := s.passedBefore(job); ok && !t.doubted {
 		t.outcome = &before

@@ -64,6 +64,20 @@ func TestDrill_reportsDefectWithWorkingCommands(t *testing.T) {
 	sharedServers(t).discard(t, again.Run.ID)
 }
 
+// The service locks a file, as another would bind a port, so it cannot start beside a second one.
+func TestDrill_parallelBlamesNoClashOnService(t *testing.T) {
+	t.Parallel()
+	long(t)
+	example, dir := inventoryExample(t)[1], t.TempDir()
+	env, source := withoutStack(t)
+	command := "service.command=[flock, --nonblock, " + filepath.Join(dir, "lock") + ", " + filepath.Join(filepath.Dir(example), "service") + "]"
+	end := spillway(t, call{env: env, args: slices.Concat(
+		[]string{"drill", example, "--parallel", "2", "--only", "duplicate-delivery,serialization-failure", "-o", filepath.Join(dir, "out")}, source, set(command))})
+	if end.code != 0 || !strings.Contains(end.stdout, "2 of 2 drills passed") || strings.Count(end.stdout, drill.RepeatedAlone) != 1 {
+		t.Errorf("exit %d, want two passes, one of them alone\n%s", end.code, end.output())
+	}
+}
+
 func TestWholeDrillSuite(t *testing.T) {
 	t.Parallel()
 	if os.Getenv("NIGHTLY") == "" {

@@ -113,7 +113,11 @@ func (s *Series) attempt(ctx context.Context, t *task, job Job) (final bool) {
 		if t.doubted {
 			before = &Outcome{Status: t.outcome.Status, Attempts: 1, Reasons: []string{fmt.Sprintf("%s (%s)", RepeatedAlone, t.outcome.Line())}}
 		}
+		brokeGuarantee := t.doubted && t.outcome.Status == Fail && t.outcome.ExitCode == result.ExitBroken
 		t.outcome, t.doubted = new(s.untilConclusive(ctx, t.lane, job, before)), false
+		if o := t.outcome; brokeGuarantee && o.Status == Pass {
+			o.Status, o.ExitCode, o.Summary, o.Reasons = Inconclusive, result.ExitInvalid, "", []string{passedOnlyAlone}
+		}
 		return true
 	}
 	t.outcome = new(s.runOnce(ctx, t.lane, job))
@@ -121,6 +125,9 @@ func (s *Series) attempt(ctx context.Context, t *task, job Job) (final bool) {
 	t.alone = t.doubted
 	return !t.doubted
 }
+
+// passedOnlyAlone is the reason why a later pass does not undo a lost or duplicated message.
+const passedOnlyAlone = "it broke a guarantee beside other drills, but not alone: either the lanes share some state, or the defect depends on timing"
 
 // RepeatedAlone is in the entry of Outcome.Earlier for a run beside others.
 const RepeatedAlone = "it ran beside other drills, so it was repeated alone"

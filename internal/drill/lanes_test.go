@@ -169,14 +169,34 @@ func TestLanes_repeatAloneWhatDidNotPass(t *testing.T) {
 				return teach(job, crowded)
 			}
 		}}
-		all := m.drill(t.Context(), t, 3, newSuite(t), "duplicate-delivery", "crash-before-ack", "rolling-restart", "parking-unavailable")
-		want := []string{"duplicate-delivery fail 2", "crash-before-ack pass 1", "rolling-restart pass 1", "parking-unavailable pass 1"}
+		all := m.drill(t.Context(), t, 3, newSuite(t), "duplicate-delivery", "crash-before-ack", "parking-unavailable")
+		want := []string{"duplicate-delivery fail 2", "crash-before-ack pass 1", "parking-unavailable pass 1"}
 		if got := verdicts(all); !slices.Equal(got, want) || !slices.Equal(all[0].Earlier, []string{"fail: " + RepeatedAlone + " (lost)"}) {
 			t.Errorf("outcomes %q, want %q; earlier: %q", got, want, all[0].Earlier)
 		}
 		all = m.drill(t.Context(), t, 3, newSuite(t), "crash-before-ack", "rolling-restart")
 		if got := verdicts(all); got[1] != "rolling-restart pass 2" {
 			t.Errorf("outcomes %q, want a pass at the second attempt", got)
+		}
+	})
+}
+
+func TestLanes_passAloneUndoesNoLoss(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		m := &machine{end: func(job Job, crowded bool) Outcome {
+			switch {
+			case !crowded:
+				return Outcome{Status: Pass}
+			case job.Name == "crash-before-ack":
+				return Outcome{Status: Fail, ExitCode: result.ExitBroken, Summary: "lost"}
+			default:
+				return Outcome{Status: Fail, ExitCode: result.ExitMissed, Summary: "stalled"}
+			}
+		}}
+		all := m.drill(t.Context(), t, 2, newSuite(t), "crash-before-ack", "rolling-restart")
+		if got, want := verdicts(all), []string{"crash-before-ack inconclusive 2", "rolling-restart pass 2"}; !slices.Equal(got, want) || all[0].ExitCode != result.ExitInvalid {
+			t.Errorf("outcomes %q, want %q: %+v", got, want, all[0])
 		}
 	})
 }

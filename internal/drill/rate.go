@@ -60,8 +60,10 @@ func (s *Suite) endsWhenCaughtUp(d *ServiceDrill, p *profile.Profile) bool {
 
 // share returns usual, or a larger share of the messages of a short drill that has few.
 func (s *Suite) share(usual float64) float64 {
-	return max(usual, minAffected/(s.rate(steadyDuration)*steadyDuration.Seconds()))
+	return shareAmong(s.rate(steadyDuration)*steadyDuration.Seconds(), usual)
 }
+
+func shareAmong(messages, usual float64) float64 { return max(usual, minAffected/messages) }
 
 // drainTimeout returns a drill's drain.timeout. It leaves time for a restart of the service, and for a slow
 // one to handle all messages.

@@ -162,27 +162,6 @@ func (s *Suite) planPoison() plan {
 	return p
 }
 
-// poisonShare gives a drill about ten invalid messages. More would hold up a service that retries
-// them in its handler.
-const poisonShare = 0.06
-
-// poison returns the setting for invalid messages: the kinds in the profile, or else a truncated
-// body and one that PostgreSQL refuses. The kinds divide poisonShare among them, but each gets at least a third of it.
-func (s *Suite) poison() profile.Set {
-	kinds := s.Profile.Load.Bad
-	if len(kinds) == 0 {
-		kinds = []profile.Bad{{Kind: "bad-json"}}
-		if s.HasJSONText && s.Profile.Service.UsesDatabase() {
-			kinds = append(kinds, profile.Bad{Kind: profile.BadNULCharacter})
-		}
-	}
-	items, share := make([]string, len(kinds)), s.share(poisonShare)
-	for i, bad := range kinds {
-		items[i] = fmt.Sprintf("{kind: %s, field: %q, share: %.4f}", bad.Kind, bad.Field, max(share/float64(len(kinds)), poisonShare/3))
-	}
-	return set("load.bad", "["+strings.Join(items, ", ")+"]")
-}
-
 func (s *Suite) planOutage() plan {
 	outage := "{kind: postgres.stop, from: 1s, for: 3s}"
 	if !s.OwnDatabase {

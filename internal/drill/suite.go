@@ -31,7 +31,7 @@ type Suite struct {
 	failedStart *Outcome                  // the steady-load drill, if it makes the others pointless
 	references  referenceRuns
 	requests    orders.Reference // of a producer
-	seed        uint64           // of all drills, if their writes are compared
+	seed        uint64           // of poison-message, and of all drills if their writes are compared
 }
 
 // plan is what a drill adds to the profile, or why it is skipped.
@@ -56,8 +56,10 @@ func (s *Suite) Settings(d *ServiceDrill) (sets []profile.Set, skip string) {
 	sets = append(s.resets(),
 		set("description", d.Doc), set("load.warmup", warmup.String()), set("load.rate", strconv.FormatFloat(rate, 'f', -1, 64)),
 		set("load.duration", p.duration.String()), set("faults", "["+strings.Join(p.faults, ", ")+"]"), set("expect", s.expect(d)))
-	if s.Profile.ComparesWrites() {
-		s.seed = cmp.Or(s.seed, s.Profile.Seed, uint64(time.Now().UnixMicro()))
+	if s.Profile.ComparesWrites() || d.Name == trial.PoisonMessage {
+		if s.seed = cmp.Or(s.seed, s.Profile.Seed); s.seed == 0 {
+			s.seed = seedWithEveryKind(uint64(time.Now().UnixMicro()), len(s.poisonKinds()))
+		}
 		sets = append(sets, set("seed", strconv.FormatUint(s.seed, 10)))
 	}
 	if s.DefaultDrain {

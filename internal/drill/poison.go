@@ -1,0 +1,72 @@
+package drill
+
+import (
+	"fmt"
+	"math"
+	"strings"
+
+	"spillway/internal/profile"
+	"spillway/loadgen/publish"
+)
+
+// This file decides which invalid messages a drill sends.
+
+// poisonShare gives a drill about ten invalid messages. More would hold up a service that retries
+// them in its handler.
+const poisonShare = 0.06
+
+// poisonKinds returns the kinds in the profile, or else a truncated body and one that PostgreSQL refuses.
+func (s *Suite) poisonKinds() []profile.Bad {
+	kinds := s.Profile.Load.Bad
+	if len(kinds) == 0 {
+		kinds = []profile.Bad{{Kind: "bad-json"}}
+		if s.HasJSONText && s.Profile.Service.UsesDatabase() {
+			kinds = append(kinds, profile.Bad{Kind: profile.BadNULCharacter})
+		}
+	}
+	return kinds
+}
+
+// shareOfKind divides a share among some kinds, but gives each at least a third of poisonShare.
+func shareOfKind(share float64, kinds int) float64 {
+	return math.Round(1e4*max(share/float64(kinds), poisonShare/3)) / 1e4
+}
+
+// poison returns the setting for invalid messages.
+func (s *Suite) poison() profile.Set {
+	kinds := s.poisonKinds()
+	items := make([]string, len(kinds))
+	for i, bad := range kinds {
+		items[i] = fmt.Sprintf("{kind: %s, field: %q, share: %.4f}", bad.Kind, bad.Field, shareOfKind(s.share(poisonShare), len(kinds)))
+	}
+	return set("load.bad", "["+strings.Join(items, ", ")+"]")
+}
+
+// seedWithEveryKind returns the first seed from start on with which poison-message sends each kind, at
+// whichever rate it gets. Left to chance, one in twenty drills of a slow service would lack a kind.
+func seedWithEveryKind(start uint64, kinds int) uint64 {
+	const maxTries = 1000 // with two kinds, about every other seed will do
+	for seed := start; seed < start+maxTries; seed++ {
+		if sendsEveryKind(seed, kinds) {
+			return seed
+		}
+	}
+	return start
+}
+
+func sendsEveryKind(seed uint64, kinds int) bool {
+	for messages := minMessages; float64(messages) <= maxRate*steadyDuration.Seconds(); messages++ {
+		f := publish.Factory{Seed: seed}
+		for i := range kinds {
+			f.Bad = append(f.Bad, publish.Bad{Kind: fmt.Sprint(i), Share: shareOfKind(shareAmong(float64(messages), poisonShare), kinds)})
+		}
+		sent := map[string]bool{"": true}
+		for seq := 0; seq < messages && len(sent) <= kinds; seq++ {
+			sent[f.BadKind(int64(seq))] = true
+		}
+		if len(sent) <= kinds {
+			return false
+		}
+	}
+	return true
+}

@@ -2,6 +2,7 @@ package injector
 
 import (
 	"context"
+	"slices"
 	"sync"
 	"time"
 
@@ -104,12 +105,29 @@ func (r *Runner) outlastPauses(h *fault.HeldFault, noticed func() bool) outage {
 	return o
 }
 
+// outlastRestart makes the outage of a dependency last until a service that it has crashed is back. That service
+// would otherwise miss the outage, and nothing would show what it does with messages meanwhile.
+func (r *Runner) outlastRestart(h *fault.HeldFault) {
+	isOutage := slices.Contains([]string{profile.FaultPostgresStop, profile.FaultReset, profile.FaultDependencyDown}, h.Kind())
+	if !isOutage || r.service == nil {
+		return
+	}
+	var began time.Time // the timeline calls Hold and HasHit on one goroutine
+	hold, hasHit := h.Hold, h.HasHit
+	h.Hold = func(ctx context.Context) (func(context.Context) error, error) {
+		began = time.Now()
+		return hold(ctx)
+	}
+	h.HasHit = func(ctx context.Context) bool { return (hasHit == nil || hasHit(ctx)) && !r.service.Restarting(began) }
+}
+
 // prolong makes the faults last until they have hit. A kill within an outage of a producer waits for the outage to hit,
 // which in turn lasts until the kill.
 func (r *Runner) prolong(entries []fault.Entry) {
 	for i := range entries {
 		switch f := entries[i].Fault.(type) {
 		case *fault.HeldFault:
+			r.outlastRestart(f)
 			entries[i].HasHit = f.HasHit
 		case *fault.Repeated:
 			entries[i].HasHit, f.Prolonged = f.HasHit, true

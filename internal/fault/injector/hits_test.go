@@ -3,9 +3,12 @@ package injector
 import (
 	"context"
 	"testing"
+	"testing/synctest"
 	"time"
 
+	"spillway/internal/event"
 	"spillway/internal/fault"
+	"spillway/internal/profile"
 	"spillway/internal/run/lifecycle"
 	"spillway/internal/testutil/must"
 )
@@ -44,5 +47,28 @@ func TestResponseGaps_period(t *testing.T) {
 		if got := g.period(lifecycle.LeadTime + row.now); got != row.want {
 			t.Errorf("%s: %v, want %v", name, got, row.want)
 		}
+	}
+}
+
+// restartingService has crashed at the start of a fault, and is back at work after 7 s.
+type restartingService struct{ Service }
+
+func (restartingService) Restarting(since time.Time) bool { return time.Since(since) < 7*time.Second }
+
+func TestProlong_outageOutlastsRestart(t *testing.T) {
+	t.Parallel()
+	for kind, want := range map[string]time.Duration{profile.FaultPostgresStop: 7500 * time.Millisecond, profile.FaultBrokerFreeze: 3 * time.Second} {
+		synctest.Test(t, func(t *testing.T) {
+			entries := []fault.Entry{{For: 3 * time.Second, Fault: &fault.HeldFault{
+				Name: kind, Counters: func() []fault.Evidence { return nil },
+				Hold: func(context.Context) (func(context.Context) error, error) { return nil, nil }, //nolint:nilnil // nothing to release
+			}}}
+			(&Runner{service: restartingService{}}).prolong(entries)
+			timeline := fault.NewTimeline(event.NewClock(), time.Minute, entries, func(string, bool, time.Duration) {})
+			timeline.Run(t.Context())
+			if w := timeline.Windows()[0]; w.End-w.Start != want || w.Missed {
+				t.Errorf("%s: %+v, want it to last %v", kind, w, want)
+			}
+		})
 	}
 }

@@ -108,6 +108,8 @@ type Service interface {
 	Halt() (release func())
 	// FaultCounts returns how many processes Kill and Halt have ended, and how many were frozen.
 	FaultCounts() (ended, frozen int64)
+	// Restarting reports whether a process has crashed after since, and its successor has had no work yet.
+	Restarting(since time.Time) bool
 }
 
 // Database is what faults do to the run's database.

@@ -26,6 +26,24 @@ func (s *Service) FaultCounts() (ended, frozen int64) {
 	return s.faulted.ended.Load(), s.faulted.frozen.Load()
 }
 
+// A process that was restarted has had work after its backoff, one and a half times its first start-up, and workTime.
+const (
+	workTime   = time.Second
+	maxStartup = 15 * time.Second // keeps the wait below that of a fault for its hit
+)
+
+// Restarting reports whether a process has exited unexpectedly after since, and its successor has not had time to
+// work yet. If the successors have exited too, the service does not work in this state at all, and it is false.
+func (s *Service) Restarting(since time.Time) bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	i := slices.IndexFunc(s.exitedAt, since.Before)
+	if i < 0 || len(s.exitedAt)-i > len(s.slots) {
+		return false
+	}
+	return time.Since(s.exitedAt[len(s.exitedAt)-1]) < minBackoff+min(s.startup, maxStartup)*3/2+workTime
+}
+
 // Selection is the processes that a fault acts on.
 type Selection struct {
 	*Service

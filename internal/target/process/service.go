@@ -72,11 +72,13 @@ type Service struct {
 	ready       chan struct{} // closed when the load may begin
 	earlyExits  chan error    // receives exits that happen before ready is closed
 	supervisors sync.WaitGroup
+	startup     time.Duration // from the first start until it was ready
 
 	mu         sync.Mutex
 	stopping   chan struct{} // closed by Stop; guarded by mu
 	processes  []*process    // by index; an entry is nil while its process is down; guarded by mu
 	exits      []string      // unexpected exits; guarded by mu
+	exitedAt   []time.Time   // of each; guarded by mu
 	next       int           // index of the next fault's target, modulo the number of processes; guarded by mu
 	halts      []int         // active Halt calls, by index; guarded by mu
 	released   chan struct{} // closed and replaced when one ends; guarded by mu
@@ -120,6 +122,7 @@ func Start(ctx context.Context, cfg Config) (*Service, error) {
 		}
 		s.logs = append(s.logs, l)
 	}
+	began := time.Now()
 	for i := range slots {
 		first, err := s.start(i)
 		if err != nil {
@@ -135,6 +138,7 @@ func Start(ctx context.Context, cfg Config) (*Service, error) {
 		}
 		return nil, err
 	}
+	s.startup = time.Since(began)
 	close(s.ready)
 	return s, nil
 }
@@ -277,7 +281,7 @@ func (s *Service) recordExit(description string) {
 	s.cfg.Logf("%s", description)
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.exits = append(s.exits, description)
+	s.exits, s.exitedAt = append(s.exits, description), append(s.exitedAt, time.Now())
 }
 
 // LastOutput returns the last line that the first process wrote. Call it after the processes have

@@ -127,6 +127,34 @@ func TestService_restartsAfterCrash(t *testing.T) {
 	}
 }
 
+func TestService_Restarting(t *testing.T) {
+	t.Parallel()
+	now := time.Now()
+	ago := func(seconds ...int) (times []time.Time) {
+		for _, s := range seconds {
+			times = append(times, now.Add(-time.Duration(s)*time.Second))
+		}
+		return times
+	}
+	for name, row := range map[string]struct {
+		exits []time.Time
+		slots int
+		want  bool
+	}{
+		"no exit":                  {nil, 1, false},
+		"before the fault":         {ago(200), 1, false},
+		"its successor starts":     {ago(200, 1), 1, true},
+		"its successor has worked": {ago(90), 1, false},
+		"its successor has exited": {ago(5, 1), 1, false},
+		"two processes":            {ago(5, 1), 2, true},
+	} {
+		s := &Service{slots: make([]slot, row.slots), exitedAt: row.exits, startup: time.Hour}
+		if got := s.Restarting(ago(100)[0]); got != row.want {
+			t.Errorf("%s: got %t", name, got)
+		}
+	}
+}
+
 // The service and one of its children ignore SIGTERM.
 func TestService_leavesNoProcess(t *testing.T) {
 	t.Parallel()

@@ -90,6 +90,9 @@ func (t *Trial) progress() result.Check {
 	case stuck == 0:
 		return c.With(result.CheckPass, "no message is stuck")
 	case drain == nil || drain.IdleSeconds < result.StallTime.Seconds():
+		if t.poisons && t.Result.HasFinding(result.CodeServiceEnded) {
+			return c.With(result.CheckUnknown, "the service exited, and had %s left at the end: if an invalid message crashes it, catch that error and park the message", count(stuck, "message"))
+		}
 		return c.With(result.CheckUnknown, "the service was still working on %s at the end: lower load.rate or raise drain.timeout", count(stuck, "message"))
 	}
 	stalled := fmt.Sprintf("%s still queued after %.0f s without progress", count(stuck, "message"), drain.IdleSeconds)

@@ -63,8 +63,9 @@ type Outcome struct {
 	Diff        []string         `json:"-"` // rows that differ from a reference run; their values stay out of files
 	NotMeasured []string         `json:"-"` // see result.Result.NotMeasured
 
-	counted []string // see result.Result.CountedText
-	missed  bool     // the fault did not hit
+	counted    []string // see result.Result.CountedText
+	missed     bool     // the fault did not hit
+	violations string   // the finding that most messages violate a constraint, or ""
 }
 
 // MarshalJSON writes the message counts as result.json has them: null if they were not measured.
@@ -147,6 +148,7 @@ func (o *Outcome) fillFromResult(res *result.Result) {
 		o.Tables, o.Equal = c.Tables, c.Equal
 	}
 	o.counted = res.CountedText()
+	o.violations, _ = res.FindingMessage(result.CodeConstraintViolations)
 	o.Checks, o.NotMeasured, o.missed = res.Checks, res.NotMeasured, res.HasFinding(result.CodeFaultWithoutEvidence, result.CodeFaultMissing)
 	for _, f := range res.Faults {
 		for name, value := range f.Evidence {

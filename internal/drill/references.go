@@ -147,6 +147,8 @@ func (s *Series) runReference(ctx context.Context, lane Runner, name string, dri
 	switch {
 	case tally == nil:
 		return nil, errors.New(cmp.Or(o.Line(), "not all of its messages and commits were seen"))
+	case o.violations != "":
+		return nil, errors.New(o.violations)
 	case len(tally.Order) != n:
 		return nil, fmt.Errorf("it has %d messages instead of %d; it needs a constant load.rate", len(tally.Order), n)
 	default:

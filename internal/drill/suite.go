@@ -109,7 +109,7 @@ func set(path, value string) profile.Set {
 // Record stores the outcome of a drill that was run. res is nil if the run has no result.
 func (s *Suite) Record(o *Outcome, res *result.Result) {
 	s.learn(o, res)
-	if o.Name == trial.SteadyLoad && o.Status != Pass && !s.onlyLossUnknown(o) && !onlyWritesUnknown(o, res) {
+	if o.Name == trial.SteadyLoad && o.Status != Pass && (o.violations != "" || !s.onlyLossUnknown(o) && !onlyWritesUnknown(o, res)) {
 		s.failedStart = new(*o)
 	}
 }

@@ -319,3 +319,19 @@ func TestSuite_skipsDrillsOfMissingDependency(t *testing.T) {
 		t.Errorf("without a dependency, skipped %v", got)
 	}
 }
+
+func TestSuite_stopsAfterViolatedConstraints(t *testing.T) {
+	t.Parallel()
+	for _, violated := range []bool{false, true} {
+		suite := &Suite{Profile: &profile.Profile{Service: profile.UserService{Queue: "orders"}}}
+		res := &result.Result{Checks: result.Checks{{Name: result.CheckProgress, Status: result.CheckPass}}}
+		if violated {
+			res.Findings = []result.Finding{{Code: result.CodeConstraintViolations, What: "PostgreSQL refused 199 writes"}}
+		}
+		o := NewOutcome(trial.SteadyLoad, res, nil, 1)
+		o.Status = Inconclusive
+		if suite.Record(&o, res); (suite.failedStart != nil) != violated {
+			t.Errorf("with violations: %t; later drills are stopped by %+v", violated, suite.failedStart)
+		}
+	}
+}

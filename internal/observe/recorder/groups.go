@@ -8,9 +8,9 @@ import (
 	"spillway/internal/validate/account"
 )
 
-// groupSize is the number of timelines that are in memory at one time: 2 MB for ordinary messages.
+// groupSize is the number of timelines that are in memory at one time: 4 MB for ordinary messages.
 // A block is read again for each group that has entries in it.
-const groupSize = 5000
+const groupSize = 10_000
 
 // group is a run of listed messages.
 type group struct {

@@ -69,6 +69,9 @@ func selectMessages(exceptions iter.Seq[account.Exception], limit int64) *select
 
 // indexOf returns the position of a message in listed.
 func indexOf(listed []account.Exception, seq int64) (i int, found bool) {
+	if len(listed) == 0 || seq < listed[0].Seq || seq > listed[len(listed)-1].Seq { // as most entries of a block are
+		return 0, false
+	}
 	return slices.BinarySearchFunc(listed, seq, func(e account.Exception, seq int64) int { return cmp.Compare(e.Seq, seq) })
 }
 

@@ -60,6 +60,8 @@ func (b *benchmark) skipReason() string {
 	switch {
 	case b.peer == nil:
 		return ""
+	case b.leftOut != "":
+		return b.leftOut
 	case !b.peer.installed():
 		return b.peer.name + " is not installed (`make peers`)"
 	case b.peer.server() == "":

@@ -52,6 +52,16 @@ func TestASideThatMissesItsRateIsNotCompared(t *testing.T) {
 	}
 }
 
+func TestTooFast_onlyIfThePeerMissesTheRateToo(t *testing.T) {
+	t.Parallel()
+	for reached, leftOut := range map[float64]bool{700: true, 1000: false} {
+		b := benchmark{peer: &perfTest, sides: []side{{}, atRate(side{"peer", func(context.Context) (round, error) { return round{"msg/s": reached}, nil }}, 1000)}}
+		if why := b.tooFast(t.Context(), errOffRate); (why != "") != leftOut || b.tooFast(t.Context(), errUnusable) != "" {
+			t.Errorf("the peer reaches %v of 1000 msg/s: %q", reached, why)
+		}
+	}
+}
+
 func TestAPeerHasItsOwnEnvironment(t *testing.T) {
 	t.Setenv("RATE", "1") // PerfTest would parse it as --rate
 	cmd := perfTest.command(t.Context(), "--time", "15")

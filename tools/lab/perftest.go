@@ -63,11 +63,25 @@ func atRate(s side, rate int) side {
 		return untilUsable(ctx, func() (round, error) {
 			figures, err := s.measure(ctx)
 			if got := figures["msg/s"]; err == nil && (got < 0.95*float64(rate) || got > 1.05*float64(rate)) {
-				return nil, fmt.Errorf("%w: %s reached %.0f of %d msg/s; use an idle or faster machine", errUnusable, s.name, got, rate)
+				return nil, fmt.Errorf("%w: %s reached %.0f of %d msg/s", errOffRate, s.name, got, rate)
 			}
 			return figures, err
 		})
 	}}
+}
+
+var errOffRate = fmt.Errorf("%w; use an idle or faster machine", errUnusable)
+
+// tooFast returns why a benchmark is left out after an error, or "" if the error stands. If spillway misses
+// a rate that the peer reaches, that is a regression.
+func (b *benchmark) tooFast(ctx context.Context, err error) string {
+	if b.peer == nil || !errors.Is(err, errOffRate) {
+		return ""
+	}
+	if _, err := b.sides[len(b.sides)-1].measure(ctx); !errors.Is(err, errOffRate) {
+		return ""
+	}
+	return b.peer.name + " does not reach the rate on this machine either"
 }
 
 // perfTestWarmup returns the warm-up in seconds. At a high rate, PerfTest falls behind during JIT

@@ -18,15 +18,13 @@ import (
 // broker. The tap needs CPU time, so these runs are not those that measure it.
 func punctuality(rate int, bound float64) benchmark {
 	tapped := func(name string, publish func(context.Context) (tap.Log, error)) side {
-		return side{name, func(ctx context.Context) (round, error) {
-			return untilUsable(ctx, func() (round, error) {
-				log, err := publish(ctx)
-				if err != nil {
-					return nil, err
-				}
-				return medianDelay(log.Publishes, rate)
-			})
-		}}
+		return atRate(side{name, func(ctx context.Context) (round, error) {
+			log, err := publish(ctx)
+			if err != nil {
+				return nil, err
+			}
+			return medianDelay(log.Publishes, rate)
+		}}, rate)
 	}
 	return benchmark{
 		name: "perftest-punctuality-" + strconv.Itoa(rate), peer: &perfTest, roundsPerPair: 0.6,
@@ -63,15 +61,16 @@ func tapPerfTest(ctx context.Context, rate int) (tap.Log, error) {
 // punctualSeconds is the part at the end of a load whose delays count. It follows the warm-up.
 const punctualSeconds = 9
 
-// medianDelay returns how long the median message arrived after an even schedule at the rate. A tap
+// medianDelay returns how long the median message arrived after an even schedule, and the rate that was reached. A tap
 // does not know when a message was due, so each second's worth of messages gets the latest schedule
 // for which none of them is early.
 func medianDelay(arrivals []time.Time, rate int) (round, error) {
 	if len(arrivals) < punctualSeconds*rate {
-		return nil, fmt.Errorf("%w: the tap saw %d messages, fewer than %d s at %d msg/s", errUnusable, len(arrivals), punctualSeconds, rate)
+		return nil, fmt.Errorf("%w: the tap saw %d messages, fewer than %d s at %d msg/s", errOffRate, len(arrivals), punctualSeconds, rate)
 	}
+	arrivals = arrivals[len(arrivals)-punctualSeconds*rate:]
 	var all []float64
-	for second := range slices.Chunk(arrivals[len(arrivals)-punctualSeconds*rate:], rate) {
+	for second := range slices.Chunk(arrivals, rate) {
 		delays := make([]float64, len(second))
 		for i, at := range second {
 			delays[i] = at.Sub(second[0]).Seconds() - float64(i)/float64(rate)
@@ -81,5 +80,5 @@ func medianDelay(arrivals []time.Time, rate int) (round, error) {
 			all = append(all, delay-earliest)
 		}
 	}
-	return round{"us": 1e6 * stats.Median(all)}, nil
+	return round{"us": 1e6 * stats.Median(all), "msg/s": float64(len(arrivals)-1) / arrivals[len(arrivals)-1].Sub(arrivals[0]).Seconds()}, nil
 }

@@ -20,7 +20,8 @@ type benchmark struct {
 	sides         []side
 	rows          []row
 	roundsPerPair float64 // multiplies -pairs to give the number of rounds; 0 means 1
-	peer          *peer   // external program that is one of the sides; nil for none
+	peer          *peer   // external program that is the last of the sides; nil for none
+	leftOut       string  // why it could not be measured on this machine, once that has shown
 }
 
 func (b benchmark) String() string { return b.name }

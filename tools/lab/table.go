@@ -16,18 +16,22 @@ import (
 type records map[string]*record
 
 // measureAll measures the benchmarks, except those whose peer (an external tool) or its broker is
-// unavailable.
+// unavailable, or whose rate is too high for the machine.
 func measureAll(ctx context.Context, o options, all []benchmark, pairs int) (records, error) {
 	current, err := newRecord(ctx)
 	if err != nil {
 		return nil, err
 	}
 	measured := records{}
-	for _, b := range all {
+	for i := range all {
+		b := &all[i]
 		if b.skipReason() != "" {
 			continue
 		}
-		if measured[b.name], err = b.measure(ctx, o, current, max(1, int(cmp.Or(b.roundsPerPair, 1)*float64(pairs)))); err != nil {
+		r, err := b.measure(ctx, o, current, max(1, int(cmp.Or(b.roundsPerPair, 1)*float64(pairs))))
+		if err == nil {
+			measured[b.name] = r
+		} else if b.leftOut = b.tooFast(ctx, err); b.leftOut == "" {
 			return nil, err
 		}
 	}

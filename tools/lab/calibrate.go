@@ -16,15 +16,16 @@ import (
 type tappedLoad struct {
 	name    string
 	changes []string // overrides for profiles/calibrate.yaml
+	backlog bool     // retries may wait behind other messages in the work queue, so deliveries do not show when they came back
 }
 
 func tappedLoads() []tappedLoad {
 	return []tappedLoad{
 		{name: "schedule"},
-		{name: "steps", changes: []string{ // fast enough for the schedule to have steps
+		{name: "steps", backlog: true, changes: []string{ // fast enough for the schedule to have steps
 			"load.rate=5000", "load.duration=10s", "load.confirm_window=1000", "faults=[{kind: workers.fail, from: 1s, for: 200ms, fail: {transient: 1}}]",
 		}},
-		{name: "closed", changes: []string{
+		{name: "closed", backlog: true, changes: []string{
 			"load={mode: closed, duration: 8s, publishers: 1, size: 512, confirm_window: 200}",
 			"faults=[{kind: workers.fail, from: 1s, for: 2s, fail: {transient: 1}}]",
 		}},
@@ -56,7 +57,7 @@ func calibrateMeasures(ctx context.Context, o options) (table string, complete b
 		if r.Verdict != result.Pass {
 			fmt.Fprintf(os.Stderr, "warning: the verdict of %s is %s; is the machine idle?\n", c.name, r.Verdict)
 		}
-		for _, pair := range readings(r, seen, p.Load.Closed()) {
+		for _, pair := range readings(r, seen, c.backlog) {
 			lines = append(lines, append([]string{c.name}, pair.cells()...))
 		}
 	}
@@ -77,7 +78,7 @@ const (
 	ageSampleSeconds   = 0.1
 )
 
-func readings(r *result.Result, seen *observation, closedLoop bool) []reading {
+func readings(r *result.Result, seen *observation, backlog bool) []reading {
 	age, p50, p99 := math.NaN(), math.NaN(), math.NaN()
 	if a := r.OldestAge.Unsettled; a != nil {
 		age = a.Max
@@ -92,7 +93,7 @@ func readings(r *result.Result, seen *observation, closedLoop bool) []reading {
 		{"Confirm latency, p99", "ms", 2, p99, seen.confirmP99, 0},
 		{"Retry storm size, by confirm + TTL", "msg/s", 0, storm, seen.peakExpiries, toleranceShare * seen.peakExpiries},
 	}
-	if !closedLoop { // in a closed-loop load, retries wait behind the work queue's backlog, so deliveries do not show when they came back
+	if !backlog {
 		all = append(all, reading{"Retry storm size, by deliveries", "msg/s", 0, storm, seen.peakDeliveries, toleranceShare * seen.peakDeliveries})
 	}
 	return append(all, reading{"Inbox throughput", "msg/s", 1, orNaN(r.Inbox.AppliedPerSecond), seen.throughput, toleranceShare * seen.throughput})

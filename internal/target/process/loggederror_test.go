@@ -74,11 +74,11 @@ func TestDatabaseError(t *testing.T) {
 func TestStart_errorHasCauseOfCrash(t *testing.T) {
 	t.Parallel()
 	for output, want := range map[string]string{
-		"Traceback:\npsycopg.errors.UndefinedTable: no stock\nLINE 1: select * from stock\n      ^":                                    "psycopg.errors.UndefinedTable: no stock",
-		"Exception in thread \"main\" a.StateException: no pool\n\tat a.B\nCaused by: a.FormatException: null\n\tat a.C\n\t... 1 more": "a.FormatException: null",
-		"panic: no rate\n\ngoroutine 1 [running]:\nmain.main()\n\t/a.go:3 +0x1\nexit status 2":                                         "panic: no rate",
-		`{"level":30,"msg":"up"}` + "\n" + `{"level":50,"err":{"message":"no end","stack":"SyntaxError: no end\n    at parse (a.js:1)"},"user":"ann"}`:    "SyntaxError: no end",
-		"KeyError: handled\nconnected\n\x1b[2Jbye":                                                                                     "bye",
+		"Traceback:\npsycopg.errors.UndefinedTable: no stock\nLINE 1: select * from stock\n      ^":                                                    "psycopg.errors.UndefinedTable: no stock",
+		"Exception in thread \"main\" a.StateException: no pool\n\tat a.B\nCaused by: a.FormatException: null\n\tat a.C\n\t... 1 more":                 "a.FormatException: null",
+		"panic: no rate\n\ngoroutine 1 [running]:\nmain.main()\n\t/a.go:3 +0x1\nexit status 2":                                                         "panic: no rate",
+		`{"level":30,"msg":"up"}` + "\n" + `{"level":50,"err":{"message":"no end","stack":"SyntaxError: no end\n    at parse (a.js:1)"},"user":"ann"}`: "SyntaxError: no end",
+		"KeyError: handled\nconnected\n\x1b[2Jbye": "bye",
 	} {
 		cfg := program(t, `printf '%s\n' "$OUTPUT"; exit 1`)
 		cfg.Env = append(cfg.Env, "OUTPUT="+output)

@@ -90,10 +90,7 @@ func (t *Trial) progress() result.Check {
 	case stuck == 0:
 		return c.With(result.CheckPass, "no message is stuck")
 	case drain == nil || drain.IdleSeconds < result.StallTime.Seconds():
-		if t.poisons && t.Result.HasFinding(result.CodeServiceEnded) {
-			return c.With(result.CheckUnknown, "the service exited, and had %s left at the end: if an invalid message crashes it, catch that error and park the message", count(stuck, "message"))
-		}
-		return c.With(result.CheckUnknown, "the service was still working on %s at the end: lower load.rate or raise drain.timeout", count(stuck, "message"))
+		return c.With(result.CheckUnknown, "%s", t.whyUnfinished(stuck))
 	}
 	stalled := fmt.Sprintf("%s still queued after %.0f s without progress", count(stuck, "message"), drain.IdleSeconds)
 	if prefetch := t.prefetchOfRetries(); prefetch > 0 {
@@ -102,6 +99,14 @@ func (t *Trial) progress() result.Check {
 	}
 	return c.With(result.CheckFail, "%s: the service does not finish them", stalled).
 		WithFix("look for the cause in service-1.log in the drill's directory")
+}
+
+// whyUnfinished explains the messages that are left of a service that has not stalled.
+func (t *Trial) whyUnfinished(stuck int64) string {
+	if t.poisons && t.Result.HasFinding(result.CodeServiceEnded) {
+		return "the service exited, and had " + count(stuck, "message") + " left at the end: if an invalid message crashes it, catch that error and park the message"
+	}
+	return "the service was still working on " + count(stuck, "message") + " at the end: lower load.rate or raise drain.timeout"
 }
 
 // mayLackAcks reports whether applied messages are left that the service is not known to have acked.

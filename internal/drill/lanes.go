@@ -60,8 +60,9 @@ func (s *Series) schedule(ctx context.Context, tasks []*task) {
 	}
 }
 
-// nextTask returns the task to start, or nil. One that others wait for goes first, so that no lane is
-// left without work. Those that run alone go last, and only if no lane is busy.
+// nextTask returns the task to start, or nil. So that no lane is left without work, one that others wait
+// for goes first, and then the last, since the later drills of a suite take longer. Those that run alone
+// follow in order, when no lane is busy.
 func nextTask(tasks []*task, idle bool) *task {
 	ready := slices.DeleteFunc(slices.Clone(tasks), func(t *task) bool {
 		return t.done || t.lane != nil || slices.ContainsFunc(t.after, func(earlier *task) bool { return !earlier.done })
@@ -69,16 +70,17 @@ func nextTask(tasks []*task, idle bool) *task {
 	isAwaited := func(t *task) bool {
 		return slices.ContainsFunc(tasks, func(later *task) bool { return slices.Contains(later.after, t) })
 	}
-	for _, fits := range []func(*task) bool{
-		func(t *task) bool { return !t.alone && isAwaited(t) },
-		func(t *task) bool { return !t.alone },
-		func(*task) bool { return idle },
-	} {
-		if i := slices.IndexFunc(ready, fits); i >= 0 {
-			return ready[i]
-		}
+	shared := slices.DeleteFunc(slices.Clone(ready), func(t *task) bool { return t.alone })
+	switch i := slices.IndexFunc(shared, isAwaited); {
+	case i >= 0:
+		return shared[i]
+	case len(shared) > 0:
+		return shared[len(shared)-1]
+	case idle && len(ready) > 0:
+		return ready[0]
+	default:
+		return nil
 	}
-	return nil
 }
 
 // step runs a task once, and frees its lane.

@@ -35,7 +35,7 @@ var commandFlagGroups = map[string][]flagGroup{
 		{"Tracing and profiling", "otlp otlp-every observers cpuprofile"},
 	},
 	"spillway drill": {
-		{"Drills", "list all only random seed again broker rate set"},
+		{"Drills", "list all only random seed again parallel broker rate set"},
 		{"Output", "out json markdown junit strict keep quiet"},
 	},
 	"spillway init": {{"Service", "queue broker framework message request running uri management allow-host"}},
@@ -62,7 +62,7 @@ var commandFlagGroups = map[string][]flagGroup{
 	},
 	"spillway gate": {
 		{"Baseline", "base baseline accept valid-days"},
-		{"Run", "rate set drills pairs max-time stop-early results against more-to-come"},
+		{"Run", "rate set drills parallel pairs max-time stop-early results against more-to-come"},
 		{"Criteria", "metric min-effect min-counted-effect min-tail-effect min-wait-effect max-noise own-cost undecided"},
 		{"Output", "out json markdown junit bench csv quiet verbose"},
 	},

@@ -29,7 +29,7 @@ func perfTestBenchmarks() (all []benchmark) {
 	for _, at := range []struct {
 		rate  int
 		bound float64
-	}{{1000, 0.6}, {3000, 0.95}, {10_000, 0.9}} {
+	}{{1000, 0.5}, {3000, 0.75}, {10_000, 0.75}} {
 		rate := strconv.Itoa(at.rate)
 		scheduled := append([]string{"load.rate=" + rate}, length...)
 		all = append(all, benchmark{

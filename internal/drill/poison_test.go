@@ -12,7 +12,7 @@ func TestPoisonMessage_sendsEveryKind(t *testing.T) {
 	t.Parallel()
 	for i := range 100 {
 		suite := newSuite(t, fmt.Sprint("load.rate=", 5+i%20))
-		suite.HasJSONText, suite.seed = true, seedWithEveryKind(uint64(1+1000*i), 2)
+		suite.HasJSONText = true
 		p, _ := suite.derive(t, trial.PoisonMessage)
 		f, sent := publish.Factory{Seed: p.Seed}, map[string]int{}
 		for _, bad := range p.Load.Bad {

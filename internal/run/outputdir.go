@@ -22,6 +22,7 @@ import (
 	"spillway/internal/stack"
 	"spillway/internal/target"
 	"spillway/internal/target/process"
+	"spillway/internal/traffic"
 )
 
 // unfinishedPrefix is the name prefix of the staging directory, which holds a run's files until
@@ -225,29 +226,9 @@ func mayOverwriteProfile(path string, profileText []byte, dir string) bool {
 	if err != nil {
 		return false
 	}
-	onDisk, _ := profile.RecordedSettings(document)
-	inResult, _ := profile.RecordedSettings(earlier.Profile)
-	stripFileNames(onDisk)
-	stripFileNames(inResult)
-	return onDisk != nil && reflect.DeepEqual(onDisk, inResult)
-}
-
-// stripFileNames removes file names from a profile's settings, because the copies saved with a
-// result may be named differently.
-func stripFileNames(settings map[string]any) {
-	message, _ := settings["message"].(map[string]any)
-	delete(message, "body")
-	setup, _ := settings["setup"].(map[string]any)
-	delete(setup, "definitions")
-	scripts, _ := setup["sql"].([]any)
-	clear(scripts) // the number of scripts is still compared
-	load, _ := settings["load"].(map[string]any)
-	shape, _ := load["shape"].([]any)
-	for _, part := range shape {
-		if part, ok := part.(map[string]any); ok {
-			delete(part, "file")
-		}
-	}
+	// The copies that are saved with a result may have other names than the files that it records.
+	onDisk, inResult := profile.Recorded(document), profile.Recorded(earlier.Profile)
+	return reflect.DeepEqual(traffic.WithoutFileNames(onDisk), traffic.WithoutFileNames(inResult))
 }
 
 // isServerLog reports whether name belongs to a log that a run copies from a server or one of its

@@ -60,12 +60,24 @@ func resultOf(t *testing.T, p *profile.Profile) string {
 	return filesOf(t, dir)[result.FileResult]
 }
 
+// withFilesIn returns a profile of HTTP load whose file names start with prefix.
+func withFilesIn(t *testing.T, prefix string) *profile.Profile {
+	t.Helper()
+	text := strings.ReplaceAll(`
+name: shop
+load: {rate: 10, duration: 5s, shape: [{kind: replay, file: DIRday.csv}]}
+request: {url: "http://127.0.0.1:{{port}}/", body: DIRorder.json}
+service: {command: [shop], queue: orders, env: {PORT: "{{port}}", PAYMENTS: "{{dependency}}"}, dependency: {response: DIRpaid.json}}
+setup: {definitions: DIRdefinitions.json, sql: [DIRschema.sql]}
+`, "DIR", prefix)
+	return must.Get(profile.Parse(profile.Source{Data: []byte(text)}, nil))(t)
+}
+
 func TestOutputDir_refusesToOverwriteForeignFiles(t *testing.T) {
 	t.Parallel()
 	now, before := steady(t, "100"), steady(t, "200")
 	earlier := resultOf(t, before)
-	replaying := steady(t, "100", profile.Set{Path: "load.shape", Value: "[{kind: replay, file: /home/day.csv}]"})
-	kept := steady(t, "100", profile.Set{Path: "load.shape", Value: "[{kind: replay, file: day-1a2b.csv}]"})
+	original, kept := withFilesIn(t, "/home/"), withFilesIn(t, "copy-")
 	for name, row := range map[string]struct {
 		files   map[string]string
 		foreign string // the file that the error names; "" for no error
@@ -77,7 +89,7 @@ func TestOutputDir_refusesToOverwriteForeignFiles(t *testing.T) {
 		"a complete profile without result": {map[string]string{"profile.yaml": string(profile.Marshal(before))}, "profile.yaml"},
 		"an earlier run":                    {map[string]string{"profile.yaml": string(profile.Marshal(before)), "result.json": earlier, "stack-logs/rabbitmq-2.log": "x"}, ""},
 		"its profile, changed since":        {map[string]string{"profile.yaml": string(profile.Marshal(steady(t, "300"))), "result.json": earlier}, "profile.yaml"},
-		"one with a copy of its arrivals":   {map[string]string{"profile.yaml": string(profile.Marshal(kept)), "result.json": resultOf(t, replaying)}, ""},
+		"one with copies of its files":      {map[string]string{"profile.yaml": string(profile.Marshal(kept)), "result.json": resultOf(t, original)}, ""},
 		"a result of another program":       {map[string]string{"result.json": "{}"}, "result.json"},
 		"a table of the user":               {map[string]string{"series.csv": "a,b\n"}, "series.csv"},
 		"what a killed run has left":        {map[string]string{"series.csv": "elapsed_seconds,phase,offered\n", "latency/confirm.hlog": "#[spillway confirm latency]\n"}, ""},

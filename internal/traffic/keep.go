@@ -23,9 +23,8 @@ var errChanged = errors.New("has changed since it was read")
 // other name would point outside dir, so the copy gets a new one. Existing files are never
 // overwritten. On error, p is returned unchanged.
 func (fs Files) Keep(dir string, p *profile.Profile) (*profile.Profile, error) {
-	kept := *p
-	kept.Load.Shape, kept.Setup.SQL = slices.Clone(p.Load.Shape), slices.Clone(p.Setup.SQL)
-	for _, f := range filesOf(&kept) {
+	kept := renamable(p)
+	for _, f := range filesOf(kept) {
 		file, wasRead := fs[*f.name]
 		if !wasRead || file.SHA256 == "" {
 			continue
@@ -36,7 +35,24 @@ func (fs Files) Keep(dir string, p *profile.Profile) (*profile.Profile, error) {
 		}
 		*f.name = name
 	}
-	return &kept, nil
+	return kept, nil
+}
+
+// WithoutFileNames returns a copy of a profile in which all files have the same name, so that it
+// equals that of the profile that Keep returns.
+func WithoutFileNames(p *profile.Profile) *profile.Profile {
+	unnamed := renamable(p)
+	for _, f := range filesOf(unnamed) {
+		*f.name = "file"
+	}
+	return unnamed
+}
+
+// renamable returns a copy of a profile that shares no file name with it.
+func renamable(p *profile.Profile) *profile.Profile {
+	clone := *p
+	clone.Load.Shape, clone.Setup.SQL = slices.Clone(p.Load.Shape), slices.Clone(p.Setup.SQL)
+	return &clone
 }
 
 // FileNames returns the files and directories that a profile names.

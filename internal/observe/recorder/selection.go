@@ -72,6 +72,9 @@ func indexOf(listed []account.Exception, seq int64) (i int, found bool) {
 	if len(listed) == 0 || seq < listed[0].Seq || seq > listed[len(listed)-1].Seq { // as most entries of a block are
 		return 0, false
 	}
+	if i := seq - listed[0].Seq; i < int64(len(listed)) && listed[i].Seq == seq { // the messages of a backlog are consecutive
+		return int(i), true
+	}
 	return slices.BinarySearchFunc(listed, seq, func(e account.Exception, seq int64) int { return cmp.Compare(e.Seq, seq) })
 }
 

@@ -140,6 +140,9 @@ func figuresOfRun(p *profile.Profile, r *result.Result, used usage) round {
 	if lag := r.Latency.ScheduleLag; lag != nil && !p.Load.Closed() {
 		planned := p.Load.Rate * (p.Load.Warmup + p.Load.Duration).Seconds()
 		figures["ms"], figures["median ms"] = 1000*lag.P99, 1000*lag.P50
+		if own := r.Process.GeneratorLagP50Seconds; own != nil {
+			figures["generator ms"] = 1000 * *own
+		}
 		figures["messages"] = max(math.Abs(planned-offered), math.Abs(planned-confirmed))
 		figures["s"] = 0
 		for _, n := range r.Publish.SentEachSecond {

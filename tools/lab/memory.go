@@ -27,7 +27,7 @@ func memoryBenchmarks() []benchmark {
 		{
 			name: "memory", sides: []side{{"run", measureMemory}},
 			rows: []row{
-				{label: "peak memory, 10 million messages", key: "run MB", wanted: atMost, bound: 400, noInterval: true, needRounds: 1},
+				{label: "peak memory, 10 million messages", key: "run MB", wanted: atMost, bound: 115, noInterval: true, needRounds: 1},
 				{
 					label: "memory after 10 million messages against 1 million", key: "run million 10 MB", baseKey: "run million 2 MB",
 					wanted: atMost, bound: 1.1, digits: 2, noInterval: true, needRounds: 1,

@@ -20,13 +20,13 @@ func observerOverhead() benchmark {
 			// Each CPU profile has a few hundred samples. Their error is purely random, so the mean
 			// is more precise than the median.
 			{label: "observers' share of the CPU", key: "on %", summary: mean, digits: 1},
-			{label: "CPU per message, observers on against off", key: "on us/msg", baseKey: "off us/msg", digits: 3},
+			{label: "CPU per message, observers on against off", key: "on load us/msg", baseKey: "off load us/msg", digits: 3},
 		},
 	}
 }
 
 // observersSide returns a side that runs the closed-loop load with ledger, histograms and metrics on or
-// off. It runs long enough to make setup negligible.
+// off.
 func observersSide(state string) side {
 	return side{state, func(ctx context.Context) (round, error) {
 		return measureProfiled(ctx, observerFuncs, "--observers", state)

@@ -31,19 +31,19 @@ var (
 // peerBenchmarks compare spillway with the peers that only publish. Both sides have one publisher,
 // which sends messages of 512 bytes.
 func peerBenchmarks() []benchmark {
-	publishing := func(p *peer, measure func(context.Context) (round, error), window string) benchmark {
+	publishing := func(p *peer, measure func(context.Context) (round, error), window string, bound float64) benchmark {
 		return benchmark{
 			name: slug(p.name), peer: p,
 			sides: []side{spillwaySide("spillway", "publish", "broker="+p.broker, "load.confirm_window="+window), {p.name, measure}},
 			rows: []row{{
 				label: "confirmed messages/s against `" + p.name + "`", key: "spillway msg/s", baseKey: p.name + " msg/s",
-				wanted: atLeast, bound: 0.95, digits: 3,
+				wanted: atLeast, bound: bound, digits: 3,
 			}},
 		}
 	}
 	return []benchmark{
-		publishing(&natsBench, measureNATSBench, peerWindow),
-		publishing(&kafkaPerfTest, measureKafkaPerfTest, strconv.Itoa(kafkaWindow)),
+		publishing(&natsBench, measureNATSBench, peerWindow, 0.95),
+		publishing(&kafkaPerfTest, measureKafkaPerfTest, strconv.Itoa(kafkaWindow), 0.75),
 	}
 }
 

@@ -50,7 +50,7 @@ func serviceBenchmarks() []benchmark {
 				unobservedSide("alone", with(overload, outside)),
 			},
 			rows: []row{
-				{label: "throughput of a service, observed against unobserved", key: "watched msg/s", baseKey: "alone msg/s", wanted: atLeast, bound: 0.8, digits: 3, noInterval: true, needRounds: 5},
+				{label: "throughput of a service, observed against unobserved", key: "watched msg/s", baseKey: "alone msg/s", wanted: atLeast, bound: 0.68, digits: 3, noInterval: true, needRounds: 5},
 			},
 		},
 		{
@@ -60,7 +60,7 @@ func serviceBenchmarks() []benchmark {
 				unobservedSide("alone", with(limited, outside)),
 			},
 			rows: []row{
-				{label: "the same at a limit of 200 messages/s, with the proxy", key: "watched msg/s", baseKey: "alone msg/s", wanted: atLeast, bound: 0.95, digits: 3, noInterval: true, needRounds: 5},
+				{label: "the same at a limit of 200 messages/s, with the proxy", key: "watched msg/s", baseKey: "alone msg/s", wanted: atLeast, bound: 0.87, digits: 3, noInterval: true, needRounds: 5},
 			},
 		},
 		{
@@ -80,7 +80,7 @@ func serviceBenchmarks() []benchmark {
 				runSide("outside", exampleService, with(overload, outside), reportedThroughput),
 			},
 			rows: []row{
-				{label: "throughput of a service, with the proxy against without", key: "wire msg/s", baseKey: "outside msg/s", wanted: atLeast, bound: 0.95, digits: 3, noInterval: true, needRounds: 5},
+				{label: "throughput of a service, with the proxy against without", key: "wire msg/s", baseKey: "outside msg/s", wanted: atLeast, bound: 0.8, digits: 3, noInterval: true, needRounds: 5},
 			},
 		},
 		{

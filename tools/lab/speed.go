@@ -18,7 +18,8 @@ import (
 
 const defaultPairs = 10
 
-// benchmarks lists everything that `make bench-self` measures.
+// benchmarks lists everything that `make bench-self` measures. A bound guards against regressions, and is
+// no goal: it lies 10 to 20 % beyond the worst end of the row's intervals on fast and slow machines with 2 CPUs.
 func benchmarks() []benchmark {
 	strategies := func(sideFor func(strategy string) side) []side {
 		return []side{sideFor("batch"), sideFor("transaction")}
@@ -31,8 +32,8 @@ func benchmarks() []benchmark {
 				goBenchmark("plain loop", "./internal/broker/rabbit", "PlainLoop", "5s"),
 			},
 			rows: []row{
-				{label: "messages/s against a plain loop", key: "spillway msg/s", baseKey: "plain loop msg/s", wanted: atLeast, bound: 1.15, digits: 3},
-				{label: "CPU per message against a plain loop", key: "spillway us/msg", baseKey: "plain loop us/msg", wanted: atMost, bound: 0.65, digits: 3},
+				{label: "messages/s against a plain loop", key: "spillway msg/s", baseKey: "plain loop msg/s", wanted: atLeast, bound: 0.95, digits: 3},
+				{label: "CPU per message against a plain loop", key: "spillway load us/msg", baseKey: "plain loop us/msg", wanted: atMost, bound: 0.6, digits: 3},
 			},
 		},
 		observerOverhead(),
@@ -42,8 +43,10 @@ func benchmarks() []benchmark {
 			name: "schedule", roundsPerPair: 0.5,
 			sides: []side{spillwaySide("spillway", "schedule")},
 			rows: []row{
-				{label: "schedule lag at 5,000/s, median", key: "spillway median ms", wanted: atMost, bound: 0.2, digits: 2, noInterval: true, needRounds: 5},
-				{label: "schedule lag at 5,000/s, p99", key: "spillway ms", wanted: atMost, bound: 2, digits: 2, noInterval: true, needRounds: 5},
+				// The schedule lag includes the wait for a saturated broker, so only the generator's part has a bound.
+				{label: "schedule lag at 5,000/s, median", key: "spillway median ms", digits: 2},
+				{label: "of which in the generator", key: "spillway generator ms", wanted: atMost, bound: 0.21, digits: 2, noInterval: true, needRounds: 5},
+				{label: "schedule lag at 5,000/s, p99", key: "spillway ms", digits: 2},
 				{label: "seconds out of 30 within 0.5 % of 5,000/s", key: "spillway s", summary: smallest},
 				{label: "messages offered above or below the plan", key: "spillway messages", summary: largest, wanted: atMost, bound: 0, noInterval: true, needRounds: 5},
 			},
@@ -51,12 +54,12 @@ func benchmarks() []benchmark {
 		{
 			name:  "inbox",
 			sides: strategies(func(strategy string) side { return inboxSide(strategy, 1000) }),
-			rows:  []row{{label: "inbox alone, batch against transaction", key: "batch msg/s", baseKey: "transaction msg/s", wanted: atLeast, bound: 4, digits: 2}},
+			rows:  []row{{label: "inbox alone, batch against transaction", key: "batch msg/s", baseKey: "transaction msg/s", wanted: atLeast, bound: 6.5, digits: 2}},
 		},
 		{
 			name:  "inbox-one-sku",
 			sides: strategies(func(strategy string) side { return inboxSide(strategy, 1) }),
-			rows:  []row{{label: "inbox alone, all messages for one SKU", key: "batch msg/s", baseKey: "transaction msg/s", wanted: atLeast, bound: 8, digits: 2}},
+			rows:  []row{{label: "inbox alone, all messages for one SKU", key: "batch msg/s", baseKey: "transaction msg/s", wanted: atLeast, bound: 25, digits: 2}},
 		},
 		{
 			name:  "retention",
@@ -69,22 +72,22 @@ func benchmarks() []benchmark {
 		{
 			name:  "goodput",
 			sides: strategies(func(strategy string) side { return endToEnd(strategy, 1000) }),
-			rows:  []row{{label: "whole path, batch against transaction", key: "batch effects/s", baseKey: "transaction effects/s", wanted: atLeast, bound: 2, digits: 2}},
+			rows:  []row{{label: "whole path, batch against transaction", key: "batch effects/s", baseKey: "transaction effects/s", wanted: atLeast, bound: 1.9, digits: 2}},
 		},
 		{
 			name:  "goodput-one-sku",
 			sides: strategies(func(strategy string) side { return endToEnd(strategy, 1) }),
-			rows:  []row{{label: "whole path, all messages for one SKU", key: "batch effects/s", baseKey: "transaction effects/s", wanted: atLeast, bound: 3, digits: 2}},
+			rows:  []row{{label: "whole path, all messages for one SKU", key: "batch effects/s", baseKey: "transaction effects/s", wanted: atLeast, bound: 4.2, digits: 2}},
 		},
 		{
 			name: "bare-loop", roundsPerPair: 2, // the difference is small, so it needs more rounds
 			sides: []side{goBenchmark("batch", "./workers/inbox", "BatchAndItsSQL", "40000x")},
-			rows:  []row{{label: "batch inbox against its SQL alone", key: "batch msg/s", baseKey: "batch sql-msg/s", wanted: atLeast, bound: 0.85, digits: 3}},
+			rows:  []row{{label: "batch inbox against its SQL alone", key: "batch msg/s", baseKey: "batch sql-msg/s", wanted: atLeast, bound: 0.75, digits: 3}},
 		},
 		{
 			name:  "relay",
 			sides: []side{goBenchmark("relay", "./loadgen/outbox", "Relay", "50000x"), goBenchmark("direct", "./loadgen/outbox", "Direct", "50000x")},
-			rows:  []row{{label: "outbox relay against direct publishing", key: "relay rows/s", baseKey: "direct rows/s", wanted: atLeast, bound: 0.5, digits: 3}},
+			rows:  []row{{label: "outbox relay against direct publishing", key: "relay rows/s", baseKey: "direct rows/s", wanted: atLeast, bound: 0.55, digits: 3}},
 		},
 		rawSockets(),
 		leadSpeed(),
@@ -177,7 +180,7 @@ func leadSpeed() benchmark {
 	return benchmark{
 		name:  "lead",
 		sides: []side{leadSide("5000000x")},
-		rows:  []row{{label: "CPU of a lead instance per message, at 500,000/s", key: "lead us/msg", wanted: atMost, bound: 2, digits: 2}},
+		rows:  []row{{label: "CPU of a lead instance per message, at 500,000/s", key: "lead us/msg", wanted: atMost, bound: 3.8, digits: 2}},
 	}
 }
 
@@ -187,8 +190,8 @@ func traceOverhead() benchmark {
 		name:  "traces",
 		sides: []side{{"on", measureTraced}, spillwaySide("off", "closed", "load.duration=20s")},
 		rows: []row{
-			{label: "share of the CPU for traces of one message in 100", key: "on %", summary: mean, wanted: atMost, bound: 3, digits: 1},
-			{label: "CPU per message, traces on against off", key: "on us/msg", baseKey: "off us/msg", digits: 3},
+			{label: "share of the CPU for traces of one message in 100", key: "on %", summary: mean, wanted: atMost, bound: 3.3, digits: 1},
+			{label: "CPU per message, traces on against off", key: "on load us/msg", baseKey: "off load us/msg", digits: 3},
 		},
 	}
 }

@@ -116,11 +116,12 @@ func TestTheFiguresOfARun(t *testing.T) {
 	t.Parallel()
 	r := &result.Result{Messages: result.Messages{Offered: 155_000, Confirmed: 154_998, Applied: 40_000}}
 	r.Latency.ScheduleLag = &result.Latency{P50: 0.000125, P99: 0.0015}
+	r.Process.GeneratorLagP50Seconds = result.Number(0.0001)
 	r.Rates.Confirmed, r.Process.CPUShareOfMachine, r.Environment.Host.CPUs = result.Number(5000), result.Number(0.05), 2
 	r.Publish.SentEachSecond = []int64{5000, 4975, 5025, 4974, 5026, 5000}
 	r.Phases = []result.Phase{{Name: "warm-up", EndSeconds: 1}, {Name: "load", StartSeconds: 1, EndSeconds: 2.5}, {Name: "drain", StartSeconds: 2.5, EndSeconds: 5}}
 	for name, want := range map[string]round{
-		"schedule": {"us/msg": 26, "load us/msg": 20, "msg/s": 5000, "MB": 80, "median ms": 0.125, "ms": 1.5, "s": 4, "messages": 2},
+		"schedule": {"us/msg": 26, "load us/msg": 20, "msg/s": 5000, "MB": 80, "median ms": 0.125, "generator ms": 0.1, "ms": 1.5, "s": 4, "messages": 2},
 		"backlog":  {"us/msg": 26, "load us/msg": 20, "msg/s": 5000, "MB": 80, "effects/s": 10_000},
 	} {
 		p := must.Get(runs.Profile("profiles/" + name + ".yaml"))(t)

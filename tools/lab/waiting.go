@@ -14,7 +14,7 @@ func runOverhead() benchmark {
 	return benchmark{
 		name: "waiting", sides: []side{{"run", measureOverhead}},
 		rows: []row{
-			{label: "`run steady -z 5s`, overhead", key: "run overhead s", wanted: atMost, bound: 1, digits: 2},
+			{label: "`run steady -z 5s`, overhead", key: "run overhead s", wanted: atMost, bound: 1.15, digits: 2},
 			{label: "of which checks, queues, schema, connections", key: "run before s", digits: 2},
 			{label: "of which drain", key: "run drain s", digits: 2},
 			{label: "of which audit", key: "run audit s", digits: 2},

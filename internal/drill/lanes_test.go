@@ -271,3 +271,22 @@ func TestLanes_builtInDrills(t *testing.T) {
 		}
 	})
 }
+
+func TestRunReference_refusesRunWithViolations(t *testing.T) {
+	t.Parallel()
+	for violations, want := range map[string]string{"": "<nil>", "PostgreSQL refused 9 writes": "PostgreSQL refused 9 writes"} {
+		synctest.Test(t, func(t *testing.T) {
+			m := &machine{end: func(job Job, _ bool) Outcome {
+				job.Pairing.Record(&writes.Tally{Order: job.Pairing.Order})
+				return Outcome{Status: Pass, violations: violations}
+			}}
+			s := m.series(t, 1)
+			s.mu.Lock()
+			defer s.mu.Unlock()
+			tally, err := s.runReference(t.Context(), s.Runner, "calm-9", newSuite(t).Profile, &writes.Request{Order: writes.FirstMessages(9)})
+			if fmt.Sprint(err) != want || (tally == nil) != (err != nil) {
+				t.Errorf("got %v and %v, want the error %s", tally, err, want)
+			}
+		})
+	}
+}

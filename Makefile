@@ -156,13 +156,13 @@ web: $(WEB) ## bundle internal/report/web/src into dist; needs Node.js
 calibrate: setup ## compare the four measures with a wire tap and the database's own timestamps: two minutes (ONLY=closed)
 	@tools/lab.sh calibrate $(if $(ONLY),-only '$(ONLY)')
 
-bench-self: setup ## measure spillway's speed against simple baselines: 40 minutes, 35 more after make peers (ONLY=plain-loop PAIRS=10 AGAIN=1)
+bench-self: setup ## measure spillway's speed against simple baselines: 70 minutes, 40 more after make peers (ONLY=plain-loop PAIRS=10 AGAIN=1)
 	@tools/lab.sh speed $(if $(PAIRS),-pairs $(PAIRS)) $(if $(ONLY),-only '$(ONLY)') $(if $(AGAIN),-again)
 
 peers: ## install the tools that bench-self compares with: PerfTest, nats bench, kafka-producer-perf-test
 	@tools/peers.sh
 
-bench-memory: setup ## measure the memory of a run of ten million messages, and of a lead of a hundred million: 20 minutes (AGAIN=1)
+bench-memory: setup ## measure the memory of a run of ten million messages, and of a lead of a hundred million: 20 to 35 minutes (AGAIN=1)
 	@tools/lab.sh memory $(if $(AGAIN),-again)
 
 growth: ## measure CPU time and memory at ten times the typical input: a few minutes, no servers (ONLY=messages)

@@ -19,7 +19,7 @@ import (
 const defaultPairs = 10
 
 // benchmarks lists everything that `make bench-self` measures. A bound guards against regressions, and is
-// no goal: it lies 10 to 20 % beyond the worst end of the row's intervals on fast and slow machines with 2 CPUs.
+// no goal: it lies about 10 to 20 % beyond the worst end of the row's intervals on fast and slow machines with 2 CPUs.
 func benchmarks() []benchmark {
 	strategies := func(sideFor func(strategy string) side) []side {
 		return []side{sideFor("batch"), sideFor("transaction")}
@@ -45,7 +45,7 @@ func benchmarks() []benchmark {
 			rows: []row{
 				// The schedule lag includes the wait for a saturated broker, so only the generator's part has a bound.
 				{label: "schedule lag at 5,000/s, median", key: "spillway median ms", digits: 2},
-				{label: "of which in the generator", key: "spillway generator ms", wanted: atMost, bound: 0.21, digits: 2, noInterval: true, needRounds: 5},
+				{label: "of which in the generator", key: "spillway generator ms", wanted: atMost, bound: 0.2, digits: 2, noInterval: true, needRounds: 5},
 				{label: "schedule lag at 5,000/s, p99", key: "spillway ms", digits: 2},
 				{label: "seconds out of 30 within 0.5 % of 5,000/s", key: "spillway s", summary: smallest},
 				{label: "messages offered above or below the plan", key: "spillway messages", summary: largest, wanted: atMost, bound: 0, noInterval: true, needRounds: 5},

@@ -69,8 +69,7 @@ func TestAccount_coversVirtualHost(t *testing.T) {
 	}{
 		{shape: "error-queue", sets: []string{"thresholds=[messages.parked<=10]"}, want: finalStates{applied: 90, parked: 10}, queues: "errors parking", drained: true},
 		{shape: "delay-chain", sets: []string{cutShort}, exit: 3, want: finalStates{applied: 90, queued: 10}},
-		// The service must be idle when the drain ends, and a busy server can show its commits seconds late.
-		{shape: "long-delay", retryQueues: 28, sets: []string{"drain.timeout=15s"}, exit: 5, want: finalStates{applied: 90, queued: 10}, queues: "retry.27 retry"},
+		{shape: "long-delay", retryQueues: 28, sets: []string{cutShort}, exit: 5, want: finalStates{applied: 90, queued: 10}, queues: "retry.27 retry"},
 		{shape: "held", want: finalStates{applied: 100}, drained: true},
 		{shape: "two-inputs", sets: []string{cutShort, "message.routing_key=second"}, exit: 3, want: finalStates{queued: 100}, queues: "second work"},
 		{shape: "in-a-row", sets: []string{cutShort}, exit: 3, want: finalStates{applied: 90, queued: 10}, queues: "second work"},

@@ -44,6 +44,7 @@ type drainWatch struct {
 	observedAt time.Duration // the latest poll
 
 	sampled           bool
+	hasWork           bool   // a message was in the work queues or with a consumer at the latest poll
 	finished          int64  // handled and parked messages
 	ready, unresolved lowest // by the counts of the broker and of the ledger
 	waiting           int    // see result.Drain.Waiting
@@ -90,6 +91,7 @@ func (w *drainWatch) observe(ctx context.Context, s *ledger.DrainState, c ledger
 		w.waiting = waiting
 	}
 	w.sampled, w.finished = true, completed(&c)
+	w.hasWork = s.View.Backlog+s.View.Held > 0
 }
 
 func (w *drainWatch) excuseSlowPoll(now time.Duration) {
@@ -123,7 +125,7 @@ func (w *drainWatch) result(now time.Duration, completed bool) *result.Drain {
 		needed = now - w.start + usualPause
 	case w.pausedAt > 0 && now-w.pausedAt < result.StallTime:
 		needed = w.pausedAt - w.start + afterTimer
-	case now < w.heldUntil && idle >= minIdleTime: // busy consumers always have some messages hidden
+	case now < w.heldUntil && (idle >= minIdleTime || !w.hasWork): // busy consumers always have some messages hidden
 		needed, timer = w.heldUntil-w.start+afterTimer, w.progress.Timer
 	}
 	if needed > 0 {

@@ -72,6 +72,31 @@ func TestDrain_waitsOutBrokerTimers(t *testing.T) {
 	}
 }
 
+// A busy database can show the last commits only when the drain ends.
+func TestDrain_lateCommitsDoNotHideARetryDelay(t *testing.T) {
+	t.Parallel()
+	const timeout = 4 * time.Second
+	for name, row := range map[string]struct {
+		end      ledger.View
+		tooShort bool
+	}{
+		"all that remain wait for a retry":      {ledger.View{At: timeout, RetryDebt: 10}, true},
+		"one is ready, so the service was slow": {ledger.View{At: timeout, RetryDebt: 10, Backlog: 1}, false},
+		"the hidden ones are being handled":     {ledger.View{At: timeout, Held: 10}, false},
+	} {
+		w := &drainWatch{timeout: timeout, timer: func(context.Context) (admin.Progress, error) {
+			return admin.Progress{Timer: "timer", Hold: time.Minute, Hidden: 10}, nil
+		}}
+		for at := time.Duration(0); at < timeout; at += timerPoll {
+			w.observe(t.Context(), &ledger.DrainState{View: ledger.View{At: at, Backlog: 100}}, ledger.Counts{})
+		}
+		w.observe(t.Context(), &ledger.DrainState{View: row.end}, ledger.Counts{Applied: int64(100 - row.end.Unresolved())})
+		if d := w.result(timeout, false); d.TooShort() != row.tooShort || d.IdleSeconds != 0 {
+			t.Errorf("%s: %+v; want no idle time, and too short: %t", name, d, row.tooShort)
+		}
+	}
+}
+
 func TestDrain_stallOfAServerIsNotIdleTime(t *testing.T) {
 	t.Parallel()
 	var polls int

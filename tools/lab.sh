@@ -4,7 +4,7 @@
 set -euo pipefail
 cd "$(dirname "$0")/.."
 . tools/stack.sh
-stack_life=2h
+stack_life=4h
 go build -o bin/lab ./tools/lab
 
 # Go benchmarks read other names than runs do.

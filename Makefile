@@ -156,7 +156,7 @@ web: $(WEB) ## bundle internal/report/web/src into dist; needs Node.js
 calibrate: setup ## compare the four measures with a wire tap and the database's own timestamps: two minutes (ONLY=closed)
 	@tools/lab.sh calibrate $(if $(ONLY),-only '$(ONLY)')
 
-bench-self: setup ## measure spillway's speed against simple baselines: 70 minutes, 40 more after make peers (ONLY=plain-loop PAIRS=10 AGAIN=1)
+bench-self: setup ## measure spillway's speed against simple baselines: 60 minutes, 40 more after make peers (ONLY=plain-loop PAIRS=10 AGAIN=1)
 	@tools/lab.sh speed $(if $(PAIRS),-pairs $(PAIRS)) $(if $(ONLY),-only '$(ONLY)') $(if $(AGAIN),-again)
 
 peers: ## install the tools that bench-self compares with: PerfTest, nats bench, kafka-producer-perf-test

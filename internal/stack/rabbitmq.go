@@ -169,10 +169,14 @@ func (r *rabbitmq) arguments() string {
 		" -eval " + reviveDeadLettering
 }
 
-// reviveDeadLettering restarts the supervisor of at-least-once dead-lettering whenever it has stopped. If a
-// queue is deleted during its declaration, its worker crashes until the supervisor gives up, and the node can
-// then declare no such queue (rabbitmq-server#16652, 4.3.6). The start script splits arguments at spaces.
-const reviveDeadLettering = "spawn(fun()->timer:apply_interval(1000,supervisor,restart_child,[rabbit_sup,rabbit_fifo_dlx_sup]),timer:sleep(infinity)end)"
+// reviveDeadLettering restarts the supervisor of at-least-once dead-lettering whenever it has stopped, and then
+// the workers of the queues. If a queue is deleted during its declaration, its worker crashes until the supervisor
+// gives up. The node can then declare no such queue, and the others keep their dead letters
+// (rabbitmq-server#16652, 4.3.6). The start script splits arguments at spaces.
+const reviveDeadLettering = "spawn(fun()->timer:apply_interval(1000,erlang,apply,[fun()->" +
+	"[ra:cast_aux_command(amqqueue:get_pid(Q),{dlx,setup})||" +
+	"{ok,_}<-[supervisor:restart_child(rabbit_sup,rabbit_fifo_dlx_sup)],Q<-rabbit_amqqueue:list_local_leaders()]" +
+	"end,[]]),timer:sleep(infinity)end)"
 
 // verify checks that a cluster node knows all its peers. A single node is verified by its
 // password.

@@ -119,14 +119,17 @@ func awaitTargets(t *testing.T, s *Stack) {
 
 func stopDeadLettering(t *testing.T, s *Stack) {
 	t.Helper()
-	must.Do(t, s.Eval(t.Context(), RabbitMQ, "ok = supervisor:terminate_child(rabbit_sup, rabbit_fifo_dlx_sup)."))
-	eventually(t, func() bool {
-		return s.Eval(t.Context(), RabbitMQ, "true = is_pid(whereis(rabbit_fifo_dlx_sup)).") == nil
-	})
 	channel := must.Get(joinRabbitMQ(t, s).Channel())(t)
+	must.Get(channel.QueueDeclare("expired", true, false, false, false, nil))(t)
 	must.Get(channel.QueueDeclare("retry", true, false, false, false, amqp.Table{
-		"x-queue-type": "quorum", "x-overflow": "reject-publish", "x-dead-letter-exchange": "", "x-dead-letter-strategy": "at-least-once",
+		"x-queue-type": "quorum", "x-overflow": "reject-publish", "x-message-ttl": 1,
+		"x-dead-letter-exchange": "", "x-dead-letter-routing-key": "expired", "x-dead-letter-strategy": "at-least-once",
 	}))(t)
+	must.Do(t, s.Eval(t.Context(), RabbitMQ, "ok = supervisor:terminate_child(rabbit_sup, rabbit_fifo_dlx_sup)."))
+	must.Do(t, channel.PublishWithContext(t.Context(), "", "retry", false, false, amqp.Publishing{}))
+	eventually(t, func() bool {
+		return must.Get(channel.QueueDeclarePassive("expired", true, false, false, false, nil))(t).Messages > 0
+	})
 }
 
 func awaitReports(t *testing.T, s *Stack) {

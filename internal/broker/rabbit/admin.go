@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"sync"
-	"time"
 
 	amqp "github.com/rabbitmq/amqp091-go"
 
@@ -138,25 +137,6 @@ func (a *Admin) Declare(ctx context.Context, p *topology.Plan) error {
 		return err
 	}
 	return a.doAll(ctx, bindings)
-}
-
-// declarationGrace is how long declarations may go on after their context is cancelled.
-const declarationGrace = 5 * time.Second
-
-// declareWhole lets declarations that have begun finish, since the caller deletes the queues next. If a quorum
-// queue with at-least-once dead-lettering is deleted during its declaration, the node can declare no such queue
-// until it is restarted (rabbitmq-server#16652, 4.3.6).
-func declareWhole(ctx context.Context, declare func(context.Context) error) error {
-	if ctx.Err() != nil {
-		return declare(ctx) // fails before it has sent anything
-	}
-	late, cancel := context.WithCancelCause(context.WithoutCancel(ctx))
-	defer cancel(nil)
-	defer context.AfterFunc(ctx, func() {
-		broker.Wait(late, declarationGrace)
-		cancel(context.Cause(ctx))
-	})()
-	return declare(late)
 }
 
 func bindOperation(b topology.Binding) operation {

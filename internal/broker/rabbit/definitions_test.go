@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"net/http"
 	"net/http/httptest"
+	"strings"
 	"sync/atomic"
 	"testing"
 
@@ -11,6 +12,18 @@ import (
 	"spillway/internal/broker/rabbit/rabbittest"
 	"spillway/internal/testutil/must"
 )
+
+func TestImport_namesQuorumQueueThatWasSkipped(t *testing.T) {
+	t.Parallel()
+	b, ctx := rabbittest.Empty(t), rabbittest.Context(t)
+	err := b.Management.Import(ctx, b.Driver.Vhost(), []byte(`{"queues": [
+ {"name": "amq.reserved", "arguments": {"x-queue-type": "quorum"}},
+ {"name": "sound", "arguments": {"x-queue-type": "quorum"}},
+ {"name": "temporary", "auto_delete": true, "arguments": {"x-queue-type": "quorum"}}]}`))
+	if err == nil || !strings.Contains(err.Error(), `did not create a quorum queue: "temporary"`) {
+		t.Errorf("got %v", err)
+	}
+}
 
 func TestEffectivePolicies(t *testing.T) {
 	t.Parallel()

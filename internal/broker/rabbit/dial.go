@@ -152,6 +152,8 @@ func channelError(what string, err error) error {
 		return fmt.Errorf("%s: %w: %s", what, admin.ErrNotFound, reply.Reason)
 	case errors.As(err, &reply) && reply.Code == amqp.ResourceLocked:
 		return fmt.Errorf("%s: %w: %s", what, admin.ErrExclusive, reply.Reason)
+	case errors.As(err, &reply) && strings.HasSuffix(reply.Reason, "cluster_not_formed"):
+		return fmt.Errorf("%s: %w; the queue did not start: check the broker's load and disk, or restart it", what, err)
 	case errors.Is(err, amqp.ErrClosed):
 		return fmt.Errorf("%s: %w", what, broker.ErrClosed)
 	default:

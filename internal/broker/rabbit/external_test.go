@@ -1,7 +1,6 @@
 package rabbit_test
 
 import (
-	"context"
 	"errors"
 	"fmt"
 	"os"
@@ -43,11 +42,7 @@ func listenForCertificates(t *testing.T, server *stack.Stack, a *tlstest.Authori
 
 func TestLoginByCertificate(t *testing.T) {
 	t.Parallel()
-	if testing.Short() {
-		t.Skip("starts its own RabbitMQ: run make test-all")
-	}
-	server := must.Get(stack.Start(t.Context(), stack.Options{Services: []string{stack.RabbitMQ}, Root: os.Getenv("SPILLWAY_STACK_ROOT")}))(t)
-	t.Cleanup(func() { must.Do(t, server.Close(context.WithoutCancel(t.Context()))) })
+	server := ownServer(t)
 	a := tlstest.New(t)
 	uri := "amqps://spillway:wrong@" + listenForCertificates(t, server, a) + "/?auth_mechanism=EXTERNAL"
 	for user, want := range map[string]error{"spillway": nil, "stranger": broker.ErrLoginRefused} {

@@ -80,20 +80,6 @@ func (m *Management) Definitions(ctx context.Context, vhost string) ([]byte, err
 	return getResource[json.RawMessage](ctx, m, fmt.Sprintf("export the definitions of virtual host %q", vhost), "definitions", vhost)
 }
 
-// Import imports definitions into a virtual host. They must not name a virtual host themselves.
-func (m *Management) Import(ctx context.Context, vhost string, definitions []byte) error {
-	err := declareWhole(ctx, func(ctx context.Context) error {
-		return m.do(ctx, http.MethodPost, apiPath("definitions", vhost), json.RawMessage(definitions), nil)
-	})
-	if err != nil {
-		if errors.Is(err, ErrManagement) {
-			return fmt.Errorf("import setup.definitions: %w; remove that part from the file, or run with --uri on a broker that supports it", err)
-		}
-		return fmt.Errorf("import setup.definitions: %w", err)
-	}
-	return nil
-}
-
 // Kinds of resource for ListNames and DeleteNamed, as they appear in API paths.
 const (
 	KindQueues    = "queues"

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
+	"slices"
 	"strings"
 	"time"
 
@@ -54,29 +55,33 @@ func mayBeStall(err error) bool {
 	return errors.Is(err, broker.ErrClosed) || errors.Is(err, ErrManagement) || errors.Is(err, errNotImported)
 }
 
-var errNotImported = errors.New("the broker did not create a quorum queue")
+var errNotImported = errors.New("the broker did not create a queue")
 
 // Import imports definitions into a virtual host. They must not name a virtual host themselves.
-func (m *Management) Import(ctx context.Context, vhost string, definitions []byte) error {
+// It fails if a quorum queue is missing afterwards, or another that is needed.
+func (m *Management) Import(ctx context.Context, vhost string, definitions []byte, needed ...string) error {
 	err := declareWhole(ctx, func(ctx context.Context) error {
 		if err := m.do(ctx, http.MethodPost, apiPath("definitions", vhost), json.RawMessage(definitions), nil); err != nil {
 			return err
 		}
-		return m.checkImported(ctx, vhost, definitions)
+		return m.checkImported(ctx, vhost, definitions, needed)
 	})
 	switch {
 	case err == nil:
 		return nil
-	case errors.Is(err, ErrManagement), errors.Is(err, errNotImported):
+	case errors.Is(err, errNotImported):
+		return fmt.Errorf("import setup.definitions: %w; the broker is overloaded, or does not support a setting of that queue, "+
+			"such as x-queue-master-locator: remove it from the file", err)
+	case errors.Is(err, ErrManagement):
 		return fmt.Errorf("import setup.definitions: %w; remove that part from the file, or run with --uri on a broker that supports it", err)
 	default:
 		return fmt.Errorf("import setup.definitions: %w", err)
 	}
 }
 
-// checkImported checks that the quorum queues of definitions exist. An import succeeds even if a queue could
-// not be declared, and skips names that start with "amq." (4.3.6).
-func (m *Management) checkImported(ctx context.Context, vhost string, definitions []byte) error {
+// checkImported checks that the quorum queues and the needed queues of definitions exist. An import succeeds
+// even if a queue did not start or uses a deprecated feature, and skips names that start with "amq." (4.3.6).
+func (m *Management) checkImported(ctx context.Context, vhost string, definitions []byte, needed []string) error {
 	type queue struct {
 		Name      string         `json:"name"`
 		Arguments map[string]any `json:"arguments"`
@@ -96,7 +101,8 @@ func (m *Management) checkImported(ctx context.Context, vhost string, definition
 		exists[q.Name] = true
 	}
 	for _, q := range defined.Queues {
-		if q.Arguments[amqp.QueueTypeArg] == amqp.QueueTypeQuorum && !exists[q.Name] && !strings.HasPrefix(q.Name, "amq.") {
+		quorum := q.Arguments[amqp.QueueTypeArg] == amqp.QueueTypeQuorum && !strings.HasPrefix(q.Name, "amq.")
+		if !exists[q.Name] && (quorum || slices.Contains(needed, q.Name)) {
 			return fmt.Errorf("%w: %q", errNotImported, q.Name)
 		}
 	}

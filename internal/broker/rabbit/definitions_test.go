@@ -13,15 +13,25 @@ import (
 	"spillway/internal/testutil/must"
 )
 
-func TestImport_namesQuorumQueueThatWasSkipped(t *testing.T) {
+func TestImport_namesQueueThatWasSkipped(t *testing.T) {
 	t.Parallel()
 	b, ctx := rabbittest.Empty(t), rabbittest.Context(t)
-	err := b.Management.Import(ctx, b.Driver.Vhost(), []byte(`{"queues": [
- {"name": "amq.reserved", "arguments": {"x-queue-type": "quorum"}},
- {"name": "sound", "arguments": {"x-queue-type": "quorum"}},
- {"name": "temporary", "auto_delete": true, "arguments": {"x-queue-type": "quorum"}}]}`))
-	if err == nil || !strings.Contains(err.Error(), `did not create a quorum queue: "temporary"`) {
-		t.Errorf("got %v", err)
+	const others = `{"name": "amq.reserved", "arguments": {"x-queue-type": "quorum"}},
+ {"name": "sound", "arguments": {"x-queue-type": "quorum"}}`
+	for _, c := range []struct {
+		kind    string
+		needed  []string
+		refused bool
+	}{
+		{"quorum", nil, true},
+		{"stream", []string{"sound", "skipped"}, true},
+		{"stream", []string{"sound"}, false},
+	} {
+		definitions := fmt.Appendf(nil, `{"queues": [%s, {"name": "skipped", "auto_delete": true, "arguments": {"x-queue-type": %q}}]}`, others, c.kind)
+		err := b.Management.Import(ctx, b.Driver.Vhost(), definitions, c.needed...)
+		if (err != nil) != c.refused || c.refused && !strings.Contains(err.Error(), `did not create a queue: "skipped"`) {
+			t.Errorf("%+v: got %v", c, err)
+		}
 	}
 }
 

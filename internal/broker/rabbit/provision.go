@@ -114,7 +114,7 @@ func (ns *namespace) create(ctx context.Context, runID string) error {
 }
 
 func (ns *namespace) importDefinitions(ctx context.Context) error {
-	return ns.Import(ctx, ns.Scope(), ns.plan.Definitions)
+	return ns.Import(ctx, ns.Scope(), ns.plan.Definitions, ns.plan.QueueNames()...)
 }
 
 // DeclareExtraQueues creates Plan.Extra: the queues and policies that the run needs next to those of the

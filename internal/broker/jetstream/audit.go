@@ -136,6 +136,11 @@ func (a *audit) add(m *nats.Msg, seq uint64) {
 	if h.Run != a.run {
 		a.run = h.Run
 	}
-	id := broker.FindID(a.idPlace, func(name string) string { return unquoted(m.Header.Get(name)) }, m.Data)
-	a.found[name] = append(a.found[name], admin.Stored{Seq: h.Seq, Run: a.run, MessageID: id})
+	a.found[name] = append(a.found[name], admin.Stored{Seq: h.Seq, Run: a.run, MessageID: storedID(a.idPlace, m.Header, m.Data)})
+}
+
+// storedID returns a copy of a message's id. The client's header values are substrings of the whole header
+// block (nats.DecodeHeadersMsg), so each original would keep hundreds of bytes alive until the audit ends.
+func storedID(place *envelope.IDPlace, header nats.Header, body []byte) string {
+	return strings.Clone(broker.FindID(place, func(name string) string { return unquoted(header.Get(name)) }, body))
 }

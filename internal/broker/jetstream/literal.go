@@ -9,7 +9,6 @@ import (
 
 	"github.com/nats-io/nats.go/jetstream"
 
-	"spillway/internal/broker"
 	"spillway/internal/broker/admin"
 	"spillway/internal/envelope"
 )
@@ -166,8 +165,7 @@ func (ns *namespace) readWork(ctx context.Context, stream jetstream.Stream, cons
 }
 
 func (ns *namespace) stored(m *jetstream.RawStreamMsg) admin.Stored {
-	header := func(name string) string { return unquoted(m.Header.Get(name)) }
-	return admin.Stored{Seq: envelope.NoSeq, MessageID: broker.FindID(ns.driver.config.ID, header, m.Data)}
+	return admin.Stored{Seq: envelope.NoSeq, MessageID: storedID(ns.driver.config.ID, m.Header, m.Data)}
 }
 
 // eachMessage visits the messages that match a filter, oldest first, with one request each. skip, which

@@ -27,12 +27,16 @@ const (
 type relay struct {
 	session   *session
 	shortener Shortener       // may be nil
+	responses *responses      // nil without a shortener
 	conns     [2]*net.TCPConn // indexed by peer: conns[fromService] is the connection with the service
 }
 
 // run returns when both directions have ended, or ctx has.
 func (r *relay) run(ctx context.Context) {
 	defer context.AfterFunc(ctx, r.close)()
+	if r.shortener != nil {
+		r.responses = newResponses(rawio.New(r.conns[fromService]))
+	}
 	var other sync.WaitGroup
 	other.Go(func() { r.copy(ctx, fromBroker, r.conns[fromBroker], r.conns[fromService]) })
 	r.copy(ctx, fromService, r.conns[fromService], r.conns[fromBroker])
@@ -44,9 +48,13 @@ func (r *relay) run(ctx context.Context) {
 // copy forwards one direction, and passes its bytes to the session. It reads only after its last
 // write is complete, so a peer that stops reading blocks the other one, as without a proxy.
 func (r *relay) copy(ctx context.Context, from direction, src, dst *net.TCPConn) {
-	in, out := io.Reader(rawio.New(src)), rawio.New(dst)
+	in, out := io.Reader(rawio.New(src)), io.Writer(rawio.New(dst))
 	if from == fromService && r.shortener != nil {
-		in = (&shortening{src: in, shortener: r.shortener}).reader(ctx)
+		in = (&shortening{src: in, shortener: r.shortener, responses: r.responses}).reader(ctx)
+	}
+	if from == fromBroker && r.shortener != nil {
+		out = r.responses
+		defer r.responses.end()
 	}
 	buffer := make([]byte, readBufferSize)
 	for {

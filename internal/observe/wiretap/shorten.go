@@ -14,10 +14,11 @@ import (
 // Shortener shortens the delays of a service. The proxy calls it before it forwards a frame of the service,
 // from one goroutine for each connection. Until a call returns, the broker gets nothing more from that connection.
 type Shortener interface {
-	// Declaring precedes a queue.declare that is not passive.
-	Declaring(queue string)
-	// Binding precedes a queue.bind or exchange.bind. Equal bindings have equal arguments.
-	Binding(arguments string)
+	// Declaring precedes a queue.declare that is not passive. Unless done is nil, it is called from any goroutine
+	// when the broker has completed or refused the method, also one with no-wait, or the connection has ended.
+	Declaring(queue string) (done func())
+	// Binding is the same for a queue.bind or exchange.bind. Equal bindings have equal arguments.
+	Binding(arguments string) (done func())
 	// Consuming precedes a basic.consume or basic.get.
 	Consuming(ctx context.Context, queue string)
 	// Rejecting precedes a basic.reject or basic.nack without requeue.
@@ -28,10 +29,11 @@ type Shortener interface {
 }
 
 // shortening is a stage between the service's socket and the relay. It passes on whole frames, after the
-// Shortener has seen them. It changes only the digits of an expiration, and no length.
+// Shortener has seen them. It changes only the digits of an expiration and the no-wait flag, and no length.
 type shortening struct {
 	src       io.Reader
 	shortener Shortener
+	responses *responses
 
 	buffer []byte // read from src, and not passed on yet
 	ready  int    // how many bytes of buffer may be passed on
@@ -70,7 +72,7 @@ func (s *shortening) read(ctx context.Context, p []byte) (int, error) {
 }
 
 // scan makes the complete frames ready. It stops after a change of the topology, which the broker must get
-// before the Shortener can see it there.
+// before the Shortener can wait for it.
 func (s *shortening) scan(ctx context.Context) {
 	if !s.begun && len(s.buffer) >= protocolHeaderSize {
 		_, err := new(stream).readHeader(s.buffer)
@@ -107,11 +109,15 @@ func (s *shortening) method(ctx context.Context, f *frame.Frame) (changes bool) 
 		s.shortener.Consuming(ctx, strings.Clone(m.Queue))
 	case (m.ID == frame.BasicReject || m.ID == frame.BasicNack) && !m.Requeue:
 		s.shortener.Rejecting(ctx)
-	case m.ID == frame.QueueDeclare && !m.Passive:
-		s.shortener.Declaring(strings.Clone(m.Queue))
+	case m.ID == frame.ChannelOpen:
+		s.responses.opening(f.Channel)
+	case m.ID == frame.QueueDeclare && m.Passive:
+		s.responses.await(f, &m, nil)
+	case m.ID == frame.QueueDeclare:
+		s.responses.await(f, &m, s.shortener.Declaring(strings.Clone(m.Queue)))
 		return true
 	case m.ID == frame.QueueBind, m.ID == frame.ExchangeBind:
-		s.shortener.Binding(string(f.Payload))
+		s.responses.await(f, &m, s.shortener.Binding(string(f.Payload)))
 		return true
 	}
 	return false

@@ -16,8 +16,8 @@ import (
 // dividing is a Shortener that divides each expiration.
 type dividing time.Duration
 
-func (dividing) Declaring(string)                  {}
-func (dividing) Binding(string)                    {}
+func (dividing) Declaring(string) func()           { return nil }
+func (dividing) Binding(string) func()             { return nil }
 func (dividing) Consuming(context.Context, string) {}
 func (dividing) Rejecting(context.Context)         {}
 func (d dividing) Publishing(_ context.Context, _, _ string, expiration time.Duration) time.Duration {
@@ -26,7 +26,7 @@ func (d dividing) Publishing(_ context.Context, _, _ string, expiration time.Dur
 
 func shortened(t *testing.T, src io.Reader, by dividing) []byte {
 	t.Helper()
-	return must.Get(io.ReadAll((&shortening{src: src, shortener: by}).reader(t.Context())))(t)
+	return must.Get(io.ReadAll((&shortening{src: src, shortener: by, responses: newResponses(io.Discard)}).reader(t.Context())))(t)
 }
 
 func expiring() []byte {

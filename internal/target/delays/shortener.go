@@ -16,7 +16,6 @@ import (
 	"sync"
 	"time"
 
-	"spillway/internal/broker"
 	"spillway/internal/broker/admin"
 )
 
@@ -39,10 +38,9 @@ const (
 	maxRemembered = 4096
 	// maxQueues bounds the policies, for a service that declares a delay queue for each message.
 	maxQueues = 1000
-	// A declare or bind with no-wait may reach the broker after the next frame has reached the proxy. So for
-	// changeGrace after a change, a new route that leads nowhere is looked up again, every changePoll.
-	changeGrace = 500 * time.Millisecond
-	changePoll  = 50 * time.Millisecond
+	// changeTimeout bounds how long a declare or bind holds back the service's other connections. The broker does
+	// not read a publishing connection during a resource alarm.
+	changeTimeout = 30 * time.Second
 )
 
 // Shortener implements wiretap.Shortener. It changes nothing before Start, and is safe for concurrent use.
@@ -51,14 +49,14 @@ type Shortener struct {
 
 	admin Admin
 
-	mu                  sync.Mutex // guards all below, and is held during requests to the broker
-	path                Path
-	graph               *graph // nil before Start
-	work                map[string]bool
-	bindings            map[string]bool
-	routes              map[address]route // since listedAt
-	changedAt, listedAt time.Time
-	limited             map[string]time.Duration // the production TTL of each queue that was shortened
+	mu       sync.Mutex // guards all below, and is held during requests to the broker; see also change
+	path     Path
+	graph    *graph // nil before Start
+	work     map[string]bool
+	bindings map[string]bool
+	routes   map[address]route        // of this graph
+	stale    bool                     // the topology or its consumers have changed since the graph was made
+	limited  map[string]time.Duration // the production TTL of each queue that was shortened
 }
 
 // address is where a message is published.
@@ -73,7 +71,7 @@ func New(scale float64, a Admin) *Shortener {
 func (s *Shortener) Start(ctx context.Context, p Path) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.path, s.work[p.Work], s.changedAt = p, true, time.Time{}
+	s.path, s.work[p.Work] = p, true
 	return s.list(ctx)
 }
 
@@ -88,21 +86,37 @@ func (s *Shortener) Delay(queue string, ttl time.Duration) time.Duration {
 }
 
 // Declaring implements wiretap.Shortener.
-func (s *Shortener) Declaring(queue string) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	if s.graph != nil && s.graph.queues[queue] == nil {
-		s.changedAt = time.Now()
-	}
+func (s *Shortener) Declaring(queue string) (done func()) {
+	return s.change(func() bool { return s.graph == nil || s.graph.queues[queue] == nil })
 }
 
 // Binding implements wiretap.Shortener.
-func (s *Shortener) Binding(arguments string) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	if !s.bindings[arguments] {
+func (s *Shortener) Binding(arguments string) (done func()) {
+	return s.change(func() bool {
+		known := s.bindings[arguments]
 		remember(s.bindings, arguments, true)
-		s.changedAt = time.Now()
+		return !known
+	})
+}
+
+// change returns nil unless a declare or bind is new. Otherwise it holds the lock until done is called, so that the
+// queues are not listed meanwhile. RabbitMQ lists a quorum queue before it has started it, and then starts it
+// without a policy that was set in between (start_cluster in rabbit_quorum_queue.erl).
+func (s *Shortener) change(isNew func() bool) (done func()) {
+	s.mu.Lock()
+	if !isNew() {
+		s.mu.Unlock()
+		return nil
+	}
+	s.stale = true
+	timeout := time.AfterFunc(changeTimeout, func() {
+		s.Miss(fmt.Sprintf("the broker did not complete a declare or bind of the service within %v", changeTimeout))
+		s.mu.Unlock()
+	})
+	return func() {
+		if timeout.Stop() {
+			s.mu.Unlock()
+		}
 	}
 }
 
@@ -113,7 +127,7 @@ func (s *Shortener) Consuming(ctx context.Context, queue string) {
 	if s.work[queue] {
 		return
 	}
-	s.work[queue], s.changedAt = true, time.Now()
+	s.work[queue], s.stale = true, true
 	if _, limited := s.limited[queue]; limited {
 		delete(s.limited, queue)
 		s.setQueues(s.limited)
@@ -125,7 +139,7 @@ func (s *Shortener) Consuming(ctx context.Context, queue string) {
 func (s *Shortener) Rejecting(ctx context.Context) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.graph != nil && s.listedAt.Before(s.changedAt) {
+	if s.graph != nil && s.stale {
 		s.fail(ctx, s.list(ctx))
 	}
 }
@@ -148,20 +162,15 @@ func (s *Shortener) Publishing(ctx context.Context, exchange, key string, expira
 
 // route returns the route of a publish, after it has shortened the queues on it.
 func (s *Shortener) route(ctx context.Context, to address) (route, error) {
-	r, known := s.routes[to]
-	if s.listedAt.Before(s.changedAt) {
+	if s.stale {
 		if err := s.list(ctx); err != nil {
 			return route{}, err
 		}
-	} else if known {
+	}
+	if r, known := s.routes[to]; known {
 		return r, nil
 	}
-	for r = s.graph.route(to.exchange, to.key); r.unroutable && !known && s.listedAt.Before(s.changedAt.Add(changeGrace)); r = s.graph.route(to.exchange, to.key) {
-		broker.Wait(ctx, changePoll)
-		if err := s.list(ctx); err != nil {
-			return route{}, err
-		}
-	}
+	r := s.graph.route(to.exchange, to.key)
 	if err := s.limit(ctx, r.delays); err != nil {
 		return route{}, err
 	}
@@ -172,7 +181,6 @@ func (s *Shortener) route(ctx context.Context, to address) (route, error) {
 // list reads the queues, and shortens those that are known to be delay queues without a publish: on the way of a
 // rejected message, or of one that is sent to a queue by its name.
 func (s *Shortener) list(ctx context.Context) error {
-	started := time.Now()
 	layout, err := s.admin.Layout(ctx)
 	if err != nil {
 		return err
@@ -196,7 +204,7 @@ func (s *Shortener) list(ctx context.Context) error {
 	if err := s.limit(ctx, delays); err != nil {
 		return err
 	}
-	s.listedAt = started
+	s.stale = false
 	s.setWork(g.queues[s.path.Work], delaying)
 	return nil
 }

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	amqp "github.com/rabbitmq/amqp091-go"
@@ -36,6 +37,7 @@ type service struct {
 	*amqp.Channel
 	*rabbittest.Broker
 	t          *testing.T
+	conn       *amqp.Connection
 	namespace  delays.Admin
 	shortener  *delays.Shortener
 	deliveries <-chan amqp.Delivery
@@ -52,9 +54,9 @@ func newService(t *testing.T, work amqp.Table) *service {
 	t.Cleanup(proxy.Close)
 	proxy.Attach(s.shortener)
 	at.Host = net.JoinHostPort("127.0.0.1", proxy.Port())
-	conn := must.Get(amqp.DialConfig(at.String(), amqp.Config{Vhost: s.Driver.Vhost(), Heartbeat: rabbittest.Timeout, Dial: amqp.DefaultDial(rabbittest.Timeout)}))(t)
-	t.Cleanup(func() { _ = conn.Close() })
-	s.Channel = must.Get(conn.Channel())(t)
+	s.conn = must.Get(amqp.DialConfig(at.String(), amqp.Config{Vhost: s.Driver.Vhost(), Heartbeat: rabbittest.Timeout, Dial: amqp.DefaultDial(rabbittest.Timeout)}))(t)
+	t.Cleanup(func() { _ = s.conn.Close() })
+	s.Channel = must.Get(s.conn.Channel())(t)
 	s.declare("work", work)
 	s.deliveries = must.Get(s.Consume("work", "", false, false, false, false, nil))(t)
 	return s
@@ -176,6 +178,19 @@ func TestShortener_shortensTheFirstMessageOfALateQueue(t *testing.T) {
 			must.Get(s.QueueDeclare("late", true, false, false, true, arguments))(s.t)
 			s.send("", "late", "")
 		},
+		"bound without waiting": func(s *service) {
+			s.declare("late", to("work", hour))
+			must.Do(s.t, s.QueueBind("late", "retry", "amq.direct", true, nil))
+			s.send("amq.direct", "retry", "")
+		},
+		"after a refused declare": func(s *service) {
+			other := must.Get(s.conn.Channel())(s.t)
+			closed := other.NotifyClose(make(chan *amqp.Error, 1))
+			must.Get(other.QueueDeclare("amq.reserved", true, false, false, true, nil))(s.t)
+			<-closed
+			s.declare("late", to("work", hour))
+			s.send("", "late", "")
+		},
 		"by reject": func(s *service) {
 			s.send("", "work", "")
 			d := s.receive()
@@ -190,8 +205,30 @@ func TestShortener_shortensTheFirstMessageOfALateQueue(t *testing.T) {
 			retry(s)
 			s.receive()
 			s.expectShortened(0, "late")
+			next := must.Get(s.QueueDeclarePassive("work", true, false, false, false, nil))(t)
+			if missed := s.shortener.Evidence(true).Missed; next.Name != "work" || missed != "" {
+				t.Errorf("the next response is for queue %q, missed %q", next.Name, missed)
+			}
 		})
 	}
+}
+
+func TestShortener_givesUpOnAnUnansweredDeclare(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		s := delays.New(scale, nil)
+		s.Declaring("answered")()
+		done := s.Declaring("unanswered")
+		if missed := s.Evidence(true).Missed; missed != "" {
+			t.Errorf("missed %q before the timeout", missed)
+		}
+		time.Sleep(time.Minute)
+		s.Rejecting(t.Context()) // would block
+		done()
+		if missed := s.Evidence(true).Missed; !strings.Contains(missed, "did not complete a declare or bind of the service within 30s") {
+			t.Errorf("missed %q", missed)
+		}
+	})
 }
 
 // TestShortener_followsTheRoutingKey has two queues with one dead-letter exchange, and no dead-letter key.

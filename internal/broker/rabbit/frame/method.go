@@ -21,9 +21,11 @@ const (
 	ChannelCloseOk    MethodID = classChannel<<16 | 41
 	ExchangeDeclare   MethodID = 40<<16 | 10
 	ExchangeBind      MethodID = 40<<16 | 30
+	ExchangeBindOk    MethodID = 40<<16 | 31
 	QueueDeclare      MethodID = 50<<16 | 10
 	QueueDeclareOk    MethodID = 50<<16 | 11
 	QueueBind         MethodID = 50<<16 | 20
+	QueueBindOk       MethodID = 50<<16 | 21
 	BasicQos          MethodID = classBasic<<16 | 10
 	BasicConsume      MethodID = classBasic<<16 | 20
 	BasicConsumeOk    MethodID = classBasic<<16 | 21
@@ -145,6 +147,10 @@ func (m *Method) readControl(r *reader) {
 		m.Queue = r.shortString()
 		flags := r.octet()
 		m.Passive, m.NoWait = bit(flags, 0), bit(flags, 4)
+	case QueueBind, ExchangeBind:
+		r.take(2)       // reserved
+		r.shortString() // destination
+		m.Exchange, m.RoutingKey, m.NoWait = r.shortString(), r.shortString(), bit(r.octet(), 0)
 	case QueueDeclareOk:
 		m.Queue = r.shortString()
 	case BasicQos:
@@ -162,6 +168,23 @@ func (m *Method) readControl(r *reader) {
 	case BasicGet:
 		r.take(2) // reserved
 		m.Queue, m.NoAck = r.shortString(), bit(r.octet(), 0)
+	}
+}
+
+// ClearNoWait changes a queue.declare, queue.bind or exchange.bind in place, so that the broker responds to it.
+func (f *Frame) ClearNoWait() {
+	var m Method
+	r := reader{rest: f.View()}
+	m.ID = MethodID(r.uint(4))
+	if m.readControl(&r); r.err != nil {
+		return
+	}
+	flags := &f.Payload[len(f.Payload)-len(r.rest)-1] // the last argument that is read of each
+	switch m.ID {
+	case QueueDeclare:
+		*flags &^= 1 << 4
+	case QueueBind, ExchangeBind:
+		*flags &^= 1
 	}
 }
 

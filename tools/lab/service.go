@@ -84,10 +84,10 @@ func serviceBenchmarks() []benchmark {
 			},
 		},
 		{
-			name: "templates", roundsPerPair: 0.5,
-			sides: []side{{"spillway", measureTemplates}},
+			name:  "templates",
+			sides: []side{{"spillway", measureTemplates}, plainLoop()},
 			rows: []row{
-				{label: "CPU per message from a template", key: "spillway us/msg", wanted: atMost, bound: 90, digits: 1, noInterval: true, needRounds: 5},
+				{label: "CPU per message from a template, against a plain loop", key: "spillway us/msg", baseKey: "plain loop us/msg", wanted: atMost, bound: 1.8, digits: 2},
 			},
 		},
 	}

@@ -26,11 +26,8 @@ func benchmarks() []benchmark {
 	}
 	return slices.Concat(perfTestBenchmarks(), []benchmark{
 		{
-			name: "plain-loop",
-			sides: []side{
-				spillwaySide("spillway", "closed"),
-				goBenchmark("plain loop", "./internal/broker/rabbit", "PlainLoop", "5s"),
-			},
+			name:  "plain-loop",
+			sides: []side{spillwaySide("spillway", "closed"), plainLoop()},
 			rows: []row{
 				{label: "messages/s against a plain loop", key: "spillway msg/s", baseKey: "plain loop msg/s", wanted: atLeast, bound: 0.95, digits: 3},
 				{label: "CPU per message against a plain loop", key: "spillway load us/msg", baseKey: "plain loop us/msg", wanted: atMost, bound: 0.6, digits: 3},
@@ -92,6 +89,10 @@ func benchmarks() []benchmark {
 		rawSockets(),
 		leadSpeed(),
 	}, serviceBenchmarks(), peerBenchmarks())
+}
+
+func plainLoop() side {
+	return goBenchmark("plain loop", "./internal/broker/rabbit", "PlainLoop", "5s")
 }
 
 func inboxSide(strategy string, skus int) side {

@@ -91,6 +91,9 @@ var errUnusable = errors.New("the run cannot be used")
 // checkUsable returns errUnusable if the run's figures are not trustworthy. Two error findings are
 // expected: "account" without a database, since there is no audit then, and "too-few-samples",
 // since a run with --observers off has no timings.
+//
+// Steal time has the limit of every run (the finding "stolen-cpu"). A lower one cannot be met on some
+// idle virtual machines, where a schedule of 5,000/s alone raises it to 5 %.
 func checkUsable(p *profile.Profile, r *result.Result) error {
 	for _, f := range r.Findings {
 		expected := f.Code == result.CodeTooFewSamples || f.Code == result.CodeAccount && !p.NeedsDatabase()
@@ -104,20 +107,11 @@ func checkUsable(p *profile.Profile, r *result.Result) error {
 		return fmt.Errorf("%w: %d confirmed, %d applied, %d not audited, %d queued, of %d",
 			errUnusable, m.Confirmed, m.Applied, m.NotAudited, m.QueuedAtEnd, m.Offered)
 	}
-	// CPU time stolen by the hypervisor invalidates the timings of a scheduled load. Other runs are
-	// not rejected for it: in a comparison of CPU time it affects both sides, and repeating only
-	// spillway's runs would favour spillway.
-	timed := !p.Load.Closed() && !p.Expect.BusyMachine
-	if stolen := r.Environment.Host.StealRatio; timed && stolen != nil && *stolen > maxStealRatio {
-		return fmt.Errorf("%w: the hypervisor took %s of the CPU time", errUnusable, percent(*stolen))
-	}
 	return nil
 }
 
-const (
-	maxStealRatio    = 0.01  // share of CPU time; above it, a run measures the hypervisor rather than the schedule
-	maxRateDeviation = 0.005 // how far one second's messages may deviate from the rate, as a share of it
-)
+// maxRateDeviation is how far one second's messages may deviate from the rate, as a share of it.
+const maxRateDeviation = 0.005
 
 // figuresOfRun returns the figures of a run that table rows use. Some keys are bare units: "MB" is
 // the peak memory. For a scheduled load, "ms" is the p99 of the schedule lag, "messages" is how far the count was off the

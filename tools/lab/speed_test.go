@@ -99,9 +99,9 @@ func TestOnlyWhatBelongsToARunIsForgiven(t *testing.T) {
 		"all applied":                  {"backlog", []result.Finding{{Severity: result.Warning, Code: "closed-load"}}, result.Messages{Offered: 9, Confirmed: 9, Applied: 9}, 0, nil},
 		"one lost":                     {"backlog", nil, result.Messages{Offered: 9, Confirmed: 9, Applied: 9, Lost: 1}, 0, errUnusable},
 		"what held-back workers leave": {"publish", []result.Finding{unaudited}, result.Messages{Offered: 9, Confirmed: 9, NotAudited: 2, QueuedAtEnd: 7}, 0, nil},
-		"a schedule on a shared CPU":   {"schedule", nil, result.Messages{Offered: 9, Confirmed: 9, NotAudited: 9}, 0.011, errUnusable},
+		"a schedule on a shared CPU":   {"schedule", []result.Finding{{Severity: result.Error, Code: result.CodeStolenCPU}}, result.Messages{Offered: 9, Confirmed: 9, NotAudited: 9}, 0.11, errUnusable},
 		"CPU time on a shared CPU":     {"paced", nil, result.Messages{Offered: 9, Confirmed: 9, NotAudited: 9}, 0.2, nil},
-		"a schedule on a quieter one":  {"schedule", nil, result.Messages{Offered: 9, Confirmed: 9, NotAudited: 9}, 0.01, nil},
+		"a schedule on a quieter one":  {"schedule", nil, result.Messages{Offered: 9, Confirmed: 9, NotAudited: 9}, 0.05, nil},
 	} {
 		p := must.Get(runs.Profile("profiles/" + row.profile + ".yaml"))(t)
 		r := &result.Result{Findings: row.findings, Messages: row.messages}

@@ -29,7 +29,7 @@ func perfTestBenchmarks() (all []benchmark) {
 	for _, at := range []struct {
 		rate  int
 		bound float64
-	}{{1000, 0.62}, {3000, 1.05}, {10_000, 1.4}} {
+	}{{1000, 0.62}, {3000, 1.05}, {10_000, 1.05}} {
 		rate := strconv.Itoa(at.rate)
 		scheduled := append([]string{"load.rate=" + rate}, length...)
 		all = append(all, benchmark{
@@ -42,9 +42,7 @@ func perfTestBenchmarks() (all []benchmark) {
 	fastest.rows = append(fastest.rows, row{
 		label: "peak memory of spillway's process, at 10,000/s", key: "spillway MB", summary: largest, wanted: atMost, bound: 105, noInterval: true,
 	})
-	punctual := punctuality(3000)
-	punctual.rows[0].wanted, punctual.rows[0].bound = atMost, 0.16
-	all = append(all, punctual, punctuality(10_000))
+	all = append(all, punctuality(3000, 0.16), punctuality(10_000, 0.45))
 	return append(all, benchmark{
 		name: "perftest", peer: &perfTest,
 		sides: []side{spillwaySide("spillway", "closed", append(length, "expect.busy_machine=true")...), perfTestSide(warmupSeconds)},

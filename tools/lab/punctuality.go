@@ -16,7 +16,7 @@ import (
 
 // punctuality compares how evenly spillway's and PerfTest's messages reach a tap in front of the
 // broker. The tap needs CPU time, so these runs are not those that measure it.
-func punctuality(rate int) benchmark {
+func punctuality(rate int, bound float64) benchmark {
 	tapped := func(name string, publish func(context.Context) (tap.Log, error)) side {
 		return atRate(side{name, func(ctx context.Context) (round, error) {
 			log, err := publish(ctx)
@@ -34,7 +34,7 @@ func punctuality(rate int) benchmark {
 		},
 		rows: []row{{
 			label: "median delay behind an even schedule against PerfTest, at " + perSecond(rate),
-			key:   "spillway us", baseKey: "PerfTest us", digits: 3,
+			key:   "spillway us", baseKey: "PerfTest us", wanted: atMost, bound: bound, digits: 3,
 		}},
 	}
 }

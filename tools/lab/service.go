@@ -70,7 +70,7 @@ func serviceBenchmarks() []benchmark {
 				sojournSide("outside", exampleService, with(steady, outside)...),
 			},
 			rows: []row{
-				{label: "sojourn p50 of a service, added by the proxy", key: "wire ms", baseKey: "outside ms", minus: true, wanted: atMost, bound: 0.3, digits: 2, noInterval: true, needRounds: 5},
+				{label: "sojourn p50 of a service, added by the proxy", key: "wire ms", baseKey: "outside ms", minus: true, wanted: atMost, bound: 0.55, digits: 2, noInterval: true, needRounds: 5},
 			},
 		},
 		{

@@ -13,7 +13,7 @@ import (
 //	messages.offered = accepted + rejected + unknown + unsent
 type Requests struct {
 	Accepted      int64            `json:"accepted"`                  // 2xx, or listed in request.success
-	Rejected      int64            `json:"rejected"`                  // 4xx, or listed in request.refusal
+	Rejected      int64            `json:"rejected"`                  // 4xx, a redirect to the login, or listed in request.refusal
 	Unknown       int64            `json:"unknown"`                   // 3xx, 5xx, a timeout or a broken connection
 	Unsent        int64            `json:"unsent"`                    // no connection, or too many requests in flight
 	ByStatus      map[string]int64 `json:"by_status"`                 // by status code, or by why there was none
@@ -23,11 +23,11 @@ type Requests struct {
 	OrdersFrom           string `json:"orders_from"`             // OrdersFromQuery or one of the others
 	Published            int64  `json:"published"`               // order and all its events
 	WithoutEvent         int64  `json:"without_event,omitempty"` // an order of a kind that has no event
-	Undecided            int64  `json:"undecided,omitempty"`     // it may be a part of a request, or a whole one of another kind
+	Undecided            int64  `json:"undecided,omitempty"`     // see CodeRequestUndecided
 	Pending              int64  `json:"pending"`                 // an order whose event may yet be published
 	NotTaken             int64  `json:"not_taken"`               // neither order nor event, and not accepted
 	NotAudited           int64  `json:"not_audited"`             // an order whose event may be in a place that was not read
-	AcceptedWithoutOrder *int64 `json:"accepted_without_order"`  // null with OrdersFromResponses
+	AcceptedWithoutOrder *int64 `json:"accepted_without_order"`  // null with OrdersFromResponses, or if a response is unclear
 	Repeated             int64  `json:"repeated"`                // the event was published more often than usual
 	Delivered            int64  `json:"delivered"`               // the event was delivered from service.queue
 	ChangedEventIDs      *int64 `json:"changed_event_ids"`       // of those, under a new id; null if that cannot be told

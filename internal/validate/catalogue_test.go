@@ -176,8 +176,8 @@ var catalogue = []section{
 			},
 			{
 				"request-undecided", "error",
-				"A request may be incomplete, or a whole one of [another kind](requests.md#what-a-request-must-have).",
-				"Name the order's tables in `service.writes`, or the orders that need an event in `service.committed`.",
+				"A request may be incomplete, or a whole one of [another kind](requests.md#what-a-request-must-have). Or it has no order, and its [response](requests.md#the-account) may have said so.",
+				"Name the order's tables in `service.writes`, or the orders that need an event in `service.committed`. Respond to a failure with a 4xx or 5xx.",
 			},
 			{
 				"drain-too-short", "error",

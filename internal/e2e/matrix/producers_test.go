@@ -164,6 +164,25 @@ func (d design) run(t *testing.T, spillway, producer string) (mark string) {
 	return mark
 }
 
+// At a low rate, a killed API is back before the next request, so no connection breaks. Nor does
+// a response show that the session has ended, since it leads to a page that the profile lacks.
+func TestProducers_logInAfterAnUnnoticedRestart(t *testing.T) {
+	t.Parallel()
+	if testing.Short() {
+		t.Skip("it drills a producer")
+	}
+	d := design{transactions: "one", events: "one", relay: "marking", api: "cookie", drill: "crash-before-publish"}
+	profile := d.profile(build(t, "./testdata/producer"), must.Get(filepath.Abs("testdata/producer"))(t))
+	profile["service"].(object)["env"].(object)["LOGIN_PAGE"] = "/session/new"
+	cmd := producerCommand(t, executable(t))
+	cmd.Args, cmd.Env = append(cmd.Args, "--rate", "3"), append(cmd.Env, "LOGIN=password-4711")
+	r := must.Get(runDrills(t, cmd, t.TempDir(), profile, d.drill))(t)[0]
+	recovered := slices.ContainsFunc(r.Checks, func(c check) bool { return c.Name == "recovery" && c.Status == "pass" })
+	if r.Status == "fail" || !recovered {
+		t.Errorf("%s: %s\n%+v", r.Status, r.Summary, r.Checks)
+	}
+}
+
 // producerCommand returns the start of a command spillway drill on the shared servers.
 func producerCommand(t *testing.T, spillway string) *exec.Cmd {
 	t.Helper()

@@ -41,6 +41,8 @@ type Config struct {
 	// Ready is the readiness probe. Its error describes what is still missing.
 	Ready func(ctx context.Context) error
 	Logf  func(format string, args ...any)
+	// Exited, unless it is nil, is called when a process has exited, before it is restarted.
+	Exited func()
 	// StartTimeout bounds the wait for readiness; 0 means readyTimeout.
 	StartTimeout time.Duration
 	// HaltGrace is how long a halted process has to exit; 0 means haltGrace.
@@ -230,6 +232,9 @@ func (s *Service) supervise(i int, p *process) {
 	pause := minBackoff
 	for p != nil {
 		status := p.wait()
+		if s.cfg.Exited != nil {
+			s.cfg.Exited()
+		}
 		s.forget(i, p)
 		switch {
 		case s.isStopping():

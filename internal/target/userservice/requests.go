@@ -152,6 +152,7 @@ func (p *producer) start(ctx context.Context, c process.Config) (*process.Servic
 		}
 		return err
 	}
+	c.Exited = p.EndSession
 	s, err := process.Start(starting, c)
 	if err != nil {
 		return nil, err

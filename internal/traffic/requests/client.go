@@ -10,6 +10,7 @@ import (
 	"net/http/httptrace"
 	"net/url"
 	"path"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -38,6 +39,8 @@ type response struct {
 	detail string // the start of the body of an error, or why there was no response
 	key    string // see request.key
 
+	redirect    orders.Redirect
+	needsLogin  bool // the service may not know the session
 	onReuse     bool // its reused connection broke before any response
 	loginDenied bool
 }
@@ -102,6 +105,13 @@ func (c *client) send(request *http.Request) response {
 	}
 	defer func() { _ = r.Body.Close() }() // the status is known
 	out := response{class: c.classOf(r.StatusCode), status: strconv.Itoa(r.StatusCode)}
+	out.needsLogin = r.StatusCode == http.StatusUnauthorized || r.StatusCode == http.StatusForbidden && out.class == orders.Rejected
+	if target := targetOf(r); target != nil {
+		out.redirect = redirectTo(target)
+		if c.session.isLoginPage(target, request.URL) {
+			out.class, out.needsLogin = orders.Rejected, true
+		}
+	}
 	switch {
 	case out.class != orders.Accepted:
 		start, _ := io.ReadAll(io.LimitReader(r.Body, maxDetail)) // a part will do
@@ -124,6 +134,24 @@ func (c *client) classOf(status int) orders.Class {
 	default:
 		return orders.Unknown
 	}
+}
+
+// targetOf returns where a response redirects to, or nil.
+func targetOf(r *http.Response) *url.URL {
+	if r.StatusCode/100 != 3 {
+		return nil
+	}
+	target, _ := r.Location() // nil if it is missing or invalid
+	return target
+}
+
+// idInURL matches the parts of a path or a query that may be ids.
+var idInURL = regexp.MustCompile(`[^/?&=]*\d[^/?&=]*`)
+
+// redirectTo leaves out the host, since each run of a drill has another port.
+func redirectTo(target *url.URL) orders.Redirect {
+	text := target.RequestURI()
+	return orders.Redirect{Target: hashOf(text), Pattern: hashOf(idInURL.ReplaceAllString(text, "*"))}
 }
 
 // keyOf returns the key of the order in a response, or "".

@@ -31,6 +31,30 @@ func serve(t *testing.T, method string, timeout time.Duration, h http.HandlerFun
 	return c, server
 }
 
+func TestClient_redirects(t *testing.T) {
+	t.Parallel()
+	c, server := serve(t, "POST", time.Minute, func(w http.ResponseWriter, r *http.Request) {
+		http.Redirect(w, r, r.Header.Get("To"), http.StatusFound)
+	})
+	to := func(location string) orders.Redirect {
+		return send(t, c, server.URL, "", broker.Header{Key: "To", Value: location}).redirect
+	}
+	for _, row := range []struct {
+		a, b                    string
+		sameTarget, samePattern bool
+	}{
+		{"http://127.0.0.1:1/thanks", "/thanks", true, true},
+		{"/orders/7/", "/orders/a-1f/", false, true},
+		{"/thanks?order=7", "/thanks?order=12", false, true},
+		{"/orders/7", "/orders/new", false, false},
+		{"/cart?done=1", "/cart?error=1", false, false},
+	} {
+		if a, b := to(row.a), to(row.b); (a.Target == b.Target) != row.sameTarget || (a.Pattern == b.Pattern) != row.samePattern {
+			t.Errorf("%+v: got %v and %v", row, a, b)
+		}
+	}
+}
+
 func TestClient_classes(t *testing.T) {
 	t.Parallel()
 	var calls atomic.Int64

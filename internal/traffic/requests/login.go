@@ -16,8 +16,8 @@ import (
 	"spillway/internal/validate/orders"
 )
 
-// session is the state of the login. A restart of the service may end it, so a broken connection leads to a new
-// login, as does a 401.
+// session is the state of the login. A restart of the service may end it, so the exit of a process
+// or a broken connection leads to a new login, as does a response that asks for one.
 type session struct {
 	login profile.Login // without placeholders
 	turn  chan struct{} // held during a login
@@ -30,8 +30,8 @@ type credentials struct {
 	at                   time.Time
 }
 
-// minSession is the age below which a 401 does not end a session, so that an API that always responds with it is not
-// flooded with logins.
+// minSession is the age below which a response does not end a session, so that an API that always
+// asks for a login is not flooded with them.
 const minSession = time.Second
 
 // credentials returns those of the session, after a login if there are none. If that fails, it returns the response
@@ -63,9 +63,21 @@ func (c *client) credentials(ctx context.Context) (*credentials, *response) {
 
 // check ends the session if a response suggests that its credentials no longer hold.
 func (s *session) check(used *credentials, r *response) {
-	if r.status == statusBroken || r.status == statusRefused || r.status == "401" && time.Since(used.at) > minSession {
+	if r.status == statusBroken || r.status == statusRefused || r.needsLogin && time.Since(used.at) > minSession {
 		s.valid.CompareAndSwap(used, nil)
 	}
+}
+
+// EndSession makes the next request log in again. A process can restart between two requests, so
+// that none of them notices.
+func (t *Tracker) EndSession() { t.client.session.valid.Store(nil) }
+
+// isLoginPage reports whether the target of a redirect has the path of the login. The root and the
+// request's own path do not count, since a success may lead there too.
+func (s *session) isLoginPage(target, request *url.URL) bool {
+	page := func(u *url.URL) string { return strings.Trim(u.Path, "/") }
+	login, err := url.Parse(s.login.URL)
+	return err == nil && page(target) == page(login) && page(login) != "" && page(login) != page(request)
 }
 
 // logIn sends the login. denied means that the service has responded, and another attempt is pointless.

@@ -42,6 +42,36 @@ func TestLogin_onceAndAfterABrokenConnection(t *testing.T) {
 	}
 }
 
+func TestLogin_afterAResponseThatAsksForOne(t *testing.T) {
+	t.Parallel()
+	for _, row := range []struct {
+		login, location string
+		status          int
+		class           orders.Class
+		ends            bool
+	}{
+		{"/login", "", 401, orders.Rejected, true},
+		{"/login", "", 403, orders.Rejected, true},
+		{"/login", "/login/?next=/checkout", 302, orders.Rejected, true},
+		{"/login", "login", 303, orders.Rejected, true},
+		{"/login", "/thanks", 302, orders.Accepted, false},
+		{"/login", "/login", 201, orders.Accepted, false},
+		{"/", "/", 302, orders.Accepted, false},
+		{"/checkout?do=login", "/checkout?do=thanks", 302, orders.Accepted, false},
+	} {
+		c, server := serve(t, "POST", time.Minute, func(w http.ResponseWriter, _ *http.Request) {
+			w.Header().Set("Location", row.location)
+			w.WriteHeader(row.status)
+		})
+		c.profile.Success, c.session.login.URL = []int{302}, server.URL+row.login
+		c.session.valid.Store(&credentials{at: time.Now().Add(-time.Hour)})
+		got := send(t, c, server.URL+"/checkout", "")
+		if ended := c.session.valid.Load() == nil; got.class != row.class || ended != row.ends {
+			t.Errorf("%+v: the request is %v, and the session has ended: %v", row, got.class, ended)
+		}
+	}
+}
+
 func TestProbe_saysWhatIsWrong(t *testing.T) {
 	t.Parallel()
 	_, server := serve(t, "POST", time.Minute, func(w http.ResponseWriter, r *http.Request) {

@@ -80,7 +80,7 @@ func (t *Tracker) Probe(ctx context.Context, messages publish.Messages) error {
 
 // fixFor returns the fix for a request that was not accepted, or "" if a further one may be.
 func (t *Tracker) fixFor(r *response) string {
-	isLate, denied := time.Since(t.failingSince) >= startingFor, r.status == "401" || r.status == "403"
+	isLate := time.Since(t.failingSince) >= startingFor
 	switch {
 	case r.loginDenied:
 		return "check request.login"
@@ -88,9 +88,9 @@ func (t *Tracker) fixFor(r *response) string {
 		return "request.refusal lists that status, but no request was accepted; check request.body and setup"
 	case r.class == orders.Refused:
 		return ""
-	case denied && t.cfg.Profile.Request.Login.URL != "":
+	case r.needsLogin && t.cfg.Profile.Request.Login.URL != "":
 		return "the login was not enough; check request.login, and where request.headers has {{token}}"
-	case denied:
+	case r.needsLogin:
 		return `set request.login, or put a login into request.headers, as in Authorization: 'Bearer {{env "TOKEN"}}'`
 	case r.class == orders.Rejected:
 		return "check request.url, request.method and request.body, or list an ordinary refusal in request.refusal"

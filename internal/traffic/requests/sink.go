@@ -118,7 +118,7 @@ func (t *Tracker) responded(a publish.Arrival, sent time.Duration, r response) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	q := t.at(a.Seq)
-	q.Class, q.Responded = r.class, now
+	q.Class, q.Redirect, q.Responded = r.class, r.redirect, now
 	t.learnKey(r.key, a.Seq)
 	if r.onReuse {
 		t.brokenOnReuse++

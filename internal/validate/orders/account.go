@@ -72,6 +72,9 @@ func (j *Judgement) countResponse(c Class) {
 // takes one of the stray events, which may be its own.
 func (j *Judgement) classify(r *Request, t tally, strays *int64) account.Problem {
 	s := j.stateOf(r, t, j.count(r, (*Event).exists))
+	if !j.Unread && (s == onlyAccepted || s == lacksEvent) && j.mayHaveFailed(r, t) {
+		return j.undecided(doubtResponse)
+	}
 	if slices.Contains([]state{published, withoutEvent, lacksEvent, mayLackEvent}, s) {
 		j.orders++
 	}

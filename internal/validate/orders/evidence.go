@@ -63,6 +63,7 @@ type Request struct {
 	Commits        []Commit
 	Events         []Event
 
+	Redirect  Redirect
 	Class     Class
 	Resent    bool // the client has sent it twice
 	Keyless   bool // its events cannot be recognised, since its key is unknown
@@ -134,7 +135,7 @@ type Class uint8
 const (
 	InFlight Class = iota
 	Accepted       // 2xx, or listed in request.success
-	Rejected       // 4xx
+	Rejected       // 4xx, or a redirect to the login
 	Refused        // listed in request.refusal
 	Unknown        // the service may have taken it
 	Unsent         // the service has not seen it

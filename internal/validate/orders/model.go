@@ -17,6 +17,7 @@ type Model struct {
 	counter
 	ordersFrom string // see result.Requests.OrdersFrom
 	kinds      map[form]*usual
+	redirects  redirects
 
 	roles      map[*Transaction]role
 	signatures []string // the tables of each transaction that counts; see form
@@ -55,7 +56,7 @@ func Learn(e *Evidence) *Model {
 	if e.Reference != nil && len(e.Reference.Requests) > 0 {
 		sample = e.Reference.All
 	}
-	m := &Model{Evidence: e, Layout: e.LearnLayout(), kinds: map[form]*usual{}, roles: map[*Transaction]role{}}
+	m := &Model{Evidence: e, Layout: e.LearnLayout(), kinds: map[form]*usual{}, redirects: redirects{}, roles: map[*Transaction]role{}}
 	m.counter = newCounter(sample, all)
 	switch {
 	case e.HasQuery:
@@ -68,6 +69,9 @@ func Learn(e *Evidence) *Model {
 	for r := range sample {
 		if r.Class == Accepted || r.Class == Refused {
 			m.add(m.tallyOf(r), m.count(r, (*Event).IsHanded))
+		}
+		if r.Class == Accepted && (r.Listed || len(r.Events) > 0) {
+			m.redirects.add(r.Redirect)
 		}
 	}
 	return m

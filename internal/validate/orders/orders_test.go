@@ -21,6 +21,7 @@ var toQueue, billing = &Route{"shop/order", true}, &Route{"shop/invoice", false}
 // request builds a request from words:
 //
 //	2xx 409 4xx 5xx unsent  its response
+//	/page#id                where that redirects to
 //	a+b+b                   a transaction before the response, which inserts a row into a and two into b
 //	>a, >>a                 one between response and publish, and one after the delivery
 //	~a                      an update before the publish
@@ -31,6 +32,8 @@ func request(text string) Request {
 	for word := range strings.FieldsSeq(text) {
 		if class, ok := map[string]Class{"2xx": Accepted, "409": Refused, "4xx": Rejected, "5xx": Unknown, "unsent": Unsent}[word]; ok {
 			r.Class = class
+		} else if page, _, _ := strings.Cut(word, "#"); word[0] == '/' {
+			r.Class, r.Redirect = Accepted, Redirect{crc32.ChecksumIEEE([]byte(word)), crc32.ChecksumIEEE([]byte(page))}
 		} else if flag := flags[word]; flag != nil {
 			*flag = true
 		} else if text, ok := strings.CutPrefix(word, "e:"); ok {
@@ -160,6 +163,29 @@ func check(t *testing.T, rows map[string]row) {
 }
 
 const whole, direct = "2xx orders+outbox e:a ~outbox", "2xx orders e:a"
+
+func TestJudge_redirects(t *testing.T) {
+	t.Parallel()
+	const thanks, hidden, undecided = "/thanks orders e:a", "4: 1 accepted without order, accepted-without-commit", "5: 1 undecided"
+	check(t, map[string]row{
+		"the page of a success":    {thanks, "/thanks", hidden, nil},
+		"the same with an id":      {"/order#1 orders e:a; /order#2 orders e:a", "/order#0", hidden, nil},
+		"a number that is no id":   {"/step#3 orders e:a; /step#3 orders e:a", "/step#2", undecided, nil},
+		"another page":             {thanks, "/cart", undecided, nil},
+		"the form again":           {thanks, "2xx", undecided, nil},
+		"only failures redirect":   {direct, "/cart", undecided, nil},
+		"an order nevertheless":    {thanks, "/cart orders e:a", "0: 1 published", nil},
+		"it excuses no lost event": {thanks, "/cart orders", "4: 1 order without event, event-only-in-memory", nil},
+		"it excuses no phantom":    {thanks, "/cart e:a", "4: 1 event without order, published-before-commit", nil},
+		"only bookkeeping":         {"/thanks calls orders+outbox e:a", "/cart calls", undecided, nil},
+		"no commits were read":     {thanks, "/cart", undecided, func(e *Evidence) { e.HasCommits = false }},
+		"no faults":                {"", thanks + "; /cart", "5: 1 published, 1 undecided", nil},
+		"no reference":             {"5xx", "/thanks", undecided, func(e *Evidence) { e.HasQuery = true }},
+	})
+	if _, res := judged(t, evidence(thanks, "/cart")); res.Requests.AcceptedWithoutOrder != nil {
+		t.Errorf("accepted_without_order is %d, want null", *res.Requests.AcceptedWithoutOrder)
+	}
+}
 
 func TestJudge_transactions(t *testing.T) {
 	t.Parallel()

@@ -20,7 +20,9 @@ func (j *Judgement) Report(res *result.Result, f *validate.Findings) {
 		out.OrdersWithoutEvent = &j.withoutEvent
 	}
 	if j.counts.OrdersFrom == result.OrdersFromQuery || j.counts.OrdersFrom == result.OrdersFromCommits {
-		j.counts.AcceptedWithoutOrder = &j.acceptedWithoutOrder
+		if j.doubts[doubtResponse] == 0 || j.acceptedWithoutOrder > 0 {
+			j.counts.AcceptedWithoutOrder = &j.acceptedWithoutOrder
+		}
 		if j.complete && j.doubts[doubtOrder] == 0 || j.withoutOrder > 0 {
 			out.EventsWithoutOrder = &j.withoutOrder
 		}
@@ -97,6 +99,7 @@ const (
 	doubtOrder doubt = iota
 	doubtEvents
 	doubtKey
+	doubtResponse
 )
 
 func (j *Judgement) reportDoubts(f *validate.Findings) {
@@ -111,6 +114,8 @@ func (j *Judgement) reportDoubts(f *validate.Findings) {
 		"let service.committed return only the orders that need an event, or send one kind of request")
 	report(doubtKey, "had no key in a response", "their events cannot be recognised",
 		"check request.key, or let service.committed return the request's id and the key")
+	report(doubtResponse, "had an accepted status and no order", "the response did not lead to the same page as those with an order, so it may have reported the failure",
+		"let the service respond to a failure with a 4xx or 5xx")
 }
 
 func count(n int64, noun string) string { return result.Plural(int(n), noun) }

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"crypto/rand"
 	"encoding/json"
 	"errors"
@@ -61,7 +62,7 @@ func checkOut(w http.ResponseWriter, r *http.Request) {
 	case err != nil:
 		w.WriteHeader(http.StatusBadRequest)
 	case !isLoggedIn(r) && api == "cookie":
-		http.Redirect(w, r, "/login", http.StatusFound)
+		http.Redirect(w, r, cmp.Or(os.Getenv("LOGIN_PAGE"), "/login"), http.StatusFound)
 	case !isLoggedIn(r):
 		w.WriteHeader(http.StatusUnauthorized)
 	case api == "refusing" && draw(o.Ref, 5) == 0:

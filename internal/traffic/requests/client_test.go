@@ -85,13 +85,22 @@ func TestClient_repeatsNothing(t *testing.T) {
 	for _, row := range []struct{ method, body string }{{"POST", "{}"}, {"POST", ""}, {"PUT", ""}, {"GET", ""}} {
 		var calls atomic.Int64
 		c, server := serve(t, row.method, time.Minute, func(_ http.ResponseWriter, r *http.Request) {
-			if calls.Add(1) == 2 || r.Header.Get(key.Key) != "1" {
+			if calls.Add(1); r.URL.Path == "/crash" || r.Header.Get(key.Key) != "1" {
 				panic(http.ErrAbortHandler)
 			}
 		})
-		first, second := send(t, c, server.URL, row.body, key), send(t, c, server.URL, row.body, key)
-		if first.class != orders.Accepted || second.class != orders.Unknown || second.status != statusBroken || !second.onReuse || calls.Load() != 2 {
-			t.Errorf("%+v: %+v and %+v after %d calls", row, first, second, calls.Load())
+		// On a busy machine, net/http may discard a connection (maxWriteWaitBeforeConnReuse).
+		reused := false
+		for attempt := 0; attempt < 100 && !reused; attempt++ {
+			calls.Store(0)
+			first, second := send(t, c, server.URL, row.body, key), send(t, c, server.URL+"/crash", row.body, key)
+			if first.class != orders.Accepted || second.class != orders.Unknown || second.status != statusBroken || calls.Load() != 2 {
+				t.Fatalf("%+v: %+v and %+v after %d calls", row, first, second, calls.Load())
+			}
+			reused = second.onReuse
+		}
+		if !reused {
+			t.Errorf("%+v: no request broke on a reused connection", row)
 		}
 	}
 }

@@ -176,8 +176,8 @@ var catalogue = []section{
 			},
 			{
 				"request-undecided", "error",
-				"A request may be incomplete, or a whole one of [another kind](requests.md#what-a-request-must-have). Or it has no order, and its [response](requests.md#the-account) may have said so.",
-				"Name the order's tables in `service.writes`, or the orders that need an event in `service.committed`. Respond to a failure with a 4xx or 5xx.",
+				"A request may be incomplete, or a whole one of [another kind](requests.md#what-a-request-must-have). Or its response or a further event is [ambiguous](requests.md#the-account).",
+				"Name the order's tables in `service.writes`, or the orders that need an event in `service.committed`. For the other cases, the message has the fix.",
 			},
 			{
 				"drain-too-short", "error",

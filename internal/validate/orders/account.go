@@ -89,6 +89,8 @@ func (j *Judgement) classify(r *Request, t tally, strays *int64) account.Problem
 		return j.lacksEvent(r, t, s)
 	case s == partOfOrder:
 		return j.undecided(doubtOrder)
+	case s == published && j.mayHavePhantom(r, t):
+		return j.undecided(doubtPhantom)
 	case s == lacksOrder:
 		j.withoutOrder++
 		j.causes[j.causeOfPhantom(t)]++

@@ -33,8 +33,8 @@ type form struct {
 
 // usual is the range of what the reference requests of a kind have.
 type usual struct {
-	fewest, most     int // events
-	commits, updates int // the most; see tally
+	fewest, most               int // events
+	commits, updates, separate int // the most; see tally
 }
 
 // role is what a transaction means for a request.
@@ -48,6 +48,8 @@ type role struct {
 type tally struct {
 	form
 	commits, updates int
+	separate         int  // commits that insert into the outbox, and do not write the order
+	isAtomic         bool // some commit does both
 }
 
 // Learn returns the model of a run's requests.
@@ -130,7 +132,7 @@ func (m *Model) add(t tally, events int) {
 		u = &usual{fewest: events}
 		m.kinds[t.form] = u
 	}
-	*u = usual{min(u.fewest, events), max(u.most, events), max(u.commits, t.commits), max(u.updates, t.updates)}
+	*u = usual{min(u.fewest, events), max(u.most, events), max(u.commits, t.commits), max(u.updates, t.updates), max(u.separate, t.separate)}
 }
 
 func (m *Model) tallyOf(r *Request) tally {
@@ -139,6 +141,11 @@ func (m *Model) tallyOf(r *Request) tally {
 		switch role, times := m.roleOf(r.Commits[i].Transaction), int(r.Commits[i].Times); {
 		case role.bit != 0:
 			t.transactions, t.rows, t.commits = t.transactions|role.bit, t.rows+role.rows*times, t.commits+times
+			if role.rows > 0 && role.bit&m.orderBits == 0 {
+				t.separate += times
+			} else if role.rows > 0 {
+				t.isAtomic = true
+			}
 		case role.isRelay:
 			t.updates += times
 		}
@@ -228,6 +235,7 @@ func (m *Model) estimate(f form, class Class) (fewest, most int) {
 func (m *Model) highest() (u usual) {
 	for _, kind := range m.kinds {
 		u.commits, u.updates = max(u.commits, kind.commits), max(u.updates, kind.updates)
+		u.separate = max(u.separate, kind.separate)
 	}
 	return u
 }

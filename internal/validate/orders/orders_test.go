@@ -164,6 +164,20 @@ func check(t *testing.T, rows map[string]row) {
 
 const whole, direct = "2xx orders+outbox e:a ~outbox", "2xx orders e:a"
 
+func TestJudge_retriedJob(t *testing.T) {
+	t.Parallel()
+	const once, twice, started = "2xx outbox orders e:a", "2xx outbox outbox orders e:a e:b", "2xx outbox orders+outbox e:a e:b"
+	check(t, map[string]row{
+		"a second outbox row":       {once, twice, "5: 1 undecided", nil},
+		"two are usual":             {twice, twice, "0: 1 published", nil},
+		"the client has sent two":   {once, twice + " orders resent", "0: 1 published", nil},
+		"an event for each attempt": {started, started + " outbox e:c", "0: 1 published", nil},
+	})
+	if _, res := judged(t, evidence(once, twice)); res.Publish.EventsWithoutOrder != nil {
+		t.Errorf("events_without_order is %d, want null", *res.Publish.EventsWithoutOrder)
+	}
+}
+
 func TestJudge_redirects(t *testing.T) {
 	t.Parallel()
 	const thanks, hidden, undecided = "/thanks orders e:a", "4: 1 accepted without order, accepted-without-commit", "5: 1 undecided"

@@ -23,7 +23,7 @@ func (j *Judgement) Report(res *result.Result, f *validate.Findings) {
 		if j.doubts[doubtResponse] == 0 || j.acceptedWithoutOrder > 0 {
 			j.counts.AcceptedWithoutOrder = &j.acceptedWithoutOrder
 		}
-		if j.complete && j.doubts[doubtOrder] == 0 || j.withoutOrder > 0 {
+		if j.complete && j.doubts[doubtOrder]+j.doubts[doubtPhantom] == 0 || j.withoutOrder > 0 {
 			out.EventsWithoutOrder = &j.withoutOrder
 		}
 	}
@@ -100,6 +100,7 @@ const (
 	doubtEvents
 	doubtKey
 	doubtResponse
+	doubtPhantom
 )
 
 func (j *Judgement) reportDoubts(f *validate.Findings) {
@@ -116,6 +117,8 @@ func (j *Judgement) reportDoubts(f *validate.Findings) {
 		"check request.key, or let service.committed return the request's id and the key")
 	report(doubtResponse, "had an accepted status and no order", "the response did not lead to the same page as those with an order, so it may have reported the failure",
 		"let the service respond to a failure with a 4xx or 5xx")
+	report(doubtPhantom, "committed to the outbox more often than usual", "the order and its outbox row are separate commits, so an event may be that of a failed attempt",
+		oneTransaction)
 }
 
 func count(n int64, noun string) string { return result.Plural(int(n), noun) }

@@ -90,6 +90,15 @@ func (m *Model) isPromised(r *Request, f form, events, most int) bool {
 	return events < min(f.rows, most) || events == 0 && r.Listed || m.missing(r) != nil
 }
 
+// mayHavePhantom reports whether the service has repeated a commit to the outbox that is separate
+// from the order. The event of a failed attempt then hides behind the order of a later one.
+func (m *Model) mayHavePhantom(r *Request, t tally) bool {
+	if r.Resent || t.isAtomic || t.separate < 2 || t.transactions&m.orderBits == 0 {
+		return false
+	}
+	return t.separate > m.highest().separate && len(m.kinds) > 0
+}
+
 // Wait says how long a drain must wait for a request.
 type Wait uint8
 

@@ -22,6 +22,7 @@ type Judgement struct {
 	doubts     map[doubt]int64
 	complete   bool          // every queue was read
 	partial    bool          // an order that lacks an event has another
+	orphanRows int           // in the outbox, of requests without an order or a known event
 	idsUnknown bool          // a copy of some event cannot be told from a further event
 	lastWhole  time.Duration // when the last request that has all its events was due
 }
@@ -71,11 +72,8 @@ func (j *Judgement) countResponse(c Class) {
 // classify counts a request under its final state, and returns its problem. A request whose key is unknown
 // takes one of the stray events, which may be its own.
 func (j *Judgement) classify(r *Request, t tally, strays *int64) account.Problem {
-	s := j.stateOf(r, t, j.count(r, (*Event).exists))
-	if !j.Unread && (s == onlyAccepted || s == lacksEvent) && j.mayHaveFailed(r, t) {
-		return j.undecided(doubtResponse)
-	}
-	if slices.Contains([]state{published, withoutEvent, lacksEvent, mayLackEvent}, s) {
+	s := j.finalState(r, t)
+	if slices.Contains([]state{published, withoutEvent, lacksEvent, mayLackEvent, extraEvent}, s) {
 		j.orders++
 	}
 	switch {
@@ -89,11 +87,13 @@ func (j *Judgement) classify(r *Request, t tally, strays *int64) account.Problem
 		return j.lacksEvent(r, t, s)
 	case s == partOfOrder:
 		return j.undecided(doubtOrder)
-	case s == published && j.mayHavePhantom(r, t):
+	case s == unclearResponse:
+		return j.undecided(doubtResponse)
+	case s == extraEvent:
 		return j.undecided(doubtPhantom)
 	case s == lacksOrder:
 		j.withoutOrder++
-		j.causes[j.causeOfPhantom(t)]++
+		j.causes[causeOfPhantom(t.rows)]++
 		return account.EventWithoutOrder
 	case s == onlyAccepted:
 		return j.onlyAccepted(r)
@@ -111,6 +111,7 @@ func (j *Judgement) countSound(r *Request, t tally, s state) {
 		j.counts.WithoutEvent++
 	default:
 		j.counts.NotTaken++
+		j.orphanRows += t.rows
 	}
 }
 
@@ -179,7 +180,7 @@ func (j *Judgement) lacksEvent(r *Request, t tally, s state) account.Problem {
 func (j *Judgement) countStrays(events int64) {
 	if j.ordersFrom != result.OrdersFromResponses && events > 0 {
 		j.withoutOrder += events
-		j.causes[j.causeOfPhantom(tally{})] += events
+		j.causes[causeOfPhantom(j.orphanRows)] += events
 	}
 	j.counts.Pending += j.Strays.PendingOrders
 	j.counts.Published += min(j.counts.NotTaken, j.Strays.Published)

@@ -59,8 +59,8 @@ var (
 
 func (j *Judgement) hasOutbox() bool { return j.HasOutbox() || j.Profile.Service.Pending != "" }
 
-func (j *Judgement) causeOfPhantom(t tally) cause {
-	if t.rows > 0 {
+func causeOfPhantom(outboxRows int) cause {
+	if outboxRows > 0 {
 		return outboxFirst
 	}
 	return publishesFirst

@@ -30,10 +30,12 @@ func request(text string) Request {
 	r := Request{Responded: 10 * ms}
 	flags := map[string]*bool{"listed": &r.Listed, "pending": &r.Pending, "overtaken": &r.Overtaken, "resent": &r.Resent, "keyless": &r.Keyless, "found": &r.Found}
 	for word := range strings.FieldsSeq(text) {
+		if page, _, _ := strings.Cut(word, "#"); word[0] == '/' {
+			r.Class, r.Redirect = Accepted, Redirect{crc32.ChecksumIEEE([]byte(word)), crc32.ChecksumIEEE([]byte(page))}
+			continue
+		}
 		if class, ok := map[string]Class{"2xx": Accepted, "409": Refused, "4xx": Rejected, "5xx": Unknown, "unsent": Unsent}[word]; ok {
 			r.Class = class
-		} else if page, _, _ := strings.Cut(word, "#"); word[0] == '/' {
-			r.Class, r.Redirect = Accepted, Redirect{crc32.ChecksumIEEE([]byte(word)), crc32.ChecksumIEEE([]byte(page))}
 		} else if flag := flags[word]; flag != nil {
 			*flag = true
 		} else if text, ok := strings.CutPrefix(word, "e:"); ok {
@@ -205,19 +207,20 @@ func TestJudge_transactions(t *testing.T) {
 	t.Parallel()
 	const split, unclear = "2xx orders outbox e:a", "2xx calls orders+outbox e:a"
 	check(t, map[string]row{
-		"all or nothing":       {whole, whole + "; 5xx; 4xx; unsent; 5xx orders+outbox e:a", "0: 2 published, 3 not taken", nil},
-		"only the order":       {split, "5xx orders", "4: 1 order without event, separate-commits", nil},
-		"only the outbox row":  {split, "5xx outbox e:a", "4: 1 event without order, separate-commits", nil},
-		"a swallowed error":    {whole, "2xx orders", "4: 1 order without event, separate-commits", nil},
-		"a publish first":      {direct, "5xx e:a", "4: 1 event without order, published-before-commit", nil},
-		"a false 2xx":          {whole, "2xx", "4: 1 accepted without order, accepted-without-commit", nil},
-		"only an audit row":    {"2xx audit orders+outbox e:a", "5xx audit", "0: 1 not taken", nil},
-		"an audit row with it": {"2xx orders audit+outbox e:a", "5xx orders", "4: 1 order without event, separate-commits", nil},
-		"a consumer's commit":  {whole + " >>inbox", whole, "0: 1 published", nil},
-		"an unclear table":     {unclear, "5xx calls", "5: 1 undecided", nil},
-		"it is ignored":        {unclear, "5xx calls", "0: 1 not taken", func(e *Evidence) { e.Profile.Service.Writes.Ignore = []string{"calls"} }},
-		"it is the effect":     {unclear, "5xx calls", "4: 1 order without event, separate-commits", func(e *Evidence) { e.Profile.Service.Writes.Effects = []string{"calls"} }},
-		"the URL tells":        {unclear, "5xx calls", "0: 1 not taken", func(e *Evidence) { e.Profile.Request.URL = "http://localhost/api/order/?x=1" }},
+		"all or nothing":           {whole, whole + "; 5xx; 4xx; unsent; 5xx orders+outbox e:a", "0: 2 published, 3 not taken", nil},
+		"only the order":           {split, "5xx orders", "4: 1 order without event, separate-commits", nil},
+		"only the outbox row":      {split, "5xx outbox e:a", "4: 1 event without order, separate-commits", nil},
+		"its event has only a key": {split, "5xx outbox keyless", "4: 1 not taken, 1 event without order, separate-commits", func(e *Evidence) { e.Strays.Events = 1 }},
+		"a swallowed error":        {whole, "2xx orders", "4: 1 order without event, separate-commits", nil},
+		"a publish first":          {direct, "5xx e:a", "4: 1 event without order, published-before-commit", nil},
+		"a false 2xx":              {whole, "2xx", "4: 1 accepted without order, accepted-without-commit", nil},
+		"only an audit row":        {"2xx audit orders+outbox e:a", "5xx audit", "0: 1 not taken", nil},
+		"an audit row with it":     {"2xx orders audit+outbox e:a", "5xx orders", "4: 1 order without event, separate-commits", nil},
+		"a consumer's commit":      {whole + " >>inbox", whole, "0: 1 published", nil},
+		"an unclear table":         {unclear, "5xx calls", "5: 1 undecided", nil},
+		"it is ignored":            {unclear, "5xx calls", "0: 1 not taken", func(e *Evidence) { e.Profile.Service.Writes.Ignore = []string{"calls"} }},
+		"it is the effect":         {unclear, "5xx calls", "4: 1 order without event, separate-commits", func(e *Evidence) { e.Profile.Service.Writes.Effects = []string{"calls"} }},
+		"the URL tells":            {unclear, "5xx calls", "0: 1 not taken", func(e *Evidence) { e.Profile.Request.URL = "http://localhost/api/order/?x=1" }},
 		"the URL names the outbox": {"2xx orders events e:a", "5xx orders", "5: 1 undecided", func(e *Evidence) {
 			e.Profile.Request.URL, e.Profile.Service.Pending = "http://localhost/events", "select ref from events"
 		}},

@@ -15,21 +15,13 @@ func (j *Judgement) Report(res *result.Result, f *validate.Findings) {
 	res.Requests, j.counts.BrokenOnReuse = &j.counts, j.BrokenOnReuse
 	if j.counts.OrdersFrom != "" {
 		out.Orders = &j.orders
-	}
-	if j.counts.OrdersFrom != "" && (j.counts.NotAudited+j.counts.Undecided == 0 || j.withoutEvent > 0) {
-		out.OrdersWithoutEvent = &j.withoutEvent
+		out.OrdersWithoutEvent = proven(j.withoutEvent, j.counts.NotAudited+j.counts.Undecided == 0)
 	}
 	if j.counts.OrdersFrom == result.OrdersFromQuery || j.counts.OrdersFrom == result.OrdersFromCommits {
-		if j.doubts[doubtResponse] == 0 || j.acceptedWithoutOrder > 0 {
-			j.counts.AcceptedWithoutOrder = &j.acceptedWithoutOrder
-		}
-		if j.complete && j.doubts[doubtOrder]+j.doubts[doubtPhantom] == 0 || j.withoutOrder > 0 {
-			out.EventsWithoutOrder = &j.withoutOrder
-		}
+		j.counts.AcceptedWithoutOrder = proven(j.acceptedWithoutOrder, j.doubts[doubtResponse] == 0)
+		out.EventsWithoutOrder = proven(j.withoutOrder, j.complete && j.doubts[doubtOrder]+j.doubts[doubtPhantom] == 0)
 	}
-	if !j.idsUnknown || j.changedIDs > 0 {
-		j.counts.ChangedEventIDs = &j.changedIDs
-	}
+	j.counts.ChangedEventIDs = proven(j.changedIDs, !j.idsUnknown)
 	if j.Profile.Request.Idempotent && j.HasCommits && len(j.order) > 0 {
 		j.counts.SecondOrders = &j.secondOrders
 	}
@@ -37,6 +29,14 @@ func (j *Judgement) Report(res *result.Result, f *validate.Findings) {
 	j.reportPending(res, f)
 	j.reportDoubts(f)
 	j.diagnose(f)
+}
+
+// proven returns a count of violations, or nil if it is 0 and some may have been missed.
+func proven(n int64, sawAll bool) *int64 {
+	if n == 0 && !sawAll {
+		return nil
+	}
+	return &n
 }
 
 func (j *Judgement) reportViolations(f *validate.Findings) {

@@ -14,7 +14,22 @@ const (
 	onlyAccepted // it has neither, in spite of its response
 	partOfOrder  // some of its commits are missing, which may be bookkeeping
 	mayLackEvent // the reference has requests of its kind with as few events, and with more
+
+	unclearResponse // see mayHaveFailed
+	extraEvent      // see mayHavePhantom
 )
+
+// finalState is stateOf for the audit. It adds the doubts that must not end a drain.
+func (m *Model) finalState(r *Request, t tally) state {
+	switch s := m.stateOf(r, t, m.count(r, (*Event).exists)); {
+	case (s == onlyAccepted || s == lacksEvent) && m.mayHaveFailed(r, t):
+		return unclearResponse
+	case s == published && m.mayHavePhantom(r, t):
+		return extraEvent
+	default:
+		return s
+	}
+}
 
 // stateOf judges a request that has a number of events.
 func (m *Model) stateOf(r *Request, t tally, events int) state {

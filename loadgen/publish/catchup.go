@@ -5,17 +5,12 @@ import (
 	"sync/atomic"
 	"time"
 
-	"golang.org/x/time/rate"
+	"spillway/internal/broker"
 )
 
 // CatchUpBound is the maximum ratio of the send rate to the scheduled rate while a publisher
 // catches up after a pause. A larger burst would measure the pause, not the broker.
 const CatchUpBound = 1.25
-
-// pacingRatio is the ratio of send rate to scheduled rate that the rate limiter enforces. It is
-// slightly below CatchUpBound, so that no second exceeds the bound, wherever it starts and even if
-// it includes the limiter's initial burst.
-const pacingRatio = CatchUpBound - 0.01
 
 // LateAfter is the lag from which an arrival counts as late: well above timer error, and well below
 // a noticeable pause.
@@ -33,7 +28,8 @@ const (
 type CatchUp struct {
 	policy  string
 	rate    func(due time.Duration) float64 // this publisher's scheduled rate at a due time, per second
-	limiter *rate.Limiter
+	epoch   time.Time                       // time 0 of the limiter
+	limiter limiter
 	behind  bool // the previous arrival was late
 	late    atomic.Int64
 	bursts  atomic.Int64
@@ -41,56 +37,59 @@ type CatchUp struct {
 
 // NewCatchUp returns a CatchUp for a publisher whose scheduled rate is given by perSecond.
 func NewCatchUp(policy string, perSecond func(due time.Duration) float64) *CatchUp {
-	return &CatchUp{policy: policy, rate: perSecond, limiter: rate.NewLimiter(rate.Inf, 1)}
+	return &CatchUp{policy: policy, rate: perSecond, epoch: time.Now(), limiter: newLimiter()}
 }
 
-// Wait delays an arrival that is late by lag for as long as the policy requires. Punctual arrivals
-// pass immediately but consume tokens, so the bound covers late and punctual ones together. Wait
+// Wait delays an arrival that is late by lag for as long as the policy requires. The bound covers
+// late and punctual arrivals together, but a punctual one waits only at the end of a catch-up. Wait
 // returns false if the arrival must not be sent, because the policy sheds it or ctx is done.
 func (c *CatchUp) Wait(ctx context.Context, due, lag time.Duration) bool {
+	return c.admit(ctx, due, lag, func() {})
+}
+
+// admit is like Wait, and calls beforeDelay if it is about to delay the arrival.
+func (c *CatchUp) admit(ctx context.Context, due, lag time.Duration, beforeDelay func()) bool {
 	if c == nil {
 		return ctx.Err() == nil
 	}
-	if c.policy == Bounded {
-		c.updateLimit(due)
+	late := lag >= LateAfter
+	if late {
+		c.late.Add(1)
 	}
-	if lag < LateAfter {
-		c.behind = false
-		c.limiter.Reserve() // takes a token even if none is free; the next late arrival then waits for this token and its own
-		return true
-	}
-	c.late.Add(1)
 	switch c.policy {
 	case Shed:
-		return false
+		return !late
 	case Burst:
-		if !c.behind {
-			c.behind = true
+		if late && !c.behind {
 			c.bursts.Add(1)
 		}
-		return ctx.Err() == nil
+		c.behind = late
 	default:
-		return c.limiter.Wait(ctx) == nil
+		c.pace(ctx, due, lag, beforeDelay)
 	}
+	return !late || ctx.Err() == nil
 }
-
-// wouldWait reports whether Wait would delay a late arrival.
-func (c *CatchUp) wouldWait() bool { return c != nil && c.policy == Bounded && c.limiter.Tokens() < 1 }
 
 // minRate keeps a late arrival from waiting forever where the shape's rate is 0, at the edge of a
 // pause.
 const minRate = 1
 
-// updateLimit sets the bound from the rate at the arrival's own due time. After a pause or a decline in
-// the shape, the current rate would be wrong.
-func (c *CatchUp) updateLimit(due time.Duration) {
-	perSecond := max(minRate, c.rate(due))
-	bound := rate.Limit(perSecond * pacingRatio)
-	if bound != c.limiter.Limit() {
-		c.limiter.SetLimit(bound)
-		c.limiter.SetBurst(max(1, int(perSecond*LateAfter.Seconds())))
+// pace waits until the limiter allows the arrival, or ctx is done. It uses the rate at the
+// arrival's own due time. After a pause or a decline in the shape, the current rate would be wrong.
+func (c *CatchUp) pace(ctx context.Context, due, lag time.Duration, beforeDelay func()) {
+	interval := time.Duration(float64(time.Second) / max(minRate, c.rate(due)))
+	pickedUp := time.Since(c.epoch)
+	now := pickedUp
+	if sendAt := c.limiter.reserve(now, lag, interval); sendAt > now {
+		beforeDelay()
+		broker.Wait(ctx, sendAt-time.Since(c.epoch))
+		now = time.Since(c.epoch)
 	}
+	c.limiter.sent(now, lag+now-pickedUp)
 }
+
+// mayDelayPunctual reports whether Wait may delay even a punctual arrival.
+func (c *CatchUp) mayDelayPunctual() bool { return c != nil && len(c.limiter.peaks) > 0 }
 
 // Late returns how many arrivals were late.
 func (c *CatchUp) Late() int64 { return c.late.Load() }

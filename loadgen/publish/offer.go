@@ -37,7 +37,7 @@ func (p *Publisher) sendAtOnce(arrivals []Arrival) (sent int) {
 		return 0
 	}
 	defer p.turn.Unlock()
-	if !p.backlog.empty() {
+	if !p.backlog.empty() || p.cfg.CatchUp.mayDelayPunctual() {
 		return 0
 	}
 	return p.producer.TryPublish(len(arrivals), func(n int) (uint64, *broker.Message) {

@@ -10,7 +10,8 @@
 //
 // After a pause, late arrivals are sent at up to 1.25 times the scheduled rate by default (see
 // [CatchUp]). Dropping them would hide load, and sending them at once would add an unscheduled
-// burst. The trade-off is that catching up on a 1 s pause takes another 4 s.
+// burst. The trade-off is that catching up on a 1 s pause takes another 4 s. The messages of a
+// pause of up to 250 ms fit under that bound and are sent at once, so a CPU quota costs no rate.
 package publish
 
 import (
@@ -199,10 +200,7 @@ func (p *Publisher) sendOrShed(ctx context.Context, a Arrival) {
 // catchUp applies the catch-up policy to an arrival, and reports whether to send it.
 func (p *Publisher) catchUp(ctx context.Context, due, lag time.Duration) bool {
 	ownLag := p.selfDelay.ownLag(lag)
-	if lag >= LateAfter && p.cfg.CatchUp.wouldWait() {
-		p.flush()
-	}
-	shouldSend := p.cfg.CatchUp.Wait(ctx, due, lag)
+	shouldSend := p.cfg.CatchUp.admit(ctx, due, lag, p.flush)
 	if lag >= LateAfter {
 		p.selfDelay.record(ownLag, !shouldSend)
 		p.selfDelay.waited += p.cfg.Base.Now() - due - lag

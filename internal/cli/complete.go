@@ -8,6 +8,7 @@ import (
 
 	"spillway/internal/drill"
 	"spillway/internal/profile"
+	"spillway/internal/result"
 	"spillway/internal/stack"
 	"spillway/profiles"
 )
@@ -18,7 +19,7 @@ func completeFlags(cmd *cobra.Command) {
 		return cobra.FixedCompletions(names, cobra.ShellCompDirectiveNoFileComp)
 	}
 	for name, complete := range map[string]cobra.CompletionFunc{
-		"set": completeSetting, "vary": completeSetting, "only": completeDrills(), "drills": completeDrills("all", "none"),
+		"set": completeSetting, "vary": completeSetting, "slo": completeObjective, "only": completeDrills(), "drills": completeDrills("all", "none"),
 		"broker": oneOf(choicesOf("broker")...), "framework": oneOf(frameworkNames()...),
 		"source": oneOf(string(stack.SourceRoot), string(stack.SourceHost), string(stack.SourceCompose)),
 	} {
@@ -50,6 +51,21 @@ func completeSetting(_ *cobra.Command, _ []string, typed string) (words []string
 	for _, f := range profile.Fields() {
 		if path := settingPath(&f); strings.HasPrefix(path, typed) {
 			words = append(words, cobra.CompletionWithDesc(path+"=", firstSentence(f.Doc)))
+		}
+	}
+	return words, cobra.ShellCompDirectiveNoFileComp | cobra.ShellCompDirectiveNoSpace
+}
+
+// completeObjective completes the path of an objective. Without a prefix, it offers only the usual ones
+// of the hundreds of paths.
+func completeObjective(_ *cobra.Command, _ []string, typed string) (words []string, _ cobra.ShellCompDirective) {
+	paths := result.UsualPaths()
+	if typed != "" {
+		paths = result.NumberPaths()
+	}
+	for _, path := range paths {
+		if strings.HasPrefix(path, typed) {
+			words = append(words, cobra.CompletionWithDesc(path, result.NameOf(path)))
 		}
 	}
 	return words, cobra.ShellCompDirectiveNoFileComp | cobra.ShellCompDirectiveNoSpace

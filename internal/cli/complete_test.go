@@ -14,6 +14,8 @@ func TestCompletion_ofFlags(t *testing.T) {
 		"drill --only steady-load,p":                       "steady-load,poison-message\t",
 		"drill ../../examples/shop/spillway.yaml --only l": "lost-confirm\t",
 		"gate --drills n":                                  "none\n",
+		"search --slo oldest":                              "oldest_age_seconds.unsettled.max\t",
+		"plan --slo latency_seconds.so":                    "latency_seconds.sojourn.p99\t",
 		"run --broker j":                                   "jetstream\n",
 		"init --framework c":                               "celery\n",
 		"stack up --source c":                              "compose\n",

@@ -184,6 +184,8 @@ type overrides struct {
 	environment []profile.Set // shortcut flags set in the environment
 	sets        []string      // --set
 	flags       []profile.Set // shortcut flags on the command line
+
+	hasShortcuts bool // the command has the flags in shortcuts
 }
 
 // parse returns the settings in ascending precedence. The broker of an explicit --uri overrides

@@ -30,7 +30,7 @@ type flagGroup struct{ title, names string }
 // come after these.
 var commandFlagGroups = map[string][]flagGroup{
 	"spillway run": {
-		{"Load", "broker rate duration size confirm-window workers prefetch set max-time"},
+		{"Load", "broker rate duration size confirm-window workers prefetch concurrency breaker set max-time"},
 		{"Output", "out json strict keep quiet verbose ui upload"},
 		{"Tracing and profiling", "otlp otlp-every observers cpuprofile"},
 	},

@@ -140,18 +140,13 @@ func newPlanBase(first plan.Run, userSets []string) (*planBase, error) {
 }
 
 // impliedSets returns the further settings that keep a saved profile valid once the user's setting
-// is applied. Concurrency and ack batch must not exceed the prefetch. Their defaults follow it, but
-// a saved profile has every key written out, so no default applies.
-func impliedSets(saved *profile.Workers, set profile.Set) (sets []string) {
-	n, err := strconv.Atoi(set.Value)
-	switch {
-	case err != nil || n < 1: // reported by the profile's rules
-	case set.Path == "workers.prefetch":
-		sets = append(sets, fmt.Sprintf("workers.concurrency=%d", min(n, saved.Concurrency)), fmt.Sprintf("workers.ack_batch=%d", min(n, saved.AckBatch)))
-	case (set.Path == "workers.concurrency" || set.Path == "workers.ack_batch") && n > saved.Prefetch:
-		sets = append(sets, fmt.Sprintf("workers.prefetch=%d", n))
+// is applied: a plan raises the prefetch to a given concurrency or ack batch.
+func impliedSets(saved *profile.Workers, set profile.Set) []string {
+	n, err := strconv.Atoi(set.Value) // an error is reported by the profile's rules
+	if err == nil && (set.Path == "workers.concurrency" || set.Path == "workers.ack_batch") && n > saved.Prefetch {
+		return []string{fmt.Sprintf("workers.prefetch=%d", n)}
 	}
-	return sets
+	return nil
 }
 
 // complete fills in the parts of the request that come from the profile.

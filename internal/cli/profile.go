@@ -182,8 +182,26 @@ func resolveProfile(arg string, stdin io.Reader) (profile.Source, error) {
 func profileDir(source profile.Source) string { return filepath.Dir(source.Name) }
 
 // parseProfile applies overrides and validates the profile. The usage error lists one problem per
-// line, so that an editor can jump to the positions.
+// line, so that an editor can jump to the positions, and then the flags that would work.
 func parseProfile(source profile.Source, o overrides, extraChecks ...profile.Check) (*profile.Profile, error) {
+	p, err := applyOverrides(source, o, extraChecks...)
+	problems, ok := errors.AsType[profile.Problems](err)
+	if !ok {
+		return p, err
+	}
+	refused := &refusedProfileError{problems: problems}
+	refused.fixes = verifiedFixes(problems, func(fix []profile.Set) error {
+		_, err := applyOverrides(source, o.withFix(fix), extraChecks...)
+		return err
+	})
+	for _, fix := range refused.fixes {
+		refused.flags = append(refused.flags, o.flagsOf(fix))
+	}
+	return nil, usageError(refused)
+}
+
+// applyOverrides is parseProfile, but returns the problems of an invalid profile as they are.
+func applyOverrides(source profile.Source, o overrides, extraChecks ...profile.Check) (*profile.Profile, error) {
 	settings, err := o.parse()
 	if err != nil {
 		return nil, usageError(err)
@@ -191,11 +209,7 @@ func parseProfile(source profile.Source, o overrides, extraChecks ...profile.Che
 	if uriBroker := o.servers.uriBroker(); uriBroker != "" && !slices.Contains(profile.ExplicitKeys(source), "broker") {
 		settings = append([]profile.Set{{Path: "broker", Value: uriBroker, Origin: o.servers.origin("uri")}}, settings...) // lowest precedence
 	}
-	p, err := profiles.Parse(source, settings, append(extraChecks, result.CheckThresholds)...)
-	if problems, ok := errors.AsType[profile.Problems](err); ok {
-		return nil, usageError(fmt.Errorf("%s in the profile:\n%w", result.Plural(len(problems), "problem"), err))
-	}
-	return p, err
+	return profiles.Parse(source, settings, append(extraChecks, result.CheckThresholds)...)
 }
 
 // readProfile parses a profile file or built-in profile with --set applied, without reading the
@@ -208,12 +222,16 @@ func readProfile(arg string, sets []string) (*profile.Profile, error) {
 	return parseProfile(source, overrides{sets: sets})
 }
 
-// profileToRun is like parseProfile, but also reads the files that the profile refers to and
-// reports each of them once.
-func (a *app) profileToRun(source profile.Source, o overrides, extraChecks ...profile.Check) (*profile.Profile, error) {
-	p, err := interruptible(a, func() (*profile.Profile, error) {
+// profileWithFiles is like parseProfile, but also reads the files that the profile refers to.
+func (a *app) profileWithFiles(source profile.Source, o overrides, extraChecks ...profile.Check) (*profile.Profile, error) {
+	return interruptible(a, func() (*profile.Profile, error) {
 		return parseProfile(source, o, append(extraChecks, a.files.Reader(profileDir(source)), process.Check(nil))...)
 	})
+}
+
+// profileToRun is like profileWithFiles, but also prints each of the profile's notices once.
+func (a *app) profileToRun(source profile.Source, o overrides, extraChecks ...profile.Check) (*profile.Profile, error) {
+	p, err := a.profileWithFiles(source, o, extraChecks...)
 	if err != nil {
 		return nil, err
 	}
@@ -228,7 +246,7 @@ func (a *app) profileToRun(source profile.Source, o overrides, extraChecks ...pr
 
 // notices returns what a user should know about a valid profile and its files.
 func notices(files traffic.Files, source profile.Source, p *profile.Profile) []string {
-	return slices.Concat(files.Describe(p), profile.HeaderWarnings(source, p), process.Warnings(&p.Service), adaptations(p))
+	return slices.Concat(files.Describe(p), profile.HeaderWarnings(source, p), process.Warnings(&p.Service), adaptations(p), p.LoweringNotes())
 }
 
 // adaptations returns a line for each change that adapted a built-in profile to its broker.

@@ -50,6 +50,9 @@ const (
 	observersOff = "off"
 )
 
+// breakerFlag is the only shortcut that takes no value.
+const breakerFlag = "breaker"
+
 // shortcuts are the flags that set a profile key. Their letters follow RabbitMQ's own tools.
 var shortcuts = []struct{ name, short, path, usage string }{
 	{"broker", "", "broker", "broker `name`: rabbitmq, jetstream, kafka or sqs; defaults to that of --uri"},
@@ -59,6 +62,8 @@ var shortcuts = []struct{ name, short, path, usage string }{
 	{"confirm-window", "c", "load.confirm_window", "maximum `number` of unconfirmed messages per publisher"},
 	{"workers", "y", "workers.count", "`number` of workers, each with its own connection"},
 	{"prefetch", "q", "workers.prefetch", "maximum `number` of unacked deliveries per worker"},
+	{"concurrency", "", "workers.concurrency", "`number` of concurrent handlers per worker, at most the prefetch"},
+	{breakerFlag, "", "workers.breaker.enabled", "enable the circuit breaker, or with --breaker=false disable it"},
 }
 
 func (a *app) newRun() *cobra.Command {
@@ -86,7 +91,7 @@ Exit codes:
   130  interrupted`,
 		Example: `  spillway run steady
   spillway run profiles/outage.yaml -o results/outage
-  spillway run steady -r 500 -z 10s --set workers.breaker.enabled=true
+  spillway run steady -r 500 -z 10s --prefetch 20 --concurrency 8 --breaker
   spillway run steady --broker jetstream
   spillway run steady --uri amqp://user@broker.test:5672/ --allow-host broker.test
   spillway run steady --uri nats://user@localhost:4222   # the scheme selects the broker`,
@@ -95,9 +100,7 @@ Exit codes:
 		RunE:              func(cmd *cobra.Command, args []string) error { return a.run(cmd, args[0], &f) },
 	}
 	flags := cmd.Flags()
-	for _, s := range shortcuts {
-		flags.StringP(s.name, s.short, "", s.usage+" ("+s.path+")")
-	}
+	addShortcutFlags(cmd)
 	addSetFlag(cmd, &f.sets)
 	flags.StringVarP(&f.out, "out", "o", "", "`directory` for the run's files (default results/<run-id>)")
 	flags.BoolVar(&f.keep, "keep", false, "leave the run's queues and schema on the servers")
@@ -117,6 +120,26 @@ Exit codes:
 	f.export.register(flags)
 	f.servers.register(flags, a.getenv)
 	return cmd
+}
+
+func addShortcutFlags(cmd *cobra.Command) {
+	for _, s := range shortcuts {
+		if usage := s.usage + " (" + s.path + ")"; s.name == breakerFlag {
+			cmd.Flags().Bool(s.name, false, usage)
+		} else {
+			cmd.Flags().StringP(s.name, s.short, "", usage)
+		}
+	}
+}
+
+// warnIgnoredShortcuts warns of flags for the built-in workers in a run of a user's service. Validation
+// has refused all values but the defaults.
+func (a *app) warnIgnoredShortcuts(o overrides, p *profile.Profile) {
+	for _, s := range o.flags {
+		if p.Service.Configured() && isAtOrBelow(s.Path, "workers") {
+			a.warn("%s has no effect: it applies only to spillway's own workers; configure your service through service.env", s.Origin)
+		}
+	}
 }
 
 // traces returns the trace configuration, or nil without --otlp.
@@ -212,6 +235,7 @@ func (a *app) run(cmd *cobra.Command, arg string, f *runFlags) error {
 	if err != nil {
 		return err
 	}
+	a.warnIgnoredShortcuts(settings, p)
 	sets, _ := settings.parse() // parsed with the profile
 	id := newRunID(time.Now())
 	out, err := f.outputDir(id, p)
@@ -288,13 +312,15 @@ var errInterruptedEarly = errors.New("interrupted before the load started; nothi
 // overridesOf returns the profile overrides. Shortcut flags override --set, which overrides the
 // environment.
 func overridesOf(cmd *cobra.Command, sets []string) overrides {
-	o := overrides{sets: sets}
+	o := overrides{sets: sets, hasShortcuts: true}
 	for _, s := range shortcuts {
 		flag := cmd.Flags().Lookup(s.name)
 		value := flag.Value.String()
 		switch variable := sourceVariable(flag); {
 		case variable != "":
 			o.environment = append(o.environment, profile.Set{Path: s.path, Value: value, Origin: variable + "=" + value})
+		case flag.Changed && s.name == breakerFlag:
+			o.flags = append(o.flags, profile.Set{Path: s.path, Value: value, Origin: strings.TrimSuffix("--"+s.name+"="+value, "=true")})
 		case flag.Changed:
 			o.flags = append(o.flags, profile.Set{Path: s.path, Value: value, Origin: "--" + s.name + " " + value})
 		}

@@ -141,7 +141,7 @@ func (a *app) planSweep(cmd *cobra.Command, arg string, f *sweepFlags) (*sweep.S
 	if err != nil {
 		return nil, usageError(err)
 	}
-	base, err := a.profileToRun(source, overrides{servers: &f.servers, sets: f.sets, flags: axes})
+	base, err := a.sweepBase(source, overrides{servers: &f.servers, sets: f.sets, flags: axes})
 	if err != nil {
 		return nil, err
 	}
@@ -170,6 +170,7 @@ func (a *app) addCellProfiles(s *sweep.Series, source profile.Source, f *sweepFl
 	for _, c := range s.Cells {
 		p, err := a.profileForSeries(source, overrides{servers: &f.servers, sets: f.sets, flags: slices.Concat(axes, c.Sets(s.Axes))}, &f.instances)
 		if err != nil {
+			fixAllCells(err, s, source, overrides{servers: &f.servers, sets: f.sets, flags: axes})
 			return usageError(fmt.Errorf("nothing was run, because the combination %s is invalid: %w", c.Name(s.Axes), err))
 		}
 		p.Sweep = profile.Sweep{Repeat: 1} // a cell's stored profile must not depend on the other cells

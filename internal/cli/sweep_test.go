@@ -20,7 +20,7 @@ func TestSweep_rejectsInvalidInputBeforeAnyRun(t *testing.T) {
 		"an unknown key":            {"steady --vary workers.prefetsch=1,2", `--vary workers.prefetsch=1,2: sweep.vary.0.key: workers.prefetsch: unknown key; did you mean "prefetch"?`},
 		"one value":                 {"steady --vary workers.prefetch=64", "1 for workers.prefetch; want two or more"},
 		"a value out of range":      {"steady --vary workers.prefetch=64,0", "workers.prefetch: 0 is out of range; want 1 to 65535 messages"},
-		"a cell that cannot be run": {"steady --vary workers.prefetch=64,16", "the combination workers.prefetch=16 is invalid"},
+		"a cell that cannot be run": {"steady --set workers.concurrency=64 --vary workers.prefetch=64,16", "the combination workers.prefetch=16 is invalid"},
 		"the same value twice":      {"steady --vary workers.prefetch=64,64", `"64" is listed twice`},
 		"the same key twice":        {"steady --vary load.rate=1,2 --vary load.rate=3,4", `"load.rate" duplicates item 0`},
 		"no values":                 {"steady --vary workers.prefetch", "want key=value,value"},

@@ -28,6 +28,13 @@ func (d *decoder) fail(at position, path, format string, args ...any) {
 		Message: fmt.Sprintf(format, args...)})
 }
 
+// offerFix adds a fix to the problem that was reported last. An empty fix is ignored.
+func (d *decoder) offerFix(sets ...Set) {
+	if last := &d.problems[len(d.problems)-1]; len(sets) > 0 {
+		last.Fixes = append(last.Fixes, sets)
+	}
+}
+
 // value decodes one node into v.
 func (d *decoder) value(n *node, v reflect.Value, path string) {
 	switch {

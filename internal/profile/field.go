@@ -20,7 +20,7 @@ type Field struct {
 	Range    Range    // for numbers, and for durations in seconds
 	Choices  []string // allowed values of an enumeration
 	Pattern  string   // regular expression that the entire string must match
-	AtMost   string   // path of a key that is the upper bound; the default is lowered to it
+	AtMost   string   // path of a key that is the upper bound; see fitBounds
 	AtLeast  string   // path of a key that is the lower bound; the default is raised to it
 }
 

@@ -49,6 +49,8 @@ workers:
 - 'spillway profile show steady' prints a built-in profile as a starting point.
 - '--set workers.prefetch=128' overrides a key. List items are numbered from 0, as in 'faults.0.for'.
   In the tables, '[]' stands for any item of a list.
+- A key that must not exceed another is lowered, with a note, when the command line lowers that one: '--prefetch 4' also lowers
+  'workers.concurrency' and 'workers.ack_batch'. If the command line sets both, it is refused, with the flags that would work.
 - A duration is a number of seconds, or has a unit: '250ms', '30s', '1m30s'.
 - A size in bytes may have a unit: '4kB' is 4,000 bytes, and '4KiB' is 4,096.
 - Ranges include both ends unless they say "above". For a list, the unit and range apply to each item.

@@ -76,15 +76,44 @@ func Suggest(word string, candidates []string) string {
 // suggestKey returns the message for an unknown key below path. It suggests a similar key in that
 // section, or the same key in another section.
 func suggestKey(path, name string, sectionKeys []string) string {
-	if near := Suggest(name, sectionKeys); near != "" {
+	elsewhere := keyEndingIn(name)
+	if near := Suggest(name, sectionKeys); near != "" && (path != "" || elsewhere == "") { // breaker is no typo of broker
 		return `unknown key; did you mean "` + near + `"?`
 	}
-	for _, f := range keyTable {
-		if strings.HasSuffix(f.Path, "."+name) && !strings.Contains(f.Path, "[]") {
-			return `unknown key here; did you mean "` + f.Path + `"?`
-		}
+	if elsewhere != "" {
+		return `unknown key here; did you mean "` + elsewhere + `"?`
 	}
 	return "unknown key; the keys of " + sectionName(path) + " are " + strings.Join(sectionKeys, ", ")
+}
+
+// bracketIndex matches the index in faults[0].for, which is written faults.0.for.
+var bracketIndex = regexp.MustCompile(`\[(\d+)\]`)
+
+// DottedIndexes returns path with its list indexes as spillway writes them: faults[0].for becomes
+// faults.0.for.
+func DottedIndexes(path string) string { return bracketIndex.ReplaceAllString(path, ".$1") }
+
+// suggestPath returns the key that an unknown path stands for if it has an index in brackets, or
+// lacks its first sections, as breaker.enabled does. Otherwise it returns "".
+func suggestPath(path string) string {
+	dotted := DottedIndexes(path)
+	if dotted != path && tableRow(canonicalPath(dotted)) != nil {
+		return dotted
+	}
+	if !strings.Contains(path, ".") { // left to suggestKey
+		return ""
+	}
+	return keyEndingIn(path)
+}
+
+// keyEndingIn returns the first key outside a list whose last elements are suffix, or "".
+func keyEndingIn(suffix string) string {
+	for _, f := range keyTable {
+		if strings.HasSuffix(f.Path, "."+suffix) && !strings.Contains(f.Path, "[]") {
+			return f.Path
+		}
+	}
+	return ""
 }
 
 func sectionName(path string) string {
@@ -122,6 +151,9 @@ type Problem struct {
 	Column  int    // 1-based, in characters; 0 for the command line
 	Path    string // the key, dotted; "" for the file as a whole
 	Message string // the value, and what is wrong with it
+
+	// Fixes are alternative lists of overrides that may solve a problem that an override has caused.
+	Fixes [][]Set
 }
 
 // String returns `file:line:col: path: message`, omitting unknown parts. It escapes control

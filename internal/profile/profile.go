@@ -47,6 +47,9 @@ type Profile struct {
 	Thresholds  []string          `yaml:"thresholds"`  // such as "latency_seconds.confirm.p99<50ms"; see ParseThreshold
 	Expect      Expect            `yaml:"expect"`
 	Sweep       Sweep             `yaml:"sweep"` // for the sweep subcommand; a run ignores it
+
+	// Lowered lists the keys that Parse has lowered because of an override. It is no key, and is not stored.
+	Lowered []Lowering `yaml:"-"`
 }
 
 // NeedsDatabase reports whether a run of the profile has a database.

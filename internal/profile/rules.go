@@ -138,25 +138,6 @@ func (d *decoder) validate(p *Profile, checks []Check) {
 	}
 }
 
-// checkBounds checks a key against the keys named by its AtMost and AtLeast.
-func (v *validator) checkBounds(f Field) {
-	for _, b := range []struct {
-		other, relation, remedy string
-		breached                func(value, other int64) bool
-	}{
-		{f.AtMost, "above", "lower it or raise", func(value, other int64) bool { return value > other }},
-		{f.AtLeast, "below", "raise it or lower", func(value, other int64) bool { return value < other }},
-	} {
-		if b.other == "" || !v.valid(f.Path) || !v.valid(b.other) {
-			continue
-		}
-		value, other := structFieldAt(v.Profile, f.Path), structFieldAt(v.Profile, b.other)
-		if b.breached(value.Int(), other.Int()) {
-			v.report(f.Path, "%v is %s %s, which is %v; %s %s", value.Interface(), b.relation, b.other, other.Interface(), b.remedy, b.other)
-		}
-	}
-}
-
 // adjustDefaults adjusts the defaults that depend on other keys. For example, workers.prefetch 1
 // lowers the default of workers.concurrency, and with topology.isolation predeclared,
 // topology.declare defaults to none.
@@ -165,19 +146,7 @@ func (d *decoder) adjustDefaults(p *Profile) {
 	if _, written := d.positions["topology.declare"]; !written && p.Topology.Isolation == "predeclared" {
 		p.Topology.Declare = "none"
 	}
-	for _, f := range keyTable {
-		if _, written := d.positions[f.Path]; written {
-			continue
-		}
-		if f.AtMost != "" {
-			v := structFieldAt(p, f.Path)
-			v.SetInt(min(v.Int(), max(1, structFieldAt(p, f.AtMost).Int())))
-		}
-		if f.AtLeast != "" {
-			v := structFieldAt(p, f.Path)
-			v.SetInt(max(v.Int(), structFieldAt(p, f.AtLeast).Int()))
-		}
-	}
+	d.fitBounds(p)
 }
 
 // structFieldAt returns the struct field for a path that contains no list index.

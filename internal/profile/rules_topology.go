@@ -94,6 +94,7 @@ func checkFaults(v *validator) {
 func (v *validator) checkFault(f *Fault, path string) {
 	if end := f.From + f.For; v.valid("load.duration") && end > v.Load.Duration {
 		v.report(path+".for", "the fault ends %s into the load, after the load's end at %s", durationText(end), durationText(v.Load.Duration))
+		v.offerFaultFixes(path)
 	}
 	kind, _ := faultKind(f.Kind)
 	var def Fault

@@ -157,6 +157,9 @@ func (d *decoder) integer(n *node, v reflect.Value, f *Field, path string) {
 		d.fail(n.at, path, "%s is not an integer", quoteShort(n.text))
 	case err != nil || !f.Range.contains(float64(x)):
 		d.fail(n.at, path, "%s is out of range; want %s", n.text, numberRange(f))
+		if d.overridden(path) {
+			d.offerFix(setTo(path, min(max(x, int64(f.Range.Low)), int64(f.Range.High))))
+		}
 	default:
 		v.SetInt(x)
 	}

@@ -78,7 +78,7 @@ func (s *setter) applyToSection(n *node, t reflect.Type, rest []string, path str
 	name := canonicalKey(path, rest[0])
 	i, known := fieldIndex(t, name)
 	if !known {
-		s.d.fail(s.at, join(path, name), "%s", suggestKey(path, name, yamlKeys(t)))
+		s.rejectKey(path, name, yamlKeys(t))
 		return
 	}
 	n.resolveAliases(path)
@@ -89,6 +89,16 @@ func (s *setter) applyToSection(n *node, t reflect.Type, rest []string, path str
 	if child := s.child(n, name, path); child != nil {
 		s.applyBelow(child, t.Field(i).Type, rest[1:], join(path, name))
 	}
+}
+
+// rejectKey reports the unknown key name in the section at path. A match for the override's whole
+// path is a better suggestion than one for name alone.
+func (s *setter) rejectKey(path, name string, sectionKeys []string) {
+	if near := suggestPath(s.set.Path); near != "" {
+		s.d.fail(s.at, s.set.Path, "unknown key; did you mean %q?", near)
+		return
+	}
+	s.d.fail(s.at, join(path, name), "%s", suggestKey(path, name, sectionKeys))
 }
 
 func (s *setter) applyToList(n *node, t reflect.Type, rest []string, path string) {

@@ -9,8 +9,6 @@ import (
 	"strings"
 	"sync"
 	"time"
-
-	"spillway/internal/profile"
 )
 
 var (
@@ -99,14 +97,14 @@ func number(v reflect.Value) (value float64, ok bool, err error) {
 	}
 }
 
-// CheckPath checks that a path names a number in the result schema. The error wraps ErrNoNumber, or
-// ErrNoPath with a suggestion.
+// CheckPath checks that a path names a number in the result schema. The error wraps ErrNoNumber or
+// ErrNoPath, and suggests a path if it can.
 func CheckPath(path string) error {
 	switch t := typeAt(path); {
 	case t == nil:
-		return noPath(path)
+		return withSuggestion(path, ErrNoPath, suggestPath(path))
 	case !isNumber(t):
-		return fmt.Errorf("%q %w", path, ErrNoNumber)
+		return withSuggestion(path, ErrNoNumber, suggestBelow(path))
 	default:
 		return nil
 	}
@@ -122,13 +120,6 @@ func typeAt(path string) reflect.Type {
 		}
 	}
 	return deref(t)
-}
-
-func noPath(path string) error {
-	if near := profile.Suggest(path, Paths()); near != "" {
-		return fmt.Errorf("%q %w; did you mean %q?", path, ErrNoPath, near)
-	}
-	return fmt.Errorf("%q %w", path, ErrNoPath)
 }
 
 // stepType descends by one path element. It returns nil if the element is unknown.

@@ -1,0 +1,102 @@
+package profile
+
+import (
+	"fmt"
+	"reflect"
+	"strings"
+)
+
+// This file handles the keys whose bound is another key: Field.AtMost and Field.AtLeast.
+
+// Lowering is a key that Parse has lowered to its upper bound, because an override changed that bound.
+type Lowering struct {
+	Path  string // such as workers.concurrency
+	Bound string // such as workers.prefetch
+	From  string
+	To    string // also the value of Bound
+}
+
+// fitBounds moves keys within their bounds. A default always follows its bound. A value from the file
+// is lowered only if the bound is overridden, so a file that contradicts itself is still refused. An
+// overridden value never changes.
+func (d *decoder) fitBounds(p *Profile) {
+	for _, f := range keyTable {
+		_, written := d.positions[f.Path]
+		if f.AtLeast != "" && !written {
+			v := structFieldAt(p, f.Path)
+			v.SetInt(max(v.Int(), structFieldAt(p, f.AtLeast).Int()))
+		}
+		if f.AtMost == "" || p.ignoresBounds(f) {
+			continue
+		}
+		if !written || d.overridden(f.AtMost) && !d.overridden(f.Path) {
+			d.lowerToBound(p, f)
+		}
+	}
+}
+
+func (d *decoder) lowerToBound(p *Profile, f Field) {
+	v := structFieldAt(p, f.Path)
+	bound := max(1, structFieldAt(p, f.AtMost).Int()) // an invalid bound is 0
+	if v.Int() <= bound {
+		return
+	}
+	from := settingText(v)
+	v.SetInt(bound)
+	if d.overridden(f.AtMost) {
+		p.Lowered = append(p.Lowered, Lowering{Path: f.Path, Bound: f.AtMost, From: from, To: settingText(v)})
+	}
+}
+
+// ignoresBounds reports whether f is a key of the built-in workers in the profile of a user's service.
+// checkBuiltinOnlyKeys refuses such a key, and its bounds would only add problems to that one.
+func (p *Profile) ignoresBounds(f Field) bool {
+	return p.Service.Configured() && strings.HasPrefix(f.Path, "workers.")
+}
+
+// overridden reports whether the value of a key is from a Set, and not from the file or a default.
+func (d *decoder) overridden(path string) bool {
+	at, written := d.positions[path]
+	return written && at.line == 0 && at.file != "" // a recorded profile has no positions at all
+}
+
+// checkBounds checks a key against the keys named by its AtMost and AtLeast.
+func (v *validator) checkBounds(f Field) {
+	for _, b := range []struct {
+		other, relation, remedy string
+		breached                func(value, other int64) bool
+	}{
+		{f.AtMost, "above", "lower it or raise", func(value, other int64) bool { return value > other }},
+		{f.AtLeast, "below", "raise it or lower", func(value, other int64) bool { return value < other }},
+	} {
+		if b.other == "" || !v.valid(f.Path) || !v.valid(b.other) || v.ignoresBounds(f) {
+			continue
+		}
+		value, other := structFieldAt(v.Profile, f.Path), structFieldAt(v.Profile, b.other)
+		if !b.breached(value.Int(), other.Int()) {
+			continue
+		}
+		v.report(f.Path, "%v is %s %s, which is %v; %s %s", value.Interface(), b.relation, b.other, other.Interface(), b.remedy, b.other)
+		if v.d.overridden(f.Path) {
+			v.d.offerFix(setTo(b.other, value.Interface()))
+		}
+		if v.d.overridden(f.Path) || v.d.overridden(b.other) {
+			v.d.offerFix(setTo(f.Path, other.Interface()))
+		}
+	}
+}
+
+// settingText formats an integer or a duration as --set takes it.
+func settingText(v reflect.Value) string { return setTo("", v.Interface()).Value }
+
+// LoweringNotes returns a sentence for each bound that has lowered other keys.
+func (p *Profile) LoweringNotes() (notes []string) {
+	for i, l := range p.Lowered {
+		if i > 0 && p.Lowered[i-1].Bound == l.Bound {
+			notes[len(notes)-1] += fmt.Sprintf(", and %s from %s to %s", l.Path, l.From, l.To)
+			continue
+		}
+		notes = append(notes, fmt.Sprintf("%s is %s, so %s is lowered from %s to %s", l.Bound, l.To, l.Path, l.From, l.To))
+	}
+	return notes
+}

@@ -62,6 +62,9 @@ func (a *app) listResults(entries []report.Entry, dir, out string) error {
 		for _, line := range terminal.Wrap(result.Plain(e.Verdict)+"  "+e.Summary, width-len(indent), 0) {
 			fmt.Fprintf(&text, "%s%s\n", indent, line)
 		}
+		if e.Settings != "" {
+			fmt.Fprintf(&text, "%s%s\n", indent, strings.Join(terminal.Wrap(e.Settings, width-len(indent), 0), "\n"+indent))
+		}
 	}
 	if older := len(entries) - maxListed; older > 0 {
 		fmt.Fprintf(&text, "… and %s older\n", result.CountText(int64(older)))

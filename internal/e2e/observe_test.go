@@ -116,7 +116,7 @@ func TestObserve_unobservedValuesAreNull(t *testing.T) {
 			if m := stored.Messages; m["delivered"] != nil || m["retries_scheduled"] != nil || stored.Storm["size_per_second"] != nil || r.Rates.Delivered != nil {
 				t.Errorf("messages %v, storm %v; want no deliveries, retries or size", m, stored.Storm)
 			}
-			for _, column := range []string{"delivered", "retried", "returned_from_retry", "acked", "storm_returns_per_second"} {
+			for _, column := range []string{"delivered", "retried", "returned_from_retry", "acked", "storm_returns_per_second", "storm_smoothed_per_second"} {
 				if cells := columnValues(t, r, column); len(cells) > 0 {
 					t.Errorf("%s = %v, want empty cells", column, cells)
 				}

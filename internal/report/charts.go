@@ -143,8 +143,8 @@ func timeCharts() []timeChart {
 // circuit breaker, and any columns that a later release added.
 func chartsOverTime(s *result.Series) []chart {
 	var out []chart
-	drawn := []string{result.ElapsedColumn}
-	for _, c := range slices.Concat(requestCharts(), measureCharts(), timeCharts()) {
+	drawn := []string{result.ElapsedColumn, stormColumn, unsmoothedStormColumn} // one of the two is the storm's chart
+	for _, c := range slices.Concat(requestCharts(), measureCharts(s), timeCharts()) {
 		for _, l := range c.Series {
 			drawn = append(drawn, l.column)
 		}

@@ -31,12 +31,17 @@ func runLine(i int, r *Run) line {
 // axis of the longest run.
 func sideBySide(runs []*Run) (charts, curves []chart) {
 	var xs []float64
+	var series []*result.Series
 	for _, r := range runs {
+		series = append(series, r.Series)
 		if r.Series != nil && r.Series.Len() > len(xs) {
 			xs = r.Series.Numbers[result.ElapsedColumn]
 		}
 	}
 	for _, source := range comparedColumns {
+		if source.column == stormColumn {
+			source.title, source.column = stormChartOf(series...)
+		}
 		c := chart{Place: placeFirst, Title: source.title, Unit: source.unit, YTitle: source.yTitle}
 		var columns [][]float64
 		for i, r := range runs {

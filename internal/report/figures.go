@@ -18,11 +18,15 @@ type Figure struct {
 // noValue stands in a table for a value that one run lacks.
 const noValue = "–"
 
-// Figures returns the key metrics of a run, in display order.
-func Figures() []Figure {
+// Figures returns the key metrics by which runs are shown and compared, in display order.
+func Figures(runs ...*result.Result) []Figure {
 	var all []Figure
-	for _, m := range result.Measures() {
-		all = append(all, Figure{Name: m.Name, Path: m.Path, Unit: m.Unit, Definition: m.Name})
+	for _, m := range result.MeasuresOf(runs...) {
+		f := Figure{Name: m.Name, Path: m.Path, Unit: m.Unit, Definition: m.Name}
+		if m.Path == result.UnsmoothedStormPath {
+			f.Name = result.NameOf(m.Path)
+		}
+		all = append(all, f)
 	}
 	for _, f := range []Figure{
 		{Path: "messages.lost", Unit: "messages", Definition: "lost"},
@@ -51,7 +55,7 @@ func (f Figure) Anchor() string { return definitionID(f.Definition) }
 // Number formats the metric's value in a result, or returns noValue if it was not measured. Only
 // durations include their unit.
 func (f Figure) Number(r *result.Result) string {
-	x, ok, err := r.Lookup(r.Shown(f.Path))
+	x, ok, err := r.Lookup(f.Path)
 	if err != nil || !ok {
 		return noValue
 	}
@@ -71,10 +75,10 @@ func (f Figure) Value(r *result.Result) string {
 // absolute ("+3") if the first value is 0 or the unit is messages. It is "=" for equal values, and
 // "" if either was not measured, or if they are times with different end points.
 func (f Figure) Difference(first, r *result.Result) string {
-	a, okA, _ := first.Lookup(first.Shown(f.Path))
-	b, okB, _ := r.Lookup(r.Shown(f.Path))
+	a, okA, _ := first.Lookup(f.Path)
+	b, okB, _ := r.Lookup(f.Path)
 	switch {
-	case !okA || !okB, first.Shown(f.Path) != r.Shown(f.Path), result.DependsOnLatencyEnd(f.Path) && first.LatencyEnd() != r.LatencyEnd():
+	case !okA || !okB, result.DependsOnLatencyEnd(f.Path) && first.LatencyEnd() != r.LatencyEnd():
 		return ""
 	case a == b:
 		return "="

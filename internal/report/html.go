@@ -210,7 +210,7 @@ func chartsOf(runs []*Run) chartSet {
 func figureRows(runs []*Run) (out []row, unmeasured string) {
 	var missing []string
 	anyService := slices.ContainsFunc(runs, func(r *Run) bool { return r.Result.Service != nil })
-	for _, f := range Figures() {
+	for _, f := range Figures(resultsOf(runs)...) {
 		if strings.HasPrefix(f.Path, "service.") && !anyService {
 			continue
 		}
@@ -228,6 +228,14 @@ func figureRows(runs []*Run) (out []row, unmeasured string) {
 		out = append(out, r)
 	}
 	return out, notMeasuredSentence(missing)
+}
+
+func resultsOf(runs []*Run) []*result.Result {
+	results := make([]*result.Result, len(runs))
+	for i, r := range runs {
+		results[i] = r.Result
+	}
+	return results
 }
 
 // notMeasuredSentence names what a table leaves out, or returns "" without names.

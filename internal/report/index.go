@@ -46,6 +46,9 @@ type Entry struct {
 	Summary   string    `json:"summary"`
 	Page      string    `json:"page"` // path of its HTML page; "" if it has none
 
+	Settings string `json:"-"` // of a run; "" for an answer
+	Measures string `json:"-"` // likewise, the four measures
+
 	class string // good, bad or warn
 }
 
@@ -106,19 +109,32 @@ func hasFile(dir, name string) bool {
 
 func (e *Entry) readRun() error {
 	e.Command = "run"
-	res, err := stored.ReadWithoutProfile(e.Dir)
+	res, settings, err := stored.ReadWithoutProfile(e.Dir)
 	if err != nil {
 		return err
 	}
 	e.StartedAt, e.Verdict, e.class = res.Run.StartedAt, res.Verdict.Word(), verdictClass(res.Verdict)
 	e.Summary = res.Run.Name + ": " + problemsLead(res, res.Problems()).Headline
+	e.Settings = settings.Text
+	e.Measures = measuresText(res)
 	return nil
+}
+
+// measuresText lists those of the four measures that a run has.
+func measuresText(r *result.Result) string {
+	var parts []string
+	for _, m := range result.Measures() {
+		if _, measured := m.Value(r); measured {
+			parts = append(parts, strings.ToLower(m.Name)+" "+m.Text(r))
+		}
+	}
+	return strings.Join(parts, " · ")
 }
 
 func (e *Entry) readAnswer() error {
 	run := FirstRunBelow(e.Dir)
 	if run != "" && hasFile(run, result.FileResult) {
-		if res, err := stored.ReadWithoutProfile(run); err == nil {
+		if res, _, err := stored.ReadWithoutProfile(run); err == nil {
 			e.StartedAt = res.Run.StartedAt
 		}
 	}

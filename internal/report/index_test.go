@@ -22,6 +22,9 @@ func TestIndex_hasTheHeadlineOfEachPage(t *testing.T) {
 		}
 		runs++
 		res := must.Get(Read(e.Dir))(t).Result
+		if want := res.Settings().Text; e.Settings != want || want == "" {
+			t.Errorf("%s: settings %q, want %q", filepath.Base(e.Dir), e.Settings, want)
+		}
 		if want := result.Abridged(res.Run.Name+": "+LeadOf(res).Headline, maxSummaryRunes); e.Summary != want {
 			t.Errorf("%s: %q, want %q", filepath.Base(e.Dir), e.Summary, want)
 		}

@@ -9,8 +9,9 @@ import (
 
 // Columns of series.csv that results of older versions lack.
 const (
-	stormColumn      = "storm_returns_per_second"
-	confirmP99Column = "confirm_p99_seconds"
+	stormColumn           = "storm_smoothed_per_second"
+	unsmoothedStormColumn = "storm_returns_per_second"
+	confirmP99Column      = "confirm_p99_seconds"
 )
 
 // Titles of the tiles and charts beside the four measures.
@@ -25,7 +26,6 @@ func measureTiles(r *result.Result) []tile {
 	var out []tile
 	for _, m := range result.Measures() {
 		t := tile{Name: m.Name, Anchor: definitionID(m.Name), Value: result.NotMeasured}
-		m.Path = r.Shown(m.Path)
 		if x, ok := m.Value(r); ok {
 			t.Value, t.Unit, t.Statistic = result.ValueText(m.Path, x), m.Unit, m.Statistic+m.InProduction(r)
 		}
@@ -76,7 +76,8 @@ func latencyChart(place, title, p50Column, p99Column string) timeChart {
 }
 
 // measureCharts returns a chart for each of measureTiles, in their order.
-func measureCharts() []timeChart {
+func measureCharts(s *result.Series) []timeChart {
+	stormTitle, storm := stormChartOf(s)
 	return []timeChart{
 		{chart: chart{Place: placeFirst, Title: result.OldestAgeName, Unit: "s", YTitle: "age (s)", Series: []line{
 			{Label: "all unsettled", Colour: "grey", column: "oldest_unsettled_seconds"},
@@ -85,8 +86,8 @@ func measureCharts() []timeChart {
 			{Label: "in the parking queue", Colour: "purple", Hidden: true, column: "oldest_parking_seconds"},
 		}}},
 		latencyChart(placeFirst, result.ConfirmLatencyName, "confirm_p50_seconds", confirmP99Column),
-		{chart: chart{Place: placeFirst, Title: result.RetryStormName, Unit: "returns/s", Series: []line{
-			{Label: "busiest bin of each second", Colour: "orange", column: stormColumn},
+		{chart: chart{Place: placeFirst, Title: stormTitle, Unit: "returns/s", Series: []line{
+			{Label: "back from retry tiers, peak of each second", Colour: "orange", column: storm},
 		}}},
 		{chart: chart{Place: placeFirst, Title: result.InboxThroughputName, Unit: "messages/s", Series: []line{
 			{Label: "applied in each second", Colour: "teal", column: "applied"},
@@ -94,6 +95,18 @@ func measureCharts() []timeChart {
 		}}, rate: true},
 		latencyChart(placeLatency, endToEndName, "sojourn_p50_seconds", "sojourn_p99_seconds"),
 	}
+}
+
+// stormChartOf returns the title and the column of a chart of the retry storm in these series. If
+// one is of a release without the smoothed column, the title says that the chart has another figure.
+func stormChartOf(all ...*result.Series) (title, column string) {
+	onlyUnsmoothed := func(s *result.Series) bool {
+		return s != nil && s.Numbers[stormColumn] == nil && anyKnown(s.Numbers[unsmoothedStormColumn])
+	}
+	if slices.ContainsFunc(all, onlyUnsmoothed) {
+		return result.NameOf(result.UnsmoothedStormPath), unsmoothedStormColumn
+	}
+	return result.RetryStormName, stormColumn
 }
 
 // addLatencyCharts draws from their logs the latencies for which series.csv has no values, as in the

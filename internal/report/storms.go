@@ -24,7 +24,7 @@ var stormColumns = []struct {
 	{"recovery", "recovery_seconds", func(s *result.Storm) string { return table.Or(noValue, s.RecoverySeconds, result.DurationText) }},
 	{"deliveries per message", "Amplification and retry storms", func(s *result.Storm) string { return optionalNumber(s.Amplification) }},
 	{"arrivals/s before", "baseline_per_second", func(s *result.Storm) string { return optionalNumber(s.BaselinePerSecond) }},
-	{"peak retries/s from tiers", "smoothed_per_second", func(s *result.Storm) string { return optionalNumber(s.ShownPeak()) }},
+	{"retry storm size, returns/s", "smoothed_per_second", func(s *result.Storm) string { return optionalNumber(s.ShownPeak()) }},
 	{"peak / mean retry rate", "synchronisation", func(s *result.Storm) string { return optionalNumber(s.Synchronisation) }},
 	{"peak in retry tiers", "debt_max", func(s *result.Storm) string { return optionalNumber(s.DebtMax) }},
 	{"messages above capacity", "area_messages", func(s *result.Storm) string { return optionalNumber(s.AreaMessages) }},

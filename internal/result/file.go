@@ -169,14 +169,17 @@ func ReadWith(path string, check Checker) (*Result, error) {
 	return r, err
 }
 
-// ReadWithoutProfile is like ReadWith, but drops the profile, whose masking takes most of the time.
-func ReadWithoutProfile(path string, check Checker) (*Result, error) {
+// ReadWithoutProfile is like ReadWith, but drops the profile, whose masking takes most of the time. It
+// returns the settings apart; they hold no text of the user's.
+func ReadWithoutProfile(path string, check Checker) (*Result, Settings, error) {
 	r, err := readUnmasked(path, check)
-	if err == nil {
-		r.Profile = nil
-		r.redact()
+	if err != nil {
+		return nil, Settings{}, err
 	}
-	return r, err
+	settings := r.Settings()
+	r.Profile = nil
+	r.redact()
+	return r, settings, nil
 }
 
 func readUnmasked(path string, check Checker) (*Result, error) {

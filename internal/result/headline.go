@@ -1,6 +1,9 @@
 package result
 
-import "cmp"
+import (
+	"cmp"
+	"slices"
+)
 
 // NotMeasured is shown in place of a measure that is null.
 const NotMeasured = "not measured"
@@ -21,29 +24,44 @@ const (
 	InboxThroughputName = "Inbox throughput"
 )
 
+// The paths of the retry storm size. Results of 16933ef2 and earlier have only the unsmoothed one.
+const (
+	StormPath           = "retry_storm.smoothed_per_second"
+	UnsmoothedStormPath = "retry_storm.size_per_second"
+)
+
 // Measures returns the four measures in display order.
-func Measures() []Measure {
+func Measures() []Measure { return MeasuresOf() }
+
+// MeasuresOf returns the four measures, with the paths by which these runs can be compared.
+func MeasuresOf(runs ...*Result) []Measure {
 	return []Measure{
 		{Name: OldestAgeName, Path: "oldest_age_seconds.unsettled.max", Statistic: "maximum"},
 		{Name: ConfirmLatencyName, Path: "latency_seconds.confirm.p99", Statistic: "p99"},
-		{Name: RetryStormName, Path: "retry_storm.size_per_second", Unit: "returns/s", Statistic: "peak"}, // from the retry tiers, not basic.return
+		{Name: RetryStormName, Path: StormSizePath(runs...), Unit: "returns/s", Statistic: "peak"}, // from the retry tiers, not basic.return
 		{Name: InboxThroughputName, Path: "inbox.applied_per_second", Unit: "messages/s", Statistic: "mean"},
 	}
 }
 
-// Value returns the measure of a run, and false if it was not measured.
-func (m Measure) Value(r *Result) (float64, bool) {
-	x, ok, err := r.Lookup(m.Path)
-	return x, ok && err == nil
+// StormSizePath returns StormPath, or UnsmoothedStormPath if one of the runs has only that. The two
+// differ severalfold, so all runs of a comparison must be read by the same one.
+func StormSizePath(runs ...*Result) string {
+	onlyUnsmoothed := func(r *Result) bool {
+		return r != nil && r.RetryStorm.SmoothedPerSecond == nil && r.RetryStorm.SizePerSecond != nil
+	}
+	if slices.ContainsFunc(runs, onlyUnsmoothed) {
+		return UnsmoothedStormPath
+	}
+	return StormPath
 }
 
-// Shown returns the path whose value a reader gets for a path. The size of a retry storm is shown
-// smoothed, if the result has that.
-func (r *Result) Shown(path string) string {
-	if path == "retry_storm.size_per_second" && r.RetryStorm.SmoothedPerSecond != nil {
-		return "retry_storm.smoothed_per_second"
+// Value returns the measure of a run, and false if it was not measured.
+func (m Measure) Value(r *Result) (float64, bool) {
+	if m.Path == StormPath {
+		m.Path = StormSizePath(r)
 	}
-	return path
+	x, ok, err := r.Lookup(m.Path)
+	return x, ok && err == nil
 }
 
 // ShownPeak returns the peak rate of returns for a reader, or nil if it was not measured.
@@ -61,7 +79,6 @@ func (m Measure) InProduction(r *Result) string {
 
 // Text returns the measure of a run with its unit, or NotMeasured.
 func (m Measure) Text(r *Result) string {
-	m.Path = r.Shown(m.Path)
 	x, ok := m.Value(r)
 	switch {
 	case !ok:

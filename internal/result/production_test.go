@@ -50,7 +50,7 @@ func TestProduction(t *testing.T) {
 func TestMeasureText_showsSmoothedStorm(t *testing.T) {
 	t.Parallel()
 	r, storm := &Result{RetryStorm: Storm{SizePerSecond: Number(20.8), SmoothedPerSecond: Number(2)}}, Measures()[2]
-	if x, _ := storm.Value(r); x != 20.8 || storm.Text(r) != NumberText(2)+" returns/s" {
+	if x, _ := storm.Value(r); x != 2 || storm.Text(r) != NumberText(2)+" returns/s" {
 		t.Errorf("got the value %v and the text %q", x, storm.Text(r))
 	}
 }

@@ -15,7 +15,7 @@ import (
 const ElapsedColumn = "elapsed_seconds"
 
 // Row is one second of a run. Counts cover that second; gauges are pointers and hold the value at
-// its end, except that ages, RetryDebt and StormReturns hold its peak. A nil pointer is unknown
+// its end, except that ages, RetryDebt and the storm's rates hold its peak. A nil pointer is unknown
 // and is written as an empty cell. The fields are the columns of series.csv in order; add new
 // ones at the end.
 type Row struct {
@@ -61,6 +61,8 @@ type Row struct {
 	Status4xx   *float64 `csv:"status_4xx"`
 	Status5xx   *float64 `csv:"status_5xx"`
 	StatusOther *float64 `csv:"status_other"` // a timeout, a broken or refused connection, a shed request, or a status beyond those above
+
+	StormSmoothed *float64 `csv:"storm_smoothed_per_second"` // the retry storm size in this second; its maximum is Storm.SmoothedPerSecond
 }
 
 // SeriesColumns returns the header of series.csv.

@@ -84,7 +84,7 @@ func TestStorm_peakWithoutFaults(t *testing.T) {
 	t.Parallel()
 	r := of(&profile.Profile{})
 	r.WorkObservers().Retried(event.Retried{At: time.Second})
-	polled := r.Meter().Poll(time.Minute)
+	polled := r.Meter().Poll(time.Minute).Unsmoothed
 	res := &result.Result{}
 	r.Report(&lifecycle.Outcome{}, res, &validate.Findings{})
 	if size := res.RetryStorm.SizePerSecond; size == nil || *size != polled || polled == 0 || res.RetryStorm.PeakReturnsPerSecond != nil {

@@ -84,12 +84,9 @@ func (r *Runner) faultsAndWorstStorm(o *lifecycle.Outcome, res *result.Result) (
 	}
 	worst.SizePerSecond, worst.SmoothedPerSecond = nil, nil
 	if r.meter != nil && !observed.Lacks(result.SeeDeliveries) {
-		worst.SizePerSecond = result.Number(r.meter.Peak())
-		_, peak := r.meter.Smoothed()
-		for _, f := range faults { // the polls may have missed the busiest second by a few bins
-			peak = max(peak, result.OrZero(f.Storm.SmoothedPerSecond))
-		}
-		worst.SmoothedPerSecond = &peak
+		peak := r.meter.Peak()
+		worst.SizePerSecond = result.Number(peak.Unsmoothed)
+		worst.SmoothedPerSecond = result.Number(peak.Smoothed)
 	}
 	return faults, worst
 }

@@ -10,6 +10,7 @@ import (
 
 	dto "github.com/prometheus/client_model/go"
 
+	"spillway/internal/observe/storm"
 	"spillway/internal/testutil/must"
 )
 
@@ -53,7 +54,7 @@ func table(t *testing.T) string {
 	t.Helper()
 	m, reg := setup(t)
 	m.SetResult(failedRun())
-	m.SetRetryStorm(0)
+	m.SetRetryStorm(storm.Rates{})
 	var b strings.Builder
 	b.WriteString("| metric | type | labels | description |\n|---|---|---|---|\n")
 	used := 0

@@ -46,11 +46,12 @@ func (b *builder) registerResult() *resultCollector {
 	}
 	metricNames := map[string]string{
 		result.OldestAgeName: "oldest_age_seconds", result.ConfirmLatencyName: "confirm_latency_seconds",
-		result.RetryStormName: "retry_storm_per_second", result.InboxThroughputName: "inbox_throughput_per_second",
+		result.RetryStormName: smoothedStormGauge, result.InboxThroughputName: "inbox_throughput_per_second",
 	}
 	for _, m := range result.Measures() {
 		add(metricNames[m.Name], m.Name, m.Path)
 	}
+	add(stormGauge, result.NameOf(result.UnsmoothedStormPath), result.UnsmoothedStormPath)
 	add("acceptance_latency_seconds", "Acceptance latency", "latency_seconds.acceptance.p99")
 	add("sojourn_seconds", "Sojourn time", "latency_seconds.sojourn.p99")
 	add("amplification_ratio", "Amplification", "retry_storm.amplification")
@@ -126,5 +127,8 @@ func optionsOf(res *result.Result) Options {
 	}{"rabbitmq"} // releases whose profiles lack that key supported only RabbitMQ
 	_ = json.Unmarshal(res.Profile, &profile) // a result without a profile keeps the default
 	run := &res.Run
-	return Options{RunID: run.ID, Profile: run.Name, Broker: profile.Broker, Version: run.Version, Revision: run.Revision, Labels: run.Labels}
+	return Options{
+		RunID: run.ID, Profile: run.Name, Broker: profile.Broker, Version: run.Version, Revision: run.Revision, Labels: run.Labels,
+		Settings: res.Settings().Values,
+	}
 }

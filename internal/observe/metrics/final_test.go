@@ -21,6 +21,7 @@ func failedRun() *result.Result {
 	res.Latency.Confirm = &result.Latency{P50: 0.002, P99: 0.31}
 	res.Latency.Acceptance, res.Latency.Sojourn = &result.Latency{P99: 0.42}, &result.Latency{P99: 25.1}
 	res.RetryStorm.SizePerSecond, res.RetryStorm.Amplification = new(813.0), new(1.6)
+	res.RetryStorm.SmoothedPerSecond = new(402.0)
 	res.Inbox.AppliedPerSecond = new(201.0)
 	res.Latency.Response, res.Publish.OrdersWithoutEvent, res.Publish.EventsWithoutOrder = &result.Latency{P99: 0.08}, new(int64(3)), new(int64(2))
 	res.Service = &result.UserService{CPUSecondsPerMessage: new(0.0004), CPUCores: new(0.08), MemoryPeakBytes: new(18e6), MemoryGrowthBytesPerMessage: new(512.0)}
@@ -65,7 +66,8 @@ func TestLiveAndStoredRunsExportTheResult(t *testing.T) {
 	for name, want := range map[string]float64{
 		"verdict fail": 1, "verdict pass": 0, "account_messages lost": 18, "result_oldest_age_seconds": 26.4,
 		"result_confirm_latency_seconds": 0.31, "result_retry_storm_per_second": 813, "result_inbox_throughput_per_second": 201,
-		"result_acceptance_latency_seconds": 0.42, "result_sojourn_seconds": 25.1, "result_amplification_ratio": 1.6,
+		"result_retry_storm_smoothed_per_second": 402,
+		"result_acceptance_latency_seconds":      0.42, "result_sojourn_seconds": 25.1, "result_amplification_ratio": 1.6,
 		"result_service_cpu_seconds_per_message": 0.0004, "result_service_cpu_cores": 0.08,
 		"result_service_memory_peak_bytes": 18e6, "result_service_memory_growth_bytes_per_message": 512,
 		"result_finished_timestamp_seconds": 1_700_000_000.5,

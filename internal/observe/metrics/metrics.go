@@ -28,14 +28,15 @@ import (
 
 // Options configures a run's metrics.
 type Options struct {
-	RunID    string            // constant label of every series
-	Profile  string            // constant label of every series
-	Broker   string            // constant label of every series, as named in profiles
-	Version  string            // version of this build
-	Revision string            // revision of this build
-	Tiers    []string          // the retry tiers, named after their configured delays ("30s"); a closed set
-	Faults   []string          // kinds of faults, a closed set
-	Labels   map[string]string // the user's labels; on every series unless too long, see seriesLabels
+	RunID    string             // constant label of every series
+	Profile  string             // constant label of every series
+	Broker   string             // constant label of every series, as named in profiles
+	Version  string             // version of this build
+	Revision string             // revision of this build
+	Tiers    []string           // the retry tiers, named after their configured delays ("30s"); a closed set
+	Faults   []string           // kinds of faults, a closed set
+	Labels   map[string]string  // the user's labels; on every series unless too long, see seriesLabels
+	Settings map[string]float64 // see result.Settings
 
 	Latencies *latency.Set              // exported as histograms
 	Counts    func() ledger.Counts      // the ledger's totals; its counts by tier are in the order of Tiers
@@ -89,6 +90,7 @@ func newBuilder(reg prometheus.Registerer, o Options, goVersion string) *builder
 	b := &builder{reg: prometheus.WrapRegistererWith(seriesLabels(allLabels), reg)}
 	b.runInfo(prometheus.WrapRegistererWith(allLabels, reg))
 	b.buildInfo(o, goVersion)
+	b.settings(o.Settings)
 	return b
 }
 
@@ -110,4 +112,17 @@ func (b *builder) buildInfo(o Options, goVersion string) {
 	})
 	info.Set(1)
 	b.register(info)
+}
+
+// settings registers a series for each setting that has an effect in the run.
+func (b *builder) settings(values map[string]float64) {
+	gauges := prometheus.NewGaugeVec(prometheus.GaugeOpts{
+		Namespace: namespace,
+		Name:      "setting",
+		Help:      "Value of a key of the profile; true is 1. Absent if the key has no effect in the run.",
+	}, []string{"key"})
+	for key, value := range values {
+		gauges.WithLabelValues(key).Set(value)
+	}
+	b.register(gauges)
 }

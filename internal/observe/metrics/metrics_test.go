@@ -17,6 +17,8 @@ import (
 	"spillway/internal/observe/ledger"
 	"spillway/internal/observe/metrics"
 	"spillway/internal/observe/stages"
+	"spillway/internal/observe/storm"
+	"spillway/internal/result"
 	"spillway/internal/testutil/leaktest"
 	"spillway/internal/testutil/must"
 	"spillway/workers/retry"
@@ -31,6 +33,7 @@ func options(counts func() ledger.Counts) metrics.Options {
 		RunID: "run-1", Profile: "steady", Broker: "jetstream", Version: "1.2.3", Revision: "abc",
 		Tiers: []string{"5s", "30s", "5m"}, Faults: []string{"postgres.stop", "workers.fail"}, Latencies: latency.NewSet().WithResponses(),
 		Labels: map[string]string{"team": "blue"}, Counts: counts,
+		Settings: (&result.Result{Profile: []byte(`{"load": {"rate": 100}, "workers": {"prefetch": 20}}`)}).Settings().Values,
 		Stages: func() map[string]float64 {
 			var totals stages.Totals
 			totals.Seconds[stages.Ready] = 22
@@ -161,7 +164,7 @@ func gauges(m *metrics.Metrics) {
 	m.AddDatabaseWrites(4096, 3)
 	m.AddDatabaseWrites(-1, -1) // a restarted server may reset its counters
 	m.SetDatabase(16, 17)
-	m.SetRetryStorm(21)
+	m.SetRetryStorm(storm.Rates{Unsmoothed: 21, Smoothed: 7})
 	m.SetResult(failedRun())
 }
 
@@ -230,6 +233,7 @@ var shown = []struct {
 	{"spillway_postgres_dead_tuples", nil, 16},
 	{"spillway_postgres_lock_waits", nil, 17},
 	{"spillway_retry_storm_per_second", nil, 21},
+	{"spillway_retry_storm_smoothed_per_second", nil, 7},
 	{"spillway_stage_seconds_total", []string{"stage", "ready"}, 22},
 	{"spillway_verdict", []string{"verdict", "fail"}, 1},
 	{"spillway_verdict", []string{"verdict", "pass"}, 0},

@@ -13,15 +13,16 @@ import (
 // needs lists what a run must see for each metric to be in a scrape. A key of the form
 // "name label=value" applies to that series only, and takes precedence.
 var needs = map[string]result.Observed{
-	"deliveries_total":              result.SeeDeliveries,
-	"distinct_deliveries_total":     result.SeeDeliveries,
-	"released_total":                result.SeeEachDelivery,
-	"retries_total":                 result.SeeDeliveries,
-	"retry_returns_total":           result.SeeDeliveries,
-	"retry_storm_per_second":        result.SeeDeliveries,
-	"worker_publish_outcomes_total": result.SeeEachDelivery,
-	"message_retries":               result.SeeEachDelivery | result.SeeEffects,
-	"acks_total":                    result.SeeAcks,
+	"deliveries_total":                result.SeeDeliveries,
+	"distinct_deliveries_total":       result.SeeDeliveries,
+	"released_total":                  result.SeeEachDelivery,
+	"retries_total":                   result.SeeDeliveries,
+	"retry_returns_total":             result.SeeDeliveries,
+	"retry_storm_per_second":          result.SeeDeliveries,
+	"retry_storm_smoothed_per_second": result.SeeDeliveries,
+	"worker_publish_outcomes_total":   result.SeeEachDelivery,
+	"message_retries":                 result.SeeEachDelivery | result.SeeEffects,
+	"acks_total":                      result.SeeAcks,
 
 	"handled_total":                result.SeeHandlers,
 	"handled_total result=applied": result.SeeEffects | result.SeeMessages,

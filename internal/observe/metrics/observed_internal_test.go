@@ -8,6 +8,7 @@ import (
 
 	"spillway/internal/observe/latency"
 	"spillway/internal/observe/ledger"
+	"spillway/internal/observe/storm"
 	"spillway/internal/result"
 	"spillway/internal/testutil/must"
 )
@@ -16,7 +17,7 @@ func TestUnmeasuredSeriesAreAbsent(t *testing.T) {
 	t.Parallel()
 	registry := prometheus.NewRegistry()
 	m := must.Get(New(registry, Options{Latencies: latency.NewSet(), Counts: ledger.New(nil, 0, 0).Counts}))(t)
-	m.SetRetryStorm(0)
+	m.SetRetryStorm(storm.Rates{})
 	without := func(unseen result.Observed) map[string]int {
 		out := map[string]int{}
 		for _, f := range must.Get(m.OmitUnmeasured(registry, func() result.Observed { return result.SeeAll &^ unseen }).Gather())(t) {

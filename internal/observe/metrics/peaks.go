@@ -12,9 +12,10 @@ import (
 
 // The gauges whose maximum is in the result; see WithPeaks.
 const (
-	ageGauge   = "oldest_age_seconds"
-	debtGauge  = "retry_debt_messages"
-	stormGauge = "retry_storm_per_second"
+	ageGauge           = "oldest_age_seconds"
+	debtGauge          = "retry_debt_messages"
+	stormGauge         = "retry_storm_per_second"
+	smoothedStormGauge = "retry_storm_smoothed_per_second"
 )
 
 // Bounds of the time that a peak covers. With the minimum, two servers that scrape every second do

@@ -7,6 +7,8 @@ import (
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
+
+	"spillway/internal/observe/storm"
 )
 
 // state holds the instruments that the monitor and other parts of the run set explicitly.
@@ -17,6 +19,7 @@ type state struct {
 	unacked       prometheus.Gauge
 	retryDebt     prometheus.Gauge
 	storm         *prometheus.GaugeVec // without labels: it has no series until it is set
+	smoothedStorm *prometheus.GaugeVec // likewise
 	ready         family[prometheus.Gauge]
 	age           family[prometheus.Gauge]
 	phase         family[prometheus.Gauge]
@@ -60,7 +63,8 @@ func newState(b *builder, o Options) state {
 		inFlight:      b.gauge("in_flight_messages", "Messages that are due and not known to be at the broker."),
 		unacked:       b.gauge("unacked_messages", "Messages that workers have received and not yet settled."),
 		retryDebt:     b.gauge(debtGauge, "Messages waiting in retry tiers. Peak since the previous scrape."),
-		storm:         b.optionalGauge(stormGauge, "Rate at which retry tiers released messages. Peak since the previous scrape. Absent if not measured."),
+		storm:         b.optionalGauge(stormGauge, "Unsmoothed rate at which retry tiers released messages. Peak since the previous scrape. Absent if not measured."),
+		smoothedStorm: b.optionalGauge(smoothedStormGauge, "Smoothed rate at which retry tiers released messages. Peak since the previous scrape. Absent if not measured."),
 		ready:         b.gauges("queue_ready_messages", "Ready messages in a queue, as counted by the broker.", "queue", queues),
 		age: b.gauges(ageGauge,
 			"Age of the oldest message in the place: since it entered, or for unsettled since it was due. Peak since the previous scrape.", "place", places),
@@ -103,11 +107,13 @@ func (s *state) SetRetryDebt(n int) {
 	s.peaks.add(peakSeries{metric: debtGauge}, float64(n))
 }
 
-// SetRetryStorm sets the highest rate at which messages came back from retry tiers during the last
+// SetRetryStorm sets the highest rates at which messages came back from retry tiers during the last
 // second.
-func (s *state) SetRetryStorm(perSecond float64) {
-	s.storm.WithLabelValues().Set(perSecond)
-	s.peaks.add(peakSeries{metric: stormGauge}, perSecond)
+func (s *state) SetRetryStorm(rates storm.Rates) {
+	s.storm.WithLabelValues().Set(rates.Unsmoothed)
+	s.peaks.add(peakSeries{metric: stormGauge}, rates.Unsmoothed)
+	s.smoothedStorm.WithLabelValues().Set(rates.Smoothed)
+	s.peaks.add(peakSeries{metric: smoothedStormGauge}, rates.Smoothed)
 }
 
 // SetDepth sets the number of ready messages in a queue: Work, Parking, or a retry tier, named

@@ -20,6 +20,7 @@ func (m *Monitor) startPage() {
 	m.cfg.Page.Begin(live.Run{
 		ID: m.cfg.Run.ID, Name: m.cfg.Run.Name, Labels: m.cfg.Run.Labels, StartSeconds: lifecycle.LeadTime.Seconds(),
 		PlannedSeconds: (l.Warmup + l.Duration).Seconds(), DrainSeconds: m.cfg.Profile.Drain.Timeout.Seconds(), Tiers: m.cfg.Plan.TierNames(),
+		Settings: result.SettingsOf(m.cfg.Profile).Text, HasBreaker: m.cfg.Profile.Workers.Breaker.Enabled,
 	})
 }
 
@@ -58,7 +59,7 @@ func (w *seriesWriter) stepAt(v ledger.View) live.Step {
 			Acceptance: recentQuantiles(s.Acceptance), AcceptanceUncorrected: recentQuantiles(s.AcceptanceUncorrected),
 			Sojourn: recentQuantiles(s.Sojourn), SojournUncorrected: recentQuantiles(s.SojournUncorrected),
 		},
-		Breaker: w.breakerStateOr(result.NotMeasured), StormReturns: w.nilIfUnmeasured(result.SeeDeliveries, w.stormOrNil(highest)),
+		Breaker: w.breakerStateOr(result.NotMeasured), StormReturns: w.nilIfUnmeasured(result.SeeDeliveries, w.stormOrNil(highest.storm.Smoothed)),
 	}
 }
 

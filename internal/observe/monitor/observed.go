@@ -7,7 +7,7 @@ var columnNeeds = []struct {
 	needs   result.Observed
 	columns []string
 }{
-	{result.SeeDeliveries, []string{"delivered", "retried", "returned_from_retry", "storm_returns_per_second"}},
+	{result.SeeDeliveries, []string{"delivered", "retried", "returned_from_retry", "storm_returns_per_second", "storm_smoothed_per_second"}},
 	{result.SeeAcks, []string{"acked"}},
 	{result.SeeEffects | result.SeeMessages, []string{"applied", "sojourn_p50_seconds", "sojourn_p99_seconds"}},
 	{result.SeeUnacked | result.SeeMessages, []string{"unacked"}},

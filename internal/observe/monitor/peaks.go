@@ -4,13 +4,13 @@ import (
 	"time"
 
 	"spillway/internal/observe/ledger"
+	"spillway/internal/observe/storm"
 )
 
 // StormMeter measures how many messages return from retry tiers per second; see storm.Meter.
 type StormMeter interface {
-	Poll(now time.Duration) float64
-	Flush(end time.Duration) float64
-	Smoothed() (now, peak float64)
+	Poll(now time.Duration) storm.Rates
+	Flush(end time.Duration) storm.Rates
 }
 
 // WatchStorm sets the source of the retry storm size, which is otherwise unknown. Call it between
@@ -22,8 +22,8 @@ func (m *Monitor) WatchStorm(meter StormMeter) { m.series.storm = meter }
 type peaks struct {
 	work, workBound, retry, parking, unsettled time.Duration // ages, as in ledger.View
 
-	debt  int     // messages in retry tiers
-	storm float64 // returns per second
+	debt  int // messages in retry tiers
+	storm storm.Rates
 }
 
 // merge returns the higher of each value. The age in retry tiers is unknown if the later one is.
@@ -31,7 +31,7 @@ func (p peaks) merge(later peaks) peaks {
 	out := peaks{
 		work: max(p.work, later.work), workBound: max(p.workBound, later.workBound), retry: max(p.retry, later.retry),
 		parking: max(p.parking, later.parking), unsettled: max(p.unsettled, later.unsettled),
-		debt: max(p.debt, later.debt), storm: max(p.storm, later.storm),
+		debt: max(p.debt, later.debt), storm: p.storm.Max(later.storm),
 	}
 	if later.retry == ledger.UnknownAge {
 		out.retry = ledger.UnknownAge
@@ -53,24 +53,21 @@ func (i *intervalPeaks) endInterval() peaks {
 func (i *intervalPeaks) hasMaximum() bool { return i.earlier.merge(i.current) != i.earlier }
 
 // addPeaks adds a sample to the current row and step. readStorm is a method of StormMeter.
-func (w *seriesWriter) addPeaks(v ledger.View, readStorm func(StormMeter, time.Duration) float64) {
+func (w *seriesWriter) addPeaks(v ledger.View, readStorm func(StormMeter, time.Duration) storm.Rates) {
 	p := peaks{work: v.Work, workBound: v.WorkBound, retry: v.Retry, parking: v.Parking, unsettled: max(v.Unsettled, v.Ended), debt: v.RetryDebt}
 	if w.storm != nil {
 		p.storm = readStorm(w.storm, v.At)
 	}
 	w.rowPeaks.current = w.rowPeaks.current.merge(p)
-	if w.storm != nil { // the live page shows the smoothed size, as the answer does
-		p.storm, _ = w.storm.Smoothed()
-	}
 	w.stepPeaks.current = w.stepPeaks.current.merge(p)
 }
 
-// stormOrNil returns the storm size of p, or nil if there is no meter.
-func (w *seriesWriter) stormOrNil(p peaks) *float64 {
+// stormOrNil returns a rate of returns, or nil if there is no meter.
+func (w *seriesWriter) stormOrNil(perSecond float64) *float64 {
 	if w.storm == nil {
 		return nil
 	}
-	return &p.storm
+	return &perSecond
 }
 
 // writeFinalPeaks adds a last, shorter row to the series and a last step to the live page if a value

@@ -163,8 +163,8 @@ func (w *seriesWriter) writeRow(v ledger.View) Progress {
 	now := snapshot{at: v.At, counts: counts, blocked: w.BlockedFor(v.At)}
 	highest := w.rowPeaks.endInterval()
 	row := w.row(v, highest, now)
-	if row.StormReturns != nil {
-		w.Metrics.SetRetryStorm(*row.StormReturns)
+	if w.storm != nil {
+		w.Metrics.SetRetryStorm(highest.storm)
 	}
 	observed := w.observed()
 	w.recordErr(w.rows.Write(row, emptyColumns(observed)...))
@@ -198,7 +198,8 @@ func (w *seriesWriter) row(v ledger.View, highest peaks, now snapshot) result.Ro
 		RetryDebt: result.Number(float64(highest.debt)), OldestWork: result.Seconds(highest.work),
 		OldestRetry: secondsOf(highest.retry), OldestParking: result.Seconds(highest.parking),
 		OldestUnsettled: result.Seconds(highest.unsettled), BlockedSecs: result.Number((now.blocked - w.last.blocked).Seconds()),
-		BreakerState: w.breakerNow(), Fault: strings.Join(w.faults, "+"), StormReturns: w.stormOrNil(highest),
+		BreakerState: w.breakerNow(), Fault: strings.Join(w.faults, "+"),
+		StormReturns: w.stormOrNil(highest.storm.Unsmoothed), StormSmoothed: w.stormOrNil(highest.storm.Smoothed),
 	}
 	row.ConfirmP50, row.ConfirmP99 = nextQuantiles(w.confirms)
 	row.SojournP50, row.SojournP99 = nextQuantiles(w.sojourns)

@@ -21,10 +21,20 @@ type Meter struct {
 	mu       sync.Mutex    // guards all below
 	counts   map[int64]int // returns by bin
 	next     int64         // the first bin that was not polled yet
-	latePeak int           // the highest count among polled bins that have grown since the last poll
-	peak     int           // the highest count that Poll has reported
+	changed  int64         // the first bin that has grown since it was polled, or next
+	latePeak int           // the highest count among the bins that have grown since they were polled
+	peak     Rates         // the highest that Poll has reported
+}
 
-	smoothed, smoothedPeak float64 // see Smoothed
+// Rates are peak rates of returns, per second.
+type Rates struct {
+	Smoothed   float64 // the retry storm size; see smoothedPeak
+	Unsmoothed float64 // in a single bin
+}
+
+// Max returns the higher of each rate.
+func (r Rates) Max(other Rates) Rates {
+	return Rates{Smoothed: max(r.Smoothed, other.Smoothed), Unsmoothed: max(r.Unsmoothed, other.Unsmoothed)}
 }
 
 // NewMeter returns a meter with bins of the given width.
@@ -38,47 +48,49 @@ func (m *Meter) Retried(e event.Retried) {
 	m.counts[bin]++
 	if bin < m.next {
 		m.latePeak = max(m.latePeak, m.counts[bin])
+		m.changed = min(m.changed, bin)
 	}
 }
 
-// Poll returns the highest rate, in returns per second, of the bins that have ended or grown since
-// the last call.
-func (m *Meter) Poll(now time.Duration) float64 {
+// Poll returns the highest rates at the bins that have ended or grown since the last call.
+func (m *Meter) Poll(now time.Duration) Rates {
 	m.mu.Lock()
 	defer m.mu.Unlock()
+	end := max(m.next, int64(now/m.width))
+	rates := Rates{Smoothed: m.smoothedUntil(end)}
 	highest := m.latePeak
-	for ; m.next < int64(now/m.width); m.next++ {
+	for ; m.next < end; m.next++ {
 		highest = max(highest, m.counts[m.next])
 		delete(m.counts, m.next-int64(retention/m.width))
 	}
-	m.latePeak, m.peak = 0, max(m.peak, highest)
-	m.smoothed = m.smooth()
-	m.smoothedPeak = max(m.smoothedPeak, m.smoothed)
-	return float64(highest) / m.width.Seconds()
+	rates.Unsmoothed = float64(highest) / m.width.Seconds()
+	m.latePeak = 0
+	m.changed = m.next
+	m.peak = m.peak.Max(rates)
+	return rates
 }
 
 // Flush is Poll at the end of a run: it includes the bin that is still open.
-func (m *Meter) Flush(end time.Duration) float64 { return m.Poll(end + m.width) }
+func (m *Meter) Flush(end time.Duration) Rates { return m.Poll(end + m.width) }
 
-// smooth returns Series.SmoothedPeak for about the last second that was polled. The caller holds mu.
-func (m *Meter) smooth() float64 {
-	recent := Series{Width: m.width, Returns: make([]int, binsPerSecond(m.width))}
-	for i := range recent.Returns {
-		recent.Returns[i] = m.counts[m.next-1-int64(i)]
+// smoothedUntil returns the highest smoothed rate at the bins that are new or have changed, and at
+// least at the last bin before end. The caller holds mu.
+func (m *Meter) smoothedUntil(end int64) float64 {
+	if len(m.counts) == 0 {
+		return 0
 	}
-	return recent.SmoothedPeak(0, time.Duration(len(recent.Returns))*m.width)
+	first := max(min(m.changed, end-1), m.next-int64(retention/m.width))
+	history := binsPerSecond(m.width) // the window of the first bin reaches back this far
+	bins := make([]int, history+int(end-first))
+	for i := range bins {
+		bins[i] = m.counts[first+int64(i-history)]
+	}
+	return smoothedPeak(bins, history, m.width)
 }
 
-// Smoothed returns the smoothed rate (see Series.SmoothedPeak) at the last poll, and the highest at any poll.
-func (m *Meter) Smoothed() (now, peak float64) {
+// Peak returns the highest rates that Poll or Flush has returned.
+func (m *Meter) Peak() Rates {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	return m.smoothed, m.smoothedPeak
-}
-
-// Peak returns the highest rate that Poll or Flush has returned.
-func (m *Meter) Peak() float64 {
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	return float64(m.peak) / m.width.Seconds()
+	return m.peak
 }

@@ -16,9 +16,9 @@ func TestMeter(t *testing.T) {
 			m.Retried(event.Retried{At: returnsAt - 100*ms, Delay: 100 * ms})
 		}
 	}
-	check := func(what string, got, want float64) {
+	check := func(what string, got Rates, want float64) {
 		t.Helper()
-		if got != want {
+		if got.Unsmoothed != want {
 			t.Errorf("%s = %v returns/s, want %v", what, got, want)
 		}
 	}

@@ -2,7 +2,6 @@ package storm
 
 import (
 	"math"
-	"sort"
 	"time"
 )
 
@@ -10,23 +9,33 @@ import (
 // varies by a tenth (1/√100).
 const minReturns = 100
 
-// SmoothedPeak returns the highest rate of returns per second in [from, until), over the fewest adjacent
-// bins that hold minReturns. It takes no more bins than make about a second. A narrow bin alone would
-// turn a single return into a high rate.
+// SmoothedPeak returns the retry storm size in [from, until), in returns per second.
 func (s Series) SmoothedPeak(from, until time.Duration) float64 {
-	returns := s.bins(s.Returns, from, until)
-	n := 1 + sort.Search(binsPerSecond(s.Width)-1, func(i int) bool { return busiest(returns, i+1) >= minReturns })
-	return float64(busiest(returns, n)) / (float64(n) * s.Width.Seconds())
+	return smoothedPeak(s.bins(s.Returns, from, until), 0, s.Width)
 }
 
-func binsPerSecond(width time.Duration) int { return max(1, int(math.Round(1/width.Seconds()))) }
-
-// busiest returns the highest sum of n adjacent bins.
-func busiest(bins []int, n int) (peak int) {
-	sum := 0
-	for i, count := range bins {
-		sum += count - countAt(bins, i-n)
-		peak = max(peak, sum)
+// smoothedPeak returns the highest smoothed rate at the end of any bin from the index first on. That
+// rate is taken over the fewest bins up to there that hold minReturns, and over about a second at
+// most. A narrow bin alone would turn a single return into a high rate.
+func smoothedPeak(bins []int, first int, width time.Duration) (peak float64) {
+	maxBins := binsPerSecond(width)
+	start := 0 // of the window that ends at the current bin
+	returns := 0
+	for end, count := range bins {
+		returns += count
+		for end-start >= maxBins || returns-bins[start] >= minReturns {
+			returns -= bins[start]
+			start++
+		}
+		length := maxBins
+		if returns >= minReturns {
+			length = end - start + 1
+		}
+		if end >= first {
+			peak = max(peak, float64(returns)/(float64(length)*width.Seconds()))
+		}
 	}
 	return peak
 }
+
+func binsPerSecond(width time.Duration) int { return max(1, int(math.Round(1/width.Seconds()))) }

@@ -39,6 +39,8 @@ type Run struct {
 	ID             string            `json:"id"`
 	Name           string            `json:"name"`
 	Labels         map[string]string `json:"labels"`
+	Settings       string            `json:"settings"`        // see result.Settings
+	HasBreaker     bool              `json:"has_breaker"`     // the workers' circuit breaker is enabled
 	StartSeconds   float64           `json:"start_seconds"`   // when the first message is due, in seconds since the start of the run
 	PlannedSeconds float64           `json:"planned_seconds"` // planned duration of warm-up and load
 	DrainSeconds   float64           `json:"drain_seconds"`   // how long the run waits for the queues to empty after the load
@@ -104,8 +106,9 @@ func (p *Page) Finish(e End) {
 	measures := result.Measures()
 	if r := e.Result; r != nil {
 		e.Lead = report.LeadOf(r)
+		measures = result.MeasuresOf(r)
 		for i, m := range measures {
-			measures[i].Path, measures[i].Statistic = r.Shown(m.Path), m.Statistic+m.InProduction(r)
+			measures[i].Statistic += m.InProduction(r)
 		}
 	}
 	p.change(func(s *state) { s.End, s.Measures = &e, measures })

@@ -12,6 +12,6 @@ import (
 func Read(path string) (*result.Result, error) { return result.ReadWith(path, validate.CheckRun) }
 
 // ReadWithoutProfile is like Read, for a list of thousands of runs.
-func ReadWithoutProfile(path string) (*result.Result, error) {
+func ReadWithoutProfile(path string) (*result.Result, result.Settings, error) {
 	return result.ReadWithoutProfile(path, validate.CheckRun)
 }

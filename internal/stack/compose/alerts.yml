@@ -49,5 +49,6 @@ groups:
         annotations:
           summary: Goodput has not recovered after a fault ({{ $value | humanizePercentage }} of the offered rate)
           description: >-
-            No fault is active in run {{ $labels.run_id }}, but messages still fail and retry faster than they are applied.
+            No fault is active in run {{ $labels.run_id }}, but messages still fail and retry faster than they are applied. The retry storm
+            size is {{ with printf "max(max_over_time(spillway_retry_storm_smoothed_per_second{run_id=%q}[1d]))" $labels.run_id | query }}{{ . | first | value | printf "%.1f" }} returns/s{{ else }}unknown{{ end }} so far.
             Shed load, or open the breaker by hand, until the retry tiers are empty.

@@ -92,6 +92,8 @@ tests:
         values: 0+300x120
       - series: spillway_retry_returns_total{run_id="b",profile="steady",broker="rabbitmq"}
         values: 0+10x120
+      - series: spillway_retry_storm_smoothed_per_second{run_id="a",profile="steady",broker="jetstream"}
+        values: 300x40 344.6 300x79
       - series: spillway_handled_total{run_id="a",profile="steady",broker="jetstream",result="applied"}
         values: 0+20x120
       - series: spillway_handled_total{run_id="b",profile="steady",broker="rabbitmq",result="applied"}
@@ -110,5 +112,5 @@ tests:
             exp_annotations:
               summary: Goodput has not recovered after a fault (20% of the offered rate)
               description: >-
-                No fault is active in run a, but messages still fail and retry faster than they are applied. Shed load,
-                or open the breaker by hand, until the retry tiers are empty.
+                No fault is active in run a, but messages still fail and retry faster than they are applied. The retry storm
+                size is 344.6 returns/s so far. Shed load, or open the breaker by hand, until the retry tiers are empty.

@@ -43,6 +43,7 @@ var columns = []column{
 	{"oldest_parking_seconds", "oldest_age_seconds", label{"place", "parking"}},
 	{"oldest_unsettled_seconds", "oldest_age_seconds", label{"place", "unsettled"}},
 	{"storm_returns_per_second", "retry_storm_per_second", label{}},
+	{"storm_smoothed_per_second", "retry_storm_smoothed_per_second", label{}},
 	{"status_2xx", "responses_total", label{"class", "accepted"}},
 	{"status_4xx", "responses_total", label{"class", "rejected"}},
 	{"status_3xx+status_5xx+status_other", "responses_total", label{"class", "unknown"}},

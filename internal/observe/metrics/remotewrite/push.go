@@ -101,7 +101,9 @@ func batches(samples iter.Seq[Sample], size int) iter.Seq[[]Sample] {
 }
 
 // peakGauges are the gauges whose samples are the peak since the previous one, as in a live run.
-var peakGauges = []string{"spillway_oldest_age_seconds", "spillway_retry_debt_messages", "spillway_retry_storm_per_second"}
+var peakGauges = []string{
+	"spillway_oldest_age_seconds", "spillway_retry_debt_messages", "spillway_retry_storm_per_second", "spillway_retry_storm_smoothed_per_second",
+}
 
 // thinned returns the run with one row of series.csv per interval. It keeps the start, the last row
 // and the end, which has the final values.

@@ -16,6 +16,7 @@ import (
 	"spillway/internal/observe/latency"
 	"spillway/internal/observe/ledger"
 	"spillway/internal/observe/metrics"
+	"spillway/internal/observe/storm"
 	"spillway/internal/result"
 	"spillway/internal/testutil/must"
 )
@@ -131,7 +132,7 @@ func TestStoredNamesAreThoseOfALiveRun(t *testing.T) {
 	t.Parallel()
 	registry := prometheus.NewRegistry()
 	m := must.Get(metrics.New(registry, metrics.Options{Latencies: latency.NewSet().WithResponses(), Counts: func() ledger.Counts { return ledger.Counts{RetriedTo: []int64{0}} }}))(t)
-	m.SetRetryStorm(0)
+	m.SetRetryStorm(storm.Rates{})
 	live := index{}.flatten(must.Get(registry.Gather())(t), 0)
 	all := slices.Clone(columns)
 	for _, h := range latencyLogMetrics {

@@ -15,7 +15,8 @@ const font = '12px system-ui, sans-serif';
 const lines = { width: 1.75, dash: [5, 4] };
 const headroom = 1.08; // of the y axis above the highest value
 const lonePoint = 6; // pixels across: a value between two that are not known, which no line shows
-const stateRoom = 0.4; // above the highest state, for the names of windows
+const stateRoom = 0.1; // above the highest state
+const nameRoom = 16; // pixels above the plot, for the names of windows
 const keys = 'Arrow keys move the cursor, plus and minus zoom, 0 shows everything.';
 
 /**
@@ -101,7 +102,7 @@ export class Chart {
       width,
       height: this.#spec.height ?? height,
       legend: { show: false },
-      padding: [8, 12, 0, 0],
+      padding: [nameRoom, 12, 0, 0],
       cursor: {
         y: false,
         drag: { x: true, y: false, setScale: false },

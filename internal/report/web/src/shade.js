@@ -2,8 +2,7 @@
 import { colour } from './theme.js';
 
 const edge = 1; // pixels, so that a window shows without its tint
-const inset = 4; // pixels between a window's edge and its name
-const halo = 3; // pixels around a name, so that no line of the grid runs through it
+const gap = 4; // pixels around a window's name
 
 /** shown returns where the windows lie on the canvas, without those beyond its ends. */
 function shown(u, windows) {
@@ -30,23 +29,22 @@ export function shade(u, windows) {
   ctx.restore();
 }
 
-/** name writes the name of each window into it, where there is room. It is a drawAxes hook of uPlot: the grid is drawn by then. */
+/** name writes the name of each window above the plot, where no line runs, unless an earlier name is in the way. It is a drawAxes hook of uPlot. */
 export function name(u, windows) {
   const { ctx, bbox } = u;
   const scale = devicePixelRatio;
   ctx.save();
   ctx.font = `${11 * scale}px system-ui, sans-serif`;
-  ctx.textBaseline = 'top';
+  ctx.textBaseline = 'bottom';
   ctx.textAlign = 'left';
   ctx.fillStyle = colour('soft');
-  ctx.strokeStyle = colour('paper');
-  ctx.lineWidth = 2 * halo * scale;
-  ctx.lineJoin = 'round';
-  for (const { label, left, width } of shown(u, windows)) {
-    if (ctx.measureText(label).width + 2 * inset * scale > width) continue;
-    const at = [left + inset * scale, bbox.top + inset * scale];
-    ctx.strokeText(label, ...at);
-    ctx.fillText(label, ...at);
+  let free = 0; // where the previous name ends
+  for (const { label, left } of shown(u, windows).sort((a, b) => a.left - b.left)) {
+    const { width } = ctx.measureText(label);
+    const start = Math.min(left, bbox.left + bbox.width - width);
+    if (start < free) continue;
+    ctx.fillText(label, start, bbox.top - (gap * scale) / 2);
+    free = start + width + gap * scale;
   }
   ctx.restore();
 }

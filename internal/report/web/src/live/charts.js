@@ -74,7 +74,7 @@ const definitions = ({ run, measures: [age, confirm, storm, inbox] }) => [
     title: 'Circuit breaker',
     yTitle: '',
     states: breakerStates,
-    shown: (step) => breakerStates.includes(step.breaker), // that of a user's service cannot be seen
+    shown: (step) => run.has_breaker && breakerStates.includes(step.breaker), // that of a user's service cannot be seen
     series: [value('breaker', 'purple', (s) => breakerStates.indexOf(s.breaker), { step: true })],
   },
 ];

@@ -7,6 +7,7 @@ const seconds = (x) => quantity(x, 's');
 const sum = (numbers) => numbers.reduce((a, b) => a + b, 0);
 
 const notMeasured = 'not measured';
+const breakerOff = ['Breaker', 'off', 'enable it with --breaker'];
 const known = (x) => x !== null && x !== undefined;
 
 // measure returns the tile of one of the four measures, as the server defines it.
@@ -29,22 +30,26 @@ function running(record) {
     ['Offered', perSecond(record.rate((step) => step.offered)), asked === null ? 'no target rate' : `target ${perSecond(asked)}`],
     ['Confirmed', perSecond(record.rate((step) => step.confirmed)), `${quantity(s.pending)} unconfirmed`],
     ['Waiting', quantity(s.ready + sum(s.tiers)), `${quantity(sum(s.tiers))} of them in retry tiers`],
-    ['Breaker', s.breaker, 'between workers and database'],
+    s.breaker === notMeasured || record.state.run?.has_breaker ? ['Breaker', s.breaker, 'between workers and database'] : breakerOff,
   ];
 }
 
 const lookup = (result, path) => path.split('.').reduce((value, key) => value?.[key], result);
 
-function over(result, measures) {
+function breakerOpenings(signals, run) {
+  if (!known(signals.breaker_opens)) return ['Breaker openings', notMeasured, ''];
+  if (!run?.has_breaker) return breakerOff;
+  return ['Breaker openings', quantity(signals.breaker_opens), `open for ${seconds(signals.breaker_open_seconds)}`];
+}
+
+function over(result, { measures, run }) {
   const { rates, latency_seconds: latency, signals } = result;
   return [
     ...measures.map((m) => measure(m, lookup(result, m.path), m.statistic)),
     ['Offered', perSecond(rates.offered_per_second), 'mean during the load'],
     ['Confirmed', perSecond(rates.confirmed_per_second), `p99 ${seconds(latency.acceptance?.p99)} from due time`],
     ['Reconnects', quantity(signals.reconnects), `${quantity(signals.consumer_cancels)} consumers cancelled`],
-    known(signals.breaker_opens)
-      ? ['Breaker openings', quantity(signals.breaker_opens), `open for ${seconds(signals.breaker_open_seconds)}`]
-      : ['Breaker openings', notMeasured, ''],
+    breakerOpenings(signals, run),
   ];
 }
 
@@ -52,6 +57,6 @@ function over(result, measures) {
 export function drawTiles(list, record) {
   const result = record.state.end?.result;
   if (!result && !record.now) return;
-  const tiles = result ? over(result, record.state.measures) : running(record);
+  const tiles = result ? over(result, record.state) : running(record);
   definitions(list, tiles.map((texts) => ({ className: 'tile', texts })));
 }

@@ -1,0 +1,67 @@
+package result
+
+import (
+	"strings"
+
+	"spillway/internal/profile"
+)
+
+// Settings are those that a reader needs beside the four measures: the load, and the workers' prefetch,
+// concurrency and circuit breaker.
+type Settings struct {
+	Text   string             // such as "100 msg/s · 2 workers · prefetch 32 · concurrency 8 · breaker off"
+	Values map[string]float64 // by profile key, without those that have no effect in the run; true is 1
+}
+
+// SettingsOf returns the settings of a profile. Those of a user's service are its own, and unknown here.
+func SettingsOf(p *profile.Profile) Settings {
+	values := map[string]float64{}
+	if !p.Load.Closed() && p.Load.Rate > 0 {
+		values["load.rate"] = p.Load.Rate
+	}
+	parts := []string{loadSetting(p)}
+	switch w := &p.Workers; {
+	case p.ServiceAlreadyRunning():
+	case p.Service.Configured():
+		parts = append(parts, Plural(max(1, p.Service.Count), "instance"))
+	default:
+		values["workers.count"] = float64(w.Count)
+		values["workers.prefetch"] = float64(w.Prefetch)
+		values["workers.concurrency"] = float64(w.Concurrency)
+		values["workers.breaker.enabled"] = 0
+		breaker := "breaker off"
+		if w.Breaker.Enabled {
+			values["workers.breaker.enabled"] = 1
+			breaker = "breaker on"
+		}
+		parts = append(parts, Plural(w.Count, "worker"), "prefetch "+CountText(int64(w.Prefetch)), "concurrency "+CountText(int64(w.Concurrency)), breaker)
+	}
+	return Settings{Text: strings.Join(parts, " · "), Values: values}
+}
+
+// Settings returns the settings of a run. They are empty if the result has no profile.
+func (r *Result) Settings() Settings {
+	if len(r.Profile) == 0 || string(r.Profile) == "null" {
+		return Settings{}
+	}
+	return SettingsOf(profile.Recorded(r.Profile))
+}
+
+func loadSetting(p *profile.Profile) string {
+	rate := NumberText(p.Load.Rate) + " msg/s"
+	if p.SendsRequests() {
+		rate = NumberText(p.Load.Rate) + " requests/s"
+	}
+	switch {
+	case p.Load.Closed():
+		return "closed loop"
+	case p.Load.BacklogOnly():
+		return "backlog of " + CountText(p.Load.Backlog)
+	case p.Load.ReplaysOnly():
+		return "recorded arrivals"
+	case len(p.Load.Shape) > 0:
+		return "base rate " + rate
+	default:
+		return rate
+	}
+}

@@ -25,14 +25,15 @@ import (
 )
 
 type board struct {
-	file         string // base name of the generated JSON, and suffix of the uid
-	title        string
-	description  string
-	timeRange    string // default time range; "" is 5 minutes
-	refresh      string // refresh interval; "" is 5 seconds
-	multiRun     bool   // the board shows several runs at once
-	hasInstances bool   // the board has a variable that selects the instances of a run
-	rows         []row
+	file          string // base name of the generated JSON, and suffix of the uid
+	title         string
+	description   string
+	timeRange     string // default time range; "" is 5 minutes
+	refresh       string // refresh interval; "" is 5 seconds
+	multiRun      bool   // the board shows several runs at once
+	hasInstances  bool   // the board has a variable that selects the instances of a run
+	rows          []row
+	collapsedRows []row // follow the rows; their panels are always empty for some kind of run
 }
 
 type row struct {
@@ -73,6 +74,10 @@ func (b board) build() (dashboard.Dashboard, error) {
 		Link(dashboard.NewDashboardLinkBuilder("spillway").Type(dashboard.DashboardLinkTypeDashboards).Tags([]string{tag}).
 			IncludeVars(true).KeepTime(true)).
 		Annotation(b.faults(source))
+	if !b.multiRun {
+		d.Link(dashboard.NewDashboardLinkBuilder("Zoom to the run").Type(dashboard.DashboardLinkTypeLink).
+			Url("/d/spillway-" + b.file + "?from=${run_start}&to=${run_end}").IncludeVars(true))
+	}
 	for _, v := range b.variables(source) {
 		d.WithVariable(v)
 	}
@@ -81,6 +86,13 @@ func (b board) build() (dashboard.Dashboard, error) {
 		for _, p := range r.panels {
 			d.WithPanel(p.build(source))
 		}
+	}
+	for _, r := range b.collapsedRows {
+		collapsed := dashboard.NewRowBuilder(r.title).Collapsed(true)
+		for _, p := range r.panels {
+			collapsed.WithPanel(p.build(source))
+		}
+		d.WithRow(collapsed)
 	}
 	built, err := d.Build()
 	adjustSDKOutput(&built)
@@ -91,19 +103,31 @@ func (b board) build() (dashboard.Dashboard, error) {
 // out of the menu in which the SDK's builders hide them, and removes SDK defaults that Grafana's
 // schema lacks.
 func adjustSDKOutput(d *dashboard.Dashboard) {
-	for i, p := range d.Panels {
-		if p.RowPanel != nil {
-			p.RowPanel.Id = uint32(i + 1)
-		} else {
-			p.Panel.Id = new(uint32(i + 1))
-			if options, ok := p.Panel.Options.(*sdktable.Options); ok {
-				options.Footer = nil
-			}
+	var id uint32
+	adjustPanel := func(p *dashboard.Panel) {
+		id++
+		p.Id = new(id)
+		if options, ok := p.Options.(*sdktable.Options); ok {
+			options.Footer = nil
+		}
+	}
+	for _, p := range d.Panels {
+		if p.RowPanel == nil {
+			adjustPanel(p.Panel)
+			continue
+		}
+		id++
+		p.RowPanel.Id = id
+		for i := range p.RowPanel.Panels {
+			adjustPanel(&p.RowPanel.Panels[i])
 		}
 	}
 	for i := range d.Templating.List {
 		v := &d.Templating.List[i]
 		v.Auto, v.AutoMin, v.AutoCount = nil, nil, nil
+		if v.Hide != nil && *v.Hide == dashboard.VariableHideHideVariable {
+			v.SkipUrlSync = new(true) // a link must not carry the bounds of another run
+		}
 	}
 	for i := range d.Links {
 		d.Links[i].Placement = nil
@@ -132,7 +156,7 @@ func (b board) variables(source common.DataSourceRef) []cog.Builder[dashboard.Va
 	}
 	const filtered = `{profile=~"$profile",broker=~"$broker"}`
 	run := ofRuns("run", "Run", "run_id", filtered, dashboard.VariableSortAlphabeticalDesc).
-		Description("The runs of the last week, and of the time range. To see the charts of a run, choose a range that includes it.")
+		Description("The runs of the last week, and of the time range. To see the charts of a past run, click Zoom to the run.")
 	if b.multiRun {
 		run = ofRuns("runs", "Runs", "run_id", filtered, dashboard.VariableSortAlphabeticalDesc).Multi(true).IncludeAll(true)
 	}
@@ -143,6 +167,14 @@ func (b board) variables(source common.DataSourceRef) []cog.Builder[dashboard.Va
 		ofRuns("broker", "Broker", "broker", `{profile=~"$profile"}`, dashboard.VariableSortAlphabeticalAsc).
 			IncludeAll(true).AllValue(".*"), // also matches runs of spillway versions that had no broker label
 		run,
+	}
+	if !b.multiRun {
+		bound := func(name, expr string) *dashboard.QueryVariableBuilder {
+			return query(name, name, "query_result("+forSelectedRun(expr)+")", dashboard.VariableSortDisabled).
+				Regex(`/\} (\d+) /`).Hide(dashboard.VariableHideHideVariable)
+		}
+		start, end := runBounds()
+		vars = append(vars, bound("run_start", start), bound("run_end", end))
 	}
 	if b.hasInstances {
 		vars = append(vars, query("instance", "Instance", `label_values(spillway_instance_messages_total{run_id="$run"}, instance)`,

@@ -107,6 +107,7 @@ func TestTheReaderChoosesThePrometheus(t *testing.T) {
 type shown struct {
 	Type, Title, Description string
 	Interval                 string
+	Panels                   []shown // of a collapsed row
 	GridPos                  struct{ Y int }
 	Targets                  []struct {
 		Expr, Interval string
@@ -125,10 +126,8 @@ type shown struct {
 func TestEveryPanelExplainsItself(t *testing.T) {
 	t.Parallel()
 	for name, text := range files(t) {
-		var d struct{ Panels []shown }
-		must.Do(t, json.Unmarshal(text, &d))
 		var titles []string
-		for _, p := range d.Panels {
+		for _, p := range panelsOf(t, text) {
 			if p.Type == "row" {
 				continue
 			}
@@ -153,9 +152,7 @@ func TestEveryQueryIsOfKnownMetricsAndKeepsRunsApart(t *testing.T) {
 	page := must.Get(os.ReadFile("../METRICS.md"))(t)
 	selector := regexp.MustCompile(`(spillway_\w+?)(?:_bucket|_sum|_count)?(\{[^}]*\})`)
 	for name, text := range files(t) {
-		var d struct{ Panels []shown }
-		must.Do(t, json.Unmarshal(text, &d))
-		for _, p := range d.Panels {
+		for _, p := range panelsOf(t, text) {
 			for _, q := range p.Targets {
 				if strings.Count(q.Expr, "spillway_instance_") != strings.Count(q.Expr, `instance=~"$instance"`) {
 					t.Errorf("%s, panel %q shows instances that were not chosen: %s", name, p.Title, q.Expr)
@@ -177,11 +174,16 @@ func TestEveryQueryIsOfKnownMetricsAndKeepsRunsApart(t *testing.T) {
 	}
 }
 
+// panelsOf returns the rows and open panels, and then the panels of collapsed rows.
 func panelsOf(t *testing.T, text []byte) []shown {
 	t.Helper()
 	var d struct{ Panels []shown }
 	must.Do(t, json.Unmarshal(text, &d))
-	return d.Panels
+	all := slices.Clone(d.Panels)
+	for _, p := range d.Panels {
+		all = append(all, p.Panels...)
+	}
+	return all
 }
 
 func TestTopRowIsVerdictAndFourMeasures(t *testing.T) {
@@ -231,7 +233,7 @@ func TestPastRunsAreListedByDefault(t *testing.T) {
 		}
 		must.Do(t, json.Unmarshal(text, &d))
 		for _, v := range d.Templating.List {
-			if strings.Contains(v.Query, "spillway_build_info") && d.Time.From != "now-7d" && !strings.Contains(v.Query, "[7d]") {
+			if strings.Contains(v.Query, "spillway_build_info") && d.Time.From != "now-7d" && !strings.Contains(v.Query, "[7d") {
 				t.Errorf("%s: the list %q reaches back only to %s", name, v.Name, d.Time.From)
 			}
 		}

@@ -13,10 +13,10 @@ func broker() board {
 		description: "RabbitMQ's metrics next to the run's. Per-queue metrics need a run in its own virtual host, which is the default; the others cover the entire broker. " +
 			"NATS exports no Prometheus metrics, so only the run's own series apply to JetStream.",
 		rows: []row{
-			{"Queues", queues()},
-			{"Traffic", traffic()},
+			{"Queues and traffic", append(queues(), traffic()...)},
 			{"Connections and alarms", connections()},
 		},
+		collapsedRows: []row{{"RabbitMQ: queues, dead letters and memory", rabbitMQ()}},
 	}
 }
 
@@ -29,14 +29,6 @@ func queues() []panel {
 				{"ready", "max(" + peak(`spillway_queue_ready_messages{@,queue="work"}`) + ")"},
 				{"unacked", "max(" + peak("spillway_unacked_messages{@}") + ")"},
 			},
-		},
-		byQueue("Ready by queue", "rabbitmq_detailed_queue_messages_ready"),
-		byQueue("Unacked by queue", "rabbitmq_detailed_queue_messages_unacked"),
-		graph{
-			title: "Held by RabbitMQ", axis: "messages", unit: units.Short,
-			description: "Messages that are neither ready nor unacked: dead letters that their target has not confirmed, and delayed retries. If they persist, the target is rejecting them.",
-			series: []series{{"{{queue}}", `sum by (queue) (rabbitmq_detailed_queue_messages` + runVhost + `}) - sum by (queue) (rabbitmq_detailed_queue_messages_ready` + runVhost +
-				`}) - sum by (queue) (rabbitmq_detailed_queue_messages_unacked` + runVhost + `})`}},
 		},
 	}
 }
@@ -73,16 +65,6 @@ func traffic() []panel {
 			},
 		},
 		graph{
-			title: "RabbitMQ dead letters", axis: "messages per second", unit: units.Short,
-			description: "A message that expires in a retry tier returns to the work queue. If the confirmed rate does not follow, dead letters accumulate in the broker.",
-			series: []series{
-				{"expired", "sum(rate(rabbitmq_global_messages_dead_lettered_expired_total[$__rate_interval]))"},
-				{"rejected", "sum(rate(rabbitmq_global_messages_dead_lettered_rejected_total[$__rate_interval]))"},
-				{"over the delivery limit", "sum(rate(rabbitmq_global_messages_dead_lettered_delivery_limit_total[$__rate_interval]))"},
-				{"confirmed by their target", "sum(rate(rabbitmq_global_messages_dead_lettered_confirmed_total[$__rate_interval]))"},
-			},
-		},
-		graph{
 			title: "Unconfirmed publishes", axis: "messages per second", unit: units.Short, criticalLevel: 1,
 			description: "Returned: the message was unroutable. Nacked: the broker rejected it. Unknown: the connection closed before the confirm.",
 			series:      []series{{"{{outcome}}", peakRate(`spillway_publish_outcomes_total{@,outcome=~"returned|nacked|unknown"}`, "outcome")}},
@@ -111,19 +93,43 @@ func connections() []panel {
 			},
 		},
 		graph{
-			title: "RabbitMQ memory", axis: "bytes", unit: units.BytesIEC,
-			description: "At its limit RabbitMQ raises the memory alarm.",
-			series: []series{
-				{"used", "sum(max_over_time(rabbitmq_process_resident_memory_bytes[$__rate_interval]))"},
-				{"limit", "sum(rabbitmq_resident_memory_limit_bytes)"},
-			},
-		},
-		graph{
 			title: "Load generator lag", axis: "time, seconds", unit: units.Seconds,
 			description: "The delay from a message's due time to its first send. If it is high, the generator was short of CPU or its confirm window was full, and the other latencies reflect that rather than the broker.",
 			series: []series{
 				{"schedule lag p50", quantile(0.5, "spillway_schedule_lag_seconds")},
 				{"schedule lag p99", quantile(0.99, "spillway_schedule_lag_seconds")},
+			},
+		},
+	}
+}
+
+// rabbitMQ shows the metrics that RabbitMQ exports itself.
+func rabbitMQ() []panel {
+	return []panel{
+		byQueue("Ready by queue", "rabbitmq_detailed_queue_messages_ready"),
+		byQueue("Unacked by queue", "rabbitmq_detailed_queue_messages_unacked"),
+		graph{
+			title: "Held by RabbitMQ", axis: "messages", unit: units.Short,
+			description: "Messages that are neither ready nor unacked: dead letters that their target has not confirmed, and delayed retries. If they persist, the target is rejecting them.",
+			series: []series{{"{{queue}}", `sum by (queue) (rabbitmq_detailed_queue_messages` + runVhost + `}) - sum by (queue) (rabbitmq_detailed_queue_messages_ready` + runVhost +
+				`}) - sum by (queue) (rabbitmq_detailed_queue_messages_unacked` + runVhost + `})`}},
+		},
+		graph{
+			title: "RabbitMQ dead letters", axis: "messages per second", unit: units.Short,
+			description: "A message that expires in a retry tier returns to the work queue. If the confirmed rate does not follow, dead letters accumulate in the broker.",
+			series: []series{
+				{"expired", "sum(rate(rabbitmq_global_messages_dead_lettered_expired_total[$__rate_interval]))"},
+				{"rejected", "sum(rate(rabbitmq_global_messages_dead_lettered_rejected_total[$__rate_interval]))"},
+				{"over the delivery limit", "sum(rate(rabbitmq_global_messages_dead_lettered_delivery_limit_total[$__rate_interval]))"},
+				{"confirmed by their target", "sum(rate(rabbitmq_global_messages_dead_lettered_confirmed_total[$__rate_interval]))"},
+			},
+		},
+		graph{
+			title: "RabbitMQ memory", axis: "bytes", unit: units.BytesIEC,
+			description: "At its limit RabbitMQ raises the memory alarm.",
+			series: []series{
+				{"used", "sum(max_over_time(rabbitmq_process_resident_memory_bytes[$__rate_interval]))"},
+				{"limit", "sum(rabbitmq_resident_memory_limit_bytes)"},
 			},
 		},
 	}

@@ -14,17 +14,28 @@ func inboxAndDatabase() board {
 		file: "inbox-and-database", title: "Inbox and database",
 		description: "Handler activity and PostgreSQL statistics. The statistics cover the entire server or database, as each panel states.",
 		rows: []row{
-			{"Handlers", handlers()},
+			{"Inbox", []panel{inboxThroughput(), rowsPerCommit()}},
 			{"PostgreSQL", postgresPanels()},
+		},
+		collapsedRows: []row{
+			{"Built-in workers: handlers and pool", handlers()},
 			{"Outbox and retention", outboxAndRetention()},
 			{"HTTP requests", requestPanels()},
 		},
 	}
 }
 
+func rowsPerCommit() panel {
+	return graph{
+		title: "Rows per commit", axis: "claims per commit", unit: units.Short,
+		requiredSeries: databaseStatsSeries, noDataText: ownDatabaseOnly,
+		description: "The effective batch size. Commits are counted for the entire database, so other workloads lower this figure.",
+		series:      []series{{"claims per commit", meanRate(`spillway_handled_total{@,result=~"applied|refused"}`) + " / (" + meanRate("spillway_postgres_commits_total{@}") + " > 0)"}},
+	}
+}
+
 func handlers() []panel {
 	return []panel{
-		inboxThroughput(),
 		graph{
 			title: "Service time", axis: "handler start to COMMIT, seconds", unit: units.Seconds,
 			noDataText:  ownWorkersOnly,
@@ -43,12 +54,6 @@ func handlers() []panel {
 				{"limit", "max(max_over_time(spillway_pool_limit_connections{@}[$__interval]))"},
 				{"waiting handlers", peakRate("spillway_pool_wait_seconds_total{@}")},
 			},
-		},
-		graph{
-			title: "Rows per commit", axis: "claims per commit", unit: units.Short,
-			requiredSeries: databaseStatsSeries, noDataText: ownDatabaseOnly,
-			description: "The effective batch size. Commits are counted for the entire database, so other workloads lower this figure.",
-			series:      []series{{"claims per commit", meanRate(`spillway_handled_total{@,result=~"applied|refused"}`) + " / (" + meanRate("spillway_postgres_commits_total{@}") + " > 0)"}},
 		},
 	}
 }

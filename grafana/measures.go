@@ -7,15 +7,32 @@ type measure struct{ title, metric, unit, description string }
 
 // Gauges of the result.
 const (
-	finalAge           = "spillway_result_oldest_age_seconds"
-	finalConfirm       = "spillway_result_confirm_latency_seconds"
-	finalStorm         = "spillway_result_retry_storm_per_second"
-	finalThroughput    = "spillway_result_inbox_throughput_per_second"
-	finalAcceptance    = "spillway_result_acceptance_latency_seconds"
-	finalSojourn       = "spillway_result_sojourn_seconds"
-	finalAmplification = "spillway_result_amplification_ratio"
-	finishedAt         = "spillway_result_finished_timestamp_seconds"
+	finalAge             = "spillway_result_oldest_age_seconds"
+	finalConfirm         = "spillway_result_confirm_latency_seconds"
+	finalStorm           = "spillway_result_retry_storm_smoothed_per_second"
+	finalUnsmoothedStorm = "spillway_result_retry_storm_per_second"
+	finalThroughput      = "spillway_result_inbox_throughput_per_second"
+	finalAcceptance      = "spillway_result_acceptance_latency_seconds"
+	finalSojourn         = "spillway_result_sojourn_seconds"
+	finalAmplification   = "spillway_result_amplification_ratio"
+	finishedAt           = "spillway_result_finished_timestamp_seconds"
 )
+
+// Gauges of the retry storm over time. Runs of 6a0c850c and earlier have only the unsmoothed one.
+const (
+	stormGauge           = "spillway_retry_storm_smoothed_per_second"
+	unsmoothedStormGauge = "spillway_retry_storm_per_second"
+)
+
+// stormSeries returns the line of the retry storm size, and the one that replaces it for a run of an
+// earlier release.
+func stormSeries(legend string) []series {
+	smoothed := "max(" + peak(stormGauge+"{@}") + ")"
+	return []series{
+		{legend, smoothed},
+		{legend + ", unsmoothed", "max(" + peak(unsmoothedStormGauge+"{@}") + ") unless on () " + finalValue(stormGauge+"{@}")},
+	}
+}
 
 func measures() []measure {
 	return []measure{
@@ -29,13 +46,26 @@ func measures() []measure {
 		},
 		{
 			"Retry storm size", finalStorm, "suffix: returns/s",
-			"Peak rate of messages returning from a retry.",
+			"Peak rate of messages returning from a retry, smoothed over 100 returns or a second.",
 		},
 		{
 			"Inbox throughput", finalThroughput, "suffix: msg/s",
 			"Mean rate of messages applied for the first time.",
 		},
 	}
+}
+
+// soFar returns the query that estimates one of the four measures while the run is in progress.
+func soFar(m measure) string {
+	rate := "sum(" + lastRate(`spillway_handled_total{@,result="applied"}`) + ")"
+	underLoad := `max(last_over_time(spillway_phase{@,phase="load"}[5m])) == 1`
+	return map[string]string{
+		finalAge: highestOfRun(`spillway_oldest_age_seconds{@,place="unsettled"}`),
+		// Without samples, as in the warm-up, a quantile is NaN.
+		finalConfirm:    "(" + quantileOfRun(0.99, "spillway_confirm_latency_seconds") + ") >= 0",
+		finalStorm:      highestOfRun(stormGauge + "{@}"),
+		finalThroughput: "avg_over_time((" + rate + " and on () " + underLoad + ")[1h:" + minStep + "]) or " + rate,
+	}[m.metric]
 }
 
 // resources are what the processes of a user's service used.

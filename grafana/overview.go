@@ -10,6 +10,7 @@ func overview() board {
 		hasInstances: true,
 		rows: []row{
 			{"Result", append(headline(), detailStats()...)},
+			{"Settings", settings()},
 			{"The four measures over time", []panel{ages(), latencies(), stormSize(), inboxThroughput()}},
 			{"Load", []panel{
 				throughput(),
@@ -19,87 +20,15 @@ func overview() board {
 				},
 			}},
 			{"Where the time went", []panel{stageMeans(), stageShares()}},
-			{"Your service", resultStats(resources(), gridWidth/4)},
-			{"Failures and retries", []panel{errorShare(), messageRetries(), parkingRate(), breakerState()}},
+			{"Failures and retries", []panel{messageRetries(), parkingRate()}},
 			{"Account", []panel{account(), parkingAge()}},
+		},
+		collapsedRows: []row{
+			{"Built-in workers: errors and circuit breaker", []panel{errorShare(), breakerState()}},
+			{"Your service: CPU time and memory", resourceStats()},
 			{"Instances of a run on several machines", byInstance()},
 		},
 	}
-}
-
-// narrowWidth is the width of the first stat panel in a line of five.
-const narrowWidth = gridWidth - 4*statWidth
-
-// audited is a query that returns 1 once the run has a verdict. Older versions of spillway export
-// message counts of zero before that.
-var audited = "(max(" + lastOfRun("spillway_verdict{@}") + ") > 0)"
-
-// headline returns the stat panels of the verdict and the four headline metrics.
-func headline() []panel {
-	panels := []panel{statPanel{
-		title: "Verdict", width: narrowWidth, expr: verdictOf("max", "{@"), valueNames: verdictNames(),
-		description: "Available after the audit. Invalid means that the measurement cannot be trusted.",
-	}}
-	return append(panels, resultStats(measures(), statWidth)...)
-}
-
-// resultStats returns a stat panel for each measure.
-func resultStats(all []measure, width uint32) (panels []panel) {
-	for _, m := range all {
-		panels = append(panels, statPanel{
-			title: m.title, unit: m.unit, width: width, expr: "max(" + lastOfRun(m.metric+"{@}") + ")",
-			description: m.description + " As in result.json; unknown before the audit, and if the run did not measure it.",
-		})
-	}
-	return panels
-}
-
-// countWidth is the width of a stat panel that shows a word or a count.
-const countWidth = 3
-
-func detailStats() []panel {
-	panels := []panel{statPanel{
-		title: "Phase", width: countWidth,
-		expr:        "6 * " + audited + " or " + encodeOneHot("max", "spillway_phase{@", "phase", "warm-up", "load", "drain", "redrive", "audit"),
-		description: "The latest phase. Rates are meaningful during the load; no new messages are offered during the drain.",
-		valueNames: []valueName{
-			{"starting", "text"}, {"warm-up", "text"}, {"load", "blue"}, {"drain", "text"}, {"redrive", "text"}, {"audit", "text"}, {"finished", "text"},
-		},
-	}}
-	for _, v := range violations() {
-		panels = append(panels, statPanel{
-			title: v.title, width: countWidth, thresholds: zeroIsGood(), expr: accountEntry(v.entry),
-			description: v.description + " This includes those that the profile allows. Unknown before the audit, and if the run did not check it.",
-		})
-	}
-	return append(panels,
-		statPanel{
-			title: "Parked", width: countWidth, thresholds: []threshold{{"green", 0}, {"orange", 1}},
-			description: "Messages that the audit found in the parking queue; they need manual review. Before the audit, this counts park operations, and " +
-				"a message whose delivery was not acked in time is parked twice.",
-			expr: "(" + accountEntry("parked") + ") or sum(" + lastOfRun("spillway_parked_total{@}") + ") > 0",
-		},
-		statPanel{
-			title: "Acceptance p99, entire run", unit: units.Seconds,
-			description: "The time from when a message was due until its confirm, as in result.json. Before the audit, it is estimated from histogram buckets.",
-			expr:        finalOrSoFar(finalAcceptance, quantileOfRun(0.99, "spillway_acceptance_latency_seconds")),
-		},
-		statPanel{
-			title: "Amplification", width: statWidth - 1, unit: units.Short, thresholds: []threshold{{"green", 0}, {"orange", 1.5}, {"red", 3}},
-			description: "Deliveries per distinct message, as in result.json; before the audit, so far. 1 means no retries and no duplicates.",
-			expr:        finalOrSoFar(finalAmplification, amplification(lastOfRun)),
-		},
-	)
-}
-
-func accountEntry(entry string) string {
-	return "max(" + lastOfRun(`spillway_account_messages{@,entry="`+entry+`"}`) + ") and " + audited
-}
-
-// finalOrSoFar is a gauge of the result, or unknown if the result lacks it. It is the query soFar
-// before the audit, and for a run of a release that exported no finalAcceptance.
-func finalOrSoFar(metric, soFar string) string {
-	return "max(" + lastOfRun(metric+"{@}") + ") or (" + soFar + ") unless on () " + lastOfRun(finalAcceptance+"{@}")
 }
 
 // amplification returns the query for deliveries per distinct message. read is lastOfRun or peak.
@@ -219,11 +148,10 @@ func stormSize() panel {
 	return graph{
 		title: "Retry storm size over time", axis: "messages, and messages per second", unit: units.Short,
 		description: "Messages in retry tiers will return regardless of any action taken. A return rate above the arrival rate is a retry storm.",
-		series: []series{
-			{"returns per second", "max(" + peak("spillway_retry_storm_per_second{@}") + ")"},
-			{"waiting in tiers", "sum(max_over_time(spillway_retry_debt_messages{@}[$__interval]))"},
-			{"arrivals per second", peakRate("spillway_arrivals_total{@}")},
-		},
+		series: append(stormSeries("returns per second"),
+			series{"waiting in tiers", "sum(max_over_time(spillway_retry_debt_messages{@}[$__interval]))"},
+			series{"arrivals per second", peakRate("spillway_arrivals_total{@}")},
+		),
 		result: resultLine("peak returns of the run", finalStorm),
 	}
 }

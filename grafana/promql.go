@@ -99,3 +99,16 @@ func quantileOfRun(q float64, metric string) string {
 	return fmt.Sprintf("histogram_quantile(%[1]v, sum(%[2]s)) or histogram_quantile(%[1]v, sum by (le) (%[3]s))",
 		q, lastOfRun(metric+"{@}"), lastOfRun(metric+"_bucket{@}"))
 }
+
+// runBounds returns the times before the selected run's first sample and after its last, in Unix
+// milliseconds. Each is off by less than boundStep.
+func runBounds() (start, end string) {
+	const boundStep = 15 // seconds
+	steps := fmt.Sprintf("timestamp(last_over_time(spillway_build_info{@}[%[1]ds]))[%[2]s:%[1]ds]", boundStep, pastRuns)
+	return fmt.Sprintf("1000 * (min(min_over_time(%s)) - %d)", steps, boundStep), fmt.Sprintf("1000 * max(max_over_time(%s))", steps)
+}
+
+// highestOfRun is the highest sample of a run so far.
+func highestOfRun(selector string) string {
+	return "max(max_over_time(" + selector + "[" + pastRuns + "]))"
+}

@@ -33,14 +33,22 @@ func sideBySide() board {
 				perRunGraph("Oldest unsettled message", "age, seconds", units.Seconds,
 					"The age is measured from the message's due time. The highest point is the run's oldest-message age.",
 					capped(peakPerRun("spillway_oldest_age_seconds", `,place="unsettled"`), sumBy([]string{runLabels})+"("+finalValue(finalAge+selectedRuns+"}")+")")),
-				perRunGraph("Retry returns", "messages per second", units.Short,
-					"Messages returning from a retry. The highest point is the run's retry storm size.", peakPerRun("spillway_retry_storm_per_second", "")),
+				stormPerRun(),
 				soFarGraph("Amplification", "deliveries per message", units.Short,
 					"Deliveries per distinct message, over the run so far. 1 means no retries and no duplicates.", finalAmplification,
 					fmt.Sprintf("%s / (%s > 0)", peakPerRun("spillway_deliveries_total", ""), peakPerRun("spillway_distinct_deliveries_total", ""))),
 			}},
 		},
 	}
+}
+
+func stormPerRun() panel {
+	mixed := fmt.Sprintf("(%s unless %s)", finalValue(unsmoothedStormGauge+selectedRuns+"}"), finalValue(stormGauge+selectedRuns+"}"))
+	g := perRunGraph("Retry returns", "messages per second", units.Short,
+		"Messages returning from a retry. The highest point is the run's retry storm size. If a run of an earlier release is selected, all lines are unsmoothed.",
+		peakPerRun(stormGauge, "")+" unless on () "+mixed)
+	g.series = append(g.series, series{g.series[0].legend + ", unsmoothed", peakPerRun(unsmoothedStormGauge, "") + " and on () " + mixed})
+	return g
 }
 
 // maxPerRun is an aggregation that keeps a run's own labels, whatever they are. It drops those that
@@ -71,6 +79,11 @@ func results() panel {
 	for _, m := range resources() {
 		columns = append(columns, column{title: m.title, unit: m.unit, expr: finalPerRun(m.metric, "")})
 	}
+	unsmoothed := finalPerRun(finalUnsmoothedStorm, "")
+	columns = append(columns, column{ // only if a run of an earlier release lacks the smoothed size
+		title: "Unsmoothed retry storm size", unit: "suffix: returns/s",
+		expr: unsmoothed + " and on () (" + unsmoothed + " unless " + finalPerRun(finalStorm, "") + ")",
+	})
 	return table{
 		title: "Runs", width: gridWidth, sortBy: "Run",
 		description: "A row for each run, as in its result.json. What a run did not check or measure is unknown. The run's id links to its overview.",

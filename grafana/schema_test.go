@@ -68,16 +68,19 @@ func TestDashboardsMatchGrafanaSchema(t *testing.T) {
 // the dashboard are those of its file.
 func typeScript(t *testing.T, text []byte) []byte {
 	t.Helper()
-	var d struct {
-		Panels []struct {
-			Type        string
-			Options     json.RawMessage
-			FieldConfig struct {
-				Defaults struct{ Custom json.RawMessage }
-			}
+	type panel struct {
+		Type        string
+		Options     json.RawMessage
+		FieldConfig struct {
+			Defaults struct{ Custom json.RawMessage }
 		}
+		Panels []panel // of a collapsed row
 	}
+	var d panel
 	must.Do(t, json.Unmarshal(text, &d))
+	for _, row := range d.Panels {
+		d.Panels = append(d.Panels, row.Panels...)
+	}
 	program := fmt.Appendf(nil, "(%s) satisfies JSONOf<Board>;\n%s", text, schemaImports)
 	for _, p := range d.Panels {
 		for i, part := range []json.RawMessage{p.Options, p.FieldConfig.Defaults.Custom} {

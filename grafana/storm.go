@@ -11,6 +11,7 @@ func retryStorm() board {
 			{"Size", stormSizes()},
 			{"Delays and causes", delaysAndCauses()},
 		},
+		collapsedRows: []row{{"Built-in workers: delay error and failures", workerRetries()}},
 	}
 }
 
@@ -24,11 +25,10 @@ func stormSizes() []panel {
 		graph{
 			title: "Retry returns and arrivals", axis: "messages per second", unit: units.Short,
 			description: "A return rate above the arrival rate is a retry storm. If it persists after the fault, it is self-sustaining.",
-			series: []series{
-				{"arrivals", peakRate("spillway_arrivals_total{@}")},
-				{"returns", "max(" + peak("spillway_retry_storm_per_second{@}") + ")"},
-				{"goodput", peakRate(`spillway_handled_total{@,result="applied"}`)},
-			},
+			series: append(stormSeries("returns"),
+				series{"arrivals", peakRate("spillway_arrivals_total{@}")},
+				series{"goodput", peakRate(`spillway_handled_total{@,result="applied"}`)},
+			),
 		},
 		graph{
 			title: "Retry debt", axis: "messages", unit: units.Short,
@@ -49,23 +49,9 @@ func stormSizes() []panel {
 func delaysAndCauses() []panel {
 	return []panel{
 		graph{
-			title: "Delay error", axis: "time beyond the tier's delay, seconds", unit: units.Seconds,
-			description: "How much later than its tier's delay a retry is delivered. This includes the wait in the work queue.",
-			series: []series{
-				{"p50", quantile(0.5, "spillway_delay_error_seconds")},
-				{"p99", quantile(0.99, "spillway_delay_error_seconds")},
-			},
-		},
-		graph{
 			title: "Oldest message by tier", axis: "age, seconds", unit: units.Seconds,
 			description: "An age above the tier's delay means that the tier is stuck: its policy is missing, or its target queue rejects messages.",
 			series:      []series{{"{{place}}", `max by (place) (max_over_time(spillway_oldest_age_seconds{@,place!~"work|retry|parking|unsettled|other"}[$__interval]))`}},
-		},
-		graph{
-			title: "Failures by class", axis: "handler calls per second", unit: units.Short, stacked: true,
-			requiredSeries: handlerErrors, noDataText: noHandlerErrors,
-			description: "Transient and unknown errors are retried; permanent ones are parked immediately.",
-			series:      []series{{"{{result}}", peakRate(handlerErrors, "result")}},
 		},
 		graph{
 			title: "Retries scheduled by tier", axis: "messages per second", unit: units.Short, stacked: true,
@@ -81,6 +67,25 @@ func delaysAndCauses() []panel {
 			title: "Unconfirmed retry and parking publishes", axis: "publishes per second", unit: units.Short, criticalLevel: 1,
 			description: "Workers' publishes to retry tiers and the parking queue that were not confirmed. Returned or nacked publishes mean that dead-lettering itself is broken.",
 			series:      []series{{"{{outcome}}", peakRate(`spillway_worker_publish_outcomes_total{@,outcome=~"returned|nacked|unknown"}`, "outcome")}},
+		},
+	}
+}
+
+func workerRetries() []panel {
+	return []panel{
+		graph{
+			title: "Delay error", axis: "time beyond the tier's delay, seconds", unit: units.Seconds,
+			description: "How much later than its tier's delay a retry is delivered. This includes the wait in the work queue.",
+			series: []series{
+				{"p50", quantile(0.5, "spillway_delay_error_seconds")},
+				{"p99", quantile(0.99, "spillway_delay_error_seconds")},
+			},
+		},
+		graph{
+			title: "Failures by class", axis: "handler calls per second", unit: units.Short, stacked: true,
+			requiredSeries: handlerErrors, noDataText: noHandlerErrors,
+			description: "Transient and unknown errors are retried; permanent ones are parked immediately.",
+			series:      []series{{"{{result}}", peakRate(handlerErrors, "result")}},
 		},
 	}
 }

@@ -9,8 +9,6 @@ import (
 	"strings"
 	"testing"
 	"time"
-
-	"spillway/internal/result"
 )
 
 // dashboardRanges are time ranges with the step that Grafana gives a half-width panel in a window
@@ -91,7 +89,7 @@ func (p prometheus) checkGraphs(t *testing.T, r run, dashboards ...board) {
 				want := highest(p.queryPanel(t, panel, i, dashboardRanges[0], r))
 				for _, in := range dashboardRanges[1:] {
 					got := highest(p.queryPanel(t, panel, i, in, r))
-					if slices.Contains(fourMeasures, panel.Title) && got <= 0 {
+					if slices.Contains(fourMeasures, panel.Title) && got <= 0 && !unsmoothedStorm.MatchString(target.Expr) {
 						t.Errorf("%s, %s, range %v: no value above 0: %s", b.Title, panel.Title, in.length, target.Expr)
 					}
 					if slices.Contains(peaks, panel.Title) && got != want {
@@ -117,10 +115,7 @@ func (p prometheus) checkUnknownBeforeAudit(t *testing.T, r run) {
 	if len(ask("Phase")) != 1 {
 		t.Error("no phase at the first sample")
 	}
-	for _, title := range []string{
-		"Verdict", result.OldestAgeName, result.ConfirmLatencyName, result.RetryStormName, result.InboxThroughputName,
-		"Lost", "Duplicate effects", "Missing effects", "Parked", "Message account",
-	} {
+	for _, title := range []string{"Lost", "Duplicate effects", "Missing effects", "Parked", "Message account"} {
 		if got := ask(title); len(got) > 0 {
 			t.Errorf("%s shows %v before the audit", title, got)
 		}

@@ -181,6 +181,14 @@ func TestDashboardsAndAlerts(t *testing.T) {
 	t.Run("final values at every range", func(t *testing.T) { s.checkFinalValues(t, compared...) })
 	t.Run("graphs at every range", func(t *testing.T) { s.checkGraphs(t, s.runs[0], slices.Collect(maps.Values(boards(t)))...) })
 	t.Run("unknown before the audit", func(t *testing.T) { s.checkUnknownBeforeAudit(t, failed) })
+	t.Run("while the run is in progress", func(t *testing.T) { s.checkWhileRunning(t, s.runs[0]) })
+	t.Run("zoom to the run", func(t *testing.T) { s.checkRunBounds(t, s.runs[0]) })
+	t.Run("open panels have data", func(t *testing.T) {
+		s.checkOpenPanels(t, s.runs[0])
+		// This service retries nothing, and its workers' settings are its own.
+		receiver.checkOpenPanels(t, services[0], "Retries per message", "Parked, by reason", "Workers", "Prefetch", "Concurrency", "Breaker")
+	})
+	t.Run("a run of an earlier release", checkEarlierRelease)
 	t.Run("sent by remote write", func(t *testing.T) {
 		receiver.checkFinalValues(t, compared...)
 		receiver.checkSparseSamples(t, services[0])
@@ -238,6 +246,10 @@ func boards(t *testing.T) map[string]board {
 		text := must.Get(os.ReadFile(file))(t)
 		var b board
 		must.Do(t, json.Unmarshal(text, &b))
+		b.open = b.Panels
+		for _, row := range b.open {
+			b.Panels = append(slices.Clip(b.Panels), row.Panels...)
+		}
 		all[b.Title] = b
 	}
 	return all
@@ -245,7 +257,8 @@ func boards(t *testing.T) map[string]board {
 
 type board struct {
 	Title       string
-	Panels      []boardPanel
+	Panels      []boardPanel // also those of collapsed rows
+	open        []boardPanel
 	Annotations struct{ List []struct{ Expr string } }
 	Templating  struct {
 		List []struct{ Name, Type, Query string }
@@ -254,6 +267,7 @@ type board struct {
 
 type boardPanel struct {
 	Title   string
+	Panels  []boardPanel // of a collapsed row
 	Targets []struct {
 		Expr, LegendFormat string
 		Instant            bool
@@ -263,6 +277,10 @@ type boardPanel struct {
 // serviceGauges begins the names of the gauges that none of screen.runs has. checkFinalValues compares
 // them with the results of the services.
 const serviceGauges = "spillway_result_service_"
+
+// unsmoothedStorm matches the queries that have a result only for a run of an earlier release; see
+// checkEarlierRelease.
+var unsmoothedStorm = regexp.MustCompile(`_retry_storm_per_second.* (and|unless) on \(\)`)
 
 // everyQuery requires data for at least one run, because only one has an outbox and only one has
 // instances. Every label in a legend must exist.
@@ -274,7 +292,7 @@ func (s screen) everyQuery(t *testing.T) {
 		for _, r := range s.runs {
 			found = append(found, s.show(t, expr, r)...)
 		}
-		if len(found) == 0 && !strings.Contains(expr, serviceGauges) {
+		if len(found) == 0 && !strings.Contains(expr, serviceGauges) && !unsmoothedStorm.MatchString(expr) {
 			t.Errorf("%s shows nothing: %s", where, expr)
 		}
 		for _, name := range placeholder.FindAllStringSubmatch(legend, -1) {

@@ -17,11 +17,16 @@ type tappedLoad struct {
 	name    string
 	changes []string // overrides for profiles/calibrate.yaml
 	backlog bool     // retries may wait behind other messages in the work queue, so deliveries do not show when they came back
+	narrow  bool     // the bins hold a few returns each, so a millisecond decides the unsmoothed size
 }
 
 func tappedLoads() []tappedLoad {
 	return []tappedLoad{
 		{name: "schedule"},
+		{name: "smoothed", narrow: true, changes: []string{ // bins of 16 ms
+			"load.rate=200", "load.duration=10s", "topology.tiers=[80ms]", "retry.attempts=50",
+			"faults=[{kind: workers.fail, from: 1s, for: 7s, fail: {transient: 0.5}}]",
+		}},
 		{name: "steps", backlog: true, changes: []string{ // fast enough for the schedule to have steps
 			"load.rate=5000", "load.duration=10s", "load.confirm_window=1000", "faults=[{kind: workers.fail, from: 1s, for: 200ms, fail: {transient: 1}}]",
 		}},
@@ -57,7 +62,7 @@ func calibrateMeasures(ctx context.Context, o options) (table string, complete b
 		if r.Verdict != result.Pass {
 			fmt.Fprintf(os.Stderr, "warning: the verdict of %s is %s; is the machine idle?\n", c.name, r.Verdict)
 		}
-		for _, pair := range readings(r, seen, c.backlog) {
+		for _, pair := range readings(r, seen, c) {
 			lines = append(lines, append([]string{c.name}, pair.cells()...))
 		}
 	}
@@ -78,7 +83,7 @@ const (
 	ageSampleSeconds   = 0.1
 )
 
-func readings(r *result.Result, seen *observation, backlog bool) []reading {
+func readings(r *result.Result, seen *observation, load tappedLoad) []reading {
 	age, p50, p99 := math.NaN(), math.NaN(), math.NaN()
 	if a := r.OldestAge.Unsettled; a != nil {
 		age = a.Max
@@ -86,17 +91,21 @@ func readings(r *result.Result, seen *observation, backlog bool) []reading {
 	if c := r.Latency.Confirm; c != nil {
 		p50, p99 = 1000*c.P50, 1000*c.P99
 	}
-	storm := orNaN(r.RetryStorm.SizePerSecond)
+	storm := orNaN(r.RetryStorm.SmoothedPerSecond)
 	all := []reading{
 		{"Oldest-message age", "s", 3, age, seen.age, ageSampleSeconds},
 		{"Confirm latency, p50", "ms", 2, p50, seen.confirmP50, toleranceConfirmMS + toleranceShare*seen.confirmP50},
 		{"Confirm latency, p99", "ms", 2, p99, seen.confirmP99, 0},
 		{"Retry storm size, by confirm + TTL", "msg/s", 0, storm, seen.peakExpiries, toleranceShare * seen.peakExpiries},
 	}
-	if !backlog {
+	if !load.backlog {
 		all = append(all, reading{"Retry storm size, by deliveries", "msg/s", 0, storm, seen.peakDeliveries, toleranceShare * seen.peakDeliveries})
 	}
-	return append(all, reading{"Inbox throughput", "msg/s", 1, orNaN(r.Inbox.AppliedPerSecond), seen.throughput, toleranceShare * seen.throughput})
+	unsmoothed := reading{"Unsmoothed retry storm size", "msg/s", 0, orNaN(r.RetryStorm.SizePerSecond), seen.unsmoothedExpiries, 0}
+	if !load.narrow {
+		unsmoothed.bound = toleranceShare * seen.unsmoothedExpiries
+	}
+	return append(all, unsmoothed, reading{"Inbox throughput", "msg/s", 1, orNaN(r.Inbox.AppliedPerSecond), seen.throughput, toleranceShare * seen.throughput})
 }
 
 func orNaN(x *float64) float64 {

@@ -29,7 +29,7 @@ func TestObserveWire(t *testing.T) {
 		ConfirmLatencies: []time.Duration{time.Second, 250 * time.Millisecond, 500 * time.Millisecond},
 		RetryConfirms:    []time.Time{at(1600), at(1900), at(2400)}, RetryDeliveries: []time.Time{at(7100), at(7400), at(8000)},
 	}
-	want := observation{confirmP50: 500, confirmP99: 1000, peakExpiries: 3, peakDeliveries: 2}
+	want := observation{confirmP50: 500, confirmP99: 1000, peakExpiries: 3, peakDeliveries: 2, unsmoothedExpiries: 3}
 	if got := must.Get(observeWire(&log, at(500), 5500*time.Millisecond))(t); *got != want {
 		t.Errorf("got %+v, want %+v", *got, want)
 	}
@@ -39,13 +39,25 @@ func TestObserveWire(t *testing.T) {
 	}
 }
 
+func TestStormSize(t *testing.T) {
+	t.Parallel()
+	const width = 50 * time.Millisecond
+	if got := stormSize(map[int]float64{3: 4, 10: 2, 40: 5}, width); got != 6 {
+		t.Errorf("six returns within a second: %v/s", got)
+	}
+	if got := stormSize(map[int]float64{0: 10, 1: 60, 2: 40}, width); got != 1000 {
+		t.Errorf("a hundred returns in two bins: %v/s, want 1000", got)
+	}
+}
+
 func TestCalibrationBounds(t *testing.T) {
 	t.Parallel()
-	seen := &observation{age: 10, confirmP50: 5, confirmP99: 9, peakExpiries: 1000, peakDeliveries: 1000, throughput: 200}
+	seen := &observation{age: 10, confirmP50: 5, confirmP99: 9, peakExpiries: 1000, peakDeliveries: 1000, unsmoothedExpiries: 1000, throughput: 200}
 	of := func(age, confirm, storm, throughput float64) *result.Result {
 		r := &result.Result{}
 		r.OldestAge.Unsettled, r.Latency.Confirm = &result.Age{Max: age}, &result.Latency{P50: confirm}
 		r.RetryStorm.SizePerSecond, r.Inbox.AppliedPerSecond = &storm, &throughput
+		r.RetryStorm.SmoothedPerSecond = &storm
 		return r
 	}
 	for name, row := range map[string]struct {
@@ -58,10 +70,10 @@ func TestCalibrationBounds(t *testing.T) {
 		"not measured": {&result.Result{}, missed},
 	} {
 		var got []string
-		for _, pair := range readings(row.r, seen, false) {
+		for _, pair := range readings(row.r, seen, tappedLoad{}) {
 			got = append(got, pair.cells()[5])
 		}
-		if w := row.want; !slices.Equal(got, []string{w, w, "-", w, w, w}) {
+		if w := row.want; !slices.Equal(got, []string{w, w, "-", w, w, w, w}) {
 			t.Errorf("%s: %q, want %q", name, got, w)
 		}
 	}

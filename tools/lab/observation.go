@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"math"
 	"net/url"
 	"os"
@@ -24,6 +25,7 @@ type observation struct {
 	age                          float64 // oldest-message age, in seconds
 	confirmP50, confirmP99       float64 // milliseconds
 	peakExpiries, peakDeliveries float64 // retry storm size, per second: retries whose TTL ended, and retries delivered
+	unsmoothedExpiries           float64 // peakExpiries in a single bin
 	throughput                   float64 // effects per second
 }
 
@@ -107,8 +109,8 @@ func runTapped(ctx context.Context, p *profile.Profile) (r *result.Result, log t
 }
 
 // clockAtStart is what the run's clock reads when the load starts (docs/reference/measurement.md). spillway
-// counts retries in bins that start at 0 on that clock, and are one second wide with a tier of 5 s
-// or more. The observer's bins must line up with those, since a few milliseconds move a burst into
+// counts retries in bins that start at 0 on that clock, and are a fifth of the tier's delay wide, or one
+// second at most. The observer's bins must line up with those, since a few milliseconds move a burst into
 // another bin. They are therefore aligned by the first due time; the first publish comes too late.
 const clockAtStart = 500 * time.Millisecond
 
@@ -119,20 +121,35 @@ func observeWire(log *tap.Log, started time.Time, ttl time.Duration) (*observati
 	sorted := slices.Sorted(slices.Values(log.ConfirmLatencies))
 	quantile := func(q float64) float64 { return 1000 * sorted[int(math.Ceil(q*float64(len(sorted))))-1].Seconds() }
 	zero := started.Add(-clockAtStart)
+	width := min(time.Second, ttl/5)
+	expiries := countInBins(log.RetryConfirms, zero.Add(-ttl), width)
 	return &observation{
 		confirmP50: quantile(0.5), confirmP99: quantile(0.99),
-		peakExpiries: peakPerSecond(log.RetryConfirms, zero.Add(-ttl)), peakDeliveries: peakPerSecond(log.RetryDeliveries, zero),
+		peakExpiries:       stormSize(expiries, width),
+		peakDeliveries:     stormSize(countInBins(log.RetryDeliveries, zero, width), width),
+		unsmoothedExpiries: slices.Max(slices.Collect(maps.Values(expiries))) / width.Seconds(),
 	}, nil
 }
 
-// peakPerSecond returns the highest number of events in any of the one-second bins that start at
-// the time zero.
-func peakPerSecond(events []time.Time, zero time.Time) (peak float64) {
-	bins := map[time.Duration]float64{}
+// countInBins returns the number of events in each of the bins that start at the time zero.
+func countInBins(events []time.Time, zero time.Time, width time.Duration) map[int]float64 {
+	bins := map[int]float64{}
 	for _, at := range events {
-		bin := at.Sub(zero) / time.Second
-		bins[bin]++
-		peak = max(peak, bins[bin])
+		bins[int(at.Sub(zero)/width)]++
+	}
+	return bins
+}
+
+// stormSize follows the definition in docs/reference/measurement.md, and shares no code with spillway:
+// from each bin, go back until there are 100 returns or a second has passed.
+func stormSize(bins map[int]float64, width time.Duration) (peak float64) {
+	for last := range bins {
+		returns := bins[last]
+		length := 1
+		for ; returns < 100 && length < int(math.Round(1/width.Seconds())); length++ {
+			returns += bins[last-length]
+		}
+		peak = max(peak, returns/(float64(length)*width.Seconds()))
 	}
 	return peak
 }

@@ -15,8 +15,10 @@ import (
 	"time"
 
 	"spillway/internal/fault"
+	"spillway/internal/profile"
 	"spillway/internal/result"
 	"spillway/internal/validate/trial"
+	"spillway/profiles"
 )
 
 // Status is the result of one drill.
@@ -177,6 +179,26 @@ func (o *Outcome) fillFromResult(res *result.Result) {
 			o.Reasons = append(o.Reasons, missedThresholdText(t))
 		}
 	}
+	if tooWeak(o.Name, res) {
+		o.Status = Inconclusive
+		o.ExitCode = result.ExitInvalid
+		o.Reasons[0] = "the load or the fault was too weak to test the workers: " + o.Reasons[0]
+		o.Notes = append(o.Notes, "raise the rate or lengthen the fault, or run the drill with its own settings")
+	}
+}
+
+// tooWeak reports whether res is the run of a built-in drill that failed only for lack of stimulus.
+func tooWeak(name string, res *result.Result) bool {
+	source, err := profiles.Drill(name)
+	if err != nil || res.Verdict != result.Fail {
+		return false
+	}
+	ran := profile.Recorded(res.Profile)
+	if ran.Service.Configured() { // some drills of a service have the names of built-in ones
+		return false
+	}
+	own, err := profiles.Parse(source, []profile.Set{{Path: "broker", Value: ran.Broker}})
+	return err == nil && trial.TooWeak(res, own)
 }
 
 // noteParked names the setting for which valid messages were parked, if there is one.

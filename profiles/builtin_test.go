@@ -30,14 +30,14 @@ func setsOf(t *testing.T, texts ...string) (sets []profile.Set) {
 	return sets
 }
 
-// TestOnlyWhatABrokerCannotDoIsRefused allows refusals only for drills of a broker's own features.
+// TestOnlyWhatABrokerCannotDoIsRefused allows refusals only for drills and profiles of a broker's own features.
 func TestOnlyWhatABrokerCannotDoIsRefused(t *testing.T) {
 	t.Parallel()
-	rabbitMQOnly := []string{"consumer-timeout", "memory-alarm", "partition"}
+	rabbitMQOnly := []string{"consumer-timeout", "memory-alarm", "message-ttl", "partition"}
 	for broker, cannot := range map[string][]string{
 		profile.BrokerRabbitMQ:  {"offset-rewind"},
 		profile.BrokerJetStream: append([]string{"offset-rewind"}, rabbitMQOnly...),
-		profile.BrokerKafka:     append([]string{"binding-removed"}, rabbitMQOnly...),
+		profile.BrokerKafka:     append([]string{"binding-removed", "delayed-retry"}, rabbitMQOnly...),
 		profile.BrokerSQS: append([]string{
 			"binding-removed", "broker-kill", "broker-restart", "leader-loss", "offset-rewind", "parking-unavailable", "parking-unavailable-reject",
 		}, rabbitMQOnly...),

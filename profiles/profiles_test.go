@@ -20,7 +20,10 @@ import (
 
 func TestTheListIsTheCommittedOne(t *testing.T) {
 	t.Parallel()
-	if got, want := List(), []string{"full-database", "gate", "metastable", "metastable-cured", "outage", "outage-breaker", "overload", "poison", "steady", "tune-inbox", "tune-prefetch", "tune-retry-tiers"}; !slices.Equal(got, want) {
+	if got, want := List(), []string{
+		"delayed-retry", "dual-write", "full-database", "gate", "message-ttl", "metastable", "metastable-cured", "outage", "outage-breaker", "overload", "poison",
+		"requeue-loop", "sleep-in-handler", "steady", "tune-inbox", "tune-prefetch", "tune-retry-tiers",
+	}; !slices.Equal(got, want) {
 		t.Errorf("profiles %v, want %v", got, want)
 	}
 }
@@ -132,7 +135,8 @@ func TestANameStandsForTheDrillsThatBeginWithIt(t *testing.T) {
 func TestProfilesToCompareDifferInWhatIsCompared(t *testing.T) {
 	t.Parallel()
 	for names, without := range map[[2]string]func(*profile.Profile){
-		{"outage", "outage-breaker"}: func(p *profile.Profile) { p.Workers.Breaker = profile.Breaker{} },
+		{"outage", "outage-breaker"}:      func(p *profile.Profile) { p.Workers.Breaker = profile.Breaker{} },
+		{"requeue-loop", "delayed-retry"}: func(p *profile.Profile) { p.Topology.Strategy = "" },
 		{"metastable", "metastable-cured"}: func(p *profile.Profile) {
 			p.Retry.Tokens, p.Redrive, p.Drain = profile.Tokens{}, profile.Redrive{}, profile.Drain{}
 		},
@@ -170,7 +174,7 @@ func TestResolveSaysWhatThereIs(t *testing.T) {
 	t.Parallel()
 	for arg, want := range map[string]string{
 		"stedy":        `did you mean "steady"?`,
-		"none.yaml":    "full-database, gate, metastable, metastable-cured, outage, outage-breaker, overload, poison, steady, tune-inbox, tune-prefetch, tune-retry-tiers",
+		"none.yaml":    strings.Join(List(), ", "),
 		"":             "full-database, gate",
 		"../steady":    "is neither a file",
 		"/no/such.yml": "is neither a file",

@@ -12,7 +12,7 @@ const (
 	KindInvalidity                   // the measurement cannot be trusted
 	KindOwnLimit                     // spillway itself, not the system under test, was the bottleneck
 	KindInterference                 // a machine that spillway ran on distorted the timings
-	KindDiagnosis                    // a defect of a user's service; it explains an error, and never decides the verdict
+	KindDiagnosis                    // a defect of a user's service, or a mistake in a profile; it explains an error, and never decides the verdict
 	KindObservation                  // what could not be observed of a user's service
 	KindRemark                       // any other warning or note
 )
@@ -47,6 +47,7 @@ var Codes = map[Kind][]string{
 		CodeRejectedWithoutDeadLetter, CodeRequestsBlocked, CodeRequeueLoop, CodeRetryUnroutable, CodeReturnIgnored, CodeTransient,
 		CodeTransientQueue, CodeUnconfirmedNotRepeated, CodeUnlimitedPrefetch,
 		CodeAttemptsUsedUp, CodeConnectionReused, CodeKeyShared, CodeMarkedBeforeConfirm, CodeSeparateCommits, CodeStaleClaim,
+		CodeHeadOfLineBlocking,
 	},
 	KindObservation: {
 		CodeBadNotJudged, CodeCommitsUnread, CodeDefinitionsOmitted, CodeEffectsNotChecked, CodeEffectsUnread, CodeEventKinds,
@@ -132,6 +133,7 @@ const (
 	CodeGCPauses                  = "gc-pauses"
 	CodeGeneratorLagged           = "generator-lagged"
 	CodeGoroutinesWaited          = "goroutines-waited"
+	CodeHeadOfLineBlocking        = "head-of-line-blocking"
 	CodeHeldByBroker              = "held-by-broker"
 	CodeIDChangesOnRetry          = "id-changes-on-retry"
 	CodeInstanceGone              = "instance-gone"

@@ -76,7 +76,8 @@ func (f Finding) IsOwnLimit() bool { return KindOf(f.Code) == KindOwnLimit }
 // Such findings invalidate timings and rates, but not message counts.
 func (f Finding) IsHostIssue() bool { return f.IsOwnLimit() || KindOf(f.Code) == KindInterference }
 
-// IsDiagnosis reports whether a finding with the code names a defect of a user's service.
+// IsDiagnosis reports whether a finding with the code names a defect of a user's service, or a mistake
+// of the built-in producer or workers.
 func IsDiagnosis(code string) bool { return KindOf(code) == KindDiagnosis }
 
 // storedFinding is a finding in a file, where What has the whole message.
@@ -139,7 +140,7 @@ func (r *Result) FindingMessage(code string) (message string, found bool) {
 	return f.Message(), found
 }
 
-// Diagnoses returns the findings that name a defect of a user's service, errors first.
+// Diagnoses returns the findings for which IsDiagnosis holds, errors first.
 func (r *Result) Diagnoses() []Finding {
 	return slices.DeleteFunc(slices.Clone(r.Findings), func(f Finding) bool { return !IsDiagnosis(f.Code) })
 }

@@ -53,6 +53,9 @@ func (r *Result) ParkedText(problems []Problem) string {
 	if len(problems) > 0 && strings.HasPrefix(problems[0].Why, parked.Why) {
 		return production
 	}
+	if loop, found := r.Finding(CodeRequeueLoop); found && loop.Fix == parked.Fix { // the diagnosis is shown too
+		return Joined("; ", parked.Why, production)
+	}
 	return Joined("; ", parked.Why, production, parked.Fix)
 }
 
@@ -79,10 +82,14 @@ func (r *Result) workerParkCauses(p *profile.Profile, valid int64) []parkCause {
 	}
 	limit := deliveryLimitCause(p)
 	limit.messages = count("delivery-limit")
+	loop, _ := r.Finding(CodeRequeueLoop) // a loop uses up any limit, so only its own fix helps
+	if limit.fix != "" {
+		limit.fix = cmp.Or(loop.Fix, limit.fix)
+	}
 	causes := slices.DeleteFunc([]parkCause{
 		limit,
-		{count("attempts-exhausted"), fmt.Sprintf("used up their %s (retry.attempts)", Plural(p.Retry.Attempts, "attempt")), "raise retry.attempts, or lengthen topology.tiers"},
-		{count("unknown-exhausted"), fmt.Sprintf("used up their %s at an unclassified error (retry.unknown_attempts)", Plural(p.Retry.UnknownAttempts, "attempt")), "raise retry.unknown_attempts"},
+		{count("attempts-exhausted"), fmt.Sprintf("used up their %s (retry.attempts)", Plural(p.Retry.Attempts, "attempt")), cmp.Or(loop.Fix, attemptsFix(p))},
+		{count("unknown-exhausted"), fmt.Sprintf("used up their %s at an unclassified error (retry.unknown_attempts)", Plural(p.Retry.UnknownAttempts, "attempt")), cmp.Or(loop.Fix, "raise retry.unknown_attempts")},
 		{count("age-exhausted"), "failed at an age above retry.max_age of " + r.timerText(p.Retry.MaxAge), "raise retry.max_age"},
 		{count("budget-exhausted"), fmt.Sprintf("exceeded the shared retry budget (retry.tokens.ratio %g)", p.Retry.Tokens.Ratio), "raise retry.tokens.ratio, or set retry.tokens.over=defer"},
 		{count("version-missing"), "waited in vain for an earlier event, for up to order.wait of " + r.timerText(p.Order.Wait), "raise order.wait or order.waiters"},
@@ -121,6 +128,13 @@ func deliveryLimitCause(p *profile.Profile) parkCause {
 		c.fix = "raise topology.delivery_limit"
 	}
 	return c
+}
+
+func attemptsFix(p *profile.Profile) string {
+	if p.Topology.Strategy == profile.StrategyRequeue { // it ignores topology.tiers
+		return "raise retry.attempts, or retry after a delay (topology.strategy)"
+	}
+	return "raise retry.attempts, or lengthen topology.tiers"
 }
 
 func permanentSetting(p *profile.Profile) string {

@@ -52,7 +52,7 @@ func (r *Result) Problems() []Problem {
 	for _, f := range r.Findings {
 		v, isViolation := r.violations()[f.Code]
 		switch {
-		case f.Severity != Error, f.Code == CodeThreshold, f.IsHostIssue() && hostShown, isViolation && r.diagnosed(v.diagnoses):
+		case f.Severity != Error, f.Code == CodeThreshold, f.IsHostIssue() && hostShown, isViolation && r.diagnosed(v.diagnoses), r.countsOnlyDiagnosed(f):
 		case IsDiagnosis(f.Code):
 			diagnoses = append(diagnoses, Problem{f.What, f.Why, f.Remedy()})
 		case isViolation && v.count > 0:
@@ -73,6 +73,23 @@ func (r *Result) Problems() []Problem {
 
 func (r *Result) diagnosed(codes []string) bool {
 	return slices.ContainsFunc(r.Findings, func(f Finding) bool { return f.Severity == Error && slices.Contains(codes, f.Code) })
+}
+
+// countsOnlyDiagnosed reports whether f is a missed expectation that counts no other messages than a
+// diagnosis does.
+func (r *Result) countsOnlyDiagnosed(f Finding) bool {
+	if f.Code != CodeExpectation || r.Service != nil {
+		return false
+	}
+	m := &r.Messages
+	switch f.Message() {
+	case r.Checks.Named("expect.shed").Evidence, r.Checks.Named("expect.confirmed_shortage").Evidence:
+		return r.diagnosed([]string{CodeEventOnlyInMemory}) && m.Offered-m.Confirmed == OrZero(r.Publish.OrdersWithoutEvent)
+	case r.Checks.Named("expect.parked").Evidence: // ParkedText has every cause
+		return r.diagnosed([]string{CodeRequeueLoop}) && m.Parked == OrZero(m.ParkedValid)
+	default:
+		return false
+	}
 }
 
 // problemOf returns the problem of an error that is no diagnosis.

@@ -297,10 +297,10 @@ var catalogue = []section{
 		},
 	},
 	{
-		title: "Diagnoses of your own service",
+		title: "Diagnoses",
 		intro: "A diagnosis names the defect behind another finding. It is an error if the harm that it explains fails " +
 			"the run, and otherwise a warning. It does not change the verdict of a run. [diagnoses.md](diagnoses.md) " +
-			"gives the evidence for each.",
+			"gives the evidence for each, and says which apply to the built-in producer and workers.",
 		entries: []entry{
 			{
 				"ack-before-commit", "warning",
@@ -375,7 +375,7 @@ var catalogue = []section{
 			},
 			{
 				"requeue-loop", "error, warning",
-				"The service requeued the same messages repeatedly.",
+				"The service or the built-in workers requeued the same messages repeatedly.",
 				"Retry after a delay, limit the attempts, then dead-letter.",
 			},
 			{
@@ -389,7 +389,12 @@ var catalogue = []section{
 				"Consume from a durable queue with a fixed name.",
 			},
 			{
-				"published-before-commit", "error",
+				"head-of-line-blocking", "error, warning",
+				"Messages waited behind retries of the built-in workers: in sleeping handlers, or in one queue with a TTL per message.",
+				"Let retries wait in the broker, in one queue per delay.",
+			},
+			{
+				"published-before-commit", "error, warning",
 				"An event has no order.",
 				"Write the event to an outbox in the transaction of the order.",
 			},
@@ -399,8 +404,8 @@ var catalogue = []section{
 				"Respond with 2xx only after the commit.",
 			},
 			{
-				"event-only-in-memory", "error",
-				"After a fault of the broker or the service, an order has no publish on the wire.",
+				"event-only-in-memory", "error, warning",
+				"After a fault of the broker or the service, an order has no publish on the wire. With `publish.mode: db-first`, an order has no event.",
 				"Write the event to an outbox in the transaction of the order.",
 			},
 			{

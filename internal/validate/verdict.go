@@ -136,13 +136,14 @@ func (f *Findings) All() []result.Finding {
 	return all
 }
 
-// Conclude names the bottleneck, makes the checks, and decides the verdict of res. Call it after all other
+// Conclude names the bottleneck, makes the checks, diagnoses known mistakes, and decides the verdict of res. Call it after all other
 // findings. With strict, a check that could not be made gives a pass the exit code of an invalid run.
 func (f *Findings) Conclude(res *result.Result, p *profile.Profile, interrupted, strict bool) {
 	res.Findings = f.All()
 	res.Bottleneck = bottleneck.Find(res, p)
 	adviseOnErrors(res)
 	f.Check(res, p)
+	f.diagnoseMistakes(res, p)
 	f.Decide(res, interrupted)
 	if strict && res.Run.ExitCode == result.ExitPass && len(res.Unchecked()) > 0 {
 		res.Run.ExitCode = result.ExitInvalid

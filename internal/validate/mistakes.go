@@ -1,0 +1,119 @@
+package validate
+
+import (
+	"slices"
+	"strings"
+
+	"spillway/internal/profile"
+	"spillway/internal/result"
+)
+
+// This file and mistakes_retry.go diagnose the mistakes that a profile can ask of the built-in producer and
+// workers. A setting alone is no evidence: a mistake is named only if the run has measured its harm.
+
+// mistake is a diagnosis whose severity is not decided yet.
+type mistake struct {
+	result.Finding
+
+	settings []string // the fix, as key=value
+	explains []string // prefixes of the names of the checks that its harm can fail
+}
+
+// diagnoseMistakes records the mistakes of a run that has its checks.
+func (f *Findings) diagnoseMistakes(res *result.Result, p *profile.Profile) {
+	if !res.CountsValid() || res.Messages.NotAudited > 0 {
+		return
+	}
+	rules := []func(*result.Result, *profile.Profile) *mistake{commitFirst, publishFirst}
+	if !p.Service.Configured() {
+		rules = append(rules, requeueLoop, sleepingHandlers, sharedRetryQueue)
+	}
+	for _, rule := range rules {
+		m := rule(res, p)
+		if m == nil {
+			continue
+		}
+		// An error would come before a violated guarantee in the answer, and none of these explains one.
+		m.Severity = result.ErrorIf(len(f.byWeight[broken]) == 0 && slices.ContainsFunc(res.Checks, m.fails))
+		if accepts(p, m.settings) {
+			m.Fix += ": --set " + strings.Join(m.settings, " --set ")
+			m.replaceAdvice(res.Bottleneck)
+		}
+		if m.Severity == result.Error {
+			f.record(cause, m.Severity, m.Code, m.Finding)
+		} else {
+			f.byWeight[remark] = slices.Insert(f.byWeight[remark], 0, &m.Finding) // the answer has room for only two warnings
+		}
+	}
+	res.Findings = f.All()
+	res.Checks = CheckRun(res, p) // the check of loops rests on a diagnosis
+}
+
+// fails reports whether the harm of the mistake has failed a check. A lower bound asks for that harm.
+func (m *mistake) fails(c result.Check) bool {
+	named := slices.ContainsFunc(m.explains, func(prefix string) bool { return strings.HasPrefix(c.Name, prefix) })
+	return named && c.Status == result.CheckFail && !strings.Contains(c.Name, ">")
+}
+
+// accepts reports whether the profile is valid with the settings.
+func accepts(p *profile.Profile, settings []string) bool {
+	sets := make([]profile.Set, len(settings))
+	for i, text := range settings {
+		sets[i].Path, sets[i].Value, _ = strings.Cut(text, "=")
+	}
+	_, err := profile.Parse(profile.Source{Data: profile.MarshalWithSecrets(p)}, sets)
+	return err == nil
+}
+
+// replaceAdvice makes the fix of a retry strategy the advice on a bottleneck that it may explain. That would
+// otherwise be to shorten the delays.
+func (m *mistake) replaceAdvice(b *result.Bottleneck) {
+	ofRetries := m.Code == result.CodeRequeueLoop || m.Code == result.CodeHeadOfLineBlocking
+	if ofRetries && len(b.Faults) == 0 && (b.Name == result.BottleneckRetries || b.Name == result.BottleneckUnclear) {
+		b.Advice = "Change the retry strategy first. Try " + strings.Join(m.settings, " ") + "."
+		b.Set = m.settings
+	}
+}
+
+const useOutbox = "write the event to an outbox in the transaction of the order"
+
+// commitFirst diagnoses the dual write that publishes after its commit.
+func commitFirst(res *result.Result, p *profile.Profile) *mistake {
+	orders := result.OrZero(res.Publish.OrdersWithoutEvent)
+	unknown := res.Messages.Unknown // these events may have arrived
+	if p.Publish.Mode != "db-first" || orders <= unknown {
+		return nil
+	}
+	what := subjectHas(orders, "order") + " no event"
+	if unknown > 0 {
+		what = subjectHas(orders, "order") + " no confirmed event"
+	}
+	return &mistake{result.Finding{
+		Code: result.CodeEventOnlyInMemory,
+		What: what,
+		Why:  "the producer commits an order and then publishes its event (a dual write), and a crash or an error came in between",
+		Fix:  useOutbox,
+	}, []string{"publish.mode=outbox"}, []string{"expect.shed", "expect.confirmed_shortage", "messages.shed", "publish.orders_without_event"}}
+}
+
+// publishFirst diagnoses the dual write that publishes before its commit.
+func publishFirst(res *result.Result, p *profile.Profile) *mistake {
+	events := result.OrZero(res.Publish.EventsWithoutOrder)
+	if p.Publish.Mode != "publish-first" || events == 0 {
+		return nil
+	}
+	return &mistake{result.Finding{
+		Code: result.CodePublishedBeforeCommit,
+		What: subjectHas(events, "event") + " no order",
+		Why:  "the producer publishes an event and then commits its order (a dual write), and a crash or an error came in between",
+		Fix:  useOutbox,
+	}, []string{"publish.mode=outbox"}, []string{"publish.events_without_order"}}
+}
+
+// subjectHas returns "1 order has" or "2 orders have".
+func subjectHas(n int64, noun string) string {
+	if n == 1 {
+		return "1 " + noun + " has"
+	}
+	return result.CountText(n) + " " + noun + "s have"
+}

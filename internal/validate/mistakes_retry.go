@@ -1,0 +1,195 @@
+package validate
+
+import (
+	"fmt"
+	"math"
+	"slices"
+	"strconv"
+	"strings"
+
+	"spillway/internal/profile"
+	"spillway/internal/result"
+	"spillway/workers/retry"
+)
+
+const (
+	// loopRetries is the number of immediate retries that make a loop even if the message succeeds in
+	// the end. The diagnosis of a user's service has the same limit.
+	loopRetries = 10
+	// minLoopMessages is how many messages must loop beyond twice those that random failures explain.
+	minLoopMessages = 3
+	// saturatedHandlers and sleepingShare are the busy share of the handlers, and the share of that time
+	// in failed attempts, from which sleeps keep other messages from a handler.
+	saturatedHandlers = 0.8
+	sleepingShare     = 0.5
+	// minBlockedSeconds is the shortest wait that counts as harm. A busy machine causes shorter ones.
+	minBlockedSeconds = 0.5
+)
+
+// requeueLoop diagnoses retries without a delay during a failure that lasts. Attempts that fail at random
+// are no evidence, since as many of them would fail after a delay.
+func requeueLoop(res *result.Result, p *profile.Profile) *mistake {
+	if !retriesAtOnce(&p.Topology) {
+		return nil
+	}
+	m := &mistake{explains: []string{"retry_storm.amplification", "messages.redelivered"}}
+	if parked := parkedByLoop(res, p); parked > 0 {
+		m.What = "a requeue loop parked " + result.Plural(int(parked), "valid message")
+		m.Why = "a failed message returned without a delay, so it used up its deliveries before the failure ended"
+		m.explains = append(m.explains, "expect.parked", result.CheckParking, "messages.parked", "rates.parked")
+	} else if looped := loopedMessages(res, p, loopRetries); looped > 0 {
+		m.What = fmt.Sprintf("a requeue loop retried %s at least %d times", result.Plural(int(looped), "message"), loopRetries)
+		m.Why = "a failed message returned without a delay for as long as the failure lasted"
+	} else {
+		return nil
+	}
+	m.Code = result.CodeRequeueLoop
+	m.Fix = "retry after a delay"
+	m.settings = slices.Concat(retryTiers(p), attemptsToOutlast(res, p))
+	return m
+}
+
+// retriesAtOnce reports whether a failed message returns without a delay. A delayed retry does if its type
+// excludes the way in which the workers return it (RabbitMQ 4.3).
+func retriesAtOnce(t *profile.Topology) bool {
+	undelayed := map[string]string{"failed": profile.ReturnByNack, "returned": profile.ReturnByReject}[t.DelayedRetryType]
+	return t.Strategy == profile.StrategyRequeue || t.Strategy == profile.StrategyDelayedRetry && t.ReturnBy == undelayed
+}
+
+// parkedByLoop returns the number of messages that were parked after their last immediate retry.
+func parkedByLoop(res *result.Result, p *profile.Profile) int64 {
+	var parked int64
+	retries := loopRetries
+	for reason, allowed := range map[retry.Reason]int{
+		retry.DeliveryLimit: p.Topology.DeliveryLimit, retry.AttemptsExhausted: p.Retry.Attempts - 1, retry.UnknownExhausted: p.Retry.UnknownAttempts - 1,
+	} {
+		if n := res.Messages.ParkedByReason[string(reason)]; n > 0 && allowed > 0 {
+			parked += n
+			retries = min(retries, allowed)
+		}
+	}
+	return min(parked, loopedMessages(res, p, retries)) // one that crashes its handler is parked without a retry
+}
+
+// loopedMessages returns the number of messages with that many retries or more, or 0 if the profile's
+// random failures explain them.
+func loopedMessages(res *result.Result, p *profile.Profile, retries int) (looped int64) {
+	for key, messages := range res.Messages.RetriesPerMessage {
+		if n, err := strconv.Atoi(key); err == nil && n >= retries {
+			looped += messages
+		}
+	}
+	fail := p.Workers.Fail
+	remote := p.Effect.Service
+	success := (1 - fail.Transient - fail.Unknown) * (1 - remote.Busy - remote.Down - remote.Unclear)
+	byChance := float64(res.Messages.Offered) * math.Pow(1-success, float64(retries))
+	if float64(looped) < minLoopMessages+2*byChance {
+		return 0
+	}
+	return looped
+}
+
+// retryTiers returns the settings that make retries wait in one queue per delay.
+func retryTiers(p *profile.Profile) []string {
+	sets := []string{"topology.strategy=" + profile.StrategyTTLTiers}
+	if p.Topology.ReturnBy == profile.ReturnByNack {
+		sets = append(sets, "topology.return_by="+profile.ReturnByReject)
+	}
+	if p.Topology.DelayedRetryType != "all" {
+		sets = append(sets, "topology.delayed_retry_type=all")
+	}
+	if p.Kafka.Group == profile.GroupShare {
+		sets = append(sets, "kafka.group="+profile.GroupConsumer)
+	}
+	return sets
+}
+
+// attemptsToOutlast returns the settings, if any, with which the profile's delays outlast the longest fault.
+func attemptsToOutlast(res *result.Result, p *profile.Profile) (sets []string) {
+	const (
+		margin      = 1.25 // a dependency needs some time after the end of its fault
+		maxAttempts = 1000 // the limit of retry.attempts
+	)
+	var remaining float64
+	for _, fault := range res.Faults {
+		remaining = max(remaining, margin*(fault.EndSeconds-fault.StartSeconds))
+	}
+	attempts := 1
+	for ; remaining > 0 && attempts < maxAttempts; attempts++ {
+		remaining -= p.Topology.Delays(attempts - 1)[0].Seconds()
+	}
+	if attempts > p.Retry.Attempts {
+		sets = append(sets, "retry.attempts="+strconv.Itoa(attempts))
+	}
+	if attempts > p.Retry.UnknownAttempts && res.Messages.ParkedByReason[string(retry.UnknownExhausted)] > 0 {
+		sets = append(sets, "retry.unknown_attempts="+strconv.Itoa(attempts))
+	}
+	return sets
+}
+
+// sleepingHandlers diagnoses handlers that sleep through retry delays while other messages wait for them. A
+// shard does that on purpose, to keep its order.
+func sleepingHandlers(res *result.Result, p *profile.Profile) *mistake {
+	s, u := res.Stages, res.Utilization
+	if p.Topology.Strategy != profile.StrategySleep || p.Sharded() || s == nil || u == nil {
+		return nil
+	}
+	busy := result.OrZero(u.Handlers)
+	failing := result.OrZero(u.Retries)
+	work := result.OrZero(s.Handler) + result.OrZero(s.Pool) + result.OrZero(s.Database)
+	wait := result.OrZero(s.Ready) + result.OrZero(s.Prefetch)
+	if busy < saturatedHandlers || failing < sleepingShare || result.OrZero(s.RetryDelay) < work || wait < minBlockedSeconds+outageSeconds(p) {
+		return nil
+	}
+	return &mistake{result.Finding{
+		Code: result.CodeHeadOfLineBlocking,
+		What: "messages waited " + result.DurationText(wait) + " on average behind sleeping handlers",
+		Why:  "a handler that sleeps before a retry takes no other message, and the handlers spent " + result.PercentText(busy*failing) + " of their time on retries",
+		Fix:  "let retries wait in the broker",
+	}, retryTiers(p), []string{"latency_seconds.sojourn", "oldest_age_seconds", "expect.queued"}}
+}
+
+// outageSeconds returns for how long the faults may stop all messages, whatever the retry strategy.
+func outageSeconds(p *profile.Profile) (seconds float64) {
+	for _, f := range p.Faults {
+		if f.Kind != profile.FaultWorkersFail || f.Fail.Transient+f.Fail.Unknown > 0.5 {
+			seconds += f.For.Seconds()
+		}
+	}
+	return seconds
+}
+
+// sharedRetryQueue diagnoses short delays that wait behind long ones, because messages expire only at the head of a
+// queue (RabbitMQ, "Time-To-Live and Expiration").
+func sharedRetryQueue(res *result.Result, p *profile.Profile) *mistake {
+	late := res.Latency.DelayError
+	if p.Topology.Strategy != profile.StrategyMessageTTL || late == nil || !lateBeforeWorkQueue(res, p) {
+		return nil
+	}
+	shortest := p.Topology.Delays(0)[0].Seconds()
+	longest := slices.Max(p.Topology.Delays(max(0, res.Messages.MaxRetries()-1))).Seconds()
+	if min(late.P90, longest-shortest) < max(minBlockedSeconds, shortest/4) {
+		return nil
+	}
+	return &mistake{result.Finding{
+		Code: result.CodeHeadOfLineBlocking,
+		What: "per-message TTL made retries " + result.DurationText(late.P90) + " late (p90)",
+		Why: fmt.Sprintf("only the head of a queue expires, so delays of %s waited behind those of %s in the shared retry queue",
+			result.DurationText(shortest), result.DurationText(longest)),
+		Fix: "give each delay its own queue",
+	}, retryTiers(p), []string{"latency_seconds.delay_error"}}
+}
+
+// lateBeforeWorkQueue reports whether late retries must have waited in their retry queue. Their delay error also
+// includes a backlog in the work queue, and the time for which the broker or its routes were down.
+func lateBeforeWorkQueue(res *result.Result, p *profile.Profile) bool {
+	hitsBroker := slices.ContainsFunc(p.Faults, func(f profile.Fault) bool {
+		return f.Kind != profile.FaultWorkersFail && !strings.HasPrefix(f.Kind, "postgres.")
+	})
+	if hitsBroker || res.FellBehind() || res.Utilization == nil || res.Utilization.ReadyMean == nil {
+		return false
+	}
+	late := res.Latency.DelayError
+	inWorkQueue := *res.Utilization.ReadyMean * p.Load.Duration.Seconds() // the waits of all messages together
+	return late.Mean*float64(late.Count) > 2*inWorkQueue
+}

@@ -1,0 +1,175 @@
+package validate_test
+
+import (
+	"encoding/json"
+	"slices"
+	"strings"
+	"testing"
+
+	"spillway/internal/profile"
+	"spillway/internal/result"
+	"spillway/internal/testutil/must"
+	"spillway/internal/validate"
+	"spillway/profiles"
+)
+
+// mistaken returns the measurements of a run of the built-in profile of a mistake.
+func mistaken(name string) *result.Result {
+	number := result.Number
+	res := &result.Result{Messages: result.Messages{Offered: 600, Confirmed: 600, Applied: 600, ParkedValid: new(int64(0))}}
+	m := &res.Messages
+	switch name {
+	case "dual-write":
+		m.Shed = 30
+		m.Confirmed = 570
+		res.Publish.OrdersWithoutEvent = new(int64(30))
+	case "requeue-loop":
+		m.Parked = 140
+		m.ParkedValid = new(int64(140))
+		m.ParkedByReason = map[string]int64{"delivery-limit": 140}
+		m.RetriesPerMessage = map[string]int64{"0": 450, "3": 10, "9": 140}
+		res.Faults = []result.Fault{{Kind: profile.FaultWorkersFail, StartSeconds: 2, EndSeconds: 5}}
+	case "sleep-in-handler":
+		res.Latency.Sojourn = &result.Latency{P50: 3.7}
+		res.Stages = &result.Stages{Ready: number(2), Prefetch: number(1.8), Database: number(0.005), RetryDelay: number(0.18)}
+		res.Utilization = &result.Utilization{Handlers: number(0.96), Retries: number(0.97)}
+	case "message-ttl":
+		m.RetriesPerMessage = map[string]int64{"0": 480, "1": 95, "2": 25}
+		res.Latency.DelayError = &result.Latency{Count: 145, Mean: 1.5, P90: 2.5}
+		res.Utilization = &result.Utilization{ReadyMean: number(0.5)}
+	}
+	return res
+}
+
+// concluded judges such a run with other settings, and after a change of its measurements.
+func concluded(t *testing.T, name, settings string, change func(*result.Result)) *result.Result {
+	t.Helper()
+	var sets []profile.Set
+	for text := range strings.FieldsSeq(settings) {
+		sets = append(sets, must.Get(profile.ParseSet(text))(t))
+	}
+	p := must.Get(profile.Parse(must.Get(profiles.Get(name))(t), sets))(t)
+	res := mistaken(name)
+	res.Profile = must.Get(json.Marshal(p))(t)
+	if change != nil {
+		change(res)
+	}
+	f := new(validate.Findings)
+	if res.Messages.Lost > 0 {
+		f.Broken(result.CodeLost, "lost")
+	}
+	f.Warn(result.CodeNotDrained, "an earlier warning")
+	f.Conclude(res, p, false, false)
+	return res
+}
+
+func TestMistakes_leadTheAnswer(t *testing.T) {
+	t.Parallel()
+	const tiers = ": --set topology.strategy=ttl-tiers"
+	for name, want := range map[string]struct {
+		what, fix string
+		problems  int
+	}{
+		"dual-write":       {"30 orders have no event", "write the event to an outbox in the transaction of the order: --set publish.mode=outbox", 1},
+		"requeue-loop":     {"a requeue loop parked 140 valid messages", "retry after a delay" + tiers, 1},
+		"sleep-in-handler": {"messages waited 3.80 s on average behind sleeping handlers", "let retries wait in the broker" + tiers, 2},
+		"message-ttl":      {"per-message TTL made retries 2.50 s late (p90)", "give each delay its own queue" + tiers, 2},
+	} {
+		res := concluded(t, name, "", nil)
+		var stored result.Result
+		must.Do(t, json.Unmarshal(must.Get(json.Marshal(res))(t), &stored))
+		problems := res.Problems()
+		if res.Run.ExitCode != result.ExitMissed || len(problems) != want.problems || problems[0].What != want.what || problems[0].Fix != want.fix {
+			t.Errorf("%s: exit code %d, problems %q", name, res.Run.ExitCode, problems)
+		}
+		if !slices.Equal(stored.Problems(), problems) {
+			t.Errorf("%s: the stored result has %q", name, stored.Problems())
+		}
+		if replaced := slices.Equal(res.Bottleneck.Set, []string{"topology.strategy=ttl-tiers"}); replaced != strings.HasSuffix(want.fix, tiers) {
+			t.Errorf("%s: the bottleneck advises %q", name, res.Bottleneck.Set)
+		}
+	}
+}
+
+func TestMistakes_needTheirHarm(t *testing.T) {
+	t.Parallel()
+	retried := func(retries string, messages int64) func(*result.Result) {
+		return func(r *result.Result) {
+			r.Messages.Parked = 0
+			r.Messages.ParkedValid = new(int64(0))
+			r.Messages.ParkedByReason = nil
+			r.Messages.RetriesPerMessage = map[string]int64{retries: messages}
+		}
+	}
+	exhausted := func(reason string) func(*result.Result) {
+		return func(r *result.Result) { r.Messages.ParkedByReason = map[string]int64{reason: 140} }
+	}
+	for name, row := range map[string]struct {
+		profile, settings string
+		change            func(*result.Result)
+		severity          result.Severity // "" if there is no diagnosis
+		want              string
+	}{
+		"a dual write without a crash": {"dual-write", "", func(r *result.Result) { r.Publish.OrdersWithoutEvent = new(int64(0)) }, "", ""},
+		"events that may have arrived": {"dual-write", "", func(r *result.Result) { r.Messages.Unknown = 30 }, "", ""},
+		"some that may have arrived":   {"dual-write", "", func(r *result.Result) { r.Messages.Unknown = 2 }, result.Error, "30 orders have no confirmed event"},
+		"an incomplete audit":          {"dual-write", "", func(r *result.Result) { r.Messages.NotAudited = 1 }, "", ""},
+		"an outbox":                    {"dual-write", "publish.mode=outbox", nil, "", ""},
+		"shedding is allowed":          {"dual-write", "expect.shed=any expect.confirmed_shortage=any", nil, result.Warning, "30 orders have no event"},
+		"a loss is more important":     {"dual-write", "", func(r *result.Result) { r.Messages.Lost = 1 }, result.Warning, "30 orders have no event"},
+		"publishing first": {"dual-write", "publish.mode=publish-first", func(r *result.Result) { r.Publish.EventsWithoutOrder = new(int64(1)) },
+			result.Warning, "1 event has no order"},
+
+		"parking is allowed":          {"requeue-loop", "expect.parked=any", nil, result.Warning, "a requeue loop parked 140"},
+		"a threshold that wants harm": {"requeue-loop", "expect.parked=any thresholds=[messages.parked>500]", nil, result.Warning, "a requeue loop parked 140"},
+		"a few immediate retries":     {"requeue-loop", "", retried("4", 100), "", ""},
+		"a loop without a limit":      {"requeue-loop", "topology.delivery_limit=-1", retried("64", 100), result.Warning, "retried 100 messages at least 10 times"},
+		"random failures":             {"requeue-loop", "faults=[] workers.fail.transient=0.5 retry.attempts=3", exhausted("attempts-exhausted"), "", ""},
+		"handlers that crash":         {"requeue-loop", "workers.fail.dies=0.2", func(r *result.Result) { r.Messages.RetriesPerMessage = nil }, "", ""},
+		"a single attempt":            {"requeue-loop", "retry.attempts=1", exhausted("attempts-exhausted"), "", ""},
+		"the broker delays":           {"requeue-loop", "topology.strategy=delayed-retry", nil, "", ""},
+		"the broker delays no nack": {"requeue-loop", "topology.strategy=delayed-retry topology.delayed_retry_type=failed topology.return_by=nack", nil,
+			result.Error, "=ttl-tiers --set topology.return_by=reject --set topology.delayed_retry_type=all"},
+		"delays that end before the fault": {"requeue-loop", "topology.tiers=[200ms] topology.jitter=false", exhausted("unknown-exhausted"),
+			result.Error, "=ttl-tiers --set retry.attempts=20 --set retry.unknown_attempts=20"},
+		"a share group": {"requeue-loop", "broker=kafka kafka.group=share", nil, result.Error, "=ttl-tiers --set kafka.group=consumer"},
+
+		"sleeps with idle handlers": {"sleep-in-handler", "", func(r *result.Result) { r.Utilization.Handlers = result.Number(0.6) }, "", ""},
+		"handlers full of work":     {"sleep-in-handler", "", func(r *result.Result) { r.Utilization.Retries = result.Number(0.2) }, "", ""},
+		"slow failures":             {"sleep-in-handler", "", func(r *result.Result) { r.Stages.Handler = result.Number(1) }, "", ""},
+		"waits of an outage":        {"sleep-in-handler", `faults=[{"kind":"postgres.stop","from":"1s","for":"4s"}]`, nil, "", ""},
+		"sleeps that keep an order": {"sleep-in-handler", "order.policy=sharded order.shards=2 load.aggregates.versions=5 workers.concurrency=1", nil, "", ""},
+
+		"one delay for all":        {"message-ttl", "topology.tiers=[3s]", nil, "", ""},
+		"only the first delay":     {"message-ttl", "", func(r *result.Result) { r.Messages.RetriesPerMessage = map[string]int64{"1": 9} }, "", ""},
+		"retries on time":          {"message-ttl", "", func(r *result.Result) { r.Latency.DelayError.P90 = 0.1 }, "", ""},
+		"late in the work queue":   {"message-ttl", "", func(r *result.Result) { r.Utilization.ReadyMean = result.Number(100) }, "", ""},
+		"late in a broker restart": {"message-ttl", `faults=[{"kind":"broker.restart","from":"1s","for":"2s"}]`, nil, "", ""},
+	} {
+		res := concluded(t, row.profile, row.settings, row.change)
+		var got result.Finding
+		if all := res.Diagnoses(); len(all) > 0 {
+			got = all[0]
+		}
+		if got.Severity != row.severity || !strings.Contains(got.Message(), row.want) {
+			t.Errorf("%s: %s %q, want %s %q", name, got.Severity, got.Message(), row.severity, row.want)
+		}
+		if first := slices.IndexFunc(res.Findings, func(f result.Finding) bool { return f.Severity == result.Warning }); got.Severity == result.Warning && res.Findings[first] != got {
+			t.Errorf("%s: the first warning is %q", name, res.Findings[first].Message())
+		}
+	}
+}
+
+func TestMistakes_requeueLoopNeedsNoHigherLimit(t *testing.T) {
+	t.Parallel()
+	res := concluded(t, "requeue-loop", "expect.parked=any", nil)
+	if fix := res.ParkedProblem().Fix; res.Verdict != result.Pass || fix != "retry after a delay: --set topology.strategy=ttl-tiers" {
+		t.Errorf("%s, with the fix %q", res.Verdict, fix)
+	}
+	if text := res.ParkedText(nil); !strings.HasSuffix(text, "before retry.attempts 10") {
+		t.Errorf("%q repeats the fix of the diagnosis", text)
+	}
+	if loops := concluded(t, "requeue-loop", "", nil).Checks.Named(result.CheckLoops); loops.Status != result.CheckFail {
+		t.Errorf("the check of loops is %s", loops.Status)
+	}
+}

@@ -20,6 +20,12 @@ type violation struct {
 
 func (r *Result) violations() map[string]violation {
 	m := &r.Messages
+	whyTwice := ""
+	applyOnce := "record the message id under a unique key in the transaction of the effect"
+	if purged, found := r.Finding(CodeForgotten); found {
+		whyTwice = purged.Headline()
+		applyOnce = "raise inbox.retention.keep above the age of the latest duplicate"
+	}
 	return map[string]violation{
 		CodeLost: {
 			m.Lost, "lost", "the broker confirmed them, but they are neither in the database nor in a queue",
@@ -27,7 +33,7 @@ func (r *Result) violations() map[string]violation {
 			[]string{CodeAutoAck, CodeAckedWithoutEffect, CodeRejectedWithoutDeadLetter, CodeRetryUnroutable},
 		},
 		CodeDuplicateEffects: {
-			m.DuplicateEffects, "applied twice", "", "record the message id under a unique key in the transaction of the effect",
+			m.DuplicateEffects, "applied twice", whyTwice, applyOnce,
 			[]string{CodeNotIdempotent, CodeNoIdempotencyKey, CodeKeyChangesOnRetry},
 		},
 		CodeMissingEffects: {

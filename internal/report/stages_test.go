@@ -34,7 +34,7 @@ func TestReportShowsBottleneckAndStages(t *testing.T) {
 	header, _, _ := strings.Cut(page, "</header>")
 	contains(t, header, "<dt>Bottleneck</dt><dd><bdi>Prefetch. Handlers are idle.", ">--set workers.prefetch=20</code>")
 	contains(t, page, `class="stage-ready" style="flex-grow: 75"`, "ready in the queue</th><td>1.50 s</td><td>75.0 %</td>",
-		"broker</th><td>1.00 ms</td><td>&lt; 0.1 %</td>", "before publishing</th><td>0 s</td><td>0 %</td>",
+		"broker</th><td>1.00 ms</td><td>&lt; 0.1 %</td>", "producer, until sent</th><td>0 s</td><td>0 %</td>",
 		"handlers busy</th><td>19.0 %", "Lock: transactionid</bdi></th><td>3.50</td>", ">CPU</bdi>")
 	if n := strings.Count(page, `style="flex-grow`); n != 3 {
 		t.Errorf("%d segments, want one for each of the 3 stages that took time", n)

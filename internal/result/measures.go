@@ -247,6 +247,7 @@ type Signals struct {
 	Nacks              int64    `json:"nacks"`             // nacked publishes of the producer, repeats included
 	Unknowns           int64    `json:"unknowns"`          // publishes of the producer with no confirm or nack, repeats included
 	CatchUp            CatchUp  `json:"catch_up"`
+	FellBehind         string   `json:"fell_behind"` // a Behind* constant; "" without the finding fell-behind, and in older results
 
 	ConcurrencyLimit *ConcurrencyLimit `json:"concurrency_limit"` // null without an adaptive limit
 	WorkersMax       *int64            `json:"workers_max"`       // maximum number of concurrent workers; null if the worker count is fixed

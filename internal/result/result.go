@@ -159,6 +159,10 @@ type Fault struct {
 	EndSeconds   float64            `json:"end_seconds"`
 	Evidence     map[string]float64 `json:"evidence"` // observations in the window, such as errors or blocked_seconds
 	Storm        *Storm             `json:"storm"`    // null if the fault caused no retries
+
+	// OldestAgeSeconds is the highest age of a message that waited for this fault, more than for
+	// any other. It is null if ages were not measured, and in older results.
+	OldestAgeSeconds *float64 `json:"oldest_age_seconds"`
 }
 
 // Traces describes the traces that were exported.

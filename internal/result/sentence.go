@@ -13,7 +13,7 @@ func (r *Result) Sentence() string {
 	default:
 		account += ": " + reason
 	}
-	return account + "; " + r.ParkedSentence() + NotChecked(r.Unchecked())
+	return account + r.ProducerBehindSuffix() + "; " + r.ParkedSentence() + NotChecked(r.Unchecked())
 }
 
 // ParkedSentence counts the parked messages. With a fault, valid messages (those not made invalid
@@ -37,10 +37,8 @@ func (r *Result) AccountSentence() string {
 	switch {
 	case !complete:
 		return accounted
-	case r.Verdict == Pass && r.FellBehind() && r.NotTaken() > 0:
-		return accounted + ", but the service did not take " + CountText(r.NotTaken())
 	case r.Verdict == Pass && r.FellBehind():
-		return accounted + ", but the " + r.consumers() + " fell behind"
+		return accounted + ", but " + r.behindClause()
 	case r.Verdict == Pass || r.Verdict == Fail:
 		return accounted
 	case r.InvalidOnlyByHost():
@@ -84,19 +82,6 @@ func (r *Result) CountSentence() (text string, complete bool) {
 		accounted = CountText(m.Settled) + " of " + CountText(m.Offered) + " messages left the queues, and their effects were not checked"
 	}
 	return accounted, true
-}
-
-// FellBehind reports whether messages were processed more slowly than they arrived.
-func (r *Result) FellBehind() bool {
-	_, found := r.FindingMessage(CodeFellBehind)
-	return found
-}
-
-func (r *Result) consumers() string {
-	if r.Service != nil {
-		return "service"
-	}
-	return "workers"
 }
 
 // CountsValid reports whether messages were offered and no finding disputes their counts.

@@ -24,30 +24,31 @@ type Stages struct {
 type Stage struct {
 	Key     string // key in result.json
 	Title   string
+	Place   string // where a message is, in a sentence
 	Seconds *float64
 }
 
 // List returns the stages in the order in which a message passes them.
 func (s *Stages) List() []Stage {
-	unseen := "not attributed"
+	unseen := Stage{"unseen", "not attributed", "where it could not be observed", s.Unseen}
 	switch {
 	case s.Total == nil || s.Handler != nil:
 	case s.Ready != nil:
-		unseen = "inside the service"
+		unseen.Title, unseen.Place = "inside the service", "in the service"
 	default:
-		unseen = "queue and service"
+		unseen.Title, unseen.Place = "queue and service", "in the queues or the service"
 	}
 	return []Stage{
-		{"before_publish", "before publishing", s.BeforePublish},
-		{"broker", "broker", s.Broker},
-		{"ready", "ready in the queue", s.Ready},
-		{"prefetch", "prefetch buffer", s.Prefetch},
-		{"admission", "rate limit or breaker", s.Admission},
-		{"pool", "connection pool", s.Pool},
-		{"handler", "handler", s.Handler},
-		{"database", "database", s.Database},
-		{"retry_delay", "retry delay", s.RetryDelay},
-		{"unseen", unseen, s.Unseen},
+		{"before_publish", "producer, until sent", "in the producer", s.BeforePublish},
+		{"broker", "broker", "in the broker", s.Broker},
+		{"ready", "ready in the queue", "ready in the queue", s.Ready},
+		{"prefetch", "prefetch buffer", "in a prefetch buffer", s.Prefetch},
+		{"admission", "rate limit or breaker", "at the rate limit or breaker", s.Admission},
+		{"pool", "connection pool", "waiting for a database connection", s.Pool},
+		{"handler", "handler", "in the handler", s.Handler},
+		{"database", "database", "in the database", s.Database},
+		{"retry_delay", "retry delay", "in retry delays", s.RetryDelay},
+		unseen,
 	}
 }
 

@@ -78,8 +78,14 @@ func (r *run) warnBehind(res *result.Result, f *validate.Findings) {
 	if r.History != nil { // its count includes messages that the service discarded, which are not a backlog
 		done, _ = r.History.Count(start.at, end.at)
 	}
-	f.Progress(validate.Progress{Span: end.at - start.at, Offered: offered, Done: done, InRetry: int64(end.inRetry - start.inRetry)}, res, r.Profile)
+	f.Progress(validate.Progress{
+		Span: end.at - start.at, Offered: offered, Done: done, InRetry: int64(end.inRetry - start.inRetry),
+		Unconfirmed: unconfirmed(&end.counts) - unconfirmed(&start.counts), Returned: end.counts.Returned - start.counts.Returned,
+	}, res, r.Profile)
 }
+
+// unconfirmed returns the number of offered messages that the broker has not confirmed.
+func unconfirmed(c *ledger.Counts) int64 { return c.Offered - (c.Confirmed - c.Repeated) }
 
 // completed returns the number of messages that reached a final state.
 func completed(c *ledger.Counts) int64 {

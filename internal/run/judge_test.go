@@ -92,9 +92,9 @@ func TestWarnBehind(t *testing.T) {
 			t.Parallel()
 			p := &profile.Profile{}
 			r, f := runOf(p), &validate.Findings{}
-			end := ledger.Counts{Offered: 100 + tt.offered, Applied: 100 + tt.applied - 1, Parked: tt.parked}
+			end := ledger.Counts{Offered: 100 + tt.offered, Confirmed: 100 + tt.offered, Applied: 100 + tt.applied - 1, Parked: tt.parked}
 			end.Handled[event.Ignored] = 1
-			r.measured.set(&r.measured.start, reading{taken: true, at: time.Second, counts: ledger.Counts{Offered: 100, Applied: 100}})
+			r.measured.set(&r.measured.start, reading{taken: true, at: time.Second, counts: ledger.Counts{Offered: 100, Confirmed: 100, Applied: 100}})
 			r.measured.set(&r.measured.end, reading{taken: true, at: time.Second + tt.over, counts: end, inRetry: tt.waiting})
 			r.warnBehind(&result.Result{}, f)
 			said := ""
@@ -110,6 +110,18 @@ func TestWarnBehind(t *testing.T) {
 				t.Error("got a warning for a service whose effects are not checked")
 			}
 		})
+	}
+}
+
+func TestWarnBehind_countsEachConfirmedMessageOnce(t *testing.T) {
+	t.Parallel()
+	r := runOf(&profile.Profile{})
+	r.measured.set(&r.measured.start, reading{taken: true, counts: ledger.Counts{Offered: 500, Confirmed: 500, Applied: 500}})
+	r.measured.set(&r.measured.end, reading{taken: true, at: 10 * time.Second, counts: ledger.Counts{Offered: 1500, Confirmed: 1500, Repeated: 400, Applied: 1100}})
+	res := &result.Result{}
+	r.warnBehind(res, &validate.Findings{})
+	if got := res.Signals.FellBehind; got != result.BehindProducer {
+		t.Errorf("600 of 1,000 messages were confirmed and applied: %q fell behind, want the producer", got)
 	}
 }
 
@@ -140,7 +152,7 @@ func TestWarnBehind_ignoresMessagesInProgress(t *testing.T) {
 			tt.change(p, res)
 			r, f := runOf(p), &validate.Findings{}
 			r.measured.set(&r.measured.start, reading{taken: true})
-			r.measured.set(&r.measured.end, reading{taken: true, at: 20 * time.Second, counts: ledger.Counts{Offered: 1000, Applied: tt.applied}})
+			r.measured.set(&r.measured.end, reading{taken: true, at: 20 * time.Second, counts: ledger.Counts{Offered: 1000, Confirmed: 1000, Applied: tt.applied}})
 			r.warnBehind(res, f)
 			res.Findings = f.All()
 			if said, warned := res.FindingMessage(result.CodeFellBehind); warned != (tt.want != "") || !strings.HasSuffix(said, tt.want) {
@@ -166,7 +178,7 @@ func TestWarnBehind_ignoresDiscardedMessages(t *testing.T) {
 	t.Parallel()
 	r, f := runOf(&profile.Profile{}), &validate.Findings{}
 	r.measured.set(&r.measured.start, reading{taken: true})
-	r.measured.set(&r.measured.end, reading{taken: true, at: 10 * time.Second, counts: ledger.Counts{Offered: 1000}})
+	r.measured.set(&r.measured.end, reading{taken: true, at: 10 * time.Second, counts: ledger.Counts{Offered: 1000, Confirmed: 1000}})
 	r.History = ledger.NewHistory()
 	for range 1000 {
 		r.History.Dropped(time.Second, time.Second)

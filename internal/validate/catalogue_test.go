@@ -706,7 +706,7 @@ var catalogue = []section{
 			{
 				"fell-behind", "warning",
 				"Less than 90 % of the offered messages were processed during the load, and more than 1 s of load was left" +
-					" as a backlog or, of requests, was not taken.",
+					" as a backlog or, of requests, was not taken. `signals.fell_behind` says whether the producer, the consumers or both were too slow.",
 				"Lower the rate, or relieve the bottleneck that the run names.",
 			},
 			{

@@ -27,7 +27,7 @@ func TestFindings_ofEvidence(t *testing.T) {
 	}
 	progress := func(done, inRetry int64) func(*Findings) {
 		return func(f *Findings) {
-			f.Progress(Progress{time.Minute, 1000, done, inRetry}, &result.Result{}, &profile.Profile{})
+			f.Progress(Progress{Span: time.Minute, Offered: 1000, Done: done, InRetry: inRetry}, &result.Result{}, &profile.Profile{})
 		}
 	}
 	fault := func(fault Fault) func(*Findings) { return func(f *Findings) { f.Faults([]Fault{fault}, nil, 1) } }

@@ -1,6 +1,7 @@
 package validate
 
 import (
+	"math"
 	"time"
 
 	"spillway/internal/profile"
@@ -22,27 +23,99 @@ type Progress struct {
 	Span          time.Duration
 	Offered, Done int64
 	InRetry       int64 // growth of the retry tiers
+	Unconfirmed   int64 // of the offered: shed, not sent yet, in flight or returned
+	Returned      int64
 }
 
-// Progress warns if messages were processed more slowly than they arrived. Such a run can still
-// apply every message and meet every threshold, but only because the load ended. Messages in retry
-// tiers do not count as behind, because the tiers reach a steady state. Neither do those in
-// progress because of slow handlers or network latency.
+// Progress warns if messages were processed more slowly than they were offered, and records in res
+// who was too slow. Such a run can still apply every message and meet every threshold, but only
+// because the load ended. Messages in retry tiers do not count as behind, because the tiers reach a
+// steady state. Neither do those in progress because of slow handlers or network latency.
 func (f *Findings) Progress(e Progress, res *result.Result, p *profile.Profile) {
-	rate := float64(e.Offered) / e.Span.Seconds()
-	onTime := e.Done + e.InRetry + int64(bottleneck.InProgress(res, p, rate))
-	if float64(onTime) >= minProcessedShare*float64(e.Offered) || float64(e.Offered-onTime) <= rate*maxInProgress.Seconds() {
-		return
-	}
-	offered, done := result.NumberText(rate), result.NumberText(float64(e.Done)/e.Span.Seconds())
-	if notTaken := res.NotTaken(); notTaken > 0 { // they are in no backlog, so its size is unknown
+	res.Signals.FellBehind = e.whoFellBehind(res, p)
+	offered := e.rateText(e.Offered)
+	confirmed := e.rateText(e.Offered - e.Unconfirmed)
+	done := e.rateText(e.Done)
+	switch who := res.Signals.FellBehind; {
+	case who == "":
+	case res.NotTaken() > 0: // they are in no backlog, so its size is unknown
 		f.Warn(result.CodeFellBehind, "%s requests/s were offered, but only %s were processed each second during the load: %s were not taken",
-			offered, done, result.CountText(notTaken))
-		return
+			offered, done, result.CountText(res.NotTaken()))
+	case who == result.BehindProducer:
+		f.Warn(result.CodeFellBehind, "the producer fell behind: %s msg/s were offered, but only %s msg/s were sent and confirmed during the load, "+
+			"so the run does not show whether the consumers can sustain that rate", offered, confirmed).WithDetail("%s", bottleneck.Waits(res))
+	case who == result.BehindBoth:
+		f.Warn(result.CodeFellBehind, "the producer and the consumers fell behind: of %s msg/s offered during the load, only %s msg/s were sent and confirmed, "+
+			"and only %s msg/s were processed", offered, confirmed, done).WithDetail("%s", bottleneck.Waits(res))
+	default:
+		f.Warn(result.CodeFellBehind, "%s msg/s were offered, but only %s msg/s were processed during the load, which left a backlog of %s messages: "+
+			"message ages and sojourn times grow for as long as this load lasts", offered, done, result.NumberText(float64(e.Offered-e.Returned-e.Done))).WithDetail("%s", bottleneck.Waits(res))
 	}
-	f.Warn(result.CodeFellBehind, "%s msg/s were offered, but only %s msg/s were processed during the load, which left a backlog of %s messages: "+
-		"message ages and sojourn times grow for as long as this load lasts", offered, done, result.NumberText(float64(e.Offered-e.Done))).
-		WithDetail("%s", bottleneck.Waits(res))
+}
+
+func (e *Progress) rateText(messages int64) string {
+	return result.NumberText(float64(messages) / e.Span.Seconds())
+}
+
+// whoFellBehind returns a value of result.Signals.FellBehind. It holds the producer to the offered
+// load, and the consumers to what the broker has confirmed.
+func (e *Progress) whoFellBehind(res *result.Result, p *profile.Profile) string {
+	offered := float64(e.Offered)
+	rate := offered / e.Span.Seconds()
+	dropped := e.dropped(res, p)
+	unfinished := offered - dropped - float64(e.Done+e.InRetry) - math.Floor(bottleneck.InProgress(res, p, rate))
+	unsent := 0.0
+	if !p.SendsRequests() && !queueWasFull(res, p) { // with requests, the producer is the service under test
+		unsent = max(0, float64(e.Unconfirmed)-dropped-bottleneck.InTransit(res, p, rate))
+	}
+	producer := e.exceedsTolerance(unsent, offered)
+	consumers := e.exceedsTolerance(unfinished-unsent, offered-unsent)
+	switch {
+	case producer && consumers && !finishedPromptly(res):
+		return result.BehindBoth
+	case producer:
+		return result.BehindProducer
+	case consumers:
+		return result.BehindConsumers
+	case !e.exceedsTolerance(unfinished, offered):
+		return ""
+	case unsent > unfinished-unsent: // only their sum is too much
+		return result.BehindProducer
+	default:
+		return result.BehindConsumers
+	}
+}
+
+// exceedsTolerance reports whether too many of a number of messages were left over.
+func (e *Progress) exceedsTolerance(left, of float64) bool {
+	return of-left < minProcessedShare*of && left > of/e.Span.Seconds()*maxInProgress.Seconds()
+}
+
+// finishedPromptly reports whether the consumers finished every message soon after the broker had it.
+// What they had left at the end of the load had then just arrived, as when the broker unblocks a
+// producer. A backlog that grows to maxInProgress would delay the mean message by half of that.
+func finishedPromptly(res *result.Result) bool {
+	s := res.Stages
+	if s == nil || s.Total == nil || res.Messages.QueuedAtEnd > 0 { // the stages omit unfinished messages
+		return false
+	}
+	return *s.Total-result.OrZero(s.BeforePublish)-result.OrZero(s.Broker) < maxInProgress.Seconds()/2
+}
+
+// dropped returns how many messages reached no queue although nobody was too slow: the broker
+// returned them, or a simulated crash came between an order and its event.
+func (e *Progress) dropped(res *result.Result, p *profile.Profile) float64 {
+	dropped := float64(e.Returned)
+	if p.Publish.KillShare > 0 && res.Messages.Offered > 0 { // the count includes the warm-up
+		dropped += float64(result.OrZero(res.Publish.OrdersWithoutEvent)) * float64(e.Offered) / float64(res.Messages.Offered)
+	}
+	return dropped
+}
+
+// queueWasFull reports whether a length limit has passed the consumers' backlog on to the producer.
+// A user's service declares its own limit, which shows only as nacks that no fault explains.
+func queueWasFull(res *result.Result, p *profile.Profile) bool {
+	return res.Signals.Nacks > 0 && (p.Topology.MaxLength > 0 || p.Service.Configured() && len(p.Faults) == 0)
 }
 
 // Backlog invalidates a run whose load.backlog was not published in full.

@@ -1,6 +1,7 @@
 package validate
 
 import (
+	"slices"
 	"time"
 
 	"spillway/internal/result"
@@ -23,7 +24,7 @@ func (f *Findings) Punctuality(instance string, lag []time.Duration, slow *float
 		ofInstance = " of " + instance
 	}
 	if len(lag) > 0 && (lag[0] > maxLagP50 || lag[1] > maxLagP99) {
-		f.HostIssue(result.CodeGeneratorLagged, "the generator%s lagged behind its schedule by %v at p50 (limit %v) and %v at p99 (limit %v)",
+		f.HostIssue(result.CodeGeneratorLagged, "the generator%s woke up late by %v at p50 (limit %v) and %v at p99 (limit %v)",
 			ofInstance, lag[0].Round(time.Microsecond), maxLagP50, lag[1].Round(time.Microsecond), maxLagP99).
 			WithFix("it had too little CPU, so these numbers do not describe the broker: give it more CPU or a lower rate")
 	}
@@ -32,6 +33,20 @@ func (f *Findings) Punctuality(instance string, lag []time.Duration, slow *float
 			"CPU-bound, and the broker was not the bottleneck",
 			percent(*slow), ofInstance, slowAfter, percent(maxSlowRatio)).
 			WithFix("if the machine is otherwise idle, raise load.publishers or lower the rate")
+	}
+}
+
+// addScheduleLag keeps the generator's own lag from being read as the whole delay. Messages that it
+// has offered late wait again for their turn, so they may be sent much later.
+func (f *Findings) addScheduleLag(sent *result.Latency, process *result.Process) {
+	const muchLater = 2
+	if sent == nil || sent.P50 <= max(maxLagP50.Seconds(), muchLater*result.OrZero(process.GeneratorLagP50Seconds)) {
+		return
+	}
+	for _, finding := range slices.Concat(f.byWeight[:]...) {
+		if finding.Code == result.CodeGeneratorLagged {
+			finding.What = "messages were sent " + result.DurationText(sent.P50) + " late at p50, and " + finding.What
+		}
 	}
 }
 

@@ -139,6 +139,7 @@ func (f *Findings) All() []result.Finding {
 // Conclude names the bottleneck, makes the checks, diagnoses known mistakes, and decides the verdict of res. Call it after all other
 // findings. With strict, a check that could not be made gives a pass the exit code of an invalid run.
 func (f *Findings) Conclude(res *result.Result, p *profile.Profile, interrupted, strict bool) {
+	f.addScheduleLag(res.Latency.ScheduleLag, &res.Process)
 	res.Findings = f.All()
 	res.Bottleneck = bottleneck.Find(res, p)
 	adviseOnErrors(res)

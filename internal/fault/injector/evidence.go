@@ -43,6 +43,7 @@ func (e *evidence) Republished(outcome broker.Outcome, _ time.Duration) {
 
 const (
 	evidenceTransient   = "transient_failures"
+	evidenceReconnects  = "reconnects"
 	evidenceSilent      = "silent_seconds"
 	evidenceRedelivered = "redelivered"
 )
@@ -89,7 +90,7 @@ func (r *Runner) blockedEvidence() []fault.Evidence {
 }
 
 func (r *Runner) reconnectEvidence() []fault.Evidence {
-	return []fault.Evidence{{Name: "reconnects", Value: float64(r.Links.Reconnects())}}
+	return []fault.Evidence{{Name: evidenceReconnects, Value: float64(r.Links.Reconnects())}}
 }
 
 // redelivered returns the number of redeliveries as evidence.

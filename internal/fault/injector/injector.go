@@ -34,6 +34,7 @@ type Runner struct {
 	storm        *storm.Recorder // records retries and message ages over time; unused in a run without faults
 	meter        *storm.Meter    // rate of messages returning from retry tiers; nil if that cannot be observed
 	maxRetryDebt int             // peak number of messages in retry tiers
+	reconnects   reconnectLog
 	evidence     evidence
 	slow         *slowResponses // nil unless the run has a fault proxy
 
@@ -216,6 +217,7 @@ func (r *Runner) ObserveView(v ledger.View) {
 	r.maxRetryDebt = max(r.maxRetryDebt, v.RetryDebt)
 	if len(r.Profile.Faults) > 0 {
 		r.storm.Sample(storm.Sample{At: v.At, Age: v.Unsettled, Debt: v.RetryDebt})
+		r.reconnects.observe(v.At, r.Links.Reconnects())
 	}
 }
 

@@ -13,7 +13,7 @@ import (
 func DrillEvidence(o *drill.Outcome) string {
 	var parts []string
 	for name, value := range o.Evidence {
-		parts = append(parts, strings.ReplaceAll(name, "_", " ")+" "+drill.ValueText(value))
+		parts = append(parts, result.EvidenceLabel(name)+" "+evidenceValue(name, value))
 	}
 	slices.Sort(parts)
 	if m := o.Messages; m != nil {
@@ -26,6 +26,13 @@ func DrillEvidence(o *drill.Outcome) string {
 		}
 	}
 	return strings.Join(parts, ", ") + result.NotChecked(o.Checks.Unchecked())
+}
+
+func evidenceValue(name string, value float64) string {
+	if strings.HasSuffix(name, "_seconds") {
+		return result.DurationText(value)
+	}
+	return drill.ValueText(value)
 }
 
 // EarlierAttempts describes the earlier attempts, one per line.

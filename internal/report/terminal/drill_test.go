@@ -21,7 +21,7 @@ import (
 func TestTable(t *testing.T) {
 	t.Parallel()
 	table := golden.Rendered(t, terminal.Drills, outcomes())
-	for _, want := range []string{"rounds 50, silent seconds 1.5, 10 offered, 7 applied, 3 parked", "a>1: not measured", "skipped", "inconclusive"} {
+	for _, want := range []string{"rounds 50, time without a response 1.50 s, 10 offered, 7 applied, 3 parked", "a>1: not measured", "skipped", "inconclusive"} {
 		if !strings.Contains(table, want) {
 			t.Errorf("no %q in\n%s", want, table)
 		}

@@ -13,7 +13,7 @@ import (
 // Limits of the answer. Summary has the rest.
 const (
 	maxHeadlinePart = 120 // runes of a name or a problem in the headline
-	maxListed       = 2   // further problems, unknown checks, warnings and faults, each
+	maxListed       = 2   // further problems, unknown checks and warnings, each
 )
 
 // RunScreen returns what a run prints: its verdict, and only the figures that apply to it.
@@ -44,9 +44,10 @@ func runHeadline(r *result.Result, problems []result.Problem) string {
 		if counts, _ := r.CountSentence(); r.Verdict == result.Invalid && r.CountsValid() {
 			text += "; " + counts
 		}
-	case r.FellBehind() && len(r.Thresholds) == 0:
+	case r.ConsumersFellBehind() && len(r.Thresholds) == 0:
 		text += "; no threshold is set"
 	}
+	text += r.ProducerBehindSuffix()
 	if r.Verdict == result.Pass && r.Messages.Parked > 0 {
 		text += "; " + r.ParkedSentence()
 	}

@@ -23,21 +23,16 @@ func figures(r *result.Result, p *profile.Profile) []Field {
 	throughput := timing("Throughput", throughputText(r, p))
 	throughput.Lines = 2
 	latency := timing("Latency", latencyText(r))
-	if r.LatencyEnd() == result.EndRow {
-		latency.Lines = 2
-	}
+	latency.Lines = 2
 	retries := withStatistic(storm, r)
 	if r.Service == nil { // otherwise perMessageText has it
 		retries = result.Joined("; ", retries, amplificationText(r))
 	}
-	account, faultLines := accountText(r), 1
-	if _, shortened := r.TimeScale(); shortened {
-		faultLines = 2
-	}
+	account := accountText(r)
 	if r.EndsAtQueue() { // the requests are the whole account
 		account, retries = "", ""
 	}
-	return slices.Concat([]Field{{Label: "Load", Text: loadText(r, p)}}, requestFields(r, timing), []Field{
+	return slices.Concat([]Field{loadField(r, p)}, requestFields(r, timing), []Field{
 		throughput,
 		{Label: "Messages", Text: account, Lines: 2, Whole: true},
 		latency,
@@ -46,7 +41,7 @@ func figures(r *result.Result, p *profile.Profile) []Field {
 		timing("Retry storm", retries),
 		timing("Backlog", backlogText(r.Backlog)),
 		{Label: "Per message", Text: perMessageText(r), Lines: 1},
-	}, listed("Fault", faultTexts(r), faultLines, false), []Field{{Label: "Thresholds", Text: thresholdsText(r)}})
+	}, faultFields(r), []Field{{Label: "Thresholds", Text: thresholdsText(r)}})
 }
 
 // withStatistic returns a measure with its statistic, such as "p99 144 ms".
@@ -55,6 +50,26 @@ func withStatistic(m result.Measure, r *result.Result) string {
 		return m.Text(r)
 	}
 	return m.Statistic + " " + m.Text(r)
+}
+
+// loadField is optional, unless it says that the load was not sent.
+func loadField(r *result.Result, p *profile.Profile) Field {
+	field := Field{Label: "Load", Text: loadText(r, p)}
+	if sentLess(r) {
+		field.Lines = 2
+	}
+	return field
+}
+
+// sentLess reports whether the offered rate alone would overstate what the broker got: it lacks
+// more than 1 % of the load, and more than is in flight at the end.
+func sentLess(r *result.Result) bool {
+	const minShare, minSeconds = 0.01, 0.5
+	if r.Requests != nil || r.Rates.Confirmed == nil || result.OrZero(r.Rates.Offered) == 0 {
+		return false
+	}
+	missing := 1 - *r.Rates.Confirmed / *r.Rates.Offered
+	return r.ProducerFellBehind() || missing > minShare && missing*phaseSeconds(r, "load") > minSeconds
 }
 
 // loadText describes what was offered, and to whom.
@@ -69,6 +84,9 @@ func loadText(r *result.Result, p *profile.Profile) string {
 			unit = "requests/s"
 		}
 		load = result.NumberText(*offered) + " " + unit + " for " + result.DurationText(seconds)
+		if sentLess(r) {
+			load = "only " + result.NumberText(*r.Rates.Confirmed) + " msg/s sent and confirmed, of the offered " + load
+		}
 	}
 	if len(r.Profile) == 0 {
 		return load
@@ -122,14 +140,32 @@ func throughputText(r *result.Result, p *profile.Profile) string {
 	offered := *rates.Offered
 	short := offered - done
 	switch {
+	case r.ProducerFellBehind():
+		return text + "; " + ofSentText(r, done)
 	case r.FellBehind() && r.NotTaken() == 0:
 		return text + "; " + behindText(r, short)
-	case r.Messages.Shed+r.Messages.Lost > 0 || r.FellBehind() || done < keptUpShare*offered || short*phaseSeconds(r, "load") > keptUpSeconds*offered:
+	case r.Messages.Shed+r.Messages.Lost > 0 || r.FellBehind() || !keptUp(r, done, offered):
 		return text + "; finished " + result.PercentText(done/offered) + " of the offered rate"
 	case r.Bottleneck != nil && r.Bottleneck.Name == result.BottleneckNone:
 		return text + "; kept up"
 	default:
 		return text + "; kept up on average"
+	}
+}
+
+func keptUp(r *result.Result, done, rate float64) bool {
+	return done >= keptUpShare*rate && (rate-done)*phaseSeconds(r, "load") <= keptUpSeconds*rate
+}
+
+// ofSentText compares the rate of finished messages with what a producer that fell behind has sent.
+func ofSentText(r *result.Result, done float64) string {
+	switch sent := result.OrZero(r.Rates.Confirmed); {
+	case sent <= 0:
+		return "the producer sent nothing"
+	case keptUp(r, done, sent) && !r.ConsumersFellBehind():
+		return "kept up with what the producer sent"
+	default:
+		return "finished " + result.PercentText(done/sent) + " of what the producer sent"
 	}
 }
 
@@ -222,7 +258,7 @@ func latencyText(r *result.Result) string {
 		return text
 	}
 	longest := slices.MaxFunc(r.Stages.List(), func(a, b result.Stage) int { return cmp.Compare(result.OrZero(a.Seconds), result.OrZero(b.Seconds)) })
-	return text + "; " + result.PercentText(result.OrZero(longest.Seconds) / *r.Stages.Total) + " " + longest.Title
+	return text + "; " + result.PercentText(result.OrZero(longest.Seconds) / *r.Stages.Total) + " of it " + longest.Place
 }
 
 func amplificationText(r *result.Result) string {
@@ -267,23 +303,37 @@ func perMessageText(r *result.Result) string {
 	return result.Joined("; ", costs, result.Joined(", ", peak, growth))
 }
 
-func faultTexts(r *result.Result) (texts []string) {
-	for _, f := range r.Faults {
-		text := f.Kind + " for " + r.FaultLengthText(&f)
-		switch storm := f.Storm; {
-		case storm == nil:
-		case storm.Outcome == result.StormStable:
-			text += "; ages and retries stayed low"
-		case storm.Outcome == result.StormMetastable:
-			text += "; did not recover (metastable)"
-		case storm.RecoverySeconds != nil:
-			text += "; recovered in " + r.RecoveryText(storm)
-		default:
-			text += "; the load ended before recovery"
-		}
-		texts = append(texts, text)
+// faultFields describes the worst faults, and says how many there were.
+func faultFields(r *result.Result) []Field {
+	faults := r.FaultsWorstFirst()
+	if len(faults) == 0 {
+		return nil
 	}
-	return texts
+	worst := Field{Label: "Fault", Text: faultText(r, &faults[0]), Lines: 1}
+	if _, shortened := r.TimeScale(); shortened || len(faults) > 1 {
+		worst.Lines = 2
+	}
+	if len(faults) == 1 {
+		return []Field{worst}
+	}
+	worst.Text = "(worst of " + result.CountText(int64(len(faults))) + ") " + worst.Text
+	return []Field{worst, {Text: "(next) " + faultText(r, &faults[1])}}
+}
+
+func faultText(r *result.Result, f *result.Fault) string {
+	text := f.Kind + " for " + r.FaultLengthText(f)
+	switch storm := f.Storm; {
+	case storm == nil:
+		return text
+	case storm.Outcome == result.StormStable:
+		return text + "; ages and retries stayed low"
+	case storm.Outcome == result.StormMetastable:
+		return text + "; did not recover (metastable)"
+	case storm.RecoverySeconds != nil:
+		return text + "; recovered in " + r.RecoveryText(storm)
+	default:
+		return text + "; the load ended before recovery"
+	}
 }
 
 // thresholdsText counts the thresholds that were met. Those that were missed are problems.

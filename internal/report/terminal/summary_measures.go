@@ -126,10 +126,6 @@ func (s *summary) storm() {
 	if storm.Outcome == "" && result.OrZero(storm.DebtMax) == 0 && amplificationText(s.r) == "" { // no fault, and no retries
 		return
 	}
-	peak := storm.PeakReturnsPerSecond // null without a fault
-	if peak != nil {
-		peak = storm.ShownPeak()
-	}
 	s.section("Retry storm: " + stormOutcome(s.r, storm))
 	for _, row := range []struct {
 		name string
@@ -137,7 +133,7 @@ func (s *summary) storm() {
 	}{
 		{"deliveries per message", storm.Amplification},
 		{"baseline arrivals/s", storm.BaselinePerSecond},
-		{"peak retries/s from tiers", peak},
+		{"storm size (returns/s)", storm.ShownPeak()},
 		{"peak / mean retry rate", storm.Synchronisation},
 		{"peak messages in tiers", storm.DebtMax},
 		{"messages above capacity", storm.AreaMessages},
@@ -168,15 +164,23 @@ func (s *summary) faults() {
 	for _, f := range s.r.Faults {
 		s.printf("  %s from %s to %s: %s\n", result.Plain(f.Kind), result.DurationText(f.StartSeconds), result.DurationText(f.EndSeconds), evidence(f.Evidence))
 		if f.Storm != nil && len(s.r.Faults) > 1 { // the storm of a single fault is already shown above
-			s.printf("    %s, %s deliveries per message\n", stormOutcome(s.r, f.Storm), rate(f.Storm.Amplification))
+			s.printf("    %s\n", result.Joined(", ", stormOutcome(s.r, f.Storm), stormSizeText(f.Storm)))
 		}
 	}
+}
+
+// stormSizeText returns the size of a fault's storm, or "" if it was not measured.
+func stormSizeText(storm *result.Storm) string {
+	if size := storm.ShownPeak(); size != nil {
+		return "storm size " + result.NumberText(*size) + " returns/s"
+	}
+	return ""
 }
 
 func evidence(values map[string]float64) string {
 	var parts []string
 	for _, name := range slices.Sorted(maps.Keys(values)) {
-		parts = append(parts, result.Plain(name)+" "+result.ValueText(name, values[name]))
+		parts = append(parts, result.Plain(result.EvidenceLabel(name))+" "+result.ValueText(name, values[name]))
 	}
 	if len(parts) == 0 {
 		return "no observed effect"

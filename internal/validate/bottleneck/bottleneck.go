@@ -98,9 +98,10 @@ func (r *run) findings() (found []*finding, unexplained string) {
 		retryDelay = 0
 	}
 	longest := max(r.wait.publish, r.wait.consume, retryDelay)
-	waitMatters := func(wait float64) bool {
-		return wait >= max(minWait, significant*longest) && (r.behind || wait >= significant*r.work)
+	waitMatters := func(wait float64, behind bool) bool {
+		return wait >= max(minWait, significant*longest) && (behind || wait >= significant*r.work)
 	}
+	consumersMatter := waitMatters(r.wait.consume, r.backlogged)
 	for _, path := range []struct {
 		name    string
 		wait    float64
@@ -109,9 +110,9 @@ func (r *run) findings() (found []*finding, unexplained string) {
 	}{
 		// A closed-loop load publishes as fast as it can, so if the consumers keep up, its limit is
 		// before the queue.
-		{"before the queue", r.wait.publish, waitMatters(r.wait.publish) || r.profile.Load.Closed() && !waitMatters(r.wait.consume), producer},
-		{"for the consumers", r.wait.consume, waitMatters(r.wait.consume), consumer},
-		{"in retry delays", retryDelay, waitMatters(retryDelay), []rule{retryDelays}},
+		{"before the queue", r.wait.publish, waitMatters(r.wait.publish, r.behind) || r.profile.Load.Closed() && !consumersMatter, producer},
+		{"for the consumers", r.wait.consume, consumersMatter, consumer},
+		{"in retry delays", retryDelay, waitMatters(retryDelay, r.behind), []rule{retryDelays}},
 	} {
 		if !path.applies {
 			continue

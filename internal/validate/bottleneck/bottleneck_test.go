@@ -75,6 +75,11 @@ func windowFull(r *result.Result)  { r.Utilization.ConfirmWindow = new(0.99) }
 func blocked(r *result.Result)     { r.Utilization.BrokerBlocked = new(0.5) }
 func halfFail(r *result.Result)    { r.Messages.RetriesScheduled = 1000 }
 
+func producerBehind(r *result.Result) {
+	finding(result.CodeFellBehind)(r)
+	r.Signals.FellBehind = result.BehindProducer
+}
+
 func poolFull(r *result.Result) {
 	r.Utilization.Pool, r.Utilization.PoolWait, r.Utilization.Database = new(1.0), new(0.875), new(0.125)
 }
@@ -210,8 +215,13 @@ func TestFind(t *testing.T) {
 			"faults.0.kind=broker.memory-alarm faults.0.from=1s faults.0.for=5s", []change{unpublished, windowFull, blocked}, "broker-alarm", "", "No client setting helps",
 		},
 		"outbox relay":                {"publish.mode=outbox publish.outbox.batch=2", []change{unpublished, relayed(2)}, "outbox-relay", "publish.outbox.batch=6", ""},
-		"a relay with room in claims": {"publish.mode=outbox", []change{unpublished, relayed(2)}, "unclear", "", "before publishing"},
-		"retries fill the handlers":   {"", []change{queued(1, 0.16), halfFail}, "retries", "workers.concurrency=23", "50 % of the attempts"},
+		"a relay with room in claims": {"publish.mode=outbox", []change{unpublished, relayed(2)}, "unclear", "", "in the producer"},
+		"a producer that fell behind": {"", []change{unpublished, producerBehind}, "unclear", "", "The producer sent only 50 of 100 msg/s, with its confirm window 0 % full."},
+		"an outbox after a pause": {"publish.mode=outbox publish.outbox.batch=2", []change{unpublished, producerBehind, relayed(2), func(r *result.Result) {
+			r.Process.GeneratorLagP99Seconds = new(9.0)
+		}}, "unclear", "", "The producer sent only 50 of 100 msg/s"},
+		"a slow relay is the reason": {"publish.mode=outbox publish.outbox.batch=2", []change{unpublished, producerBehind, relayed(2)}, "outbox-relay", "publish.outbox.batch=6", ""},
+		"retries fill the handlers":  {"", []change{queued(1, 0.16), halfFail}, "retries", "workers.concurrency=23", "50 % of the attempts"},
 		"retry delays": {
 			"topology.tiers=[2s,1m]", []change{halfFail, func(r *result.Result) { r.Stages.RetryDelay = new(2.0) }}, "retries", "topology.tiers=[500ms,15s]", "",
 		},

@@ -8,7 +8,7 @@ import (
 )
 
 // publisherRules explain waits before the queue. The first that applies wins.
-var publisherRules = []rule{brokerAlarm, brokerFlow, confirmWindow, outboxRelay, outboxWriters}
+var publisherRules = []rule{brokerAlarm, brokerFlow, confirmWindow, pausedGenerator, outboxRelay, outboxWriters, lateProducer}
 
 // brokerAlarm applies if the broker blocked the publishers.
 func brokerAlarm(r *run) *finding {
@@ -133,6 +133,32 @@ func outboxWriters(r *run) *finding {
 		names: []string{result.BottleneckDatabaseDistance, result.BottleneckDatabase}, advice: a,
 		evidence: fmt.Sprintf("Messages wait %s for the producer's own transaction.", formatSeconds(wait)),
 	}
+}
+
+// pausedGenerator applies if the generator itself was late by about as long as messages waited to
+// be sent. An outbox is then slow only because it catches up.
+func pausedGenerator(r *run) *finding {
+	if orNaN(r.result.Process.GeneratorLagP99Seconds) >= dominant*r.wait.publish {
+		return lateProducer(r)
+	}
+	return nil
+}
+
+// lateProducer applies if the producer fell behind. It names nothing, because no resource was
+// saturated: the producer was short of CPU, or was still catching up after a stall.
+func lateProducer(r *run) *finding {
+	if !r.result.ProducerFellBehind() {
+		return nil
+	}
+	f := &finding{unsure: true, evidence: fmt.Sprintf("The producer sent only %s of %s msg/s", number(*r.result.Rates.Confirmed), number(r.offered))}
+	if window := r.util.ConfirmWindow; window != nil {
+		f.evidence += ", with its confirm window " + percent(*window) + " full"
+	}
+	f.evidence += "."
+	if r.cpuShortage() != "" {
+		f.advice.text = "Give spillway more CPU time, or lower the rate."
+	}
+	return f
 }
 
 // slowProducer applies to a user's producer, whose inside is not measured. It says on which side of the

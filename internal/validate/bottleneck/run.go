@@ -23,6 +23,7 @@ type run struct {
 	attempts     float64 // rate of attempts, including retries
 	ready        float64 // mean number of messages in the work queue
 	behind       bool    // the backlog grew, or messages were shed
+	backlogged   bool    // behind, and not just because the producer was
 
 	serviceTime   float64 // how long an attempt holds its handler
 	roundTrip     float64 // median confirm latency, taken as the round trip to the broker
@@ -45,8 +46,8 @@ func newRun(r *result.Result, p *profile.Profile) *run {
 	if m.util.ReadyMean == nil { // the queue depth is unknown: polls of a very distant broker time out
 		m.ready = m.done * orNaN(r.Stages.Ready) // Little's law
 	}
-	_, fellBehind := r.FindingMessage(result.CodeFellBehind)
-	m.behind = fellBehind || r.Messages.Shed > 0
+	m.behind = r.FellBehind() || r.Messages.Shed > 0
+	m.backlogged = m.behind && r.Signals.FellBehind != result.BehindProducer
 	m.serviceTime, m.roundTrip = latency(r.Latency.Service).Mean, latency(r.Latency.Confirm).P50
 	m.roundTripMean = latency(r.Latency.Confirm).Mean
 	if p.Service.Configured() {
@@ -75,7 +76,7 @@ func (r *run) splitTime() {
 	}
 	if p.Service.Configured() {
 		handler = orZero(s.Unseen)
-		if r.behind || p.Load.Backlog > 0 { // time in the service's prefetch buffer is indistinguishable from work
+		if r.backlogged || p.Load.Backlog > 0 { // time in the service's prefetch buffer is indistinguishable from work
 			hiddenWait = max(0, handler-r.split.fastest)
 		}
 		hiddenWait = max(hiddenWait, min(handler, max(r.split.locks, r.hoardedWait())))

@@ -87,7 +87,7 @@ func serviceWork(r *run) *finding {
 }
 
 func (r *run) saturatesService() bool {
-	return r.behind || r.profile.Load.Backlog > 0 || orNaN(r.util.Prefetch) >= saturated
+	return r.backlogged || r.profile.Load.Backlog > 0 || orNaN(r.util.Prefetch) >= saturated
 }
 
 // repeatedStatement applies if most of the time goes to a statement in a loop, such as an N+1 query.

@@ -152,7 +152,7 @@ func (r *run) holding() string {
 	}
 	if r.ready >= 1 {
 		parts = append(parts, "the queue holds "+count(r.ready))
-	} else if r.ready < 1 && r.behind && buffered >= 1 {
+	} else if r.ready < 1 && r.backlogged && buffered >= 1 {
 		parts = append(parts, "an autoscaler that counts only ready messages sees no backlog")
 	}
 	return strings.Join(parts, "; ") + "."

@@ -10,13 +10,6 @@ import (
 	"spillway/internal/result"
 )
 
-// stageDescriptions describe where a message is during each stage.
-var stageDescriptions = map[string]string{
-	"before_publish": "before publishing", "broker": "in the broker", "ready": "ready in the queue", "prefetch": "in a prefetch buffer",
-	"admission": "at the rate limit or breaker", "pool": "waiting for a database connection", "handler": "in the handler",
-	"database": "in the database", "retry_delay": "in retry delays", "unseen": "where it could not be observed",
-}
-
 // Waits returns a clause on where messages spent most of their time: "of a mean 2.10 s, messages
 // spent 81 % ready in the queue".
 func Waits(r *result.Result) string {
@@ -28,7 +21,7 @@ func Waits(r *result.Result) string {
 	var parts []string
 	for i, s := range stages[:2] {
 		if share := orZero(s.Seconds) / total; i == 0 || share >= significant {
-			parts = append(parts, percent(share)+" "+place(r, s))
+			parts = append(parts, percent(share)+" "+s.Place)
 		}
 	}
 	text := fmt.Sprintf("of a mean %s, messages spent %s", formatSeconds(total), strings.Join(parts, " and "))
@@ -36,17 +29,6 @@ func Waits(r *result.Result) string {
 		text += ", not counting those that never finished: " + m.WhereQueued()
 	}
 	return text
-}
-
-func place(r *result.Result, s result.Stage) string {
-	switch {
-	case s.Key != "unseen" || r.Service == nil:
-		return cmp.Or(stageDescriptions[s.Key], s.Title)
-	case r.Stages.Ready == nil:
-		return "in the queues or the service"
-	default:
-		return "in the service"
-	}
 }
 
 // InProgress returns by how much the number of messages in progress grew during the measured load,
@@ -65,6 +47,11 @@ func InProgress(r *result.Result, p *profile.Profile, rate float64) float64 {
 		inHandlers = min(rate*work, float64(cmp.Or(w.Service.Slots, max(w.Count, w.Scale.Max)*w.Concurrency)))
 	}
 	return max(0, rate*transit+inHandlers-rate*p.Load.Warmup.Seconds())
+}
+
+// InTransit is the part of InProgress that is on its way to the broker.
+func InTransit(r *result.Result, p *profile.Profile, rate float64) float64 {
+	return rate * max(0, finite(latency(r.Latency.Confirm).Min)-p.Load.Warmup.Seconds())
 }
 
 // fastestWork returns the shortest time that a message spent in a consumer, or 0 if it is unknown.

@@ -1,0 +1,69 @@
+package injector
+
+import (
+	"slices"
+	"testing"
+	"time"
+
+	"spillway/internal/event"
+	"spillway/internal/observe/ledger"
+	"spillway/internal/profile"
+	"spillway/internal/result"
+	"spillway/internal/run/lifecycle"
+)
+
+// countedLinks reports a number of reconnects that the test sets.
+type countedLinks struct {
+	Links
+	reconnects int64
+}
+
+func (l *countedLinks) Reconnects() int64 { return l.reconnects }
+
+// observedRunner returns a runner that has sampled 1,000 s of a run, once a second.
+func observedRunner(age func(second int) int, reconnectsAt ...int) *Runner {
+	r := of(&profile.Profile{Faults: []profile.Fault{{}}})
+	links := &countedLinks{}
+	r.Links = links
+	r.Base = event.NewClock()
+	for second := range 1000 {
+		if slices.Contains(reconnectsAt, second) {
+			links.reconnects += 2
+		}
+		r.ObserveView(ledger.View{At: time.Duration(second) * time.Second, Unsettled: time.Duration(age(second)) * time.Second})
+	}
+	return r
+}
+
+func TestReportAftermath_countsReconnectsAfterTheFault(t *testing.T) {
+	t.Parallel()
+	faults := []result.Fault{
+		{Kind: "restart", StartSeconds: 10, EndSeconds: 20, Evidence: map[string]float64{"reconnects": 0}},
+		{Kind: "outage", StartSeconds: 21, EndSeconds: 24, Evidence: map[string]float64{}},
+		{Kind: "kill", StartSeconds: 25, EndSeconds: 30, Evidence: map[string]float64{"reconnects": 0}},
+	}
+	observedRunner(func(int) int { return 0 }, 5, 21, 22, 31, 500).reportAftermath(&lifecycle.Outcome{}, faults)
+	if faults[0].Evidence["reconnects"] != 4 || len(faults[1].Evidence) != 0 || faults[2].Evidence["reconnects"] != 2 {
+		t.Errorf("got %+v, want 4 reconnects of the restart, 2 of the kill, and no count for the outage", faults)
+	}
+}
+
+func TestReportAftermath_findsTheFaultOfTheOldestMessage(t *testing.T) {
+	t.Parallel()
+	res := &result.Result{Faults: []result.Fault{
+		{Kind: "all run", StartSeconds: 0, EndSeconds: 1000},
+		{Kind: "before", StartSeconds: 95, EndSeconds: 99},
+		{Kind: "outage", StartSeconds: 100, EndSeconds: 460},
+		{Kind: "after", StartSeconds: 470, EndSeconds: 475},
+	}}
+	waitsFrom97To480 := func(second int) int {
+		if second < 97 || second > 480 {
+			return 0
+		}
+		return second - 97
+	}
+	observedRunner(waitsFrom97To480).reportAftermath(&lifecycle.Outcome{}, res.Faults)
+	if worst := res.FaultsWorstFirst()[0]; worst.Kind != "outage" || *worst.OldestAgeSeconds != 383 {
+		t.Errorf("the worst fault is %q with an age of %v s, want the outage with 383 s", worst.Kind, *worst.OldestAgeSeconds)
+	}
+}

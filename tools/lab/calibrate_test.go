@@ -16,7 +16,7 @@ func TestCalibrationProfilesSuitTheObserver(t *testing.T) {
 	t.Parallel()
 	for _, c := range tappedLoads() {
 		p := must.Get(runs.Profile("profiles/calibrate.yaml", c.changes...))(t)
-		if p.Load.Warmup != 0 || len(p.Topology.Tiers) != 1 || p.Topology.Tiers[0] < 5*time.Second || p.Load.Closed() != (c.name == "closed") {
+		if p.Load.Warmup != 0 || len(p.Topology.Tiers) != 1 || (p.Topology.Tiers[0] < 5*time.Second) != c.narrow || p.Load.Closed() != (c.name == "closed") {
 			t.Errorf("%s: load %+v, tiers %v", c.name, p.Load, p.Topology.Tiers)
 		}
 	}

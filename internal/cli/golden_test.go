@@ -34,13 +34,27 @@ var goldenBinary = flag.String("binary", "", "absolute `path` of the spillway th
 //	comparison/  the answer of a comparison
 const goldenInputs = "testdata/releases/16933ef2"
 
-// These commands find all their runs in goldenInputs, so they only judge and render.
+// goldenPlanInputs holds the runs of services from which a later release planned:
+//
+//	fleet/       examples/inventory with one instance and two, and in an outage that parks messages
+//	retries/     examples/nestjs/retries.yaml with a backlog, and in an outage of its dependency
+//	scaled/      the same service with two instances
+//	fleet-plan/  the answer of storedFleet
+//	retry-plan/  the answer of storedRetries
+const goldenPlanInputs = "testdata/releases/6a0c850c"
+
+// These commands find all their runs in those directories, so they only judge and render.
 const (
 	storedLoad   = " steady --quiet --set load.warmup=0s --set load.rate=60 --set expect.busy_machine=true"
 	storedSearch = "search" + storedLoad + " --set load.duration=8s --set workers.count=1 --set workers.concurrency=4 --set workers.service.mean=40ms -o limit"
 	storedSweep  = "sweep" + storedLoad + " --set load.duration=2s --vary inbox.batch.linger=1ms,300ms --repeat 1 --pairs 2 -o tuning"
 	storedGate   = "gate --against gate/a --results gate/b -o out"
 	storedPlan   = "plan --from limit --rate 50 --outage 1m --slo latency_seconds.sojourn.p99<10m -o out"
+
+	storedFleet   = "plan --from fleet --rate 30 --peak 90 --peak-for 2h --slo oldest_age_seconds.unsettled.max<15m -o out"
+	largeFleet    = "plan --from fleet --rate 100 --peak 500 --peak-for 2h --slo oldest_age_seconds.unsettled.max<15m -o out"
+	storedRetries = "plan --from retries --rate 50 --outage 10m --outage-of dependency --slo oldest_age_seconds.unsettled.max<20m -o out"
+	peakAndOutage = " --rate 50 --peak 200 --peak-for 2h --outage 10m --outage-of dependency --slo oldest_age_seconds.unsettled.max<45m -o out"
 )
 
 // goldenCase is a command whose output is in testdata/golden/NAME.txt.
@@ -111,6 +125,21 @@ var goldenCases = []goldenCase{
 	{"plan-backlog", "plan --from limit --backlog 10000 --rate 10 --within 15m -o out", ""},
 	{"plan-predict", "plan --from run --predict steady", ""},
 	{"plan-report", "report plan", "plan/report.html"},
+
+	{"fleet-screen", storedFleet, "out/scaledobject.yaml out/alerts.yaml"},
+	{"fleet-verbose", storedFleet + " --verbose", ""},
+	{"fleet-json", storedFleet + " --json", ""},
+	{"fleet-report", "report fleet-plan", "fleet-plan/report.html"},
+	{"fleet-extrapolated", largeFleet, ""},
+	{"fleet-parks", largeFleet + " --outage 10m", ""},
+	{"fleet-day", "plan --from fleet --rate 60 --day 0.3,0.2,0.5,1,0.9,0.6 --slo oldest_age_seconds.unsettled.max<15m -o out", ""},
+	{"fleet-outage", "plan --from retries scaled" + peakAndOutage, ""},
+	{"fleet-lacks-run", "plan --from retries" + peakAndOutage, ""},
+
+	{"retries-screen", storedRetries, ""},
+	{"retries-verbose", storedRetries + " --verbose", ""},
+	{"retries-json", storedRetries + " --json", ""},
+	{"retries-report", "report retry-plan", "retry-plan/report.html"},
 
 	{"compare-paired", "compare --paired gate/a gate/b -o out", ""},
 	{"compare-unpaired", "compare gate/a gate/b -o out", ""},
@@ -185,9 +214,12 @@ func copyGoldenInputs(t *testing.T, args []string) string {
 	t.Helper()
 	dir := t.TempDir()
 	for _, arg := range args[1:] {
-		stored := filepath.Join(goldenInputs, arg)
-		if _, err := os.Stat(stored); err == nil {
-			must.Do(t, os.CopyFS(filepath.Join(dir, arg), os.DirFS(stored)))
+		for _, release := range []string{goldenInputs, goldenPlanInputs} {
+			stored := filepath.Join(release, arg)
+			if _, err := os.Stat(stored); err == nil {
+				must.Do(t, os.CopyFS(filepath.Join(dir, arg), os.DirFS(stored)))
+				break
+			}
 		}
 	}
 	return dir

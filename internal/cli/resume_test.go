@@ -37,6 +37,7 @@ func forEachRelease(t *testing.T, test func(t *testing.T, a *app, dir string, du
 		"9b83f011": 48 * time.Second,
 		"fac2fe9b": 48 * time.Second,
 		"16933ef2": 48 * time.Second,
+		"6a0c850c": 48 * time.Second,
 	}
 	for release, duration := range durations {
 		t.Run(release, func(t *testing.T) {
@@ -144,6 +145,8 @@ func TestRead_checksOfReleasedResults(t *testing.T) {
 		"fac2fe9b/service": {result.CheckEffects, result.CheckDuplicates},
 		"16933ef2/run":     nil,
 		"16933ef2/service": {result.CheckEffects, result.CheckDuplicates},
+		"6a0c850c/run":     nil,
+		"6a0c850c/service": {result.CheckEffects, result.CheckDuplicates},
 	} {
 		dir = filepath.Join("testdata", "releases", dir)
 		r := must.Get(stored.Read(dir))(t)

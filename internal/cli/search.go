@@ -46,8 +46,9 @@ func (a *app) newSearch() *cobra.Command {
 		Use:   "search PROFILE",
 		Short: "Find the highest sustained rate or the longest survivable outage",
 		Long: fmt.Sprintf(`Run a profile up to %d times to find two values that bracket its limit. Each of the two is run twice
-unless the first result is far from borderline, and a third time if the runs disagree. The profile's
-thresholds are ignored; state objectives with --slo, in the same syntax.
+unless the first result is far from borderline, and a third time if the runs disagree. One run on a
+noisy machine rules out no value: it is repeated, and the search may then take twice as many runs.
+The profile's thresholds are ignored; state objectives with --slo, in the same syntax.
 
 --for rate (the default) finds the highest sustained rate, starting at the profile's own. A rate is
 sustained if no backlog grows, every objective is met, every message is sent, none is parked after

@@ -60,6 +60,7 @@ type Probe struct {
 	RecoverySeconds       *float64 // outage: seconds from the end of the outage to recovery; nil if not observed
 	CPUShortage           string   // code of a CPU shortage finding in an otherwise valid run, or ""
 	FellBehind            bool     // rate: the backlog grew
+	Noisy                 bool     // the machine disturbed the run; see compare.Busy
 
 	Dir           string   // directory of the run, relative to Series.Dir
 	Goodput       *float64 // messages per second; nil without samples, as are the percentiles
@@ -78,13 +79,22 @@ type Search struct {
 	Probes     []Probe
 }
 
-// Next returns the next value to test, or false when the interval is narrow enough or MaxProbes is
-// reached. Noise matters most at the ends of the interval, so an end whose only run was not
-// decisive is tested again, and a third time if the two runs disagree.
+// Next returns the next value to test, or false when the interval is narrow enough or the runs are
+// used up. It never ends a search whose lowest failed value rests on one noisy run.
 func (s *Search) Next() (value float64, more bool) {
 	low, high := s.Answer()
+	value, more = s.narrow(low, high)
+	if s.restsOnOneNoisyRun(high) && (!more || s.noiseJustBegan()) {
+		return high, true
+	}
+	return value, more
+}
+
+// narrow returns the value that narrows or confirms an interval. Noise matters most at its ends, so
+// an end whose only run was not decisive is tested again, and a third time if the two runs disagree.
+func (s *Search) narrow(low, high float64) (value float64, more bool) {
 	switch guess := s.nearGoodput(low, high); {
-	case len(s.Probes) >= MaxProbes:
+	case len(s.Probes) >= s.maxProbes():
 		return 0, false
 	case len(s.Probes) == 0:
 		return s.First, true
@@ -112,7 +122,7 @@ var goodputFactors = []float64{0.99, 1.028, 1.067}
 // nearGoodput returns an untested rate within the interval that is near the goodput of the first overload, or 0.
 // Consumers that fall behind work at their limit. If they do less or more than that, bisection still finds it.
 func (s *Search) nearGoodput(low, high float64) float64 {
-	i := slices.IndexFunc(s.Probes, func(p Probe) bool { return p.FellBehind && p.Decisive && p.Goodput != nil })
+	i := slices.IndexFunc(s.Probes, func(p Probe) bool { return p.Value >= high && p.FellBehind && p.Decisive && p.Goodput != nil })
 	if i < 0 || high <= low*s.Resolution {
 		return 0
 	}

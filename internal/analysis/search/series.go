@@ -143,8 +143,13 @@ func (s *Series) probe(ctx context.Context, search *Search, value float64) error
 		return fmt.Errorf("at %s: %w", search.ValueText(value), err)
 	}
 	p.Dir = filepath.ToSlash(dir)
+	p.Noisy = compare.BusyOf(r).Noisy > 0
 	search.Probes = append(search.Probes, p)
-	s.Logf("%s: %s", search.ValueText(value), search.VerdictText(p))
+	verdict := search.VerdictText(p)
+	if p.failedInNoise() {
+		verdict += "; timings are noisy"
+	}
+	s.Logf("%s: %s", search.ValueText(value), verdict)
 	return nil
 }
 

@@ -1,0 +1,37 @@
+package search
+
+import "slices"
+
+// maxProbesWithNoise replaces MaxProbes once a noisy run has failed. Its repeats take runs, and if
+// they pass, the runs that closed in on that value were wasted. Beyond this limit, a search only
+// repeats the lowest failed value.
+const maxProbesWithNoise = 2 * MaxProbes
+
+func (s *Search) maxProbes() int {
+	if slices.ContainsFunc(s.Probes, Probe.failedInNoise) {
+		return maxProbesWithNoise
+	}
+	return MaxProbes
+}
+
+func (p Probe) failedInNoise() bool { return p.Noisy && !p.Holds }
+
+// restsOnOneNoisyRun reports whether a value failed only once, and that in a noisy run.
+func (s *Search) restsOnOneNoisyRun(value float64) bool {
+	_, failed := s.Votes(value)
+	return failed == 1 && s.failedOnlyInNoise(value)
+}
+
+// failedOnlyInNoise reports whether a value has failed runs, all of them noisy.
+func (s *Search) failedOnlyInNoise(value float64) bool {
+	probes := s.probesAt(value)
+	return slices.ContainsFunc(probes, Probe.failedInNoise) && !slices.ContainsFunc(probes, func(p Probe) bool { return !p.Holds && !p.Noisy })
+}
+
+// noiseJustBegan reports whether the last run was noisy, and the one before it was not. Such noise
+// may be over by the next run, so a repeat is worth making at once. On a machine that stays noisy,
+// repeating every failure would double the runs, and a lower value that fails makes it needless.
+func (s *Search) noiseJustBegan() bool {
+	n := len(s.Probes)
+	return n > 0 && s.Probes[n-1].Noisy && (n == 1 || !s.Probes[n-2].Noisy)
+}

@@ -56,7 +56,8 @@ settings come from --vary, or from the profile's sweep section.
 Each combination is scored by goodput, p99 sojourn time, deliveries and commits per message, and
 memory; your own service also by its CPU time. Goodput has the most weight: losing 3 % of it costs
 as much as tripling the sojourn time. A combination that loses or parks a valid message in any run
-ranks last, and is never recommended.
+ranks last, and is never recommended. One run on a noisy machine rules out no combination, unless
+it loses a message: the combination runs up to two more times, and the majority decides.
 
 Keys of the load, the network and the faults are test conditions. If you vary one, the recommended
 settings must do well under each of its values. load.publishers, load.confirm_window and

@@ -90,7 +90,7 @@ func TestPagesInABrowser(t *testing.T) {
 			t.Parallel()
 			p := browser.Open(t, file(t, sweepPage(t)), look)
 			isForEverybody(t, p, name)
-			shades := webtest.Eval[string](p, `Array.from(document.querySelectorAll('.map')[1].querySelectorAll('td[class]'), c => c.className).join(' ')`)
+			shades := webtest.Eval[string](p, `Array.from(document.querySelectorAll('.map')[0].querySelectorAll('td[class]'), c => c.className).join(' ')`)
 			if want := "h0 out h4 h2 h4 h4"; shades != want {
 				t.Errorf("the sojourns have the shades %q, want %q", shades, want)
 			}

@@ -22,8 +22,8 @@ func rowBottleneck(r *sweep.Row) string {
 }
 
 // SweepCSV writes one line per cell: its settings, its medians in the units of result.json, the number
-// of runs, whether it is eligible and Pareto-optimal, its retry metrics, its bottleneck and the
-// messages that it gave up on. Values without samples are empty.
+// of runs, whether it is eligible and Pareto-optimal, its retry metrics, its bottleneck, the
+// messages that it gave up on, the four measures and the adjusted keys. Values without samples are empty.
 func SweepCSV(w io.Writer, r *sweep.Report) error {
 	var head []string
 	for _, a := range r.Axes {
@@ -32,15 +32,26 @@ func SweepCSV(w io.Writer, r *sweep.Report) error {
 	for _, o := range r.Objectives {
 		head = append(head, o.Path)
 	}
-	lines := [][]string{append(head, "runs", "eligible", "unbeaten", "retry_storm.recovery_seconds", "retry_storm.peak_returns_per_second", "messages.parked", "bottleneck", "given_up")}
-	for _, row := range r.Rows {
+	head = append(head, "runs", "eligible", "unbeaten", "retry_storm.recovery_seconds", "retry_storm.peak_returns_per_second", "messages.parked", "bottleneck", "given_up")
+	for _, m := range r.Measures {
+		head = append(head, m.Path)
+	}
+	for _, a := range r.Adjusted {
+		head = append(head, a.Key)
+	}
+	lines := [][]string{head}
+	for cell, row := range r.Rows {
 		line := slices.Concat(r.Values(row.Cell), exactTexts(row.Medians))
 		line = append(line, strconv.Itoa(row.Runs), strconv.FormatBool(row.Eligible), strconv.FormatBool(row.ParetoOptimal))
 		x, givenUp := cmp.Or(row.Retries, &sweep.Retries{}), ""
 		if row.GivenUp != nil {
 			givenUp = strconv.FormatInt(*row.GivenUp, 10)
 		}
-		lines = append(lines, slices.Concat(line, exactTexts([]*float64{x.Recovery, x.PeakReturns, x.Parked}), []string{rowBottleneck(&row), givenUp}))
+		line = slices.Concat(line, exactTexts([]*float64{x.Recovery, x.PeakReturns, x.Parked}), []string{rowBottleneck(&row), givenUp}, exactTexts(row.Measures))
+		for _, a := range r.Adjusted {
+			line = append(line, a.Values[cell])
+		}
+		lines = append(lines, line)
 	}
 	return textfile.NewTableWriter(w).WriteAll(lines)
 }

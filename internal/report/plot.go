@@ -5,7 +5,7 @@ import (
 	"slices"
 )
 
-// plot is a chart of a few points, drawn as SVG. Both axes begin at 0, unless the y axis is
+// plot is a chart of a few points, drawn as SVG. Both axes begin at 0, unless they are
 // logarithmic.
 type plot struct {
 	title      string
@@ -113,7 +113,7 @@ func (p *plot) view() (plotView, bool) {
 	if !measured {
 		return plotView{}, false
 	}
-	x, y := newScale(xs, false), newScale(ys, p.y.log)
+	x, y := newScale(xs, p.x.log), newScale(ys, p.y.log)
 	v := plotView{Title: p.title, XTitle: p.x.title, YTitle: p.y.title, Height: plotHeight, Top: markHeight*len(p.marks) + markHeight/2}
 	for _, at := range x.ticks {
 		if !p.x.integer || at == math.Trunc(at) {

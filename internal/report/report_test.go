@@ -268,19 +268,19 @@ func sweepPage(t *testing.T) string {
 func TestSweepPageNamesItsAxesAndLinksToRuns(t *testing.T) {
 	t.Parallel()
 	contains(t, sweepPage(t), `colspan="3">workers.prefetch</th>`, `class="axis" scope="col">effect.<wbr>url</th>`, `<th scope="col">bottleneck</th>`,
-		`<a href="./cells/01/01/report.html">20.0 ms</a>`, `<a href="./cells/01/01/report.html">run 1</a>`, "<h2>Next</h2>")
+		`<a href="./cells/01/01/report.html">20.0 ms</a>`, `<a href="./cells/01/01/report.html">1</a>`, "<h2>Next</h2>")
 }
 
-func TestSweepPageOpensWithOneChart(t *testing.T) {
+func TestSweepPageRanksCellsInBars(t *testing.T) {
 	t.Parallel()
-	_, body, _ := strings.Cut(sweepPage(t), "<main>")
+	_, body, _ := strings.Cut(sweepPage(t), `<figure class="ranking">`)
 	chart, _, _ := strings.Cut(body, "</figure>")
-	if !strings.HasPrefix(chart, "\n<figure") || strings.Count(chart, "<li") != 6 {
-		t.Fatalf("the page does not open with a bar for each cell: %s", chart)
+	if strings.Count(chart, "<li") != 6 {
+		t.Fatalf("the page does not have a bar for each cell: %s", chart)
 	}
 	_, bars, _ := strings.Cut(chart, "<ol>")
 	best := strings.SplitAfter(bars, "</li>")[1] // after the cell that broke a guarantee
-	contains(t, best, "<small>cell 1</small>", "20.0 ms", `width: 3.85%`)
+	contains(t, best, "<small>cell 1</small> <bdi>prefetch=1 url=", "20.0 ms", `width: 3.85%`)
 	contains(t, chart, "lower is better", `<li class="ineligible"><span><small>cell 3</small>`)
 }
 

@@ -4,13 +4,15 @@ import (
 	"fmt"
 	"html/template"
 	"io"
-	"path/filepath"
+	"slices"
+	"strconv"
 
 	"spillway/internal/analysis/series"
 	"spillway/internal/analysis/sweep"
 	"spillway/internal/report/table"
 	"spillway/internal/report/terminal"
 	"spillway/internal/report/web"
+	"spillway/internal/result"
 )
 
 // sweepView is the data of sweep.html. Its strings are raw; html/template escapes them.
@@ -18,13 +20,17 @@ type sweepView struct {
 	Verdict, Class string
 	Title          string
 	Style          template.CSS
-	Chart          *ranking // nil if no cell has a value
-	Lead           []Note   // what qualifies the recommendation
-	Reasons        []string // the same in full
-	Across, Down   string   // profile keys of the heat maps' horizontal and vertical axes
-	Fixed          string   // values of the other varied keys, which all heat maps share
+	Measures       *grid        // the best cells with the four measures; nil if no run is valid
+	Others         int          // cells that Measures and Chart leave out
+	Curves         *sweepCurves // nil unless a number is varied
+	Chart          *ranking     // nil if no cell has a value
+	Lead           []Note       // what qualifies the recommendation
+	Reasons        []string     // the same in full
+	Across, Down   string       // profile keys of the heat maps' horizontal and vertical axes
+	Fixed          string       // values of the other varied keys, which all heat maps share
 	Columns        []string
 	Maps           []heatMap
+	Alike          string // the objectives without a heat map, since their cells do not differ
 	Head           []string
 	Table          []sweepRow
 	Legend         []string
@@ -69,13 +75,46 @@ func newSweepView(r *sweep.Report) *sweepView {
 	for i, cells := range rows[1:] {
 		v.Table = append(v.Table, sweepRow{cells, cellRuns(r, i)})
 	}
-	v.Next, v.Chart = r.Next, rankingOf(r)
+	v.Next = r.Next
+	v.Measures = measuresGrid(r)
+	v.Others = max(0, len(r.Rows)-maxBars)
+	v.Curves = sweepCurvesOf(r)
+	v.Chart = rankingOf(r)
 	var lead noteList
 	for _, f := range terminal.SweepScreen(r, 0).Fields {
 		lead.add(f.Label, f.Text)
 	}
 	v.Lead = lead
+	v.addHeatMaps(r, heat)
+	return v
+}
+
+// measuresGrid returns the table that leads the page.
+func measuresGrid(r *sweep.Report) *grid {
+	if len(r.Objectives) == 0 {
+		return nil
+	}
+	columns := slices.Concat(table.SweepSettings(r), table.SweepMeasures(r), []table.SweepColumn{table.SweepOutcomes(r)})
+	best := bestCells(r)
+	rows := table.SweepRows(columns, best)
+	g := &grid{Head: rows[0]}
+	for i, texts := range rows[1:] {
+		row := cells(texts...)
+		if r.IsRecommended(best[i]) {
+			row[len(row)-1].Class = "good"
+		}
+		g.Rows = append(g.Rows, row)
+	}
+	return g
+}
+
+// addHeatMaps adds a heat map for each objective in which the cells differ.
+func (v *sweepView) addHeatMaps(r *sweep.Report, heat heatLayout) {
 	for k, o := range r.Scored() {
+		if isAlike(r, k) {
+			v.Alike = result.Joined(", ", v.Alike, o.Title())
+			continue
+		}
 		m := heatMap{Title: o.Title()}
 		for y, cells := range heat.Cells {
 			row := heatRow{Name: heat.Rows[y]}
@@ -90,7 +129,6 @@ func newSweepView(r *sweep.Report) *sweepView {
 		}
 		v.Maps = append(v.Maps, m)
 	}
-	return v
 }
 
 func sweepClass(r *sweep.Report) string {
@@ -101,10 +139,9 @@ func sweepClass(r *sweep.Report) string {
 // cellRuns returns links to the reports of the runs of one cell, which is a combination of
 // settings.
 func cellRuns(r *sweep.Report, cell int) (runs []link) {
-	dir := r.Rows[cell].Dir
-	for round := 1; round <= r.Repeat; round++ {
-		if href := (linker{r.Dir, r.Dir}).href(filepath.Join(dir, fmt.Sprintf("%02d", round))); href != "" {
-			runs = append(runs, link{fmt.Sprintf("run %d", round), href})
+	for _, dir := range r.RunDirs(cell) {
+		if href := (linker{r.Dir, r.Dir}).href(dir); href != "" {
+			runs = append(runs, link{strconv.Itoa(len(runs) + 1), href})
 		}
 	}
 	return runs
@@ -117,7 +154,7 @@ func heatCellOf(r *sweep.Report, cell, objective int) heatCell {
 	if cell < 0 {
 		return out
 	}
-	if x := r.Rows[cell].Medians[objective]; x != nil {
+	if x := r.Shown(cell, objective); x != nil {
 		out.Text = r.Objectives[objective].Text(*x)
 	}
 	if shade := shadeOf(r, cell, objective); shade != noShade {

@@ -4,6 +4,7 @@ import (
 	"slices"
 	"strings"
 
+	"spillway/internal/analysis/stats"
 	"spillway/internal/analysis/sweep"
 )
 
@@ -16,12 +17,17 @@ type heatLayout struct {
 	Cells         [][]int  // index in Report.Rows, by the map's row and column; -1 if not sampled
 }
 
-// heatLayout returns the layout of the heat map.
-func heatLayoutOf(r *sweep.Report) heatLayout {
-	base := sweep.Cell(make([]int, len(r.Axes)))
-	if r.Choice != nil {
-		base = r.Rows[r.Choice.Best].Cell
+// baseCell returns the cell whose values a chart uses for the axes that it does not show.
+func baseCell(r *sweep.Report) sweep.Cell {
+	if r.Choice == nil {
+		return r.Rows[0].Cell
 	}
+	return r.Rows[r.Choice.Winner()].Cell
+}
+
+// heatLayoutOf returns the layout of the heat map.
+func heatLayoutOf(r *sweep.Report) heatLayout {
+	base := baseCell(r)
 	across, down := r.Axes[0], []string{""}
 	h := heatLayout{Across: across.Key, Columns: across.Values}
 	if len(r.Axes) > 1 {
@@ -76,4 +82,15 @@ func shadeOf(r *sweep.Report, cell, k int) int {
 		}
 	}
 	return shade
+}
+
+// isAlike reports whether all cells are within the tolerance of each other in the k-th objective.
+func isAlike(r *sweep.Report, k int) bool {
+	var values []float64
+	for _, row := range r.Rows {
+		if x := row.Medians[k]; x != nil {
+			values = append(values, *x)
+		}
+	}
+	return len(values) > 1 && r.Objectives[k].WithinTolerance(stats.Ratio(slices.Min(values), slices.Max(values)))
 }

@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"spillway/internal/analysis/sweep"
+	"spillway/internal/report/table"
 )
 
 // maxBars is the number of cells in a ranking. With more, it would not fit the first screen.
@@ -13,9 +14,7 @@ const maxBars = 8
 // ranking is a bar chart of one objective, for the best cells of a sweep.
 type ranking struct {
 	Title, Better string // the objective, and which direction is better
-	Keys          string // the varied keys, in the order of each bar's values
 	Bars          []bar
-	Others        int // cells without a bar
 }
 
 type bar struct {
@@ -31,22 +30,18 @@ func rankingOf(r *sweep.Report) *ranking {
 		return nil
 	}
 	k := tellingObjective(r)
-	objective, order := r.Objectives[k], r.Ranked()
-	order = order[:min(len(order), maxBars)]
-	out := &ranking{Title: objective.Title(), Better: "lower", Others: len(r.Rows) - len(order)}
+	objective := r.Objectives[k]
+	order := bestCells(r)
+	out := &ranking{Title: objective.Title(), Better: "lower"}
 	if objective.Metric().HigherIsBetter() {
 		out.Better = "higher"
 	}
-	var keys []string
-	for _, a := range r.Axes {
-		keys = append(keys, a.Key)
-	}
-	out.Keys = strings.Join(keys, valueSeparator)
+	settings := table.SweepSettings(r)
 	values := make([]float64, len(order))
 	for i, cell := range order {
 		row := &r.Rows[cell]
-		b := bar{Cell: cell + 1, Values: strings.Join(r.Values(row.Cell), valueSeparator), Text: noValue, Standing: r.Standing(cell)}
-		if x := row.Medians[k]; x != nil {
+		b := bar{Cell: cell + 1, Values: settingsLabel(settings, cell), Text: noValue, Standing: r.Standing(cell)}
+		if x := r.Shown(cell, k); x != nil {
 			b.Text, values[i] = objective.Text(*x), *x
 		}
 		if r.IsRecommended(cell) {
@@ -75,4 +70,14 @@ func tellingObjective(r *sweep.Report) int {
 	return 0
 }
 
-const valueSeparator = " · "
+// bestCells returns the cells that the top of the page shows, the best first.
+func bestCells(r *sweep.Report) []int { return r.Ranked()[:min(len(r.Rows), maxBars)] }
+
+// settingsLabel formats a cell's values with their keys, such as "prefetch=8 broker_delay=0s".
+func settingsLabel(settings []table.SweepColumn, cell int) string {
+	words := make([]string, len(settings))
+	for i, c := range settings {
+		words[i] = c.Short + "=" + c.Texts[cell]
+	}
+	return strings.Join(words, " ")
+}

@@ -185,10 +185,10 @@ func (r *Report) outcomeCell() int {
 	return cell
 }
 
-// Settings returns a cell's settings, without its conditions, as --set arguments with secrets
-// masked.
+// Settings returns a cell's settings, with the adjusted ones and without its conditions, as --set
+// arguments with secrets masked.
 func (r *Report) Settings(cell int) []string {
-	return r.assignments(r.Rows[cell].Cell, isSetting)
+	return append(r.assignments(r.Rows[cell].Cell, isSetting), r.adjustedSettings(cell)...)
 }
 
 // Broken reports whether any run broke a guarantee.

@@ -113,28 +113,38 @@ func (r *Report) mostGivenUp() []int64 {
 	return most
 }
 
-// maxCellsNamed limits the cells in GivingUpText. The table marks all of them.
+// maxCellsNamed limits the cells that a sentence names. The table has all of them.
 const maxCellsNamed = 4
+
+// cellsText names cells by their numbers, or counts them if they are many.
+func cellsText(cells []int) string {
+	if len(cells) > maxCellsNamed {
+		return fmt.Sprintf("%d cells", len(cells))
+	}
+	numbers := make([]string, len(cells))
+	for i, cell := range cells {
+		numbers[i] = strconv.Itoa(cell + 1)
+	}
+	if len(cells) == 1 {
+		return "cell " + numbers[0]
+	}
+	return "cells " + strings.Join(numbers, ", ")
+}
 
 // GivingUpText names the cells that gave up, or returns "" if there are none.
 func (r *Report) GivingUpText() string {
-	var cells []string
+	var cells []int
 	var most int64
 	for i := range r.Rows {
 		if row := &r.Rows[i]; row.gaveUp() {
-			cells, most = append(cells, strconv.Itoa(i+1)), max(most, *row.GivenUp)
+			cells = append(cells, i)
+			most = max(most, *row.GivenUp)
 		}
 	}
-	subject := "cells " + strings.Join(cells, ", ")
-	switch {
-	case len(cells) == 0:
+	if len(cells) == 0 {
 		return ""
-	case len(cells) == 1:
-		subject = "cell " + cells[0]
-	case len(cells) > maxCellsNamed:
-		subject = fmt.Sprintf("%d cells", len(cells))
 	}
-	text := fmt.Sprintf("%s lost or parked valid messages, up to %s in a run", subject, format.Count(most))
+	text := fmt.Sprintf("%s lost or parked valid messages, up to %s in a run", cellsText(cells), format.Count(most))
 	if slices.ContainsFunc(r.Axes, isSetting) {
 		text += "; such a setting ranks last, however fast it is"
 	}

@@ -35,10 +35,15 @@ func (r *Report) answer(outcome Outcome, cell int) string {
 	case outcome == Undecided:
 		return r.undecidedText(r.settingsText(r.Rows[cell].Cell) + " or " + r.settingsText(r.Rows[*r.Choice.RunnerUp].Cell))
 	case r.Choice.Final != nil && r.Choice.Final.Tie != nil:
-		return r.settingsText(r.Rows[cell].Cell) + " (a tie with " + r.settingsText(r.Rows[r.Choice.Best+*r.Choice.RunnerUp-cell].Cell) + ")"
+		return r.recommendationText(cell) + " (a tie with " + r.settingsText(r.Rows[r.Choice.Best+*r.Choice.RunnerUp-cell].Cell) + ")"
 	default:
-		return r.settingsText(r.Rows[cell].Cell)
+		return r.recommendationText(cell)
 	}
+}
+
+// recommendationText formats a cell's settings, and those that were adjusted to them.
+func (r *Report) recommendationText(cell int) string {
+	return result.Joined(" with ", r.settingsText(r.Rows[cell].Cell), strings.Join(r.adjustedSettings(cell), " "))
 }
 
 // whyNone says why no setting is eligible.
@@ -84,8 +89,13 @@ func (r *Report) commonFailure() string {
 
 // Reasons returns sentences on the cells that gave up, and on the chosen setting.
 func (r *Report) Reasons() (lines []string) {
-	if text := r.GivingUpText(); text != "" {
-		lines = append(lines, result.Capitalised(text)+".")
+	if text := r.AdjustedText(); text != "" {
+		lines = append(lines, text+".") // it starts with a key, which has no capital
+	}
+	for _, text := range []string{r.NoiseText(), r.GivingUpText()} {
+		if text != "" {
+			lines = append(lines, result.Capitalised(text)+".")
+		}
 	}
 	for _, why := range r.WhyParked() {
 		lines = append(lines, "Parked in "+why+".")
@@ -104,17 +114,19 @@ func (r *Report) comparisons() []string {
 		return nil
 	}
 	chosen := r.optionOf(cell)
-	name, everywhere, worst := r.settingsText(r.Rows[cell].Cell), "", ""
+	name := r.settingsText(r.Rows[cell].Cell)
+	everywhere := ""
 	if len(chosen.rows) > 1 {
-		everywhere, worst = ", under every condition", ", under its worst condition"
+		everywhere = ", under every condition"
 	}
 	var matching, lines []string
 	for k, o := range r.Scored() {
 		if o.WithinTolerance(chosen.regrets[k]) {
 			matching = append(matching, fmt.Sprintf("%s (within %s)", o.Title(), format.Percent(o.Tolerance)))
-		} else {
-			lines = append(lines, fmt.Sprintf("In the table, %s is %.3g times worse than the best setting in %s%s.", name, chosen.regrets[k], o.Title(), worst))
 		}
+	}
+	for _, clause := range r.tradeOffs(cell) {
+		lines = append(lines, "With "+name+", "+clause+".")
 	}
 	if len(matching) > 0 {
 		lines = slices.Insert(lines, 0, name+" matches the best setting in "+strings.Join(matching, ", ")+everywhere+".")

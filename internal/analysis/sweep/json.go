@@ -23,6 +23,9 @@ func Read(data []byte) (*Report, error) {
 	if len(r.Rows) == 0 || len(r.Rows) > MaxCells || slices.ContainsFunc(r.Rows, r.misfits) {
 		return nil, ErrNotReport
 	}
+	if slices.ContainsFunc(r.Adjusted, func(a Adjusted) bool { return len(a.Values) != len(r.Rows) }) {
+		return nil, ErrNotReport
+	}
 	for _, group := range r.groupRows(IsCondition) {
 		r.computeRegrets(group)
 	}
@@ -34,7 +37,7 @@ func Read(data []byte) (*Report, error) {
 
 // misfits reports whether a row does not match the axes, the objectives or the first row.
 func (r *Report) misfits(row Row) bool {
-	if len(row.Cell) != len(r.Axes) || len(row.Medians) != len(r.Objectives) || row.Eligible && slices.Contains(row.Medians, nil) {
+	if len(row.Cell) != len(r.Axes) || len(row.Medians) != len(r.Objectives) || len(row.Measures) != len(r.Measures) || row.Eligible && slices.Contains(row.Medians, nil) {
 		return true
 	}
 	for axis, v := range row.Cell {
@@ -78,6 +81,9 @@ func (r *Report) JSON(w io.Writer) error {
 			if !IsCondition(r.Axes[i]) {
 				a.Recommended[r.Axes[i].Key] = r.Axes[i].Values[v]
 			}
+		}
+		for _, adjusted := range r.Adjusted {
+			a.Recommended[adjusted.Key] = adjusted.Values[cell]
 		}
 	}
 	e := json.NewEncoder(w)

@@ -22,7 +22,7 @@ type Objective struct {
 	Weight float64 `json:"weight"`
 
 	cost   bool   // a resource cost, which can break a tie
-	Column string `json:"-"` // its header on the screen; "" if only the full table has it
+	Column string `json:"-"` // its header on the screen, on two lines if it has a space; "" if only the full table has it
 }
 
 // Paths of the objectives that depend on what is under test.
@@ -32,13 +32,16 @@ const (
 	ownMemory = "process.max_rss_bytes"
 )
 
+// SojournPath is the path of the objective for latency.
+const SojournPath = "latency_seconds.sojourn.p99"
+
 // Objectives returns the objectives in order of importance: goodput, latency, and the cost to the
 // broker, the database and the consumers' machine. Losing 3 % of goodput weighs as much as tripling
 // the latency.
 func Objectives() []Objective {
 	return []Objective{
 		{Name: "goodput/s", Path: goodput, Tolerance: 0.03, Weight: 1, Column: "goodput/s"},
-		{Name: "sojourn p99", Path: "latency_seconds.sojourn.p99", Tolerance: 0.15, Weight: 1. / 8, Column: "end-to-end p99"},
+		{Name: "sojourn p99", Path: SojournPath, Tolerance: 0.15, Weight: 1. / 8, Column: "end-to-end p99"},
 		{Name: "deliveries/message", Path: "retry_storm.amplification", Tolerance: 0.05, Weight: 1. / 16, cost: true},
 		{Name: "commits/message", Path: "inbox.commits_per_message", Tolerance: 0.05, Weight: 1. / 32, cost: true},
 		{Name: "memory", Path: ownMemory, Tolerance: 0.15, Weight: 1. / 64, cost: true},
@@ -99,7 +102,12 @@ func (r *Report) Scored() iter.Seq2[int, Objective] {
 func (o Objective) Metric() compare.Metric { return compare.Metric{Path: o.Path} }
 
 // Title returns the name to show. Name is that in JSON.
-func (o Objective) Title() string { return result.NameOf(o.Path) }
+func (o Objective) Title() string {
+	if o.Path == goodput {
+		return result.InboxThroughputName
+	}
+	return result.NameOf(o.Path)
+}
 
 // Text formats a value with its unit.
 func (o Objective) Text(x float64) string {

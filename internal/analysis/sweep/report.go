@@ -17,30 +17,36 @@ const Schema = "spillway.sweep/1"
 
 // Report is the result of a sweep.
 type Report struct {
-	Schema     string         `json:"schema"`
-	Command    string         `json:"command"`
-	Dir        string         `json:"directory"` // directory of all runs
-	Name       string         `json:"name"`      // name of the profile
-	Axes       []profile.Axis `json:"axes"`
-	Repeat     int            `json:"repeat"`
-	Objectives []Objective    `json:"objectives"` // only those with samples in some run
-	Rows       []Row          `json:"cells"`
-	LeftOut    int            `json:"runs_left_out"` // runs skipped for lack of budget
-	Choice     *Choice        `json:"choice"`        // null if no cell is eligible
-	RealTime   string         `json:"real_time"`     // the retry delays in production, as a sentence; "" unless the profile scales time
-	Next       []series.Next  `json:"next"`
+	Schema     string           `json:"schema"`
+	Command    string           `json:"command"`
+	Dir        string           `json:"directory"` // directory of all runs
+	Name       string           `json:"name"`      // name of the profile
+	Axes       []profile.Axis   `json:"axes"`
+	Adjusted   []Adjusted       `json:"adjusted"`
+	Repeat     int              `json:"repeat"`
+	Measures   []result.Measure `json:"measures"`   // the four measures; null in reports of earlier releases
+	Objectives []Objective      `json:"objectives"` // only those with samples in some run
+	Rows       []Row            `json:"cells"`
+	LeftOut    int              `json:"runs_left_out"` // runs skipped for lack of budget
+	Choice     *Choice          `json:"choice"`        // null if no cell is eligible
+	RealTime   string           `json:"real_time"`     // the retry delays in production, as a sentence; "" unless the profile scales time
+	Next       []series.Next    `json:"next"`
 
-	Results   []*result.Result `json:"-"` // of all runs, the final's too; nil in a report that was read
-	uncounted bool             // it is from a release without Row.GivenUp
+	Results   []*result.Result   `json:"-"` // of all runs, the final's too; nil in a report that was read
+	runs      [][]*result.Result // the same, by cell
+	finalDirs map[int][]string   // directories of the final's runs, by cell
+	uncounted bool               // it is from a release without Row.GivenUp
 }
 
 // Row holds the results of one cell.
 type Row struct {
-	Cell     Cell       `json:"values"`   // value index per axis
-	Runs     int        `json:"runs"`     // number of valid runs
-	Medians  []*float64 `json:"medians"`  // per objective; null without samples
-	Eligible bool       `json:"eligible"` // the cell may be recommended
-	Broken   bool       `json:"guarantee_broken"`
+	Cell      Cell       `json:"values"`     // value index per axis
+	Runs      int        `json:"runs"`       // number of valid runs, the final's included
+	NoisyRuns int        `json:"noisy_runs"` // those of them that the machine disturbed
+	Measures  []*float64 `json:"measures"`   // median of each of Report.Measures; null without samples
+	Medians   []*float64 `json:"medians"`    // per objective; null without samples
+	Eligible  bool       `json:"eligible"`   // the cell may be recommended
+	Broken    bool       `json:"guarantee_broken"`
 	// GivenUp is the most valid messages that one run lost or parked, the final included. It is null
 	// if none is known and loss was not checked, and in reports of earlier releases.
 	GivenUp *int64 `json:"given_up"`
@@ -65,19 +71,24 @@ type Row struct {
 func NewReport(name string, axes []profile.Axis, repeat int, cells []Cell, runs [][]*result.Result, behind []bool) *Report {
 	r := &Report{Schema: Schema, Command: "sweep", Next: []series.Next{}, Name: name, Axes: profile.RedactedAxes(axes), Repeat: repeat, Results: slices.Concat(runs...)}
 	r.Objectives = objectivesOf(runs)
-	retries := aboutRetries(axes, slices.Concat(runs...))
+	r.Adjusted = []Adjusted{}
+	r.finalDirs = map[int][]string{}
 	for i, cell := range cells {
-		row, missing := r.row(cell, runs[i], retries), repeat-len(runs[i])
-		row.Dir = CellDir(i)
-		switch {
-		case missing == 0:
+		r.Rows = append(r.Rows, Row{Cell: cell, Dir: CellDir(i), Notes: []string{}})
+		r.runs = append(r.runs, slices.Clone(runs[i]))
+	}
+	r.computeFigures()
+	for i := range r.Rows {
+		row := &r.Rows[i]
+		r.judge(row, runs[i])
+		switch missing := repeat - len(runs[i]); {
+		case missing <= 0:
 		case len(behind) > 0 && behind[i]:
 			row.note("not repeated: under some condition, its setting failed or was far behind the best")
 		default:
 			r.LeftOut += missing
 			row.note("%d of %d runs were skipped", missing, repeat)
 		}
-		r.Rows = append(r.Rows, row)
 	}
 	r.rank()
 	return r
@@ -100,38 +111,45 @@ func (r *Report) rank() {
 const farBehind = 5
 
 // Behind marks the cells that can no longer win, because their setting is far behind the best or
-// one of its runs failed or gave up.
+// one of its runs failed or gave up. It spares a setting that has a cell in doubt.
 func (r *Report) Behind() []bool {
 	out := make([]bool, len(r.Rows))
-	options, minLoss := r.options(), math.Inf(1)
-	for _, o := range options {
-		minLoss = min(minLoss, o.loss)
-	}
-	for _, o := range options {
+	minLoss := r.lowestLoss()
+	doubts := r.inDoubt()
+	for _, o := range r.options() {
 		for _, i := range o.rows {
 			out[i] = o.loss > minLoss+farBehind
 		}
 	}
 	for _, setting := range r.groupRows(isSetting) {
-		if slices.ContainsFunc(setting, func(i int) bool { return r.Rows[i].failed || r.Rows[i].gaveUp() && !r.Rows[i].Eligible }) {
-			for _, i := range setting {
-				out[i] = true
-			}
+		failed := slices.ContainsFunc(setting, func(i int) bool { return r.Rows[i].failed || r.Rows[i].gaveUp() && !r.Rows[i].Eligible })
+		spared := slices.ContainsFunc(setting, func(i int) bool { return doubts[i] })
+		for _, i := range setting {
+			out[i] = (out[i] || failed) && !spared
 		}
 	}
 	return out
 }
 
-// row computes the medians of a cell's valid runs, and notes its problems.
-func (r *Report) row(cell Cell, runs []*result.Result, retries bool) Row {
-	row := Row{Cell: cell, Medians: make([]*float64, len(r.Objectives)), Notes: []string{}}
-	var measured []*result.Result
+// lowestLoss returns the option.loss of the best setting, or infinity if none is eligible.
+func (r *Report) lowestLoss() float64 {
+	lowest := math.Inf(1)
+	for _, o := range r.options() {
+		lowest = min(lowest, o.loss)
+	}
+	return lowest
+}
+
+// judge decides from a cell's runs and medians whether it is eligible, and notes its problems.
+func (r *Report) judge(row *Row, runs []*result.Result) {
+	excused := outvoted(runs)
 	for _, run := range runs {
-		if run.Measured() {
-			measured = append(measured, run)
-			if !row.Bottleneck.Identified() {
-				row.Bottleneck = cmp.Or(run.Bottleneck, row.Bottleneck)
-			}
+		if run == excused {
+			row.noteOutvoted(run)
+			continue
+		}
+		if run.Measured() && !row.Bottleneck.Identified() {
+			row.Bottleneck = cmp.Or(run.Bottleneck, row.Bottleneck)
 		}
 		if run.Verdict != result.Pass {
 			row.note("%s: %s", run.Verdict, cmp.Or(run.FirstError(), run.Sentence()))
@@ -143,18 +161,21 @@ func (r *Report) row(cell Cell, runs []*result.Result, retries bool) Row {
 		row.Broken = row.Broken || run.BrokeGuarantee()
 		row.failed = row.failed || run.Verdict == result.Fail
 	}
-	row.Runs, row.tooBusy = len(measured), len(runs) > 0 && compare.BusyOf(runs...).Invalid == len(runs)
-	if retries {
-		row.Retries = retriesOf(measured)
-	}
+	row.tooBusy = len(runs) > 0 && compare.BusyOf(runs...).Invalid == len(runs)
 	for i, o := range r.Objectives {
-		row.Medians[i] = median(o, measured)
 		if row.Medians[i] == nil && row.Runs > 0 {
 			row.note("no samples of %s", o.Path)
 		}
 	}
 	row.Eligible = !row.failed && !slices.Contains(row.Medians, nil) && row.Runs > 0
-	return row
+}
+
+func (r *Row) noteOutvoted(run *result.Result) {
+	what := run.FirstError()
+	if n, _ := givenUp(run); n > 0 {
+		what = "it parked " + result.Plural(int(n), "valid message")
+	}
+	r.note("one noisy run does not rule it out, since its other runs passed: %s", what)
 }
 
 // note adds a note unless it is a duplicate. Runs of one cell usually fail in the same way.
@@ -162,21 +183,6 @@ func (r *Row) note(format string, args ...any) {
 	if note := fmt.Sprintf(format, args...); !slices.Contains(r.Notes, note) {
 		r.Notes = append(r.Notes, note)
 	}
-}
-
-// median returns the median of an objective over the runs, or nil if no run has samples.
-func median(o Objective, runs []*result.Result) *float64 {
-	var values []float64
-	for _, run := range runs {
-		x, ok, _ := run.Lookup(o.Path)
-		if offered := run.Rates.Offered; o.Metric().HigherIsBetter() && offered != nil && run.Backlog == nil {
-			x = min(x, *offered) // do not reward draining a backlog from the warm-up
-		}
-		if ok {
-			values = append(values, x)
-		}
-	}
-	return medianOf(values)
 }
 
 // Values returns a cell's value on each axis.

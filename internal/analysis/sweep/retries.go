@@ -29,22 +29,38 @@ type Retries struct {
 
 func (r *Retries) parkedAny() bool { return r != nil && r.Parked != nil && *r.Parked > 0 }
 
-// Texts returns the oldest age, the recovery, the peak and the parked messages for a table. A production
-// value follows the measured one in parentheses.
-func (r *Retries) Texts() (age, recovery, peak, parked string) {
-	text := func(measured, production *float64, format func(float64) string) string {
-		switch {
-		case measured == nil:
-			return "-"
-		case production == nil:
-			return format(*measured)
-		default:
-			return format(*measured) + " (" + format(*production) + ")"
-		}
+// OldestAgeText formats the oldest age for a table.
+func (r *Retries) OldestAgeText() string {
+	return withProduction(r.OldestAge, r.production().OldestAge, result.DurationText)
+}
+
+// RecoveryText formats the recovery time for a table.
+func (r *Retries) RecoveryText() string {
+	return withProduction(r.Recovery, r.production().Recovery, result.DurationText)
+}
+
+// PeakText formats the peak rate of returns for a table.
+func (r *Retries) PeakText() string {
+	return withProduction(cmp.Or(r.Smoothed, r.PeakReturns), nil, result.NumberText)
+}
+
+// ParkedText formats the parked messages for a table.
+func (r *Retries) ParkedText() string {
+	return withProduction(r.Parked, r.production().Parked, result.NumberText)
+}
+
+func (r *Retries) production() *result.Production { return cmp.Or(r.Production, &result.Production{}) }
+
+// withProduction formats a measured value, followed by its production value in parentheses.
+func withProduction(measured, production *float64, format func(float64) string) string {
+	switch {
+	case measured == nil:
+		return "-"
+	case production == nil:
+		return format(*measured)
+	default:
+		return format(*measured) + " (" + format(*production) + ")"
 	}
-	p := cmp.Or(r.Production, &result.Production{})
-	return text(r.OldestAge, p.OldestAge, result.DurationText), text(r.Recovery, p.Recovery, result.DurationText),
-		text(cmp.Or(r.Smoothed, r.PeakReturns), nil, result.NumberText), text(r.Parked, p.Parked, result.NumberText)
 }
 
 // Shortened reports whether the runs of some cell stand for longer ones.
@@ -52,17 +68,14 @@ func (r *Report) Shortened() bool {
 	return slices.ContainsFunc(r.Rows, func(row Row) bool { return row.Retries != nil && row.Retries.Production != nil })
 }
 
-// HasOldestAge reports whether the cells have retry metrics with the oldest age.
-func (r *Report) HasOldestAge() bool {
-	return slices.ContainsFunc(r.Rows, func(row Row) bool { return row.Retries != nil && row.Retries.OldestAge != nil })
-}
-
 // aboutRetries reports whether a sweep varies how messages are retried, or has a fault that causes
 // retries.
 func aboutRetries(axes []profile.Axis, runs []*result.Result) bool {
 	return slices.ContainsFunc(axes, func(a profile.Axis) bool {
 		return slices.Contains([]string{keyTiers, "topology.strategy", "topology.jitter"}, a.Key) || strings.HasPrefix(a.Key, "retry.")
-	}) || slices.ContainsFunc(runs, func(r *result.Result) bool { return r.RetryStorm.Outcome != "" || serviceRetried(r) })
+	}) || slices.ContainsFunc(runs, func(r *result.Result) bool {
+		return len(r.Faults) > 0 || r.RetryStorm.Outcome != "" || serviceRetried(r)
+	})
 }
 
 // serviceRetried reports whether a user's service retried. Any key under service.env may hold its delays.

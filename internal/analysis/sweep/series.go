@@ -69,6 +69,9 @@ func (s *Series) Check() error {
 // CellDir returns the directory of a cell's runs, relative to that of the sweep.
 func CellDir(cell int) string { return fmt.Sprintf("cells/%02d", cell+1) }
 
+// runDir returns the directory of a run before the final, relative to that of the sweep.
+func runDir(step Step) string { return fmt.Sprintf("%s/%02d", CellDir(step.Cell), step.Round) }
+
 // Go performs the runs that fit into the budget. It returns the report, or the first error from
 // Run.
 func (s *Series) Go(ctx context.Context) (*Report, error) {
@@ -89,10 +92,12 @@ func (s *Series) contest(ctx context.Context) (*Report, error) {
 		return nil, err
 	}
 	report.Dir = s.Dir
+	report.Adjusted = adjustedKeys(s.Axes, s.Profiles)
 	for last := (*Choice)(nil); err == nil && report.Choice != last && report.Choice != nil && report.Choice.RunnerUp != nil; {
 		last = report.Choice // a final replaces it if a finalist gives up, which then cannot return
 		err = s.final(ctx, report)
 	}
+	report.countFinal()
 	report.RealTime = report.realTimeText(s.Profiles[report.outcomeCell()])
 	return report, err
 }
@@ -113,17 +118,50 @@ func (s *Series) rounds(ctx context.Context) (*Report, error) {
 		}
 		text := fmt.Sprintf("run %d of %d: %s", s.runs+1, s.runs+len(steps), s.Cells[step.Cell].Name(s.Axes))
 		s.Announce(text, s.runs, s.runs+len(steps)+2*s.Pairs, s.pace.Left(steps, s.Pairs))
-		dir := filepath.Join(s.Dir, CellDir(step.Cell), fmt.Sprintf("%02d", step.Round))
-		r, err := s.run(ctx, Job{step.Cell, s.Profiles[step.Cell], dir, s.objective(step.Cell)})
-		if err != nil {
+		if err := s.runStep(ctx, step, runs); err != nil {
 			return nil, err
 		}
-		runs[step.Cell], steps = append(runs[step.Cell], r), steps[1:]
-		if s.leader == nil && keptUp(r) {
-			s.leader = &step.Cell
-		}
+		steps = steps[1:]
 	}
-	return NewReport(s.Name, s.Axes, s.Repeat, s.Cells, runs, behind), nil
+	return s.repeatNoisy(ctx, runs, behind)
+}
+
+// runStep performs a run before the final, and adds it to the runs of its cell.
+func (s *Series) runStep(ctx context.Context, step Step, runs [][]*result.Result) error {
+	dir := filepath.Join(s.Dir, runDir(step))
+	r, err := s.run(ctx, Job{step.Cell, s.Profiles[step.Cell], dir, s.objective(step.Cell)})
+	if err != nil {
+		return err
+	}
+	runs[step.Cell] = append(runs[step.Cell], r)
+	if s.leader == nil && keptUp(r) {
+		s.leader = &step.Cell
+	}
+	return nil
+}
+
+// repeatNoisy repeats the cells that one noisy run would keep out of the final, and returns the
+// report. A repeat may change the finalists, so it ranks the cells again after each.
+func (s *Series) repeatNoisy(ctx context.Context, runs [][]*result.Result, behind []bool) (*Report, error) {
+	repeats := make([]int, len(s.Cells))
+	for {
+		report := NewReport(s.Name, s.Axes, s.Repeat, s.Cells, runs, behind)
+		cells := slices.DeleteFunc(report.toRepeat(), func(cell int) bool { return repeats[cell] == votesAgainstNoise })
+		if len(cells) == 0 {
+			return report, nil
+		}
+		step := Step{cells[0], len(runs[cells[0]]) + 1}
+		if !s.pace.Fits(step, time.Since(s.start), s.Budget, s.Pairs) {
+			report.skipRepeats(cells)
+			return report, nil
+		}
+		text := "repeating a noisy run: " + s.Cells[step.Cell].Name(s.Axes)
+		s.Announce(text, s.runs, s.runs+len(cells)+2*s.Pairs, time.Duration(len(cells))*s.pace.Estimate(step.Cell)+s.pace.Final(s.Pairs))
+		if err := s.runStep(ctx, step, runs); err != nil {
+			return nil, err
+		}
+		repeats[step.Cell]++
+	}
 }
 
 // keptUp reports whether a run has passed with the goodput of its load, and has given up on no message.
@@ -162,86 +200,4 @@ func (s *Series) run(ctx context.Context, job Job) (*result.Result, error) {
 	s.runs++
 	s.pace.Add(job.Cell, max(time.Since(start), r.Run.FinishedAt.Sub(r.Run.StartedAt))) // a stored run counts with its recorded duration
 	return r, nil
-}
-
-// finalPasses is how often the final goes through its pairs. The second pass repeats the pairs with
-// an invalid run, since the remaining ones may be too few to decide.
-const finalPasses = 2
-
-// final runs the two finalists in pairs, and passes the comparison to the report. Without time for
-// one pair, the report stays undecided.
-func (s *Series) final(ctx context.Context, report *Report) error {
-	c := report.Choice
-	metrics := contestedMetrics(report) // must be read before Decide changes the choice
-	var a, b compare.Side
-	a.Name, b.Name = s.Cells[c.Best].Name(s.Axes), s.Cells[*c.RunnerUp].Name(s.Axes)
-	for i := range finalPasses * s.Pairs {
-		pair := i % s.Pairs
-		if pair < len(a.Runs) && a.Runs[pair].Measured() && b.Runs[pair].Measured() {
-			continue
-		}
-		if s.Budget > 0 && time.Since(s.start)+s.pace.Estimate(c.Best)+s.pace.Estimate(*c.RunnerUp) > s.Budget {
-			return nil
-		}
-		runs, err := s.pair(ctx, c, pair+1)
-		if err != nil {
-			return err
-		}
-		report.Results = append(report.Results, runs[compare.A], runs[compare.B])
-		a.Runs, b.Runs = setRun(a.Runs, pair, runs[compare.A]), setRun(b.Runs, pair, runs[compare.B])
-		comparison, err := compare.Of(a, b, compare.Options{Metrics: metrics, Paired: true})
-		if err != nil && !errors.Is(err, compare.ErrNoUsableRuns) { // not an error of the sweep: the final is then undecided
-			return err
-		}
-		report.Decide(comparison)
-		if c.Final.Broken {
-			return nil
-		}
-		if report.withdraw(runs[compare.A], runs[compare.B]) {
-			s.Logf("a finalist lost or parked valid messages, or may have; choosing again without it")
-			return nil
-		}
-		if s.StopEarly && report.CanStop(comparison) {
-			if len(a.Runs) < s.Pairs {
-				s.Logf("decided after %d of %d pairs; --stop-early=false runs them all", len(a.Runs), s.Pairs)
-			}
-			return nil
-		}
-	}
-	return nil
-}
-
-func contestedMetrics(report *Report) (metrics []compare.Metric) {
-	for _, o := range report.Contested() {
-		metrics = append(metrics, o.Metric())
-	}
-	return metrics
-}
-
-// setRun replaces the i-th run, or appends it.
-func setRun(runs []*result.Result, i int, r *result.Result) []*result.Result {
-	if i == len(runs) {
-		return append(runs, r)
-	}
-	runs[i] = r
-	return runs
-}
-
-// pair performs pair n of the final, counting from 1, and returns its runs by side.
-func (s *Series) pair(ctx context.Context, c *Choice, n int) (map[string]*result.Result, error) {
-	cells, runs := map[string]int{compare.A: c.Best, compare.B: *c.RunnerUp}, map[string]*result.Result{}
-	dir := filepath.Join(s.Dir, "final", fmt.Sprintf("%02d-%02d", c.Best+1, *c.RunnerUp+1))
-	for i, step := range compare.Order(n)[2*(n-1):] {
-		cell, runsLeft := cells[step.Side], 2*(s.Pairs-n+1)-i
-		text := fmt.Sprintf("final, pair %d of at most %d: %s", n, s.Pairs, s.Cells[cell].Name(s.Axes))
-		s.Announce(text, s.runs, s.runs+runsLeft, time.Duration(runsLeft)*s.pace.Estimate(cell))
-		p := *s.Profiles[cell]
-		p.Seed = 0 // each run draws its own seed
-		r, err := s.run(ctx, Job{cell, &p, filepath.Join(dir, step.Side, fmt.Sprintf("%02d", n)), ""})
-		if err != nil {
-			return nil, err
-		}
-		runs[step.Side] = r
-	}
-	return runs, nil
 }

@@ -76,7 +76,7 @@ func TestFinalRepeatsInvalidPairs(t *testing.T) {
 	})
 	s.Repeat, s.Pairs = 1, 4
 	r := must.Get(s.Go(t.Context()))(t)
-	if f := r.Choice.Final; f.Pairs != 4 || f.Tie == nil || len(*dirs) != 3+8+2 {
+	if f := r.Choice.Final; f.Pairs != 4 || f.Tie == nil || len(*dirs) != 3+8+2 || r.Rows[r.Choice.Best].Runs != 1+4 {
 		t.Errorf("final %+v after the runs %v, want a tie in 4 pairs, with the second one repeated", f, *dirs)
 	}
 }

@@ -78,16 +78,12 @@ func (r *Report) Standing(cell int) string {
 	}
 }
 
-// TradeOffs returns the objectives in which the recommended setting is behind the best.
-func (r *Report) TradeOffs() (out []string) {
+// TradeOffs says in which objectives the recommended setting is behind another cell, and how far.
+func (r *Report) TradeOffs() []string {
 	if outcome, cell := r.Outcome(); outcome == Recommended {
-		for k, regret := range r.optionOf(cell).regrets {
-			if o := r.Objectives[k]; !o.WithinTolerance(regret) {
-				out = append(out, fmt.Sprintf("%s, by a factor of %.3g", o.Title(), regret))
-			}
-		}
+		return r.tradeOffs(cell)
 	}
-	return out
+	return nil
 }
 
 // MainNotes returns the warnings of the final, and why cells are not eligible. A reason is given
@@ -104,6 +100,9 @@ func (r *Report) MainNotes() (out []string) {
 			seen[row.Notes[0]] = true
 			out = append(out, fmt.Sprintf("cell %d: %s", i+1, row.Notes[0]))
 		}
+	}
+	if text := r.NoiseText(); text != "" {
+		out = append(out, text)
 	}
 	return format.AllNames(out)
 }

@@ -14,6 +14,8 @@
 //   - A cell that has no valid run, broke a guarantee or failed the profile's checks is never
 //     recommended, and is always listed with the reason.
 //   - Neither is a cell that lost or parked a valid message in any run. Its setting ranks last.
+//   - One noisy run rules out no cell, unless it lost a message or broke a guarantee. The cell runs
+//     again, and two runs that pass outvote it. This is the only exception to the rules above.
 //   - A difference that is not significant is a tie or undecided, never a win.
 package sweep
 

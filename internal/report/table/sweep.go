@@ -1,18 +1,19 @@
 package table
 
 import (
-	"fmt"
 	"slices"
 	"strconv"
+	"strings"
 
 	"spillway/internal/analysis/sweep"
+	"spillway/internal/result"
 )
 
 // SweepLegend explains the table and the marks that occur in it.
 func SweepLegend(r *sweep.Report) []string {
-	lines := []string{"Each value is from one run."}
-	if r.Repeat > 1 {
-		lines[0] = fmt.Sprintf("Each value is the median of up to %d runs.", r.Repeat)
+	lines := []string{"Each value is the median of a cell's valid runs, those of the final included."}
+	if r.Measures == nil { // from a release whose table left out the final
+		lines[0] = "Each value is the median of a cell's valid runs before the final."
 	}
 	if slices.ContainsFunc(r.Rows, func(row sweep.Row) bool { return mark(&row) == "*" }) {
 		lines = append(lines, "* Pareto-optimal: under the same conditions, no other cell is better in one metric without being worse in another.")
@@ -23,44 +24,135 @@ func SweepLegend(r *sweep.Report) []string {
 	return lines
 }
 
-// Sweep returns the cells as text, with a header row.
-func Sweep(r *sweep.Report) [][]string {
-	head := []string{"cell"}
-	for _, a := range r.Axes {
-		head = append(head, a.Key)
+// SweepColumn is a column of a sweep's table.
+type SweepColumn struct {
+	Title string
+	Short string   // the title for a screen, which breaks it at its first space; "" if a screen omits the column
+	Texts []string // by cell
+}
+
+// SweepColumnOf returns a column with the text of each cell.
+func SweepColumnOf(r *sweep.Report, title, short string, text func(cell int) string) SweepColumn {
+	c := SweepColumn{Title: title, Short: short}
+	for cell := range r.Rows {
+		c.Texts = append(c.Texts, text(cell))
 	}
-	for _, o := range r.Scored() {
-		head = append(head, o.Title())
+	return c
+}
+
+// SweepRows returns a header row, and a row for each of the given cells that starts with its number.
+func SweepRows(columns []SweepColumn, cells []int) [][]string {
+	rows := [][]string{{"cell"}}
+	for _, cell := range cells {
+		rows = append(rows, []string{strconv.Itoa(cell + 1)})
 	}
-	if r.Rows[0].Retries != nil {
-		head = append(head, "recovery", "peak retries/s", "parked")
-	}
-	ages := r.HasOldestAge()
-	if ages {
-		head = append(head, "oldest age")
-	}
-	bottlenecks := slices.ContainsFunc(r.Rows, func(row sweep.Row) bool { return row.Bottleneck != nil })
-	if bottlenecks {
-		head = append(head, "bottleneck")
-	}
-	rows := [][]string{append(head, "mark")}
-	for i, row := range r.Rows {
-		cells := append([]string{strconv.Itoa(i + 1)}, r.Values(row.Cell)...)
-		for k, o := range r.Scored() {
-			cells = append(cells, OrDash(row.Medians[k], o.Text))
+	for _, c := range columns {
+		rows[0] = append(rows[0], c.Title)
+		for i, cell := range cells {
+			rows[i+1] = append(rows[i+1], c.Texts[cell])
 		}
-		if x := row.Retries; x != nil {
-			age, recovery, peak, parked := x.Texts()
-			if cells = append(cells, recovery, peak, parked); ages {
-				cells = append(cells, age)
-			}
-		}
-		if bottlenecks {
-			cells = append(cells, Bottleneck(row.Bottleneck))
-		}
-		rows = append(rows, append(cells, mark(&row)))
 	}
 	return rows
+}
+
+// Sweep returns all cells and all columns as text, with a header row.
+func Sweep(r *sweep.Report) [][]string {
+	columns := slices.Concat(SweepSettings(r), SweepMeasures(r), SweepObjectives(r))
+	columns = append(columns, SweepColumnOf(r, "runs", "", func(cell int) string { return runsText(&r.Rows[cell]) }))
+	if slices.ContainsFunc(r.Rows, func(row sweep.Row) bool { return row.Bottleneck != nil }) {
+		columns = append(columns, SweepColumnOf(r, "bottleneck", "", func(cell int) string { return Bottleneck(r.Rows[cell].Bottleneck) }))
+	}
+	columns = append(columns, SweepColumnOf(r, "mark", "", func(cell int) string { return mark(&r.Rows[cell]) }))
+	cells := make([]int, len(r.Rows))
+	for i := range cells {
+		cells[i] = i
+	}
+	return SweepRows(columns, cells)
+}
+
+// SweepSettings returns a column for each varied key, and then for each adjusted one. Their short
+// titles are the last words of the keys, unless two of those are the same.
+func SweepSettings(r *sweep.Report) (columns []SweepColumn) {
+	for i, a := range r.Axes {
+		columns = append(columns, SweepColumnOf(r, a.Key, a.Key, func(cell int) string { return a.Values[r.Rows[cell].Cell[i]] }))
+	}
+	for _, a := range r.Adjusted {
+		columns = append(columns, SweepColumn{a.Key, a.Key, a.Values})
+	}
+	short := slices.Clone(columns)
+	seen := map[string]bool{}
+	for i, c := range columns {
+		word := c.Title[strings.LastIndex(c.Title, ".")+1:]
+		if seen[word] {
+			return columns
+		}
+		seen[word] = true
+		short[i].Short = word
+	}
+	return short
+}
+
+// SweepMeasures returns the columns that lead a sweep: the four measures and, after a fault or
+// with retries, the recovery time and the parked messages. A production value follows the measured
+// one in parentheses.
+func SweepMeasures(r *sweep.Report) (columns []SweepColumn) {
+	shortTitles := map[string]string{
+		result.OldestAgeName: "oldest age", result.ConfirmLatencyName: "confirm p99", result.RetryStormName: "retry storm/s", result.InboxThroughputName: "inbox msg/s",
+	}
+	for k, m := range r.Measures {
+		columns = append(columns, SweepColumnOf(r, measureTitle(m), shortTitles[m.Name], func(cell int) string { return measureText(&r.Rows[cell], m, k) }))
+	}
+	if r.Rows[0].Retries == nil {
+		return columns
+	}
+	retries := func(title, short string, text func(*sweep.Retries) string) SweepColumn {
+		return SweepColumnOf(r, title, short, func(cell int) string { return text(r.Rows[cell].Retries) })
+	}
+	if r.Measures == nil { // earlier releases stored two of the measures with the retries
+		columns = append(columns, retries(result.OldestAgeName, "", (*sweep.Retries).OldestAgeText), retries(result.RetryStormName, "", (*sweep.Retries).PeakText))
+	}
+	return append(columns, retries("Recovery time", "recovery", (*sweep.Retries).RecoveryText), retries("Parked", "parked", (*sweep.Retries).ParkedText))
+}
+
+func measureTitle(m result.Measure) string {
+	if m.Unit == "" {
+		return result.NameOf(m.Path)
+	}
+	return result.NameOf(m.Path) + " (/s)"
+}
+
+// measureText formats a row's value of m, which is the k-th measure.
+func measureText(row *sweep.Row, m result.Measure, k int) string {
+	switch {
+	case m.Unit != "":
+		return OrDash(row.Measures[k], result.NumberText)
+	case m.Name == result.OldestAgeName && row.Retries != nil && row.Retries.OldestAge != nil:
+		return row.Retries.OldestAgeText()
+	default:
+		return OrDash(row.Measures[k], result.DurationText)
+	}
+}
+
+// SweepObjectives returns the scored objectives that are not among the measures.
+func SweepObjectives(r *sweep.Report) (columns []SweepColumn) {
+	for k, o := range r.Scored() {
+		if r.MeasureOf(k) < 0 {
+			columns = append(columns, SweepColumnOf(r, o.Title(), o.Column, func(cell int) string { return OrDash(r.Rows[cell].Medians[k], o.Text) }))
+		}
+	}
+	return columns
+}
+
+// SweepOutcomes returns the column that says what became of each cell.
+func SweepOutcomes(r *sweep.Report) SweepColumn {
+	return SweepColumnOf(r, "outcome", "outcome", r.Standing)
+}
+
+func runsText(row *sweep.Row) string {
+	if row.NoisyRuns == 0 {
+		return strconv.Itoa(row.Runs)
+	}
+	return strconv.Itoa(row.Runs) + " (" + strconv.Itoa(row.NoisyRuns) + " noisy)"
 }
 
 // mark returns "*" for a Pareto-optimal cell and "!" for an ineligible one.

@@ -18,11 +18,13 @@ import (
 // message.
 func Measured(goodput, sojourn, commits float64) *result.Result {
 	return &result.Result{
-		Verdict: result.Pass,
-		Rates:   result.Rates{Applied: &goodput},
-		Latency: result.Latencies{Sojourn: &result.Latency{Count: 1000, P99: sojourn / 1000}},
-		Inbox:   result.Inbox{CommitsPerMessage: &commits},
-		Process: result.Process{MaxRSSBytes: 90 << 20},
+		Verdict:    result.Pass,
+		Rates:      result.Rates{Applied: &goodput},
+		Latency:    result.Latencies{Confirm: &result.Latency{Count: 1000, P99: 0.004}, Sojourn: &result.Latency{Count: 1000, P99: sojourn / 1000}},
+		Inbox:      result.Inbox{AppliedPerSecond: &goodput, CommitsPerMessage: &commits},
+		OldestAge:  result.OldestAges{Unsettled: &result.Age{Max: 1.5 * sojourn / 1000}},
+		RetryStorm: result.Storm{SmoothedPerSecond: new(0.0)},
+		Process:    result.Process{MaxRSSBytes: 90 << 20},
 	}
 }
 

@@ -1,0 +1,154 @@
+package sweep
+
+import (
+	"fmt"
+	"slices"
+
+	"spillway/internal/analysis/compare"
+	"spillway/internal/analysis/format"
+	"spillway/internal/result"
+)
+
+// computeFigures sets the medians of every row from the valid runs of its cell.
+func (r *Report) computeFigures() {
+	r.Measures = result.MeasuresOf(validRuns(r.Results)...)
+	retries := aboutRetries(r.Axes, r.Results)
+	for cell := range r.Rows {
+		row, runs := &r.Rows[cell], validRuns(r.runs[cell])
+		row.Runs = len(runs)
+		row.NoisyRuns = compare.BusyOf(runs...).Noisy
+		row.Medians = make([]*float64, len(r.Objectives))
+		for k, o := range r.Objectives {
+			row.Medians[k] = median(o, runs)
+		}
+		row.Measures = make([]*float64, len(r.Measures))
+		for k, m := range r.Measures {
+			row.Measures[k] = medianMeasure(m, runs)
+		}
+		if retries {
+			row.Retries = retriesOf(runs)
+		}
+	}
+}
+
+// addFinalRun records a run of the final, whose directory is relative to that of the sweep. The
+// figures leave it out until countFinal. The run of a repeated pair replaces the earlier one.
+func (r *Report) addFinalRun(cell int, dir string, run *result.Result) {
+	if i := slices.Index(r.RunDirs(cell), dir); i >= 0 {
+		r.Results[slices.Index(r.Results, r.runs[cell][i])] = run
+		r.runs[cell][i] = run
+		return
+	}
+	r.runs[cell] = append(r.runs[cell], run)
+	r.finalDirs[cell] = append(r.finalDirs[cell], dir)
+	r.Results = append(r.Results, run)
+}
+
+// RunDirs returns the directories of a cell's runs, the final's last, relative to that of the sweep.
+// It returns none for a report that was read.
+func (r *Report) RunDirs(cell int) (dirs []string) {
+	if r.runs == nil {
+		return nil
+	}
+	for i := range len(r.runs[cell]) - len(r.finalDirs[cell]) {
+		dirs = append(dirs, runDir(Step{cell, i + 1}))
+	}
+	return append(dirs, r.finalDirs[cell]...)
+}
+
+// countFinal adds the runs of the final to the table and the trade-offs. The choice stays as the
+// final has decided it.
+func (r *Report) countFinal() {
+	r.computeFigures()
+	for _, group := range r.groupRows(IsCondition) {
+		r.computeRegrets(group)
+	}
+}
+
+// median returns the median of an objective over the runs, or nil if no run has samples.
+func median(o Objective, runs []*result.Result) *float64 {
+	var values []float64
+	for _, run := range runs {
+		x, ok, _ := run.Lookup(o.Path)
+		if offered := run.Rates.Offered; o.Metric().HigherIsBetter() && offered != nil && run.Backlog == nil {
+			x = min(x, *offered) // do not reward draining a backlog from the warm-up
+		}
+		if ok {
+			values = append(values, x)
+		}
+	}
+	return medianOf(values)
+}
+
+func medianMeasure(m result.Measure, runs []*result.Result) *float64 {
+	var values []float64
+	for _, run := range runs {
+		if x, ok := m.Value(run); ok {
+			values = append(values, x)
+		}
+	}
+	return medianOf(values)
+}
+
+// MeasureOf returns the index in r.Measures of the measure that the k-th objective scores, or -1.
+// Goodput scores the inbox throughput, up to the offered rate.
+func (r *Report) MeasureOf(k int) int {
+	i := slices.IndexFunc(r.Measures, func(m result.Measure) bool { return m.Name == result.InboxThroughputName })
+	if i < 0 || r.Objectives[k].Path != goodput || !slices.ContainsFunc(r.Rows, func(row Row) bool { return row.Measures[i] != nil }) {
+		return -1
+	}
+	return i
+}
+
+// Shown returns the value that a reader gets for the k-th objective of a cell, or nil.
+func (r *Report) Shown(cell, k int) *float64 {
+	if i := r.MeasureOf(k); i >= 0 {
+		return r.Rows[cell].Measures[i]
+	}
+	return r.Rows[cell].Medians[k]
+}
+
+// tradeOffs returns a clause for each objective in which a cell's setting is behind the best cell,
+// under the condition in which it is furthest behind.
+func (r *Report) tradeOffs(cell int) (clauses []string) {
+	chosen := r.optionOf(cell)
+	for k, o := range r.Scored() {
+		if o.WithinTolerance(chosen.regrets[k]) {
+			continue
+		}
+		worst := chosen.rows[slices.IndexFunc(chosen.rows, func(i int) bool { return r.Rows[i].Regrets[k] == chosen.regrets[k] })]
+		best := r.bestBeside(worst, k)
+		clause := fmt.Sprintf("%s is %s in cell %d", o.Title(), differenceText(*r.Rows[worst].Medians[k], *r.Rows[best].Medians[k]), best+1)
+		if conditions := r.conditionsText(r.Rows[worst].Cell); conditions != "" {
+			clause += ", at " + conditions
+		}
+		clauses = append(clauses, clause)
+	}
+	return clauses
+}
+
+// bestBeside returns the cell that is best in the k-th objective, under the conditions of an eligible cell.
+func (r *Report) bestBeside(cell, k int) int {
+	groups := r.groupRows(IsCondition)
+	best := cell
+	for _, i := range groups[slices.IndexFunc(groups, func(group []int) bool { return slices.Contains(group, cell) })] {
+		if r.Rows[i].Eligible && r.Rows[i].Regrets[k] < r.Rows[best].Regrets[k] {
+			best = i
+		}
+	}
+	return best
+}
+
+// differenceText compares x with a reference, such as "50 % lower than" for half of it.
+func differenceText(x, reference float64) string {
+	switch ratio := x / reference; {
+	case reference == 0:
+		return "above the 0"
+	case ratio < 1:
+		return format.Percent(1-ratio) + " lower than"
+	case ratio < 2:
+		return format.Percent(ratio-1) + " higher than"
+	default:
+		return result.NumberText(ratio) + " times as high as"
+	}
+}

@@ -1,0 +1,117 @@
+package sweep
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"path/filepath"
+	"time"
+
+	"spillway/internal/analysis/compare"
+	"spillway/internal/result"
+)
+
+// finalPasses is how often the final goes through its pairs. The second pass repeats the pairs with
+// an invalid run, since the remaining ones may be too few to decide.
+const finalPasses = 2
+
+// final runs the two finalists in pairs, and passes the comparison to the report. Without time for
+// one pair, the report stays undecided.
+func (s *Series) final(ctx context.Context, report *Report) error {
+	c := report.Choice
+	metrics := contestedMetrics(report) // must be read before Decide changes the choice
+	var a, b compare.Side
+	a.Name, b.Name = s.Cells[c.Best].Name(s.Axes), s.Cells[*c.RunnerUp].Name(s.Axes)
+	for i := range finalPasses * s.Pairs {
+		pair := i % s.Pairs
+		if pair < len(a.Runs) && a.Runs[pair].Measured() && b.Runs[pair].Measured() {
+			continue
+		}
+		if !s.hasTime(s.pace.Estimate(c.Best) + s.pace.Estimate(*c.RunnerUp)) {
+			return nil
+		}
+		runs, err := s.pair(ctx, report, pair+1)
+		if err != nil {
+			return err
+		}
+		a.Runs, b.Runs = setRun(a.Runs, pair, runs[compare.A]), setRun(b.Runs, pair, runs[compare.B])
+		comparison, err := compare.Of(a, b, compare.Options{Metrics: metrics, Paired: true})
+		if err != nil && !errors.Is(err, compare.ErrNoUsableRuns) { // not an error of the sweep: the final is then undecided
+			return err
+		}
+		report.Decide(comparison)
+		if c.Final.Broken {
+			return nil
+		}
+		if report.withdraw(runs[compare.A], runs[compare.B]) {
+			s.Logf("a finalist lost or parked valid messages, or may have; choosing again without it")
+			return nil
+		}
+		if s.StopEarly && report.CanStop(comparison) {
+			if len(a.Runs) < s.Pairs {
+				s.Logf("decided after %d of %d pairs; --stop-early=false runs them all", len(a.Runs), s.Pairs)
+			}
+			return nil
+		}
+	}
+	return nil
+}
+
+func (s *Series) hasTime(needed time.Duration) bool {
+	return s.Budget == 0 || time.Since(s.start)+needed <= s.Budget
+}
+
+func contestedMetrics(report *Report) (metrics []compare.Metric) {
+	for _, o := range report.Contested() {
+		metrics = append(metrics, o.Metric())
+	}
+	return metrics
+}
+
+// setRun replaces the i-th run, or appends it.
+func setRun(runs []*result.Result, i int, r *result.Result) []*result.Result {
+	if i == len(runs) {
+		return append(runs, r)
+	}
+	runs[i] = r
+	return runs
+}
+
+// pair performs pair n of the final, counting from 1, and returns its runs by side.
+func (s *Series) pair(ctx context.Context, report *Report, n int) (map[string]*result.Result, error) {
+	c := report.Choice
+	cells, runs := map[string]int{compare.A: c.Best, compare.B: *c.RunnerUp}, map[string]*result.Result{}
+	dir := filepath.Join("final", fmt.Sprintf("%02d-%02d", c.Best+1, *c.RunnerUp+1))
+	for i, step := range compare.Order(n)[2*(n-1):] {
+		cell, runsLeft := cells[step.Side], 2*(s.Pairs-n+1)-i
+		text := fmt.Sprintf("final, pair %d of at most %d: %s", n, s.Pairs, s.Cells[cell].Name(s.Axes))
+		s.Announce(text, s.runs, s.runs+runsLeft, time.Duration(runsLeft)*s.pace.Estimate(cell))
+		r, err := s.runFinalist(ctx, report, cell, filepath.Join(dir, step.Side, fmt.Sprintf("%02d", n)))
+		if err != nil {
+			return nil, err
+		}
+		runs[step.Side] = r
+	}
+	return runs, nil
+}
+
+// runFinalist performs a run of the final and adds it to the report. If it is noisy and the only
+// one that would rule out its cell, a repeat takes its place in the pair.
+func (s *Series) runFinalist(ctx context.Context, report *Report, cell int, dir string) (*result.Result, error) {
+	p := *s.Profiles[cell]
+	p.Seed = 0 // each run draws its own seed
+	r, err := s.run(ctx, Job{cell, &p, filepath.Join(s.Dir, dir), ""})
+	if err != nil {
+		return nil, err
+	}
+	report.addFinalRun(cell, dir, r)
+	if !noiseMayExplain(r) || len(runsAgainst(report.runs[cell])) > 1 || !s.hasTime(s.pace.Estimate(cell)) {
+		return r, nil
+	}
+	s.Logf("repeating a noisy run that would rule out a finalist")
+	again, err := s.runFinalist(ctx, report, cell, dir+"-again")
+	if err == nil && !rulesOut(again) {
+		report.Rows[cell].noteOutvoted(r)
+	}
+	return again, err
+}

@@ -1,0 +1,160 @@
+package sweep
+
+import (
+	"fmt"
+	"math"
+	"slices"
+
+	"spillway/internal/analysis/compare"
+	"spillway/internal/result"
+)
+
+// One noisy run must not rule out a setting. This file decides which cells run again, and which
+// run the others outvote. A lost message or a broken guarantee always counts, since a slow machine
+// does not excuse it.
+
+// votesAgainstNoise is the number of runs that outvote a noisy one. It also limits the extra runs of
+// a cell.
+const votesAgainstNoise = 2
+
+func isNoisy(r *result.Result) bool { return compare.BusyOf(r).Noisy > 0 }
+
+// rulesOut reports whether a run makes its cell ineligible, unless it is outvoted.
+func rulesOut(r *result.Result) bool {
+	n, _ := givenUp(r)
+	return r.Verdict == result.Fail || n > 0
+}
+
+// noiseMayExplain reports whether a noisy run failed a check or parked messages, and did no worse.
+func noiseMayExplain(r *result.Result) bool {
+	return rulesOut(r) && isNoisy(r) && !r.BrokeGuarantee() && r.Messages.Lost+r.Messages.MissingEffects == 0
+}
+
+// outvoted returns the noisy run that alone would rule out a cell although enough of its other runs
+// passed, or nil.
+func outvoted(runs []*result.Result) *result.Result {
+	i := slices.IndexFunc(runs, noiseMayExplain)
+	if i < 0 {
+		return nil
+	}
+	others := slices.Delete(slices.Clone(runs), i, i+1)
+	if slices.ContainsFunc(others, rulesOut) || len(validRuns(others)) < votesAgainstNoise {
+		return nil
+	}
+	return runs[i]
+}
+
+func runsAgainst(runs []*result.Result) []*result.Result {
+	return slices.DeleteFunc(slices.Clone(runs), func(r *result.Result) bool { return !rulesOut(r) })
+}
+
+func validRuns(runs []*result.Result) []*result.Result {
+	return slices.DeleteFunc(slices.Clone(runs), func(r *result.Result) bool { return !r.Measured() })
+}
+
+// inDoubt marks the cells whose place rests on one noisy run.
+func (r *Report) inDoubt() []bool {
+	doubts := make([]bool, len(r.Rows))
+	limit := r.lowestLoss() + farBehind
+	for _, group := range r.groupRows(IsCondition) {
+		for _, cell := range group {
+			contends := func(run *result.Result) bool { return r.lossOf(run, group) <= limit }
+			doubts[cell] = r.noiseMayHaveCost(cell) && r.restsOnOneRun(r.runs[cell], contends)
+		}
+	}
+	return doubts
+}
+
+// noiseMayHaveCost reports whether a cell has a noisy run, and would gain from better ones.
+func (r *Report) noiseMayHaveCost(cell int) bool {
+	row := &r.Rows[cell]
+	return slices.ContainsFunc(r.runs[cell], isNoisy) && (!row.Eligible || !r.matchesBest(row))
+}
+
+// restsOnOneRun reports whether another run could change what a cell's runs say. contends reports
+// whether a run is good enough for the cell to matter.
+func (r *Report) restsOnOneRun(runs []*result.Result, contends func(*result.Result) bool) bool {
+	against := runsAgainst(runs)
+	if len(against) > 0 && outvoted(runs) == nil {
+		return len(against) == 1 && noiseMayExplain(against[0])
+	}
+	switch valid := validRuns(runs); len(valid) {
+	case 0:
+		return len(runs) == 1
+	case 1:
+		return isNoisy(valid[0])
+	case 2: // their median is their mean, which one run can spoil
+		spoils := func(a, b *result.Result) bool { return isNoisy(a) && r.isWorse(a, b) && contends(b) }
+		return spoils(valid[0], valid[1]) || spoils(valid[1], valid[0])
+	default:
+		return false
+	}
+}
+
+// isWorse reports whether run a is worse than run b in some objective, by more than the tolerance.
+func (r *Report) isWorse(a, b *result.Result) bool {
+	return slices.ContainsFunc(r.Objectives, func(o Objective) bool {
+		x, y := median(o, []*result.Result{a}), median(o, []*result.Result{b})
+		return y != nil && (x == nil || !o.WithinTolerance(o.regret(*x, *y)))
+	})
+}
+
+// lossOf returns the option.loss that one run would have among the cells of its condition.
+func (r *Report) lossOf(run *result.Result, group []int) (loss float64) {
+	for k, o := range r.Objectives {
+		x := median(o, []*result.Result{run})
+		if x == nil {
+			return math.Inf(1)
+		}
+		values := []float64{*x}
+		for _, cell := range group {
+			if row := &r.Rows[cell]; row.Eligible {
+				values = append(values, *row.Medians[k])
+			}
+		}
+		loss += o.Weight * o.inTolerances(o.regret(*x, o.best(values)))
+	}
+	return loss
+}
+
+// toRepeat returns the cells that one noisy run would keep out of the final.
+func (r *Report) toRepeat() (cells []int) {
+	for cell, doubt := range r.inDoubt() {
+		if doubt && !r.hasChosenSetting(cell) {
+			cells = append(cells, cell)
+		}
+	}
+	return cells
+}
+
+// skipRepeats records that the budget had no room to repeat these cells.
+func (r *Report) skipRepeats(cells []int) {
+	for _, cell := range cells {
+		r.Rows[cell].note("its place rests on one noisy run, which the budget left no time to repeat")
+		if len(r.runs[cell]) >= r.Repeat { // otherwise its missing runs are already counted
+			r.LeftOut++
+		}
+	}
+}
+
+// hasChosenSetting reports whether a cell has the setting of the best cell or of its challenger.
+func (r *Report) hasChosenSetting(cell int) bool {
+	same := func(other int) bool { return r.settingsText(r.Rows[cell].Cell) == r.settingsText(r.Rows[other].Cell) }
+	c := r.Choice
+	return c != nil && (same(c.Best) || c.RunnerUp != nil && same(*c.RunnerUp))
+}
+
+// NoiseText names the cells that fell behind without a single quiet run, or returns "".
+func (r *Report) NoiseText() string {
+	var cells []int
+	for cell := range r.Rows {
+		row := &r.Rows[cell]
+		if row.Runs > 0 && row.NoisyRuns == row.Runs && !row.Broken && !r.hasChosenSetting(cell) && (!row.Eligible || !r.matchesBest(row)) {
+			cells = append(cells, cell)
+		}
+	}
+	if len(cells) == 0 {
+		return ""
+	}
+	return fmt.Sprintf("%s had only noisy runs, and may do better on a quiet machine", cellsText(cells))
+}

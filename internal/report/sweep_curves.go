@@ -1,0 +1,151 @@
+package report
+
+import (
+	"cmp"
+	"slices"
+	"strconv"
+	"time"
+
+	"spillway/internal/analysis/sweep"
+	"spillway/internal/profile"
+	"spillway/internal/result"
+)
+
+// sweepCurves shows throughput and latency over a varied number.
+type sweepCurves struct {
+	Key, Text string
+	Plots     []plotView
+}
+
+// curveColours has a colour for each curve that a plot can have.
+var curveColours = []string{"teal", "orange", "blue", "purple", "sky", "grey"}
+
+// minLogRange is the ratio of the highest to the lowest value from which the x axis is logarithmic.
+// On a linear one, the values 1, 10 and 100 would crowd the left edge.
+const minLogRange = 20
+
+// curveLayout says which cells the curves connect.
+type curveLayout struct {
+	across int       // index of the axis on the x axis
+	xs     []float64 // its values
+	x      axis
+	other  int   // index of the axis that has a curve for each value; -1 if there is none
+	values []int // indices of its values that have a curve
+}
+
+// sweepCurvesOf returns nil unless a key with numbers or durations is varied, and measured.
+func sweepCurvesOf(r *sweep.Report) *sweepCurves {
+	layout, ok := curveLayoutOf(r)
+	if !ok {
+		return nil
+	}
+	var plots []plot
+	for k, o := range r.Scored() {
+		p := plot{title: o.Title(), x: layout.x}
+		switch {
+		case o.Metric().HigherIsBetter():
+			p.y = axis{title: "messages/s", format: result.NumberText}
+		case o.Path == sweep.SojournPath:
+			p.y = axis{title: "latency (log scale)", format: result.DurationText, log: true}
+		default:
+			continue
+		}
+		p.lines = layout.lines(r, k)
+		plots = append(plots, p)
+	}
+	views := plotViews(plots...)
+	if len(views) == 0 {
+		return nil
+	}
+	return &sweepCurves{Key: r.Axes[layout.across].Key, Text: layout.text(r), Plots: views}
+}
+
+// curveLayoutOf puts the numeric axis with the most values on the x axis, or the first of several.
+func curveLayoutOf(r *sweep.Report) (l curveLayout, ok bool) {
+	for i, a := range r.Axes {
+		if xs, x := numericAxis(a); len(xs) > len(l.xs) {
+			l = curveLayout{across: i, xs: xs, x: x, other: -1, values: []int{0}}
+		}
+	}
+	if len(l.xs) == 0 || len(r.Axes) == 1 {
+		return l, len(l.xs) > 0
+	}
+	l.other = 0
+	if l.across == 0 {
+		l.other = 1
+	}
+	l.values = nil
+	for _, cell := range r.Ranked() {
+		if v := r.Rows[cell].Cell[l.other]; len(l.values) < len(curveColours) && !slices.Contains(l.values, v) {
+			l.values = append(l.values, v)
+		}
+	}
+	slices.Sort(l.values)
+	return l, true
+}
+
+// numericAxis returns the values of an axis, with durations in seconds, or nil unless all are numbers
+// that a plot can show.
+func numericAxis(a profile.Axis) (xs []float64, x axis) {
+	x = axis{title: a.Key, format: result.NumberText, integer: true}
+	for _, text := range a.Values {
+		value, err := strconv.ParseFloat(text, 64)
+		if d, durationErr := time.ParseDuration(text); err != nil && durationErr == nil {
+			value, err = d.Seconds(), nil
+			x.format = result.DurationText
+			x.integer = false
+		}
+		if err != nil || !(value >= 0 && value < maxPlotted) {
+			return nil, x
+		}
+		x.integer = x.integer && value == float64(int64(value))
+		xs = append(xs, value)
+	}
+	if len(xs) > 0 && slices.Min(xs) > 1/maxPlotted && slices.Max(xs) >= minLogRange*slices.Min(xs) {
+		x.log = true
+		x.title += " (log scale)"
+	}
+	return xs, x
+}
+
+// lines returns the curves of the k-th objective.
+func (l *curveLayout) lines(r *sweep.Report, k int) (lines []plotLine) {
+	for i, v := range l.values {
+		line := plotLine{name: r.Objectives[k].Title(), colour: curveColours[i]}
+		want := slices.Clone(baseCell(r))
+		if l.other >= 0 {
+			want[l.other] = v
+			line.name = r.Axes[l.other].Key + "=" + r.Axes[l.other].Values[v]
+		}
+		for cell, row := range r.Rows {
+			want[l.across] = row.Cell[l.across]
+			if slices.Equal(row.Cell, want) {
+				line.points = append(line.points, point{l.xs[row.Cell[l.across]], r.Shown(cell, k), !row.Eligible})
+			}
+		}
+		slices.SortFunc(line.points, func(a, b point) int { return cmp.Compare(a.x, b.x) })
+		lines = append(lines, line)
+	}
+	return lines
+}
+
+// text says what the curves leave out, and what else changes along them.
+func (l *curveLayout) text(r *sweep.Report) string {
+	text := "Each dot is a cell; a hollow one is not eligible."
+	if l.other >= 0 && len(l.values) < len(r.Axes[l.other].Values) {
+		text += " Only the best " + strconv.Itoa(len(l.values)) + " values of " + r.Axes[l.other].Key + " have a curve."
+	}
+	fixed := ""
+	for i, value := range r.Values(baseCell(r)) {
+		if i != l.across && i != l.other {
+			fixed += " " + r.Axes[i].Key + "=" + value
+		}
+	}
+	if fixed != "" {
+		text += " All with" + fixed + "."
+	}
+	if adjusted := r.AdjustedText(); adjusted != "" {
+		text += " Along the curves, " + adjusted + "."
+	}
+	return text
+}

@@ -1,0 +1,53 @@
+package report_test
+
+import (
+	"strings"
+	"testing"
+
+	"spillway/internal/analysis/sweep/sweeptest"
+	"spillway/internal/profile"
+	"spillway/internal/report"
+	"spillway/internal/result"
+	"spillway/internal/testutil/golden"
+)
+
+// pageOfAxes returns the page of a sweep in which cell n has a goodput of 100 n.
+func pageOfAxes(t *testing.T, axes ...profile.Axis) string {
+	t.Helper()
+	cells := 1
+	for _, a := range axes {
+		cells *= len(a.Values)
+	}
+	var runs []*result.Result
+	for i := range cells {
+		runs = append(runs, sweeptest.Measured(100*float64(i+1), 20, 1))
+	}
+	return golden.Rendered(t, report.Sweep, sweeptest.Report(axes, runs...))
+}
+
+func TestSweepPage_leadsWithMeasures(t *testing.T) {
+	t.Parallel()
+	page := pageOfAxes(t, profile.Axis{Key: "inbox.strategy", Values: []string{"statement", "batch"}})
+	_, body, _ := strings.Cut(page, "<main>")
+	first, _, _ := strings.Cut(body, "</table>")
+	for _, m := range result.Measures() {
+		contains(t, first, m.Name)
+	}
+	contains(t, first, "30.0 ms", "4.00 ms", "<bdi>200</bdi>")
+	contains(t, page, "within noise: End-to-end latency p99, Commits per message, ")
+	if maps := strings.Count(page, `class="map"`); maps != 1 || strings.Contains(page, "<svg") {
+		t.Errorf("%d heat maps, want only that of the throughput, and no curve over words", maps)
+	}
+}
+
+func TestSweepPage_drawsCurvesOverNumber(t *testing.T) {
+	t.Parallel()
+	prefetch := profile.Axis{Key: "workers.prefetch", Values: []string{"100", "1", "10"}}
+	strategy := profile.Axis{Key: "inbox.strategy", Values: []string{"statement", "batch"}}
+	contains(t, pageOfAxes(t, strategy, prefetch),
+		"Throughput and latency over <bdi>workers.prefetch</bdi>", "<h3>End-to-end latency p99</h3>",
+		`<line x1="0%" y1="66.67%" x2="50%" y2="50%"/><line x1="50%" y1="50%" x2="100%" y2="83.33%"/>`,
+		"inbox.strategy=statement at 1: 200<", "inbox.strategy=batch at 100: 400<", "inbox.strategy=batch at 10: 20.0 ms<")
+	delay := profile.Axis{Key: "network.broker_delay", Values: []string{"0s", "10ms"}}
+	contains(t, pageOfAxes(t, delay), "Inbox throughput at 10.0 ms: 200<")
+}

@@ -13,8 +13,8 @@ import (
 
 // sweepCurves shows throughput and latency over a varied number.
 type sweepCurves struct {
-	Key, Text string
-	Plots     []plotView
+	Text  string
+	Plots []plotView
 }
 
 // curveColours has a colour for each curve that a plot can have.
@@ -57,7 +57,7 @@ func sweepCurvesOf(r *sweep.Report) *sweepCurves {
 	if len(views) == 0 {
 		return nil
 	}
-	return &sweepCurves{Key: r.Axes[layout.across].Key, Text: layout.text(r), Plots: views}
+	return &sweepCurves{Text: layout.text(r), Plots: views}
 }
 
 // curveLayoutOf puts the numeric axis with the most values on the x axis, or the first of several.
@@ -131,7 +131,7 @@ func (l *curveLayout) lines(r *sweep.Report, k int) (lines []plotLine) {
 
 // text says what the curves leave out, and what else changes along them.
 func (l *curveLayout) text(r *sweep.Report) string {
-	text := "Each dot is a cell; a hollow one is not eligible."
+	text := "Throughput and latency over " + r.Axes[l.across].Key + ". Each dot is a cell; a hollow one is not eligible."
 	if l.other >= 0 && len(l.values) < len(r.Axes[l.other].Values) {
 		text += " Only the best " + strconv.Itoa(len(l.values)) + " values of " + r.Axes[l.other].Key + " have a curve."
 	}

@@ -45,7 +45,7 @@ func TestSweepPage_drawsCurvesOverNumber(t *testing.T) {
 	prefetch := profile.Axis{Key: "workers.prefetch", Values: []string{"100", "1", "10"}}
 	strategy := profile.Axis{Key: "inbox.strategy", Values: []string{"statement", "batch"}}
 	contains(t, pageOfAxes(t, strategy, prefetch),
-		"Throughput and latency over <bdi>workers.prefetch</bdi>", "<h3>End-to-end latency p99</h3>",
+		"Throughput and latency over workers.prefetch.", "<h3>End-to-end latency p99</h3>",
 		`<line x1="0%" y1="66.67%" x2="50%" y2="50%"/><line x1="50%" y1="50%" x2="100%" y2="83.33%"/>`,
 		"inbox.strategy=statement at 1: 200<", "inbox.strategy=batch at 100: 400<", "inbox.strategy=batch at 10: 20.0 ms<")
 	delay := profile.Axis{Key: "network.broker_delay", Values: []string{"0s", "10ms"}}

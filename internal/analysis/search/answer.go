@@ -122,7 +122,7 @@ func (s *Search) Doubts() (lines []string) {
 	if i := slices.IndexFunc(s.Probes, func(p Probe) bool { return p.Value == high && !p.Holds && !p.OwnLimit && p.CPUShortage != "" }); i >= 0 {
 		lines = append(lines, fmt.Sprintf("spillway was short of CPU at %s (%s), so the system's limit may be higher.", s.ValueText(high), s.Probes[i].CPUShortage))
 	} else if s.failedOnlyInNoise(high) && !s.HitOwnLimit(high) {
-		lines = append(lines, fmt.Sprintf("%s failed only in noisy runs, so the system's limit may be higher.", s.ValueText(high)))
+		lines = append(lines, fmt.Sprintf("%s failed only in noisy runs, so the limit may be higher.", s.ValueText(high)))
 	}
 	if goal, ok := s.Goal.(Rate); ok && s.LongerRuns() > 0 {
 		lines = append(lines, fmt.Sprintf("The system's limit is unknown. spillway cannot test a lower rate in runs of %v, since a run needs %d messages.", goal.longestDuration(), minMessages))

@@ -52,7 +52,7 @@ func TestSearch_repeatsNoisyFailure(t *testing.T) {
 			t.Errorf("%s: %v to %v after %v, want about %d after at most %d runs", name, low, high, dirs, capacity, tt.mostRuns)
 		}
 		text := golden.Rendered(t, terminal.Search, s.Report(nil))
-		if strings.Contains(text, "failed only in noisy runs, so the system's limit may be higher") != tt.alwaysNoisy {
+		if strings.Contains(text, "failed only in noisy runs, so the limit may be higher") != tt.alwaysNoisy {
 			t.Errorf("%s:\n%s", name, text)
 		}
 	}

@@ -30,8 +30,8 @@ func TestFigures_countTheFinal(t *testing.T) {
 		}
 	})
 	r := must.Get(s.Go(t.Context()))(t)
-	if !r.IsRecommended(1) || *r.Shown(1, 0) != 120 || r.Rows[1].Runs != 1+4 || r.Choice.Final.Pairs != 4 || r.TradeOffs() != nil {
-		t.Errorf("want cell 2 with 120 msg/s in 5 runs, 4 pairs and no trade-off:\n%s", golden.Rendered(t, terminal.Sweep, r))
+	if !r.IsRecommended(1) || *r.Shown(1, 0) != 120 || r.Rows[1].Runs != 1+r.Choice.Final.Pairs || r.TradeOffs() != nil {
+		t.Errorf("want cell 2 with 120 msg/s in all its runs, and no trade-off:\n%s", golden.Rendered(t, terminal.Sweep, r))
 	}
 }
 

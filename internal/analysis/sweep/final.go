@@ -95,23 +95,30 @@ func (s *Series) pair(ctx context.Context, report *Report, n int) (map[string]*r
 	return runs, nil
 }
 
-// runFinalist performs a run of the final and adds it to the report. If it is noisy and the only
-// one that would rule out its cell, a repeat takes its place in the pair.
+// runFinalist performs a run of the final. If noise may have spoilt it, one repeat takes its place
+// in the pair. The table counts both.
 func (s *Series) runFinalist(ctx context.Context, report *Report, cell int, dir string) (*result.Result, error) {
-	p := *s.Profiles[cell]
-	p.Seed = 0 // each run draws its own seed
-	r, err := s.run(ctx, Job{cell, &p, filepath.Join(s.Dir, dir), ""})
-	if err != nil {
-		return nil, err
+	r, err := s.runInFinal(ctx, report, cell, dir)
+	if err != nil || !report.spoilsFinal(cell, r, s.Pairs) || !s.hasTime(s.pace.Estimate(cell)) {
+		return r, err
 	}
-	report.addFinalRun(cell, dir, r)
-	if !noiseMayExplain(r) || len(runsAgainst(report.runs[cell])) > 1 || !s.hasTime(s.pace.Estimate(cell)) {
-		return r, nil
-	}
-	s.Logf("repeating a noisy run that would rule out a finalist")
-	again, err := s.runFinalist(ctx, report, cell, dir+"-again")
-	if err == nil && !rulesOut(again) {
+	s.Logf("repeating a noisy run of the final: %s", s.Cells[cell].Name(s.Axes))
+	again, err := s.runInFinal(ctx, report, cell, dir+repeatSuffix)
+	if err == nil && rulesOut(r) && !rulesOut(again) {
 		report.Rows[cell].noteOutvoted(r)
 	}
 	return again, err
+}
+
+// repeatSuffix ends the directory of a run that repeats a noisy one in the final.
+const repeatSuffix = "-again"
+
+func (s *Series) runInFinal(ctx context.Context, report *Report, cell int, dir string) (*result.Result, error) {
+	p := *s.Profiles[cell]
+	p.Seed = 0 // each run draws its own seed
+	r, err := s.run(ctx, Job{cell, &p, filepath.Join(s.Dir, dir), ""})
+	if err == nil {
+		report.addFinalRun(cell, dir, r)
+	}
+	return r, err
 }

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"math"
 	"slices"
+	"strings"
 
 	"spillway/internal/analysis/compare"
 	"spillway/internal/result"
@@ -99,7 +100,7 @@ func (r *Report) isWorse(a, b *result.Result) bool {
 	})
 }
 
-// lossOf returns the option.loss that one run would have among the cells of its condition.
+// lossOf returns the option.loss that one run would have among some cells.
 func (r *Report) lossOf(run *result.Result, group []int) (loss float64) {
 	for k, o := range r.Objectives {
 		x := median(o, []*result.Result{run})
@@ -125,6 +126,20 @@ func (r *Report) toRepeat() (cells []int) {
 		}
 	}
 	return cells
+}
+
+// spoilsFinal reports whether a finalist's run is noisy, and either the only one that would rule out
+// its cell or much worse than the cell was before the final. One such run can turn a win into a tie,
+// which the cheaper setting takes.
+func (r *Report) spoilsFinal(cell int, run *result.Result, maxPairs int) bool {
+	if rulesOut(run) {
+		return noiseMayExplain(run) && len(runsAgainst(r.runs[cell])) == 1
+	}
+	if maxPairs < compare.MinMeanPairs { // such a final decides nothing in any case
+		return false
+	}
+	repeats := slices.DeleteFunc(slices.Clone(r.finalDirs[cell]), func(dir string) bool { return !strings.HasSuffix(dir, repeatSuffix) })
+	return run.Measured() && isNoisy(run) && len(repeats) < votesAgainstNoise && r.lossOf(run, []int{cell}) > maxTieTolerances
 }
 
 // skipRepeats records that the budget had no room to repeat these cells.

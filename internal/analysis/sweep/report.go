@@ -84,7 +84,7 @@ func NewReport(name string, axes []profile.Axis, repeat int, cells []Cell, runs 
 		switch missing := repeat - len(runs[i]); {
 		case missing <= 0:
 		case len(behind) > 0 && behind[i]:
-			row.note("not repeated: under some condition, its setting failed or was far behind the best")
+			row.note(notRepeated)
 		default:
 			r.LeftOut += missing
 			row.note("%d of %d runs were skipped", missing, repeat)
@@ -93,6 +93,8 @@ func NewReport(name string, axes []profile.Axis, repeat int, cells []Cell, runs 
 	r.rank()
 	return r
 }
+
+const notRepeated = "not repeated: under some condition, its setting failed or was far behind the best"
 
 // rank compares the cells under each condition, and chooses the finalists.
 func (r *Report) rank() {

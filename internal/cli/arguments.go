@@ -2,6 +2,7 @@ package cli
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -28,6 +29,9 @@ func usageArgs(check cobra.PositionalArgs) cobra.PositionalArgs {
 		if check(cmd, args) == nil {
 			return nil
 		}
+		if i := slices.IndexFunc(args, isSwitchValue); i >= 0 && cmd.Flags().Changed(breakerFlag) {
+			return usageError(fmt.Errorf("unexpected argument %q; use --breaker or --breaker=false", args[i]))
+		}
 		for n := len(args) - 1; n >= 0; n-- {
 			if check(cmd, args[:n]) == nil {
 				return usageError(fmt.Errorf("unexpected argument %q; usage: %s", args[n], cmd.UseLine()))
@@ -36,4 +40,9 @@ func usageArgs(check cobra.PositionalArgs) cobra.PositionalArgs {
 		example, _, _ := strings.Cut(cmd.Example, "\n")
 		return usageError(fmt.Errorf("%s needs %s. For example:\n%s", strings.TrimPrefix(cmd.CommandPath(), "spillway "), requiredArguments[cmd.CommandPath()], example))
 	}
+}
+
+// isSwitchValue reports whether an argument looks like the value of a boolean flag, as in --breaker off.
+func isSwitchValue(arg string) bool {
+	return slices.Contains([]string{"true", "false", "on", "off"}, arg)
 }

@@ -165,6 +165,10 @@ func rejectUnknownCommand(cmd *cobra.Command, args []string) error {
 
 // flagError marks a flag error as a usage error, with a suggestion for an unknown flag.
 func flagError(cmd *cobra.Command, err error) error {
+	if invalid, ok := errors.AsType[*pflag.InvalidValueError](err); ok && invalid.GetFlag().Value.Type() == "bool" {
+		name := invalid.GetFlag().Name
+		return usageError(fmt.Errorf("invalid argument %q for --%s; use --%s or --%s=false", invalid.GetValue(), name, name, name))
+	}
 	var unknown *pflag.NotExistError
 	if !errors.As(err, &unknown) {
 		return usageError(err)
@@ -175,6 +179,9 @@ func flagError(cmd *cobra.Command, err error) error {
 			names = append(names, f.Name)
 		}
 	})
+	if setting := settingFor(cmd, unknown.GetSpecifiedName()); setting != "" {
+		return usageError(fmt.Errorf("%w; use %s", err, setting))
+	}
 	if near := profile.Suggest(unknown.GetSpecifiedName(), names); near != "" {
 		return usageError(fmt.Errorf("%w; did you mean --%s?", err, near))
 	}

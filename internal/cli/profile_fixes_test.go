@@ -154,7 +154,7 @@ func TestRefusal_suggestsTheKey(t *testing.T) {
 	t.Parallel()
 	for set, want := range map[string]string{
 		"breaker.enabled=true":                     "workers.breaker.enabled",
-		"breaker=true":                             "workers.breaker",
+		"breaker=true":                             "workers.breaker.enabled",
 		"brokr=kafka":                              "broker",
 		"faults[0].for=4s":                         "faults.0.for",
 		"topology.tiers[1]=4s":                     "topology.tiers.1",

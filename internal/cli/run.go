@@ -50,22 +50,6 @@ const (
 	observersOff = "off"
 )
 
-// breakerFlag is the only shortcut that takes no value.
-const breakerFlag = "breaker"
-
-// shortcuts are the flags that set a profile key. Their letters follow RabbitMQ's own tools.
-var shortcuts = []struct{ name, short, path, usage string }{
-	{"broker", "", "broker", "broker `name`: rabbitmq, jetstream, kafka or sqs; defaults to that of --uri"},
-	{"rate", "r", "load.rate", "total offered `rate`, in messages per second"},
-	{"duration", "z", "load.duration", "`duration` of the measured load, such as 30s"},
-	{"size", "s", "load.size", "body size in `bytes`"},
-	{"confirm-window", "c", "load.confirm_window", "maximum `number` of unconfirmed messages per publisher"},
-	{"workers", "y", "workers.count", "`number` of workers, each with its own connection"},
-	{"prefetch", "q", "workers.prefetch", "maximum `number` of unacked deliveries per worker"},
-	{"concurrency", "", "workers.concurrency", "`number` of concurrent handlers per worker, at most the prefetch"},
-	{breakerFlag, "", "workers.breaker.enabled", "enable the circuit breaker, or with --breaker=false disable it"},
-}
-
 func (a *app) newRun() *cobra.Command {
 	var f runFlags
 	cmd := &cobra.Command{
@@ -102,7 +86,7 @@ Exit codes:
 	flags := cmd.Flags()
 	addShortcutFlags(cmd)
 	addSetFlag(cmd, &f.sets)
-	flags.StringVarP(&f.out, "out", "o", "", "`directory` for the run's files (default results/<run-id>)")
+	flags.StringVarP(&f.out, "out", "o", "", "`directory` for the run's files; a finished run in it is replaced, with a warning (default results/<run-id>)")
 	flags.BoolVar(&f.keep, "keep", false, "leave the run's queues and schema on the servers")
 	flags.BoolVar(&f.strict, "strict", false, strictUsage)
 	durationVar(flags, &f.maxTime, "max-time", 0, "stop the load after this time; a run that is cut short is invalid")
@@ -120,26 +104,6 @@ Exit codes:
 	f.export.register(flags)
 	f.servers.register(flags, a.getenv)
 	return cmd
-}
-
-func addShortcutFlags(cmd *cobra.Command) {
-	for _, s := range shortcuts {
-		if usage := s.usage + " (" + s.path + ")"; s.name == breakerFlag {
-			cmd.Flags().Bool(s.name, false, usage)
-		} else {
-			cmd.Flags().StringP(s.name, s.short, "", usage)
-		}
-	}
-}
-
-// warnIgnoredShortcuts warns of flags for the built-in workers in a run of a user's service. Validation
-// has refused all values but the defaults.
-func (a *app) warnIgnoredShortcuts(o overrides, p *profile.Profile) {
-	for _, s := range o.flags {
-		if p.Service.Configured() && isAtOrBelow(s.Path, "workers") {
-			a.warn("%s has no effect: it applies only to spillway's own workers; configure your service through service.env", s.Origin)
-		}
-	}
 }
 
 // traces returns the trace configuration, or nil without --otlp.
@@ -242,6 +206,9 @@ func (a *app) run(cmd *cobra.Command, arg string, f *runFlags) error {
 	if err != nil {
 		return err
 	}
+	if earlier := run.FinishedRunIn(out); earlier != "" {
+		a.warn("this run will replace %s; to keep that, copy %s before this run ends", earlier, profile.Printable(out))
+	}
 	panel := a.newPanel(f.quiet || f.json)
 	defer panel.close()
 	panel.everySecond.Store(f.verbose)
@@ -308,25 +275,6 @@ func runError(ctx context.Context, err error) error {
 }
 
 var errInterruptedEarly = errors.New("interrupted before the load started; nothing was measured")
-
-// overridesOf returns the profile overrides. Shortcut flags override --set, which overrides the
-// environment.
-func overridesOf(cmd *cobra.Command, sets []string) overrides {
-	o := overrides{sets: sets, hasShortcuts: true}
-	for _, s := range shortcuts {
-		flag := cmd.Flags().Lookup(s.name)
-		value := flag.Value.String()
-		switch variable := sourceVariable(flag); {
-		case variable != "":
-			o.environment = append(o.environment, profile.Set{Path: s.path, Value: value, Origin: variable + "=" + value})
-		case flag.Changed && s.name == breakerFlag:
-			o.flags = append(o.flags, profile.Set{Path: s.path, Value: value, Origin: strings.TrimSuffix("--"+s.name+"="+value, "=true")})
-		case flag.Changed:
-			o.flags = append(o.flags, profile.Set{Path: s.path, Value: value, Origin: "--" + s.name + " " + value})
-		}
-	}
-	return o
-}
 
 // runIDBytes is the number of random bytes that distinguish runs started in the same second.
 const runIDBytes = 2

@@ -98,3 +98,19 @@ func TestPanel_pipeGetsLinePerIntervalAndPhase(t *testing.T) {
 		}
 	}
 }
+
+func TestRun_namesTheRunThatItReplaces(t *testing.T) {
+	t.Parallel()
+	dir := t.TempDir()
+	finished := time.Date(2026, 3, 1, 12, 0, 0, 0, time.Local)
+	// The address is refused after the warning, and before any server is contacted.
+	args := []string{"run", "steady", "--quiet", "-o", dir, "--uri", "nats://" + closedAddress(t), "--broker", "kafka"}
+	if _, _, errs := runCommand(t, "", args...); strings.Contains(errs, "replace") {
+		t.Errorf("an empty directory: %s", errs)
+	}
+	must.Do(t, result.Write(dir, &result.Result{Verdict: result.Fail, Run: result.Run{ID: "first", Name: "outage", FinishedAt: finished}}))
+	want := "this run will replace the run first (outage, finished " + finished.Format("2006-01-02 15:04 MST") + ", FAIL); to keep that, copy " + dir
+	if _, _, errs := runCommand(t, "", args...); !strings.Contains(errs, want) {
+		t.Errorf("want %q in\n%s", want, errs)
+	}
+}

@@ -100,8 +100,8 @@ func suggestPath(path string) string {
 	if dotted != path && tableRow(canonicalPath(dotted)) != nil {
 		return dotted
 	}
-	if !strings.Contains(path, ".") { // left to suggestKey
-		return ""
+	if !strings.Contains(path, ".") { // suggestKey handles all but a section with a switch
+		return keyEndingIn(path + ".enabled")
 	}
 	return keyEndingIn(path)
 }

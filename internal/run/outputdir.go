@@ -104,6 +104,19 @@ func CheckDir(dir string) error {
 	return nil
 }
 
+// FinishedRunIn describes the finished run that a run in dir would replace, or returns "" if there is none.
+func FinishedRunIn(dir string) string {
+	if !isResult(filepath.Join(dir, result.FileResult)) {
+		return ""
+	}
+	r, err := stored.Read(dir)
+	if err != nil {
+		return "a run whose result cannot be read"
+	}
+	return result.Plain(fmt.Sprintf("the run %s (%s, finished %s, %s)",
+		r.Run.ID, r.Run.Name, r.Run.FinishedAt.Local().Format("2006-01-02 15:04 MST"), strings.ToUpper(string(r.Verdict))))
+}
+
 // existingAncestor returns dir or its nearest ancestor that exists.
 func existingAncestor(dir string) string {
 	dir = filepath.Clean(dir)

@@ -33,9 +33,14 @@ func (a *app) newCompare() *cobra.Command {
 		Long: `Compare the first RESULT with each of the others. A RESULT is a run directory, or a directory of
 runs.
 
+The comparison starts with oldest-message age, confirm latency, retry storm size and inbox
+throughput, and after a fault also recovery time and parked messages. Latencies and costs follow.
+With --metric, only the metrics that you name are tested, and the others are shown as info.
+
 A change is reported as better or worse only if it is statistically significant after correcting for
-the number of metrics. Any other change is shown as ~ (undecided). One or two runs per side are too
-few to decide; the output says how many are needed.
+the number of metrics in its group: those measures, times, counts, or a service's resources. Any
+other change is shown as ~ (undecided). One or two runs per side are too few to decide; the output
+says how many are needed.
 
 With --run, spillway first runs two profiles in pairs on the same servers. The order alternates (A
 B, B A, A B), so that a machine that slows down affects both sides equally. To resume, repeat the
@@ -57,7 +62,7 @@ Exit codes:
 	flags := cmd.Flags()
 	flags.BoolVar(&f.run, "run", false, "treat the arguments as two profiles and run them in pairs")
 	flags.BoolVar(&f.paired, "paired", false, "treat the nth runs of both sides as a pair that ran back to back")
-	flags.StringArrayVar(&f.metrics, "metric", nil, "compare this `path` in result.json; repeatable (default: latency and cost metrics)")
+	flags.StringArrayVar(&f.metrics, "metric", nil, "compare this `path` in result.json; repeatable (default: the main measures, latencies and costs)")
 	addSetFlag(cmd, &f.sets)
 	addRateFlag(cmd, &f.sets, "with --run, the total offered `rate`")
 	f.pairs.register(flags, a.getenv, 10, "number of pairs to run")
@@ -65,8 +70,9 @@ Exit codes:
 }
 
 func (a *app) compare(cmd *cobra.Command, args []string, f *compareFlags) error {
-	o := compare.Options{Metrics: compare.Default(), OmitAbsent: len(f.metrics) == 0, Paired: f.paired || f.run}
+	o := compare.Options{Metrics: compare.Default(), OmitAbsent: len(f.metrics) == 0, Paired: f.paired || f.run, Measures: compare.TestMeasures}
 	if len(f.metrics) > 0 {
+		o.Measures = compare.ShowMeasures
 		var err error
 		if o.Metrics, err = compare.Parse(f.metrics); err != nil {
 			return usageError(fmt.Errorf("--metric: %w", err))

@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"slices"
 	"strconv"
-	"strings"
 
 	"spillway/internal/analysis/compare"
 	"spillway/internal/analysis/format"
@@ -34,30 +33,44 @@ func comparePage(a *compare.Answer, links linker) *answerPage {
 			p.Details = append(p.Details, fmt.Sprintf("A is %s, and B is %s: %s. Confidence: %s.", c.A.Name, c.B.Name, c.Headline, c.Certainty))
 		}
 		s := sides{"A", "B", c.A, c.B, c.Paired, c.Interval}
-		metrics := &grid{Head: append(s.head(), "noise", "p")}
-		var changes []change
-		var unmeasured []string
-		for _, r := range c.Rows {
-			if r.A == nil && r.B == nil {
-				unmeasured = append(unmeasured, result.NameOf(r.Metric))
-				continue
-			}
-			changes = append(changes, s.change(&r))
-			metrics.Rows = append(metrics.Rows, append(metricCells(&r), cells(table.Or(noValue, r.Noise, format.Magnitude), table.Or(noValue, r.P, func(p float64) string { return fmt.Sprintf("%.3f", p) }))...))
+		others := c.OtherRows()
+		all := slices.Concat(c.Measures, others)
+		othersTitle := "Other metrics"
+		if len(c.Measures) == 0 { // an answer of an earlier release
+			othersTitle = "Changes"
 		}
 		p.add(
-			section{Title: prefix + "Changes", Changes: changesOf(s.axisTitle(), s.legend(changes), changes), Table: metrics, Hint: notMeasuredSentence(unmeasured)},
+			s.changesSection(prefix+"Main measures", c.Measures),
+			s.changesSection(prefix+othersTitle, others),
 			section{Title: prefix + "Settings that differ", List: c.Settings},
-			section{Title: prefix + "Warnings", List: slices.Concat(c.Warnings, metricReasons(c.Rows))},
-			s.runsSection(prefix, c.Rows, links),
+			section{Title: prefix + "Warnings", List: slices.Concat(c.Warnings, metricReasons(all))},
+			s.runsSection(prefix, all, links),
 		)
 	}
 	return p
 }
 
+// changesSection draws and lists the change of each row, and names the rows that were not measured.
+func (s *sides) changesSection(title string, rows []compare.RowSummary) section {
+	metrics := &grid{Head: append(s.head(), "noise", "p")}
+	var changes []change
+	var unmeasured []string
+	for _, r := range rows {
+		if r.A == nil && r.B == nil {
+			unmeasured = append(unmeasured, result.NameOf(r.Metric))
+			continue
+		}
+		changes = append(changes, s.change(&r))
+		noise := table.Or(noValue, r.Noise, format.Magnitude)
+		p := table.Or(noValue, r.P, func(p float64) string { return fmt.Sprintf("%.3f", p) })
+		metrics.Rows = append(metrics.Rows, append(metricCells(&r), cells(noise, p)...))
+	}
+	return section{Title: title, Changes: changesOf(s.axisTitle(), s.legend(changes), changes), Table: metrics, Hint: notMeasuredSentence(unmeasured)}
+}
+
 func compareVerdict(c *compare.Summary) (word, class string) {
 	has := func(outcomes ...compare.Change) bool {
-		return slices.ContainsFunc(c.Rows, func(r compare.RowSummary) bool { return slices.Contains(outcomes, compare.Change(r.Outcome)) })
+		return slices.ContainsFunc(slices.Concat(c.Measures, c.Rows), func(r compare.RowSummary) bool { return slices.Contains(outcomes, compare.Change(r.Outcome)) })
 	}
 	switch {
 	case c.Broken:
@@ -113,7 +126,7 @@ func (s *sides) legend(changes []change) string {
 
 func (s *sides) change(r *compare.RowSummary) change {
 	c := change{name: result.NameOf(r.Metric), outcome: r.Outcome, class: outcomeClasses[r.Outcome]}
-	if r.A == nil {
+	if r.A == nil || r.B == nil {
 		return c
 	}
 	c.values = metricValue(r, r.A) + " → " + metricValue(r, r.B)
@@ -138,7 +151,7 @@ func pairRatios(r *compare.RowSummary) []float64 {
 // metricCells returns a metric's cells for the columns that sides.head names.
 func metricCells(r *compare.RowSummary) []cell {
 	change, interval := "–", "–"
-	if r.A != nil {
+	if r.A != nil && r.B != nil {
 		change = format.Change(table.OrInfinite(r.Change))
 	}
 	if r.Low != nil && *r.Low != table.OrInfinite(r.High) {
@@ -148,20 +161,11 @@ func metricCells(r *compare.RowSummary) []cell {
 	return append(row, cells(metricValue(r, r.A), metricValue(r, r.B), change, interval)...)
 }
 
-// metricValue formats a value of a metric, with the unit of a rate or a CPU time.
 func metricValue(r *compare.RowSummary, x *float64) string {
 	if x == nil {
 		return result.NotMeasured
 	}
-	text := result.ValueText(r.Metric, *x)
-	switch {
-	case strings.HasSuffix(r.Metric, "_per_second"):
-		return text + "/s"
-	case strings.Contains(r.Metric, "_microseconds"):
-		return text + " µs"
-	default:
-		return text
-	}
+	return table.MetricValue(r.Metric, *x)
 }
 
 // runsSection returns the section that links to the runs. If they are paired, each pair gets a column,

@@ -33,7 +33,7 @@ func gatePage(a *gate.Answer, links linker) *answerPage {
 	}
 	s := sides{"baseline", "candidate", a.Baseline, a.Candidate, a.Paired, a.Interval}
 	var rows []compare.RowSummary
-	for _, m := range a.Metrics {
+	for _, m := range a.ShownMetrics() {
 		rows = append(rows, m.RowSummary)
 	}
 	p.add(
@@ -77,7 +77,7 @@ func limitsSection(a *gate.Answer, s *sides) section {
 	table := &grid{Head: append(s.head(), "worse by", "allowed")}
 	var changes []change
 	var unmeasured []string
-	for _, m := range slices.SortedStableFunc(slices.Values(a.Metrics), func(a, b gate.MetricAnswer) int { return rank(b) - rank(a) }) {
+	for _, m := range slices.SortedStableFunc(slices.Values(a.ShownMetrics()), func(a, b gate.MetricAnswer) int { return rank(b) - rank(a) }) {
 		if m.A == nil && m.B == nil {
 			unmeasured = append(unmeasured, result.NameOf(m.Metric))
 			continue

@@ -25,6 +25,7 @@ type Summary struct {
 	A         SideSummary  `json:"a"`
 	B         SideSummary  `json:"b"`
 	Interval  string       `json:"interval"` // label of the rows' bounds, such as "98 % interval"
+	Measures  []RowSummary `json:"measures"` // see MeasureUse; absent in the answers of 6a0c850c and earlier
 	Rows      []RowSummary `json:"rows"`
 	Settings  []string     `json:"settings"` // differing settings, as text
 	Warnings  []string     `json:"warnings"`
@@ -50,7 +51,7 @@ type RowSummary struct {
 	High           *float64  `json:"change_high"`
 	Noise          *float64  `json:"noise"`
 	P              *float64  `json:"p"`
-	Outcome        string    `json:"outcome"`  // "better", "worse", "more", "less", "undecided" or "unknown"; in a gate, the check's status
+	Outcome        string    `json:"outcome"`  // "better", "worse", "more", "less", "undecided", "unknown" or OutcomeInfo; in a gate, the check's status
 	Reason         string    `json:"reason"`   // "" if there is nothing to add
 	ValuesA        []float64 `json:"values_a"` // per run, in the order of Dirs; empty if a run has no value
 	ValuesB        []float64 `json:"values_b"`
@@ -63,7 +64,7 @@ func (c *Comparison) Summary(dir string) Summary {
 		Headline: c.headline(), Certainty: c.certainty(), Paired: c.Paired, Broken: len(c.Broken) > 0,
 		A: c.A.summary(dir), B: c.B.summary(dir), Interval: c.IntervalLabel(),
 		Rows: make([]RowSummary, len(c.Rows)), Settings: differenceTexts(c.Settings), Warnings: append([]string{}, c.Warnings...),
-		Absent: c.Absent,
+		Measures: c.measureSummaries(), Absent: c.Absent,
 	}
 	for i := range c.Rows {
 		s.Rows[i] = c.Rows[i].Summary()

@@ -34,6 +34,7 @@ type Options struct {
 	Metrics    []Metric
 	OmitAbsent bool // omit metrics that no run has, instead of adding a row without data
 	Paired     bool // the k-th runs of both sides ran back to back
+	Measures   MeasureUse
 }
 
 // Comparison compares side B with side A. A side is the set of runs of one variant.
@@ -42,13 +43,15 @@ type Comparison struct {
 	AllA, AllB   []*result.Result // those and the excluded ones
 	Broken       []Breach
 	Paired       bool
-	Rows         []Row
+	Measures     []Row        // see MeasureUse
+	Rows         []Row        // of Options.Metrics
 	Absent       []string     // metrics omitted because no run has them
 	Settings     []Difference // differences between the profiles
 	Environments []Difference // differences between the machines and servers
 	Warnings     []string
 
-	usedPairs []int // 0-based indices of the pairs that were used
+	usedPairs      []int // 0-based indices of the pairs that were used
+	measuresTested bool
 }
 
 // Breach is a run that broke a guarantee. It may have been excluded because the other run of its
@@ -161,6 +164,7 @@ func Of(a, b Side, o Options) (*Comparison, error) {
 		}
 	}
 	c.adjustPValues()
+	c.addMeasures(o.Measures)
 	c.warn()
 	return c, nil
 }
@@ -341,13 +345,17 @@ func (c *Comparison) adjustPValues() {
 				family = append(family, row)
 			}
 		}
-		p := make([]float64, len(family))
-		for i, row := range family {
-			p[i] = row.P
-		}
-		for i, adjusted := range stats.Holm(p) {
-			family[i].P = adjusted
-		}
+		adjustFamily(family)
+	}
+}
+
+func adjustFamily(family []*Row) {
+	p := make([]float64, len(family))
+	for i, row := range family {
+		p[i] = row.P
+	}
+	for i, adjusted := range stats.Holm(p) {
+		family[i].P = adjusted
 	}
 }
 

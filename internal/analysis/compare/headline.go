@@ -22,7 +22,7 @@ func (c *Comparison) headline() string {
 // outcome describes the metrics that were compared.
 func (c *Comparison) outcome() string {
 	found := map[Change][]string{}
-	for _, row := range c.Rows {
+	for _, row := range c.testedRows() {
 		found[row.Change()] = append(found[row.Change()], fmt.Sprintf("%s (%s)", row.Metric.Path, format.Change(row.Ratio.Mid-1)))
 	}
 	better, worse, other := strings.Join(found[Better], ", "), strings.Join(found[Worse], ", "), strings.Join(slices.Concat(found[More], found[Less]), ", ")

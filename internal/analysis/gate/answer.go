@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"spillway/internal/analysis/compare"
+	"spillway/internal/result"
 )
 
 // Answer is the output of `gate --json` and the content of answer.json.
@@ -68,6 +69,15 @@ func (r *Report) Answer(dir string) *Answer {
 		a.Metrics = append(a.Metrics, m)
 	}
 	return a
+}
+
+// ShownMetrics returns the metrics for a reader, who gets one storm size unless there is something to
+// say about the other.
+func (a *Answer) ShownMetrics() []MetricAnswer {
+	hasSmoothed := slices.ContainsFunc(a.Metrics, func(m MetricAnswer) bool { return m.Metric == result.StormPath })
+	return slices.DeleteFunc(slices.Clone(a.Metrics), func(m MetricAnswer) bool {
+		return hasSmoothed && m.Metric == result.UnsmoothedStormPath && m.Outcome == string(Info) && m.Reason == ""
+	})
 }
 
 func (c *Check) limit() *float64 {

@@ -179,8 +179,8 @@ func prepareDir(dir string) (*Baseline, error) {
 // medians returns the medians of the gated metrics that every run has.
 func medians(runs []*result.Result) map[string]float64 {
 	out := map[string]float64{}
-	metrics := GatedMetrics(IsUserService(runs))
-	for _, t := range tailMetrics {
+	metrics := append(GatedMetrics(IsUserService(runs)), compare.Metric{Path: result.UnsmoothedStormPath})
+	for _, t := range tailMetrics(runs) {
 		metrics = append(metrics, compare.Metric{Path: t.path})
 	}
 	for _, m := range metrics {

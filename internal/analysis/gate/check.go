@@ -2,6 +2,7 @@ package gate
 
 import (
 	"fmt"
+	"math"
 	"strings"
 
 	"spillway/internal/analysis/compare"
@@ -61,14 +62,13 @@ func withoutData(row *compare.Row) Check {
 	return c
 }
 
-// regressionText describes a regression beyond the limit. For a throughput it adds both values,
-// because half the throughput counts as worse by 100 %.
+// regressionText describes a regression beyond the limit. For a throughput it adds both values.
 func (c *Check) regressionText() string {
-	text := fmt.Sprintf("worse by %s (limit %s)", c.FormatShare(c.Worse), c.FormatShare(c.Allowed))
+	by, limit := c.FormatShare(c.Worse), c.FormatShare(c.Allowed)
 	if c.Row.Metric.HigherIsBetter() {
-		text += fmt.Sprintf(", down from %s to %s", result.ValueText(c.Name, c.Row.A), result.ValueText(c.Name, c.Row.B))
+		return fmt.Sprintf("%s lower (limit %s), down from %s to %s", by, limit, result.ValueText(c.Name, c.Row.A), result.ValueText(c.Name, c.Row.B))
 	}
-	return text
+	return fmt.Sprintf("worse by %s (limit %s)", by, limit)
 }
 
 // minEffect returns the regression that is always allowed for a metric, regardless of noise.
@@ -93,8 +93,8 @@ func (p Policy) waitAllowance(row *compare.Row) float64 {
 	return p.MinWaitEffect.Seconds() / row.A
 }
 
-// FormatShare formats a fraction of the baseline's value: in the metric's unit if the limit is
-// absolute, and otherwise as a percentage.
+// FormatShare formats Worse or Allowed: in the metric's unit if the limit is absolute, and otherwise as a
+// percentage of the baseline's value.
 func (c *Check) FormatShare(share float64) string {
 	switch {
 	case c.scale > 0:
@@ -102,8 +102,18 @@ func (c *Check) FormatShare(share float64) string {
 	case c.LimitIsMinWait:
 		return result.DurationText(share * c.Row.A)
 	default:
-		return format.Magnitude(share)
+		return format.Magnitude(c.ofBaseline(share))
 	}
+}
+
+// ofBaseline converts a regression as worse returns it to a fraction of the baseline's value. A rate
+// that is worse by 1 is lower by 0.5.
+func (c *Check) ofBaseline(share float64) float64 {
+	unlimited := math.IsInf(share, 1) && math.IsInf(c.Allowed, 1)
+	if !c.Row.Metric.HigherIsBetter() || unlimited {
+		return share
+	}
+	return 1 - 1/(1+share)
 }
 
 // inconclusive returns the status of a metric that cannot be decided: unjudged if the gate can do
@@ -131,6 +141,7 @@ func bounds(row *compare.Row, metricCount int) (low, high float64) {
 }
 
 // worse returns the relative regression. Half the rate counts as 100 % worse, like twice the time.
+// Limits apply to this number; readers get that of ofBaseline.
 func worse(row *compare.Row) float64 {
 	if row.Metric.HigherIsBetter() {
 		return 1/row.Ratio.Mid - 1

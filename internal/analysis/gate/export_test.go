@@ -15,7 +15,7 @@ var (
 
 // CheckTails returns the check of each tail metric.
 func CheckTails(p Policy, c *compare.Comparison) (checks []Check) {
-	for _, tail := range tailMetrics {
+	for _, tail := range tailMetrics(nil) {
 		checks = append(checks, p.checkTail(c, tail))
 	}
 	return checks

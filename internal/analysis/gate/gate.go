@@ -86,12 +86,13 @@ type Check struct {
 	Status         Status
 	Reason         string       // may be empty for a pass
 	Row            *compare.Row // nil unless the check is a metric
-	Worse          float64      // regression, 0.1 for 10 %; negative is an improvement
+	Worse          float64      // regression, 0.1 for 10 %; negative is an improvement; see worse
 	Allowed        float64      // limit for Worse
 	Significant    bool         // the change is statistically significant
 	LimitIsMinWait bool         // Allowed is Policy.MinWaitEffect, as a fraction of the baseline's value
 	Conclusive     bool         // more runs are unlikely to change Status
 	IsTailMetric   bool         // the metric is a worst case, such as a p99 or a maximum
+	Superseded     bool         // the metric is the unsmoothed storm size, beside the smoothed one; see checkUnsmoothedStorm
 
 	scale       float64 // if above 0, Worse and Allowed are fractions of it, and are shown in the metric's unit
 	standsAlone bool    // Reason needs no name before it

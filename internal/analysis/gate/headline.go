@@ -242,7 +242,7 @@ func (c *Check) Margins() (worseBy, allowed string) {
 func (c *Check) Change() string {
 	switch {
 	case !c.LimitIsMinWait && c.scale == 0:
-		return format.Change(c.Worse)
+		return format.Change(c.ofBaseline(c.Worse))
 	case c.Worse > 0:
 		return "+" + c.FormatShare(c.Worse)
 	default:

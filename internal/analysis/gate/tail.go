@@ -19,11 +19,18 @@ type tailMetric struct {
 
 const pathRecovery = "retry_storm.recovery_seconds"
 
-var tailMetrics = []tailMetric{
-	{"latency_seconds.sojourn.p99", 0.05},      // allows for a few pauses of a shared machine
-	{"oldest_age_seconds.unsettled.max", 0.25}, // ages are sampled only ten times a second
-	{"retry_storm.size_per_second", 10},        // allows one more message in a bin of 100 ms
-	{pathRecovery, 1},                          // recovery is measured in bins of up to a second
+// stormFloor allows for the chance variation of the 100 returns or fewer that a smoothed size counts in
+// a second. Unsmoothed, it is one more return in a bin of 100 ms.
+const stormFloor = 10
+
+// tailMetrics returns the tails by which these runs can be compared.
+func tailMetrics(runs []*result.Result) []tailMetric {
+	return []tailMetric{
+		{"latency_seconds.sojourn.p99", 0.05},      // allows for a few pauses of a shared machine
+		{"oldest_age_seconds.unsettled.max", 0.25}, // ages are sampled only ten times a second
+		{result.StormSizePath(runs...), stormFloor},
+		{pathRecovery, 1}, // recovery is measured in bins of up to a second
+	}
 }
 
 // A tail is significantly worse if either of two tests shows it. These are their probabilities of
@@ -42,8 +49,8 @@ func (p Policy) checkTails(c *compare.Comparison) (checks []Check) {
 	if len(c.A.Runs) == 0 || len(c.B.Runs) == 0 {
 		return nil
 	}
-	for _, t := range tailMetrics {
-		if slices.ContainsFunc(c.Rows, func(r compare.Row) bool { return r.Metric.Path == t.path }) {
+	for _, t := range tailMetrics(slices.Concat(c.A.Runs, c.B.Runs)) {
+		if hasRow(c, t.path) {
 			continue
 		}
 		check := p.checkTail(c, t)
@@ -52,7 +59,33 @@ func (p Policy) checkTails(c *compare.Comparison) (checks []Check) {
 		}
 		checks = append(checks, check)
 	}
-	return checks
+	return append(checks, p.checkUnsmoothedStorm(c, checks)...)
+}
+
+func hasRow(c *compare.Comparison, path string) bool {
+	return slices.ContainsFunc(c.Rows, func(r compare.Row) bool { return r.Metric.Path == path })
+}
+
+// checkUnsmoothedStorm returns a check of the size that gates judged up to 6a0c850c, unless it is a row or
+// one of the tails. It has no verdict. It keeps the metric in the files that scripts read, and tells the
+// user if it is beyond its limit.
+func (p Policy) checkUnsmoothedStorm(c *compare.Comparison, tails []Check) []Check {
+	const path = result.UnsmoothedStormPath
+	if hasRow(c, path) || slices.ContainsFunc(tails, func(tail Check) bool { return tail.Name == path }) {
+		return nil
+	}
+	check := p.checkTail(c, tailMetric{path, stormFloor})
+	if check.Row.NoData != "" {
+		return nil
+	}
+	if slices.ContainsFunc(tails, func(tail Check) bool {
+		return tail.Name == result.StormPath && tail.Significant && tail.Worse > tail.Allowed
+	}) {
+		check.Status = Info // the smoothed size says it already
+	}
+	check.markInfo("it is judged only with --metric " + path + ", or by a threshold")
+	check.Superseded = true
+	return []Check{check}
 }
 
 // checkTail judges the ratio (b+k) / (a+k), where k = floor / share. It is above 1+share exactly if b >

@@ -26,7 +26,7 @@ func TestTails(t *testing.T) {
 		"unchanged":                   {gatetest.CalmStorm, gatetest.CalmStorm, gate.Pass, "no worse than its baseline in 8 metrics"},
 		"fivefold p99":                {gatetest.CalmStorm, gatetest.Storm{P99: 5.6, Age: 1.2, Size: 50, Recovery: 0.9}, gate.Fail, "latency_seconds.sojourn.p99: 5.60 s, up from 1.10 s (limit +380 ms)"},
 		"fivefold age":                {gatetest.CalmStorm, gatetest.Storm{P99: 1.1, Age: 6, Size: 50, Recovery: 0.9}, gate.Fail, "oldest_age_seconds.unsettled.max: 6.00 s"},
-		"twice the storm":             {gatetest.CalmStorm, gatetest.Storm{P99: 1.1, Age: 1.2, Size: 100, Recovery: 0.9}, gate.Fail, "retry_storm.size_per_second: 100"},
+		"twice the storm":             {gatetest.CalmStorm, gatetest.Storm{P99: 1.1, Age: 1.2, Size: 100, Recovery: 0.9}, gate.Fail, "retry_storm.smoothed_per_second: 100"},
 		"slow recovery":               {gatetest.CalmStorm, gatetest.Storm{P99: 1.1, Age: 1.2, Size: 50, Recovery: 5.4}, gate.Fail, "retry_storm.recovery_seconds: 5.40 s"},
 		"no recovery":                 {gatetest.CalmStorm, gatetest.Storm{P99: 1.1, Age: 1.2, Size: 50, Recovery: -1}, gate.Fail, "7.00 s, up from 900 ms"},
 		"recovery where none was":     {gatetest.Storm{P99: 1.1, Age: 1.2, Size: 50, Recovery: -1}, gatetest.CalmStorm, gate.Pass, "no worse"},
@@ -69,10 +69,10 @@ func TestTails_wideBoundsPreventEarlyPass(t *testing.T) {
 
 func TestTails_missingValues(t *testing.T) {
 	t.Parallel()
-	const path = "retry_storm.size_per_second"
+	const path = "retry_storm.smoothed_per_second"
 	released, current := gatetest.StormRuns(10, gatetest.CalmStorm, 0, 1), gatetest.StormRuns(10, gatetest.CalmStorm, 0, 2)
 	for _, r := range released {
-		r.RetryStorm.SizePerSecond = nil
+		r.RetryStorm.SizePerSecond, r.RetryStorm.SmoothedPerSecond = nil, nil
 	}
 	r := gatetest.Judged(t, released, current, false)
 	if want := "Retry storm size (unknown): not measured in 10 of 10 runs of the baseline"; r.Status != gate.Pass || !strings.Contains(golden.Rendered(t, terminal.Gate, r.Answer("")), want) {
@@ -80,6 +80,73 @@ func TestTails_missingValues(t *testing.T) {
 	}
 	if r := gatetest.Judged(t, current, released, false); r.Status != gate.Invalid || !strings.Contains(r.Headline(), path) {
 		t.Errorf("a candidate without it: %s", r.Headline())
+	}
+}
+
+func TestTails_stormSize(t *testing.T) {
+	t.Parallel()
+	// side returns runs with both sizes. A smoothed size of 0 is that of a release that lacks it.
+	side := func(smoothed, unsmoothed float64, seed uint64) compare.Side {
+		runs := gatetest.StormRuns(10, gatetest.CalmStorm, 0, seed)
+		for _, r := range runs {
+			r.RetryStorm.SmoothedPerSecond, r.RetryStorm.SizePerSecond = &smoothed, &unsmoothed
+			if smoothed == 0 {
+				r.RetryStorm.SmoothedPerSecond = nil
+			}
+		}
+		return compare.Side{Runs: runs}
+	}
+	oneOldRun := side(50, 400, 1)
+	oneOldRun.Runs[3].RetryStorm.SmoothedPerSecond = nil
+	for name, c := range map[string]struct {
+		was, now compare.Side
+		metrics  []compare.Metric
+		want     gate.Status
+		says     string
+		sizes    int // rows of storm sizes in the full answer
+	}{
+		"unchanged":               {side(50, 400, 1), side(50, 400, 2), nil, gate.Pass, "no worse", 1},
+		"both sizes grow":         {side(50, 400, 1), side(150, 900, 2), nil, gate.Fail, "Retry storm size: 150, up from 50 (limit +25.0)", 1},
+		"only the peak bin":       {side(50, 400, 1), side(50, 900, 2), nil, gate.Pass, "900, up from 400 (limit +130); it is judged only with --metric retry_storm.size_per_second", 2},
+		"the peak bin, by name":   {side(50, 400, 1), side(50, 900, 2), []compare.Metric{{Path: result.UnsmoothedStormPath}}, gate.Fail, "Unsmoothed retry storm size: worse by 125.0 %", 2},
+		"an older baseline":       {side(0, 400, 1), side(150, 900, 2), nil, gate.Fail, "Unsmoothed retry storm size: 900, up from 400", 1},
+		"an older candidate":      {side(50, 400, 1), side(0, 400, 2), nil, gate.Pass, "no worse", 1},
+		"one older run of a side": {oneOldRun, side(50, 900, 2), nil, gate.Fail, "Unsmoothed retry storm size: 900, up from 400", 1},
+	} {
+		r := must.Get(gate.Gate{Policy: gate.Default(), Metrics: c.metrics}.Judge(c.was, c.now, true))(t)
+		answer := r.Answer("")
+		text := golden.Rendered(t, terminal.Gate, answer)
+		metricsTable, _, _ := strings.Cut(text, "\nNotes")
+		if r.Status != c.want || !strings.Contains(text, c.says) || strings.Count(metricsTable, "storm size  ") != c.sizes {
+			t.Errorf("%s: want %s, %q and %d sizes in\n%s", name, c.want, c.says, c.sizes, text)
+		}
+		if !slices.ContainsFunc(answer.Metrics, func(m gate.MetricAnswer) bool { return m.Metric == result.UnsmoothedStormPath }) {
+			t.Errorf("%s: the JSON has lost %s", name, result.UnsmoothedStormPath)
+		}
+	}
+}
+
+func TestThroughput_isShownAsAShareOfTheBaseline(t *testing.T) {
+	t.Parallel()
+	for rate, want := range map[float64]struct {
+		status        gate.Status
+		says, worseBy string
+	}{
+		50:   {gate.Fail, "50.0 % lower (limit 4.8 %), down from 100 to 50", "+50.0 %"},
+		0:    {gate.Fail, "100.0 % lower (limit 4.8 %), down from 100 to 0", "+100.0 %"},
+		95.1: {gate.Fail, "4.9 % lower (limit 4.8 %)", "+4.9 %"}, // --min-effect 0.05 allows 100 / 1.05
+		95.3: {gate.Pass, "is worse by 4.7 %, within the 4.8 % allowed", "+4.7 %"},
+		200:  {gate.Pass, "no worse", "-100.0 %"},
+	} {
+		was, now := resulttest.Runs(10, 40, 1), resulttest.Runs(10, 40, 2)
+		for i := range was {
+			was[i].Rates.Applied, now[i].Rates.Applied = new(100.0), &rate
+		}
+		g := gate.Gate{Policy: gate.Default(), Metrics: []compare.Metric{{Path: "rates.applied_per_second"}}}
+		a := must.Get(g.Judge(compare.Side{Runs: was}, compare.Side{Runs: now}, true))(t).Answer("")
+		if m := a.Metrics[0]; a.Status != want.status || !strings.Contains(a.Headline, want.says) || m.WorseBy != want.worseBy || m.Allowed != "4.8 %" {
+			t.Errorf("%v/s: %s; worse by %s, allowed %s; want %v", rate, a.Headline, m.WorseBy, m.Allowed, want)
+		}
 	}
 }
 

@@ -2,6 +2,7 @@ package table
 
 import (
 	"math"
+	"strings"
 
 	"spillway/internal/analysis/compare"
 	"spillway/internal/analysis/format"
@@ -24,13 +25,26 @@ func MetricCells(r compare.RowSummary) []string {
 	return []string{name, result.ValueText(r.Metric, *r.A), result.ValueText(r.Metric, *r.B), format.Change(OrInfinite(r.Change)), bounds, format.Magnitude(OrInfinite(r.Noise))}
 }
 
+// MetricValue formats a value of a metric, with the unit of a rate or a CPU time.
+func MetricValue(path string, x float64) string {
+	text := result.ValueText(path, x)
+	switch {
+	case strings.HasSuffix(path, "_per_second"):
+		return text + "/s"
+	case strings.Contains(path, "_microseconds"):
+		return text + " µs"
+	default:
+		return text
+	}
+}
+
 // Gate returns the table of metrics, or nil if there are none.
 func Gate(a *gate.Answer) [][]string {
 	if len(a.Metrics) == 0 {
 		return nil
 	}
 	rows := [][]string{{"metric", "baseline", "candidate", "change", a.Interval, "noise", "worse by", "allowed", "outcome"}}
-	for _, m := range a.Metrics {
+	for _, m := range a.ShownMetrics() {
 		rows = append(rows, append(MetricCells(m.RowSummary), m.WorseBy, m.Allowed, m.Outcome))
 	}
 	return rows

@@ -1,9 +1,11 @@
 package terminal
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io"
+	"slices"
 	"strings"
 
 	"spillway/internal/analysis/compare"
@@ -29,8 +31,8 @@ func Comparison(w io.Writer, s compare.Summary) error {
 		test = "paired sign test"
 	}
 	fmt.Fprintf(&b, "A  %s, %s\nB  %s, %s\n", result.Plain(s.A.Name), result.RunsText(len(s.A.Dirs)), result.Plain(s.B.Name), result.RunsText(len(s.B.Dirs)))
-	if len(s.Rows) > 0 {
-		fmt.Fprintf(&b, "\n%s\n", strings.Join(alignTable(comparisonTable(s)), "\n"))
+	if len(s.Measures)+len(s.Rows) > 0 {
+		fmt.Fprintf(&b, "\n%s\n", strings.Join(comparisonTable(s), "\n"))
 		fmt.Fprintf(&b, "\n  Values are medians, and the change is shown with its %s. p is from the %s, Holm-adjusted. ~ means not significant.\n", result.Plain(s.Interval), test)
 	}
 	writeList(&b, "Settings that differ", s.Settings)
@@ -42,14 +44,29 @@ func Comparison(w io.Writer, s compare.Summary) error {
 	return err
 }
 
-func comparisonTable(s compare.Summary) [][]string {
-	rows := [][]string{{"metric", "A", "B", "change", s.Interval, "noise", "p", ""}}
-	for _, r := range s.Rows {
-		p, verdict := "-", r.Reason
-		if r.P != nil {
-			p, verdict = fmt.Sprintf("%.3f", *r.P), strings.Replace(r.Outcome, compare.OutcomeUndecided, "~", 1)
-		}
-		rows = append(rows, append(table.MetricCells(r), p, verdict))
+// comparisonTable returns the lines of the measures and, after an empty one, those of the other metrics.
+func comparisonTable(s compare.Summary) []string {
+	all := slices.Concat(s.Measures, s.OtherRows())
+	rows := [][]string{{"metric", "A", "B", "change", s.Interval, "noise", "p"}}
+	for _, r := range all {
+		rows = append(rows, comparisonCells(r))
 	}
-	return rows
+	lines := alignTable(rows)
+	for i, r := range all { // a reason is too long for an aligned column
+		lines[1+i] += "  " + result.Plain(cmp.Or(r.Reason, strings.Replace(r.Outcome, compare.OutcomeUndecided, "~", 1)))
+	}
+	if n := len(s.Measures); n > 0 && n < len(all) {
+		lines = slices.Insert(lines, 1+n, "")
+	}
+	return lines
+}
+
+func comparisonCells(r compare.RowSummary) []string {
+	cells := table.MetricCells(r)
+	for i, value := range []*float64{r.A, r.B} {
+		if value != nil {
+			cells[1+i] = table.MetricValue(r.Metric, *value)
+		}
+	}
+	return append(cells, table.Or("-", r.P, func(p float64) string { return fmt.Sprintf("%.3f", p) }))
 }

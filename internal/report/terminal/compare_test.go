@@ -2,11 +2,14 @@ package terminal_test
 
 import (
 	"fmt"
+	"math"
+	"reflect"
 	"slices"
 	"strings"
 	"testing"
 
 	"spillway/internal/analysis/compare"
+	"spillway/internal/analysis/gate/gatetest"
 	"spillway/internal/report/terminal"
 	"spillway/internal/result"
 	"spillway/internal/result/resulttest"
@@ -130,4 +133,76 @@ func side(name string, n int, handler float64, seed uint64) compare.Side {
 func compared(t *testing.T, a, b compare.Side, o compare.Options) *compare.Comparison {
 	t.Helper()
 	return must.Get(compare.Of(a, b, o))(t)
+}
+
+// outageSide returns n runs with a fault and the given smoothed storm size.
+func outageSide(name string, n int, size float64, seed uint64) compare.Side {
+	runs := gatetest.StormRuns(n, gatetest.Storm{P99: 1, Age: 4, Size: size, Recovery: 2}, 0, seed)
+	for _, r := range runs {
+		r.RetryStorm.SizePerSecond = new(600.0)
+		r.Latency.Confirm = &result.Latency{P99: 0.02}
+		r.Inbox.AppliedPerSecond = new(size / 2)
+	}
+	return compare.Side{Name: name, Runs: runs}
+}
+
+// tableOf returns the rows of a comparison's table, with single spaces.
+func tableOf(t *testing.T, c *compare.Comparison) (rows []string) {
+	t.Helper()
+	_, text, _ := strings.Cut(golden.Rendered(t, terminal.Comparison, c.Summary("")), "  metric ")
+	text, _, _ = strings.Cut(text, "\n\n  Values are")
+	for _, line := range strings.Split(text, "\n")[1:] {
+		rows = append(rows, strings.Join(strings.Fields(line), " "))
+	}
+	return rows
+}
+
+func TestComparison_leadsWithTheMeasures(t *testing.T) {
+	t.Parallel()
+	const undecided = " - unknown 1.000 ~"
+	age, confirm := "Oldest-message age 4.00 s 4.00 s 0.0 %"+undecided, "Confirm latency p99 20.0 ms 20.0 ms 0.0 %"+undecided
+	storm, inbox := "Retry storm size 200/s 100/s -50.0 %"+undecided, "Inbox throughput 100/s 50/s -50.0 %"+undecided
+	recovery, parked := "Recovery time 2.00 s 2.00 s 0.0 %"+undecided, "Messages parked 0 0 0.0 %"+undecided
+	for name, c := range map[string]struct {
+		change func(a, b *result.Result)
+		want   []string
+	}{
+		"a fault":  {func(_, _ *result.Result) {}, []string{age, confirm, storm, inbox, recovery, parked, ""}},
+		"no fault": {func(a, b *result.Result) { a.Faults, b.Faults = nil, nil }, []string{age, confirm, storm, inbox, ""}},
+		"no recovery": {func(_, b *result.Result) { b.RetryStorm.RecoverySeconds = nil },
+			[]string{age, confirm, storm, inbox, "Recovery time 2.00 s - - - - - no recovery was seen in 1 of 1 runs of b", parked, ""}},
+		"a fault on one side": {func(a, _ *result.Result) { a.Faults, a.RetryStorm.RecoverySeconds = nil, nil },
+			[]string{age, confirm, storm, inbox, "Recovery time - 2.00 s - - - - a had no fault", parked, ""}},
+		"an older run": {func(a, _ *result.Result) { a.RetryStorm.SmoothedPerSecond = nil },
+			[]string{age, confirm, "Unsmoothed retry storm size 600/s 600/s 0.0 %" + undecided, inbox, recovery, parked, ""}},
+	} {
+		a, b := outageSide("a", 1, 200, 1), outageSide("b", 1, 100, 2)
+		c.change(a.Runs[0], b.Runs[0])
+		rows := tableOf(t, compared(t, a, b, compare.Options{Metrics: compare.Default(), OmitAbsent: true, Measures: compare.TestMeasures}))
+		if !slices.Equal(rows[:len(c.want)], c.want) {
+			t.Errorf("%s: got\n%s\nwant it to start with\n%s", name, strings.Join(rows, "\n"), strings.Join(c.want, "\n"))
+		}
+	}
+}
+
+func TestComparison_measuresLeaveOtherTestsAsTheyAre(t *testing.T) {
+	t.Parallel()
+	a, b := outageSide("a", 8, 200, 1), outageSide("b", 8, 100, 2)
+	summary := func(use compare.MeasureUse, metrics ...compare.Metric) compare.Summary {
+		return compared(t, a, b, compare.Options{Metrics: metrics, OmitAbsent: true, Paired: true, Measures: use}).Summary("")
+	}
+	without, with := summary(compare.OmitMeasures, compare.Default()...), summary(compare.TestMeasures, compare.Default()...)
+	if !reflect.DeepEqual(without.Rows, with.Rows) || without.Certainty != with.Certainty {
+		t.Errorf("the measures changed the other rows from\n%+v\nto\n%+v", without, with)
+	}
+	if want := "Trade-off: B is better in retry_storm.smoothed_per_second (-50.0 %), and worse in inbox.applied_per_second (-50.0 %)"; with.Headline != want {
+		t.Errorf("got %q, want %q", with.Headline, want)
+	}
+	if got, want := *with.Measures[2].P, 6*2.0/256; math.Abs(got-want) > 1e-9 {
+		t.Errorf("p of the storm is %v, want %v: 8 of 8 pairs, corrected for six measures", got, want)
+	}
+	chosen := summary(compare.ShowMeasures, compare.Metric{Path: result.StormPath})
+	if chosen.Headline != "Choose B: it is better in retry_storm.smoothed_per_second (-50.0 %)" || chosen.Measures[3].Outcome != compare.OutcomeInfo || len(chosen.OtherRows()) > 0 {
+		t.Errorf("with a chosen metric, want only that tested, and shown once: %+v", chosen)
+	}
 }

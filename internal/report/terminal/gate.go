@@ -93,7 +93,7 @@ func gateReasons(r *gate.Report) (first string, fields []Field) {
 func gateTable(r *gate.Report) [][]string {
 	checks := slices.DeleteFunc(gate.WorstFirst(r.Checks), func(c gate.Check) bool {
 		return c.Row == nil || c.Row.NoData != "" || c.Status == gate.Noisy || c.Status == gate.Unknown ||
-			(c.Status == gate.Pass || c.Status == gate.Info) && c.Row.A == 0 && c.Row.B == 0 || c.Status == gate.Info && !c.IsTailMetric && c.Reason == ""
+			(c.Status == gate.Pass || c.Status == gate.Info) && c.Row.A == 0 && c.Row.B == 0 || c.Status == gate.Info && (!c.IsTailMetric || c.Superseded) && c.Reason == ""
 	})
 	rows := [][]string{{"metric", "baseline", "candidate", "worse by", "allowed", "outcome"}}
 	for _, c := range checks {

@@ -155,7 +155,7 @@ func TestAccept_showsWhatAndWhy(t *testing.T) {
 	const reason = "<b>needed</b> @all"
 	accepted := judge(44, reason)
 	for _, c := range []struct{ got, want string }{
-		{terminal.GateScreen(accepted, 0).Text(0), "PASS  busy: OK to merge, with an accepted slowdown; Goodput: worse by"},
+		{terminal.GateScreen(accepted, 0).Text(0), "PASS  busy: OK to merge, with an accepted slowdown; Goodput: 9.1 % lower"},
 		{terminal.GateScreen(accepted, 0).Text(0), reason},
 		{terminal.GateScreen(accepted, 0).Fields[0].Table[1], "accepted"},
 		{golden.Rendered(t, report.GateMarkdown, accepted), "&#60;b&#62;needed&#60;/b&#62; &#64;all"},

@@ -54,6 +54,7 @@ func StormRuns(n int, s Storm, sigma float64, seed uint64) []*result.Result {
 		noisy := func(x float64) float64 { return x * math.Exp(sigma*source.NormFloat64()) }
 		r.Latency.Sojourn.P99, r.OldestAge.Unsettled = noisy(s.P99), &result.Age{Max: noisy(s.Age)}
 		r.RetryStorm.SizePerSecond, r.RetryStorm.Outcome = result.Number(noisy(s.Size)), "metastable"
+		r.RetryStorm.SmoothedPerSecond = new(*r.RetryStorm.SizePerSecond)
 		if s.Recovery >= 0 {
 			r.RetryStorm.RecoverySeconds, r.RetryStorm.Outcome = result.Number(noisy(s.Recovery)), "recovered"
 		}

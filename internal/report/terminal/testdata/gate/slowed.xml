@@ -3,8 +3,8 @@
   <testcase name="guarantees" classname="spillway.gate" time="0"></testcase>
   <testcase name="comparable" classname="spillway.gate" time="0"></testcase>
   <testcase name="rates.applied_per_second" classname="spillway.gate" time="0">
-    <failure message="fail: worse by 10.0 % (limit 5.0 %), down from 797 to 726"></failure>
-    <system-out>baseline 797.0172331763724, candidate 725.6338042396965, worse by +10.0 %, allowed 5.0 %</system-out>
+    <failure message="fail: 9.1 % lower (limit 4.8 %), down from 797 to 726"></failure>
+    <system-out>baseline 797.0172331763724, candidate 725.6338042396965, worse by +9.1 %, allowed 4.8 %</system-out>
   </testcase>
   <testcase name="latency_seconds.service.p50" classname="spillway.gate" time="0">
     <failure message="fail: worse by 10.0 % (limit 5.0 %)"></failure>
@@ -22,7 +22,7 @@
   <testcase name="oldest_age_seconds.unsettled.max" classname="spillway.gate" time="0">
     <skipped message="unknown: not measured in any run"></skipped>
   </testcase>
-  <testcase name="retry_storm.size_per_second" classname="spillway.gate" time="0">
+  <testcase name="retry_storm.smoothed_per_second" classname="spillway.gate" time="0">
     <skipped message="unknown: not measured in any run"></skipped>
   </testcase>
   <testcase name="retry_storm.recovery_seconds" classname="spillway.gate" time="0">

@@ -1,0 +1,131 @@
+package compare
+
+import (
+	"fmt"
+	"slices"
+
+	"spillway/internal/analysis/stats"
+	"spillway/internal/result"
+)
+
+// MeasureUse says what a comparison does with the measures that lead it: the four of result.Measures
+// and, if a run had a fault, recovery time and parked messages.
+type MeasureUse int8
+
+// Uses of the measures.
+const (
+	OmitMeasures MeasureUse = iota
+	ShowMeasures            // they are shown, and only Options.Metrics are tested
+	TestMeasures            // they are also tested, as a family of their own, so the tests of Options.Metrics keep their power
+)
+
+// The measures of a fault.
+const (
+	pathRecovery = "retry_storm.recovery_seconds"
+	pathParked   = "messages.parked"
+)
+
+// OutcomeInfo is the outcome of a measure that is shown, but not tested.
+const OutcomeInfo = "info"
+
+// addMeasures fills in c.Measures. A measure that is also among c.Rows has that row.
+func (c *Comparison) addMeasures(use MeasureUse) {
+	if use == OmitMeasures {
+		return
+	}
+	paths := measurePaths(slices.Concat(c.A.Runs, c.B.Runs))
+	c.Measures = make([]Row, len(paths))
+	c.measuresTested = use == TestMeasures
+	var family []*Row
+	for i, path := range paths {
+		if k := c.rowIndex(path); k >= 0 {
+			c.Measures[i] = c.Rows[k]
+			continue
+		}
+		c.Measures[i] = c.measureRow(Metric{Path: path})
+		if c.Measures[i].NoData == "" {
+			family = append(family, &c.Measures[i])
+		}
+	}
+	adjustFamily(family)
+}
+
+func measurePaths(runs []*result.Result) (paths []string) {
+	for _, m := range result.MeasuresOf(runs...) {
+		paths = append(paths, m.Path)
+	}
+	if slices.ContainsFunc(runs, hasFault) {
+		paths = append(paths, pathRecovery, pathParked)
+	}
+	return paths
+}
+
+func hasFault(r *result.Result) bool { return len(r.Faults) > 0 }
+
+// rowIndex returns the index of a metric in c.Rows, or -1.
+func (c *Comparison) rowIndex(path string) int {
+	return slices.IndexFunc(c.Rows, func(r Row) bool { return r.Metric.Path == path })
+}
+
+// measureRow is like row, but says why a side has no recovery time.
+func (c *Comparison) measureRow(m Metric) Row {
+	row, _ := c.row(m)
+	if row.NoData == "" || m.Path != pathRecovery {
+		return row
+	}
+	var reasons []string
+	for _, s := range []Side{c.A, c.B} {
+		switch _, missing := m.Values(s.Runs); {
+		case missing == 0:
+		case !slices.ContainsFunc(s.Runs, hasFault):
+			reasons = append(reasons, s.Name+" had no fault")
+		default:
+			reasons = append(reasons, fmt.Sprintf("no recovery was seen in %d of %d runs of %s", missing, len(s.Runs), s.Name))
+		}
+	}
+	row.NoData = result.Joined("; ", reasons...)
+	return row
+}
+
+// testedRows returns the rows that decide the verdict, the measures first.
+func (c *Comparison) testedRows() []Row {
+	if !c.measuresTested {
+		return c.Rows
+	}
+	others := slices.DeleteFunc(slices.Clone(c.Measures), func(r Row) bool { return c.rowIndex(r.Metric.Path) >= 0 })
+	return append(others, c.Rows...)
+}
+
+// measureSummaries returns the JSON form of the measures. Unlike in a row, a side's median is given
+// even if the other side has none.
+func (c *Comparison) measureSummaries() []RowSummary {
+	summaries := make([]RowSummary, len(c.Measures))
+	for i, row := range c.Measures {
+		s := row.Summary()
+		switch {
+		case row.NoData == NoCommonEnd: // two values would invite a comparison
+		case row.NoData != "":
+			s.A, s.B = medianOf(row.Metric, c.A.Runs), medianOf(row.Metric, c.B.Runs)
+		case !c.measuresTested && c.rowIndex(row.Metric.Path) < 0:
+			s.Outcome, s.P = OutcomeInfo, nil
+		}
+		summaries[i] = s
+	}
+	return summaries
+}
+
+// medianOf returns the median of a metric, or nil if a run lacks it.
+func medianOf(m Metric, runs []*result.Result) *float64 {
+	values, missing := m.Values(runs)
+	if missing > 0 {
+		return nil
+	}
+	return Finite(stats.Median(values))
+}
+
+// OtherRows returns the rows that are not among the measures.
+func (s *Summary) OtherRows() []RowSummary {
+	return slices.DeleteFunc(slices.Clone(s.Rows), func(r RowSummary) bool {
+		return slices.ContainsFunc(s.Measures, func(m RowSummary) bool { return m.Metric == r.Metric })
+	})
+}

@@ -132,7 +132,7 @@ func deliveryLimitCause(p *profile.Profile) parkCause {
 
 func attemptsFix(p *profile.Profile) string {
 	if p.Topology.Strategy == profile.StrategyRequeue { // it ignores topology.tiers
-		return "raise retry.attempts, or retry after a delay (topology.strategy)"
+		return "raise retry.attempts"
 	}
 	return "raise retry.attempts, or lengthen topology.tiers"
 }

@@ -47,10 +47,6 @@ func countLateReconnects(faults []result.Fault, log reconnectLog) {
 
 // reportAftermath adds to the faults what may show only after they were healed.
 func (r *Runner) reportAftermath(o *lifecycle.Outcome, faults []result.Fault) {
-	if len(faults) == 0 {
-		return
-	}
-	r.reconnects.observe(r.Base.Now(), r.Links.Reconnects())
 	countLateReconnects(faults, r.reconnects)
 	if r.Observed().Lacks(result.SeeMessages) {
 		return

@@ -5,7 +5,6 @@ import (
 	"testing"
 	"time"
 
-	"spillway/internal/event"
 	"spillway/internal/observe/ledger"
 	"spillway/internal/profile"
 	"spillway/internal/result"
@@ -25,7 +24,6 @@ func observedRunner(age func(second int) int, reconnectsAt ...int) *Runner {
 	r := of(&profile.Profile{Faults: []profile.Fault{{}}})
 	links := &countedLinks{}
 	r.Links = links
-	r.Base = event.NewClock()
 	for second := range 1000 {
 		if slices.Contains(reconnectsAt, second) {
 			links.reconnects += 2

@@ -151,6 +151,9 @@ func TestFaults_killedBrokerKeepsConfirmedMessages(t *testing.T) {
 	if r.Signals.Reconnects < 2 { // the other worker may find nothing left to do
 		t.Errorf("%d reconnects, want publisher and a worker", r.Signals.Reconnects)
 	}
+	if n := r.evidence(t, "broker.kill", "reconnects"); n < 1 {
+		t.Errorf("the fault has %v of the run's %d reconnects, want those that followed it", n, r.Signals.Reconnects)
+	}
 }
 
 // The run is killed during a one-hour freeze of the servers.

@@ -47,6 +47,11 @@ func countLateReconnects(faults []result.Fault, log reconnectLog) {
 
 // reportAftermath adds to the faults what may show only after they were healed.
 func (r *Runner) reportAftermath(o *lifecycle.Outcome, faults []result.Fault) {
+	samples := r.storm.Series().Samples
+	if len(samples) == 0 {
+		return
+	}
+	r.reconnects.observe(samples[len(samples)-1].At, r.Links.Reconnects()) // a drain may end before the next sample
 	countLateReconnects(faults, r.reconnects)
 	if r.Observed().Lacks(result.SeeMessages) {
 		return
@@ -54,7 +59,7 @@ func (r *Runner) reportAftermath(o *lifecycle.Outcome, faults []result.Fault) {
 	for i := range faults {
 		faults[i].OldestAgeSeconds = new(0.0)
 	}
-	for _, s := range r.storm.Series().Samples {
+	for _, s := range samples {
 		if o.History != nil {
 			s.Age = o.History.Age(s.At)
 		}

@@ -22,6 +22,8 @@ const (
 	// in failed attempts, from which sleeps keep other messages from a handler.
 	saturatedHandlers = 0.8
 	sleepingShare     = 0.5
+	// outageShare is the share of failing attempts above which a fault counts as an outage.
+	outageShare = 0.5
 	// minBlockedSeconds is the shortest wait that counts as harm. A busy machine causes shorter ones.
 	minBlockedSeconds = 0.5
 )
@@ -33,14 +35,17 @@ func requeueLoop(res *result.Result, p *profile.Profile) *mistake {
 		return nil
 	}
 	m := &mistake{explains: []string{"retry_storm.amplification", "messages.redelivered"}}
-	if parked := parkedByLoop(res, p); parked > 0 {
+	parked := parkedByLoop(res, p)
+	looped := loopedMessages(res, p, loopRetries)
+	switch {
+	case parked > 0:
 		m.What = "a requeue loop parked " + result.Plural(int(parked), "valid message")
 		m.Why = "a failed message returned without a delay, so it used up its deliveries before the failure ended"
 		m.explains = append(m.explains, "expect.parked", result.CheckParking, "messages.parked", "rates.parked")
-	} else if looped := loopedMessages(res, p, loopRetries); looped > 0 {
+	case looped > 0:
 		m.What = fmt.Sprintf("a requeue loop retried %s at least %d times", result.Plural(int(looped), "message"), loopRetries)
 		m.Why = "a failed message returned without a delay for as long as the failure lasted"
-	} else {
+	default:
 		return nil
 	}
 	m.Code = result.CodeRequeueLoop
@@ -130,7 +135,8 @@ func attemptsToOutlast(res *result.Result, p *profile.Profile) (sets []string) {
 // sleepingHandlers diagnoses handlers that sleep through retry delays while other messages wait for them. A
 // shard does that on purpose, to keep its order.
 func sleepingHandlers(res *result.Result, p *profile.Profile) *mistake {
-	s, u := res.Stages, res.Utilization
+	s := res.Stages
+	u := res.Utilization
 	if p.Topology.Strategy != profile.StrategySleep || p.Sharded() || s == nil || u == nil {
 		return nil
 	}
@@ -152,7 +158,7 @@ func sleepingHandlers(res *result.Result, p *profile.Profile) *mistake {
 // outageSeconds returns for how long the faults may stop all messages, whatever the retry strategy.
 func outageSeconds(p *profile.Profile) (seconds float64) {
 	for _, f := range p.Faults {
-		if f.Kind != profile.FaultWorkersFail || f.Fail.Transient+f.Fail.Unknown > 0.5 {
+		if f.Kind != profile.FaultWorkersFail || f.Fail.Transient+f.Fail.Unknown > outageShare {
 			seconds += f.For.Seconds()
 		}
 	}

@@ -97,10 +97,11 @@ func speedNotes(r *result.Result, problems []result.Problem) []Note {
 	return notes
 }
 
+// faultNotes describes the worst faults.
 func faultNotes(r *result.Result) (notes []Note) {
-	for i, f := range r.Faults {
+	for i, f := range r.FaultsWorstFirst() {
 		if i == maxLeadFaults {
-			return append(notes, Note{Label: "Faults", Text: fmt.Sprintf("%d more followed.", len(r.Faults)-i)})
+			return append(notes, Note{Label: "Faults", Text: fmt.Sprintf("These are the worst of %d.", len(r.Faults))})
 		}
 		notes = append(notes, Note{Label: "Fault", Text: faultSentence(r, f)})
 	}

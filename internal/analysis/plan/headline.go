@@ -60,9 +60,9 @@ func (p *Plan) advice() string {
 	case p.Met && len(p.Settings) == 1:
 		return "use " + advice
 	case p.Met:
-		return "use " + advice + " and the other settings below"
+		return "use " + advice + " and " + result.Plural(len(p.Settings)-1, "other setting")
 	case len(p.MissingRunSets) > 0:
-		return "another run is needed; see the command below"
+		return "another run is needed"
 	case p.Undecided != "" && p.Assumption != "":
 		return advice + ", if " + p.Assumption
 	case p.Undecided != "":

@@ -100,6 +100,16 @@ var shown = map[string]func(t *testing.T, b *webtest.Browser){
 			t.Errorf("tiles = %q, want %q", got, want)
 		}
 	},
+	"a breaker that is off is not called closed": func(t *testing.T, b *webtest.Browser) {
+		for enabled, want := range map[bool]string{false: "Breakeroff", true: "Breakerclosed"} {
+			s := serve(t, DefaultAddr)
+			s.Begin(Run{ID: "run-1", Name: "orders", Settings: "100 msg/s", HasBreaker: enabled, Labels: map[string]string{}, PlannedSeconds: 60, Tiers: []string{}})
+			s.Add(Step{At: 1, Breaker: breakerClosed, Tiers: []int{}})
+			p := b.Open(t, s.URL(), webtest.Display{})
+			p.Await(`document.getElementById('tiles').textContent.includes('` + want + `')`)
+			p.Await(`document.getElementById('identity').textContent.startsWith('100 msg/s')`)
+		}
+	},
 	"the outcome bar shares out all offered messages": func(t *testing.T, b *webtest.Browser) {
 		s := serve(t, DefaultAddr)
 		s.Begin(Run{ID: "run-1", Name: "orders", Labels: map[string]string{}, PlannedSeconds: 60, Tiers: []string{}})

@@ -43,7 +43,7 @@ func TestLivePage_showsAndStopsRun(t *testing.T) {
 	const fault = "faults=[{kind: workers.fail, from: 2s, for: 9m, fail: {transient: 0.3}}]"
 	run := start(t, call{args: append([]string{"run", "steady", "-r", "100", "-z", endless, "--ui", "--label", `note=say "hi" <b>`, "-o", dir,
 		"--set", "thresholds=[]", "--set", "topology.tiers=[100ms, 500ms]", "--set", "topology.jitter=false", "--set", "workers.fail.refused=0.1",
-		"--set", "retry.attempts=100", "--set", fault}, busy...), env: append(s.env(), "CI=")})
+		"--breaker", "--set", "workers.breaker.failure_ratio=1", "--set", "retry.attempts=100", "--set", fault}, busy...), env: append(s.env(), "CI=")})
 	run.await(livePage)
 	url := livePage.FindStringSubmatch(run.out.String())[1]
 	p := browser.Open(t, url, webtest.Display{})

@@ -50,7 +50,9 @@ func problemsLead(r *result.Result, problems []result.Problem) Lead {
 	if len(problems) == 0 {
 		return Lead{Headline: r.Sentence()}
 	}
-	return LeadOfProblems(problems)
+	l := LeadOfProblems(problems)
+	l.Headline += r.ProducerBehindSuffix()
+	return l
 }
 
 // LeadOfProblems returns a lead without Notes for one or more problems.

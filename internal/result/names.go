@@ -136,6 +136,9 @@ func NameOf(path string) string {
 	if fault, measure, found := strings.Cut(path, ".storm."); found {
 		return NameOf("retry_storm."+measure) + ", " + strings.ToLower(NameOf(fault))
 	}
+	if fault, key, found := strings.Cut(path, ".evidence."); found {
+		return NameOf(fault) + " " + EvidenceLabel(key)
+	}
 	keys := strings.Split(path, ".")
 	for n := len(keys); n > 0; n-- {
 		if name := pathNames[strings.Join(keys[:n], ".")]; name != "" {

@@ -16,7 +16,7 @@ func TestNameOf(t *testing.T) {
 		"retry_storm.size_per_second":       "Unsmoothed retry storm size",
 		"inbox.applied_per_second":          InboxThroughputName,
 		"faults.0.storm.recovery_seconds":   "Recovery time, fault 0",
-		"faults.1.evidence.blocked_seconds": "Fault 1 blocked time",
+		"faults.1.evidence.blocked_seconds": "Fault 1 time with blocked publishers",
 		"messages.queued_at_end":            "Messages queued at end",
 		"signals.breaker_open_seconds":      "Breaker open time",
 		"process.allocations_per_message":   "spillway's allocations per message",

@@ -303,6 +303,18 @@ func TestNoiseIsNotGrowth(t *testing.T) {
 	}
 }
 
+func TestJudge_needsTheRateToHaveBeenSent(t *testing.T) {
+	t.Parallel()
+	r := &result.Result{Verdict: result.Pass, Signals: result.Signals{FellBehind: result.BehindProducer}}
+	if p, err := (search.Rate{}).Judge(r, backlogSeries(0), nil, 100); err != nil || p.Holds || p.OwnLimit || p.Decisive {
+		t.Errorf("Judge = %+v, %v, want a rate that failed, to be tried again", p, err)
+	}
+	r.Findings = []result.Finding{{Severity: result.Warning, Code: result.CodeGeneratorLagged}}
+	if p, err := (search.Rate{}).Judge(r, backlogSeries(0), nil, 100); err != nil || p.Holds || !p.OwnLimit {
+		t.Errorf("Judge = %+v, %v, want spillway's own limit", p, err)
+	}
+}
+
 // The rows are from a real run at 77 msg/s with four workers that process 70 msg/s. The first depth
 // was still unknown.
 func TestGrowthInPrefetchBuffers(t *testing.T) {

@@ -118,6 +118,10 @@ func (rt Rate) Judge(r *result.Result, s *result.Series, slos []profile.Threshol
 		p.fail("%s", why.Reason)
 	} else if p.FellBehind {
 		p.fail("%s", trend)
+	} else if r.ProducerFellBehind() { // after a stall, no wait grows, but the rate was not sent
+		p.FellBehind = true
+		trend.what = confirmWait
+		p.fail("the producer fell behind")
 	}
 	if p.FellBehind && trend.what == confirmWait && p.CPUShortage != "" {
 		p.OwnLimit, p.FellBehind = true, false

@@ -8,6 +8,8 @@ func (r *Result) Sentence() string {
 	account, reason := r.AccountSentence(), r.reason()
 	switch {
 	case reason == "":
+	case strings.HasPrefix(reason, account): // a diagnosis of DualWriteGap
+		account = reason
 	case r.Verdict == Fail:
 		account = reason + "; " + account
 	default:
@@ -69,6 +71,9 @@ func (r *Result) CountSentence() (text string, complete bool) {
 	if m.NotAudited > 0 {
 		return CountText(m.NotAudited) + " of " + CountText(m.Offered) + " messages could not be audited", false
 	}
+	if gap := r.DualWriteGap(); gap != "" {
+		return gap, false
+	}
 	if q := r.Requests; q != nil && q.Published+q.WithoutEvent+q.NotTaken < m.Offered {
 		return CountText(q.Published) + " of " + CountText(m.Offered) + " requests were published", false
 	} else if q != nil {
@@ -82,6 +87,17 @@ func (r *Result) CountSentence() (text string, complete bool) {
 		accounted = CountText(m.Settled) + " of " + CountText(m.Offered) + " messages left the queues, and their effects were not checked"
 	}
 	return accounted, true
+}
+
+// DualWriteGap says how many orders or events a dual write of the built-in producer has left without their
+// other half, or returns "". The account of the messages does not show that.
+func (r *Result) DualWriteGap() string {
+	for _, code := range []string{CodeEventOnlyInMemory, CodePublishedBeforeCommit} {
+		if f, found := r.Finding(code); found && r.Requests == nil {
+			return Plain(f.What)
+		}
+	}
+	return ""
 }
 
 // CountsValid reports whether messages were offered and no finding disputes their counts.

@@ -146,6 +146,8 @@ func throughputText(r *result.Result, p *profile.Profile) string {
 		return text + "; " + behindText(r, short)
 	case r.Messages.Shed+r.Messages.Lost > 0 || r.FellBehind() || !keptUp(r, done, offered):
 		return text + "; finished " + result.PercentText(done/offered) + " of the offered rate"
+	case r.HasFinding(result.CodeRequeueLoop) && result.OrZero(rates.Parked) > 0:
+		return text + "; " + result.NumberText(*rates.Parked) + " msg/s were parked"
 	case r.Bottleneck != nil && r.Bottleneck.Name == result.BottleneckNone:
 		return text + "; kept up"
 	default:
@@ -219,6 +221,10 @@ func accountText(r *result.Result) string {
 		}
 		return result.CountText(n) + " " + what
 	}
+	lost := known("lost", result.CheckLoss, m.Lost, "lost")
+	if m.Lost == 0 { // beside a gap, "0 lost" would reassure
+		lost = cmp.Or(r.DualWriteGap(), lost)
+	}
 	elsewhere := ""
 	if r.Effect != nil && r.Effect.Service != nil {
 		elsewhere = some(r.Effect.Service.Duplicates, "duplicate calls took effect")
@@ -232,7 +238,7 @@ func accountText(r *result.Result) string {
 	return result.Joined("; ",
 		result.Joined(", ", result.Joined(" ", result.CountText(m.Offered)+" offered", unconfirmed), known("applied", result.CheckLoss, m.Applied, "applied"), some(m.Settled, "left the queues"),
 			some(m.Refused, "refused"), some(m.Ignored, "ignored"), some(m.QueuedAtEnd, "still queued"), some(m.Expired, "expired")),
-		result.Joined(", ", known("lost", result.CheckLoss, m.Lost, "lost"), some(m.NotAudited, "not audited"), known("duplicate_effects", result.CheckDuplicates, m.DuplicateEffects, "duplicated"),
+		result.Joined(", ", lost, some(m.NotAudited, "not audited"), known("duplicate_effects", result.CheckDuplicates, m.DuplicateEffects, "duplicated"),
 			elsewhere, some(max(m.MissingEffects, result.OrZero(m.WithoutEffect)), "without effect"), some(result.OrZero(m.OrderViolations), "out of order"), known("parked", result.CheckParking, m.Parked, "parked")),
 		r.EffectsText())
 }

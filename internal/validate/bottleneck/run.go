@@ -46,7 +46,7 @@ func newRun(r *result.Result, p *profile.Profile) *run {
 	if m.util.ReadyMean == nil { // the queue depth is unknown: polls of a very distant broker time out
 		m.ready = m.done * orNaN(r.Stages.Ready) // Little's law
 	}
-	m.behind = r.FellBehind() || r.Messages.Shed > 0
+	m.behind = r.FellBehind() || m.shedUnderLoad()
 	m.backlogged = m.behind && r.Signals.FellBehind != result.BehindProducer
 	m.serviceTime, m.roundTrip = latency(r.Latency.Service).Mean, latency(r.Latency.Confirm).P50
 	m.roundTripMean = latency(r.Latency.Confirm).Mean
@@ -59,6 +59,15 @@ func newRun(r *result.Result, p *profile.Profile) *run {
 		m.roundTrip, m.roundTripMean, m.wait.publish = fastest, fastest, 0
 	}
 	return m
+}
+
+// shedUnderLoad reports whether messages were shed, other than by the simulated crashes of a dual write.
+func (r *run) shedUnderLoad() bool {
+	var crashed int64
+	if r.profile.Publish.KillShare > 0 {
+		crashed = result.OrZero(r.result.Publish.OrdersWithoutEvent)
+	}
+	return r.result.Messages.Shed > crashed
 }
 
 // splitTime divides a message's mean time into r.work and the three waits of r.wait. The stages
@@ -91,7 +100,7 @@ func (r *run) splitTime() {
 	inBroker := max(0, orZero(s.Broker)-2*distance) // excluding the network round trip
 	blocked := orZero(r.util.BrokerBlocked)
 	r.wait.publish = max(orZero(s.BeforePublish)-producing+inBroker, blocked*blocked*r.loadSeconds/2) // the blocked share of the messages waits, on average, for half of the blocked time
-	if r.result.Messages.Shed > 0 {
+	if r.shedUnderLoad() {
 		r.wait.publish = max(r.wait.publish, minWait)
 	}
 	ready := max(orZero(s.Ready), finite(r.ready/max(r.offered, r.done))) // Little's law

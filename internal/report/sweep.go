@@ -82,7 +82,9 @@ func newSweepView(r *sweep.Report) *sweepView {
 	v.Chart = rankingOf(r)
 	var lead noteList
 	for _, f := range terminal.SweepScreen(r, 0).Fields {
-		lead.add(f.Label, f.Text)
+		if f.Label != terminal.SweepOutcomeLabel { // the page has a column for it
+			lead.add(f.Label, f.Text)
+		}
 	}
 	v.Lead = lead
 	v.addHeatMaps(r, heat)

@@ -20,7 +20,7 @@ type sweepCurves struct {
 // curveColours has a colour for each curve that a plot can have.
 var curveColours = []string{"teal", "orange", "blue", "purple", "sky", "grey"}
 
-// minLogRange is the ratio of the highest to the lowest value from which the x axis is logarithmic.
+// minLogRange is the ratio of the highest to the lowest value from which an axis is logarithmic.
 // On a linear one, the values 1, 10 and 100 would crowd the left edge.
 const minLogRange = 20
 
@@ -46,7 +46,7 @@ func sweepCurvesOf(r *sweep.Report) *sweepCurves {
 		case o.Metric().HigherIsBetter():
 			p.y = axis{title: "messages/s", format: result.NumberText}
 		case o.Path == sweep.SojournPath:
-			p.y = axis{title: "latency (log scale)", format: result.DurationText, log: true}
+			p.y = scaledFor(axis{title: "latency", format: result.DurationText}, mediansOf(r, k))
 		default:
 			continue
 		}
@@ -101,11 +101,16 @@ func numericAxis(a profile.Axis) (xs []float64, x axis) {
 		x.integer = x.integer && value == float64(int64(value))
 		xs = append(xs, value)
 	}
-	if len(xs) > 0 && slices.Min(xs) > 1/maxPlotted && slices.Max(xs) >= minLogRange*slices.Min(xs) {
-		x.log = true
-		x.title += " (log scale)"
+	return xs, scaledFor(x, xs)
+}
+
+// scaledFor makes an axis logarithmic if its values are far apart.
+func scaledFor(a axis, values []float64) axis {
+	if len(values) > 0 && slices.Min(values) > 1/maxPlotted && slices.Max(values) >= minLogRange*slices.Min(values) {
+		a.log = true
+		a.title += " (log scale)"
 	}
-	return xs, x
+	return a
 }
 
 // lines returns the curves of the k-th objective.

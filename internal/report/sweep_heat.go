@@ -84,13 +84,18 @@ func shadeOf(r *sweep.Report, cell, k int) int {
 	return shade
 }
 
-// isAlike reports whether all cells are within the tolerance of each other in the k-th objective.
-func isAlike(r *sweep.Report, k int) bool {
-	var values []float64
+// mediansOf returns the values of the k-th objective, of the cells that have one.
+func mediansOf(r *sweep.Report, k int) (values []float64) {
 	for _, row := range r.Rows {
 		if x := row.Medians[k]; x != nil {
 			values = append(values, *x)
 		}
 	}
+	return values
+}
+
+// isAlike reports whether all cells are within the tolerance of each other in the k-th objective.
+func isAlike(r *sweep.Report, k int) bool {
+	values := mediansOf(r, k)
 	return len(values) > 1 && r.Objectives[k].WithinTolerance(stats.Ratio(slices.Min(values), slices.Max(values)))
 }

@@ -78,6 +78,23 @@ func (r *Report) Standing(cell int) string {
 	}
 }
 
+// StandingTexts names the cells of each standing, such as "finalist: cells 2, 3", the best first.
+func (r *Report) StandingTexts() (texts []string) {
+	var standings []string
+	cells := map[string][]int{}
+	for _, cell := range r.Ranked() {
+		standing := r.Standing(cell)
+		if standing != "" && cells[standing] == nil {
+			standings = append(standings, standing)
+		}
+		cells[standing] = append(cells[standing], cell)
+	}
+	for _, standing := range standings {
+		texts = append(texts, standing+": "+cellsText(cells[standing]))
+	}
+	return texts
+}
+
 // TradeOffs says in which objectives the recommended setting is behind another cell, and how far.
 func (r *Report) TradeOffs() []string {
 	if outcome, cell := r.Outcome(); outcome == Recommended {

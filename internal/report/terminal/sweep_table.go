@@ -15,9 +15,12 @@ const (
 	maxAxisColumn = 3 // with more axes, their values share one column
 )
 
+// SweepOutcomeLabel labels the field that has the outcomes of a table without room for them.
+const SweepOutcomeLabel = "Outcome"
+
 // sweepTables returns the cells, best first, with their settings, the measures and the outcome. The
-// other objectives are shown as far as they fit. If the rest is too wide for the terminal's columns
-// (0 for a pipe), it continues in a second table.
+// other objectives are shown as far as they fit the terminal's columns (0 for a pipe). Without room
+// for the outcomes, a line below has them. Without room for the measures, a second table follows.
 func sweepTables(r *sweep.Report, columns int) []Field {
 	if len(r.Objectives) == 0 { // no run is valid
 		return nil
@@ -37,6 +40,9 @@ func sweepTables(r *sweep.Report, columns int) []Field {
 	if layout.fits(append(slices.Clone(lead), outcomes)) {
 		return layout.fields(layout.filled(lead, objectives, outcomes))
 	}
+	if layout.fits(lead) {
+		return append(layout.fields(layout.filled(lead, objectives)), listField(SweepOutcomeLabel, 2, r.StandingTexts()...))
+	}
 	n := len(lead)
 	for n > len(settings) && !layout.fits(lead[:n]) {
 		n--
@@ -50,10 +56,10 @@ type sweepLayout struct {
 	width int
 }
 
-// filled returns the first columns, as many optional ones as fit, and the last.
-func (l sweepLayout) filled(first, optional []table.SweepColumn, last table.SweepColumn) []table.SweepColumn {
+// filled returns the first columns, as many optional ones as fit, and the last ones.
+func (l sweepLayout) filled(first, optional []table.SweepColumn, last ...table.SweepColumn) []table.SweepColumn {
 	for n := len(optional); ; n-- {
-		if all := slices.Concat(first, optional[:n], []table.SweepColumn{last}); n == 0 || l.fits(all) {
+		if all := slices.Concat(first, optional[:n], last); n == 0 || l.fits(all) {
 			return all
 		}
 	}

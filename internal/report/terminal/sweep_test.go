@@ -103,3 +103,13 @@ func TestSweep_comparesDelaysOfServiceInProductionTime(t *testing.T) {
 	}
 	golden.Equal(t, "sweep/shortened.screen.txt", terminal.SweepScreen(must.Get(s.Go(t.Context()))(t), 0).Text(0))
 }
+
+func TestSweepScreen_keepsMeasuresOfFaultInOneTable(t *testing.T) {
+	t.Parallel()
+	tiers := profile.Axis{Key: "topology.tiers", Values: []string{"[100ms]", "[500ms, 3s]", "[100ms, 500ms, 3s]"}}
+	runs := []*result.Result{sweeptest.Parks(7), sweeptest.Measured(300, 3000, 1), sweeptest.Measured(300, 4000, 1)}
+	for i, r := range runs {
+		r.RetryStorm = result.Storm{Outcome: result.StormRecovered, RecoverySeconds: new(float64(1 + i)), SmoothedPerSecond: new(900 / float64(1+i))}
+	}
+	golden.Equal(t, "sweep/fault.screen.txt", terminal.SweepScreen(sweeptest.Report([]profile.Axis{tiers}, runs...), 0).Text(0))
+}

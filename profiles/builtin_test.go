@@ -102,6 +102,25 @@ func TestAdapt(t *testing.T) {
 	}
 }
 
+func TestParse_expectsNoStormWithBreaker(t *testing.T) {
+	t.Parallel()
+	const breaker, storm = "workers.breaker.enabled=true", "retry_storm.amplification>1.2"
+	for _, row := range []struct {
+		sets       []string
+		thresholds int
+		wantStorm  bool
+	}{
+		{nil, 4, true},
+		{[]string{breaker}, 3, false},
+		{[]string{breaker, "thresholds=[" + storm + "]"}, 1, true},
+	} {
+		p, err := profiles.Parse(builtIns(t)["outage"], setsOf(t, row.sets...))
+		if err != nil || len(p.Thresholds) != row.thresholds || slices.Contains(p.Thresholds, storm) != row.wantStorm {
+			t.Fatalf("%v: %+v, %v", row.sets, p, err)
+		}
+	}
+}
+
 func TestAUsersProfileIsNotAdapted(t *testing.T) {
 	t.Parallel()
 	source := must.Get(profiles.Get("outage"))(t)

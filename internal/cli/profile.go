@@ -252,7 +252,7 @@ func notices(files traffic.Files, source profile.Source, p *profile.Profile) []s
 // adaptations returns a line for each change that adapted a built-in profile to its broker.
 func adaptations(p *profile.Profile) (lines []string) {
 	for _, change := range p.Adapted {
-		lines = append(lines, fmt.Sprintf("%s adapted to %s: %s", p.Name, p.Broker, result.Plain(change)))
+		lines = append(lines, fmt.Sprintf("%s %s: %s", p.Name, p.AdaptedTo(), result.Plain(change)))
 	}
 	return lines
 }

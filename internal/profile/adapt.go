@@ -10,7 +10,7 @@ import (
 
 // ParseAdapted is like Parse, but for a built-in profile, which is written for RabbitMQ. On another
 // broker it first changes the delays, windows and faults that the broker does not support, and
-// lists each change in Profile.Adapted. It never changes a key that the user has overridden in
+// lists each change in Profile.Adapted. With a circuit breaker, it expects no retry storm. It never changes a key that the user has overridden in
 // sets, so validation may still reject that key.
 func ParseAdapted(source Source, sets []Set, checks ...Check) (*Profile, error) {
 	a := &adapter{source: source, userSets: sets}
@@ -18,6 +18,7 @@ func ParseAdapted(source Source, sets []Set, checks ...Check) (*Profile, error) 
 		for _, step := range adaptations[a.Broker] {
 			step(a)
 		}
+		expectNoStormWithBreaker(a)
 	}
 	return Parse(source, slices.Concat(sets, a.addedSets), checks...)
 }
@@ -71,7 +72,7 @@ func (a *adapter) change(reason string, sets ...Set) bool {
 	texts := make([]string, len(sets))
 	for i, s := range sets {
 		texts[i] = s.Path + "=" + s.Value
-		s.Origin = "adapted to " + a.Broker + ": " + texts[i]
+		s.Origin = a.AdaptedTo() + ": " + texts[i]
 		a.addedSets = append(a.addedSets, s)
 	}
 	a.addedSets = append(a.addedSets, setTo(fmt.Sprintf("adapted.%d", len(a.Adapted)), strings.Join(texts, ", ")+": "+reason))
@@ -132,4 +133,26 @@ func shortenLease(a *adapter) {
 	if a.hasFault(FaultWorkersKill) && a.Workers.Heartbeat > shortHeartbeat && timeoutFits {
 		a.change(fmt.Sprintf("%s redelivers a dead worker's messages after three heartbeats", a.brokerTitle()), setTo("workers.heartbeat", shortHeartbeat))
 	}
+}
+
+// expectNoStormWithBreaker removes the thresholds by which a profile proves that it causes a retry
+// storm. Otherwise a breaker that the user enables would fail the run by doing its job.
+func expectNoStormWithBreaker(a *adapter) {
+	if !a.Workers.Breaker.Enabled || !a.setByUser("workers.breaker.enabled") {
+		return
+	}
+	kept := slices.DeleteFunc(slices.Clone(a.Thresholds), func(threshold string) bool {
+		return strings.HasPrefix(threshold, "retry_storm.amplification>") || threshold == "retry_storm.outcome==metastable"
+	})
+	if len(kept) < len(a.Thresholds) {
+		a.change("a circuit breaker may prevent the retry storm that the profile expects", setTo("thresholds", "["+strings.Join(kept, ", ")+"]"))
+	}
+}
+
+// AdaptedTo returns the words "adapted to BROKER", or "adapted" for the broker that built-in profiles are written for.
+func (p *Profile) AdaptedTo() string {
+	if p.Broker == BrokerRabbitMQ {
+		return "adapted"
+	}
+	return "adapted to " + p.Broker
 }

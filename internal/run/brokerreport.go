@@ -25,7 +25,7 @@ type brokerReport struct {
 func (b *brokerReport) Report(o *lifecycle.Outcome, res *result.Result, f *validate.Findings) {
 	res.Messages.OnlyCounted = new(o.Account.OnlyCounted())
 	if len(b.profile.Adapted) > 0 {
-		f.Info(result.CodeAdapted, "the profile was adapted to %s: %s", b.profile.Broker, result.Plain(strings.Join(b.profile.Adapted, "; ")))
+		f.Info(result.CodeAdapted, "the profile was %s: %s", b.profile.AdaptedTo(), result.Plain(strings.Join(b.profile.Adapted, "; ")))
 	}
 	retrier, ok := b.broker.(admin.Retrier)
 	if !ok {

@@ -648,7 +648,7 @@ var catalogue = []section{
 		entries: []entry{
 			{
 				"adapted", "info",
-				"The profile was adapted to the features of the broker.",
+				"The profile was adapted to the features of the broker, or to a circuit breaker that the command enables.",
 				"Consider the listed changes when you compare brokers.",
 			},
 			{

@@ -43,6 +43,17 @@ func TestTwoBrokersAreNamedWithTheirVersions(t *testing.T) {
 	}
 }
 
+func TestWarnings_nameAProducerThatFellBehind(t *testing.T) {
+	t.Parallel()
+	a := side("a", 5, 40, 1)
+	a.Runs[0].Signals.FellBehind = result.BehindProducer
+	a.Runs[1].Signals.FellBehind = result.BehindConsumers
+	const want = "the producer fell behind in 1 of 5 runs of a, so those do not show what the consumers can do"
+	if got := MainWarnings(compared(t, a, side("b", 5, 40, 2), Options{}).Warnings); !slices.Contains(got, want) {
+		t.Errorf("warnings %q lack %q", got, want)
+	}
+}
+
 func TestSingleRunsDecideNothing(t *testing.T) {
 	t.Parallel()
 	c := compared(t, side("a", 1, 40, 1), side("b", 1, 80, 2), Options{Metrics: Default(), OmitAbsent: true})

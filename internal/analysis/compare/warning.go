@@ -29,9 +29,22 @@ func (c *Comparison) warn() {
 		if strict := slices.DeleteFunc(slices.Clone(s.Runs), allowsBusyMachine); len(strict) < len(s.Runs) {
 			c.Warnings = append(c.Warnings, fmt.Sprintf("%d of %d runs of %s %s", len(s.Runs)-len(strict), len(s.Runs), s.Name, allowedBusy))
 		}
+		if behind := producerBehind(s.Runs); behind > 0 {
+			c.Warnings = append(c.Warnings, fmt.Sprintf("the producer fell behind in %d of %d runs of %s, so those do not show what the consumers can do", behind, len(s.Runs), s.Name))
+		}
 	}
 	c.Warnings = append(c.Warnings, c.bimodal()...)
 	c.warnOfDrift()
+}
+
+// producerBehind counts the runs whose consumers kept up, but only with less than the offered load.
+func producerBehind(runs []*result.Result) (n int) {
+	for _, r := range runs {
+		if r.Signals.FellBehind == result.BehindProducer {
+			n++
+		}
+	}
+	return n
 }
 
 // OwnCostPrefix is the path prefix of spillway's own resource use.

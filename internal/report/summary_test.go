@@ -74,6 +74,9 @@ func TestSummary_saysWhereLatencyEnds(t *testing.T) {
 		t.Error(got)
 	}
 	f := Figure{Path: "latency_seconds.sojourn.p99"}
+	if got := f.Difference(row, run(result.EndRow, 73.8)); got != "+7,280 %" {
+		t.Errorf("a large difference is %q", got)
+	}
 	if other, same := f.Difference(row, commit), f.Difference(row, run(result.EndRow, 2)); other != "" || same != "+100 %" {
 		t.Errorf("differences: %q with another end point, %q with the same", other, same)
 	}

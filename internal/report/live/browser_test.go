@@ -21,7 +21,7 @@ const hostile = `"quoted" <script>document.title = "taken"</script> & <img src=x
 func played(t *testing.T) *site {
 	t.Helper()
 	s := serve(t, DefaultAddr)
-	s.Begin(Run{ID: "run-1", Name: "outage", Labels: map[string]string{"note": hostile}, PlannedSeconds: 60, Tiers: []string{"5s", hostile}})
+	s.Begin(Run{ID: "run-1", Name: "outage", HasBreaker: true, Labels: map[string]string{"note": hostile}, PlannedSeconds: 60, Tiers: []string{"5s", hostile}})
 	s.SetPhase("load")
 	for i := range 60 {
 		step := raw(i)

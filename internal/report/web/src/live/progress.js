@@ -45,7 +45,7 @@ export class Progress {
     if (this.at.identity.hasChildNodes()) return; // a run keeps its id and its labels
     const labels = Object.entries(run.labels).map(([name, value]) => `${name}=${value}`);
     const more = labels.length > maxLabels ? [`${labels.length - maxLabels} more labels`] : [];
-    const parts = [run.settings, run.id, ...labels.slice(0, maxLabels), ...more].filter(Boolean);
+    const parts = [...run.settings.split(' \u00b7 '), run.id, ...labels.slice(0, maxLabels), ...more].filter(Boolean);
     this.at.identity.append(...parts.flatMap((part, i) => [i > 0 ? ' \u00b7 ' : '', isolated(part)]));
   }
 

@@ -192,23 +192,17 @@ func (a *app) run(cmd *cobra.Command, arg string, f *runFlags) error {
 	}
 	settings := overridesOf(cmd, f.sets)
 	settings.servers = &f.servers
-	p, err := a.profileToRun(source, settings)
-	if err == nil {
-		p, err = a.forInstances(source, settings, p, f)
-	}
+	p, err := a.profileOfRun(source, settings, f)
 	if err != nil {
 		return err
 	}
-	a.warnIgnoredShortcuts(settings, p)
 	sets, _ := settings.parse() // parsed with the profile
 	id := newRunID(time.Now())
 	out, err := f.outputDir(id, p)
 	if err != nil {
 		return err
 	}
-	if earlier := run.FinishedRunIn(out); earlier != "" {
-		a.warn("this run will replace %s; to keep that, copy %s before this run ends", earlier, profile.Printable(out))
-	}
+	a.warnIfReplacing(out)
 	panel := a.newPanel(f.quiet || f.json)
 	defer panel.close()
 	panel.everySecond.Store(f.verbose)
@@ -275,6 +269,23 @@ func runError(ctx context.Context, err error) error {
 }
 
 var errInterruptedEarly = errors.New("interrupted before the load started; nothing was measured")
+
+// profileOfRun returns the profile of the command run, with its notices printed.
+func (a *app) profileOfRun(source profile.Source, settings overrides, f *runFlags) (*profile.Profile, error) {
+	p, err := a.profileToRun(source, settings)
+	if err != nil {
+		return nil, err
+	}
+	a.warnIgnoredShortcuts(settings, p)
+	return a.forInstances(source, settings, p, f)
+}
+
+// warnIfReplacing names the finished run in dir, if there is one.
+func (a *app) warnIfReplacing(dir string) {
+	if earlier := run.FinishedRunIn(dir); earlier != "" {
+		a.warn("this run will replace %s; to keep that, copy %s before this run ends", earlier, profile.Printable(dir))
+	}
+}
 
 // runIDBytes is the number of random bytes that distinguish runs started in the same second.
 const runIDBytes = 2

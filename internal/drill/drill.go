@@ -179,6 +179,11 @@ func (o *Outcome) fillFromResult(res *result.Result) {
 			o.Reasons = append(o.Reasons, missedThresholdText(t))
 		}
 	}
+	o.excuseWeakStimulus(res)
+}
+
+// excuseWeakStimulus makes a built-in drill inconclusive if it failed only because too little happened.
+func (o *Outcome) excuseWeakStimulus(res *result.Result) {
 	if tooWeak(o.Name, res) {
 		o.Status = Inconclusive
 		o.ExitCode = result.ExitInvalid

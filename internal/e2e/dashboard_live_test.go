@@ -90,7 +90,7 @@ func (p prometheus) checkOpenPanels(t *testing.T, r run, mayBeEmpty ...string) {
 
 // checkEarlierRelease pushes a run that has only the unsmoothed storm size, which the dashboards must
 // show under that name.
-func checkEarlierRelease(t *testing.T) { //nolint:thelper // a subtest
+func checkEarlierRelease(t *testing.T) {
 	dir := filepath.Join(suite.repository, "internal", "cli", "testdata", "releases", "16933ef2", "fault")
 	receiver := startReceiver(t, "", t.TempDir(), receiverFlag)
 	wantExit(t, spillway(t, call{args: []string{"push", dir, "--remote-write", receiver.address}}), 0, "pushed")

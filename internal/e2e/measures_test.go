@@ -116,7 +116,8 @@ type liveRecord struct {
 
 func readLivePage(t *testing.T, url string) (record liveRecord) {
 	t.Helper()
-	response := must.Get(http.Get(url + "events"))(t)
+	response, err := http.Get(url + "events")
+	must.Do(t, err)
 	defer response.Body.Close()
 	lines := bufio.NewScanner(response.Body)
 	lines.Buffer(nil, 1<<24)

@@ -112,26 +112,35 @@ func (rt Rate) Judge(r *result.Result, s *result.Series, slos []profile.Threshol
 	if seconds < minTrendSeconds && r.Run.Shortened == nil {
 		return p, fmt.Errorf("run %s %w: it has %d s of samples, and a trend needs %d s; use a longer --set load.duration", r.Run.ID, ErrUndecided, seconds, minTrendSeconds)
 	}
-	p.Growth, p.FellBehind = trend.Mid, trend.Low > maxGrowth
-	if why := r.Run.Shortened; why != nil {
-		p.FellBehind = true
-		p.fail("%s", why.Reason)
-	} else if p.FellBehind {
-		p.fail("%s", trend)
-	} else if r.ProducerFellBehind() { // after a stall, no wait grows, but the rate was not sent
-		p.FellBehind = true
-		trend.what = confirmWait
-		p.fail("the producer fell behind")
-	}
-	if p.FellBehind && trend.what == confirmWait && p.CPUShortage != "" {
-		p.OwnLimit, p.FellBehind = true, false
-		p.Because = fmt.Sprintf("spillway's own limit: it was short of CPU (%s), and published too slowly", p.CPUShortage)
-	}
+	p.judgeGrowth(r, trend)
 	if message, found := r.FindingMessage(result.CodeExpectation); found {
 		p.fail("%s", message)
 	}
 	p.Decisive = r.Run.Shortened != nil || trend.Low > decisiveGrowth || p.Holds && len(slos) == 0 && trend.High < maxGrowth
 	return p, nil
+}
+
+// judgeGrowth fails a probe whose run fell behind, and says whether spillway itself was the limit.
+func (p *Probe) judgeGrowth(r *result.Result, trend trend) {
+	p.Growth = trend.Mid
+	p.FellBehind = true
+	beforeQueue := trend.what == confirmWait
+	switch {
+	case r.Run.Shortened != nil:
+		p.fail("%s", r.Run.Shortened.Reason)
+	case trend.Low > maxGrowth:
+		p.fail("%s", trend)
+	case r.ProducerFellBehind(): // after a stall, no wait grows, but the rate was not sent
+		beforeQueue = true
+		p.fail("the producer fell behind")
+	default:
+		p.FellBehind = false
+	}
+	if p.FellBehind && beforeQueue && p.CPUShortage != "" {
+		p.OwnLimit = true
+		p.FellBehind = false
+		p.Because = fmt.Sprintf("spillway's own limit: it was short of CPU (%s), and published too slowly", p.CPUShortage)
+	}
 }
 
 // FailsEarly reports whether a wait grew during the load by more than noise can explain.

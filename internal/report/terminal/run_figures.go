@@ -132,26 +132,31 @@ const (
 // throughputText returns the inbox throughput, and whether it matched the load. Between keeping up
 // and the warning fell-behind, it gives only the share.
 func throughputText(r *result.Result, p *profile.Profile) string {
-	text, rates := finishedText(r), &r.Rates
-	if text == result.NotMeasured || result.OrZero(rates.Offered) == 0 || p.Load.Closed() || p.Load.Backlog > 0 && !r.FellBehind() {
+	text := finishedText(r)
+	if text == result.NotMeasured || result.OrZero(r.Rates.Offered) == 0 || p.Load.Closed() || p.Load.Backlog > 0 && !r.FellBehind() {
 		return text
 	}
+	return text + "; " + keptUpText(r)
+}
+
+// keptUpText compares the rate of finished messages with the offered one.
+func keptUpText(r *result.Result) string {
+	rates := &r.Rates
 	done := max(result.OrZero(rates.Applied), result.OrZero(rates.Settled), result.OrZero(r.Inbox.ClaimsPerSecond)) + result.OrZero(rates.Parked)
 	offered := *rates.Offered
-	short := offered - done
 	switch {
 	case r.ProducerFellBehind():
-		return text + "; " + ofSentText(r, done)
+		return ofSentText(r, done)
 	case r.FellBehind() && r.NotTaken() == 0:
-		return text + "; " + behindText(r, short)
+		return behindText(r, offered-done)
 	case r.Messages.Shed+r.Messages.Lost > 0 || r.FellBehind() || !keptUp(r, done, offered):
-		return text + "; finished " + result.PercentText(done/offered) + " of the offered rate"
+		return "finished " + result.PercentText(done/offered) + " of the offered rate"
 	case r.HasFinding(result.CodeRequeueLoop) && result.OrZero(rates.Parked) > 0:
-		return text + "; " + result.NumberText(*rates.Parked) + " msg/s were parked"
+		return result.NumberText(*rates.Parked) + " msg/s were parked"
 	case r.Bottleneck != nil && r.Bottleneck.Name == result.BottleneckNone:
-		return text + "; kept up"
+		return "kept up"
 	default:
-		return text + "; kept up on average"
+		return "kept up on average"
 	}
 }
 

@@ -30,7 +30,7 @@ func sweepTables(r *sweep.Report, columns int) []Field {
 	if len(r.Axes) > maxAxisColumn {
 		settings = slices.Replace(settings, 0, len(r.Axes), joinedColumn(settings[:len(r.Axes)]))
 	}
-	lead := append(settings, table.SweepMeasures(r)...)
+	lead := slices.Concat(settings, table.SweepMeasures(r))
 	objectives := slices.DeleteFunc(table.SweepObjectives(r), func(c table.SweepColumn) bool { return c.Short == "" })
 	if r.MeasureOf(0) < 0 && len(objectives) > 0 { // the most important objective is not among the measures
 		lead = append(lead, objectives[0])

@@ -10,7 +10,7 @@ WEB := internal/report/web/node_modules/.package-lock.json
 LINT := go run github.com/golangci/golangci-lint/v2/cmd/golangci-lint@v2.15.0 run ./...
 
 .DEFAULT_GOAL := help
-.PHONY: help build needs install uninstall package web setup demo bench calibrate bench-self peers bench-memory growth gate-builds answers gate-power check-bottlenecks check-search validate-plan validate-plan-drawn study study-brokers test test-needs test-all test-java test-again verify schema reference released metrics dashboards screenshots lint vuln fmt fmt-check tidy-check api api-data smoke drills drills-random drills-nightly drills-jetstream matrix matrix-commits matrix-generated frameworks-nightly compose-nightly workflows-nightly machines-nightly kube clean
+.PHONY: help build needs install uninstall package web setup demo bench calibrate bench-self peers bench-memory growth gate-builds answers gate-power check-bottlenecks check-search validate-plan validate-plan-drawn study study-brokers test test-needs test-all test-java test-again verify schema reference released metrics dashboards screenshots lint vuln fmt fmt-check tidy-check api api-data smoke drills drills-random drills-nightly drills-jetstream matrix matrix-commits matrix-generated frameworks-nightly compose-nightly workflows-nightly readme-nightly machines-nightly kube clean
 
 help:
 	@awk -F ':.*## ' '/^##@ / {printf "\n%s\n", substr($$0, 5)} /^[a-z-]+:.*## / {printf "  %-20s %s\n", $$1, $$2}' $(MAKEFILE_LIST)
@@ -224,6 +224,9 @@ compose-nightly: setup ## bring the compose file up ten times, each time with a 
 
 workflows-nightly: setup ## run the example workflows as GitHub and GitLab do: ten minutes
 	NIGHTLY=1 go test ./docs -count=1 -timeout 1h -run TestAWorkflow -v
+
+readme-nightly: ## run the commands of the README, except Grafana's, and compare their verdicts; needs Python with venv: 20 minutes
+	NIGHTLY=1 go test ./docs -count=1 -timeout 1h -run TestREADME_commands -v
 
 machines-nightly: setup ## test a run on machines whose clocks are days apart, as root: a minute
 	@tools/test-machines.sh

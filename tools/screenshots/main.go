@@ -56,7 +56,7 @@ func run() error {
 	if err := watchRun(tab, dir); err != nil {
 		return err
 	}
-	if err := save(tab, "docs/report.png", "file://"+filepath.Join(dir, "report.html"), 1050, `!!document.querySelector('canvas')`); err != nil {
+	if err := save(tab, "docs/report.png", "file://"+filepath.Join(dir, "report.html"), 1065, `!!document.querySelector('canvas')`); err != nil {
 		return err
 	}
 	return saveDrills(tab)

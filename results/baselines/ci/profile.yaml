@@ -6,11 +6,14 @@ description: >-
   as the reference of a gate.
 labels: {}
 seed: 0
+broker: rabbitmq
+adapted: []
 load:
   mode: open
   rate: 900
   duration: 6s
   warmup: 1s
+  backlog: 0
   arrivals: constant
   shape: []
   catch_up: bounded
@@ -35,6 +38,7 @@ load:
   aggregates:
     versions: 1
     open: 100
+    reorder: false
   schemas:
     v2: 0
     v3: 0
@@ -44,6 +48,7 @@ publish:
   mode: direct
   outbox:
     writers: 12
+    gather: 64
     relays: 1
     lanes: 2
     batch: 512
@@ -52,12 +57,87 @@ publish:
   replay:
     share: 0
     after: 10s
+    immediate: 0
+request:
+  url: ""
+  method: POST
+  headers: {}
+  body: ""
+  timeout: 10s
+  success: []
+  refusal: []
+  key: ""
+  idempotent: false
+  login:
+    url: ""
+    headers: {}
+    body: ""
+    token: ""
+message:
+  exchange: ""
+  routing_key: ""
+  key: ""
+  body: ""
+  properties: {}
+  headers: {}
+  typed_headers: {}
+  id: message_id
+  request_key: ""
+service:
+  dir: ""
+  build: []
+  command: []
+  also: {}
+  count: 1
+  env: {}
+  files: {}
+  ready: consumers
+  queue: ""
+  retry: []
+  parking: ""
+  committed: ""
+  pending: ""
+  pending_timeout: 0s
+  standard_ports: false
+  observe: auto
+  done:
+    sql: ""
+    effects: ""
+    key: ""
+    versions: ""
+    event:
+      exchange: ""
+      routing_key: "#"
+      id: correlation_id
+    command: []
+    per_message:
+      event: 0
+      command: 0
+      http: 0
+      mail: 0
+  dependency:
+    response: ""
+    headers: {}
+    key: Idempotency-Key
+    time: 0s
+    busy: 0
+    down: 0
+    slots: 0
+  writes:
+    effects: []
+    ignore: []
+  discards_invalid: false
+setup:
+  definitions: ""
+  sql: []
+  command: []
 workers:
   count: 2
   processes: 0
   ack: after-commit
   prefetch: 64
   concurrency: 16
+  pool_size: 0
   ack_batch: 16
   ack_interval: 5ms
   handler_timeout: 10s
@@ -84,6 +164,27 @@ workers:
     min_samples: 20
     open_for: 1s
     half_open_probes: 3
+  adaptive:
+    enabled: false
+    target: 100ms
+    least: 1
+  scale:
+    most: 0
+    depth: 100
+    hold: 30s
+effect:
+  kind: none
+  command: []
+  url: ""
+  key: true
+  key_format: quoted
+  conflict: busy
+  via: handler
+  service:
+    time: 5ms
+    busy: 0
+    down: 0
+    unclear: 0
 inbox:
   strategy: transaction
   batch:
@@ -140,12 +241,31 @@ topology:
     - 5m
   jitter: true
   time_scale: 1
+jetstream:
+  max_bytes: 0
+  max_ack_pending: 0
+  max_deliver: false
+kafka:
+  group: consumer
+  partitions: 0
+  replicas: 1
+  min_replicas: 1
+  retention: 0s
+  commit: notes
+  membership: auto
+sqs:
+  redrive_policy: false
+  fixed_visibility: false
+network:
+  broker_delay: 0s
+  database_delay: 0s
 drain:
   timeout: 1m
 redrive:
   rate: 0
   stop_share: 0.5
 faults: []
+fault_order: profile
 thresholds:
   - "messages.retries_scheduled==0"
 expect:
@@ -155,6 +275,10 @@ expect:
   shed: 0
   queued: 0
   parked: 0
+  without_effect: any
   confirmed_shortage: 0
   order_violations: any
   busy_machine: false
+sweep:
+  vary: []
+  repeat: 2

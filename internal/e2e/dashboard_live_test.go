@@ -44,9 +44,12 @@ func (p prometheus) checkWhileRunning(t *testing.T, r run) {
 	for _, m := range result.Measures() {
 		got := tile(m.Name)
 		final, _ := m.Value(r.Result)
-		highest := 2.5 * final // the factor between two buckets of a histogram
-		if isPeak(m) {
-			highest = final + seriesPrecision
+		highest := final + seriesPrecision
+		switch m.Name {
+		case result.ConfirmLatencyName: // a few samples can move a p99 anywhere, and buckets are a factor of 2.5 apart
+			highest = 2.5 * r.Latency.Confirm.Max
+		case result.InboxThroughputName: // a mean of rates between samples
+			highest = 2 * final
 		}
 		if got <= 0 || got > highest {
 			t.Errorf("%s is %v so far, and %v in the end", m.Name, got, final)

@@ -185,8 +185,9 @@ func TestDashboardsAndAlerts(t *testing.T) {
 	t.Run("zoom to the run", func(t *testing.T) { s.checkRunBounds(t, s.runs[0]) })
 	t.Run("open panels have data", func(t *testing.T) {
 		s.checkOpenPanels(t, s.runs[0])
-		// This service retries nothing, and its workers' settings are its own.
-		receiver.checkOpenPanels(t, services[0], "Retries per message", "Parked, by reason", "Workers", "Prefetch", "Concurrency", "Breaker")
+		// This service retries nothing, its workers' settings are its own, and its run may have only one sample of the database.
+		receiver.checkOpenPanels(t, services[0], "Retries per message", "Parked, by reason", "Workers", "Prefetch", "Concurrency", "Breaker",
+			"Rows per commit", "Write-ahead log", "Commits", "Sessions waiting for a lock", "Dead tuples")
 	})
 	t.Run("a run of an earlier release", checkEarlierRelease)
 	t.Run("sent by remote write", func(t *testing.T) {

@@ -49,6 +49,8 @@ func TestShortcuts_workers(t *testing.T) {
 		breaker                         bool
 	}
 	const lowered = "workers.prefetch is 20, so workers.concurrency is lowered from 64 to 20, and workers.ack_batch from 64 to 20\n"
+	const noStorm = "outage adapted: thresholds=[retry_storm.debt_max>0, retry_storm.recovery_seconds>0, oldest_age_seconds.unsettled.max>=15s]: " +
+		"a circuit breaker may prevent the retry storm that the profile expects\n"
 	for _, c := range []struct {
 		line        string
 		environment map[string]string
@@ -62,7 +64,7 @@ func TestShortcuts_workers(t *testing.T) {
 		{"run outage -q 10", nil, []knobs{{10, 8, 10, false}}, "workers.prefetch is 10, so workers.ack_batch is lowered from 16 to 10\n"},
 		{"run outage-breaker", nil, []knobs{{50, 8, 16, true}}, ""},
 		{"run outage-breaker --breaker=false", nil, []knobs{{50, 8, 16, false}}, ""},
-		{"run outage", map[string]string{"SPILLWAY_BREAKER": "1", "SPILLWAY_CONCURRENCY": "3"}, []knobs{{50, 3, 16, true}}, ""},
+		{"run outage", map[string]string{"SPILLWAY_BREAKER": "1", "SPILLWAY_CONCURRENCY": "3"}, []knobs{{50, 3, 16, true}}, noStorm},
 		{"run outage --set workers.breaker.enabled=false", map[string]string{"SPILLWAY_BREAKER": "true"}, []knobs{{50, 8, 16, false}}, ""},
 		{"sweep steady --vary workers.prefetch=20,100", nil, []knobs{{20, 20, 20, false}, {100, 64, 64, false}}, lowered},
 		{"sweep outage --set workers.concurrency=64 --vary workers.prefetch=64,128", nil, []knobs{{64, 64, 16, false}, {128, 64, 16, false}}, ""},

@@ -21,7 +21,7 @@ func (rn *runner) profileForDir(dir string, variants ...*profile.Profile) *profi
 		return variants[0] // a new directory: compare.Claim writes the file, or reports the error
 	}
 	for _, variant := range variants {
-		for _, p := range []*profile.Profile{variant, earlierBuiltIn(variant)} {
+		for _, p := range []*profile.Profile{variant, earlierBuiltIn(variant), variant.ExpectingStorm(stored)} {
 			if p != nil && profile.Equivalent(stored, rn.storedProfile(dir, p)) {
 				if p != variants[0] && !rn.notedEarlierRelease {
 					rn.notedEarlierRelease = true

@@ -96,6 +96,21 @@ func TestSweep_resumesReleasedDirectory(t *testing.T) {
 	})
 }
 
+// Releases up to 6a0c850c kept the thresholds that expect a retry storm, also with a breaker.
+func TestSweep_resumesReleasedDirectoryWithBreaker(t *testing.T) {
+	t.Parallel()
+	a := &app{stdout: t.Output(), stderr: t.Output(), getenv: func(string) string { return "" }, files: traffic.Files{}}
+	dir := t.TempDir()
+	must.Do(t, os.CopyFS(dir, os.DirFS("testdata/releases/6a0c850c/breaker")))
+	s := must.Get(a.planSweep(a.newSweep(), "outage", &sweepFlags{vary: []string{"workers.breaker.enabled=true,false"}, pairs: 1}))(t)
+	if p, err := claim(a, dir, s.Profiles[0]); err != nil || len(p.Thresholds) != 4 {
+		t.Errorf("thresholds = %q, %v, want the four of the stored profile", p.Thresholds, err)
+	}
+	if _, err := claim(a, dir, s.Profiles[1]); !errors.Is(err, compare.ErrOtherProfile) {
+		t.Errorf("another cell: %v, want ErrOther", err)
+	}
+}
+
 func TestGate_acceptsReleasedBaseline(t *testing.T) {
 	t.Parallel()
 	forEachRelease(t, func(t *testing.T, a *app, dir string, _ time.Duration) {

@@ -32,7 +32,7 @@ func TestCompare_writesPageAndOneLinePerRun(t *testing.T) {
 		t.Errorf("want one line for each of 2 runs:\n%s", end.stdout)
 	}
 	html := string(must.Get(os.ReadFile(page))(t))
-	links := regexp.MustCompile(`href="([^"]+)"`).FindAllStringSubmatch(html, -1)
+	links := regexp.MustCompile(`href="([^"#]+)"`).FindAllStringSubmatch(html, -1) // not those of the table of contents
 	if len(links) != 2 {
 		t.Fatalf("links %q, want one to each run", links)
 	}

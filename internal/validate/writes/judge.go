@@ -10,7 +10,6 @@ package writes
 
 import (
 	"iter"
-	"math"
 	"slices"
 	"time"
 
@@ -190,33 +189,6 @@ func (j *Judgement) markPartial(truth *account.Truth) {
 			truth.NoEffect(p.Seq)
 		}
 	}
-}
-
-// judgeSilent decides about messages that left the queues without a commit, when no reference run does. A service
-// may well ignore some messages, so they are lost only with further evidence. Otherwise loss is unknown.
-func (j *Judgement) judgeSilent(absent []int64, truth *account.Truth) {
-	valid := slices.DeleteFunc(slices.Clone(absent), j.evidence.IsBad)
-	switch allowed := j.evidence.Profile.Expect.WithoutEffect; {
-	case allowed != nil && int64(len(absent)) <= *allowed:
-		for _, seq := range absent {
-			truth.Effects(seq, 1, 0)
-			truth.NoEffect(seq)
-		}
-	case allowed != nil, len(valid) == 0:
-	case j.evidence.Tally == nil && valid[len(valid)-1] <= j.evidence.LastExposed && isBurst(valid, truth.Span()):
-	default:
-		j.silent = absent
-		truth.Unchecked()
-	}
-}
-
-// isBurst reports whether some of n messages are too close together for a service that ignores messages at
-// a steady rate. At their rate, the gaps before and after them would each be all but impossible.
-func isBurst(seqs []int64, n int64) bool {
-	const chance = 1e-6
-	first, last := seqs[0], seqs[len(seqs)-1]
-	rate := float64(len(seqs)-1) / float64(last-first+1)
-	return math.Pow(1-rate, float64(min(first, n-1-last))) < chance
 }
 
 // Progress is how far the service is with a message that its commits name.

@@ -133,7 +133,7 @@ var (
 	evidenceEnqueuedAnyway = Evidence{Name: "enqueued_anyway", Doc: "messages of your own service that reached the unavailable queue in spite of its limit", Informative: true}
 	evidenceServicePackets = Evidence{Name: "service_packets", Doc: "packets between your own service and the target during the fault; the only evidence of `network.*` for such a service"}
 	evidenceClosed         = Evidence{Name: "connections_closed", Doc: "closed connections of your own service"}
-	evidenceRefused        = Evidence{Name: "connections_refused", Doc: "connections that your own service tried to open to an unreachable broker"}
+	evidenceRefused        = Evidence{Name: "connections_refused", Doc: "connections that your own service tried to open during `network.reset`; those that a stopped broker refuses cannot be counted"}
 	evidenceServiceSilent  = Evidence{Name: "service_silent_seconds", Doc: "time in which your own consumer completed no message, counting gaps of 0.25 s or more"}
 	evidenceMeanwhile      = Evidence{Name: "handled_meanwhile", Doc: "messages that your own consumer completed, and so had to ack, while the broker or a node was out"}
 	evidenceSlow           = Evidence{Name: "slow_answers", Doc: "confirms (for database faults: handler calls) that took longer than the delay, or than 0.1 s for `network.bandwidth`"}
@@ -228,7 +228,8 @@ func databaseFaultKinds() []FaultKind {
 
 func brokerFaultKinds() []FaultKind {
 	down := []Evidence{evidenceSilence, evidenceReconnect, evidencePublished, evidenceServiceSilent, evidenceMeanwhile}
-	stopped := append(slices.Clone(down), evidenceClosed, evidenceRefused)
+	stopped := append(slices.Clone(down), evidenceClosed, evidenceRefused,
+		Evidence{Name: "requests_meanwhile", Doc: "requests to your own producer while the broker was stopped"})
 	return []FaultKind{
 		{Name: FaultBrokerRestart, Server: "rabbitmq", Doc: "The broker is stopped gracefully.", Evidence: stopped},
 		{Name: FaultBrokerKill, Server: "rabbitmq", Doc: "The broker is killed (SIGKILL).", Evidence: stopped},

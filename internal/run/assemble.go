@@ -130,7 +130,8 @@ func (r *run) addFaults() error {
 		Profile: r.Profile, Plan: r.Plan, Base: r.clock, Messages: r.ledger, Links: r.monitor, FaultChanged: r.monitor.FaultChanged, Observed: r.observed,
 		UntilHit: r.opts.Drill, Control: r.controlOf, Login: r.Broker.ServerInfo, Depths: r.ReadyDepths, Broker: r.Namespace, DeclaredAt: r.DeclaredAt,
 		Commits: r.traits.Commits, CommitsUnavailable: r.traits.CommitsUnavailable, Dependency: r.traits.Dependency,
-		Processes: r.traits.Service, Producer: r.traits.Producer, Tap: r.traits.Tap, Database: r.DB, BrokerLink: r.BrokerLink, DatabaseLink: r.DatabaseLink,
+		Processes: r.traits.Service, Producer: r.traits.Producer, Tap: r.traits.Tap, Fronts: r.traits.Fronts,
+		Database: r.DB, BrokerLink: r.BrokerLink, DatabaseLink: r.DatabaseLink,
 	})
 	r.parts = append(r.parts, r.faults)
 	r.addQuotas()

@@ -63,6 +63,7 @@ type Traits struct {
 	Stages  stages.Config
 	Service func(process string) injector.Service // returns the target of a service fault; nil with built-in workers
 	Tap     *wiretap.Proxy                        // the wire observer: a proxy that reads the service's AMQP traffic; may be nil
+	Fronts  []injector.Front                      // the proxies at which a user's service connects
 
 	Commits            injector.Commits // the target of faults at commits; nil if they are not read
 	CommitsUnavailable string           // then why not

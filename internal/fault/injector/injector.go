@@ -64,6 +64,7 @@ type Config struct {
 	Processes                func(process string) Service // returns those of the user's service that a fault names; nil with built-in workers
 	Producer                 Producer                     // nil unless the load is HTTP requests
 	Tap                      *wiretap.Proxy               // proxy that observes the service's AMQP traffic ("the wire"); may be nil
+	Fronts                   []Front                      // the proxies at which the service connects
 	Commits                  Commits                      // the service's commits; nil if they are not read
 	CommitsUnavailable       string                       // then why not
 	Dependency               Dependency                   // nil without that stand-in

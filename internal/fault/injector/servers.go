@@ -38,7 +38,9 @@ func (r *Runner) serverFault(f profile.Fault, service string, d stack.Disruption
 	if control == nil {
 		h.Unavailable = ExternalServerReason(service)
 	}
-	h.Hold = func(ctx context.Context) (func(context.Context) error, error) { return control.Hold(ctx, service, d) }
+	h.Hold = func(ctx context.Context) (func(context.Context) error, error) {
+		return r.disrupt(ctx, control, service, d)
+	}
 	return h
 }
 
@@ -81,7 +83,7 @@ func (r *Runner) clusterFault(f profile.Fault) fault.Fault {
 		if err != nil {
 			return nil, err
 		}
-		return r.Control(r.broker()).Hold(ctx, node, d)
+		return r.disrupt(ctx, r.Control(r.broker()), node, d)
 	}, w.sample)
 	r.watchService(h, f, d)
 	return h

@@ -52,15 +52,20 @@ func informative(counters func() []fault.Evidence) func() []fault.Evidence {
 	}
 }
 
-// watchConnections makes the service's connections the evidence of a stopped broker.
+// watchConnections makes the service's connections the evidence of a stopped broker. Refused ones cannot be counted,
+// so a service that connects only on demand is hit by an outage that it has had work in, and cannot have slept through.
 func (r *Runner) watchConnections(h *fault.HeldFault) {
-	closed, refused := fromInjection(h, r.disconnects.Load), whileHeld(h, r.Tap.Accepted)
+	closed := fromInjection(h, r.disconnects.Load)
 	addEvidence(h, fault.Evidence{Name: evidenceClosed}, closed)
-	addEvidence(h, fault.Evidence{Name: evidenceRefused}, refused)
-	h.HasHit = func(context.Context) bool { return closed()+refused() > 0 }
 	if r.Producer != nil { // it may not notice a closed connection until its next publish
-		r.outlastPauses(h, func() bool { return closed()+refused() > 0 })
+		requests := whileHeld(h, func() int64 { return r.Messages.Counts().Offered })
+		addEvidence(h, fault.Evidence{Name: "requests_meanwhile"}, requests)
+		r.outlastPauses(h, func() bool { return closed()+requests() > 0 })
+		return
 	}
+	r.watchSilence(h, evidenceServiceSilent)
+	outlasted := h.HasHit
+	h.HasHit = func(ctx context.Context) bool { return closed() > 0 || outlasted(ctx) }
 }
 
 // watchConsumer makes a consumer's work the evidence: either that stops, or it goes on and needs the disrupted broker.

@@ -43,10 +43,14 @@ type Proxy struct {
 	upstream  string
 	opaque    bool
 	shortener Shortener
-	listener  *net.TCPListener
 	stop      context.CancelFunc
 	stopped   <-chan struct{}
 	running   sync.WaitGroup
+
+	mu     sync.Mutex // guards all below
+	port   *port
+	start  func(*net.TCPListener) // starts to accept connections
+	closed bool
 }
 
 // Listen starts a proxy. The caller must Close it.
@@ -54,34 +58,21 @@ func Listen(c Config) (*Proxy, error) {
 	if _, _, err := net.SplitHostPort(c.Upstream); err != nil {
 		return nil, fmt.Errorf("start the AMQP proxy: broker %w", err)
 	}
-	listener, err := listenOnLoopback(cmp.Or(c.Host, "127.0.0.1"), c.Port)
+	port, err := openPort(cmp.Or(c.Host, "127.0.0.1"), c.Port)
 	if err != nil {
 		return nil, fmt.Errorf("start the AMQP proxy: %w", err)
 	}
 	ctx, stop := context.WithCancel(context.Background())
-	p := &Proxy{tracker: newTracker(c.Run, c.ID), upstream: c.Upstream, opaque: c.Opaque, shortener: c.Shortener, listener: listener, stop: stop, stopped: ctx.Done()}
+	p := &Proxy{tracker: newTracker(c.Run, c.ID), upstream: c.Upstream, opaque: c.Opaque, shortener: c.Shortener, port: port, stop: stop, stopped: ctx.Done()}
 	p.tracker.vhost, p.tracker.identify = c.Vhost, c.Identify
-	p.running.Go(func() { p.accept(ctx) })
+	p.start = func(l *net.TCPListener) { p.running.Go(func() { p.accept(ctx, l) }) }
+	p.start(port.listener)
 	return p, nil
 }
 
-// listenOnLoopback listens on a port of host, which must be a loopback address. Otherwise
-// remote clients could connect through the proxy, and the broker would treat them as local ones,
-// which may log in as guest.
-func listenOnLoopback(host string, port int) (*net.TCPListener, error) {
-	address, err := net.ResolveTCPAddr("tcp", net.JoinHostPort(host, strconv.Itoa(port)))
-	if err != nil {
-		return nil, err
-	}
-	if !address.IP.IsLoopback() {
-		return nil, fmt.Errorf("%s is not a loopback address", host)
-	}
-	return net.ListenTCP("tcp", address)
-}
-
-func (p *Proxy) accept(ctx context.Context) {
+func (p *Proxy) accept(ctx context.Context, listener *net.TCPListener) {
 	for {
-		client, err := p.listener.AcceptTCP()
+		client, err := listener.AcceptTCP()
 		switch {
 		case errors.Is(err, net.ErrClosed):
 			return
@@ -109,11 +100,40 @@ func (p *Proxy) serve(ctx context.Context, client *net.TCPConn, s *session) {
 	r.run(ctx)
 }
 
-// Accepted returns the number of connections that the service has tried to open.
+// Refuse makes new connections fail with ECONNREFUSED until Resume, as those to a stopped server do. Open
+// connections stay, and so does the port. It can be called more than once.
+func (p *Proxy) Refuse() error {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if p.closed || p.port.listener == nil {
+		return nil
+	}
+	if err := p.port.refuse(); err != nil {
+		return fmt.Errorf("stop listening at %s: %w", p.port.address, err)
+	}
+	return nil
+}
+
+// Resume accepts connections again. It does nothing unless they are refused.
+func (p *Proxy) Resume() error {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if p.closed || p.port.listener != nil {
+		return nil
+	}
+	if err := p.port.listen(); err != nil {
+		return fmt.Errorf("resume the proxy: %w", err)
+	}
+	p.start(p.port.listener)
+	return nil
+}
+
+// Accepted returns the number of connections that the service has tried to open. It lacks those between
+// Refuse and Resume, which only the kernel sees.
 func (p *Proxy) Accepted() int64 { return p.accepted.Load() }
 
 // Port returns the port that the proxy listens on.
-func (p *Proxy) Port() string { return strconv.Itoa(p.listener.Addr().(*net.TCPAddr).Port) }
+func (p *Proxy) Port() string { return strconv.Itoa(p.port.address.Port) }
 
 // Attach sets the observer, and replays the earlier events to it. Call it once.
 func (p *Proxy) Attach(o Observer) { p.tracker.attach(o) }
@@ -155,7 +175,10 @@ func (p *Proxy) ShutOut() bool {
 // Close closes all connections, and returns after their last events. It can be called more than
 // once.
 func (p *Proxy) Close() {
-	_ = p.listener.Close()
+	p.mu.Lock()
+	p.closed = true
+	p.port.close()
+	p.mu.Unlock()
 	p.stop()
 	p.running.Wait()
 }

@@ -12,6 +12,7 @@ import (
 	"spillway/internal/fault"
 	"spillway/internal/input/address"
 	"spillway/internal/postgres"
+	"spillway/internal/stack"
 	"spillway/internal/target"
 	"spillway/internal/target/process"
 )
@@ -41,19 +42,43 @@ func (u *System) serviceAddresses() (*process.Servers, error) {
 	if hosting, ok := namespace.(admin.Hosting); ok {
 		s.Names = hosting.ClientNames()
 	}
+	u.broker = u.brokerAt(s.Broker.Host)
+	u.database = server{service: stack.PostgreSQL, address: s.Postgres.Host}
+	if err := u.proxyBroker(s); err != nil {
+		return nil, err
+	}
+	return s, u.proxyDatabase(s)
+}
+
+// proxyBroker points the broker's address at the proxies that the run needs.
+func (u *System) proxyBroker(s *process.Servers) error {
 	hostChanged, err := redirect(u.BrokerLink, &s.Broker.Host)
 	if err != nil {
-		return nil, err
+		return err
 	}
-	s.TLS.Proxied = hostChanged && tlsSettings.ServerName != ""
+	s.TLS.Proxied = hostChanged && s.TLS.ServerName != ""
 	if err := u.startTap(&s.Broker); err != nil {
-		return nil, err
+		return err
 	}
-	if hostChanged, err = redirect(u.DatabaseLink, &s.Postgres.Host); err == nil && hostChanged && postgres.VerifiesHostname(database) {
-		err = target.Errorf("network delays and faults at the database: %w: the service connects to a proxy at %s, which does not match the certificate of %s; "+
-			"set sslmode to verify-ca in the database address", fault.ErrUnavailable, s.Postgres.Host, database.Hostname())
+	if u.tap == nil {
+		return u.frontFaultProxy(&s.Broker.Host, u.broker)
 	}
-	return s, err
+	u.addFront(u.tap, u.broker)
+	return nil
+}
+
+// proxyDatabase does the same for the database.
+func (u *System) proxyDatabase(s *process.Servers) error {
+	direct := s.Postgres
+	hostChanged, err := redirect(u.DatabaseLink, &s.Postgres.Host)
+	if err != nil {
+		return err
+	}
+	if hostChanged && postgres.VerifiesHostname(&direct) {
+		return target.Errorf("network delays and faults at the database: %w: the service connects to a proxy at %s, which does not match the certificate of %s; "+
+			"set sslmode to verify-ca in the database address", fault.ErrUnavailable, s.Postgres.Host, direct.Hostname())
+	}
+	return u.frontFaultProxy(&s.Postgres.Host, u.database)
 }
 
 // directDriver returns a driver that bypasses the fault proxy. Network faults apply to the service,

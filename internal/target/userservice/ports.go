@@ -51,9 +51,9 @@ func CheckStandardPorts(p *profile.Profile, startsBroker, startsDatabase bool) e
 		ports = append(ports, postgresPort)
 	}
 	var u System
-	defer u.closeStandardPorts()
+	defer u.closeForwarders()
 	for _, port := range ports {
-		if err := u.forward(port, net.JoinHostPort(proxyHost, "0")); err != nil { // nothing listens at port 0
+		if err := u.forward(port, route{next: net.JoinHostPort(proxyHost, "0")}); err != nil { // nothing listens at port 0
 			return err
 		}
 	}
@@ -69,17 +69,17 @@ func (u *System) openStandardPorts(s *process.Servers) error {
 	if slices.Contains([]string{"amqps", "tls", "kafka+tls", "https", "sqs+https"}, s.Broker.Scheme) {
 		return target.Errorf("service.standard_ports: the broker uses TLS, which clients do not expect at its standard port; use its plain address, or omit --uri")
 	}
-	targets := map[int]string{}
+	targets := map[int]route{}
 	for _, port := range brokerPorts(u.Profile.Broker) {
-		targets[port] = s.Broker.Host
+		targets[port] = route{next: s.Broker.Host, server: u.broker}
 	}
 	if all := u.BrokerAddress.Management; len(all) > 0 && !u.Profile.Hosted() {
 		if api, err := url.Parse(all[0]); err == nil && api.Scheme == "http" && api.Port() != "" {
-			targets[managementPort] = api.Host
+			targets[managementPort] = route{next: api.Host, server: u.brokerAt(api.Host)}
 		}
 	}
 	if u.Profile.Service.UsesDatabase() && s.Postgres.Host != "" {
-		targets[postgresPort] = s.Postgres.Host
+		targets[postgresPort] = route{next: s.Postgres.Host, server: u.database}
 	}
 	for _, port := range slices.Sorted(maps.Keys(targets)) {
 		if err := u.forward(port, targets[port]); err != nil {
@@ -92,17 +92,24 @@ func (u *System) openStandardPorts(s *process.Servers) error {
 	return nil
 }
 
+// route is where a standard port leads.
+type route struct {
+	next   string // the host:port of the server, or of a proxy in front of it
+	server server
+}
+
 // forward listens on a port of both loopback addresses, since "localhost" may mean either. It does nothing
 // for a server that is there already.
-func (u *System) forward(port int, server string) error {
-	if host, at, _ := net.SplitHostPort(server); at == strconv.Itoa(port) && address.IsLoopback(host) {
+func (u *System) forward(port int, to route) error {
+	if host, at, _ := net.SplitHostPort(to.next); at == strconv.Itoa(port) && address.IsLoopback(host) {
 		return nil
 	}
 	for _, host := range []string{proxyHost, "::1"} {
-		proxy, err := wiretap.Listen(wiretap.Config{Host: host, Port: port, Upstream: server, Opaque: true})
+		proxy, err := wiretap.Listen(wiretap.Config{Host: host, Port: port, Upstream: to.next, Opaque: true})
 		switch {
 		case err == nil:
 			u.forwarders = append(u.forwarders, proxy)
+			u.addFront(proxy, to.server)
 		case errors.Is(err, syscall.EADDRINUSE):
 			return target.Errorf("service.standard_ports: port %d is in use, so the service would reach another server; "+
 				"stop what listens there (`lsof -i :%[1]d` names it), or remove the key and pass the addresses in service.env", port)
@@ -113,7 +120,7 @@ func (u *System) forward(port int, server string) error {
 	return nil
 }
 
-func (u *System) closeStandardPorts() {
+func (u *System) closeForwarders() {
 	for _, proxy := range u.forwarders {
 		proxy.Close()
 	}

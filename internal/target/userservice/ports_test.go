@@ -14,11 +14,11 @@ func TestForward_passesBytesOrNamesPortInUse(t *testing.T) {
 	server := must.Get(net.Listen("tcp", "127.0.0.1:0"))(t)
 	defer server.Close()
 	var u System
-	defer u.closeStandardPorts()
-	if err := u.forward(server.Addr().(*net.TCPAddr).Port, "127.0.0.1:0"); err == nil || !strings.Contains(err.Error(), "is in use") {
+	defer u.closeForwarders()
+	if err := u.forward(server.Addr().(*net.TCPAddr).Port, route{next: "127.0.0.1:0"}); err == nil || !strings.Contains(err.Error(), "is in use") {
 		t.Errorf("a port in use: %v", err)
 	}
-	must.Do(t, u.forward(0, server.Addr().String()))
+	must.Do(t, u.forward(0, route{next: server.Addr().String()}))
 	client := must.Get(net.Dial("tcp", net.JoinHostPort(proxyHost, u.forwarders[0].Port())))(t)
 	defer client.Close()
 	accepted := must.Get(server.Accept())(t)

@@ -105,7 +105,7 @@ func (u *System) configureProcesses(c *process.Config) error {
 
 // release frees what only one run at a time can have: the configuration files and the standard ports.
 func (u *System) release() {
-	u.closeStandardPorts()
+	u.closeForwarders()
 	if err := u.files.Remove(); err != nil {
 		u.Logf("%v", err)
 	}

@@ -53,7 +53,10 @@ type System struct {
 	counter      admin.Counter     // of deliveries on other brokers; nil if there is none
 	tap          *wiretap.Proxy    // nil if the service is observed from outside
 	delays       *delays.Shortener // nil without topology.time_scale
-	forwarders   []*wiretap.Proxy  // at the standard ports
+	forwarders   []*wiretap.Proxy  // at the standard ports, and in front of the fault proxies
+	fronts       []injector.Front  // those and the tap
+	broker       server            // behind all proxies
+	database     server            // likewise
 
 	commits       *commits.Observer   // nil if they are not read
 	work          *statements.Counter // nil if the service's work is not counted
@@ -104,7 +107,7 @@ func (u *System) Start(ctx context.Context, dir string) (target.Traits, error) {
 	}
 	u.openWork(ctx) // first, so that the commit of its extension is not read
 	u.openCommits(ctx)
-	t := target.Traits{UnseenFor: completion.StatisticsLag, Polled: true, Tap: u.tap}
+	t := target.Traits{UnseenFor: completion.StatisticsLag, Polled: true, Tap: u.tap, Fronts: u.fronts}
 	t.Service = func(name string) injector.Service { return faultTarget{u.service.Select(name), u} }
 	if u.producer != nil {
 		t.Requests, t.Producer = u.producer, u.producer

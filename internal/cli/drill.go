@@ -12,7 +12,6 @@ import (
 	"github.com/spf13/cobra"
 
 	"spillway/internal/drill"
-	"spillway/internal/drill/crosscheck"
 	"spillway/internal/fault"
 	"spillway/internal/profile"
 	"spillway/internal/report"
@@ -75,7 +74,7 @@ Exit codes:
   2    invalid flags or profile
   3    a condition was missed
   4    a guarantee was broken
-  5    a drill was inconclusive, all were skipped, or with --strict a check could not be made
+  5    none failed, but one was inconclusive, all were skipped, or with --strict a check was not made
   6    environment error
   130  interrupted`,
 		Example: `  spillway drill load/spillway.yaml --markdown drills.md --junit drills.xml
@@ -308,32 +307,16 @@ func (f *drillFlags) exit(ctx context.Context, outcomes []drill.Outcome) error {
 	return strictExit(drill.Unchecked(outcomes))
 }
 
-// drillExit returns the exit code of the worst outcome. From worst to best: the auditor disagrees,
-// a guarantee broke, inconclusive, a condition was missed.
+// drillExit returns the exit code of the worst outcome, or that of an interrupt if no outcome is worse.
 func drillExit(ctx context.Context, outcomes []drill.Outcome) error {
-	skipped, codes := 0, map[int]bool{}
-	for _, o := range outcomes {
-		switch {
-		case crosscheck.Disagrees(&o):
-			return exitWith(result.ExitInternal)
-		case o.Status == drill.Skipped:
-			skipped++
-		case o.Status == drill.Inconclusive && o.ExitCode == result.ExitPass:
-			codes[result.ExitInvalid] = true
-		default:
-			codes[o.ExitCode] = true
-		}
-	}
-	for _, code := range []int{result.ExitBroken, result.ExitInvalid, result.ExitMissed, result.ExitEnvironment, result.ExitInternal, result.ExitInterrupted} {
-		if codes[code] {
-			return exitWith(code)
-		}
-	}
-	switch {
+	allSkipped := !slices.ContainsFunc(outcomes, func(o drill.Outcome) bool { return o.Status != drill.Skipped })
+	switch code := drill.ExitCode(outcomes); {
+	case code != result.ExitPass && !allSkipped:
+		return exitWith(code)
 	case errors.Is(context.Cause(ctx), errInterrupted):
 		return exitWith(result.ExitInterrupted)
-	case skipped == len(outcomes):
-		return &exitError{result.ExitInvalid, errAllSkipped}
+	case allSkipped:
+		return &exitError{code, errAllSkipped}
 	default:
 		return nil
 	}

@@ -109,6 +109,33 @@ func TestNewestKept_picksRunWithParkedMessages(t *testing.T) {
 	}
 }
 
+func TestDrillExit_agreesWithTheHeadline(t *testing.T) {
+	t.Parallel()
+	passed := drill.Outcome{Status: drill.Pass}
+	skipped := drill.Outcome{Status: drill.Skipped, ExitCode: result.ExitInvalid}
+	failed := drill.Outcome{Status: drill.Fail, ExitCode: result.ExitMissed}
+	inconclusive := func(code int) drill.Outcome { return drill.Outcome{Status: drill.Inconclusive, ExitCode: code} }
+	for name, row := range map[string]struct {
+		outcomes []drill.Outcome
+		verdict  result.Verdict
+		code     int
+	}{
+		"failed and inconclusive":    {[]drill.Outcome{inconclusive(result.ExitInvalid), failed, passed}, result.Fail, result.ExitMissed},
+		"failed and not started":     {[]drill.Outcome{failed, inconclusive(result.ExitEnvironment)}, result.Fail, result.ExitMissed},
+		"failed and broken":          {[]drill.Outcome{failed, {Status: drill.Fail, ExitCode: result.ExitBroken}}, result.Fail, result.ExitBroken},
+		"inconclusive twice":         {[]drill.Outcome{inconclusive(result.ExitEnvironment), inconclusive(result.ExitInvalid)}, result.Invalid, result.ExitInvalid},
+		"inconclusive, without code": {[]drill.Outcome{passed, inconclusive(result.ExitPass)}, result.Invalid, result.ExitInvalid},
+		"refused settings":           {[]drill.Outcome{passed, inconclusive(result.ExitUsage)}, result.Invalid, result.ExitUsage},
+		"passed and skipped":         {[]drill.Outcome{skipped, passed}, result.Pass, result.ExitPass},
+		"all skipped":                {[]drill.Outcome{skipped}, result.Invalid, result.ExitInvalid},
+	} {
+		verdict := (&drill.Report{Drills: row.outcomes}).Verdict()
+		if code := exitCode(drillExit(t.Context(), row.outcomes)); code != row.code || verdict != row.verdict {
+			t.Errorf("%s: %s with exit code %d, want %s with %d", name, verdict, code, row.verdict, row.code)
+		}
+	}
+}
+
 func TestDrillExit_accountMismatchOutranksBrokenGuarantee(t *testing.T) {
 	t.Parallel()
 	outcomes := []drill.Outcome{{Status: drill.Fail, ExitCode: result.ExitBroken}, {Status: drill.Inconclusive, ExitCode: result.ExitInvalid}}

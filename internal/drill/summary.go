@@ -25,18 +25,6 @@ func (r *Report) count(status Status) (n int64) {
 	return n
 }
 
-// Verdict is Pass only if a drill passed, and none failed or was inconclusive.
-func (r *Report) Verdict() result.Verdict {
-	switch {
-	case r.count(Fail) > 0:
-		return result.Fail
-	case r.count(Inconclusive) > 0 || r.count(Pass) == 0:
-		return result.Invalid
-	default:
-		return result.Pass
-	}
-}
-
 // Headline counts the drills by their status, and names what those that passed could not check.
 func (r *Report) Headline() string {
 	ofTotal := " of " + result.Plural(len(r.Drills), "drill")
@@ -129,3 +117,13 @@ func (r *Report) Warnings() (messages []string) {
 
 // Line returns what the drill showed, or why it did not pass.
 func (o *Outcome) Line() string { return cmp.Or(o.Summary, strings.Join(o.Reasons, "; ")) }
+
+// FurtherDefects returns the problems that Line leaves out, and for which Remedies has a fix.
+func (o *Outcome) FurtherDefects() (lines []string) {
+	for i, p := range o.Problems {
+		if i > 0 && p.Fix != "" && slices.Contains(o.Remedies, p.Fix) {
+			lines = append(lines, result.Joined(": ", p.What, p.Why))
+		}
+	}
+	return lines
+}

@@ -195,8 +195,8 @@ const (
 	Invalid Verdict = "invalid" // the measurement cannot be trusted
 )
 
-// Exit codes of every command, also recorded in a result. If several apply, the precedence is 4, 5,
-// 3, 130.
+// Exit codes of every command, also recorded in a result. If several apply to a run, the precedence is
+// 4, 5, 3, 130. For a series of drills, see drill.ExitCode.
 const (
 	ExitPass        = 0
 	ExitInternal    = 1

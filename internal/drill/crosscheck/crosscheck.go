@@ -14,7 +14,6 @@ import (
 
 	"spillway/internal/broker/admin"
 	"spillway/internal/broker/drivers"
-	"spillway/internal/drill"
 	"spillway/internal/drill/auditor"
 	"spillway/internal/profile"
 	"spillway/internal/result"
@@ -150,10 +149,4 @@ func noteNoAccount(res *result.Result, err error) {
 
 func noteAuditor(res *result.Result, severity result.Severity, message string) {
 	res.Findings = append(res.Findings, result.Finding{Severity: severity, Code: result.CodeAuditor, What: message})
-}
-
-// Disagrees reports whether the auditor disagreed with a drill's run. No other failure has this
-// exit code.
-func Disagrees(o *drill.Outcome) bool {
-	return o.Status == drill.Fail && o.ExitCode == result.ExitInternal
 }

@@ -30,6 +30,9 @@ func (j *Judgement) Apply(o *Outcome) {
 		o.Reasons = append(o.Reasons, f.Message())
 		if f.Code == result.CodeWritesDiffer { // each line to paste is a remedy of its own
 			o.Remedies = append(o.Remedies, f.Fix, f.OrFix)
+			if f.Headline() != j.Summary { // an inconclusive drill has no Problems to list it
+				o.Notes = append(o.Notes, f.Headline())
+			}
 		} else if remedy := f.Remedy(); remedy != "" && (result.IsDiagnosis(f.Code) || f.Headline() == j.Summary) {
 			o.Remedies = append(o.Remedies, remedy)
 		}

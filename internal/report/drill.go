@@ -103,5 +103,5 @@ func drillLead(o *drill.Outcome) Lead {
 	if len(o.Problems) == 0 {
 		return Lead{Headline: o.Line()}
 	}
-	return LeadOfProblems(o.Problems)
+	return leadOfProblems(o.Problems, len(o.Problems))
 }

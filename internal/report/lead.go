@@ -50,16 +50,16 @@ func problemsLead(r *result.Result, problems []result.Problem) Lead {
 	if len(problems) == 0 {
 		return Lead{Headline: r.Sentence()}
 	}
-	l := LeadOfProblems(problems)
+	l := leadOfProblems(problems, maxLeadProblems)
 	l.Headline += r.ProducerBehindSuffix()
 	return l
 }
 
-// LeadOfProblems returns a lead without Notes for one or more problems.
-func LeadOfProblems(problems []result.Problem) Lead {
+// leadOfProblems returns a lead without Notes for one or more problems, of which it lists at most limit.
+func leadOfProblems(problems []result.Problem, limit int) Lead {
 	var notes noteList
 	for i, p := range problems {
-		if i == maxLeadProblems {
+		if i == limit {
 			notes.add("Also", fmt.Sprintf("%d more; the report lists all thresholds and errors", len(problems)-i))
 			break
 		}

@@ -39,7 +39,7 @@ func Suite(w io.Writer, r *drill.Report) error {
 	for i := range r.Drills {
 		o := &r.Drills[i]
 		fmt.Fprintf(&b, "  %s  %-*s  %s\n", statusWord(o.Status), width, table.OneLine(o.Title), table.OneLine(o.Line()))
-		for _, note := range slices.Concat(o.Diff, table.EarlierAttempts(o), o.Notes) {
+		for _, note := range slices.Concat(o.FurtherDefects(), o.Diff, table.EarlierAttempts(o), o.Notes) {
 			fmt.Fprintf(&b, "        %-*s  %s\n", width, "", table.OneLine(note))
 		}
 	}

@@ -11,6 +11,7 @@ import (
 
 	"spillway/internal/drill"
 	"spillway/internal/fault"
+	"spillway/internal/profile"
 	"spillway/internal/report"
 	"spillway/internal/report/terminal"
 	"spillway/internal/result"
@@ -134,6 +135,30 @@ func TestReportText(t *testing.T) {
 	}
 	if r.Drills = []drill.Outcome{skipped}; r.Verdict() != result.Invalid {
 		t.Errorf("a suite that was skipped has the verdict %s", r.Verdict())
+	}
+}
+
+func TestSuite_listsEachDefectThatHasAFix(t *testing.T) {
+	t.Parallel()
+	res := &result.Result{Verdict: result.Fail, Run: result.Run{ExitCode: result.ExitBroken}, Messages: result.Messages{Lost: 1}}
+	codes := []string{result.CodeAckedWithoutEffect, result.CodePrefetchStalled, result.CodeCrashLoop, result.CodeNoReconnect, result.CodeNotIdempotent}
+	for _, code := range codes {
+		res.Findings = append(res.Findings, result.Finding{Severity: result.Error, Code: code, What: "saw " + code, Fix: "mend " + code})
+	}
+	o := drill.NewOutcome("poison-message", res, nil, 1)
+	judgement := (&drill.Trial{Drill: &drill.ServiceDrill{Name: o.Name}, Profile: &profile.Profile{}, Result: res}).Judge()
+	judgement.Apply(&o)
+	answer := &drill.Answer{Report: drill.Report{Drills: []drill.Outcome{o}}}
+	screen := golden.Rendered(t, terminal.DrillAnswer, answer)
+	for _, text := range []string{screen, golden.Rendered(t, report.DrillsMarkdown, answer), golden.Rendered(t, report.DrillsJUnit, answer.Drills)} {
+		for _, code := range codes {
+			if lower := strings.ToLower(text); !strings.Contains(lower, "saw "+code) || !strings.Contains(lower, "mend "+code) {
+				t.Errorf("%s or its fix is missing:\n%s", code, text)
+			}
+		}
+	}
+	if strings.Count(screen, "saw ") != len(codes) || strings.Count(screen, "\n") > terminal.ScreenLines {
+		t.Errorf("want one line for each defect:\n%s", screen)
 	}
 }
 

@@ -81,7 +81,7 @@ func TestDiagnoses(t *testing.T) {
 			defects: "unlimited-prefetch, requeues-a-while=118, retries-unconfirmed=2",
 			sets:    []string{"load.bad=[{kind: bad-json, share: 0.03}]", "expect.lost=120", awaitLoss},
 			want: []string{
-				`warning rejected-without-dead-letter \d+ messages that load.bad broke on purpose were rejected and lost`,
+				`warning rejected-without-dead-letter \d+ deliberately invalid messages were rejected and lost`,
 				"warning requeue-loop 2 messages were requeued 24 times to orders without a backoff",
 				"warning ack-before-confirm 2 messages were acked before",
 				"warning unlimited-prefetch .* from orders without a prefetch limit",

@@ -37,6 +37,9 @@ func (d *diagnoser) Report(o *lifecycle.Outcome, res *result.Result, f *validate
 	logged := u.loggedErrors()
 	audit.ValidMessagesErr = len(logged) > 0 && len(u.Profile.Load.Bad) == 0
 	audit.BrokenDeadLettering = u.vhost.BrokenDeadLettering()
+	audit.ParkingRefused = slices.ContainsFunc(res.Faults, func(f result.Fault) bool {
+		return f.Kind == profile.FaultParkingUnavailable && f.Evidence["not_enqueued"] > 0
+	})
 	audit.QueueDeleted = u.Plan.Transient && (audit.Disruptions+audit.Exits > 0 || u.vhost.DroppedWorkQueue())
 	compared := u.commits.Diagnoses(o) // these name the writes, so they replace others with their code
 	var others []result.Finding

@@ -27,6 +27,8 @@ type Audit struct {
 	DeadLettering map[string]bool
 	// BrokenDeadLettering says for each queue with a dead-letter exchange why that reaches no queue.
 	BrokenDeadLettering map[string]string
+	// ParkingRefused means that a fault has kept messages from reaching the parking queue.
+	ParkingRefused bool
 	// QueueDeleted means that the work queue dies with the service's connection, and that this has ended in the run.
 	QueueDeleted bool
 	// ValidMessagesErr means that the run quotes a logged error, and has sent only valid messages.

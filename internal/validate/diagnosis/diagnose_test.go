@@ -119,7 +119,7 @@ func TestDiagnose(t *testing.T) {
 			script: "consume deliver publish-safe confirm deliver ack ack", problem: lost, want: "error acked-without-effect",
 		},
 		"an allowed loss": {script: "consume deliver ack", problem: lost, change: func(a *diagnosis.Audit) { a.Failing = stuck }, want: "warning acked-without-effect"},
-		"a bad message":   {script: "consume deliver ack", problem: lost, change: bad, want: "error acked-without-effect: 1 message that load.bad broke on purpose was acked"},
+		"a bad message":   {script: "consume deliver ack", problem: lost, change: bad, want: "error acked-without-effect: 1 deliberately invalid message was acked"},
 		"another message": {script: "consume deliver ack", next: lost},
 		"lost by broker":  {script: "consume deliver release", problem: lost},
 		"not audited":     {script: "consume deliver ack", problem: account.NotAudited},
@@ -128,6 +128,18 @@ func TestDiagnose(t *testing.T) {
 		"dead letter dropped": {
 			script: "consume deliver reject", problem: lost, change: func(a *diagnosis.Audit) { a.DeadLettering = map[string]bool{"orders": true} },
 			want: "error rejected-without-dead-letter: 1 message was rejected and lost from orders: the dead-letter queue rejected",
+		},
+		"dead letter dropped in a fault": {
+			script: "consume deliver reject", problem: lost,
+			change: func(a *diagnosis.Audit) {
+				bad(a)
+				a.DeadLettering = map[string]bool{"orders": true}
+				a.ParkingRefused = true
+			},
+			want: "error rejected-without-dead-letter: 1 deliberately invalid message was rejected and lost from orders: " +
+				"at-most-once dead-lettering dropped them while the parking queue was unavailable; " +
+				"declare orders with x-queue-type: quorum, x-dead-letter-strategy: at-least-once and x-overflow: reject-publish, " +
+				"or, if invalid messages may be lost, put under service: discards_invalid: true",
 		},
 		"rejected and parked":  {script: "consume deliver reject", problem: parked},
 		"dropped at a requeue": {script: "consume deliver requeue", problem: lost, want: "error rejected-without-dead-letter: 1 message was requeued and lost"},

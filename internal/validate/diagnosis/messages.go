@@ -18,6 +18,9 @@ const (
 	claimWithEffect = "commit id and effect in one transaction"
 	holdLess        = "lower the prefetch until the service settles all that it holds in that time, or raise the timeout (x-consumer-timeout)"
 	findCrash       = "find the crash in the service's log, and let a delivery limit dead-letter such a message"
+	discardsInvalid = "put under service: discards_invalid: true"
+	// Without reject-publish, a quorum queue falls back to at-most-once (RabbitMQ 4.3, "Quorum Queues").
+	deadLetterAtLeastOnce = "declare {queue} with x-queue-type: quorum, x-dead-letter-strategy: at-least-once and x-overflow: reject-publish"
 )
 
 // texts has the finding of each cause. The method placeholders fills in the names in braces.
@@ -26,7 +29,7 @@ var texts = [numCauses]struct{ what, why, fix string }{
 	lostByAutoAck:     {"{messages} lost from {queue} under auto-ack", "the broker forgets a message on delivery, so a failed one never comes back", ackAfterCommit},
 	lostByAck:         {"{messages} acked and lost from {queue}", "the service acks before its commit, or after an error", "ack after the commit, and retry or dead-letter a message that fails"},
 	lostByReject:      {"{messages} rejected and lost from {queue}", "the queue has no dead-letter route", addDeadLetter},
-	lostAsDeadLetter:  {"{messages} rejected and lost from {queue}", "the dead-letter queue rejected or dropped them, and dead-lettering is at-most-once by default", "check its limits, and use a quorum queue with dead-letter-strategy at-least-once"},
+	lostAsDeadLetter:  {"{messages} rejected and lost from {queue}", "the dead-letter queue rejected or dropped them, and dead-lettering is at-most-once by default", "check the limits of the dead-letter queue, and " + deadLetterAtLeastOnce},
 	lostAfterRequeue:  {"{messages} requeued and lost from {queue}", "the queue has a delivery limit or TTL, and no dead-letter route", addDeadLetter},
 	lostInRequeueLoop: {"{messages} requeued {repeats} times and lost from {queue}", "the loop ran into a delivery limit or TTL without a dead-letter route", "retry after a delay, and " + addDeadLetter},
 	lostInCrashLoop:   {"{messages} lost from {queue} after up to {repeats} deliveries without an ack", "the service {crashes} until a delivery limit drops the message", findCrash},
@@ -63,14 +66,21 @@ func (j *join) finding(c cause) result.Finding {
 	fill, kind := j.placeholders(&j.groups[c], c).Replace, kinds[c]
 	f := result.Finding{
 		Severity: result.ErrorIf(j.audit.Failing&kind.problem != 0), Code: kind.code,
-		What: fill(texts[c].what), Why: fill(texts[c].why), Fix: texts[c].fix,
+		What: fill(texts[c].what), Why: fill(texts[c].why), Fix: fill(texts[c].fix),
 	}
 	g := &j.groups[c]
 	if route := j.audit.BrokenDeadLettering[g.queue.Counts.Queue]; route != "" && c == lostByReject {
 		f.Why, f.Fix = route, "declare that exchange, and bind a queue to it"
 	}
+	if c == lostAsDeadLetter && j.audit.ParkingRefused {
+		f.Why = "at-most-once dead-lettering dropped them while the parking queue was unavailable"
+		f.Fix = fill(deadLetterAtLeastOnce)
+	}
 	if c == stuckInRequeueLoop && j.audit.ValidMessagesErr {
 		f.Fix = "fix the logged error first: a limit on the attempts would only park these valid messages"
+	}
+	if c == lostAsDeadLetter {
+		f.Fix += when(g.bad == g.messages, ", or, if invalid messages may be lost, "+discardsInvalid)
 	}
 	if c == lostByReject || c == lostByAck || c == lostByAutoAck {
 		f.Fix += g.allowDiscards()
@@ -112,7 +122,7 @@ func (j *join) placeholders(g *group, c cause) *strings.Replacer {
 
 // allowDiscards returns the end of the fix for lost messages, if all of them were invalid.
 func (g *group) allowDiscards() string {
-	return when(g.bad == g.messages, ", or, if it drops invalid messages on purpose, put under service: discards_invalid: true")
+	return when(g.bad == g.messages, ", or, if it drops invalid messages on purpose, "+discardsInvalid)
 }
 
 // subject returns the start of a message, such as "3 messages were". If the group was harmed, and
@@ -125,9 +135,9 @@ func (g *group) subject(harmed bool) string {
 	switch {
 	case !harmed || g.bad == 0:
 	case g.bad == g.messages:
-		noun += " that load.bad broke on purpose"
+		noun = " deliberately invalid" + noun
 	default:
-		noun += " (" + number(g.bad) + " broken on purpose by load.bad)"
+		noun += " (" + number(g.bad) + " deliberately invalid)"
 	}
 	return number(g.messages) + noun + verb
 }

@@ -57,13 +57,20 @@ func Judge(t Trial) Judgement {
 
 // notes returns what helps with the next step after a status.
 func (t *Trial) notes(status Status) (notes []string) {
-	if status == Fail || status == Inconclusive || t.Result.LogsManyErrors() {
+	if status == Fail && !t.onlyDeadLettersLost() || status == Inconclusive || t.Result.LogsManyErrors() {
 		notes = t.Result.LoggedErrors()
 	}
 	if c := t.Result.Commits(); status == Pass && c != nil && c.Draft != "" {
 		notes = append(notes, "check this draft, and put it under service: "+c.Draft)
 	}
 	return notes
+}
+
+// onlyDeadLettersLost reports whether the sole defect is that the broker dropped what the blocked parking queue
+// refused. The service's log then has only the invalid messages, which are not the cause.
+func (t *Trial) onlyDeadLettersLost() bool {
+	diagnoses := t.diagnoses()
+	return t.poisons && t.blocksQueue && len(diagnoses) == 1 && diagnoses[0].Code == result.CodeRejectedWithoutDeadLetter
 }
 
 // setupWarnings are the warnings about the profile or the service. Other warnings concern

@@ -126,7 +126,7 @@ var gateSideNames = map[string]string{compare.A: "baseline", compare.B: "candida
 func newGateSuite(rn *runner, p *profile.Profile) *drill.Suite {
 	i := slices.IndexFunc(profile.Fields(), func(f profile.Field) bool { return f.Path == "drain.timeout" })
 	usualDrain, _ := profile.ParseDuration(profile.Fields()[i].Default)
-	s := &drill.Suite{Profile: p, DefaultDrain: p.Drain.Timeout == usualDrain, HasJSONText: rn.files.HasJSONText(p)}
+	s := &drill.Suite{Profile: p, DefaultDrain: p.Drain.Timeout == usualDrain, HasJSONText: rn.files.HasJSONText(p), SeeksFailures: true}
 	s.OwnBroker, s.OwnDatabase = ownServers(rn.servers, p)
 	return s
 }

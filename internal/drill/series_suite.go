@@ -69,6 +69,8 @@ func (s *Suite) profileOf(ctx context.Context, d *ServiceDrill, later []ServiceD
 		return nil, Skip(d.Name, skip)
 	case s.failedStart != nil:
 		return nil, notRun(d.Name, "not run: steady load did not pass", s.failedStart.ExitCode)
+	case s.cannotPass(d):
+		return nil, s.notRunForOverflow(d)
 	case err != nil:
 		return nil, notRun(d.Name, "the drill's profile is invalid: "+err.Error(), result.ExitInvalid)
 	default:

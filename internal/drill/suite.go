@@ -25,6 +25,8 @@ type Suite struct {
 	DefaultDrain bool
 	// HasJSONText means that every body is JSON with a text, which a NUL character can spoil.
 	HasJSONText bool
+	// SeeksFailures means that a drill runs even if it cannot pass, since the caller acts only on failures.
+	SeeksFailures bool
 
 	results     map[string]*result.Result // by drill name
 	startup     time.Duration             // time that the steady-load drill spent outside its phases; estimates the service's start-up time
@@ -32,6 +34,8 @@ type Suite struct {
 	references  referenceRuns
 	requests    orders.Reference // of a producer
 	seed        uint64           // of poison-message, and of all drills if their writes are compared
+
+	reportsSteady bool // the steady-load drill has an outcome
 }
 
 // plan is what a drill adds to the profile, or why it is skipped.
@@ -109,6 +113,7 @@ func set(path, value string) profile.Set {
 // Record stores the outcome of a drill that was run. res is nil if the run has no result.
 func (s *Suite) Record(o *Outcome, res *result.Result) {
 	s.learn(o, res)
+	s.reportsSteady = s.reportsSteady || o.Name == trial.SteadyLoad
 	if o.Name == trial.SteadyLoad && o.Status != Pass && (o.violations != "" || !s.onlyLossUnknown(o) && !onlyWritesUnknown(o, res)) {
 		s.failedStart = new(*o)
 	}

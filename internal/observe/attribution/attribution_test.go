@@ -151,10 +151,18 @@ func TestTally_dropsItsRowsAtTheLimit(t *testing.T) {
 	tx := tally.NewTransaction()
 	tx.Add(insert("inbox", 0))
 	tally.Add(tx, time.Time{}, true)
+	tx.Reset()
+	for range 3 {
+		tx.Add(insert("lines", 1))
+	}
+	tally.Add(tx, time.Time{}, true)
+	tx.Reset()
+	tx.Add(insert("inbox", 2))
 	tally.Bytes = writes.MaxBytes
 	tally.Add(tx, time.Time{}, true)
-	if !tally.Overflow || tally.Changes != nil {
-		t.Errorf("overflow %t with %d changes", tally.Overflow, len(tally.Changes))
+	tally.Add(tx, time.Time{}, true)
+	if !tally.Overflow || tally.Changes != nil || tally.Largest != "lines" {
+		t.Errorf("overflow %t with %d changes, most in %q", tally.Overflow, len(tally.Changes), tally.Largest)
 	}
 }
 

@@ -29,6 +29,17 @@ type keptChange struct {
 // The memory of a change and of a value, apart from their texts.
 const changeBytes, valueBytes = 200, 48
 
+// bytesOf estimates the memory of a change.
+func bytesOf(c *rows.Change) int {
+	bytes := changeBytes
+	for _, row := range []rows.Row{c.Old, c.New} {
+		for _, v := range row {
+			bytes += valueBytes + len(v.Text)
+		}
+	}
+	return bytes
+}
+
 func (k *keptRows) reset() {
 	k.changes, k.bytes = nil, 0
 	clear(k.blind)
@@ -59,7 +70,7 @@ func (k *keptRows) add(c *decoding.Change, named []int64) {
 		kept.written = []string{c.Table}
 	}
 	k.changes = append(k.changes, kept)
-	k.bytes += changeBytes
+	k.bytes += bytesOf(&kept.Change)
 }
 
 func (k *keptRows) noteUpdated(c *decoding.Change, kept *keptChange) {
@@ -93,9 +104,7 @@ func (k *keptRows) row(columns, old []decoding.Column) rows.Row {
 		}
 		var m mentions
 		k.names.find(c, &m)
-		text := k.names.neutral(c)
-		row = append(row, rows.Value{Column: intern(c.Name), Text: text, Names: len(m.best()) > 0})
-		k.bytes += valueBytes + len(text)
+		row = append(row, rows.Value{Column: intern(c.Name), Text: k.names.neutral(c), Names: len(m.best()) > 0})
 	}
 	return row
 }

@@ -9,6 +9,7 @@ package attribution
 
 import (
 	"maps"
+	"slices"
 	"time"
 
 	"spillway/internal/postgres/decoding"
@@ -59,6 +60,9 @@ func (t *Tally) Add(tx *Transaction, at time.Time, counts bool) {
 		}
 	}
 	t.Bytes += tx.rows.bytes
+	if !t.Overflow && t.Bytes > writes.MaxBytes {
+		t.Largest = t.largestTable(tx)
+	}
 	if t.Overflow = t.Overflow || tx.overflow || t.Bytes > writes.MaxBytes; t.Overflow {
 		t.Changes, t.Bytes = nil, 0
 		return
@@ -76,6 +80,19 @@ func (t *Tally) Add(tx *Transaction, at time.Time, counts bool) {
 		t.add(&c, at)
 	}
 	maps.Copy(t.Blind, tx.rows.blind)
+}
+
+// largestTable returns the table whose changes take the most memory, including those of tx.
+func (t *Tally) largestTable(tx *Transaction) string {
+	bytes := map[string]int{}
+	for i := range t.Changes {
+		bytes[t.Changes[i].Table] += bytesOf(&t.Changes[i])
+	}
+	for i := range tx.rows.changes {
+		c := &tx.rows.changes[i].Change
+		bytes[c.Table] += bytesOf(c)
+	}
+	return slices.MaxFunc(slices.Sorted(maps.Keys(bytes)), func(a, b string) int { return bytes[a] - bytes[b] })
 }
 
 func (t *Tally) add(c *keptChange, at time.Time) {

@@ -136,7 +136,12 @@ func TestReconcile(t *testing.T) {
 	unlogged := func(o *Observer, _ *account.Truth) { o.unlogged = []string{"cache"} }
 	unloggedEffect := func(o *Observer, _ *account.Truth) { o.unlogged = []string{"effects"} }
 	misspelt := func(o *Observer, _ *account.Truth) { o.rules.Effects = []string{"effect"} }
-	overflow := func(o *Observer, _ *account.Truth) { o.tally.Overflow = true }
+	overflow := func(table string) func(*Observer, *account.Truth) {
+		return func(o *Observer, _ *account.Truth) {
+			o.tally.Overflow = true
+			o.tally.Largest = table
+		}
+	}
 	blind := func(o *Observer, _ *account.Truth) { o.tally.Blind["effects"] = true }
 	busy := func(o *Observer, _ *account.Truth) { o.tally.Busy = []string{"effects"} }
 	discarded := func(o *Observer, truth *account.Truth) {
@@ -191,7 +196,9 @@ func TestReconcile(t *testing.T) {
 		"an unlogged effect":             {scenario{words: sound, reference: sound, change: unloggedEffect}, "warning effect-not-compared", "make it a logged table, or count it"},
 		"an effect without its old rows": {scenario{words: sound, reference: sound, change: blind}, "warning effect-not-compared", "replica identity full"},
 		"a misspelt effect":              {scenario{words: sound, reference: sound, change: misspelt}, "forward, warning effect-not-compared", "the service wrote effects, inbox"},
-		"too many rows":                  {scenario{words: sound, reference: sound, change: overflow}, "warning effect-not-compared", "more than 64 MiB"},
+		"too many rows":                  {scenario{words: sound, reference: sound, change: overflow("effects")}, "warning effect-not-compared", "more than 64 MiB of rows, and the largest table is effects"},
+		"too many unlisted rows":         {scenario{words: sound, reference: sound, change: overflow("log")}, "warning effect-not-compared", "writes: {effects: [effects], ignore: [log]}"},
+		"too many tables":                {scenario{words: sound, reference: sound, change: overflow("")}, "warning effect-not-compared", "more than 1000 tables"},
 		"no reference run":               {scenario{words: "ie - ie", reference: "!"}, "forward, 1 unknown, error twin-failed, warning effects-not-checked", "since the reference run failed: it did not start"},
 		"an unfinished reference":        {scenario{words: sound, reference: "ie q ie"}, "forward, error twin-failed", "it did not finish message 1"},
 		"a commit may be missing":        {scenario{words: "ie iee ie", reference: sound, change: gap}, "info commits-unread", "the slot is gone"},

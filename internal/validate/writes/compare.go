@@ -2,6 +2,7 @@ package writes
 
 import (
 	"cmp"
+	"errors"
 	"fmt"
 	"maps"
 	"slices"
@@ -92,10 +93,8 @@ func whyIncomplete(t *Tally, messages Order) error {
 	if i := slices.IndexFunc(messages, func(m int64) bool { return t.sent[m].unfinished }); i >= 0 {
 		return fmt.Errorf("it did not finish message %d", messages[i])
 	}
-	return errOverflow
+	return errors.New(t.OverflowFinding().What)
 }
-
-var errOverflow = fmt.Errorf("the service changed more than %d MiB of rows, or more than %d tables", MaxBytes>>20, MaxTables)
 
 // tryKnownRuns is the first step. It also accepts differences that no further run would make a proof.
 func (c *comparison) tryKnownRuns(candidates []*Tally) (best verdict, decided bool) {

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"spillway/internal/result"
 	"spillway/internal/validate/rows"
 )
 
@@ -23,7 +24,8 @@ func (c *comparison) obstacle() gap {
 	}
 	switch {
 	case c.Tally.Overflow:
-		return gap{errOverflow.Error(), "list its largest tables in service.writes.ignore, unless they have effects, or lower load.rate", listsEffects}
+		overflow := c.Tally.OverflowFinding()
+		return gap{overflow.What, overflow.Fix, listsEffects}
 	case len(c.applied) == 0:
 		return gap{why: "the service applied no message"}
 	case c.IsSteady && len(c.Tally.Changes) == 0 && !listsEffects:
@@ -31,6 +33,24 @@ func (c *comparison) obstacle() gap {
 	default:
 		return gap{}
 	}
+}
+
+// OverflowFinding says which limit a tally has exceeded, and what to do.
+func (t *Tally) OverflowFinding() result.Finding {
+	if t.Largest == "" {
+		return result.Finding{
+			What: fmt.Sprintf("the service changed more than %d tables in one transaction", MaxTables),
+			Fix:  "count its effects with service.done.sql and service.done.effects, and remove service.writes",
+		}
+	}
+	f := result.Finding{What: fmt.Sprintf("the service changed more than %d MiB of rows, and the largest table is %s", MaxBytes>>20, t.Largest)}
+	if t.Rules.HasEffectIn(t.Largest) {
+		f.Fix = "send messages that write fewer rows to " + t.Largest + ", or " + countEffects + ", and remove service.writes"
+	} else {
+		f.Fix = "send messages that write fewer rows to " + t.Largest + ", or, if it is bookkeeping, put under service: " +
+			writesLine(t.Rules.Effects, slices.Concat(t.Rules.Ignore, []string{t.Largest}))
+	}
+	return f
 }
 
 // blindSpot returns why equal rows do not show that all effects are equal.

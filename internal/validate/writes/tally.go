@@ -18,6 +18,7 @@ type Tally struct {
 	Blind    map[string]bool // tables that were changed without their old rows
 	Bytes    int             // of the changes
 	Overflow bool            // they exceeded MaxBytes or MaxTables, and were dropped
+	Largest  string          // the table with the most bytes when they exceeded MaxBytes, or ""
 	Named    map[int64]*Span // the messages that a commit names
 
 	Quiet time.Duration // how long the service had written nothing when it was stopped

@@ -1,0 +1,28 @@
+package drill
+
+import (
+	"spillway/internal/result"
+	"spillway/internal/validate/trial"
+)
+
+// This file decides which drills are left out once steady-load has changed more rows than can be compared.
+
+// cannotPass reports whether a drill would be inconclusive for a sound service. It has as much load as
+// steady-load or more, and passes only if the listed effects were compared.
+func (s *Suite) cannotPass(d *ServiceDrill) bool {
+	steady := s.references.Steady
+	isCompared := d.Name != trial.SteadyLoad && d.Name != trial.Reordering
+	return steady != nil && steady.Overflow && len(s.Profile.Service.Writes.Effects) > 0 && isCompared && !s.SeeksFailures
+}
+
+// notRunForOverflow returns the outcome of a drill that cannot pass. It has the cause and the fix, unless the
+// outcome of steady-load does.
+func (s *Suite) notRunForOverflow(d *ServiceDrill) Outcome {
+	if s.reportsSteady {
+		return notRun(d.Name, "not run: steady load changed too many rows", result.ExitInvalid)
+	}
+	overflow := s.references.Steady.OverflowFinding()
+	o := notRun(d.Name, "not run: under steady load, "+overflow.What, result.ExitInvalid)
+	o.Remedies = []string{overflow.Fix}
+	return o
+}

@@ -133,6 +133,25 @@ select left(coalesce(query, ''), $1), calls, rows, shared_blks_hit + shared_blks
 	}
 }
 
+// CallsByRole returns the number of top-level statements of each role, by its OID. A statement counts for the
+// role that ran it, which SET ROLE changes.
+func (s *Statements) CallsByRole(ctx context.Context) (map[uint32]int64, error) {
+	rows, _ := s.db.pool.Query(ctx, `
+select userid, sum(calls)::bigint from `+s.schema+`.pg_stat_statements(false)
+ where toplevel and dbid = (select oid from pg_database where datname = current_database()) group by userid`) // ForEachRow returns the error
+	all := map[uint32]int64{}
+	var role uint32
+	var calls int64
+	_, err := pgx.ForEachRow(rows, []any{&role, &calls}, func() error {
+		all[role] = calls
+		return nil
+	})
+	if err != nil {
+		return nil, fmt.Errorf("read pg_stat_statements: %w", err)
+	}
+	return all, nil
+}
+
 // SessionTimes holds the cumulative times of a database's sessions. A session reports its own when a
 // transaction ends, at most once a second; after 10 s without work; and when it ends (PostgreSQL 18,
 // pgstat_report_stat).

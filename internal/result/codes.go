@@ -47,14 +47,14 @@ var Codes = map[Kind][]string{
 		CodeRejectedWithoutDeadLetter, CodeRequestsBlocked, CodeRequeueLoop, CodeRetryUnroutable, CodeReturnIgnored, CodeTransient,
 		CodeTransientQueue, CodeUnconfirmedNotRepeated, CodeUnlimitedPrefetch,
 		CodeAttemptsUsedUp, CodeConnectionReused, CodeKeyShared, CodeMarkedBeforeConfirm, CodeSeparateCommits, CodeStaleClaim,
-		CodeHeadOfLineBlocking,
+		CodeHeadOfLineBlocking, CodeDeliveryLimit,
 	},
 	KindObservation: {
 		CodeBadNotJudged, CodeCommitsUnread, CodeDefinitionsOmitted, CodeEffectsNotChecked, CodeEffectsUnread, CodeEventKinds,
 		CodeEventsUnnamed, CodeEventsWithoutID, CodeFaultUnseen, CodeForeignEvents, CodeLeftBehind, CodeNoEvents, CodeNoKnownID,
 		CodeNoKnownOrder, CodeNotRead, CodeRowTimesOff, CodeServiceEnded, CodeServiceUnseen, CodeSetupSuspect, CodeStatementsUnread,
 		CodeWireIncomplete, CodeWritesDiffer, CodeEffectNotCompared, CodeAsynchronousCommit, CodeNotShortened, CodeLoggedError,
-		CodeConstraintViolations,
+		CodeConstraintViolations, CodeRowSecurityBypassed,
 	},
 	KindRemark: {
 		CodeAdapted, CodeBrokerRetries, CodeBrokerThrottled, CodeClosedLoad, CodeCommandFailed, CodeDisconnected, CodeEffectConflict,
@@ -221,5 +221,7 @@ const (
 	CodeWorkerDied                = "worker-died"
 	CodeEffectNotCompared         = "effect-not-compared"
 	CodeAsynchronousCommit        = "asynchronous-commit"
+	CodeDeliveryLimit             = "delivery-limit"
+	CodeRowSecurityBypassed       = "row-security-bypassed"
 	CodeWritesDiffer              = "writes-differ"
 )

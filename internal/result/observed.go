@@ -80,10 +80,10 @@ func (r *Result) OmitUnobserved() {
 		rates.Acked = nil
 	}
 	if o.Lacks(SeeEffects) {
-		r.omit("messages.applied", "messages.lost")
+		r.omit("messages.applied")
 	}
-	if m.Settled > 0 { // commits name only some messages
-		r.omit("messages.lost")
+	if o.Lacks(SeeEffects) || m.Settled > 0 { // only the messages that the broker dropped are known to be lost
+		r.omitIfZero("messages.lost")
 	}
 	if o.Lacks(SeeDuplicates) {
 		r.omitIfZero("messages.duplicate_effects", "messages.missing_effects")

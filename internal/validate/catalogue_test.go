@@ -308,6 +308,11 @@ var catalogue = []section{
 				"Ack after the commit.",
 			},
 			{
+				"delivery-limit", "warning",
+				"A message of a quorum queue was requeued more often than its delivery limit allows on RabbitMQ 4.0 to 4.2. This broker did not count those requeues.",
+				"On those versions, give the queue a dead-letter exchange, or raise `x-delivery-limit`.",
+			},
+			{
 				"ack-before-confirm", "warning",
 				"The service acked a message before the broker confirmed its retry or parked copy.",
 				"Wait for the confirm before the ack.",
@@ -530,6 +535,11 @@ var catalogue = []section{
 				"asynchronous-commit", "warning",
 				"The service commits with `synchronous_commit` off. A crash of PostgreSQL loses the last commits, although their messages were acked.",
 				"Turn it on for the transactions that precede an ack.",
+			},
+			{
+				"row-security-bypassed", "warning",
+				"A table that the service wrote has row-level security, and its policies do not apply to the service's role.",
+				"Give the service an [ordinary role](setup.md#row-level-security).",
 			},
 			{
 				"definitions-omitted", "warning",

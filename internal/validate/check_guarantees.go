@@ -101,7 +101,7 @@ func (j checker) loss() result.Check {
 	_, disputed := j.r.FindingMessage(result.CodeAccount)
 	silent, _ := j.r.FindingMessage(result.CodeEffectsNotChecked)
 	switch {
-	case disputed || !j.r.Known("messages.lost") || j.m.NotAudited > 0:
+	case disputed || !j.r.Known("messages.lost") || j.m.NotAudited+j.m.Settled > 0:
 		return c.With(result.CheckUnknown, "%s", j.whyUnknown(cmp.Or(silent, "the run was not audited")))
 	case j.p.ServiceAlreadyRunning() && j.m.QueuedAtEnd > 0:
 		return c.With(result.CheckUnknown, "%s messages count as queued, but the queues of a running service are not read", result.CountText(j.m.QueuedAtEnd))

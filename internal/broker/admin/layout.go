@@ -55,6 +55,7 @@ type Queue struct {
 	DeadLetterKey *string       // nil if a dead letter keeps its routing key
 
 	ConsumerTimeout time.Duration // 0 if the queue has the broker's
+	DeliveryLimit   *int64        // of a quorum queue, as RabbitMQ 4.x applies it; nil without one
 
 	DeadLetterExchange        string // "" for none, or the default exchange
 	DeadLetterExchangeMissing bool

@@ -170,6 +170,7 @@ func (t routeTable) describe(q *listedQueue) admin.Queue {
 	if ms, err := strconv.ParseInt(merged["consumer-timeout"], 10, 64); err == nil {
 		out.ConsumerTimeout = time.Duration(ms) * time.Millisecond
 	}
+	out.DeliveryLimit = q.deliveryLimit()
 	if hasKey {
 		out.DeadLetterKey = &key
 	}
@@ -185,6 +186,31 @@ func (t routeTable) describe(q *listedQueue) admin.Queue {
 		out.DeadLettersByKey = true
 	}
 	return out
+}
+
+// defaultDeliveryLimit is the limit of a quorum queue that sets none, since RabbitMQ 4.0.
+const defaultDeliveryLimit = 20
+
+// deliveryLimit returns the limit of a quorum queue, or nil. A negative value sets none. Of a policy and an
+// argument, the lower limit applies (resolve_delivery_limit, rabbit_quorum_queue.erl).
+func (q *listedQueue) deliveryLimit() *int64 {
+	if q.Type != "quorum" {
+		return nil
+	}
+	var values []int64
+	for _, source := range q.sources() {
+		if n, err := strconv.ParseInt(source["delivery-limit"], 10, 64); err == nil {
+			values = append(values, n)
+		}
+	}
+	if len(values) == 0 {
+		return new(int64(defaultDeliveryLimit))
+	}
+	limits := slices.DeleteFunc(values, func(n int64) bool { return n < 0 })
+	if len(limits) == 0 {
+		return nil
+	}
+	return new(slices.Min(limits))
 }
 
 // certainQueues returns the queues that a publish is certain to reach: those behind exchanges that

@@ -71,3 +71,28 @@ func TestTotal_queueIsBeingDeleted(t *testing.T) {
 		t.Errorf("got %v, want not found", err)
 	}
 }
+
+func TestListedQueue_deliveryLimit(t *testing.T) {
+	t.Parallel()
+	const none = -1
+	for _, row := range []struct {
+		kind, policy, argument string
+		want                   int64
+	}{
+		{"classic", "5", "", none},
+		{"quorum", "", "", 20},
+		{"quorum", "", "0", 0},
+		{"quorum", "", "-1", none},
+		{"quorum", "5", "50", 5},
+		{"quorum", "50", "-1", 50},
+	} {
+		q := listedQueue{effective: effective{Type: row.kind, Policy: settings{"delivery-limit": row.policy}, Arguments: settings{"x-delivery-limit": row.argument}}}
+		got := int64(none)
+		if limit := q.deliveryLimit(); limit != nil {
+			got = *limit
+		}
+		if got != row.want {
+			t.Errorf("%+v: the limit is %d", row, got)
+		}
+	}
+}

@@ -1,6 +1,7 @@
 package commits
 
 import (
+	"slices"
 	"sync"
 	"time"
 
@@ -109,6 +110,16 @@ func (o *Observer) FirstWrites() (written []validate.TableWrite, read bool) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	return o.sample.Writes(), true
+}
+
+// MayHaveWritten reports whether a commit has changed a table, or that is unknown. The observer may be nil.
+func (o *Observer) MayHaveWritten(table string) bool {
+	if o == nil || o.gap.Load() != nil {
+		return true
+	}
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	return o.written[table] || len(o.written) == writes.MaxTables || slices.Contains(o.unlogged, table)
 }
 
 // HasUnlogged reports whether the database has tables whose writes no commit shows. Call it after Finish.

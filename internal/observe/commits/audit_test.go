@@ -26,7 +26,7 @@ import (
 
 // scenario is a run of a service, with a word for each message. Each letter of a word is an insert that names
 // the message: i into inbox, e into effects, and a into audit. An s inserts into effects without naming it, and
-// q leaves it in the work queue, and r rejects it.
+// q leaves it in the work queue, r rejects it, and d has the broker drop it after a requeue.
 type scenario struct {
 	words               string
 	reference, reversed string // the words of the reference runs by message, if it is a drill; "!" fails
@@ -54,6 +54,8 @@ func (s *scenario) play(pairing *Pairing) (*Observer, *lifecycle.Outcome) {
 		for _, letter := range words[seq] {
 			if letter == 'q' {
 				truth.Stored(seq, account.InWork)
+			} else if letter == 'd' {
+				truth.Dropped(seq)
 			} else if change := inserts[letter]; change != nil {
 				h.Begin()
 				h.Change(change)
@@ -102,9 +104,9 @@ func (s *scenario) judge() (facts, texts string) {
 	if o.Compared() {
 		all = append(all, "compared")
 	}
-	for i, n := range []int64{a.Lost, a.Settled, a.Ignored, a.Queued, a.DuplicateEffects, a.MissingEffects, a.WithoutEffect} {
+	for i, n := range []int64{a.Lost, a.Settled, a.Ignored, a.Queued, a.DuplicateEffects, a.MissingEffects, a.WithoutEffect, a.NotAudited} {
 		if n > 0 {
-			all = append(all, fmt.Sprint(n, " ", []string{"lost", "unknown", "ignored", "queued", "doubled", "missing", "without"}[i]))
+			all = append(all, fmt.Sprint(n, " ", []string{"lost", "unknown", "ignored", "queued", "doubled", "missing", "without", "not audited"}[i]))
 		}
 	}
 	res, f := &result.Result{Service: &result.UserService{}}, &validate.Findings{}
@@ -163,6 +165,14 @@ func TestReconcile(t *testing.T) {
 		"an invalid message dropped": {scenario{words: "ie - ie", change: invalid}, "1 lost", ""},
 		"a burst in a fault":         {scenario{words: burst, change: inFault}, "10 lost", ""},
 		"a burst without a fault":    {scenario{words: burst}, "10 unknown, warning effects-not-checked", ""},
+
+		"dropped":                      {scenario{words: "ie d ie"}, "1 lost", ""},
+		"dropped, whatever is allowed": {scenario{words: "ie d - ie", change: allowed(5)}, "1 lost, 1 without", ""},
+		"dropped, next to a filter":    {scenario{words: "ie d - ie"}, "1 lost, 1 unknown, warning effects-not-checked", "starting with message 2"},
+		"dropped after its effect":     {scenario{words: "ie ied ie"}, "", ""},
+		"dropped after its arrival":    {scenario{words: "ie id ie", change: allowed(5)}, "1 not audited", ""},
+		"dropped in a drill":           {scenario{words: "ie d ie", reference: "ie - ie"}, "forward, compared, 1 lost", ""},
+		"begun and dropped in a drill": {scenario{words: "ie id ie", reference: sound}, "forward, reversed, compared, 1 missing, 1 without, error claimed-without-effect", ""},
 
 		"synchronous_commit off": {scenario{words: sound, change: asynchronous}, "warning asynchronous-commit", "a crash of PostgreSQL"},
 

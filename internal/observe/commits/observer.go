@@ -72,11 +72,12 @@ type Observer struct {
 	exposedUntil                             time.Duration
 	failures                                 atomic.Int64 // calls of FailWrites
 
-	mu     sync.Mutex // guards log, tally and sample
-	rules  rows.Rules
-	log    *attribution.Log
-	tally  *attribution.Tally // nil without a pairing
-	sample attribution.Sample
+	mu      sync.Mutex // guards log, tally, sample and written
+	rules   rows.Rules
+	log     *attribution.Log
+	tally   *attribution.Tally // nil without a pairing
+	sample  attribution.Sample
+	written map[string]bool // up to writes.MaxTables, including ignored ones
 
 	unlogged  []string
 	judgement writes.Judgement // set by Reconcile
@@ -101,6 +102,7 @@ func Open(ctx context.Context, c Config) (*Observer, error) {
 // Wire connects the observer to the run.
 func (o *Observer) Wire(w Wiring) {
 	o.wiring, o.log = w, attribution.NewLog(&o.rules)
+	o.written = map[string]bool{}
 	o.names = attribution.NewNames(o.cfg.Run, o.cfg.Keys, w.Messages.Span, o.cfg.Pairing.Contents())
 	o.tx = attribution.NewTransaction(o.names)
 	if o.cfg.Profile.SendsRequests() {
@@ -157,6 +159,11 @@ func (h handler) Commit(c decoding.Commit) {
 		h.tally.Add(h.tx, c.At, counts)
 	}
 	h.named.Store(h.log.NamesAny())
+	for _, table := range h.tx.Tables() {
+		if len(h.written) < writes.MaxTables {
+			h.written[table] = true
+		}
+	}
 	h.mu.Unlock()
 	shape, messages := h.tx.Shape(), h.tx.Messages()
 	if c.Asynchronous && counts && len(messages) > 0 {

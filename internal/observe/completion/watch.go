@@ -45,6 +45,7 @@ type Watcher struct {
 	wire         wire
 	ends         map[string]int64 // messages by what ended their latency
 	earlyAcks    int64            // messages that were acked before their first commit
+	stored       validate.Stored
 
 	endedBeforePoll, endedSincePoll time.Duration // see ledger.PollState.Ended
 }
@@ -74,6 +75,8 @@ type message struct {
 	acked     time.Duration // its first ack since it last came back
 	autoAcked bool
 	delivery  // the latest delivery that the proxy saw
+
+	firstCommit time.Duration // of those that name it
 }
 
 // NewWatcher returns a watcher, which must receive the events of the load.

@@ -116,6 +116,7 @@ func (w *Watcher) handled(seq int64, last bool) {
 		return
 	}
 	at, end := w.timeOf(s, m)
+	w.addToStored(s, m, at)
 	w.forget(seq)
 	w.cfg.Commits.Forget(seq)
 	w.cfg.Effects.expect(seq)

@@ -86,7 +86,7 @@ func publish(t *diagnosis.History, e *wiretap.Event, route diagnosis.PlaceID) {
 	}
 }
 
-// maxLoops bounds the messages whose requeues are counted, to about 5 MiB. The first messages
+// maxLoops bounds the messages whose requeues are counted, to about 10 MiB. The first messages
 // are enough to detect a loop.
 const maxLoops = 1 << 16
 
@@ -103,4 +103,23 @@ func (l loops) add(seq int64, at time.Time) {
 	}
 	entry.Requeues, entry.Last = entry.Requeues+1, at
 	l[seq] = entry
+}
+
+// deliver counts a delivery towards the streak of a message that had a requeue. before is its history until then.
+func (l loops) deliver(e *wiretap.Event, queue diagnosis.PlaceID, before *diagnosis.History) {
+	entry, known := l[e.Seq]
+	if !known {
+		return
+	}
+	settled := before.Has(diagnosis.Acked | diagnosis.Rejected)
+	if settled || !e.Redelivered || queue != entry.Current.Queue {
+		entry.Current = diagnosis.Streak{Queue: queue}
+	}
+	if e.Redelivered && before.Has(diagnosis.Requeued) {
+		entry.Current.Returns++
+	}
+	if entry.Current.Returns > entry.Longest.Returns {
+		entry.Longest = entry.Current
+	}
+	l[e.Seq] = entry
 }

@@ -118,6 +118,7 @@ func (r *Recorder) delivered(e *wiretap.Event) {
 	}
 	q := r.queues.delivered(e)
 	t := r.histories.At(e.Seq)
+	r.loops.deliver(e, q.ID, &t)
 	deliver(&t, e, q.ID, r.republished.At(e.Seq))
 	r.histories.Set(e.Seq, t)
 }

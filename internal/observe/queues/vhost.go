@@ -317,6 +317,23 @@ func (v *Vhost) DeadLettering() map[string]bool {
 	return routed
 }
 
+// DeliveryLimits returns the limits of the queues that have one, as of the last poll. It returns nil for a nil
+// Vhost.
+func (v *Vhost) DeliveryLimits() map[string]int64 {
+	if v == nil {
+		return nil
+	}
+	v.mu.Lock()
+	defer v.mu.Unlock()
+	limits := map[string]int64{}
+	for _, q := range v.layout.Queues {
+		if q.DeliveryLimit != nil {
+			limits[q.Name] = *q.DeliveryLimit
+		}
+	}
+	return limits
+}
+
 // BrokenDeadLettering says for each queue with a dead-letter exchange why that reaches no queue. It returns
 // nil for a nil Vhost.
 func (v *Vhost) BrokenDeadLettering() map[string]string {

@@ -41,6 +41,7 @@ type Counter struct {
 	cfg        Config
 	statements *postgres.Statements // nil if they cannot be read
 	unread     error                // why not
+	setUpCalls map[uint32]int64     // by role, before the load
 
 	// Each reading has one writer, which is done when Report reads it.
 	ready, drained, stopped reading
@@ -70,8 +71,29 @@ func Open(ctx context.Context, cfg Config) *Counter {
 		defer cancel()
 		c.statements, c.unread = cfg.DB.OpenStatements(opening)
 	}
+	c.setUpCalls = c.callsByRole(ctx)
 	c.ready = c.read(ctx)
 	return c
+}
+
+// Roles returns the OIDs of the roles that have run statements since Open, or nil if that is unknown.
+func (c *Counter) Roles(ctx context.Context) (roles []uint32) {
+	for role, calls := range c.callsByRole(ctx) {
+		if calls != c.setUpCalls[role] {
+			roles = append(roles, role)
+		}
+	}
+	return roles
+}
+
+func (c *Counter) callsByRole(ctx context.Context) map[uint32]int64 {
+	if c.statements == nil {
+		return nil
+	}
+	ctx, cancel := context.WithTimeout(ctx, readTimeout)
+	defer cancel()
+	calls, _ := c.statements.CallsByRole(ctx) // a reading reports the same error
+	return calls
 }
 
 func (c *Counter) read(ctx context.Context) (r reading) {

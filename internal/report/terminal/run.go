@@ -91,9 +91,12 @@ func problemFields(r *result.Result, problems []result.Problem) (fields []Field)
 	return append(append(fields, fixField(first.Fix)), listed("Also", others, 2, false)...)
 }
 
-// caveatFields says why valid messages were parked, and which timers a shortened run has left as they are.
+// caveatFields says why valid messages were parked, which policies did not apply, and which timers a shortened
+// run has left as they are.
 func caveatFields(r *result.Result, problems []result.Problem) []Field {
-	return append([]Field{{Label: "Parked", Text: r.ParkedText(problems), Lines: 3, Whole: true}}, listed("Time scale", r.UnscaledTimers(), 3, true)...)
+	bypassed, _ := r.FindingMessage(result.CodeRowSecurityBypassed)
+	fields := []Field{{Label: "Parked", Text: r.ParkedText(problems), Lines: 3, Whole: true}, {Label: "Policies", Text: bypassed, Lines: 3, Whole: true}}
+	return append(fields, listed("Time scale", r.UnscaledTimers(), 3, true)...)
 }
 
 // uncheckedFields says how to make the checks that the headline names. An unknown threshold is among
@@ -126,7 +129,7 @@ func limitFields(r *result.Result) []Field {
 
 // warningFields lists the warnings that no other field covers.
 func warningFields(r *result.Result) []Field {
-	covered := []string{result.CodeFellBehind, result.CodeInterrupted, result.CodeEffectsNotChecked, result.CodeMetastable, result.CodeUnscaledTimer, result.CodeLoggedError}
+	covered := []string{result.CodeFellBehind, result.CodeInterrupted, result.CodeEffectsNotChecked, result.CodeMetastable, result.CodeUnscaledTimer, result.CodeLoggedError, result.CodeRowSecurityBypassed}
 	first, _ := r.FirstMessages()
 	var texts []string
 	for _, f := range r.Findings {

@@ -85,6 +85,7 @@ func (u *System) addCommits() {
 
 func (u *System) committed(seq int64, at time.Duration, shape string, tx *attribution.Transaction) {
 	u.wiring.Committed(seq, at, shape)
+	u.watcher.Load().Committed(seq, at)
 	if u.producer != nil {
 		u.producer.Committed(seq, at, &orders.Transaction{Shape: shape, Tables: tx.Tables(), Inserts: tx.Inserts(seq)})
 		u.commits.Forget(seq) // the watcher does not ask for its times

@@ -40,6 +40,7 @@ func (d *diagnoser) Report(o *lifecycle.Outcome, res *result.Result, f *validate
 	audit.ParkingRefused = slices.ContainsFunc(res.Faults, func(f result.Fault) bool {
 		return f.Kind == profile.FaultParkingUnavailable && f.Evidence["not_enqueued"] > 0
 	})
+	audit.DeliveryLimits = u.vhost.DeliveryLimits()
 	audit.QueueDeleted = u.Plan.Transient && (audit.Disruptions+audit.Exits > 0 || u.vhost.DroppedWorkQueue())
 	compared := u.commits.Diagnoses(o) // these name the writes, so they replace others with their code
 	var others []result.Finding
@@ -56,6 +57,7 @@ func (d *diagnoser) Report(o *lifecycle.Outcome, res *result.Result, f *validate
 	if u.commitsUnread != "" {
 		f.Info(result.CodeCommitsUnread, "%s", u.commitsUnread)
 	}
+	u.reportRowSecurity(f)
 	u.reportFirstMessages(len(logged) > 0, f)
 	f.LoggedErrors(logged, u.Profile, o.Account.Offered, u.suspicion == result.CodeSetupSuspect)
 }

@@ -8,6 +8,7 @@ import (
 	"spillway/internal/run/lifecycle"
 	"spillway/internal/validate"
 	"spillway/internal/validate/account"
+	"spillway/internal/validate/diagnosis"
 )
 
 // This file has what keeps a run from reporting a failure without proof.
@@ -89,7 +90,7 @@ func (u *System) brokerTimer(ctx context.Context) (p admin.Progress, err error) 
 	return p, nil
 }
 
-// doubtLosses records why messages that the audit has not found need not be lost.
+// doubtLosses records why messages that the audit has not found need not be lost, and which of them are.
 func (u *System) doubtLosses(o *lifecycle.Outcome, truth *account.Truth) {
 	p := u.Profile
 	if u.Unobserved || p.EndsAtQueue() {
@@ -97,13 +98,10 @@ func (u *System) doubtLosses(o *lifecycle.Outcome, truth *account.Truth) {
 	}
 	isSuspect := !o.Interrupted && !u.effects.Load().Failing() && validate.SetupIsSuspect(p, u.wiring.Messages.Counts().Confirmed, truth)
 	if !u.unchecked() {
-		validate.DoubtUnfinished(o.Drain, truth)
-		if isSuspect {
-			u.suspicion = result.CodeSetupSuspect
-			truth.Inconclusive(validate.NoEffect)
-		}
+		u.doubtUnreported(o, isSuspect, truth)
 		return
 	}
+	u.markDropped(diagnosis.Requeued, truth)           // a consumer whose channel closed may have had an unseen effect
 	switch written, read := u.commits.FirstWrites(); { // loss is unknown anyway, and the effects may be elsewhere
 	case !isSuspect || !read:
 	case len(written) > 0:
@@ -111,6 +109,35 @@ func (u *System) doubtLosses(o *lifecycle.Outcome, truth *account.Truth) {
 	case validate.IsCalm(p) && !u.commits.HasUnlogged():
 		u.suspicion = result.CodeSetupSuspect
 	}
+}
+
+// doubtUnreported is doubtLosses for a run that knows which messages were handled.
+func (u *System) doubtUnreported(o *lifecycle.Outcome, isSuspect bool, truth *account.Truth) {
+	if !isSuspect {
+		u.markDropped(diagnosis.Requeued|diagnosis.Released, truth)
+	}
+	validate.DoubtUnfinished(o.Drain, truth)
+	switch {
+	case isSuspect:
+		u.suspicion = result.CodeSetupSuspect
+		truth.Inconclusive(validate.NoEffect)
+	case !u.Profile.Unchecked() && u.producer == nil:
+		u.watcher.Load().Stored().Doubt(truth)
+	}
+}
+
+// markDropped records the messages that no queue has, although their last delivery ended in one of the ways.
+func (u *System) markDropped(ways diagnosis.Flag, truth *account.Truth) {
+	if !u.seesWire() || !u.tapNamesDeliveries() || u.producer != nil || !truth.Complete() {
+		return
+	}
+	u.recorder.Read(func(w *diagnosis.Wire) {
+		for seq := range w.Returned(ways) {
+			if !truth.Found(seq) {
+				truth.Dropped(seq)
+			}
+		}
+	})
 }
 
 // refusal returns the error with which the broker first refused the service, or "".

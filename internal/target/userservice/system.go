@@ -23,6 +23,7 @@ import (
 	"spillway/internal/observe/utilization"
 	"spillway/internal/observe/wiretap"
 	"spillway/internal/postgres"
+	"spillway/internal/postgres/decoding"
 	"spillway/internal/profile"
 	"spillway/internal/result"
 	"spillway/internal/run/lifecycle"
@@ -61,6 +62,7 @@ type System struct {
 	commits       *commits.Observer   // nil if they are not read
 	work          *statements.Counter // nil if the service's work is not counted
 	commitsUnread string              // why the server does not allow that, or ""
+	bypasses      []decoding.Bypass   // set by Stopping
 
 	wiring    target.Wiring
 	watcher   atomic.Pointer[completion.Watcher] // atomic because a metrics scrape may read it during Assemble
@@ -307,6 +309,7 @@ func (u *System) Stopping(ctx context.Context, o *lifecycle.Outcome) {
 	if u.work != nil {
 		u.work.Stopping(ctx, o, u.wiring.Messages.Counts().Offered)
 	}
+	u.readRowSecurity(ctx)
 	if u.resources != nil {
 		u.resources.Sample()
 	}

@@ -28,7 +28,7 @@ type Account struct {
 	Orders, OrdersWithoutEvent, EventsWithoutOrder int64
 
 	// Settled counts the ids that left the queues in a run that does not check effects. In such a
-	// run, none is known to be lost, applied or applied twice.
+	// run, none is known to be applied, and only those that the broker dropped are known to be lost.
 	Settled int64
 
 	DuplicateEffects int64 // effects beyond the first, over all ids
@@ -49,6 +49,8 @@ type Account struct {
 
 	// Up to ten sequence numbers for each violated guarantee.
 	LostSamples, DuplicateSamples, MissingSamples []int64
+
+	known knownAbsences
 }
 
 // Account joins the producer's outcomes with what the audit found on the servers.
@@ -79,6 +81,7 @@ func (l Log) Account(t *Truth) Account {
 		a.creditUnread(t)
 	}
 	a.withdrawAbsences(t)
+	a.addKnownAbsences(t)
 	return a
 }
 
@@ -208,7 +211,7 @@ func (a *Account) classify(seq int64, s Entry, m mark, t *Truth, waiting *absent
 	case m&markExpirable != 0 && s.Parked:
 		a.Expired++
 	case s.Outcome == broker.Confirmed:
-		a.countLost(seq, s, waiting)
+		a.countAbsent(seq, s, t, waiting)
 	default:
 		a.NeverSent++
 		if s.Waiting {

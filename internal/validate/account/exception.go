@@ -84,7 +84,7 @@ func (l Log) problems(seq int64, t *Truth, a *Account) Problem {
 	case !s.Offered:
 		return 0
 	case s.absent(m):
-		return p | a.absence(s, t)
+		return p | a.absenceOf(seq, s, t)
 	default:
 		return p
 	}
@@ -119,17 +119,18 @@ func (s Entry) absent(m mark) bool {
 	return s.Outcome == broker.Confirmed && m&(markHandled|markParked|markWork|markTier) == 0 && !expired
 }
 
-// absence returns how the account classified an absent message.
+// absence returns how the account classified the absent messages without evidence of their own.
 func (a *Account) absence(s Entry, t *Truth) Problem {
 	queued := a.Unreadable + a.UnreadQueued
+	notAudited := a.NotAudited - a.known.undecided
 	switch {
 	case a.Settled > 0:
 		return 0
-	case a.NotAudited+queued+a.UnreadParked == 0, len(a.LostSamples) > 0 && t.unreadable > 0 && !s.Waiting:
+	case notAudited+queued+a.UnreadParked == 0, len(a.LostSamples) > 0 && t.unreadable > 0 && !s.Waiting:
 		return Lost
-	case a.Lost+a.NotAudited+a.UnreadParked == 0:
+	case a.Lost+notAudited+a.UnreadParked == 0:
 		return Stuck
-	case a.Lost+a.NotAudited+queued == 0:
+	case a.Lost+notAudited+queued == 0:
 		return Parked
 	default:
 		return NotAudited

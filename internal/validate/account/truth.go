@@ -29,6 +29,9 @@ type Truth struct {
 	databaseUnread bool
 	inconclusive   []string // reasons why a message's absence proves nothing
 	unchecked      bool     // the run does not check effects
+
+	dropped, undecided sparse.Table[bool] // see Dropped and Undecided
+	whyUndecided       []string
 }
 
 // mark records where a message was found.
@@ -187,7 +190,7 @@ func (t *Truth) TookEffect(seq int64) bool {
 // Settled reports whether a message left the queues in a run that does not check effects. It is
 // valid after Log.Account.
 func (t *Truth) Settled(seq int64) bool {
-	return t.unchecked && t.marks.At(seq)&markConfirmed != 0 && !t.Found(seq)
+	return t.unchecked && t.marks.At(seq)&markConfirmed != 0 && !t.Found(seq) && !t.dropped.At(seq) && !t.undecided.At(seq)
 }
 
 // Parked reports whether a message is in the parking queue, or has expired from it.

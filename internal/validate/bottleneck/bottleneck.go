@@ -14,6 +14,7 @@ package bottleneck
 
 import (
 	"fmt"
+	"math"
 	"slices"
 	"strings"
 
@@ -86,12 +87,9 @@ func (r *run) findings() (found []*finding, unexplained string) {
 	if f := metastable(r); f != nil { // few messages finish in a retry storm, so the stages are unreliable
 		return []*finding{f}, ""
 	}
-	producer, consumer := publisherRules, workerRules
+	producer := publisherRules
 	if r.profile.SendsRequests() {
 		producer = []rule{slowProducer}
-	}
-	if r.profile.Service.Configured() {
-		consumer = serviceRules
 	}
 	retryDelay := r.wait.retry
 	if r.retriedShare < significant { // a few retries are normal, however long their delay
@@ -111,7 +109,7 @@ func (r *run) findings() (found []*finding, unexplained string) {
 		// A closed-loop load publishes as fast as it can, so if the consumers keep up, its limit is
 		// before the queue.
 		{"before the queue", r.wait.publish, waitMatters(r.wait.publish, r.behind) || r.profile.Load.Closed() && !consumersMatter, producer},
-		{"for the consumers", r.wait.consume, consumersMatter, consumer},
+		{"for the consumers", r.wait.consume, consumersMatter, r.consumerRules()},
 		{"in retry delays", retryDelay, waitMatters(retryDelay, r.behind), []rule{retryDelays}},
 	} {
 		if !path.applies {
@@ -124,6 +122,22 @@ func (r *run) findings() (found []*finding, unexplained string) {
 		}
 	}
 	return found, unexplained
+}
+
+// consumerRules returns the rules for the wait for the consumers. They all rest on the rate of finished messages.
+func (r *run) consumerRules() []rule {
+	switch {
+	case math.IsNaN(r.done):
+		return []rule{rateUnknown}
+	case r.profile.Service.Configured():
+		return serviceRules
+	default:
+		return workerRules
+	}
+}
+
+func rateUnknown(r *run) *finding {
+	return &finding{unsure: true, evidence: "Messages wait for the consumers, whose rate was not observed.", advice: advice{text: r.askForDone()}}
 }
 
 func firstFinding(r *run, rules []rule) *finding {

@@ -12,7 +12,8 @@ import (
 // event loop, is never idle and does not merely wait for its turn, or CPU time is most of even the fastest message.
 func serviceCPU(r *run) *finding {
 	cores := r.serviceCores()
-	computes := r.mayFillCPU() && cores/r.attempts >= dominant*r.split.fastest && cores*r.cpuStretch() >= dominant*min(r.split.working, r.cpus())
+	fillsFastest := r.split.fastest > 0 && cores/r.attempts >= dominant*r.split.fastest
+	computes := r.mayFillCPU() && fillsFastest && cores*r.cpuStretch() >= dominant*min(r.split.working, r.cpus())
 	if !computes && !(r.mainThreadFull() && cores >= significant) {
 		return nil
 	}

@@ -2,6 +2,7 @@ package bottleneck
 
 import (
 	"fmt"
+	"math"
 
 	"spillway/internal/profile"
 	"spillway/internal/result"
@@ -164,7 +165,10 @@ func lateProducer(r *run) *finding {
 // slowProducer applies to a user's producer, whose inside is not measured. It says on which side of the
 // response the events wait.
 func slowProducer(r *run) *finding {
-	response := finite(latency(r.result.Latency.Response).Mean)
+	response := latency(r.result.Latency.Response).Mean
+	if math.IsNaN(response) {
+		return &finding{unsure: true, evidence: fmt.Sprintf("No response was timed, and an event is published after %s.", formatSeconds(r.wait.publish))}
+	}
 	f := &finding{unsure: true, evidence: fmt.Sprintf("A response takes %s, and an event is published after %s.", formatSeconds(response), formatSeconds(r.wait.publish))}
 	f.advice.text = "Events wait for the relay: let it poll more often, or publish larger batches."
 	if response >= dominant*r.wait.publish {

@@ -1,6 +1,7 @@
 package bottleneck
 
 import (
+	"cmp"
 	"math"
 	"slices"
 
@@ -37,7 +38,7 @@ type run struct {
 
 func newRun(r *result.Result, p *profile.Profile) *run {
 	m := &run{result: r, util: r.Utilization, profile: p, loadSeconds: p.Load.Duration.Seconds(), offered: orNaN(r.Rates.Offered), sessions: r.Utilization.Sessions()}
-	m.done = max(orZero(r.Rates.Applied), orZero(r.Inbox.ClaimsPerSecond)) + orZero(r.Rates.Parked)
+	m.done = finishedRate(r)
 	if n := &r.Messages; n.RetriesScheduled > 0 {
 		m.retriedShare = float64(n.RetriesScheduled) / float64(n.RetriesScheduled+max(1, n.Applied+n.Refused+n.Ignored+n.Settled+n.Parked))
 	}
@@ -59,6 +60,12 @@ func newRun(r *result.Result, p *profile.Profile) *run {
 		m.roundTrip, m.roundTripMean, m.wait.publish = fastest, fastest, 0
 	}
 	return m
+}
+
+// finishedRate returns the rate of messages that were handled or parked, or NaN if it was not observed.
+func finishedRate(r *result.Result) float64 {
+	handled := orNaN(cmp.Or(r.Handled(), r.Inbox.ClaimsPerSecond))
+	return max(handled, orZero(r.Inbox.ClaimsPerSecond)) + orZero(r.Rates.Parked)
 }
 
 // shedUnderLoad reports whether messages were shed, other than by the simulated crashes of a dual write.
@@ -103,7 +110,7 @@ func (r *run) splitTime() {
 	if r.shedUnderLoad() {
 		r.wait.publish = max(r.wait.publish, minWait)
 	}
-	ready := max(orZero(s.Ready), finite(r.ready/max(r.offered, r.done))) // Little's law
+	ready := max(orZero(s.Ready), finite(r.ready/max(r.offered, finite(r.done)))) // Little's law
 	r.wait.consume = ready + orZero(s.Prefetch) + orZero(s.Admission) + orZero(s.Pool) + hiddenWait
 	r.wait.retry = orZero(s.RetryDelay)
 	if p.Topology.MaxLength > 0 && r.result.Signals.Nacks > 0 { // a full queue passes the consumers' wait on to the publisher

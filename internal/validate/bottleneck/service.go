@@ -130,7 +130,7 @@ func serviceDatabase(r *run) *finding {
 			evidence: fmt.Sprintf("%s A round trip to the database takes %s.", s, formatSeconds(r.databaseDistance())),
 			advice:   advice{text: "Move the service closer to the database, or make fewer round trips."},
 		}
-	case r.result.DatabaseContended() && s.statements >= inflated*s.fastest:
+	case r.result.DatabaseContended() && s.fastest > 0 && s.statements >= inflated*s.fastest:
 		return &finding{
 			names: []string{result.BottleneckDatabase}, shared: true,
 			evidence: fmt.Sprintf("%s The fastest took %s; %s sessions are active (%s).", s, formatSeconds(s.fastest), number(r.sessions.Active), r.topWait()),
@@ -176,7 +176,7 @@ func (r *run) doubtPool(f *finding) {
 func serviceCapacity(r *run) *finding {
 	s := &r.split
 	f := &finding{
-		names: []string{result.BottleneckConcurrency}, evidence: fmt.Sprintf("The service handles %s msg/s.", number(r.done)),
+		names: []string{result.BottleneckConcurrency}, evidence: r.rateEvidence(),
 		advice: advice{text: "Shorten that work, or add handlers or instances unless they wait for a shared dependency."},
 	}
 	if s.total > 0 && r.util.DatabaseWaits != nil && s.unacked > 0 {
@@ -185,7 +185,7 @@ func serviceCapacity(r *run) *finding {
 	switch {
 	case r.result.Stages.Ready == nil:
 		f.names = append(f.names, result.BottleneckPrefetch, result.BottleneckDatabase)
-		f.evidence += " Its deliveries were not observed, so it is unknown where it spends its time."
+		f.evidence += " " + r.whyNoStages() + ", so it is unknown where it spends its time."
 	case r.util.DatabaseWaits == nil:
 		f.names = append(f.names, result.BottleneckRowLock, result.BottleneckDatabase)
 		f.evidence = sentences(f.evidence, r.waitsUnknown())
@@ -199,11 +199,35 @@ func serviceCapacity(r *run) *finding {
 		f.names = append(f.names, result.BottleneckPrefetch)
 		f.advice.text = r.prefetchAdvice() + " Or run more instances."
 	}
+	f.advice.text = sentences(r.askForDone(), f.advice.text)
 	f.unsure = s.unacked > 0 && s.unacked-s.working < dominant // no message waits for a handler
 	if !f.shared {
 		r.adviseInstances(f)
 	}
 	return f
+}
+
+// rateEvidence states the rate of finished messages as far as the run has seen it.
+func (r *run) rateEvidence() string {
+	if r.result.Rates.Applied == nil {
+		return fmt.Sprintf("The service settles %s msg/s.", number(r.done))
+	}
+	return fmt.Sprintf("The service handles %s msg/s.", number(r.done))
+}
+
+func (r *run) whyNoStages() string {
+	if r.result.Rates.Applied == nil && r.util.UnackedMean != nil { // only the proxy counts unacked deliveries
+		return "Its effects were not observed"
+	}
+	return "Its deliveries were not observed"
+}
+
+// askForDone returns the advice for a service whose effects were not seen, and otherwise "".
+func (r *run) askForDone() string {
+	if !r.profile.Service.Configured() || r.result.Rates.Applied != nil {
+		return ""
+	}
+	return "Set service.done to see where the time goes."
 }
 
 func (r *run) adviseInstances(f *finding) {

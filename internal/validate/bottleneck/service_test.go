@@ -147,3 +147,21 @@ func TestFind_serviceHoards(t *testing.T) {
 		}
 	}
 }
+
+func TestFind_serviceWhoseEffectsAreNotSeen(t *testing.T) {
+	t.Parallel()
+	for settled, want := range map[*float64]string{
+		new(18.9): "The service settles 18.9 msg/s.",
+		nil:       "Messages wait for the consumers, whose rate was not observed.",
+	} {
+		r := resultOf([]change{holds(40, 1, 0.05)})
+		r.Rates.Applied = nil
+		r.Inbox.ClaimsPerSecond = nil
+		r.Rates.Settled = settled
+		r.Stages = &result.Stages{}
+		b := bottleneck.Find(r, profileOf(t, ownService))
+		if !strings.Contains(b.Evidence, want) || strings.Contains(b.Evidence, "deliveries were not observed") || !strings.HasPrefix(b.Advice, "Set service.done") {
+			t.Errorf("got %s, want %q and the advice to set service.done", b, want)
+		}
+	}
+}

@@ -18,7 +18,7 @@ type split struct {
 	transaction float64 // in an open transaction, between statements
 	outside     float64 // outside the database
 
-	fastest  float64 // the shortest time in the service
+	fastest  float64 // the shortest time in the service; 0 if unknown
 	atLeast  float64 // the proven part of total, if the rest may be a cold start; otherwise 0
 	proven   float64 // mean number of messages in handlers, at least
 	working  float64 // the same, as estimated

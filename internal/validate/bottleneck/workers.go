@@ -33,9 +33,13 @@ func rateLimit(r *run) *finding {
 	if limit > 0 && r.attempts >= saturated*limit && (orNaN(r.util.Admission) >= significant || orZero(r.result.Stages.Admission) >= dominant*r.wait.consume) {
 		a := r.sizeWorkers(r.serviceTime)
 		a.text = "Raise the limit, unless a downstream needs it."
+		share := ""
+		if r.util.Admission != nil {
+			share = " " + percent(*r.util.Admission) + " of the time"
+		}
 		return &finding{
 			names: []string{result.BottleneckRateLimit}, advice: a, causedByProfile: true,
-			evidence: fmt.Sprintf("The limit is %s attempts/s, and handlers wait for it %s of the time%s.", number(limit), percent(orZero(r.util.Admission)), r.whileWaiting()),
+			evidence: fmt.Sprintf("The limit is %s attempts/s, and handlers wait for it%s%s.", number(limit), share, r.whileWaiting()),
 		}
 	}
 	return nil

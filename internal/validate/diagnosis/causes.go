@@ -45,6 +45,7 @@ const (
 	parkedAfterCrashLoop
 	heldUntilTimeout
 	hotLoop
+	beyondDeliveryLimit
 	usesAutoAck
 	ackedBeforeConfirm
 	unlimitedPrefetch
@@ -86,6 +87,7 @@ var kinds = [numCauses]struct {
 	parkedAfterCrashLoop:    {code: result.CodeCrashLoop},
 	heldUntilTimeout:        {code: result.CodeConsumerTimeout},
 	hotLoop:                 {code: result.CodeRequeueLoop},
+	beyondDeliveryLimit:     {code: result.CodeDeliveryLimit},
 	usesAutoAck:             {code: result.CodeAutoAck},
 	ackedBeforeConfirm:      {code: result.CodeAckBeforeConfirm},
 	unlimitedPrefetch:       {code: result.CodeUnlimitedPrefetch},

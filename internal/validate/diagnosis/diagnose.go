@@ -29,6 +29,8 @@ type Audit struct {
 	BrokenDeadLettering map[string]string
 	// ParkingRefused means that a fault has kept messages from reaching the parking queue.
 	ParkingRefused bool
+	// DeliveryLimits has the limit of each quorum queue that has one on RabbitMQ 4.0 to 4.2.
+	DeliveryLimits map[string]int64
 	// QueueDeleted means that the work queue dies with the service's connection, and that this has ended in the run.
 	QueueDeleted bool
 	// ValidMessagesErr means that the run quotes a logged error, and has sent only valid messages.
@@ -48,6 +50,7 @@ func (w *Wire) Diagnose(a Audit) []result.Finding {
 	}
 	j.addStalled()
 	j.addRisks()
+	j.addBeyondLimit()
 	return j.diagnoses()
 }
 

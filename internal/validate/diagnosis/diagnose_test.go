@@ -104,6 +104,8 @@ func TestDiagnose(t *testing.T) {
 	bad := func(a *diagnosis.Audit) { a.Bad = func(int64) bool { return true } }
 	faulted := func(a *diagnosis.Audit) { a.Disruptions, a.HealedAt = 1, epoch.Add(time.Second) }
 	refusals := func(n int64) func(*diagnosis.Audit) { return func(a *diagnosis.Audit) { a.MaxWithoutEffect = &n } }
+	returns := func(n int) string { return "consume deliver " + strings.Repeat("requeue wait redeliver ", n) }
+	limited := func(a *diagnosis.Audit) { a.DeliveryLimits = map[string]int64{"orders": 3} }
 	for name, row := range map[string]struct {
 		script        string
 		problem, next account.Problem // of message 0, and of one that was never delivered
@@ -156,6 +158,13 @@ func TestDiagnose(t *testing.T) {
 		"hot loop that ended":     {script: loop + "redeliver ack", want: "warning requeue-loop: 1 message was requeued 12 times to orders without a backoff"},
 		"backlog after an outage": {script: loop + "stop", problem: stuck, change: func(a *diagnosis.Audit) { a.HealedAt = epoch.Add(time.Second) }, want: "warning requeue-loop"},
 		"requeues with a backoff": {script: "consume " + strings.Repeat("redeliver requeue wait ", 12) + "redeliver ack"},
+
+		"beyond the limit":       {script: returns(4) + "ack", change: limited, want: "warning delivery-limit: 1 message was requeued up to 4 times .* limit of 3, and would have dropped"},
+		"within the limit":       {script: returns(3) + "ack", change: limited},
+		"without a limit":        {script: returns(30) + "ack"},
+		"the broker has counted": {script: returns(3) + "requeue", problem: parked, change: limited},
+		"a retry counts anew":    {script: returns(3) + "reject " + returns(3) + "ack", change: limited},
+		"two copies count apart": {script: "replay " + returns(6) + "ack", change: limited},
 
 		"full prefetch":      {script: "consume-1 deliver wait stop release", problem: stuck, next: stuck, want: "error prefetch-stalled: 1 message was held from orders for 5.00 s without an ack or reject, with 1 more waiting: the prefetch of 1 is full"},
 		"unsettled":          {script: "consume deliver wait stop release", problem: stuck, want: "error prefetch-stalled: .*leaves some deliveries unsettled"},
@@ -328,4 +337,22 @@ func TestSummary(t *testing.T) {
 func wireOf(r *deliveries.Recorder) (wire *diagnosis.Wire) {
 	r.Read(func(w *diagnosis.Wire) { wire = w })
 	return wire
+}
+
+func TestReturned(t *testing.T) {
+	t.Parallel()
+	for script, want := range map[string]bool{
+		"deliver requeue":               true,
+		"deliver release":               true,
+		"deliver requeue redeliver ack": false,
+		"deliver requeue redeliver":     false,
+		"deliver reject":                false,
+		"deliver deliver ack requeue":   false,
+		"deliver requeue blind":         false,
+	} {
+		returned := slices.Collect(wireOf(play(t, true, script)).Returned(diagnosis.Requeued | diagnosis.Released))
+		if got := len(returned) == 1; got != want {
+			t.Errorf("%s: returned is %t", script, got)
+		}
+	}
 }

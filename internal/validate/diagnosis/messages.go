@@ -57,6 +57,7 @@ var texts = [numCauses]struct{ what, why, fix string }{
 	parkedAfterCrashLoop:    {"{messages} parked after up to {repeats} deliveries from {queue} without an ack", "the service {crashes}", "find the crash in the service's log"},
 	heldUntilTimeout:        {"{messages} taken back to {queue} at a consumer timeout", "{timeout}", holdLess},
 	hotLoop:                 {"{messages} requeued {repeats} times to {queue} without a backoff", "each failure immediately puts more load on the broker and on the failing dependency", limitAttempts},
+	beyondDeliveryLimit:     {what: "{messages} requeued up to {repeats} times to the quorum queue {queue}"},
 	usesAutoAck:             {"{messages} delivered from {queue} under auto-ack", "a crash or an error loses what the service holds", ackAfterCommit},
 	ackedBeforeConfirm:      {"{messages} acked before the broker had confirmed the copy", "a nacked copy or a lost connection loses the message", ackAfterConfirm},
 	unlimitedPrefetch:       {"{messages} delivered from {queue} without a prefetch limit", "one consumer loads the entire backlog into memory", "set a prefetch count (basic.qos)"},
@@ -75,6 +76,9 @@ func (j *join) finding(c cause) result.Finding {
 	if c == lostAsDeadLetter && j.audit.ParkingRefused {
 		f.Why = "at-most-once dead-lettering dropped them while the parking queue was unavailable"
 		f.Fix = fill(deadLetterAtLeastOnce)
+	}
+	if c == beyondDeliveryLimit {
+		f.Why, f.Fix = j.deliveryLimitText(g)
 	}
 	if c == stuckInRequeueLoop && j.audit.ValidMessagesErr {
 		f.Fix = "fix the logged error first: a limit on the attempts would only park these valid messages"

@@ -148,6 +148,14 @@ const (
 type Loop struct {
 	Requeues    int64
 	First, Last time.Time
+
+	Current, Longest Streak
+}
+
+// Streak counts how often a message came back from a requeue without leaving its queue.
+type Streak struct {
+	Queue   PlaceID
+	Returns int64
 }
 
 func (l Loop) hot() bool {

@@ -227,7 +227,7 @@ func (s *Source) whyUnproven() string {
 func (j *Judgement) judgeAbsent(truth *account.Truth) {
 	var absent []int64
 	for x := range j.evidence.Messages.Exceptions(truth, j.evidence.Messages.Account(truth)) {
-		if x.Problems&account.Lost != 0 {
+		if x.Problems&account.Lost != 0 && !truth.WasDropped(x.Seq) {
 			absent = append(absent, x.Seq)
 		}
 	}

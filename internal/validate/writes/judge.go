@@ -78,14 +78,14 @@ func Judge(e Evidence, truth *account.Truth) Judgement {
 	return j
 }
 
-// notHandled returns the messages that neither a commit names nor a queue holds, and for a tally the others
-// that were not applied.
+// notHandled returns the messages that the service has settled without a commit that names them, and for a
+// tally the others that were not applied.
 func (e *Evidence) notHandled(truth *account.Truth, a account.Account) (absent []int64, unfinished map[int64]bool) {
 	const notFound = account.Lost | account.NotAudited
 	unfinished = map[int64]bool{}
 	for x := range e.Messages.Exceptions(truth, a) {
 		mayBeDiscarded := e.Profile.Service.DiscardsInvalid && e.IsBad(x.Seq)
-		if e.Named != nil && x.Problems&notFound != 0 && !mayBeDiscarded {
+		if e.Named != nil && x.Problems&notFound != 0 && !mayBeDiscarded && !truth.WasDropped(x.Seq) {
 			absent = append(absent, x.Seq)
 		} else if e.Tally != nil && x.Problems&(notFound|account.Stuck|account.Parked) != 0 {
 			unfinished[x.Seq] = true
@@ -183,7 +183,7 @@ func (j *Judgement) markPartial(truth *account.Truth) {
 	j.KnowsEffects = j.evidence.KnowsEffects
 	for p := range j.evidence.Named {
 		if p.Partial && !truth.Found(p.Seq) {
-			truth.Effects(p.Seq, 1, 0)
+			j.judgeBegun(p.Seq, truth)
 		}
 		if j.KnowsEffects && !p.HasEffect && truth.Handled(p.Seq) {
 			truth.NoEffect(p.Seq)

@@ -25,6 +25,18 @@ func (j *Judgement) judgeSilent(absent []int64, truth *account.Truth) {
 	}
 }
 
+// judgeBegun decides about a message that no queue holds, and that lacks a table which most messages wrote.
+// If the service has settled it, it may have refused it. If the broker has dropped it, the service has either
+// only noted its arrival, or has stored it for a job. In a drill, the comparison of rows tells which.
+func (j *Judgement) judgeBegun(seq int64, truth *account.Truth) {
+	if truth.WasDropped(seq) && j.evidence.References == nil {
+		truth.Undecided(seq, "the broker dropped messages that the service had begun and given back, so they are lost unless a job finishes them; "+
+			"give the queue a dead-letter exchange with a queue bound to it, or set service.done.sql to tell which are finished")
+		return
+	}
+	truth.Effects(seq, 1, 0)
+}
+
 // isBurst reports whether some of n messages are too close together for a service that ignores messages at
 // a steady rate. At their rate, the gaps before and after them would each be all but impossible.
 func isBurst(seqs []int64, n int64) bool {

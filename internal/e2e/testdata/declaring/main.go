@@ -2,10 +2,12 @@
 // the SQL statement in $INSERT, with the order id as the parameter. It declares its error queue
 // only when it first needs it. With ACK_FIRST=yes, it acks a message before it handles it. With
 // $API, it first posts the order there until it gets a response, each time with a new idempotency key.
-// With UNTIL_OK=yes, that response must have status 200.
+// With UNTIL_OK=yes, that response must have status 200. With REQUEUE=nack or reject, its queue is a
+// quorum queue, to which it returns the first message 25 times by that method.
 package main
 
 import (
+	"cmp"
 	"context"
 	"crypto/rand"
 	"encoding/json"
@@ -27,10 +29,13 @@ func main() {
 	check(ch.Qos(10, 0, false))
 	check(ch.ExchangeDeclare("shop", "direct", true, false, false, false, nil))
 	check(ch.ExchangeDeclare("shop.events", "topic", true, false, false, false, nil))
-	must(ch.QueueDeclare("orders", true, false, false, false, nil))
+	must(ch.QueueDeclare("orders", true, false, false, false, queueArguments()))
 	check(ch.QueueBind("orders", "created", "shop", false, nil))
 	ackFirst := os.Getenv("ACK_FIRST") == "yes"
 	for d := range must(ch.Consume("orders", "", false, false, false, false, nil)) {
+		if requeue(&d) {
+			continue
+		}
 		if ackFirst {
 			check(d.Ack(false))
 		}
@@ -50,6 +55,34 @@ func main() {
 			check(d.Ack(false))
 		}
 	}
+}
+
+func queueArguments() amqp.Table {
+	if os.Getenv("REQUEUE") == "" {
+		return nil
+	}
+	return amqp.Table{"x-queue-type": "quorum"}
+}
+
+var (
+	firstID  string
+	requeues int
+)
+
+// requeue returns the first message to its queue, and reports whether it did.
+func requeue(d *amqp.Delivery) bool {
+	firstID = cmp.Or(firstID, d.MessageId)
+	method := os.Getenv("REQUEUE")
+	if method == "" || d.MessageId != firstID || requeues == 25 {
+		return false
+	}
+	requeues++
+	if method == "nack" {
+		check(d.Nack(false, true))
+	} else {
+		check(d.Reject(true))
+	}
+	return true
 }
 
 func post(ctx context.Context, order string) {

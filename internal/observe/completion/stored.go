@@ -1,0 +1,43 @@
+package completion
+
+import (
+	"time"
+
+	"spillway/internal/validate"
+)
+
+// This file collects the evidence on whether a service stores messages, and finishes them later.
+
+// Committed records a commit that names a message.
+func (w *Watcher) Committed(seq int64, at time.Duration) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	if m := w.unresolved[seq]; m != nil && m.firstCommit == 0 {
+		m.firstCommit = at
+	}
+}
+
+// addToStored counts a message that service.done has reported, and that took effect at the given time.
+func (w *Watcher) addToStored(s *observation, m *message, at time.Duration) {
+	if m.firstCommit == 0 || m.attempt > 1 { // a retry explains any delay
+		return
+	}
+	f := validate.Finish{FirstCommit: m.firstCommit, AcksSeen: w.seesDeliveries(), Ack: m.acked, At: at}
+	if _, byEvent := w.cfg.Done.(*Events); !byEvent { // an event may still be in transit during a poll
+		f.StillOpen = s.notBefore
+	}
+	w.stored.Add(f)
+}
+
+// Stored returns the evidence. Call it after Finish.
+func (w *Watcher) Stored() *validate.Stored {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	stored := w.stored
+	for seq, m := range w.unresolved {
+		if m.firstCommit > 0 {
+			stored.Unfinished = append(stored.Unfinished, seq)
+		}
+	}
+	return &stored
+}

@@ -1,0 +1,64 @@
+package validate
+
+import (
+	"time"
+
+	"spillway/internal/validate/account"
+)
+
+// Stored is the evidence on whether a service stores messages for a job that finishes them later.
+//
+// A message that a commit names, and that service.done does not report, looks the same in two services: one has
+// stored it for its job, and the other has committed its claim and then lost its effect. The messages that they did
+// finish tell them apart. Only the first service finishes messages after it has let go of them.
+type Stored struct {
+	Unfinished []int64 // the messages that a commit names, and that service.done has not reported
+
+	finished int64
+	afterAck int64 // subset of finished: a poll that began after the ack did not find them
+	delayed  int64 // subset of finished: they took minJobDelay or longer, once they were stored
+}
+
+// Finish has the times of a message that was finished at its first delivery, as offsets on the run's clock.
+type Finish struct {
+	FirstCommit time.Duration
+	AcksSeen    bool
+	Ack         time.Duration // 0 if it was not seen
+	StillOpen   time.Duration // the start of the last poll that proves it unfinished, or 0
+	At          time.Duration // when it took effect
+}
+
+const (
+	// minJobDelay is the time between storing and finishing a message from which a job is assumed. The
+	// next commit of the same handler, or its event, usually follows within a few milliseconds.
+	minJobDelay = 100 * time.Millisecond
+	// A fault or a busy machine delays some messages of any service, so a job takes one in delayedOneIn.
+	delayedOneIn = 10
+)
+
+// Add counts a finished message.
+func (s *Stored) Add(f Finish) {
+	s.finished++
+	if f.AcksSeen && f.Ack < f.FirstCommit { // the handler still had it, or had acked it without storing it
+		return
+	}
+	if f.AcksSeen && f.StillOpen > f.Ack {
+		s.afterAck++
+	}
+	if max(f.At, f.StillOpen)-max(f.FirstCommit, f.Ack) >= minJobDelay {
+		s.delayed++
+	}
+}
+
+// mayHaveJob is also true if no message was finished, since the job may not have run yet.
+func (s *Stored) mayHaveJob() bool { return s.afterAck > 0 || s.delayed*delayedOneIn >= s.finished }
+
+// Doubt records that the unfinished messages need not be lost, if they may await a job.
+func (s *Stored) Doubt(truth *account.Truth) {
+	if !s.mayHaveJob() {
+		return
+	}
+	for _, seq := range s.Unfinished {
+		truth.Undecided(seq, "the service has stored the missing messages, and a job may yet apply them; raise drain.timeout, and if they stay missing, check that job")
+	}
+}

@@ -65,7 +65,7 @@ type Outcome struct {
 	Diff        []string         `json:"-"` // rows that differ from a reference run; their values stay out of files
 	NotMeasured []string         `json:"-"` // see result.Result.NotMeasured
 
-	counted    []string // see result.Result.CountedText
+	counted    []string // see result.Result.CountedText and FollowUpsText
 	missed     bool     // the fault did not hit
 	violations string   // the finding that most messages violate a constraint, or ""
 }
@@ -149,7 +149,7 @@ func (o *Outcome) fillFromResult(res *result.Result) {
 	if c := res.Commits(); c != nil && c.Compared {
 		o.Tables, o.Equal = c.Tables, c.Equal
 	}
-	o.counted = res.CountedText()
+	o.counted = append(res.CountedText(), res.FollowUpsText()...)
 	o.violations, _ = res.FindingMessage(result.CodeConstraintViolations)
 	o.Checks, o.NotMeasured, o.missed = res.Checks, res.NotMeasured, res.HasFinding(result.CodeFaultWithoutEvidence, result.CodeFaultMissing)
 	for _, f := range res.Faults {

@@ -13,6 +13,7 @@ import (
 	"spillway/internal/analysis/series"
 	"spillway/internal/fault"
 	"spillway/internal/observe/commits"
+	"spillway/internal/observe/publishes"
 	"spillway/internal/profile"
 	"spillway/internal/result"
 	"spillway/internal/validate/orders"
@@ -28,6 +29,8 @@ type Job struct {
 	Pairing *commits.Pairing
 	// Reference is nil unless the run is a drill of a producer.
 	Reference *orders.Reference
+	// FollowUps is nil unless the events of a consumer are compared with those of other runs.
+	FollowUps *publishes.Pairing
 	// Nested marks a reference run that a drill has asked for. That drill is still in its audit, and has the servers.
 	Nested bool
 	// IsReference marks a drill that runs only for the sake of others. Nothing of it is kept or exported.

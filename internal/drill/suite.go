@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"spillway/internal/observe/publishes"
 	"spillway/internal/profile"
 	"spillway/internal/result"
 	"spillway/internal/validate/orders"
@@ -32,8 +33,9 @@ type Suite struct {
 	startup     time.Duration             // time that the steady-load drill spent outside its phases; estimates the service's start-up time
 	failedStart *Outcome                  // the steady-load drill, if it makes the others pointless
 	references  referenceRuns
-	requests    orders.Reference // of a producer
-	seed        uint64           // of poison-message, and of all drills if their writes are compared
+	followUps   *publishes.Pairing // of steady-load
+	requests    orders.Reference   // of a producer
+	seed        uint64             // of poison-message, and of all drills if their writes are compared
 
 	reportsSteady bool // the steady-load drill has an outcome
 }

@@ -60,7 +60,7 @@ func (r *Report) Covered() string {
 		if r.Drills[i].Status == Pass {
 			tables = append(tables, r.Drills[i].Tables...)
 		}
-		if r.Drills[i].Status == Pass && counted == nil {
+		if r.Drills[i].Status == Pass && len(r.Drills[i].counted) > len(counted) {
 			counted = r.Drills[i].counted
 		}
 	}

@@ -33,6 +33,7 @@ type UserService struct {
 
 	Dependency Dependency `yaml:"dependency"`
 	Writes     Writes     `yaml:"writes"`
+	BestEffort []string   `yaml:"best_effort"` // where it publishes events that may be lost
 
 	DiscardsInvalid bool `yaml:"discards_invalid"` // it may drop the messages of load.bad
 

@@ -54,7 +54,7 @@ var Codes = map[Kind][]string{
 		CodeEventsUnnamed, CodeEventsWithoutID, CodeFaultUnseen, CodeForeignEvents, CodeLeftBehind, CodeNoEvents, CodeNoKnownID,
 		CodeNoKnownOrder, CodeNotRead, CodeRowTimesOff, CodeServiceEnded, CodeServiceUnseen, CodeSetupSuspect, CodeStatementsUnread,
 		CodeWireIncomplete, CodeWritesDiffer, CodeEffectNotCompared, CodeAsynchronousCommit, CodeNotShortened, CodeLoggedError,
-		CodeConstraintViolations, CodeRowSecurityBypassed,
+		CodeConstraintViolations, CodeRowSecurityBypassed, CodeFollowUpUndecided,
 	},
 	KindRemark: {
 		CodeAdapted, CodeBrokerRetries, CodeBrokerThrottled, CodeClosedLoad, CodeCommandFailed, CodeDisconnected, CodeEffectConflict,
@@ -127,6 +127,7 @@ const (
 	CodeFaultUnseen               = "fault-unseen"
 	CodeFaultWithoutEvidence      = "fault-without-mark"
 	CodeFellBehind                = "fell-behind"
+	CodeFollowUpUndecided         = "follow-up-undecided"
 	CodeForeign                   = "foreign"
 	CodeForeignEvents             = "foreign-events"
 	CodeForgotten                 = "forgotten"

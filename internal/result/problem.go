@@ -30,7 +30,7 @@ func (r *Result) violations() map[string]violation {
 		CodeLost: {
 			m.Lost, "lost", "the broker confirmed them, but they are neither in the database nor in a queue",
 			"ack only after the commit, and give rejected messages a dead-letter route",
-			[]string{CodeAutoAck, CodeAckedWithoutEffect, CodeRejectedWithoutDeadLetter, CodeRetryUnroutable},
+			[]string{CodeAutoAck, CodeAckedWithoutEffect, CodeRejectedWithoutDeadLetter, CodeRetryUnroutable, CodeEventOnlyInMemory},
 		},
 		CodeDuplicateEffects: {
 			m.DuplicateEffects, "applied twice", whyTwice, applyOnce,
@@ -38,7 +38,7 @@ func (r *Result) violations() map[string]violation {
 		},
 		CodeMissingEffects: {
 			m.MissingEffects, "claimed without effect", "", "commit id and effect in one transaction",
-			[]string{CodeClaimedWithoutEffect},
+			[]string{CodeClaimedWithoutEffect, CodeEventOnlyInMemory},
 		},
 		// Without a diagnosis, these findings speak for themselves.
 		CodeOrderWithoutEvent: {diagnoses: []string{

@@ -93,7 +93,7 @@ func (r *Result) CountSentence() (text string, complete bool) {
 // other half, or returns "". The account of the messages does not show that.
 func (r *Result) DualWriteGap() string {
 	for _, code := range []string{CodeEventOnlyInMemory, CodePublishedBeforeCommit} {
-		if f, found := r.Finding(code); found && r.Requests == nil {
+		if f, found := r.Finding(code); found && r.Requests == nil && r.Service == nil {
 			return Plain(f.What)
 		}
 	}

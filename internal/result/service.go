@@ -18,8 +18,9 @@ type UserService struct {
 	Commits    *Commits  `json:"commits"`                   // null if they were not read
 	Effects    []Effects `json:"effects" result:"nullable"` // those outside PostgreSQL; null if the run has no source for them
 
-	Shortened *ShortenedDelays `json:"shortened,omitempty"` // nil without topology.time_scale
-	Path      *MessagePath     `json:"path,omitempty"`      // nil if the service is the producer, and in results of earlier releases
+	FollowUps *FollowUps       `json:"follow_ups,omitempty"` // nil unless a drill has compared the events of a consumer
+	Shortened *ShortenedDelays `json:"shortened,omitempty"`  // nil without topology.time_scale
+	Path      *MessagePath     `json:"path,omitempty"`       // nil if the service is the producer, and in results of earlier releases
 
 	// These cover all processes of all instances. They are null if the processes could not be seen,
 	// and in results of earlier releases. Only the peak includes start-ups.

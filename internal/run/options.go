@@ -17,6 +17,7 @@ import (
 	"spillway/internal/event"
 	"spillway/internal/observe/commits"
 	"spillway/internal/observe/monitor"
+	"spillway/internal/observe/publishes"
 	"spillway/internal/observe/trace"
 	"spillway/internal/profile"
 	"spillway/internal/report/live"
@@ -99,6 +100,8 @@ type Options struct {
 	Pairing *commits.Pairing
 	// Reference is the same for HTTP load; see requests.Config.
 	Reference *orders.Reference
+	// FollowUps has the events of a consumer compared with those of steady-load. It is nil outside drills.
+	FollowUps *publishes.Pairing
 
 	// Hooks for an independent audit; both may be nil. Publishes is an additional observer of the
 	// load. Judged is called after the verdict, before the result is saved or anything is removed.

@@ -15,6 +15,7 @@ import (
 	"spillway/internal/fault"
 	"spillway/internal/input/address"
 	"spillway/internal/observe/commits"
+	"spillway/internal/observe/publishes"
 	"spillway/internal/postgres"
 	"spillway/internal/profile"
 	"spillway/internal/profile/settings"
@@ -40,11 +41,12 @@ type Env struct {
 
 	BrokerAddress drivers.Address // as the user gave it
 	PostgresURI   string
-	OwnDatabase   bool              // spillway has started that server
-	Temporary     bool              // every server was started for this command
-	Pairing       *commits.Pairing  // see run.Options
-	Reference     *orders.Reference // the same
-	Counts        bool              // the same
+	OwnDatabase   bool               // spillway has started that server
+	Temporary     bool               // every server was started for this command
+	Pairing       *commits.Pairing   // see run.Options
+	Reference     *orders.Reference  // the same
+	FollowUps     *publishes.Pairing // the same
+	Counts        bool               // the same
 
 	BrokerLink, DatabaseLink *fault.Link // proxies that inject network faults; nil unless a fault or network delay needs them
 

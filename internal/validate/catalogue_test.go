@@ -37,7 +37,7 @@ var catalogue = []section{
 			},
 			{
 				"missing-effects", "error",
-				"The inbox has claims for messages without an effect, more than `expect.missing_effects` allows.",
+				"The inbox has claims for messages without an effect, more than `expect.missing_effects` allows. In a drill, a lost follow-up event counts too.",
 				"Commit the claim and the effect in one transaction.",
 			},
 			{
@@ -410,8 +410,9 @@ var catalogue = []section{
 			},
 			{
 				"event-only-in-memory", "error, warning",
-				"After a fault of the broker or the service, an order has no publish on the wire. With `publish.mode: db-first`, an order has no event.",
-				"Write the event to an outbox in the transaction of the order.",
+				"After a fault of the broker or the service, an order has no publish on the wire. With `publish.mode: db-first`, an order has no event. " +
+					"A consumer has committed a message, and its follow-up event never came.",
+				"Write the event to an outbox in the transaction of the order or the effect.",
 			},
 			{
 				"separate-commits", "error",
@@ -525,6 +526,11 @@ var catalogue = []section{
 				"writes-differ", "warning",
 				"In a drill, the service's writes differ from those of a reference run, and it is unknown whether they are effects or bookkeeping.",
 				"List them in `service.writes.effects` or `service.writes.ignore`. The message has the lines to paste.",
+			},
+			{
+				"follow-up-undecided", "warning",
+				"A drill has fewer [follow-up events](other-effects.md#follow-up-events) than a run without a fault, but no proof of a loss, so it is inconclusive.",
+				"The message has the cause, such as a pending outbox row. List events that may be lost in `service.best_effort`.",
 			},
 			{
 				"effect-not-compared", "warning",

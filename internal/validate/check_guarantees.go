@@ -16,7 +16,7 @@ import (
 func CheckRun(r *result.Result, p *profile.Profile) result.Checks {
 	j := checker{r, &r.Messages, p}
 	all := result.Checks{j.loss(), j.effects(), j.duplicates(), j.acks(), j.loops(), j.order(), j.parking(), j.poison()}
-	return slices.Concat(j.requests(all), j.thresholds(), j.expectations())
+	return slices.Concat(j.requests(all), j.followUps(), j.thresholds(), j.expectations())
 }
 
 type checker struct {

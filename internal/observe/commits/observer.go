@@ -43,6 +43,8 @@ type Wiring struct {
 	Text     func(seq int64, due time.Duration) string // renders a message
 	// Committed receives each commit that names a message, with the tables that it changed.
 	Committed func(seq int64, at time.Duration, shape string, tx *attribution.Transaction)
+	// Transaction, if not nil, receives every commit.
+	Transaction func(tx *attribution.Transaction)
 }
 
 // Messages is the part of the ledger that an Observer reads.
@@ -171,6 +173,9 @@ func (h handler) Commit(c decoding.Commit) {
 	}
 	for _, seq := range messages {
 		h.wiring.Committed(seq, h.wiring.Clock.Offset(c.At), shape, h.tx)
+	}
+	if h.wiring.Transaction != nil {
+		h.wiring.Transaction(h.tx)
 	}
 	h.holdIfRequested(shape, c)
 }

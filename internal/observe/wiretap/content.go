@@ -18,7 +18,7 @@ type content struct {
 	remaining uint64 // body bytes still to come
 	keepsBody bool
 	body      []byte
-	header    string // the content header, for Config.Identify
+	header    string // the content header, for Config.Identify and Config.Trace
 }
 
 func (c *content) begin(kind Kind, e Event) {
@@ -72,7 +72,12 @@ func (t *tracker) readHeader(in *content, f *frame.Frame) error {
 		id = cmp.Or(t.idPlace.Find(h.MessageID, h.CorrelationID, func(string) string { return t.header.text }, nil), id)
 	}
 	in.event.Seq = t.sequence(id)
-	in.awaits, in.remaining, in.keepsBody = frame.TypeBody, h.BodySize, t.idPlace.Body != nil && h.BodySize <= maxBody
+	in.awaits = frame.TypeBody
+	in.remaining = h.BodySize
+	in.keepsBody = (t.idPlace.Body != nil || t.trace != nil) && h.BodySize <= maxBody
+	if t.trace != nil {
+		in.header = string(f.Payload)
+	}
 	if t.idPlace.Body != nil && !in.keepsBody && in.event.Seq == envelope.NoSeq {
 		return errBodySize
 	}
@@ -81,6 +86,9 @@ func (t *tracker) readHeader(in *content, f *frame.Frame) error {
 
 func (c *channel) complete(in *content) {
 	in.awaits = 0
+	if c.tracker.trace != nil {
+		in.event.Origin = c.tracker.trace(in.whole())
+	}
 	if in.keepsBody {
 		if c.tracker.identify != nil {
 			in.event.Seq, in.event.Origin = c.tracker.identify(in.whole())

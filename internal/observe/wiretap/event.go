@@ -78,7 +78,7 @@ type Event struct {
 
 	Seq         int64 // the message's sequence number, from its id; envelope.NoSeq if it is not the run's, or there is no message
 	Queue       string
-	Origin      // of a message that Config.Identify has read
+	Origin      // of a message that Config.Identify or Config.Trace has read
 	Exchange    string
 	RoutingKey  string
 	DeliveredAt time.Time
@@ -97,12 +97,12 @@ type Event struct {
 	Persistent  bool // of a publish: it has delivery mode 2
 }
 
-// Origin is what a service has given the event of a request.
+// Origin is what a service has given the event of a request, or of a message.
 type Origin struct {
 	EventID string // "" if it has none
 	Key     string // if it has a key instead of the request's id; Seq is then envelope.NoSeq
 	Body    uint32 // a hash
-	Others  string // the earlier requests that it names besides Seq, in a form that Config.Identify chooses
+	Others  string // the earlier requests that it names besides Seq, in a form that the Config chooses
 	Unnamed bool   // it has neither a key nor the id of any request
 }
 

@@ -8,7 +8,7 @@ const (
 	// maxFrame is the maximum size of a frame, in bytes: eight times RabbitMQ's default frame_max.
 	maxFrame = 1 << 20
 	// maxBody is the maximum size of a body that is searched for the id, in bytes. No body is kept
-	// unless Config.ID points into it.
+	// unless Config.ID points into it, or Config.Identify or Config.Trace reads it.
 	maxBody = 4 << 20
 	// maxMemory bounds the state of all connections together, in bytes as estimated from the costs
 	// below: about a million unacked deliveries.

@@ -32,6 +32,9 @@ type Config struct {
 	Opaque   bool             // only forward, whatever the protocol
 	// Identify, if not nil, replaces ID. It is called like Observer.Observe, for each message.
 	Identify func(*envelope.Content) (seq int64, origin Origin)
+	// Trace, if not nil, is like Identify, but leaves the sequence number to ID. Set only one of them. A body
+	// that is too large to keep is left out.
+	Trace func(*envelope.Content) Origin
 	// Shortener, if not nil, may hold back the service's frames, and change the expiration of its publishes.
 	Shortener Shortener
 }
@@ -65,6 +68,7 @@ func Listen(c Config) (*Proxy, error) {
 	ctx, stop := context.WithCancel(context.Background())
 	p := &Proxy{tracker: newTracker(c.Run, c.ID), upstream: c.Upstream, opaque: c.Opaque, shortener: c.Shortener, port: port, stop: stop, stopped: ctx.Done()}
 	p.tracker.vhost, p.tracker.identify = c.Vhost, c.Identify
+	p.tracker.trace = c.Trace
 	p.start = func(l *net.TCPListener) { p.running.Go(func() { p.accept(ctx, l) }) }
 	p.start(port.listener)
 	return p, nil

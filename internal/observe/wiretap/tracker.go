@@ -16,6 +16,7 @@ type tracker struct {
 	vhost       string // see Config.Vhost
 	idPlace     envelope.IDPlace
 	identify    func(*envelope.Content) (int64, Origin) // see Config.Identify
+	trace       func(*envelope.Content) Origin          // see Config.Trace
 	now         func() time.Time
 	memoryLimit int
 

@@ -77,8 +77,9 @@ func (u *System) addCommits() {
 	w := &u.wiring
 	u.commits.Wire(commits.Wiring{
 		Clock: w.Clock, Messages: w.Messages, Committed: u.committed, Rejected: u.recorder.Rejected,
-		IsBad: func(seq int64) bool { return w.Load().IsBad(seq) },
-		Text:  func(seq int64, due time.Duration) string { return w.Load().Text(seq, due) },
+		Transaction: u.followUps.Load().committed,
+		IsBad:       func(seq int64) bool { return w.Load().IsBad(seq) },
+		Text:        func(seq int64, due time.Duration) string { return w.Load().Text(seq, due) },
 	})
 	w.Add(u.commits)
 }

@@ -34,6 +34,9 @@ func (d *diagnoser) Report(o *lifecycle.Outcome, res *result.Result, f *validate
 		Exceptions: u.effects.Load().Judgement().Unexplained(o.Exceptions), Bad: u.wiring.Load().IsBad, Failing: diagnosis.Exceeded(&u.Profile.Expect, &o.Account, o.Drain), MaxWithoutEffect: u.Profile.Expect.WithoutEffect,
 		Disruptions: diagnosis.Disruptions(u.Profile.Faults), HealedAt: d.lastHealedAt(res.Faults), Exits: len(u.service.Exits()), DeadLettering: u.vhost.DeadLettering(),
 	}
+	events := u.followUps.Load().judged()
+	audit.Exceptions = events.Unexplained(audit.Exceptions)
+	audit.AwaitsEvent = u.awaitsEvent
 	logged := u.loggedErrors()
 	audit.ValidMessagesErr = len(logged) > 0 && len(u.Profile.Load.Bad) == 0
 	audit.BrokenDeadLettering = u.vhost.BrokenDeadLettering()
@@ -48,7 +51,7 @@ func (d *diagnoser) Report(o *lifecycle.Outcome, res *result.Result, f *validate
 	others = slices.DeleteFunc(others, func(other result.Finding) bool {
 		return slices.ContainsFunc(compared, func(c result.Finding) bool { return c.Code == other.Code })
 	})
-	f.Diagnosed(slices.Concat(compared, u.effects.Load().Judgement().Diagnoses(&o.Account), u.diagnoseHosted(o, &audit), others))
+	f.Diagnosed(slices.Concat(compared, events.Diagnoses(), u.effects.Load().Judgement().Diagnoses(&o.Account), u.diagnoseHosted(o, &audit), others))
 	if u.Plan.InUse {
 		u.warnInUse(&o.Account, f)
 	} else {

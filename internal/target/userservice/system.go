@@ -72,6 +72,7 @@ type System struct {
 	recorder  *deliveries.Recorder
 	suspicion string                            // the code of the finding that no message was seen to take effect, or ""; set by the audit
 	events    atomic.Pointer[completion.Events] // nil without service.done.event
+	followUps atomic.Pointer[followUps]         // nil outside drills, and without the wire observer
 
 	sources
 	effects atomic.Pointer[completion.Effects] // nil without sources
@@ -127,6 +128,7 @@ func (u *System) Assemble(w target.Wiring) (target.Consumers, error) {
 		u.vhost = u.newVhostWatcher()
 	}
 	w.Add(&diagnoser{Recorder: u.recorder, system: u})
+	u.addFollowUps()
 	u.addCommits()
 	if u.producer != nil {
 		u.addProducer()
@@ -305,6 +307,7 @@ func (u *System) Stopping(ctx context.Context, o *lifecycle.Outcome) {
 	if o.Drained {
 		u.awaitAcks(ctx)
 	}
+	u.followUps.Load().await(ctx, o)
 	u.awaitQuiet(ctx, o)
 	if u.work != nil {
 		u.work.Stopping(ctx, o, u.wiring.Messages.Counts().Offered)
@@ -313,6 +316,7 @@ func (u *System) Stopping(ctx context.Context, o *lifecycle.Outcome) {
 	if u.resources != nil {
 		u.resources.Sample()
 	}
+	u.followUps.Load().stopping()
 	u.recorder.Stopping(time.Now(), result.AckGrace)
 }
 
@@ -346,6 +350,7 @@ func (u *System) ReadQueues(ctx context.Context, o *lifecycle.Outcome, truth *ac
 	}
 	u.watcher.Load().Reconcile(truth)
 	validate.AllowDiscarded(u.Profile, u.wiring.Messages.Counts().Offered, u.wiring.Load().IsBad, truth)
+	u.followUps.Load().reconcile(o, truth)
 }
 
 // History implements target.System.

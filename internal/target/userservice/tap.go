@@ -35,6 +35,8 @@ func (u *System) startTap(address *url.URL) error {
 	}
 	if u.producer != nil {
 		c.Identify = u.producer.Identify
+	} else if u.tracesFollowUps() {
+		c.Trace = u.trace
 	}
 	u.tap, err = wiretap.Listen(c)
 	if err != nil {

@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"hash/maphash"
 	"iter"
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -126,15 +125,12 @@ type routes struct {
 // maxRoutes bounds the caches, for routing keys that contain an id.
 const maxRoutes = 4096
 
-// idSegment matches the parts of a routing key that may be ids.
-var idSegment = regexp.MustCompile(`[^./]*\d[^./]*\d[^./]*|\b\d\b`)
-
 func (t *Tracker) routeOf(r Route) *orders.Route {
 	if known := t.byKey[r]; known != nil {
 		return known
 	}
 	named := orders.Route{
-		Name:    r.Exchange + "/" + idSegment.ReplaceAllString(r.RoutingKey, "*"),
+		Name:    attribution.RouteName(r.Exchange, r.RoutingKey),
 		ToQueue: slices.Contains(t.route(r.Exchange, r.RoutingKey), t.cfg.Profile.Service.Queue),
 	}
 	if t.byName[named] == nil && len(t.byName) >= maxRoutes {

@@ -15,6 +15,7 @@ const (
 	lostWithQueue
 	lostByAutoAck
 	lostByAck
+	lostEvent // the message is committed, and the event of service.done.event never came
 	lostByReject
 	lostAsDeadLetter
 	lostAfterRequeue
@@ -62,6 +63,7 @@ var kinds = [numCauses]struct {
 	lostWithQueue:           {result.CodeTransientQueue, account.Lost},
 	lostByAutoAck:           {result.CodeAutoAck, account.Lost},
 	lostByAck:               {result.CodeAckedWithoutEffect, account.Lost},
+	lostEvent:               {result.CodeEventOnlyInMemory, account.Lost},
 	lostByReject:            {result.CodeRejectedWithoutDeadLetter, account.Lost},
 	lostAsDeadLetter:        {result.CodeRejectedWithoutDeadLetter, account.Lost},
 	lostAfterRequeue:        {result.CodeRejectedWithoutDeadLetter, account.Lost},

@@ -16,6 +16,8 @@ func (j *join) add(e account.Exception) {
 	case e.Problems&account.Lost != 0 && j.audit.QueueDeleted && !t.Has(Acked|AutoAcked|Rejected):
 		j.groups[lostWithQueue].messages++
 		j.groups[lostWithQueue].queue = &Queue{} // its name changes
+	case e.Problems&account.Lost != 0 && j.lacksOnlyEvent(e.Seq, &t):
+		j.addToGroup(lostEvent, e.Seq, &t)
 	case !j.Complete:
 	case e.Problems&account.Lost != 0:
 		j.addLooping(j.whyLost(e.Seq, &t), e.Seq, &t)
@@ -24,6 +26,11 @@ func (j *join) add(e account.Exception) {
 	case e.Problems&account.Parked != 0:
 		j.addParked(e.Seq, &t)
 	}
+}
+
+// lacksOnlyEvent reports whether a lost message is committed, and the service has not asked for another attempt.
+func (j *join) lacksOnlyEvent(seq int64, t *History) bool {
+	return j.audit.AwaitsEvent != nil && j.audit.AwaitsEvent(seq) && !j.audit.Bad(seq) && !t.Has(Rejected|Requeued) && !j.copied(t)
 }
 
 func (j *join) whyDuplicated(seq int64, t *History) cause {

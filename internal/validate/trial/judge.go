@@ -147,7 +147,7 @@ func (t *Trial) unknownLoss(loss result.Check) Judgement {
 
 // doubtsOfWrites returns the findings that a write differs, or that a listed effect was not compared.
 func (t *Trial) doubtsOfWrites() []result.Finding {
-	codes := []string{result.CodeWritesDiffer, result.CodeEffectNotCompared}
+	codes := []string{result.CodeWritesDiffer, result.CodeEffectNotCompared, result.CodeFollowUpUndecided}
 	if t.Profile.ComparesWrites() && len(t.Profile.Service.Writes.Effects) > 0 && t.Name != SteadyLoad && t.Name != Reordering {
 		codes = append(codes, result.CodeCommitsUnread)
 	}

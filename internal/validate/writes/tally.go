@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"spillway/internal/validate/followups"
 	"spillway/internal/validate/rows"
 )
 
@@ -23,6 +24,8 @@ type Tally struct {
 
 	Quiet time.Duration // how long the service had written nothing when it was stopped
 	Busy  []string      // the tables and columns that it was still writing
+
+	Published *followups.Run // the events of the run; nil if they were not seen
 
 	sent  map[int64]message
 	added *rows.State

@@ -1,0 +1,22 @@
+package drill
+
+import (
+	"spillway/internal/observe/publishes"
+	"spillway/internal/profile"
+	"spillway/internal/validate/trial"
+)
+
+// followUpsOf returns how the events of a consumer are compared in a drill, or nil if they are not.
+func (s *Suite) followUpsOf(d *ServiceDrill, p *profile.Profile) *publishes.Pairing {
+	switch {
+	case p.SendsRequests():
+		return nil
+	case d.Name == trial.SteadyLoad:
+		s.followUps = &publishes.Pairing{IsSteady: true}
+		return s.followUps
+	case s.followUps == nil, d.unnamed, d.Name == trial.Reordering: // a service may skip an outdated event
+		return nil
+	default:
+		return &publishes.Pairing{Steady: s.followUps.Steady}
+	}
+}

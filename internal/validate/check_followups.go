@@ -1,0 +1,24 @@
+package validate
+
+import (
+	"strings"
+
+	"spillway/internal/result"
+)
+
+// followUps returns the check of a consumer's events, if a drill has compared any.
+func (j checker) followUps() result.Checks {
+	if j.r.Service == nil || j.r.Service.FollowUps == nil {
+		return nil
+	}
+	c := result.Check{Name: result.CheckFollowUps}
+	switch found := j.r.Service.FollowUps; {
+	case found.Lost > 0:
+		c = c.With(result.CheckFail, "%s lacked a follow-up event", result.MessagesText(int(found.Lost)))
+	case found.NotChecked != "":
+		c = c.With(result.CheckUnknown, "%s", found.NotChecked)
+	default:
+		c = c.With(result.CheckPass, "no event is missing on %s", strings.Join(found.Checked, ", "))
+	}
+	return result.Checks{c}
+}

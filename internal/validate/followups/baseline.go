@@ -1,0 +1,202 @@
+package followups
+
+import (
+	"maps"
+	"math"
+	"slices"
+	"time"
+
+	"spillway/internal/result"
+)
+
+// Baseline is what a service publishes without a fault.
+type Baseline struct {
+	calm      []*Run
+	routes    map[string]*route // those with traced events, and not with copies
+	shapes    map[string]bool   // of the messages' first commits
+	revisited map[string]bool
+}
+
+// route is what the calm runs show of one route.
+type route struct {
+	name string
+	lag  time.Duration // the longest time from a commit to its event
+	// direct means that every event preceded the ack of its message, so that no relay publishes it.
+	direct bool
+	// each is the number of events that every message has, by the shape of its first commit.
+	each map[string]int
+}
+
+// NewBaseline learns from runs without a fault.
+func NewBaseline(calm []*Run) *Baseline {
+	b := &Baseline{calm: calm, routes: map[string]*route{}, shapes: map[string]bool{}, revisited: map[string]bool{}}
+	for _, run := range calm {
+		maps.Copy(b.revisited, run.Revisited)
+		for _, m := range run.Messages {
+			b.add(m)
+		}
+	}
+	maps.DeleteFunc(b.routes, func(_ string, r *route) bool { return r.hasCopies(calm) })
+	for _, r := range b.routes {
+		r.count(calm)
+	}
+	return b
+}
+
+func (b *Baseline) add(m *Message) {
+	b.shapes[m.Shape] = true
+	for name, e := range m.Events {
+		if e.Count == 0 {
+			continue
+		}
+		if b.routes[name] == nil {
+			b.routes[name] = &route{name: name, direct: true, each: map[string]int{}}
+		}
+		r := b.routes[name]
+		r.lag = max(r.lag, e.First.Sub(m.began()))
+		r.direct = r.direct && !e.First.After(m.Acked)
+	}
+}
+
+// hasCopies reports whether a route leads to a retry or parking queue. If every message is published there
+// unchanged, and none comes back, the service forwards them.
+func (r *route) hasCopies(calm []*Run) bool {
+	someUnchanged := false
+	someWithout := false
+	for _, run := range calm {
+		for _, m := range run.Messages {
+			e := m.Events[r.name]
+			if e.CameBack {
+				return true
+			}
+			someUnchanged = someUnchanged || e.SameBody
+			someWithout = someWithout || r.isAbsent(m, run)
+		}
+	}
+	return someUnchanged && someWithout
+}
+
+func (r *route) count(calm []*Run) {
+	for _, run := range calm {
+		for _, m := range run.Messages {
+			n := m.Events[r.name].Count
+			if fewest, found := r.each[m.Shape]; (!found || n < fewest) && (n > 0 || r.isAbsent(m, run)) {
+				r.each[m.Shape] = n
+			}
+		}
+	}
+}
+
+// isAbsent reports whether a message of a calm run has no event, although it had the time to get one.
+func (r *route) isAbsent(m *Message, run *Run) bool {
+	return m.Events[r.name].Count == 0 && (r.direct || run.End.Sub(m.began()) > 2*r.lag)
+}
+
+// lacks reports whether a message of a drill has fewer events than it may need.
+func (r *route) lacks(m *Message) bool { return m.Events[r.name].Count < max(1, r.each[m.Shape]) }
+
+// patience is how long a service must have published nothing new to count as finished.
+func (r *route) patience() time.Duration { return max(result.StallTime, 4*r.lag) }
+
+// hasOther reports whether a message has an event that it lacks without a fault. That may stand in for the one
+// on a route, as a refusal does.
+func (b *Baseline) hasOther(than *route, content int64, m *Message) bool {
+	for name, e := range m.Events {
+		r := b.routes[name]
+		switch {
+		case r == than, e.Count == 0:
+		case r == nil && !e.mayBeCopy(), r != nil && r.each[m.Shape] == 0 && !b.hadEvent(name, content, m.Shape):
+			return true
+		}
+	}
+	return false
+}
+
+// untracedEach returns how many events without a name every calm run had on a route for each message. It is 0
+// unless that is one whole number.
+func (b *Baseline) untracedEach(name string) int {
+	each := 0
+	for _, run := range b.calm {
+		n, messages := run.Untraced[name], len(run.Messages)
+		if messages == 0 || n == 0 || n%messages != 0 || each > 0 && n != each*messages {
+			return 0
+		}
+		each = n / messages
+	}
+	return each
+}
+
+func (b *Baseline) untracedRoutes() []string {
+	all := map[string]int{}
+	for _, run := range b.calm {
+		maps.Copy(all, run.Untraced)
+	}
+	return slices.Sorted(maps.Keys(all))
+}
+
+// forEver is the wait for an event that a relay may publish at any time.
+const forEver = time.Duration(math.MaxInt64)
+
+// Wait returns how long a drill's service must have published nothing new before it is stopped. That is 0 unless
+// an event seems to be missing. The drill needs no rows yet.
+func (b *Baseline) Wait(drill *Run) (wait time.Duration) {
+	for _, r := range b.routes {
+		wait = max(wait, b.waitOn(r, drill))
+	}
+	for _, name := range b.untracedRoutes() {
+		if drill.Untraced[name] < b.untracedEach(name)*len(drill.Messages) {
+			wait = max(wait, result.StallTime)
+		}
+	}
+	return wait
+}
+
+func (b *Baseline) waitOn(r *route, drill *Run) (wait time.Duration) {
+	usual := usualShapes(drill, r.name)
+	for content, m := range drill.Messages {
+		isDue := r.each[m.Shape] > 0 || !b.shapes[m.Shape] && usual[m.Shape]
+		switch {
+		case !r.lacks(m), b.hasOther(r, content, m), b.wasCopied(m):
+		case isDue && (!r.direct || len(m.storedIn(b.revisited)) > 0):
+			return forEver
+		case isDue, b.hadEvent(r.name, content, m.Shape):
+			wait = r.patience()
+		}
+	}
+	return wait
+}
+
+// usualShapes returns the shapes with which most messages of a run have an event on a route.
+func usualShapes(run *Run, name string) map[string]bool {
+	surplus := map[string]int{}
+	for _, m := range run.Messages {
+		if m.Events[name].Count > 0 {
+			surplus[m.Shape]++
+		} else {
+			surplus[m.Shape]--
+		}
+	}
+	usual := map[string]bool{}
+	for shape, n := range surplus {
+		usual[shape] = n > 0
+	}
+	return usual
+}
+
+// wasCopied reports whether a message without a commit has gone to a retry or parking queue.
+func (b *Baseline) wasCopied(m *Message) bool {
+	for name, e := range m.Events {
+		if b.routes[name] == nil && e.mayBeCopy() && m.Committed.IsZero() {
+			return true
+		}
+	}
+	return false
+}
+
+// hadEvent reports whether a message had an event in a calm run in which its first commit had the same shape.
+func (b *Baseline) hadEvent(name string, content int64, shape string) bool {
+	return slices.ContainsFunc(b.calm, func(run *Run) bool {
+		twin := run.Messages[content]
+		return twin != nil && twin.Shape == shape && twin.Events[name].Count > 0
+	})
+}

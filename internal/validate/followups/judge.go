@@ -1,0 +1,257 @@
+package followups
+
+import (
+	"maps"
+	"slices"
+	"time"
+
+	"spillway/internal/validate/account"
+	"spillway/internal/validate/rows"
+)
+
+// Evidence is what a drill and its calm runs have published.
+type Evidence struct {
+	Drill *Run
+	Calm  []*Run
+	Rules *rows.Rules
+	// Quiet is how long the service had been waited for, and had published nothing new, when it was stopped.
+	Quiet  time.Duration
+	Missed string // why some publishes of the drill were not seen, or ""
+	// OrderVersion returns the order that a message is about, and its version. It is nil if each order has one.
+	OrderVersion func(seq int64) (order, version int64)
+}
+
+// Judge adds the messages whose event is lost to truth, which must be complete otherwise.
+func Judge(e Evidence, truth *account.Truth) Judgement {
+	j := &judge{Evidence: e, Baseline: NewBaseline(e.Calm), isComplete: truth.Complete(), outOfOrder: e.findOutOfOrder()}
+	for _, calm := range e.Calm {
+		if calm.hasRows && e.Drill.hasRows {
+			j.pairs = append(j.pairs, newPair(e.Drill, calm))
+		}
+	}
+	var all Judgement
+	for _, name := range slices.Sorted(maps.Keys(j.routes)) {
+		all.routes = append(all.routes, j.judgeRoute(j.routes[name]))
+	}
+	for _, name := range j.untracedRoutes() {
+		all.routes = append(all.routes, j.judgeUntraced(name))
+	}
+	for seq := range all.lost() {
+		truth.Incomplete(seq)
+	}
+	all.missed = e.Missed
+	return all
+}
+
+type judge struct {
+	Evidence
+	*Baseline
+	isComplete bool // the audit has read every place
+	pairs      []*pair
+	outOfOrder map[int64]bool
+}
+
+// outcome is what the evidence says about the event of one message, or about all that name none.
+type outcome uint8
+
+// The outcomes. Those after lost are reasons for doubt, in the order in which they are reported.
+const (
+	settled outcome = iota // the event was published, or the message needs none
+	lost
+
+	// These make a drill inconclusive.
+	pending     // its row may still be in an outbox
+	stillComing // the service was not waited for long enough
+	doubtful    // the service may have meant to publish something else, or nothing
+	notCompared // it is unknown whether the message wrote the same as without a fault
+	fewer       // of the events that name no message
+
+	// These leave the events unchecked.
+	varying
+	unconfirmed
+	untraced
+	unseen // the proxy has missed some publishes
+)
+
+func (o outcome) isInconclusive() bool { return o > lost && o < varying }
+
+// routeJudgement has the messages of each outcome, on one route.
+type routeJudgement struct {
+	name     string
+	messages map[outcome][]int64
+	// got and want count the events that name no message. want is 0 for other routes, and if it varies.
+	got, want int
+}
+
+// routeJudge judges the messages of a drill on one route.
+type routeJudge struct {
+	*judge
+	*route
+	isStable bool      // whether a message has an event depends only on what it writes
+	newest   time.Time // of the messages with an event
+}
+
+func (j *judge) judgeRoute(r *route) routeJudgement {
+	found := routeJudgement{name: r.name, messages: map[outcome][]int64{}}
+	if j.Missed != "" {
+		found.messages[unseen] = nil
+		return found
+	}
+	rj := routeJudge{judge: j, route: r, isStable: j.calmRunsAgree(r) && !j.hasSurplus(r)}
+	for _, m := range j.Drill.Messages {
+		if m.Events[r.name].Count > 0 && m.began().After(rj.newest) {
+			rj.newest = m.began()
+		}
+	}
+	for _, seq := range slices.Sorted(maps.Keys(j.Drill.Messages)) {
+		if o := rj.judgeMessage(seq, j.Drill.Messages[seq]); o != settled {
+			found.messages[o] = append(found.messages[o], seq)
+		}
+	}
+	return found
+}
+
+func (j *routeJudge) judgeMessage(seq int64, m *Message) outcome {
+	if !j.lacks(m) {
+		if m.Events[j.name].Unconfirmed {
+			return unconfirmed
+		}
+		return settled
+	}
+	compared := slices.DeleteFunc(slices.Clone(j.pairs), func(p *pair) bool {
+		twin := p.calm.Messages[seq]
+		return twin == nil || len(twin.written)+len(m.written) == 0
+	})
+	if len(compared) == 0 {
+		return j.judgeWithoutRows(seq, m)
+	}
+	alike := slices.DeleteFunc(compared, func(p *pair) bool { return !p.wroteAlike(m, p.calm.Messages[seq], j.Rules) })
+	witness := slices.IndexFunc(alike, func(p *pair) bool { return p.calm.Messages[seq].Events[j.name].Count > 0 })
+	switch {
+	case slices.ContainsFunc(alike, func(p *pair) bool { return j.isAbsent(p.calm.Messages[seq], p.calm) }):
+		return settled
+	case witness >= 0:
+		return j.judgeMissing(seq, m, alike[witness])
+	case j.each[m.Shape] > 0 && !j.hasOther(j.route, seq, m):
+		return varying
+	default: // it has decided otherwise, as when a version is stale or the stock is sold out
+		return settled
+	}
+}
+
+// judgeWithoutRows judges a message of which it is unknown whether it wrote the same as without a fault.
+func (j *routeJudge) judgeWithoutRows(seq int64, m *Message) outcome {
+	isDue := j.each[m.Shape] > 0
+	switch {
+	case isDue && j.isEqualForAll() && !j.hasOther(j.route, seq, m) && !j.outOfOrder[seq]:
+		return notCompared
+	case m.Committed.IsZero() && !j.shapes[m.Shape]: // the service has ignored it
+		return settled
+	default:
+		return varying
+	}
+}
+
+// isEqualForAll reports whether every message had the same number of events without a fault.
+func (j *routeJudge) isEqualForAll() bool {
+	return len(slices.Compact(slices.Collect(maps.Values(j.each)))) == 1
+}
+
+// judgeMissing judges a message that lacks an event which it had in a calm run, although it wrote the same.
+func (j *routeJudge) judgeMissing(seq int64, m *Message, p *pair) outcome {
+	twin := p.calm.Messages[seq]
+	isDue := j.each[m.Shape] > 0
+	switch {
+	case j.outOfOrder[seq], !isDue && (!j.isStable || !foundAlike(m, twin)):
+		return varying
+	case slices.ContainsFunc(m.storedIn(j.revisited), func(table string) bool { return !p.wasRelayed(table, m, twin) }):
+		return pending
+	case m.Retried, twin.Events[j.name].Shared, j.Drill.Untraced[j.name] > 0, j.hasOther(j.route, seq, m):
+		return doubtful
+	case j.isFinal(m):
+		return lost
+	case isDue:
+		return stillComing
+	default:
+		return varying
+	}
+}
+
+// isFinal reports whether the service has had the time to publish an event. A relay must also have gone on to
+// later ones, since it may only have paused.
+func (j *routeJudge) isFinal(m *Message) bool {
+	return j.isComplete && j.Quiet >= j.patience() && (j.direct || j.newest.After(m.began()))
+}
+
+// calmRunsAgree reports whether several calm runs had events on a route for the same messages.
+func (j *judge) calmRunsAgree(r *route) bool {
+	with := map[int64]int{}
+	without := map[int64]bool{}
+	for _, run := range j.Calm {
+		for content, m := range run.Messages {
+			if m.Events[r.name].Count > 0 {
+				with[content]++
+			} else if r.isAbsent(m, run) {
+				without[content] = true
+			}
+		}
+	}
+	isRepeated := false
+	for content, runs := range with {
+		if without[content] {
+			return false
+		}
+		isRepeated = isRepeated || runs > 1
+	}
+	return isRepeated
+}
+
+// hasSurplus reports whether a message has an event that it lacks without a fault. An alert may then only have
+// moved to another message.
+func (j *judge) hasSurplus(r *route) bool {
+	for content, m := range j.Drill.Messages {
+		lacksIt := func(run *Run) bool { return run.Messages[content] != nil && r.isAbsent(run.Messages[content], run) }
+		if m.Events[r.name].Count > 0 && slices.ContainsFunc(j.Calm, lacksIt) {
+			return true
+		}
+	}
+	return false
+}
+
+// findOutOfOrder returns the messages that have overtaken another of their order, or were overtaken. A service
+// may mean to announce only the newest.
+func (e *Evidence) findOutOfOrder() map[int64]bool {
+	found := map[int64]bool{}
+	if e.OrderVersion == nil {
+		return found
+	}
+	earlier := map[int64][]int64{} // by order
+	for _, seq := range slices.SortedFunc(maps.Keys(e.Drill.Messages), func(a, b int64) int {
+		return e.Drill.Messages[a].began().Compare(e.Drill.Messages[b].began())
+	}) {
+		order, version := e.OrderVersion(seq)
+		for _, other := range earlier[order] {
+			if _, theirs := e.OrderVersion(other); theirs > version {
+				found[seq] = true
+				found[other] = true
+			}
+		}
+		earlier[order] = append(earlier[order], seq)
+	}
+	return found
+}
+
+// judgeUntraced judges the events that name no message by their number. A repeat can hide a loss in it.
+func (j *judge) judgeUntraced(name string) routeJudgement {
+	found := routeJudgement{name: name, messages: map[outcome][]int64{}, got: j.Drill.Untraced[name]}
+	found.want = j.untracedEach(name) * len(j.Drill.Messages)
+	switch {
+	case j.Missed != "":
+		found.messages[unseen] = nil
+	case found.got < found.want:
+		found.messages[fewer] = nil
+	default:
+		found.messages[untraced] = nil
+	}
+	return found
+}

@@ -1,0 +1,138 @@
+package followups
+
+import (
+	"fmt"
+	"iter"
+	"regexp"
+	"slices"
+	"strconv"
+
+	"spillway/internal/result"
+	"spillway/internal/validate"
+	"spillway/internal/validate/account"
+)
+
+// Judgement is what the events show, besides what Judge adds to the truth. The zero value has no events.
+type Judgement struct {
+	routes []routeJudgement
+	missed string // see Evidence
+}
+
+// lost returns the messages that have lost an event.
+func (j *Judgement) lost() map[int64]bool {
+	all := map[int64]bool{}
+	for _, r := range j.routes {
+		for _, seq := range r.messages[lost] {
+			all[seq] = true
+		}
+	}
+	return all
+}
+
+// Unexplained removes from the exceptions the problems that Diagnoses explains.
+func (j *Judgement) Unexplained(all iter.Seq[account.Exception]) iter.Seq[account.Exception] {
+	explained := j.lost()
+	return func(yield func(account.Exception) bool) {
+		for x := range all {
+			if explained[x.Seq] {
+				x.Problems &^= account.WithoutEffect
+			}
+			if !yield(x) {
+				return
+			}
+		}
+	}
+}
+
+// Diagnoses describes the lost events of the first route that has any.
+func (j *Judgement) Diagnoses() []result.Finding {
+	for _, r := range j.routes {
+		if seqs := r.messages[lost]; len(seqs) > 0 {
+			return []result.Finding{{
+				Severity: result.Error, Code: result.CodeEventOnlyInMemory, What: r.shortage(seqs),
+				Why: "the service committed as without a fault, and the event never came",
+				Fix: result.UseOutbox, OrFix: r.exemption(),
+			}}
+		}
+	}
+	return nil
+}
+
+// Report adds the judgement to a result that has its service.
+func (j *Judgement) Report(res *result.Result, f *validate.Findings) {
+	if len(j.routes) == 0 {
+		return
+	}
+	summary := &result.FollowUps{Checked: []string{}, Lost: int64(len(j.lost()))}
+	res.Service.FollowUps = summary
+	for _, r := range j.routes {
+		if len(r.messages) == 0 {
+			summary.Checked = append(summary.Checked, r.name)
+		}
+	}
+	for o := lost + 1; o <= unseen; o++ {
+		i := slices.IndexFunc(j.routes, func(r routeJudgement) bool { _, has := r.messages[o]; return has })
+		if i < 0 {
+			continue
+		}
+		doubt := j.describe(&j.routes[i], o)
+		summary.NotChecked = doubt.Message()
+		if o.isInconclusive() {
+			f.WarnOf(result.CodeFollowUpUndecided, doubt)
+		}
+		return
+	}
+}
+
+const passOnID = "put the id of the message, or a key such as order-{{seq}}, into the event"
+
+// describe says why the events of a route were not decided.
+func (j *Judgement) describe(r *routeJudgement, o outcome) result.Finding {
+	shortage := r.shortage(r.messages[o])
+	doubt := result.Finding{OrFix: r.exemption()}
+	switch o {
+	case pending:
+		doubt.What = shortage + ", but the event may still be in an outbox"
+		doubt.Fix = "raise drain.timeout until the relay has tried again, and check that it does"
+	case stillComing:
+		doubt.What = shortage + ", but the event may yet have come"
+		doubt.Fix = "raise drain.timeout, and check that a relay goes on after the fault"
+	case doubtful:
+		doubt.What = shortage + ", but the service may have meant that, or have published it in another form"
+		doubt.Fix = "if each message must have that event, " + result.UseOutbox
+	case notCompared:
+		doubt.What = shortage + ", although every message had one without a fault"
+		doubt.Fix = "list the effects in service.writes.effects, so that the drill compares what the message wrote, or require the event with service.done.event"
+	case fewer:
+		doubt.What = fmt.Sprintf("%s has %s instead of %s, but they name no message", r.name, result.Plural(r.got, "event"), result.CountText(int64(r.want)))
+		doubt.Fix = passOnID
+	case varying:
+		return result.Finding{What: "which messages have an event on " + r.name + " may depend on their order or on time"}
+	case unconfirmed:
+		return result.Finding{What: "the broker may not have taken an event on " + r.name, Fix: "publish with confirms, and repeat a publish that has none"}
+	case untraced:
+		doubt.What = "the events on " + r.name + " name no message"
+		doubt.Fix = passOnID
+	default:
+		return result.Finding{What: j.missed}
+	}
+	return doubt
+}
+
+func (r *routeJudgement) shortage(seqs []int64) string {
+	if len(seqs) == 0 {
+		return ""
+	}
+	return fmt.Sprintf("%s lacked a follow-up event on %s, starting with message %d", result.MessagesText(len(seqs)), r.name, seqs[0])
+}
+
+// plainRoute matches the routes that YAML takes for text without quotes.
+var plainRoute = regexp.MustCompile(`^[\w/][\w./*-]*$`)
+
+func (r *routeJudgement) exemption() string {
+	name := r.name
+	if !plainRoute.MatchString(name) {
+		name = strconv.Quote(name)
+	}
+	return "if such events may be lost, put under service: best_effort: [" + name + "]"
+}

@@ -1,0 +1,73 @@
+// Package followups judges the events that a consumer publishes about its messages. It compares the [Run] of a
+// drill with calm runs, which had no fault: steady-load and the reference runs.
+//
+// Invariants: an event is called lost only if its message wrote the same as in a calm run, had the event there,
+// and nothing suggests that it is still to come. A repeated event is no defect.
+package followups
+
+import (
+	"slices"
+	"time"
+)
+
+// Run is what a service has published in one run. A route is an exchange and a routing key, as
+// "shop/order.reserved".
+type Run struct {
+	// Messages has the valid messages that the service has finished, by their content (see writes.Order).
+	Messages map[int64]*Message
+	Untraced map[string]int // by route: the events that name no message
+	// Revisited has the tables whose rows a later commit has updated or deleted, as a relay does in an outbox.
+	Revisited map[string]bool
+	End       time.Time // when the service was stopped
+
+	hasRows bool // see AddRows
+}
+
+// Message is what a service did with one message.
+type Message struct {
+	// Delivered, Committed and Acked are the first of each, or zero.
+	Delivered, Committed, Acked time.Time
+
+	Retried  bool     // it was delivered again before its first commit
+	Shape    string   // of its first commit; see attribution.Transaction.Shape
+	Inserted []string // the tables into which its commits have inserted
+	Events   map[string]Events
+
+	written written
+}
+
+// Events are those of one message on one route.
+type Events struct {
+	Count int // of distinct events that the broker has not refused
+	First time.Time
+
+	Unconfirmed bool // the broker may not have taken one of them
+	Shared      bool // one names other messages too
+	SameID      bool // one has the id of the message
+	SameBody    bool // one has its body
+	CameBack    bool // the message was delivered again after such a publish, as after a retry
+}
+
+// mayBeCopy reports whether the publish may be the message itself, on its way to a retry or parking queue.
+func (e Events) mayBeCopy() bool { return e.SameID || e.SameBody }
+
+// began returns the time from which the events of a message are due.
+func (m *Message) began() time.Time {
+	if m.Committed.IsZero() {
+		return m.Delivered
+	}
+	return m.Committed
+}
+
+// storedIn returns the tables in which the message has a row that a relay may still have to handle.
+func (m *Message) storedIn(revisited map[string]bool) []string {
+	return slices.DeleteFunc(slices.Clone(m.Inserted), func(table string) bool { return !revisited[table] })
+}
+
+// Announced counts each message once for each route on which it has an event. A repeat does not raise that.
+func (r *Run) Announced() (n int) {
+	for _, m := range r.Messages {
+		n += len(m.Events)
+	}
+	return n
+}

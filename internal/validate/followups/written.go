@@ -1,0 +1,181 @@
+package followups
+
+import (
+	"maps"
+	"slices"
+	"strconv"
+	"strings"
+
+	"spillway/internal/validate/rows"
+)
+
+// This file tells whether a message wrote the same in two runs.
+
+// field is what a message can write. The column "" stands for the row itself.
+type field struct {
+	table, column string
+	kind          fieldKind
+}
+
+type fieldKind uint8
+
+const (
+	inserted fieldKind = iota
+	updated            // the new value, or what was added to a number
+	deleted
+	replaced // the old value of an updated number
+)
+
+// written has the values that a message has written, in the order of its commits.
+type written map[field]string
+
+// AddRows tells the messages what they have written.
+func (r *Run) AddRows(changes *rows.Run, rules *rows.Rules) {
+	r.hasRows = true
+	for i := range changes.Changes {
+		c := &changes.Changes[i]
+		m := r.Messages[c.Owner]
+		if m == nil {
+			continue
+		}
+		if m.written == nil {
+			m.written = written{}
+		}
+		m.written.add(c, changes.Tables[c.Table].Columns, rules)
+	}
+	r.blankIdentifiers()
+}
+
+func (w written) add(c *rows.Change, columns map[string]rows.Column, rules *rows.Rules) {
+	if c.New == nil {
+		w[field{c.Table, "", deleted}] += "+"
+	} else if c.Old == nil {
+		w[field{c.Table, "", inserted}] += "+"
+	}
+	for _, v := range c.New {
+		text := v.Text
+		if column := columns[v.Column]; column.Serial || strings.HasPrefix(column.Type, "timestamp") {
+			text = ""
+		}
+		switch {
+		case rules.Ignores(c.Table, v.Column):
+		case c.Old == nil:
+			w[field{c.Table, v.Column, inserted}] += text + "\x00"
+		case slices.Contains(c.Updated, v.Column):
+			w.addUpdate(c, v.Column, text)
+		}
+	}
+}
+
+// addUpdate keeps a number as a difference, which does not depend on the order of the messages.
+func (w written) addUpdate(c *rows.Change, column, text string) {
+	if i := slices.IndexFunc(c.Old, func(v rows.Value) bool { return v.Column == column }); i >= 0 {
+		from, fromErr := strconv.ParseFloat(c.Old[i].Text, 64)
+		if to, toErr := strconv.ParseFloat(text, 64); fromErr == nil && toErr == nil {
+			text = strconv.FormatFloat(to-from, 'g', 6, 64) // more digits would show rounding errors
+			w[field{c.Table, column, replaced}] += c.Old[i].Text + "\x00"
+		}
+	}
+	w[field{c.Table, column, updated}] += text + "\x00"
+}
+
+// minForIdentifier is how many values show that a column has no small set of them, as a status does.
+const minForIdentifier = 10
+
+// blankIdentifiers drops the values of the fields in which most messages have a value of their own. Such keys
+// and documents differ between runs.
+func (r *Run) blankIdentifiers() {
+	writers := map[field]int{}
+	values := map[field]map[string]bool{}
+	for _, m := range r.Messages {
+		for f, text := range m.written {
+			if values[f] == nil {
+				values[f] = map[string]bool{}
+			}
+			values[f][text] = true
+			writers[f]++
+		}
+	}
+	for _, m := range r.Messages {
+		for f := range m.written {
+			if n := len(values[f]); f.kind != replaced && n >= minForIdentifier && 2*n > writers[f] {
+				m.written[f] = ""
+			}
+		}
+	}
+}
+
+// pair compares the messages of two runs.
+type pair struct {
+	ours, calm *Run
+	noise      map[field]bool // its value differs for every message, as that of a process id does
+}
+
+func newPair(ours, calm *Run) *pair {
+	p := &pair{ours: ours, calm: calm, noise: map[field]bool{}}
+	wasEqual := map[field]bool{}
+	differing := map[field]int{}
+	for content, m := range ours.Messages {
+		twin := calm.Messages[content]
+		if twin == nil {
+			continue
+		}
+		for f, text := range m.written {
+			theirs, found := twin.written[f]
+			if found && text == theirs {
+				wasEqual[f] = true
+			} else if found {
+				differing[f]++
+			}
+		}
+	}
+	const minDiffering = 3
+	for f, n := range differing {
+		p.noise[f] = n >= minDiffering && !wasEqual[f] && f.kind != replaced
+	}
+	return p
+}
+
+// isEqual reports whether two messages have written the same to a field.
+func (p *pair) isEqual(f field, m, twin *Message) bool {
+	ours, inOurs := m.written[f]
+	theirs, inTheirs := twin.written[f]
+	return inOurs == inTheirs && (ours == theirs || ours == "" || theirs == "" || p.noise[f])
+}
+
+// wroteAlike reports whether a message has made the same decision as its twin in the calm run. That leaves out
+// what a relay writes, and further writes to tables without an effect, as on a redelivery. If the message has
+// no row in an outbox at all, that row is what it has lost.
+func (p *pair) wroteAlike(m, twin *Message, rules *rows.Rules) bool {
+	for f := range twin.written {
+		ofOutbox := p.calm.Revisited[f.table] && (f.kind != inserted || !slices.Contains(m.Inserted, f.table) && !rules.HasEffectIn(f.table))
+		isFurther := !rules.HasEffectIn(f.table) && strings.HasPrefix(m.written[f], twin.written[f]) && m.written[f] != ""
+		if f.kind != replaced && !ofOutbox && !isFurther && !p.isEqual(f, m, twin) {
+			return false
+		}
+	}
+	for f := range m.written {
+		if _, inTwin := twin.written[f]; !inTwin && rules.HasEffectIn(f.table) && !p.calm.Revisited[f.table] {
+			return false
+		}
+	}
+	return len(m.written) > 0
+}
+
+// foundAlike reports whether a message has found the same numbers as its twin in the rows that it updated.
+func foundAlike(m, twin *Message) bool {
+	for f, text := range twin.written {
+		if f.kind == replaced && m.written[f] != text {
+			return false
+		}
+	}
+	return true
+}
+
+// wasRelayed reports whether a message's row in a table was updated or deleted just as that of its twin.
+func (p *pair) wasRelayed(table string, m, twin *Message) bool {
+	fields := slices.DeleteFunc(slices.Collect(maps.Keys(twin.written)), func(f field) bool {
+		return f.table != table || f.kind == inserted || f.kind == replaced
+	})
+	return len(fields) > 0 && !slices.ContainsFunc(fields, func(f field) bool { return !p.isEqual(f, m, twin) })
+}

@@ -339,8 +339,8 @@ var catalogue = []section{
 			},
 			{
 				"consumer-timeout", "error, warning",
-				"The broker took deliveries back, because the service held one for longer than the consumer timeout.",
-				"Lower the prefetch, or raise the timeout.",
+				"The broker took deliveries back, because the service held one for longer than the consumer timeout, `max.poll.interval.ms`, AckWait or the visibility timeout.",
+				"Lower the prefetch or the batch size, or raise the timeout.",
 			},
 			{
 				"crash-loop", "error, warning",

@@ -35,8 +35,20 @@ func (j checker) acks() result.Check {
 		return c.With(result.CheckUnknown, "%s applied messages are still queued: %s", result.CountText(*j.m.Unacked), why)
 	default:
 		return c.With(result.CheckFail, "%s applied messages were never acked and returned to the work queue when the service stopped", result.CountText(*never)).
-			WithFix("make the service ack within %v of its commit, or on SIGTERM", result.AckGrace)
+			WithFix("%s", j.ackRemedy())
 	}
+}
+
+// ackRemedy returns the fix for applied messages that were never acked.
+func (j checker) ackRemedy() string {
+	if timeout, found := j.r.Finding(result.CodeConsumerTimeout); found && j.p.Hosted() {
+		return timeout.Fix
+	}
+	if j.p.Broker == profile.BrokerKafka { // not every client logs that it has left its group
+		return fmt.Sprintf("make the service commit an offset within %v of its effect, or on SIGTERM; "+
+			"if its commits fail, check that a batch takes less than max.poll.interval.ms", result.AckGrace)
+	}
+	return fmt.Sprintf("make the service ack within %v of its commit, or on SIGTERM", result.AckGrace)
 }
 
 // loops fails only with the diagnosis of a loop that did harm. A drill is stricter.

@@ -75,6 +75,6 @@ type Progress struct {
 	// once another one joins or leaves.
 	Paused bool
 
-	Commits   bool  // the broker has committed offsets instead of acks
-	Committed int64 // with Commits: the sum of the committed offsets, which grows with each commit that moves
+	Commits   bool            // the broker has committed offsets instead of acks
+	Committed map[int32]int64 // with Commits: the committed offset of each partition
 }

@@ -1,6 +1,7 @@
 package jetstream_test
 
 import (
+	"reflect"
 	"strings"
 	"testing"
 	"time"
@@ -41,7 +42,7 @@ func TestProgress_followsConsumerConfig(t *testing.T) {
 	} {
 		config.AckWait, config.BackOff = row.ackWait, row.backoff
 		must.Get(api.UpdateConsumer(t.Context(), names["stream"], config))(t)
-		if got, want := must.Get(ns.(admin.Timed).Progress(t.Context(), "orders"))(t), (admin.Progress{Timer: "the ack wait", Hold: row.want}); got != want {
+		if got, want := must.Get(ns.(admin.Timed).Progress(t.Context(), "orders"))(t), (admin.Progress{Timer: "the ack wait", Hold: row.want}); !reflect.DeepEqual(got, want) {
 			t.Errorf("ack wait %v, backoff %v: %+v, want %+v", row.ackWait, row.backoff, got, want)
 		}
 	}

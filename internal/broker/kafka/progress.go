@@ -23,9 +23,9 @@ func (ns *namespace) Progress(ctx context.Context, name string) (admin.Progress,
 	if err != nil {
 		return admin.Progress{}, err
 	}
-	p := admin.Progress{Timer: "the group's rebalance", Commits: !q.shareGroup}
+	p := admin.Progress{Timer: "the group's rebalance", Commits: !q.shareGroup, Committed: map[int32]int64{}}
 	for _, b := range partitions {
-		p.Committed += b.from
+		p.Committed[b.partition] = b.from
 	}
 	err = ns.client.retry(ctx, func(c *adminConn) error {
 		groups, err := c.groupsOf(ctx, q)

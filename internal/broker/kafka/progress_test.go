@@ -2,6 +2,7 @@ package kafka_test
 
 import (
 	"context"
+	"reflect"
 	"testing"
 
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -21,8 +22,8 @@ func TestProgress_pausedWhileDeadMemberHoldsPartition(t *testing.T) {
 			join := func(ctx context.Context) *kgo.Client {
 				return s.client(append(protocol, kgo.WithContext(ctx), kgo.ConsumerGroup(s.names["group"]), kgo.ConsumeTopics(s.names["queue"]), kgo.DisableAutoCommit())...)
 			}
-			want := admin.Progress{Timer: "the group's rebalance", Commits: true}
-			if got := progress(); got != want {
+			want := admin.Progress{Timer: "the group's rebalance", Commits: true, Committed: map[int32]int64{0: 0}}
+			if got := progress(); !reflect.DeepEqual(got, want) {
 				t.Errorf("without members: %+v, want %+v", got, want)
 			}
 
@@ -31,8 +32,8 @@ func TestProgress_pausedWhileDeadMemberHoldsPartition(t *testing.T) {
 			defer kill()
 			first := join(alive)
 			must.Do(t, first.CommitRecords(alive, first.PollRecords(alive, 1).Records()...))
-			want.Committed = 1
-			eventually(t, "the group is stable", func() bool { return progress() == want })
+			want.Committed[0] = 1
+			eventually(t, "the group is stable", func() bool { return reflect.DeepEqual(progress(), want) })
 			if got, want := must.Get(s.Depth(t.Context(), "orders"))(t), (admin.Depth{Ready: 2, Consumers: 1}); got != want {
 				t.Errorf("depth %+v, want %+v", got, want)
 			}
@@ -41,7 +42,7 @@ func TestProgress_pausedWhileDeadMemberHoldsPartition(t *testing.T) {
 			join(t.Context())
 			want.Paused = true
 			eventually(t, "the new member has joined", func() bool { return must.Get(s.Depth(t.Context(), "orders"))(t).Consumers == 2 })
-			if got := progress(); got != want {
+			if got := progress(); !reflect.DeepEqual(got, want) {
 				t.Errorf("with a dead member: %+v, want %+v", got, want)
 			}
 		})

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"os"
+	"reflect"
 	"testing"
 	"time"
 
@@ -49,7 +50,7 @@ func TestProgress_followsVisibilityTimeout(t *testing.T) {
 	h := setup{}.host(t)
 	must.Get(h.service.SetQueueAttributes(t.Context(), &api.SetQueueAttributesInput{QueueUrl: h.queue, Attributes: map[string]string{"VisibilityTimeout": "77"}}))(t)
 	want := admin.Progress{Timer: "the visibility timeout", Hold: 77 * time.Second}
-	if got := must.Get(h.Namespace.(admin.Timed).Progress(t.Context(), "orders"))(t); got != want {
+	if got := must.Get(h.Namespace.(admin.Timed).Progress(t.Context(), "orders"))(t); !reflect.DeepEqual(got, want) {
 		t.Errorf("%+v, want %+v", got, want)
 	}
 }

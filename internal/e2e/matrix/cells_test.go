@@ -13,7 +13,11 @@ type scenario struct {
 	without          []string // brokers that cannot express the behaviour
 }
 
-func (s scenario) sound() bool { return s.behaviour == "sound" || s.behaviour == "inbox" }
+func (s scenario) sound() bool {
+	return slices.Contains([]string{"sound", "inbox", "commits-in-poll"}, s.behaviour)
+}
+
+var allButKafka = []string{"rabbitmq", "jetstream", "sqs"}
 
 var scenarios = []scenario{
 	{"sound", "steady-load", "effects", nil},
@@ -36,6 +40,9 @@ var scenarios = []scenario{
 	{"duplicate-unacked", "duplicate-delivery", "acks", []string{"kafka"}}, // the next commit covers the duplicate
 	{"id-without-effect", "steady-load", "effects", nil},
 	{"overwrites-newer", "reordering", "order", nil},
+
+	{"auto-commit", "crash-before-ack", "loss", allButKafka},
+	{"commits-in-poll", "crash-before-ack", "loss", allButKafka},
 }
 
 var brokers = []string{"rabbitmq", "jetstream", "kafka", "sqs"}

@@ -101,9 +101,9 @@ type Service interface {
 	Kill(ctx context.Context, aim func() bool) (killed bool)
 	// InHand returns how many messages the service has taken from the broker and not finished.
 	InHand(ctx context.Context) (int, error)
-	// Committed returns the sum of the service's committed offsets, if the broker has commits
+	// Committed returns the service's committed offsets by partition, if the broker has commits
 	// instead of acks.
-	Committed(ctx context.Context) (offsets int64, commits bool, err error)
+	Committed(ctx context.Context) (offsets map[int32]int64, commits bool, err error)
 	// Freeze suspends one process until release is called.
 	Freeze() (release func(), err error)
 	// Halt stops the service and prevents its restart until release is called.

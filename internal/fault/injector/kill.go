@@ -1,6 +1,7 @@
 package injector
 
 import (
+	"cmp"
 	"context"
 	"sync/atomic"
 	"time"
@@ -35,7 +36,10 @@ type kills struct {
 	targets Service
 
 	aimUntil time.Time // these belong to the goroutine of the rounds
-	offsets  *int64    // the committed offsets at the last attempt
+	offsets  offsetWatch
+	// beforeStall is the number of messages in hand when the last stall began, or 0. What arrives
+	// during a stall is unfinished too, but not in the handler's hands.
+	beforeStall int
 
 	inHand atomic.Int64
 }
@@ -61,7 +65,7 @@ func (k *kills) kill(ctx context.Context) (bool, error) {
 		k.aimUntil = time.Now().Add(k.For + aimTimeout)
 	}
 	aiming := k.inHand.Load() == 0 && time.Now().Before(k.aimUntil) && !r.Observed().Lacks(result.SeeEffects)
-	due := k.due(ctx)
+	stall, due := k.due(ctx, aiming)
 	if aiming && !due {
 		return false, nil
 	}
@@ -70,12 +74,13 @@ func (k *kills) kill(ctx context.Context) (bool, error) {
 	if gate != nil {
 		eventually(ctx, statementTimeout, func() bool { return gate.Held() > 0 })
 	}
+	if stall > 0 && !k.outlastAutoCommit(ctx, stall) {
+		return false, nil
+	}
 	var inHand int
 	var held, disconnects int64
 	aim := func() bool {
-		counting, cancel := context.WithTimeout(ctx, proofTimeout)
-		defer cancel()
-		inHand, _ = r.service.InHand(counting) // 0 if it is unknown
+		inHand = k.countInHand(ctx)
 		held, disconnects = gate.Held(), r.disconnects.Load()
 		return inHand > 0 || !aiming
 	}
@@ -84,22 +89,57 @@ func (k *kills) kill(ctx context.Context) (bool, error) {
 		killed = k.targets.Kill(ctx, aim)
 	}
 	if killed && k.awaitClosed(ctx, gate, held, disconnects) && due {
-		k.inHand.Add(int64(inHand))
+		k.inHand.Add(int64(min(inHand, cmp.Or(k.beforeStall, inHand))))
 	}
 	return killed, nil
 }
 
-// due reports whether the service has begun its work, and on Kafka whether it has just committed
-// offsets. Only then can they be ahead of its work.
-func (k *kills) due(ctx context.Context) bool {
+// due reports whether the service has begun its work, and on Kafka whether its offsets can be ahead of
+// that. They can just after a commit. A drill makes sure of it, by stalling the handler for the returned time.
+func (k *kills) due(ctx context.Context, aiming bool) (stall time.Duration, due bool) {
 	r := k.runner
 	offsets, commits, err := r.service.Committed(ctx)
 	if err != nil {
+		return 0, false
+	}
+	moved := k.offsets.observe(offsets, time.Now())
+	begun := r.Messages.Counts().Applied > 0 || r.Observed().Lacks(result.SeeEffects)
+	if !commits || !r.UntilHit || r.DatabaseLink == nil {
+		return 0, begun && (moved || !commits)
+	}
+	if !aiming {
+		return 0, false
+	}
+	stall, known := k.offsets.stall(time.Now())
+	return stall, begun && known
+}
+
+// outlastAutoCommit waits while the handler is stalled, and reports whether the kill may follow. It may not
+// until a commit has been seen, since the service may commit more rarely than the stall allows for.
+func (k *kills) outlastAutoCommit(ctx context.Context, stall time.Duration) bool {
+	began := time.Now()
+	k.beforeStall = max(1, k.countInHand(ctx))
+	if !broker.Wait(ctx, stall-time.Since(began)) {
 		return false
 	}
-	moved := k.offsets != nil && offsets > *k.offsets
-	k.offsets = &offsets
-	return (moved || !commits) && (r.Messages.Counts().Applied > 0 || r.Observed().Lacks(result.SeeEffects))
+	offsets, _, err := k.runner.service.Committed(ctx)
+	if err != nil {
+		return false
+	}
+	k.offsets.observe(offsets, time.Now())
+	if !k.offsets.hasMoved() {
+		k.offsets.stalled = true
+		k.aimUntil = k.aimUntil.Add(time.Since(began))
+	}
+	return k.offsets.hasMoved()
+}
+
+// countInHand returns the number of messages that the service has in hand, or 0 if that is unknown.
+func (k *kills) countInHand(ctx context.Context) int {
+	ctx, cancel := context.WithTimeout(ctx, proofTimeout)
+	defer cancel()
+	inHand, _ := k.runner.service.InHand(ctx)
+	return inHand
 }
 
 // awaitClosed reports whether the consumer's connections ended with the killed process, as far as the

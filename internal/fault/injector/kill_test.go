@@ -33,8 +33,8 @@ func (s *killedService) InHand(context.Context) (int, error) {
 	return map[bool]int{true: 3}[s.since(s.workFrom)], nil
 }
 
-func (s *killedService) Committed(context.Context) (offsets int64, commits bool, err error) {
-	return map[bool]int64{true: 50}[s.since(s.commitAt)], s.kafka, nil
+func (s *killedService) Committed(context.Context) (offsets map[int32]int64, commits bool, err error) {
+	return map[int32]int64{0: map[bool]int64{true: 50}[s.since(s.commitAt)]}, s.kafka, nil
 }
 
 func (s *killedService) Kill(_ context.Context, aim func() bool) bool {

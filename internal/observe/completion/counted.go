@@ -93,6 +93,16 @@ func (c *Counted) Finish(ctx context.Context) {
 // Complete reports whether every delivery was counted, as far as is known. c may be nil.
 func (c *Counted) Complete() bool { return c != nil && !c.miscounted.Load() }
 
+// Repeats returns the number of deliveries that were repeated. c may be nil.
+func (c *Counted) Repeats() int64 {
+	if !c.Complete() {
+		return 0
+	}
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return c.sum.Repeated
+}
+
 // IdleRepeats returns the number of deliveries that were repeated after the service had finished its
 // last message. c may be nil.
 func (c *Counted) IdleRepeats() int64 {

@@ -41,19 +41,39 @@ const (
 
 // LoggedError returns the most frequent error in the logs of the service's processes in a run's directory. The logs have
 // their secrets masked.
-func LoggedError(dir string) Logged {
-	entries, _ := os.ReadDir(dir) // without logs, there is nothing to quote
+func LoggedError(dir string) Logged { return countErrors(dir).mostFrequent() }
+
+// LastException returns the last exception in those logs, or "" if LoggedError returns it too. Of several logs, the last
+// one with an exception counts.
+func LastException(dir string) string {
+	c := countErrors(dir)
+	if c.last == nil || c.incomplete {
+		return ""
+	}
+	if text := inert(c.last.Text, maxErrorBytes); text != c.mostFrequent().Text {
+		return text
+	}
+	return ""
+}
+
+func countErrors(dir string) *errorCounter {
 	var c errorCounter
+	eachLog(dir, func(log io.Reader) { c.read(log, errorIn) })
+	return &c
+}
+
+// eachLog reads the logs of the service's processes in a run's directory.
+func eachLog(dir string, read func(log io.Reader)) {
+	entries, _ := os.ReadDir(dir) // without logs, there is nothing to quote
 	for _, e := range entries {
 		if isLog, _ := filepath.Match(Logs, e.Name()); !isLog || e.Name() == "service-setup.log" {
 			continue
 		}
 		if file, err := os.Open(filepath.Join(dir, e.Name())); err == nil {
-			c.read(file, errorIn)
+			read(file)
 			_ = file.Close() // it was only read
 		}
 	}
-	return c.mostFrequent()
 }
 
 // consequence matches the errors of PostgreSQL that follow from another one, or from a stop.
@@ -85,6 +105,7 @@ type errorCounter struct {
 	// The most frequent errors with and without a name. Of equally frequent ones the later wins, since a Java trace ends
 	// with its cause.
 	named, other *Logged
+	last         *Logged // the last error with a name
 }
 
 // read counts the errors that find returns for the lines of a log.
@@ -127,6 +148,7 @@ func (c *errorCounter) add(text string, named bool) {
 	most := &c.other
 	if named {
 		most = &c.named
+		c.last = kind
 	}
 	if kind.Count++; *most == nil || kind.Count >= (*most).Count {
 		*most = kind

@@ -42,6 +42,27 @@ func TestLoggedError(t *testing.T) {
 	}
 }
 
+func dirWithLog(t *testing.T, log string) string {
+	t.Helper()
+	dir := t.TempDir()
+	must.Do(t, os.WriteFile(filepath.Join(dir, "service-1.log"), []byte(log), 0o644))
+	return dir
+}
+
+func TestLastException(t *testing.T) {
+	t.Parallel()
+	const harmless, fatal = "OSError: connection refused\n", "ValueError: Expected connected socket"
+	for log, want := range map[string]string{
+		harmless + harmless + fatal + "\nERROR stopping\n": fatal,
+		fatal + "\n" + harmless + harmless:                 "",
+		"idle\n":                                           "",
+	} {
+		if got := LastException(dirWithLog(t, log)); got != want {
+			t.Errorf("%q: %q, want %q", log, got, want)
+		}
+	}
+}
+
 // endless repeats a line for ever.
 type endless string
 

@@ -51,7 +51,8 @@ func (d *diagnoser) Report(o *lifecycle.Outcome, res *result.Result, f *validate
 	others = slices.DeleteFunc(others, func(other result.Finding) bool {
 		return slices.ContainsFunc(compared, func(c result.Finding) bool { return c.Code == other.Code })
 	})
-	f.Diagnosed(slices.Concat(compared, events.Diagnoses(), u.effects.Load().Judgement().Diagnoses(&o.Account), u.diagnoseHosted(o, &audit), others))
+	hosted := u.diagnoseHosted(o, &audit, u.timers(res, len(logged) > 0))
+	f.Diagnosed(slices.Concat(compared, events.Diagnoses(), u.effects.Load().Judgement().Diagnoses(&o.Account), hosted, others))
 	if u.Plan.InUse {
 		u.warnInUse(&o.Account, f)
 	} else {
@@ -62,21 +63,29 @@ func (d *diagnoser) Report(o *lifecycle.Outcome, res *result.Result, f *validate
 	}
 	u.reportRowSecurity(f)
 	u.reportFirstMessages(len(logged) > 0, f)
+	if isStalled(o) && o.Account.Queued > 0 {
+		u.quoteLastException(f)
+	}
 	f.LoggedErrors(logged, u.Profile, o.Account.Offered, u.suspicion == result.CodeSetupSuspect)
 }
 
 // diagnoseHosted returns the diagnoses that need no wire observer, on brokers other than RabbitMQ.
-func (u *System) diagnoseHosted(o *lifecycle.Outcome, audit *diagnosis.Audit) []result.Finding {
+func (u *System) diagnoseHosted(o *lifecycle.Outcome, audit *diagnosis.Audit, timers diagnosis.Timers) []result.Finding {
 	p := u.Profile
 	if !p.Hosted() {
 		return nil
 	}
 	h := diagnosis.Hosted{
-		Broker: p.Broker, Queue: p.Service.Queue, IdleRepeats: u.counted.Load().IdleRepeats(),
+		Broker: p.Broker, Queue: p.Service.Queue, IdleRepeats: u.counted.Load().IdleRepeats(), Timers: timers,
 		BrokerFault: slices.ContainsFunc(p.Faults, func(f profile.Fault) bool { return strings.HasPrefix(f.Kind, "broker.") }),
-		Stalled:     o.Drain != nil && o.Drain.IdleSeconds >= result.StallTime.Seconds() && !o.Drain.TooShort(),
+		Stalled:     isStalled(o),
 	}
 	return h.Diagnose(audit)
+}
+
+// isStalled reports whether the service had stopped finishing messages at the end, and waited for no timer.
+func isStalled(o *lifecycle.Outcome) bool {
+	return o.Drain != nil && o.Drain.IdleSeconds >= result.StallTime.Seconds() && !o.Drain.TooShort()
 }
 
 // lastHealedAt returns when the last fault ended. faults is complete, because the fault injector reports

@@ -18,7 +18,7 @@ type faultTarget struct {
 }
 
 // Committed implements injector.Service.
-func (t faultTarget) Committed(ctx context.Context) (offsets int64, commits bool, err error) {
+func (t faultTarget) Committed(ctx context.Context) (offsets map[int32]int64, commits bool, err error) {
 	p, err := t.system.timer(ctx)
 	return p.Committed, p.Commits, err
 }

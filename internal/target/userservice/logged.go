@@ -28,6 +28,13 @@ func (u *System) loggedErrors() (all []validate.LoggedError) {
 	return all
 }
 
+// quoteLastException records the exception that may have stalled the service, unless it is the most frequent one.
+func (u *System) quoteLastException(f *validate.Findings) {
+	if text := process.LastException(u.logDir); text != "" && !u.Plan.InUse {
+		f.Info(result.CodeLoggedError, "the last exception of the service: %s", text)
+	}
+}
+
 // violatedConstraint matches PostgreSQL's messages for the errors of class 23, which its log has without their code.
 var violatedConstraint = regexp.MustCompile(`violates (?:unique|foreign key|check|not-null|exclusion) constraint`)
 

@@ -70,6 +70,7 @@ type System struct {
 	resources *process.Resources                 // nil if the processes are not sampled
 	counted   atomic.Pointer[completion.Counted]
 	recorder  *deliveries.Recorder
+	hold      time.Duration                     // the ack wait or the visibility timeout when the service was stopped, or 0
 	suspicion string                            // the code of the finding that no message was seen to take effect, or ""; set by the audit
 	events    atomic.Pointer[completion.Events] // nil without service.done.event
 	followUps atomic.Pointer[followUps]         // nil outside drills, and without the wire observer
@@ -309,6 +310,7 @@ func (u *System) Stopping(ctx context.Context, o *lifecycle.Outcome) {
 	}
 	u.followUps.Load().await(ctx, o)
 	u.awaitQuiet(ctx, o)
+	u.readHold(ctx)
 	if u.work != nil {
 		u.work.Stopping(ctx, o, u.wiring.Messages.Counts().Offered)
 	}

@@ -13,6 +13,7 @@
 package bottleneck
 
 import (
+	"cmp"
 	"fmt"
 	"math"
 	"slices"
@@ -84,7 +85,7 @@ func unclear(evidence, advice string) *result.Bottleneck {
 // findings applies the rules of each path on which messages waited. unexplained names the path with
 // the longest wait, if no rule fits it.
 func (r *run) findings() (found []*finding, unexplained string) {
-	if f := metastable(r); f != nil { // few messages finish in a retry storm, so the stages are unreliable
+	if f := cmp.Or(metastable(r), brokerTimer(r)); f != nil { // work is repeated, so the stages are unreliable
 		return []*finding{f}, ""
 	}
 	producer := publisherRules

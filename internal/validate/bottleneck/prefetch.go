@@ -14,7 +14,7 @@ import (
 // serviceTimeout applies if the broker took deliveries back. The other rules would count the repeated
 // work as a lack of capacity, and advise more prefetch, which makes it worse.
 func serviceTimeout(r *run) *finding {
-	if !r.timedOut() {
+	if !r.timedOut() || r.profile.Hosted() { // see brokerTimer
 		return nil
 	}
 	f := &finding{

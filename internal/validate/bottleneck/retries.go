@@ -36,11 +36,11 @@ func orRetries(resource rule) rule {
 		if f == nil || r.retriedShare < significant {
 			return f
 		}
-		f.evidence = sentences(fmt.Sprintf("%s of the attempts fail and are retried, so a message takes %s attempts.",
-			percent(r.retriedShare), number(1/(1-r.retriedShare))), f.evidence)
-		fix := "Fix the failures, or add capacity for the retries."
+		f.evidence = sentences(fmt.Sprintf("%s, so a message takes %s attempts.",
+			r.retriedAttempts(), number(1/(1-r.retriedShare))), f.evidence)
+		fix := r.retryRemedy() + ", or add capacity for the retries."
 		if f.shared {
-			fix = "Fix the failures."
+			fix = r.retryRemedy() + "."
 		}
 		f.advice.text = sentences(fix, f.advice.text)
 		if r.attempts >= r.offered && r.profile.Load.Backlog == 0 {
@@ -69,8 +69,8 @@ func sleepingRetries(r *run) *finding {
 func retryDelays(r *run) *finding {
 	f := &finding{
 		names: []string{result.BottleneckRetries}, causedByProfile: true,
-		evidence: fmt.Sprintf("%s of the attempts fail and are retried, and a message spends %s in retry delays on average.", percent(r.retriedShare), formatSeconds(r.wait.retry)),
-		advice:   advice{text: "Fix the failures. Shorter delays lower the latency, but make the retry storm after an outage larger."},
+		evidence: fmt.Sprintf("%s, and a message spends %s in retry delays on average.", r.retriedAttempts(), formatSeconds(r.wait.retry)),
+		advice:   advice{text: r.retryRemedy() + ". Shorter delays lower the latency, but make the retry storm after an outage larger."},
 	}
 	if !r.profile.Service.Configured() {
 		const divisor = 4

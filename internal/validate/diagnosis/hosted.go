@@ -14,6 +14,7 @@ type Hosted struct {
 	BrokerFault   bool  // the broker itself may have lost messages
 	Stalled       bool  // the service finished nothing for result.StallTime, and waited for no timer
 	IdleRepeats   int64 // deliveries that were repeated after it had finished its last message
+	Timers        Timers
 }
 
 // hostedTexts has, by broker, how a message leaves its queue, how to keep it there, and how to end its retries.
@@ -69,5 +70,5 @@ func (h *Hosted) Diagnose(a *Audit) (all []result.Finding) {
 		what := stuck.subject(true) + " left in " + h.Queue
 		add(result.CodeRequeueLoop, account.Stuck, what, "the service does not get past an invalid record, which blocks its partition", texts.limit)
 	}
-	return all
+	return append(all, h.diagnoseTimers()...)
 }

@@ -21,6 +21,8 @@ const (
 	idHeader = "message-id"
 	// timer is the ack wait, session timeout and visibility timeout. The cells' drain.timeout is above it.
 	timer = 3 * time.Second
+	// autoCommitInterval is the default of librdkafka and of the Java client.
+	autoCommitInterval = 5 * time.Second
 	// prefetch is more than a drill sends, so that missing acks do not also stall the consumer.
 	prefetch = 1000
 )
@@ -148,7 +150,13 @@ func consumeKafka(stopping context.Context, handle func(delivery) error) error {
 	if user := os.Getenv("LOGIN"); user != "" {
 		options = append(options, kgo.SASL(plain.Auth{User: user, Pass: os.Getenv("PASSWORD")}.AsMechanism()))
 	}
-	if behaviour != "auto-ack" {
+	switch behaviour {
+	case "auto-ack":
+	case "auto-commit": // like librdkafka by default
+		options = append(options, kgo.GreedyAutoCommit(), kgo.AutoCommitInterval(autoCommitInterval))
+	case "commits-in-poll": // like the Java client by default
+		options = append(options, kgo.DisableAutoCommit())
+	default:
 		options = append(options, kgo.AutoCommitMarks())
 	}
 	client, err := kgo.NewClient(options...)
@@ -156,9 +164,19 @@ func consumeKafka(stopping context.Context, handle func(delivery) error) error {
 		return err
 	}
 	defer client.Close()
+	committedAt := time.Now()
+	commit := func() {
+		logged(client.CommitUncommittedOffsets(context.Background()))
+		committedAt = time.Now()
+	}
 	for stopping.Err() == nil {
-		fetches := client.PollRecords(stopping, 10)
-		if err := fetches.Err(); err != nil {
+		if behaviour == "commits-in-poll" && time.Since(committedAt) >= autoCommitInterval {
+			commit()
+		}
+		polling, cancel := context.WithTimeout(stopping, time.Second)
+		fetches := client.PollRecords(polling, 10)
+		cancel()
+		if err := fetches.Err(); err != nil && !errors.Is(err, context.DeadlineExceeded) && stopping.Err() == nil {
 			return err
 		}
 		for _, r := range fetches.Records() {
@@ -184,6 +202,9 @@ func consumeKafka(stopping context.Context, handle func(delivery) error) error {
 				return err
 			}
 		}
+	}
+	if behaviour == "commits-in-poll" {
+		commit()
 	}
 	return nil
 }

@@ -114,6 +114,9 @@ func (c *consumer) handle(d delivery) error {
 			logged(c.insist(work))
 		}
 		return nil
+	case "auto-commit":
+		c.note("acked", d.id) // the client may commit it from now on
+		return c.insist(work)
 	case "acks-first":
 		if err := ack(); err != nil {
 			return err

@@ -1,0 +1,48 @@
+package bottleneck
+
+import (
+	"fmt"
+	"strings"
+
+	"spillway/internal/result"
+)
+
+// This file is about the redeliveries of a user's service on Kafka, JetStream and SQS, whose cause the run cannot see.
+
+// brokerTimer applies if a timer of the broker has made the service repeat work. The other rules would take
+// that for failures, or for a lack of capacity.
+func brokerTimer(r *run) *finding {
+	timeout, found := r.result.Finding(result.CodeConsumerTimeout)
+	if !found || !r.profile.Hosted() || !r.backlogged && r.retriedShare < significant {
+		return nil
+	}
+	return &finding{
+		unsure:   true,
+		evidence: fmt.Sprintf("The service repeats work, so its capacity is unknown: %s.", timeout.Headline()),
+		advice:   advice{text: strings.ToUpper(timeout.Fix[:1]) + timeout.Fix[1:] + "."},
+	}
+}
+
+// sawFailures reports whether there is evidence that the retries followed failures.
+func (r *run) sawFailures() bool {
+	p := r.profile
+	provoked := len(p.Faults)+len(p.Load.Bad) > 0 || p.Service.Dependency.Refused() > 0
+	onlyCounted := p.Service.Configured() && p.Hosted() && len(p.Service.Retry) == 0
+	return !onlyCounted || provoked || r.result.HasFinding(result.CodeLoggedError, result.CodeServiceEnded)
+}
+
+// retriedAttempts says how many attempts were retried.
+func (r *run) retriedAttempts() string {
+	if r.sawFailures() {
+		return percent(r.retriedShare) + " of the attempts fail and are retried"
+	}
+	return percent(r.retriedShare) + " of the deliveries are repeated"
+}
+
+// retryRemedy starts the advice on retries.
+func (r *run) retryRemedy() string {
+	if r.sawFailures() {
+		return "Fix the failures"
+	}
+	return "Find out why messages are delivered again"
+}

@@ -120,9 +120,12 @@ func (s *Suite) planDuplicates() plan {
 // offset commit, but ends with the faults.
 func (s *Suite) planCrash() plan {
 	p := plan{skip: s.needsStarted(), duration: 20 * time.Second}
-	if s.needsWire() != "" {
+	switch {
+	case s.Profile.Broker == profile.BrokerKafka: // the kill needs the delay's proxy, but must see the usual pace of commits
+		p.faults = append(s.slowDatabase("0s"), "{kind: service.kill, from: 2s, for: 500ms}")
+	case s.needsWire() != "":
 		p.faults = append(s.slowDatabase("2s"), "{kind: service.kill, from: 3s, for: 500ms}")
-	} else {
+	default:
 		p.faults = append(s.slowDatabase("3s"), "{kind: service.lost-ack, from: 500ms, for: 2s, times: 2}", "{kind: service.kill, from: 4s, for: 500ms}")
 	}
 	return p

@@ -20,6 +20,8 @@ func DrillsOf(p *profile.Profile) []ServiceDrill {
 		{Name: trial.SteadyLoad, Doc: "Valid requests arrive, and nothing fails.", plan: func(*Suite) plan { return plan{duration: steadyDuration} }},
 		producerDrill(trial.FailedCommit, "One commit in ten fails.", (*Suite).needsCommits,
 			"{kind: postgres.commit-fails, from: 1s, for: 2s}"),
+		producerDrill(trial.Deadlock, "Some statements fail in the middle of their transaction, as in a deadlock.", (*Suite).needsCommits,
+			"{kind: service.deadlock, from: 1s, for: 2s}"),
 		producerDrill(trial.RepeatedRequest, "The client repeats requests that got no response, while some commits fail.", (*Suite).needsCommits,
 			"{kind: service.repeated-request, from: 500ms, for: 2500ms}", "{kind: postgres.commit-fails, from: 1s, for: 1500ms}"),
 		producerDrill("slow-commit", "Three commits take a second, so later ones overtake them.", (*Suite).needsCommits,

@@ -26,10 +26,22 @@ var (
 )
 
 // design is a generated producer: a setting of testdata/producer, and a drill. It is sound unless it has a defect.
-type design struct{ transactions, events, relay, api, defect, drill string }
+type design struct {
+	transactions, events, relay, api, defect, drill string
+
+	steps, onError string // see testdata/producer/steps.go; "" if the order is one batch of statements
+	hasQuery       bool   // service.committed leaves out the orders that owe no further event
+}
 
 func (d design) String() string {
-	return strings.Join([]string{cmp.Or(d.defect, "sound"), d.drill, d.transactions, d.events, d.relay, d.api}, ",")
+	words := []string{cmp.Or(d.defect, "sound"), d.drill, d.transactions, d.events, d.relay, d.api}
+	if d.steps != "" {
+		words = append(words, "steps="+d.steps, d.onError)
+	}
+	if d.hasQuery {
+		words = append(words, "query")
+	}
+	return strings.Join(words, ",")
 }
 
 // producerDefects has the drill that exposes each defect, and the words of which its diagnosis must have some.
@@ -46,11 +58,19 @@ var producerDefects = map[string]struct{ drill, causes string }{
 	"not-idempotent": {"repeated-request", "second order"},
 }
 
+// stepDefects is producerDefects for an order in steps.
+var stepDefects = map[string]struct{ drill, causes string }{
+	"status-later": {"failed-commit", "a later outbox row has a transaction of its own"},
+	"savepoint":    {"deadlock", "swallowed the error"},
+}
+
 func drawDesign(seed uint64) design {
 	random := rand.New(rand.NewPCG(seed, 0))
 	one := func(choices ...string) string { return choices[random.IntN(len(choices))] }
 	d := design{drill: one("failed-commit", "repeated-request", "slow-commit", "broker-unreachable", "crash-before-publish", "lost-confirm", "queue-full", "unroutable")}
-	if random.IntN(2) == 0 {
+	if ofSteps := rand.New(rand.NewPCG(seed, 1)); ofSteps.IntN(3) == 0 {
+		d.drawSteps(ofSteps)
+	} else if random.IntN(2) == 0 {
 		d.defect = one(slices.Sorted(maps.Keys(producerDefects))...)
 		d.drill = producerDefects[d.defect].drill
 	}
@@ -63,11 +83,42 @@ func drawDesign(seed uint64) design {
 	return d
 }
 
+// drawSteps makes it a producer whose order may take several commits, under a drill that mostly fails some of them.
+func (d *design) drawSteps(random *rand.Rand) {
+	one := func(choices ...string) string { return choices[random.IntN(len(choices))] }
+	d.steps = one("one", "draft", "status", "charging")
+	d.onError = one("respond", "retry", "reinsert")
+	d.drill = one("failed-commit", "deadlock", "deadlock", "repeated-request", d.drill)
+	d.defect = one("", "", "status-later", "savepoint")
+	if d.defect != "" {
+		d.drill = stepDefects[d.defect].drill
+	}
+	if d.defect == "status-later" {
+		d.steps = one("status", "charging")
+		d.onError = "respond" // a retry would hide it from this drill
+	}
+	d.hasQuery = (d.steps == "draft" || d.steps == "charging") && random.IntN(4) > 0
+}
+
+// stepsArePossible is isPossible for the steps.
+func (d design) stepsArePossible() bool {
+	switch {
+	case d.steps != "one" && d.events == "some": // no query could return just the orders that need an event
+		return false
+	case d.api == "key": // its query must return the key of each event
+		return d.steps != "charging" && (d.steps != "draft" || d.hasQuery)
+	default:
+		return d.defect != "status-later" || d.transactions != "job"
+	}
+}
+
 // isPossible reports whether the settings go together, and whether the drill can trigger the defect.
 func (d design) isPossible() bool {
 	switch {
 	case d.api == "key" && (d.transactions == "job" || d.events == "batch" || d.events == "base64"):
 		return false
+	case d.steps != "":
+		return d.stepsArePossible()
 	case d.defect == "claim-first":
 		return d.transactions == "claim"
 	case d.defect == "cursor": // a commit must be overtaken while the relay looks
@@ -88,9 +139,11 @@ func (d design) profile(producer, dir string) object {
 		"env": object{
 			"PORT": "{{port}}", "AMQP": "{{amqp}}", "DATABASE": "{{postgres}}", "PASSWORD": `{{env "LOGIN"}}`,
 			"TRANSACTIONS": d.transactions, "EVENTS": d.events, "RELAY": d.relay, "API": d.api, "DEFECT": d.defect,
+			"STEPS": d.steps, "ON_ERROR": d.onError,
 		},
 	}
 	login, message := object{"url": "http://127.0.0.1:{{port}}/login", "body": `user=ann&password={{env "LOGIN"}}`}, object{}
+	committed := "select ref from orders"
 	switch d.api {
 	case "refusing":
 		request["refusal"] = []int{409}
@@ -100,14 +153,19 @@ func (d design) profile(producer, dir string) object {
 		request["login"], request["headers"], login["token"] = login, object{"Authorization": "Bearer {{token}}"}, "body:/access"
 	case "key":
 		request["key"], message["request_key"] = "body:/id", "body:/order"
-		service["committed"], service["pending"] = "select ref, id from orders", "select order_id from outbox where state <> 'sent'"
+		service["pending"] = "select order_id from outbox where state <> 'sent'"
+		committed = "select ref, id from orders"
+	}
+	if d.hasQuery || d.api == "key" {
+		service["committed"] = committed + " where status not in ('draft', 'charging')"
 	}
 	return object{"name": "generated", "load": object{"rate": 30, "duration": "5s"}, "request": request, "message": message, "service": service, "setup": object{"sql": []string{data("schema.sql")}}}
 }
 
 func (d design) grade(r report) string {
 	reasons := strings.Join(r.Reasons, " ")
-	hasCause := slices.ContainsFunc(strings.Split(producerDefects[d.defect].causes, "|"), func(words string) bool { return strings.Contains(reasons, words) })
+	causes := cmp.Or(producerDefects[d.defect].causes, stepDefects[d.defect].causes)
+	hasCause := slices.ContainsFunc(strings.Split(causes, "|"), func(words string) bool { return strings.Contains(reasons, words) })
 	switch {
 	case r.Status == "inconclusive", r.Status == "skipped" && d.defect != "":
 		return unknown

@@ -29,7 +29,7 @@ var producerCells = []producerCell{
 	{"ignore-refusals", "queue-full", "nacked", false},
 	{"ignore-refusals", "unroutable", "returned", false},
 	{"", "failed-commit", "", false}, {"", "repeated-request", "", false}, {"", "slow-commit", "", false}, {"", "broker-unreachable", "", false}, {"", "crash-before-publish", "", true},
-	{"", "lost-confirm", "", true}, {"", "queue-full", "", false}, {"", "unroutable", "", false},
+	{"", "lost-confirm", "", true}, {"", "queue-full", "", false}, {"", "unroutable", "", false}, {"", "deadlock", "", false},
 }
 
 // TestRequests_verdictsAreTrue drills a producer in each way of following it. A defect must fail with its own

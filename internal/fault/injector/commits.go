@@ -133,13 +133,18 @@ func (r *Runner) deadlock(f profile.Fault) fault.Fault {
 
 // failWrites returns a fault that fails some writes to each table, and counts them under a name.
 func (r *Runner) failWrites(f profile.Fault, at decoding.Moment, counter string) fault.Fault {
-	h, failed := r.triggerFault(f, func(ctx context.Context) ([]*decoding.Failures, error) {
+	h, failed := r.triggerFault(f, func(ctx context.Context) (armed []*decoding.Failures, err error) {
 		r.awaitSample(ctx)
+		if r.Producer != nil && f.Kind == profile.FaultDeadlock { // the two failures in its outbox may both be the relay's
+			if armed, err = r.disturbInserts(ctx, f.Kind, r.Producer.EventTables); err != nil {
+				return armed, err
+			}
+		}
 		failures, err := r.Commits.FailWrites(ctx, at)
 		if err != nil {
-			return nil, err
+			return armed, err
 		}
-		return []*decoding.Failures{failures}, nil
+		return append(armed, failures), nil
 	})
 	h.Counters = func() []fault.Evidence { return []fault.Evidence{{Name: counter, Value: float64(failed.Load())}} }
 	return h

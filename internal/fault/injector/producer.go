@@ -16,7 +16,9 @@ import (
 type Producer interface {
 	// OrderTables returns a table of each transaction of an order, or none if they are not known yet.
 	OrderTables() []string
-	// Disturb starts a fault of the commits that insert into a table.
+	// EventTables returns the tables that may hold its events, or none if they are not known yet.
+	EventTables() []string
+	// Disturb starts a fault of the inserts into a table, or of their commits.
 	Disturb(ctx context.Context, kind, table string) (*decoding.Failures, error)
 	Overtaken() int64
 	Traffic() (published, delivered int64)
@@ -30,19 +32,8 @@ var errNoOrderTable = errors.New("no commit could be recognised as that of an or
 
 // orderCommitFault makes some commits of orders fail, or delays them.
 func (r *Runner) orderCommitFault(f profile.Fault) fault.Fault {
-	h, hit := r.triggerFault(f, func(ctx context.Context) (armed []*decoding.Failures, _ error) {
-		var tables []string
-		if !eventually(ctx, sampleTimeout, func() bool { tables = r.Producer.OrderTables(); return len(tables) > 0 }) {
-			return nil, errNoOrderTable
-		}
-		for _, table := range tables {
-			failures, err := r.Producer.Disturb(ctx, f.Kind, table)
-			if err != nil {
-				return armed, err
-			}
-			armed = append(armed, failures)
-		}
-		return armed, nil
+	h, hit := r.triggerFault(f, func(ctx context.Context) ([]*decoding.Failures, error) {
+		return r.disturbInserts(ctx, f.Kind, r.Producer.OrderTables)
 	})
 	h.Counters = func() []fault.Evidence {
 		if f.Kind == profile.FaultCommitFails {
@@ -51,6 +42,23 @@ func (r *Runner) orderCommitFault(f profile.Fault) fault.Fault {
 		return []fault.Evidence{{Name: "commits_delayed", Value: float64(hit.Load())}, {Name: "commits_overtaken", Value: float64(r.Producer.Overtaken()), Informative: true}}
 	}
 	return h
+}
+
+// disturbInserts starts a fault for each of some tables, once they are known. With an error, it returns what it
+// has armed so far.
+func (r *Runner) disturbInserts(ctx context.Context, kind string, known func() []string) (armed []*decoding.Failures, _ error) {
+	var tables []string
+	if !eventually(ctx, sampleTimeout, func() bool { tables = known(); return len(tables) > 0 }) {
+		return nil, errNoOrderTable
+	}
+	for _, table := range tables {
+		failures, err := r.Producer.Disturb(ctx, kind, table)
+		if err != nil {
+			return armed, err
+		}
+		armed = append(armed, failures)
+	}
+	return armed, nil
 }
 
 // lostConfirm drops confirms, and closes the connection of each. The producer cannot know that its event has

@@ -8,7 +8,7 @@ import (
 	"github.com/jackc/pgx/v5/pgxpool"
 )
 
-// sqlOrderFault creates, in the schema %[1]s, a deferred trigger function that runs the statement %[3]s, and
+// sqlOrderFault creates, in the schema %[1]s, a trigger function that runs the statement %[3]s, and
 // the condition %[2]s on the number n of an inserted row. As with sqlFailures, sequences count.
 const sqlOrderFault = `
 create schema %[1]s;
@@ -20,42 +20,77 @@ create sequence %[1]s.inserted;
 create function %[1]s.due() returns boolean language sql security definer set search_path = pg_catalog as
   $$ select case when is_called then false else (select %[2]s from nextval('%[1]s.inserted') as n) end from %[1]s.ended $$;
 create function %[1]s.strike() returns trigger language plpgsql security definer set search_path = pg_catalog as $$
+declare
+  failure bigint := nextval('%[1]s.raised');
 begin
-  perform nextval('%[1]s.raised');
   %[3]s;
   return null;
 end $$;
 grant execute on all functions in schema %[1]s to public`
 
-const sqlOrderTrigger = `create constraint trigger %[1]s after insert on %[2]s deferrable initially deferred
+const sqlOrderTrigger = `create constraint trigger %[1]s after insert on %[2]s %[3]s
   for each row when (%[1]s.due()) execute function %[1]s.strike()`
 
-// FailOrders makes the commit of every tenth row that is inserted into a table fail. The table is named as
+// dueRows are the rows that fail among 50. The gaps differ, since a service that inserts the same number of rows
+// for each request would otherwise always fail at the same one.
+const dueRows, dueRowCount = "(1, 9, 18, 28, 39)", 5
+
+// orderFault is what a trigger does to which inserted rows, and when.
+type orderFault struct {
+	at                   Moment
+	condition, statement string
+	setup                string // more objects for the schema, which is %[1]s
+}
+
+// FailOrders makes the commit fail for one in ten rows that are inserted into a table. The table is named as
 // in Change, and id tells several calls apart.
 func FailOrders(ctx context.Context, pool *pgxpool.Pool, id int, table string) (*Failures, error) {
-	return disturb(ctx, pool, id, table, "n % 10 = 1", "raise "+AtCommit.raise)
+	return disturb(ctx, pool, id, table, orderFault{at: AtCommit, condition: "n % 50 in " + dueRows, statement: "raise " + AtCommit.raise})
 }
 
 // DelayOrders is like FailOrders, but delays three commits by a second. They are far enough apart for others
 // to pass each.
 func DelayOrders(ctx context.Context, pool *pgxpool.Pool, id int, table string) (*Failures, error) {
-	return disturb(ctx, pool, id, table, "n in (1, 21, 41)", "perform pg_sleep(1)")
+	return disturb(ctx, pool, id, table, orderFault{at: AtCommit, condition: "n in (1, 21, 41)", statement: "perform pg_sleep(1)"})
 }
 
-func disturb(ctx context.Context, pool *pgxpool.Pool, id int, table, condition, statement string) (*Failures, error) {
+// FailInserts is like FailOrders, but fails the statement, and only five times. Each failure leaves the id of
+// its top-level transaction in a sequence of its own, for Swallowed.
+func FailInserts(ctx context.Context, pool *pgxpool.Pool, id int, table string) (*Failures, error) {
+	f := orderFault{at: AtStatement, condition: "n in " + dueRows}
+	f.statement = "perform setval(format('%I.xid_%s', tg_name, failure), txid_current()); raise " + AtStatement.raise
+	for failure := 1; failure <= dueRowCount; failure++ {
+		f.setup += "; create sequence %[1]s.xid_" + strconv.Itoa(failure)
+	}
+	return disturb(ctx, pool, id, table, f)
+}
+
+// Swallowed returns how many failures of FailInserts were in a transaction that has committed nevertheless,
+// as one can after a rollback to a savepoint.
+func (f *Failures) Swallowed(ctx context.Context) (n int64, err error) {
+	// An unused sequence has no last_value. The case keeps txid_status from the values of other sequences.
+	const query = `select count(*) from pg_sequences
+		where case when schemaname = $1 and sequencename like 'xid%' then txid_status(last_value) = 'committed' end`
+	if err := f.pool.QueryRow(ctx, query, f.schema).Scan(&n); err != nil {
+		return 0, fmt.Errorf("read what became of the transactions whose insert failed: %w", err)
+	}
+	return n, nil
+}
+
+func disturb(ctx context.Context, pool *pgxpool.Pool, id int, table string, fault orderFault) (*Failures, error) {
 	f := &Failures{pool, "spillway_order_fault_" + strconv.Itoa(id)}
 	names, err := quotedNames(ctx, pool, []string{table})
 	if err == nil {
-		_, err = pool.Exec(ctx, fmt.Sprintf(sqlOrderFault, f.schema, condition, statement))
+		_, err = pool.Exec(ctx, fmt.Sprintf(sqlOrderFault+fault.setup, f.schema, fault.condition, fault.statement))
 	}
 	if err == nil && len(names) > 0 {
-		err = alter(ctx, pool, fmt.Sprintf(sqlOrderTrigger, f.schema, names[0]))
+		err = alter(ctx, pool, fmt.Sprintf(sqlOrderTrigger, f.schema, names[0], fault.at.trigger))
 	}
 	if err == nil {
 		err = f.arm(ctx)
 	}
 	if err != nil {
-		return nil, fmt.Errorf("create the trigger on the orders' commits: %w", err)
+		return nil, fmt.Errorf("create the trigger on %s: %w", table, err)
 	}
 	return f, nil
 }

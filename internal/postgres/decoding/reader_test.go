@@ -168,7 +168,7 @@ func TestFailWrites_errorLeavesNothingArmed(t *testing.T) {
 	exec(t, c.Pool, "insert into a select generate_series(1, 30)")
 }
 
-func TestFailOrders_failsEveryTenthUntilItsEnd(t *testing.T) {
+func TestFailOrders_failsOneInTenUntilItsEnd(t *testing.T) {
 	t.Parallel()
 	c := database(t, "create table orders (n int)")
 	failures := must.Get(decoding.FailOrders(t.Context(), c.Pool, 1, "orders"))(t)
@@ -178,10 +178,26 @@ func TestFailOrders_failsEveryTenthUntilItsEnd(t *testing.T) {
 			failed = append(failed, i)
 		}
 	}
-	if n := must.Get(failures.End(t.Context()))(t); n != 2 || !slices.Equal(failed, []int{0, 10}) {
-		t.Errorf("%d commits failed: %v, want 0 and 10", n, failed)
+	if n := must.Get(failures.End(t.Context()))(t); n != 2 || !slices.Equal(failed, []int{0, 8}) {
+		t.Errorf("%d commits failed: %v, want 0 and 8", n, failed)
 	}
 	exec(t, c.Pool, "insert into orders select generate_series(1, 30)")
+}
+
+func TestFailInserts_countsThoseThatWereSwallowed(t *testing.T) {
+	t.Parallel()
+	c := database(t, "create table outbox (n int)")
+	failures := must.Get(decoding.FailInserts(t.Context(), c.Pool, 1, "outbox"))(t)
+	if _, err := c.Pool.Exec(t.Context(), "insert into outbox values (1)"); err == nil {
+		t.Error("the first insert has succeeded")
+	}
+	for range 99 {
+		exec(t, c.Pool, "do $$ begin insert into outbox values (1); exception when deadlock_detected then null; end $$")
+	}
+	failed := must.Get(failures.End(t.Context()))(t)
+	if swallowed := must.Get(failures.Swallowed(t.Context()))(t); failed != 5 || swallowed != 4 {
+		t.Errorf("%d inserts failed and %d were swallowed, want 5 and 4", failed, swallowed)
+	}
 }
 
 func TestFailWrites_atStatementCanBeCaught(t *testing.T) {

@@ -205,9 +205,17 @@ func (u *System) readEvents(ctx context.Context, truth *account.Truth) {
 
 // Disturb implements injector.Producer.
 func (p *producer) Disturb(ctx context.Context, kind, table string) (*decoding.Failures, error) {
-	disturb := decoding.FailOrders
-	if kind == profile.FaultCommitDelay {
-		disturb = decoding.DelayOrders
+	pool, id := p.system.DB.Pool(), int(p.faults.Add(1))
+	switch kind {
+	case profile.FaultCommitDelay:
+		return decoding.DelayOrders(ctx, pool, id, table)
+	case profile.FaultDeadlock:
+		failures, err := decoding.FailInserts(ctx, pool, id, table)
+		if err == nil {
+			p.WatchSwallowed(failures.Swallowed)
+		}
+		return failures, err
+	default:
+		return decoding.FailOrders(ctx, pool, id, table)
 	}
-	return disturb(ctx, p.system.DB.Pool(), int(p.faults.Add(1)), table)
 }

@@ -29,7 +29,7 @@ func (t *Tracker) evidence() *orders.Evidence {
 		Profile: p, Requests: t.all, Reference: t.reference, Risks: t.Risks, Strays: t.strays(),
 		HasQuery: p.Service.Committed != "", HasCommits: t.wiring.Commits.MayName() && !t.overflow,
 		LoadStart: lifecycle.LeadTime + p.Load.Warmup, ProbeEvents: t.probeEvents, PendingClears: t.pendingClears,
-		Timeouts: t.byStatus[statusTimeout], BrokenOnReuse: t.brokenOnReuse,
+		Timeouts: t.byStatus[statusTimeout], BrokenOnReuse: t.brokenOnReuse, Swallowed: t.swallowed,
 	}
 }
 

@@ -61,6 +61,21 @@ func (t *Tracker) OrderTables() []string {
 	return tables
 }
 
+// EventTables returns the tables in which the producer may keep its events, or none if they are not known yet.
+func (t *Tracker) EventTables() []string {
+	shapes, _ := t.wiring.Commits.Shapes()
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	layout := t.evidence().LearnLayout()
+	if layout.HasOutbox() {
+		return layout.EventTables()
+	}
+	if pending := appendMentioned(nil, shapes, t.cfg.Profile.Service.Pending); len(pending) > 0 {
+		return pending
+	}
+	return appendMentioned(layout.EventTables(), shapes, t.cfg.Profile.Service.Committed)
+}
+
 // appendMentioned appends the first table that a query mentions and a shape inserts into, unless that shape has one
 // of the tables already.
 func appendMentioned(tables, shapes []string, query string) []string {

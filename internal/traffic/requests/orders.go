@@ -25,6 +25,9 @@ type listing struct {
 // in between is thus pending, or on the wire.
 func (t *Tracker) readOrders(ctx context.Context) error {
 	_ = t.wiring.Commits.CatchUp(ctx) // the audit comes after the reader has finished
+	if err := t.readSwallowed(ctx); err != nil {
+		return err
+	}
 	committed, err := t.queryCommitted(ctx)
 	if err != nil {
 		return err

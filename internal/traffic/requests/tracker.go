@@ -90,6 +90,7 @@ type Tracker struct {
 	keys
 	routes
 	transactions
+	failedInserts
 }
 
 // request is what is known of one request. The fields besides the evidence follow its publishes to the queue as those

@@ -73,7 +73,7 @@ func (j *Judgement) countResponse(c Class) {
 // takes one of the stray events, which may be its own.
 func (j *Judgement) classify(r *Request, t tally, strays *int64) account.Problem {
 	s := j.finalState(r, t)
-	if slices.Contains([]state{published, withoutEvent, lacksEvent, mayLackEvent, extraEvent}, s) {
+	if slices.Contains([]state{published, withoutEvent, lacksEvent, mayLackEvent, extraEvent, unfinished, eventAhead, mayBeSwallowed}, s) {
 		j.orders++
 	}
 	switch {
@@ -85,12 +85,8 @@ func (j *Judgement) classify(r *Request, t tally, strays *int64) account.Problem
 		return j.undecided(doubtKey)
 	case s == lacksEvent || s == mayLackEvent:
 		return j.lacksEvent(r, t, s)
-	case s == partOfOrder:
-		return j.undecided(doubtOrder)
-	case s == unclearResponse:
-		return j.undecided(doubtResponse)
-	case s == extraEvent:
-		return j.undecided(doubtPhantom)
+	case doubtOf[s] != noDoubt:
+		return j.undecided(doubtOf[s])
 	case s == lacksOrder:
 		j.withoutOrder++
 		j.causes[causeOfPhantom(t.rows)]++

@@ -33,6 +33,8 @@ const (
 	useConfirms    = "publish with confirms, and keep each event until it is confirmed"
 	markLast       = "mark or delete a row only after its confirm"
 	oneTransaction = "commit the order and its outbox row in one transaction"
+	eachChange     = "commit each change of the order and its outbox row in one transaction"
+	rollBack       = "let that error roll back the whole transaction"
 )
 
 var (
@@ -43,6 +45,9 @@ var (
 	newID          = cause{result.CodeIDChangesOnRetry, symptom{"event", "came again under a new id"}, "an inbox cannot recognise the copy", "choose the id once, and store it with the event"}
 
 	orderFirst   = cause{result.CodeSeparateCommits, noEvent, "the order was committed without its outbox row", oneTransaction}
+	listedDraft  = cause{result.CodeSeparateCommits, noEvent, "service.committed returns the order before the commit that has its outbox row", "if it is a draft until then, leave it out of that query; otherwise " + oneTransaction}
+	changeFirst  = cause{result.CodeSeparateCommits, noEvent, "a later outbox row has a transaction of its own, and the order was committed without it", eachChange}
+	swallowed    = cause{result.CodeSeparateCommits, noEvent, "the insert of its outbox row failed, and the service swallowed the error and committed the order", rollBack}
 	onlyInMemory = cause{result.CodeEventOnlyInMemory, noEvent, "no publish was seen on the wire, so after the commit the event was only in memory", useOutbox}
 	markedFirst  = cause{result.CodeMarkedBeforeConfirm, noEvent, "the relay took it out of the outbox before the broker had it", markLast}
 	gaveUp       = cause{result.CodeAttemptsUsedUp, noEvent, "the relay gave up after some attempts", "do not count an outage of the broker as an attempt, or retry for ever with a backoff"}
@@ -69,13 +74,13 @@ func causeOfPhantom(outboxRows int) cause {
 // causeOfLoss is the cause for an order whose event is nowhere.
 func (j *Judgement) causeOfLoss(r *Request, t tally) cause {
 	e, rowsLeft := j.missing(r), j.lacksOutboxEvent(r, t)
-	switch {
+	switch uncommitted := j.causeOfMissingRow(r, t); {
 	case rowsLeft && j.failedAttempts(r, t) > 0:
 		return gaveUp
 	case e != nil && (e.State != Unconfirmed || !rowsLeft):
 		return j.causeAfterPublish(e)
-	case j.HasOutbox() && t.rows == 0 && j.HasCommits && len(r.Commits) > 0:
-		return orderFirst
+	case uncommitted.code != "":
+		return uncommitted
 	case !j.disturbsPublishing() && r.Overtaken:
 		return cursor
 	case !j.disturbsPublishing():
@@ -84,6 +89,23 @@ func (j *Judgement) causeOfLoss(r *Request, t tally) cause {
 		return markedFirst
 	default:
 		return onlyInMemory
+	}
+}
+
+// causeOfMissingRow is the cause for an order whose event never had an outbox row, or else the zero value.
+func (j *Judgement) causeOfMissingRow(r *Request, t tally) cause {
+	c := j.compare(r, j.count(r, (*Event).exists))
+	switch {
+	case !j.HasOutbox() || !j.HasCommits || len(r.Commits) == 0 || t.rows > 0 && c.progress != lacksRow:
+		return cause{}
+	case j.Swallowed > 0:
+		return swallowed
+	case t.rows > 0:
+		return changeFirst
+	case c.progress == unsettled && r.Listed && r.Class != Accepted:
+		return listedDraft
+	default:
+		return orderFirst
 	}
 }
 

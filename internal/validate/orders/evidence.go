@@ -1,9 +1,10 @@
 // Package orders judges a user's producer under HTTP load. A request's order is what the service commits
 // for it, and its events what the service publishes. A request must have all that a request of its kind
-// has without faults, or nothing.
+// has without faults, or nothing, or the events of the commits that it has.
 //
 // A [Model] learns that from reference requests: layout.go tells the transactions of the order and its outbox
-// from the others, and model.go what each kind of request publishes. [Judge] holds every request to it.
+// from the others, model.go what each kind of request publishes, and steps.go which commits come with an event.
+// [Judge] holds every request to it; progress.go decides what one with only some of its commits owes.
 //
 // Invariant: a confirm is no proof. An event for service.queue exists only if it was delivered, or found in a queue.
 package orders
@@ -33,6 +34,7 @@ type Evidence struct {
 	PendingClears bool          // service.pending has stopped to list that request
 	Timeouts      int64         // requests that had no response in time
 	BrokenOnReuse int64         // see result.Requests
+	Swallowed     int64         // inserts into the outbox that a fault has failed, in a transaction that has committed
 
 	UnnamedRoutes []string // of the events that name no request
 

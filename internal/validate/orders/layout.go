@@ -18,8 +18,11 @@ type Layout struct {
 	tables map[string]bool // that those write, without the ignored ones
 	others map[string]bool // that other shapes insert into
 
+	reference map[string]*shape // every shape, by its name
+
 	outbox, order []string
 	isCertain     bool // the profile or the URL has named the order's tables
+	hasEffects    bool // service.writes.effects has
 }
 
 // shape counts the accepted requests with a commit of one shape, by what the first has preceded.
@@ -51,9 +54,10 @@ func (s *shape) add(r *Request, c *Commit) {
 
 // LearnLayout returns the layout that some requests show.
 func LearnLayout(p *profile.Profile, requests iter.Seq[*Request]) *Layout {
-	l := &Layout{tables: map[string]bool{}, others: map[string]bool{}}
+	l := &Layout{tables: map[string]bool{}, others: map[string]bool{}, reference: map[string]*shape{}}
 	all, inserted := shapesOf(requests), map[string]bool{}
 	for _, s := range all {
+		l.reference[s.Shape] = s
 		into := l.others
 		if s.precedesResponse() || s.precedesPublish() {
 			into = inserted
@@ -115,6 +119,7 @@ func (l *Layout) findRoles(p *profile.Profile, rules *rows.Rules, inserted []str
 	rest := where(tables, func(table string) bool { return !slices.Contains(l.outbox, table) })
 	unnamed := where(rest, func(table string) bool { return !bookkeepingName.MatchString(table) })
 	l.order, l.isCertain = firstNonEmpty(named, unnamed, l.outbox, rest), len(named) > 0
+	l.hasEffects = slices.ContainsFunc(tables, rules.HasEffectIn)
 	if len(byProfile) == 0 && hasAny(named, l.outbox) { // the URL may be named after the events
 		l.order, l.isCertain = slices.Concat(unnamed, named), false
 	}
@@ -168,18 +173,34 @@ func (l *Layout) significant(t *Transaction) []string {
 // Targets returns a table that each regular transaction of the producer inserts into, for a fault at its commits. It
 // prefers one that no consumer writes.
 func (l *Layout) Targets() (tables []string) {
-	most := 0
-	for _, s := range l.shapes {
-		most = max(most, s.total)
-	}
-	for _, s := range l.shapes {
+	for _, s := range l.regularShapes() {
 		candidates := slices.DeleteFunc(l.significant(s.Transaction), func(table string) bool { return s.Inserts[table] == 0 })
 		own := slices.DeleteFunc(slices.Clone(candidates), func(table string) bool { return l.others[table] })
-		if 10*s.total >= most && len(candidates) > 0 && !hasAny(candidates, tables) {
+		if len(candidates) > 0 && !hasAny(candidates, tables) {
 			tables = append(tables, firstNonEmpty(own, candidates)[0])
 		}
 	}
 	return tables
+}
+
+// EventTables returns the tables in which the producer may keep its events: the outbox, or if none is known,
+// all that it inserts into.
+func (l *Layout) EventTables() []string {
+	var inserted []string
+	for _, s := range l.regularShapes() {
+		inserted = slices.AppendSeq(inserted, maps.Keys(s.Inserts))
+	}
+	slices.Sort(inserted)
+	return firstNonEmpty(l.outbox, slices.Compact(inserted))
+}
+
+// regularShapes returns the producer's shapes that have at least a tenth as many requests as the most frequent.
+func (l *Layout) regularShapes() []*shape {
+	most := 0
+	for _, s := range l.shapes {
+		most = max(most, s.total)
+	}
+	return slices.DeleteFunc(slices.Clone(l.shapes), func(s *shape) bool { return 10*s.total < most })
 }
 
 // HasOutbox reports whether a table is known to be the outbox.

@@ -22,6 +22,9 @@ type Model struct {
 	roles      map[*Transaction]role
 	signatures []string // the tables of each transaction that counts; see form
 	orderBits  uint64   // those of them that write the order
+
+	sequences []sequence
+	steps     []step // the buffer of stepsOf
 }
 
 // form is what a request has committed. Requests of one form are of one kind.
@@ -42,6 +45,7 @@ type role struct {
 	bit     uint64 // 0 unless it writes the order or the outbox
 	rows    int
 	isRelay bool // it changes the outbox, and is not the producer's
+	step    step
 }
 
 // tally is a form, with the number of its commits and of the relay's.
@@ -71,6 +75,9 @@ func Learn(e *Evidence) *Model {
 	for r := range sample {
 		if r.Class == Accepted || r.Class == Refused {
 			m.add(m.tallyOf(r), m.count(r, (*Event).IsHanded))
+		}
+		if r.Class == Accepted {
+			m.addSequence(m.stepsOf(r), m.count(r, (*Event).IsHanded))
 		}
 		if r.Class == Accepted && (r.Listed || len(r.Events) > 0) {
 			m.redirects.add(r.Redirect)
@@ -176,6 +183,7 @@ func (m *Model) roleOf(t *Transaction) role {
 			m.orderBits |= r.bit
 		}
 	}
+	r.step = m.stepOf(t)
 	m.roles[t] = r
 	return r
 }

@@ -25,6 +25,7 @@ var toQueue, billing = &Route{"shop/order", true}, &Route{"shop/invoice", false}
 //	a+b+b                   a transaction before the response, which inserts a row into a and two into b
 //	>a, >>a                 one between response and publish, and one after the delivery
 //	~a                      an update before the publish
+//	^a+b                    a transaction before the response, which updates a and inserts into b
 //	e:ID                    an event that has arrived; see event
 func request(text string) Request {
 	r := Request{Responded: 10 * ms}
@@ -54,7 +55,8 @@ func commit(word string) Commit {
 	c := Commit{Transaction: &Transaction{Inserts: map[string]int{}}, Times: 1}
 	c.At = map[int]time.Duration{0: 5 * ms, 1: 15 * ms, 2: 40 * ms}[strings.Count(word, ">")+strings.Count(word, "~")]
 	for table := range strings.SplitSeq(strings.Trim(word, ">~"), "+") {
-		if c.Tables = append(c.Tables, table); word[0] != '~' {
+		table, isUpdate := strings.CutPrefix(table, "^")
+		if c.Tables = append(c.Tables, table); word[0] != '~' && !isUpdate {
 			c.Inserts[table]++
 		}
 	}
@@ -182,7 +184,7 @@ func TestJudge_retriedJob(t *testing.T) {
 
 func TestJudge_redirects(t *testing.T) {
 	t.Parallel()
-	const thanks, hidden, undecided = "/thanks orders e:a", "4: 1 accepted without order, accepted-without-commit", "5: 1 undecided"
+	const thanks, hidden = "/thanks orders e:a", "4: 1 accepted without order, accepted-without-commit"
 	check(t, map[string]row{
 		"the page of a success":    {thanks, "/thanks", hidden, nil},
 		"the same with an id":      {"/order#1 orders e:a; /order#2 orders e:a", "/order#0", hidden, nil},

@@ -42,5 +42,5 @@ func (m *Model) mayHaveFailed(r *Request, t tally) bool {
 	failed := *r
 	failed.Class = Unknown
 	s := m.stateOf(&failed, t, m.count(r, (*Event).exists))
-	return s == notTaken || s == partOfOrder
+	return s == notTaken || s == partOfOrder || s == draft
 }

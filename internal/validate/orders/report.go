@@ -19,7 +19,7 @@ func (j *Judgement) Report(res *result.Result, f *validate.Findings) {
 	}
 	if j.counts.OrdersFrom == result.OrdersFromQuery || j.counts.OrdersFrom == result.OrdersFromCommits {
 		j.counts.AcceptedWithoutOrder = proven(j.acceptedWithoutOrder, j.doubts[doubtResponse] == 0)
-		out.EventsWithoutOrder = proven(j.withoutOrder, j.complete && j.doubts[doubtOrder]+j.doubts[doubtPhantom] == 0)
+		out.EventsWithoutOrder = proven(j.withoutOrder, j.complete && j.doubts[doubtOrder]+j.doubts[doubtPhantom]+j.doubts[doubtEventAhead] == 0)
 	}
 	j.counts.ChangedEventIDs = proven(j.changedIDs, !j.idsUnknown)
 	if j.Profile.Request.Idempotent && j.HasCommits && len(j.order) > 0 {
@@ -96,12 +96,28 @@ func (j *Judgement) decidingWait() string {
 type doubt uint8
 
 const (
-	doubtOrder doubt = iota
+	noDoubt doubt = iota
+	doubtOrder
 	doubtEvents
 	doubtKey
 	doubtResponse
 	doubtPhantom
+	doubtDraft
+	doubtUnfinished
+	doubtEventAhead
+	doubtSwallowed
 )
+
+// doubtOf has the states that are undecided, whatever else is known.
+var doubtOf = map[state]doubt{
+	partOfOrder:     doubtOrder,
+	unclearResponse: doubtResponse,
+	extraEvent:      doubtPhantom,
+	draft:           doubtDraft,
+	unfinished:      doubtUnfinished,
+	eventAhead:      doubtEventAhead,
+	mayBeSwallowed:  doubtSwallowed,
+}
 
 func (j *Judgement) reportDoubts(f *validate.Findings) {
 	report := func(d doubt, what, why, fix string) {
@@ -119,6 +135,14 @@ func (j *Judgement) reportDoubts(f *validate.Findings) {
 		"let the service respond to a failure with a 4xx or 5xx")
 	report(doubtPhantom, "committed to the outbox more often than usual", "the order and its outbox row are separate commits, so an event may be that of a failed attempt",
 		oneTransaction)
+	report(doubtDraft, "stopped after a commit that has no event", "that may be a draft, which needs none, or an order that has lost its event",
+		"set service.committed to a query that leaves out the drafts; if it is no draft, "+eachChange)
+	report(doubtUnfinished, "had an accepted status without the usual later event", "a later commit of the order is missing, or has no outbox row",
+		"let the service retry that commit, or respond to its failure with a 4xx or 5xx")
+	report(doubtEventAhead, "had an outbox row without the commit that usually follows it", "the event may announce a change that was never committed",
+		eachChange)
+	report(doubtSwallowed, "may lack an event", "a transaction committed after its insert into the outbox had failed, and without faults, requests differ in their number of outbox rows",
+		"if the service does not repeat that insert, "+rollBack+"; otherwise let service.committed return only the orders that need an event, or send one kind of request")
 }
 
 func count(n int64, noun string) string { return result.Plural(int(n), noun) }

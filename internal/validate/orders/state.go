@@ -1,6 +1,10 @@
 package orders
 
-import "spillway/internal/result"
+import (
+	"slices"
+
+	"spillway/internal/result"
+)
 
 // state is what a request has, beside what it must have.
 type state uint8
@@ -14,6 +18,11 @@ const (
 	onlyAccepted // it has neither, in spite of its response
 	partOfOrder  // some of its commits are missing, which may be bookkeeping
 	mayLackEvent // the reference has requests of its kind with as few events, and with more
+
+	draft          // see unsettled
+	unfinished     // it was accepted, although a later commit is missing, or has no outbox row
+	eventAhead     // see rowAhead
+	mayBeSwallowed // an error of the outbox was swallowed, and others with its commits have more outbox rows
 
 	unclearResponse // see mayHaveFailed
 	extraEvent      // see mayHavePhantom
@@ -31,8 +40,8 @@ func (m *Model) finalState(r *Request, t tally) state {
 	}
 }
 
-// stateOf judges a request that has a number of events.
-func (m *Model) stateOf(r *Request, t tally, events int) state {
+// stateOfKind is stateOf, by the kind of the request alone.
+func (m *Model) stateOfKind(r *Request, t tally, events int) state {
 	switch some, all := m.orderOf(r, t.form, events); {
 	case all:
 		return m.stateOfOrder(r, t.form, events)
@@ -78,7 +87,7 @@ func (m *Model) isLeftOut(f form) bool {
 	return f.transactions&m.orderBits != 0 && m.kinds[f] != nil && m.kinds[f].most == 0 && m.publishesAny()
 }
 
-// stateOfOrder is stateOf for a request whose order is committed.
+// stateOfOrder is stateOfKind for a request whose order is committed.
 func (m *Model) stateOfOrder(r *Request, f form, events int) state {
 	fewest, most := m.owed(f, r.Class)
 	isReference := len(m.Profile.Faults) == 0 && (r.Class == Accepted || r.Class == Refused)
@@ -130,12 +139,13 @@ func (m *Model) WaitFor(r *Request) Wait {
 	t, events := m.tallyOf(r), m.count(r, (*Event).IsHanded)
 	s := m.stateOf(r, t, events)
 	_, most := m.owed(t.form, r.Class)
+	awaitsCommit := slices.Contains([]state{partOfOrder, draft, unfinished, eventAhead}, s)
 	switch lacks := s == lacksEvent || s == mayLackEvent; {
 	case lacks && !r.Keyless && (r.Pending || m.Profile.Service.Pending == ""), s == onlyAccepted && m.isAsynchronous():
 		return UntilDeadline
 	case lacks, r.Pending: // its relay may have missed the confirm, and publish again
 		return WhileBusy
-	case s == published && events < most, s == partOfOrder, s == lacksOrder && m.isAsynchronous():
+	case s == published && events < most, awaitsCommit, s == lacksOrder && m.isAsynchronous():
 		return WhileBusy
 	default:
 		return Done

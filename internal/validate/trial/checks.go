@@ -228,7 +228,7 @@ func (t *Trial) needed(checks result.Checks) result.Check {
 	}
 	names := []string{result.CheckEvents}
 	switch t.Name {
-	case FailedCommit:
+	case FailedCommit, Deadlock:
 		names = append(names, result.CheckPhantoms)
 	case RepeatedRequest:
 		names = append(names, result.CheckAcceptance, result.CheckRepeats)

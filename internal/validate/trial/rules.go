@@ -25,6 +25,7 @@ const (
 	Reordering       = "reordering"
 	LostRetryAck     = "lost-ack-after-retry"
 	FailedCommit     = "failed-commit"
+	Deadlock         = "deadlock"
 	RepeatedRequest  = "repeated-request"
 )
 
@@ -36,7 +37,7 @@ var consumerRules = map[string]rules{
 	"crash-after-commit":      {hit: hitHeld, summary: summaryHeld("SIGKILL after")},
 	"lost-commit-response":    {hit: hitHeld, summary: summaryHeld("no response to")},
 	"serialization-failure":   {hit: hitFailedCommits, summary: summaryFailedCommits},
-	"deadlock":                {hit: hitDeadlock, summary: summaryDeadlock},
+	Deadlock:                  {hit: hitDeadlock, summary: summaryDeadlock},
 	"lost-response":           {hit: hitLostResponse, summary: summaryLostResponses},
 	PoisonMessage:             {hit: hitPoison, summary: summaryPoison, poisons: true},
 	DatabaseOutage:            {hit: hitServer("the service did not notice the outage"), summary: summaryOutage, stopsServer: true, mustRecover: true},
@@ -53,6 +54,7 @@ var consumerRules = map[string]rules{
 var producerRules = map[string]rules{
 	SteadyLoad:             {hit: noFault, summary: summaryPublished},
 	FailedCommit:           counted("commits_failed", "commit", "failed"),
+	Deadlock:               counted("statements_failed", "statement", "failed"),
 	RepeatedRequest:        ofProducer(hitRepeated, summaryRepeated),
 	"slow-commit":          ofProducer(hitOvertaken, summaryCount("commits_overtaken", "commit", "overtaken")),
 	"broker-unreachable":   ofProducer(hitServer("the service sent nothing to the broker"), summaryOutageOf("connections reset")),

@@ -135,6 +135,9 @@ func routesOf(ref string) []string {
 
 // place commits an order and its events, unless it exists. The statement done goes with the order.
 func place(ref, done string) (id int64, err error) {
+	if steps != "" {
+		return placeInSteps(ref, done)
+	}
 	err = db.QueryRow(ctx, "select id from orders where ref = $1 and not $2", ref, defect == "not-idempotent").Scan(&id)
 	if !errors.Is(err, pgx.ErrNoRows) {
 		return id, err

@@ -21,6 +21,8 @@ var (
 	transactions, events = os.Getenv("TRANSACTIONS"), os.Getenv("EVENTS")
 	relayKind, api       = os.Getenv("RELAY"), os.Getenv("API")
 	defect               = os.Getenv("DEFECT")
+	steps                = os.Getenv("STEPS")
+	onError              = os.Getenv("ON_ERROR")
 
 	ctx = context.Background()
 	db  *pgxpool.Pool

@@ -1,4 +1,4 @@
-create table orders (id bigserial primary key, ref text not null);
+create table orders (id bigserial primary key, ref text not null, status text not null default 'placed');
 create table outbox (
     position bigserial primary key,
     id       uuid not null default gen_random_uuid(),

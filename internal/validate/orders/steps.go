@@ -1,0 +1,159 @@
+package orders
+
+import (
+	"slices"
+	"strings"
+)
+
+// step is one of the producer's commits for a request.
+type step struct {
+	writes        string // what it does besides the outbox; "" if it only adds the event of the step before
+	rows          int    // that each commit inserts into an outbox table
+	times         int
+	isBookkeeping bool // it writes nothing else besides the outbox
+	mayConfirm    bool // it precedes an event in the reference, and may be what turns a draft into an order
+}
+
+// sequence is the steps of some reference requests, in the order of their first commits.
+type sequence struct {
+	steps  []step
+	rows   int // of all steps
+	events int // the most
+}
+
+// maxSequences bounds the comparisons for each request. A service has a few sequences, times the number
+// of outbox rows that a request can have.
+const maxSequences = 256
+
+// stepOf returns the step that a transaction is, or the zero value for that of a relay, a consumer or a log.
+func (l *Layout) stepOf(t *Transaction) step {
+	known := l.reference[t.Shape] // nil if a fault has given it a new shape
+	isRelays := slices.ContainsFunc(t.Tables, l.isOnlyOutbox) || known != nil && !known.precedesResponse()
+	s := l.describe(t)
+	if !l.isProducers(t) && (len(t.Inserts) > 0 || isRelays) || s.isBookkeeping && s.rows == 0 {
+		return step{}
+	}
+	precedesEvent := s.rows > 0 || known != nil && known.precedesPublish()
+	s.mayConfirm = precedesEvent && !s.isBookkeeping && (!l.hasEffects || hasAny(t.Tables, l.order))
+	return s
+}
+
+// isOnlyOutbox reports whether a table is the outbox, and not that of orders which a relay marks as published.
+func (l *Layout) isOnlyOutbox(table string) bool {
+	return slices.Contains(l.outbox, table) && !slices.Contains(l.order, table)
+}
+
+// describe returns what a transaction writes.
+func (l *Layout) describe(t *Transaction) (s step) {
+	var writes, bookkeeping []string
+	significant := l.significant(t)
+	for _, table := range t.Tables {
+		switch {
+		case l.isOnlyOutbox(table):
+			s.rows += t.Inserts[table]
+		case !slices.Contains(significant, table):
+			bookkeeping = append(bookkeeping, table)
+		case t.Inserts[table] > 0:
+			writes = append(writes, "insert "+table)
+		default:
+			writes = append(writes, "change "+table)
+		}
+	}
+	s.isBookkeeping = len(writes) == 0
+	s.writes = strings.Join(firstNonEmpty(writes, bookkeeping), ", ")
+	return s
+}
+
+// stepsOf returns the steps of a request. They are valid until the next call.
+func (m *Model) stepsOf(r *Request) []step {
+	m.steps = m.steps[:0]
+	for i := 0; i < len(r.Commits) && m.HasCommits; i++ {
+		s := m.roleOf(r.Commits[i].Transaction).step
+		if s == (step{}) {
+			continue
+		}
+		s.times = int(r.Commits[i].Times)
+		// After a step with its own event, a row in a history may be all that the order's next state consists of.
+		if s.isBookkeeping && len(m.steps) > 0 && m.steps[len(m.steps)-1].rows == 0 {
+			s.writes = ""
+		}
+		m.steps = append(m.steps, s)
+	}
+	return m.steps
+}
+
+// addSequence records the steps of an accepted reference request.
+func (m *Model) addSequence(steps []step, events int) {
+	i := slices.IndexFunc(m.sequences, func(known sequence) bool { return slices.Equal(known.steps, steps) })
+	if i >= 0 {
+		m.sequences[i].events = max(m.sequences[i].events, events)
+	} else if len(m.sequences) < maxSequences {
+		m.sequences = append(m.sequences, sequence{steps: slices.Clone(steps), rows: outboxOf(steps).rows, events: events})
+	}
+}
+
+// outboxCount counts what steps have inserted into the outbox.
+type outboxCount struct {
+	rows, commits int
+	separate      int // commits that did nothing else
+}
+
+func (c *outboxCount) add(s step, times int) {
+	if s.rows == 0 {
+		return
+	}
+	c.rows += s.rows * times
+	c.commits += times
+	if s.writes == "" {
+		c.separate += times
+	}
+}
+
+func outboxOf(steps []step) (c outboxCount) {
+	for _, s := range steps {
+		c.add(s, s.times)
+	}
+	return c
+}
+
+// position is how far a request has come in a sequence.
+type position struct {
+	reached int         // steps, without those that only add an event
+	owed    outboxCount // what the sequence has inserted with those, or just after them
+
+	awaitsStep     bool // it lacks a step that may confirm a draft
+	endsWithoutRow bool // the last step that it has reached has no outbox row
+	rowIsAhead     bool // it has a separate outbox row, and lacks the step after that, which has none
+}
+
+func (q *sequence) positionOf(own []step) (p position) {
+	left := map[string]int{}
+	for _, s := range own {
+		left[s.writes] += s.times
+	}
+	isReached, afterRow := true, false
+	for _, s := range q.steps {
+		times := s.times
+		if s.writes != "" {
+			times = min(times, left[s.writes])
+			left[s.writes] -= times
+			isReached = times > 0
+		}
+		if isReached {
+			p.reach(s, times)
+		} else if s.writes != "" {
+			p.awaitsStep = p.awaitsStep || s.mayConfirm
+			p.rowIsAhead = p.rowIsAhead || afterRow && s.rows == 0
+		}
+		afterRow = isReached && s.writes == ""
+	}
+	return p
+}
+
+func (p *position) reach(s step, times int) {
+	if s.writes != "" {
+		p.reached++
+	}
+	p.owed.add(s, times)
+	p.endsWithoutRow = s.rows == 0
+}

@@ -54,6 +54,7 @@ var (
 type Failures struct {
 	pool   *pgxpool.Pool
 	schema string
+	needed int // failures before HasHit is true; 0 means one
 }
 
 // sqlFailures creates the objects of Failures in the schema %[1]s, for the error %[2]s. Sequences count,
@@ -84,7 +85,7 @@ create constraint trigger %[1]s after insert or update or delete on %[2]s %[5]s
 // FailWrites makes two writes fail for each of the tables, which are named as in Change. id tells
 // several calls apart.
 func FailWrites(ctx context.Context, pool *pgxpool.Pool, id int, tables []string, at Moment) (*Failures, error) {
-	f := &Failures{pool, "spillway_fault_" + strconv.Itoa(id)}
+	f := &Failures{pool: pool, schema: "spillway_fault_" + strconv.Itoa(id)}
 	names, err := quotedNames(ctx, pool, tables)
 	if err == nil {
 		_, err = pool.Exec(ctx, fmt.Sprintf(sqlFailures, f.schema, at.raise))
@@ -123,7 +124,7 @@ func quotedNames(ctx context.Context, pool *pgxpool.Pool, tables []string) ([]st
 
 // HasHit reports whether a write is known to have failed.
 func (f *Failures) HasHit(ctx context.Context) (hit bool) {
-	return f.pool.QueryRow(ctx, fmt.Sprintf("select is_called from %s.raised", f.schema)).Scan(&hit) == nil && hit
+	return f.pool.QueryRow(ctx, fmt.Sprintf("select is_called and last_value >= $1 from %s.raised", f.schema), f.needed).Scan(&hit) == nil && hit
 }
 
 // End lets all commits succeed, and returns how many have failed. The triggers stay, since dropping them

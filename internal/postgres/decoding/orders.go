@@ -65,6 +65,10 @@ func FailInserts(ctx context.Context, pool *pgxpool.Pool, id int, table string) 
 	return disturb(ctx, pool, id, table, f)
 }
 
+// AwaitAllGaps makes HasHit false until FailOrders or FailInserts has failed a row after each of its gaps. If a
+// request inserts several rows, the first failure has reached only one of them.
+func (f *Failures) AwaitAllGaps() { f.needed = dueRowCount }
+
 // Swallowed returns how many failures of FailInserts were in a transaction that has committed nevertheless,
 // as one can after a rollback to a savepoint.
 func (f *Failures) Swallowed(ctx context.Context) (n int64, err error) {
@@ -78,7 +82,7 @@ func (f *Failures) Swallowed(ctx context.Context) (n int64, err error) {
 }
 
 func disturb(ctx context.Context, pool *pgxpool.Pool, id int, table string, fault orderFault) (*Failures, error) {
-	f := &Failures{pool, "spillway_order_fault_" + strconv.Itoa(id)}
+	f := &Failures{pool: pool, schema: "spillway_order_fault_" + strconv.Itoa(id)}
 	names, err := quotedNames(ctx, pool, []string{table})
 	if err == nil {
 		_, err = pool.Exec(ctx, fmt.Sprintf(sqlOrderFault+fault.setup, f.schema, fault.condition, fault.statement))

@@ -191,6 +191,12 @@ func TestFailInserts_countsThoseThatWereSwallowed(t *testing.T) {
 	if _, err := c.Pool.Exec(t.Context(), "insert into outbox values (1)"); err == nil {
 		t.Error("the first insert has succeeded")
 	}
+	if !failures.HasHit(t.Context()) {
+		t.Error("one failure is no hit")
+	}
+	if failures.AwaitAllGaps(); failures.HasHit(t.Context()) {
+		t.Error("one failure is a hit of all gaps")
+	}
 	for range 99 {
 		exec(t, c.Pool, "do $$ begin insert into outbox values (1); exception when deadlock_detected then null; end $$")
 	}

@@ -205,17 +205,22 @@ func (u *System) readEvents(ctx context.Context, truth *account.Truth) {
 
 // Disturb implements injector.Producer.
 func (p *producer) Disturb(ctx context.Context, kind, table string) (*decoding.Failures, error) {
-	pool, id := p.system.DB.Pool(), int(p.faults.Add(1))
+	disturb := decoding.FailOrders
 	switch kind {
 	case profile.FaultCommitDelay:
-		return decoding.DelayOrders(ctx, pool, id, table)
+		disturb = decoding.DelayOrders
 	case profile.FaultDeadlock:
-		failures, err := decoding.FailInserts(ctx, pool, id, table)
-		if err == nil {
-			p.WatchSwallowed(failures.Swallowed)
-		}
-		return failures, err
-	default:
-		return decoding.FailOrders(ctx, pool, id, table)
+		disturb = decoding.FailInserts
 	}
+	failures, err := disturb(ctx, p.system.DB.Pool(), int(p.faults.Add(1)), table)
+	if err != nil {
+		return nil, err
+	}
+	if kind != profile.FaultCommitDelay && p.HasSeveralRows(table) {
+		failures.AwaitAllGaps()
+	}
+	if kind == profile.FaultDeadlock {
+		p.WatchSwallowed(failures.Swallowed)
+	}
+	return failures, nil
 }

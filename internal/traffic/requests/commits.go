@@ -76,6 +76,13 @@ func (t *Tracker) EventTables() []string {
 	return appendMentioned(layout.EventTables(), shapes, t.cfg.Profile.Service.Committed)
 }
 
+// HasSeveralRows reports whether a request is known to insert more than one row into a table.
+func (t *Tracker) HasSeveralRows(table string) bool {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	return t.evidence().LearnLayout().HasSeveralRows(table)
+}
+
 // appendMentioned appends the first table that a query mentions and a shape inserts into, unless that shape has one
 // of the tables already.
 func appendMentioned(tables, shapes []string, query string) []string {

@@ -194,6 +194,15 @@ func (l *Layout) EventTables() []string {
 	return firstNonEmpty(l.outbox, slices.Compact(inserted))
 }
 
+// HasSeveralRows reports whether a request may insert more than one row into a table.
+func (l *Layout) HasSeveralRows(table string) bool {
+	inserts := 0
+	for _, s := range l.regularShapes() {
+		inserts += s.Inserts[table]
+	}
+	return inserts > 1
+}
+
 // regularShapes returns the producer's shapes that have at least a tenth as many requests as the most frequent.
 func (l *Layout) regularShapes() []*shape {
 	most := 0

@@ -33,6 +33,7 @@ func TestJudge_laterCommitOwesAnEvent(t *testing.T) {
 		"a payment without its row":   {"2xx orders+outbox payments outbox e:a e:b", "5xx orders+outbox payments e:a", withoutRow, named},
 		"more items than another":     {statusLater + "; 2xx orders+outbox+outbox ^orders outbox e:a e:b e:c", "5xx orders+outbox+outbox ^orders e:a e:b", withoutRow, nil},
 		"in a batch":                  {"2xx orders+outbox ^orders outbox e:a,mention", "5xx orders+outbox ^orders e:a", withoutRow, nil},
+		"one batch or two":            {"2xx orders+outbox ^orders+outbox e:a,mention; 2xx orders+outbox ^orders+outbox e:a e:b,billing", "2xx orders+outbox ^orders+outbox e:a", undecided + ", shop/invoice", nil},
 		"published in another way":    {statusLater, "2xx orders+outbox ^orders e:a e:b", passes + ", no-event-id", func(e *Evidence) { e.NoID = true }},
 		"each with its row":           {status, first + " e:a", passes, named},
 		"the first event is lost":     {status, first, "4: 1 order without event, marked-before-confirm", named},
@@ -102,6 +103,13 @@ func TestJudge_swallowedOutboxError(t *testing.T) {
 	})
 	if _, res := judged(t, evidence(whole, "2xx orders", swallowing)); res.Diagnoses()[0].Fix != rollBack {
 		t.Errorf("the fix is %q", res.Diagnoses()[0].Fix)
+	}
+}
+
+func TestLayout_hasSeveralRows(t *testing.T) {
+	t.Parallel()
+	if l := evidence(statusLater, "").LearnLayout(); !l.HasSeveralRows("outbox") || l.HasSeveralRows("orders") {
+		t.Error("want several rows in the outbox, and one order")
 	}
 }
 

@@ -111,7 +111,8 @@ func (m *Model) stateOfOrder(r *Request, f form, events int) state {
 
 // isPromised reports whether a request itself shows that it must have more events.
 func (m *Model) isPromised(r *Request, f form, events, most int) bool {
-	return events < min(f.rows, most) || events == 0 && r.Listed || m.missing(r) != nil
+	lacksRowsEvent := len(m.batched) == 0 && events < min(f.rows, most) // one batch may have all its rows
+	return lacksRowsEvent || events == 0 && r.Listed || m.missing(r) != nil
 }
 
 // mayHavePhantom reports whether the service has repeated a commit to the outbox that is separate

@@ -86,7 +86,11 @@ func (p *publisher) publish(all ...event) error {
 		return err
 	}
 	m := amqp.Publishing{MessageId: all[0].ID, DeliveryMode: amqp.Persistent, Body: encode(all)}
-	confirm, err := p.ch.PublishWithDeferredConfirm("shop", all[0].Route, true, false, m)
+	route := all[0].Route
+	if events == "batch" {
+		route = "order.placed" // whichever event is its first
+	}
+	confirm, err := p.ch.PublishWithDeferredConfirm("shop", route, true, false, m)
 	if err != nil {
 		return err
 	}

@@ -184,7 +184,7 @@ func serviceFaultKinds() []FaultKind {
 			Doc: "A commit of your own service succeeds, but its connection ends before the response, once for each shape of transaction. The window starts after that."},
 		{Name: FaultSerializationFailure, Doc: "For each table that your own service writes, two commits fail with SQLSTATE 40001.",
 			Evidence: []Evidence{evidenceCommitsFailed}},
-		{Name: FaultDeadlock, Doc: "For each table that your own service writes, two statements fail with SQLSTATE 40P01. In a producer, so do up to five inserts into the outbox.",
+		{Name: FaultDeadlock, Doc: "For each table that your own service writes, two statements fail with SQLSTATE 40P01. In a producer, so do up to ten inserts into the outbox.",
 			Evidence: []Evidence{{Name: "statements_failed", Doc: "statements of your own service that were made to fail"}}},
 		{Name: FaultLostResponse, Doc: "Calls to `{{dependency}}` take effect, but [get no response](other-effects.md#lost-responses) until the SDK has given up.",
 			Evidence: []Evidence{{Name: "responses_lost", Doc: "calls of your own service that took effect, and whose connection was closed instead of a response"}}},

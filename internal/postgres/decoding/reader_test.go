@@ -184,6 +184,22 @@ func TestFailOrders_failsOneInTenUntilItsEnd(t *testing.T) {
 	exec(t, c.Pool, "insert into orders select generate_series(1, 30)")
 }
 
+func TestFailOrders_countsATransactionForItsFirstTableOnly(t *testing.T) {
+	t.Parallel()
+	c := database(t, "create table orders (n int); create table outbox (n int)")
+	orders := must.Get(decoding.FailOrders(t.Context(), c.Pool, 1, "orders"))(t)
+	outbox := must.Get(decoding.FailOrders(t.Context(), c.Pool, 2, "outbox"))(t)
+	for range 5 {
+		_, _ = c.Pool.Exec(t.Context(), "insert into orders values (1), (2); insert into outbox values (1)") // the first fails
+	}
+	if n := must.Get(orders.End(t.Context()))(t); n != 1 || outbox.HasHit(t.Context()) {
+		t.Errorf("%d commits failed for orders, want 1 and none for the outbox", n)
+	}
+	if _, err := c.Pool.Exec(t.Context(), "insert into outbox values (1)"); err == nil {
+		t.Error("the first commit of an outbox row alone has succeeded")
+	}
+}
+
 func TestFailInserts_countsThoseThatWereSwallowed(t *testing.T) {
 	t.Parallel()
 	c := database(t, "create table outbox (n int)")
@@ -197,12 +213,12 @@ func TestFailInserts_countsThoseThatWereSwallowed(t *testing.T) {
 	if failures.AwaitAllGaps(); failures.HasHit(t.Context()) {
 		t.Error("one failure is a hit of all gaps")
 	}
-	for range 99 {
+	for range 120 {
 		exec(t, c.Pool, "do $$ begin insert into outbox values (1); exception when deadlock_detected then null; end $$")
 	}
 	failed := must.Get(failures.End(t.Context()))(t)
-	if swallowed := must.Get(failures.Swallowed(t.Context()))(t); failed != 5 || swallowed != 4 {
-		t.Errorf("%d inserts failed and %d were swallowed, want 5 and 4", failed, swallowed)
+	if swallowed := must.Get(failures.Swallowed(t.Context()))(t); failed != 10 || swallowed != 9 {
+		t.Errorf("%d inserts failed and %d were swallowed, want 10 and 9", failed, swallowed)
 	}
 }
 

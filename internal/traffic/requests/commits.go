@@ -76,7 +76,7 @@ func (t *Tracker) EventTables() []string {
 	return appendMentioned(layout.EventTables(), shapes, t.cfg.Profile.Service.Committed)
 }
 
-// HasSeveralRows reports whether a request is known to insert more than one row into a table.
+// HasSeveralRows reports whether a request is known to insert more than one row into a table of the outbox.
 func (t *Tracker) HasSeveralRows(table string) bool {
 	t.mu.Lock()
 	defer t.mu.Unlock()

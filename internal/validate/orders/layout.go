@@ -194,13 +194,13 @@ func (l *Layout) EventTables() []string {
 	return firstNonEmpty(l.outbox, slices.Compact(inserted))
 }
 
-// HasSeveralRows reports whether a request may insert more than one row into a table.
+// HasSeveralRows reports whether a request may insert more than one row into a table of the outbox.
 func (l *Layout) HasSeveralRows(table string) bool {
 	inserts := 0
 	for _, s := range l.regularShapes() {
 		inserts += s.Inserts[table]
 	}
-	return inserts > 1
+	return inserts > 1 && slices.Contains(l.outbox, table)
 }
 
 // regularShapes returns the producer's shapes that have at least a tenth as many requests as the most frequent.

@@ -95,31 +95,33 @@ func (b board) build() (dashboard.Dashboard, error) {
 		d.WithRow(collapsed)
 	}
 	built, err := d.Build()
+	if err != nil {
+		return built, err
+	}
 	adjustSDKOutput(&built)
-	return built, err
+	return built, setIDs(&built, panelIDs[b.file])
 }
 
-// adjustSDKOutput gives the panels stable ids for links. It moves the dashboard links and the fault toggle
-// out of the menu in which the SDK's builders hide them, and removes SDK defaults that Grafana's
-// schema lacks.
-func adjustSDKOutput(d *dashboard.Dashboard) {
-	var id uint32
-	adjustPanel := func(p *dashboard.Panel) {
-		id++
-		p.Id = new(id)
-		if options, ok := p.Options.(*sdktable.Options); ok {
-			options.Footer = nil
-		}
-	}
+// panelsOf returns the panels of a dashboard, including those in collapsed rows.
+func panelsOf(d *dashboard.Dashboard) (panels []*dashboard.Panel) {
 	for _, p := range d.Panels {
 		if p.RowPanel == nil {
-			adjustPanel(p.Panel)
+			panels = append(panels, p.Panel)
 			continue
 		}
-		id++
-		p.RowPanel.Id = id
 		for i := range p.RowPanel.Panels {
-			adjustPanel(&p.RowPanel.Panels[i])
+			panels = append(panels, &p.RowPanel.Panels[i])
+		}
+	}
+	return panels
+}
+
+// adjustSDKOutput moves the dashboard links and the fault toggle out of the menu in which the SDK's
+// builders hide them, and removes SDK defaults that Grafana's schema lacks.
+func adjustSDKOutput(d *dashboard.Dashboard) {
+	for _, p := range panelsOf(d) {
+		if options, ok := p.Options.(*sdktable.Options); ok {
+			options.Footer = nil
 		}
 	}
 	for i := range d.Templating.List {

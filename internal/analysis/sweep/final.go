@@ -104,8 +104,12 @@ func (s *Series) runFinalist(ctx context.Context, report *Report, cell int, dir 
 	}
 	s.Logf("repeating a noisy run of the final: %s", s.Cells[cell].Name(s.Axes))
 	again, err := s.runInFinal(ctx, report, cell, dir+repeatSuffix)
-	if err == nil && rulesOut(r) && !rulesOut(again) {
-		report.Rows[cell].noteOutvoted(r)
+	switch {
+	case err != nil || !rulesOut(r):
+	case rulesOut(again):
+		report.Rows[cell].countGivenUp(r)
+	default:
+		report.Rows[cell].addOutvoted(r)
 	}
 	return again, err
 }

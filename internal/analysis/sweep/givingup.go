@@ -49,6 +49,7 @@ func (r *Row) countGivenUp(run *result.Result) {
 	}
 	n, known := givenUp(run)
 	r.lossUnknown = r.lossUnknown || !known
+	r.Outvoted = r.Outvoted && n == 0
 	if n > result.OrZero(r.GivenUp) {
 		r.WhyParked = run.ParkedProblem().Text()
 	}
@@ -59,18 +60,21 @@ func (r *Row) countGivenUp(run *result.Result) {
 	}
 }
 
-// gaveUp reports whether a run of the cell lost or parked a valid message.
-func (r *Row) gaveUp() bool { return r.GivenUp != nil && *r.GivenUp > 0 }
+// gaveUp reports whether a run of the cell lost or parked a valid message, and was not outvoted.
+func (r *Row) gaveUp() bool { return result.OrZero(r.GivenUp) > 0 && !r.Outvoted }
+
+// keptAll reports whether the runs that count for the cell are known to have given up on no message.
+func (r *Row) keptAll() bool { return r.GivenUp != nil && !r.gaveUp() && !r.lossUnknown }
 
 // excludeGivingUp takes the row indices of one condition. It makes the cells ineligible that gave
 // up, and those that may have, if another is known not to.
 func (r *Report) excludeGivingUp(group []int) {
-	anySafe := slices.ContainsFunc(group, func(i int) bool { row := &r.Rows[i]; return row.Eligible && row.GivenUp != nil && !row.gaveUp() })
+	anySafe := slices.ContainsFunc(group, func(i int) bool { return r.Rows[i].Eligible && r.Rows[i].keptAll() })
 	for _, i := range group {
 		switch row := &r.Rows[i]; {
 		case row.gaveUp():
 			row.Eligible = false
-		case row.Eligible && row.GivenUp == nil && anySafe:
+		case row.Eligible && !row.keptAll() && anySafe:
 			row.Eligible = false
 			row.note("it may have lost messages, whereas another setting is known to lose none")
 		}
@@ -154,7 +158,7 @@ func (r *Report) GivingUpText() string {
 // WhyParked returns the cause and the fix for each cell that parked valid messages, the worst cell first.
 func (r *Report) WhyParked() (texts []string) {
 	for _, i := range slices.Backward(r.Ranked()) {
-		if why := r.Rows[i].WhyParked; why != "" {
+		if why := r.Rows[i].WhyParked; why != "" && !r.Rows[i].Outvoted {
 			texts = append(texts, fmt.Sprintf("cell %d: %s", i+1, why))
 		}
 	}

@@ -1,6 +1,7 @@
 package sweep_test
 
 import (
+	"bytes"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -59,6 +60,19 @@ func TestNoise_oneRunRulesOutNoSetting(t *testing.T) {
 					}
 				}
 			}
+		}
+	}
+}
+
+func TestNoise_outvotedRunCountsInGivenUp(t *testing.T) {
+	t.Parallel()
+	for _, dir := range []string{"cells/04/01", "final/04-03/a/02"} {
+		s, _ := disturbedSeries(t, false, sweeptest.Parks(3), dir)
+		var saved bytes.Buffer
+		must.Do(t, must.Get(s.Go(t.Context()))(t).JSON(&saved))
+		r := must.Get(sweep.Read(saved.Bytes()))(t)
+		if n := result.OrZero(r.Rows[3].GivenUp); n != 3 || r.Standing(3) != "recommended" || r.Ranked()[0] != 3 || r.GivingUpText() != "" {
+			t.Errorf("%s: given_up is %d, the standing %q, and the order %v; %s", dir, n, r.Standing(3), r.Ranked(), r.GivingUpText())
 		}
 	}
 }

@@ -50,6 +50,8 @@ type Row struct {
 	// GivenUp is the most valid messages that one run lost or parked, the final included. It is null
 	// if none is known and loss was not checked, and in reports of earlier releases.
 	GivenUp *int64 `json:"given_up"`
+	// Outvoted means that only an outvoted run gave up, so that GivenUp does not count against the cell.
+	Outvoted bool `json:"given_up_outvoted,omitempty"`
 	// WhyParked has the cause and the fix for the parked messages of that run, or is "".
 	WhyParked string   `json:"why_parked,omitempty"`
 	Notes     []string `json:"notes"` // problems in its runs
@@ -147,7 +149,7 @@ func (r *Report) judge(row *Row, runs []*result.Result) {
 	excused := outvoted(runs)
 	for _, run := range runs {
 		if run == excused {
-			row.noteOutvoted(run)
+			row.addOutvoted(run)
 			continue
 		}
 		if run.Measured() && !row.Bottleneck.Identified() {
@@ -172,7 +174,11 @@ func (r *Report) judge(row *Row, runs []*result.Result) {
 	row.Eligible = !row.failed && !slices.Contains(row.Medians, nil) && row.Runs > 0
 }
 
-func (r *Row) noteOutvoted(run *result.Result) {
+// addOutvoted counts and notes a run that does not rule out its cell.
+func (r *Row) addOutvoted(run *result.Result) {
+	gaveUp := r.gaveUp()
+	r.countGivenUp(run)
+	r.Outvoted = !gaveUp && result.OrZero(r.GivenUp) > 0
 	what := run.FirstError()
 	if n, _ := givenUp(run); n > 0 {
 		what = "it parked " + result.Plural(int(n), "valid message")

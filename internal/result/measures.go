@@ -209,6 +209,8 @@ type Redrive struct {
 	Parked int64 `json:"parked"` // messages parked at its start
 	Moved  int64 `json:"moved"`  // parked messages that were moved to the work queue
 	Back   int64 `json:"back"`   // messages parked during the redrive
+	// Duplicates are the further copies of a message among Moved, as after a duplicate publish. It is 0 in older results.
+	Duplicates int64 `json:"duplicates"`
 }
 
 // Publish describes how messages reached the broker, and what that publish mode lost.

@@ -18,14 +18,21 @@ type parkCause struct {
 	why, fix string // why follows the number of messages
 }
 
-// ParkedProblem says how many valid messages were parked, why, and which setting decides that. It is the
-// zero value if none was. Messages that a redrive has recovered count, too.
-func (r *Result) ParkedProblem() Problem {
+// ValidEverParked returns the number of valid messages that were parked, including those that a redrive has
+// recovered. Unlike Messages.ParkedByReason, it counts the copies of a message once.
+func (r *Result) ValidEverParked() int64 {
 	m := &r.Messages
 	valid := OrZero(m.ParkedValid) + OrZero(m.ExpiredValid)
-	if r.Redrive != nil && r.Redrive.Parked > m.Parked {
-		valid += r.Redrive.Parked - m.Parked
+	if r.Redrive != nil {
+		valid += max(0, r.Redrive.Parked-r.Redrive.Duplicates-m.Parked)
 	}
+	return valid
+}
+
+// ParkedProblem says how many valid messages were parked, why, and which setting decides that. It is the
+// zero value if none was.
+func (r *Result) ParkedProblem() Problem {
+	valid := r.ValidEverParked()
 	if valid == 0 {
 		return Problem{}
 	}

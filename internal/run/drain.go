@@ -13,6 +13,7 @@ import (
 	"spillway/internal/observe/ledger"
 	"spillway/internal/result"
 	"spillway/internal/run/lifecycle"
+	"spillway/internal/sys/sparse"
 	"spillway/internal/target"
 	"spillway/internal/validate"
 )
@@ -200,14 +201,23 @@ func (r *run) redriveParked(ctx, hardStopCtx context.Context) {
 	r.monitor.EnterPhase(lifecycle.PhaseRedrive)
 	start := r.clock.Now()
 	defer func() { r.phases = append(r.phases, phase(lifecycle.PhaseRedrive, start, r.clock.Now())) }()
+	var moved sparse.Table[bool]
+	var duplicates int64
 	sum, err := redrive.Run(ctx, redrive.Options{
 		Driver: r.Namespace.Driver(0), From: r.Plan.Parking, To: r.Plan.Work, Rate: cfg.Rate, StopShare: cfg.StopShare,
 		Ready: target.ReadyIn(r.Namespace, r.Plan.Parking), CountByReceiving: countIn(r.Namespace, r.Plan.Parking),
 		BeforeMove: func(d *broker.Delivery) {
-			r.ledger.Redriven(envelope.Sequence(r.RunID, &d.Headers, d.MessageID), r.clock.Now())
+			seq := envelope.Sequence(r.RunID, &d.Headers, d.MessageID)
+			r.ledger.Redriven(seq, r.clock.Now())
+			if moved.At(seq) {
+				duplicates++
+			}
+			if seq != envelope.NoSeq {
+				moved.Set(seq, true)
+			}
 		},
 	})
-	r.parts = append(r.parts, &redriveReport{moved: result.Redrive{Parked: sum.Parked, Moved: sum.Moved, Back: sum.NewlyParked}, err: err})
+	r.parts = append(r.parts, &redriveReport{moved: result.Redrive{Parked: sum.Parked, Moved: sum.Moved, Back: sum.NewlyParked, Duplicates: duplicates}, err: err})
 	r.Drained = r.settle(hardStopCtx, "redrive") && r.Drained
 	r.Logf("redrive: %d of %d parked messages moved back", sum.Moved, sum.Parked)
 }

@@ -73,7 +73,8 @@ func parkedByLoop(res *result.Result, p *profile.Profile) int64 {
 			retries = min(retries, allowed)
 		}
 	}
-	return min(parked, loopedMessages(res, p, retries)) // one that crashes its handler is parked without a retry
+	// The reasons count each copy of a message, and one that crashes its handler is parked without a retry.
+	return min(parked, res.ValidEverParked(), loopedMessages(res, p, retries))
 }
 
 // loopedMessages returns the number of messages with that many retries or more, or 0 if the profile's

@@ -160,6 +160,24 @@ func TestMistakes_needTheirHarm(t *testing.T) {
 	}
 }
 
+func TestMistakes_requeueLoopCountsEachMessageOnce(t *testing.T) {
+	t.Parallel()
+	for name, redrive := range map[string]*result.Redrive{"parked": nil, "redriven": {Parked: 170, Moved: 170, Duplicates: 30}} {
+		res := concluded(t, "requeue-loop", "", func(r *result.Result) {
+			r.Messages.ParkedByReason = map[string]int64{"delivery-limit": 170}
+			r.Messages.RetriesPerMessage = map[string]int64{"9": 150}
+			if r.Redrive = redrive; redrive != nil {
+				r.Messages.Parked = 0
+				r.Messages.ParkedValid = new(int64(0))
+			}
+		})
+		loop, _ := res.Finding(result.CodeRequeueLoop)
+		if why := res.ParkedProblem().Why; loop.What != "a requeue loop parked 140 valid messages" || !strings.HasPrefix(why, "140 reached") {
+			t.Errorf("%s: %q beside %q", name, loop.What, why)
+		}
+	}
+}
+
 func TestMistakes_requeueLoopNeedsNoHigherLimit(t *testing.T) {
 	t.Parallel()
 	res := concluded(t, "requeue-loop", "expect.parked=any", nil)

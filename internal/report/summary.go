@@ -46,7 +46,7 @@ func faultSentence(r *result.Result, f result.Fault) string {
 	}
 	switch f.Storm.Outcome {
 	case result.StormStable:
-		return what + "; ages and retries stayed within their bounds."
+		return what + "; message ages stayed within bounds."
 	case result.StormRecovered:
 		if f.Storm.RecoverySeconds != nil {
 			return what + "; the system recovered " + r.RecoveryText(f.Storm) + " after it ended."

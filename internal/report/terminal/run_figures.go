@@ -337,7 +337,7 @@ func faultText(r *result.Result, f *result.Fault) string {
 	case storm == nil:
 		return text
 	case storm.Outcome == result.StormStable:
-		return text + "; ages and retries stayed low"
+		return text + "; message ages stayed within bounds"
 	case storm.Outcome == result.StormMetastable:
 		return text + "; did not recover (metastable)"
 	case storm.RecoverySeconds != nil:

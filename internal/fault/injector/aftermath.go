@@ -3,6 +3,7 @@ package injector
 import (
 	"time"
 
+	"spillway/internal/observe/storm"
 	"spillway/internal/result"
 	"spillway/internal/run/lifecycle"
 )
@@ -46,7 +47,8 @@ func countLateReconnects(faults []result.Fault, log reconnectLog) {
 }
 
 // reportAftermath adds to the faults what may show only after they were healed.
-func (r *Runner) reportAftermath(o *lifecycle.Outcome, faults []result.Fault) {
+func (r *Runner) reportAftermath(o *lifecycle.Outcome, res *result.Result) {
+	faults := res.Faults
 	samples := r.storm.Series().Samples
 	if len(samples) == 0 {
 		return
@@ -59,7 +61,8 @@ func (r *Runner) reportAftermath(o *lifecycle.Outcome, faults []result.Fault) {
 	for i := range faults {
 		faults[i].OldestAgeSeconds = new(0.0)
 	}
-	for _, s := range samples {
+	for i := range samples {
+		s := &samples[i]
 		if o.History != nil {
 			s.Age = o.History.Age(s.At)
 		}
@@ -67,6 +70,29 @@ func (r *Runner) reportAftermath(o *lifecycle.Outcome, faults []result.Fault) {
 			*f.OldestAgeSeconds = max(*f.OldestAgeSeconds, s.Age.Seconds())
 		}
 	}
+	if f := causeOfMaxAge(res, samples); f != nil {
+		*f.OldestAgeSeconds = res.OldestAge.Unsettled.Max
+	}
+}
+
+// causeOfMaxAge returns the fault that caused the run's highest age, or nil if the samples do not show one. That
+// age was reached between two samples, so the earlier one is below it by at most the longest gap.
+func causeOfMaxAge(res *result.Result, samples []storm.Sample) (cause *result.Fault) {
+	if res.OldestAge.Unsettled == nil {
+		return nil
+	}
+	nearMax := res.OldestAge.Unsettled.Max - result.OrZero(res.Process.ProbeGapMaxSeconds)
+	for _, s := range samples {
+		if s.Age.Seconds() < nearMax {
+			continue
+		}
+		f := causeOfWait(res.Faults, (s.At - s.Age).Seconds(), s.At.Seconds())
+		if f == nil || cause != nil && f != cause {
+			return nil
+		}
+		cause = f
+	}
+	return cause
 }
 
 // causeOfWait returns the fault whose window best matches the wait of a message, or nil if none

@@ -40,7 +40,7 @@ func TestReportAftermath_countsReconnectsAfterTheFault(t *testing.T) {
 		{Kind: "outage", StartSeconds: 21, EndSeconds: 24, Evidence: map[string]float64{}},
 		{Kind: "kill", StartSeconds: 25, EndSeconds: 30, Evidence: map[string]float64{"reconnects": 0}},
 	}
-	observedRunner(func(int) int { return 0 }, 5, 21, 22, 31, 500).reportAftermath(&lifecycle.Outcome{}, faults)
+	observedRunner(func(int) int { return 0 }, 5, 21, 22, 31, 500).reportAftermath(&lifecycle.Outcome{}, &result.Result{Faults: faults})
 	if faults[0].Evidence["reconnects"] != 4 || len(faults[1].Evidence) != 0 || faults[2].Evidence["reconnects"] != 2 {
 		t.Errorf("got %+v, want 4 reconnects of the restart, 2 of the kill, and no count for the outage", faults)
 	}
@@ -60,8 +60,30 @@ func TestReportAftermath_findsTheFaultOfTheOldestMessage(t *testing.T) {
 		}
 		return second - 97
 	}
-	observedRunner(waitsFrom97To480).reportAftermath(&lifecycle.Outcome{}, res.Faults)
+	observedRunner(waitsFrom97To480).reportAftermath(&lifecycle.Outcome{}, res)
 	if worst := res.FaultsWorstFirst()[0]; worst.Kind != "outage" || *worst.OldestAgeSeconds != 383 {
 		t.Errorf("the worst fault is %q with an age of %v s, want the outage with 383 s", worst.Kind, *worst.OldestAgeSeconds)
+	}
+}
+
+func TestReportAftermath_givesTheRunsHighestAgeToItsOnlyCause(t *testing.T) {
+	t.Parallel()
+	for name, row := range map[string]struct {
+		secondWait int
+		want       float64
+	}{"one cause": {5, 10.5}, "two causes": {10, 10}} {
+		res := &result.Result{Faults: []result.Fault{{StartSeconds: 100, EndSeconds: 110}, {StartSeconds: 200, EndSeconds: 210}}}
+		res.OldestAge.Unsettled = &result.Age{Max: 10.5}
+		res.Process.ProbeGapMaxSeconds = new(1.0)
+		age := func(second int) int {
+			if wait := second % 100; second/100 == 1 && wait <= 10 || second/100 == 2 && wait <= row.secondWait {
+				return wait
+			}
+			return 0
+		}
+		observedRunner(age).reportAftermath(&lifecycle.Outcome{}, res)
+		if first, second := *res.Faults[0].OldestAgeSeconds, *res.Faults[1].OldestAgeSeconds; first != row.want || second != float64(row.secondWait) {
+			t.Errorf("%s: the ages are %v and %v s, want %v and %d s", name, first, second, row.want, row.secondWait)
+		}
 	}
 }

@@ -19,7 +19,7 @@ import (
 // records faults that tested nothing.
 func (r *Runner) Report(o *lifecycle.Outcome, res *result.Result, f *validate.Findings) {
 	res.Faults, res.RetryStorm = r.faultsAndWorstStorm(o, res)
-	r.reportAftermath(o, res.Faults)
+	r.reportAftermath(o, res)
 	orderFaults(r.Profile, res.Faults, f)
 	r.findIneffective(o, f)
 	noteKafka(r.Profile, f)

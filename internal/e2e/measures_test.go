@@ -4,6 +4,7 @@ import (
 	"bufio"
 	"encoding/json"
 	"fmt"
+	"io"
 	"math"
 	"net/http"
 	"os"
@@ -12,6 +13,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"syscall"
 	"testing"
 
 	"spillway/internal/analysis/compare"
@@ -35,10 +37,14 @@ func TestFourMeasuresAgree(t *testing.T) {
 		receiver := startReceiver(t, "", t.TempDir(), receiverFlag)
 		dir := filepath.Join(t.TempDir(), "out")
 		args := []string{"run", "steady", "--ui", "-o", dir, "--label", "commit=abc", "--remote-write", receiver.address}
-		p := start(t, call{args: slices.Concat(args, retrying, busy), env: append(sharedServers(t).env(), "CI="), brief: true})
+		p := start(t, call{args: slices.Concat(args, retrying, set("load.duration="+endless), busy), env: append(sharedServers(t).env(), "CI="), brief: true})
 		p.await(livePage)
-		page := readLivePage(t, livePage.FindStringSubmatch(p.out.String())[1])
-		r := readRun(t, p.wait(), dir, 0)
+		events := must.Get(http.Get(livePage.FindStringSubmatch(p.out.String())[1] + "events"))(t)
+		defer events.Body.Close()
+		p.awaitMetric("spillway_confirm_latency_seconds_count", "", 400)
+		p.signal(syscall.SIGINT) // the load lasts until the page is open, which closes with the run
+		page := readLivePage(t, events.Body)
+		r := readRun(t, p.wait(), dir, result.ExitInterrupted)
 		if s := r.RetryStorm; number(s.SmoothedPerSecond) <= 0 || number(s.SmoothedPerSecond) >= number(s.SizePerSecond) {
 			t.Fatalf("the storm is %v smoothed and %v unsmoothed, so the test cannot tell them apart", number(s.SmoothedPerSecond), number(s.SizePerSecond))
 		}
@@ -114,12 +120,9 @@ type liveRecord struct {
 	Steps []live.Step
 }
 
-func readLivePage(t *testing.T, url string) (record liveRecord) {
+func readLivePage(t *testing.T, events io.Reader) (record liveRecord) {
 	t.Helper()
-	response, err := http.Get(url + "events")
-	must.Do(t, err)
-	defer response.Body.Close()
-	lines := bufio.NewScanner(response.Body)
+	lines := bufio.NewScanner(events)
 	lines.Buffer(nil, 1<<24)
 	for lines.Scan() {
 		if data, found := strings.CutPrefix(lines.Text(), "data: "); found {

@@ -106,7 +106,11 @@ func summaryOutage(t *Trial) string {
 
 func summaryBlocked(t *Trial) string {
 	res := t.Result
-	return "the unavailable queue rejected " + count(evidence(res, blockEvidence...), "message") + ", nothing lost"
+	text := "the unavailable queue rejected " + count(evidence(res, blockEvidence...), "message")
+	if res.Messages.Ignored > 0 && t.poisons && t.Profile.Service.DiscardsInvalid {
+		return text + ", " + number(res.Messages.Ignored) + " discarded, nothing else lost"
+	}
+	return text + ", nothing lost"
 }
 
 func summaryLostResponses(t *Trial) string {

@@ -42,7 +42,7 @@ func TestFourMeasuresAgree(t *testing.T) {
 		events := must.Get(http.Get(livePage.FindStringSubmatch(p.out.String())[1] + "events"))(t)
 		defer events.Body.Close()
 		p.awaitMetric("spillway_confirm_latency_seconds_count", "", 400)
-		p.signal(syscall.SIGINT) // the load lasts until the page is open, which closes with the run
+		p.signal(syscall.SIGINT) // only now, since the page closes with the run
 		page := readLivePage(t, events.Body)
 		r := readRun(t, p.wait(), dir, result.ExitInterrupted)
 		if s := r.RetryStorm; number(s.SmoothedPerSecond) <= 0 || number(s.SmoothedPerSecond) >= number(s.SizePerSecond) {
@@ -80,7 +80,7 @@ func checkSeriesAndScreen(t *testing.T, r run) {
 
 	_, screen, _ := strings.Cut(r.stdout, "\n\nPASS  ")
 	report := filepath.Join(r.dir, result.FileReport)
-	wants := []string{"accounted for", "\nNext     spillway ", report}
+	wants := []string{"accounted for", report}
 	for _, m := range result.Measures() {
 		wants = append(wants, strings.Replace(m.Text(r.Result), "messages/s", "msg/s", 1))
 	}

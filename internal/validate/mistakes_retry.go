@@ -73,8 +73,13 @@ func parkedByLoop(res *result.Result, p *profile.Profile) int64 {
 			retries = min(retries, allowed)
 		}
 	}
-	// The reasons count each copy of a message, and one that crashes its handler is parked without a retry.
-	return min(parked, res.ValidEverParked(), loopedMessages(res, p, retries))
+	parked = min(parked, res.ValidEverParked()) // the reasons count each copy of a message
+	looped := loopedMessages(res, p, retries)
+	crashes := p.Workers.Fail.Dies > 0 || slices.ContainsFunc(p.Faults, func(f profile.Fault) bool { return f.Fail.Dies > 0 })
+	if looped == 0 || crashes { // a message that crashes its handler is parked without a retry
+		return min(parked, looped)
+	}
+	return parked
 }
 
 // loopedMessages returns the number of messages with that many retries or more, or 0 if the profile's

@@ -165,7 +165,7 @@ func TestMistakes_requeueLoopCountsEachMessageOnce(t *testing.T) {
 	for name, redrive := range map[string]*result.Redrive{"parked": nil, "redriven": {Parked: 170, Moved: 170, Duplicates: 30}} {
 		res := concluded(t, "requeue-loop", "", func(r *result.Result) {
 			r.Messages.ParkedByReason = map[string]int64{"delivery-limit": 170}
-			r.Messages.RetriesPerMessage = map[string]int64{"9": 150}
+			r.Messages.RetriesPerMessage = map[string]int64{"7": 20, "9": 130}
 			if r.Redrive = redrive; redrive != nil {
 				r.Messages.Parked = 0
 				r.Messages.ParkedValid = new(int64(0))

@@ -50,12 +50,14 @@ func (s *Stored) Add(f Finish) {
 	}
 }
 
-// mayHaveJob is also true if no message was finished, since the job may not have run yet.
-func (s *Stored) mayHaveJob() bool { return s.afterAck > 0 || s.delayed*delayedOneIn >= s.finished }
+// HasJob reports whether the service was seen to finish messages that it had stored.
+func (s *Stored) HasJob() bool {
+	return s.afterAck > 0 || s.delayed > 0 && s.delayed*delayedOneIn >= s.finished
+}
 
 // Doubt records that the unfinished messages need not be lost, if they may await a job.
 func (s *Stored) Doubt(truth *account.Truth) {
-	if !s.mayHaveJob() {
+	if !s.HasJob() && s.finished > 0 { // otherwise the job may not have run yet
 		return
 	}
 	for _, seq := range s.Unfinished {

@@ -59,6 +59,7 @@ func (o *Observer) evidence(outcome *lifecycle.Outcome) writes.Evidence {
 	}
 	if o.cfg.Profile.Unchecked() && o.Names() {
 		e.Named, e.KnowsEffects = o.log.Named(), o.log.KnowsEffects()
+		e.HasJob = o.wiring.HasJob != nil && o.wiring.HasJob()
 	}
 	if o.tally != nil {
 		e.Tally = o.tally.Tally

@@ -134,6 +134,7 @@ func TestReconcile(t *testing.T) {
 	}
 	inFault := func(o *Observer, _ *account.Truth) { o.lastExposed.Store(50) }
 	invalid := func(o *Observer, _ *account.Truth) { o.wiring.IsBad = func(seq int64) bool { return seq == 1 } }
+	job := func(o *Observer, _ *account.Truth) { o.wiring.HasJob = func() bool { return true } }
 	hidden := func(_ *Observer, truth *account.Truth) { truth.Inconclusive("a queue hides messages") }
 	unlogged := func(o *Observer, _ *account.Truth) { o.unlogged = []string{"cache"} }
 	unloggedEffect := func(o *Observer, _ *account.Truth) { o.unlogged = []string{"effects"} }
@@ -171,6 +172,8 @@ func TestReconcile(t *testing.T) {
 		"dropped, next to a filter":    {scenario{words: "ie d - ie"}, "1 lost, 1 unknown, warning effects-not-checked", "starting with message 2"},
 		"dropped after its effect":     {scenario{words: "ie ied ie"}, "", ""},
 		"dropped after its arrival":    {scenario{words: "ie id ie", change: allowed(5)}, "1 not audited", ""},
+		"stored for a job":             {scenario{words: "ie i ie", reference: sound, change: job}, "forward, reversed, 1 without, warning effect-not-compared", "a job may yet apply them"},
+		"a job repeats an effect":      {scenario{words: "ie iee ie", reference: sound, change: job}, "forward, reversed, compared, 1 doubled, error not-idempotent", ""},
 		"dropped in a drill":           {scenario{words: "ie d ie", reference: "ie - ie"}, "forward, compared, 1 lost", ""},
 		"begun and dropped in a drill": {scenario{words: "ie id ie", reference: sound}, "forward, reversed, compared, 1 missing, 1 without, error claimed-without-effect", ""},
 

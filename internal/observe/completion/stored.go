@@ -17,13 +17,14 @@ func (w *Watcher) Committed(seq int64, at time.Duration) {
 	}
 }
 
-// addToStored counts a message that service.done has reported, and that took effect at the given time.
+// addToStored counts a handled message that took effect at the given time.
 func (w *Watcher) addToStored(s *observation, m *message, at time.Duration) {
 	if m.firstCommit == 0 || m.attempt > 1 { // a retry explains any delay
 		return
 	}
 	f := validate.Finish{FirstCommit: m.firstCommit, AcksSeen: w.seesDeliveries(), Ack: m.acked, At: at}
-	if _, byEvent := w.cfg.Done.(*Events); !byEvent { // an event may still be in transit during a poll
+	// An event may still be in transit during a poll, and each poll of the commits returns a message again.
+	if _, byEvent := w.cfg.Done.(*Events); !byEvent && !s.fromCommit {
 		f.StillOpen = s.notBefore
 	}
 	w.stored.Add(f)

@@ -79,6 +79,7 @@ func (u *System) addCommits() {
 		Clock: w.Clock, Messages: w.Messages, Committed: u.committed, Rejected: u.recorder.Rejected,
 		Transaction: u.followUps.Load().committed,
 		IsBad:       func(seq int64) bool { return w.Load().IsBad(seq) },
+		HasJob:      func() bool { return u.watcher.Load().Stored().HasJob() },
 		Text:        func(seq int64, due time.Duration) string { return w.Load().Text(seq, due) },
 	})
 	w.Add(u.commits)

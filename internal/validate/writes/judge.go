@@ -32,6 +32,7 @@ type Evidence struct {
 	LastExposed  int64    // the last message that a fault may have reached
 	Unlogged     []string // tables whose writes the commits do not show
 	Interrupted  bool
+	HasJob       bool // the service was seen to store messages, and to finish them later
 	Asynchronous bool // a commit of a message did not wait for the disk
 
 	Tally        *Tally      // nil unless the run is a drill or a reference run
@@ -153,6 +154,10 @@ func (j *Judgement) compareRows(truth *account.Truth) *Tally {
 func (j *Judgement) record(d *rows.Difference, truth *account.Truth) {
 	if d.Doubt == "" && d.HasMissing() && !truth.Complete() {
 		d.Doubt = doubtHeld
+	}
+	if j.evidence.mayAwaitJob(d) {
+		j.gap = gapOfJob(d)
+		return
 	}
 	switch {
 	case d.IsEffect && d.Doubt == "":

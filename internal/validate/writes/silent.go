@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"spillway/internal/validate/account"
+	"spillway/internal/validate/rows"
 )
 
 // judgeSilent decides about messages that left the queues without a commit, when no reference run does. A service
@@ -35,6 +36,29 @@ func (j *Judgement) judgeBegun(seq int64, truth *account.Truth) {
 		return
 	}
 	truth.Effects(seq, 1, 0)
+}
+
+// mayAwaitJob reports whether the messages that lack a write may await the service's job: they have
+// commits, but not yet all that most messages have. A job may be slow, or may wait for a lease to expire.
+func (e *Evidence) mayAwaitJob(d *rows.Difference) bool {
+	if !e.HasJob || e.Named == nil || !d.HasMissing() || d.HasRepeats() {
+		return false
+	}
+	begun := map[int64]bool{}
+	for p := range e.Named {
+		if p.Partial {
+			begun[p.Seq] = true
+		}
+	}
+	return len(begun) > 0 && !slices.ContainsFunc(d.Missing, func(seq int64) bool { return !begun[seq] })
+}
+
+func gapOfJob(d *rows.Difference) gap {
+	return gap{
+		why:         describe(d, d.Missing) + ", but the service has stored such messages, and a job may yet apply them",
+		fix:         "raise drain.timeout, and if they stay missing, check that job",
+		hidesEffect: true,
+	}
 }
 
 // isBurst reports whether some of n messages are too close together for a service that ignores messages at

@@ -65,12 +65,16 @@ func (s *Series) pairing(ctx context.Context, t *task, suite *Suite, d *ServiceD
 
 // makeReference makes a reference run on the lane of a drill, and tells the other lanes of it.
 func (s *Series) makeReference(ctx context.Context, t *task, runs *referenceRuns, p *profile.Profile, r *writes.Request) (*writes.Tally, error) {
-	name := runs.name(r.Order)
+	name := runs.name(r)
 	s.Logf("drill %s: running %s to compare the writes", t.name, name)
 	runs.making = append(runs.making, r)
 	tally, err := s.runReference(ctx, t.lane, name, p, r)
 	runs.making = slices.DeleteFunc(runs.making, func(other *writes.Request) bool { return other == r })
-	if err == nil && !t.alone {
+	if errors.Is(err, errTooSlow) {
+		runs.TooSlowForSerial = true
+		err = nil // the judgement goes on without it
+	}
+	if tally != nil && !t.alone {
 		runs.shared = append(runs.shared, tally)
 	}
 	s.changed.Broadcast()
@@ -84,7 +88,7 @@ func (r *referenceRuns) isMaking(want *writes.Request) bool {
 		if want.MayBeLonger {
 			order = order[:min(len(order), len(want.Order))]
 		}
-		return other.Invalid == want.Invalid && slices.Equal(order, want.Order)
+		return other.Invalid == want.Invalid && other.Serial == want.Serial && slices.Equal(order, want.Order)
 	})
 }
 
@@ -118,10 +122,13 @@ func (r *referenceRuns) trim() {
 }
 
 // name returns a new directory for a run: calm-N for N messages, with a number if there are several.
-func (r *referenceRuns) name(order writes.Order) string {
-	name := fmt.Sprintf("calm-%d", len(order))
-	if order[0] > order[len(order)-1] {
+func (r *referenceRuns) name(request *writes.Request) string {
+	name := fmt.Sprintf("calm-%d", len(request.Order))
+	if request.Reversed {
 		name += "-reversed"
+	}
+	if request.Serial {
+		name += "-serial"
 	}
 	if r.names == nil {
 		r.names = map[string]int{}
@@ -133,6 +140,8 @@ func (r *referenceRuns) name(order writes.Order) string {
 	return name
 }
 
+var errTooSlow = errors.New("the service is too slow with one message at a time")
+
 // runReference offers some messages of a drill to one instance, without the drill's faults and duplicates.
 func (s *Series) runReference(ctx context.Context, lane Runner, name string, drill *profile.Profile, r *writes.Request) (tally *writes.Tally, err error) {
 	p, n := *drill, len(r.Order)
@@ -142,9 +151,16 @@ func (s *Series) runReference(ctx context.Context, lane Runner, name string, dri
 	if !r.Invalid {
 		p.Load.Bad = nil
 	}
-	job := Job{Name: name, Profile: &p, Nested: true, Pairing: &commits.Pairing{Order: r.Order, Record: func(t *writes.Tally) { tally = t }}}
+	pairing := &commits.Pairing{Order: r.Order, Record: func(t *writes.Tally) { tally = t }}
+	if r.Serial {
+		p.Load.Publishers = 1
+		pairing.Serial = &commits.Serial{Committed: r.Committed}
+	}
+	job := Job{Name: name, Profile: &p, Nested: true, Pairing: pairing}
 	o := s.runOn(ctx, lane, job, filepath.Join(s.Dir, DirReferences, name))
 	switch {
+	case r.Serial && pairing.Serial.GaveUp:
+		return nil, errTooSlow
 	case tally == nil:
 		return nil, errors.New(cmp.Or(o.Line(), "not all of its messages and commits were seen"))
 	case o.violations != "":

@@ -35,7 +35,8 @@ type UserService struct {
 	Writes     Writes     `yaml:"writes"`
 	BestEffort []string   `yaml:"best_effort"` // where it publishes events that may be lost
 
-	DiscardsInvalid bool `yaml:"discards_invalid"` // it may drop the messages of load.bad
+	DiscardsInvalid bool   `yaml:"discards_invalid"` // it may drop the messages of load.bad
+	LateEvents      string `yaml:"late_events"`      // what it must do with an event that a newer one of its order has overtaken
 
 	// Templates has the text of each template of Files, under the same key, once a Check has read
 	// them. It is never saved, since a configuration file can hold secrets in any syntax.
@@ -58,6 +59,13 @@ func (p *Profile) ReadsCommits() bool { return !p.ServiceAlreadyRunning() && p.S
 func (p *Profile) ComparesWrites() bool {
 	return p.ReadsCommits() && !p.SendsRequests() && (p.Service.Unchecked() || p.Service.Writes.Configured())
 }
+
+// Values of service.late_events.
+const (
+	LateEventsUnknown = "unknown"
+	LateEventsApply   = "apply"
+	LateEventsSkip    = "skip"
+)
 
 // Values of service.observe.
 const (

@@ -159,6 +159,7 @@ func (r *run) addLoad() (err error) {
 		Postgres:  func(conns int) postgres.Config { return r.DatabaseConfig(r.DB.Schema(), conns, "spillway-orders") },
 		Observers: r.loadObserver, Unobserved: r.Unobserved, Links: r.monitor.Links(), Latencies: r.monitor.Latencies, Metrics: r.monitor.Metrics,
 		TraceEvery: r.opts.Traces.sampleInterval(), Requests: r.traits.Requests, Contents: r.Pairing.Contents(),
+		AwaitFinished: r.traits.AwaitFinished,
 	}
 	if r.opts.Instances.Load > 0 {
 		c.Remote = r.remotePublishers()

@@ -70,6 +70,9 @@ type Traits struct {
 
 	Dependency injector.Dependency // the target of lost responses; nil without that stand-in
 
+	// AwaitFinished is nil unless the run is a serial reference run; see traffic.Config.
+	AwaitFinished func(ctx context.Context, seq int64) bool
+
 	// These are nil unless the load is HTTP requests.
 	Requests traffic.Requests
 	Producer injector.Producer

@@ -35,6 +35,7 @@ type Load struct {
 	cfg          Config
 	begin        chan struct{} // closed by Begin
 	generator    generator
+	stopWaiting  func()         // ends Config.AwaitFinished; nil without that
 	prefill      sync.WaitGroup // the publishers of the backlog
 	messages     publish.Messages
 	orderFactory *publish.Factory // knows the order that each message is about, and which messages are invalid
@@ -72,6 +73,9 @@ type Config struct {
 	Metrics    *metrics.Metrics
 	TraceEvery int64   // one in this many messages is marked as sampled; 0 means all
 	Contents   []int64 // see publish.Templates
+	// AwaitFinished makes the load serial, and needs one publisher. It returns once the service has finished a
+	// message, and reports whether the load goes on. It may be nil.
+	AwaitFinished func(ctx context.Context, seq int64) bool
 }
 
 // generator is a load with or without a schedule; see loadgen.Generator and publish.Closed.
@@ -143,7 +147,12 @@ func (ld *Load) Connections() int {
 func (ld *Load) Walked() <-chan struct{} { return ld.generator.Walked() }
 
 // Stop ends the schedule. Messages already offered still get their outcome.
-func (ld *Load) Stop() { ld.generator.Stop() }
+func (ld *Load) Stop() {
+	ld.generator.Stop()
+	if ld.stopWaiting != nil {
+		ld.stopWaiting()
+	}
+}
 
 // Shape returns the rate over time; nil without a schedule.
 func (ld *Load) Shape() arrival.Shape { return ld.shape }
@@ -197,6 +206,9 @@ func (ld *Load) newGenerator() (*loadgen.Generator, error) {
 	}
 	if cfg.Sinks, err = ld.sinks(ld.shape); err != nil {
 		return nil, err
+	}
+	if ld.cfg.AwaitFinished != nil {
+		ld.makeSerial(&cfg)
 	}
 	return loadgen.New(cfg)
 }

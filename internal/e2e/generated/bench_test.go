@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"regexp"
+	"slices"
 	"strconv"
 	"strings"
 	"sync"
@@ -95,6 +96,9 @@ func (b *bench) exec(sql string, next *recording) {
 // verdict is pass, fail or unknown, with the findings and the diff.
 type verdict struct{ word, text string }
 
+// maxReferenceRuns are those in published, own and reverse order, two serial ones, and two more for late events.
+const maxReferenceRuns = 7
+
 // judge runs a drill, and the reference runs that the judge asks for.
 func (b *bench) judge(d *drill, r *rand.Rand) verdict {
 	must.Get(b.pool.Exec(b.t.Context(), "drop schema public cascade; create schema public;"+d.schema()))(b.t)
@@ -115,8 +119,12 @@ func (b *bench) judge(d *drill, r *rand.Rand) verdict {
 		for _, m := range order {
 			deliveries = append(deliveries, delivery{message: m, effect: &d.messages[m]})
 		}
+		if d.hasThreads() && !j.Needs.Serial {
+			handleConcurrently(r, deliveries)
+		}
 		reference, referenceTruth := b.run(d, deliveries, order, rules, r)
-		if !writes.Judge(reference, referenceTruth).IsReference || len(e.References.Runs) > 4 {
+		reference.Tally.Serial = j.Needs.Serial
+		if !writes.Judge(reference, referenceTruth).IsReference || len(e.References.Runs) >= maxReferenceRuns {
 			b.t.Fatalf("reference run %d is incomplete, or one too many:\n%s", len(e.References.Runs)+1, d)
 		}
 		e.References.Runs = append(e.References.Runs, reference.Tally)
@@ -171,10 +179,38 @@ func (b *bench) run(d *drill, deliveries []delivery, order writes.Order, rules *
 	}
 	confirmed := func(int64) account.Entry { return account.Entry{Offered: true, Outcome: broker.Confirmed} }
 	never := func(int64) bool { return false }
-	return writes.Evidence{
+	e := writes.Evidence{
 		Profile: &profile.Profile{}, Rules: rules, Messages: account.Log{Offered: n, Entry: confirmed}, IsBad: never, Rejected: never,
 		Named: rec.log.Named(), Tally: rec.tally.Tally,
-	}, truth
+	}
+	e.Profile.Service.LateEvents = d.LateEvents
+	if d.hasCarts() {
+		e.AggregateOf = cartOf
+	}
+	if d.OnWire {
+		e.Turns = turnsOf(deliveries, order)
+	}
+	return e, truth
+}
+
+// turnsOf returns what a proxy sees of some deliveries.
+func turnsOf(deliveries []delivery, order writes.Order) *writes.Turns {
+	turns := &writes.Turns{Of: map[int64]writes.Turn{}}
+	for i, x := range deliveries {
+		seq := x.message
+		if order != nil {
+			seq = int64(slices.Index(order, x.message))
+		}
+		turn := writes.Turn{Delivered: 3*i + 2, Settled: 3*i + 3}
+		if x.readsEarly {
+			turn.Delivered -= 3
+		}
+		if _, settled := turns.Of[seq]; !settled {
+			turns.Of[seq] = turn
+		}
+		turns.Concurrent = turns.Concurrent || x.readsEarly
+	}
+	return turns
 }
 
 // script returns the transactions of the deliveries, and advances the clock.
@@ -184,10 +220,16 @@ func (b *bench) script(d *drill, deliveries []delivery, ids map[int64]string) st
 	if d.CountsAttempts {
 		claim = "insert into inbox values (ID::uuid) on conflict (id) do update set attempts = inbox.attempts + 1"
 	}
+	if d.WithoutInbox {
+		claim = "select"
+	}
 	script := []string{"begin"}
 	for i, x := range deliveries {
 		b.now = b.now.Add(interval)
 		statements := []string{"savepoint message", b.fill(claim, ids[x.message], &effect{})}
+		if d.hasThreads() {
+			statements = append(statements, b.reads(deliveries, i)...)
+		}
 		if x.effect != nil {
 			statements = append(statements, b.fill(strings.Join(d.statements(), ";"), ids[x.message], x.effect))
 		}
@@ -205,10 +247,26 @@ func (b *bench) script(d *drill, deliveries []delivery, ids map[int64]string) st
 	return strings.Join(append(script, "commit"), ";")
 }
 
-var placeholder = regexp.MustCompile(`\b(ID|ORDER|SKU|X|NOW)\b`)
+// reads returns the statements that read rows without a lock before delivery i writes: its own, and that of a
+// handler which starts meanwhile.
+func (b *bench) reads(deliveries []delivery, i int) (statements []string) {
+	const read = "select set_config(SETTING, (select v::text from t where k = SKU), false)"
+	if x := deliveries[i]; x.effect != nil && !x.readsEarly {
+		statements = append(statements, b.fill(read, "", x.effect))
+	}
+	if i+1 < len(deliveries) && deliveries[i+1].effect != nil && deliveries[i+1].readsEarly {
+		statements = append(statements, b.fill(read, "", deliveries[i+1].effect))
+	}
+	return statements
+}
+
+var placeholder = regexp.MustCompile(`\b(ID|ORDER|SKU|X|NOW|CART|VERSION|SETTING|SEEN)\b`)
 
 func (b *bench) fill(sql, id string, e *effect) string {
+	setting := fmt.Sprintf("'seen.by_%d'", e.message)
 	values := map[string]string{
+		"CART": fmt.Sprintf("'cart-%d'::text", cartOf(e.message)), "VERSION": strconv.FormatInt(versionOf(e.message), 10),
+		"SETTING": setting, "SEEN": "current_setting(" + setting + ")",
 		"ID": "'" + id + "'::text", "ORDER": fmt.Sprintf("'order-%d'::text", e.order), "SKU": fmt.Sprintf("'sku-%d'::text", e.sku),
 		"X": strconv.Itoa(e.amount), "NOW": "('" + b.now.Format(time.RFC3339Nano) + "'::timestamptz)",
 	}

@@ -23,7 +23,7 @@ const (
 	// databases is the number of cases at a time. A case waits for its commits about as long as it computes.
 	databases = 3
 	// maxUnknown is the share of unknown verdicts that is allowed. A sample below minCases may have twice that.
-	maxUnknown, minCases = 0.1, 500
+	maxUnknown, minCases = 0.08, 500
 )
 
 const (
@@ -78,9 +78,16 @@ func (b *bench) check(seed uint64) string {
 	return mark
 }
 
+// isRacing reports whether a seed is one of the quarter that has overtaking or threads.
+func isRacing(seed uint64) bool { return seed%4 == 0 }
+
 func (b *bench) grade(seed uint64, n int) (d drill, v verdict, mark string) {
 	r := rand.New(rand.NewPCG(seed, 0))
-	d = drawDrill(r, n)
+	if isRacing(seed) {
+		d = drawRacingDrill(r, max(n, versions*openCarts))
+	} else {
+		d = drawDrill(r, n)
+	}
 	switch v = b.judge(&d, r); {
 	case v.word == unknown:
 		return d, v, unknown
@@ -97,7 +104,7 @@ func (d *drill) String() string {
 	var b strings.Builder
 	fmt.Fprintf(&b, "%+v\n%s;\n%s;\nfor each message: %s;\n", d.service, d.schema(), d.seed(d.size), strings.Join(d.statements(), "; "))
 	for _, x := range d.deliveries {
-		fmt.Fprintf(&b, "message %d %+v: wrote %+v, rolled back: %t\n", x.message, d.messages[x.message], x.effect, x.rolledBack)
+		fmt.Fprintf(&b, "message %d %+v: wrote %+v, rolled back: %t, read early: %t\n", x.message, d.messages[x.message], x.effect, x.rolledBack, x.readsEarly)
 	}
 	return b.String()
 }

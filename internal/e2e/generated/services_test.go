@@ -70,6 +70,9 @@ var defects = []string{sound, sound, sound, sound, sound, repeat, skip, doubleAm
 type service struct {
 	Pattern, Type, Key, Storage, Noise, Defect string
 	CountsAttempts                             bool // a redelivery updates its row in the inbox
+	WithoutInbox                               bool
+	OnWire                                     bool   // a proxy sees its deliveries
+	LateEvents                                 string // the profile's key
 }
 
 func pick[T any](r *rand.Rand, from []T) T { return from[r.IntN(len(from))] }
@@ -93,6 +96,12 @@ func drawService(r *rand.Rand) service {
 func (s service) isBlindSpot() bool { return s.Pattern == "batch" && s.Defect == cancel }
 
 func (s service) effects() []string {
+	switch s.Pattern {
+	case history:
+		return []string{"t.v", "parent"}
+	case previousValue:
+		return []string{"t.v", "t.previous"}
+	}
 	if slices.Contains([]string{"append", "anonymous", "child", "outbox", "running balance", "sold out"}, s.Pattern) {
 		return []string{"t", "t.v"}
 	}
@@ -100,7 +109,7 @@ func (s service) effects() []string {
 }
 
 func (s service) schema() string {
-	table := fmt.Sprintf("table t (id %s, k text, parent %s references parent, v %s, noise text, primary key (id",
+	table := fmt.Sprintf("table t (id %s, k text, parent %s references parent, v %[3]s, previous %[3]s, version int default 0, noise text, primary key (id",
 		keys[s.Key], map[bool]string{true: "uuid", false: "bigint"}[s.Key == "uuid"], columnTypes[s.Type].sql)
 	table = map[string]string{
 		"plain": "create " + table + "))", "unlogged": "create unlogged " + table + "))",
@@ -119,7 +128,7 @@ func (s service) zero() string {
 // seed returns the statement that fills the tables for n messages.
 func (s service) seed(n int) string {
 	switch s.Pattern {
-	case "seeded", "transfer", "last writer", "batch":
+	case "seeded", "transfer", "last writer", "batch", balance, credit:
 		return "insert into t (k, v) select 'sku-' || g, " + s.zero() + " from generate_series(0, 5) g"
 	case "sold out":
 		return fmt.Sprintf("insert into quota values (%d)", 2*n)
@@ -130,6 +139,9 @@ func (s service) seed(n int) string {
 
 // statements returns the effect of one message.
 func (s service) statements() []string {
+	if raceDefects[s.Pattern] != nil {
+		return s.racingStatements()
+	}
 	step, noise := columnTypes[s.Type].step, noises[s.Noise]
 	update := func(k, step string) string {
 		return fmt.Sprintf("update t set v = %s, noise = %s where k = %s", step, noise, k)
@@ -167,13 +179,17 @@ func (s service) statements() []string {
 }
 
 // An effect is what a delivery writes.
-type effect struct{ sku, order, amount int }
+type effect struct {
+	sku, order, amount int
+	message            int64
+}
 
 // A delivery is an attempt at a message. Without an effect, it only writes the inbox.
 type delivery struct {
 	message    int64
 	effect     *effect
 	rolledBack bool
+	readsEarly bool // before the previous delivery has committed
 }
 
 // A drill is a service with its messages, and what it makes of them under faults.
@@ -189,7 +205,7 @@ type drill struct {
 func drawDrill(r *rand.Rand, n int) drill {
 	d := drill{service: drawService(r), size: n, parked: -1}
 	for i := range n + n/3 {
-		d.messages = append(d.messages, effect{r.IntN(5), i, 1 + r.IntN(5)})
+		d.messages = append(d.messages, effect{sku: r.IntN(5), order: i, amount: 1 + r.IntN(5)})
 		if d.Pattern == "last writer" { // so that the last one shows
 			d.messages[i].amount = 1 + i
 		}
@@ -206,7 +222,7 @@ func drawDrill(r *rand.Rand, n int) drill {
 	victim, other := d.victims(r, order)
 	for _, m := range order {
 		if r.IntN(10) == 0 {
-			d.deliveries = append(d.deliveries, delivery{m, &d.messages[m], true})
+			d.deliveries = append(d.deliveries, delivery{message: m, effect: &d.messages[m], rolledBack: true})
 		}
 		d.deliveries = append(d.deliveries, delivery{message: m, effect: &d.messages[m]})
 		if m == victim {

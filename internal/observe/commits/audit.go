@@ -38,6 +38,7 @@ func (o *Observer) Reconcile(outcome *lifecycle.Outcome, truth *account.Truth) {
 	for o.judgement.Needs != nil {
 		made, err := pairing.Make(o.judgement.Needs)
 		if made != nil {
+			made.Serial = o.judgement.Needs.Serial
 			pairing.References.Runs = append(pairing.References.Runs, made)
 		}
 		e.ReferenceErr = err
@@ -63,6 +64,10 @@ func (o *Observer) evidence(outcome *lifecycle.Outcome) writes.Evidence {
 	}
 	if o.tally != nil {
 		e.Tally = o.tally.Tally
+		e.AggregateOf = o.wiring.AggregateOf
+	}
+	if o.wiring.Turns != nil {
+		e.Turns = o.wiring.Turns()
 	}
 	if p := o.cfg.Pairing; p != nil {
 		e.References, e.IsSteady = p.References, p.IsSteady
@@ -136,6 +141,7 @@ func (o *Observer) KnowsEffects() bool { return o != nil && o.judgement.KnowsEff
 // Pairing connects a run to the others of its drills.
 type Pairing struct {
 	Order  writes.Order        // the messages of a reference run; nil for a drill
+	Serial *Serial             // nil unless that has one message in flight at a time
 	Record func(*writes.Tally) // receives a complete tally that drills can be compared with; may be nil
 
 	// The others are for a drill.
@@ -145,6 +151,12 @@ type Pairing struct {
 	IsSteady   bool                                         // see writes.Evidence
 	Refuses    bool                                         // under steady load, the service left some messages without an effect
 	Diff       []string                                     // set by Reconcile; see writes.Judgement.Diff
+}
+
+// Serial describes a serial reference run.
+type Serial struct {
+	Committed map[int64]*writes.Span // see writes.Request
+	GaveUp    bool                   // set by the run if the service was too slow
 }
 
 // Contents returns Order. The pairing may be nil.

@@ -30,11 +30,12 @@ import (
 type scenario struct {
 	words               string
 	reference, reversed string // the words of the reference runs by message, if it is a drill; "!" fails
-	repeated            string // of a second run in the same order
+	serial, serialAgain string // of the serial runs in the same order; "slow" gives up
 	steady              bool
 	change              func(*Observer, *account.Truth)
 
-	made []string // the reference runs
+	references writes.References
+	made       []string // the reference runs
 }
 
 // play commits the words, and audits the run.
@@ -76,14 +77,20 @@ func (s *scenario) play(pairing *Pairing) (*Observer, *lifecycle.Outcome) {
 // make makes a reference run.
 func (s *scenario) make(r *writes.Request) (tally *writes.Tally, err error) {
 	name, words := "forward", s.reference
-	if r.Order[0] > r.Order[len(r.Order)-1] {
+	if r.Reversed {
 		name, words = "reversed", cmp.Or(s.reversed, words)
-	} else if slices.Contains(s.made, "reversed") {
-		name, words = "repeated", cmp.Or(s.repeated, words)
+	} else if r.Serial && slices.Contains(s.made, "serial") {
+		name, words = "serial", cmp.Or(s.serialAgain, s.serial, words)
+	} else if r.Serial {
+		name, words = "serial", cmp.Or(s.serial, words)
 	}
 	s.made = append(s.made, name)
 	if words == "!" {
 		return nil, errors.New("it did not start")
+	}
+	if words == "slow" {
+		s.references.TooSlowForSerial = true
+		return nil, nil //nolint:nilnil // see Pairing
 	}
 	var sent []string
 	for _, m := range r.Order {
@@ -97,7 +104,7 @@ func (s *scenario) make(r *writes.Request) (tally *writes.Tally, err error) {
 func (s *scenario) judge() (facts, texts string) {
 	var pairing *Pairing
 	if s.reference != "" {
-		pairing = &Pairing{References: &writes.References{}, Make: s.make, IsSteady: s.steady}
+		pairing = &Pairing{References: &s.references, Make: s.make, IsSteady: s.steady}
 	}
 	o, outcome := s.play(pairing)
 	all, a := s.made, &outcome.Account
@@ -186,7 +193,7 @@ func TestReconcile(t *testing.T) {
 		"rejected, and applied before": {scenario{words: "ie r ie", reference: "ie ie r"}, "forward, 1 lost", ""},
 		"rejected, next to a filter":   {scenario{words: "- r - ie", reference: "- ie ie ie"}, "forward, 2 lost, 1 ignored", ""},
 		"sold out in any order": {scenario{words: "ie - -", reference: "ie ie -", reversed: "- ie ie"},
-			"forward, reversed, repeated, 1 unknown, 1 ignored, warning writes-differ, warning effects-not-checked", "inbox has 1 row fewer"},
+			"forward, reversed, serial, 1 unknown, 1 ignored, warning writes-differ, warning effects-not-checked", "inbox has 1 row fewer"},
 		"a queued message is left out":      {scenario{words: "ie iq ie", reference: sound}, "forward, compared, 1 queued", ""},
 		"a queued message may have written": {scenario{words: "is sq is", reference: "is is is"}, "forward, reversed, 1 queued, warning writes-differ", "some messages were not applied"},
 		"applied twice": {scenario{words: "ie iee ie", reference: sound}, "forward, reversed, compared, 1 doubled, error not-idempotent",
@@ -199,9 +206,12 @@ func TestReconcile(t *testing.T) {
 		"still writing":              {scenario{words: "ie iee ie", reference: sound, change: busy}, "forward, reversed, warning writes-differ", "still writing"},
 		"an unlisted write": {scenario{words: "ie iea ie", reference: sound}, "forward, reversed, warning writes-differ",
 			"writes: {effects: [effects, audit]}; if it is bookkeeping, put under service: writes: {effects: [effects], ignore: [audit]}"},
-		"an effect that depends on the order": {scenario{words: "ie iee ie", reference: sound, reversed: "iee ie ie"}, "forward, reversed, repeated, compared, 1 doubled, error not-idempotent", ""},
-		"an effect that varies": {scenario{words: "ie iee ie", reference: sound, reversed: "iee ie ie", repeated: "ie ie iee"}, "forward, reversed, repeated, warning writes-differ",
-			"also varies without a fault; if its values are not random"},
+		"an effect that depends on the order": {scenario{words: "ie iee ie", reference: sound, reversed: "iee ie ie"}, "forward, reversed, serial, compared, 1 doubled, error not-idempotent", ""},
+		"an effect that varies": {scenario{words: "ie iee ie", reference: sound, reversed: "iee ie ie", serial: "ie ie iee", serialAgain: "iee ie ie"},
+			"forward, reversed, serial, serial, warning writes-differ", "also varies without a fault; if its values are not random"},
+		"only the reference runs race": {scenario{words: sound, reference: "ie iee ie", reversed: "iee ie ie", serial: sound}, "forward, reversed, serial, compared", ""},
+		"too slow for a serial run": {scenario{words: "ie iee ie", reference: sound, reversed: "iee ie ie", serial: "slow"},
+			"forward, reversed, serial, forward, compared, 1 doubled, error not-idempotent", ""},
 		"steady load":                    {scenario{words: sound, reference: sound, steady: true}, "forward", ""},
 		"steady load with a race":        {scenario{words: "ie iee ie", reference: sound, steady: true}, "forward, reversed, compared, 1 doubled, error not-idempotent", ""},
 		"steady load with noise":         {scenario{words: "iea ie ie", reference: sound, reversed: "ie iea ie", steady: true}, "forward, reversed", ""},

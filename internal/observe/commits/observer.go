@@ -36,12 +36,14 @@ type Config struct {
 
 // Wiring is what an Observer needs of the assembled run.
 type Wiring struct {
-	Clock    *event.Clock
-	Messages Messages
-	IsBad    func(seq int64) bool                      // whether load.bad made a message invalid
-	Rejected func(seq int64) bool                      // whether the service was seen to reject it for good
-	HasJob   func() bool                               // see writes.Evidence; may be nil
-	Text     func(seq int64, due time.Duration) string // renders a message
+	Clock       *event.Clock
+	Messages    Messages
+	IsBad       func(seq int64) bool                      // whether load.bad made a message invalid
+	Rejected    func(seq int64) bool                      // whether the service was seen to reject it for good
+	HasJob      func() bool                               // see writes.Evidence; may be nil
+	Text        func(seq int64, due time.Duration) string // renders a message
+	Turns       func() *writes.Turns                      // may be nil
+	AggregateOf writes.AggregateOf
 	// Committed receives each commit that names a message, with the tables that it changed.
 	Committed func(seq int64, at time.Duration, shape string, tx *attribution.Transaction)
 	// Transaction, if not nil, receives every commit.

@@ -11,12 +11,14 @@ import (
 	"spillway/internal/observe/attribution"
 	"spillway/internal/observe/commits"
 	"spillway/internal/observe/statements"
+	"spillway/internal/observe/turns"
 	"spillway/internal/postgres/decoding"
 	"spillway/internal/profile"
 	"spillway/internal/result"
 	"spillway/internal/run/lifecycle"
 	"spillway/internal/stack"
 	"spillway/internal/validate/orders"
+	"spillway/internal/validate/writes"
 )
 
 // openCommits starts to read the commits of a service that uses the run's database. If the server does not
@@ -44,6 +46,32 @@ func (u *System) openCommits(ctx context.Context) {
 	if err != nil {
 		u.commitsUnread = "the service's commits cannot be read: " + err.Error()
 		u.Logf("%s", u.commitsUnread)
+	} else if u.Pairing != nil {
+		u.turns = turns.NewLog(u.tap != nil && u.tapNamesDeliveries())
+	}
+}
+
+// serialWait returns the wait between the messages of a serial reference run, or nil for any other run.
+func (u *System) serialWait() func(ctx context.Context, seq int64) bool {
+	if u.turns == nil || u.Pairing.Serial == nil {
+		return nil
+	}
+	serial := u.Pairing.Serial
+	return func(ctx context.Context, seq int64) bool {
+		inTime := u.turns.Await(ctx, seq, serial.Committed[u.Pairing.Order.Content(seq)] != nil)
+		serial.GaveUp = !inTime && ctx.Err() == nil
+		return inTime
+	}
+}
+
+// aggregateOf returns the order that each message is an event of, or nil if each order has one.
+func (u *System) aggregateOf() writes.AggregateOf {
+	if !u.Profile.ChecksOrder() {
+		return nil
+	}
+	return func(content int64) int64 {
+		order, _ := u.wiring.Load().OrderVersion(content)
+		return order
 	}
 }
 
@@ -81,13 +109,18 @@ func (u *System) addCommits() {
 		IsBad:       func(seq int64) bool { return w.Load().IsBad(seq) },
 		HasJob:      func() bool { return u.watcher.Load().Stored().HasJob() },
 		Text:        func(seq int64, due time.Duration) string { return w.Load().Text(seq, due) },
+		Turns:       u.turns.Turns, AggregateOf: u.aggregateOf(),
 	})
 	w.Add(u.commits)
+	if u.turns != nil {
+		w.Add(u.turns)
+	}
 }
 
 func (u *System) committed(seq int64, at time.Duration, shape string, tx *attribution.Transaction) {
 	u.wiring.Committed(seq, at, shape)
 	u.watcher.Load().Committed(seq, at)
+	u.turns.Committed(seq)
 	if u.producer != nil {
 		u.producer.Committed(seq, at, &orders.Transaction{Shape: shape, Tables: tx.Tables(), Inserts: tx.Inserts(seq)})
 		u.commits.Forget(seq) // the watcher does not ask for its times

@@ -20,6 +20,7 @@ import (
 	"spillway/internal/observe/queues"
 	"spillway/internal/observe/stages"
 	"spillway/internal/observe/statements"
+	"spillway/internal/observe/turns"
 	"spillway/internal/observe/utilization"
 	"spillway/internal/observe/wiretap"
 	"spillway/internal/postgres"
@@ -60,6 +61,7 @@ type System struct {
 	database     server            // likewise
 
 	commits       *commits.Observer   // nil if they are not read
+	turns         *turns.Log          // nil unless their writes are compared
 	work          *statements.Counter // nil if the service's work is not counted
 	commitsUnread string              // why the server does not allow that, or ""
 	bypasses      []decoding.Bypass   // set by Stopping
@@ -118,6 +120,7 @@ func (u *System) Start(ctx context.Context, dir string) (target.Traits, error) {
 	}
 	t.Stages = stages.Config{UserService: true, Unreported: func() bool { return u.Profile.Unchecked() && !u.commits.MayName() && u.effects.Load() == nil }}
 	t.Commits, t.CommitsUnavailable = u.commitTarget()
+	t.AwaitFinished = u.serialWait()
 	t.Dependency = u.dependencyTarget()
 	return t, nil
 }

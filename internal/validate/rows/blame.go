@@ -25,6 +25,15 @@ func (b *Blame) HasRepeats() bool { return len(b.Repeated) > 0 || b.UnnamedRepea
 // HasMissing reports whether it has less in some row.
 func (b *Blame) HasMissing() bool { return len(b.Missing) > 0 || b.UnnamedMissing > 0 }
 
+// AsMissing counts each wrong value as a missing effect, for a difference that no repetition has caused.
+func (b *Blame) AsMissing() Blame {
+	missing := Blame{Missing: b.Missing, Writes: b.Writes, ReferenceWrites: b.ReferenceWrites}
+	if len(b.Missing) == 0 {
+		missing.UnnamedMissing = b.UnnamedMissing + b.UnnamedRepeats + int64(len(b.Repeated))
+	}
+	return missing
+}
+
 // add blames a message, or Unowned, for a surplus of effects. A negative one is missing.
 func (b *Blame) add(owner, surplus int64) {
 	switch {

@@ -22,11 +22,33 @@ type Comparison struct {
 type Difference struct {
 	Table, Column string // Column is "" for the rows
 	IsEffect      bool   // the rules list it
+	InPlace       bool   // the service updates that column
+	IsLayout      bool   // only the order of the items in a list differs
+	IsNumber      bool   // the column has only numbers
 	Stability     Stability
+	Cause         Cause
 	Doubt         string // how a sound service could have caused it, or ""
 	Blame
 	// Lines show the first rows, such as "accounts[id=1].balance: 99880, reference 99893".
 	Lines []string
+}
+
+// Cause is what further runs have shown about a difference. Compare leaves it 0.
+type Cause uint8
+
+// The causes.
+const (
+	LostUpdate  Cause = iota + 1 // handlers read a row, and then overwrite each other's change
+	SkippedLate                  // it is what remains if the late events are left out
+	AppliedLate                  // late events did something else than in the published order
+)
+
+// IsLate reports whether the difference is one from the published order.
+func (c Cause) IsLate() bool { return c == SkippedLate || c == AppliedLate }
+
+// Overlaps reports whether another difference is about the same column, or about the rows that have it.
+func (d *Difference) Overlaps(other Difference) bool {
+	return other.Table == d.Table && (other.Column == d.Column || other.Column == "")
 }
 
 // Name returns the table or column as the rules list it.
@@ -190,6 +212,9 @@ func (t *table) compareField(f *field, v *Variation) (d Difference, differs bool
 		return d, false
 	}
 	d.Column, d.Stability = f.column, v.of(t.name, f.fieldID).Stability
+	d.InPlace = t.updated[f.column]
+	d.IsLayout = f.part == layout
+	d.IsNumber = f.part == content && f.all(func(a atom) bool { return a.isNumber })
 	groups := t.itemsByGroup()
 	var bySize Blame // only if no commits are to blame, since one wrong value can shift all later ones
 	for i := range mismatches {

@@ -15,11 +15,13 @@ import (
 //  1. Equality with any run of the same messages is a pass. So is equality with a part of a longer one.
 //  2. Otherwise a run gets the messages in the order of the drill's commits.
 //  3. If that differs too, a run in reverse order shows which fields vary.
-//  4. If an effect varies, a second run in the drill's order tells order from chance.
+//  4. If an effect varies, up to two serial runs in the drill's order tell order from chance and from a race.
+//  5. If an event came late, a run in published order shows what that did; see judgeLateEvents.
 type comparison struct {
 	*Evidence
 	applied    Order // the messages that the drill has finished, in the order of their commits
 	orderKnown bool
+	late       map[int64]bool // those that came after a newer event of their aggregate
 	isApplied  map[int64]bool
 	state      *rows.State // of those messages
 }
@@ -36,7 +38,8 @@ func newComparison(e *Evidence) *comparison {
 	for _, m := range finished {
 		c.isApplied[m] = true
 	}
-	c.applied, c.orderKnown = e.Tally.commitOrder(finished)
+	c.applied, c.orderKnown = e.Tally.handledOrder(finished)
+	c.late = e.AggregateOf.lateEvents(c.applied)
 	c.state = c.ofApplied(e.Tally)
 	return c
 }
@@ -47,15 +50,28 @@ func (c *comparison) ofApplied(t *Tally) *rows.State {
 
 // run returns the verdict, or a request for the next reference run.
 func (c *comparison) run() (verdict, *Request, error) {
+	v, needs, err := c.inOwnOrder()
+	mayBeEffect := func(d rows.Difference) bool { return d.IsEffect || len(c.Rules.Effects) == 0 }
+	if v.reference == nil || slices.ContainsFunc(v.Differences, mayBeEffect) {
+		return v, needs, err
+	}
+	return c.judgeLateEvents(v)
+}
+
+// inOwnOrder is run for the first four steps.
+func (c *comparison) inOwnOrder() (verdict, *Request, error) {
 	candidates := slices.DeleteFunc(slices.Clone(c.References.Runs), func(t *Tally) bool { return !c.isCoveredBy(t) })
-	if v, decided := c.tryKnownRuns(candidates); decided {
+	ordered := firstOther(c.References.inOrder(c.applied, c.Tally.isInvalid), nil)
+	switch v, decided := c.tryKnownRuns(candidates, ordered); {
+	case decided && c.mayShareRace(v.reference, candidates):
+		return verdict{}, c.Tally.requestSerial(c.applied), nil
+	case decided:
 		return v, nil, nil
 	}
 	sendsAll := len(c.applied) == len(c.Tally.Order) && !slices.ContainsFunc(c.applied, c.Tally.isInvalid)
 	if len(candidates) == 0 && sendsAll && len(c.References.inOrder(c.Tally.Order, c.Tally.isInvalid)) == 0 {
 		return verdict{}, &Request{Order: c.Tally.Order, MayBeLonger: c.Tally.AllOwned()}, nil
 	}
-	ordered := firstOther(c.References.inOrder(c.applied, c.Tally.isInvalid), nil)
 	if ordered == nil {
 		return verdict{}, c.Tally.request(c.applied), nil
 	}
@@ -66,16 +82,17 @@ func (c *comparison) run() (verdict, *Request, error) {
 		}
 	}
 	if reversed == nil {
-		return verdict{}, c.Tally.request(c.applied.reversed()), nil
+		return verdict{}, ordered.requestReversed(), nil
 	}
 	varies := c.References.variationOf(ordered)
 	v := c.against(ordered, varies)
-	if varies.repeated == nil && c.orderMayDecide(&v) {
-		return verdict{}, c.Tally.request(c.applied), nil
+	if needs := c.nextRepetition(&v, varies); needs != nil {
+		return verdict{}, needs, nil
 	}
 	for i := range v.Differences {
-		d := &v.Differences[i]
-		d.Doubt = cmp.Or(d.Doubt, c.doubtOfOrder(d, ordered, varies.repeated))
+		if d := &v.Differences[i]; d.Doubt == "" && !c.proveLostUpdate(d, ordered, varies.repeated) {
+			d.Doubt = c.doubtOfOrder(d, ordered, varies.repeated)
+		}
 	}
 	return v, nil, nil
 }
@@ -96,17 +113,21 @@ func whyIncomplete(t *Tally, messages Order) error {
 	return errors.New(t.OverflowFinding().What)
 }
 
-// tryKnownRuns is the first step. It also accepts differences that no further run would make a proof.
-func (c *comparison) tryKnownRuns(candidates []*Tally) (best verdict, decided bool) {
+// tryKnownRuns is the first step. It also accepts differences that no further run would make a proof. ordered is
+// the best run in the drill's order, or nil.
+func (c *comparison) tryKnownRuns(candidates []*Tally, ordered *Tally) (best verdict, decided bool) {
+	if ordered != nil && ordered.Serial { // it outranks those that may have raced
+		candidates = slices.DeleteFunc(slices.Clone(candidates), func(t *Tally) bool { return !t.Serial })
+	}
 	if len(candidates) == 0 {
 		return best, false
 	}
-	varies := c.References.knownVariation()
+	varies := c.References.knownVariation(func(*Tally) bool { return true })
 	mayChange := func(d rows.Difference) bool {
 		if d.Stability == rows.Varies {
-			return varies.repeated == nil
+			return c.mayLearnMore(varies)
 		}
-		return d.IsEffect || d.Stability != rows.Stable
+		return d.IsEffect || d.Stability != rows.Stable || d.IsNumber && d.InPlace && d.Writes <= d.ReferenceWrites // it may be a lost update
 	}
 	for _, t := range slices.Backward(candidates) {
 		if len(c.ofApplied(t).Mixed) > 0 || c.needsOwnOrder(t) {
@@ -126,7 +147,7 @@ func (c *comparison) tryKnownRuns(candidates []*Tally) (best verdict, decided bo
 // needsOwnOrder reports whether a message has written a listed effect in a run of another order, and none in the
 // drill. That order may have overwritten the effect, so equal rows do not show that the drill needed none.
 func (c *comparison) needsOwnOrder(t *Tally) bool {
-	if order, _ := t.commitOrder(c.applied); slices.Equal(order, c.applied) {
+	if t.follows(c.applied) {
 		return false
 	}
 	ours, theirs := c.Tally.withEffect(), t.withEffect()
@@ -147,11 +168,6 @@ func (c *comparison) against(t *Tally, varies variation) verdict {
 	return v
 }
 
-// orderMayDecide reports whether a second run in the drill's order could change the verdict.
-func (c *comparison) orderMayDecide(v *verdict) bool {
-	return slices.ContainsFunc(v.Differences, func(d rows.Difference) bool { return d.Stability == rows.Varies })
-}
-
 const doubtUnfinished = "some messages were not applied, and their writes cannot be told from the others"
 
 // doubt returns why a difference from a reference run is no proof, apart from their orders, or "".
@@ -161,6 +177,8 @@ func (c *comparison) doubt(d *rows.Difference, t *Tally) string {
 	switch {
 	case c.state.Mixed[d.Table] || validLeft && c.state.HasUnowned(d.Table):
 		return doubtUnfinished
+	case d.Stability == rows.Varies && c.References.TooSlowForSerial:
+		return "that also varies without a fault, and the service is too slow for a run with one message at a time"
 	case d.Stability == rows.Varies:
 		return "that also varies without a fault"
 	case slices.Contains(busy, d.Table) || slices.Contains(busy, d.Name()):
@@ -172,20 +190,4 @@ func (c *comparison) doubt(d *rows.Difference, t *Tally) string {
 	default:
 		return ""
 	}
-}
-
-// doubtOfOrder returns why the order of the commits may explain a difference, or "".
-func (c *comparison) doubtOfOrder(d *rows.Difference, ordered, repeated *Tally) string {
-	if d.Stability != rows.Ordered {
-		return ""
-	}
-	inBatch := func(change rows.Change) bool { return change.Table == d.Table && change.InBatch }
-	follows := func(t *Tally) bool {
-		order, _ := t.commitOrder(c.applied)
-		return slices.Equal(order, c.applied)
-	}
-	if c.orderKnown && !c.state.HasUnowned(d.Table) && !slices.ContainsFunc(c.Tally.Changes, inBatch) && follows(ordered) && follows(repeated) {
-		return ""
-	}
-	return "that depends on the order of the commits, which could not be repeated"
 }

@@ -1,6 +1,7 @@
 package writes
 
 import (
+	"maps"
 	"regexp"
 	"slices"
 	"strings"
@@ -11,31 +12,35 @@ import (
 // The usual names of bookkeeping, which a duplicate may write again without harm.
 var (
 	bookkeepingTable  = regexp.MustCompile(`(?i)inbox|processed|dedup|idempoten|heartbeat|(?:^|[._])(?:seen|locks?|offsets?)$`)
-	bookkeepingColumn = regexp.MustCompile(`(?i)(?:^|_)(?:version|attempts|retries)$`)
+	bookkeepingColumn = regexp.MustCompile(`(?i)(?:^|_)(?:version|attempts|retries|tries|deliveries|(?:attempt|retry|(?:re)?delivery)_count)$`)
 )
 
-// draft proposes service.writes: the tables that got or lost rows, and the columns that were updated in others. It leaves
-// out times and what is named like bookkeeping, about which a drill asks if they differ. It is "" if nothing remains.
+// counterType matches the types of the columns that an upsert adds to.
+var counterType = regexp.MustCompile(`^(?:smallint|integer|bigint|numeric|real|double precision|money|interval)\b`)
+
+// draft proposes service.writes: the tables that got or lost rows, the counters in those, and the columns that were updated in
+// others. It leaves out times and what is named like bookkeeping, about which a drill asks if they differ. It is "" if nothing
+// remains.
 func (t *Tally) draft() string {
-	var tables, columns []string
-	for i := range t.Changes {
-		c := &t.Changes[i]
-		if c.Bookkeeping || bookkeepingTable.MatchString(c.Table) || slices.Contains(tables, c.Table) {
-			continue
+	changes := slices.DeleteFunc(slices.Clone(t.Changes), func(c rows.Change) bool { return c.Bookkeeping || bookkeepingTable.MatchString(c.Table) })
+	entries := map[string]bool{}
+	for i := range changes {
+		if c := &changes[i]; c.Old == nil || c.New == nil {
+			entries[c.Table] = true
 		}
-		if c.Old == nil || c.New == nil {
-			tables = append(tables, c.Table)
-		}
-		for _, column := range c.Updated {
-			isTime := strings.HasPrefix(t.Tables[c.Table].Columns[column].Type, "timestamp")
-			if name := rows.Name(c.Table, column); !isTime && !bookkeepingColumn.MatchString(column) && !slices.Contains(columns, name) {
-				columns = append(columns, name)
+	}
+	for i := range changes {
+		c := &changes[i]
+		for _, name := range c.Updated {
+			column := t.Tables[c.Table].Columns[name]
+			isCounter := counterType.MatchString(column.Type) && column.Parent == ""
+			if !strings.HasPrefix(column.Type, "timestamp") && !bookkeepingColumn.MatchString(name) && (isCounter || !entries[c.Table]) {
+				entries[rows.Name(c.Table, name)] = true
 			}
 		}
 	}
-	columns = slices.DeleteFunc(columns, func(name string) bool { return slices.Contains(tables, name[:strings.LastIndex(name, ".")]) })
-	if len(tables)+len(columns) == 0 {
+	if len(entries) == 0 {
 		return ""
 	}
-	return writesLine(slices.Sorted(slices.Values(slices.Concat(tables, columns))), nil)
+	return writesLine(slices.Sorted(maps.Keys(entries)), nil)
 }

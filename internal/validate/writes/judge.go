@@ -35,7 +35,9 @@ type Evidence struct {
 	HasJob       bool // the service was seen to store messages, and to finish them later
 	Asynchronous bool // a commit of a message did not wait for the disk
 
-	Tally        *Tally      // nil unless the run is a drill or a reference run
+	Tally        *Tally // nil unless the run is a drill or a reference run
+	Turns        *Turns // nil unless there is a tally, and a proxy has seen every delivery
+	AggregateOf  AggregateOf
 	References   *References // nil unless its writes are to be compared
 	ReferenceErr error       // why the last requested run is missing
 	// IsSteady means that the drill has no fault, like a reference run. It can differ from one by a race, but
@@ -52,6 +54,7 @@ type Judgement struct {
 
 	evidence        Evidence
 	equal           *rows.Comparison // nil unless all rows are equal
+	equalsOwnOrder  bool             // they are, apart from what late events did
 	proofs, doubts  []rows.Difference
 	gap             gap // why Compared is false, if not for doubts
 	referenceFailed bool
@@ -69,7 +72,7 @@ func Judge(e Evidence, truth *account.Truth) Judgement {
 	absent, unfinished := e.notHandled(truth, a)
 	lossKnown := false
 	if e.Tally != nil && a.Confirmed == a.Offered && !e.Interrupted {
-		e.Tally.end(a.Offered, func(seq int64) message { return message{invalid: e.IsBad(seq), unfinished: unfinished[seq]} })
+		e.endTally(a.Offered, unfinished)
 		j.IsReference = truth.Complete() && (e.References == nil || e.IsSteady)
 		lossKnown = e.References != nil && j.compare(absent, truth)
 	}
@@ -102,13 +105,14 @@ func (j *Judgement) compare(absent []int64, truth *account.Truth) (lossKnown boo
 		j.failReference(e.ReferenceErr)
 		return false
 	}
+	c := newComparison(e)
 	var a absences
-	if a, j.Needs = e.judgeAbsent(absent); j.Needs != nil {
+	if a, j.Needs = c.judgeAbsent(absent); j.Needs != nil {
 		return false
 	}
 	if len(a.lost) > 0 {
 		j.gap = gap{why: "the rows were not compared, since messages are missing"}
-	} else if reference := j.compareRows(truth); j.equal != nil && !slices.ContainsFunc(a.undecided, func(seq int64) bool { return !reference.ignores(seq) }) {
+	} else if reference := j.compareRows(c, truth); j.equalsOwnOrder && !slices.ContainsFunc(a.undecided, func(seq int64) bool { return !reference.ignores(seq) }) {
 		a.ignored, a.undecided = append(a.ignored, a.undecided...), nil
 	}
 	if j.Needs != nil || e.IsSteady && len(a.lost) == 0 {
@@ -125,9 +129,8 @@ func (j *Judgement) failReference(err error) {
 }
 
 // compareRows adds the differences from a reference run to truth, and returns that run.
-func (j *Judgement) compareRows(truth *account.Truth) *Tally {
+func (j *Judgement) compareRows(c *comparison, truth *account.Truth) *Tally {
 	e := &j.evidence
-	c := newComparison(e)
 	if j.gap = c.obstacle(); j.gap.why != "" {
 		return nil
 	}
@@ -142,6 +145,7 @@ func (j *Judgement) compareRows(truth *account.Truth) *Tally {
 	for i := range v.Differences {
 		j.record(&v.Differences[i], truth)
 	}
+	j.equalsOwnOrder = j.gap.why == "" && !slices.ContainsFunc(v.Differences, func(d rows.Difference) bool { return !d.Cause.IsLate() })
 	complete := j.gap.why == "" && len(j.doubts) == 0
 	if complete && len(j.proofs) == 0 {
 		j.equal = &v.Comparison

@@ -13,22 +13,17 @@ type absences struct {
 }
 
 // judgeAbsent has reference runs decide about absent messages. It may ask for another run.
-func (e *Evidence) judgeAbsent(absent []int64) (a absences, needs *Request) {
+func (c *comparison) judgeAbsent(absent []int64) (a absences, needs *Request) {
 	if len(absent) == 0 {
 		return a, nil
 	}
-	runs := e.References.Runs
-	i := slices.IndexFunc(runs, func(t *Tally) bool {
-		allValid := !slices.ContainsFunc(t.Order, t.isInvalid) // another drill could not send its invalid ones again
-		return allValid && !slices.ContainsFunc(absent, func(seq int64) bool { return !t.hasSent(seq) })
-	})
-	if i < 0 {
-		return a, &Request{Order: e.Tally.Order, MayBeLonger: e.Tally.AllOwned()}
+	reference := c.runWith(absent)
+	if reference == nil {
+		return a, &Request{Order: c.Tally.Order, MayBeLonger: c.Tally.AllOwned()}
 	}
-	reference := runs[i]
 	for _, seq := range absent {
 		switch {
-		case e.Rejected(seq) && e.anyRun(func(t *Tally) bool { return t.Named[seq] != nil }):
+		case c.Rejected(seq) && c.anyRun(func(t *Tally) bool { return t.Named[seq] != nil }):
 			a.lost = append(a.lost, seq)
 		case reference.ignores(seq):
 			a.ignored = append(a.ignored, seq)
@@ -36,24 +31,90 @@ func (e *Evidence) judgeAbsent(absent []int64) (a absences, needs *Request) {
 			a.undecided = append(a.undecided, seq)
 		}
 	}
+	unsure, needs := c.excuseBySequence(&a)
+	if needs != nil {
+		return a, needs
+	}
 	if len(a.undecided) > 0 && len(a.lost) == 0 {
-		reversed := e.References.reverseOf(reference)
+		reversed := c.References.reverseOf(reference)
 		if reversed == nil {
-			return a, &Request{Order: reference.Order.reversed()}
+			return a, reference.requestReversed()
 		}
-		if !e.wouldHaveWritten(a.undecided, reference, reversed) {
+		if !c.wouldHaveWritten(a.undecided, reference, reversed) {
+			a.undecided = append(a.undecided, unsure...)
 			return a, nil
 		}
 	}
+	c.decideRest(&a, unsure)
+	return a, nil
+}
+
+// runWith returns a reference run that has sent some messages, or nil.
+func (c *comparison) runWith(messages []int64) *Tally {
+	for _, t := range c.References.Runs {
+		allValid := !slices.ContainsFunc(t.Order, t.isInvalid) // another drill could not send its invalid ones again
+		if allValid && t.isAsPublished() && !slices.ContainsFunc(messages, func(seq int64) bool { return !t.hasSent(seq) }) {
+			return t
+		}
+	}
+	return nil
+}
+
+// excuseBySequence takes the events from a.undecided that may have written nothing because their aggregate was
+// incomplete or out of sequence. A run in the drill's order decides. It returns those for which that run has
+// not kept the sequence.
+func (c *comparison) excuseBySequence(a *absences) (unsure []int64, needs *Request) {
+	disturbed := c.disturbedAggregates()
+	isDisturbed := func(seq int64) bool { return len(disturbed) > 0 && disturbed[c.AggregateOf(seq)] }
+	if !slices.ContainsFunc(a.undecided, isDisturbed) {
+		return nil, nil
+	}
+	ordered := firstOther(c.References.inOrder(c.applied, c.Tally.isInvalid), nil)
+	if ordered == nil {
+		return nil, c.Tally.request(c.applied)
+	}
+	keptSequences := ordered.keepsSequences(c.applied)
+	var rest []int64
 	for _, seq := range a.undecided {
-		if e.anyRun(func(t *Tally) bool { return t.ignores(seq) }) {
+		switch {
+		case !isDisturbed(seq), keptSequences && ordered.Named[seq] != nil:
+			rest = append(rest, seq)
+		case ordered.ignores(seq):
+			a.ignored = append(a.ignored, seq)
+		default:
+			unsure = append(unsure, seq)
+		}
+	}
+	a.undecided = rest
+	return unsure, nil
+}
+
+// disturbedAggregates returns those that have a late, invalid or unfinished event.
+func (c *comparison) disturbedAggregates() map[int64]bool {
+	disturbed := map[int64]bool{}
+	for content, m := range c.Tally.sent {
+		if c.AggregateOf != nil && (c.late[content] || m != message{}) {
+			disturbed[c.AggregateOf(content)] = true
+		}
+	}
+	return disturbed
+}
+
+// decideRest counts the undecided messages as lost, unless a run without faults has ignored them. Those that
+// are unsure stay undecided only if no message is lost.
+func (c *comparison) decideRest(a *absences, unsure []int64) {
+	for _, seq := range a.undecided {
+		if c.anyRun(func(t *Tally) bool { return t.ignores(seq) && t.isAsPublished() }) {
 			a.ignored = append(a.ignored, seq)
 		} else {
 			a.lost = append(a.lost, seq)
 		}
 	}
-	a.undecided = nil
-	return a, nil
+	a.undecided = unsure
+	if len(a.lost) > 0 {
+		a.ignored = append(a.ignored, unsure...)
+		a.undecided = nil
+	}
 }
 
 // wouldHaveWritten reports whether a sound service would have made a commit for each of some messages by the

@@ -10,6 +10,8 @@ import (
 type References struct {
 	Runs   []*Tally
 	Steady *Tally // the drill steady-load, once it is judged; it may have had several instances
+	// TooSlowForSerial means that a serial run has given up, so that no other is requested.
+	TooSlowForSerial bool
 }
 
 // Request asks for a reference run: one instance of the service gets some messages, and nothing fails.
@@ -19,18 +21,32 @@ type Request struct {
 	Invalid bool
 	// MayBeLonger means that Order has the first messages, and that a run with more would serve too.
 	MayBeLonger bool
+	Reversed    bool // Order is the reverse of another run
+	// Serial means that each message is published once the last one is finished. The messages of Committed
+	// are finished only with a commit.
+	Serial    bool
+	Committed map[int64]*Span
 }
 
-// inOrder returns the runs that have sent exactly these messages. invalid tells which of them were.
+// inOrder returns the runs that have sent exactly these messages, the serial ones first. invalid tells which
+// of the messages were.
 func (r *References) inOrder(order Order, invalid func(content int64) bool) []*Tally {
-	return slices.DeleteFunc(slices.Clone(r.Runs), func(t *Tally) bool {
-		return !slices.Equal(t.Order, order) || slices.ContainsFunc(order, func(m int64) bool { return t.sent[m].invalid != invalid(m) })
-	})
+	var serial, parallel []*Tally
+	for _, t := range r.Runs {
+		switch {
+		case !slices.Equal(t.Order, order), slices.ContainsFunc(order, func(m int64) bool { return t.sent[m].invalid != invalid(m) }):
+		case t.Serial:
+			serial = append(serial, t)
+		default:
+			parallel = append(parallel, t)
+		}
+	}
+	return append(serial, parallel...)
 }
 
 // reverseOf returns the run of the same messages in reverse order, or nil.
 func (r *References) reverseOf(t *Tally) *Tally {
-	return firstOther(r.inOrder(t.Order.reversed(), t.isInvalid), t)
+	return firstOther(r.inOrder(t.aggregateOf.reversed(t.Order), t.isInvalid), t)
 }
 
 // repeatOf returns another run of the same messages in the same order, or nil.
@@ -48,6 +64,21 @@ func (t *Tally) isInvalid(content int64) bool { return t.sent[content].invalid }
 // request asks for a run of some messages of t.
 func (t *Tally) request(order Order) *Request {
 	return &Request{Order: order, Invalid: slices.ContainsFunc(order, t.isInvalid)}
+}
+
+// requestReversed asks for a run of the messages of t in reverse order.
+func (t *Tally) requestReversed() *Request {
+	r := t.request(t.aggregateOf.reversed(t.Order))
+	r.Reversed = true
+	return r
+}
+
+// requestSerial asks for a serial run of some messages of t.
+func (t *Tally) requestSerial(order Order) *Request {
+	r := t.request(order)
+	r.Serial = true
+	r.Committed = t.Named
+	return r
 }
 
 // variation is how the rows vary around one reference run.
@@ -69,12 +100,12 @@ func (r *References) variationOf(t *Tally) (v variation) {
 	return v
 }
 
-// knownVariation returns the variation around the newest run that has one. Which fields vary is a property
-// of the service, so it holds for other messages too.
-func (r *References) knownVariation() variation {
+// knownVariation returns the variation around the newest eligible run that has one. Which fields vary is a
+// property of the service, so it holds for other messages too.
+func (r *References) knownVariation(eligible func(*Tally) bool) variation {
 	for i, t := range slices.Backward(r.Runs) {
-		if reversed := r.reverseOf(t); reversed != nil && slices.Index(r.Runs, reversed) > i {
-			return r.variationOf(t)
+		if reversed := r.reverseOf(t); reversed != nil && slices.Index(r.Runs, reversed) > i && eligible(t) {
+			return r.variationOf(r.inOrder(t.Order, t.isInvalid)[0])
 		}
 	}
 	return variation{}

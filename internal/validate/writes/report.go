@@ -8,6 +8,7 @@ import (
 	"strconv"
 	"strings"
 
+	"spillway/internal/profile"
 	"spillway/internal/result"
 	"spillway/internal/validate"
 	"spillway/internal/validate/account"
@@ -79,7 +80,11 @@ func (j *Judgement) Diagnoses(a *account.Account) (all []result.Finding) {
 			Fix: "record the message id under a unique key in the transaction of the effect, and skip the effect if it is there",
 		})
 	}
-	if i := slices.IndexFunc(j.proofs, func(d rows.Difference) bool { return d.HasMissing() }); i >= 0 {
+	i := slices.IndexFunc(j.proofs, func(d rows.Difference) bool { return d.Cause != 0 && len(d.Missing) > 0 })
+	if i < 0 {
+		i = slices.IndexFunc(j.proofs, func(d rows.Difference) bool { return d.HasMissing() })
+	}
+	if i >= 0 {
 		d := &j.proofs[i]
 		missing := result.Finding{
 			Severity: result.ErrorIf(a.MissingEffects > j.evidence.Profile.Expect.MissingEffects), Code: result.CodeClaimedWithoutEffect,
@@ -89,10 +94,36 @@ func (j *Judgement) Diagnoses(a *account.Account) (all []result.Finding) {
 		if d.Column != "" && (j.evidence.IsSteady || d.Writes == d.ReferenceWrites && !d.HasRepeats()) {
 			missing.Fix = "if handlers read and then write that row, they lose updates: change it in one statement, lock it, or retry on a conflict"
 		}
-		all = append(all, missing)
+		all = append(all, j.withCause(missing, d))
 	}
 	return all
 }
+
+// withCause rewrites the diagnosis of a missing effect, if further runs have shown its cause.
+func (j *Judgement) withCause(missing result.Finding, d *rows.Difference) result.Finding {
+	switch d.Cause {
+	case rows.LostUpdate:
+		missing.What = "concurrent handlers lose updates of " + d.Name()
+		missing.Why = fmt.Sprintf("at least %s overwrote the change of another, starting with message %d", subject(d.Missing), slices.Min(d.Missing))
+		missing.Fix = "change the row in one statement, read it with FOR UPDATE, or retry on a version conflict"
+	case rows.SkippedLate:
+		missing.What = subject(d.Missing) + " came after a newer event of the same order, and did not take effect"
+		missing.Fix = "find duplicates by message id instead of the highest version, or retry an event that comes too early"
+		if j.evidence.Profile.Service.LateEvents != profile.LateEventsApply {
+			missing.OrFix = skipLate
+		}
+	case rows.AppliedLate:
+		missing.What = "events that came out of sequence left another state than in the published order"
+		missing.Fix = "let no event overwrite a newer version, and retry one that comes too early"
+	}
+	return missing
+}
+
+// The two answers to what a service means to do with late events.
+const (
+	skipLate  = "if only the newest event counts, put under service: late_events: skip"
+	applyLate = "if every event must take effect as in the published order, put under service: late_events: apply"
+)
 
 func subject(messages []int64) string {
 	if len(messages) == 0 {
@@ -103,16 +134,20 @@ func subject(messages []int64) string {
 
 // describe names a difference and its first message, without the values of rows.
 func describe(d *rows.Difference, messages []int64) string {
+	run := "a reference run"
+	if d.Cause.IsLate() {
+		run = "a run in published order"
+	}
 	var text string
 	switch more := d.Writes - d.ReferenceWrites; {
 	case d.Column != "":
-		text = d.Name() + " differs from a reference run"
+		text = d.Name() + " differs from " + run
 	case more > 0:
-		text = fmt.Sprintf("%s has %s more than in a reference run", d.Table, result.Plural(int(more), "row"))
+		text = fmt.Sprintf("%s has %s more than in %s", d.Table, result.Plural(int(more), "row"), run)
 	case more < 0:
-		text = fmt.Sprintf("%s has %s fewer than in a reference run", d.Table, result.Plural(int(-more), "row"))
+		text = fmt.Sprintf("%s has %s fewer than in %s", d.Table, result.Plural(int(-more), "row"), run)
 	default:
-		text = d.Table + " has other rows than in a reference run"
+		text = d.Table + " has other rows than in " + run
 	}
 	if len(messages) > 0 {
 		text += ", starting with message " + strconv.FormatInt(slices.Min(messages), 10)
@@ -130,15 +165,21 @@ func doubtText(doubts []rows.Difference) string {
 	return text + ", and service.writes does not say whether that is an effect"
 }
 
-const countEffects = "count it with service.done.sql and service.done.effects"
+const (
+	countEffects = "count it with service.done.sql and service.done.effects"
+	lookForRaces = "look for handlers that read and then write the same row"
+)
 
-// answers returns the two ways to settle the doubts. Neither ignores a listed effect.
+// answers returns the two ways to settle the doubts. Neither ignores a listed effect, and the first never
+// ignores a number that messages add to.
 func (j *Judgement) answers() (fix, orFix string) {
 	var provable, unlisted []string
+	addsToUnlisted := false
 	for i := range j.doubts {
 		d := &j.doubts[i]
 		if !d.IsEffect {
 			unlisted = append(unlisted, d.Name())
+			addsToUnlisted = addsToUnlisted || d.InPlace && d.IsNumber
 		}
 		if !d.IsEffect && d.Doubt == "" {
 			provable = append(provable, d.Name())
@@ -149,10 +190,16 @@ func (j *Judgement) answers() (fix, orFix string) {
 	switch {
 	case len(provable) > 0:
 		return "if it is a business effect, put under service: " + writesLine(slices.Concat(rules.Effects, provable), rules.Ignore), ignore
+	case addsToUnlisted:
+		return "if it is a business effect, " + lookForRaces + ", and " + countEffects, ignore
 	case len(unlisted) > 0:
 		return ignore, "if it is a business effect, " + countEffects
 	case j.doubts[0].Stability == rows.Varies:
-		return "if its values are not random, look for handlers that read and then write the same row", "if they are, " + countEffects
+		return "if its values are not random, " + lookForRaces, "if they are, " + countEffects
+	case j.doubts[0].Doubt == doubtSkipped:
+		return applyLate, skipLate
+	case j.doubts[0].Doubt == doubtReordered:
+		return applyLate, "if it may differ, take " + j.doubts[0].Name() + " out of service.writes.effects"
 	default:
 		return countEffects, "if the service had not finished, raise drain.timeout and repeat the drill"
 	}

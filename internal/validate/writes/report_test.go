@@ -39,14 +39,17 @@ func TestTally_draft(t *testing.T) {
 	t.Parallel()
 	row, tally := rows.Row{{Column: "id"}}, &Tally{}
 	tally.Tables = map[string]rows.Table{"stock": {Columns: map[string]rows.Column{"at": {Type: "timestamp with time zone"}}}}
+	tally.Tables["orders"] = rows.Table{Columns: map[string]rows.Column{
+		"total": {Type: "numeric"}, "retry_count": {Type: "integer"}, "owner": {Type: "integer", Parent: "users"},
+	}}
 	tally.Changes = []rows.Change{{Table: "processed_messages", New: row}, {Table: "workers", Old: row, New: row, Updated: []string{"beat"}, Bookkeeping: true}}
 	if got := tally.draft(); got != "" {
 		t.Errorf("for bookkeeping alone: %s", got)
 	}
 	tally.Changes = append(tally.Changes,
 		rows.Change{Table: "stock", Old: row, New: row, Updated: []string{"reserved", "version", "at"}},
-		rows.Change{Table: "orders", Old: row, New: row, Updated: []string{"status"}}, rows.Change{Table: "orders", New: row})
-	if got, want := tally.draft(), "writes: {effects: [orders, stock.reserved]}"; got != want {
+		rows.Change{Table: "orders", Old: row, New: row, Updated: []string{"status", "total", "retry_count", "owner"}}, rows.Change{Table: "orders", New: row})
+	if got, want := tally.draft(), "writes: {effects: [orders, orders.total, stock.reserved]}"; got != want {
 		t.Errorf("%s, want %s", got, want)
 	}
 }

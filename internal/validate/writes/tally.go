@@ -1,7 +1,6 @@
 package writes
 
 import (
-	"cmp"
 	"slices"
 	"time"
 
@@ -15,6 +14,7 @@ type Tally struct {
 	Rules *rows.Rules
 	Order Order // complete after End
 	rows.Run
+	Serial bool // it is a reference run with one message in flight at a time
 
 	Blind    map[string]bool // tables that were changed without their old rows
 	Bytes    int             // of the changes
@@ -27,8 +27,10 @@ type Tally struct {
 
 	Published *followups.Run // the events of the run; nil if they were not seen
 
-	sent  map[int64]message
-	added *rows.State
+	aggregateOf AggregateOf
+	turns       map[int64]Turn // by content; empty without a proxy
+	sent        map[int64]message
+	added       *rows.State
 }
 
 // Limits of a tally.
@@ -36,32 +38,6 @@ const (
 	MaxBytes  = 64 << 20
 	MaxTables = 1000 // also in one transaction
 )
-
-// Order has the content of each message of a reference run: the sequence number that it has in a drill.
-type Order []int64
-
-// Content returns the content of a message. Without an order, that is its own number.
-func (o Order) Content(seq int64) int64 {
-	if seq >= 0 && seq < int64(len(o)) {
-		return o[seq]
-	}
-	return seq
-}
-
-// FirstMessages returns the order of a drill with n messages.
-func FirstMessages(n int64) Order {
-	o := make(Order, n)
-	for i := range o {
-		o[i] = int64(i)
-	}
-	return o
-}
-
-func (o Order) reversed() Order {
-	reversed := slices.Clone(o)
-	slices.Reverse(reversed)
-	return reversed
-}
 
 // message is what became of a message of a run.
 type message struct {
@@ -92,15 +68,22 @@ func (t *Tally) QuietTime() time.Duration {
 	return max(minQuiet, 4*lags[len(lags)/2])
 }
 
-// end completes the tally of a run with n messages. outcome takes their sequence numbers.
-func (t *Tally) end(n int64, outcome func(seq int64) message) {
+// endTally completes the tally of a run with n messages. unfinished has their sequence numbers.
+func (e *Evidence) endTally(n int64, unfinished map[int64]bool) {
+	t := e.Tally
 	order := make(Order, n)
 	t.sent = map[int64]message{}
+	t.turns = map[int64]Turn{}
 	for seq := range n {
-		order[seq] = t.Order.Content(seq)
-		t.sent[order[seq]] = outcome(seq)
+		content := t.Order.Content(seq)
+		order[seq] = content
+		t.sent[content] = message{invalid: e.IsBad(seq), unfinished: unfinished[seq]}
+		if e.Turns != nil {
+			t.turns[content] = e.Turns.Of[seq]
+		}
 	}
 	t.Order = order
+	t.aggregateOf = e.AggregateOf
 }
 
 func (t *Tally) state() *rows.State {
@@ -125,27 +108,6 @@ func (t *Tally) hasSent(content int64) bool {
 func (t *Tally) ignores(content int64) bool {
 	m, sent := t.sent[content]
 	return sent && m == message{} && t.Named[content] == nil
-}
-
-// commitOrder sorts messages by their first commit with a listed effect, or else their first commit. A
-// message without any follows the one before it, and known is then false.
-func (t *Tally) commitOrder(messages []int64) (order Order, known bool) {
-	position, hasEffect := map[int64]int{}, map[int64]bool{}
-	for i := range t.Changes {
-		c := &t.Changes[i]
-		if _, seen := position[c.Owner]; c.Bookkeeping || hasEffect[c.Owner] || seen && !t.Rules.HasEffectIn(c.Table) {
-			continue
-		}
-		position[c.Owner], hasEffect[c.Owner] = i, t.Rules.HasEffectIn(c.Table)
-	}
-	known, last := true, -1
-	for _, m := range messages {
-		if _, seen := position[m]; !seen {
-			position[m], known = last, false
-		}
-		last = position[m]
-	}
-	return slices.SortedStableFunc(slices.Values(messages), func(a, b int64) int { return cmp.Compare(position[a], position[b]) }), known
 }
 
 // withEffect returns the messages that have written a table with a listed effect.

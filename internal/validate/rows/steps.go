@@ -1,0 +1,167 @@
+package rows
+
+import (
+	"cmp"
+	"math"
+	"slices"
+	"strconv"
+)
+
+// This file compares what single messages did to a column, where the final rows do not tell the cause.
+
+// StaleWrite is an update that found the same value as in two other runs, and left another one than they did.
+type StaleWrite struct {
+	Message int64
+	// AddsToEarlierValue means that the message added its usual amount, but to a number that the row had before.
+	AddsToEarlierValue bool
+}
+
+// step is a message, and the value that it found in a column.
+type step struct {
+	owner int64
+	found string
+}
+
+// updates returns the value that each step left in a column. It leaves out a step that is ambiguous, since
+// its message has updated several rows with that value.
+func (r *Run) updates(table, column string) map[step]string {
+	left := map[step]string{}
+	ambiguous := map[step]bool{}
+	for i := range r.Changes {
+		c := &r.Changes[i]
+		if c.Table != table || c.Owner == Unowned || !slices.Contains(c.Updated, column) {
+			continue
+		}
+		found, _ := c.Old.text(column)
+		value, _ := c.New.text(column)
+		s := step{c.Owner, found}
+		if other, seen := left[s]; seen && other != value {
+			ambiguous[s] = true
+		}
+		left[s] = value
+	}
+	for s := range ambiguous {
+		delete(left, s)
+	}
+	return left
+}
+
+// StaleWrites compares the updates of a column with those of two runs in the same order.
+func (s *State) StaleWrites(reference, repeated *Run, table, column string) (stale []StaleWrite) {
+	ours := s.run.updates(table, column)
+	wanted := reference.updates(table, column)
+	again := repeated.updates(table, column)
+	for _, r := range s.tables[table] {
+		for i, c := range r.steps {
+			found, _ := c.Old.text(column)
+			value, updated := ours[step{c.Owner, found}]
+			want, inReference := wanted[step{c.Owner, found}]
+			if updated && inReference && slices.Contains(c.Updated, column) && want == again[step{c.Owner, found}] && want != value {
+				base := number(value) - (number(want) - number(found))
+				stale = append(stale, StaleWrite{c.Owner, hadValue(r.steps[:i], column, base)})
+			}
+		}
+	}
+	return stale
+}
+
+// hadValue reports whether one of some steps found a number in a column.
+func hadValue(steps []*Change, column string, n float64) bool {
+	return slices.ContainsFunc(steps, func(c *Change) bool {
+		found, _ := c.Old.text(column)
+		return isClose(number(found), n)
+	})
+}
+
+// number returns the number in a text, 0 for null, and NaN for anything else.
+func number(text string) float64 {
+	n, err := strconv.ParseFloat(cmp.Or(text, "0"), 64)
+	if err != nil {
+		return math.NaN()
+	}
+	return n
+}
+
+func isClose(a, b float64) bool {
+	return math.Abs(a-b) <= maxErrorOfDouble*max(1, math.Abs(a), math.Abs(b))
+}
+
+// Contenders returns the messages, sorted, that updated a row just after another message with which they overlap.
+func (s *State) Contenders(overlap func(earlier, later int64) bool) (messages []int64) {
+	for _, rows := range s.tables {
+		for _, r := range rows {
+			for i, c := range r.steps[1:] {
+				earlier := r.steps[i].Owner
+				if len(c.Updated) > 0 && !c.Bookkeeping && c.Owner != Unowned && earlier != Unowned && earlier != c.Owner && overlap(earlier, c.Owner) {
+					messages = append(messages, c.Owner)
+				}
+			}
+		}
+	}
+	slices.Sort(messages)
+	return messages
+}
+
+// addition is what a message did to a number.
+type addition struct{ found, amount float64 }
+
+// additions returns what each message has added to a column, and the first value that it found.
+func (r *Run) additions(table, column string) map[int64]addition {
+	byOwner := map[int64]addition{}
+	for i := range r.Changes {
+		c := &r.Changes[i]
+		if c.Table != table || c.Owner == Unowned || c.New == nil || !c.writes(column) {
+			continue
+		}
+		found, _ := c.Old.text(column)
+		value, _ := c.New.text(column)
+		sum, seen := byOwner[c.Owner]
+		if !seen {
+			sum.found = number(found)
+		}
+		sum.amount += number(value) - number(found)
+		byOwner[c.Owner] = sum
+	}
+	return byOwner
+}
+
+// AddsAmounts reports whether a column is a sum: each message adds the same amount in both runs, also where it
+// finds another value. Amounts that are all alike do not count, since a revision number has them too.
+func (r *Run) AddsAmounts(other *Run, table, column string) bool {
+	theirs := other.additions(table, column)
+	amounts := map[float32]bool{} // so that rounding errors do not tell two apart
+	foundOtherValue := false
+	for owner, ours := range r.additions(table, column) {
+		their, inBoth := theirs[owner]
+		if !inBoth {
+			continue
+		}
+		if !isClose(ours.amount, their.amount) {
+			return false
+		}
+		amounts[float32(ours.amount)] = true
+		foundOtherValue = foundOtherValue || ours.found != their.found
+	}
+	return column != "" && foundOtherValue && len(amounts) > 1
+}
+
+// RepeatsMessage reports whether one of some messages wrote a table in more commits than any message did in a
+// reference run. No order of the messages explains that.
+func (r *Run) RepeatsMessage(reference *Run, table string, messages []int64) bool {
+	most := 1
+	for _, commits := range reference.commitsByOwner(table) {
+		most = max(most, len(commits))
+	}
+	ours := r.commitsByOwner(table)
+	return slices.ContainsFunc(messages, func(m int64) bool { return len(ours[m]) > most })
+}
+
+func (r *Run) commitsByOwner(table string) map[int64][]int {
+	commits := map[int64][]int{}
+	for i := range r.Changes {
+		if c := &r.Changes[i]; c.Table == table && c.Owner != Unowned && !c.Bookkeeping {
+			commits[c.Owner] = slices.Compact(append(commits[c.Owner], c.Commit))
+		}
+	}
+	return commits
+}

@@ -1,0 +1,115 @@
+package writes
+
+import (
+	"errors"
+	"maps"
+	"slices"
+
+	"spillway/internal/profile"
+	"spillway/internal/validate/rows"
+)
+
+// This file judges late events. A reference run in the drill's order repeats whatever harm that order does, so
+// the effects are also compared with those of the published order.
+
+// Why a difference from the published order is no proof.
+const (
+	doubtSkipped   = "the service may mean to skip events that come after a newer one of their order"
+	doubtReordered = "that may rightly depend on which event of an order comes first"
+)
+
+// omittedLate is what a pass leaves out with service.late_events: skip.
+const omittedLate = "the effects of late events (service.late_events)"
+
+// judgeLateEvents adds the differences from the published order to the verdict of the drill's own order.
+func (c *comparison) judgeLateEvents(own verdict) (verdict, *Request, error) {
+	if len(c.late) == 0 || slices.ContainsFunc(c.References.Runs, c.hasPublishedEffects) {
+		return own, nil, nil
+	}
+	published, needs, err := c.runInSequence(c.AggregateOf.asPublished(c.applied))
+	if published == nil {
+		return verdict{}, needs, err
+	}
+	if c.References.reverseOf(published) == nil { // it shows what depends on the order among aggregates
+		return verdict{}, published.requestReversed(), nil
+	}
+	varies := c.References.variationOf(published)
+	differences := c.stableEffects(c.against(published, varies).Differences)
+	if len(differences) == 0 {
+		return own, nil, nil
+	}
+	withoutLate, needs, err := c.runInSequence(slices.DeleteFunc(slices.Clone(c.applied), func(m int64) bool { return c.late[m] }))
+	if withoutLate == nil {
+		return verdict{}, needs, err
+	}
+	unexplained := c.stableEffects(rows.Compare(c.state, withoutLate.state(), c.Rules, varies.Variation).Differences)
+	for _, d := range differences {
+		d.Cause = rows.SkippedLate
+		if slices.ContainsFunc(unexplained, d.Overlaps) {
+			d.Cause = rows.AppliedLate
+		}
+		if d.Cause == rows.SkippedLate && c.Profile.Service.LateEvents == profile.LateEventsSkip {
+			own.Omitted = slices.Compact(append(own.Omitted, omittedLate))
+			continue
+		}
+		if d.Doubt == "" && d.IsEffect {
+			d.Doubt = c.doubtOfLate(&d, published)
+		}
+		d.Blame = d.AsMissing()
+		own.Differences = append(own.Differences, d)
+	}
+	return own, nil, nil
+}
+
+// hasPublishedEffects reports whether a run has handled the events as published, with the effects of the drill.
+func (c *comparison) hasPublishedEffects(t *Tally) bool {
+	if !t.isAsPublished() || !c.isCoveredBy(t) || len(c.ofApplied(t).Mixed) > 0 || !t.keepsSequences(c.AggregateOf.asPublished(c.applied)) {
+		return false
+	}
+	varies := c.References.knownVariation((*Tally).isAsPublished) // any other run also differs from its reverse by its late events
+	return len(c.stableEffects(c.against(t, varies).Differences)) == 0
+}
+
+// stableEffects keeps the differences of effects that no order among aggregates changes. A list may have its
+// items as they came. If the profile lists no effect, any row or updated column may be one.
+func (c *comparison) stableEffects(differences []rows.Difference) []rows.Difference {
+	return slices.DeleteFunc(differences, func(d rows.Difference) bool {
+		mayBeEffect := d.IsEffect || len(c.Rules.Effects) == 0 && (d.Column == "" || d.InPlace)
+		return !mayBeEffect || d.IsLayout || d.Stability != rows.Stable
+	})
+}
+
+var errOutOfSequence = errors.New("it did not handle the events of each order as they were published")
+
+// runInSequence returns a run of exactly these messages that has kept the sequence of each aggregate, or else
+// a request for one.
+func (c *comparison) runInSequence(order Order) (*Tally, *Request, error) {
+	runs := c.References.inOrder(order, c.Tally.isInvalid)
+	i := slices.IndexFunc(runs, func(t *Tally) bool { return t.keepsSequences(order) })
+	switch {
+	case len(runs) == 0:
+		return nil, c.Tally.request(order), nil
+	case i < 0 && !runs[0].Serial && c.canBeSerial():
+		return nil, c.Tally.requestSerial(order), nil
+	case i < 0:
+		return nil, nil, errOutOfSequence
+	case runs[i].Overflow || slices.ContainsFunc(slices.Collect(maps.Values(runs[i].sent)), func(m message) bool { return m.unfinished }):
+		return nil, nil, whyIncomplete(runs[i], order)
+	default:
+		return runs[i], nil, nil
+	}
+}
+
+// doubtOfLate returns why a sound service could differ from the published order, or "".
+func (c *comparison) doubtOfLate(d *rows.Difference, published *Tally) string {
+	switch policy := c.Profile.Service.LateEvents; {
+	case policy == profile.LateEventsApply, policy == profile.LateEventsSkip:
+		return ""
+	case d.Cause == rows.SkippedLate && !c.Tally.AddsAmounts(&published.Run, d.Table, d.Column): // a sum needs every event
+		return doubtSkipped
+	case d.Cause == rows.AppliedLate && !d.InPlace: // the service may number the events as they come
+		return doubtReordered
+	default:
+		return ""
+	}
+}

@@ -1,0 +1,175 @@
+package writes
+
+import (
+	"cmp"
+	"maps"
+	"slices"
+)
+
+// This file finds the order in which a run has handled its messages. The events of one customer order
+// (load.aggregates) are called an aggregate here.
+
+// Order has the content of each message of a reference run: the sequence number that it has in a drill.
+type Order []int64
+
+// Content returns the content of a message. Without an order, that is its own number.
+func (o Order) Content(seq int64) int64 {
+	if seq >= 0 && seq < int64(len(o)) {
+		return o[seq]
+	}
+	return seq
+}
+
+// FirstMessages returns the order of a drill with n messages.
+func FirstMessages(n int64) Order {
+	o := make(Order, n)
+	for i := range o {
+		o[i] = int64(i)
+	}
+	return o
+}
+
+// AggregateOf returns the aggregate of a message. It is nil if each aggregate has one event.
+type AggregateOf func(content int64) int64
+
+// sequences returns the events of each aggregate, as they come in o.
+func (aggregateOf AggregateOf) sequences(o Order) map[int64]Order {
+	events := map[int64]Order{}
+	if aggregateOf == nil {
+		return events
+	}
+	for _, m := range o {
+		events[aggregateOf(m)] = append(events[aggregateOf(m)], m)
+	}
+	return events
+}
+
+// asPublished keeps the places that each aggregate has in o, and fills them with its events as they were published.
+func (aggregateOf AggregateOf) asPublished(o Order) Order {
+	if aggregateOf == nil {
+		return o
+	}
+	events := aggregateOf.sequences(slices.Sorted(slices.Values(o)))
+	published := make(Order, len(o))
+	for i, m := range o {
+		aggregate := aggregateOf(m)
+		published[i] = events[aggregate][0]
+		events[aggregate] = events[aggregate][1:]
+	}
+	return published
+}
+
+// reversed reverses the aggregates, but not their events: no producer sends "shipped" before "created".
+func (aggregateOf AggregateOf) reversed(o Order) Order {
+	reversed := slices.Clone(o)
+	slices.Reverse(reversed)
+	return aggregateOf.asPublished(reversed)
+}
+
+// lateEvents returns the messages that come after a newer event of their aggregate.
+func (aggregateOf AggregateOf) lateEvents(o Order) map[int64]bool {
+	late := map[int64]bool{}
+	for _, events := range aggregateOf.sequences(o) {
+		newest := events[0]
+		for _, m := range events {
+			if m < newest {
+				late[m] = true
+			}
+			newest = max(newest, m)
+		}
+	}
+	return late
+}
+
+// Turns is when a service got its messages and settled them, as the proxy saw it.
+type Turns struct {
+	Of map[int64]Turn // by sequence number
+	// Concurrent means that it settled a delivery before an earlier one.
+	Concurrent bool
+}
+
+// Turn has positions among all deliveries and settlements of a run, from 1.
+type Turn struct {
+	Delivered int // the first delivery
+	Settled   int // the ack or reject that finished the message; 0 if there was none, as with auto-ack
+}
+
+// commitOrder sorts messages by their first commit with a listed effect, or else their first commit. A
+// message without any follows the one before it, and known is then false.
+func (t *Tally) commitOrder(messages Order) (order Order, known bool) {
+	position, hasEffect := map[int64]int{}, map[int64]bool{}
+	for i := range t.Changes {
+		c := &t.Changes[i]
+		if _, seen := position[c.Owner]; c.Bookkeeping || hasEffect[c.Owner] || seen && !t.Rules.HasEffectIn(c.Table) {
+			continue
+		}
+		position[c.Owner], hasEffect[c.Owner] = i, t.Rules.HasEffectIn(c.Table)
+	}
+	known, last := true, -1
+	for _, m := range messages {
+		if _, seen := position[m]; !seen {
+			position[m], known = last, false
+		}
+		last = position[m]
+	}
+	return slices.SortedStableFunc(slices.Values(messages), func(a, b int64) int { return cmp.Compare(position[a], position[b]) }), known
+}
+
+// handledOrder is commitOrder, with the best place for each event that no commit names. That is where it was
+// settled, or else behind the newer event for which the service may have skipped it.
+func (t *Tally) handledOrder(messages Order) (order Order, known bool) {
+	if t.aggregateOf == nil {
+		return t.commitOrder(messages)
+	}
+	if !slices.ContainsFunc(messages, func(m int64) bool { return t.turns[m].Settled == 0 }) {
+		messages = slices.SortedFunc(slices.Values(messages), func(a, b int64) int { return t.turns[a].Settled - t.turns[b].Settled })
+	}
+	byCommit, known := t.commitOrder(messages)
+	followers := map[int64]Order{}
+	moved := map[int64]bool{}
+	for _, events := range t.aggregateOf.sequences(byCommit) {
+		for i, m := range events {
+			if successor := t.successorOfSkipped(m, events); successor > i {
+				followers[events[successor]] = append(followers[events[successor]], m)
+				moved[m] = true
+			}
+		}
+	}
+	for _, m := range byCommit {
+		if !moved[m] {
+			order = append(append(order, m), followers[m]...)
+		}
+	}
+	return order, known
+}
+
+// successorOfSkipped returns the index of the first of some events for which the service may have skipped m,
+// or -1. That one is newer, has a commit, and was delivered before m was settled, as far as that is known.
+func (t *Tally) successorOfSkipped(m int64, events Order) int {
+	if t.Named[m] != nil {
+		return -1
+	}
+	settled := t.turns[m].Settled
+	return slices.IndexFunc(events, func(other int64) bool {
+		return other > m && t.Named[other] != nil && (settled == 0 || t.turns[other].Delivered < settled)
+	})
+}
+
+// isAsPublished reports whether the run was sent the events of each aggregate in their usual sequence.
+func (t *Tally) isAsPublished() bool { return len(t.aggregateOf.lateEvents(t.Order)) == 0 }
+
+// keepsSequences reports whether the run has handled the events of each aggregate as an order has them.
+func (t *Tally) keepsSequences(order Order) bool {
+	find := t.handledOrder
+	if t.Serial { // an event without a commit was handled in its turn
+		find = t.commitOrder
+	}
+	handled, _ := find(order)
+	return maps.EqualFunc(t.aggregateOf.sequences(handled), t.aggregateOf.sequences(order), slices.Equal)
+}
+
+// follows reports whether the run has committed all messages in an order.
+func (t *Tally) follows(order Order) bool {
+	committed, _ := t.commitOrder(order)
+	return slices.Equal(committed, order)
+}

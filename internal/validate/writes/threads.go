@@ -1,0 +1,124 @@
+package writes
+
+import (
+	"slices"
+
+	"spillway/internal/validate/rows"
+)
+
+// This file judges what concurrent handlers may have caused. One instance still has its threads, so a reference
+// run shares a race with the drill, unless it is serial: each message is published once the last is finished.
+
+// canBeSerial reports whether a serial run can tell when a message is finished, and would end in time.
+func (c *comparison) canBeSerial() bool {
+	return !c.References.TooSlowForSerial && (c.Turns != nil || len(c.Tally.Named) > 0)
+}
+
+// nextRepetition returns a further run in the drill's order if that could change the verdict, or nil.
+func (c *comparison) nextRepetition(v *verdict, varies variation) *Request {
+	effectVaries := slices.ContainsFunc(v.Differences, func(d rows.Difference) bool { return d.Stability == rows.Varies })
+	outOfSequence := len(v.Differences) > 0 && !v.reference.Serial && !v.reference.keepsSequences(c.applied)
+	switch {
+	case c.canBeSerial() && (outOfSequence || effectVaries && c.mayLearnMore(varies)):
+		return c.Tally.requestSerial(c.applied)
+	case effectVaries && c.mayLearnMore(varies):
+		return c.Tally.request(c.applied)
+	default:
+		return nil
+	}
+}
+
+// mayShareRace reports whether a run could equal the drill only because it has lost the same updates, as slow
+// handlers do whenever two neighbours have the same row. A series needs one serial run to rule that out, and
+// further ones only while the runs differ.
+func (c *comparison) mayShareRace(equal *Tally, candidates []*Tally) bool {
+	if equal.Serial || c.IsSteady || !c.canBeSerial() {
+		return false
+	}
+	theirs := c.ofApplied(equal).Contenders(equal.mayOverlap())
+	if !slices.ContainsFunc(c.state.Contenders(c.Tally.mayOverlap()), func(m int64) bool { return isAmong(theirs, m) }) {
+		return false
+	}
+	if !slices.ContainsFunc(c.References.Runs, func(t *Tally) bool { return t.Serial }) {
+		return true
+	}
+	varies := c.References.knownVariation(func(*Tally) bool { return true })
+	return slices.ContainsFunc(candidates, func(t *Tally) bool {
+		return t != equal && slices.ContainsFunc(c.against(t, varies).Differences, func(d rows.Difference) bool { return d.IsEffect && d.InPlace })
+	})
+}
+
+func isAmong(sorted []int64, m int64) bool {
+	_, found := slices.BinarySearch(sorted, m)
+	return found
+}
+
+// mayOverlap returns a test of whether the service may have begun a message before it had finished an earlier
+// one. Without acks to go by, that is any pair once the run has committed some out of order.
+func (t *Tally) mayOverlap() func(earlier, later int64) bool {
+	reordered := !t.follows(t.Order)
+	return func(earlier, later int64) bool {
+		if settled := t.turns[earlier].Settled; settled > 0 {
+			return t.turns[later].Delivered < settled
+		}
+		return reordered
+	}
+}
+
+// mayLearnMore reports whether a further run could show that what varies is neither random nor a race.
+func (c *comparison) mayLearnMore(varies variation) bool {
+	return varies.repeated == nil || !varies.repeated.Serial && c.canBeSerial()
+}
+
+// proveLostUpdate reports whether a message found the same value as in two runs that agree, and left another. If
+// so, it makes that the proof. Runs diverge after the first lost update of a row, so it finds only few.
+func (c *comparison) proveLostUpdate(d *rows.Difference, reference, repeated *Tally) bool {
+	if !d.InPlace || d.Writes > d.ReferenceWrites { // a repeated effect explains more
+		return false
+	}
+	if repeated == nil { // the reversed run has agreed
+		repeated = reference
+	}
+	var messages []int64
+	for _, w := range c.state.StaleWrites(&reference.Run, &repeated.Run, d.Table, d.Column) {
+		if w.AddsToEarlierValue || reference.Serial && d.IsEffect && c.wasConcurrent() {
+			messages = append(messages, w.Message)
+		}
+	}
+	if len(messages) == 0 {
+		return false
+	}
+	d.Cause = rows.LostUpdate
+	d.IsEffect = true // no list is needed for a race in a number that messages add to
+	d.Blame = rows.Blame{Missing: messages, Writes: d.Writes, ReferenceWrites: d.ReferenceWrites}
+	return true
+}
+
+// wasConcurrent reports whether the service has handled messages side by side, in the drill or in a run in its order.
+func (c *comparison) wasConcurrent() bool {
+	if c.Turns != nil && c.Turns.Concurrent || c.Turns == nil && c.Profile.Service.Count > 1 {
+		return true
+	}
+	return slices.ContainsFunc(c.References.inOrder(c.applied, c.Tally.isInvalid), func(t *Tally) bool { return !t.follows(c.applied) })
+}
+
+// doubtOfOrder returns why the order of the commits may explain a difference, or "".
+func (c *comparison) doubtOfOrder(d *rows.Difference, reference, repeated *Tally) string {
+	unowned := c.state.HasUnowned(d.Table)
+	inBatch := slices.ContainsFunc(c.Tally.Changes, func(change rows.Change) bool { return change.Table == d.Table && change.InBatch })
+	switch {
+	// No reference run changes the sequence within an aggregate, so what depends on that looks stable.
+	case c.AggregateOf != nil && c.ofApplied(reference).HasUnowned(d.Table) && (d.HasMissing() || len(c.late) > 0):
+		return "its commits name no message, and the service may have skipped events that came late"
+	case !reference.keepsSequences(c.applied):
+		return "the reference run handled the events of an order in another sequence"
+	case d.Stability != rows.Ordered:
+		return ""
+	case !c.orderKnown || unowned || inBatch || !reference.follows(c.applied) || !reference.Serial && !repeated.follows(c.applied):
+		return "that depends on the order of the commits, which could not be repeated"
+	case c.wasConcurrent() && !c.Tally.RepeatsMessage(&reference.Run, d.Table, d.Repeated):
+		return "concurrent handlers may have decided in another order than they committed"
+	default:
+		return ""
+	}
+}

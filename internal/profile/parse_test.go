@@ -69,7 +69,7 @@ func TestTheDefaultsAreThoseOfTheDocumentation(t *testing.T) {
 			Replay: Replay{After: 10 * time.Second}},
 		Request: Request{Method: "POST", Timeout: 10 * time.Second},
 		Message: Message{ID: "message_id"},
-		Service: UserService{Dependency: Dependency{Key: "Idempotency-Key"}, Observe: ObserveAuto, Count: 1, Ready: ReadyConsumers, Done: Done{Event: DoneEvent{RoutingKey: "#", ID: "correlation_id"}}},
+		Service: UserService{Dependency: Dependency{Key: "Idempotency-Key"}, Observe: ObserveAuto, LateEvents: LateEventsUnknown, Count: 1, Ready: ReadyConsumers, Done: Done{Event: DoneEvent{RoutingKey: "#", ID: "correlation_id"}}},
 		Workers: Workers{Count: 2, Ack: AckAfterCommit, Heartbeat: 10 * time.Second, Prefetch: 50, Concurrency: 8, AckBatch: 16, AckInterval: 5 * time.Millisecond,
 			HandlerTimeout: 10 * time.Second, RetryPublishTimeout: 5 * time.Second,
 			Service:  ServiceTime{Distribution: "fixed", Sigma: 0.5},

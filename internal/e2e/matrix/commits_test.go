@@ -66,6 +66,21 @@ func TestCommits_verdictsAreTrue(t *testing.T) {
 	}
 }
 
+// TestCommits_serialRunProvesALostUpdate drills a service whose neighbouring messages race in every run, so that
+// only a serial reference run differs from the drill.
+func TestCommits_serialRunProvesALostUpdate(t *testing.T) {
+	t.Parallel()
+	b := newCommitBench(t)
+	b.build(t, lostUpdate.program)
+	b.results = filepath.Join(b.results, "serial")
+	v, err := b.drill(t, suite{service: lostUpdate, drills: []string{duplicate}}, longDrain)
+	serialRuns := must.Get(filepath.Glob(filepath.Join(v.dir, "*", "twins", "calm-*-serial")))(t)
+	if err != nil || v.word() != "fail" || !strings.Contains(v.details(), "lose updates of stock.reserved") || len(serialRuns) == 0 {
+		t.Fatalf("%s\nserial runs: %v; error: %v", v.details(), serialRuns, err)
+	}
+	must.Do(t, os.RemoveAll(b.results))
+}
+
 // commitBench has what the suites share. Each starts its own PostgreSQL, so that it can hold commits.
 type commitBench struct {
 	*workshop

@@ -100,9 +100,13 @@ func (w *workshop) profile(t *testing.T, s suite, records, drain string) object 
 	if s.writes {
 		service["writes"] = object{"effects": strings.Fields(s.effects), "ignore": strings.Fields(s.ignore)}
 	}
+	load := object{"rate": 30, "duration": "4s"}
+	if s.aggregates {
+		load["aggregates"] = object{"versions": 8, "open": 1}
+	}
 	return object{
 		"name": s.name, "seed": 1, "message": message, "service": service, "setup": setup,
-		"load": object{"rate": 30, "duration": "4s"}, "drain": object{"timeout": drain},
+		"load": load, "drain": object{"timeout": drain},
 	}
 }
 

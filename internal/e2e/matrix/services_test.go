@@ -15,6 +15,7 @@ type service struct {
 	truth           string // a query for the JSON of tables
 	effects, ignore string // service.writes, separated by spaces
 	body            string // a file in testdata that replaces the message of an example
+	aggregates      bool   // the messages of a SKU are the events of one order; a fault may miss that, so no sample has it
 	undecidable     bool   // it may be unknown even with service.writes, so no sample has it
 }
 
@@ -57,6 +58,8 @@ var commonDrills = []string{steady, duplicate, lostResponse, serialisation, cras
 
 var stock, orders, reservations = digits("stock"), rows("orders", "order_id"), rows("reservations", "message_id")
 
+var lostUpdate = service{name: "lost-update", program: "styles", defect: "reads without a lock", shows: duplicate, truth: stock, effects: reserved}
+
 var services = []service{
 	{name: "audit", program: "styles", truth: orders, effects: "orders", ignore: "audit marks.beats"},
 	{name: "batch", program: "styles", truth: stock, effects: reserved},
@@ -82,6 +85,7 @@ var services = []service{
 	{name: "early-ack", program: "styles", argument: "inbox", env: "early-ack", defect: "acks first", shows: serialisation, truth: orders, effects: "orders"},
 	{name: "effect-first", program: "styles", defect: marks, shows: crash, truth: stock, effects: reserved},
 	{name: "last-id", program: "styles", defect: "remembers only the last id", shows: duplicate, truth: stock, effects: reserved},
+	lostUpdate,
 	{name: "outbox-only", program: "styles", defect: repeats, shows: duplicate, effects: "outbox",
 		truth: rows(`(select string_to_table(rtrim(@published, E'\n'), E'\n') union select id || ' ' || (payload->>'cause') from outbox) e (line)`, "split_part(line, ' ', 2)")},
 	{name: "renewal", program: "styles", defect: repeats, shows: duplicate, effects: "plans plans.until",
@@ -90,6 +94,7 @@ var services = []service{
 		truth: stock, effects: reserved + " inbox.status", ignore: "inbox.attempts"},
 	{name: "unchecked", program: "styles", defect: repeats, shows: duplicate, truth: stock, effects: reserved},
 	{name: "unlogged", program: "styles", defect: repeats, shows: duplicate, truth: rows("scratch", "id"), effects: "scratch", undecidable: true},
+	{name: "watermark", program: "styles", defect: "skips late events", shows: serialisation, truth: stock, effects: reserved, aggregates: true},
 	{name: "upsert-add", program: "styles", defect: repeats, shows: duplicate, effects: "latest latest.count",
 		truth: each("select count >> substr(order_id, 7)::int % 8 * 3 from latest")},
 
@@ -155,7 +160,7 @@ func sampleSuites(seed uint64) (suites []suite) {
 		func(s service) bool { return s.program == "styles" && s.defect != "" },
 		func(s service) bool { return s.program == "styles" && s.defect == "" },
 	} {
-		all := slices.DeleteFunc(slices.Clone(services), func(s service) bool { return s.undecidable || !wanted(s) })
+		all := slices.DeleteFunc(slices.Clone(services), func(s service) bool { return s.undecidable || s.aggregates || s.name == lostUpdate.name || !wanted(s) })
 		s := all[random.IntN(len(all))]
 		drill := s.shows
 		if drill == "" {

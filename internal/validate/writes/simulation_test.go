@@ -218,7 +218,7 @@ func TestJudge_overtakingAndThreads(t *testing.T) {
 		"a watermark without a proxy":   {simulation{handler: ifNewer(addsAll), effects: withLog, handled: late, outside: true}, "fail, 1 ignored", "late_events: skip", 5},
 		"a watermark on purpose":        {simulation{handler: ifNewer(addsAll), effects: withLog, handled: late, lateEvents: skip}, "pass, 1 ignored", "late events", 5},
 		"a watermark without a list":    {simulation{handler: ifNewer(addsAll), handled: late}, "unknown, 1 ignored", "if it is a business effect, put under service: writes:", 5},
-		"the newest wins":               {simulation{handler: ifNewer(replaces), effects: value + " carts.version", handled: late}, "unknown, 1 ignored", "", 0},
+		"the newest wins":               {simulation{handler: ifNewer(replaces), effects: value + " carts.version", handled: late}, "pass, 1 ignored", "", 2},
 		"a history asks":                {simulation{handler: ifNewer(replaces), effects: withLog, handled: late}, "unknown, 1 ignored", "late_events: apply; if only the newest event counts", 5},
 		"a history may skip":            {simulation{handler: ifNewer(replaces), effects: withLog, handled: late, lateEvents: skip}, "pass, 1 ignored", "", 5},
 		"a history must apply":          {simulation{handler: ifNewer(replaces), effects: withLog, handled: late, lateEvents: apply}, "fail, 1 ignored", "log has 1 row fewer", 5},
@@ -229,7 +229,7 @@ func TestJudge_overtakingAndThreads(t *testing.T) {
 		"an event is lost in its turn":  {simulation{handler: ifNewer(replaces), effects: value, handled: published, dropped: []int64{3}}, "fail, 1 lost", "", 2},
 		"a late event is lost":          {simulation{handler: addsAll, effects: value, handled: published, dropped: []int64{3}, outside: true}, "fail, 1 lost", "", 3},
 		"the first event is parked":     {simulation{handler: ifNext(replaces), effects: withLog, handled: published[1:], parked: []int64{0}}, "pass, 2 ignored", "", 2},
-		"threads reorder the reference": {simulation{handler: ifNewer(replaces), effects: withLog, handled: late, lateEvents: skip, swapsInReference: true}, "pass, 1 ignored", "", 7},
+		"threads reorder the reference": {simulation{handler: ifNewer(replaces), effects: withLog, handled: late, lateEvents: skip, swapsInReference: true}, "pass, 1 ignored", "", 6},
 
 		"a lost update": {simulation{handler: addsToSeen, effects: value, handled: published, oneVersion: true, racesInDrill: true}, "fail",
 			"concurrent handlers lose updates of carts.value: at least 3 messages overwrote the change of another, starting with message 3", 2},

@@ -52,6 +52,14 @@ func main() {
 			}
 		}
 		switch {
+		case s.concurrent:
+			go func() {
+				if s.handle(ms) {
+					logged(d.Ack(false))
+				} else {
+					logged(d.Nack(false, true))
+				}
+			}()
 		case defect == "early-ack":
 			logged(d.Ack(true))
 			s.handle(ms)

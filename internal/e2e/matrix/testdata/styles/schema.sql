@@ -1,4 +1,4 @@
-create table stock (sku text primary key, reserved int not null default 0, points int not null default 0, last_id uuid, updated_at timestamptz);
+create table stock (sku text primary key, reserved int not null default 0, points int not null default 0, last_id uuid, last_seq int not null default -1, updated_at timestamptz);
 insert into stock select 'sku-' || n from generate_series(0, 499) n;
 create table inbox (id uuid primary key, attempts int not null default 1, status text, at timestamptz default now());
 create table digests (digest text primary key);

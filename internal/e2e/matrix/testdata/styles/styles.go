@@ -7,6 +7,7 @@ type style struct {
 	transactions [][]string
 	onError      string // runs if a transaction fails
 	onStart      string
+	concurrent   bool   // each delivery has a goroutine
 	background   string // runs four times a second
 	batch        string // replaces transactions: the messages of a batch that take effect, from incoming and claimed
 }
@@ -35,6 +36,10 @@ var styles = map[string]style{
 	"sold-out":     {transactions: [][]string{{claim, reserve + " and (@seq % 8 <> 2 or @seq < 48)"}}},
 	"newest-only":  {transactions: [][]string{{claim, "update marks set newest = @seq where newest <= @seq", reserve}}},
 	"random":       {transactions: [][]string{{claim, "update stock set reserved = reserved + @count, points = points + 1000 * random() where sku = @sku"}}},
+	"watermark":    {transactions: [][]string{{claim, "update stock set reserved = reserved + @count, last_seq = @seq where sku = @sku and last_seq < @seq"}}},
+	"lost-update": {concurrent: true, transactions: [][]string{
+		{claim, "update stock set reserved = (select reserved + @count from stock, pg_sleep(0.05) where sku = @sku) where sku = @sku"},
+	}},
 	"per-line": {transactions: [][]string{
 		{part + "1 on conflict do nothing"}, {part + "2 on conflict do nothing"}, {part + "3 where @seq >= 50 on conflict do nothing"},
 	}},

@@ -147,19 +147,32 @@ func (p *pair) isEqual(f field, m, twin *Message) bool {
 // what a relay writes, and further writes to tables without an effect, as on a redelivery. If the message has
 // no row in an outbox at all, that row is what it has lost.
 func (p *pair) wroteAlike(m, twin *Message, rules *rows.Rules) bool {
+	outboxes := twin.storedIn(p.calm.Revisited)
 	for f := range twin.written {
-		ofOutbox := p.calm.Revisited[f.table] && (f.kind != inserted || !slices.Contains(m.Inserted, f.table) && !rules.HasEffectIn(f.table))
-		isFurther := !rules.HasEffectIn(f.table) && strings.HasPrefix(m.written[f], twin.written[f]) && m.written[f] != ""
-		if f.kind != replaced && !ofOutbox && !isFurther && !p.isEqual(f, m, twin) {
+		isEffect := rules.HasEffectIn(f.table)
+		switch {
+		case f.kind == replaced, p.isEqual(f, m, twin):
+		case slices.Contains(outboxes, f.table) && (f.kind != inserted || !isEffect && !slices.Contains(m.Inserted, f.table)):
+		case !isEffect && m.written.extends(twin.written, f):
+		default:
 			return false
 		}
 	}
+	return len(m.written) > 0 && !hasFurtherEffect(m, twin, rules, outboxes)
+}
+
+// extends reports whether w has the values of another in a field, and then further ones.
+func (w written) extends(other written, f field) bool {
+	return w[f] != "" && strings.HasPrefix(w[f], other[f])
+}
+
+func hasFurtherEffect(m, twin *Message, rules *rows.Rules, outboxes []string) bool {
 	for f := range m.written {
-		if _, inTwin := twin.written[f]; !inTwin && rules.HasEffectIn(f.table) && !p.calm.Revisited[f.table] {
-			return false
+		if _, inTwin := twin.written[f]; !inTwin && rules.HasEffectIn(f.table) && !slices.Contains(outboxes, f.table) {
+			return true
 		}
 	}
-	return len(m.written) > 0
+	return false
 }
 
 // foundAlike reports whether a message has found the same numbers as its twin in the rows that it updated.

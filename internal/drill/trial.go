@@ -16,11 +16,18 @@ type Trial struct {
 }
 
 // Judgement is the verdict on a trial.
-type Judgement struct{ trial.Judgement }
+type Judgement struct {
+	trial.Judgement
+	counted []string // the effects that the run has seen besides those of Outcome.counted
+}
 
 // Judge has package trial decide the run.
 func (t *Trial) Judge() Judgement {
-	return Judgement{trial.Judge(trial.Trial{Name: t.Drill.Name, Profile: t.Profile, Result: t.Result, CatchUp: t.CatchUp})}
+	j := Judgement{Judgement: trial.Judge(trial.Trial{Name: t.Drill.Name, Profile: t.Profile, Result: t.Result, CatchUp: t.CatchUp})}
+	if done := &t.Profile.Service.Done; done.Event.Exchange != "" && done.SQL == "" {
+		j.counted = []string{"the events of service.done.event"}
+	}
+	return j
 }
 
 // Apply writes the judgement into the outcome of the run.
@@ -38,6 +45,7 @@ func (j *Judgement) Apply(o *Outcome) {
 		}
 	}
 	o.Notes = append(o.Notes, j.Notes...)
+	o.counted = append(o.counted, j.counted...)
 	o.Warnings, o.Checks, o.missed, o.Problems = j.Warnings, j.Checks, j.Missed, j.Problems
 	switch {
 	case j.Status == Pass:

@@ -120,6 +120,10 @@ func TestDiagnose(t *testing.T) {
 		"acked and lost after a retry": {
 			script: "consume deliver publish-safe confirm deliver ack ack", problem: lost, want: "error acked-without-effect",
 		},
+		"committed without its event": {
+			script: "consume deliver ack", problem: lost, change: func(a *diagnosis.Audit) { a.AwaitsEvent = func(int64) bool { return true } },
+			want: "error event-only-in-memory: 1 message was committed without the event of service.done.event",
+		},
 		"an allowed loss": {script: "consume deliver ack", problem: lost, change: func(a *diagnosis.Audit) { a.Failing = stuck }, want: "warning acked-without-effect"},
 		"a bad message":   {script: "consume deliver ack", problem: lost, change: bad, want: "error acked-without-effect: 1 deliberately invalid message was acked"},
 		"another message": {script: "consume deliver ack", next: lost},

@@ -202,10 +202,10 @@ func TestJudge(t *testing.T) {
 		"no confirm":             {drill: edits{changeEvent(func(e *Events) { e.Unconfirmed = true })}, verdict: "not checked", text: "may not have taken"},
 		"unseen publishes":       {drill: edits{loses}, change: func(e *Evidence) { e.Missed = "TLS" }, verdict: "not checked", text: "TLS"},
 
-		"sold out":             {drill: edits{silentAnd(func(s *step) { s.Shape, s.skipped = "refusal", true })}, verdict: "pass"},
-		"refused by an event":  {drill: edits{silentAnd(func(s *step) { s.status = "refused" }), lowStock}, verdict: "pass"},
-		"refused by a status":  {drill: edits{silentAnd(func(s *step) { s.status = "refused" })}, verdict: "not checked"},
-		"stale, so no commit":  {drill: edits{silentAnd(func(s *step) { s.Shape, s.noRows = "", true })}, verdict: "pass"},
+		"sold out":            {drill: edits{silentAnd(func(s *step) { s.Shape, s.skipped = "refusal", true })}, verdict: "pass"},
+		"refused by an event": {drill: edits{silentAnd(func(s *step) { s.status = "refused" }), lowStock}, verdict: "pass"},
+		"refused by a status": {drill: edits{silentAnd(func(s *step) { s.status = "refused" })}, verdict: "not checked"},
+		"stale, so no commit": {drill: edits{silentAnd(func(s *step) { s.Shape, s.noRows = "", true })}, verdict: "pass"},
 		"sold out in a later commit": {
 			drill: edits{silentAnd(func(s *step) { s.skipped = true })}, change: func(e *Evidence) { e.Calm[0].Revisited["stock"] = true }, verdict: "not checked",
 		},

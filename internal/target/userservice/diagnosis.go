@@ -37,6 +37,8 @@ func (d *diagnoser) Report(o *lifecycle.Outcome, res *result.Result, f *validate
 	events := u.followUps.Load().judged()
 	audit.Exceptions = events.Unexplained(audit.Exceptions)
 	audit.AwaitsEvent = u.awaitsEvent
+	audit.HasCommit = u.commits.HasCommit
+	audit.CameLate = u.cameLate()
 	logged := u.loggedErrors()
 	audit.ValidMessagesErr = len(logged) > 0 && len(u.Profile.Load.Bad) == 0
 	audit.BrokenDeadLettering = u.vhost.BrokenDeadLettering()
@@ -81,6 +83,32 @@ func (u *System) diagnoseHosted(o *lifecycle.Outcome, audit *diagnosis.Audit, ti
 		Stalled:     isStalled(o),
 	}
 	return h.Diagnose(audit)
+}
+
+// cameLate returns a test for the events that came after a newer one of their order, or nil if each order has one.
+// Only a drill that compares writes knows the order of the acks; other runs go by that of the publishes. If the
+// commits tell which messages are lost, their judgement has allowed for late events.
+func (u *System) cameLate() func(seq int64) bool {
+	if !u.Profile.ChecksOrder() || u.Profile.Unchecked() {
+		return nil
+	}
+	aggregates := u.Profile.Load.Aggregates
+	offered := u.wiring.Messages.Counts().Offered
+	precedes := func(a, b int64) bool { return a < b }
+	if seen := u.turns.Turns(); seen != nil {
+		precedes = func(a, b int64) bool { return seen.Of[a].Settled > 0 && seen.Of[a].Settled < seen.Of[b].Settled }
+	}
+	return func(seq int64) bool {
+		order, version := u.wiring.Load().OrderVersion(seq)
+		step := int64(aggregates.Open)
+		reach := step * int64(aggregates.Versions)
+		for other := max(seq%step, seq-reach); other < min(offered, seq+reach); other += step {
+			if theirOrder, theirVersion := u.wiring.Load().OrderVersion(other); theirOrder == order && theirVersion > version && precedes(other, seq) {
+				return true
+			}
+		}
+		return false
+	}
 }
 
 // isStalled reports whether the service had stopped finishing messages at the end, and waited for no timer.

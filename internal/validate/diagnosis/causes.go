@@ -15,6 +15,8 @@ const (
 	lostWithQueue
 	lostByAutoAck
 	lostByAck
+	lostAfterCommit // a commit names the message, and service.done does not report it
+	lostAsLate
 	lostEvent // the message is committed, and the event of service.done.event never came
 	lostByReject
 	lostAsDeadLetter
@@ -63,6 +65,8 @@ var kinds = [numCauses]struct {
 	lostWithQueue:           {result.CodeTransientQueue, account.Lost},
 	lostByAutoAck:           {result.CodeAutoAck, account.Lost},
 	lostByAck:               {result.CodeAckedWithoutEffect, account.Lost},
+	lostAfterCommit:         {result.CodeAckedWithoutEffect, account.Lost},
+	lostAsLate:              {result.CodeAckedWithoutEffect, account.Lost},
 	lostEvent:               {result.CodeEventOnlyInMemory, account.Lost},
 	lostByReject:            {result.CodeRejectedWithoutDeadLetter, account.Lost},
 	lostAsDeadLetter:        {result.CodeRejectedWithoutDeadLetter, account.Lost},

@@ -77,6 +77,10 @@ func (j *join) whyLost(seq int64, t *History) cause {
 		return j.whyCopyLost(t)
 	case t.Has(AutoAcked):
 		return lostByAutoAck
+	case !j.audit.Bad(seq) && j.audit.CameLate != nil && j.audit.CameLate(seq):
+		return lostAsLate
+	case !j.audit.Bad(seq) && j.audit.HasCommit != nil && j.audit.HasCommit(seq):
+		return lostAfterCommit
 	default:
 		return lostByAck
 	}

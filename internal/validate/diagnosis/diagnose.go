@@ -33,6 +33,9 @@ type Audit struct {
 	DeliveryLimits map[string]int64
 	// QueueDeleted means that the work queue dies with the service's connection, and that this has ended in the run.
 	QueueDeleted bool
+	// HasCommit and CameLate, if not nil, report whether a commit names a message, and whether a newer event of
+	// its order came before it.
+	HasCommit, CameLate func(seq int64) bool
 	// AwaitsEvent, if not nil, reports whether a commit names a message, which counts as handled only by its event.
 	AwaitsEvent func(seq int64) bool
 	// ValidMessagesErr means that the run quotes a logged error, and has sent only valid messages.

@@ -360,3 +360,21 @@ func TestReturned(t *testing.T) {
 		}
 	}
 }
+
+func TestDiagnose_ackedAndLostFollowsTheCommitsAndTheOrder(t *testing.T) {
+	t.Parallel()
+	always := func(int64) bool { return true }
+	for want, audit := range map[string]diagnosis.Audit{
+		"acks before its commit":   {},
+		"a commit names each":      {HasCommit: always},
+		"came after a newer event": {HasCommit: always, CameLate: always},
+	} {
+		audit.Bad = func(int64) bool { return false }
+		audit.Exceptions = slices.Values([]account.Exception{{Problems: account.Lost}})
+		play(t, true, "consume deliver ack").Read(func(w *diagnosis.Wire) {
+			if found := w.Diagnose(audit); len(found) != 1 || found[0].Code != result.CodeAckedWithoutEffect || !strings.Contains(found[0].Why, want) {
+				t.Errorf("%+v, want %q", found, want)
+			}
+		})
+	}
+}

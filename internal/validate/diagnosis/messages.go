@@ -28,6 +28,8 @@ var texts = [numCauses]struct{ what, why, fix string }{
 	lostWithQueue:     {"{messages} lost, and the work queue is exclusive or auto-delete", "the broker deletes it with its messages when the service disconnects, and drops what arrives until there is a new one", "consume from a durable queue with a fixed name"},
 	lostByAutoAck:     {"{messages} lost from {queue} under auto-ack", "the broker forgets a message on delivery, so a failed one never comes back", ackAfterCommit},
 	lostByAck:         {"{messages} acked and lost from {queue}", "the service acks before its commit, or after an error", "ack after the commit, and retry or dead-letter a message that fails"},
+	lostAfterCommit:   {"{messages} acked and lost from {queue}", "a commit names each, but lacks what service.done reports, and the service did not finish them later", "commit id and effect in one transaction, and retry or dead-letter a message that fails"},
+	lostAsLate:        {"{messages} acked and lost from {queue}", "each came after a newer event of its order", "find duplicates by message id instead of the highest version, or, if it skips late events on purpose, let service.done report them too"},
 	lostEvent:         {"{messages} committed without the event of service.done.event", "nothing keeps the event from the commit until the broker has it", result.UseOutbox},
 	lostByReject:      {"{messages} rejected and lost from {queue}", "the queue has no dead-letter route", addDeadLetter},
 	lostAsDeadLetter:  {"{messages} rejected and lost from {queue}", "the dead-letter queue rejected or dropped them, and dead-lettering is at-most-once by default", "check the limits of the dead-letter queue, and " + deadLetterAtLeastOnce},

@@ -225,7 +225,7 @@ compose-nightly: setup ## bring the compose file up ten times, each time with a 
 workflows-nightly: setup ## run the example workflows as GitHub and GitLab do: ten minutes
 	NIGHTLY=1 go test ./docs -count=1 -timeout 1h -run TestAWorkflow -v
 
-readme-nightly: ## run the commands of the README, except Grafana's, and compare their verdicts; needs Python with venv: 20 minutes
+readme-nightly: ## run the commands of the README, except Grafana's, and compare their verdicts; needs Python with venv: 15 minutes
 	NIGHTLY=1 go test ./docs -count=1 -timeout 1h -run TestREADME_commands -v
 
 machines-nightly: setup ## test a run on machines whose clocks are days apart, as root: a minute

@@ -39,7 +39,7 @@ func TestREADME_hasOnlyExamplesThatAreRun(t *testing.T) {
 // depend on the machine, so it compares only the first word of an answer, which is the verdict.
 func TestREADME_commands(t *testing.T) { //nolint:paralleltest // each command needs the machine to itself
 	if os.Getenv("NIGHTLY") == "" {
-		t.Skip("takes 20 minutes: run make readme-nightly")
+		t.Skip("takes 15 minutes: run make readme-nightly")
 	}
 	for _, e := range readmeExamples(t) {
 		if strings.Contains(e.commands, "docker compose") { // make compose-nightly has those, without Grafana

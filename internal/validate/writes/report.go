@@ -196,6 +196,8 @@ func (j *Judgement) answers() (fix, orFix string) {
 		return ignore, "if it is a business effect, " + countEffects
 	case j.doubts[0].Stability == rows.Varies:
 		return "if its values are not random, " + lookForRaces, "if they are, " + countEffects
+	case j.doubts[0].Doubt == doubtConcurrent:
+		return "to decide it, lock the row before the handler decides, or drill the service with one handler", "otherwise, " + countEffects
 	case j.doubts[0].Doubt == doubtSkipped:
 		return applyLate, skipLate
 	case j.doubts[0].Doubt == doubtReordered:

@@ -239,7 +239,7 @@ func TestJudge_overtakingAndThreads(t *testing.T) {
 		},
 		"threads that lock": {simulation{handler: addsAll, effects: value, handled: published, oneVersion: true, racesInDrill: true, racesInReference: true}, "pass", "", 2},
 		"a decision without a lock": {simulation{handler: doublesOrAdds, effects: value, handled: published, oneVersion: true, racesInDrill: true}, "unknown",
-			"may have decided in another order than they committed", 3},
+			"in another order than they committed; to decide it, lock the row", 3},
 	} {
 		if got, texts := c.judge(t); got != c.want || !strings.Contains(texts, c.text) || len(c.made) != c.runs {
 			t.Errorf("%s: %q after the runs %v, with %q; want %q after %d runs, with %q", name, got, c.made, texts, c.want, c.runs, c.text)

@@ -102,6 +102,8 @@ func (c *comparison) wasConcurrent() bool {
 	return slices.ContainsFunc(c.References.inOrder(c.applied, c.Tally.isInvalid), func(t *Tally) bool { return !t.follows(c.applied) })
 }
 
+const doubtConcurrent = "concurrent handlers may have decided in another order than they committed"
+
 // doubtOfOrder returns why the order of the commits may explain a difference, or "".
 func (c *comparison) doubtOfOrder(d *rows.Difference, reference, repeated *Tally) string {
 	unowned := c.state.HasUnowned(d.Table)
@@ -117,7 +119,7 @@ func (c *comparison) doubtOfOrder(d *rows.Difference, reference, repeated *Tally
 	case !c.orderKnown || unowned || inBatch || !reference.follows(c.applied) || !reference.Serial && !repeated.follows(c.applied):
 		return "that depends on the order of the commits, which could not be repeated"
 	case c.wasConcurrent() && !c.Tally.RepeatsMessage(&reference.Run, d.Table, d.Repeated):
-		return "concurrent handlers may have decided in another order than they committed"
+		return doubtConcurrent
 	default:
 		return ""
 	}

@@ -12,8 +12,9 @@ import (
 // StaleWrite is an update that found the same value as in two other runs, and left another one than they did.
 type StaleWrite struct {
 	Message int64
-	// AddsToEarlierValue means that the message added its usual amount, but to a number that the row had before.
-	AddsToEarlierValue bool
+	// Overwritten is the message whose change it has undone, by adding its usual amount to the number that the
+	// row had before that. It is Unowned if there is none.
+	Overwritten int64
 }
 
 // step is a message, and the value that it found in a column.
@@ -58,19 +59,21 @@ func (s *State) StaleWrites(reference, repeated *Run, table, column string) (sta
 			want, inReference := wanted[step{c.Owner, found}]
 			if updated && inReference && slices.Contains(c.Updated, column) && want == again[step{c.Owner, found}] && want != value {
 				base := number(value) - (number(want) - number(found))
-				stale = append(stale, StaleWrite{c.Owner, hadValue(r.steps[:i], column, base)})
+				stale = append(stale, StaleWrite{c.Owner, lastToFind(r.steps[:i], column, base)})
 			}
 		}
 	}
 	return stale
 }
 
-// hadValue reports whether one of some steps found a number in a column.
-func hadValue(steps []*Change, column string, n float64) bool {
-	return slices.ContainsFunc(steps, func(c *Change) bool {
-		found, _ := c.Old.text(column)
-		return isClose(number(found), n)
-	})
+// lastToFind returns the owner of the last of some steps that found a number in a column, or Unowned.
+func lastToFind(steps []*Change, column string, n float64) int64 {
+	for _, c := range slices.Backward(steps) {
+		if found, _ := c.Old.text(column); isClose(number(found), n) && c.writes(column) {
+			return c.Owner
+		}
+	}
+	return Unowned
 }
 
 // number returns the number in a text, 0 for null, and NaN for anything else.

@@ -79,6 +79,7 @@ type simulation struct {
 	oneVersion bool // the messages are no events of aggregates
 
 	racesInDrill, racesInReference bool // each handler reads before the previous one of its cart has committed
+	restarts                       bool // the drill resets each cart before its version 3
 	swapsInReference               bool // a parallel reference run commits two neighbours of a cart in reverse
 
 	made []string
@@ -122,6 +123,9 @@ func (s *simulation) play(handled, sent Order, races bool) (Evidence, *account.T
 		if races && e.version == 2 {
 			e.seen = before[m%carts]
 			turns.Of[seq] = Turn{Delivered: 1, Settled: 10*i + 102}
+		}
+		if s.restarts && sent == nil && e.version == 3 {
+			e.seen = cart{}
 		}
 		if after := s.handler(e); after != e.row && (sent != nil || !slices.Contains(s.dropped, m)) {
 			commit(tally, m, e.row, after)
@@ -237,7 +241,8 @@ func TestJudge_overtakingAndThreads(t *testing.T) {
 		"the reference loses the same updates": {
 			simulation{handler: addsToSeen, effects: value, handled: published, oneVersion: true, racesInDrill: true, racesInReference: true}, "fail", "lose updates", 4,
 		},
-		"threads that lock": {simulation{handler: addsAll, effects: value, handled: published, oneVersion: true, racesInDrill: true, racesInReference: true}, "pass", "", 2},
+		"a restart resets an unlisted counter": {simulation{handler: addsToSeen, handled: published, oneVersion: true, restarts: true}, "unknown", "if it is a business effect", 2},
+		"threads that lock":                    {simulation{handler: addsAll, effects: value, handled: published, oneVersion: true, racesInDrill: true, racesInReference: true}, "pass", "", 2},
 		"a decision without a lock": {simulation{handler: doublesOrAdds, effects: value, handled: published, oneVersion: true, racesInDrill: true}, "unknown",
 			"in another order than they committed; to decide it, lock the row", 3},
 	} {

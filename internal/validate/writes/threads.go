@@ -79,9 +79,13 @@ func (c *comparison) proveLostUpdate(d *rows.Difference, reference, repeated *Ta
 	if repeated == nil { // the reversed run has agreed
 		repeated = reference
 	}
+	overlap := c.Tally.mayOverlap()
+	isRace := reference.Serial && c.wasConcurrent()
 	var messages []int64
 	for _, w := range c.state.StaleWrites(&reference.Run, &repeated.Run, d.Table, d.Column) {
-		if w.AddsToEarlierValue || reference.Serial && d.IsEffect && c.wasConcurrent() {
+		// A counter that a restart has reset also goes back to an older value, but to that of no concurrent message.
+		undoesNeighbour := w.Overwritten != rows.Unowned && overlap(w.Overwritten, w.Message)
+		if undoesNeighbour && (d.IsEffect || c.Turns != nil) || d.IsEffect && isRace {
 			messages = append(messages, w.Message)
 		}
 	}

@@ -84,10 +84,19 @@ func (r *Report) Covered() string {
 
 // Omitted names what the passed drills have left out when they compared rows, or returns "".
 func (r *Report) Omitted() string {
-	if e := r.equal(); e != nil && len(e.Omitted) > 0 {
-		return "not compared, since it differs in every run: " + strings.Join(e.Omitted, ", ")
+	e := r.equal()
+	if e == nil {
+		return ""
 	}
-	return ""
+	var parts []string
+	varying := slices.DeleteFunc(slices.Clone(e.Omitted), func(name string) bool { return name == result.OmittedLateEvents })
+	if len(varying) > 0 {
+		parts = append(parts, "not compared, since it differs in every run: "+strings.Join(varying, ", "))
+	}
+	if len(varying) < len(e.Omitted) {
+		parts = append(parts, "late events were skipped, as service.late_events allows")
+	}
+	return strings.Join(parts, "; ")
 }
 
 // equal returns the widest limits of the passed drills that have compared rows, or nil.

@@ -18,4 +18,8 @@ func TestReport_saysWhatWasEqual(t *testing.T) {
 	if got, want := r.Omitted(), "not compared, since it differs in every run: orders.id, stock.etag"; got != want {
 		t.Errorf("%s, want %s", got, want)
 	}
+	r.Drills[0] = outcome(Pass, 0, result.OmittedLateEvents)
+	if got, want := r.Omitted(), "not compared, since it differs in every run: orders.id; late events were skipped, as service.late_events allows"; got != want {
+		t.Errorf("%s, want %s", got, want)
+	}
 }

@@ -68,6 +68,9 @@ type Commits struct {
 	Equal *EqualRows `json:"equal,omitempty"`
 }
 
+// OmittedLateEvents is the entry of EqualRows.Omitted for the events that service.late_events allows to be skipped.
+const OmittedLateEvents = "the effects of late events"
+
 // EqualRows has the limits of a comparison that found no difference.
 type EqualRows struct {
 	Omitted              []string `json:"omitted"`                // what was not compared, such as a serial key

@@ -90,11 +90,7 @@ func (c *channel) complete(in *content) {
 		in.event.Origin = c.tracker.trace(in.whole())
 	}
 	if in.keepsBody {
-		if c.tracker.identify != nil {
-			in.event.Seq, in.event.Origin = c.tracker.identify(in.whole())
-		} else if id := c.tracker.idPlace.Find("", "", nil, in.body); id != "" {
-			in.event.Seq = c.tracker.sequence(id)
-		}
+		c.tracker.readBody(in)
 		in.body = reuse(in.body, maxKeptBodyBytes)
 	}
 	switch in.event.Kind {
@@ -104,6 +100,18 @@ func (c *channel) complete(in *content) {
 		c.publish(&in.event)
 	default:
 		c.returned(&in.event)
+	}
+}
+
+// readBody identifies a message whose body was kept, if that takes the body.
+func (t *tracker) readBody(in *content) {
+	switch {
+	case t.identify != nil:
+		in.event.Seq, in.event.Origin = t.identify(in.whole())
+	case t.idPlace.Body != nil:
+		if id := t.idPlace.Find("", "", nil, in.body); id != "" {
+			in.event.Seq = t.sequence(id)
+		}
 	}
 }
 

@@ -185,6 +185,24 @@ func TestScenarios(t *testing.T) {
 	}
 }
 
+func TestTrace_leavesTheIDWhereItIs(t *testing.T) {
+	t.Parallel()
+	for _, s := range idScenarios() {
+		t.Run(s.name, func(t *testing.T) {
+			o, traced := newOffline(s.place), 0
+			o.tracker.trace = func(*envelope.Content) Origin {
+				traced++
+				return Origin{}
+			}
+			play(t, o.session, s.traffic, nil)
+			o.expect(t, s.want...)
+			if traced != 1 {
+				t.Errorf("%d messages were traced, want 1", traced)
+			}
+		})
+	}
+}
+
 func TestAnySplitGivesTheSameEvents(t *testing.T) {
 	t.Parallel()
 	for _, s := range scenarios() {

@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"spillway/internal/profile"
+	"spillway/internal/result"
 	"spillway/internal/validate/rows"
 )
 
@@ -17,9 +18,6 @@ const (
 	doubtSkipped   = "the service may mean to skip events that come after a newer one of their order"
 	doubtReordered = "that may rightly depend on which event of an order comes first"
 )
-
-// omittedLate is what a pass leaves out with service.late_events: skip.
-const omittedLate = "the effects of late events (service.late_events)"
 
 // judgeLateEvents adds the differences from the published order to the verdict of the drill's own order.
 func (c *comparison) judgeLateEvents(own verdict) (verdict, *Request, error) {
@@ -49,7 +47,7 @@ func (c *comparison) judgeLateEvents(own verdict) (verdict, *Request, error) {
 			d.Cause = rows.AppliedLate
 		}
 		if d.Cause == rows.SkippedLate && c.Profile.Service.LateEvents == profile.LateEventsSkip {
-			own.Omitted = slices.Compact(append(own.Omitted, omittedLate))
+			own.Omitted = slices.Compact(append(own.Omitted, result.OmittedLateEvents))
 			continue
 		}
 		if d.Doubt == "" && d.IsEffect {

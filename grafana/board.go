@@ -99,7 +99,8 @@ func (b board) build() (dashboard.Dashboard, error) {
 		return built, err
 	}
 	adjustSDKOutput(&built)
-	return built, setIDs(&built, panelIDs[b.file])
+	err = setIDs(&built, panelIDs[b.file])
+	return built, err
 }
 
 // panelsOf returns the panels of a dashboard, including those in collapsed rows.

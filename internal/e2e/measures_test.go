@@ -39,7 +39,8 @@ func TestFourMeasuresAgree(t *testing.T) {
 		args := []string{"run", "steady", "--ui", "-o", dir, "--label", "commit=abc", "--remote-write", receiver.address}
 		p := start(t, call{args: slices.Concat(args, retrying, set("load.duration="+endless), busy), env: append(sharedServers(t).env(), "CI="), brief: true})
 		p.await(livePage)
-		events := must.Get(http.Get(livePage.FindStringSubmatch(p.out.String())[1] + "events"))(t)
+		events, err := http.Get(livePage.FindStringSubmatch(p.out.String())[1] + "events")
+		must.Do(t, err)
 		defer events.Body.Close()
 		p.awaitMetric("spillway_confirm_latency_seconds_count", "", 400)
 		p.signal(syscall.SIGINT) // only now, since the page closes with the run

@@ -77,11 +77,12 @@ func (s *scenario) play(pairing *Pairing) (*Observer, *lifecycle.Outcome) {
 // make makes a reference run.
 func (s *scenario) make(r *writes.Request) (tally *writes.Tally, err error) {
 	name, words := "forward", s.reference
-	if r.Reversed {
+	switch {
+	case r.Reversed:
 		name, words = "reversed", cmp.Or(s.reversed, words)
-	} else if r.Serial && slices.Contains(s.made, "serial") {
+	case r.Serial && slices.Contains(s.made, "serial"):
 		name, words = "serial", cmp.Or(s.serialAgain, s.serial, words)
-	} else if r.Serial {
+	case r.Serial:
 		name, words = "serial", cmp.Or(s.serial, words)
 	}
 	s.made = append(s.made, name)

@@ -77,9 +77,18 @@ func (j *join) whyLost(seq int64, t *History) cause {
 		return j.whyCopyLost(t)
 	case t.Has(AutoAcked):
 		return lostByAutoAck
-	case !j.audit.Bad(seq) && j.audit.CameLate != nil && j.audit.CameLate(seq):
+	default:
+		return j.whyAckedAndLost(seq)
+	}
+}
+
+func (j *join) whyAckedAndLost(seq int64) cause {
+	switch a := &j.audit; {
+	case a.Bad(seq):
+		return lostByAck
+	case a.CameLate != nil && a.CameLate(seq):
 		return lostAsLate
-	case !j.audit.Bad(seq) && j.audit.HasCommit != nil && j.audit.HasCommit(seq):
+	case a.HasCommit != nil && a.HasCommit(seq):
 		return lostAfterCommit
 	default:
 		return lostByAck

@@ -24,7 +24,7 @@ type Difference struct {
 	IsEffect      bool   // the rules list it
 	InPlace       bool   // the service updates that column
 	IsLayout      bool   // only the order of the items in a list differs
-	IsNumber      bool   // the column has only numbers
+	IsCounter     bool   // it is updated, and has only numbers
 	Stability     Stability
 	Cause         Cause
 	Doubt         string // how a sound service could have caused it, or ""
@@ -214,7 +214,7 @@ func (t *table) compareField(f *field, v *Variation) (d Difference, differs bool
 	d.Column, d.Stability = f.column, v.of(t.name, f.fieldID).Stability
 	d.InPlace = t.updated[f.column]
 	d.IsLayout = f.part == layout
-	d.IsNumber = f.part == content && f.all(func(a atom) bool { return a.isNumber })
+	d.IsCounter = d.InPlace && f.part == content && f.all(func(a atom) bool { return a.isNumber })
 	groups := t.itemsByGroup()
 	var bySize Blame // only if no commits are to blame, since one wrong value can shift all later ones
 	for i := range mismatches {

@@ -51,6 +51,7 @@ func (c *comparison) ofApplied(t *Tally) *rows.State {
 // run returns the verdict, or a request for the next reference run.
 func (c *comparison) run() (verdict, *Request, error) {
 	v, needs, err := c.inOwnOrder()
+	v.Differences = slices.DeleteFunc(v.Differences, c.isSteadyNoise)
 	mayBeEffect := func(d rows.Difference) bool { return d.IsEffect || len(c.Rules.Effects) == 0 }
 	if v.reference == nil || slices.ContainsFunc(v.Differences, mayBeEffect) {
 		return v, needs, err
@@ -60,21 +61,35 @@ func (c *comparison) run() (verdict, *Request, error) {
 
 // inOwnOrder is run for the first four steps.
 func (c *comparison) inOwnOrder() (verdict, *Request, error) {
-	candidates := slices.DeleteFunc(slices.Clone(c.References.Runs), func(t *Tally) bool { return !c.isCoveredBy(t) })
 	ordered := firstOther(c.References.inOrder(c.applied, c.Tally.isInvalid), nil)
-	switch v, decided := c.tryKnownRuns(candidates, ordered); {
-	case decided && c.mayShareRace(v.reference, candidates):
-		return verdict{}, c.Tally.requestSerial(c.applied), nil
-	case decided:
+	candidates := c.candidates(ordered)
+	if v, decided := c.tryKnownRuns(candidates); decided {
+		if c.mayShareRace(v.reference, candidates) {
+			return verdict{}, c.Tally.requestSerial(c.applied), nil
+		}
+		c.noteAbsenceOfRace(&v)
 		return v, nil, nil
 	}
 	sendsAll := len(c.applied) == len(c.Tally.Order) && !slices.ContainsFunc(c.applied, c.Tally.isInvalid)
-	if len(candidates) == 0 && sendsAll && len(c.References.inOrder(c.Tally.Order, c.Tally.isInvalid)) == 0 {
+	switch {
+	case len(candidates) == 0 && sendsAll && len(c.References.inOrder(c.Tally.Order, c.Tally.isInvalid)) == 0:
 		return verdict{}, &Request{Order: c.Tally.Order, MayBeLonger: c.Tally.AllOwned()}, nil
-	}
-	if ordered == nil {
+	case ordered == nil:
 		return verdict{}, c.Tally.request(c.applied), nil
+	default:
+		return c.explainDifferences(ordered)
 	}
+}
+
+// candidates returns the runs that the drill may equal. ordered is the best run in its order, or nil. If that is
+// serial, it outranks those that may have raced.
+func (c *comparison) candidates(ordered *Tally) []*Tally {
+	onlySerial := ordered != nil && ordered.Serial
+	return slices.DeleteFunc(slices.Clone(c.References.Runs), func(t *Tally) bool { return !c.isCoveredBy(t) || onlySerial && !t.Serial })
+}
+
+// explainDifferences is the third and fourth step, for a drill that differs from a run in its order.
+func (c *comparison) explainDifferences(ordered *Tally) (verdict, *Request, error) {
 	reversed := c.References.reverseOf(ordered)
 	for _, t := range []*Tally{ordered, reversed, c.References.repeatOf(ordered)} {
 		if t != nil && !c.isCoveredBy(t) {
@@ -113,12 +128,8 @@ func whyIncomplete(t *Tally, messages Order) error {
 	return errors.New(t.OverflowFinding().What)
 }
 
-// tryKnownRuns is the first step. It also accepts differences that no further run would make a proof. ordered is
-// the best run in the drill's order, or nil.
-func (c *comparison) tryKnownRuns(candidates []*Tally, ordered *Tally) (best verdict, decided bool) {
-	if ordered != nil && ordered.Serial { // it outranks those that may have raced
-		candidates = slices.DeleteFunc(slices.Clone(candidates), func(t *Tally) bool { return !t.Serial })
-	}
+// tryKnownRuns is the first step. It also accepts differences that no further run would make a proof.
+func (c *comparison) tryKnownRuns(candidates []*Tally) (best verdict, decided bool) {
 	if len(candidates) == 0 {
 		return best, false
 	}
@@ -127,7 +138,7 @@ func (c *comparison) tryKnownRuns(candidates []*Tally, ordered *Tally) (best ver
 		if d.Stability == rows.Varies {
 			return c.mayLearnMore(varies)
 		}
-		return d.IsEffect || d.Stability != rows.Stable || d.IsNumber && d.InPlace && d.Writes <= d.ReferenceWrites // it may be a lost update
+		return d.IsEffect || d.Stability != rows.Stable || d.IsCounter && d.Writes <= d.ReferenceWrites // it may be a lost update
 	}
 	for _, t := range slices.Backward(candidates) {
 		if len(c.ofApplied(t).Mixed) > 0 || c.needsOwnOrder(t) {
@@ -158,14 +169,19 @@ func (c *comparison) needsOwnOrder(t *Tally) bool {
 func (c *comparison) against(t *Tally, varies variation) verdict {
 	v := verdict{rows.Compare(c.state, c.ofApplied(t), c.Rules, varies.Variation), t}
 	v.Differences = slices.DeleteFunc(v.Differences, func(d rows.Difference) bool {
-		unlistedNoise := c.IsSteady && !d.IsEffect && d.Stability != rows.Stable // the drills with a fault ask about it
-		return unlistedNoise || c.Tally.Blind[d.Table] || t.Blind[d.Table]
+		return c.isSteadyNoise(d) && !d.IsCounter || c.Tally.Blind[d.Table] || t.Blind[d.Table]
 	})
 	for i := range v.Differences {
 		d := &v.Differences[i]
 		d.Doubt = cmp.Or(c.doubt(d, t), d.Doubt)
 	}
 	return v
+}
+
+// isSteadyNoise reports whether steady-load leaves a difference to the drills with a fault, which ask about it.
+// A counter is kept until it is clear that it has lost no update.
+func (c *comparison) isSteadyNoise(d rows.Difference) bool {
+	return c.IsSteady && !d.IsEffect && d.Stability != rows.Stable
 }
 
 const doubtUnfinished = "some messages were not applied, and their writes cannot be told from the others"

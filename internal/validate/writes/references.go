@@ -12,6 +12,8 @@ type References struct {
 	Steady *Tally // the drill steady-load, once it is judged; it may have had several instances
 	// TooSlowForSerial means that a serial run has given up, so that no other is requested.
 	TooSlowForSerial bool
+
+	withoutRace bool // a drill with overlapping updates has equalled a serial run
 }
 
 // Request asks for a reference run: one instance of the service gets some messages, and nothing fails.

@@ -179,7 +179,7 @@ func (j *Judgement) answers() (fix, orFix string) {
 		d := &j.doubts[i]
 		if !d.IsEffect {
 			unlisted = append(unlisted, d.Name())
-			addsToUnlisted = addsToUnlisted || d.InPlace && d.IsNumber
+			addsToUnlisted = addsToUnlisted || d.IsCounter
 		}
 		if !d.IsEffect && d.Doubt == "" {
 			provable = append(provable, d.Name())

@@ -82,7 +82,10 @@ type simulation struct {
 	restarts                       bool // the drill resets each cart before its version 3
 	swapsInReference               bool // a parallel reference run commits two neighbours of a cart in reverse
 
-	made []string
+	steady bool
+
+	references References
+	made       []string
 }
 
 func (c cart) row(id int64) rows.Row {
@@ -175,7 +178,8 @@ func (s *simulation) judge(t *testing.T) (verdict, texts string) {
 	for _, m := range s.parked {
 		truth.Stored(m, account.InParking)
 	}
-	e.References = &References{}
+	e.References = &s.references
+	e.IsSteady = s.steady
 	j := Judge(e, truth)
 	for ; j.Needs != nil; j = Judge(e, truth) {
 		if len(s.made) > simulatedMessages {
@@ -241,6 +245,9 @@ func TestJudge_overtakingAndThreads(t *testing.T) {
 		"the reference loses the same updates": {
 			simulation{handler: addsToSeen, effects: value, handled: published, oneVersion: true, racesInDrill: true, racesInReference: true}, "fail", "lose updates", 4,
 		},
+		"the same under steady load, without a list": {
+			simulation{handler: addsToSeen, handled: published, oneVersion: true, racesInDrill: true, racesInReference: true, steady: true}, "fail", "lose updates", 4,
+		},
 		"a restart resets an unlisted counter": {simulation{handler: addsToSeen, handled: published, oneVersion: true, restarts: true}, "unknown", "if it is a business effect", 2},
 		"threads that lock":                    {simulation{handler: addsAll, effects: value, handled: published, oneVersion: true, racesInDrill: true, racesInReference: true}, "pass", "", 2},
 		"a decision without a lock": {simulation{handler: doublesOrAdds, effects: value, handled: published, oneVersion: true, racesInDrill: true}, "unknown",
@@ -248,6 +255,20 @@ func TestJudge_overtakingAndThreads(t *testing.T) {
 	} {
 		if got, texts := c.judge(t); got != c.want || !strings.Contains(texts, c.text) || len(c.made) != c.runs {
 			t.Errorf("%s: %q after the runs %v, with %q; want %q after %d runs, with %q", name, got, c.made, texts, c.want, c.runs, c.text)
+		}
+	}
+}
+
+func TestJudge_onlyAnEqualSerialRunRulesOutARace(t *testing.T) {
+	t.Parallel()
+	for want, h := range map[string]handler{"pass": addsAll, "fail": addsToSeen} {
+		s := simulation{handler: h, handled: FirstMessages(simulatedMessages), oneVersion: true, racesInDrill: true, racesInReference: true}
+		s.judge(t)
+		s.references.Runs = slices.DeleteFunc(s.references.Runs, func(run *Tally) bool { return run.Serial || run.Order[0] > 0 })
+		s.references.Runs = append(s.references.Runs, s.makeReference(&Request{Order: Order{0, 1, 2}, Serial: true})) // that of a shorter drill
+		s.made = nil
+		if got, _ := s.judge(t); got != want || (len(s.made) == 0) != (want == "pass") {
+			t.Errorf("the second drill: %s after the runs %v, want %s", got, s.made, want)
 		}
 	}
 }

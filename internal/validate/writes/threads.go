@@ -29,23 +29,31 @@ func (c *comparison) nextRepetition(v *verdict, varies variation) *Request {
 }
 
 // mayShareRace reports whether a run could equal the drill only because it has lost the same updates, as slow
-// handlers do whenever two neighbours have the same row. A series needs one serial run to rule that out, and
-// further ones only while the runs differ.
+// handlers do whenever two neighbours have the same row. Once a drill has ruled that out, a series needs
+// further serial runs only if its runs differ.
 func (c *comparison) mayShareRace(equal *Tally, candidates []*Tally) bool {
-	if equal.Serial || c.IsSteady || !c.canBeSerial() {
+	if equal.Serial || !c.canBeSerial() {
 		return false
 	}
 	theirs := c.ofApplied(equal).Contenders(equal.mayOverlap())
 	if !slices.ContainsFunc(c.state.Contenders(c.Tally.mayOverlap()), func(m int64) bool { return isAmong(theirs, m) }) {
 		return false
 	}
-	if !slices.ContainsFunc(c.References.Runs, func(t *Tally) bool { return t.Serial }) {
+	if !c.References.withoutRace {
 		return true
 	}
 	varies := c.References.knownVariation(func(*Tally) bool { return true })
 	return slices.ContainsFunc(candidates, func(t *Tally) bool {
-		return t != equal && slices.ContainsFunc(c.against(t, varies).Differences, func(d rows.Difference) bool { return d.IsEffect && d.InPlace })
+		return t != equal && slices.ContainsFunc(c.against(t, varies).Differences, func(d rows.Difference) bool { return d.IsEffect && d.InPlace || d.IsCounter })
 	})
+}
+
+// noteAbsenceOfRace records that messages have overlapped on a row, and left what a serial run does.
+func (c *comparison) noteAbsenceOfRace(v *verdict) {
+	updatesDiffer := slices.ContainsFunc(v.Differences, func(d rows.Difference) bool { return d.InPlace })
+	if v.reference.Serial && !updatesDiffer && len(c.state.Contenders(c.Tally.mayOverlap())) > 0 {
+		c.References.withoutRace = true
+	}
 }
 
 func isAmong(sorted []int64, m int64) bool {
@@ -110,8 +118,6 @@ const doubtConcurrent = "concurrent handlers may have decided in another order t
 
 // doubtOfOrder returns why the order of the commits may explain a difference, or "".
 func (c *comparison) doubtOfOrder(d *rows.Difference, reference, repeated *Tally) string {
-	unowned := c.state.HasUnowned(d.Table)
-	inBatch := slices.ContainsFunc(c.Tally.Changes, func(change rows.Change) bool { return change.Table == d.Table && change.InBatch })
 	switch {
 	// No reference run changes the sequence within an aggregate, so what depends on that looks stable.
 	case c.AggregateOf != nil && c.ofApplied(reference).HasUnowned(d.Table) && (d.HasMissing() || len(c.late) > 0):
@@ -120,11 +126,18 @@ func (c *comparison) doubtOfOrder(d *rows.Difference, reference, repeated *Tally
 		return "the reference run handled the events of an order in another sequence"
 	case d.Stability != rows.Ordered:
 		return ""
-	case !c.orderKnown || unowned || inBatch || !reference.follows(c.applied) || !reference.Serial && !repeated.follows(c.applied):
+	case !c.isOrderRepeated(d.Table, reference, repeated):
 		return "that depends on the order of the commits, which could not be repeated"
 	case c.wasConcurrent() && !c.Tally.RepeatsMessage(&reference.Run, d.Table, d.Repeated):
 		return doubtConcurrent
 	default:
 		return ""
 	}
+}
+
+// isOrderRepeated reports whether the order of the drill's writes to a table is known, and the reference has it.
+func (c *comparison) isOrderRepeated(table string, reference, repeated *Tally) bool {
+	inBatch := slices.ContainsFunc(c.Tally.Changes, func(change rows.Change) bool { return change.Table == table && change.InBatch })
+	isKnown := c.orderKnown && !c.state.HasUnowned(table) && !inBatch
+	return isKnown && reference.follows(c.applied) && (reference.Serial || repeated.follows(c.applied))
 }

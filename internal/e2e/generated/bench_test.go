@@ -94,7 +94,10 @@ func (b *bench) exec(sql string, next *recording) {
 }
 
 // verdict is pass, fail or unknown, with the findings and the diff.
-type verdict struct{ word, text string }
+type verdict struct {
+	word, text          string
+	asksAboutLateEvents bool
+}
 
 // maxReferenceRuns are those in published, own and reverse order, two serial ones, and two more for late events.
 const maxReferenceRuns = 7
@@ -135,12 +138,13 @@ func (b *bench) judge(d *drill, r *rand.Rand) verdict {
 func verdictOf(j *writes.Judgement, a *account.Account) verdict {
 	res, f := &result.Result{Service: &result.UserService{Commits: &result.Commits{}}}, &validate.Findings{}
 	j.Report(a, res, f)
-	v := verdict{unknown, strings.Join(append([]string{res.Commits().NotCompared}, j.Diff()...), "; ")}
+	v := verdict{word: unknown, text: strings.Join(append([]string{res.Commits().NotCompared}, j.Diff()...), "; ")}
 	if a.Lost+a.DuplicateEffects+a.MissingEffects > 0 {
 		v.word = "fail"
 	} else if j.Compared {
 		v.word = "pass"
 	}
+	v.asksAboutLateEvents = v.word == unknown && slices.ContainsFunc(f.All(), func(found result.Finding) bool { return strings.Contains(found.OrFix, "late_events") })
 	return v
 }
 

@@ -28,6 +28,8 @@ const (
 
 const (
 	right, unknown, wrong, blindSpot = "right", "unknown", "wrong", "blind spot"
+	// asked means that the verdict was a question about late events, and was right once that was answered.
+	asked = "asked"
 )
 
 func TestJudge_generatedServices(t *testing.T) {
@@ -50,7 +52,8 @@ func TestJudge_generatedServices(t *testing.T) {
 		})
 	}
 	running.Wait()
-	fmt.Fprintf(os.Stdout, "%d seeds from %d: %d right, %d unknown, %d wrong, %d passed in a blind spot\n", *cases, *first, marks[right], marks[unknown], marks[wrong], marks[blindSpot])
+	fmt.Fprintf(os.Stdout, "%d seeds from %d: %d right, %d right after a question, %d unknown, %d wrong, %d passed in a blind spot\n",
+		*cases, *first, marks[right], marks[asked], marks[unknown], marks[wrong], marks[blindSpot])
 	allowed := maxUnknown * float64(*cases)
 	if *cases < minCases {
 		allowed = 2*allowed + 1
@@ -88,11 +91,18 @@ func (b *bench) grade(seed uint64, n int) (d drill, v verdict, mark string) {
 	} else {
 		d = drawDrill(r, n)
 	}
-	switch v = b.judge(&d, r); {
+	v = b.judge(&d, r)
+	ifRight := right
+	if v.asksAboutLateEvents {
+		d.LateEvents = d.intendedLateEvents()
+		v = b.judge(&d, r)
+		ifRight = asked
+	}
+	switch {
 	case v.word == unknown:
 		return d, v, unknown
 	case (v.word == "pass") == (d.Defect == sound):
-		return d, v, right
+		return d, v, ifRight
 	case d.isBlindSpot():
 		return d, v, blindSpot
 	default:

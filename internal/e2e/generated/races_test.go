@@ -64,12 +64,17 @@ func drawRacingService(r *rand.Rand) service {
 		s.Noise = "last id"
 	}
 	if r.IntN(3) > 0 { // the user has answered the question
-		s.LateEvents = profile.LateEventsSkip
-		if s.Pattern == everyEvent {
-			s.LateEvents = profile.LateEventsApply
-		}
+		s.LateEvents = s.intendedLateEvents()
 	}
 	return s
+}
+
+// intendedLateEvents returns what the author of a service with carts would set.
+func (s service) intendedLateEvents() string {
+	if s.Pattern == everyEvent {
+		return profile.LateEventsApply
+	}
+	return profile.LateEventsSkip
 }
 
 // racingStatements returns the effect of one message.

@@ -168,3 +168,14 @@ func (r *Run) commitsByOwner(table string) map[int64][]int {
 	}
 	return commits
 }
+
+// CountCommits returns the number of commits that wrote more than bookkeeping to a table.
+func (r *Run) CountCommits(table string) int {
+	commits := map[int]bool{}
+	for i := range r.Changes {
+		if c := &r.Changes[i]; c.Table == table && !c.Bookkeeping {
+			commits[c.Commit] = true
+		}
+	}
+	return len(commits)
+}

@@ -191,7 +191,7 @@ func (c *comparison) doubt(d *rows.Difference, t *Tally) string {
 	busy := slices.Concat(c.Tally.Busy, t.Busy)
 	validLeft := slices.Contains(slices.Collect(maps.Values(c.Tally.sent)), message{unfinished: true})
 	switch {
-	case c.state.Mixed[d.Table] || validLeft && c.state.HasUnowned(d.Table):
+	case c.state.Mixed[d.Table] || validLeft && c.mayHaveWrittenUnnamed(d.Table, t):
 		return doubtUnfinished
 	case d.Stability == rows.Varies && c.References.TooSlowForSerial:
 		return "that also varies without a fault, and the service is too slow for a run with one message at a time"
@@ -206,4 +206,19 @@ func (c *comparison) doubt(d *rows.Difference, t *Tally) string {
 	default:
 		return ""
 	}
+}
+
+// mayHaveWrittenUnnamed reports whether an unfinished message may own some writes to a table that name no message.
+// It does not if the service names all such writes without a fault, and no commit names that message.
+func (c *comparison) mayHaveWrittenUnnamed(table string, reference *Tally) bool {
+	if !c.state.HasUnowned(table) {
+		return false
+	}
+	for content, m := range c.Tally.sent {
+		if m.unfinished && c.Tally.Named[content] != nil {
+			return true
+		}
+	}
+	theirs := c.ofApplied(reference)
+	return theirs.HasUnowned(table) || !slices.Contains(theirs.Tables(), table)
 }

@@ -124,7 +124,7 @@ func (c *comparison) doubtOfOrder(d *rows.Difference, reference, repeated *Tally
 		return "its commits name no message, and the service may have skipped events that came late"
 	case !reference.keepsSequences(c.applied):
 		return "the reference run handled the events of an order in another sequence"
-	case d.Stability != rows.Ordered:
+	case d.Stability != rows.Ordered, c.isUnnamedRepeat(d, reference):
 		return ""
 	case !c.isOrderRepeated(d.Table, reference, repeated):
 		return "that depends on the order of the commits, which could not be repeated"
@@ -140,4 +140,11 @@ func (c *comparison) isOrderRepeated(table string, reference, repeated *Tally) b
 	inBatch := slices.ContainsFunc(c.Tally.Changes, func(change rows.Change) bool { return change.Table == table && change.InBatch })
 	isKnown := c.orderKnown && !c.state.HasUnowned(table) && !inBatch
 	return isKnown && reference.follows(c.applied) && (reference.Serial || repeated.follows(c.applied))
+}
+
+// isUnnamedRepeat reports whether a table was written in more commits than there are messages, although each writes
+// it once without a fault. No order explains that.
+func (c *comparison) isUnnamedRepeat(d *rows.Difference, reference *Tally) bool {
+	return d.UnnamedRepeats > 0 && !d.HasMissing() && !c.ofApplied(reference).HasUnowned(d.Table) &&
+		c.Tally.CountCommits(d.Table) > len(c.applied) && reference.CountCommits(d.Table) == len(c.applied)
 }

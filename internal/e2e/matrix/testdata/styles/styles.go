@@ -38,7 +38,7 @@ var styles = map[string]style{
 	"random":       {transactions: [][]string{{claim, "update stock set reserved = reserved + @count, points = points + 1000 * random() where sku = @sku"}}},
 	"watermark":    {transactions: [][]string{{claim, "update stock set reserved = reserved + @count, last_seq = @seq where sku = @sku and last_seq < @seq"}}},
 	"lost-update": {concurrent: true, transactions: [][]string{
-		{claim, "update stock set reserved = (select reserved + @count from stock, pg_sleep(0.05) where sku = @sku) where sku = @sku"},
+		{claim, "update stock set reserved = (select reserved + @count from stock, pg_sleep((@seq % 8 = 1)::int * 0.1) where sku = @sku) where sku = @sku"},
 	}},
 	"per-line": {transactions: [][]string{
 		{part + "1 on conflict do nothing"}, {part + "2 on conflict do nothing"}, {part + "3 where @seq >= 50 on conflict do nothing"},

@@ -223,3 +223,19 @@ func TestJudge_notesHaveLoggedErrorOrDraft(t *testing.T) {
 		}
 	}
 }
+
+func TestJudge_steadyLoadThatDiffersClearsNoEffect(t *testing.T) {
+	t.Parallel()
+	differs := []result.Finding{{Severity: result.Warning, Code: result.CodeWritesDiffer, What: "stock.reserved differs"}}
+	for want, findings := range map[result.CheckStatus][]result.Finding{result.CheckNotApplicable: nil, result.CheckUnknown: differs} {
+		res := &result.Result{
+			Messages: result.Messages{Offered: 9, Confirmed: 9, Applied: 9}, Observed: result.SeeAll &^ result.SeeDuplicates,
+			Service: &result.UserService{Commits: &result.Commits{}}, Findings: findings,
+		}
+		p := newSuite(t, "service.writes={effects: [stock.reserved]}").Profile
+		j := (&Trial{Drill: &ServiceDrill{Name: trial.SteadyLoad}, Profile: p, Result: res}).Judge()
+		if got := j.Checks.Named(result.CheckEffects); got.Status != want {
+			t.Errorf("%+v, want %s", got, want)
+		}
+	}
+}

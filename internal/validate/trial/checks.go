@@ -35,9 +35,10 @@ func (t *Trial) isReferenceRun() bool {
 	return t.Name == SteadyLoad && t.Profile.ComparesWrites() && t.Result.Commits() != nil && t.Result.Known("messages.applied")
 }
 
-// unlessReference replaces a check that is unknown because the run has no reference run.
+// unlessReference replaces a check that is unknown because the run has no reference run. It stays unknown if the
+// run differs from one.
 func (t *Trial) unlessReference(c result.Check) result.Check {
-	if c.Status == result.CheckUnknown && t.isReferenceRun() && t.Result.Messages.NotAudited == 0 {
+	if c.Status == result.CheckUnknown && t.isReferenceRun() && t.Result.Messages.NotAudited == 0 && !t.Result.HasFinding(result.CodeWritesDiffer) {
 		return c.With(result.CheckNotApplicable, "this is the reference run, whose writes the other drills are compared with")
 	}
 	return c

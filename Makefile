@@ -208,7 +208,7 @@ matrix: setup ## drill sound and defective consumers on four brokers, and produc
 	@ONLY='$(ONLY)' tools/test-matrix.sh
 	@$(if $(ONLY),true,tools/test-matrix.sh Requests)
 
-matrix-commits: setup ## drill 49 services without service.done, and compare the verdicts with their tables: half an hour (ONLY=django/with-writes)
+matrix-commits: setup ## drill 51 services without service.done, and compare the verdicts with their tables: half an hour (ONLY=django/with-writes)
 	@ONLY='$(ONLY)' tools/test-matrix.sh Commits
 
 matrix-generated: setup ## judge 2,000 generated consumers and 100 producers, and count right, unknown and wrong verdicts (SEED=1 N=10 ONLY=consumers)

@@ -89,20 +89,19 @@ func isClose(a, b float64) bool {
 	return math.Abs(a-b) <= maxErrorOfDouble*max(1, math.Abs(a), math.Abs(b))
 }
 
-// Contenders returns the messages, sorted, that updated a row just after another message with which they overlap.
-func (s *State) Contenders(overlap func(earlier, later int64) bool) (messages []int64) {
+// HasContention reports whether a message updated a row just after another message with which it overlaps.
+func (s *State) HasContention(overlap func(earlier, later int64) bool) bool {
 	for _, rows := range s.tables {
 		for _, r := range rows {
 			for i, c := range r.steps[1:] {
 				earlier := r.steps[i].Owner
 				if len(c.Updated) > 0 && !c.Bookkeeping && c.Owner != Unowned && earlier != Unowned && earlier != c.Owner && overlap(earlier, c.Owner) {
-					messages = append(messages, c.Owner)
+					return true
 				}
 			}
 		}
 	}
-	slices.Sort(messages)
-	return messages
+	return false
 }
 
 // addition is what a message did to a number.

@@ -32,11 +32,7 @@ func (c *comparison) nextRepetition(v *verdict, varies variation) *Request {
 // handlers do whenever two neighbours have the same row. Once a drill has ruled that out, a series needs
 // further serial runs only if its runs differ.
 func (c *comparison) mayShareRace(equal *Tally, candidates []*Tally) bool {
-	if equal.Serial || !c.canBeSerial() {
-		return false
-	}
-	theirs := c.ofApplied(equal).Contenders(equal.mayOverlap())
-	if !slices.ContainsFunc(c.state.Contenders(c.Tally.mayOverlap()), func(m int64) bool { return isAmong(theirs, m) }) {
+	if equal.Serial || !c.canBeSerial() || !c.state.HasContention(c.Tally.mayOverlap()) || !c.ofApplied(equal).HasContention(equal.mayOverlap()) {
 		return false
 	}
 	if !c.References.withoutRace {
@@ -51,14 +47,9 @@ func (c *comparison) mayShareRace(equal *Tally, candidates []*Tally) bool {
 // noteAbsenceOfRace records that messages have overlapped on a row, and left what a serial run does.
 func (c *comparison) noteAbsenceOfRace(v *verdict) {
 	updatesDiffer := slices.ContainsFunc(v.Differences, func(d rows.Difference) bool { return d.InPlace })
-	if v.reference.Serial && !updatesDiffer && len(c.state.Contenders(c.Tally.mayOverlap())) > 0 {
+	if v.reference.Serial && !updatesDiffer && c.state.HasContention(c.Tally.mayOverlap()) {
 		c.References.withoutRace = true
 	}
-}
-
-func isAmong(sorted []int64, m int64) bool {
-	_, found := slices.BinarySearch(sorted, m)
-	return found
 }
 
 // mayOverlap returns a test of whether the service may have begun a message before it had finished an earlier

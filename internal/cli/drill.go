@@ -74,7 +74,7 @@ Exit codes:
   2    invalid flags or profile
   3    a condition was missed
   4    a guarantee was broken
-  5    none failed, but one was inconclusive, all were skipped, or with --strict a check was not made
+  5    none failed, but one was inconclusive, all were skipped, or --strict found a check not made
   6    environment error
   130  interrupted`,
 		Example: `  spillway drill load/spillway.yaml --markdown drills.md --junit drills.xml

@@ -24,6 +24,8 @@ const (
 	databases = 3
 	// maxUnknown is the share of unknown verdicts that is allowed. A sample below minCases may have twice that.
 	maxUnknown, minCases = 0.08, 500
+	// maxUnknownAtFirst also counts those that a question about late events has decided.
+	maxUnknownAtFirst = 0.1
 )
 
 const (
@@ -54,12 +56,19 @@ func TestJudge_generatedServices(t *testing.T) {
 	running.Wait()
 	fmt.Fprintf(os.Stdout, "%d seeds from %d: %d right, %d right after a question, %d unknown, %d wrong, %d passed in a blind spot\n",
 		*cases, *first, marks[right], marks[asked], marks[unknown], marks[wrong], marks[blindSpot])
-	allowed := maxUnknown * float64(*cases)
+	limitShare(t, "unknown", marks[unknown], maxUnknown)
+	limitShare(t, "unknown at first", marks[unknown]+marks[asked], maxUnknownAtFirst)
+}
+
+// limitShare fails the test if n verdicts exceed a share of the cases.
+func limitShare(t *testing.T, what string, n int, share float64) {
+	t.Helper()
+	allowed := share * float64(*cases)
 	if *cases < minCases {
 		allowed = 2*allowed + 1
 	}
-	if float64(marks[unknown]) > allowed {
-		t.Errorf("%d verdicts are unknown, want at most %.0f; -v shows them", marks[unknown], allowed)
+	if float64(n) > allowed {
+		t.Errorf("%d verdicts are %s, want at most %.0f; -v shows them", n, what, allowed)
 	}
 }
 

@@ -119,7 +119,7 @@ func (pr *prober) planSets() []string {
 	})
 }
 
-// measure runs a probe. If the service's delays cannot be shortened that much, it does so at their full length.
+// measure runs a probe. If the service's delays cannot be shortened that much, it tries once more at their full length.
 func (pr *prober) measure(ctx context.Context, probe *plan.Probe) error {
 	pr.made = append(pr.made, strings.Join(probe.Sets, " "))
 	p, err := pr.profileOf(probe.Sets)

@@ -69,7 +69,7 @@ func (fp *fleetPlanner) latencies() (all []float64) {
 // hadOutage reports whether a run had a steady load and the request's kind of outage.
 func (r *Request) hadOutage(run Run) bool {
 	_, ok := scenarioOfRun(run, retries{})
-	return ok && run.Result.Faults[0].Kind == r.faultKind()
+	return ok && takenDownBy(run.Profile.Faults[0]) == cmp.Or(r.OutageOf, OfDatabase)
 }
 
 func (fp *fleetPlanner) doubtWithoutOutage() string {

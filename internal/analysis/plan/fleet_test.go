@@ -213,6 +213,35 @@ func TestNextProbe_measuresWhatThePlanLacks(t *testing.T) {
 	}
 }
 
+func TestProbe_isRepeatedUnshortenedOnlyOnce(t *testing.T) {
+	t.Parallel()
+	runs := []plan.Run{fleetRun(t, 1, 100), fleetRun(t, 8, 800)}
+	req := blackFriday(t, nil)
+	repeated := plan.NextProbe(req, runs[0].Profile, runs, planFleet(t, req, runs...)).Unshortened()
+	if last := repeated.Sets[len(repeated.Sets)-1]; last != "topology.time_scale=1" {
+		t.Errorf("the repetition ends with %s", last)
+	}
+	if again := repeated.Unshortened(); again != nil {
+		t.Errorf("it is repeated again: %s", again.Purpose)
+	}
+}
+
+func TestNextProbe_resetsConnectionsToAnExternalDatabase(t *testing.T) {
+	t.Parallel()
+	const reset = "faults=[{kind: network.reset, target: database, from: 2s, for: 20s}]"
+	runs := []plan.Run{fleetRun(t, 1, 100), fleetRun(t, 8, 800)}
+	req := blackFriday(t, func(r *plan.Request) { r.ExternalDatabase = true })
+	if probe := plan.NextProbe(req, runs[0].Profile, runs, planFleet(t, req, runs...)); !slices.Contains(probe.Sets, reset) {
+		t.Fatalf("no %s in %q", reset, probe.Sets)
+	}
+	outage := blocked(t, 20)
+	outage.Profile = retrying(t, "reset", 5, 5, "load.duration=40s", reset).Profile
+	outage.Result.Faults[0].Kind = profile.FaultReset
+	if made := planFleet(t, req, append(runs, outage)...); !made.Met {
+		t.Errorf("with that run, the plan is %s: %s", made.Verdict(), made.Undecided)
+	}
+}
+
 func TestFleetCheck_refutesButDoesNotConfirm(t *testing.T) {
 	t.Parallel()
 	for name, row := range map[string]struct {

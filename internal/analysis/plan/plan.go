@@ -60,6 +60,9 @@ type Request struct {
 	MaxConnections int           // to the database, of all instances; 0 if unknown
 	Instances      int           // a service.count that the user has set, above what a profile may have
 
+	// ExternalDatabase is set if further runs use a PostgreSQL server that spillway cannot stop.
+	ExternalDatabase bool
+
 	Backlog int64         // total messages queued at the start; with a backlog, Rate may be 0
 	Within  time.Duration // maximum drain time, of Backlog or of a service's outage in varying traffic; 0 means no objective
 

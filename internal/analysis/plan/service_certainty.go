@@ -2,11 +2,9 @@ package plan
 
 import (
 	"fmt"
-	"slices"
 	"time"
 
 	"spillway/internal/analysis/format"
-	"spillway/internal/profile"
 	"spillway/internal/result"
 )
 
@@ -72,7 +70,7 @@ func (op *outagePlanner) compareWithRuns() (doubt string, compared bool, err err
 func scenarioOfRun(r Run, production retries) (s scenario, ok bool) {
 	l, faults := &r.Profile.Load, r.Result.Faults
 	if len(faults) != 1 || len(r.Profile.Faults) != 1 || len(l.Shape) > 0 || l.Backlog > 0 || l.Rate == 0 ||
-		!slices.Contains([]string{profile.FaultPostgresStop, profile.FaultDependencyDown}, faults[0].Kind) {
+		takenDownBy(r.Profile.Faults[0]) == "" {
 		return s, false
 	}
 	scale, _ := r.Result.TimeScale()

@@ -337,16 +337,29 @@ func (op *outagePlanner) requestCapacityRun() {
 	op.plan.Undecided = "no run saturated the service, and the " + format.Rate(m.capacity) + " that it handled are not enough"
 }
 
-// faultSet returns the --set argument for the request's kind of outage.
+// faultSet returns the --set argument for the request's kind of outage. As in the drill
+// database-outage, a database that spillway cannot stop has its connections reset instead.
 func (r *Request) faultSet(from, length time.Duration) string {
-	return fmt.Sprintf("faults=[{kind: %s, from: %s, for: %s}]", r.faultKind(), from, length.Round(time.Millisecond))
+	kind := profile.FaultPostgresStop
+	switch {
+	case r.OutageOf == OfDependency:
+		kind = profile.FaultDependencyDown
+	case r.ExternalDatabase:
+		kind = profile.FaultReset + ", target: " + profile.TargetDatabase
+	}
+	return fmt.Sprintf("faults=[{kind: %s, from: %s, for: %s}]", kind, from, length.Round(time.Millisecond))
 }
 
-func (r *Request) faultKind() string {
-	if r.OutageOf == OfDependency {
-		return profile.FaultDependencyDown
+// takenDownBy returns OfDatabase or OfDependency, or "" if the fault is no outage of either.
+func takenDownBy(f profile.Fault) string {
+	switch {
+	case f.Kind == profile.FaultDependencyDown:
+		return OfDependency
+	case f.Kind == profile.FaultPostgresStop, f.Kind == profile.FaultReset && f.Target == profile.TargetDatabase:
+		return OfDatabase
+	default:
+		return ""
 	}
-	return profile.FaultPostgresStop
 }
 
 // roundedUp rounds a positive number up to two significant digits.

@@ -29,6 +29,7 @@ type app struct {
 	files          traffic.Files          // files that this command's profiles refer to
 	built          []*profile.UserService // the services that this command has built
 	printedNotices []string               // notices and warnings, so that each is printed once
+	machineLock    io.Closer              // nil until lockMachine
 }
 
 // Run executes one command line and returns the exit code. It prints errors to stderr and never
@@ -39,6 +40,7 @@ func Run(ctx context.Context, args []string, stdout, stderr io.Writer) int {
 	status := newStatusLine(stdout, os.Getenv, secrets.Redact)
 	ctx, stderr = secret.NewContext(ctx, secrets), secrets.Messages(status.above(stderr))
 	a := &app{stdout: secrets.Documents(out), stderr: stderr, getenv: os.Getenv, status: status, interrupted: ctx.Done(), files: traffic.Files{}}
+	defer a.unlockMachine()
 	root := a.newRoot()
 	root.SetArgs(withJSONSwitch(root, args))
 	err := out.finish(root.ExecuteContext(ctx))

@@ -18,7 +18,6 @@ import (
 	"spillway/internal/input/secret"
 	"spillway/internal/profile"
 	"spillway/internal/result"
-	"spillway/internal/stack"
 	"spillway/internal/sys/child"
 	"spillway/internal/sys/git"
 	"spillway/internal/target/process"
@@ -216,11 +215,9 @@ func (b *baseGate) claimOutput() error {
 func (b *baseGate) build(ctx context.Context) error {
 	panel := b.app.newPanel(b.flags.pairs.hidesProgress())
 	defer panel.close()
-	lock, err := stack.LockMachine(ctx, func() { panel.logf(waitingForMachine) })
-	if err != nil {
-		return runError(ctx, environmentError(err))
+	if err := b.app.lockMachine(ctx, panel, "gate"); err != nil {
+		return err
 	}
-	defer lock.Close()
 	base, candidate := b.profiles[compare.A], b.profiles[compare.B]
 	if err := b.app.build(ctx, panel, candidate); err != nil {
 		return err

@@ -19,7 +19,6 @@ import (
 	"spillway/internal/result"
 	"spillway/internal/run"
 	"spillway/internal/run/instances"
-	"spillway/internal/stack"
 	"spillway/internal/target/process"
 	"spillway/internal/traffic"
 )
@@ -48,7 +47,7 @@ func outputDir(out, command string) string {
 	return cmp.Or(out, filepath.Join("results", command+"-"+newRunID(time.Now())))
 }
 
-// runner executes a series of comparable runs on one set of servers. It holds the machine-wide
+// runner executes a series of comparable runs on one set of servers. Its command holds the machine's
 // lock, so that no other series runs at the same time and disturbs the measurements.
 type runner struct {
 	servers             run.Servers
@@ -64,8 +63,6 @@ type runner struct {
 	first               *result.Result   // first run executed or loaded
 	notedEarlierRelease bool             // the user was told that a directory is from an earlier release
 }
-
-const waitingForMachine = "waiting: another comparison is running on this machine"
 
 // newRunner sets up the export of metrics, acquires the machine lock, builds the service, and
 // acquires servers that suit all profiles. The caller must close the runner.
@@ -93,11 +90,9 @@ func (a *app) newRunner(ctx context.Context, f *seriesFlags, command string, pro
 		export.printLink(a.stderr, export.runIDs, time.Now())
 		return nil
 	})
-	lock, err := stack.LockMachine(ctx, func() { rn.panel.logf(waitingForMachine) })
-	if err != nil {
-		return nil, errors.Join(runError(ctx, environmentError(err)), rn.close())
+	if err := a.lockMachine(ctx, rn.panel, command); err != nil {
+		return nil, errors.Join(err, rn.close())
 	}
-	rn.release = append(rn.release, lock.Close)
 	merged := profiles[0]
 	for _, p := range profiles[1:] {
 		if p.Broker != merged.Broker {

@@ -41,7 +41,7 @@
 //     server.
 //   - A picked source or a specified root is used or fails, without fallback: other servers would
 //     give different measurements.
-//   - Nothing is written outside CacheDir and WorkDir, apart from the empty file of LockMachine.
+//   - Nothing is written outside CacheDir and WorkDir, apart from the small files of LockMachine.
 //   - Secrets never appear in process arguments: passwords are in files that only their server can
 //     read.
 package stack

@@ -10,6 +10,7 @@ import (
 	"slices"
 	"strconv"
 	"sync"
+	"time"
 )
 
 // User is a run that needs the servers of a stack that other commands may use too.
@@ -19,8 +20,9 @@ type User struct {
 }
 
 // Lease waits for the user's turn, which lasts until release is called or this process dies. While
-// it waits, onWait is called whenever the users ahead of it change. Leases are granted in the order
-// of the requests, so none starves. A caller that holds a lease must not request another.
+// it waits, onWait is called whenever the users ahead of it change, and every waitReminder.
+// Leases are granted in the order of the requests, so none starves. A caller that holds a lease
+// must not request another.
 func (r *Remote) Lease(ctx context.Context, user User, onWait func(ahead []User)) (release func(), err error) {
 	leaseCtx, cancel := context.WithCancel(context.WithoutCancel(ctx)) // an interrupted run still drains and audits
 	defer context.AfterFunc(ctx, cancel)()
@@ -63,6 +65,7 @@ func (s *supervisor) lease(w http.ResponseWriter, r *http.Request) {
 		}
 		s.users.leave(user)
 	}()
+	reminder := time.Tick(waitReminder)
 	for {
 		ahead, changed := s.users.ahead(user)
 		if !granted && (len(ahead) == 0 || !slices.Equal(ahead, sent)) {
@@ -71,6 +74,8 @@ func (s *supervisor) lease(w http.ResponseWriter, r *http.Request) {
 		}
 		select {
 		case <-changed:
+		case <-reminder:
+			sent = nil // so that the list is sent again
 		case <-s.closed:
 			return
 		case <-r.Context().Done():

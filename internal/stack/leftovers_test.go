@@ -55,19 +55,3 @@ func TestLock_heldUntilClosed(t *testing.T) {
 	}
 	again.Close()
 }
-
-// TestLockMachine_sharedByUsers is not parallel, because it sets TMPDIR. A read-only file simulates
-// another user's file.
-func TestLockMachine_sharedByUsers(t *testing.T) {
-	t.Setenv("TMPDIR", t.TempDir())
-	first := must.Get(LockMachine(t.Context(), func() {}))(t)
-	defer first.Close()
-	path := first.(*os.File).Name()
-	if mode := must.Get(os.Stat(path))(t).Mode(); mode != 0o644 {
-		t.Errorf("the lock has mode %v, want all to read it", mode)
-	}
-	must.Do(t, os.Chmod(path, 0o444))
-	if _, err := tryLock(path); !errors.Is(err, errLocked) {
-		t.Errorf("another user gets %v, want %v", err, errLocked)
-	}
-}

@@ -4,9 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io"
 	"os"
-	"path/filepath"
 	"time"
 
 	"golang.org/x/sys/unix"
@@ -52,20 +50,6 @@ func eachAbandoned(dir, pattern string, do func(lock *os.File) error) error {
 		}
 	}
 	return nil
-}
-
-// LockMachine acquires the machine-wide lock for measurements that must run alone. Closing the
-// result, or exiting, releases it. onWait is called once if the lock is already held.
-func LockMachine(ctx context.Context, onWait func()) (io.Closer, error) {
-	lock, err := waitLock(ctx, filepath.Join(os.TempDir(), "spillway-machine.lock"), onWait)
-	if errors.Is(err, os.ErrPermission) {
-		err = fmt.Errorf("%w; have its owner delete it, or set TMPDIR to another directory", err)
-	}
-	if err != nil {
-		return nil, err
-	}
-	_ = lock.Chmod(0o644) // lets other users lock the file; fails only if another user owns it, who has already set this mode
-	return lock, nil
 }
 
 // lockPoll is the retry interval for a lock. An installation holds one for many seconds.

@@ -143,7 +143,7 @@ func (pr *prober) measure(ctx context.Context, probe *plan.Probe) error {
 		return runError(ctx, err)
 	case res.BrokeGuarantee():
 		return &exitError{result.ExitBroken, fmt.Errorf("no plan: the run of %s broke a guarantee: %s; see %s", probe.Purpose, result.Plain(res.FirstError()), dir)}
-	case plan.Run{Result: res}.Crashed():
+	case res.Crashed():
 		exit, _ := res.FindingMessage(result.CodeServiceEnded)
 		return invalidError(fmt.Errorf("no plan: in the run of %s, %s. If its instances clash, give each a name, port and files of its own in service.command; see %s",
 			probe.Purpose, result.Plain(exit), dir))

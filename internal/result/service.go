@@ -22,6 +22,8 @@ type UserService struct {
 	Shortened *ShortenedDelays `json:"shortened,omitempty"`  // nil without topology.time_scale
 	Path      *MessagePath     `json:"path,omitempty"`       // nil if the service is the producer, and in results of earlier releases
 
+	Exits []ServiceExit `json:"exits,omitempty" result:"nullable"` // in their order; nil if there was none
+
 	// These cover all processes of all instances. They are null if the processes could not be seen,
 	// and in results of earlier releases. Only the peak includes start-ups.
 	CPUSecondsPerMessage        *float64 `json:"cpu_seconds_per_message"`

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
-	"strings"
 
 	"spillway/internal/analysis/compare"
 	"spillway/internal/result"
@@ -67,12 +66,12 @@ func (g Gate) works(c *compare.Comparison) []Check {
 	}
 	check, runs := Check{Name: checkWorks, Status: Fail, standsAlone: true, proven: true}, c.AllB
 	var example *result.Result
-	switch crashes := countRuns(runs, crashed); {
+	switch crashes := countRuns(runs, (*result.Result).Crashed); {
 	case countRuns(runs, completedNothing) == len(runs):
 		example, check.Conclusive = runs[0], true
 		check.Reason = "the candidate completed no message"
 	case crashes > 0:
-		example, check.Conclusive = runs[slices.IndexFunc(runs, crashed)], crashes > 1
+		example, check.Conclusive = runs[slices.IndexFunc(runs, (*result.Result).Crashed)], crashes > 1
 		check.Reason = "the candidate crashed" + onlyInCandidate(crashes, c)
 		if 2*crashes <= len(runs) {
 			check.Status, check.proven, check.Conclusive = Pass, false, false
@@ -99,7 +98,7 @@ func (g Gate) errorOf(r *result.Result) string {
 }
 
 func allWork(runs []*result.Result) bool {
-	return len(runs) > 0 && !slices.ContainsFunc(runs, func(r *result.Result) bool { return r.Messages.Applied == 0 || crashed(r) })
+	return len(runs) > 0 && !slices.ContainsFunc(runs, func(r *result.Result) bool { return r.Messages.Applied == 0 || r.Crashed() })
 }
 
 // completedNothing reports whether a service got messages, and neither applied one nor made a commit that might be one.
@@ -107,13 +106,6 @@ func completedNothing(r *result.Result) bool {
 	commits := r.Commits()
 	isSure := r.Known("messages.applied") || commits != nil && commits.Count == 0
 	return isSure && r.Messages.Applied == 0 && r.Messages.Offered > 0 && r.Messages.Returned == 0 && !r.Interrupted()
-}
-
-// crashed reports whether a process has failed. To exit is a sound answer to a fault, and so is a regular restart.
-func crashed(r *result.Result) bool {
-	return len(r.Faults) == 0 && slices.ContainsFunc(r.Findings, func(f result.Finding) bool {
-		return f.Code == result.CodeServiceEnded && !strings.Contains(f.Message(), "exited unexpectedly: exit status 0")
-	})
 }
 
 // StartError is returned by a run whose service has failed to start, by its own fault.

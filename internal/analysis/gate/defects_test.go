@@ -78,8 +78,9 @@ func TestGate_judgesNewDiagnoses(t *testing.T) {
 
 func TestGate_failsACandidateThatDoesNotWork(t *testing.T) {
 	t.Parallel()
-	exits := func(r *result.Result, status string) {
-		warn(r, result.CodeServiceEnded, "process 1 of the service exited unexpectedly: exit status "+status)
+	exits := func(r *result.Result, status int) {
+		r.Service.Exits = []result.ServiceExit{{Process: "1", Status: &status}}
+		warn(r, result.CodeServiceEnded, "process 1 has exited")
 	}
 	for name, row := range map[string]struct {
 		change func(compare.Step, *result.Result) error
@@ -92,17 +93,17 @@ func TestGate_failsACandidateThatDoesNotWork(t *testing.T) {
 			r.Messages.Applied, r.NotMeasured, r.Service.Commits = 0, []string{"messages.applied"}, &result.Commits{}
 			return nil
 		}, gate.Fail, 1, "completed no message"},
-		"crashes": {func(_ compare.Step, r *result.Result) error { exits(r, "1"); return nil }, gate.Fail, 2, "crashed (in 2 of 2 runs"},
+		"crashes": {func(_ compare.Step, r *result.Result) error { exits(r, 1); return nil }, gate.Fail, 2, "crashed (in 2 of 2 runs"},
 		"crashes once": {func(s compare.Step, r *result.Result) error {
 			if s.Pair == 1 {
-				exits(r, "1")
+				exits(r, 1)
 			}
 			return nil
 		}, gate.Pass, 10, "crashed (in 1 of 10 runs"},
-		"restarts regularly": {func(_ compare.Step, r *result.Result) error { exits(r, "0"); return nil }, gate.Pass, 4, ""},
+		"restarts regularly": {func(_ compare.Step, r *result.Result) error { exits(r, 0); return nil }, gate.Pass, 4, ""},
 		"exits in a fault": {func(_ compare.Step, r *result.Result) error {
 			r.Faults = []result.Fault{{}}
-			exits(r, "1")
+			exits(r, 1)
 			return nil
 		}, gate.Pass, 4, ""},
 		"does not start": {func(compare.Step, *result.Result) error { return &gate.StartError{Cause: "no tax rate", Err: io.EOF} }, gate.Fail, 0, "does not start"},

@@ -115,8 +115,8 @@ func (ip *instancePlanner) exclusionReason(t throughput) string {
 		return "it measured the built-in workers"
 	case !t.Result.Measured() || t.Result.BrokeGuarantee():
 		return "it is invalid, was interrupted, or broke a guarantee"
-	case t.Crashed():
-		return "an instance exited by itself"
+	case t.Result.Crashed():
+		return "an instance crashed"
 	case t.Result.HasFinding(result.CodeAutoAck) && result.OrZero(t.Result.Rates.Applied) == 0:
 		return "under auto-ack, only its effects show how fast the service works; set service.done"
 	case t.rate == 0:
@@ -132,11 +132,6 @@ func (ip *instancePlanner) exclusionReason(t throughput) string {
 		return "it differs from the first run in " + format.TruncatedList(keys)
 	}
 	return ""
-}
-
-// Crashed reports whether a process of the service exited without a fault, so that fewer instances worked than the profile has.
-func (r Run) Crashed() bool {
-	return len(r.Result.Faults) == 0 && r.Result.HasFinding(result.CodeServiceEnded)
 }
 
 // keptUpRatio is the fraction of the confirmed publish rate that consumers must reach to count as

@@ -52,7 +52,6 @@ type Watcher struct {
 
 // WatcherConfig configures a Watcher.
 type WatcherConfig struct {
-	Exits   func() []string // describes each unexpected exit of a process of the service
 	Done    Done
 	Effects *Effects          // nil if none are counted outside PostgreSQL
 	Commits *commits.Observer // nil if they are not read
@@ -271,9 +270,6 @@ func (w *Watcher) resolve(m *message, problems account.Problem, o *lifecycle.Out
 
 // Report implements lifecycle.Part.
 func (w *Watcher) Report(o *lifecycle.Outcome, res *result.Result, f *validate.Findings) {
-	for _, exit := range w.cfg.Exits() {
-		f.Warn(result.CodeServiceEnded, "%s", exit)
-	}
 	if !w.pollSucceeded && w.firstErr != nil {
 		f.Warn(result.CodeServiceUnseen, "every poll of service.done failed during the run, so the times at which messages were handled are unknown: %v", w.firstErr)
 	}

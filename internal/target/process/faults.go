@@ -37,11 +37,11 @@ const (
 func (s *Service) Restarting(since time.Time) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	i := slices.IndexFunc(s.exitedAt, since.Before)
-	if i < 0 || len(s.exitedAt)-i > len(s.slots) {
+	i := slices.IndexFunc(s.exits, func(e Exit) bool { return e.at.After(since) })
+	if i < 0 || len(s.exits)-i > len(s.slots) {
 		return false
 	}
-	return time.Since(s.exitedAt[len(s.exitedAt)-1]) < minBackoff+min(s.startup, maxStartup)*3/2+workTime
+	return time.Since(s.exits[len(s.exits)-1].at) < minBackoff+min(s.startup, maxStartup)*3/2+workTime
 }
 
 // Selection is the processes that a fault acts on.
@@ -172,7 +172,8 @@ func (s Selection) countHalt(n int) {
 func (s *Service) killAfterGrace(i int, p *process) {
 	grace := cmp.Or(s.cfg.HaltGrace, haltGrace)
 	if await(time.After(grace), p.ended) {
-		s.recordExit(fmt.Sprintf("process %s of the service did not exit within %v of SIGTERM, and was killed", s.slots[i].label, grace))
+		label := s.slots[i].label
+		s.recordExit(label, nil, fmt.Sprintf("process %s of the service did not exit within %v of SIGTERM, and was killed", label, grace))
 		p.Kill()
 		<-p.ended
 	}

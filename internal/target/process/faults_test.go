@@ -104,8 +104,9 @@ func TestHalt_killsAfterGrace(t *testing.T) {
 	s := begin(t, cfg)
 	pid := pidIn(t, cfg.Dir, "pid")
 	s.Select("").Halt()()
-	want := []string{"process 1 of the service did not exit within 1ms of SIGTERM, and was killed"}
-	if ended, _ := s.FaultCounts(); !isGone(pid) || ended != 1 || !slices.Equal(s.Exits(), want) {
+	const want = "process 1 of the service did not exit within 1ms of SIGTERM, and was killed"
+	exits := s.Exits()
+	if ended, _ := s.FaultCounts(); !isGone(pid) || ended != 1 || len(exits) != 1 || exits[0].Description != want || exits[0].Status != nil {
 		t.Errorf("gone %v, %d ended, exits %v", isGone(pid), ended, s.Exits())
 	}
 }
@@ -124,7 +125,7 @@ func TestService_crashEndsDescendants(t *testing.T) {
 			pid := pidIn(t, cfg.Dir, "pid")
 			must.Do(t, os.WriteFile(filepath.Join(cfg.Dir, "full"), nil, 0o600))
 			eventually(t, "the crash", func() bool { return len(s.Exits()) > 0 })
-			if !isGone(pid) || !strings.Contains(s.Exits()[0], "exit status 7") {
+			if !isGone(pid) || *s.Exits()[0].Status != 7 {
 				t.Errorf("gone %v, exits %v", isGone(pid), s.Exits())
 			}
 		})

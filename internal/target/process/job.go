@@ -1,6 +1,7 @@
 package process
 
 import (
+	"errors"
 	"fmt"
 	"io"
 	"sync"
@@ -100,17 +101,23 @@ func start(cfg *Config, in slot, l *log) (*process, error) {
 	return &process{job: started, log: l, ended: make(chan struct{})}, nil
 }
 
-// wait waits until the process and its descendants are gone, and returns its exit status and last
-// log line.
-func (p *process) wait() string {
-	status := "exit status 0"
-	if err := p.Wait(); err != nil {
-		status = err.Error()
+// wait waits until the process and its descendants are gone. It returns the exit status, which is nil
+// after a signal, and a description with the last log line.
+func (p *process) wait() (status *int, description string) {
+	err := p.Wait()
+	if err == nil {
+		status = new(0)
+	} else if exit, ok := errors.AsType[child.ExitError](err); ok && exit.Exited() {
+		status = new(exit.ExitStatus())
+	}
+	description = "exit status 0"
+	if err != nil {
+		description = err.Error()
 	} else if p.container != nil {
-		status += " (a container must not be detached)"
+		description += " (a container must not be detached)"
 	}
 	if last := p.log.lastWords(); last != "" {
-		status += ": " + last
+		description += ": " + last
 	}
-	return status + p.log.hint()
+	return status, description + p.log.hint()
 }

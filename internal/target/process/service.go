@@ -79,8 +79,7 @@ type Service struct {
 	mu         sync.Mutex
 	stopping   chan struct{} // closed by Stop; guarded by mu
 	processes  []*process    // by index; an entry is nil while its process is down; guarded by mu
-	exits      []string      // unexpected exits; guarded by mu
-	exitedAt   []time.Time   // of each; guarded by mu
+	exits      []Exit        // guarded by mu
 	next       int           // index of the next fault's target, modulo the number of processes; guarded by mu
 	halts      []int         // active Halt calls, by index; guarded by mu
 	released   chan struct{} // closed and replaced when one ends; guarded by mu
@@ -229,9 +228,10 @@ const (
 
 // supervise restarts process i whenever it exits, until the service is stopped.
 func (s *Service) supervise(i int, p *process) {
+	label := s.slots[i].label
 	pause := minBackoff
 	for p != nil {
-		status := p.wait()
+		status, description := p.wait()
 		if s.cfg.Exited != nil {
 			s.cfg.Exited()
 		}
@@ -240,10 +240,10 @@ func (s *Service) supervise(i int, p *process) {
 		case s.isStopping():
 			return
 		case !isClosed(s.ready):
-			s.earlyExits <- earlyExitError{status, s.logs[i].path}
+			s.earlyExits <- earlyExitError{description, s.logs[i].path}
 			return
 		case !p.faulted.Load():
-			s.recordExit(fmt.Sprintf("process %s of the service exited unexpectedly: %s (%s)", s.slots[i].label, status, filepath.Base(s.logs[i].path)))
+			s.recordExit(label, status, fmt.Sprintf("process %s of the service exited unexpectedly: %s (%s)", label, description, filepath.Base(s.logs[i].path)))
 			if end := LogEnd(s.logs[i].path); pause == minBackoff && strings.Contains(end, "\n") { // once, also in a crash loop
 				s.cfg.Logf("the end of its output:\n%s", end)
 			}
@@ -254,7 +254,7 @@ func (s *Service) supervise(i int, p *process) {
 		}
 		var err error
 		if p, err = s.start(i); err != nil {
-			s.recordExit(fmt.Sprintf("process %s of the service could not be restarted: %v", s.slots[i].label, err))
+			s.recordExit(label, nil, fmt.Sprintf("process %s of the service could not be restarted: %v", label, err))
 			return
 		}
 	}
@@ -282,13 +282,6 @@ func (s *Service) forget(i int, p *process) {
 	close(p.ended)
 }
 
-func (s *Service) recordExit(description string) {
-	s.cfg.Logf("%s", description)
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	s.exits, s.exitedAt = append(s.exits, description), append(s.exitedAt, time.Now())
-}
-
 // LastOutput returns the last line that the first process wrote. Call it after the processes have
 // exited.
 func (s *Service) LastOutput() string {
@@ -298,18 +291,11 @@ func (s *Service) LastOutput() string {
 	return inert(withoutRows(s.logs[0].String()), maxQuotedLine)
 }
 
-// Exits describes each unexpected exit of a process.
-func (s *Service) Exits() []string {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	return append([]string(nil), s.exits...)
-}
-
 // Run blocks until all processes have exited after Stop. When ctx (the run's hard stop) is done,
 // the remaining ones are killed.
 func (s *Service) Run(ctx context.Context) error {
 	defer context.AfterFunc(ctx, func() {
-		s.recordExit("the service did not exit in time after SIGTERM, and was killed")
+		s.recordExit("", nil, "the service did not exit in time after SIGTERM, and was killed")
 		s.each((*process).Kill)
 	})()
 	s.supervisors.Wait()

@@ -122,7 +122,7 @@ func TestService_restartsAfterCrash(t *testing.T) {
 	s := begin(t, cfg)
 	must.Do(t, os.WriteFile(filepath.Join(cfg.Dir, "full"), nil, 0o600))
 	eventually(t, "a second life", func() bool { return countInLog(cfg.Dir, "ready") > 1 })
-	if ends := s.Exits(); len(ends) == 0 || !strings.Contains(ends[0], "exit status 1: out of memory") {
+	if ends := s.Exits(); len(ends) == 0 || *ends[0].Status != 1 || !strings.Contains(ends[0].Description, "exit status 1: out of memory") {
 		t.Errorf("ends %v", ends)
 	}
 }
@@ -148,7 +148,10 @@ func TestService_Restarting(t *testing.T) {
 		"its successor has exited": {ago(5, 1), 1, false},
 		"two processes":            {ago(5, 1), 2, true},
 	} {
-		s := &Service{slots: make([]slot, row.slots), exitedAt: row.exits, startup: time.Hour}
+		s := &Service{slots: make([]slot, row.slots), startup: time.Hour}
+		for _, at := range row.exits {
+			s.exits = append(s.exits, Exit{at: at})
+		}
 		if got := s.Restarting(ago(100)[0]); got != row.want {
 			t.Errorf("%s: got %t", name, got)
 		}

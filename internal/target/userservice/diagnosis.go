@@ -55,6 +55,7 @@ func (d *diagnoser) Report(o *lifecycle.Outcome, res *result.Result, f *validate
 	})
 	hosted := u.diagnoseHosted(o, &audit, u.timers(res, len(logged) > 0))
 	f.Diagnosed(slices.Concat(compared, events.Diagnoses(), u.effects.Load().Judgement().Diagnoses(&o.Account), hosted, others))
+	u.reportExits(res.Service, f)
 	if u.Plan.InUse {
 		u.warnInUse(&o.Account, f)
 	} else {
@@ -156,4 +157,12 @@ func (u *System) countAcks(o *lifecycle.Outcome, m *result.Messages) {
 		}
 	})
 	acks.Count(u.Profile, m)
+}
+
+// reportExits records each exit of a process that no fault caused.
+func (u *System) reportExits(service *result.UserService, f *validate.Findings) {
+	for _, exit := range u.service.Exits() {
+		service.Exits = append(service.Exits, exit.ServiceExit)
+		f.Warn(result.CodeServiceEnded, "%s", exit.Description)
+	}
 }

@@ -168,7 +168,7 @@ func (u *System) addWatchers() {
 	if !u.Profile.EndsAtQueue() {
 		u.effects.Store(u.newEffects())
 	}
-	c := completion.WatcherConfig{Exits: u.service.Exits, Done: u.doneSource(), Effects: u.effects.Load(), Commits: u.commits, Base: w.Clock, Observer: w.Observer(), Plan: u.Plan, SetDepths: w.Messages.SetDepths}
+	c := completion.WatcherConfig{Done: u.doneSource(), Effects: u.effects.Load(), Commits: u.commits, Base: w.Clock, Observer: w.Observer(), Plan: u.Plan, SetDepths: w.Messages.SetDepths}
 	if p := u.Pairing; p != nil && p.References != nil && !p.Refuses && len(u.Profile.Faults) > 0 { // a missing write would fail the drill
 		c.AwaitsRest = func(seq int64) bool { return !w.Load().IsBad(seq) }
 	}

@@ -1,0 +1,52 @@
+package result
+
+import (
+	"regexp"
+	"slices"
+	"strconv"
+)
+
+// ServiceExit is an exit of a process of a user's service that no fault caused.
+type ServiceExit struct {
+	// Process is the number of the instance, or the name in service.also. It is "" for all processes.
+	Process string `json:"process"`
+	// Status is null if a signal ended the process, spillway had to kill it, or it could not be restarted.
+	Status *int `json:"status"`
+}
+
+// IsClean reports whether the process exited by itself with status 0, as a worker does that is
+// recycled after a number of messages.
+func (e ServiceExit) IsClean() bool { return e.Status != nil && *e.Status == 0 }
+
+// Crashed reports whether a process of the service has failed in a run without faults. To exit is a
+// sound response to a fault, and a clean exit is a regular restart.
+func (r *Result) Crashed() bool {
+	if len(r.Faults) > 0 || r.Service == nil {
+		return false
+	}
+	return slices.ContainsFunc(r.Service.Exits, func(e ServiceExit) bool { return !e.IsClean() })
+}
+
+// storedExit matches the findings with CodeServiceEnded of the releases up to 6a0c850c. It need not
+// follow the wording of later ones.
+var storedExit = regexp.MustCompile(`^process (\S+) of the service (?:exited unexpectedly: exit status (\d+))?`)
+
+// deriveExits completes a result from before service.exits, which has only a finding for each exit.
+func (r *Result) deriveExits() {
+	if r.Service == nil || len(r.Service.Exits) > 0 {
+		return
+	}
+	for _, f := range r.Findings {
+		if f.Code != CodeServiceEnded {
+			continue
+		}
+		var exit ServiceExit
+		if match := storedExit.FindStringSubmatch(f.Message()); match != nil {
+			exit.Process = match[1]
+			if status, err := strconv.Atoi(match[2]); err == nil {
+				exit.Status = &status
+			}
+		}
+		r.Service.Exits = append(r.Service.Exits, exit)
+	}
+}

@@ -12,6 +12,7 @@ import (
 	"slices"
 	"time"
 
+	"spillway/internal/input/recording"
 	"spillway/internal/postgres/migration"
 	"spillway/internal/profile"
 	"spillway/internal/profile/settings"
@@ -50,7 +51,7 @@ const maxArrivals = 2 * arrival.MaxReplay
 var errTooManyArrivals = fmt.Errorf("the arrival files have more than %s arrivals in total; use shorter ones", result.NumberText(maxArrivals))
 
 // Reader returns a profile.Check that reads the profile's files into fs. Relative names are
-// resolved against dir. The check runs before anything is started, and reports every bad line as a
+// resolved against dir. The check runs before anything is started, and reports a bad file as a
 // problem of the profile. Profiles that run together share their files, so a name must refer to the
 // same content in each.
 func (fs Files) Reader(dir string) profile.Check {
@@ -64,8 +65,8 @@ func (fs Files) Reader(dir string) profile.Check {
 			if err == nil {
 				err = fs[part.File].checkUnit(span)
 			}
-			for _, problem := range splitErrors(err) {
-				report(fmt.Sprintf("load.shape.%d.file", i), fmt.Sprintf("%s: %v", profile.Printable(part.File), problem))
+			if err != nil {
+				report(fmt.Sprintf("load.shape.%d.file", i), fmt.Sprintf("%s: %v", profile.Printable(part.File), recording.FirstProblem(err)))
 			}
 		}
 		fs.readTexts(p, dir, report)

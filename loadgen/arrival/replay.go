@@ -1,25 +1,26 @@
 package arrival
 
 import (
-	"errors"
 	"fmt"
 	"math/big"
 	"slices"
 	"time"
+
+	"spillway/internal/input/recording"
 )
 
 // MaxReplay limits the arrivals of a replay, which are held in memory: 8 bytes each, 80 MB in
 // total.
-const MaxReplay = 10_000_000
+const MaxReplay = recording.MaxArrivals
 
 // Errors of NewReplay and ReadReplay, in addition to ErrLongSpan.
 var (
 	// ErrNoTimes is returned when there is no arrival at all.
-	ErrNoTimes = errors.New("no arrival times")
+	ErrNoTimes = recording.ErrNoTimes
 	// ErrOrder is returned for an arrival that precedes the previous one or the start.
-	ErrOrder = errors.New("arrival times are out of order")
+	ErrOrder = recording.ErrOrder
 	// ErrLongReplay is returned for more than MaxReplay arrivals, or more bytes than MaxReplayBytes.
-	ErrLongReplay = errors.New("the replay is too long")
+	ErrLongReplay = recording.ErrLongReplay
 )
 
 type replay struct {

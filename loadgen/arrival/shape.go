@@ -7,6 +7,8 @@ import (
 	"math/big"
 	"strconv"
 	"time"
+
+	"spillway/internal/input/recording"
 )
 
 // MaxSpan limits the span of a shape to about 104 days, up to which a float64 resolves every
@@ -27,7 +29,7 @@ var (
 	// pause.
 	ErrNegativeRate = errors.New("the rate is not a finite number of 0 or more")
 	// ErrLongSpan is returned for a span above MaxSpan.
-	ErrLongSpan = errors.New("the span is above 104 days")
+	ErrLongSpan = recording.ErrLongSpan
 	// ErrBadShape is returned for a shape with inconsistent parameters; the error text names them.
 	ErrBadShape = errors.New("invalid shape")
 )

@@ -1,4 +1,4 @@
-package arrival
+package recording
 
 import (
 	"errors"
@@ -16,9 +16,9 @@ import (
 var (
 	// ErrWhichColumn is returned when it is unclear which of several columns holds the times.
 	ErrWhichColumn = errors.New(`cannot tell which column holds the arrival times; name it "time" in a header line`)
-	// ErrCounts is returned for a file with counts per interval instead of individual arrival
-	// times.
-	ErrCounts = errors.New("this column appears to hold the number of arrivals per interval; write one line per arrival, or remove the column if it means something else")
+	// ErrCounts is returned for a file with a rate or count for each interval instead of
+	// individual arrival times.
+	ErrCounts = errors.New("this column appears to hold a rate or count for each interval, which only plan --traffic reads; a replay needs one row per arrival, so write those, or remove the column if it means something else")
 )
 
 // layout describes which column of a file holds the times, and their notation.
@@ -27,6 +27,7 @@ type layout struct {
 	firstDataRow int      // index of the first data row
 	column       int      // 0-based index of the time column
 	width        int      // number of cells in the longest row
+	series       []int    // columns with a rate or count for each interval; none in a file of arrivals
 	notation
 }
 
@@ -35,6 +36,8 @@ var (
 	timeWords  = strings.Fields("time times timestamp ts date datetime at due arrival arrivals arrived when elapsed offset epoch created")
 	idWords    = strings.Fields("id ids uuid key index row nr no number line")
 	countWords = strings.Fields("count counts cnt requests hits rate rps qps")
+	// missingWords stand for a missing value.
+	missingWords = strings.Fields("nan nat null none n/a na inf infinity undefined")
 )
 
 // layoutOf detects the layout from head, the first rows of a file including any header.
@@ -56,9 +59,7 @@ func layoutOf(head []textfile.Row, separator rune) (layout, error) {
 		column[i] = cell(row.Cells, l.column)
 	}
 	l.notation = notationOf(l.name(l.column), column, separator)
-	if i := l.findCountColumn(column, data); i >= 0 {
-		return l, data[0].At(i, ErrCounts)
-	}
+	l.series = l.findSeries(data)
 	return l, nil
 }
 
@@ -75,6 +76,11 @@ func (l *layout) name(column int) string { return cell(l.names, column) }
 // readHeader finds the column names: the row that names a time column, or else the first row of
 // words. Title rows may precede it, and a row of units may follow.
 func (l *layout) readHeader(head []textfile.Row) {
+	if i := cloudWatchHeader(head); i >= 0 {
+		l.names = slices.Clone(head[i].Cells)
+		l.firstDataRow = i + 1
+		return
+	}
 	wordRows := 0
 	for wordRows < len(head) && isHeader(head[wordRows].Cells) {
 		wordRows++
@@ -100,6 +106,17 @@ func (l *layout) readHeader(head []textfile.Row) {
 	}
 }
 
+// cloudWatchHeader returns the index of the row that names the series in a download from
+// CloudWatch's console, or -1. The rows above it begin with Id, StatusCode, Messages and Full label.
+func cloudWatchHeader(head []textfile.Row) int {
+	for i := 0; i < len(head) && isHeader(head[i].Cells); i++ {
+		if i > 0 && strings.EqualFold(head[i].Cells[0], "Label") && strings.EqualFold(head[i-1].Cells[0], "Full label") {
+			return i
+		}
+	}
+	return -1
+}
+
 // isHeader reports whether a row starts with a word and contains no time. Markers for a missing
 // value do not count as words.
 func isHeader(cells []string) bool {
@@ -110,7 +127,7 @@ func isHeader(cells []string) bool {
 		}
 	}
 	letter, _ := utf8.DecodeRuneInString(first)
-	missing := slices.Contains(strings.Fields("nan nat null none n/a na inf infinity"), strings.ToLower(first))
+	missing := slices.Contains(missingWords, strings.ToLower(first))
 	return (unicode.IsLetter(letter) || first == "#") && !missing && !slices.ContainsFunc(cells, isInstant)
 }
 
@@ -120,7 +137,7 @@ func isUnits(cells []string) bool {
 	for _, text := range cells {
 		text = strings.Trim(text, "[]()")
 		hasUnit = hasUnit || unitOf(text) != nil
-		if len(cells) == 1 && !hasUnit || isInstant(text) {
+		if len(cells) == 1 && !hasUnit || isInstant(text) || isTimeOfDay(text) {
 			return false
 		}
 	}
@@ -137,7 +154,10 @@ func countNonEmpty(cells []string) (n int) {
 }
 
 // isTimeName reports whether a column name suggests a time.
-func isTimeName(name string) bool { return hasKeyword(name, timeWords) || unitOf(name) != nil }
+// The unit of "time/s" is that of a time, and the unit of "msg/s" is not.
+func isTimeName(name string) bool {
+	return hasKeyword(name, timeWords) || unitOf(name) != nil && (periodOf(name) == 0 || words(name)[0] == "t")
+}
 
 func hasKeyword(name string, keywords []string) bool {
 	return slices.ContainsFunc(words(name), func(word string) bool { return slices.Contains(keywords, word) })
@@ -183,14 +203,39 @@ func (l *layout) chooseTimeColumn(data []textfile.Row) bool {
 			increasingColumns++
 		}
 	}
+	if i := l.findSpreadsheetTimes(data); i >= 0 && (bestRank == 0 || !holdsTimes(data, l.column)) {
+		l.column = i
+		return true
+	}
 	return bestRank > 0 || l.width == 1 || increasingColumns < 2 && !hasKeyword(l.name(0), idWords) && !hasKeyword(l.name(0), countWords)
 }
 
-// holdsDates reports whether most cells of a column are dates.
+// holdsTimes reports whether a column has dates, or numbers in order. One that is named
+// "arrivals" or "created" may hold counts instead.
+func holdsTimes(data []textfile.Row, column int) bool {
+	numbers := secondsOf(data, column)
+	slices.Reverse(numbers)
+	descending := slices.IsSorted(numbers)
+	slices.Reverse(numbers)
+	return isInstant(cell(data[0].Cells, column)) && (descending || slices.IsSorted(numbers))
+}
+
+// findSpreadsheetTimes returns the first column that has dates in a country's format or times of
+// day, or else one that is named like "hour"; -1 if there is none.
+func (l *layout) findSpreadsheetTimes(data []textfile.Row) int {
+	isTime := func(text string) bool { return isLocalDate(text) || isTimeOfDay(text) }
+	if i := slices.IndexFunc(data[0].Cells, isTime); i >= 0 {
+		return i
+	}
+	return slices.IndexFunc(l.names, func(name string) bool { return namedInterval(name) > 0 })
+}
+
+// holdsDates reports whether most cells of a column are dates that begin with the year.
 func holdsDates(data []textfile.Row, column int) bool {
+	var parser dateParser
 	n := 0
 	for _, row := range data {
-		if _, ok := new(dateParser).parse(cell(row.Cells, column)); ok {
+		if _, ok := parser.parse(cell(row.Cells, column)); ok && !isLocalDate(cell(row.Cells, column)) {
 			n++
 		}
 	}
@@ -214,55 +259,10 @@ func secondsOf(data []textfile.Row, column int) (numbers []time.Duration) {
 	return numbers
 }
 
-// findCountColumn returns the index of a column with arrival counts per interval, or -1. It recognises
-// one by its name, or by varying integers next to times that are evenly spaced by whole minutes
-// (without a header, whole seconds).
-func (l *layout) findCountColumn(times []string, data []textfile.Row) int {
-	step := l.step(times)
-	for i := range l.width {
-		if i == l.column {
-			continue
-		}
-		if hasKeyword(l.name(i), countWords) {
-			return i
-		}
-		minStep := time.Second
-		if l.names != nil {
-			minStep = time.Minute
-		}
-		if step >= minStep && step%minStep == 0 && varyingIntegers(secondsOf(data, i), len(data)) {
-			return i
-		}
+// describeColumn describes a column for the user.
+func (l *layout) describeColumn(column int) string {
+	if name := l.name(column); name != "" {
+		return fmt.Sprintf("column %d, %.40q", column+1, name)
 	}
-	return -1
-}
-
-// step returns the interval between consecutive times, or 0 if it varies or there are too few
-// times.
-func (l *layout) step(times []string) time.Duration {
-	var step time.Duration
-	var last instant
-	for i, text := range times {
-		at, err := l.parseInstant(text)
-		between := time.Duration(at.seconds-last.seconds)*time.Second + time.Duration(at.nanos-last.nanos)
-		if err != nil || i > 1 && between != step || len(times) < 3 {
-			return 0
-		}
-		step, last = between, at
-	}
-	return step
-}
-
-// varyingIntegers reports whether there are exactly want numbers, all integers and not all equal.
-func varyingIntegers(numbers []time.Duration, want int) bool {
-	whole := !slices.ContainsFunc(numbers, func(n time.Duration) bool { return n%time.Second != 0 })
-	return whole && len(numbers) == want && slices.Min(numbers) != slices.Max(numbers)
-}
-
-// describeColumn describes the time column for the user.
-func (l *layout) describeColumn() string {
-	if name := l.name(l.column); name != "" {
-		return fmt.Sprintf("column %d, %.40q", l.column+1, name)
-	}
-	return fmt.Sprintf("column %d", l.column+1)
+	return fmt.Sprintf("column %d", column+1)
 }

@@ -1,15 +1,15 @@
-package arrival_test
+package recording_test
 
 import (
 	"errors"
 	"strings"
 	"testing"
 
+	"spillway/internal/input/recording"
 	"spillway/internal/input/textfile"
-	"spillway/loadgen/arrival"
 )
 
-func TestReadReplay_rejectsRowOfTotals(t *testing.T) {
+func TestReadArrivals_rejectsRowOfTotals(t *testing.T) {
 	t.Parallel()
 	for name, c := range map[string]struct {
 		table    string
@@ -24,7 +24,7 @@ func TestReadReplay_rejectsRowOfTotals(t *testing.T) {
 		"a value that other rows have":    {"call,time\nsum,1\nlist,2\nsum,3\n", 3},
 		"a value in the middle of a file": {"call,time\nlist,1\ntotal,2\nlist,3\n", 3},
 	} {
-		got, err := arrival.ReadReplay(strings.NewReader(c.table))
+		got, err := recording.ReadArrivals(strings.NewReader(c.table))
 		if len(got.Times) != c.arrivals || errors.Is(err, textfile.ErrTotals) != (c.arrivals == 0) {
 			t.Errorf("%s: %d arrivals and %v, want %d", name, len(got.Times), err, c.arrivals)
 		}

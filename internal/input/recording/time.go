@@ -1,4 +1,4 @@
-package arrival
+package recording
 
 import (
 	"errors"
@@ -26,6 +26,14 @@ var (
 // instant is a point in time: seconds from some origin, and nanoseconds within that second.
 type instant struct {
 	seconds, nanos int64
+}
+
+// since returns the time from earlier to i, or maxSpan in either direction if it is longer. The
+// difference cannot overflow: years have four digits, so both times are within +-2^38 seconds.
+func (i instant) since(earlier instant) time.Duration {
+	const limit = int64(maxSpan/time.Second) + 2
+	seconds := max(-limit, min(i.seconds-earlier.seconds, limit))
+	return max(-maxSpan, min(time.Duration(seconds)*time.Second+time.Duration(i.nanos-earlier.nanos), maxSpan))
 }
 
 // notation is how the times of a file are written. The zero value reads seconds with a decimal point.
@@ -70,6 +78,7 @@ func unitOf(name string) *unit {
 // separator.
 func notationOf(name string, column []string, separator rune) notation {
 	n := notation{unit: units[0], unitGuessed: true}
+	n.parser.order = dateOrderOf(column)
 	dates := 0
 	for _, text := range column {
 		if _, ok := n.parser.parse(text); ok {
@@ -141,7 +150,7 @@ func (n *notation) parseInstant(text string) (instant, error) {
 
 // isInstant reports whether a text is a time in any notation.
 func isInstant(text string) bool {
-	if _, ok := new(dateParser).parse(text); ok {
+	if _, ok := new(dateParser).parse(text); ok || isLocalDate(text) {
 		return true
 	}
 	_, err := parseSeconds(text, 0)
@@ -150,10 +159,13 @@ func isInstant(text string) bool {
 
 // dateParser parses dates with a time of day. It caches the last layout, which the next date
 // probably shares.
-type dateParser struct{ layout string }
+type dateParser struct {
+	layout string
+	order  dateOrder
+}
 
-// dateLayouts are the formats of RFC 3339, PostgreSQL, spreadsheets and access logs. Ambiguous dates
-// such as 01/02/2026 match none of them.
+// dateLayouts are the formats of RFC 3339, PostgreSQL, spreadsheets and access logs. Dates that end
+// with the year, such as 01/02/2026, match none of them.
 var dateLayouts = func() (all []string) {
 	for _, zone := range []string{"Z07:00", "Z0700", "Z07", " Z07:00", " Z0700", " UTC", ""} {
 		for _, day := range []string{"2006-01-02T", "2006-01-02 ", "2006/01/02 ", "02/Jan/2006:"} {
@@ -173,7 +185,11 @@ func (p *dateParser) parse(text string) (time.Time, bool) {
 			return t, true
 		}
 	}
-	for _, layout := range dateLayouts {
+	layouts := dateLayouts
+	if isLocalDate(text) {
+		layouts = p.order.layouts()
+	}
+	for _, layout := range layouts {
 		if t, err := time.Parse(layout, text); err == nil {
 			p.layout = layout
 			return t, true
@@ -184,7 +200,7 @@ func (p *dateParser) parse(text string) (time.Time, bool) {
 
 // zoned reports whether the last date had a time zone.
 func (p *dateParser) zoned() bool {
-	return !strings.HasSuffix(p.layout, ":04") && !strings.HasSuffix(p.layout, ":05")
+	return strings.Contains(p.layout, "Z07") || strings.HasSuffix(p.layout, "UTC")
 }
 
 // parseSeconds parses a number exactly, because a float64 has too few digits for nanoseconds since

@@ -1,0 +1,95 @@
+package recording
+
+import (
+	"regexp"
+	"slices"
+	"strconv"
+	"time"
+)
+
+// Advice on times that depend on the country.
+const (
+	adviceOnDateOrder   = "cannot tell the day from the month, so write the dates as 2026-03-01"
+	adviceOnClockChange = "if daylight saving time ended here, export the times in UTC or with their zone"
+)
+
+// dateOrder says how to read a date that ends with its year, such as 01/02/2026.
+type dateOrder int
+
+const (
+	unknownOrder dateOrder = iota // read like monthFirst, until the whole file has decided
+	monthFirst
+	dayFirst
+)
+
+var (
+	localDate = regexp.MustCompile(`^(\d\d?)([/.-])(\d\d?)[/.-]\d\d(\d\d)?,? +\d\d?:\d\d`)
+	timeOfDay = regexp.MustCompile(`^\d\d?:\d\d(:\d\d)?( [AP]M)?$`)
+	dateAlone = regexp.MustCompile(`^(\d{4}[/-]\d\d[/-]\d\d|\d\d?[/.-]\d\d?[/.-]\d\d(\d\d)?)$`)
+)
+
+// isLocalDate reports whether text is a date that ends with its year, and a time of day.
+func isLocalDate(text string) bool { return localDate.MatchString(text) }
+
+func isTimeOfDay(text string) bool { return timeOfDay.MatchString(text) }
+
+// dateOrderOf returns the order that the first telling date shows. Dates with points begin with the
+// day.
+func dateOrderOf(texts []string) dateOrder {
+	const months = 12
+	for _, text := range texts {
+		parts := localDate.FindStringSubmatch(text)
+		if parts == nil {
+			continue
+		}
+		first, _ := strconv.Atoi(parts[1]) // cannot fail: one or two digits
+		second, _ := strconv.Atoi(parts[3])
+		switch {
+		case parts[2] == "." || first > months:
+			return dayFirst
+		case second > months:
+			return monthFirst
+		}
+	}
+	return unknownOrder
+}
+
+// layouts returns the formats in which spreadsheets write dates of this order.
+func (o dateOrder) layouts() (all []string) {
+	days := []string{"1/2/", "1-2-"}
+	if o == dayFirst {
+		days = []string{"2/1/", "2-1-", "2.1."}
+	}
+	for _, day := range days {
+		for _, year := range []string{"2006 ", "06 ", "2006, "} {
+			for _, clock := range []string{"15:04:05", "15:04", "3:04:05 PM", "3:04 PM"} {
+				all = append(all, day+year+clock)
+			}
+		}
+	}
+	return all
+}
+
+// mayChangeClocks reports whether a local time is in the first hours of a Sunday in spring or autumn,
+// when Europe, North America, Australia and New Zealand begin and end daylight saving time.
+func mayChangeClocks(at instant) bool {
+	const lastHour = 4
+	local := time.Unix(at.seconds, 0).UTC()
+	months := []time.Month{time.March, time.April, time.September, time.October, time.November}
+	return local.Weekday() == time.Sunday && local.Hour() <= lastHour && slices.Contains(months, local.Month())
+}
+
+// withDate completes a time of day with the date in another cell of its row, or else with an arbitrary
+// one.
+func withDate(clock string, cells []string) string {
+	date := "2000-01-01"
+	if i := slices.IndexFunc(cells, dateAlone.MatchString); i >= 0 {
+		date = cells[i]
+	}
+	for _, layout := range []string{"3:04:05 PM", "3:04 PM"} {
+		if t, err := time.Parse(layout, clock); err == nil {
+			clock = t.Format(time.TimeOnly)
+		}
+	}
+	return date + " " + clock
+}

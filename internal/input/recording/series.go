@@ -1,0 +1,185 @@
+package recording
+
+import (
+	"slices"
+	"strings"
+	"time"
+
+	"spillway/internal/input/textfile"
+)
+
+// attributeWords end the names of columns that describe one message, so that they hold no series.
+var attributeWords = slices.Concat(idWords, strings.Fields(
+	"size bytes length len status code priority amount price quantity qty latency duration ms user tenant customer partition offset seq sequence version"))
+
+// findSeries returns the columns that hold a rate or count for each interval, or nil if each row is
+// an arrival.
+func (l *layout) findSeries(data []textfile.Row) []int {
+	var numeric, series []int
+	for i := range l.width {
+		if i != l.column && l.holdsValues(data, i) {
+			numeric = append(numeric, i)
+			if !isAttribute(l.name(i)) && !isRowNumber(data, i) || hasKeyword(l.name(i), countWords) {
+				series = append(series, i)
+			}
+		}
+	}
+	gaps := l.gaps(data)
+	if slices.ContainsFunc(series, func(i int) bool { return l.isSeries(data, i, gaps) }) {
+		return series
+	}
+	for i := range l.width {
+		named := i != l.column && hasKeyword(l.name(i), countWords)
+		if named || slices.Contains(numeric, i) && l.countsEvenIntervals(data, i, gaps) {
+			return []int{i}
+		}
+	}
+	return nil
+}
+
+// holdsValues reports whether most cells of a column that are not missing begin with a number. A
+// named column without any is a series that begins later.
+func (l *layout) holdsValues(data []textfile.Row, column int) bool {
+	numbers, others := 0, 0
+	for _, row := range data {
+		text := cell(row.Cells, column)
+		if valuePattern.MatchString(text) && !dateAlone.MatchString(text) {
+			numbers++
+		} else if !isMissing(text) {
+			others++
+		}
+	}
+	return numbers > others || others == 0 && l.name(column) != ""
+}
+
+// isAttribute reports whether a name such as "user_id" describes one message. The labels of a metric,
+// as in {code="200"}, do not.
+func isAttribute(name string) bool {
+	all := words(name)
+	return len(all) > 0 && slices.Contains(attributeWords, all[len(all)-1]) && !strings.ContainsAny(name, "={") && periodOf(name) == 0
+}
+
+// isRowNumber reports whether a column counts the rows, from 0 or 1.
+func isRowNumber(data []textfile.Row, column int) bool {
+	numbers := secondsOf(data, column)
+	for i, number := range numbers {
+		if numbers[0] > time.Second || number != numbers[0]+time.Duration(i)*time.Second {
+			return false
+		}
+	}
+	return len(numbers) == len(data) && len(data) > 2
+}
+
+// isSeries reports whether a column of numbers is a series: its name or its cells say so, or the
+// times are as regular as only a clock makes them. A log of arrivals may have a column in km/h, so a
+// unit counts only beside times on a grid.
+func (l *layout) isSeries(data []textfile.Row, column int, gaps []time.Duration) bool {
+	name := l.name(column)
+	_, unit := splitValue(cell(data[0].Cells, column))
+	switch {
+	case hasKeyword(name, countWords) || answerName.MatchString(name):
+		return true
+	case periodOf(name) > 0 || periodOf(unit) > 0 || strings.EqualFold(name, "value") && commonStep(gaps) >= time.Minute:
+		return isRegular(gaps) || isOnGrid(gaps)
+	default:
+		return l.hasTimesOfExport(data, gaps)
+	}
+}
+
+// hasTimesOfExport reports whether the times alone show an export. A file of generated arrivals is
+// regular too, so short steps count only in dates, in enough rows, and without ids.
+func (l *layout) hasTimesOfExport(data []textfile.Row, gaps []time.Duration) bool {
+	const minRows = 10
+	if commonStep(gaps) >= time.Minute {
+		return isRegular(gaps) || len(data) >= minRows && areDistinctMinutes(gaps)
+	}
+	isEpoch := !l.unitGuessed && unitOf(l.name(l.column)) == nil
+	absolute := l.dates || isEpoch || isTimeOfDay(cell(data[0].Cells, l.column))
+	hasIDs := slices.ContainsFunc(l.names, func(name string) bool { return hasKeyword(name, []string{"id", "uuid"}) && isAttribute(name) })
+	return absolute && !hasIDs && len(data) >= minRows && isRegular(gaps)
+}
+
+// countsEvenIntervals reports whether a column, whatever its name, has varying integers next to times
+// that are evenly spaced by whole minutes (without a header, whole seconds).
+func (l *layout) countsEvenIntervals(data []textfile.Row, column int, gaps []time.Duration) bool {
+	minStep := time.Second
+	if l.names != nil {
+		minStep = time.Minute
+	}
+	if len(gaps) < 2 || slices.Min(gaps) != slices.Max(gaps) || gaps[0] < minStep || gaps[0]%minStep != 0 {
+		return false
+	}
+	numbers := secondsOf(data, column)
+	whole := !slices.ContainsFunc(numbers, func(n time.Duration) bool { return n%time.Second != 0 })
+	return whole && len(numbers) == len(data) && slices.Min(numbers) != slices.Max(numbers)
+}
+
+// isRegular reports whether three quarters of the gaps are one step. Above a second, each time may
+// instead have the same number of rows, one for each of several series.
+func isRegular(gaps []time.Duration) bool {
+	step := commonStep(gaps)
+	var onStep []int
+	for i, gap := range gaps {
+		if steps, even := stepsIn(gap.Abs(), step); even && steps == 1 {
+			onStep = append(onStep, i)
+		}
+	}
+	if len(onStep) < 2 {
+		return false
+	}
+	rowsPerTime := onStep[1] - onStep[0]
+	sameRows := 0
+	for i := 1; i < len(onStep); i++ {
+		if onStep[i]-onStep[i-1] == rowsPerTime && gaps[onStep[i]-1] == 0 {
+			sameRows++
+		}
+	}
+	return 4*len(onStep) >= 3*len(gaps) || step > time.Second && 4*sameRows*rowsPerTime >= 3*len(gaps)
+}
+
+// isOnGrid reports whether three quarters of the gaps are multiples of a step above a second, which
+// is the precision of many logs.
+func isOnGrid(gaps []time.Duration) bool {
+	step := commonStep(gaps)
+	multiples := 0
+	for _, gap := range gaps {
+		if _, even := stepsIn(gap.Abs(), step); even {
+			multiples++
+		}
+	}
+	return step > time.Second && 4*multiples >= 3*len(gaps)
+}
+
+// areDistinctMinutes reports whether all gaps are whole minutes, as in a series with many rows missing.
+func areDistinctMinutes(gaps []time.Duration) bool {
+	return !slices.ContainsFunc(gaps, func(gap time.Duration) bool { return gap == 0 || gap%time.Minute != 0 })
+}
+
+// commonStep returns the most frequent gap other than 0, in whole seconds and in either direction. It
+// is 0 for gaps of less than half a second.
+func commonStep(gaps []time.Duration) (step time.Duration) {
+	frequency := map[time.Duration]int{}
+	for _, gap := range gaps {
+		if gap != 0 {
+			frequency[gap.Abs().Round(time.Second)]++
+		}
+	}
+	most := 0
+	for gap, n := range frequency {
+		if n > most || n == most && gap < step {
+			step = gap
+			most = n
+		}
+	}
+	return step
+}
+
+// stepsIn returns the number of steps in a gap, and whether it is whole. Scrapes and rounded serial
+// dates are not exact, so a gap may be off by a tenth of a step.
+func stepsIn(gap, step time.Duration) (steps int, even bool) {
+	if step == 0 {
+		return 0, false
+	}
+	rounded := gap.Round(step)
+	return int(rounded / step), (gap - rounded).Abs() <= step/10
+}

@@ -1,0 +1,147 @@
+package recording
+
+import (
+	"errors"
+	"fmt"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"spillway/internal/input/textfile"
+)
+
+// maxValue keeps the sums of a series finite.
+const maxValue = 1e15
+
+var (
+	errBadValue = errors.New("neither a rate nor a count of 0 or more")
+
+	// valuePattern matches a number and what Grafana's "Formatted data" appends to it: a multiplier and a
+	// unit, as in "1.25K msg/s" (valueFormats in Grafana's package grafana-data).
+	valuePattern = regexp.MustCompile(`^([-+]?[0-9.,][0-9.,'’\x{a0}\x{202f}\x{2009}]*(?:[eE][-+]?[0-9]+)?)(?: ?(Mil|[KkM]))?(?: +([\pL/%]+))?$`)
+	multipliers  = map[string]float64{"": 1, "K": 1e3, "k": 1e3, "M": 1e6, "Mil": 1e6}
+
+	// perPeriod matches the period of a unit such as "msg/s", "orders per minute" or "per_5_min".
+	perPeriod = regexp.MustCompile(`(?:/|\bper ) *([0-9]{1,4})? *(s|secs?|seconds?|m|mins?|minutes?|h|hrs?|hours?)(?:$|[ )\]])`)
+	// promFunction matches PromQL's functions of a counter, and their range.
+	promFunction = regexp.MustCompile(`\b(i?rate|increase)\(.*\[(\w+)\]`)
+	// arithmetic matches a factor or divisor after a call, which changes the unit.
+	arithmetic = regexp.MustCompile(`\) *[*/]|[0-9] *\*`)
+	// answerName matches the names that the questions of this package suggest.
+	answerName = regexp.MustCompile(`^(?i:count|(msgs?|messages)/(s|min|h))$`)
+)
+
+func isMissing(text string) bool {
+	return text == "" || text == "-" || text == "#N/A" || slices.Contains(missingWords, strings.ToLower(text))
+}
+
+// splitValue returns the number of a cell and its unit, if it has one.
+func splitValue(text string) (number, unit string) {
+	parts := valuePattern.FindStringSubmatch(text)
+	if parts == nil {
+		return "", ""
+	}
+	return parts[1], parts[3]
+}
+
+// parseValue returns the value of a cell that is not missing, and its unit, if it has one.
+func parseValue(text string, numbers *textfile.Numbers) (value float64, unit string, err error) {
+	parts := valuePattern.FindStringSubmatch(text)
+	if parts == nil {
+		return 0, "", fmt.Errorf("%w: %.40q", errBadValue, text)
+	}
+	plain, err := numbers.Plain(parts[1])
+	if err != nil {
+		return 0, "", err
+	}
+	value, err = strconv.ParseFloat(plain, 64)
+	value *= multipliers[parts[2]]
+	unit = parts[3]
+	isBytes := strings.Contains(unit, "B/") || strings.Contains(unit, "b/")
+	if err != nil || value < 0 || value > maxValue || unit != "" && (periodOf(unit) == 0 || isBytes) {
+		return 0, "", fmt.Errorf("%w: %.40q", errBadValue, text)
+	}
+	return value, unit, nil
+}
+
+// periodOf returns the time for which a name or a unit says that a value counts messages: a second
+// for "msg/s". It is 0 if the name does not say.
+func periodOf(name string) time.Duration {
+	if call := promFunction.FindStringSubmatch(name); call != nil {
+		return promPeriod(name, call[1], call[2])
+	}
+	spaced := strings.NewReplacer("_", " ", "-", " ", "Per", " per ").Replace(name)
+	if parts := perPeriod.FindStringSubmatch(strings.ToLower(spaced)); parts != nil {
+		number, _ := strconv.Atoi(parts[1]) // 0 if there is none
+		period := map[byte]time.Duration{'s': time.Second, 'm': time.Minute, 'h': time.Hour}[parts[2][0]]
+		return time.Duration(max(number, 1)) * period
+	}
+	switch {
+	case hasKeyword(name, []string{"rps", "qps", "mps", "tps"}):
+		return time.Second
+	case hasKeyword(name, []string{"rpm"}):
+		return time.Minute
+	default:
+		return 0
+	}
+}
+
+// promPeriod is periodOf for a query, which Grafana uses as the name of a series without labels.
+// PromQL's rate is per second, and its increase is per range, whatever the step.
+func promPeriod(query, function, window string) time.Duration {
+	if arithmetic.MatchString(query) {
+		return 0
+	}
+	if function != "increase" {
+		return time.Second
+	}
+	period, _ := time.ParseDuration(window) // 0 for a variable
+	return period.Truncate(time.Second)
+}
+
+// namedInterval returns the interval after which a time column is named, such as "hour"; or 0.
+func namedInterval(name string) time.Duration {
+	switch strings.Join(words(name), " ") {
+	case "minute", "minutes", "min", "time min":
+		return time.Minute
+	case "hour", "hours", "hour of day", "time h":
+		return time.Hour
+	default:
+		return 0
+	}
+}
+
+// impliedPeriod returns the period of a series whose name and cells have no unit, or 0 if it cannot be
+// told. A name such as "messages" does not tell, since the legend of a rate says the same. Whole says
+// whether all values are whole numbers: a count with fractions is probably an average.
+func impliedPeriod(name, timeName string, step time.Duration, whole bool) time.Duration {
+	lower := strings.Join(words(name), " ")
+	named := hasKeyword(name, []string{"count", "counts", "cnt"}) || strings.HasPrefix(lower, "number of")
+	switch {
+	case lower == "rate":
+		return time.Second
+	case lower == "count" || step == time.Second:
+		return step
+	case whole && !hasKeyword(name, []string{"rate"}) && (named || name != "" && namedInterval(timeName) == step):
+		return step
+	default:
+		return 0
+	}
+}
+
+// isCounter reports whether values only grow, apart from rare restarts, like a counter's total.
+func isCounter(values []float64) bool {
+	const minRises, risesPerRestart = 10, 50
+	rises, falls := 0, 0
+	for i := 1; i < len(values); i++ {
+		switch {
+		case values[i] > values[i-1]:
+			rises++
+		case values[i] < values[i-1]:
+			falls++
+		}
+	}
+	return rises >= minRises && falls*risesPerRestart <= rises
+}

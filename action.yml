@@ -4,7 +4,7 @@ description: Fail a pull request that makes your service slower, or lose or dupl
 
 inputs:
   command:
-    description: What to run. gate compares the change with its base. drill injects faults, and needs neither a base nor the history.
+    description: What to run. gate compares the change with its base. drill injects faults, and needs neither a base nor the history. setup only fills the cache.
     default: gate
   profile:
     description: The profile of your service, relative to working-directory.
@@ -37,7 +37,8 @@ runs:
         case $COMMAND in
           gate) name=spillway; test -n "$BASE" || { echo "::error::This event has no base. Set the input base."; exit 2; } ;;
           drill) name=spillway-drill ;;
-          *) echo "::error::The input command must be gate or drill."; exit 2 ;;
+          setup) name=spillway-setup ;;
+          *) echo "::error::The input command must be gate, drill or setup."; exit 2 ;;
         esac
         name+=-$(printf %s "${PROFILE#./}" | tr -c 'A-Za-z0-9.' -)
         sources=$(cd "$GITHUB_ACTION_PATH" && find go.* cmd internal loadgen profiles workers -type f -print0 | sort -z | xargs -0 sha256sum | sha256sum)
@@ -89,6 +90,7 @@ runs:
 
     - name: Run spillway
       id: run
+      if: inputs.command != 'setup'
       shell: bash
       working-directory: ${{ inputs.working-directory }}
       env:
@@ -112,6 +114,7 @@ runs:
         TOKEN: ${{ inputs.token }}
         COMMAND: ${{ inputs.command }}
         NUMBER: ${{ github.event.pull_request.number }}
+        COMMIT: ${{ github.event.pull_request.head.sha }}
         MARKER: <!-- ${{ steps.prepare.outputs.name }} -->
         OUT: ${{ steps.prepare.outputs.out }}
       run: |
@@ -120,7 +123,8 @@ runs:
           id=$(api "$NUMBER/comments?per_page=100" | jq 'first(.[] | select(.user.type == "Bot" and (.body | startswith(env.MARKER))).id)') || return
           request=("$NUMBER/comments")
           test -z "$id" || request=("comments/$id" --request PATCH)
-          jq --raw-input --slurp '{body: (env.MARKER + "\n" + .)}' "$OUT/$COMMAND.md" | api "${request[@]}" --header 'Content-Type: application/json' --data-binary @- --output /dev/null
+          # A job that is cancelled or times out leaves the previous comment, so each names its commit.
+          jq --raw-input --slurp '{body: (env.MARKER + "\n" + . + "\nFor commit " + env.COMMIT + ".\n")}' "$OUT/$COMMAND.md" | api "${request[@]}" --header 'Content-Type: application/json' --data-binary @- --output /dev/null
         }
         comment || echo "::notice::The summary was not posted as a comment, which needs the permission pull-requests: write."
 

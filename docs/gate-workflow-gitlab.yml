@@ -1,7 +1,15 @@
 # For GitLab CI/CD; see docs/guides/gate.md of spillway. Copy it into .gitlab-ci.yml, and name spillway's repository and commit (all 40 digits).
+workflow:
+  auto_cancel: {on_new_commit: interruptible} # by default, nothing is cancelled once a job that is not interruptible has started
 gate:
   image: golang:1.26-bookworm # install your toolchain in a before_script
-  rules: [{if: $CI_PIPELINE_SOURCE == "merge_request_event"}]
+  timeout: 45m # the installation, 15 minutes of pairs, and the drills
+  interruptible: true
+  rules:
+    - if: $CI_PIPELINE_SOURCE == "merge_request_event"
+    - if: $CI_PIPELINE_SOURCE == "push" && $CI_COMMIT_BRANCH == $CI_DEFAULT_BRANCH
+      variables: {SPILLWAY_JOB: setup} # only fills the cache
+      interruptible: false
   variables:
     SPILLWAY_REPOSITORY: ""
     SPILLWAY_COMMIT: ""
@@ -25,5 +33,5 @@ gate:
         fi
         set -- "$@" --base "$base" --max-time 15m
       fi
-    - .cache/bin/spillway "$SPILLWAY_JOB" load/spillway.yaml "$@"
+    - test "$SPILLWAY_JOB" = setup || .cache/bin/spillway "$SPILLWAY_JOB" load/spillway.yaml "$@"
   artifacts: {when: always, expose_as: spillway gate, paths: [gate.md, gate-runs/], reports: {junit: gate.xml}}

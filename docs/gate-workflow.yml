@@ -1,11 +1,19 @@
 # For GitHub Actions; see docs/guides/gate.md of spillway. Copy it to .github/workflows/gate.yml, and name spillway's repository and commit.
-on: pull_request
+on:
+  pull_request:
+  push: {branches: [main]} # your default branch; it only fills the cache that pull requests read
 permissions: {contents: read, pull-requests: write} # the second only for a comment
+concurrency:
+  group: ${{ github.workflow }}-${{ github.ref }}
+  cancel-in-progress: ${{ github.event_name == 'pull_request' }}
 jobs:
   gate:
     runs-on: ubuntu-24.04
+    timeout-minutes: 45 # the installation, 15 minutes of pairs, and the drills
     steps:
       - uses: actions/checkout@v7
         with: {persist-credentials: false}
       - uses: OWNER/spillway@COMMIT # after the steps that install your toolchain
-        with: {profile: load/spillway.yaml} # add "command: drill" to run only the drills
+        with:
+          profile: load/spillway.yaml
+          command: ${{ github.event_name == 'push' && 'setup' || 'gate' }} # replace 'gate' with 'drill' to run only the drills

@@ -31,14 +31,17 @@ type runner struct {
 	spillway        string             // the cached binary; "" for an empty cache
 	workspace, temp string
 	env             []string
-	command         string // "" for the default
+	command         string // "" for that of the example
 	before          string // the commit before a push; "" for a pull request
+	branch          string // of a push
 
 	code      int // of the first step that failed
 	log       string
 	summary   string // path
 	junit     string // path
 	artifacts string // directory of the runs that are kept
+	started   bool   // the event has started a job
+	saved     bool   // the Action has saved its cache
 }
 
 // workflows run the examples, by CI service.
@@ -64,6 +67,7 @@ const noCommit = "0000000000000000000000000000000000000000"
 func (r *runner) push(branch, before string) {
 	r.origin.Git(r.t, "switch", "--quiet", branch)
 	r.before = before
+	r.branch = branch
 }
 
 // bash runs a step.
@@ -93,8 +97,7 @@ var expression = regexp.MustCompile(`\$\{\{ (.*?) \}\}`)
 // gitHub runs the steps of action.yml in a shallow clone, which actions/checkout makes by default.
 func (r *runner) gitHub() {
 	var action struct {
-		Inputs map[string]struct{ Default string }
-		Runs   struct {
+		Runs struct {
 			Steps []struct {
 				ID, If, Uses, Run string
 				Env, With         map[string]string
@@ -102,6 +105,10 @@ func (r *runner) gitHub() {
 		}
 	}
 	must.Do(r.t, yaml.Unmarshal(must.Get(os.ReadFile("../action.yml"))(r.t), &action))
+	command := cmp.Or(r.command, r.gitHubCommand())
+	if r.started = command != ""; !r.started {
+		return
+	}
 	r.origin.Git(r.t, "clone", "--quiet", "--depth=1", "file://"+string(r.origin), r.workspace)
 	outputs := filepath.Join(r.temp, "outputs")
 	must.Do(r.t, os.WriteFile(outputs, nil, 0o600))
@@ -110,10 +117,11 @@ func (r *runner) gitHub() {
 		"GITHUB_SERVER_URL=https://github.invalid", "GITHUB_REPOSITORY=user/service", "RUNNER_TEMP="+r.temp)
 	values := map[string]string{
 		"inputs.profile": "load/spillway.yaml", "inputs.working-directory": ".", "inputs.base": cmp.Or(r.before, "main"), "inputs.token": "token",
-		"inputs.command": cmp.Or(r.command, action.Inputs["command"].Default), "github.event.repository.default_branch": "main",
+		"inputs.command": command, "github.event.repository.default_branch": "main",
 	}
 	if r.before == "" {
 		values["github.event.pull_request.number"] = "7"
+		values["github.event.pull_request.head.sha"] = "c0ffee"
 	}
 	expand := func(text string) string {
 		return expression.ReplaceAllStringFunc(text, func(e string) string { return values[expression.FindStringSubmatch(e)[1]] })
@@ -125,6 +133,8 @@ func (r *runner) gitHub() {
 		case !r.meets(step.If, values):
 		case strings.HasPrefix(step.Uses, "actions/cache/restore@"):
 			values["steps.cache.outputs.cache-hit"] = strconv.FormatBool(r.restore(filepath.Join(r.temp, "spillway-bin")))
+		case strings.HasPrefix(step.Uses, "actions/cache/save@"):
+			r.saved = true
 		case strings.HasPrefix(step.Uses, "actions/upload-artifact@"):
 			r.artifacts = expand(step.With["path"])
 			r.junit = filepath.Join(r.artifacts, values["inputs.command"]+".xml")
@@ -175,6 +185,10 @@ func (r *runner) gitLab() {
 	}
 	must.Do(r.t, yaml.Unmarshal(must.Get(os.ReadFile("gate-workflow-gitlab.yml"))(r.t), &file))
 	job := file.Gate
+	command := cmp.Or(r.command, r.gitLabCommand())
+	if r.started = command != ""; !r.started {
+		return
+	}
 	r.origin.Git(r.t, "clone", "--quiet", "--single-branch", "file://"+string(r.origin), r.workspace)
 	r.summary, r.artifacts = filepath.Join(r.workspace, job.Artifacts.Paths[0]), filepath.Join(r.workspace, job.Artifacts.Paths[1])
 	r.junit = filepath.Join(r.workspace, job.Artifacts.Reports.JUnit)
@@ -182,7 +196,7 @@ func (r *runner) gitLab() {
 	if r.before == "" {
 		env = append(env, "CI_MERGE_REQUEST_DIFF_BASE_SHA="+r.origin.Git(r.t, "rev-parse", "main"))
 	}
-	job.Variables["SPILLWAY_JOB"] = cmp.Or(r.command, job.Variables["SPILLWAY_JOB"])
+	job.Variables["SPILLWAY_JOB"] = command
 	for name, value := range job.Variables {
 		env = append(env, name+"="+strings.ReplaceAll(value, "$CI_PROJECT_DIR", r.workspace))
 	}
@@ -256,6 +270,7 @@ func TestWorkflows_findTheBaseOfAPush(t *testing.T) {
 			r.origin.Commit(t, "break", map[string]string{"code": "older"})
 			r.origin.Commit(t, "mend", map[string]string{"code": "new"})
 			r.push(row.branch, noCommit)
+			r.command = "gate"
 			if row.before != "" {
 				r.before = r.origin.Git(t, "rev-parse", row.before)
 			}
@@ -298,7 +313,7 @@ func TestAction_rejectsUnknownCommand(t *testing.T) {
 	t.Parallel()
 	r := failingBase(t)
 	r.command = "sweep"
-	if r.gitHub(); r.code != 2 || r.log != "::error::The input command must be gate or drill.\n" {
+	if r.gitHub(); r.code != 2 || r.log != "::error::The input command must be gate, drill or setup.\n" {
 		t.Errorf("exit %d, log:\n%s", r.code, r.log)
 	}
 }
@@ -316,7 +331,8 @@ func TestAction_comments(t *testing.T) {
 		r := failingBase(t)
 		writes := r.serveComments(fmt.Sprintf(`[{"id": 5, "user": {"type": %q}, "body": %q}]`, c.author, marker), c.status)
 		r.gitHub()
-		if !strings.HasPrefix(writes(), c.want+" Bearer token "+marker+"\n**NO VERDICT**") || strings.Contains(r.log, "::notice::") != (c.status == http.StatusForbidden) {
+		if !strings.HasPrefix(writes(), c.want+" Bearer token "+marker+"\n**NO VERDICT**") || !strings.Contains(writes(), "\n\nFor commit c0ffee.") ||
+			strings.Contains(r.log, "::notice::") != (c.status == http.StatusForbidden) {
 			t.Errorf("requests %q, want %s; log:\n%s", writes(), c.want, r.log)
 		}
 	}

@@ -19,11 +19,12 @@ var (
 	ErrStatementsMissing  = errors.New("pg_stat_statements is off, was reset, or has dropped entries: check pg_stat_statements.track, pg_stat_statements.max and compute_query_id")
 )
 
-// untrack keeps a session out of pg_stat_statements, and out of the session times of pg_stat_database.
+// untrack keeps a session out of pg_stat_statements, pg_stat_user_tables and the session times of pg_stat_database.
 // It does nothing if the role may not, which OpenStatements detects, or behind a pooler, whose sessions
 // others use too.
 func untrack(ctx context.Context, conn *pgconn.PgConn) error {
-	err := conn.Exec(ctx, `select set_config('pg_stat_statements.track', 'none', false), set_config('track_activities', 'off', false)
+	err := conn.Exec(ctx, `select set_config('pg_stat_statements.track', 'none', false), set_config('track_activities', 'off', false),
+       set_config('track_counts', 'off', false)
  where pg_backend_pid() = `+strconv.FormatUint(uint64(conn.PID()), 10)).Close()
 	if isPermissionDenied(err) {
 		return nil

@@ -25,6 +25,23 @@ type Work struct {
 	IdleInTransactionSecondsPerMessage *float64 `json:"idle_in_transaction_seconds_per_message"`
 	// Statements has those with the largest share of the calls, blocks or time, largest first.
 	Statements []Statement `json:"statements" result:"nullable"`
+	// Tables has those that were scanned sequentially or changed their size, the most scanned first. It is null
+	// unless a gate made the run.
+	Tables []Table `json:"tables" result:"nullable"`
+}
+
+// MaxTables is the number of tables in a result.
+const MaxTables = 100
+
+// Table holds the totals of one table with its partitions, from when the service was ready until it had
+// exited. Unlike the rest of Work, they include the warm-up.
+type Table struct {
+	Name      string `json:"name"`       // with its schema unless that is public; the user's text, so escape it
+	SeqScans  int64  `json:"seq_scans"`  // one for each partition; 0 if they all found the table empty
+	SeqRows   int64  `json:"seq_rows"`   // that those scans read
+	RowsAdded int64  `json:"rows_added"` // negative if it shrank
+	Indexes   int    `json:"indexes"`
+	SizeKnown bool   `json:"size_known"` // the planner had statistics of all that was scanned; false without scans
 }
 
 // Statement holds the totals of one SQL statement, over Work.Seconds.

@@ -55,6 +55,7 @@ func (p Policy) withCounts(c *compare.Comparison, checks []Check) []Check {
 			p.allowForNoise(c, check)
 		}
 	}
+	nameJump(c, checks)
 	return checks
 }
 

@@ -27,6 +27,7 @@ func newDiagnoses(c *compare.Comparison) (checks []Check) {
 			}
 			n := countRuns(c.AllB, has)
 			check := Check{Name: f.Code, Status: Info, Reason: f.Headline() + onlyInCandidate(n, c), Conclusive: true, isDiagnosis: true}
+			check.novelty = diagnosisNovelty(c, f, n)
 			if n == len(c.AllB) && slices.Contains(unsafeDiagnoses, f.Code) && observedAlike(c) {
 				check.Status, check.proven, check.Conclusive = Fail, true, n >= minPairsToJudge
 				check.problem = result.Problem{Fix: f.Remedy()}

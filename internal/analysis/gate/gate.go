@@ -98,6 +98,7 @@ type Check struct {
 	standsAlone bool    // Reason needs no name before it
 	proven      bool    // a failure that holds even if the runs cannot be compared
 	isDiagnosis bool
+	novelty     string // how the headline names it among what is new; see Report.Novelties
 
 	problem result.Problem // the cause and the fix of a failure, if known
 	details string         // the command that shows an affected message, or ""
@@ -175,7 +176,7 @@ func Judge(name string, c *compare.Comparison, p Policy, at time.Time) *Report {
 		}
 		ownCostChecks = append(ownCostChecks, check)
 	}
-	r.Checks = slices.Concat(r.Checks, p.checkTails(c), ownCostChecks, thresholds(c), unknownChecks(c), unprovoked(c), newDiagnoses(c))
+	r.Checks = slices.Concat(r.Checks, p.checkTails(c), ownCostChecks, thresholds(c), unknownChecks(c), unprovoked(c), newDiagnoses(c), newScans(c))
 	if p.counts {
 		r.Checks = p.withCounts(c, r.Checks)
 	}

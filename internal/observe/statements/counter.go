@@ -28,7 +28,7 @@ type Config struct {
 	DB      *postgres.DB // untracked, on the service's database; nil if the service has none
 	Commits func() int64 // those that were read so far
 	Redact  func(text string) string
-	Idle    bool // measure the service without messages, too
+	Idle    bool // measure the service without messages, too, and count its scans of tables
 }
 
 // Counter counts the work. Call Open, then set Clock and Publishes.
@@ -48,6 +48,8 @@ type Counter struct {
 	load, idle              [2]reading // at the start and the end
 	measures                int        // calls of Measure
 	measuring               sync.WaitGroup
+
+	readyTables, stoppedTables map[uint32]postgres.Table // nil if they were not read
 }
 
 // reading is a snapshot of the cumulative counters.
@@ -72,6 +74,7 @@ func Open(ctx context.Context, cfg Config) *Counter {
 		c.statements, c.unread = cfg.DB.OpenStatements(opening)
 	}
 	c.setUpCalls = c.callsByRole(ctx)
+	c.readyTables = c.readTables(ctx)
 	c.ready = c.read(ctx)
 	return c
 }
@@ -161,11 +164,16 @@ const (
 	exitPoll    = 10 * time.Millisecond
 )
 
-// Finish implements lifecycle.Part. The sessions report the rest of their times as they end.
+// Finish implements lifecycle.Part. The sessions report the rest of their times and scans as they end.
 func (c *Counter) Finish(ctx context.Context) {
-	if c.underLoad() {
+	if c.underLoad() && c.readyTables == nil {
 		return
 	}
+	c.awaitExit(ctx)
+	c.stoppedTables = c.readTables(ctx)
+}
+
+func (c *Counter) awaitExit(ctx context.Context) {
 	for start := time.Now(); ; {
 		c.stopped = c.read(ctx)
 		if c.stopped.times.Open == 0 || time.Since(start) > exitTimeout || !broker.Wait(ctx, exitPoll) {

@@ -47,6 +47,7 @@ func (c *Counter) Report(o *lifecycle.Outcome, res *result.Result, f *validate.F
 	w.ActiveSecondsPerMessage = perMessage(w, (last.times.Active - from.times.Active).Seconds())
 	w.IdleInTransactionSecondsPerMessage = perMessage(w, (last.times.IdleInTransaction - from.times.IdleInTransaction).Seconds())
 	c.addStatements(w, from, to)
+	w.Tables = c.tables()
 }
 
 // span returns the readings between which the work is counted. last has the counters that lag behind.

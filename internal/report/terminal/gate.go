@@ -36,7 +36,7 @@ func GateScreen(r *gate.Report, columns int) Screen {
 	if reason != "" {
 		outcome += "; " + reason
 	}
-	s := Screen{Verdict: verdict, Headline: clip(r.Name, maxName) + ": " + outcome + clip(r.Limits(), maxClause)}
+	s := Screen{Verdict: verdict, Headline: clip(r.Name, maxName) + ": " + outcome + r.Novelties() + clip(r.Limits(), maxClause)}
 	unjudged := r.NotJudged()
 	switch {
 	case r.Comparable():

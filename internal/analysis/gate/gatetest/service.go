@@ -29,6 +29,8 @@ type Service struct {
 	Heartbeats           float64 // publishes per second without messages
 	Tail                 float64 // added to the p99
 	Statements           []result.Statement
+	Tables               []result.Table
+	Warnings             []string // codes of findings
 	Unread               string
 	Busy, Invalid, Stuck bool
 }
@@ -69,6 +71,10 @@ func (s *Service) Result(id string, source *rand.Rand) *result.Result {
 	if s.Invalid {
 		r.Verdict = result.Invalid
 	}
+	for _, code := range s.Warnings {
+		r.Findings = append(r.Findings, result.Finding{Severity: result.Warning, Code: code, What: "the evidence"})
+	}
+	w.Tables = s.Tables
 	if s.Unread != "" {
 		r.Findings = []result.Finding{{Severity: result.Info, Code: result.CodeStatementsUnread, What: s.Unread}}
 		return r

@@ -1,0 +1,94 @@
+package gate
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"spillway/internal/analysis/compare"
+	"spillway/internal/analysis/stats"
+	"spillway/internal/result"
+)
+
+// This file finds the statement behind a latency that has failed. The statement of a timer fails no cost,
+// but messages wait for it, as for the query of a relay.
+
+// minJump is the factor by which the blocks of a statement must grow, both per call and per message. Larger
+// batches raise only the first, and more polls only the second.
+const minJump = 2
+
+// nameJump puts the statement whose blocks have jumped into the reason of the first latency that failed. It
+// changes no verdict.
+func nameJump(c *compare.Comparison, checks []Check) {
+	k := &costs[slices.IndexFunc(costs, func(k cost) bool { return k.counter == &blocks })]
+	total := &checks[slices.IndexFunc(checks, func(c Check) bool { return c.Name == k.path })]
+	failed := slices.IndexFunc(checks, isFailedLatency)
+	if failed < 0 || total.Status == Fail { // that failure names its statement, and comes first
+		return
+	}
+	jump := k.largestJump(c)
+	if jump == "" {
+		return
+	}
+	latency := &checks[failed]
+	latency.Reason = fmt.Sprintf("%s, and %s is worse by %s", jump, latency.Name, latency.FormatShare(latency.Worse))
+	latency.standsAlone = true
+	if total.Status == Unknown {
+		total.Status = Info
+		total.Reason = "the cause of the higher latency"
+		total.Conclusive = true
+	}
+}
+
+func isFailedLatency(c Check) bool {
+	isLatency := strings.HasPrefix(c.Name, "latency_seconds.") || strings.HasPrefix(c.Name, "oldest_age_seconds.")
+	return c.Status == Fail && c.Row != nil && isLatency
+}
+
+// largestJump describes the statement that grew most among those that jumped in every pair, with the work of
+// timers. It returns "" if none did.
+func (k *cost) largestJump(c *compare.Comparison) (text string) {
+	runs := pairsWith(c, func(r *result.Result) (float64, bool) { return 0, r.Work != nil && len(r.Work.Statements) > 0 })
+	if len(runs.a) < k.pairs {
+		return ""
+	}
+	runs = runs.withEdits()
+	metric := compare.Metric{Path: k.path, Counted: true}
+	limit := func(was float64) float64 { return max(k.floor, (minJump-1)*was) }
+	largest := 0.0
+	for _, statement := range runs.statements() {
+		perCall := runs.row(metric, blocksPerCall(statement))
+		perMessage := runs.row(metric, blocksPerMessage(statement))
+		growth := stats.Median(increases(&perMessage)) // the calls of a timer vary with the machine's load
+		if growth > max(largest, limit(perMessage.A)) && repetition(&perCall, limit(perCall.A), k.pairs) == Fail {
+			largest = growth
+			quoted := result.Statement{Text: statement}.Quoted()
+			text = fmt.Sprintf("%s now touches %s blocks per call, was %s", quoted, rounded(perCall.B), rounded(perCall.A))
+		}
+	}
+	return text
+}
+
+func blocksPerMessage(text string) measure {
+	return func(r *result.Result) (float64, bool) {
+		return float64(totalOf(r.Work, text).Blocks) / float64(r.Work.Messages), true
+	}
+}
+
+func blocksPerCall(text string) measure {
+	return func(r *result.Result) (float64, bool) {
+		s := totalOf(r.Work, text)
+		return float64(s.Blocks) / float64(max(1, s.Calls)), true
+	}
+}
+
+// totalOf returns the calls and blocks of a statement in a run, which are 0 if it did not run.
+func totalOf(w *result.Work, text string) (total result.Statement) {
+	for _, s := range w.Statements {
+		if s.Text == text {
+			total.Calls += s.Calls
+			total.Blocks += s.Blocks
+		}
+	}
+	return total
+}

@@ -1,0 +1,51 @@
+package gate
+
+import (
+	"fmt"
+	"strings"
+
+	"spillway/internal/analysis/compare"
+	"spillway/internal/result"
+)
+
+// This file has the clause of the headline that names what only the candidate has, whatever the verdict.
+
+// maxNovelties is the number of diagnoses and scans that a headline names. It counts the others.
+const maxNovelties = 4
+
+// Novelties returns a clause with the new diagnoses and sequential scans, or "". It is short, so that a
+// screen need not cut it.
+func (r *Report) Novelties() string {
+	var names []string
+	for i, c := range WorstFirst(r.Checks) {
+		isReason := i == 0 && c.Status == r.Status
+		if c.novelty != "" && !isReason {
+			names = append(names, c.novelty)
+		}
+	}
+	switch more := len(names) - maxNovelties; {
+	case len(names) == 0:
+		return ""
+	case more > 0:
+		return fmt.Sprintf("; new: %s and %d more", strings.Join(names[:maxNovelties], ", "), more)
+	default:
+		return "; new: " + strings.Join(names, ", ")
+	}
+}
+
+// diagnosisNovelty returns how the headline names a diagnosis that n runs of the candidate have, and none of
+// the baseline. That is "" if chance or another way of observing may explain it, or if it is the cause of a
+// broken guarantee, which the headline describes.
+func diagnosisNovelty(c *compare.Comparison, f result.Finding, n int) string {
+	candidate := c.AllB[0]
+	mayLackIt := func(r *result.Result) bool {
+		return r.Run.Version != candidate.Run.Version || r.Run.Revision != candidate.Run.Revision ||
+			r.Observed.Lacks(result.SeeEachDelivery) && !candidate.Observed.Lacks(result.SeeEachDelivery) ||
+			r.Commits() == nil && candidate.Commits() != nil
+	}
+	isCause := f.Severity == result.Error && c.BrokeGuarantee(c.B)
+	if 2*n <= len(c.AllB) || isCause || countRuns(c.AllA, mayLackIt) == len(c.AllA) {
+		return ""
+	}
+	return f.Code
+}

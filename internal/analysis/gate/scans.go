@@ -1,0 +1,153 @@
+package gate
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"spillway/internal/analysis/compare"
+	"spillway/internal/analysis/stats"
+	"spillway/internal/result"
+)
+
+// This file finds the growing tables that only the candidate scans sequentially. Such a scan costs little
+// in a short run, and more with each message in production.
+
+const (
+	minScanPairs = 2
+	minScans     = 10 // in a run; building an index scans a table, too
+	// minScanRows is the number of rows that a scan must read on average. A check that a table exists
+	// reads one.
+	minScanRows = 3
+	// A table grows with the messages if it gains minRowsAdded rows, and one for every messagesPerRow.
+	minRowsAdded   = 10
+	messagesPerRow = 20
+	// A scan is new if the candidate has newScanFactor times as many, so that a slow timer hides none.
+	newScanFactor = 10
+	// smallTableRows is about the size below which the planner prefers a scan to a unique index, with the
+	// default costs of PostgreSQL 18. It takes a table of unknown size for ten pages, and uses the index.
+	smallTableRows = 500
+	maxTableName   = 40 // runes
+)
+
+// checkScan starts the name of each check of a new scan.
+const checkScan = "sequential scan of "
+
+// newScans returns a check for each such table. None affects the verdict.
+func newScans(c *compare.Comparison) (checks []Check) {
+	runs := pairsWith(c, func(r *result.Result) (float64, bool) { return 0, r.Work != nil && r.Work.Tables != nil })
+	if len(runs.b) < minScanPairs {
+		return nil
+	}
+	vanished := vanishedTables(runs)
+	for _, t := range runs.b[0].Work.Tables {
+		now := tableIn(runs.b, t.Name)
+		if slices.ContainsFunc(now, func(u tableUse) bool { return !u.grows() || !u.isScanned() }) {
+			continue
+		}
+		was := tableIn(runs.a, t.Name)
+		renamed := slices.IndexFunc(vanished, func(old tableUses) bool { return old.scannedLike(now) })
+		switch {
+		case was.scannedLike(now):
+		case was.isUnused() && renamed >= 0:
+			vanished = slices.Delete(vanished, renamed, renamed+1)
+		default:
+			checks = append(checks, scanCheck(was, now))
+		}
+	}
+	return checks
+}
+
+// scanCheck describes a new scan. It is only a note if the table may have a suitable index.
+func scanCheck(was, now tableUses) Check {
+	name := checkScan + "`" + result.Abridged(strings.ReplaceAll(now[0].Name, "`", "'"), maxTableName) + "`"
+	var perMessage, rowsPerScan []float64
+	for _, u := range now {
+		perMessage = append(perMessage, u.scansPerMessage())
+		rowsPerScan = append(rowsPerScan, float64(u.SeqRows)/float64(u.SeqScans))
+	}
+	check := Check{Name: name, Status: Info, Conclusive: true}
+	check.Reason = fmt.Sprintf("%s per message, of %s rows each, and the table grows with the messages",
+		result.NumberText(stats.Median(perMessage)), rounded(stats.Median(rowsPerScan)))
+	hasFewerIndexes := now[0].Indexes < was[0].Indexes
+	if !hasFewerIndexes && 2*now.count(tableUse.mayIgnoreIndex) >= len(now) {
+		check.Reason += "; the planner may have ignored an index of so small a table, so give it more rows in setup.sql"
+		return check
+	}
+	check.Reason += "; check that an index serves the query"
+	check.isDiagnosis = true
+	check.novelty = name
+	return check
+}
+
+// vanishedTables returns the growing tables that only the baseline uses. The change may have renamed them.
+func vanishedTables(runs pairs) (vanished []tableUses) {
+	for _, t := range runs.a[0].Work.Tables {
+		if was := tableIn(runs.a, t.Name); was[0].grows() && tableIn(runs.b, t.Name).isUnused() {
+			vanished = append(vanished, was)
+		}
+	}
+	return vanished
+}
+
+// tableUse is a table in one run. It has no name if the run does not list the table.
+type tableUse struct {
+	result.Table
+
+	messages int64
+}
+
+func (u tableUse) grows() bool { return u.RowsAdded >= max(minRowsAdded, u.messages/messagesPerRow) }
+
+func (u tableUse) isScanned() bool {
+	return u.SeqScans >= minScans && u.SeqRows >= minScanRows*u.SeqScans
+}
+
+func (u tableUse) scansPerMessage() float64 { return float64(u.SeqScans) / float64(max(1, u.messages)) }
+
+// mayIgnoreIndex reports whether the planner knew the table to be small, as it does by chance after an
+// automatic ANALYZE.
+func (u tableUse) mayIgnoreIndex() bool {
+	return u.Indexes > 0 && u.SizeKnown && u.SeqRows < smallTableRows*u.SeqScans
+}
+
+// tableUses is a table in each run of a side.
+type tableUses []tableUse
+
+func tableIn(runs []*result.Result, name string) (uses tableUses) {
+	for _, r := range runs {
+		tables := r.Work.Tables
+		use := tableUse{messages: r.Messages.Offered}
+		if i := slices.IndexFunc(tables, func(t result.Table) bool { return t.Name == name }); i >= 0 {
+			use.Table = tables[i]
+		} else if len(tables) == result.MaxTables { // it may have as many scans as the last one
+			use.SeqScans = tables[len(tables)-1].SeqScans
+		}
+		uses = append(uses, use)
+	}
+	return uses
+}
+
+func (uses tableUses) count(match func(tableUse) bool) int {
+	return len(uses) - len(slices.DeleteFunc(slices.Clone(uses), match))
+}
+
+func (uses tableUses) isUnused() bool {
+	return !slices.ContainsFunc(uses, func(u tableUse) bool { return u.Name != "" })
+}
+
+// scannedLike reports whether the baseline, whose uses these are, has the candidate's scans too. A minority
+// of runs in which the planner may have ignored an index does not count.
+func (uses tableUses) scannedLike(now tableUses) bool {
+	fewest := now[0].scansPerMessage()
+	for _, u := range now {
+		fewest = min(fewest, u.scansPerMessage())
+	}
+	var scanning tableUses
+	for _, u := range uses {
+		if newScanFactor*u.scansPerMessage() > fewest {
+			scanning = append(scanning, u)
+		}
+	}
+	return 2*len(scanning) >= len(uses) || scanning.count(tableUse.mayIgnoreIndex) < len(scanning)
+}

@@ -1,0 +1,62 @@
+package statements
+
+import (
+	"cmp"
+	"context"
+	"maps"
+	"slices"
+
+	"spillway/internal/postgres"
+	"spillway/internal/result"
+)
+
+// This file counts the scans of tables. Sessions report them late, so they are counted until the service
+// has exited, and with the warm-up.
+
+// readTables returns nil if the tables are not counted, or cannot be read.
+func (c *Counter) readTables(ctx context.Context) map[uint32]postgres.Table {
+	if !c.cfg.Idle || c.statements == nil {
+		return nil
+	}
+	ctx, cancel := context.WithTimeout(ctx, readTimeout)
+	defer cancel()
+	tables, _ := c.statements.Tables(ctx) // the result then has null
+	return tables
+}
+
+// tables returns the tables that were scanned or changed their size, or nil if that is unknown.
+func (c *Counter) tables() []result.Table {
+	if c.readyTables == nil || c.stoppedTables == nil || c.stopped.err != nil { // a crash resets the statements and the scans
+		return nil
+	}
+	byName := map[string]result.Table{}
+	for oid, now := range c.stoppedTables {
+		was := c.readyTables[oid]
+		if now.SeqScans < was.SeqScans { // the counters were reset
+			return nil
+		}
+		name := c.cfg.Redact(now.Name)
+		sum := byName[name]
+		sum.Name = name
+		byName[name] = withPartition(sum, was, now)
+	}
+	all := slices.AppendSeq([]result.Table{}, maps.Values(byName))
+	all = slices.DeleteFunc(all, func(t result.Table) bool { return t.SeqScans == 0 && t.RowsAdded == 0 })
+	slices.SortFunc(all, func(a, b result.Table) int {
+		return cmp.Or(cmp.Compare(b.SeqScans, a.SeqScans), cmp.Compare(a.Name, b.Name))
+	})
+	return slices.Clone(all[:min(len(all), result.MaxTables)])
+}
+
+// withPartition adds what happened to one partition, or to the whole of a table without any. The planner
+// scans an empty one whatever its indexes, so that does not count.
+func withPartition(sum result.Table, was, now postgres.Table) result.Table {
+	sum.RowsAdded += now.Rows - was.Rows
+	sum.Indexes = max(sum.Indexes, now.Indexes)
+	if now.SeqRows > was.SeqRows {
+		sum.SizeKnown = now.SizeKnown && (sum.SizeKnown || sum.SeqRows == 0)
+		sum.SeqScans += now.SeqScans - was.SeqScans
+		sum.SeqRows += now.SeqRows - was.SeqRows
+	}
+	return sum
+}

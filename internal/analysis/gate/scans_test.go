@@ -6,10 +6,12 @@ import (
 	"strings"
 	"testing"
 
+	"spillway/internal/analysis/compare"
 	"spillway/internal/analysis/gate"
 	"spillway/internal/analysis/gate/gatetest"
 	"spillway/internal/report/terminal"
 	"spillway/internal/result"
+	"spillway/internal/testutil/must"
 )
 
 // growing returns a table with two indexes that gains a row with each message.
@@ -115,10 +117,9 @@ func TestNovelties(t *testing.T) {
 		status       gate.Status
 		want         string
 	}{
-		"a pass":           {nil, prefetch, gate.Pass, "unlimited-prefetch"},
-		"beside a cost":    {nil, func(s *gatetest.Service) { prefetch(s); gatetest.NPlusOne(s) }, gate.Fail, "unlimited-prefetch"},
-		"beside an unsafe": {nil, warns(result.CodeAutoAck, result.CodeUnlimitedPrefetch), gate.Fail, "unlimited-prefetch"},
-		"on both sides":    {prefetch, nil, gate.Pass, ""},
+		"a pass":        {nil, prefetch, gate.Pass, "unlimited-prefetch"},
+		"beside a cost": {nil, func(s *gatetest.Service) { prefetch(s); gatetest.NPlusOne(s) }, gate.Fail, "unlimited-prefetch"},
+		"on both sides": {prefetch, nil, gate.Pass, ""},
 		"in one run": {nil, func(s *gatetest.Service) {
 			if s.Pair == 1 {
 				prefetch(s)
@@ -132,6 +133,37 @@ func TestNovelties(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			r := gatetest.Gated(t, 1, c.both, c.change)
+			wantNew(t, r, c.want)
+			if r.Status != c.status {
+				t.Errorf("%s, want %s", r.Headline(), c.status)
+			}
+		})
+	}
+}
+
+func TestNovelties_leaveOutTheReason(t *testing.T) {
+	t.Parallel()
+	for name, c := range map[string]struct {
+		change func(*result.Result)
+		status gate.Status
+		want   string
+	}{
+		"an unsafe diagnosis": {func(r *result.Result) { warn(r, result.CodeAutoAck, "no acks") }, gate.Fail, "unlimited-prefetch"},
+		"the cause of a loss": {func(r *result.Result) {
+			gatetest.Loses(r)
+			r.Findings = append(r.Findings, result.Finding{Severity: result.Error, Code: result.CodeAckedWithoutEffect, What: "acked"})
+		}, gate.Broken, "unlimited-prefetch"},
+		"the base is of another build": {func(r *result.Result) { r.Run.Revision = "later" }, gate.Pass, ""},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			r := must.Get(gated(t, gate.Gate{}, func(s compare.Step, r *result.Result) error {
+				if s.Side == compare.B {
+					c.change(r)
+					warn(r, result.CodeUnlimitedPrefetch, "no limit")
+				}
+				return nil
+			}))(t)
 			wantNew(t, r, c.want)
 			if r.Status != c.status {
 				t.Errorf("%s, want %s", r.Headline(), c.status)

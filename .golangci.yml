@@ -239,6 +239,7 @@ linters:
             - spillway/internal/result$
             - spillway/internal/result/stored$
             - spillway/internal/profile/settings$
+            - spillway/internal/validate/trial$
             - spillway/loadgen/arrival$
             - spillway/workers/
         observe-only-records:

@@ -102,10 +102,10 @@ func (g *gateDrills) run(ctx context.Context, side string, names []string) (outc
 
 func gateOutcome(o *drill.Outcome) gate.DrillOutcome {
 	out := gate.DrillOutcome{
-		Name: o.Name, Status: gate.DrillStatus(o.Status), ExitCode: o.ExitCode, Summary: o.Line(), Details: o.Details,
-		Checks: o.Checks, Evidence: o.Evidence, Messages: o.Messages,
+		Name: o.Name, Status: o.Status, ExitCode: o.ExitCode, Summary: o.Line(), Details: o.Details,
+		Checks: o.Checks, Stimuli: o.Stimuli, Messages: o.Messages,
 	}
-	if o.Status == drill.Pass && len(o.Earlier) > 0 && strings.Contains(o.Earlier[0], drill.RepeatedAlone) {
+	if o.Status == drill.Pass && o.RepeatedAlone {
 		out.Summary += "; attempt 1 " + o.Earlier[0]
 	}
 	if len(o.Problems) > 0 {

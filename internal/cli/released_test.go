@@ -121,7 +121,7 @@ func profileLines() (lines []string) {
 	for _, kind := range profile.FaultKinds() {
 		lines = append(lines, "fault "+kind.Name)
 		for _, evidence := range kind.Evidence {
-			lines = append(lines, "evidence "+kind.Name+" "+evidence.Name)
+			lines = append(lines, "evidence "+kind.Name+" "+string(evidence.Name))
 		}
 	}
 	for _, name := range profiles.List() {

@@ -34,19 +34,19 @@ const (
 
 // Outcome is the report of one drill.
 type Outcome struct {
-	Name     string             `json:"name"`
-	Status   Status             `json:"status"`
-	ExitCode int                `json:"exit_code"` // exit code of this drill's run alone
-	Seconds  float64            `json:"seconds"`
-	Reasons  []string           `json:"reasons"`  // why the drill did not pass; empty if it did
-	Attempts int                `json:"attempts"` // number of runs, of which this is the last; 0 if the drill was not run
-	Earlier  []string           `json:"earlier"`  // status and reasons of each earlier attempt, in order
-	Notes    []string           `json:"notes"`    // further information, such as next steps
-	Evidence map[string]float64 `json:"evidence"` // evidence that the drill's faults occurred
-	Checks   result.Checks      `json:"checks"`
-	Messages *result.Messages   `json:"messages"` // null without a result
-	RunID    string             `json:"run_id"`
-	Folder   string             `json:"folder"` // directory of the run's files
+	Name     string           `json:"name"`
+	Status   Status           `json:"status"`
+	ExitCode int              `json:"exit_code"` // exit code of this drill's run alone
+	Seconds  float64          `json:"seconds"`
+	Reasons  []string         `json:"reasons"`  // why the drill did not pass; empty if it did
+	Attempts int              `json:"attempts"` // number of runs, of which this is the last; 0 if the drill was not run
+	Earlier  []string         `json:"earlier"`  // status and reasons of each earlier attempt, in order
+	Notes    []string         `json:"notes"`    // further information, such as next steps
+	Evidence result.Evidence  `json:"evidence"` // evidence that the drill's faults occurred
+	Checks   result.Checks    `json:"checks"`
+	Messages *result.Messages `json:"messages"` // null without a result
+	RunID    string           `json:"run_id"`
+	Folder   string           `json:"folder"` // directory of the run's files
 
 	// Set only for the drills of a user's service.
 	Title       string            `json:"title,omitempty"`
@@ -64,6 +64,9 @@ type Outcome struct {
 	Problems    []result.Problem `json:"-"` // why a service failed the drill
 	Diff        []string         `json:"-"` // rows that differ from a reference run; their values stay out of files
 	NotMeasured []string         `json:"-"` // see result.Result.NotMeasured
+	Stimuli     result.Stimuli   `json:"-"`
+	// RepeatedAlone means that the first attempt ran beside other drills, and was doubted.
+	RepeatedAlone bool `json:"-"`
 
 	counted    []string // see result.Result.CountedText and FollowUpsText
 	missed     bool     // the fault did not hit
@@ -100,7 +103,7 @@ func notRun(name, reason string, exitCode int) Outcome {
 // NewOutcome builds the outcome of a drill from its run's result, or from the error that prevented
 // a result.
 func NewOutcome(name string, res *result.Result, err error, seconds float64) Outcome {
-	o := Outcome{Name: name, Seconds: seconds, Evidence: map[string]float64{}, Reasons: []string{}, Attempts: 1, Earlier: []string{}, Notes: []string{}, Checks: result.Checks{}}
+	o := Outcome{Name: name, Seconds: seconds, Evidence: result.Evidence{}, Reasons: []string{}, Attempts: 1, Earlier: []string{}, Notes: []string{}, Checks: result.Checks{}}
 	switch {
 	case res != nil:
 		o.fillFromResult(res)
@@ -152,11 +155,8 @@ func (o *Outcome) fillFromResult(res *result.Result) {
 	o.counted = append(res.CountedText(), res.FollowUpsText()...)
 	o.violations, _ = res.FindingMessage(result.CodeConstraintViolations)
 	o.Checks, o.NotMeasured, o.missed = res.Checks, res.NotMeasured, res.HasFinding(result.CodeFaultWithoutEvidence, result.CodeFaultMissing)
-	for _, f := range res.Faults {
-		for name, value := range f.Evidence {
-			o.Evidence[name] += value
-		}
-	}
+	o.Evidence = res.Evidence()
+	o.Stimuli = res.Stimuli()
 	switch res.Verdict {
 	case result.Pass:
 		o.Status = Pass

@@ -13,7 +13,7 @@ func outcomes() []Outcome {
 	observed := 3.0
 	failed := &result.Result{
 		Run: result.Run{ID: "r", ExitCode: 3}, Verdict: result.Fail, Dir: "results/x",
-		Faults:     []result.Fault{{Evidence: map[string]float64{"rounds": 50, "silent_seconds": 1.5}}},
+		Faults:     []result.Fault{{Evidence: result.Evidence{"rounds": 50, "silent_seconds": 1.5}}},
 		Thresholds: []result.ThresholdOutcome{{Expression: "messages.parked==0", Observed: &observed}, {Expression: "a>1"}, {Expression: "b>1", OK: true}},
 		Messages:   result.Messages{Offered: 10, Applied: 7, Parked: 3},
 	}

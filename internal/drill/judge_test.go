@@ -23,7 +23,7 @@ func trialOf(t *testing.T, name string, change func(*Trial, *result.Messages, *v
 	res.Messages = result.Messages{Offered: 500, Confirmed: 500, Delivered: 500, Applied: 500, Republished: 100, Queues: []result.QueueAtEnd{},
 		ParkedValid: new(int64), Unacked: new(int64), WithoutEffect: new(int64), InvalidApplied: new(int64)}
 	res.Phases = []result.Phase{{Name: "load", EndSeconds: 10}}
-	res.Faults = []result.Fault{{Kind: profile.FaultServiceLostAck, StartSeconds: 1, EndSeconds: 4, Evidence: map[string]float64{"acks_dropped": 2, "processes_ended": 1, "messages_in_hand": 8, "copies_refused": 4}}}
+	res.Faults = []result.Fault{{Kind: profile.FaultServiceLostAck, StartSeconds: 1, EndSeconds: 4, Evidence: result.Evidence{"acks_dropped": 2, "processes_ended": 1, "messages_in_hand": 8, "copies_refused": 4}}}
 	tr, f := &Trial{Drill: serviceDrill(name), Profile: p, Result: res}, &validate.Findings{}
 	change(tr, &res.Messages, f)
 	res.OmitUnobserved()
@@ -88,7 +88,7 @@ func TestJudge(t *testing.T) {
 		"the kill hit no work":       {"crash-before-ack", without("messages_in_hand"), Inconclusive, "did not hit a consumer at work"},
 		"a crash":                    {"crash-before-ack", without(), Pass, "2 acks dropped, then SIGKILL with 8 messages in hand: nothing lost, no second effect in service.done.effects"},
 		"a quorum parking queue": {"parking-unavailable", func(t *Trial, _ *result.Messages, _ *validate.Findings) {
-			t.Result.Faults[0].Evidence = map[string]float64{"enqueued_anyway": 9}
+			t.Result.Faults[0].Evidence = result.Evidence{"enqueued_anyway": 9}
 		}, Skipped, "cannot be made to reject"},
 		"a retry falls due during the audit": {trial.PoisonMessage, func(t *Trial, m *result.Messages, _ *validate.Findings) {
 			leave(m, 1, "work", result.RoleWork)

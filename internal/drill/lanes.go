@@ -116,7 +116,9 @@ func (s *Series) attempt(ctx context.Context, t *task, job Job) (final bool) {
 			before = &Outcome{Status: t.outcome.Status, Attempts: 1, Reasons: []string{fmt.Sprintf("%s (%s)", RepeatedAlone, t.outcome.Line())}}
 		}
 		brokeGuarantee := t.doubted && t.outcome.Status == Fail && t.outcome.ExitCode == result.ExitBroken
-		t.outcome, t.doubted = new(s.untilConclusive(ctx, t.lane, job, before)), false
+		t.outcome = new(s.untilConclusive(ctx, t.lane, job, before))
+		t.outcome.RepeatedAlone = t.doubted
+		t.doubted = false
 		if o := t.outcome; brokeGuarantee && o.Status == Pass {
 			o.Status, o.ExitCode, o.Summary, o.Reasons = Inconclusive, result.ExitInvalid, "", []string{passedOnlyAlone}
 		}

@@ -29,7 +29,7 @@ func runWithSharedFaults(t *testing.T, text string) run {
 	for _, f := range r.Faults {
 		t.Logf("%s from %.1f to %.1f s: %v", f.Kind, f.StartSeconds, f.EndSeconds, f.Evidence)
 		i := slices.IndexFunc(profile.FaultKinds(), func(k profile.FaultKind) bool { return k.Name == f.Kind })
-		known := func(name string) bool {
+		known := func(name profile.Counter) bool {
 			return slices.ContainsFunc(profile.FaultKinds()[i].Evidence, func(m profile.Evidence) bool { return m.Name == name })
 		}
 		for name := range f.Evidence {

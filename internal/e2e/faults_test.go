@@ -7,6 +7,7 @@ import (
 	"strings"
 	"testing"
 
+	"spillway/internal/profile"
 	"spillway/internal/result"
 )
 
@@ -62,7 +63,7 @@ func (r run) fault(t *testing.T, kind string) result.Fault {
 }
 
 // evidence returns one evidence value of the run's fault of a kind.
-func (r run) evidence(t *testing.T, kind, mark string) float64 {
+func (r run) evidence(t *testing.T, kind string, mark profile.Counter) float64 {
 	t.Helper()
 	return r.fault(t, kind).Evidence[mark]
 }

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"spillway/internal/broker"
+	"spillway/internal/profile"
 )
 
 // ErrUnavailable is returned when the machine or the servers do not support a fault, or another
@@ -23,7 +24,7 @@ var ErrNotHealed = errors.New("the fault could not be healed")
 
 // Evidence is a counter that shows the effect of a fault.
 type Evidence struct {
-	Name        string
+	Name        profile.Counter
 	Value       float64
 	Informative bool // only for information: it describes what was done, but does not prove an effect
 }

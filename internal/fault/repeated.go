@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"spillway/internal/broker"
+	"spillway/internal/profile"
 )
 
 // Repeated is a fault that performs an action several times during its window. It has nothing to
@@ -141,5 +142,5 @@ func (r *Repeated) finish(ctx context.Context) error {
 
 // Evidence implements Fault.
 func (r *Repeated) Evidence() []Evidence {
-	return append(r.Counters(), Evidence{Name: "rounds", Value: float64(r.rounds.Load()), Informative: true})
+	return append(r.Counters(), Evidence{Name: profile.CounterRounds, Value: float64(r.rounds.Load()), Informative: true})
 }

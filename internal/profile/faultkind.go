@@ -113,30 +113,30 @@ type FaultKind struct {
 
 // Evidence describes a counter that shows whether a fault had an effect.
 type Evidence struct {
-	Name        string
+	Name        Counter
 	Doc         string
 	Informative bool // records what was done, but does not prove an effect
 }
 
 // Evidence counters that several faults share.
 var (
-	evidenceTransient      = Evidence{Name: "transient_failures", Doc: "attempts that failed with a transient database error"}
-	evidenceSilence        = Evidence{Name: "silent_seconds", Doc: "time without a response to a publish (for database faults: without a completed handler call; calls to a stopped database fail immediately), counting gaps of 0.25 s or more"}
-	evidenceReconnect      = Evidence{Name: "reconnects", Doc: "connections that were reopened"}
-	evidenceRedelivered    = Evidence{Name: "redelivered", Doc: "redeliveries by the broker; not proof if the retry strategy requeues failed messages anyway"}
-	evidenceRounds         = Evidence{Name: "rounds", Doc: "times that a kill or close was performed", Informative: true}
-	evidenceBlocked        = Evidence{Name: "blocked_seconds", Doc: "time during which a publisher connection was blocked"}
-	evidenceCommitsFailed  = Evidence{Name: "commits_failed", Doc: "commits of your own service that the fault made fail"}
-	evidencePublished      = Evidence{Name: "events_published", Doc: "publishes of your own service during a fault of the broker or of its queue"}
-	evidenceCopiesRefused  = Evidence{Name: "copies_refused", Doc: "publishes to a retry tier or the parking queue that the broker returned or nacked"}
-	evidenceNotEnqueued    = Evidence{Name: "not_enqueued", Doc: "messages that your own service rejected, or published without confirms, and that never reached the unavailable queue"}
-	evidenceEnqueuedAnyway = Evidence{Name: "enqueued_anyway", Doc: "messages of your own service that reached the unavailable queue in spite of its limit", Informative: true}
-	evidenceServicePackets = Evidence{Name: "service_packets", Doc: "packets between your own service and the target during the fault; the only evidence of `network.*` for such a service"}
-	evidenceClosed         = Evidence{Name: "connections_closed", Doc: "closed connections of your own service"}
-	evidenceRefused        = Evidence{Name: "connections_refused", Doc: "connections that your own service tried to open during `network.reset`; those that a stopped broker refuses cannot be counted"}
-	evidenceServiceSilent  = Evidence{Name: "service_silent_seconds", Doc: "time in which your own consumer completed no message, counting gaps of 0.25 s or more"}
-	evidenceMeanwhile      = Evidence{Name: "handled_meanwhile", Doc: "messages that your own consumer completed, and so had to ack, while the broker or a node was out"}
-	evidenceSlow           = Evidence{Name: "slow_answers", Doc: "confirms (for database faults: handler calls) that took longer than the delay, or than 0.1 s for `network.bandwidth`"}
+	evidenceTransient      = Evidence{Name: CounterTransientFailures, Doc: "attempts that failed with a transient database error"}
+	evidenceSilence        = Evidence{Name: CounterSilentSeconds, Doc: "time without a response to a publish (for database faults: without a completed handler call; calls to a stopped database fail immediately), counting gaps of 0.25 s or more"}
+	evidenceReconnect      = Evidence{Name: CounterReconnects, Doc: "connections that were reopened"}
+	evidenceRedelivered    = Evidence{Name: CounterRedelivered, Doc: "redeliveries by the broker; not proof if the retry strategy requeues failed messages anyway"}
+	evidenceRounds         = Evidence{Name: CounterRounds, Doc: "times that a kill or close was performed", Informative: true}
+	evidenceBlocked        = Evidence{Name: CounterBlockedSeconds, Doc: "time during which a publisher connection was blocked"}
+	evidenceCommitsFailed  = Evidence{Name: CounterCommitsFailed, Doc: "commits of your own service that the fault made fail"}
+	evidencePublished      = Evidence{Name: CounterEventsPublished, Doc: "publishes of your own service during a fault of the broker or of its queue"}
+	evidenceCopiesRefused  = Evidence{Name: CounterCopiesRefused, Doc: "publishes to a retry tier or the parking queue that the broker returned or nacked"}
+	evidenceNotEnqueued    = Evidence{Name: CounterNotEnqueued, Doc: "messages that your own service rejected, or published without confirms, and that never reached the unavailable queue"}
+	evidenceEnqueuedAnyway = Evidence{Name: CounterEnqueuedAnyway, Doc: "messages of your own service that reached the unavailable queue in spite of its limit", Informative: true}
+	evidenceServicePackets = Evidence{Name: CounterServicePackets, Doc: "packets between your own service and the target during the fault; the only evidence of `network.*` for such a service"}
+	evidenceClosed         = Evidence{Name: CounterConnectionsClosed, Doc: "closed connections of your own service"}
+	evidenceRefused        = Evidence{Name: CounterConnectionsRefused, Doc: "connections that your own service tried to open during `network.reset`; those that a stopped broker refuses cannot be counted"}
+	evidenceServiceSilent  = Evidence{Name: CounterServiceSilentSeconds, Doc: "time in which your own consumer completed no message, counting gaps of 0.25 s or more"}
+	evidenceMeanwhile      = Evidence{Name: CounterHandledMeanwhile, Doc: "messages that your own consumer completed, and so had to ack, while the broker or a node was out"}
+	evidenceSlow           = Evidence{Name: CounterSlowAnswers, Doc: "confirms (for database faults: handler calls) that took longer than the delay, or than 0.1 s for `network.bandwidth`"}
 )
 
 // FaultKinds returns all fault kinds, in documentation order.
@@ -147,11 +147,11 @@ func FaultKinds() []FaultKind {
 func workersFaultKinds() []FaultKind {
 	return []FaultKind{
 		{Name: FaultWorkersFail, Doc: "Handler calls fail with the probabilities in `fail`.", Keys: []string{"fail"}, NeedsFail: true,
-			Evidence: []Evidence{{Name: "simulated_failures", Doc: "handler calls that the fault made fail"}}},
+			Evidence: []Evidence{{Name: CounterSimulatedFailures, Doc: "handler calls that the fault made fail"}}},
 		{Name: FaultWorkersKill, Keys: []string{"times", "point"}, Doc: "A worker process is killed when a delivery reaches `point`, and is replaced. `times` is the number of kills.",
 			Evidence: []Evidence{evidenceRedelivered, evidenceReconnect, evidenceRounds}},
 		{Name: FaultWorkersFreeze, Doc: "A worker process is frozen.",
-			Evidence: []Evidence{evidenceRedelivered, {Name: "silent_seconds", Doc: "`workers.freeze`: time since the frozen process last reported, from 1 s on"}}},
+			Evidence: []Evidence{evidenceRedelivered, {Name: CounterSilentSeconds, Doc: "`workers.freeze`: time since the frozen process last reported, from 1 s on"}}},
 	}
 }
 
@@ -163,21 +163,21 @@ const MaxCommitShapes = 4
 
 func serviceFaultKinds() []FaultKind {
 	held := []Evidence{
-		{Name: "commits_held", Doc: "commits of your own service whose response was withheld until the fault had struck"},
-		{Name: "shapes", Doc: "regular shapes of its transactions", Informative: true},
-		{Name: "shapes_not_waiting", Doc: "shapes whose commits cannot be held, as with `synchronous_commit=off`", Informative: true},
+		{Name: CounterCommitsHeld, Doc: "commits of your own service whose response was withheld until the fault had struck"},
+		{Name: CounterShapes, Doc: "regular shapes of its transactions", Informative: true},
+		{Name: CounterShapesNotWaiting, Doc: "shapes whose commits cannot be held, as with `synchronous_commit=off`", Informative: true},
 	}
-	ended := []Evidence{{Name: "processes_ended", Doc: "processes of your own service that exited"}}
+	ended := []Evidence{{Name: CounterProcessesEnded, Doc: "processes of your own service that exited"}}
 	return []FaultKind{
 		{Name: FaultServiceKill, Keys: []string{"times", "process"}, Doc: "A `process` of your own service is killed and replaced. `times` is the number of kills. " +
 			"The first [waits until it has work in hand](checks.md#a-fault-must-hit).",
-			Evidence: []Evidence{{Name: "messages_in_hand", Doc: "messages that your own service had taken and not finished when a kill hit it"}, ended[0], evidenceRounds}},
+			Evidence: []Evidence{{Name: CounterMessagesInHand, Doc: "messages that your own service had taken and not finished when a kill hit it"}, ended[0], evidenceRounds}},
 		{Name: FaultServiceFreeze, Keys: []string{"process"}, Doc: "A `process` of your own service is frozen.",
-			Evidence: []Evidence{{Name: "processes_frozen", Doc: "frozen processes of your own service"}}},
+			Evidence: []Evidence{{Name: CounterProcessesFrozen, Doc: "frozen processes of your own service"}}},
 		{Name: FaultServiceStop, Keys: []string{"process"}, Doc: "Your own service, or one `process`, is stopped gracefully (SIGTERM), and killed if that takes more than 10 s.", Evidence: ended},
 		{Name: FaultServiceLostAck, Keys: []string{"times", "point"},
 			Doc:      "An ack from your own service is dropped and its connection is closed. `times` is the number of repetitions; `point` selects whether the ack must follow a retry.",
-			Evidence: []Evidence{{Name: "acks_dropped", Doc: "acks of your own service that did not reach the broker"}, evidenceRounds}},
+			Evidence: []Evidence{{Name: CounterAcksDropped, Doc: "acks of your own service that did not reach the broker"}, evidenceRounds}},
 		{Name: FaultCrashAfterCommit, Server: "postgres", Evidence: held,
 			Doc: "Your own service is killed after a commit and before its response, [once for each shape of transaction](commits.md#faults-at-a-commit). The window starts after that."},
 		{Name: FaultLostCommitResponse, Server: "postgres", Evidence: held,
@@ -185,13 +185,13 @@ func serviceFaultKinds() []FaultKind {
 		{Name: FaultSerializationFailure, Doc: "For each table that your own service writes, two commits fail with SQLSTATE 40001.",
 			Evidence: []Evidence{evidenceCommitsFailed}},
 		{Name: FaultDeadlock, Doc: "For each table that your own service writes, two statements fail with SQLSTATE 40P01. In a producer, so do up to ten inserts into the outbox.",
-			Evidence: []Evidence{{Name: "statements_failed", Doc: "statements of your own service that were made to fail"}}},
+			Evidence: []Evidence{{Name: CounterStatementsFailed, Doc: "statements of your own service that were made to fail"}}},
 		{Name: FaultLostResponse, Doc: "Calls to `{{dependency}}` take effect, but [get no response](other-effects.md#lost-responses) until the SDK has given up.",
-			Evidence: []Evidence{{Name: "responses_lost", Doc: "calls of your own service that took effect, and whose connection was closed instead of a response"}}},
+			Evidence: []Evidence{{Name: CounterResponsesLost, Doc: "calls of your own service that took effect, and whose connection was closed instead of a response"}}},
 		{Name: FaultDependencyDown, Doc: "Every call to `{{dependency}}` [gets a 503 response](other-effects.md#a-dependency-that-fails) and has no effect.",
-			Evidence: []Evidence{{Name: "calls_refused", Doc: "calls of your own service that got a 503 response because of the fault"},
-				{Name: "calls_unnamed", Doc: "refused calls that name no message", Informative: true},
-				{Name: "calls_looping", Doc: "distinct calls that were [retried in a hot loop](other-effects.md#a-dependency-that-fails)", Informative: true}}},
+			Evidence: []Evidence{{Name: CounterCallsRefused, Doc: "calls of your own service that got a 503 response because of the fault"},
+				{Name: CounterCallsUnnamed, Doc: "refused calls that name no message", Informative: true},
+				{Name: CounterCallsLooping, Doc: "distinct calls that were [retried in a hot loop](other-effects.md#a-dependency-that-fails)", Informative: true}}},
 	}
 }
 
@@ -200,13 +200,13 @@ func producerFaultKinds() []FaultKind {
 	return []FaultKind{
 		{Name: FaultCommitFails, Doc: "One in ten commits of your producer's orders, and of their outbox rows, fails with SQLSTATE 40001.", Evidence: []Evidence{evidenceCommitsFailed}},
 		{Name: FaultCommitDelay, Doc: "Three commits of your producer's orders take a second longer.",
-			Evidence: []Evidence{{Name: "commits_delayed", Doc: "commits of your own service that the fault delayed"},
-				{Name: "commits_overtaken", Doc: "orders that were committed well after a later one", Informative: true}}},
+			Evidence: []Evidence{{Name: CounterCommitsDelayed, Doc: "commits of your own service that the fault delayed"},
+				{Name: CounterCommitsOvertaken, Doc: "orders that were committed well after a later one", Informative: true}}},
 		{Name: FaultLostConfirm, Keys: []string{"times"}, Doc: "The confirm of your producer's event is dropped and its connection is closed. `times` is the number of repetitions.",
-			Evidence: []Evidence{{Name: "confirms_dropped", Doc: "confirms that did not reach your own service"}, evidenceRounds}},
+			Evidence: []Evidence{{Name: CounterConfirmsDropped, Doc: "confirms that did not reach your own service"}, evidenceRounds}},
 		{Name: FaultQueueFull, Doc: "`service.queue` rejects your producer's events.", Evidence: []Evidence{evidenceCopiesRefused, evidenceNotEnqueued, evidenceEnqueuedAnyway}},
 		{Name: FaultRepeatedRequest, Doc: "The client sends a request again, as if it had got no response: each that failed, and with `request.idempotent` every one.",
-			Evidence: []Evidence{{Name: "requests_repeated", Doc: "requests that were sent twice"}}},
+			Evidence: []Evidence{{Name: CounterRequestsRepeated, Doc: "requests that were sent twice"}}},
 	}
 }
 
@@ -217,19 +217,19 @@ func databaseFaultKinds() []FaultKind {
 		{Name: FaultPostgresFreeze, Server: "postgres", Doc: "PostgreSQL's processes are frozen.",
 			Evidence: []Evidence{evidenceTransient, evidenceSilence}},
 		{Name: FaultPoolSqueeze, Keys: []string{"leave"}, Doc: "The workers' connection pool is reduced to `leave` connections.",
-			Evidence: []Evidence{{Name: "pool_waits", Doc: "callers that had to wait for a pool connection"}}},
+			Evidence: []Evidence{{Name: CounterPoolWaits, Doc: "callers that had to wait for a pool connection"}}},
 		{Name: FaultHeldSnapshot, Doc: "A long REPEATABLE READ transaction keeps PostgreSQL from removing dead row versions.",
-			Evidence: []Evidence{{Name: "horizon_transactions", Doc: "transactions that started after the oldest one that the snapshot sees as running"},
-				{Name: "dead_tuples", Doc: "dead row versions in the stock table, or in your own service's tables, that VACUUM could not remove at the end"}}},
+			Evidence: []Evidence{{Name: CounterHorizonTransactions, Doc: "transactions that started after the oldest one that the snapshot sees as running"},
+				{Name: CounterDeadTuples, Doc: "dead row versions in the stock table, or in your own service's tables, that VACUUM could not remove at the end"}}},
 		{Name: FaultRowLock, Doc: "The stock row of the hot SKU is locked, or that of the first SKU if none is hot.",
-			Evidence: []Evidence{{Name: "sessions_waiting", Doc: "sessions that were waiting for a lock at the end"}}},
+			Evidence: []Evidence{{Name: CounterSessionsWaiting, Doc: "sessions that were waiting for a lock at the end"}}},
 	}
 }
 
 func brokerFaultKinds() []FaultKind {
 	down := []Evidence{evidenceSilence, evidenceReconnect, evidencePublished, evidenceServiceSilent, evidenceMeanwhile}
 	stopped := append(slices.Clone(down), evidenceClosed, evidenceRefused,
-		Evidence{Name: "requests_meanwhile", Doc: "requests to your own producer while the broker was stopped"})
+		Evidence{Name: CounterRequestsMeanwhile, Doc: "requests to your own producer while the broker was stopped"})
 	return []FaultKind{
 		{Name: FaultBrokerRestart, Server: "rabbitmq", Doc: "The broker is stopped gracefully.", Evidence: stopped},
 		{Name: FaultBrokerKill, Server: "rabbitmq", Doc: "The broker is killed (SIGKILL).", Evidence: stopped},
@@ -241,8 +241,8 @@ func brokerFaultKinds() []FaultKind {
 		{Name: FaultCloseConnections, Keys: []string{"times", "side"}, Doc: "RabbitMQ closes the connections of one `side` or both; Kafka removes the workers from their group. `times` is the number of repetitions.",
 			Evidence: []Evidence{evidenceReconnect, evidenceClosed, evidenceRounds}},
 		{Name: FaultOffsetRewind, Keys: []string{"times"}, Doc: "The Kafka consumer group is reset to the start of the work topic. `times` is the number of repetitions.",
-			Evidence: []Evidence{{Name: "duplicates_absorbed", Doc: "deliveries that the inbox recognised as duplicates", Informative: true},
-				{Name: "records_rewound", Doc: "committed records that the group has to consume again"}, evidenceRounds}},
+			Evidence: []Evidence{{Name: CounterDuplicatesAbsorbed, Doc: "deliveries that the inbox recognised as duplicates", Informative: true},
+				{Name: CounterRecordsRewound, Doc: "committed records that the group has to consume again"}, evidenceRounds}},
 	}
 }
 
@@ -252,8 +252,8 @@ const minClusterSize = 3
 func clusterFaultKinds() []FaultKind {
 	evidence := []Evidence{
 		evidenceSilence, evidenceReconnect, evidenceRedelivered,
-		{Name: "nodes_missing", Doc: "nodes that were missing from the cluster at the end"},
-		{Name: "leader_changes", Doc: "1 if the work queue had a different leader at the end", Informative: true},
+		{Name: CounterNodesMissing, Doc: "nodes that were missing from the cluster at the end"},
+		{Name: CounterLeaderChanges, Doc: "1 if the work queue had a different leader at the end", Informative: true},
 		evidencePublished, evidenceServiceSilent, evidenceMeanwhile, evidenceClosed,
 	}
 	return []FaultKind{
@@ -269,11 +269,11 @@ func clusterFaultKinds() []FaultKind {
 func topologyFaultKinds() []FaultKind {
 	return []FaultKind{
 		{Name: FaultBindingRemoved, Keys: []string{"binding"}, Doc: "A `binding` is removed, so new messages or retries are unroutable.",
-			Evidence: []Evidence{{Name: "returned", Doc: "messages from the producer that the broker returned"}, evidenceCopiesRefused, evidenceNotEnqueued, evidenceEnqueuedAnyway, evidencePublished}},
+			Evidence: []Evidence{{Name: CounterReturned, Doc: "messages from the producer that the broker returned"}, evidenceCopiesRefused, evidenceNotEnqueued, evidenceEnqueuedAnyway, evidencePublished}},
 		{Name: FaultParkingUnavailable, Keys: []string{"by"}, Doc: "No message can be parked, because the parking queue is unbound or full (`by`).",
-			Evidence: []Evidence{evidenceCopiesRefused, {Name: "dead_letters_held", Doc: "dead letters that the broker was still holding for the parking queue at the end"}, evidenceNotEnqueued, evidenceEnqueuedAnyway}},
+			Evidence: []Evidence{evidenceCopiesRefused, {Name: CounterDeadLettersHeld, Doc: "dead letters that the broker was still holding for the parking queue at the end"}, evidenceNotEnqueued, evidenceEnqueuedAnyway}},
 		{Name: FaultPolicyRemoved, Doc: "The policies of the retry tiers are removed, so messages in the tiers are lost.",
-			Evidence: []Evidence{{Name: "overdue_retries", Doc: "messages that, at the end, had been in a retry tier for longer than its delay"}}},
+			Evidence: []Evidence{{Name: CounterOverdueRetries, Doc: "messages that, at the end, had been in a retry tier for longer than its delay"}}},
 	}
 }
 

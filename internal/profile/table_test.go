@@ -130,8 +130,8 @@ func TestTheTableOfFaultsIsTheCommittedOne(t *testing.T) {
 func tableOfFaults() string {
 	var b strings.Builder
 	b.WriteString("| fault | what happens |\n|---|---|\n")
-	var counts []string               // in order of first use
-	meanings := map[string][]string{} // per count; several if the meaning depends on the fault
+	var counts []Counter               // in order of first use
+	meanings := map[Counter][]string{} // per count; several if the meaning depends on the fault
 	for _, k := range FaultKinds() {
 		fmt.Fprintf(&b, "| `%s` | %s |\n", k.Name, k.Doc)
 		for _, m := range k.Evidence {

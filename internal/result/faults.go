@@ -4,6 +4,8 @@ import (
 	"cmp"
 	"slices"
 	"strings"
+
+	"spillway/internal/profile"
 )
 
 // FaultsWorstFirst returns the faults, starting with the one that caused the highest message age.
@@ -27,25 +29,25 @@ func (f *Fault) disruptionSeconds() float64 {
 }
 
 // evidenceLabels has the keys of Fault.Evidence whose own words would not tell a reader what was counted.
-var evidenceLabels = map[string]string{
-	"blocked_seconds":        "time with blocked publishers",
-	"calls_looping":          "calls retried in a hot loop",
-	"calls_unnamed":          "refused calls that name no message",
-	"copies_refused":         "publishes rejected by the unavailable queue",
-	"enqueued_anyway":        "messages that reached the unavailable queue",
-	"handled_meanwhile":      "messages handled during the fault",
-	"horizon_transactions":   "transactions since the held snapshot",
-	"messages_in_hand":       "unfinished messages at the kill",
-	"not_enqueued":           "messages that never reached the unavailable queue",
-	"returned":               "new messages returned as unroutable",
-	"service_silent_seconds": "time in which the service finished nothing",
-	"shapes":                 "kinds of transaction",
-	"shapes_not_waiting":     "kinds of transaction with an asynchronous commit",
-	"silent_seconds":         "time without a response",
-	"slow_answers":           "slow responses",
+var evidenceLabels = map[profile.Counter]string{
+	profile.CounterBlockedSeconds:       "time with blocked publishers",
+	profile.CounterCallsLooping:         "calls retried in a hot loop",
+	profile.CounterCallsUnnamed:         "refused calls that name no message",
+	profile.CounterCopiesRefused:        "publishes rejected by the unavailable queue",
+	profile.CounterEnqueuedAnyway:       "messages that reached the unavailable queue",
+	profile.CounterHandledMeanwhile:     "messages handled during the fault",
+	profile.CounterHorizonTransactions:  "transactions since the held snapshot",
+	profile.CounterMessagesInHand:       "unfinished messages at the kill",
+	profile.CounterNotEnqueued:          "messages that never reached the unavailable queue",
+	profile.CounterReturned:             "new messages returned as unroutable",
+	profile.CounterServiceSilentSeconds: "time in which the service finished nothing",
+	profile.CounterShapes:               "kinds of transaction",
+	profile.CounterShapesNotWaiting:     "kinds of transaction with an asynchronous commit",
+	profile.CounterSilentSeconds:        "time without a response",
+	profile.CounterSlowAnswers:          "slow responses",
 }
 
 // EvidenceLabel returns the words for a key of Fault.Evidence. The caller escapes them.
-func EvidenceLabel(key string) string {
-	return cmp.Or(evidenceLabels[key], strings.ReplaceAll(key, "_", " "))
+func EvidenceLabel(key profile.Counter) string {
+	return cmp.Or(evidenceLabels[key], strings.ReplaceAll(string(key), "_", " "))
 }

@@ -72,7 +72,7 @@ func step(v reflect.Value, part string) reflect.Value {
 			}
 		}
 	case reflect.Map:
-		return v.MapIndex(reflect.ValueOf(part))
+		return v.MapIndex(reflect.ValueOf(part).Convert(v.Type().Key()))
 	case reflect.Slice:
 		if i, err := strconv.Atoi(part); err == nil && i >= 0 && i < v.Len() {
 			return v.Index(i)

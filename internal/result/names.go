@@ -5,6 +5,8 @@ import (
 	"strings"
 	"unicode"
 	"unicode/utf8"
+
+	"spillway/internal/profile"
 )
 
 // pathNames names the paths of result.json, and prefixes of them, whose own words would mislead or
@@ -137,7 +139,7 @@ func NameOf(path string) string {
 		return NameOf("retry_storm."+measure) + ", " + strings.ToLower(NameOf(fault))
 	}
 	if fault, key, found := strings.Cut(path, ".evidence."); found {
-		return NameOf(fault) + " " + EvidenceLabel(key)
+		return NameOf(fault) + " " + EvidenceLabel(profile.Counter(key))
 	}
 	keys := strings.Split(path, ".")
 	for n := len(keys); n > 0; n-- {

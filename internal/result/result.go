@@ -154,11 +154,11 @@ type Phase struct {
 
 // Fault is an injected fault, with the evidence that it took effect.
 type Fault struct {
-	Kind         string             `json:"kind"`
-	StartSeconds float64            `json:"start_seconds"` // since the run's start
-	EndSeconds   float64            `json:"end_seconds"`
-	Evidence     map[string]float64 `json:"evidence"` // observations in the window, such as errors or blocked_seconds
-	Storm        *Storm             `json:"storm"`    // null if the fault caused no retries
+	Kind         string   `json:"kind"`
+	StartSeconds float64  `json:"start_seconds"` // since the run's start
+	EndSeconds   float64  `json:"end_seconds"`
+	Evidence     Evidence `json:"evidence"` // observations in the window, such as errors or blocked_seconds
+	Storm        *Storm   `json:"storm"`    // null if the fault caused no retries
 
 	// OldestAgeSeconds is the highest age of a message that waited for this fault, more than for
 	// any other. It is null if ages were not measured, and in older results.

@@ -227,7 +227,7 @@ func sample() *Result {
 			Go: "go1.26", Colocated: true},
 		Profile: json.RawMessage(`{"name":"outage"}`),
 		Phases:  []Phase{{"warm-up", 0, 5}, {"load", 5, 45}, {"drain", 45, 60.5}},
-		Faults: []Fault{{Kind: "postgres.stop", StartSeconds: 13, EndSeconds: 28.4, Evidence: map[string]float64{"errors": 5210, "blocked_seconds": 0.25},
+		Faults: []Fault{{Kind: "postgres.stop", StartSeconds: 13, EndSeconds: 28.4, Evidence: Evidence{"errors": 5210, "blocked_seconds": 0.25},
 			Storm: sampleStorm()}},
 		Verdict:    Pass,
 		Findings:   []Finding{{Severity: Info, Code: "host.steal.unknown", What: "the share of stolen CPU time is not known"}, {Severity: Warning, Code: "schedule.lag", What: "p99 of the schedule lag was 3 ms"}},

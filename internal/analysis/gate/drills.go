@@ -8,6 +8,7 @@ import (
 
 	"spillway/internal/analysis/compare"
 	"spillway/internal/result"
+	"spillway/internal/validate/trial"
 )
 
 // This file decides which failures of a drill the change is to blame for.
@@ -22,26 +23,15 @@ type Drills struct {
 // DrillOutcome is what one run of a drill has shown.
 type DrillOutcome struct {
 	Name     string
-	Status   DrillStatus
+	Status   trial.Status
 	ExitCode int
 	Summary  string         // what it showed, or why it did not pass
 	Problem  result.Problem // the cause and the fix, if known
 	Details  string         // the command that shows an affected message, or ""
 	Checks   result.Checks
-	Evidence map[string]float64 // of its faults
-	Messages *result.Messages   // nil without a result
+	Stimuli  result.Stimuli
+	Messages *result.Messages // nil without a result
 }
-
-// DrillStatus has the values of a drill's status in its JSON.
-type DrillStatus string
-
-// Statuses of a drill.
-const (
-	DrillPass         DrillStatus = "pass"
-	DrillFail         DrillStatus = "fail"
-	DrillInconclusive DrillStatus = "inconclusive"
-	DrillSkipped      DrillStatus = "skipped"
-)
 
 const (
 	// roundsToBlame is how often the candidate must fail a check, and the baseline survive it, without a failure of the baseline.
@@ -82,10 +72,10 @@ func (d Drills) addTo(ctx context.Context, r *Report) error {
 
 // severity ranks a broken guarantee above another failure.
 func severity(o *DrillOutcome) int {
-	if o.Status == DrillFail && o.ExitCode == result.ExitBroken {
+	if o.Status == trial.Fail && o.ExitCode == result.ExitBroken {
 		return 2
 	}
-	if o.Status == DrillFail {
+	if o.Status == trial.Fail {
 		return 1
 	}
 	return 0
@@ -93,7 +83,7 @@ func severity(o *DrillOutcome) int {
 
 // nextToRepeat returns the open drill that fails most reliably. It returns nil if none is open, or one is blamed on the change.
 func nextToRepeat(drills []*drillRounds) (next *drillRounds) {
-	misses := func(d *drillRounds) int { return len(d.candidate) - len(withOutcome(d.candidate, DrillFail)) }
+	misses := func(d *drillRounds) int { return len(d.candidate) - len(withOutcome(d.candidate, trial.Fail)) }
 	for _, d := range drills {
 		switch check := d.check(); {
 		case check.proven:
@@ -126,14 +116,14 @@ type drillRounds struct{ candidate, baseline []DrillOutcome }
 func (d *drillRounds) check() Check {
 	last := &d.candidate[len(d.candidate)-1]
 	c := Check{Name: drillPrefix + last.Name, Status: Unknown, Reason: last.Summary, Conclusive: true}
-	failures := withOutcome(d.candidate, DrillFail)
+	failures := withOutcome(d.candidate, trial.Fail)
 	switch {
-	case len(failures) == 0 && last.Status == DrillPass:
+	case len(failures) == 0 && last.Status == trial.Pass:
 		c.Status = Pass
 		if len(d.candidate) > 1 {
 			c.Reason += "; at first it was inconclusive: " + d.candidate[0].Summary
 		}
-	case len(failures) == 0 && last.Status == DrillSkipped:
+	case len(failures) == 0 && last.Status == trial.Skipped:
 	case len(d.baseline) < len(d.candidate):
 		c.Reason, c.Conclusive = d.unrepeated(), false
 	case len(failures) > 0:
@@ -177,13 +167,13 @@ func (d *drillRounds) judgeFailures(c *Check, failures []DrillOutcome) {
 		}
 	case survived == 0 && rounds >= maxBlindRounds:
 		why := d.baseline[0].Summary
-		if d.baseline[0].Status == DrillPass {
+		if d.baseline[0].Status == trial.Pass {
 			why = name + " not checked"
 		}
 		c.Reason = fmt.Sprintf("the candidate fails it (%s), but the baseline cannot be drilled: %s", o.Summary, why)
 	case rounds < maxRounds:
 		c.Conclusive = false
-	case len(withOutcome(d.baseline, DrillFail)) > 0: // a defect need not show in the same way every time
+	case len(withOutcome(d.baseline, trial.Fail)) > 0: // a defect need not show in the same way every time
 		c.Status, c.Reason = Known, "the baseline fails it too: "+o.Summary
 	default:
 		c.Status, c.Reason = Undecided, o.Summary+" ("+counts+", which may be chance)"
@@ -206,7 +196,7 @@ func (d *drillRounds) newFailure(failures []DrillOutcome) (check string, blamed 
 
 // failedChecks returns the names of the checks for which a drill has failed. A failure that no check states has the name "".
 func failedChecks(o *DrillOutcome) (names []string) {
-	if o.Status != DrillFail {
+	if o.Status != trial.Fail {
 		return nil
 	}
 	for _, c := range o.Checks.With(result.CheckFail) {
@@ -219,7 +209,7 @@ func failedChecks(o *DrillOutcome) (names []string) {
 }
 
 // isClean reports whether a side has shown no defect. A drill that does not apply to a service finds none in it.
-func isClean(o DrillOutcome) bool { return o.Status == DrillPass || o.Status == DrillSkipped }
+func isClean(o DrillOutcome) bool { return o.Status == trial.Pass || o.Status == trial.Skipped }
 
 // survives reports whether a run was hit by its fault and passed a check, whatever became of the others. A drill can pass
 // without making every check.
@@ -228,6 +218,6 @@ func survives(o *DrillOutcome, check string) bool {
 	return isClean(*o) && status != result.CheckUnknown || status == result.CheckPass && o.Checks.Named(result.CheckFault).Status != result.CheckUnknown
 }
 
-func withOutcome(all []DrillOutcome, status DrillStatus) []DrillOutcome {
+func withOutcome(all []DrillOutcome, status trial.Status) []DrillOutcome {
 	return slices.DeleteFunc(slices.Clone(all), func(o DrillOutcome) bool { return o.Status != status })
 }

@@ -14,29 +14,30 @@ import (
 	"spillway/internal/analysis/gate/gatetest"
 	"spillway/internal/result"
 	"spillway/internal/testutil/must"
+	"spillway/internal/validate/trial"
 )
 
 // outcomeOf reads a letter: pass, lost, duplicated, stuck, inconclusive, inconclusive with loss checked, pass with duplicates
 // unchecked, or not applicable.
 func outcomeOf(name string, letter byte) gate.DrillOutcome {
-	o := gate.DrillOutcome{Name: name, Status: gate.DrillPass, Summary: "outcome " + string(letter), Evidence: map[string]float64{"acks_dropped": 2}}
+	o := gate.DrillOutcome{Name: name, Status: trial.Pass, Summary: "outcome " + string(letter), Stimuli: result.Stimuli{Duplicate: true, Crash: strings.HasPrefix(name, "crash-")}}
 	status := map[string]result.CheckStatus{result.CheckLoss: result.CheckPass, result.CheckDuplicates: result.CheckPass, result.CheckProgress: result.CheckPass}
 	switch letter {
 	case 'l':
-		o.Status, o.ExitCode, status[result.CheckLoss] = gate.DrillFail, result.ExitBroken, result.CheckFail
+		o.Status, o.ExitCode, status[result.CheckLoss] = trial.Fail, result.ExitBroken, result.CheckFail
 		o.Problem, o.Details = result.Problem{Fix: "ack after the commit"}, "spillway explain run 7"
 	case 'd':
-		o.Status, o.ExitCode, status[result.CheckDuplicates] = gate.DrillFail, result.ExitBroken, result.CheckFail
+		o.Status, o.ExitCode, status[result.CheckDuplicates] = trial.Fail, result.ExitBroken, result.CheckFail
 	case 's':
-		o.Status, o.ExitCode, status[result.CheckProgress] = gate.DrillFail, result.ExitMissed, result.CheckFail
+		o.Status, o.ExitCode, status[result.CheckProgress] = trial.Fail, result.ExitMissed, result.CheckFail
 	case 'i':
-		o.Status, status[result.CheckFault] = gate.DrillInconclusive, result.CheckUnknown
+		o.Status, status[result.CheckFault] = trial.Inconclusive, result.CheckUnknown
 	case 'w':
-		o.Status, status[result.CheckDuplicates] = gate.DrillInconclusive, result.CheckUnknown
+		o.Status, status[result.CheckDuplicates] = trial.Inconclusive, result.CheckUnknown
 	case 'u':
 		status[result.CheckDuplicates] = result.CheckUnknown
 	case 'n':
-		o.Status = gate.DrillSkipped
+		o.Status = trial.Skipped
 	}
 	for _, name := range []string{result.CheckLoss, result.CheckDuplicates, result.CheckProgress, result.CheckFault} {
 		o.Checks = append(o.Checks, result.Check{Name: name, Status: status[name]})
@@ -188,7 +189,7 @@ func TestGate_namesWhatNothingHasProvoked(t *testing.T) {
 		t.Errorf("without faults: %s", r.Headline())
 	}
 	r := must.Get(gated(t, gate.Gate{}, func(_ compare.Step, r *result.Result) error {
-		r.Faults = []result.Fault{{Evidence: map[string]float64{"acks_dropped": 1, "messages_in_hand": 4}}}
+		r.Faults = []result.Fault{{Evidence: result.Evidence{"acks_dropped": 1, "messages_in_hand": 4}}}
 		return nil
 	}))(t)
 	if len(r.Unchecked()) > 0 {

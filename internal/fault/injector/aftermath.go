@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"spillway/internal/observe/storm"
+	"spillway/internal/profile"
 	"spillway/internal/result"
 	"spillway/internal/run/lifecycle"
 )
@@ -30,7 +31,7 @@ func countLateReconnects(faults []result.Fault, log reconnectLog) {
 	for _, at := range log {
 		latest := -1
 		for i, f := range faults {
-			_, closesConnections := f.Evidence[evidenceReconnects]
+			_, closesConnections := f.Evidence[profile.CounterReconnects]
 			if closesConnections && f.StartSeconds < at && at <= f.EndSeconds+reconnectGrace.Seconds() && (latest < 0 || f.StartSeconds > faults[latest].StartSeconds) {
 				latest = i
 			}
@@ -40,8 +41,8 @@ func countLateReconnects(faults []result.Fault, log reconnectLog) {
 		}
 	}
 	for i, count := range counts {
-		if count > faults[i].Evidence[evidenceReconnects] {
-			faults[i].Evidence[evidenceReconnects] = count
+		if count > faults[i].Evidence[profile.CounterReconnects] {
+			faults[i].Evidence[profile.CounterReconnects] = count
 		}
 	}
 }

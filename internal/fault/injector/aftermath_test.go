@@ -36,9 +36,9 @@ func observedRunner(age func(second int) int, reconnectsAt ...int) *Runner {
 func TestReportAftermath_countsReconnectsAfterTheFault(t *testing.T) {
 	t.Parallel()
 	faults := []result.Fault{
-		{Kind: "restart", StartSeconds: 10, EndSeconds: 20, Evidence: map[string]float64{"reconnects": 0}},
-		{Kind: "outage", StartSeconds: 21, EndSeconds: 24, Evidence: map[string]float64{}},
-		{Kind: "kill", StartSeconds: 25, EndSeconds: 30, Evidence: map[string]float64{"reconnects": 0}},
+		{Kind: "restart", StartSeconds: 10, EndSeconds: 20, Evidence: result.Evidence{"reconnects": 0}},
+		{Kind: "outage", StartSeconds: 21, EndSeconds: 24, Evidence: result.Evidence{}},
+		{Kind: "kill", StartSeconds: 25, EndSeconds: 30, Evidence: result.Evidence{"reconnects": 0}},
 	}
 	observedRunner(func(int) int { return 0 }, 5, 21, 22, 31, 500).reportAftermath(&lifecycle.Outcome{}, &result.Result{Faults: faults})
 	if faults[0].Evidence["reconnects"] != 4 || len(faults[1].Evidence) != 0 || faults[2].Evidence["reconnects"] != 2 {

@@ -116,23 +116,23 @@ func (c *heldCommits) strikeShape(ctx context.Context, shape string) error {
 
 func (c *heldCommits) counts() []fault.Evidence {
 	return []fault.Evidence{
-		{Name: "commits_held", Value: float64(c.held.Load())},
-		{Name: "shapes", Value: float64(c.shapes.Load()), Informative: true},
-		{Name: "shapes_not_waiting", Value: float64(c.passed.Load()), Informative: true},
+		{Name: profile.CounterCommitsHeld, Value: float64(c.held.Load())},
+		{Name: profile.CounterShapes, Value: float64(c.shapes.Load()), Informative: true},
+		{Name: profile.CounterShapesNotWaiting, Value: float64(c.passed.Load()), Informative: true},
 	}
 }
 
 // serializationFailure makes some commits of the user's service fail with SQLSTATE 40001.
 func (r *Runner) serializationFailure(f profile.Fault) fault.Fault {
-	return r.failWrites(f, decoding.AtCommit, "commits_failed")
+	return r.failWrites(f, decoding.AtCommit, profile.CounterCommitsFailed)
 }
 
 func (r *Runner) deadlock(f profile.Fault) fault.Fault {
-	return r.failWrites(f, decoding.AtStatement, "statements_failed")
+	return r.failWrites(f, decoding.AtStatement, profile.CounterStatementsFailed)
 }
 
 // failWrites returns a fault that fails some writes to each table, and counts them under a name.
-func (r *Runner) failWrites(f profile.Fault, at decoding.Moment, counter string) fault.Fault {
+func (r *Runner) failWrites(f profile.Fault, at decoding.Moment, counter profile.Counter) fault.Fault {
 	h, failed := r.triggerFault(f, func(ctx context.Context) (armed []*decoding.Failures, err error) {
 		r.awaitSample(ctx)
 		if r.Producer != nil && f.Kind == profile.FaultDeadlock { // the two failures in its outbox may both be the relay's

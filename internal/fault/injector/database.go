@@ -22,7 +22,7 @@ func (r *Runner) poolSqueeze(f profile.Fault) fault.Fault {
 			return func(context.Context) error { release(); return nil }, nil
 		},
 		Counters: func() []fault.Evidence {
-			return []fault.Evidence{{Name: "pool_waits", Value: float64(r.Database.PoolStats().Waits)}}
+			return []fault.Evidence{{Name: profile.CounterPoolWaits, Value: float64(r.Database.PoolStats().Waits)}}
 		},
 	}
 }
@@ -48,7 +48,7 @@ func (r *Runner) heldSnapshot(f profile.Fault) fault.Fault {
 		Counters: func() []fault.Evidence {
 			h := horizon.Load()
 			return []fault.Evidence{
-				{Name: "horizon_transactions", Value: float64(h.Transactions)}, {Name: "dead_tuples", Value: float64(h.DeadTuples)},
+				{Name: profile.CounterHorizonTransactions, Value: float64(h.Transactions)}, {Name: profile.CounterDeadTuples, Value: float64(h.DeadTuples)},
 			}
 		},
 	}
@@ -75,7 +75,7 @@ func (r *Runner) rowLock(f profile.Fault) fault.Fault {
 			}, nil
 		},
 		Counters: func() []fault.Evidence {
-			return []fault.Evidence{{Name: "sessions_waiting", Value: float64(waiting.Load())}}
+			return []fault.Evidence{{Name: profile.CounterSessionsWaiting, Value: float64(waiting.Load())}}
 		},
 	}
 }
@@ -86,7 +86,7 @@ func databaseFault(d stack.Disruption) func(*Runner, profile.Fault) fault.Fault 
 		h.Ping, h.Counters = r.Database.Ping, r.databaseEvidence
 		if r.Profile.Service.Configured() {
 			h.Counters = r.transientEvidence
-			r.watchSilence(h, evidenceSilent)
+			r.watchSilence(h, profile.CounterSilentSeconds)
 		}
 		return h
 	}

@@ -41,35 +41,28 @@ func (e *evidence) Republished(outcome broker.Outcome, _ time.Duration) {
 	}
 }
 
-const (
-	evidenceTransient   = "transient_failures"
-	evidenceReconnects  = "reconnects"
-	evidenceSilent      = "silent_seconds"
-	evidenceRedelivered = "redelivered"
-)
-
 // fromHandlers reports whether e is evidence that needs the results of handlers.
 func fromHandlers(e fault.Evidence) bool {
-	return e.Name == evidenceTransient || e.Name == evidenceInHand || e.Name == evidenceServiceSilent
+	return e.Name == profile.CounterTransientFailures || e.Name == profile.CounterMessagesInHand || e.Name == profile.CounterServiceSilentSeconds
 }
 
 // databaseEvidence returns the evidence of an unresponsive database.
 func (r *Runner) databaseEvidence() []fault.Evidence {
-	return append(r.transientEvidence(), r.handlerSilence(evidenceSilent))
+	return append(r.transientEvidence(), r.handlerSilence(profile.CounterSilentSeconds))
 }
 
 func (r *Runner) transientEvidence() []fault.Evidence {
-	return []fault.Evidence{{Name: evidenceTransient, Value: float64(r.evidence.transient.Load())}}
+	return []fault.Evidence{{Name: profile.CounterTransientFailures, Value: float64(r.evidence.transient.Load())}}
 }
 
 // handlerSilence returns the total time in which no handler call finished.
-func (r *Runner) handlerSilence(name string) fault.Evidence {
+func (r *Runner) handlerSilence(name profile.Counter) fault.Evidence {
 	return fault.Evidence{Name: name, Value: r.evidence.handlerCalls.total(r.Base.Now()).Seconds()}
 }
 
 // brokerEvidence returns the evidence of an unresponsive broker.
 func (r *Runner) brokerEvidence() []fault.Evidence {
-	silent := fault.Evidence{Name: evidenceSilent, Value: r.confirmSilence(r.Base.Now()).Seconds()}
+	silent := fault.Evidence{Name: profile.CounterSilentSeconds, Value: r.confirmSilence(r.Base.Now()).Seconds()}
 	return append([]fault.Evidence{silent}, r.reconnectEvidence()...)
 }
 
@@ -86,16 +79,16 @@ func (r *Runner) confirmSilence(now time.Duration) time.Duration {
 
 // blockedEvidence returns the evidence of a broker that blocks its publishers.
 func (r *Runner) blockedEvidence() []fault.Evidence {
-	return []fault.Evidence{{Name: "blocked_seconds", Value: r.Links.BlockedFor(r.Base.Now()).Seconds()}}
+	return []fault.Evidence{{Name: profile.CounterBlockedSeconds, Value: r.Links.BlockedFor(r.Base.Now()).Seconds()}}
 }
 
 func (r *Runner) reconnectEvidence() []fault.Evidence {
-	return []fault.Evidence{{Name: evidenceReconnects, Value: float64(r.Links.Reconnects())}}
+	return []fault.Evidence{{Name: profile.CounterReconnects, Value: float64(r.Links.Reconnects())}}
 }
 
 // redelivered returns the number of redeliveries as evidence.
 func (r *Runner) redelivered() fault.Evidence {
-	return fault.Evidence{Name: evidenceRedelivered, Value: float64(r.Messages.Counts().Redelivered), Informative: redeliversAnyway(r.Profile)}
+	return fault.Evidence{Name: profile.CounterRedelivered, Value: float64(r.Messages.Counts().Redelivered), Informative: redeliversAnyway(r.Profile)}
 }
 
 // redeliversAnyway reports whether the profile causes redeliveries even without a fault, in which

@@ -31,8 +31,8 @@ func (r *Runner) offsetRewind(f profile.Fault) fault.Fault {
 		},
 		Counters: func() []fault.Evidence {
 			return []fault.Evidence{
-				{Name: "duplicates_absorbed", Value: float64(r.Messages.Counts().Duplicates), Informative: true},
-				{Name: "records_rewound", Value: float64(rewound.Load())},
+				{Name: profile.CounterDuplicatesAbsorbed, Value: float64(r.Messages.Counts().Duplicates), Informative: true},
+				{Name: profile.CounterRecordsRewound, Value: float64(rewound.Load())},
 			}
 		},
 	}

@@ -24,9 +24,6 @@ const (
 	proofPoll    = 2 * time.Millisecond
 )
 
-// evidenceInHand names the only evidence that a kill has hit.
-const evidenceInHand = "messages_in_hand"
-
 // kills is a fault that kills processes of the user's service, one at a time. A kill has hit if the
 // process had work in hand, and its connections ended with it. Until one has, the fault waits for
 // such a moment. The others, and one that waited in vain, are still sent.
@@ -53,7 +50,7 @@ func (r *Runner) serviceKill(f profile.Fault) fault.Fault {
 func (k *kills) counts() []fault.Evidence {
 	ended := k.runner.processesEnded()[0]
 	ended.Informative = true
-	return []fault.Evidence{ended, {Name: evidenceInHand, Value: float64(k.inHand.Load())}}
+	return []fault.Evidence{ended, {Name: profile.CounterMessagesInHand, Value: float64(k.inHand.Load())}}
 }
 
 // kill makes one attempt, and reports whether it killed a process. With a proxy in front of the

@@ -56,7 +56,7 @@ func (l *lostAcks) drop(ctx context.Context) (bool, error) {
 }
 
 func (l *lostAcks) counts() []fault.Evidence {
-	return []fault.Evidence{{Name: "acks_dropped", Value: float64(l.dropped.Load())}}
+	return []fault.Evidence{{Name: profile.CounterAcksDropped, Value: float64(l.dropped.Load())}}
 }
 
 // Heal implements fault.Fault. If the fault failed because it saw no ack at all, a longer window

@@ -62,12 +62,14 @@ func (r *Runner) networkFault(f profile.Fault) fault.Fault {
 // packet too, so a reset has hit only once it has outlasted the service's pauses.
 func (r *Runner) watchPackets(h *fault.HeldFault, link *fault.Link, f profile.Fault) {
 	packets := whileHeld(h, func() int64 { n, _ := link.ExternalPackets(); return n })
-	h.Counters = func() []fault.Evidence { return []fault.Evidence{{Name: "service_packets", Value: float64(packets())}} }
+	h.Counters = func() []fault.Evidence {
+		return []fault.Evidence{{Name: profile.CounterServicePackets, Value: float64(packets())}}
+	}
 	if f.Kind != profile.FaultReset {
 		return
 	}
 	if f.Target != profile.TargetDatabase && r.Tap != nil {
-		addEvidence(h, fault.Evidence{Name: evidenceRefused, Informative: true}, whileHeld(h, r.Tap.Accepted))
+		addEvidence(h, fault.Evidence{Name: profile.CounterConnectionsRefused, Informative: true}, whileHeld(h, r.Tap.Accepted))
 	}
 	r.outlastPauses(h, func() bool { return packets() > 0 })
 }
@@ -82,6 +84,6 @@ func (r *Runner) slowEvidence(target string, bound time.Duration) func() []fault
 		r.slow.confirms = append(r.slow.confirms, count)
 	}
 	return func() []fault.Evidence {
-		return []fault.Evidence{{Name: "slow_answers", Value: float64(count.n.Load())}}
+		return []fault.Evidence{{Name: profile.CounterSlowAnswers, Value: float64(count.n.Load())}}
 	}
 }

@@ -37,9 +37,9 @@ func (r *Runner) orderCommitFault(f profile.Fault) fault.Fault {
 	})
 	h.Counters = func() []fault.Evidence {
 		if f.Kind == profile.FaultCommitFails {
-			return []fault.Evidence{{Name: "commits_failed", Value: float64(hit.Load())}}
+			return []fault.Evidence{{Name: profile.CounterCommitsFailed, Value: float64(hit.Load())}}
 		}
-		return []fault.Evidence{{Name: "commits_delayed", Value: float64(hit.Load())}, {Name: "commits_overtaken", Value: float64(r.Producer.Overtaken()), Informative: true}}
+		return []fault.Evidence{{Name: profile.CounterCommitsDelayed, Value: float64(hit.Load())}, {Name: profile.CounterCommitsOvertaken, Value: float64(r.Producer.Overtaken()), Informative: true}}
 	}
 	return h
 }
@@ -75,7 +75,7 @@ func (r *Runner) lostConfirm(f profile.Fault) fault.Fault {
 			return ok, err
 		},
 		Counters: func() []fault.Evidence {
-			return []fault.Evidence{{Name: "confirms_dropped", Value: float64(dropped.Load())}}
+			return []fault.Evidence{{Name: profile.CounterConfirmsDropped, Value: float64(dropped.Load())}}
 		},
 	}
 }
@@ -89,12 +89,10 @@ func (r *Runner) repeatedRequest(f profile.Fault) fault.Fault {
 			return func(context.Context) error { r.Producer.RepeatRequests(false); return nil }, nil
 		},
 		Counters: func() []fault.Evidence {
-			return []fault.Evidence{{Name: "requests_repeated", Value: float64(r.Producer.Repeated())}}
+			return []fault.Evidence{{Name: profile.CounterRequestsRepeated, Value: float64(r.Producer.Repeated())}}
 		},
 	}
 }
-
-const evidencePublished = "events_published"
 
 // watchPublishes adds the producer's publishes to the evidence of a fault of the broker, and returns their counter.
 // Without a producer it returns nil.
@@ -103,14 +101,14 @@ func (r *Runner) watchPublishes(h *fault.HeldFault) func() int64 {
 		return nil
 	}
 	published := whileHeld(h, func() int64 { n, _ := r.Producer.Traffic(); return n })
-	addEvidence(h, fault.Evidence{Name: evidencePublished}, published)
+	addEvidence(h, fault.Evidence{Name: profile.CounterEventsPublished}, published)
 	return published
 }
 
 // unrouteEvents removes the bindings of the queue that the producer's events must reach.
 func (r *Runner) unrouteEvents(f profile.Fault, unbound admin.Disruption) fault.Fault {
 	h := &fault.HeldFault{Name: f.Kind, Ping: unbound.Ping, Hold: unbound.Inject, Counters: func() []fault.Evidence {
-		return []fault.Evidence{{Name: "returned", Value: float64(r.Messages.Counts().Returned)}}
+		return []fault.Evidence{{Name: profile.CounterReturned, Value: float64(r.Messages.Counts().Returned)}}
 	}}
 	published := r.watchPublishes(h)
 	r.outlastPauses(h, func() bool { return published() > 0 })

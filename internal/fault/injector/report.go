@@ -159,7 +159,7 @@ func (r *Runner) amplification() *float64 {
 
 func faultResult(w fault.Window, s *result.Storm) result.Fault {
 	out := result.Fault{
-		Kind: w.Kind, StartSeconds: w.Start.Seconds(), EndSeconds: w.End.Seconds(), Evidence: map[string]float64{}, Storm: s,
+		Kind: w.Kind, StartSeconds: w.Start.Seconds(), EndSeconds: w.End.Seconds(), Evidence: result.Evidence{}, Storm: s,
 	}
 	for _, m := range w.Evidence {
 		out.Evidence[m.Name] = m.Value

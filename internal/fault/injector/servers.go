@@ -125,8 +125,8 @@ func (w *clusterWatch) sample(ctx context.Context) {
 
 func (w *clusterWatch) counts() []fault.Evidence {
 	return append(w.brokerEvidence(), w.redelivered(),
-		fault.Evidence{Name: "nodes_missing", Value: float64(w.nodesDown.Load())},
-		fault.Evidence{Name: "leader_changes", Value: float64(w.leaderChanges.Load()), Informative: true})
+		fault.Evidence{Name: profile.CounterNodesMissing, Value: float64(w.nodesDown.Load())},
+		fault.Evidence{Name: profile.CounterLeaderChanges, Value: float64(w.leaderChanges.Load()), Informative: true})
 }
 
 // CannotCloseConnections explains why an external broker without the management API cannot close

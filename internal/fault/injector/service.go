@@ -24,7 +24,7 @@ func (r *Runner) serviceFreeze(f profile.Fault) fault.Fault {
 		},
 		Counters: func() []fault.Evidence {
 			_, frozen := r.service.FaultCounts()
-			return []fault.Evidence{{Name: "processes_frozen", Value: float64(frozen)}}
+			return []fault.Evidence{{Name: profile.CounterProcessesFrozen, Value: float64(frozen)}}
 		},
 	}
 }
@@ -52,14 +52,14 @@ func (r *Runner) closeServiceConnections(f profile.Fault) fault.Fault {
 			return n > 0, err
 		},
 		Counters: func() []fault.Evidence {
-			return []fault.Evidence{{Name: evidenceClosed, Value: float64(closed.Load())}}
+			return []fault.Evidence{{Name: profile.CounterConnectionsClosed, Value: float64(closed.Load())}}
 		},
 	}
 }
 
 func (r *Runner) processesEnded() []fault.Evidence {
 	ended, _ := r.service.FaultCounts()
-	return []fault.Evidence{{Name: "processes_ended", Value: float64(ended)}}
+	return []fault.Evidence{{Name: profile.CounterProcessesEnded, Value: float64(ended)}}
 }
 
 // Dependency is what faults do to the stand-in for the service's HTTP API; see standin.Dependency.
@@ -83,9 +83,9 @@ func (r *Runner) dependencyDown(f profile.Fault) fault.Fault {
 		Counters: func() []fault.Evidence {
 			n := d.Refusals()
 			return []fault.Evidence{
-				{Name: "calls_refused", Value: float64(n.Calls)},
-				{Name: "calls_unnamed", Value: float64(n.Unnamed), Informative: true},
-				{Name: "calls_looping", Value: float64(n.Looping), Informative: true},
+				{Name: profile.CounterCallsRefused, Value: float64(n.Calls)},
+				{Name: profile.CounterCallsUnnamed, Value: float64(n.Unnamed), Informative: true},
+				{Name: profile.CounterCallsLooping, Value: float64(n.Looping), Informative: true},
 			}
 		},
 	}
@@ -112,7 +112,7 @@ func (r *Runner) lostResponse(f profile.Fault) fault.Fault {
 			}, nil
 		},
 		Counters: func() []fault.Evidence {
-			return []fault.Evidence{{Name: "responses_lost", Value: float64(d.LostResponses())}}
+			return []fault.Evidence{{Name: profile.CounterResponsesLost, Value: float64(d.LostResponses())}}
 		},
 	}
 }

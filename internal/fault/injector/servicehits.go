@@ -13,12 +13,6 @@ import (
 // This file takes the evidence of a server's fault from what happened to the user's service. What happened to the run's own
 // publishers is then only information.
 
-const (
-	evidenceClosed        = "connections_closed"
-	evidenceRefused       = "connections_refused"
-	evidenceServiceSilent = "service_silent_seconds"
-)
-
 // watchService gives a fault of the broker, or of one of its nodes, the evidence of the user's service, if there is one.
 func (r *Runner) watchService(h *fault.HeldFault, f profile.Fault, d stack.Disruption) {
 	if !r.Profile.Service.Configured() {
@@ -37,7 +31,7 @@ func (r *Runner) watchService(h *fault.HeldFault, f profile.Fault, d stack.Disru
 		r.watchConsumer(h, d)
 	}
 	if r.Tap != nil && d == stack.Killed { // a node, to which the service may not be connected
-		addEvidence(h, fault.Evidence{Name: evidenceClosed}, fromInjection(h, r.disconnects.Load))
+		addEvidence(h, fault.Evidence{Name: profile.CounterConnectionsClosed}, fromInjection(h, r.disconnects.Load))
 	}
 }
 
@@ -46,7 +40,7 @@ func informative(counters func() []fault.Evidence) func() []fault.Evidence {
 	return func() []fault.Evidence {
 		all := counters()
 		for i := range all {
-			all[i].Informative = all[i].Informative || all[i].Name != evidenceRedelivered
+			all[i].Informative = all[i].Informative || all[i].Name != profile.CounterRedelivered
 		}
 		return all
 	}
@@ -56,14 +50,14 @@ func informative(counters func() []fault.Evidence) func() []fault.Evidence {
 // so a service that connects only on demand is hit by an outage that it has had work in, and cannot have slept through.
 func (r *Runner) watchConnections(h *fault.HeldFault) {
 	closed := fromInjection(h, r.disconnects.Load)
-	addEvidence(h, fault.Evidence{Name: evidenceClosed}, closed)
+	addEvidence(h, fault.Evidence{Name: profile.CounterConnectionsClosed}, closed)
 	if r.Producer != nil { // it may not notice a closed connection until its next publish
 		requests := whileHeld(h, func() int64 { return r.Messages.Counts().Offered })
-		addEvidence(h, fault.Evidence{Name: "requests_meanwhile"}, requests)
+		addEvidence(h, fault.Evidence{Name: profile.CounterRequestsMeanwhile}, requests)
 		r.outlastPauses(h, func() bool { return closed()+requests() > 0 })
 		return
 	}
-	r.watchSilence(h, evidenceServiceSilent)
+	r.watchSilence(h, profile.CounterServiceSilentSeconds)
 	outlasted := h.HasHit
 	h.HasHit = func(ctx context.Context) bool { return closed() > 0 || outlasted(ctx) }
 }
@@ -71,12 +65,12 @@ func (r *Runner) watchConnections(h *fault.HeldFault) {
 // watchConsumer makes a consumer's work the evidence: either that stops, or it goes on and needs the disrupted broker.
 // An alarm lets acks pass, so there the work must include a publish.
 func (r *Runner) watchConsumer(h *fault.HeldFault, d stack.Disruption) {
-	r.watchSilence(h, evidenceServiceSilent)
+	r.watchSilence(h, profile.CounterServiceSilentSeconds)
 	switch {
 	case d != stack.MemoryAlarm && d != stack.DiskAlarm:
-		addEvidence(h, fault.Evidence{Name: "handled_meanwhile"}, whileHeld(h, r.evidence.handled.Load))
+		addEvidence(h, fault.Evidence{Name: profile.CounterHandledMeanwhile}, whileHeld(h, r.evidence.handled.Load))
 	case r.Tap != nil:
-		addEvidence(h, fault.Evidence{Name: evidencePublished}, whileHeld(h, r.publishes.Load))
+		addEvidence(h, fault.Evidence{Name: profile.CounterEventsPublished}, whileHeld(h, r.publishes.Load))
 	}
 }
 
@@ -85,7 +79,7 @@ const minSleep = 2 * time.Second
 
 // watchSilence adds the time in which the service completed no message. That is evidence only if the service cannot have
 // slept through the fault.
-func (r *Runner) watchSilence(h *fault.HeldFault, name string) {
+func (r *Runner) watchSilence(h *fault.HeldFault, name profile.Counter) {
 	o, others := r.outlastPauses(h, func() bool { return true }), h.Counters
 	h.Counters = func() []fault.Evidence {
 		silence := r.handlerSilence(name)
@@ -106,6 +100,6 @@ func (r *Runner) watchClosing(c *fault.Repeated) {
 		}
 	}
 	c.Counters = func() []fault.Evidence {
-		return append(own(), fault.Evidence{Name: evidenceClosed, Value: float64(closed.Load())})
+		return append(own(), fault.Evidence{Name: profile.CounterConnectionsClosed, Value: float64(closed.Load())})
 	}
 }

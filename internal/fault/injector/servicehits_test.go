@@ -45,7 +45,7 @@ func TestWatchService_onlyTheConsumerProvesAnEffect(t *testing.T) {
 						return func(context.Context) error { return nil }, nil
 					},
 					Counters: func() []fault.Evidence {
-						return []fault.Evidence{{Name: evidenceSilent, Value: r.Base.Now().Seconds()}}
+						return []fault.Evidence{{Name: profile.CounterSilentSeconds, Value: r.Base.Now().Seconds()}}
 					},
 				}
 				r.watchService(h, profile.Fault{Kind: row.kind}, row.disruption)

@@ -137,8 +137,8 @@ func (w *blockWatch) depth(ctx context.Context) (total int64, err error) {
 
 func (w *blockWatch) evidence() []fault.Evidence {
 	return []fault.Evidence{
-		{Name: "copies_refused", Value: float64(w.refused.Load())},
-		{Name: "not_enqueued", Value: float64(w.missing.Load())},
-		{Name: "enqueued_anyway", Value: float64(w.arrived.Load()), Informative: true},
+		{Name: profile.CounterCopiesRefused, Value: float64(w.refused.Load())},
+		{Name: profile.CounterNotEnqueued, Value: float64(w.missing.Load())},
+		{Name: profile.CounterEnqueuedAnyway, Value: float64(w.arrived.Load()), Informative: true},
 	}
 }

@@ -37,8 +37,8 @@ func (r *Runner) bindingRemoved(f profile.Fault) fault.Fault {
 		},
 		Counters: func() []fault.Evidence {
 			return []fault.Evidence{
-				{Name: "returned", Value: float64(r.Messages.Counts().Returned)},
-				{Name: "copies_refused", Value: float64(r.evidence.copiesRefused.Load())},
+				{Name: profile.CounterReturned, Value: float64(r.Messages.Counts().Returned)},
+				{Name: profile.CounterCopiesRefused, Value: float64(r.evidence.copiesRefused.Load())},
 			}
 		},
 	}
@@ -79,8 +79,8 @@ func (r *Runner) parkingUnavailable(f profile.Fault) fault.Fault {
 		Hold: beforeRelease(disruption.Inject, func(ctx context.Context) { held.Store(r.Broker.Stuck(ctx)) }),
 		Counters: func() []fault.Evidence {
 			return []fault.Evidence{
-				{Name: "copies_refused", Value: float64(r.evidence.copiesRefused.Load())},
-				{Name: "dead_letters_held", Value: float64(held.Load())},
+				{Name: profile.CounterCopiesRefused, Value: float64(r.evidence.copiesRefused.Load())},
+				{Name: profile.CounterDeadLettersHeld, Value: float64(held.Load())},
 			}
 		},
 	}
@@ -112,7 +112,7 @@ func (r *Runner) policyRemoved(f profile.Fault) fault.Fault {
 		Name: f.Kind, Unavailable: Unsupported(r.Profile, f), Ping: removal.Ping,
 		Hold: beforeRelease(removal.Inject, func(ctx context.Context) { overdue.Store(r.overdueRetries(ctx)) }),
 		Counters: func() []fault.Evidence {
-			return []fault.Evidence{{Name: "overdue_retries", Value: float64(overdue.Load())}}
+			return []fault.Evidence{{Name: profile.CounterOverdueRetries, Value: float64(overdue.Load())}}
 		},
 	}
 }

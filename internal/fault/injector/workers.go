@@ -20,7 +20,7 @@ func (r *Runner) workersFail(f profile.Fault) fault.Fault {
 			return func(context.Context) error { r.workers.Heal(); return nil }, nil
 		},
 		Counters: func() []fault.Evidence {
-			return []fault.Evidence{{Name: "simulated_failures", Value: float64(r.workers.SimulatedFailures())}}
+			return []fault.Evidence{{Name: profile.CounterSimulatedFailures, Value: float64(r.workers.SimulatedFailures())}}
 		},
 	}
 }
@@ -54,7 +54,7 @@ func (r *Runner) workersFreeze(f profile.Fault) fault.Fault {
 			}, nil
 		},
 		Counters: func() []fault.Evidence {
-			return []fault.Evidence{r.redelivered(), {Name: "silent_seconds", Value: silent().Seconds()}}
+			return []fault.Evidence{r.redelivered(), {Name: profile.CounterSilentSeconds, Value: silent().Seconds()}}
 		},
 	}
 }

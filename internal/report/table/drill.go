@@ -13,7 +13,7 @@ import (
 func DrillEvidence(o *drill.Outcome) string {
 	var parts []string
 	for name, value := range o.Evidence {
-		parts = append(parts, result.EvidenceLabel(name)+" "+evidenceValue(name, value))
+		parts = append(parts, result.EvidenceLabel(name)+" "+evidenceValue(string(name), value))
 	}
 	slices.Sort(parts)
 	if m := o.Messages; m != nil {

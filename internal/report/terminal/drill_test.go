@@ -37,7 +37,7 @@ func TestTable_printsLargeCountsInFull(t *testing.T) {
 	observed := 9999.7
 	res := &result.Result{
 		Verdict:    result.Fail,
-		Faults:     []result.Fault{{Evidence: map[string]float64{"rounds": 11032}}},
+		Faults:     []result.Fault{{Evidence: result.Evidence{"rounds": 11032}}},
 		Thresholds: []result.ThresholdOutcome{{Expression: "a<1", Observed: &observed}},
 	}
 	table := golden.Rendered(t, terminal.Drills, []drill.Outcome{drill.NewOutcome("large", res, nil, 1)})
@@ -166,7 +166,7 @@ func outcomes() []drill.Outcome {
 	observed := 3.0
 	failed := &result.Result{
 		Run: result.Run{ID: "r", ExitCode: 3}, Verdict: result.Fail, Dir: "results/x",
-		Faults:     []result.Fault{{Evidence: map[string]float64{"rounds": 50, "silent_seconds": 1.5}}},
+		Faults:     []result.Fault{{Evidence: result.Evidence{"rounds": 50, "silent_seconds": 1.5}}},
 		Thresholds: []result.ThresholdOutcome{{Expression: "messages.parked==0", Observed: &observed}, {Expression: "a>1"}, {Expression: "b>1", OK: true}},
 		Messages:   result.Messages{Offered: 10, Applied: 7, Parked: 3},
 	}

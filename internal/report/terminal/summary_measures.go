@@ -177,10 +177,10 @@ func stormSizeText(storm *result.Storm) string {
 	return ""
 }
 
-func evidence(values map[string]float64) string {
+func evidence(values result.Evidence) string {
 	var parts []string
 	for _, name := range slices.Sorted(maps.Keys(values)) {
-		parts = append(parts, result.Plain(result.EvidenceLabel(name))+" "+result.ValueText(name, values[name]))
+		parts = append(parts, result.Plain(result.EvidenceLabel(name))+" "+result.ValueText(string(name), values[name]))
 	}
 	if len(parts) == 0 {
 		return "no observed effect"

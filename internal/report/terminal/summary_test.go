@@ -153,7 +153,7 @@ func TestSummary_escapesUntrustedText(t *testing.T) {
 	r.Thresholds = []result.ThresholdOutcome{{Expression: evil}}
 	r.Messages.ParkedByReason = map[string]int64{evil: 1}
 	r.OldestAge.Tiers = map[string]*result.Age{evil: {}}
-	r.Faults = []result.Fault{{Kind: evil, Evidence: map[string]float64{evil: 1}, Storm: &result.Storm{Outcome: evil}}}
+	r.Faults = []result.Fault{{Kind: evil, Evidence: result.Evidence{evil: 1}, Storm: &result.Storm{Outcome: evil}}}
 	r.RetryStorm.Outcome = evil
 	r.Dir, r.Files = evil, []string{evil}
 	got := summaryOf(t, r)

@@ -43,7 +43,7 @@ func (d *diagnoser) Report(o *lifecycle.Outcome, res *result.Result, f *validate
 	audit.ValidMessagesErr = len(logged) > 0 && len(u.Profile.Load.Bad) == 0
 	audit.BrokenDeadLettering = u.vhost.BrokenDeadLettering()
 	audit.ParkingRefused = slices.ContainsFunc(res.Faults, func(f result.Fault) bool {
-		return f.Kind == profile.FaultParkingUnavailable && f.Evidence["not_enqueued"] > 0
+		return f.Kind == profile.FaultParkingUnavailable && f.Evidence[profile.CounterNotEnqueued] > 0
 	})
 	audit.DeliveryLimits = u.vhost.DeliveryLimits()
 	audit.QueueDeleted = u.Plan.Transient && (audit.Disruptions+audit.Exits > 0 || u.vhost.DroppedWorkQueue())

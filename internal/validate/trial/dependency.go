@@ -14,7 +14,7 @@ import (
 
 // hitDependency is not applicable to a service whose messages cause no call.
 func hitDependency(res *result.Result) result.Check {
-	refused := evidence(res, "calls_refused")
+	refused := res.Evidence().Count(profile.CounterCallsRefused)
 	uncalled := res.Service != nil && slices.Contains(res.Service.Effects, result.Effects{Source: profile.SourceHTTP})
 	if refused == 0 && uncalled && res.Messages.Applied == res.Messages.Offered && !res.HasFinding(result.CodeFaultFailed) {
 		return faultCheck.With(result.CheckNotApplicable, "the service applied every message, and made no call to {{dependency}} during the outage")
@@ -24,7 +24,7 @@ func hitDependency(res *result.Result) result.Check {
 
 // callLoops adds to the check of loops what the refused calls show, such as retries inside the process.
 func (t *Trial) callLoops(c result.Check) result.Check {
-	switch looping, unnamed := evidence(t.Result, "calls_looping"), evidence(t.Result, "calls_unnamed"); {
+	switch looping, unnamed := t.Result.Evidence().Count(profile.CounterCallsLooping), t.Result.Evidence().Count(profile.CounterCallsUnnamed); {
 	case c.Status == result.CheckFail:
 		return c
 	case looping > 0:
@@ -88,5 +88,5 @@ func (t *Trial) pendingRetries(c result.Check) result.Check {
 
 func summaryDependency(t *Trial) string {
 	f := &t.Result.Faults[0]
-	return fmt.Sprintf("%s refused in %.1f s: %s", count(evidence(t.Result, "calls_refused"), "call"), f.EndSeconds-f.StartSeconds, summaryOutage(t))
+	return fmt.Sprintf("%s refused in %.1f s: %s", count(t.Result.Evidence().Count(profile.CounterCallsRefused), "call"), f.EndSeconds-f.StartSeconds, summaryOutage(t))
 }

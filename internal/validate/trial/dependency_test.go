@@ -12,7 +12,7 @@ import (
 func TestJudge_dependencyOutage(t *testing.T) {
 	t.Parallel()
 	type change = func(*result.Result)
-	counted := func(name string, n float64) change {
+	counted := func(name profile.Counter, n float64) change {
 		return func(r *result.Result) { r.Faults[0].Evidence[name] = n }
 	}
 	left := func(n int64, queue, role string, codes ...string) change {

@@ -4,19 +4,9 @@ import (
 	"cmp"
 	"slices"
 
+	"spillway/internal/profile"
 	"spillway/internal/result"
 )
-
-// evidence sums the named counters over all faults of a run. A fault's evidence counts what it
-// really did, such as acks_dropped.
-func evidence(res *result.Result, names ...string) (sum int64) {
-	for _, f := range res.Faults {
-		for _, name := range names {
-			sum += int64(f.Evidence[name])
-		}
-	}
-	return sum
-}
 
 // The functions below make a drill's check that its fault hit. Unknown means that it missed, and not
 // applicable that it cannot hit this service.
@@ -52,15 +42,15 @@ func hitDuplicates(res *result.Result) result.Check {
 
 // hitCrash needs the kill, and a dropped ack if the proxy saw the service send any.
 func hitCrash(res *result.Result) result.Check {
-	inHand := evidence(res, "messages_in_hand")
+	inHand := res.InHandAtKills()
 	acks := res.Service != nil && slices.ContainsFunc(res.Service.Consumers, func(c result.ServiceConsumer) bool { return c.Acked > 0 })
 	switch {
-	case evidence(res, "processes_ended") == 0:
+	case res.Evidence().Count(profile.CounterProcessesEnded) == 0:
 		return hitIf(res, 0, "", "the service was not killed")
 	case inHand == 0:
 		return faultCheck.With(result.CheckUnknown, "the kill did not hit a consumer at work: it needs messages in hand, on Kafka just after an offset commit, "+
 			"and a service.command whose processes include the consumer")
-	case acks && evidence(res, "acks_dropped") == 0:
+	case acks && res.Evidence().Count(profile.CounterAcksDropped) == 0:
 		return faultCheck.With(result.CheckUnknown, "no ack was dropped")
 	default:
 		return hitIf(res, inHand, "messages in hand at the kill", "")
@@ -68,23 +58,23 @@ func hitCrash(res *result.Result) result.Check {
 }
 
 func hitHeld(res *result.Result) result.Check {
-	held := evidence(res, "commits_held")
-	if held == 0 && evidence(res, "shapes_not_waiting") > 0 {
+	held := res.Evidence().Count(profile.CounterCommitsHeld)
+	if held == 0 && res.Evidence().Count(profile.CounterShapesNotWaiting) > 0 {
 		return faultCheck.With(result.CheckNotApplicable, "the service's commits cannot be held: its synchronous_commit is off or local")
 	}
 	return hitIf(res, held, "commits held", "the service made no commit that could be held")
 }
 
 func hitFailedCommits(res *result.Result) result.Check {
-	return hitIf(res, evidence(res, "commits_failed"), "commits failed", "no commit of the service failed")
+	return hitIf(res, res.Evidence().Count(profile.CounterCommitsFailed), "commits failed", "no commit of the service failed")
 }
 
 func hitDeadlock(res *result.Result) result.Check {
-	return hitIf(res, evidence(res, "statements_failed"), "statements failed", "no statement of the service failed")
+	return hitIf(res, res.Evidence().Count(profile.CounterStatementsFailed), "statements failed", "no statement of the service failed")
 }
 
 func hitRestart(res *result.Result) result.Check {
-	return hitIf(res, evidence(res, "processes_ended"), "processes ended", "no process of the service was stopped")
+	return hitIf(res, res.Evidence().Count(profile.CounterProcessesEnded), "processes ended", "no process of the service was stopped")
 }
 
 func hitPoison(res *result.Result) result.Check {
@@ -97,7 +87,7 @@ func hitPoison(res *result.Result) result.Check {
 }
 
 func hitLostRetryAck(res *result.Result) result.Check {
-	dropped := evidence(res, "acks_dropped")
+	dropped := res.Evidence().Count(profile.CounterAcksDropped)
 	if why := cannotRetry(res); dropped == 0 && why != "" {
 		return faultCheck.With(result.CheckNotApplicable, "%s", why)
 	}
@@ -105,7 +95,7 @@ func hitLostRetryAck(res *result.Result) result.Check {
 }
 
 func hitRetryQueue(res *result.Result) result.Check {
-	rejected := evidence(res, blockEvidence...)
+	rejected := res.Evidence().Count(blockEvidence...)
 	if why := cannotRetry(res); rejected == 0 && why != "" {
 		return faultCheck.With(result.CheckNotApplicable, "%s", why)
 	}
@@ -127,14 +117,14 @@ func cannotRetry(res *result.Result) string {
 }
 
 func hitParkingQueue(res *result.Result) result.Check {
-	if evidence(res, blockEvidence...) == 0 && res.Messages.Parked == 0 && result.OrZero(res.Messages.WithoutEffect) > 0 {
+	if res.Evidence().Count(blockEvidence...) == 0 && res.Messages.Parked == 0 && result.OrZero(res.Messages.WithoutEffect) > 0 {
 		return faultCheck.With(result.CheckNotApplicable, "the service parked no poison message")
 	}
 	return hitBlocked(res, "the parking queue rejected no message")
 }
 
 func hitBlocked(res *result.Result, miss string) result.Check {
-	rejected, taken := evidence(res, blockEvidence...), evidence(res, "enqueued_anyway")
+	rejected, taken := res.Evidence().Count(blockEvidence...), res.Evidence().Count(profile.CounterEnqueuedAnyway)
 	if rejected == 0 && taken > maxOvershoot {
 		return faultCheck.With(result.CheckNotApplicable, "the queue took %s beyond its limit: a quorum queue cannot be made to reject at-most-once dead letters",
 			count(taken, "message"))
@@ -150,27 +140,27 @@ func hitReordering(res *result.Result) result.Check {
 }
 
 // blockEvidence names the evidence that a queue rejected publishes.
-var blockEvidence = []string{"copies_refused", "not_enqueued"}
+var blockEvidence = []profile.Counter{profile.CounterCopiesRefused, profile.CounterNotEnqueued}
 
 func hitLostResponse(res *result.Result) result.Check {
-	return hitIf(res, evidence(res, "responses_lost"), "responses lost", "the service made no call whose response could be lost")
+	return hitIf(res, res.Evidence().Count(profile.CounterResponsesLost), "responses lost", "the service made no call whose response could be lost")
 }
 
 func hitOvertaken(res *result.Result) result.Check {
-	if evidence(res, "commits_delayed") > 0 && evidence(res, "commits_overtaken") == 0 {
+	if res.Evidence().Count(profile.CounterCommitsDelayed) > 0 && res.Evidence().Count(profile.CounterCommitsOvertaken) == 0 {
 		return faultCheck.With(result.CheckNotApplicable, "no commit overtook a slow one: the service commits one order at a time")
 	}
-	return hitIf(res, evidence(res, "commits_overtaken"), "commits overtaken", "no commit was delayed")
+	return hitIf(res, res.Evidence().Count(profile.CounterCommitsOvertaken), "commits overtaken", "no commit was delayed")
 }
 
 func hitRepeated(res *result.Result) result.Check {
-	switch failed := evidence(res, "commits_failed"); {
+	switch failed := res.Evidence().Count(profile.CounterCommitsFailed); {
 	case failed == 0:
 		return hitFailedCommits(res)
-	case evidence(res, "requests_repeated") == 0 && res.Requests.Unknown == 0:
+	case res.Evidence().Count(profile.CounterRequestsRepeated) == 0 && res.Requests.Unknown == 0:
 		return faultCheck.With(result.CheckNotApplicable, "no request failed, so none was repeated; if the API is idempotent, set request.idempotent")
 	default:
-		return hitIf(res, evidence(res, "requests_repeated"), "requests repeated", "no request was repeated")
+		return hitIf(res, res.Evidence().Count(profile.CounterRequestsRepeated), "requests repeated", "no request was repeated")
 	}
 }
 

@@ -228,11 +228,9 @@ func (t *Trial) invalidReason() string {
 	}
 }
 
-// effectsText names where effects were counted, if the drill has provoked a second delivery of an applied
-// message. A kill alone need not.
+// effectsText names where effects were counted, if the drill has provoked a duplicate.
 func (t *Trial) effectsText(checks result.Checks) string {
-	provoked := t.Profile.Publish.Replay.Share > 0 || evidence(t.Result, "acks_dropped", "commits_held", "responses_lost") > 0
-	if c := checks.Named(result.CheckDuplicates); provoked && c.Status == result.CheckPass {
+	if c := checks.Named(result.CheckDuplicates); t.Result.Stimuli().Duplicate && c.Status == result.CheckPass {
 		return ", " + c.Evidence
 	}
 	return ""

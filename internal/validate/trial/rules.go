@@ -2,7 +2,10 @@
 // hit, no message may be stuck, and the service must recover. The judgement depends only on what the run saves.
 package trial
 
-import "spillway/internal/result"
+import (
+	"spillway/internal/profile"
+	"spillway/internal/result"
+)
 
 // rules are what sets the judgement of one drill apart.
 type rules struct {
@@ -53,15 +56,15 @@ var consumerRules = map[string]rules{
 // producerRules has the rules for each drill of a producer.
 var producerRules = map[string]rules{
 	SteadyLoad:             {hit: noFault, summary: summaryPublished},
-	FailedCommit:           counted("commits_failed", "commit", "failed"),
-	Deadlock:               counted("statements_failed", "statement", "failed"),
+	FailedCommit:           counted(profile.CounterCommitsFailed, "commit", "failed"),
+	Deadlock:               counted(profile.CounterStatementsFailed, "statement", "failed"),
 	RepeatedRequest:        ofProducer(hitRepeated, summaryRepeated),
-	"slow-commit":          ofProducer(hitOvertaken, summaryCount("commits_overtaken", "commit", "overtaken")),
+	"slow-commit":          ofProducer(hitOvertaken, summaryCount(profile.CounterCommitsOvertaken, "commit", "overtaken")),
 	"broker-unreachable":   ofProducer(hitServer("the service sent nothing to the broker"), summaryOutageOf("connections reset")),
-	"crash-before-publish": counted("messages_in_hand", "request", "in hand at SIGKILL"),
-	"lost-confirm":         counted("confirms_dropped", "confirm", "dropped"),
+	"crash-before-publish": counted(profile.CounterMessagesInHand, "request", "in hand at SIGKILL"),
+	"lost-confirm":         counted(profile.CounterConfirmsDropped, "confirm", "dropped"),
 	"queue-full":           ofProducer(hitQueueFull, summaryRefused),
-	"unroutable":           counted("returned", "return", "from the broker"),
+	"unroutable":           counted(profile.CounterReturned, "return", "from the broker"),
 	"broker-restart":       stoppingServer("the service had no connection during the restart", "down"),
 	DatabaseOutage:         stoppingServer("the service did not notice the outage", "down"),
 	"broker-blocked":       stoppingServer("the service published nothing during the alarm", "memory alarm"),
@@ -80,9 +83,9 @@ func ofProducer(hit func(*result.Result) result.Check, fault func(*Trial) string
 }
 
 // counted is ofProducer for a fault that has hit if a counter is positive.
-func counted(counter, noun, what string) rules {
+func counted(counter profile.Counter, noun, what string) rules {
 	hit := func(res *result.Result) result.Check {
-		return hitIf(res, evidence(res, counter), noun+"s "+what, "the fault missed: 0 "+noun+"s "+what)
+		return hitIf(res, res.Evidence().Count(counter), noun+"s "+what, "the fault missed: 0 "+noun+"s "+what)
 	}
 	return ofProducer(hit, summaryCount(counter, noun, what))
 }

@@ -14,7 +14,7 @@ import (
 
 // soundRun returns a run of 100 messages or requests in which every kind of fault has hit twice.
 func soundRun(producer bool) (*profile.Profile, *result.Result) {
-	none, counters := new(int64), map[string]float64{"shapes": 3}
+	none, counters := new(int64), result.Evidence{"shapes": 3}
 	for name := range strings.FieldsSeq("acks_dropped processes_ended messages_in_hand copies_refused commits_held commits_failed statements_failed commits_overtaken responses_lost calls_refused confirms_dropped requests_repeated returned") {
 		counters[name] = 2
 	}
@@ -65,8 +65,8 @@ func TestJudge_producer(t *testing.T) {
 		says   string
 	}{
 		{"queue-full", func(*result.Result) {}, trial.Pass, "publishes refused 2 times: 97 of 100 requests published, 3 not taken, 1 more than once, 100 applied"},
-		{"queue-full", func(r *result.Result) { r.Faults[0].Evidence = map[string]float64{"enqueued_anyway": 2} }, trial.Skipped, "beyond its limit"},
-		{"slow-commit", func(r *result.Result) { r.Faults[0].Evidence = map[string]float64{"commits_delayed": 3} }, trial.Skipped, "one order at a time"},
+		{"queue-full", func(r *result.Result) { r.Faults[0].Evidence = result.Evidence{"enqueued_anyway": 2} }, trial.Skipped, "beyond its limit"},
+		{"slow-commit", func(r *result.Result) { r.Faults[0].Evidence = result.Evidence{"commits_delayed": 3} }, trial.Skipped, "one order at a time"},
 		{"broker-unreachable", func(r *result.Result) {
 			r.Faults[0].Evidence["connections_refused"], r.Requests.FailedAttempts, r.Requests.WithoutEvent = 7, 3, 1
 		}, trial.Pass, "for 4.0 s, 7 connections refused: 97 of 100 requests published, 1 needing no event, 3 not taken, 1 more than once, 100 applied; an event survived 3 failed attempts"},

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"strings"
 
+	"spillway/internal/profile"
 	"spillway/internal/result"
 )
 
@@ -41,8 +42,8 @@ func summaryDuplicates(t *Trial) string {
 }
 
 func summaryCrash(t *Trial) string {
-	text := "SIGKILL with " + count(evidence(t.Result, "messages_in_hand"), "message") + " in hand"
-	if dropped := evidence(t.Result, "acks_dropped"); dropped > 0 {
+	text := "SIGKILL with " + count(t.Result.InHandAtKills(), "message") + " in hand"
+	if dropped := t.Result.Evidence().Count(profile.CounterAcksDropped); dropped > 0 {
 		text = count(dropped, "ack") + " dropped, then " + text
 	}
 	return text + ": nothing lost"
@@ -51,7 +52,7 @@ func summaryCrash(t *Trial) string {
 // summaryHeld says at how many shapes of transaction a fault has struck.
 func summaryHeld(what string) func(*Trial) string {
 	return func(t *Trial) string {
-		held, shapes := evidence(t.Result, "commits_held"), evidence(t.Result, "shapes")
+		held, shapes := t.Result.Evidence().Count(profile.CounterCommitsHeld), t.Result.Evidence().Count(profile.CounterShapes)
 		if held < shapes {
 			return fmt.Sprintf("%s a commit of %d of %d shapes: nothing lost", what, held, shapes)
 		}
@@ -60,11 +61,11 @@ func summaryHeld(what string) func(*Trial) string {
 }
 
 func summaryFailedCommits(t *Trial) string {
-	return count(evidence(t.Result, "commits_failed"), "commit") + " failed: nothing lost"
+	return count(t.Result.Evidence().Count(profile.CounterCommitsFailed), "commit") + " failed: nothing lost"
 }
 
 func summaryDeadlock(t *Trial) string {
-	return count(evidence(t.Result, "statements_failed"), "statement") + " failed: nothing lost"
+	return count(t.Result.Evidence().Count(profile.CounterStatementsFailed), "statement") + " failed: nothing lost"
 }
 
 func summaryPoison(t *Trial) string {
@@ -106,7 +107,7 @@ func summaryOutage(t *Trial) string {
 
 func summaryBlocked(t *Trial) string {
 	res := t.Result
-	text := "the unavailable queue rejected " + count(evidence(res, blockEvidence...), "message")
+	text := "the unavailable queue rejected " + count(res.Evidence().Count(blockEvidence...), "message")
 	if res.Messages.Ignored > 0 && t.poisons && t.Profile.Service.DiscardsInvalid {
 		return text + ", " + number(res.Messages.Ignored) + " discarded, nothing else lost"
 	}
@@ -114,18 +115,18 @@ func summaryBlocked(t *Trial) string {
 }
 
 func summaryLostResponses(t *Trial) string {
-	return count(evidence(t.Result, "responses_lost"), "response") + " dropped: nothing lost"
+	return count(t.Result.Evidence().Count(profile.CounterResponsesLost), "response") + " dropped: nothing lost"
 }
 
 func summaryRefused(t *Trial) string {
-	return "publishes refused " + count(evidence(t.Result, blockEvidence...), "time")
+	return "publishes refused " + count(t.Result.Evidence().Count(blockEvidence...), "time")
 }
 
 func summaryRepeated(t *Trial) string {
-	if n := evidence(t.Result, "requests_repeated"); !t.Profile.Request.Idempotent {
+	if n := t.Result.Evidence().Count(profile.CounterRequestsRepeated); !t.Profile.Request.Idempotent {
 		return count(n, "failed request") + " repeated (request.idempotent repeats the others too)"
 	}
-	return summaryCount("requests_repeated", "request", "repeated")(t)
+	return summaryCount(profile.CounterRequestsRepeated, "request", "repeated")(t)
 }
 
 // summaryOutageOf says how long an outage the producer has survived.
@@ -133,15 +134,15 @@ func summaryOutageOf(what string) func(*Trial) string {
 	return func(t *Trial) string {
 		f := &t.Result.Faults[0]
 		text := fmt.Sprintf("%s for %.1f s", what, f.EndSeconds-f.StartSeconds)
-		if n := evidence(t.Result, "connections_refused"); n > 0 {
+		if n := t.Result.Evidence().Count(profile.CounterConnectionsRefused); n > 0 {
 			text += ", " + count(n, "connection") + " refused"
 		}
 		return text
 	}
 }
 
-func summaryCount(counter, noun, what string) func(*Trial) string {
-	return func(t *Trial) string { return count(evidence(t.Result, counter), noun) + " " + what }
+func summaryCount(counter profile.Counter, noun, what string) func(*Trial) string {
+	return func(t *Trial) string { return count(t.Result.Evidence().Count(counter), noun) + " " + what }
 }
 
 func summaryPublished(t *Trial) string {

@@ -6,13 +6,9 @@ import (
 	"fmt"
 	"io"
 	"slices"
-	"strconv"
 	"strings"
 
-	"spillway/internal/analysis/format"
-	"spillway/internal/analysis/gate"
 	"spillway/internal/profile"
-	"spillway/internal/report/table"
 	"spillway/internal/result"
 )
 
@@ -108,49 +104,4 @@ func walk(path string, v any, visit func(path string, value any)) {
 	default:
 		visit(path, v)
 	}
-}
-
-// GateMarkdown writes the report for a CI job summary or a pull request comment.
-func GateMarkdown(w io.Writer, r *gate.Report) error {
-	var b strings.Builder
-	a := r.Answer("")
-	fmt.Fprintf(&b, "**%s**\n", escapeMarkdown(format.Names(a.Headline)))
-	if a.Certainty != "" {
-		fmt.Fprintf(&b, "\n%s\n", escapeMarkdown(format.Names(a.Certainty)))
-	}
-	for i, row := range table.Gate(a) {
-		for k := range row {
-			row[k] = escapeMarkdown(row[k])
-		}
-		if i == 0 {
-			fmt.Fprintf(&b, "\n| %s |\n|---|%s\n", strings.Join(row, " | "), strings.Repeat("---:|", len(row)-1))
-		} else {
-			fmt.Fprintf(&b, "| %s |\n", strings.Join(row, " | "))
-		}
-	}
-	if len(a.Notes) > 0 {
-		fmt.Fprintln(&b)
-	}
-	for _, note := range a.Notes {
-		fmt.Fprintf(&b, "- %s\n", escapeMarkdown(format.Names(note)))
-	}
-	_, err := io.WriteString(w, b.String())
-	return err
-}
-
-// escapeMarkdown escapes text so that it renders literally, without markup, HTML, mentions or issue
-// links.
-func escapeMarkdown(text string) string {
-	var b strings.Builder
-	for _, c := range result.Plain(text) {
-		switch {
-		case strings.ContainsRune("\\`*_{}[]|~$", c):
-			b.WriteString("\\" + string(c))
-		case strings.ContainsRune("<>&@#:", c):
-			b.WriteString("&#" + strconv.Itoa(int(c)) + ";") // a backslash does not keep GitHub from linking
-		default:
-			b.WriteRune(c)
-		}
-	}
-	return b.String()
 }

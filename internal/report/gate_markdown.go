@@ -1,0 +1,227 @@
+package report
+
+import (
+	"io"
+	"slices"
+	"strings"
+
+	"spillway/internal/analysis/compare"
+	"spillway/internal/analysis/format"
+	"spillway/internal/analysis/gate"
+	"spillway/internal/report/table"
+	"spillway/internal/result"
+)
+
+// GateMarkdown writes the report for a CI job summary or a pull request comment. It starts with the
+// verdict, its cause and the drills, and folds what passed.
+func GateMarkdown(w io.Writer, r *gate.Report) error {
+	c := &gateComment{report: r}
+	c.addVerdict()
+	c.addDrills()
+	c.addMetrics()
+	c.addAcceptance()
+	c.addFolded()
+	_, err := io.WriteString(w, strings.Join(c.blocks, "\n"))
+	return err
+}
+
+type gateComment struct {
+	report *gate.Report
+	blocks []string // each ends with a newline
+}
+
+// add appends a block, unless it is empty.
+func (c *gateComment) add(block string) {
+	if block != "" {
+		c.blocks = append(c.blocks, block)
+	}
+}
+
+// addVerdict adds the first line, and a list of the other findings.
+func (c *gateComment) addVerdict() {
+	r := c.report
+	word, outcome := r.Verdict()
+	problem, others := gateCause(r)
+	headline := result.Joined(": ", r.Name, result.Joined("; ", outcome, problem.What)) + format.Names(r.Limits())
+	c.add("**" + word + "** " + markdownSentence(headline) + "\n")
+	notes := slices.DeleteFunc(gateNotes(r), func(note string) bool { return strings.Contains(headline, note) })
+	list := bullets("Cause", problem.Why) + bullets("Fix", problem.Fix) + bullets("Also", others...) + bullets("Note", notes...)
+	if busy := r.Comparison.Busy(); busy.Noisy > 0 && lacksQuiet(r) {
+		list += bullets("Machine", "timings are "+busy.Text()+"; "+busy.Remedy())
+	}
+	c.add(list)
+}
+
+// lacksQuiet reports whether a busy machine may have kept the gate from a verdict.
+func lacksQuiet(r *gate.Report) bool { return r.Status == gate.Undecided || r.TooBusy() }
+
+// gateCause returns what decided the gate, and the other reasons that neither the drills nor the
+// metrics show.
+func gateCause(r *gate.Report) (problem result.Problem, others []string) {
+	if r.Status == gate.Pass {
+		return result.Problem{What: format.Names(r.Reason())}, nil
+	}
+	problem.Why, problem.Fix, _ = r.Advice()
+	if reasons, _ := r.Reasons(); len(reasons) > 0 {
+		problem.What = reasons[0]
+		others = reasons[1:]
+	}
+	for _, b := range r.Comparison.Broken {
+		if problems := b.Run.Problems(); b.Side == r.Comparison.B.Name && len(problems) > 0 {
+			return problems[0], nil // the gate has stopped, which explains the other reasons
+		}
+	}
+	return problem, others
+}
+
+// gateNotes returns what the checks that are neither metrics nor drills have seen without failing.
+func gateNotes(r *gate.Report) (notes []string) {
+	for _, check := range r.Checks {
+		if check.Row == nil && !check.IsDrill() && slices.Contains([]gate.Status{gate.Info, gate.Accepted, gate.Known}, check.Status) {
+			notes = append(notes, check.Text())
+		}
+	}
+	return format.AllNames(notes)
+}
+
+// addDrills lists each drill with its outcome.
+func (c *gateComment) addDrills() {
+	var list string
+	for _, check := range gate.WorstFirst(c.report.Checks) {
+		if check.IsDrill() {
+			list += "- " + escapeMarkdown(check.DrillName()) + " **" + string(check.Status) + "**" + c.drillReason(&check) + "\n"
+		}
+	}
+	if list != "" {
+		c.add("**Drills**\n")
+		c.add(list)
+	}
+}
+
+// drillReason leaves out the reason of a drill that counts against the change, which the verdict gives.
+func (c *gateComment) drillReason(check *gate.Check) string {
+	reasons, _ := c.report.Reasons()
+	if check.Reason == "" || slices.Contains(reasons, format.Names(check.Text())) {
+		return ""
+	}
+	return " – " + markdownSentence(format.Names(check.Reason))
+}
+
+// addMetrics adds the metrics that did not pass.
+func (c *gateComment) addMetrics() {
+	open, _ := gateMetrics(c.report)
+	c.add(metricsTable(open))
+}
+
+// addAcceptance adds why the change was accepted, and the trailers that would accept it.
+func (c *gateComment) addAcceptance() {
+	var list string
+	for _, reason := range c.report.AcceptedFor {
+		list += "- **Accepted:** " + escapeMarkdown(reason) + "\n"
+	}
+	c.add(list)
+	if how := c.report.HowToAccept(); how != "" {
+		c.add(markdownCodeBlock(strings.Split(how, "\n")))
+	}
+}
+
+// addFolded adds the other metrics, and the circumstances of the comparison.
+func (c *gateComment) addFolded() {
+	r := c.report
+	_, rest := gateMetrics(r)
+	list := bullets("Metric", explainMetrics(r)...) + bullets("Confidence", format.Names(r.Certainty())) + bullets("Base", r.Base) +
+		bullets("Not checked", notChecked(r)...) + bullets("Changed", r.Comparison.Summary("").Settings...) + bullets("Note", r.Reservations()...)
+	if busy := r.Comparison.Busy(); busy.Noisy > 0 && !lacksQuiet(r) {
+		list += bullets("Machine", "timings are "+busy.Text())
+	}
+	summary := "Details"
+	if passed := slices.DeleteFunc(slices.Clone(rest), func(m gate.MetricAnswer) bool { return m.Outcome != string(gate.Pass) }); len(passed) > 0 {
+		summary = result.Plural(len(passed), "metric") + " passed; details"
+	}
+	if len(rest) > 0 || list != "" {
+		c.add("<details><summary>" + summary + "</summary>\n")
+		c.add(metricsTable(rest))
+		c.add(list)
+		c.add("</details>\n")
+	}
+}
+
+// notChecked returns what the verdict does not cover, and why.
+func notChecked(r *gate.Report) (texts []string) {
+	for _, check := range r.Checks {
+		if check.Row == nil && check.Status == gate.Unknown && !check.IsDrill() {
+			texts = append(texts, format.Names(check.Text()))
+		}
+	}
+	if !r.Comparable() {
+		return append(texts, "performance")
+	}
+	unchecked := r.Unchecked()
+	return append(texts, slices.DeleteFunc(r.NotJudged(), func(text string) bool { return slices.Contains(unchecked, text) })...)
+}
+
+// openStatuses are those of the metrics that a reviewer must see.
+var openStatuses = []gate.Status{gate.Accepted, gate.Undecided, gate.Fail, gate.Invalid}
+
+// gateMetrics returns the metrics that are open, and the others that were measured. It leaves out
+// spillway's own costs, unless they are judged.
+func gateMetrics(r *gate.Report) (open, rest []gate.MetricAnswer) {
+	answer := r.Answer("")
+	answer.Metrics = slices.DeleteFunc(answer.ShownMetrics(), func(m gate.MetricAnswer) bool {
+		return m.A == nil && m.B == nil || isUnjudgedOwnCost(m.Metric, gate.Status(m.Outcome))
+	})
+	if !r.Comparable() {
+		withdrawOutcomes(answer)
+	}
+	for _, m := range answer.Metrics {
+		if slices.Contains(openStatuses, gate.Status(m.Outcome)) {
+			open = append(open, m)
+		} else {
+			rest = append(rest, m)
+		}
+	}
+	return open, rest
+}
+
+func isUnjudgedOwnCost(path string, status gate.Status) bool {
+	return strings.HasPrefix(path, compare.OwnCostPrefix) && status == gate.Info
+}
+
+// explainMetrics explains the metrics that failed, were accepted, or would fail if they were judged.
+// The verdict has the first reason already.
+func explainMetrics(r *gate.Report) (texts []string) {
+	first, _ := gateCause(r)
+	for _, check := range r.Checks {
+		text := format.Names(check.Text())
+		isExplained := slices.Contains([]gate.Status{gate.Fail, gate.Accepted, gate.Info}, check.Status) && check.Reason != ""
+		if r.Comparable() && check.Row != nil && isExplained && !isUnjudgedOwnCost(check.Name, check.Status) && !strings.Contains(first.What, text) {
+			texts = append(texts, text)
+		}
+	}
+	return slices.Compact(texts)
+}
+
+// bullets returns a list item for each text that is not empty.
+func bullets(label string, texts ...string) (list string) {
+	for _, text := range texts {
+		if text != "" {
+			list += "- **" + label + ":** " + markdownSentence(text) + "\n"
+		}
+	}
+	return list
+}
+
+// metricsTable returns "" if there are no metrics.
+func metricsTable(metrics []gate.MetricAnswer) string {
+	if len(metrics) == 0 {
+		return ""
+	}
+	text := "| metric | baseline | candidate | worse by | allowed | outcome |\n|---|--:|--:|--:|--:|---|\n"
+	for _, m := range metrics {
+		for _, cell := range append(table.MetricCells(m.RowSummary)[:3], m.WorseBy, m.Allowed, m.Outcome) {
+			text += "| " + escapeMarkdown(cell) + " "
+		}
+		text += "|\n"
+	}
+	return text
+}

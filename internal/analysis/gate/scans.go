@@ -70,7 +70,7 @@ func scanCheck(was, now tableUses) Check {
 	check.Reason = fmt.Sprintf("%s per message, of %s rows each, and the table grows with the messages",
 		result.NumberText(stats.Median(perMessage)), rounded(stats.Median(rowsPerScan)))
 	hasFewerIndexes := now[0].Indexes < was[0].Indexes
-	if !hasFewerIndexes && 2*now.count(tableUse.mayIgnoreIndex) >= len(now) {
+	if !hasFewerIndexes && now.mayIgnoreIndex() {
 		check.Reason += "; the planner may have ignored an index of so small a table, so give it more rows in setup.sql"
 		return check
 	}
@@ -105,12 +105,6 @@ func (u tableUse) isScanned() bool {
 
 func (u tableUse) scansPerMessage() float64 { return float64(u.SeqScans) / float64(max(1, u.messages)) }
 
-// mayIgnoreIndex reports whether the planner knew the table to be small, as it does by chance after an
-// automatic ANALYZE.
-func (u tableUse) mayIgnoreIndex() bool {
-	return u.Indexes > 0 && u.SizeKnown && u.SeqRows < smallTableRows*u.SeqScans
-}
-
 // tableUses is a table in each run of a side.
 type tableUses []tableUse
 
@@ -128,8 +122,12 @@ func tableIn(runs []*result.Result, name string) (uses tableUses) {
 	return uses
 }
 
-func (uses tableUses) count(match func(tableUse) bool) int {
-	return len(uses) - len(slices.DeleteFunc(slices.Clone(uses), match))
+// mayIgnoreIndex reports whether the planner knew the table to be small in every run. In some it does by
+// chance, after an automatic ANALYZE.
+func (uses tableUses) mayIgnoreIndex() bool {
+	return !slices.ContainsFunc(uses, func(u tableUse) bool {
+		return u.Indexes == 0 || !u.SizeKnown || u.SeqRows >= smallTableRows*u.SeqScans
+	})
 }
 
 func (uses tableUses) isUnused() bool {
@@ -149,5 +147,5 @@ func (uses tableUses) scannedLike(now tableUses) bool {
 			scanning = append(scanning, u)
 		}
 	}
-	return 2*len(scanning) >= len(uses) || scanning.count(tableUse.mayIgnoreIndex) < len(scanning)
+	return 2*len(scanning) >= len(uses) || !scanning.mayIgnoreIndex()
 }

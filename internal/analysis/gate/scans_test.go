@@ -89,6 +89,7 @@ func TestScans(t *testing.T) {
 		"not in every run":         {base: has(indexed), candidate: inPair(scanned, indexed)},
 		"once in the base":         {base: inPair(scanned, indexed), candidate: has(scanned)},
 		"the base analysed once":   {base: inPair(growing("invoices", 200, analysed), indexed), candidate: has(scanned), want: invoices},
+		"analysed in most runs":    {base: has(indexed), candidate: inPair(scanned, growing("invoices", 200, analysed)), want: invoices},
 		"analysed on both sides":   {base: has(growing("invoices", 200, analysed)), candidate: has(growing("invoices", 200, analysed))},
 		"analysed while small":     {base: has(indexed), candidate: has(growing("invoices", 200, analysed)), isNote: true},
 		"analysed, an index less":  {base: has(indexed), candidate: has(growing("invoices", 200, analysed, func(t *result.Table) { t.Indexes = 1 })), want: invoices},

@@ -125,28 +125,37 @@ func checkPermissions(ctx context.Context, d *Driver, m *Management) admin.Check
 	}
 }
 
-// Node statistics are several seconds old, so a node that has just started may not list all its
-// plugins yet.
+// Node statistics are several seconds old. So a node that has just started may not list all its
+// plugins yet, and one may still show an alarm that has ended.
 const (
 	nodeStatisticsAge  = 6 * time.Second
 	nodeStatisticsPoll = 250 * time.Millisecond
 )
 
+// findNode returns the nodes, and the index of the first that matches even in fresh statistics, or -1.
+func findNode(ctx context.Context, m *Management, matches func(Node) bool) (nodes []Node, index int, err error) {
+	for start := time.Now(); ; {
+		if nodes, err = m.Nodes(ctx); err != nil {
+			return nil, -1, err
+		}
+		index = slices.IndexFunc(nodes, matches)
+		if index < 0 || time.Since(start) > nodeStatisticsAge || !broker.Wait(ctx, nodeStatisticsPoll) {
+			return nodes, index, nil
+		}
+	}
+}
+
 func checkPlugins(ctx context.Context, m *Management) admin.Check {
 	c := admin.Check{Name: namePlugins}
-	for start := time.Now(); ; {
-		nodes, err := m.Nodes(ctx)
-		if err != nil {
-			return c.Failed(err, "give the user the monitoring tag")
-		}
-		firstWithout := slices.IndexFunc(nodes, func(n Node) bool { return n.Running && !slices.Contains(n.Plugins, "rabbitmq_prometheus") })
-		if firstWithout < 0 {
-			return c.Passed("rabbitmq_management and rabbitmq_prometheus are enabled on every node (%d)", len(nodes))
-		}
-		if time.Since(start) > nodeStatisticsAge || !broker.Wait(ctx, nodeStatisticsPoll) {
-			return c.Unmet("rabbitmq-plugins enable rabbitmq_prometheus",
-				"node %s lacks the rabbitmq_prometheus plugin, which provides the broker's metrics", nodes[firstWithout].Name)
-		}
+	nodes, i, err := findNode(ctx, m, func(n Node) bool { return n.Running && !slices.Contains(n.Plugins, "rabbitmq_prometheus") })
+	switch {
+	case err != nil:
+		return c.Failed(err, "give the user the monitoring tag")
+	case i >= 0:
+		return c.Unmet("rabbitmq-plugins enable rabbitmq_prometheus",
+			"node %s lacks the rabbitmq_prometheus plugin, which provides the broker's metrics", nodes[i].Name)
+	default:
+		return c.Passed("rabbitmq_management and rabbitmq_prometheus are enabled on every node (%d)", len(nodes))
 	}
 }
 
@@ -170,15 +179,14 @@ func checkFlags(ctx context.Context, m *Management) admin.Check {
 
 func checkAlarms(ctx context.Context, m *Management) admin.Check {
 	c := admin.Check{Name: "alarms"}
-	nodes, err := m.Nodes(ctx)
-	if err != nil {
+	nodes, i, err := findNode(ctx, m, func(n Node) bool { return n.MemoryAlarm || n.DiskAlarm })
+	switch {
+	case err != nil:
 		return c.Failed(err, "give the user the monitoring tag")
+	case i >= 0:
+		return c.Unmet("free memory or disk, or raise vm_memory_high_watermark or lower disk_free_limit",
+			"node %s has an alarm (memory %v, disk %v): publishers are blocked", nodes[i].Name, nodes[i].MemoryAlarm, nodes[i].DiskAlarm)
+	default:
+		return c.Passed("none")
 	}
-	for _, n := range nodes {
-		if n.MemoryAlarm || n.DiskAlarm {
-			return c.Unmet("free memory or disk, or raise vm_memory_high_watermark or lower disk_free_limit",
-				"node %s has an alarm (memory %v, disk %v): publishers are blocked", n.Name, n.MemoryAlarm, n.DiskAlarm)
-		}
-	}
-	return c.Passed("none")
 }

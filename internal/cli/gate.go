@@ -253,7 +253,7 @@ func (f *gateFlags) next(cmd *cobra.Command, args []string, r *gate.Report) seri
 	switch _, _, explain := r.Advice(); {
 	case explain != "":
 		return series.Next{Why: "to see an affected message", Command: explain}
-	case r.DrillInconclusive(), r.HasDefect() && r.Status == gate.Fail:
+	case r.StaysUndecided(), r.HasDefect() && r.Status == gate.Fail:
 		return series.Next{}
 	case f.results == "" && r.TooBusy():
 		return suggestBusyMachine(cmd, args)
@@ -342,7 +342,7 @@ func (a *app) printGate(ctx context.Context, r *gate.Report, next series.Next, f
 // with an unclear result.
 func gateExit(r *gate.Report, undecided string) error {
 	switch s := r.Status; {
-	case s == gate.Pass, s == gate.Undecided && undecided == undecidedPasses && !r.LacksData() && !r.DrillInconclusive():
+	case s == gate.Pass, s == gate.Undecided && undecided == undecidedPasses && !r.LacksData() && !r.MayBeUnsafe():
 		return nil
 	case s == gate.Fail:
 		return exitWith(result.ExitMissed)

@@ -113,7 +113,7 @@ func gitError(ctx context.Context, err error) error {
 	return runError(ctx, environmentError(err))
 }
 
-// readRepository finds the base, and gives g the reasons for which the change accepts a slowdown.
+// readRepository finds the base, and gives g the trailers of the change.
 // It returns a description of the two sides.
 func (b *baseGate) readRepository(ctx context.Context, g *gate.Gate) (description string, err error) {
 	ref := b.flags.base
@@ -125,12 +125,8 @@ func (b *baseGate) readRepository(ctx context.Context, g *gate.Gate) (descriptio
 		return "", err
 	}
 	b.name = "the base " + git.Short(commit)
-	trailers, err := b.repo.Trailers(ctx, ref, gate.AcceptTrailer)
-	if err != nil {
+	if err := b.readTrailers(ctx, g); err != nil {
 		return "", err
-	}
-	for _, t := range trailers {
-		g.AcceptFor = append(g.AcceptFor, fmt.Sprintf("%s (commit %s)", secret.From(ctx).Redact(t.Value), git.Short(t.Commit)))
 	}
 	if b.state, err = b.repo.State(ctx, commit, b.flags.isOutput()); err != nil {
 		return "", err
@@ -150,6 +146,24 @@ func (b *baseGate) readRepository(ctx context.Context, g *gate.Gate) (descriptio
 		description += "; only the candidate has " + result.Plural(n, "untracked file")
 	}
 	return description, err
+}
+
+func (b *baseGate) readTrailers(ctx context.Context, g *gate.Gate) error {
+	for _, key := range []string{gate.AcceptTrailer, gate.AllowTrailer} {
+		found, err := b.repo.Trailers(ctx, b.flags.base, key)
+		if err != nil {
+			return err
+		}
+		for _, t := range found {
+			trailer := gate.Trailer{Value: secret.From(ctx).Redact(t.Value), Commit: git.Short(t.Commit)}
+			if key == gate.AllowTrailer {
+				g.Allowances = append(g.Allowances, trailer)
+			} else {
+				g.AcceptFor = append(g.AcceptFor, trailer.String())
+			}
+		}
+	}
+	return nil
 }
 
 // isOutput returns a function that reports whether gates write to a path.

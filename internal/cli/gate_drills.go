@@ -59,6 +59,7 @@ type gateDrills struct {
 	flags    *gateFlags
 	runner   *runner
 	profiles map[string]*profile.Profile
+	seed     uint64 // of both sides, so that their counts can be compared
 
 	suites map[string]*drill.Suite // each keeps its reference runs for the repeats
 	series map[string]int          // how many a side has had
@@ -69,6 +70,7 @@ func (g *gateDrills) run(ctx context.Context, side string, names []string) (outc
 	rn, p := g.runner.forSide(side), g.profiles[side]
 	if g.suites[side] == nil || slices.Contains(names, trial.SteadyLoad) {
 		g.suites[side] = newGateSuite(rn, p)
+		g.suites[side].SharedSeed = g.seed
 	}
 	g.series[side]++
 	runner := &drillRunner{

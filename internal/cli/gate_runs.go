@@ -78,7 +78,11 @@ func (a *app) judgePairs(ctx context.Context, f *gateFlags, g gate.Gate, profile
 	}
 	var notComparable error
 	err = a.runPairs(ctx, &f.pairs, "gate", profiles, gateSideNames, func(rn *runner, s *compare.Series) (err error) {
-		g.Drills.Run = (&gateDrills{app: a, flags: f, runner: rn, profiles: profiles, suites: map[string]*drill.Suite{}, series: map[string]int{}}).run
+		drills := &gateDrills{
+			app: a, flags: f, runner: rn, profiles: profiles, seed: uint64(time.Now().UnixMicro()),
+			suites: map[string]*drill.Suite{}, series: map[string]int{},
+		}
+		g.Drills.Run = drills.run
 		if f.base != "" {
 			blameFailedStarts(s)
 		}

@@ -60,6 +60,7 @@ type runner struct {
 	release             []func() error   // in order of acquisition
 	instances           instances.Config // the zero value means this machine only
 	counts              bool             // see run.Options
+	pairSeed            uint64           // the same
 	first               *result.Result   // first run executed or loaded
 	notedEarlierRelease bool             // the user was told that a directory is from an earlier release
 }
@@ -144,7 +145,7 @@ func (rn *runner) run(ctx context.Context, p *profile.Profile, settingsLabel, di
 	options := run.Options{
 		Profile: p, Servers: rn.servers, RunID: newRunID(time.Now()), Dir: dir, Version: version, Revision: revision(),
 		Keep: run.KeepNone, AllowHosts: rn.allowHosts, Files: rn.files, Log: rn.panel, Progress: rn.panel.show,
-		Instances: rn.instances, Counts: rn.counts, Checkout: rn.checkout,
+		Instances: rn.instances, Counts: rn.counts, PairSeed: rn.pairSeed, Checkout: rn.checkout,
 	}
 	early.attach(&options)
 	rn.export.add(&options, settingsLabel)
@@ -180,6 +181,7 @@ func (rn *runner) series(dir string, n int, profiles map[string]*profile.Profile
 	}
 	s.Run = func(ctx context.Context, step compare.Step, dir string) (*result.Result, error) {
 		rn.counts = s.Counts
+		rn.pairSeed = step.Seed
 		p := profiles[step.Side]
 		run := func() (*result.Result, error) {
 			return rn.forSide(step.Side).run(ctx, p, settingsLabels[step.Side], dir, earlyEnd{})

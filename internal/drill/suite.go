@@ -28,6 +28,8 @@ type Suite struct {
 	HasJSONText bool
 	// SeeksFailures means that a drill runs even if it cannot pass, since the caller acts only on failures.
 	SeeksFailures bool
+	// SharedSeed, unless it is 0, gives all drills the same messages as those of other suites with that value.
+	SharedSeed uint64
 
 	results     map[string]*result.Result // by drill name
 	startup     time.Duration             // time that the steady-load drill spent outside its phases; estimates the service's start-up time
@@ -35,7 +37,7 @@ type Suite struct {
 	references  referenceRuns
 	followUps   *publishes.Pairing // of steady-load
 	requests    orders.Reference   // of a producer
-	seed        uint64             // of poison-message, and of all drills if their writes are compared
+	seed        uint64             // of poison-message, and of all drills if their writes or counts are compared
 
 	reportsSteady bool // the steady-load drill has an outcome
 }
@@ -62,9 +64,9 @@ func (s *Suite) Settings(d *ServiceDrill) (sets []profile.Set, skip string) {
 	sets = append(s.resets(),
 		set("description", d.Doc), set("load.warmup", warmup.String()), set("load.rate", strconv.FormatFloat(rate, 'f', -1, 64)),
 		set("load.duration", p.duration.String()), set("faults", "["+strings.Join(p.faults, ", ")+"]"), set("expect", s.expect(d)))
-	if s.Profile.ComparesWrites() || d.Name == trial.PoisonMessage {
+	if s.SharedSeed != 0 || s.Profile.ComparesWrites() || d.Name == trial.PoisonMessage {
 		if s.seed = cmp.Or(s.seed, s.Profile.Seed); s.seed == 0 {
-			s.seed = seedWithEveryKind(uint64(time.Now().UnixMicro()), len(s.poisonKinds()))
+			s.seed = seedWithEveryKind(cmp.Or(s.SharedSeed, uint64(time.Now().UnixMicro())), len(s.poisonKinds()))
 		}
 		sets = append(sets, set("seed", strconv.FormatUint(s.seed, 10)))
 	}

@@ -120,8 +120,9 @@ func (c *gateComment) addAcceptance() {
 		list += "- **Accepted:** " + escapeMarkdown(reason) + "\n"
 	}
 	c.add(list)
-	if how := c.report.HowToAccept(); how != "" {
-		c.add(markdownCodeBlock(strings.Split(how, "\n")))
+	if introduction, trailers := c.report.HowToAccept(); len(trailers) > 0 {
+		c.add(result.Capitalised(introduction) + ":\n")
+		c.add(markdownCodeBlock(trailers))
 	}
 }
 

@@ -18,6 +18,11 @@ type UserService struct {
 	Commits    *Commits  `json:"commits"`                   // null if they were not read
 	Effects    []Effects `json:"effects" result:"nullable"` // those outside PostgreSQL; null if the run has no source for them
 
+	// Outcomes is nil in drills, after an incomplete audit, and in results of earlier releases. It has events only if
+	// EventsCounted is set.
+	Outcomes      []Outcome `json:"outcomes,omitempty"`
+	EventsCounted bool      `json:"events_counted,omitempty"`
+
 	FollowUps *FollowUps       `json:"follow_ups,omitempty"` // nil unless a drill has compared the events of a consumer
 	Shortened *ShortenedDelays `json:"shortened,omitempty"`  // nil without topology.time_scale
 	Path      *MessagePath     `json:"path,omitempty"`       // nil if the service is the producer, and in results of earlier releases

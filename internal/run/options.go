@@ -81,6 +81,9 @@ type Options struct {
 	// Counts is for the runs of a gate that judges what a service does for each message. The drained service
 	// is watched for the work of its timers, and a busy machine does not invalidate its run.
 	Counts bool
+	// PairSeed is the seed that a gate gives both runs of a pair, or 0. A seed in the profile takes precedence. Such a
+	// run records the outcomes of each message, and also those that follow its ack.
+	PairSeed uint64
 	// Drill marks the run of a service's drill, which does not wait for a whole second to start, and whose faults
 	// last until they have hit.
 	Drill bool

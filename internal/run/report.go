@@ -1,6 +1,7 @@
 package run
 
 import (
+	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -43,10 +44,7 @@ func identityOf(o *Options) result.Run {
 		labels[name] = secret.Mask(name, value)
 	}
 	now := time.Now()
-	seed := o.Profile.Seed
-	if seed == 0 {
-		seed = uint64(now.UnixNano())
-	}
+	seed := cmp.Or(o.Profile.Seed, o.PairSeed, uint64(now.UnixNano()))
 	return result.Run{
 		ID: o.RunID, Name: o.Profile.Name, StartedAt: now.UTC(), Labels: labels,
 		Version: o.Version, Revision: o.Revision, Seed: seed, LoadMode: o.Profile.Load.Mode,

@@ -47,6 +47,7 @@ type Env struct {
 	Reference     *orders.Reference  // the same
 	FollowUps     *publishes.Pairing // the same
 	Counts        bool               // the same
+	PairSeed      uint64             // the same
 
 	BrokerLink, DatabaseLink *fault.Link // proxies that inject network faults; nil unless a fault or network delay needs them
 

@@ -50,7 +50,8 @@ type Series struct {
 // Step is one run of a series.
 type Step struct {
 	Side string
-	Pair int // 1-based
+	Pair int    // 1-based
+	Seed uint64 // that a gate gives both runs of the pair, or 0
 }
 
 // Order returns the sequence of runs for a number of pairs: A B, B A, A B and so on, so that drift
@@ -62,7 +63,7 @@ func Order(pairs int) []Step {
 		if i%2 == 0 {
 			first, second = B, A
 		}
-		out = append(out, Step{first, i}, Step{second, i})
+		out = append(out, Step{Side: first, Pair: i}, Step{Side: second, Pair: i})
 	}
 	return out
 }

@@ -13,32 +13,46 @@ import (
 // AcceptTrailer is the key of the commit trailer that accepts the slowdown of a change.
 const AcceptTrailer = "Spillway-Accept"
 
-// accept turns each slowdown that failed into an accepted one. If there is one, more pairs could not
+// applyTrailers accepts what the trailers of a change cover.
+func (r *Report) applyTrailers(reasons []string, allowances []Trailer) {
+	r.acceptSlowdowns(reasons)
+	r.allow(allowances)
+	if len(r.AcceptedFor) == 0 {
+		return
+	}
+	r.excuseSkipped()
+	metricFails := slices.ContainsFunc(r.Checks, func(c Check) bool { return c.Row != nil && c.Status == Fail })
+	if i := slices.IndexFunc(r.Checks, func(c Check) bool { return c.Name == checkComparable }); !metricFails {
+		r.Checks[i] = comparability(r.Comparison) // a failure may need fewer runs than a pass
+	}
+	r.Status = worst(r.Checks)
+}
+
+// acceptSlowdowns turns each slowdown that failed into an accepted one. If there is one, more pairs could not
 // change the verdict on any other time or cost either. Every other check keeps its status.
-func (r *Report) accept(reasons []string) {
+func (r *Report) acceptSlowdowns(reasons []string) {
 	if len(reasons) == 0 {
 		return
 	}
 	for i := range r.Checks {
 		if c := &r.Checks[i]; c.Status == Fail && c.isSlowdown() {
-			c.Status, r.AcceptedFor = Accepted, reasons
+			c.Status = Accepted
+			r.AcceptedFor = slices.Clone(reasons)
 		}
 	}
 	if len(r.AcceptedFor) == 0 {
 		return
 	}
 	for i := range r.Checks {
-		switch c := &r.Checks[i]; {
-		case c.Name == checkComparable: // a failure may need fewer runs than a pass
-			*c = comparability(r.Comparison)
-		case c.Row == nil || !c.isSlowdown():
-		case c.Status == Undecided:
-			c.Status, c.Conclusive = Accepted, true
-		default:
-			c.Conclusive = true
+		c := &r.Checks[i]
+		if c.Row == nil || !c.isSlowdown() {
+			continue
+		}
+		c.Conclusive = true
+		if c.Status == Undecided {
+			c.Status = Accepted
 		}
 	}
-	r.Status = worst(r.Checks)
 }
 
 // isSlowdown reports whether a check is about time or cost, rather than about what became of the
@@ -72,33 +86,59 @@ func (r *Report) canAccept() bool {
 	return r.Status == Fail && !slices.ContainsFunc(r.Checks, func(c Check) bool { return c.Status == Fail && !c.isSlowdown() })
 }
 
-// accepted describes the first slowdown that was accepted, and counts the others. They are often its
-// effects, such as the rows and blocks of an added query.
+// accepted describes the outcomes that were accepted, or else the first slowdown, and counts the other slowdowns. They
+// are often its effects, such as the rows and blocks of an added query.
 func (r *Report) accepted() string {
 	all := slices.DeleteFunc(slices.Clone(r.Checks), func(c Check) bool { return c.Status != Accepted })
-	first := all[max(0, slices.IndexFunc(all, func(c Check) bool { return c.Significant }))].text()
-	if len(all) == 1 {
-		return first
+	named := r.acceptedOutcomes()
+	if len(named) == 0 {
+		named = []string{all[max(0, slices.IndexFunc(all, func(c Check) bool { return c.Significant }))].text()}
 	}
-	return fmt.Sprintf("%s (and %d more)", first, len(all)-1)
+	text := strings.Join(named, "; ")
+	if len(all) == len(named) {
+		return text
+	}
+	return fmt.Sprintf("%s (and %d more)", text, len(all)-len(named))
 }
 
-// HowToAccept returns "" unless a trailer would make the gate pass.
-func (r *Report) HowToAccept() string {
-	if r.Base == "" || !r.canAccept() {
-		return ""
+func (r *Report) acceptedOutcomes() (reasons []string) {
+	for _, c := range r.Checks {
+		if c.IsOutcome() && c.Status == Accepted {
+			reasons = append(reasons, c.Reason)
+		}
 	}
-	return `if the slowdown is intended, end a commit message with "` + AcceptTrailer + `: REASON"`
+	return reasons
 }
+
+// HowToAccept returns the trailers that would make the gate pass, one a line, and a sentence that introduces them.
+// Without such trailers, both are empty.
+func (r *Report) HowToAccept() (introduction string, trailers []string) {
+	trailers = r.boundedTrailers()
+	switch {
+	case r.Base == "":
+		return "", nil
+	case len(trailers) > 0:
+		return "if this is intended, end a commit message with", trailers
+	case r.canAccept(): // only that trailer accepts a threshold
+		return "if the slowdown is intended, end a commit message with", []string{AcceptTrailer + ": REASON"}
+	default:
+		return "", nil
+	}
+}
+
+// IgnoredTrailers returns why some trailers of the change have no effect.
+func (r *Report) IgnoredTrailers() []string { return r.ignoredTrailers }
 
 // changeNotes returns the notes about the revisions that were compared.
 func (r *Report) changeNotes() (out []string) {
-	for _, note := range []struct{ label, text string }{
-		{"accepted", format.Clauses(r.AcceptedFor...)}, {"to accept", r.HowToAccept()}, {"base", format.Clauses(r.Base)},
-	} {
-		if note.text != "" {
-			out = append(out, note.label+": "+note.text)
-		}
+	if len(r.AcceptedFor) > 0 {
+		out = append(out, "accepted: "+format.Clauses(r.AcceptedFor...))
 	}
-	return out
+	if introduction, trailers := r.HowToAccept(); len(trailers) > 0 {
+		out = append(out, fmt.Sprintf(`to accept: %s "%s"`, introduction, strings.Join(trailers, `" and "`)))
+	}
+	if r.Base != "" {
+		out = append(out, "base: "+format.Clauses(r.Base))
+	}
+	return append(out, r.ignoredTrailers...)
 }

@@ -58,12 +58,13 @@ func TestAccept_chosenMetrics(t *testing.T) {
 		parked           [2]int64 // in the candidate's even and odd runs; the baseline parks 10
 		want             gate.Status
 	}{
-		"a time without a trailer":   {[]string{handlerTime}, nil, [2]int64{10, 10}, gate.Fail},
-		"a time":                     {[]string{handlerTime}, []string{"why"}, [2]int64{900, 900}, gate.Pass},
-		"parked messages":            {[]string{parked}, []string{"why"}, [2]int64{900, 900}, gate.Fail},
-		"a time and parked messages": {[]string{handlerTime, parked}, []string{"why"}, [2]int64{900, 900}, gate.Fail},
-		"a time and unclear parking": {[]string{handlerTime, parked}, []string{"why"}, [2]int64{5, 40}, gate.Undecided},
-		"a time and equal parking":   {[]string{handlerTime, parked}, []string{"why"}, [2]int64{10, 10}, gate.Pass},
+		"a time without a trailer":     {[]string{handlerTime}, nil, [2]int64{10, 10}, gate.Fail},
+		"a time":                       {[]string{handlerTime}, []string{"why"}, [2]int64{10, 10}, gate.Pass},
+		"a time, while more is parked": {[]string{handlerTime}, []string{"why"}, [2]int64{900, 900}, gate.Fail},
+		"parked messages":              {[]string{parked}, []string{"why"}, [2]int64{900, 900}, gate.Fail},
+		"a time and parked messages":   {[]string{handlerTime, parked}, []string{"why"}, [2]int64{900, 900}, gate.Fail},
+		"a time and unclear parking":   {[]string{handlerTime, parked}, []string{"why"}, [2]int64{5, 40}, gate.Undecided},
+		"a time and equal parking":     {[]string{handlerTime, parked}, []string{"why"}, [2]int64{10, 10}, gate.Pass},
 	} {
 		was, now := resulttest.Runs(10, 40, 1), resulttest.Runs(10, 60, 2)
 		for i := range now {
@@ -71,8 +72,8 @@ func TestAccept_chosenMetrics(t *testing.T) {
 		}
 		g := gate.Gate{Policy: gate.Default(), Metrics: must.Get(compare.Parse(c.metrics))(t), AcceptFor: c.reasons}
 		r := must.Get(g.Judge(compare.Side{Runs: was}, compare.Side{Runs: now}, true))(t)
-		if r.Base = "main"; r.Status != c.want || (r.HowToAccept() != "") != (c.reasons == nil) {
-			t.Errorf("%s: %s (%s), want %s", name, r.Headline(), r.HowToAccept(), c.want)
+		if r.Base = "main"; r.Status != c.want || c.reasons == nil && len(printedTrailers(r)) == 0 {
+			t.Errorf("%s: %s (%s), want %s", name, r.Headline(), printedTrailers(r), c.want)
 		}
 	}
 }
@@ -95,7 +96,7 @@ func TestAccept_metricsOfTimeAndCost(t *testing.T) {
 	for path, acceptable := range want {
 		must.Do(t, result.CheckPath(path))
 		r := gate.Report{Base: "main", Status: gate.Fail, Checks: []gate.Check{{Name: path, Status: gate.Fail, Row: &compare.Row{}}}}
-		if got := r.HowToAccept() != ""; got != acceptable {
+		if got := len(printedTrailers(&r)) > 0; got != acceptable {
 			t.Errorf("a trailer accepts %s: %t, want %t", path, got, acceptable)
 		}
 	}

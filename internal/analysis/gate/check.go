@@ -155,7 +155,7 @@ func worse(row *compare.Row) float64 {
 func (r *Report) CanStop() bool {
 	pairs := len(r.Comparison.A.Runs)
 	switch {
-	case r.Status == Broken:
+	case r.Status == Broken, r.Comparison.Paired && r.StaysUndecided():
 		return true
 	case !r.Comparison.Paired || r.Status != Pass && r.Status != Fail: // with too few pairs, it is invalid
 		return false

@@ -54,7 +54,7 @@ func (d Drills) addTo(ctx context.Context, r *Report) error {
 	slices.SortStableFunc(first, func(a, b DrillOutcome) int { return cmp.Compare(severity(&b), severity(&a)) })
 	drills := make([]*drillRounds, len(first))
 	for i := range first {
-		drills[i] = &drillRounds{candidate: first[i : i+1 : i+1]}
+		drills[i] = &drillRounds{candidate: first[i : i+1 : i+1], parkedOnPurpose: r.parkedOnPurpose()}
 	}
 	for next := nextToRepeat(drills); next != nil; next = nextToRepeat(drills) {
 		if err := d.runRound(ctx, next); err != nil {
@@ -110,17 +110,29 @@ func (d Drills) runRound(ctx context.Context, rounds *drillRounds) error {
 }
 
 // drillRounds are the outcomes of one drill so far. The candidate has at least one.
-type drillRounds struct{ candidate, baseline []DrillOutcome }
+type drillRounds struct {
+	candidate, baseline []DrillOutcome
+	parkedOnPurpose     float64 // the share of the messages that a trailer accepts as parked without a fault
+}
 
 // check judges the rounds. It is conclusive unless another should be run.
 func (d *drillRounds) check() Check {
+	c := d.checkStatuses()
+	if c.Conclusive && !c.proven {
+		d.judgeCounts(&c)
+	}
+	return c
+}
+
+// checkStatuses judges which checks the sides have passed and failed.
+func (d *drillRounds) checkStatuses() Check {
 	last := &d.candidate[len(d.candidate)-1]
 	c := Check{Name: drillPrefix + last.Name, Status: Unknown, Reason: last.Summary, Conclusive: true}
 	failures := withOutcome(d.candidate, trial.Fail)
 	switch {
 	case len(failures) == 0 && last.Status == trial.Pass:
 		c.Status = Pass
-		if len(d.candidate) > 1 {
+		if d.candidate[0].Status != trial.Pass {
 			c.Reason += "; at first it was inconclusive: " + d.candidate[0].Summary
 		}
 	case len(failures) == 0 && last.Status == trial.Skipped:
@@ -173,8 +185,6 @@ func (d *drillRounds) judgeFailures(c *Check, failures []DrillOutcome) {
 		c.Reason = fmt.Sprintf("the candidate fails it (%s), but the baseline cannot be drilled: %s", o.Summary, why)
 	case rounds < maxRounds:
 		c.Conclusive = false
-	case len(withOutcome(d.baseline, trial.Fail)) > 0: // a defect need not show in the same way every time
-		c.Status, c.Reason = Known, "the baseline fails it too: "+o.Summary
 	default:
 		c.Status, c.Reason = Undecided, o.Summary+" ("+counts+", which may be chance)"
 	}

@@ -99,7 +99,7 @@ func TestDrills_blameOnlyWhatTheChangeDoes(t *testing.T) {
 		"a known loss":                      {"l", "l", gate.Pass, "known: like the baseline, it fails crash-before-ack"},
 		"the baseline survives by chance":   {"lll", "ppl", gate.Pass, "known"},
 		"a loss beside known duplicates":    {"lll", "ddd", gate.Broken, "outcome l"},
-		"a known defect shows in two ways":  {"ldddd", "ddddd", gate.Pass, "known"},
+		"a rare loss beside them":           {"ldldd", "ddddd", gate.Undecided, "outcome l (in 2 of 5 runs, and in none of the baseline, which may be chance)"},
 		"the baseline is in doubt of rows":  {"lll", "www", gate.Broken, "outcome l"},
 		"it does not apply to the baseline": {"lll", "nnn", gate.Broken, "outcome l"},
 		"the baseline does not check it":    {"dd", "uu", gate.Pass, "drill crash-before-ack not checked"},

@@ -62,7 +62,7 @@ const (
 	Noisy     Status = "noisy"     // a per-message count that is too noisy to judge (see Policy.MetricsChosen), or such a time with Gate.Counts
 	Info      Status = "info"      // shown but not judged
 	Unknown   Status = "unknown"   // a worst-case metric (see tailMetric) without values, a per-message count with too few pairs or that does not repeat, a metric that the sides measured differently, or a check that runs could not make
-	Accepted  Status = "accepted"  // a slowdown that would have failed; see AcceptTrailer
+	Accepted  Status = "accepted"  // a slowdown or an outcome that would have failed; see AcceptTrailer and AllowTrailer
 	Known     Status = "known"     // a drill that the baseline fails too
 	Undecided Status = "undecided" // measured, but inconclusive
 	Fail      Status = "fail"
@@ -95,10 +95,15 @@ type Check struct {
 	Superseded     bool         // the metric is the unsmoothed storm size, beside the smoothed one; see checkUnsmoothedStorm
 
 	scale       float64 // if above 0, Worse and Allowed are fractions of it, and are shown in the metric's unit
+	bound       float64 // of the AllowTrailer that has accepted the check
 	standsAlone bool    // Reason needs no name before it
 	proven      bool    // a failure that holds even if the runs cannot be compared
 	isDiagnosis bool
 	novelty     string // how the headline names it among what is new; see Report.Novelties
+	isRemoval   bool   // a table is no longer written, and has no successor
+	isUnmade    bool   // a check of the runs that the candidate's could not make
+
+	outcome *outcomeChange // nil unless the check is that of an outcome
 
 	problem result.Problem // the cause and the fix of a failure, if known
 	details string         // the command that shows an affected message, or ""
@@ -106,7 +111,7 @@ type Check struct {
 
 func isProven(c Check) bool { return c.proven }
 
-// HasDefect reports whether a drill, a diagnosis or a crash has failed the gate.
+// HasDefect reports whether a drill, an outcome, a diagnosis or a crash has failed the gate.
 func (r *Report) HasDefect() bool { return slices.ContainsFunc(r.Checks, isProven) }
 
 // IsDrill reports whether the check is one of Gate.Drills.
@@ -123,8 +128,11 @@ type Report struct {
 	Base        string              // set by the caller: describes the revision that is the baseline; "" if it is none
 	AcceptedFor []string            // why the checks with the status Accepted were accepted
 
-	counts bool // see Gate.Counts
+	counts          bool     // see Gate.Counts
+	ignoredTrailers []string // why some have no effect
 }
+
+const pathGoodput = "rates.applied_per_second"
 
 // GatedMetrics returns the default metrics with narrow limits: goodput, service time and per-message
 // costs. For a user's service, whose handlers cannot be observed, the median sojourn time replaces
@@ -136,7 +144,7 @@ func GatedMetrics(userService bool) []compare.Metric {
 	}
 	var out []compare.Metric
 	for _, m := range compare.Default() {
-		if m.Counted || m.Path == "rates.applied_per_second" || m.Path == latency {
+		if m.Counted || m.Path == pathGoodput || m.Path == latency {
 			out = append(out, m)
 		}
 	}
@@ -180,6 +188,8 @@ func Judge(name string, c *compare.Comparison, p Policy, at time.Time) *Report {
 	if p.counts {
 		r.Checks = p.withCounts(c, r.Checks)
 	}
+	r.Checks = append(r.Checks, outcomeChecks(c)...)
+	r.excuseSkipped()
 	r.Status = worst(r.Checks)
 	return r
 }
@@ -240,9 +250,14 @@ func (r *Report) LacksData() bool {
 	return r.Status == Undecided && slices.ContainsFunc(r.Checks, func(c Check) bool { return c.Name == checkValidity && c.Status == Undecided })
 }
 
-// DrillInconclusive reports whether the gate is undecided for a drill. More pairs would not change that.
-func (r *Report) DrillInconclusive() bool {
-	return r.Status == Undecided && slices.ContainsFunc(r.Checks, func(c Check) bool { return c.IsDrill() && c.Status == Undecided })
+// MayBeUnsafe reports whether the gate is undecided for a drill or an outcome, rather than for a time or a cost.
+func (r *Report) MayBeUnsafe() bool {
+	return r.Status == Undecided && slices.ContainsFunc(r.Checks, func(c Check) bool { return (c.IsDrill() || c.IsOutcome()) && c.Status == Undecided })
+}
+
+// StaysUndecided reports whether the gate is undecided for a reason that more pairs would not change.
+func (r *Report) StaysUndecided() bool {
+	return r.Status == Undecided && slices.ContainsFunc(r.Checks, func(c Check) bool { return c.Status == Undecided && (c.IsDrill() || c.IsOutcome() && c.Conclusive) })
 }
 
 // LacksPairs reports whether the gate cannot judge because too few runs, or pairs of them, are

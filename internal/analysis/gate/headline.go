@@ -26,10 +26,12 @@ func (r *Report) Verdict() (word, outcome string) {
 	switch {
 	case r.LacksData():
 		return "UNDECIDED", "too many runs of the candidate are invalid"
-	case r.DrillInconclusive():
+	case r.MayBeUnsafe():
 		return "UNDECIDED", "the change may be unsafe"
 	case r.Status == Undecided:
 		return "UNDECIDED", "rerun with more pairs, longer runs or a quieter machine"
+	case r.Status == Pass && len(r.acceptedOutcomes()) > 0:
+		return "PASS", "OK to merge, with an accepted outcome"
 	case r.Status == Pass && len(r.AcceptedFor) > 0:
 		return "PASS", "OK to merge, with an accepted slowdown"
 	case r.Status == Pass:
@@ -49,7 +51,7 @@ func (r *Report) Verdict() (word, outcome string) {
 func (r *Report) Limits() (text string) {
 	if r.Status == Pass || r.Status == Undecided { // the two that may let a change in
 		text = result.NotChecked(slices.Concat(r.Unchecked(), r.undecidedMetrics()))
-		text = r.known() + text + r.editedJudge()
+		text = r.removedTables() + r.known() + text + r.editedJudge()
 	}
 	if r.Caveat != "" {
 		text += "; " + r.Caveat

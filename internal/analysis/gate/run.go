@@ -17,10 +17,11 @@ type Gate struct {
 	Metrics []compare.Metric // chosen by the user; nil means GatedMetrics and tailMetrics
 	// Counts judges a user's service by what does not depend on the machine, too: its work per message,
 	// CPU time and memory, and a low percentile of its latency. A busy machine then invalidates no run.
-	Counts    bool
-	StopEarly bool     // stop as soon as the outcome is clear; see Report.CanStop
-	AcceptFor []string // reasons for which a slowdown is accepted; see AcceptTrailer
-	Drills    Drills   // Run adds them to the pairs; the zero value has none
+	Counts     bool
+	StopEarly  bool      // stop as soon as the outcome is clear; see Report.CanStop
+	AcceptFor  []string  // reasons for which a slowdown is accepted; see AcceptTrailer
+	Allowances []Trailer // the values of AllowTrailer, newest first
+	Drills     Drills    // Run adds them to the pairs; the zero value has none
 	// LoggedError returns the error that the service has logged in a run, or "". It may be nil.
 	LoggedError func(*result.Result) string
 }
@@ -40,18 +41,19 @@ func (g Gate) Run(ctx context.Context, loop compare.Loop) (*Report, error) {
 	if g.StopEarly {
 		loop.CanStop = g.canStop
 	}
-	var runs []*result.Result
+	runs := map[string][]*result.Result{} // by side
 	run := loop.Run
 	loop.Run = func(ctx context.Context, step compare.Step) (*result.Result, error) {
+		step.Seed = nextSeed(runs[compare.A], runs[compare.B])
 		r, err := run(ctx, step)
 		if err == nil {
-			runs = append(runs, r)
+			runs[step.Side] = append(runs[step.Side], r)
 		}
 		return r, err
 	}
 	baseline, candidate, err := loop.Go(ctx)
-	if failed, ok := errors.AsType[*StartError](err); ok && len(runs) == 1 && allWork(runs) { // the baseline runs first
-		return notStarted(runs[0], failed.Cause), nil
+	if failed, ok := errors.AsType[*StartError](err); ok && len(runs[compare.B]) == 0 && allWork(runs[compare.A]) { // the baseline runs first
+		return notStarted(runs[compare.A][0], failed.Cause), nil
 	}
 	if err != nil {
 		return nil, err
@@ -134,6 +136,6 @@ func (g Gate) Judge(baseline, candidate compare.Side, paired bool) (*Report, err
 	r := Judge(candidate.Runs[0].Run.Name, c, policy, time.Now())
 	r.Checks = append(r.Checks, g.works(c)...)
 	r.Status = worst(r.Checks)
-	r.accept(g.AcceptFor)
+	r.applyTrailers(g.AcceptFor, g.Allowances)
 	return r, nil
 }

@@ -106,7 +106,7 @@ func unknownChecks(c *compare.Comparison) (checks []Check) {
 	for _, name := range checkNames(c.B.Runs, result.CheckUnknown) {
 		unknown := withStatus(c.B.Runs, name, result.CheckUnknown)
 		known := len(withStatus(c.A.Runs, name, result.CheckPass, result.CheckFail))
-		check := Check{Name: name, Status: Unknown, Conclusive: true}
+		check := Check{Name: name, Status: Unknown, Conclusive: true, isUnmade: true}
 		if known == len(c.A.Runs) || 2*known > len(c.A.Runs) && 2*len(unknown) > len(c.B.Runs) {
 			check.Status = Invalid
 		}

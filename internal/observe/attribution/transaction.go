@@ -1,6 +1,7 @@
 package attribution
 
 import (
+	"iter"
 	"maps"
 	"slices"
 	"strings"
@@ -29,14 +30,14 @@ type Transaction struct {
 	writes map[write]bool
 	// fresh are the messages whose names were written, and kept those whose rows were changed.
 	fresh, kept map[int64]bool
-	rows        *keptRows      // nil unless it is for a Tally
-	inserts     map[newRow]int // nil unless CountInserts was called
-	overflow    bool           // it wrote more than writes.MaxTables
+	rows        *keptRows // nil unless it is for a Tally
+	inserts     map[newRow]int
+	overflow    bool // it wrote more than writes.MaxTables
 }
 
 // NewTransaction returns an empty transaction.
 func NewTransaction(names *Names) *Transaction {
-	t := &Transaction{names: names}
+	t := &Transaction{names: names, inserts: map[newRow]int{}}
 	t.Reset()
 	return t
 }
@@ -83,13 +84,10 @@ func (t *Transaction) Add(c *decoding.Change) {
 	if t.rows != nil {
 		t.rows.add(c, named)
 	}
-	if t.inserts != nil && c.Op == decoding.Insert {
+	if c.Op == decoding.Insert {
 		t.inserts[newRow{c.Table, slices.Max(append(named, envelope.NoSeq))}]++
 	}
 }
-
-// CountInserts makes Inserts work.
-func (t *Transaction) CountInserts() { t.inserts = map[newRow]int{} }
 
 // Inserts returns the new rows of a message, by table. Rows that name none are divided among the messages.
 func (t *Transaction) Inserts(seq int64) map[string]int {
@@ -106,6 +104,26 @@ func (t *Transaction) Inserts(seq int64) map[string]int {
 		}
 	}
 	return rows
+}
+
+// Writers yields each table that the transaction changed with each message that it is about. A batch that inserts
+// rows of their own for several messages, and none for another, has not written that table for the other.
+func (t *Transaction) Writers() iter.Seq2[string, int64] {
+	return func(yield func(string, int64) bool) {
+		owners := map[string]int{}
+		for row := range t.inserts {
+			owners[row.table]++
+		}
+		for _, table := range t.Tables() {
+			onlyInserts := !t.writes[write{table, decoding.Update}] && !t.writes[write{table, decoding.Delete}]
+			rowEach := onlyInserts && owners[table] > 1 && t.inserts[newRow{table, envelope.NoSeq}] == 0
+			for seq := range t.named() {
+				if (!rowEach || t.inserts[newRow{table, seq}] > 0) && !yield(intern(table), seq) {
+					return
+				}
+			}
+		}
+	}
 }
 
 // findAdded adds the names in a changed value to fresh, or to kept if it had them before, as a list does.

@@ -110,9 +110,6 @@ func (o *Observer) Wire(w Wiring) {
 	o.written = map[string]bool{}
 	o.names = attribution.NewNames(o.cfg.Run, o.cfg.Keys, w.Messages.Span, o.cfg.Pairing.Contents())
 	o.tx = attribution.NewTransaction(o.names)
-	if o.cfg.Profile.SendsRequests() {
-		o.tx.CountInserts()
-	}
 	if o.cfg.Pairing != nil {
 		o.tally = attribution.NewTally(&o.rules, o.names, o.cfg.SetUpAt)
 		o.tx = o.tally.NewTransaction()

@@ -46,8 +46,8 @@ func GateScreen(r *gate.Report, columns int) Screen {
 	default:
 		unjudged = nil // the verdict says that nothing was judged
 	}
-	fields = append(fields, listField("Drills", 3, r.DrillsText()...), listField("New", 3, r.NewDiagnoses()...))
-	revisions := []Field{listField("Accepted", 2, r.AcceptedFor...), {Label: "To accept", Text: r.HowToAccept(), Lines: 2, Whole: true}, listField("Base", 2, r.Base)}
+	fields = append(fields, listField("Outcomes", 3, r.OutcomeNotes()...), listField("Drills", 3, r.DrillsText()...), listField("New", 3, r.NewDiagnoses()...))
+	revisions := []Field{listField("Accepted", 2, r.AcceptedFor...), listField("Ignored", 3, r.IgnoredTrailers()...), trailerField(r), listField("Base", 2, r.Base)}
 	s.Fields = slices.Concat(s.Fields, fields, revisions, busyFields(r.Comparison.Busy(), r.Status == gate.Undecided || r.TooBusy()), []Field{
 		listField("Confidence", 2, format.Names(r.Certainty())),
 		wholeField("Not checked", 2, unjudged...),
@@ -55,6 +55,16 @@ func GateScreen(r *gate.Report, columns int) Screen {
 		listField("Notes", 1, r.Reservations()...),
 	})
 	return s
+}
+
+// trailerField has each trailer on a line of its own, so that it can be copied.
+func trailerField(r *gate.Report) Field {
+	introduction, trailers := r.HowToAccept()
+	field := Field{Label: "To accept", Text: introduction, Lines: 1 + len(trailers), Whole: true}
+	for _, trailer := range trailers {
+		field.Table = append(field.Table, "    "+result.Plain(trailer))
+	}
+	return field
 }
 
 // gateProblem returns what broke a guarantee in the candidate, and fields with cause and fix. what

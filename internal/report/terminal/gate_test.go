@@ -159,7 +159,7 @@ func TestAccept_showsWhatAndWhy(t *testing.T) {
 		{terminal.GateScreen(accepted, 0).Text(0), reason},
 		{terminal.GateScreen(accepted, 0).Fields[0].Table[1], "accepted"},
 		{golden.Rendered(t, report.GateMarkdown, accepted), "&#60;b&#62;needed&#60;/b&#62; &#64;&#8203;all"},
-		{terminal.GateScreen(judge(44), 0).Text(0), "Spillway-Accept: REASON"},
+		{terminal.GateScreen(judge(44), 0).Text(0), "\n    Spillway-Allow: rates.applied_per_second by 14%; REASON\n"},
 		{judge(40, reason).Headline(), "OK to merge; "},
 	} {
 		if !strings.Contains(c.got, c.want) {

@@ -105,7 +105,7 @@ func (u *System) addCommits() {
 	w := &u.wiring
 	u.commits.Wire(commits.Wiring{
 		Clock: w.Clock, Messages: w.Messages, Committed: u.committed, Rejected: u.recorder.Rejected,
-		Transaction: u.followUps.Load().committed,
+		Transaction: u.transactionCommitted,
 		IsBad:       func(seq int64) bool { return w.Load().IsBad(seq) },
 		HasJob:      func() bool { return u.watcher.Load().Stored().HasJob() },
 		Text:        func(seq int64, due time.Duration) string { return w.Load().Text(seq, due) },
@@ -115,6 +115,11 @@ func (u *System) addCommits() {
 	if u.turns != nil {
 		w.Add(u.turns)
 	}
+}
+
+func (u *System) transactionCommitted(tx *attribution.Transaction) {
+	u.followUps.Load().committed(tx)
+	u.outcomes.committed(tx)
 }
 
 func (u *System) committed(seq int64, at time.Duration, shape string, tx *attribution.Transaction) {

@@ -22,8 +22,8 @@ import (
 	"spillway/internal/validate/rows"
 )
 
-// followUps is the part that records the events of a consumer in a drill or a reference run, and has those of a
-// drill judged. The methods that a run always calls accept a nil receiver.
+// followUps is the part that records the events of a consumer in a drill, a reference run or a gate, and has those
+// of a drill judged. The methods that a run always calls accept a nil receiver.
 type followUps struct {
 	lifecycle.None
 	event.NopLoad
@@ -36,7 +36,7 @@ type followUps struct {
 
 // tracesFollowUps reports whether the proxy, if there is one, must read the service's events.
 func (u *System) tracesFollowUps() bool {
-	return !u.Profile.SendsRequests() && (u.FollowUps != nil || u.Pairing != nil)
+	return !u.Profile.SendsRequests() && (u.FollowUps != nil || u.Pairing != nil || u.PairSeed != 0)
 }
 
 // trace implements wiretap.Config.Trace. The proxy starts before the parts are assembled.
@@ -96,7 +96,7 @@ const followUpPoll = 100 * time.Millisecond
 
 // await waits for the events that seem to be missing, up to drain.timeout.
 func (f *followUps) await(ctx context.Context, o *lifecycle.Outcome) {
-	if f == nil || o.Interrupted || !f.system.seesWire() {
+	if f == nil || o.Interrupted || f.system.PairSeed != 0 || !f.system.seesWire() {
 		return
 	}
 	ctx, cancel := context.WithTimeout(ctx, f.system.Profile.Drain.Timeout)
@@ -124,7 +124,7 @@ func (f *followUps) stopping() {
 
 // reconcile has the events judged, once truth has all else, and keeps them for later drills.
 func (f *followUps) reconcile(o *lifecycle.Outcome, truth *account.Truth) {
-	if f == nil || o.Interrupted {
+	if f == nil || o.Interrupted || f.system.PairSeed != 0 {
 		return
 	}
 	u := f.system

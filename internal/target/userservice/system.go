@@ -75,7 +75,8 @@ type System struct {
 	hold      time.Duration                     // the ack wait or the visibility timeout when the service was stopped, or 0
 	suspicion string                            // the code of the finding that no message was seen to take effect, or ""; set by the audit
 	events    atomic.Pointer[completion.Events] // nil without service.done.event
-	followUps atomic.Pointer[followUps]         // nil outside drills, and without the wire observer
+	followUps atomic.Pointer[followUps]         // nil outside drills and gates, and without the wire observer
+	outcomes  *outcomeCounter                   // nil in drills
 
 	sources
 	effects atomic.Pointer[completion.Effects] // nil without sources
@@ -138,6 +139,7 @@ func (u *System) Assemble(w target.Wiring) (target.Consumers, error) {
 		u.addProducer()
 	}
 	u.addWatchers()
+	u.addOutcomes()
 	u.addCounted()
 	u.addResources()
 	u.addDatabaseStats()
@@ -312,6 +314,7 @@ func (u *System) Stopping(ctx context.Context, o *lifecycle.Outcome) {
 		u.awaitAcks(ctx)
 	}
 	u.followUps.Load().await(ctx, o)
+	u.outcomes.await(ctx, o)
 	u.awaitQuiet(ctx, o)
 	u.readHold(ctx)
 	if u.work != nil {
@@ -356,6 +359,7 @@ func (u *System) ReadQueues(ctx context.Context, o *lifecycle.Outcome, truth *ac
 	u.watcher.Load().Reconcile(truth)
 	validate.AllowDiscarded(u.Profile, u.wiring.Messages.Counts().Offered, u.wiring.Load().IsBad, truth)
 	u.followUps.Load().reconcile(o, truth)
+	u.outcomes.reconcile(o, truth)
 }
 
 // History implements target.System.

@@ -53,7 +53,7 @@ func (b *Baseline) add(m *Message) {
 			b.routes[name] = &route{name: name, direct: true, each: map[string]int{}}
 		}
 		r := b.routes[name]
-		r.lag = max(r.lag, e.First.Sub(m.began()))
+		r.lag = max(r.lag, e.First.Sub(m.Began()))
 		r.direct = r.direct && !e.First.After(m.Acked)
 	}
 }
@@ -89,7 +89,7 @@ func (r *route) count(calm []*Run) {
 
 // isAbsent reports whether a message of a calm run has no event, although it had the time to get one.
 func (r *route) isAbsent(m *Message, run *Run) bool {
-	return m.Events[r.name].Count == 0 && (r.direct || run.End.Sub(m.began()) > 2*r.lag)
+	return m.Events[r.name].Count == 0 && (r.direct || run.End.Sub(m.Began()) > 2*r.lag)
 }
 
 // lacks reports whether a message of a drill has fewer events than it may need.

@@ -99,8 +99,8 @@ func (j *judge) judgeRoute(r *route) routeJudgement {
 	}
 	rj := routeJudge{judge: j, route: r, isStable: j.calmRunsAgree(r) && !j.hasSurplus(r)}
 	for _, m := range j.Drill.Messages {
-		if m.Events[r.name].Count > 0 && m.began().After(rj.newest) {
-			rj.newest = m.began()
+		if m.Events[r.name].Count > 0 && m.Began().After(rj.newest) {
+			rj.newest = m.Began()
 		}
 	}
 	for _, seq := range slices.Sorted(maps.Keys(j.Drill.Messages)) {
@@ -180,7 +180,7 @@ func (j *routeJudge) judgeMissing(seq int64, m *Message, p *pair) outcome {
 // isFinal reports whether the service has had the time to publish an event. A relay must also have gone on to
 // later ones, since it may only have paused.
 func (j *routeJudge) isFinal(m *Message) bool {
-	return j.isComplete && j.Quiet >= j.patience() && (j.direct || j.newest.After(m.began()))
+	return j.isComplete && j.Quiet >= j.patience() && (j.direct || j.newest.After(m.Began()))
 }
 
 // calmRunsAgree reports whether several calm runs had events on a route for the same messages.
@@ -227,7 +227,7 @@ func (e *Evidence) findOutOfOrder() map[int64]bool {
 	}
 	earlier := map[int64][]int64{} // by order
 	for _, seq := range slices.SortedFunc(maps.Keys(e.Drill.Messages), func(a, b int64) int {
-		return e.Drill.Messages[a].began().Compare(e.Drill.Messages[b].began())
+		return e.Drill.Messages[a].Began().Compare(e.Drill.Messages[b].Began())
 	}) {
 		order, version := e.OrderVersion(seq)
 		for _, other := range earlier[order] {

@@ -51,8 +51,8 @@ type Events struct {
 // mayBeCopy reports whether the publish may be the message itself, on its way to a retry or parking queue.
 func (e Events) mayBeCopy() bool { return e.SameID || e.SameBody }
 
-// began returns the time from which the events of a message are due.
-func (m *Message) began() time.Time {
+// Began returns the time from which the events of a message are due.
+func (m *Message) Began() time.Time {
 	if m.Committed.IsZero() {
 		return m.Delivered
 	}

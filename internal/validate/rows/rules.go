@@ -37,11 +37,17 @@ func (r *Rules) IgnoresTable(table string) bool {
 }
 
 // HasEffectIn reports whether a table or one of its columns is an effect.
-func (r *Rules) HasEffectIn(table string) bool {
-	return listed(r.Effects, table) || slices.ContainsFunc(r.Effects, func(entry string) bool {
+func (r *Rules) HasEffectIn(table string) bool { return r.Position(table) < len(r.Effects) }
+
+// Position returns the index of the first entry of Effects that is a table or one of its columns, or len(r.Effects).
+func (r *Rules) Position(table string) int {
+	for i, entry := range r.Effects {
 		dot := strings.LastIndex(entry, ".")
-		return dot > 0 && listed([]string{entry[:dot]}, table)
-	})
+		if listed([]string{entry}, table) || dot > 0 && listed([]string{entry[:dot]}, table) {
+			return i
+		}
+	}
+	return len(r.Effects)
 }
 
 // Unwritten returns the entries of Effects that no change of a state has written.

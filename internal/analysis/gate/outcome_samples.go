@@ -1,0 +1,181 @@
+package gate
+
+import (
+	"cmp"
+	"encoding/json"
+	"slices"
+	"strings"
+
+	"spillway/internal/analysis/compare"
+	"spillway/internal/result"
+)
+
+// This file collects what became of the messages on both sides.
+
+// outcomeSamples holds one outcome, such as the writes to one table, in the runs of both sides.
+type outcomeSamples struct {
+	kind   result.OutcomeKind
+	name   string
+	listed bool // a side's profile lists the table as an effect
+	a, b   []sample
+}
+
+// sample is an outcome in one run.
+type sample struct {
+	result.Outcome
+
+	seed     uint64
+	hadFault bool
+}
+
+// countedRun is a run with its outcomes.
+type countedRun struct {
+	*result.Result
+
+	outcomes []result.Outcome
+}
+
+// collectOutcomes returns the outcomes that both sides have counted, causes first. Noise does not change what
+// becomes of a message, so invalid runs count too.
+func collectOutcomes(allA, allB []*result.Result) (all []*outcomeSamples) {
+	a := countedRuns(allA, recordedOutcomes)
+	b := countedRuns(allB, recordedOutcomes)
+	if len(a) == 0 || len(b) == 0 {
+		a = countedRuns(allA, outcomesOfTotals)
+		b = countedRuns(allB, outcomesOfTotals)
+	}
+	for _, run := range slices.Concat(a, b) {
+		for _, o := range run.outcomes {
+			i := slices.IndexFunc(all, func(s *outcomeSamples) bool { return s.kind == o.Kind && s.name == o.Name })
+			if i < 0 {
+				i = len(all)
+				all = append(all, &outcomeSamples{kind: o.Kind, name: o.Name})
+			}
+			all[i].listed = all[i].listed || o.Listed
+		}
+	}
+	for _, s := range all {
+		s.a = s.samplesOf(a)
+		s.b = s.samplesOf(b)
+	}
+	return slices.DeleteFunc(all, func(s *outcomeSamples) bool { return len(s.a) == 0 || len(s.b) == 0 || !s.followsMessages() })
+}
+
+func countedRuns(runs []*result.Result, outcomesOf func(*result.Result) []result.Outcome) (counted []countedRun) {
+	for _, r := range runs {
+		if outcomes := outcomesOf(r); len(outcomes) > 0 && outcomes[0].Of > 0 && !r.Interrupted() {
+			counted = append(counted, countedRun{r, outcomes})
+		}
+	}
+	return counted
+}
+
+func recordedOutcomes(r *result.Result) []result.Outcome {
+	if r.Service == nil {
+		return nil
+	}
+	return r.Service.Outcomes
+}
+
+// outcomesOfTotals returns what the account of any run shows, also of the built-in workers and of earlier releases.
+func outcomesOfTotals(r *result.Result) []result.Outcome {
+	m := &r.Messages
+	if !r.Known("messages.parked") || m.NotAudited > 0 {
+		return nil
+	}
+	finished := m.Applied + m.Refused + m.Ignored + m.Parked + m.Expired + m.Settled + m.Lost
+	parked := *cmp.Or(m.ParkedValid, &m.Parked) + *cmp.Or(m.ExpiredValid, &m.Expired)
+	all := []result.Outcome{{Kind: result.OutcomeParked, Messages: parked, Of: finished}}
+	if m.Applied == 0 { // the run has not seen which messages were handled
+		return all
+	}
+	all = append(all, result.Outcome{Kind: result.OutcomeVanished, Messages: m.Lost + m.Settled, Of: finished})
+	if m.WithoutEffect != nil {
+		all = append(all, result.Outcome{Kind: result.OutcomeEffect, Messages: m.Applied - *m.WithoutEffect, Of: finished})
+	}
+	return all
+}
+
+// samplesOf returns a sample for each run that has the outcome, or that would have seen it.
+func (s *outcomeSamples) samplesOf(runs []countedRun) (samples []sample) {
+	for _, run := range runs {
+		next := sample{seed: run.Run.Seed, hadFault: len(run.Faults) > 0}
+		i := slices.IndexFunc(run.outcomes, func(o result.Outcome) bool { return o.Kind == s.kind && o.Name == s.name })
+		switch {
+		case i >= 0:
+			next.Outcome = run.outcomes[i]
+		case run.wouldHaveSeen(s.kind):
+			next.Of = run.outcomes[0].Of
+		default:
+			continue
+		}
+		samples = append(samples, next)
+	}
+	return samples
+}
+
+// wouldHaveSeen reports whether a run has every table or route that its messages have reached.
+func (r countedRun) wouldHaveSeen(kind result.OutcomeKind) bool {
+	if kind == result.OutcomeEvent {
+		return r.Service.EventsCounted
+	}
+	return kind == result.OutcomeTable && slices.ContainsFunc(r.outcomes, func(o result.Outcome) bool { return o.Kind == kind })
+}
+
+// followsMessages is false for events that name no message, unless the baseline has always published one for each.
+// Others may be those of a timer.
+func (s *outcomeSamples) followsMessages() bool {
+	isUntraced := func(x sample) bool { return x.Untraced }
+	if !slices.ContainsFunc(slices.Concat(s.a, s.b), isUntraced) {
+		return true
+	}
+	return !slices.ContainsFunc(s.a, func(x sample) bool { return x.Messages != x.Of })
+}
+
+// label names the outcome in a check and in a trailer.
+func (s *outcomeSamples) label() string { return result.Joined(" ", string(s.kind), s.name) }
+
+// isMishap reports whether it is worse for a message to have the outcome than to lack it.
+func (s *outcomeSamples) isMishap() bool {
+	return s.kind == result.OutcomeParked || s.kind == result.OutcomeVanished
+}
+
+// swapped returns the samples with the candidate as the baseline.
+func (s *outcomeSamples) swapped() *outcomeSamples {
+	other := *s
+	other.a, other.b = s.b, s.a
+	return &other
+}
+
+// isOnlyInBaseline reports whether every run of the baseline has the outcome, and none of the candidate.
+func (s *outcomeSamples) isOnlyInBaseline() bool {
+	return !s.isMishap() && s.kind != result.OutcomeEffect &&
+		!slices.ContainsFunc(s.a, func(x sample) bool { return x.Messages == 0 }) &&
+		!slices.ContainsFunc(s.b, func(x sample) bool { return x.Messages > 0 })
+}
+
+// shareWith returns the share of a side's messages that have an outcome.
+func shareWith(samples []sample) float64 {
+	var with, of int64
+	for _, x := range samples {
+		with += min(x.Messages, x.Of)
+		of += x.Of
+	}
+	return float64(with) / float64(max(1, of))
+}
+
+// listsEffectIn reports whether the candidate's profile lists a table, or a column of it, as an effect.
+func listsEffectIn(c *compare.Comparison, table string) bool {
+	var p struct {
+		Service struct {
+			Writes struct {
+				Effects []string `json:"effects"`
+			} `json:"writes"`
+		} `json:"service"`
+	}
+	_ = json.Unmarshal(c.AllB[0].Profile, &p) // an unreadable profile is rejected elsewhere
+	return slices.ContainsFunc(p.Service.Writes.Effects, func(entry string) bool {
+		name := strings.TrimPrefix(strings.ToLower(entry), "public.")
+		return strings.HasPrefix(name+".", strings.ToLower(table)+".")
+	})
+}

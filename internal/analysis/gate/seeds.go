@@ -1,0 +1,28 @@
+package gate
+
+import (
+	"math/rand/v2"
+
+	"spillway/internal/result"
+)
+
+// maxSeed keeps a seed exact in programs that read JSON numbers as floats.
+const maxSeed = 1 << 53
+
+// nextSeed returns the seed of the run that follows those of the baseline and the candidate. Both runs of a pair get
+// the same messages. Each pair gets new ones, unless the last pair has differed in an outcome: its repeat tells a
+// change from chance.
+func nextSeed(baseline, candidate []*result.Result) uint64 {
+	switch {
+	case len(baseline) > len(candidate):
+		return baseline[len(baseline)-1].Run.Seed
+	case len(candidate) > len(baseline):
+		return candidate[len(candidate)-1].Run.Seed
+	}
+	for _, s := range joinRenamedEffect(collectOutcomes(baseline, candidate)) {
+		if w := s.worsening(); w.repeatSeed != 0 && !w.proven {
+			return w.repeatSeed
+		}
+	}
+	return 1 + rand.Uint64N(maxSeed)
+}

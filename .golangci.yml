@@ -105,6 +105,8 @@ linters:
           msg: validate has no clock; put the time into the evidence
         - pattern: ^validate\.Findings\.(Broken|HostIssue|Missed|Cause)$
           msg: only validate judges; pass it the evidence
+        - pattern: ^strings\.(Contains|Index)$
+          msg: a judge reads values, not sentences; record the fact in the result
 
     gocritic:
       enabled-tags: [diagnostic, performance]
@@ -338,6 +340,9 @@ linters:
       # The boundary between observe and validate.
       - { linters: [forbidigo], path-except: ^internal/validate/, text: validate has no clock }
       - { linters: [forbidigo], path: '(^internal/validate/|_test\.go$)', text: only validate judges }
+      # The judges of gates and drills search no text.
+      - { linters: [forbidigo], path-except: '^internal/(validate/trial/|cli/gate_drills|drill/(trial|lanes)|analysis/gate/(defects|drill|reasons|stimuli))', text: a judge reads values }
+      - { linters: [forbidigo], path: _test\.go$, text: a judge reads values }
       # Only a Close after a write needs its error checked.
       - { linters: [errcheck], source: "^\\s*defer .*\\.Close\\(" }
       - { linters: [errcheck], source: "^\\s*defer os\\.Remove" }

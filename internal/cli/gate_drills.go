@@ -104,19 +104,11 @@ func (g *gateDrills) run(ctx context.Context, side string, names []string) (outc
 
 func gateOutcome(o *drill.Outcome) gate.DrillOutcome {
 	out := gate.DrillOutcome{
-		Name: o.Name, Status: o.Status, ExitCode: o.ExitCode, Summary: o.Line(), Details: o.Details,
+		Name: o.Name, Status: o.Status, ExitCode: o.ExitCode, Summary: o.Line(), Problem: o.Advice(), Details: o.Details,
 		Checks: o.Checks, Stimuli: o.Stimuli, Messages: o.Messages,
 	}
 	if o.Status == drill.Pass && o.RepeatedAlone {
 		out.Summary += "; attempt 1 " + o.Earlier[0]
-	}
-	if len(o.Problems) > 0 {
-		out.Problem = o.Problems[0]
-	} else if len(o.Remedies) > 0 {
-		out.Problem.Fix = o.Remedies[0]
-	}
-	if o.Status == drill.Fail {
-		out.Problem.Why = result.Joined("; ", append([]string{out.Problem.Why}, o.Notes...)...)
 	}
 	return out
 }

@@ -144,7 +144,7 @@ func (pr *prober) measure(ctx context.Context, probe *plan.Probe) error {
 	case res.BrokeGuarantee():
 		return &exitError{result.ExitBroken, fmt.Errorf("no plan: the run of %s broke a guarantee: %s; see %s", probe.Purpose, result.Plain(res.FirstError()), dir)}
 	case res.Crashed():
-		exit, _ := res.FindingMessage(result.CodeServiceEnded)
+		exit := res.FirstCrash().Message()
 		return invalidError(fmt.Errorf("no plan: in the run of %s, %s. If its instances clash, give each a name, port and files of its own in service.command; see %s",
 			probe.Purpose, result.Plain(exit), dir))
 	case !res.Measured():

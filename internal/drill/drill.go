@@ -71,6 +71,8 @@ type Outcome struct {
 	counted    []string // see result.Result.CountedText and FollowUpsText
 	missed     bool     // the fault did not hit
 	violations string   // the finding that most messages violate a constraint, or ""
+
+	summaryHasCause bool // Summary is a diagnosis, and so includes the Why of Problems[0]
 }
 
 // MarshalJSON writes the message counts as result.json has them: null if they were not measured.

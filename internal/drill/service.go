@@ -53,9 +53,9 @@ func (s *Suite) Select(names []string) []ServiceDrill {
 func Essential(p *profile.Profile) []string {
 	switch {
 	case p.SendsRequests() && p.Request.Idempotent:
-		return []string{trial.FailedCommit, trial.RepeatedRequest, "broker-unreachable", "crash-before-publish", "lost-confirm"}
+		return []string{trial.FailedCommit, trial.Deadlock, trial.RepeatedRequest, "broker-unreachable", "crash-before-publish", "lost-confirm"}
 	case p.SendsRequests():
-		return []string{trial.FailedCommit, "broker-unreachable", "crash-before-publish", "lost-confirm"}
+		return []string{trial.FailedCommit, trial.Deadlock, "broker-unreachable", "crash-before-publish", "lost-confirm"}
 	case p.Service.UsesDatabase():
 		return []string{"duplicate-delivery", "crash-before-ack", "serialization-failure"}
 	default:

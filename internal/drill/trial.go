@@ -30,20 +30,38 @@ func (t *Trial) Judge() Judgement {
 	return j
 }
 
+// Advice returns the cause and the fix of a drill that did not pass, as far as its Line leaves them out.
+func (o *Outcome) Advice() (advice result.Problem) {
+	if len(o.Problems) > 0 {
+		advice = o.Problems[0]
+	} else if len(o.Remedies) > 0 {
+		advice.Fix = o.Remedies[0]
+	}
+	if o.summaryHasCause {
+		advice.Why = ""
+	}
+	if o.Status == Fail {
+		advice.Why = result.Joined("; ", append([]string{advice.Why}, o.Notes...)...)
+	}
+	return advice
+}
+
 // Apply writes the judgement into the outcome of the run.
 func (j *Judgement) Apply(o *Outcome) {
 	o.Status, o.Summary, o.Reasons = j.Status, j.Summary, []string{}
-	for _, f := range j.Failures {
+	for i, f := range j.Failures {
+		isSummary := i == 0 && j.SummaryIsFirstFailure
 		o.Reasons = append(o.Reasons, f.Message())
 		if f.Code == result.CodeWritesDiffer { // each line to paste is a remedy of its own
 			o.Remedies = append(o.Remedies, f.Fix, f.OrFix)
-			if f.Headline() != j.Summary { // an inconclusive drill has no Problems to list it
+			if !isSummary { // an inconclusive drill has no Problems to list it
 				o.Notes = append(o.Notes, f.Headline())
 			}
-		} else if remedy := f.Remedy(); remedy != "" && (result.IsDiagnosis(f.Code) || f.Headline() == j.Summary) {
+		} else if remedy := f.Remedy(); remedy != "" && (result.IsDiagnosis(f.Code) || isSummary) {
 			o.Remedies = append(o.Remedies, remedy)
 		}
 	}
+	o.summaryHasCause = j.SummaryIsFirstFailure && result.IsDiagnosis(j.Failures[0].Code)
 	o.Notes = append(o.Notes, j.Notes...)
 	o.counted = append(o.counted, j.counted...)
 	o.Warnings, o.Checks, o.missed, o.Problems = j.Warnings, j.Checks, j.Missed, j.Problems

@@ -6,6 +6,8 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"spillway/internal/input/secret"
 )
 
 // Check is one thing that a verdict rests on. A check that could not be made is listed as unknown,
@@ -117,8 +119,28 @@ func (c Check) With(status CheckStatus, format string, args ...any) Check {
 
 // WithFinding returns the check with a status, and with the texts of a finding as its evidence.
 func (c Check) WithFinding(status CheckStatus, f Finding) Check {
-	c.Status, c.Evidence, c.Finding = status, f.Message(), f
+	f.Check = c.Name
+	c.Status = status
+	c.Evidence = f.Message()
+	c.Finding = f
 	return c
+}
+
+// FailedBy returns the check as failed for a finding of the run. It takes that finding's headline and code.
+func (c Check) FailedBy(f Finding) Check {
+	return c.WithFinding(CheckFail, Finding{Code: f.Code, What: f.Headline()})
+}
+
+// deriveFindingChecks restores Finding.Check, of which a file has only the equal texts.
+func (r *Result) deriveFindingChecks() {
+	for i, f := range r.Findings {
+		if f.Code != CodeExpectation && f.Code != CodeDrainTooShort {
+			continue
+		}
+		if j := slices.IndexFunc(r.Checks, func(c Check) bool { return secret.Mask("", c.Evidence) == f.Message() }); j >= 0 {
+			r.Findings[i].Check = r.Checks[j].Name
+		}
+	}
 }
 
 // WithFix returns the check with a fix at the end of its evidence.

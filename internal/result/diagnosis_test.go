@@ -9,7 +9,7 @@ import (
 func TestSentence_namesDiagnosis(t *testing.T) {
 	t.Parallel()
 	const accounted = "every one of 16,000 messages is accounted for"
-	queued := Finding{Severity: Error, Code: CodeExpectation, What: "queued_at_end is 3, expected at most 0"}
+	queued := Finding{Severity: Error, Code: CodeExpectation, What: "queued_at_end is 3, expected at most 0", Check: CheckQueued}
 	loop := Finding{Severity: Error, Code: CodeRequeueLoop, What: "3 messages looped", Why: "no limit", Fix: "add one"}
 	for name, row := range map[string]struct {
 		verdict  Verdict

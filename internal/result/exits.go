@@ -27,6 +27,18 @@ func (r *Result) Crashed() bool {
 	return slices.ContainsFunc(r.Service.Exits, func(e ServiceExit) bool { return !e.IsClean() })
 }
 
+// FirstCrash returns the finding of the first exit that was not clean, or the zero value. Each exit
+// has one finding, in the same order.
+func (r *Result) FirstCrash() Finding {
+	findings := slices.DeleteFunc(slices.Clone(r.Findings), func(f Finding) bool { return f.Code != CodeServiceEnded })
+	for i, f := range findings {
+		if r.Service != nil && i < len(r.Service.Exits) && !r.Service.Exits[i].IsClean() {
+			return f
+		}
+	}
+	return Finding{}
+}
+
 // storedExit matches the findings with CodeServiceEnded of the releases up to 6a0c850c. It need not
 // follow the wording of later ones.
 var storedExit = regexp.MustCompile(`^process (\S+) of the service (?:exited unexpectedly: exit status (\d+))?`)

@@ -236,6 +236,7 @@ func decode(from io.Reader, check Checker) (*Result, error) {
 		r.deriveLatencyEnd()
 	}
 	r.deriveExits()
+	r.deriveFindingChecks()
 	return r, nil
 }
 

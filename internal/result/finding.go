@@ -21,6 +21,8 @@ type Finding struct {
 	Fix    string `json:"-"`       // what to do
 	OrFix  string `json:"-"`       // the other fix, if only the user knows which of two applies
 	Detail string `json:"-"`       // further evidence, such as the first messages concerned
+
+	Check string `json:"-"` // the name of the check whose evidence it states, or ""
 }
 
 // WithWhy sets the cause, and returns f.

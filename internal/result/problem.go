@@ -88,10 +88,10 @@ func (r *Result) countsOnlyDiagnosed(f Finding) bool {
 		return false
 	}
 	m := &r.Messages
-	switch f.Message() {
-	case r.Checks.Named("expect.shed").Evidence, r.Checks.Named("expect.confirmed_shortage").Evidence:
+	switch f.Check {
+	case "expect.shed", "expect.confirmed_shortage":
 		return r.diagnosed([]string{CodeEventOnlyInMemory}) && m.Offered-m.Confirmed == OrZero(r.Publish.OrdersWithoutEvent)
-	case r.Checks.Named("expect.parked").Evidence: // ParkedText has every cause
+	case "expect.parked": // ParkedText has every cause
 		return r.diagnosed([]string{CodeRequeueLoop}) && m.Parked == OrZero(m.ParkedValid)
 	default:
 		return false
@@ -104,9 +104,9 @@ func (r *Result) problemOf(f Finding) Problem {
 	switch {
 	case f.Code == CodeAccount: // it lists the places that could not be read
 		return Problem{What: f.Message()}
-	case f.Message() == r.Checks.Named(CheckQueued).Evidence:
+	case f.Check == CheckQueued:
 		return Problem{messagesWere(m.QueuedAtEnd) + " still queued at the end, more than expect.queued allows", m.WhereQueued(), ""}
-	case f.Code == CodeExpectation && f.Message() == r.Checks.Named("expect.parked").Evidence:
+	case f.Check == "expect.parked":
 		parked := r.ParkedProblem()
 		return Problem{f.Headline(), Joined("; ", parked.Why, m.WhereParked()), parked.Fix}
 	default:

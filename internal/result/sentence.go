@@ -1,21 +1,27 @@
 package result
 
-import "strings"
+import (
+	"slices"
+	"strings"
+)
 
 // Sentence returns the first line of the summary: why the run failed, what happened to the
 // messages, how many are parked, and what was not checked.
-func (r *Result) Sentence() string {
+func (r *Result) Sentence() string { return r.OutcomeSentence() + NotChecked(r.Unchecked()) }
+
+// OutcomeSentence is Sentence without what was not checked.
+func (r *Result) OutcomeSentence() string {
 	account, reason := r.AccountSentence(), r.reason()
 	switch {
 	case reason == "":
-	case strings.HasPrefix(reason, account): // a diagnosis of DualWriteGap
+	case r.failsForDualWriteGap(): // the reason starts with the account
 		account = reason
 	case r.Verdict == Fail:
 		account = reason + "; " + account
 	default:
 		account += ": " + reason
 	}
-	return account + r.ProducerBehindSuffix() + "; " + r.ParkedSentence() + NotChecked(r.Unchecked())
+	return account + r.ProducerBehindSuffix() + "; " + r.ParkedSentence()
 }
 
 // ParkedSentence counts the parked messages. With a fault, valid messages (those not made invalid
@@ -91,13 +97,26 @@ func (r *Result) CountSentence() (text string, complete bool) {
 
 // DualWriteGap says how many orders or events a dual write of the built-in producer has left without their
 // other half, or returns "". The account of the messages does not show that.
-func (r *Result) DualWriteGap() string {
+func (r *Result) DualWriteGap() string { return Plain(r.dualWriteDiagnosis().What) }
+
+// dualWriteDiagnosis returns the finding behind DualWriteGap, or the zero value.
+func (r *Result) dualWriteDiagnosis() Finding {
 	for _, code := range []string{CodeEventOnlyInMemory, CodePublishedBeforeCommit} {
 		if f, found := r.Finding(code); found && r.Requests == nil && r.Service == nil {
-			return Plain(f.What)
+			return f
 		}
 	}
-	return ""
+	return Finding{}
+}
+
+// failsForDualWriteGap reports whether both reason and AccountSentence state DualWriteGap.
+func (r *Result) failsForDualWriteGap() bool {
+	m := &r.Messages
+	if r.Verdict != Fail || m.Lost+m.DuplicateEffects+m.MissingEffects+m.NotAudited > 0 {
+		return false
+	}
+	first := slices.IndexFunc(r.Findings, func(f Finding) bool { return f.Severity == Error && IsDiagnosis(f.Code) })
+	return first >= 0 && r.Findings[first].Code == r.dualWriteDiagnosis().Code
 }
 
 // CountsValid reports whether messages were offered and no finding disputes their counts.

@@ -25,15 +25,15 @@ type checker struct {
 	p *profile.Profile
 }
 
-// violation returns the headline of the first error with one of the codes. The audit reports a
+// violation returns the first error with one of the codes. The audit reports a
 // violated guarantee as a finding, since only it knows the messages concerned.
-func (j checker) violation(codes ...string) (headline string, found bool) {
+func (j checker) violation(codes ...string) (_ result.Finding, found bool) {
 	for _, f := range j.r.Findings {
 		if f.Severity == result.Error && slices.Contains(codes, f.Code) {
-			return f.Headline(), true
+			return f, true
 		}
 	}
-	return "", false
+	return result.Finding{}, false
 }
 
 // whyUnknown explains a count that is null. remedy applies if the audit was complete.
@@ -95,8 +95,8 @@ func (j checker) compared() string {
 
 func (j checker) loss() result.Check {
 	c := result.Check{Name: result.CheckLoss}
-	if headline, found := j.violation(result.CodeLost, result.CodeRowsSkipped, result.CodeEventsMismatch); found {
-		return c.With(result.CheckFail, "%s", headline)
+	if f, found := j.violation(result.CodeLost, result.CodeRowsSkipped, result.CodeEventsMismatch); found {
+		return c.FailedBy(f)
 	}
 	_, disputed := j.r.FindingMessage(result.CodeAccount)
 	silent, _ := j.r.FindingMessage(result.CodeEffectsNotChecked)
@@ -114,8 +114,8 @@ const setEffects = "set service.done.effects to a query that counts each message
 
 func (j checker) duplicates() result.Check {
 	c := result.Check{Name: result.CheckDuplicates}
-	if headline, found := j.violation(result.CodeDuplicateEffects, result.CodeRemoteDuplicates); found {
-		return c.With(result.CheckFail, "%s", headline)
+	if f, found := j.violation(result.CodeDuplicateEffects, result.CodeRemoteDuplicates); found {
+		return c.FailedBy(f)
 	}
 	switch uneven := j.whyUneven((*result.Effects).Uneven); {
 	case uneven != "":
@@ -195,8 +195,8 @@ func EffectSource(p *profile.Profile) string {
 
 func (j checker) effects() result.Check {
 	c := result.Check{Name: result.CheckEffects}
-	if headline, found := j.violation(result.CodeMissingEffects, result.CodeRemoteMissing); found {
-		return c.With(result.CheckFail, "%s", headline)
+	if f, found := j.violation(result.CodeMissingEffects, result.CodeRemoteMissing); found {
+		return c.FailedBy(f)
 	}
 	without, limit := j.m.WithoutEffect, j.p.Expect.WithoutEffect
 	switch {
@@ -234,8 +234,8 @@ func (j checker) countedEffects(c result.Check) result.Check {
 
 func (j checker) order() result.Check {
 	c := result.Check{Name: result.CheckOrder}
-	if headline, found := j.violation(result.CodeOrderViolations); found {
-		return c.With(result.CheckFail, "%s", headline)
+	if f, found := j.violation(result.CodeOrderViolations); found {
+		return c.FailedBy(f)
 	}
 	switch n := j.m.OrderViolations; {
 	case !j.p.ChecksOrder():

@@ -29,8 +29,8 @@ func (j checker) requests(consumer result.Checks) result.Checks {
 
 func (j checker) events() result.Check {
 	c, q := result.Check{Name: result.CheckEvents}, j.r.Requests
-	if headline, found := j.violation(result.CodeOrderWithoutEvent); found {
-		return c.With(result.CheckFail, "%s", headline)
+	if f, found := j.violation(result.CodeOrderWithoutEvent); found {
+		return c.FailedBy(f)
 	}
 	if why, undecided := j.r.FindingMessage(result.CodeRequestUndecided); undecided {
 		return c.With(result.CheckUnknown, "%s", why)
@@ -54,8 +54,8 @@ const setCommitted = "set service.committed to a query for the committed orders"
 
 func (j checker) withoutOrder(name, code string, count *int64, passed string) result.Check {
 	c := result.Check{Name: name}
-	if headline, found := j.violation(code); found {
-		return c.With(result.CheckFail, "%s", headline)
+	if f, found := j.violation(code); found {
+		return c.FailedBy(f)
 	}
 	if count != nil {
 		return c.With(result.CheckPass, "%s", passed)
@@ -67,8 +67,8 @@ func (j checker) withoutOrder(name, code string, count *int64, passed string) re
 
 func (j checker) eventIDs() result.Check {
 	c, q := result.Check{Name: result.CheckEventIDs}, j.r.Requests
-	if headline, found := j.violation(result.CodeChangedEventID); found {
-		return c.With(result.CheckFail, "%s", headline)
+	if f, found := j.violation(result.CodeChangedEventID); found {
+		return c.FailedBy(f)
 	}
 	switch {
 	case q.Repeated == 0:
@@ -86,9 +86,9 @@ func (j checker) repeats() result.Checks {
 		return nil
 	}
 	c := result.Check{Name: result.CheckRepeats}
-	switch headline, found := j.violation(result.CodeSecondOrder); {
+	switch f, found := j.violation(result.CodeSecondOrder); {
 	case found:
-		c = c.With(result.CheckFail, "%s", headline)
+		c = c.FailedBy(f)
 	case !j.p.Request.Idempotent:
 		c = c.With(result.CheckNotApplicable, "only failed requests were repeated; if the API is idempotent, set request.idempotent")
 	case j.r.Requests.SecondOrders == nil:

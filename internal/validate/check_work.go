@@ -54,8 +54,8 @@ func (j checker) ackRemedy() string {
 // loops fails only with the diagnosis of a loop that did harm. A drill is stricter.
 func (j checker) loops() result.Check {
 	c := result.Check{Name: result.CheckLoops}
-	if headline, found := j.violation(result.CodeRequeueLoop, result.CodeCrashLoop); found {
-		return c.With(result.CheckFail, "%s", headline)
+	if f, found := j.violation(result.CodeRequeueLoop, result.CodeCrashLoop); found {
+		return c.FailedBy(f)
 	}
 	provoked := len(j.p.Faults)+len(j.p.Load.Bad) > 0 || j.p.Service.Dependency.Refused() > 0
 	switch {

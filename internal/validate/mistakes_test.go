@@ -76,8 +76,9 @@ func TestMistakes_leadTheAnswer(t *testing.T) {
 		"message-ttl":      {"per-message TTL made retries 2.50 s late (p90)", "give each delay its own queue" + tiers, 2},
 	} {
 		res := concluded(t, name, "", nil)
-		var stored result.Result
-		must.Do(t, json.Unmarshal(must.Get(json.Marshal(res))(t), &stored))
+		dir := t.TempDir()
+		must.Do(t, result.Write(dir, res.Clone()))
+		stored := must.Get(result.ReadWith(dir, validate.CheckRun))(t)
 		problems := res.Problems()
 		if res.Run.ExitCode != result.ExitMissed || len(problems) != want.problems || problems[0].What != want.what || problems[0].Fix != want.fix {
 			t.Errorf("%s: exit code %d, problems %q", name, res.Run.ExitCode, problems)

@@ -91,7 +91,8 @@ func (g Gate) errorOf(r *result.Result) string {
 			return text
 		}
 	}
-	exit, _ := r.Finding(result.CodeServiceEnded)
+	firstExit, _ := r.Finding(result.CodeServiceEnded)
+	exit := cmp.Or(r.FirstCrash(), firstExit)
 	if problems := r.Problems(); len(problems) > 0 {
 		return cmp.Or(exit.Headline(), result.Joined(": ", problems[0].What, problems[0].Why))
 	}

@@ -52,9 +52,6 @@ func WorstFirst(checks []Check) []Check {
 func (r *Report) Advice() (why, fix, command string) {
 	for _, c := range WorstFirst(r.Checks) {
 		if r.Status != Pass && r.decides(&c) && (c.problem != result.Problem{} || c.details != "") {
-			if strings.Contains(c.Reason, c.problem.Why) {
-				c.problem.Why = ""
-			}
 			return c.problem.Why, c.problem.Fix, c.details
 		}
 	}

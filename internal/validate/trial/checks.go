@@ -59,7 +59,7 @@ func (t *Trial) duplicates(c result.Check) result.Check {
 func (t *Trial) loops(c result.Check) result.Check {
 	res, m := t.Result, &t.Result.Messages
 	if i := slices.IndexFunc(res.Findings, func(f result.Finding) bool { return f.Code == result.CodeRequeueLoop }); i >= 0 && !t.blocksQueue {
-		return c.With(result.CheckFail, "%s", res.Findings[i].Headline())
+		return c.FailedBy(res.Findings[i])
 	}
 	if c.Status == result.CheckFail || !t.poisons || m.QueuedAtEnd == 0 || len(t.Profile.Faults) > 0 || res.Observed.Lacks(result.SeeEachDelivery) {
 		return c
@@ -77,7 +77,7 @@ func (t *Trial) progress() result.Check {
 	c, drain, stuck := result.Check{Name: result.CheckProgress}, t.Result.Drain, t.stuckCount()
 	for _, f := range t.Result.Findings {
 		if f.Severity == result.Error && slices.Contains([]string{result.CodePrefetchStalled, result.CodeNoReconnect, result.CodeConsumerTimeout}, f.Code) {
-			return c.With(result.CheckFail, "%s", f.Headline())
+			return c.FailedBy(f)
 		}
 	}
 	m := &t.Result.Messages

@@ -2,7 +2,6 @@ package trial
 
 import (
 	"slices"
-	"strings"
 
 	"spillway/internal/profile"
 	"spillway/internal/result"
@@ -29,6 +28,13 @@ type Judgement struct {
 	Problems []result.Problem // Failures, for a reader
 	Notes    []string         // the logged errors, or a draft of service.writes
 	Missed   bool             // the drill is inconclusive because its fault did not hit
+
+	SummaryIsFirstFailure bool // Summary is the headline of Failures[0]
+}
+
+// judgementFor returns a judgement whose summary is the headline of the first of its failures.
+func judgementFor(status Status, failures ...result.Finding) Judgement {
+	return Judgement{Status: status, Summary: failures[0].Headline(), Failures: failures, SummaryIsFirstFailure: true}
 }
 
 // Judge decides a trial by its checks.
@@ -46,7 +52,7 @@ func Judge(t Trial) Judgement {
 	}
 	j := t.decide(checks)
 	if suspicion != nil && !t.Result.Interrupted() && t.Result.Messages.Returned == 0 {
-		j = Judgement{Status: Inconclusive, Summary: suspicion.Headline(), Failures: []result.Finding{*suspicion}}
+		j = judgementFor(Inconclusive, *suspicion)
 	}
 	j.Checks, j.Notes = checks, t.notes(j.Status)
 	j.Warnings = t.findings(func(f result.Finding) bool {
@@ -123,7 +129,7 @@ func (t *Trial) passOrDoubt(checks result.Checks) Judgement {
 	case hit.Status == result.CheckNotApplicable && t.Name != SteadyLoad:
 		return Judgement{Status: Skipped, Summary: hit.Evidence}
 	case len(differing) > 0:
-		return Judgement{Status: Inconclusive, Summary: differing[0].Headline(), Failures: differing}
+		return judgementFor(Inconclusive, differing...)
 	case loss.Status == result.CheckUnknown && !t.isReferenceRun() && !t.Result.EndsAtQueue(): // a reference run shows which messages write nothing
 		return t.unknownLoss(loss)
 	case t.mayRetryForEver(loops):
@@ -140,7 +146,7 @@ func (t *Trial) passOrDoubt(checks result.Checks) Judgement {
 // unknownLoss is the judgement of a drill that could not detect a loss.
 func (t *Trial) unknownLoss(loss result.Check) Judgement {
 	if first, found := t.Result.FirstMessages(); found {
-		return Judgement{Status: Inconclusive, Summary: first.Headline(), Failures: []result.Finding{first}}
+		return judgementFor(Inconclusive, first)
 	}
 	return Judgement{Status: Inconclusive, Summary: "a lost message could not be detected: " + loss.Evidence}
 }
@@ -173,7 +179,7 @@ func (t *Trial) diagnoses() []result.Finding {
 // asFindings returns a finding for each failed check that no other finding of the failure states.
 func (t *Trial) asFindings(failed result.Checks) (all []result.Finding) {
 	for _, c := range failed {
-		diagnosed := slices.ContainsFunc(t.diagnoses(), func(f result.Finding) bool { return f.Headline() == c.Evidence })
+		diagnosed := slices.ContainsFunc(t.diagnoses(), func(f result.Finding) bool { return f.Code == c.Finding.Code })
 		isThreshold := slices.ContainsFunc(t.Result.Thresholds, func(o result.ThresholdOutcome) bool { return o.Expression == c.Name })
 		if !diagnosed && !isThreshold {
 			c.Finding.Severity, c.Finding.Code = result.Error, result.CodeExpectation
@@ -184,10 +190,11 @@ func (t *Trial) asFindings(failed result.Checks) (all []result.Finding) {
 }
 
 func (t *Trial) fail(harm []result.Finding) Judgement {
-	j := Judgement{Status: Fail, Failures: append(t.diagnoses(), harm...)}
-	j.Summary, j.Problems = j.Failures[0].Headline(), t.problems(j.Failures)
+	j := judgementFor(Fail, append(t.diagnoses(), harm...)...)
+	j.Problems = t.problems(j.Failures)
 	if len(t.diagnoses()) == 0 && t.Result.BrokeGuarantee() && !t.Result.HasFinding(result.CodeOrderViolations) && t.Result.Requests == nil {
-		j.Summary = strings.TrimSuffix(t.Result.Sentence(), result.NotChecked(t.Result.Unchecked()))
+		j.Summary = t.Result.OutcomeSentence()
+		j.SummaryIsFirstFailure = false
 	}
 	return j
 }

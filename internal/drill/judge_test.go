@@ -62,7 +62,7 @@ func TestJudge(t *testing.T) {
 	without := func(evidence ...string) change {
 		return func(t *Trial, _ *result.Messages, _ *validate.Findings) {
 			for _, name := range evidence {
-				delete(t.Result.Faults[0].Evidence, name)
+				delete(t.Result.Faults[0].Evidence, profile.Counter(name))
 			}
 		}
 	}

@@ -63,9 +63,9 @@ func (r run) fault(t *testing.T, kind string) result.Fault {
 }
 
 // evidence returns one evidence value of the run's fault of a kind.
-func (r run) evidence(t *testing.T, kind string, mark profile.Counter) float64 {
+func (r run) evidence(t *testing.T, kind, mark string) float64 {
 	t.Helper()
-	return r.fault(t, kind).Evidence[mark]
+	return r.fault(t, kind).Evidence[profile.Counter(mark)]
 }
 
 // quantile reads a latency, and fails the test if it has no samples.

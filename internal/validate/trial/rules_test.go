@@ -16,7 +16,7 @@ import (
 func soundRun(producer bool) (*profile.Profile, *result.Result) {
 	none, counters := new(int64), result.Evidence{"shapes": 3}
 	for name := range strings.FieldsSeq("acks_dropped processes_ended messages_in_hand copies_refused commits_held commits_failed statements_failed commits_overtaken responses_lost calls_refused confirms_dropped requests_repeated returned") {
-		counters[name] = 2
+		counters[profile.Counter(name)] = 2
 	}
 	p := &profile.Profile{Service: profile.UserService{Queue: "work", Command: []string{"service"}, Done: profile.Done{SQL: "select", Effects: "select"}}}
 	res := &result.Result{

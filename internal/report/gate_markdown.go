@@ -42,7 +42,7 @@ func (c *gateComment) addVerdict() {
 	r := c.report
 	word, outcome := r.Verdict()
 	problem, others := gateCause(r)
-	headline := result.Joined(": ", r.Name, result.Joined("; ", outcome, problem.What)) + format.Names(r.Limits())
+	headline := result.Joined(": ", r.Name, result.Joined("; ", outcome, problem.What)) + r.Novelties() + format.Names(r.Limits())
 	c.add("**" + word + "** " + markdownSentence(headline) + "\n")
 	notes := slices.DeleteFunc(gateNotes(r), func(note string) bool { return strings.Contains(headline, note) })
 	list := bullets("Cause", problem.Why) + bullets("Fix", problem.Fix) + bullets("Also", others...) + bullets("Note", notes...)

@@ -2,6 +2,7 @@ package gate_test
 
 import (
 	"fmt"
+	"html"
 	"slices"
 	"strings"
 	"testing"
@@ -9,8 +10,10 @@ import (
 	"spillway/internal/analysis/compare"
 	"spillway/internal/analysis/gate"
 	"spillway/internal/analysis/gate/gatetest"
+	"spillway/internal/report"
 	"spillway/internal/report/terminal"
 	"spillway/internal/result"
+	"spillway/internal/testutil/golden"
 	"spillway/internal/testutil/must"
 )
 
@@ -40,7 +43,7 @@ func inPair(first, rest result.Table) func(*gatetest.Service) {
 	}
 }
 
-// wantNew requires the clause in both forms of the first line.
+// wantNew requires the clause in each form of the first line.
 func wantNew(t *testing.T, r *gate.Report, want string) {
 	t.Helper()
 	if want != "" {
@@ -49,7 +52,8 @@ func wantNew(t *testing.T, r *gate.Report, want string) {
 	if got := r.Novelties(); got != want {
 		t.Errorf("got %q, want %q", got, want)
 	}
-	for _, line := range []string{r.Answer("").Headline, terminal.GateScreen(r, 80).Headline} {
+	comment, _, _ := strings.Cut(golden.Rendered(t, report.GateMarkdown, r), "\n")
+	for _, line := range []string{r.Answer("").Headline, terminal.GateScreen(r, 80).Headline, html.UnescapeString(comment)} {
 		if !strings.Contains(line, want) {
 			t.Errorf("no %q in %q", want, line)
 		}

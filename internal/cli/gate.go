@@ -63,12 +63,17 @@ servers, so the result does not depend on which machine runs the job.
 
 With --base, the candidate is the working tree, and the baseline is the commit at which HEAD left
 REF. Each side is built by service.build, and runs with its own schema and settings. Both get the
-load, messages, faults and thresholds of the base, and every --set. To accept a slowdown, end the
-message of one of the change's commits with "Spillway-Accept: REASON".
+load, messages, faults and thresholds of the base, and every --set. A failure prints the commit
+trailers that accept it, such as "Spillway-Allow: work.rows_per_message by 1.5; REASON". The trailer
+"Spillway-Accept: REASON" accepts every slowdown.
+
+Both runs of a pair get the same messages. The gate fails if more of them are parked or vanish, or
+if some no longer write a table, have an effect or publish an event.
 
 A service is then drilled: with duplicates, a crash and failed commits, and a producer also with an
 unreachable broker. A drill that the candidate does not pass is repeated on both sides. It fails the
-gate if only the candidate fails it, and is shown as known if the baseline does too.
+gate if only the candidate fails it, or if the candidate parks, loses or doubles clearly more
+messages. If the baseline fails it alike, it is shown as known.
 
 With --baseline, the baseline is a stored profile. The candidate is PROFILE, or the baseline's
 profile with --set. With neither, the baseline runs against itself, which shows whether the machine

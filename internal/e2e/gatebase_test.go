@@ -1,12 +1,15 @@
 package e2e
 
 import (
+	"encoding/json"
 	"os"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
 
+	"spillway/internal/analysis/gate"
 	"spillway/internal/testutil/gittest"
 	"spillway/internal/testutil/must"
 )
@@ -90,6 +93,28 @@ func TestGateBase_drillsFindWhatOnlyTheChangeDoes(t *testing.T) {
 		if end.code != 4 || !strings.Contains(markdown, want) {
 			t.Errorf("exit %d, want 4 and %q in\n%s\n%s", end.code, want, markdown, end.output())
 		}
+	}
+}
+
+// A trigger discards the reservations of one order in five. Every message is still acked, and is in the inbox.
+func TestGateBase_failsASilentDropUntilATrailerAcceptsIt(t *testing.T) {
+	t.Parallel()
+	repository, c := inventoryRepository(t, "gate", "load/p.yaml", "--base", "main", "--pairs", "2", "--drills", "none", "-o", "out", "--quiet")
+	schema := string(must.Get(os.ReadFile(filepath.Join(c.dir, "load/schema.sql")))(t))
+	repository.Commit(t, "change", map[string]string{"svc/load/schema.sql": schema + `
+CREATE FUNCTION discard() RETURNS trigger LANGUAGE plpgsql AS 'BEGIN RETURN NULL; END';
+CREATE TRIGGER discard BEFORE INSERT ON reservations FOR EACH ROW WHEN (NEW.count = 5) EXECUTE FUNCTION discard();`})
+	end := spillway(t, c)
+	if want := "% of the messages no longer write reservations; in the base all did"; end.code != 3 || !strings.Contains(end.stdout, want) {
+		t.Fatalf("exit %d, want 3 and %q in\n%s", end.code, want, end.output())
+	}
+	trailers := regexp.MustCompile(`Spillway-Allow: .*`).FindAllString(end.stdout, -1)
+	repository.Git(t, "commit", "--quiet", "--allow-empty", "--message", "accept", "--message", strings.Join(trailers, "\n"))
+	c.args = append(c.args, "--json")
+	var answer gate.Answer
+	must.Do(t, json.Unmarshal([]byte(spillway(t, c).stdout), &answer)) // it reuses the runs, which are too few for a pass
+	if !slices.ContainsFunc(answer.Checks, func(c gate.CheckAnswer) bool { return c.Name == "outcome table reservations" && c.Status == gate.Accepted }) {
+		t.Errorf("with %q: %s\n%+v", trailers, answer.Headline, answer.Checks)
 	}
 }
 

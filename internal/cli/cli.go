@@ -40,7 +40,6 @@ func Run(ctx context.Context, args []string, stdout, stderr io.Writer) int {
 	status := newStatusLine(stdout, os.Getenv, secrets.Redact)
 	ctx, stderr = secret.NewContext(ctx, secrets), secrets.Messages(status.above(stderr))
 	a := &app{stdout: secrets.Documents(out), stderr: stderr, getenv: os.Getenv, status: status, interrupted: ctx.Done(), files: traffic.Files{}}
-	defer a.unlockMachine()
 	root := a.newRoot()
 	root.SetArgs(withJSONSwitch(root, args))
 	err := out.finish(root.ExecuteContext(ctx))
@@ -142,6 +141,7 @@ func (a *app) configureCommand(cmd *cobra.Command) {
 		if err := a.applyEnvironment(cmd); err != nil {
 			return err
 		}
+		defer a.unlockMachine()
 		return mentionVariables(cmd, run(cmd, args))
 	}
 }

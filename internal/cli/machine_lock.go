@@ -26,6 +26,7 @@ func (a *app) lockMachine(ctx context.Context, p *panel, command string) error {
 func (a *app) unlockMachine() {
 	if a.machineLock != nil {
 		_ = a.machineLock.Close() // the exit releases it in any case
+		a.machineLock = nil
 	}
 }
 

@@ -3,9 +3,12 @@ package cli
 import (
 	"context"
 	"io"
+	"os"
+	"path/filepath"
 	"testing"
 	"time"
 
+	"spillway/internal/result"
 	"spillway/internal/stack"
 	"spillway/internal/testutil/must"
 )
@@ -44,4 +47,15 @@ func TestLockMachine_keepsTheLockBetweenSteps(t *testing.T) {
 	if holder != "gate" {
 		t.Errorf("the next command waited for %q, want gate", holder)
 	}
+}
+
+// It is not parallel, because it sets TMPDIR.
+func TestLockMachine_endsWithTheCommand(t *testing.T) {
+	t.Setenv("TMPDIR", t.TempDir())
+	if code, _, errs := runCommand(t, "", "search", "steady", "--uri", "invalid", "-o", t.TempDir()); code != result.ExitUsage {
+		t.Fatalf("exit %d, want the error of the address: %s", code, errs)
+	}
+	must.Get(os.Stat(filepath.Join(os.TempDir(), "spillway-machine.lock")))(t)
+	lock := must.Get(stack.LockMachine(canceled(t), "sweep", func(stack.MachineWait) {}))(t) // any wait would fail
+	must.Do(t, lock.Close())
 }

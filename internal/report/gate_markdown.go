@@ -113,11 +113,14 @@ func (c *gateComment) addMetrics() {
 	c.add(metricsTable(open))
 }
 
-// addAcceptance adds why the change was accepted, and the trailers that would accept it.
+// addAcceptance adds why the change was accepted, the trailers without effect, and those that would accept it.
 func (c *gateComment) addAcceptance() {
 	var list string
 	for _, reason := range c.report.AcceptedFor {
 		list += "- **Accepted:** " + escapeMarkdown(reason) + "\n"
+	}
+	for _, why := range c.report.IgnoredTrailers() {
+		list += "- **Ignored:** " + escapeMarkdown(why) + "\n"
 	}
 	c.add(list)
 	if introduction, trailers := c.report.HowToAccept(); len(trailers) > 0 {

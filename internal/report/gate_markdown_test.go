@@ -107,3 +107,13 @@ func TestGateMarkdown_usersTextStaysText(t *testing.T) {
 		}
 	}
 }
+
+func TestGateMarkdown_showsAnIgnoredTrailerUnfolded(t *testing.T) {
+	t.Parallel()
+	g := gate.Gate{Policy: gate.Default(), Allowances: []gate.Trailer{{Value: "<all>", Commit: "1a2b3c4"}}}
+	r := must.Get(g.Judge(compare.Side{Runs: resulttest.Runs(10, 40, 1)}, compare.Side{Runs: resulttest.Runs(10, 44, 2)}, true))(t)
+	unfolded, _, _ := strings.Cut(golden.Rendered(t, report.GateMarkdown, r), "<details>")
+	if want := "- **Ignored:** Spillway-Allow&#58; &#60;all&#62; (commit 1a2b3c4) has no effect"; !strings.Contains(unfolded, want) {
+		t.Errorf("no %q in\n%s", want, unfolded)
+	}
+}

@@ -107,6 +107,7 @@ const checkComparable = "comparable"
 var gateCheckNames = map[string]string{
 	"guarantees":    "Delivery guarantees",
 	checkComparable: "Comparable runs",
+	"outcomes":      "Outcomes of the messages",
 	"valid runs":    "Valid runs of the candidate",
 }
 

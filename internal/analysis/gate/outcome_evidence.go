@@ -21,8 +21,10 @@ type worsening struct {
 	repeatSeed uint64
 }
 
-func (s *outcomeSamples) worsening() worsening {
-	w := s.byCounts()
+func (s *outcomeSamples) worsening() worsening { return s.byMessages(s.byCounts()) }
+
+// byMessages adds what the runs with one seed show.
+func (s *outcomeSamples) byMessages(w worsening) worsening {
 	if slices.ContainsFunc(s.a, func(x sample) bool { return x.hadFault }) { // timing decides which messages a fault hits
 		return w
 	}

@@ -24,6 +24,7 @@ type outcomeSamples struct {
 type sample struct {
 	result.Outcome
 
+	runID    string
 	seed     uint64
 	hadFault bool
 }
@@ -99,7 +100,7 @@ func outcomesOfTotals(r *result.Result) []result.Outcome {
 // samplesOf returns a sample for each run that has the outcome, or that would have seen it.
 func (s *outcomeSamples) samplesOf(runs []countedRun) (samples []sample) {
 	for _, run := range runs {
-		next := sample{seed: run.Run.Seed, hadFault: len(run.Faults) > 0}
+		next := sample{runID: run.Run.ID, seed: run.Run.Seed, hadFault: len(run.Faults) > 0}
 		i := slices.IndexFunc(run.outcomes, func(o result.Outcome) bool { return o.Kind == s.kind && o.Name == s.name })
 		switch {
 		case i >= 0:
@@ -145,6 +146,35 @@ func (s *outcomeSamples) swapped() *outcomeSamples {
 	other := *s
 	other.a, other.b = s.b, s.a
 	return &other
+}
+
+// withoutMishaps returns the samples as if the candidate had not finished the messages that it parked or let vanish.
+// It changes only Outcome.Each.
+func (s *outcomeSamples) withoutMishaps(all []*outcomeSamples) *outcomeSamples {
+	rest := *s
+	rest.b = slices.Clone(s.b)
+	for _, mishap := range all {
+		if !mishap.isMishap() {
+			continue
+		}
+		for _, harmed := range mishap.b {
+			if i := slices.IndexFunc(rest.b, func(x sample) bool { return x.runID == harmed.runID }); i >= 0 {
+				rest.b[i].Each = unknownWhere(rest.b[i].Each, harmed.Each)
+			}
+		}
+	}
+	return &rest
+}
+
+// unknownWhere returns an Outcome.Each without the messages that have another outcome.
+func unknownWhere(each, other string) string {
+	marks := []byte(each)
+	for seq := range min(len(each), len(other)) {
+		if other[seq] == result.OutcomeHas {
+			marks[seq] = result.OutcomeUnknown
+		}
+	}
+	return string(marks)
 }
 
 // isOnlyInBaseline reports whether every run of the baseline has the outcome, and none of the candidate.

@@ -32,7 +32,7 @@ func (c *Check) IsOutcome() bool { return c.outcome != nil }
 // outcomeChecks returns a check for each outcome that has changed, and that no earlier one explains.
 func outcomeChecks(c *compare.Comparison) []Check {
 	all := joinRenamedEffect(collectOutcomes(c.AllA, c.AllB))
-	if len(all) == 0 {
+	if len(all) == 0 || incomparable(c) != "" { // other messages have other outcomes
 		return nil
 	}
 	var checks []Check
@@ -42,7 +42,7 @@ func outcomeChecks(c *compare.Comparison) []Check {
 		}
 	}
 	excuseVanished(checks, all)
-	checks = withoutConsequences(checks)
+	checks = withoutConsequences(checks, all)
 	if worst(checks) == Pass {
 		checks = append(checks, Check{Name: checkOutcomes, Status: Pass, Conclusive: true})
 	}
@@ -140,7 +140,7 @@ func excuseVanished(checks []Check, all []*outcomeSamples) {
 
 // withoutConsequences drops the losses that follow from another check. A message that is parked or vanishes writes
 // nothing, and one that lacks a listed table may lack its effect.
-func withoutConsequences(checks []Check) []Check {
+func withoutConsequences(checks []Check, all []*outcomeSamples) []Check {
 	var skipped, lostTables float64
 	for _, c := range checks {
 		switch {
@@ -152,11 +152,14 @@ func withoutConsequences(checks []Check) []Check {
 	}
 	const tolerance = 1.1 // the shares may be of slightly different messages
 	return slices.DeleteFunc(checks, func(c Check) bool {
-		explained := skipped
-		if c.outcome.kind == result.OutcomeEffect {
-			explained = max(skipped, lostTables)
+		switch o := c.outcome; {
+		case o.isMishap() || c.Status == Info || o.share == 0:
+			return false
+		case o.kind == result.OutcomeEffect && o.share <= tolerance*lostTables:
+			return true
+		default:
+			return o.share <= tolerance*skipped && !o.withoutMishaps(all).byMessages(worsening{}).proven
 		}
-		return !c.outcome.isMishap() && c.Status != Info && c.outcome.share > 0 && c.outcome.share <= tolerance*explained
 	})
 }
 

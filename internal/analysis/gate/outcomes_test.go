@@ -221,6 +221,26 @@ func TestOutcomes_storedRunsNeedASignificantDifference(t *testing.T) {
 	}
 }
 
+func TestOutcomes_ofOtherMessagesAreNotCompared(t *testing.T) {
+	t.Parallel()
+	r := gatedHandlers(t, 1, bills, handler(bills).unless(everyTwentieth, inbox), func(r *result.Result) {
+		r.Profile = json.RawMessage(`{"service":{"queue":"orders"},"message":{"body":"other.json"}}`)
+	})
+	if r.Status != gate.Invalid || r.HasDefect() {
+		t.Error(r.Headline())
+	}
+}
+
+func TestAllow_hidesNoSmallerLossOfOtherMessages(t *testing.T) {
+	t.Parallel()
+	isReviewed := func(m message) bool { return m.seq%20 == 1 || m.seq == 2 }
+	was := handler(bills).unless(isReviewed, inbox, invoices, "effect", billed, "table reviews")
+	now := was.unless(everyTwentieth, "vanished").unless(func(m message) bool { return m.seq == 2 }, bills(message{})...)
+	if r := gatedHandlers(t, 1, was, now, nil, "vanished by 10%"); r.Status != gate.Fail || !strings.Contains(r.Headline(), "no longer write reviews") {
+		t.Error(r.Headline())
+	}
+}
+
 func TestOutcomes_aServiceThatStopsIsUndecided(t *testing.T) {
 	t.Parallel()
 	r := gatedHandlers(t, 1, bills, bills, func(r *result.Result) {

@@ -44,6 +44,10 @@ func NewRecorder(rules rows.Rules) *Recorder {
 
 // Committed records a commit of the service.
 func (r *Recorder) Committed(tx *attribution.Transaction, at time.Time) {
+	messages := tx.Messages()
+	if len(messages) == 0 || messages[0] >= result.MaxOutcomeMessages {
+		return
+	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	for table, seq := range tx.Writers() {
@@ -57,7 +61,7 @@ func (r *Recorder) Committed(tx *attribution.Transaction, at time.Time) {
 			s.lag = max(s.lag, at.Sub(first))
 		}
 	}
-	for _, seq := range tx.Messages() {
+	for _, seq := range messages {
 		if _, hadCommit := r.firstCommit[seq]; !hadCommit && seq < result.MaxOutcomeMessages {
 			r.firstCommit[seq] = at
 			r.lastMessage = max(r.lastMessage, seq)

@@ -54,7 +54,8 @@ type Plan struct {
 	fleet     *fleetPlanner    // what made Fleet
 }
 
-func newPlan(req Request) *Plan {
+// New returns an empty plan that echoes the request.
+func New(req Request) *Plan {
 	if req.OutageOf == OfDatabase {
 		req.OutageOf = ""
 	}
@@ -91,8 +92,8 @@ func (p *Plan) Sets() (sets []string) {
 	return sets
 }
 
-// markUndecided makes the plan undecided, with no objective passing.
-func (p *Plan) markUndecided(why string) {
+// MarkUndecided makes the plan undecided, with no objective passing.
+func (p *Plan) MarkUndecided(why string) {
 	p.Met, p.Undecided, p.Certainty.Level = false, why, Poor
 	p.Certainty.Reasons = slices.Insert(p.Certainty.Reasons, 0, why)
 	for i := range p.Objectives {
@@ -155,7 +156,7 @@ func (r *RetryRow) retries() retries {
 }
 
 // DelaysText returns the delays, such as "30s, 5m".
-func (r *RetryRow) DelaysText() string { return delayNames(r.retries().delays) }
+func (r *RetryRow) DelaysText() string { return DelayNames(r.retries().delays) }
 
 // Limit is the rate above which a component no longer keeps up.
 type Limit struct {
@@ -202,4 +203,13 @@ type InstanceRow struct {
 	RatePerSecond float64 `json:"rate_per_second"`
 	Saturated     bool    `json:"saturated"` // false if the instances kept up and may have spare capacity
 	Run           string  `json:"run"`       // run id
+}
+
+// DrainTableCounts returns the worker counts for a drain table: the measured count with four doublings,
+// and the planned count with its half and its double.
+func DrainTableCounts(measured, planned, limit int) []int {
+	counts := []int{measured, 2 * measured, 4 * measured, 8 * measured, 16 * measured, planned, 2 * planned, max(planned/2, min(measured, planned))}
+	counts = slices.DeleteFunc(counts, func(n int) bool { return n > limit })
+	slices.Sort(counts)
+	return slices.Compact(counts)
 }

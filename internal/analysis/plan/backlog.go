@@ -2,7 +2,6 @@ package plan
 
 import (
 	"math"
-	"slices"
 	"time"
 
 	"spillway/internal/analysis/plan/queueing"
@@ -21,7 +20,7 @@ const (
 func (pl *planner) fitBacklog() {
 	l := &pl.planned.Load
 	part := math.Ceil(min(float64(pl.req.Backlog)/pl.totalQueues(), max(simulatedBacklogMessages, float64(simulatedBacklogBuffers*pl.planned.Workers.Count*pl.planned.Workers.Prefetch))))
-	l.Backlog, l.Warmup, l.Duration = int64(part), 0, extraLoadTime
+	l.Backlog, l.Warmup, l.Duration = int64(part), 0, ExtraLoadTime
 	for _, scenario := range []*planner{pl.pessimistic(), pl} {
 		if drain := scenario.fluidDrain(part); !math.IsInf(drain, 1) {
 			l.Duration += seconds(min(maxLoadDuration.Seconds(), 2*drain))
@@ -70,11 +69,11 @@ func (pl *planner) addDrainTable() error {
 	if pl.req.Backlog == 0 {
 		return nil
 	}
-	for _, workers := range tableCounts(pl.original.Workers.Count, pl.planned.Workers.Count, maximumOf("workers.count")) {
+	for _, workers := range DrainTableCounts(pl.original.Workers.Count, pl.planned.Workers.Count, MaximumOf("workers.count")) {
 		p := *pl.planned
 		other := pl.with(pl.calibration, &p)
 		other.resize(sizing{workers, p.Workers.Concurrency, pl.prefetchHeadroom})
-		f, err := Simulate(&p, pl.calibration, 0, searchEvents)
+		f, err := Simulate(&p, pl.calibration, 0, SearchEvents)
 		if err != nil {
 			return err
 		}
@@ -86,13 +85,4 @@ func (pl *planner) addDrainTable() error {
 		}
 	}
 	return nil
-}
-
-// tableCounts returns the worker counts for a drain table: the measured count with four doublings,
-// and the planned count with its half and its double.
-func tableCounts(measured, planned, limit int) []int {
-	counts := []int{measured, 2 * measured, 4 * measured, 8 * measured, 16 * measured, planned, 2 * planned, max(planned/2, min(measured, planned))}
-	counts = slices.DeleteFunc(counts, func(n int) bool { return n > limit })
-	slices.Sort(counts)
-	return slices.Compact(counts)
 }

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
-	"math"
 	"slices"
 	"strconv"
 	"strings"
@@ -16,22 +15,7 @@ import (
 	"spillway/internal/result"
 )
 
-// Errors returned by Calibrate.
-var (
-	// ErrNoMetric is returned for a result that lacks a metric that planning needs.
-	ErrNoMetric = errors.New("has no samples of a metric that a plan needs")
-	// ErrNoRun is returned when no valid result remains.
-	ErrNoRun = errors.New("no result to plan from")
-
-	errOtherBroker = errors.New("another broker, and plans model only RabbitMQ's retries; use `spillway search` to find the maximum rate or outage")
-	errOwnService  = errors.New("a service of your own, whose profile is not simulated; plan it with --rate, --outage or --backlog, from its runs alone")
-)
-
-// Run is a result together with its profile.
-type Run struct {
-	Result  *result.Result
-	Profile *profile.Profile
-}
+var errOwnService = errors.New("a service of your own, whose profile is not simulated; plan it with --rate, --outage or --backlog, from its runs alone")
 
 // Calibration holds the performance of a broker and a database, as measured by earlier runs.
 type Calibration struct {
@@ -56,7 +40,7 @@ type Calibration struct {
 	databaseDelay       time.Duration    // part of Database that is due to network.database_delay
 	measuredProfile     *profile.Profile // profile of the run that Database comes from
 	maxConnections      int              // the database's max_connections; 0 if unknown
-	throughputs         []throughput     // one per run
+	throughputs         []Throughput     // one per run
 	curveWorkTime       float64          // mean handler work time in the runs behind Curve, in seconds
 }
 
@@ -81,7 +65,7 @@ func Calibrate(runs []Run) (*Calibration, error) {
 			return nil, fmt.Errorf("%w: run %s measured %w", ErrNoRun, id, errOwnService)
 		}
 		if r.Profile.Broker != profile.BrokerRabbitMQ {
-			return nil, fmt.Errorf("%w: run %s was on %w", ErrNoRun, id, errOtherBroker)
+			return nil, fmt.Errorf("%w: run %s was on %w", ErrNoRun, id, ErrOtherBroker)
 		}
 		if why := c.exclusionReason(r); why != "" {
 			c.Excluded = append(c.Excluded, id+": "+why)
@@ -110,7 +94,7 @@ func Calibrate(runs []Run) (*Calibration, error) {
 
 // exclusionReason returns why r cannot be combined with the runs already added, or "" if it can.
 func (c *Calibration) exclusionReason(r Run) string {
-	hardware := hardwareOf(r.Result)
+	hardware := HardwareOf(r.Result)
 	switch {
 	case slices.Contains(c.Used, r.Result.Run.ID):
 		return "it is a duplicate, and counts once"
@@ -127,29 +111,6 @@ func (c *Calibration) exclusionReason(r Run) string {
 	}
 }
 
-// memoryStep is the granularity at which memory sizes are compared, since the amount that the
-// kernel reserves varies.
-const memoryStep = 1 << 30
-
-// hardwareOf describes the machine and servers of a run. Runs can be combined only if their
-// descriptions are equal.
-func hardwareOf(r *result.Result) string {
-	e := &r.Environment
-	place := "remote servers"
-	if e.Colocated {
-		place = "servers on the same machine"
-	}
-	memory := math.Round(float64(e.Host.MemoryBytes) / memoryStep)
-	return fmt.Sprintf("%s, %d CPUs, %.0f GiB, %s %s, PostgreSQL %s, %s", e.Host.OS, e.Host.CPUs, memory,
-		e.Broker.Product, leadingVersion(e.Broker.Version, 2), leadingVersion(e.Postgres.Version, 1), place)
-}
-
-// leadingVersion returns the leading parts of a version, without the patch level.
-func leadingVersion(version string, parts int) string {
-	numbers := strings.Split(version, ".")
-	return strings.Join(numbers[:min(parts, len(numbers))], ".")
-}
-
 // add adds one run and returns its handlers' mean database time in seconds. It adjusts the run's
 // times to the network delays of the first run, so that all runs are comparable.
 func (c *Calibration) add(r Run) (mean float64, err error) {
@@ -164,7 +125,7 @@ func (c *Calibration) add(r Run) (mean float64, err error) {
 		return 0, err
 	}
 	if len(c.Used) == 0 {
-		c.Hardware, c.Inbox, c.Size = hardwareOf(r.Result), r.Profile.Inbox.Strategy, r.Profile.Load.Size
+		c.Hardware, c.Inbox, c.Size = HardwareOf(r.Result), r.Profile.Inbox.Strategy, r.Profile.Load.Size
 		c.brokerDelay, c.databaseDelay = effectiveDelay(r.Profile.Network.BrokerDelay), databaseDelayOf(r.Profile)
 		c.maxConnections, _ = strconv.Atoi(r.Result.Environment.Postgres.Settings["max_connections"]) // 0 if it is missing
 	}
@@ -172,10 +133,10 @@ func (c *Calibration) add(r Run) (mean float64, err error) {
 	if c.Database == nil || database.Mean() < c.Database.Mean() {
 		c.Database, c.measuredProfile = database, r.Profile
 	}
-	confirm := max(minCallTime, seconds(r.Result.Latency.Confirm.P50)+c.brokerDelay-effectiveDelay(r.Profile.Network.BrokerDelay))
+	confirm := max(MinCallTime, seconds(r.Result.Latency.Confirm.P50)+c.brokerDelay-effectiveDelay(r.Profile.Network.BrokerDelay))
 	c.Confirm = min(cmp.Or(c.Confirm, confirm), confirm)
-	t := throughputOf(r)
-	c.throughputs, c.MaxRate = append(c.throughputs, t), max(c.MaxRate, t.rate)
+	t := ThroughputOf(r)
+	c.throughputs, c.MaxRate = append(c.throughputs, t), max(c.MaxRate, t.Rate)
 	return database.Mean().Seconds(), nil
 }
 
@@ -187,12 +148,12 @@ func (c *Calibration) forNetwork(p *profile.Profile) *Calibration {
 	}
 	out := *c
 	out.databaseDelay, out.brokerDelay, out.Curve = c.databaseDelay+databaseChange, c.brokerDelay+brokerChange, nil
-	out.Database, out.unstalled, out.Confirm = shifted(c.Database, databaseChange), shifted(c.unstalled, databaseChange), max(minCallTime, c.Confirm+brokerChange)
+	out.Database, out.unstalled, out.Confirm = shifted(c.Database, databaseChange), shifted(c.unstalled, databaseChange), max(MinCallTime, c.Confirm+brokerChange)
 	return &out
 }
 
 // brokerLatency returns the confirm latency without the network delay.
-func (c *Calibration) brokerLatency() time.Duration { return max(minCallTime, c.Confirm-c.brokerDelay) }
+func (c *Calibration) brokerLatency() time.Duration { return max(MinCallTime, c.Confirm-c.brokerDelay) }
 
 // slower returns the calibration with the servers slowed by a factor. Network delays are unchanged.
 func (c *Calibration) slower(by float64) *Calibration {

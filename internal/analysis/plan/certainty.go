@@ -2,13 +2,9 @@ package plan
 
 import (
 	"fmt"
-	"math"
 	"slices"
 	"strings"
-	"time"
 
-	"spillway/internal/analysis/format"
-	"spillway/internal/profile"
 	"spillway/internal/result"
 )
 
@@ -31,43 +27,19 @@ const (
 	Poor = "poor"
 )
 
-// Safety margins. minMargin is the typical difference between two identical runs on an idle
-// machine. A single run gets a wider margin because its variation is unknown.
-const (
-	minMargin       = 0.1
-	singleRunMargin = 0.2
-	maxMargin       = 0.5 // a larger spread is reported as a caveat
-)
-
-// sizeTolerance is the factor by which the body size may differ from the measured one without a
-// caveat.
-const sizeTolerance = 1.5
-
-// margin returns the fraction by which handlers and servers may be slower than measured.
-func (c *Calibration) margin() float64 {
-	if len(c.Used) == 1 {
-		return singleRunMargin
-	}
-	spread := c.Spread
-	if c.measuredProfile != nil { // make the spread relative to database time plus work, since the work is the same in every run
-		database := (c.Database.Mean() - c.databaseDelay).Seconds()
-		spread *= database / (database + meanWorkTime(c.measuredProfile))
-	}
-	return math.Min(maxMargin, math.Max(minMargin, spread/2))
-}
-
-func (c *Certainty) addCaveat(format string, args ...any) {
+// AddCaveat adds a reason for lower confidence.
+func (c *Certainty) AddCaveat(format string, args ...any) {
 	c.Reasons = append(c.Reasons, fmt.Sprintf(format, args...))
 }
 
 const ignoresPrefix = "the plan ignores "
 
-// grade sets the confidence level. An ignored setting can invalidate every figure, so it always
+// Grade sets the confidence level. An ignored setting can invalidate every figure, so it always
 // gives Poor.
-func (c *Certainty) grade() {
+func (c *Certainty) Grade() {
 	switch {
 	case len(c.Ignored) > 0:
-		c.addCaveat(ignoresPrefix+"%s", strings.Join(c.Ignored, ", "))
+		c.AddCaveat(ignoresPrefix+"%s", strings.Join(c.Ignored, ", "))
 		c.Level = Poor
 	case len(c.Reasons) > 0:
 		c.Level = Fair
@@ -76,52 +48,8 @@ func (c *Certainty) grade() {
 	}
 }
 
-// addCertainty collects the plan's caveats and grades it.
-func (pl *planner) addCertainty(f *Forecast) {
-	c := pl.calibration
-	out := Certainty{
-		Margin: c.margin(), Reasons: append([]string{}, pl.plan.Certainty.Reasons...), Calibration: c.Used, Excluded: append([]string{}, c.Excluded...),
-		Hardware: c.Hardware, Bottlenecks: bottlenecks(c.throughputs), Ignored: append(append([]string{}, f.Missing...), ignored(pl.planned, c.measuredProfile)...),
-	}
-	out.addRunCaveats(c.throughputs)
-	if c.Spread > maxMargin && c.Spread*c.Database.Mean().Seconds() > minMargin*meanWorkTime(pl.planned) {
-		out.addCaveat("database time differs by %s between the runs: some ran near saturation or on a busy machine", format.Percent(c.Spread))
-	}
-	if requested, measured := float64(pl.req.Size), float64(c.Size); requested > 0 && max(requested, measured) > sizeTolerance*min(requested, measured) {
-		out.addCaveat("the runs used bodies of %d bytes: the requested %d bytes affect only the disk estimate, not the speed of handlers and servers", c.Size, pl.req.Size)
-	}
-	if windowFills(pl.planned, c) {
-		out.addCaveat("%s", windowCaveat)
-	}
-	for _, objective := range f.borderline(pl.req.SLOs) {
-		out.addCaveat("%s holds in some simulated runs and not in others", objective)
-	}
-	out.grade()
-	pl.plan.Certainty = out
-}
-
-// addRunCaveats adds the caveats that follow from the calibration runs.
-func (c *Certainty) addRunCaveats(runs []throughput) {
-	if len(runs) == 1 {
-		c.addCaveat("there is only one run, so the variation between runs is unknown")
-	}
-	anyRun := func(matches func(*result.Bottleneck) bool) bool {
-		return slices.ContainsFunc(runs, func(t throughput) bool { return matches(t.Result.Bottleneck) })
-	}
-	if anyRun(func(b *result.Bottleneck) bool { return b == nil }) {
-		c.addCaveat("results of an earlier release have no stages, so it is unknown whether a client or a server limited them")
-	}
-	if anyRun(func(b *result.Bottleneck) bool { return b != nil && b.Name == result.BottleneckUnclear }) {
-		c.addCaveat("the bottleneck of a run is unclear, so the model may miss it")
-	}
-	c.addCPUCaveat(runs)
-	if anyRun(func(b *result.Bottleneck) bool { return b.Identified() && b.Name == result.BottleneckRowLock }) {
-		c.addCaveat("a run waited for row locks, which are not modelled: more handlers may not help")
-	}
-}
-
-// addCPUCaveat adds a caveat if spillway itself was short of CPU in any run.
-func (c *Certainty) addCPUCaveat(runs []throughput) {
+// AddCPUCaveat adds a caveat if spillway itself was short of CPU in any run.
+func (c *Certainty) AddCPUCaveat(runs []Throughput) {
 	starved := 0
 	for _, t := range runs {
 		if slices.ContainsFunc(t.Result.Findings, result.Finding.IsOwnLimit) {
@@ -129,76 +57,8 @@ func (c *Certainty) addCPUCaveat(runs []throughput) {
 		}
 	}
 	if starved > 0 {
-		c.addCaveat("spillway was short of CPU in %s, so the system may be faster than measured", result.RunsText(starved))
+		c.AddCaveat("spillway was short of CPU in %s, so the system may be faster than measured", result.RunsText(starved))
 	}
-}
-
-const windowCaveat = "the publishers' confirm window fills at this rate, which is not modelled: raise load.confirm_window or load.publishers"
-
-// windowFills reports whether the network delay to the broker would fill the publishers' confirm
-// window, their limit of unconfirmed messages. It allows for bursts of twice the mean rate.
-func windowFills(p *profile.Profile, c *Calibration) bool {
-	const bursts = 2
-	return bursts*p.Load.Rate*c.brokerDelay.Seconds() > float64(p.Load.Publishers*p.Load.ConfirmWindow)
-}
-
-// Factors by which the servers and the handlers' work may be slower in a run than in the
-// calibration, on the same machine. Servers respond more slowly when nearly idle or busy, and a
-// sleeping handler wakes late.
-const (
-	serverDrift = 1.5
-	workDrift   = 1.02
-)
-
-// findUncertain records which predictions may be off by more than 15 %, and why.
-func (f *Forecast) findUncertain(p *profile.Profile, c *Calibration, events float64) error {
-	varied := c.slower(serverDrift)
-	varied.Ceiling, varied.Curve = c.Ceiling, c.Curve
-	if p.Network.DatabaseDelay > 0 {
-		late := time.Duration(roundTrips(p)) * timerResolution / 2
-		varied.Database, varied.unstalled = shifted(varied.Database, late), shifted(varied.unstalled, late)
-	}
-	slow, err := predict(slowerWork(p, workDrift), varied, events, minRuns)
-	if err != nil {
-		return err
-	}
-	commonReason := ""
-	switch applied := f.Result.Rates.Applied; {
-	case len(f.Missing) > 0:
-		commonReason = "the model ignores " + strings.Join(f.Missing, ", ")
-	case applied != nil && c.MaxRate > 0 && c.untested(*applied):
-		commonReason = "no run reached more than " + format.Rate(c.MaxRate)
-	case windowFills(p, c):
-		commonReason = windowCaveat
-	}
-	f.uncertain = map[string]string{}
-	for _, m := range f.Measures() {
-		from, to := m.Range()
-		other := numberAt(slow.Result, m.Path)
-		switch {
-		case commonReason != "":
-			f.uncertain[m.Path] = commonReason
-		case from != to:
-			f.uncertain[m.Path] = "it varies from run to run"
-		case other == nil || math.Abs(*other-m.Value) > predictionTolerance*m.Value:
-			f.uncertain[m.Path] = "it is sensitive to small changes in the speed of handlers or servers"
-		}
-	}
-	return nil
-}
-
-// borderline returns the objectives that hold in only some of the simulated runs.
-func (f *Forecast) borderline(slos []profile.Threshold) (objectives []string) {
-	if f.Min == nil {
-		return nil
-	}
-	low, high := judge(slos, f.Min), judge(slos, f.Max)
-	for i := range slos {
-		if low[i].OK != high[i].OK {
-			objectives = append(objectives, low[i].Expression)
-		}
-	}
-	return objectives
 }
 
 // Caveats returns the reasons for the level of confidence, the decisive one first. It leaves out

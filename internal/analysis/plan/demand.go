@@ -31,7 +31,7 @@ func (ip *instancePlanner) addDemand(n int, rate float64, backlog *float64, mess
 	d := &Demand{PerMessage: usageOf(r.Result)}
 	d.AtPeak, d.AtCapacity = d.PerMessage.times(rate), d.PerMessage.times(ip.capacity(n))
 	if s := r.Result.Service; backlog != nil && s != nil && s.Path != nil {
-		d.BrokerDiskBytes = result.Number(*backlog*float64(s.Path.BodyBytes+messageOverheadBytes) + walBytes)
+		d.BrokerDiskBytes = result.Number(*backlog*float64(s.Path.BodyBytes+MessageOverheadBytes) + BrokerLogBytes)
 	}
 	if messages > 0 {
 		d.WALBytes = d.PerMessage.times(messages).WALBytes
@@ -49,9 +49,9 @@ func (ip *instancePlanner) addDemand(n int, rate float64, backlog *float64, mess
 	case plan.Connections == nil || d.ConnectionLimit == nil || *plan.Connections <= *d.ConnectionLimit:
 	case d.LimitIsGiven:
 		plan.Misses = append(plan.Misses, fmt.Sprintf("%s open %s database connections, and the limit is %s; use a pooler or smaller pools, and plan again",
-			instancesText(n), format.Count(*plan.Connections), format.Count(*d.ConnectionLimit)))
+			InstancesText(n), format.Count(*plan.Connections), format.Count(*d.ConnectionLimit)))
 	default:
-		plan.Certainty.addCaveat("%s database connections exceed max_connections of the test server, %s; give production's with --max-connections",
+		plan.Certainty.AddCaveat("%s database connections exceed max_connections of the test server, %s; give production's with --max-connections",
 			format.Count(*plan.Connections), format.Count(*d.ConnectionLimit))
 	}
 }
@@ -60,7 +60,7 @@ func (ip *instancePlanner) addDemand(n int, rate float64, backlog *float64, mess
 func (ip *instancePlanner) fastestRun() Run {
 	fastest := ip.runs[0]
 	for _, t := range ip.runs {
-		if t.rate > fastest.rate {
+		if t.Rate > fastest.Rate {
 			fastest = t
 		}
 	}
@@ -89,18 +89,4 @@ func (u Usage) times(n float64) Usage {
 		}
 	}
 	return u
-}
-
-// ConnectionsText returns the database connections beside their limit, or "" if they are unknown.
-func (p *Plan) ConnectionsText() string {
-	switch d := p.Demand; {
-	case p.Connections == nil:
-		return ""
-	case d == nil || d.ConnectionLimit == nil:
-		return format.Count(*p.Connections)
-	case d.LimitIsGiven:
-		return format.Count(*p.Connections) + " of at most " + format.Count(*d.ConnectionLimit)
-	default:
-		return format.Count(*p.Connections) + "; the test server allows " + format.Count(*d.ConnectionLimit)
-	}
 }

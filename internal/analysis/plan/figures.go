@@ -29,7 +29,7 @@ func (pl *planner) fillPlan() error {
 		plan.Connections = new(pl.connections())
 	}
 	slow := pl.pessimistic()
-	worse, err := predict(slow.planned, slow.calibration, searchEvents, minRuns) // a few runs suffice for the median
+	worse, err := predict(slow.planned, slow.calibration, SearchEvents, minRuns) // a few runs suffice for the median
 	if err != nil {
 		return err
 	}
@@ -39,19 +39,10 @@ func (pl *planner) fillPlan() error {
 	return errors.Join(pl.addLimits(), pl.addVariants(), pl.addDay(), pl.addDrainTable())
 }
 
-// messageOverheadBytes estimates the per-message overhead on disk: properties, headers and the fields of
-// the queue's log entry.
-const messageOverheadBytes = 400
-
-// walBytes is the default maximum size of the write-ahead log that all quorum queues of a node
-// share (raft.wal_max_size_bytes, 512 MiB). Entries stay in it until it reaches that size, even
-// after they are written to segment files.
-const walBytes = 512 << 20
-
 // diskBytes returns the bytes that a backlog occupies on one node, summed over all stacks (broker and
 // database pairs).
 func (pl *planner) diskBytes(backlog float64) *float64 {
-	return result.Number(backlog*float64(pl.req.Size+messageOverheadBytes) + float64(pl.plan.Asked.Stacks)*walBytes)
+	return result.Number(backlog*float64(pl.req.Size+MessageOverheadBytes) + float64(pl.plan.Asked.Stacks)*BrokerLogBytes)
 }
 
 // figures extracts the plan's predictions from the forecast of one queue, and scales counts and
@@ -74,7 +65,7 @@ func (pl *planner) figures(f *Forecast) Figures {
 	if pl.req.Outage == 0 {
 		return out
 	}
-	end := levelsAt(f.Outcome, pl.planned.Load.Warmup+beforeOutage+pl.req.Outage)
+	end := levelsAt(f.Outcome, pl.planned.Load.Warmup+BeforeOutage+pl.req.Outage)
 	backlog := float64(end.Ready+end.Unacked+end.Waiting) * queues
 	out.BacklogMessages, out.DiskBytes = &backlog, pl.diskBytes(backlog)
 	if peak := r.RetryStorm.PeakReturnsPerSecond; peak != nil {
@@ -139,7 +130,7 @@ func (pl *planner) handlerTimes() (sim.Times, error) {
 // maxFailureRate returns the maximum failed attempts per second of one queue while the database is
 // down.
 func (pl *planner) maxFailureRate() float64 {
-	return float64(pl.planned.Workers.Count*pl.planned.Workers.Concurrency) / (meanWorkTime(pl.planned) + max(minCallTime, pl.calibration.Confirm).Seconds())
+	return float64(pl.planned.Workers.Count*pl.planned.Workers.Concurrency) / (meanWorkTime(pl.planned) + max(MinCallTime, pl.calibration.Confirm).Seconds())
 }
 
 // maxDeadLetterRate returns the maximum messages per second that one retry tier can dead-letter.

@@ -7,7 +7,6 @@ import (
 	"slices"
 
 	"spillway/internal/analysis/format"
-	"spillway/internal/profile"
 	"spillway/internal/result"
 )
 
@@ -46,7 +45,7 @@ func (r *Request) checkFleet() error {
 		return fmt.Errorf("%w: say how long a message may wait, as in --slo '%s<15m'", ErrRequest, OldestPath)
 	case objective <= r.Outage.Seconds():
 		return fmt.Errorf("%w: a message that arrives as the outage begins waits %s with any number of instances, so the objective of %s must be longer",
-			ErrRequest, roundText(r.Outage.Seconds()), roundText(objective))
+			ErrRequest, RoundText(r.Outage.Seconds()), RoundText(objective))
 	case r.Day != nil && slices.Max(r.Day) == 0:
 		return fmt.Errorf("%w: --day has no interval above 0", ErrRequest)
 	default:
@@ -82,15 +81,15 @@ func (ip *instancePlanner) planFleet() error {
 func newFleetPlanner(op *outagePlanner) *fleetPlanner {
 	fp, req := &fleetPlanner{outagePlanner: op}, &op.req
 	fp.traffic, fp.after = req.traffic()
-	fp.lowest, fp.peak = fp.traffic.extremes()
+	fp.lowest, fp.peak = fp.traffic.Extremes()
 	fp.fleet = &Fleet{Name: op.p.Name, ObjectiveSeconds: req.ageObjective(), Sizes: []FleetSize{}, Timeline: []Moment{}, Assumptions: []string{}, Files: []string{}}
-	switch fp.last = fp.traffic.end(); {
+	switch fp.last = fp.traffic.End(); {
 	case req.Peak > 0:
-		fp.peak, fp.fleet.Traffic = req.Peak, fmt.Sprintf("a peak of %s for %s", format.Rate(req.Peak), roundText(req.PeakFor.Seconds()))
+		fp.peak, fp.fleet.Traffic = req.Peak, fmt.Sprintf("a peak of %s for %s", format.Rate(req.Peak), RoundText(req.PeakFor.Seconds()))
 	case req.Day != nil:
-		fp.last, fp.fleet.Traffic = day.Seconds(), "a day of up to "+format.Rate(fp.peak)
+		fp.last, fp.fleet.Traffic = Day.Seconds(), "a day of up to "+format.Rate(fp.peak)
 	default:
-		fp.fleet.Traffic = fmt.Sprintf("recorded traffic of %s with up to %s", roundText(fp.last), format.Rate(fp.peak))
+		fp.fleet.Traffic = fmt.Sprintf("recorded traffic of %s with up to %s", RoundText(fp.last), format.Rate(fp.peak))
 	}
 	fp.fleet.PeakPerSecond, op.plan.Fleet, op.plan.fleet = fp.peak, fp.fleet, fp
 	return fp
@@ -104,16 +103,16 @@ const (
 
 // courses returns the traffic with an outage at each of its worst moments, followed by enough normal load to drain.
 func (fp *fleetPlanner) courses(capacity, outage float64) (all []course) {
-	drain := (fp.traffic.backlogAtEnd(capacity) + (outage+fp.model.resume)*fp.peak) / (capacity - fp.after)
+	drain := (fp.traffic.BacklogAtEnd(capacity) + (outage+fp.model.resume)*fp.peak) / (capacity - fp.after)
 	if r := fp.model.retries; outage > 0 && len(r.delays) > 0 {
 		drain += 2 * slices.Max(r.delays).Seconds()
 	}
-	c := course{traffic: fp.traffic.then(fp.after, outage+drain+fp.last/8), outage: outage}
-	c.step = max(c.traffic.end()/maxFleetSamples, min(maxFleetStep, fp.fleet.ObjectiveSeconds/500))
+	c := course{traffic: fp.traffic.Then(fp.after, outage+drain+fp.last/8), outage: outage}
+	c.step = max(c.traffic.End()/maxFleetSamples, min(maxFleetStep, fp.fleet.ObjectiveSeconds/500))
 	if outage == 0 {
 		return []course{c}
 	}
-	for _, c.from = range c.traffic.worstMoments(capacity, outage, fp.last) {
+	for _, c.from = range c.traffic.WorstMoments(capacity, outage, fp.last) {
 		all = append(all, c)
 	}
 	return all
@@ -142,7 +141,7 @@ func (fp *fleetPlanner) at(capacity, outage float64) (*episode, error) {
 func (fp *fleetPlanner) simulate(c course, capacity float64, speed func(now, queued float64) float64) (*episode, error) {
 	e, err := fp.model.simulate(c, capacity, speed)
 	if err == nil && fp.plan.Asked.Arrivals == "poisson" && fp.req.Traffic == nil { // a recording has its own bursts
-		*e.OldestAgeMaxSeconds += chanceWait(fp.traffic.before(fp.last), fp.peak, capacity)
+		*e.OldestAgeMaxSeconds += chanceWait(fp.traffic.Before(fp.last), fp.peak, capacity)
 	}
 	return e, err
 }
@@ -152,31 +151,27 @@ func (fp *fleetPlanner) outcomes(e *episode) []result.ThresholdOutcome {
 	f := e.Figures
 	f.Parked = cmp.Or(f.Parked, new(0.0))
 	if r := fp.model.retries; r.attempts > 0 {
-		f.ParkedPerDay = result.Number(parkedIn(day, fp.after, fp.model.failShare, r.attempts))
+		f.ParkedPerDay = result.Number(ParkedIn(Day, fp.after, fp.model.failShare, r.attempts))
 	}
 	return result.Evaluate(fp.req.SLOs, f.asResult())
 }
 
 // misses returns why an episode is not good enough. Without an objective on parked messages, the outage must park none.
 func (fp *fleetPlanner) misses(e *episode) []string {
-	out := missedObjectives(fp.outcomes(e), "expected")
-	if n := result.OrZero(e.Parked); n > 0 && !fp.req.limitsParked() {
+	out := MissedObjectives(fp.outcomes(e), "expected")
+	if n := result.OrZero(e.Parked); n > 0 && !fp.req.LimitsParked() {
 		out = append(out, format.Count(n)+" messages are parked after their last retry")
 	}
 	if e.course.outage > 0 && fp.req.Within > 0 {
-		out = append(out, missedDrain(e.DrainSeconds, fp.req.Within)...)
+		out = append(out, MissedDrain(e.DrainSeconds, fp.req.Within)...)
 	}
 	return out
-}
-
-func (r *Request) limitsParked() bool {
-	return slices.ContainsFunc(r.SLOs, func(t profile.Threshold) bool { return t.Path == ParkedPath })
 }
 
 // needed returns the lowest capacity that meets the objectives, or the misses that remain with a hundred times the peak.
 func (fp *fleetPlanner) needed(outage float64) (capacity float64, misses []string, err error) {
 	const plenty, precision = 100, 1.002
-	low, high := fp.after/maxUtilisation, plenty*max(fp.peak, 1)
+	low, high := fp.after/MaxUtilisation, plenty*max(fp.peak, 1)
 	e, err := fp.at(high, outage)
 	if err != nil || len(fp.misses(e)) > 0 {
 		return 0, fp.missesOrNil(e), err
@@ -220,11 +215,11 @@ func (fp *fleetPlanner) count(outage float64) (n int, why string, err error) {
 		return 0, why, err
 	}
 	for n = 1; n <= maxInstances; n++ {
-		if fp.capacity(n) >= (1+minMargin)*need {
+		if fp.capacity(n) >= (1+MinMargin)*need {
 			return n, "", nil
 		}
 	}
-	return 0, fmt.Sprintf("it takes %s, and %s", format.Rate((1+minMargin)*need), fp.shortfall(maxInstances)), nil
+	return 0, fmt.Sprintf("it takes %s, and %s", format.Rate((1+MinMargin)*need), fp.shortfall(maxInstances)), nil
 }
 
 // decide sizes the fleet without the outage and with it.
@@ -240,7 +235,7 @@ func (fp *fleetPlanner) decide() error {
 		}
 		if n == 0 {
 			if size := fp.fleet.Size(); size != nil {
-				plan.Notes = append(plan.Notes, "without the outage, "+instancesText(size.Instances)+" would be enough")
+				plan.Notes = append(plan.Notes, "without the outage, "+InstancesText(size.Instances)+" would be enough")
 			}
 			plan.Misses, fp.fleet.Sizes = []string{why}, []FleetSize{}
 			return nil
@@ -249,12 +244,12 @@ func (fp *fleetPlanner) decide() error {
 	size := fp.fleet.Size()
 	plan.Simulated, plan.Least, plan.Greatest = size.Simulated, size.Least, size.Greatest
 	plan.Objectives, plan.Misses = fp.outcomes(fp.chosen), append([]string{}, fp.misses(fp.chosen)...)
-	reason := fmt.Sprintf("the minimum that meets every objective, even if instances are %s slower", format.Percent(minMargin))
+	reason := fmt.Sprintf("the minimum that meets every objective, even if instances are %s slower", format.Percent(MinMargin))
 	if fp.givenCount() > 0 {
 		reason = "as given with --set"
 	}
 	plan.Settings = append(plan.Settings, Setting{"service.count", format.Exact(float64(size.Instances)), reason})
-	fp.addDemand(size.Instances, fp.peak, size.Simulated.BacklogMessages, fp.traffic.before(fp.last))
+	fp.addDemand(size.Instances, fp.peak, size.Simulated.BacklogMessages, fp.traffic.Before(fp.last))
 	plan.Met = len(plan.Misses) == 0
 	if size.Extrapolated && plan.Met {
 		fp.extrapolate(size.Instances)

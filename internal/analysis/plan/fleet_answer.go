@@ -5,7 +5,6 @@ import (
 	"fmt"
 
 	"spillway/internal/analysis/format"
-	"spillway/internal/result"
 )
 
 // Fleet is the plan for a user's service under varying traffic.
@@ -105,18 +104,18 @@ type Usage struct {
 func (p *Plan) fleetHeadline() string {
 	question := p.Fleet.Traffic
 	if a := &p.Asked; a.OutageSeconds > 0 {
-		question += " and a " + cmp.Or(a.OutageOf, OfDatabase) + " outage of " + roundText(a.OutageSeconds)
+		question += " and a " + cmp.Or(a.OutageOf, OfDatabase) + " outage of " + RoundText(a.OutageSeconds)
 	}
-	size, objective := p.Fleet.Size(), "no message waits longer than "+roundText(p.Fleet.ObjectiveSeconds)
+	size, objective := p.Fleet.Size(), "no message waits longer than "+RoundText(p.Fleet.ObjectiveSeconds)
 	switch {
 	case len(p.MissingRunSets) > 0:
 		return "another run is needed to plan for " + question
 	case size == nil:
 		return fmt.Sprintf("no number of instances was found with which %s, in %s", objective, question)
 	case len(p.Misses) > 0:
-		return fmt.Sprintf("%s would miss an objective in %s", instancesText(size.Instances), question)
+		return fmt.Sprintf("%s would miss an objective in %s", InstancesText(size.Instances), question)
 	}
-	text := fmt.Sprintf("run %s, and %s in %s", instancesText(size.Instances), objective, question)
+	text := fmt.Sprintf("run %s, and %s in %s", InstancesText(size.Instances), objective, question)
 	if p.Assumption != "" {
 		text += ", if " + p.Assumption
 	} else if !p.Met {
@@ -125,22 +124,16 @@ func (p *Plan) fleetHeadline() string {
 	return text
 }
 
-func instancesText(n int) string {
-	if n == 1 {
-		return "1 instance"
+// ConnectionsText returns the database connections beside their limit, or "" if they are unknown.
+func (p *Plan) ConnectionsText() string {
+	switch d := p.Demand; {
+	case p.Connections == nil:
+		return ""
+	case d == nil || d.ConnectionLimit == nil:
+		return format.Count(*p.Connections)
+	case d.LimitIsGiven:
+		return format.Count(*p.Connections) + " of at most " + format.Count(*d.ConnectionLimit)
+	default:
+		return format.Count(*p.Connections) + "; the test server allows " + format.Count(*d.ConnectionLimit)
 	}
-	return format.Count(n) + " instances"
-}
-
-// roundText formats a duration that a user has given, without a smaller unit that is 0.
-func roundText(s float64) string {
-	for _, unit := range []struct {
-		seconds float64
-		name    string
-	}{{3600, " h"}, {60, " min"}, {1, " s"}} {
-		if n := s / unit.seconds; n >= 1 && n == float64(int64(n)) {
-			return format.Count(n) + unit.name
-		}
-	}
-	return result.DurationText(s)
 }

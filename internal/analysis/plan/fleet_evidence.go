@@ -35,12 +35,12 @@ func (fp *fleetPlanner) calibrate() (doubt string, err error) {
 	}
 	m.latency = slices.Min(fp.latencies())
 	if len(fp.current.delays) > 0 || fp.current.attempts == 1 {
-		m.retries, fp.behaviour = fp.current.or(retries{attempts: maxAttempts}), returnsAfterDelays
+		m.retries, fp.behaviour = fp.current.or(retries{attempts: MaxAttempts}), returnsAfterDelays
 	}
 	if fp.req.Outage == 0 {
 		return fp.doubtWithoutOutage(), nil
 	}
-	outages := slices.DeleteFunc(slices.Clone(fp.runs), func(t throughput) bool { return !fp.req.hadOutage(t.Run) })
+	outages := slices.DeleteFunc(slices.Clone(fp.runs), func(t Throughput) bool { return !fp.req.hadOutage(t.Run) })
 	switch {
 	case fp.behaviour == returnsAfterDelays:
 		return fp.doubtOfDelays()
@@ -48,7 +48,7 @@ func (fp *fleetPlanner) calibrate() (doubt string, err error) {
 		fp.requestOutage("no run shows what the service does in an outage")
 		return "", nil
 	default:
-		longest := slices.MaxFunc(outages, func(a, b throughput) int { return cmp.Compare(a.Profile.Faults[0].For, b.Profile.Faults[0].For) })
+		longest := slices.MaxFunc(outages, func(a, b Throughput) int { return cmp.Compare(a.Profile.Faults[0].For, b.Profile.Faults[0].For) })
 		return fp.calibrateWithoutDelays(longest.Run)
 	}
 }
@@ -74,9 +74,9 @@ func (r *Request) hadOutage(run Run) bool {
 
 func (fp *fleetPlanner) doubtWithoutOutage() string {
 	switch {
-	case fp.model.failShare > 0 && fp.behaviour != returnsAfterDelays && slices.ContainsFunc(fp.runs, func(t throughput) bool { return leftToBroker(t.Run) }):
+	case fp.model.failShare > 0 && fp.behaviour != returnsAfterDelays && slices.ContainsFunc(fp.runs, func(t Throughput) bool { return leftToBroker(t.Run) }):
 		return format.Share(fp.model.failShare) + " of the attempts fail, and no run shows the delays of their retries; " + stateRetries
-	case fp.req.limitsParked() && (fp.current.attempts == 0 || !fp.service.failShareKnown) && fp.model.failShare > 0:
+	case fp.req.LimitsParked() && (fp.current.attempts == 0 || !fp.service.failShareKnown) && fp.model.failShare > 0:
 		return "no run shows how many attempts a message has; " + stateRetries
 	default:
 		return ""
@@ -97,7 +97,7 @@ func (fp *fleetPlanner) doubtOfDelays() (string, error) {
 		return fmt.Sprintf("the outage takes %d retries, and no message had more than %d in a run; state the attempts with --set %s=N", failures, fp.mostRetries, attemptsKey), nil
 	}
 	if len(r.delays) > 0 {
-		fp.fleet.Assumptions = append(fp.fleet.Assumptions, "In the outage, the service retries through the broker, with delays of "+delayNames(r.delays)+".")
+		fp.fleet.Assumptions = append(fp.fleet.Assumptions, "In the outage, the service retries through the broker, with delays of "+DelayNames(r.delays)+".")
 	}
 	if fp.service.success == 0 {
 		return "no run timed the service's attempts", nil
@@ -105,7 +105,7 @@ func (fp *fleetPlanner) doubtOfDelays() (string, error) {
 	fp.current = r
 	doubt, compared, err := fp.compareWithRuns()
 	if !compared {
-		fp.plan.Certainty.addCaveat("no run had an outage, so the plan assumes that the service retries each failed message through the broker")
+		fp.plan.Certainty.AddCaveat("no run had an outage, so the plan assumes that the service retries each failed message through the broker")
 	}
 	return doubt, err
 }
@@ -113,8 +113,8 @@ func (fp *fleetPlanner) doubtOfDelays() (string, error) {
 // calibrateWithoutDelays explains a run with an outage, in which the service used no delays of the broker.
 func (fp *fleetPlanner) calibrateWithoutDelays(r Run) (doubt string, err error) {
 	s, _ := scenarioOfRun(r, retries{})
-	length := roundText(s.outage.Round(time.Second).Seconds())
-	switch n := parkedValid(r.Result); {
+	length := RoundText(s.outage.Round(time.Second).Seconds())
+	switch n := ParkedValid(r.Result); {
 	case n > 0:
 		fp.plan.Misses = []string{fmt.Sprintf("an outage of only %s parked %s valid messages in run %s; give them more attempts, or longer delays", length, format.Count(n), r.Result.Run.ID)}
 		return "", nil
@@ -125,27 +125,27 @@ func (fp *fleetPlanner) calibrateWithoutDelays(r Run) (doubt string, err error) 
 	}
 	does := "keeps its messages in order"
 	if republishes(r) {
-		fp.behaviour, fp.model.retries, does = returnsAtOnce, retries{[]time.Duration{time.Second}, maxAttempts}, "publishes its messages again at once"
+		fp.behaviour, fp.model.retries, does = returnsAtOnce, retries{[]time.Duration{time.Second}, MaxAttempts}, "publishes its messages again at once"
 	}
 	var steady Traffic
-	steady.add(s.rate, s.load.Seconds())
-	e, err := fp.model.simulate(course{steady, s.from.Seconds(), s.outage.Seconds(), samplingInterval.Seconds()}, max(fp.capacity(r.Profile.Service.Count), s.rate/maxUtilisation), nil)
+	steady.Add(s.rate, s.load.Seconds())
+	e, err := fp.model.simulate(course{steady, s.from.Seconds(), s.outage.Seconds(), SamplingInterval.Seconds()}, max(fp.capacity(r.Profile.Service.Count), s.rate/MaxUtilisation), nil)
 	if err != nil {
 		return "", err
 	}
 	fp.model.resume = max(0, r.Result.OldestAge.Unsettled.Max-*e.OldestAgeMaxSeconds)
 	fp.fleet.Assumptions = append(fp.fleet.Assumptions, fmt.Sprintf("In the outage, the service %s, gives none up, and continues within %s after it. A run shows that for an outage of %s only.",
 		does, result.DurationText(max(1, fp.model.resume)), length))
-	if (1+minMargin)*s.outage.Seconds() >= fp.req.Outage.Seconds() {
+	if (1+MinMargin)*s.outage.Seconds() >= fp.req.Outage.Seconds() {
 		return "", nil
 	}
-	full := roundText(fp.req.Outage.Seconds())
-	fp.plan.Certainty.addCaveat("the longest outage in a run was %s, and a timeout or a growing backoff in the service may matter only in a longer one", length)
+	full := RoundText(fp.req.Outage.Seconds())
+	fp.plan.Certainty.AddCaveat("the longest outage in a run was %s, and a timeout or a growing backoff in the service may matter only in a longer one", length)
 	switch {
 	case backsOff(r) || fp.model.resume > s.outage.Seconds()/maxResumeRatio:
 		return fmt.Sprintf("the service backs off in its own process, and no run shows how long it waits in an outage of %s; "+
 			"add a run with that outage, or state its delays with --set '%s=[1s, 2s, 4s]' --set %s=N", full, tiersKey, attemptsKey), nil
-	case fp.req.limitsParked():
+	case fp.req.LimitsParked():
 		return "no run shows whether the service gives up on a message in an outage of " + full, nil
 	default:
 		return "", nil

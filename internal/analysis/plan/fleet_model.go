@@ -45,18 +45,18 @@ const fleetAttempts = 150_000
 
 // simulate runs a course at a capacity. speed, if not nil, returns the share of it that is at hand, given the messages in the work queue.
 func (m fleetModel) simulate(c course, capacity float64, speed func(now, queued float64) float64) (*episode, error) {
-	attempts := c.traffic.messages()
+	attempts := c.traffic.Messages()
 	outage := sim.Outage{From: seconds(c.from), For: seconds(c.outage + m.resume), Blocks: m.retries.attempts == 0}
 	if c.outage > 0 && !outage.Blocks {
-		failures := c.traffic.between(c.from, c.from+c.outage) * c.outage * float64(min(m.retries.attempts, m.retries.failuresIn(outage.For)))
+		failures := c.traffic.Between(c.from, c.from+c.outage) * c.outage * float64(min(m.retries.attempts, m.retries.failuresIn(outage.For)))
 		attempts += min(failures, capacity*c.outage/m.failCost)
 	}
 	e := &episode{course: c, lump: attempts / fleetAttempts}
 	each := e.lump / capacity
 	config := sim.Config{
-		Seed: 1, Load: c.traffic.times(1 / e.lump), Arrivals: arrival.Constant, Workers: 1, Concurrency: 1, Prefetch: 1, AckBatch: 1,
+		Seed: 1, Load: c.traffic.Times(1 / e.lump), Arrivals: arrival.Constant, Workers: 1, Concurrency: 1, Prefetch: 1, AckBatch: 1,
 		Database: sim.Constant(max(1, seconds(each))), FailedAttempt: sim.Constant(max(1, seconds(each*m.failCost))), Budget: m.retries.budget(),
-		DrainTimeout: drainTimeout, Step: seconds(c.step),
+		DrainTimeout: DrainTimeout, Step: seconds(c.step),
 	}
 	if c.outage > 0 {
 		config.Outages = []sim.Outage{outage}
@@ -102,16 +102,16 @@ func (m fleetModel) chanceAge(c course) float64 {
 		return 0
 	}
 	age := func(messages float64, certain int) float64 {
-		byChance := int(min(maxAttempts, math.Log(max(1, messages))/-math.Log(min(m.failShare, 0.99))))
+		byChance := int(min(MaxAttempts, math.Log(max(1, messages))/-math.Log(min(m.failShare, 0.99))))
 		return retries{m.retries.delays, min(m.retries.attempts, certain+byChance+1)}.survives().Seconds()
 	}
 	if c.outage == 0 {
-		return age(c.traffic.messages(), 0)
+		return age(c.traffic.Messages(), 0)
 	}
 	// The messages of the outage's first part all return from the same retry after it.
 	failures := m.retries.failuresIn(seconds(c.outage))
 	first := c.outage - retries{m.retries.delays, failures}.survives().Seconds()
-	return max(age(c.traffic.messages(), 0), age(c.traffic.before(c.from+first)-c.traffic.before(c.from), failures))
+	return max(age(c.traffic.Messages(), 0), age(c.traffic.Before(c.from+first)-c.traffic.Before(c.from), failures))
 }
 
 // chanceWait returns the longest wait that random arrivals add at a rate. Well below the capacity, waits have an exponential tail

@@ -72,13 +72,13 @@ func (fp *fleetPlanner) scaled(c course, rule Scaler) (*episode, error) {
 // largest target. The last that it tries is the fixed fleet.
 func (fp *fleetPlanner) findScaler(n int) (rule Scaler, err error) {
 	fewest := 1
-	for fewest < n && maxUtilisation*fp.capacity(fewest) < (1+minMargin)*fp.lowest {
+	for fewest < n && MaxUtilisation*fp.capacity(fewest) < (1+MinMargin)*fp.lowest {
 		fewest++
 	}
 	outage, each := fp.req.Outage.Seconds(), fp.capacity(n)/float64(n)
 	courses := append(fp.courses(fp.capacity(n), outage), fp.chosen.course)
 	if c := fp.chosen.course; outage > 0 { // the most harm may now be done before the instances have followed the load
-		for _, c.from = range c.traffic.worstMoments(max(fp.capacity(fewest), fp.after), outage, fp.last) {
+		for _, c.from = range c.traffic.WorstMoments(max(fp.capacity(fewest), fp.after), outage, fp.last) {
 			courses = append(courses, c)
 		}
 		courses = append(courses, fp.courses(fp.capacity(n), 0)...)
@@ -88,7 +88,7 @@ func (fp *fleetPlanner) findScaler(n int) (rule Scaler, err error) {
 	rule = Scaler{Max: n, StartSeconds: cmp.Or(fp.req.StartTime, DefaultStartTime).Seconds()}
 	for _, rule.Min = range slices.Compact([]int{fewest, (3*fewest + n) / 4, (fewest + n) / 2, (fewest + 3*n) / 4, n}) {
 		for _, share := range []float64{4, 12, 36} {
-			rule.Target = int(math.Ceil(roundedUp(each * max(inProgress*fp.model.latency, (fp.fleet.ObjectiveSeconds-outage)/share))))
+			rule.Target = int(math.Ceil(RoundedUp(each * max(inProgress*fp.model.latency, (fp.fleet.ObjectiveSeconds-outage)/share))))
 			e, err := fp.worst(courses, func(c course) (*episode, error) { return fp.scaled(c, rule) })
 			if err != nil {
 				return rule, err
@@ -132,7 +132,7 @@ func (fp *fleetPlanner) addTimeline(n int, scaled *episode) {
 	c, f := fp.chosen.course, fp.fleet
 	end := max(fp.last, c.from+c.outage+result.OrZero(fp.chosen.DrainSeconds))
 	if fp.req.Peak > 0 {
-		end = min(c.traffic.end(), end+fp.last/8)
+		end = min(c.traffic.End(), end+fp.last/8)
 	}
 	width := end / timelineMoments
 	states := func(e *episode) []State {
@@ -150,7 +150,7 @@ func (fp *fleetPlanner) addTimeline(n int, scaled *episode) {
 	}
 	for i, state := range states(fp.chosen) {
 		from := float64(i) * width
-		f.Timeline = append(f.Timeline, Moment{Seconds: from, RatePerSecond: c.traffic.between(from, from+width), Fixed: state})
+		f.Timeline = append(f.Timeline, Moment{Seconds: from, RatePerSecond: c.traffic.Between(from, from+width), Fixed: state})
 	}
 	if scaled == nil {
 		return
@@ -169,7 +169,7 @@ func (fp *fleetPlanner) addPrefetch(n int) {
 	}
 	const share = 10
 	each := fp.capacity(n) / float64(n)
-	most := int(math.Ceil(roundedUp(each * max(2*fp.model.latency, (f.ObjectiveSeconds-fp.req.Outage.Seconds())/share))))
+	most := int(math.Ceil(RoundedUp(each * max(2*fp.model.latency, (f.ObjectiveSeconds-fp.req.Outage.Seconds())/share))))
 	f.Prefetch, f.PrefetchReason = &c.Prefetch, "as measured"
 	switch b := fp.runs[0].Result.Bottleneck; {
 	case c.AutoAck:
@@ -208,7 +208,7 @@ func (fp *fleetPlanner) addQueues() {
 func (fp *fleetPlanner) addAssumptions(n int) {
 	f := fp.fleet
 	first := []string{
-		fmt.Sprintf("An instance handles %s in production, as on the test machine, and the plan still holds if it is %s slower.", format.Rate(fp.capacity(n)/float64(n)), format.Percent(minMargin)),
+		fmt.Sprintf("An instance handles %s in production, as on the test machine, and the plan still holds if it is %s slower.", format.Rate(fp.capacity(n)/float64(n)), format.Percent(MinMargin)),
 		"The production broker and database can take the demand below, and the messages cost as much as those of the runs.",
 	}
 	if fp.givenCount() > 0 {
@@ -222,6 +222,6 @@ func (fp *fleetPlanner) addAssumptions(n int) {
 		f.Assumptions = append(f.Assumptions, "The topic has a partition for each consumer, and the keys are spread evenly.")
 	}
 	if s := f.Scaler; s != nil {
-		f.Assumptions = append(f.Assumptions, "A new instance consumes "+roundText(s.StartSeconds)+" after the autoscaler adds it (--start-time), and none starts during an outage.")
+		f.Assumptions = append(f.Assumptions, "A new instance consumes "+RoundText(s.StartSeconds)+" after the autoscaler adds it (--start-time), and none starts during an outage.")
 	}
 }

@@ -46,9 +46,9 @@ func NewFleetCheck(plan *Plan, length time.Duration) (*FleetCheck, error) {
 	duration, share, width := seconds(scale*(to-from)).Round(time.Millisecond), fp.capacity(count)/fp.capacity(n), (to-from)/fleetCheckSteps
 	levels := make([]string, fleetCheckSteps)
 	for i := range levels {
-		level := math.Round(1e4*c.traffic.between(from+float64(i)*width, from+float64(i+1)*width)/fp.peak) / 1e4
+		level := math.Round(1e4*c.traffic.Between(from+float64(i)*width, from+float64(i+1)*width)/fp.peak) / 1e4
 		levels[i] = format.Exact(level)
-		ch.traffic.add(level*share*fp.peak, duration.Seconds()/fleetCheckSteps)
+		ch.traffic.Add(level*share*fp.peak, duration.Seconds()/fleetCheckSteps)
 	}
 	ch.sets = []string{
 		"service.count=" + strconv.Itoa(count), "load.mode=open", "load.backlog=0", "load.arrivals=constant", "load.rate=" + format.Exact(share*fp.peak),
@@ -60,11 +60,11 @@ func NewFleetCheck(plan *Plan, length time.Duration) (*FleetCheck, error) {
 	}
 	if delays := fp.model.retries.delays; fp.behaviour == returnsAfterDelays && len(delays) > 0 {
 		usable := max(minCheckDelay, minDelayAttempts*fp.service.success).Seconds() / slices.Min(delays).Seconds()
-		ch.sets = append(ch.sets, "topology.time_scale="+format.Exact(min(1, roundedUp(max(scale, usable)))))
+		ch.sets = append(ch.sets, "topology.time_scale="+format.Exact(min(1, RoundedUp(max(scale, usable)))))
 	}
 	ch.sets = append(ch.sets, fp.current.passedTo(fp.p)...)
 	var err error
-	if ch.p, err = withSets(fp.p, ch.sets); err != nil {
+	if ch.p, err = WithSets(fp.p, ch.sets); err != nil {
 		return nil, fmt.Errorf("the verification run %w: %w", ErrRequest, err)
 	}
 	return ch, nil
@@ -105,7 +105,7 @@ func (fp *fleetPlanner) episodeSpan() (from, to float64) {
 		from, to = min(from, c.from), max(to, c.from+c.outage)
 	}
 	const before, after = 0.03, 0.25
-	return max(0, from-before*(to-from)), min(e.course.traffic.end(), to+after*(to-from))
+	return max(0, from-before*(to-from)), min(e.course.traffic.End(), to+after*(to-from))
 }
 
 // Overrides returns the --set arguments that turn the plan's initial profile into this run.
@@ -116,32 +116,32 @@ func (ch *FleetCheck) Length() time.Duration { return ch.p.Load.Warmup + ch.p.Lo
 
 // Judge compares the run with a simulation of itself. If that misses a figure which it did not flag, the plan is undecided.
 func (ch *FleetCheck) Judge(r *result.Result, directory string) {
-	plan, c := ch.fp.plan, course{traffic: ch.traffic, step: samplingInterval.Seconds()}
+	plan, c := ch.fp.plan, course{traffic: ch.traffic, step: SamplingInterval.Seconds()}
 	if len(r.Faults) == 1 {
 		c.from, c.outage = ch.p.Faults[0].From.Seconds(), r.Faults[0].EndSeconds-r.Faults[0].StartSeconds
 	}
 	v := &Verification{
 		Directory: directory, Misses: []string{}, Bottleneck: r.Bottleneck.String(), Rows: ch.rows(r, c),
-		Run: fmt.Sprintf("the scenario scaled down to %s, %s and %s", instancesText(ch.p.Service.Count), format.Rate(ch.p.Load.Rate), result.DurationText(ch.p.Load.Duration.Seconds())),
+		Run: fmt.Sprintf("the scenario scaled down to %s, %s and %s", InstancesText(ch.p.Service.Count), format.Rate(ch.p.Load.Rate), result.DurationText(ch.p.Load.Duration.Seconds())),
 	}
 	for _, row := range v.Rows {
 		cells := row.Cells()
 		switch {
 		case row.Predicted == nil || row.Measured == nil:
 			v.Misses = append(v.Misses, "it has no "+row.Name+" to compare")
-		case math.Abs(*row.Predicted-*row.Measured) <= max(predictionTolerance**row.Measured, outageBlur.Seconds()+ch.fp.model.latency):
+		case math.Abs(*row.Predicted-*row.Measured) <= max(PredictionTolerance**row.Measured, outageBlur.Seconds()+ch.fp.model.latency):
 		case row.Unsure == "":
 			v.Misses = append(v.Misses, fmt.Sprintf("its %s was %s, not %s", row.Name, cells[2], cells[1]))
 		default:
-			plan.Certainty.addCaveat("the %s of the scaled-down run was %s, not %s; %s", row.Name, cells[2], cells[1], row.Unsure)
+			plan.Certainty.AddCaveat("the %s of the scaled-down run was %s, not %s; %s", row.Name, cells[2], cells[1], row.Unsure)
 		}
 	}
-	if n := parkedValid(r); n > 0 && result.OrZero(plan.Simulated.Parked) == 0 {
+	if n := ParkedValid(r); n > 0 && result.OrZero(plan.Simulated.Parked) == 0 {
 		v.Misses = append(v.Misses, "it parked "+format.Count(n)+" valid messages")
 	}
 	if plan.Verification, v.Met = v, len(v.Misses) == 0; !v.Met {
 		plan.Assumption = ""
-		plan.markUndecided("the simulation does not explain the scaled-down run: " + format.Clauses(v.Misses...))
+		plan.MarkUndecided("the simulation does not explain the scaled-down run: " + format.Clauses(v.Misses...))
 	}
 }
 
@@ -162,15 +162,15 @@ func (ch *FleetCheck) rows(r *result.Result, c course) []Comparison {
 	row := func(name, path string, measured *float64, of func(*Figures) *float64) Comparison {
 		out := Comparison{Name: name, Path: path, Predicted: of(&figures[0]), Measured: measured}
 		if from, to := ReportedRange(result.OrZero(out.Predicted), of(&figures[1]), of(&figures[2])); from != to {
-			out.Unsure = fmt.Sprintf("a change of %s in the capacity moves it by more than %s", format.Percent(capacityNoise), format.Percent(predictionTolerance))
+			out.Unsure = fmt.Sprintf("a change of %s in the capacity moves it by more than %s", format.Percent(capacityNoise), format.Percent(PredictionTolerance))
 		}
 		return out
 	}
-	oldest := numberAt(r, OldestPath)
+	oldest := NumberAt(r, OldestPath)
 	rows := []Comparison{row("oldest age", OldestPath, oldest, func(f *Figures) *float64 { return f.OldestAgeMaxSeconds })}
 	if c.outage > 0 {
 		young := result.OrZero(oldest)/drained + cmp.Or(ch.fp.service.success.Seconds(), m.latency)
-		rows = append(rows, row("drain time", drainPath, measuredDrain(r, young), func(f *Figures) *float64 { return f.DrainSeconds }))
+		rows = append(rows, row("drain time", DrainPath, measuredDrain(r, young), func(f *Figures) *float64 { return f.DrainSeconds }))
 	}
 	return rows
 }

@@ -31,7 +31,7 @@ var predictedPrefixes = []string{
 	"messages.offered", "messages.applied", "messages.refused", "messages.parked", "messages.delivered", "messages.retries_scheduled",
 	"messages.queued_at_end", "rates.offered_per_second", "rates.applied_per_second", "latency_seconds.sojourn.",
 	"oldest_age_seconds.work.", "oldest_age_seconds.unsettled.", "retry_storm.", "signals.breaker_opens", "signals.breaker_open_seconds",
-	drainPath,
+	DrainPath,
 }
 
 // Predicts reports whether forecasts include the metric at a path in result.json.
@@ -57,7 +57,7 @@ func Predict(p *profile.Profile, c *Calibration, events float64) (*Forecast, err
 	if err != nil {
 		return nil, err
 	}
-	f.Missing = append(f.Missing, ignored(p, c.measuredProfile)...)
+	f.Missing = append(f.Missing, IgnoredKeys(p, c.measuredProfile)...)
 	err = f.findUncertain(p, c.forNetwork(p), events)
 	return f, err
 }
@@ -96,7 +96,7 @@ func Simulate(p *profile.Profile, c *Calibration, replicate int, events float64)
 		return nil, fmt.Errorf("profile %s %w: it is for %w", p.Name, ErrRequest, errOwnService)
 	}
 	if p.Broker != profile.BrokerRabbitMQ {
-		return nil, fmt.Errorf("profile %s %w: it is for %w", p.Name, ErrRequest, errOtherBroker)
+		return nil, fmt.Errorf("profile %s %w: it is for %w", p.Name, ErrRequest, ErrOtherBroker)
 	}
 	s, err := systemOf(p, c.forNetwork(p))
 	if err != nil {
@@ -247,8 +247,8 @@ func (m Measure) Text() string {
 func (f *Forecast) Measures() []Measure {
 	out := []Measure{}
 	for _, path := range result.Paths() {
-		if x := numberAt(f.Result, path); x != nil && Predicts(path) {
-			out = append(out, Measure{path, *x, numberAt(f.Min, path), numberAt(f.Max, path), f.uncertain[path]})
+		if x := NumberAt(f.Result, path); x != nil && Predicts(path) {
+			out = append(out, Measure{path, *x, NumberAt(f.Min, path), NumberAt(f.Max, path), f.uncertain[path]})
 		}
 	}
 	return out
@@ -264,8 +264,4 @@ func judge(slos []profile.Threshold, r *result.Result) []result.ThresholdOutcome
 		}
 	}
 	return out
-}
-
-func met(outcomes []result.ThresholdOutcome) bool {
-	return !slices.ContainsFunc(outcomes, func(o result.ThresholdOutcome) bool { return !o.OK })
 }

@@ -18,7 +18,7 @@ import (
 type instancePlanner struct {
 	req       Request
 	p         *profile.Profile
-	runs      []throughput
+	runs      []Throughput
 	plan      *Plan
 	mayDiffer []string // the profile keys in which the runs may differ
 	// shared is the row that reached a limit which all instances share, and limit describes that.
@@ -39,7 +39,7 @@ func BuildInstances(req Request, p *profile.Profile, runs []Run) (*Plan, error) 
 	if err := req.Check(p); err != nil {
 		return nil, err
 	}
-	ip := &instancePlanner{req: req, p: p, plan: newPlan(req), mayDiffer: loadKeys}
+	ip := &instancePlanner{req: req, p: p, plan: New(req), mayDiffer: loadKeys}
 	if req.Outage > 0 || req.HasTraffic() {
 		ip.mayDiffer = slices.Concat(loadKeys, outageKeys)
 	}
@@ -65,7 +65,7 @@ func (r *Request) checkService(p *profile.Profile) error {
 	switch {
 	case r.Stacks > 1 || r.Queues > 1 || r.Disk > 0 || r.Memory > 0:
 		return fmt.Errorf("%w: --brokers, --queues, --disk and --memory are for the built-in workers, not for your own service", ErrRequest)
-	case r.StartTime < 0 || r.StartTime > day || r.MaxConnections < 0 || r.Instances > maxInstances:
+	case r.StartTime < 0 || r.StartTime > Day || r.MaxConnections < 0 || r.Instances > maxInstances:
 		return fmt.Errorf("%w: --start-time must be from 0 to 24 h, --max-connections 0 or more, and service.count at most %s", ErrRequest, format.Count(maxInstances))
 	case r.Instances > 0 && r.Outage > 0 && !r.HasTraffic():
 		return fmt.Errorf("%w: retry delays are planned for a service.count of up to %d; lower it and --rate alike", ErrRequest, MaxRunInstances())
@@ -88,28 +88,28 @@ var loadKeys = []string{"service.count", "seed", "faults", "drain", "load.rate",
 // selectRuns keeps the runs of the same service on the same hardware, and the highest throughput at each
 // count.
 func (ip *instancePlanner) selectRuns(runs []Run) error {
-	c := Certainty{Margin: minMargin, Reasons: []string{}, Excluded: []string{}}
+	c := Certainty{Margin: MinMargin, Reasons: []string{}, Excluded: []string{}}
 	for _, r := range runs {
-		t := throughputOf(r)
+		t := ThroughputOf(r)
 		if why := ip.exclusionReason(t); why != "" {
 			c.Excluded = append(c.Excluded, r.Result.Run.ID+": "+why)
 			continue
 		}
 		ip.runs, c.Calibration = append(ip.runs, t), append(c.Calibration, r.Result.Run.ID)
-		ip.addRow(InstanceRow{r.Profile.Service.Count, t.rate, t.saturated(), r.Result.Run.ID})
+		ip.addRow(InstanceRow{r.Profile.Service.Count, t.Rate, t.saturated(), r.Result.Run.ID})
 	}
 	if len(ip.runs) == 0 {
 		return fmt.Errorf("%w: %s", ErrNoRun, format.TruncatedList(c.Excluded))
 	}
 	slices.SortFunc(ip.plan.Instances, func(a, b InstanceRow) int { return a.Count - b.Count })
-	c.Hardware, c.Bottlenecks = hardwareOf(ip.runs[0].Result), bottlenecks(ip.runs)
-	c.Ignored = append([]string{}, differing(ip.p, ip.runs[0].Profile, ip.mayDiffer...)...)
+	c.Hardware, c.Bottlenecks = HardwareOf(ip.runs[0].Result), Bottlenecks(ip.runs)
+	c.Ignored = append([]string{}, DifferingKeys(ip.p, ip.runs[0].Profile, ip.mayDiffer...)...)
 	ip.plan.Certainty = c
 	return nil
 }
 
 // exclusionReason returns why a run is excluded, or "" if it is used.
-func (ip *instancePlanner) exclusionReason(t throughput) string {
+func (ip *instancePlanner) exclusionReason(t Throughput) string {
 	switch {
 	case !t.Profile.Service.Configured():
 		return "it measured the built-in workers"
@@ -119,16 +119,16 @@ func (ip *instancePlanner) exclusionReason(t throughput) string {
 		return "an instance crashed"
 	case t.Result.HasFinding(result.CodeAutoAck) && result.OrZero(t.Result.Rates.Applied) == 0:
 		return "under auto-ack, only its effects show how fast the service works; set service.done"
-	case t.rate == 0:
+	case t.Rate == 0:
 		return "it has no throughput"
 	case len(ip.runs) == 0:
 		return ""
-	case slices.ContainsFunc(ip.runs, func(used throughput) bool { return used.Result.Run.ID == t.Result.Run.ID }):
+	case slices.ContainsFunc(ip.runs, func(used Throughput) bool { return used.Result.Run.ID == t.Result.Run.ID }):
 		return "it is a duplicate, and counts once"
-	case hardwareOf(t.Result) != hardwareOf(ip.runs[0].Result):
-		return fmt.Sprintf("it ran on other hardware or servers (%s)", hardwareOf(t.Result))
+	case HardwareOf(t.Result) != HardwareOf(ip.runs[0].Result):
+		return fmt.Sprintf("it ran on other hardware or servers (%s)", HardwareOf(t.Result))
 	}
-	if keys := differing(t.Profile, ip.runs[0].Profile, ip.mayDiffer...); len(keys) > 0 {
+	if keys := DifferingKeys(t.Profile, ip.runs[0].Profile, ip.mayDiffer...); len(keys) > 0 {
 		return "it differs from the first run in " + format.TruncatedList(keys)
 	}
 	return ""
@@ -139,12 +139,12 @@ func (ip *instancePlanner) exclusionReason(t throughput) string {
 const keptUpRatio = 0.9
 
 // saturated reports whether the consumers fell behind without a fault, or did not finish a backlog.
-func (t throughput) saturated() bool {
+func (t Throughput) saturated() bool {
 	r := t.Result
-	fellBehind := r.Rates.Confirmed != nil && t.rate < keptUpRatio**r.Rates.Confirmed
+	fellBehind := r.Rates.Confirmed != nil && t.Rate < keptUpRatio**r.Rates.Confirmed
 	unfinished := r.Backlog != nil && slices.ContainsFunc(r.Messages.Queues, func(q result.QueueAtEnd) bool { return q.Role == result.RoleWork })
 	unfinished = unfinished || r.AcksEarly() && r.HasFinding(result.CodeNotDrained)
-	return t.backlogged || len(r.Faults) == 0 && (fellBehind || unfinished)
+	return t.Backlogged || len(r.Faults) == 0 && (fellBehind || unfinished)
 }
 
 func (ip *instancePlanner) addRow(row InstanceRow) {
@@ -155,9 +155,9 @@ func (ip *instancePlanner) addRow(row InstanceRow) {
 	}
 	switch existing := &ip.plan.Instances[i]; {
 	case row.RatePerSecond > existing.RatePerSecond:
-		row.Saturated = row.Saturated || existing.Saturated && row.RatePerSecond < (1+minMargin)*existing.RatePerSecond
+		row.Saturated = row.Saturated || existing.Saturated && row.RatePerSecond < (1+MinMargin)*existing.RatePerSecond
 		*existing = row
-	case row.Saturated && existing.RatePerSecond < (1+minMargin)*row.RatePerSecond:
+	case row.Saturated && existing.RatePerSecond < (1+MinMargin)*row.RatePerSecond:
 		existing.Saturated = true
 	}
 }
@@ -167,8 +167,8 @@ func (ip *instancePlanner) requestRun() {
 	only, count := ip.plan.Instances[0], ip.secondCount()
 	rate := math.Ceil(probeOverload * only.RatePerSecond * float64(count) / float64(only.Count))
 	ip.plan.MissingRunSets = []string{"service.count=" + strconv.Itoa(count), "load.rate=" + format.Exact(rate), "faults=[]"}
-	ip.plan.Certainty.grade()
-	ip.plan.markUndecided(fmt.Sprintf("all runs have service.count=%d, so it is unknown how throughput grows with instances", only.Count))
+	ip.plan.Certainty.Grade()
+	ip.plan.MarkUndecided(fmt.Sprintf("all runs have service.count=%d, so it is unknown how throughput grows with instances", only.Count))
 }
 
 // secondCount returns the number of instances to measure after runs at only one.
@@ -182,8 +182,8 @@ func (ip *instancePlanner) secondCount() int {
 
 // enough reports whether count instances meet the request even if they are slower by the margin.
 func (ip *instancePlanner) enough(count int) bool {
-	capacity := ip.capacity(count) / (1 + minMargin)
-	return ip.req.Rate <= maxUtilisation*capacity && (ip.req.Within == 0 || *ip.drainSeconds(capacity) <= ip.req.Within.Seconds())
+	capacity := ip.capacity(count) / (1 + MinMargin)
+	return ip.req.Rate <= MaxUtilisation*capacity && (ip.req.Within == 0 || *ip.drainSeconds(capacity) <= ip.req.Within.Seconds())
 }
 
 // drainSeconds returns the seconds needed to drain the backlog at a throughput, or nil if it never drains.
@@ -196,7 +196,7 @@ func (ip *instancePlanner) drainSeconds(capacity float64) *float64 {
 
 // givenCount returns the service.count that the user has set, or 0.
 func (ip *instancePlanner) givenCount() int {
-	if ip.req.setByUser("service.count") {
+	if ip.req.SetByUser("service.count") {
 		return cmp.Or(ip.req.Instances, ip.p.Service.Count)
 	}
 	return ip.req.Instances
@@ -206,7 +206,7 @@ func (ip *instancePlanner) givenCount() int {
 func (ip *instancePlanner) recommendedCount() (n int, reason string, enough bool) {
 	if n = ip.givenCount(); n > 0 {
 		drain := ip.drainSeconds(ip.capacity(n))
-		return n, "as given with --set", drain != nil && len(missedDrain(drain, ip.req.Within)) == 0
+		return n, "as given with --set", drain != nil && len(MissedDrain(drain, ip.req.Within)) == 0
 	}
 	n = ip.p.Service.Count
 	if ip.req.Backlog > 0 && ip.req.Within == 0 && ip.enough(n) {
@@ -219,7 +219,7 @@ func (ip *instancePlanner) recommendedCount() (n int, reason string, enough bool
 		if passing := ip.bestPassingRun(); passing != nil && passing.Profile.Service.Count > n {
 			return passing.Profile.Service.Count, "the minimum with which a run met every objective at this rate", true
 		}
-		return n, fmt.Sprintf("the minimum that keeps up at no more than %s utilization, even if instances are %s slower", format.Percent(maxUtilisation), format.Percent(minMargin)), true
+		return n, fmt.Sprintf("the minimum that keeps up at no more than %s utilization, even if instances are %s slower", format.Percent(MaxUtilisation), format.Percent(MinMargin)), true
 	}
 	if ip.shared != nil {
 		return ip.shared.Count, "the minimum that reached the limit which the instances share", false
@@ -233,10 +233,10 @@ func (ip *instancePlanner) fastest() InstanceRow {
 
 // bestPassingRun returns the run with the fewest instances that met every objective at the
 // requested rate or above, with comparable arrivals. It returns nil if there is none.
-func (ip *instancePlanner) bestPassingRun() (best *throughput) {
+func (ip *instancePlanner) bestPassingRun() (best *Throughput) {
 	for i, t := range ip.runs {
 		comparableArrivals := t.Profile.Load.Arrivals == "poisson" || ip.plan.Asked.Arrivals != "poisson"
-		if len(ip.req.SLOs) == 0 || !comparableArrivals || t.saturated() || rateTolerance*t.rate < ip.req.Rate || !met(result.Evaluate(ip.req.SLOs, t.Result)) {
+		if len(ip.req.SLOs) == 0 || !comparableArrivals || t.saturated() || RateTolerance*t.Rate < ip.req.Rate || !AllMet(result.Evaluate(ip.req.SLOs, t.Result)) {
 			continue
 		}
 		if best == nil || t.Profile.Service.Count < best.Profile.Service.Count {
@@ -251,7 +251,7 @@ func (ip *instancePlanner) decide() {
 	plan := ip.plan
 	n, reason, enough := ip.recommendedCount()
 	plan.Settings = append(plan.Settings, Setting{"service.count", strconv.Itoa(n), reason})
-	plan.Simulated, plan.Pessimistic = ip.figures(ip.capacity(n)), ip.figures(ip.capacity(n)/(1+minMargin))
+	plan.Simulated, plan.Pessimistic = ip.figures(ip.capacity(n)), ip.figures(ip.capacity(n)/(1+MinMargin))
 	ip.addDrainTable(n)
 	plan.Objectives = ip.objectives(n)
 	need := ip.req.Rate
@@ -266,7 +266,7 @@ func (ip *instancePlanner) decide() {
 		plan.Misses = []string{ip.shortfall(n)}
 	case !enough || ip.untested(need):
 		ip.extrapolate(n)
-	case !met(plan.Objectives):
+	case !AllMet(plan.Objectives):
 		ip.doubt = undecidedObjectives
 	}
 	plan.Met = enough && len(plan.Misses) == 0
@@ -279,19 +279,19 @@ const undecidedObjectives = "objectives cannot be predicted for your own service
 func (ip *instancePlanner) conclude() {
 	plan, c := ip.plan, &ip.plan.Certainty
 	if slices.ContainsFunc(plan.Instances, func(r InstanceRow) bool { return !r.Saturated }) {
-		c.addCaveat("not every count was saturated, so fewer instances may be enough")
+		c.AddCaveat("not every count was saturated, so fewer instances may be enough")
 	}
 	if len(ip.runs) == len(plan.Instances) {
-		c.addCaveat("there is only one run at each count, so the variation between runs is unknown")
+		c.AddCaveat("there is only one run at each count, so the variation between runs is unknown")
 	}
-	c.addCPUCaveat(ip.runs)
-	c.grade()
+	c.AddCPUCaveat(ip.runs)
+	c.Grade()
 	switch {
 	case len(c.Ignored) > 0:
 		plan.Misses, plan.Assumption = []string{}, ""
-		plan.markUndecided(ignoredReason(c.Ignored))
+		plan.MarkUndecided(ignoredReason(c.Ignored))
 	case ip.doubt != "" && len(plan.Misses) == 0:
-		plan.markUndecided(ip.doubt)
+		plan.MarkUndecided(ip.doubt)
 	}
 }
 
@@ -324,7 +324,7 @@ func (ip *instancePlanner) addDrainTable(planned int) {
 	if ip.req.Backlog == 0 {
 		return
 	}
-	for _, n := range tableCounts(ip.plan.Instances[0].Count, planned, max(2*planned, MaxRunInstances())) {
+	for _, n := range DrainTableCounts(ip.plan.Instances[0].Count, planned, max(2*planned, MaxRunInstances())) {
 		rate := ip.capacity(n)
 		measured := n <= ip.plan.Instances[len(ip.plan.Instances)-1].Count
 		ip.plan.Drain = append(ip.plan.Drain, DrainRow{Workers: n, Seconds: ip.drainSeconds(rate), RatePerSecond: rate, Measured: measured})

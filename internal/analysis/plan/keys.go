@@ -71,10 +71,10 @@ func treatmentOf(path string) (found treatment) {
 	return found
 }
 
-// ignored returns the settings of p that are not modelled, as path=value. measured is the profile
+// IgnoredKeys returns the settings of p that are not modelled, as path=value. measured is the profile
 // of the measured run, or nil if that is unknown.
-func ignored(p, measured *profile.Profile) (out []string) {
-	values, defaults := valuesByPath(p), valuesByPath(defaultProfile())
+func IgnoredKeys(p, measured *profile.Profile) (out []string) {
+	values, defaults := valuesByPath(p), valuesByPath(DefaultProfile())
 	measuredValues := values
 	if measured != nil {
 		measuredValues = valuesByPath(measured)
@@ -96,9 +96,9 @@ func ignored(p, measured *profile.Profile) (out []string) {
 	return out
 }
 
-// differing returns the keys in which two profiles differ, as path=value of the first. It skips
+// DifferingKeys returns the keys in which two profiles differ, as path=value of the first. It skips
 // irrelevant keys, and the keys in except with their children.
-func differing(p, other *profile.Profile, except ...string) (out []string) {
+func DifferingKeys(p, other *profile.Profile, except ...string) (out []string) {
 	values, otherValues := valuesByPath(p), valuesByPath(other)
 	for _, path := range slices.Sorted(maps.Keys(values)) {
 		skipped := treatmentOf(path) == irrelevant || slices.ContainsFunc(except, func(key string) bool { return isWithin(path, key) })
@@ -109,7 +109,8 @@ func differing(p, other *profile.Profile, except ...string) (out []string) {
 	return out
 }
 
-func defaultProfile() *profile.Profile {
+// DefaultProfile returns a profile in which every optional key has its default.
+func DefaultProfile() *profile.Profile {
 	p, err := profile.Parse(profile.Source{Name: "defaults", Data: []byte("name: defaults\nload: {rate: 1, duration: 1s}\n")}, nil)
 	if err != nil {
 		panic(err) // the input is constant
@@ -143,11 +144,23 @@ func valuesByPath(p *profile.Profile) map[string]string {
 	return out
 }
 
-// maximumOf returns the highest value that a profile may have for a key.
-func maximumOf(path string) int {
+// MaximumOf returns the highest value that a profile may have for a key.
+func MaximumOf(path string) int {
 	fields := profile.Fields()
 	return int(fields[slices.IndexFunc(fields, func(f profile.Field) bool { return f.Path == path })].Range.High)
 }
 
 // MaxRunInstances returns the most instances of a user's service that a run can start.
-func MaxRunInstances() int { return maximumOf("service.count") }
+func MaxRunInstances() int { return MaximumOf("service.count") }
+
+// WithSets returns p with the --set arguments applied, validated as for a run.
+func WithSets(p *profile.Profile, texts []string) (*profile.Profile, error) {
+	sets := make([]profile.Set, len(texts))
+	for i, text := range texts {
+		var err error
+		if sets[i], err = profile.ParseSet(text); err != nil {
+			return nil, err
+		}
+	}
+	return profile.Parse(profile.Source{Name: p.Name, Data: profile.MarshalWithSecrets(p)}, sets)
+}

@@ -28,7 +28,7 @@ func TestKeys_everyKeyIsClassified(t *testing.T) {
 
 func TestKeys_ignored(t *testing.T) {
 	t.Parallel()
-	with := func(sets ...string) *profile.Profile { return must.Get(withSets(defaultProfile(), sets))(t) }
+	with := func(sets ...string) *profile.Profile { return must.Get(WithSets(DefaultProfile(), sets))(t) }
 	for name, row := range map[string]struct {
 		p, measured *profile.Profile
 		want        []string
@@ -39,7 +39,7 @@ func TestKeys_ignored(t *testing.T) {
 		"unmodelled, also as measured": {with("publish.mode=outbox"), with("publish.mode=outbox"), []string{"publish.mode=outbox"}},
 		"unmodelled, only as measured": {with(), with("effect.kind=http"), []string{"effect.kind=none"}},
 	} {
-		if got := ignored(row.p, row.measured); !slices.Equal(got, row.want) {
+		if got := IgnoredKeys(row.p, row.measured); !slices.Equal(got, row.want) {
 			t.Errorf("%s: ignored %q, want %q", name, got, row.want)
 		}
 	}

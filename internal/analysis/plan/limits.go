@@ -59,7 +59,7 @@ func (pl *planner) lowestMissedRate() (float64, error) {
 	for range bisections {
 		other := *pl.planned
 		other.Load.Rate = (good + bad) / 2
-		f, err := Simulate(&other, pl.calibration, 0, searchEvents)
+		f, err := Simulate(&other, pl.calibration, 0, SearchEvents)
 		if err != nil {
 			return 0, err
 		}
@@ -81,7 +81,7 @@ const metadataBytes = 32
 func (pl *planner) addAlarms() {
 	rate := pl.req.Rate / float64(pl.plan.Asked.Stacks)
 	if pl.req.Disk > 0 {
-		pl.plan.Alarms.DiskSeconds = result.Number(max(0, pl.req.Disk-walBytes) / (rate * float64(pl.req.Size+messageOverheadBytes)))
+		pl.plan.Alarms.DiskSeconds = result.Number(max(0, pl.req.Disk-BrokerLogBytes) / (rate * float64(pl.req.Size+MessageOverheadBytes)))
 	}
 	if pl.req.Memory > 0 {
 		pl.plan.Alarms.MemorySeconds = result.Number(pl.req.Memory / (rate * metadataBytes))
@@ -101,7 +101,7 @@ func (pl *planner) addVariants() error {
 			return err
 		}
 	}
-	if pl.outageUsesTiers() && !pl.req.setByUser("workers.breaker.enabled") {
+	if pl.outageUsesTiers() && !pl.req.SetByUser("workers.breaker.enabled") {
 		withBreaker := *pl.planned
 		withBreaker.Workers.Breaker.Enabled = true
 		if err := pl.addVariant("with workers.breaker.enabled=true", &withBreaker); err != nil {
@@ -118,7 +118,7 @@ func (pl *planner) addVariants() error {
 
 // addVariant simulates the plan with other settings, using the same criteria as the worker search.
 func (pl *planner) addVariant(name string, p *profile.Profile) error {
-	f, err := predict(p, pl.calibration, searchEvents, minRuns)
+	f, err := predict(p, pl.calibration, SearchEvents, minRuns)
 	if err != nil {
 		return err
 	}

@@ -16,12 +16,12 @@ import (
 // they must keep up with the load, recover from the outage, and park no message for lack of
 // retries.
 func (pl *planner) misses(f *Forecast) []string {
-	out := append(pl.missesByFormula(), missedObjectives(pl.judge(f), "expected")...)
+	out := append(pl.missesByFormula(), MissedObjectives(pl.judge(f), "expected")...)
 	overloaded := pl.utilisation(pl.planned.Load.Rate) >= 1
 	if pl.req.Backlog > 0 && !overloaded {
-		out = append(out, missedDrain(pl.drainTime(f), pl.req.Within)...)
+		out = append(out, MissedDrain(pl.drainTime(f), pl.req.Within)...)
 	}
-	if n := exhausted(f.Result); n > 0 {
+	if n := Exhausted(f.Result); n > 0 {
 		remedy := "raise retry.attempts, retry.max_age or retry.tokens"
 		if timeout := pl.planned.Workers.HandlerTimeout; meanWorkTime(pl.planned) >= timeout.Seconds()/2 {
 			remedy = "handlers exceed workers.handler_timeout=" + timeout.String()
@@ -41,12 +41,12 @@ func (pl *planner) misses(f *Forecast) []string {
 
 // judge evaluates the objectives against a forecast, with the parked messages of a day.
 func (pl *planner) judge(f *Forecast) []result.ThresholdOutcome {
-	return judge(pl.req.SLOs, withParkedOfADay(f.Result, pl.totalQueues()*pl.parkedPerDay()))
+	return judge(pl.req.SLOs, WithParkedOfADay(f.Result, pl.totalQueues()*pl.parkedPerDay()))
 }
 
 // parkedPerDay returns how many messages of one queue fail every attempt by chance in a day.
 func (pl *planner) parkedPerDay() float64 {
-	return parkedIn(day, pl.planned.Load.Rate, pl.planned.Workers.Fail.Transient, pl.planned.Retry.Attempts)
+	return ParkedIn(Day, pl.planned.Load.Rate, pl.planned.Workers.Fail.Transient, pl.planned.Retry.Attempts)
 }
 
 // missesByFormula returns the misses that need no simulation.
@@ -81,54 +81,13 @@ func (pl *planner) longestUnacked() float64 {
 	return waiting + min(slices.Max(times), p.HandlerTimeout).Seconds()
 }
 
-// missedObjectives describes the objectives that do not hold. source is "expected" or "measured".
-func missedObjectives(outcomes []result.ThresholdOutcome, source string) (out []string) {
-	for _, o := range outcomes {
-		if !o.OK {
-			out = append(out, fmt.Sprintf("%s is missed: %s %s", o.Expression, source, cmp.Or(o.Text(), "no value")))
-		}
-	}
-	return out
-}
-
-// missedDrain describes a drain time that exceeds within. A nil drain means that the backlog never
-// drains.
-func missedDrain(drain *float64, within time.Duration) []string {
-	switch {
-	case drain == nil:
-		return []string{"the backlog does not drain"}
-	case within > 0 && *drain > within.Seconds():
-		return []string{fmt.Sprintf("the backlog drains in %s, not within %s", result.DurationText(*drain), result.DurationText(within.Seconds()))}
-	default:
-		return nil
-	}
-}
-
-// exhausted returns how many messages were parked because their retries ran out.
-func exhausted(r *result.Result) int64 {
-	byReason := r.Messages.ParkedByReason
-	return byReason["attempts-exhausted"] + byReason["age-exhausted"] + byReason["budget-exhausted"]
-}
-
 // validationErrors returns the reasons why `spillway run` would reject the plan's settings.
 func validationErrors(p *profile.Profile, plan *Plan) (out []string) {
-	_, err := withSets(p, plan.Sets())
+	_, err := WithSets(p, plan.Sets())
 	if problems, ok := errors.AsType[profile.Problems](err); ok {
 		for _, problem := range problems {
 			out = append(out, fmt.Sprintf("a run would reject these settings: %s: %s", problem.Path, problem.Message))
 		}
 	}
 	return out
-}
-
-// withSets returns p with the --set arguments applied, validated as for a run.
-func withSets(p *profile.Profile, texts []string) (*profile.Profile, error) {
-	sets := make([]profile.Set, len(texts))
-	for i, text := range texts {
-		var err error
-		if sets[i], err = profile.ParseSet(text); err != nil {
-			return nil, err
-		}
-	}
-	return profile.Parse(profile.Source{Name: p.Name, Data: profile.MarshalWithSecrets(p)}, sets)
 }

@@ -19,8 +19,6 @@
 package plan
 
 import (
-	"cmp"
-	"errors"
 	"fmt"
 	"math"
 	"slices"
@@ -30,60 +28,6 @@ import (
 
 	"spillway/internal/analysis/format"
 	"spillway/internal/profile"
-)
-
-// ErrRequest is wrapped by errors for an invalid or unsupported request.
-var ErrRequest = errors.New("cannot be planned")
-
-// Request describes the load and the objectives to plan for.
-type Request struct {
-	Rate     float64 // total messages per second
-	Size     int     // body size in bytes
-	Outage   time.Duration
-	OutageOf string // OfDatabase, which is the default, or OfDependency
-	SLOs     []profile.Threshold
-	// Arrivals is the arrival process, as in a profile. The default is poisson, because evenly
-	// spaced arrivals hide queueing delay.
-	Arrivals string
-
-	Stacks int       // broker and database pairs that share the load, each as fast as the measured pair; at least 1
-	Queues int       // work queues per stack; at least 1
-	Disk   float64   // free bytes on a broker's disk before its alarm; 0 if unknown
-	Memory float64   // bytes of memory before a broker's alarm; 0 if unknown
-	Day    []float64 // daily load curve in equal intervals, as fractions of Rate; may be nil
-
-	// For a user's service. Without Day, Peak or Traffic, the rate is constant.
-	Peak           float64 // rate for PeakFor; Rate comes before and after it
-	PeakFor        time.Duration
-	Traffic        *Traffic
-	StartTime      time.Duration // until a new instance consumes; 0 is DefaultStartTime
-	MaxConnections int           // to the database, of all instances; 0 if unknown
-	Instances      int           // a service.count that the user has set, above what a profile may have
-
-	// ExternalDatabase is set if further runs use a PostgreSQL server that spillway cannot stop.
-	ExternalDatabase bool
-
-	Backlog int64         // total messages queued at the start; with a backlog, Rate may be 0
-	Within  time.Duration // maximum drain time, of Backlog or of a service's outage in varying traffic; 0 means no objective
-
-	KeysSetByUser []string // profile keys, such as "workers.count", that the plan must not change
-	StatedRetries []string // --set arguments for RetryKeys: the current settings of a user's service, which the plan may replace
-}
-
-// setByUser reports whether the user has set the key, one of its parents, or one of its children.
-func (r *Request) setByUser(path string) bool {
-	return slices.ContainsFunc(r.KeysSetByUser, func(set string) bool { return isWithin(path, set) || isWithin(set, path) })
-}
-
-// isWithin reports whether path is key or one of its children.
-func isWithin(path, key string) bool { return path == key || strings.HasPrefix(path, key+".") }
-
-// Maximum numbers of events in one simulation; a larger system is scaled down (see sim.RunSlice).
-// searchEvents, for the search for settings, takes a fraction of a second. FinalEvents, for the
-// reported predictions, takes at most a few seconds.
-const (
-	searchEvents = 2e6
-	FinalEvents  = 12e6
 )
 
 // planner holds the state for building one plan.
@@ -117,7 +61,7 @@ func Build(req Request, p *profile.Profile, c *Calibration) (*Plan, error) {
 		return nil, err
 	}
 	if pl.plan.Met && !throughputProven {
-		pl.plan.markUndecided(c.untestedReason())
+		pl.plan.MarkUndecided(c.untestedReason())
 	}
 	return pl.plan, nil
 }
@@ -157,7 +101,7 @@ func findSettings(req Request, p *profile.Profile, c *Calibration) (*planner, er
 	counts := tierCounts(&req, p)
 	for _, tiers := range counts {
 		pl, err := findSettingsOnce(req, p, c, tiers)
-		if err != nil || met(judge(ageObjectives(req.SLOs), pl.forecast.Result)) {
+		if err != nil || AllMet(judge(ageObjectives(req.SLOs), pl.forecast.Result)) {
 			return pl, err
 		}
 		if tiers == len(p.Topology.Tiers) {
@@ -173,7 +117,7 @@ func findSettings(req Request, p *profile.Profile, c *Calibration) (*planner, er
 // findSettingsOnce searches with the first so many retry tiers.
 func findSettingsOnce(req Request, p *profile.Profile, c *Calibration, tiers int) (*planner, error) {
 	copied := *p
-	pl := &planner{req: req, calibration: c, slowCalibration: c.slower(1 + c.margin()), original: p, planned: &copied, plan: newPlan(req)}
+	pl := &planner{req: req, calibration: c, slowCalibration: c.slower(1 + c.margin()), original: p, planned: &copied, plan: New(req)}
 	pl.planStacks()
 	pl.calibration, pl.slowCalibration = pl.calibration.sharedBy(req.Queues), pl.slowCalibration.sharedBy(req.Queues)
 	pl.planLoad()
@@ -199,73 +143,12 @@ func (pl *planner) pessimistic() *planner {
 	return pl.with(pl.slowCalibration, slowerWork(pl.planned, 1+pl.calibration.margin()))
 }
 
-// maxOutage bounds a simulation's memory: it keeps ten steps per second for four times the outage.
-const maxOutage = 24 * time.Hour
-
-// Check returns an error if the request cannot be planned for a profile, whatever its runs show. It wraps ErrRequest, ErrNoMetric
-// or ErrNoRun.
-func (r *Request) Check(p *profile.Profile) error {
-	switch err := r.check(); {
-	case err != nil:
-		return err
-	case p.Service.Configured():
-		return r.checkService(p)
-	case r.OutageOf == OfDependency:
-		return fmt.Errorf("%w: --outage-of dependency is for your own service; to simulate the fault workers.fail, use --predict", ErrRequest)
-	case r.Peak > 0 || r.Traffic != nil || r.StartTime > 0 || r.MaxConnections > 0:
-		return fmt.Errorf("%w: --peak, --traffic, --start-time and --max-connections are for your own service; for the built-in workers, give the peak as --rate, or use --day", ErrRequest)
-	case r.Within > 0 && r.Backlog == 0:
-		return fmt.Errorf("%w: --within needs --backlog", ErrRequest)
-	default:
-		return r.checkObjectives()
-	}
-}
-
-func (r *Request) check() error {
-	switch {
-	case !(r.Rate > 0 || r.Rate == 0 && r.Backlog != 0) || math.IsInf(r.Rate, 0):
-		return fmt.Errorf("%w: invalid rate of %v messages per second", ErrRequest, r.Rate)
-	case r.Outage < 0 || r.Size < 0 || r.Stacks < 1 || r.Queues < 1:
-		return fmt.Errorf("%w: --outage must not be negative, and --brokers and --queues must be 1 or more", ErrRequest)
-	case r.Outage > maxOutage:
-		return fmt.Errorf("%w: an outage of %v exceeds the maximum of %v", ErrRequest, r.Outage, maxOutage)
-	default:
-		return cmp.Or(r.checkTraffic(), r.checkBacklog(), r.checkKeysSetByUser())
-	}
-}
-
-func (r *Request) checkBacklog() error {
-	switch {
-	case r.Backlog < 0 || r.Within < 0:
-		return fmt.Errorf("%w: --backlog and --within must not be negative", ErrRequest)
-	case r.Within > 0 && r.Backlog == 0 && (r.Outage == 0 || !r.HasTraffic()):
-		return fmt.Errorf("%w: --within needs --backlog, or an --outage in the varying traffic of your own service", ErrRequest)
-	case r.Backlog > 0 && (r.Outage > 0 || r.HasTraffic() || len(r.SLOs) > 0):
-		return fmt.Errorf("%w: --backlog cannot be combined with --outage, --slo or varying traffic; use --within as its objective", ErrRequest)
-	default:
-		return nil
-	}
-}
-
-// checkKeysSetByUser rejects a --set of a key that the request itself determines.
-func (r *Request) checkKeysSetByUser() error {
-	for _, key := range [][2]string{
-		{"load.rate", "--rate"}, {"load.backlog", "--backlog"}, {"load.mode", "--rate"},
-		{"load.shape", "--day or, for a service, --traffic"}, {"faults", "--outage"}, {"thresholds", "--slo"},
-	} {
-		if r.setByUser(key[0]) {
-			return fmt.Errorf("%w: the plan sets %s itself; use %s, or --predict for a whole profile", ErrRequest, key[0], key[1])
-		}
-	}
-	return nil
-}
-
 func (r *Request) checkObjectives() error {
 	for _, t := range r.SLOs {
 		if !Predicts(t.Path) {
 			return fmt.Errorf("%q %w: a plan does not predict it", t.Path, ErrNoMetric)
 		}
-		if t.Path == drainPath {
+		if t.Path == DrainPath {
 			return fmt.Errorf("%w: --slo cannot limit %s; use --backlog and --within", ErrRequest, t.Path)
 		}
 		if r.Outage == 0 && strings.HasPrefix(t.Path, "retry_storm.") {
@@ -275,17 +158,13 @@ func (r *Request) checkObjectives() error {
 	return nil
 }
 
-// maxUtilisation is the highest planned utilisation of handlers and servers in the pessimistic
-// case. Above it, a few simulated minutes cannot predict waiting times.
-const maxUtilisation = 0.95
-
 // planStacks determines how many broker and database pairs the load needs. It adds stacks only if a run
 // saturated a server.
 func (pl *planner) planStacks() {
 	if !pl.calibration.saturated() {
 		return
 	}
-	need := int(math.Ceil(pl.attemptRate(pl.req.Rate) / (maxUtilisation * pl.slowCalibration.Ceiling)))
+	need := int(math.Ceil(pl.attemptRate(pl.req.Rate) / (MaxUtilisation * pl.slowCalibration.Ceiling)))
 	if need > pl.req.Stacks && pl.req.Backlog == 0 { // a backlog stays on the broker that has it
 		pl.plan.Asked.Stacks = need
 		pl.addSetting("", strconv.Itoa(need)+" brokers, each with a database", "one was saturated at "+format.Rate(pl.calibration.Ceiling))
@@ -295,17 +174,9 @@ func (pl *planner) planStacks() {
 // totalQueues returns the number of work queues that share the load.
 func (pl *planner) totalQueues() float64 { return float64(pl.plan.Asked.Stacks * pl.plan.Asked.Queues) }
 
-// Timing of the simulated load around the outage.
-const (
-	beforeOutage    = 30 * time.Second // load before the outage; long enough to measure the normal age of messages
-	loadAfterFactor = 3                // load after the outage, as a multiple of it; long enough to reveal a retry storm that does not end
-	extraLoadTime   = time.Minute      // load with a backlog, and further load after an outage, so that a short one also has time to recover
-	drainTimeout    = 12 * time.Hour
-)
-
 // planLoad sets the profile to one queue's share of the load, including the outage.
 func (pl *planner) planLoad() {
-	if pl.planned.Topology.TimeScale != 1 && !pl.req.setByUser("topology.time_scale") {
+	if pl.planned.Topology.TimeScale != 1 && !pl.req.SetByUser("topology.time_scale") {
 		pl.planned.Topology.TimeScale = 1
 		pl.addSetting("topology.time_scale", "1", "the measured run had shortened retry delays")
 	}
@@ -313,18 +184,18 @@ func (pl *planner) planLoad() {
 	l.Mode, l.Shape, l.Backlog, l.Arrivals, l.Rate = "open", nil, 0, pl.plan.Asked.Arrivals, pl.req.Rate/pl.totalQueues()
 	pl.planned.Faults = nil
 	if pl.req.Outage > 0 {
-		pl.planned.Faults = []profile.Fault{{Kind: profile.FaultPostgresStop, From: beforeOutage, For: pl.req.Outage}}
+		pl.planned.Faults = []profile.Fault{{Kind: profile.FaultPostgresStop, From: BeforeOutage, For: pl.req.Outage}}
 	}
-	if !pl.req.setByUser("load.warmup") {
+	if !pl.req.SetByUser("load.warmup") {
 		l.Warmup = 0
 	}
-	if !pl.req.setByUser("load.duration") {
+	if !pl.req.SetByUser("load.duration") {
 		l.Duration = pl.loadDuration()
 	}
-	if !pl.req.setByUser("drain.timeout") {
-		pl.planned.Drain.Timeout = drainTimeout
+	if !pl.req.SetByUser("drain.timeout") {
+		pl.planned.Drain.Timeout = DrainTimeout
 	}
-	if !pl.req.setByUser("seed") {
+	if !pl.req.SetByUser("seed") {
 		pl.planned.Seed = 0 // 0 gives each simulated run its own seed: a plan must hold for any messages, not only the measured ones
 	}
 }
@@ -338,7 +209,7 @@ const (
 )
 
 func (pl *planner) loadDuration() time.Duration {
-	aroundOutage := beforeOutage + (1+loadAfterFactor)*pl.req.Outage + extraLoadTime
+	aroundOutage := BeforeOutage + (1+LoadAfterFactor)*pl.req.Outage + ExtraLoadTime
 	if pl.req.Outage > 0 || pl.req.Backlog > 0 {
 		return aroundOutage
 	}

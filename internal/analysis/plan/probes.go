@@ -40,7 +40,7 @@ func NextProbe(req Request, p *profile.Profile, runs []Run, plan *Plan) *Probe {
 		return backlogProbe(p.Service.Count, firstBacklog, probeLength)
 	}
 	ip := plan.instances
-	if handled := ip.runs[0].rate * probeLength.Seconds(); len(runs) == 1 && (handled < probeMessages/2 || handled > 3*firstBacklog) {
+	if handled := ip.runs[0].Rate * probeLength.Seconds(); len(runs) == 1 && (handled < probeMessages/2 || handled > 3*firstBacklog) {
 		return ip.capacityProbe(p.Service.Count) // the first was too short for a slow service, or over too soon for a fast one
 	}
 	if count := ip.nextCount(); count > 0 {
@@ -53,7 +53,7 @@ func NextProbe(req Request, p *profile.Profile, runs []Run, plan *Plan) *Probe {
 		return &Probe{"what the runs do not show", slices.Concat(plan.MissingRunSets, []string{"thresholds=[]", "load.shape=[]", "expect.queued=any"})}
 	}
 	if n := ip.plannedCount(); plan.Undecided == undecidedObjectives && n <= ip.fittingCount() {
-		return &Probe{"the objectives with " + instancesText(n), ip.steadyProbe(n, req.Rate, checkDuration)}
+		return &Probe{"the objectives with " + InstancesText(n), ip.steadyProbe(n, req.Rate, checkDuration)}
 	}
 	return nil
 }
@@ -100,19 +100,19 @@ func (ip *instancePlanner) fittingCount() int {
 // capacityProbe overloads a number of instances. The first to start would take all of a backlog if its prefetch allows that.
 func (ip *instancePlanner) capacityProbe(count int) *Probe {
 	first := ip.runs[0]
-	rate := probeOverload * max(ip.capacity(count), first.rate*float64(count)/float64(first.Profile.Service.Count))
-	length := min(maxProbeLength, max(probeLength, seconds(probeMessages/first.rate))).Round(time.Second)
+	rate := probeOverload * max(ip.capacity(count), first.Rate*float64(count)/float64(first.Profile.Service.Count))
+	length := min(maxProbeLength, max(probeLength, seconds(probeMessages/first.Rate))).Round(time.Second)
 	backlog := max(rate*(length+checkWarmup).Seconds(), probeMessages)
 	if prefetch := float64(prefetchOf(first.Run) * count); prefetch > 0 && prefetch < firstBacklog {
 		return backlogProbe(count, backlog+prefetch, length)
 	}
 	probe := backlogProbe(count, 0, length)
-	probe.Sets = append(probe.Sets, "load.rate="+format.Exact(roundedUp(rate)), "load.warmup="+checkWarmup.String())
+	probe.Sets = append(probe.Sets, "load.rate="+format.Exact(RoundedUp(rate)), "load.warmup="+checkWarmup.String())
 	return probe
 }
 
 func backlogProbe(count int, backlog float64, length time.Duration) *Probe {
-	return &Probe{"the capacity of " + instancesText(count), []string{
+	return &Probe{"the capacity of " + InstancesText(count), []string{
 		"service.count=" + strconv.Itoa(count), "load.mode=open", "load.shape=[]", "load.rate=0", "load.backlog=" + format.Exact(math.Ceil(min(maxBacklog, backlog))),
 		"load.warmup=0s", "load.duration=" + length.String(), "faults=[]", "thresholds=[]", "drain.timeout=1s", "expect.queued=any", "expect.parked=any",
 	}}
@@ -132,10 +132,10 @@ func (ip *instancePlanner) outageProbe() []string {
 	const share, maxRate = 0.1, 50
 	first, outage := ip.plan.Instances[0], min(probeOutage, ip.req.Outage)
 	length := probeOutage + probeLength
-	rate := roundedUp(max(minCheckMessages/length.Seconds(), min(maxRate, share*first.RatePerSecond)))
-	sets := ip.steadyProbe(first.Count, min(rate, roundedUp(first.RatePerSecond/2)), length)
+	rate := RoundedUp(max(minCheckMessages/length.Seconds(), min(maxRate, share*first.RatePerSecond)))
+	sets := ip.steadyProbe(first.Count, min(rate, RoundedUp(first.RatePerSecond/2)), length)
 	sets = append(sets, ip.req.faultSet(checkWarmup, outage), "load.arrivals=constant", "expect.queued=any")
-	if scale := roundedUp(outage.Seconds() / ip.req.Outage.Seconds()); scale < 1 && ip.mayHaveDelays() {
+	if scale := RoundedUp(outage.Seconds() / ip.req.Outage.Seconds()); scale < 1 && ip.mayHaveDelays() {
 		sets = append(sets, "topology.time_scale="+format.Exact(scale))
 	}
 	return sets

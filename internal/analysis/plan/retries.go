@@ -1,14 +1,10 @@
 package plan
 
 import (
-	"math"
 	"slices"
 	"strconv"
-	"strings"
 	"time"
 
-	"spillway/internal/broker/topology"
-	"spillway/internal/result"
 	"spillway/workers/retry"
 )
 
@@ -49,7 +45,7 @@ func (r retries) survives() (sum time.Duration) {
 // failuresIn returns how many attempts an outage costs a message that failed at its start.
 func (r retries) failuresIn(outage time.Duration) int {
 	failures := 1
-	for age := time.Duration(0); len(r.delays) > 0 && failures < maxAttempts; failures++ {
+	for age := time.Duration(0); len(r.delays) > 0 && failures < MaxAttempts; failures++ {
 		if age += r.delay(failures); age > outage {
 			break
 		}
@@ -75,21 +71,13 @@ func (r retries) scaled(by float64) retries {
 }
 
 // tiersValue returns the delays as a value of topology.tiers.
-func (r retries) tiersValue() string { return "[" + delayNames(r.delays) + "]" }
+func (r retries) tiersValue() string { return "[" + DelayNames(r.delays) + "]" }
 
 func (r retries) String() string {
 	if r.attempts == 1 {
 		return "no retries"
 	}
-	return "delays of " + delayNames(r.delays) + " with " + strconv.Itoa(r.attempts) + " attempts"
-}
-
-func delayNames(delays []time.Duration) string {
-	names := make([]string, len(delays))
-	for i, d := range delays {
-		names[i] = topology.TierName(d)
-	}
-	return strings.Join(names, ", ")
+	return "delays of " + DelayNames(r.delays) + " with " + strconv.Itoa(r.attempts) + " attempts"
 }
 
 // roundDelays are the delays that a plan may add, in increasing order.
@@ -125,31 +113,4 @@ func alternatives(current []time.Duration) (lists [][]time.Duration) {
 		add(only)
 	}
 	return lists
-}
-
-const (
-	day  = 24 * time.Hour
-	year = 365 * day
-)
-
-// parkedIn returns how many of the messages of a period fail every attempt by chance.
-func parkedIn(period time.Duration, rate, failShare float64, attempts int) float64 {
-	return period.Seconds() * rate * math.Pow(failShare, float64(attempts))
-}
-
-// attemptsFor returns the fewest attempts with which chance parks less than one message in a year.
-func attemptsFor(rate, failShare float64) int {
-	attempts := 1
-	for attempts < maxAttempts && parkedIn(year, rate, failShare, attempts) >= 1 {
-		attempts++
-	}
-	return attempts
-}
-
-// withParkedOfADay returns a copy of a predicted result that also counts the messages which chance parks in a day. A simulation
-// of minutes would show none of them, so an objective on parked messages is judged on this.
-func withParkedOfADay(r *result.Result, perDay float64) *result.Result {
-	copied := *r
-	copied.Messages.Parked = max(r.Messages.Parked, int64(math.Round(perDay)))
-	return &copied
 }

@@ -17,7 +17,7 @@ func (ip *instancePlanner) findSharedLimit() {
 	for i, row := range ip.plan.Instances {
 		for _, t := range ip.runs {
 			limit := t.Result.SharedLimit()
-			if limit != "" && t.Profile.Service.Count == row.Count && t.saturated() && (1+minMargin)*t.rate >= fastest {
+			if limit != "" && t.Profile.Service.Count == row.Count && t.saturated() && (1+MinMargin)*t.Rate >= fastest {
 				ip.shared, ip.limit = &ip.plan.Instances[i], limit
 				return
 			}
@@ -47,7 +47,7 @@ func (ip *instancePlanner) capacity(count int) float64 {
 			gain = min(gain, perInstance)
 			if !high.Saturated {
 				gain = perInstance
-			} else if gain < minMargin*perInstance { // so small a gain is within the noise between two runs
+			} else if gain < MinMargin*perInstance { // so small a gain is within the noise between two runs
 				gain = 0
 			}
 		}
@@ -61,16 +61,16 @@ func (ip *instancePlanner) capacity(count int) float64 {
 func (ip *instancePlanner) cpuBound() bool {
 	const share, waitRatio = 0.4, 0.5
 	first, last := ip.plan.Instances[0], ip.plan.Instances[len(ip.plan.Instances)-1]
-	if (1+minMargin)*last.RatePerSecond/float64(last.Count) >= first.RatePerSecond/float64(first.Count) {
+	if (1+MinMargin)*last.RatePerSecond/float64(last.Count) >= first.RatePerSecond/float64(first.Count) {
 		return false
 	}
-	r := ip.runs[slices.IndexFunc(ip.runs, func(t throughput) bool { return t.Result.Run.ID == last.Run })].Result
+	r := ip.runs[slices.IndexFunc(ip.runs, func(t Throughput) bool { return t.Result.Run.ID == last.Run })].Result
 	return result.OrZero(r.Process.ThreadWaitRatio) >= waitRatio || r.Service != nil && result.OrZero(r.Service.CPUCores) > share*float64(r.Environment.Host.CPUs)
 }
 
 // untested reports whether no run reached a rate.
 func (ip *instancePlanner) untested(rate float64) bool {
-	return rate > rateTolerance*ip.fastest().RatePerSecond
+	return rate > RateTolerance*ip.fastest().RatePerSecond
 }
 
 func (ip *instancePlanner) untestedReason() string {
@@ -104,5 +104,5 @@ func (ip *instancePlanner) shortfall(n int) string {
 		return fmt.Sprintf("more instances do not help: %d handled %s, and %d handled %s",
 			last[0].Count, format.Rate(last[0].RatePerSecond), last[1].Count, format.Rate(last[1].RatePerSecond))
 	}
-	return fmt.Sprintf("%s would handle %s, which is not enough", instancesText(limit), format.Rate(ip.capacity(limit)))
+	return fmt.Sprintf("%s would handle %s, which is not enough", InstancesText(limit), format.Rate(ip.capacity(limit)))
 }

@@ -16,28 +16,28 @@ func (op *outagePlanner) addCertainty() error {
 		return err
 	}
 	if !compared {
-		c.addCaveat("no run had an outage, so the plan assumes that the service retries each failed message through the broker")
+		c.AddCaveat("no run had an outage, so the plan assumes that the service retries each failed message through the broker")
 	}
 	if !op.saturated() {
-		c.addCaveat("no run saturated the service, so it may drain sooner, with a larger storm; add a run with load.backlog")
+		c.AddCaveat("no run saturated the service, so it may drain sooner, with a larger storm; add a run with load.backlog")
 	}
 	if plan.Met && !op.meets(&op.chosen.greatest) {
-		c.addCaveat("the objectives hold in some simulated runs and not in others")
+		c.AddCaveat("the objectives hold in some simulated runs and not in others")
 	}
-	c.addCPUCaveat(op.runs)
-	c.grade()
+	c.AddCPUCaveat(op.runs)
+	c.Grade()
 	switch {
 	case doubt != "":
 		plan.Misses = []string{}
-		plan.markUndecided(doubt)
+		plan.MarkUndecided(doubt)
 	case plan.Undecided != "":
-		plan.markUndecided(plan.Undecided)
+		plan.MarkUndecided(plan.Undecided)
 	case plan.Met && len(c.Ignored) > 0:
-		plan.markUndecided(ignoredReason(c.Ignored))
+		plan.MarkUndecided(ignoredReason(c.Ignored))
 	case plan.Met && op.doubt != "":
-		plan.markUndecided(op.doubt)
+		plan.MarkUndecided(op.doubt)
 	case plan.Met && op.untested(op.capacity(op.chosen.count)):
-		plan.markUndecided(op.untestedReason())
+		plan.MarkUndecided(op.untestedReason())
 	}
 	return nil
 }
@@ -101,7 +101,7 @@ func (m serviceModel) predictRun(s scenario) (prediction, error) {
 // differenceFrom describes a measured age or number of parked messages that is clearly outside the range, or returns "".
 func (p *prediction) differenceFrom(measured Figures, rate float64) string {
 	outside := func(x, least, greatest *float64, noise float64) bool {
-		return x != nil && (*x < (1-predictionTolerance)**least-noise || *x > (1+predictionTolerance)**greatest+noise)
+		return x != nil && (*x < (1-PredictionTolerance)**least-noise || *x > (1+PredictionTolerance)**greatest+noise)
 	}
 	switch blur := outageBlur.Seconds(); {
 	case outside(measured.Parked, p.least.Parked, p.greatest.Parked, rate*blur/10+1):

@@ -23,7 +23,7 @@ const (
 
 // statedRetries returns the settings that --set arguments for RetryKeys state.
 func statedRetries(sets []string) (r retries, err error) {
-	p, err := withSets(defaultProfile(), sets)
+	p, err := WithSets(DefaultProfile(), sets)
 	if err != nil {
 		return r, fmt.Errorf("%w: %w", ErrRequest, err)
 	}
@@ -70,10 +70,10 @@ func attemptsOf(r Run) *result.ServiceAttempts {
 
 // shownRetries returns the settings that the runs show, and the most retries that any message had. The attempts are known once
 // a run has parked valid messages, and at least as many had its last retry.
-func shownRetries(runs []throughput) (shown retries, mostRetries int) {
+func shownRetries(runs []Throughput) (shown retries, mostRetries int) {
 	var waits []wait
 	for _, t := range runs {
-		seen, parked := attemptsOf(t.Run), parkedValid(t.Result)
+		seen, parked := attemptsOf(t.Run), ParkedValid(t.Result)
 		n := len(seen.Retries)
 		if len(t.Result.Faults) > 0 && seen.Retries != nil && parked > 0 && (n == 0 || seen.Retries[n-1].Messages >= parked) {
 			shown.attempts = max(shown.attempts, n+1)
@@ -92,9 +92,6 @@ func shownRetries(runs []throughput) (shown retries, mostRetries int) {
 	shown.delays = delaysOf(waits)
 	return shown, mostRetries
 }
-
-// parkedValid returns how many valid messages a run parked. Where it cannot tell, all count.
-func parkedValid(r *result.Result) int64 { return *cmp.Or(r.Messages.ParkedValid, &r.Messages.Parked) }
 
 // returnTime is how long the broker may take to deliver a message after its delay. A shorter wait shows no delay.
 const returnTime = 25 * time.Millisecond
@@ -158,12 +155,12 @@ func delaysOf(waits []wait) (delays []time.Duration) {
 }
 
 // attemptTimes returns the shortest times of a successful and of a failed attempt in any run; 0 if there was none.
-func attemptTimes(runs []throughput) (success, failure time.Duration) {
+func attemptTimes(runs []Throughput) (success, failure time.Duration) {
 	shortest := func(d time.Duration, x *float64) time.Duration {
 		if x == nil {
 			return d
 		}
-		return min(cmp.Or(d, math.MaxInt64), max(minCallTime, seconds(*x)))
+		return min(cmp.Or(d, math.MaxInt64), max(MinCallTime, seconds(*x)))
 	}
 	for _, t := range runs {
 		seen := attemptsOf(t.Run)
@@ -173,13 +170,13 @@ func attemptTimes(runs []throughput) (success, failure time.Duration) {
 }
 
 // showsFailShare reports whether a run counted retries that no fault caused.
-func showsFailShare(t throughput) bool {
+func showsFailShare(t Throughput) bool {
 	return len(t.Result.Faults) == 0 && attemptsOf(t.Run).Retries != nil
 }
 
 // shownFailShare returns the share of first attempts that failed in the runs without faults, if chance does not explain its
 // difference from what their dependency refused. A service may fail by itself, call twice, or repeat a call.
-func shownFailShare(runs []throughput) (share float64, differs bool) {
+func shownFailShare(runs []Throughput) (share float64, differs bool) {
 	var messages, failed, expected float64
 	for _, t := range runs {
 		seen, n := attemptsOf(t.Run), float64(t.Result.Messages.Offered)

@@ -43,10 +43,10 @@ func (m serviceModel) config(s scenario, seed int) (sim.Config, error) {
 		Seed: uint64(seed) + 1, Load: load, Arrivals: s.arrivals,
 		Workers: 1, Concurrency: handlers, Prefetch: min(maxSimulatedPrefetch, max(handlers, cmp.Or(m.prefetch, maxSimulatedPrefetch))), AckBatch: 1,
 		// What an attempt takes beyond its measured time, such as its ack, a failed one takes too.
-		Database: sim.Constant(success), FailedAttempt: sim.Constant(max(minCallTime, m.failure/2, m.failure+success-m.success)),
+		Database: sim.Constant(success), FailedAttempt: sim.Constant(max(MinCallTime, m.failure/2, m.failure+success-m.success)),
 		Fail: service.Shares{Transient: m.failShare}, Outages: []sim.Outage{{From: s.from, For: s.outage}},
 		Budget: s.retries.budget(), ReturnsAtDelivery: true,
-		DrainTimeout: drainTimeout, Step: max(samplingInterval, s.load/maxSteps), Bin: time.Second,
+		DrainTimeout: DrainTimeout, Step: max(SamplingInterval, s.load/MaxSteps), Bin: time.Second,
 	}, err
 }
 
@@ -57,7 +57,7 @@ func (m serviceModel) simulate(s scenario, seed int, events float64) (Figures, e
 		return Figures{}, err
 	}
 	failures := s.rate * s.outage.Seconds() * float64(min(s.retries.attempts, s.retries.failuresIn(s.outage)))
-	o, err := sim.RunSlice(c, eventsPerMessage*(s.rate*s.load.Seconds()+failures)/events)
+	o, err := sim.RunSlice(c, EventsPerMessage*(s.rate*s.load.Seconds()+failures)/events)
 	if err != nil {
 		return Figures{}, err
 	}
@@ -67,7 +67,7 @@ func (m serviceModel) simulate(s scenario, seed int, events float64) (Figures, e
 		PeakReturnsPerSecond: result.Number(float64(slices.Max(append(o.Returned, 0))) / o.Bin.Seconds()),
 	}
 	if m.failShareKnown {
-		f.ParkedPerDay = result.Number(parkedIn(day, s.rate, m.failShare, s.retries.attempts))
+		f.ParkedPerDay = result.Number(ParkedIn(Day, s.rate, m.failShare, s.retries.attempts))
 	}
 	end := s.from + s.outage
 	if i := slices.IndexFunc(o.Steps, func(x sim.Step) bool { return x.At-x.Age > end }); i >= 0 {
@@ -87,7 +87,7 @@ func (m serviceModel) predict(s scenario) (prediction, error) {
 	runs := make([]Figures, serviceRuns)
 	for seed := range runs {
 		var err error
-		if runs[seed], err = m.simulate(s, seed, searchEvents); err != nil {
+		if runs[seed], err = m.simulate(s, seed, SearchEvents); err != nil {
 			return prediction{}, err
 		}
 	}
@@ -106,7 +106,7 @@ func (m serviceModel) atBest() serviceModel {
 
 // cover widens the range to a run of another model or scenario.
 func (p *prediction) cover(m serviceModel, s scenario) error {
-	f, err := m.simulate(s, 0, searchEvents)
+	f, err := m.simulate(s, 0, SearchEvents)
 	p.least, p.greatest = atRank([]Figures{p.least, f}, 0), atRank([]Figures{p.greatest, f}, 1)
 	return err
 }
@@ -129,13 +129,6 @@ func atRank(runs []Figures, rank int) (out Figures) {
 	return out
 }
 
-// The paths in result.json of the figures that are predicted for a user's service.
-const (
-	OldestPath = "oldest_age_seconds.unsettled.max"
-	StormPath  = "retry_storm.peak_returns_per_second"
-	ParkedPath = "messages.parked"
-)
-
 var servicePaths = []string{OldestPath, StormPath, ParkedPath}
 
 // asResult returns a result with the figures of servicePaths, to judge objectives on.
@@ -145,12 +138,12 @@ func (f *Figures) asResult() *result.Result {
 		r.OldestAge.Unsettled = &result.Age{Max: *f.OldestAgeMaxSeconds}
 	}
 	r.RetryStorm.PeakReturnsPerSecond, r.Messages.Parked = f.PeakReturnsPerSecond, int64(math.Round(*f.Parked))
-	return withParkedOfADay(r, *cmp.Or(f.ParkedPerDay, new(0.0)))
+	return WithParkedOfADay(r, *cmp.Or(f.ParkedPerDay, new(0.0)))
 }
 
 // figuresOf returns the figures of servicePaths that a run measured.
 func figuresOf(r *result.Result) Figures {
-	return Figures{OldestAgeMaxSeconds: numberAt(r, OldestPath), PeakReturnsPerSecond: numberAt(r, StormPath), Parked: result.Number(float64(parkedValid(r)))}
+	return Figures{OldestAgeMaxSeconds: NumberAt(r, OldestPath), PeakReturnsPerSecond: NumberAt(r, StormPath), Parked: result.Number(float64(ParkedValid(r)))}
 }
 
 // inProduction converts the figures of a shortened run. The rate was that of production, so times and counts grow alike.

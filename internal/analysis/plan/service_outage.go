@@ -14,12 +14,6 @@ import (
 	"spillway/internal/result"
 )
 
-// What an outage takes down.
-const (
-	OfDatabase   = "database"
-	OfDependency = "dependency"
-)
-
 // outagePlanner finds retry settings for a user's service. It simulates the service with the capacity of instancePlanner.
 type outagePlanner struct {
 	*instancePlanner
@@ -48,7 +42,7 @@ func (r *Request) checkServiceOutage(p *profile.Profile) error {
 	}
 	switch {
 	case p.Broker != profile.BrokerRabbitMQ:
-		return fmt.Errorf("an outage %w: the runs were on %w", ErrRequest, errOtherBroker)
+		return fmt.Errorf("an outage %w: the runs were on %w", ErrRequest, ErrOtherBroker)
 	case r.OutageOf == OfDependency && !p.Service.Has(profile.SourceHTTP):
 		return fmt.Errorf("%w: --outage-of dependency needs runs with {{dependency}} in service.env or service.files", ErrRequest)
 	case r.OutageOf != OfDependency && !p.Service.UsesDatabase():
@@ -68,7 +62,7 @@ func (ip *instancePlanner) newOutagePlanner() (*outagePlanner, error) {
 	op.shown, op.mostRetries = shownRetries(ip.runs)
 	op.current = stated.or(passedRetries(ip.p)).or(op.shown)
 	if len(stated.or(passedRetries(ip.p)).delays) == 0 && op.current.known() && op.current.attempts > op.mostRetries+1 {
-		ip.plan.Certainty.addCaveat("no message had more than %d retries in a run, so later ones are taken to have the same delay", op.mostRetries)
+		ip.plan.Certainty.AddCaveat("no message had more than %d retries in a run, so later ones are taken to have the same delay", op.mostRetries)
 	}
 	op.calibrateAttempts()
 	return op, nil
@@ -99,9 +93,9 @@ func (op *outagePlanner) calibrateAttempts() {
 	}
 	m.failShare = op.p.Service.Dependency.Refused()
 	if m.failShareKnown = m.failShare > 0 || slices.ContainsFunc(op.runs, showsFailShare); !m.failShareKnown {
-		op.plan.Certainty.addCaveat("every run had a fault, so it is unknown how often attempts fail without one; the plan assumes never")
+		op.plan.Certainty.AddCaveat("every run had a fault, so it is unknown how often attempts fail without one; the plan assumes never")
 	}
-	if share, differs := shownFailShare(op.runs); differs && !op.req.setByUser("service.dependency") {
+	if share, differs := shownFailShare(op.runs); differs && !op.req.SetByUser("service.dependency") {
 		m.failShare = share
 		op.plan.Notes = append(op.plan.Notes, format.Share(share)+" of the attempts failed in the runs without faults, which the plan assumes")
 	}
@@ -123,14 +117,14 @@ func (op *outagePlanner) saturated() bool {
 
 func (op *outagePlanner) scenarioOf(r retries) scenario {
 	outage := op.req.Outage
-	return scenario{rate: op.req.Rate, arrivals: op.plan.Asked.Arrivals, from: beforeOutage, outage: outage, load: beforeOutage + (1+loadAfterFactor)*outage + extraLoadTime, retries: r}
+	return scenario{rate: op.req.Rate, arrivals: op.plan.Asked.Arrivals, from: BeforeOutage, outage: outage, load: BeforeOutage + (1+LoadAfterFactor)*outage + ExtraLoadTime, retries: r}
 }
 
 // misses returns why figures are not good enough. Without an objective on parked messages, there must be none.
 func (op *outagePlanner) misses(f *Figures, source string) []string {
 	r := f.asResult()
-	out := missedObjectives(result.Evaluate(op.req.SLOs, r), source)
-	if r.Messages.Parked > 0 && !op.req.limitsParked() {
+	out := MissedObjectives(result.Evaluate(op.req.SLOs, r), source)
+	if r.Messages.Parked > 0 && !op.req.LimitsParked() {
 		out = append(out, format.Count(r.Messages.Parked)+" messages are parked after their last retry")
 	}
 	return out
@@ -144,10 +138,10 @@ func (op *outagePlanner) withEnoughAttempts(delays []time.Duration) retries {
 	r := retries{delays: delays}
 	const slack = 1.05 // an outage does not end on time
 	r.attempts = r.failuresIn(seconds(slack*op.req.Outage.Seconds())) + 1
-	for spare := 1; r.attempts < maxAttempts && parkedIn(op.req.Outage, op.req.Rate, op.service.failShare, spare) >= 0.01; spare++ {
+	for spare := 1; r.attempts < MaxAttempts && ParkedIn(op.req.Outage, op.req.Rate, op.service.failShare, spare) >= 0.01; spare++ {
 		r.attempts++
 	}
-	r.attempts = min(maxAttempts, max(r.attempts, op.current.attempts, attemptsFor(op.req.Rate, op.service.failShare)))
+	r.attempts = min(MaxAttempts, max(r.attempts, op.current.attempts, AttemptsFor(op.req.Rate, op.service.failShare)))
 	return r
 }
 
@@ -160,7 +154,7 @@ func (op *outagePlanner) search(m serviceModel) (best choice, found bool, err er
 	}
 	for i, r := range slices.CompactFunc(candidates, retries.equal) {
 		c := choice{retries: r}
-		if c.median, err = m.simulate(op.scenarioOf(r), 0, searchEvents); err == nil && op.isClose(&c.median) {
+		if c.median, err = m.simulate(op.scenarioOf(r), 0, SearchEvents); err == nil && op.isClose(&c.median) {
 			c.prediction, err = m.predict(op.scenarioOf(r))
 		}
 		switch met := err == nil && op.meets(&c.median); {
@@ -190,7 +184,7 @@ func (c choice) closerThan(other choice) bool {
 func (op *outagePlanner) counts() []int {
 	n, limit := op.p.Service.Count, maxInstances
 	counts := []int{n}
-	for op.saturated() && !op.req.setByUser("service.count") && n < limit && op.capacity(min(limit, 2*n)) > op.capacity(n) {
+	for op.saturated() && !op.req.SetByUser("service.count") && n < limit && op.capacity(min(limit, 2*n)) > op.capacity(n) {
 		n = min(limit, 2*n)
 		counts = append(counts, n)
 	}
@@ -199,7 +193,7 @@ func (op *outagePlanner) counts() []int {
 
 // choose searches with the fewest instances that suffice. If none do, the choice is the closest miss of the most.
 func (op *outagePlanner) choose() (found bool, err error) {
-	counts := slices.DeleteFunc(op.counts(), func(n int) bool { return op.req.Rate > maxUtilisation*op.capacity(n) })
+	counts := slices.DeleteFunc(op.counts(), func(n int) bool { return op.req.Rate > MaxUtilisation*op.capacity(n) })
 	if len(counts) > 2 { // if the most do not suffice, no others need a search
 		counts = slices.Insert(counts, 1, counts[len(counts)-1])
 	}
@@ -241,7 +235,7 @@ func (op *outagePlanner) decide() error {
 	}
 	plan.Objectives = result.Evaluate(op.req.SLOs, c.median.asResult())
 	plan.Misses = []string{fmt.Sprintf("no delays from %s to %s help; at best, with %s and service.count=%d, %s",
-		delayNames(roundDelays[:1]), delayNames(roundDelays[len(roundDelays)-1:]), c.retries, c.count, strings.Join(op.misses(&c.median, "expected"), ", and "))}
+		DelayNames(roundDelays[:1]), DelayNames(roundDelays[len(roundDelays)-1:]), c.retries, c.count, strings.Join(op.misses(&c.median, "expected"), ", and "))}
 	return nil
 }
 
@@ -317,7 +311,7 @@ func (op *outagePlanner) whyUnknown() string {
 
 // requestOutage proposes a shortened outage, which shows what the runs do not.
 func (op *outagePlanner) requestOutage(why string) {
-	scale := min(1, roundedUp(probeOutage.Seconds()/op.req.Outage.Seconds()))
+	scale := min(1, RoundedUp(probeOutage.Seconds()/op.req.Outage.Seconds()))
 	op.plan.MissingRunSets = []string{
 		"topology.time_scale=" + format.Exact(scale), op.req.faultSet(checkWarmup, seconds(scale*op.req.Outage.Seconds())), "expect.parked=any",
 		"load.backlog=0", "load.duration=" + (2 * probeOutage).String(),
@@ -325,15 +319,15 @@ func (op *outagePlanner) requestOutage(why string) {
 	if op.p.Load.Rate == 0 { // the runs had only a backlog
 		op.plan.MissingRunSets = op.outageProbe()
 	}
-	op.plan.Certainty.grade()
-	op.plan.markUndecided(why)
+	op.plan.Certainty.Grade()
+	op.plan.MarkUndecided(why)
 }
 
 // requestCapacityRun proposes a backlog, which shows how fast the service can work.
 func (op *outagePlanner) requestCapacityRun() {
 	m := op.modelOf(op.p.Service.Count)
 	backlog := probeBacklog.Seconds() * min(m.maxCapacity, 20*m.capacity)
-	op.plan.MissingRunSets = []string{"load.backlog=" + format.Exact(math.Ceil(roundedUp(backlog))), "faults=[]"}
+	op.plan.MissingRunSets = []string{"load.backlog=" + format.Exact(math.Ceil(RoundedUp(backlog))), "faults=[]"}
 	op.plan.Undecided = "no run saturated the service, and the " + format.Rate(m.capacity) + " that it handled are not enough"
 }
 
@@ -360,11 +354,4 @@ func takenDownBy(f profile.Fault) string {
 	default:
 		return ""
 	}
-}
-
-// roundedUp rounds a positive number up to two significant digits.
-func roundedUp(x float64) float64 {
-	unit := math.Pow(10, math.Floor(math.Log10(x))-1)
-	rounded, _ := strconv.ParseFloat(strconv.FormatFloat(math.Ceil(x/unit-1e-9)*unit, 'g', 2, 64), 64) // it was just formatted
-	return rounded
 }

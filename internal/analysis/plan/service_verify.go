@@ -74,19 +74,19 @@ func NewOutageCheck(plan *Plan, after time.Duration) (*OutageCheck, error) {
 	}
 	ch.sets = append(ch.sets, c.retries.passedTo(op.p)...)
 	var err error
-	if ch.p, err = withSets(op.p, ch.sets); err != nil {
+	if ch.p, err = WithSets(op.p, ch.sets); err != nil {
 		return nil, fmt.Errorf("the verification run %w: %w", ErrRequest, err)
 	}
 	return ch, nil
 }
 
 func (op *outagePlanner) drainTime() time.Duration {
-	return seconds(*cmp.Or(op.chosen.median.DrainSeconds, new(loadAfterFactor*op.req.Outage.Seconds())))
+	return seconds(*cmp.Or(op.chosen.median.DrainSeconds, new(LoadAfterFactor*op.req.Outage.Seconds())))
 }
 
 // checkScale returns the time scale of the verification run.
 func (op *outagePlanner) checkScale() float64 {
-	if op.req.setByUser("topology.time_scale") {
+	if op.req.SetByUser("topology.time_scale") {
 		return op.p.Topology.TimeScale
 	}
 	outage := op.req.Outage.Seconds()
@@ -94,7 +94,7 @@ func (op *outagePlanner) checkScale() float64 {
 	if delays := op.chosen.retries.delays; len(delays) > 0 {
 		scale = max(scale, max(minCheckDelay, minDelayAttempts*op.service.success).Seconds()/slices.Min(delays).Seconds())
 	}
-	return min(1, roundedUp(scale))
+	return min(1, RoundedUp(scale))
 }
 
 // Overrides returns the --set arguments that turn the plan's initial profile into this run.
@@ -109,7 +109,7 @@ func (ch *OutageCheck) Judge(r *result.Result, directory string) {
 	op, plan := ch.op, ch.op.plan
 	s, ok := scenarioOfRun(Run{r, ch.p}, op.chosen.retries)
 	if scale, _ := r.TimeScale(); !ok || scale != ch.scale {
-		plan.markUndecided("the verification run could not shorten the service's delays; add --set topology.time_scale=1")
+		plan.MarkUndecided("the verification run could not shorten the service's delays; add --set topology.time_scale=1")
 		return
 	}
 	p, _ := op.modelOf(op.chosen.count).predict(s) // the plan has simulated this model; without a prediction, the rows have none

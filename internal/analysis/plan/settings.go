@@ -30,9 +30,6 @@ type retryPattern struct {
 	lastTierRetries int           // those of the retries that return from the last tier; at least 1
 }
 
-// maxAttempts is the maximum of retry.attempts.
-const maxAttempts = 1000
-
 // retryPatternOf follows the messages of an outage through the tiers. In each tier a message waits
 // the shortest, middle or longest jittered delay. The oldest message is one whose delays add up to
 // just less than the outage, so that it fails once more and waits another delay.
@@ -40,7 +37,7 @@ func retryPatternOf(p *profile.Profile, outage time.Duration) retryPattern {
 	t, out := &p.Topology, retryPattern{}
 	failureAges := map[time.Duration]bool{0: true} // ages at which an attempt can fail
 	nominal := time.Duration(0)
-	for i := 0; len(failureAges) > 0 && i < maxAttempts; i++ {
+	for i := 0; len(failureAges) > 0 && i < MaxAttempts; i++ {
 		delays := t.Delays(i)
 		if nominal += delays[len(delays)/2]; nominal <= outage {
 			out.retries++
@@ -88,16 +85,16 @@ func (pl *planner) planRetries() {
 	}
 	t := &pl.planned.Topology
 	covered, attempts := time.Duration(0), 1
-	for covered < pl.req.Outage+pl.planned.Topology.LongestDelay() && attempts < maxAttempts {
+	for covered < pl.req.Outage+pl.planned.Topology.LongestDelay() && attempts < MaxAttempts {
 		covered += t.Delays(attempts - 1)[0]
 		attempts++
 	}
-	attempts = max(attempts, attemptsFor(pl.req.Rate, pl.planned.Workers.Fail.Transient))
-	if attempts > pl.planned.Retry.Attempts && !pl.req.setByUser("retry.attempts") {
+	attempts = max(attempts, AttemptsFor(pl.req.Rate, pl.planned.Workers.Fail.Transient))
+	if attempts > pl.planned.Retry.Attempts && !pl.req.SetByUser("retry.attempts") {
 		pl.planned.Retry.Attempts = attempts
 		pl.addSetting("retry.attempts", strconv.Itoa(attempts), fmt.Sprintf("with fewer, messages are parked before an outage of %s is over", result.DurationText(pl.req.Outage.Seconds())))
 	}
-	if age := pl.req.Outage + 2*pl.planned.Topology.LongestDelay(); pl.planned.Retry.MaxAge < age && !pl.req.setByUser("retry.max_age") {
+	if age := pl.req.Outage + 2*pl.planned.Topology.LongestDelay(); pl.planned.Retry.MaxAge < age && !pl.req.SetByUser("retry.max_age") {
 		pl.planned.Retry.MaxAge = age.Round(time.Minute) + time.Minute
 		pl.addSetting("retry.max_age", pl.planned.Retry.MaxAge.String(), "a message from the start of the outage must still be retried at its end")
 	}
@@ -106,10 +103,10 @@ func (pl *planner) planRetries() {
 // planAttemptsForChance raises retry.attempts if chance failures would park messages every day.
 func (pl *planner) planAttemptsForChance() {
 	perDay := pl.totalQueues() * pl.parkedPerDay()
-	if math.Round(perDay) == 0 || pl.req.setByUser(attemptsKey) {
+	if math.Round(perDay) == 0 || pl.req.SetByUser(attemptsKey) {
 		return
 	}
-	pl.planned.Retry.Attempts = attemptsFor(pl.req.Rate, pl.planned.Workers.Fail.Transient)
+	pl.planned.Retry.Attempts = AttemptsFor(pl.req.Rate, pl.planned.Workers.Fail.Transient)
 	pl.addSetting(attemptsKey, strconv.Itoa(pl.planned.Retry.Attempts), format.Count(perDay)+" messages a day would fail all of their attempts by chance")
 }
 
@@ -137,10 +134,10 @@ func (r *Request) maxAge() float64 {
 func tierCounts(req *Request, p *profile.Profile) (counts []int) {
 	t, all := p.Topology, len(p.Topology.Tiers)
 	retries := req.Outage > 0 && !p.Workers.Breaker.Enabled || p.Workers.Fail.Transient > 0
-	if !retries || all < 2 || req.setByUser("topology.tiers") || math.IsInf(req.maxAge(), 1) {
+	if !retries || all < 2 || req.SetByUser("topology.tiers") || math.IsInf(req.maxAge(), 1) {
 		return []int{all}
 	}
-	if !req.setByUser("topology.time_scale") {
+	if !req.SetByUser("topology.time_scale") {
 		t.TimeScale = 1
 	}
 	var tooLong []int
@@ -161,7 +158,7 @@ func (pl *planner) keepTiers(n int) {
 		return
 	}
 	pl.planned.Topology.Tiers = tiers[:n]
-	pl.addSetting(tiersKey, "["+delayNames(tiers[:n])+"]", fmt.Sprintf("a retry delay of %s makes messages older than the objective allows",
+	pl.addSetting(tiersKey, "["+DelayNames(tiers[:n])+"]", fmt.Sprintf("a retry delay of %s makes messages older than the objective allows",
 		topology.TierName(tiers[len(tiers)-1])))
 }
 
@@ -176,12 +173,12 @@ func (pl *planner) noteNoTierHelps() {
 
 // planBatchSize raises the batch size to the number of messages that arrive during one commit.
 func (pl *planner) planBatchSize() {
-	if pl.planned.Inbox.Strategy != inboxBatch || pl.req.setByUser("inbox.batch.size") {
+	if pl.planned.Inbox.Strategy != inboxBatch || pl.req.SetByUser("inbox.batch.size") {
 		return
 	}
 	// Up to inbox.batch.lanes batches commit concurrently, so each takes only its share of the
 	// messages.
-	size := min(pl.handlers(), maximumOf("inbox.batch.size"), int(math.Ceil(pl.capacity()*pl.calibration.Database.Mean().Seconds()/float64(pl.planned.Inbox.Batch.Lanes))))
+	size := min(pl.handlers(), MaximumOf("inbox.batch.size"), int(math.Ceil(pl.capacity()*pl.calibration.Database.Mean().Seconds()/float64(pl.planned.Inbox.Batch.Lanes))))
 	if size > pl.planned.Inbox.Batch.Size { // a higher limit is harmless: a batch takes only what is waiting
 		pl.addSetting("inbox.batch.size", strconv.Itoa(size), "as many messages as arrive during one commit")
 	}
@@ -194,11 +191,11 @@ const tierLoad = 0.8
 // dead-letter messages as fast as handlers fail them.
 func (pl *planner) planTierShards() {
 	t := &pl.planned.Topology
-	if !pl.outageUsesTiers() || t.Strategy != topology.TTLTiers || pl.req.setByUser("topology.shards") {
+	if !pl.outageUsesTiers() || t.Strategy != topology.TTLTiers || pl.req.SetByUser("topology.shards") {
 		return
 	}
 	returns := min(pl.maxFailureRate(), pl.planned.Load.Rate*float64(retryPatternOf(pl.planned, pl.req.Outage).lastTierRetries))
-	if need := min(maximumOf("topology.shards"), int(math.Ceil(returns/(tierLoad*pl.maxDeadLetterRate()/float64(t.Shards))))); need > t.Shards {
+	if need := min(MaximumOf("topology.shards"), int(math.Ceil(returns/(tierLoad*pl.maxDeadLetterRate()/float64(t.Shards))))); need > t.Shards {
 		t.Shards = need
 		pl.addSetting("topology.shards", strconv.Itoa(need), format.Rate(returns)+" return from the longest retry tier")
 	}

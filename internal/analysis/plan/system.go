@@ -21,14 +21,6 @@ type system struct {
 	ignoredFaults []string // faults of the profile that are not modelled
 }
 
-// samplingInterval is the interval at which a real run samples message ages. Sampling more often would
-// report higher maxima.
-const samplingInterval = 100 * time.Millisecond
-
-// maxSteps limits the number of samples of a load without faults. A longer load is sampled less
-// often.
-const maxSteps = 20_000
-
 // systemOf combines a profile with the server calibration.
 func systemOf(p *profile.Profile, c *Calibration) (*system, error) {
 	queues, err := topology.Build(settings.Topology(p))
@@ -53,10 +45,10 @@ func systemOf(p *profile.Profile, c *Calibration) (*system, error) {
 		// The broker returns credit once the queue's nodes have replicated the ack, which takes as
 		// long as a confirm.
 		AckRoundTrip: c.Confirm, PublishDelay: c.Confirm, Stalls: c.Stalls,
-		Work: work, WorkSlots: w.Service.Slots, Timeout: w.HandlerTimeout, Database: c.commitTimes(), FailedAttempt: sim.Constant(max(minCallTime, c.Confirm)),
+		Work: work, WorkSlots: w.Service.Slots, Timeout: w.HandlerTimeout, Database: c.commitTimes(), FailedAttempt: sim.Constant(max(MinCallTime, c.Confirm)),
 		Capacity: c.rateBetweenStalls(p), Fail: settings.Shares(w.Fail),
 		Budget: settings.Budget(&p.Retry, queues.Tiers), Tokens: settings.Tokens(p.Retry.Tokens), Breaker: settings.Breaker(w.Breaker),
-		Return: returnModeOf(p.Topology.Strategy), DrainTimeout: p.Drain.Timeout, Step: samplingInterval, Bin: storm.BinWidth(queues.ShortestTierDelay()),
+		Return: returnModeOf(p.Topology.Strategy), DrainTimeout: p.Drain.Timeout, Step: SamplingInterval, Bin: storm.BinWidth(queues.ShortestTierDelay()),
 	}
 	if p.Topology.DeadLetterStrategy == "at-least-once" {
 		s.DeadLetterGap = c.brokerLatency() / queueing.DeadLetterPrefetch
@@ -64,7 +56,7 @@ func systemOf(p *profile.Profile, c *Calibration) (*system, error) {
 	if load == nil { // without arrivals, the run ends when the backlog has drained
 		s.DrainTimeout += p.Load.Duration
 	}
-	if step := p.Load.Duration / maxSteps; step > samplingInterval && len(p.Faults) == 0 {
+	if step := p.Load.Duration / MaxSteps; step > SamplingInterval && len(p.Faults) == 0 {
 		s.Step, s.Bin = step, step
 	}
 	s.addFaults(p)
@@ -125,23 +117,19 @@ func (s *system) addFaults(p *profile.Profile) {
 	}
 }
 
-// eventsPerMessage is the number of simulation events for a message without retries: its arrival,
-// its handler, and a share of an ack batch.
-const eventsPerMessage = 2.2
-
 // events estimates the number of events in a full simulation. Without a breaker, each message of an
 // outage is retried repeatedly.
 func (s *system) events() float64 {
-	n := eventsPerMessage * float64(s.Backlog)
+	n := EventsPerMessage * float64(s.Backlog)
 	if s.Load == nil {
 		return n
 	}
-	n += eventsPerMessage * s.Load.Integral(s.Load.Span())
+	n += EventsPerMessage * s.Load.Integral(s.Load.Span())
 	if s.Breaker != nil {
 		return n
 	}
 	for _, o := range s.Outages {
-		n += eventsPerMessage * (s.Load.Integral(o.From+o.For) - s.Load.Integral(o.From)) * math.Min(float64(s.Budget.Attempts), retriesPerOutage)
+		n += EventsPerMessage * (s.Load.Integral(o.From+o.For) - s.Load.Integral(o.From)) * math.Min(float64(s.Budget.Attempts), retriesPerOutage)
 	}
 	return n
 }

@@ -32,7 +32,7 @@ func databaseTimes(r Run) (sim.Times, error) {
 	if r.Profile.Inbox.Strategy == inboxBatch { // the wait for a batch to start is not simulated, so it counts as database time
 		database, pool = database+pool, 0
 	}
-	if pool > minMargin*database || workVaries(r.Profile) { // service time minus work is then mostly noise, so use the measured mean
+	if pool > MinMargin*database || workVaries(r.Profile) { // service time minus work is then mostly noise, so use the measured mean
 		return sim.Constant(seconds(database)), nil
 	}
 	return remainder, nil
@@ -79,9 +79,6 @@ func fromQuantiles(l *result.Latency) sim.Times {
 	return times.Scaled(l.Mean * sim.TimesLevels / sum)
 }
 
-// minCallTime is the minimum duration of a server call, so that simulated time always advances.
-const minCallTime = 10 * time.Microsecond
-
 // maxDraws limits the number of work times that are redrawn for one run.
 const maxDraws = 1 << 18
 
@@ -102,7 +99,7 @@ func withoutWork(total sim.Times, r Run) (sim.Times, error) {
 	slices.Sort(draws)
 	remainder := make(sim.Times, len(total))
 	for i := range remainder {
-		remainder[i] = max(minCallTime, total[i]-draws[(2*i+1)*len(draws)/(2*len(total))])
+		remainder[i] = max(MinCallTime, total[i]-draws[(2*i+1)*len(draws)/(2*len(total))])
 	}
 	if workVaries(r.Profile) { // the histogram rounds long times by more than the database time, so only the median is reliable
 		slices.Sort(remainder)
@@ -175,15 +172,13 @@ func databaseDelayOf(p *profile.Profile) time.Duration {
 }
 
 // shifted returns the distribution with by added to every value. by may be negative, but no value
-// falls below minCallTime.
+// falls below MinCallTime.
 func shifted(t sim.Times, by time.Duration) sim.Times {
 	out := make(sim.Times, len(t))
 	for i, d := range t {
-		out[i] = max(minCallTime, d+by)
+		out[i] = max(MinCallTime, d+by)
 	}
 	return out
 }
 
 func scaled(d time.Duration, by float64) time.Duration { return time.Duration(float64(d) * by) }
-
-func seconds(x float64) time.Duration { return time.Duration(x * float64(time.Second)) }

@@ -8,7 +8,6 @@ import (
 	"sort"
 	"time"
 
-	"spillway/internal/analysis/format"
 	"spillway/internal/result"
 )
 
@@ -20,7 +19,7 @@ type Traffic struct {
 
 // Limits of recorded traffic. It is counted in steps of at least a second.
 const (
-	maxTrafficSpan  = 32 * day
+	maxTrafficSpan  = 32 * Day
 	maxTrafficSteps = 50_000
 )
 
@@ -29,38 +28,38 @@ func RecordedTraffic(arrivals []time.Duration, mean float64) (*Traffic, error) {
 	span := arrivals[len(arrivals)-1].Truncate(time.Second) + time.Second
 	if span > maxTrafficSpan {
 		return nil, fmt.Errorf("it lasts %s, and a plan takes at most %d days; if its times are not seconds, name the column time_ms, time_us or time_ns",
-			result.DurationText(span.Seconds()), maxTrafficSpan/day)
+			result.DurationText(span.Seconds()), maxTrafficSpan/Day)
 	}
 	t, step := Traffic{}, (span/maxTrafficSteps).Truncate(time.Second)+time.Second
 	for from, before := time.Duration(0), 0; from < span; from += step {
 		n, _ := slices.BinarySearch(arrivals, from+step)
 		length := min(step, span-from).Seconds()
-		t.add(float64(n-before)/length, length)
+		t.Add(float64(n-before)/length, length)
 		before = n
 	}
 	if mean > 0 {
-		t = t.times(mean / t.Mean())
+		t = t.Times(mean / t.Mean())
 	}
 	return &t, nil
 }
 
-// add appends a step.
-func (t *Traffic) add(rate, length float64) {
+// Add appends a step.
+func (t *Traffic) Add(rate, length float64) {
 	if len(t.at) == 0 {
 		t.at, t.total = []float64{0}, []float64{0}
 	}
-	t.at, t.total = append(t.at, t.end()+length), append(t.total, t.messages()+rate*length)
+	t.at, t.total = append(t.at, t.End()+length), append(t.total, t.Messages()+rate*length)
 }
 
-// then returns a copy with one more step.
-func (t Traffic) then(rate, length float64) Traffic {
+// Then returns a copy with one more step.
+func (t Traffic) Then(rate, length float64) Traffic {
 	t.at, t.total = slices.Clip(t.at), slices.Clip(t.total)
-	t.add(rate, length)
+	t.Add(rate, length)
 	return t
 }
 
-// times returns a copy with all rates multiplied.
-func (t Traffic) times(factor float64) Traffic {
+// Times returns a copy with all rates multiplied.
+func (t Traffic) Times(factor float64) Traffic {
 	t.total = slices.Clone(t.total)
 	for i := range t.total {
 		t.total[i] *= factor
@@ -68,11 +67,14 @@ func (t Traffic) times(factor float64) Traffic {
 	return t
 }
 
-func (t Traffic) end() float64      { return t.at[len(t.at)-1] }
-func (t Traffic) messages() float64 { return t.total[len(t.total)-1] }
+// End returns the length in seconds.
+func (t Traffic) End() float64 { return t.at[len(t.at)-1] }
+
+// Messages returns the number of all messages.
+func (t Traffic) Messages() float64 { return t.total[len(t.total)-1] }
 
 // Mean returns the mean rate.
-func (t Traffic) Mean() float64 { return t.messages() / t.end() }
+func (t Traffic) Mean() float64 { return t.Messages() / t.End() }
 
 // stepOf returns the last step that begins at or before x, in at or in total.
 func stepOf(starts []float64, x float64) int {
@@ -83,50 +85,47 @@ func (t Traffic) rateOf(step int) float64 {
 	return (t.total[step+1] - t.total[step]) / (t.at[step+1] - t.at[step])
 }
 
-// before returns the messages before a second.
-func (t Traffic) before(at float64) float64 {
-	at = max(0, min(at, t.end()))
+// Before returns the messages before a second.
+func (t Traffic) Before(at float64) float64 {
+	at = max(0, min(at, t.End()))
 	i := stepOf(t.at, at)
 	return t.total[i] + t.rateOf(i)*(at-t.at[i])
 }
 
-// between returns the mean rate of a period.
-func (t Traffic) between(from, to float64) float64 {
-	return (t.before(to) - t.before(from)) / (to - from)
+// Between returns the mean rate of a period.
+func (t Traffic) Between(from, to float64) float64 {
+	return (t.Before(to) - t.Before(from)) / (to - from)
 }
 
 // Rate implements arrival.Shape.
 func (t Traffic) Rate(at time.Duration) float64 { return t.rateOf(stepOf(t.at, at.Seconds())) }
 
 // Integral implements arrival.Shape.
-func (t Traffic) Integral(to time.Duration) float64 { return t.before(to.Seconds()) }
+func (t Traffic) Integral(to time.Duration) float64 { return t.Before(to.Seconds()) }
 
 // Span implements arrival.Shape.
-func (t Traffic) Span() time.Duration { return seconds(t.end()) }
+func (t Traffic) Span() time.Duration { return seconds(t.End()) }
 
 // Invert implements arrival.Shape.
 func (t Traffic) Invert(n float64) time.Duration {
-	if n >= t.messages() {
+	if n >= t.Messages() {
 		return t.Span()
 	}
 	i := stepOf(t.total, n)
 	return seconds(t.at[i] + (n-t.total[i])/t.rateOf(i))
 }
 
-// extremes returns the rates of the quietest and of the busiest minute.
-func (t Traffic) extremes() (lowest, highest float64) {
-	window := min(time.Minute.Seconds(), t.end())
+// Extremes returns the rates of the quietest and of the busiest minute.
+func (t Traffic) Extremes() (lowest, highest float64) {
+	window := min(time.Minute.Seconds(), t.End())
 	lowest = math.Inf(1)
 	for _, from := range t.at {
-		from = min(from, t.end()-window)
-		rate := t.between(from, from+window)
+		from = min(from, t.End()-window)
+		rate := t.Between(from, from+window)
 		lowest, highest = min(lowest, rate), max(highest, rate)
 	}
 	return lowest, highest
 }
-
-// HasTraffic reports whether the rate varies, so that the plan for a user's service is that of a fleet.
-func (r *Request) HasTraffic() bool { return r.Peak > 0 || r.Day != nil || r.Traffic != nil }
 
 // traffic returns the request's traffic, and the rate that follows it. A day is followed by the next, since its backlog may last
 // beyond midnight.
@@ -136,37 +135,15 @@ func (r *Request) traffic() (t Traffic, after float64) {
 		return *r.Traffic, r.Traffic.Mean()
 	case r.Day != nil:
 		for _, level := range slices.Concat(r.Day, r.Day) {
-			t.add(level*r.Rate, day.Seconds()/float64(len(r.Day)))
+			t.Add(level*r.Rate, Day.Seconds()/float64(len(r.Day)))
 		}
 		return t, t.Mean()
 	default:
-		t.add(r.Rate, max(time.Minute, r.PeakFor/8).Seconds())
-		t.add(r.Peak, r.PeakFor.Seconds())
+		t.Add(r.Rate, max(time.Minute, r.PeakFor/8).Seconds())
+		t.Add(r.Peak, r.PeakFor.Seconds())
 		return t, r.Rate
 	}
 }
-
-// maxPeakFor bounds the length of a peak.
-const maxPeakFor = maxTrafficSpan
-
-func (r *Request) checkTraffic() error {
-	switch {
-	case (r.Peak != 0) != (r.PeakFor != 0):
-		return fmt.Errorf("%w: --peak and --peak-for need each other, as in --peak 500 --peak-for 2h", ErrRequest)
-	case r.Peak != 0 && !(r.Peak >= r.Rate && r.Peak <= maxPlannedRate):
-		return fmt.Errorf("%w: --peak %s must be from --rate %s to %s: both are messages per second, so five times the rate is --peak %s",
-			ErrRequest, format.Exact(r.Peak), format.Exact(r.Rate), format.Count(maxPlannedRate), format.Exact(5*r.Rate))
-	case r.PeakFor != 0 && (r.PeakFor < time.Second || r.PeakFor > maxPeakFor):
-		return fmt.Errorf("%w: --peak-for must be from 1 s to %d days", ErrRequest, maxPeakFor/day)
-	case r.Peak > 0 && r.Day != nil, r.Traffic != nil && (r.Peak > 0 || r.Day != nil):
-		return fmt.Errorf("%w: give only one of --peak, --day and --traffic", ErrRequest)
-	default:
-		return nil
-	}
-}
-
-// maxPlannedRate is the highest rate of a peak, as of a profile's load.
-const maxPlannedRate = 10_000_000
 
 // Resolution of the search for the worst moment.
 const (
@@ -174,13 +151,13 @@ const (
 	fluidMoments = 250
 )
 
-// worstMoments returns the one or two times, up to last, at which an outage does the most harm: it gives the oldest message,
+// WorstMoments returns the one or two times, up to last, at which an outage does the most harm: it gives the oldest message,
 // or the longest waits in sum. They come from a queue through which messages flow in order (the fluid approximation).
-func (t Traffic) worstMoments(capacity, outage, last float64) []float64 {
-	step := t.end() / fluidSteps
+func (t Traffic) WorstMoments(capacity, outage, last float64) []float64 {
+	step := t.End() / fluidSteps
 	arrived := make([]float64, fluidSteps+1)
 	for i := range arrived {
-		arrived[i] = t.before(float64(i) * step)
+		arrived[i] = t.Before(float64(i) * step)
 	}
 	type harm struct{ from, age, waits float64 }
 	var all []harm
@@ -214,11 +191,11 @@ func (t Traffic) moments(outage, last float64) (times []float64) {
 	if len(starts) <= fluidMoments {
 		times = append(times, starts...)
 	}
-	return append(times, slices.MaxFunc(starts, func(a, b float64) int { return cmp.Compare(t.between(a, a+outage), t.between(b, b+outage)) }))
+	return append(times, slices.MaxFunc(starts, func(a, b float64) int { return cmp.Compare(t.Between(a, a+outage), t.Between(b, b+outage)) }))
 }
 
-// backlogAtEnd returns the messages that a capacity has not handled when the traffic ends.
-func (t Traffic) backlogAtEnd(capacity float64) (backlog float64) {
+// BacklogAtEnd returns the messages that a capacity has not handled when the traffic ends.
+func (t Traffic) BacklogAtEnd(capacity float64) (backlog float64) {
 	for i := range len(t.at) - 1 {
 		backlog = max(0, backlog+(t.rateOf(i)-capacity)*(t.at[i+1]-t.at[i]))
 	}

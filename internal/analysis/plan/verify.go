@@ -33,11 +33,6 @@ type Comparison struct {
 	Unsure    string   `json:"unsure"` // see Measure.Unsure
 }
 
-const (
-	drainPath   = "backlog.drain_seconds"
-	goodputPath = "rates.applied_per_second"
-)
-
 // Deviation returns the prediction's signed error relative to the measured value. ok is false if
 // either value is missing.
 func (c Comparison) Deviation() (share float64, ok bool) {
@@ -99,11 +94,11 @@ func NewCheck(plan *Plan, req Request, p *profile.Profile, c *Calibration, lengt
 		return nil, fmt.Errorf("%w: there are no settings to verify", ErrRequest)
 	}
 	ch := &Check{req: req, plan: plan}
-	planned, err := withSets(p, plan.Sets())
+	planned, err := WithSets(p, plan.Sets())
 	if err == nil {
 		shortening := ch.shorten(planned)
 		ch.Sets = slices.Concat(plan.Sets(), shortening, ch.loadSets(planned, length))
-		ch.p, err = withSets(p, ch.Sets)
+		ch.p, err = WithSets(p, ch.Sets)
 	}
 	if err != nil {
 		return nil, fmt.Errorf("the verification run %w: %w", ErrRequest, err)
@@ -137,7 +132,7 @@ func (ch *Check) loadSets(p *profile.Profile, length time.Duration) (sets []stri
 		}
 	case ch.req.Outage > 0:
 		faults = fmt.Sprintf("[{kind: %s, from: %s, for: %s}]", profile.FaultPostgresStop, checkBeforeOutage, ch.outage())
-		length = checkBeforeOutage + ch.outage() + cmp.Or(length, loadAfterFactor*ch.outage()+defaultLength)
+		length = checkBeforeOutage + ch.outage() + cmp.Or(length, LoadAfterFactor*ch.outage()+defaultLength)
 	default:
 		length = cmp.Or(length, max(defaultLength, seconds(min(minCheckMessages/rate, maxCheckDuration.Seconds()))))
 	}
@@ -156,7 +151,7 @@ func (ch *Check) loadSets(p *profile.Profile, length time.Duration) (sets []stri
 	}
 	return slices.DeleteFunc(sets, func(set string) bool {
 		path, _, _ := strings.Cut(set, "=")
-		return ch.req.setByUser(path)
+		return ch.req.SetByUser(path)
 	})
 }
 
@@ -168,7 +163,7 @@ const drainReserve = 1.3
 func (ch *Check) Judge(r *result.Result, directory string) {
 	v := &Verification{Directory: directory, Run: ch.describe() + ch.scaleText(r), Rows: ch.rows(r), Bottleneck: r.Bottleneck.String()}
 	outcomes := ch.evaluate(r)
-	v.Misses = append(ch.misses(r, v.Rows), missedObjectives(outcomes, "measured")...)
+	v.Misses = append(ch.misses(r, v.Rows), MissedObjectives(outcomes, "measured")...)
 	if v.Met = len(v.Misses) == 0; v.Met && r.Bottleneck != nil { // the run's own advice would compete with the plan's settings
 		v.Bottleneck = (&result.Bottleneck{Name: r.Bottleneck.Name, Evidence: r.Bottleneck.Evidence}).String()
 	}
@@ -178,7 +173,7 @@ func (ch *Check) Judge(r *result.Result, directory string) {
 	case v.Met && ch.req.Queues == 1:
 		ch.markTested()
 	case v.Met && undecided != "": // the run had only one queue, so the servers' total rate is still untested
-		ch.plan.markUndecided(undecided)
+		ch.plan.MarkUndecided(undecided)
 	}
 }
 
@@ -191,9 +186,9 @@ func (p *Plan) conclude(v *Verification, outcomes []result.ThresholdOutcome) {
 		p.Objectives[i].OK = outcomes[i].OK
 	}
 	for _, row := range v.Rows {
-		if share, ok := row.Deviation(); ok && math.Abs(share) > predictionTolerance {
+		if share, ok := row.Deviation(); ok && math.Abs(share) > PredictionTolerance {
 			cells := row.Cells()
-			c.addCaveat("%s was predicted as %s, but the run measured %s", row.Name, cells[1], cells[2])
+			c.AddCaveat("%s was predicted as %s, but the run measured %s", row.Name, cells[1], cells[2])
 		}
 	}
 	switch {
@@ -235,16 +230,16 @@ func (ch *Check) describe() string {
 // rows returns the figures to compare: the default ones, and the metric of each objective.
 func (ch *Check) rows(r *result.Result) []Comparison {
 	if ch.req.Backlog > 0 {
-		row := Comparison{Name: "drain time", Path: drainPath, Measured: numberAt(r, drainPath)}
+		row := Comparison{Name: "drain time", Path: DrainPath, Measured: NumberAt(r, DrainPath)}
 		if ch.forecast != nil {
-			row.Predicted, row.Unsure = numberAt(ch.forecast.Result, drainPath), ch.forecast.uncertain[drainPath]
+			row.Predicted, row.Unsure = NumberAt(ch.forecast.Result, DrainPath), ch.forecast.uncertain[DrainPath]
 		} else if total := ch.plan.Simulated.DrainSeconds; total != nil {
 			row.Predicted = result.Number(ch.backlogShare * *total)
 		}
 		return []Comparison{row}
 	}
 	rows := []Comparison{
-		{Name: "goodput/s", Path: goodputPath},
+		{Name: "goodput/s", Path: GoodputPath},
 		{Name: "sojourn p50", Path: "latency_seconds.sojourn.p50"},
 		{Name: "sojourn p99", Path: "latency_seconds.sojourn.p99"},
 	}
@@ -261,8 +256,8 @@ func (ch *Check) rows(r *result.Result) []Comparison {
 	}
 	for i := range rows {
 		row := &rows[i]
-		if row.Measured = numberAt(r, row.Path); ch.forecast != nil {
-			row.Predicted, row.Unsure = numberAt(ch.forecast.Result, row.Path), ch.forecast.uncertain[row.Path]
+		if row.Measured = NumberAt(r, row.Path); ch.forecast != nil {
+			row.Predicted, row.Unsure = NumberAt(ch.forecast.Result, row.Path), ch.forecast.uncertain[row.Path]
 		}
 		row.Predicted, row.Measured = ch.inProduction(row.Path, row.Predicted), ch.inProduction(row.Path, row.Measured)
 	}
@@ -282,7 +277,7 @@ func (ch *Check) misses(r *result.Result, rows []Comparison) []string {
 	out := []string{}
 	switch first := rows[0]; {
 	case ch.req.Backlog > 0:
-		out = append(out, missedDrain(ch.fullDrain(r, first), ch.req.Within)...)
+		out = append(out, MissedDrain(ch.fullDrain(r, first), ch.req.Within)...)
 	case first.Predicted != nil && (first.Measured == nil || *first.Measured < minGoodputRatio**first.Predicted):
 		out = append(out, fmt.Sprintf("the run did not keep up: goodput was %s/s, not %s/s", first.Cells()[2], first.Cells()[1]))
 	}
@@ -291,7 +286,7 @@ func (ch *Check) misses(r *result.Result, rows []Comparison) []string {
 		what     string
 	}{
 		{r.Messages.Shed, "were never sent"}, {r.Messages.QueuedAtEnd, "were still queued at the end"},
-		{exhausted(r), result.Joined(": ", "were parked after their last retry", r.ParkedProblem().Text())},
+		{Exhausted(r), result.Joined(": ", "were parked after their last retry", r.ParkedProblem().Text())},
 	} {
 		if n.messages > 0 {
 			out = append(out, format.Count(n.messages)+" messages "+n.what)

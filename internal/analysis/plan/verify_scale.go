@@ -28,7 +28,7 @@ func checkScale(req *Request, planned *profile.Profile) float64 {
 	t := &planned.Topology
 	switch {
 	case req.Outage == 0, req.Backlog > 0, planned.Service.Configured(), len(t.Tiers) == 0,
-		slices.ContainsFunc([]string{"topology.time_scale", "faults", "load.duration"}, req.setByUser),
+		slices.ContainsFunc([]string{"topology.time_scale", "faults", "load.duration"}, req.SetByUser),
 		planned.Broker == profile.BrokerSQS,               // its delays are whole seconds
 		planned.Retry.Tokens.Ratio > 0 || t.MaxLength > 0, // a shorter outage would not exhaust these limits
 		t.Strategy == profile.StrategySleep,               // nor reach the consumer timeout
@@ -40,7 +40,7 @@ func checkScale(req *Request, planned *profile.Profile) float64 {
 	if scale > maxCheckScale {
 		return 1
 	}
-	return roundedUp(scale)
+	return RoundedUp(scale)
 }
 
 // growsWithOutage reports whether the value of a shortened run stands for that value divided by the scale.
@@ -73,7 +73,7 @@ func (ch *Check) shorten(planned *profile.Profile) (sets []string) {
 	}
 	for _, t := range ch.timers(planned, scale) {
 		inPlan := slices.ContainsFunc(ch.plan.Sets(), func(set string) bool { return strings.HasPrefix(set, t.Key+"=") })
-		if !given || !inPlan && !ch.req.setByUser(t.Key) {
+		if !given || !inPlan && !ch.req.SetByUser(t.Key) {
 			sets = append(sets, t.Set(scale))
 		}
 	}

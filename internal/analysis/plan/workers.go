@@ -19,10 +19,10 @@ type sizing struct {
 // the pessimistic case or, failing that, at the measured speed.
 func (pl *planner) planWorkers() error {
 	asMeasured := func(w *planner) *planner { return w }
-	reason := fmt.Sprintf("the minimum that meets every objective at no more than %s utilization, even if handlers and servers are %s slower", format.Percent(maxUtilisation), format.Percent(pl.calibration.margin()))
+	reason := fmt.Sprintf("the minimum that meets every objective at no more than %s utilization, even if handlers and servers are %s slower", format.Percent(MaxUtilisation), format.Percent(pl.calibration.margin()))
 	best, found, err := pl.searchSizing((*planner).pessimistic)
 	if err == nil && !found {
-		reason = fmt.Sprintf("the minimum that meets every objective at the measured speed and no more than %s utilization", format.Percent(maxUtilisation))
+		reason = fmt.Sprintf("the minimum that meets every objective at the measured speed and no more than %s utilization", format.Percent(MaxUtilisation))
 		best, found, err = pl.searchSizing(asMeasured)
 		if found {
 			pl.plan.Certainty.Reasons = []string{fmt.Sprintf("there is no margin: an objective is missed if handlers and servers are %s slower", format.Percent(pl.calibration.margin()))}
@@ -53,7 +53,7 @@ const maxWorkersFactor = 16
 func (pl *planner) searchSizing(scenario func(*planner) *planner) (best sizing, found bool, err error) {
 	best = sizing{1, pl.original.Workers.Concurrency, 1}
 	pl.resize(best)
-	limit := maximumOf("workers.count")
+	limit := MaximumOf("workers.count")
 	neededHandlers := scenario(pl).initialWorkers() * best.concurrency
 	best.concurrency = max(best.concurrency, min(pl.maxConcurrency(), (neededHandlers+limit-1)/limit))
 	for concurrency := best.concurrency; concurrency <= pl.maxConcurrency(); concurrency *= 2 {
@@ -74,12 +74,12 @@ func (pl *planner) searchSizing(scenario func(*planner) *planner) (best sizing, 
 func (pl *planner) maxConcurrency() int {
 	original := &pl.original.Workers
 	switch {
-	case pl.req.setByUser("workers.concurrency"), pl.req.setByUser("workers.count"), pl.original.Sharded():
+	case pl.req.SetByUser("workers.concurrency"), pl.req.SetByUser("workers.count"), pl.original.Sharded():
 		return original.Concurrency
-	case pl.req.setByUser("workers.prefetch"):
+	case pl.req.SetByUser("workers.prefetch"):
 		return original.Prefetch
 	default:
-		return maximumOf("workers.concurrency")
+		return MaximumOf("workers.concurrency")
 	}
 }
 
@@ -87,7 +87,7 @@ func (pl *planner) maxConcurrency() int {
 // workers.
 func (pl *planner) searchPrefetch(scenario func(*planner) *planner, concurrency int) (best sizing, found bool, err error) {
 	for _, spare := range pl.spareCandidates(concurrency) {
-		s, limit := sizing{1, concurrency, spare}, maximumOf("workers.count")
+		s, limit := sizing{1, concurrency, spare}, MaximumOf("workers.count")
 		if found {
 			limit = best.workers - 1
 		}
@@ -107,7 +107,7 @@ func (pl *planner) searchPrefetch(scenario func(*planner) *planner, concurrency 
 func (pl *planner) spareCandidates(concurrency int) []int {
 	pl.resize(sizing{1, concurrency, 0})
 	switch {
-	case pl.req.setByUser("workers.prefetch"):
+	case pl.req.SetByUser("workers.prefetch"):
 		return []int{0}
 	case pl.refillSeconds() <= idleShare*pl.handlerSeconds():
 		return []int{0}
@@ -153,7 +153,7 @@ func (pl *planner) searchCount(scenario func(*planner) *planner, s sizing, limit
 func (pl *planner) initialWorkers() int {
 	if pl.req.Within > 0 {
 		draining := float64(pl.req.Backlog) / pl.totalQueues() / pl.req.Within.Seconds()
-		return max(pl.workersFor(pl.planned.Load.Rate), pl.workersFor(maxUtilisation*(pl.planned.Load.Rate+draining)))
+		return max(pl.workersFor(pl.planned.Load.Rate), pl.workersFor(MaxUtilisation*(pl.planned.Load.Rate+draining)))
 	}
 	if pl.req.Backlog > 0 { // without an objective, the question is how long the present workers take
 		return max(pl.workersFor(pl.planned.Load.Rate), pl.original.Workers.Count)
@@ -161,10 +161,10 @@ func (pl *planner) initialWorkers() int {
 	return pl.workersFor(pl.planned.Load.Rate)
 }
 
-// workersFor returns the number of workers that a rate needs at maxUtilisation.
+// workersFor returns the number of workers that a rate needs at MaxUtilisation.
 func (pl *planner) workersFor(rate float64) int {
 	perWorker := pl.workerBound().rate / float64(pl.planned.Workers.Count)
-	return max(1, int(math.Ceil(min(pl.attemptRate(rate)/(maxUtilisation*perWorker), math.MaxInt32))))
+	return max(1, int(math.Ceil(min(pl.attemptRate(rate)/(MaxUtilisation*perWorker), math.MaxInt32))))
 }
 
 // minWorkers returns the minimum number of workers that the profile's other keys allow.
@@ -177,10 +177,10 @@ func (pl *planner) minWorkers() int {
 
 // clampWorkers returns the nearest number of workers that the plan may recommend.
 func (pl *planner) clampWorkers(workers int) int {
-	if pl.req.setByUser("workers.count") {
+	if pl.req.SetByUser("workers.count") {
 		return pl.original.Workers.Count
 	}
-	return min(max(workers, pl.minWorkers()), maximumOf("workers.count"))
+	return min(max(workers, pl.minWorkers()), MaximumOf("workers.count"))
 }
 
 // fewEvents is the number of simulation events below which random variation matters, so that the
@@ -189,15 +189,15 @@ const fewEvents = 30_000
 
 // simulateMisses simulates the settings and returns the reasons why they are insufficient.
 func (pl *planner) simulateMisses() ([]string, error) {
-	if u := pl.attemptRate(pl.planned.Load.Rate) / pl.workerBound().rate; u > maxUtilisation {
-		return []string{fmt.Sprintf("utilization is %s, above %s", format.Percent(u), format.Percent(maxUtilisation))}, nil
+	if u := pl.attemptRate(pl.planned.Load.Rate) / pl.workerBound().rate; u > MaxUtilisation {
+		return []string{fmt.Sprintf("utilization is %s, above %s", format.Percent(u), format.Percent(MaxUtilisation))}, nil
 	}
 	if misses := pl.missesByFormula(); len(misses) > 0 {
 		return misses, nil
 	}
-	f, err := Simulate(pl.planned, pl.calibration, 0, searchEvents)
+	f, err := Simulate(pl.planned, pl.calibration, 0, SearchEvents)
 	if err == nil && f.Outcome.Events < fewEvents && len(pl.req.SLOs) > 0 {
-		f, err = predict(pl.planned, pl.calibration, searchEvents, minRuns)
+		f, err = predict(pl.planned, pl.calibration, SearchEvents, minRuns)
 	}
 	if err != nil {
 		return nil, err
@@ -209,17 +209,17 @@ func (pl *planner) simulateMisses() ([]string, error) {
 func (pl *planner) resize(s sizing) {
 	p, original := &pl.planned.Workers, &pl.original.Workers
 	p.Count, p.Concurrency, pl.prefetchHeadroom = s.workers, s.concurrency, s.prefetchHeadroom
-	if !pl.req.setByUser("workers.prefetch") {
+	if !pl.req.SetByUser("workers.prefetch") {
 		// The buffer must cover the messages that a worker finishes while an ack is batched and in
 		// transit.
 		inFlight := float64(p.Concurrency) / pl.handlerSeconds() * (pl.calibration.Confirm + p.AckInterval).Seconds()
-		p.Prefetch = min(maximumOf("workers.prefetch"), p.Concurrency+int(math.Ceil(float64(s.prefetchHeadroom)*inFlight)))
-		if pl.req.setByUser("workers.ack_batch") {
+		p.Prefetch = min(MaximumOf("workers.prefetch"), p.Concurrency+int(math.Ceil(float64(s.prefetchHeadroom)*inFlight)))
+		if pl.req.SetByUser("workers.ack_batch") {
 			p.Prefetch = max(p.Prefetch, original.AckBatch)
 		}
 	}
 	p.AckBatch, p.PoolSize = min(original.AckBatch, p.Prefetch), original.PoolSize
-	if free := pl.calibration.freeConnections(); p.PoolSize == 0 && free > 0 && pl.connections() > free && !pl.req.setByUser("workers.pool_size") {
+	if free := pl.calibration.freeConnections(); p.PoolSize == 0 && free > 0 && pl.connections() > free && !pl.req.SetByUser("workers.pool_size") {
 		p.PoolSize = max(1, min(free/pl.req.Queues, pl.poolNeeded())/max(1, p.Processes))
 	}
 	if pl.req.Backlog > 0 {
@@ -238,7 +238,7 @@ func (pl *planner) poolNeeded() int {
 func (pl *planner) addWorkerSettings(reason string) {
 	p, original := &pl.planned.Workers, &pl.original.Workers
 	add := func(path string, value int, reason string) {
-		if pl.req.setByUser(path) {
+		if pl.req.SetByUser(path) {
 			reason = "as given with --set"
 		}
 		pl.addSetting(path, strconv.Itoa(value), reason)
@@ -253,7 +253,7 @@ func (pl *planner) addWorkerSettings(reason string) {
 	if p.Concurrency == original.Concurrency {
 		add("workers.concurrency", p.Concurrency, "handlers per worker, as in the input runs")
 	} else {
-		add("workers.concurrency", p.Concurrency, fmt.Sprintf("raised from %d, since a profile has at most %d workers", original.Concurrency, maximumOf("workers.count")))
+		add("workers.concurrency", p.Concurrency, fmt.Sprintf("raised from %d, since a profile has at most %d workers", original.Concurrency, MaximumOf("workers.count")))
 	}
 	if pl.prefetchHeadroom == 0 {
 		add("workers.prefetch", p.Prefetch, "one message per handler, so that none waits behind a slow one")
@@ -266,7 +266,7 @@ func (pl *planner) addWorkerSettings(reason string) {
 	if p.PoolSize != original.PoolSize {
 		add("workers.pool_size", p.PoolSize, fmt.Sprintf("one connection per handler would exceed max_connections=%d", pl.calibration.maxConnections))
 	}
-	if limit := original.Scale.Max; limit > 0 && limit < p.Count && !pl.req.setByUser("workers.scale.most") {
+	if limit := original.Scale.Max; limit > 0 && limit < p.Count && !pl.req.SetByUser("workers.scale.most") {
 		add("workers.scale.most", p.Count, "must not be below workers.count")
 	}
 }

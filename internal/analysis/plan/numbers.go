@@ -1,0 +1,51 @@
+package plan
+
+import (
+	"math"
+	"strconv"
+	"strings"
+	"time"
+
+	"spillway/internal/analysis/format"
+	"spillway/internal/broker/topology"
+	"spillway/internal/result"
+)
+
+func seconds(x float64) time.Duration { return time.Duration(x * float64(time.Second)) }
+
+// RoundedUp rounds a positive number up to two significant digits.
+func RoundedUp(x float64) float64 {
+	unit := math.Pow(10, math.Floor(math.Log10(x))-1)
+	rounded, _ := strconv.ParseFloat(strconv.FormatFloat(math.Ceil(x/unit-1e-9)*unit, 'g', 2, 64), 64) // it was just formatted
+	return rounded
+}
+
+// InstancesText formats a number of instances with its noun.
+func InstancesText(n int) string {
+	if n == 1 {
+		return "1 instance"
+	}
+	return format.Count(n) + " instances"
+}
+
+// RoundText formats a duration that a user has given, without a smaller unit that is 0.
+func RoundText(s float64) string {
+	for _, unit := range []struct {
+		seconds float64
+		name    string
+	}{{3600, " h"}, {60, " min"}, {1, " s"}} {
+		if n := s / unit.seconds; n >= 1 && n == float64(int64(n)) {
+			return format.Count(n) + unit.name
+		}
+	}
+	return result.DurationText(s)
+}
+
+// DelayNames formats delays as "30s, 5m".
+func DelayNames(delays []time.Duration) string {
+	names := make([]string, len(delays))
+	for i, d := range delays {
+		names[i] = topology.TierName(d)
+	}
+	return strings.Join(names, ", ")
+}

@@ -1,0 +1,86 @@
+package plan
+
+import (
+	"cmp"
+	"fmt"
+	"math"
+	"slices"
+	"time"
+
+	"spillway/internal/result"
+)
+
+// The paths in result.json of the figures that are predicted for a user's service.
+const (
+	OldestPath = "oldest_age_seconds.unsettled.max"
+	StormPath  = "retry_storm.peak_returns_per_second"
+	ParkedPath = "messages.parked"
+)
+
+// The paths of the figures that show whether a run kept up.
+const (
+	DrainPath   = "backlog.drain_seconds"
+	GoodputPath = "rates.applied_per_second"
+)
+
+// AllMet reports whether every objective holds.
+func AllMet(outcomes []result.ThresholdOutcome) bool {
+	return !slices.ContainsFunc(outcomes, func(o result.ThresholdOutcome) bool { return !o.OK })
+}
+
+// MissedObjectives describes the objectives that do not hold. source is "expected" or "measured".
+func MissedObjectives(outcomes []result.ThresholdOutcome, source string) (out []string) {
+	for _, o := range outcomes {
+		if !o.OK {
+			out = append(out, fmt.Sprintf("%s is missed: %s %s", o.Expression, source, cmp.Or(o.Text(), "no value")))
+		}
+	}
+	return out
+}
+
+// MissedDrain describes a drain time that exceeds within. A nil drain means that the backlog never
+// drains.
+func MissedDrain(drain *float64, within time.Duration) []string {
+	switch {
+	case drain == nil:
+		return []string{"the backlog does not drain"}
+	case within > 0 && *drain > within.Seconds():
+		return []string{fmt.Sprintf("the backlog drains in %s, not within %s", result.DurationText(*drain), result.DurationText(within.Seconds()))}
+	default:
+		return nil
+	}
+}
+
+// Exhausted returns how many messages were parked because their retries ran out.
+func Exhausted(r *result.Result) int64 {
+	byReason := r.Messages.ParkedByReason
+	return byReason["attempts-exhausted"] + byReason["age-exhausted"] + byReason["budget-exhausted"]
+}
+
+// The periods over which rare failures are counted.
+const (
+	Day  = 24 * time.Hour
+	year = 365 * Day
+)
+
+// ParkedIn returns how many of the messages of a period fail every attempt by chance.
+func ParkedIn(period time.Duration, rate, failShare float64, attempts int) float64 {
+	return period.Seconds() * rate * math.Pow(failShare, float64(attempts))
+}
+
+// AttemptsFor returns the fewest attempts with which chance parks less than one message in a year.
+func AttemptsFor(rate, failShare float64) int {
+	attempts := 1
+	for attempts < MaxAttempts && ParkedIn(year, rate, failShare, attempts) >= 1 {
+		attempts++
+	}
+	return attempts
+}
+
+// WithParkedOfADay returns a copy of a predicted result that also counts the messages which chance parks in a day. A simulation
+// of minutes would show none of them, so an objective on parked messages is judged on this.
+func WithParkedOfADay(r *result.Result, perDay float64) *result.Result {
+	copied := *r
+	copied.Messages.Parked = max(r.Messages.Parked, int64(math.Round(perDay)))
+	return &copied
+}

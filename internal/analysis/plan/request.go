@@ -1,0 +1,157 @@
+package plan
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"math"
+	"slices"
+	"strings"
+	"time"
+
+	"spillway/internal/analysis/format"
+	"spillway/internal/profile"
+)
+
+// ErrRequest is wrapped by errors for an invalid or unsupported request.
+var ErrRequest = errors.New("cannot be planned")
+
+// What an outage takes down.
+const (
+	OfDatabase   = "database"
+	OfDependency = "dependency"
+)
+
+// Request describes the load and the objectives to plan for.
+type Request struct {
+	Rate     float64 // total messages per second
+	Size     int     // body size in bytes
+	Outage   time.Duration
+	OutageOf string // OfDatabase, which is the default, or OfDependency
+	SLOs     []profile.Threshold
+	// Arrivals is the arrival process, as in a profile. The default is poisson, because evenly
+	// spaced arrivals hide queueing delay.
+	Arrivals string
+
+	Stacks int       // broker and database pairs that share the load, each as fast as the measured pair; at least 1
+	Queues int       // work queues per stack; at least 1
+	Disk   float64   // free bytes on a broker's disk before its alarm; 0 if unknown
+	Memory float64   // bytes of memory before a broker's alarm; 0 if unknown
+	Day    []float64 // daily load curve in equal intervals, as fractions of Rate; may be nil
+
+	// For a user's service. Without Day, Peak or Traffic, the rate is constant.
+	Peak           float64 // rate for PeakFor; Rate comes before and after it
+	PeakFor        time.Duration
+	Traffic        *Traffic
+	StartTime      time.Duration // until a new instance consumes; 0 is DefaultStartTime
+	MaxConnections int           // to the database, of all instances; 0 if unknown
+	Instances      int           // a service.count that the user has set, above what a profile may have
+
+	// ExternalDatabase is set if further runs use a PostgreSQL server that spillway cannot stop.
+	ExternalDatabase bool
+
+	Backlog int64         // total messages queued at the start; with a backlog, Rate may be 0
+	Within  time.Duration // maximum drain time, of Backlog or of a service's outage in varying traffic; 0 means no objective
+
+	KeysSetByUser []string // profile keys, such as "workers.count", that the plan must not change
+	StatedRetries []string // --set arguments for RetryKeys: the current settings of a user's service, which the plan may replace
+}
+
+// SetByUser reports whether the user has set the key, one of its parents, or one of its children.
+func (r *Request) SetByUser(path string) bool {
+	return slices.ContainsFunc(r.KeysSetByUser, func(set string) bool { return isWithin(path, set) || isWithin(set, path) })
+}
+
+// isWithin reports whether path is key or one of its children.
+func isWithin(path, key string) bool { return path == key || strings.HasPrefix(path, key+".") }
+
+// maxOutage bounds a simulation's memory: it keeps ten steps per second for four times the outage.
+const maxOutage = 24 * time.Hour
+
+// Check returns an error if the request cannot be planned for a profile, whatever its runs show. It wraps ErrRequest, ErrNoMetric
+// or ErrNoRun.
+func (r *Request) Check(p *profile.Profile) error {
+	switch err := r.check(); {
+	case err != nil:
+		return err
+	case p.Service.Configured():
+		return r.checkService(p)
+	case r.OutageOf == OfDependency:
+		return fmt.Errorf("%w: --outage-of dependency is for your own service; to simulate the fault workers.fail, use --predict", ErrRequest)
+	case r.Peak > 0 || r.Traffic != nil || r.StartTime > 0 || r.MaxConnections > 0:
+		return fmt.Errorf("%w: --peak, --traffic, --start-time and --max-connections are for your own service; for the built-in workers, give the peak as --rate, or use --day", ErrRequest)
+	case r.Within > 0 && r.Backlog == 0:
+		return fmt.Errorf("%w: --within needs --backlog", ErrRequest)
+	default:
+		return r.checkObjectives()
+	}
+}
+
+func (r *Request) check() error {
+	switch {
+	case !(r.Rate > 0 || r.Rate == 0 && r.Backlog != 0) || math.IsInf(r.Rate, 0):
+		return fmt.Errorf("%w: invalid rate of %v messages per second", ErrRequest, r.Rate)
+	case r.Outage < 0 || r.Size < 0 || r.Stacks < 1 || r.Queues < 1:
+		return fmt.Errorf("%w: --outage must not be negative, and --brokers and --queues must be 1 or more", ErrRequest)
+	case r.Outage > maxOutage:
+		return fmt.Errorf("%w: an outage of %v exceeds the maximum of %v", ErrRequest, r.Outage, maxOutage)
+	default:
+		return cmp.Or(r.checkTraffic(), r.checkBacklog(), r.checkKeysSetByUser())
+	}
+}
+
+func (r *Request) checkBacklog() error {
+	switch {
+	case r.Backlog < 0 || r.Within < 0:
+		return fmt.Errorf("%w: --backlog and --within must not be negative", ErrRequest)
+	case r.Within > 0 && r.Backlog == 0 && (r.Outage == 0 || !r.HasTraffic()):
+		return fmt.Errorf("%w: --within needs --backlog, or an --outage in the varying traffic of your own service", ErrRequest)
+	case r.Backlog > 0 && (r.Outage > 0 || r.HasTraffic() || len(r.SLOs) > 0):
+		return fmt.Errorf("%w: --backlog cannot be combined with --outage, --slo or varying traffic; use --within as its objective", ErrRequest)
+	default:
+		return nil
+	}
+}
+
+// checkKeysSetByUser rejects a --set of a key that the request itself determines.
+func (r *Request) checkKeysSetByUser() error {
+	for _, key := range [][2]string{
+		{"load.rate", "--rate"}, {"load.backlog", "--backlog"}, {"load.mode", "--rate"},
+		{"load.shape", "--day or, for a service, --traffic"}, {"faults", "--outage"}, {"thresholds", "--slo"},
+	} {
+		if r.SetByUser(key[0]) {
+			return fmt.Errorf("%w: the plan sets %s itself; use %s, or --predict for a whole profile", ErrRequest, key[0], key[1])
+		}
+	}
+	return nil
+}
+
+// maxPeakFor bounds the length of a peak.
+const maxPeakFor = maxTrafficSpan
+
+// maxPlannedRate is the highest rate of a peak, as of a profile's load.
+const maxPlannedRate = 10_000_000
+
+func (r *Request) checkTraffic() error {
+	switch {
+	case (r.Peak != 0) != (r.PeakFor != 0):
+		return fmt.Errorf("%w: --peak and --peak-for need each other, as in --peak 500 --peak-for 2h", ErrRequest)
+	case r.Peak != 0 && !(r.Peak >= r.Rate && r.Peak <= maxPlannedRate):
+		return fmt.Errorf("%w: --peak %s must be from --rate %s to %s: both are messages per second, so five times the rate is --peak %s",
+			ErrRequest, format.Exact(r.Peak), format.Exact(r.Rate), format.Count(maxPlannedRate), format.Exact(5*r.Rate))
+	case r.PeakFor != 0 && (r.PeakFor < time.Second || r.PeakFor > maxPeakFor):
+		return fmt.Errorf("%w: --peak-for must be from 1 s to %d days", ErrRequest, maxPeakFor/Day)
+	case r.Peak > 0 && r.Day != nil, r.Traffic != nil && (r.Peak > 0 || r.Day != nil):
+		return fmt.Errorf("%w: give only one of --peak, --day and --traffic", ErrRequest)
+	default:
+		return nil
+	}
+}
+
+// HasTraffic reports whether the rate varies, so that the plan for a user's service is that of a fleet.
+func (r *Request) HasTraffic() bool { return r.Peak > 0 || r.Day != nil || r.Traffic != nil }
+
+// LimitsParked reports whether an objective says how many messages may be parked.
+func (r *Request) LimitsParked() bool {
+	return slices.ContainsFunc(r.SLOs, func(t profile.Threshold) bool { return t.Path == ParkedPath })
+}

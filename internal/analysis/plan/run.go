@@ -1,0 +1,166 @@
+package plan
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"math"
+	"slices"
+	"strings"
+
+	"spillway/internal/analysis/format"
+	"spillway/internal/profile"
+	"spillway/internal/result"
+)
+
+// Errors for runs that no plan can use.
+var (
+	// ErrNoMetric is returned for a result that lacks a metric that planning needs.
+	ErrNoMetric = errors.New("has no samples of a metric that a plan needs")
+	// ErrNoRun is returned when no valid result remains.
+	ErrNoRun = errors.New("no result to plan from")
+
+	// ErrOtherBroker completes the error for a simulation of a broker other than RabbitMQ.
+	ErrOtherBroker = errors.New("another broker, and plans model only RabbitMQ's retries; use `spillway search` to find the maximum rate or outage")
+)
+
+// Run is a result together with its profile.
+type Run struct {
+	Result  *result.Result
+	Profile *profile.Profile
+}
+
+// Crashed reports whether a process of the service exited without a fault, so that fewer instances worked than the profile has.
+func (r Run) Crashed() bool {
+	return len(r.Result.Faults) == 0 && r.Result.HasFinding(result.CodeServiceEnded)
+}
+
+// memoryStep is the granularity at which memory sizes are compared, since the amount that the
+// kernel reserves varies.
+const memoryStep = 1 << 30
+
+// HardwareOf describes the machine and servers of a run. Runs can be combined only if their
+// descriptions are equal.
+func HardwareOf(r *result.Result) string {
+	e := &r.Environment
+	place := "remote servers"
+	if e.Colocated {
+		place = "servers on the same machine"
+	}
+	memory := math.Round(float64(e.Host.MemoryBytes) / memoryStep)
+	return fmt.Sprintf("%s, %d CPUs, %.0f GiB, %s %s, PostgreSQL %s, %s", e.Host.OS, e.Host.CPUs, memory,
+		e.Broker.Product, leadingVersion(e.Broker.Version, 2), leadingVersion(e.Postgres.Version, 1), place)
+}
+
+// leadingVersion returns the leading parts of a version, without the patch level.
+func leadingVersion(version string, parts int) string {
+	numbers := strings.Split(version, ".")
+	return strings.Join(numbers[:min(parts, len(numbers))], ".")
+}
+
+// Throughput is the rate that one run reached.
+type Throughput struct {
+	Run
+
+	Rate       float64 // messages applied or refused per second: while the run had a backlog, if it did, otherwise over the entire load
+	Backlogged bool
+}
+
+func ThroughputOf(r Run) Throughput {
+	t := Throughput{Run: r, Rate: backloggedRate(r)}
+	if b := r.Result.Backlog; b != nil && b.ProcessedPerSecond != nil && t.Rate == 0 && !r.Result.AcksEarly() {
+		t.Rate = *b.ProcessedPerSecond
+	}
+	t.Backlogged = t.Rate > 0
+	if applied := r.Result.Handled(); applied != nil {
+		t.Rate = max(t.Rate, *applied)
+	}
+	return t
+}
+
+// minBackloggedSeconds is the number of backlogged seconds needed to measure a throughput.
+const minBackloggedSeconds = 3
+
+// backloggedRate returns the messages applied or refused per second while the work queue held more
+// messages than there are handlers, no fault was active and no breaker was open. It returns 0 if
+// that lasted less than minBackloggedSeconds.
+func backloggedRate(r Run) float64 {
+	s, err := result.ReadSeries(r.Result.Dir)
+	if err != nil {
+		return 0 // the result is still usable without its series
+	}
+	handlers := float64(r.Profile.Workers.Count * r.Profile.Workers.Concurrency)
+	elapsed, ready, applied, refused := s.Numbers[result.ElapsedColumn], s.Numbers["ready"], s.Numbers["applied"], s.Numbers["refused"]
+	if ready == nil || applied == nil {
+		return 0
+	}
+	steps, effects, duration := 0, 0.0, 0.0
+	for i := 1; i < s.Len(); i++ {
+		full := ready[i-1] > handlers && ready[i] > handlers // false for NaN, which is unknown
+		state := textAt(s, "breaker_state", i)
+		if !full || state == "open" || state == "half-open" || textAt(s, "fault", i) != "" || math.IsNaN(applied[i]) {
+			continue
+		}
+		steps, effects, duration = steps+1, effects+applied[i], duration+elapsed[i]-elapsed[i-1]
+		if i < len(refused) && !math.IsNaN(refused[i]) { // unknown for a user's service
+			effects += refused[i]
+		}
+	}
+	if steps < minBackloggedSeconds {
+		return 0
+	}
+	return effects / duration
+}
+
+// textAt returns a cell of a text column, or "" if the column is empty.
+func textAt(s *result.Series, column string, row int) string {
+	if cells := s.Texts[column]; cells != nil {
+		return cells[row]
+	}
+	return ""
+}
+
+// RateTolerance is the factor by which a rate may exceed the highest measured one and still count
+// as measured.
+const RateTolerance = 1.05
+
+// BottleneckText describes a run's bottleneck, and whether it was a client's or a server's.
+func BottleneckText(b *result.Bottleneck) string {
+	switch {
+	case b == nil:
+		return "bottleneck unknown: a result without stages"
+	case b.Name == result.BottleneckNone:
+		return "nothing was saturated at that rate"
+	case !b.Identified(): // no single bottleneck was identified
+		return "bottleneck unclear"
+	case b.ServerSaturated():
+		return "the " + b.Name + " was saturated"
+	case b.Name == result.BottleneckSlowStatement: // it may saturate the database or not
+		return "bottleneck " + b.Name
+	case slices.Contains([]string{result.BottleneckRowLock, result.BottleneckLock, result.BottleneckDatabaseDistance, result.BottleneckBrokerAlarm}, b.Name):
+		return "bottleneck " + b.Name + ", not a saturated server"
+	default:
+		return "bottleneck " + b.Name + ": a client-side limit, so the servers were not saturated"
+	}
+}
+
+// Bottlenecks lists each distinct bottleneck of the runs, with its highest throughput.
+func Bottlenecks(runsUsed []Throughput) []string {
+	var kinds []string
+	runCounts, maxRate := map[string]int{}, map[string]float64{}
+	for _, t := range runsUsed {
+		kind := BottleneckText(t.Result.Bottleneck)
+		if runCounts[kind]++; runCounts[kind] == 1 {
+			kinds = append(kinds, kind)
+		}
+		maxRate[kind] = max(maxRate[kind], t.Rate)
+	}
+	out := make([]string, len(kinds))
+	for i, kind := range kinds {
+		out[i] = fmt.Sprintf("%s, up to %s (%s)", result.RunsText(runCounts[kind]), format.Rate(maxRate[kind]), kind)
+	}
+	return out
+}
+
+// ParkedValid returns how many valid messages a run parked. Where it cannot tell, all count.
+func ParkedValid(r *result.Result) int64 { return *cmp.Or(r.Messages.ParkedValid, &r.Messages.Parked) }

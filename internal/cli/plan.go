@@ -16,6 +16,7 @@ import (
 	"github.com/spf13/pflag"
 
 	"spillway/internal/analysis/plan"
+	"spillway/internal/analysis/plan/userservice"
 	"spillway/internal/input/secret"
 	"spillway/internal/profile"
 	"spillway/internal/report"
@@ -166,9 +167,18 @@ type planning struct {
 	source      profile.Source // the profile that the command has measured, if any
 	userSets    []string       // for source
 	base        *planBase
-	calibration *plan.Calibration // nil for a user's service
-	dir         string            // output directory
-	run         *result.Result    // the --verify run, if it finished
+	calibration *plan.Calibration   // nil for a user's service
+	service     *userservice.Answer // nil for the built-in workers
+	dir         string              // output directory
+	run         *result.Result      // the --verify run, if it finished
+}
+
+// whyNotRun says why no run can verify the plan, or returns "".
+func (pl *planning) whyNotRun() string {
+	if pl.service != nil {
+		return pl.service.WhyNotRun()
+	}
+	return pl.WhyNotRun()
 }
 
 func (a *app) plan(ctx context.Context, f *planFlags) error {
@@ -192,7 +202,7 @@ func (a *app) plan(ctx context.Context, f *planFlags) error {
 		return err
 	}
 	var verdict error
-	switch why := pl.WhyNotRun(); {
+	switch why := pl.whyNotRun(); {
 	case f.verify && why == "":
 		verdict = a.verify(ctx, f, pl)
 	case f.verify:

@@ -12,6 +12,7 @@ import (
 
 	"spillway/internal/analysis/compare"
 	"spillway/internal/analysis/plan"
+	"spillway/internal/analysis/plan/userservice"
 	"spillway/internal/profile"
 	"spillway/internal/result"
 	"spillway/internal/run"
@@ -59,7 +60,7 @@ func (a *app) measureAndPlan(ctx context.Context, f *planFlags, pl *planning) (e
 	pr.runner.panel.expectsBacklog.Store(true)
 	defer func() { err = withWriteError(err, pr.runner.close()) }()
 	for len(pr.made) < maxProbes {
-		probe := plan.NextProbe(pl.req, p, pr.runs, pl.Plan)
+		probe := pr.nextProbe(p)
 		if probe == nil || slices.Contains(pr.made, strings.Join(probe.Sets, " ")) {
 			break
 		}
@@ -71,6 +72,13 @@ func (a *app) measureAndPlan(ctx context.Context, f *planFlags, pl *planning) (e
 		}
 	}
 	return nil
+}
+
+func (pr *prober) nextProbe(p *profile.Profile) *plan.Probe {
+	if p.Service.Configured() {
+		return userservice.NextProbe(p, pr.runs, pr.pl.service)
+	}
+	return plan.NextProbe(pr.runs)
 }
 
 // start reads the profile, and refuses a question that no run could answer.
@@ -94,7 +102,12 @@ func (pr *prober) start() (*profile.Profile, error) {
 		key, _, _ := strings.Cut(set, "=")
 		pl.req.KeysSetByUser = append(pl.req.KeysSetByUser, key)
 	}
-	if err := pl.req.Check(p); err != nil {
+	if p.Service.Configured() {
+		err = userservice.CheckRequest(&pl.req, p)
+	} else {
+		err = plan.CheckRequest(&pl.req)
+	}
+	if err != nil {
 		return nil, planError(err)
 	}
 	if p.SendsRequests() {

@@ -14,6 +14,7 @@ import (
 
 	"spillway/internal/analysis/compare"
 	"spillway/internal/analysis/plan"
+	"spillway/internal/analysis/plan/userservice"
 	"spillway/internal/analysis/sweep"
 	"spillway/internal/profile"
 	"spillway/internal/result"
@@ -41,9 +42,9 @@ func (pl *planning) statedBy(p *profile.Profile, sets []string) (others []string
 		key, value, _ := strings.Cut(set, "=")
 		n, _ := strconv.Atoi(value) // the profile's rules report what is no number
 		switch {
-		case service && slices.Contains(plan.RetryKeys, key) && (req.Outage > 0 || req.HasTraffic()):
+		case service && slices.Contains(userservice.RetryKeys, key) && (req.Outage > 0 || req.HasTraffic()):
 			req.StatedRetries = append(req.StatedRetries, set)
-		case service && key == "service.count" && n > plan.MaxRunInstances():
+		case service && key == "service.count" && n > userservice.MaxRunInstances():
 			req.Instances = n
 		default:
 			others = append(others, set)
@@ -61,7 +62,9 @@ func (pl *planning) build(runs []plan.Run, sets []string) (err error) {
 		return usageError(err)
 	}
 	if p := pl.base.profile; p.Service.Configured() {
-		pl.Plan, err = plan.BuildInstances(pl.req, p, runs)
+		if pl.service, err = userservice.Build(pl.req, p, runs); err == nil {
+			pl.Plan = pl.service.Plan
+		}
 	} else if pl.calibration, err = plan.Calibrate(runs); err == nil {
 		pl.Plan, err = plan.Build(pl.req, p, pl.calibration)
 	}

@@ -14,6 +14,7 @@ import (
 
 	"spillway/internal/analysis/compare"
 	"spillway/internal/analysis/plan"
+	"spillway/internal/analysis/plan/userservice"
 	"spillway/internal/analysis/series"
 	"spillway/internal/input/secret"
 	"spillway/internal/result"
@@ -23,21 +24,11 @@ import (
 // bar.
 const verifyOverhead = 5 * time.Second
 
-// planCheck is a run that verifies a plan.
-type planCheck interface {
-	Overrides() []string
-	Length() time.Duration
-	Judge(r *result.Result, directory string)
-}
-
 // verify runs the plan's settings and judges the plan by that run. On error the verdict is unchanged.
 func (a *app) verify(ctx context.Context, f *planFlags, pl *planning) error {
-	check, err := interruptible(a, func() (planCheck, error) {
-		if pl.Fleet != nil {
-			return plan.NewFleetCheck(pl.Plan, f.verifyFor)
-		}
-		if len(pl.Retries) > 0 {
-			return plan.NewOutageCheck(pl.Plan, f.verifyFor)
+	check, err := interruptible(a, func() (*plan.Check, error) {
+		if pl.service != nil {
+			return pl.service.NewCheck(f.verifyFor)
 		}
 		return plan.NewCheck(pl.Plan, pl.req, pl.base.profile, pl.calibration, f.verifyFor)
 	})
@@ -52,7 +43,7 @@ func (a *app) verify(ctx context.Context, f *planFlags, pl *planning) error {
 	if err != nil {
 		return err
 	}
-	p, err := a.profileToRun(source, overrides{servers: &f.servers, sets: slices.Concat(sets, check.Overrides())})
+	p, err := a.profileToRun(source, overrides{servers: &f.servers, sets: slices.Concat(sets, check.Sets)})
 	if err != nil {
 		return err
 	}
@@ -141,7 +132,7 @@ func (f *planFlags) nextWithoutRun(pl *planning, given, elsewhere rerun) []serie
 	switch {
 	case len(pl.MissingRunSets) > 0:
 		out := filepath.Join(pl.dir, "run")
-		run := elsewhere.without("slo").unset(pl.unmeasuredKeys()...).unset(plan.RetryKeys...).set(pl.MissingRunSets...).with("out", out)
+		run := elsewhere.without("slo").unset(pl.unmeasuredKeys()...).unset(userservice.RetryKeys...).set(pl.MissingRunSets...).with("out", out)
 		why := "Measure with a different number of instances"
 		if f.outage > 0 {
 			why = "Measure what the runs do not show"
@@ -150,11 +141,11 @@ func (f *planFlags) nextWithoutRun(pl *planning, given, elsewhere rerun) []serie
 			{Why: why, Command: run.command("run")},
 			{Why: "Plan again", Command: planCommand(given, append(slices.Clone(f.from), out), f.verify)},
 		}
-	case pl.WhyNotRun() == "" && pl.Fleet != nil:
+	case pl.whyNotRun() == "" && pl.Fleet != nil:
 		return []series.Next{{Why: "Run the scenario scaled down, and compare", Command: planCommand(given, f.from, true)}}
-	case pl.WhyNotRun() == "":
+	case pl.whyNotRun() == "":
 		return []series.Next{{Why: "Run these settings and compare", Command: planCommand(given, f.from, true)}}
-	case len(pl.Retries) > 0, pl.Fleet != nil, pl.ExceedsRun():
+	case len(pl.Retries) > 0, pl.Fleet != nil, pl.service != nil && pl.service.ExceedsRun():
 		return []series.Next{{Why: "See every figure and reason", Command: shellCommand("report", pl.dir)}}
 	default:
 		return []series.Next{{Why: "Measure what these settings sustain", Command: f.searchCommand(elsewhere, pl)}}

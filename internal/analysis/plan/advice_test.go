@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"spillway/internal/analysis/plan"
+	"spillway/internal/analysis/plan/plantest"
 	"spillway/internal/profile"
 	"spillway/internal/result"
 	"spillway/internal/testutil/must"
@@ -29,16 +30,6 @@ func planSingle(t *testing.T, req plan.Request, sets ...string) *plan.Plan {
 	return planned(t, req, single(t, sets...), from(t, single(t), "one", "two"))
 }
 
-func wantText(t *testing.T, made *plan.Plan, wants ...string) {
-	t.Helper()
-	said := text(t, made)
-	for _, want := range wants {
-		if !strings.Contains(said, want) {
-			t.Errorf("no %q in\n%s", want, said)
-		}
-	}
-}
-
 func TestMake_onlyASaturatedServerIsALimit(t *testing.T) {
 	t.Parallel()
 	for name, row := range map[string]struct {
@@ -51,14 +42,14 @@ func TestMake_onlyASaturatedServerIsALimit(t *testing.T) {
 		"earlier release": {nil, 1, "unknown whether a client or a server limited them"},
 		"the broker":      {&result.Bottleneck{Name: result.BottleneckBroker}, 16, "one was saturated at 33 msg/s"},
 	} {
-		r, p := measured("far"), single(t)
+		r, p := plantest.Measured("far"), single(t)
 		r.Rates.Applied, r.Bottleneck = result.Number(33), row.bottleneck
-		r.Dir = folder(t, "1,33,0,30,closed,", "2,33,0,60,closed,", "3,33,0,90,closed,", "4,33,0,120,closed,")
+		r.Dir = plantest.SeriesDir(t, "1,33,0,30,closed,", "2,33,0,60,closed,", "3,33,0,90,closed,", "4,33,0,120,closed,")
 		made := planned(t, plan.Request{Rate: 400}, p, calibrated(t, plan.Run{Result: r, Profile: p}))
 		if made.Asked.Stacks != row.stacks || made.Met != row.bottleneck.ServerSaturated() || !made.Met && made.Undecided == "" {
 			t.Errorf("%s: %s on %d brokers, want %d", name, made.Verdict(), made.Asked.Stacks, row.stacks)
 		}
-		wantText(t, made, row.says)
+		plantest.WantText(t, made, row.says)
 	}
 }
 
@@ -67,7 +58,7 @@ func TestPredict_followsDelaysAndPool(t *testing.T) {
 	goodput := func(what string, measuredWith, sets []string, want float64) {
 		c := from(t, single(t, measuredWith...), "one")
 		f := must.Get(plan.Simulate(single(t, append(sets, "load.rate=1000", "load.duration=10s")...), c, 0, plan.FinalEvents))(t)
-		near(t, what, *f.Result.Rates.Applied, want, 0.05)
+		plantest.Near(t, what, *f.Result.Rates.Applied, want, 0.05)
 	}
 	goodput("three round trips of 50 ms", nil, []string{"network.database_delay=50ms"}, 4/0.155)
 	goodput("a delay that was measured counts once", []string{"network.database_delay=1ms"}, []string{"network.database_delay=1ms"}, 4/0.005)
@@ -77,9 +68,9 @@ func TestPredict_followsDelaysAndPool(t *testing.T) {
 
 func TestCalibrate_takesDatabaseTimeFromStages(t *testing.T) {
 	t.Parallel()
-	r := measured("waited for the pool")
+	r := plantest.Measured("waited for the pool")
 	r.Stages = &result.Stages{Database: result.Number(0.001), Pool: result.Number(0.004)}
-	near(t, "seconds in the database", calibrated(t, plan.Run{Result: r, Profile: single(t)}).Database.Mean().Seconds(), 0.001, 0.001)
+	plantest.Near(t, "seconds in the database", calibrated(t, plan.Run{Result: r, Profile: single(t)}).Database.Mean().Seconds(), 0.001, 0.001)
 }
 
 func TestMake_ignoredKeyIsNeverGood(t *testing.T) {
@@ -87,59 +78,59 @@ func TestMake_ignoredKeyIsNeverGood(t *testing.T) {
 	if made := planSingle(t, plan.Request{Rate: 20}); made.Certainty.Level != plan.Good {
 		t.Errorf("%+v, want good", made.Certainty)
 	}
-	wantText(t, planSingle(t, plan.Request{Rate: 20}, "load.sku_draw.hot_share=0.5"), "Confidence: poor", "the plan ignores load.sku_draw.hot_share=0.5")
+	plantest.WantText(t, planSingle(t, plan.Request{Rate: 20}, "load.sku_draw.hot_share=0.5"), "Confidence: poor", "the plan ignores load.sku_draw.hot_share=0.5")
 }
 
 func TestMake_starvedRunIsADoubt(t *testing.T) {
 	t.Parallel()
-	r, p := measured("starved"), single(t)
+	r, p := plantest.Measured("starved"), single(t)
 	r.Findings = []result.Finding{{Severity: result.Warning, Code: "generator-lagged"}}
-	c := calibrated(t, plan.Run{Result: measured("calm"), Profile: p}, plan.Run{Result: r, Profile: p})
-	wantText(t, planned(t, plan.Request{Rate: 20}, p, c), "Confidence: fair", "short of CPU in 1 run")
+	c := calibrated(t, plan.Run{Result: plantest.Measured("calm"), Profile: p}, plan.Run{Result: r, Profile: p})
+	plantest.WantText(t, planned(t, plan.Request{Rate: 20}, p, c), "Confidence: fair", "short of CPU in 1 run")
 }
 
 func TestMake_unevenHandlersGetASmallPrefetch(t *testing.T) {
 	t.Parallel()
 	uneven := []string{"workers.service.distribution=lognormal", "workers.service.sigma=1", "workers.service.mean=400ms", "workers.handler_timeout=1m"}
-	req := plan.Request{Rate: 35, SLOs: slo(t, "latency_seconds.sojourn.p99<3500ms")}
+	req := plan.Request{Rate: 35, SLOs: plantest.SLO(t, "latency_seconds.sojourn.p99<3500ms")}
 	small, large := planSingle(t, req, uneven...), planSingle(t, req, append(uneven, "workers.prefetch=10")...)
 	if workers := number(t, small, "workers.count"); !small.Met || number(t, small, "workers.prefetch") != 1 || workers > 20 {
-		t.Errorf("want prefetch 1 and at most 20 workers:\n%s", text(t, small))
+		t.Errorf("want prefetch 1 and at most 20 workers:\n%s", plantest.Text(t, small))
 	}
 	if number(t, large, "workers.prefetch") != 10 || number(t, large, "workers.count") < 1.5*number(t, small, "workers.count") {
-		t.Errorf("want the prefetch that was set, and far more workers for the wait behind slow jobs:\n%s", text(t, large))
+		t.Errorf("want the prefetch that was set, and far more workers for the wait behind slow jobs:\n%s", plantest.Text(t, large))
 	}
 }
 
 func TestMake_keepsWhatIsSet(t *testing.T) {
 	t.Parallel()
 	sets := []string{"workers.count=3", "retry.attempts=3", "retry.max_age=10s", "topology.time_scale=0.5", "topology.tiers=[1s, 1m]"}
-	made := planSingle(t, plan.Request{Rate: 5, Outage: 2 * time.Minute, SLOs: slo(t, "oldest_age_seconds.unsettled.max<140s")}, sets...)
+	made := planSingle(t, plan.Request{Rate: 5, Outage: 2 * time.Minute, SLOs: plantest.SLO(t, "oldest_age_seconds.unsettled.max<140s")}, sets...)
 	for _, set := range made.Sets() {
 		path, _, _ := strings.Cut(set, "=")
 		if !slices.Contains(sets, set) && slices.ContainsFunc(sets, func(given string) bool { return strings.HasPrefix(given, path+"=") }) {
 			t.Errorf("%s overrides --set", set)
 		}
 	}
-	wantText(t, made, "MISSED", "are parked after their last retry")
+	plantest.WantText(t, made, "MISSED", "are parked after their last retry")
 }
 
 func TestMake_badDaySlowsTheHandlersWork(t *testing.T) {
 	t.Parallel()
 	made := planSingle(t, plan.Request{Rate: 20}, "workers.service.mean=1s")
-	near(t, "utilization if 10 % slower", *made.Pessimistic.Utilisation, 1.1**made.Simulated.Utilisation, 0.001)
-	wantText(t, made, "workers.count=24 ", "at no more than 95 % utilization", "database connections: 24",
+	plantest.Near(t, "utilization if 10 % slower", *made.Pessimistic.Utilisation, 1.1**made.Simulated.Utilisation, 0.001)
+	plantest.WantText(t, made, "workers.count=24 ", "at no more than 95 % utilization", "database connections: 24",
 		"with one worker fewer: every objective is met at the measured speed, but if 10 % slower, utilization is 96 %, above 95 %")
 }
 
 func TestMake_advisesOnlyWhatRuns(t *testing.T) {
 	t.Parallel()
-	r := measured("one")
+	r := plantest.Measured("one")
 	r.Environment.Postgres.Settings = map[string]string{"max_connections": "100"}
 	p := single(t, "workers.service.mean=8s")
 	made := planned(t, plan.Request{Rate: 50}, p, calibrated(t, plan.Run{Result: r, Profile: single(t)}))
 	if workers := number(t, made, "workers.count"); !made.Met || workers > 256 || *made.Connections > 80 || number(t, made, "workers.concurrency") != 2 {
-		t.Errorf("want at most 256 workers of 2 handlers, on a pool:\n%s", text(t, made))
+		t.Errorf("want at most 256 workers of 2 handlers, on a pool:\n%s", plantest.Text(t, made))
 	}
 	single(t, made.Sets()...) // fails if a run would reject them
 }
@@ -158,10 +149,10 @@ func TestMake_missedHasAReason(t *testing.T) {
 		"handlers exceed workers.handler_timeout=10s":    {0.05, slow[:1]},
 		"a run would reject these settings":              {20, []string{"workers.service.mean=1s", "workers.scale.most=4"}},
 	} {
-		wantText(t, planSingle(t, plan.Request{Rate: row.rate}, row.sets...), "MISSED", want)
+		plantest.WantText(t, planSingle(t, plan.Request{Rate: row.rate}, row.sets...), "MISSED", want)
 	}
-	wantText(t, planSingle(t, plan.Request{Rate: 0.05}, slow...), "MET  0.05 msg/s", "The objective is to keep up", "workers.prefetch=1 ")
-	wantText(t, planSingle(t, plan.Request{Rate: 0.05, Outage: 2 * time.Minute}), "MET  0.05 msg/s")
+	plantest.WantText(t, planSingle(t, plan.Request{Rate: 0.05}, slow...), "MET  0.05 msg/s", "The objective is to keep up", "workers.prefetch=1 ")
+	plantest.WantText(t, planSingle(t, plan.Request{Rate: 0.05, Outage: 2 * time.Minute}), "MET  0.05 msg/s")
 }
 
 func TestMake_backlog(t *testing.T) {
@@ -169,49 +160,49 @@ func TestMake_backlog(t *testing.T) {
 	const work = "workers.service.mean=195ms" // five messages per second per worker
 	now := planSingle(t, plan.Request{Backlog: 180_000}, work)
 	if len(now.Drain) != 5 || now.Drain[0].Workers != 4 || number(t, now, "workers.count") != 4 {
-		t.Fatalf("want the measured workers and four doublings:\n%s", text(t, now))
+		t.Fatalf("want the measured workers and four doublings:\n%s", plantest.Text(t, now))
 	}
 	for _, row := range now.Drain {
-		near(t, "drain seconds", *row.Seconds, 180_000/(5*float64(row.Workers)), 0.03)
+		plantest.Near(t, "drain seconds", *row.Seconds, 180_000/(5*float64(row.Workers)), 0.03)
 	}
 	// 200/s for the backlog plus 50/s of new messages, with a margin of 10 %.
 	within := planSingle(t, plan.Request{Backlog: 180_000, Rate: 50, Within: 15 * time.Minute}, work)
-	near(t, "workers", number(t, within, "workers.count"), 56, 0.03)
+	plantest.Near(t, "workers", number(t, within, "workers.count"), 56, 0.03)
 	if !within.Met || within.Drain[0].Seconds != nil || *within.Pessimistic.DrainSeconds > 920 {
-		t.Errorf("want it met, and never with four workers:\n%s", text(t, within))
+		t.Errorf("want it met, and never with four workers:\n%s", plantest.Text(t, within))
 	}
-	wantText(t, planSingle(t, plan.Request{Backlog: 180_000, Within: time.Minute}, work, "workers.rate_limit=100"), "MISSED", "not within 60.0 s", "workers.rate_limit=100")
-	wantText(t, planSingle(t, plan.Request{Backlog: 180_000, Within: time.Minute}, "workers.service.mean=20ms"), "UNDECIDED", "untested rate")
+	plantest.WantText(t, planSingle(t, plan.Request{Backlog: 180_000, Within: time.Minute}, work, "workers.rate_limit=100"), "MISSED", "not within 60.0 s", "workers.rate_limit=100")
+	plantest.WantText(t, planSingle(t, plan.Request{Backlog: 180_000, Within: time.Minute}, "workers.service.mean=20ms"), "UNDECIDED", "untested rate")
 }
 
 func TestCheck_theRunDecides(t *testing.T) {
 	t.Parallel()
 	p := single(t, "workers.service.mean=45ms")
-	r := measured("slow")
+	r := plantest.Measured("slow")
 	r.Rates.Applied = result.Number(10)
 	c := calibrated(t, plan.Run{Result: r, Profile: single(t)})
-	req := plan.Request{Rate: 40, SLOs: slo(t, "latency_seconds.sojourn.p99<1s"), Stacks: 1, Queues: 1}
+	req := plan.Request{Rate: 40, SLOs: plantest.SLO(t, "latency_seconds.sojourn.p99<1s"), Stacks: 1, Queues: 1}
 	for want, row := range map[string]struct{ goodput, p99 float64 }{
 		"MET  40 msg/s": {42, 0.2},
 		"because latency_seconds.sojourn.p99<1s is missed: measured 12.0 s": {42, 12},
 		"because the run did not keep up":                                   {18, 0.2},
 	} {
 		made := planned(t, req, p, c)
-		wantText(t, made, "UNDECIDED", "Not verified")
+		plantest.WantText(t, made, "UNDECIDED", "Not verified")
 		run := &result.Result{Bottleneck: &result.Bottleneck{Name: result.BottleneckConcurrency, Advice: "Try more handlers."}}
 		run.Rates.Applied, run.Latency.Sojourn = &row.goodput, &result.Latency{Count: 1200, P50: 0.05, P99: row.p99}
 		must.Get(plan.NewCheck(made, req, p, c, 0))(t).Judge(run, "verify-01")
-		wantText(t, made, want, " by a run: 40 msg/s for 30.0 s", "predicted")
-		if said := text(t, made); strings.Contains(said, run.Bottleneck.Advice) == made.Met {
+		plantest.WantText(t, made, want, " by a run: 40 msg/s for 30.0 s", "predicted")
+		if said := plantest.Text(t, made); strings.Contains(said, run.Bottleneck.Advice) == made.Met {
 			t.Errorf("want the run's advice only if the plan failed:\n%s", said)
 		}
 		if row.p99 == 12 {
-			wantText(t, made, "sojourn p99 was predicted as ", ", but the run measured 12.0 s")
+			plantest.WantText(t, made, "sojourn p99 was predicted as ", ", but the run measured 12.0 s")
 		}
 		if made.Undecided != "" || made.Met != strings.HasPrefix(want, "MET") {
 			t.Errorf("%s: %s", want, made.Verdict())
 		}
-		if said := text(t, made); made.Met && strings.Contains(said, "untested") {
+		if said := plantest.Text(t, made); made.Met && strings.Contains(said, "untested") {
 			t.Errorf("the rate that was run is called untested:\n%s", said)
 		}
 	}
@@ -235,7 +226,7 @@ func TestCheck_smallBacklog(t *testing.T) {
 	p, drain := single(t), 6000.0
 	made := &plan.Plan{Settings: []plan.Setting{{Path: "workers.count", Value: "2"}}}
 	made.Asked.Stacks, made.Asked.Queues, made.Asked.Backlog, made.Asked.Arrivals, made.Simulated.DrainSeconds = 1, 1, 180_000, "poisson", &drain
-	check := must.Get(plan.NewCheck(made, plan.Request{Backlog: 180_000, Rate: 2, Stacks: 1, Queues: 1}, p, nil, 3*time.Second))(t)
+	check := must.Get(plan.NewCheck(made, plan.Request{Backlog: 180_000, Rate: 2, Stacks: 1, Queues: 1}, p, from(t, p, "one"), 3*time.Second))(t)
 	if !slices.Contains(check.Sets, "load.backlog=200") || !slices.Contains(check.Sets, "load.duration=1m40s") {
 		t.Errorf("settings %v, want a backlog of 200, and 200 messages on top", check.Sets)
 	}
@@ -244,8 +235,8 @@ func TestCheck_smallBacklog(t *testing.T) {
 func TestCheck_shortensLongOutageWithItsTimers(t *testing.T) {
 	t.Parallel()
 	p := single(t, "workers.service.mean=5ms", "topology.tiers=[30s, 2m]", "workers.breaker.enabled=true", "workers.breaker.open_for=10s", "retry.max_age=12m")
-	c := calibrated(t, plan.Run{Result: measured("fast"), Profile: p})
-	req := plan.Request{Rate: 20, Outage: 10 * time.Minute, SLOs: slo(t, "oldest_age_seconds.unsettled.max<20m"), Stacks: 1, Queues: 1}
+	c := calibrated(t, plan.Run{Result: plantest.Measured("fast"), Profile: p})
+	req := plan.Request{Rate: 20, Outage: 10 * time.Minute, SLOs: plantest.SLO(t, "oldest_age_seconds.unsettled.max<20m"), Stacks: 1, Queues: 1}
 	for age, want := range map[float64]string{21: "MET", 90: "max<20m is missed: measured 30 min 0 s"} {
 		made := planned(t, req, p, c)
 		check := must.Get(plan.NewCheck(made, req, p, c, 0))(t)
@@ -260,6 +251,17 @@ func TestCheck_shortensLongOutageWithItsTimers(t *testing.T) {
 		run := &result.Result{}
 		run.Rates.Applied, run.OldestAge.Unsettled = result.Number(20), &result.Age{Max: age}
 		check.Judge(run, "verify-01")
-		wantText(t, made, want, "shortened to 30.0 s")
+		plantest.WantText(t, made, want, "shortened to 30.0 s")
 	}
+}
+
+func TestPlan_countsTheParkedMessagesOfADay(t *testing.T) {
+	t.Parallel()
+	p := settings(t, "workers.fail.transient=0.01", "retry.attempts=3")
+	req := plan.Request{Rate: 45, SLOs: plantest.SLO(t, "messages.parked==0")}
+	plantest.WantText(t, planned(t, req, p, from(t, p, "one")), "MET", "retry.attempts=5", "4 messages a day would fail all of their attempts")
+	req.KeysSetByUser = []string{"retry.attempts"}
+	made := planned(t, req, p, from(t, p, "one"))
+	plantest.WantText(t, made, "MISSED", "messages.parked==0, expected 4")
+	plantest.Near(t, "parked per day", *made.Simulated.ParkedPerDay, 3.888, 0.001)
 }

@@ -48,10 +48,6 @@ type Plan struct {
 	Assumption string  `json:"assumption,omitempty"` // on which an extrapolated number of instances rests
 	Demand     *Demand `json:"demand,omitempty"`
 	Fleet      *Fleet  `json:"fleet,omitempty"` // with varying traffic
-
-	instances *instancePlanner // what made Instances
-	outage    *outagePlanner   // what made Retries
-	fleet     *fleetPlanner    // what made Fleet
 }
 
 // New returns an empty plan that echoes the request.
@@ -134,6 +130,14 @@ type Figures struct {
 	ParkedPerDay         *float64 `json:"parked_per_day"` // without an outage, because every attempt fails by chance
 }
 
+// Fields returns the address of each figure.
+func (f *Figures) Fields() []**float64 {
+	return []**float64{
+		&f.Utilisation, &f.OldestAgeMaxSeconds, &f.BacklogMessages, &f.DiskBytes, &f.PeakReturnsPerSecond,
+		&f.DrainSeconds, &f.SojournP99Seconds, &f.Parked, &f.ParkedPerDay,
+	}
+}
+
 // RetryRow has the figures of a user's service in an outage, for one choice of settings. They are null if the instances do not
 // keep up with the load. The drain time lasts until every message from before the end of the outage is handled or parked.
 type RetryRow struct {
@@ -147,16 +151,15 @@ type RetryRow struct {
 	Greatest        Figures   `json:"greatest"`
 }
 
-func (r *RetryRow) retries() retries {
-	out := retries{attempts: r.Attempts}
+func (r *RetryRow) delays() (delays []time.Duration) {
 	for _, s := range r.DelaysSeconds {
-		out.delays = append(out.delays, seconds(s).Round(time.Millisecond))
+		delays = append(delays, seconds(s).Round(time.Millisecond))
 	}
-	return out
+	return delays
 }
 
 // DelaysText returns the delays, such as "30s, 5m".
-func (r *RetryRow) DelaysText() string { return DelayNames(r.retries().delays) }
+func (r *RetryRow) DelaysText() string { return DelayNames(r.delays()) }
 
 // Limit is the rate above which a component no longer keeps up.
 type Limit struct {

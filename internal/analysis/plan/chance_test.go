@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"spillway/internal/analysis/plan"
+	"spillway/internal/analysis/plan/plantest"
 	"spillway/internal/analysis/plan/sim"
 	"spillway/internal/observe/latency"
 	"spillway/internal/profile"
@@ -103,8 +104,8 @@ func TestChanceIsNamed(t *testing.T) {
 	c := from(t, p, "one", "two")
 	c.Stalls = sim.Stalls{Lengths: sim.Constant(200 * time.Millisecond), Between: 30 * time.Second}
 	for bound, left := range map[string]bool{"170ms": true, "5s": false} {
-		made := planned(t, plan.Request{Rate: 200, Size: p.Load.Size, SLOs: slo(t, "oldest_age_seconds.unsettled.max<"+bound)}, p, c)
-		said := text(t, made)
+		made := planned(t, plan.Request{Rate: 200, Size: p.Load.Size, SLOs: plantest.SLO(t, "oldest_age_seconds.unsettled.max<"+bound)}, p, c)
+		said := plantest.Text(t, made)
 		if got := strings.Contains(said, "oldest_age_seconds.unsettled.max<"+bound+" holds in some simulated runs"); got != left || left == (made.Certainty.Level == plan.Good) {
 			t.Errorf("chance is named: %v, want %v, in\n%s", got, left, said)
 		}
@@ -118,7 +119,7 @@ func TestChanceIsNamed(t *testing.T) {
 func TestStallsAreFoundInTheLogsOfARun(t *testing.T) {
 	t.Parallel()
 	for name, usual := range map[string]time.Duration{"acceptance": 2 * time.Millisecond, "service": 4500 * time.Microsecond} { // see measured
-		r := measured("one")
+		r := plantest.Measured("one")
 		r.Dir = t.TempDir()
 		keepTimes(t, r, name, usual)
 		c := calibrated(t, plan.Run{Result: r, Profile: settings(t)})
@@ -126,8 +127,8 @@ func TestStallsAreFoundInTheLogsOfARun(t *testing.T) {
 			t.Errorf("%s: stalls of %v, want 2", name, c.Stalls.Lengths)
 			continue
 		}
-		near(t, name+": seconds between the two", c.Stalls.Between.Seconds(), 4.95, 0.001)
-		near(t, name+": the longer one, ms", float64(c.Stalls.Lengths[1].Microseconds())/1000, 100, 0.01)
+		plantest.Near(t, name+": seconds between the two", c.Stalls.Between.Seconds(), 4.95, 0.001)
+		plantest.Near(t, name+": the longer one, ms", float64(c.Stalls.Lengths[1].Microseconds())/1000, 100, 0.01)
 		if short := c.Stalls.Lengths[0]; short > time.Millisecond {
 			t.Errorf("%s: a stall of %s in the calm interval", name, short)
 		}
@@ -158,7 +159,7 @@ func TestStallsAreNotCountedTwice(t *testing.T) {
 	c := from(t, p, "one")
 	c.Ceiling, c.Stalls = 300, sim.Stalls{Lengths: sim.Constant(200 * time.Millisecond), Between: 800 * time.Millisecond}
 	f := must.Get(plan.Predict(p, c, plan.FinalEvents))(t)
-	near(t, "effects per second", *f.Result.Rates.Applied, 300, 0.1)
+	plantest.Near(t, "effects per second", *f.Result.Rates.Applied, 300, 0.1)
 }
 
 // keepTimes writes two intervals of latencies to a run directory. The first has a 100 ms stall.

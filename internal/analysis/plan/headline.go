@@ -77,7 +77,7 @@ func (p *Plan) advice() string {
 // retryAdvice is the advice for a user's service in an outage.
 func (p *Plan) retryAdvice() string {
 	row := &p.Retries[len(p.Retries)-1]
-	advice := row.retries().String()
+	advice := RetriesText(row.delays(), row.Attempts)
 	if row.Instances != p.Retries[0].Instances {
 		advice += fmt.Sprintf(", and service.count=%d", row.Instances)
 	}

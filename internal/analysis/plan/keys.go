@@ -150,9 +150,6 @@ func MaximumOf(path string) int {
 	return int(fields[slices.IndexFunc(fields, func(f profile.Field) bool { return f.Path == path })].Range.High)
 }
 
-// MaxRunInstances returns the most instances of a user's service that a run can start.
-func MaxRunInstances() int { return MaximumOf("service.count") }
-
 // WithSets returns p with the --set arguments applied, validated as for a run.
 func WithSets(p *profile.Profile, texts []string) (*profile.Profile, error) {
 	sets := make([]profile.Set, len(texts))

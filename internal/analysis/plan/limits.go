@@ -12,8 +12,6 @@ import (
 	"spillway/internal/result"
 )
 
-const untestedLimit = "broker and database are untested: no run reached a higher rate"
-
 // addLimits lists the rates above which a component no longer keeps up, in ascending order.
 func (pl *planner) addLimits() error {
 	queues := pl.totalQueues()
@@ -27,7 +25,7 @@ func (pl *planner) addLimits() error {
 		add(b.whenReached, queues*b.rate/attemptsPerMessage)
 	}
 	if !pl.calibration.saturated() {
-		add(untestedLimit, pl.calibration.MaxRate*float64(pl.plan.Asked.Stacks))
+		add(UntestedLimit, pl.calibration.MaxRate*float64(pl.plan.Asked.Stacks))
 	}
 	if pl.outageUsesTiers() && pl.maxFailureRate() > pl.maxDeadLetterRate() {
 		returns := retryPatternOf(pl.planned, pl.req.Outage).lastTierRetries

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"spillway/internal/analysis/plan"
+	"spillway/internal/analysis/plan/plantest"
 )
 
 // question is a plan for workers whose calls fail at times, so that a message can reach a long tier after the outage.
@@ -21,7 +22,7 @@ func (q question) plan(t *testing.T) *plan.Plan {
 	p := settings(t, "topology.tiers=[3s, 30s, 3m]", "workers.fail.transient=0.02", "retry.attempts=5")
 	c := from(t, p, "one")
 	c.Ceiling = 150
-	return planned(t, plan.Request{Rate: q.rate, Outage: q.outage, SLOs: slo(t, fmt.Sprintf("oldest_age_seconds.unsettled.max<%v", q.maxAge))}, p, c)
+	return planned(t, plan.Request{Rate: q.rate, Outage: q.outage, SLOs: plantest.SLO(t, fmt.Sprintf("oldest_age_seconds.unsettled.max<%v", q.maxAge))}, p, c)
 }
 
 // The tier of 30 s fits after the outage once, but not twice.
@@ -29,7 +30,7 @@ func TestPlan_triesShorterTiersAfterItsFirstGuess(t *testing.T) {
 	t.Parallel()
 	made := question{rate: 20, outage: time.Minute, maxAge: 102 * time.Second}.plan(t)
 	if !made.Met || !slices.Contains(made.Sets(), "topology.tiers=[3s]") {
-		t.Errorf("met: %t, with %v\n%s", made.Met, made.Sets(), text(t, made))
+		t.Errorf("met: %t, with %v\n%s", made.Met, made.Sets(), plantest.Text(t, made))
 	}
 }
 
@@ -45,13 +46,13 @@ func TestPlan_anEasierQuestionIsMetToo(t *testing.T) {
 			q := question{rate: float64(5 + source.IntN(10)), outage: times(time.Minute, 0.3, 1)}
 			q.maxAge = q.outage + times(time.Minute, 0.3, 0.8)
 			if made := q.plan(t); !made.Met {
-				t.Fatalf("%+v leaves time for several of the shortest delays:\n%s", q, text(t, made))
+				t.Fatalf("%+v leaves time for several of the shortest delays:\n%s", q, plantest.Text(t, made))
 			}
 			for _, easier := range []question{
 				{q.rate, q.outage, times(q.maxAge, 1, 3)}, {q.rate, times(q.outage, 0, 1), q.maxAge}, {q.rate * (0.2 + 0.8*source.Float64()), q.outage, q.maxAge},
 			} {
 				if made := easier.plan(t); !made.Met {
-					t.Errorf("%+v is met, but not %+v:\n%s", q, easier, text(t, made))
+					t.Errorf("%+v is met, but not %+v:\n%s", q, easier, plantest.Text(t, made))
 				}
 			}
 		})

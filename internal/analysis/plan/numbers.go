@@ -49,3 +49,11 @@ func DelayNames(delays []time.Duration) string {
 	}
 	return strings.Join(names, ", ")
 }
+
+// RetriesText describes the retry settings of a user's service.
+func RetriesText(delays []time.Duration, attempts int) string {
+	if attempts == 1 {
+		return "no retries"
+	}
+	return "delays of " + DelayNames(delays) + " with " + strconv.Itoa(attempts) + " attempts"
+}

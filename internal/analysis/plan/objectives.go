@@ -20,7 +20,7 @@ const (
 // The paths of the figures that show whether a run kept up.
 const (
 	DrainPath   = "backlog.drain_seconds"
-	GoodputPath = "rates.applied_per_second"
+	goodputPath = "rates.applied_per_second"
 )
 
 // AllMet reports whether every objective holds.

@@ -23,7 +23,6 @@ import (
 	"math"
 	"slices"
 	"strconv"
-	"strings"
 	"time"
 
 	"spillway/internal/analysis/format"
@@ -47,7 +46,7 @@ type planner struct {
 // run. Errors wrap ErrRequest, ErrNoMetric or a simulation error. Objectives that cannot be met are
 // not an error.
 func Build(req Request, p *profile.Profile, c *Calibration) (*Plan, error) {
-	if err := req.Check(p); err != nil {
+	if err := CheckRequest(&req); err != nil {
 		return nil, err
 	}
 	if c.MaxRate == 0 {
@@ -141,21 +140,6 @@ func (pl *planner) with(c *Calibration, p *profile.Profile) *planner {
 // pessimistic returns the planner with handlers and servers slowed by the margin.
 func (pl *planner) pessimistic() *planner {
 	return pl.with(pl.slowCalibration, slowerWork(pl.planned, 1+pl.calibration.margin()))
-}
-
-func (r *Request) checkObjectives() error {
-	for _, t := range r.SLOs {
-		if !Predicts(t.Path) {
-			return fmt.Errorf("%q %w: a plan does not predict it", t.Path, ErrNoMetric)
-		}
-		if t.Path == DrainPath {
-			return fmt.Errorf("%w: --slo cannot limit %s; use --backlog and --within", ErrRequest, t.Path)
-		}
-		if r.Outage == 0 && strings.HasPrefix(t.Path, "retry_storm.") {
-			return fmt.Errorf("%q %w: there is no retry storm without --outage", t.Path, ErrNoMetric)
-		}
-	}
-	return nil
 }
 
 // planStacks determines how many broker and database pairs the load needs. It adds stacks only if a run

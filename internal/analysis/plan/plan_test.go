@@ -6,9 +6,6 @@ import (
 	"fmt"
 	"io"
 	"maps"
-	"math"
-	"os"
-	"path/filepath"
 	"runtime"
 	"slices"
 	"strconv"
@@ -17,8 +14,8 @@ import (
 	"time"
 
 	"spillway/internal/analysis/plan"
+	"spillway/internal/analysis/plan/plantest"
 	"spillway/internal/profile"
-	"spillway/internal/report/terminal"
 	"spillway/internal/result"
 	"spillway/internal/testutil/golden"
 	"spillway/internal/testutil/must"
@@ -36,20 +33,6 @@ func settings(t *testing.T, sets ...string) *profile.Profile {
 	return must.Get(profile.Parse(source, parsed))(t)
 }
 
-// measured returns a result in which handlers took 5 ms on average, and a publish 2 ms.
-func measured(id string) *result.Result {
-	r := &result.Result{Verdict: result.Pass}
-	r.Run.ID = id
-	r.Environment.Host = result.Host{OS: "linux", CPUs: 8, MemoryBytes: 32 << 30}
-	r.Environment.Broker = result.Broker{Product: "RabbitMQ", Version: "4.3.6"}
-	r.Environment.Postgres.Version = "18.6"
-	r.Latency.Service = &result.Latency{Count: 36000, Min: 0.002, Mean: 0.005, P50: 0.0045, P90: 0.008, P95: 0.009, P99: 0.012, P999: 0.02, Max: 0.04}
-	r.Latency.Confirm = &result.Latency{Count: 36000, P50: 0.002}
-	r.Rates.Applied = result.Number(1200)
-	r.Bottleneck = &result.Bottleneck{Name: result.BottleneckNone}
-	return r
-}
-
 func calibrated(t *testing.T, runs ...plan.Run) *plan.Calibration {
 	t.Helper()
 	return must.Get(plan.Calibrate(runs))(t)
@@ -60,7 +43,7 @@ func from(t *testing.T, p *profile.Profile, ids ...string) *plan.Calibration {
 	t.Helper()
 	runs := make([]plan.Run, len(ids))
 	for i, id := range ids {
-		runs[i] = plan.Run{Result: measured(id), Profile: p}
+		runs[i] = plan.Run{Result: plantest.Measured(id), Profile: p}
 	}
 	return calibrated(t, runs...)
 }
@@ -72,24 +55,6 @@ func planned(t *testing.T, req plan.Request, p *profile.Profile, c *plan.Calibra
 	return must.Get(plan.Build(req, p, c))(t)
 }
 
-func text(t *testing.T, p *plan.Plan) string {
-	t.Helper()
-	return golden.Written(t, func(w io.Writer) error { return terminal.Plan(w, p) })
-}
-
-func slo(t *testing.T, text string) []profile.Threshold {
-	t.Helper()
-	parsed := must.Get(profile.ParseThreshold(text))(t)
-	return []profile.Threshold{parsed}
-}
-
-func near(t *testing.T, what string, got, want, share float64) {
-	t.Helper()
-	if !(math.Abs(got-want) <= share*want) {
-		t.Errorf("%s is %v, want %v within %v %%", what, got, want, 100*share)
-	}
-}
-
 // This is the plan that the documentation shows. Package terminal renders its golden file.
 func TestAPlanForAnOutage(t *testing.T) {
 	t.Parallel()
@@ -97,7 +62,7 @@ func TestAPlanForAnOutage(t *testing.T) {
 	c := from(t, p, "one", "two")
 	c.Ceiling = 25_000
 	made := planned(t, plan.Request{
-		Rate: 8000, Size: 2000, Outage: 10 * time.Minute, SLOs: slo(t, "oldest_age_seconds.unsettled.max<15m"), Disk: 50e9,
+		Rate: 8000, Size: 2000, Outage: 10 * time.Minute, SLOs: plantest.SLO(t, "oldest_age_seconds.unsettled.max<15m"), Disk: 50e9,
 	}, p, c)
 	if runtime.GOARCH == "amd64" { // the same seed gives the same result on one architecture
 		golden.Equal(t, "outage.json", golden.Written(t, func(w io.Writer) error {
@@ -107,7 +72,7 @@ func TestAPlanForAnOutage(t *testing.T) {
 			return e.Encode(made)
 		}))
 	}
-	near(t, "backlog", *made.Simulated.BacklogMessages, 8000*600, 0.01)
+	plantest.Near(t, "backlog", *made.Simulated.BacklogMessages, 8000*600, 0.01)
 	if !made.Met || *made.Simulated.OldestAgeMaxSeconds >= 900 {
 		t.Errorf("met %v with an age of %v s; want both", made.Met, *made.Simulated.OldestAgeMaxSeconds)
 	}
@@ -119,7 +84,7 @@ func TestABreakerNeedsNoTiers(t *testing.T) {
 	c := from(t, p, "one")
 	c.Ceiling = 25_000
 	made := planned(t, plan.Request{
-		Rate: 1000, Outage: time.Minute, SLOs: slo(t, "retry_storm.recovery_seconds<30s"),
+		Rate: 1000, Outage: time.Minute, SLOs: plantest.SLO(t, "retry_storm.recovery_seconds<30s"),
 	}, p, c)
 	if !made.Met || *made.Simulated.DrainSeconds > 30 {
 		t.Errorf("met %v, drained after %v s", made.Met, *made.Simulated.DrainSeconds)
@@ -147,7 +112,7 @@ func number(t *testing.T, p *plan.Plan, path string) float64 {
 func TestAnObjectiveThatNothingMeetsIsMissed(t *testing.T) {
 	t.Parallel()
 	p := settings(t)
-	made := planned(t, plan.Request{Rate: 50, Outage: time.Minute, SLOs: slo(t, "oldest_age_seconds.unsettled.max<30s")}, p, from(t, p, "one"))
+	made := planned(t, plan.Request{Rate: 50, Outage: time.Minute, SLOs: plantest.SLO(t, "oldest_age_seconds.unsettled.max<30s")}, p, from(t, p, "one"))
 	if made.Met || made.Objectives[0].OK {
 		t.Errorf("an age below 30 s is met through an outage of a minute: %+v", made.Objectives)
 	}
@@ -156,12 +121,12 @@ func TestAnObjectiveThatNothingMeetsIsMissed(t *testing.T) {
 func TestADayShowsWhenFewerWorkersDo(t *testing.T) {
 	t.Parallel()
 	p := settings(t, "workers.concurrency=1", "workers.service.mean=995ms") // so that three messages a second keep three handlers busy
-	c := calibrated(t, plan.Run{Result: measured("one"), Profile: settings(t)})
+	c := calibrated(t, plan.Run{Result: plantest.Measured("one"), Profile: settings(t)})
 	made := planned(t, plan.Request{Rate: 3, Day: []float64{0.25, 1, 0.5}}, p, c)
 	if len(made.Day) != 3 || made.Day[0].Workers >= made.Day[1].Workers || made.Day[1].FromSeconds != 8*3600 {
 		t.Fatalf("the day is %+v", made.Day)
 	}
-	near(t, "utilisation at night", made.Day[0].Utilisation, made.Day[1].Utilisation/4, 0.001)
+	plantest.Near(t, "utilisation at night", made.Day[0].Utilisation, made.Day[1].Utilisation/4, 0.001)
 }
 
 // A simulation ends with its last message, which may be before the requested time.
@@ -182,17 +147,17 @@ func TestAQuietEndIsNothingLeft(t *testing.T) {
 func TestTheFormulasCountTheHandlersOwnWork(t *testing.T) {
 	t.Parallel()
 	p := settings(t, "workers.concurrency=8", "workers.service.mean=40ms")
-	c := calibrated(t, plan.Run{Result: measured("one"), Profile: settings(t, "workers.concurrency=8")})
+	c := calibrated(t, plan.Run{Result: plantest.Measured("one"), Profile: settings(t, "workers.concurrency=8")})
 	c.Ceiling = 25_000
 	made := planned(t, plan.Request{Rate: 1000, Arrivals: "constant"}, p, c)
-	near(t, "the oldest age by the formulas", *made.Formulas.OldestAgeMaxSeconds, *made.Simulated.OldestAgeMaxSeconds, 0.05)
+	plantest.Near(t, "the oldest age by the formulas", *made.Formulas.OldestAgeMaxSeconds, *made.Simulated.OldestAgeMaxSeconds, 0.05)
 }
 
 // Under a calm load, the oldest message is the one that failed most often and so waited in the
 // retry tiers.
 func TestTheFormulasCountTheWaitForRetries(t *testing.T) {
 	t.Parallel()
-	c := calibrated(t, plan.Run{Result: measured("one"), Profile: settings(t, "workers.concurrency=8")})
+	c := calibrated(t, plan.Run{Result: plantest.Measured("one"), Profile: settings(t, "workers.concurrency=8")})
 	c.Ceiling = 25_000
 	for _, sets := range [][]string{
 		{"workers.fail.transient=0.02"},
@@ -212,7 +177,7 @@ func TestAMillionMessagesASecondNeedAFleet(t *testing.T) {
 	p := settings(t)
 	c := from(t, p, "one")
 	c.Ceiling = 2000
-	made := planned(t, plan.Request{Rate: 1e6, Size: p.Load.Size, SLOs: slo(t, "oldest_age_seconds.work.p99<1s")}, p, c)
+	made := planned(t, plan.Request{Rate: 1e6, Size: p.Load.Size, SLOs: plantest.SLO(t, "oldest_age_seconds.work.p99<1s")}, p, c)
 	if !made.Met || made.Asked.Stacks != 632 || made.Settings[0].Reason != "one was saturated at 2,000 msg/s" {
 		t.Errorf("met %v on %d brokers, since %s", made.Met, made.Asked.Stacks, made.Settings[0].Reason)
 	}
@@ -222,14 +187,14 @@ func TestAMillionMessagesASecondNeedAFleet(t *testing.T) {
 func TestWhatWasNotMeasuredDecidesNothing(t *testing.T) {
 	t.Parallel()
 	p := settings(t, "workers.breaker.enabled=true")
-	calm := measured("calm")
+	calm := plantest.Measured("calm")
 	calm.Rates.Applied = result.Number(120)
 	c := calibrated(t, plan.Run{Result: calm, Profile: p})
-	made := planned(t, plan.Request{Rate: 90, Outage: time.Minute, SLOs: slo(t, "retry_storm.recovery_seconds<45s")}, p, c)
+	made := planned(t, plan.Request{Rate: 90, Outage: time.Minute, SLOs: plantest.SLO(t, "retry_storm.recovery_seconds<45s")}, p, c)
 	if made.Met || made.Objectives[0].OK || made.Certainty.Level != plan.Poor {
 		t.Errorf("met %v, objectives %+v, %s", made.Met, made.Objectives, made.Certainty.Level)
 	}
-	said := text(t, made)
+	said := plantest.Text(t, made)
 	for _, want := range []string{"UNDECIDED  90 msg/s", "needs more than 120 msg/s from one broker", "open    retry_storm.recovery_seconds<45s"} {
 		if !strings.Contains(said, want) {
 			t.Errorf("no %q in\n%s", want, said)
@@ -242,11 +207,11 @@ func TestWhatWasNotMeasuredDecidesNothing(t *testing.T) {
 func TestWhatWasNeverPressedToItsLimitBoundsNothing(t *testing.T) {
 	t.Parallel()
 	p := settings(t)
-	held := measured("held back")
+	held := plantest.Measured("held back")
 	held.Rates.Offered, held.Rates.Confirmed, held.Rates.Applied = result.Number(900), result.Number(700), result.Number(700)
 	for name, runs := range map[string][]plan.Run{
-		"a calm run alone":                  {{Result: measured("calm"), Profile: p}},
-		"one that did less under more load": {{Result: measured("calm"), Profile: p}, {Result: held, Profile: p}},
+		"a calm run alone":                  {{Result: plantest.Measured("calm"), Profile: p}},
+		"one that did less under more load": {{Result: plantest.Measured("calm"), Profile: p}, {Result: held, Profile: p}},
 	} {
 		made := planned(t, plan.Request{Rate: 1400, Size: p.Load.Size}, p, calibrated(t, runs...))
 		if made.Met || made.Asked.Stacks != 1 || made.Certainty.Level != plan.Poor || !strings.Contains(made.Undecided, "more than 1,200 msg/s from one broker") {
@@ -267,22 +232,14 @@ func TestBodiesOfAnotherSizeAreADoubt(t *testing.T) {
 	}
 }
 
-// folder returns a run directory whose series has the given rows.
-func folder(t *testing.T, rows ...string) string {
-	t.Helper()
-	dir, text := t.TempDir(), "elapsed_seconds,applied,refused,ready,breaker_state,fault\n"+strings.Join(rows, "\n")+"\n"
-	must.Do(t, os.WriteFile(filepath.Join(dir, result.FileSeries), []byte(text), 0o644))
-	return dir
-}
-
 func TestACeilingComesFromABacklog(t *testing.T) {
 	t.Parallel()
 	p := settings(t) // 128 handlers of 5 ms would process 25,600/s
-	full := measured("full")
+	full := plantest.Measured("full")
 	full.Bottleneck.Name = result.BottleneckDatabase
-	full.Dir = folder(t, "1,900,0,0,closed,", "2,2500,0,900,closed,", "3,3010,0,900,closed,", "4,2990,0,800,closed,", "5,3000,0,700,closed,", "6,10,0,700,closed,postgres.stop")
-	c := calibrated(t, plan.Run{Result: measured("calm"), Profile: p}, plan.Run{Result: full, Profile: p})
-	near(t, "ceiling", c.Ceiling, 3000, 0)
+	full.Dir = plantest.SeriesDir(t, "1,900,0,0,closed,", "2,2500,0,900,closed,", "3,3010,0,900,closed,", "4,2990,0,800,closed,", "5,3000,0,700,closed,", "6,10,0,700,closed,postgres.stop")
+	c := calibrated(t, plan.Run{Result: plantest.Measured("calm"), Profile: p}, plan.Run{Result: full, Profile: p})
+	plantest.Near(t, "ceiling", c.Ceiling, 3000, 0)
 	made := planned(t, plan.Request{Rate: 4000}, p, c)
 	if made.Asked.Stacks != 2 || len(made.Limits) != 2 || made.Limits[0].RatePerSecond != 6000 {
 		t.Errorf("4000/s on servers that do 3000/s: %d of them, limits %+v", made.Asked.Stacks, made.Limits)
@@ -297,21 +254,21 @@ func TestQueuesShareTheirServers(t *testing.T) {
 	c.Ceiling = 3000
 	for queues, want := range map[int]float64{1: 3000, 2: 3000, 4: 3000} {
 		made := planned(t, plan.Request{Rate: 1500, Queues: queues}, p, c)
-		near(t, "limit of broker and database", made.Limits[0].RatePerSecond, want, 0.001)
-		near(t, "utilisation", *made.Simulated.Utilisation, 0.5, 0.001)
+		plantest.Near(t, "limit of broker and database", made.Limits[0].RatePerSecond, want, 0.001)
+		plantest.Near(t, "utilisation", *made.Simulated.Utilisation, 0.5, 0.001)
 	}
 }
 
 func TestOnlyLikeHardwareIsUsed(t *testing.T) {
 	t.Parallel()
 	p := settings(t)
-	other, invalid, empty := measured("larger"), measured("unsure"), measured("empty")
+	other, invalid, empty := plantest.Measured("larger"), plantest.Measured("unsure"), plantest.Measured("empty")
 	empty.Latency.Service = nil
 	other.Environment.Host.CPUs = 64
 	invalid.Verdict = result.Invalid
-	c := calibrated(t, plan.Run{Result: invalid, Profile: p}, plan.Run{Result: measured("one"), Profile: p}, plan.Run{Result: other, Profile: p},
-		plan.Run{Result: measured("single rows"), Profile: settings(t, "inbox.strategy=transaction")},
-		plan.Run{Result: measured("far"), Profile: settings(t, "network.broker_delay=10ms")}, plan.Run{Result: empty, Profile: p})
+	c := calibrated(t, plan.Run{Result: invalid, Profile: p}, plan.Run{Result: plantest.Measured("one"), Profile: p}, plan.Run{Result: other, Profile: p},
+		plan.Run{Result: plantest.Measured("single rows"), Profile: settings(t, "inbox.strategy=transaction")},
+		plan.Run{Result: plantest.Measured("far"), Profile: settings(t, "network.broker_delay=10ms")}, plan.Run{Result: empty, Profile: p})
 	if !slices.Equal(c.Used, []string{"one", "far"}) || len(c.Excluded) != 4 {
 		t.Errorf("used %v, left out %v", c.Used, c.Excluded)
 	}
@@ -329,7 +286,7 @@ func TestAnObjectiveOnWhatIsNotPredictedIsNoPlan(t *testing.T) {
 	p := settings(t)
 	c := from(t, p, "one")
 	for _, text := range []string{"messages.lost==0", "signals.reconnects<=3", "latency_seconds.confirm.p99<1s", "retry_storm.recovery_seconds<60s"} {
-		if _, err := plan.Build(plan.Request{Rate: 100, SLOs: slo(t, text), Stacks: 1, Queues: 1}, p, c); !errors.Is(err, plan.ErrNoMetric) {
+		if _, err := plan.Build(plan.Request{Rate: 100, SLOs: plantest.SLO(t, text), Stacks: 1, Queues: 1}, p, c); !errors.Is(err, plan.ErrNoMetric) {
 			t.Errorf("%s: %v, want ErrNoMetric", text, err)
 		}
 	}
@@ -359,8 +316,8 @@ func TestAForecastOfTheOutageProfile(t *testing.T) {
 		t.Errorf("%+v, storm %+v, missing %v", r.Messages, r.RetryStorm, f.Missing)
 	}
 	// The last message to fail waits in the 6 s tier, or 7.2 s with jitter.
-	near(t, "recovery, s", *r.RetryStorm.RecoverySeconds, 7.2, 0.05)
-	near(t, "oldest, s", r.OldestAge.Unsettled.Max, 15+7, 0.05)
+	plantest.Near(t, "recovery, s", *r.RetryStorm.RecoverySeconds, 7.2, 0.05)
+	plantest.Near(t, "oldest, s", r.OldestAge.Unsettled.Max, 15+7, 0.05)
 }
 
 // TestMessagesArriveAtRandomUnlessToldOtherwise uses a load that one worker sustains only if
@@ -368,9 +325,9 @@ func TestAForecastOfTheOutageProfile(t *testing.T) {
 func TestMessagesArriveAtRandomUnlessToldOtherwise(t *testing.T) {
 	t.Parallel()
 	p := settings(t, "workers.concurrency=1", "workers.service.mean=45ms", "workers.service.distribution=fixed")
-	c := calibrated(t, plan.Run{Result: measured("one"), Profile: settings(t)}, plan.Run{Result: measured("two"), Profile: settings(t)})
+	c := calibrated(t, plan.Run{Result: plantest.Measured("one"), Profile: settings(t)}, plan.Run{Result: plantest.Measured("two"), Profile: settings(t)})
 	for arrivals, workers := range map[string]float64{"": 2, "constant": 1} {
-		made := planned(t, plan.Request{Rate: 12, SLOs: slo(t, "latency_seconds.sojourn.p99<250ms"), Arrivals: arrivals}, p, c)
+		made := planned(t, plan.Request{Rate: 12, SLOs: plantest.SLO(t, "latency_seconds.sojourn.p99<250ms"), Arrivals: arrivals}, p, c)
 		if got := number(t, made, "workers.count"); !made.Met || got != workers {
 			t.Errorf("arrivals %q: met %v with %v workers, want %v", made.Asked.Arrivals, made.Met, got, workers)
 		}
@@ -385,7 +342,7 @@ func TestNothingIsMadeWorseForWhatNothingMeets(t *testing.T) {
 	for bound, ceiling := range map[string]float64{"30.0 s": 0, "45.0 s": 60} {
 		c := from(t, p, "one")
 		c.Ceiling = ceiling
-		made := planned(t, plan.Request{Rate: 40, Outage: 30 * time.Second, SLOs: slo(t, "oldest_age_seconds.unsettled.max<"+strings.ReplaceAll(bound, " ", ""))}, p, c)
+		made := planned(t, plan.Request{Rate: 40, Outage: 30 * time.Second, SLOs: plantest.SLO(t, "oldest_age_seconds.unsettled.max<"+strings.ReplaceAll(bound, " ", ""))}, p, c)
 		for _, s := range made.Settings {
 			if s.Path == "topology.tiers" {
 				t.Errorf("%s: tiers are changed in vain: %+v", bound, s)
@@ -394,7 +351,7 @@ func TestNothingIsMadeWorseForWhatNothingMeets(t *testing.T) {
 		if made.Met || len(made.Notes) != 1 || !strings.Contains(made.Notes[0], "no retry tier keeps the oldest message below "+bound) {
 			t.Errorf("%s: met %v, notes %q", bound, made.Met, made.Notes)
 		}
-		if got, said := number(t, made, "workers.count"), text(t, made); got < float64(p.Workers.Count) || !strings.Contains(said, "more workers do not help") || !strings.Contains(said, ": no settings were found") {
+		if got, said := number(t, made, "workers.count"), plantest.Text(t, made); got < float64(p.Workers.Count) || !strings.Contains(said, "more workers do not help") || !strings.Contains(said, ": no settings were found") {
 			t.Errorf("%s: %v workers in place of %d, in\n%s", bound, got, p.Workers.Count, said)
 		}
 	}
@@ -404,14 +361,14 @@ func TestNothingIsMadeWorseForWhatNothingMeets(t *testing.T) {
 // database.
 func TestRunsThatAreFarApartAreADoubt(t *testing.T) {
 	t.Parallel()
-	p, slow := settings(t), measured("slow")
+	p, slow := settings(t), plantest.Measured("slow")
 	slow.Latency.Service = &result.Latency{Count: 36000, Min: 0.006, Mean: 0.015, P50: 0.0135, P90: 0.024, P95: 0.027, P99: 0.036, P999: 0.06, Max: 0.12}
 	alone := planned(t, plan.Request{Rate: 100, Size: p.Load.Size}, p, from(t, p, "one"))
-	if said := text(t, alone); alone.Certainty.Margin != 0.2 || !strings.Contains(said, "Confidence: fair\n  - there is only one run") {
+	if said := plantest.Text(t, alone); alone.Certainty.Margin != 0.2 || !strings.Contains(said, "Confidence: fair\n  - there is only one run") {
 		t.Errorf("one run: planned for %v more, in\n%s", alone.Certainty.Margin, said)
 	}
-	made := planned(t, plan.Request{Rate: 100, Size: p.Load.Size}, p, calibrated(t, plan.Run{Result: measured("one"), Profile: p}, plan.Run{Result: slow, Profile: p}))
-	if said := text(t, made); made.Certainty.Margin != 0.5 || !strings.Contains(said, "Confidence: fair\n  - database time differs by 200 %") {
+	made := planned(t, plan.Request{Rate: 100, Size: p.Load.Size}, p, calibrated(t, plan.Run{Result: plantest.Measured("one"), Profile: p}, plan.Run{Result: slow, Profile: p}))
+	if said := plantest.Text(t, made); made.Certainty.Margin != 0.5 || !strings.Contains(said, "Confidence: fair\n  - database time differs by 200 %") {
 		t.Errorf("planned for %v more, in\n%s", made.Certainty.Margin, said)
 	}
 }
@@ -430,7 +387,7 @@ func TestABatchIsNeverMadeSmaller(t *testing.T) {
 func TestARunCountsOnce(t *testing.T) {
 	t.Parallel()
 	p := settings(t)
-	one := plan.Run{Result: measured("one"), Profile: p}
+	one := plan.Run{Result: plantest.Measured("one"), Profile: p}
 	if c := calibrated(t, one, one); len(c.Used) != 1 || len(c.Excluded) != 1 || !strings.Contains(c.Excluded[0], "it is a duplicate") {
 		t.Errorf("used %v, left out %v", c.Used, c.Excluded)
 	}
@@ -441,7 +398,7 @@ func TestARunCountsOnce(t *testing.T) {
 func backlogs(t *testing.T, rates map[int]float64) (runs []plan.Run) {
 	t.Helper()
 	for _, handlers := range slices.Sorted(maps.Keys(rates)) { // the order of summation affects the last digits
-		r := measured(strconv.Itoa(handlers))
+		r := plantest.Measured(strconv.Itoa(handlers))
 		if r.Bottleneck.Name = result.BottleneckConcurrency; handlers == slices.Max(slices.Collect(maps.Keys(rates))) {
 			r.Bottleneck.Name = result.BottleneckDatabase
 		}
@@ -450,7 +407,7 @@ func backlogs(t *testing.T, rates map[int]float64) (runs []plan.Run) {
 		for second := range 8 {
 			rows = append(rows, fmt.Sprintf("%d,%.0f,0,9000,closed,", second+1, rates[handlers]))
 		}
-		r.Dir = folder(t, rows...)
+		r.Dir = plantest.SeriesDir(t, rows...)
 		runs = append(runs, plan.Run{Result: r, Profile: settings(t, "workers.count=1", fmt.Sprintf("workers.concurrency=%d", handlers), "workers.service.mean=50ms", "workers.service.distribution=fixed")})
 	}
 	return runs
@@ -482,6 +439,6 @@ func TestABacklogOnDiskHasTheLogBesideIt(t *testing.T) {
 	p := settings(t)
 	c := from(t, p, "one")
 	made := planned(t, plan.Request{Rate: 26_000. / 60, Size: 16_000, Outage: time.Minute, Disk: 1.01e9}, p, c)
-	near(t, "bytes on disk", *made.Simulated.DiskBytes, 1.01e9, 0.1)
-	near(t, "seconds until the disk is full", *made.Alarms.DiskSeconds, 60, 0.15)
+	plantest.Near(t, "bytes on disk", *made.Simulated.DiskBytes, 1.01e9, 0.1)
+	plantest.Near(t, "seconds until the disk is full", *made.Alarms.DiskSeconds, 60, 0.15)
 }

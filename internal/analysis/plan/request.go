@@ -43,7 +43,7 @@ type Request struct {
 	Peak           float64 // rate for PeakFor; Rate comes before and after it
 	PeakFor        time.Duration
 	Traffic        *Traffic
-	StartTime      time.Duration // until a new instance consumes; 0 is DefaultStartTime
+	StartTime      time.Duration // until a new instance consumes; 0 is a minute
 	MaxConnections int           // to the database, of all instances; 0 if unknown
 	Instances      int           // a service.count that the user has set, above what a profile may have
 
@@ -54,12 +54,20 @@ type Request struct {
 	Within  time.Duration // maximum drain time, of Backlog or of a service's outage in varying traffic; 0 means no objective
 
 	KeysSetByUser []string // profile keys, such as "workers.count", that the plan must not change
-	StatedRetries []string // --set arguments for RetryKeys: the current settings of a user's service, which the plan may replace
+	StatedRetries []string // --set arguments for topology.tiers and retry.attempts: the current settings of a user's service, which the plan may replace
 }
 
 // SetByUser reports whether the user has set the key, one of its parents, or one of its children.
 func (r *Request) SetByUser(path string) bool {
 	return slices.ContainsFunc(r.KeysSetByUser, func(set string) bool { return isWithin(path, set) || isWithin(set, path) })
+}
+
+// WithoutUserKeys returns the --set arguments for keys that the user has not set.
+func (r *Request) WithoutUserKeys(sets []string) []string {
+	return slices.DeleteFunc(sets, func(set string) bool {
+		path, _, _ := strings.Cut(set, "=")
+		return r.SetByUser(path)
+	})
 }
 
 // isWithin reports whether path is key or one of its children.
@@ -68,26 +76,8 @@ func isWithin(path, key string) bool { return path == key || strings.HasPrefix(p
 // maxOutage bounds a simulation's memory: it keeps ten steps per second for four times the outage.
 const maxOutage = 24 * time.Hour
 
-// Check returns an error if the request cannot be planned for a profile, whatever its runs show. It wraps ErrRequest, ErrNoMetric
-// or ErrNoRun.
-func (r *Request) Check(p *profile.Profile) error {
-	switch err := r.check(); {
-	case err != nil:
-		return err
-	case p.Service.Configured():
-		return r.checkService(p)
-	case r.OutageOf == OfDependency:
-		return fmt.Errorf("%w: --outage-of dependency is for your own service; to simulate the fault workers.fail, use --predict", ErrRequest)
-	case r.Peak > 0 || r.Traffic != nil || r.StartTime > 0 || r.MaxConnections > 0:
-		return fmt.Errorf("%w: --peak, --traffic, --start-time and --max-connections are for your own service; for the built-in workers, give the peak as --rate, or use --day", ErrRequest)
-	case r.Within > 0 && r.Backlog == 0:
-		return fmt.Errorf("%w: --within needs --backlog", ErrRequest)
-	default:
-		return r.checkObjectives()
-	}
-}
-
-func (r *Request) check() error {
+// Check returns an error that wraps ErrRequest if no profile could be planned for the request.
+func (r *Request) Check() error {
 	switch {
 	case !(r.Rate > 0 || r.Rate == 0 && r.Backlog != 0) || math.IsInf(r.Rate, 0):
 		return fmt.Errorf("%w: invalid rate of %v messages per second", ErrRequest, r.Rate)

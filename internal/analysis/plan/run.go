@@ -30,11 +30,6 @@ type Run struct {
 	Profile *profile.Profile
 }
 
-// Crashed reports whether a process of the service exited without a fault, so that fewer instances worked than the profile has.
-func (r Run) Crashed() bool {
-	return len(r.Result.Faults) == 0 && r.Result.HasFinding(result.CodeServiceEnded)
-}
-
 // memoryStep is the granularity at which memory sizes are compared, since the amount that the
 // kernel reserves varies.
 const memoryStep = 1 << 30

@@ -103,11 +103,11 @@ func (pl *planner) planRetries() {
 // planAttemptsForChance raises retry.attempts if chance failures would park messages every day.
 func (pl *planner) planAttemptsForChance() {
 	perDay := pl.totalQueues() * pl.parkedPerDay()
-	if math.Round(perDay) == 0 || pl.req.SetByUser(attemptsKey) {
+	if math.Round(perDay) == 0 || pl.req.SetByUser("retry.attempts") {
 		return
 	}
 	pl.planned.Retry.Attempts = AttemptsFor(pl.req.Rate, pl.planned.Workers.Fail.Transient)
-	pl.addSetting(attemptsKey, strconv.Itoa(pl.planned.Retry.Attempts), format.Count(perDay)+" messages a day would fail all of their attempts by chance")
+	pl.addSetting("retry.attempts", strconv.Itoa(pl.planned.Retry.Attempts), format.Count(perDay)+" messages a day would fail all of their attempts by chance")
 }
 
 // ageObjectives returns the objectives that limit the age of the oldest message.
@@ -121,7 +121,7 @@ func ageObjectives(slos []profile.Threshold) (ages []profile.Threshold) {
 }
 
 // maxAge returns the strictest of the ageObjectives in seconds, or infinity.
-func (r *Request) maxAge() float64 {
+func maxAge(r *Request) float64 {
 	limit := math.Inf(1)
 	for _, t := range ageObjectives(r.SLOs) {
 		limit = min(limit, t.Value)
@@ -134,7 +134,7 @@ func (r *Request) maxAge() float64 {
 func tierCounts(req *Request, p *profile.Profile) (counts []int) {
 	t, all := p.Topology, len(p.Topology.Tiers)
 	retries := req.Outage > 0 && !p.Workers.Breaker.Enabled || p.Workers.Fail.Transient > 0
-	if !retries || all < 2 || req.SetByUser("topology.tiers") || math.IsInf(req.maxAge(), 1) {
+	if !retries || all < 2 || req.SetByUser("topology.tiers") || math.IsInf(maxAge(req), 1) {
 		return []int{all}
 	}
 	if !req.SetByUser("topology.time_scale") {
@@ -142,7 +142,7 @@ func tierCounts(req *Request, p *profile.Profile) (counts []int) {
 	}
 	var tooLong []int
 	for n := all; n > 0; n-- {
-		if t.Tiers = t.Tiers[:n]; req.Outage > 0 && (req.Outage+t.LongestDelay()).Seconds() >= req.maxAge() {
+		if t.Tiers = t.Tiers[:n]; req.Outage > 0 && (req.Outage+t.LongestDelay()).Seconds() >= maxAge(req) {
 			tooLong = append(tooLong, n)
 		} else {
 			counts = append(counts, n)
@@ -158,7 +158,7 @@ func (pl *planner) keepTiers(n int) {
 		return
 	}
 	pl.planned.Topology.Tiers = tiers[:n]
-	pl.addSetting(tiersKey, "["+DelayNames(tiers[:n])+"]", fmt.Sprintf("a retry delay of %s makes messages older than the objective allows",
+	pl.addSetting("topology.tiers", "["+DelayNames(tiers[:n])+"]", fmt.Sprintf("a retry delay of %s makes messages older than the objective allows",
 		topology.TierName(tiers[len(tiers)-1])))
 }
 
@@ -167,7 +167,7 @@ func (pl *planner) noteNoTierHelps() {
 	if pl.req.Outage > 0 {
 		when = " through an outage of " + result.DurationText(pl.req.Outage.Seconds())
 	}
-	note := fmt.Sprintf("no retry tier keeps the oldest message below %s%s, so the tiers are unchanged", result.DurationText(pl.req.maxAge()), when)
+	note := fmt.Sprintf("no retry tier keeps the oldest message below %s%s, so the tiers are unchanged", result.DurationText(maxAge(&pl.req)), when)
 	pl.plan.Notes = append(pl.plan.Notes, note)
 }
 

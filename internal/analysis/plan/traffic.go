@@ -43,6 +43,18 @@ func RecordedTraffic(arrivals []time.Duration, mean float64) (*Traffic, error) {
 	return &t, nil
 }
 
+// ConstantTraffic returns traffic with one step.
+func ConstantTraffic(rate float64, length time.Duration) (t Traffic) {
+	t.Add(rate, length.Seconds())
+	return t
+}
+
+// IsConstant reports whether the traffic has one step.
+func (t Traffic) IsConstant() bool { return len(t.at) == 2 }
+
+// FinalRate returns the rate of the last step.
+func (t Traffic) FinalRate() float64 { return t.rateOf(len(t.at) - 2) }
+
 // Add appends a step.
 func (t *Traffic) Add(rate, length float64) {
 	if len(t.at) == 0 {
@@ -125,24 +137,6 @@ func (t Traffic) Extremes() (lowest, highest float64) {
 		lowest, highest = min(lowest, rate), max(highest, rate)
 	}
 	return lowest, highest
-}
-
-// traffic returns the request's traffic, and the rate that follows it. A day is followed by the next, since its backlog may last
-// beyond midnight.
-func (r *Request) traffic() (t Traffic, after float64) {
-	switch {
-	case r.Traffic != nil:
-		return *r.Traffic, r.Traffic.Mean()
-	case r.Day != nil:
-		for _, level := range slices.Concat(r.Day, r.Day) {
-			t.Add(level*r.Rate, Day.Seconds()/float64(len(r.Day)))
-		}
-		return t, t.Mean()
-	default:
-		t.Add(r.Rate, max(time.Minute, r.PeakFor/8).Seconds())
-		t.Add(r.Peak, r.PeakFor.Seconds())
-		return t, r.Rate
-	}
 }
 
 // Resolution of the search for the worst moment.

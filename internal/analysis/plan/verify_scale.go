@@ -1,9 +1,10 @@
 package plan
 
 import (
+	"cmp"
 	"fmt"
-	"math"
 	"slices"
+	"strconv"
 	"strings"
 	"time"
 
@@ -11,6 +12,55 @@ import (
 	"spillway/internal/profile"
 	"spillway/internal/result"
 )
+
+// The load lasts at least checkHandlerTimes times the handlers' mean work time. An outage begins
+// after checkBeforeOutage.
+const (
+	checkHandlerTimes = 10
+	checkBeforeOutage = 10 * time.Second
+)
+
+// NewCheck prepares and predicts a run of one of the plan's work queues. req, p and c are as for
+// Build. length is how long the load lasts, or 0 for a default. With an outage it counts from the
+// end of the outage. With a backlog it is the intended drain time.
+func NewCheck(made *Plan, req Request, p *profile.Profile, c *Calibration, length time.Duration) (*Check, error) {
+	if !made.Verifiable() {
+		return nil, fmt.Errorf("%w: there are no settings to verify", ErrRequest)
+	}
+	ch := &Check{Plan: made, Request: req}
+	if err := ch.Prepare(p, made.Sets()); err != nil {
+		return nil, err
+	}
+	shortening := shorten(ch, ch.Profile)
+	if err := ch.Prepare(p, slices.Concat(made.Sets(), shortening, loadSets(ch, ch.Profile, length))); err != nil {
+		return nil, err
+	}
+	forecast, err := Predict(ch.Profile, c, FinalEvents)
+	ch.Compare = func(r *result.Result) (string, []Comparison, error) {
+		rows := ch.MeasuredRows(r)
+		for i, row := range rows {
+			rows[i].Predicted = NumberAt(forecast.Result, row.Path)
+			rows[i].Unsure = forecast.uncertain[row.Path]
+		}
+		return ch.DescribeLoad() + scaleText(ch, r), rows, nil
+	}
+	return ch, err
+}
+
+// loadSets returns the --set arguments for the load, omitting keys that the user has set.
+func loadSets(ch *Check, planned *profile.Profile, length time.Duration) []string {
+	defaultLength := max(CheckDuration, seconds(checkHandlerTimes*meanWorkTime(planned)))
+	load := ch.SteadyLoad(planned, length, defaultLength)
+	if outage := outageInRun(ch); ch.Request.Outage > 0 {
+		load.Fault = fmt.Sprintf("{kind: %s, from: %s, for: %s}", profile.FaultPostgresStop, checkBeforeOutage, outage)
+		load.Duration = (checkBeforeOutage + outage + cmp.Or(length, LoadAfterFactor*outage+defaultLength)).Round(time.Second)
+	}
+	sets := append(load.Sets(), "seed=1") // a fixed seed gives the prediction the same messages as the run
+	if size := ch.Request.Size; size > 0 && size != planned.Load.Size {
+		sets = append(sets, "load.size="+strconv.Itoa(size))
+	}
+	return ch.Request.WithoutUserKeys(sets)
+}
 
 // Limits of a shortened verification run of the built-in workers.
 const (
@@ -27,27 +77,20 @@ const (
 func checkScale(req *Request, planned *profile.Profile) float64 {
 	t := &planned.Topology
 	switch {
-	case req.Outage == 0, req.Backlog > 0, planned.Service.Configured(), len(t.Tiers) == 0,
+	case req.Outage == 0, req.Backlog > 0, len(t.Tiers) == 0,
 		slices.ContainsFunc([]string{"topology.time_scale", "faults", "load.duration"}, req.SetByUser),
 		planned.Broker == profile.BrokerSQS,               // its delays are whole seconds
 		planned.Retry.Tokens.Ratio > 0 || t.MaxLength > 0, // a shorter outage would not exhaust these limits
 		t.Strategy == profile.StrategySleep,               // nor reach the consumer timeout
-		slices.ContainsFunc(req.SLOs, func(slo profile.Threshold) bool { return !growsWithOutage(slo.Path) && !isRate(slo.Path) }):
+		slices.ContainsFunc(req.SLOs, func(slo profile.Threshold) bool { return !GrowsWithOutage(slo.Path) && !isRate(slo.Path) }):
 		return 1
 	}
-	delay := max(minWorkerDelay.Seconds(), minDelayAttempts*meanWorkTime(planned))
+	delay := max(minWorkerDelay.Seconds(), MinDelayAttempts*meanWorkTime(planned))
 	scale := max(minWorkerOutage.Seconds()/req.Outage.Seconds(), delay/t.Tiers[0].Seconds())
 	if scale > maxCheckScale {
 		return 1
 	}
 	return RoundedUp(scale)
-}
-
-// growsWithOutage reports whether the value of a shortened run stands for that value divided by the scale.
-func growsWithOutage(path string) bool {
-	return strings.HasPrefix(path, "messages.parked") || slices.Contains([]string{
-		"oldest_age_seconds.unsettled.max", "latency_seconds.sojourn.max", "retry_storm.recovery_seconds", "retry_storm.debt_max", "messages.lost",
-	}, path)
 }
 
 // isRate reports whether the value of a shortened run stands for itself.
@@ -58,11 +101,12 @@ func isRate(path string) bool {
 // shorten sets the scale of the run, and returns the --set arguments for it and for the timers that
 // topology.time_scale leaves as they are. If the user has set a scale, the request is in that time
 // already, and so are the timers that the user or the plan has set.
-func (ch *Check) shorten(planned *profile.Profile) (sets []string) {
-	ch.scale = checkScale(&ch.req, planned)
-	scale, given := ch.scale, planned.Topology.TimeScale < 1
+func shorten(ch *Check, planned *profile.Profile) (sets []string) {
+	ch.TimeScale = checkScale(&ch.Request, planned)
+	scale := ch.TimeScale
+	given := planned.Topology.TimeScale < 1
 	switch {
-	case planned.Service.Configured() || ch.req.Outage == 0:
+	case ch.Request.Outage == 0:
 		return nil
 	case given:
 		scale = planned.Topology.TimeScale
@@ -71,19 +115,19 @@ func (ch *Check) shorten(planned *profile.Profile) (sets []string) {
 	default:
 		sets = append(sets, "topology.time_scale="+format.Exact(scale))
 	}
-	for _, t := range ch.timers(planned, scale) {
-		inPlan := slices.ContainsFunc(ch.plan.Sets(), func(set string) bool { return strings.HasPrefix(set, t.Key+"=") })
-		if !given || !inPlan && !ch.req.SetByUser(t.Key) {
+	for _, t := range outageTimers(ch, planned, scale) {
+		inPlan := slices.ContainsFunc(ch.Plan.Sets(), func(set string) bool { return strings.HasPrefix(set, t.Key+"=") })
+		if !given || !inPlan && !ch.Request.SetByUser(t.Key) {
 			sets = append(sets, t.Set(scale))
 		}
 	}
 	return sets
 }
 
-// timers returns the timers that can matter in the outage.
-func (ch *Check) timers(planned *profile.Profile, scale float64) (timers []profile.Timer) {
-	oldest := (ch.outage() + 2*seconds(ch.scale*planned.Topology.LongestDelay().Seconds())).Seconds() / scale // at full length
-	if age := planned.Retry.MaxAge; age.Seconds() < oldest-1 {                                                // the plan's own max_age is just long enough
+// outageTimers returns the timers that can matter in the outage.
+func outageTimers(ch *Check, planned *profile.Profile, scale float64) (timers []profile.Timer) {
+	oldest := (outageInRun(ch) + 2*seconds(ch.TimeScale*planned.Topology.LongestDelay().Seconds())).Seconds() / scale // at full length
+	if age := planned.Retry.MaxAge; age.Seconds() < oldest-1 {                                                        // the plan's own max_age is just long enough
 		timers = append(timers, profile.Timer{Key: "retry.max_age", Value: age})
 	}
 	if planned.Order.Policy == profile.OrderWaitForGap {
@@ -91,58 +135,27 @@ func (ch *Check) timers(planned *profile.Profile, scale float64) (timers []profi
 	}
 	if planned.Workers.Breaker.Enabled {
 		loaded := *planned
-		loaded.Load.Rate = ch.req.Rate / float64(ch.plan.Asked.Stacks*ch.plan.Asked.Queues)
+		loaded.Load.Rate = ch.Request.Rate / float64(ch.Plan.Asked.Stacks*ch.Plan.Asked.Queues)
 		window, openFor := loaded.BreakerTimers()
 		timers = append(timers, window, openFor)
 	}
 	return timers
 }
 
-// outage returns the length of the outage in the run.
-func (ch *Check) outage() time.Duration {
-	return seconds(ch.req.Outage.Seconds() * ch.scale).Round(time.Millisecond)
-}
-
-// objectives returns the request's objectives as thresholds of the run.
-func (ch *Check) objectives() []profile.Threshold {
-	all := slices.Clone(ch.req.SLOs)
-	for i := range all {
-		if t := &all[i]; ch.scale < 1 && growsWithOutage(t.Path) {
-			t.Value = math.Round(t.Value*ch.scale*1e6) / 1e6
-			t.Text = t.Path + t.Op + format.Exact(t.Value)
-			if strings.Contains(t.Path, "_seconds") {
-				t.Text += "s"
-			}
-		}
-	}
-	return all
-}
-
-// evaluate judges the request's objectives by the production values of the run.
-func (ch *Check) evaluate(r *result.Result) []result.ThresholdOutcome {
-	outcomes := result.Evaluate(ch.objectives(), r)
-	for i, t := range ch.req.SLOs {
-		outcomes[i].Expression, outcomes[i].Observed = t.Text, ch.inProduction(t.Path, outcomes[i].Observed)
-	}
-	return outcomes
-}
-
-func (ch *Check) inProduction(path string, x *float64) *float64 {
-	if x == nil || !growsWithOutage(path) {
-		return x
-	}
-	return result.Number(*x / ch.scale)
+// outageInRun returns the length of the outage in the run.
+func outageInRun(ch *Check) time.Duration {
+	return seconds(ch.Request.Outage.Seconds() * ch.TimeScale).Round(time.Millisecond)
 }
 
 // scaleText says that the check has shortened its run, or returns "". The restart of the database adds to
 // the outage, so the text has the length that was measured.
-func (ch *Check) scaleText(r *result.Result) string {
-	if ch.scale == 1 {
+func scaleText(ch *Check, r *result.Result) string {
+	if ch.TimeScale == 1 {
 		return ""
 	}
-	length := ch.outage().Seconds()
+	length := outageInRun(ch).Seconds()
 	if len(r.Faults) > 0 {
 		length = r.Faults[0].EndSeconds - r.Faults[0].StartSeconds
 	}
-	return fmt.Sprintf(", with an outage of %s shortened to %s; in production time", result.DurationText(length/ch.scale), result.DurationText(length))
+	return fmt.Sprintf(", with an outage of %s shortened to %s; in production time", result.DurationText(length/ch.TimeScale), result.DurationText(length))
 }

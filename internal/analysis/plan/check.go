@@ -1,0 +1,123 @@
+package plan
+
+import (
+	"cmp"
+	"fmt"
+	"math"
+	"slices"
+	"time"
+
+	"spillway/internal/analysis/format"
+	"spillway/internal/profile"
+	"spillway/internal/result"
+)
+
+// Check is the run that verifies a plan. The package that made the plan chooses the run's settings,
+// and predicts it. Judge then decides alike for all plans.
+type Check struct {
+	Plan    *Plan
+	Request Request
+
+	TimeScale    float64 // factor by which the run shortens the outage and the delays; 1 if it does not
+	BacklogShare float64 // fraction of one queue's backlog that the run drains
+
+	// OnlyRefutes is set for a run with less than the planned load, which cannot show that the plan
+	// works. Its figures may differ from their prediction by 15 % or by SlackSeconds.
+	OnlyRefutes  bool
+	SlackSeconds float64
+
+	// Compare describes the run, and returns its measured and predicted figures in the run's own
+	// time. An error says why the run cannot be compared, and leaves the plan undecided.
+	Compare func(*result.Result) (description string, rows []Comparison, err error)
+
+	Sets    []string         // --set arguments that turn the plan's initial profile into this run
+	Profile *profile.Profile // of the run
+}
+
+// Durations and sizes of a verification run. By default the load lasts CheckDuration. At a low rate
+// it is lengthened to offer MinCheckMessages, up to maxCheckDuration.
+const (
+	CheckDuration    = 30 * time.Second
+	CheckWarmup      = 2 * time.Second
+	MinCheckMessages = 200 // a run with too few messages is invalid
+	MinDelayAttempts = 10  // a shortened delay lasts at least as long as this number of attempts
+	maxCheckDuration = time.Hour
+
+	// drainReserve is the factor by which the load outlasts the predicted drain time, so that a
+	// slower drain is still measured.
+	drainReserve = 1.3
+)
+
+// Prepare sets Sets and Profile. base is the plan's initial profile.
+func (ch *Check) Prepare(base *profile.Profile, sets []string) (err error) {
+	ch.Sets = sets
+	if ch.Profile, err = WithSets(base, sets); err != nil {
+		return fmt.Errorf("the verification run %w: %w", ErrRequest, err)
+	}
+	return nil
+}
+
+// Length returns how long the load of the check lasts.
+func (ch *Check) Length() time.Duration { return ch.Profile.Load.Warmup + ch.Profile.Load.Duration }
+
+// SteadyLoad returns one work queue's share of the request's rate, for length or else at least
+// defaultLength. A backlog is scaled down to what drains in that time, which sets BacklogShare.
+func (ch *Check) SteadyLoad(p *profile.Profile, length, defaultLength time.Duration) Load {
+	queues := float64(ch.Plan.Asked.Stacks * ch.Plan.Asked.Queues)
+	longestDelay := seconds(ch.TimeScale * p.Topology.LongestDelay().Seconds())
+	load := Load{
+		Rate: ch.Request.Rate / queues, Arrivals: ch.Plan.Asked.Arrivals, Warmup: CheckWarmup, Thresholds: ch.objectives(),
+		DrainTimeout: max(p.Drain.Timeout, longestDelay+defaultLength).Round(time.Second),
+	}
+	var enoughMessages time.Duration // only new messages have confirm latencies
+	if load.Rate > 0 {
+		enoughMessages = seconds(min(MinCheckMessages/load.Rate, maxCheckDuration.Seconds()))
+	}
+	load.Duration = cmp.Or(length, max(defaultLength, enoughMessages))
+	if backlog := float64(ch.Request.Backlog); backlog > 0 {
+		drain := *ch.Plan.Simulated.DrainSeconds
+		ch.BacklogShare = min(1, max(cmp.Or(length, defaultLength).Seconds()/drain, MinCheckMessages*queues/backlog))
+		load.Backlog = math.Ceil(ch.BacklogShare * backlog / queues)
+		load.Warmup = 0
+		load.Duration = max(seconds(drainReserve*ch.BacklogShare*drain)+CheckWarmup, enoughMessages)
+	}
+	load.Duration = max(time.Second, load.Duration.Round(time.Second))
+	return load
+}
+
+// DescribeLoad describes a run with a SteadyLoad.
+func (ch *Check) DescribeLoad() string {
+	l := &ch.Profile.Load
+	text := fmt.Sprintf("%s for %s", format.Rate(l.Rate), result.DurationText(l.Duration.Seconds()))
+	if l.Backlog > 0 {
+		text = fmt.Sprintf("a backlog of %s messages, and %s", format.Count(l.Backlog), text)
+	}
+	if n := ch.Plan.Asked.Stacks * ch.Plan.Asked.Queues; n > 1 {
+		text += fmt.Sprintf(", on one of the %d work queues", n)
+	}
+	return text
+}
+
+// MeasuredRows returns the figures to compare for a run with a SteadyLoad, without predictions. The
+// first is the drain time of a backlog, or else the goodput.
+func (ch *Check) MeasuredRows(r *result.Result) []Comparison {
+	if ch.Request.Backlog > 0 {
+		return []Comparison{{Name: "drain time", Path: DrainPath, Measured: NumberAt(r, DrainPath)}}
+	}
+	rows := []Comparison{{Name: "goodput/s", Path: goodputPath}}
+	if ch.TimeScale == 1 { // otherwise a percentile mixes times that were shortened with others that were not
+		rows = append(rows, Comparison{Name: "sojourn p50", Path: "latency_seconds.sojourn.p50"}, Comparison{Name: "sojourn p99", Path: "latency_seconds.sojourn.p99"})
+	}
+	if ch.Request.Outage > 0 {
+		rows = append(rows, Comparison{Name: "oldest message", Path: OldestPath}, Comparison{Name: "recovery", Path: "retry_storm.recovery_seconds"})
+	}
+	for _, t := range ch.Request.SLOs {
+		if !slices.ContainsFunc(rows, func(row Comparison) bool { return row.Path == t.Path }) && t.Word == "" {
+			rows = append(rows, Comparison{Name: t.Path, Path: t.Path})
+		}
+	}
+	for i := range rows {
+		rows[i].Measured = NumberAt(r, rows[i].Path)
+	}
+	return rows
+}

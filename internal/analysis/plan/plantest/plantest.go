@@ -1,0 +1,72 @@
+// Package plantest has the synthetic results and the assertions that the tests of plans share.
+package plantest
+
+import (
+	"io"
+	"math"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"spillway/internal/analysis/plan"
+	"spillway/internal/profile"
+	"spillway/internal/report/terminal"
+	"spillway/internal/result"
+	"spillway/internal/testutil/golden"
+	"spillway/internal/testutil/must"
+)
+
+// Measured returns a result in which handlers took 5 ms on average, and a publish 2 ms.
+func Measured(id string) *result.Result {
+	r := &result.Result{Verdict: result.Pass}
+	r.Run.ID = id
+	r.Environment.Host = result.Host{OS: "linux", CPUs: 8, MemoryBytes: 32 << 30}
+	r.Environment.Broker = result.Broker{Product: "RabbitMQ", Version: "4.3.6"}
+	r.Environment.Postgres.Version = "18.6"
+	r.Latency.Service = &result.Latency{Count: 36000, Min: 0.002, Mean: 0.005, P50: 0.0045, P90: 0.008, P95: 0.009, P99: 0.012, P999: 0.02, Max: 0.04}
+	r.Latency.Confirm = &result.Latency{Count: 36000, P50: 0.002}
+	r.Rates.Applied = result.Number(1200)
+	r.Bottleneck = &result.Bottleneck{Name: result.BottleneckNone}
+	return r
+}
+
+// Text returns the full text of a plan.
+func Text(t *testing.T, p *plan.Plan) string {
+	t.Helper()
+	return golden.Written(t, func(w io.Writer) error { return terminal.Plan(w, p) })
+}
+
+// SLO returns one objective.
+func SLO(t *testing.T, text string) []profile.Threshold {
+	t.Helper()
+	parsed := must.Get(profile.ParseThreshold(text))(t)
+	return []profile.Threshold{parsed}
+}
+
+// Near checks that a figure is within a share of the wanted one.
+func Near(t *testing.T, what string, got, want, share float64) {
+	t.Helper()
+	if !(math.Abs(got-want) <= share*want) {
+		t.Errorf("%s is %v, want %v within %v %%", what, got, want, 100*share)
+	}
+}
+
+// SeriesDir returns a run directory whose series has the given rows.
+func SeriesDir(t *testing.T, rows ...string) string {
+	t.Helper()
+	dir, text := t.TempDir(), "elapsed_seconds,applied,refused,ready,breaker_state,fault\n"+strings.Join(rows, "\n")+"\n"
+	must.Do(t, os.WriteFile(filepath.Join(dir, result.FileSeries), []byte(text), 0o644))
+	return dir
+}
+
+// WantText checks that the full text of a plan contains each text.
+func WantText(t *testing.T, made *plan.Plan, wants ...string) {
+	t.Helper()
+	said := Text(t, made)
+	for _, want := range wants {
+		if !strings.Contains(said, want) {
+			t.Errorf("no %q in\n%s", want, said)
+		}
+	}
+}

@@ -1,0 +1,157 @@
+package userservice
+
+import (
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"spillway/internal/analysis/format"
+	"spillway/internal/analysis/plan"
+	"spillway/internal/profile"
+)
+
+// Answer is a plan, with what its probes and its verification need.
+type Answer struct {
+	*plan.Plan
+
+	req          plan.Request
+	model        *Model
+	chosen       Prediction // for the recommended settings, in an outage or in varying traffic
+	plannedCount int        // the recommended service.count; 0 if there is none
+	extrapolated bool       // plannedCount is more than any run had
+	doubt        string     // why the plan is undecided, if nothing misses
+}
+
+// maxInstances bounds the fleet that a plan considers.
+const maxInstances = 100_000
+
+// Build plans a service from its runs: the retry settings for an outage at a constant rate, and
+// otherwise service.count. If the runs show too little, the plan is undecided, and its
+// MissingRunSets describe a further run. Errors wrap plan.ErrRequest, ErrNoMetric or ErrNoRun.
+func Build(req plan.Request, p *profile.Profile, runs []plan.Run) (*Answer, error) {
+	if err := CheckRequest(&req, p); err != nil {
+		return nil, err
+	}
+	m, err := Calibrate(&req, p, runs)
+	if err != nil {
+		return nil, err
+	}
+	a := newAnswer(req, m)
+	switch {
+	case req.HasTraffic():
+		err = a.planFleet()
+	case req.Outage > 0:
+		err = a.planRetries()
+	default:
+		a.planInstances()
+	}
+	if err != nil {
+		return nil, err
+	}
+	a.conclude()
+	return a, nil
+}
+
+func newAnswer(req plan.Request, m *Model) *Answer {
+	a := &Answer{Plan: plan.New(req), req: req, model: m}
+	a.req.Arrivals = a.Asked.Arrivals
+	a.Asked.SizeBytes = 0 // the profile's message template determines the size
+	a.Instances = slices.Clone(m.curve.rows)
+	a.Certainty = plan.Certainty{
+		Margin:      plan.MinMargin,
+		Reasons:     []string{},
+		Excluded:    append([]string{}, m.excluded...),
+		Hardware:    plan.HardwareOf(m.runs[0].Result),
+		Bottlenecks: plan.Bottlenecks(m.runs),
+		Ignored:     append([]string{}, m.unmeasured...),
+	}
+	for _, t := range m.runs {
+		a.Certainty.Calibration = append(a.Certainty.Calibration, t.Result.Run.ID)
+	}
+	return a
+}
+
+// conclude grades the plan, and makes it undecided where it exceeds the runs.
+func (a *Answer) conclude() {
+	a.Certainty.AddCPUCaveat(a.model.runs)
+	a.Certainty.Grade()
+	if ignored := a.Certainty.Ignored; len(ignored) > 0 && len(a.MissingRunSets) == 0 {
+		a.distrustModel("no run had " + strings.Join(ignored, ", ") + ", which the plan cannot simulate")
+	}
+	if a.doubt != "" && len(a.Misses) == 0 {
+		a.MarkUndecided(a.doubt)
+	}
+}
+
+// distrustModel makes the plan undecided even if it is missed, since the miss may be the model's.
+func (a *Answer) distrustModel(why string) {
+	a.doubt = why
+	a.Misses = []string{}
+	a.Assumption = ""
+}
+
+// requestRun makes the plan undecided until there is a run with these settings.
+func (a *Answer) requestRun(why string, sets []string) {
+	a.doubt = why
+	a.MissingRunSets = sets
+}
+
+func (a *Answer) addSetting(path, value, reason string) {
+	a.Settings = append(a.Settings, plan.Setting{Path: path, Value: value, Reason: reason})
+}
+
+func (a *Answer) recommendCount(n int, reason string) {
+	a.plannedCount = n
+	a.addSetting(countKey, strconv.Itoa(n), reason)
+}
+
+// setFigures makes a range the plan's prediction, and judges the objectives on it.
+func (a *Answer) setFigures(r *Range) {
+	a.chosen = r.Median
+	a.Simulated = r.Median.Figures
+	a.Least = r.Least.Figures
+	a.Greatest = r.Greatest.Figures
+	a.Objectives = outcomes(&a.req, &r.Median)
+}
+
+// extrapolate records that n instances are more than the runs show, and the assumption behind them.
+func (a *Answer) extrapolate(n int) {
+	c := &a.model.curve
+	a.doubt = c.untestedReason()
+	a.extrapolated = n > c.largest().Count
+	switch {
+	case !a.extrapolated:
+	case c.cpuBound:
+		a.Assumption = fmt.Sprintf("each has CPUs of its own and handles %s, and the servers keep up", format.Rate(c.perInstance(n)))
+	default:
+		a.Assumption = fmt.Sprintf("each beyond the %d that ran adds %s", c.largest().Count, format.Rate(c.capacity(n)-c.capacity(n-1)))
+	}
+}
+
+// addCapacityCaveats says what the runs leave open about the capacity of a number of instances.
+func (a *Answer) addCapacityCaveats() {
+	if slices.ContainsFunc(a.Instances, func(r plan.InstanceRow) bool { return !r.Saturated }) {
+		a.Certainty.AddCaveat("not every count was saturated, so fewer instances may be enough")
+	}
+	if len(a.model.runs) == len(a.Instances) {
+		a.Certainty.AddCaveat("there is only one run at each count, so the variation between runs is unknown")
+	}
+}
+
+// addRetryCaveats says what the model assumes about failed attempts.
+func (a *Answer) addRetryCaveats() {
+	m := a.model
+	if r := &m.retries; r.delaysAreMeasured && r.current.known() && r.current.Attempts > r.mostSeen+1 {
+		a.Certainty.AddCaveat("no message had more than %d retries in a run, so later ones are taken to have the same delay", r.mostSeen)
+	}
+	if !m.attempts.failShareKnown {
+		a.Certainty.AddCaveat("every run had a fault, so it is unknown how often attempts fail without one; the plan assumes never")
+	}
+	if m.attempts.failShareIsMeasured {
+		a.Notes = append(a.Notes, format.Share(m.attempts.failShare)+" of the attempts failed in the runs without faults, which the plan assumes")
+	}
+}
+
+func seconds(x float64) time.Duration { return time.Duration(x * float64(time.Second)) }

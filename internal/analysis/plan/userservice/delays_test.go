@@ -1,0 +1,201 @@
+package userservice_test
+
+import (
+	"errors"
+	"fmt"
+	"math/rand/v2"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"spillway/internal/analysis/plan"
+	"spillway/internal/analysis/plan/plantest"
+	"spillway/internal/analysis/plan/userservice"
+	"spillway/internal/profile"
+	"spillway/internal/report/terminal"
+	"spillway/internal/result"
+	"spillway/internal/testutil/must"
+)
+
+// retrying returns a run of a service that calls a dependency, with attempts of 20 ms.
+func retrying(t *testing.T, id string, offered, handled float64, sets ...string) plan.Run {
+	t.Helper()
+	parsed := []profile.Set{{Path: "service.env", Value: "{API: '{{dependency}}', DB: '{{postgres}}'}"}}
+	for _, set := range sets {
+		parsed = append(parsed, must.Get(profile.ParseSet(set))(t))
+	}
+	r := serviceRun(t, 1, offered, handled, parsed...)
+	r.Result.Run.ID, r.Result.Profile = id, must.Get(r.Profile.MarshalJSON())(t)
+	r.Result.Service = &result.UserService{
+		Consumers: []result.ServiceConsumer{{Queue: "orders", Prefetch: 10}}, Shortened: &result.ShortenedDelays{},
+		Attempts: &result.ServiceAttempts{SuccessSeconds: new(0.02), FailureSeconds: new(0.02), Retries: []result.ServiceRetry{}},
+	}
+	return r
+}
+
+// saturated shows a capacity of 200 msg/s.
+func saturated(t *testing.T, sets ...string) plan.Run {
+	t.Helper()
+	return retrying(t, "saturated", 500, 200, sets...)
+}
+
+// shortOutage is a run at a tenth of delays of 10 s and 1 min, with 4 attempts: they last 13 s, so the messages of the
+// outage's first 7 s are parked. Each wait is a little too long.
+func shortOutage(t *testing.T, sets ...string) plan.Run {
+	t.Helper()
+	r := retrying(t, "outage", 20, 20, append(sets, "topology.time_scale=0.1", "load.duration=40s", "faults=[{kind: dependency.down, from: 2s, for: 20s}]")...)
+	r.Result.Faults = []result.Fault{{Kind: profile.FaultDependencyDown, StartSeconds: 2, EndSeconds: 22}}
+	r.Result.Service.Attempts.Retries = []result.ServiceRetry{
+		{Messages: 400, MinWaitSeconds: 1.004, QueueEmpty: true}, {Messages: 380, MinWaitSeconds: 6.003, QueueEmpty: true}, {Messages: 260, MinWaitSeconds: 6.211},
+	}
+	r.Result.Messages.ParkedValid, r.Result.OldestAge.Unsettled = new(int64(138)), &result.Age{Max: 13.1}
+	return r
+}
+
+func planOutage(t *testing.T, req plan.Request, runs ...plan.Run) *userservice.Answer {
+	t.Helper()
+	req.Stacks, req.Queues, req.OutageOf = 1, 1, plan.OfDependency
+	return must.Get(userservice.Build(req, runs[0].Profile, runs))(t)
+}
+
+func TestServiceOutage_takesTheRetriesFromAShortenedRun(t *testing.T) {
+	t.Parallel()
+	made := planOutage(t, plan.Request{Rate: 20, Outage: 200 * time.Second}, saturated(t), shortOutage(t))
+	plantest.WantText(t, made.Plan, "MET", "dependency outage of 3 min 20 s: use delays of 10s, 1m with 6 attempts", "Confidence: good")
+	current, recommended := made.Retries[0], made.Retries[1]
+	if !slices.Equal(current.DelaysSeconds, []float64{10, 60}) || current.Attempts != 4 || current.SurvivesSeconds != 130 || *recommended.Simulated.Parked != 0 {
+		t.Errorf("current %+v, recommended %+v", current, recommended)
+	}
+	plantest.Near(t, "parked, those of the first 70 s", *current.Simulated.Parked, 20*70, 0.05)
+	plantest.Near(t, "oldest age, when it is parked", *current.Simulated.OldestAgeMaxSeconds, 130, 0.01)
+	plantest.Near(t, "oldest age, at the first attempt after the outage", *recommended.Simulated.OldestAgeMaxSeconds, 250, 0.01)
+	plantest.Near(t, "drain, one delay", *recommended.Simulated.DrainSeconds, 60, 0.02)
+	plantest.Near(t, "storm, four retries of each message, and chance", *recommended.Simulated.PeakReturnsPerSecond, 4*20+15, 0.12)
+	if screen := terminal.PlanScreen(made.Plan, nil, 80).Text(80); !strings.Contains(screen, "parked per day") {
+		t.Errorf("the table is cut:\n%s", screen)
+	}
+}
+
+func TestServiceOutage_verdicts(t *testing.T) {
+	t.Parallel()
+	stated := []string{"topology.tiers=[10s, 1m]", "retry.attempts=4"}
+	with := func(r plan.Run, change func(*result.Result)) plan.Run {
+		change(r.Result)
+		return r
+	}
+	within := func(age string) []profile.Threshold { return plantest.SLO(t, "oldest_age_seconds.unsettled.max<"+age) }
+	for name, row := range map[string]struct {
+		ask  plan.Request
+		runs []plan.Run
+		says []string
+	}{
+		"an outage that they survive": {plan.Request{}, []plan.Run{saturated(t), shortOutage(t)}, []string{"MET", "keep delays of 10s, 1m with 4 attempts"}},
+		"a shorter last delay":        {plan.Request{SLOs: within("115s")}, []plan.Run{saturated(t), shortOutage(t)}, []string{"MET", "use delays of 10s, 30s with 6 attempts"}},
+		"an age below the outage":     {plan.Request{SLOs: within("90s"), KeysSetByUser: []string{"service.count"}}, []plan.Run{saturated(t), shortOutage(t)}, []string{"MISSED", "no delays from 1s to 1h help"}},
+		"stated by the user":          {plan.Request{StatedRetries: stated}, []plan.Run{saturated(t)}, []string{"MET", "keep delays of 10s, 1m", "no run had an outage"}},
+		"passed by the profile": {plan.Request{}, []plan.Run{saturated(t, append(stated, "service.env.R='{{retry_delays_ms}} {{retry_attempts}}'")...)},
+			[]string{"MET", "keep delays of 10s, 1m with 4 attempts"}},
+		"no retry seen":                {plan.Request{}, []plan.Run{saturated(t)}, []string{"UNDECIDED", "no run shows the service's retry delays"}},
+		"a template that was not read": {plan.Request{}, []plan.Run{saturated(t, "service.files={app.yml: app.tmpl}")}, []string{"UNDECIDED", "no run shows the service's retry delays"}},
+		"none parked": {plan.Request{}, []plan.Run{with(shortOutage(t), func(r *result.Result) { r.Messages.ParkedValid = new(int64(0)) })},
+			[]string{"UNDECIDED", "at least 4"}},
+		"timers in the process": {plan.Request{}, []plan.Run{with(shortOutage(t), func(r *result.Result) { r.Service.Shortened.Incomplete = "in the process" })},
+			[]string{"UNDECIDED", "the retries show no delays"}},
+		"a wait behind a backlog": {plan.Request{}, []plan.Run{with(shortOutage(t), func(r *result.Result) { r.Service.Attempts.Retries[2].MinWaitSeconds = 9 })},
+			[]string{"UNDECIDED", "the retries show no delays"}},
+		"a service that the model does not fit": {plan.Request{}, []plan.Run{saturated(t), with(shortOutage(t), func(r *result.Result) { r.OldestAge.Unsettled.Max = 25 })},
+			[]string{"UNDECIDED", "does not explain run outage: its oldest age was 25.0 s"}},
+		"no run without a fault":        {plan.Request{Rate: 5}, []plan.Run{shortOutage(t)}, []string{"MET", "parked per day -", "unknown how often attempts fail"}},
+		"a capacity that no run showed": {plan.Request{}, []plan.Run{shortOutage(t)}, []string{"UNDECIDED", "no run saturated the service"}},
+		"more than one instance handles": {plan.Request{Rate: 250, Outage: 20 * time.Second}, []plan.Run{saturated(t), shortOutage(t)},
+			[]string{"UNDECIDED", "and service.count=2 (predicted"}},
+		"failures by chance": {plan.Request{StatedRetries: []string{stated[0], "retry.attempts=3"}, Outage: 5 * time.Second}, []plan.Run{saturated(t, "service.dependency.down=0.01")},
+			[]string{"MET", "use delays of 10s, 1m with 5 attempts", "parked per day 1.73"}},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			if row.ask.Rate == 0 {
+				row.ask.Rate = 20
+			}
+			if row.ask.Outage == 0 {
+				row.ask.Outage = 100 * time.Second
+			}
+			made := planOutage(t, row.ask, row.runs...)
+			if said := strings.Join(strings.Fields(plantest.Text(t, made.Plan)), " "); made.Verdict() != row.says[0] || slices.ContainsFunc(row.says, func(want string) bool {
+				return !strings.Contains(said, strings.Join(strings.Fields(want), " "))
+			}) {
+				t.Errorf("want %q in\n%s", row.says, plantest.Text(t, made.Plan))
+			}
+		})
+	}
+}
+
+func TestServiceOutage_refusesWhatItDoesNotPredict(t *testing.T) {
+	t.Parallel()
+	r, plain := saturated(t), serviceRun(t, 1, 500, 200)
+	req := plan.Request{Rate: 20, Outage: time.Minute, Stacks: 1, Queues: 1, OutageOf: plan.OfDependency}
+	if _, err := userservice.Build(req, plain.Profile, []plan.Run{plain}); !errors.Is(err, plan.ErrRequest) {
+		t.Errorf("without a dependency: %v", err)
+	}
+	req.SLOs = plantest.SLO(t, "latency_seconds.sojourn.p99<1s")
+	if _, err := userservice.Build(req, r.Profile, []plan.Run{r}); !errors.Is(err, plan.ErrNoMetric) {
+		t.Errorf("with an objective on latency: %v", err)
+	}
+}
+
+func TestServiceOutage_verifiesShortened(t *testing.T) {
+	t.Parallel()
+	req := plan.Request{Rate: 20, Outage: 200 * time.Second, SLOs: plantest.SLO(t, "oldest_age_seconds.unsettled.max<5m")}
+	if why := planOutage(t, req, saturated(t), shortOutage(t)).WhyNotRun(); !strings.Contains(why, "{{retry_attempts}}") {
+		t.Errorf("a profile that cannot pass more attempts: %q", why)
+	}
+	passing := []string{"service.env.ATTEMPTS='{{retry_attempts}}'", "retry.attempts=4"}
+	for measuredAge, want := range map[float64]string{45.5: "MET", 60: "MISSED"} {
+		made := planOutage(t, req, saturated(t, passing...), shortOutage(t, passing...))
+		check := must.Get(made.NewCheck(0))(t)
+		for _, set := range []string{"topology.time_scale=0.18", "faults=[{kind: dependency.down, from: 2s, for: 36s}]", "retry.attempts=6"} {
+			if !slices.Contains(check.Sets, set) {
+				t.Fatalf("no %s in %q", set, check.Sets)
+			}
+		}
+		r := retrying(t, "verify", 20, 20, append(passing, check.Sets...)...).Result
+		r.Faults, r.OldestAge.Unsettled = []result.Fault{{Kind: profile.FaultDependencyDown, EndSeconds: 36}}, &result.Age{Max: measuredAge}
+		check.Judge(r, "verify-01")
+		age := made.Verification.Rows[0]
+		plantest.Near(t, "measured, in production time", *age.Measured, measuredAge/0.18, 0.001)
+		plantest.Near(t, "predicted, in production time", *age.Predicted, 250, 0.01)
+		plantest.WantText(t, made.Plan, "in a run", result.DurationText(measuredAge/0.18))
+		if made.Verdict() != want {
+			t.Errorf("want %s:\n%s", want, plantest.Text(t, made.Plan))
+		}
+	}
+}
+
+func TestServiceOutage_anEasierQuestionIsNotMissed(t *testing.T) {
+	t.Parallel()
+	source, met := rand.New(rand.NewPCG(1, 2)), 0
+	between := func(low, high float64) float64 { return low + (high-low)*source.Float64() }
+	ask := func(rate, outage, age float64) *userservice.Answer {
+		return planOutage(t, plan.Request{
+			Rate: rate, Outage: time.Duration(outage * float64(time.Second)), SLOs: plantest.SLO(t, fmt.Sprintf("oldest_age_seconds.unsettled.max<%.1fs", age)),
+			StatedRetries: []string{"topology.tiers=[3s, 30s, 3m]", "retry.attempts=4"}, KeysSetByUser: []string{"service.count"},
+		}, saturated(t, "service.dependency.down=0.02"))
+	}
+	for range 12 {
+		rate, outage := between(2, 20), between(10, 40)
+		age := outage + between(2, 40)
+		if !ask(rate, outage, age).Met {
+			continue
+		}
+		met++
+		for _, easier := range [][3]float64{{rate, outage, age * between(1, 3)}, {rate, outage * between(0.1, 1), age}, {rate * between(0.2, 1), outage, age}} {
+			if made := ask(easier[0], easier[1], easier[2]); !made.Met {
+				t.Errorf("%v is met, but not %v:\n%s", [3]float64{rate, outage, age}, easier, plantest.Text(t, made.Plan))
+			}
+		}
+	}
+	if met < 6 {
+		t.Errorf("only %d questions were met", met)
+	}
+}

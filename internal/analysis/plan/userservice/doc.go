@@ -1,0 +1,15 @@
+// Package userservice plans a user's service, whose handlers cannot be observed. Every question
+// takes the same steps:
+//
+//	runs ──Calibrate──► Model ──┐
+//	                            ├──Predict──► Prediction ──searches──► Answer ──NewCheck──► a run
+//	request ─────────► Scenario ┘
+//
+// The searches are in instances.go (a constant rate), delays.go (an outage at a constant rate),
+// fleet.go and scaler.go (varying traffic). NextProbe says which run an answer lacks.
+//
+// Invariants:
+//   - A Model does not change after Calibrate.
+//   - Only Predict calls the simulator, and only misses judges a simulated prediction.
+//   - A search returns its result. Only the methods of Answer write the plan.
+package userservice

@@ -1,0 +1,270 @@
+package userservice_test
+
+import (
+	"errors"
+	"math"
+	"math/rand/v2"
+	"os"
+	"path/filepath"
+	"slices"
+	"strconv"
+	"strings"
+	"testing"
+	"time"
+
+	"spillway/internal/analysis/plan"
+	"spillway/internal/analysis/plan/plantest"
+	"spillway/internal/analysis/plan/userservice"
+	"spillway/internal/profile"
+	"spillway/internal/report/terminal"
+	"spillway/internal/result"
+	"spillway/internal/testutil/must"
+)
+
+// fleetRun returns a run in which so many instances handled a rate, with 3 connections each.
+func fleetRun(t *testing.T, count int, handled float64, sets ...string) plan.Run {
+	t.Helper()
+	r := retrying(t, "at-"+strconv.Itoa(count), 2*handled, handled, append(sets, "service.count="+strconv.Itoa(count))...)
+	r.Result.Utilization = &result.Utilization{DatabaseConnections: new(3 * float64(count)), FastestAckSeconds: new(0.02)}
+	r.Result.Service.Path = &result.MessagePath{BodyBytes: 600, Retry: []string{"wait"}, Parking: "parked"}
+	r.Result.Service.CPUCores, r.Result.Service.MemoryPeakBytes = new(0.01*float64(count)), new(1e8*float64(count))
+	r.Result.Work = &result.Work{CommitsPerMessage: new(0.5), PublishesPerMessage: new(1.0)}
+	r.Result.Inbox.WALBytesPerMessage = new(300.0)
+	r.Result.Environment.Postgres.Settings = map[string]string{"max_connections": "100"}
+	return r
+}
+
+// blocked returns a run with a database outage of 20 s, after which the oldest message was so old.
+func blocked(t *testing.T, oldest float64) plan.Run {
+	t.Helper()
+	r := retrying(t, "blocked", 5, 5, "load.duration=40s", "faults=[{kind: postgres.stop, from: 2s, for: 20s}]")
+	r.Result.Faults = []result.Fault{{Kind: profile.FaultPostgresStop, StartSeconds: 2, EndSeconds: 22}}
+	r.Result.OldestAge.Unsettled, r.Result.Messages.Offered = &result.Age{Max: oldest}, 200
+	return r
+}
+
+// blackFriday asks for five times 100 msg/s for two hours, with an outage of 10 minutes.
+func blackFriday(t *testing.T, change func(*plan.Request)) plan.Request {
+	t.Helper()
+	req := plan.Request{Rate: 100, Peak: 500, PeakFor: 2 * time.Hour, Outage: 10 * time.Minute, SLOs: plantest.SLO(t, plan.OldestPath+"<15m"), Stacks: 1, Queues: 1}
+	if change != nil {
+		change(&req)
+	}
+	return req
+}
+
+func planFleet(t *testing.T, req plan.Request, runs ...plan.Run) *userservice.Answer {
+	t.Helper()
+	return must.Get(userservice.Build(req, runs[0].Profile, runs))(t)
+}
+
+// In a queue that keeps its order, the last message of the peak waits (500 x 7200 + 600 C) / C - 7200 seconds at a capacity C.
+// That is 900 s at 480 msg/s, and without the outage at 444.
+func TestFleet_agreesWithArithmetic(t *testing.T) {
+	t.Parallel()
+	made := planFleet(t, blackFriday(t, func(r *plan.Request) { r.Arrivals = "constant" }), fleetRun(t, 1, 10), fleetRun(t, 2, 20), blocked(t, 20))
+	plantest.WantText(t, made.Plan, "UNDECIDED  run 53 instances, and no message waits longer than 15 min in a peak of 500 msg/s for 2 h and a database outage of 10 min, if each beyond the 2 that ran adds 10 msg/s",
+		"49, extrapolated", "159; the test server allows 100", "keeps its messages in order")
+	f, d := made.Fleet, made.Demand
+	plantest.Near(t, "oldest age", *made.Simulated.OldestAgeMaxSeconds, 600, 0.01)
+	plantest.Near(t, "backlog", *made.Simulated.BacklogMessages, 500*600, 0.01)
+	plantest.Near(t, "drain, by 30 msg/s until the peak ends and by 430 after it", *made.Simulated.DrainSeconds, 6600+(300_000-30*6600)/430, 0.01)
+	plantest.Near(t, "the worst moment, the start of the peak", *f.OutageFromSeconds, 900, 0.05)
+	plantest.Near(t, "disk", *d.BrokerDiskBytes, 300_000*1000+512<<20, 0.01)
+	if *d.AtPeak.Commits != 250 || *d.AtPeak.Messages != 1000 || *d.AtPeak.WALBytes != 150_000 || *d.AtCapacity.Commits != 265 {
+		t.Errorf("demand %+v", d)
+	}
+	if s := f.Scaler; s.Min != 12 || s.Max != 53 || s.OldestSeconds >= 900 || s.OldestSeconds < 600 || s.MeanInstances >= 53 {
+		t.Errorf("scaler %+v", s)
+	}
+	if q := f.Queues; q.Work != "orders" || !slices.Equal(q.Retry, []string{"wait"}) || q.Parking != "parked" {
+		t.Errorf("queues %+v", q)
+	}
+	if screen := terminal.PlanScreen(made.Plan, nil, 80).Text(80); strings.Contains(screen, "…") {
+		t.Errorf("the screen is cut:\n%s", screen)
+	}
+}
+
+func TestFleet_verdicts(t *testing.T) {
+	t.Parallel()
+	usual := func(outage ...plan.Run) []plan.Run {
+		return append([]plan.Run{fleetRun(t, 1, 100), fleetRun(t, 8, 800)}, outage...)
+	}
+	with := func(r plan.Run, change func(*result.Result)) plan.Run {
+		change(r.Result)
+		return r
+	}
+	republished := with(blocked(t, 21), func(r *result.Result) { r.Service.Attempts.Retries = []result.ServiceRetry{{Messages: 100}} })
+	recorded := must.Get(plan.RecordedTraffic([]time.Duration{0, time.Minute, 61 * time.Second, 62 * time.Second, 119 * time.Second}, 100))(t)
+	for name, row := range map[string]struct {
+		change func(*plan.Request)
+		runs   []plan.Run
+		says   []string
+	}{
+		"a measured fleet":         {nil, usual(blocked(t, 20)), []string{"MET", "run 6 instances", "6, measured", "the longest outage in a run was 20 s"}},
+		"a drain time":             {func(r *plan.Request) { r.Within = 30 * time.Minute }, usual(blocked(t, 20)), []string{"MET", "run 8 instances"}},
+		"a slow recovery":          {nil, usual(blocked(t, 25)), []string{"MET", "expected 10 min 5"}},
+		"a recovery that may grow": {nil, usual(blocked(t, 31)), []string{"UNDECIDED", "backs off in its own process"}},
+		"waits that grow": {nil, usual(with(blocked(t, 21), func(r *result.Result) {
+			r.Service.Attempts.Retries = []result.ServiceRetry{{MinHeldSeconds: 1}, {MinHeldSeconds: 2}, {MinHeldSeconds: 4}, {MinHeldSeconds: 8}}
+		})), []string{"UNDECIDED", "backs off in its own process"}},
+		"instances that clash": {nil, []plan.Run{fleetRun(t, 1, 100), with(fleetRun(t, 2, 90), func(r *result.Result) { r.Service.Exits = []result.ServiceExit{{Status: new(1)}} })},
+			[]string{"UNDECIDED", "excluded: at-2: an instance crashed"}},
+		"retries at the end of the queue": {nil, usual(republished), []string{"UNDECIDED", "run 1", "publishes its messages again at once"}},
+		"a day":                           {func(r *plan.Request) { r.Peak, r.PeakFor, r.Outage, r.Day = 0, 0, 0, []float64{1, 6, 2} }, usual(), []string{"MET", "run 7 instances", "a day of up to 600 msg/s"}},
+		"a recording":                     {func(r *plan.Request) { r.Peak, r.PeakFor, r.Outage, r.Traffic = 0, 0, 0, recorded }, usual(), []string{"MET", "run 2 instances", "recorded traffic of 2 min"}},
+		"too few as given":                {func(r *plan.Request) { r.KeysSetByUser, r.Rate = []string{"service.count"}, 50 }, usual(blocked(t, 20)), []string{"MISSED", "1 instance would miss"}},
+		"more than a run can start":       {func(r *plan.Request) { r.Instances = 100 }, usual(blocked(t, 20)), []string{"UNDECIDED", "run 100 instances", "as given"}},
+		"too many connections":            {func(r *plan.Request) { r.MaxConnections = 17 }, usual(blocked(t, 20)), []string{"MISSED", "open 18 database connections, and the limit is 17"}},
+		"no run with an outage":           {nil, usual(), []string{"UNDECIDED", "no run shows what the service does in an outage"}},
+		"one count":                       {nil, usual()[:1], []string{"UNDECIDED", "all runs have service.count=1"}},
+		"it parks in a short outage": {nil, usual(with(blocked(t, 5), func(r *result.Result) {
+			r.Messages.Parked, r.Service.Attempts.Retries = 70, []result.ServiceRetry{{Messages: 70}}
+		})), []string{"MISSED", "an outage of only 20 s parked 70"}},
+		"it may park in a long one": {func(r *plan.Request) { r.SLOs = append(r.SLOs, plantest.SLO(t, "messages.parked==0")...) }, usual(blocked(t, 20)),
+			[]string{"UNDECIDED", "whether the service gives up"}},
+		"its delays are unknown": {nil, usual(with(blocked(t, 40), func(r *result.Result) { r.Messages.Queues = []result.QueueAtEnd{{Role: result.RoleRetry}} })),
+			[]string{"UNDECIDED", "do not show the service's retry delays"}},
+		"too few attempts":      {func(r *plan.Request) { r.StatedRetries = []string{"topology.tiers=[1m]", "retry.attempts=5"} }, usual(), []string{"MISSED", "more instances do not help", "are parked"}},
+		"a long delay":          {func(r *plan.Request) { r.StatedRetries = []string{"topology.tiers=[5m, 30m]", "retry.attempts=5"} }, usual(), []string{"MISSED", "expected 35 min"}},
+		"a lock":                {nil, []plan.Run{waitingFor(fleetRun(t, 1, 300), result.BottleneckLock, "Lock", "advisory"), blocked(t, 20)}, []string{"MISSED", "would share the same limit"}},
+		"a lock above the peak": {nil, []plan.Run{waitingFor(fleetRun(t, 1, 700), result.BottleneckLock, "Lock", "advisory"), blocked(t, 20)}, []string{"MET", "run 1 instance,"}},
+		"servers that take its CPUs": {nil, []plan.Run{fleetRun(t, 1, 100), with(fleetRun(t, 2, 112), func(r *result.Result) { r.Process.ThreadWaitRatio = new(1.2) }), blocked(t, 20)},
+			[]string{"UNDECIDED", "run 6 instances", "and the servers keep up"}},
+		"a machine without more CPUs": {nil, []plan.Run{fleetRun(t, 1, 100), with(fleetRun(t, 2, 105), func(r *result.Result) { r.Service.CPUCores = new(7.0) }), blocked(t, 20)},
+			[]string{"UNDECIDED", "run 6 instances", "if each has CPUs of its own"}},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			made := planFleet(t, blackFriday(t, row.change), row.runs...)
+			if plantest.WantText(t, made.Plan, row.says...); made.Verdict() != row.says[0] {
+				t.Errorf("the verdict is %s", made.Verdict())
+			}
+		})
+	}
+}
+
+// 1 % of 3.7 million messages fail once, and about four of them three times.
+func TestFleet_countsRareFailures(t *testing.T) {
+	t.Parallel()
+	req := blackFriday(t, func(r *plan.Request) {
+		r.Outage, r.StatedRetries = 0, []string{"topology.tiers=[30s, 5m, 30m]", "retry.attempts=9"}
+	})
+	req.KeysSetByUser = []string{"service.dependency"}
+	const fails = "service.dependency.down=0.01"
+	plantest.WantText(t, planFleet(t, req, fleetRun(t, 1, 100, fails), fleetRun(t, 8, 800, fails)).Plan, "MISSED", "expected 35 min 30 s")
+}
+
+func TestFleet_refusesWhatNoRunCanAnswer(t *testing.T) {
+	t.Parallel()
+	p := fleetRun(t, 1, 100).Profile
+	for says, change := range map[string]func(*plan.Request){
+		"five times the rate is --peak 500":  func(r *plan.Request) { r.Peak = 5 },
+		"must be from --rate":                func(r *plan.Request) { r.Peak = math.NaN() },
+		"need each other":                    func(r *plan.Request) { r.PeakFor = 0 },
+		"from 1 s to 32 days":                func(r *plan.Request) { r.PeakFor = 1000 * time.Hour },
+		"the objective of 5 min must be":     func(r *plan.Request) { r.SLOs = plantest.SLO(t, plan.OldestPath+"<5m") },
+		"say how long a message may wait":    func(r *plan.Request) { r.SLOs = nil },
+		"not latency_seconds.sojourn.p99":    func(r *plan.Request) { r.SLOs = plantest.SLO(t, "latency_seconds.sojourn.p99<1s") },
+		"only one of":                        func(r *plan.Request) { r.Day = []float64{1} },
+		"no interval above 0":                func(r *plan.Request) { r.Peak, r.PeakFor, r.Day = 0, 0, []float64{0} },
+		"--within needs --backlog, or an":    func(r *plan.Request) { r.Outage, r.Within = 0, time.Minute },
+		"--start-time must be from 0 to 24 ": func(r *plan.Request) { r.StartTime = -1 },
+	} {
+		req := blackFriday(t, change)
+		if err := userservice.CheckRequest(&req, p); !errors.Is(err, plan.ErrRequest) || !strings.Contains(err.Error(), says) {
+			t.Errorf("got %v, want %q", err, says)
+		}
+	}
+}
+
+func TestFleet_easierQuestionNeedsNoMoreInstances(t *testing.T) {
+	t.Parallel()
+	rng := rand.New(rand.NewPCG(7, 7))
+	runs := []plan.Run{fleetRun(t, 1, 20), fleetRun(t, 2, 40), blocked(t, 20)}
+	for range 3 {
+		hard := blackFriday(t, func(r *plan.Request) {
+			r.Peak, r.PeakFor, r.Outage = 200+2000*rng.Float64(), time.Duration(1+rng.IntN(200))*time.Minute, time.Duration(5+rng.IntN(9))*time.Minute
+		})
+		easy := hard
+		easy.Peak, easy.Outage, easy.SLOs = 0.9*hard.Peak, hard.Outage-time.Minute, plantest.SLO(t, plan.OldestPath+"<17m")
+		a, b := planFleet(t, hard, runs...).Fleet, planFleet(t, easy, runs...).Fleet
+		if b.Size().Instances > a.Size().Instances || a.Sizes[0].Instances > a.Sizes[1].Instances || a.Scaler.OldestSeconds >= 900 {
+			t.Errorf("%+v needs %+v with %+v, and an easier question %+v", hard, a.Sizes, a.Scaler, b.Sizes)
+		}
+	}
+}
+
+func TestNextProbe_measuresWhatThePlanLacks(t *testing.T) {
+	t.Parallel()
+	req, p := blackFriday(t, nil), fleetRun(t, 1, 10).Profile
+	var runs []plan.Run
+	var made *userservice.Answer
+	var purposes []string
+	for probe := userservice.NextProbe(p, runs, made); probe != nil && len(runs) < 9; probe = userservice.NextProbe(p, runs, made) {
+		count := must.Get(strconv.Atoi(strings.TrimPrefix(probe.Sets[0], "service.count=")))(t)
+		run := fleetRun(t, count, 60*float64(count))
+		if probe.Unshortened() != nil {
+			run = blocked(t, 20)
+		}
+		runs, purposes = append(runs, run), append(purposes, probe.Purpose)
+		made = planFleet(t, req, runs...)
+	}
+	if want := "the capacity of 1 instance, the capacity of 2 instances, an outage, the capacity of 9 instances"; strings.Join(purposes, ", ") != want || !made.Met {
+		t.Errorf("%s after %q, want MET after %s", made.Verdict(), purposes, want)
+	}
+}
+
+func TestProbe_isRepeatedUnshortenedOnlyOnce(t *testing.T) {
+	t.Parallel()
+	runs := []plan.Run{fleetRun(t, 1, 100), fleetRun(t, 8, 800)}
+	req := blackFriday(t, nil)
+	repeated := userservice.NextProbe(runs[0].Profile, runs, planFleet(t, req, runs...)).Unshortened()
+	if last := repeated.Sets[len(repeated.Sets)-1]; last != "topology.time_scale=1" {
+		t.Errorf("the repetition ends with %s", last)
+	}
+	if again := repeated.Unshortened(); again != nil {
+		t.Errorf("it is repeated again: %s", again.Purpose)
+	}
+}
+
+func TestNextProbe_resetsConnectionsToAnExternalDatabase(t *testing.T) {
+	t.Parallel()
+	const reset = "faults=[{kind: network.reset, target: database, from: 2s, for: 20s}]"
+	runs := []plan.Run{fleetRun(t, 1, 100), fleetRun(t, 8, 800)}
+	req := blackFriday(t, func(r *plan.Request) { r.ExternalDatabase = true })
+	if probe := userservice.NextProbe(runs[0].Profile, runs, planFleet(t, req, runs...)); !slices.Contains(probe.Sets, reset) {
+		t.Fatalf("no %s in %q", reset, probe.Sets)
+	}
+	outage := blocked(t, 20)
+	outage.Profile = retrying(t, "reset", 5, 5, "load.duration=40s", reset).Profile
+	outage.Result.Faults[0].Kind = profile.FaultReset
+	if made := planFleet(t, req, append(runs, outage)...); !made.Met {
+		t.Errorf("with that run, the plan is %s: %s", made.Verdict(), made.Undecided)
+	}
+}
+
+func TestFleetCheck_refutesButDoesNotConfirm(t *testing.T) {
+	t.Parallel()
+	for name, row := range map[string]struct {
+		oldest float64
+		why    string
+	}{
+		"as simulated": {10, "the plan needs more than 20 msg/s"},
+		"twice as old": {20, "its oldest age was 20.0 s, not 10.0 s"},
+	} {
+		made := planFleet(t, blackFriday(t, nil), fleetRun(t, 1, 10), fleetRun(t, 2, 20), blocked(t, 20))
+		check := must.Get(made.NewCheck(0))(t)
+		if sets := check.Sets; sets[0] != "service.count=2" || check.Length() > 160*time.Second {
+			t.Errorf("%s: a run of %v with %q", name, check.Length(), sets)
+		}
+		r := plantest.Measured(name)
+		r.Faults, r.OldestAge.Unsettled = []result.Fault{{StartSeconds: 5, EndSeconds: 15}}, &result.Age{Max: row.oldest}
+		r.Dir = t.TempDir()
+		series := "elapsed_seconds,oldest_unsettled_seconds\n15,10\n113,1\n114,0\n"
+		must.Do(t, os.WriteFile(filepath.Join(r.Dir, result.FileSeries), []byte(series), 0o644))
+		if check.Judge(r, "verify-01"); made.Verdict() != "UNDECIDED" || !strings.Contains(made.Undecided, row.why) {
+			t.Errorf("%s: %s, since %s", name, made.Verdict(), made.Undecided)
+		}
+	}
+}

@@ -1,0 +1,128 @@
+package userservice
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"time"
+
+	"spillway/internal/analysis/plan"
+	"spillway/internal/profile"
+	"spillway/internal/result"
+	"spillway/loadgen/arrival"
+)
+
+// outageBehaviour is what a service does with its messages in an outage.
+type outageBehaviour uint8
+
+const (
+	keepsOrder         outageBehaviour = iota // it blocks, or requeues them
+	returnsAtOnce                             // it publishes them to the end of the queue again
+	returnsAfterDelays                        // it has retry delays at the broker, or no retries
+)
+
+// outageModel describes a service in an outage.
+type outageModel struct {
+	behaviour outageBehaviour
+	retries   Retries // with which messages return to the end of the queue; zero for keepsOrder
+
+	// Without delays at the broker, the behaviour comes from the run with the longest outage.
+	run           *plan.Run // nil if there is none
+	runSeconds    float64   // length of its outage
+	resumeSeconds float64   // how long after an outage the service continues
+}
+
+// calibrateOutage takes the rest of the model as a copy, with which it predicts a run.
+func calibrateOutage(req *plan.Request, m Model) (outageModel, error) {
+	if current := m.retries.current; len(current.Delays) > 0 || current.Attempts == 1 {
+		return outageModel{behaviour: returnsAfterDelays, retries: current.or(Retries{Attempts: plan.MaxAttempts})}, nil
+	}
+	outages := slices.DeleteFunc(slices.Clone(m.runs), func(t plan.Throughput) bool { return !hadOutage(req, t.Run) })
+	if req.Outage == 0 || len(outages) == 0 {
+		return outageModel{}, nil
+	}
+	r := slices.MaxFunc(outages, func(a, b plan.Throughput) int { return cmp.Compare(a.Profile.Faults[0].For, b.Profile.Faults[0].For) }).Run
+	s := m.scenarioOfRun(r, Retries{})
+	m.outage = outageModel{run: &r, runSeconds: s.Outage.For}
+	if plan.ParkedValid(r.Result) > 0 || leftToBroker(r) || !recovered(r) {
+		return m.outage, nil
+	}
+	if republishes(r) {
+		m.outage.behaviour = returnsAtOnce
+		m.outage.retries = Retries{[]time.Duration{time.Second}, plan.MaxAttempts}
+	}
+	s.Retries = m.outage.retries
+	s.Arrivals = arrival.Constant
+	s.Capacity = max(s.Capacity, s.Peak/plan.MaxUtilisation)
+	p, err := Predict(&m, s)
+	m.outage.resumeSeconds = max(0, r.Result.OldestAge.Unsettled.Max-result.OrZero(p.OldestAgeMaxSeconds))
+	return m.outage, err
+}
+
+// outageOf returns what was down in a run with a steady load and one outage: plan.OfDatabase or
+// plan.OfDependency. It returns "" for any other run.
+func outageOf(r plan.Run) string {
+	load := &r.Profile.Load
+	if len(r.Result.Faults) != 1 || len(r.Profile.Faults) != 1 || len(load.Shape) > 0 || load.Backlog > 0 || load.Rate == 0 {
+		return ""
+	}
+	switch f := r.Profile.Faults[0]; {
+	case f.Kind == profile.FaultDependencyDown:
+		return plan.OfDependency
+	case f.Kind == profile.FaultPostgresStop, f.Kind == profile.FaultReset && f.Target == profile.TargetDatabase:
+		return plan.OfDatabase
+	default:
+		return ""
+	}
+}
+
+// hadOutage reports whether a run had a steady load and the request's kind of outage.
+func hadOutage(req *plan.Request, r plan.Run) bool {
+	return outageOf(r) == cmp.Or(req.OutageOf, plan.OfDatabase)
+}
+
+// outageFault returns the request's kind of outage as an item of faults. As in the drill
+// database-outage, a database that spillway cannot stop has its connections reset instead.
+func outageFault(req *plan.Request, from, length time.Duration) string {
+	kind := profile.FaultPostgresStop
+	switch {
+	case req.OutageOf == plan.OfDependency:
+		kind = profile.FaultDependencyDown
+	case req.ExternalDatabase:
+		kind = profile.FaultReset + ", target: " + profile.TargetDatabase
+	}
+	return fmt.Sprintf("{kind: %s, from: %s, for: %s}", kind, from.Round(time.Millisecond), length.Round(time.Millisecond))
+}
+
+// recovered reports whether the service finished its messages after a run's outage.
+func recovered(r plan.Run) bool {
+	return r.Result.Messages.QueuedAtEnd == 0 && r.Result.OldestAge.Unsettled != nil
+}
+
+// leftToBroker reports whether a run's retries waited at the broker, or still did at its end.
+func leftToBroker(r plan.Run) bool {
+	seen := attemptsOf(r).Retries
+	return len(seen) > 0 && seen[0].MinWaitSeconds >= returnTime.Seconds() && seen[0].QueueEmpty ||
+		slices.ContainsFunc(r.Result.Messages.Queues, func(q result.QueueAtEnd) bool { return q.Role == result.RoleRetry })
+}
+
+// republishes reports whether most retries of a run were new copies, which go to the end of the queue.
+func republishes(r plan.Run) bool {
+	var retried, putBack int64
+	for _, retry := range attemptsOf(r).Retries {
+		retried += retry.Messages
+	}
+	if c := consumerOf(r); c != nil {
+		putBack = c.Requeued + c.Released
+	}
+	return retried > 2*putBack
+}
+
+// backsOff reports whether the service may wait longer after a longer outage: its later retries
+// took clearly longer than the first, or it resumed only after a third of the outage's length.
+func (o *outageModel) backsOff() bool {
+	const growth, maxResumeRatio = 3, 3
+	seen := attemptsOf(*o.run).Retries
+	took := func(retry result.ServiceRetry) float64 { return retry.MinHeldSeconds + retry.MinWaitSeconds }
+	return len(seen) > 1 && took(seen[len(seen)/2]) > max(1, growth*took(seen[0])) || o.resumeSeconds > o.runSeconds/maxResumeRatio
+}

@@ -1,0 +1,154 @@
+package userservice
+
+import (
+	"fmt"
+	"strconv"
+	"strings"
+	"time"
+
+	"spillway/internal/analysis/plan"
+	"spillway/internal/profile"
+)
+
+// retryModel has the current retry settings of a service.
+type retryModel struct {
+	current           Retries // as the user states them, the profile passes them, or else the runs show them
+	shown             Retries // by the runs alone
+	mostSeen          int     // retries of one message in the runs
+	delaysAreMeasured bool    // only the runs give the delays
+}
+
+func calibrateRetries(req *plan.Request, p *profile.Profile, runs []plan.Throughput) (m retryModel, err error) {
+	stated, err := statedRetries(req.StatedRetries)
+	declared := stated.or(passedRetries(p))
+	m.shown, m.mostSeen = shownRetries(runs)
+	m.current = declared.or(m.shown)
+	m.delaysAreMeasured = len(declared.Delays) == 0
+	return m, err
+}
+
+// statedRetries returns the settings that --set arguments for RetryKeys state.
+func statedRetries(sets []string) (r Retries, err error) {
+	p, err := plan.WithSets(plan.DefaultProfile(), sets)
+	if err != nil {
+		return r, fmt.Errorf("%w: %w", plan.ErrRequest, err)
+	}
+	for _, set := range sets {
+		if strings.HasPrefix(set, tiersKey) {
+			r.Delays = p.Topology.Tiers
+		} else {
+			r.Attempts = p.Retry.Attempts
+		}
+	}
+	return r, nil
+}
+
+// passedRetries returns the settings that a profile passes to its service through placeholders.
+func passedRetries(p *profile.Profile) (r Retries) {
+	if p.Service.KnownToUse(profile.PlaceholderDelays) {
+		r.Delays = p.Topology.Tiers
+	}
+	if p.Service.KnownToUse(profile.PlaceholderAttempts) {
+		r.Attempts = p.Retry.Attempts
+	}
+	return r
+}
+
+// passedTo returns the --set arguments for those settings that a profile passes to its service.
+func (r Retries) passedTo(p *profile.Profile) (sets []string) {
+	passed := passedRetries(p)
+	if passed.Delays != nil && len(r.Delays) > 0 {
+		sets = append(sets, tiersKey+"="+r.tiersValue())
+	}
+	if passed.Attempts > 0 {
+		sets = append(sets, attemptsKey+"="+strconv.Itoa(r.Attempts), "retry.unknown_attempts=1")
+	}
+	return sets
+}
+
+// shownRetries returns the settings that the runs show, and the most retries that any message had. The attempts are known once
+// a run has parked valid messages, and at least as many had its last retry.
+func shownRetries(runs []plan.Throughput) (shown Retries, mostRetries int) {
+	var waits []wait
+	for _, t := range runs {
+		seen := attemptsOf(t.Run)
+		parked := plan.ParkedValid(t.Result)
+		n := len(seen.Retries)
+		if len(t.Result.Faults) > 0 && seen.Retries != nil && parked > 0 && (n == 0 || seen.Retries[n-1].Messages >= parked) {
+			shown.Attempts = max(shown.Attempts, n+1)
+		}
+		for i, w := range shownWaits(t.Run) {
+			if i == len(waits) {
+				waits = append(waits, w)
+			}
+			waits[i] = wait{min(waits[i].length, w.length), waits[i].isDelay || w.isDelay}
+		}
+		mostRetries = max(mostRetries, n)
+	}
+	if shown.Attempts <= mostRetries { // another run retried more often, so something else parked those messages
+		shown.Attempts = 0
+	}
+	shown.Delays = delaysOf(waits)
+	return shown, mostRetries
+}
+
+// returnTime is how long the broker may take to deliver a message after its delay. A shorter wait shows no delay.
+const returnTime = 25 * time.Millisecond
+
+// wait is the shortest time that a retry took to come back.
+type wait struct {
+	length  time.Duration
+	isDelay bool // it includes no wait in the work queue
+}
+
+// shownWaits returns the waits of a run's retries in production time. There are none if the service retries at once or waits in
+// its process, or if it is unknown which of the delays were shortened.
+func shownWaits(r plan.Run) (waits []wait) {
+	scale, _ := r.Result.TimeScale()
+	if scale != r.Profile.Topology.TimeScale {
+		return nil
+	}
+	for _, retry := range attemptsOf(r).Retries {
+		if retry.MinWaitSeconds < returnTime.Seconds() {
+			return nil
+		}
+		d := seconds(retry.MinWaitSeconds / scale)
+		waits = append(waits, wait{roundedDown(d, min(d/5, d/100+seconds(returnTime.Seconds()/scale))), retry.QueueEmpty})
+	}
+	return waits
+}
+
+// roundedDown returns the roundest duration that is at most slack below d.
+func roundedDown(d, slack time.Duration) time.Duration {
+	for _, unit := range []time.Duration{time.Minute, 10 * time.Second, time.Second, 100 * time.Millisecond} {
+		if d%unit <= slack {
+			return d.Truncate(unit)
+		}
+	}
+	return d.Truncate(time.Millisecond)
+}
+
+// delaysOf returns the delays that waits show, without repeats of the last, or nil if the work queue hides one. Delays are taken
+// to grow, so a wait shows no more than the next one.
+func delaysOf(waits []wait) (delays []time.Duration) {
+	const plateau = 3 // so many equal delays are taken to be the last
+	for i := len(waits) - 2; i >= 0; i-- {
+		waits[i].length = min(waits[i].length, waits[i+1].length)
+	}
+	for i, w := range waits {
+		switch {
+		case i > 0 && w.length-delays[i-1] <= delays[i-1]/10:
+			delays = append(delays, delays[i-1])
+		case w.isDelay:
+			delays = append(delays, w.length)
+		case i >= plateau && delays[i-plateau] == delays[i-1]: // the last retries of an outage return behind its backlog
+			delays = append(delays, delays[i-1])
+		default:
+			return nil
+		}
+	}
+	for n := len(delays); n > 1 && delays[n-1] == delays[n-2]; n-- {
+		delays = delays[:n-1]
+	}
+	return delays
+}

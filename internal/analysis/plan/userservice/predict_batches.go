@@ -1,0 +1,121 @@
+package userservice
+
+import (
+	"math"
+	"slices"
+	"time"
+
+	"spillway/internal/analysis/plan"
+	"spillway/internal/analysis/plan/sim"
+	"spillway/internal/result"
+	"spillway/loadgen/arrival"
+)
+
+// simulatedAttempts is about the number of attempts in simulateBatches.
+const simulatedAttempts = 150_000
+
+// simulateBatches simulates any scenario at a cost that does not depend on its size. One handler
+// does the work of all instances, and each simulated message stands for a batch of real ones. What
+// chance adds is calculated.
+func simulateBatches(m *Model, s Scenario) (p Prediction, err error) {
+	outage := sim.Outage{From: seconds(s.Outage.From), For: seconds(s.Outage.For + m.outage.resumeSeconds), Blocks: s.Retries.Attempts == 0}
+	failCost := m.attempts.failCost()
+	attempts := s.Traffic.Messages()
+	retriesInOutage := s.Outage.For > 0 && !outage.Blocks
+	if retriesInOutage {
+		failures := s.Traffic.Between(s.Outage.From, s.Outage.end()) * s.Outage.For * float64(min(s.Retries.Attempts, s.Retries.failuresIn(outage.For)))
+		attempts += min(failures, s.Capacity*s.Outage.For/failCost)
+	}
+	p.batchSize = attempts / simulatedAttempts
+	batchSeconds := p.batchSize / s.Capacity
+	config := sim.Config{
+		Seed: s.Seed + 1, Load: s.Traffic.Times(1 / p.batchSize), Arrivals: arrival.Constant,
+		Workers: 1, Concurrency: 1, Prefetch: 1, AckBatch: 1,
+		Database: sim.Constant(max(1, seconds(batchSeconds))), FailedAttempt: sim.Constant(max(1, seconds(batchSeconds*failCost))),
+		Budget: s.Retries.budget(), DrainTimeout: plan.DrainTimeout, Step: seconds(s.Step),
+	}
+	if s.Outage.For > 0 {
+		config.Outages = []sim.Outage{outage}
+	}
+	scaler := &autoscaler{rule: s.Scaler, outage: s.Outage}
+	if s.Scaler != nil {
+		config.Speed = func(now time.Duration, queued int) float64 {
+			return m.curve.capacity(scaler.readyInstances(now.Seconds(), float64(queued)*p.batchSize)) / m.curve.capacity(s.Instances)
+		}
+	}
+	o, err := sim.Run(config)
+	if err != nil {
+		return p, err
+	}
+	p.samples = slices.DeleteFunc(o.Steps, func(sample sim.Step) bool { return sample.At == 0 })
+	p.replicas = scaler.replicas
+	age := max(oldestAge(p.samples).Seconds(), ageByChanceFailures(s)) + m.attempts.latency
+	p.OldestAgeMaxSeconds = result.Number(age + waitByRandomArrivals(s))
+	p.BacklogMessages = result.Number(math.Round(p.largestBacklog()))
+	if s.Outage.For > 0 {
+		const idleBatches = 3 // without a backlog, no batch is older than the work on so many
+		p.DrainSeconds = drainTime(p.samples, s.Outage.end(), max(idleBatches*batchSeconds, s.DrainedShare*age))
+	}
+	if retriesInOutage {
+		p.Parked = result.Number(math.Round(float64(o.TotalParked()) * p.batchSize))
+	}
+	return p, nil
+}
+
+// backlogAt returns the messages that wait at a sample.
+func (p *Prediction) backlogAt(sample sim.Step) float64 {
+	return float64(sample.Ready+sample.Waiting) * p.batchSize
+}
+
+func (p *Prediction) largestBacklog() (backlog float64) {
+	for _, sample := range p.samples {
+		backlog = max(backlog, p.backlogAt(sample))
+	}
+	return backlog
+}
+
+// drainTime returns the seconds from a time until no message is older than maxAge, or nil if that
+// never happens.
+func drainTime(samples []sim.Step, from, maxAge float64) *float64 {
+	i := slices.IndexFunc(samples, func(s sim.Step) bool { return s.At.Seconds() >= from && s.Age.Seconds() <= maxAge })
+	if i < 0 {
+		return nil
+	}
+	return result.Number(samples[i].At.Seconds() - from)
+}
+
+// ageByChanceFailures returns the age that the unluckiest message is expected to reach by failing
+// repeatedly, with or without the failures of the outage.
+func ageByChanceFailures(s Scenario) float64 {
+	if s.FailShare == 0 || len(s.Retries.Delays) == 0 {
+		return 0
+	}
+	unluckiestAge := func(messages float64, certainFailures int) float64 {
+		byChance := int(min(plan.MaxAttempts, math.Log(max(1, messages))/-math.Log(min(s.FailShare, 0.99))))
+		return Retries{s.Retries.Delays, min(s.Retries.Attempts, certainFailures+byChance+1)}.survives().Seconds()
+	}
+	age := unluckiestAge(s.Traffic.Messages(), 0)
+	if s.Outage.For == 0 {
+		return age
+	}
+	// The messages of the outage's first part all return from the same retry after it.
+	failures := s.Retries.failuresIn(seconds(s.Outage.For))
+	firstPart := s.Outage.For - Retries{s.Retries.Delays, failures}.survives().Seconds()
+	return max(age, unluckiestAge(s.Traffic.Before(s.Outage.From+firstPart)-s.Traffic.Before(s.Outage.From), failures))
+}
+
+// waitByRandomArrivals returns the longest wait that random arrivals add at the peak. Well below
+// the capacity, waits have an exponential tail (Kingman's heavy-traffic approximation). Near it,
+// the backlog is a random walk.
+func waitByRandomArrivals(s Scenario) float64 {
+	if s.Arrivals != arrival.Poisson {
+		return 0
+	}
+	const deviations = 3
+	messages := s.Traffic.Before(s.Until)
+	wait := deviations * math.Sqrt(messages) / s.Capacity
+	if s.Peak < s.Capacity {
+		wait = min(wait, math.Log(max(math.E, messages))/(s.Capacity-s.Peak))
+	}
+	return wait
+}

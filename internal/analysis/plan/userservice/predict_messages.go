@@ -1,0 +1,52 @@
+package userservice
+
+import (
+	"cmp"
+	"math"
+	"slices"
+	"time"
+
+	"spillway/internal/analysis/plan"
+	"spillway/internal/analysis/plan/sim"
+	"spillway/internal/result"
+	"spillway/workers/service"
+)
+
+const maxSimulatedPrefetch = 1<<16 - 1
+
+// simulateMessages simulates an outage at a constant rate. All instances are one worker, which has
+// as many handlers as their capacity needs.
+func simulateMessages(m *Model, s Scenario) (p Prediction, err error) {
+	attempts := &m.attempts
+	outage := sim.Outage{From: seconds(s.Outage.From), For: seconds(s.Outage.For)}
+	handlers := min(maxSimulatedPrefetch, max(1, int(math.Round(s.Capacity*attempts.success.Seconds()))))
+	prefetch := min(maxSimulatedPrefetch, max(handlers, cmp.Or(m.totalPrefetch(s.Instances), maxSimulatedPrefetch)))
+	success := seconds(float64(handlers) / s.Capacity)
+	overhead := success - attempts.success // such as the ack, which a failed attempt has too
+	failures := s.Peak * s.Outage.For * float64(min(s.Retries.Attempts, s.Retries.failuresIn(outage.For)))
+	o, err := sim.RunSlice(sim.Config{
+		Seed: s.Seed + 1, Load: s.Traffic, Arrivals: s.Arrivals,
+		Workers: 1, Concurrency: handlers, Prefetch: prefetch, AckBatch: 1,
+		Database: sim.Constant(success), FailedAttempt: sim.Constant(max(plan.MinCallTime, attempts.failure/2, attempts.failure+overhead)),
+		Fail: service.Shares{Transient: s.FailShare}, Outages: []sim.Outage{outage}, Budget: s.Retries.budget(), ReturnsAtDelivery: true,
+		DrainTimeout: plan.DrainTimeout, Step: max(seconds(s.Step), s.Traffic.Span()/plan.MaxSteps), Bin: time.Second,
+	}, plan.EventsPerMessage*(s.Traffic.Messages()+failures)/plan.SearchEvents)
+	if err != nil {
+		return p, err
+	}
+	p.Parked = result.Number(float64(o.TotalParked()))
+	p.OldestAgeMaxSeconds = result.Seconds(oldestAge(o.Steps))
+	p.PeakReturnsPerSecond = result.Number(float64(slices.Max(append(o.Returned, 0))) / o.Bin.Seconds())
+	end := outage.From + outage.For
+	if i := slices.IndexFunc(o.Steps, func(x sim.Step) bool { return x.At-x.Age > end }); i >= 0 {
+		p.DrainSeconds = result.Seconds(o.Steps[i].At - end)
+	}
+	return p, nil
+}
+
+func oldestAge(samples []sim.Step) (age time.Duration) {
+	for _, sample := range samples {
+		age = max(age, sample.Age)
+	}
+	return age
+}

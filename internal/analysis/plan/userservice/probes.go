@@ -1,0 +1,165 @@
+package userservice
+
+import (
+	"fmt"
+	"math"
+	"slices"
+	"strconv"
+	"time"
+
+	"spillway/internal/analysis/format"
+	"spillway/internal/analysis/plan"
+	"spillway/internal/profile"
+	"spillway/loadgen/arrival"
+)
+
+// Sizes of the probes.
+const (
+	probeLength    = 15 * time.Second
+	maxProbeLength = 90 * time.Second
+	probeOutage    = 20 * time.Second
+	probeMessages  = 100 // that a run should handle; it is longer for a slow service
+	firstBacklog   = 20_000
+	maxBacklog     = 500_000
+	maxProbeCount  = 16
+	probeOverload  = 1.5
+)
+
+// NextProbe returns the next run that a plan for a profile needs, or nil. runs are those made so
+// far, and a is their answer, or nil before the first. The caller must stop at a probe that it has
+// run already.
+func NextProbe(p *profile.Profile, runs []plan.Run, a *Answer) *plan.Probe {
+	if len(runs) == 0 {
+		return overloadProbe(p.Service.Count, plan.Load{Backlog: firstBacklog, Duration: probeLength})
+	}
+	m := a.model
+	if handled := m.runs[0].Rate * probeLength.Seconds(); len(runs) == 1 && (handled < probeMessages/2 || handled > 3*firstBacklog) {
+		return capacityProbe(m, p.Service.Count) // the first was too short for a slow service, or over too soon for a fast one
+	}
+	if count := a.nextCount(); count > 0 {
+		return capacityProbe(m, count)
+	}
+	if a.req.Outage > 0 && !slices.ContainsFunc(runs, func(r plan.Run) bool { return hadOutage(&a.req, r) }) {
+		return &plan.Probe{Purpose: "an outage", Sets: outageProbeSets(m, &a.req)}
+	}
+	if len(a.MissingRunSets) > 0 {
+		return &plan.Probe{Purpose: "what the runs do not show", Sets: slices.Concat(a.MissingRunSets, []string{"thresholds=[]", "load.shape=[]", "expect.queued=any"})}
+	}
+	if n := a.plannedCount; a.Undecided == undecidedObjectives && n <= fittingCount(m) {
+		load := plan.Load{Rate: a.req.Rate, Arrivals: a.req.Arrivals, Warmup: plan.CheckWarmup, Duration: plan.CheckDuration}
+		return &plan.Probe{Purpose: "the objectives with " + plan.InstancesText(n), Sets: runSets(n, load)}
+	}
+	return nil
+}
+
+// runSets returns the --set arguments of a run of n instances.
+func runSets(n int, load plan.Load, more ...string) []string {
+	return slices.Concat([]string{countKey + "=" + strconv.Itoa(n)}, load.Sets(), more)
+}
+
+// nextCount returns the number of instances to measure next, or 0: a second count, and then as many
+// of the planned ones as fit.
+func (a *Answer) nextCount() int {
+	const maxCounts = 4
+	c := &a.model.curve
+	switch n := min(a.plannedCount, fittingCount(a.model)); {
+	case c.shared != nil, c.cpuBound:
+		return 0
+	case len(c.rows) == 1 && (a.req.Outage == 0 || a.req.HasTraffic()):
+		return secondCount(c.rows[0].Count)
+	case a.extrapolated && n > c.largest().Count && len(c.rows) < maxCounts:
+		return n
+	default:
+		return 0
+	}
+}
+
+// secondCount returns the number of instances to measure after runs at only one count.
+func secondCount(first int) int {
+	if 2*first > MaxRunInstances() {
+		return first / 2
+	}
+	return 2 * first
+}
+
+// fittingCount returns how many instances take at most half of the machine's CPUs and memory. It is
+// 0 if the runs do not show that.
+func fittingCount(m *Model) int {
+	r := m.fastestRun()
+	s := r.Result.Service
+	if s == nil || s.CPUCores == nil || s.MemoryPeakBytes == nil {
+		return 0
+	}
+	const withServers = 2 // the broker and the database need about as much CPU again
+	host := &r.Result.Environment.Host
+	byCPU := float64(host.CPUs) / (withServers * *s.CPUCores)
+	byMemory := float64(host.MemoryBytes) / *s.MemoryPeakBytes
+	return int(min(maxProbeCount, float64(r.Profile.Service.Count)*min(byCPU, byMemory)/2))
+}
+
+// capacityProbe overloads n instances. It uses a high rate instead of a backlog if their prefetch
+// would let the first to start take all of that.
+func capacityProbe(m *Model, n int) *plan.Probe {
+	first := m.runs[0]
+	rate := probeOverload * max(m.curve.capacity(n), first.Rate*float64(n)/float64(first.Profile.Service.Count))
+	length := min(maxProbeLength, max(probeLength, seconds(probeMessages/first.Rate))).Round(time.Second)
+	if prefetch := float64(m.totalPrefetch(n)); prefetch > 0 && prefetch < firstBacklog {
+		backlog := max(rate*(length+plan.CheckWarmup).Seconds(), probeMessages) + prefetch
+		return overloadProbe(n, plan.Load{Backlog: math.Ceil(min(maxBacklog, backlog)), Duration: length})
+	}
+	return overloadProbe(n, plan.Load{Rate: plan.RoundedUp(rate), Warmup: plan.CheckWarmup, Duration: length})
+}
+
+// overloadProbe returns a run that does not wait for its backlog.
+func overloadProbe(n int, load plan.Load) *plan.Probe {
+	load.DrainTimeout = time.Second
+	return &plan.Probe{Purpose: "the capacity of " + plan.InstancesText(n), Sets: runSets(n, load, "expect.queued=any")}
+}
+
+// outageProbeSets returns a short outage at a low rate, at which no backlog hides the retry delays.
+// If those may wait at the broker, they are shortened as much as the outage.
+func outageProbeSets(m *Model, req *plan.Request) []string {
+	const capacityShare, maxRate = 0.1, 50
+	smallest := m.curve.rows[0]
+	outage := min(probeOutage, req.Outage)
+	load := plan.Load{Arrivals: arrival.Constant, Warmup: plan.CheckWarmup, Duration: probeOutage + probeLength, Fault: outageFault(req, plan.CheckWarmup, outage)}
+	rate := max(plan.MinCheckMessages/load.Duration.Seconds(), min(maxRate, capacityShare*smallest.RatePerSecond))
+	load.Rate = plan.RoundedUp(min(rate, smallest.RatePerSecond/2))
+	sets := runSets(smallest.Count, load, "expect.queued=any")
+	if scale := plan.RoundedUp(outage.Seconds() / req.Outage.Seconds()); scale < 1 && m.consumer() != nil {
+		sets = append(sets, timeScaleSet(scale))
+	}
+	return sets
+}
+
+func timeScaleSet(scale float64) string { return "topology.time_scale=" + format.Exact(scale) }
+
+// requestSecondCount asks for a run at another count, with enough load to saturate it.
+func (a *Answer) requestSecondCount() {
+	only := a.model.curve.rows[0]
+	n := secondCount(only.Count)
+	rate := math.Ceil(probeOverload * only.RatePerSecond * float64(n) / float64(only.Count))
+	a.requestRun(fmt.Sprintf("all runs have service.count=%d, so it is unknown how throughput grows with instances", only.Count),
+		[]string{countKey + "=" + strconv.Itoa(n), "load.rate=" + format.Exact(rate), "faults=[]"})
+}
+
+// requestOutage asks for a shortened outage at the profile's rate.
+func (a *Answer) requestOutage(why string) {
+	if a.model.profile.Load.Rate == 0 { // the runs had only a backlog
+		a.requestRun(why, outageProbeSets(a.model, &a.req))
+		return
+	}
+	scale := min(1, plan.RoundedUp(probeOutage.Seconds()/a.req.Outage.Seconds()))
+	fault := outageFault(&a.req, plan.CheckWarmup, seconds(scale*a.req.Outage.Seconds()))
+	a.requestRun(why, []string{timeScaleSet(scale), "faults=[" + fault + "]", "expect.parked=any", "load.backlog=0", "load.duration=" + (2 * probeOutage).String()})
+}
+
+// requestCapacityRun asks for a backlog, which shows how fast the service can work.
+func (a *Answer) requestCapacityRun() {
+	const backlogSeconds, maxSpeedup = 10, 20
+	n := a.model.profile.Service.Count
+	handled := a.model.curve.capacity(n)
+	backlog := backlogSeconds * min(a.model.bestCapacity(n), maxSpeedup*handled)
+	a.requestRun("no run saturated the service, and the "+format.Rate(handled)+" that it handled are not enough",
+		[]string{"load.backlog=" + format.Exact(math.Ceil(plan.RoundedUp(backlog))), "faults=[]"})
+}

@@ -1,0 +1,143 @@
+package userservice
+
+import (
+	"cmp"
+	"fmt"
+	"math"
+	"slices"
+	"strings"
+
+	"spillway/internal/analysis/format"
+	"spillway/internal/analysis/plan"
+	"spillway/internal/profile"
+	"spillway/internal/result"
+)
+
+// The profile keys that a plan recommends.
+const (
+	countKey    = "service.count"
+	tiersKey    = "topology.tiers"
+	attemptsKey = "retry.attempts"
+)
+
+// RetryKeys are the profile keys by which a user states the current retry settings of a service.
+var RetryKeys = []string{tiersKey, attemptsKey}
+
+// MaxRunInstances returns the most instances that a run can start.
+func MaxRunInstances() int { return plan.MaximumOf(countKey) }
+
+// CheckRequest returns an error if a request cannot be planned for a service, whatever its runs
+// show. It wraps plan.ErrRequest, ErrNoMetric or ErrNoRun.
+func CheckRequest(r *plan.Request, p *profile.Profile) error {
+	return cmp.Or(r.Check(), checkFlags(r, p), checkFleetRequest(r), checkOutageRequest(r, p))
+}
+
+func checkFlags(r *plan.Request, p *profile.Profile) error {
+	switch {
+	case r.Stacks > 1 || r.Queues > 1 || r.Disk > 0 || r.Memory > 0:
+		return fmt.Errorf("%w: --brokers, --queues, --disk and --memory are for the built-in workers, not for your own service", plan.ErrRequest)
+	case r.StartTime < 0 || r.StartTime > plan.Day || r.MaxConnections < 0 || r.Instances > maxInstances:
+		return fmt.Errorf("%w: --start-time must be from 0 to 24 h, --max-connections 0 or more, and service.count at most %s", plan.ErrRequest, format.Count(maxInstances))
+	case r.Instances > 0 && r.Outage > 0 && !r.HasTraffic():
+		return fmt.Errorf("%w: retry delays are planned for a service.count of up to %d; lower it and --rate alike", plan.ErrRequest, MaxRunInstances())
+	case len(p.Service.Command) == 0:
+		return fmt.Errorf("%w: without service.command, spillway does not know how many instances ran; `spillway search` finds the rate that they sustain", plan.ErrNoRun)
+	default:
+		return nil
+	}
+}
+
+func checkFleetRequest(r *plan.Request) error {
+	if !r.HasTraffic() {
+		return nil
+	}
+	for _, t := range r.SLOs {
+		if t.Path != plan.OldestPath && t.Path != plan.ParkedPath {
+			return fmt.Errorf("%w: for varying traffic, --slo takes %s and %s, not %s", plan.ErrRequest, plan.OldestPath, plan.ParkedPath, t.Path)
+		}
+	}
+	switch objective := ageObjective(r); {
+	case objective <= 0:
+		return fmt.Errorf("%w: say how long a message may wait, as in --slo '%s<15m'", plan.ErrRequest, plan.OldestPath)
+	case objective <= r.Outage.Seconds():
+		return fmt.Errorf("%w: a message that arrives as the outage begins waits %s with any number of instances, so the objective of %s must be longer",
+			plan.ErrRequest, plan.RoundText(r.Outage.Seconds()), plan.RoundText(objective))
+	case r.Day != nil && slices.Max(r.Day) == 0:
+		return fmt.Errorf("%w: --day has no interval above 0", plan.ErrRequest)
+	default:
+		return nil
+	}
+}
+
+func checkOutageRequest(r *plan.Request, p *profile.Profile) error {
+	if r.Outage == 0 {
+		return nil
+	}
+	predicted := []string{plan.OldestPath, plan.StormPath, plan.ParkedPath}
+	for _, t := range r.SLOs {
+		if !slices.Contains(predicted, t.Path) {
+			return fmt.Errorf("%q %w: in an outage of your own service, a plan predicts %s", t.Path, plan.ErrNoMetric, strings.Join(predicted, ", "))
+		}
+	}
+	switch {
+	case p.Broker != profile.BrokerRabbitMQ:
+		return fmt.Errorf("an outage %w: the runs were on %w", plan.ErrRequest, plan.ErrOtherBroker)
+	case r.OutageOf == plan.OfDependency && !p.Service.Has(profile.SourceHTTP):
+		return fmt.Errorf("%w: --outage-of dependency needs runs with {{dependency}} in service.env or service.files", plan.ErrRequest)
+	case r.OutageOf != plan.OfDependency && !p.Service.UsesDatabase():
+		return fmt.Errorf("%w: the service does not use the run's database; for an outage of {{dependency}}, add --outage-of dependency", plan.ErrRequest)
+	default:
+		return nil
+	}
+}
+
+// givenCount returns the service.count that the user has set, or 0.
+func givenCount(r *plan.Request, p *profile.Profile) int {
+	if r.SetByUser(countKey) {
+		return cmp.Or(r.Instances, p.Service.Count)
+	}
+	return r.Instances
+}
+
+// ageObjective returns the lowest limit on the oldest age, in seconds, or 0.
+func ageObjective(r *plan.Request) (limit float64) {
+	for _, t := range r.SLOs {
+		if t.Path == plan.OldestPath && (t.Op == "<" || t.Op == "<=") {
+			limit = min(cmp.Or(limit, t.Value), t.Value)
+		}
+	}
+	return limit
+}
+
+// outcomes judges a prediction by the request's objectives.
+func outcomes(req *plan.Request, p *Prediction) []result.ThresholdOutcome {
+	return result.Evaluate(req.SLOs, asResult(p))
+}
+
+// misses returns why a simulated prediction is not good enough. Without an objective on parked
+// messages, the outage must park none. Retry settings must also park none by chance.
+func misses(req *plan.Request, p *Prediction) []string {
+	out := plan.MissedObjectives(outcomes(req, p), "expected")
+	parked := int64(result.OrZero(p.Parked))
+	if !req.HasTraffic() {
+		parked = asResult(p).Messages.Parked
+	}
+	if parked > 0 && !req.LimitsParked() {
+		out = append(out, format.Count(parked)+" messages are parked after their last retry")
+	}
+	if p.Scenario.Outage.For > 0 && req.Within > 0 {
+		out = append(out, plan.MissedDrain(p.DrainSeconds, req.Within)...)
+	}
+	return out
+}
+
+func meets(req *plan.Request, p *Prediction) bool { return len(misses(req, p)) == 0 }
+
+// asResult returns a result with the figures that an objective may limit.
+func asResult(p *Prediction) *result.Result {
+	r := &result.Result{}
+	r.OldestAge.Unsettled = &result.Age{Max: *p.OldestAgeMaxSeconds}
+	r.RetryStorm.PeakReturnsPerSecond = p.PeakReturnsPerSecond
+	r.Messages.Parked = int64(math.Round(result.OrZero(p.Parked)))
+	return plan.WithParkedOfADay(r, result.OrZero(p.ParkedPerDay))
+}

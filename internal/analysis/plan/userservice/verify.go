@@ -1,0 +1,284 @@
+package userservice
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"math"
+	"slices"
+	"time"
+
+	"spillway/internal/analysis/format"
+	"spillway/internal/analysis/plan"
+	"spillway/internal/analysis/plan/sim"
+	"spillway/internal/profile"
+	"spillway/internal/result"
+	"spillway/loadgen/arrival"
+)
+
+// This file prepares the run that verifies an answer, and predicts it. plan.Check judges it.
+
+// Limits of a shortened run, in seconds.
+const (
+	outageCheckLength = 45.0 // of an outage at a constant rate, with its drain
+	minFleetCheck     = 60.0
+	maxFleetCheck     = 150.0
+	minCheckOutage    = 15.0 // a shorter outage cannot be measured
+)
+
+// ExceedsRun reports whether the plan has more instances than a run can start.
+func (a *Answer) ExceedsRun() bool { return a.plannedCount > MaxRunInstances() }
+
+// WhyNotRun says why no run can verify the plan, or returns "".
+func (a *Answer) WhyNotRun() string {
+	const needs = "the %s would not reach the service without {{%s}} in service.env or service.files"
+	chosen := a.chosen.Scenario.Retries
+	current := a.model.retries.current
+	switch passed := passedRetries(a.model.profile); {
+	case !a.Verifiable() || a.Fleet != nil:
+		return a.Plan.WhyNotRun()
+	case a.ExceedsRun():
+		return fmt.Sprintf("a run starts at most %d instances", MaxRunInstances())
+	case len(a.Retries) == 0:
+		return ""
+	case passed.Delays == nil && !slices.Equal(chosen.Delays, current.Delays):
+		return fmt.Sprintf(needs, "delays", profile.PlaceholderDelays)
+	case passed.Attempts == 0 && chosen.Attempts != current.Attempts:
+		return fmt.Sprintf(needs, "attempts", profile.PlaceholderAttempts)
+	default:
+		return ""
+	}
+}
+
+// NewCheck prepares the run that verifies the answer. length is how long its load lasts, or 0 for a
+// default. At a constant rate, it counts from the end of an outage.
+func (a *Answer) NewCheck(length time.Duration) (*plan.Check, error) {
+	if why := a.WhyNotRun(); why != "" {
+		return nil, fmt.Errorf("%w: %s", plan.ErrRequest, why)
+	}
+	check := &plan.Check{Plan: a.Plan, Request: a.req, TimeScale: 1}
+	var sets []string
+	switch {
+	case a.Fleet != nil:
+		sets = a.scaleDownFleet(check, length)
+	case len(a.Retries) > 0:
+		sets = a.shortenOutage(check, length)
+	default:
+		load := check.SteadyLoad(a.model.profile, length, plan.CheckDuration)
+		sets = append(a.Sets(), a.req.WithoutUserKeys(load.Sets())...)
+		check.Compare = func(r *result.Result) (string, []plan.Comparison, error) {
+			return check.DescribeLoad(), a.steadyRows(check, r), nil
+		}
+	}
+	return check, check.Prepare(a.model.profile, sets)
+}
+
+// steadyRows predicts only the drain time of a backlog, or else that the service keeps up.
+func (a *Answer) steadyRows(check *plan.Check, r *result.Result) []plan.Comparison {
+	rows := check.MeasuredRows(r)
+	if a.req.Backlog > 0 {
+		rows[0].Predicted = result.Number(check.BacklogShare * *a.Simulated.DrainSeconds)
+		return rows
+	}
+	rows[0].Predicted = r.Rates.Offered
+	rows[0].Measured = r.Handled()
+	return rows
+}
+
+// shortenOutage returns the settings of a run with the full rate and fleet, in which the outage and
+// the delays are shortened alike.
+func (a *Answer) shortenOutage(check *plan.Check, after time.Duration) []string {
+	m := a.model
+	s := a.chosen.Scenario
+	drain := *cmp.Or(a.chosen.DrainSeconds, new(plan.LoadAfterFactor*s.Outage.For))
+	scale := min(1, plan.RoundedUp(max(outageCheckLength/(s.Outage.For+drain), minCheckOutage/s.Outage.For, minTimeScale(m, s.Retries))))
+	if a.req.SetByUser("topology.time_scale") {
+		scale = m.profile.Topology.TimeScale
+	}
+	outage := seconds(scale * s.Outage.For)
+	load := plan.Load{
+		Rate: a.req.Rate, Arrivals: s.Arrivals, Warmup: plan.CheckWarmup, Fault: outageFault(&a.req, plan.CheckWarmup, outage),
+		Duration:     (plan.CheckWarmup + outage + cmp.Or(after, seconds(scale*drain)+plan.CheckWarmup)).Round(time.Second),
+		DrainTimeout: max(m.profile.Drain.Timeout, seconds(scale*s.Retries.survives().Seconds())+plan.CheckDuration).Round(time.Second),
+	}
+	check.TimeScale = scale
+	check.Compare = func(r *result.Result) (string, []plan.Comparison, error) {
+		return a.compareOutage(plan.Run{Result: r, Profile: check.Profile}, scale)
+	}
+	return runSets(s.Instances, load, append([]string{timeScaleSet(scale)}, s.Retries.passedTo(m.profile)...)...)
+}
+
+// minTimeScale returns the lowest scale at which the delays are still long next to an attempt, and
+// to the broker's timers.
+func minTimeScale(m *Model, r Retries) float64 {
+	const minDelay = 10 * returnTime
+	if len(r.Delays) == 0 {
+		return 0
+	}
+	return max(minDelay, plan.MinDelayAttempts*m.attempts.success).Seconds() / slices.Min(r.Delays).Seconds()
+}
+
+// compareOutage predicts the shortened run itself, since it has fewer messages than production, and
+// so fewer that fail again by chance.
+func (a *Answer) compareOutage(run plan.Run, scale float64) (description string, rows []plan.Comparison, err error) {
+	r := run.Result
+	if ranAt, _ := r.TimeScale(); outageOf(run) == "" || ranAt != scale {
+		return "", nil, errors.New("the verification run could not shorten the service's delays; add --set topology.time_scale=1")
+	}
+	s := a.model.scenarioOfRun(run, a.chosen.Scenario.Retries)
+	description = fmt.Sprintf("%s with an outage of %s", format.Rate(s.Peak), result.DurationText(s.Outage.For/scale))
+	if scale < 1 {
+		description += fmt.Sprintf(", shortened to %s; in production time", result.DurationText(s.Outage.For))
+	}
+	rows = []plan.Comparison{
+		{Name: "oldest message", Path: plan.OldestPath, Measured: plan.NumberAt(r, plan.OldestPath)},
+		{Name: "storm peak", Path: plan.StormPath, Measured: plan.NumberAt(r, plan.StormPath)},
+		{Name: "parked", Path: plan.ParkedPath, Measured: result.Number(float64(plan.ParkedValid(r)))},
+	}
+	return description, rows, predictRows(a.model, s, rows)
+}
+
+// predictRows fills in the predictions for a run's scenario, and flags those with a wide range.
+func predictRows(m *Model, s Scenario, rows []plan.Comparison) error {
+	r, err := PredictRange(m, s)
+	unsure := fmt.Sprintf("a change of %s in the capacity moves it by more than %s", format.Percent(capacityNoise), format.Percent(plan.PredictionTolerance))
+	if m.followsEachMessage(s) {
+		unsure = "it varies from run to run"
+	}
+	for i := range rows {
+		row := &rows[i]
+		figure := func(p *Prediction) *float64 {
+			return map[string]*float64{
+				plan.OldestPath: p.OldestAgeMaxSeconds, plan.StormPath: p.PeakReturnsPerSecond, plan.ParkedPath: p.Parked, plan.DrainPath: p.DrainSeconds,
+			}[row.Path]
+		}
+		row.Predicted = figure(&r.Median)
+		if from, to := plan.ReportedRange(result.OrZero(row.Predicted), figure(&r.Least), figure(&r.Greatest)); from != to {
+			row.Unsure = unsure
+		}
+	}
+	return err
+}
+
+// scaleDownFleet returns the settings of a run of the scenario's backlog with fewer instances and
+// less time, at the same utilization.
+func (a *Answer) scaleDownFleet(check *plan.Check, length time.Duration) []string {
+	const steps = 100 // the most that a profile may have
+	m := a.model
+	full := a.chosen.Scenario
+	n := min(full.Instances, checkCount(m))
+	from, to := backlogSpan(&a.chosen)
+	scale := length.Seconds() / (to - from)
+	if length == 0 && full.Outage.For > 0 {
+		scale = min(maxFleetCheck/(to-from), minCheckOutage/full.Outage.For)
+	}
+	if length == 0 {
+		scale = min(1, max(scale, minFleetCheck/(to-from)))
+	}
+	load := plan.Load{
+		Rate: m.curve.capacity(n) / full.Capacity * full.Peak, Arrivals: arrival.Constant, Warmup: plan.CheckWarmup,
+		Duration: seconds(scale * (to - from)).Round(time.Millisecond), DrainTimeout: max(m.profile.Drain.Timeout, plan.CheckDuration),
+	}
+	width := (to - from) / steps
+	for i := range steps {
+		rate := full.Traffic.Between(from+float64(i)*width, from+float64(i+1)*width)
+		load.Levels = append(load.Levels, math.Round(1e4*rate/full.Peak)/1e4)
+	}
+	if full.Outage.For > 0 {
+		load.Fault = outageFault(&a.req, seconds(scale*(full.Outage.From-from)), seconds(scale*full.Outage.For))
+	}
+	sets := runSets(n, load, "expect.queued=any")
+	if m.outage.behaviour == returnsAfterDelays && len(full.Retries.Delays) > 0 {
+		sets = append(sets, timeScaleSet(min(1, plan.RoundedUp(max(scale, minTimeScale(m, full.Retries))))))
+	}
+	check.OnlyRefutes = true
+	check.SlackSeconds = outageBlur + m.attempts.latency
+	check.Compare = func(r *result.Result) (string, []plan.Comparison, error) {
+		return compareFleet(m, plan.Run{Result: r, Profile: check.Profile}, load)
+	}
+	return append(sets, m.retries.current.passedTo(m.profile)...)
+}
+
+// checkCount returns the instances of a scaled-down run: the largest measured count that leaves
+// this machine CPUs to spare, or else the smallest.
+func checkCount(m *Model) int {
+	count := m.curve.rows[0].Count
+	for _, row := range m.curve.rows {
+		if row.Count <= max(2, fittingCount(m)) && !m.curve.cpuBound {
+			count = row.Count
+		}
+	}
+	return count
+}
+
+// backlogSpan returns the seconds around the oldest message of a prediction, from before its
+// backlog began until after it is gone.
+func backlogSpan(p *Prediction) (from, to float64) {
+	s := p.Scenario
+	hasBacklog := func(i int) bool { return p.backlogAt(p.samples[i]) > p.batchSize }
+	oldest := oldestAge(p.samples)
+	first := slices.IndexFunc(p.samples, func(sample sim.Step) bool { return sample.Age == oldest })
+	if !hasBacklog(first) {
+		return 0, s.Until
+	}
+	last := first
+	for first > 0 && hasBacklog(first) {
+		first--
+	}
+	for last < len(p.samples)-1 && hasBacklog(last) {
+		last++
+	}
+	from = p.samples[first].At.Seconds()
+	to = p.samples[last].At.Seconds()
+	if s.Outage.For > 0 {
+		from = min(from, s.Outage.From)
+		to = max(to, s.Outage.end())
+	}
+	const shareBefore, shareAfter = 0.03, 0.25
+	return max(0, from-shareBefore*(to-from)), min(s.Traffic.End(), to+shareAfter*(to-from))
+}
+
+// drainedShare ends the drain of a scaled-down run, and that of its prediction, once the oldest age
+// is down to a twentieth of its peak.
+const drainedShare = 0.05
+
+// compareFleet compares the oldest age and the drain time of a scaled-down run with their prediction.
+func compareFleet(m *Model, run plan.Run, load plan.Load) (description string, rows []plan.Comparison, err error) {
+	r := run.Result
+	var traffic plan.Traffic
+	for _, level := range load.Levels {
+		traffic.Add(level*load.Rate, load.Duration.Seconds()/float64(len(load.Levels)))
+	}
+	s := m.scenario(run.Profile.Service.Count, traffic, load.Arrivals)
+	s.DrainedShare = drainedShare
+	if scale, _ := r.TimeScale(); m.outage.behaviour == returnsAfterDelays {
+		s.Retries = s.Retries.scaled(scale)
+	}
+	oldest := plan.NumberAt(r, plan.OldestPath)
+	rows = []plan.Comparison{{Name: "oldest age", Path: plan.OldestPath, Measured: oldest}}
+	if len(r.Faults) == 1 {
+		s.Outage = Outage{From: run.Profile.Faults[0].From.Seconds(), For: r.Faults[0].EndSeconds - r.Faults[0].StartSeconds}
+		drainedAge := drainedShare*result.OrZero(oldest) + cmp.Or(m.attempts.success.Seconds(), m.attempts.latency)
+		rows = append(rows, plan.Comparison{Name: "drain time", Path: plan.DrainPath, Measured: measuredDrain(r, drainedAge)})
+	}
+	description = fmt.Sprintf("the scenario scaled down to %s, %s and %s", plan.InstancesText(s.Instances), format.Rate(load.Rate), result.DurationText(load.Duration.Seconds()))
+	return description, rows, predictRows(m, s, rows)
+}
+
+// measuredDrain returns the seconds from the end of a run's fault until no message was older than
+// maxAge, or nil.
+func measuredDrain(r *result.Result, maxAge float64) *float64 {
+	s, err := result.ReadSeries(r.Dir)
+	if err != nil {
+		return nil
+	}
+	end := r.Faults[0].EndSeconds
+	times := s.Numbers[result.ElapsedColumn]
+	ages := s.Numbers["oldest_unsettled_seconds"]
+	for i := 1; i < len(ages); i++ {
+		if times[i] > end && ages[i] <= maxAge {
+			return result.Number(max(0, (times[i-1]+times[i])/2-end))
+		}
+	}
+	return nil
+}

@@ -1,0 +1,89 @@
+package userservice
+
+import (
+	"fmt"
+	"slices"
+	"time"
+
+	"spillway/internal/analysis/format"
+	"spillway/internal/analysis/plan"
+	"spillway/loadgen/arrival"
+)
+
+// workload is the varying traffic of a request.
+type workload struct {
+	req          *plan.Request
+	description  string
+	traffic      plan.Traffic
+	arrivals     string
+	until        float64 // second up to which an outage may begin
+	after        float64 // the rate that follows the traffic
+	lowest, peak float64 // rates of the quietest and the busiest minute
+}
+
+func workloadOf(req *plan.Request) *workload {
+	w := &workload{req: req, arrivals: req.Arrivals}
+	switch {
+	case req.Traffic != nil:
+		w.traffic = *req.Traffic
+		w.arrivals = arrival.Constant // a recording has its own bursts
+	case req.Day != nil: // two days, since a backlog may last beyond midnight
+		for _, level := range slices.Concat(req.Day, req.Day) {
+			w.traffic.Add(level*req.Rate, plan.Day.Seconds()/float64(len(req.Day)))
+		}
+	default:
+		w.traffic.Add(req.Rate, max(time.Minute, req.PeakFor/8).Seconds())
+		w.traffic.Add(req.Peak, req.PeakFor.Seconds())
+	}
+	w.until = w.traffic.End()
+	w.after = w.traffic.Mean()
+	w.lowest, w.peak = w.traffic.Extremes()
+	switch {
+	case req.Traffic != nil:
+		w.description = fmt.Sprintf("recorded traffic of %s with up to %s", plan.RoundText(w.until), format.Rate(w.peak))
+	case req.Day != nil:
+		w.until = plan.Day.Seconds()
+		w.description = "a day of up to " + format.Rate(w.peak)
+	default:
+		w.after = req.Rate
+		w.peak = req.Peak
+		w.description = fmt.Sprintf("a peak of %s for %s", format.Rate(req.Peak), plan.RoundText(req.PeakFor.Seconds()))
+	}
+	return w
+}
+
+// Bounds of the samples of a scenario.
+const (
+	samplesPerObjective = 500
+	maxSampleSeconds    = 5      // scalerPeriod needs several
+	maxSamples          = 50_000 // each costs memory
+)
+
+// scenarios returns the traffic with an outage at each of its worst moments, followed by enough
+// normal load to drain. capacity must exceed that load. The scenarios have no number of instances.
+func (w *workload) scenarios(m *Model, capacity, outage float64) []Scenario {
+	drain := (w.traffic.BacklogAtEnd(capacity) + (outage+m.outage.resumeSeconds)*w.peak) / (capacity - w.after)
+	if delays := m.outage.retries.Delays; outage > 0 && len(delays) > 0 {
+		drain += 2 * slices.Max(delays).Seconds()
+	}
+	s := m.scenario(0, w.traffic.Then(w.after, outage+drain+w.until/8), w.arrivals)
+	s.Capacity = capacity
+	s.Peak = w.peak
+	s.Until = w.until
+	s.Outage.For = outage
+	s.Step = max(s.Traffic.End()/maxSamples, min(maxSampleSeconds, ageObjective(w.req)/samplesPerObjective))
+	return atWorstMoments(s, capacity)
+}
+
+// atWorstMoments returns the scenario with its outage at each moment at which it does the most harm
+// to a capacity.
+func atWorstMoments(s Scenario, capacity float64) (all []Scenario) {
+	if s.Outage.For == 0 {
+		return []Scenario{s}
+	}
+	for _, from := range s.Traffic.WorstMoments(capacity, s.Outage.For, s.Until) {
+		s.Outage.From = from
+		all = append(all, s)
+	}
+	return all
+}

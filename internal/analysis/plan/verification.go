@@ -1,0 +1,63 @@
+package plan
+
+import (
+	"cmp"
+	"fmt"
+
+	"spillway/internal/result"
+)
+
+// Verification compares a real run of the plan's settings with the prediction for that run.
+type Verification struct {
+	Directory  string       `json:"directory"` // directory of the run, relative to answer.json
+	Run        string       `json:"run"`       // description of the run
+	Met        bool         `json:"met"`
+	Misses     []string     `json:"misses"`
+	Rows       []Comparison `json:"rows"`
+	Bottleneck string       `json:"bottleneck"` // the run's bottleneck, as the run prints it
+}
+
+// Comparison is the predicted and the measured value of one figure. Either may be null.
+type Comparison struct {
+	Name      string   `json:"name"`
+	Path      string   `json:"path"` // path in result.json
+	Predicted *float64 `json:"predicted"`
+	Measured  *float64 `json:"measured"`
+	Unsure    string   `json:"unsure"` // why a run may differ from Predicted by more than 15 %; "" if no reason is known
+}
+
+// Deviation returns the prediction's signed error relative to the measured value. ok is false if
+// either value is missing.
+func (c Comparison) Deviation() (share float64, ok bool) {
+	if c.Predicted == nil || c.Measured == nil || *c.Measured == 0 {
+		return 0, false
+	}
+	return (*c.Predicted - *c.Measured) / *c.Measured, true
+}
+
+// Cells returns name, predicted value, measured value and error as text.
+func (c Comparison) Cells() []string {
+	cells := []string{cmp.Or(result.NameOf(c.Path), c.Name), "-", "-", "-"}
+	for i, x := range []*float64{c.Predicted, c.Measured} {
+		if x != nil {
+			cells[1+i] = result.ValueText(c.Path, *x)
+		}
+	}
+	if share, ok := c.Deviation(); ok {
+		cells[3] = fmt.Sprintf("%+.0f %%", 100*share)
+	}
+	return cells
+}
+
+// Verifiable reports whether the plan recommends settings that a run can confirm.
+func (p *Plan) Verifiable() bool {
+	return len(p.Misses) == 0 && len(p.Settings) > 0 && (p.Asked.Backlog == 0 || p.Simulated.DrainSeconds != nil)
+}
+
+// WhyNotRun says why no run can verify the plan, or returns "".
+func (p *Plan) WhyNotRun() string {
+	if !p.Verifiable() {
+		return "the plan recommends no settings"
+	}
+	return ""
+}

@@ -118,7 +118,7 @@ concurrent_tests() {
 
 # These packages compute in one goroutine, which the linter holds them to (depguard, single-goroutine). The race detector would find nothing in
 # them and make them ten times slower.
-alone=(./internal/analysis/{compare,gate,plan,plan/sim,search,stats,sweep} ./internal/observe/ledger/simulation ./internal/sys/sparse ./internal/report/terminal
+alone=(./internal/analysis/{compare,gate,plan/builtin,plan/userservice,plan/sim,search,stats,sweep} ./internal/observe/ledger/simulation ./internal/sys/sparse ./internal/report/terminal
 	./internal/input/textfile ./tools/lab/{growth,simulated} ./loadgen/{captured,random,template})
 # Tests without servers can reach all that these do, so they must reach nine tenths of each.
 floor_alone=./internal/validate/...,./internal/broker/topology,./loadgen/arrival,./workers/breaker

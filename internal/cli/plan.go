@@ -16,6 +16,7 @@ import (
 	"github.com/spf13/pflag"
 
 	"spillway/internal/analysis/plan"
+	"spillway/internal/analysis/plan/builtin"
 	"spillway/internal/analysis/plan/userservice"
 	"spillway/internal/input/secret"
 	"spillway/internal/profile"
@@ -167,10 +168,10 @@ type planning struct {
 	source      profile.Source // the profile that the command has measured, if any
 	userSets    []string       // for source
 	base        *planBase
-	calibration *plan.Calibration   // nil for a user's service
-	service     *userservice.Answer // nil for the built-in workers
-	dir         string              // output directory
-	run         *result.Result      // the --verify run, if it finished
+	calibration *builtin.Calibration // nil for a user's service
+	service     *userservice.Answer  // nil for the built-in workers
+	dir         string               // output directory
+	run         *result.Result       // the --verify run, if it finished
 }
 
 // whyNotRun says why no run can verify the plan, or returns "".
@@ -295,7 +296,7 @@ func (a *app) predict(f *planFlags) error {
 	if err != nil {
 		return err
 	}
-	c, err := plan.Calibrate(runs)
+	c, err := builtin.Calibrate(runs)
 	if err != nil {
 		return planError(err)
 	}
@@ -303,7 +304,7 @@ func (a *app) predict(f *planFlags) error {
 	if err != nil {
 		return err
 	}
-	forecast, err := plan.Predict(p, c, plan.FinalEvents)
+	forecast, err := builtin.Predict(p, c, plan.FinalEvents)
 	if err != nil {
 		return planError(err)
 	}

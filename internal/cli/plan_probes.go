@@ -12,6 +12,7 @@ import (
 
 	"spillway/internal/analysis/compare"
 	"spillway/internal/analysis/plan"
+	"spillway/internal/analysis/plan/builtin"
 	"spillway/internal/analysis/plan/userservice"
 	"spillway/internal/profile"
 	"spillway/internal/result"
@@ -78,7 +79,7 @@ func (pr *prober) nextProbe(p *profile.Profile) *plan.Probe {
 	if p.Service.Configured() {
 		return userservice.NextProbe(p, pr.runs, pr.pl.service)
 	}
-	return plan.NextProbe(pr.runs)
+	return builtin.NextProbe(pr.runs)
 }
 
 // start reads the profile, and refuses a question that no run could answer.
@@ -105,7 +106,7 @@ func (pr *prober) start() (*profile.Profile, error) {
 	if p.Service.Configured() {
 		err = userservice.CheckRequest(&pl.req, p)
 	} else {
-		err = plan.CheckRequest(&pl.req)
+		err = builtin.CheckRequest(&pl.req)
 	}
 	if err != nil {
 		return nil, planError(err)

@@ -14,6 +14,7 @@ import (
 
 	"spillway/internal/analysis/compare"
 	"spillway/internal/analysis/plan"
+	"spillway/internal/analysis/plan/builtin"
 	"spillway/internal/analysis/plan/userservice"
 	"spillway/internal/analysis/sweep"
 	"spillway/internal/profile"
@@ -65,8 +66,8 @@ func (pl *planning) build(runs []plan.Run, sets []string) (err error) {
 		if pl.service, err = userservice.Build(pl.req, p, runs); err == nil {
 			pl.Plan = pl.service.Plan
 		}
-	} else if pl.calibration, err = plan.Calibrate(runs); err == nil {
-		pl.Plan, err = plan.Build(pl.req, p, pl.calibration)
+	} else if pl.calibration, err = builtin.Calibrate(runs); err == nil {
+		pl.Plan, err = builtin.Build(pl.req, p, pl.calibration)
 	}
 	if errors.Is(err, plan.ErrNoRun) {
 		err = busyOf(runs).Explain(err)

@@ -14,6 +14,7 @@ import (
 
 	"spillway/internal/analysis/compare"
 	"spillway/internal/analysis/plan"
+	"spillway/internal/analysis/plan/builtin"
 	"spillway/internal/analysis/plan/userservice"
 	"spillway/internal/analysis/series"
 	"spillway/internal/input/secret"
@@ -30,7 +31,7 @@ func (a *app) verify(ctx context.Context, f *planFlags, pl *planning) error {
 		if pl.service != nil {
 			return pl.service.NewCheck(f.verifyFor)
 		}
-		return plan.NewCheck(pl.Plan, pl.req, pl.base.profile, pl.calibration, f.verifyFor)
+		return builtin.NewCheck(pl.Plan, pl.req, pl.base.profile, pl.calibration, f.verifyFor)
 	})
 	if err != nil {
 		return planError(err)

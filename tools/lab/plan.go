@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"spillway/internal/analysis/plan"
+	"spillway/internal/analysis/plan/builtin"
 	"spillway/internal/analysis/stats"
 	"spillway/internal/result"
 	"spillway/tools/lab/evidence"
@@ -80,7 +81,7 @@ func planPaths() (paths []string) {
 }
 
 // calibratePlans performs the runs that the predictions are based on.
-func calibratePlans(ctx context.Context, dir string, settings []setting) (*plan.Calibration, error) {
+func calibratePlans(ctx context.Context, dir string, settings []setting) (*builtin.Calibration, error) {
 	var measured []plan.Run
 	for _, s := range settings {
 		p, err := s.profile()
@@ -93,23 +94,23 @@ func calibratePlans(ctx context.Context, dir string, settings []setting) (*plan.
 		}
 		measured = append(measured, plan.Run{Result: r, Profile: p})
 	}
-	return plan.Calibrate(measured)
+	return builtin.Calibrate(measured)
 }
 
-func predict(all []setting, c *plan.Calibration) error {
+func predict(all []setting, c *builtin.Calibration) error {
 	for i := range all {
 		p, err := all[i].profile()
 		if err != nil {
 			return err
 		}
-		f, err := plan.Predict(p, c, plan.FinalEvents)
+		f, err := builtin.Predict(p, c, plan.FinalEvents)
 		if err != nil {
 			return fmt.Errorf("%s: %w", all[i].name, err)
 		}
 		if len(f.Missing) > 0 {
 			return fmt.Errorf("%s: the model leaves out %s", all[i].name, strings.Join(f.Missing, ", "))
 		}
-		all[i].predicted = make(map[string]plan.Measure)
+		all[i].predicted = make(map[string]builtin.Measure)
 		for _, m := range f.Measures() {
 			all[i].predicted[m.Path] = m
 		}

@@ -1,3 +1,12 @@
+// Package plan has what all capacity plans share: the Request, the Runs, the answer (Plan), and the
+// Check that verifies it with a real run. Packages builtin and userservice make the plans, both with
+// the simulator in package sim. Apart from reading result files, all are pure.
+//
+// Invariants:
+//   - A plan that needs more than any run reached is undecided.
+//   - Every profile key is classified in keys.go.
+//   - A key that the user has set is never changed.
+//   - A plan that misses an objective gives the reason.
 package plan
 
 import (

@@ -51,3 +51,6 @@ const (
 	SearchEvents = 2e6
 	FinalEvents  = 12e6
 )
+
+// InboxBatch is the inbox.strategy that commits messages in batches.
+const InboxBatch = "batch"

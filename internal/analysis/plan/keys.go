@@ -85,7 +85,7 @@ func IgnoredKeys(p, measured *profile.Profile) (out []string) {
 			out = append(out, path+"="+value)
 		}
 	}
-	if p.Inbox.Strategy == inboxBatch { // the lanes, which commit batches concurrently, are not simulated
+	if p.Inbox.Strategy == InboxBatch { // the lanes, which commit batches concurrently, are not simulated
 		if n := p.Workers.PoolSize; n > 0 && n < p.Inbox.Batch.Lanes {
 			out = append(out, fmt.Sprintf("workers.pool_size=%d with batches", n))
 		}

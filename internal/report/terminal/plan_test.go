@@ -19,7 +19,7 @@ func TestDocsShowRecordedPlan(t *testing.T) {
 func TestPlanForAnOutage(t *testing.T) {
 	t.Parallel()
 	var made plan.Plan
-	must.Do(t, json.Unmarshal(must.Get(os.ReadFile("../../analysis/plan/testdata/outage.json"))(t), &made))
+	must.Do(t, json.Unmarshal(must.Get(os.ReadFile("../../analysis/plan/builtin/testdata/outage.json"))(t), &made))
 	golden.Equal(t, "plan/outage.txt", golden.Rendered(t, terminal.Plan, &made))
 	golden.Equal(t, "plan/outage.screen.txt", terminal.PlanScreen(&made, nil, 80).Text(80))
 }

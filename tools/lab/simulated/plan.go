@@ -5,6 +5,7 @@ import (
 	"math/rand/v2"
 
 	"spillway/internal/analysis/plan"
+	"spillway/internal/analysis/plan/builtin"
 	"spillway/internal/profile"
 	"spillway/internal/result"
 	"spillway/tools/lab/runs"
@@ -53,7 +54,7 @@ func (pl planned) find(source *rand.Rand) (Verdict, int, error) {
 		return Undecided, calibrationRuns, err
 	}
 	ask := plan.Request{Rate: serverCapacity * (0.1 + 0.45*source.Float64()), SLOs: []profile.Threshold{slo}, Stacks: 1, Queues: 1}
-	built, err := plan.Build(ask, p, measured)
+	built, err := builtin.Build(ask, p, measured)
 	if err != nil || !built.Met {
 		return Undecided, calibrationRuns, err
 	}
@@ -85,7 +86,7 @@ func (planned) meets(p *profile.Profile, slo profile.Threshold) (bool, error) {
 	if err != nil {
 		return false, err
 	}
-	f, err := plan.Simulate(p, truth, 0, simulatedEvents)
+	f, err := builtin.Simulate(p, truth, 0, simulatedEvents)
 	if err != nil {
 		return false, err
 	}
@@ -94,7 +95,7 @@ func (planned) meets(p *profile.Profile, slo profile.Threshold) (bool, error) {
 
 // calibrateServers returns the calibration from a light run and an overload, in which the servers were
 // slower than their true speed by these factors.
-func calibrateServers(lightSlowdown, overloadSlowdown float64) (*plan.Calibration, error) {
+func calibrateServers(lightSlowdown, overloadSlowdown float64) (*builtin.Calibration, error) {
 	p, err := steady()
 	if err != nil {
 		return nil, err
@@ -111,7 +112,7 @@ func calibrateServers(lightSlowdown, overloadSlowdown float64) (*plan.Calibratio
 	measured[1].Result.Rates = result.Rates{Offered: result.Number(2 * serverCapacity), Confirmed: result.Number(serverCapacity / overloadSlowdown), Applied: result.Number(serverCapacity / overloadSlowdown)}
 	measured[0].Result.Bottleneck = &result.Bottleneck{Name: result.BottleneckNone}
 	measured[1].Result.Bottleneck = &result.Bottleneck{Name: result.BottleneckBroker}
-	return plan.Calibrate(measured)
+	return builtin.Calibrate(measured)
 }
 
 // steady returns the profile steady, with overrides.

@@ -5,7 +5,7 @@ import (
 	"math/rand/v2"
 	"time"
 
-	"spillway/internal/analysis/plan"
+	"spillway/internal/analysis/plan/builtin"
 	"spillway/internal/analysis/plan/queueing"
 	"spillway/internal/analysis/plan/sim"
 	"spillway/internal/analysis/search"
@@ -71,7 +71,7 @@ func runSearch(asked *search.Search, source *rand.Rand) error {
 		try := asked.ProfileFor(job.Value)
 		try.Seed = source.Uint64()
 		speed := 1 + noiseSpeed*source.NormFloat64()
-		forecast, err := plan.Simulate(try, &plan.Calibration{Database: sim.Constant(time.Duration(float64(databaseTime) * speed)), Confirm: time.Millisecond}, 0, simulatedEvents)
+		forecast, err := builtin.Simulate(try, &builtin.Calibration{Database: sim.Constant(time.Duration(float64(databaseTime) * speed)), Confirm: time.Millisecond}, 0, simulatedEvents)
 		if err != nil {
 			return nil, nil, err
 		}

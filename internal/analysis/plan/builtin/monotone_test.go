@@ -1,4 +1,4 @@
-package plan_test
+package builtin_test
 
 import (
 	"fmt"

@@ -1,4 +1,4 @@
-package plan
+package builtin
 
 import (
 	"cmp"
@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"spillway/internal/analysis/format"
+	"spillway/internal/analysis/plan"
 	"spillway/internal/analysis/plan/queueing"
 	"spillway/internal/result"
 )
@@ -20,7 +21,7 @@ func (c *Calibration) findCeiling() {
 			c.Ceiling = max(c.Ceiling, t.Rate)
 		}
 	}
-	if c.MaxRate > (1+MinMargin)*c.Ceiling { // no run saturated a server, or another run was clearly faster than those that did
+	if c.MaxRate > (1+plan.MinMargin)*c.Ceiling { // no run saturated a server, or another run was clearly faster than those that did
 		c.Ceiling = 0
 		return
 	}
@@ -92,12 +93,12 @@ func similarWorkTime(a, b float64) bool {
 // untested reports whether it is unknown if one broker and database can sustain rate: no run
 // reached that rate, and none showed their limit.
 func (c *Calibration) untested(rate float64) bool {
-	return !c.saturated() && rate > RateTolerance*c.MaxRate
+	return !c.saturated() && rate > plan.RateTolerance*c.MaxRate
 }
 
 // untestedReason explains that a plan needs more throughput than any run reached.
 func (c *Calibration) untestedReason() string {
-	fastest := slices.MaxFunc(c.throughputs, func(a, b Throughput) int { return cmp.Compare(a.Rate, b.Rate) })
+	fastest := slices.MaxFunc(c.throughputs, func(a, b plan.Throughput) int { return cmp.Compare(a.Rate, b.Rate) })
 	return fmt.Sprintf("the plan needs more than %s from one broker and database, the highest rate that any run reached (%s)",
-		format.Rate(c.MaxRate), BottleneckText(fastest.Result.Bottleneck))
+		format.Rate(c.MaxRate), plan.BottleneckText(fastest.Result.Bottleneck))
 }

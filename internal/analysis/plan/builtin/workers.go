@@ -1,4 +1,4 @@
-package plan
+package builtin
 
 import (
 	"fmt"
@@ -6,6 +6,7 @@ import (
 	"strconv"
 
 	"spillway/internal/analysis/format"
+	"spillway/internal/analysis/plan"
 )
 
 // sizing holds the variables of the worker search.
@@ -19,10 +20,10 @@ type sizing struct {
 // the pessimistic case or, failing that, at the measured speed.
 func (pl *planner) planWorkers() error {
 	asMeasured := func(w *planner) *planner { return w }
-	reason := fmt.Sprintf("the minimum that meets every objective at no more than %s utilization, even if handlers and servers are %s slower", format.Percent(MaxUtilisation), format.Percent(pl.calibration.margin()))
+	reason := fmt.Sprintf("the minimum that meets every objective at no more than %s utilization, even if handlers and servers are %s slower", format.Percent(plan.MaxUtilisation), format.Percent(pl.calibration.margin()))
 	best, found, err := pl.searchSizing((*planner).pessimistic)
 	if err == nil && !found {
-		reason = fmt.Sprintf("the minimum that meets every objective at the measured speed and no more than %s utilization", format.Percent(MaxUtilisation))
+		reason = fmt.Sprintf("the minimum that meets every objective at the measured speed and no more than %s utilization", format.Percent(plan.MaxUtilisation))
 		best, found, err = pl.searchSizing(asMeasured)
 		if found {
 			pl.plan.Certainty.Reasons = []string{fmt.Sprintf("there is no margin: an objective is missed if handlers and servers are %s slower", format.Percent(pl.calibration.margin()))}
@@ -38,7 +39,7 @@ func (pl *planner) planWorkers() error {
 	pl.addWorkerSettings(reason)
 	pl.planBatchSize()
 	pl.planTierShards()
-	pl.forecast, err = predict(pl.planned, pl.calibration, FinalEvents, maxRuns)
+	pl.forecast, err = predict(pl.planned, pl.calibration, plan.FinalEvents, maxRuns)
 	return err
 }
 
@@ -53,7 +54,7 @@ const maxWorkersFactor = 16
 func (pl *planner) searchSizing(scenario func(*planner) *planner) (best sizing, found bool, err error) {
 	best = sizing{1, pl.original.Workers.Concurrency, 1}
 	pl.resize(best)
-	limit := MaximumOf("workers.count")
+	limit := plan.MaximumOf("workers.count")
 	neededHandlers := scenario(pl).initialWorkers() * best.concurrency
 	best.concurrency = max(best.concurrency, min(pl.maxConcurrency(), (neededHandlers+limit-1)/limit))
 	for concurrency := best.concurrency; concurrency <= pl.maxConcurrency(); concurrency *= 2 {
@@ -79,7 +80,7 @@ func (pl *planner) maxConcurrency() int {
 	case pl.req.SetByUser("workers.prefetch"):
 		return original.Prefetch
 	default:
-		return MaximumOf("workers.concurrency")
+		return plan.MaximumOf("workers.concurrency")
 	}
 }
 
@@ -87,7 +88,7 @@ func (pl *planner) maxConcurrency() int {
 // workers.
 func (pl *planner) searchPrefetch(scenario func(*planner) *planner, concurrency int) (best sizing, found bool, err error) {
 	for _, spare := range pl.spareCandidates(concurrency) {
-		s, limit := sizing{1, concurrency, spare}, MaximumOf("workers.count")
+		s, limit := sizing{1, concurrency, spare}, plan.MaximumOf("workers.count")
 		if found {
 			limit = best.workers - 1
 		}
@@ -153,7 +154,7 @@ func (pl *planner) searchCount(scenario func(*planner) *planner, s sizing, limit
 func (pl *planner) initialWorkers() int {
 	if pl.req.Within > 0 {
 		draining := float64(pl.req.Backlog) / pl.totalQueues() / pl.req.Within.Seconds()
-		return max(pl.workersFor(pl.planned.Load.Rate), pl.workersFor(MaxUtilisation*(pl.planned.Load.Rate+draining)))
+		return max(pl.workersFor(pl.planned.Load.Rate), pl.workersFor(plan.MaxUtilisation*(pl.planned.Load.Rate+draining)))
 	}
 	if pl.req.Backlog > 0 { // without an objective, the question is how long the present workers take
 		return max(pl.workersFor(pl.planned.Load.Rate), pl.original.Workers.Count)
@@ -164,7 +165,7 @@ func (pl *planner) initialWorkers() int {
 // workersFor returns the number of workers that a rate needs at MaxUtilisation.
 func (pl *planner) workersFor(rate float64) int {
 	perWorker := pl.workerBound().rate / float64(pl.planned.Workers.Count)
-	return max(1, int(math.Ceil(min(pl.attemptRate(rate)/(MaxUtilisation*perWorker), math.MaxInt32))))
+	return max(1, int(math.Ceil(min(pl.attemptRate(rate)/(plan.MaxUtilisation*perWorker), math.MaxInt32))))
 }
 
 // minWorkers returns the minimum number of workers that the profile's other keys allow.
@@ -180,7 +181,7 @@ func (pl *planner) clampWorkers(workers int) int {
 	if pl.req.SetByUser("workers.count") {
 		return pl.original.Workers.Count
 	}
-	return min(max(workers, pl.minWorkers()), MaximumOf("workers.count"))
+	return min(max(workers, pl.minWorkers()), plan.MaximumOf("workers.count"))
 }
 
 // fewEvents is the number of simulation events below which random variation matters, so that the
@@ -189,15 +190,15 @@ const fewEvents = 30_000
 
 // simulateMisses simulates the settings and returns the reasons why they are insufficient.
 func (pl *planner) simulateMisses() ([]string, error) {
-	if u := pl.attemptRate(pl.planned.Load.Rate) / pl.workerBound().rate; u > MaxUtilisation {
-		return []string{fmt.Sprintf("utilization is %s, above %s", format.Percent(u), format.Percent(MaxUtilisation))}, nil
+	if u := pl.attemptRate(pl.planned.Load.Rate) / pl.workerBound().rate; u > plan.MaxUtilisation {
+		return []string{fmt.Sprintf("utilization is %s, above %s", format.Percent(u), format.Percent(plan.MaxUtilisation))}, nil
 	}
 	if misses := pl.missesByFormula(); len(misses) > 0 {
 		return misses, nil
 	}
-	f, err := Simulate(pl.planned, pl.calibration, 0, SearchEvents)
+	f, err := Simulate(pl.planned, pl.calibration, 0, plan.SearchEvents)
 	if err == nil && f.Outcome.Events < fewEvents && len(pl.req.SLOs) > 0 {
-		f, err = predict(pl.planned, pl.calibration, SearchEvents, minRuns)
+		f, err = predict(pl.planned, pl.calibration, plan.SearchEvents, minRuns)
 	}
 	if err != nil {
 		return nil, err
@@ -213,7 +214,7 @@ func (pl *planner) resize(s sizing) {
 		// The buffer must cover the messages that a worker finishes while an ack is batched and in
 		// transit.
 		inFlight := float64(p.Concurrency) / pl.handlerSeconds() * (pl.calibration.Confirm + p.AckInterval).Seconds()
-		p.Prefetch = min(MaximumOf("workers.prefetch"), p.Concurrency+int(math.Ceil(float64(s.prefetchHeadroom)*inFlight)))
+		p.Prefetch = min(plan.MaximumOf("workers.prefetch"), p.Concurrency+int(math.Ceil(float64(s.prefetchHeadroom)*inFlight)))
 		if pl.req.SetByUser("workers.ack_batch") {
 			p.Prefetch = max(p.Prefetch, original.AckBatch)
 		}
@@ -253,7 +254,7 @@ func (pl *planner) addWorkerSettings(reason string) {
 	if p.Concurrency == original.Concurrency {
 		add("workers.concurrency", p.Concurrency, "handlers per worker, as in the input runs")
 	} else {
-		add("workers.concurrency", p.Concurrency, fmt.Sprintf("raised from %d, since a profile has at most %d workers", original.Concurrency, MaximumOf("workers.count")))
+		add("workers.concurrency", p.Concurrency, fmt.Sprintf("raised from %d, since a profile has at most %d workers", original.Concurrency, plan.MaximumOf("workers.count")))
 	}
 	if pl.prefetchHeadroom == 0 {
 		add("workers.prefetch", p.Prefetch, "one message per handler, so that none waits behind a slow one")

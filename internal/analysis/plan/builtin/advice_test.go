@@ -1,4 +1,4 @@
-package plan_test
+package builtin_test
 
 import (
 	"slices"
@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"spillway/internal/analysis/plan"
+	"spillway/internal/analysis/plan/builtin"
 	"spillway/internal/analysis/plan/plantest"
 	"spillway/internal/profile"
 	"spillway/internal/result"
@@ -57,7 +58,7 @@ func TestPredict_followsDelaysAndPool(t *testing.T) {
 	t.Parallel()
 	goodput := func(what string, measuredWith, sets []string, want float64) {
 		c := from(t, single(t, measuredWith...), "one")
-		f := must.Get(plan.Simulate(single(t, append(sets, "load.rate=1000", "load.duration=10s")...), c, 0, plan.FinalEvents))(t)
+		f := must.Get(builtin.Simulate(single(t, append(sets, "load.rate=1000", "load.duration=10s")...), c, 0, plan.FinalEvents))(t)
 		plantest.Near(t, what, *f.Result.Rates.Applied, want, 0.05)
 	}
 	goodput("three round trips of 50 ms", nil, []string{"network.database_delay=50ms"}, 4/0.155)
@@ -191,7 +192,7 @@ func TestCheck_theRunDecides(t *testing.T) {
 		plantest.WantText(t, made, "UNDECIDED", "Not verified")
 		run := &result.Result{Bottleneck: &result.Bottleneck{Name: result.BottleneckConcurrency, Advice: "Try more handlers."}}
 		run.Rates.Applied, run.Latency.Sojourn = &row.goodput, &result.Latency{Count: 1200, P50: 0.05, P99: row.p99}
-		must.Get(plan.NewCheck(made, req, p, c, 0))(t).Judge(run, "verify-01")
+		must.Get(builtin.NewCheck(made, req, p, c, 0))(t).Judge(run, "verify-01")
 		plantest.WantText(t, made, want, " by a run: 40 msg/s for 30.0 s", "predicted")
 		if said := plantest.Text(t, made); strings.Contains(said, run.Bottleneck.Advice) == made.Met {
 			t.Errorf("want the run's advice only if the plan failed:\n%s", said)
@@ -212,7 +213,7 @@ func TestPredict_saysWhatItCannotKnow(t *testing.T) {
 	t.Parallel()
 	for rate, unsure := range map[string]bool{"20": false, "39.5": true} { // the capacity is 40/s
 		p := single(t, "seed=1", "load.arrivals=constant", "load.duration=30s", "workers.service.mean=95ms", "load.rate="+rate)
-		for _, m := range must.Get(plan.Predict(p, from(t, single(t), "one"), plan.FinalEvents))(t).Measures() {
+		for _, m := range must.Get(builtin.Predict(p, from(t, single(t), "one"), plan.FinalEvents))(t).Measures() {
 			if m.Path == "latency_seconds.sojourn.p50" && (m.Unsure != "") != unsure {
 				t.Errorf("at %s/s: unsure is %q", rate, m.Unsure)
 			}
@@ -226,7 +227,7 @@ func TestCheck_smallBacklog(t *testing.T) {
 	p, drain := single(t), 6000.0
 	made := &plan.Plan{Settings: []plan.Setting{{Path: "workers.count", Value: "2"}}}
 	made.Asked.Stacks, made.Asked.Queues, made.Asked.Backlog, made.Asked.Arrivals, made.Simulated.DrainSeconds = 1, 1, 180_000, "poisson", &drain
-	check := must.Get(plan.NewCheck(made, plan.Request{Backlog: 180_000, Rate: 2, Stacks: 1, Queues: 1}, p, from(t, p, "one"), 3*time.Second))(t)
+	check := must.Get(builtin.NewCheck(made, plan.Request{Backlog: 180_000, Rate: 2, Stacks: 1, Queues: 1}, p, from(t, p, "one"), 3*time.Second))(t)
 	if !slices.Contains(check.Sets, "load.backlog=200") || !slices.Contains(check.Sets, "load.duration=1m40s") {
 		t.Errorf("settings %v, want a backlog of 200, and 200 messages on top", check.Sets)
 	}
@@ -239,7 +240,7 @@ func TestCheck_shortensLongOutageWithItsTimers(t *testing.T) {
 	req := plan.Request{Rate: 20, Outage: 10 * time.Minute, SLOs: plantest.SLO(t, "oldest_age_seconds.unsettled.max<20m"), Stacks: 1, Queues: 1}
 	for age, want := range map[float64]string{21: "MET", 90: "max<20m is missed: measured 30 min 0 s"} {
 		made := planned(t, req, p, c)
-		check := must.Get(plan.NewCheck(made, req, p, c, 0))(t)
+		check := must.Get(builtin.NewCheck(made, req, p, c, 0))(t)
 		for _, set := range []string{
 			"topology.time_scale=0.05", "faults=[{kind: postgres.stop, from: 10s, for: 30s}]", "workers.breaker.open_for=500ms", "workers.breaker.window=2s",
 			`thresholds=["oldest_age_seconds.unsettled.max<60s"]`,

@@ -1,4 +1,4 @@
-package plan
+package builtin
 
 import (
 	"cmp"
@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"spillway/internal/analysis/format"
+	"spillway/internal/analysis/plan"
 	"spillway/internal/profile"
 	"spillway/internal/result"
 )
@@ -16,12 +17,12 @@ import (
 // they must keep up with the load, recover from the outage, and park no message for lack of
 // retries.
 func (pl *planner) misses(f *Forecast) []string {
-	out := append(pl.missesByFormula(), MissedObjectives(pl.judge(f), "expected")...)
+	out := append(pl.missesByFormula(), plan.MissedObjectives(pl.judge(f), "expected")...)
 	overloaded := pl.utilisation(pl.planned.Load.Rate) >= 1
 	if pl.req.Backlog > 0 && !overloaded {
-		out = append(out, MissedDrain(pl.drainTime(f), pl.req.Within)...)
+		out = append(out, plan.MissedDrain(pl.drainTime(f), pl.req.Within)...)
 	}
-	if n := Exhausted(f.Result); n > 0 {
+	if n := plan.Exhausted(f.Result); n > 0 {
 		remedy := "raise retry.attempts, retry.max_age or retry.tokens"
 		if timeout := pl.planned.Workers.HandlerTimeout; meanWorkTime(pl.planned) >= timeout.Seconds()/2 {
 			remedy = "handlers exceed workers.handler_timeout=" + timeout.String()
@@ -41,12 +42,12 @@ func (pl *planner) misses(f *Forecast) []string {
 
 // judge evaluates the objectives against a forecast, with the parked messages of a day.
 func (pl *planner) judge(f *Forecast) []result.ThresholdOutcome {
-	return judge(pl.req.SLOs, WithParkedOfADay(f.Result, pl.totalQueues()*pl.parkedPerDay()))
+	return judge(pl.req.SLOs, plan.WithParkedOfADay(f.Result, pl.totalQueues()*pl.parkedPerDay()))
 }
 
 // parkedPerDay returns how many messages of one queue fail every attempt by chance in a day.
 func (pl *planner) parkedPerDay() float64 {
-	return ParkedIn(Day, pl.planned.Load.Rate, pl.planned.Workers.Fail.Transient, pl.planned.Retry.Attempts)
+	return plan.ParkedIn(plan.Day, pl.planned.Load.Rate, pl.planned.Workers.Fail.Transient, pl.planned.Retry.Attempts)
 }
 
 // missesByFormula returns the misses that need no simulation.
@@ -82,8 +83,8 @@ func (pl *planner) longestUnacked() float64 {
 }
 
 // validationErrors returns the reasons why `spillway run` would reject the plan's settings.
-func validationErrors(p *profile.Profile, plan *Plan) (out []string) {
-	_, err := WithSets(p, plan.Sets())
+func validationErrors(p *profile.Profile, answer *plan.Plan) (out []string) {
+	_, err := plan.WithSets(p, answer.Sets())
 	if problems, ok := errors.AsType[profile.Problems](err); ok {
 		for _, problem := range problems {
 			out = append(out, fmt.Sprintf("a run would reject these settings: %s: %s", problem.Path, problem.Message))

@@ -1,4 +1,4 @@
-package plan
+package builtin
 
 import (
 	"cmp"
@@ -9,6 +9,7 @@ import (
 	"strings"
 	"time"
 
+	"spillway/internal/analysis/plan"
 	"spillway/internal/analysis/plan/queueing"
 	"spillway/internal/analysis/plan/sim"
 	"spillway/internal/profile"
@@ -32,16 +33,16 @@ type Calibration struct {
 	Excluded []string      // excluded runs, with the reasons
 	Size     int           // body size of the first run, in bytes
 
-	unstalled           sim.Times        // Database without the stalled commits; empty if no stalls were recorded
-	stallLogSpan        time.Duration    // total time covered by the latency logs that Stalls comes from
-	queues              int              // queues that share these servers; 0 means one
-	ceilingIsLowerBound bool             // Ceiling is the highest measured rate, and the real limit may be higher; see cappedAtMaxRate
-	brokerDelay         time.Duration    // part of Confirm that is due to network.broker_delay
-	databaseDelay       time.Duration    // part of Database that is due to network.database_delay
-	measuredProfile     *profile.Profile // profile of the run that Database comes from
-	maxConnections      int              // the database's max_connections; 0 if unknown
-	throughputs         []Throughput     // one per run
-	curveWorkTime       float64          // mean handler work time in the runs behind Curve, in seconds
+	unstalled           sim.Times         // Database without the stalled commits; empty if no stalls were recorded
+	stallLogSpan        time.Duration     // total time covered by the latency logs that Stalls comes from
+	queues              int               // queues that share these servers; 0 means one
+	ceilingIsLowerBound bool              // Ceiling is the highest measured rate, and the real limit may be higher; see cappedAtMaxRate
+	brokerDelay         time.Duration     // part of Confirm that is due to network.broker_delay
+	databaseDelay       time.Duration     // part of Database that is due to network.database_delay
+	measuredProfile     *profile.Profile  // profile of the run that Database comes from
+	maxConnections      int               // the database's max_connections; 0 if unknown
+	throughputs         []plan.Throughput // one per run
+	curveWorkTime       float64           // mean handler work time in the runs behind Curve, in seconds
 }
 
 // commitTimes returns the distribution of database times, excluding stalls.
@@ -55,24 +56,24 @@ func (c *Calibration) commitTimes() sim.Times {
 // Calibrate builds a Calibration from results. It excludes runs that are invalid, lack a metric, or
 // ran on different hardware than the first, and lists them in Excluded. A run of a user's service
 // is an error. Errors wrap ErrNoMetric or ErrNoRun.
-func Calibrate(runs []Run) (*Calibration, error) {
+func Calibrate(runs []plan.Run) (*Calibration, error) {
 	c := &Calibration{}
 	var means []float64
 	var missing error
 	for _, r := range runs {
 		id := r.Result.Run.ID
 		if r.Profile.Service.Configured() {
-			return nil, fmt.Errorf("%w: run %s measured %w", ErrNoRun, id, errOwnService)
+			return nil, fmt.Errorf("%w: run %s measured %w", plan.ErrNoRun, id, errOwnService)
 		}
 		if r.Profile.Broker != profile.BrokerRabbitMQ {
-			return nil, fmt.Errorf("%w: run %s was on %w", ErrNoRun, id, ErrOtherBroker)
+			return nil, fmt.Errorf("%w: run %s was on %w", plan.ErrNoRun, id, plan.ErrOtherBroker)
 		}
 		if why := c.exclusionReason(r); why != "" {
 			c.Excluded = append(c.Excluded, id+": "+why)
 			continue
 		}
 		mean, err := c.add(r)
-		if errors.Is(err, ErrNoMetric) {
+		if errors.Is(err, plan.ErrNoMetric) {
 			missing = fmt.Errorf("result %s %w", id, err)
 			c.Excluded = append(c.Excluded, id+" "+err.Error())
 			continue
@@ -84,7 +85,7 @@ func Calibrate(runs []Run) (*Calibration, error) {
 		c.Used = append(c.Used, id)
 	}
 	if len(c.Used) == 0 {
-		return nil, cmp.Or(missing, fmt.Errorf("%w: %s", ErrNoRun, strings.Join(c.Excluded, "; ")))
+		return nil, cmp.Or(missing, fmt.Errorf("%w: %s", plan.ErrNoRun, strings.Join(c.Excluded, "; ")))
 	}
 	c.Spread = (slices.Max(means) - slices.Min(means)) / slices.Min(means)
 	c.summariseStalls()
@@ -93,8 +94,8 @@ func Calibrate(runs []Run) (*Calibration, error) {
 }
 
 // exclusionReason returns why r cannot be combined with the runs already added, or "" if it can.
-func (c *Calibration) exclusionReason(r Run) string {
-	hardware := HardwareOf(r.Result)
+func (c *Calibration) exclusionReason(r plan.Run) string {
+	hardware := plan.HardwareOf(r.Result)
 	switch {
 	case slices.Contains(c.Used, r.Result.Run.ID):
 		return "it is a duplicate, and counts once"
@@ -113,9 +114,9 @@ func (c *Calibration) exclusionReason(r Run) string {
 
 // add adds one run and returns its handlers' mean database time in seconds. It adjusts the run's
 // times to the network delays of the first run, so that all runs are comparable.
-func (c *Calibration) add(r Run) (mean float64, err error) {
+func (c *Calibration) add(r plan.Run) (mean float64, err error) {
 	if r.Result.Latency.Service == nil || r.Result.Latency.Confirm == nil {
-		return 0, fmt.Errorf("%w: latency_seconds.service and latency_seconds.confirm", ErrNoMetric)
+		return 0, fmt.Errorf("%w: latency_seconds.service and latency_seconds.confirm", plan.ErrNoMetric)
 	}
 	database, err := databaseTimes(r)
 	if err != nil {
@@ -125,7 +126,7 @@ func (c *Calibration) add(r Run) (mean float64, err error) {
 		return 0, err
 	}
 	if len(c.Used) == 0 {
-		c.Hardware, c.Inbox, c.Size = HardwareOf(r.Result), r.Profile.Inbox.Strategy, r.Profile.Load.Size
+		c.Hardware, c.Inbox, c.Size = plan.HardwareOf(r.Result), r.Profile.Inbox.Strategy, r.Profile.Load.Size
 		c.brokerDelay, c.databaseDelay = effectiveDelay(r.Profile.Network.BrokerDelay), databaseDelayOf(r.Profile)
 		c.maxConnections, _ = strconv.Atoi(r.Result.Environment.Postgres.Settings["max_connections"]) // 0 if it is missing
 	}
@@ -133,9 +134,9 @@ func (c *Calibration) add(r Run) (mean float64, err error) {
 	if c.Database == nil || database.Mean() < c.Database.Mean() {
 		c.Database, c.measuredProfile = database, r.Profile
 	}
-	confirm := max(MinCallTime, seconds(r.Result.Latency.Confirm.P50)+c.brokerDelay-effectiveDelay(r.Profile.Network.BrokerDelay))
+	confirm := max(plan.MinCallTime, seconds(r.Result.Latency.Confirm.P50)+c.brokerDelay-effectiveDelay(r.Profile.Network.BrokerDelay))
 	c.Confirm = min(cmp.Or(c.Confirm, confirm), confirm)
-	t := ThroughputOf(r)
+	t := plan.ThroughputOf(r)
 	c.throughputs, c.MaxRate = append(c.throughputs, t), max(c.MaxRate, t.Rate)
 	return database.Mean().Seconds(), nil
 }
@@ -148,12 +149,14 @@ func (c *Calibration) forNetwork(p *profile.Profile) *Calibration {
 	}
 	out := *c
 	out.databaseDelay, out.brokerDelay, out.Curve = c.databaseDelay+databaseChange, c.brokerDelay+brokerChange, nil
-	out.Database, out.unstalled, out.Confirm = shifted(c.Database, databaseChange), shifted(c.unstalled, databaseChange), max(MinCallTime, c.Confirm+brokerChange)
+	out.Database, out.unstalled, out.Confirm = shifted(c.Database, databaseChange), shifted(c.unstalled, databaseChange), max(plan.MinCallTime, c.Confirm+brokerChange)
 	return &out
 }
 
 // brokerLatency returns the confirm latency without the network delay.
-func (c *Calibration) brokerLatency() time.Duration { return max(MinCallTime, c.Confirm-c.brokerDelay) }
+func (c *Calibration) brokerLatency() time.Duration {
+	return max(plan.MinCallTime, c.Confirm-c.brokerDelay)
+}
 
 // slower returns the calibration with the servers slowed by a factor. Network delays are unchanged.
 func (c *Calibration) slower(by float64) *Calibration {

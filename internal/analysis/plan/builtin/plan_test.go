@@ -1,4 +1,4 @@
-package plan_test
+package builtin_test
 
 import (
 	"encoding/json"
@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"spillway/internal/analysis/plan"
+	"spillway/internal/analysis/plan/builtin"
 	"spillway/internal/analysis/plan/plantest"
 	"spillway/internal/profile"
 	"spillway/internal/result"
@@ -33,13 +34,13 @@ func settings(t *testing.T, sets ...string) *profile.Profile {
 	return must.Get(profile.Parse(source, parsed))(t)
 }
 
-func calibrated(t *testing.T, runs ...plan.Run) *plan.Calibration {
+func calibrated(t *testing.T, runs ...plan.Run) *builtin.Calibration {
 	t.Helper()
-	return must.Get(plan.Calibrate(runs))(t)
+	return must.Get(builtin.Calibrate(runs))(t)
 }
 
 // from returns a calibration from calm runs of a profile.
-func from(t *testing.T, p *profile.Profile, ids ...string) *plan.Calibration {
+func from(t *testing.T, p *profile.Profile, ids ...string) *builtin.Calibration {
 	t.Helper()
 	runs := make([]plan.Run, len(ids))
 	for i, id := range ids {
@@ -49,10 +50,10 @@ func from(t *testing.T, p *profile.Profile, ids ...string) *plan.Calibration {
 }
 
 // planned builds a plan, by default for one broker with one queue.
-func planned(t *testing.T, req plan.Request, p *profile.Profile, c *plan.Calibration) *plan.Plan {
+func planned(t *testing.T, req plan.Request, p *profile.Profile, c *builtin.Calibration) *plan.Plan {
 	t.Helper()
 	req.Stacks, req.Queues = max(1, req.Stacks), max(1, req.Queues)
-	return must.Get(plan.Build(req, p, c))(t)
+	return must.Get(builtin.Build(req, p, c))(t)
 }
 
 // This is the plan that the documentation shows. Package terminal renders its golden file.
@@ -272,10 +273,10 @@ func TestOnlyLikeHardwareIsUsed(t *testing.T) {
 	if !slices.Equal(c.Used, []string{"one", "far"}) || len(c.Excluded) != 4 {
 		t.Errorf("used %v, left out %v", c.Used, c.Excluded)
 	}
-	if _, err := plan.Calibrate([]plan.Run{{Result: invalid, Profile: p}}); !errors.Is(err, plan.ErrNoRun) {
+	if _, err := builtin.Calibrate([]plan.Run{{Result: invalid, Profile: p}}); !errors.Is(err, plan.ErrNoRun) {
 		t.Errorf("only an invalid result: %v, want ErrNoRun", err)
 	}
-	if _, err := plan.Calibrate([]plan.Run{{Result: empty, Profile: p}}); !errors.Is(err, plan.ErrNoMetric) {
+	if _, err := builtin.Calibrate([]plan.Run{{Result: empty, Profile: p}}); !errors.Is(err, plan.ErrNoMetric) {
 		t.Errorf("no service times: %v, want ErrNoMetric", err)
 	}
 }
@@ -286,12 +287,12 @@ func TestAnObjectiveOnWhatIsNotPredictedIsNoPlan(t *testing.T) {
 	p := settings(t)
 	c := from(t, p, "one")
 	for _, text := range []string{"messages.lost==0", "signals.reconnects<=3", "latency_seconds.confirm.p99<1s", "retry_storm.recovery_seconds<60s"} {
-		if _, err := plan.Build(plan.Request{Rate: 100, SLOs: plantest.SLO(t, text), Stacks: 1, Queues: 1}, p, c); !errors.Is(err, plan.ErrNoMetric) {
+		if _, err := builtin.Build(plan.Request{Rate: 100, SLOs: plantest.SLO(t, text), Stacks: 1, Queues: 1}, p, c); !errors.Is(err, plan.ErrNoMetric) {
 			t.Errorf("%s: %v, want ErrNoMetric", text, err)
 		}
 	}
 	for _, path := range []string{"messages.applied", "messages.parked_by_reason.attempts-exhausted", "oldest_age_seconds.work.p99", "retry_storm.outcome"} {
-		if !plan.Predicts(path) {
+		if !builtin.Predicts(path) {
 			t.Errorf("%s is not predicted", path)
 		}
 	}
@@ -300,7 +301,7 @@ func TestAnObjectiveOnWhatIsNotPredictedIsNoPlan(t *testing.T) {
 func TestAnOutageOfMoreThanADayIsRefused(t *testing.T) {
 	t.Parallel()
 	p := settings(t)
-	_, err := plan.Build(plan.Request{Rate: 100, Outage: 25 * time.Hour, Stacks: 1, Queues: 1}, p, from(t, p, "one"))
+	_, err := builtin.Build(plan.Request{Rate: 100, Outage: 25 * time.Hour, Stacks: 1, Queues: 1}, p, from(t, p, "one"))
 	if !errors.Is(err, plan.ErrRequest) || !strings.Contains(err.Error(), "exceeds the maximum of 24h0m0s") {
 		t.Errorf("%v, want the longest that is possible", err)
 	}
@@ -310,7 +311,7 @@ func TestAForecastOfTheOutageProfile(t *testing.T) {
 	t.Parallel()
 	source := must.Get(profiles.Resolve("outage"))(t)
 	p := must.Get(profile.Parse(source, nil))(t)
-	f := must.Get(plan.Predict(p, from(t, p, "one"), plan.FinalEvents))(t)
+	f := must.Get(builtin.Predict(p, from(t, p, "one"), plan.FinalEvents))(t)
 	r := f.Result
 	if r.Messages.Offered != 18_000 || r.Messages.Applied != 18_000 || r.RetryStorm.Outcome != result.StormRecovered || len(f.Missing) > 0 {
 		t.Errorf("%+v, storm %+v, missing %v", r.Messages, r.RetryStorm, f.Missing)

@@ -1,4 +1,4 @@
-package plan
+package builtin
 
 import (
 	"math"
@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"spillway/internal/analysis/format"
+	"spillway/internal/analysis/plan"
 	"spillway/internal/profile"
 	"spillway/internal/result"
 )
@@ -31,18 +32,18 @@ func (c *Calibration) margin() float64 {
 		database := (c.Database.Mean() - c.databaseDelay).Seconds()
 		spread *= database / (database + meanWorkTime(c.measuredProfile))
 	}
-	return math.Min(maxMargin, math.Max(MinMargin, spread/2))
+	return math.Min(maxMargin, math.Max(plan.MinMargin, spread/2))
 }
 
 // addCertainty collects the plan's caveats and grades it.
 func (pl *planner) addCertainty(f *Forecast) {
 	c := pl.calibration
-	out := Certainty{
+	out := plan.Certainty{
 		Margin: c.margin(), Reasons: append([]string{}, pl.plan.Certainty.Reasons...), Calibration: c.Used, Excluded: append([]string{}, c.Excluded...),
-		Hardware: c.Hardware, Bottlenecks: Bottlenecks(c.throughputs), Ignored: append(append([]string{}, f.Missing...), IgnoredKeys(pl.planned, c.measuredProfile)...),
+		Hardware: c.Hardware, Bottlenecks: plan.Bottlenecks(c.throughputs), Ignored: append(append([]string{}, f.Missing...), plan.IgnoredKeys(pl.planned, c.measuredProfile)...),
 	}
 	addRunCaveats(&out, c.throughputs)
-	if c.Spread > maxMargin && c.Spread*c.Database.Mean().Seconds() > MinMargin*meanWorkTime(pl.planned) {
+	if c.Spread > maxMargin && c.Spread*c.Database.Mean().Seconds() > plan.MinMargin*meanWorkTime(pl.planned) {
 		out.AddCaveat("database time differs by %s between the runs: some ran near saturation or on a busy machine", format.Percent(c.Spread))
 	}
 	if requested, measured := float64(pl.req.Size), float64(c.Size); requested > 0 && max(requested, measured) > sizeTolerance*min(requested, measured) {
@@ -59,12 +60,12 @@ func (pl *planner) addCertainty(f *Forecast) {
 }
 
 // addRunCaveats adds the caveats that follow from the calibration runs.
-func addRunCaveats(c *Certainty, runs []Throughput) {
+func addRunCaveats(c *plan.Certainty, runs []plan.Throughput) {
 	if len(runs) == 1 {
 		c.AddCaveat("there is only one run, so the variation between runs is unknown")
 	}
 	anyRun := func(matches func(*result.Bottleneck) bool) bool {
-		return slices.ContainsFunc(runs, func(t Throughput) bool { return matches(t.Result.Bottleneck) })
+		return slices.ContainsFunc(runs, func(t plan.Throughput) bool { return matches(t.Result.Bottleneck) })
 	}
 	if anyRun(func(b *result.Bottleneck) bool { return b == nil }) {
 		c.AddCaveat("results of an earlier release have no stages, so it is unknown whether a client or a server limited them")
@@ -119,13 +120,13 @@ func (f *Forecast) findUncertain(p *profile.Profile, c *Calibration, events floa
 	f.uncertain = map[string]string{}
 	for _, m := range f.Measures() {
 		from, to := m.Range()
-		other := NumberAt(slow.Result, m.Path)
+		other := plan.NumberAt(slow.Result, m.Path)
 		switch {
 		case commonReason != "":
 			f.uncertain[m.Path] = commonReason
 		case from != to:
 			f.uncertain[m.Path] = "it varies from run to run"
-		case other == nil || math.Abs(*other-m.Value) > PredictionTolerance*m.Value:
+		case other == nil || math.Abs(*other-m.Value) > plan.PredictionTolerance*m.Value:
 			f.uncertain[m.Path] = "it is sensitive to small changes in the speed of handlers or servers"
 		}
 	}

@@ -1,4 +1,4 @@
-package plan
+package builtin
 
 import (
 	"cmp"
@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"spillway/internal/analysis/format"
+	"spillway/internal/analysis/plan"
 	"spillway/internal/profile"
 	"spillway/internal/result"
 )
@@ -23,11 +24,11 @@ const (
 // NewCheck prepares and predicts a run of one of the plan's work queues. req, p and c are as for
 // Build. length is how long the load lasts, or 0 for a default. With an outage it counts from the
 // end of the outage. With a backlog it is the intended drain time.
-func NewCheck(made *Plan, req Request, p *profile.Profile, c *Calibration, length time.Duration) (*Check, error) {
+func NewCheck(made *plan.Plan, req plan.Request, p *profile.Profile, c *Calibration, length time.Duration) (*plan.Check, error) {
 	if !made.Verifiable() {
-		return nil, fmt.Errorf("%w: there are no settings to verify", ErrRequest)
+		return nil, fmt.Errorf("%w: there are no settings to verify", plan.ErrRequest)
 	}
-	ch := &Check{Plan: made, Request: req}
+	ch := &plan.Check{Plan: made, Request: req}
 	if err := ch.Prepare(p, made.Sets()); err != nil {
 		return nil, err
 	}
@@ -35,11 +36,11 @@ func NewCheck(made *Plan, req Request, p *profile.Profile, c *Calibration, lengt
 	if err := ch.Prepare(p, slices.Concat(made.Sets(), shortening, loadSets(ch, ch.Profile, length))); err != nil {
 		return nil, err
 	}
-	forecast, err := Predict(ch.Profile, c, FinalEvents)
-	ch.Compare = func(r *result.Result) (string, []Comparison, error) {
+	forecast, err := Predict(ch.Profile, c, plan.FinalEvents)
+	ch.Compare = func(r *result.Result) (string, []plan.Comparison, error) {
 		rows := ch.MeasuredRows(r)
 		for i, row := range rows {
-			rows[i].Predicted = NumberAt(forecast.Result, row.Path)
+			rows[i].Predicted = plan.NumberAt(forecast.Result, row.Path)
 			rows[i].Unsure = forecast.uncertain[row.Path]
 		}
 		return ch.DescribeLoad() + scaleText(ch, r), rows, nil
@@ -48,12 +49,12 @@ func NewCheck(made *Plan, req Request, p *profile.Profile, c *Calibration, lengt
 }
 
 // loadSets returns the --set arguments for the load, omitting keys that the user has set.
-func loadSets(ch *Check, planned *profile.Profile, length time.Duration) []string {
-	defaultLength := max(CheckDuration, seconds(checkHandlerTimes*meanWorkTime(planned)))
+func loadSets(ch *plan.Check, planned *profile.Profile, length time.Duration) []string {
+	defaultLength := max(plan.CheckDuration, seconds(checkHandlerTimes*meanWorkTime(planned)))
 	load := ch.SteadyLoad(planned, length, defaultLength)
 	if outage := outageInRun(ch); ch.Request.Outage > 0 {
 		load.Fault = fmt.Sprintf("{kind: %s, from: %s, for: %s}", profile.FaultPostgresStop, checkBeforeOutage, outage)
-		load.Duration = (checkBeforeOutage + outage + cmp.Or(length, LoadAfterFactor*outage+defaultLength)).Round(time.Second)
+		load.Duration = (checkBeforeOutage + outage + cmp.Or(length, plan.LoadAfterFactor*outage+defaultLength)).Round(time.Second)
 	}
 	sets := append(load.Sets(), "seed=1") // a fixed seed gives the prediction the same messages as the run
 	if size := ch.Request.Size; size > 0 && size != planned.Load.Size {
@@ -74,7 +75,7 @@ const (
 
 // checkScale returns the factor by which the run of a plan for the built-in workers shortens its outage and
 // its retry delays, or 1. planned has the plan's settings.
-func checkScale(req *Request, planned *profile.Profile) float64 {
+func checkScale(req *plan.Request, planned *profile.Profile) float64 {
 	t := &planned.Topology
 	switch {
 	case req.Outage == 0, req.Backlog > 0, len(t.Tiers) == 0,
@@ -82,15 +83,15 @@ func checkScale(req *Request, planned *profile.Profile) float64 {
 		planned.Broker == profile.BrokerSQS,               // its delays are whole seconds
 		planned.Retry.Tokens.Ratio > 0 || t.MaxLength > 0, // a shorter outage would not exhaust these limits
 		t.Strategy == profile.StrategySleep,               // nor reach the consumer timeout
-		slices.ContainsFunc(req.SLOs, func(slo profile.Threshold) bool { return !GrowsWithOutage(slo.Path) && !isRate(slo.Path) }):
+		slices.ContainsFunc(req.SLOs, func(slo profile.Threshold) bool { return !plan.GrowsWithOutage(slo.Path) && !isRate(slo.Path) }):
 		return 1
 	}
-	delay := max(minWorkerDelay.Seconds(), MinDelayAttempts*meanWorkTime(planned))
+	delay := max(minWorkerDelay.Seconds(), plan.MinDelayAttempts*meanWorkTime(planned))
 	scale := max(minWorkerOutage.Seconds()/req.Outage.Seconds(), delay/t.Tiers[0].Seconds())
 	if scale > maxCheckScale {
 		return 1
 	}
-	return RoundedUp(scale)
+	return plan.RoundedUp(scale)
 }
 
 // isRate reports whether the value of a shortened run stands for itself.
@@ -101,7 +102,7 @@ func isRate(path string) bool {
 // shorten sets the scale of the run, and returns the --set arguments for it and for the timers that
 // topology.time_scale leaves as they are. If the user has set a scale, the request is in that time
 // already, and so are the timers that the user or the plan has set.
-func shorten(ch *Check, planned *profile.Profile) (sets []string) {
+func shorten(ch *plan.Check, planned *profile.Profile) (sets []string) {
 	ch.TimeScale = checkScale(&ch.Request, planned)
 	scale := ch.TimeScale
 	given := planned.Topology.TimeScale < 1
@@ -125,7 +126,7 @@ func shorten(ch *Check, planned *profile.Profile) (sets []string) {
 }
 
 // outageTimers returns the timers that can matter in the outage.
-func outageTimers(ch *Check, planned *profile.Profile, scale float64) (timers []profile.Timer) {
+func outageTimers(ch *plan.Check, planned *profile.Profile, scale float64) (timers []profile.Timer) {
 	oldest := (outageInRun(ch) + 2*seconds(ch.TimeScale*planned.Topology.LongestDelay().Seconds())).Seconds() / scale // at full length
 	if age := planned.Retry.MaxAge; age.Seconds() < oldest-1 {                                                        // the plan's own max_age is just long enough
 		timers = append(timers, profile.Timer{Key: "retry.max_age", Value: age})
@@ -143,13 +144,13 @@ func outageTimers(ch *Check, planned *profile.Profile, scale float64) (timers []
 }
 
 // outageInRun returns the length of the outage in the run.
-func outageInRun(ch *Check) time.Duration {
+func outageInRun(ch *plan.Check) time.Duration {
 	return seconds(ch.Request.Outage.Seconds() * ch.TimeScale).Round(time.Millisecond)
 }
 
 // scaleText says that the check has shortened its run, or returns "". The restart of the database adds to
 // the outage, so the text has the length that was measured.
-func scaleText(ch *Check, r *result.Result) string {
+func scaleText(ch *plan.Check, r *result.Result) string {
 	if ch.TimeScale == 1 {
 		return ""
 	}

@@ -1,4 +1,4 @@
-package plan
+package builtin
 
 import (
 	"errors"
@@ -7,6 +7,7 @@ import (
 	"slices"
 	"time"
 
+	"spillway/internal/analysis/plan"
 	"spillway/internal/analysis/plan/sim"
 	"spillway/internal/observe/latency"
 	"spillway/internal/result"
@@ -22,7 +23,7 @@ const stallFactor = 4
 // Three kinds of run contribute nothing: those without logs; those with a fault or an initial
 // backlog, which are not normal operation; and those in which publishing fell behind, since their
 // messages wait for each other.
-func (c *Calibration) addStalls(r Run, database sim.Times) error {
+func (c *Calibration) addStalls(r plan.Run, database sim.Times) error {
 	if len(r.Result.Faults) > 0 || r.Result.Backlog != nil || fellBehind(r.Result) {
 		return nil
 	}

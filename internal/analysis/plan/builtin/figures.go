@@ -1,4 +1,4 @@
-package plan
+package builtin
 
 import (
 	"errors"
@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"spillway/internal/analysis/format"
+	"spillway/internal/analysis/plan"
 	"spillway/internal/analysis/plan/queueing"
 	"spillway/internal/analysis/plan/sim"
 	"spillway/internal/result"
@@ -14,26 +15,26 @@ import (
 
 // fillPlan fills in the predictions for the chosen settings.
 func (pl *planner) fillPlan() error {
-	plan := pl.plan
-	plan.Objectives = pl.judge(pl.forecast)
+	answer := pl.plan
+	answer.Objectives = pl.judge(pl.forecast)
 	formulas, err := pl.formulas()
 	if err != nil {
 		return err
 	}
-	plan.Simulated, plan.Formulas = pl.figures(pl.forecast), formulas
+	answer.Simulated, answer.Formulas = pl.figures(pl.forecast), formulas
 	if f := pl.forecast; f.Min != nil {
-		plan.Least, plan.Greatest = pl.figures(&Forecast{Result: f.Min, Outcome: f.Outcome}), pl.figures(&Forecast{Result: f.Max, Outcome: f.Outcome})
+		answer.Least, answer.Greatest = pl.figures(&Forecast{Result: f.Min, Outcome: f.Outcome}), pl.figures(&Forecast{Result: f.Max, Outcome: f.Outcome})
 	}
-	plan.Differences = plan.differences()
+	answer.Differences = differences(answer)
 	if pl.planned.NeedsDatabase() {
-		plan.Connections = new(pl.connections())
+		answer.Connections = new(pl.connections())
 	}
 	slow := pl.pessimistic()
-	worse, err := predict(slow.planned, slow.calibration, SearchEvents, minRuns) // a few runs suffice for the median
+	worse, err := predict(slow.planned, slow.calibration, plan.SearchEvents, minRuns) // a few runs suffice for the median
 	if err != nil {
 		return err
 	}
-	plan.Pessimistic = slow.figures(worse)
+	answer.Pessimistic = slow.figures(worse)
 	pl.addCertainty(pl.forecast)
 	pl.addAlarms()
 	return errors.Join(pl.addLimits(), pl.addVariants(), pl.addDay(), pl.addDrainTable())
@@ -42,17 +43,17 @@ func (pl *planner) fillPlan() error {
 // diskBytes returns the bytes that a backlog occupies on one node, summed over all stacks (broker and
 // database pairs).
 func (pl *planner) diskBytes(backlog float64) *float64 {
-	return result.Number(backlog*float64(pl.req.Size+MessageOverheadBytes) + float64(pl.plan.Asked.Stacks)*BrokerLogBytes)
+	return result.Number(backlog*float64(pl.req.Size+plan.MessageOverheadBytes) + float64(pl.plan.Asked.Stacks)*plan.BrokerLogBytes)
 }
 
 // figures extracts the plan's predictions from the forecast of one queue, and scales counts and
 // rates to all queues.
-func (pl *planner) figures(f *Forecast) Figures {
+func (pl *planner) figures(f *Forecast) plan.Figures {
 	r, queues := f.Result, pl.totalQueues()
 	if pl.req.Backlog > 0 {
 		return pl.backlogFigures(pl.drainTime(f))
 	}
-	out := Figures{
+	out := plan.Figures{
 		Utilisation: result.Number(pl.utilisation(pl.planned.Load.Rate)), OldestAgeMaxSeconds: &r.OldestAge.Unsettled.Max,
 		Parked: result.Number(float64(r.Messages.Parked) * queues), DrainSeconds: r.RetryStorm.RecoverySeconds,
 	}
@@ -65,7 +66,7 @@ func (pl *planner) figures(f *Forecast) Figures {
 	if pl.req.Outage == 0 {
 		return out
 	}
-	end := levelsAt(f.Outcome, pl.planned.Load.Warmup+BeforeOutage+pl.req.Outage)
+	end := levelsAt(f.Outcome, pl.planned.Load.Warmup+plan.BeforeOutage+pl.req.Outage)
 	backlog := float64(end.Ready+end.Unacked+end.Waiting) * queues
 	out.BacklogMessages, out.DiskBytes = &backlog, pl.diskBytes(backlog)
 	if peak := r.RetryStorm.PeakReturnsPerSecond; peak != nil {
@@ -75,14 +76,14 @@ func (pl *planner) figures(f *Forecast) Figures {
 }
 
 // formulas returns the figures predicted by queueing theory, without simulation.
-func (pl *planner) formulas() (Figures, error) {
+func (pl *planner) formulas() (plan.Figures, error) {
 	if pl.req.Backlog > 0 {
 		return pl.backlogFigures(result.Number(pl.fluidDrain(float64(pl.req.Backlog) / pl.totalQueues()))), nil
 	}
 	rate, outage := pl.planned.Load.Rate, pl.req.Outage.Seconds()
 	times, err := pl.handlerTimes()
 	if err != nil {
-		return Figures{}, err
+		return plan.Figures{}, err
 	}
 	station := queueing.Station{
 		Arrivals: pl.attemptRate(rate), Service: pl.handlerSeconds(), Handlers: pl.planned.Workers.Count * pl.planned.Workers.Concurrency,
@@ -91,7 +92,7 @@ func (pl *planner) formulas() (Figures, error) {
 	if pl.planned.Load.Arrivals == "poisson" {
 		station.ArrivalVariation = 1
 	}
-	out := Figures{Utilisation: result.Number(pl.utilisation(rate))}
+	out := plan.Figures{Utilisation: result.Number(pl.utilisation(rate))}
 	if outage == 0 {
 		out.OldestAgeMaxSeconds = result.Number(station.WaitQuantile(0.999) + slices.Max(times).Seconds() + longestRetryWait(pl.planned).Seconds())
 		return out, nil
@@ -130,7 +131,7 @@ func (pl *planner) handlerTimes() (sim.Times, error) {
 // maxFailureRate returns the maximum failed attempts per second of one queue while the database is
 // down.
 func (pl *planner) maxFailureRate() float64 {
-	return float64(pl.planned.Workers.Count*pl.planned.Workers.Concurrency) / (meanWorkTime(pl.planned) + max(MinCallTime, pl.calibration.Confirm).Seconds())
+	return float64(pl.planned.Workers.Count*pl.planned.Workers.Concurrency) / (meanWorkTime(pl.planned) + max(plan.MinCallTime, pl.calibration.Confirm).Seconds())
 }
 
 // maxDeadLetterRate returns the maximum messages per second that one retry tier can dead-letter.
@@ -147,25 +148,25 @@ func (pl *planner) maxDeadLetterRate() float64 {
 const disagreementFactor = 1.3
 
 // differences lists the figures for which the formulas disagree with the whole simulated range.
-func (p *Plan) differences() []string {
+func differences(p *plan.Plan) []string {
 	out := []string{}
 	for _, row := range []struct {
 		what  string
-		value func(*Figures) *float64
+		value func(*plan.Figures) *float64
 		show  func(float64) string
 	}{
-		{"oldest age", func(f *Figures) *float64 { return f.OldestAgeMaxSeconds }, result.DurationText},
-		{"backlog", func(f *Figures) *float64 { return f.BacklogMessages }, format.Count[float64]},
-		{"peak retry rate", func(f *Figures) *float64 { return f.PeakReturnsPerSecond }, format.Count[float64]},
-		{"drain time", func(f *Figures) *float64 { return f.DrainSeconds }, result.DurationText},
+		{"oldest age", func(f *plan.Figures) *float64 { return f.OldestAgeMaxSeconds }, result.DurationText},
+		{"backlog", func(f *plan.Figures) *float64 { return f.BacklogMessages }, format.Count[float64]},
+		{"peak retry rate", func(f *plan.Figures) *float64 { return f.PeakReturnsPerSecond }, format.Count[float64]},
+		{"drain time", func(f *plan.Figures) *float64 { return f.DrainSeconds }, result.DurationText},
 	} {
 		simulated, formula := row.value(&p.Simulated), row.value(&p.Formulas)
 		if simulated == nil || formula == nil {
 			continue
 		}
-		from, to := ReportedRange(*simulated, row.value(&p.Least), row.value(&p.Greatest))
+		from, to := plan.ReportedRange(*simulated, row.value(&p.Least), row.value(&p.Greatest))
 		if *formula > disagreementFactor*to || from > disagreementFactor**formula {
-			out = append(out, fmt.Sprintf("%s is %s in the simulation and %s by queueing formulas", row.what, RangeText(from, to, row.show), row.show(*formula)))
+			out = append(out, fmt.Sprintf("%s is %s in the simulation and %s by queueing formulas", row.what, plan.RangeText(from, to, row.show), row.show(*formula)))
 		}
 	}
 	return out

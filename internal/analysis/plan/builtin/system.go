@@ -1,10 +1,11 @@
-package plan
+package builtin
 
 import (
 	"fmt"
 	"math"
 	"time"
 
+	"spillway/internal/analysis/plan"
 	"spillway/internal/analysis/plan/queueing"
 	"spillway/internal/analysis/plan/sim"
 	"spillway/internal/broker/topology"
@@ -45,10 +46,10 @@ func systemOf(p *profile.Profile, c *Calibration) (*system, error) {
 		// The broker returns credit once the queue's nodes have replicated the ack, which takes as
 		// long as a confirm.
 		AckRoundTrip: c.Confirm, PublishDelay: c.Confirm, Stalls: c.Stalls,
-		Work: work, WorkSlots: w.Service.Slots, Timeout: w.HandlerTimeout, Database: c.commitTimes(), FailedAttempt: sim.Constant(max(MinCallTime, c.Confirm)),
+		Work: work, WorkSlots: w.Service.Slots, Timeout: w.HandlerTimeout, Database: c.commitTimes(), FailedAttempt: sim.Constant(max(plan.MinCallTime, c.Confirm)),
 		Capacity: c.rateBetweenStalls(p), Fail: settings.Shares(w.Fail),
 		Budget: settings.Budget(&p.Retry, queues.Tiers), Tokens: settings.Tokens(p.Retry.Tokens), Breaker: settings.Breaker(w.Breaker),
-		Return: returnModeOf(p.Topology.Strategy), DrainTimeout: p.Drain.Timeout, Step: SamplingInterval, Bin: storm.BinWidth(queues.ShortestTierDelay()),
+		Return: returnModeOf(p.Topology.Strategy), DrainTimeout: p.Drain.Timeout, Step: plan.SamplingInterval, Bin: storm.BinWidth(queues.ShortestTierDelay()),
 	}
 	if p.Topology.DeadLetterStrategy == "at-least-once" {
 		s.DeadLetterGap = c.brokerLatency() / queueing.DeadLetterPrefetch
@@ -56,7 +57,7 @@ func systemOf(p *profile.Profile, c *Calibration) (*system, error) {
 	if load == nil { // without arrivals, the run ends when the backlog has drained
 		s.DrainTimeout += p.Load.Duration
 	}
-	if step := p.Load.Duration / MaxSteps; step > SamplingInterval && len(p.Faults) == 0 {
+	if step := p.Load.Duration / plan.MaxSteps; step > plan.SamplingInterval && len(p.Faults) == 0 {
 		s.Step, s.Bin = step, step
 	}
 	s.addFaults(p)
@@ -73,13 +74,11 @@ func (c *Calibration) rateBetweenStalls(p *profile.Profile) float64 {
 // poolSizeOf returns the size of the handlers' shared connection pool, or 0 if they never wait for a
 // connection.
 func poolSizeOf(p *profile.Profile) int {
-	if !p.NeedsDatabase() || p.Inbox.Strategy == inboxBatch {
+	if !p.NeedsDatabase() || p.Inbox.Strategy == plan.InboxBatch {
 		return 0
 	}
 	return p.Workers.PoolSize * max(1, p.Workers.Processes)
 }
-
-const inboxBatch = "batch"
 
 func returnModeOf(strategy string) sim.ReturnMode {
 	switch strategy {
@@ -97,7 +96,7 @@ func returnModeOf(strategy string) sim.ReturnMode {
 }
 
 func noReplay(file string, _ time.Duration) (arrival.Shape, error) {
-	return nil, fmt.Errorf("%w: arrivals replayed from %q are not supported; use a load shape", ErrRequest, file)
+	return nil, fmt.Errorf("%w: arrivals replayed from %q are not supported; use a load shape", plan.ErrRequest, file)
 }
 
 // addFaults adds the faults that are modelled. Fault offsets in a profile count from the end of the
@@ -120,16 +119,16 @@ func (s *system) addFaults(p *profile.Profile) {
 // events estimates the number of events in a full simulation. Without a breaker, each message of an
 // outage is retried repeatedly.
 func (s *system) events() float64 {
-	n := EventsPerMessage * float64(s.Backlog)
+	n := plan.EventsPerMessage * float64(s.Backlog)
 	if s.Load == nil {
 		return n
 	}
-	n += EventsPerMessage * s.Load.Integral(s.Load.Span())
+	n += plan.EventsPerMessage * s.Load.Integral(s.Load.Span())
 	if s.Breaker != nil {
 		return n
 	}
 	for _, o := range s.Outages {
-		n += EventsPerMessage * (s.Load.Integral(o.From+o.For) - s.Load.Integral(o.From)) * math.Min(float64(s.Budget.Attempts), retriesPerOutage)
+		n += plan.EventsPerMessage * (s.Load.Integral(o.From+o.For) - s.Load.Integral(o.From)) * math.Min(float64(s.Budget.Attempts), retriesPerOutage)
 	}
 	return n
 }

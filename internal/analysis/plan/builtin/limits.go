@@ -1,4 +1,4 @@
-package plan
+package builtin
 
 import (
 	"cmp"
@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"spillway/internal/analysis/format"
+	"spillway/internal/analysis/plan"
 	"spillway/internal/profile"
 	"spillway/internal/result"
 )
@@ -18,14 +19,14 @@ func (pl *planner) addLimits() error {
 	attemptsPerMessage := pl.attemptRate(1)
 	add := func(what string, rate float64) {
 		if what != "" && rate > 0 && !math.IsInf(rate, 1) {
-			pl.plan.Limits = append(pl.plan.Limits, Limit{what, rate})
+			pl.plan.Limits = append(pl.plan.Limits, plan.Limit{what, rate})
 		}
 	}
 	for _, b := range pl.bounds() {
 		add(b.whenReached, queues*b.rate/attemptsPerMessage)
 	}
 	if !pl.calibration.saturated() {
-		add(UntestedLimit, pl.calibration.MaxRate*float64(pl.plan.Asked.Stacks))
+		add(plan.UntestedLimit, pl.calibration.MaxRate*float64(pl.plan.Asked.Stacks))
 	}
 	if pl.outageUsesTiers() && pl.maxFailureRate() > pl.maxDeadLetterRate() {
 		returns := retryPatternOf(pl.planned, pl.req.Outage).lastTierRetries
@@ -42,7 +43,7 @@ func (pl *planner) addLimits() error {
 		}
 		add(what, rate*queues)
 	}
-	slices.SortStableFunc(pl.plan.Limits, func(a, b Limit) int { return cmp.Compare(a.RatePerSecond, b.RatePerSecond) })
+	slices.SortStableFunc(pl.plan.Limits, func(a, b plan.Limit) int { return cmp.Compare(a.RatePerSecond, b.RatePerSecond) })
 	return nil
 }
 
@@ -57,7 +58,7 @@ func (pl *planner) lowestMissedRate() (float64, error) {
 	for range bisections {
 		other := *pl.planned
 		other.Load.Rate = (good + bad) / 2
-		f, err := Simulate(&other, pl.calibration, 0, SearchEvents)
+		f, err := Simulate(&other, pl.calibration, 0, plan.SearchEvents)
 		if err != nil {
 			return 0, err
 		}
@@ -79,7 +80,7 @@ const metadataBytes = 32
 func (pl *planner) addAlarms() {
 	rate := pl.req.Rate / float64(pl.plan.Asked.Stacks)
 	if pl.req.Disk > 0 {
-		pl.plan.Alarms.DiskSeconds = result.Number(max(0, pl.req.Disk-BrokerLogBytes) / (rate * float64(pl.req.Size+MessageOverheadBytes)))
+		pl.plan.Alarms.DiskSeconds = result.Number(max(0, pl.req.Disk-plan.BrokerLogBytes) / (rate * float64(pl.req.Size+plan.MessageOverheadBytes)))
 	}
 	if pl.req.Memory > 0 {
 		pl.plan.Alarms.MemorySeconds = result.Number(pl.req.Memory / (rate * metadataBytes))
@@ -116,13 +117,13 @@ func (pl *planner) addVariants() error {
 
 // addVariant simulates the plan with other settings, using the same criteria as the worker search.
 func (pl *planner) addVariant(name string, p *profile.Profile) error {
-	f, err := predict(p, pl.calibration, SearchEvents, minRuns)
+	f, err := predict(p, pl.calibration, plan.SearchEvents, minRuns)
 	if err != nil {
 		return err
 	}
 	other := pl.with(pl.calibration, p)
 	misses := other.misses(f)
-	v := Variant{Name: name, Met: len(misses) == 0, Figures: other.figures(f), Outcome: "every objective is met"}
+	v := plan.Variant{Name: name, Met: len(misses) == 0, Figures: other.figures(f), Outcome: "every objective is met"}
 	if !v.Met {
 		v.Outcome = misses[0]
 	} else if misses, err = other.pessimistic().simulateMisses(); len(misses) > 0 {
@@ -140,7 +141,7 @@ func (pl *planner) addDay() error {
 	p := *pl.planned
 	p.Faults, p.Load.Duration = nil, 24*time.Hour
 	p.Load.Shape = []profile.ShapePart{{Kind: "steps", Share: 1, Levels: pl.req.Day}}
-	f, err := Simulate(&p, pl.calibration, 0, FinalEvents)
+	f, err := Simulate(&p, pl.calibration, 0, plan.FinalEvents)
 	if err != nil {
 		return err
 	}
@@ -152,7 +153,7 @@ func (pl *planner) addDay() error {
 			oldest = max(oldest, levelsAt(f.Outcome, at).Age)
 		}
 		rate := level * pl.planned.Load.Rate
-		pl.plan.Day = append(pl.plan.Day, DayInterval{
+		pl.plan.Day = append(pl.plan.Day, plan.DayInterval{
 			FromSeconds: from.Seconds(), RatePerSecond: rate * pl.totalQueues(), Utilisation: pl.utilisation(rate), OldestSeconds: oldest.Seconds(),
 			Workers: pl.pessimistic().workersFor(rate),
 		})

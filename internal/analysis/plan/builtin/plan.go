@@ -1,22 +1,13 @@
-// Package plan does capacity planning from measured results: how many workers a load needs, how
-// long a backlog takes to drain, what an outage does, and which limit is reached first.
+// Package builtin plans the built-in workers: how many a load needs, how long a backlog takes to
+// drain, what an outage does, and which limit is reached first.
 //
 // Calibrate extracts handler and server times from runs, Predict simulates any profile with those
 // times, and Build searches for the settings that meet the objectives. Each figure comes from both
 // the simulation in package sim and the formulas in package queueing, and disagreements are
-// reported. BuildInstances plans a user's service from measured throughput, and simulates it to
-// choose retry delays (the files service_*.go) or to size it for varying traffic (fleet*.go). NextProbe says
-// which run a plan lacks. A Check compares a plan with a real run.
-// Apart from reading result files, the package is pure.
-// docs/reference/plan.md lists what the model ignores.
+// reported. docs/reference/plan.md lists what the model ignores.
 //
-// Invariants:
-//   - Only a run that saturated a server shows that server's limit. A plan that needs more than any
-//     run reached is undecided.
-//   - Every profile key is classified in keys.go.
-//   - A key that the user has set is never changed.
-//   - A plan that misses an objective gives the reason.
-package plan
+// Invariant: only a run that saturated a server shows that server's limit.
+package builtin
 
 import (
 	"fmt"
@@ -26,17 +17,18 @@ import (
 	"time"
 
 	"spillway/internal/analysis/format"
+	"spillway/internal/analysis/plan"
 	"spillway/internal/profile"
 )
 
 // planner holds the state for building one plan.
 type planner struct {
-	req             Request
+	req             plan.Request
 	calibration     *Calibration
 	slowCalibration *Calibration     // calibration, slowed by the safety margin; see Calibration.margin
 	original        *profile.Profile // the profile before the plan's changes
 	planned         *profile.Profile // the planned profile of one queue
-	plan            *Plan
+	plan            *plan.Plan
 
 	forecast         *Forecast // forecast for the chosen settings
 	prefetchHeadroom int       // prefetch beyond one message per handler, as a multiple of the messages that a worker finishes during an ack's round trip
@@ -45,12 +37,12 @@ type planner struct {
 // Build returns the plan for a request. p holds the initial settings, usually those of a measured
 // run. Errors wrap ErrRequest, ErrNoMetric or a simulation error. Objectives that cannot be met are
 // not an error.
-func Build(req Request, p *profile.Profile, c *Calibration) (*Plan, error) {
+func Build(req plan.Request, p *profile.Profile, c *Calibration) (*plan.Plan, error) {
 	if err := CheckRequest(&req); err != nil {
 		return nil, err
 	}
 	if c.MaxRate == 0 {
-		return nil, fmt.Errorf("every result %w: rates.applied_per_second", ErrNoMetric)
+		return nil, fmt.Errorf("every result %w: rates.applied_per_second", plan.ErrNoMetric)
 	}
 	pl, throughputProven, err := chooseSettings(req, p, c.forNetwork(p))
 	if err != nil {
@@ -71,7 +63,7 @@ func Build(req Request, p *profile.Profile, c *Calibration) (*Plan, error) {
 // The backlog of an outage drains as fast as the servers allow. If no run showed their limit, an
 // outage is therefore planned with the highest measured rate as the limit, and with no limit only
 // if that plan misses an objective.
-func chooseSettings(req Request, p *profile.Profile, c *Calibration) (pl *planner, throughputProven bool, err error) {
+func chooseSettings(req plan.Request, p *profile.Profile, c *Calibration) (pl *planner, throughputProven bool, err error) {
 	if req.Outage > 0 && !c.saturated() {
 		if pl, err = findSettings(req, p, c.cappedAtMaxRate()); err != nil || pl.plan.Met {
 			return pl, true, err
@@ -95,12 +87,12 @@ func (pl *planner) peakRate() float64 {
 // findSettings searches for settings within the calibration's server limit; without a limit the servers
 // keep up with any rate. It tries each of tierCounts until the objectives on the oldest message are met. If none
 // meets them, shorter tiers would only add retries, so the original ones stay.
-func findSettings(req Request, p *profile.Profile, c *Calibration) (*planner, error) {
+func findSettings(req plan.Request, p *profile.Profile, c *Calibration) (*planner, error) {
 	var unchanged *planner
 	counts := tierCounts(&req, p)
 	for _, tiers := range counts {
 		pl, err := findSettingsOnce(req, p, c, tiers)
-		if err != nil || AllMet(judge(ageObjectives(req.SLOs), pl.forecast.Result)) {
+		if err != nil || plan.AllMet(judge(ageObjectives(req.SLOs), pl.forecast.Result)) {
 			return pl, err
 		}
 		if tiers == len(p.Topology.Tiers) {
@@ -114,9 +106,9 @@ func findSettings(req Request, p *profile.Profile, c *Calibration) (*planner, er
 }
 
 // findSettingsOnce searches with the first so many retry tiers.
-func findSettingsOnce(req Request, p *profile.Profile, c *Calibration, tiers int) (*planner, error) {
+func findSettingsOnce(req plan.Request, p *profile.Profile, c *Calibration, tiers int) (*planner, error) {
 	copied := *p
-	pl := &planner{req: req, calibration: c, slowCalibration: c.slower(1 + c.margin()), original: p, planned: &copied, plan: New(req)}
+	pl := &planner{req: req, calibration: c, slowCalibration: c.slower(1 + c.margin()), original: p, planned: &copied, plan: plan.New(req)}
 	pl.planStacks()
 	pl.calibration, pl.slowCalibration = pl.calibration.sharedBy(req.Queues), pl.slowCalibration.sharedBy(req.Queues)
 	pl.planLoad()
@@ -148,7 +140,7 @@ func (pl *planner) planStacks() {
 	if !pl.calibration.saturated() {
 		return
 	}
-	need := int(math.Ceil(pl.attemptRate(pl.req.Rate) / (MaxUtilisation * pl.slowCalibration.Ceiling)))
+	need := int(math.Ceil(pl.attemptRate(pl.req.Rate) / (plan.MaxUtilisation * pl.slowCalibration.Ceiling)))
 	if need > pl.req.Stacks && pl.req.Backlog == 0 { // a backlog stays on the broker that has it
 		pl.plan.Asked.Stacks = need
 		pl.addSetting("", strconv.Itoa(need)+" brokers, each with a database", "one was saturated at "+format.Rate(pl.calibration.Ceiling))
@@ -168,7 +160,7 @@ func (pl *planner) planLoad() {
 	l.Mode, l.Shape, l.Backlog, l.Arrivals, l.Rate = "open", nil, 0, pl.plan.Asked.Arrivals, pl.req.Rate/pl.totalQueues()
 	pl.planned.Faults = nil
 	if pl.req.Outage > 0 {
-		pl.planned.Faults = []profile.Fault{{Kind: profile.FaultPostgresStop, From: BeforeOutage, For: pl.req.Outage}}
+		pl.planned.Faults = []profile.Fault{{Kind: profile.FaultPostgresStop, From: plan.BeforeOutage, For: pl.req.Outage}}
 	}
 	if !pl.req.SetByUser("load.warmup") {
 		l.Warmup = 0
@@ -177,7 +169,7 @@ func (pl *planner) planLoad() {
 		l.Duration = pl.loadDuration()
 	}
 	if !pl.req.SetByUser("drain.timeout") {
-		pl.planned.Drain.Timeout = DrainTimeout
+		pl.planned.Drain.Timeout = plan.DrainTimeout
 	}
 	if !pl.req.SetByUser("seed") {
 		pl.planned.Seed = 0 // 0 gives each simulated run its own seed: a plan must hold for any messages, not only the measured ones
@@ -193,7 +185,7 @@ const (
 )
 
 func (pl *planner) loadDuration() time.Duration {
-	aroundOutage := BeforeOutage + (1+LoadAfterFactor)*pl.req.Outage + ExtraLoadTime
+	aroundOutage := plan.BeforeOutage + (1+plan.LoadAfterFactor)*pl.req.Outage + plan.ExtraLoadTime
 	if pl.req.Outage > 0 || pl.req.Backlog > 0 {
 		return aroundOutage
 	}
@@ -201,5 +193,5 @@ func (pl *planner) loadDuration() time.Duration {
 }
 
 func (pl *planner) addSetting(path, value, reason string) {
-	pl.plan.Settings = append(pl.plan.Settings, Setting{path, value, reason})
+	pl.plan.Settings = append(pl.plan.Settings, plan.Setting{path, value, reason})
 }

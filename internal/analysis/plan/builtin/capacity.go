@@ -1,10 +1,11 @@
-package plan
+package builtin
 
 import (
 	"cmp"
 	"fmt"
 	"slices"
 
+	"spillway/internal/analysis/plan"
 	"spillway/internal/analysis/plan/queueing"
 )
 
@@ -90,7 +91,7 @@ func (pl *planner) handlerSeconds() float64 {
 // connections returns how many connections the handlers of all queues open to one database.
 func (pl *planner) connections() int {
 	n := pl.handlers()
-	if pl.planned.Inbox.Strategy == inboxBatch {
+	if pl.planned.Inbox.Strategy == plan.InboxBatch {
 		n = pl.planned.Inbox.Batch.Lanes * max(1, pl.planned.Workers.Processes)
 	}
 	if pool := pl.planned.Workers.PoolSize * max(1, pl.planned.Workers.Processes); pool > 0 {

@@ -1,9 +1,10 @@
-package plan
+package builtin
 
 import (
 	"math"
 	"time"
 
+	"spillway/internal/analysis/plan"
 	"spillway/internal/analysis/plan/queueing"
 	"spillway/internal/result"
 )
@@ -20,7 +21,7 @@ const (
 func (pl *planner) fitBacklog() {
 	l := &pl.planned.Load
 	part := math.Ceil(min(float64(pl.req.Backlog)/pl.totalQueues(), max(simulatedBacklogMessages, float64(simulatedBacklogBuffers*pl.planned.Workers.Count*pl.planned.Workers.Prefetch))))
-	l.Backlog, l.Warmup, l.Duration = int64(part), 0, ExtraLoadTime
+	l.Backlog, l.Warmup, l.Duration = int64(part), 0, plan.ExtraLoadTime
 	for _, scenario := range []*planner{pl.pessimistic(), pl} {
 		if drain := scenario.fluidDrain(part); !math.IsInf(drain, 1) {
 			l.Duration += seconds(min(maxLoadDuration.Seconds(), 2*drain))
@@ -58,9 +59,9 @@ func (pl *planner) drainTime(f *Forecast) *float64 {
 
 // backlogFigures returns the figures of a backlog plan. Latencies are omitted because only part of
 // the backlog is simulated.
-func (pl *planner) backlogFigures(drain *float64) Figures {
+func (pl *planner) backlogFigures(drain *float64) plan.Figures {
 	backlog := float64(pl.req.Backlog)
-	return Figures{Utilisation: result.Number(pl.utilisation(pl.planned.Load.Rate)), DrainSeconds: drain, BacklogMessages: &backlog, DiskBytes: pl.diskBytes(backlog)}
+	return plan.Figures{Utilisation: result.Number(pl.utilisation(pl.planned.Load.Rate)), DrainSeconds: drain, BacklogMessages: &backlog, DiskBytes: pl.diskBytes(backlog)}
 }
 
 // addDrainTable adds the drain time for other worker counts, up to the first count at which the
@@ -69,17 +70,17 @@ func (pl *planner) addDrainTable() error {
 	if pl.req.Backlog == 0 {
 		return nil
 	}
-	for _, workers := range DrainTableCounts(pl.original.Workers.Count, pl.planned.Workers.Count, MaximumOf("workers.count")) {
+	for _, workers := range plan.DrainTableCounts(pl.original.Workers.Count, pl.planned.Workers.Count, plan.MaximumOf("workers.count")) {
 		p := *pl.planned
 		other := pl.with(pl.calibration, &p)
 		other.resize(sizing{workers, p.Workers.Concurrency, pl.prefetchHeadroom})
-		f, err := Simulate(&p, pl.calibration, 0, SearchEvents)
+		f, err := Simulate(&p, pl.calibration, 0, plan.SearchEvents)
 		if err != nil {
 			return err
 		}
 		b := other.tightestBound()
 		rate := b.rate / pl.attemptRate(1)
-		pl.plan.Drain = append(pl.plan.Drain, DrainRow{workers, other.drainTime(f), rate * pl.totalQueues(), b.name, !pl.calibration.untested(rate * float64(pl.req.Queues))})
+		pl.plan.Drain = append(pl.plan.Drain, plan.DrainRow{workers, other.drainTime(f), rate * pl.totalQueues(), b.name, !pl.calibration.untested(rate * float64(pl.req.Queues))})
 		if b != other.workerBound() && workers >= pl.planned.Workers.Count {
 			break
 		}

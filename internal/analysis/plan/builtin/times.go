@@ -1,4 +1,4 @@
-package plan
+package builtin
 
 import (
 	"cmp"
@@ -8,6 +8,7 @@ import (
 	"slices"
 	"time"
 
+	"spillway/internal/analysis/plan"
 	"spillway/internal/analysis/plan/sim"
 	"spillway/internal/observe/latency"
 	"spillway/internal/profile"
@@ -18,7 +19,7 @@ import (
 
 // databaseTimes returns the time that a run's handlers spent in the database, excluding their own
 // work and the wait for a connection.
-func databaseTimes(r Run) (sim.Times, error) {
+func databaseTimes(r plan.Run) (sim.Times, error) {
 	total, err := serviceTimes(r.Result)
 	if err != nil {
 		return nil, err
@@ -29,10 +30,10 @@ func databaseTimes(r Run) (sim.Times, error) {
 		return remainder, err
 	}
 	database, pool := *stages.Database, *cmp.Or(stages.Pool, new(0.0))
-	if r.Profile.Inbox.Strategy == inboxBatch { // the wait for a batch to start is not simulated, so it counts as database time
+	if r.Profile.Inbox.Strategy == plan.InboxBatch { // the wait for a batch to start is not simulated, so it counts as database time
 		database, pool = database+pool, 0
 	}
-	if pool > MinMargin*database || workVaries(r.Profile) { // service time minus work is then mostly noise, so use the measured mean
+	if pool > plan.MinMargin*database || workVaries(r.Profile) { // service time minus work is then mostly noise, so use the measured mean
 		return sim.Constant(seconds(database)), nil
 	}
 	return remainder, nil
@@ -57,7 +58,7 @@ func serviceTimes(r *result.Result) (sim.Times, error) {
 	if times := recorder.PartMeans(sim.TimesLevels); times != nil {
 		return times, nil
 	}
-	return nil, fmt.Errorf("%w: its histogram of service times is empty", ErrNoMetric)
+	return nil, fmt.Errorf("%w: its histogram of service times is empty", plan.ErrNoMetric)
 }
 
 // fromQuantiles interpolates linearly between the quantiles and scales the result to the measured
@@ -85,7 +86,7 @@ const maxDraws = 1 << 18
 // withoutWork subtracts the handlers' work (workers.service) from the total service times, quantile
 // by quantile. It repeats the run's own random draws of work times, because the sampling error of
 // new draws would exceed the database time that remains.
-func withoutWork(total sim.Times, r Run) (sim.Times, error) {
+func withoutWork(total sim.Times, r plan.Run) (sim.Times, error) {
 	work, err := settings.ServiceTime(r.Profile.Workers.Service, r.Result.Run.Seed)
 	if err != nil || work.IsZero() {
 		return total, err
@@ -99,7 +100,7 @@ func withoutWork(total sim.Times, r Run) (sim.Times, error) {
 	slices.Sort(draws)
 	remainder := make(sim.Times, len(total))
 	for i := range remainder {
-		remainder[i] = max(MinCallTime, total[i]-draws[(2*i+1)*len(draws)/(2*len(total))])
+		remainder[i] = max(plan.MinCallTime, total[i]-draws[(2*i+1)*len(draws)/(2*len(total))])
 	}
 	if workVaries(r.Profile) { // the histogram rounds long times by more than the database time, so only the median is reliable
 		slices.Sort(remainder)
@@ -176,9 +177,11 @@ func databaseDelayOf(p *profile.Profile) time.Duration {
 func shifted(t sim.Times, by time.Duration) sim.Times {
 	out := make(sim.Times, len(t))
 	for i, d := range t {
-		out[i] = max(MinCallTime, d+by)
+		out[i] = max(plan.MinCallTime, d+by)
 	}
 	return out
 }
 
 func scaled(d time.Duration, by float64) time.Duration { return time.Duration(float64(d) * by) }
+
+func seconds(x float64) time.Duration { return time.Duration(x * float64(time.Second)) }

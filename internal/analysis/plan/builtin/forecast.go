@@ -1,4 +1,4 @@
-package plan
+package builtin
 
 import (
 	"fmt"
@@ -6,6 +6,7 @@ import (
 	"strings"
 	"time"
 
+	"spillway/internal/analysis/plan"
 	"spillway/internal/analysis/plan/sim"
 	"spillway/internal/observe/storm"
 	"spillway/internal/profile"
@@ -31,7 +32,7 @@ var predictedPrefixes = []string{
 	"messages.offered", "messages.applied", "messages.refused", "messages.parked", "messages.delivered", "messages.retries_scheduled",
 	"messages.queued_at_end", "rates.offered_per_second", "rates.applied_per_second", "latency_seconds.sojourn.",
 	"oldest_age_seconds.work.", "oldest_age_seconds.unsettled.", "retry_storm.", "signals.breaker_opens", "signals.breaker_open_seconds",
-	DrainPath,
+	plan.DrainPath,
 }
 
 // Predicts reports whether forecasts include the metric at a path in result.json.
@@ -57,7 +58,7 @@ func Predict(p *profile.Profile, c *Calibration, events float64) (*Forecast, err
 	if err != nil {
 		return nil, err
 	}
-	f.Missing = append(f.Missing, IgnoredKeys(p, c.measuredProfile)...)
+	f.Missing = append(f.Missing, plan.IgnoredKeys(p, c.measuredProfile)...)
 	err = f.findUncertain(p, c.forNetwork(p), events)
 	return f, err
 }
@@ -93,10 +94,10 @@ func Simulate(p *profile.Profile, c *Calibration, replicate int, events float64)
 		p = &seeded
 	}
 	if p.Service.Configured() {
-		return nil, fmt.Errorf("profile %s %w: it is for %w", p.Name, ErrRequest, errOwnService)
+		return nil, fmt.Errorf("profile %s %w: it is for %w", p.Name, plan.ErrRequest, errOwnService)
 	}
 	if p.Broker != profile.BrokerRabbitMQ {
-		return nil, fmt.Errorf("profile %s %w: it is for %w", p.Name, ErrRequest, ErrOtherBroker)
+		return nil, fmt.Errorf("profile %s %w: it is for %w", p.Name, plan.ErrRequest, plan.ErrOtherBroker)
 	}
 	s, err := systemOf(p, c.forNetwork(p))
 	if err != nil {
@@ -235,20 +236,20 @@ type Measure struct {
 
 // Range returns the range to report. Both ends equal Value unless the runs vary by more than 15 %.
 // The upper end is infinite for an event that may never happen.
-func (m Measure) Range() (from, to float64) { return ReportedRange(m.Value, m.Least, m.Greatest) }
+func (m Measure) Range() (from, to float64) { return plan.ReportedRange(m.Value, m.Least, m.Greatest) }
 
 // Text formats the range with its unit.
 func (m Measure) Text() string {
 	from, to := m.Range()
-	return RangeText(from, to, func(x float64) string { return result.ValueText(m.Path, x) })
+	return plan.RangeText(from, to, func(x float64) string { return result.ValueText(m.Path, x) })
 }
 
 // Measures returns the predicted metrics that have a value, in the order of result.json.
 func (f *Forecast) Measures() []Measure {
 	out := []Measure{}
 	for _, path := range result.Paths() {
-		if x := NumberAt(f.Result, path); x != nil && Predicts(path) {
-			out = append(out, Measure{path, *x, NumberAt(f.Min, path), NumberAt(f.Max, path), f.uncertain[path]})
+		if x := plan.NumberAt(f.Result, path); x != nil && Predicts(path) {
+			out = append(out, Measure{path, *x, plan.NumberAt(f.Min, path), plan.NumberAt(f.Max, path), f.uncertain[path]})
 		}
 	}
 	return out

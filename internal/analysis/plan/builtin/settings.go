@@ -1,4 +1,4 @@
-package plan
+package builtin
 
 import (
 	"fmt"
@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"spillway/internal/analysis/format"
+	"spillway/internal/analysis/plan"
 	"spillway/internal/analysis/plan/queueing"
 	"spillway/internal/broker/topology"
 	"spillway/internal/profile"
@@ -37,7 +38,7 @@ func retryPatternOf(p *profile.Profile, outage time.Duration) retryPattern {
 	t, out := &p.Topology, retryPattern{}
 	failureAges := map[time.Duration]bool{0: true} // ages at which an attempt can fail
 	nominal := time.Duration(0)
-	for i := 0; len(failureAges) > 0 && i < MaxAttempts; i++ {
+	for i := 0; len(failureAges) > 0 && i < plan.MaxAttempts; i++ {
 		delays := t.Delays(i)
 		if nominal += delays[len(delays)/2]; nominal <= outage {
 			out.retries++
@@ -85,11 +86,11 @@ func (pl *planner) planRetries() {
 	}
 	t := &pl.planned.Topology
 	covered, attempts := time.Duration(0), 1
-	for covered < pl.req.Outage+pl.planned.Topology.LongestDelay() && attempts < MaxAttempts {
+	for covered < pl.req.Outage+pl.planned.Topology.LongestDelay() && attempts < plan.MaxAttempts {
 		covered += t.Delays(attempts - 1)[0]
 		attempts++
 	}
-	attempts = max(attempts, AttemptsFor(pl.req.Rate, pl.planned.Workers.Fail.Transient))
+	attempts = max(attempts, plan.AttemptsFor(pl.req.Rate, pl.planned.Workers.Fail.Transient))
 	if attempts > pl.planned.Retry.Attempts && !pl.req.SetByUser("retry.attempts") {
 		pl.planned.Retry.Attempts = attempts
 		pl.addSetting("retry.attempts", strconv.Itoa(attempts), fmt.Sprintf("with fewer, messages are parked before an outage of %s is over", result.DurationText(pl.req.Outage.Seconds())))
@@ -106,7 +107,7 @@ func (pl *planner) planAttemptsForChance() {
 	if math.Round(perDay) == 0 || pl.req.SetByUser("retry.attempts") {
 		return
 	}
-	pl.planned.Retry.Attempts = AttemptsFor(pl.req.Rate, pl.planned.Workers.Fail.Transient)
+	pl.planned.Retry.Attempts = plan.AttemptsFor(pl.req.Rate, pl.planned.Workers.Fail.Transient)
 	pl.addSetting("retry.attempts", strconv.Itoa(pl.planned.Retry.Attempts), format.Count(perDay)+" messages a day would fail all of their attempts by chance")
 }
 
@@ -121,7 +122,7 @@ func ageObjectives(slos []profile.Threshold) (ages []profile.Threshold) {
 }
 
 // maxAge returns the strictest of the ageObjectives in seconds, or infinity.
-func maxAge(r *Request) float64 {
+func maxAge(r *plan.Request) float64 {
 	limit := math.Inf(1)
 	for _, t := range ageObjectives(r.SLOs) {
 		limit = min(limit, t.Value)
@@ -131,7 +132,7 @@ func maxAge(r *Request) float64 {
 
 // tierCounts returns every number of the profile's first retry tiers that a plan may keep, in the order in which to try them. It
 // starts with the most whose longest delay fits after the outage. That is only a guess, since a message can fail again.
-func tierCounts(req *Request, p *profile.Profile) (counts []int) {
+func tierCounts(req *plan.Request, p *profile.Profile) (counts []int) {
 	t, all := p.Topology, len(p.Topology.Tiers)
 	retries := req.Outage > 0 && !p.Workers.Breaker.Enabled || p.Workers.Fail.Transient > 0
 	if !retries || all < 2 || req.SetByUser("topology.tiers") || math.IsInf(maxAge(req), 1) {
@@ -158,7 +159,7 @@ func (pl *planner) keepTiers(n int) {
 		return
 	}
 	pl.planned.Topology.Tiers = tiers[:n]
-	pl.addSetting("topology.tiers", "["+DelayNames(tiers[:n])+"]", fmt.Sprintf("a retry delay of %s makes messages older than the objective allows",
+	pl.addSetting("topology.tiers", "["+plan.DelayNames(tiers[:n])+"]", fmt.Sprintf("a retry delay of %s makes messages older than the objective allows",
 		topology.TierName(tiers[len(tiers)-1])))
 }
 
@@ -173,12 +174,12 @@ func (pl *planner) noteNoTierHelps() {
 
 // planBatchSize raises the batch size to the number of messages that arrive during one commit.
 func (pl *planner) planBatchSize() {
-	if pl.planned.Inbox.Strategy != inboxBatch || pl.req.SetByUser("inbox.batch.size") {
+	if pl.planned.Inbox.Strategy != plan.InboxBatch || pl.req.SetByUser("inbox.batch.size") {
 		return
 	}
 	// Up to inbox.batch.lanes batches commit concurrently, so each takes only its share of the
 	// messages.
-	size := min(pl.handlers(), MaximumOf("inbox.batch.size"), int(math.Ceil(pl.capacity()*pl.calibration.Database.Mean().Seconds()/float64(pl.planned.Inbox.Batch.Lanes))))
+	size := min(pl.handlers(), plan.MaximumOf("inbox.batch.size"), int(math.Ceil(pl.capacity()*pl.calibration.Database.Mean().Seconds()/float64(pl.planned.Inbox.Batch.Lanes))))
 	if size > pl.planned.Inbox.Batch.Size { // a higher limit is harmless: a batch takes only what is waiting
 		pl.addSetting("inbox.batch.size", strconv.Itoa(size), "as many messages as arrive during one commit")
 	}
@@ -195,7 +196,7 @@ func (pl *planner) planTierShards() {
 		return
 	}
 	returns := min(pl.maxFailureRate(), pl.planned.Load.Rate*float64(retryPatternOf(pl.planned, pl.req.Outage).lastTierRetries))
-	if need := min(MaximumOf("topology.shards"), int(math.Ceil(returns/(tierLoad*pl.maxDeadLetterRate()/float64(t.Shards))))); need > t.Shards {
+	if need := min(plan.MaximumOf("topology.shards"), int(math.Ceil(returns/(tierLoad*pl.maxDeadLetterRate()/float64(t.Shards))))); need > t.Shards {
 		t.Shards = need
 		pl.addSetting("topology.shards", strconv.Itoa(need), format.Rate(returns)+" return from the longest retry tier")
 	}

@@ -1,4 +1,4 @@
-package plan_test
+package builtin_test
 
 import (
 	"os"
@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"spillway/internal/analysis/plan"
+	"spillway/internal/analysis/plan/builtin"
 	"spillway/internal/analysis/plan/plantest"
 	"spillway/internal/analysis/plan/sim"
 	"spillway/internal/observe/latency"
@@ -34,8 +35,8 @@ func TestAPlanSaysWhatARunShows(t *testing.T) {
 			}, sets...)...)
 			c := from(t, settings(t), "one")
 			c.Stalls = sim.Stalls{Lengths: sim.Times{30 * time.Millisecond, 90 * time.Millisecond}, Between: 8 * time.Second}
-			f := must.Get(plan.Predict(p, c, plan.FinalEvents))(t)
-			told := map[string]plan.Measure{}
+			f := must.Get(builtin.Predict(p, c, plan.FinalEvents))(t)
+			told := map[string]builtin.Measure{}
 			for _, m := range f.Measures() {
 				told[m.Path] = m
 			}
@@ -56,10 +57,10 @@ func TestAPlanSaysWhatARunShows(t *testing.T) {
 }
 
 // otherRuns returns runs that the prediction is not based on.
-func otherRuns(t *testing.T, p *profile.Profile, c *plan.Calibration) (runs []*result.Result) {
+func otherRuns(t *testing.T, p *profile.Profile, c *builtin.Calibration) (runs []*result.Result) {
 	t.Helper()
 	for turn := range 40 {
-		run := must.Get(plan.Simulate(p, c, 1000+turn, plan.FinalEvents))(t)
+		run := must.Get(builtin.Simulate(p, c, 1000+turn, plan.FinalEvents))(t)
 		runs = append(runs, run.Result)
 	}
 	return runs
@@ -67,7 +68,7 @@ func otherRuns(t *testing.T, p *profile.Profile, c *plan.Calibration) (runs []*r
 
 // unlike counts the runs that miss the prediction: more than 15 % from a number, or outside a
 // range.
-func unlike(runs []*result.Result, path string, m plan.Measure, known bool) (wrong int) {
+func unlike(runs []*result.Result, path string, m builtin.Measure, known bool) (wrong int) {
 	from, to := m.Range()
 	if from == to {
 		from, to = 0.85*from, 1.15*to
@@ -83,7 +84,7 @@ func unlike(runs []*result.Result, path string, m plan.Measure, known bool) (wro
 func TestAMeasureIsToldAsOneNumberOrTwoEnds(t *testing.T) {
 	t.Parallel()
 	end := func(x float64) *float64 { return &x }
-	for want, m := range map[string]plan.Measure{
+	for want, m := range map[string]builtin.Measure{
 		"20.0 s":           {Value: 20},
 		"10.0 s":           {Value: 10, Least: end(9), Greatest: end(11)},
 		"8.00 s to 11.0 s": {Value: 10, Least: end(8), Greatest: end(11)},
@@ -158,7 +159,7 @@ func TestStallsAreNotCountedTwice(t *testing.T) {
 	p := settings(t, "load.rate=400", "workers.concurrency=8")
 	c := from(t, p, "one")
 	c.Ceiling, c.Stalls = 300, sim.Stalls{Lengths: sim.Constant(200 * time.Millisecond), Between: 800 * time.Millisecond}
-	f := must.Get(plan.Predict(p, c, plan.FinalEvents))(t)
+	f := must.Get(builtin.Predict(p, c, plan.FinalEvents))(t)
 	plantest.Near(t, "effects per second", *f.Result.Rates.Applied, 300, 0.1)
 }
 

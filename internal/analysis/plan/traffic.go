@@ -15,9 +15,12 @@ import (
 type Traffic struct {
 	at    []float64 // seconds at which the steps begin, and the last ends
 	total []float64 // messages before each of at
+
+	// smoothed is the most messages by which the steps differ from the recording at any second.
+	smoothed float64
 }
 
-// Limits of recorded traffic. It is counted in steps of at least a second.
+// Limits of recorded traffic. Its steps last a second or more.
 const (
 	maxTrafficSpan  = 32 * Day
 	maxTrafficSteps = 50_000
@@ -30,17 +33,43 @@ func RecordedTraffic(arrivals []time.Duration, mean float64) (*Traffic, error) {
 		return nil, fmt.Errorf("it lasts %s, and a plan takes at most %d days; if its times are not seconds, name the column time_ms, time_us or time_ns",
 			result.DurationText(span.Seconds()), maxTrafficSpan/Day)
 	}
-	t, step := Traffic{}, (span/maxTrafficSteps).Truncate(time.Second)+time.Second
-	for from, before := time.Duration(0), 0; from < span; from += step {
-		n, _ := slices.BinarySearch(arrivals, from+step)
-		length := min(step, span-from).Seconds()
-		t.Add(float64(n-before)/length, length)
-		before = n
+	t := countArrivals(arrivals, span, 0)
+	for tolerance := 1.0; len(t.at) > maxTrafficSteps+1; tolerance *= math.Sqrt2 {
+		t = countArrivals(arrivals, span, tolerance)
 	}
 	if mean > 0 {
 		t = t.Times(mean / t.Mean())
 	}
 	return &t, nil
+}
+
+// countArrivals counts the arrivals of each second. It joins seconds to one step as long as a
+// constant rate stays within tolerance messages of the recording, so a burst keeps steps of its own.
+// It gives up once there are more than maxTrafficSteps.
+func countArrivals(arrivals []time.Duration, span time.Duration, tolerance float64) Traffic {
+	t := Traffic{at: []float64{0}, total: []float64{0}, smoothed: tolerance}
+	lowest := math.Inf(-1) // the range of rates that fit every second of the open step
+	highest := math.Inf(1)
+	counted := 0
+	for now := time.Second; now <= span && len(t.at) <= maxTrafficSteps; now += time.Second {
+		before := counted
+		for counted < len(arrivals) && arrivals[counted] < now {
+			counted++
+		}
+		if rate := (float64(counted) - t.Messages()) / (now.Seconds() - t.End()); rate < lowest || rate > highest {
+			t.at = append(t.at, now.Seconds()-1)
+			t.total = append(t.total, float64(before))
+			lowest = math.Inf(-1)
+			highest = math.Inf(1)
+		}
+		messages := float64(counted) - t.Messages()
+		length := now.Seconds() - t.End()
+		lowest = max(lowest, (messages-tolerance)/length)
+		highest = min(highest, (messages+tolerance)/length)
+	}
+	t.at = append(t.at, span.Seconds())
+	t.total = append(t.total, float64(counted))
+	return t
 }
 
 // ConstantTraffic returns traffic with one step.
@@ -72,6 +101,7 @@ func (t Traffic) Then(rate, length float64) Traffic {
 
 // Times returns a copy with all rates multiplied.
 func (t Traffic) Times(factor float64) Traffic {
+	t.smoothed *= factor
 	t.total = slices.Clone(t.total)
 	for i := range t.total {
 		t.total[i] *= factor
@@ -131,10 +161,12 @@ func (t Traffic) Invert(n float64) time.Duration {
 func (t Traffic) Extremes() (lowest, highest float64) {
 	window := min(time.Minute.Seconds(), t.End())
 	lowest = math.Inf(1)
-	for _, from := range t.at {
-		from = min(from, t.End()-window)
-		rate := t.Between(from, from+window)
-		lowest, highest = min(lowest, rate), max(highest, rate)
+	for _, at := range t.at {
+		for _, from := range []float64{min(at, t.End()-window), max(0, at-window)} {
+			rate := t.Between(from, from+window)
+			lowest = min(lowest, rate)
+			highest = max(highest, rate)
+		}
 	}
 	return lowest, highest
 }
@@ -188,10 +220,31 @@ func (t Traffic) moments(outage, last float64) (times []float64) {
 	return append(times, slices.MaxFunc(starts, func(a, b float64) int { return cmp.Compare(t.Between(a, a+outage), t.Between(b, b+outage)) }))
 }
 
-// BacklogAtEnd returns the messages that a capacity has not handled when the traffic ends.
-func (t Traffic) BacklogAtEnd(capacity float64) (backlog float64) {
+// Backlog describes the queue in front of a capacity that handles messages in order.
+type Backlog struct {
+	Largest   float64 // messages, with those that the steps of a recording may hide
+	LargestAt float64 // second
+	AtEnd     float64 // messages
+}
+
+// BacklogAt calculates the backlog step by step, so that it misses no burst.
+func (t Traffic) BacklogAt(capacity float64) (b Backlog) {
 	for i := range len(t.at) - 1 {
-		backlog = max(0, backlog+(t.rateOf(i)-capacity)*(t.at[i+1]-t.at[i]))
+		b.AtEnd = max(0, b.AtEnd+(t.rateOf(i)-capacity)*(t.at[i+1]-t.at[i]))
+		if b.AtEnd > b.Largest {
+			b.Largest = b.AtEnd
+			b.LargestAt = t.at[i+1]
+		}
 	}
-	return backlog
+	b.Largest += 2 * t.smoothed // the steps may have too many messages before a burst, and too few after it
+	return b
+}
+
+// ShortestStep returns the seconds of the shortest step.
+func (t Traffic) ShortestStep() float64 {
+	shortest := t.End()
+	for i := range len(t.at) - 1 {
+		shortest = min(shortest, t.at[i+1]-t.at[i])
+	}
+	return shortest
 }

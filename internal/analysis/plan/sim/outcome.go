@@ -30,6 +30,8 @@ type Outcome struct {
 	Emptied time.Duration // the work queue had been empty once, and every delivery up to then had been attempted
 	Drained time.Duration // the backlog's retries were also done and the queue had caught up; the drain time of a real run
 
+	LongestSojourn time.Duration // exact, unlike the maximum of Sojourn
+
 	Sojourn *hdrhistogram.Histogram // from due to effect or refusal, in nanoseconds
 	Step    time.Duration
 	Steps   []Step // step i is [i x Step, (i + 1) x Step)

@@ -196,6 +196,7 @@ func (s *simulation) apply(h *slot) {
 	s.stepAt(s.now).Applied++
 	if due := s.unsettled.due(h.message); due >= s.config.Warmup {
 		_ = s.out.Sojourn.RecordValue(int64(s.now - due)) // out-of-range values are dropped
+		s.out.LongestSojourn = max(s.out.LongestSojourn, s.now-due)
 	}
 	s.unsettled.settle(h.message)
 }

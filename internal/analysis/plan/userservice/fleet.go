@@ -160,7 +160,11 @@ func predictWorst(m *Model, req *plan.Request, scenarios []Scenario) (Prediction
 	worst := all[0]
 	for _, p := range all[1:] {
 		moreMisses := len(misses(req, &p)) - len(misses(req, &worst))
-		clearlyOlder := *p.OldestAgeMaxSeconds > *worst.OldestAgeMaxSeconds+p.Scenario.Step
+		resolution := p.Scenario.Step
+		if p.Scenario.hasShortBursts() { // these ages do not come from samples
+			resolution = 0
+		}
+		clearlyOlder := *p.OldestAgeMaxSeconds > *worst.OldestAgeMaxSeconds+resolution
 		if moreMisses > 0 || moreMisses == 0 && clearlyOlder {
 			worst = p
 		}

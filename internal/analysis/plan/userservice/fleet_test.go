@@ -268,3 +268,26 @@ func TestFleetCheck_refutesButDoesNotConfirm(t *testing.T) {
 		}
 	}
 }
+
+// A burst of 3,000 messages within a second needs 600 msg/s to finish in 5 s, however long the
+// quiet rest of the recording is. An outage at the burst adds its length.
+func TestFleet_longRecordingKeepsItsBurst(t *testing.T) {
+	t.Parallel()
+	var arrivals []time.Duration
+	for at := time.Duration(0); at < 7*plan.Day; at += 10 * time.Second {
+		arrivals = append(arrivals, at)
+	}
+	for i := range 3000 {
+		arrivals = append(arrivals, 1821*time.Second+time.Duration(i)*300*time.Microsecond)
+	}
+	slices.Sort(arrivals)
+	traffic := must.Get(plan.RecordedTraffic(arrivals, 0))(t)
+	for outage, objective := range map[time.Duration]string{0: "<5s", 20 * time.Second: "<25s"} {
+		req := plan.Request{Rate: traffic.Mean(), Traffic: traffic, Outage: outage, SLOs: plantest.SLO(t, plan.OldestPath+objective), Stacks: 1, Queues: 1}
+		made := planFleet(t, req, fleetRun(t, 1, 100), fleetRun(t, 8, 800), blocked(t, 20))
+		if !made.Met || made.Fleet.Size().Instances != 6 || made.Fleet.Scaler.Min != 6 {
+			t.Errorf("want 6 instances, since no scaler is that quick: %s, with %+v", made.Headline(), made.Fleet.Scaler)
+		}
+		plantest.Near(t, "oldest age", *made.Simulated.OldestAgeMaxSeconds, outage.Seconds()+(3000.0-600)/600, 0.02)
+	}
+}

@@ -133,6 +133,12 @@ func PredictRange(m *Model, s Scenario) (Range, error) {
 	return r, err
 }
 
+// hasShortBursts reports whether the rate may rise and fall again within a few samples.
+func (s Scenario) hasShortBursts() bool {
+	const minSamples = 10
+	return s.Traffic.ShortestStep() < minSamples*s.Step
+}
+
 // withSpeed returns the scenario with instances that are faster by a factor.
 func (s Scenario) withSpeed(factor float64) Scenario {
 	s.Capacity *= factor

@@ -49,9 +49,16 @@ func simulateBatches(m *Model, s Scenario) (p Prediction, err error) {
 	}
 	p.samples = slices.DeleteFunc(o.Steps, func(sample sim.Step) bool { return sample.At == 0 })
 	p.replicas = scaler.replicas
-	age := max(oldestAge(p.samples).Seconds(), ageByChanceFailures(s)) + m.attempts.latency
+	age := max(oldestAge(p.samples).Seconds(), ageByChanceFailures(s))
+	backlog := p.largestBacklog()
+	if s.hasShortBursts() { // the samples may miss a burst, and the batches may blur it
+		calculated := s.Traffic.BacklogAt(s.Capacity)
+		age = max(age, o.LongestSojourn.Seconds()-batchSeconds, burstWait(s, calculated, outage))
+		backlog = max(backlog, calculated.Largest)
+	}
+	age += m.attempts.latency
 	p.OldestAgeMaxSeconds = result.Number(age + waitByRandomArrivals(s))
-	p.BacklogMessages = result.Number(math.Round(p.largestBacklog()))
+	p.BacklogMessages = result.Number(math.Round(backlog))
 	if s.Outage.For > 0 {
 		const idleBatches = 3 // without a backlog, no batch is older than the work on so many
 		p.DrainSeconds = drainTime(p.samples, s.Outage.end(), max(idleBatches*batchSeconds, s.DrainedShare*age))
@@ -60,6 +67,16 @@ func simulateBatches(m *Model, s Scenario) (p Prediction, err error) {
 		p.Parked = result.Number(math.Round(float64(o.TotalParked()) * p.batchSize))
 	}
 	return p, nil
+}
+
+// burstWait returns the seconds that the last message of the largest backlog waits, with an outage
+// that begins before it is handled.
+func burstWait(s Scenario, b plan.Backlog, outage sim.Outage) float64 {
+	wait := b.Largest / s.Capacity
+	if s.Outage.From >= b.LargestAt && s.Outage.From <= b.LargestAt+wait {
+		wait += outage.For.Seconds()
+	}
+	return wait
 }
 
 // backlogAt returns the messages that wait at a sample.

@@ -2,6 +2,7 @@ package userservice
 
 import (
 	"fmt"
+	"math"
 	"slices"
 	"time"
 
@@ -40,7 +41,7 @@ func workloadOf(req *plan.Request) *workload {
 	w.lowest, w.peak = w.traffic.Extremes()
 	switch {
 	case req.Traffic != nil:
-		w.description = fmt.Sprintf("recorded traffic of %s with up to %s", plan.RoundText(w.until), format.Rate(w.peak))
+		w.description = fmt.Sprintf("recorded traffic of %s with up to %s", recordingLength(w.until), format.Rate(w.peak))
 	case req.Day != nil:
 		w.until = plan.Day.Seconds()
 		w.description = "a day of up to " + format.Rate(w.peak)
@@ -50,6 +51,16 @@ func workloadOf(req *plan.Request) *workload {
 		w.description = fmt.Sprintf("a peak of %s for %s", format.Rate(req.Peak), plan.RoundText(req.PeakFor.Seconds()))
 	}
 	return w
+}
+
+// recordingLength formats seconds in the largest unit of which they are at least ten.
+func recordingLength(s float64) string {
+	for _, unit := range []float64{time.Hour.Seconds(), time.Minute.Seconds()} {
+		if s >= 10*unit {
+			return plan.RoundText(math.Round(s/unit) * unit)
+		}
+	}
+	return plan.RoundText(s)
 }
 
 // Bounds of the samples of a scenario.
@@ -62,7 +73,7 @@ const (
 // scenarios returns the traffic with an outage at each of its worst moments, followed by enough
 // normal load to drain. capacity must exceed that load. The scenarios have no number of instances.
 func (w *workload) scenarios(m *Model, capacity, outage float64) []Scenario {
-	drain := (w.traffic.BacklogAtEnd(capacity) + (outage+m.outage.resumeSeconds)*w.peak) / (capacity - w.after)
+	drain := (w.traffic.BacklogAt(capacity).AtEnd + (outage+m.outage.resumeSeconds)*w.peak) / (capacity - w.after)
 	if delays := m.outage.retries.Delays; outage > 0 && len(delays) > 0 {
 		drain += 2 * slices.Max(delays).Seconds()
 	}
@@ -81,7 +92,11 @@ func atWorstMoments(s Scenario, capacity float64) (all []Scenario) {
 	if s.Outage.For == 0 {
 		return []Scenario{s}
 	}
-	for _, from := range s.Traffic.WorstMoments(capacity, s.Outage.For, s.Until) {
+	moments := s.Traffic.WorstMoments(capacity, s.Outage.For, s.Until)
+	if s.hasShortBursts() { // that search is too coarse for them
+		moments = append(moments, min(s.Until, s.Traffic.BacklogAt(capacity).LargestAt))
+	}
+	for _, from := range moments {
 		s.Outage.From = from
 		all = append(all, s)
 	}

@@ -166,7 +166,8 @@ func (f *intervalsFile) parseValues() error {
 }
 
 // decimalMarkOfValues learns the decimal mark from all values. If they are all like 1.500, that has a
-// decimal point, unless semicolons suggest a country with decimal commas.
+// decimal point, unless semicolons suggest a country with decimal commas. In a count, any other mark
+// separates thousands.
 func (f *intervalsFile) decimalMarkOfValues() (numbers textfile.Numbers) {
 	for i := 0; i < len(f.samples) && numbers.Mark == 0; i++ {
 		if text := f.samples[i].valueText; strings.ContainsAny(text, ".,") {
@@ -174,10 +175,17 @@ func (f *intervalsFile) decimalMarkOfValues() (numbers textfile.Numbers) {
 			numbers.Learn(number)
 		}
 	}
-	if f.table.Separator() != ';' {
-		for i := range f.samples {
-			numbers.Prefer('.', f.samples[i].valueText)
-		}
+	has := func(mark string) bool {
+		return slices.ContainsFunc(f.samples, func(s sample) bool { return strings.Contains(s.valueText, mark) })
+	}
+	semicolons := f.table.Separator() == ';'
+	isCount := isCountName(f.name(f.valueColumn))
+	switch {
+	case numbers.Mark != 0:
+	case !semicolons && has("."), isCount && !has("."):
+		numbers.Mark = '.'
+	case isCount && !has(","):
+		numbers.Mark = ','
 	}
 	return numbers
 }

@@ -43,7 +43,7 @@ func (l *layout) holdsValues(data []textfile.Row, column int) bool {
 	numbers, others := 0, 0
 	for _, row := range data {
 		text := cell(row.Cells, column)
-		if valuePattern.MatchString(text) && !dateAlone.MatchString(text) {
+		if valuePattern.MatchString(text) && !dateAlone.MatchString(text) || numberAndWords.MatchString(text) {
 			numbers++
 		} else if !isMissing(text) {
 			others++

@@ -21,7 +21,9 @@ var (
 	// valuePattern matches a number and what Grafana's "Formatted data" appends to it: a multiplier and a
 	// unit, as in "1.25K msg/s" (valueFormats in Grafana's package grafana-data).
 	valuePattern = regexp.MustCompile(`^([-+]?[0-9.,][0-9.,'’\x{a0}\x{202f}\x{2009}]*(?:[eE][-+]?[0-9]+)?)(?: ?(Mil|[KkM]))?(?: +([\pL/%]+))?$`)
-	multipliers  = map[string]float64{"": 1, "K": 1e3, "k": 1e3, "M": 1e6, "Mil": 1e6}
+	// numberAndWords matches a number that is followed by something else, such as "1 200" or "5 per second".
+	numberAndWords = regexp.MustCompile(`^[0-9.,]+ [^:]*$`)
+	multipliers    = map[string]float64{"": 1, "K": 1e3, "k": 1e3, "M": 1e6, "Mil": 1e6}
 
 	// perPeriod matches the period of a unit such as "msg/s", "orders per minute" or "per_5_min".
 	perPeriod = regexp.MustCompile(`(?:/|\bper ) *([0-9]{1,4})? *(s|secs?|seconds?|m|mins?|minutes?|h|hrs?|hours?)(?:$|[ )\]])`)
@@ -118,17 +120,21 @@ func namedInterval(name string) time.Duration {
 // whether all values are whole numbers: a count with fractions is probably an average.
 func impliedPeriod(name, timeName string, step time.Duration, whole bool) time.Duration {
 	lower := strings.Join(words(name), " ")
-	named := hasKeyword(name, []string{"count", "counts", "cnt"}) || strings.HasPrefix(lower, "number of")
 	switch {
 	case lower == "rate":
 		return time.Second
 	case lower == "count" || step == time.Second:
 		return step
-	case whole && !hasKeyword(name, []string{"rate"}) && (named || name != "" && namedInterval(timeName) == step):
+	case whole && !hasKeyword(name, []string{"rate"}) && (isCountName(name) || name != "" && namedInterval(timeName) == step):
 		return step
 	default:
 		return 0
 	}
+}
+
+// isCountName reports whether a name such as "RequestCount" or "NumberOfMessagesSent" promises counts.
+func isCountName(name string) bool {
+	return hasKeyword(name, []string{"count", "counts", "cnt"}) || strings.HasPrefix(strings.Join(words(name), " "), "number of")
 }
 
 // isCounter reports whether values only grow, apart from rare restarts, like a counter's total.

@@ -3,12 +3,9 @@ package cli
 import (
 	"fmt"
 	"math"
-	"os"
-	"time"
 
 	"spillway/internal/analysis/plan"
 	"spillway/internal/profile"
-	"spillway/loadgen/arrival"
 )
 
 // request returns the question that the flags ask. Its errors have an exit code.
@@ -76,36 +73,4 @@ func parseBytesFlag(flag, text string) (float64, error) {
 		return 0, fmt.Errorf("%w: %s %q: want bytes above 0, such as 512, 2KB or 50GB", errFlag, flag, text)
 	}
 	return x, nil
-}
-
-// readTraffic reads the file of --traffic. A rate from the environment is meant for runs, and does not scale it.
-func (f *planFlags) readTraffic(req *plan.Request) error {
-	mean := f.rate
-	if sourceVariable(f.servers.flags.Lookup("rate")) != "" {
-		mean = 0
-	}
-	recording, err := readRecording(f.traffic)
-	if err == nil {
-		req.Traffic, err = plan.RecordedTraffic(recording.Times, mean)
-	}
-	if err != nil {
-		return fmt.Errorf("--traffic %s: %w", profile.Printable(f.traffic), err)
-	}
-	req.Rate = req.Traffic.Mean()
-	f.trafficRead = fmt.Sprintf("%s: %d arrivals, read from %s as %s", profile.Printable(f.traffic), len(recording.Times), profile.Printable(recording.Column), recording.Unit)
-	return nil
-}
-
-// readRecording reads arrival times. Whole numbers without a unit that are more than a second apart may well be milliseconds.
-func readRecording(path string) (arrival.Recording, error) {
-	file, err := os.Open(path)
-	if err != nil {
-		return arrival.Recording{}, err
-	}
-	defer file.Close()
-	r, err := arrival.ReadReplay(file)
-	if n := len(r.Times); err == nil && r.Guessed && r.Whole && r.Times[n-1] > time.Duration(n)*time.Second {
-		err = fmt.Errorf("are the times in %s seconds? name the column time_s if they are, or time_ms, time_us or time_ns", r.Column)
-	}
-	return r, err
 }

@@ -1,0 +1,146 @@
+package cli
+
+import (
+	"fmt"
+	"os"
+	"slices"
+	"strings"
+	"time"
+
+	"spillway/internal/analysis/format"
+	"spillway/internal/analysis/plan"
+	"spillway/internal/input/recording"
+	"spillway/internal/profile"
+)
+
+// readTraffic reads the file of --traffic. A rate from the environment is meant for runs, and does not scale it.
+func (f *planFlags) readTraffic(req *plan.Request) error {
+	mean := f.rate
+	if sourceVariable(f.servers.flags.Lookup("rate")) != "" {
+		mean = 0
+	}
+	file, err := readTrafficFile(f.traffic, mean)
+	if err == nil && file.traffic.Span() < req.Outage {
+		err = fmt.Errorf("the traffic lasts %s, which is shorter than the --outage of %s; use a longer recording (it has %s)",
+			spanText(file.traffic.Span()), spanText(req.Outage), profile.Printable(file.reading))
+	}
+	if err != nil {
+		return fmt.Errorf("--traffic %s: %w", profile.Printable(f.traffic), err)
+	}
+	req.Traffic = file.traffic
+	req.Rate = file.traffic.Mean()
+	f.trafficRead = file.describe(f.traffic, mean)
+	return nil
+}
+
+// trafficFile is the traffic of a file, and how it was read. Its figures are from before any scaling.
+type trafficFile struct {
+	traffic    *plan.Traffic
+	reading    string
+	notes      []string
+	mean       float64
+	peak       float64
+	peakWindow time.Duration // the time over which peak is the mean
+}
+
+// readTrafficFile reads a file in either layout. A mean above 0 scales its traffic to that rate.
+func readTrafficFile(path string, mean float64) (trafficFile, error) {
+	file, err := os.Open(path)
+	if err != nil {
+		return trafficFile{}, err
+	}
+	defer file.Close()
+	recorded, err := recording.Read(file)
+	switch {
+	case err != nil:
+		return trafficFile{}, err
+	case recorded.Intervals != nil:
+		return trafficOfIntervals(recorded.Intervals, mean)
+	default:
+		return trafficOfArrivals(recorded.Arrivals, mean)
+	}
+}
+
+func trafficOfIntervals(intervals *recording.Intervals, mean float64) (trafficFile, error) {
+	traffic, err := plan.IntervalTraffic(intervals.Rates, intervals.Step, mean)
+	if err != nil {
+		return trafficFile{}, err
+	}
+	sum := 0.0
+	for _, rate := range intervals.Rates {
+		sum += rate
+	}
+	file := trafficFile{
+		traffic:    traffic,
+		reading:    fmt.Sprintf("%s intervals of %s, read from %s", format.Count(len(intervals.Rates)), spanText(intervals.Step), intervals.Reading),
+		notes:      intervals.Notes,
+		mean:       sum / float64(len(intervals.Rates)),
+		peak:       slices.Max(intervals.Rates),
+		peakWindow: intervals.Step,
+	}
+	if intervals.Step > time.Minute {
+		file.notes = append(file.notes, "the plan cannot see bursts within "+spanText(intervals.Step)+"; export shorter intervals if there are any")
+	}
+	return file, nil
+}
+
+// trafficOfArrivals asks for the unit of whole numbers that are more than a second apart, since they may well be milliseconds.
+func trafficOfArrivals(arrivals *recording.Arrivals, mean float64) (trafficFile, error) {
+	times := arrivals.Times
+	if arrivals.Guessed && arrivals.Whole && times[len(times)-1] > time.Duration(len(times))*time.Second {
+		return trafficFile{}, fmt.Errorf("are the times in %s seconds? name the column time_s if they are, or time_ms, time_us or time_ns", arrivals.Column)
+	}
+	traffic, err := plan.RecordedTraffic(times, mean)
+	if err != nil {
+		return trafficFile{}, err
+	}
+	window := min(time.Minute, traffic.Span())
+	return trafficFile{
+		traffic:    traffic,
+		reading:    fmt.Sprintf("%s arrivals, one in each row, read from %s as %s", format.Count(len(times)), arrivals.Column, arrivals.Unit),
+		mean:       float64(len(times)) / traffic.Span().Seconds(),
+		peak:       float64(mostWithin(times, window)) / window.Seconds(),
+		peakWindow: window,
+	}, nil
+}
+
+// mostWithin returns the most arrivals in a window that begins at a whole second.
+func mostWithin(times []time.Duration, window time.Duration) (most int) {
+	first := 0
+	for last, at := range times {
+		from := at.Truncate(time.Second) + time.Second - window
+		for times[first] < from {
+			first++
+		}
+		most = max(most, last-first+1)
+	}
+	return most
+}
+
+// describe says how the file was read, so that a user notices a wrong column or unit.
+func (t *trafficFile) describe(path string, scaledMean float64) string {
+	figures := fmt.Sprintf("it lasts %s, with a mean of %s and a peak of %s over %s", spanText(t.traffic.Span()), format.Rate(t.mean), format.Rate(t.peak), spanText(t.peakWindow))
+	if scaledMean > 0 {
+		figures += fmt.Sprintf("; --rate scales these to %s and %s", format.Rate(scaledMean), format.Rate(t.peak*scaledMean/t.mean))
+	}
+	lines := slices.Concat([]string{path + ": " + t.reading, figures}, t.notes)
+	for i, line := range lines {
+		lines[i] = profile.Printable(line)
+	}
+	return strings.Join(lines, "\n  ")
+}
+
+// spanText formats whole seconds, such as "30 d 2 h 5 s".
+func spanText(span time.Duration) string {
+	var parts []string
+	for _, unit := range []struct {
+		length time.Duration
+		name   string
+	}{{24 * time.Hour, "d"}, {time.Hour, "h"}, {time.Minute, "min"}, {time.Second, "s"}} {
+		if span >= unit.length {
+			parts = append(parts, fmt.Sprintf("%d %s", span/unit.length, unit.name))
+			span %= unit.length
+		}
+	}
+	return strings.Join(parts, " ")
+}

@@ -50,6 +50,9 @@ func (f *file) readArrivals(maxTimes int) (Arrivals, error) {
 	if len(a.times) == 0 {
 		return Arrivals{}, ErrNoTimes
 	}
+	if cap(a.times) > 2*len(a.times) {
+		a.times = slices.Clone(a.times)
+	}
 	if a.newestFirst {
 		slices.Reverse(a.times)
 		for i, beforeNewest := range a.times {
@@ -61,6 +64,10 @@ func (f *file) readArrivals(maxTimes int) (Arrivals, error) {
 		Whole: !a.hasFractions && !f.hasDecimalPoint, Moments: a.distinctTimes,
 	}, nil
 }
+
+// manyArrivals is the count at which room for the limit is reserved. Growing further in steps would
+// leave several times as much garbage.
+const manyArrivals = 1_000_000
 
 // arrivalsFile holds the state of reading arrivals.
 type arrivalsFile struct {
@@ -182,7 +189,11 @@ func (f *arrivalsFile) addArrival(text string) error {
 	if due != f.last || len(f.times) == 0 {
 		f.distinctTimes++
 	}
-	f.times, f.last = append(f.times, due), due
+	if len(f.times) == manyArrivals {
+		f.times = slices.Grow(f.times, f.maxTimes-manyArrivals)
+	}
+	f.times = append(f.times, due)
+	f.last = due
 	return nil
 }
 

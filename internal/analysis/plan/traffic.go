@@ -18,6 +18,8 @@ type Traffic struct {
 
 	// smoothed is the most messages by which the steps differ from the recording at any second.
 	smoothed float64
+	// Averaged is true if the steps are the means of intervals, which do not show how messages arrive.
+	Averaged bool
 }
 
 // Limits of recorded traffic. Its steps last a second or more.

@@ -27,7 +27,9 @@ func workloadOf(req *plan.Request) *workload {
 	switch {
 	case req.Traffic != nil:
 		w.traffic = *req.Traffic
-		w.arrivals = arrival.Constant // a recording has its own bursts
+		if !req.Traffic.Averaged { // recorded arrivals have their own bursts
+			w.arrivals = arrival.Constant
+		}
 	case req.Day != nil: // two days, since a backlog may last beyond midnight
 		for _, level := range slices.Concat(req.Day, req.Day) {
 			w.traffic.Add(level*req.Rate, plan.Day.Seconds()/float64(len(req.Day)))

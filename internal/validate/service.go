@@ -8,14 +8,16 @@ import (
 	"spillway/internal/validate/account"
 )
 
-// stillFinishing is how recently a service must have finished a message to count as working on
-// those that it has stored for later.
-const stillFinishing = time.Second
+// stillFinishing returns how recently a service must have finished a message to count as working on those that it
+// has stored for later. One that has worked through most of a long drain may just be slow.
+func stillFinishing(drainTimeout time.Duration) time.Duration {
+	return max(time.Second, min(drainTimeout/5, result.StallTime))
+}
 
 // DoubtUnfinished records that the missing messages need not be lost, if a user's service was still at work
 // when the drain ended. d may be nil.
-func DoubtUnfinished(d *result.Drain, truth *account.Truth) {
-	if d != nil && !d.Completed && d.IdleSeconds < stillFinishing.Seconds() {
+func DoubtUnfinished(d *result.Drain, timeout time.Duration, truth *account.Truth) {
+	if d != nil && !d.Completed && d.IdleSeconds < stillFinishing(timeout).Seconds() {
 		truth.Inconclusive("the service was still applying messages when the drain ended, so it may yet apply the missing ones; raise drain.timeout")
 	}
 }

@@ -3,6 +3,7 @@ package validate
 import (
 	"strings"
 	"testing"
+	"time"
 
 	"spillway/internal/profile"
 	"spillway/internal/result"
@@ -50,11 +51,22 @@ func TestNeverAcked(t *testing.T) {
 
 func TestDoubtUnfinished(t *testing.T) {
 	t.Parallel()
-	for drain, doubted := range map[*result.Drain]bool{nil: false, {Completed: true}: false, {IdleSeconds: 1}: false, {IdleSeconds: 0.9}: true} {
+	for _, row := range []struct {
+		drain   *result.Drain
+		timeout time.Duration
+		doubted bool
+	}{
+		{nil, time.Minute, false},
+		{&result.Drain{Completed: true}, time.Minute, false},
+		{&result.Drain{IdleSeconds: 0.9}, time.Second, true},
+		{&result.Drain{IdleSeconds: 1}, 5 * time.Second, false},
+		{&result.Drain{IdleSeconds: 1.1}, 30 * time.Second, true},
+		{&result.Drain{IdleSeconds: 5}, time.Hour, false},
+	} {
 		truth := account.NewTruth(1)
-		DoubtUnfinished(drain, truth)
-		if truth.Complete() == doubted {
-			t.Errorf("%+v: want doubted = %t", drain, doubted)
+		DoubtUnfinished(row.drain, row.timeout, truth)
+		if truth.Complete() == row.doubted {
+			t.Errorf("%+v after %v: want doubted = %t", row.drain, row.timeout, row.doubted)
 		}
 	}
 }

@@ -116,7 +116,7 @@ func (u *System) doubtUnreported(o *lifecycle.Outcome, isSuspect bool, truth *ac
 	if !isSuspect {
 		u.markDropped(diagnosis.Requeued|diagnosis.Released, truth)
 	}
-	validate.DoubtUnfinished(o.Drain, truth)
+	validate.DoubtUnfinished(o.Drain, u.Profile.Drain.Timeout, truth)
 	switch {
 	case isSuspect:
 		u.suspicion = result.CodeSetupSuspect

@@ -46,14 +46,11 @@ func (c *gateComment) addVerdict() {
 	c.add("**" + word + "** " + markdownSentence(headline) + "\n")
 	notes := slices.DeleteFunc(gateNotes(r), func(note string) bool { return strings.Contains(headline, note) })
 	list := bullets("Cause", problem.Why) + bullets("Fix", problem.Fix) + bullets("Also", others...) + bullets("Note", notes...)
-	if busy := r.Comparison.Busy(); busy.Noisy > 0 && lacksQuiet(r) {
+	if busy := r.Comparison.Busy(); busy.Noisy > 0 && r.LacksQuiet() {
 		list += bullets("Machine", "timings are "+busy.Text()+"; "+busy.Remedy())
 	}
 	c.add(list)
 }
-
-// lacksQuiet reports whether a busy machine may have kept the gate from a verdict.
-func lacksQuiet(r *gate.Report) bool { return r.Status == gate.Undecided || r.TooBusy() }
 
 // gateCause returns what decided the gate, and the other reasons that neither the drills nor the
 // metrics show.
@@ -135,7 +132,7 @@ func (c *gateComment) addFolded() {
 	_, rest := gateMetrics(r)
 	list := bullets("Metric", explainMetrics(r)...) + bullets("Confidence", format.Names(r.Certainty())) + bullets("Base", r.Base) +
 		bullets("Not checked", notChecked(r)...) + bullets("Changed", r.Comparison.Summary("").Settings...) + bullets("Note", r.Reservations()...)
-	if busy := r.Comparison.Busy(); busy.Noisy > 0 && !lacksQuiet(r) {
+	if busy := r.Comparison.Busy(); busy.Noisy > 0 && !r.LacksQuiet() {
 		list += bullets("Machine", "timings are "+busy.Text())
 	}
 	summary := "Details"

@@ -273,6 +273,9 @@ func (r *Report) TooBusy() bool {
 	return (r.LacksPairs() || r.LacksData()) && r.Comparison.Busy().Invalid > 0
 }
 
+// LacksQuiet reports whether a quieter machine might have given the gate a verdict.
+func (r *Report) LacksQuiet() bool { return r.Status == Undecided && !r.StaysUndecided() || r.TooBusy() }
+
 // ErrNoDoneSignal explains that a gate has nothing to judge because a user's service does not
 // report completed messages.
 var ErrNoDoneSignal = errors.New("spillway cannot see which messages the service has completed; set service.done.sql, event or command in its profile")

@@ -113,7 +113,9 @@ CREATE TRIGGER discard BEFORE INSERT ON reservations FOR EACH ROW WHEN (NEW.coun
 	c.args = append(c.args, "--json")
 	var answer gate.Answer
 	must.Do(t, json.Unmarshal([]byte(spillway(t, c).stdout), &answer)) // it reuses the runs, which are too few for a pass
-	if !slices.ContainsFunc(answer.Checks, func(c gate.CheckAnswer) bool { return c.Name == "outcome table reservations" && c.Status == gate.Accepted }) {
+	if !slices.ContainsFunc(answer.Checks, func(c gate.CheckAnswer) bool {
+		return c.Name == "outcome table reservations" && c.Status == gate.Accepted
+	}) {
 		t.Errorf("with %q: %s\n%+v", trailers, answer.Headline, answer.Checks)
 	}
 }

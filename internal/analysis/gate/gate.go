@@ -274,7 +274,9 @@ func (r *Report) TooBusy() bool {
 }
 
 // LacksQuiet reports whether a quieter machine might have given the gate a verdict.
-func (r *Report) LacksQuiet() bool { return r.Status == Undecided && !r.StaysUndecided() || r.TooBusy() }
+func (r *Report) LacksQuiet() bool {
+	return r.Status == Undecided && !r.StaysUndecided() || r.TooBusy()
+}
 
 // ErrNoDoneSignal explains that a gate has nothing to judge because a user's service does not
 // report completed messages.

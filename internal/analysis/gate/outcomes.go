@@ -74,6 +74,10 @@ func (s *outcomeSamples) check(c *compare.Comparison, all []*outcomeSamples) (ch
 	change := &outcomeChange{s, s.worsening()}
 	check = Check{Name: outcomePrefix + s.label(), Status: Info, Conclusive: true, standsAlone: true, outcome: change}
 	switch improvement := s.swapped().worsening(); {
+	case s.mayBeExempted(c):
+		change.share = 0
+		check.Status = Unknown
+		check.Reason = fmt.Sprintf("only one side has counted %s, and the change edits %s", s.name, exemptingKeys[s.kind])
 	case s.isOnlyInBaseline():
 		change.share = shareWith(s.a)
 		s.judgeRemoval(&check, c, all)
@@ -100,6 +104,16 @@ func (s *outcomeSamples) check(c *compare.Comparison, all []*outcomeSamples) (ch
 		return check, false
 	}
 	return check, true
+}
+
+// exemptingKeys are the profile keys that keep a run from counting a table or a route.
+var exemptingKeys = map[result.OutcomeKind]string{result.OutcomeTable: "service.writes.ignore", result.OutcomeEvent: "service.best_effort"}
+
+// mayBeExempted reports whether an edit of the profile may be why only one side has a table or a route.
+func (s *outcomeSamples) mayBeExempted(c *compare.Comparison) bool {
+	key, canBeExempted := exemptingKeys[s.kind]
+	isEdited := slices.ContainsFunc(c.Settings, func(d compare.Difference) bool { return strings.HasPrefix(d.Path, key) })
+	return canBeExempted && isEdited && (s.isOnlyInBaseline() || s.swapped().isOnlyInBaseline()) && !listsEffectIn(c, s.name)
 }
 
 // judgeRemoval judges a table or a route that no message reaches any more. That is a note, unless the candidate's

@@ -122,6 +122,10 @@ func listsBills(r *result.Result) {
 	r.Profile = json.RawMessage(`{"service":{"queue":"orders","writes":{"effects":["bills"]}}}`)
 }
 
+func ignoresInbox(r *result.Result) {
+	r.Profile = json.RawMessage(`{"service":{"queue":"orders","writes":{"effects":["invoices.total"],"ignore":["inbox"]}}}`)
+}
+
 func TestOutcomes(t *testing.T) {
 	t.Parallel()
 	base := handler(bills)
@@ -149,6 +153,7 @@ func TestOutcomes(t *testing.T) {
 		"ignores fewer":           {ignoresSome, base, nil, gate.Pass, 4, "all messages write invoices; in the base 95 % did"},
 		"adds a table":            {base, base.unless(always, inbox, invoices, "effect", billed, "table audit"), nil, gate.Pass, 4, "all messages now write audit; in the base none did"},
 		"drops a table":           {base, base.unless(always, invoices, "effect", billed), nil, gate.Pass, 4, "; no longer written: inbox"},
+		"ignores a table":         {base, base.unless(always, invoices, "effect", billed), ignoresInbox, gate.Pass, 4, "outcome table inbox not checked"},
 		"renames a table":         {base, renamed, listsBills, gate.Pass, 4, "the messages no longer write invoices at all"},
 		"lists the old name":      {base, renamed, nil, gate.Undecided, 4, "no message writes invoices any more, but service.writes.effects still lists it"},
 		"renames and drops":       {base, renamed.unless(everyTwentieth, inbox, "effect", billed), listsBills, gate.Fail, 2, "5 % of the messages no longer write bills"},

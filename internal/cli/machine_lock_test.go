@@ -51,11 +51,12 @@ func TestLockMachine_keepsTheLockBetweenSteps(t *testing.T) {
 
 // It is not parallel, because it sets TMPDIR.
 func TestLockMachine_endsWithTheCommand(t *testing.T) {
-	t.Setenv("TMPDIR", t.TempDir())
+	dir := t.TempDir()
+	t.Setenv("TMPDIR", dir)
 	if code, _, errs := runCommand(t, "", "search", "steady", "--uri", "invalid", "-o", t.TempDir()); code != result.ExitUsage {
 		t.Fatalf("exit %d, want the error of the address: %s", code, errs)
 	}
-	must.Get(os.Stat(filepath.Join(os.TempDir(), "spillway-machine.lock")))(t)
+	must.Get(os.Stat(filepath.Join(dir, "spillway-machine.lock")))(t)
 	lock := must.Get(stack.LockMachine(canceled(t), "sweep", func(stack.MachineWait) {}))(t) // any wait would fail
 	must.Do(t, lock.Close())
 }

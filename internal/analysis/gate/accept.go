@@ -135,7 +135,7 @@ func (r *Report) changeNotes() (out []string) {
 		out = append(out, "accepted: "+format.Clauses(r.AcceptedFor...))
 	}
 	if introduction, trailers := r.HowToAccept(); len(trailers) > 0 {
-		out = append(out, fmt.Sprintf(`to accept: %s "%s"`, introduction, strings.Join(trailers, `" and "`)))
+		out = append(out, "to accept: "+introduction+` "`+strings.Join(trailers, `" and "`)+`"`)
 	}
 	if r.Base != "" {
 		out = append(out, "base: "+format.Clauses(r.Base))

@@ -172,27 +172,33 @@ func boundText(bound float64, relative bool) string {
 	return format.Exact(short) + suffix
 }
 
-// boundedTrailers returns the trailers that would accept what has kept the gate from passing, or nil if they cannot. They
-// include the costs that were beyond their limit in every pair, since a longer gate would fail those too.
+// boundedTrailers returns the trailers that would accept what has kept the gate from passing, or nil if a failure
+// would remain. They include the costs that were beyond their limit in every pair, since a longer gate would fail those too.
 func (r *Report) boundedTrailers() (lines []string) {
 	if r.Status != Fail && !r.StaysUndecided() {
 		return nil
 	}
 	for _, c := range r.Checks {
-		blocks := c.Status == Fail || c.Status == Undecided && (c.IsDrill() || c.IsOutcome() && c.Conclusive)
-		switch name := c.trailerName(); {
-		case blocks && name == "" && !r.followsFromParking(&c):
-			return nil
-		case name != "" && (blocks || c.Status != Accepted && c.Status != Info && c.isAlwaysBeyondLimit()):
+		switch {
+		case c.trailerName() != "" && c.needsTrailer():
 			lines = append(lines, c.suggestedTrailer())
+		case c.Status == Fail && !r.followsFromParking(&c):
+			return nil
 		}
 	}
 	return lines
 }
 
+func (c *Check) needsTrailer() bool {
+	if c.IsOutcome() {
+		return c.Status == Fail || c.Status == Undecided && c.Conclusive
+	}
+	return c.Status == Fail || c.Status != Accepted && c.Status != Info && c.isAlwaysBeyondLimit()
+}
+
 // isAlwaysBeyondLimit reports whether every pair has exceeded the limit of a metric.
 func (c *Check) isAlwaysBeyondLimit() bool {
-	if c.Row == nil || c.Row.NoData != "" || c.Worse <= c.Allowed || len(c.Row.Ratios) == 0 {
+	if c.Row.NoData != "" || c.Worse <= c.Allowed || len(c.Row.Ratios) == 0 {
 		return false
 	}
 	by := increases(c.Row)
@@ -217,17 +223,21 @@ func (r *Report) parkedOnPurpose() float64 {
 	return 0
 }
 
+// skippedOnPurpose returns the share of the messages with a new mishap that does not count against the change.
+func (r *Report) skippedOnPurpose(kind result.OutcomeKind) float64 {
+	for _, c := range r.Checks {
+		if c.IsOutcome() && c.outcome.kind == kind && (c.Status == Accepted || c.Status == Info) {
+			return c.outcome.share
+		}
+	}
+	return 0
+}
+
 // excuseSkipped takes the verdict from what must follow if messages are parked or skipped on purpose: a lower goodput,
 // the runs' check of parked messages, and the checks that a run cannot make without a commit for each message.
 func (r *Report) excuseSkipped() {
-	skipped := map[result.OutcomeKind]float64{}
-	for _, c := range r.Checks {
-		if c.IsOutcome() && c.outcome.isMishap() && (c.Status == Accepted || c.Status == Info) {
-			skipped[c.outcome.kind] = c.outcome.share
-		}
-	}
-	parked := skipped[result.OutcomeParked]
-	vanished := skipped[result.OutcomeVanished]
+	parked := r.skippedOnPurpose(result.OutcomeParked)
+	vanished := r.skippedOnPurpose(result.OutcomeVanished)
 	for i := range r.Checks {
 		switch c := &r.Checks[i]; {
 		case parked+vanished > 0 && c.Name == pathGoodput && c.Row != nil && c.Row.NoData == "" && (1+c.Worse)*(1-parked-vanished) <= 1+c.Allowed:

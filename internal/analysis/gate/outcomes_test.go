@@ -311,6 +311,21 @@ func TestAllow_saysWhyATrailerHasNoEffect(t *testing.T) {
 	}
 }
 
+func TestAllow_isPrintedBesideAnInconclusiveDrill(t *testing.T) {
+	t.Parallel()
+	drills := scripted(t, map[string]string{"b one": "www", "a one": "ppp"}, "one")
+	r := must.Get(gated(t, gate.Gate{Drills: drills}, func(s compare.Step, r *result.Result) error {
+		if s.Side == compare.B {
+			r.Work.CommitsPerMessage = new(2.0)
+		}
+		return nil
+	}))(t)
+	r.Base = "main"
+	if got := printedTrailers(r); !slices.Equal(got, []string{"work.commits_per_message by 1.5; REASON"}) {
+		t.Errorf("trailers %q for %s", got, r.Headline())
+	}
+}
+
 func TestAllow_aLaterLoopStillFails(t *testing.T) {
 	t.Parallel()
 	gated := func(change func(*gatetest.Service), trailers []string) *gate.Report {

@@ -61,6 +61,7 @@ type Throughput struct {
 	Backlogged bool
 }
 
+// ThroughputOf returns the rate that a run reached.
 func ThroughputOf(r Run) Throughput {
 	t := Throughput{Run: r, Rate: backloggedRate(r)}
 	if b := r.Result.Backlog; b != nil && b.ProcessedPerSecond != nil && t.Rate == 0 && !r.Result.AcksEarly() {

@@ -186,18 +186,9 @@ func (l *layout) chooseTimeColumn(data []textfile.Row) bool {
 	bestRank := 0
 	increasingColumns := 0
 	for i := range l.width {
-		rank := 0
-		if name := words(l.name(i)); len(name) > 0 && name[0] == "time" && (len(name) == 1 || unitOf(l.name(i)) != nil) {
-			rank += 4
-		}
-		if isTimeName(l.name(i)) {
-			rank++
-		}
-		if holdsDates(data, i) {
-			rank += 2
-		}
-		if rank > bestRank {
-			l.column, bestRank = i, rank
+		if rank := l.timeRank(data, i); rank > bestRank {
+			l.column = i
+			bestRank = rank
 		}
 		if isIncreasing(data, i) {
 			increasingColumns++
@@ -208,6 +199,20 @@ func (l *layout) chooseTimeColumn(data []textfile.Row) bool {
 		return true
 	}
 	return bestRank > 0 || l.width == 1 || increasingColumns < 2 && !hasKeyword(l.name(0), idWords) && !hasKeyword(l.name(0), countWords)
+}
+
+// timeRank is higher for a column that is more likely to hold the times, and 0 if nothing suggests that.
+func (l *layout) timeRank(data []textfile.Row, column int) (rank int) {
+	if name := words(l.name(column)); len(name) > 0 && name[0] == "time" && (len(name) == 1 || unitOf(l.name(column)) != nil) {
+		rank += 4
+	}
+	if isTimeName(l.name(column)) {
+		rank++
+	}
+	if holdsDates(data, column) {
+		rank += 2
+	}
+	return rank
 }
 
 // holdsTimes reports whether a column has dates, or numbers in order. One that is named

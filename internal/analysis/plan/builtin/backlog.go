@@ -80,7 +80,10 @@ func (pl *planner) addDrainTable() error {
 		}
 		b := other.tightestBound()
 		rate := b.rate / pl.attemptRate(1)
-		pl.plan.Drain = append(pl.plan.Drain, plan.DrainRow{workers, other.drainTime(f), rate * pl.totalQueues(), b.name, !pl.calibration.untested(rate * float64(pl.req.Queues))})
+		pl.plan.Drain = append(pl.plan.Drain, plan.DrainRow{
+			Workers: workers, Seconds: other.drainTime(f), RatePerSecond: rate * pl.totalQueues(), LimitedBy: b.name,
+			Measured: !pl.calibration.untested(rate * float64(pl.req.Queues)),
+		})
 		if b != other.workerBound() && workers >= pl.planned.Workers.Count {
 			break
 		}

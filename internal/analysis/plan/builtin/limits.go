@@ -19,7 +19,7 @@ func (pl *planner) addLimits() error {
 	attemptsPerMessage := pl.attemptRate(1)
 	add := func(what string, rate float64) {
 		if what != "" && rate > 0 && !math.IsInf(rate, 1) {
-			pl.plan.Limits = append(pl.plan.Limits, plan.Limit{what, rate})
+			pl.plan.Limits = append(pl.plan.Limits, plan.Limit{What: what, RatePerSecond: rate})
 		}
 	}
 	for _, b := range pl.bounds() {

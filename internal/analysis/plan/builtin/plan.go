@@ -193,5 +193,5 @@ func (pl *planner) loadDuration() time.Duration {
 }
 
 func (pl *planner) addSetting(path, value, reason string) {
-	pl.plan.Settings = append(pl.plan.Settings, plan.Setting{path, value, reason})
+	pl.plan.Settings = append(pl.plan.Settings, plan.Setting{Path: path, Value: value, Reason: reason})
 }

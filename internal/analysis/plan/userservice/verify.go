@@ -70,7 +70,10 @@ func (a *Answer) NewCheck(length time.Duration) (*plan.Check, error) {
 			return check.DescribeLoad(), a.steadyRows(check, r), nil
 		}
 	}
-	return check, check.Prepare(a.model.profile, sets)
+	if err := check.Prepare(a.model.profile, sets); err != nil {
+		return nil, err
+	}
+	return check, nil
 }
 
 // steadyRows predicts only the drain time of a backlog, or else that the service keeps up.

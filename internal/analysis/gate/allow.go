@@ -101,7 +101,6 @@ func (c *Check) applyAllowance(a allowance) bool {
 	const standardErrors = 2
 	if c.IsOutcome() && c.Status == Fail && c.outcome.shareBound(-standardErrors) <= a.bound { // other messages may have a lower share
 		c.Conclusive = false
-		c.proven = false
 	}
 	return false
 }

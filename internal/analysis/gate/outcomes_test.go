@@ -62,6 +62,7 @@ func handled(h handler, id string, seed uint64, source *rand.Rand) *result.Resul
 	r := s.Result(id, source)
 	r.Run.Seed = seed
 	r.Observed = result.SeeAll
+	r.Checks = result.Checks{{Name: result.CheckLoss, Status: result.CheckPass}}
 	r.Profile = json.RawMessage(`{"service":{"queue":"orders","writes":{"effects":["invoices.total"]}}}`)
 	contents := rand.New(rand.NewPCG(seed, 0))
 	labels := []string{"parked", "vanished", "effect"}
@@ -288,6 +289,17 @@ func TestAllow_acceptsOneOutcomeUpToItsBound(t *testing.T) {
 		if r := gatedHandlers(t, 1, bills, now, nil, trailers...); r.Status != gate.Fail {
 			t.Errorf("%s: %s", name, r.Headline())
 		}
+	}
+}
+
+// The runs cannot check the loss of messages without a commit, which must not make the gate invalid.
+func TestAllow_failsJustBeyondItsBound(t *testing.T) {
+	t.Parallel()
+	r := gatedHandlers(t, 1, bills, handler(bills).unless(everyTwentieth, "vanished"), func(r *result.Result) {
+		r.Checks = result.Checks{{Name: result.CheckLoss, Status: result.CheckUnknown}}
+	}, "vanished by 4.9%")
+	if r.Status != gate.Fail || !strings.Contains(r.Headline(), "more than the trailer's 4.9%") {
+		t.Error(r.Headline())
 	}
 }
 

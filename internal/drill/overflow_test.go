@@ -56,7 +56,7 @@ func TestApply_namesEachDoubtThatHasAFix(t *testing.T) {
 	t.Parallel()
 	unseen := result.Finding{Code: result.CodeEffectNotCompared, What: "cache is unlogged", Fix: "log it"}
 	differs := result.Finding{Code: result.CodeWritesDiffer, What: "audit differs", Fix: "list it", OrFix: "ignore it"}
-	j := Judgement{Judgement: trial.Judgement{Status: Inconclusive, Summary: unseen.Headline(), Failures: []result.Finding{unseen, differs}}}
+	j := Judgement{Judgement: trial.Judgement{Status: Inconclusive, Summary: unseen.Headline(), Failures: []result.Finding{unseen, differs}, SummaryIsFirstFailure: true}}
 	var o Outcome
 	j.Apply(&o)
 	if !slices.Equal(o.Notes, []string{differs.What}) || len(o.Remedies) != 3 {

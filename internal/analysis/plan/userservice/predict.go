@@ -82,7 +82,7 @@ func Predict(m *Model, s Scenario) (p Prediction, err error) {
 	}
 	p.Scenario = s
 	p.Utilisation = result.Number(s.Peak / s.Capacity)
-	if m.attempts.failShareKnown && m.retries.current.Attempts > 0 {
+	if m.attempts.failShareKnown && m.retries.current.Attempts > 0 && s.Retries.Attempts > 0 {
 		p.ParkedPerDay = result.Number(plan.ParkedIn(plan.Day, s.Traffic.FinalRate(), s.FailShare, s.Retries.Attempts))
 	}
 	return p, err

@@ -99,6 +99,7 @@ var pathNames = map[string]string{
 	"utilization.ack_batch_mean":              "Mean ack batch",
 	"utilization.database_connections":        "Database connections",
 	"utilization.fastest_ack_seconds":         "Fastest ack",
+	"utilization.dependency_slots":            "Busy slots of the dependency",
 	"utilization.main_thread":                 "Busiest main thread of the service",
 	"utilization.sessions_at_peak":            "Database sessions at their peak",
 	"utilization.database_round_trip_seconds": "Database round trip",

@@ -80,6 +80,10 @@ type Utilization struct {
 	FastestAckSeconds *float64 `json:"fastest_ack_seconds"` // shortest time from a delivery to its ack, in the entire run
 	AckBatchMean      *float64 `json:"ack_batch_mean"`      // deliveries that it acked together, in the entire run
 
+	// DependencySlots is the share of service.dependency.slots that was busy, with failed calls too; nil
+	// unless the stand-in has slots and a processing time.
+	DependencySlots *float64 `json:"dependency_slots,omitempty"`
+
 	// MainThread is the share of time in which the busiest main thread of a service's processes ran, or
 	// waited for a CPU; null except on Linux.
 	MainThread *float64 `json:"main_thread"`

@@ -67,6 +67,9 @@ func StartDependency(cfg DependencyConfig) (d *Dependency, err error) {
 	return d, err
 }
 
+// SlotTime is Remote.SlotTime.
+func (d *Dependency) SlotTime() time.Duration { return d.remote.SlotTime() }
+
 // ServeHTTP implements http.Handler.
 func (d *Dependency) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	body, tooLarge, err := readBody(r)

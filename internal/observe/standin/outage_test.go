@@ -71,6 +71,9 @@ func TestDependency_queuesCallsBeyondItsSlots(t *testing.T) {
 		if want := map[time.Duration]int{time.Second: 2, 2 * time.Second: 2, 3 * time.Second: 1}; !maps.Equal(got, want) {
 			t.Errorf("latencies %v, want %v", got, want)
 		}
+		if busy := d.SlotTime(); busy != 2500*time.Millisecond {
+			t.Errorf("the mean slot was busy for %v, want 2.5s", busy)
+		}
 	})
 }
 

@@ -3,6 +3,7 @@ package standin
 import (
 	"math/rand/v2"
 	"net/http"
+	"sync/atomic"
 	"time"
 
 	"spillway/internal/profile"
@@ -15,11 +16,13 @@ type Remote struct {
 	settings profile.Remote
 	capacity *service.SharedCapacity
 	start    time.Time
+	slots    int
+	served   atomic.Int64 // calls that have had their processing time
 }
 
 // NewRemote returns an API that processes up to slots calls at once, or any number for 0.
 func NewRemote(settings profile.Remote, slots int) *Remote {
-	return &Remote{settings: settings, capacity: service.NewSharedCapacity(slots), start: time.Now()}
+	return &Remote{settings: settings, capacity: service.NewSharedCapacity(slots), start: time.Now(), slots: slots}
 }
 
 // Process waits for a slot and for the processing time, even if the caller gives up, as a real API
@@ -28,6 +31,7 @@ func (r *Remote) Process() (status int, hasEffect bool) {
 	s := &r.settings
 	if s.Time > 0 {
 		<-time.NewTimer(r.capacity.Call(time.Since(r.start), s.Time)).C
+		r.served.Add(1)
 	}
 	switch draw := rand.Float64(); {
 	case draw < s.Busy:
@@ -39,4 +43,9 @@ func (r *Remote) Process() (status int, hasEffect bool) {
 	default:
 		return http.StatusOK, true
 	}
+}
+
+// SlotTime returns for how long the mean slot has been busy with the calls that have finished.
+func (r *Remote) SlotTime() time.Duration {
+	return time.Duration(r.served.Load()) * r.settings.Time / time.Duration(max(1, r.slots))
 }

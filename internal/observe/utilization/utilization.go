@@ -38,6 +38,7 @@ type Config struct {
 	Database *postgres.Sampler
 
 	MainThreads func() map[int]time.Duration // see child.Tree.MainThreads
+	SlotTime    func() time.Duration         // see standin.Remote.SlotTime
 }
 
 // Meter is the part that samples utilization.
@@ -52,6 +53,7 @@ type Meter struct {
 	span         time.Duration
 	blocked      time.Duration
 	mainThreads  []map[int]time.Duration // one reading for each call of Measure
+	slotTime     time.Duration
 	workers      int
 	meanWorkers  mean
 	prefetch     mean
@@ -179,6 +181,9 @@ func (m *Meter) Measure(_ context.Context, at time.Duration) {
 	if m.cfg.MainThreads != nil {
 		m.mainThreads = append(m.mainThreads, m.cfg.MainThreads())
 	}
+	if m.cfg.SlotTime != nil {
+		m.slotTime = m.cfg.SlotTime() - m.slotTime
+	}
 	m.span, m.blocked = at-m.span, m.cfg.Blocked(at)-m.blocked // the first call stores the initial values, and the second turns them into differences
 }
 
@@ -206,6 +211,9 @@ func (m *Meter) Report(_ *lifecycle.Outcome, res *result.Result, _ *validate.Fin
 		u.AckBatchMean = result.Number(h.AckBatch)
 	}
 	u.BrokerBlocked, u.MainThread = share(m.blocked, m.span.Seconds()), m.busiestMainThread()
+	if m.cfg.SlotTime != nil {
+		u.DependencySlots = share(m.slotTime, m.span.Seconds())
+	}
 	if u.BrokerFlow == nil && m.flowErr != nil {
 		u.Unknown = append(u.Unknown, "The broker's flow state is unknown: "+m.flowErr.Error()+".")
 	}

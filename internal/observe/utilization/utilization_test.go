@@ -194,6 +194,19 @@ func TestMeter_service(t *testing.T) {
 	}
 }
 
+func TestMeter_dependencySlots(t *testing.T) {
+	t.Parallel()
+	c := config()
+	busy := time.Hour // before the measured load
+	c.SlotTime = func() time.Duration {
+		busy += 4 * time.Second
+		return busy
+	}
+	if share := *measure(t, c, func(*Meter) {}).DependencySlots; share != 0.4 {
+		t.Errorf("the slots were busy for %v of the time, want 0.4", share)
+	}
+}
+
 func TestDatabaseSamples_peak(t *testing.T) {
 	t.Parallel()
 	for name, tt := range map[string]struct {

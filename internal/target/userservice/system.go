@@ -225,6 +225,9 @@ func (u *System) configureMeter(c *utilization.Config) {
 	if u.service != nil {
 		c.MainThreads = u.service.MainThreads
 	}
+	if d := &u.Profile.Service.Dependency; u.dependency != nil && d.Slots > 0 && d.Time > 0 {
+		c.SlotTime = u.dependency.SlotTime
+	}
 	if u.tap == nil || !u.tapNamesDeliveries() {
 		return
 	}

@@ -78,7 +78,7 @@ func (r *run) prefetchMayLimit() bool {
 }
 
 func (r *run) neededPrefetch() float64 {
-	return math.Ceil(float64(r.servicePrefetch()) * max(r.targetRate()/r.done, 1/targetUtilization))
+	return math.Ceil(float64(r.servicePrefetch()) * max(r.reachableRate()/r.done, 1/targetUtilization))
 }
 
 // servicePrefetch returns the prefetch of the service's work queue, or 0 if it is unknown or

@@ -125,8 +125,8 @@ func (r *run) workers() float64 {
 	if scaled := r.result.Signals.WorkersMax; scaled != nil {
 		n = max(n, int(*scaled))
 	}
-	if k := &r.profile.Kafka; r.profile.Broker == profile.BrokerKafka && k.Group != profile.GroupShare && k.Partitions > 0 {
-		n = min(n, k.Partitions)
+	if partitions := r.partitions(); partitions > 0 {
+		n = min(n, partitions)
 	}
 	return float64(n)
 }

@@ -10,7 +10,10 @@ import (
 
 // serviceRules explain waits for a user's service, which is observed only from outside. The first
 // that applies wins.
-var serviceRules = []rule{serviceLimit(serviceLock), serviceTimeout, serviceSlowFailures, serviceLimit(serviceHoarding), serviceLimit(servicePrefetchTrip), serviceLimit(serviceWork)}
+var serviceRules = []rule{
+	serviceLimit(serviceLock), serviceTimeout, serviceDependency, serviceSlowFailures,
+	serviceLimit(serviceHoarding), serviceLimit(servicePrefetchTrip), serviceLimit(serviceWork),
+}
 
 // workRules explain where a saturated service spends its time. A lack of CPU also keeps transactions
 // open, so it comes before them; a repeated statement also costs CPU, so it comes first.
@@ -35,7 +38,9 @@ func serviceLimit(limit rule) rule {
 		r.doubtSplit(f)
 		r.doubtCPU(f)
 		r.doubtLock(f)
-		f.evidence, f.steady = sentences(f.evidence, r.sleeps(), r.holding()), r.steady()
+		f.evidence = sentences(f.evidence, r.sleeps(), r.holding(), r.idleInstances())
+		f.advice.text = sentences(f.advice.text, r.nextLimit())
+		f.steady = r.steady()
 		return f
 	})
 }
@@ -228,10 +233,4 @@ func (r *run) askForDone() string {
 		return ""
 	}
 	return "Set service.done to see where the time goes."
-}
-
-func (r *run) adviseInstances(f *finding) {
-	if !r.profile.ServiceAlreadyRunning() {
-		f.advice.raise("service.count", int(r.instances()), r.instances()*r.targetRate()/r.done)
-	}
 }

@@ -165,3 +165,50 @@ func TestFind_serviceWhoseEffectsAreNotSeen(t *testing.T) {
 		}
 	}
 }
+
+func dependencyBusy(share float64) change {
+	return func(r *result.Result) { r.Utilization.DependencySlots = &share }
+}
+
+// The service handles 50 of 100 msg/s, so the advice is sized for 2.86 times its rate.
+func TestFind_serviceBehindALimit(t *testing.T) {
+	t.Parallel()
+	const (
+		dependency = ownService + " service.dependency.slots=6 service.dependency.time=100ms service.env.API={{dependency}}"
+		kafka      = "broker=kafka service.command=[app] service.queue=work message.body=body.json"
+	)
+	outside := holds(40, 3, 0.08)
+	for name, tt := range map[string]struct {
+		profile string
+		changes []change
+		want    string // the name and the settings
+		says    string
+	}{
+		"a full dependency":      {dependency, []change{outside, dependencyBusy(0.83), others(0.9)}, "concurrency", "The dependency is full: it serves at most 60 calls/s"},
+		"behind a full prefetch": {dependency, []change{holds(8, 7.4, 0.018), dependencyBusy(0.99)}, "concurrency", "Call the dependency less often"},
+		"filled by retries":      {dependency, []change{holds(20, 20, 0.1), failsAfter(0.5, 900), dependencyBusy(1)}, "concurrency", "Make fewer calls at once"},
+		"half full":              {dependency, []change{outside, dependencyBusy(0.5)}, "concurrency service.count=2", "allow at most about 100 msg/s"},
+		"half full, by prefetch": {dependency, []change{holds(1, 1, 0.018), dependencyBusy(0.5)}, "prefetch", "Try a prefetch of 2 "},
+		"nearly idle":            {dependency, []change{outside, dependencyBusy(0.1)}, "concurrency service.count=3", "shared dependency. Try"},
+		"never called":           {dependency, []change{outside, dependencyBusy(0)}, "concurrency service.count=3", "shared dependency. Try"},
+
+		"enough partitions":        {kafka + " kafka.partitions=6", []change{outside}, "concurrency service.count=3", "shared dependency. Try"},
+		"an uneven assignment":     {kafka + " kafka.partitions=4", []change{outside}, "concurrency service.count=4", ""},
+		"too few partitions":       {kafka + " kafka.partitions=2", []change{outside}, "concurrency kafka.partitions=3 service.count=3", "takes 3 partitions, and the topic has 2"},
+		"idle instances":           {kafka + " kafka.partitions=6 service.count=12", []change{outside}, "concurrency kafka.partitions=18 service.count=18", "Only 6 of its 12 instances"},
+		"enough idle instances":    {kafka + " kafka.partitions=2 service.count=12", []change{outside}, "concurrency kafka.partitions=12", "takes 6 partitions"},
+		"a partition per instance": {kafka, []change{outside}, "concurrency service.count=3", "takes 3 partitions."},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			r := resultOf(tt.changes)
+			p := profileOf(t, tt.profile)
+			b := bottleneck.Find(r, p)
+			got := strings.Join(append([]string{b.Name}, b.Set...), " ")
+			if got != tt.want || !strings.Contains(b.String(), tt.says) {
+				t.Errorf("got %q, want %q with the words %q:\n%s", got, tt.want, tt.says, b)
+			}
+			checkWithoutEachMeasure(t, r, p)
+		})
+	}
+}

@@ -57,8 +57,6 @@ func (r *run) splitService() split {
 	return s
 }
 
-func (r *run) instances() float64 { return float64(max(1, r.profile.Service.Count)) }
-
 // dominates reports whether a part is most of the time, and long enough to be worth shortening.
 func (s *split) dominates(part float64) bool { return part >= slow && part >= dominant*s.total }
 

@@ -1,0 +1,51 @@
+package bottleneck
+
+import (
+	"fmt"
+
+	"spillway/internal/result"
+)
+
+// This file has the rules for the slots of the stand-in dependency, which all instances of a service share.
+
+// serviceDependency applies if those slots are full. The other rules would take the handlers that wait
+// for a slot for busy ones, and advise more of them. Its name is that of serviceSlots.
+func serviceDependency(r *run) *finding {
+	busy := orNaN(r.util.DependencySlots)
+	if !(busy >= saturated) {
+		return nil
+	}
+	f := &finding{
+		names: []string{result.BottleneckConcurrency}, causedByProfile: true, shared: true,
+		evidence: fmt.Sprintf("The dependency is full: it serves at most %s calls/s, and its slots (%d) are busy %s of the time. %s",
+			number(r.dependencyCalls()), r.profile.Service.Dependency.Slots, percent(busy), r.rateEvidence()),
+		advice: advice{text: "Call the dependency less often, or raise its capacity. More instances, handlers or prefetch cannot exceed it."},
+	}
+	if share := r.failedShare(); share >= significant {
+		f.evidence += fmt.Sprintf(" %s of the attempts fail, and a call takes a slot even if it fails or its caller times out.", percent(share))
+		f.advice.text = sentences("Make fewer calls at once, and delay the retries.", f.advice.text)
+	}
+	return f
+}
+
+// dependencyCalls returns the dependency's capacity in calls per second.
+func (r *run) dependencyCalls() float64 {
+	d := &r.profile.Service.Dependency
+	return float64(d.Slots) / d.Time.Seconds()
+}
+
+// reachableRate returns the target rate, or the rate that fills the dependency if that is lower.
+func (r *run) reachableRate() float64 {
+	if full := r.done / orNaN(r.util.DependencySlots); full < r.targetRate() {
+		return full
+	}
+	return r.targetRate()
+}
+
+// nextLimit returns a sentence if the dependency will be full before the target rate, or "".
+func (r *run) nextLimit() string {
+	if rate := r.reachableRate(); rate > 0 && rate < r.targetRate() {
+		return fmt.Sprintf("The dependency's %s calls/s allow at most about %s msg/s.", number(r.dependencyCalls()), number(rate))
+	}
+	return ""
+}

@@ -1,0 +1,71 @@
+package bottleneck
+
+import (
+	"fmt"
+	"math"
+
+	"spillway/internal/profile"
+)
+
+// This file sizes the instances of a user's service. A Kafka consumer group assigns each partition to one
+// consumer, and an instance is taken to be one consumer.
+
+// instances returns the number of instances that could receive messages.
+func (r *run) instances() float64 {
+	n := max(1, r.profile.Service.Count)
+	if partitions := r.partitions(); partitions > 0 {
+		n = min(n, partitions)
+	}
+	return float64(n)
+}
+
+func (r *run) inConsumerGroup() bool {
+	return r.profile.Broker == profile.BrokerKafka && r.profile.Kafka.Group != profile.GroupShare
+}
+
+// partitions returns the number of partitions that caps the consumers, or 0 if the profile sets none.
+func (r *run) partitions() int {
+	if !r.inConsumerGroup() {
+		return 0
+	}
+	return r.profile.Kafka.Partitions
+}
+
+// idleInstances returns a sentence if some instances have no partition, or "".
+func (r *run) idleInstances() string {
+	if count := r.profile.Service.Count; float64(count) > r.instances() {
+		return fmt.Sprintf("Only %d of its %d instances can have a partition.", r.partitions(), count)
+	}
+	return ""
+}
+
+// adviseInstances advises the instances for the reachable rate, and the partitions that they need.
+func (r *run) adviseInstances(f *finding) {
+	needed := int(math.Ceil(finite(r.instances() * r.reachableRate() / r.done)))
+	count := max(1, r.profile.Service.Count)
+	partitions := r.partitions()
+	a := &f.advice
+	switch {
+	case r.profile.ServiceAlreadyRunning():
+		if r.inConsumerGroup() {
+			a.text = sentences(a.text, "Instances beyond the topic's partitions are idle.")
+		}
+		return
+	case needed == 0 || !r.inConsumerGroup():
+	case needed <= partitions:
+		needed = evenInstances(needed, partitions)
+	case partitions == 0: // the run creates one for each instance
+		a.text = sentences(a.text, fmt.Sprintf("Each instance needs a partition: that takes %d partitions.", needed))
+	default:
+		a.text = sentences(a.text, fmt.Sprintf("Each instance needs a partition: that takes %d partitions, and the topic has %d.", needed, partitions))
+		a.raise("kafka.partitions", partitions, float64(max(needed, count)))
+	}
+	a.raise("service.count", count, float64(needed))
+}
+
+// evenInstances returns the fewest instances of which none gets more than 1/needed of the partitions. With 6
+// partitions, 4 or 5 instances keep up with no more than 3 do, because one of them still has 2.
+func evenInstances(needed, partitions int) int {
+	each := partitions / needed
+	return (partitions + each - 1) / each
+}

@@ -15,6 +15,7 @@ import (
 	"spillway/internal/broker/admin"
 	"spillway/internal/broker/topology"
 	"spillway/internal/profile"
+	"spillway/internal/traffic/sample"
 )
 
 type initFlags struct {
@@ -94,7 +95,8 @@ func (a *app) init(ctx context.Context, dir string, f *initFlags) error {
 	d.URL = f.request
 	d.useBroker(f.broker)
 	if f.message != "" {
-		s, err := interruptible(a, func() (sample, error) { return readSample(f.message, path.Base(cmp.Or(f.request, queue))) })
+		service := sample.Service{Subject: path.Base(cmp.Or(f.request, queue)), Running: f.running}
+		s, err := interruptible(a, func() (sample.Draft, error) { return sample.Read(f.message, service) })
 		if err != nil {
 			return usageError(fmt.Errorf("--message %s: %w", profile.Printable(f.message), err))
 		}

@@ -16,6 +16,7 @@ import (
 
 	"spillway/internal/broker/topology"
 	"spillway/internal/profile"
+	"spillway/internal/traffic/sample"
 )
 
 // draft is what init knows about a service. The exported fields are for draftTemplate.
@@ -30,6 +31,7 @@ type draft struct {
 	Broker         string   // "" for RabbitMQ
 	URL            string   // of the requests; "" for a consumer
 	notes          []string // about the sample; nil without one
+	sample         string   // unchanged; "" without one
 
 	FromBroker  bool
 	definitions []byte
@@ -56,15 +58,16 @@ func (d *draft) useBroker(name string) {
 }
 
 // useSample makes a sample the body, or the payload of the framework's envelope, which has the id.
-func (d *draft) useSample(s sample) {
-	d.notes = s.notes
+func (d *draft) useSample(s sample.Draft) {
+	d.notes = s.Notes
+	d.sample = s.Sample
 	if strings.Contains(d.Framework.body, fillPayload) {
-		d.Framework.body = strings.Replace(d.Framework.body, fillPayload, s.body, 1)
+		d.Framework.body = strings.Replace(d.Framework.body, fillPayload, s.Body, 1)
 		return
 	}
-	d.Framework.body = s.body
-	if s.idPlace != "" && d.URL == "" {
-		d.Framework.ID, _ = asJSON(s.idPlace) // a string has no error
+	d.Framework.body = s.Body
+	if s.IDPlace != "" && d.URL == "" {
+		d.Framework.ID, _ = asJSON(s.IDPlace) // a string has no error
 		d.Framework.DoneHint = "{{id}} in message.json"
 	}
 }
@@ -124,6 +127,9 @@ func (d *draft) files() ([]draftFile, error) {
 	}
 	var err error
 	files := []draftFile{{draftProfile, text.Bytes()}, {"message.json", []byte(d.Framework.body + "\n")}, {draftSchema, profile.Schema()}}
+	if d.sample != "" && d.URL == "" {
+		files = append(files, draftFile{sample.FileOf("message.json"), []byte(d.sample + "\n")})
+	}
 	if d.FromBroker && !d.Running {
 		err = json.Indent(&definitions, d.definitions, "", "  ")
 		files = append(files, draftFile{"definitions.json", append(definitions.Bytes(), '\n')})

@@ -13,6 +13,8 @@ import (
 	"spillway/internal/testutil/must"
 )
 
+const sampleUUID = "3F2B8C1E-7A44-4D1B-9C55-0E6F1A2B3C4D"
+
 func TestInit_validateNamesMissingKeysOfDraft(t *testing.T) {
 	t.Parallel()
 	fill := regexp.MustCompile(`\{\{fill "(\\.|[^"\\])*"\}\}`)
@@ -70,7 +72,10 @@ func TestInit_draftLacksOnlyCommand(t *testing.T) {
 			out += string(must.Get(os.ReadFile(filepath.Join(dir, name)))(t))
 		}
 		wantAll(t, out, want, "/event_id is now {{id}}", "# yaml-language-server: $schema=./"+draftSchema+"\n", string(profile.Schema()),
-			`"event_id": "{{id}}", "order_id": {{run}}{{seq}}, "text": "{{"{{"}}name}} <queue>"}`)
+			`"event_id": "{{id}}", "order_id": 207{{seq 7}}, "text": "{{"{{"}}name}} <queue>"}`)
+		if !strings.HasPrefix(flags, "--request") {
+			wantAll(t, string(must.Get(os.ReadFile(filepath.Join(dir, "message.sample.json")))(t)), sampleUUID+`", "order_id": 7, "text": "{{name}} <queue>"}`)
+		}
 		code, _, errs = runCommand(t, "", "profile", "validate", filepath.Join(dir, draftProfile), "--set", "service.command=[x]")
 		if (code == result.ExitPass) == (flags == "--framework=nestjs") { // its pattern is still to be filled in
 			t.Errorf("%s: exit %d: %s", flags, code, errs)

@@ -25,6 +25,7 @@ func (id UUID) RunNumber() int64 {
 // back into its sequence, so nothing is stored for each message.
 type Key struct {
 	Value          string // the placeholder that identifies the message: KeySeq, KeyOrder, or "" for the message id
+	width          int    // to which the value is padded with zeros; 0 if it is not
 	prefix, suffix string
 }
 
@@ -34,6 +35,29 @@ const (
 	KeyOrder = "order" // usable only if each order has one message, so that it equals the sequence
 	keyRun   = "{{run}}"
 )
+
+const (
+	// MaxKeyWidth is the largest width in {{seq 6}}. MaxSeq has more digits, so it is never padded.
+	MaxKeyWidth = 12
+	// MinKeyDigits is the length from which a padded number can be a key without a letter.
+	MinKeyDigits = 8
+)
+
+// ParseWidth reads the argument of a placeholder such as {{seq 6}}.
+func ParseWidth(text string) (width int, ok bool) {
+	n, ok := parseNumber(text)
+	return int(n), ok && 1 <= n && n <= MaxKeyWidth
+}
+
+// AppendPadded appends a number that is not negative, with leading zeros up to the width.
+func AppendPadded(dst []byte, n int64, width int) []byte {
+	var buffer [20]byte
+	number := strconv.AppendInt(buffer[:0], n, 10)
+	for range width - len(number) {
+		dst = append(dst, '0')
+	}
+	return append(dst, number...)
+}
 
 // ErrBadKey is wrapped for a template that does not identify a message.
 var ErrBadKey = errors.New("want one of {{seq}}, {{order}} and {{id}}, with any text and {{run}} around it, such as order-{{seq}}")
@@ -48,12 +72,17 @@ func ParseKey(template string) (k Key, err error) {
 	text := placeholderPattern.ReplaceAllString(template, "{{$1}}")
 	identifiers := 0
 	for _, loc := range placeholderPattern.FindAllStringSubmatchIndex(text, -1) {
-		switch name := text[loc[2]:loc[3]]; name {
+		name, argument, _ := strings.Cut(text[loc[2]:loc[3]], " ")
+		width, isPadded := ParseWidth(strings.TrimSpace(argument))
+		if argument != "" && (!isPadded || name != KeySeq && name != KeyOrder) {
+			name = ""
+		}
+		switch name {
 		case "run":
 		case "id":
 			identifiers, k = identifiers+1, Key{prefix: text[:loc[0]], suffix: text[loc[1]:]}
 		case KeySeq, KeyOrder:
-			identifiers, k = identifiers+1, Key{Value: name, prefix: text[:loc[0]], suffix: text[loc[1]:]}
+			identifiers, k = identifiers+1, Key{Value: name, width: width, prefix: text[:loc[0]], suffix: text[loc[1]:]}
 		default:
 			return Key{}, fmt.Errorf("%q does not identify a message; %w", text[loc[0]:loc[1]], ErrBadKey)
 		}
@@ -68,7 +97,33 @@ func ParseKey(template string) (k Key, err error) {
 }
 
 // String returns the template.
-func (k Key) String() string { return k.prefix + "{{" + cmp.Or(k.Value, "id") + "}}" + k.suffix }
+func (k Key) String() string {
+	if k.width > 0 {
+		return fmt.Sprintf("%s{{%s %d}}%s", k.prefix, k.Value, k.width, k.suffix)
+	}
+	return k.prefix + "{{" + cmp.Or(k.Value, "id") + "}}" + k.suffix
+}
+
+// Format returns the key of a message of the run. id is the message's id.
+func (k Key) Format(run string, seq int64, id string) string {
+	prefix, suffix := k.around(run)
+	if k.Value == "" {
+		return prefix + id + suffix
+	}
+	return string(AppendPadded([]byte(prefix), seq, k.width)) + suffix
+}
+
+// number reads what AppendPadded writes for the key.
+func (k Key) number(text string) (n int64, ok bool) {
+	if len(text) < k.width {
+		return 0, false
+	}
+	if len(text) == k.width {
+		text = strings.TrimLeft(text[:max(0, k.width-1)], "0") + text[max(0, k.width-1):]
+	}
+	n, ok = parseNumber(text)
+	return n, ok && n <= MaxSeq
+}
 
 // HasRun reports whether the template has {{run}}.
 func (k Key) HasRun() bool {
@@ -91,7 +146,7 @@ func (k Key) Matcher(run string) func(key string) int64 {
 		if k.Value == "" {
 			return Sequence(run, &Headers{Seq: NoSeq}, key)
 		}
-		if seq, ok := parseNumber(key); ok && seq <= MaxSeq {
+		if seq, ok := k.number(key); ok {
 			return seq
 		}
 		return NoSeq
@@ -105,9 +160,10 @@ func (k Key) around(run string) (prefix, suffix string) {
 }
 
 // Distinctive reports whether the key has a number, and can be told from any other number, such as a serial
-// id. That takes a letter or {{run}}.
+// id. That takes a letter, {{run}}, or a long number with a fixed start, such as 207{{seq 7}}.
 func (k Key) Distinctive() bool {
-	return k.Value != "" && strings.ContainsFunc(k.prefix+k.suffix, unicode.IsLetter)
+	isLongNumber := k.width > 0 && len(k.prefix)+k.width >= MinKeyDigits && strings.ContainsAny(k.prefix, "123456789")
+	return k.Value != "" && (isLongNumber || strings.ContainsFunc(k.prefix+k.suffix, unicode.IsLetter))
 }
 
 // Finder returns a function that finds the keys of a run in a text, and calls each with their numbers. A key
@@ -125,7 +181,7 @@ func (k Key) Finder(run string) func(text string, each func(n int64)) {
 			}
 			rest := text[start+len(prefix):]
 			digits := len(rest) - len(strings.TrimLeft(rest, "0123456789"))
-			if n, ok := parseNumber(rest[:digits]); ok && n <= MaxSeq && strings.HasPrefix(rest[digits:], suffix) && !isWordAt(rest, digits+len(suffix)) {
+			if n, ok := k.number(rest[:digits]); ok && strings.HasPrefix(rest[digits:], suffix) && !isWordAt(rest, digits+len(suffix)) {
 				each(n)
 			}
 		}

@@ -26,6 +26,7 @@ func TestKey_matchesOnlyItsTemplate(t *testing.T) {
 		{"{{seq}}", "0", 0}, {"{{seq}}", "41", 41}, {"order-{{ order }}/a", "order-7/a", 7}, {"9{{seq}}", "90", 0},
 		{"{{seq}}", "007", NoSeq}, {"{{seq}}", "-1", NoSeq}, {"{{seq}}", "+1", NoSeq}, {"{{seq}}", "", NoSeq}, {"{{seq}}", "1.0", NoSeq},
 		{"{{seq}}", "9999999999999", NoSeq}, {"order-{{seq}}", "7", NoSeq}, {"{{seq}}/a", "7", NoSeq},
+		{"a1{{seq 3}}", "a1000", 0}, {"a1{{seq 3}}", "a1070", 70}, {"a1{{seq 3}}", "a11234", 1234}, {"a1{{seq 3}}", "a170", NoSeq}, {"a1{{seq 3}}", "a10123", NoSeq},
 		{"", render("{{id}}", "r", 5), 5}, {"a-{{id}}", render("a-{{id}}", "r", 5), 5}, {"a-{{id}}", render("a-{{id}}", "earlier", 5), NoSeq},
 		{"{{run}}{{seq}}", render("{{run}}{{seq}}", "r", 5), 5}, {"{{run}}{{seq}}", render("{{run}}{{seq}}", "earlier", 5), NoSeq},
 	} {
@@ -37,7 +38,7 @@ func TestKey_matchesOnlyItsTemplate(t *testing.T) {
 
 func TestParseKey_rejectsNonUniqueTemplates(t *testing.T) {
 	t.Parallel()
-	for _, template := range []string{"order", "{{run}}", "{{sku}}", "{{int 1 1000}}", "{{uuid}}", "{{seq}}-{{sku}}", "{{seq}}{{order}}", "{{seq}", "{{seq}}{{run"} {
+	for _, template := range []string{"order", "{{run}}", "{{sku}}", "{{int 1 1000}}", "{{uuid}}", "{{seq}}-{{sku}}", "{{seq}}{{order}}", "{{seq 0}}", "{{seq 13}}", "{{id 3}}", "{{seq}", "{{seq}}{{run"} {
 		if _, err := ParseKey(template); !errors.Is(err, ErrBadKey) {
 			t.Errorf("%q: %v", template, err)
 		}
@@ -47,13 +48,14 @@ func TestParseKey_rejectsNonUniqueTemplates(t *testing.T) {
 func FuzzKey(f *testing.F) {
 	f.Add("order-{{seq}}", uint32(7))
 	f.Add("{{ run }}{{order}}0{{run}}", uint32(0))
+	f.Add("207{{seq 7}}", uint32(10))
 	f.Add("{a}{{id}}}", uint32(1))
 	f.Fuzz(func(t *testing.T, template string, seq uint32) {
 		k, err := ParseKey(template)
 		if err != nil || strings.TrimSpace(template) == "" {
 			return
 		}
-		if key := render(template, "r", int64(seq)); k.Matcher("r")(key) != int64(seq) {
+		if key := k.Format("r", int64(seq), render("{{id}}", "r", int64(seq))); k.Matcher("r")(key) != int64(seq) {
 			t.Errorf("%q gives %q for %d, which matches %d", template, key, seq, k.Matcher("r")(key))
 		}
 	})

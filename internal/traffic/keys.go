@@ -17,13 +17,33 @@ import (
 func (fs Files) BusinessKeys(p *profile.Profile) (keys []envelope.Key) {
 	texts, again := fs.keyTemplates(p, envelope.MaxSeq), fs.keyTemplates(p, envelope.MaxSeq-1)
 	texts = slices.DeleteFunc(texts, func(text string) bool { return !slices.Contains(again, text) }) // it has another value, too
-	for _, text := range append(texts, p.Service.Done.Key) {
-		key, err := envelope.ParseKey(strings.ReplaceAll(text, "{{order}}", "{{seq}}"))
+	for _, text := range append(fs.withWidths(p, texts), p.Service.Done.Key) {
+		key, err := envelope.ParseKey(strings.ReplaceAll(text, "{{order", "{{seq"))
 		if err == nil && !slices.Contains(keys, key) {
 			keys = append(keys, key)
 		}
 	}
 	return keys
+}
+
+// withWidths gives each template the width to which the messages pad its number.
+func (fs Files) withWidths(p *profile.Profile, texts []string) (padded []string) {
+	sevens, eights := fs.keyTemplates(p, 7), fs.keyTemplates(p, 8)
+	occurs := func(text string) bool { // keyTemplates takes every such digit for the sequence number
+		return slices.Contains(sevens, strings.ReplaceAll(text, "7", "{{seq}}")) && slices.Contains(eights, strings.ReplaceAll(text, "8", "{{seq}}"))
+	}
+	for _, text := range texts {
+		before := len(padded)
+		for width := 2; width <= envelope.MaxKeyWidth; width++ {
+			if occurs(strings.Replace(text, "{{seq}}", strings.Repeat("0", width-1)+"{{seq}}", 1)) {
+				padded = append(padded, strings.Replace(text, "{{seq}}", "{{seq "+strconv.Itoa(width)+"}}", 1))
+			}
+		}
+		if len(padded) == before || occurs(text) {
+			padded = append(padded, text)
+		}
+	}
+	return padded
 }
 
 var word = regexp.MustCompile(`[\w-]+`)

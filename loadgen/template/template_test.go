@@ -27,17 +27,18 @@ func render(t *testing.T, text string, f Format, m *Message) string {
 func TestValuesAreThoseOfTheMessage(t *testing.T) {
 	t.Parallel()
 	for text, want := range map[string]string{
-		"":                              "",
-		"no value":                      "no value",
-		"{{id}}":                        "01973b5c-0000-7000-8000-000000000001",
-		"{{seq}} {{order}}.{{version}}": "5 42.3",
-		"{{ now }}":                     "2026-07-21T07:00:00.005Z",
-		"{{now_ms}}":                    "1784617200005",
-		"{{run}}{{seq}}":                "1000000005",
-		"{{sku}}":                       "sku-0007",
-		`{{"{{"}}seq{{"}}"}}`:           "{{seq}}",
-		`{{pick "only"}}`:               "only",
-		"{{int 9 9}}":                   "9",
+		"":                                  "",
+		"no value":                          "no value",
+		"{{id}}":                            "01973b5c-0000-7000-8000-000000000001",
+		"{{seq}} {{order}}.{{version}}":     "5 42.3",
+		"{{ now }}":                         "2026-07-21T07:00:00.005Z",
+		"{{now_ms}}":                        "1784617200005",
+		"{{seq 4}} {{order 1}} {{order 3}}": "0005 42 042",
+		"{{run}}{{seq}}":                    "1000000005",
+		"{{sku}}":                           "sku-0007",
+		`{{"{{"}}seq{{"}}"}}`:               "{{seq}}",
+		`{{pick "only"}}`:                   "only",
+		"{{int 9 9}}":                       "9",
 	} {
 		if got := render(t, text, Plain, sample(5)); got != want {
 			t.Errorf("%s gives %q, want %q", text, got, want)
@@ -113,7 +114,8 @@ func TestWhatIsWrongIsSaidWithItsLine(t *testing.T) {
 	for text, want := range map[string]string{
 		`{{fill "a"}} {{fill "b"}}`: "body:1:2: replace {{fill ...}} with a; body:1:15: replace {{fill ...}} with b",
 		"\n{{nothing}}":             "body:2:2: {{nothing}} is unknown. Known values: id, int, now, now_ms, order, pick, run, seq, sku, uuid, version",
-		"{{seq 1}}":                 "it takes no arguments",
+		"{{seq 13}}":                "a width from 1 to 12",
+		"{{run 1}}":                 "it takes no arguments",
 		"{{int 1}}":                 "want a minimum and a maximum",
 		"{{int 5 1}}":               "the range from 5 to 1 is empty",
 		"{{int 1 2.5}}":             "2.5 is not an integer",

@@ -27,8 +27,8 @@ type kind struct {
 
 var kinds = map[string]kind{
 	"id":      {build: noArguments(appendID)},
-	"seq":     {number: true, build: noArguments(func(dst []byte, m *Message, _ uint64) []byte { return strconv.AppendInt(dst, m.Seq, 10) })},
-	"order":   {number: true, build: noArguments(func(dst []byte, m *Message, _ uint64) []byte { return strconv.AppendInt(dst, m.Order, 10) })},
+	"seq":     {number: true, build: padded(func(m *Message) int64 { return m.Seq })},
+	"order":   {number: true, build: padded(func(m *Message) int64 { return m.Order })},
 	"version": {number: true, build: noArguments(func(dst []byte, m *Message, _ uint64) []byte { return strconv.AppendInt(dst, m.Version, 10) })},
 	"now":     {build: noArguments(func(dst []byte, m *Message, _ uint64) []byte { return m.Due.UTC().AppendFormat(dst, time.RFC3339Nano) })},
 	"now_ms":  {number: true, build: noArguments(func(dst []byte, m *Message, _ uint64) []byte { return strconv.AppendInt(dst, m.Due.UnixMilli(), 10) })},
@@ -65,6 +65,20 @@ func noArguments(v value) func([]parse.Node, Format) (value, error) {
 			return nil, errors.New("it takes no arguments")
 		}
 		return v, nil
+	}
+}
+
+// padded builds a value such as {{seq}}, or {{seq 6}}, which has leading zeros up to that width.
+func padded(number func(m *Message) int64) func([]parse.Node, Format) (value, error) {
+	return func(args []parse.Node, _ Format) (value, error) {
+		width, ok := 0, len(args) == 0
+		if len(args) == 1 {
+			width, ok = envelope.ParseWidth(args[0].String())
+		}
+		if !ok {
+			return nil, fmt.Errorf("want no argument, or a width from 1 to %d digits", envelope.MaxKeyWidth)
+		}
+		return func(dst []byte, m *Message, _ uint64) []byte { return envelope.AppendPadded(dst, number(m), width) }, nil
 	}
 }
 

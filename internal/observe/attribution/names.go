@@ -147,8 +147,8 @@ func (n *Names) Find(text string) []int64 {
 
 // find adds the messages that a column names.
 func (n *Names) find(c *decoding.Column, m *mentions) {
-	if len(c.Value) < 2 || isNumber(c.Type) && len(c.Value) < len("1000000000") || strings.HasPrefix(c.Type, "timestamp") {
-		return // only a key with {{run}} can be a number
+	if len(c.Value) < 2 || isNumber(c.Type) && len(c.Value) < envelope.MinKeyDigits || strings.HasPrefix(c.Type, "timestamp") {
+		return // a key that is a number is long
 	}
 	n.findIn(c.Value, m)
 	if digits, ok := strings.CutPrefix(c.Value, `\x`); ok && c.Type == "bytea" {

@@ -3,10 +3,7 @@ package journal
 import (
 	"bytes"
 	"encoding/json"
-	"regexp"
-	"strconv"
 	"strings"
-	"time"
 
 	"spillway/internal/envelope"
 	"spillway/internal/result"
@@ -15,8 +12,6 @@ import (
 // KeyTemplate is service.done.key, the business key by which a service identifies a message. It is
 // "" if the service uses the message id.
 type KeyTemplate string
-
-var placeholder = regexp.MustCompile(`\{\{\s*(run|seq|order|id)\s*\}\}`)
 
 // keyTemplateOf returns the template in the profile of a result.
 func keyTemplateOf(res *result.Result) KeyTemplate {
@@ -29,16 +24,11 @@ func keyTemplateOf(res *result.Result) KeyTemplate {
 
 // Format returns the key of a message.
 func (t KeyTemplate) Format(run string, seq int64, id string) string {
-	return placeholder.ReplaceAllStringFunc(string(t), func(value string) string {
-		switch strings.Trim(value, "{} \t\r\n") {
-		case "run":
-			return strconv.FormatInt(envelope.Identity{Run: run}.UUID(time.Time{}).RunNumber(), 10)
-		case "id":
-			return id
-		default:
-			return strconv.FormatInt(seq, 10)
-		}
-	})
+	key, err := envelope.ParseKey(string(t))
+	if t == "" || err != nil {
+		return string(t)
+	}
+	return key.Format(run, seq, id)
 }
 
 // sequence returns the sequence number of the message with a key, or envelope.NoSeq.

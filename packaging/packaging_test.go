@@ -195,7 +195,7 @@ func TestNeeds_namesMissingPrograms(t *testing.T) {
 		programs map[string]string // fake programs, by name
 		want     string            // "" if nothing is missing
 	}{
-		"no Go":                {nil, "https://go.dev/dl/"},
+		"no Go":                {nil, "apt install -t bookworm-backports golang-go"},
 		"a Go that is too old": {map[string]string{"go": "echo go version go1.19.8 linux/amd64"}, "too old: go1.19.8"},
 		"Go and nothing else":  {nil, ""},
 	} {

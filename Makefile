@@ -131,6 +131,9 @@ released: ## add new names (flags, keys, metrics, codes) to the list of released
 api-data: ## regenerate the API data of each release in tools/api/testdata; needs the Git history
 	go test -C tools/api -count=1 . -update
 
+debian-keys: ## renew the public keys of Debian that spillway carries; needs apt and the network
+	go run ./tools/debiankeys
+
 metrics: ## regenerate the table in METRICS.md
 	go test ./internal/observe/metrics -count=1 -run TestThePageOfMetrics -update
 

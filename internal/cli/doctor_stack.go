@@ -10,7 +10,7 @@ import (
 )
 
 func (d *diagnosis) stackOptions(needed []string) stack.Options {
-	return stack.Options{Services: needed, Nodes: d.profile.Topology.Nodes, Root: d.flags.root, Source: stack.Source(d.flags.source)}
+	return stack.Options{Services: needed, Nodes: d.profile.Topology.Nodes, Root: d.flags.root, Source: stack.Source(d.flags.source), OptionalPrometheus: true}
 }
 
 // checkSources checks each source of local servers.

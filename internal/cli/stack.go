@@ -78,6 +78,7 @@ func (a *app) stackSetup(ctx context.Context, source string, with []string) erro
 	}
 	o := stack.Options{Root: a.getenv("SPILLWAY_STACK_ROOT"), Source: stack.Source(source), Progress: a.stderr}
 	o.Services = with
+	o.OptionalPrometheus = !slices.Contains(with, stack.Prometheus)
 	if o.Root == "" { // a custom root needs only the servers of --with; the cache also gets the default ones
 		o.Services = slices.DeleteFunc(stack.AllServices(), func(s string) bool {
 			return !slices.Contains(with, s) && !slices.Contains(stack.DefaultServices(), s)

@@ -76,6 +76,9 @@ type Options struct {
 	ReadyTimeout time.Duration // per server; 0 means two minutes
 	Progress     io.Writer     // one line for each step; nil means silent
 
+	// OptionalPrometheus leaves Prometheus out if the source lacks it. Empty Services imply it.
+	OptionalPrometheus bool
+
 	// ForService lets a user's service create what default servers allow: Kafka topics by their first
 	// use, and JetStream streams in memory. With NoLogin, both accept clients without a login, and
 	// Kafka accepts no others. Compose ignores both.
@@ -219,6 +222,16 @@ func (o Options) services() []string {
 		return DefaultServices()
 	}
 	return o.Services
+}
+
+// canOmitPrometheus reports whether the stack may start without the Prometheus that it asks for.
+func (o Options) canOmitPrometheus() bool {
+	return len(o.Services) == 0 || o.OptionalPrometheus && len(o.Services) > 1 && slices.Contains(o.Services, Prometheus)
+}
+
+func (o Options) withoutPrometheus() Options {
+	o.Services = slices.DeleteFunc(slices.Clone(o.services()), func(s string) bool { return s == Prometheus })
+	return o
 }
 
 // requestedSource returns Source, or SourceRoot if only a root is specified.

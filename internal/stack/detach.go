@@ -78,7 +78,10 @@ func supervisorCommand(ctx context.Context, o Options, extraArgs ...string) (*ex
 	if err != nil {
 		return nil, fmt.Errorf("find this executable: %w", err)
 	}
-	args := append([]string{"stack", "up", "--services=" + strings.Join(o.services(), ",")}, extraArgs...)
+	args := append([]string{"stack", "up"}, extraArgs...)
+	if len(o.Services) > 0 {
+		args = append(args, "--services="+strings.Join(o.Services, ","))
+	}
 	if o.Source != SourceAuto {
 		args = append(args, "--source="+string(o.Source))
 	}

@@ -33,6 +33,14 @@ func Install(ctx context.Context, o Options) error {
 // TryInstall checks that Install would work: the directory, the free space, the mirror and the
 // versions that it offers. It downloads only package lists, and removes them again.
 func TryInstall(ctx context.Context, o Options) error {
+	err := tryInstall(ctx, o)
+	if mayBeOnlyPrometheus(ctx, o, err) {
+		return tryInstall(ctx, o.withoutPrometheus())
+	}
+	return err
+}
+
+func tryInstall(ctx context.Context, o Options) error {
 	return withInstaller(ctx, o, func(in *installer, l *location) error {
 		if len(l.missingPackages) == 0 {
 			return nil
@@ -44,6 +52,33 @@ func TryInstall(ctx context.Context, o Options) error {
 
 // install is Install, and also returns the location of the programs.
 func install(ctx context.Context, o Options) (*location, error) {
+	l, failure := installAll(ctx, o)
+	if !mayBeOnlyPrometheus(ctx, o, failure) {
+		return l, failure
+	}
+	l, err := installAll(ctx, o.withoutPrometheus())
+	if err != nil {
+		return nil, err
+	}
+	l.omitsPrometheus = true
+	fmt.Fprintln(o.progress(), "warning: Prometheus could not be installed, and is left out; `spillway stack setup --with prometheus` shows why")
+	return l, nil
+}
+
+// mayBeOnlyPrometheus reports whether a failed installation may succeed without an optional Prometheus: it is
+// all that is missing, or the archive lacks a package.
+func mayBeOnlyPrometheus(ctx context.Context, o Options, failure error) bool {
+	if failure == nil || ctx.Err() != nil || !o.canOmitPrometheus() {
+		return false
+	}
+	l, err := locate(o)
+	if err != nil || !slices.Contains(l.missingPackages, Prometheus) {
+		return false
+	}
+	return len(l.missingPackages) == 1 || errors.Is(failure, debian.ErrNotOffered)
+}
+
+func installAll(ctx context.Context, o Options) (*location, error) {
 	l, err := locate(o)
 	if err == nil && l.needsInstall() {
 		if err = withInstaller(ctx, o, func(in *installer, l *location) error { return in.addMissing(ctx, l) }); err == nil {

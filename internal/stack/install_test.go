@@ -26,17 +26,22 @@ import (
 // the real one may already contain servers.
 const machineVariable = "SPILLWAY_TEST_SHARED_DIR"
 
-// installMain is the main function in that mode. Its argument is "try", "install", or a root to
-// install from.
+// installMain is the main function in that mode. Its argument is "try", "install", "optional" for
+// JetStream with an optional Prometheus, or a root to install from.
 func installMain() int {
 	sharedDir = os.Getenv(machineVariable)
 	syscall.Umask(0o077)
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt)
 	defer stop()
 	o, do := Options{Services: []string{Prometheus}, Source: SourceRoot, Progress: os.Stdout}, Install
-	if os.Args[1] == "try" {
+	switch os.Args[1] {
+	case "install":
+	case "try":
 		do = TryInstall
-	} else if os.Args[1] != "install" {
+	case "optional":
+		o.Services = []string{JetStream, Prometheus}
+		o.OptionalPrometheus = true
+	default:
 		o.Root = os.Args[1]
 	}
 	if err := do(ctx, o); err != nil {
@@ -149,6 +154,16 @@ func TestInstall_rejectsOlderServer(t *testing.T) {
 		m.expect(argument, false, "does not offer prometheus (>= 3)", "--root "+filepath.Join(m.cache, "spillway/root-trixie"))
 		m.has()
 	}
+}
+
+func TestInstall_omitsPrometheusThatIsNotOffered(t *testing.T) {
+	t.Parallel()
+	m := newMachine(t)
+	files := map[string]string{"usr/sbin/nats-server": "\x7fELF", "usr/lib/x86_64-linux-gnu/ld-linux-x86-64.so.2": ""}
+	m.mirror.Publish(t, "Debian", debian.Suite, debiantest.Package{Name: "nats-server", Version: "2.15", Files: files})
+	m.expect("optional", true, "warning: Prometheus could not be installed")
+	m.has("forky-jetstream")
+	m.expect("install", false, "does not offer prometheus")
 }
 
 func TestInstall_recoversAfterMirrorFailure(t *testing.T) {

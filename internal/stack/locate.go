@@ -22,6 +22,8 @@ type location struct {
 	root     string // directory of the root; "" for programs on PATH
 	suite    string // the root's Debian release
 
+	omitsPrometheus bool // the source lacks it, and it is optional
+
 	debootstrapRoot string   // a root made by debootstrap that has to be copied; "" for none
 	missingPackages []string // services whose packages have to be downloaded
 	missingJars     []string // services whose jars have to be downloaded
@@ -32,15 +34,30 @@ func (l *location) needsInstall() bool {
 }
 
 func (l *location) String() string {
-	if l.root == "" {
-		return "programs on PATH"
+	text := "programs on PATH"
+	if l.root != "" {
+		text = fmt.Sprintf("Debian %s in %s", l.suite, l.root)
 	}
-	return fmt.Sprintf("Debian %s in %s", l.suite, l.root)
+	if l.omitsPrometheus {
+		text += ", without Prometheus"
+	}
+	return text
 }
 
 // locate finds the programs of the services, on PATH for SourceHost and otherwise in a root. It
 // changes nothing. An error means that the source cannot provide them.
 func locate(o Options) (*location, error) {
+	l, err := locateAll(o)
+	if err == nil || !o.canOmitPrometheus() {
+		return l, err
+	}
+	if l, err = locateAll(o.withoutPrometheus()); err == nil {
+		l.omitsPrometheus = true
+	}
+	return l, err
+}
+
+func locateAll(o Options) (*location, error) {
 	for _, service := range o.services() {
 		if _, known := requirements[service]; !known {
 			return nil, fmt.Errorf("%w: %q", ErrUnknownService, service)

@@ -2,6 +2,7 @@ package stack
 
 import (
 	"errors"
+	"fmt"
 	"os"
 	"os/user"
 	"path/filepath"
@@ -196,16 +197,41 @@ func TestNamedRoot_noFallback(t *testing.T) {
 	}
 }
 
-func TestWarningsAboutOlderServers(t *testing.T) {
+func TestWarningsAboutVersions(t *testing.T) {
 	t.Parallel()
+	const newer = "%s %s is newer than %d, the last major version that this spillway was tested with; " +
+		"if a run fails for no clear reason, update spillway, or use %[1]s %[3]d with --source host"
 	for want, versions := range map[string]map[string]string{
-		"": {RabbitMQ: "4.10.0", PostgreSQL: "19beta1", Prometheus: "2.34.0"},
+		"": {RabbitMQ: "4.10.0", PostgreSQL: "18.6", Prometheus: "2.34.0", JetStream: "2.15.1"},
+		fmt.Sprintf(newer, "PostgreSQL", "19beta1", 18):                      {PostgreSQL: "19beta1", Prometheus: "3.5.3+ds1"},
+		fmt.Sprintf(newer, "RabbitMQ", "5.0.0", 4):                           {RabbitMQ: "5.0.0"},
 		"RabbitMQ 4.2.5 is older than 4.3 and has no delayed-retry strategy": {RabbitMQ: "4.2.5", PostgreSQL: "18.6"},
 		"PostgreSQL 15.18 is older than 18":                                  {PostgreSQL: "15.18"},
 	} {
 		warnings := slices.DeleteFunc(Warnings(versions), func(w string) bool { return strings.HasPrefix(w, zoneinfo) }) // this machine's
 		if got := strings.Join(warnings, "; "); got != want {
 			t.Errorf("of %v: %q, want %q", versions, got, want)
+		}
+	}
+}
+
+func TestLocate_withoutPrometheus(t *testing.T) {
+	root := tree(t, rabbitScript, erlang+"erl", erlang+"epmd", "usr/bin/postgres", "usr/bin/initdb")
+	t.Setenv("PATH", filepath.Join(root, "usr/bin"))
+	for _, row := range []struct {
+		name   string
+		o      Options
+		usable bool
+	}{
+		{"a run on PATH", Options{Source: SourceHost, Services: DefaultServices(), OptionalPrometheus: true}, true},
+		{"the default stack in a root", Options{Root: root}, true},
+		{"it is named", Options{Source: SourceHost, Services: DefaultServices()}, false},
+		{"it is named in a root", Options{Root: root, Services: []string{Prometheus}}, false},
+		{"another server is missing too", Options{Source: SourceHost, Services: []string{JetStream, Prometheus}, OptionalPrometheus: true}, false},
+	} {
+		picked, err := Pick(t.Context(), row.o)
+		if (err == nil) != row.usable || row.usable && !strings.HasSuffix(picked.Detail, ", without Prometheus") {
+			t.Errorf("%s: %v, %v; want usable %v", row.name, picked, err, row.usable)
 		}
 	}
 }

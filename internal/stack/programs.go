@@ -32,14 +32,32 @@ var requirements = map[string]requirement{
 	SQS:        java,
 }
 
-// Warnings reports servers that are older than required, and missing host time zone data, which
-// Debian's PostgreSQL reads.
+// newestTested holds the newest major version of each server that the tests have run on. Kafka and
+// ElasticMQ are absent, because their versions are pinned.
+var newestTested = []struct {
+	service, product string
+	major            int
+}{
+	{RabbitMQ, "RabbitMQ", 4},
+	{PostgreSQL, "PostgreSQL", 18},
+	{Prometheus, "Prometheus", 3},
+	{JetStream, "NATS", 2},
+}
+
+// Warnings reports servers that are older than required or newer than those tested, and missing host
+// time zone data, which Debian's PostgreSQL reads.
 func Warnings(versions map[string]string) (warnings []string) {
 	if v := versions[RabbitMQ]; v != "" && !atLeast(v, 4, 3) {
 		warnings = append(warnings, "RabbitMQ "+v+" is older than 4.3 and has no delayed-retry strategy")
 	}
 	if v := versions[PostgreSQL]; v != "" && !atLeast(v, 18, 0) {
 		warnings = append(warnings, "PostgreSQL "+v+" is older than 18")
+	}
+	for _, tested := range newestTested {
+		if v := versions[tested.service]; atLeast(v, tested.major+1, 0) {
+			warnings = append(warnings, fmt.Sprintf("%s %s is newer than %d, the last major version that this spillway was tested with; "+
+				"if a run fails for no clear reason, update spillway, or use %[1]s %[3]d with --source host", tested.product, v, tested.major))
+		}
 	}
 	if versions[PostgreSQL] != "" && !exists(zoneinfo) {
 		warnings = append(warnings, zoneinfo+" is missing, so PostgreSQL may refuse a service that sets a time zone: install tzdata")

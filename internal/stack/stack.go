@@ -39,6 +39,9 @@ func Start(ctx context.Context, o Options) (*Stack, error) {
 	if err != nil {
 		return nil, err
 	}
+	if found.omitsPrometheus {
+		o = o.withoutPrometheus()
+	}
 	parent, err := openWorkDir("data")
 	if err != nil {
 		return nil, err

@@ -49,12 +49,16 @@ type Archive struct {
 
 // Open fetches the package lists into dir, which the caller removes afterwards.
 func Open(ctx context.Context, dir string) (*Archive, error) {
+	return open(ctx, dir, builtinKeyring)
+}
+
+func open(ctx context.Context, dir string, builtin []byte) (*Archive, error) {
 	hostConfig, err := output(ctx, exec.CommandContext(ctx, "apt-config", "dump"))
 	if err != nil {
 		return nil, err
 	}
 	config := privateConfig + strings.Join(networkSetting.FindAllString(hostConfig, -1), "\n") + "\n"
-	mirror, keyring, err := findMirror(ctx, filepath.Join(dir, "host"), config)
+	mirror, keys, err := findMirror(ctx, filepath.Join(dir, "host"), config, builtin)
 	if err != nil {
 		return nil, err
 	}
@@ -62,8 +66,7 @@ func Open(ctx context.Context, dir string) (*Archive, error) {
 	if a.apt, err = newApt(ctx, filepath.Join(dir, Suite), config, "netrc", "netrcparts"); err != nil {
 		return nil, err
 	}
-	err = errors.Join(a.apt.write("etc/apt/sources.list", fmt.Appendf(nil, "deb %s %s main\n", mirror, Suite), 0o600),
-		a.apt.write("etc/apt/trusted.gpg.d/debian.gpg", keyring, 0o644))
+	err = errors.Join(a.apt.write("etc/apt/sources.list", fmt.Appendf(nil, "deb %s %s main\n", mirror, Suite), 0o600), a.apt.trust(keys))
 	if err != nil {
 		return nil, err
 	}
@@ -73,10 +76,13 @@ func Open(ctx context.Context, dir string) (*Archive, error) {
 	return a, nil
 }
 
-// Check returns an error unless the archive satisfies the dependencies, such as "postgresql (>= 18)".
+// ErrNotOffered is returned when the archive lacks a package, or has only an older version.
+var ErrNotOffered = errors.New("does not offer")
+
+// Check returns ErrNotOffered unless the archive satisfies the dependencies, such as "postgresql (>= 18)".
 func (a *Archive) Check(ctx context.Context, depends []string) error {
 	if _, err := a.apt.get(ctx, append([]string{"satisfy", "--simulate"}, depends...)...); err != nil {
-		return fmt.Errorf("Debian %s at %s does not offer %s: %w\n%s", Suite, a.Mirror, strings.Join(depends, ", "), err, mirrorRemedy)
+		return fmt.Errorf("Debian %s at %s %w %s: %w\n%s", Suite, a.Mirror, ErrNotOffered, strings.Join(depends, ", "), err, mirrorRemedy)
 	}
 	return nil
 }

@@ -113,7 +113,7 @@ func TestOpen_findsContainerMirrorWithoutHooks(t *testing.T) { //nolint:parallel
 func TestOpen_ubuntuMirrorAndKeys(t *testing.T) { //nolint:paralleltest // hostApt sets variables
 	m := debiantest.NewMirror(t)
 	m.Publish(t, "Ubuntu", "noble",
-		debiantest.Package{Name: "debian-archive-keyring", Version: "1", Files: map[string]string{keyringPath: "keys"}},
+		debiantest.Package{Name: "debian-archive-keyring", Version: "1", Files: map[string]string{KeyringPath: "keys"}},
 		debiantest.Package{Name: "debootstrap", Version: "1", Files: map[string]string{"usr/sbin/debootstrap": "#!/bin/sh\nDEF_MIRROR=\"http://mirror.test/debian\"\n"}})
 	hostApt(t, m, "noble")
 	mirror, keyring, err := queryHostArchive(t.Context(), t.TempDir(), privateConfig, "", nil)

@@ -12,41 +12,32 @@ import (
 	"strings"
 )
 
-// Environment variables that override the host's apt configuration.
-const (
-	mirrorVariable  = "SPILLWAY_DEBIAN_MIRROR"
-	keyringVariable = "SPILLWAY_DEBIAN_KEYRING"
-)
+// mirrorVariable overrides the mirror of the host's apt configuration.
+const mirrorVariable = "SPILLWAY_DEBIAN_MIRROR"
 
-const (
-	keyringPath  = "/usr/share/keyrings/debian-archive-keyring.gpg"
-	mirrorRemedy = "Check the network, or set " + mirrorVariable + " to another mirror. If a key is missing, set " + keyringVariable +
-		" to a current debian-archive-keyring.gpg"
-)
+const mirrorRemedy = "Check the network, or set " + mirrorVariable + " to another mirror. If a key is missing, update spillway, or set " +
+	keyringVariable + " to a current debian-archive-keyring.gpg"
 
 // listIndexesArgs holds the arguments that make apt-get print one line for each package list that it
 // has fetched.
 var listIndexesArgs = []string{"indextargets", "--format", "$(ORIGIN)|$(SUITE)|$(COMPONENT)|$(REPO_URI)", "Created-By: Packages"}
 
-// findMirror returns the URL of a Debian mirror and the keys that sign it. A Debian host whose apt
+// findMirror returns the URL of a Debian mirror and the keys that may sign it. A Debian host whose apt
 // has fetched its package lists provides both.
-func findMirror(ctx context.Context, dir, config string) (mirror string, keyring []byte, err error) {
+func findMirror(ctx context.Context, dir, config string, builtin []byte) (mirror string, keys keyrings, err error) {
 	if mirror = os.Getenv(mirrorVariable); mirror == "" {
 		indexes, _ := output(ctx, exec.CommandContext(ctx, "apt-get", listIndexesArgs...)) // on failure, queryHostArchive retries and reports the error
 		mirror = pickMirror(indexes)
 	}
-	keyring, err = os.ReadFile(cmp.Or(os.Getenv(keyringVariable), keyringPath))
-	switch {
-	case err != nil && os.Getenv(keyringVariable) != "":
-		return "", nil, fmt.Errorf("$%s: %w", keyringVariable, err)
-	case err == nil && mirror != "":
-		return mirror, keyring, nil
+	keys, err = readKeyrings(builtin)
+	if err != nil || mirror != "" && keys.host != nil {
+		return mirror, keys, err
 	}
-	mirror, keyring, err = queryHostArchive(ctx, dir, config, mirror, keyring)
+	mirror, keys.host, err = queryHostArchive(ctx, dir, config, mirror, keys.host)
 	if err != nil {
-		return "", nil, fmt.Errorf("find a Debian mirror and its keys with this machine's apt: %w\n%s", err, mirrorRemedy)
+		return "", keyrings{}, fmt.Errorf("find a Debian mirror with this machine's apt: %w\n%s", err, mirrorRemedy)
 	}
-	return mirror, keyring, nil
+	return mirror, keys, nil
 }
 
 // queryHostArchive fills in the mirror or the keyring, whichever is empty. It fetches a private
@@ -60,12 +51,13 @@ func queryHostArchive(ctx context.Context, dir, config, mirror string, keyring [
 	}
 	_, updateErr := host.get(ctx, "update", "-o", "APT::Update::Error-Mode=any") // the error may come from an unrelated repository
 	if keyring == nil {
-		if keyring, err = host.fileFromPackage(ctx, "debian-archive-keyring", keyringPath); err != nil {
-			return "", nil, cmp.Or(updateErr, err)
-		}
+		keyring, _ = host.fileFromPackage(ctx, KeyringPackage, KeyringPath) // without it, the built-in keys remain
+	}
+	if mirror != "" {
+		return mirror, keyring, nil
 	}
 	indexes, err := host.get(ctx, listIndexesArgs...)
-	if mirror = cmp.Or(mirror, pickMirror(indexes)); mirror != "" || err != nil {
+	if mirror = pickMirror(indexes); mirror != "" || err != nil {
 		return mirror, keyring, err
 	}
 	script, err := host.fileFromPackage(ctx, "debootstrap", "/usr/sbin/debootstrap")

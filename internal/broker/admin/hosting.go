@@ -51,6 +51,13 @@ type Deliveries struct{ First, Repeated int64 }
 // ErrMiscounted is wrapped by the error of a Counter that has missed deliveries.
 var ErrMiscounted = errors.New("deliveries were missed")
 
+// Grouped is a Hosting namespace whose consumers are members of a group. One that exits without leaving
+// it keeps its partitions until its session times out.
+type Grouped interface {
+	// RemoveMembers empties the groups of a service whose processes have all exited.
+	RemoveMembers(ctx context.Context) error
+}
+
 // Timed is a Hosting namespace whose broker may withhold messages from a user's service until a
 // timer expires. A service cannot be blamed for messages that it was not given.
 type Timed interface {

@@ -11,7 +11,10 @@ import (
 	"spillway/internal/broker/admin"
 )
 
-var _ admin.Hosting = (*namespace)(nil)
+var (
+	_ admin.Hosting = (*namespace)(nil)
+	_ admin.Grouped = (*namespace)(nil)
+)
 
 // adaptToService adapts the groups to a user's service.
 //
@@ -93,6 +96,24 @@ func (ns *namespace) commitStart(ctx context.Context) error {
 			for _, group := range q.groups() {
 				if err := c.admin.CommitAllOffsets(ctx, group, start); err != nil {
 					return apiError(fmt.Sprintf("commit initial offsets of group %q", group), err)
+				}
+			}
+		}
+		return nil
+	})
+}
+
+// RemoveMembers implements admin.Grouped.
+func (ns *namespace) RemoveMembers(ctx context.Context) error {
+	return ns.client.retry(ctx, func(c *adminConn) error {
+		for _, q := range ns.driver.scope.layout.queues {
+			groups, err := c.groupsOf(ctx, q)
+			if err != nil {
+				return err
+			}
+			for _, group := range groups {
+				if _, err := c.removeMembers(ctx, group, nil); err != nil {
+					return err
 				}
 			}
 		}

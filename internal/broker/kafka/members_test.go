@@ -10,6 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"spillway/internal/broker"
+	"spillway/internal/broker/admin"
 	"spillway/internal/broker/brokertest"
 	"spillway/internal/broker/kafka"
 	"spillway/internal/testutil/must"
@@ -131,4 +132,16 @@ func TestRewind(t *testing.T) {
 	if got := sequences(f.receive(f.consumer("worker"), 3)); !slices.Equal(got, []int64{0, 1, 2}) {
 		t.Errorf("redelivered %v", got)
 	}
+}
+
+func TestRemoveMembers_freesPartitionsOfDeadConsumer(t *testing.T) {
+	t.Parallel()
+	f := provision(t, openWith(t, kafka.Config{URIs: []string{server(t)}, StaticMembers: true, Lease: longLease}, kafka.Topics{}))
+	f.fill(3)
+	killed := f.consumer("worker")
+	f.receive(killed, 3)
+	killed.Abort()
+	<-killed.Done()
+	must.Do(t, f.Namespace.(admin.Grouped).RemoveMembers(t.Context()))
+	f.receive(f.consumer("other"), 3)
 }

@@ -250,19 +250,6 @@ type wirePart struct {
 	wiretap.Observer
 }
 
-// pause stops the service, which has declared its queues and tables by this point.
-func (u *System) pause(ctx context.Context) (func(context.Context) error, error) {
-	u.Logf("backlog: stopping the service")
-	resume := u.service.Pause(ctx)
-	if _, err := u.Namespace.Depth(ctx, u.Plan.Work); err != nil && ctx.Err() == nil {
-		return nil, target.Errorf("load.backlog: queue %q disappeared when the service stopped: %w; declare it durable and without auto-delete", u.Plan.Work, err)
-	}
-	return func(ctx context.Context) error {
-		resume()
-		return u.service.AwaitResumed(ctx)
-	}, nil
-}
-
 // Observes implements target.System.
 func (u *System) Observes() (seen result.Observed) {
 	seen = result.SeeMessages

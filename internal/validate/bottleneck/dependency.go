@@ -23,7 +23,7 @@ func serviceDependency(r *run) *finding {
 	}
 	if share := r.failedShare(); share >= significant {
 		f.evidence += fmt.Sprintf(" %s of the attempts fail, and a call takes a slot even if it fails or its caller times out.", percent(share))
-		f.advice.text = sentences("Make fewer calls at once, and delay the retries.", f.advice.text)
+		f.advice.text = "Make fewer calls at once, and delay the retries. More instances or handlers make it worse."
 	}
 	return f
 }

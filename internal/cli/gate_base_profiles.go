@@ -44,7 +44,7 @@ func (b *baseGate) readProfiles(cmd *cobra.Command, arg string) error {
 		b.notes = append(b.notes, "it has no service.build, and was built with the candidate's")
 	}
 	base.Expect.BusyMachine = base.Expect.BusyMachine || candidate.Expect.BusyMachine // it describes the machine
-	b.rerouted = base.Message.Exchange != candidate.Message.Exchange || base.Message.RoutingKey != candidate.Message.RoutingKey
+	b.rerouted = base.Message.Exchange != candidate.Message.Exchange || !slices.Equal(base.Message.RoutingKeys(), candidate.Message.RoutingKeys())
 	if candidate, err = b.withWorkloadOf(base, candidate); err != nil {
 		return err
 	}

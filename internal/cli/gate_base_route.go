@@ -3,6 +3,7 @@ package cli
 import (
 	"errors"
 	"fmt"
+	"strings"
 
 	"spillway/internal/analysis/compare"
 	"spillway/internal/analysis/gate"
@@ -17,7 +18,7 @@ import (
 func (b *baseGate) explainRoute(err error) error {
 	_, astray := errors.AsType[admin.AstrayError](err)
 	m := &b.profiles[compare.A].Message
-	route := fmt.Sprintf("exchange %q, routing key %q", m.Exchange, m.RoutingKey)
+	route := fmt.Sprintf("exchange %q, routing key %q", m.Exchange, strings.Join(m.RoutingKeys(), ", "))
 	switch {
 	case b.base.failed:
 		return err

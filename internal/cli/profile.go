@@ -246,7 +246,7 @@ func (a *app) profileToRun(source profile.Source, o overrides, extraChecks ...pr
 
 // notices returns what a user should know about a valid profile and its files.
 func notices(files traffic.Files, source profile.Source, p *profile.Profile) []string {
-	return slices.Concat(files.Describe(p), profile.HeaderWarnings(source, p), process.Warnings(&p.Service), adaptations(p), p.LoweringNotes())
+	return slices.Concat(files.Describe(p), profile.HeaderWarnings(source, p), process.Warnings(&p.Service), adaptations(p), p.LoweringNotes(), p.VersionWarnings())
 }
 
 // adaptations returns a line for each change that adapted a built-in profile to its broker.

@@ -41,7 +41,7 @@ func (s *Suite) sustainedRate() float64 {
 
 // rate returns the rate of a drill whose load lasts for the duration.
 func (s *Suite) rate(duration time.Duration) float64 {
-	return float64(int(100*max(s.sustainedRate(), minMessages/duration.Seconds()))) / 100
+	return float64(int(100*max(s.sustainedRate(), s.lowestRate(duration)))) / 100
 }
 
 // lengthIsFree reports whether a drill may have any number of messages. Otherwise each number needs a reference run of its own,

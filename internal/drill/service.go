@@ -232,22 +232,6 @@ func (s *Suite) planParkingUnavailable() plan {
 	return p
 }
 
-// planReordering sends three events for each of 40 orders, in the sequence version 1, 3, 2. The
-// load ends with a complete order, so a service that waits for a missing version gets every
-// version.
-func (s *Suite) planReordering() plan {
-	p := plan{duration: 4 * time.Second, sets: []profile.Set{
-		set("load.rate", "30"), set("load.aggregates", "{versions: 3, open: 10, reorder: true}"),
-	}}
-	switch done := &s.Profile.Service.Done; {
-	case done.Versions == "":
-		p.skip = "spillway cannot check whether an older event overwrites a newer one: set service.done.versions to a query for each order's stored version"
-	case strings.Contains(done.Key, "{{order}}"):
-		p.skip = "service.done.key has {{order}}, which the events of an order share: use {{seq}}"
-	}
-	return p
-}
-
 // perMessage returns the settings that hold a drill to the number of effects that every message had under
 // steady load, in the sources for which the profile has none.
 func (s *Suite) perMessage(d *ServiceDrill) (sets []profile.Set) {

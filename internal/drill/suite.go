@@ -73,7 +73,7 @@ func (s *Suite) Settings(d *ServiceDrill) (sets []profile.Set, skip string) {
 	if s.DefaultDrain {
 		sets = append(sets, set("drain.timeout", s.drainTimeout(rate*(warmup+p.duration).Seconds()).String()))
 	}
-	return slices.Concat(sets, s.perMessage(d), p.sets), ""
+	return slices.Concat(sets, s.openOrders(), s.perMessage(d), p.sets), ""
 }
 
 // expect returns what a drill allows: of the profile's expectations, only those that describe the service.

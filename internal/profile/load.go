@@ -154,6 +154,7 @@ type Message struct {
 	Properties   map[string]string `yaml:"properties"`    // templates; MessageProperties lists the allowed names
 	Headers      map[string]string `yaml:"headers"`       // templates
 	TypedHeaders map[string]string `yaml:"typed_headers"` // templates of JSON values
+	Versions     []MessageVersion  `yaml:"versions"`      // the types of message of each order; empty for one type
 	ID           string            `yaml:"id"`            // location of the message id, see envelope.IDPlace
 	RequestKey   string            `yaml:"request_key"`   // with a request: location of the key that service.committed returns
 }

@@ -57,6 +57,7 @@ func rules() []rule {
 		{[]string{"effect", "workers.processes", "inbox.strategy"}, checkEffect},
 		{[]string{"network", "workers.processes"}, checkNetworkDelays},
 		{[]string{"message", "service", "setup"}, checkService},
+		{[]string{"message.versions", "load.aggregates"}, checkVersions},
 		{[]string{"request", "message", "service", "load", "publish", "broker", "faults"}, checkRequest},
 		{[]string{"service.also", "faults"}, checkProcesses},
 		{[]string{"service"}, checkBuiltinOnlyKeys},
@@ -146,6 +147,7 @@ func (d *decoder) adjustDefaults(p *Profile) {
 	if _, written := d.positions["topology.declare"]; !written && p.Topology.Isolation == "predeclared" {
 		p.Topology.Declare = "none"
 	}
+	d.followVersions(p)
 	d.fitBounds(p)
 }
 

@@ -1,16 +1,19 @@
 package profile
 
-import "fmt"
+import (
+	"fmt"
+	"strings"
+)
 
 // checkTypedHeaders rejects typed headers on a broker that has none, and a header with two values.
-func (v *validator) checkTypedHeaders() {
-	for name := range v.Message.TypedHeaders {
-		_, twice := v.Message.Headers[name]
+func (v typeValidator) checkTypedHeaders() {
+	for name := range v.message.TypedHeaders {
+		_, twice := v.message.Headers[name]
 		switch path := join("message.typed_headers", name); {
 		case v.Hosted():
 			v.report(path, "applies only to RabbitMQ, and broker is %s; move it to message.headers", v.Broker)
 		case twice:
-			v.report(path, "is also in message.headers; remove one of them")
+			v.report(path, "is also in %s; remove one of them", strings.TrimSuffix(v.Message.KeyOfType(v.index, join("message.headers", name)), "."+name))
 		}
 	}
 }

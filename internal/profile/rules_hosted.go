@@ -84,9 +84,11 @@ func hostedFaultRejections(v *validator, b otherBroker) (rejections []rejection)
 
 const sqsMaxAttributes = 10
 
-// attributes returns how many attributes a message has on SQS.
-func (m *Message) attributes() int {
-	n := len(m.Headers) + len(m.Properties) + 1 // plus one for the message id
+// attributes returns how many attributes a message has on SQS, at most.
+func (m *Message) attributes() (n int) {
+	for _, t := range m.Types() {
+		n = max(n, len(t.Headers)+len(t.Properties)+1) // plus one for the message id
+	}
 	if m.ID == "correlation_id" || strings.HasPrefix(m.ID, "header:") {
 		n++
 	}

@@ -2,7 +2,6 @@ package profile
 
 import (
 	"fmt"
-	"maps"
 	"net/url"
 	"reflect"
 	"regexp"
@@ -39,16 +38,8 @@ func checkService(v *validator) {
 	}
 	v.reject("is required for a service of your own: ", []rejection{
 		{"service.command", len(s.Command) == 0 && !v.ServiceAlreadyRunning(), "the program and its arguments, such as [java, -jar, inventory.jar]; for an already running service, set topology.isolation to predeclared"},
-		{"message.body", v.Message.Body == "" && !v.SendsRequests(), "a file with the message body"},
-		{"message.routing_key", v.Message.RoutingKey == "" && v.Message.Exchange == "" && !v.Hosted() && !v.SendsRequests(), "the name of a queue, since message.exchange is empty"},
 	})
-	for _, name := range slices.Sorted(maps.Keys(v.Message.Properties)) {
-		if !slices.Contains(MessageProperties, name) {
-			v.report(join("message.properties", name), "%s", choiceMessage(name, MessageProperties))
-		}
-	}
-	v.checkMessageID()
-	v.checkTypedHeaders()
+	v.checkTypes()
 	v.checkSetupCommand()
 	if u, err := url.Parse(s.Ready); s.Ready != ReadyConsumers && (err != nil || u.Host == "" || u.Scheme != "http" || u.User != nil) {
 		v.report("service.ready", "want %s, or a URL such as http://127.0.0.1:8080/health", ReadyConsumers)
@@ -69,20 +60,20 @@ func (v *validator) checkSetupCommand() {
 }
 
 // checkMessageID checks that message.id is a valid location and that no other key writes to it.
-func (v *validator) checkMessageID() {
-	place, err := envelope.ParseIDPlace(v.Message.ID)
+func (v typeValidator) checkMessageID() {
+	place, err := envelope.ParseIDPlace(v.message.ID)
 	if err != nil {
-		v.report("message.id", "%s is not a valid id location: %v", quoteShort(v.Message.ID), err)
+		v.report("message.id", "%s is not a valid id location: %v", quoteShort(v.message.ID), err)
 		return
 	}
 	const conflictMessage = "conflicts with message.id, which writes the message id there; remove this key"
-	if _, exists := v.Message.Headers[place.Header]; exists {
+	if _, exists := v.message.Headers[place.Header]; exists {
 		v.report(join("message.headers", place.Header), conflictMessage)
 	}
-	if _, exists := v.Message.TypedHeaders[place.Header]; exists {
+	if _, exists := v.message.TypedHeaders[place.Header]; exists {
 		v.report(join("message.typed_headers", place.Header), conflictMessage)
 	}
-	if _, exists := v.Message.Properties["correlation_id"]; exists && place.Correlation {
+	if _, exists := v.message.Properties["correlation_id"]; exists && place.Correlation {
 		v.report("message.properties.correlation_id", conflictMessage)
 	}
 }

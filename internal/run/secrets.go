@@ -28,7 +28,11 @@ func collectSecrets(ctx context.Context, o *Options) (context.Context, *secret.S
 		secrets.Scan("", resolved.String())
 	}
 	o.Profile.AddSecrets(secrets)
-	process.AddSecrets(o.Profile, secrets, string(o.Files.Text(o.Profile.Message.Body)), string(o.Files.Text(o.Profile.Request.Body)))
+	var bodies []string
+	for _, name := range append(o.Profile.Message.Bodies(), o.Profile.Request.Body) {
+		bodies = append(bodies, string(o.Files.Text(name)))
+	}
+	process.AddSecrets(o.Profile, secrets, bodies...)
 	o.Labels = maps.Clone(o.Labels)
 	for name, value := range o.Labels {
 		o.Labels[name] = secrets.Redact(value)

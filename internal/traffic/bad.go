@@ -43,7 +43,7 @@ func checkBadKind(b *publish.Bad, bodies []publish.Body) error {
 // HasJSONText reports whether the messages of a profile can be of the kind nul-character.
 func (fs Files) HasJSONText(p *profile.Profile) bool {
 	t, _ := fs.templates(p, noEnv) // validated when the profile was read
-	return len(t.Bodies) > 0 && checkBadKind(&publish.Bad{Kind: publish.NULCharacter}, t.Bodies) == nil
+	return len(t.Bodies) > 0 && checkBadKindOfTypes(&publish.Bad{Kind: publish.NULCharacter}, typesOf(&t)) == nil
 }
 
 // InvalidParked returns how many of the offered messages were deliberately invalid and are, or may
@@ -68,10 +68,7 @@ func (ld *Load) badKind(seq int64) string {
 	if len(ld.cfg.Profile.Load.Bad) == 0 {
 		return ""
 	}
-	if seq >= 0 && seq < int64(len(ld.cfg.Contents)) {
-		seq = ld.cfg.Contents[seq]
-	}
-	return ld.orderFactory.BadKind(seq)
+	return ld.orderFactory.BadKind(ld.content(seq))
 }
 
 // OrderVersion returns the number of the order that a message is about, and the version of that order.

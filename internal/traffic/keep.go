@@ -52,6 +52,7 @@ func WithoutFileNames(p *profile.Profile) *profile.Profile {
 func renamable(p *profile.Profile) *profile.Profile {
 	clone := *p
 	clone.Load.Shape, clone.Setup.SQL = slices.Clone(p.Load.Shape), slices.Clone(p.Setup.SQL)
+	clone.Message.Versions = slices.Clone(p.Message.Versions)
 	return &clone
 }
 

@@ -61,7 +61,7 @@ func (fs Files) keyTemplates(p *profile.Profile, seq int64) (texts []string) {
 	}
 	id, _ := envelope.ParseUUID(m.ID)
 	placeholders := strings.NewReplacer(strconv.FormatInt(seq, 10), "{{seq}}", strconv.FormatInt(id.RunNumber(), 10), "{{run}}")
-	for _, text := range word.FindAllString(render(&t, m), -1) {
+	for _, text := range word.FindAllString(renderTypes(&t, *m), -1) {
 		text = placeholders.Replace(text)
 		if strings.Contains(text, "{{seq}}") {
 			texts = append(texts, text)

@@ -248,6 +248,7 @@ func (ld *Load) newFactory() (*publish.Factory, error) {
 		f.Key = ld.cfg.Plan.Key
 	}
 	f.Bad = badKinds(ld.cfg.Profile)
+	f.SpoilsOrders = len(ld.cfg.Profile.Message.Versions) > 0
 	return f, nil
 }
 

@@ -24,6 +24,9 @@ func (fs Files) templates(p *profile.Profile, env func(name string) string) (t p
 	if p.SendsRequests() {
 		return fs.requestTemplates(p, "1", env)
 	}
+	if len(p.Message.Versions) > 0 {
+		return fs.versionTemplates(p, env)
+	}
 	return fs.messageTemplates(p, env)
 }
 
@@ -96,10 +99,22 @@ func (fs Files) keys(parser templateParser, p *profile.Profile) (routing, partit
 
 // RoutingKeys returns the distinct routing keys of a sample of a profile's messages.
 func (fs Files) RoutingKeys(p *profile.Profile) (keys []string) {
+	if p.SendsRequests() {
+		return nil
+	}
+	all, _ := fs.templates(p, noEnv) // validated when the profile was read
+	for i, t := range typesOf(&all) {
+		keys = appendRoutingKeys(keys, &t, int64(i+1))
+	}
+	return keys
+}
+
+// appendRoutingKeys appends the keys of one type of message that keys lacks.
+func appendRoutingKeys(keys []string, t *publish.Templates, version int64) []string {
 	const samples = 1000
-	t, _ := fs.templates(p, noEnv) // validated when the profile was read
 	m := testMessage()
-	for m.Seq = 0; m.Seq < samples && len(t.Bodies) > 0 && !p.SendsRequests(); m.Seq++ {
+	m.Version = version
+	for m.Seq = 0; m.Seq < samples && len(t.Bodies) > 0; m.Seq++ {
 		key := ""
 		m.Order, m.SKU = m.Seq, envelope.SKU(int(m.Seq))
 		if t.RoutingKey != nil {

@@ -18,6 +18,9 @@ import (
 // textFiles returns the profile keys that name a text file.
 func textFiles(p *profile.Profile) []namedFile {
 	files := []namedFile{{"message.body", &p.Message.Body}, {"request.body", &p.Request.Body}, {"setup.definitions", &p.Setup.Definitions}, {"service.dependency.response", &p.Service.Dependency.Response}}
+	for i := range p.Message.Versions {
+		files = append(files, namedFile{fmt.Sprintf("message.versions.%d.body", i), &p.Message.Versions[i].Body})
+	}
 	for i := range p.Setup.SQL {
 		files = append(files, namedFile{fmt.Sprintf("setup.sql.%d", i), &p.Setup.SQL[i]})
 	}
@@ -101,9 +104,13 @@ func readCaptured(path string) (File, error) {
 
 // BodyBytes returns about how long the bodies of a profile's messages are, on average.
 func (fs Files) BodyBytes(p *profile.Profile) (mean int) {
-	messages := fs[p.Message.Body].captured
+	types := p.Message.Types()
+	messages := fs[types[0].Body].captured
 	if len(messages) == 0 {
-		return len(fs.Text(p.Message.Body))
+		for i := range types {
+			mean += len(fs.Text(types[i].Body))
+		}
+		return mean / len(types)
 	}
 	for i := range messages {
 		mean += len(messages[i].Body)

@@ -65,6 +65,10 @@ type Factory struct {
 	//
 	// Deprecated: Leave it nil, and SKUs are named by their numbers.
 	SKUs []string
+
+	// SpoilsOrders applies Bad to whole orders, so that no valid event follows an invalid one that it may need. The
+	// first orders are not drawn: for each kind and version, one of them is invalid from that version on.
+	SpoilsOrders bool
 }
 
 // outOfRangeCount violates a constraint of the table in which the built-in workers log their
@@ -84,11 +88,32 @@ type draws struct {
 func (f *Factory) draw(seq int64) draws {
 	var source rand.PCG // on the stack: this is the hot path
 	source.Seed(f.Seed, uint64(seq))
-	return draws{
+	d := draws{
 		sku:   f.Keys.Index(f.Seed, seq),
 		count: f.CountMin + int(source.Uint64()%uint64(f.CountMax-f.CountMin+1)), // the modulo bias is negligible for a range below 2^20
 		bad:   pickBad(f.Bad, float64(source.Uint64()>>11)/(1<<53)),
 	}
+	if f.SpoilsOrders {
+		d.bad = f.badByOrder(seq)
+	}
+	return d
+}
+
+// badOrderStream separates the choice of invalid orders from other uses of the seed.
+const badOrderStream = 0x6261646f72646572
+
+// badByOrder returns the kind that SpoilsOrders gives a message.
+func (f *Factory) badByOrder(seq int64) *Bad {
+	order, version := f.aggregate(seq)
+	kinds := int64(len(f.Bad))
+	if order >= kinds*int64(f.Versions) {
+		return pickBad(f.Bad, random.Chance(f.Seed^badOrderStream, uint64(order)))
+	}
+	kind := &f.Bad[order%kinds]
+	if firstInvalid := 1 + order/kinds; kind.Share == 0 || version < firstInvalid {
+		return &notBad
+	}
+	return kind
 }
 
 // notBad is the Bad of valid messages. It is never modified.

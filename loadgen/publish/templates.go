@@ -26,6 +26,10 @@ type Templates struct {
 	ID           envelope.IDPlace   // where the id goes in addition to the message id property; an id in the body is left to the body's template
 	Reversed     int64              // the first Reversed messages keep their ids, but have their contents in reverse order
 	Contents     []int64            // message i keeps its id, but has the content of message Contents[i]; it replaces Reversed
+
+	// ByVersion has the bodies, keys, properties and headers for each of the Factory's versions, which then replace
+	// those above. The other fields of its items are not used. It may be empty.
+	ByVersion []Templates
 }
 
 // Body is the template of one message body. Of is the head of the captured message that the body
@@ -45,13 +49,21 @@ type Named struct {
 // Make implements Messages.
 func (t *Templates) Make(m *broker.Message, body []byte, seq int64, scheduled, _ time.Duration) []byte {
 	inputs, bad := t.head(m, seq, scheduled)
-	m.Body = bad.spoilOrTruncate(t.bodyOf(inputs.Seq).Text.Append(body[:0], inputs), inputs.Seq)
+	m.Body = bad.spoilOrTruncate(t.textsOf(inputs.Version).bodyOf(inputs.Seq).Text.Append(body[:0], inputs), inputs.Seq)
 	return m.Body
 }
 
 // Head implements Messages.
 func (t *Templates) Head(m *broker.Message, seq int64, scheduled, _ time.Duration) {
 	t.head(m, seq, scheduled)
+}
+
+// textsOf returns the templates of a version.
+func (t *Templates) textsOf(version int64) *Templates {
+	if len(t.ByVersion) == 0 {
+		return t
+	}
+	return &t.ByVersion[version-1]
 }
 
 func (t *Templates) bodyOf(seq int64) *Body { return &t.Bodies[seq%int64(len(t.Bodies))] }
@@ -76,7 +88,26 @@ func (t *Templates) head(m *broker.Message, seq int64, scheduled time.Duration) 
 	*m = broker.Message{
 		Exchange: t.Exchange, MessageID: inputs.ID, Timestamp: due, Headers: envelope.Headers{Seq: envelope.NoSeq}, Extras: extras,
 	}
-	if c := t.bodyOf(seq).Of; c != nil {
+	texts := t.textsOf(inputs.Version)
+	texts.fillHead(m, inputs)
+	switch {
+	case t.ID.Correlation && d.bad.Kind == EmptyID:
+		m.CorrelationID = ""
+	case t.ID.Correlation:
+		m.CorrelationID = inputs.ID
+	case t.ID.Header != "" && d.bad.Kind != EmptyID:
+		extras.Headers = append(extras.Headers, broker.Header{Key: t.ID.Header, Value: inputs.ID})
+	}
+	if t.Traced > 0 && !slices.ContainsFunc(texts.Headers, func(h Named) bool { return h.Name == "traceparent" }) {
+		m.Headers.TraceParent = uuid.Trace().Parent(seq%t.Traced == 0)
+	}
+	return inputs, d.bad
+}
+
+// fillHead sets the keys, properties and headers. m.Extras must not be nil.
+func (t *Templates) fillHead(m *broker.Message, inputs *template.Message) {
+	extras := m.Extras
+	if c := t.bodyOf(inputs.Seq).Of; c != nil {
 		m.RoutingKey, m.ContentType, m.CorrelationID, m.Type, *extras = c.RoutingKey, c.ContentType, c.CorrelationID, c.Type, c.Own
 		extras.Headers = slices.Clip(extras.Headers) // appends must not modify the shared slice
 	}
@@ -90,18 +121,6 @@ func (t *Templates) head(m *broker.Message, seq int64, scheduled time.Duration) 
 		*property(m, p.Name) = p.Text.Text(inputs)
 	}
 	extras.Headers = t.appendHeaders(extras.Headers, inputs)
-	switch {
-	case t.ID.Correlation && d.bad.Kind == EmptyID:
-		m.CorrelationID = ""
-	case t.ID.Correlation:
-		m.CorrelationID = inputs.ID
-	case t.ID.Header != "" && d.bad.Kind != EmptyID:
-		extras.Headers = append(extras.Headers, broker.Header{Key: t.ID.Header, Value: inputs.ID})
-	}
-	if t.Traced > 0 && !slices.ContainsFunc(t.Headers, func(h Named) bool { return h.Name == "traceparent" }) {
-		m.Headers.TraceParent = uuid.Trace().Parent(seq%t.Traced == 0)
-	}
-	return inputs, d.bad
 }
 
 func (t *Templates) appendHeaders(to []broker.Header, inputs *template.Message) []broker.Header {

@@ -22,7 +22,7 @@ func Undeclared(path Path) *Plan {
 }
 
 // Declared builds a plan from the export of a virtual host in which a service has declared its
-// queues. keys are the routing keys of the run's messages; at least one must reach a queue. Retry
+// queues. keys are the routing keys of the run's messages; at least one must reach a queue (see Path.EachKey). Retry
 // and parking queues that do not exist yet are omitted from Queues.
 func Declared(text []byte, path Path, keys []string) (*Plan, error) {
 	d, err := readDefinitions(text, path.Work)
@@ -39,7 +39,7 @@ func Declared(text []byte, path Path, keys []string) (*Plan, error) {
 	p, _ := d.plan(path)
 	work, _ := d.queue(path.Work)
 	p.SelfDeclared, p.Transient = true, work.Exclusive || path.Found && work.AutoDelete == true
-	for i := 0; p.Transient && i < len(keys); i++ { // an unroutable message would count as lost
+	for i := 0; (p.Transient || path.EachKey) && i < len(keys); i++ { // an unroutable message would count as lost
 		if err := d.checkRoute(path, keys[i:i+1]); err != nil {
 			return nil, err
 		}

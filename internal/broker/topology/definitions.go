@@ -18,6 +18,7 @@ type Path struct {
 	Retry    []string // retry queues; empty selects those that dead-letter to Work
 	Parking  string   // parking queue; "" selects the one that Work dead-letters to
 	Events   Binding  // binds the run's own queue to the exchange of the service's events; none if its Exchange is ""
+	EachKey  bool     // every routing key of the run's messages must reach a queue, not just one of them
 
 	// Policies is the effective policy of each queue, as the broker reports it. If nil, it is
 	// estimated from the patterns in the definitions.

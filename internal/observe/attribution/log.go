@@ -21,16 +21,25 @@ const (
 	hasEffect   footprint = 1 << 63 // one of the tables has a listed effect
 )
 
+// typedFootprint is a footprint among the messages of one type.
+type typedFootprint struct {
+	messageType int
+	footprint   footprint
+}
+
 // Log follows the commits of a run. It takes almost no memory for messages that were handled alike.
 type Log struct {
+	// TypeOf returns the type of a message, since each type may write other tables. It is nil if all have one type.
+	TypeOf func(seq int64) int
+
 	rules *rows.Rules
 
 	commits    int64
 	tables     map[string]footprint // without the ignored ones
 	shapes     map[string]int64     // number of commits
 	footprints sparse.Table[footprint]
-	messages   map[footprint]int64 // number of messages
-	open       map[int64]*history  // messages that were not closed yet
+	messages   map[typedFootprint]int64 // number of messages
+	open       map[int64]*history       // messages that were not closed yet
 	closed     sparse.Table[bool]
 	// sharedEffects means that a commit with an effect named no message, or several.
 	sharedEffects bool
@@ -47,7 +56,7 @@ const maxHistory = 16
 
 // NewLog returns an empty log.
 func NewLog(rules *rows.Rules) *Log {
-	return &Log{rules: rules, tables: map[string]footprint{}, shapes: map[string]int64{}, messages: map[footprint]int64{}, open: map[int64]*history{}}
+	return &Log{rules: rules, tables: map[string]footprint{}, shapes: map[string]int64{}, messages: map[typedFootprint]int64{}, open: map[int64]*history{}}
 }
 
 // Add records a commit, and reports whether it wrote more than bookkeeping.
@@ -70,17 +79,30 @@ func (l *Log) Add(t *Transaction, at time.Time) bool {
 		before := l.footprints.At(seq)
 		if before|wrote != before {
 			l.footprints.Set(seq, before|wrote)
-			l.messages[before|wrote]++
-			l.messages[before]--
-			if l.messages[before] <= 0 {
-				delete(l.messages, before)
-			}
+			l.recount(l.typeOf(seq), before, before|wrote)
 		}
 		if !l.closed.At(seq) {
 			l.open[seq] = l.open[seq].with(at, before|wrote != before)
 		}
 	}
 	return true
+}
+
+// recount moves a message from one footprint to another.
+func (l *Log) recount(messageType int, from, to footprint) {
+	l.messages[typedFootprint{messageType, to}]++
+	before := typedFootprint{messageType, from}
+	l.messages[before]--
+	if l.messages[before] <= 0 {
+		delete(l.messages, before)
+	}
+}
+
+func (l *Log) typeOf(seq int64) int {
+	if l.TypeOf == nil {
+		return 0
+	}
+	return l.TypeOf(seq)
 }
 
 func (h *history) with(at time.Time, grew bool) *history {
@@ -134,18 +156,21 @@ func (l *Log) Shapes() []string {
 	return all
 }
 
-// usual returns the footprint that most messages have.
-func (l *Log) usual() (usual footprint) {
+// usual returns the footprint that most messages have, by their type.
+func (l *Log) usual() map[int]footprint {
+	usual := map[int]footprint{}
 	for f, n := range l.messages {
-		if n > l.messages[usual] || n == l.messages[usual] && f > usual {
-			usual = f
+		best := typedFootprint{f.messageType, usual[f.messageType]}
+		if n > l.messages[best] || n == l.messages[best] && f.footprint > best.footprint {
+			usual[f.messageType] = f.footprint
 		}
 	}
 	return usual
 }
 
-func (l *Log) progress(seq int64, usual footprint) writes.Progress {
+func (l *Log) progress(seq int64, usualByType map[int]footprint) writes.Progress {
 	f := l.footprints.At(seq)
+	usual := usualByType[l.typeOf(seq)]
 	return writes.Progress{Seq: seq, Partial: f&usual != usual, HasEffect: f&hasEffect != 0}
 }
 

@@ -36,6 +36,8 @@ type Config struct {
 
 // Wiring is what an Observer needs of the assembled run.
 type Wiring struct {
+	TypeOf func(seq int64) int // see attribution.Log
+
 	Clock       *event.Clock
 	Messages    Messages
 	IsBad       func(seq int64) bool                      // whether load.bad made a message invalid
@@ -107,6 +109,7 @@ func Open(ctx context.Context, c Config) (*Observer, error) {
 // Wire connects the observer to the run.
 func (o *Observer) Wire(w Wiring) {
 	o.wiring, o.log = w, attribution.NewLog(&o.rules)
+	o.log.TypeOf = w.TypeOf
 	o.written = map[string]bool{}
 	o.names = attribution.NewNames(o.cfg.Run, o.cfg.Keys, w.Messages.Span, o.cfg.Pairing.Contents())
 	o.tx = attribution.NewTransaction(o.names)

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"iter"
 	"math"
 	"slices"
 	"sync"
@@ -59,6 +60,7 @@ type EffectsConfig struct {
 	Counters map[string]Counter // by the names in profile.Sources
 	Messages account.Messages
 	IsBad    func(seq int64) bool // whether load.bad made a message invalid
+	TypeOf   func(seq int64) int  // see effects.Evidence
 	// RowsCount reports whether the audit has marked the messages whose rows show no effect.
 	RowsCount func() bool
 }
@@ -169,7 +171,11 @@ func (e *Effects) awaits(start time.Time) bool {
 	defer e.mu.Unlock()
 	return slices.ContainsFunc(e.sources, func(s *source) bool {
 		fewest, most := math.MaxInt, 1
-		for seq := range e.handled.All() {
+		isExempt := s.evidence.ExemptTypes(e.cfg.TypeOf, e.handledMessages())
+		for seq := range e.handledMessages() {
+			if isExempt(seq) {
+				continue
+			}
 			n := s.evidence.Number(s.Count(seq))
 			fewest, most = min(fewest, n), max(most, n)
 		}
@@ -177,6 +183,17 @@ func (e *Effects) awaits(start time.Time) bool {
 		stalled := min(time.Since(start), time.Since(s.changedAt)) >= result.StallTime
 		return !s.failing() && fewest < cmp.Or(s.evidence.PerMessage, most) && (due || !stalled)
 	})
+}
+
+// handledMessages yields the valid messages that were handled. The caller holds e.mu.
+func (e *Effects) handledMessages() iter.Seq[int64] {
+	return func(yield func(int64) bool) {
+		for seq := range e.handled.All() {
+			if !yield(seq) {
+				return
+			}
+		}
+	}
 }
 
 // Counted reports whether some source has shown an effect, so that it would show a second one too.
@@ -191,7 +208,7 @@ func (e *Effects) reconcile(truth *account.Truth, leading bool) {
 	if e == nil {
 		return
 	}
-	evidence := effects.Evidence{Profile: e.cfg.Profile, Messages: e.cfg.Messages, IsBad: e.cfg.IsBad, Leading: leading, RowsCount: e.cfg.RowsCount()}
+	evidence := effects.Evidence{Profile: e.cfg.Profile, Messages: e.cfg.Messages, IsBad: e.cfg.IsBad, TypeOf: e.cfg.TypeOf, Leading: leading, RowsCount: e.cfg.RowsCount()}
 	for _, s := range e.sources {
 		s.evidence.Doubt, s.evidence.Quiet = s.Doubt().Message(), e.stoppedAt.Sub(s.changedAt)
 		evidence.Sources = append(evidence.Sources, s.evidence)

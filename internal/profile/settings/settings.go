@@ -86,7 +86,7 @@ func Path(p *profile.Profile) topology.Path {
 	event := &p.Service.Done.Event
 	return topology.Path{
 		Exchange: p.Message.Exchange, Work: p.Service.Queue, Retry: p.Service.Retry, Parking: p.Service.Parking,
-		Events: topology.Binding{Exchange: event.Exchange, Key: event.RoutingKey},
+		Events: topology.Binding{Exchange: event.Exchange, Key: event.RoutingKey}, EachKey: len(p.Message.Versions) > 0,
 	}
 }
 

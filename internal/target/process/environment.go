@@ -63,8 +63,11 @@ func AddSecrets(p *profile.Profile, to *secret.Set, bodies ...string) {
 	}
 	r := &p.Request
 	texts := append([]string{r.URL, r.Login.URL, r.Login.Body}, bodies...)
-	for _, headers := range []map[string]string{r.Headers, r.Login.Headers, p.Message.Headers} {
+	for _, headers := range []map[string]string{r.Headers, r.Login.Headers} {
 		texts = slices.AppendSeq(texts, maps.Values(headers))
+	}
+	for _, m := range p.Message.Types() {
+		texts = slices.AppendSeq(texts, maps.Values(m.Headers))
 	}
 	for _, text := range texts {
 		for _, placeholder := range profile.EnvPlaceholder.FindAllString(text, -1) {

@@ -107,6 +107,7 @@ func (u *System) addCommits() {
 		Clock: w.Clock, Messages: w.Messages, Committed: u.committed, Rejected: u.recorder.Rejected,
 		Transaction: u.transactionCommitted,
 		IsBad:       func(seq int64) bool { return w.Load().IsBad(seq) },
+		TypeOf:      func(seq int64) int { return w.Load().TypeOf(seq) },
 		HasJob:      func() bool { return u.watcher.Load().Stored().HasJob() },
 		Text:        func(seq int64, due time.Duration) string { return w.Load().Text(seq, due) },
 		Turns:       u.turns.Turns, AggregateOf: u.aggregateOf(),

@@ -29,6 +29,8 @@ type followUps struct {
 	event.NopLoad
 	*publishes.Recorder
 
+	hasReplyTo bool // some type of message has that property
+
 	system    *System
 	quiet     time.Duration // see followups.Evidence
 	judgement followups.Judgement
@@ -58,6 +60,7 @@ func (u *System) addFollowUps() {
 		Names: names, Order: u.Pairing.Contents(), Queue: u.Plan.Work, IsExempt: p.Service.ExemptEvents(),
 		BrokerFails: slices.ContainsFunc(p.Faults, func(f profile.Fault) bool { return strings.HasPrefix(f.Kind, "broker.") }),
 	})}
+	f.hasReplyTo = slices.ContainsFunc(p.Message.Types(), func(m profile.Message) bool { return m.Properties["reply_to"] != "" })
 	u.followUps.Store(f)
 	u.wiring.Add(&uuidLearner{names: names, wiring: &u.wiring}, f)
 }
@@ -65,7 +68,7 @@ func (u *System) addFollowUps() {
 // Arrived implements event.LoadObserver.
 func (f *followUps) Arrived(e event.Arrival) {
 	replyTo := ""
-	if u := f.system; u.Profile.Message.Properties["reply_to"] != "" {
+	if u := f.system; f.hasReplyTo {
 		replyTo = u.wiring.Load().Message(e.Seq, e.Scheduled).Extras.ReplyTo
 	}
 	f.Expect(e.Seq, replyTo)

@@ -69,7 +69,14 @@ func (u *System) loadRoutes() (routes []queues.Route) {
 		}
 		return routes
 	}
+	var sample []int64
 	for seq := range int64(routeSample) {
+		sample = append(sample, seq)
+	}
+	for i := range u.Profile.Message.Versions { // a type may begin later
+		sample = append(sample, int64(i*u.Profile.Load.Aggregates.Open))
+	}
+	for _, seq := range sample {
 		m := u.wiring.Load().Message(seq, 0)
 		if route := (queues.Route{Exchange: m.Exchange, Key: m.RoutingKey}); !slices.Contains(routes, route) {
 			routes = append(routes, route)

@@ -21,6 +21,7 @@ type Evidence struct {
 	Sources  []Source
 	Messages account.Messages
 	IsBad    func(seq int64) bool // whether load.bad made a message invalid
+	TypeOf   func(seq int64) int  // a message's place in message.versions; nil if all have one type
 	// Leading means that the messages that were handled are known only from the sources that lead.
 	Leading bool
 	// RowsCount means that the audit has marked the messages whose rows show no effect.
@@ -59,7 +60,8 @@ type Judgement struct {
 // source is what the judgement concludes of a Source.
 type source struct {
 	Source
-	totals result.Effects
+	totals   result.Effects
+	isExempt func(seq int64) bool // see ExemptTypes
 
 	usualRepeats    int     // identical effects that every message has by design
 	repeated, keyed []int64 // messages with a second effect; keyed has those whose repeat had a new idempotency key
@@ -74,6 +76,7 @@ func Judge(e Evidence, truth *account.Truth) Judgement {
 	for _, from := range e.Sources {
 		s := &source{Source: from, totals: result.Effects{Source: from.Name}}
 		j.sources = append(j.sources, s)
+		s.isExempt = s.ExemptTypes(e.TypeOf, e.validMessages(truth))
 		s.measure(truth, e.IsBad)
 		switch {
 		case s.Err != nil && !(e.Leading && s.Leads): // the audit has reported the others
@@ -122,7 +125,7 @@ func (s *source) measure(truth *account.Truth, isBad func(int64) bool) {
 	for seq := range truth.Span() {
 		c := s.Count(seq)
 		s.totals.Total += int64(c.Effects)
-		if isBad(seq) {
+		if isBad(seq) || s.isExempt(seq) {
 			continue
 		}
 		s.totals.Most = max(s.totals.Most, s.Number(c))
@@ -147,6 +150,9 @@ func (j *Judgement) judge(seq int64, counted []*source, truth *account.Truth) {
 		c := s.Count(seq)
 		if s.hasSecond(c) {
 			j.markRepeated(s, seq, c, truth)
+		}
+		if !bad && s.isExempt(seq) {
+			continue
 		}
 		if c.Effects == 0 {
 			none++
@@ -244,7 +250,11 @@ func (j *Judgement) judgeAbsent(truth *account.Truth) {
 			truth.Inconclusive(doubt)
 		}
 	}
-	if valid := slices.DeleteFunc(absent, j.evidence.IsBad); len(valid) > 0 && p.Expect.WithoutEffect == nil && p.Service.MayIgnore() {
+	valid := slices.DeleteFunc(absent, j.evidence.IsBad)
+	if j.doubtSilentType(valid, truth) {
+		return
+	}
+	if len(valid) > 0 && p.Expect.WithoutEffect == nil && p.Service.MayIgnore() {
 		truth.Inconclusive(fmt.Sprintf("%s left the queues without an effect, which the service may intend; if each must have one, set service.done.per_message.%s, "+
 			"or else allow a number in expect.without_effect", result.MessagesText(len(valid)), j.sources[0].Name))
 	}

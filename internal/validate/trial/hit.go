@@ -136,7 +136,7 @@ func hitBlocked(res *result.Result, miss string) result.Check {
 const maxOvershoot = 1
 
 func hitReordering(res *result.Result) result.Check {
-	return hitIf(res, res.Messages.Confirmed, "events published in the order 1, 3, 2", "no event was published")
+	return hitIf(res, res.Messages.Confirmed, "events published, the last two of each order in reverse", "no event was published")
 }
 
 // blockEvidence names the evidence that a queue rejected publishes.

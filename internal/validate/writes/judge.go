@@ -203,7 +203,7 @@ func (j *Judgement) markPartial(truth *account.Truth) {
 // Progress is how far the service is with a message that its commits name.
 type Progress struct {
 	Seq int64
-	// Partial means that the message lacks a table that most messages wrote. The service may have
+	// Partial means that the message lacks a table that most messages of its type wrote. The service may have
 	// refused it, or only have noted its arrival.
 	Partial   bool
 	HasEffect bool      // it wrote a table with a listed effect

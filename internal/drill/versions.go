@@ -1,0 +1,73 @@
+package drill
+
+import (
+	"cmp"
+	"fmt"
+	"math"
+	"strconv"
+	"strings"
+	"time"
+
+	"spillway/internal/profile"
+)
+
+// This file decides which events of an order a drill sends. A round is the events of the orders that are open together.
+
+const (
+	// maxOpen keeps a round near a second, so that a fault meets every type of message.
+	maxOpen = 10
+	// usualMessages is the number of messages of the shortest drill, at usualRate.
+	usualMessages = 120
+)
+
+// openFor returns the number of open orders with which a round fits into the shortest drill.
+func openFor(versions int) int { return max(1, min(maxOpen, usualMessages/versions)) }
+
+// open returns load.aggregates.open for a profile with message.versions. It is the same in all drills, since they
+// share reference runs.
+func (s *Suite) open() int {
+	return min(s.Profile.Load.Aggregates.Open, openFor(len(s.Profile.Message.Versions)))
+}
+
+// openOrders returns the setting with which a drill gets to every type of message.
+func (s *Suite) openOrders() []profile.Set {
+	if len(s.Profile.Message.Versions) == 0 {
+		return nil
+	}
+	return []profile.Set{set("load.aggregates.open", strconv.Itoa(s.open()))}
+}
+
+// lowestRate returns the rate at which a drill has minMessages, and every type of message in every kind of poison.
+func (s *Suite) lowestRate(duration time.Duration) float64 {
+	types := len(s.Profile.Message.Versions)
+	if types == 0 {
+		return minMessages / duration.Seconds()
+	}
+	spoiledOrders := len(s.poisonKinds()) * types // see publish.Factory.SpoilsOrders
+	rounds := (spoiledOrders + s.open() - 1) / s.open()
+	messages := max(minMessages, rounds*s.open()*types)
+	return min(maxRate, math.Ceil(4*float64(messages)/duration.Seconds())/4) // a quarter needs no rounding later
+}
+
+// planReordering sends the last two events of each order in reverse. Without message.versions, an order has three. The
+// load ends with a complete round, so a service that waits for a missing version gets every version.
+func (s *Suite) planReordering() plan {
+	types := s.Profile.Message.Versions
+	versions := cmp.Or(len(types), 3)
+	open := openFor(versions)
+	messages := usualMessages - usualMessages%(open*versions)
+	p := plan{duration: steadyDuration, sets: []profile.Set{
+		set("load.rate", fmt.Sprint(float64(messages)/steadyDuration.Seconds())),
+		set("load.aggregates", fmt.Sprintf("{versions: %d, open: %d, reorder: true}", versions, open)),
+	}}
+	switch done := &s.Profile.Service.Done; {
+	case done.Versions == "":
+		p.skip = "spillway cannot check whether an older event overwrites a newer one: set service.done.versions to a query for each order's stored version"
+		if len(types) > 0 {
+			p.skip += ", which is the place of its newest message in message.versions, from 1"
+		}
+	case strings.Contains(done.Key, "{{order}}"):
+		p.skip = "service.done.key has {{order}}, which the events of an order share: use {{seq}}"
+	}
+	return p
+}

@@ -10,7 +10,7 @@ WEB := internal/report/web/node_modules/.package-lock.json
 LINT := go run github.com/golangci/golangci-lint/v2/cmd/golangci-lint@v2.15.0 run ./...
 
 .DEFAULT_GOAL := help
-.PHONY: help build needs install uninstall package web setup demo bench calibrate bench-self peers bench-memory growth gate-builds answers gate-power check-bottlenecks check-search validate-plan validate-plan-drawn study study-brokers test test-needs test-all test-java test-again verify schema reference released metrics dashboards screenshots lint vuln fmt fmt-check tidy-check api api-data smoke drills drills-random drills-nightly drills-jetstream matrix matrix-commits matrix-generated frameworks-nightly compose-nightly workflows-nightly readme-nightly machines-nightly kube clean
+.PHONY: help build needs install uninstall package web setup demo bench calibrate bench-self peers bench-memory growth gate-builds answers gate-power check-bottlenecks check-search validate-plan validate-plan-drawn validate-plan-service study study-brokers test test-needs test-all test-java test-again verify schema reference released metrics dashboards screenshots lint vuln fmt fmt-check tidy-check api api-data smoke drills drills-random drills-nightly drills-jetstream matrix matrix-commits matrix-generated frameworks-nightly compose-nightly workflows-nightly readme-nightly machines-nightly kube clean
 
 help:
 	@awk -F ':.*## ' '/^##@ / {printf "\n%s\n", substr($$0, 5)} /^[a-z-]+:.*## / {printf "  %-20s %s\n", $$1, $$2}' $(MAKEFILE_LIST)
@@ -189,6 +189,10 @@ validate-plan: setup ## compare plans with runs: 40 minutes (ONLY=random,stopped
 
 validate-plan-drawn: setup ## compare plans with runs of ten random profiles: 5 minutes (SEED=1)
 	@tools/lab.sh plan-drawn $(if $(SEED),-seed $(SEED))
+
+validate-plan-service: setup ## compare a service's plans with 1,000 simulations and with runs: 25 minutes, needs Node.js
+	@go run ./tools/lab plan-service
+	@tools/lab.sh plan-verified
 
 study: setup ## compare retry strategies: 100 runs (ONLY=strategies AGAIN=1)
 	@tools/lab.sh retries $(if $(ONLY),-only '$(ONLY)') $(if $(AGAIN),-again)

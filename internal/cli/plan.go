@@ -68,8 +68,8 @@ your own service, at two or more values of service.count.
 
 For your own service under --peak, --day or --traffic, the plan puts the --outage at the worst
 moment, and writes a rule for KEDA and alert rules for Prometheus. With --outage at a constant rate,
-it finds the service's retry delays and attempts instead. It takes the current ones from the runs,
-or from --set topology.tiers and --set retry.attempts.
+it finds the service's retry delays and attempts instead, if it has delays. It takes the current
+ones from the runs, or from --set topology.tiers and --set retry.attempts.
 
 RESULT is the directory of a run, several runs, a search or a sweep. The plan starts from the
 settings of the first run, or from those that a sweep recommends. --set overrides them, and the plan

@@ -32,9 +32,6 @@ func (f *planFlags) takeArguments(args []string) {
 	f.from = append(f.from, args...)
 }
 
-// maxProbes bounds the runs of one plan. Most need three or four.
-const maxProbes = 8
-
 // prober makes the runs that a plan lacks.
 type prober struct {
 	app    *app
@@ -60,7 +57,7 @@ func (a *app) measureAndPlan(ctx context.Context, f *planFlags, pl *planning) (e
 	}
 	pr.runner.panel.expectsBacklog.Store(true)
 	defer func() { err = withWriteError(err, pr.runner.close()) }()
-	for len(pr.made) < maxProbes {
+	for len(pr.made) < userservice.MaxProbes {
 		probe := pr.nextProbe(p)
 		if probe == nil || slices.Contains(pr.made, strings.Join(probe.Sets, " ")) {
 			break

@@ -176,6 +176,9 @@ func planLimits(a *plan.Plan) (lines []string) {
 	for _, alarm := range table.Alarms(a.Alarms) {
 		lines = append(lines, sentence(alarm))
 	}
+	if len(a.Instances) > 0 {
+		return asSentences(table.HeadroomTexts(a))
+	}
 	for _, v := range a.Variants {
 		lines = append(lines, sentence(v.Name+": "+v.Outcome))
 	}

@@ -23,6 +23,7 @@ func fleetPage(a *plan.Plan) *answerPage {
 	p.add(
 		section{Title: "Assumptions", List: slices.Concat(f.Assumptions, asSentences(a.Caveats()))},
 		section{Title: "What to set", Table: gridOf(table.Fleet(a)), List: fleetSettings(a)},
+		section{Title: "What breaks first", List: asSentences(table.HeadroomTexts(a))},
 		section{Title: "Demand on the shared servers", Table: gridOf(table.Demand(a)), List: asSentences(table.DiskTexts(a))},
 		section{Title: "Measured", List: slices.Concat([]string{measuredText(a.Instances) + " " + a.Certainty.Hardware + "."}, checkedTexts(a.Verification), prefixed("Excluded: ", a.Certainty.Excluded))},
 	)
@@ -132,9 +133,11 @@ func newTimeline(a *plan.Plan) *timeline {
 		}
 		return lines
 	}
-	unit, name = timeUnit(a.Fleet.ObjectiveSeconds)
+	unit, name = timeUnit(max(a.Fleet.ObjectiveSeconds, a.Asked.OutageSeconds))
 	ages := states(func(s *plan.State) float64 { return s.OldestSeconds / unit })
-	ages["c-orange dashed"] = values(func(*plan.Moment) float64 { return a.Fleet.ObjectiveSeconds / unit })
+	if objective := a.Fleet.ObjectiveSeconds; objective > 0 {
+		ages["c-orange dashed"] = values(func(*plan.Moment) float64 { return objective / unit })
+	}
 	t.Panels = []timelinePanel{
 		newPanel("Load (msg/s)", map[string][]float64{"c-blue": values(func(m *plan.Moment) float64 { return m.RatePerSecond })}),
 		newPanel("Instances", states(func(s *plan.State) float64 { return float64(s.Instances) })),

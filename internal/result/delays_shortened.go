@@ -12,6 +12,9 @@ type ShortenedDelays struct {
 	Work WorkTimers `json:"-"`
 }
 
+// DefaultConsumerTimeout is how long RabbitMQ lets a consumer hold a delivery, unless the queue has a timeout of its own.
+const DefaultConsumerTimeout = 30 * time.Minute
+
 // WorkTimers are the timers of a service's work queue, which are never shortened. 0 is none of its own.
 type WorkTimers struct {
 	TTL, ConsumerTimeout time.Duration

@@ -53,6 +53,17 @@ type MessagePath struct {
 	BodyBytes int      `json:"body_bytes"` // mean of the templates in message.body
 	Retry     []string `json:"retry"`      // as the profile names them, or as they were declared when the load began
 	Parking   string   `json:"parking"`    // the same; "" if there is none
+
+	Limits *QueueLimits `json:"limits,omitempty"` // of the work queue; nil except on RabbitMQ, and in results of earlier releases
+}
+
+// QueueLimits are the limits that a queue's arguments and policies set. A limit that is not set is left out.
+type QueueLimits struct {
+	TTLSeconds             float64 `json:"ttl_seconds,omitempty"`
+	ConsumerTimeoutSeconds float64 `json:"consumer_timeout_seconds,omitempty"`
+	MaxLength              *int64  `json:"max_length,omitempty"`
+	MaxLengthBytes         *int64  `json:"max_length_bytes,omitempty"`
+	DeliveryLimit          *int64  `json:"delivery_limit,omitempty"` // of a quorum queue, as RabbitMQ 4.x applies it
 }
 
 // Values of UserService.LatencyEnd.
@@ -124,9 +135,10 @@ type ServicePublishes struct {
 	Exchange   string `json:"exchange"`
 	RoutingKey string `json:"routing_key"`
 	Published  int64  `json:"published"`
-	Confirmed  *int64 `json:"confirmed"` // null without publisher confirms
-	Nacked     *int64 `json:"nacked"`    // null without publisher confirms
-	Returned   *int64 `json:"returned"`  // null without the mandatory flag
+	Confirmed  *int64 `json:"confirmed"`          // null without publisher confirms
+	Nacked     *int64 `json:"nacked"`             // null without publisher confirms
+	Returned   *int64 `json:"returned"`           // null without the mandatory flag
+	Expiring   bool   `json:"expiring,omitempty"` // some had an expiration of their own
 }
 
 // Roles of a queue.

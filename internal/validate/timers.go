@@ -12,9 +12,8 @@ import (
 
 // Timers that a profile cannot change, or not below a limit.
 const (
-	budgetWindow           = 10 * time.Second // of retry.tokens
-	minHeartbeat           = 2 * time.Second
-	defaultConsumerTimeout = 30 * time.Minute // RabbitMQ's
+	budgetWindow = 10 * time.Second // of retry.tokens
+	minHeartbeat = 2 * time.Second
 	// maxTimerShare is the share of a fault up to which a timer that only delays a reaction does not matter.
 	maxTimerShare = 0.2
 )
@@ -80,7 +79,7 @@ func (s shortRun) workQueue(t result.WorkTimers) {
 		ttl := profile.Timer{Key: "TTL", Value: t.TTL}
 		name(ttl, seconds(age.Max), "expired messages that waited").WithFix("set its x-message-ttl to %d for this run", ttl.Shortened(s.scale).Milliseconds())
 	}
-	if timeout := (profile.Timer{Key: "consumer timeout", Value: cmp.Or(t.ConsumerTimeout, defaultConsumerTimeout)}); reaches(timeout.Value, t.LongestHold) {
+	if timeout := (profile.Timer{Key: "consumer timeout", Value: cmp.Or(t.ConsumerTimeout, result.DefaultConsumerTimeout)}); reaches(timeout.Value, t.LongestHold) {
 		name(timeout, t.LongestHold, "taken back deliveries that the service held").WithFix("set its x-consumer-timeout to %d for this run", timeout.Shortened(s.scale).Milliseconds())
 	}
 }
@@ -148,7 +147,7 @@ func (s shortRun) timeouts() {
 		}
 	}
 	if retries := s.r.Messages.MaxRetries(); s.p.Broker == profile.BrokerRabbitMQ && t.Strategy == profile.StrategySleep && retries > 0 {
-		timeout := profile.Timer{Key: "topology.consumer_timeout", Value: cmp.Or(t.ConsumerTimeout, defaultConsumerTimeout)}
+		timeout := profile.Timer{Key: "topology.consumer_timeout", Value: cmp.Or(t.ConsumerTimeout, result.DefaultConsumerTimeout)}
 		if f := s.expires(timeout, slices.Max(t.Delays(retries-1)), "cancelled the consumers that slept for"); f != nil {
 			f.WithFix("raise it, or shorten topology.tiers") // a profile with the shortened value is invalid
 		}

@@ -52,7 +52,7 @@ func main() {
 }
 
 var (
-	errUsage   = errors.New("usage: lab answers|bottlenecks|brokers|calibrate|gate|installed|memory|plan|plan-drawn|retries|search|speed [-only NAME,NAME] [-again] [-pairs N] [-o DIR] [-seed N] [-servers]")
+	errUsage   = errors.New("usage: lab answers|bottlenecks|brokers|calibrate|gate|installed|memory|plan|plan-drawn|plan-service|plan-verified|retries|search|speed [-only NAME,NAME] [-again] [-pairs N] [-o DIR] [-seed N] [-servers]")
 	errNoMatch = errors.New("-only matches none of these names")
 	errMissed  = errors.New("a target was missed or is undecided: see the table")
 )
@@ -60,7 +60,7 @@ var (
 func run(ctx context.Context, args []string) error {
 	commands := map[string]command{
 		"answers": checkAnswers, "bottlenecks": checkBottlenecks, "brokers": brokers, "calibrate": calibrateMeasures, "gate": checkGates, "installed": installedServers, "memory": memory, "plan": checkPlans,
-		"plan-drawn": checkRandomPlans, "retries": retries, "search": checkSearches, "speed": speed,
+		"plan-drawn": checkRandomPlans, "plan-service": checkServicePlans, "plan-verified": checkVerifiedPlans, "retries": retries, "search": checkSearches, "speed": speed,
 	}
 	if len(args) == 0 || commands[args[0]] == nil {
 		return errUsage

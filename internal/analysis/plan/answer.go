@@ -12,6 +12,7 @@ package plan
 import (
 	"cmp"
 	"slices"
+	"strconv"
 	"time"
 
 	"spillway/internal/analysis/series"
@@ -56,7 +57,9 @@ type Plan struct {
 	// These are for a user's service.
 	Assumption string  `json:"assumption,omitempty"` // on which an extrapolated number of instances rests
 	Demand     *Demand `json:"demand,omitempty"`
-	Fleet      *Fleet  `json:"fleet,omitempty"` // with varying traffic
+	Fleet      *Fleet  `json:"fleet,omitempty"` // with varying traffic, and for the outage of a service without retry delays
+	// LongestOutageSeconds is the longest outage in which the plan holds at the bad end of its range.
+	LongestOutageSeconds *float64 `json:"longest_outage_seconds,omitempty"`
 }
 
 // New returns an empty plan that echoes the request.
@@ -154,7 +157,8 @@ type RetryRow struct {
 	Instances       int       `json:"instances"`
 	DelaysSeconds   []float64 `json:"delays_seconds"` // further retries use the last
 	Attempts        int       `json:"attempts"`
-	SurvivesSeconds float64   `json:"survives_seconds"` // the longest outage after which every message has an attempt left
+	OrMoreAttempts  bool      `json:"or_more_attempts,omitempty"` // no run saw the service give up, so Attempts and SurvivesSeconds are lower bounds
+	SurvivesSeconds float64   `json:"survives_seconds"`           // the longest outage after which every message has an attempt left
 	Simulated       Figures   `json:"simulated"`
 	Least           Figures   `json:"least"`
 	Greatest        Figures   `json:"greatest"`
@@ -165,6 +169,19 @@ func (r *RetryRow) delays() (delays []time.Duration) {
 		delays = append(delays, seconds(s).Round(time.Millisecond))
 	}
 	return delays
+}
+
+// AttemptsText returns the attempts, such as "5" or "at least 5".
+func (r *RetryRow) AttemptsText() string { return r.atLeast() + strconv.Itoa(r.Attempts) }
+
+// SurvivesText returns the longest outage that leaves every message an attempt.
+func (r *RetryRow) SurvivesText() string { return r.atLeast() + result.DurationText(r.SurvivesSeconds) }
+
+func (r *RetryRow) atLeast() string {
+	if r.OrMoreAttempts {
+		return "at least "
+	}
+	return ""
 }
 
 // DelaysText returns the delays, such as "30s, 5m".

@@ -21,10 +21,10 @@ type Check struct {
 	TimeScale    float64 // factor by which the run shortens the outage and the delays; 1 if it does not
 	BacklogShare float64 // fraction of one queue's backlog that the run drains
 
-	// OnlyRefutes is set for a run with less than the planned load, which cannot show that the plan
-	// works. Its figures may differ from their prediction by 15 % or by SlackSeconds.
-	OnlyRefutes  bool
-	SlackSeconds float64
+	// OnlyRefutes is set for a run with less than the planned load, which cannot show that the plan works.
+	OnlyRefutes bool
+	// StaysUndecided is a doubt that the run cannot remove, or "".
+	StaysUndecided string
 
 	// Compare describes the run, and returns its measured and predicted figures in the run's own
 	// time. An error says why the run cannot be compared, and leaves the plan undecided.

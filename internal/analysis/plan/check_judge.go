@@ -21,39 +21,59 @@ func (ch *Check) Judge(r *result.Result, directory string) {
 	}
 	for i := range rows {
 		rows[i].Predicted = ch.inProduction(rows[i].Path, rows[i].Predicted)
+		rows[i].Greatest = ch.inProduction(rows[i].Path, rows[i].Greatest)
 		rows[i].Measured = ch.inProduction(rows[i].Path, rows[i].Measured)
 	}
 	v := &Verification{Directory: directory, Run: description, Misses: []string{}, Rows: rows, Bottleneck: r.Bottleneck.String()}
 	ch.Plan.Verification = v
 	if ch.OnlyRefutes {
-		ch.judgePrediction(v, r)
+		ch.judgeScaledDown(v, r)
 	} else {
 		ch.judgeObjectives(v, r)
 	}
+	if worse := ch.worseThanPredicted(v.Rows); len(worse) > 0 && len(ch.Plan.Misses) == 0 {
+		v.Misses = append(v.Misses, worse...)
+		v.Met = false
+	}
+	switch {
+	case len(ch.Plan.Misses) > 0:
+	case !v.Met:
+		ch.Plan.Assumption = ""
+		ch.Plan.MarkUndecided("the verification run refutes the prediction: " + format.Clauses(v.Misses...))
+	case ch.StaysUndecided != "" && ch.Plan.Undecided == "":
+		ch.Plan.MarkUndecided(ch.StaysUndecided)
+	}
 }
 
-// judgePrediction makes the plan undecided if a figure differs from a prediction that was not
-// flagged as unsure.
-func (ch *Check) judgePrediction(v *Verification, r *result.Result) {
-	p := ch.Plan
-	for _, row := range v.Rows {
-		switch cells := row.Cells(); {
-		case row.Predicted == nil || row.Measured == nil:
-			v.Misses = append(v.Misses, "it has no "+row.Name+" to compare")
-		case math.Abs(*row.Predicted-*row.Measured) <= max(PredictionTolerance**row.Measured, ch.SlackSeconds):
-		case row.Unsure == "":
-			v.Misses = append(v.Misses, fmt.Sprintf("its %s was %s, not %s", row.Name, cells[2], cells[1]))
-		default:
-			p.Certainty.AddCaveat("the %s of the scaled-down run was %s, not %s; %s", row.Name, cells[2], cells[1], row.Unsure)
+// worseThanPredicted describes the figures that exceed the bad end of their range by PredictionTolerance, and
+// by one of their unit in the run's own time.
+func (ch *Check) worseThanPredicted(rows []Comparison) (out []string) {
+	for _, row := range rows {
+		if row.Greatest == nil || row.Measured == nil {
+			continue
+		}
+		slack := *ch.inProduction(row.Path, new(1.0))
+		if *row.Measured-*row.Greatest > max(PredictionTolerance**row.Greatest, slack) {
+			out = append(out, fmt.Sprintf("its %s was %s, not at most %s", row.Name, row.Cells()[2], result.ValueText(row.Path, *row.Greatest)))
 		}
 	}
-	if n := ParkedValid(r); n > 0 && result.OrZero(p.Simulated.Parked) == 0 {
+	return out
+}
+
+// judgeScaledDown finds what refutes a plan in a run with less than its load, apart from the figures.
+func (ch *Check) judgeScaledDown(v *Verification, r *result.Result) {
+	for _, row := range v.Rows {
+		switch {
+		case row.Measured == nil && row.Greatest != nil && row.Path == DrainPath:
+			v.Misses = append(v.Misses, "its backlog outlasted the load, and was to drain within "+result.DurationText(*row.Greatest))
+		case row.Measured == nil && row.Greatest != nil, row.Predicted == nil:
+			v.Misses = append(v.Misses, "it has no "+row.Name+" to compare")
+		}
+	}
+	if n := ParkedValid(r); n > 0 && result.OrZero(ch.Plan.Simulated.Parked) == 0 {
 		v.Misses = append(v.Misses, "it parked "+format.Count(n)+" valid messages")
 	}
-	if v.Met = len(v.Misses) == 0; !v.Met {
-		p.Assumption = ""
-		p.MarkUndecided("the simulation does not explain the scaled-down run: " + format.Clauses(v.Misses...))
-	}
+	v.Met = len(v.Misses) == 0
 }
 
 // judgeObjectives lets the run decide whether the plan is met.

@@ -7,14 +7,14 @@ import (
 	"spillway/internal/analysis/format"
 )
 
-// Fleet is the plan for a user's service under varying traffic.
+// Fleet is the plan for the instances of a user's service under varying traffic, or in an outage.
 type Fleet struct {
 	Name             string      `json:"name"` // of the profile
 	Traffic          string      `json:"traffic"`
-	PeakPerSecond    float64     `json:"peak_per_second"` // in the busiest minute
-	ObjectiveSeconds float64     `json:"objective_seconds"`
-	Sizes            []FleetSize `json:"sizes"`    // without the outage, and then with it; empty if none is enough
-	Prefetch         *int        `json:"prefetch"` // of each instance; null if it was not seen
+	PeakPerSecond    float64     `json:"peak_per_second"`   // in the busiest minute
+	ObjectiveSeconds float64     `json:"objective_seconds"` // 0 without one, at a constant rate
+	Sizes            []FleetSize `json:"sizes"`             // without the outage, and then with it; empty if none is enough
+	Prefetch         *int        `json:"prefetch"`          // of each instance; null if it was not seen
 	PrefetchReason   string      `json:"prefetch_reason"`
 
 	OutageFromSeconds *float64 `json:"outage_from_seconds"` // the worst moment
@@ -30,7 +30,7 @@ type Fleet struct {
 type FleetSize struct {
 	Outage       bool    `json:"outage"`
 	Instances    int     `json:"instances"`
-	Extrapolated bool    `json:"extrapolated"` // no run reached their rate
+	Extrapolated bool    `json:"extrapolated"` // they are more than any run had
 	Connections  *int    `json:"database_connections"`
 	Simulated    Figures `json:"simulated"`
 	Least        Figures `json:"least"` // if the instances are a little faster
@@ -68,7 +68,9 @@ type Scaler struct {
 	TargetSeconds float64 `json:"target_seconds"` // how long an instance works on Target
 	StartSeconds  float64 `json:"start_seconds"`  // until a new instance consumes
 	OldestSeconds float64 `json:"oldest_age_max_seconds"`
-	MeanInstances float64 `json:"mean_instances"` // over the timeline
+	// EverydaySeconds is how long messages wait while nothing is wrong; null in plans of earlier releases.
+	EverydaySeconds *float64 `json:"everyday_wait_seconds,omitempty"`
+	MeanInstances   float64  `json:"mean_instances"` // over the timeline
 }
 
 // Queues are the queues of a service on RabbitMQ.
@@ -106,7 +108,11 @@ func (p *Plan) fleetHeadline() string {
 	if a := &p.Asked; a.OutageSeconds > 0 {
 		question += " and a " + cmp.Or(a.OutageOf, OfDatabase) + " outage of " + RoundText(a.OutageSeconds)
 	}
-	size, objective := p.Fleet.Size(), "no message waits longer than "+RoundText(p.Fleet.ObjectiveSeconds)
+	size := p.Fleet.Size()
+	objective := "every message is handled"
+	if limit := p.Fleet.ObjectiveSeconds; limit > 0 {
+		objective = "no message waits longer than " + RoundText(limit)
+	}
 	switch {
 	case len(p.MissingRunSets) > 0:
 		return "another run is needed to plan for " + question
@@ -114,14 +120,13 @@ func (p *Plan) fleetHeadline() string {
 		return fmt.Sprintf("no number of instances was found with which %s, in %s", objective, question)
 	case len(p.Misses) > 0:
 		return fmt.Sprintf("%s would miss an objective in %s", InstancesText(size.Instances), question)
+	case p.Met:
+		return fmt.Sprintf("run %s, and %s in %s", InstancesText(size.Instances), objective, question)
+	case p.Assumption != "":
+		return fmt.Sprintf("%s may be enough for %s, if %s", InstancesText(size.Instances), question, p.Assumption)
+	default:
+		return fmt.Sprintf("%s may be enough for %s, but it is not confirmed that %s", InstancesText(size.Instances), question, objective)
 	}
-	text := fmt.Sprintf("run %s, and %s in %s", InstancesText(size.Instances), objective, question)
-	if p.Assumption != "" {
-		text += ", if " + p.Assumption
-	} else if !p.Met {
-		text += " (predicted; the runs do not confirm it)"
-	}
-	return text
 }
 
 // ConnectionsText returns the database connections beside their limit, or "" if they are unknown.

@@ -64,7 +64,9 @@ func (p *Plan) advice() string {
 	case len(p.MissingRunSets) > 0:
 		return "another run is needed"
 	case p.Undecided != "" && p.Assumption != "":
-		return advice + ", if " + p.Assumption
+		return advice + " may be enough, if " + p.Assumption
+	case p.Undecided != "" && len(p.Instances) > 0:
+		return advice + " may be enough"
 	case p.Undecided != "":
 		return advice + " (predicted; only a run can confirm it)"
 	case p.Verification != nil:
@@ -78,12 +80,15 @@ func (p *Plan) advice() string {
 func (p *Plan) retryAdvice() string {
 	row := &p.Retries[len(p.Retries)-1]
 	advice := RetriesText(row.delays(), row.Attempts)
+	if row.OrMoreAttempts {
+		advice = "delays of " + row.DelaysText() + " with " + row.AttemptsText() + " attempts"
+	}
 	if row.Instances != p.Retries[0].Instances {
 		advice += fmt.Sprintf(", and service.count=%d", row.Instances)
 	}
 	switch {
 	case p.Undecided != "":
-		return advice + " (predicted; only a run can confirm it)"
+		return advice + " may be enough"
 	case !p.Met:
 		return "the verification run failed"
 	case len(p.Retries) == 1:

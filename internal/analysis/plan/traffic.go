@@ -226,16 +226,22 @@ func (t Traffic) moments(outage, last float64) (times []float64) {
 type Backlog struct {
 	Largest   float64 // messages, with those that the steps of a recording may hide
 	LargestAt float64 // second
+	Since     float64 // second at which the largest began to build up
 	AtEnd     float64 // messages
 }
 
 // BacklogAt calculates the backlog step by step, so that it misses no burst.
 func (t Traffic) BacklogAt(capacity float64) (b Backlog) {
+	emptyAt := 0.0
 	for i := range len(t.at) - 1 {
+		if b.AtEnd == 0 {
+			emptyAt = t.at[i]
+		}
 		b.AtEnd = max(0, b.AtEnd+(t.rateOf(i)-capacity)*(t.at[i+1]-t.at[i]))
 		if b.AtEnd > b.Largest {
 			b.Largest = b.AtEnd
 			b.LargestAt = t.at[i+1]
+			b.Since = emptyAt
 		}
 	}
 	b.Largest += 2 * t.smoothed // the steps may have too many messages before a burst, and too few after it

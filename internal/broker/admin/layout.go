@@ -56,6 +56,8 @@ type Queue struct {
 
 	ConsumerTimeout time.Duration // 0 if the queue has the broker's
 	DeliveryLimit   *int64        // of a quorum queue, as RabbitMQ 4.x applies it; nil without one
+	MaxLength       *int64        // of the ready messages; nil without a limit
+	MaxLengthBytes  *int64        // of their bodies; nil without a limit
 
 	DeadLetterExchange        string // "" for none, or the default exchange
 	DeadLetterExchangeMissing bool

@@ -171,6 +171,8 @@ func (t routeTable) describe(q *listedQueue) admin.Queue {
 		out.ConsumerTimeout = time.Duration(ms) * time.Millisecond
 	}
 	out.DeliveryLimit = q.deliveryLimit()
+	out.MaxLength = lowestLimit(q.numbers("max-length"))
+	out.MaxLengthBytes = lowestLimit(q.numbers("max-length-bytes"))
 	if hasKey {
 		out.DeadLetterKey = &key
 	}
@@ -197,15 +199,24 @@ func (q *listedQueue) deliveryLimit() *int64 {
 	if q.Type != "quorum" {
 		return nil
 	}
-	var values []int64
+	if values := q.numbers("delivery-limit"); len(values) > 0 {
+		return lowestLimit(values)
+	}
+	return new(int64(defaultDeliveryLimit))
+}
+
+// numbers returns the values that the policy and the arguments give a key.
+func (q *listedQueue) numbers(key string) (values []int64) {
 	for _, source := range q.sources() {
-		if n, err := strconv.ParseInt(source["delivery-limit"], 10, 64); err == nil {
+		if n, err := strconv.ParseInt(source[key], 10, 64); err == nil {
 			values = append(values, n)
 		}
 	}
-	if len(values) == 0 {
-		return new(int64(defaultDeliveryLimit))
-	}
+	return values
+}
+
+// lowestLimit returns the lowest value that is not negative, or nil.
+func lowestLimit(values []int64) *int64 {
 	limits := slices.DeleteFunc(values, func(n int64) bool { return n < 0 })
 	if len(limits) == 0 {
 		return nil

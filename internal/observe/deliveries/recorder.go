@@ -210,7 +210,7 @@ func (r *Recorder) Summary() *result.UserService {
 	}
 	for _, p := range r.routes.used {
 		s.Publishes = append(s.Publishes, result.ServicePublishes{
-			Exchange: p.Exchange, RoutingKey: p.Key, Published: p.published,
+			Exchange: p.Exchange, RoutingKey: p.Key, Published: p.published, Expiring: p.expiring,
 			Confirmed: countIf(p.confirming, p.confirmed), Nacked: countIf(p.confirming, p.nacked), Returned: countIf(p.mandatory, p.returned),
 		})
 	}

@@ -18,6 +18,7 @@ type route struct {
 
 	published, confirmed, nacked, returned int64
 	confirming, mandatory                  bool // set if any publish used publisher confirms, or the mandatory flag
+	expiring                               bool // set if any publish had an expiration
 
 	lastChannel channel
 }
@@ -29,6 +30,7 @@ func (rs *routes) count(e *wiretap.Event) *route {
 	case wiretap.Published:
 		r.published++
 		r.confirming, r.mandatory, r.NotMandatory = r.confirming || e.Confirming, r.mandatory || e.Mandatory, r.NotMandatory || !e.Mandatory
+		r.expiring = r.expiring || e.Expiration > 0
 		r.lastChannel = channelOf(e)
 	case wiretap.Confirmed:
 		r.confirmed++

@@ -334,6 +334,21 @@ func (v *Vhost) DeliveryLimits() map[string]int64 {
 	return limits
 }
 
+// WorkQueue returns the work queue as of the last poll. It returns nil if that did not list it, and for a nil Vhost.
+func (v *Vhost) WorkQueue() *admin.Queue {
+	if v == nil {
+		return nil
+	}
+	v.mu.Lock()
+	defer v.mu.Unlock()
+	for _, q := range v.layout.Queues {
+		if q.Name == v.cfg.WorkQueue {
+			return &q
+		}
+	}
+	return nil
+}
+
 // BrokenDeadLettering says for each queue with a dead-letter exchange why that reaches no queue. It returns
 // nil for a nil Vhost.
 func (v *Vhost) BrokenDeadLettering() map[string]string {

@@ -2,6 +2,7 @@ package table
 
 import (
 	"fmt"
+	"slices"
 
 	"spillway/internal/analysis/format"
 	"spillway/internal/analysis/plan"
@@ -33,9 +34,8 @@ func Fleet(p *plan.Plan) [][]string {
 	add("Fleet", func(s *plan.FleetSize) string {
 		return map[bool]string{false: "without outage", true: "with the outage"}[s.Outage]
 	})
-	add("instances", func(s *plan.FleetSize) string {
-		return format.Count(s.Instances) + map[bool]string{false: ", measured", true: ", extrapolated"}[s.Extrapolated]
-	})
+	add("instances", func(s *plan.FleetSize) string { return format.Count(s.Instances) + ", " + basisOf(p, s) })
+	add("utilization at the peak", func(s *plan.FleetSize) string { return Or("-", s.Simulated.Utilisation, format.Percent) })
 	add("database connections", func(s *plan.FleetSize) string {
 		if s.Connections == nil {
 			return "-"
@@ -45,6 +45,39 @@ func Fleet(p *plan.Plan) [][]string {
 	figure(oldestRow, result.DurationText, func(f *plan.Figures) *float64 { return f.OldestAgeMaxSeconds })
 	figure("drain time", result.DurationText, func(f *plan.Figures) *float64 { return f.DrainSeconds })
 	return rows
+}
+
+// basisOf says how the capacity of a fleet follows from the runs.
+func basisOf(p *plan.Plan, s *plan.FleetSize) string {
+	switch {
+	case slices.ContainsFunc(p.Instances, func(r plan.InstanceRow) bool { return r.Count == s.Instances }):
+		return "measured"
+	case s.Extrapolated:
+		return "extrapolated"
+	default:
+		return "interpolated"
+	}
+}
+
+// HeadroomTexts says how far the plan of a user's service is from missing an objective.
+func HeadroomTexts(p *plan.Plan) (out []string) {
+	if len(p.Instances) == 0 {
+		return nil
+	}
+	if u := p.Simulated.Utilisation; u != nil && len(p.Retries) > 0 { // the other plans have it in a table
+		out = append(out, "utilization "+format.Percent(*u))
+	}
+	for _, v := range p.Variants {
+		out = append(out, v.Name+": "+v.Outcome)
+	}
+	switch longest := p.LongestOutageSeconds; {
+	case longest == nil:
+	case *longest == 0:
+		out = append(out, "any outage may be too long")
+	default:
+		out = append(out, "holds for an outage of up to "+result.DurationText(*longest))
+	}
+	return out
 }
 
 // rangeText formats a figure, or its range if that is wide; "-" if it is unknown.
@@ -81,7 +114,7 @@ func DemandText(p *plan.Plan) string {
 	per := func(x *float64, show func(float64) string, unit string) string {
 		return Or("", x, func(x float64) string { return show(x) + unit })
 	}
-	return format.Clauses(per(u.Messages, format.Rate, ""), per(u.Commits, result.NumberText, " commits/s"), per(u.WALBytes, format.Bytes, "/s WAL"),
+	return format.Clauses(per(u.Messages, result.NumberText, " deliveries and publishes/s"), per(u.Commits, result.NumberText, " commits/s"), per(u.WALBytes, format.Bytes, "/s WAL"),
 		per(p.Demand.BrokerDiskBytes, format.Bytes, " broker disk"))
 }
 
@@ -111,9 +144,13 @@ func ScalerText(f *plan.Fleet) string {
 		return ""
 	}
 	s := f.Scaler
-	if s.Min == s.Max {
-		return "always " + format.Count(s.Max) + "; it cannot scale down and meet the objective"
+	if s.Max == 1 {
+		return "always 1"
 	}
-	return fmt.Sprintf("%s to %s, one per %s messages; oldest age %s",
-		format.Count(s.Min), format.Count(s.Max), format.Count(s.Target), result.DurationText(s.OldestSeconds))
+	if s.Min == s.Max {
+		return "always " + format.Count(s.Max) + "; it cannot scale down and keep the waits short enough"
+	}
+	everyday := Or("", s.EverydaySeconds, func(x float64) string { return "everyday wait up to " + result.DurationText(x) })
+	rule := fmt.Sprintf("%s to %s, one per %s messages", format.Count(s.Min), format.Count(s.Max), format.Count(s.Target))
+	return format.Clauses(rule, everyday, "oldest age "+result.DurationText(s.OldestSeconds))
 }

@@ -136,8 +136,8 @@ func Retries(p *plan.Plan) [][]string {
 		return r.Name
 	})
 	add("delays", func(r *plan.RetryRow) string { return cmp.Or(r.DelaysText(), "none") })
-	add("attempts", func(r *plan.RetryRow) string { return strconv.Itoa(r.Attempts) })
-	add("outage survived", func(r *plan.RetryRow) string { return result.DurationText(r.SurvivesSeconds) })
+	add("attempts", (*plan.RetryRow).AttemptsText)
+	add("outage survived", (*plan.RetryRow).SurvivesText)
 	figure(oldestRow, result.DurationText, func(f *plan.Figures) *float64 { return f.OldestAgeMaxSeconds })
 	figure(stormRow, format.Count[float64], func(f *plan.Figures) *float64 { return f.PeakReturnsPerSecond })
 	figure("drain time", result.DurationText, func(f *plan.Figures) *float64 { return f.DrainSeconds })

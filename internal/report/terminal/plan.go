@@ -31,41 +31,74 @@ func PlanScreen(p *plan.Plan, run *result.Result, columns int) Screen {
 		s.Fields = slices.Insert(s.Fields, 0, listField("Run", 3, run.FirstError()))
 	}
 	if p.Fleet != nil {
-		s.Fields = slices.Concat(fleetFields(p, columns), s.Fields, []Field{listField("Notes", 1, notes...)})
+		s.Fields = slices.Concat(fleetFields(p, columns), s.Fields, []Field{notesField(p, notes)})
 		return s
 	}
 	retries := table.Retries(p)
-	s.Fields = slices.Concat(tableFields(drainTable(p), minDrainRows, columns, 3, 2), tableFields(retries, len(retries), columns), s.Fields, []Field{
+	s.Fields = slices.Concat(tableFields(drainTable(p), minDrainRows, columns, 3, 2), wholeTable(retries, columns), s.Fields, []Field{
 		wholeField("Why", 3, append(p.OtherMisses(), p.Undecided)...),
 		listField("Objectives", 2, objectiveTexts(p)...),
 		listField("Settings", 5, settingsText(p)),
 		listField("Instances", 0, instanceTexts(p)...),
 		figuresField(p),
+		wholeField("Headroom", 2, table.HeadroomTexts(p)...),
 		listField("Demand", 0, table.DemandText(p)),
 		listField("Day", 0, dayText(p)),
 		listField("Limit", 0, limitTexts(p)...),
 		listField("Confidence", 2, confidenceText(p)),
 		wholeField("Not checked", 2, planUnchecked(p, unusable)...),
-		listField("Notes", 1, notes...),
+		notesField(p, notes),
 	})
 	return s
+}
+
+// wholeTable returns a table that is never cut.
+func wholeTable(rows [][]string, columns int) []Field {
+	fields := tableFields(rows, len(rows), columns)
+	for i := range fields {
+		fields[i].Whole = true
+	}
+	return fields
+}
+
+// notesField does not cut the notes on a user's service, which qualify the advice.
+func notesField(p *plan.Plan, notes []string) Field {
+	if len(p.Instances) > 0 {
+		return wholeField("Notes", 2, notes...)
+	}
+	return listField("Notes", 1, notes...)
 }
 
 // fleetFields returns the fields of a plan for varying traffic.
 func fleetFields(p *plan.Plan, columns int) []Field {
 	sizes := table.Fleet(p)
-	fields := append(tableFields(sizes, len(sizes), columns),
+	connections := "" // the table has their number
+	if p.Demand != nil && p.Demand.LimitIsGiven {
+		connections = p.ConnectionsText()
+	}
+	var verified []Field
+	if p.Verification != nil {
+		verified = append(verified, figuresField(p))
+		verified[0].Whole = true
+	}
+	return slices.Concat(wholeTable(sizes, columns), []Field{
 		wholeField("Why", 3, append(slices.Clone(p.Misses), p.Undecided)...),
+		wholeField("Headroom", 2, table.HeadroomTexts(p)...),
+		wholeField("Autoscaler", 2, table.ScalerText(p.Fleet), filesText(p.Fleet)),
+	}, verified, []Field{
+		listField("Confidence", 1, confidenceText(p)),
 		listField("Measured", 1, instanceTexts(p)...),
 		listField("Prefetch", 1, table.PrefetchText(p.Fleet)),
-		listField("Connections", 1, p.ConnectionsText()),
-		listField("Autoscaler", 1, table.ScalerText(p.Fleet)),
-		listField("At the peak", 1, table.DemandText(p)),
-	)
-	if p.Verification != nil {
-		fields = append(fields, figuresField(p))
+		listField("Connections", 1, connections),
+		listField("At the peak", 0, table.DemandText(p)),
+	})
+}
+
+func filesText(f *plan.Fleet) string {
+	if len(f.Files) == 0 {
+		return ""
 	}
-	return append(fields, listField("Confidence", 2, confidenceText(p)), listField("Files", 0, strings.Join(p.Fleet.Files, ", ")))
+	return "see " + strings.Join(f.Files, ", ")
 }
 
 // objectiveTexts returns the objectives, those that are not met first.

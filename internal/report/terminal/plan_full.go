@@ -106,7 +106,7 @@ func (w *planWriter) verification(v *plan.Verification) {
 }
 
 func (w *planWriter) settings(p *plan.Plan) {
-	if len(p.Settings) == 0 {
+	if len(p.Settings) == 0 && len(p.Notes) == 0 {
 		return
 	}
 	w.line("\nSettings")
@@ -183,6 +183,9 @@ func (w *planWriter) expected(p *plan.Plan) {
 		if rows != nil {
 			w.table(rows)
 		}
+	}
+	for _, text := range table.HeadroomTexts(p) {
+		w.line("  %s", text)
 	}
 	for _, d := range p.Differences {
 		w.line("  two estimates disagree: %s", d)

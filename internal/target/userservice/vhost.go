@@ -56,6 +56,12 @@ func (u *System) messagePath() *result.MessagePath {
 	for _, q := range u.Plan.TierQueues() {
 		path.Retry = append(path.Retry, q.Queue)
 	}
+	if q := u.vhost.WorkQueue(); q != nil {
+		path.Limits = &result.QueueLimits{
+			TTLSeconds: q.TTL.Seconds(), ConsumerTimeoutSeconds: q.ConsumerTimeout.Seconds(),
+			MaxLength: q.MaxLength, MaxLengthBytes: q.MaxLengthBytes, DeliveryLimit: q.DeliveryLimit,
+		}
+	}
 	return path
 }
 

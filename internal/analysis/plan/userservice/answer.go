@@ -1,6 +1,7 @@
 package userservice
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strconv"
@@ -21,14 +22,16 @@ type Answer struct {
 	chosen       Prediction // for the recommended settings, in an outage or in varying traffic
 	plannedCount int        // the recommended service.count; 0 if there is none
 	extrapolated bool       // plannedCount is more than any run had
+	wantedCount  int        // a service.count whose run would improve the plan; 0 if there is none
 	doubt        string     // why the plan is undecided, if nothing misses
+	lastingDoubt string     // the same, for a reason that no verification can remove
 }
 
 // maxInstances bounds the fleet that a plan considers.
 const maxInstances = 100_000
 
-// Build plans a service from its runs: the retry settings for an outage at a constant rate, and
-// otherwise service.count. If the runs show too little, the plan is undecided, and its
+// Build plans a service from its runs: the retry settings for an outage at a constant rate, if it
+// has delays, and otherwise service.count. If the runs show too little, the plan is undecided, and its
 // MissingRunSets describe a further run. Errors wrap plan.ErrRequest, ErrNoMetric or ErrNoRun.
 func Build(req plan.Request, p *profile.Profile, runs []plan.Run) (*Answer, error) {
 	if err := CheckRequest(&req, p); err != nil {
@@ -40,12 +43,12 @@ func Build(req plan.Request, p *profile.Profile, runs []plan.Run) (*Answer, erro
 	}
 	a := newAnswer(req, m)
 	switch {
-	case req.HasTraffic():
+	case req.HasTraffic() || m.outage.hasNoDelays():
 		err = a.planFleet()
 	case req.Outage > 0:
 		err = a.planRetries()
 	default:
-		a.planInstances()
+		err = a.planInstances()
 	}
 	if err != nil {
 		return nil, err
@@ -58,9 +61,9 @@ func newAnswer(req plan.Request, m *Model) *Answer {
 	a := &Answer{Plan: plan.New(req), req: req, model: m}
 	a.req.Arrivals = a.Asked.Arrivals
 	a.Asked.SizeBytes = 0 // the profile's message template determines the size
-	a.Instances = slices.Clone(m.curve.rows)
+	a.Instances = slices.Clone(m.curve.measured)
 	a.Certainty = plan.Certainty{
-		Margin:      plan.MinMargin,
+		Margin:      m.curve.margin,
 		Reasons:     []string{},
 		Excluded:    append([]string{}, m.excluded...),
 		Hardware:    plan.HardwareOf(m.runs[0].Result),
@@ -75,15 +78,23 @@ func newAnswer(req plan.Request, m *Model) *Answer {
 
 // conclude grades the plan, and makes it undecided where it exceeds the runs.
 func (a *Answer) conclude() {
+	a.Met = len(a.Settings) > 0 && len(a.Misses) == 0
+	a.addQueueDoubts()
 	a.Certainty.AddCPUCaveat(a.model.runs)
 	a.Certainty.Grade()
 	if ignored := a.Certainty.Ignored; len(ignored) > 0 && len(a.MissingRunSets) == 0 {
 		a.distrustModel("no run had " + strings.Join(ignored, ", ") + ", which the plan cannot simulate")
 	}
-	if a.doubt != "" && len(a.Misses) == 0 {
-		a.MarkUndecided(a.doubt)
+	if len(a.MissingRunSets) > 0 {
+		a.lastingDoubt = ""
+	}
+	if doubt := cmp.Or(a.lastingDoubt, a.doubt); doubt != "" && len(a.Misses) == 0 {
+		a.MarkUndecided(doubt)
 	}
 }
+
+// addLastingDoubt keeps the first such doubt.
+func (a *Answer) addLastingDoubt(why string) { a.lastingDoubt = cmp.Or(a.lastingDoubt, why) }
 
 // distrustModel makes the plan undecided even if it is missed, since the miss may be the model's.
 func (a *Answer) distrustModel(why string) {
@@ -107,26 +118,17 @@ func (a *Answer) recommendCount(n int, reason string) {
 	a.addSetting(countKey, strconv.Itoa(n), reason)
 }
 
-// setFigures makes a range the plan's prediction, and judges the objectives on it.
-func (a *Answer) setFigures(r *Range) {
-	a.chosen = r.Median
-	a.Simulated = r.Median.Figures
-	a.Least = r.Least.Figures
-	a.Greatest = r.Greatest.Figures
-	a.Objectives = outcomes(&a.req, &r.Median)
-}
-
 // extrapolate records that n instances are more than the runs show, and the assumption behind them.
 func (a *Answer) extrapolate(n int) {
 	c := &a.model.curve
 	a.doubt = c.untestedReason()
-	a.extrapolated = n > c.largest().Count
+	a.extrapolated = c.untested(n)
 	switch {
 	case !a.extrapolated:
-	case c.cpuBound:
+	case c.cpuLimit != "":
 		a.Assumption = fmt.Sprintf("each has CPUs of its own and handles %s, and the servers keep up", format.Rate(c.perInstance(n)))
 	default:
-		a.Assumption = fmt.Sprintf("each beyond the %d that ran adds %s", c.largest().Count, format.Rate(c.capacity(n)-c.capacity(n-1)))
+		a.Assumption = fmt.Sprintf("each beyond the %d that ran adds %s", c.largest().Count, format.Rate(c.extrapolatedGain()))
 	}
 }
 
@@ -143,10 +145,10 @@ func (a *Answer) addCapacityCaveats() {
 // addRetryCaveats says what the model assumes about failed attempts.
 func (a *Answer) addRetryCaveats() {
 	m := a.model
-	if r := &m.retries; r.delaysAreMeasured && r.current.known() && r.current.Attempts > r.mostSeen+1 {
+	if r := &m.retries; r.delaysAreMeasured && len(r.current.Delays) > 0 && r.current.Attempts > r.mostSeen+1 {
 		a.Certainty.AddCaveat("no message had more than %d retries in a run, so later ones are taken to have the same delay", r.mostSeen)
 	}
-	if !m.attempts.failShareKnown {
+	if !m.attempts.failShareKnown && m.profile.Broker == profile.BrokerRabbitMQ {
 		a.Certainty.AddCaveat("every run had a fault, so it is unknown how often attempts fail without one; the plan assumes never")
 	}
 	if m.attempts.failShareIsMeasured {

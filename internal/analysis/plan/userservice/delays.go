@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"spillway/internal/analysis/format"
 	"spillway/internal/analysis/plan"
 	"spillway/internal/result"
 )
@@ -17,58 +18,76 @@ import (
 func (a *Answer) planRetries() error {
 	m := a.model
 	a.addRetryCaveats()
-	if m.attempts.success == 0 || !m.retries.current.known() {
+	if m.attempts.success == 0 || m.outage.behaviour != returnsAfterDelays {
 		a.requestOutage(whyRetriesAreUnknown(m))
 		return nil
 	}
-	best, found, err := searchCountsAndRetries(m, &a.req)
+	best, err := searchCountsAndRetries(m, &a.req)
 	if err != nil {
 		return err
 	}
 	if err := a.addCurrentRow(); err != nil {
 		return err
 	}
-	if found {
-		a.recommendRetries(&best)
-	} else if err := a.explainMissedRetries(&best.Median); err != nil {
+	if best.grade > missedThroughout {
+		err = a.recommendRetries(&best.Range)
+	} else {
+		err = a.explainMissedRetries(&best.Median)
+	}
+	if err != nil {
 		return err
+	}
+	if !m.curve.anySaturated() {
+		a.Certainty.AddCaveat("no run saturated the service, so it may drain sooner, with a larger storm; add a run with load.backlog")
 	}
 	difference, err := a.compareWithOutageRuns()
 	if difference != "" {
 		a.distrustModel(difference)
 	}
-	if !m.curve.anySaturated() {
-		a.Certainty.AddCaveat("no run saturated the service, so it may drain sooner, with a larger storm; add a run with load.backlog")
-	}
-	if a.Met && !meets(&a.req, &best.Greatest) {
-		a.Certainty.AddCaveat("the objectives hold in some simulated runs and not in others")
+	if delays := m.retries.current.Delays; m.queues.blocksDelays(delays) {
+		a.distrustModel(blockedDelaysText(delays) + ", and no run has had a single delay")
 	}
 	return err
 }
 
-// outageScenario returns the request's outage for n instances with their current retry settings.
-func outageScenario(m *Model, req *plan.Request, n int) Scenario {
-	length := plan.BeforeOutage + (1+plan.LoadAfterFactor)*req.Outage + plan.ExtraLoadTime
+// outageScenario returns an outage at the request's rate, for n instances with their current retry settings.
+func outageScenario(m *Model, req *plan.Request, n int, outage time.Duration) Scenario {
+	length := plan.BeforeOutage + (1+plan.LoadAfterFactor)*outage + plan.ExtraLoadTime
 	s := m.scenario(n, plan.ConstantTraffic(req.Rate, length), req.Arrivals)
-	s.Outage = Outage{From: plan.BeforeOutage.Seconds(), For: req.Outage.Seconds()}
+	s.Outage = Outage{From: plan.BeforeOutage.Seconds(), For: outage.Seconds()}
+	s.Retries = m.retries.shownToHave()
 	return s
 }
 
-// searchCountsAndRetries searches with the fewest instances that suffice. If none do, best is the
-// closest miss with the most. It is zero if no count keeps up with the rate.
-func searchCountsAndRetries(m *Model, req *plan.Request) (best Range, found bool, err error) {
+// candidate is the range of some settings. The zero value has none.
+type candidate struct {
+	Range
+
+	grade grade
+}
+
+// searchCountsAndRetries searches with the fewest instances that meet the objectives throughout. If none
+// do, it returns the best of the first count and the last, which is zero if none keeps up with the rate.
+func searchCountsAndRetries(m *Model, req *plan.Request) (best candidate, err error) {
 	counts := slices.DeleteFunc(countsToTry(m, req), func(n int) bool { return req.Rate > plan.MaxUtilisation*m.curve.capacity(n) })
-	for i, n := range counts {
-		if i == 1 && len(counts) > 2 { // if the most do not suffice, no others need a search
-			if best, found, err = searchRetries(m, req, outageScenario(m, req, slices.Max(counts))); err != nil || !found {
-				break
-			}
-		}
-		if best, found, err = searchRetries(m, req, outageScenario(m, req, n)); err != nil || found {
+	if len(counts) == 0 {
+		return best, nil
+	}
+	search := func(n int) (candidate, error) { return searchRetries(m, req, outageScenario(m, req, n, req.Outage)) }
+	if best, err = search(counts[0]); err != nil || best.grade == metThroughout || len(counts) == 1 {
+		return best, err
+	}
+	most, err := search(slices.Max(counts))
+	if err != nil || most.grade == missedThroughout && best.grade == missedThroughout {
+		return most, err
+	}
+	for _, n := range counts[1:] {
+		if err != nil || best.grade >= most.grade {
 			break
 		}
+		best, err = search(n)
 	}
-	return best, found, err
+	return best, err
 }
 
 // countsToTry returns the profile's service.count, and doubles it as long as that adds capacity.
@@ -82,45 +101,55 @@ func countsToTry(m *Model, req *plan.Request) []int {
 	return counts
 }
 
-// searchRetries tries the scenario's retry settings and then every alternative. It returns the
-// first that meet the objectives in every simulated run, or else the first that do in most, or else
-// the closest miss.
-func searchRetries(m *Model, req *plan.Request, s Scenario) (best Range, found bool, err error) {
-	candidates := []Retries{s.Retries}
-	for _, delays := range alternatives(s.Retries.Delays) {
-		candidates = append(candidates, withEnoughAttempts(m, req, delays))
+// retriesToTry returns the current settings, and then every alternative that the service can have. If
+// the current delays block each other, it returns single delays, the longest first.
+func retriesToTry(m *Model, req *plan.Request) (settings []Retries) {
+	current := m.retries.shownToHave()
+	lists := alternatives(current.Delays)
+	if m.queues.blocksDelays(current.Delays) {
+		slices.SortStableFunc(lists, func(a, b []time.Duration) int { return cmp.Compare(b[0], a[0]) })
+	} else {
+		settings = append(settings, current)
 	}
-	for i, candidate := range slices.CompactFunc(candidates, Retries.equal) {
-		s.Retries = candidate
-		var r Range
-		if r.Median, err = Predict(m, s); err == nil && nearlyMeets(req, r.Median) {
-			r, err = PredictRange(m, s)
-		}
-		if err != nil {
-			return Range{}, false, err
-		}
-		met := meets(req, &r.Median)
-		if met && meets(req, &r.Greatest) {
-			return r, true, nil
-		}
-		if !found && (met || i == 0 || isCloser(&r.Median, &best.Median)) {
-			best = r
-			found = met
+	oneDelay := m.queues.onlyRejects && len(distinct(current.Delays)) == 1
+	for _, delays := range lists {
+		if len(delays) == 1 || !oneDelay && !m.queues.blocksDelays(delays) {
+			settings = append(settings, withEnoughAttempts(m, req, delays))
 		}
 	}
-	return best, found, nil
+	return slices.CompactFunc(settings, Retries.equal)
+}
+
+// searchRetries returns the first of retriesToTry with the best grade in a scenario, or the closest miss.
+func searchRetries(m *Model, req *plan.Request, s Scenario) (best candidate, err error) {
+	for i, retries := range retriesToTry(m, req) {
+		s.Retries = retries
+		var c candidate
+		if c.Median, err = Predict(m, s); err == nil && nearlyMeets(req, c.Median) {
+			c.Range, err = PredictRange(m, s)
+			c.grade = gradeOf(req, &c.Range)
+		}
+		if err != nil || c.grade == metThroughout {
+			return c, err
+		}
+		if i == 0 || c.grade > best.grade || best.grade == missedThroughout && isCloser(&c.Median, &best.Median) {
+			best = c
+		}
+	}
+	return best, nil
 }
 
 // withEnoughAttempts returns settings whose attempts outlast the outage. They have spare attempts,
 // so that chance parks a message in fewer than one of a hundred outages.
 func withEnoughAttempts(m *Model, req *plan.Request, delays []time.Duration) Retries {
 	const slack = 1.05 // an outage does not end on time
+	failShare := m.withBadLuck(Scenario{FailShare: m.attempts.failShare}).FailShare
 	r := Retries{Delays: delays}
 	r.Attempts = r.failuresIn(seconds(slack*req.Outage.Seconds())) + 1
-	for spare := 1; r.Attempts < plan.MaxAttempts && plan.ParkedIn(req.Outage, req.Rate, m.attempts.failShare, spare) >= 0.01; spare++ {
+	for spare := 1; r.Attempts < plan.MaxAttempts && plan.ParkedIn(req.Outage, req.Rate, failShare, spare) >= badLuck; spare++ {
 		r.Attempts++
 	}
-	r.Attempts = min(plan.MaxAttempts, max(r.Attempts, m.retries.current.Attempts, plan.AttemptsFor(req.Rate, m.attempts.failShare)))
+	r.Attempts = min(plan.MaxAttempts, max(r.Attempts, m.retries.shownToHave().Attempts, plan.AttemptsFor(req.Rate, failShare)))
 	return r
 }
 
@@ -132,6 +161,8 @@ func nearlyMeets(req *plan.Request, p Prediction) bool {
 	better.OldestAgeMaxSeconds = result.Number(share * *p.OldestAgeMaxSeconds)
 	better.PeakReturnsPerSecond = result.Number(share * *p.PeakReturnsPerSecond)
 	better.Parked = result.Number(max(0, share**p.Parked-1))
+	better.queueWait = result.Number(share * *p.queueWait)
+	better.queueLength = result.Number(share * *p.queueLength)
 	return meets(req, &p) || meets(req, &better)
 }
 
@@ -140,13 +171,24 @@ func isCloser(a, b *Prediction) bool {
 	return cmp.Or(cmp.Compare(*a.Parked, *b.Parked), cmp.Compare(*a.OldestAgeMaxSeconds, *b.OldestAgeMaxSeconds)) < 0
 }
 
-// addCurrentRow adds the current settings. They have no figures if the instances do not keep up.
+// addCurrentRow adds the current settings. They have no figures if the instances do not keep up, or if
+// the delays block each other. If no run saw the service give up, it is simulated as one that never
+// does, and what it parks is unknown.
 func (a *Answer) addCurrentRow() (err error) {
-	s := outageScenario(a.model, &a.req, a.model.profile.Service.Count)
+	m := a.model
+	s := outageScenario(m, &a.req, m.profile.Service.Count, a.req.Outage)
+	shown := s.Retries
+	s.Retries = m.outage.retries
 	var r Range
-	if a.req.Rate < s.Capacity {
-		r, err = PredictRange(a.model, s)
+	if a.req.Rate < s.Capacity && !m.queues.blocksDelays(shown.Delays) {
+		r, err = PredictRange(m, s)
 	}
+	if shown.Attempts < s.Retries.Attempts && shown.failuresIn(a.req.Outage) >= shown.Attempts {
+		for _, p := range []*Prediction{&r.Median, &r.Least, &r.Greatest} {
+			p.Parked = nil
+		}
+	}
+	s.Retries = shown
 	a.addRetryRow("current", s, &r)
 	return err
 }
@@ -154,7 +196,7 @@ func (a *Answer) addCurrentRow() (err error) {
 func (a *Answer) addRetryRow(name string, s Scenario, r *Range) {
 	row := plan.RetryRow{
 		Name: name, Instances: s.Instances, DelaysSeconds: []float64{}, Attempts: s.Retries.Attempts, SurvivesSeconds: s.Retries.survives().Seconds(),
-		Simulated: r.Median.Figures, Least: r.Least.Figures, Greatest: r.Greatest.Figures,
+		OrMoreAttempts: a.model.retries.current.Attempts == 0, Simulated: r.Median.Figures, Least: r.Least.Figures, Greatest: r.Greatest.Figures,
 	}
 	for _, d := range s.Retries.Delays {
 		row.DelaysSeconds = append(row.DelaysSeconds, d.Seconds())
@@ -163,12 +205,15 @@ func (a *Answer) addRetryRow(name string, s Scenario, r *Range) {
 }
 
 // recommendRetries makes the settings of a range those of the plan.
-func (a *Answer) recommendRetries(best *Range) {
+func (a *Answer) recommendRetries(best *Range) error {
 	m := a.model
 	s := best.Median.Scenario
-	current := m.retries.current
+	current := m.retries.shownToHave()
 	moreInstances := s.Instances != m.profile.Service.Count
-	a.setFigures(best)
+	a.judge(best)
+	if s.Retries.equal(current) {
+		a.doubtUnseenDelays()
+	}
 	if moreInstances || !s.Retries.equal(current) {
 		a.addRetryRow("recommended", s, best)
 	}
@@ -186,9 +231,23 @@ func (a *Answer) recommendRetries(best *Range) {
 		a.recommendCount(s.Instances, "no delays meet every objective with half as many instances")
 	}
 	a.addDemand(s.Instances, a.req.Rate)
-	a.Met = len(a.Misses) == 0
-	if a.doubt == "" && m.curve.untested(s.Capacity) {
-		a.doubt = m.curve.untestedReason()
+	a.noteStorm(&best.Median)
+	if a.doubt == "" && m.curve.untested(s.Instances) {
+		a.extrapolate(s.Instances)
+	}
+	return a.addHeadroom(s.Instances, func(n int, outage float64) (Prediction, error) {
+		other := outageScenario(m, &a.req, n, seconds(outage))
+		other.Retries = s.Retries
+		return Predict(m, m.atBadEnd(other))
+	})
+}
+
+// noteStorm says so if the retries clearly outnumber the new messages.
+func (a *Answer) noteStorm(p *Prediction) {
+	const minRatio = 1.5
+	if storm := *p.PeakReturnsPerSecond; storm > minRatio*a.req.Rate {
+		a.Notes = append(a.Notes, fmt.Sprintf("%s retries/s multiply the load on the %s by %.0f",
+			format.Count(storm), cmp.Or(a.req.OutageOf, plan.OfDatabase), 1+storm/a.req.Rate))
 	}
 }
 
@@ -197,16 +256,16 @@ func (a *Answer) recommendRetries(best *Range) {
 func (a *Answer) explainMissedRetries(closest *Prediction) error {
 	m := a.model
 	if !m.curve.anySaturated() {
-		s := outageScenario(m, &a.req, m.profile.Service.Count)
+		s := outageScenario(m, &a.req, m.profile.Service.Count, a.req.Outage)
 		s.Capacity = m.bestCapacity(s.Instances)
-		if _, found, err := searchRetries(m, &a.req, s); found || err != nil {
+		if best, err := searchRetries(m, &a.req, s); best.grade > missedThroughout || err != nil {
 			a.requestCapacityRun()
 			return err
 		}
 	}
 	s := closest.Scenario
 	if s.Instances == 0 {
-		a.Misses = []string{m.curve.whyTooFew(slices.Max(countsToTry(m, &a.req)))}
+		a.Misses = []string{m.curve.whyTooFew(slices.Max(countsToTry(m, &a.req)), a.req.Rate)}
 		return nil
 	}
 	a.Objectives = outcomes(&a.req, closest)

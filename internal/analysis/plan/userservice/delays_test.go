@@ -29,6 +29,7 @@ func retrying(t *testing.T, id string, offered, handled float64, sets ...string)
 	r.Result.Run.ID, r.Result.Profile = id, must.Get(r.Profile.MarshalJSON())(t)
 	r.Result.Service = &result.UserService{
 		Consumers: []result.ServiceConsumer{{Queue: "orders", Prefetch: 10}}, Shortened: &result.ShortenedDelays{},
+		Path:     &result.MessagePath{Limits: &result.QueueLimits{}},
 		Attempts: &result.ServiceAttempts{SuccessSeconds: new(0.02), FailureSeconds: new(0.02), Retries: []result.ServiceRetry{}},
 	}
 	return r
@@ -109,7 +110,7 @@ func TestServiceOutage_verdicts(t *testing.T) {
 		"no run without a fault":        {plan.Request{Rate: 5}, []plan.Run{shortOutage(t)}, []string{"MET", "parked per day -", "unknown how often attempts fail"}},
 		"a capacity that no run showed": {plan.Request{}, []plan.Run{shortOutage(t)}, []string{"UNDECIDED", "no run saturated the service"}},
 		"more than one instance handles": {plan.Request{Rate: 250, Outage: 20 * time.Second}, []plan.Run{saturated(t), shortOutage(t)},
-			[]string{"UNDECIDED", "and service.count=2 (predicted"}},
+			[]string{"UNDECIDED", "and service.count=2 may be enough"}},
 		"failures by chance": {plan.Request{StatedRetries: []string{stated[0], "retry.attempts=3"}, Outage: 5 * time.Second}, []plan.Run{saturated(t, "service.dependency.down=0.01")},
 			[]string{"MET", "use delays of 10s, 1m with 5 attempts", "parked per day 1.73"}},
 	} {

@@ -7,6 +7,7 @@ import (
 
 	"spillway/internal/analysis/format"
 	"spillway/internal/analysis/plan"
+	"spillway/internal/profile"
 	"spillway/internal/result"
 )
 
@@ -46,7 +47,7 @@ func (a *Answer) addDemand(n int, rate float64) {
 		a.Misses = append(a.Misses, fmt.Sprintf("%s open %s database connections, and the limit is %s; use a pooler or smaller pools, and plan again",
 			plan.InstancesText(n), format.Count(*a.Connections), format.Count(*d.ConnectionLimit)))
 	default:
-		a.Certainty.AddCaveat("%s database connections exceed max_connections of the test server, %s; give production's with --max-connections",
+		a.Certainty.AddCaveat("%s database connections exceed the test server's %s; give yours with --max-connections",
 			format.Count(*a.Connections), format.Count(*d.ConnectionLimit))
 	}
 }
@@ -54,7 +55,7 @@ func (a *Answer) addDemand(n int, rate float64) {
 // addDiskDemand adds the disk space that varying traffic takes on the servers.
 func (a *Answer) addDiskDemand(p *Prediction) {
 	r := a.model.fastestRun().Result
-	if s := r.Service; s != nil && s.Path != nil {
+	if s := r.Service; s != nil && s.Path != nil && a.model.profile.Broker == profile.BrokerRabbitMQ {
 		a.Demand.BrokerDiskBytes = result.Number(*p.BacklogMessages*float64(s.Path.BodyBytes+plan.MessageOverheadBytes) + plan.BrokerLogBytes)
 	}
 	a.Demand.WALBytes = usageOf(r, p.Scenario.Traffic.Before(p.Scenario.Until)).WALBytes

@@ -1,10 +1,8 @@
 package userservice
 
 import (
-	"cmp"
 	"fmt"
 	"math"
-	"slices"
 	"time"
 
 	"spillway/internal/analysis/format"
@@ -15,7 +13,7 @@ import (
 
 // addDeployment adds the timeline, the scaler, the prefetch, the queues and the assumptions of the
 // chosen fleet.
-func (a *Answer) addDeployment(w *workload) error {
+func (a *Answer) addDeployment(w *workload, size sizing) (err error) {
 	s := a.chosen.Scenario
 	end := max(s.Until, s.Outage.end()+result.OrZero(a.chosen.DrainSeconds))
 	if a.req.Peak > 0 { // show some of the normal load after it
@@ -29,30 +27,37 @@ func (a *Answer) addDeployment(w *workload) error {
 	if s.Outage.For > 0 {
 		a.Fleet.OutageFromSeconds = &s.Outage.From
 	}
-	if a.model.profile.Broker == profile.BrokerRabbitMQ && len(a.Misses) == 0 {
-		if err := a.addScaler(w, width); err != nil {
-			return err
+	a.Fleet.Queues = queuesOf(a.model, s.Peak)
+	if a.Fleet.ObjectiveSeconds > 0 {
+		a.addPrefetch(s.Instances)
+		if a.model.profile.Broker == profile.BrokerRabbitMQ && len(a.Misses) == 0 {
+			err = a.addScaler(w, size, width)
 		}
 	}
-	a.addPrefetch(s.Instances)
-	a.Fleet.Queues = queuesOf(a.model, s.Peak)
-	a.addAssumptions(s.Instances)
-	return nil
+	a.addAssumptions(size)
+	return err
 }
 
-// addScaler adds the rule, and its states in the timeline, whose moments are width seconds apart.
-func (a *Answer) addScaler(w *workload, width float64) error {
-	s := a.chosen.Scenario
-	rule, err := searchScaler(a.model, w, s)
+// addScaler adds the rule, and its states in the timeline, whose moments are width seconds apart. The
+// rule has the margin of the fleet. Its oldest age and the timeline are those at the measured speed.
+func (a *Answer) addScaler(w *workload, size sizing, width float64) error {
+	m := a.model
+	speed := 1 - m.curve.noise
+	if size.hasMargin {
+		speed = 1 / (1 + m.curve.margin)
+	}
+	rule, err := searchScaler(m, w, size.count, speed)
 	if err != nil {
 		return err
 	}
+	s := a.chosen.Scenario
 	s.Scaler = &rule
-	scaled, err := Predict(a.model, s)
-	for i, state := range timelineOf(&scaled, width) {
+	all, err := predictAll(m, append([]Scenario{s}, scalerScenarios(m, w, &rule, rule.Min, 1)...)...)
+	for i, state := range timelineOf(&all[0], width) {
 		a.Fleet.Timeline[i].Scaled = &state
 		rule.MeanInstances += float64(state.Instances) / timelineMoments
 	}
+	rule.OldestSeconds = max(*rule.EverydaySeconds, result.OrZero(atRank(all, len(all)-1).OldestAgeMaxSeconds))
 	a.Fleet.Scaler = &rule
 	return err
 }
@@ -106,25 +111,7 @@ func (a *Answer) addPrefetch(n int) {
 
 // queuesOf returns the queues that the profile and the runs name, and the retries that wait at a rate.
 func queuesOf(m *Model, rate float64) plan.Queues {
-	service := &m.profile.Service
-	q := plan.Queues{Work: service.Queue, Retry: append([]string{}, service.Retry...), Parking: service.Parking}
-	for _, t := range m.runs {
-		s := t.Result.Service
-		if s != nil && s.Path != nil {
-			q.Retry = append(q.Retry, s.Path.Retry...)
-			q.Parking = cmp.Or(q.Parking, s.Path.Parking)
-		}
-		if s != nil && s.Shortened != nil { // these include the queues that a service declares on its first retry
-			for _, delay := range s.Shortened.Queues {
-				q.Retry = append(q.Retry, delay.Name)
-			}
-		}
-		if c := consumerOf(t.Run); c != nil && c.AutoAck {
-			q.AutoAck = true
-		}
-	}
-	slices.Sort(q.Retry)
-	q.Retry = slices.Compact(q.Retry)
+	q := plan.Queues{Work: m.profile.Service.Queue, Retry: m.queues.retry, Parking: m.queues.parking, AutoAck: m.queues.autoAck}
 	r := m.outage.retries
 	for failures := 1; failures < min(r.Attempts, len(r.Delays)+1); failures++ {
 		q.Retrying += rate * math.Pow(m.attempts.failShare, float64(failures)) * r.delay(failures).Seconds() // Little's law
@@ -133,22 +120,25 @@ func queuesOf(m *Model, rate float64) plan.Queues {
 }
 
 // addAssumptions puts the general assumptions around those about the outage.
-func (a *Answer) addAssumptions(n int) {
+func (a *Answer) addAssumptions(size sizing) {
 	f := a.Fleet
 	aboutOutage := f.Assumptions
 	f.Assumptions = nil
 	margin := ""
-	if givenCount(&a.req, a.model.profile) == 0 {
-		margin = ", and the plan still holds if it is " + format.Percent(plan.MinMargin) + " slower"
+	if size.hasMargin {
+		margin = ", and the plan still holds if it is " + format.Percent(a.model.curve.margin) + " slower"
 	}
-	a.assume("An instance handles %s in production, as on the test machine%s.", format.Rate(a.model.curve.perInstance(n)), margin)
+	a.assume("An instance handles %s in production, as on the test machine%s.", format.Rate(a.model.curve.perInstance(size.count)), margin)
 	a.assume("The production broker and database can take the demand below, and the messages cost as much as those of the runs.")
 	if f.OutageFromSeconds != nil {
 		a.assume("The outage comes at the worst moment, %s into the chart.", result.DurationText(*f.OutageFromSeconds))
 	}
 	f.Assumptions = append(f.Assumptions, aboutOutage...)
-	if a.model.profile.Broker == profile.BrokerKafka {
-		a.assume("The topic has a partition for each consumer, and the keys are spread evenly.")
+	if a.LongestOutageSeconds != nil && f.OutageFromSeconds == nil && a.model.outage.behaviour == keepsOrder {
+		a.assume("For the longest outage, the service waits it out and keeps its messages in order. A plan with --outage measures that.")
+	}
+	if a.model.hasPartitions() {
+		a.assume("Each instance is one consumer, and the keys are spread evenly over the partitions.")
 	}
 	if f.Scaler != nil {
 		a.assume("A new instance consumes %s after the autoscaler adds it (--start-time), and none starts during an outage.", plan.RoundText(f.Scaler.StartSeconds))

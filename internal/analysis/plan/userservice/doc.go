@@ -10,6 +10,7 @@
 //
 // Invariants:
 //   - A Model does not change after Calibrate.
-//   - Only Predict calls the simulator, and only misses judges a simulated prediction.
+//   - Only Predict calls the simulator, and only misses judges a prediction.
+//   - A plan is met only if the bad end of its Range is.
 //   - A search returns its result. Only the methods of Answer write the plan.
 package userservice

@@ -19,12 +19,10 @@ func whyRetriesAreUnknown(m *Model) string {
 	switch r := &m.retries; {
 	case m.attempts.success == 0:
 		return "no run timed the service's attempts, which takes a run of this release with the wire observer, and its commits or service.done"
-	case len(r.current.Delays) == 0 && r.mostSeen > 0:
+	case r.mostSeen > 0:
 		return "the retries show no delays, since they waited in the service's process or behind a backlog; lower load.rate, or, if they wait at the broker, " + stateRetries
-	case len(r.current.Delays) == 0:
-		return "no run shows the service's retry delays; run an outage, or " + stateRetries
 	default:
-		return fmt.Sprintf("no run used up a message's attempts, of which there are at least %d; run a longer outage, or state them with --set %s=N", r.mostSeen+1, attemptsKey)
+		return "no run shows the service's retry delays; run an outage, or " + stateRetries
 	}
 }
 
@@ -59,12 +57,12 @@ const outageBlur = 1.0
 
 // predictRealRun returns a range that also covers outageBlur, and bad luck with the failures.
 func predictRealRun(m *Model, s Scenario) (Range, error) {
-	const badLuck = 3
+	const moreFailures = 3
 	lucky := s
 	lucky.Outage.For = max(s.Outage.For/2, s.Outage.For-outageBlur)
 	unlucky := s
 	unlucky.Outage.For += outageBlur
-	unlucky.FailShare = min(1, badLuck*s.FailShare)
+	unlucky.FailShare = min(1, moreFailures*s.FailShare)
 	r, err := PredictRange(m, s)
 	if err == nil {
 		err = r.cover(m, lucky, unlucky)
@@ -76,7 +74,8 @@ func predictRealRun(m *Model, s Scenario) (Range, error) {
 // range, or returns "".
 func (r *Range) differenceFrom(run *result.Result) string {
 	outside := func(x float64, least, greatest *float64, noise float64) bool {
-		return x < (1-plan.PredictionTolerance)**least-noise || x > (1+plan.PredictionTolerance)**greatest+noise
+		isComplete := run.Messages.QueuedAtEnd == 0 // otherwise x may have grown further
+		return isComplete && x < (1-plan.PredictionTolerance)**least-noise || x > (1+plan.PredictionTolerance)**greatest+noise
 	}
 	if parked := plan.ParkedValid(run); outside(float64(parked), r.Least.Parked, r.Greatest.Parked, r.Median.Scenario.Peak*outageBlur/10+1) {
 		return fmt.Sprintf("it parked %s messages, not %s", format.Count(parked), format.Count(*r.Median.Parked))
@@ -92,7 +91,7 @@ func doubtWithoutOutage(m *Model, req *plan.Request) string {
 	switch {
 	case m.attempts.failShare == 0:
 		return ""
-	case m.outage.behaviour != returnsAfterDelays && slices.ContainsFunc(m.runs, func(t plan.Throughput) bool { return leftToBroker(t.Run) }):
+	case m.outage.behaviour != returnsAfterDelays && m.retriesAtBroker():
 		return format.Share(m.attempts.failShare) + " of the attempts fail, and no run shows the delays of their retries; " + stateRetries
 	case req.LimitsParked() && m.retries.current.Attempts == 0:
 		return "no run shows how many attempts a message has; " + stateRetries
@@ -101,13 +100,32 @@ func doubtWithoutOutage(m *Model, req *plan.Request) string {
 	}
 }
 
+// doubtUnseenDelays adds a doubt if a message of the chosen scenario may have a retry whose delay no run has shown.
+func (a *Answer) doubtUnseenDelays() {
+	r := &a.model.retries
+	s := a.model.withBadLuck(a.chosen.Scenario)
+	if !r.delaysAreMeasured || len(r.current.Delays) == 0 || r.mostSeen >= len(r.current.Delays)+plateau-1 {
+		return
+	}
+	retries := 0
+	if s.Outage.For > 0 {
+		retries = s.Retries.failuresIn(seconds(s.Outage.For))
+	}
+	for unlucky := s.Traffic.Messages() * s.FailShare; unlucky >= badLuck && retries < s.Retries.Attempts; unlucky *= s.FailShare {
+		retries++
+	}
+	if retries = min(retries, s.Retries.Attempts-1); retries > r.mostSeen {
+		a.addLastingDoubt(fmt.Sprintf("a message may have %d retries, and the runs show the delays of only %d; %s", retries, r.mostSeen, stateRetries))
+	}
+}
+
 // assessDelays returns why the delays and attempts may not describe a fleet's outage, or "".
 func (a *Answer) assessDelays() (doubt string, err error) {
 	m := a.model
 	r := m.outage.retries
 	if failures := r.failuresIn(a.req.Outage); m.retries.current.Attempts == 0 && failures > m.retries.mostSeen {
-		return fmt.Sprintf("the outage takes %d retries, and no message had more than %d in a run; state the attempts with --set %s=N",
-			failures, m.retries.mostSeen, attemptsKey), nil
+		return fmt.Sprintf("the outage takes %d retries, and no message had more than %d in a run; state the attempts with --set %s=N, or %d if it never gives up",
+			failures, m.retries.mostSeen, attemptsKey, plan.MaxAttempts), nil
 	}
 	if len(r.Delays) > 0 {
 		a.assume("In the outage, the service retries through the broker, with delays of %s.", plan.DelayNames(r.Delays))
@@ -125,6 +143,8 @@ func (a *Answer) assessOutageRun() (doubt string) {
 	id := o.run.Result.Run.ID
 	length := plan.RoundText(math.Round(o.runSeconds))
 	switch n := plan.ParkedValid(o.run.Result); {
+	case n > 0 && o.runSeconds > (1+plan.MinMargin)*a.req.Outage.Seconds()+outageBlur:
+		return fmt.Sprintf("run %s parked %s valid messages in an outage of %s, and no run shows a shorter one", id, format.Count(n), length)
 	case n > 0:
 		a.Misses = []string{fmt.Sprintf("an outage of only %s parked %s valid messages in run %s; give them more attempts, or longer delays", length, format.Count(n), id)}
 		return ""
@@ -142,7 +162,8 @@ func (a *Answer) assessOutageRun() (doubt string) {
 	if (1+plan.MinMargin)*o.runSeconds >= a.req.Outage.Seconds() {
 		return ""
 	}
-	a.Certainty.AddCaveat("the longest outage in a run was %s, and a timeout or a growing backoff in the service may matter only in a longer one", length)
+	a.assessHeldDeliveries()
+	a.Certainty.AddCaveat("the longest outage in a run was %s, too short to show every timeout or backoff", length)
 	switch asked := plan.RoundText(a.req.Outage.Seconds()); {
 	case o.backsOff():
 		return fmt.Sprintf("the service backs off in its own process, and no run shows how long it waits in an outage of %s; "+

@@ -1,16 +1,19 @@
 package userservice
 
 import (
+	"cmp"
 	"fmt"
 	"math"
 	"slices"
 
 	"spillway/internal/analysis/format"
 	"spillway/internal/analysis/plan"
+	"spillway/internal/profile"
 )
 
 // This file plans the instances for varying traffic, with an outage at the worst moment. It keeps
-// the service's retry settings.
+// the service's retry settings. A service without delays has none to plan, so its outage at a
+// constant rate is planned here too.
 
 func (a *Answer) planFleet() (err error) {
 	m := a.model
@@ -25,6 +28,8 @@ func (a *Answer) planFleet() (err error) {
 	case !m.curve.showsScaling():
 		a.requestSecondCount()
 		return nil
+	case slices.ContainsFunc(a.req.SLOs, func(t profile.Threshold) bool { return t.Path == plan.StormPath }):
+		doubt = "the service has no delays at the broker, so its retry storm cannot be predicted; plan without that objective"
 	case a.req.Outage == 0:
 		doubt = doubtWithoutOutage(m, &a.req)
 	case m.outage.behaviour == returnsAfterDelays:
@@ -38,7 +43,7 @@ func (a *Answer) planFleet() (err error) {
 	if err == nil && len(a.Misses) == 0 {
 		err = a.sizeFleet(w)
 	}
-	if doubt != "" {
+	if doubt != "" && len(a.MissingRunSets) == 0 {
 		a.distrustModel(doubt)
 	}
 	a.addCapacityCaveats()
@@ -47,92 +52,110 @@ func (a *Answer) planFleet() (err error) {
 
 // sizeFleet finds the instances without the outage, and then with it.
 func (a *Answer) sizeFleet(w *workload) error {
+	m := a.model
+	var size sizing
+	var r Range
 	for _, outage := range slices.Compact([]float64{0, a.req.Outage.Seconds()}) {
-		n, shortfall, err := searchFleet(a.model, w, outage)
-		if err != nil {
+		var err error
+		if size, err = searchFleet(m, w, outage); err != nil {
 			return err
 		}
-		if n == 0 {
-			if size := a.Fleet.Size(); size != nil {
-				a.Notes = append(a.Notes, "without the outage, "+plan.InstancesText(size.Instances)+" would be enough")
-			}
-			a.Misses = []string{shortfall}
-			a.Fleet.Sizes = []plan.FleetSize{}
+		if size.toMeasure > 0 || size.shortfall != "" {
+			a.explainNoFleet(size)
 			return nil
 		}
-		r, err := predictFleet(a.model, w, n, outage)
-		if err != nil {
+		if r, err = predictFleet(m, w, size.count, outage); err != nil {
 			return err
 		}
 		a.Fleet.Sizes = append(a.Fleet.Sizes, plan.FleetSize{
-			Outage: outage > 0, Instances: n, Extrapolated: a.model.curve.untested(r.Median.Scenario.Capacity), Connections: a.model.connections(n),
+			Outage: outage > 0, Instances: size.count, Extrapolated: m.curve.untested(size.count), Connections: m.connections(size.count),
 			Simulated: r.Median.Figures, Least: r.Least.Figures, Greatest: r.Greatest.Figures,
 		})
-		if outage == a.req.Outage.Seconds() {
-			a.recommendFleet(&r)
-		}
 	}
-	return a.addDeployment(w)
+	a.recommendFleet(size, &r)
+	err := a.addHeadroom(size.count, func(n int, outage float64) (Prediction, error) {
+		return predictWorst(m, w.req, w.unluckyScenarios(m, (1-m.curve.noise)*m.curve.capacity(n), outage))
+	})
+	return cmp.Or(err, a.addDeployment(w, size))
 }
 
-func (a *Answer) recommendFleet(r *Range) {
-	s := r.Median.Scenario
-	a.setFigures(r)
-	a.Misses = append(a.Misses, misses(&a.req, &r.Median)...)
-	reason := fmt.Sprintf("the minimum that meets every objective, even if instances are %s slower", format.Percent(plan.MinMargin))
-	if givenCount(&a.req, a.model.profile) > 0 {
-		reason = "as given with --set"
+// explainNoFleet says why no number of instances is enough, or asks for the run that would tell.
+func (a *Answer) explainNoFleet(size sizing) {
+	if calm := a.Fleet.Size(); calm != nil {
+		a.Notes = append(a.Notes, "without the outage, "+plan.InstancesText(calm.Instances)+" would be enough")
 	}
-	a.recommendCount(s.Instances, reason)
-	a.addDemand(s.Instances, s.Peak)
+	a.Fleet.Sizes = []plan.FleetSize{}
+	if size.toMeasure > 0 {
+		a.requestEndOfCurve(size)
+	} else {
+		a.Misses = []string{size.shortfall}
+	}
+}
+
+func (a *Answer) recommendFleet(size sizing, r *Range) {
+	a.judge(r)
+	a.doubtUnseenDelays()
+	reason := givenReason
+	if size.needed > 0 {
+		reason = a.model.curve.sizingReason(size, "meets every objective")
+	}
+	a.recommendSize(size, reason)
+	a.addDemand(size.count, r.Median.Scenario.Peak)
 	a.addDiskDemand(&r.Median)
-	a.Met = len(a.Misses) == 0
-	if a.Met && a.Fleet.Size().Extrapolated {
-		a.extrapolate(s.Instances)
+	if len(a.Misses) == 0 && a.Fleet.Size().Extrapolated {
+		a.extrapolate(size.count)
 	}
 }
 
-// searchFleet returns the fewest instances that meet the objectives even if they are slower by the
-// margin. If none do, it returns 0 and the reason. outage is in seconds, and may be 0.
-func searchFleet(m *Model, w *workload, outage float64) (n int, shortfall string, err error) {
-	if n = givenCount(w.req, m.profile); n > 0 {
-		if m.curve.capacity(n) <= w.after {
-			return 0, m.curve.whyTooFew(n), nil
+// searchFleet returns the fewest instances that meet the objectives with bad luck, and even if they
+// are slower by the margin. If no number does, it returns those that come closest. outage is in
+// seconds, and may be 0.
+func searchFleet(m *Model, w *workload, outage float64) (sizing, error) {
+	c := &m.curve
+	if n := givenCount(w.req, m.profile); n > 0 {
+		if (1+c.noise)*c.capacity(n) <= w.after {
+			return sizing{shortfall: c.whyTooFew(n, w.after)}, nil
 		}
-		return n, "", nil
+		hasMargin, err := allMeet(m, w.req, w.unluckyScenarios(m, c.capacity(n)/(1+c.margin), outage))
+		return sizing{count: n, hasMargin: hasMargin}, err
 	}
 	const plenty = 100 // times the peak
 	highest := plenty * max(w.peak, 1)
-	p, err := predictWorst(m, w.req, w.scenarios(m, highest, outage))
-	if err != nil {
-		return 0, "", err
-	}
-	if remaining := misses(w.req, &p); len(remaining) > 0 {
-		shortfall = "more instances do not help: even with plenty, " + format.Clauses(remaining...)
-		if r := m.outage.retries; len(r.Delays) > 0 && m.outage.behaviour == returnsAfterDelays {
-			shortfall += fmt.Sprintf(". The service has %s; plan finds better ones for --rate %s and --outage alone", r, format.Exact(math.Ceil(w.peak)))
+	var closest Prediction
+	for _, scenarios := range []func(*Model, float64, float64) []Scenario{w.unluckyScenarios, w.scenarios} {
+		var err error
+		if closest, err = predictWorst(m, w.req, scenarios(m, highest, outage)); err != nil {
+			return sizing{}, err
 		}
-		return 0, shortfall, nil
+		if !meets(w.req, &closest) {
+			continue
+		}
+		needed, err := searchCapacity(w.after/plan.MaxUtilisation, highest, func(capacity float64) (bool, error) {
+			return allMeet(m, w.req, scenarios(m, capacity, outage))
+		})
+		size := c.sizeFor(needed)
+		if size.shortfall != "" {
+			size.shortfall = fmt.Sprintf("it takes %s, and %s", format.Rate(needed), size.shortfall)
+		}
+		return size, err
 	}
-	needed, err := searchCapacity(m, w, outage, highest)
-	needed *= 1 + plan.MinMargin
-	if n = fewestInstances(func(n int) bool { return m.curve.capacity(n) >= needed }); n == 0 {
-		shortfall = fmt.Sprintf("it takes %s, and %s", format.Rate(needed), m.curve.whyNoneSuffice())
+	shortfall := "more instances do not help: even with plenty, " + format.Clauses(misses(w.req, &closest)...)
+	if r := m.outage.retries; len(r.Delays) > 0 && m.outage.behaviour == returnsAfterDelays {
+		shortfall += fmt.Sprintf(". The service has delays of %s; plan finds better ones for --rate %s and --outage alone", plan.DelayNames(r.Delays), format.Exact(math.Ceil(w.peak)))
 	}
-	return n, shortfall, err
+	return sizing{shortfall: shortfall}, nil
 }
 
-// searchCapacity bisects for the lowest capacity that meets the objectives, which high does.
-func searchCapacity(m *Model, w *workload, outage, high float64) (float64, error) {
+// searchCapacity bisects for the lowest capacity above low that is enough, which high is.
+func searchCapacity(low, high float64, isEnough func(capacity float64) (bool, error)) (float64, error) {
 	const precision = 1.002
-	low := w.after / plan.MaxUtilisation
 	for high > precision*low {
 		middle := math.Sqrt(low * high)
-		p, err := predictWorst(m, w.req, w.scenarios(m, middle, outage))
+		enough, err := isEnough(middle)
 		if err != nil {
 			return 0, err
 		}
-		if meets(w.req, &p) {
+		if enough {
 			high = middle
 		} else {
 			low = middle
@@ -141,14 +164,32 @@ func searchCapacity(m *Model, w *workload, outage, high float64) (float64, error
 	return high, nil
 }
 
-// predictFleet returns the range for n instances, with the outage at the worst moment.
+// predictFleet returns the range for n instances. At each of its ends, the outage comes at the worst moment.
 func predictFleet(m *Model, w *workload, n int, outage float64) (Range, error) {
-	worst, err := predictWorst(m, w.req, w.scenarios(m, m.curve.capacity(n), outage))
+	capacity := m.curve.capacity(n)
+	worst, err := predictWorst(m, w.req, w.scenarios(m, capacity, outage))
+	if err != nil {
+		return Range{}, err
+	}
+	best, err := predictWorst(m, w.req, w.scenarios(m, (1+m.curve.noise)*capacity, outage))
 	if err != nil {
 		return Range{}, err
 	}
 	worst.Scenario.Instances = n
-	return PredictRange(m, worst.Scenario)
+	r := Range{Median: worst, Least: atRank([]Prediction{worst, best}, 0)}
+	badEnd, err := predictAll(m, w.unluckyScenarios(m, (1-m.curve.noise)*capacity, outage)...)
+	r.Greatest = atRank(append([]Prediction{worst}, badEnd...), len(badEnd))
+	return r, err
+}
+
+// allMeet reports whether the prediction for every scenario meets the objectives.
+func allMeet(m *Model, req *plan.Request, scenarios []Scenario) (bool, error) {
+	for _, s := range scenarios {
+		if p, err := Predict(m, s); err != nil || !meets(req, &p) {
+			return false, err
+		}
+	}
+	return true, nil
 }
 
 // predictWorst returns the prediction that misses the most objectives, or else has the oldest message.

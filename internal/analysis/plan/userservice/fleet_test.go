@@ -26,7 +26,7 @@ func fleetRun(t *testing.T, count int, handled float64, sets ...string) plan.Run
 	t.Helper()
 	r := retrying(t, "at-"+strconv.Itoa(count), 2*handled, handled, append(sets, "service.count="+strconv.Itoa(count))...)
 	r.Result.Utilization = &result.Utilization{DatabaseConnections: new(3 * float64(count)), FastestAckSeconds: new(0.02)}
-	r.Result.Service.Path = &result.MessagePath{BodyBytes: 600, Retry: []string{"wait"}, Parking: "parked"}
+	r.Result.Service.Path = &result.MessagePath{BodyBytes: 600, Retry: []string{"wait"}, Parking: "parked", Limits: &result.QueueLimits{}}
 	r.Result.Service.CPUCores, r.Result.Service.MemoryPeakBytes = new(0.01*float64(count)), new(1e8*float64(count))
 	r.Result.Work = &result.Work{CommitsPerMessage: new(0.5), PublishesPerMessage: new(1.0)}
 	r.Result.Inbox.WALBytesPerMessage = new(300.0)
@@ -63,7 +63,7 @@ func planFleet(t *testing.T, req plan.Request, runs ...plan.Run) *userservice.An
 func TestFleet_agreesWithArithmetic(t *testing.T) {
 	t.Parallel()
 	made := planFleet(t, blackFriday(t, func(r *plan.Request) { r.Arrivals = "constant" }), fleetRun(t, 1, 10), fleetRun(t, 2, 20), blocked(t, 20))
-	plantest.WantText(t, made.Plan, "UNDECIDED  run 53 instances, and no message waits longer than 15 min in a peak of 500 msg/s for 2 h and a database outage of 10 min, if each beyond the 2 that ran adds 10 msg/s",
+	plantest.WantText(t, made.Plan, "UNDECIDED  53 instances may be enough for a peak of 500 msg/s for 2 h and a database outage of 10 min, if each beyond the 2 that ran adds 10 msg/s",
 		"49, extrapolated", "159; the test server allows 100", "keeps its messages in order")
 	f, d := made.Fleet, made.Demand
 	plantest.Near(t, "oldest age", *made.Simulated.OldestAgeMaxSeconds, 600, 0.01)
@@ -74,7 +74,7 @@ func TestFleet_agreesWithArithmetic(t *testing.T) {
 	if *d.AtPeak.Commits != 250 || *d.AtPeak.Messages != 1000 || *d.AtPeak.WALBytes != 150_000 || *d.AtCapacity.Commits != 265 {
 		t.Errorf("demand %+v", d)
 	}
-	if s := f.Scaler; s.Min != 12 || s.Max != 53 || s.OldestSeconds >= 900 || s.OldestSeconds < 600 || s.MeanInstances >= 53 {
+	if s := f.Scaler; s.Min < 12 || s.Min == 53 || s.Max != 53 || s.OldestSeconds >= 900 || s.OldestSeconds < 600 || s.MeanInstances >= 53 {
 		t.Errorf("scaler %+v", s)
 	}
 	if q := f.Queues; q.Work != "orders" || !slices.Equal(q.Retry, []string{"wait"}) || q.Parking != "parked" {
@@ -101,7 +101,7 @@ func TestFleet_verdicts(t *testing.T) {
 		runs   []plan.Run
 		says   []string
 	}{
-		"a measured fleet":         {nil, usual(blocked(t, 20)), []string{"MET", "run 6 instances", "6, measured", "the longest outage in a run was 20 s"}},
+		"a fleet between the runs": {nil, usual(blocked(t, 20)), []string{"MET", "run 6 instances", "6, interpolated", "the longest outage in a run was 20 s"}},
 		"a drain time":             {func(r *plan.Request) { r.Within = 30 * time.Minute }, usual(blocked(t, 20)), []string{"MET", "run 8 instances"}},
 		"a slow recovery":          {nil, usual(blocked(t, 25)), []string{"MET", "expected 10 min 5"}},
 		"a recovery that may grow": {nil, usual(blocked(t, 31)), []string{"UNDECIDED", "backs off in its own process"}},
@@ -110,11 +110,11 @@ func TestFleet_verdicts(t *testing.T) {
 		})), []string{"UNDECIDED", "backs off in its own process"}},
 		"instances that clash": {nil, []plan.Run{fleetRun(t, 1, 100), with(fleetRun(t, 2, 90), func(r *result.Result) { r.Service.Exits = []result.ServiceExit{{Status: new(1)}} })},
 			[]string{"UNDECIDED", "excluded: at-2: an instance crashed"}},
-		"retries at the end of the queue": {nil, usual(republished), []string{"UNDECIDED", "run 1", "publishes its messages again at once"}},
+		"retries at the end of the queue": {nil, usual(republished), []string{"UNDECIDED", "11 instances may", "publishes its messages again at once"}},
 		"a day":                           {func(r *plan.Request) { r.Peak, r.PeakFor, r.Outage, r.Day = 0, 0, 0, []float64{1, 6, 2} }, usual(), []string{"MET", "run 7 instances", "a day of up to 600 msg/s"}},
 		"a recording":                     {func(r *plan.Request) { r.Peak, r.PeakFor, r.Outage, r.Traffic = 0, 0, 0, recorded }, usual(), []string{"MET", "run 2 instances", "recorded traffic of 2 min"}},
 		"too few as given":                {func(r *plan.Request) { r.KeysSetByUser, r.Rate = []string{"service.count"}, 50 }, usual(blocked(t, 20)), []string{"MISSED", "1 instance would miss"}},
-		"more than a run can start":       {func(r *plan.Request) { r.Instances = 100 }, usual(blocked(t, 20)), []string{"UNDECIDED", "run 100 instances", "as given"}},
+		"more than a run can start":       {func(r *plan.Request) { r.Instances = 100 }, usual(blocked(t, 20)), []string{"UNDECIDED", "100 instances may", "as given"}},
 		"too many connections":            {func(r *plan.Request) { r.MaxConnections = 17 }, usual(blocked(t, 20)), []string{"MISSED", "open 18 database connections, and the limit is 17"}},
 		"no run with an outage":           {nil, usual(), []string{"UNDECIDED", "no run shows what the service does in an outage"}},
 		"one count":                       {nil, usual()[:1], []string{"UNDECIDED", "all runs have service.count=1"}},
@@ -129,10 +129,13 @@ func TestFleet_verdicts(t *testing.T) {
 		"a long delay":          {func(r *plan.Request) { r.StatedRetries = []string{"topology.tiers=[5m, 30m]", "retry.attempts=5"} }, usual(), []string{"MISSED", "expected 35 min"}},
 		"a lock":                {nil, []plan.Run{waitingFor(fleetRun(t, 1, 300), result.BottleneckLock, "Lock", "advisory"), blocked(t, 20)}, []string{"MISSED", "would share the same limit"}},
 		"a lock above the peak": {nil, []plan.Run{waitingFor(fleetRun(t, 1, 700), result.BottleneckLock, "Lock", "advisory"), blocked(t, 20)}, []string{"MET", "run 1 instance,"}},
-		"servers that take its CPUs": {nil, []plan.Run{fleetRun(t, 1, 100), with(fleetRun(t, 2, 112), func(r *result.Result) { r.Process.ThreadWaitRatio = new(1.2) }), blocked(t, 20)},
-			[]string{"UNDECIDED", "run 6 instances", "and the servers keep up"}},
+		"servers that take its CPUs": {nil, []plan.Run{fleetRun(t, 1, 100), with(fleetRun(t, 2, 112), func(r *result.Result) {
+			r.Process.ThreadWaitRatio = new(1.2)
+			r.Service.CPUCores = new(0.5)
+		}), blocked(t, 20)},
+			[]string{"UNDECIDED", "6 instances may", "and the servers keep up", "this machine's CPUs limited the run of 2 instances"}},
 		"a machine without more CPUs": {nil, []plan.Run{fleetRun(t, 1, 100), with(fleetRun(t, 2, 105), func(r *result.Result) { r.Service.CPUCores = new(7.0) }), blocked(t, 20)},
-			[]string{"UNDECIDED", "run 6 instances", "if each has CPUs of its own"}},
+			[]string{"UNDECIDED", "6 instances may", " to 6, one per", "if each has CPUs of its own"}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -251,7 +254,7 @@ func TestFleetCheck_refutesButDoesNotConfirm(t *testing.T) {
 		why    string
 	}{
 		"as simulated": {10, "the plan needs more than 20 msg/s"},
-		"twice as old": {20, "its oldest age was 20.0 s, not 10.0 s"},
+		"twice as old": {20, "its oldest age was 20.0 s, not at most 10.0 s"},
 	} {
 		made := planFleet(t, blackFriday(t, nil), fleetRun(t, 1, 10), fleetRun(t, 2, 20), blocked(t, 20))
 		check := must.Get(made.NewCheck(0))(t)

@@ -1,7 +1,7 @@
 package userservice
 
 import (
-	"fmt"
+	"cmp"
 	"time"
 
 	"spillway/internal/analysis/format"
@@ -14,93 +14,89 @@ import (
 
 const undecidedObjectives = "objectives cannot be predicted for your own service, and no run at this rate and arrival pattern has met them"
 
-func (a *Answer) planInstances() {
+func (a *Answer) planInstances() error {
 	m := a.model
 	if !m.curve.showsScaling() {
 		a.requestSecondCount()
-		return
+		return nil
 	}
-	choice := chooseCount(m, &a.req)
-	n := choice.count
-	a.recommendCount(n, choice.reason)
-	a.Simulated = predictSteady(m, &a.req, n, 1)
-	a.Pessimistic = predictSteady(m, &a.req, n, slowSpeed)
+	size, reason := chooseCount(m, &a.req)
+	if size.toMeasure > 0 {
+		a.requestEndOfCurve(size)
+		return nil
+	}
+	n := size.count
+	a.recommendSize(size, reason)
+	r, err := PredictRange(m, steadyScenario(m, &a.req, n))
+	if err != nil {
+		return err
+	}
+	a.judge(&r)
+	a.Pessimistic = predictSteady(m, &a.req, n, 1/(1+m.curve.margin)).Figures
 	a.Objectives = measuredOutcomes(m, &a.req, n)
-	neededRate := a.req.Rate
 	if a.req.Backlog > 0 {
-		neededRate = m.curve.capacity(n)
 		a.addDrainTable(n)
 	}
-	if choice.enough {
-		a.addDemand(n, a.req.Rate)
-	}
-	switch {
-	case !choice.enough && (m.curve.shared != nil || m.curve.largest().Saturated):
-		a.Misses = []string{choice.shortfall}
-	case !choice.enough || m.curve.untested(neededRate):
+	switch missed := len(a.Misses) > 0; {
+	case missed && !m.curve.largest().Saturated && m.curve.ceiling.count == 0:
+		a.distrustModel(m.curve.untestedReason())
+	case missed && len(r.Median.limits.exceededBy(&r.Median)) == 0:
+		a.Misses = []string{cmp.Or(size.shortfall, m.curve.whyTooFew(n, steadyCapacity(m, &a.req)))}
+	case missed:
+	case m.curve.untested(n) && (a.req.Backlog > 0 || a.req.Rate > (1-m.curve.noise)*m.curve.capacity(m.curve.fastest().Count)):
 		a.extrapolate(n)
 	case !plan.AllMet(a.Objectives):
 		a.doubt = undecidedObjectives
 	}
-	a.Met = choice.enough && len(a.Misses) == 0
+	if len(a.Misses) == 0 {
+		a.addDemand(n, a.req.Rate)
+	}
 	a.addCapacityCaveats()
+	return a.addHeadroom(n, func(n int, _ float64) (Prediction, error) {
+		return predictSteady(m, &a.req, n, 1-m.curve.noise), nil
+	})
 }
 
-// slowSpeed is the speed of instances that take longer by the margin.
-const slowSpeed = 1 / (1 + plan.MinMargin)
-
-// predictSteady returns the figures of n instances at a speed, for the request's rate and backlog.
-func predictSteady(m *Model, req *plan.Request, n int, speed float64) plan.Figures {
+// steadyScenario returns the request's rate and backlog for n instances.
+func steadyScenario(m *Model, req *plan.Request, n int) Scenario {
 	s := m.scenario(n, plan.ConstantTraffic(req.Rate, time.Second), req.Arrivals)
 	s.Backlog = req.Backlog
-	p, _ := Predict(m, s.withSpeed(speed)) // only a simulation can fail, and this is calculated
-	return plan.Figures{Utilisation: p.Utilisation, DrainSeconds: p.DrainSeconds}
+	return s
 }
 
-// countChoice is a number of instances, and the reason for it.
-type countChoice struct {
-	count     int
-	reason    string
-	enough    bool
-	shortfall string // why they are not enough
+// predictSteady predicts the steadyScenario for instances at a speed.
+func predictSteady(m *Model, req *plan.Request, n int, speed float64) Prediction {
+	p, _ := Predict(m, steadyScenario(m, req, n).withSpeed(speed)) // only a simulation can fail, and this is calculated
+	return p
 }
 
-// chooseCount returns the fewest instances that keep up even if they are slower by the margin.
-func chooseCount(m *Model, req *plan.Request) countChoice {
-	keepsUp := func(n int, speed, maxUtilisation float64) bool {
-		f := predictSteady(m, req, n, speed)
-		return *f.Utilisation < maxUtilisation && (req.Within == 0 || *f.DrainSeconds <= req.Within.Seconds())
+// steadyCapacity returns the capacity that keeps up with the rate, and drains the backlog in time and before it expires.
+func steadyCapacity(m *Model, req *plan.Request) float64 {
+	needed := req.Rate / plan.MaxUtilisation
+	if req.Within > 0 {
+		needed = max(needed, req.Rate+float64(req.Backlog)/req.Within.Seconds())
 	}
+	if ttl := m.queues.limits.ttl; ttl > 0 {
+		needed = max(needed, float64(req.Backlog)/ttl)
+	}
+	return needed
+}
+
+// chooseCount returns the fewest instances that keep up even if they are slower by the margin, and the reason.
+func chooseCount(m *Model, req *plan.Request) (size sizing, reason string) {
+	c := &m.curve
+	needed := steadyCapacity(m, req)
 	if n := givenCount(req, m.profile); n > 0 {
-		return countChoice{count: n, reason: "as given with --set", enough: keepsUp(n, 1, 1), shortfall: m.curve.whyTooFew(n)}
+		return sizing{count: n}, givenReason
 	}
-	if n := m.profile.Service.Count; req.Backlog > 0 && req.Within == 0 && keepsUp(n, slowSpeed, plan.MaxUtilisation) {
-		return countChoice{count: n, reason: "as measured; use --within to size the instances for a drain time", enough: true}
+	if n := m.profile.Service.Count; req.Backlog > 0 && req.Within == 0 && c.capacity(n) >= (1+c.margin)*needed {
+		return sizing{count: n}, "as measured; use --within to size the instances for a drain time"
 	}
-	n := fewestInstances(func(n int) bool { return keepsUp(n, slowSpeed, plan.MaxUtilisation) })
-	switch passing := smallestPassingRun(m, req); {
-	case n == 0 && m.curve.shared != nil:
-		return countChoice{count: m.curve.shared.Count, reason: "the minimum that reached the limit which the instances share", shortfall: m.curve.whyNoneSuffice()}
-	case n == 0:
-		return countChoice{count: m.curve.fastest().Count, reason: "the count with the highest measured throughput", shortfall: m.curve.whyNoneSuffice()}
-	case passing != nil && passing.Profile.Service.Count > n:
-		return countChoice{count: passing.Profile.Service.Count, reason: "the minimum with which a run met every objective at this rate", enough: true}
-	default:
-		reason := fmt.Sprintf("the minimum that keeps up at no more than %s utilization, even if instances are %s slower",
-			format.Percent(plan.MaxUtilisation), format.Percent(plan.MinMargin))
-		return countChoice{count: n, reason: reason, enough: true}
+	size = c.sizeFor(needed)
+	if passing := smallestPassingRun(m, req); size.hasMargin && passing != nil && passing.Profile.Service.Count > size.count {
+		return sizing{count: passing.Profile.Service.Count}, "the minimum with which a run met every objective at this rate"
 	}
-}
-
-// fewestInstances returns the lowest count that is enough, or 0. It tries each, since more
-// instances may be slower.
-func fewestInstances(enough func(n int) bool) int {
-	for n := 1; n <= maxInstances; n++ {
-		if enough(n) {
-			return n
-		}
-	}
-	return 0
+	return size, c.sizingReason(size, "keeps up at no more than "+format.Percent(plan.MaxUtilisation)+" utilization")
 }
 
 // smallestPassingRun returns the run with the fewest instances that met every objective at the
@@ -136,6 +132,6 @@ func (a *Answer) addDrainTable(planned int) {
 	c := &a.model.curve
 	for _, n := range plan.DrainTableCounts(c.rows[0].Count, planned, max(2*planned, MaxRunInstances())) {
 		drain := predictSteady(a.model, &a.req, n, 1).DrainSeconds
-		a.Drain = append(a.Drain, plan.DrainRow{Workers: n, Seconds: drain, RatePerSecond: c.capacity(n), Measured: n <= c.largest().Count})
+		a.Drain = append(a.Drain, plan.DrainRow{Workers: n, Seconds: drain, RatePerSecond: c.capacity(n), Measured: !c.untested(n)})
 	}
 }

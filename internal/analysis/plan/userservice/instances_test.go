@@ -58,7 +58,7 @@ func TestMakeInstances(t *testing.T) {
 		"between the counts":           {plan.Request{Rate: 200}, []plan.Run{one, four}, []string{"MET", "service.count=3 ", "Confidence: fair", "only one run at each count"}},
 		"a rate from the series":       {plan.Request{Rate: 60}, []plan.Run{drained, four}, []string{"MET", "80   saturated"}},
 		"beyond them":                  {plan.Request{Rate: 800}, []plan.Run{one, four}, []string{"UNDECIDED", "service.count=10 ", "more than 400 msg/s"}},
-		"more than a run can start":    {plan.Request{Rate: 25_000}, []plan.Run{one, four}, []string{"UNDECIDED", "service.count=290, if each beyond the 4 that ran adds 100 msg/s"}},
+		"more than a run can start":    {plan.Request{Rate: 25_000}, []plan.Run{one, four}, []string{"UNDECIDED", "service.count=290 may be enough, if each beyond the 4 that ran adds 100 msg/s"}},
 		"under auto-ack":               {plan.Request{Rate: 200}, []plan.Run{early(1, 100), early(4, 400)}, []string{"MET", "service.count=3 "}},
 		"no gain":                      {plan.Request{Rate: 200}, []plan.Run{one, serviceRun(t, 4, 500, 103)}, []string{"MISSED", "more instances do not help"}},
 		"a lock, and a gain by chance": {plan.Request{Rate: 100}, []plan.Run{locked(1, 33), locked(2, 36)}, []string{"MISSED", "service.count=1 ", "the same limit: at 33 msg/s with service.count=1, 15 of 15 busy database sessions wait for an advisory lock"}},

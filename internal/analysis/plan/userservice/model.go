@@ -21,6 +21,7 @@ type Model struct {
 	curve    capacityCurve
 	attempts attemptModel
 	retries  retryModel
+	queues   queueModel
 	outage   outageModel
 }
 
@@ -51,7 +52,8 @@ func Calibrate(req *plan.Request, p *profile.Profile, runs []plan.Run) (*Model, 
 		return nil, fmt.Errorf("%w: %s", plan.ErrNoRun, format.TruncatedList(m.excluded))
 	}
 	m.unmeasured = plan.DifferingKeys(p, m.runs[0].Profile, mayDiffer...)
-	m.curve = calibrateCurve(m.runs)
+	m.curve = calibrateCurve(p, m.runs)
+	m.queues = calibrateQueues(m.runs)
 	m.attempts = calibrateAttempts(req, p, m.runs)
 	var err error
 	if m.retries, err = calibrateRetries(req, p, m.runs); err != nil {
@@ -122,11 +124,23 @@ func (m *Model) totalPrefetch(n int) int {
 	return 0
 }
 
+// retriesAtBroker reports whether the runs show that retries may wait at the broker.
+func (m *Model) retriesAtBroker() bool {
+	return len(m.queues.retry) > 0 || slices.ContainsFunc(m.runs, func(t plan.Throughput) bool { return leftToBroker(t.Run) })
+}
+
+// hasPartitions reports whether the service is a Kafka consumer group, in which a partition has one consumer.
+func (m *Model) hasPartitions() bool { return isConsumerGroup(m.profile) }
+
+func isConsumerGroup(p *profile.Profile) bool {
+	return p.Broker == profile.BrokerKafka && p.Kafka.Group != profile.GroupShare
+}
+
 // bestCapacity returns the highest capacity that n instances may have. Unless a run saturated the
 // service, only their prefetch bounds it.
 func (m *Model) bestCapacity(n int) float64 {
 	if m.curve.anySaturated() {
-		return m.curve.capacity(n)
+		return (1 + m.curve.noise) * m.curve.capacity(n)
 	}
 	prefetch := cmp.Or(m.totalPrefetch(n), maxSimulatedPrefetch)
 	return max(m.curve.capacity(n), float64(prefetch)/m.attempts.success.Seconds())

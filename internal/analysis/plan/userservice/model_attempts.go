@@ -17,8 +17,9 @@ type attemptModel struct {
 	latency          float64       // seconds for which the service holds a message that has not waited
 
 	failShare           float64
-	failShareKnown      bool // otherwise 0 is assumed
-	failShareIsMeasured bool // the runs contradict the profile, and decide
+	failShareKnown      bool    // otherwise 0 is assumed
+	failShareIsMeasured bool    // the runs contradict the profile, and decide
+	failShareError      float64 // share by which a measured one may be too low
 }
 
 func calibrateAttempts(req *plan.Request, p *profile.Profile, runs []plan.Throughput) attemptModel {
@@ -38,9 +39,11 @@ func calibrateAttempts(req *plan.Request, p *profile.Profile, runs []plan.Throug
 	}
 	m.failShare = p.Service.Dependency.Refused()
 	m.failShareKnown = m.failShare > 0 || slices.ContainsFunc(runs, showsFailShare)
-	if share, differs := shownFailShare(runs); differs && !req.SetByUser("service.dependency") {
-		m.failShare = share
+	if counts := countFailures(runs); counts.contradictProfile() && !req.SetByUser("service.dependency") {
+		const deviations = 2
+		m.failShare = counts.failed / counts.messages
 		m.failShareIsMeasured = true
+		m.failShareError = deviations / math.Sqrt(max(1, counts.failed))
 	}
 	return m
 }
@@ -76,22 +79,63 @@ func showsFailShare(t plan.Throughput) bool {
 	return len(t.Result.Faults) == 0 && attemptsOf(t.Run).Retries != nil
 }
 
-// shownFailShare returns the share of first attempts that failed in the runs without faults, and
-// whether that differs from the share which their dependency refused by more than chance. A service
-// may fail by itself, call twice, or repeat a call.
-func shownFailShare(runs []plan.Throughput) (share float64, differs bool) {
-	var messages, failed, expected float64
+// retriesOf returns the number of retries that came back in a run.
+func retriesOf(r plan.Run) (retries int64) {
+	for _, retry := range attemptsOf(r).Retries {
+		retries += retry.Messages
+	}
+	return retries
+}
+
+// failureCounts are the first attempts that ended in the runs without faults.
+type failureCounts struct {
+	messages, failed float64
+	expected         float64 // failures by the share that the dependency refused
+	mayBeMore        bool    // a run was cut off, and retries may have waited in its work queue
+}
+
+func countFailures(runs []plan.Throughput) (counts failureCounts) {
 	for _, t := range runs {
-		if !showsFailShare(t) {
+		c := consumerOf(t.Run)
+		if !showsFailShare(t) || c == nil {
 			continue
 		}
-		offered := float64(t.Result.Messages.Offered)
-		messages += offered
-		expected += offered * t.Profile.Service.Dependency.Refused()
+		failed := failedAttempts(t.Run, c)
+		returned := retriesOf(t.Run)
+		messages := float64(max(c.Acked+c.Rejected+c.Requeued, c.Deliveries-c.Released) - returned)
+		counts.messages += messages
+		counts.expected += messages * t.Profile.Service.Dependency.Refused()
+		counts.failed += float64(failed)
 		if seen := attemptsOf(t.Run).Retries; len(seen) > 0 {
-			failed += float64(seen[0].Messages)
+			counts.failed -= float64(returned - seen[0].Messages) // of later attempts
+		}
+		var published int64
+		for _, p := range t.Result.Service.Publishes {
+			published += p.Published
+		}
+		counts.mayBeMore = counts.mayBeMore || t.Result.Messages.QueuedAtEnd > 0 && published > failed
+	}
+	counts.failed = min(counts.failed, counts.messages)
+	return counts
+}
+
+// failedAttempts returns the attempts of a run that led to a retry, whether or not that came back.
+// Each of its three counts may miss some.
+func failedAttempts(r plan.Run, c *result.ServiceConsumer) int64 {
+	m := &r.Result.Messages
+	returnedOrWaiting := retriesOf(r)
+	for _, q := range m.Queues {
+		if q.Role == result.RoleRetry {
+			returnedOrWaiting += q.Messages
 		}
 	}
+	return max(returnedOrWaiting, m.RetriesScheduled, c.Rejected+c.Requeued-m.Parked)
+}
+
+// contradictProfile reports whether the failures differ from the expected ones by more than chance.
+// A service may fail by itself, call twice, or repeat a call.
+func (c failureCounts) contradictProfile() bool {
 	const deviations = 4
-	return failed / max(1, messages), math.Abs(failed-expected) > deviations*math.Sqrt(expected)
+	chance := deviations * math.Sqrt(c.expected)
+	return c.failed > c.expected+chance || c.failed < c.expected-chance && !c.mayBeMore
 }

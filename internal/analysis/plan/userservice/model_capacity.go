@@ -3,33 +3,46 @@ package userservice
 import (
 	"cmp"
 	"fmt"
+	"math"
 	"slices"
 
 	"spillway/internal/analysis/format"
 	"spillway/internal/analysis/plan"
+	"spillway/internal/profile"
 	"spillway/internal/result"
 )
 
 // capacityCurve says how the throughput of a service grows with its instances.
 type capacityCurve struct {
-	rows []plan.InstanceRow // the highest throughput at each measured count, in ascending order of count
+	measured []plan.InstanceRow // the highest throughput at each measured count, in ascending order of count
+	rows     []plan.InstanceRow // the same, without the instances that had no partition
 
-	// shared has the fewest instances that reached a limit which all share, such as a lock; nil if
-	// none did. sharedLimit describes that limit.
-	shared      *plan.InstanceRow
-	sharedLimit string
+	partitions int     // of a Kafka consumer group; 0 if they do not limit the instances
+	ceiling    ceiling // that all instances share
+	cpuLimit   string  // see findCPULimit
 
-	cpuBound bool // see wasShortOfCPUs
+	noise  float64 // share by which the capacity differs between runs
+	margin float64 // share by which a recommended fleet may be slower than measured
 }
 
-func calibrateCurve(runs []plan.Throughput) capacityCurve {
-	var c capacityCurve
-	for _, t := range runs {
-		c.addRow(plan.InstanceRow{Count: t.Profile.Service.Count, RatePerSecond: t.Rate, Saturated: isSaturated(t), Run: t.Result.Run.ID})
+// minNoise is how much the capacity of a service differs between two quiet runs. Near full
+// utilization, that moves an age or a drain time a lot.
+const minNoise = 0.04
+
+func calibrateCurve(p *profile.Profile, runs []plan.Throughput) capacityCurve {
+	c := capacityCurve{noise: max(minNoise, spreadOf(runs))}
+	c.margin = max(plan.MinMargin, c.noise/(1-c.noise))
+	if isConsumerGroup(p) {
+		c.partitions = p.Kafka.Partitions
 	}
-	slices.SortFunc(c.rows, func(a, b plan.InstanceRow) int { return a.Count - b.Count })
-	c.shared, c.sharedLimit = c.findSharedLimit(runs)
-	c.cpuBound = c.wasShortOfCPUs(runs)
+	for _, t := range runs {
+		row := plan.InstanceRow{Count: t.Profile.Service.Count, RatePerSecond: t.Rate, Saturated: isSaturated(t), Run: t.Result.Run.ID}
+		c.measured = withRow(c.measured, row)
+		row.Count = c.busyInstances(row.Count)
+		c.rows = withRow(c.rows, row)
+	}
+	c.ceiling = c.findCeiling(runs)
+	c.cpuLimit = c.findCPULimit(runs)
 	return c
 }
 
@@ -46,65 +59,78 @@ func isSaturated(t plan.Throughput) bool {
 	return t.Backlogged || len(r.Faults) == 0 && (fellBehind || unfinished)
 }
 
-// addRow keeps the faster of two rows with one count. That counts as saturated if the slower one
-// was, and came within the margin.
-func (c *capacityCurve) addRow(row plan.InstanceRow) {
-	i := slices.IndexFunc(c.rows, func(r plan.InstanceRow) bool { return r.Count == row.Count })
-	if i < 0 {
-		c.rows = append(c.rows, row)
-		return
+// spreadOf returns the largest share by which a run was slower than another with as many instances.
+// Only full measurements of the capacity count.
+func spreadOf(runs []plan.Throughput) (spread float64) {
+	const maxSpread = 0.5
+	full := slices.DeleteFunc(slices.Clone(runs), func(t plan.Throughput) bool {
+		return !isSaturated(t) || len(t.Result.Faults) > 0 || wasTooShort(t)
+	})
+	for _, a := range full {
+		for _, b := range full {
+			if a.Profile.Service.Count == b.Profile.Service.Count {
+				spread = max(spread, 1-a.Rate/b.Rate)
+			}
+		}
 	}
-	faster := c.rows[i]
+	return min(spread, maxSpread)
+}
+
+// withRow keeps the faster of two rows with one count. That counts as saturated if the slower one
+// was, and came within the margin.
+func withRow(rows []plan.InstanceRow, row plan.InstanceRow) []plan.InstanceRow {
+	i, found := slices.BinarySearchFunc(rows, row, func(a, b plan.InstanceRow) int { return a.Count - b.Count })
+	if !found {
+		return slices.Insert(rows, i, row)
+	}
+	faster := rows[i]
 	slower := row
 	if slower.RatePerSecond > faster.RatePerSecond {
 		faster, slower = slower, faster
 	}
 	faster.Saturated = faster.Saturated || slower.Saturated && faster.RatePerSecond < (1+plan.MinMargin)*slower.RatePerSecond
-	c.rows[i] = faster
+	rows[i] = faster
+	return rows
 }
 
-// findSharedLimit ignores a limit if another run was clearly faster.
-func (c *capacityCurve) findSharedLimit(runs []plan.Throughput) (*plan.InstanceRow, string) {
-	for _, row := range c.rows {
-		for _, t := range runs {
-			limit := t.Result.SharedLimit()
-			if limit != "" && t.Profile.Service.Count == row.Count && isSaturated(t) && (1+plan.MinMargin)*t.Rate >= c.fastest().RatePerSecond {
-				return &row, limit
-			}
-		}
-	}
-	return nil, ""
-}
-
-// wasShortOfCPUs reports whether the instances of the largest run slowed each other because the
-// machine lacked CPUs. In production, they share no CPUs with each other or with the servers.
-func (c *capacityCurve) wasShortOfCPUs(runs []plan.Throughput) bool {
-	const (
-		maxCPUShare  = 0.4 // of the machine, for the service
-		maxWaitRatio = 0.5 // of spillway's own threads
-	)
-	if (1+plan.MinMargin)*ratePerInstance(c.largest()) >= ratePerInstance(c.rows[0]) {
-		return false
-	}
-	r := runs[slices.IndexFunc(runs, func(t plan.Throughput) bool { return t.Result.Run.ID == c.largest().Run })].Result
-	return result.OrZero(r.Process.ThreadWaitRatio) >= maxWaitRatio ||
-		r.Service != nil && result.OrZero(r.Service.CPUCores) > maxCPUShare*float64(r.Environment.Host.CPUs)
-}
-
-// capacity returns the messages per second that n instances handle. It is interpolated between the
-// measured counts, and extrapolated beyond them. Nothing is gained beyond a shared limit.
+// capacity returns the messages per second that n instances can be given.
 func (c *capacityCurve) capacity(n int) float64 {
-	switch last := c.largest(); {
-	case c.shared != nil && n >= c.shared.Count:
-		return c.shared.RatePerSecond
-	case n <= last.Count:
-		i := slices.IndexFunc(c.rows, func(r plan.InstanceRow) bool { return r.Count >= n })
-		return c.rows[i].RatePerSecond + c.slopeUpTo(i)*float64(n-c.rows[i].Count)
-	case c.cpuBound: // with CPUs of its own, each instance is as fast as the first
-		return float64(n) * ratePerInstance(c.rows[0])
-	default:
-		return last.RatePerSecond + c.extrapolatedGain()*float64(n-last.Count)
+	busy := c.busyInstances(n)
+	return c.throughput(busy) * c.evenInstances(n) / float64(busy)
+}
+
+// busyInstances returns how many of n instances have a partition.
+func (c *capacityCurve) busyInstances(n int) int { return min(n, cmp.Or(c.partitions, n)) }
+
+// evenInstances returns how many instances with equal shares take as much load as n. With
+// partitions, the instance that has the most of them falls behind first.
+func (c *capacityCurve) evenInstances(n int) float64 {
+	if c.partitions == 0 {
+		return float64(n)
 	}
+	return float64(c.partitions) / math.Ceil(float64(c.partitions)/float64(n))
+}
+
+// throughput returns the messages per second that n instances handle while each has work. It is
+// interpolated between the measured counts, and extrapolated beyond them up to the ceiling.
+func (c *capacityCurve) throughput(n int) (rate float64) {
+	switch last := c.largest(); {
+	case c.ceiling.count > 0 && n >= c.ceiling.count:
+		return c.ceiling.rate
+	case n <= last.Count:
+		i := c.rowAtOrAbove(n)
+		return c.rows[i].RatePerSecond + c.slopeUpTo(i)*float64(n-c.rows[i].Count)
+	case c.cpuLimit != "": // with CPUs of its own, each instance is as fast as the first
+		rate = float64(n) * ratePerInstance(c.rows[0])
+	default:
+		rate = last.RatePerSecond + c.extrapolatedGain()*float64(n-last.Count)
+	}
+	return min(rate, cmp.Or(c.ceiling.rate, rate))
+}
+
+// rowAtOrAbove returns the index of the first row with at least n instances, or -1.
+func (c *capacityCurve) rowAtOrAbove(n int) int {
+	return slices.IndexFunc(c.rows, func(r plan.InstanceRow) bool { return r.Count >= n })
 }
 
 // slopeUpTo returns the gain per instance between row i and the row before it.
@@ -119,19 +145,27 @@ func (c *capacityCurve) slopeUpTo(i int) float64 {
 // extrapolatedGain returns what each instance beyond the largest run adds.
 func (c *capacityCurve) extrapolatedGain() float64 {
 	each := ratePerInstance(c.largest())
-	switch gain := min(each, c.slopeUpTo(len(c.rows)-1)); {
+	switch {
 	case !c.largest().Saturated:
 		return each
-	case gain < plan.MinMargin*each: // so small a gain is within the noise between two runs
+	case c.hasFlattened():
 		return 0
 	default:
-		return gain
+		return min(each, c.slopeUpTo(len(c.rows)-1))
 	}
+}
+
+// hasFlattened reports whether the last instances added less than half as much as the first, although
+// they had CPUs. Such a curve may have ended anywhere between its last two points.
+func (c *capacityCurve) hasFlattened() bool {
+	const minShare = 0.5
+	return c.largest().Saturated && c.cpuLimit == "" && c.slopeUpTo(len(c.rows)-1) < minShare*ratePerInstance(c.rows[0])
 }
 
 func ratePerInstance(r plan.InstanceRow) float64 { return r.RatePerSecond / float64(r.Count) }
 
-func (c *capacityCurve) perInstance(n int) float64 { return c.capacity(n) / float64(n) }
+// perInstance returns the rate of the busiest of n instances, at their capacity.
+func (c *capacityCurve) perInstance(n int) float64 { return c.capacity(n) / c.evenInstances(n) }
 
 func (c *capacityCurve) largest() plan.InstanceRow { return c.rows[len(c.rows)-1] }
 
@@ -144,34 +178,17 @@ func (c *capacityCurve) anySaturated() bool {
 }
 
 // showsScaling reports whether the runs show what a further instance adds.
-func (c *capacityCurve) showsScaling() bool { return len(c.rows) > 1 || c.shared != nil }
-
-// untested reports whether no run reached a rate.
-func (c *capacityCurve) untested(rate float64) bool {
-	return rate > plan.RateTolerance*c.fastest().RatePerSecond
+func (c *capacityCurve) showsScaling() bool {
+	return len(c.rows) > 1 || c.ceiling.count > 0 || c.largest().Count == c.partitions
 }
+
+// untested reports whether the capacity of n instances rests on more than the runs show.
+func (c *capacityCurve) untested(n int) bool { return c.busyInstances(n) > c.largest().Count }
 
 func (c *capacityCurve) untestedReason() string {
+	if c.cpuLimit != "" {
+		return fmt.Sprintf("this machine's CPUs limited the run of %s to %s: %s", plan.InstancesText(c.largest().Count), format.Rate(c.largest().RatePerSecond), c.cpuLimit)
+	}
 	fastest := c.fastest()
 	return fmt.Sprintf("the plan needs more than %s, the highest rate that any run reached (service.count=%d)", format.Rate(fastest.RatePerSecond), fastest.Count)
-}
-
-// whyNoneSuffice explains why no number of instances is enough.
-func (c *capacityCurve) whyNoneSuffice() string {
-	if c.shared != nil {
-		return c.whyTooFew(maxInstances)
-	}
-	if last := c.rows[len(c.rows)-2:]; c.capacity(maxInstances) <= last[1].RatePerSecond {
-		return fmt.Sprintf("more instances do not help: %d handled %s, and %d handled %s",
-			last[0].Count, format.Rate(last[0].RatePerSecond), last[1].Count, format.Rate(last[1].RatePerSecond))
-	}
-	return fmt.Sprintf("%s would handle %s, which is not enough", plan.InstancesText(maxInstances), format.Rate(c.capacity(maxInstances)))
-}
-
-// whyTooFew explains why n instances are not enough.
-func (c *capacityCurve) whyTooFew(n int) string {
-	if s := c.shared; s != nil && n >= s.Count {
-		return fmt.Sprintf("more instances would share the same limit: at %s with service.count=%d, %s", format.Rate(s.RatePerSecond), s.Count, c.sharedLimit)
-	}
-	return fmt.Sprintf("service.count=%d handles %s, which is not enough", n, format.Rate(c.capacity(n)))
 }

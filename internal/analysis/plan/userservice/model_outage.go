@@ -59,6 +59,9 @@ func calibrateOutage(req *plan.Request, m Model) (outageModel, error) {
 	return m.outage, err
 }
 
+// hasNoDelays reports whether a run shows that the service goes through an outage without delays at the broker.
+func (o *outageModel) hasNoDelays() bool { return o.run != nil && !leftToBroker(*o.run) }
+
 // outageOf returns what was down in a run with a steady load and one outage: plan.OfDatabase or
 // plan.OfDependency. It returns "" for any other run.
 func outageOf(r plan.Run) string {
@@ -108,14 +111,11 @@ func leftToBroker(r plan.Run) bool {
 
 // republishes reports whether most retries of a run were new copies, which go to the end of the queue.
 func republishes(r plan.Run) bool {
-	var retried, putBack int64
-	for _, retry := range attemptsOf(r).Retries {
-		retried += retry.Messages
-	}
+	var putBack int64
 	if c := consumerOf(r); c != nil {
 		putBack = c.Requeued + c.Released
 	}
-	return retried > 2*putBack
+	return retriesOf(r) > 2*putBack
 }
 
 // backsOff reports whether the service may wait longer after a longer outage: its later retries

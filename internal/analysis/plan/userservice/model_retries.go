@@ -27,6 +27,10 @@ func calibrateRetries(req *plan.Request, p *profile.Profile, runs []plan.Through
 	return m, err
 }
 
+// shownToHave returns the current settings. If no run saw the service give up, they have the attempts that a message
+// had, and the service may have any number more.
+func (m *retryModel) shownToHave() Retries { return m.current.or(Retries{Attempts: m.mostSeen + 1}) }
+
 // statedRetries returns the settings that --set arguments for RetryKeys state.
 func statedRetries(sets []string) (r Retries, err error) {
 	p, err := plan.WithSets(plan.DefaultProfile(), sets)
@@ -128,10 +132,12 @@ func roundedDown(d, slack time.Duration) time.Duration {
 	return d.Truncate(time.Millisecond)
 }
 
+// plateau is the number of equal delays that are taken to be the last.
+const plateau = 3
+
 // delaysOf returns the delays that waits show, without repeats of the last, or nil if the work queue hides one. Delays are taken
 // to grow, so a wait shows no more than the next one.
 func delaysOf(waits []wait) (delays []time.Duration) {
-	const plateau = 3 // so many equal delays are taken to be the last
 	for i := len(waits) - 2; i >= 0; i-- {
 		waits[i].length = min(waits[i].length, waits[i+1].length)
 	}

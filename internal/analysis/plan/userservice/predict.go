@@ -1,10 +1,6 @@
 package userservice
 
 import (
-	"cmp"
-	"math"
-	"slices"
-
 	"spillway/internal/analysis/plan"
 	"spillway/internal/analysis/plan/sim"
 	"spillway/internal/result"
@@ -20,6 +16,7 @@ type Scenario struct {
 	Backlog   int64        // messages that wait at the start, for a constant rate without an outage
 	Outage    Outage
 	FailShare float64 // of the attempts outside the outage
+	Unlucky   bool    // rare failures are as bad as in one of a hundred such scenarios
 
 	Instances int
 	Capacity  float64 // messages per second that they handle together
@@ -64,6 +61,10 @@ type Prediction struct {
 
 	Scenario Scenario
 
+	finalUtilisation       *float64 // by the load after the peak
+	limits                 queueLimits
+	queueWait, queueLength *float64 // the longest wait in the work queue, and its most messages
+
 	// These come from simulateBatches.
 	samples   []sim.Step
 	batchSize float64 // messages that each simulated one stands for
@@ -82,10 +83,27 @@ func Predict(m *Model, s Scenario) (p Prediction, err error) {
 	}
 	p.Scenario = s
 	p.Utilisation = result.Number(s.Peak / s.Capacity)
-	if m.attempts.failShareKnown && m.retries.current.Attempts > 0 && s.Retries.Attempts > 0 {
+	p.finalUtilisation = result.Number(s.Traffic.FinalRate() / s.Capacity)
+	p.limits = m.queues.limits
+	givesUp := s.Retries.Attempts < plan.MaxAttempts || m.retries.current.Attempts > 0
+	if m.attempts.failShareKnown && givesUp && s.Retries.Attempts > 0 {
 		p.ParkedPerDay = result.Number(plan.ParkedIn(plan.Day, s.Traffic.FinalRate(), s.FailShare, s.Retries.Attempts))
 	}
 	return p, err
+}
+
+// fallsBehind reports whether the instances do not keep up even with the load after the peak.
+func (p *Prediction) fallsBehind() bool { return result.OrZero(p.finalUtilisation) >= 1 }
+
+// measureQueue sets the longest wait in the work queue, and its most messages. Each simulated one stands for batchSize.
+func (p *Prediction) measureQueue(samples []sim.Step, batchSize float64) {
+	var wait, length float64
+	for _, sample := range samples {
+		wait = max(wait, sample.WorkAge.Seconds())
+		length = max(length, float64(sample.Ready)*batchSize)
+	}
+	p.queueWait = &wait
+	p.queueLength = &length
 }
 
 // followsEachMessage reports whether a scenario is simulated message by message. That shows the
@@ -98,39 +116,10 @@ func (m *Model) followsEachMessage(s Scenario) bool {
 func calculateSteadyState(s Scenario) (p Prediction) {
 	if s.Backlog > 0 && s.Capacity > s.Peak {
 		p.DrainSeconds = result.Number(float64(s.Backlog) / (s.Capacity - s.Peak))
+		p.queueWait = result.Number(float64(s.Backlog) / s.Capacity)
+		p.queueLength = result.Number(float64(s.Backlog))
 	}
 	return p
-}
-
-// Range has the predictions for a scenario in the usual, the best and the worst case.
-type Range struct{ Median, Least, Greatest Prediction }
-
-const (
-	// seedsPerRange is the number of simulations that show what chance does.
-	seedsPerRange = 9
-	// capacityNoise is how much the capacity of a service differs between two quiet runs. Near full
-	// utilization, that moves a drain time a lot.
-	capacityNoise = 0.04
-)
-
-// PredictRange predicts a scenario several times. If each message is simulated, the range covers
-// chance and the highest capacity that the service may have. Otherwise it covers capacityNoise.
-func PredictRange(m *Model, s Scenario) (Range, error) {
-	if !m.followsEachMessage(s) {
-		all, err := predictAll(m, s, s.withSpeed(1+capacityNoise), s.withSpeed(1-capacityNoise))
-		return Range{all[0], all[1], all[2]}, err
-	}
-	scenarios := slices.Repeat([]Scenario{s}, seedsPerRange)
-	for i := range scenarios {
-		scenarios[i].Seed += uint64(i)
-	}
-	all, err := predictAll(m, scenarios...)
-	r := Range{atRank(all, seedsPerRange/2), atRank(all, 0), atRank(all, seedsPerRange-1)}
-	if best := m.bestCapacity(s.Instances); err == nil && best > s.Capacity {
-		s.Capacity = best
-		err = r.cover(m, s)
-	}
-	return r, err
 }
 
 // hasShortBursts reports whether the rate may rise and fall again within a few samples.
@@ -143,37 +132,4 @@ func (s Scenario) hasShortBursts() bool {
 func (s Scenario) withSpeed(factor float64) Scenario {
 	s.Capacity *= factor
 	return s
-}
-
-// predictAll returns a prediction for each scenario, even with an error.
-func predictAll(m *Model, scenarios ...Scenario) (all []Prediction, err error) {
-	all = make([]Prediction, len(scenarios))
-	for i := 0; i < len(all) && err == nil; i++ {
-		all[i], err = Predict(m, scenarios[i])
-	}
-	return all, err
-}
-
-// cover widens the range to the predictions for further scenarios.
-func (r *Range) cover(m *Model, scenarios ...Scenario) error {
-	all, err := predictAll(m, scenarios...)
-	r.Least = atRank(append([]Prediction{r.Least}, all...), 0)
-	r.Greatest = atRank(append([]Prediction{r.Greatest}, all...), len(all))
-	return err
-}
-
-// atRank sorts each figure over the predictions, and takes the one at a rank. A null, such as a
-// drain that never ends, sorts last. The scenario is that of the first prediction.
-func atRank(all []Prediction, rank int) Prediction {
-	out := Prediction{Scenario: all[0].Scenario}
-	never := new(math.Inf(1))
-	for field, into := range out.Fields() {
-		values := make([]*float64, len(all))
-		for i := range all {
-			values[i] = *all[i].Fields()[field]
-		}
-		slices.SortFunc(values, func(a, b *float64) int { return cmp.Compare(*cmp.Or(a, never), *cmp.Or(b, never)) })
-		*into = values[rank]
-	}
-	return out
 }

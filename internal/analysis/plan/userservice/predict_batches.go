@@ -11,8 +11,15 @@ import (
 	"spillway/loadgen/arrival"
 )
 
-// simulatedAttempts is about the number of attempts in simulateBatches.
-const simulatedAttempts = 150_000
+// simulatedAttempts returns about the number of attempts in simulateBatches: several for each sample, and as
+// many as possible for short bursts.
+func simulatedAttempts(s Scenario) float64 {
+	const fewest, most, perSample = 20_000, 150_000, 3
+	if s.hasShortBursts() {
+		return most
+	}
+	return max(fewest, min(most, perSample*s.Traffic.End()/s.Step))
+}
 
 // simulateBatches simulates any scenario at a cost that does not depend on its size. One handler
 // does the work of all instances, and each simulated message stands for a batch of real ones. What
@@ -26,7 +33,7 @@ func simulateBatches(m *Model, s Scenario) (p Prediction, err error) {
 		failures := s.Traffic.Between(s.Outage.From, s.Outage.end()) * s.Outage.For * float64(min(s.Retries.Attempts, s.Retries.failuresIn(outage.For)))
 		attempts += min(failures, s.Capacity*s.Outage.For/failCost)
 	}
-	p.batchSize = attempts / simulatedAttempts
+	p.batchSize = attempts / simulatedAttempts(s)
 	batchSeconds := p.batchSize / s.Capacity
 	config := sim.Config{
 		Seed: s.Seed + 1, Load: s.Traffic.Times(1 / p.batchSize), Arrivals: arrival.Constant,
@@ -49,22 +56,32 @@ func simulateBatches(m *Model, s Scenario) (p Prediction, err error) {
 	}
 	p.samples = slices.DeleteFunc(o.Steps, func(sample sim.Step) bool { return sample.At == 0 })
 	p.replicas = scaler.replicas
-	age := max(oldestAge(p.samples).Seconds(), ageByChanceFailures(s))
+	p.measureQueue(p.samples, p.batchSize)
+	ageByChance, parkedByChance := outcomeByChance(s, p.samples)
+	age := max(oldestAge(p.samples).Seconds(), ageByChance)
+	if age <= batchSeconds { // no message waits, and one takes less time than a batch
+		age = 0
+	}
 	backlog := p.largestBacklog()
 	if s.hasShortBursts() { // the samples may miss a burst, and the batches may blur it
 		calculated := s.Traffic.BacklogAt(s.Capacity)
-		age = max(age, o.LongestSojourn.Seconds()-batchSeconds, burstWait(s, calculated, outage))
+		*p.queueWait = max(*p.queueWait, burstWait(s, calculated, outage))
+		*p.queueLength = max(*p.queueLength, calculated.Largest)
+		age = max(age, o.LongestSojourn.Seconds()-batchSeconds, *p.queueWait)
 		backlog = max(backlog, calculated.Largest)
 	}
 	age += m.attempts.latency
-	p.OldestAgeMaxSeconds = result.Number(age + waitByRandomArrivals(s))
+	randomWait := waitByRandomArrivals(m, s)
+	*p.queueWait += randomWait
+	*p.queueLength += randomWait * s.Capacity
+	p.OldestAgeMaxSeconds = result.Number(age + randomWait)
 	p.BacklogMessages = result.Number(math.Round(backlog))
 	if s.Outage.For > 0 {
 		const idleBatches = 3 // without a backlog, no batch is older than the work on so many
 		p.DrainSeconds = drainTime(p.samples, s.Outage.end(), max(idleBatches*batchSeconds, s.DrainedShare*age))
 	}
 	if retriesInOutage {
-		p.Parked = result.Number(math.Round(float64(o.TotalParked()) * p.batchSize))
+		p.Parked = result.Number(math.Round(float64(o.TotalParked())*p.batchSize) + parkedByChance)
 	}
 	return p, nil
 }
@@ -99,40 +116,4 @@ func drainTime(samples []sim.Step, from, maxAge float64) *float64 {
 		return nil
 	}
 	return result.Number(samples[i].At.Seconds() - from)
-}
-
-// ageByChanceFailures returns the age that the unluckiest message is expected to reach by failing
-// repeatedly, with or without the failures of the outage.
-func ageByChanceFailures(s Scenario) float64 {
-	if s.FailShare == 0 || len(s.Retries.Delays) == 0 {
-		return 0
-	}
-	unluckiestAge := func(messages float64, certainFailures int) float64 {
-		byChance := int(min(plan.MaxAttempts, math.Log(max(1, messages))/-math.Log(min(s.FailShare, 0.99))))
-		return Retries{s.Retries.Delays, min(s.Retries.Attempts, certainFailures+byChance+1)}.survives().Seconds()
-	}
-	age := unluckiestAge(s.Traffic.Messages(), 0)
-	if s.Outage.For == 0 {
-		return age
-	}
-	// The messages of the outage's first part all return from the same retry after it.
-	failures := s.Retries.failuresIn(seconds(s.Outage.For))
-	firstPart := s.Outage.For - Retries{s.Retries.Delays, failures}.survives().Seconds()
-	return max(age, unluckiestAge(s.Traffic.Before(s.Outage.From+firstPart)-s.Traffic.Before(s.Outage.From), failures))
-}
-
-// waitByRandomArrivals returns the longest wait that random arrivals add at the peak. Well below
-// the capacity, waits have an exponential tail (Kingman's heavy-traffic approximation). Near it,
-// the backlog is a random walk.
-func waitByRandomArrivals(s Scenario) float64 {
-	if s.Arrivals != arrival.Poisson {
-		return 0
-	}
-	const deviations = 3
-	messages := s.Traffic.Before(s.Until)
-	wait := deviations * math.Sqrt(messages) / s.Capacity
-	if s.Peak < s.Capacity {
-		wait = min(wait, math.Log(max(math.E, messages))/(s.Capacity-s.Peak))
-	}
-	return wait
 }

@@ -34,12 +34,18 @@ func simulateMessages(m *Model, s Scenario) (p Prediction, err error) {
 	if err != nil {
 		return p, err
 	}
-	p.Parked = result.Number(float64(o.TotalParked()))
-	p.OldestAgeMaxSeconds = result.Seconds(oldestAge(o.Steps))
+	samples := slices.DeleteFunc(o.Steps, func(sample sim.Step) bool { return sample.At == 0 })
+	var ageByChance, parkedByChance float64
+	if s.Unlucky { // the simulation has the usual luck
+		ageByChance, parkedByChance = outcomeByChance(s, samples)
+	}
+	p.measureQueue(samples, 1)
+	p.Parked = result.Number(max(float64(o.TotalParked()), parkedByChance))
+	p.OldestAgeMaxSeconds = result.Number(max(oldestAge(samples).Seconds(), ageByChance))
 	p.PeakReturnsPerSecond = result.Number(float64(slices.Max(append(o.Returned, 0))) / o.Bin.Seconds())
 	end := outage.From + outage.For
-	if i := slices.IndexFunc(o.Steps, func(x sim.Step) bool { return x.At-x.Age > end }); i >= 0 {
-		p.DrainSeconds = result.Seconds(o.Steps[i].At - end)
+	if i := slices.IndexFunc(samples, func(x sim.Step) bool { return x.At-x.Age > end }); i >= 0 {
+		p.DrainSeconds = result.Seconds(samples[i].At - end)
 	}
 	return p, nil
 }

@@ -25,6 +25,9 @@ const (
 	probeOverload  = 1.5
 )
 
+// MaxProbes bounds the runs of one plan. Most need three or four.
+const MaxProbes = 8
+
 // NextProbe returns the next run that a plan for a profile needs, or nil. runs are those made so
 // far, and a is their answer, or nil before the first. The caller must stop at a probe that it has
 // run already.
@@ -33,16 +36,16 @@ func NextProbe(p *profile.Profile, runs []plan.Run, a *Answer) *plan.Probe {
 		return overloadProbe(p.Service.Count, plan.Load{Backlog: firstBacklog, Duration: probeLength})
 	}
 	m := a.model
-	if handled := m.runs[0].Rate * probeLength.Seconds(); len(runs) == 1 && (handled < probeMessages/2 || handled > 3*firstBacklog) {
-		return capacityProbe(m, p.Service.Count) // the first was too short for a slow service, or over too soon for a fast one
+	if len(runs) == 1 && wasTooShort(m.runs[0]) {
+		return capacityProbe(m, p.Service.Count)
 	}
 	if count := a.nextCount(); count > 0 {
 		return capacityProbe(m, count)
 	}
-	if a.req.Outage > 0 && !slices.ContainsFunc(runs, func(r plan.Run) bool { return hadOutage(&a.req, r) }) {
-		return &plan.Probe{Purpose: "an outage", Sets: outageProbeSets(m, &a.req)}
+	if req := a.probedOutage(); req.Outage > 0 && !slices.ContainsFunc(runs, func(r plan.Run) bool { return hadOutage(req, r) }) {
+		return &plan.Probe{Purpose: "an outage", Sets: outageProbeSets(m, req)}
 	}
-	if len(a.MissingRunSets) > 0 {
+	if len(a.MissingRunSets) > 0 && a.wantedCount == 0 {
 		return &plan.Probe{Purpose: "what the runs do not show", Sets: slices.Concat(a.MissingRunSets, []string{"thresholds=[]", "load.shape=[]", "expect.queued=any"})}
 	}
 	if n := a.plannedCount; a.Undecided == undecidedObjectives && n <= fittingCount(m) {
@@ -52,21 +55,47 @@ func NextProbe(p *profile.Profile, runs []plan.Run, a *Answer) *plan.Probe {
 	return nil
 }
 
+// probedOutage returns the request with the outage that a probe stands for. If only runs can show the
+// delays of a service that fails by chance, that lasts as long as a message may wait.
+func (a *Answer) probedOutage() *plan.Request {
+	m := a.model
+	req := a.req
+	if m.attempts.failShare == 0 || !m.retries.delaysAreMeasured || !m.retriesAtBroker() || req.Outage == 0 && !req.HasTraffic() {
+		return &req
+	}
+	if req.Outage == 0 && m.profile.Service.Has(profile.SourceHTTP) {
+		req.OutageOf = plan.OfDependency
+	}
+	if req.OutageOf == plan.OfDependency || m.profile.Service.UsesDatabase() {
+		req.Outage = max(req.Outage, seconds(ageObjective(&req)))
+	}
+	return &req
+}
+
+// wasTooShort reports whether a run handled too few messages to show a slow service's capacity, or
+// drained its backlog too soon for a fast one's.
+func wasTooShort(t plan.Throughput) bool {
+	load := &t.Profile.Load
+	const minBacklogSeconds = 5
+	return t.Rate*max(probeLength, load.Duration).Seconds() < probeMessages/2 || load.Backlog > 0 && load.Rate == 0 && float64(load.Backlog) < minBacklogSeconds*t.Rate
+}
+
 // runSets returns the --set arguments of a run of n instances.
 func runSets(n int, load plan.Load, more ...string) []string {
 	return slices.Concat([]string{countKey + "=" + strconv.Itoa(n)}, load.Sets(), more)
 }
 
-// nextCount returns the number of instances to measure next, or 0: a second count, and then as many
-// of the planned ones as fit.
+// nextCount returns the number of instances to measure next, or 0: a second count, one that the plan
+// asks for, or as many of the planned ones as fit.
 func (a *Answer) nextCount() int {
 	const maxCounts = 4
 	c := &a.model.curve
-	switch n := min(a.plannedCount, fittingCount(a.model)); {
-	case c.shared != nil, c.cpuBound:
+	fitting := fittingCount(a.model)
+	switch n := min(a.plannedCount, fitting); {
+	case a.wantedCount > 0 && a.wantedCount <= max(fitting, 2*c.rows[0].Count, c.largest().Count):
+		return a.wantedCount
+	case c.ceiling.count > 0, c.cpuLimit != "":
 		return 0
-	case len(c.rows) == 1 && (a.req.Outage == 0 || a.req.HasTraffic()):
-		return secondCount(c.rows[0].Count)
 	case a.extrapolated && n > c.largest().Count && len(c.rows) < maxCounts:
 		return n
 	default:
@@ -117,30 +146,43 @@ func overloadProbe(n int, load plan.Load) *plan.Probe {
 }
 
 // outageProbeSets returns a short outage at a low rate, at which no backlog hides the retry delays.
-// If those may wait at the broker, they are shortened as much as the outage.
+// If those may wait at the broker, they are shortened a little more than the outage, so that the run
+// has every retry that the outage takes.
 func outageProbeSets(m *Model, req *plan.Request) []string {
-	const capacityShare, maxRate = 0.1, 50
+	const capacityShare, maxRate, reserve = 0.1, 50, 1.3
 	smallest := m.curve.rows[0]
 	outage := min(probeOutage, req.Outage)
 	load := plan.Load{Arrivals: arrival.Constant, Warmup: plan.CheckWarmup, Duration: probeOutage + probeLength, Fault: outageFault(req, plan.CheckWarmup, outage)}
 	rate := max(plan.MinCheckMessages/load.Duration.Seconds(), min(maxRate, capacityShare*smallest.RatePerSecond))
 	load.Rate = plan.RoundedUp(min(rate, smallest.RatePerSecond/2))
 	sets := runSets(smallest.Count, load, "expect.queued=any")
-	if scale := plan.RoundedUp(outage.Seconds() / req.Outage.Seconds()); scale < 1 && m.consumer() != nil {
-		sets = append(sets, timeScaleSet(scale))
+	if outage < req.Outage && m.consumer() != nil {
+		sets = append(sets, timeScaleSet(plan.RoundedUp(outage.Seconds()/(reserve*req.Outage.Seconds()))))
 	}
 	return sets
 }
 
 func timeScaleSet(scale float64) string { return "topology.time_scale=" + format.Exact(scale) }
 
-// requestSecondCount asks for a run at another count, with enough load to saturate it.
+// requestSecondCount asks for a run at another count.
 func (a *Answer) requestSecondCount() {
-	only := a.model.curve.rows[0]
-	n := secondCount(only.Count)
-	rate := math.Ceil(probeOverload * only.RatePerSecond * float64(n) / float64(only.Count))
-	a.requestRun(fmt.Sprintf("all runs have service.count=%d, so it is unknown how throughput grows with instances", only.Count),
-		[]string{countKey + "=" + strconv.Itoa(n), "load.rate=" + format.Exact(rate), "faults=[]"})
+	c := &a.model.curve
+	only := c.rows[0].Count
+	a.requestCount(c.busyInstances(secondCount(only)), fmt.Sprintf("all runs have service.count=%d, so it is unknown how throughput grows with instances", only))
+}
+
+// requestEndOfCurve asks for the run that shows whether a flattened curve reaches what the question takes.
+func (a *Answer) requestEndOfCurve(size sizing) {
+	c := &a.model.curve
+	a.requestCount(size.toMeasure, fmt.Sprintf("it takes %s, and the throughput has flattened at %s with %s; no run shows whether it still rises",
+		format.Rate((1+c.margin)*size.needed), format.Rate(c.largest().RatePerSecond), plan.InstancesText(c.largest().Count)))
+}
+
+// requestCount asks for a run of n instances, with enough load to saturate them.
+func (a *Answer) requestCount(n int, why string) {
+	rate := math.Ceil(probeOverload * ratePerInstance(a.model.curve.rows[0]) * float64(n))
+	a.wantedCount = n
+	a.requestRun(why, []string{countKey + "=" + strconv.Itoa(n), "load.rate=" + format.Exact(rate), "faults=[]"})
 }
 
 // requestOutage asks for a shortened outage at the profile's rate.

@@ -3,14 +3,12 @@ package userservice
 import (
 	"cmp"
 	"fmt"
-	"math"
 	"slices"
 	"strings"
 
 	"spillway/internal/analysis/format"
 	"spillway/internal/analysis/plan"
 	"spillway/internal/profile"
-	"spillway/internal/result"
 )
 
 // The profile keys that a plan recommends.
@@ -91,6 +89,8 @@ func checkOutageRequest(r *plan.Request, p *profile.Profile) error {
 	}
 }
 
+const givenReason = "as given with --set"
+
 // givenCount returns the service.count that the user has set, or 0.
 func givenCount(r *plan.Request, p *profile.Profile) int {
 	if r.SetByUser(countKey) {
@@ -107,37 +107,4 @@ func ageObjective(r *plan.Request) (limit float64) {
 		}
 	}
 	return limit
-}
-
-// outcomes judges a prediction by the request's objectives.
-func outcomes(req *plan.Request, p *Prediction) []result.ThresholdOutcome {
-	return result.Evaluate(req.SLOs, asResult(p))
-}
-
-// misses returns why a simulated prediction is not good enough. Without an objective on parked
-// messages, the outage must park none. Retry settings must also park none by chance.
-func misses(req *plan.Request, p *Prediction) []string {
-	out := plan.MissedObjectives(outcomes(req, p), "expected")
-	parked := int64(result.OrZero(p.Parked))
-	if !req.HasTraffic() {
-		parked = asResult(p).Messages.Parked
-	}
-	if parked > 0 && !req.LimitsParked() {
-		out = append(out, format.Count(parked)+" messages are parked after their last retry")
-	}
-	if p.Scenario.Outage.For > 0 && req.Within > 0 {
-		out = append(out, plan.MissedDrain(p.DrainSeconds, req.Within)...)
-	}
-	return out
-}
-
-func meets(req *plan.Request, p *Prediction) bool { return len(misses(req, p)) == 0 }
-
-// asResult returns a result with the figures that an objective may limit.
-func asResult(p *Prediction) *result.Result {
-	r := &result.Result{}
-	r.OldestAge.Unsettled = &result.Age{Max: *p.OldestAgeMaxSeconds}
-	r.RetryStorm.PeakReturnsPerSecond = p.PeakReturnsPerSecond
-	r.Messages.Parked = int64(math.Round(result.OrZero(p.Parked)))
-	return plan.WithParkedOfADay(r, result.OrZero(p.ParkedPerDay))
 }

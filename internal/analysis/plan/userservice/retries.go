@@ -15,8 +15,6 @@ type Retries struct {
 	Attempts int
 }
 
-func (r Retries) known() bool { return r.Attempts == 1 || r.Attempts > 0 && len(r.Delays) > 0 }
-
 // or fills in the unknown fields from other.
 func (r Retries) or(other Retries) Retries {
 	if len(r.Delays) == 0 {
@@ -83,9 +81,9 @@ var roundDelays = []time.Duration{
 }
 
 // alternatives returns the lists of delays to try, the closest to the current ones first: those, those up to a shorter last
-// delay, those with a longer one added, and a single delay. They do not depend on the question, so an easier one has no fewer.
+// delay, those with a longer one added, and a single delay. A service that has one delay keeps one if it can. They do not depend on the question, so an easier one has no fewer.
 func alternatives(current []time.Duration) (lists [][]time.Duration) {
-	current = slices.Compact(slices.Sorted(slices.Values(current)))
+	current = distinct(current)
 	add := func(list ...time.Duration) {
 		if len(list) > 0 && !slices.ContainsFunc(lists, func(other []time.Duration) bool { return slices.Equal(list, other) }) {
 			lists = append(lists, list)
@@ -97,10 +95,15 @@ func alternatives(current []time.Duration) (lists [][]time.Duration) {
 	}
 	add(current...)
 	lasts := slices.Sorted(slices.Values(slices.Concat(roundDelays, current)))
-	for _, last := range slices.Backward(lasts) {
-		if len(current) == 0 || last < current[len(current)-1] {
-			add(upTo(last)...)
-		}
+	shorter := lasts
+	if len(current) > 0 {
+		shorter = lasts[:slices.Index(lasts, current[len(current)-1])]
+	}
+	for _, last := range slices.Backward(shorter) {
+		add(upTo(last)...)
+	}
+	for i := 0; i < len(lasts) && len(current) == 1; i++ {
+		add(lasts[i])
 	}
 	for _, last := range lasts {
 		add(upTo(last)...)

@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"spillway/internal/analysis/plan"
-	"spillway/internal/result"
 )
 
 // The defaults of Kubernetes' autoscaler, which KEDA drives (its manual, "Horizontal Pod
@@ -57,38 +56,109 @@ func (a *autoscaler) readyInstances(now, queued float64) int {
 	return slices.Min(a.replicas[int(addedBy/scalerPeriod):])
 }
 
-// searchScaler returns the cheapest rule that meets the objectives with up to the instances of the
-// fixed fleet. It prefers the lowest minimum, and then the largest target. The last minimum that it
-// tries is the fixed fleet.
-func searchScaler(m *Model, w *workload, fixed Scenario) (plan.Scaler, error) {
-	n := fixed.Instances
+// everydayShare is the share of the objective that a message may wait on an ordinary day.
+const everydayShare = 0.1
+
+// searchScaler returns the cheapest rule with up to n instances that meets the objectives at a speed,
+// and keeps the everyday wait short. It prefers the lowest minimum, and then the largest target. The
+// last minimum that it tries is the fixed fleet.
+func searchScaler(m *Model, w *workload, n int, speed float64) (plan.Scaler, error) {
 	fewest := fewestInstances(func(k int) bool {
-		return k == n || plan.MaxUtilisation*m.curve.capacity(k) >= (1+plan.MinMargin)*w.lowest
+		return k == n || plan.MaxUtilisation*m.curve.capacity(k) >= (1+m.curve.margin)*w.lowest
 	})
-	scenarios := []Scenario{fixed}
-	if outage := fixed.Outage.For; outage > 0 { // the most harm may now be done before the instances have followed the load
-		beforeScaling := atWorstMoments(fixed, max(m.curve.capacity(fewest), w.after))
-		scenarios = slices.Concat(w.scenarios(m, fixed.Capacity, outage), scenarios, beforeScaling, w.scenarios(m, fixed.Capacity, 0))
-		scenarios = slices.CompactFunc(scenarios, func(a, b Scenario) bool { return a.Outage == b.Outage })
-	}
 	rule := plan.Scaler{Max: n, StartSeconds: cmp.Or(w.req.StartTime, defaultStartTime).Seconds()}
-	for i := range scenarios {
-		scenarios[i].Instances = n
-		scenarios[i].Scaler = &rule
+	scenarios := scalerScenarios(m, w, &rule, fewest, speed)
+	everyday, err := newEverydayWait(m, w, scenarios[0], speed)
+	if err != nil {
+		return rule, err
 	}
 	const inProgress = 4 // the target must exceed what a busy instance holds, or the fleet never shrinks
 	each := m.curve.perInstance(n)
-	spareSeconds := ageObjective(w.req) - fixed.Outage.For
+	objective := ageObjective(w.req)
+	longestTarget := min((objective-w.req.Outage.Seconds())/4, everydayShare*objective/2)
 	for _, rule.Min = range slices.Compact([]int{fewest, (3*fewest + n) / 4, (fewest + n) / 2, (fewest + 3*n) / 4, n}) {
-		for _, divisor := range []float64{4, 12, 36} {
-			rule.Target = int(math.Ceil(plan.RoundedUp(each * max(inProgress*m.attempts.latency, spareSeconds/divisor))))
+		for _, divisor := range []float64{1, 3, 9} {
+			rule.Target = int(math.Ceil(plan.RoundedUp(each * max(inProgress*m.attempts.latency, longestTarget/divisor))))
 			rule.TargetSeconds = float64(rule.Target) / each
-			worst, err := predictWorst(m, w.req, scenarios)
-			rule.OldestSeconds = result.OrZero(worst.OldestAgeMaxSeconds)
-			if err != nil || meets(w.req, &worst) {
+			wait, err := everyday.under(&rule)
+			rule.EverydaySeconds = &wait
+			if err != nil || rule.Min == n {
+				return rule, err
+			}
+			if wait >= everydayShare*objective {
+				continue
+			}
+			if met, err := allMeet(m, w.req, scenarios); met || err != nil {
 				return rule, err
 			}
 		}
 	}
 	return rule, nil
+}
+
+// scalerScenarios returns the scenarios that a rule must meet. The first has no outage.
+func scalerScenarios(m *Model, w *workload, rule *plan.Scaler, fewest int, speed float64) []Scenario {
+	capacity := speed * m.curve.capacity(rule.Max)
+	scenarios := w.unluckyScenarios(m, capacity, 0)
+	if outage := w.req.Outage.Seconds(); outage > 0 {
+		worst := w.unluckyScenarios(m, capacity, outage)
+		beforeScaling := atWorstMoments(worst[0], max(m.curve.capacity(fewest), w.after)) // the most harm may now be done before the instances have followed the load
+		scenarios = slices.CompactFunc(slices.Concat(scenarios, worst, beforeScaling), func(a, b Scenario) bool { return a.Outage == b.Outage })
+	}
+	for i := range scenarios {
+		scenarios[i].Instances = rule.Max
+		scenarios[i].Scaler = rule
+	}
+	return scenarios
+}
+
+// everydayWait predicts how long messages wait under a rule while nothing is wrong.
+type everydayWait struct {
+	model *Model
+	speed float64
+	calm  Scenario // without an outage
+	// ordinary has the samples of a day or a recording at which the fixed fleet has no backlog to speak of. It is nil for
+	// a peak, which is no ordinary day.
+	ordinary []int
+}
+
+func newEverydayWait(m *Model, w *workload, calm Scenario, speed float64) (*everydayWait, error) {
+	calm.FailShare = 0 // the wait of a retry is not the rule's
+	calm.Scaler = nil
+	e := &everydayWait{model: m, speed: speed, calm: calm}
+	if w.req.Day == nil && w.req.Traffic == nil {
+		return e, nil
+	}
+	fixed, err := Predict(m, calm)
+	for i, sample := range fixed.samples {
+		if sample.At.Seconds() <= w.traffic.End() && sample.Age.Seconds() < everydayShare*ageObjective(w.req)/2 {
+			e.ordinary = append(e.ordinary, i)
+		}
+	}
+	return e, err
+}
+
+// under returns the wait in seconds. A rule keeps Target messages for each instance, so above its minimum
+// a steady load waits for those. In ordinary traffic, the wait is also the oldest age that holds 99 % of
+// the time.
+func (e *everydayWait) under(rule *plan.Scaler) (wait float64, err error) {
+	const quantile = 0.99
+	if rule.Min < rule.Max {
+		wait = (1 + scalerTolerance) * rule.TargetSeconds / e.speed
+	}
+	if len(e.ordinary) > 0 {
+		s := e.calm
+		s.Scaler = rule
+		p, err := Predict(e.model, s)
+		if err != nil {
+			return 0, err
+		}
+		ages := make([]float64, len(e.ordinary))
+		for i, sample := range e.ordinary {
+			ages[i] = p.samples[min(sample, len(p.samples)-1)].Age.Seconds()
+		}
+		slices.Sort(ages)
+		wait = max(wait, ages[int(quantile*float64(len(ages)-1))])
+	}
+	return wait + e.model.attempts.latency, nil
 }

@@ -43,7 +43,7 @@ func (a *Answer) WhyNotRun() string {
 		return ""
 	case passed.Delays == nil && !slices.Equal(chosen.Delays, current.Delays):
 		return fmt.Sprintf(needs, "delays", profile.PlaceholderDelays)
-	case passed.Attempts == 0 && chosen.Attempts != current.Attempts:
+	case passed.Attempts == 0 && current.Attempts > 0 && chosen.Attempts != current.Attempts:
 		return fmt.Sprintf(needs, "attempts", profile.PlaceholderAttempts)
 	default:
 		return ""
@@ -56,7 +56,7 @@ func (a *Answer) NewCheck(length time.Duration) (*plan.Check, error) {
 	if why := a.WhyNotRun(); why != "" {
 		return nil, fmt.Errorf("%w: %s", plan.ErrRequest, why)
 	}
-	check := &plan.Check{Plan: a.Plan, Request: a.req, TimeScale: 1}
+	check := &plan.Check{Plan: a.Plan, Request: a.req, TimeScale: 1, StaysUndecided: a.lastingDoubt}
 	var sets []string
 	switch {
 	case a.Fleet != nil:
@@ -144,7 +144,7 @@ func (a *Answer) compareOutage(run plan.Run, scale float64) (description string,
 // predictRows fills in the predictions for a run's scenario, and flags those with a wide range.
 func predictRows(m *Model, s Scenario, rows []plan.Comparison) error {
 	r, err := PredictRange(m, s)
-	unsure := fmt.Sprintf("a change of %s in the capacity moves it by more than %s", format.Percent(capacityNoise), format.Percent(plan.PredictionTolerance))
+	unsure := fmt.Sprintf("a change of %s in the capacity moves it by more than %s", format.Percent(m.curve.noise), format.Percent(plan.PredictionTolerance))
 	if m.followsEachMessage(s) {
 		unsure = "it varies from run to run"
 	}
@@ -156,6 +156,7 @@ func predictRows(m *Model, s Scenario, rows []plan.Comparison) error {
 			}[row.Path]
 		}
 		row.Predicted = figure(&r.Median)
+		row.Greatest = figure(&r.Greatest)
 		if from, to := plan.ReportedRange(result.OrZero(row.Predicted), figure(&r.Least), figure(&r.Greatest)); from != to {
 			row.Unsure = unsure
 		}
@@ -195,7 +196,6 @@ func (a *Answer) scaleDownFleet(check *plan.Check, length time.Duration) []strin
 		sets = append(sets, timeScaleSet(min(1, plan.RoundedUp(max(scale, minTimeScale(m, full.Retries))))))
 	}
 	check.OnlyRefutes = true
-	check.SlackSeconds = outageBlur + m.attempts.latency
 	check.Compare = func(r *result.Result) (string, []plan.Comparison, error) {
 		return compareFleet(m, plan.Run{Result: r, Profile: check.Profile}, load)
 	}
@@ -207,7 +207,7 @@ func (a *Answer) scaleDownFleet(check *plan.Check, length time.Duration) []strin
 func checkCount(m *Model) int {
 	count := m.curve.rows[0].Count
 	for _, row := range m.curve.rows {
-		if row.Count <= max(2, fittingCount(m)) && !m.curve.cpuBound {
+		if row.Count <= max(2, fittingCount(m)) && m.curve.cpuLimit == "" {
 			count = row.Count
 		}
 	}

@@ -1,6 +1,7 @@
 package userservice
 
 import (
+	"cmp"
 	"fmt"
 	"math"
 	"slices"
@@ -11,7 +12,7 @@ import (
 	"spillway/loadgen/arrival"
 )
 
-// workload is the varying traffic of a request.
+// workload is the traffic of a request.
 type workload struct {
 	req          *plan.Request
 	description  string
@@ -34,6 +35,8 @@ func workloadOf(req *plan.Request) *workload {
 		for _, level := range slices.Concat(req.Day, req.Day) {
 			w.traffic.Add(level*req.Rate, plan.Day.Seconds()/float64(len(req.Day)))
 		}
+	case req.Peak == 0:
+		w.traffic = plan.ConstantTraffic(req.Rate, time.Minute)
 	default:
 		w.traffic.Add(req.Rate, max(time.Minute, req.PeakFor/8).Seconds())
 		w.traffic.Add(req.Peak, req.PeakFor.Seconds())
@@ -47,6 +50,8 @@ func workloadOf(req *plan.Request) *workload {
 	case req.Day != nil:
 		w.until = plan.Day.Seconds()
 		w.description = "a day of up to " + format.Rate(w.peak)
+	case req.Peak == 0:
+		w.description = "a load of " + format.Rate(req.Rate)
 	default:
 		w.after = req.Rate
 		w.peak = req.Peak
@@ -73,9 +78,11 @@ const (
 )
 
 // scenarios returns the traffic with an outage at each of its worst moments, followed by enough
-// normal load to drain. capacity must exceed that load. The scenarios have no number of instances.
+// normal load to drain. The scenarios have no number of instances.
 func (w *workload) scenarios(m *Model, capacity, outage float64) []Scenario {
-	drain := (w.traffic.BacklogAt(capacity).AtEnd + (outage+m.outage.resumeSeconds)*w.peak) / (capacity - w.after)
+	const minSpareShare = 0.01 // with less, the drain is too long to simulate
+	spare := max(capacity-w.after, minSpareShare*w.after)
+	drain := (w.traffic.BacklogAt(capacity).AtEnd + (outage+m.outage.resumeSeconds)*w.peak) / spare
 	if delays := m.outage.retries.Delays; outage > 0 && len(delays) > 0 {
 		drain += 2 * slices.Max(delays).Seconds()
 	}
@@ -84,8 +91,17 @@ func (w *workload) scenarios(m *Model, capacity, outage float64) []Scenario {
 	s.Peak = w.peak
 	s.Until = w.until
 	s.Outage.For = outage
-	s.Step = max(s.Traffic.End()/maxSamples, min(maxSampleSeconds, ageObjective(w.req)/samplesPerObjective))
+	s.Step = max(s.Traffic.End()/maxSamples, min(maxSampleSeconds, cmp.Or(ageObjective(w.req), outage)/samplesPerObjective))
 	return atWorstMoments(s, capacity)
+}
+
+// unluckyScenarios returns the scenarios with bad luck.
+func (w *workload) unluckyScenarios(m *Model, capacity, outage float64) []Scenario {
+	all := w.scenarios(m, capacity, outage)
+	for i := range all {
+		all[i] = m.withBadLuck(all[i])
+	}
+	return all
 }
 
 // atWorstMoments returns the scenario with its outage at each moment at which it does the most harm
@@ -95,8 +111,16 @@ func atWorstMoments(s Scenario, capacity float64) (all []Scenario) {
 		return []Scenario{s}
 	}
 	moments := s.Traffic.WorstMoments(capacity, s.Outage.For, s.Until)
+	backlog := s.Traffic.BacklogAt(capacity)
 	if s.hasShortBursts() { // that search is too coarse for them
-		moments = append(moments, min(s.Until, s.Traffic.BacklogAt(capacity).LargestAt))
+		moments = append(moments, min(s.Until, backlog.LargestAt))
+	}
+	if len(s.Retries.Delays) > 0 && backlog.Largest > 0 { // a message may wait in it, fail, and wait in it again
+		const parts = 4
+		for i := 1.0; i <= parts; i++ {
+			moments = append(moments, max(0, backlog.Since+(backlog.LargestAt-backlog.Since)*i/parts-s.Outage.For/2))
+		}
+		moments = append(moments, backlog.LargestAt, backlog.LargestAt+backlog.Largest/capacity/2)
 	}
 	for _, from := range moments {
 		s.Outage.From = from

@@ -1,0 +1,87 @@
+package userservice
+
+import (
+	"cmp"
+	"fmt"
+	"math"
+	"strings"
+	"time"
+
+	"spillway/internal/analysis/format"
+	"spillway/internal/analysis/plan"
+	"spillway/internal/profile"
+	"spillway/internal/result"
+)
+
+// This file says where the broker would do more to a service's messages than the simulation does.
+
+// addQueueDoubts adds what the runs show, or fail to show, about the queues.
+func (a *Answer) addQueueDoubts() {
+	m := a.model
+	if m.profile.Broker != profile.BrokerRabbitMQ || a.req.Outage == 0 && !a.req.HasTraffic() && a.req.Backlog == 0 {
+		return
+	}
+	if delays := m.retries.current.Delays; a.Fleet != nil && m.queues.blocksDelays(delays) && (a.req.Outage > 0 || m.attempts.failShare > 0) {
+		a.addLastingDoubt(blockedDelaysText(delays) + "; use one delay, or a queue for each")
+	}
+	if !m.queues.limitsKnown {
+		a.Certainty.AddCaveat("no run recorded the work queue's TTL, length and delivery limit")
+	}
+	for _, t := range m.runs {
+		a.addWarningsOf(t.Run)
+	}
+}
+
+func blockedDelaysText(delays []time.Duration) string {
+	return "the delays of " + plan.DelayNames(delays) + " wait in one queue, where a long one holds back the shorter ones"
+}
+
+// addWarningsOf passes on a run's warnings about the limits of its work queue. One about a timer decides,
+// unless the run stood for a longer outage and the plan knows that timer.
+func (a *Answer) addWarningsOf(r plan.Run) {
+	scale, _ := r.Result.TimeScale()
+	for _, f := range r.Result.Findings {
+		if f.Code != result.CodeUnscaledTimer && f.Code != result.CodeDeliveryLimit || a.req.Outage == 0 {
+			continue
+		}
+		warning := fmt.Sprintf("run %s warns: %s", r.Result.Run.ID, f.Headline())
+		wasLonger := outageOf(r) != "" && r.Profile.Faults[0].For.Seconds()/scale > (1+plan.MinMargin)*a.req.Outage.Seconds()
+		if f.Code == result.CodeDeliveryLimit || wasLonger && a.model.queues.limitsKnown {
+			a.Certainty.AddCaveat("%s", warning)
+		} else {
+			a.addLastingDoubt(warning)
+		}
+	}
+}
+
+// assessHeldDeliveries judges an outage that is longer than the run's, for a service that holds or requeues its
+// deliveries.
+func (a *Answer) assessHeldDeliveries() {
+	m := a.model
+	run := m.outage.run
+	limits := m.queues.limits
+	requeues := int64(len(attemptsOf(*run).Retries))
+	expected := int64(math.Round(float64(requeues) * a.req.Outage.Seconds() / m.outage.runSeconds))
+	timeout := cmp.Or(limits.consumerTimeout, result.DefaultConsumerTimeout)
+	switch {
+	case m.outage.behaviour != keepsOrder:
+	case requeues == 0 && a.req.Outage >= timeout && m.outage.runSeconds < timeout.Seconds():
+		a.addLastingDoubt(fmt.Sprintf("the service holds its deliveries in an outage, and no run shows what it does when the broker takes them back after %s; "+
+			"raise the queue's x-consumer-timeout", plan.RoundText(timeout.Seconds())))
+	case limits.deliveries > 0 && requeues <= limits.deliveries && expected > limits.deliveries:
+		why := fmt.Sprintf("the service would requeue a message about %s times in the outage, and the work queue gives it up at its delivery limit of %s",
+			format.Count(expected), format.Count(limits.deliveries))
+		if countsEveryRequeue(run.Result) {
+			a.Misses = append(a.Misses, why)
+		} else {
+			a.addLastingDoubt(why + " if the broker counts its requeues; run a longer outage, or raise x-delivery-limit")
+		}
+	}
+}
+
+// countsEveryRequeue reports whether a run's broker was RabbitMQ 4.0 to 4.2. Version 4.3 does not count a
+// basic.nack towards the delivery limit, and 3.x has no limit by default.
+func countsEveryRequeue(r *result.Result) bool {
+	version := r.Environment.Broker.Version
+	return strings.HasPrefix(version, "4.0.") || strings.HasPrefix(version, "4.1.") || strings.HasPrefix(version, "4.2.")
+}

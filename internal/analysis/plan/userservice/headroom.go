@@ -1,0 +1,87 @@
+package userservice
+
+import (
+	"cmp"
+	"math"
+
+	"spillway/internal/analysis/format"
+	"spillway/internal/analysis/plan"
+	"spillway/internal/result"
+)
+
+// This file says how far a recommendation is from missing an objective.
+
+// question predicts the bad end of a plan's scenario, for other instances or another outage, in seconds.
+type question func(instances int, outage float64) (Prediction, error)
+
+// addHeadroom adds what the loss of one of n instances does, and the longest outage that they survive.
+func (a *Answer) addHeadroom(n int, ask question) error {
+	if len(a.Misses) > 0 {
+		return nil
+	}
+	if err := a.addLostInstance(n, ask); err != nil {
+		return err
+	}
+	limit := ageObjective(&a.req)
+	if r := a.chosen.Scenario.Retries; limit == 0 && r.Attempts < plan.MaxAttempts {
+		limit = r.survives().Seconds()
+	}
+	if limit == 0 || a.req.Outage == 0 && a.Fleet == nil {
+		return nil
+	}
+	longest, err := longestOutage(&a.req, min(limit, plan.Day.Seconds()), func(outage float64) (Prediction, error) { return ask(n, outage) })
+	a.LongestOutageSeconds = &longest
+	return err
+}
+
+func (a *Answer) addLostInstance(n int, ask question) error {
+	v := plan.Variant{Name: "one instance fewer", Outcome: "nothing is handled"}
+	if n > 1 {
+		p, err := ask(n-1, a.req.Outage.Seconds())
+		if err != nil {
+			return err
+		}
+		v.Met = meets(&a.req, &p)
+		v.Figures = p.Figures
+		v.Outcome = lostInstanceText(&p, v.Met)
+	}
+	a.Variants = append(a.Variants, v)
+	return nil
+}
+
+func lostInstanceText(p *Prediction, met bool) string {
+	var text string
+	switch {
+	case p.fallsBehind():
+		return "the others do not keep up"
+	case p.OldestAgeMaxSeconds != nil:
+		text = "oldest age " + result.DurationText(*p.OldestAgeMaxSeconds)
+	case p.DrainSeconds != nil:
+		text = "drain time " + result.DurationText(*p.DrainSeconds)
+	default:
+		text = "utilization " + format.Percent(*p.Utilisation)
+	}
+	if met {
+		return text
+	}
+	return text + ", which misses"
+}
+
+// longestOutage bisects for the longest outage up to high that meets the objectives, in seconds. It
+// begins with the request's.
+func longestOutage(req *plan.Request, high float64, ask func(outage float64) (Prediction, error)) (low float64, err error) {
+	const precision = 0.02
+	asked := req.Outage.Seconds()
+	for next := cmp.Or(asked, high/2); high > (1+precision)*max(1, low); next = math.Sqrt(max(1, low) * high) {
+		p, err := ask(next)
+		if err != nil {
+			return 0, err
+		}
+		if meets(req, &p) {
+			low = next
+		} else {
+			high = next
+		}
+	}
+	return max(roundedDown(seconds(low), seconds(precision*low)).Seconds(), min(low, asked)), nil
+}

@@ -1,0 +1,122 @@
+package userservice
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"time"
+
+	"spillway/internal/analysis/format"
+	"spillway/internal/analysis/plan"
+	"spillway/internal/result"
+)
+
+// queueModel describes a service's queues on RabbitMQ.
+type queueModel struct {
+	limits      queueLimits
+	limitsKnown bool // a run has listed the work queue
+
+	retry   []string // the queues in which retries wait, sorted
+	parking string
+	autoAck bool
+
+	onlyRejects bool // every retry was dead-lettered by the work queue, which has one route for that
+	// expiringQueues is the number of queues for retries that carry their delay as an expiration; 0 if none do.
+	expiringQueues int
+}
+
+// queueLimits are those of the work queue. A zero field is no limit.
+type queueLimits struct {
+	ttl             float64 // seconds
+	length          float64 // ready messages
+	deliveries      int64
+	consumerTimeout time.Duration
+}
+
+func calibrateQueues(runs []plan.Throughput) queueModel {
+	service := &runs[0].Profile.Service
+	q := queueModel{retry: append([]string{}, service.Retry...), parking: service.Parking}
+	var rejected, retried int64
+	for _, t := range runs {
+		s := t.Result.Service
+		if s == nil {
+			continue
+		}
+		if s.Path != nil {
+			q.addPath(s.Path)
+		}
+		if s.Shortened != nil { // these include the queues that a service declares on its first retry
+			for _, delay := range s.Shortened.Queues {
+				q.retry = append(q.retry, delay.Name)
+			}
+		}
+		if c := consumerOf(t.Run); c != nil {
+			q.autoAck = q.autoAck || c.AutoAck
+			rejected += c.Rejected
+		}
+		retried += retriesOf(t.Run)
+		q.expiringQueues = max(q.expiringQueues, expiringRoutes(s))
+	}
+	slices.Sort(q.retry)
+	q.retry = slices.Compact(q.retry)
+	q.onlyRejects = retried > 0 && rejected >= retried
+	if q.expiringQueues > 0 {
+		q.expiringQueues = max(q.expiringQueues, len(q.retry))
+	}
+	return q
+}
+
+func (q *queueModel) addPath(path *result.MessagePath) {
+	q.retry = append(q.retry, path.Retry...)
+	q.parking = cmp.Or(q.parking, path.Parking)
+	l := path.Limits
+	if l == nil {
+		return
+	}
+	q.limitsKnown = true
+	q.limits = queueLimits{ttl: l.TTLSeconds, consumerTimeout: seconds(l.ConsumerTimeoutSeconds)}
+	if l.DeliveryLimit != nil {
+		q.limits.deliveries = max(1, *l.DeliveryLimit)
+	}
+	if l.MaxLength != nil {
+		q.limits.length = max(1, float64(*l.MaxLength))
+	}
+	if l.MaxLengthBytes != nil {
+		fitting := max(1, float64(*l.MaxLengthBytes/int64(max(1, path.BodyBytes))))
+		q.limits.length = min(fitting, cmp.Or(q.limits.length, fitting))
+	}
+}
+
+// expiringRoutes returns the number of routes to which a service published messages with an expiration.
+func expiringRoutes(s *result.UserService) (routes int) {
+	for _, p := range s.Publishes {
+		if p.Expiring {
+			routes++
+		}
+	}
+	if s.Shortened != nil && s.Shortened.Expirations > 0 { // results of earlier releases have only this
+		return max(1, routes)
+	}
+	return routes
+}
+
+// blocksDelays reports whether different delays would wait in one queue. RabbitMQ expires only the
+// message at its head, so a long delay holds back the shorter ones behind it.
+func (q *queueModel) blocksDelays(delays []time.Duration) bool {
+	return q.expiringQueues > 0 && len(distinct(delays)) > q.expiringQueues
+}
+
+func distinct(delays []time.Duration) []time.Duration {
+	return slices.Compact(slices.Sorted(slices.Values(delays)))
+}
+
+// exceededBy describes the limits of the work queue that a prediction exceeds.
+func (l queueLimits) exceededBy(p *Prediction) (out []string) {
+	if wait := result.OrZero(p.queueWait); l.ttl > 0 && wait > l.ttl {
+		out = append(out, fmt.Sprintf("messages expire at the work queue's TTL of %s, since they would wait there for %s", plan.RoundText(l.ttl), result.DurationText(wait)))
+	}
+	if length := result.OrZero(p.queueLength); l.length > 0 && length > l.length {
+		out = append(out, fmt.Sprintf("the work queue drops or refuses messages beyond its maximum length of %s, since it would have %s", format.Count(l.length), format.Count(length)))
+	}
+	return out
+}

@@ -1,0 +1,120 @@
+package userservice
+
+import (
+	"cmp"
+	"math"
+	"slices"
+	"sort"
+
+	"spillway/internal/analysis/plan/sim"
+	"spillway/loadgen/arrival"
+)
+
+// This file calculates what chance adds to a simulation, which has too few messages to show it.
+
+// badLuck is the expected number of messages from which an unlucky scenario counts a rare outcome. A
+// worse one then happens in fewer than one of a hundred such scenarios.
+const badLuck = 0.01
+
+// outcomeByChance returns the age of the unluckiest message that fails repeatedly, and the number that
+// fail in the outage and are parked by a chance failure. Each retry waits again in the work queue, as
+// long as the samples show.
+func outcomeByChance(s Scenario, samples []sim.Step) (age, parked float64) {
+	if s.FailShare == 0 || len(s.Retries.Delays) == 0 {
+		return 0, 0
+	}
+	var fates []fate
+	times := cohortTimes(s)
+	for i, due := range times[:len(times)-1] {
+		fates = followCohort(fates, s, samples, due, s.Traffic.Before(times[i+1])-s.Traffic.Before(due))
+	}
+	threshold := 1.0
+	if s.Unlucky {
+		threshold = badLuck
+	}
+	slices.SortFunc(fates, func(a, b fate) int { return cmp.Compare(b.age, a.age) })
+	older := 0.0
+	for _, f := range fates {
+		if older < threshold {
+			age = f.age
+		}
+		older += f.messages
+		if f.parkedAfterOutage {
+			parked += f.messages
+		}
+	}
+	if parked < threshold {
+		return age, 0
+	}
+	return age, math.Ceil(parked)
+}
+
+// fate is the age at which an expected number of messages is handled or parked.
+type fate struct {
+	age, messages     float64
+	parkedAfterOutage bool
+}
+
+// cohortTimes divides the traffic into cohorts, and the time around the outage more finely.
+func cohortTimes(s Scenario) (times []float64) {
+	const cohorts, cohortsInOutage = 400, 100
+	for i := range cohorts + 1 {
+		times = append(times, s.Traffic.End()*float64(i)/cohorts)
+	}
+	for i := 0; i <= cohortsInOutage && s.Outage.For > 0; i++ {
+		times = append(times, s.Outage.From+s.Outage.For*float64(i)/cohortsInOutage)
+	}
+	slices.Sort(times)
+	return slices.Compact(times)
+}
+
+// followCohort appends the fates of messages that arrive together.
+func followCohort(fates []fate, s Scenario, samples []sim.Step, due, messages float64) []fate {
+	const negligible = 1e-7
+	var failedInOutage, failedByChance bool
+	at := due
+	for attempt := 1; messages > negligible; attempt++ {
+		at = deliveredAt(samples, at)
+		if at >= s.Outage.From && at < s.Outage.end() {
+			failedInOutage = true
+		} else {
+			fates = append(fates, fate{age: at - due, messages: messages * (1 - s.FailShare)})
+			messages *= s.FailShare
+			failedByChance = true
+		}
+		if attempt >= s.Retries.Attempts {
+			return append(fates, fate{at - due, messages, failedInOutage && failedByChance})
+		}
+		at += s.Retries.delay(attempt).Seconds()
+	}
+	return fates
+}
+
+// deliveredAt returns the second at which a message that enters the work queue at a time leaves it.
+func deliveredAt(samples []sim.Step, queuedAt float64) float64 {
+	i := sort.Search(len(samples), func(i int) bool { return (samples[i].At - samples[i].WorkAge).Seconds() >= queuedAt })
+	if i == len(samples) {
+		return queuedAt
+	}
+	return queuedAt + samples[i].WorkAge.Seconds()
+}
+
+// waitByRandomArrivals returns the longest wait that random arrivals add at the peak. Well below
+// the capacity, waits have an exponential tail (Kingman's heavy-traffic approximation). Near it,
+// the backlog is a random walk.
+func waitByRandomArrivals(m *Model, s Scenario) float64 {
+	if s.Arrivals != arrival.Poisson {
+		return 0
+	}
+	const deviations = 3
+	queues := 1.0
+	if m.hasPartitions() { // each instance has a queue of its own
+		queues = max(1, s.Capacity/ratePerInstance(m.curve.rows[0]))
+	}
+	messages := s.Traffic.Before(s.Until)
+	wait := deviations * math.Sqrt(messages*queues) / s.Capacity
+	if s.Peak < s.Capacity {
+		wait = min(wait, queues*math.Log(max(math.E, messages))/(s.Capacity-s.Peak))
+	}
+	return wait
+}

@@ -1,0 +1,81 @@
+package userservice
+
+import (
+	"cmp"
+	"math"
+	"slices"
+)
+
+// Range has the predictions for a scenario in the usual, the best and the worst case.
+type Range struct{ Median, Least, Greatest Prediction }
+
+// seedsPerRange is the number of simulations that show what chance does.
+const seedsPerRange = 9
+
+// PredictRange predicts a scenario as it is, at its good end and at its bad end. If each message is
+// simulated, the range also covers other seeds.
+func PredictRange(m *Model, s Scenario) (Range, error) {
+	scenarios := []Scenario{s}
+	goodEnd := s.withSpeed(1 + m.curve.noise)
+	if m.followsEachMessage(s) {
+		scenarios = slices.Repeat(scenarios, seedsPerRange)
+		for i := range scenarios {
+			scenarios[i].Seed += uint64(i)
+		}
+		goodEnd.Capacity = max(goodEnd.Capacity, m.bestCapacity(s.Instances))
+	}
+	all, err := predictAll(m, scenarios...)
+	if err != nil {
+		return Range{}, err
+	}
+	r := Range{atRank(all, len(all)/2), atRank(all, 0), atRank(all, len(all)-1)}
+	return r, r.cover(m, goodEnd, m.atBadEnd(s))
+}
+
+// atBadEnd returns a scenario with the lowest capacity that the runs allow, and with bad luck.
+func (m *Model) atBadEnd(s Scenario) Scenario { return m.withBadLuck(s.withSpeed(1 - m.curve.noise)) }
+
+// withBadLuck returns a scenario with the most failures that the runs allow, on the same few messages.
+func (m *Model) withBadLuck(s Scenario) Scenario {
+	s.FailShare = min(1, s.FailShare*(1+m.attempts.failShareError))
+	s.Unlucky = true
+	return s
+}
+
+// predictAll returns a prediction for each scenario, even with an error.
+func predictAll(m *Model, scenarios ...Scenario) (all []Prediction, err error) {
+	all = make([]Prediction, len(scenarios))
+	for i := 0; i < len(all) && err == nil; i++ {
+		all[i], err = Predict(m, scenarios[i])
+	}
+	return all, err
+}
+
+// cover widens the range to the predictions for further scenarios.
+func (r *Range) cover(m *Model, scenarios ...Scenario) error {
+	all, err := predictAll(m, scenarios...)
+	r.Least = atRank(append([]Prediction{r.Least}, all...), 0)
+	r.Greatest = atRank(append([]Prediction{r.Greatest}, all...), len(all))
+	return err
+}
+
+// atRank sorts each figure over the predictions, and takes the one at a rank. A null, such as a
+// drain that never ends, sorts last. All else is that of the first prediction.
+func atRank(all []Prediction, rank int) Prediction {
+	out := all[0]
+	never := new(math.Inf(1))
+	for field, into := range out.figures() {
+		values := make([]*float64, len(all))
+		for i := range all {
+			values[i] = *all[i].figures()[field]
+		}
+		slices.SortFunc(values, func(a, b *float64) int { return cmp.Compare(*cmp.Or(a, never), *cmp.Or(b, never)) })
+		*into = values[rank]
+	}
+	return out
+}
+
+// figures returns the address of each figure by which a prediction is judged.
+func (p *Prediction) figures() []**float64 {
+	return append(p.Fields(), &p.queueWait, &p.queueLength, &p.finalUtilisation)
+}

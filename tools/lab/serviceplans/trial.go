@@ -1,0 +1,234 @@
+// Package serviceplans tests the plans for a user's service against a known truth. It draws a service and
+// a question, makes the runs that the plan asks for, and tries the answer. Runs and truth come from
+// a plain simulation.
+package serviceplans
+
+import (
+	"fmt"
+	"math"
+	"math/rand/v2"
+	"slices"
+	"time"
+
+	"spillway/internal/analysis/plan"
+	"spillway/internal/profile"
+)
+
+// Trial is the plan for a drawn service and question, beside the truth.
+type Trial struct {
+	Kind string // of the service
+	Plan *plan.Plan
+	Runs int
+
+	Feasible bool    // some settings truly meet the objectives
+	Holds    bool    // the recommended ones do
+	Oldest   float64 // their true oldest age in seconds; 0 without a recommendation
+}
+
+// Verdict grades a trial.
+type Verdict int
+
+// The verdicts.
+const (
+	Right    Verdict = iota // MET, and it holds
+	Withheld                // not MET, although some settings hold
+	Wrong                   // MET, and it does not hold
+	Excused
+)
+
+// Verdict grades the plan. Only a false MET is wrong. Withholding it is excused if no settings meet the
+// objectives, or if the plan needs more instances than a run had.
+func (p *Trial) Verdict() Verdict {
+	switch {
+	case p.Plan.Met && p.Holds:
+		return Right
+	case p.Plan.Met:
+		return Wrong
+	case !p.Feasible && !p.Holds, p.Plan.Assumption != "":
+		return Excused
+	default:
+		return Withheld
+	}
+}
+
+// Counts has the number of trials with each Verdict.
+type Counts [Excused + 1]int
+
+// Count counts the verdicts of trials.
+func Count(trials []*Trial) (counts Counts) {
+	for _, t := range trials {
+		counts[t.Verdict()]++
+	}
+	return counts
+}
+
+// WithheldShare returns the share of the plans that could have been MET, and were not.
+func (c Counts) WithheldShare() float64 { return float64(c[Withheld]) / float64(c[Withheld]+c[Right]) }
+
+// MeetsTargets reports whether no MET was false, and at most a tenth were withheld.
+func (c Counts) MeetsTargets() bool { return c[Wrong] == 0 && c.WithheldShare() <= 0.1 }
+
+// The kinds of service that Run draws.
+const (
+	kindWaits      = "waits out an outage"
+	kindRetryQueue = "has retry queues"
+	kindCapped     = "shares a limit"
+	kindKafka      = "reads Kafka partitions"
+	kindDelays     = "needs its delays planned"
+)
+
+// Kinds lists them.
+var Kinds = []string{kindWaits, kindRetryQueue, kindCapped, kindKafka, kindDelays}
+
+// Run draws service and question number n, and plans them from runs. The same n gives the same result.
+func Run(n int) (*Trial, error) {
+	source := rand.New(rand.NewPCG(2, uint64(n)))
+	out := &Trial{Kind: Kinds[n%len(Kinds)]}
+	s := drawService(out.Kind, source)
+	q, err := drawQuestion(out.Kind, s, source)
+	if err != nil {
+		return nil, err
+	}
+	p, err := s.profile(source.IntN(2) == 0)
+	if err != nil {
+		return nil, err
+	}
+	answer, runs, err := s.measureAndPlan(q.Request, p, source)
+	if err != nil {
+		return nil, fmt.Errorf("service %d: %w", n, err)
+	}
+	out.Plan = answer.Plan
+	out.Runs = len(runs)
+	out.Feasible = q.isFeasible(*s, source)
+	if size, rows := out.Plan.Fleet, out.Plan.Retries; size != nil && size.Size() != nil {
+		out.Oldest, out.Holds = q.truth(s, size.Size().Instances, source)
+	} else if len(out.Plan.Settings) > 0 && len(rows) > 0 {
+		row := rows[len(rows)-1]
+		out.Oldest, out.Holds = q.truth(s.withRetries(row.DelaysSeconds, row.Attempts), row.Instances, source)
+	}
+	return out, nil
+}
+
+func (s service) withRetries(delays []float64, attempts int) *service {
+	s.delays = nil
+	for _, d := range delays {
+		s.delays = append(s.delays, time.Duration(d*float64(time.Second)))
+	}
+	s.attempts = attempts
+	return &s
+}
+
+// between returns a number whose logarithm is uniform.
+func between(source *rand.Rand, low, high float64) float64 {
+	return low * math.Pow(high/low, source.Float64())
+}
+
+func pick[T any](source *rand.Rand, choices ...T) T { return choices[source.IntN(len(choices))] }
+
+func drawService(kind string, source *rand.Rand) *service {
+	s := &service{each: between(source, 5, 25), contention: pick(source, 0, 0, 0.01, 0.03), attempts: 1}
+	switch kind {
+	case kindKafka:
+		s.partitions = pick(source, 3, 6, 8, 12)
+		return s
+	case kindCapped:
+		if source.IntN(2) == 0 {
+			s.ceiling = s.each * between(source, 1.5, 8)
+		} else {
+			s.contention = between(source, 0.08, 0.4)
+		}
+	case kindRetryQueue, kindDelays:
+		s.failShare = pick(source, 0, 0.001, 0.01, 0.03)
+		s.delays = pick(source, []time.Duration{10 * time.Second}, []time.Duration{30 * time.Second},
+			[]time.Duration{10 * time.Second, time.Minute}, []time.Duration{30 * time.Second, 2 * time.Minute, 10 * time.Minute})
+		s.attempts = pick(source, 5, 10, 25, plan.MaxAttempts)
+	}
+	s.ttl = pick(source, 0, 0, 0, math.Round(between(source, 120, 1800)))
+	s.maxLength = pick(source, 0, 0, 0, int(between(source, 2000, 50_000)))
+	return s
+}
+
+// question is a request, with its objectives as numbers.
+type question struct {
+	plan.Request
+
+	age, storm float64 // 0 is no objective
+}
+
+func drawQuestion(kind string, s *service, source *rand.Rand) (*question, error) {
+	seconds := func(low, high float64) time.Duration { return time.Duration(between(source, low, high)) * time.Second }
+	q := &question{Request: plan.Request{Stacks: 1, Queues: 1, OutageOf: plan.OfDependency}}
+	if kind == kindDelays {
+		q.Rate = s.each * between(source, 0.2, 1.5)
+		q.Outage = seconds(30, 300)
+		q.storm = pick(source, 0, 0, math.Round(q.Rate*between(source, 2, 15)))
+	} else {
+		q.Peak = s.each * between(source, 0.8, 7)
+		q.Rate = q.Peak / between(source, 1.5, 6)
+		q.PeakFor = seconds(300, 2400)
+		q.Outage = pick(source, 0, seconds(30, 600), seconds(30, 600))
+		q.Instances = pick(source, 0, 0, 0, int(math.Ceil(q.Peak/s.each*between(source, 0.8, 1.4))))
+	}
+	if kind == kindKafka {
+		q.Outage = 0
+	}
+	q.age = (q.Outage + seconds(60, 1200)).Seconds()
+	texts := []string{fmt.Sprintf("%s<%.0fs", plan.OldestPath, q.age)}
+	if q.storm > 0 {
+		texts = append(texts, fmt.Sprintf("%s<%.0f", plan.StormPath, q.storm))
+	}
+	for _, text := range texts {
+		objective, err := profile.ParseThreshold(text)
+		if err != nil {
+			return nil, err
+		}
+		q.SLOs = append(q.SLOs, objective)
+	}
+	return q, nil
+}
+
+// truth returns the oldest age of some instances, and whether they meet the objectives and the queue's
+// limits. In a peak, it tries the outage at its start, in its middle, at its end and after it.
+func (q *question) truth(s *service, instances int, source *rand.Rand) (oldest float64, holds bool) {
+	const before = 30
+	outage := q.Outage.Seconds()
+	peak := q.PeakFor.Seconds()
+	e := episode{
+		steps: []step{{q.Rate, before}, {q.Peak, peak}, {q.Rate, 4*outage + before}}, outageFor: outage, instances: instances,
+		speed: 1, timeScale: 1, cutOff: math.Inf(1),
+	}
+	holds = true
+	for _, from := range slices.Compact([]float64{0, max(0, peak-outage) / 2, max(0, peak-outage), peak}) {
+		e.outageFrom = before + from
+		o := s.simulate(e, source)
+		oldest = max(oldest, o.oldest)
+		holds = holds && q.allows(s, &o)
+		if outage == 0 {
+			break
+		}
+	}
+	return oldest, holds
+}
+
+func (q *question) allows(s *service, o *observed) bool {
+	within := func(x, limit float64) bool { return limit == 0 || x < limit }
+	return within(o.oldest, q.age) && within(float64(o.storm), q.storm) && (o.parked == 0 || q.Outage == 0) &&
+		within(o.longestWait, s.ttl) && within(float64(o.longestQueue), float64(s.maxLength))
+}
+
+// isFeasible reports whether the given instances, or else the most that a run can start, meet the objectives.
+// At a constant rate, they may have another delay.
+func (q *question) isFeasible(s service, source *rand.Rand) bool {
+	const most = 64
+	instances := most
+	if q.Instances > 0 {
+		instances = q.Instances
+	}
+	_, holds := q.truth(&s, instances, source)
+	for _, delay := range []float64{5, 30, 120, 600} {
+		if !holds && q.Peak == 0 {
+			_, holds = q.truth(s.withRetries([]float64{delay}, plan.MaxAttempts), instances, source)
+		}
+	}
+	return holds
+}

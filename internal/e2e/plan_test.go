@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"spillway/internal/analysis/plan"
+	"spillway/internal/result/stored"
 	"spillway/internal/testutil/must"
 )
 
@@ -59,6 +60,9 @@ func TestPlan_measuresAProfile(t *testing.T) {
 	}
 	if q := answer.Fleet.Queues; q.Work != "inventory.orders" || q.Parking == "" || *answer.Fleet.Prefetch != 16 || answer.Connections == nil || answer.Demand.PerMessage.Commits == nil {
 		t.Errorf("the runs did not show the queues, the prefetch or the demand:\n%s", end.stdout)
+	}
+	if first := must.Get(stored.Read(filepath.Join(out, "run-01")))(t); first.Service.Path.Limits == nil {
+		t.Error("the run did not record the limits of the work queue")
 	}
 	for _, name := range []string{"run-01/result.json", "scaledobject.yaml", "alerts.yaml", "report.html"} {
 		must.Get(os.Stat(filepath.Join(out, name)))(t)

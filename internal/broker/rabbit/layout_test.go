@@ -54,6 +54,14 @@ func TestRouteTable_deadLetters(t *testing.T) {
 	}
 }
 
+func TestRouteTable_lowerLengthLimitApplies(t *testing.T) {
+	t.Parallel()
+	q := testRoutes.describe(&listedQueue{effective: effective{Policy: settings{"max-length": "500"}, Arguments: settings{"x-max-length": "1000"}}})
+	if q.MaxLength == nil || *q.MaxLength != 500 || q.MaxLengthBytes != nil {
+		t.Errorf("%+v, want a length of 500, and no limit in bytes", q)
+	}
+}
+
 func TestTotal_queueIsBeingDeleted(t *testing.T) {
 	t.Parallel()
 	var requests atomic.Int64

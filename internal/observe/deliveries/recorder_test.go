@@ -3,6 +3,7 @@ package deliveries
 import (
 	"fmt"
 	"testing"
+	"time"
 
 	"spillway/internal/observe/wiretap"
 	"spillway/internal/validate/diagnosis"
@@ -25,5 +26,15 @@ func TestMemoryIsBounded(t *testing.T) {
 	}
 	if others := s.Consumers[0]; others.Queue != otherPlaces || others.Deliveries != maxLoops+10-(diagnosis.MaxPlaces-1) {
 		t.Errorf("the other queues are %+v", others)
+	}
+}
+
+func TestSummary_marksRoutesWithAnExpiration(t *testing.T) {
+	t.Parallel()
+	r := NewRecorder(true)
+	r.Observe(&wiretap.Event{Kind: wiretap.Published, RoutingKey: "events"})
+	r.Observe(&wiretap.Event{Kind: wiretap.Published, RoutingKey: "wait", Expiration: time.Minute})
+	if routes := r.Summary().Publishes; routes[0].Expiring || !routes[1].Expiring {
+		t.Errorf("%+v, want only the second to be expiring", routes)
 	}
 }

@@ -71,6 +71,22 @@ func TestFailures_comeFromHandledMessagesAndWaitingRetries(t *testing.T) {
 	})
 }
 
+// If it is 10 % slower, one instance lets a backlog of 12 minutes grow. A message that fails waits in it twice, or more often.
+func TestFailures_waitInTheBacklogAgain(t *testing.T) {
+	t.Parallel()
+	failing := func(publishes ...result.ServicePublishes) []plan.Run {
+		const fails = "service.dependency.down=0.01"
+		return changed([]plan.Run{fleetRun(t, 1, 100, fails), fleetRun(t, 2, 200, fails)}, func(r *result.Result) {
+			r.Service.Publishes = publishes
+			r.Service.Path.Retry = nil
+		})
+	}
+	checkCases(t, map[string]planCase{
+		"retried in its process": {peak(t, 100, "15m"), failing(), []string{"MET", "run 1 instance"}},
+		"published again":        {peak(t, 100, "15m"), failing(result.ServicePublishes{RoutingKey: "orders", Published: 3}), []string{"MET", "run 2 instances"}},
+	})
+}
+
 func TestQueueLimits(t *testing.T) {
 	t.Parallel()
 	limited := func(limits result.QueueLimits, outage plan.Run) []plan.Run {

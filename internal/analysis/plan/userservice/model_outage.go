@@ -38,7 +38,11 @@ func calibrateOutage(req *plan.Request, m Model) (outageModel, error) {
 		return outageModel{behaviour: returnsAfterDelays, retries: current.or(Retries{Attempts: plan.MaxAttempts})}, nil
 	}
 	outages := slices.DeleteFunc(slices.Clone(m.runs), func(t plan.Throughput) bool { return !hadOutage(req, t.Run) })
-	if req.Outage == 0 || len(outages) == 0 {
+	switch {
+	case req.Outage > 0 && len(outages) > 0:
+	case m.attempts.failShare > 0 && slices.ContainsFunc(m.runs, mayRepublish):
+		return outageModel{behaviour: returnsAtOnce, retries: immediateRetries()}, nil
+	default:
 		return outageModel{}, nil
 	}
 	r := slices.MaxFunc(outages, func(a, b plan.Throughput) int { return cmp.Compare(a.Profile.Faults[0].For, b.Profile.Faults[0].For) }).Run
@@ -49,7 +53,7 @@ func calibrateOutage(req *plan.Request, m Model) (outageModel, error) {
 	}
 	if republishes(r) {
 		m.outage.behaviour = returnsAtOnce
-		m.outage.retries = Retries{[]time.Duration{time.Second}, plan.MaxAttempts}
+		m.outage.retries = immediateRetries()
 	}
 	s.Retries = m.outage.retries
 	s.Arrivals = arrival.Constant
@@ -57,6 +61,16 @@ func calibrateOutage(req *plan.Request, m Model) (outageModel, error) {
 	p, err := Predict(&m, s)
 	m.outage.resumeSeconds = max(0, r.Result.OldestAge.Unsettled.Max-result.OrZero(p.OldestAgeMaxSeconds))
 	return m.outage, err
+}
+
+// immediateRetries stands for retries without a delay, of which the simulation could not follow each.
+func immediateRetries() Retries { return Retries{[]time.Duration{time.Second}, plan.MaxAttempts} }
+
+// mayRepublish reports whether a service may have sent failed messages to the end of the queue. Behind a backlog, a
+// run cannot tell them from its events.
+func mayRepublish(t plan.Throughput) bool {
+	c := consumerOf(t.Run)
+	return c != nil && c.Requeued == 0 && len(t.Result.Service.Publishes) > 0
 }
 
 // hasNoDelays reports whether a run shows that the service goes through an outage without delays at the broker.

@@ -197,7 +197,7 @@ func (q *question) truth(s *service, instances int, source *rand.Rand) (oldest f
 		steps: []step{{q.Rate, before}, {q.Peak, peak}, {q.Rate, 4*outage + before}}, outageFor: outage, instances: instances,
 		speed: 1, timeScale: 1, cutOff: math.Inf(1),
 	}
-	holds = true
+	holds = q.Rate < s.capacity(instances) // the load goes on for longer than the episode
 	for _, from := range slices.Compact([]float64{0, max(0, peak-outage) / 2, max(0, peak-outage), peak}) {
 		e.outageFrom = before + from
 		o := s.simulate(e, source)

@@ -67,6 +67,15 @@ func (s *service) attemptSeconds(n int) float64 {
 	return t
 }
 
+// capacity returns the rate above which one of n instances falls behind.
+func (s *service) capacity(n int) float64 {
+	share := 1 / float64(n)
+	if s.partitions > 0 {
+		share = float64((s.partitions+n-1)/n) / float64(s.partitions)
+	}
+	return 1 / (share * s.attemptSeconds(n))
+}
+
 // refusalShare is the time of an attempt in the outage, as a share of a successful one's.
 const refusalShare = 0.1
 

@@ -39,11 +39,15 @@ func NextProbe(p *profile.Profile, runs []plan.Run, a *Answer) *plan.Probe {
 	if len(runs) == 1 && wasTooShort(m.runs[0]) {
 		return capacityProbe(m, p.Service.Count)
 	}
-	if count := a.nextCount(); count > 0 {
+	count := a.nextCount()
+	if count > 0 && !m.curve.showsScaling() && a.Fleet != nil {
 		return capacityProbe(m, count)
 	}
 	if req := a.probedOutage(); req.Outage > 0 && !slices.ContainsFunc(runs, func(r plan.Run) bool { return hadOutage(req, r) }) {
 		return &plan.Probe{Purpose: "an outage", Sets: outageProbeSets(m, req)}
+	}
+	if count > 0 { // after the outage, which may change the planned count
+		return capacityProbe(m, count)
 	}
 	if len(a.MissingRunSets) > 0 && a.wantedCount == 0 {
 		return &plan.Probe{Purpose: "what the runs do not show", Sets: slices.Concat(a.MissingRunSets, []string{"thresholds=[]", "load.shape=[]", "expect.queued=any"})}
@@ -139,10 +143,10 @@ func capacityProbe(m *Model, n int) *plan.Probe {
 	return overloadProbe(n, plan.Load{Rate: plan.RoundedUp(rate), Warmup: plan.CheckWarmup, Duration: length})
 }
 
-// overloadProbe returns a run that does not wait for its backlog.
+// overloadProbe returns a run that does not wait for its backlog, or for its retries.
 func overloadProbe(n int, load plan.Load) *plan.Probe {
 	load.DrainTimeout = time.Second
-	return &plan.Probe{Purpose: "the capacity of " + plan.InstancesText(n), Sets: runSets(n, load, "expect.queued=any")}
+	return &plan.Probe{Purpose: "the capacity of " + plan.InstancesText(n), Sets: runSets(n, load, "expect.queued=any", timeScaleSet(1))}
 }
 
 // outageProbeSets returns a short outage at a low rate, at which no backlog hides the retry delays.

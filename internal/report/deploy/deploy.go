@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"math"
 	"regexp"
+	"slices"
 	"strconv"
 	"strings"
 	"text/template"
@@ -31,7 +32,7 @@ const Header = "# Written by spillway plan."
 var sources embed.FS
 
 var templates = template.Must(template.New("").Funcs(template.FuncMap{
-	"quote": quote, "time": result.DurationText, "number": result.NumberText, "exact": format.Exact, "share": format.Percent,
+	"quote": quote, "indent": indent, "time": result.DurationText, "number": result.NumberText, "exact": format.Exact, "share": format.Percent,
 }).ParseFS(sources, "*.tmpl"))
 
 // Files returns the files for a plan by their names; none unless it has a scaler.
@@ -54,15 +55,19 @@ func Files(p *plan.Plan) (map[string][]byte, error) {
 type view struct {
 	*plan.Fleet
 
-	Object    string // a name for Kubernetes
-	Undecided bool
-	Window    float64
-	Wait      float64 // above which a backlog is too large
-	Stall     float64 // without an ack
-	Retrying  float64 // messages in the retry queues that are a storm
-	Retried   float64 // the share of redeliveries that is one
+	Object      string // a name for Kubernetes
+	Undecided   bool
+	Window      float64
+	Wait        float64 // above which a backlog is too large
+	Stall       float64 // without an ack
+	Accumulate  float64 // for which the retry queues may grow
+	Retrying    float64 // messages that may wait for a retry
+	Retried     float64 // the share of failed attempts that is a storm
+	CopyWeight  float64
+	MinAttempts float64
 
 	Work, Retry, Parking string // selectors
+	Copies               string // the selector of the queues to which a service publishes a failed message
 }
 
 // Parameters of the alerts.
@@ -73,19 +78,33 @@ const (
 	stormShare           = 0.2
 	stormFactor          = 3
 	stormSeconds         = 10 // of the quietest traffic
+	// copyWeight keeps the progress at or below 0 while every attempt fails. A scrape may fall between the
+	// publish of a copy and the ack, so their rates differ slightly.
+	copyWeight = 1.02
+	// minAttempts in a window show whether attempts fail. Without traffic, a single retry that fails would.
+	minAttempts = 10
 )
 
 func newView(p *plan.Plan) *view {
 	f := p.Fleet
 	v := &view{Fleet: f, Object: objectName(f.Name), Undecided: !p.Met, Wait: math.Round(waitShare * f.ObjectiveSeconds), Retried: stormShare}
+	v.CopyWeight = copyWeight
+	v.MinAttempts = minAttempts
 	v.Window = max(minWindow, min(maxWindow, time.Duration(f.ObjectiveSeconds/windowsInObjective)*time.Second).Round(time.Minute)).Seconds()
-	v.Wait, v.Stall = max(1, v.Wait), v.Window/2
+	v.Wait = max(1, v.Wait)
+	v.Stall = v.Window / 2
+	v.Accumulate = max(v.Window, math.Round(f.ObjectiveSeconds/2))
 	quietest := f.PeakPerSecond
 	for _, m := range f.Timeline {
 		quietest = min(quietest, m.RatePerSecond)
 	}
 	v.Retrying = math.Ceil(stormFactor*f.Queues.Retrying + stormSeconds*max(1, stormShare*quietest))
 	v.Work, v.Retry, v.Parking = selector(f.Queues.Work), selector(f.Queues.Retry...), selector(f.Queues.Parking)
+	copies := slices.Clone(f.Queues.Retry)
+	if f.Queues.Parking != "" {
+		copies = append(copies, f.Queues.Parking)
+	}
+	v.Copies = selector(copies...)
 	return v
 }
 
@@ -111,6 +130,12 @@ func quote(parts ...string) string {
 		return "'" + strings.ReplaceAll(text, "'", "''") + "'"
 	}
 	return strconv.Quote(text) // YAML has Go's escapes
+}
+
+// indent indents all lines of an expression but the first, for a YAML block. A selector is always one line
+// of printable characters.
+func indent(spaces int, expression string) string {
+	return strings.ReplaceAll(expression, "\n", "\n"+strings.Repeat(" ", spaces))
 }
 
 var notInName = regexp.MustCompile(`[^a-z0-9]+`)

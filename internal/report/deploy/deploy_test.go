@@ -52,7 +52,7 @@ func TestFiles_keepNamesAsText(t *testing.T) {
 			t.Errorf("%q is no name for Kubernetes", name)
 		}
 		rules := alerts.Groups[0].Rules
-		if len(rules) != 4 || !strings.Contains(rules[2].Expr, strconv.Quote(regexp.QuoteMeta(queue)+`|a\.b`)) {
+		if len(rules) != 8 || !strings.Contains(rules[2].Expr, strconv.Quote(regexp.QuoteMeta(queue)+`|a\.b`)) {
 			t.Fatalf("%q: %+v", queue, rules)
 		}
 		for _, r := range rules {
@@ -66,7 +66,7 @@ func TestFiles_keepNamesAsText(t *testing.T) {
 func TestFiles_leaveOutQueuesThatAreUnknown(t *testing.T) {
 	t.Parallel()
 	_, alerts := files(t, "orders", plan.Queues{Work: "orders"})
-	if rules := alerts.Groups[0].Rules; len(rules) != 3 || strings.Contains(rules[2].Expr, " or ") || !strings.HasSuffix(rules[0].Expr, "[120s])) > 0) > 720") {
+	if rules := alerts.Groups[0].Rules; len(rules) != 5 || strings.Contains(rules[2].Expr, "\nor ") || !strings.HasSuffix(rules[0].Expr, "[120s])) > 0) > 720") {
 		t.Errorf("%+v", rules)
 	}
 	if none := must.Get(deploy.Files(&plan.Plan{Fleet: &plan.Fleet{}}))(t); len(none) > 0 {

@@ -15,15 +15,16 @@ func serviceDependency(r *run) *finding {
 	if !(busy >= saturated) {
 		return nil
 	}
+	limit := fmt.Sprintf("The dependency's %s calls/s are the limit", number(r.dependencyCalls())) // a full screen keeps only the advice
 	f := &finding{
 		names: []string{result.BottleneckConcurrency}, causedByProfile: true, shared: true,
 		evidence: fmt.Sprintf("The dependency is full: it serves at most %s calls/s, and its slots (%d) are busy %s of the time. %s",
 			number(r.dependencyCalls()), r.profile.Service.Dependency.Slots, percent(busy), r.rateEvidence()),
-		advice: advice{text: "Call the dependency less often, or raise its capacity. More instances, handlers or prefetch cannot exceed it."},
+		advice: advice{text: limit + ", for any number of instances or handlers. Call it less, or raise its capacity."},
 	}
 	if share := r.failedShare(); share >= significant {
 		f.evidence += fmt.Sprintf(" %s of the attempts fail, and a call takes a slot even if it fails or its caller times out.", percent(share))
-		f.advice.text = "Make fewer calls at once, and delay the retries. More instances or handlers make it worse."
+		f.advice.text = limit + ": make fewer calls at once, and delay the retries."
 	}
 	return f
 }

@@ -185,8 +185,8 @@ func TestFind_serviceBehindALimit(t *testing.T) {
 		says    string
 	}{
 		"a full dependency":      {dependency, []change{outside, dependencyBusy(0.83), others(0.9)}, "concurrency", "The dependency is full: it serves at most 60 calls/s"},
-		"behind a full prefetch": {dependency, []change{holds(8, 7.4, 0.018), dependencyBusy(0.99)}, "concurrency", "Call the dependency less often"},
-		"filled by retries":      {dependency, []change{holds(20, 20, 0.1), failsAfter(0.5, 900), dependencyBusy(1)}, "concurrency", "Make fewer calls at once"},
+		"behind a full prefetch": {dependency, []change{holds(8, 7.4, 0.018), dependencyBusy(0.99)}, "concurrency", "60 calls/s are the limit, for any number"},
+		"filled by retries":      {dependency, []change{holds(20, 20, 0.1), failsAfter(0.5, 900), dependencyBusy(1)}, "concurrency", "make fewer calls at once"},
 		"half full":              {dependency, []change{outside, dependencyBusy(0.5)}, "concurrency service.count=2", "allow at most about 100 msg/s"},
 		"half full, by prefetch": {dependency, []change{holds(1, 1, 0.018), dependencyBusy(0.5)}, "prefetch", "Try a prefetch of 2 "},
 		"nearly idle":            {dependency, []change{outside, dependencyBusy(0.1)}, "concurrency service.count=3", "shared dependency. Try"},

@@ -1,6 +1,7 @@
 package process
 
 import (
+	"cmp"
 	"regexp"
 	"slices"
 	"strconv"
@@ -16,6 +17,13 @@ var (
 	errorHints = strings.Fields(`err exception violation panic fatal critical fail :50 :60`)
 	// namedError matches the name of an error and its message, anywhere in a line.
 	namedError = regexp.MustCompile(`\b(?:(?:[\w.$]*(?:Error|Exception|Violation)|[\w.]+\.(?:errors|exceptions)\.\w+)(?: \[\w+\])?|panic|fatal error): \S.*`)
+	// wrappedError matches a line of SQLAlchemy that starts with the name of its driver's error.
+	wrappedError = regexp.MustCompile(`^\((?:[\w.]+\.errors\.\w+|[\w.]+(?:Error|Exception))\) \S.*`)
+	// footer matches the rest of a line from where a library or a tool adds to the error above: SQLAlchemy 1.3 to 2.1,
+	// Pydantic, psycopg, Spring Boot, Maven, npm and Rust.
+	footer = regexp.MustCompile(`\s*(?:\(Background on this error at: |^\[SQL: |For further information visit |^Multiple connection attempts failed\.|` +
+		`^Error starting ApplicationContext\.|^\[ERROR\] (?:To see the full stack trace|Re-run Maven|For more information|\[Help \d)|` +
+		`^npm (?:error|ERR!) A complete log|^note: run with .RUST_BACKTRACE).*`)
 	// errorWord matches what other lines call an error, but not a count or an empty field such as failed=0.
 	errorWord = regexp.MustCompile(`(?:[a-z](?:Error|Exception|Violation)|\b(?i:error|err|fatal|critical|failed))\b(?:$|[^=:"]|"?[=:] ?(?:[^\s\d"<nf]|"[^"]|n[^iu]|f[^a]|fa[^l]))`)
 	// routineLevel matches the level of a line that reports no error, whatever its words.
@@ -26,7 +34,7 @@ var (
 	// leadingTime matches the date and the time at the start of a line.
 	leadingTime = regexp.MustCompile(`^(?:\[?\d[\d:/.,+TZ-]*[:/-][\d:/.,+TZ-]*\]?\s+)+`)
 	// stopError matches the errors that the end of the run causes.
-	stopError = regexp.MustCompile(`^\S*(?:Interrupted|Cancelled|Shutdown)\w*:|context canceled`)
+	stopError = regexp.MustCompile(`^\S*(?:Interrupted|Cancelled|Shutdown|KeyboardInterrupt|SystemExit|GeneratorExit)\w*(?::|$)|context canceled`)
 	// escapeSequence matches those with which a program colours its output or sets a terminal's title.
 	escapeSequence = regexp.MustCompile(`\x1b(?:\[[\d;:?]*[A-Za-z]|\][^\a\x1b]*(?:\a|\x1b\\))`)
 )
@@ -41,16 +49,36 @@ func errorIn(line string) (text string, named bool) {
 	if level := levelField.FindStringSubmatch(line); level != nil {
 		line = errorInFields(strings.ToLower(level[1]), line)
 		text = line
-	} else if errorWord.MatchString(line) && !routineLevel.MatchString(line) && strings.TrimLeft(line, " \t") == line { // a trace quotes code
+	} else if errorWord.MatchString(withoutFooter(line)) && !routineLevel.MatchString(line) && strings.TrimLeft(line, " \t") == line { // a trace quotes code
 		text = leadingTime.ReplaceAllString(line, "")
 	}
-	if match := namedError.FindString(line); match != "" {
+	if match := cmp.Or(namedError.FindString(line), wrappedError.FindString(line)); match != "" {
 		text, named = match, true
 	}
 	if stopError.MatchString(text) {
 		return "", false
 	}
-	return text, named
+	return withoutFooter(text), named
+}
+
+func withoutFooter(line string) string { return footer.ReplaceAllString(line, "") }
+
+// pythonException matches the line that ends a traceback.
+var pythonException = regexp.MustCompile(`^[A-Za-z_][\w.<>]*(?:: .*)?$`)
+
+// errorFinder finds the errors in the consecutive lines of one log.
+type errorFinder struct {
+	inTraceback bool
+}
+
+// find is errorIn, and also knows the exception that ends a traceback of Python, whatever its name.
+func (f *errorFinder) find(line string) (text string, named bool) {
+	endsTraceback := f.inTraceback && !strings.HasPrefix(line, " ")
+	f.inTraceback = f.inTraceback && !endsTraceback || strings.HasSuffix(line, "Traceback (most recent call last):")
+	if endsTraceback && pythonException.MatchString(line) && !stopError.MatchString(line) {
+		return withoutFooter(line), true
+	}
+	return errorIn(line)
 }
 
 // errorInFields joins the texts of a structured line that has the level of an error, or is a warning about one.

@@ -22,23 +22,25 @@ var traceLine = regexp.MustCompile(`^(?:$|[\s}\[(-]|Require stack:|LINE \d|DETAI
 
 // startsError reports whether a line has the name or the start of an error.
 func startsError(line string) bool {
-	return errorLine.MatchString(line) || namedError.MatchString(line)
+	return errorLine.MatchString(line) || namedError.MatchString(line) || wrappedError.MatchString(line)
 }
 
-// lastWords returns the error above a stack trace at the end of the output, or else the last line.
+// lastWords returns the error above a stack trace or a library's footer at the end of the output, or else the
+// last line.
 func (l *log) lastWords() string {
 	words := l.String()
+	belowError := footer.MatchString(words) // anything may stand between the two, such as a statement
 	for _, line := range slices.Backward(l.file.tail.Lines()) {
-		if startsError(line) && !strings.ContainsAny(line[:1], " \t") {
+		if startsError(line) && !strings.ContainsAny(line[:1], " \t") && withoutFooter(line) != "" {
 			words = cmp.Or(namedError.FindString(line), line)
 			break
 		}
-		if line != words && !traceLine.MatchString(line) {
+		if !belowError && line != words && !traceLine.MatchString(line) {
 			break
 		}
 	}
 	words, _, _ = strings.Cut(words, `\n `) // a trace in a JSON string
-	return inert(withoutRows(words), maxQuotedLine)
+	return inert(withoutRows(cmp.Or(withoutFooter(words), words)), maxQuotedLine)
 }
 
 // LogEnd returns the end of the log of a service's process, indented and without the values of rows.

@@ -36,7 +36,8 @@ const (
 	maxErrors     = 20_000 // take about a second to count
 	maxErrorKinds = 1000
 	maxErrorBytes = 200
-	maxLineBytes  = 4096 // the rest of a longer line is skipped
+	maxLineBytes  = 4096     // the rest of a longer line is skipped
+	logEndBytes   = 64 << 10 // searched for the last exception if a log has too many errors to count
 )
 
 // LoggedError returns the most frequent error in the logs of the service's processes in a run's directory. The logs have
@@ -47,10 +48,14 @@ func LoggedError(dir string) Logged { return countErrors(dir).mostFrequent() }
 // one with an exception counts.
 func LastException(dir string) string {
 	c := countErrors(dir)
+	frequent := c.mostFrequent()
+	if c.incomplete {
+		c = countLastErrors(dir)
+	}
 	if c.last == nil || c.incomplete {
 		return ""
 	}
-	if text := inert(c.last.Text, maxErrorBytes); text != c.mostFrequent().Text {
+	if text := inert(c.last.Text, maxErrorBytes); text != frequent.Text {
 		return text
 	}
 	return ""
@@ -58,12 +63,24 @@ func LastException(dir string) string {
 
 func countErrors(dir string) *errorCounter {
 	var c errorCounter
-	eachLog(dir, func(log io.Reader) { c.read(log, errorIn) })
+	eachLog(dir, func(log *os.File) { c.read(log, new(errorFinder).find) })
+	return &c
+}
+
+// countLastErrors counts the errors at the end of each log. A full log lacks its end.
+func countLastErrors(dir string) *errorCounter {
+	var c errorCounter
+	eachLog(dir, func(log *os.File) {
+		size, err := log.Seek(0, io.SeekEnd)
+		c.incomplete = c.incomplete || err != nil || size >= maxLog
+		start := max(0, size-logEndBytes)
+		c.read(io.NewSectionReader(log, start, size-start), new(errorFinder).find)
+	})
 	return &c
 }
 
 // eachLog reads the logs of the service's processes in a run's directory.
-func eachLog(dir string, read func(log io.Reader)) {
+func eachLog(dir string, read func(log *os.File)) {
 	entries, _ := os.ReadDir(dir) // without logs, there is nothing to quote
 	for _, e := range entries {
 		if isLog, _ := filepath.Match(Logs, e.Name()); !isLog || e.Name() == "service-setup.log" {
@@ -135,7 +152,12 @@ func (c *errorCounter) add(text string, named bool) {
 	key = key[:min(len(key), maxErrorBytes/2)] // longer ids move the cut
 	kind := c.kinds[key]
 	switch {
-	case text == "", kind == nil && len(c.kinds) == maxErrorKinds:
+	case text == "":
+		return
+	case kind == nil && len(c.kinds) == maxErrorKinds:
+		if named {
+			c.last = &Logged{Text: text}
+		}
 		return
 	case c.kinds == nil:
 		c.kinds = map[string]*Logged{}

@@ -14,7 +14,12 @@ import (
 func TestLoggedError(t *testing.T) {
 	t.Parallel()
 	const duplicate = `UniqueViolation duplicate key value violates unique constraint "notes_pkey"`
+	const refused, background = "(psycopg2.OperationalError) Connection refused", "(Background on this error at: http://sqlalche.me/e/13/e3q8)"
 	for log, want := range map[string]string{
+		strings.Repeat(refused+"\n[SQL: select error from t]\n"+background+"\n", 3):                            "3 times: " + refused,
+		"ERROR the pool is exhausted " + background + "\n":                                                     "once: ERROR the pool is exhausted",
+		"Traceback (most recent call last):\n  get()\n_queue.Empty\nidle\n":                                    "once: _queue.Empty",
+		"Traceback (most recent call last):\n  wait()\nKeyboardInterrupt\n":                                    "",
 		"Traceback (most recent call last):\n  except KeyError as e:\nKeyError: 'tax'\nidle\n":                 "once: KeyError: 'tax'",
 		"panic: assignment to entry in nil map\n\ngoroutine 7 [running]:\nmain.reserve()\n":                    "once: panic: assignment to entry in nil map",
 		"a.ListenerException: it threw\n\tat a.B\nCaused by: java.lang.NullPointerException: no rate\r\n":      "once: java.lang.NullPointerException: no rate",
@@ -54,11 +59,13 @@ func TestLastException(t *testing.T) {
 	const harmless, fatal = "OSError: connection refused\n", "ValueError: Expected connected socket"
 	for log, want := range map[string]string{
 		harmless + harmless + fatal + "\nERROR stopping\n": fatal,
+		strings.Repeat(harmless, maxErrors+1) + fatal:      fatal,
+		strings.Repeat(harmless, maxErrors+1):              "",
 		fatal + "\n" + harmless + harmless:                 "",
 		"idle\n":                                           "",
 	} {
 		if got := LastException(dirWithLog(t, log)); got != want {
-			t.Errorf("%q: %q, want %q", log, got, want)
+			t.Errorf("%.80q: %q, want %q", log, got, want)
 		}
 	}
 }
@@ -99,13 +106,14 @@ func TestStart_errorHasCauseOfCrash(t *testing.T) {
 		"Exception in thread \"main\" a.StateException: no pool\n\tat a.B\nCaused by: a.FormatException: null\n\tat a.C\n\t... 1 more":                 "a.FormatException: null",
 		"panic: no rate\n\ngoroutine 1 [running]:\nmain.main()\n\t/a.go:3 +0x1\nexit status 2":                                                         "panic: no rate",
 		`{"level":30,"msg":"up"}` + "\n" + `{"level":50,"err":{"message":"no end","stack":"SyntaxError: no end\n    at parse (a.js:1)"},"user":"ann"}`: "SyntaxError: no end",
+		"a.ProgrammingError: no table\n[SQL: SELECT a\nFROM b]\n(Background on this error at: https://sqlalche.me/e/21/f405)":                          "a.ProgrammingError: no table",
 		"KeyError: handled\nconnected\n\x1b[2Jbye": "bye",
 	} {
 		cfg := program(t, `printf '%s\n' "$OUTPUT"; exit 1`)
 		cfg.Env = append(cfg.Env, "OUTPUT="+output)
 		_, err := Start(t.Context(), cfg)
 		failed, _ := errors.AsType[NotReadyError](err)
-		if err == nil || !strings.Contains(err.Error(), "exit status 1: "+want+" (") || !strings.Contains(LogEnd(failed.Log), strings.TrimPrefix(want, "SyntaxError: ")) {
+		if failed.LastWords != want || !strings.Contains(err.Error(), "exit status 1: "+want+" (") || !strings.Contains(LogEnd(failed.Log), strings.TrimPrefix(want, "SyntaxError: ")) {
 			t.Errorf("%v, want %s; the log ends with %s", err, want, LogEnd(failed.Log))
 		}
 	}

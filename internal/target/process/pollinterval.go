@@ -3,6 +3,7 @@ package process
 import (
 	"bufio"
 	"io"
+	"os"
 	"regexp"
 	"strings"
 )
@@ -18,7 +19,7 @@ var pollIntervalExceeded = regexp.MustCompile(strings.Join([]string{
 // ExceededPollInterval reports whether a log of the service's processes in a run's directory says that a Kafka
 // consumer has exceeded max.poll.interval.ms.
 func ExceededPollInterval(dir string) (exceeded bool) {
-	eachLog(dir, func(log io.Reader) {
+	eachLog(dir, func(log *os.File) {
 		lines := bufio.NewReaderSize(io.LimitReader(log, maxLog), maxLineBytes)
 		for !exceeded {
 			line, _, err := lines.ReadLine()

@@ -103,7 +103,8 @@ var ErrExitedEarly = errors.New("the service exited before it was ready")
 type NotReadyError struct {
 	error
 
-	Log string // path of the log that tells most about it; "" if there is none
+	Log       string // path of the log that tells most about it; "" if there is none
+	LastWords string // the error, or else the last line, of a process that has failed; "" if none has
 }
 
 func (e NotReadyError) Unwrap() error { return e.error }
@@ -135,7 +136,8 @@ func Start(ctx context.Context, cfg Config) (*Service, error) {
 	if err := s.awaitReady(ctx); err != nil {
 		s.Close()
 		if ctx.Err() == nil {
-			err = NotReadyError{err, s.failedLog(err)}
+			exit, _ := errors.AsType[earlyExitError](err)
+			err = NotReadyError{err, s.failedLog(err), exit.lastWords}
 		}
 		return nil, err
 	}
@@ -145,7 +147,7 @@ func Start(ctx context.Context, cfg Config) (*Service, error) {
 }
 
 // earlyExitError is the error of a process that has exited before the service was ready.
-type earlyExitError struct{ status, log string }
+type earlyExitError struct{ status, log, lastWords string }
 
 func (e earlyExitError) Error() string {
 	return fmt.Sprintf("%v: %s (%s)", ErrExitedEarly, e.status, e.log)
@@ -240,7 +242,11 @@ func (s *Service) supervise(i int, p *process) {
 		case s.isStopping():
 			return
 		case !isClosed(s.ready):
-			s.earlyExits <- earlyExitError{description, s.logs[i].path}
+			exit := earlyExitError{status: description, log: s.logs[i].path}
+			if status == nil || *status != 0 {
+				exit.lastWords = s.logs[i].lastWords()
+			}
+			s.earlyExits <- exit
 			return
 		case !p.faulted.Load():
 			s.recordExit(label, status, fmt.Sprintf("process %s of the service exited unexpectedly: %s (%s)", label, description, filepath.Base(s.logs[i].path)))
@@ -282,13 +288,17 @@ func (s *Service) forget(i int, p *process) {
 	close(p.ended)
 }
 
-// LastOutput returns the last line that the first process wrote. Call it after the processes have
-// exited.
+// LastOutput returns the last line that the first process wrote, or the error of which it is the footer.
+// Call it after the processes have exited.
 func (s *Service) LastOutput() string {
 	if len(s.logs) == 0 {
 		return ""
 	}
-	return inert(withoutRows(s.logs[0].String()), maxQuotedLine)
+	last := s.logs[0].String()
+	if footer.MatchString(last) {
+		return s.logs[0].lastWords()
+	}
+	return inert(withoutRows(last), maxQuotedLine)
 }
 
 // Run blocks until all processes have exited after Stop. When ctx (the run's hard stop) is done,

@@ -77,7 +77,8 @@ func (u *System) startDeclaring(ctx context.Context, c process.Config) (*process
 	c.Ready = d.poll
 	s, err := u.launcher()(starting, c)
 	if err != nil {
-		if ctx.Err() != nil || crashedByItself(err, c.Dir) {
+		refused := u.refusal() != "" && starting.Err() == nil // after an abort, the declarations are the cause
+		if ctx.Err() != nil || refused || crashedByItself(err, c.Dir) || d.declaredNoQueue() && logsOtherCause(c.Dir) {
 			return nil, err
 		}
 		return nil, fmt.Errorf("%w%s", err, d.explain())
@@ -239,7 +240,7 @@ func (d *declarations) explain() string {
 		return ""
 	case d.produces && !d.hasWorkQueue():
 		return "; it declared " + d.summary() + ": set service.queue to the queue that its events must reach, and if a consumer declares that, define it in setup.definitions"
-	case len(d.queues)+len(d.exclusive) == 0:
+	case d.declaredNoQueue():
 		return "; it declared no queue: check that service.env passes it {{amqp}}, and if it expects its queues to exist, set setup.definitions (`spillway init --uri` writes them); if its address is fixed, set service.standard_ports"
 	case d.path.Work == topology.AutoQueue:
 		return "; it declared " + d.summary() + ": set message.exchange and message.routing_key to what it binds its queue to"
@@ -249,6 +250,8 @@ func (d *declarations) explain() string {
 		return "; it declared " + d.summary()
 	}
 }
+
+func (d *declarations) declaredNoQueue() bool { return len(d.queues)+len(d.exclusive) == 0 }
 
 func (d *declarations) summary() string {
 	list := func(noun string, names []string) string {

@@ -79,7 +79,7 @@ func (u *System) startHosted(ctx context.Context, c process.Config) (*process.Se
 	hosting := u.Namespace.(admin.Hosting)
 	s, first := startAdopted(ctx, c, hosting)
 	if u.Plan.Literal == nil {
-		if _, astray := errors.AsType[admin.AstrayError](first); astray || u.Profile.Broker == profile.BrokerJetStream && mayNotFit(first) {
+		if _, astray := errors.AsType[admin.AstrayError](first); astray || u.Profile.Broker == profile.BrokerJetStream && mayNotFit(first) && !crashedByItself(first, c.Dir) {
 			first = fmt.Errorf("%w; %s", first, sharedRemedy(u.Profile.Broker))
 		}
 		return s, first

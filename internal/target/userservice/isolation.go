@@ -70,8 +70,11 @@ func (u *System) awaitConsumerElsewhere(ctx context.Context, owner admin.Owner, 
 	return nil
 }
 
-// explainRefusal adds the reason for which the service was refused, if it was, to the error of its start.
+// explainRefusal adds the reason for which the service was refused, if it was, and its fix to the error of its start.
 func (u *System) explainRefusal(err error) error {
+	if fix := u.refusalFix(err); fix != "" {
+		err = fmt.Errorf("%w; %s", err, fix)
+	}
 	switch {
 	case u.refusal() == "":
 		return err

@@ -3,6 +3,7 @@ package userservice
 import (
 	"errors"
 	"fmt"
+	"io"
 	"regexp"
 	"strings"
 
@@ -38,16 +39,31 @@ func (u *System) quoteLastException(f *validate.Findings) {
 // violatedConstraint matches PostgreSQL's messages for the errors of class 23, which its log has without their code.
 var violatedConstraint = regexp.MustCompile(`violates (?:unique|foreign key|check|not-null|exclusion) constraint`)
 
-func (u *System) databaseError() process.Logged {
+func (u *System) databaseError() (l process.Logged) {
+	u.readDatabaseLog(func(log io.Reader) {
+		_, _ = io.CopyN(io.Discard, log, u.setUpLogged) // after an error, nothing is left to quote
+		l = process.DatabaseError(log, u.databaseName(), u.secrets.RedactForeign)
+	})
+	return l
+}
+
+// skipSetUpErrors leaves what PostgreSQL has logged so far out of later quotations. Call it after a step of the
+// set-up has succeeded: a migration tool probes for its tables, and expects the errors.
+func (u *System) skipSetUpErrors() {
+	u.readDatabaseLog(func(log io.Reader) {
+		u.setUpLogged, _ = io.Copy(io.Discard, log) // after an error, less is skipped
+	})
+}
+
+// readDatabaseLog calls read with what PostgreSQL has logged during the run, if that is available.
+func (u *System) readDatabaseLog(read func(log io.Reader)) {
 	if !u.OwnDatabase || !u.Profile.Service.UsesDatabase() {
-		return process.Logged{}
+		return
 	}
-	log, err := u.DatabaseLog()
-	if err != nil {
-		return process.Logged{}
+	if log, err := u.DatabaseLog(); err == nil {
+		defer log.Close()
+		read(log)
 	}
-	defer log.Close()
-	return process.DatabaseError(log, u.databaseName(), u.secrets.RedactForeign)
 }
 
 // explainStart adds what was logged to the error of a service that did not become ready.
@@ -71,13 +87,4 @@ func (u *System) quoteFailedStart(log string) string {
 		lines = append(lines, "the end of its output:\n"+end)
 	}
 	return result.Joined("\n", lines...)
-}
-
-// aboutBroker matches an error that a wrong address or a missing queue may have caused.
-var aboutBroker = regexp.MustCompile(`(?i)amqp|rabbit|broker|queue|exchange|5672|connect|refused|dial|host|resolve|address|ENOTFOUND|gaierror`)
-
-// crashedByItself reports whether the service has exited with an error that has nothing to do with the broker.
-func crashedByItself(err error, logDir string) bool {
-	l := process.LoggedError(logDir)
-	return errors.Is(err, process.ErrExitedEarly) && l.Count > 0 && !aboutBroker.MatchString(l.Text)
 }

@@ -40,9 +40,11 @@ func (u *System) start(ctx context.Context, dir string) (err error) {
 	} else if err := u.prepareStart(ctx, &c); err != nil {
 		return u.explainRefusal(err)
 	}
+	u.skipSetUpErrors()
 	if u.service, err = u.startInVhost(ctx, c); err != nil {
 		return u.explainRefusal(err)
 	}
+	u.skipSetUpErrors() // the service may have run its own migrations
 	if err := u.shortenDelays(ctx); err != nil {
 		u.service.Close()
 		return err

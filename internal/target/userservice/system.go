@@ -47,6 +47,7 @@ type System struct {
 	initialReady map[string]int   // for a running service: ready messages by queue at the start
 	service      *process.Service
 	logDir       string
+	setUpLogged  int64 // bytes of PostgreSQL's log that belong to the set-up
 	secrets      *secret.Set
 	files        process.Files     // the rendered service.files
 	port         string            // the value of {{port}}

@@ -1,6 +1,7 @@
 package diagnosis
 
 import (
+	"regexp"
 	"time"
 
 	"spillway/internal/broker/rabbit/frame"
@@ -31,10 +32,28 @@ func (r *Refusals) diagnoses(a *Audit) []result.Finding {
 	return []result.Finding{{Severity: result.Warning, Code: result.CodeBrokerRefused, What: what, Why: r.Text, Fix: r.remedy()}}
 }
 
+// NotFoundFix is the fix for a request that names a missing exchange or queue.
+const NotFoundFix = "if something other than the service declares it in production, add it to setup.definitions"
+
+// onlyOlderAccept matches the reply texts with which RabbitMQ 4.3.6 refuses what 3.13.7 accepts.
+var onlyOlderAccept = regexp.MustCompile("Feature `\\w+` is deprecated|unsupported queue version \\W*1|invalid arg \\W*x-consumer-timeout.* rabbit_classic_queue")
+
+// OlderBrokerFix returns how to drill on a RabbitMQ that accepts what a reply text refuses, or "" if none is known to.
+func OlderBrokerFix(text string) string {
+	if !onlyOlderAccept.MatchString(text) {
+		return ""
+	}
+	return "RabbitMQ 3.13 accepts this: to drill on an older broker, put it on PATH and add --source host, or give its address with --uri " +
+		"(docs/reference/servers.md has the commands)"
+}
+
 func (r *Refusals) remedy() string {
+	if fix := OlderBrokerFix(r.Text); fix != "" {
+		return fix
+	}
 	switch r.Code {
 	case frame.NotFound:
-		return "if something other than the service declares it in production, add it to setup.definitions"
+		return NotFoundFix
 	case frame.AccessRefused, frame.NotAllowed:
 		return "check the request, and that the service takes its login and virtual host from {{amqp}}"
 	default:

@@ -104,6 +104,13 @@ func (r *drillRunner) Run(ctx context.Context, job drill.Job, dir string) drill.
 		Keep: keepPolicy(r.flags.keep, run.KeepNone), AllowHosts: r.flags.servers.allowHosts, Files: r.files, Checkout: r.checkout, Log: r.panel, Progress: r.panel.show,
 		DefaultDrain: r.defaultDrain, Pairing: job.Pairing, Reference: job.Reference, FollowUps: job.FollowUps, Drill: job.Nested,
 	}
+	if job.Templates != nil {
+		files, err := r.files.With(job.Templates)
+		if err != nil {
+			return drill.NewOutcome(job.Name, nil, err, 0)
+		}
+		options.Files = files
+	}
 	if r.namesDrill {
 		options.Log = drillLog{r.panel, job.Name}
 	}

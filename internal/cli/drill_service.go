@@ -146,6 +146,7 @@ func (r *suiteRun) readProfile(arg string, stdin io.Reader) (err error) {
 	if r.suite.Profile, err = r.parse(replaced, sets); err != nil {
 		return err
 	}
+	r.suite.TemplatePaths = r.app.files.BodyPaths(r.suite.Profile)
 	r.suite.HasJSONText = r.app.files.HasJSONText(r.suite.Profile)
 	if !r.suite.Profile.Service.Configured() {
 		return usageError(fmt.Errorf("%w: %s defines no service (service.queue); use spillway run, or a built-in drill (see --list)",

@@ -70,6 +70,7 @@ type Outcome struct {
 
 	counted    []string // see result.Result.CountedText and FollowUpsText
 	missed     bool     // the fault did not hit
+	cause      string   // what is wrong with the messages of steady-load, or ""
 	violations string   // the finding that most messages violate a constraint, or ""
 
 	summaryHasCause bool // Summary is a diagnosis, and so includes the Why of Problems[0]

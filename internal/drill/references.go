@@ -142,11 +142,16 @@ func (r *referenceRuns) name(request *writes.Request) string {
 
 var errTooSlow = errors.New("the service is too slow with one message at a time")
 
+// durationOf returns the duration of a constant load with n messages.
+func durationOf(n int, rate float64) time.Duration {
+	return time.Duration((float64(n) + 0.25) / rate * float64(time.Second)).Round(time.Microsecond)
+}
+
 // runReference offers some messages of a drill to one instance, without the drill's faults and duplicates.
 func (s *Series) runReference(ctx context.Context, lane Runner, name string, drill *profile.Profile, r *writes.Request) (tally *writes.Tally, err error) {
 	p, n := *drill, len(r.Order)
 	p.Description, p.Faults, p.Thresholds, p.Publish.Replay.Share = "A reference run, whose writes a drill is compared with.", nil, nil, 0
-	p.Load.Warmup, p.Load.Duration = 0, time.Duration((float64(n)+0.25)/p.Load.Rate*float64(time.Second)).Round(time.Microsecond)
+	p.Load.Warmup, p.Load.Duration = 0, durationOf(n, p.Load.Rate)
 	p.Service.Count, p.Drain.Timeout = 1, p.Drain.Timeout+time.Duration(max(0, drill.Service.Count-1))*(p.Load.Duration+p.Drain.Timeout)
 	if !r.Invalid {
 		p.Load.Bad = nil

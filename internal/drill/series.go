@@ -35,6 +35,8 @@ type Job struct {
 	Nested bool
 	// IsReference marks a drill that runs only for the sake of others. Nothing of it is kept or exported.
 	IsReference bool
+	// Templates are the paths of bodies that were not read with the user's profile. Profile has their base names.
+	Templates []string
 }
 
 // Runner executes the runs of a Series.

@@ -68,7 +68,7 @@ func (s *Suite) profileOf(ctx context.Context, d *ServiceDrill, later []ServiceD
 	case skip != "", d.unnamed && !s.mayRunAny(later):
 		return nil, Skip(d.Name, skip)
 	case s.failedStart != nil:
-		return nil, notRun(d.Name, "not run: steady load did not pass", s.failedStart.ExitCode)
+		return nil, s.notRunAfter(d.Name, s.failedStart)
 	case s.cannotPass(d):
 		return nil, s.notRunForOverflow(d)
 	case err != nil:
@@ -79,7 +79,7 @@ func (s *Suite) profileOf(ctx context.Context, d *ServiceDrill, later []ServiceD
 }
 
 // runTrial runs a drill of a service, and records what later ones learn from it. One that is not named counts as a
-// reference run, so its verdict stops no other.
+// reference run, so its verdict stops no other, unless its messages were of no use.
 func (s *Series) runTrial(ctx context.Context, t *task, suite *Suite, d *ServiceDrill, p *profile.Profile, longerFollows bool) {
 	p.Service.Dependency.Busy, p.Service.Dependency.Down = 0, 0 // even from --set: random failures would spoil the reference runs
 	if t.alone {
@@ -91,7 +91,11 @@ func (s *Series) runTrial(ctx context.Context, t *task, suite *Suite, d *Service
 	if p.SendsRequests() {
 		job.Reference = &suite.requests
 	}
-	switch final := s.attempt(ctx, t, job); {
+	final := s.attempt(ctx, t, job)
+	if final && d.Name == trial.SteadyLoad {
+		s.explainSteady(ctx, t, suite, job.Trial)
+	}
+	switch {
 	case final && d.unnamed:
 		suite.learn(t.outcome, job.Trial.Result)
 	case final:

@@ -30,6 +30,8 @@ type Suite struct {
 	SeeksFailures bool
 	// SharedSeed, unless it is 0, gives all drills the same messages as those of other suites with that value.
 	SharedSeed uint64
+	// TemplatePaths are the files of the bodies. If they do not work, the samples beside them are sent.
+	TemplatePaths []string
 
 	results     map[string]*result.Result // by drill name
 	startup     time.Duration             // time that the steady-load drill spent outside its phases; estimates the service's start-up time
@@ -129,6 +131,9 @@ func (s *Suite) learn(o *Outcome, res *result.Result) {
 		s.results = map[string]*result.Result{}
 	}
 	s.results[o.Name] = res
+	if o.cause != "" {
+		s.failedStart = new(*o)
+	}
 	if o.Name == trial.SteadyLoad && res != nil && len(res.Phases) > 0 {
 		s.startup = time.Duration(max(0, o.Seconds-res.Phases[len(res.Phases)-1].EndSeconds) * float64(time.Second))
 	}

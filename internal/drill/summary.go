@@ -25,8 +25,12 @@ func (r *Report) count(status Status) (n int64) {
 	return n
 }
 
-// Headline counts the drills by their status, and names what those that passed could not check.
+// Headline counts the drills by their status, and names what those that passed could not check. If the
+// messages were of no use, it says why instead.
 func (r *Report) Headline() string {
+	if i := slices.IndexFunc(r.Drills, func(o Outcome) bool { return o.cause != "" }); i >= 0 {
+		return r.Drills[i].cause
+	}
 	ofTotal := " of " + result.Plural(len(r.Drills), "drill")
 	var parts []string
 	for _, row := range []struct {

@@ -116,11 +116,11 @@ func (e *FirstMessages) Fix(logged bool) string {
 	case !p.Service.Unchecked() && (!e.CommitsRead || len(e.Writes) > 0):
 		return "check message, setup and service.done, or raise drain.timeout if the service applies messages later"
 	case len(e.Writes) == 0:
-		return "compare " + body + " with a message that the service accepts: an id may need another form, such as {{uuid 4}}, {{uuid hex}} or {{run}}{{seq}}; " +
+		return "compare " + body + " with a message that the service accepts: a changed field may refer to a row, or need another form; " +
 			"if its effects are elsewhere or later, set service.done or raise drain.timeout"
 	case e.NumberKey != "":
-		return fmt.Sprintf("in %s, replace the key %s by {{run}}{{seq}}, which needs a bigint: a plain number cannot be told from others", body, e.NumberKey)
+		return fmt.Sprintf("in %s, replace the key %s by 207{{seq 7}}, which fits an integer: a plain number cannot be told from others", body, e.NumberKey)
 	default:
-		return "in " + body + ", put {{id}}, order-{{seq}} or, for an integer, {{run}}{{seq}} into a field that the service stores, or set service.done.sql"
+		return "in " + body + ", put {{id}}, order-{{seq}} or, for an integer, 207{{seq 7}} into a field that the service stores, or set service.done.sql"
 	}
 }

@@ -23,7 +23,7 @@ func TestFirstMessages_finding(t *testing.T) {
 			e.Consumers, e.CommitsRead, e.Refusal, e.Profile.Service.Done.SQL = nil, false, "no", "select"
 		}},
 		"it wrote orders (insert of a, b, c, d, e, f, g, h and 2 more), a message is named by no column; in m.json, put {{id}}": {change: func(e *FirstMessages) { e.Writes = orders }},
-		"in m.json, replace the key 1000{{seq}} by {{run}}{{seq}}": {change: func(e *FirstMessages) {
+		"in m.json, replace the key 1000{{seq}} by 207{{seq 7}}": {change: func(e *FirstMessages) {
 			e.Writes, e.NumberKey = orders, "1000{{seq}}"
 		}},
 		"named by inbox.id; make service.done return the values of inbox.id": {change: func(e *FirstMessages) {

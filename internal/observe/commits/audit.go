@@ -34,6 +34,9 @@ func (o *Observer) Reconcile(outcome *lifecycle.Outcome, truth *account.Truth) {
 		pairing.Lock.Lock()
 		defer pairing.Lock.Unlock()
 	}
+	if pairing != nil && pairing.Inspect != nil && !e.Tally.Overflow {
+		pairing.Inspect(e.Tally)
+	}
 	o.judgement = writes.Judge(e, truth)
 	for o.judgement.Needs != nil {
 		made, err := pairing.Make(o.judgement.Needs)
@@ -140,9 +143,10 @@ func (o *Observer) KnowsEffects() bool { return o != nil && o.judgement.KnowsEff
 
 // Pairing connects a run to the others of its drills.
 type Pairing struct {
-	Order  writes.Order        // the messages of a reference run; nil for a drill
-	Serial *Serial             // nil unless that has one message in flight at a time
-	Record func(*writes.Tally) // receives a complete tally that drills can be compared with; may be nil
+	Order   writes.Order        // the messages of a reference run; nil for a drill
+	Serial  *Serial             // nil unless that has one message in flight at a time
+	Record  func(*writes.Tally) // receives a complete tally that drills can be compared with; may be nil
+	Inspect func(*writes.Tally) // receives the tally whenever all commits were read; may be nil
 
 	// The others are for a drill.
 	Lock       sync.Locker                                  // guards References and their tallies; Reconcile holds it, and Make may release it meanwhile

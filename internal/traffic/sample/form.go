@@ -55,6 +55,14 @@ func (f field) unique(fields []field) string {
 		return "{{uuid 4}}"
 	case hexUUID.MatchString(f.value) && once:
 		return "{{uuid hex}}"
+	default:
+		return f.sequenced()
+	}
+}
+
+// sequenced is unique with {{seq}}, so it has the same value in each place of a message.
+func (f field) sequenced() string {
+	switch {
 	case f.isUUID():
 		return f.value[:len(f.value)-seqWidth] + paddedSeq(seqWidth)
 	case f.isWord():

@@ -1,0 +1,224 @@
+package drill
+
+import (
+	"context"
+	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
+	"time"
+
+	"spillway/internal/observe/commits"
+	"spillway/internal/profile"
+	"spillway/internal/result"
+	"spillway/internal/traffic/sample"
+	"spillway/internal/validate/writes"
+)
+
+// This file finds out why the messages of steady-load took no effect, or named no row. It sends the
+// user's unchanged sample, and then tries the templates that its rows suggest.
+
+const (
+	// candidateOrders is enough to show that a field must differ between messages.
+	candidateOrders = 5
+	// candidateDrain bounds the wait for a service that requeues the messages of a candidate for ever.
+	candidateDrain = 10 * time.Second
+	// inSequenceRate, in messages per second, lets a service with several threads finish a message of an order before the next.
+	inSequenceRate = 5
+)
+
+// sampleSearch is that search. It runs on the lane of steady-load, before any other drill.
+type sampleSearch struct {
+	series *Series
+	lane   Runner
+	steady *Trial
+	kept   *sample.Kept
+}
+
+// sampleRun is one of its runs.
+type sampleRun struct {
+	Outcome
+	result    *result.Result // nil if the run failed
+	tally     *writes.Tally  // nil unless all commits were read
+	templates []string       // paths
+}
+
+// explainSteady sets the cause of a steady load whose messages were of no use, which stops the series.
+func (s *Series) explainSteady(ctx context.Context, t *task, suite *Suite, steady *Trial) {
+	if !steady.hasDelivered() {
+		return
+	}
+	cause, isUseless := steady.Result.FirstMessages()
+	if !isUseless {
+		cause, isUseless = steady.Result.Finding(result.CodeConstraintViolations)
+	}
+	if isUseless && t.outcome.Status == Inconclusive {
+		t.outcome.cause = cause.What
+	}
+	if !isUseless && !steady.onlyFirstWorked() || !steady.mayProbe() || len(suite.TemplatePaths) != len(steady.Profile.Message.Types()) {
+		return
+	}
+	kept, err := sample.Open(suite.TemplatePaths)
+	if err != nil {
+		t.outcome.Notes = append(t.outcome.Notes, "the sample was not sent: "+err.Error())
+	}
+	if kept != nil {
+		search := sampleSearch{series: s, lane: t.lane, steady: steady, kept: kept}
+		search.explain(ctx, t.outcome)
+	}
+}
+
+// hasDelivered reports whether nothing kept the messages of a run from the service.
+func (t *Trial) hasDelivered() bool {
+	res := t.Result
+	return res != nil && !res.Interrupted() && !t.Profile.SendsRequests() && res.Messages.Returned == 0 && !res.HasFinding(result.CodeBrokerRefused)
+}
+
+// onlyFirstWorked reports whether the service may have taken all later messages for duplicates.
+func (t *Trial) onlyFirstWorked() bool {
+	m := &t.Result.Messages
+	types := int64(len(t.Profile.Message.Types()))
+	return 0 < m.Applied && m.Applied <= types && m.Confirmed > candidateOrders*types
+}
+
+// mayProbe reports whether commits can show what is wrong with the template. With service.done, they
+// cannot unless there were none.
+func (t *Trial) mayProbe() bool {
+	c := t.Result.Commits()
+	return c != nil && (t.Profile.Unchecked() || c.Count == 0)
+}
+
+// explain replaces the explanation of steady-load, if it finds a better one. It sets a verdict aside only for a
+// template that works.
+func (s *sampleSearch) explain(ctx context.Context, steady *Outcome) {
+	s.series.Logf("drill %s: sending %s unchanged", steady.Name, s.kept.Files())
+	p := *s.steady.Profile
+	p.Message.ID = "message_id" // the body has the sample's own id
+	p.Service.Done = profile.Done{}
+	unchanged := s.run(ctx, "sample", &p, s.kept.Unchanged(), 1)
+	if unchanged.tally == nil || ctx.Err() != nil {
+		steady.Notes = append(steady.Notes, "the run with the unchanged sample showed nothing: "+unchanged.Line())
+		return
+	}
+	if len(unchanged.tally.Changes) == 0 {
+		if steady.cause != "" && s.steady.Result.Commits().Count == 0 {
+			steady.setCause(s.withoutEffect(&unchanged), unchanged.result.LoggedErrors())
+		}
+		return
+	}
+	probe := sample.NewProbe(s.kept, &unchanged.tally.Run, s.steady.Result.Commits().Tables)
+	notes := slices.Concat([]string{probe.Stored()}, s.steady.Result.LoggedErrors())
+	if finding, found := s.tryCandidates(ctx, probe); found {
+		steady.setCause(finding, notes)
+	} else if steady.cause != "" && steady.violations == "" && ctx.Err() == nil {
+		steady.setCause(probe.Unproven(), notes)
+	}
+}
+
+// withoutEffect is the finding for a sample that has no effect either.
+func (s *sampleSearch) withoutEffect(run *sampleRun) result.Finding {
+	first, _ := run.result.FirstMessages()
+	return result.Finding{
+		What: fmt.Sprintf("%s has no effect either, sent unchanged to the queue %s", s.kept.Files(), profile.Printable(s.steady.Profile.Service.Queue)),
+		Why:  first.Why,
+		Fix: "see the service's log in " + profile.ShellPath(run.Folder) + "; the sample may need rows that setup.seed adds, or other message.headers or message.properties; " +
+			"if the effects are outside PostgreSQL or come later, set service.done",
+	}
+}
+
+// tryCandidates returns the finding of the first template with which every message names a row, in the tables of the sample.
+func (s *sampleSearch) tryCandidates(ctx context.Context, probe *sample.Probe) (_ result.Finding, found bool) {
+	for i, c := range probe.Candidates() {
+		if ctx.Err() != nil {
+			break
+		}
+		s.series.Logf("drill %s: trying template %d", s.steady.Drill.Name, i+1)
+		p := *s.steady.Profile
+		p.Drain.Timeout = min(p.Drain.Timeout, candidateDrain)
+		if !c.KeepsID(p.Message.ID) {
+			p.Message.ID = "message_id"
+		}
+		run := s.run(ctx, fmt.Sprintf("template-%d", i+1), &p, c.Bodies, candidateOrders)
+		if run.tally != nil && run.violations == "" && run.result.Messages.Applied == run.result.Messages.Offered && probe.IsWrittenIn(run.result.Commits().Tables) {
+			return probe.Proven(&c, run.templates, s.steady.Profile.Message.ID), true
+		}
+	}
+	return result.Finding{}, false
+}
+
+// run offers some orders to one instance, each with one message of each body. It changes p.
+func (s *sampleSearch) run(ctx context.Context, name string, p *profile.Profile, bodies []string, orders int) (run sampleRun) {
+	dir := filepath.Join(s.series.Dir, DirReferences, name)
+	templates, err := writeTemplates(dir, bodies)
+	if err != nil {
+		return sampleRun{Outcome: NewOutcome(name, nil, err, 0)}
+	}
+	run.templates = templates
+	p.Description = "A run that looks for a template whose messages take effect."
+	p.Message.Body = filepath.Base(templates[0])
+	p.Message.Versions = slices.Clone(p.Message.Versions)
+	for i := range p.Message.Versions {
+		p.Message.Versions[i].Body = filepath.Base(templates[i])
+		p.Load.Aggregates.Open = 1
+	}
+	n := orders * len(bodies)
+	if len(bodies) > 1 {
+		p.Load.Rate = min(p.Load.Rate, inSequenceRate)
+	}
+	p.Load.Duration = durationOf(n, p.Load.Rate)
+	p.Load.Publishers = 1 // so that the messages of an order arrive in sequence
+	p.Service.Count = 1
+	trial := &Trial{Drill: s.steady.Drill, Profile: p}
+	pairing := &commits.Pairing{Order: writes.FirstMessages(int64(n)), Inspect: func(t *writes.Tally) { run.tally = t }}
+	run.Outcome = s.series.runOn(ctx, s.lane, Job{Name: name, Profile: p, Trial: trial, Pairing: pairing, IsReference: true, Templates: templates}, dir)
+	if run.result = trial.Result; run.result == nil || run.result.Commits() == nil {
+		run.tally = nil
+	}
+	return run
+}
+
+// writeTemplates writes the bodies of a run beside its directory, and returns their paths.
+func writeTemplates(dir string, bodies []string) (paths []string, err error) {
+	if err := os.MkdirAll(filepath.Dir(dir), 0o755); err != nil {
+		return nil, err
+	}
+	for i, body := range bodies {
+		path := dir + ".json"
+		if len(bodies) > 1 {
+			path = fmt.Sprintf("%s-%d.json", dir, i+1)
+		}
+		if err := os.WriteFile(path, []byte(body), 0o644); err != nil {
+			return nil, err
+		}
+		paths = append(paths, path)
+	}
+	return paths, nil
+}
+
+// setCause makes a drill inconclusive because of its messages.
+func (o *Outcome) setCause(f result.Finding, notes []string) {
+	o.Status = Inconclusive
+	o.ExitCode = result.ExitInvalid
+	o.cause = f.What
+	o.Summary = result.Joined(": ", f.What, f.Why)
+	o.Reasons = []string{o.Summary}
+	o.Remedies = []string{f.Fix}
+	o.Notes = notes
+	o.Problems = nil
+	o.Warnings = slices.DeleteFunc(o.Warnings, func(w result.Finding) bool { return w.Code == result.CodeNoKnownID })
+	o.Details = ""
+	o.Reproduce = "" // it would use the old template
+}
+
+// notRunAfter returns the outcome of a drill that steady-load has made pointless. If that has no row of its
+// own, the drill states the cause.
+func (s *Suite) notRunAfter(name string, steady *Outcome) Outcome {
+	if s.reportsSteady {
+		return notRun(name, "not run: steady load did not pass", steady.ExitCode)
+	}
+	o := notRun(name, "not run: "+steady.Line(), steady.ExitCode)
+	o.cause = steady.cause
+	o.Remedies = steady.Remedies
+	o.Notes = steady.Notes
+	return o
+}

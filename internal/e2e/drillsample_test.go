@@ -1,0 +1,36 @@
+package e2e
+
+import (
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"spillway/internal/testutil/must"
+)
+
+// TestDrill_mendsTemplateFromSample has a service that acks an order of the wrong width, and stores nothing of it.
+func TestDrill_mendsTemplateFromSample(t *testing.T) {
+	t.Parallel()
+	long(t)
+	c := declaringService(t, "id text", `[["EGAD{{seq}}", 1], {}, {}]`, "service.done={}",
+		`service.env.INSERT=insert into orders select $1::text where length($1::text) = 15`)
+	body := filepath.Join(filepath.Dir(c.args[1]), "body")
+	must.Do(t, os.WriteFile(body+".sample", []byte(`[["EGAD74900000101", 1], {}, {}]`), 0o600))
+	c.args[0] = "drill"
+	c.args = append(c.args, "--quiet", "--only", "steady-load,duplicate-delivery", "-o", t.TempDir())
+	end := spillway(t, c)
+	first, _, _ := strings.Cut(end.stdout, "\n")
+	_, command, _ := strings.Cut(end.stdout, "run: cp ")
+	if end.code != 5 || !strings.HasSuffix(first, "no message took effect because of /0/0 in "+body) || command == "" {
+		t.Fatalf("exit %d\n%s", end.code, end.output())
+	}
+	for _, want := range []string{"stored /0/0 in orders.id (text)", "not run: steady load did not pass"} {
+		if !strings.Contains(end.stdout, want) {
+			t.Errorf("%q is missing in\n%s", want, end.stdout)
+		}
+	}
+	if got := string(must.Get(os.ReadFile(strings.Fields(command)[0]))(t)); got != `[["EGAD7490{{seq 7}}", 1], {}, {}]`+"\n" {
+		t.Errorf("the template is %s", got)
+	}
+}

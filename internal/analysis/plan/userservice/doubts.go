@@ -30,7 +30,7 @@ func whyRetriesAreUnknown(m *Model) string {
 // model does not explain, or returns "".
 func (a *Answer) compareWithOutageRuns() (difference string, err error) {
 	m := a.model
-	outages := slices.DeleteFunc(slices.Clone(m.runs), func(t plan.Throughput) bool { return outageOf(t.Run) == "" })
+	outages := slices.DeleteFunc(slices.Clone(m.runs), func(t plan.Throughput) bool { return outageOf(t.Run) == "" || isPartlyShortened(t.Result) })
 	if len(outages) == 0 {
 		a.Certainty.AddCaveat("no run had an outage, so the plan assumes that the service retries each failed message through the broker")
 	}
@@ -49,6 +49,15 @@ func (a *Answer) compareWithOutageRuns() (difference string, err error) {
 		}
 	}
 	return "", nil
+}
+
+// isPartlyShortened reports whether a run's delays stand neither for production times nor for themselves.
+func isPartlyShortened(r *result.Result) bool {
+	if r.Service == nil || r.Service.Shortened == nil {
+		return false
+	}
+	s := r.Service.Shortened
+	return s.Incomplete != "" && (len(s.Queues) > 0 || s.Expirations > 0)
 }
 
 // outageBlur is how many seconds shorter or longer an outage may be for a service, whose

@@ -35,8 +35,12 @@ func PredictRange(m *Model, s Scenario) (Range, error) {
 // atBadEnd returns a scenario with the lowest capacity that the runs allow, and with bad luck.
 func (m *Model) atBadEnd(s Scenario) Scenario { return m.withBadLuck(s.withSpeed(1 - m.curve.noise)) }
 
-// withBadLuck returns a scenario with the most failures that the runs allow, on the same few messages.
+// withBadLuck returns a scenario with the most failures that the runs allow, on the same few messages. A
+// retry that is due just as the outage ends fails too.
 func (m *Model) withBadLuck(s Scenario) Scenario {
+	if s.Outage.For > 0 && m.outage.behaviour == returnsAfterDelays {
+		s.Outage.For += outageBlur
+	}
 	s.FailShare = min(1, s.FailShare*(1+m.attempts.failShareError))
 	s.Unlucky = true
 	return s

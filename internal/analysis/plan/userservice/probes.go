@@ -150,20 +150,36 @@ func overloadProbe(n int, load plan.Load) *plan.Probe {
 }
 
 // outageProbeSets returns a short outage at a low rate, at which no backlog hides the retry delays.
-// If those may wait at the broker, they are shortened a little more than the outage, so that the run
-// has every retry that the outage takes.
 func outageProbeSets(m *Model, req *plan.Request) []string {
-	const capacityShare, maxRate, reserve = 0.1, 50, 1.3
+	const capacityShare, maxRate = 0.1, 50
 	smallest := m.curve.rows[0]
-	outage := min(probeOutage, req.Outage)
-	load := plan.Load{Arrivals: arrival.Constant, Warmup: plan.CheckWarmup, Duration: probeOutage + probeLength, Fault: outageFault(req, plan.CheckWarmup, outage)}
+	outage, scale := shortenedOutage(m, req.Outage)
+	load := plan.Load{Arrivals: arrival.Constant, Warmup: plan.CheckWarmup, Duration: max(probeOutage, outage) + probeLength, Fault: outageFault(req, plan.CheckWarmup, outage)}
 	rate := max(plan.MinCheckMessages/load.Duration.Seconds(), min(maxRate, capacityShare*smallest.RatePerSecond))
 	load.Rate = plan.RoundedUp(min(rate, smallest.RatePerSecond/2))
 	sets := runSets(smallest.Count, load, "expect.queued=any")
-	if outage < req.Outage && m.consumer() != nil {
-		sets = append(sets, timeScaleSet(plan.RoundedUp(outage.Seconds()/(reserve*req.Outage.Seconds()))))
+	if scale < 1 {
+		sets = append(sets, timeScaleSet(scale))
 	}
 	return sets
+}
+
+// shortenedOutage returns the outage of a probe, and the scale of delays that may wait at the broker. They
+// are shortened a little more than the outage, so that the run has every retry that it takes.
+func shortenedOutage(m *Model, full time.Duration) (outage time.Duration, scale float64) {
+	const (
+		reserve   = 1.3
+		minScale  = 0.02 // with less, a delay of 30 s is hardly longer than an attempt
+		maxOutage = time.Minute
+	)
+	if full <= probeOutage || m.consumer() == nil {
+		return min(full, probeOutage), 1
+	}
+	scale = plan.RoundedUp(probeOutage.Seconds() / (reserve * full.Seconds()))
+	if scale >= minScale || !m.retriesAtBroker() {
+		return probeOutage, scale
+	}
+	return min(maxOutage, seconds(minScale*reserve*full.Seconds()).Round(time.Second)), minScale
 }
 
 func timeScaleSet(scale float64) string { return "topology.time_scale=" + format.Exact(scale) }

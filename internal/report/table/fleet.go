@@ -111,6 +111,9 @@ func DemandText(p *plan.Plan) string {
 		return ""
 	}
 	u := &p.Demand.AtPeak
+	if p.Asked.RatePerSecond == 0 { // there is only a backlog
+		u = &p.Demand.AtCapacity
+	}
 	per := func(x *float64, show func(float64) string, unit string) string {
 		return Or("", x, func(x float64) string { return show(x) + unit })
 	}

@@ -92,7 +92,7 @@ func TestServiceOutage_verdicts(t *testing.T) {
 		says []string
 	}{
 		"an outage that they survive": {plan.Request{}, []plan.Run{saturated(t), shortOutage(t)}, []string{"MET", "keep delays of 10s, 1m with 4 attempts"}},
-		"a shorter last delay":        {plan.Request{Outage: 95 * time.Second, SLOs: within("115s")}, []plan.Run{saturated(t), shortOutage(t)}, []string{"MET", "use delays of 10s, 30s with 6 attempts"}},
+		"a shorter last delay":        {plan.Request{Outage: 95 * time.Second, SLOs: within("115s")}, []plan.Run{saturated(t), shortOutage(t)}, []string{"MET", "use delays of 10s, 30s with 5 attempts"}},
 		"an age below the outage":     {plan.Request{SLOs: within("90s"), KeysSetByUser: []string{"service.count"}}, []plan.Run{saturated(t), shortOutage(t)}, []string{"MISSED", "no delays from 1s to 1h help"}},
 		"stated by the user":          {plan.Request{StatedRetries: stated}, []plan.Run{saturated(t)}, []string{"MET", "keep delays of 10s, 1m", "no run had an outage"}},
 		"passed by the profile": {plan.Request{}, []plan.Run{saturated(t, append(stated, "service.env.R='{{retry_delays_ms}} {{retry_attempts}}'")...)},

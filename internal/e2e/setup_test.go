@@ -46,10 +46,42 @@ func TestSetup_migrationDirectoryTwiceIntoOneOutput(t *testing.T) {
 	}
 }
 
+// withSeed writes a seed file, and returns the setting that applies it.
+func withSeed(t *testing.T, dir, sql string) []string {
+	t.Helper()
+	must.Do(t, os.WriteFile(filepath.Join(dir, "seed.sql"), []byte(sql), 0o600))
+	return set("setup.seed=[seed.sql]")
+}
+
+// Each message needs a row of its own, as in docs/reference/setup.md.
+func TestSetup_seedsRowForEachMessage(t *testing.T) {
+	t.Parallel()
+	long(t)
+	args, dir := shortExample(t,
+		change{"order.json", "{{order}}", "{{seq}}"},
+		change{"schema.sql", "CREATE TABLE stock", "CREATE TABLE orders (id text PRIMARY KEY, status text);\nCREATE TABLE stock"},
+		change{"schema.sql", "order_id   text NOT NULL", "order_id text NOT NULL REFERENCES orders"})
+	seed := withSeed(t, dir, "INSERT INTO orders (id, status)\nSELECT 'order-' || n, 'open' FROM generate_series(0, 149) AS n;")
+	r := runProfile(t, sharedServers(t).call(slices.Concat(args, seed)...), 0)
+	if _, err := os.Stat(filepath.Join(r.dir, "seed.sql")); err != nil || r.Messages.Applied != 150 {
+		t.Errorf("%d of 150 messages applied; the kept seed: %v", r.Messages.Applied, err)
+	}
+}
+
+func TestSetup_failedSeed(t *testing.T) {
+	t.Parallel()
+	args, dir := shortExample(t)
+	end := spillway(t, sharedServers(t).call(slices.Concat(args, withSeed(t, dir, "SELECT 1;\nINSERT INTO orders VALUES (1);"))...))
+	if end.code != 6 || !strings.Contains(end.stderr, "setup.seed: seed.sql: line 2: ") || !strings.Contains(end.stderr, "the seed runs before the service starts") {
+		t.Errorf("exit %d\n%s", end.code, end.output())
+	}
+}
+
+// The seed would fail too, if it ran first.
 func TestSetup_failedCommand(t *testing.T) {
 	t.Parallel()
-	args, _ := shortExample(t)
-	end := spillway(t, sharedServers(t).call(slices.Concat(args, set("setup.command=[sh, -c, 'echo dirty version 3; exit 1']"))...))
+	args, dir := shortExample(t)
+	end := spillway(t, sharedServers(t).call(slices.Concat(args, withSeed(t, dir, "SELECT 1/0;"), set("setup.command=[sh, -c, 'echo dirty version 3; exit 1']"))...))
 	if end.code != 6 || !strings.Contains(end.stderr, "setup.command: sh failed: exit status 1") || !strings.Contains(end.stderr, "\n  dirty version 3") {
 		t.Errorf("exit %d\n%s", end.code, end.output())
 	}

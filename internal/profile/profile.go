@@ -61,7 +61,7 @@ func (p *Profile) NeedsDatabase() bool {
 		atDatabase := func(f Fault) bool {
 			return strings.HasPrefix(f.Kind, databaseFaultPrefix) || f.Target == TargetDatabase
 		}
-		return s.UsesDatabase() || s.Done.SQL != "" || len(p.Setup.SQL) > 0 || p.Network.DatabaseDelay > 0 || slices.ContainsFunc(p.Faults, atDatabase)
+		return s.UsesDatabase() || s.Done.SQL != "" || len(p.Setup.Scripts()) > 0 || p.Network.DatabaseDelay > 0 || slices.ContainsFunc(p.Faults, atDatabase)
 	}
 	return p.Inbox.Strategy != InboxNone
 }

@@ -1,7 +1,10 @@
 package profile
 
 import (
+	"maps"
 	"regexp"
+	"slices"
+	"strings"
 	"time"
 )
 
@@ -26,6 +29,21 @@ type Login struct {
 	Headers map[string]string `yaml:"headers"`
 	Body    string            `yaml:"body"`
 	Token   string            `yaml:"token"` // where the response has it; "" for nowhere
+}
+
+// TokenCookie returns the name of the cookie that is the token, or "".
+func (l *Login) TokenCookie() string {
+	if name, isCookie := strings.CutPrefix(l.Token, "cookie:"); isCookie {
+		return name
+	}
+	return ""
+}
+
+// NeedsToken reports whether the login itself must send the token, as CSRF protection demands.
+func (l *Login) NeedsToken() bool { return hasToken(l.Headers) }
+
+func hasToken(headers map[string]string) bool {
+	return slices.ContainsFunc(slices.Collect(maps.Values(headers)), TokenPlaceholder.MatchString)
 }
 
 // SendsRequests reports whether the load is HTTP requests, whose events the service publishes.

@@ -70,12 +70,15 @@ func checkResponse(v *validator) {
 }
 
 func checkLogin(v *validator) {
-	l, usesToken := &v.Request.Login, slices.ContainsFunc(slices.Collect(maps.Values(v.Request.Headers)), TokenPlaceholder.MatchString)
+	l := &v.Request.Login
+	usesToken := hasToken(v.Request.Headers)
 	v.reject("", []rejection{
 		{"request.login.url", (l.URL != "" || l.Body != "" || l.Token != "" || len(l.Headers) > 0) && !IsRequestURL(l.URL), "want an http or https URL, such as http://127.0.0.1:{{port}}/login"},
-		{"request.login.token", !isResponsePlace(l.Token), wantResponsePlace},
-		{"request.login.token", l.Token != "" && !usesToken, "is not used: add a header such as Authorization: 'Bearer {{token}}' to request.headers"},
+		{"request.login.token", !isResponsePlace(l.Token) && !headerName.MatchString(l.TokenCookie()), "want body:/path/to/field, header:NAME or cookie:NAME"},
+		{"request.login.token", l.Token != "" && !usesToken && !l.NeedsToken(), "is not used: add a header such as Authorization: 'Bearer {{token}}' to request.headers"},
 		{"request.headers", l.Token == "" && usesToken, "has {{token}}, which needs request.login.token"},
+		{"request.login.headers", l.Token == "" && l.NeedsToken(), "has {{token}}, which needs request.login.token"},
+		{"request.login.body", TokenPlaceholder.MatchString(l.Body), "cannot have {{token}}; send it in request.login.headers, as in X-CSRFToken: '{{token}}'"},
 	})
 	checkHeaderNames(v, "request.login.headers", l.Headers)
 }

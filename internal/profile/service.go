@@ -144,4 +144,8 @@ type Setup struct {
 	Definitions string   `yaml:"definitions"` // RabbitMQ definitions file; if empty, the service declares its queues
 	SQL         []string `yaml:"sql"`         // files and directories, in the order in which they are run
 	Command     []string `yaml:"command"`     // a migration tool and its arguments; runs after SQL
+	Seed        []string `yaml:"seed"`        // as SQL, but run after Command
 }
+
+// Scripts returns the entries of setup.sql and setup.seed, in the order in which they run.
+func (s *Setup) Scripts() []string { return slices.Concat(s.SQL, s.Seed) }

@@ -32,7 +32,7 @@ type File struct {
 	text   []byte // raw content; nil for a file of arrival times
 
 	captured []captured.Message // set for a file of captured messages
-	script   *migration.Script  // set for an entry of setup.sql
+	script   *migration.Script  // set for an entry of setup.sql or setup.seed
 
 	// The next three fields are for files whose copy, as stored with a run, omits or masks
 	// credentials.
@@ -107,7 +107,7 @@ func (fs Files) Describe(p *profile.Profile) (lines []string) {
 	if text := fs.bodyWarning(p).Message(); text != "" {
 		lines = append(lines, "warning: "+text)
 	}
-	for _, name := range p.Setup.SQL {
+	for _, name := range p.Setup.Scripts() {
 		if script := fs.Script(name); script != nil && !script.Verbatim() {
 			lines = append(lines, profile.Printable(name+": "+script.String()))
 		}

@@ -53,6 +53,7 @@ func renamable(p *profile.Profile) *profile.Profile {
 	clone := *p
 	clone.Load.Shape, clone.Setup.SQL = slices.Clone(p.Load.Shape), slices.Clone(p.Setup.SQL)
 	clone.Message.Versions = slices.Clone(p.Message.Versions)
+	clone.Setup.Seed = slices.Clone(p.Setup.Seed)
 	return &clone
 }
 

@@ -9,7 +9,18 @@ import (
 	"spillway/internal/profile"
 )
 
-// readScript reads a file or a directory of setup.sql. The checksum of a directory covers the names
+// scriptFiles returns the entries of setup.sql and setup.seed.
+func scriptFiles(p *profile.Profile) (files []namedFile) {
+	for i := range p.Setup.SQL {
+		files = append(files, namedFile{fmt.Sprintf("setup.sql.%d", i), &p.Setup.SQL[i]})
+	}
+	for i := range p.Setup.Seed {
+		files = append(files, namedFile{fmt.Sprintf("setup.seed.%d", i), &p.Setup.Seed[i]})
+	}
+	return files
+}
+
+// readScript reads a file or a directory of SQL. The checksum of a directory covers the names
 // and contents of the files that run.
 func readScript(path string) (File, error) {
 	script, err := migration.Read(path)
@@ -63,19 +74,19 @@ func keptScript(script *migration.Script) map[string][]byte {
 	return files
 }
 
-// Script returns the parsed script of an entry of setup.sql.
+// Script returns the parsed script of an entry of setup.sql or setup.seed.
 func (fs Files) Script(name string) *migration.Script { return fs[name].script }
 
-// checkOneDatabase reports entries of setup.sql that connect to different databases.
+// checkOneDatabase reports scripts that connect to different databases.
 func (fs Files) checkOneDatabase(p *profile.Profile, report func(path, message string)) {
 	first := ""
-	for i, name := range p.Setup.SQL {
-		switch script := fs.Script(name); {
+	for _, f := range scriptFiles(p) {
+		switch script := fs.Script(*f.name); {
 		case script == nil, script.Database == "", script.Database == first:
 		case first == "":
 			first = script.Database
 		default:
-			report(fmt.Sprintf("setup.sql.%d", i), fmt.Sprintf("%s: connects to %q, and an earlier file to %q: %v", profile.Printable(name), script.Database, first, migration.ErrTwoDatabases))
+			report(f.key, fmt.Sprintf("%s: connects to %q, and an earlier file to %q: %v", profile.Printable(*f.name), script.Database, first, migration.ErrTwoDatabases))
 		}
 	}
 }

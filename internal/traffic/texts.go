@@ -21,9 +21,7 @@ func textFiles(p *profile.Profile) []namedFile {
 	for i := range p.Message.Versions {
 		files = append(files, namedFile{fmt.Sprintf("message.versions.%d.body", i), &p.Message.Versions[i].Body})
 	}
-	for i := range p.Setup.SQL {
-		files = append(files, namedFile{fmt.Sprintf("setup.sql.%d", i), &p.Setup.SQL[i]})
-	}
+	files = append(files, scriptFiles(p)...)
 	return slices.DeleteFunc(files, func(f namedFile) bool { return *f.name == "" })
 }
 
@@ -38,7 +36,7 @@ func (fs Files) readTexts(p *profile.Profile, dir string, report func(path, mess
 			readFile = readCaptured
 		case f.name == &p.Setup.Definitions:
 			readFile = readDefinitions
-		case strings.HasPrefix(f.key, "setup.sql."):
+		case strings.HasPrefix(f.key, "setup.sql."), strings.HasPrefix(f.key, "setup.seed."):
 			readFile = readScript
 		}
 		for _, problem := range splitErrors(fs.read(*f.name, dir, readFile)) {

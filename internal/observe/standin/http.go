@@ -78,6 +78,8 @@ func (d *Dependency) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	if status, hasEffect := d.process(r, body); !hasEffect {
+		d.addHeaders(w)
+		w.Header().Del("Content-Encoding") // it describes the body of a success; Error replaces the type and the length
 		http.Error(w, http.StatusText(status), status)
 		return
 	}
@@ -92,10 +94,14 @@ func (d *Dependency) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	if json.Valid(response) {
 		w.Header().Set("Content-Type", "application/json")
 	}
+	d.addHeaders(w)
+	_, _ = w.Write(response) // the effect stands even if the caller has gone
+}
+
+func (d *Dependency) addHeaders(w http.ResponseWriter) {
 	for name, value := range d.cfg.Headers {
 		w.Header().Set(name, value)
 	}
-	_, _ = w.Write(response) // the effect stands even if the caller has gone
 }
 
 // process decides whether a request is accepted. One of the service's start-up always is, immediately.

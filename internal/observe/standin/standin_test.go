@@ -20,6 +20,7 @@ import (
 
 	"spillway/internal/envelope"
 	"spillway/internal/observe/attribution"
+	"spillway/internal/profile"
 	"spillway/internal/testutil/must"
 	"spillway/internal/validate/effects"
 )
@@ -96,6 +97,18 @@ func TestDependency_respondsAndLimitsUnzippedBody(t *testing.T) {
 	}
 	if d.Totals() != (Totals{Named: 1, TooLarge: 1}) || d.Count(8).Effects != 0 || !strings.HasPrefix(d.URL, "http://127.0.0.1:") {
 		t.Errorf("totals %+v at %s", d.Totals(), d.URL)
+	}
+}
+
+func TestDependency_refusalHasHeaders(t *testing.T) {
+	t.Parallel()
+	for status, remote := range map[int]profile.Remote{http.StatusTooManyRequests: {Busy: 1}, http.StatusServiceUnavailable: {Down: 1}} {
+		d := dependency(t, DependencyConfig{Remote: remote, Headers: map[string]string{"Retry-After": "1", "Content-Encoding": "gzip"}})
+		response, _, err := call(t, d, "POST|/||order-7") //nolint:bodyclose // call does
+		must.Do(t, err)
+		if response.StatusCode != status || response.Header.Get("Retry-After") != "1" {
+			t.Errorf("status %d with %v, want %d with Retry-After", response.StatusCode, response.Header, status)
+		}
 	}
 }
 

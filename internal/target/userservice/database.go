@@ -76,7 +76,7 @@ func (d *serviceDatabase) initialise(ctx context.Context) error {
 	if runConfig.URI, err = postgres.InDatabase(d.config.URI, d.name); err != nil {
 		return err
 	}
-	if runConfig.SearchPath, err = d.applyScripts(ctx, runConfig); err != nil {
+	if runConfig.SearchPath, err = d.applyScripts(ctx, runConfig, "setup.sql", d.env.Profile.Setup.SQL); err != nil {
 		return err
 	}
 	runConfig.Untracked = true               // only the service's work is counted
@@ -102,24 +102,34 @@ func isUndefinedTable(err error) bool {
 	return ok && refused.Code == undefinedTable
 }
 
-// applyScripts runs setup.sql, and returns the search_path that the scripts left set, on which the
-// profile's queries may rely.
-func (d *serviceDatabase) applyScripts(ctx context.Context, runConfig postgres.Config) (searchPath string, err error) {
+// applyScripts runs the scripts of a profile key in one session, and returns the search_path that they
+// left set, on which the profile's queries may rely.
+func (d *serviceDatabase) applyScripts(ctx context.Context, runConfig postgres.Config, key string, names []string) (searchPath string, err error) {
 	session := migration.NewSession(migration.Target{
 		Connect:  func(ctx context.Context) (*pgconn.PgConn, error) { return postgres.Connect(ctx, runConfig) },
 		Database: d.name, RoleMark: postgres.RoleMark(d.name),
 	})
 	defer session.Close(ctx)
-	for _, name := range d.env.Profile.Setup.SQL {
+	for _, name := range names {
 		skipped, err := session.Apply(ctx, d.env.Files.Script(name))
 		if err != nil {
-			return "", fmt.Errorf("setup.sql: %s: %w", profile.Printable(name), err)
+			return "", fmt.Errorf("%s: %s: %w", key, profile.Printable(name), err)
 		}
 		if len(skipped) > 0 {
-			d.env.Logf("setup.sql: %s", profile.Printable(name+": "+skipped.String()))
+			d.env.Logf("%s: %s", key, profile.Printable(name+": "+skipped.String()))
 		}
 	}
 	return session.SearchPath(ctx)
+}
+
+// seed runs setup.seed.
+func (d *serviceDatabase) seed(ctx context.Context) error {
+	setup := &d.env.Profile.Setup
+	_, err := d.applyScripts(ctx, d.runConfig, "setup.seed", setup.Seed)
+	if isUndefinedTable(err) && len(setup.Command) == 0 {
+		return fmt.Errorf("%w; the seed runs before the service starts, so create the table with setup.sql or setup.command", err)
+	}
+	return err
 }
 
 // Drop drops the database, connecting through another database on the same server.

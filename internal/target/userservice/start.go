@@ -63,6 +63,11 @@ func (u *System) prepareStart(ctx context.Context, c *process.Config) error {
 	if err := u.runSetupCommand(ctx, c); err != nil {
 		return err
 	}
+	if len(u.Profile.Setup.Seed) > 0 {
+		if err := u.db.seed(ctx); err != nil {
+			return target.Errorf("%w", err)
+		}
+	}
 	u.Logf("service: starting %d of %s", c.Count, filepath.Base(c.Command[0]))
 	return nil
 }

@@ -43,6 +43,10 @@ type response struct {
 	needsLogin  bool // the service may not know the session
 	onReuse     bool // its reused connection broke before any response
 	loginDenied bool
+
+	credentials *credentials  // of the request
+	proof       proof         // what the request has shown of them
+	renewal     time.Duration // the time that expired credentials have cost
 }
 
 const (
@@ -57,7 +61,8 @@ const (
 	idleTimeout = time.Second
 )
 
-// client sends requests. It follows no redirect, uses no proxy, and repeats no request.
+// client sends requests. It follows no redirect, uses no proxy, and repeats only a request whose
+// credentials were refused.
 type client struct {
 	transport *http.Transport
 	profile   *profile.Request
@@ -75,14 +80,16 @@ func newClient(r *profile.Request, login profile.Login) *client {
 	return c
 }
 
-// do sends the request that traffic.RequestTemplates has rendered as m.
-func (c *client) do(ctx context.Context, m *broker.Message) response {
+// attempt sends a request once.
+func (c *client) attempt(ctx context.Context, m *broker.Message) response {
 	ctx, cancel := context.WithTimeout(ctx, c.profile.Timeout)
 	defer cancel()
+	start := time.Now()
 	credentials, failed := c.credentials(ctx)
 	if failed != nil {
 		return *failed
 	}
+	waited := time.Since(start)
 	var reused, responded atomic.Bool
 	request, err := c.request(httptrace.WithClientTrace(ctx, &httptrace.ClientTrace{
 		GotConn:              func(info httptrace.GotConnInfo) { reused.Store(info.Reused) },
@@ -91,21 +98,29 @@ func (c *client) do(ctx context.Context, m *broker.Message) response {
 	if err != nil {
 		return response{class: orders.Unsent, status: statusRefused, detail: err.Error()}
 	}
-	credentials.addTo(request)
-	out := c.send(request)
+	shown := credentials.addTo(request)
+	out := c.send(request, credentials)
+	out.credentials = credentials
+	out.proof = shown
+	if credentials.afterExpiry {
+		out.renewal = waited
+	}
 	out.onReuse = out.status == statusBroken && reused.Load() && !responded.Load()
-	c.session.check(credentials, &out)
+	if out.status == statusBroken || out.status == statusRefused {
+		c.session.end(credentials)
+	}
 	return out
 }
 
-func (c *client) send(request *http.Request) response {
+func (c *client) send(request *http.Request, used *credentials) response {
 	r, err := c.transport.RoundTrip(request)
 	if err != nil {
 		return failure(request.Context(), err)
 	}
 	defer func() { _ = r.Body.Close() }() // the status is known
+	c.keepCookies(used, request, r)
 	out := response{class: c.classOf(r.StatusCode), status: strconv.Itoa(r.StatusCode)}
-	out.needsLogin = r.StatusCode == http.StatusUnauthorized || r.StatusCode == http.StatusForbidden && out.class == orders.Rejected
+	out.needsLogin = asksForLogin(r.StatusCode, out.class)
 	if target := targetOf(r); target != nil {
 		out.redirect = redirectTo(target)
 		if c.session.isLoginPage(target, request.URL) {
@@ -121,6 +136,11 @@ func (c *client) send(request *http.Request) response {
 	}
 	_, _ = io.CopyN(io.Discard, r.Body, maxBody) // so that the connection can be used again
 	return out
+}
+
+// asksForLogin reports whether a status may mean that the credentials do not hold.
+func asksForLogin(status int, class orders.Class) bool {
+	return status == http.StatusUnauthorized || class == orders.Rejected && (status == http.StatusForbidden || status == statusPageExpired)
 }
 
 func (c *client) classOf(status int) orders.Class {

@@ -11,6 +11,7 @@ import (
 
 	"spillway/internal/broker"
 	"spillway/internal/profile"
+	"spillway/internal/testutil/must"
 	"spillway/internal/validate/orders"
 )
 
@@ -72,6 +73,84 @@ func TestLogin_afterAResponseThatAsksForOne(t *testing.T) {
 	}
 }
 
+// The session of an hour ago is refused as the row says, and a new one is accepted.
+func TestLogin_repeatsOnlyWhatItsCredentialsSpoiled(t *testing.T) {
+	t.Parallel()
+	for name, row := range map[string]struct {
+		refusals int64 // of the old cookie
+		renews   bool  // a refusal sets a new cookie
+		age      time.Duration
+		class    orders.Class
+		status   string
+		logins   int64
+	}{
+		"expired":                 {refusals: 9, age: time.Hour, class: orders.Accepted, status: "200", logins: 1},
+		"replaced by a response":  {refusals: 9, renews: true, age: time.Hour, class: orders.Accepted, status: "200"},
+		"valid, and refused once": {refusals: 1, age: time.Hour, class: orders.Unknown, status: "401"},
+		"new, and always refused": {refusals: 9, age: -time.Hour, class: orders.Rejected, status: "401"},
+	} {
+		var logins, refusals, taken atomic.Int64
+		c, server := serve(t, "POST", time.Minute, func(w http.ResponseWriter, r *http.Request) {
+			switch {
+			case r.URL.Path == "/login":
+				logins.Add(1)
+				w.Header().Set("Set-Cookie", "s=new")
+			case r.Header.Get("Cookie") == "s=old" && refusals.Add(1) <= row.refusals:
+				if row.renews {
+					w.Header().Set("Set-Cookie", "s=new")
+				}
+				w.WriteHeader(http.StatusUnauthorized)
+			default:
+				taken.Add(1)
+			}
+		})
+		c.session.login.URL = server.URL + "/login"
+		old := &credentials{host: "127.0.0.1", at: time.Now().Add(-row.age)}
+		old.store([]*http.Cookie{{Name: "s", Value: "old"}})
+		c.session.valid.Store(old)
+		got := send(t, c, server.URL+"/orders", "")
+		if got.class != row.class || got.status != row.status || logins.Load() != row.logins || taken.Load() > 1 || got.class == orders.Accepted && got.renewal <= 0 {
+			t.Errorf("%s: %+v after %d logins, with %d orders", name, got, logins.Load(), taken.Load())
+		}
+	}
+}
+
+// Every response replaces the CSRF cookie, which each POST must repeat in a header, decoded.
+func TestLogin_followsTheCookieThatIsTheToken(t *testing.T) {
+	t.Parallel()
+	var issued atomic.Int64
+	c, server := serve(t, "POST", time.Minute, func(w http.ResponseWriter, r *http.Request) {
+		last := issued.Load()
+		if r.Method == http.MethodPost && (r.Header.Get("Cookie") != fmt.Sprintf("csrf=token%%3D%d", last) || r.Header.Get("X-Csrf") != fmt.Sprint("token=", last)) {
+			t.Errorf("%s has %v after token %d", r.URL, r.Header, last)
+		}
+		w.Header().Set("Set-Cookie", fmt.Sprintf("csrf=token%%3D%d; Path=/elsewhere; Secure", issued.Add(1)))
+	})
+	c.session.login = profile.Login{URL: server.URL + "/login", Token: "cookie:csrf", Headers: map[string]string{"X-Csrf": "{{token}}"}}
+	for range 2 {
+		send(t, c, server.URL, "", broker.Header{Key: "X-Csrf", Value: profile.TokenMark})
+	}
+	if text := c.secrets.Redact("token=1 token%3D4"); issued.Load() != 4 || strings.Contains(text, "token") {
+		t.Errorf("%d requests, want 4; masked: %s", issued.Load(), text)
+	}
+}
+
+func TestCredentials_store(t *testing.T) {
+	t.Parallel()
+	const past = "; Expires=Thu, 01 Jan 1970 00:00:01 GMT"
+	for line, want := range map[string]string{
+		"a=3": "a=3; b=2", "c=3": "a=1; b=2; c=3", "a=": "b=2", "a=3; Max-Age=0": "b=2", "a=deleted" + past: "b=2",
+		"a=3; Max-Age=9" + past: "a=3; b=2", "c=" + strings.Repeat("x", 20): "a=1; b=2",
+	} {
+		c := &credentials{maxBytes: 20}
+		c.store([]*http.Cookie{{Name: "a", Value: "1"}, {Name: "b", Value: "2"}})
+		c.store([]*http.Cookie{must.Get(http.ParseSetCookie(line))(t)})
+		if c.current.cookies != want {
+			t.Errorf("after %q: %q, want %q", line, c.current.cookies, want)
+		}
+	}
+}
+
 func TestProbe_saysWhatIsWrong(t *testing.T) {
 	t.Parallel()
 	_, server := serve(t, "POST", time.Minute, func(w http.ResponseWriter, r *http.Request) {
@@ -80,10 +159,11 @@ func TestProbe_saysWhatIsWrong(t *testing.T) {
 		}
 	})
 	for want, request := range map[string]profile.Request{
-		"the login failed: status 401": {Login: profile.Login{URL: server.URL + "/denied"}},
-		"has no cookie":                {Login: profile.Login{URL: server.URL}},
-		"has no token at body:/a":      {Login: profile.Login{URL: server.URL, Token: "body:/a"}},
-		"has no key at body:/id":       {Key: "body:/id"},
+		"the login failed: status 401":  {Login: profile.Login{URL: server.URL + "/denied"}},
+		"has no cookie":                 {Login: profile.Login{URL: server.URL}},
+		"has no token at body:/a":       {Login: profile.Login{URL: server.URL, Token: "body:/a"}},
+		"a GET of its URL has no token": {Login: profile.Login{URL: server.URL, Token: "cookie:a", Headers: map[string]string{"A": "{{token}}"}}},
+		"has no key at body:/id":        {Key: "body:/id"},
 	} {
 		request.Timeout = time.Minute
 		tracker := New(Config{Profile: &profile.Profile{Request: request}, Login: request.Login, Redact: func(s string) string { return s }})

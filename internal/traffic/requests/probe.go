@@ -88,6 +88,8 @@ func (t *Tracker) fixFor(r *response) string {
 		return "request.refusal lists that status, but no request was accepted; check request.body and setup"
 	case r.class == orders.Refused:
 		return ""
+	case r.needsLogin && t.cfg.Profile.Request.Login.URL != "" && t.cfg.Profile.Request.Login.Token == "":
+		return "the login was not enough; check request.login, and for CSRF protection see docs/reference/requests.md"
 	case r.needsLogin && t.cfg.Profile.Request.Login.URL != "":
 		return "the login was not enough; check request.login, and where request.headers has {{token}}"
 	case r.needsLogin:

@@ -110,7 +110,7 @@ func (t *Tracker) responded(a publish.Arrival, sent time.Duration, r response) {
 	w := &t.wiring
 	now := w.Clock.Now()
 	if !a.Warmup && r.class != orders.Unsent { // a timeout counts too, or an overload would look faster
-		w.Latencies.Response.Record(now - a.Scheduled)
+		w.Latencies.Response.Record(now - a.Scheduled - r.renewal)
 	}
 	w.Responded(r.class.String(), r.status)
 	w.Timeline.Requested(a.Seq, sent, now, r.status)

@@ -102,7 +102,7 @@ func (r *drillRunner) Run(ctx context.Context, job drill.Job, dir string) drill.
 	options := run.Options{
 		Profile: job.Profile, Servers: r.servers.current, RunID: newRunID(started), Dir: dir, Version: version, Revision: revision(),
 		Keep: keepPolicy(r.flags.keep, run.KeepNone), AllowHosts: r.flags.servers.allowHosts, Files: r.files, Checkout: r.checkout, Log: r.panel, Progress: r.panel.show,
-		DefaultDrain: r.defaultDrain, Pairing: job.Pairing, Reference: job.Reference, FollowUps: job.FollowUps, Drill: job.Nested,
+		DefaultDrain: r.defaultDrain, Pairing: job.Pairing, Reference: job.Reference, FollowUps: job.FollowUps, Outputs: job.Outputs, Drill: job.Nested,
 	}
 	if job.Templates != nil {
 		files, err := r.files.With(job.Templates)

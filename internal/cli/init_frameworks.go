@@ -47,7 +47,13 @@ var brokerVariables = map[string][]string{
 		`NATS_URL: "nats://{{broker_host}}:{{broker_port}}" # {{broker}} adds a login, which nats.js ignores in a URL`,
 		`STREAM: "{{stream}}"`, `CONSUMER: "{{consumer}}"`, `SUBJECTS: "{{queue}}"`, `PARKING_SUBJECT: "{{parking}}"`,
 	},
-	profile.BrokerKafka: {`KAFKA_BOOTSTRAP_SERVERS: "{{bootstrap_servers}}"`, `KAFKA_GROUP_ID: "{{group}}"`, `TOPIC: "{{queue}}"`, `PARKING_TOPIC: "{{parking}}"`},
+	profile.BrokerKafka: {
+		`KAFKA_BOOTSTRAP_SERVERS: "{{bootstrap_servers}}"`, `KAFKA_GROUP_ID: "{{group}}"`, `TOPIC: "{{queue}}"`, `PARKING_TOPIC: "{{parking}}"`,
+		// These are comments, because with them a cluster that is started for the service demands a login too.
+		"# Uncomment these for a cluster that needs a login, such as that of `spillway stack up`:",
+		`# KAFKA_SECURITY_PROTOCOL: "{{security_protocol}}"`, `# KAFKA_SASL_MECHANISM: "{{sasl_mechanism}}"`,
+		`# KAFKA_USER: "{{broker_user}}"`, `# KAFKA_PASSWORD: "{{broker_password}}"`,
+	},
 	profile.BrokerSQS: {
 		`AWS_ENDPOINT_URL: "{{broker}}"`, `AWS_REGION: "{{region}}"`, `AWS_ACCESS_KEY_ID: "{{access_key_id}}"`, `AWS_SECRET_ACCESS_KEY: "{{secret_access_key}}"`,
 		`AWS_SESSION_TOKEN: "{{session_token}}"`, `QUEUE_URL: "{{queue}}"`, `PARKING_URL: "{{parking}}"`,

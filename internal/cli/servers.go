@@ -125,7 +125,7 @@ func (a *app) acquireServers(ctx context.Context, f serverFlags, p *profile.Prof
 	}
 	chosen, err := stack.Choose(ctx, stack.Options{
 		Services: needed, Nodes: p.Topology.Nodes, Source: stack.Source(f.source), Root: f.root, Progress: log, NoDecoding: !p.Service.Configured(),
-		OptionalPrometheus: true, ForService: p.Hosted(), NoLogin: p.Hosted() && !p.Service.Uses(`broker\b`, "broker_user", "broker_password"),
+		OptionalPrometheus: true, ForService: p.Hosted(), NoLogin: p.Hosted() && !p.Service.UsesBrokerLogin(),
 	})
 	if err != nil {
 		return external, stopNothing, environmentError(err)

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"spillway/internal/analysis/series"
+	"spillway/internal/broker/admin"
 	"spillway/internal/fault"
 	"spillway/internal/observe/commits"
 	"spillway/internal/observe/publishes"
@@ -31,6 +32,8 @@ type Job struct {
 	Reference *orders.Reference
 	// FollowUps is nil unless the events of a consumer are compared with those of other runs.
 	FollowUps *publishes.Pairing
+	// Outputs is what the run learns or knows about the output topics of a user's service.
+	Outputs admin.Outputs
 	// Nested marks a reference run that a drill has asked for. That drill is still in its audit, and has the servers.
 	Nested bool
 	// IsReference marks a drill that runs only for the sake of others. Nothing of it is kept or exported.

@@ -88,6 +88,7 @@ func (s *Series) runTrial(ctx context.Context, t *task, suite *Suite, d *Service
 	job := Job{Name: d.Name, Profile: p, IsReference: d.unnamed, Trial: &Trial{Drill: d, Profile: p, CatchUp: suite.endsWhenCaughtUp(d, p)}}
 	job.Pairing = s.pairing(ctx, t, suite, d, p, longerFollows)
 	job.FollowUps = suite.followUpsOf(d, p)
+	job.Outputs = suite.outputsOf(d)
 	if p.SendsRequests() {
 		job.Reference = &suite.requests
 	}

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"spillway/internal/broker/admin"
 	"spillway/internal/observe/publishes"
 	"spillway/internal/profile"
 	"spillway/internal/result"
@@ -38,6 +39,7 @@ type Suite struct {
 	failedStart *Outcome                  // the steady-load drill, if it makes the others pointless
 	references  referenceRuns
 	followUps   *publishes.Pairing // of steady-load
+	fills       admin.Fills        // of steady-load
 	requests    orders.Reference   // of a producer
 	seed        uint64             // of poison-message, and of all drills if their writes or counts are compared
 

@@ -132,6 +132,8 @@ var keyTable = []Field{
 	{Path: "service.retry", Doc: "Queues in which messages wait for their next attempt. If empty, they are the queues that dead-letter to service.queue. Without setup.definitions, the service may declare them at any time."},
 	{Path: "service.retry[]", Doc: "Name of one retry queue.", Required: true},
 	{Path: "service.parking", Doc: "The parking queue, for messages that the service has given up on. If empty, it is the queue that service.queue dead-letters to. Without setup.definitions, the service may declare it at any time."},
+	{Path: "service.outputs", Doc: "Kafka topics, JetStream streams or SQS queues that hold only the service's output, and never a parked message or a retry. A missing message is lost, whatever they hold. On Kafka, drills recognise most such topics in steady-load."},
+	{Path: "service.outputs[]", Doc: "Name of one topic, stream or queue.", Required: true},
 	{Path: "service.committed", Doc: "With request: a read-only query whose first column contains the id of each request whose order is committed. Leave out drafts, which need no event. If empty, the run uses the service's commits, or else takes a 2xx response for a commit."},
 	{Path: "service.pending", Doc: "With request: a read-only query whose first column contains the id (or is the key) of each request whose event still waits in the outbox. Without it, a late event looks like a lost one."},
 	{Path: "service.pending_timeout", Doc: "With service.pending: the longest time for which the relay may leave an event in the outbox, as for a lease or a backoff. The drain waits that long, and an event that is still stuck then fails the run. With 0, it makes the run inconclusive.", Default: "0s", Range: from(0, maxSeconds)},

@@ -95,6 +95,16 @@ func (m *Message) attributes() (n int) {
 	return n
 }
 
+// checkOutputs rejects service.outputs on a broker whose audit has no use for it, and a queue in it.
+func checkOutputs(v *validator) {
+	s := &v.Service
+	isQueue := func(name string) bool { return name == s.Queue || name == s.Parking || slices.Contains(s.Retry, name) }
+	v.reject("", []rejection{
+		{"service.outputs", len(s.Outputs) > 0 && !v.Hosted(), "does not apply to RabbitMQ, where the run sees what the service publishes"},
+		{"service.outputs", slices.ContainsFunc(s.Outputs, isQueue), "must differ from service.queue, service.retry and service.parking"},
+	})
+}
+
 // checkMessageKey rejects message.key without partitions or message groups.
 func checkMessageKey(v *validator) {
 	v.reject(noEffect, []rejection{{"message.key", v.Message.Key != "" && v.Broker != BrokerKafka && !v.isFIFO(v.Service.Queue),

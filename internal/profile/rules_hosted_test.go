@@ -8,6 +8,7 @@ func TestHostedService(t *testing.T) {
 	parseText(t, sound+"broker: jetstream\n"+message+service+"}\n")
 	refused(t, sound+"broker: jetstream\n", map[string]string{
 		message + service + ", observe: wire}":                                         "want outside",
+		message + service + ", parking: dead, outputs: [dead]}":                        "must differ from service.queue, service.retry and service.parking",
 		message + service + ", retry: [later]}":                                        "redelivers a message from the same queue",
 		message + service + ", parking: orders}":                                       "must differ from service.queue and service.retry",
 		message + service + ", parking: a b}":                                          "want up to 200 letters",

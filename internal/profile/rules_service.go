@@ -41,6 +41,7 @@ func checkService(v *validator) {
 	})
 	v.checkTypes()
 	v.checkSetupCommand()
+	checkOutputs(v)
 	if u, err := url.Parse(s.Ready); s.Ready != ReadyConsumers && (err != nil || u.Host == "" || u.Scheme != "http" || u.User != nil) {
 		v.report("service.ready", "want %s, or a URL such as http://127.0.0.1:8080/health", ReadyConsumers)
 	}

@@ -22,6 +22,7 @@ type UserService struct {
 	Queue   string              `yaml:"queue"`   // the work queue; required
 	Retry   []string            `yaml:"retry"`   // retry queues; if empty, discovered from dead-letter settings
 	Parking string              `yaml:"parking"` // parking queue; if empty, discovered from dead-letter settings
+	Outputs []string            `yaml:"outputs"` // topics, streams or SQS queues that hold only its output
 
 	Committed      string        `yaml:"committed"`       // with a request: query for the requests whose order is committed
 	Pending        string        `yaml:"pending"`         // with a request: query for those whose event is still in the outbox
@@ -106,6 +107,11 @@ func (d *Done) CountsEffects() bool { return d.Effects != "" || d.Event.Exchange
 
 // UsesDatabase reports whether the service is given the run's PostgreSQL.
 func (s *UserService) UsesDatabase() bool { return s.Uses("postgres", "jdbc") }
+
+// UsesBrokerLogin reports whether the service is given the login of a broker other than RabbitMQ.
+func (s *UserService) UsesBrokerLogin() bool {
+	return s.Uses(`broker\b`, "broker_user", "broker_password")
+}
 
 // Uses reports whether a variable or a configuration file of the service has a placeholder whose
 // name starts with one of the prefixes. A template that has not been read may have any.

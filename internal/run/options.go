@@ -13,6 +13,7 @@ import (
 	"io"
 	"time"
 
+	"spillway/internal/broker/admin"
 	"spillway/internal/broker/drivers"
 	"spillway/internal/event"
 	"spillway/internal/observe/commits"
@@ -105,6 +106,8 @@ type Options struct {
 	Reference *orders.Reference
 	// FollowUps has the events of a consumer compared with those of steady-load. It is nil outside drills.
 	FollowUps *publishes.Pairing
+	// Outputs is what a drill learns or knows about the output topics of a user's service.
+	Outputs admin.Outputs
 
 	// Hooks for an independent audit; both may be nil. Publishes is an additional observer of the
 	// load. Judged is called after the verdict, before the result is saved or anything is removed.

@@ -46,6 +46,7 @@ type Env struct {
 	Pairing       *commits.Pairing   // see run.Options
 	Reference     *orders.Reference  // the same
 	FollowUps     *publishes.Pairing // the same
+	Outputs       admin.Outputs      // what a drill learns or knows of them
 	Counts        bool               // the same
 	PairSeed      uint64             // the same
 

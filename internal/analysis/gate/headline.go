@@ -74,7 +74,7 @@ func (r *Report) known() string {
 }
 
 // judgeKeys say what a service must do. Each side has its own, since they name its tables.
-var judgeKeys = []string{"service.writes", "service.done", "service.discards_invalid", "service.late_events", "service.best_effort"}
+var judgeKeys = []string{"service.writes", "service.done", "service.discards_invalid", "service.late_events", "service.best_effort", "service.outputs"}
 
 // editedJudge returns a clause if the candidate was drilled by other rules than the baseline's, or "".
 func (r *Report) editedJudge() string {

@@ -26,7 +26,7 @@ func TestFindStrays_doubtsOnlyWhatMayBeMissing(t *testing.T) {
 		"a random id in a new place": {body: "01a2b4a6-90e1-7c3e-8f0c-9b41d27e55a0", own: true, incomplete: true},
 		"no id in an old place":      {body: "text"},
 	} {
-		c, err := admin.FindStrays(t.Context(), admin.ScopeOf("run"), admin.Contents{}, func(_ context.Context, s *admin.Strays) error {
+		c, err := admin.FindStrays(t.Context(), admin.ScopeOf("run"), admin.Contents{}, admin.Outputs{}, func(_ context.Context, s *admin.Strays) error {
 			s.Add("topic t", row.own, []byte(row.body))
 			return nil
 		})
@@ -39,7 +39,7 @@ func TestFindStrays_doubtsOnlyWhatMayBeMissing(t *testing.T) {
 
 func TestFindStrays_incompleteIfSearchFails(t *testing.T) {
 	t.Parallel()
-	_, err := admin.FindStrays(t.Context(), admin.ScopeOf("run"), admin.Contents{}, func(context.Context, *admin.Strays) error { return context.DeadlineExceeded })
+	_, err := admin.FindStrays(t.Context(), admin.ScopeOf("run"), admin.Contents{}, admin.Outputs{}, func(context.Context, *admin.Strays) error { return context.DeadlineExceeded })
 	if !errors.Is(err, admin.ErrIncomplete) {
 		t.Errorf("error %v, want %v", err, admin.ErrIncomplete)
 	}

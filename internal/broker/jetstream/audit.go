@@ -60,7 +60,7 @@ func (ns *namespace) Read(ctx context.Context, queues []string, missing func(map
 		return contents, err
 	}
 	if l := ns.driver.scope.layout; l != nil && l.plan.Hosted && missing(a.found) {
-		return admin.FindStrays(ctx, ns.Scope(), contents, ns.searchStreams)
+		return admin.FindStrays(ctx, ns.Scope(), contents, ns.outputs, ns.searchStreams)
 	}
 	return contents, nil
 }

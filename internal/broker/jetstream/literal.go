@@ -125,7 +125,7 @@ func (ns *namespace) readLiteral(ctx context.Context, queues []string, missing f
 	case missing == nil || !missing(contents.Found):
 		return contents, nil
 	}
-	return admin.FindStrays(ctx, ns.Scope(), contents, func(ctx context.Context, strays *admin.Strays) error {
+	return admin.FindStrays(ctx, ns.Scope(), contents, ns.outputs, func(ctx context.Context, strays *admin.Strays) error {
 		return ns.searchSubjects(ctx, consumers, strays)
 	})
 }

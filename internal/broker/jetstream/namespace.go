@@ -22,6 +22,7 @@ type namespace struct {
 
 	service  *service // nil unless this process has provisioned a hosted plan
 	provided []string // the streams that the run has created for a literal plan
+	outputs  admin.Outputs
 }
 
 var _ admin.Namespace = (*namespace)(nil)

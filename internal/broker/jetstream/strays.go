@@ -84,3 +84,8 @@ func (ns *namespace) eachSince(ctx context.Context, info *jetstream.StreamInfo, 
 	}
 	return nil
 }
+
+// SetOutputs implements admin.Searching. Only the declared ones count, since a stream can mix output with dead letters.
+func (ns *namespace) SetOutputs(outputs admin.Outputs) {
+	ns.outputs = admin.Outputs{Declared: outputs.Declared}
+}

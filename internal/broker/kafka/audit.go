@@ -36,13 +36,17 @@ func (ns *namespace) Read(ctx context.Context, queues []string, missing func(map
 		return admin.Contents{}, fmt.Errorf("audit: %w", err)
 	}
 	contents := admin.Contents{Found: a.found}
-	if !hosted || !missing(a.found) {
+	if !hosted {
+		return contents, nil
+	}
+	if !missing(a.found) {
+		admin.LearnOutputs(ctx, ns.Scope(), ns.outputs, ns.searchTopics)
 		return contents, nil
 	}
 	for t := range s.open {
 		return contents, fmt.Errorf("%w: a transaction in %s is still open; make the service commit or abort it before it exits", admin.ErrIncomplete, a.queueNames[t.topic])
 	}
-	return admin.FindStrays(ctx, ns.Scope(), contents, ns.searchTopics)
+	return admin.FindStrays(ctx, ns.Scope(), contents, ns.outputs, ns.searchTopics)
 }
 
 // audit is the state of one read of several queues.

@@ -23,6 +23,7 @@ type namespace struct {
 	topics Topics
 
 	endsBefore kadm.ListedOffsets // for a user's service: the end offsets of the other topics when the run began
+	outputs    admin.Outputs
 }
 
 var _ admin.Namespace = (*namespace)(nil)

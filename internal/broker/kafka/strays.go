@@ -49,13 +49,14 @@ func (ns *namespace) searchTopics(ctx context.Context, strays *admin.Strays) err
 	if err != nil {
 		return err
 	}
+	if len(ends) > 0 && strays.JudgesOutput() {
+		if err := ns.client.retry(ctx, func(c *adminConn) error { return c.eachConsumedTopic(ctx, strays.Consumed) }); err != nil {
+			return err
+		}
+	}
 	own := func(topic string) bool { return ns.endsBefore[topic] == nil }
 	s := newScan(func(m *kgo.Record, _ *backlog) {
-		parts := [][]byte{m.Key, m.Value}
-		for _, h := range m.Headers {
-			parts = append(parts, h.Value)
-		}
-		strays.Add("topic "+m.Topic, own(m.Topic), parts...)
+		strays.AddRecord(m.Topic, own(m.Topic), strayOf(m))
 	})
 	s.unreadable = func(topic string) {
 		if own(topic) {
@@ -74,3 +75,36 @@ func (ns *namespace) searchTopics(ctx context.Context, strays *admin.Strays) err
 	})
 	return s.run(ctx, ns.driver)
 }
+
+// strayOf joins the values of headers with one name.
+func strayOf(m *kgo.Record) *admin.Record {
+	r := &admin.Record{Key: m.Key, Value: m.Value, Headers: map[string][]byte{}}
+	for _, h := range m.Headers {
+		r.Headers[h.Key] = append(r.Headers[h.Key], h.Value...)
+	}
+	return r
+}
+
+// eachConsumedTopic calls each for the topics that a group subscribes to, or has committed an offset in. It
+// leaves out the groups that the login may not describe, which are not the service's.
+func (c *adminConn) eachConsumedTopic(ctx context.Context, each func(topic string)) error {
+	listed, err := c.admin.ListGroups(ctx)
+	if err != nil {
+		return apiError("list groups", err)
+	}
+	for _, commits := range c.admin.FetchManyOffsets(ctx, listed.Groups()...) {
+		for topic := range commits.Fetched {
+			each(topic)
+		}
+	}
+	subscribed, _ := c.subscriptions(ctx) // as in checkIsolated
+	for _, topics := range subscribed {
+		for _, topic := range topics {
+			each(topic)
+		}
+	}
+	return ctx.Err()
+}
+
+// SetOutputs implements admin.Searching.
+func (ns *namespace) SetOutputs(outputs admin.Outputs) { ns.outputs = outputs }

@@ -87,4 +87,14 @@ func strays(t *testing.T, uri string) {
 	brokertest.CheckDoubt(t, s, s.plan, "wrote missing messages to topic older")
 	write("newer", "without an id")
 	brokertest.CheckDoubt(t, s, s.plan, "may have written to topic newer")
+
+	searching, learnt := s.Namespace.(admin.Searching), admin.Fills{}
+	searching.SetOutputs(admin.Outputs{Learnt: learnt})
+	must.Get(s.Read(ctx, s.plan.QueueNames(), func(map[string][]admin.Stored) bool { return false }))(t)
+	searching.SetOutputs(admin.Outputs{Declared: []string{"older"}, Steady: learnt.Filled(4), BodyBytes: 1000})
+	brokertest.CheckDoubt(t, s, s.plan, "")
+	var read kadm.Offsets
+	read.AddOffset("newer", 0, 1, -1)
+	must.Do(t, cluster.CommitAllOffsets(ctx, "second-stage", read))
+	brokertest.CheckDoubt(t, s, s.plan, "outputs: [newer]")
 }

@@ -67,7 +67,7 @@ func (ns *namespace) Read(ctx context.Context, queues []string, missing func(fou
 		case !anyMissing && !a.mayHideHandled():
 			return admin.Contents{Found: a.found}, nil
 		case done && doubt == "" && a.hosted:
-			return admin.FindStrays(ctx, ns.Scope(), admin.Contents{Found: a.found}, ns.searchQueues)
+			return admin.FindStrays(ctx, ns.Scope(), admin.Contents{Found: a.found}, ns.outputs, ns.searchQueues)
 		case done && doubt == "":
 			return admin.Contents{Found: a.found}, nil
 		case done:

@@ -26,6 +26,7 @@ type namespace struct {
 	quiescent atomic.Bool // set by MarkQuiescent: no retry is waiting for its delay
 
 	countsBefore map[string]int // for a user's service: the counts of the other queues when the run began
+	outputs      admin.Outputs
 }
 
 var _ admin.Namespace = (*namespace)(nil)

@@ -84,3 +84,8 @@ func (ns *namespace) searchQueues(ctx context.Context, strays *admin.Strays) err
 	}
 	return errors.Join(err, ctx.Err())
 }
+
+// SetOutputs implements admin.Searching. Only the declared ones count, since the queues are not read.
+func (ns *namespace) SetOutputs(outputs admin.Outputs) {
+	ns.outputs = admin.Outputs{Declared: outputs.Declared}
+}

@@ -77,13 +77,10 @@ var providedText = map[topology.Provided]string{
 // with the next of the provisions.
 func (u *System) startHosted(ctx context.Context, c process.Config) (*process.Service, error) {
 	hosting := u.Namespace.(admin.Hosting)
-	s, first := startAdopted(ctx, c, hosting)
 	if u.Plan.Literal == nil {
-		if _, astray := errors.AsType[admin.AstrayError](first); astray || u.Profile.Broker == profile.BrokerJetStream && mayNotFit(first) && !crashedByItself(first, c.Dir) {
-			first = fmt.Errorf("%w; %s", first, sharedRemedy(u.Profile.Broker))
-		}
-		return s, first
+		return u.startShared(ctx, c, hosting)
 	}
+	s, first := startAdopted(ctx, c, hosting)
 	err, last := first, ""
 	for _, what := range provisions(u.Profile, u.Plan.Literal)[1:] {
 		if !mayNotFit(err) {
@@ -100,6 +97,29 @@ func (u *System) startHosted(ctx context.Context, c process.Config) (*process.Se
 		err = fmt.Errorf("%w; started again %s: %w", first, last, err)
 	}
 	return s, err
+}
+
+const missingKafkaLogin = "this Kafka needs a login, but the profile gives the service none; " +
+	"add {{security_protocol}}, {{sasl_mechanism}}, {{broker_user}} and {{broker_password}} to service.env, or run without --uri and after `spillway stack down`"
+
+// startShared starts the service on a broker that others use. One without the run's login is still started,
+// since it may have a login of its own.
+func (u *System) startShared(ctx context.Context, c process.Config, hosting admin.Hosting) (*process.Service, error) {
+	address, _ := hosting.Address()
+	lacksLogin := u.Profile.Broker == profile.BrokerKafka && address.User != nil && !u.Profile.Service.UsesBrokerLogin()
+	if lacksLogin {
+		u.Logf("warning: %s", missingKafkaLogin)
+	}
+	s, err := startAdopted(ctx, c, hosting)
+	_, astray := errors.AsType[admin.AstrayError](err)
+	switch {
+	case astray, u.Profile.Broker == profile.BrokerJetStream && mayNotFit(err) && !crashedByItself(err, c.Dir):
+		return nil, fmt.Errorf("%w; %s", err, sharedRemedy(u.Profile.Broker))
+	case err != nil && lacksLogin && ctx.Err() == nil:
+		return nil, fmt.Errorf("%s; %w", missingKafkaLogin, err)
+	default:
+		return s, err
+	}
 }
 
 // mayNotFit reports whether a start may have failed because of what the service found on the broker.
@@ -153,6 +173,16 @@ func (a *adoption) poll(ctx context.Context) error {
 	err := a.ready(ctx)
 	a.done.Store(err == nil)
 	return err
+}
+
+// setOutputs tells the audit which places hold the service's output.
+func (u *System) setOutputs() {
+	if namespace, searches := u.Namespace.(admin.Searching); searches {
+		outputs := u.Outputs
+		outputs.Declared = u.Profile.Service.Outputs
+		outputs.BodyBytes = u.Files.BodyBytes(u.Profile)
+		namespace.SetOutputs(outputs)
+	}
 }
 
 // startCounting starts to count deliveries on a broker without a wire observer. It may point address at a proxy.

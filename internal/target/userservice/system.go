@@ -337,6 +337,7 @@ func (u *System) ReadQueues(ctx context.Context, o *lifecycle.Outcome, truth *ac
 	case u.vhost != nil:
 		u.readVhost(ctx, u.vhost, truth)
 	default:
+		u.setOutputs()
 		u.ReadPlanQueues(ctx, &u.wiring, truth)
 	}
 	if u.producer != nil {

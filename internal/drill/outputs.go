@@ -1,0 +1,24 @@
+package drill
+
+import (
+	"spillway/internal/broker/admin"
+	"spillway/internal/validate/trial"
+)
+
+// outputsOf returns what a drill learns or knows about the topics that hold the service's output. Steady-load
+// shows them only if each of its messages took effect; otherwise they may hold those that did not.
+func (s *Suite) outputsOf(d *ServiceDrill) admin.Outputs {
+	if d.Name == trial.SteadyLoad {
+		s.fills = admin.Fills{}
+		return admin.Outputs{Learnt: s.fills}
+	}
+	steady := s.results[trial.SteadyLoad]
+	if steady == nil {
+		return admin.Outputs{}
+	}
+	m := &steady.Messages
+	if m.Applied < m.Offered || m.WithoutEffect != nil && *m.WithoutEffect > 0 {
+		return admin.Outputs{}
+	}
+	return admin.Outputs{Steady: s.fills.Filled(m.Offered)}
+}

@@ -47,6 +47,14 @@ func TestDeclared_checksRoute(t *testing.T) {
 	}
 }
 
+func TestDeclared_checksEachKey(t *testing.T) {
+	t.Parallel()
+	_, err := Declared([]byte(declaredExport), Path{Exchange: "shop", Work: "work", EachKey: true}, []string{"order.created", "paid"})
+	if err == nil || !strings.Contains(err.Error(), `no route for the key "paid"`) {
+		t.Error(err)
+	}
+}
+
 func TestQuoteNames_truncatesAndQuotes(t *testing.T) {
 	t.Parallel()
 	if got, want := QuoteNames([]string{"a\n", "b\u0085", "c", "d"}, 2), `"a\n", "b\u0085" and 2 more`; got != want {

@@ -183,6 +183,22 @@ func TestLog_timesOfSeveralCommits(t *testing.T) {
 	}
 }
 
+func TestLog_partialWithinItsType(t *testing.T) {
+	t.Parallel()
+	log, tx := NewLog(&rows.Rules{}), NewTransaction(namesOfRun(nil))
+	log.TypeOf = func(seq int64) int { return int(seq % 2) }
+	for seq, table := range []string{"orders", "payments", "orders", "payments", "orders", "inbox"} {
+		tx.Add(insert(table, int64(seq)))
+		log.Add(tx, time.Time{})
+		tx.Reset()
+	}
+	for p := range log.Named() {
+		if p.Partial != (p.Seq == 5) {
+			t.Errorf("%+v", p)
+		}
+	}
+}
+
 func TestTransaction_memoryDoesNotGrowWithRows(t *testing.T) { //nolint:paralleltest // it measures the heap
 	heap := func() uint64 {
 		var m runtime.MemStats

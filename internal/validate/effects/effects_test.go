@@ -24,6 +24,7 @@ type effectsRun struct {
 	busy       bool // effects appeared until the service was stopped
 	err        error
 	doubt      string
+	typeOf     func(seq int64) int
 }
 
 func (r *effectsRun) count(seq int64) (c Count) {
@@ -62,7 +63,7 @@ func (r *effectsRun) judge() string {
 		truth.Stored(2, account.InTier)
 	}
 	log := account.Log{Offered: 3, Entry: func(int64) account.Entry { return account.Entry{Offered: true, Outcome: broker.Confirmed} }}
-	j := Judge(Evidence{Profile: p, Sources: []Source{s}, Messages: log, Leading: !r.inbox, IsBad: func(seq int64) bool { return r.bad && seq == 2 }}, truth)
+	j := Judge(Evidence{Profile: p, Sources: []Source{s}, Messages: log, Leading: !r.inbox, TypeOf: r.typeOf, IsBad: func(seq int64) bool { return r.bad && seq == 2 }}, truth)
 	a := log.Account(truth)
 	var facts []string
 	for i, n := range []int64{a.Lost, a.DuplicateEffects, a.MissingEffects, a.WithoutEffect, int64(len(a.Unaudited))} {

@@ -34,6 +34,13 @@ func useCommandVariable(flags *pflag.FlagSet, command, name string) {
 	f.Usage += " ($" + variableOf(f) + ")"
 }
 
+const wholeVariableAnnotation = "spillway-whole-variable"
+
+// keepVariableWhole makes the variable of a repeatable flag one value, which may have spaces and commas.
+func keepVariableWhole(flags *pflag.FlagSet, name string) {
+	_ = flags.SetAnnotation(name, wholeVariableAnnotation, []string{"true"}) // fails only for an unknown flag
+}
+
 // addJSONFlag adds --json to a command that was released without it.
 func addJSONFlag(cmd *cobra.Command, command string, asJSON *bool, usage string) {
 	cmd.Flags().BoolVar(asJSON, "json", false, usage)
@@ -91,7 +98,7 @@ var errBadVariable = errors.New("invalid value")
 // secret: secrets go into string flags, which reject no value.
 func setFromVariable(flags *pflag.FlagSet, f *pflag.Flag, variable, text string) error {
 	values := []string{text}
-	if repeatable(f) {
+	if repeatable(f) && f.Annotations[wholeVariableAnnotation] == nil {
 		values = splitList(text)
 	}
 	for _, value := range values {

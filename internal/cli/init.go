@@ -22,8 +22,8 @@ type initFlags struct {
 	servers   serverFlags
 	queue     string
 	broker    string
-	message   string // file with a sample
-	request   string // URL; "" for a consumer
+	messages  []string // files with samples
+	request   string   // URL; "" for a consumer
 	running   bool
 	framework string
 	uriSet    bool // --uri was set; the broker is queried only then
@@ -43,6 +43,7 @@ editor. The files go into DIR, or the current directory. Existing files are neve
 --queue alone drafts a consumer in any language, on the broker of --broker. With --request, the load
 is HTTP requests to a producer, whose events must reach that queue. With --framework, the message
 has that framework's envelope. --message takes a sample, and proposes its id and its key.
+Repeat it for the messages that one order gets in sequence, such as created, paid and shipped.
 
 No server is needed. With --uri, init also exports the queue definitions from RabbitMQ. It changes
 nothing on the broker.
@@ -52,6 +53,7 @@ Exit codes:
   2    invalid flags or arguments
   6    environment error`,
 		Example: `  spillway init --queue orders --message sample.json load
+  spillway init --queue orders --message created.json --message paid.json load
   spillway init --queue orders --broker kafka load
   spillway init --queue shipping --request 'http://127.0.0.1:{{port}}/orders' load
   spillway init --framework celery load
@@ -67,7 +69,8 @@ Exit codes:
 	cmd.Flags().StringVar(&f.queue, "queue", "", "`name` of the queue that the service consumes; celery and dramatiq have a default")
 	cmd.Flags().StringVar(&f.framework, "framework", "", "`name` of the service's framework: "+strings.Join(frameworkNames(), ", "))
 	cmd.Flags().StringVar(&f.broker, "broker", profile.BrokerRabbitMQ, "broker `name`: rabbitmq, jetstream, kafka or sqs")
-	cmd.Flags().StringVar(&f.message, "message", "", "`file` with one JSON message, or the body of a request")
+	cmd.Flags().StringArrayVar(&f.messages, "message", nil, "`file` with one JSON message, or the body of a request; repeatable")
+	keepVariableWhole(cmd.Flags(), "message")
 	cmd.Flags().StringVar(&f.request, "request", "", "send HTTP requests to this `URL` instead of messages; {{port}} is a free port")
 	for _, name := range []string{"broker", "message", "request"} {
 		useCommandVariable(cmd.Flags(), "init", name)
@@ -87,6 +90,7 @@ func (a *app) init(ctx context.Context, dir string, f *initFlags) error {
 	if err != nil {
 		return usageError(err)
 	}
+	f.messages = slices.DeleteFunc(f.messages, func(name string) bool { return name == "" }) // it means no sample
 	queue := cmp.Or(f.queue, fw.queue)
 	if err := cmp.Or(f.checkQueue(fw, queue), f.checkCombination(fw)); err != nil {
 		return usageError(fmt.Errorf("%w: %w", errFlag, err))
@@ -94,13 +98,13 @@ func (a *app) init(ctx context.Context, dir string, f *initFlags) error {
 	d := newDraft(fw, queue, f.running)
 	d.URL = f.request
 	d.useBroker(f.broker)
-	if f.message != "" {
+	if len(f.messages) > 0 {
 		service := sample.Service{Subject: path.Base(cmp.Or(f.request, queue)), Running: f.running}
-		s, err := interruptible(a, func() (sample.Draft, error) { return sample.Read(f.message, service) })
+		drafts, err := interruptible(a, func() ([]sample.Draft, error) { return sample.ReadAll(f.messages, service) })
 		if err != nil {
-			return usageError(fmt.Errorf("--message %s: %w", profile.Printable(f.message), err))
+			return usageError(fmt.Errorf("--message %w", err))
 		}
-		d.useSample(s)
+		d.useSamples(drafts)
 	}
 	if f.uriSet && f.broker == profile.BrokerRabbitMQ {
 		plan, err := a.exportPlan(ctx, queue, f)
@@ -140,7 +144,9 @@ func (f *initFlags) checkCombination(fw framework) error {
 		return errors.New("--request cannot be combined with --framework or --running, which describe a consumer")
 	case f.request != "" && !profile.IsRequestURL(f.request):
 		return errors.New("--request: want an http or https URL without a login, such as http://127.0.0.1:{{port}}/orders")
-	case f.message != "" && f.framework != "" && !strings.Contains(fw.body, fillPayload):
+	case f.request != "" && len(f.messages) > 1:
+		return errors.New("--request takes one --message, the body of every request")
+	case len(f.messages) > 0 && f.framework != "" && !strings.Contains(fw.body, fillPayload):
 		return fmt.Errorf("a message of %s has the arguments of a call, not a payload; omit --message, and fill in message.json", f.framework)
 	default:
 		return nil

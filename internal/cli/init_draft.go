@@ -6,6 +6,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"io"
 	"io/fs"
 	"os"
 	"path/filepath"
@@ -28,14 +29,19 @@ type draft struct {
 	Parking        string
 	ParkingUnknown string
 	Running        bool
-	Broker         string   // "" for RabbitMQ
-	URL            string   // of the requests; "" for a consumer
-	notes          []string // about the sample; nil without one
-	sample         string   // unchanged; "" without one
+	Broker         string      // "" for RabbitMQ
+	URL            string      // of the requests; "" for a consumer
+	Bodies         []draftBody // one, or those of message.versions
 
 	FromBroker  bool
 	definitions []byte
 	allQueues   []string // all queues of the virtual host
+}
+
+// draftBody is the template of one type of message. Without a sample, it has no notes.
+type draftBody struct {
+	sample.Draft
+	Name string // of its file
 }
 
 // newDraft returns the draft of a service that declares its own queues.
@@ -43,6 +49,7 @@ func newDraft(f framework, queue string, running bool) *draft {
 	d := &draft{Framework: f, Queue: queue, Route: topology.Binding{Key: queue}, Running: running} // via the default exchange
 	name, _ := asJSON(queue)                                                                       // a string has no error
 	d.Framework.body = strings.ReplaceAll(f.body, "<queue>", name)
+	d.Bodies = []draftBody{{Name: draftMessage, Draft: sample.Draft{Body: d.Framework.body}}}
 	if f.retrySuffix != "" {
 		d.Retry, d.Parking = []string{queue + f.retrySuffix}, queue+f.parkingSuffix
 	}
@@ -57,18 +64,23 @@ func (d *draft) useBroker(name string) {
 	}
 }
 
-// useSample makes a sample the body, or the payload of the framework's envelope, which has the id.
-func (d *draft) useSample(s sample.Draft) {
-	d.notes = s.Notes
-	d.sample = s.Sample
-	if strings.Contains(d.Framework.body, fillPayload) {
-		d.Framework.body = strings.Replace(d.Framework.body, fillPayload, s.Body, 1)
-		return
+// useSamples makes each sample a body, or the payload of the framework's envelope, which has the id.
+func (d *draft) useSamples(samples []sample.Draft) {
+	hasEnvelope := strings.Contains(d.Framework.body, fillPayload)
+	d.Bodies = nil
+	for i, s := range samples {
+		body := draftBody{Name: draftMessage, Draft: s}
+		if len(samples) > 1 {
+			body.Name = fmt.Sprintf("message-%d.json", i+1)
+		}
+		if hasEnvelope {
+			body.Body = strings.Replace(d.Framework.body, fillPayload, s.Body, 1)
+		}
+		d.Bodies = append(d.Bodies, body)
 	}
-	d.Framework.body = s.Body
-	if s.IDPlace != "" && d.URL == "" {
-		d.Framework.ID, _ = asJSON(s.IDPlace) // a string has no error
-		d.Framework.DoneHint = "{{id}} in message.json"
+	if place := sample.SharedIDPlace(samples); place != "" && !hasEnvelope && d.URL == "" {
+		d.Framework.ID, _ = asJSON(place) // a string has no error
+		d.Framework.DoneHint = "{{id}} in " + d.Bodies[0].Name
 	}
 }
 
@@ -117,7 +129,11 @@ type draftFile struct {
 	text []byte
 }
 
-const draftProfile, draftSchema = "spillway.yaml", "spillway.schema.json"
+const (
+	draftProfile = "spillway.yaml"
+	draftSchema  = "spillway.schema.json"
+	draftMessage = "message.json"
+)
 
 // files returns the profile and the files that it refers to.
 func (d *draft) files() ([]draftFile, error) {
@@ -126,9 +142,15 @@ func (d *draft) files() ([]draftFile, error) {
 		return nil, err
 	}
 	var err error
-	files := []draftFile{{draftProfile, text.Bytes()}, {"message.json", []byte(d.Framework.body + "\n")}, {draftSchema, profile.Schema()}}
-	if d.sample != "" && d.URL == "" {
-		files = append(files, draftFile{sample.FileOf("message.json"), []byte(d.sample + "\n")})
+	files := []draftFile{{draftProfile, text.Bytes()}}
+	for _, b := range d.Bodies {
+		files = append(files, draftFile{b.Name, []byte(b.Body + "\n")})
+	}
+	files = append(files, draftFile{draftSchema, profile.Schema()})
+	for _, b := range d.Bodies {
+		if b.Sample != "" && d.URL == "" {
+			files = append(files, draftFile{sample.FileOf(b.Name), []byte(b.Sample + "\n")})
+		}
 	}
 	if d.FromBroker && !d.Running {
 		err = json.Indent(&definitions, d.definitions, "", "  ")
@@ -177,7 +199,14 @@ message:
   exchange: {{json .Route.Exchange}}{{if not .Route.Exchange}} # the default exchange, which routes by queue name{{end}}
   routing_key: {{json .Route.Key}}{{if .KeyIsPattern}} # this is a binding pattern: replace it with a matching key{{end}}
 {{- end}}
+{{- if eq (len .Bodies) 1}}
   body: message.json # as your producer sends it
+{{- else}}
+  versions: # the messages of each order; an item may have its own routing_key, properties and headers
+{{- range .Bodies}}
+    - {body: {{.Name}}}
+{{- end}}
+{{- end}}
   properties: {{.Framework.Properties}}
 {{- with .Framework.Headers}}
   headers: {{.}}
@@ -224,7 +253,7 @@ topology: {isolation: predeclared} # use the existing queues unchanged
 {{else}}
 {{- if not .URL}}
   # The run reads the service's commits. It finds a message in them by its id ({{.Framework.DoneHint}}),
-  # or by a key of message.json such as order-{{"{{seq}}"}}.
+  # or by a key of {{(index .Bodies 0).Name}} such as order-{{"{{seq}}"}}.
   # Name the tables or columns that are business effects, and those that are only bookkeeping:
   # writes: {effects: [reservations, stock.reserved], ignore: [audit_log]}
 {{- end}}
@@ -267,14 +296,24 @@ func (a *app) writeDraft(dir string, d *draft) error {
 	if unassigned := d.Unassigned(); unassigned != "" {
 		fmt.Fprintf(a.stdout, "Queues without a role: %s. List the service's retry and error queues in service.retry and service.parking\n", unassigned)
 	}
-	todo, next := "Put a sample of your messages into message.json", "drill"
+	todo := d.printNotes(a.stdout)
+	next := "drill"
 	if d.Running {
 		next = "run --uri URI"
 	}
-	if d.notes != nil {
-		todo = "Check message.json"
-		fmt.Fprintf(a.stdout, "In message.json:\n  %s\n", strings.Join(d.notes, "\n  "))
-	}
 	fmt.Fprintf(a.stdout, "%s and fill in the empty values of the profile. Then:\n  spillway profile validate %[2]s\n  spillway %[3]s %[2]s\n", todo, profile.ShellPath(path), next)
 	return nil
+}
+
+// printNotes prints what was replaced in the samples, and returns what the user has to do about the bodies.
+func (d *draft) printNotes(w io.Writer) (todo string) {
+	if d.Bodies[0].Notes == nil {
+		return "Put a sample of your messages into " + draftMessage
+	}
+	var names []string
+	for _, b := range d.Bodies {
+		names = append(names, b.Name)
+		fmt.Fprintf(w, "In %s:\n  %s\n", b.Name, strings.Join(b.Notes, "\n  "))
+	}
+	return "Check " + strings.Join(names, ", ")
 }

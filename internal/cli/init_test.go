@@ -55,6 +55,30 @@ func TestInit_validateNamesMissingKeysOfDraft(t *testing.T) {
 	}
 }
 
+func TestInit_severalSamples(t *testing.T) {
+	t.Parallel()
+	dir := t.TempDir()
+	args := []string{"init", "--queue", "orders", dir}
+	for _, name := range []string{"created", "paid"} {
+		path := filepath.Join(dir, name+".json")
+		writeTestFile(t, path, `{"event_id": "`+sampleUUID+`", "order_id": "o-1", "type": "`+name+`"}`)
+		args = append(args, "--message", path)
+	}
+	_, out, errs := runCommand(t, "", args...)
+	wantAll(t, out+errs, "In message-2.json:\n  /order_id is now o-{{order}}")
+	_, out, errs = runCommand(t, "", "profile", "show", filepath.Join(dir, draftProfile), "--set", "service.command=[x]")
+	wantAll(t, out+errs, "versions: 2\n", "body: message-1.json", "body: message-2.json", `id: "body:/event_id"`)
+}
+
+func TestInit_variableNamesOneFile(t *testing.T) {
+	t.Parallel()
+	flags := (&app{getenv: func(string) string { return "" }}).newInit().Flags()
+	must.Do(t, setFromVariable(flags, flags.Lookup("message"), "SPILLWAY_INIT_MESSAGE", "my order, paid.json"))
+	if got := must.Get(flags.GetStringArray("message"))(t); len(got) != 1 || got[0] != "my order, paid.json" {
+		t.Errorf("got %q", got)
+	}
+}
+
 func TestInit_draftLacksOnlyCommand(t *testing.T) {
 	t.Parallel()
 	message := filepath.Join(t.TempDir(), "sample.json")

@@ -112,7 +112,7 @@ func ServiceDrills() []ServiceDrill {
 }
 
 func (s *Suite) planDuplicates() plan {
-	return plan{duration: 4 * time.Second, sets: []profile.Set{set("publish.replay", fmt.Sprintf("{share: %.4g, after: 500ms, immediate: 0.5}", s.share(0.2)))}}
+	return plan{duration: 4 * time.Second, sets: []profile.Set{set("publish.replay", fmt.Sprintf("{share: %.4g, after: 500ms, immediate: 0.5}", s.duplicateShare()))}}
 }
 
 // planCrash kills the service, which exposes early acks. If the run's proxy observes the service's

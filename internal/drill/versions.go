@@ -49,6 +49,13 @@ func (s *Suite) lowestRate(duration time.Duration) float64 {
 	return min(maxRate, math.Ceil(4*float64(messages)/duration.Seconds())/4) // a quarter needs no rounding later
 }
 
+// duplicateShare returns the share of messages that are sent twice. A short drill has about minAffected of each type.
+func (s *Suite) duplicateShare() float64 {
+	const usual = 0.2
+	types := float64(max(1, len(s.Profile.Message.Versions)))
+	return min(1, shareAmong(s.rate(steadyDuration)*steadyDuration.Seconds()/types, usual))
+}
+
 // planReordering sends the last two events of each order in reverse. Without message.versions, an order has three. The
 // load ends with a complete round, so a service that waits for a missing version gets every version.
 func (s *Suite) planReordering() plan {

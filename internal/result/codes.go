@@ -54,7 +54,7 @@ var Codes = map[Kind][]string{
 		CodeEventsUnnamed, CodeEventsWithoutID, CodeFaultUnseen, CodeForeignEvents, CodeLeftBehind, CodeNoEvents, CodeNoKnownID,
 		CodeNoKnownOrder, CodeNotRead, CodeRowTimesOff, CodeServiceEnded, CodeServiceUnseen, CodeSetupSuspect, CodeStatementsUnread,
 		CodeWireIncomplete, CodeWritesDiffer, CodeEffectNotCompared, CodeAsynchronousCommit, CodeNotShortened, CodeLoggedError,
-		CodeConstraintViolations, CodeRowSecurityBypassed, CodeFollowUpUndecided,
+		CodeConstraintViolations, CodeRowSecurityBypassed, CodeFollowUpUndecided, CodeVersionWithoutEffect,
 	},
 	KindRemark: {
 		CodeAdapted, CodeBrokerRetries, CodeBrokerThrottled, CodeClosedLoad, CodeCommandFailed, CodeDisconnected, CodeEffectConflict,
@@ -218,6 +218,7 @@ const (
 	CodeUnconfirmedNotRepeated    = "unconfirmed-not-repeated"
 	CodeUnlimitedPrefetch         = "unlimited-prefetch"
 	CodeUnscaledTimer             = "unscaled-timer"
+	CodeVersionWithoutEffect      = "version-without-effect"
 	CodeWireIncomplete            = "wire-incomplete"
 	CodeWorkerDied                = "worker-died"
 	CodeEffectNotCompared         = "effect-not-compared"

@@ -28,6 +28,7 @@ func (ld *Load) Report(o *lifecycle.Outcome, res *result.Result, f *validate.Fin
 	ld.reportPunctuality(o.Account.Offered, res, f)
 	f.Relay(res.Publish.Relay)
 	f.Poison(ld.badKind, ld.truth, &o.Account, res, ld.cfg.Profile)
+	f.MessageVersions(&ld.cfg.Profile.Message, ld.truth, ld.TypeOf, ld.IsBad)
 	f.WarnOf(result.CodeLiteralValues, ld.cfg.Files.bodyWarning(ld.cfg.Profile))
 	ld.rejected.warn(f, o.Account.Offered)
 }

@@ -513,6 +513,11 @@ var catalogue = []section{
 				"Set `service.done.effects`.",
 			},
 			{
+				"version-without-effect", "warning",
+				"No message of one item of `message.versions` was seen to take effect, although others did.",
+				"Compare it with a message that the service accepts, and have a row name it.",
+			},
+			{
 				"statements-unread", "info",
 				"The service's [statements](gate.md#what-is-counted) could not be counted, so their numbers in `work` are null.",
 				"Fix the cause in the message, or use a server that spillway starts.",

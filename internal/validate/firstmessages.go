@@ -107,7 +107,7 @@ func firstNames(names []string, n int) string {
 // Fix returns what to change. logged means that an error is quoted too.
 func (e *FirstMessages) Fix(logged bool) string {
 	p := e.Profile
-	body := result.Plain(cmp.Or(p.Message.Body, p.Request.Body, "message.body"))
+	body := result.Plain(cmp.Or(strings.Join(p.Message.Bodies(), ", "), p.Request.Body, "message.body"))
 	switch {
 	case e.naming() != "" && !p.Service.Unchecked():
 		return "make service.done return the values of " + e.naming() + ", or remove it so that the commits count"
@@ -118,6 +118,9 @@ func (e *FirstMessages) Fix(logged bool) string {
 	case len(e.Writes) == 0:
 		return "compare " + body + " with a message that the service accepts: a changed field may refer to a row, or need another form; " +
 			"if its effects are elsewhere or later, set service.done or raise drain.timeout"
+	case len(p.Message.Versions) > 0:
+		return "in each of " + body + ", keep {{order}}, which names no single message, and put {{id}} or a key with {{seq}} into another field that the service stores, " +
+			"or set service.done.sql"
 	case e.NumberKey != "":
 		return fmt.Sprintf("in %s, replace the key %s by 207{{seq 7}}, which fits an integer: a plain number cannot be told from others", body, e.NumberKey)
 	default:

@@ -80,8 +80,7 @@ const runKey = "{{run}}{{seq}}"
 // propose makes a template of a sample, and keeps all its other text.
 func propose(text string, service Service) Draft {
 	fields := fieldsOf(text)
-	candidates := slices.DeleteFunc(slices.Clone(fields), func(f field) bool { return !f.mayIdentify() })
-	slices.SortStableFunc(candidates, func(a, b field) int { return len(a.path) - len(b.path) })
+	candidates := identifiersOf(fields)
 	id, key := chooseFields(candidates, service.Subject)
 	d := Draft{Sample: text}
 	values := map[int]string{}
@@ -90,10 +89,7 @@ func propose(text string, service Service) Draft {
 			continue
 		}
 		f := candidates[i]
-		value := f.unique(fields)
-		if service.Running && f.isInteger() {
-			value = runKey
-		}
+		value := f.uniqueFor(fields, service)
 		if i == id && f.isUUID() {
 			value = "{{id}}"
 			d.IDPlace = "body:" + f.pointer()
@@ -104,6 +100,21 @@ func propose(text string, service Service) Draft {
 	d.Body = render(text, fields, values)
 	d.Notes = append(d.Notes, describeKept(fields, values)...)
 	return d
+}
+
+// identifiersOf returns the fields that look like an id or a key, the outermost first.
+func identifiersOf(fields []field) []field {
+	found := slices.DeleteFunc(slices.Clone(fields), func(f field) bool { return !f.mayIdentify() })
+	slices.SortStableFunc(found, func(a, b field) int { return len(a.path) - len(b.path) })
+	return found
+}
+
+// uniqueFor is unique, with a number that differs between runs if the service keeps their rows.
+func (f field) uniqueFor(fields []field, service Service) string {
+	if service.Running && f.isInteger() {
+		return runKey
+	}
+	return f.unique(fields)
 }
 
 // replace sets the template of a field, and of those that repeat it.

@@ -83,7 +83,7 @@ func (t *Trial) onlyDeadLettersLost() bool {
 // measurement quality, which does not matter to a drill.
 var setupWarnings = []string{
 	result.CodeNoKnownID, result.CodeNoEvents, result.CodeEventsWithoutID, result.CodeEventKinds, result.CodeDefinitionsOmitted, result.CodeMaskedSecret, result.CodeLeftBehind, result.CodeServiceEnded, result.CodeForeign, result.CodeCommitsUnread, result.CodeEffectsUnread,
-	result.CodeAsynchronousCommit, result.CodeRowSecurityBypassed,
+	result.CodeAsynchronousCommit, result.CodeRowSecurityBypassed, result.CodeVersionWithoutEffect,
 }
 
 // suspectedSetup returns the finding that the broker refused the service or that the messages had no effect,

@@ -1,0 +1,33 @@
+package validate
+
+import (
+	"spillway/internal/profile"
+	"spillway/internal/result"
+	"spillway/internal/validate/account"
+)
+
+// MessageVersions warns of the first item of message.versions whose valid messages all lack an effect, while
+// another item has some. The run may then not have reached its handler. truth is nil without an audit.
+func (f *Findings) MessageVersions(m *profile.Message, truth *account.Truth, typeOf func(seq int64) int, isBad func(seq int64) bool) {
+	if len(m.Versions) == 0 || truth == nil {
+		return
+	}
+	sent := map[int]int{}
+	tookEffect := map[int]bool{}
+	for seq := range truth.Span() {
+		if isBad(seq) {
+			continue
+		}
+		sent[typeOf(seq)]++
+		if truth.TookEffect(seq) {
+			tookEffect[typeOf(seq)] = true
+		}
+	}
+	for i, t := range m.Types() {
+		if sent[i] > 0 && !tookEffect[i] && len(tookEffect) > 0 {
+			f.Warn(result.CodeVersionWithoutEffect, "no message of message.versions.%d (%s) was seen to take effect", i, result.Plain(t.Body)).
+				WithFix("compare it with a message that the service accepts, and put {{id}} or a key with {{seq}} into a field that the service stores")
+			return
+		}
+	}
+}

@@ -6,7 +6,8 @@
 //	request ─────────► Scenario ┘
 //
 // The searches are in instances.go (a constant rate), delays.go (an outage at a constant rate),
-// fleet.go and scaler.go (varying traffic). NextProbe says which run an answer lacks.
+// fleet.go and scaler.go (varying traffic). sizing.go turns a capacity into instances, and judge.go a
+// range into a verdict. NextProbe says which run an answer lacks.
 //
 // Invariants:
 //   - A Model does not change after Calibrate.

@@ -174,6 +174,19 @@ func TestNextProbe_measuresBetweenThePoints(t *testing.T) {
 	}
 }
 
+func TestNextProbe_reachesEveryTypeOfMessage(t *testing.T) {
+	t.Parallel()
+	const types = "message.versions=[{body: a.json}, {body: b.json}, {body: c.json}]"
+	runs := []plan.Run{fleetRun(t, 1, 8, types, "load.aggregates.open=8")}
+	probe := userservice.NextProbe(runs[0].Profile, runs, planFleet(t, peak(t, 10, "15m"), runs...))
+	if !slices.Contains(probe.Sets, "load.aggregates.open=20") { // 240 messages are four rounds of 3 x 20
+		t.Errorf("the second run has %q", probe.Sets)
+	}
+	if made := planFleet(t, peak(t, 10, "15m"), append(runs, fleetRun(t, 2, 16, types, "load.aggregates.open=20"))...); !made.Met {
+		t.Errorf("with it, the plan is %s: %s", made.Verdict(), made.Certainty.Excluded)
+	}
+}
+
 // With 480 msg/s, the oldest age is the objective. Five instances of 97 msg/s are 1 % above that.
 func TestFleet_rangeDecides(t *testing.T) {
 	t.Parallel()

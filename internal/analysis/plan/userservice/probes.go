@@ -23,6 +23,7 @@ const (
 	maxBacklog     = 500_000
 	maxProbeCount  = 16
 	probeOverload  = 1.5
+	maxOpenOrders  = 100 // the default of openOrdersKey
 )
 
 // MaxProbes bounds the runs of one plan. Most need three or four.
@@ -33,7 +34,7 @@ const MaxProbes = 8
 // run already.
 func NextProbe(p *profile.Profile, runs []plan.Run, a *Answer) *plan.Probe {
 	if len(runs) == 0 {
-		return overloadProbe(p.Service.Count, plan.Load{Backlog: firstBacklog, Duration: probeLength})
+		return overloadProbe(p, p.Service.Count, probeMessages, plan.Load{Backlog: firstBacklog, Duration: probeLength})
 	}
 	m := a.model
 	if len(runs) == 1 && wasTooShort(m.runs[0]) {
@@ -136,17 +137,25 @@ func capacityProbe(m *Model, n int) *plan.Probe {
 	first := m.runs[0]
 	rate := probeOverload * max(m.curve.capacity(n), first.Rate*float64(n)/float64(first.Profile.Service.Count))
 	length := min(maxProbeLength, max(probeLength, seconds(probeMessages/first.Rate))).Round(time.Second)
+	handled := m.curve.capacity(n) * length.Seconds()
 	if prefetch := float64(m.totalPrefetch(n)); prefetch > 0 && prefetch < firstBacklog {
 		backlog := max(rate*(length+plan.CheckWarmup).Seconds(), probeMessages) + prefetch
-		return overloadProbe(n, plan.Load{Backlog: math.Ceil(min(maxBacklog, backlog)), Duration: length})
+		return overloadProbe(m.profile, n, handled, plan.Load{Backlog: math.Ceil(min(maxBacklog, backlog)), Duration: length})
 	}
-	return overloadProbe(n, plan.Load{Rate: plan.RoundedUp(rate), Warmup: plan.CheckWarmup, Duration: length})
+	return overloadProbe(m.profile, n, handled, plan.Load{Rate: plan.RoundedUp(rate), Warmup: plan.CheckWarmup, Duration: length})
 }
 
-// overloadProbe returns a run that does not wait for its backlog, or for its retries.
-func overloadProbe(n int, load plan.Load) *plan.Probe {
+// overloadProbe returns a run that does not wait for its backlog, or for its retries. The messages that it
+// is expected to handle go through message.versions several times, since each type has a cost of its own.
+func overloadProbe(p *profile.Profile, n int, handled float64, load plan.Load) *plan.Probe {
+	const rounds = 4
 	load.DrainTimeout = time.Second
-	return &plan.Probe{Purpose: "the capacity of " + plan.InstancesText(n), Sets: runSets(n, load, "expect.queued=any", timeScaleSet(1))}
+	sets := runSets(n, load, "expect.queued=any", timeScaleSet(1))
+	if types := len(p.Message.Versions); types > 0 {
+		open := max(1, min(maxOpenOrders, int(handled)/(rounds*types)))
+		sets = append(sets, openOrdersKey+"="+strconv.Itoa(open))
+	}
+	return &plan.Probe{Purpose: "the capacity of " + plan.InstancesText(n), Sets: sets}
 }
 
 // outageProbeSets returns a short outage at a low rate, at which no backlog hides the retry delays.

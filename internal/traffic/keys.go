@@ -26,6 +26,17 @@ func (fs Files) BusinessKeys(p *profile.Profile) (keys []envelope.Key) {
 	return keys
 }
 
+// OrderKeys returns the words with {{order}} that the messages of message.versions share, as keys with {{seq}}.
+func (fs Files) OrderKeys(p *profile.Profile) []envelope.Key {
+	if len(p.Message.Versions) == 0 {
+		return nil
+	}
+	single := *p
+	single.Load.Aggregates.Versions = 1 // so that {{order}} is as unique as {{seq}}
+	own := fs.BusinessKeys(p)
+	return slices.DeleteFunc(fs.BusinessKeys(&single), func(k envelope.Key) bool { return slices.Contains(own, k) })
+}
+
 // withWidths gives each template the width to which the messages pad its number.
 func (fs Files) withWidths(p *profile.Profile, texts []string) (padded []string) {
 	sevens, eights := fs.keyTemplates(p, 7), fs.keyTemplates(p, 8)

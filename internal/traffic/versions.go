@@ -111,6 +111,13 @@ func (ld *Load) TypeOf(seq int64) int {
 	return int(version - 1)
 }
 
+// FirstOfOrder returns the number of the first message of an order in a drill.
+func (ld *Load) FirstOfOrder(order int64) int64 {
+	a := &ld.cfg.Profile.Load.Aggregates
+	open := int64(a.Open)
+	return order/open*open*int64(a.Versions) + order%open
+}
+
 // content returns the number that a message has in a drill; see Config.Contents.
 func (ld *Load) content(seq int64) int64 {
 	if seq >= 0 && seq < int64(len(ld.cfg.Contents)) {

@@ -85,6 +85,22 @@ func TestTransaction_namesOnlyWhatWasAppended(t *testing.T) {
 	}
 }
 
+func TestTransaction_keyOfAnOrderComesLast(t *testing.T) {
+	t.Parallel()
+	names := namesOfRun(nil)
+	names.AddOrderKeys("run", []envelope.Key{must.Get(envelope.ParseKey("cart-{{seq}}"))(t)}, func(order int64) int64 { return 2 * order })
+	ofOrder := &decoding.Change{Table: "carts", Op: decoding.Insert, New: []decoding.Column{{Name: "id", Type: "text", Value: "cart-1"}}}
+	tx := NewTransaction(names)
+	tx.Add(ofOrder)
+	if got := tx.Messages(); !slices.Equal(got, []int64{2}) {
+		t.Errorf("alone, the key names %v, want the first message of its order", got)
+	}
+	tx.Add(insert("inbox", 3))
+	if got := tx.Messages(); !slices.Equal(got, []int64{3}) {
+		t.Errorf("beside an id, the commit names %v", got)
+	}
+}
+
 func TestTally_keepsWhatMatters(t *testing.T) {
 	t.Parallel()
 	tally := NewTally(&rows.Rules{Ignore: []string{"audit", "stock.tries"}}, namesOfRun(writes.Order{3}), time.Time{})

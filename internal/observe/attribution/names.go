@@ -21,6 +21,7 @@ type Names struct {
 	idPattern *regexp.Regexp
 	runNumber string // the value of {{run}}
 	keys      []func(text string, each func(n int64))
+	orderKeys []func(text string, each func(content int64))
 	span      func() int64
 	order     writes.Order
 	seqOf     map[int64]int64 // by content; nil without an order
@@ -62,6 +63,20 @@ func NewNames(run string, keys []envelope.Key, span func() int64, order writes.O
 		}
 	}
 	return n
+}
+
+// AddOrderKeys adds the keys that all messages of an order share. Such a key names the first of them, in a
+// commit that has no other name.
+func (n *Names) AddOrderKeys(run string, keys []envelope.Key, firstOf func(order int64) (content int64)) {
+	for _, k := range keys {
+		if !k.Distinctive() {
+			continue
+		}
+		find := k.Finder(run)
+		n.orderKeys = append(n.orderKeys, func(text string, each func(int64)) {
+			find(text, func(order int64) { each(firstOf(order)) })
+		})
+	}
 }
 
 // Learn remembers the values of {{uuid}} in the text of a message, and reports whether it has any.
@@ -127,7 +142,7 @@ func isHexAt(text string, i int) bool {
 }
 
 // mentions are the messages that some values name.
-type mentions struct{ byID, byKey []int64 }
+type mentions struct{ byID, byKey, byOrder []int64 }
 
 // best returns the messages, each once. Ids outrank keys, which a service may also make up itself.
 func (m *mentions) best() []int64 {
@@ -172,22 +187,29 @@ func (n *Names) findIn(text string, m *mentions) {
 			m.byID = append(m.byID, int64(seq))
 		}
 	}
-	for _, find := range n.keys {
-		find(text, func(content int64) {
-			seq, sent := n.seqOf[content]
-			if n.seqOf == nil {
-				seq, sent = content, true
-			}
-			if sent && seq < span {
-				m.byKey = append(m.byKey, seq)
-			}
-		})
-	}
+	m.byKey = n.appendFound(m.byKey, n.keys, text)
+	m.byOrder = n.appendFound(m.byOrder, n.orderKeys, text)
 	eachUUID(lower, func(id envelope.UUID) {
 		if o, found := n.originOf(id); found {
 			m.byKey = append(m.byKey, o.seq)
 		}
 	})
+}
+
+// appendFound appends the messages that were due, and whose keys a text has.
+func (n *Names) appendFound(seqs []int64, keys []func(string, func(int64)), text string) []int64 {
+	for _, find := range keys {
+		find(text, func(content int64) {
+			seq, sent := n.seqOf[content]
+			if n.seqOf == nil {
+				seq, sent = content, true
+			}
+			if sent && seq < n.span() {
+				seqs = append(seqs, seq)
+			}
+		})
+	}
+	return seqs
 }
 
 func isNumber(typ string) bool {

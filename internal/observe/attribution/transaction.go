@@ -30,6 +30,7 @@ type Transaction struct {
 	writes map[write]bool
 	// fresh are the messages whose names were written, and kept those whose rows were changed.
 	fresh, kept map[int64]bool
+	ofOrders    []int64   // the first messages of the orders whose rows were changed
 	rows        *keptRows // nil unless it is for a Tally
 	inserts     map[newRow]int
 	overflow    bool // it wrote more than writes.MaxTables
@@ -45,6 +46,7 @@ func NewTransaction(names *Names) *Transaction {
 // Reset empties the transaction.
 func (t *Transaction) Reset() {
 	t.writes, t.fresh, t.kept, t.overflow = map[write]bool{}, map[int64]bool{}, map[int64]bool{}, false
+	t.ofOrders = nil
 	clear(t.inserts)
 	if t.rows != nil {
 		t.rows.reset()
@@ -74,6 +76,7 @@ func (t *Transaction) Add(c *decoding.Change) {
 	for i := 0; i < len(c.Old) && c.Op == decoding.Delete; i++ {
 		t.names.find(&c.Old[i], &kept)
 	}
+	t.ofOrders = append(append(t.ofOrders, fresh.byOrder...), kept.byOrder...)
 	named, into := fresh.best(), t.fresh
 	if len(named) == 0 {
 		named, into = kept.best(), t.kept
@@ -165,12 +168,20 @@ func changed(from, to *decoding.Column) bool {
 	return !to.Unchanged && (to.Null || from.Value != to.Value)
 }
 
-// named returns the messages that the transaction is about. Names that it wrote take precedence.
+// named returns the messages that the transaction is about. Names that it wrote take precedence, and
+// the key of an order comes last.
 func (t *Transaction) named() map[int64]bool {
 	if len(t.fresh) > 0 {
 		return t.fresh
 	}
-	return t.kept
+	if len(t.kept) > 0 || len(t.ofOrders) == 0 {
+		return t.kept
+	}
+	first := map[int64]bool{}
+	for _, seq := range t.ofOrders {
+		first[seq] = true
+	}
+	return first
 }
 
 // Messages returns the messages that the transaction is about.

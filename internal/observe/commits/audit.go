@@ -2,6 +2,7 @@ package commits
 
 import (
 	"slices"
+	"strconv"
 	"sync"
 	"time"
 
@@ -56,6 +57,22 @@ func (o *Observer) Reconcile(outcome *lifecycle.Outcome, truth *account.Truth) {
 	}
 }
 
+// unnamedType returns the first item of message.versions of which no commit names a message, or "".
+func (o *Observer) unnamedType() string {
+	types := len(o.cfg.Profile.Message.Versions)
+	if types == 0 {
+		return ""
+	}
+	isNamed := make([]bool, types)
+	for p := range o.log.Named() {
+		isNamed[o.wiring.TypeOf(p.Seq)] = true
+	}
+	if i := slices.Index(isNamed, false); i >= 0 {
+		return "message.versions." + strconv.Itoa(i)
+	}
+	return ""
+}
+
 func (o *Observer) evidence(outcome *lifecycle.Outcome) writes.Evidence {
 	e := writes.Evidence{
 		Profile: o.cfg.Profile, Rules: &o.rules, Messages: o.wiring.Messages, IsBad: o.wiring.IsBad, Rejected: o.wiring.Rejected,
@@ -67,6 +84,7 @@ func (o *Observer) evidence(outcome *lifecycle.Outcome) writes.Evidence {
 	}
 	if o.tally != nil {
 		e.Tally = o.tally.Tally
+		e.Tally.UnnamedType = o.unnamedType()
 		e.AggregateOf = o.wiring.AggregateOf
 	}
 	if o.wiring.Turns != nil {

@@ -30,13 +30,15 @@ type Config struct {
 	Profile           *profile.Profile
 	Reader            decoding.Config
 	Keys              []envelope.Key
+	OrderKeys         []envelope.Key                  // see attribution.Names.AddOrderKeys
 	Pairing           *Pairing                        // nil unless the run's writes are compared with another's
 	AwaitTransactions func(ctx context.Context) error // waits for the open transactions that have written
 }
 
 // Wiring is what an Observer needs of the assembled run.
 type Wiring struct {
-	TypeOf func(seq int64) int // see attribution.Log
+	TypeOf       func(seq int64) int               // see attribution.Log
+	FirstOfOrder func(order int64) (content int64) // see attribution.Names.AddOrderKeys
 
 	Clock       *event.Clock
 	Messages    Messages
@@ -112,6 +114,7 @@ func (o *Observer) Wire(w Wiring) {
 	o.log.TypeOf = w.TypeOf
 	o.written = map[string]bool{}
 	o.names = attribution.NewNames(o.cfg.Run, o.cfg.Keys, w.Messages.Span, o.cfg.Pairing.Contents())
+	o.names.AddOrderKeys(o.cfg.Run, o.cfg.OrderKeys, w.FirstOfOrder)
 	o.tx = attribution.NewTransaction(o.names)
 	if o.cfg.Pairing != nil {
 		o.tally = attribution.NewTally(&o.rules, o.names, o.cfg.SetUpAt)

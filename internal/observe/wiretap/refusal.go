@@ -39,11 +39,14 @@ func (s *session) noteRefusal(channel uint16, m *frame.Method) {
 // minFrameMax is the lowest frame_max that RabbitMQ accepts since 4.1.0 (see its release notes).
 const minFrameMax = 8192
 
+// SmallFramePrefix starts the text of a refusal for a lower one, which has its own fix.
+const SmallFramePrefix = "frame_max "
+
 // checkFrameMax records why the broker is about to close the socket without a reason.
 func (s *session) checkFrameMax(bytes int) {
 	if s.noSmallFrames && bytes > 0 && bytes < minFrameMax {
-		s.noteRefusal(0, &frame.Method{Failed: frame.ConnectionOpen, Code: frame.NotAllowed, Text: fmt.Sprintf(
-			"frame_max %d is below the %d that RabbitMQ needs since 4.1: raise it, or upgrade the client (amqplib to 0.10.7)", bytes, minFrameMax)})
+		s.noteRefusal(0, &frame.Method{Failed: frame.ConnectionOpen, Code: frame.NotAllowed, Text: SmallFramePrefix + fmt.Sprintf(
+			"%d is below the %d that RabbitMQ needs since 4.1: raise it, or upgrade the client (amqplib to 0.10.7)", bytes, minFrameMax)})
 	}
 }
 

@@ -41,7 +41,8 @@ func (u *System) openCommits(ctx context.Context) {
 	}
 	var err error
 	u.commits, err = commits.Open(ctx, commits.Config{
-		Run: u.RunID, SetUpAt: u.setUpAt, Profile: p, Reader: reader, Keys: u.Files.BusinessKeys(p), Pairing: u.Pairing, AwaitTransactions: u.db.AwaitTransactions,
+		Run: u.RunID, SetUpAt: u.setUpAt, Profile: p, Reader: reader, Keys: u.Files.BusinessKeys(p), OrderKeys: u.Files.OrderKeys(p),
+		Pairing: u.Pairing, AwaitTransactions: u.db.AwaitTransactions,
 	})
 	if err != nil {
 		u.commitsUnread = "the service's commits cannot be read: " + err.Error()
@@ -105,12 +106,13 @@ func (u *System) addCommits() {
 	w := &u.wiring
 	u.commits.Wire(commits.Wiring{
 		Clock: w.Clock, Messages: w.Messages, Committed: u.committed, Rejected: u.recorder.Rejected,
-		Transaction: u.transactionCommitted,
-		IsBad:       func(seq int64) bool { return w.Load().IsBad(seq) },
-		TypeOf:      func(seq int64) int { return w.Load().TypeOf(seq) },
-		HasJob:      func() bool { return u.watcher.Load().Stored().HasJob() },
-		Text:        func(seq int64, due time.Duration) string { return w.Load().Text(seq, due) },
-		Turns:       u.turns.Turns, AggregateOf: u.aggregateOf(),
+		Transaction:  u.transactionCommitted,
+		IsBad:        func(seq int64) bool { return w.Load().IsBad(seq) },
+		TypeOf:       func(seq int64) int { return w.Load().TypeOf(seq) },
+		FirstOfOrder: func(order int64) int64 { return w.Load().FirstOfOrder(order) },
+		HasJob:       func() bool { return u.watcher.Load().Stored().HasJob() },
+		Text:         func(seq int64, due time.Duration) string { return w.Load().Text(seq, due) },
+		Turns:        u.turns.Turns, AggregateOf: u.aggregateOf(),
 	})
 	w.Add(u.commits)
 	if u.turns != nil {

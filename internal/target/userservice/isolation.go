@@ -2,12 +2,15 @@ package userservice
 
 import (
 	"context"
+	"errors"
 	"fmt"
+	"strings"
 	"sync"
 	"time"
 
 	"spillway/internal/broker"
 	"spillway/internal/broker/admin"
+	"spillway/internal/observe/wiretap"
 	"spillway/internal/target"
 	"spillway/internal/target/process"
 )
@@ -45,7 +48,11 @@ func (u *System) awaitRefusal(ctx context.Context) error {
 		if !u.tap.ShutOut() {
 			admitted = time.Now()
 		}
-		if u.tap.Left() != "" || time.Since(admitted) >= shutOutTimeout {
+		switch {
+		case u.tap.Left() == "" && time.Since(admitted) < shutOutTimeout:
+		case strings.HasPrefix(u.refusal(), wiretap.SmallFramePrefix):
+			return errors.New("it cannot connect")
+		default:
 			return fmt.Errorf("it cannot connect; %s", u.vhostRemedy())
 		}
 	}

@@ -66,12 +66,13 @@ func (p *Probe) Proven(c *Candidate, paths []string, idPlace string) result.Find
 
 // cause says why the template did not work, although a candidate does.
 func (p *Probe) cause(c *Candidate) result.Finding {
+	isOtherStored := func(f keptField) bool { return p.places[f.id()] != nil && !slices.ContainsFunc(c.keys, f.repeats) }
 	switch {
 	case len(c.blamed) > 0:
 		return p.blame(c.blamed)
 	case !p.tookEffect:
 		return result.Finding{What: p.templatesWith(nil) + " has other fields than its sample, and takes no effect", Why: "they differ in " + listFields(p.unmatched)}
-	case slices.ContainsFunc(p.changedFields(), func(f keptField) bool { return p.places[f.id()] != nil && !slices.ContainsFunc(c.keys, f.repeats) }):
+	case slices.ContainsFunc(c.keys, p.isUnique) && slices.ContainsFunc(p.changedFields(), isOtherStored):
 		return result.Finding{What: listFields(pointersOf(c.keys)) + " in " + p.templatesWith(c.keys) + " must differ between messages", Why: "a unique index has the value"}
 	default:
 		return p.unnamed()
@@ -123,6 +124,9 @@ func (p *Probe) Unproven() result.Finding {
 	case p.tookEffect:
 		finding := p.unnamed()
 		finding.Fix = "in " + file + ", put {{id}} or a key such as order-{{seq}} into a field that the service stores, or " + orDone
+		if i := slices.IndexFunc(p.fields, p.isOnlyKeyOfOldRow); i >= 0 {
+			finding.Fix = p.seedAdvice(p.fields[i])
+		}
 		return finding
 	case seeded >= 0:
 		finding := p.blame(changed[seeded : seeded+1])
@@ -136,6 +140,11 @@ func (p *Probe) Unproven() result.Finding {
 			Fix:  "give " + differing + " values that the service accepts; if they refer to rows, add one for each message with setup.seed",
 		}
 	}
+}
+
+// isOnlyKeyOfOldRow reports whether a field refers to an earlier row, and no stored field could name a message instead.
+func (p *Probe) isOnlyKeyOfOldRow(f keptField) bool {
+	return p.parentOf(f) != "" && !slices.ContainsFunc(p.fields, p.mayVary)
 }
 
 // seedAdvice says how to give each message a row of its own.

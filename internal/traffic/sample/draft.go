@@ -95,7 +95,7 @@ func propose(text string, service Service) Draft {
 			d.IDPlace = "body:" + f.pointer()
 		}
 		replace(values, fields, f, value)
-		d.Notes = append(d.Notes, describeProposal(f, value))
+		d.Notes = append(d.Notes, describeProposal(f, value)+describeRepeats(fields, f))
 	}
 	d.Body = render(text, fields, values)
 	d.Notes = append(d.Notes, describeKept(fields, values)...)
@@ -165,6 +165,20 @@ func describeProposal(f field, value string) string {
 	default:
 		return text + ", a key by which rows are traced to their message"
 	}
+}
+
+// describeRepeats names the other fields that replace has changed with f, or returns "".
+func describeRepeats(fields []field, f field) string {
+	var pointers []string
+	for _, other := range fields {
+		if other.start != f.start && f.isRepeatOf(other) {
+			pointers = append(pointers, other.pointer())
+		}
+	}
+	if len(pointers) == 0 {
+		return ""
+	}
+	return "; so is " + listFields(pointers)
 }
 
 // uniqueName matches the fields that are never replaced, although a table may want them unique.

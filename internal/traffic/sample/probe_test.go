@@ -134,3 +134,19 @@ func TestOpen(t *testing.T) {
 		t.Errorf("%+v", k)
 	}
 }
+
+func TestProbe_advisesSeedForARowThatEveryMessageUpdates(t *testing.T) {
+	t.Parallel()
+	run := &rows.Run{
+		Changes: []rows.Change{{
+			Table: "seats_balance", Updated: []string{"balance"},
+			Old: rows.Row{{Column: "id", Text: "1"}, {Column: "balance", Text: "90"}}, New: rows.Row{{Column: "id", Text: "1"}, {Column: "balance", Text: "89"}},
+		}},
+		Tables: map[string]rows.Table{"seats_balance": {Columns: map[string]rows.Column{"id": {Type: "integer", Serial: true}}}},
+	}
+	k := keep(`{"requestId": 1, "seatsBalanceId": 1}`, `{"requestId": 207{{seq 7}}, "seatsBalanceId": 1}`)
+	fix := NewProbe(k, run, []string{"seats_balance"}).Unproven().Fix
+	if !strings.Contains(fix, "insert a row into seats_balance for each message") || !strings.Contains(fix, "write /seatsBalanceId as 207{{seq 7}}") {
+		t.Error(fix)
+	}
+}

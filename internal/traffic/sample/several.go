@@ -142,7 +142,7 @@ func (s samples) share(f field, service Service) {
 	for _, d := range s {
 		if other, found := d.counterpart(f); found && (other.quoted || f.isInteger()) {
 			replace(d.values, d.fields, other, value)
-			d.draft.Notes = append(d.draft.Notes, profile.Printable(other.pointer())+" is now "+value+", which the messages of an order share")
+			d.draft.Notes = append(d.draft.Notes, profile.Printable(other.pointer())+" is now "+value+", which the messages of an order share"+describeRepeats(d.fields, other))
 		}
 	}
 }
@@ -163,7 +163,7 @@ func (d *versionSample) replaceID(service Service) {
 
 func (d *versionSample) replaceOwn(f field, value string) {
 	replace(d.values, d.fields, f, value)
-	d.draft.Notes = append(d.draft.Notes, describeProposal(f, value))
+	d.draft.Notes = append(d.draft.Notes, describeProposal(f, value)+describeRepeats(d.fields, f))
 }
 
 // newEntity returns the key of something that a later message brings about, such as a payment. A number, or a text

@@ -31,6 +31,10 @@ func placesOf(f field, run *rows.Run) (places []place) {
 		for _, v := range row {
 			column := run.Tables[c.Table].Columns[v.Column]
 			found, whole := f.isIn(v, column)
+			if isKeyOfOldRow := c.Old != nil && v.Column == "id" && v.Text == f.value; isKeyOfOldRow && f.names(c.Table) {
+				found = true
+				whole = true
+			}
 			if !found {
 				continue
 			}
@@ -76,6 +80,12 @@ func (f field) isIn(v rows.Value, column rows.Column) (found, whole bool) {
 	default:
 		return strings.Contains(strings.NewReplacer(`"`, "", " ", "").Replace(v.Text), f.name()+":"+f.value), false
 	}
+}
+
+// names reports whether the field is the id of a table's rows, as seatId is for seats.
+func (f field) names(table string) bool {
+	entity := f.entity()
+	return entity != "" && strings.Contains(strings.ToLower(notAlnum.ReplaceAllString(table, "")), entity)
 }
 
 // isNamedLike reports whether the field may be the source of a column. A serial has small numbers of its own.

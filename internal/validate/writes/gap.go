@@ -53,6 +53,21 @@ func (t *Tally) OverflowFinding() result.Finding {
 	return f
 }
 
+// gapOfUnnamedType returns a gap if equal rows may hide a lost message of a type that no commit names: the
+// next message of its order overwrites what it would have written. Only the number of changes shows that.
+func (c *comparison) gapOfUnnamedType(v *verdict) gap {
+	missing := v.reference.changedRows() - c.Tally.changedRows()
+	if v.reference.UnnamedType == "" || len(v.Differences) > 0 || missing <= 0 {
+		return gap{}
+	}
+	return gap{
+		why: fmt.Sprintf("the service made %s fewer than in a reference run, and no row names the messages of %s, so they may be lost or overtaken",
+			result.Plural(missing, "change"), v.reference.UnnamedType),
+		fix:         "have the service store the id of each message, or set service.done.sql to tell which were handled",
+		hidesEffect: true,
+	}
+}
+
 // blindSpot returns why equal rows do not show that all effects are equal.
 func (c *comparison) blindSpot(v *verdict) gap {
 	unseen := c.unseen(v.reference, v.TooWide)

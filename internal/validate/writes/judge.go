@@ -52,13 +52,14 @@ type Judgement struct {
 	Compared     bool     // all writes were compared with those of a reference run
 	KnowsEffects bool     // the messages without an effect are marked
 
-	evidence        Evidence
-	equal           *rows.Comparison // nil unless all rows are equal
-	equalsOwnOrder  bool             // they are, apart from what late events did
-	proofs, doubts  []rows.Difference
-	gap             gap // why Compared is false, if not for doubts
-	referenceFailed bool
-	silent          []int64 // the messages that left the queues without a commit, if loss is unknown
+	evidence         Evidence
+	equal            *rows.Comparison // nil unless all rows are equal
+	equalsOwnOrder   bool             // they are, apart from what late events did
+	proofs, doubts   []rows.Difference
+	gap              gap // why Compared is false, if not for doubts
+	referenceFailed  bool
+	mayBeOverwritten bool    // see gapOfUnnamedType
+	silent           []int64 // the messages that left the queues without a commit, if loss is unknown
 }
 
 // Judge completes truth, which must have the queues. If the judgement needs a further run, the caller adds
@@ -115,7 +116,7 @@ func (j *Judgement) compare(absent []int64, truth *account.Truth) (lossKnown boo
 	} else if reference := j.compareRows(c, truth); j.equalsOwnOrder && !slices.ContainsFunc(a.undecided, func(seq int64) bool { return !reference.ignores(seq) }) {
 		a.ignored, a.undecided = append(a.ignored, a.undecided...), nil
 	}
-	if j.Needs != nil || e.IsSteady && len(a.lost) == 0 {
+	if j.Needs != nil || e.IsSteady && len(a.lost) == 0 || j.mayBeOverwritten {
 		return false
 	}
 	for _, seq := range a.ignored {
@@ -144,6 +145,10 @@ func (j *Judgement) compareRows(c *comparison, truth *account.Truth) *Tally {
 	j.gap = c.blindSpot(&v)
 	for i := range v.Differences {
 		j.record(&v.Differences[i], truth)
+	}
+	if unnamed := c.gapOfUnnamedType(&v); unnamed.why != "" {
+		j.gap = unnamed
+		j.mayBeOverwritten = true
 	}
 	j.equalsOwnOrder = j.gap.why == "" && !slices.ContainsFunc(v.Differences, func(d rows.Difference) bool { return !d.Cause.IsLate() })
 	complete := j.gap.why == "" && len(j.doubts) == 0

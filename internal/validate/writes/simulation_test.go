@@ -82,7 +82,8 @@ type simulation struct {
 	restarts                       bool // the drill resets each cart before its version 3
 	swapsInReference               bool // a parallel reference run commits two neighbours of a cart in reverse
 
-	steady bool
+	steady         bool
+	namesOnlyFirst bool // all commits of a cart are credited to its first message, and write no log
 
 	references References
 	made       []string
@@ -108,6 +109,20 @@ func commit(t *Tally, m int64, before, after cart) {
 	t.Named[m] = &Span{}
 }
 
+func (s *simulation) record(t *Tally, truth *account.Truth, m, seq int64, before, after cart) {
+	if !s.namesOnlyFirst {
+		commit(t, m, before, after)
+		truth.Effects(seq, 1, 0)
+		return
+	}
+	commit(t, m%carts, before, after)
+	t.Changes = t.Changes[:len(t.Changes)-1]
+	t.UnnamedType = "message.versions.1"
+	if m < carts {
+		truth.Effects(seq, 1, 0)
+	}
+}
+
 // play handles some messages. sent is nil for the drill.
 func (s *simulation) play(handled, sent Order, races bool) (Evidence, *account.Truth) {
 	n := int64(cmp.Or(len(sent), simulatedMessages))
@@ -131,8 +146,7 @@ func (s *simulation) play(handled, sent Order, races bool) (Evidence, *account.T
 			e.seen = cart{}
 		}
 		if after := s.handler(e); after != e.row && (sent != nil || !slices.Contains(s.dropped, m)) {
-			commit(tally, m, e.row, after)
-			truth.Effects(seq, 1, 0)
+			s.record(tally, truth, m, seq, e.row, after)
 			before[m%carts] = e.row
 			table[m%carts] = after
 		}
@@ -278,5 +292,20 @@ func TestAggregateOf_reversedKeepsTheSequenceOfEvents(t *testing.T) {
 	of := AggregateOf(func(m int64) int64 { return m % carts })
 	if got, want := of.reversed(Order{0, 1, 2, 6, 4, 3}), (Order{0, 1, 3, 2, 4, 6}); !slices.Equal(got, want) {
 		t.Errorf("%v, want %v", got, want)
+	}
+}
+
+// The last message of a cart overwrites the one before, so the final rows do not show its loss.
+func TestJudge_lostMessageOfAnUnnamedType(t *testing.T) {
+	t.Parallel()
+	setsVersion := func(e event) cart { return cart{version: e.version} }
+	sound := simulation{handler: setsVersion, effects: "carts", handled: FirstMessages(simulatedMessages), oneVersion: true, namesOnlyFirst: true}
+	dropping := sound
+	dropping.dropped = []int64{4}
+	if verdict, _ := sound.judge(t); !strings.HasPrefix(verdict, "pass") {
+		t.Errorf("the sound service: %s", verdict)
+	}
+	if verdict, texts := dropping.judge(t); !strings.HasPrefix(verdict, "unknown") || !strings.Contains(texts, "1 change fewer than in a reference run") {
+		t.Errorf("the one that drops a message: %s, %s", verdict, texts)
 	}
 }

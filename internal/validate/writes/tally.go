@@ -21,6 +21,9 @@ type Tally struct {
 	Overflow bool            // they exceeded MaxBytes or MaxTables, and were dropped
 	Largest  string          // the table with the most bytes when they exceeded MaxBytes, or ""
 	Named    map[int64]*Span // the messages that a commit names
+	// UnnamedType is an item of message.versions of which no commit names a message, or "". What those write
+	// is credited to an earlier message of their order.
+	UnnamedType string
 
 	Quiet time.Duration // how long the service had written nothing when it was stopped
 	Busy  []string      // the tables and columns that it was still writing
@@ -96,7 +99,17 @@ func (t *Tally) state() *rows.State {
 // AllOwned reports whether every write belongs to one message. The tally can then be the reference run of a
 // run with fewer messages.
 func (t *Tally) AllOwned() bool {
-	return !slices.ContainsFunc(t.Changes, func(c rows.Change) bool { return c.Owner == rows.Unowned && !c.Bookkeeping })
+	return t.UnnamedType == "" && !slices.ContainsFunc(t.Changes, func(c rows.Change) bool { return c.Owner == rows.Unowned && !c.Bookkeeping })
+}
+
+// changedRows counts the changes that are no bookkeeping, and have altered a row.
+func (t *Tally) changedRows() (n int) {
+	for i := range t.Changes {
+		if c := &t.Changes[i]; !c.Bookkeeping && (c.Old == nil || c.New == nil || len(c.Updated) > 0) {
+			n++
+		}
+	}
+	return n
 }
 
 func (t *Tally) hasSent(content int64) bool {

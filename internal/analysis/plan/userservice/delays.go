@@ -188,6 +188,9 @@ func (a *Answer) addCurrentRow() (err error) {
 			p.Parked = nil
 		}
 	}
+	for _, limit := range r.Median.limits.exceededBy(&r.Median) {
+		a.Notes = append(a.Notes, "with the current settings, "+limit)
+	}
 	s.Retries = shown
 	a.addRetryRow("current", s, &r)
 	return err

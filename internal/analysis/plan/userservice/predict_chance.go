@@ -103,7 +103,7 @@ func deliveredAt(samples []sim.Step, queuedAt float64) float64 {
 // the capacity, waits have an exponential tail (Kingman's heavy-traffic approximation). Near it,
 // the backlog is a random walk.
 func waitByRandomArrivals(m *Model, s Scenario) float64 {
-	if s.Arrivals != arrival.Poisson {
+	if s.Arrivals != arrival.Poisson && !m.hasPartitions() { // keys make even arrivals random in each partition
 		return 0
 	}
 	const deviations = 3

@@ -194,7 +194,7 @@ linters:
             - "!**/cmd/**"
             - "!**/internal/{cli,drill/crosscheck,fault/injector,run,stack,target}/**"
             - "!**/{brokertest,jetstreamtest}/**"
-            - "!**/tools/lab/**"
+            - "!**/tools/{debiankeys,lab}/**"
             - "!$test"
           deny:
             - { pkg: spillway/internal/run$, desc: take a run function or a result }

@@ -99,17 +99,14 @@ func (r *drillRunner) ExitCode(err error) int { return exitCode(err) }
 
 func (r *drillRunner) Run(ctx context.Context, job drill.Job, dir string) drill.Outcome {
 	started := time.Now()
+	files, err := r.files.With(job.Templates)
+	if err != nil {
+		return drill.NewOutcome(job.Name, nil, err, 0)
+	}
 	options := run.Options{
 		Profile: job.Profile, Servers: r.servers.current, RunID: newRunID(started), Dir: dir, Version: version, Revision: revision(),
-		Keep: keepPolicy(r.flags.keep, run.KeepNone), AllowHosts: r.flags.servers.allowHosts, Files: r.files, Checkout: r.checkout, Log: r.panel, Progress: r.panel.show,
+		Keep: keepPolicy(r.flags.keep, run.KeepNone), AllowHosts: r.flags.servers.allowHosts, Files: files, Checkout: r.checkout, Log: r.panel, Progress: r.panel.show,
 		DefaultDrain: r.defaultDrain, Pairing: job.Pairing, Reference: job.Reference, FollowUps: job.FollowUps, Outputs: job.Outputs, Drill: job.Nested,
-	}
-	if job.Templates != nil {
-		files, err := r.files.With(job.Templates)
-		if err != nil {
-			return drill.NewOutcome(job.Name, nil, err, 0)
-		}
-		options.Files = files
 	}
 	if r.namesDrill {
 		options.Log = drillLog{r.panel, job.Name}

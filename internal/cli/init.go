@@ -140,14 +140,24 @@ func (f *initFlags) checkCombination(fw framework) error {
 		return fmt.Errorf("--broker %q: want one of %s", f.broker, strings.Join(brokers, ", "))
 	case f.broker != profile.BrokerRabbitMQ && (rabbitConsumer || f.request != "" || f.servers.onCommandLine("uri")):
 		return fmt.Errorf("--framework, --request, --running and --uri need RabbitMQ; omit them for a consumer on %s", f.broker)
-	case f.request != "" && rabbitConsumer:
-		return errors.New("--request cannot be combined with --framework or --running, which describe a consumer")
-	case f.request != "" && !profile.IsRequestURL(f.request):
-		return errors.New("--request: want an http or https URL without a login, such as http://127.0.0.1:{{port}}/orders")
-	case f.request != "" && len(f.messages) > 1:
-		return errors.New("--request takes one --message, the body of every request")
+	case f.request != "":
+		return f.checkRequest()
 	case len(f.messages) > 0 && f.framework != "" && !strings.Contains(fw.body, fillPayload):
 		return fmt.Errorf("a message of %s has the arguments of a call, not a payload; omit --message, and fill in message.json", f.framework)
+	default:
+		return nil
+	}
+}
+
+// checkRequest rejects the flags that do not describe a producer.
+func (f *initFlags) checkRequest() error {
+	switch {
+	case f.framework != "" || f.running:
+		return errors.New("--request cannot be combined with --framework or --running, which describe a consumer")
+	case !profile.IsRequestURL(f.request):
+		return errors.New("--request: want an http or https URL without a login, such as http://127.0.0.1:{{port}}/orders")
+	case len(f.messages) > 1:
+		return errors.New("--request takes one --message, the body of every request")
 	default:
 		return nil
 	}

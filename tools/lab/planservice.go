@@ -57,18 +57,19 @@ func serviceRow(name string, trials []*serviceplans.Trial) []string {
 
 // verifiedPlan is a question about the NestJS example.
 type verifiedPlan struct {
-	name string
-	sets []string
-	args string
+	name    string
+	profile string
+	sets    []string
+	args    string
 }
 
 func verifiedPlans() []verifiedPlan {
 	const peak = "--rate 10 --peak 30 --peak-for 1h --outage 10m --slo " + plan.OldestPath + "<20m"
 	slow := []string{"service.env.PREFETCH=2", "service.dependency.time=100ms", "service.dependency.down=0"}
 	return []verifiedPlan{
-		{"requeues", append(slices.Clone(slow), "service.env.DEFECT=requeue", "service.env.RETRY_DELAYS_MS=1000", "service.env.ATTEMPTS=4"), peak},
-		{"retry queues", nil, "--rate 50 --outage 10m --slo " + plan.OldestPath + "<20m"},
-		{"capped dependency", append(slices.Clone(slow), "service.dependency.slots=5", "topology.tiers=[30s]", "retry.attempts=100"), peak},
+		{"requeues", "spillway.yaml", append(slices.Clone(slow), "service.env.DEFECT=requeue", "service.env.WAREHOUSE_URL={{dependency}}"), peak},
+		{"retry queues", "retries.yaml", nil, "--rate 50 --outage 10m --slo " + plan.OldestPath + "<20m"},
+		{"capped dependency", "retries.yaml", append(slices.Clone(slow), "service.dependency.slots=5", "topology.tiers=[30s]", "retry.attempts=100"), peak},
 	}
 }
 
@@ -101,7 +102,7 @@ func (v *verifiedPlan) run(ctx context.Context) (*plan.Plan, error) {
 	if err := os.RemoveAll(dir); err != nil {
 		return nil, err
 	}
-	args := append([]string{"plan", "examples/nestjs/retries.yaml", "--outage-of", plan.OfDependency, "--verify", "--json", "-o", dir}, strings.Fields(v.args)...)
+	args := append([]string{"plan", "examples/nestjs/" + v.profile, "--outage-of", plan.OfDependency, "--verify", "--json", "-o", dir}, strings.Fields(v.args)...)
 	for _, set := range append(v.sets, "expect.busy_machine=true") {
 		args = append(args, "--set", set)
 	}

@@ -21,9 +21,10 @@ var (
 	wrappedError = regexp.MustCompile(`^\((?:[\w.]+\.errors\.\w+|[\w.]+(?:Error|Exception))\) \S.*`)
 	// footer matches the rest of a line from where a library or a tool adds to the error above: SQLAlchemy 1.3 to 2.1,
 	// Pydantic, psycopg, Spring Boot, Maven, npm and Rust.
-	footer = regexp.MustCompile(`\s*(?:\(Background on this error at: |^\[SQL: |For further information visit |^Multiple connection attempts failed\.|` +
-		`^Error starting ApplicationContext\.|^\[ERROR\] (?:To see the full stack trace|Re-run Maven|For more information|\[Help \d)|` +
-		`^npm (?:error|ERR!) A complete log|^note: run with .RUST_BACKTRACE).*`)
+	footer = regexp.MustCompile(`^(?:\[SQL: |Multiple connection attempts failed\.|Error starting ApplicationContext\.|` +
+		`\[ERROR\] (?:To see the full stack trace|Re-run Maven|For more information|\[Help \d)|` +
+		`npm (?:error|ERR!) A complete log|note: run with .RUST_BACKTRACE).*|` +
+		`\s*(?:\(Background on this error at: |For further information visit ).*`)
 	// errorWord matches what other lines call an error, but not a count or an empty field such as failed=0.
 	errorWord = regexp.MustCompile(`(?:[a-z](?:Error|Exception|Violation)|\b(?i:error|err|fatal|critical|failed))\b(?:$|[^=:"]|"?[=:] ?(?:[^\s\d"<nf]|"[^"]|n[^iu]|f[^a]|fa[^l]))`)
 	// routineLevel matches the level of a line that reports no error, whatever its words.

@@ -38,19 +38,26 @@ func placesOf(f field, run *rows.Run) (places []place) {
 			if !found {
 				continue
 			}
-			p := place{table: c.Table, column: v.Column, columnType: column.Type, whole: whole}
-			switch {
-			case c.Old != nil && (c.New == nil || !slices.Contains(c.Updated, v.Column)) && !inserts(run, c.Table, v.Column, v.Text):
-				p.parent = c.Table
-			case column.Parent != "" && !inserts(run, column.Parent, column.ParentColumn, v.Text):
-				p.parent = column.Parent
-			}
+			p := place{table: c.Table, column: v.Column, columnType: column.Type, whole: whole, parent: parentOf(v, &c, run)}
 			if !slices.Contains(places, p) {
 				places = append(places, p)
 			}
 		}
 	}
 	return places
+}
+
+// parentOf returns the table with an earlier row that a value of a change refers to, or "".
+func parentOf(v rows.Value, c *rows.Change, run *rows.Run) string {
+	column := run.Tables[c.Table].Columns[v.Column]
+	switch {
+	case c.Old != nil && (c.New == nil || !slices.Contains(c.Updated, v.Column)) && !inserts(run, c.Table, v.Column, v.Text):
+		return c.Table
+	case column.Parent != "" && !inserts(run, column.Parent, column.ParentColumn, v.Text):
+		return column.Parent
+	default:
+		return ""
+	}
 }
 
 // inserts reports whether a run has inserted a row with a value.

@@ -28,12 +28,20 @@ func summaryApplied(t *Trial) string {
 	res := t.Result
 	text := number(res.Messages.Applied) + " of " + number(res.Messages.Offered) + " applied"
 	if silent := res.Messages.Settled + res.Messages.Ignored; silent > 0 {
-		text += ", " + number(silent) + " wrote nothing"
+		text += ", " + number(silent) + " " + silence(res)
 	}
 	if effects := res.EffectsText(); effects != "" {
 		text += ", " + effects
 	}
 	return text
+}
+
+// silence says what is known of the messages that no commit names. Those of message.versions may have changed their order's row.
+func silence(res *result.Result) string {
+	if res.HasFinding(result.CodeVersionWithoutEffect) {
+		return "named by no row"
+	}
+	return "wrote nothing"
 }
 
 func summaryDuplicates(t *Trial) string {

@@ -109,10 +109,11 @@ func (s *service) simulate(e episode, source *rand.Rand) observed {
 }
 
 func (w *world) arrivals() []float64 {
-	times := make([]float64, w.backlog)
+	times := slices.Repeat([]float64{0}, w.backlog)
 	for _, s := range w.steps {
 		at := w.loadEnd
-		for w.loadEnd += s.seconds; s.rate > 0; times = append(times, at) {
+		w.loadEnd += s.seconds
+		for s.rate > 0 {
 			gap := 1.0
 			if !w.even {
 				gap = w.source.ExpFloat64()
@@ -120,6 +121,7 @@ func (w *world) arrivals() []float64 {
 			if at += gap / s.rate; at >= w.loadEnd {
 				break
 			}
+			times = append(times, at)
 		}
 	}
 	return times

@@ -29,7 +29,8 @@ func PredictRange(m *Model, s Scenario) (Range, error) {
 		return Range{}, err
 	}
 	r := Range{atRank(all, len(all)/2), atRank(all, 0), atRank(all, len(all)-1)}
-	return r, r.cover(m, goodEnd, m.atBadEnd(s))
+	err = r.cover(m, goodEnd, m.atBadEnd(s))
+	return r, err
 }
 
 // atBadEnd returns a scenario with the lowest capacity that the runs allow, and with bad luck.

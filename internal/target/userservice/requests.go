@@ -10,7 +10,6 @@ import (
 	"net/url"
 	"os"
 	"path/filepath"
-	"slices"
 	"sync/atomic"
 	"time"
 
@@ -103,15 +102,6 @@ func (u *System) redactLogs() {
 			u.Logf("%v", err)
 		}
 	}
-}
-
-// withPort fills in {{port}} in a command.
-func (u *System) withPort(command []string) []string {
-	command = slices.Clone(command)
-	for i := 0; i < len(command) && u.producer != nil; i++ {
-		command[i] = profile.PortPlaceholder.ReplaceAllLiteralString(command[i], u.port)
-	}
-	return command
 }
 
 func (p *producer) listening(ctx context.Context) error {

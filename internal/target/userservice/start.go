@@ -16,6 +16,15 @@ import (
 	"spillway/internal/target/process"
 )
 
+// withPort fills in {{port}} in a command.
+func (u *System) withPort(command []string) []string {
+	command = slices.Clone(command)
+	for i := range command {
+		command[i] = profile.PortPlaceholder.ReplaceAllLiteralString(command[i], u.port)
+	}
+	return command
+}
+
 // start starts the service, unless it is already running, and waits until it is ready.
 func (u *System) start(ctx context.Context, dir string) (err error) {
 	p := &u.Profile.Service

@@ -5,10 +5,19 @@ import (
 	"net"
 	"net/http"
 	"net/http/httptest"
+	"strings"
 	"testing"
 
 	"spillway/internal/fault"
 )
+
+func TestWithPort_fillsInTheCommandOfAConsumer(t *testing.T) {
+	t.Parallel()
+	consumer := &System{port: "8123"}
+	if got := strings.Join(consumer.withPort([]string{"uvicorn", "--port={{port}}"}), " "); got != "uvicorn --port=8123" {
+		t.Errorf("got %q", got)
+	}
+}
 
 func TestHealthy_requiresDirectSuccess(t *testing.T) {
 	t.Parallel()

@@ -84,7 +84,7 @@ func (j *Judgement) Report(res *result.Result, f *validate.Findings) {
 	}
 }
 
-const passOnID = "put the id of the message, or a key such as order-{{seq}}, into the event"
+const passOnID = "put the id of the message, or a key such as order-{{seq}}, into the event; a key that several messages share names none"
 
 // describe says why the events of a route were not decided.
 func (j *Judgement) describe(r *routeJudgement, o outcome) result.Finding {

@@ -62,6 +62,20 @@ func collectOutcomes(allA, allB []*result.Result) (all []*outcomeSamples) {
 	return slices.DeleteFunc(all, func(s *outcomeSamples) bool { return len(s.a) == 0 || len(s.b) == 0 || !s.followsMessages() })
 }
 
+// firstUncompared returns the label of a table or a route that a run has counted, but that is not among the compared
+// outcomes. It is "" if there is none.
+func firstUncompared(c *compare.Comparison, compared []*outcomeSamples) string {
+	for _, run := range countedRuns(slices.Concat(c.AllA, c.AllB), recordedOutcomes) {
+		for _, o := range run.outcomes {
+			isCompared := slices.ContainsFunc(compared, func(s *outcomeSamples) bool { return s.kind == o.Kind && s.name == o.Name })
+			if o.Name != "" && !o.Untraced && !isCompared {
+				return result.Joined(" ", string(o.Kind), o.Name)
+			}
+		}
+	}
+	return ""
+}
+
 func countedRuns(runs []*result.Result, outcomesOf func(*result.Result) []result.Outcome) (counted []countedRun) {
 	for _, r := range runs {
 		if outcomes := outcomesOf(r); len(outcomes) > 0 && outcomes[0].Of > 0 && !r.Interrupted() {

@@ -43,10 +43,13 @@ func outcomeChecks(c *compare.Comparison) []Check {
 	}
 	excuseVanished(checks, all)
 	checks = withoutConsequences(checks, all)
-	if worst(checks) == Pass {
-		checks = append(checks, Check{Name: checkOutcomes, Status: Pass, Conclusive: true})
+	if worst(checks) != Pass {
+		return checks
 	}
-	return checks
+	if label := firstUncompared(c, all); label != "" {
+		return append(checks, Check{Name: checkOutcomes, Status: Unknown, Reason: "only one side has counted " + label, Conclusive: true})
+	}
+	return append(checks, Check{Name: checkOutcomes, Status: Pass, Conclusive: true})
 }
 
 // joinRenamedEffect adds the comparison of a table with its successor, if the change replaces one listed table by

@@ -169,6 +169,23 @@ func TestOutcomes(t *testing.T) {
 	}
 }
 
+func TestOutcomes_thatOneSideLacksAreNotChecked(t *testing.T) {
+	t.Parallel()
+	for want, edit := range map[string]func(*result.Result){
+		inbox: func(r *result.Result) { r.Service.Outcomes = nil },
+		billed: func(r *result.Result) {
+			r.Service.EventsCounted = false
+			r.Service.Outcomes = slices.DeleteFunc(r.Service.Outcomes, func(o result.Outcome) bool { return o.Kind == result.OutcomeEvent })
+		},
+	} {
+		r := gatedHandlers(t, 1, bills, bills, edit)
+		i := slices.IndexFunc(r.Checks, func(c gate.Check) bool { return c.Name == "outcomes" })
+		if i < 0 || r.Checks[i].Status != gate.Unknown || r.Checks[i].Reason != "only one side has counted "+want {
+			t.Errorf("%s: the checks are %+v", want, r.Checks)
+		}
+	}
+}
+
 func TestOutcomes_aPairSharesItsSeed(t *testing.T) {
 	t.Parallel()
 	c := gatedHandlers(t, 1, bills, bills, nil).Comparison

@@ -57,7 +57,9 @@ func (r *run) settle(ctx context.Context, step string) bool {
 		if d.missing != nil { // the view has given up on them by now
 			silent = d.missing(ctx)
 		}
-		r.Logf("%s: the queues are empty, but no result was reported for %d messages", step, silent)
+		if silent > 0 {
+			r.Logf("%s: the queues are empty, but no result was reported for %d messages", step, silent)
+		}
 	default:
 		reason := fmt.Sprintf("timed out after %v", d.watch.deadline()-d.watch.start)
 		if r.workersExited.Load() {

@@ -26,7 +26,8 @@ func (f *Findings) MessageVersions(m *profile.Message, truth *account.Truth, typ
 	for i, t := range m.Types() {
 		if sent[i] > 0 && !tookEffect[i] && len(tookEffect) > 0 {
 			f.Warn(result.CodeVersionWithoutEffect, "no message of message.versions.%d (%s) was seen to take effect", i, result.Plain(t.Body)).
-				WithFix("compare it with a message that the service accepts, and put {{id}} or a key with {{seq}} into a field that the service stores")
+				WithWhy("the service refuses it, or changes only rows that name its order, so a count of lost messages may be too low").
+				WithFix("compare it with a message that the service accepts; if the service stores a field of each message, put {{id}} there")
 			return
 		}
 	}

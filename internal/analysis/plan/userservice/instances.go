@@ -37,6 +37,20 @@ func (a *Answer) planInstances() error {
 	if a.req.Backlog > 0 {
 		a.addDrainTable(n)
 	}
+	a.qualifySteadyVerdict(size, &r)
+	if len(a.Misses) == 0 {
+		a.addDemand(n, a.req.Rate)
+	}
+	a.addCapacityCaveats()
+	return a.addHeadroom(n, func(n int, _ float64) (Prediction, error) {
+		return predictSteady(m, &a.req, n, 1-m.curve.noise), nil
+	})
+}
+
+// qualifySteadyVerdict says why a size misses, or what its runs leave open.
+func (a *Answer) qualifySteadyVerdict(size sizing, r *Range) {
+	m := a.model
+	n := size.count
 	switch missed := len(a.Misses) > 0; {
 	case missed && !m.curve.largest().Saturated && m.curve.ceiling.count == 0:
 		a.distrustModel(m.curve.untestedReason())
@@ -48,13 +62,6 @@ func (a *Answer) planInstances() error {
 	case !plan.AllMet(a.Objectives):
 		a.doubt = undecidedObjectives
 	}
-	if len(a.Misses) == 0 {
-		a.addDemand(n, a.req.Rate)
-	}
-	a.addCapacityCaveats()
-	return a.addHeadroom(n, func(n int, _ float64) (Prediction, error) {
-		return predictSteady(m, &a.req, n, 1-m.curve.noise), nil
-	})
 }
 
 // steadyScenario returns the request's rate and backlog for n instances.

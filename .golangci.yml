@@ -80,9 +80,8 @@ linters:
     cyclop:
       max-complexity: 15 # a switch over a closed set may have a dozen cases; logic stays below
     funlen:
-      lines: 70
+      lines: -1 # a limit on lines rewards crowded ones
       statements: 50
-      ignore-comments: true
     gocognit:
       min-complexity: 25
     nestif:

@@ -127,7 +127,9 @@ func adjustSDKOutput(d *dashboard.Dashboard) {
 	}
 	for i := range d.Templating.List {
 		v := &d.Templating.List[i]
-		v.Auto, v.AutoMin, v.AutoCount = nil, nil, nil
+		v.Auto = nil
+		v.AutoMin = nil
+		v.AutoCount = nil
 		if v.Hide != nil && *v.Hide == dashboard.VariableHideHideVariable {
 			v.SkipUrlSync = new(true) // a link must not carry the bounds of another run
 		}

@@ -35,7 +35,8 @@ func (t table) build(source common.DataSourceRef) cog.Builder[dashboard.Panel] {
 	p := sdktable.NewPanelBuilder().Title(t.title).Description(t.description).Datasource(source).Height(graphHeight).Span(t.width).
 		ShowHeader(true).Filterable(true).MinWidth(110).
 		SortBy([]cog.Builder[common.TableSortByFieldState]{common.NewTableSortByFieldStateBuilder().DisplayName(t.sortBy).Desc(true)})
-	titles, order := map[string]string{}, map[string]int{}
+	titles := map[string]string{}
+	order := map[string]int{}
 	add := func(field, title string) { titles[field], order[field] = title, len(order) }
 	for _, h := range t.labels {
 		add(h.label, h.title)

@@ -56,7 +56,8 @@ func (b *batch) offer() {
 		offerTo(b.sinks[i], b.due[i])
 		b.due[i] = b.due[i][:0]
 	}
-	b.waiting, b.size = b.waiting[:0], 0
+	b.waiting = b.waiting[:0]
+	b.size = 0
 }
 
 func offerTo(sink Sink, arrivals []publish.Arrival) {

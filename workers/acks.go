@@ -161,7 +161,8 @@ func (a *acks) takeFinished() []uint64 {
 			rest = append(rest, t)
 		}
 	}
-	a.open, a.finished = rest, 0
+	a.open = rest
+	a.finished = 0
 	return tags
 }
 

@@ -133,7 +133,8 @@ func (a *admission) tryAcquire() (p permit, ok bool, wait time.Duration, changed
 	if a.permits.full() { // checked before the breaker, which when half-open would spend a probe on a handler that cannot start
 		return permit{}, false, 0, a.changed
 	}
-	p, ok = permit{admission: a, started: now}, true
+	p = permit{admission: a, started: now}
+	ok = true
 	if a.breaker != nil {
 		p.ticket, ok, wait = a.breaker.Allow(now)
 		a.reportState(now)

@@ -72,7 +72,8 @@ func (s *Service) notAdmitted(d *broker.Delivery, dequeuedAt time.Duration) sett
 	if !s.admission.canBlock() {
 		return release
 	}
-	now, owner := s.cfg.Base.Now(), session{service: s}
+	now := s.cfg.Base.Now()
+	owner := session{service: s}
 	event.Release(s.cfg.Observer, event.Released{
 		Seq: d.Headers.Seq, Attempt: d.Headers.Attempt(), Delivered: s.cfg.Base.Offset(d.ReceivedAt), At: now, Admission: now - dequeuedAt,
 	}, owner.brokerParkReason(d))
@@ -130,7 +131,8 @@ func (s *Service) handle(ctx context.Context, d *broker.Delivery) handled {
 // work waits for the service time, applies the failure model (see Failing), and then applies the
 // message.
 func (s *Service) work(ctx context.Context, d *broker.Delivery, o *envelope.Order) handled {
-	seq, attempt := d.Headers.Seq, d.Headers.Attempt()
+	seq := d.Headers.Seq
+	attempt := d.Headers.Attempt()
 	if t := s.cfg.ServiceTime.Draw(seq, attempt); t > 0 && !broker.Wait(ctx, s.capacity.Call(s.cfg.Base.Now(), t)) {
 		return failed(retry.Transient, context.Cause(ctx))
 	}
@@ -159,9 +161,14 @@ func (s *Service) work(ctx context.Context, d *broker.Delivery, o *envelope.Orde
 // apply copies the message's fields into c and passes it to the inbox, which applies it to the
 // database.
 func (s *Service) apply(ctx context.Context, d *broker.Delivery, o *envelope.Order, c inbox.Claim) handled {
-	c.MessageID, c.Seq, c.Instance = d.MessageID, d.Headers.Seq, d.Headers.Instance
-	c.SKU, c.Count = o.Data.SKU, o.Data.Count
-	c.OrderID, c.Version, c.CorrelationID = o.Aggregate.ID, o.Aggregate.Version, o.CorrelationID
+	c.MessageID = d.MessageID
+	c.Seq = d.Headers.Seq
+	c.Instance = d.Headers.Instance
+	c.SKU = o.Data.SKU
+	c.Count = o.Data.Count
+	c.OrderID = o.Aggregate.ID
+	c.Version = o.Aggregate.Version
+	c.CorrelationID = o.CorrelationID
 	var calledAt time.Duration
 	if _, none := s.cfg.Inbox.(inbox.None); !none {
 		calledAt = s.cfg.Base.Now()
@@ -171,7 +178,8 @@ func (s *Service) apply(ctx context.Context, d *broker.Delivery, o *envelope.Ord
 	if err != nil {
 		h = databaseFailure(err)
 	}
-	h.inboxCalledAt, h.poolWait = calledAt, poolWait
+	h.inboxCalledAt = calledAt
+	h.poolWait = poolWait
 	return h
 }
 

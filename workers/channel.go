@@ -90,7 +90,8 @@ func (s *session) beforeCommit(channelCtx context.Context, d *broker.Delivery) f
 // channel has ended or, after a stop, when every delivery is settled.
 func (s *session) loop() {
 	ticker := time.Tick(s.service.cfg.AckInterval)
-	deliveries, stopping := s.consumer.Deliveries(), s.stopping
+	deliveries := s.consumer.Deliveries()
+	stopping := s.stopping
 	for {
 		incoming := deliveries
 		if len(s.undispatched) > 0 { // backpressure: leave further deliveries with the broker
@@ -110,7 +111,8 @@ func (s *session) loop() {
 			s.settleAll()
 			s.ackAllFinished()
 		case <-stopping:
-			stopping, s.ending = nil, true
+			stopping = nil
+			s.ending = true
 			s.dispatch()
 			_ = s.consumer.Cancel() // an error ends the channel, which Done reports
 		case <-s.consumer.Done():
@@ -159,12 +161,14 @@ func (s *session) recordDelivery(d *broker.Delivery) {
 	e := event.Delivered{Seq: d.Headers.Seq, Redelivered: d.Redelivered, At: receivedAt, ParkedFor: s.brokerParkReason(d)}
 	if s.service.cfg.RetryBy != RetryByCopy { // the broker requeues the original, so the attempt number comes from its count, not from the headers
 		d.Headers.Retries = max(d.Headers.Retries, d.Redeliveries())
-		e.DeliveryCount, e.AcquiredCount = d.DeliveryCount, d.AcquiredCount
+		e.DeliveryCount = d.DeliveryCount
+		e.AcquiredCount = d.AcquiredCount
 	}
 	e.Attempt = d.Headers.Attempt()
 	if h := &d.Headers; h.RetriedAt != 0 && !d.Redelivered {
 		retryDue := s.service.cfg.Base.FromMicros(h.RetriedAt) + time.Duration(h.RetryDelay)*time.Microsecond
-		e.DelayError, e.HasDelayError = receivedAt-retryDue, true
+		e.DelayError = receivedAt - retryDue
+		e.HasDelayError = true
 	}
 	s.service.cfg.Observer.Delivered(e)
 	switch s.service.cfg.Ack {

@@ -21,6 +21,7 @@ type Patience = WaitLimits
 
 // withDeprecated returns c with its deprecated fields set.
 func (c Concurrency) withDeprecated() Concurrency {
-	c.Least, c.Most = c.Min, c.Max
+	c.Least = c.Min
+	c.Most = c.Max
 	return c
 }

@@ -30,7 +30,9 @@ type republisher struct {
 }
 
 func newRepublisher(cfg *Config) *republisher {
-	base, links, name := cfg.Base, cfg.Links, fmt.Sprintf("republisher of worker %d", cfg.First)
+	base := cfg.Base
+	links := cfg.Links
+	name := fmt.Sprintf("republisher of worker %d", cfg.First)
 	window := min(max(cfg.Workers, cfg.MaxWorkers)*cfg.Concurrency, broker.MaxWindow)
 	r := &republisher{base: base, observer: cfg.Observer, links: links, waiting: map[uint64]chan broker.Settlement{}}
 	r.producer = broker.NewProducer(broker.ProducerConfig{
@@ -100,10 +102,13 @@ func (s *Service) copyOf(d *broker.Delivery, h handled) broker.Message {
 	m.Headers.Deadline = deadlineOf(d)
 	f := &m.Headers.Failure
 	f.Class, f.LastError = h.class.String(), h.err.Error()
-	f.SchemaVersion, f.Producer, f.WorkerVersion = h.order.SchemaVersion, h.order.Producer, s.cfg.Version
+	f.SchemaVersion = h.order.SchemaVersion
+	f.Producer = h.order.Producer
+	f.WorkerVersion = s.cfg.Version
 	if f.FirstFailedAt == 0 {
 		f.FirstFailedAt = s.cfg.Base.Micros(s.cfg.Base.Now())
-		f.OriginalExchange, f.OriginalRoutingKey = d.Exchange, d.RoutingKey
+		f.OriginalExchange = d.Exchange
+		f.OriginalRoutingKey = d.RoutingKey
 	}
 	return m
 }
@@ -131,7 +136,8 @@ func (s *Service) publishCopy(ctx context.Context, m *broker.Message) (confirmed
 func (s *Service) countRetry(h *envelope.Headers, class retry.Class) {
 	switch {
 	case class != retry.NotYet:
-		h.Retries, h.WaitingSince = h.Retries+1, 0
+		h.Retries = h.Retries + 1
+		h.WaitingSince = 0
 	case h.WaitingSince == 0:
 		h.WaitingSince = s.cfg.Base.Micros(s.cfg.Base.Now())
 	}

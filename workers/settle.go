@@ -164,7 +164,8 @@ func deadlineOf(d *broker.Delivery) int64 {
 
 func (s *Service) retry(ctx context.Context, d *broker.Delivery, h handled, decision retry.Decision) settlement {
 	m := s.copyOf(d, h)
-	m.Exchange, m.RoutingKey = s.cfg.Routes.RetryExchange, decision.Key
+	m.Exchange = s.cfg.Routes.RetryExchange
+	m.RoutingKey = decision.Key
 	s.countRetry(&m.Headers, h.class)
 	m.Headers.RetryDelay = decision.Delay.Microseconds()
 	if s.cfg.Expire {
@@ -182,10 +183,12 @@ func (s *Service) retry(ctx context.Context, d *broker.Delivery, h handled, deci
 }
 
 func (s *Service) park(ctx context.Context, d *broker.Delivery, h handled, decision retry.Decision) settlement {
-	settleAs, parkedAt := reject, s.cfg.Base.Now()
+	settleAs := reject
+	parkedAt := s.cfg.Base.Now()
 	if s.cfg.Park == ParkByPublish {
 		m := s.copyOf(d, h)
-		m.Exchange, m.RoutingKey = s.cfg.Routes.ParkingExchange, s.cfg.Routes.ParkingKey
+		m.Exchange = s.cfg.Routes.ParkingExchange
+		m.RoutingKey = s.cfg.Routes.ParkingKey
 		var ok bool
 		if parkedAt, ok = s.publishCopy(ctx, &m); !ok {
 			return release

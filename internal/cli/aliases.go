@@ -35,7 +35,8 @@ const settingAnnotation = "spillway_setting"
 // run, the flag overrides --set, which overrides the variable. cmd must have its RunE.
 func addRateFlag(cmd *cobra.Command, sets *[]string, usage string) {
 	const key = "load.rate"
-	flags, run := cmd.Flags(), cmd.RunE
+	flags := cmd.Flags()
+	run := cmd.RunE
 	rate := flags.StringP("rate", "r", "", usage+", in messages per second ("+key+")")
 	_ = flags.SetAnnotation("rate", settingAnnotation, []string{key}) // fails only for an unknown flag
 	useCommandVariable(flags, cmd.Name(), "rate")
@@ -51,7 +52,8 @@ func addRateFlag(cmd *cobra.Command, sets *[]string, usage string) {
 
 // addJSONFormatFlag adds --json, which is short for --format json. cmd must have its RunE.
 func addJSONFormatFlag(cmd *cobra.Command, format *string) {
-	flags, run := cmd.Flags(), cmd.RunE
+	flags := cmd.Flags()
+	run := cmd.RunE
 	asJSON := flags.Bool("json", false, "the same as --format json")
 	useCommandVariable(flags, cmd.Name(), "json")
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {

@@ -170,7 +170,8 @@ func repeatAdvice(dir string) string {
 
 // notARunError explains what a directory without a result.json holds, and what to do instead.
 func notARunError(path string) error {
-	name, page := profile.Printable(path), filepath.Join(path, result.FileReport)
+	name := profile.Printable(path)
+	page := filepath.Join(path, result.FileReport)
 	run := report.FirstRunBelow(path)
 	_, isAnswer := answerDir(path)
 	switch {

@@ -106,7 +106,8 @@ func addVerboseFlag(cmd *cobra.Command, verbose *bool) {
 // a relative path such as bin/spillway.
 func (a *app) printScreen(s terminal.Screen) error {
 	if masking, ok := a.stdout.(*secret.Writer); ok { // it would not find a secret that was wrapped or cut
-		s.Headline, s.Fields = masking.Redact(s.Headline), slices.Clone(s.Fields)
+		s.Headline = masking.Redact(s.Headline)
+		s.Fields = slices.Clone(s.Fields)
 		for i := range s.Fields {
 			s.Fields[i].Text = masking.Redact(s.Fields[i].Text)
 		}

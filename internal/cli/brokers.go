@@ -54,7 +54,8 @@ func (a *app) forBroker(f serverFlags, name string) (serverFlags, error) {
 	}
 	f.uris = nil
 	if variable := variablePrefix + strings.ToUpper(name); a.getenv(variable) != "" {
-		f.uris, f.uriVariable = splitList(a.getenv(variable)), variable
+		f.uris = splitList(a.getenv(variable))
+		f.uriVariable = variable
 	}
 	return f, nil
 }
@@ -67,10 +68,12 @@ func (a *app) loginByPrecedence(f *serverFlags) (username, password, credentials
 	if password, err = a.password(f); err != nil {
 		return "", "", "", err
 	}
-	username, credentialsFile = f.username, f.credentialsFile
+	username = f.username
+	credentialsFile = f.credentialsFile
 	inURI := userIn(f.uris)
 	_, hasPassword := inURI.Password()
-	preferURILogin, hasLoginFlags := inURI != nil && (f.uriVariable != "" || f.onCommandLine("uri")), f.onCommandLine("username") || f.onCommandLine("password-file")
+	preferURILogin := inURI != nil && (f.uriVariable != "" || f.onCommandLine("uri"))
+	hasLoginFlags := f.onCommandLine("username") || f.onCommandLine("password-file")
 	if preferURILogin && !f.onCommandLine("username") {
 		username = ""
 	}

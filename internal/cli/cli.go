@@ -38,7 +38,8 @@ func Run(ctx context.Context, args []string, stdout, stderr io.Writer) int {
 	out := &output{to: stdout, colour: useColour(stdout, os.Getenv)}
 	secrets := secretsOf(args)
 	status := newStatusLine(stdout, os.Getenv, secrets.Redact)
-	ctx, stderr = secret.NewContext(ctx, secrets), secrets.Messages(status.above(stderr))
+	ctx = secret.NewContext(ctx, secrets)
+	stderr = secrets.Messages(status.above(stderr))
 	a := &app{stdout: secrets.Documents(out), stderr: stderr, getenv: os.Getenv, status: status, interrupted: ctx.Done(), files: traffic.Files{}}
 	root := a.newRoot()
 	root.SetArgs(withJSONSwitch(root, args))

@@ -81,7 +81,8 @@ func completeDrills(others ...string) cobra.CompletionFunc {
 				drills = drill.DrillsOf(p)
 			}
 		}
-		words, before := slices.Clone(others), typed[:strings.LastIndex(typed, ",")+1]
+		words := slices.Clone(others)
+		before := typed[:strings.LastIndex(typed, ",")+1]
 		for i := range drills {
 			words = append(words, cobra.CompletionWithDesc(before+drills[i].Name, firstSentence(drills[i].Doc)))
 		}

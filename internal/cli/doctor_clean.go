@@ -90,7 +90,8 @@ func (l leftovers) remove(ctx context.Context, d *diagnosis) error {
 // asCheck returns doctor's line for the leftovers. removed says that they were just deleted.
 func (l leftovers) asCheck(removed bool) check {
 	c := check{Area: "servers", Name: "leftovers", Condition: checkOK, Detail: "none"}
-	names, kinds := map[string][]string{}, []string(nil)
+	names := map[string][]string{}
+	kinds := []string(nil)
 	for _, leftover := range l.atBroker {
 		if len(names[leftover.Label]) == 0 {
 			kinds = append(kinds, leftover.Label)
@@ -112,6 +113,7 @@ func (l leftovers) asCheck(removed bool) check {
 		c.Detail = "removed " + c.Detail
 		return c
 	}
-	c.Condition, c.Fix = checkNote, "spillway doctor --clean removes them"
+	c.Condition = checkNote
+	c.Fix = "spillway doctor --clean removes them"
 	return c
 }

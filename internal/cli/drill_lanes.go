@@ -74,7 +74,8 @@ func laneClash(ctx context.Context, f *serverFlags, export *exportFlags, p *prof
 
 // checkLanesFit returns an error if a machine is too small for n lanes. memory is 0 if it is unknown.
 func checkLanesFit(n, cpus int, memory int64) error {
-	byCPUs, byMemory := lanesPerCPU*cpus, max(1, int(memory/laneMemory))
+	byCPUs := lanesPerCPU * cpus
+	byMemory := max(1, int(memory/laneMemory))
 	switch {
 	case memory > 0 && byMemory < min(n, byCPUs):
 		return fmt.Errorf("each lane needs %s of memory, and %s are available; use --parallel %d", gibibytes(laneMemory), gibibytes(uint64(memory)), byMemory)
@@ -123,10 +124,15 @@ func (r *drillRunner) startLanes(ctx context.Context, n int, p *profile.Profile)
 
 // newLane returns a runner like r without servers. It prints nothing about their start, which r's says too.
 func (r *drillRunner) newLane() *drillRunner {
-	lane, silent, export := *r, *r.app, *r.export
-	silent.stderr, silent.printedNotices = io.Discard, nil
+	lane := *r
+	silent := *r.app
+	export := *r.export
+	silent.stderr = io.Discard
+	silent.printedNotices = nil
 	export.endpoint, export.runIDs = &run.Endpoint{Push: r.export.endpoint.Push}, nil // an endpoint serves one run at a time
-	lane.servers, lane.export, lane.namesDrill = &drillServers{app: &silent, flags: r.flags.servers, log: io.Discard}, &export, true
+	lane.servers = &drillServers{app: &silent, flags: r.flags.servers, log: io.Discard}
+	lane.export = &export
+	lane.namesDrill = true
 	return &lane
 }
 

@@ -174,7 +174,9 @@ func (s *drillServers) acquire(ctx context.Context, p *profile.Profile) (run.Ser
 	if err != nil {
 		return servers, err
 	}
-	s.nodes, s.current, s.stop = p.Topology.Nodes, servers, stop
+	s.nodes = p.Topology.Nodes
+	s.current = servers
+	s.stop = stop
 	return servers, nil
 }
 
@@ -183,7 +185,8 @@ func (s *drillServers) release() error {
 		return nil
 	}
 	stop := s.stop
-	s.nodes, s.stop = 0, nil
+	s.nodes = 0
+	s.stop = nil
 	return stop()
 }
 

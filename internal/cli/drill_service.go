@@ -41,7 +41,8 @@ type suiteRun struct {
 
 func (a *app) drillService(cmd *cobra.Command, args []string, f *drillFlags) error {
 	ctx := cmd.Context()
-	r, dir := &suiteRun{app: a, flags: f}, f.dir()
+	r := &suiteRun{app: a, flags: f}
+	dir := f.dir()
 	drills, err := r.chooseDrills(args, cmd.InOrStdin())
 	if err != nil {
 		return err

@@ -67,7 +67,8 @@ func (a *app) newExporter(ctx context.Context, f *exportFlags, command string) (
 // add registers a run and gives it two labels: "command", and "settings", which distinguishes it
 // from the command's other runs. The user's labels take precedence.
 func (e *exporter) add(o *run.Options, settingsLabel string) {
-	o.Metrics, o.Labels = e.endpoint, map[string]string{"command": e.command, "settings": settingsLabel}
+	o.Metrics = e.endpoint
+	o.Labels = map[string]string{"command": e.command, "settings": settingsLabel}
 	maps.DeleteFunc(o.Labels, func(name, _ string) bool { return o.Profile.Labels[name] != "" })
 	maps.Copy(o.Labels, e.labels)
 	e.runIDs = append(e.runIDs, o.RunID)
@@ -119,10 +120,12 @@ func (e *exporter) link(runIDs []string, now time.Time) string {
 	if e.grafana == nil || len(runIDs) == 0 {
 		return ""
 	}
-	dashboard, query := "spillway-runs", e.grafana.Query()
+	dashboard := "spillway-runs"
+	query := e.grafana.Query()
 	switch {
 	case e.command == "run":
-		dashboard, query["var-run"] = "spillway-run-overview", runIDs
+		dashboard = "spillway-run-overview"
+		query["var-run"] = runIDs
 	case len(runIDs) > maxLinkedRuns:
 		query.Set("var-runs", "$__all")
 	default:

@@ -329,7 +329,8 @@ func gatedMetrics(paths []string, userService bool) ([]compare.Metric, error) {
 // printGate prints the report and writes the requested files.
 func (a *app) printGate(ctx context.Context, r *gate.Report, next series.Next, f *gateFlags) error {
 	answer := r.Answer(f.pairs.out)
-	answer.Next, answer.NextWhy = next.Command, next.Why
+	answer.Next = next.Command
+	answer.NextWhy = next.Why
 	text := answerText{screen: func(columns int) terminal.Screen { return terminal.GateScreen(r, columns) }, full: bind(terminal.Gate, answer), next: []series.Next{next}}
 	err := errors.Join(a.finishAnswer(ctx, f.pairs.out, answer, text, f.pairs.json, f.verbose), writeFile(f.markdown, bind(report.GateMarkdown, r)), writeFile(f.junit, bind(report.GateJUnit, r)), writeFile(f.bench, bind(report.GateBenchmarks, r)))
 	if f.csv != "" {

@@ -43,7 +43,8 @@ type baseGate struct {
 
 // gateBase runs the gate of --base.
 func (a *app) gateBase(cmd *cobra.Command, arg string, f *gateFlags, g gate.Gate) (*gate.Report, error) {
-	ctx, b := cmd.Context(), &baseGate{app: a, flags: f}
+	ctx := cmd.Context()
+	b := &baseGate{app: a, flags: f}
 	f.pairs.out = outputDir(f.pairs.out, "gate")
 	dir, remove, err := child.TempDir("spillway-base-")
 	if err != nil {
@@ -69,7 +70,8 @@ func (a *app) gateBase(cmd *cobra.Command, arg string, f *gateFlags, g gate.Gate
 	if err := b.build(ctx); err != nil {
 		return nil, err
 	}
-	f.pairs.base, g.Counts = &b.base, true
+	f.pairs.base = &b.base
+	g.Counts = true
 	report, err := a.judgePairs(ctx, f, g, b.profiles)
 	environment := b.base.environmentCaveat(&b.profiles[compare.A].Service, b.requirements, a.getenv)
 	switch {
@@ -197,7 +199,8 @@ func (b *baseGate) checkOut(ctx context.Context, dir string) error {
 			originals = append(originals, path)
 		}
 	}
-	b.base.checkout, b.base.workingTree = process.NewCheckout(root, b.repo.Prefix, originals...), b.repo.Root
+	b.base.checkout = process.NewCheckout(root, b.repo.Prefix, originals...)
+	b.base.workingTree = b.repo.Root
 	return os.MkdirAll(b.base.checkout.Dir, 0o755)
 }
 
@@ -232,7 +235,8 @@ func (b *baseGate) build(ctx context.Context) error {
 	if err := b.app.lockMachine(ctx, panel, "gate"); err != nil {
 		return err
 	}
-	base, candidate := b.profiles[compare.A], b.profiles[compare.B]
+	base := b.profiles[compare.A]
+	candidate := b.profiles[compare.B]
 	if err := b.app.build(ctx, panel, candidate); err != nil {
 		return err
 	}

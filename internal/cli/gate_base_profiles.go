@@ -63,7 +63,8 @@ func (b *baseGate) readBaseProfile(path, name string, o overrides) (*profile.Pro
 	if err != nil {
 		return nil, err
 	}
-	source.Name, b.base.files = name, traffic.Files{}
+	source.Name = name
+	b.base.files = traffic.Files{}
 	p, err := parseProfile(source, o, b.base.files.Reader(filepath.Dir(path)), process.Check(b.base.checkout))
 	if err != nil {
 		return nil, err
@@ -97,7 +98,9 @@ func (b *baseGate) needsCandidateBuild(base, candidate *profile.Profile) bool {
 // cannot make its own test easier. Its edits of them take effect once it is merged.
 func (b *baseGate) withWorkloadOf(base, candidate *profile.Profile) (*profile.Profile, error) {
 	p := *candidate
-	p.Expect.BusyMachine, p.Seed, p.FaultOrder = base.Expect.BusyMachine, base.Seed, base.FaultOrder
+	p.Expect.BusyMachine = base.Expect.BusyMachine
+	p.Seed = base.Seed
+	p.FaultOrder = base.FaultOrder
 	var edited []string
 	for _, key := range []struct {
 		name     string

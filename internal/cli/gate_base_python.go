@@ -64,7 +64,8 @@ func (s *baseSide) environmentCaveat(service *profile.UserService, edited []stri
 // installed there. The access times show that for any command, also for a script that starts Python.
 // Without them, every file counts as read.
 func (s *baseSide) usedOutsidePackages() bool {
-	files, recorded := filesBelow(s.checkout.Root), wasRead(s.probe())
+	files := filesBelow(s.checkout.Root)
+	recorded := wasRead(s.probe())
 	sites := map[string]bool{} // directories with installed packages
 	for _, file := range files {
 		if dir := filepath.Dir(file); strings.HasSuffix(dir, ".dist-info") {

@@ -90,7 +90,8 @@ func (s *baseSide) watch(p *profile.Profile, run func() (*result.Result, error))
 		return run()
 	}
 	s.checked = true
-	files, probe := filesBelow(s.checkout.Root), s.probe()
+	files := filesBelow(s.checkout.Root)
+	probe := s.probe()
 	files = slices.DeleteFunc(files, func(path string) bool { return slices.Contains(s.inputs, path) || !markUnread(path) })
 	markUnread(probe)
 	_, _ = os.ReadFile(probe) // a failure leaves it unread

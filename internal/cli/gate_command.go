@@ -40,13 +40,15 @@ func onlyCommandsDiffer(settings []compare.Difference) bool {
 // pass. It returns a line for each command that sets do not choose.
 func keepCommands(p, previous *profile.Profile, sets []string) (lines []string) {
 	for i, key := range commandKeys {
-		command, kept := commandsOf(p)[i], *commandsOf(previous)[i]
+		command := commandsOf(p)[i]
+		kept := *commandsOf(previous)[i]
 		if len(*command) == 0 || slices.ContainsFunc(sets, func(set string) bool { return setsKey(set, key) }) {
 			continue
 		}
 		format := "The baseline has the profile's %[1]s, [%[2]s]. To compare two builds, name the earlier one with --set '%[1]s=[...]'."
 		if len(kept) > 0 {
-			*command, format = kept, "The baseline keeps its %[1]s, [%[2]s]. To change it, add --set '%[1]s=[...]'."
+			*command = kept
+			format = "The baseline keeps its %[1]s, [%[2]s]. To change it, add --set '%[1]s=[...]'."
 		}
 		lines = append(lines, fmt.Sprintf(format, key, strings.Join(*commandsOf(p.Redacted())[i], ", ")))
 	}
@@ -73,8 +75,10 @@ func pointToBase(settings []compare.Difference, candidate *profile.Profile) []st
 // compares settings, but not code.
 func sameProgram(baseline, candidate *profile.Profile) string {
 	for i := range commandKeys {
-		a, b := *commandsOf(baseline)[i], *commandsOf(candidate)[i]
-		filesA, filesB := filesOf(a, process.InDir(baseline.Service.Dir)), filesOf(b, process.InDir(candidate.Service.Dir))
+		a := *commandsOf(baseline)[i]
+		b := *commandsOf(candidate)[i]
+		filesA := filesOf(a, process.InDir(baseline.Service.Dir))
+		filesB := filesOf(b, process.InDir(candidate.Service.Dir))
 		if len(filesB) == 0 || !slices.EqualFunc(filesA, filesB, sameFile) {
 			continue
 		}

@@ -67,7 +67,8 @@ type gateDrills struct {
 
 // run implements gate.Drills.Run.
 func (g *gateDrills) run(ctx context.Context, side string, names []string) (outcomes []gate.DrillOutcome, _ error) {
-	rn, p := g.runner.forSide(side), g.profiles[side]
+	rn := g.runner.forSide(side)
+	p := g.profiles[side]
 	if g.suites[side] == nil || slices.Contains(names, trial.SteadyLoad) {
 		g.suites[side] = newGateSuite(rn, p)
 		g.suites[side].SharedSeed = g.seed

@@ -37,7 +37,8 @@ func checkLoadSize(l *profile.Load, files traffic.Files, remedy string) error {
 		if err != nil {
 			return nil //nolint:nilerr // the run reports it
 		}
-		most, setting = maxMeasured(l, shape), largerLoad(l, shape)
+		most = maxMeasured(l, shape)
+		setting = largerLoad(l, shape)
 	}
 	if most >= validate.MinSamples {
 		return nil

@@ -67,7 +67,8 @@ func (a *app) gatePairs(cmd *cobra.Command, args []string, f *gateFlags, g gate.
 	report, err = a.judgePairs(cmd.Context(), f, g, profiles)
 	if report != nil {
 		c := report.Comparison
-		report.Caveat, c.Warnings = sameProgram(profiles[compare.A], profiles[compare.B]), append(pointToBase(c.Settings, profiles[compare.B]), c.Warnings...)
+		report.Caveat = sameProgram(profiles[compare.A], profiles[compare.B])
+		c.Warnings = append(pointToBase(c.Settings, profiles[compare.B]), c.Warnings...)
 	}
 	return report, err
 }
@@ -87,7 +88,8 @@ func (a *app) judgePairs(ctx context.Context, f *gateFlags, g gate.Gate, profile
 			blameFailedStarts(s)
 		}
 		if report, err = g.RunSeries(ctx, s); errors.Is(err, gate.ErrNotComparable) {
-			notComparable, err = invalidError(err), nil
+			notComparable = invalidError(err)
+			err = nil
 		}
 		return err
 	})
@@ -220,7 +222,8 @@ func (a *app) acceptBaseline(cmd *cobra.Command, args []string, f *gateFlags) er
 	}
 	acceptance.Name = p.Name
 	previous := baselineProfile(f.baseline)
-	notes, unlisted := keepCommands(p, previous, f.sets), unlistedCopies(previous)
+	notes := keepCommands(p, previous, f.sets)
+	unlisted := unlistedCopies(previous)
 	switch err := gate.Accept(f.baseline, profile.Marshal(p), side.Runs, acceptance); {
 	case errors.Is(err, gate.ErrSchema):
 		return invalidError(fmt.Errorf("%w; to start a new baseline without its history, remove that directory", err))

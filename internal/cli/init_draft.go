@@ -51,7 +51,8 @@ func newDraft(f framework, queue string, running bool) *draft {
 	d.Framework.body = strings.ReplaceAll(f.body, "<queue>", name)
 	d.Bodies = []draftBody{{Name: draftMessage, Draft: sample.Draft{Body: d.Framework.body}}}
 	if f.retrySuffix != "" {
-		d.Retry, d.Parking = []string{queue + f.retrySuffix}, queue+f.parkingSuffix
+		d.Retry = []string{queue + f.retrySuffix}
+		d.Parking = queue + f.parkingSuffix
 	}
 	return d
 }
@@ -59,7 +60,8 @@ func newDraft(f framework, queue string, running bool) *draft {
 // useBroker adapts the draft of a plain consumer to a broker.
 func (d *draft) useBroker(name string) {
 	if variables, ok := brokerVariables[name]; ok {
-		d.Broker, d.Framework.DoneHint = name, "the header message-id"
+		d.Broker = name
+		d.Framework.DoneHint = "the header message-id"
 		d.Framework.Env = strings.TrimSpace(renameHint) + "\n    " + strings.Join(variables, "\n    ") + "\n    DATABASE_URL: \"{{postgres}}\""
 	}
 }
@@ -90,7 +92,8 @@ func (d *draft) usePlan(plan *topology.Plan) (err error) {
 	if d.allQueues, _, err = topology.NamesInExport(plan.Definitions); err != nil {
 		return err
 	}
-	d.FromBroker, d.definitions = true, plan.Definitions
+	d.FromBroker = true
+	d.definitions = plan.Definitions
 	if len(plan.Bindings) > 0 {
 		d.Route = plan.Bindings[0]
 	}
@@ -100,7 +103,8 @@ func (d *draft) usePlan(plan *topology.Plan) (err error) {
 			d.Retry = append(d.Retry, q.Queue)
 		}
 	}
-	d.Parking, d.ParkingUnknown = plan.Parking, profile.Printable(plan.ParkingUnknown)
+	d.Parking = plan.Parking
+	d.ParkingUnknown = profile.Printable(plan.ParkingUnknown)
 	return nil
 }
 
@@ -288,7 +292,8 @@ func (a *app) writeDraft(dir string, d *draft) error {
 			return environmentError(err)
 		}
 	}
-	path, others := filepath.Join(dir, draftProfile), []string{}
+	path := filepath.Join(dir, draftProfile)
+	others := []string{}
 	for _, f := range files[1:] {
 		others = append(others, f.name)
 	}

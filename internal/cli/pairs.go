@@ -207,7 +207,8 @@ func (rn *runner) forSide(side string) *runner {
 		return rn
 	}
 	base := *rn
-	base.files, base.checkout = rn.base.files, rn.base.checkout
+	base.files = rn.base.files
+	base.checkout = rn.base.checkout
 	return &base
 }
 

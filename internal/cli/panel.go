@@ -157,7 +157,8 @@ func (p *panel) drawBar() {
 // interrupt erases the progress bar at the first Ctrl-C, since the second one ends the process
 // without cleanup.
 func (p *panel) interrupt() {
-	p.interrupted, p.stopping = nil, true
+	p.interrupted = nil
+	p.stopping = true
 	if p.status != nil && p.step.Load() != nil {
 		p.status.set("")
 		p.write("stopping after the current run is saved; press Ctrl-C again to abort\n")

@@ -81,7 +81,8 @@ func (pr *prober) nextProbe(p *profile.Profile) *plan.Probe {
 
 // start reads the profile, and refuses a question that no run could answer.
 func (pr *prober) start() (*profile.Profile, error) {
-	pl, f := pr.pl, pr.flags
+	pl := pr.pl
+	f := pr.flags
 	p, err := interruptible(pr.app, func() (*profile.Profile, error) { return parseProfile(pl.source, overrides{servers: &f.servers}) })
 	if err != nil {
 		p = &profile.Profile{} // it may be complete only with --set

@@ -38,7 +38,8 @@ func (f *planFlags) planFromRuns(pl *planning) error {
 // statedBy moves to the request the --set arguments that a service's profile may have no use for: its retry settings, and
 // more instances than a run can start. It returns the others.
 func (pl *planning) statedBy(p *profile.Profile, sets []string) (others []string) {
-	req, service := &pl.req, p.Service.Configured()
+	req := &pl.req
+	service := p.Service.Configured()
 	for _, set := range sets {
 		key, value, _ := strings.Cut(set, "=")
 		n, _ := strconv.Atoi(value) // the profile's rules report what is no number
@@ -159,7 +160,8 @@ func (b *planBase) complete(req *plan.Request) error {
 	if req.Size != 0 && req.Size != load.Size && slices.Contains(b.fixed, "load.size") {
 		return fmt.Errorf("%w: --size and --set load.size differ; give one of them", errFlag)
 	}
-	req.KeysSetByUser, req.Size = b.fixed, cmp.Or(req.Size, load.Size)
+	req.KeysSetByUser = b.fixed
+	req.Size = cmp.Or(req.Size, load.Size)
 	if slices.Contains(b.fixed, "load.arrivals") {
 		req.Arrivals = load.Arrivals
 	}

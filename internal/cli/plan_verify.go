@@ -36,7 +36,8 @@ func (a *app) verify(ctx context.Context, f *planFlags, pl *planning) error {
 	if err != nil {
 		return planError(err)
 	}
-	source, sets := pl.source, pl.userSets
+	source := pl.source
+	sets := pl.userSets
 	if f.profile == "" {
 		source, err = a.profileSource(pl.base.file, nil)
 		sets = pl.base.sets

@@ -131,7 +131,8 @@ func findResults(paths []string) (results []*result.Result, err error) {
 				return nil, err
 			}
 			if id := run.Result.Run.ID; !seen[id] {
-				seen[id], results = true, append(results, run.Result)
+				seen[id] = true
+				results = append(results, run.Result)
 			}
 		}
 	}

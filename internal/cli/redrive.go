@@ -126,7 +126,8 @@ func (a *app) redrive(cmd *cobra.Command, args []string, f *redriveFlags) error 
 		return errors.Join(err, stop())
 	}
 	defer func() { _ = stop() }() // a server started for this command exits with the process anyway
-	parking.RoutingKey, parking.DropUserID = f.routingKey, f.dropUserID
+	parking.RoutingKey = f.routingKey
+	parking.DropUserID = f.dropUserID
 	parking.Warn = func(text string) { fmt.Fprintf(a.stderr, "warning: %s\n", text) }
 	var selected []parkedMessage
 	sum, processed, err := parking.Redrive(cmd.Context(), a.redriveOptions(f, &selected), f.work)
@@ -273,7 +274,9 @@ func (a *app) parking(ctx context.Context, args []string, f *redriveFlags) (p ru
 		}
 	}
 	p.Version = version
-	p.From, p.To, p.Vhost = cmp.Or(f.from, p.From), cmp.Or(f.to, p.To), cmp.Or(f.vhost, p.Vhost)
+	p.From = cmp.Or(f.from, p.From)
+	p.To = cmp.Or(f.to, p.To)
+	p.Vhost = cmp.Or(f.vhost, p.Vhost)
 	return p, stop, nil
 }
 

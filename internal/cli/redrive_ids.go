@@ -94,7 +94,9 @@ func parseIDs(from io.Reader) ([]string, error) {
 func blankComments(text string) (string, error) {
 	var kept strings.Builder
 	kept.Grow(len(text))
-	header, number, dataLines := headerLine(text), 0, 0
+	header := headerLine(text)
+	number := 0
+	dataLines := 0
 	for line := range strings.Lines(text) {
 		trimmed := strings.TrimSpace(line)
 		switch number++; {
@@ -134,7 +136,8 @@ func headerLine(text string) int {
 
 // tableIDs reads the id column. A table without a header must have a single column.
 func tableIDs(table *textfile.Table) (ids []string, err error) {
-	column, header := -1, false
+	column := -1
+	header := false
 	for {
 		row, err := table.Next()
 		switch {

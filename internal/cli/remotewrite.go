@@ -51,7 +51,9 @@ func (r *remoteWriteFlag) open(ctx context.Context, getenv func(string) string) 
 	if err != nil {
 		return nil, err
 	}
-	o.URL, o.UserAgent, o.Interval = r.url, "spillway", r.interval
+	o.URL = r.url
+	o.UserAgent = "spillway"
+	o.Interval = r.interval
 	client, err := remotewrite.New(o)
 	if errors.Is(err, remotewrite.ErrCredentialsInURL) || hasSecretParameter(r.url) {
 		err = fmt.Errorf("%w; set $%sUSERNAME and _PASSWORD, or _TOKEN", remotewrite.ErrCredentialsInURL, remoteWritePrefix)

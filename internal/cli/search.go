@@ -225,7 +225,8 @@ func (a *app) outageFault(f *searchFlags, p *profile.Profile, source profile.Sou
 			return declared, nil
 		}
 	}
-	kind, failOption := cmp.Or(f.fault, profile.FaultPostgresStop), ""
+	kind := cmp.Or(f.fault, profile.FaultPostgresStop)
+	failOption := ""
 	if kind == profile.FaultWorkersFail {
 		failOption = ", fail: {transient: 1}" // every attempt fails; a partial outage must be defined in the profile
 	}

@@ -195,13 +195,17 @@ func suggestFurtherSearch(finished *search.Search, r rerun, f *searchFlags) []se
 	var why string
 	switch unbounded := result.Number(high) == nil; {
 	case finished.LongerRuns() > 0:
-		why, r = "Test lower rates with longer runs", r.set("load.duration="+finished.LongerRuns().String())
+		why = "Test lower rates with longer runs"
+		r = r.set("load.duration=" + finished.LongerRuns().String())
 	case unbounded && f.goal == forOutage:
-		why, r = "Test longer outages", r.with("longest", (2*f.longest).String())
+		why = "Test longer outages"
+		r = r.with("longest", (2 * f.longest).String())
 	case unbounded:
-		why, r = "Test higher rates", r.set("load.rate="+plainNumber(finished.Clamp(2*low)))
+		why = "Test higher rates"
+		r = r.set("load.rate=" + plainNumber(finished.Clamp(2*low)))
 	case b != nil && len(b.Set) > 0:
-		why, r = "Search again with the advised setting", r.set(b.Set...)
+		why = "Search again with the advised setting"
+		r = r.set(b.Set...)
 		if f.goal == forRate {
 			r = r.set("load.rate=" + plainNumber(high))
 		}

@@ -94,7 +94,8 @@ func plainNumber(x float64) string { return strconv.FormatFloat(x, 'f', -1, 64) 
 // probeSettings returns the "settings" label of a search's run: the rate that it tries, or the
 // length of the outage and the rate.
 func probeSettings(s *search.Search, p *profile.Profile, tried float64) string {
-	value, rate := s.ValueText(tried), search.Rate{}.ValueText(p.Load.Rate)
+	value := s.ValueText(tried)
+	rate := search.Rate{}.ValueText(p.Load.Rate)
 	if _, isRate := s.Goal.(search.Rate); isRate {
 		return value
 	}
@@ -104,7 +105,8 @@ func probeSettings(s *search.Search, p *profile.Profile, tried float64) string {
 // printSearch prints the findings so far, also after an error, and saves them if there are any
 // runs.
 func (a *app) printSearch(ctx context.Context, s *search.Series, next []series.Next, f *searchFlags) error {
-	answer, dir := s.Report(next), ""
+	answer := s.Report(next)
+	dir := ""
 	text := answerText{screen: func(columns int) terminal.Screen { return terminal.SearchScreen(s, columns) }, full: bind(terminal.Search, answer)}
 	if len(s.Searches[0].Probes) > 0 {
 		dir = s.Dir

@@ -219,7 +219,8 @@ func (a *app) externalServers(f serverFlags, p *profile.Profile) (run.Servers, e
 // addLocalServers fills in the addresses that the stack provides.
 func addLocalServers(s *run.Servers, chosen *stack.Selection, f serverFlags) {
 	local := chosen.Addresses()
-	s.Control, s.TargetsDir = hideUnusedServers(chosen.Control, f), local.TargetsDir
+	s.Control = hideUnusedServers(chosen.Control, f)
+	s.TargetsDir = local.TargetsDir
 	s.Shared, _ = chosen.Control.(*stack.Remote)
 	s.Persistent = chosen.Attached || len(f.uris) > 0 || f.postgres != ""
 	if len(f.uris) == 0 {

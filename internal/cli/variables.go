@@ -16,7 +16,8 @@ import (
 // unless that value is meant for another command. The fallback keeps scripts working that were
 // written for release fa378d8, which had only shared variables.
 func (a *app) lookupVariable(f *pflag.Flag) (name, value string) {
-	specific, shared := variableOf(f), toVariableName(f.Name)
+	specific := variableOf(f)
+	shared := toVariableName(f.Name)
 	if value = a.getenv(specific); value != "" || specific == shared {
 		return specific, value
 	}

@@ -53,7 +53,8 @@ func versionAndRevision(info *debug.BuildInfo, ok bool) (version, revision strin
 	if !ok {
 		return nextVersion, unknownRevision
 	}
-	version, revision = nextVersion, unknownRevision
+	version = nextVersion
+	revision = unknownRevision
 	switch moduleVersion := info.Main.Version; {
 	case module.IsPseudoVersion(moduleVersion):
 		revision, _ = module.PseudoVersionRev(moduleVersion) // cannot fail for a pseudo-version

@@ -110,7 +110,9 @@ func ReadAnswer(data []byte) (*Answer, error) {
 		if !found { // counts that were not measured would read as 0
 			return nil, fmt.Errorf(`drill %q is missing in "context"`, o.Name)
 		}
-		o.StartedAt, o.NotMeasured, o.counted = c.StartedAt, c.NotMeasured, c.Counted
+		o.StartedAt = c.StartedAt
+		o.NotMeasured = c.NotMeasured
+		o.counted = c.Counted
 		for _, p := range c.Problems {
 			o.Problems = append(o.Problems, result.Problem(p))
 		}

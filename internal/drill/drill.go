@@ -92,14 +92,17 @@ func (o Outcome) MarshalJSON() ([]byte, error) {
 // Skip returns the outcome of a drill that was not run.
 func Skip(name, reason string) Outcome {
 	o := NewOutcome(name, nil, nil, 0)
-	o.Status, o.Reasons, o.Attempts = Skipped, []string{reason}, 0
+	o.Status = Skipped
+	o.Reasons = []string{reason}
+	o.Attempts = 0
 	return o
 }
 
 // notRun returns the outcome of a drill that applies to the service, but could not be run.
 func notRun(name, reason string, exitCode int) Outcome {
 	o := Skip(name, reason)
-	o.Status, o.ExitCode = Inconclusive, exitCode
+	o.Status = Inconclusive
+	o.ExitCode = exitCode
 	return o
 }
 
@@ -114,7 +117,9 @@ func NewOutcome(name string, res *result.Result, err error, seconds float64) Out
 		o.Status, o.Reasons, o.Attempts = Skipped, []string{err.Error()}, 0
 	case err != nil:
 		lines := strings.Split(err.Error(), "\n") // the further ones quote a log
-		o.Status, o.Reasons, o.Notes = Inconclusive, lines[:1:1], lines[1:]
+		o.Status = Inconclusive
+		o.Reasons = lines[:1:1]
+		o.Notes = lines[1:]
 	}
 	return o
 }
@@ -150,10 +155,14 @@ func (o *Outcome) RecordPrevious(before *Outcome) {
 }
 
 func (o *Outcome) fillFromResult(res *result.Result) {
-	o.RunID, o.Folder, o.ExitCode, o.Messages = res.Run.ID, res.Dir, res.Run.ExitCode, &res.Messages
+	o.RunID = res.Run.ID
+	o.Folder = res.Dir
+	o.ExitCode = res.Run.ExitCode
+	o.Messages = &res.Messages
 	o.StartedAt = res.Run.StartedAt
 	if c := res.Commits(); c != nil && c.Compared {
-		o.Tables, o.Equal = c.Tables, c.Equal
+		o.Tables = c.Tables
+		o.Equal = c.Equal
 	}
 	o.counted = append(res.CountedText(), res.FollowUpsText()...)
 	o.violations, _ = res.FindingMessage(result.CodeConstraintViolations)

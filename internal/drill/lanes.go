@@ -32,7 +32,8 @@ type task struct {
 func (s *Series) schedule(ctx context.Context, tasks []*task) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.changed.L, s.started = &s.mu, 0
+	s.changed.L = &s.mu
+	s.started = 0
 	free := append([]Runner{s.Runner}, s.Lanes...)
 	for {
 		idle := len(free) > len(s.Lanes)
@@ -49,7 +50,8 @@ func (s *Series) schedule(ctx context.Context, tasks []*task) {
 			s.step(ctx, t)
 			continue
 		}
-		t.lane, free = free[0], free[1:]
+		t.lane = free[0]
+		free = free[1:]
 		go func(lane Runner) {
 			s.mu.Lock()
 			defer s.mu.Unlock()
@@ -95,7 +97,8 @@ func (s *Series) step(ctx context.Context, t *task) {
 		t.doubted = false
 		t.outcome.withdraw()
 	}
-	t.lane, t.done = nil, !t.doubted
+	t.lane = nil
+	t.done = !t.doubted
 }
 
 // withdraw replaces the verdict of a run beside others that an interrupt has left without its repeat.
@@ -104,8 +107,14 @@ func (o *Outcome) withdraw() {
 	if o.Status == Fail {
 		reason += " before it could be repeated alone; beside other drills: " + o.Line()
 	}
-	o.Status, o.ExitCode, o.Summary, o.Reasons = Inconclusive, result.ExitInterrupted, "", []string{reason}
-	o.Problems, o.Remedies, o.Diff, o.Checks = nil, nil, nil, result.Checks{}
+	o.Status = Inconclusive
+	o.ExitCode = result.ExitInterrupted
+	o.Summary = ""
+	o.Reasons = []string{reason}
+	o.Problems = nil
+	o.Remedies = nil
+	o.Diff = nil
+	o.Checks = result.Checks{}
 }
 
 // attempt runs the job of a task. It reports whether the outcome is final.
@@ -120,7 +129,10 @@ func (s *Series) attempt(ctx context.Context, t *task, job Job) (final bool) {
 		t.outcome.RepeatedAlone = t.doubted
 		t.doubted = false
 		if o := t.outcome; brokeGuarantee && o.Status == Pass {
-			o.Status, o.ExitCode, o.Summary, o.Reasons = Inconclusive, result.ExitInvalid, "", []string{passedOnlyAlone}
+			o.Status = Inconclusive
+			o.ExitCode = result.ExitInvalid
+			o.Summary = ""
+			o.Reasons = []string{passedOnlyAlone}
 		}
 		return true
 	}

@@ -24,7 +24,8 @@ import (
 // in spillway or the servers.
 func Random(seed uint64, broker string) profile.Source {
 	d := &draws{rand.New(rand.NewPCG(seed, 0x7370696c6c776179))}
-	s, command := d.drawSetting(), fmt.Sprintf("spillway drill --random 1 --seed %d", seed)
+	s := d.drawSetting()
+	command := fmt.Sprintf("spillway drill --random 1 --seed %d", seed)
 	if broker != profile.BrokerRabbitMQ {
 		s.withoutExchanges()
 		command += " --broker " + broker
@@ -133,7 +134,8 @@ func (d *draws) drawSetting() setting {
 		s.effect = d.drawEffect()
 	}
 	if d.IntN(4) == 0 { // the run ends with a backlog
-		s.drain, s.timeScale = shortDrain.String(), 0.1
+		s.drain = shortDrain.String()
+		s.timeScale = 0.1
 	}
 	if s.refused > 0 {
 		s.eventsKillShare = pick(d, 0, 0.02)
@@ -149,13 +151,18 @@ func (s *setting) withoutExchanges() {
 	if s.retryStrategy == profile.StrategyMessageTTL {
 		s.retryStrategy = profile.StrategyTTLTiers
 	}
-	s.returnBy, s.deliveryLimitTo, s.deadLetters = profile.ReturnByReject, "parking", "at-least-once"
+	s.returnBy = profile.ReturnByReject
+	s.deliveryLimitTo = "parking"
+	s.deadLetters = "at-least-once"
 }
 
 // adaptToSQS uses delays that Amazon SQS supports, and a visibility timeout that outlasts the
 // handler.
 func (s *setting) adaptToSQS() {
-	s.tiers, s.timeScale, s.jitter, s.heartbeat = "[1s, 2s, 3s]", 1, false, "4s"
+	s.tiers = "[1s, 2s, 3s]"
+	s.timeScale = 1
+	s.jitter = false
+	s.heartbeat = "4s"
 	if s.order == profile.OrderSharded { // a FIFO queue shows only its first messages, so leftovers could not be audited
 		s.drain = fullDrain
 	}
@@ -163,7 +170,9 @@ func (s *setting) adaptToSQS() {
 
 // drawRetries draws the retry strategy and its budget.
 func (d *draws) drawRetries(s *setting) {
-	s.returnBy, s.overBudget, s.tierShards = profile.ReturnByReject, profile.OverPark, 1
+	s.returnBy = profile.ReturnByReject
+	s.overBudget = profile.OverPark
+	s.tierShards = 1
 	s.attempts = pick(d, manyAttempts, 20, 3) // few attempts are safe: a message that runs out of them is parked, not lost
 	s.retryStrategy = pick(d, profile.StrategyTTLTiers, profile.StrategyTTLTiers, profile.StrategyMessageTTL, profile.StrategyDelayedRetry, profile.StrategySleep,
 		profile.StrategyRequeue)
@@ -184,7 +193,9 @@ func (d *draws) drawRetries(s *setting) {
 // drawOrdering draws whether events can overtake each other, and the order policy. The policy
 // overrides settings that conflict with it.
 func (d *draws) drawOrdering(s *setting) {
-	s.versions, s.order, s.workShards = 1, profile.OrderNone, defaultWorkShards
+	s.versions = 1
+	s.order = profile.OrderNone
+	s.workShards = defaultWorkShards
 	if s.inboxStrategy == "statement" || d.IntN(3) == 0 {
 		return
 	}
@@ -196,10 +207,20 @@ func (d *draws) drawOrdering(s *setting) {
 	case s.order == profile.OrderWaitForGap:
 		s.permanent, s.attempts, s.overBudget = 0, manyAttempts, profile.OverDefer // avoid parking: a parked event blocks its successors for a minute
 	case s.order == profile.OrderSharded:
-		s.workShards, s.workers, s.concurrency, s.rate = 4, 5, 1, 200
-		s.inboxStrategy, s.publishMode, s.retryStrategy, s.returnBy = "transaction", "direct", profile.StrategySleep, profile.ReturnByReject
-		s.attempts, s.killShare = manyAttempts, 0
-		s.tierShards, s.budgetRatio, s.overBudget, s.transient = 1, 0, profile.OverPark, min(s.transient, 0.05)
+		s.workShards = 4
+		s.workers = 5
+		s.concurrency = 1
+		s.rate = 200
+		s.inboxStrategy = "transaction"
+		s.publishMode = "direct"
+		s.retryStrategy = profile.StrategySleep
+		s.returnBy = profile.ReturnByReject
+		s.attempts = manyAttempts
+		s.killShare = 0
+		s.tierShards = 1
+		s.budgetRatio = 0
+		s.overBudget = profile.OverPark
+		s.transient = min(s.transient, 0.05)
 	}
 }
 
@@ -214,7 +235,9 @@ func (d *draws) drawLossySettings(s *setting) {
 		s.inboxStrategy = "transaction"
 	}
 	if s.ack == profile.AckAfterCommit && s.retryStrategy == profile.StrategyTTLTiers && d.IntN(2) == 0 {
-		s.dies, s.deliveryLimit, s.deliveryLimitTo = 0.02, 3, "retry"
+		s.dies = 0.02
+		s.deliveryLimit = 3
+		s.deliveryLimitTo = "retry"
 		s.deadLetters = "at-most-once" // otherwise the broker holds cycling messages forever, where they cannot be read
 	}
 }
@@ -222,7 +245,8 @@ func (d *draws) drawLossySettings(s *setting) {
 // drawParking draws further causes of parking, and whether to redrive.
 func (d *draws) drawParking(s *setting) {
 	if s.deliveryLimitTo == "parking" && s.ack == profile.AckAfterCommit && d.IntN(4) == 0 {
-		s.dies, s.deliveryLimit = 0.02, 5
+		s.dies = 0.02
+		s.deliveryLimit = 5
 	}
 	if d.IntN(3) == 0 {
 		s.bad = fmt.Sprintf("{kind: %s, share: 0.02}", pick(d, "bad-json", "missing-field", "unknown-schema", "empty-id", "out-of-range"))

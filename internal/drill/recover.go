@@ -34,7 +34,8 @@ var (
 // RecoverSuite returns the answer of a service's drills from their page, and from their runs in dir. The runs
 // alone would not do: a skipped drill has none, and that of an inconclusive drill may have passed.
 func RecoverSuite(dir, page string) (*Answer, error) {
-	headline, sections := submatches(pageHeadline, page), pageSection.FindAllString(page, -1)
+	headline := submatches(pageHeadline, page)
+	sections := pageSection.FindAllString(page, -1)
 	if headline[2] != strconv.Itoa(len(sections)) || !strings.Contains(page, "</html>") {
 		return nil, errors.New("it is not a complete page of drills")
 	}
@@ -51,7 +52,8 @@ func RecoverSuite(dir, page string) (*Answer, error) {
 
 // recoverOutcome returns the outcome in a section of the page, whose unescaped text is pageText.
 func recoverOutcome(dir, section, pageText string) (Outcome, error) {
-	title, about := submatches(pageTitle, section), submatches(pageAbout, section)
+	title := submatches(pageTitle, section)
+	about := submatches(pageAbout, section)
 	o := Skip(strings.ReplaceAll(title[2], " ", "-"), "")
 	o.Status = Status(title[1])
 	if err := o.checkSaved(); err != nil {
@@ -63,14 +65,18 @@ func recoverOutcome(dir, section, pageText string) (Outcome, error) {
 			return o, fmt.Errorf("drill %s: %w", o.Name, err)
 		}
 		o = outcomeOfRun(o.Name, res)
-		o.Status, o.RunID = Status(title[1]), runID
+		o.Status = Status(title[1])
+		o.RunID = runID
 		o.recoverFindings(res, title[2], pageText)
 	}
-	o.Title, o.Description, o.Summary = title[2], about[1], submatches(pageLine, section)[1]
+	o.Title = title[2]
+	o.Description = about[1]
+	o.Summary = submatches(pageLine, section)[1]
 	if len(o.Problems) > 0 && o.Problems[0].What == o.Summary { // the page has the cause apart
 		o.Summary = result.Joined(": ", o.Summary, o.Problems[0].Why)
 	}
-	o.Details, o.Reproduce = submatches(pageDetails, section)[1], submatches(pageReproduce, section)[1]
+	o.Details = submatches(pageDetails, section)[1]
+	o.Reproduce = submatches(pageReproduce, section)[1]
 	o.recoverNotes(section)
 	if o.Status == Inconclusive {
 		o.ExitCode = result.ExitInvalid
@@ -101,7 +107,8 @@ func (o *Outcome) recoverNotes(section string) {
 		if text := html.UnescapeString(note[2]); note[1] == "" {
 			o.Notes = append(o.Notes, text)
 		} else {
-			o.Earlier, o.Attempts = append(o.Earlier, text), o.Attempts+1
+			o.Earlier = append(o.Earlier, text)
+			o.Attempts = o.Attempts + 1
 		}
 	}
 }

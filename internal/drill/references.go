@@ -149,9 +149,14 @@ func durationOf(n int, rate float64) time.Duration {
 
 // runReference offers some messages of a drill to one instance, without the drill's faults and duplicates.
 func (s *Series) runReference(ctx context.Context, lane Runner, name string, drill *profile.Profile, r *writes.Request) (tally *writes.Tally, err error) {
-	p, n := *drill, len(r.Order)
-	p.Description, p.Faults, p.Thresholds, p.Publish.Replay.Share = "A reference run, whose writes a drill is compared with.", nil, nil, 0
-	p.Load.Warmup, p.Load.Duration = 0, durationOf(n, p.Load.Rate)
+	p := *drill
+	n := len(r.Order)
+	p.Description = "A reference run, whose writes a drill is compared with."
+	p.Faults = nil
+	p.Thresholds = nil
+	p.Publish.Replay.Share = 0
+	p.Load.Warmup = 0
+	p.Load.Duration = durationOf(n, p.Load.Rate)
 	p.Service.Count, p.Drain.Timeout = 1, p.Drain.Timeout+time.Duration(max(0, drill.Service.Count-1))*(p.Load.Duration+p.Drain.Timeout)
 	if !r.Invalid {
 		p.Load.Bad = nil

@@ -80,7 +80,8 @@ type Series struct {
 // Run runs built-in drills. It stops at a drill whose servers cannot be started, since later drills
 // would need them too. If that is the first drill, it returns the error.
 func (s *Series) Run(ctx context.Context, jobs []Job) (err error) {
-	tasks, stopped := make([]*task, len(jobs)), false
+	tasks := make([]*task, len(jobs))
+	stopped := false
 	for i, job := range jobs {
 		t := &task{name: job.Name, alone: len(s.Lanes) == 0 || job.Profile.Topology.Nodes > 1} // a cluster for each lane would not fit
 		tasks[i] = t
@@ -90,7 +91,8 @@ func (s *Series) Run(ctx context.Context, jobs []Job) (err error) {
 			}
 			announce := func() { s.announce(tasks, t, job.Name, func(i int) time.Duration { return s.timeOf(jobs[i]) }) }
 			if startErr := s.runJob(ctx, t, job, announce); startErr != nil {
-				stopped, err = true, s.notStarted(tasks, t, startErr)
+				stopped = true
+				err = s.notStarted(tasks, t, startErr)
 			}
 		}
 	}
@@ -119,7 +121,8 @@ func (s *Series) runJob(ctx context.Context, t *task, job Job, announce func()) 
 	}
 	announce()
 	if s.persistent, err = t.lane.Prepare(ctx, job.Profile); errors.Is(err, fault.ErrUnavailable) {
-		t.outcome, t.doubted = new(NewOutcome(job.Name, nil, err, 0)), false
+		t.outcome = new(NewOutcome(job.Name, nil, err, 0))
+		t.doubted = false
 		return nil
 	}
 	if err == nil {
@@ -143,14 +146,16 @@ func (s *Series) notStarted(tasks []*task, t *task, err error) error {
 		return err
 	}
 	o := NewOutcome(t.name, nil, err, 0)
-	o.ExitCode, o.Attempts = s.Runner.ExitCode(err), 0
+	o.ExitCode = s.Runner.ExitCode(err)
+	o.Attempts = 0
 	switch {
 	case remaining == 1:
 		o.Reasons = append(o.Reasons, "1 later drill was not run for the same reason")
 	case remaining > 1:
 		o.Reasons = append(o.Reasons, fmt.Sprintf("%d later drills were not run for the same reason", remaining))
 	}
-	t.outcome, t.doubted = &o, false
+	t.outcome = &o
+	t.doubted = false
 	return nil
 }
 
@@ -220,7 +225,8 @@ func withoutRedrive(p *profile.Profile) (kept *profile.Profile, dropped []string
 		return p, nil
 	}
 	changed := *p
-	changed.Redrive.Rate, changed.Thresholds = 0, nil
+	changed.Redrive.Rate = 0
+	changed.Thresholds = nil
 	for _, t := range p.Thresholds {
 		if strings.HasPrefix(t, "redrive.") || strings.HasPrefix(t, "messages.parked") {
 			dropped = append(dropped, t)

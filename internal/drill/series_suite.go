@@ -28,7 +28,8 @@ func (s *Series) RunSuite(ctx context.Context, suite *Suite, drills []ServiceDri
 		t.run = func() {
 			p, instead := suite.profileOf(ctx, d, drills[i+1:], derive)
 			if p == nil {
-				t.outcome, t.doubted = &instead, false
+				t.outcome = &instead
+				t.doubted = false
 			} else {
 				if p.Load.Duration != d.plan(suite).duration {
 					setDuration = p.Load.Duration
@@ -44,7 +45,8 @@ func (s *Series) RunSuite(ctx context.Context, suite *Suite, drills []ServiceDri
 	s.schedule(ctx, tasks)
 	for i, t := range tasks {
 		if d := &drills[i]; !d.unnamed {
-			t.outcome.Title, t.outcome.Description = d.Title(), d.Doc
+			t.outcome.Title = d.Title()
+			t.outcome.Description = d.Doc
 			s.Outcomes = append(s.Outcomes, *t.outcome)
 		}
 	}
@@ -111,7 +113,8 @@ func markInterrupted(t *task, tasks []*task) {
 		return other.done && !other.unnamed && other.outcome.ExitCode == result.ExitInterrupted
 	}
 	if o := t.outcome; o.Status != Pass && o.Status != Fail && !slices.ContainsFunc(tasks, isMarked) {
-		o.Status, o.ExitCode = Inconclusive, result.ExitInterrupted
+		o.Status = Inconclusive
+		o.ExitCode = result.ExitInterrupted
 	}
 }
 
@@ -122,7 +125,8 @@ func (s *Series) timeOfTrial(suite *Suite, d *ServiceDrill, setDuration time.Dur
 	if planned.skip != "" {
 		return 0
 	}
-	load, hasFaults := cmp.Or(setDuration, planned.duration), len(planned.faults) > 0
+	load := cmp.Or(setDuration, planned.duration)
+	hasFaults := len(planned.faults) > 0
 	if d.UntilHealed || hasFaults && suite.lengthIsFree() && setDuration == 0 {
 		load = min(load, longestLoad) // it ends with its faults, or once the service has caught up
 	}

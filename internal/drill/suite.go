@@ -82,7 +82,8 @@ func (s *Suite) Settings(d *ServiceDrill) (sets []profile.Set, skip string) {
 
 // expect returns what a drill allows: of the profile's expectations, only those that describe the service.
 func (s *Suite) expect(d *ServiceDrill) string {
-	e, pairs := &s.Profile.Expect, []string{"busy_machine: true"}
+	e := &s.Profile.Expect
+	pairs := []string{"busy_machine: true"}
 	if e.WithoutEffect != nil && !trial.Poisons(d.Name) { // a refused poison message has no effect
 		pairs = append(pairs, fmt.Sprint("without_effect: ", *e.WithoutEffect))
 	}

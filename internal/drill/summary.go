@@ -38,7 +38,8 @@ func (r *Report) Headline() string {
 		word   string
 	}{{Fail, "failed"}, {Inconclusive, "inconclusive"}, {Pass, "passed"}, {Skipped, "skipped"}} {
 		if n := r.count(row.status); n > 0 {
-			parts, ofTotal = append(parts, result.CountText(n)+ofTotal+" "+row.word), ""
+			parts = append(parts, result.CountText(n)+ofTotal+" "+row.word)
+			ofTotal = ""
 		}
 	}
 	return strings.Join(parts, ", ") + result.NotChecked(Unchecked(r.Drills).Unchecked())
@@ -121,7 +122,8 @@ func (r *Report) Warnings() (messages []string) {
 	for i := range r.Drills {
 		for _, f := range r.Drills[i].Warnings {
 			if !slices.Contains(codes, f.Code) {
-				codes, messages = append(codes, f.Code), append(messages, f.Message()+" ("+r.Drills[i].Title+")")
+				codes = append(codes, f.Code)
+				messages = append(messages, f.Message()+" ("+r.Drills[i].Title+")")
 			}
 		}
 	}

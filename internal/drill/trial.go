@@ -48,7 +48,9 @@ func (o *Outcome) Advice() (advice result.Problem) {
 
 // Apply writes the judgement into the outcome of the run.
 func (j *Judgement) Apply(o *Outcome) {
-	o.Status, o.Summary, o.Reasons = j.Status, j.Summary, []string{}
+	o.Status = j.Status
+	o.Summary = j.Summary
+	o.Reasons = []string{}
 	for i, f := range j.Failures {
 		isSummary := i == 0 && j.SummaryIsFirstFailure
 		o.Reasons = append(o.Reasons, f.Message())
@@ -64,12 +66,16 @@ func (j *Judgement) Apply(o *Outcome) {
 	o.summaryHasCause = j.SummaryIsFirstFailure && result.IsDiagnosis(j.Failures[0].Code)
 	o.Notes = append(o.Notes, j.Notes...)
 	o.counted = append(o.counted, j.counted...)
-	o.Warnings, o.Checks, o.missed, o.Problems = j.Warnings, j.Checks, j.Missed, j.Problems
+	o.Warnings = j.Warnings
+	o.Checks = j.Checks
+	o.missed = j.Missed
+	o.Problems = j.Problems
 	switch {
 	case j.Status == Pass:
 	case j.Status == Fail && o.ExitCode != result.ExitBroken:
 		o.ExitCode = result.ExitMissed
 	case j.Status != Fail:
-		o.Reasons, o.ExitCode = []string{j.Summary}, result.ExitInvalid
+		o.Reasons = []string{j.Summary}
+		o.ExitCode = result.ExitInvalid
 	}
 }

@@ -177,7 +177,8 @@ func (r *HeaderReader) Headers() Headers {
 
 // Text implements HeaderWriter. It stores the value if key is one of spillway's text headers.
 func (r *HeaderReader) Text(key, value string) {
-	h, f := &r.headers, &r.headers.Failure
+	h := &r.headers
+	f := &r.headers.Failure
 	switch key {
 	case headerRun:
 		h.Run = value
@@ -203,7 +204,8 @@ func (r *HeaderReader) Integer(key string, value int64) {
 	h := &r.headers
 	switch key {
 	case headerSeq:
-		h.Seq, r.hasSeq = value, true
+		h.Seq = value
+		r.hasSeq = true
 	case headerInstance:
 		h.Instance = int(value)
 	case headerScheduledAt:

@@ -98,7 +98,8 @@ func ParseUUID(s string) (id UUID, ok bool) {
 // UUID version 8 (RFC 9562, section 5.8) over the message id and the event type. It does not
 // allocate.
 func (id UUID) Derived(eventType string) (derived UUID) {
-	text, h := id.text(), fnv.New128a()
+	text := id.text()
+	h := fnv.New128a()
 	_, _ = h.Write(text[:])
 	_, _ = h.Write([]byte{0})
 	_, _ = h.Write([]byte(eventType))

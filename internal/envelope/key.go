@@ -80,9 +80,11 @@ func ParseKey(template string) (k Key, err error) {
 		switch name {
 		case "run":
 		case "id":
-			identifiers, k = identifiers+1, Key{prefix: text[:loc[0]], suffix: text[loc[1]:]}
+			identifiers = identifiers + 1
+			k = Key{prefix: text[:loc[0]], suffix: text[loc[1]:]}
 		case KeySeq, KeyOrder:
-			identifiers, k = identifiers+1, Key{Value: name, width: width, prefix: text[:loc[0]], suffix: text[loc[1]:]}
+			identifiers = identifiers + 1
+			k = Key{Value: name, width: width, prefix: text[:loc[0]], suffix: text[loc[1]:]}
 		default:
 			return Key{}, fmt.Errorf("%q does not identify a message; %w", text[loc[0]:loc[1]], ErrBadKey)
 		}

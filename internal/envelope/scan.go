@@ -141,7 +141,8 @@ func fieldIn(parent []byte, name string) (f Field, ok bool) {
 			return Field{}, false
 		}
 		if end := int(d.InputOffset()); key == name {
-			f, ok = Field{Begin: begin, Value: end - len(value), End: end}, true
+			f = Field{Begin: begin, Value: end - len(value), End: end}
+			ok = true
 		}
 	}
 	return f, ok

@@ -85,7 +85,8 @@ const maxHeld = 64
 // pass forwards a packet once the gate is open, with those that arrived meanwhile. It reports
 // whether Pipe may go on.
 func (g *Gate) pass(stub *toxics.ToxicStub, packet *stream.StreamChunk) bool {
-	held, more := []*stream.StreamChunk{packet}, true
+	held := []*stream.StreamChunk{packet}
+	more := true
 	for input, waiting := stub.Input, g.isClosed(); waiting; {
 		if len(held) == 1 {
 			g.held.Add(1)
@@ -96,7 +97,8 @@ func (g *Gate) pass(stub *toxics.ToxicStub, packet *stream.StreamChunk) bool {
 		case <-g.open:
 			waiting = false
 		case <-stub.Interrupt:
-			waiting, more = false, false
+			waiting = false
+			more = false
 		case next := <-input:
 			if next == nil {
 				g.discarded.Add(1)

@@ -122,9 +122,11 @@ func (r *Repeated) Heal(ctx context.Context) error {
 
 // finish ends the rounds, after waiting up to maxOverrun for overdue ones.
 func (r *Repeated) finish(ctx context.Context) error {
-	overrun, tooFew := maxOverrun, errShort
+	overrun := maxOverrun
+	tooFew := errShort
 	if r.Prolonged {
-		overrun, tooFew = 0, errFewRounds
+		overrun = 0
+		tooFew = errFewRounds
 	}
 	overrunCtx, cancel := context.WithTimeout(ctx, overrun)
 	defer cancel()

@@ -21,7 +21,8 @@ func AddressOf(uri, name string) (*url.URL, error) {
 		return nil, badURI(uri, err)
 	}
 	u := &url.URL{Scheme: "postgresql", User: url.UserPassword(c.User, c.Password), Path: "/" + name} // SQLAlchemy rejects postgres://
-	settings, port := tlsSettings(uri), strconv.Itoa(int(c.Port))
+	settings := tlsSettings(uri)
+	port := strconv.Itoa(int(c.Port))
 	if isSocket(c.Host) { // few drivers accept a socket as the URI's host
 		settings.Set("host", c.Host)
 		settings.Set("port", port)
@@ -60,7 +61,8 @@ const systemRoots = "system"
 // tlsSettings returns the TLS parameters of an address, with defaults from the environment. File
 // paths are made absolute.
 func tlsSettings(uri string) url.Values {
-	params, settings := parameters(uri), url.Values{}
+	params := parameters(uri)
+	settings := url.Values{}
 	for _, key := range tlsKeys {
 		value, ok := params[key.name]
 		if !ok {

@@ -167,7 +167,8 @@ func InDatabase(uri, name string) (string, error) {
 	query := queryParams(u)
 	query.Del("dbname")
 	query.Del("database")
-	u.Path, u.RawQuery = "/"+name, rawQuery(query)
+	u.Path = "/" + name
+	u.RawQuery = rawQuery(query)
 	return u.String(), nil
 }
 

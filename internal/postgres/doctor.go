@@ -42,7 +42,8 @@ func (db *DB) Doctor(ctx context.Context) []Check {
 		detail := fmt.Sprintf("%s does not respond: %v", serverName(db.uri), rootCause(err))
 		return []Check{newCheck("answers", false, detail, "check that it is running and accepts connections")}
 	}
-	mode, may := "accepts writes", "may"
+	mode := "accepts writes"
+	may := "may"
 	if standby {
 		mode = "is a read-only standby"
 	}
@@ -51,7 +52,8 @@ func (db *DB) Doctor(ctx context.Context) []Check {
 	}
 	stat := db.pool.Stat()
 	poolConns := int(stat.TotalConns()) - 1 // included in inUse, but available to this pool
-	need, free := int(stat.MaxConns()), capacity-max(0, inUse-poolConns)
+	need := int(stat.MaxConns())
+	free := capacity - max(0, inUse-poolConns)
 	return []Check{
 		newCheck("version", majorVersion(version) >= MinVersion, "PostgreSQL "+version, fmt.Sprintf("use PostgreSQL %d or later", MinVersion)),
 		newCheck("primary", !standby, "the server "+mode, "give the address of the primary, or add target_session_attrs=read-write"),

@@ -112,7 +112,8 @@ func (s *Statements) Read(ctx context.Context, key func(text string) string) (ma
 select left(coalesce(query, ''), $1), calls, rows, shared_blks_hit + shared_blks_read + local_blks_hit + local_blks_read, total_exec_time / 1000
   from `+s.schema+`.pg_stat_statements
  where toplevel and dbid = (select oid from pg_database where datname = current_database())`, maxStatementText) // ForEachRow returns the error
-	all, complete := map[string]Executed{}, false
+	all := map[string]Executed{}
+	complete := false
 	var text string
 	var e Executed
 	_, err := pgx.ForEachRow(rows, []any{&text, &e.Calls, &e.Rows, &e.Blocks, &e.Seconds}, func() error {

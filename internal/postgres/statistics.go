@@ -87,7 +87,8 @@ func (s PoolStats) Plus(o PoolStats) PoolStats {
 
 // PoolStats returns the state of the pool. It does not touch the server.
 func (db *DB) PoolStats() PoolStats {
-	s, baseline := db.pool.Stat(), db.waitsAtOpenAll.Load()
+	s := db.pool.Stat()
+	baseline := db.waitsAtOpenAll.Load()
 	return PoolStats{
 		Wait:     s.EmptyAcquireWaitTime() - baseline.Wait,
 		Waits:    s.EmptyAcquireCount() - baseline.Waits,

@@ -71,7 +71,8 @@ func roundSweptTiers(a *adapter) {
 
 // roundedTiers returns the scaled delays, rounded up to strictly increasing whole seconds.
 func (t *Topology) roundedTiers() []time.Duration {
-	tiers, previous := make([]time.Duration, len(t.Tiers)), time.Duration(0)
+	tiers := make([]time.Duration, len(t.Tiers))
+	previous := time.Duration(0)
 	for i, tier := range t.Tiers {
 		tiers[i] = max(ceilSecond(time.Duration(float64(tier)*t.TimeScale).Round(time.Millisecond)), previous+time.Second)
 		previous = tiers[i]

@@ -72,7 +72,8 @@ func (v *validator) checkBounds(f Field) {
 		if b.other == "" || !v.valid(f.Path) || !v.valid(b.other) || v.ignoresBounds(f) {
 			continue
 		}
-		value, other := structFieldAt(v.Profile, f.Path), structFieldAt(v.Profile, b.other)
+		value := structFieldAt(v.Profile, f.Path)
+		other := structFieldAt(v.Profile, b.other)
 		if !b.breached(value.Int(), other.Int()) {
 			continue
 		}

@@ -110,7 +110,8 @@ func checkSources(v *validator) {
 
 // checkDependency checks the keys of the stand-in for an HTTP API, and the faults that need it.
 func checkDependency(v *validator) {
-	s, d := &v.Service, &v.Service.Dependency
+	s := &v.Service
+	d := &v.Service.Dependency
 	if _, err := d.KeyPlace(); err != nil {
 		v.report("service.dependency.key", "want the name of a header, or body:/path/to/field")
 	}

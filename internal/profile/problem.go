@@ -64,10 +64,12 @@ func Suggest(word string, candidates []string) string {
 	if len(word) > maxWord {
 		return ""
 	}
-	best, bestDistance := "", max(2, len(word)/3)+1
+	best := ""
+	bestDistance := max(2, len(word)/3) + 1
 	for _, c := range candidates {
 		if d := editDistance(strings.ToLower(word), c); d < bestDistance && d < len(c) {
-			best, bestDistance = c, d
+			best = c
+			bestDistance = d
 		}
 	}
 	return best

@@ -186,7 +186,8 @@ const maxOffered = 1 << 30
 
 // checkBadShares rejects duplicate or unusable items of load.bad, and shares that add up to more than 1.
 func checkBadShares(v *validator) {
-	sum, indexOf := 0.0, map[string]int{}
+	sum := 0.0
+	indexOf := map[string]int{}
 	for i, bad := range v.Load.Bad {
 		sum += bad.Share
 		if earlier, duplicate := indexOf[bad.Kind+bad.Field]; duplicate {

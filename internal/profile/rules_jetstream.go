@@ -16,7 +16,8 @@ func checkJetStreamKeys(v *validator) {
 	if v.Broker == BrokerJetStream {
 		return
 	}
-	s, reason := &v.JetStream, "it applies only to NATS JetStream, and broker is "+v.Broker
+	s := &v.JetStream
+	reason := "it applies only to NATS JetStream, and broker is " + v.Broker
 	v.reject(noEffect, []rejection{
 		{"jetstream.max_bytes", s.MaxBytes != 0, reason},
 		{"jetstream.max_ack_pending", s.MaxAckPending != 0, reason},

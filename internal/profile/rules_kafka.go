@@ -46,7 +46,8 @@ func (p *Profile) StaticMembers() bool {
 // different value would make a run incomparable with those baselines.
 func (p *Profile) keepUnusedKafkaDefaults() {
 	if k := &p.Kafka; p.Broker != BrokerKafka {
-		k.Replicas, k.MinReplicas = max(k.Replicas, 1), max(k.MinReplicas, 1)
+		k.Replicas = max(k.Replicas, 1)
+		k.MinReplicas = max(k.MinReplicas, 1)
 	}
 }
 
@@ -69,7 +70,8 @@ func (p *Profile) groupFaultUnsupported(f Fault) (reason string, isGroupFault bo
 }
 
 func kafkaRejections(v *validator) []rejection {
-	t, k := &v.Topology, &v.Kafka
+	t := &v.Topology
+	k := &v.Kafka
 	rejections := append(routingRejections(v, "Kafka"), rejection{"topology.strategy", t.Strategy == StrategyDelayedRetry, "Kafka cannot delay a redelivery; want " + StrategyTTLTiers})
 	if k.Group == GroupShare {
 		rejections = slices.DeleteFunc(rejections, func(r rejection) bool { return r.key == "topology.strategy" }) // the generic message suggests a strategy that share groups lack
@@ -100,7 +102,8 @@ func checkKafkaKeys(v *validator) {
 	if v.Broker == BrokerKafka {
 		return
 	}
-	k, reason := &v.Kafka, "it applies only to Kafka, and broker is "+v.Broker
+	k := &v.Kafka
+	reason := "it applies only to Kafka, and broker is " + v.Broker
 	v.reject(noEffect, []rejection{
 		{"kafka.group", k.Group != GroupConsumer, reason},
 		{"kafka.partitions", k.Partitions != 0, reason},

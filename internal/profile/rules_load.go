@@ -85,7 +85,8 @@ func checkSizes(v *validator) {
 // who sets a key expects an effect. Default values are accepted, because a saved profile lists
 // every key.
 func checkIneffectiveKeys(v *validator) {
-	l, mode := &v.Load, v.Publish.Mode
+	l := &v.Load
+	mode := v.Publish.Mode
 	v.reject(noEffect, []rejection{
 		{"load.size", l.Size != 512 && l.Sizes.Distribution != "fixed", "load.sizes.distribution is " + l.Sizes.Distribution + ", and only fixed uses this key"},
 		{"load.publishers", l.Publishers != 1 && mode != "direct", "publish.mode is " + mode + ", and only direct uses this key"},

@@ -16,7 +16,8 @@ func checkRequest(v *validator) {
 		checkWithoutRequest(v)
 		return
 	}
-	s, def := &v.Service, Message{}
+	s := &v.Service
+	def := Message{}
 	setDefaults(&def, "message")
 	v.rejectOtherKeys(&v.Message, &def, []string{"id", "request_key"}, "message", "does not apply with request, since the service publishes the messages")
 	v.reject("", []rejection{

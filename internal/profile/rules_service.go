@@ -81,7 +81,8 @@ func (v typeValidator) checkMessageID() {
 
 // hasServiceKeys reports whether any key is set that applies only to a user's service.
 func (p *Profile) hasServiceKeys() bool {
-	message, def := Message{}, UserService{}
+	message := Message{}
+	def := UserService{}
 	setDefaults(&message, "message")
 	setDefaults(&def, "service")
 	return p.SendsRequests() || !reflect.DeepEqual(p.Message, message) || !reflect.DeepEqual(p.Service, def) || !reflect.DeepEqual(p.Setup, Setup{})
@@ -97,7 +98,8 @@ func checkBuiltinOnlyKeys(v *validator) {
 		workersOnly  = "applies only to spillway's own workers; configure your service through service.env"
 		messagesOnly = "applies only to spillway's built-in messages; define those for your service under message"
 	)
-	def, allowedTopologyKeys := &Profile{}, []string{"nodes", "management", "time_scale", "tiers"}
+	def := &Profile{}
+	allowedTopologyKeys := []string{"nodes", "management", "time_scale", "tiers"}
 	if v.ServiceAlreadyRunning() {
 		allowedTopologyKeys = append(allowedTopologyKeys, "isolation", "declare")
 	}
@@ -132,7 +134,8 @@ func checkBuiltinOnlyKeys(v *validator) {
 
 // checkServiceDone checks that service.done has the sources that its other keys need.
 func checkServiceDone(v *validator) {
-	d, def := &v.Service.Done, DoneEvent{}
+	d := &v.Service.Done
+	def := DoneEvent{}
 	setDefaults(&def, "service.done.event")
 	switch {
 	case d.Event != def && d.Event.Exchange == "":

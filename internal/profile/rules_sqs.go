@@ -14,7 +14,8 @@ type SQS struct {
 
 // checkSQSKeys rejects SQS settings with another broker.
 func checkSQSKeys(v *validator) {
-	notSQS, reason := v.Broker != BrokerSQS, "it applies only to Amazon SQS, and broker is "+v.Broker
+	notSQS := v.Broker != BrokerSQS
+	reason := "it applies only to Amazon SQS, and broker is " + v.Broker
 	v.reject(noEffect, []rejection{
 		{"sqs.redrive_policy", notSQS && v.SQS.RedrivePolicy, reason},
 		{"sqs.fixed_visibility", notSQS && v.SQS.FixedVisibility, reason},
@@ -46,7 +47,8 @@ const (
 
 func sqsRejections(v *validator) []rejection {
 	t := &v.Topology
-	delayKey, delayMessage := "", ""
+	delayKey := ""
+	delayMessage := ""
 	if v.valid("topology.tiers") && v.valid("topology.time_scale") {
 		delayKey, delayMessage = t.checkSQSDelays()
 	}
@@ -84,23 +86,27 @@ func (l *Load) largestBody() (key string, bytes int) {
 // checkSQSDelays checks that Amazon SQS supports the retry delays. If not, it returns the key to
 // change and a message with the closest valid setting; otherwise both are "".
 func (t *Topology) checkSQSDelays() (key, message string) {
-	maxDelay, used := sqsMaxDelay, t.Tiers
+	maxDelay := sqsMaxDelay
+	used := t.Tiers
 	switch {
 	case len(t.Tiers) == 0: // checkTiers rejects this
 		return "", ""
 	case t.Strategy == StrategyDelayedRetry:
-		maxDelay, used = sqsMaxVisibility, []time.Duration{t.Tiers[0], t.Tiers[len(t.Tiers)-1]}
+		maxDelay = sqsMaxVisibility
+		used = []time.Duration{t.Tiers[0], t.Tiers[len(t.Tiers)-1]}
 	case t.Strategy != StrategyTTLTiers: // with the other strategies, SQS itself delays nothing
 		return "", ""
 	}
 	trial := *t
-	trial.Tiers, trial.Jitter = used, t.Jitter && t.Strategy == StrategyTTLTiers
+	trial.Tiers = used
+	trial.Jitter = t.Jitter && t.Strategy == StrategyTTLTiers
 	badDelay := trial.unsupportedDelay(maxDelay)
 	if badDelay == 0 {
 		return "", ""
 	}
 	message = fmt.Sprintf("Amazon SQS delays a message by whole seconds, up to %s, and a retry would wait %s; want ", durationText(maxDelay), durationText(badDelay))
-	trial.Jitter, trial.TimeScale = false, nearestScale(used, t.TimeScale)
+	trial.Jitter = false
+	trial.TimeScale = nearestScale(used, t.TimeScale)
 	if trial.TimeScale == 0 || trial.unsupportedDelay(maxDelay) != 0 {
 		return "topology.tiers", message + "topology.tiers of whole seconds up to that, with topology.time_scale 1 and topology.jitter false"
 	}

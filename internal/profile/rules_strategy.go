@@ -101,7 +101,8 @@ func checkRetryQueueFaults(v *validator) {
 
 // checkIneffectiveRetryKeys is checkIneffectiveKeys for the retry keys.
 func checkIneffectiveRetryKeys(v *validator) {
-	t, strategy := &v.Topology, "strategy "+v.Topology.Strategy
+	t := &v.Topology
+	strategy := "strategy " + v.Topology.Strategy
 	v.reject(noEffect, []rejection{
 		{"retry.tokens.floor", v.Retry.Tokens.Floor != 10 && v.Retry.Tokens.Ratio == 0, "retry.tokens.ratio is 0, which disables the shared budget"},
 		{"retry.tokens.over", v.Retry.Tokens.Over == OverDefer && !t.RetriesByCopy(), strategy + " has no tier to wait in"},
@@ -121,7 +122,8 @@ func checkSleepTimeout(v *validator) {
 	if t.Strategy != StrategySleep || len(t.Tiers) == 0 {
 		return
 	}
-	limit, held := t.ConsumerTimeout, t.LongestDelay()
+	limit := t.ConsumerTimeout
+	held := t.LongestDelay()
 	if limit == 0 {
 		limit = defaultConsumerTimeout
 	} else if v.Order.Policy == OrderSharded { // a message stays with its handler through all its attempts

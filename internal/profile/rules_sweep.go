@@ -77,7 +77,8 @@ func (d *decoder) try(s Set) *Problem {
 // clone returns a deep copy.
 func (n *node) clone() *node {
 	out := *n
-	out.entries, out.items = nil, nil
+	out.entries = nil
+	out.items = nil
 	for _, e := range n.entries {
 		e.value = e.value.clone()
 		out.entries = append(out.entries, e)

@@ -57,7 +57,8 @@ func checkDeadLetterCycle(v *validator) {
 // checkDeclare requires topology.declare to be none exactly when topology.isolation is predeclared:
 // existing queues must not be changed, and a new virtual host or prefix has no queues yet.
 func checkDeclare(v *validator) {
-	none, predeclared := v.Topology.Declare == "none", v.Topology.Isolation == "predeclared"
+	none := v.Topology.Declare == "none"
+	predeclared := v.Topology.Isolation == "predeclared"
 	if none && !predeclared {
 		v.report("topology.declare", "none leaves isolation %s without queues; set isolation to predeclared, or declare to policy or arguments", v.Topology.Isolation)
 	}
@@ -113,7 +114,8 @@ func (v *validator) checkFault(f *Fault, path string) {
 // allowed and differs from its default in def. Default values are accepted, because a saved profile
 // lists every key. item and def are pointers to structs of the same type.
 func (v *validator) rejectOtherKeys(item, def any, allowed []string, path, message string) {
-	actual, defaults := reflect.ValueOf(item).Elem(), reflect.ValueOf(def).Elem()
+	actual := reflect.ValueOf(item).Elem()
+	defaults := reflect.ValueOf(def).Elem()
 	for i := range keyCount(actual.Type()) {
 		name := yamlKey(actual.Type().Field(i))
 		if !slices.Contains(allowed, name) && !reflect.DeepEqual(actual.Field(i).Interface(), defaults.Field(i).Interface()) {

@@ -113,7 +113,9 @@ func checkEffect(v *validator) {
 
 // checkIneffectiveEffectKeys rejects keys that belong to another kind of effect.
 func (v *validator) checkIneffectiveEffectKeys() {
-	e, kind, def := &v.Effect, "effect.kind is "+v.Effect.Kind, Remote{}
+	e := &v.Effect
+	kind := "effect.kind is " + v.Effect.Kind
+	def := Remote{}
 	setDefaults(&def, "effect.service")
 	v.reject(noEffect, []rejection{
 		{"effect.command", len(e.Command) > 0 && e.Kind != EffectCommand, kind},

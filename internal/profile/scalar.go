@@ -107,10 +107,12 @@ var byteUnits = []struct {
 
 // ParseBytes parses a number of bytes with an optional unit, such as kB (1,000) or KiB (1,024).
 func ParseBytes(text string) (float64, bool) {
-	number, factor := strings.ToLower(strings.TrimSpace(text)), 1.0
+	number := strings.ToLower(strings.TrimSpace(text))
+	factor := 1.0
 	for _, u := range byteUnits {
 		if rest, has := strings.CutSuffix(number, u.unit); has {
-			number, factor = strings.TrimSpace(rest), u.bytes
+			number = strings.TrimSpace(rest)
+			factor = u.bytes
 			break
 		}
 	}

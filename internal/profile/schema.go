@@ -77,7 +77,8 @@ func description(f *Field, t reflect.Type) string {
 }
 
 func sectionSchema(t reflect.Type, path string) orderedObject {
-	properties, requiredKeys := orderedObject{}, []string{}
+	properties := orderedObject{}
+	requiredKeys := []string{}
 	for i := range keyCount(t) {
 		name := yamlKey(t.Field(i))
 		child := join(path, name)

@@ -32,7 +32,8 @@ func (p *Profile) AddSecrets(to *secret.Set) {
 // description and labels, which do not affect a run.
 func (p *Profile) MaskedKeys() (paths []string) {
 	effective := *p
-	effective.Description, effective.Labels = "", nil
+	effective.Description = ""
+	effective.Labels = nil
 	effective.mapTexts(func(path, name, text string) string {
 		if isMasked(name, text) {
 			paths = append(paths, path)
@@ -139,7 +140,8 @@ func (m textMapper) applyToMap(v reflect.Value, path string) {
 	}
 	mapped := reflect.MakeMap(v.Type())
 	for _, key := range sortedKeys(v) {
-		value, name := reflect.New(v.Type().Elem()).Elem(), key.String()
+		value := reflect.New(v.Type().Elem()).Elem()
+		name := key.String()
 		if value.Set(v.MapIndex(key)); value.Kind() == reflect.Slice { // a command is not the value of its name
 			name = ""
 		} else if _, isHeader := secret.HeaderName(join(path, name)); isHeader {

@@ -104,7 +104,8 @@ func (s *setter) rejectKey(path, name string, sectionKeys []string) {
 func (s *setter) applyToList(n *node, t reflect.Type, rest []string, path string) {
 	if n.kind == null {
 		n.items = tableRow(path).defaultList(s.at).items // start from the default, so that its items can be set by index
-		n.kind, n.at = sequence, s.at
+		n.kind = sequence
+		n.at = s.at
 	}
 	i, err := strconv.Atoi(rest[0])
 	switch {
@@ -124,7 +125,8 @@ func (s *setter) applyToList(n *node, t reflect.Type, rest []string, path string
 // mapping.
 func (s *setter) child(n *node, key, path string) *node {
 	if n.kind == null {
-		n.kind, n.at = mapping, s.at
+		n.kind = mapping
+		n.at = s.at
 	}
 	if n.kind != mapping {
 		s.d.fail(s.at, path, "is %s in the file and has no subkeys", n.kind)

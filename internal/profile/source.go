@@ -113,7 +113,8 @@ func RecordedSettings(document []byte) (settings, unknown map[string]any) {
 func Recorded(document []byte) *Profile {
 	var written map[string]any
 	_ = json.Unmarshal(document, &written) // anything but an object has no keys
-	d, p := newDecoder(&node{}), new(Profile)
+	d := newDecoder(&node{})
+	p := new(Profile)
 	d.value(treeOf(written), reflect.ValueOf(p).Elem(), "")
 	d.adjustDefaults(p)
 	return p
@@ -191,6 +192,7 @@ func Equivalent(a, b []byte) bool {
 	if errA != nil || errB != nil {
 		return false
 	}
-	second.Description, second.Adapted = first.Description, first.Adapted
+	second.Description = first.Description
+	second.Adapted = first.Adapted
 	return bytes.Equal(Marshal(first), Marshal(second))
 }

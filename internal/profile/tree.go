@@ -107,7 +107,8 @@ func syntaxProblem(file string, err error) *Problem {
 		p.Message = "is not valid YAML: a value that starts with | or > needs quotes"
 	}
 	if tk := syntax.GetToken(); tk != nil && tk.Position != nil {
-		p.Line, p.Column = tk.Position.Line, tk.Position.Column
+		p.Line = tk.Position.Line
+		p.Column = tk.Position.Column
 	}
 	return p
 }
@@ -226,7 +227,8 @@ type tokenChecker struct {
 // check returns why a token is rejected, or "".
 func (c *tokenChecker) check(tk *token.Token) string {
 	if tk.Position.Line != c.line {
-		c.line, c.blockDepth = tk.Position.Line, 0
+		c.line = tk.Position.Line
+		c.blockDepth = 0
 		if tk.Position.Column > maxIndent && c.flowDepth == 0 {
 			return "is indented too far"
 		}

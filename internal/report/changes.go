@@ -78,7 +78,8 @@ func (c *change) row() changeRow {
 	}
 	if c.limit != nil {
 		at := changePosition(*c.limit)
-		r.Limit, r.Beyond = &at, between(at, 100)
+		r.Limit = &at
+		r.Beyond = between(at, 100)
 		if *c.limit < 1 {
 			r.Beyond = between(0, at)
 		}

@@ -175,7 +175,8 @@ func (c *timeChart) fill(s *result.Series) bool {
 		if c.rate {
 			ys = perSecond(xs, ys)
 		}
-		lines, columns = append(lines, l), append(columns, ys)
+		lines = append(lines, l)
+		columns = append(columns, ys)
 	}
 	c.Series = lines
 	c.Data = chartData(xs, columns)
@@ -199,7 +200,8 @@ const minRateSeconds = 0.5
 // perSecond divides each count by the time since the previous row, which is 1 to 1.1 s. xs holds
 // the elapsed seconds at each row.
 func perSecond(xs, counts []float64) []float64 {
-	out, before := make([]float64, len(counts)), 0.0
+	out := make([]float64, len(counts))
+	before := 0.0
 	for i, n := range counts {
 		out[i] = n / (xs[i] - before)
 		if xs[i]-before < minRateSeconds {

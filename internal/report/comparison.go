@@ -24,10 +24,12 @@ var outcomeClasses = map[string]string{
 func comparePage(a *compare.Answer, links linker) *answerPage {
 	p := &answerPage{Verdict: "COMPARED", Headline: fmt.Sprintf("%d comparisons with the first side", len(a.Comparisons)), Next: nextOf(a.NextWhy, a.Next)}
 	for i := range a.Comparisons {
-		c, prefix := &a.Comparisons[i], ""
+		c := &a.Comparisons[i]
+		prefix := ""
 		if len(a.Comparisons) == 1 {
 			p.Verdict, p.Class = compareVerdict(c)
-			p.Headline, p.Details = c.Headline, []string{"A is " + c.A.Name + ", and B is " + c.B.Name + ".", "Confidence: " + c.Certainty}
+			p.Headline = c.Headline
+			p.Details = []string{"A is " + c.A.Name + ", and B is " + c.B.Name + ".", "Confidence: " + c.Certainty}
 		} else {
 			prefix = c.B.Name + ": "
 			p.Details = append(p.Details, fmt.Sprintf("A is %s, and B is %s: %s. Confidence: %s.", c.A.Name, c.B.Name, c.Headline, c.Certainty))
@@ -132,7 +134,8 @@ func (s *sides) change(r *compare.RowSummary) change {
 	c.values = metricValue(r, r.A) + " → " + metricValue(r, r.B)
 	c.median = new(1 + table.OrInfinite(r.Change))
 	if r.Low != nil {
-		c.low, c.high = new(1+*r.Low), new(1+table.OrInfinite(r.High))
+		c.low = new(1 + *r.Low)
+		c.high = new(1 + table.OrInfinite(r.High))
 	}
 	if s.paired {
 		c.pairs = pairRatios(r)
@@ -150,7 +153,8 @@ func pairRatios(r *compare.RowSummary) []float64 {
 
 // metricCells returns a metric's cells for the columns that sides.head names.
 func metricCells(r *compare.RowSummary) []cell {
-	change, interval := "–", "–"
+	change := "–"
+	interval := "–"
 	if r.A != nil && r.B != nil {
 		change = format.Change(table.OrInfinite(r.Change))
 	}
@@ -173,7 +177,8 @@ func metricValue(r *compare.RowSummary, x *float64) string {
 func (s *sides) runsSection(prefix string, rows []compare.RowSummary, links linker) section {
 	pairs := min(len(s.a.Dirs), len(s.b.Dirs))
 	if !s.paired || pairs == 0 {
-		a, b := links.runs(s.a.Dirs...), links.runs(s.b.Dirs...)
+		a := links.runs(s.a.Dirs...)
+		b := links.runs(s.b.Dirs...)
 		a.Class, b.Class = "prose", "prose"
 		return section{Title: prefix + "Runs", Table: &grid{Head: []string{"side", "runs"}, Rows: [][]cell{{{Text: s.nameA}, a}, {{Text: s.nameB}, b}}}}
 	}

@@ -43,7 +43,8 @@ func SweepCSV(w io.Writer, r *sweep.Report) error {
 	for cell, row := range r.Rows {
 		line := slices.Concat(r.Values(row.Cell), exactTexts(row.Medians))
 		line = append(line, strconv.Itoa(row.Runs), strconv.FormatBool(row.Eligible), strconv.FormatBool(row.ParetoOptimal))
-		x, givenUp := cmp.Or(row.Retries, &sweep.Retries{}), ""
+		x := cmp.Or(row.Retries, &sweep.Retries{})
+		givenUp := ""
 		if row.GivenUp != nil {
 			givenUp = strconv.FormatInt(*row.GivenUp, 10)
 		}
@@ -69,7 +70,8 @@ func exactTexts(numbers []*float64) []string {
 // CSV writes every number of the runs, with a row per path in result.json and a column per run. A
 // value that was not measured is an empty cell.
 func CSV(w io.Writer, runs ...*Run) error {
-	head, byPath := []string{"path"}, map[string][]string{}
+	head := []string{"path"}
+	byPath := map[string][]string{}
 	for i, r := range runs {
 		head = append(head, result.Plain(r.Result.Run.ID))
 		err := eachNumber(r.Result, func(path, number string) {

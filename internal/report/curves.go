@@ -52,7 +52,8 @@ func sideBySide(runs []*Run) (charts, curves []chart) {
 			if source.rate {
 				ys = perSecond(r.Series.Numbers[result.ElapsedColumn], ys)
 			}
-			c.Series, columns = append(c.Series, runLine(i, r)), append(columns, padded(ys, len(xs)))
+			c.Series = append(c.Series, runLine(i, r))
+			columns = append(columns, padded(ys, len(xs)))
 		}
 		if len(columns) > 0 {
 			c.Data = chartData(xs, columns)
@@ -60,9 +61,11 @@ func sideBySide(runs []*Run) (charts, curves []chart) {
 		}
 	}
 	for _, name := range []string{"sojourn", "acceptance"} {
-		lines, source := make([]line, len(runs)), make([]*History, len(runs))
+		lines := make([]line, len(runs))
+		source := make([]*History, len(runs))
 		for i, r := range runs {
-			lines[i], source[i] = runLine(i, r), r.Latency[name]
+			lines[i] = runLine(i, r)
+			source[i] = r.Latency[name]
 		}
 		if c, ok := percentileChart(latencyLines[name].Label+", by percentile", lines, source); ok {
 			curves = append(curves, c)
@@ -105,7 +108,8 @@ func percentileGrid(samples float64) (xs, quantiles []float64) {
 		if x > samples {
 			break
 		}
-		xs, quantiles = append(xs, x), append(quantiles, 1-1/x)
+		xs = append(xs, x)
+		quantiles = append(quantiles, 1-1/x)
 	}
 	return xs, quantiles
 }

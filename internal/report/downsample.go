@@ -75,7 +75,8 @@ func lttb(xs, ys []float64, known []int, n int) []int {
 		if i < n-3 {
 			next = bucket(i + 1)
 		}
-		nextX, nextY := mean(xs, next), mean(ys, next)
+		nextX := mean(xs, next)
+		nextY := mean(ys, next)
 		last := out[len(out)-1]
 		out = append(out, slices.MaxFunc(bucket(i), func(a, b int) int {
 			return cmp.Compare(area(xs[last], ys[last], xs[a], ys[a], nextX, nextY), area(xs[last], ys[last], xs[b], ys[b], nextX, nextY))

@@ -68,7 +68,8 @@ func suitePageOf(a *drill.Answer) *suitePage {
 	for i := range r.Drills {
 		o := &r.Drills[i]
 		if p.FirstRun == "" && o.RunID != "" {
-			p.Started, p.FirstRun = web.Date(o.StartedAt), o.RunID
+			p.Started = web.Date(o.StartedAt)
+			p.FirstRun = o.RunID
 		}
 		switch o.Status {
 		case drill.Fail:

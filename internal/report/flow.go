@@ -82,7 +82,8 @@ func flowOf(r *result.Result) flow {
 		f.Height += max(rowHeightMin, thickness[i]+rowHeightMin/4)
 	}
 	f.Top = (f.Height - f.Bar) / 2
-	barY, rowY := f.Top, 0
+	barY := f.Top
+	rowY := 0
 	for i, state := range states {
 		height := max(rowHeightMin, thickness[i]+rowHeightMin/4)
 		middle := rowY + height/2

@@ -16,7 +16,9 @@ import (
 func gatePage(a *gate.Answer, links linker) *answerPage {
 	p := &answerPage{Class: cmp.Or(outcomeClasses[string(a.Status)], "warn"), Next: nextOf(a.NextWhy, a.Next)}
 	verdict, outcome, reasons := a.HeadlineParts()
-	p.Verdict, p.Headline, p.NextFirst = verdict, outcome, a.Status != gate.Pass
+	p.Verdict = verdict
+	p.Headline = outcome
+	p.NextFirst = a.Status != gate.Pass
 	for _, clause := range append(reasons, a.Certainty) {
 		if clause != "" {
 			p.Details = append(p.Details, sentence(clause))
@@ -49,7 +51,10 @@ func gatePage(a *gate.Answer, links linker) *answerPage {
 func withdrawOutcomes(a *gate.Answer) {
 	for i := range a.Metrics {
 		m := &a.Metrics[i]
-		m.Outcome, m.Limit, m.WorseBy, m.Allowed = "not judged", nil, noValue, noValue
+		m.Outcome = "not judged"
+		m.Limit = nil
+		m.WorseBy = noValue
+		m.Allowed = noValue
 		a.DropNotesOn(m.Metric)
 	}
 }
@@ -63,7 +68,8 @@ func explainBreach(p *answerPage, a *gate.Answer, links linker) {
 			continue
 		}
 		lead := LeadOf(r)
-		p.Details, p.Problems = []string{"In run " + r.Run.ID + ", " + lead.Headline + "."}, lead.Problems
+		p.Details = []string{"In run " + r.Run.ID + ", " + lead.Headline + "."}
+		p.Problems = lead.Problems
 		return
 	}
 }
@@ -92,7 +98,8 @@ func limitsSection(a *gate.Answer, s *sides) section {
 		changes = append(changes, c)
 		table.Rows = append(table.Rows, append(metricCells(&m.RowSummary), cells(m.WorseBy, m.Allowed)...))
 	}
-	title, legend := "Changes", s.legend(changes)
+	title := "Changes"
+	legend := s.legend(changes)
 	if slices.ContainsFunc(changes, func(c change) bool { return c.limit != nil }) {
 		title += " against their limits"
 		legend += " The orange line is the limit: a metric fails if it is in the shaded area and the change is significant."

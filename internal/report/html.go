@@ -136,7 +136,8 @@ type prosePart struct{ Text, Command string }
 func proseParts(text string) (parts []prosePart) {
 	done := 0
 	for _, at := range quotedCommand.FindAllStringSubmatchIndex(text, -1) {
-		parts, done = append(parts, prosePart{text[done:at[0]], text[at[2]:at[3]]}), at[1]
+		parts = append(parts, prosePart{text[done:at[0]], text[at[2]:at[3]]})
+		done = at[1]
 	}
 	return append(parts, prosePart{Text: text[done:]})
 }
@@ -196,9 +197,11 @@ func chartsOf(runs []*Run) chartSet {
 	if c, ok := dueChart(r.Journal); ok {
 		d.Charts = append(d.Charts, c)
 	}
-	lines, histories := make([]line, len(latencyLogs)), make([]*History, len(latencyLogs))
+	lines := make([]line, len(latencyLogs))
+	histories := make([]*History, len(latencyLogs))
 	for i, name := range latencyLogs {
-		lines[i], histories[i] = latencyLines[name], r.Latency[name]
+		lines[i] = latencyLines[name]
+		histories[i] = r.Latency[name]
 	}
 	if c, ok := percentileChart("Latency by percentile", lines, histories); ok {
 		d.Curves = append(d.Curves, c)

@@ -97,7 +97,8 @@ func readEntry(dir string) Entry {
 	if err != nil {
 		e.Verdict, e.Summary, e.class = verdictDamaged, err.Error(), "warn"
 	}
-	e.StartedAt, e.Summary = e.StartedAt.UTC(), result.Abridged(result.Plain(e.Summary), maxSummaryRunes)
+	e.StartedAt = e.StartedAt.UTC()
+	e.Summary = result.Abridged(result.Plain(e.Summary), maxSummaryRunes)
 	return e
 }
 
@@ -140,7 +141,9 @@ func (e *Entry) readAnswer() error {
 	}
 	if run == "" && !hasFile(e.Dir, FileAnswer) && !hasFile(e.Dir, FileSuite) {
 		if hasFile(e.Dir, result.FileSeries) {
-			e.Command, e.Verdict, e.Summary = "run", verdictNoAnswer, "the run is in progress, or was killed"
+			e.Command = "run"
+			e.Verdict = verdictNoAnswer
+			e.Summary = "the run is in progress, or was killed"
 		}
 		return nil
 	}
@@ -155,7 +158,8 @@ func (e *Entry) readAnswer() error {
 	}
 	answer, err := ReadAnswer(e.Dir)
 	if errors.Is(err, fs.ErrNotExist) {
-		e.Verdict, e.Summary = verdictNoAnswer, "it holds runs, but no "+FileAnswer
+		e.Verdict = verdictNoAnswer
+		e.Summary = "it holds runs, but no " + FileAnswer
 		return nil
 	}
 	if err != nil {
@@ -179,7 +183,9 @@ func (e *Entry) summarise(answer *Answer) error {
 	}
 	p, err := answer.page(linker{e.Dir, e.Dir})
 	if err == nil {
-		e.Verdict, e.Summary, e.class = cmp.Or(p.Verdict, verdictNoAnswer), inWords(p.Headline), p.Class
+		e.Verdict = cmp.Or(p.Verdict, verdictNoAnswer)
+		e.Summary = inWords(p.Headline)
+		e.class = p.Class
 		if p.Name != "" {
 			e.Summary = p.Name + ": " + e.Summary
 		}

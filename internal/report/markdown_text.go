@@ -40,7 +40,8 @@ func markdownSentence(text string) string {
 	var b strings.Builder
 	done := 0
 	for _, match := range quotation.FindAllStringSubmatchIndex(text, -1) {
-		start, end := match[2], match[3]
+		start := match[2]
+		end := match[3]
 		b.WriteString(escapeMarkdown(text[done:start]) + text[start:end])
 		done = end
 	}

@@ -37,7 +37,8 @@ func measureTiles(r *result.Result) []tile {
 func latencyTile(name, definition string, l *result.Latency) tile {
 	t := tile{Name: name, Anchor: definitionID(definition), Value: result.NotMeasured}
 	if l != nil {
-		t.Value, t.Statistic = result.DurationText(l.P99), "p99; p50 "+result.DurationText(l.P50)
+		t.Value = result.DurationText(l.P99)
+		t.Statistic = "p99; p50 " + result.DurationText(l.P50)
 	}
 	return t
 }

@@ -150,7 +150,8 @@ func drainSection(a *plan.Plan) section {
 		unit = "instances"
 	}
 	g := &grid{Head: []string{unit, "drain time", "msg/s", "rate", "limited by"}}
-	line, deadline := plotLine{name: "predicted", colour: "teal"}, plotLine{name: "objective", colour: "orange", dashed: true}
+	line := plotLine{name: "predicted", colour: "teal"}
+	deadline := plotLine{name: "objective", colour: "orange", dashed: true}
 	for _, r := range a.Drain {
 		rate := "untested"
 		if r.Measured {

@@ -18,7 +18,8 @@ func fleetPage(a *plan.Plan) *answerPage {
 	f := a.Fleet
 	p := &answerPage{Verdict: a.Verdict(), Class: planClass(a), Headline: sentence(a.Headline()), Name: f.Name, Details: fleetDetails(a), Timeline: newTimeline(a)}
 	if len(a.MissingRunSets) > 0 {
-		p.Next, p.NextFirst = a.Next, true
+		p.Next = a.Next
+		p.NextFirst = true
 	}
 	p.add(
 		section{Title: "Assumptions", List: slices.Concat(f.Assumptions, asSentences(a.Caveats()))},
@@ -38,7 +39,8 @@ func asSentences(texts []string) (out []string) {
 }
 
 func fleetDetails(a *plan.Plan) []string {
-	lines, f := asSentences(slices.Concat(a.Misses, a.Notes)), a.Fleet
+	lines := asSentences(slices.Concat(a.Misses, a.Notes))
+	f := a.Fleet
 	if a.Undecided != "" {
 		lines = append(lines, "Not confirmed: "+a.Undecided+".")
 	}

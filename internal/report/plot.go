@@ -106,14 +106,16 @@ func (p *plot) view() (plotView, bool) {
 		for _, pt := range l.points {
 			xs = append(xs, pt.x)
 			if p.drawable(pt) {
-				ys, measured = append(ys, *pt.y), measured || !l.dashed
+				ys = append(ys, *pt.y)
+				measured = measured || !l.dashed
 			}
 		}
 	}
 	if !measured {
 		return plotView{}, false
 	}
-	x, y := newScale(xs, p.x.log), newScale(ys, p.y.log)
+	x := newScale(xs, p.x.log)
+	y := newScale(ys, p.y.log)
 	v := plotView{Title: p.title, XTitle: p.x.title, YTitle: p.y.title, Height: plotHeight, Top: markHeight*len(p.marks) + markHeight/2}
 	for _, at := range x.ticks {
 		if !p.x.integer || at == math.Trunc(at) {
@@ -174,7 +176,8 @@ type scale struct {
 const maxIntervals = 5
 
 func newScale(values []float64, log bool) scale {
-	s, highest := scale{log: log}, min(slices.Max(values), maxPlotted)
+	s := scale{log: log}
+	highest := min(slices.Max(values), maxPlotted)
 	if log {
 		first := math.Floor(math.Log10(slices.Min(values)))
 		for e := first; e <= max(first+1, math.Ceil(math.Log10(highest))); e++ {
@@ -200,7 +203,8 @@ func newScale(values []float64, log bool) scale {
 
 // position returns the position of a value on the axis, from 0 to 1.
 func (s scale) position(x float64) float64 {
-	low, high := s.ticks[0], s.ticks[len(s.ticks)-1]
+	low := s.ticks[0]
+	high := s.ticks[len(s.ticks)-1]
 	if s.log {
 		return math.Log(x/low) / math.Log(high/low)
 	}

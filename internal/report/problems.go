@@ -77,8 +77,10 @@ func dueChart(s *journal.Summary) (chart, bool) {
 		for _, n := range p.DueHistogram.Counts {
 			ys = append(ys, float64(n))
 		}
-		l.Label, l.Step = p.Name, true
-		c.Series, columns = append(c.Series, l), append(columns, ys)
+		l.Label = p.Name
+		l.Step = true
+		c.Series = append(c.Series, l)
+		columns = append(columns, ys)
 	}
 	c.Data = chartData(xs, columns)
 	return c, len(columns) > 0

@@ -16,11 +16,13 @@ func searchPage(s *search.Summary, anyPassed, anyFailed bool) *answerPage {
 	p := &answerPage{Verdict: "UNKNOWN", Class: "warn", Name: s.Name, Headline: s.Headline, Details: s.Details}
 	switch {
 	case anyPassed && anyFailed:
-		p.Verdict, p.Class = "LIMIT FOUND", "good"
+		p.Verdict = "LIMIT FOUND"
+		p.Class = "good"
 	case anyPassed:
 		p.Verdict = "LOWER BOUND"
 	case anyFailed:
-		p.Verdict, p.Class = "ALL FAILED", "bad"
+		p.Verdict = "ALL FAILED"
+		p.Class = "bad"
 	}
 	p.Next = s.Next
 	return p
@@ -98,8 +100,10 @@ func ratePlots(r *search.RateReport) []plotView {
 	if r.Bottleneck.Identified() && r.BottleneckRate != nil {
 		base.marks = append(base.marks, mark{*r.BottleneckRate, "bottleneck: " + r.Bottleneck.Name})
 	}
-	latency, goodput := base, base
-	latency.title, latency.y = "End-to-end latency", axis{title: "latency (log scale)", format: result.DurationText, log: true}
+	latency := base
+	goodput := base
+	latency.title = "End-to-end latency"
+	latency.y = axis{title: "latency (log scale)", format: result.DurationText, log: true}
 	latency.lines = []plotLine{
 		line("p50", "teal", func(p *search.RatePoint) *float64 { return p.P50 }),
 		line("p95", "blue", func(p *search.RatePoint) *float64 { return p.P95 }),
@@ -107,7 +111,8 @@ func ratePlots(r *search.RateReport) []plotView {
 	}
 	offered := line("offered", "grey", func(p *search.RatePoint) *float64 { return &p.Rate })
 	offered.dashed = true
-	goodput.title, goodput.y = "Goodput", axis{title: "processed (msg/s)", format: result.NumberText}
+	goodput.title = "Goodput"
+	goodput.y = axis{title: "processed (msg/s)", format: result.NumberText}
 	goodput.lines = []plotLine{offered, line("goodput", "teal", func(p *search.RatePoint) *float64 { return p.Goodput })}
 	return plotViews(latency, goodput)
 }
@@ -167,7 +172,8 @@ func outagePage(r *search.OutageReport, links linker) *answerPage {
 }
 
 func loadsPlot(loads []search.LoadReport) plot {
-	survived, failed := plotLine{name: "longest survived", colour: "teal"}, plotLine{name: "shortest failed", colour: "orange"}
+	survived := plotLine{name: "longest survived", colour: "teal"}
+	failed := plotLine{name: "shortest failed", colour: "orange"}
 	for _, l := range slices.SortedFunc(slices.Values(loads), func(a, b search.LoadReport) int { return cmp.Compare(a.Rate, b.Rate) }) {
 		longest := point{x: l.Rate}
 		if l.Survived > 0 {

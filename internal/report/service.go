@@ -27,7 +27,8 @@ func serviceOf(s *result.UserService) *serviceView {
 	}
 	v := &serviceView{Sentence: "Observed on the wire. The counts are of this run's messages. Connections: " + optionalCount(s.Connections) + "."}
 	for _, c := range s.Consumers {
-		prefetch, ack := "unlimited", "manual"
+		prefetch := "unlimited"
+		ack := "manual"
 		if c.Prefetch > 0 {
 			prefetch = format.Count(c.Prefetch)
 		}

@@ -77,7 +77,8 @@ func stagesOf(r *result.Result) *stagesView {
 	if u == nil {
 		return v
 	}
-	v.Utilization, v.Unknown = gauges(u), u.Unknown
+	v.Utilization = gauges(u)
+	v.Unknown = u.Unknown
 	if u.DatabaseWaits != nil {
 		v.NoWaits = "no session was active in any sample"
 	}
@@ -97,7 +98,8 @@ func stageRows(s *result.Stages) []stageRow {
 		r := stageRow{Key: stage.Key, Title: stage.Title, Mean: result.DurationText(*stage.Seconds)}
 		if s.Total != nil && *s.Total > 0 {
 			share := *stage.Seconds / *s.Total
-			r.Share, r.Percent = format.Share(share), percentOf(share)
+			r.Share = format.Share(share)
+			r.Percent = percentOf(share)
 		}
 		rows = append(rows, r)
 	}
@@ -192,7 +194,8 @@ type sparseRow struct {
 func (c *sparseTable) set(name string, column int, text string) {
 	i := slices.IndexFunc(*c, func(r sparseRow) bool { return r.name == name })
 	if i < 0 {
-		i, *c = len(*c), append(*c, sparseRow{name, map[int]string{}})
+		i = len(*c)
+		*c = append(*c, sparseRow{name, map[int]string{}})
 	}
 	(*c)[i].cells[column] = text
 }

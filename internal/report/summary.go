@@ -23,7 +23,8 @@ func summary(r *result.Result) []string {
 
 // sojournSentence reports the latency of processed messages, and how many messages that excludes.
 func sojournSentence(r *result.Result) string {
-	m, s := &r.Messages, r.Latency.Sojourn
+	m := &r.Messages
+	s := r.Latency.Sojourn
 	within := fmt.Sprintf("within %s of being due, 99 %% within %s.", result.DurationText(s.P50), result.DurationText(s.P99))
 	never := m.Offered - m.Applied - m.Refused - m.Ignored - m.Settled - m.NotAudited
 	var missing []string

@@ -64,7 +64,8 @@ func Sweep(w io.Writer, r *sweep.Report) error {
 }
 
 func newSweepView(r *sweep.Report) *sweepView {
-	heat, rows := heatLayoutOf(r), table.Sweep(r)
+	heat := heatLayoutOf(r)
+	rows := table.Sweep(r)
 	v := &sweepView{
 		Style:   template.CSS(web.Report().Style), //nolint:gosec // our own
 		Reasons: append(r.FinalLines(), r.Reasons()...), Across: heat.Across, Down: heat.Down,

@@ -91,7 +91,8 @@ func numericAxis(a profile.Axis) (xs []float64, x axis) {
 	for _, text := range a.Values {
 		value, err := strconv.ParseFloat(text, 64)
 		if d, durationErr := time.ParseDuration(text); err != nil && durationErr == nil {
-			value, err = d.Seconds(), nil
+			value = d.Seconds()
+			err = nil
 			x.format = result.DurationText
 			x.integer = false
 		}

@@ -28,10 +28,12 @@ func baseCell(r *sweep.Report) sweep.Cell {
 // heatLayoutOf returns the layout of the heat map.
 func heatLayoutOf(r *sweep.Report) heatLayout {
 	base := baseCell(r)
-	across, down := r.Axes[0], []string{""}
+	across := r.Axes[0]
+	down := []string{""}
 	h := heatLayout{Across: across.Key, Columns: across.Values}
 	if len(r.Axes) > 1 {
-		h.Down, down = r.Axes[1].Key, r.Axes[1].Values
+		h.Down = r.Axes[1].Key
+		down = r.Axes[1].Values
 	}
 	h.Rows = down
 	var fixed []string

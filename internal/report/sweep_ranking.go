@@ -42,7 +42,8 @@ func rankingOf(r *sweep.Report) *ranking {
 		row := &r.Rows[cell]
 		b := bar{Cell: cell + 1, Values: settingsLabel(settings, cell), Text: noValue, Standing: r.Standing(cell)}
 		if x := r.Shown(cell, k); x != nil {
-			b.Text, values[i] = objective.Text(*x), *x
+			b.Text = objective.Text(*x)
+			values[i] = *x
 		}
 		if r.IsRecommended(cell) {
 			b.Class = "taken"

@@ -14,7 +14,8 @@ import (
 func thresholdsTable(r *result.Result) *grid {
 	var missed, met [][]cell
 	for _, t := range r.Thresholds {
-		name, observed := thresholdCell(t.Expression), cell{Text: cmp.Or(t.Text(), result.NotMeasured)}
+		name := thresholdCell(t.Expression)
+		observed := cell{Text: cmp.Or(t.Text(), result.NotMeasured)}
 		if t.OK {
 			met = append(met, []cell{name, {Text: "met", Class: "good"}, observed})
 		} else {

@@ -68,7 +68,9 @@ func (o *Observed) UnmarshalJSON(text []byte) error {
 
 // OmitUnobserved sets to null what depends on something outside r.Observed.
 func (r *Result) OmitUnobserved() {
-	o, m, rates := r.Observed, &r.Messages, &r.Rates
+	o := r.Observed
+	m := &r.Messages
+	rates := &r.Rates
 	if o.Lacks(SeeDeliveries) {
 		r.omit("messages.delivered", "messages.redelivered", "messages.retries_scheduled")
 		m.Delivered, m.Redelivered, m.RetriesScheduled, rates.Delivered = 0, 0, 0, nil
@@ -92,8 +94,11 @@ func (r *Result) OmitUnobserved() {
 		r.omitIfZero("messages.lost", "messages.duplicate_effects", "messages.missing_effects")
 	}
 	if o.Lacks(SeeEffects | SeeMessages) {
-		rates.Applied, r.Inbox.AppliedPerSecond, r.Inbox.ClaimsPerSecond = nil, nil, nil
-		r.Inbox.RowsPerCommit, r.Inbox.WALBytesPerMessage = nil, nil
+		rates.Applied = nil
+		r.Inbox.AppliedPerSecond = nil
+		r.Inbox.ClaimsPerSecond = nil
+		r.Inbox.RowsPerCommit = nil
+		r.Inbox.WALBytesPerMessage = nil
 	}
 	if o.Lacks(SeeHandlers) {
 		r.omit("messages.duplicate_deliveries", "inbox.duplicates_absorbed")

@@ -53,7 +53,8 @@ func (r *Result) ParkedProblem() Problem {
 // ParkedText gives the cause and the fix of ParkedProblem, unless the first of the problems has them, and
 // the number in production.
 func (r *Result) ParkedText(problems []Problem) string {
-	parked, production := r.ParkedProblem(), ""
+	parked := r.ParkedProblem()
+	production := ""
 	if n := r.Production().Parked; n != nil {
 		production = extrapolatedText(*n, r.Messages.Parked) + " in production"
 	}
@@ -111,7 +112,8 @@ func (r *Result) workerParkCauses(p *profile.Profile, valid int64) []parkCause {
 		permanent += n
 	}
 	if n := min(valid, permanent); n > 0 {
-		causes, valid = append(causes, parkCause{n, "failed permanently" + permanentSetting(p), ""}), valid-n
+		causes = append(causes, parkCause{n, "failed permanently" + permanentSetting(p), ""})
+		valid = valid - n
 	}
 	if valid > 0 && r.Messages.ParkedByReason != nil { // as when the last delivery ends with a lost connection
 		causes = append(causes, parkCause{valid, "have no recorded reason, as when the broker parks them at topology.delivery_limit", ""})
@@ -170,11 +172,13 @@ func (r *Result) serviceParkCause(p *profile.Profile, valid int64) parkCause {
 	case r.Observed.Lacks(SeeDeliveries):
 		c.why = "were given up by the service or its broker"
 	case r.Service.onlyRequeued():
-		c.why, c.fix = "were dead-lettered by the broker, since the service only requeued them", "retry after a delay, or raise the queue's delivery limit (x-delivery-limit)"
+		c.why = "were dead-lettered by the broker, since the service only requeued them"
+		c.fix = "retry after a delay, or raise the queue's delivery limit (x-delivery-limit)"
 	case retries > 0:
 		c.why += fmt.Sprintf(" after at most %d attempts", retries+1)
 	case OrZero(r.RetryStorm.Amplification) == 1 && len(r.Faults) > 0:
-		c.why, c.fix = c.why+" at their first delivery", "retry transient errors through the broker, or raise the service's own retry limit in service.env"
+		c.why = c.why + " at their first delivery"
+		c.fix = "retry transient errors through the broker, or raise the service's own retry limit in service.env"
 	case len(r.Faults) == 0:
 		c.fix = "check the service's log for the error"
 	}

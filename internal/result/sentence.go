@@ -11,7 +11,8 @@ func (r *Result) Sentence() string { return r.OutcomeSentence() + NotChecked(r.U
 
 // OutcomeSentence is Sentence without what was not checked.
 func (r *Result) OutcomeSentence() string {
-	account, reason := r.AccountSentence(), r.reason()
+	account := r.AccountSentence()
+	reason := r.reason()
 	switch {
 	case reason == "":
 	case r.failsForDualWriteGap(): // the reason starts with the account

@@ -94,7 +94,8 @@ func seriesHeader(table *textfile.Table) ([]string, error) {
 }
 
 func seriesColumns(table *textfile.Table, head []string, maxCells int) ([]column, error) {
-	columns, numeric := make([]column, len(head)), numericColumns()
+	columns := make([]column, len(head))
+	numeric := numericColumns()
 	var shortRowErr error // the previous row was short, which is allowed only for the last
 	for cells := len(head); cells <= maxCells; cells += len(head) {
 		row, err := table.Next()
@@ -151,7 +152,8 @@ type column struct {
 func (c *column) add(cell string) {
 	x, err := strconv.ParseFloat(cell, 64)
 	if cell == "" {
-		x, err = math.NaN(), nil
+		x = math.NaN()
+		err = nil
 	}
 	if c.texts == nil && err == nil {
 		c.numbers = append(c.numbers, x)

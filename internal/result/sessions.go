@@ -29,9 +29,11 @@ func (u *Utilization) Sessions() (s Sessions) {
 		s.Busy += w.Sessions
 		switch {
 		case w.Type == "Lock" && (w.Event == "transactionid" || w.Event == "tuple"):
-			s.AnyLock, s.RowLock = s.AnyLock+w.Sessions, s.RowLock+w.Sessions
+			s.AnyLock = s.AnyLock + w.Sessions
+			s.RowLock = s.RowLock + w.Sessions
 		case w.Type == "Lock":
-			s.AnyLock, s.otherLock = s.AnyLock+w.Sessions, cmp.Or(s.otherLock, w.Event)
+			s.AnyLock = s.AnyLock + w.Sessions
+			s.otherLock = cmp.Or(s.otherLock, w.Event)
 		case w.Event == "ClientRead":
 			s.Idle += w.Sessions
 		case slices.Contains([]string{"CPU", "IO", "LWLock"}, w.Type):
@@ -50,10 +52,12 @@ func (s Sessions) LockContended() bool {
 
 // Lock returns the bottleneck's name for the lock that most sessions wait for, and a clause on them.
 func (s Sessions) Lock() (name, clause string) {
-	name, kind := BottleneckRowLock, "a row lock"
+	name = BottleneckRowLock
+	kind := "a row lock"
 	if s.RowLock < s.AnyLock/2 {
 		kinds := map[string]string{"advisory": "an advisory lock", "relation": "a table lock", "extend": "the lock that extends a table"}
-		name, kind = BottleneckLock, cmp.Or(kinds[s.otherLock], "a lock of type "+s.otherLock)
+		name = BottleneckLock
+		kind = cmp.Or(kinds[s.otherLock], "a lock of type "+s.otherLock)
 	}
 	return name, fmt.Sprintf("%s of %s busy database sessions wait for %s", NumberText(s.AnyLock), NumberText(s.Busy), kind)
 }
@@ -62,7 +66,8 @@ func (s Sessions) Lock() (name, clause string) {
 // server's number of CPUs is unknown, so a typical one is assumed.
 func (r *Result) DatabaseContended() bool {
 	const assumedCPUs = 8
-	cpus, s := assumedCPUs, r.Utilization.Sessions()
+	cpus := assumedCPUs
+	s := r.Utilization.Sessions()
 	if e := &r.Environment; e.Colocated {
 		cpus = max(2, e.Host.CPUs)
 	}

@@ -34,9 +34,11 @@ func (s *Stages) List() []Stage {
 	switch {
 	case s.Total == nil || s.Handler != nil:
 	case s.Ready != nil:
-		unseen.Title, unseen.Place = "inside the service", "in the service"
+		unseen.Title = "inside the service"
+		unseen.Place = "in the service"
 	default:
-		unseen.Title, unseen.Place = "queue and service", "in the queues or the service"
+		unseen.Title = "queue and service"
+		unseen.Place = "in the queues or the service"
 	}
 	return []Stage{
 		{"before_publish", "producer, until sent", "in the producer", s.BeforePublish},

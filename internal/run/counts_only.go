@@ -84,7 +84,10 @@ func (c *countsOnly) Acked(n int, _ time.Duration) { c.acked.Add(int64(n)) }
 // Counts returns the totals. The offered and published counts are derived from settled publishes.
 func (c *countsOnly) Counts() ledger.Counts {
 	total := func(o broker.Outcome) int64 { return c.final[o].Load() + c.republished[o].Load() }
-	final, republished, shed, acked := c.final.sum(), c.republished.sum(), c.shed.Load(), c.acked.Load()
+	final := c.final.sum()
+	republished := c.republished.sum()
+	shed := c.shed.Load()
+	acked := c.acked.Load()
 	return ledger.Counts{
 		Offered: final + shed, Shed: shed, Publishes: final + republished, Republished: republished,
 		Confirmed: total(broker.Confirmed), Returned: total(broker.Returned), Nacked: total(broker.Nacked), Unknown: total(broker.Unknown),

@@ -94,7 +94,8 @@ type drainer struct {
 
 // newDrainer returns a drainer for the system's queues.
 func (r *run) newDrainer() *drainer {
-	c, now := &r.consumers, r.clock.Now()
+	c := &r.consumers
+	now := r.clock.Now()
 	watch := &drainWatch{start: now, timeout: r.Profile.Drain.Timeout, mayExtend: r.opts.DefaultDrain, timer: c.Timer, finishedAt: now}
 	if c.LastFinished != nil {
 		watch.finishedAt = cmp.Or(c.LastFinished(), now)
@@ -182,7 +183,8 @@ func (d *drainer) poll(ctx context.Context) ledger.DrainState {
 		}
 	}
 	if eventCount != d.progressCount || s.Ready != 0 {
-		d.progressAt, d.progressCount = d.now(), eventCount
+		d.progressAt = d.now()
+		d.progressCount = eventCount
 	}
 	s.IdleFor = d.now() - d.progressAt
 	return s

@@ -71,26 +71,31 @@ func (w *drainWatch) observe(ctx context.Context, s *ledger.DrainState, c ledger
 	w.excuseSlowPoll(now)
 	if w.timer != nil && (!w.sampled || now-w.polledAt >= timerPoll) {
 		if p, err := w.timer(ctx); err == nil {
-			w.progress, w.polledAt = p, now
+			w.progress = p
+			w.polledAt = now
 		} else if ctx.Err() == nil { // consumers cannot be blamed while the broker does not respond
 			w.finishedAt = now
 		}
 	}
 	if w.progress.Paused {
-		w.pausedAt, w.pausedBy = now, w.progress.Timer
+		w.pausedAt = now
+		w.pausedBy = w.progress.Timer
 	}
 	if w.progress.Hidden > 0 {
 		w.heldUntil = w.start + w.progress.Hold + timerSlack
 	}
 	// Duplicates, and all messages of a service without service.done, finish without a result.
-	readyFell, unresolvedFell := w.ready.lower(s.Ready), w.unresolved.lower(s.View.Unresolved())
+	readyFell := w.ready.lower(s.Ready)
+	unresolvedFell := w.unresolved.lower(s.View.Unresolved())
 	waiting := max(0, s.View.Backlog+s.View.Held-w.progress.Hidden)
 	if progressed := readyFell || unresolvedFell || completed(&c) != w.finished; progressed && w.sampled {
-		w.finishedAt, w.waiting = now, waiting
+		w.finishedAt = now
+		w.waiting = waiting
 	} else if !w.sampled || waiting < w.waiting {
 		w.waiting = waiting
 	}
-	w.sampled, w.finished = true, completed(&c)
+	w.sampled = true
+	w.finished = completed(&c)
 	w.hasWork = s.View.Backlog+s.View.Held > 0
 }
 
@@ -118,7 +123,8 @@ func (w *drainWatch) result(now time.Duration, completed bool) *result.Drain {
 	w.excuseSlowPoll(now)
 	idle := now - max(w.finishedAt, w.pausedAt)
 	d := &result.Drain{Completed: completed, IdleSeconds: idle.Seconds(), Waiting: int64(w.waiting)}
-	needed, timer := time.Duration(0), w.pausedBy
+	needed := time.Duration(0)
+	timer := w.pausedBy
 	switch {
 	case completed:
 	case w.progress.Paused:
@@ -126,10 +132,12 @@ func (w *drainWatch) result(now time.Duration, completed bool) *result.Drain {
 	case w.pausedAt > 0 && now-w.pausedAt < result.StallTime:
 		needed = w.pausedAt - w.start + afterTimer
 	case now < w.heldUntil && (idle >= minIdleTime || !w.hasWork): // busy consumers always have some messages hidden
-		needed, timer = w.heldUntil-w.start+afterTimer, w.progress.Timer
+		needed = w.heldUntil - w.start + afterTimer
+		timer = w.progress.Timer
 	}
 	if needed > 0 {
-		d.Timer, d.NeededSeconds = timer, result.Seconds(needed)
+		d.Timer = timer
+		d.NeededSeconds = result.Seconds(needed)
 	}
 	return d
 }

@@ -16,7 +16,8 @@ func (r *run) awaitInstances(ctx context.Context) error {
 	if c.Load+c.Work == 0 {
 		return nil
 	}
-	c.Clock, c.Logf = r.clock, r.Logf
+	c.Clock = r.clock
+	c.Logf = r.Logf
 	profile, files, err := instances.Pack(r.Profile, r.Files)
 	if err != nil {
 		return target.Errorf("pack the profile for other instances: %w", err)

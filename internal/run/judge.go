@@ -74,7 +74,8 @@ func (r *run) warnBehind(res *result.Result, f *validate.Findings) {
 	if !ok || r.History == nil && r.observed().Lacks(result.SeeEffects) { // completions are unknown; only queue depths are known
 		return
 	}
-	offered, done := end.counts.Offered-start.counts.Offered, completed(&end.counts)-completed(&start.counts)
+	offered := end.counts.Offered - start.counts.Offered
+	done := completed(&end.counts) - completed(&start.counts)
 	if r.History != nil { // its count includes messages that the service discarded, which are not a backlog
 		done, _ = r.History.Count(start.at, end.at)
 	}

@@ -75,6 +75,7 @@ func (r *run) takeReading(ctx context.Context) reading {
 	ctx, cancel := context.WithTimeout(ctx, statisticsTimeout)
 	defer cancel()
 	statistics, err := r.DB.Stats(ctx)
-	out.database, out.databaseKnown = statistics, err == nil
+	out.database = statistics
+	out.databaseKnown = err == nil
 	return out
 }

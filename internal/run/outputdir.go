@@ -92,7 +92,8 @@ func (l *DirLock) Unlock() {
 		_ = os.Remove(l.dir.Name()) // fails unless empty
 	}
 	// Closing is not enough while a new child process still has a copy of the descriptor.
-	_, _ = syscall.Flock(int(l.dir.Fd()), syscall.LOCK_UN), l.dir.Close()
+	_ = syscall.Flock(int(l.dir.Fd()), syscall.LOCK_UN)
+	_ = l.dir.Close()
 }
 
 // CheckDir checks that a run could write its files to dir, so that a caller can fail before it
@@ -240,7 +241,8 @@ func mayOverwriteProfile(path string, profileText []byte, dir string) bool {
 		return false
 	}
 	// The copies that are saved with a result may have other names than the files that it records.
-	onDisk, inResult := profile.Recorded(document), profile.Recorded(earlier.Profile)
+	onDisk := profile.Recorded(document)
+	inResult := profile.Recorded(earlier.Profile)
 	return reflect.DeepEqual(traffic.WithoutFileNames(onDisk), traffic.WithoutFileNames(inResult))
 }
 

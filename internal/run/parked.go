@@ -123,7 +123,8 @@ func (p *Parking) Redrive(ctx context.Context, o redrive.Options, withWorkers bo
 	defer b.Close()
 	defer namespace.Close()
 	o.Driver, o.From, o.To, o.DiedAt, o.Ready = namespace.Driver(0), p.From, p.To, namespace.DiedAt, target.ReadyIn(namespace, p.From)
-	o.Header, o.CountByReceiving = namespace.Header, countIn(namespace, p.From)
+	o.Header = namespace.Header
+	o.CountByReceiving = countIn(namespace, p.From)
 	parking, err := namespace.Depth(ctx, p.From)
 	if err != nil {
 		return redrive.Summary{}, Processed{}, target.Errorf("broker: %w", err)
@@ -214,7 +215,8 @@ func (p *Parking) redriveAndWork(ctx context.Context, o redrive.Options, namespa
 		return sum, done, target.Errorf("database: %w", err)
 	}
 	defer db.Close()
-	clock, messageLog := event.NewClock(), ledger.New(p.plan.TierNames(), 0, p.plan.MaxRedeliveryDelay())
+	clock := event.NewClock()
+	messageLog := ledger.New(p.plan.TierNames(), 0, p.plan.MaxRedeliveryDelay())
 	env := &target.Env{Profile: p.Profile, RunID: p.RunID, Version: p.Version, Plan: p.plan, Namespace: namespace}
 	spec := builtin.WorkerConfig(env, p.Seed, nil)
 	service, err := workergroup.NewService(&spec, workergroup.Deps{

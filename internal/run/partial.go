@@ -38,7 +38,8 @@ func (r *run) nothingOffered() bool { return r.ledger.Counts().Offered == 0 }
 // partialResult builds a result from events alone, without the audit. It is safe to call while the
 // run is in progress.
 func (r *run) partialResult() *result.Result {
-	now, c := r.clock.Now(), r.ledger.Counts()
+	now := r.clock.Now()
+	c := r.ledger.Counts()
 	ignored := c.Handled[event.Ignored]
 	effective, _ := json.Marshal(r.Profile) // cannot fail for a profile that is running
 	id := r.identity()

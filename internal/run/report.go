@@ -70,7 +70,8 @@ func (r *run) instances(offered int64) []result.Instance {
 
 // messages combines the audited account with the counts that only events provide.
 func (r *run) messages() result.Messages {
-	a, c := &r.Account, r.ledger.Counts()
+	a := &r.Account
+	c := r.ledger.Counts()
 	return result.Messages{
 		Offered: a.Offered, Shed: a.Shed, Confirmed: a.Confirmed, Returned: a.Returned, Nacked: a.Nacked,
 		Unknown: a.Unknown + a.NoOutcome - a.OutboxPending, OutboxPending: a.OutboxPending, Publishes: a.Publishes, Republished: a.Republished,
@@ -108,7 +109,8 @@ func (r *run) rates() result.Rates {
 		return result.Rates{}
 	}
 	per := perSecond(end.at - start.at)
-	s, e := start.counts, end.counts
+	s := start.counts
+	e := end.counts
 	rates := result.Rates{
 		Offered: per(e.Offered - s.Offered), Confirmed: per(e.Confirmed - e.Repeated - s.Confirmed + s.Repeated), Delivered: per(e.Delivered - s.Delivered),
 		Acked: per(e.Acked - s.Acked), Applied: per(r.doneBetween(&start, &end)), Parked: per(e.Parked - s.Parked),
@@ -156,7 +158,8 @@ func (r *run) inbox() result.Inbox {
 	if start.databaseKnown && end.databaseKnown {
 		d := end.database.Since(start.database)
 		out.CommitsPerSecond = per(d.Commits)
-		out.WALBytes, out.DeadTuples = result.Number(float64(d.WALBytes)), result.Number(float64(d.DeadTuples))
+		out.WALBytes = result.Number(float64(d.WALBytes))
+		out.DeadTuples = result.Number(float64(d.DeadTuples))
 		if d.Commits > 0 {
 			out.RowsPerCommit = result.Number(float64(claims) / float64(d.Commits))
 		}
@@ -220,6 +223,10 @@ func (r *run) omitUnmeasured(res *result.Result) {
 	res.Observed = r.observed()
 	res.OmitUnobserved()
 	if in := &res.Inbox; !target.UsesDatabase(r.Profile) {
-		in.CommitsPerSecond, in.RowsPerCommit, in.WALBytes, in.WALBytesPerMessage, in.DeadTuples = nil, nil, nil, nil, nil
+		in.CommitsPerSecond = nil
+		in.RowsPerCommit = nil
+		in.WALBytes = nil
+		in.WALBytesPerMessage = nil
+		in.DeadTuples = nil
 	}
 }

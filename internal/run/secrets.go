@@ -19,7 +19,8 @@ import (
 
 // collectSecrets adds the secrets in o to the command's set, and redacts the run's labels and log.
 func collectSecrets(ctx context.Context, o *Options) (context.Context, *secret.Set) {
-	secrets, broker := secret.From(ctx), &o.Servers.Broker
+	secrets := secret.From(ctx)
+	broker := &o.Servers.Broker
 	secrets.Add(broker.Password)
 	for _, address := range slices.Concat(broker.URIs, broker.Management, []string{o.Servers.Postgres}) {
 		secrets.Scan("", address)

@@ -69,7 +69,8 @@ func (a account) firstInaccessible(path string) string {
 		if err != nil {
 			continue
 		}
-		owner, permission := info.Sys().(*syscall.Stat_t), fs.FileMode(0o001)
+		owner := info.Sys().(*syscall.Stat_t)
+		permission := fs.FileMode(0o001)
 		if int(owner.Uid) == a.uid {
 			permission = 0o100
 		} else if int(owner.Gid) == a.gid {

@@ -158,12 +158,18 @@ func (a *Addresses) add(service, password string, ports ...int) {
 
 // Redacted returns the addresses with every password masked, for display and for files.
 func (a Addresses) Redacted() Addresses {
-	a.AMQP, a.Management, a.Postgres = redact(a.AMQP), redact(a.Management), redact(a.Postgres)
-	a.JetStream, a.Kafka = redact(a.JetStream), redact(a.Kafka)
+	a.AMQP = redact(a.AMQP)
+	a.Management = redact(a.Management)
+	a.Postgres = redact(a.Postgres)
+	a.JetStream = redact(a.JetStream)
+	a.Kafka = redact(a.Kafka)
 	a.Nodes = slices.Clone(a.Nodes)
 	for i := range a.Nodes {
 		n := &a.Nodes[i]
-		n.AMQP, n.Management, n.JetStream, n.Kafka = redact(n.AMQP), redact(n.Management), redact(n.JetStream), redact(n.Kafka)
+		n.AMQP = redact(n.AMQP)
+		n.Management = redact(n.Management)
+		n.JetStream = redact(n.JetStream)
+		n.Kafka = redact(n.Kafka)
 	}
 	return a
 }

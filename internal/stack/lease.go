@@ -57,7 +57,8 @@ var ErrNoLeases = errors.New("the running stack was started by an earlier versio
 func (s *supervisor) lease(w http.ResponseWriter, r *http.Request) {
 	user := &User{Name: r.URL.Query().Get("user"), Exclusive: r.URL.Query().Get("exclusive") == "true"}
 	s.users.join(user)
-	granted, sent := false, []User(nil)
+	granted := false
+	sent := []User(nil)
 	defer func() {
 		if granted && user.Exclusive { // if it was killed, the servers are still being restored
 			s.disrupted.Lock()
@@ -69,7 +70,8 @@ func (s *supervisor) lease(w http.ResponseWriter, r *http.Request) {
 	for {
 		ahead, changed := s.users.ahead(user)
 		if !granted && (len(ahead) == 0 || !slices.Equal(ahead, sent)) {
-			granted, sent = len(ahead) == 0, ahead
+			granted = len(ahead) == 0
+			sent = ahead
 			_, _ = json.NewEncoder(w).Encode(ahead), http.NewResponseController(w).Flush() // if the client is gone, its context ends
 		}
 		select {

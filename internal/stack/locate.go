@@ -67,7 +67,8 @@ func locateAll(o Options) (*location, error) {
 	if err != nil {
 		return nil, err
 	}
-	l, ownRoot := &location{programs: programs{}}, filepath.Join(work, rootName)
+	l := &location{programs: programs{}}
+	ownRoot := filepath.Join(work, rootName)
 	switch {
 	case o.Source == SourceHost:
 		err = l.findOnPath(o.services(), ownRoot)
@@ -121,7 +122,8 @@ func (l *location) findInDefaultRoots(services []string, ownRoot string) error {
 	if systems := debootstrapRoots(debian.Suite); len(systems) > 0 {
 		roots = append(roots, systems[0])
 	}
-	l.root, l.suite = ownRoot, debian.Suite
+	l.root = ownRoot
+	l.suite = debian.Suite
 	l.findInRoots(services, ownRoot, roots...)
 	if len(l.missingPackages) > 0 {
 		l.root = ownRoot
@@ -152,7 +154,8 @@ func (l *location) findInRoots(services []string, ownRoot string, roots ...strin
 		if copied := pathOfCopy(root, ownRoot); len(found) == 1 && debian.IsTree(copied) {
 			found[0] = copied
 		}
-		trees, rootOfTree = append(trees, found...), append(rootOfTree, slices.Repeat([]string{root}, len(found))...)
+		trees = append(trees, found...)
+		rootOfTree = append(rootOfTree, slices.Repeat([]string{root}, len(found))...)
 	}
 	for n, service := range services {
 		l.findJars(service, trees)
@@ -164,7 +167,8 @@ func (l *location) findInRoots(services []string, ownRoot string, roots ...strin
 			continue
 		}
 		if n == 0 {
-			l.root, l.suite = rootOfTree[i], debian.SuiteOf(trees[i])
+			l.root = rootOfTree[i]
+			l.suite = debian.SuiteOf(trees[i])
 		}
 		if !debian.IsTree(trees[i]) {
 			l.debootstrapRoot = trees[i]

@@ -78,7 +78,8 @@ func copyByMaven(ctx context.Context, jars []jar, scratch, to string) error {
 	cmd := exec.CommandContext(ctx, "mvn", "--quiet", "--batch-mode", "-Dstyle.color=never", "--file", file,
 		"-Dmaven.repo.local="+filepath.Join(scratch, "repository"), "dependency:copy-dependencies", "-DexcludeTransitive=true", "-DoutputDirectory="+to)
 	var output bytes.Buffer
-	cmd.Stdout, cmd.Stderr = &output, &output
+	cmd.Stdout = &output
+	cmd.Stderr = &output
 	if err := child.Run(cmd); err != nil {
 		first, _, _ := strings.Cut(strings.TrimSpace(output.String()), "\n")
 		return fmt.Errorf("mvn: %w: %s; check the network and Maven's settings", err, first)

@@ -50,7 +50,8 @@ func reservePorts(n int) (*reservation, error) {
 			r.release()
 			return nil, fmt.Errorf("reserve a port: %w", err)
 		}
-		r.ports, r.sockets = append(r.ports, port), append(r.sockets, socket)
+		r.ports = append(r.ports, port)
+		r.sockets = append(r.sockets, socket)
 		if len(r.ports) < n {
 			continue
 		}

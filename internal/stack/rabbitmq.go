@@ -208,6 +208,7 @@ func (r *rabbitmq) addresses(a *Addresses) {
 		a.Nodes = append(a.Nodes, Node{Service: r.name(), Name: r.cluster.names[r.node], AMQP: nodeAddresses.AMQP, Management: nodeAddresses.Management})
 	}
 	if a.AMQP == "" { // the first node
-		a.AMQP, a.Management = nodeAddresses.AMQP, nodeAddresses.Management
+		a.AMQP = nodeAddresses.AMQP
+		a.Management = nodeAddresses.Management
 	}
 }

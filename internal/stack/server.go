@@ -84,7 +84,8 @@ func (b *base) write(name, content string) error { return b.data.write(content, 
 // name other files relative to that directory, so that no character of the cache's path needs
 // quoting. Erlang's directory is added to PATH, where its programs look for each other.
 func (b *base) command(env []string, argv ...string) child.Program {
-	dir, path := b.data.path(b.service), os.Getenv("PATH")+":/usr/bin:/bin"
+	dir := b.data.path(b.service)
+	path := os.Getenv("PATH") + ":/usr/bin:/bin"
 	if erl := b.programs["erl"]; erl != "" {
 		path = filepath.Dir(erl) + ":" + path
 	}

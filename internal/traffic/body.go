@@ -22,10 +22,12 @@ type sample struct {
 
 // sampleOf renders the first message.
 func sampleOf(t *publish.Templates) sample {
-	first, m := &t.Bodies[0], testMessage()
+	first := &t.Bodies[0]
+	m := testMessage()
 	s := sample{body: first.Text.Append(nil, m)}
 	if first.Of != nil {
-		s.contentType, s.encoding = first.Of.ContentType, first.Of.Own.ContentEncoding
+		s.contentType = first.Of.ContentType
+		s.encoding = first.Of.Own.ContentEncoding
 	}
 	for _, p := range t.Properties {
 		switch {
@@ -37,7 +39,8 @@ func sampleOf(t *publish.Templates) sample {
 		}
 	}
 	s.contentType, _, _ = strings.Cut(strings.ToLower(s.contentType), ";")
-	s.contentType, s.encoding = strings.TrimSpace(s.contentType), strings.ToLower(s.encoding)
+	s.contentType = strings.TrimSpace(s.contentType)
+	s.encoding = strings.ToLower(s.encoding)
 	return s
 }
 
@@ -86,13 +89,16 @@ func (s *sample) syntaxError() (line int, err error) {
 		return 0, nil
 	}
 	offset := max(0, min(int(syntax.Offset), len(bytes.TrimRight(s.body, " \t\r\n")))-1) // index of the offending byte, or of the last byte
-	before, rest := s.body[:offset], s.body[offset:]
-	remedy, trimmed := "correct it", bytes.TrimRight(before, " \t\r\n")
+	before := s.body[:offset]
+	rest := s.body[offset:]
+	remedy := "correct it"
+	trimmed := bytes.TrimRight(before, " \t\r\n")
 	switch {
 	case bytes.HasPrefix(rest, []byte("#")), bytes.HasPrefix(rest, []byte("//")), bytes.HasPrefix(rest, []byte("/*")):
 		remedy = "remove the comment, or write it as {{/* comment */}}"
 	case bytes.HasSuffix(trimmed, []byte(",")) && bytes.IndexAny(rest, "}]") == 0:
-		remedy, before = "remove the comma before it", trimmed
+		remedy = "remove the comma before it"
+		before = trimmed
 	case json.Valid(before) && bytes.IndexAny(rest, "{[") == 0:
 		remedy = "keep one document, or put each on one line of a file named *.jsonl"
 	}

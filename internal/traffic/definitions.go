@@ -33,7 +33,8 @@ var checksumPattern = regexp.MustCompile(`^[0-9a-f]{64}$`)
 
 func readDefinitions(path string) (File, error) {
 	r, err := readText(path)
-	r.isDefinitions, r.reread = true, readDefinitions
+	r.isDefinitions = true
+	r.reread = readDefinitions
 	text, _ := textfile.Bytes(r.text) // encoding errors are reported when it is parsed
 	var kept keptDefinitions
 	if err != nil || !bytes.Contains(text, []byte("original_sha256")) || json.Unmarshal(text, &kept) != nil || kept.Origin == nil {
@@ -43,7 +44,8 @@ func readDefinitions(path string) (File, error) {
 	kept.Origin = nil
 	parts, err := json.Marshal(kept)
 	if checksum(parts) == from.Parts && checksumPattern.MatchString(from.Original) {
-		r.SHA256, r.isReducedCopy = from.Original, true
+		r.SHA256 = from.Original
+		r.isReducedCopy = true
 	}
 	return r, err
 }

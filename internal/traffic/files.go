@@ -216,7 +216,8 @@ func (fs Files) Shape(l *profile.Load) (arrival.Shape, error) {
 // replayShape returns a shape that replays a file for exactly span. Later arrivals are dropped, and
 // the rate is 0 after the last one.
 func (fs Files) replayShape(name string, span time.Duration) (arrival.Shape, error) {
-	times, n := fs[name].Times, fs[name].arrivalsWithin(span)
+	times := fs[name].Times
+	n := fs[name].arrivalsWithin(span)
 	if n == 0 {
 		return nil, fmt.Errorf("%s has no arrival within %v: %w", profile.Printable(name), span, arrival.ErrNoTimes)
 	}

@@ -51,7 +51,8 @@ func WithoutFileNames(p *profile.Profile) *profile.Profile {
 // renamable returns a copy of a profile that shares no file name with it.
 func renamable(p *profile.Profile) *profile.Profile {
 	clone := *p
-	clone.Load.Shape, clone.Setup.SQL = slices.Clone(p.Load.Shape), slices.Clone(p.Setup.SQL)
+	clone.Load.Shape = slices.Clone(p.Load.Shape)
+	clone.Setup.SQL = slices.Clone(p.Setup.SQL)
 	clone.Message.Versions = slices.Clone(p.Message.Versions)
 	clone.Setup.Seed = slices.Clone(p.Setup.Seed)
 	return &clone

@@ -15,7 +15,8 @@ import (
 // BusinessKeys returns the keys by which a service's rows may name a message: service.done.key, and each word
 // of the message that has {{seq}}, or {{order}} if that is as unique.
 func (fs Files) BusinessKeys(p *profile.Profile) (keys []envelope.Key) {
-	texts, again := fs.keyTemplates(p, envelope.MaxSeq), fs.keyTemplates(p, envelope.MaxSeq-1)
+	texts := fs.keyTemplates(p, envelope.MaxSeq)
+	again := fs.keyTemplates(p, envelope.MaxSeq-1)
 	texts = slices.DeleteFunc(texts, func(text string) bool { return !slices.Contains(again, text) }) // it has another value, too
 	for _, text := range append(fs.withWidths(p, texts), p.Service.Done.Key) {
 		key, err := envelope.ParseKey(strings.ReplaceAll(text, "{{order", "{{seq"))
@@ -39,7 +40,8 @@ func (fs Files) OrderKeys(p *profile.Profile) []envelope.Key {
 
 // withWidths gives each template the width to which the messages pad its number.
 func (fs Files) withWidths(p *profile.Profile, texts []string) (padded []string) {
-	sevens, eights := fs.keyTemplates(p, 7), fs.keyTemplates(p, 8)
+	sevens := fs.keyTemplates(p, 7)
+	eights := fs.keyTemplates(p, 8)
 	occurs := func(text string) bool { // keyTemplates takes every such digit for the sequence number
 		return slices.Contains(sevens, strings.ReplaceAll(text, "7", "{{seq}}")) && slices.Contains(eights, strings.ReplaceAll(text, "8", "{{seq}}"))
 	}
@@ -66,7 +68,8 @@ func (fs Files) keyTemplates(p *profile.Profile, seq int64) (texts []string) {
 		return nil
 	}
 	m := testMessage()
-	m.Seq, m.SKU = seq, envelope.SKU(int(seq%2))
+	m.Seq = seq
+	m.SKU = envelope.SKU(int(seq % 2))
 	if p.Load.Aggregates.Versions <= 1 {
 		m.Order = seq
 	}

@@ -222,7 +222,8 @@ func (ld *Load) buildMessages() (publish.Messages, error) {
 	}
 	var unset []error
 	templates, _ := ld.cfg.Files.templates(ld.cfg.Profile, lookUp(&unset)) // validated when the profile was read
-	templates.Factory, templates.Contents = factory, ld.cfg.Contents
+	templates.Factory = factory
+	templates.Contents = ld.cfg.Contents
 	ld.messages = &templates
 	return &templates, errors.Join(unset...)
 }
@@ -241,8 +242,12 @@ func (ld *Load) newFactory() (*publish.Factory, error) {
 		Base: ld.cfg.Base, Run: ld.cfg.Run, Seed: ld.cfg.Seed, Exchange: ld.cfg.Plan.Orders, Size: size, Keys: keys,
 		CountMin: l.CountMin, CountMax: l.CountMax,
 	}
-	ld.messages, ld.orderFactory, f.Traced = f, f, ld.cfg.TraceEvery
-	f.Versions, f.Open, f.Reorder = l.Aggregates.Versions, l.Aggregates.Open, l.Aggregates.Reorder
+	ld.messages = f
+	ld.orderFactory = f
+	f.Traced = ld.cfg.TraceEvery
+	f.Versions = l.Aggregates.Versions
+	f.Open = l.Aggregates.Open
+	f.Reorder = l.Aggregates.Reorder
 	f.Schemas = publish.Schemas{V2: l.Schemas.V2, V3: l.Schemas.V3, Own: l.Schemas.V3Type == profile.SchemaTypeOwn}
 	if len(ld.cfg.Plan.Shards) > 0 {
 		f.Key = ld.cfg.Plan.Key

@@ -43,7 +43,9 @@ func withEnv(text string, env func(name string) string) string {
 }
 
 func (fs Files) messageTemplates(p *profile.Profile, env func(name string) string) (t publish.Templates, problems map[string]error) {
-	parser, m, headers := templateParser{}, &p.Message, map[string]string{}
+	parser := templateParser{}
+	m := &p.Message
+	headers := map[string]string{}
 	for name, text := range m.Headers {
 		headers[name] = withEnv(text, env)
 	}
@@ -51,7 +53,8 @@ func (fs Files) messageTemplates(p *profile.Profile, env func(name string) strin
 	t.RoutingKey, t.PartitionKey = fs.keys(parser, p)
 	t.Properties, t.Headers = parser.parseNamed("message.properties", m.Properties), parser.parseNamed("message.headers", headers)
 	t.TypedHeaders = parser.parseTyped("message.typed_headers", m.TypedHeaders)
-	file, err := fs[m.Body], error(nil)
+	file := fs[m.Body]
+	err := error(nil)
 	if file.captured != nil {
 		t.Bodies, err = bodiesOf(file.captured, &t)
 	} else if body := parser.parseBody(m, file.text, env); body != nil {
@@ -116,7 +119,8 @@ func appendRoutingKeys(keys []string, t *publish.Templates, version int64) []str
 	m.Version = version
 	for m.Seq = 0; m.Seq < samples && len(t.Bodies) > 0; m.Seq++ {
 		key := ""
-		m.Order, m.SKU = m.Seq, envelope.SKU(int(m.Seq))
+		m.Order = m.Seq
+		m.SKU = envelope.SKU(int(m.Seq))
 		if t.RoutingKey != nil {
 			key = t.RoutingKey.Text(m)
 		} else if head := t.Bodies[m.Seq%int64(len(t.Bodies))].Of; head != nil {
@@ -172,7 +176,8 @@ func (p templateParser) parseNamed(key string, texts map[string]string) (parsed 
 // parseTyped is parseNamed for templates of JSON values, which it checks on a sample of messages.
 func (p templateParser) parseTyped(key string, texts map[string]string) []publish.Named {
 	const samples = 100
-	parsed, m := p.parseNamed(key, texts), testMessage()
+	parsed := p.parseNamed(key, texts)
+	m := testMessage()
 	for _, h := range parsed {
 		for m.Seq = 0; m.Seq < samples && p[key+"."+h.Name] == nil; m.Seq++ {
 			if typed, ok := captured.TypedHeader(h.Name, h.Text.Text(m)); !ok {
@@ -195,7 +200,8 @@ func (p templateParser) parseBody(m *profile.Message, raw []byte, env func(name 
 	text, err := textfile.Bytes(raw)
 	format := template.FormatOf(contentType, string(text))
 	if err != nil || format == template.Plain {
-		text, format = raw, template.FormatOf(contentType, string(raw))
+		text = raw
+		format = template.FormatOf(contentType, string(raw))
 	}
 	switch {
 	case len(text) > captured.MaxBody:
@@ -227,7 +233,8 @@ func checkBusinessKey(t *publish.Templates, text string) error {
 		return nil //nolint:nilerr // see above
 	}
 	m := testMessage()
-	m.Seq, m.Order = envelope.MaxSeq, envelope.MaxSeq
+	m.Seq = envelope.MaxSeq
+	m.Order = envelope.MaxSeq
 	has := numbersIn(t, m)
 	id, _ := envelope.ParseUUID(m.ID)
 	switch {
@@ -244,7 +251,8 @@ func checkBusinessKey(t *publish.Templates, text string) error {
 // an old version.
 func checkVersion(t *publish.Templates) error {
 	m := testMessage()
-	m.Order, m.Version = envelope.MaxSeq, envelope.MaxSeq-1
+	m.Order = envelope.MaxSeq
+	m.Version = envelope.MaxSeq - 1
 	if has := numbersIn(t, m); !has(m.Order) || !has(m.Version) {
 		return errors.New("needs messages with {{order}} and {{version}}; write them into the template of the body, or into headers")
 	}
@@ -280,7 +288,8 @@ var errNoField = errors.New("that field holds no string that the message id coul
 // bodiesOf adapts captured messages to the run. Each gets the run's message id, and the profile's
 // headers replace captured headers of the same name.
 func bodiesOf(messages []captured.Message, t *publish.Templates) ([]publish.Body, error) {
-	bodies, own := make([]publish.Body, len(messages)), slices.Concat(t.Headers, t.TypedHeaders)
+	bodies := make([]publish.Body, len(messages))
+	own := slices.Concat(t.Headers, t.TypedHeaders)
 	for i, m := range messages {
 		text := string(m.Body)
 		bodies[i].Text = template.Fixed(text)

@@ -45,18 +45,21 @@ func (ld *Load) reportPunctuality(offered int64, res *result.Result, f *validate
 	} else {
 		processes = append(processes, ld.Punctuality(offered))
 	}
-	out, sum := &res.Process, Punctuality{Offered: offered}
+	out := &res.Process
+	sum := Punctuality{Offered: offered}
 	res.Signals.CatchUp.Policy = ld.cfg.Profile.Load.CatchUp
 	if ld.cfg.Profile.Load.Closed() {
 		res.Signals.CatchUp.Policy = noCatchUp
 	}
 	for _, p := range processes {
 		f.Punctuality(p.Instance, p.Lag, p.slowRatio(), publish.SlowAfter)
-		sum.Publishers, sum.Slow = sum.Publishers+p.Publishers, sum.Slow+p.Slow
+		sum.Publishers = sum.Publishers + p.Publishers
+		sum.Slow = sum.Slow + p.Slow
 		res.Signals.CatchUp.Late += p.Late
 		res.Signals.CatchUp.Bursts += p.Bursts
 		if len(p.Lag) > 0 && !validate.Above(out.GeneratorLagP99Seconds, p.Lag[1].Seconds()) {
-			out.GeneratorLagP50Seconds, out.GeneratorLagP99Seconds = result.Seconds(p.Lag[0]), result.Seconds(p.Lag[1])
+			out.GeneratorLagP50Seconds = result.Seconds(p.Lag[0])
+			out.GeneratorLagP99Seconds = result.Seconds(p.Lag[1])
 		}
 	}
 	out.PublisherSlowRatio = sum.slowRatio()

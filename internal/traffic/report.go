@@ -17,10 +17,13 @@ import (
 
 // Report implements lifecycle.Part.
 func (ld *Load) Report(o *lifecycle.Outcome, res *result.Result, f *validate.Findings) {
-	res.Publish.Mode, res.Publish.Relay = ld.published.Mode, ld.published.Relay
+	res.Publish.Mode = ld.published.Mode
+	res.Publish.Relay = ld.published.Relay
 	if ld.db != nil {
 		a := &o.Account
-		res.Publish.Orders, res.Publish.OrdersWithoutEvent, res.Publish.EventsWithoutOrder = &a.Orders, &a.OrdersWithoutEvent, &a.EventsWithoutOrder
+		res.Publish.Orders = &a.Orders
+		res.Publish.OrdersWithoutEvent = &a.OrdersWithoutEvent
+		res.Publish.EventsWithoutOrder = &a.EventsWithoutOrder
 	}
 	if ld.sent != nil {
 		res.Publish.SentEachSecond = ld.sent.until(o.OfferedUntil)

@@ -74,7 +74,8 @@ func fillEnv(text string, env func(name string) string) string {
 // Login returns a profile's login with its placeholders filled in, and with a Content-Type.
 func Login(p *profile.Profile, port string) (profile.Login, error) {
 	var unset []error
-	from, env := &p.Request.Login, lookUp(&unset)
+	from := &p.Request.Login
+	env := lookUp(&unset)
 	l := profile.Login{URL: fillRun(from.URL, port, env), Token: from.Token, Headers: map[string]string{"Content-Type": "application/x-www-form-urlencoded"}}
 	escape := url.QueryEscape
 	if body := strings.TrimSpace(from.Body); strings.HasPrefix(body, "{") && !strings.HasPrefix(body, "{{") {
@@ -94,7 +95,8 @@ func Login(p *profile.Profile, port string) (profile.Login, error) {
 // requestTemplates is templates for a request. env returns the value of a variable.
 func (fs Files) requestTemplates(p *profile.Profile, port string, env func(name string) string) (publish.Templates, map[string]error) {
 	fill := func(text string) string { return fillRun(text, port, env) }
-	r, as := &p.Request, *p
+	r := &p.Request
+	as := *p
 	as.Message = profile.Message{Body: r.Body, RoutingKey: fill(r.URL), Headers: map[string]string{}, Properties: map[string]string{}}
 	if strings.EqualFold(filepath.Ext(r.Body), ".json") {
 		as.Message.Properties["content_type"] = "application/json"
@@ -121,8 +123,11 @@ var requestKeys = strings.NewReplacer("message.properties.content_type", "reques
 
 // namesRequest reports whether two requests differ by their identity alone.
 func namesRequest(t *publish.Templates) bool {
-	one, other := testMessage(), testMessage()
-	other.ID, other.Seq, other.Order = envelope.Identity{Seq: 2}.MessageID(other.Due), 2, 2
+	one := testMessage()
+	other := testMessage()
+	other.ID = envelope.Identity{Seq: 2}.MessageID(other.Due)
+	other.Seq = 2
+	other.Order = 2
 	return render(t, one) != render(t, other)
 }
 
@@ -131,6 +136,7 @@ func (ld *Load) requestSink() (map[int]loadgen.Sink, error) {
 	if err != nil {
 		return nil, err
 	}
-	ld.messages, ld.published.Mode = messages, modeRequest
+	ld.messages = messages
+	ld.published.Mode = modeRequest
 	return map[int]loadgen.Sink{0: ld.cfg.Requests.Sink(messages, ld.observer)}, nil
 }

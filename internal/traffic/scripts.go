@@ -31,7 +31,8 @@ func readScript(path string) (File, error) {
 	var listing []byte
 	for _, f := range script.Files {
 		sum, masked := originalSum(f.Data)
-		r.SHA256, r.isReducedCopy = sum, r.isReducedCopy || masked
+		r.SHA256 = sum
+		r.isReducedCopy = r.isReducedCopy || masked
 		listing = fmt.Appendf(listing, "%s  %s\n", sum, f.Name)
 	}
 	if script.IsDir {

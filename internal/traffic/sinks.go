@@ -46,7 +46,8 @@ func (s Share) publishers(total int) (indices []int) {
 // sinks builds the sinks for the arrivals, by index: one publisher per connection, or a single sink
 // that writes to the database.
 func (ld *Load) sinks(shape arrival.Shape) (map[int]loadgen.Sink, error) {
-	l, mode := &ld.cfg.Profile.Load, ld.cfg.Profile.Publish.Mode
+	l := &ld.cfg.Profile.Load
+	mode := ld.cfg.Profile.Publish.Mode
 	if ld.cfg.Requests != nil {
 		return ld.requestSink()
 	}
@@ -58,7 +59,8 @@ func (ld *Load) sinks(shape arrival.Shape) (map[int]loadgen.Sink, error) {
 		sinks := map[int]loadgen.Sink{}
 		for _, i := range ld.cfg.Share.publishers(l.Publishers) {
 			p := ld.newPublisher(i, messages, ld.newCatchUp(shape, l.Publishers), ld.observer)
-			ld.publishers, sinks[i] = append(ld.publishers, p), p
+			ld.publishers = append(ld.publishers, p)
+			sinks[i] = p
 		}
 		return sinks, nil
 	}
@@ -130,7 +132,8 @@ func (ld *Load) openOrders() (*postgres.DB, error) {
 }
 
 func (ld *Load) outboxConfig(shape arrival.Shape, f *publish.Factory) outbox.Config {
-	o, l := &ld.cfg.Profile.Publish.Outbox, &ld.cfg.Profile.Load
+	o := &ld.cfg.Profile.Publish.Outbox
+	l := &ld.cfg.Profile.Load
 	writer := ld.writerConfig(f, ld.newCatchUp(shape, 1))
 	writer.Written = func(a publish.Arrival, start time.Duration) {
 		ld.recordWrite(a, start)
@@ -233,7 +236,8 @@ func (r *rejectedOrders) add(seq int64, err error) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if r.orders == 0 {
-		r.first, r.err = seq, err
+		r.first = seq
+		r.err = err
 	}
 	r.orders++
 }

@@ -147,7 +147,8 @@ func (j checker) noDifference(claim string) string {
 
 // effectSource names everything in which the run has counted effects.
 func (j checker) effectSource() string {
-	done, sources := &j.p.Service.Done, j.r.CountedText()
+	done := &j.p.Service.Done
+	sources := j.r.CountedText()
 	switch tables := j.compared(); {
 	case tables != "":
 		sources = slices.Insert(sources, 0, tables)
@@ -198,7 +199,8 @@ func (j checker) effects() result.Check {
 	if f, found := j.violation(result.CodeMissingEffects, result.CodeRemoteMissing); found {
 		return c.FailedBy(f)
 	}
-	without, limit := j.m.WithoutEffect, j.p.Expect.WithoutEffect
+	without := j.m.WithoutEffect
+	limit := j.p.Expect.WithoutEffect
 	switch {
 	case limit != nil && result.OrZero(without) > *limit:
 		return c.With(result.CheckFail, "%s messages were handled without an effect, allowed %d", result.CountText(*without), *limit)
@@ -215,7 +217,9 @@ func (j checker) effects() result.Check {
 
 // countedEffects judges effects that no reference run was compared with, and that exceed no limit.
 func (j checker) countedEffects(c result.Check) result.Check {
-	done, without, limit := &j.p.Service.Done, j.m.WithoutEffect, j.p.Expect.WithoutEffect
+	done := &j.p.Service.Done
+	without := j.m.WithoutEffect
+	limit := j.p.Expect.WithoutEffect
 	switch {
 	case done.Event.Exchange != "" && done.SQL == "" && without == nil:
 		return c.With(result.CheckNotApplicable, "the event is the effect")

@@ -35,7 +35,8 @@ type expectation struct {
 }
 
 func (j checker) expectations() (all result.Checks) {
-	e, m := &j.p.Expect, j.m
+	e := &j.p.Expect
+	m := j.m
 	queued := expectation{key: "queued", count: "queued_at_end", limit: e.Queued, found: m.QueuedAtEnd, where: m.WhereQueued()}
 	parked := expectation{key: "parked", count: "parked", limit: e.Parked, found: m.Parked, exact: true, where: m.WhereParked()}
 	if m.NotAudited > 0 {
@@ -44,7 +45,8 @@ func (j checker) expectations() (all result.Checks) {
 	}
 	if why := j.r.Drain.Shortfall(); why.What != "" && e.Queued != nil && m.QueuedAtEnd > *e.Queued {
 		why.What = result.CountText(m.QueuedAtEnd) + " messages were still queued, but " + why.What
-		queued.unknown, queued.atLeast = why, false
+		queued.unknown = why
+		queued.atLeast = false
 	}
 	if j.r.Run.Shortened != nil {
 		why := result.Finding{What: "the run was ended early, without a drain"}
@@ -69,7 +71,8 @@ func (j checker) expectations() (all result.Checks) {
 }
 
 func (e *expectation) check() result.Check {
-	c, bound := result.Check{Name: "expect." + e.key}, "at most"
+	c := result.Check{Name: "expect." + e.key}
+	bound := "at most"
 	if e.exact {
 		bound = "exactly"
 	}

@@ -28,7 +28,8 @@ func (j checker) requests(consumer result.Checks) result.Checks {
 }
 
 func (j checker) events() result.Check {
-	c, q := result.Check{Name: result.CheckEvents}, j.r.Requests
+	c := result.Check{Name: result.CheckEvents}
+	q := j.r.Requests
 	if f, found := j.violation(result.CodeOrderWithoutEvent); found {
 		return c.FailedBy(f)
 	}
@@ -66,7 +67,8 @@ func (j checker) withoutOrder(name, code string, count *int64, passed string) re
 }
 
 func (j checker) eventIDs() result.Check {
-	c, q := result.Check{Name: result.CheckEventIDs}, j.r.Requests
+	c := result.Check{Name: result.CheckEventIDs}
+	q := j.r.Requests
 	if f, found := j.violation(result.CodeChangedEventID); found {
 		return c.FailedBy(f)
 	}
@@ -100,7 +102,9 @@ func (j checker) repeats() result.Checks {
 }
 
 func (j checker) responses() result.Check {
-	c, q, limit := result.Check{Name: result.CheckResponses}, j.r.Requests, j.p.Expect.ConfirmedShortage
+	c := result.Check{Name: result.CheckResponses}
+	q := j.r.Requests
+	limit := j.p.Expect.ConfirmedShortage
 	switch failed := j.m.Offered - q.Accepted - q.Refused; {
 	case len(j.p.Faults) > 0 || limit == nil:
 		return c.With(result.CheckNotApplicable, "%s requests were not accepted, which a fault or expect.confirmed_shortage allows", result.CountText(failed))

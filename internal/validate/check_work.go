@@ -16,7 +16,8 @@ import (
 
 func (j checker) acks() result.Check {
 	c := result.Check{Name: result.CheckAcks}
-	never, limit := j.m.NeverAcked, j.p.Expect.Queued
+	never := j.m.NeverAcked
+	limit := j.p.Expect.Queued
 	switch {
 	case !j.p.Service.Configured():
 		return c.With(result.CheckNotApplicable, "the workers are spillway's own")
@@ -76,7 +77,8 @@ func (j checker) loops() result.Check {
 }
 
 func (j checker) parking() result.Check {
-	c, m := result.Check{Name: result.CheckParking}, j.m
+	c := result.Check{Name: result.CheckParking}
+	m := j.m
 	if m.Parked+m.Expired > 0 && (m.ParkedValid == nil || m.Expired > 0 && m.ExpiredValid == nil) {
 		return c.With(result.CheckUnknown, "the result does not say which parked messages were valid")
 	}
@@ -97,7 +99,8 @@ func (j checker) parking() result.Check {
 // expectsParking reports whether the profile makes valid messages fail, or states how many may be
 // parked.
 func expectsParking(p *profile.Profile) bool {
-	fail, remote := p.Workers.Fail, p.Effect.Service
+	fail := p.Workers.Fail
+	remote := p.Effect.Service
 	failures := fail.Transient + fail.Permanent + fail.Dies + fail.Unknown + remote.Busy + remote.Down + remote.Unclear + p.Service.Dependency.Refused()
 	hasParkedThreshold := slices.ContainsFunc(p.ParsedThresholds(), func(t profile.Threshold) bool {
 		return strings.HasPrefix(t.Path, "messages.parked") || strings.HasPrefix(t.Path, "rates.parked")

@@ -22,7 +22,8 @@ func IsCalm(p *profile.Profile) bool {
 // message: a service may well log a few.
 func (f *Findings) LoggedErrors(all []LoggedError, p *profile.Profile, offered int64, noEffect bool) {
 	for _, l := range all {
-		record, ofMost := f.Info, IsCalm(p) && 2*l.Count >= offered
+		record := f.Info
+		ofMost := IsCalm(p) && 2*l.Count >= offered
 		if noEffect || ofMost {
 			record = f.Warn
 		}
@@ -38,6 +39,7 @@ func (f *Findings) LoggedErrors(all []LoggedError, p *profile.Profile, offered i
 // adviseOnErrors replaces the advice on a bottleneck, if the run has measured how fast the service fails.
 func adviseOnErrors(res *result.Result) {
 	if b := res.Bottleneck; b != nil && b.Advice != "" && res.LogsManyErrors() {
-		b.Advice, b.Set = "Fix the logged error first.", b.Set[:0]
+		b.Advice = "Fix the logged error first."
+		b.Set = b.Set[:0]
 	}
 }

@@ -13,7 +13,8 @@ import (
 func CountValidParked(p *profile.Profile, m *result.Messages, invalid int64) {
 	excused := unprocessable(p, m, invalid)
 	parked := max(0, m.Parked-excused)
-	m.ParkedValid, m.ExpiredValid = &parked, new(max(0, m.Parked+m.Expired-excused)-parked)
+	m.ParkedValid = &parked
+	m.ExpiredValid = new(max(0, m.Parked+m.Expired-excused) - parked)
 }
 
 // unprocessable returns how many parked messages no consumer could have handled: the deliberately
@@ -49,7 +50,8 @@ func (f *Findings) Poison(kindOf func(seq int64) string, truth *account.Truth, a
 		return
 	}
 	var invalid, applied int64
-	first, parked := int64(0), map[string]int64{}
+	first := int64(0)
+	parked := map[string]int64{}
 	for seq := range a.Offered {
 		kind := kindOf(seq)
 		if kind == "" {

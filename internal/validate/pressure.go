@@ -78,8 +78,12 @@ func (pr *Pressure) shareOfGOMAXPROCS() float64 {
 func (pr *Pressure) Report(p *result.Process) {
 	p.GOMAXPROCS = pr.GOMAXPROCS
 	p.CPUShareOfMachine, p.CPUShareOfGOMAXPROCS = result.Number(pr.shareOfMachine()), result.Number(pr.shareOfGOMAXPROCS())
-	p.GCPauseP99Seconds, p.GCPauseLoadMaxSeconds = result.Seconds(pr.PauseP99), result.Seconds(pr.PauseMax)
-	p.GoroutineWaitP99Seconds, p.ThrottledRatio, p.StealRatio, p.OthersShareOfMachine = result.Seconds(pr.GoroutineWaitP99), pr.Throttled, pr.Steal, pr.Others
+	p.GCPauseP99Seconds = result.Seconds(pr.PauseP99)
+	p.GCPauseLoadMaxSeconds = result.Seconds(pr.PauseMax)
+	p.GoroutineWaitP99Seconds = result.Seconds(pr.GoroutineWaitP99)
+	p.ThrottledRatio = pr.Throttled
+	p.StealRatio = pr.Steal
+	p.OthersShareOfMachine = pr.Others
 	if w := pr.Threads; w != nil {
 		p.ThreadWaitMeanSeconds, p.ThreadWaitRatio = result.Seconds(w.Mean), result.Number(w.Total.Seconds()/pr.Span.Seconds())
 	}

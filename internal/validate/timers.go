@@ -89,7 +89,8 @@ func (s shortRun) workQueue(t result.WorkTimers) {
 func (s shortRun) isProduction(limit time.Duration) bool { return limit >= s.p.Topology.Tiers[0] }
 
 func (s shortRun) parkingTimers() {
-	p, parked := s.p, s.r.Messages.ParkedByReason
+	p := s.p
+	parked := s.r.Messages.ParkedByReason
 	if s.isProduction(p.Retry.MaxAge) && parked[string(retry.AgeExhausted)] == 0 {
 		s.expires(profile.Timer{Key: "retry.max_age", Value: p.Retry.MaxAge}, s.ageAtLastRetry(), "parked messages that failed at an age of")
 	}
@@ -101,7 +102,8 @@ func (s shortRun) parkingTimers() {
 // ageAtLastRetry returns the delays that the message with the most retries had behind it when its last
 // retry was scheduled. Only a failure makes a worker look at the age.
 func (s shortRun) ageAtLastRetry() (age time.Duration) {
-	t, retries := &s.p.Topology, s.r.Messages.MaxRetries()
+	t := &s.p.Topology
+	retries := s.r.Messages.MaxRetries()
 	last := len(t.Tiers) - 1
 	for i := range retries - 1 {
 		switch t.Strategy {
@@ -120,7 +122,8 @@ func (s shortRun) ageAtLastRetry() (age time.Duration) {
 }
 
 func (s shortRun) retentions() {
-	p, ages := s.p, &s.r.OldestAge
+	p := s.p
+	ages := &s.r.OldestAge
 	if keep := p.Topology.ParkingRetention; p.Redrive.Rate > 0 && s.isProduction(keep) && ages.Parking != nil {
 		s.expires(profile.Timer{Key: "topology.parking_retention", Value: keep}, seconds(ages.Parking.Max), "removed messages before a redrive after")
 	}
@@ -133,7 +136,8 @@ func (s shortRun) retentions() {
 
 // timeouts names the timers that a blocked handler, connection or publisher would have reached.
 func (s shortRun) timeouts() {
-	w, t := &s.p.Workers, &s.p.Topology
+	w := &s.p.Workers
+	t := &s.p.Topology
 	handler := profile.Timer{Key: "workers.handler_timeout", Value: w.HandlerTimeout}
 	if l := s.r.Latency.Service; l != nil {
 		handler.Min = seconds(l.P50 / maxTimerShare)
@@ -177,8 +181,10 @@ func (s shortRun) breaker() {
 
 // limits names the limits that a longer fault would have exhausted.
 func (s shortRun) limits() {
-	p, fault := s.p, s.longestFault()
-	t, storm := &p.Retry.Tokens, result.OrZero(s.r.RetryStorm.SmoothedPerSecond)
+	p := s.p
+	fault := s.longestFault()
+	t := &p.Retry.Tokens
+	storm := result.OrZero(s.r.RetryStorm.SmoothedPerSecond)
 	if t.Ratio > 0 && fault > 0 && float64(budgetWindow) > maxTimerShare*float64(fault) && storm > t.Ratio*p.Load.Rate+t.Floor {
 		s.f.Warn(result.CodeUnscaledTimer, "the %v window of retry.tokens cannot be shortened, and at full length the budget would have run out earlier in the fault", budgetWindow).
 			WithFix("raise topology.time_scale until the fault lasts %v", time.Duration(float64(budgetWindow)/maxTimerShare))

@@ -42,9 +42,11 @@ type Shortening struct {
 
 // Refusal returns why the scale is too small, with the smallest usable one, or the zero Finding.
 func (s *Shortening) Refusal() result.Finding {
-	least, why := minShortenedDelay, "the broker's timers are not precise below "+durationOf(minShortenedDelay)
+	least := minShortenedDelay
+	why := "the broker's timers are not precise below " + durationOf(minShortenedDelay)
 	if byHandler := minDelayToHandler * s.Handler; byHandler > least {
-		least, why = byHandler, fmt.Sprintf("a delay must be at least %d times the handler's %s", minDelayToHandler, durationOf(s.Handler))
+		least = byHandler
+		why = fmt.Sprintf("a delay must be at least %d times the handler's %s", minDelayToHandler, durationOf(s.Handler))
 	}
 	if s.Shortest == 0 || s.shortest() >= least {
 		return result.Finding{}
@@ -77,7 +79,8 @@ func (s *Shortening) Incomplete() result.Finding {
 		ownTimers = "the service's own waits were not shortened"
 		unused    = "no retry passed a delay queue"
 	)
-	noticeable, retries := s.Handler+s.shortest()/minDelayToHandler, s.Shortened+s.BypassedCount
+	noticeable := s.Handler + s.shortest()/minDelayToHandler
+	retries := s.Shortened + s.BypassedCount
 	switch slow, refusal := s.bypassedFor(noticeable), s.Refusal(); {
 	case s.Missed != "":
 		return result.Finding{What: "a delay may have kept its length", Detail: s.Missed}

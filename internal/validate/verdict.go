@@ -52,7 +52,8 @@ func (f *Findings) add(w weight, severity result.Severity, code, format string, 
 }
 
 func (f *Findings) record(w weight, severity result.Severity, code string, texts result.Finding) *result.Finding {
-	texts.Severity, texts.Code = severity, code
+	texts.Severity = severity
+	texts.Code = code
 	f.byWeight[w] = append(f.byWeight[w], &texts)
 	return &texts
 }
@@ -157,15 +158,20 @@ func (f *Findings) Decide(res *result.Result, interrupted bool) {
 	res.Findings = f.All()
 	switch {
 	case len(f.byWeight[broken]) > 0:
-		res.Verdict, res.Run.ExitCode = result.Fail, result.ExitBroken
+		res.Verdict = result.Fail
+		res.Run.ExitCode = result.ExitBroken
 	case len(f.byWeight[invalid]) > 0:
-		res.Verdict, res.Run.ExitCode = result.Invalid, result.ExitInvalid
+		res.Verdict = result.Invalid
+		res.Run.ExitCode = result.ExitInvalid
 	case len(f.byWeight[missed]) > 0:
-		res.Verdict, res.Run.ExitCode = result.Fail, result.ExitMissed
+		res.Verdict = result.Fail
+		res.Run.ExitCode = result.ExitMissed
 	case interrupted:
-		res.Verdict, res.Run.ExitCode = result.Pass, result.ExitInterrupted
+		res.Verdict = result.Pass
+		res.Run.ExitCode = result.ExitInterrupted
 	default:
-		res.Verdict, res.Run.ExitCode = result.Pass, result.ExitPass
+		res.Verdict = result.Pass
+		res.Run.ExitCode = result.ExitPass
 	}
 }
 

@@ -72,7 +72,8 @@ func (f *flat) schedule(arrivalsBefore *big.Rat) func(int64) time.Duration {
 	first.Sub(first, new(big.Int).Mul(arrivalsBefore.Num(), period.Num()))
 	due, remainder := first.QuoRem(first, divisor, new(big.Int))
 	gap, gapRemainder := slope.QuoRem(slope, divisor, new(big.Int))
-	next, step := due.Int64(), gap.Int64()
+	next := due.Int64()
+	step := gap.Int64()
 	return func(int64) time.Duration {
 		current := next
 		next += step

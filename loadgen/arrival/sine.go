@@ -96,7 +96,8 @@ const maxIterations = 64
 // solveAngle solves x + a (1 - cos x) = y for x, with a in [0, 1]. The left side is non-decreasing, and
 // exceeds x by 0 to 2a.
 func solveAngle(y, a float64) float64 {
-	low, high := y-2*a, y
+	low := y - 2*a
+	high := y
 	x := y - a*(1-math.Cos(y-a))
 	for range maxIterations {
 		sin, cos := math.Sincos(x)

@@ -31,7 +31,8 @@ type Dual struct{ first, second loadgen.Sink }
 // services start with. A crash in between leaves an order without an event, and nothing in the
 // database shows it. That event counts as shed: it was due, but not sent.
 func NewDBFirst(cfg DualConfig) *Dual {
-	load, written := cfg.Writer.Load, cfg.Writer.Written
+	load := cfg.Writer.Load
+	written := cfg.Writer.Written
 	publisher := cfg.Publisher(withoutArrivals{load})
 	cfg.Writer.Written = func(a publish.Arrival, started time.Duration) {
 		written(a, started)

@@ -97,7 +97,8 @@ func (l *lane) runBatch(ctx context.Context, s *session) (n int, err error) {
 // claim claims rows from the scan start (see scanStart) or, in a sweep, from the beginning of the
 // table.
 func (l *lane) claim(ctx context.Context, conn *pgx.Conn) (n int, err error) {
-	r, started := l.relay, time.Now()
+	r := l.relay
+	started := time.Now()
 	from, sweep := r.scanStart.forClaim(started)
 	n, now, err := claim(ctx, conn, &r.cfg.Source, from, l.rows)
 	if err != nil {
@@ -178,7 +179,8 @@ func (l *lane) publish(ctx context.Context, s *session, rows []row) {
 // send publishes one row. It reports the Sent event before it writes the message, because the
 // confirm could otherwise be reported first.
 func (l *lane) send(s *session, i, token int) {
-	r, claimed := l.relay, &l.rows[i]
+	r := l.relay
+	claimed := &l.rows[i]
 	r.slots[token] = rowRef{l, i}
 	claimed.sent = r.cfg.Base.Now()
 	claimed.message.Headers.SentAt = r.cfg.Base.Micros(claimed.sent)

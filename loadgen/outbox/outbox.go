@@ -67,7 +67,8 @@ type Sink struct {
 
 // New returns a sink; Run must be called for anything to be written.
 func New(cfg Config) *Sink {
-	pool, written := cfg.Writer.Pool, cfg.Writer.Written
+	pool := cfg.Writer.Pool
+	written := cfg.Writer.Written
 	s := &Sink{tracker: NewRelayTracker(), notifier: NewNotifier(pool, cfg.Schema, postgres.OutboxOrders)}
 	cfg.Writer.Event = true
 	cfg.Writer.Written = func(a publish.Arrival, started time.Duration) {

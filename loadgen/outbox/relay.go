@@ -231,7 +231,8 @@ func (r *Relay) settled(settlements []broker.Settlement) {
 
 func (r *Relay) settle(e *broker.Settlement) {
 	ref := r.slots[e.Token]
-	l, claimed := ref.lane, &ref.lane.rows[ref.row]
+	l := ref.lane
+	claimed := &ref.lane.rows[ref.row]
 	claimed.outcome = e.Outcome
 	if e.Outcome != broker.Confirmed {
 		r.cfg.Links.Unconfirmed("relay", e.Outcome, e.Reason)

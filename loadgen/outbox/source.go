@@ -103,7 +103,10 @@ func scanOrder(s *Source, from pgx.CollectableRow, r *row) error {
 	}
 	m.MessageID = messageID.String() // "" for null
 	m.Timestamp, m.Headers.ScheduledAt = scheduled, scheduled.UnixMicro()
-	r.age, r.seq, r.scheduledMicros, r.outcome = time.Duration(age)*time.Microsecond, m.Headers.Seq, m.Headers.ScheduledAt, 0
+	r.age = time.Duration(age) * time.Microsecond
+	r.seq = m.Headers.Seq
+	r.scheduledMicros = m.Headers.ScheduledAt
+	r.outcome = 0
 	r.message = m
 	return nil
 }
@@ -120,7 +123,9 @@ func scanRefusal(s *Source, from pgx.CollectableRow, r *row) error {
 		return err
 	}
 	m.MessageID = pgtype.UUID{Bytes: r.id, Valid: true}.String()
-	r.age, r.seq, r.outcome = time.Duration(age)*time.Microsecond, envelope.NoSeq, 0
+	r.age = time.Duration(age) * time.Microsecond
+	r.seq = envelope.NoSeq
+	r.outcome = 0
 	r.message = m
 	return nil
 }
@@ -182,7 +187,9 @@ type rowOutcomes struct {
 
 // classify fills o from rows. Unpublished rows are in neither list, and stay unchanged.
 func (o *rowOutcomes) classify(rows []row, jitter func() float64) {
-	o.confirmed, o.postponed, o.delayMicros = o.confirmed[:0], o.postponed[:0], o.delayMicros[:0]
+	o.confirmed = o.confirmed[:0]
+	o.postponed = o.postponed[:0]
+	o.delayMicros = o.delayMicros[:0]
 	for i := range rows {
 		switch r := &rows[i]; r.outcome {
 		case 0:

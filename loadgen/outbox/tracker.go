@@ -90,7 +90,9 @@ func (t *RelayTracker) settle(row id, o broker.Outcome) (alreadyConfirmed bool) 
 	defer t.mu.Unlock()
 	e := t.rows[row]
 	alreadyConfirmed = e.confirmed
-	e.inFlight, e.confirmed, e.last = e.inFlight-1, alreadyConfirmed || o == broker.Confirmed, o
+	e.inFlight = e.inFlight - 1
+	e.confirmed = alreadyConfirmed || o == broker.Confirmed
+	e.last = o
 	t.store(row, e)
 	return alreadyConfirmed
 }

@@ -264,8 +264,10 @@ func (c *WriterConfig) statements(batch []publish.Arrival) *pgx.Batch {
 func (b *orderBatch) addOrder(c *WriterConfig, a publish.Arrival) {
 	identity := envelope.Identity{Run: c.Factory.Run, Instance: c.Factory.Instance, Seq: a.Seq}
 	sku, count := c.Factory.Order(a.Seq)
-	b.ids, b.seqs = append(b.ids, identity.MessageID(c.Base.Wall(a.Scheduled))), append(b.seqs, a.Seq)
-	b.skus, b.counts = append(b.skus, sku), append(b.counts, int32(count))
+	b.ids = append(b.ids, identity.MessageID(c.Base.Wall(a.Scheduled)))
+	b.seqs = append(b.seqs, a.Seq)
+	b.skus = append(b.skus, sku)
+	b.counts = append(b.counts, int32(count))
 	// Truncated to microseconds like the headers, so that relayed and directly published messages
 	// match.
 	b.placed = append(b.placed, time.UnixMicro(c.Base.Micros(a.Scheduled)))
@@ -274,7 +276,10 @@ func (b *orderBatch) addOrder(c *WriterConfig, a publish.Arrival) {
 func (b *orderBatch) addEvent(c *WriterConfig, a publish.Arrival) {
 	var m broker.Message
 	c.Factory.Make(&m, nil, a.Seq, a.Scheduled, a.Scheduled)
-	b.messageIDs, b.types, b.keys = append(b.messageIDs, m.MessageID), append(b.types, m.Type), append(b.keys, m.RoutingKey)
-	b.correlations, b.traces = append(b.correlations, m.CorrelationID), append(b.traces, m.Headers.TraceParent)
+	b.messageIDs = append(b.messageIDs, m.MessageID)
+	b.types = append(b.types, m.Type)
+	b.keys = append(b.keys, m.RoutingKey)
+	b.correlations = append(b.correlations, m.CorrelationID)
+	b.traces = append(b.traces, m.Headers.TraceParent)
 	b.bodies = append(b.bodies, m.Body)
 }

@@ -175,15 +175,26 @@ func (f *Factory) head(m *broker.Message, order *envelope.Order, seq int64, sche
 	orderNumber, version := f.aggregate(contentSeq)
 	ids := idsOf(uuid, f.Traced == 0 || seq%f.Traced == 0, contentSeq, orderNumber, d.sku)
 	order.ID, order.Type, order.OccurredAt, order.Producer = ids.message, f.eventType(version), due, producerName
-	order.CorrelationID, order.CausationID = ids.request, ids.command
-	order.Aggregate.Type, order.Aggregate.ID, order.Aggregate.Version = "order", ids.order, version
-	order.Data.SKU, order.Data.Count = ids.sku, d.count
+	order.CorrelationID = ids.request
+	order.CausationID = ids.command
+	order.Aggregate.Type = "order"
+	order.Aggregate.ID = ids.order
+	order.Aggregate.Version = version
+	order.Data.SKU = ids.sku
+	order.Data.Count = d.count
 	f.Schemas.setFields(order, schema)
 	*m = broker.Message{}
 	m.Exchange, m.RoutingKey, m.Key = f.Exchange, f.key(order), ids.order
-	m.MessageID, m.CorrelationID, m.Type, m.ContentType, m.Timestamp = ids.message, ids.request, order.Type, "application/json", due
+	m.MessageID = ids.message
+	m.CorrelationID = ids.request
+	m.Type = order.Type
+	m.ContentType = "application/json"
+	m.Timestamp = due
 	h := &m.Headers
-	h.Run, h.Instance, h.Seq, h.TraceParent = f.Run, f.Instance, seq, ids.trace
+	h.Run = f.Run
+	h.Instance = f.Instance
+	h.Seq = seq
+	h.TraceParent = ids.trace
 	h.ScheduledAt, h.SentAt = f.Base.Micros(scheduled), f.Base.Micros(sent)
 	if d.bad.Kind == EmptyID {
 		m.MessageID = ""
@@ -199,8 +210,10 @@ func (f *Factory) aggregate(seq int64) (order, version int64) {
 		return seq, 1
 	}
 	open := int64(f.Open)
-	group, position := seq/(open*int64(f.Versions)), seq%(open*int64(f.Versions))
-	order, version = group*open+position%open, 1+position/open
+	group := seq / (open * int64(f.Versions))
+	position := seq % (open * int64(f.Versions))
+	order = group*open + position%open
+	version = 1 + position/open
 	if last := int64(f.Versions); f.Reorder && version >= last-1 {
 		version = 2*last - 1 - version
 	}

@@ -41,7 +41,8 @@ func (p *Publisher) sendAtOnce(arrivals []Arrival) (sent int) {
 		return 0
 	}
 	return p.producer.TryPublish(len(arrivals), func(n int) (uint64, *broker.Message) {
-		a, now := arrivals[n], p.cfg.Base.Now()
+		a := arrivals[n]
+		now := p.cfg.Base.Now()
 		if now-a.Scheduled > maxOwnLag {
 			return 0, nil
 		}

@@ -77,7 +77,8 @@ const unknownVersionPrefix = "99"
 
 func unknownVersion(body []byte, f envelope.Field) ([]byte, error) {
 	value := body[f.Value:f.End]
-	digit, isText := bytes.IndexAny(value, "0123456789"), value[0] == '"'
+	digit := bytes.IndexAny(value, "0123456789")
+	isText := value[0] == '"'
 	switch {
 	case !isText && (digit < 0 || strings.ContainsRune("{[", rune(value[0]))):
 		return body, errNoVersion
@@ -93,9 +94,11 @@ const outOfRangeNumber = "2000000000"
 
 // outOfRange replaces a number, which may be quoted, with outOfRangeNumber.
 func outOfRange(body []byte, f envelope.Field) ([]byte, error) {
-	begin, end := f.Value, f.End
+	begin := f.Value
+	end := f.End
 	if body[begin] == '"' {
-		begin, end = begin+1, end-1
+		begin = begin + 1
+		end = end - 1
 	}
 	number := body[begin:end]
 	if len(number) == 0 || !strings.ContainsRune("-0123456789", rune(number[0])) || !json.Valid(number) {

@@ -108,7 +108,11 @@ func (t *Templates) head(m *broker.Message, seq int64, scheduled time.Duration) 
 func (t *Templates) fillHead(m *broker.Message, inputs *template.Message) {
 	extras := m.Extras
 	if c := t.bodyOf(inputs.Seq).Of; c != nil {
-		m.RoutingKey, m.ContentType, m.CorrelationID, m.Type, *extras = c.RoutingKey, c.ContentType, c.CorrelationID, c.Type, c.Own
+		m.RoutingKey = c.RoutingKey
+		m.ContentType = c.ContentType
+		m.CorrelationID = c.CorrelationID
+		m.Type = c.Type
+		*extras = c.Own
 		extras.Headers = slices.Clip(extras.Headers) // appends must not modify the shared slice
 	}
 	if t.RoutingKey != nil {

@@ -149,7 +149,8 @@ func (z *zipf) height(x float64) float64 { return math.Exp(-z.s * math.Log(x)) }
 // area is H in the comment on zipf, as height is h. Near s = 1 the closed form is 0 / 0; expm1
 // preserves precision.
 func (z *zipf) area(x float64) float64 {
-	log, p := math.Log(x), 1-z.s
+	log := math.Log(x)
+	p := 1 - z.s
 	if p == 0 {
 		return log
 	}

@@ -105,7 +105,8 @@ func WeightedSize(list []Weight) (Size, error) {
 			return Size{}, fmt.Errorf("%w: %w", ErrBadSize, err)
 		}
 		total += each.Weight
-		s.sizes, s.cumulative = append(s.sizes, each.Bytes), append(s.cumulative, total)
+		s.sizes = append(s.sizes, each.Bytes)
+		s.cumulative = append(s.cumulative, total)
 	}
 	if math.IsInf(total, 0) {
 		return Size{}, fmt.Errorf("%w: the sum of the weights is not finite", ErrBadSize)

@@ -71,7 +71,8 @@ func noArguments(v value) func([]parse.Node, Format) (value, error) {
 // padded builds a value such as {{seq}}, or {{seq 6}}, which has leading zeros up to that width.
 func padded(number func(m *Message) int64) func([]parse.Node, Format) (value, error) {
 	return func(args []parse.Node, _ Format) (value, error) {
-		width, ok := 0, len(args) == 0
+		width := 0
+		ok := len(args) == 0
 		if len(args) == 1 {
 			width, ok = envelope.ParseWidth(args[0].String())
 		}
@@ -120,7 +121,8 @@ func buildInt(args []parse.Node, _ Format) (value, error) {
 		}
 		ends[i] = n.Int64
 	}
-	low, span := ends[0], ends[1]-ends[0]
+	low := ends[0]
+	span := ends[1] - ends[0]
 	if span < 0 || span >= random.MaxKeys {
 		return nil, fmt.Errorf("the range from %d to %d is empty or has more than %d numbers", ends[0], ends[1], random.MaxKeys)
 	}

@@ -106,7 +106,9 @@ func runBottleneck(ctx context.Context, dir string, seed int, changes []string) 
 // run.
 func bottleneckTable(injected []caseRuns, controls []*result.Result) string {
 	rows := [][]string{{"injected", "named", "advice", "sojourn p95 before", "after", evidence.TargetColumn}}
-	all, named, wrong := slices.Clone(controls), 0, 0
+	all := slices.Clone(controls)
+	named := 0
+	wrong := 0
 	for _, p := range injected {
 		var answers []string
 		for _, r := range p.runs {
@@ -119,7 +121,8 @@ func bottleneckTable(injected []caseRuns, controls []*result.Result) string {
 			}
 		}
 		all = append(all, p.runs...)
-		before, after := p.runs[0].Latency.Sojourn.P95, p.advised.Latency.Sojourn.P95
+		before := p.runs[0].Latency.Sojourn.P95
+		after := p.advised.Latency.Sojourn.P95
 		helped := after <= maxSojournShare*before && p.advised.Verdict == result.Pass
 		rows = append(rows, []string{
 			p.name, strings.Join(answers, ", "), "`" + strings.Join(p.advice, " ") + "`", result.DurationText(before), result.DurationText(after), grade(helped),
@@ -132,7 +135,8 @@ func bottleneckTable(injected []caseRuns, controls []*result.Result) string {
 		}
 		rows = append(rows, []string{"nothing: " + controlRuns[i].name, r.Bottleneck.Name, "", result.DurationText(r.Latency.Sojourn.P95), "", ""})
 	}
-	e, total := all[0].Environment, len(all)-len(controls)
+	e := all[0].Environment
+	total := len(all) - len(controls)
 	return evidence.Table(measuredOn(all[0].Run.StartedAt, e.Host.CPUs, e.Broker.Version, e.Postgres.Version)+".", rows) + fmt.Sprintf(
 		"\nNamed correctly: %d of %d. Named wrongly: %d. Named in a run without a bottleneck: %d of %d.\n"+
 			evidence.TargetLine+"at least %g %% correct: %s; none wrong: %s; no false alarm: %s.\n",

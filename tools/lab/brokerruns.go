@@ -154,7 +154,8 @@ func (s scenario) onlyOn(broker string) scenario {
 }
 
 func (s scenario) with(name string, changes ...string) scenario {
-	s.name, s.changes = name, append(slices.Clone(s.changes), changes...)
+	s.name = name
+	s.changes = append(slices.Clone(s.changes), changes...)
 	return s
 }
 

@@ -56,7 +56,8 @@ func (s *study) table() (rows [][]string, notes []string) {
 		if !isComparable(cells) {
 			continue
 		}
-		row, best := []string{fmt.Sprintf("[%s](../../%s%s.yaml): %s", c.event, brokerProfiles, c.file, c.label)}, leaders(cells)
+		row := []string{fmt.Sprintf("[%s](../../%s%s.yaml): %s", c.event, brokerProfiles, c.file, c.label)}
+		best := leaders(cells)
 		for _, brokerCell := range cells {
 			text := medianAndRange(brokerCell.values(&c.figure), s.rounds, c.figure.text)
 			if slices.Contains(best, brokerCell) {
@@ -76,7 +77,8 @@ func (s *study) table() (rows [][]string, notes []string) {
 // isComparable reports whether at least two brokers have values, and not all values are 0. If all
 // are, the load did not provoke what the scenario is meant to show.
 func isComparable(cells []*cell) bool {
-	measured, nonzero := 0, false
+	measured := 0
+	nonzero := false
 	for _, c := range cells {
 		values := c.values(&c.figure)
 		measured += min(1, len(values))
@@ -88,7 +90,8 @@ func isComparable(cells []*cell) bool {
 // leaders returns the cells whose runs were all better than every run of the other cells. It returns
 // none if there is no such gap, or runs are missing.
 func leaders(cells []*cell) []*cell {
-	figures, order := map[*cell][]float64{}, []*cell(nil)
+	figures := map[*cell][]float64{}
+	order := []*cell(nil)
 	for _, c := range cells {
 		if c.profile == nil {
 			continue
@@ -100,7 +103,8 @@ func leaders(cells []*cell) []*cell {
 		for i := range values {
 			values[i] *= c.figure.sign // so that lower is better
 		}
-		figures[c], order = values, append(order, c)
+		figures[c] = values
+		order = append(order, c)
 	}
 	figuresOf := func(some []*cell) (all []float64) {
 		for _, c := range some {
@@ -128,7 +132,9 @@ func (s *study) account() string {
 				continue
 			}
 			for _, r := range c.runs {
-				n, lostCount, doubled = n+1, lostCount+r.Messages.Lost, doubled+r.Messages.DuplicateEffects
+				n = n + 1
+				lostCount = lostCount + r.Messages.Lost
+				doubled = doubled + r.Messages.DuplicateEffects
 				if c.profile.Expect.Queued != nil {
 					queued += r.Messages.QueuedAtEnd
 				}
@@ -180,7 +186,8 @@ func (s *study) caption() string {
 			*all = append(*all, text)
 		}
 	}
-	all, busy := 0, 0
+	all := 0
+	busy := 0
 	for _, c := range s.cells {
 		for _, r := range c.runs {
 			all++

@@ -84,12 +84,15 @@ const (
 )
 
 func readings(r *result.Result, seen *observation, load tappedLoad) []reading {
-	age, p50, p99 := math.NaN(), math.NaN(), math.NaN()
+	age := math.NaN()
+	p50 := math.NaN()
+	p99 := math.NaN()
 	if a := r.OldestAge.Unsettled; a != nil {
 		age = a.Max
 	}
 	if c := r.Latency.Confirm; c != nil {
-		p50, p99 = 1000*c.P50, 1000*c.P99
+		p50 = 1000 * c.P50
+		p99 = 1000 * c.P99
 	}
 	storm := orNaN(r.RetryStorm.SmoothedPerSecond)
 	all := []reading{
@@ -117,9 +120,12 @@ func orNaN(x *float64) float64 {
 
 func (r *reading) cells() []string {
 	format := func(verb string, x float64) string { return fmt.Sprintf(verb+" %s", r.digits, x, r.unit) }
-	difference, bound, met := r.ours-r.theirs, "-", "-"
+	difference := r.ours - r.theirs
+	bound := "-"
+	met := "-"
 	if r.bound > 0 {
-		bound, met = format("%.*f", r.bound), grade(math.Abs(difference) <= r.bound)
+		bound = format("%.*f", r.bound)
+		met = grade(math.Abs(difference) <= r.bound)
 	}
 	return []string{r.measure, format("%.*f", r.ours), format("%.*f", r.theirs), format("%+.*f", difference), bound, met}
 }

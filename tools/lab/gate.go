@@ -70,9 +70,13 @@ func checkGates(ctx context.Context, _ options) (table string, complete bool, er
 
 func (c gateCase) runs(ctx context.Context) (unchanged, slowed []*result.Result, err error) {
 	for i, slow := range interleave(c.unchangedRuns, c.slowedRuns) {
-		dir, into, changes := "now", &unchanged, slices.Clone(c.settings)
+		dir := "now"
+		into := &unchanged
+		changes := slices.Clone(c.settings)
 		if slow {
-			dir, into, changes = "slowed", &slowed, append(changes, c.change)
+			dir = "slowed"
+			into = &slowed
+			changes = append(changes, c.change)
 		}
 		p, err := runs.Profile("gate", changes...)
 		if err != nil {
@@ -97,7 +101,8 @@ func interleave(unchanged, slowed int) []bool {
 	placed := 0
 	for i := range order {
 		if placed*len(order) <= i*slowed && placed < slowed {
-			order[i], placed = true, placed+1
+			order[i] = true
+			placed = placed + 1
 		}
 	}
 	return order
@@ -186,7 +191,8 @@ func assignSides(all []*result.Result) (a, b []*result.Result) {
 // nearest returns, for each of targets, the run of others that is closest in time, in order and
 // without repeats. others must be at least as long as targets.
 func nearest(targets, others []*result.Result) []*result.Result {
-	out, k := make([]*result.Result, len(targets)), 0
+	out := make([]*result.Result, len(targets))
+	k := 0
 	for i, r := range targets {
 		apart := func(k int) time.Duration { return others[k].Run.StartedAt.Sub(r.Run.StartedAt).Abs() }
 		for k+len(targets)-i < len(others) && apart(k+1) < apart(k) {
@@ -225,7 +231,8 @@ func gateRow(name string, all []decision, wanted string, met bool) []string {
 	for _, d := range all {
 		pairs += d.pairs
 	}
-	failed, passed := countStatus(all, gate.Fail), countStatus(all, gate.Pass)
+	failed := countStatus(all, gate.Fail)
+	passed := countStatus(all, gate.Pass)
 	share := func(n int) string { return fmt.Sprintf("%.2f %%", 100*float64(n)/float64(len(all))) }
 	return []string{
 		name, fmt.Sprint(len(all)), fmt.Sprintf("%.1f", float64(pairs)/float64(len(all))),

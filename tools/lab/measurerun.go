@@ -68,7 +68,8 @@ func runOnce(ctx context.Context, p *profile.Profile, watch func(*os.Process, st
 	defer os.RemoveAll(dir)
 	var output bytes.Buffer
 	cmd := runs.Command(ctx, dir, p, flags...)
-	cmd.Stdout, cmd.Stderr = &output, &output
+	cmd.Stdout = &output
+	cmd.Stderr = &output
 	if err := cmd.Start(); err != nil {
 		return nil, usage{}, err
 	}
@@ -117,7 +118,8 @@ const maxRateDeviation = 0.005
 // the peak memory. For a scheduled load, "ms" is the p99 of the schedule lag, "messages" is how far the count was off the
 // plan, and "s" is the number of seconds that kept to the rate.
 func figuresOfRun(p *profile.Profile, r *result.Result, used usage) round {
-	offered, confirmed := float64(r.Messages.Offered), float64(r.Messages.Confirmed)
+	offered := float64(r.Messages.Offered)
+	confirmed := float64(r.Messages.Confirmed)
 	figures := round{"us/msg": float64(used.cpuTime.Microseconds()) / confirmed, "MB": float64(used.peakBytes) / megabyte}
 	if rate := r.Rates.Confirmed; rate != nil {
 		figures["msg/s"] = *rate

@@ -57,7 +57,8 @@ func observeRun(ctx context.Context, p *profile.Profile) (r *result.Result, seen
 	if seen, err = observeWire(&log, started, p.Topology.Tiers[0]); err != nil {
 		return nil, nil, err
 	}
-	seen.age, seen.throughput = age, throughput
+	seen.age = age
+	seen.throughput = throughput
 	return r, seen, nil
 }
 

@@ -177,7 +177,9 @@ func figuresOfSeconds(all []perfTestSample, warmup int) (round, error) {
 	if len(all) < warmup+warmupSeconds {
 		return nil, errNoFigure
 	}
-	first, last, messages := all[warmup-1], all[len(all)-1], 0.0
+	first := all[warmup-1]
+	last := all[len(all)-1]
+	messages := 0.0
 	for i := warmup; i < len(all); i++ {
 		messages += all[i].confirmedRate * (all[i].elapsedSeconds - all[i-1].elapsedSeconds)
 	}

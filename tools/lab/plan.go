@@ -184,7 +184,9 @@ func summaryOf(caption string, all []setting) string {
 
 func (f *planFigure) summaryOf(all []setting) []string {
 	var absErrors []float64
-	largest, worstSetting, intervals := 0.0, "-", 0
+	largest := 0.0
+	worstSetting := "-"
+	intervals := 0
 	for _, s := range all {
 		share, ok := s.relativeError(f)
 		if !ok {
@@ -193,7 +195,8 @@ func (f *planFigure) summaryOf(all []setting) []string {
 		share = math.Abs(share)
 		absErrors = append(absErrors, share)
 		if share >= largest {
-			largest, worstSetting = share, s.name
+			largest = share
+			worstSetting = s.name
 		}
 		if from, to := s.predicted[f.path].Range(); from != to {
 			intervals++

@@ -68,7 +68,8 @@ type drawing struct {
 
 // set adds overrides to the profile, and the words that describe them in the table.
 func (d *drawing) set(words string, changes ...string) {
-	d.words, d.changes = append(d.words, words), append(d.changes, changes...)
+	d.words = append(d.words, words)
+	d.changes = append(d.changes, changes...)
 }
 
 func (d *drawing) between(low, high float64) float64 { return low + (high-low)*d.source.Float64() }
@@ -78,8 +79,10 @@ func oneOf[T any](d *drawing, values ...T) T { return values[d.source.IntN(len(v
 // drawWorkers draws the workers and the network delays, and returns the workers' capacity in messages
 // per second.
 func (d *drawing) drawWorkers() float64 {
-	count, concurrency := 2+d.source.IntN(4), oneOf(d, 1, 2, 4, 8)
-	prefetch, handlers := concurrency*oneOf(d, 1, 2, 5), float64(count*concurrency)
+	count := 2 + d.source.IntN(4)
+	concurrency := oneOf(d, 1, 2, 4, 8)
+	prefetch := concurrency * oneOf(d, 1, 2, 5)
+	handlers := float64(count * concurrency)
 	d.set(fmt.Sprintf("%d × %d handlers, prefetch %d", count, concurrency, prefetch), fmt.Sprint("workers.count=", count),
 		fmt.Sprint("workers.concurrency=", concurrency), fmt.Sprint("workers.prefetch=", prefetch), fmt.Sprint("workers.ack_batch=", min(prefetch, 16)))
 	mean := time.Duration(max(40, math.Round(1000*handlers/d.between(60, drawnMaxCapacity)))) * time.Millisecond
@@ -138,6 +141,7 @@ func (d *drawing) drawLoad(capacity float64) {
 	case d.has[withOverload]:
 		share = d.between(1.3, 1.6)
 	}
-	rate, arrivals := math.Ceil(share*capacity), oneOf(d, "poisson", "poisson", "constant")
+	rate := math.Ceil(share * capacity)
+	arrivals := oneOf(d, "poisson", "poisson", "constant")
 	d.set(fmt.Sprintf("%v/s %s", rate, arrivals), fmt.Sprint("load.rate=", rate), "load.arrivals="+arrivals)
 }

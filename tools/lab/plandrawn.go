@@ -87,7 +87,8 @@ func compareDrawn(s *setting, r *result.Result) (cells []string, outcome int) {
 		}
 		switch share, ok := figure.Deviation(); {
 		case m.Unsure != "":
-			cell, outcome = cell+", unsure: "+m.Unsure, max(outcome, drawnUnsure)
+			cell = cell + ", unsure: " + m.Unsure
+			outcome = max(outcome, drawnUnsure)
 		case !ok || math.Abs(share) > allowedError:
 			outcome = drawnMissed
 		}

@@ -86,7 +86,8 @@ func (b *benchmark) measure(ctx context.Context, o options, current record, want
 // measureRound measures each side once. Odd rounds reverse the order (A B, B A), so that machine
 // drift affects all sides equally.
 func (b *benchmark) measureRound(ctx context.Context, n int) (round, error) {
-	sides, all := slices.Clone(b.sides), round{}
+	sides := slices.Clone(b.sides)
+	all := round{}
 	if n%2 == 1 {
 		slices.Reverse(sides)
 	}

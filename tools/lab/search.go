@@ -62,7 +62,8 @@ func compareSearch(ctx context.Context, q *question) (*searchCheck, error) {
 		if err != nil {
 			return nil, err
 		}
-		s.answers, found = append(s.answers, a), append(found, a.highestPassed)
+		s.answers = append(s.answers, a)
+		found = append(found, a.highestPassed)
 	}
 	var err error
 	if s.grid, err = q.newSearch(); err != nil {
@@ -103,7 +104,8 @@ func (s *searchCheck) runAt(ctx context.Context, at float64, round int) error {
 	if err != nil {
 		return err
 	}
-	s.anyRun, s.grid.Probes = r, append(s.grid.Probes, probe)
+	s.anyRun = r
+	s.grid.Probes = append(s.grid.Probes, probe)
 	return nil
 }
 
@@ -132,7 +134,8 @@ func searchTable(all []*searchCheck) string {
 func (s *searchCheck) row() []string {
 	var found, runCounts []string
 	for _, a := range s.answers {
-		found, runCounts = append(found, s.between(a.highestPassed, a.lowestFailed)), append(runCounts, fmt.Sprint(a.runs))
+		found = append(found, s.between(a.highestPassed, a.lowestFailed))
+		runCounts = append(runCounts, fmt.Sprint(a.runs))
 	}
 	low, high := s.grid.Answer()
 	errorCell := "no limit"

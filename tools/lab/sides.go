@@ -68,7 +68,8 @@ func parseBenchmarkOutput(output []byte) round {
 		if result, ok := r.Result().(*benchfmt.Result); ok {
 			for _, v := range result.Values {
 				if v.OrigUnit != "" { // benchfmt converts MB to bytes and ns to seconds
-					v.Unit, v.Value = v.OrigUnit, v.OrigValue
+					v.Unit = v.OrigUnit
+					v.Value = v.OrigValue
 				}
 				figures[v.Unit] = v.Value
 			}

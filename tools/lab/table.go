@@ -41,7 +41,9 @@ func measureAll(ctx context.Context, o options, all []benchmark, pairs int) (rec
 // tableOf returns the rows of the benchmarks. The caption names the dates and the machine; rows
 // from another machine or other server versions get a footnote.
 func tableOf(all []benchmark, measured records) (string, error) {
-	setup, notes, servers := measured.commonSetup(), "", []string(nil)
+	setup := measured.commonSetup()
+	notes := ""
+	servers := []string(nil)
 	marks := map[string]string{setup: ""} // footnote mark by setup, none for the common one; a footnote is named after its first benchmark
 	lines := [][]string{{"measure", "result (95 % interval)", evidence.TargetColumn, "medians of both sides", "pairs", "name"}}
 	for _, b := range all {
@@ -107,7 +109,8 @@ func (rs records) caption(setup string) string {
 	if len(dates) == 0 {
 		return ""
 	}
-	first, last := slices.Min(dates), slices.Max(dates)
+	first := slices.Min(dates)
+	last := slices.Max(dates)
 	if first == last {
 		return fmt.Sprintf("Measured on %s with %s.", first, setup)
 	}

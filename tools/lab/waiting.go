@@ -48,7 +48,9 @@ func overheadOf(r *result.Result, started, ended time.Time) round {
 	for _, phase := range r.Phases {
 		phases[phase.Name] = phase
 	}
-	load, drain, audit := phases["load"], phases["drain"], phases["audit"]
+	load := phases["load"]
+	drain := phases["drain"]
+	audit := phases["audit"]
 	return round{
 		"overhead s": ended.Sub(started).Seconds() - (load.EndSeconds - load.StartSeconds),
 		"before s":   r.Run.FinishedAt.Sub(started).Seconds() - (audit.EndSeconds - load.StartSeconds),

@@ -68,7 +68,8 @@ func saveDrills(tab context.Context) error {
 	defer func() { _ = os.RemoveAll(dir) }() // temporary
 	cmd := exec.CommandContext(tab, "bin/spillway", "drill", "examples/inventory-python/spillway.yaml", "--set", "service.env.DEFECT=two-commits",
 		"--only", "steady-load,duplicate-delivery,crash-after-commit", "--quiet", "-o", dir)
-	cmd.Stdout, cmd.Stderr = os.Stdout, os.Stderr
+	cmd.Stdout = os.Stdout
+	cmd.Stderr = os.Stderr
 	cmd.Cancel = func() error { return cmd.Process.Signal(os.Interrupt) }
 	const broken = 4
 	if err := cmd.Run(); cmd.ProcessState == nil || cmd.ProcessState.ExitCode() != broken {

@@ -13,7 +13,8 @@ const wholePackage = ""
 // finished returns the tests and subtests of a package that need not run again, and whether any
 // others are left. again names tests that must run again although they were not skipped.
 func finished(log []event, pkg string, again []string) (names []string, left bool) {
-	open, passed := slices.Clone(again), false
+	open := slices.Clone(again)
+	passed := false
 	var ended []string
 	for _, e := range log {
 		switch {
@@ -71,7 +72,8 @@ func shortened(dir fs.FS) (tests []string, err error) {
 		if err != nil {
 			return nil, err
 		}
-		lines, test := strings.Split(string(text)+"\n", "\n"), wholePackage
+		lines := strings.Split(string(text)+"\n", "\n")
+		test := wholePackage
 		for i, line := range lines {
 			if m := testFunction.FindStringSubmatch(line); m != nil {
 				test = m[1]

@@ -38,7 +38,8 @@ func run(args []string) error {
 		return err
 	}
 	defer file.Close()
-	command, args := args[0], args[2:]
+	command := args[0]
+	args = args[2:]
 	if command == "print" {
 		return printEvents(os.Stdin, os.Stdout, file, slices.Contains(args, "-v"))
 	}

@@ -47,7 +47,8 @@ func (w *window) forget(last int64) {
 // failing reports whether the window has enough results and has reached the failure ratio. It must
 // be called directly after add, which removes the stale buckets.
 func (w *window) failing(s Settings) bool {
-	results, failures := 0, 0
+	results := 0
+	failures := 0
 	for _, b := range w.ring {
 		results += b.successes + b.failures
 		failures += b.failures

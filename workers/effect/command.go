@@ -172,7 +172,8 @@ func (c *Command) release(proc *commandProcess) {
 func (c *Command) Close() {
 	c.mu.Lock()
 	children := c.idle
-	c.idle, c.closed = nil, true
+	c.idle = nil
+	c.closed = true
 	c.mu.Unlock()
 	for _, proc := range children {
 		_ = proc.in.Close()
@@ -222,7 +223,9 @@ func startChild(argv []string) (*commandProcess, error) {
 	if err != nil {
 		return nil, err
 	}
-	proc.out, proc.lines, proc.cmd.Stdout = read, bufio.NewReaderSize(read, maxResponseLine), write
+	proc.out = read
+	proc.lines = bufio.NewReaderSize(read, maxResponseLine)
+	proc.cmd.Stdout = write
 	ended, err := child.Start(proc.cmd)
 	_ = write.Close() // the child has its own copy
 	if err != nil {

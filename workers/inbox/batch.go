@@ -51,7 +51,8 @@ func (o BatchOptions) withDefaults() BatchOptions {
 	if o.Lanes < 1 {
 		o.Lanes = DefaultBatchLanes
 	}
-	o.Size, o.Linger = min(o.Size, MaxBatchSize), max(o.Linger, 0)
+	o.Size = min(o.Size, MaxBatchSize)
+	o.Linger = max(o.Linger, 0)
 	return o
 }
 

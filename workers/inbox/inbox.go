@@ -205,13 +205,15 @@ func (c *Claim) key() (k key, err error) {
 		}
 	}
 	id, canonical := envelope.ParseUUID(c.MessageID)
-	k.message.Bytes, k.message.Valid = id, canonical
+	k.message.Bytes = id
+	k.message.Valid = canonical
 	if !canonical { // another producer may format UUIDs differently
 		if err := k.message.Scan(c.MessageID); err != nil {
 			return key{}, fmt.Errorf("message id %q is not a UUID: %w", c.MessageID, postgres.ErrInvalidInput)
 		}
 	}
-	k.refusal.Bytes, k.refusal.Valid = envelope.UUID(k.message.Bytes).Derived(TypeStockRefused), true
+	k.refusal.Bytes = envelope.UUID(k.message.Bytes).Derived(TypeStockRefused)
+	k.refusal.Valid = true
 	return k, nil
 }
 

@@ -66,7 +66,8 @@ func (t *Tokens) Spend(now time.Duration) bool {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	current := t.slot(now)
-	firstAttempts, retries := 0, 0
+	firstAttempts := 0
+	retries := 0
 	for _, s := range t.slots {
 		if s.number > current.number-tokenSlots {
 			firstAttempts += s.firstAttempts

@@ -4,6 +4,7 @@ import "cmp"
 
 // resolveDeprecated returns s with an unset Min or Max taken from Least or Most.
 func (s Settings) resolveDeprecated() Settings {
-	s.Min, s.Max = cmp.Or(s.Min, s.Least), cmp.Or(s.Max, s.Most)
+	s.Min = cmp.Or(s.Min, s.Least)
+	s.Max = cmp.Or(s.Max, s.Most)
 	return s
 }

@@ -38,7 +38,8 @@ func (s *Scale) Want(now time.Duration, workers, ready int) int {
 		return desired
 	}
 	if !s.tooMany {
-		s.tooMany, s.tooManySince = true, now
+		s.tooMany = true
+		s.tooManySince = now
 	}
 	if now-s.tooManySince < s.settings.Hold {
 		return workers

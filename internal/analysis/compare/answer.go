@@ -99,9 +99,16 @@ func (r Row) Summary() RowSummary {
 	if r.NoData != "" {
 		return s
 	}
-	s.A, s.B, s.Noise, s.P = Finite(r.A), Finite(r.B), Finite(r.Noise), Finite(r.P)
-	s.Change, s.Low, s.High = Finite(r.Ratio.Mid-1), Finite(r.Ratio.Low-1), Finite(r.Ratio.High-1)
-	s.Outcome, s.ValuesA, s.ValuesB = cmp.Or(string(r.Change()), OutcomeUndecided), r.ValuesA, r.ValuesB
+	s.A = Finite(r.A)
+	s.B = Finite(r.B)
+	s.Noise = Finite(r.Noise)
+	s.P = Finite(r.P)
+	s.Change = Finite(r.Ratio.Mid - 1)
+	s.Low = Finite(r.Ratio.Low - 1)
+	s.High = Finite(r.Ratio.High - 1)
+	s.Outcome = cmp.Or(string(r.Change()), OutcomeUndecided)
+	s.ValuesA = r.ValuesA
+	s.ValuesB = r.ValuesB
 	return s
 }
 

@@ -27,7 +27,8 @@ type Busy struct {
 func BusyOf(runs ...*result.Result) Busy {
 	b := Busy{Runs: len(runs)}
 	for _, r := range runs {
-		cause, invalid := r.Noise(), r.InvalidOnlyByHost()
+		cause := r.Noise()
+		invalid := r.InvalidOnlyByHost()
 		if steal := r.Process.StealRatio; cause == "" && steal != nil && *steal >= minSteal {
 			cause = "the hypervisor took " + format.Share(*steal) + " of the CPU time"
 		}

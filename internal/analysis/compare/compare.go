@@ -205,11 +205,13 @@ func (c *Comparison) BrokeGuarantee(side Side) bool {
 
 // excludeInvalid drops invalid runs. In a paired comparison it drops the whole pair.
 func (c *Comparison) excludeInvalid() error {
-	a, b := c.A.Runs, c.B.Runs
+	a := c.A.Runs
+	b := c.B.Runs
 	c.A.Runs, c.B.Runs = nil, nil
 	for i, r := range a {
 		if r.Measured() && (!c.Paired || b[i].Measured()) {
-			c.A.Runs, c.usedPairs = append(c.A.Runs, r), append(c.usedPairs, i)
+			c.A.Runs = append(c.A.Runs, r)
+			c.usedPairs = append(c.usedPairs, i)
 		}
 	}
 	for i, r := range b {
@@ -295,14 +297,18 @@ const minNoisePairs = 10
 func (c *Comparison) estimate(row *Row, a, b []float64) {
 	floor := slices.Max(slices.Concat(a, b)) / noiseFloorDivisor
 	if !c.Paired {
-		row.Ratio, row.P, row.Noise = stats.RatioInterval(a, b), stats.MannWhitney(a, b), stats.Noise(atLeast(floor, a), len(a), len(b))
+		row.Ratio = stats.RatioInterval(a, b)
+		row.P = stats.MannWhitney(a, b)
+		row.Noise = stats.Noise(atLeast(floor, a), len(a), len(b))
 		return
 	}
 	differences := make([]float64, len(a))
 	for i := range a {
-		row.Ratios, differences[i] = append(row.Ratios, stats.Ratio(a[i], b[i])), b[i]-a[i]
+		row.Ratios = append(row.Ratios, stats.Ratio(a[i], b[i]))
+		differences[i] = b[i] - a[i]
 	}
-	row.Ratio, row.P = stats.MedianInterval(row.Ratios), stats.SignTest(differences)
+	row.Ratio = stats.MedianInterval(row.Ratios)
+	row.P = stats.SignTest(differences)
 	row.Noise = stats.PairedNoise(controlRatios(c.usedPairs, atLeast(floor, a), atLeast(floor, b)), max(minNoisePairs, len(a)))
 }
 

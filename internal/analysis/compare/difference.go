@@ -53,7 +53,8 @@ func SettingDifferences(a, b []*result.Result) []Difference {
 // settingsOf returns the settings of a side's profiles. Keys that this build does not know are
 // returned separately, in unknown.
 func settingsOf(runs []*result.Result) (settings, unknown values) {
-	settings, unknown = values{}, values{}
+	settings = values{}
+	unknown = values{}
 	for i, r := range runs {
 		if i > 0 && sameProfile(r, runs[i-1]) {
 			continue
@@ -126,7 +127,8 @@ const (
 // values that each run measures again, and values that a side lacks. It includes GOMAXPROCS, which
 // may be lower than the machine's CPU count.
 func environmentDifferences(a, b []*result.Result) []Difference {
-	envA, envB := environmentOf(a), environmentOf(b)
+	envA := environmentOf(a)
+	envB := environmentOf(b)
 	out := differences(intersect(envA, envB), intersect(envB, envA), "host.steal_ratio", "host.fsync_seconds")
 	out = slices.DeleteFunc(out, func(d Difference) bool { return d.Path == pathMemory && similarMemory(a, b) })
 	if i := slices.IndexFunc(out, func(d Difference) bool { return d.Path == pathProduct }); i >= 0 { // versions of different products are not comparable
@@ -189,10 +191,12 @@ func environmentOf(runs []*result.Result) values {
 const memoryTolerance = 0.05
 
 func similarMemory(a, b []*result.Result) bool {
-	low, high := int64(math.MaxInt64), int64(0)
+	low := int64(math.MaxInt64)
+	high := int64(0)
 	for _, r := range slices.Concat(a, b) {
 		if bytes := r.Environment.Host.MemoryBytes; bytes > 0 {
-			low, high = min(low, bytes), max(high, bytes)
+			low = min(low, bytes)
+			high = max(high, bytes)
 		}
 	}
 	return float64(high-low) <= memoryTolerance*float64(high)

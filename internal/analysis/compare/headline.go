@@ -25,7 +25,9 @@ func (c *Comparison) outcome() string {
 	for _, row := range c.testedRows() {
 		found[row.Change()] = append(found[row.Change()], fmt.Sprintf("%s (%s)", row.Metric.Path, format.Change(row.Ratio.Mid-1)))
 	}
-	better, worse, other := strings.Join(found[Better], ", "), strings.Join(found[Worse], ", "), strings.Join(slices.Concat(found[More], found[Less]), ", ")
+	better := strings.Join(found[Better], ", ")
+	worse := strings.Join(found[Worse], ", ")
+	other := strings.Join(slices.Concat(found[More], found[Less]), ", ")
 	switch groups := c.bimodal(); {
 	case len(c.Broken) > 0:
 		return fmt.Sprintf("Run %s of %s broke a guarantee; investigate that first", c.Broken[0].Run.Run.ID, c.Broken[0].Side)

@@ -26,7 +26,8 @@ type Loop struct {
 func (l Loop) Go(ctx context.Context) (a, b Side, err error) {
 	a.Name, b.Name = A, B
 	sides := map[string]*Side{A: &a, B: &b}
-	start, longest := time.Now(), time.Duration(0)
+	start := time.Now()
+	longest := time.Duration(0)
 	steps := Order(l.Pairs)
 	for i := 0; i < len(steps); i += 2 {
 		pairStart := time.Now()

@@ -105,9 +105,11 @@ func (c *Comparison) measureSummaries() []RowSummary {
 		switch {
 		case row.NoData == NoCommonEnd: // two values would invite a comparison
 		case row.NoData != "":
-			s.A, s.B = medianOf(row.Metric, c.A.Runs), medianOf(row.Metric, c.B.Runs)
+			s.A = medianOf(row.Metric, c.A.Runs)
+			s.B = medianOf(row.Metric, c.B.Runs)
 		case !c.measuresTested && c.rowIndex(row.Metric.Path) < 0:
-			s.Outcome, s.P = OutcomeInfo, nil
+			s.Outcome = OutcomeInfo
+			s.P = nil
 		}
 		summaries[i] = s
 	}

@@ -64,7 +64,8 @@ func (m Metric) Direction() Direction {
 	if strings.HasSuffix(m.Path, ".count") { // a sample count
 		return Neither
 	}
-	path, longest := faultStormPrefix.ReplaceAllString(m.Path, "retry_storm."), ""
+	path := faultStormPrefix.ReplaceAllString(m.Path, "retry_storm.")
+	longest := ""
 	for prefix := range directions {
 		if len(prefix) > len(longest) && strings.HasPrefix(path, prefix) {
 			longest = prefix

@@ -59,9 +59,11 @@ type Step struct {
 func Order(pairs int) []Step {
 	var out []Step
 	for i := 1; i <= pairs; i++ {
-		first, second := A, B
+		first := A
+		second := B
 		if i%2 == 0 {
-			first, second = B, A
+			first = B
+			second = A
 		}
 		out = append(out, Step{Side: first, Pair: i}, Step{Side: second, Pair: i})
 	}
@@ -89,7 +91,8 @@ func (s *Series) Loop() (Loop, error) {
 			return Loop{}, err
 		}
 	}
-	loopStart, done := time.Now(), 0
+	loopStart := time.Now()
+	done := 0
 	var took series.Overheads // the whole time of each run, since the loads are not known here; stored runs do not count
 	run := func(ctx context.Context, step Step) (*result.Result, error) {
 		defer func() { done++ }()

@@ -139,9 +139,11 @@ func (c *Comparison) warnOfDrift() {
 		if missing > 0 || row.NoData == NoCommonEnd || c.isIncidental(row.Metric) {
 			continue
 		}
-		x, y := make([]float64, len(values)), make([]float64, len(values))
+		x := make([]float64, len(values))
+		y := make([]float64, len(values))
 		for i, v := range values {
-			x[i], y[i] = float64(i)/float64(len(values)-1), math.Log(v)
+			x[i] = float64(i) / float64(len(values)-1)
+			y[i] = math.Log(v)
 		}
 		if trend := stats.Slope(x, y); trend.Excludes(0) && math.Abs(math.Expm1(trend.Mid)) > maxDrift {
 			c.Warnings = append(c.Warnings, fmt.Sprintf("%s of %s drifted by %s from the first pair to the last: the machine's performance was not stable",

@@ -61,7 +61,8 @@ func (r *Report) Answer(dir string) *Answer {
 			continue
 		}
 		m := MetricAnswer{RowSummary: check.Row.Summary(), Limit: check.limit()}
-		m.Outcome, m.Reason = string(check.Status), check.Reason
+		m.Outcome = string(check.Status)
+		m.Reason = check.Reason
 		m.WorseBy, m.Allowed = check.Margins()
 		if check.scale > 0 {
 			m.Judged = compare.Finite(check.Row.A + check.Worse*check.scale)
@@ -99,7 +100,8 @@ func (c *Check) limit() *float64 {
 func (a *Answer) HeadlineParts() (verdict, outcome string, reasons []string) {
 	verdict, rest, ok := strings.Cut(a.Headline, "  ")
 	if !ok {
-		verdict, rest = noVerdict, a.Headline
+		verdict = noVerdict
+		rest = a.Headline
 	}
 	clauses := strings.Split(rest, "; ")
 	return verdict, clauses[0], slices.DeleteFunc(clauses[1:], idClause.MatchString)

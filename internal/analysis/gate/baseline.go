@@ -123,7 +123,8 @@ func Accept(dir string, profile []byte, runs []*result.Result, acceptance Accept
 	if err != nil {
 		return err
 	}
-	acceptance.Runs, acceptance.Medians = len(runs), medians(runs)
+	acceptance.Runs = len(runs)
+	acceptance.Medians = medians(runs)
 	next.Accepted = acceptance
 	for i, r := range runs {
 		run := filepath.Join(dir, dirRuns, fmt.Sprintf("%02d", i+1))

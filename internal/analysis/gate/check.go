@@ -28,23 +28,30 @@ func (p Policy) check(row *compare.Row, metricCount int) Check {
 		return withoutData(row)
 	}
 	minWaitShare := p.waitAllowance(row)
-	minEffect, maxNoise := max(p.minEffect(row.Metric), minWaitShare), max(p.MaxNoise, minWaitShare/2)
-	c.Worse, c.Allowed = worse(row), max(minEffect, 2*row.Noise)
-	noisy, unproven := p.inconclusive(row.Metric, Noisy), p.inconclusive(row.Metric, Unknown)
+	minEffect := max(p.minEffect(row.Metric), minWaitShare)
+	maxNoise := max(p.MaxNoise, minWaitShare/2)
+	c.Worse = worse(row)
+	c.Allowed = max(minEffect, 2*row.Noise)
+	noisy := p.inconclusive(row.Metric, Noisy)
+	unproven := p.inconclusive(row.Metric, Unknown)
 	low, high := bounds(row, metricCount)
-	c.Significant, c.LimitIsMinWait = low > 0 || significant(row), minWaitShare > 0 && c.Allowed == minWaitShare
-	tooMuch, pairs := c.Worse > c.Allowed, len(row.Ratios)
+	c.Significant = low > 0 || significant(row)
+	c.LimitIsMinWait = minWaitShare > 0 && c.Allowed == minWaitShare
+	tooMuch := c.Worse > c.Allowed
+	pairs := len(row.Ratios)
 	switch {
 	case tooMuch && c.Significant:
 		c.Status, c.Conclusive, c.Reason = Fail, low > 0, c.regressionText()
 	case high < minEffect:
 		c.Conclusive = true // the change is within the limit regardless of noise
 	case row.Noise > maxNoise:
-		c.Status, c.Reason = noisy, fmt.Sprintf("run-to-run noise is %s, above the %s of --max-noise", format.Magnitude(row.Noise), format.Magnitude(maxNoise))
+		c.Status = noisy
+		c.Reason = fmt.Sprintf("run-to-run noise is %s, above the %s of --max-noise", format.Magnitude(row.Noise), format.Magnitude(maxNoise))
 	case tooMuch:
 		c.Status, c.Reason = unproven, fmt.Sprintf("worse by %s, which is not significant", c.FormatShare(c.Worse))
 	case row.ModesB != nil && row.ModesA == nil && high > c.Allowed:
-		c.Status, c.Reason = noisy, "in the candidate, "+compare.BimodalText(*row.ModesB)
+		c.Status = noisy
+		c.Reason = "in the candidate, " + compare.BimodalText(*row.ModesB)
 	case high < c.Allowed:
 		c.Conclusive = true
 	case pairs > 0 && pairs < minRankPairs:
@@ -57,14 +64,16 @@ func (p Policy) check(row *compare.Row, metricCount int) Check {
 func withoutData(row *compare.Row) Check {
 	c := Check{Name: row.Metric.Path, Row: row, Status: Invalid, Reason: row.NoData}
 	if row.NoData == compare.NoCommonEnd { // latencyEnds decides what follows
-		c.Status, c.Conclusive = Unknown, true
+		c.Status = Unknown
+		c.Conclusive = true
 	}
 	return c
 }
 
 // regressionText describes a regression beyond the limit. For a throughput it adds both values.
 func (c *Check) regressionText() string {
-	by, limit := c.FormatShare(c.Worse), c.FormatShare(c.Allowed)
+	by := c.FormatShare(c.Worse)
+	limit := c.FormatShare(c.Allowed)
 	if c.Row.Metric.HigherIsBetter() {
 		return fmt.Sprintf("%s lower (limit %s), down from %s to %s", by, limit, result.ValueText(c.Name, c.Row.A), result.ValueText(c.Name, c.Row.B))
 	}

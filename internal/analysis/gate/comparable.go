@@ -17,7 +17,8 @@ import (
 func comparability(c *compare.Comparison) Check {
 	check := Check{Name: checkComparable, Status: Pass, Conclusive: true}
 	reject := func(format string, args ...any) Check {
-		check.Status, check.Reason = Invalid, fmt.Sprintf(format, args...)
+		check.Status = Invalid
+		check.Reason = fmt.Sprintf(format, args...)
 		return check
 	}
 	if isUnreached(c) {

@@ -55,7 +55,8 @@ func (p Policy) checkCost(c *compare.Comparison, k *cost) Check {
 		return Check{Name: k.path, Status: Unknown, Reason: row.NoData, Row: row, Conclusive: true}
 	}
 	row := runs.row(m, k.value)
-	share, floor := max(k.share, p.MinCountedEffect, minTailEffect), k.floor
+	share := max(k.share, p.MinCountedEffect, minTailEffect)
+	floor := k.floor
 	if k.perRun {
 		floor /= float64(max(1, runs.a[0].Messages.Offered))
 	}
@@ -63,7 +64,8 @@ func (p Policy) checkCost(c *compare.Comparison, k *cost) Check {
 	limit := share * check.scale
 	check.Worse = math.Round(1000*stats.Median(increases(&row))/check.scale) / 1000 // a smaller change is an artefact
 	check.Status = repetition(&row, limit, k.pairs)
-	check.Significant, check.Conclusive = check.Status == Fail, check.Status != Unknown || check.Worse <= share
+	check.Significant = check.Status == Fail
+	check.Conclusive = check.Status != Unknown || check.Worse <= share
 	switch {
 	case check.Status == Fail:
 		check.Reason = fmt.Sprintf("%s, up from %s (limit +%s)", result.ValueText(k.path, row.B), result.ValueText(k.path, row.A), check.FormatShare(share))
@@ -112,12 +114,14 @@ func (k *cost) explain(check *Check, runs pairs, limit float64) {
 		regular := k.counter.regular(runs)
 		row := runs.row(check.Row.Metric, func(r *result.Result) (float64, bool) { return k.counter.sum(r.Work, regular), true })
 		if repetition(&row, limit, k.pairs) == Fail {
-			check.Reason, check.standsAlone = cmp.Or(k.counter.cause(runs, regular), check.Reason), true
+			check.Reason = cmp.Or(k.counter.cause(runs, regular), check.Reason)
+			check.standsAlone = true
 			return
 		}
 		check.Status, check.Reason = Unknown, cmp.Or(k.counter.cause(runs, runs.statements()), check.Reason)+", which may be a timer or the size of batches"
 	case k.timers && timersGrew(runs):
-		check.Status, check.Reason = Unknown, check.Reason+", which may be the work of timers"
+		check.Status = Unknown
+		check.Reason = check.Reason + ", which may be the work of timers"
 	}
 }
 
@@ -128,9 +132,12 @@ var minGaps = map[int]float64{2: 5, 3: 1.5, 4: 0.5, 5: 0.1}
 // repetition returns Pass if no pair increased by more than limit, Fail if a larger increase has repeated
 // in at least minPairs, and otherwise Unknown.
 func repetition(row *compare.Row, limit float64, minPairs int) Status {
-	a, b, n := row.ValuesA, row.ValuesB, len(row.ValuesA)
+	a := row.ValuesA
+	b := row.ValuesB
+	n := len(row.ValuesA)
 	by := increases(row)
-	gap, spread := slices.Min(b)-slices.Max(a), max(slices.Max(a)-slices.Min(a), slices.Max(b)-slices.Min(b))
+	gap := slices.Min(b) - slices.Max(a)
+	spread := max(slices.Max(a)-slices.Min(a), slices.Max(b)-slices.Min(b))
 	switch {
 	case n >= 2 && slices.Max(by) <= limit:
 		return Pass
@@ -153,7 +160,8 @@ func increases(row *compare.Row) []float64 {
 }
 
 func rangeText(path string, values []float64) string {
-	low, high := result.ValueText(path, slices.Min(values)), result.ValueText(path, slices.Max(values))
+	low := result.ValueText(path, slices.Min(values))
+	high := result.ValueText(path, slices.Max(values))
 	if low == high {
 		return low
 	}
@@ -174,7 +182,8 @@ func pairsWith(c *compare.Comparison, value measure) (out pairs) {
 	}
 	for i := range min(len(c.AllA), len(c.AllB)) {
 		if has(c.AllA[i]) && has(c.AllB[i]) {
-			out.a, out.b = append(out.a, c.AllA[i]), append(out.b, c.AllB[i])
+			out.a = append(out.a, c.AllA[i])
+			out.b = append(out.b, c.AllB[i])
 		}
 	}
 	return out

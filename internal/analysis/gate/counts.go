@@ -50,7 +50,9 @@ func (p Policy) withCounts(c *compare.Comparison, checks []Check) []Check {
 		switch {
 		case check.Row == nil || !slices.Contains([]Status{Pass, Undecided, Fail}, check.Status):
 		case check.Status != Fail && len(c.A.Runs) < minPairsToJudge:
-			check.Status, check.Reason, check.Conclusive = Unknown, tooFewPairs, false
+			check.Status = Unknown
+			check.Reason = tooFewPairs
+			check.Conclusive = false
 		case len(low) > 0 && check.Name != pathLowLatency:
 			p.allowForNoise(c, check)
 		}
@@ -74,12 +76,16 @@ func (p Policy) checkLowLatency(c *compare.Comparison) []Check {
 	if paired.Conclusive || len(a) < earlyPairs {
 		return []Check{paired}
 	}
-	a, b = slices.Sorted(slices.Values(a)), slices.Sorted(slices.Values(b))
+	a = slices.Sorted(slices.Values(a))
+	b = slices.Sorted(slices.Values(b))
 	best := row
-	best.A, best.B, best.Ratio = a[0], b[0], stats.Interval{Low: math.Inf(-1), Mid: b[0] / a[0], High: math.Inf(1)}
+	best.A = a[0]
+	best.B = b[0]
+	best.Ratio = stats.Interval{Low: math.Inf(-1), Mid: b[0] / a[0], High: math.Inf(1)}
 	limit := max(p.MinEffect, p.waitAllowance(&best))
 	check := Check{Name: m.Path, Status: Pass, Row: &best, Worse: worse(&best), Allowed: limit, Conclusive: true}
-	atLeast, atMost := b[0]/a[1]-1, b[1]/a[0]-1
+	atLeast := b[0]/a[1] - 1
+	atMost := b[1]/a[0] - 1
 	switch {
 	// Two runs of a side can be lucky, such as in the phase of a poller. So the pairs must agree, and most runs of the
 	// baseline, at least three, must beat all of the candidate's.
@@ -101,24 +107,31 @@ const minBusyPairs = 6
 // allowForNoise takes the verdict from a time that noise keeps open or may explain, and postpones an early
 // failure.
 func (p Policy) allowForNoise(c *compare.Comparison, check *Check) {
-	busy, pairs := c.Busy().Noisy > 0, len(c.A.Runs)
+	busy := c.Busy().Noisy > 0
+	pairs := len(c.A.Runs)
 	noisy := fmt.Sprintf("too noisy in %d pairs", pairs)
 	switch {
 	case check.Status == Pass && check.Conclusive:
 	case busy && p.bestRunsAgree(check):
-		check.Status, check.Reason, check.Conclusive = Noisy, noisy, true
+		check.Status = Noisy
+		check.Reason = noisy
+		check.Conclusive = true
 	case busy && check.Status == Fail && pairs < minBusyPairs:
-		check.Status, check.Conclusive = Undecided, false
+		check.Status = Undecided
+		check.Conclusive = false
 		check.Reason += fmt.Sprintf(", but %d pairs are too few on a busy machine", pairs)
 	case check.Worse > check.Allowed: // it has failed, or needs more pairs
 	case busy || !check.IsTailMetric && check.Row.Noise > p.MaxNoise:
-		check.Status, check.Reason, check.Conclusive = Noisy, noisy, check.IsTailMetric || check.Worse <= coarseEffect
+		check.Status = Noisy
+		check.Reason = noisy
+		check.Conclusive = check.IsTailMetric || check.Worse <= coarseEffect
 	}
 }
 
 // bestRunsAgree reports whether the candidate's best run is within the policy's limit of the baseline's.
 func (p Policy) bestRunsAgree(check *Check) bool {
-	a, b := check.Row.ValuesA, check.Row.ValuesB
+	a := check.Row.ValuesA
+	b := check.Row.ValuesB
 	switch {
 	case check.IsTailMetric:
 		return slices.Min(b)-slices.Min(a) <= p.MinTailEffect*check.scale

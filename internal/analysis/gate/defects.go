@@ -29,7 +29,9 @@ func newDiagnoses(c *compare.Comparison) (checks []Check) {
 			check := Check{Name: f.Code, Status: Info, Reason: f.Headline() + onlyInCandidate(n, c), Conclusive: true, isDiagnosis: true}
 			check.novelty = diagnosisNovelty(c, f, n)
 			if n == len(c.AllB) && slices.Contains(unsafeDiagnoses, f.Code) && observedAlike(c) {
-				check.Status, check.proven, check.Conclusive = Fail, true, n >= minPairsToJudge
+				check.Status = Fail
+				check.proven = true
+				check.Conclusive = n >= minPairsToJudge
 				check.problem = result.Problem{Fix: f.Remedy()}
 			}
 			checks = append(checks, check)
@@ -65,17 +67,22 @@ func (g Gate) works(c *compare.Comparison) []Check {
 	if !IsUserService(c.AllB) || !allWork(c.AllA) {
 		return nil
 	}
-	check, runs := Check{Name: checkWorks, Status: Fail, standsAlone: true, proven: true}, c.AllB
+	check := Check{Name: checkWorks, Status: Fail, standsAlone: true, proven: true}
+	runs := c.AllB
 	var example *result.Result
 	switch crashes := countRuns(runs, (*result.Result).Crashed); {
 	case countRuns(runs, completedNothing) == len(runs):
-		example, check.Conclusive = runs[0], true
+		example = runs[0]
+		check.Conclusive = true
 		check.Reason = "the candidate completed no message"
 	case crashes > 0:
-		example, check.Conclusive = runs[slices.IndexFunc(runs, (*result.Result).Crashed)], crashes > 1
+		example = runs[slices.IndexFunc(runs, (*result.Result).Crashed)]
+		check.Conclusive = crashes > 1
 		check.Reason = "the candidate crashed" + onlyInCandidate(crashes, c)
 		if 2*crashes <= len(runs) {
-			check.Status, check.proven, check.Conclusive = Pass, false, false
+			check.Status = Pass
+			check.proven = false
+			check.Conclusive = false
 		}
 	default:
 		return nil

@@ -63,7 +63,8 @@ func (d Drills) addTo(ctx context.Context, r *Report) error {
 	}
 	var all []DrillOutcome
 	for _, rounds := range drills {
-		r.Checks, all = append(r.Checks, rounds.check()), append(all, rounds.candidate...)
+		r.Checks = append(r.Checks, rounds.check())
+		all = append(all, rounds.candidate...)
 	}
 	r.Checks = withDrilled(r.Checks, all)
 	r.Status = worst(r.Checks)
@@ -137,15 +138,18 @@ func (d *drillRounds) checkStatuses() Check {
 		}
 	case len(failures) == 0 && last.Status == trial.Skipped:
 	case len(d.baseline) < len(d.candidate):
-		c.Reason, c.Conclusive = d.unrepeated(), false
+		c.Reason = d.unrepeated()
+		c.Conclusive = false
 	case len(failures) > 0:
 		d.judgeFailures(&c, failures)
 	case !slices.ContainsFunc(d.baseline, isClean):
 		c.Reason = fmt.Sprintf("inconclusive, and the baseline did not pass either: %s", last.Summary)
 	default:
-		c.Status, c.Conclusive = Undecided, len(d.candidate) > maxBlindRounds
+		c.Status = Undecided
+		c.Conclusive = len(d.candidate) > maxBlindRounds
 		c.Reason = fmt.Sprintf("inconclusive in %d of %d runs, although the baseline passes: %s", len(d.candidate), len(d.candidate), last.Summary)
-		c.problem, c.details = last.Problem, last.Details
+		c.problem = last.Problem
+		c.details = last.Details
 	}
 	return c
 }
@@ -159,10 +163,12 @@ func (d *drillRounds) unrepeated() string {
 func (d *drillRounds) judgeFailures(c *Check, failures []DrillOutcome) {
 	name, blamed := d.newFailure(failures)
 	if len(blamed) == 0 {
-		c.Status, c.Reason = Known, "the baseline fails it too: "+failures[0].Summary
+		c.Status = Known
+		c.Reason = "the baseline fails it too: " + failures[0].Summary
 		return
 	}
-	survived, rounds := 0, len(d.candidate)
+	survived := 0
+	rounds := len(d.candidate)
 	for i := range d.baseline {
 		if survives(&d.baseline[i], name) {
 			survived++
@@ -170,10 +176,13 @@ func (d *drillRounds) judgeFailures(c *Check, failures []DrillOutcome) {
 	}
 	o := slices.MaxFunc(blamed, func(a, b DrillOutcome) int { return cmp.Compare(severity(&a), severity(&b)) })
 	counts := fmt.Sprintf("in %d of %d runs, and in none of the baseline", len(blamed), rounds)
-	c.Reason, c.problem, c.details = o.Summary+" ("+counts+")", o.Problem, o.Details
+	c.Reason = o.Summary + " (" + counts + ")"
+	c.problem = o.Problem
+	c.details = o.Details
 	switch {
 	case len(blamed) >= roundsToBlame && survived >= roundsToBlame:
-		c.Status, c.proven = Fail, true
+		c.Status = Fail
+		c.proven = true
 		if o.ExitCode == result.ExitBroken {
 			c.Status = Broken
 		}
@@ -186,7 +195,8 @@ func (d *drillRounds) judgeFailures(c *Check, failures []DrillOutcome) {
 	case rounds < maxRounds:
 		c.Conclusive = false
 	default:
-		c.Status, c.Reason = Undecided, o.Summary+" ("+counts+", which may be chance)"
+		c.Status = Undecided
+		c.Reason = o.Summary + " (" + counts + ", which may be chance)"
 	}
 }
 
@@ -197,7 +207,8 @@ func (d *drillRounds) newFailure(failures []DrillOutcome) (check string, blamed 
 			failsIt := func(o DrillOutcome) bool { return slices.Contains(failedChecks(&o), name) }
 			same := slices.DeleteFunc(slices.Clone(failures), func(o DrillOutcome) bool { return !failsIt(o) })
 			if len(same) > len(blamed) && !slices.ContainsFunc(d.baseline, failsIt) {
-				check, blamed = name, same
+				check = name
+				blamed = same
 			}
 		}
 	}

@@ -13,10 +13,13 @@ import (
 
 // withEdits returns the runs as if the baseline had run each edited statement under its new text.
 func (p pairs) withEdits() pairs {
-	newText, out := p.edits(), pairs{b: p.b}
+	newText := p.edits()
+	out := pairs{b: p.b}
 	for _, r := range p.a {
-		run, work := *r, *r.Work
-		run.Work, work.Statements = &work, slices.Clone(work.Statements)
+		run := *r
+		work := *r.Work
+		run.Work = &work
+		work.Statements = slices.Clone(work.Statements)
 		for i, s := range work.Statements {
 			work.Statements[i].Text = cmp.Or(newText[s.Text], s.Text)
 		}
@@ -42,10 +45,12 @@ func (p pairs) edits() map[string]string {
 		}
 	}
 	slices.SortStableFunc(possible, func(a, b edit) int { return cmp.Compare(b.likeness, a.likeness) })
-	newText, taken := map[string]string{}, map[string]bool{}
+	newText := map[string]string{}
+	taken := map[string]bool{}
 	for _, e := range possible {
 		if newText[e.from] == "" && !taken[e.to] {
-			newText[e.from], taken[e.to] = e.to, true
+			newText[e.from] = e.to
+			taken[e.to] = true
 		}
 	}
 	return newText
@@ -84,9 +89,11 @@ func outlineOf(text string, calls float64) outline {
 	o := outline{text: text, verb: sqlWord.FindString(plain), calls: calls}
 	o.words = slices.Compact(slices.Sorted(slices.Values(sqlWord.FindAllString(plain, -1))))
 	if m := writtenTable.FindStringSubmatch(plain); m != nil {
-		o.verb, o.table = m[1], m[2]
+		o.verb = m[1]
+		o.table = m[2]
 	} else if m := readTable.FindStringSubmatch(plain); m != nil {
-		o.verb, o.table = "select", m[1]
+		o.verb = "select"
+		o.table = m[1]
 	}
 	return o
 }

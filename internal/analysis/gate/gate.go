@@ -294,7 +294,9 @@ func (c *Check) markInfo(whyNotJudged string) {
 	if c.Status == Fail {
 		reason = c.Reason + "; " + whyNotJudged
 	}
-	c.Status, c.Reason, c.Conclusive = Info, reason, true
+	c.Status = Info
+	c.Reason = reason
+	c.Conclusive = true
 }
 
 // missingMetrics returns an Invalid check for each required metric that no run has. Per-message
@@ -342,7 +344,8 @@ func (p Policy) excuseWAL(c *compare.Comparison, check *Check) {
 	if i < 0 || !strings.HasPrefix(check.Name, "inbox.wal_bytes") || check.Row.NoData != "" {
 		return
 	}
-	check.Status, check.Conclusive = Unknown, true
+	check.Status = Unknown
+	check.Conclusive = true
 	check.Reason = "wal_level differs: " + c.Environments[i].A + " vs " + c.Environments[i].B
 	if p.MetricsChosen {
 		check.Status = Invalid

@@ -63,7 +63,9 @@ const (
 func (g growth) isSlight() bool { return g.now-g.was < max(0.2, 0.1*g.was) }
 
 func (k *counter) describe(runs pairs, g growth) string {
-	quoted, was, now := result.Statement{Text: g.text}.Quoted(), g.was, g.now
+	quoted := result.Statement{Text: g.text}.Quoted()
+	was := g.was
+	now := g.now
 	switch callsWas, callsNow := calls.medians(runs, g.text); {
 	case k.unit == "" && rounded(now) == "1":
 		return fmt.Sprintf("%s now runs once per message, was %s", quoted, rounded(was))

@@ -63,7 +63,8 @@ func (r *Report) historyRow() (head, row []string, err error) {
 			last = run.Run
 		}
 	}
-	head, row = []string{"time", "revision", "status"}, []string{last.FinishedAt.UTC().Format(time.RFC3339), last.Revision, string(r.Status)}
+	head = []string{"time", "revision", "status"}
+	row = []string{last.FinishedAt.UTC().Format(time.RFC3339), last.Revision, string(r.Status)}
 	rowIndex := func(c Check) int {
 		return slices.IndexFunc(r.Comparison.Rows, func(row compare.Row) bool { return row.Metric.Path == c.Name })
 	}
@@ -209,7 +210,8 @@ func metricOf(name string) string {
 func (h *history) formatRow(head, row []string) (string, error) {
 	var b strings.Builder
 	w := textfile.NewTableWriter(&b)
-	w.Comma, w.UseCRLF = h.separator, bytes.Contains(h.text, []byte("\r\n"))
+	w.Comma = h.separator
+	w.UseCRLF = bytes.Contains(h.text, []byte("\r\n"))
 	if h.head == nil {
 		_ = w.Write(head) // writes to a Builder cannot fail
 	} else {

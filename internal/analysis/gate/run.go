@@ -119,7 +119,8 @@ func (g Gate) isBlind(r *Report) bool {
 // returns the error of compare.Of if the runs cannot be compared and no guarantee was broken.
 func (g Gate) Judge(baseline, candidate compare.Side, paired bool) (*Report, error) {
 	baseline.Name, candidate.Name = nameBaseline, nameCandidate
-	policy, metrics := g.Policy, g.Metrics
+	policy := g.Policy
+	metrics := g.Metrics
 	if policy.MetricsChosen = len(metrics) > 0; !policy.MetricsChosen {
 		metrics = GatedMetrics(IsUserService(candidate.Runs))
 		policy.counts = g.Counts && paired && IsUserService(candidate.Runs)

@@ -73,7 +73,8 @@ const maxTimerShare = 0.5
 // regular returns the statements that follow the messages: in some run they have minCalls, and in none do
 // timers dominate them.
 func (k *counter) regular(runs pairs) []string {
-	frequent, timed := map[string]bool{}, map[string]bool{}
+	frequent := map[string]bool{}
+	timed := map[string]bool{}
 	for _, r := range slices.Concat(runs.a, runs.b) {
 		for _, s := range r.Work.Statements {
 			frequent[s.Text] = frequent[s.Text] || calls.sum(r.Work, []string{s.Text}) >= k.minCalls
@@ -100,6 +101,7 @@ func timersGrew(runs pairs) bool {
 		}
 		return total, true
 	})
-	was, now := rate.of(runs.a), rate.of(runs.b)
+	was := rate.of(runs.a)
+	now := rate.of(runs.b)
 	return len(was) > 0 && len(now) > 0 && stats.Median(now) > 1.25*stats.Median(was)+1
 }

@@ -102,13 +102,15 @@ func (p Policy) checkTail(c *compare.Comparison, t tailMetric) Check {
 	}
 	share := max(p.MinTailEffect, minTailEffect)
 	k := t.floor / share
-	row, shifted := c.RowOf(m, a, b), c.RowOf(m, plus(a, k), plus(b, k))
+	row := c.RowOf(m, a, b)
+	shifted := c.RowOf(m, plus(a, k), plus(b, k))
 	check := Check{
 		Name: t.path, Status: Pass, Reason: note, Row: &row, IsTailMetric: true, scale: row.A + k,
 		Worse: shifted.Ratio.Mid - 1, Allowed: max(share, 2*shifted.Noise),
 	}
 	if math.IsInf(check.Allowed, 1) {
-		check.Status, check.Reason = Unknown, "one run of each side shows no noise, so there is no limit"
+		check.Status = Unknown
+		check.Reason = "one run of each side shows no noise, so there is no limit"
 		return check
 	}
 	low, high := shifted.MeanBounds(tailMeanRisk, passRisk)
@@ -119,10 +121,12 @@ func (p Policy) checkTail(c *compare.Comparison, t tailMetric) Check {
 	}
 	values := fmt.Sprintf("%s, up from %s", result.ValueText(t.path, row.B), result.ValueText(t.path, row.A))
 	if check.Significant {
-		check.Status, check.Conclusive = Fail, true
+		check.Status = Fail
+		check.Conclusive = true
 		check.Reason = fmt.Sprintf("%s (limit +%s)", values, check.FormatShare(check.Allowed))
 	} else {
-		check.Status, check.Reason = Undecided, values+", which is not significant"
+		check.Status = Undecided
+		check.Reason = values + ", which is not significant"
 	}
 	if note != "" {
 		check.Reason += " (" + note + ")"
@@ -181,7 +185,8 @@ func (t tailMetric) unknown(c *compare.Comparison, missingA, missingB int) Check
 	case missingA > 0:
 		check.Reason = fmt.Sprintf("not measured in %d of %d runs of the baseline; if an earlier release recorded them, accept new runs", missingA, len(c.A.Runs))
 	default:
-		check.Status, check.Reason = Invalid, fmt.Sprintf("no samples in %d of %d runs of the candidate", missingB, len(c.B.Runs))
+		check.Status = Invalid
+		check.Reason = fmt.Sprintf("no samples in %d of %d runs of the candidate", missingB, len(c.B.Runs))
 	}
 	check.Row = &compare.Row{Metric: compare.Metric{Path: t.path}, NoData: check.Reason}
 	return check

@@ -143,17 +143,22 @@ func (c thresholdCounts) summary(what string) string {
 }
 
 func (c thresholdCounts) check(p float64) Check {
-	summary, missedMoreOften := c.summary("missed"), c.missedMoreOften()
+	summary := c.summary("missed")
+	missedMoreOften := c.missedMoreOften()
 	check := Check{Name: c.name, Status: Pass, Conclusive: !missedMoreOften}
 	switch {
 	case c.candidate.noSamples > 0:
-		check.Status, check.Reason = Invalid, fmt.Sprintf("no samples in %d of %d runs", c.candidate.noSamples, c.candidate.runs)
+		check.Status = Invalid
+		check.Reason = fmt.Sprintf("no samples in %d of %d runs", c.candidate.noSamples, c.candidate.runs)
 	case c.baseline.noSamples > 0 && c.candidate.missed > 0:
-		check.Status, check.Reason = Invalid, fmt.Sprintf("missed in %d of %d runs, and %d of %d runs of the baseline have no samples to compare with", c.candidate.missed, c.candidate.runs, c.baseline.noSamples, c.baseline.runs)
+		check.Status = Invalid
+		check.Reason = fmt.Sprintf("missed in %d of %d runs, and %d of %d runs of the baseline have no samples to compare with", c.candidate.missed, c.candidate.runs, c.baseline.noSamples, c.baseline.runs)
 	case missedMoreOften && p < stats.Alpha:
-		check.Status, check.Reason = Fail, summary
+		check.Status = Fail
+		check.Reason = summary
 	case c.candidate.majorityMissed() && !c.baseline.majorityMissed():
-		check.Status, check.Reason = Undecided, summary+", which is not significant"
+		check.Status = Undecided
+		check.Reason = summary + ", which is not significant"
 	case missedMoreOften:
 		check.Reason = summary + ", which is not significant"
 	case c.candidate.majorityMissed():

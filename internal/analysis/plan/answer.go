@@ -102,7 +102,9 @@ func (p *Plan) Sets() (sets []string) {
 
 // MarkUndecided makes the plan undecided, with no objective passing.
 func (p *Plan) MarkUndecided(why string) {
-	p.Met, p.Undecided, p.Certainty.Level = false, why, Poor
+	p.Met = false
+	p.Undecided = why
+	p.Certainty.Level = Poor
 	p.Certainty.Reasons = slices.Insert(p.Certainty.Reasons, 0, why)
 	for i := range p.Objectives {
 		p.Objectives[i].OK = false

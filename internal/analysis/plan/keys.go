@@ -64,7 +64,8 @@ func treatmentOf(path string) (found treatment) {
 	for t, keys := range treatments {
 		for _, key := range keys {
 			if len(key) > longest && isWithin(path, key) {
-				found, longest = t, len(key)
+				found = t
+				longest = len(key)
 			}
 		}
 	}
@@ -74,13 +75,15 @@ func treatmentOf(path string) (found treatment) {
 // IgnoredKeys returns the settings of p that are not modelled, as path=value. measured is the profile
 // of the measured run, or nil if that is unknown.
 func IgnoredKeys(p, measured *profile.Profile) (out []string) {
-	values, defaults := valuesByPath(p), valuesByPath(DefaultProfile())
+	values := valuesByPath(p)
+	defaults := valuesByPath(DefaultProfile())
 	measuredValues := values
 	if measured != nil {
 		measuredValues = valuesByPath(measured)
 	}
 	for _, path := range slices.Sorted(maps.Keys(values)) {
-		t, value := treatmentOf(path), values[path]
+		t := treatmentOf(path)
+		value := values[path]
 		if t != modelled && t != irrelevant && (value != measuredValues[path] || t != calibrated && value != defaults[path]) {
 			out = append(out, path+"="+value)
 		}
@@ -99,7 +102,8 @@ func IgnoredKeys(p, measured *profile.Profile) (out []string) {
 // DifferingKeys returns the keys in which two profiles differ, as path=value of the first. It skips
 // irrelevant keys, and the keys in except with their children.
 func DifferingKeys(p, other *profile.Profile, except ...string) (out []string) {
-	values, otherValues := valuesByPath(p), valuesByPath(other)
+	values := valuesByPath(p)
+	otherValues := valuesByPath(other)
 	for _, path := range slices.Sorted(maps.Keys(values)) {
 		skipped := treatmentOf(path) == irrelevant || slices.ContainsFunc(except, func(key string) bool { return isWithin(path, key) })
 		if !skipped && values[path] != otherValues[path] {

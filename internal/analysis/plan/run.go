@@ -86,18 +86,25 @@ func backloggedRate(r Run) float64 {
 		return 0 // the result is still usable without its series
 	}
 	handlers := float64(r.Profile.Workers.Count * r.Profile.Workers.Concurrency)
-	elapsed, ready, applied, refused := s.Numbers[result.ElapsedColumn], s.Numbers["ready"], s.Numbers["applied"], s.Numbers["refused"]
+	elapsed := s.Numbers[result.ElapsedColumn]
+	ready := s.Numbers["ready"]
+	applied := s.Numbers["applied"]
+	refused := s.Numbers["refused"]
 	if ready == nil || applied == nil {
 		return 0
 	}
-	steps, effects, duration := 0, 0.0, 0.0
+	steps := 0
+	effects := 0.0
+	duration := 0.0
 	for i := 1; i < s.Len(); i++ {
 		full := ready[i-1] > handlers && ready[i] > handlers // false for NaN, which is unknown
 		state := textAt(s, "breaker_state", i)
 		if !full || state == "open" || state == "half-open" || textAt(s, "fault", i) != "" || math.IsNaN(applied[i]) {
 			continue
 		}
-		steps, effects, duration = steps+1, effects+applied[i], duration+elapsed[i]-elapsed[i-1]
+		steps = steps + 1
+		effects = effects + applied[i]
+		duration = duration + elapsed[i] - elapsed[i-1]
 		if i < len(refused) && !math.IsNaN(refused[i]) { // unknown for a user's service
 			effects += refused[i]
 		}
@@ -143,7 +150,8 @@ func BottleneckText(b *result.Bottleneck) string {
 // Bottlenecks lists each distinct bottleneck of the runs, with its highest throughput.
 func Bottlenecks(runsUsed []Throughput) []string {
 	var kinds []string
-	runCounts, maxRate := map[string]int{}, map[string]float64{}
+	runCounts := map[string]int{}
+	maxRate := map[string]float64{}
 	for _, t := range runsUsed {
 		kind := BottleneckText(t.Result.Bottleneck)
 		if runCounts[kind]++; runCounts[kind] == 1 {

@@ -89,14 +89,16 @@ func (t Traffic) FinalRate() float64 { return t.rateOf(len(t.at) - 2) }
 // Add appends a step.
 func (t *Traffic) Add(rate, length float64) {
 	if len(t.at) == 0 {
-		t.at, t.total = []float64{0}, []float64{0}
+		t.at = []float64{0}
+		t.total = []float64{0}
 	}
 	t.at, t.total = append(t.at, t.End()+length), append(t.total, t.Messages()+rate*length)
 }
 
 // Then returns a copy with one more step.
 func (t Traffic) Then(rate, length float64) Traffic {
-	t.at, t.total = slices.Clip(t.at), slices.Clip(t.total)
+	t.at = slices.Clip(t.at)
+	t.total = slices.Clip(t.total)
 	t.Add(rate, length)
 	return t
 }
@@ -190,7 +192,9 @@ func (t Traffic) WorstMoments(capacity, outage, last float64) []float64 {
 	type harm struct{ from, age, waits float64 }
 	var all []harm
 	for _, from := range t.moments(outage, last) {
-		h, done, oldest := harm{from: from}, 0.0, 0
+		h := harm{from: from}
+		done := 0.0
+		oldest := 0
 		for i := 1; i <= fluidSteps; i++ {
 			now := float64(i) * step
 			down := max(0, min(now, from+outage)-max(now-step, from))
@@ -198,7 +202,8 @@ func (t Traffic) WorstMoments(capacity, outage, last float64) []float64 {
 			for oldest < i && arrived[oldest+1] <= done {
 				oldest++
 			}
-			h.age, h.waits = max(h.age, float64(i-oldest)*step), h.waits+arrived[i]-done
+			h.age = max(h.age, float64(i-oldest)*step)
+			h.waits = h.waits + arrived[i] - done
 		}
 		all = append(all, h)
 	}

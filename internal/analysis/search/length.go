@@ -107,7 +107,9 @@ func measuredHandlerTime(r *result.Result, p *profile.Profile) time.Duration {
 // lengthNotes describes how the runs at the given rates differ from the profile, and whether they
 // were too short.
 func (rt Rate) lengthNotes(rates []float64) (notes []string) {
-	configured, longest, handler := rt.Profile.Load, rt.duration(slices.Min(rates)), rt.handlerTime()
+	configured := rt.Profile.Load
+	longest := rt.duration(slices.Min(rates))
+	handler := rt.handlerTime()
 	if longest > configured.Duration {
 		why := fmt.Sprintf("%v and %d messages", defaultLoadDuration, minMessages)
 		if loadHandlerTimes*handler > defaultLoadDuration {

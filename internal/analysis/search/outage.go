@@ -55,8 +55,10 @@ const (
 // for three times the outage, and at least until the last message that failed in it can have
 // returned from its retry tier.
 func (o Outage) ProfileFor(seconds float64) *profile.Profile {
-	p, f := *o.Profile, o.Fault
-	f.From, f.For = leadIn, time.Duration(seconds*float64(time.Second))
+	p := *o.Profile
+	f := o.Fault
+	f.From = leadIn
+	f.For = time.Duration(seconds * float64(time.Second))
 	p.Faults = []profile.Fault{f}
 	p.Load.Duration = leadIn + f.For + restartTime + max(loadAfterFactor*(f.For+restartTime), o.longestWait(f.For)) + recoveryHold
 	return &p
@@ -65,9 +67,12 @@ func (o Outage) ProfileFor(seconds float64) *profile.Profile {
 // longestWait returns how long a message can stay in its tier after the outage, if it failed
 // throughout and moved up the tiers.
 func (o Outage) longestWait(outage time.Duration) (wait time.Duration) {
-	delays, scale, earliestAge := o.Profile.Topology.Tiers, o.Profile.Topology.TimeScale, 0.0
+	delays := o.Profile.Topology.Tiers
+	scale := o.Profile.Topology.TimeScale
+	earliestAge := 0.0
 	if o.Profile.Service.Configured() {
-		delays, scale = o.Delays, 1
+		delays = o.Delays
+		scale = 1
 	}
 	for _, nominal := range delays {
 		if earliestAge > float64(outage) {

@@ -47,9 +47,12 @@ func (rt Rate) ProfileFor(rate float64) *profile.Profile {
 // unlengthened is like ProfileFor but does not lengthen runs for slow consumers.
 func (rt Rate) unlengthened(rate float64) *profile.Profile {
 	p := *rt.Profile
-	p.Load.Rate, p.Expect.Parked, p.Expect.Queued = rate, nil, nil
+	p.Load.Rate = rate
+	p.Expect.Parked = nil
+	p.Expect.Queued = nil
 	p.Load.Warmup = max(p.Load.Warmup, retryWarmup(&p))
-	p.Drain.Timeout, p.Redrive.Rate = min(p.Drain.Timeout, maxDrain), 0
+	p.Drain.Timeout = min(p.Drain.Timeout, maxDrain)
+	p.Redrive.Rate = 0
 	return &p
 }
 
@@ -61,7 +64,8 @@ func (s *Search) ProfileVariants(value float64) []*profile.Profile {
 	variants := []*profile.Profile{s.ProfileFor(value)}
 	if goal, ok := s.Goal.(Rate); ok {
 		earlier := *goal.Profile
-		earlier.Load.Rate, earlier.Expect.Parked = value, nil
+		earlier.Load.Rate = value
+		earlier.Expect.Parked = nil
 		variants = append(variants, goal.unlengthened(value), &earlier)
 	}
 	return variants

@@ -116,7 +116,8 @@ func (s *Series) Report(next []series.Next) Report {
 		Knee: first.Knee(), Summary: s.summary(next), Rates: first.Points(), Probes: make([]RateProbe, len(first.Probes)),
 	}
 	if b, at := first.Bottleneck(); b != nil {
-		out.Bottleneck, out.BottleneckRate = b, &at
+		out.Bottleneck = b
+		out.BottleneckRate = &at
 	}
 	for i, p := range first.Probes {
 		out.Probes[i] = RateProbe{p.Value, p.Holds, p.Growth, p.Because, p.Run}
@@ -237,7 +238,8 @@ func (s *Search) Bottleneck() (b *result.Bottleneck, value float64) {
 		case p.Bottleneck.Identified():
 			return p.Bottleneck, p.Rate
 		case b == nil:
-			b, value = p.Bottleneck, p.Rate
+			b = p.Bottleneck
+			value = p.Rate
 		}
 	}
 	return b, value

@@ -291,12 +291,15 @@ func judgeCommon(r *result.Result, slos []profile.Threshold, value float64) (Pro
 	if r.Verdict == result.Invalid {
 		return p, fmt.Errorf("run %s %w: %s", r.Run.ID, ErrUndecided, cmp.Or(r.FirstError(), "its measurement is invalid"))
 	}
-	p.Goodput, p.Bottleneck = r.Handled(), r.Bottleneck
+	p.Goodput = r.Handled()
+	p.Bottleneck = r.Bottleneck
 	if i := slices.IndexFunc(r.Findings, result.Finding.IsOwnLimit); i >= 0 { // with expect.busy_machine, a CPU shortage is only a warning and the run stays valid
 		p.CPUShortage = r.Findings[i].Code
 	}
 	if l := r.Latency.Sojourn; l != nil {
-		p.P50, p.P95, p.P99 = result.Number(l.P50), result.Number(l.P95), result.Number(l.P99)
+		p.P50 = result.Number(l.P50)
+		p.P95 = result.Number(l.P95)
+		p.P99 = result.Number(l.P99)
 	}
 	for _, o := range result.Evaluate(slos, r) {
 		switch {
@@ -343,6 +346,7 @@ func parkedByLoad(r *result.Result) int64 {
 // fail marks the probe as failed. Only the first reason is kept.
 func (p *Probe) fail(format string, args ...any) {
 	if p.Holds {
-		p.Holds, p.Because = false, fmt.Sprintf(format, args...)
+		p.Holds = false
+		p.Because = fmt.Sprintf(format, args...)
 	}
 }

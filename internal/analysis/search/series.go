@@ -98,10 +98,12 @@ func (s *Series) announce(remaining []*Search, value float64) {
 		return
 	}
 	done := len(s.overheads)
-	total, timeLeft := done, time.Duration(0)
+	total := done
+	timeLeft := time.Duration(0)
 	for _, search := range remaining {
 		for _, ahead := range search.Remaining() {
-			total, timeLeft = total+1, timeLeft+s.estimate(search.ProfileFor(ahead))
+			total = total + 1
+			timeLeft = timeLeft + s.estimate(search.ProfileFor(ahead))
 		}
 	}
 	search := remaining[0]

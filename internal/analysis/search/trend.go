@@ -79,7 +79,8 @@ func (rt Rate) handlerTrend(s *result.Series, rate, from float64) trend {
 	for i, at := range readyAt {
 		if j, known := slices.BinarySearch(unackedAt, at); known && rt.Profile != nil { // a row may lack either count
 			w := &rt.Profile.Workers
-			times, waiting = append(times, at), append(waiting, max(0, ready[i]+unacked[j]-float64(max(w.Count, w.Scale.Max)*w.Concurrency)))
+			times = append(times, at)
+			waiting = append(waiting, max(0, ready[i]+unacked[j]-float64(max(w.Count, w.Scale.Max)*w.Concurrency)))
 		}
 	}
 	return trend{waitGrowth(times, waiting, rate), queueWait}
@@ -111,13 +112,16 @@ const phaseLoad = "load"
 // loadSamples returns the known values of a column during the measured load, from the given time
 // on, with their times.
 func loadSamples(s *result.Series, column string, from float64) (times, values []float64) {
-	phases, cells, elapsed := s.Texts["phase"], s.Numbers[column], s.Numbers[result.ElapsedColumn]
+	phases := s.Texts["phase"]
+	cells := s.Numbers[column]
+	elapsed := s.Numbers[result.ElapsedColumn]
 	if len(phases) != len(cells) {
 		return nil, nil // the series has no phase column
 	}
 	for i := range cells {
 		if phases[i] == phaseLoad && elapsed[i] >= from && !math.IsNaN(cells[i]) {
-			times, values = append(times, elapsed[i]), append(values, cells[i])
+			times = append(times, elapsed[i])
+			values = append(values, cells[i])
 		}
 	}
 	return times, values

@@ -43,7 +43,8 @@ func Noise(control []float64, n, m int) float64 {
 // quantile returns a quantile of sorted values, with linear interpolation.
 func quantile(sorted []float64, share float64) float64 {
 	at := share * float64(len(sorted)-1)
-	low, high := sorted[int(at)], sorted[int(math.Ceil(at))]
+	low := sorted[int(at)]
+	high := sorted[int(math.Ceil(at))]
 	if low == high { // avoids NaN if both are infinite
 		return low
 	}
@@ -71,10 +72,13 @@ func Split(values []float64) *Modes {
 	if n < minBimodalValues {
 		return nil
 	}
-	minSize, splitIndex, widest := (n+minGroupDivisor-1)/minGroupDivisor, 0, 1.0
+	minSize := (n + minGroupDivisor - 1) / minGroupDivisor
+	splitIndex := 0
+	widest := 1.0
 	for k := minSize; k <= n-minSize; k++ {
 		if gap := sorted[k] / sorted[k-1]; gap > widest {
-			splitIndex, widest = k, gap
+			splitIndex = k
+			widest = gap
 		}
 	}
 	if splitIndex == 0 || math.IsInf(widest, 1) {

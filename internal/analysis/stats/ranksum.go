@@ -17,7 +17,8 @@ func MannWhitney(a, b []float64) float64 {
 		return 1
 	}
 	ranks, sum := doubledRanks(a, b)
-	n, combinedSize := len(a), len(ranks)
+	n := len(a)
+	combinedSize := len(ranks)
 	mean := float64(n * (combinedSize + 1)) // expected sum of the doubled ranks
 	distance := math.Abs(float64(sum) - mean)
 	if distance == 0 {
@@ -26,7 +27,8 @@ func MannWhitney(a, b []float64) float64 {
 	if n*len(b) > exactRankSums {
 		return rankSumNormal(ranks, n, distance)
 	}
-	asExtreme, total := 0.0, 0.0
+	asExtreme := 0.0
+	total := 0.0
 	for sum, ways := range waysToSum(ranks, n) {
 		total += ways
 		if math.Abs(float64(sum)-mean) >= distance {
@@ -81,7 +83,9 @@ func waysToSum(numbers []int, n int) []float64 {
 // rankSumNormal is the normal approximation of MannWhitney, for a sum of n doubled ranks at the
 // given distance from its mean.
 func rankSumNormal(ranks []int, n int, distance float64) float64 {
-	combinedSize, squares, sum := float64(len(ranks)), 0.0, 0.0
+	combinedSize := float64(len(ranks))
+	squares := 0.0
+	sum := 0.0
 	for _, r := range ranks {
 		sum += float64(r)
 		squares += float64(r) * float64(r)
@@ -102,7 +106,8 @@ const maxRatios = 100
 func RatioInterval(a, b []float64) Interval {
 	k, _ := ratiosOutside(len(a), len(b))
 	outsideShare := float64(k) / float64(len(a)*len(b))
-	a, b = thinned(a), thinned(b)
+	a = thinned(a)
+	b = thinned(b)
 	ratios := make([]float64, 0, len(a)*len(b))
 	for _, x := range a {
 		for _, y := range b {
@@ -125,7 +130,8 @@ func thinned(values []float64) []float64 {
 	if len(values) <= maxRatios {
 		return values
 	}
-	sorted, out := slices.Sorted(slices.Values(values)), make([]float64, maxRatios)
+	sorted := slices.Sorted(slices.Values(values))
+	out := make([]float64, maxRatios)
 	for i := range out {
 		out[i] = sorted[(2*i+1)*len(sorted)/(2*maxRatios)]
 	}
@@ -150,7 +156,8 @@ func ratiosOutside(n, m int) (k int, level float64) {
 	}
 	k = -1
 	for below := ways[0]; 2*below/total <= Alpha; below += ways[k+1] {
-		k, level = k+1, 1-2*below/total
+		k = k + 1
+		level = 1 - 2*below/total
 	}
 	return k, level
 }

@@ -58,7 +58,8 @@ func MeanBounds(values []float64, alphaLow, alphaHigh float64) (low, high float6
 	if n < 2 {
 		return math.Inf(-1), math.Inf(1)
 	}
-	mean, squares := Mean(values), 0.0
+	mean := Mean(values)
+	squares := 0.0
 	for _, v := range values {
 		squares += (v - mean) * (v - mean)
 	}
@@ -94,9 +95,11 @@ func slope(x, y []float64, z float64) Interval {
 		return Exactly(math.NaN())
 	}
 	slices.Sort(slopes)
-	n, pairs := float64(len(x)), float64(len(slopes))
+	n := float64(len(x))
+	pairs := float64(len(slopes))
 	halfWidth := z * math.Sqrt(n*(n-1)*(2*n+5)/18) // half-width of the 95 % range of Kendall's statistic
-	low, high := int(math.Round((pairs-halfWidth)/2))-1, int(math.Round((pairs+halfWidth)/2))
+	low := int(math.Round((pairs-halfWidth)/2)) - 1
+	high := int(math.Round((pairs + halfWidth) / 2))
 	return Interval{slopes[max(0, low)], medianInPlace(slopes), slopes[min(len(slopes)-1, high)]}
 }
 
@@ -109,7 +112,8 @@ const resamples = 10_000
 // reorder its argument. For a median, use MedianInterval.
 func Bootstrap(values []float64, statistic func([]float64) float64) Interval {
 	source := rand.New(rand.NewPCG(1, 2)) // a fixed seed makes reports reproducible
-	estimates, sample := make([]float64, resamples), make([]float64, len(values))
+	estimates := make([]float64, resamples)
+	sample := make([]float64, len(values))
 	for i := range estimates {
 		for k := range sample {
 			sample[k] = values[source.IntN(len(values))]

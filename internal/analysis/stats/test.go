@@ -11,10 +11,12 @@ import (
 // Fisher returns the two-sided p-value of Fisher's exact test. The arguments count the members of
 // two samples with and without a property. It returns 1 if a sample is empty.
 func Fisher(withA, withoutA, withB, withoutB int) float64 {
-	sizeA, with := withA+withoutA, withA+withB
+	sizeA := withA + withoutA
+	with := withA + withB
 	distribution := moremath.HypergeometicDist{N: sizeA + withB + withoutB, K: with, Draws: sizeA}
 	const rounding = 1 + 1e-7 // equally likely tables may round slightly higher
-	limit, p := distribution.PMF(float64(withA))*rounding, 0.0
+	limit := distribution.PMF(float64(withA)) * rounding
+	p := 0.0
 	for k := range min(sizeA, with) + 1 {
 		if tableP := distribution.PMF(float64(k)); tableP <= limit {
 			p += tableP
@@ -52,7 +54,8 @@ func Holm(p []float64) []float64 {
 		order[i] = i
 	}
 	slices.SortFunc(order, func(a, b int) int { return cmp.Compare(p[a], p[b]) })
-	out, floor := make([]float64, len(p)), 0.0
+	out := make([]float64, len(p))
+	floor := 0.0
 	for k, i := range order {
 		floor = max(floor, min(1, float64(len(p)-k)*p[i]))
 		out[i] = floor
@@ -83,7 +86,8 @@ func MedianLevel(n int) float64 {
 // are ignored, and it returns 1 if there are no others. If no difference is 0, MedianInterval
 // excludes 0 exactly when the p-value is below Alpha.
 func SignTest(differences []float64) float64 {
-	more, less := 0, 0
+	more := 0
+	less := 0
 	for _, d := range differences {
 		switch {
 		case d > 0:

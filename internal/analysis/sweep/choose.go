@@ -37,7 +37,8 @@ func (r *Report) groupRows(selected func(profile.Axis) bool) (groups [][]int) {
 		}
 		key := fmt.Sprint(values)
 		if _, seen := groupIndex[key]; !seen {
-			groupIndex[key], groups = len(groups), append(groups, nil)
+			groupIndex[key] = len(groups)
+			groups = append(groups, nil)
 		}
 		groups[groupIndex[key]] = append(groups[groupIndex[key]], i)
 	}
@@ -49,7 +50,8 @@ func (r *Report) groupRows(selected func(profile.Axis) bool) (groups [][]int) {
 // cells.
 func (r *Report) computeRegrets(group []int) {
 	for _, i := range group {
-		r.Rows[i].Regrets, r.Rows[i].ParetoOptimal = nil, false
+		r.Rows[i].Regrets = nil
+		r.Rows[i].ParetoOptimal = false
 	}
 	group = slices.DeleteFunc(slices.Clone(group), func(i int) bool { return !r.Rows[i].Eligible })
 	if len(group) == 0 {
@@ -119,7 +121,9 @@ func (r *Report) choose() {
 // Contested returns the objectives that can decide the final: the one that separates the finalists
 // most, and all others in which they differ by more than the tolerance.
 func (r *Report) Contested() []Objective {
-	by, best, second := r.Choice.By, r.Rows[r.Choice.Best].Regrets, r.Rows[*r.Choice.RunnerUp].Regrets
+	by := r.Choice.By
+	best := r.Rows[r.Choice.Best].Regrets
+	second := r.Rows[*r.Choice.RunnerUp].Regrets
 	out := []Objective{r.Objectives[by]}
 	for k, o := range r.Objectives {
 		if k != by && math.Abs(o.inTolerances(second[k]/best[k])) >= 1 {
@@ -162,10 +166,12 @@ func (r *Report) optionOf(cell int) *option {
 
 // decisiveObjective returns the objective with the largest weighted difference between a and b.
 func (r *Report) decisiveObjective(a, b option) int {
-	largest, by := 0.0, 0
+	largest := 0.0
+	by := 0
 	for k, o := range r.Objectives {
 		if distance := o.Weight * math.Abs(o.inTolerances(b.regrets[k]/a.regrets[k])); distance > largest {
-			largest, by = distance, k
+			largest = distance
+			by = k
 		}
 	}
 	return by

@@ -61,7 +61,8 @@ func (r *Report) Decide(c *compare.Comparison) {
 
 // boundsText formats the interval of Ratio. It returns "" if there were too few pairs for one.
 func (f *Final) boundsText() string {
-	level, bounds := stats.MedianLevel(f.Pairs), f.Ratio
+	level := stats.MedianLevel(f.Pairs)
+	bounds := f.Ratio
 	if level == 0 || bounds.Low == bounds.High {
 		return ""
 	}

@@ -14,7 +14,8 @@ func (r *Report) computeFigures() {
 	r.Measures = result.MeasuresOf(validRuns(r.Results)...)
 	retries := aboutRetries(r.Axes, r.Results)
 	for cell := range r.Rows {
-		row, runs := &r.Rows[cell], validRuns(r.runs[cell])
+		row := &r.Rows[cell]
+		runs := validRuns(r.runs[cell])
 		row.Runs = len(runs)
 		row.NoisyRuns = compare.BusyOf(runs...).Noisy
 		row.Medians = make([]*float64, len(r.Objectives))

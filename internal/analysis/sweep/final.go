@@ -80,10 +80,12 @@ func setRun(runs []*result.Result, i int, r *result.Result) []*result.Result {
 // pair performs pair n of the final, counting from 1, and returns its runs by side.
 func (s *Series) pair(ctx context.Context, report *Report, n int) (map[string]*result.Result, error) {
 	c := report.Choice
-	cells, runs := map[string]int{compare.A: c.Best, compare.B: *c.RunnerUp}, map[string]*result.Result{}
+	cells := map[string]int{compare.A: c.Best, compare.B: *c.RunnerUp}
+	runs := map[string]*result.Result{}
 	dir := filepath.Join("final", fmt.Sprintf("%02d-%02d", c.Best+1, *c.RunnerUp+1))
 	for i, step := range compare.Order(n)[2*(n-1):] {
-		cell, runsLeft := cells[step.Side], 2*(s.Pairs-n+1)-i
+		cell := cells[step.Side]
+		runsLeft := 2*(s.Pairs-n+1) - i
 		text := fmt.Sprintf("final, pair %d of at most %d: %s", n, s.Pairs, s.Cells[cell].Name(s.Axes))
 		s.Announce(text, s.runs, s.runs+runsLeft, time.Duration(runsLeft)*s.pace.Estimate(cell))
 		r, err := s.runFinalist(ctx, report, cell, filepath.Join(dir, step.Side, fmt.Sprintf("%02d", n)))

@@ -84,7 +84,8 @@ func (r *Report) excludeGivingUp(group []int) {
 // withdraw adds a pair of the final to its cells. If that makes a finalist ineligible, it ranks the
 // cells again and returns true.
 func (r *Report) withdraw(best, runnerUp *result.Result) bool {
-	c, before := r.Choice, r.Ineligible()
+	c := r.Choice
+	before := r.Ineligible()
 	r.Rows[c.Best].countGivenUp(best)
 	r.Rows[*c.RunnerUp].countGivenUp(runnerUp)
 	r.excludeGivingUp([]int{c.Best, *c.RunnerUp})
@@ -93,7 +94,8 @@ func (r *Report) withdraw(best, runnerUp *result.Result) bool {
 	}
 	for _, cell := range c.Final.Missed { // the next final must not forget them
 		row := &r.Rows[cell]
-		row.Eligible, row.failed = false, true
+		row.Eligible = false
+		row.failed = true
 		row.note("failed the profile's checks in the final")
 	}
 	r.rank()

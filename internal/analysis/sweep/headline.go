@@ -142,8 +142,10 @@ func (r *Report) FinalLines() []string {
 	if r.Choice == nil || r.Choice.RunnerUp == nil {
 		return nil
 	}
-	first, second := r.Rows[r.Choice.Best].Cell, r.Rows[*r.Choice.RunnerUp].Cell
-	both, f := r.settingsText(first)+" and "+r.settingsText(second), r.Choice.Final
+	first := r.Rows[r.Choice.Best].Cell
+	second := r.Rows[*r.Choice.RunnerUp].Cell
+	both := r.settingsText(first) + " and " + r.settingsText(second)
+	f := r.Choice.Final
 	if f == nil {
 		return []string{"The final between " + both + " was not run, so their order may be chance."}
 	}

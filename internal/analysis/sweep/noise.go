@@ -95,7 +95,8 @@ func (r *Report) restsOnOneRun(runs []*result.Result, contends func(*result.Resu
 // isWorse reports whether run a is worse than run b in some objective, by more than the tolerance.
 func (r *Report) isWorse(a, b *result.Result) bool {
 	return slices.ContainsFunc(r.Objectives, func(o Objective) bool {
-		x, y := median(o, []*result.Result{a}), median(o, []*result.Result{b})
+		x := median(o, []*result.Result{a})
+		y := median(o, []*result.Result{b})
 		return y != nil && (x == nil || !o.WithinTolerance(o.regret(*x, *y)))
 	})
 }

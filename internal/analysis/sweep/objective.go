@@ -56,7 +56,9 @@ func objectivesOf(runs [][]*result.Result) (out []Objective) {
 	for _, o := range Objectives() {
 		switch {
 		case o.Path == goodput && appliedOmitsMessages(all):
-			o.Name, o.Path, o.Column = "settled/s", settled, "settled/s"
+			o.Name = "settled/s"
+			o.Path = settled
+			o.Column = "settled/s"
 		case o.Path == ownMemory && slices.ContainsFunc(all, func(r *result.Result) bool { return r.Service != nil }):
 			o.Weight = 0 // it says nothing about the service
 		case strings.HasPrefix(o.Path, "service.") && slices.ContainsFunc(runs, o.missingIn):

@@ -53,7 +53,8 @@ func (p *Pace) worstCase(cell int) time.Duration {
 // Left estimates the duration of the steps plus a final (the paired runs of the two finalists) with
 // the given number of pairs.
 func (p *Pace) Left(steps []Step, pairs int) time.Duration {
-	sum, untriedOverhead := p.Final(pairs), p.all.Median(defaultOverhead)
+	sum := p.Final(pairs)
+	untriedOverhead := p.all.Median(defaultOverhead)
 	for _, s := range steps {
 		sum += p.estimate(s.Cell, untriedOverhead)
 	}

@@ -75,7 +75,8 @@ func runDir(step Step) string { return fmt.Sprintf("%s/%02d", CellDir(step.Cell)
 // Go performs the runs that fit into the budget. It returns the report, or the first error from
 // Run.
 func (s *Series) Go(ctx context.Context) (*Report, error) {
-	s.pace, s.start = NewPace(s.Profiles), time.Now()
+	s.pace = NewPace(s.Profiles)
+	s.start = time.Now()
 	report, err := s.contest(ctx)
 	if err == nil && s.leader != nil && !report.Rows[*s.leader].Eligible && compare.ShortenedNotes(report.Results) != nil {
 		s.Logf("the setting that kept up is ruled out; repeating the shortened runs in full")
@@ -103,12 +104,15 @@ func (s *Series) contest(ctx context.Context) (*Report, error) {
 }
 
 func (s *Series) rounds(ctx context.Context) (*Report, error) {
-	steps, round := Order(len(s.Cells), s.Repeat, s.Seed), 1
-	runs, behind := make([][]*result.Result, len(s.Cells)), make([]bool, len(s.Cells))
+	steps := Order(len(s.Cells), s.Repeat, s.Seed)
+	round := 1
+	runs := make([][]*result.Result, len(s.Cells))
+	behind := make([]bool, len(s.Cells))
 	for len(steps) > 0 {
 		step := steps[0]
 		if s.StopEarly && step.Round > round {
-			behind, round = NewReport(s.Name, s.Axes, round, s.Cells, runs, behind).Behind(), step.Round
+			behind = NewReport(s.Name, s.Axes, round, s.Cells, runs, behind).Behind()
+			round = step.Round
 			steps = dropBehind(steps, behind)
 			continue
 		}

@@ -53,7 +53,8 @@ const (
 
 // Standing describes what became of a cell, or returns "" for one that merely lost.
 func (r *Report) Standing(cell int) string {
-	row, c := &r.Rows[cell], r.Choice
+	row := &r.Rows[cell]
+	c := r.Choice
 	switch {
 	case row.Broken:
 		return brokeGuarantee

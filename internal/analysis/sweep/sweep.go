@@ -47,7 +47,8 @@ type Cell []int
 func Cells(axes []profile.Axis, sample int, seed uint64) ([]Cell, error) {
 	settingAxes, conditionAxes := splitAxes(axes)
 	if len(settingAxes) == 0 {
-		settingAxes, conditionAxes = conditionAxes, nil
+		settingAxes = conditionAxes
+		conditionAxes = nil
 	}
 	var settings []Cell
 	var err error
@@ -110,7 +111,8 @@ func grid(axes []profile.Axis, axisIndices []int, base Cell) []Cell {
 
 // Name formats a cell as settings, such as "workers.prefetch=8 workers.count=2".
 func (c Cell) Name(axes []profile.Axis) string {
-	words, axes := make([]string, len(c)), profile.RedactedAxes(axes)
+	words := make([]string, len(c))
+	axes = profile.RedactedAxes(axes)
 	for i, v := range c {
 		words[i] = axes[i].Key + "=" + axes[i].Values[v]
 	}
@@ -120,7 +122,8 @@ func (c Cell) Name(axes []profile.Axis) string {
 // Sets returns the overrides that turn a profile into this cell. Validation errors name the whole
 // cell, since the combination may be at fault.
 func (c Cell) Sets(axes []profile.Axis) []profile.Set {
-	sets, origin := make([]profile.Set, len(c)), "cell "+c.Name(axes)
+	sets := make([]profile.Set, len(c))
+	origin := "cell " + c.Name(axes)
 	for i, v := range c {
 		sets[i] = profile.Set{Path: axes[i].Key, Value: axes[i].Values[v], Origin: origin}
 	}
@@ -182,7 +185,9 @@ func makeDistinct(cells []Cell, axisIndices []int, source *rand.Rand) {
 		counts[c.Key()]++
 	}
 	for swaps := 0; len(counts) < len(cells) && swaps < maxSwaps; {
-		a, b, axis := cells[source.IntN(len(cells))], cells[source.IntN(len(cells))], axisIndices[source.IntN(len(axisIndices))]
+		a := cells[source.IntN(len(cells))]
+		b := cells[source.IntN(len(cells))]
+		axis := axisIndices[source.IntN(len(axisIndices))]
 		if counts[a.Key()] == 1 {
 			continue
 		}

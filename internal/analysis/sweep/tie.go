@@ -94,7 +94,8 @@ func (r *Report) value(row *Row, key string) string {
 // cheapest option within tolerance of the best, if it is cheaper than the best, because among many
 // equal settings the second best is merely another lucky one. Otherwise it is the second best.
 func (r *Report) challenger(options []option) option {
-	best, cheapest := options[0], 0
+	best := options[0]
+	cheapest := 0
 	for i, o := range options {
 		if i == 0 || !r.isTied(best, o) {
 			continue

@@ -25,7 +25,8 @@ type namedCount struct {
 // The parameter held is the number of messages that the broker has but does not deliver. Up to that
 // many of the missing messages count as queued instead of lost.
 func (ev evidence) account(held int64) *Account {
-	a, missing := &Account{}, ev.missing()
+	a := &Account{}
+	missing := ev.missing()
 	undelivered := min(held, int64(len(missing)))
 	a.count(ev, "offered", func(m *message) bool { return m.offered })
 	a.count(ev, "confirmed", func(m *message) bool { return m.confirmed })

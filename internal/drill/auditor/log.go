@@ -59,7 +59,8 @@ func (l *Log) Close() error {
 		return l.err
 	}
 	err := errors.Join(l.err, l.out.Flush(), l.file.Close())
-	l.file, l.err = nil, os.ErrClosed
+	l.file = nil
+	l.err = os.ErrClosed
 	return err
 }
 

@@ -93,7 +93,8 @@ func (ev evidence) consume(ctx context.Context, r Run, readers []reader, emptyPo
 			}
 			n += received
 			if received > 0 || state.Messages > 0 {
-				empty, detail = -1, fmt.Sprintf(": queue %s has %d undelivered messages, after %d were delivered", rd.queue, state.Messages, n)
+				empty = -1
+				detail = fmt.Sprintf(": queue %s has %d undelivered messages, after %d were delivered", rd.queue, state.Messages, n)
 			}
 		}
 	}

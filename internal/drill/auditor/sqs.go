@@ -92,7 +92,9 @@ func connectSQS(r Run) (*sqs.Client, error) {
 	o := sqs.Options{
 		BaseEndpoint: aws.String(uri.Scheme + "://" + uri.Host), Region: region,
 		Retryer: retry.NewStandard(func(o *retry.StandardOptions) {
-			o.MaxAttempts, o.MaxBackoff, o.RateLimiter = sqsAttempts, time.Second, ratelimit.None
+			o.MaxAttempts = sqsAttempts
+			o.MaxBackoff = time.Second
+			o.RateLimiter = ratelimit.None
 		}),
 		HTTPClient: &http.Client{Transport: &http.Transport{TLSClientConfig: r.TLS}, CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }},
 	}

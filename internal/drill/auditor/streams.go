@@ -57,7 +57,8 @@ func connectToNATS(r Run) (*nats.Conn, error) {
 		if err != nil {
 			return nil, err
 		}
-		uri.User, options = nil, append(options, login)
+		uri.User = nil
+		options = append(options, login)
 	}
 	return nats.Connect(uri.String(), options...)
 }

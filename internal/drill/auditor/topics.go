@@ -35,7 +35,8 @@ func (ev evidence) readTopics(ctx context.Context, r Run) (held int64, err error
 		return 0, err
 	}
 	defer client.Close()
-	startOffsets, endOffsets := map[string]map[int32]kgo.Offset{}, map[string]int64{}
+	startOffsets := map[string]map[int32]kgo.Offset{}
+	endOffsets := map[string]int64{}
 	admin := kadm.NewClient(client)
 	for _, queue := range r.Queues {
 		topic := r.Scope + "." + queue
@@ -49,7 +50,8 @@ func (ev evidence) readTopics(ctx context.Context, r Run) (held int64, err error
 		startOffsets[topic] = map[int32]kgo.Offset{}
 		for _, end := range ends[topic] {
 			if end.Offset > 0 {
-				startOffsets[topic][end.Partition], endOffsets[recordKey(topic, end.Partition, 0)] = kgo.NewOffset().AtStart(), end.Offset
+				startOffsets[topic][end.Partition] = kgo.NewOffset().AtStart()
+				endOffsets[recordKey(topic, end.Partition, 0)] = end.Offset
 			}
 		}
 	}

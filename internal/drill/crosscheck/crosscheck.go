@@ -27,7 +27,9 @@ const publishLog = "publishes.log"
 // Attach makes the auditor compute a second account of a run, and compare it with the run's own.
 func Attach(o *run.Options) {
 	log := auditor.NewLog(filepath.Join(o.Dir, publishLog))
-	servers, id, path := o.Servers, o.RunID, filepath.Join(o.Dir, publishLog)
+	servers := o.Servers
+	id := o.RunID
+	path := filepath.Join(o.Dir, publishLog)
 	o.Publishes = log
 	o.Judged = func(ctx context.Context, res *result.Result, left run.Leftovers) {
 		trial.DropFaultOrder(res)
@@ -36,7 +38,8 @@ func Attach(o *run.Options) {
 		if err == nil {
 			err = addressErr
 		}
-		where.ID, where.LogFile = id, path
+		where.ID = id
+		where.LogFile = path
 		account := &auditor.Account{}
 		if err == nil {
 			account, err = auditor.Audit(ctx, where)
@@ -82,7 +85,8 @@ func atRabbitMQ(r *auditor.Run, a *drivers.Address) error {
 	if err != nil {
 		return errNoAddress
 	}
-	broker.Path, broker.RawPath = "/"+r.Scope, "/"+url.PathEscape(r.Scope)
+	broker.Path = "/" + r.Scope
+	broker.RawPath = "/" + url.PathEscape(r.Scope)
 	if _, hasPassword := broker.User.Password(); !hasPassword { // the same defaults as the run's client
 		broker.User = url.UserPassword(cmp.Or(broker.User.Username(), "guest"), "guest")
 	}
@@ -135,7 +139,8 @@ func noteAccount(res *result.Result, account, differs string) {
 		return
 	}
 	noteAuditor(res, result.Error, "the auditor disagrees with the run, which is a defect in spillway: "+differs)
-	res.Verdict, res.Run.ExitCode = result.Fail, result.ExitInternal
+	res.Verdict = result.Fail
+	res.Run.ExitCode = result.ExitInternal
 }
 
 // noteNoAccount records why the auditor failed. A random drill needs both accounts to be
@@ -143,7 +148,8 @@ func noteAccount(res *result.Result, account, differs string) {
 func noteNoAccount(res *result.Result, err error) {
 	noteAuditor(res, result.Error, fmt.Sprintf("the auditor could not check the run: %v", err))
 	if res.Run.ExitCode != result.ExitBroken {
-		res.Verdict, res.Run.ExitCode = result.Invalid, result.ExitInvalid
+		res.Verdict = result.Invalid
+		res.Run.ExitCode = result.ExitInvalid
 	}
 }
 

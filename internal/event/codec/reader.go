@@ -70,7 +70,8 @@ func emit2[A, B any](c *codec, read func(*codec, *A, *B) bool, to func(A, B)) {
 }
 
 func (r *Reader) emitLoad(k kind) {
-	c, o := &r.decoder, r.to.Load
+	c := &r.decoder
+	o := r.to.Load
 	switch k {
 	case arrived:
 		emit(c, (*codec).arrival, o.Arrived)
@@ -84,7 +85,8 @@ func (r *Reader) emitLoad(k kind) {
 }
 
 func (r *Reader) emitWork(k kind) {
-	c, o := &r.decoder, r.to.Work
+	c := &r.decoder
+	o := r.to.Work
 	switch k {
 	case delivered:
 		emit(c, (*codec).delivered, o.Delivered)
@@ -106,7 +108,8 @@ func (r *Reader) emitWork(k kind) {
 }
 
 func (r *Reader) emitLinkOrBreaker(k kind) {
-	c, o := &r.decoder, r.to.Links
+	c := &r.decoder
+	o := r.to.Links
 	switch k {
 	case connChanged:
 		emit(c, (*codec).connState, o.ConnChanged)

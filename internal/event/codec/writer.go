@@ -67,7 +67,8 @@ func (w *Writer) Run(done <-chan struct{}, f func()) {
 func (w *Writer) Take(scratch []byte) (batch []byte, first time.Time) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	batch, first = w.encoder.bytes, w.first
+	batch = w.encoder.bytes
+	first = w.first
 	w.encoder = codec{bytes: scratch[:0]}
 	w.notFull.Broadcast()
 	select {

@@ -55,12 +55,14 @@ func (r *Runner) lostCommitResponse(f profile.Fault) fault.Fault {
 }
 
 func (r *Runner) atHeldCommits(f profile.Fault, strike func(context.Context, func() bool) bool) fault.Fault {
-	c, h := &heldCommits{Runner: r, strike: strike}, r.serverFault(f, stack.PostgreSQL, stack.Synchronous)
+	c := &heldCommits{Runner: r, strike: strike}
+	h := r.serverFault(f, stack.PostgreSQL, stack.Synchronous)
 	if h.Unavailable == "" {
 		h.Unavailable = r.CommitsUnavailable
 	}
 	synchronise := h.Hold
-	h.Ping, h.Counters = r.service.Ready, c.counts
+	h.Ping = r.service.Ready
+	h.Counters = c.counts
 	h.Hold = func(ctx context.Context) (func(context.Context) error, error) {
 		r.awaitSample(ctx)
 		release, err := synchronise(ctx)

@@ -83,7 +83,8 @@ func (r *Runner) rowLock(f profile.Fault) fault.Fault {
 func databaseFault(d stack.Disruption) func(*Runner, profile.Fault) fault.Fault {
 	return func(r *Runner, f profile.Fault) fault.Fault {
 		h := r.serverFault(f, stack.PostgreSQL, d)
-		h.Ping, h.Counters = r.Database.Ping, r.databaseEvidence
+		h.Ping = r.Database.Ping
+		h.Counters = r.databaseEvidence
 		if r.Profile.Service.Configured() {
 			h.Counters = r.transientEvidence
 			r.watchSilence(h, profile.CounterSilentSeconds)

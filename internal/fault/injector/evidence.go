@@ -70,7 +70,8 @@ func (r *Runner) brokerEvidence() []fault.Evidence {
 // has ended and every message is confirmed or shed, no response is due, so the time after the last
 // one does not count, even if a node is still restarting.
 func (r *Runner) confirmSilence(now time.Duration) time.Duration {
-	l, c := &r.Profile.Load, r.Messages.Counts()
+	l := &r.Profile.Load
+	c := r.Messages.Counts()
 	if now > lifecycle.LeadTime+l.Warmup+l.Duration && c.Offered > 0 && c.Confirmed-c.Repeated+c.Shed >= c.Offered {
 		now = time.Duration(r.evidence.confirms.last.Load())
 	}
@@ -128,7 +129,8 @@ func (g *responseGaps) observe(at time.Duration) {
 // period returns how long the responses may pause without a fault. A single burst may have ended a pause that
 // began before the load, so the wait for it counts twice.
 func (g *responseGaps) period(now time.Duration) time.Duration {
-	first, last := cmp.Or(time.Duration(g.first.Load()), now), cmp.Or(time.Duration(g.last.Load()), now)
+	first := cmp.Or(time.Duration(g.first.Load()), now)
+	last := cmp.Or(time.Duration(g.last.Load()), now)
 	period := max(time.Duration(g.longest.Load()), now-last)
 	if last-first < minSilence {
 		return max(period, 2*(first-lifecycle.LeadTime))
@@ -138,7 +140,8 @@ func (g *responseGaps) period(now time.Duration) time.Duration {
 
 // total returns the sum so far, including a gap that is still open.
 func (g *responseGaps) total(now time.Duration) time.Duration {
-	sum, last := g.sum.Load(), g.last.Load()
+	sum := g.sum.Load()
+	last := g.last.Load()
 	if gap := int64(now) - last; last != 0 && gap >= int64(minSilence) {
 		sum += gap
 	}

@@ -24,13 +24,15 @@ type span struct {
 func (s *span) start() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.from, s.started = s.count(), true
+	s.from = s.count()
+	s.started = true
 }
 
 func (s *span) end() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.to, s.ended = s.count(), true
+	s.to = s.count()
+	s.ended = true
 }
 
 func (s *span) growth() int64 {
@@ -48,7 +50,8 @@ func (s *span) growth() int64 {
 
 // whileHeld returns by how much a counter grows while a fault is in effect. The fault must have its Hold.
 func whileHeld(h *fault.HeldFault, count func() int64) func() int64 {
-	s, hold := &span{count: count}, h.Hold
+	s := &span{count: count}
+	hold := h.Hold
 	h.Hold = beforeRelease(func(ctx context.Context) (func(context.Context) error, error) {
 		release, err := hold(ctx)
 		if err == nil {
@@ -61,7 +64,8 @@ func whileHeld(h *fault.HeldFault, count func() int64) func() int64 {
 
 // fromInjection is whileHeld for an effect that comes while the fault begins.
 func fromInjection(h *fault.HeldFault, count func() int64) func() int64 {
-	s, hold := &span{count: count}, h.Hold
+	s := &span{count: count}
+	hold := h.Hold
 	h.Hold = beforeRelease(func(ctx context.Context) (func(context.Context) error, error) {
 		s.start()
 		return hold(ctx)
@@ -113,7 +117,8 @@ func (r *Runner) outlastRestart(h *fault.HeldFault) {
 		return
 	}
 	var began time.Time // the timeline calls Hold and HasHit on one goroutine
-	hold, hasHit := h.Hold, h.HasHit
+	hold := h.Hold
+	hasHit := h.HasHit
 	h.Hold = func(ctx context.Context) (func(context.Context) error, error) {
 		began = time.Now()
 		return hold(ctx)
@@ -130,13 +135,16 @@ func (r *Runner) prolong(entries []fault.Entry) {
 			r.outlastRestart(f)
 			entries[i].HasHit = f.HasHit
 		case *fault.Repeated:
-			entries[i].HasHit, f.Prolonged = f.HasHit, true
+			entries[i].HasHit = f.HasHit
+			f.Prolonged = true
 		case *lostAcks:
-			entries[i].HasHit, f.Prolonged = f.HasHit, true
+			entries[i].HasHit = f.HasHit
+			f.Prolonged = true
 		}
 	}
 	for i := 1; i < len(entries) && r.Producer != nil; i++ {
-		outer, kill := &entries[i-1], &entries[i]
+		outer := &entries[i-1]
+		kill := &entries[i]
 		if hasHit := outer.HasHit; kill.Fault.Kind() == profile.FaultServiceKill && hasHit != nil && kill.From < outer.From+outer.For {
 			kill.Due = hasHit
 			outer.HasHit = func(ctx context.Context) bool { ended, _ := r.service.FaultCounts(); return hasHit(ctx) && ended > 0 }

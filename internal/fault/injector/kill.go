@@ -78,7 +78,8 @@ func (k *kills) kill(ctx context.Context) (bool, error) {
 	var held, disconnects int64
 	aim := func() bool {
 		inHand = k.countInHand(ctx)
-		held, disconnects = gate.Held(), r.disconnects.Load()
+		held = gate.Held()
+		disconnects = r.disconnects.Load()
 		return inHand > 0 || !aiming
 	}
 	killed := k.targets.Kill(ctx, aim)

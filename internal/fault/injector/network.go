@@ -30,9 +30,11 @@ const slowResponseBound = 100 * time.Millisecond
 // networkFault makes the proxy in front of the broker or the database add delay or jitter, limit
 // bandwidth, or reset connections.
 func (r *Runner) networkFault(f profile.Fault) fault.Fault {
-	link, ping := r.BrokerLink, r.pingBroker
+	link := r.BrokerLink
+	ping := r.pingBroker
 	if f.Target == profile.TargetDatabase {
-		link, ping = r.DatabaseLink, r.Database.Ping
+		link = r.DatabaseLink
+		ping = r.Database.Ping
 	}
 	h := &fault.HeldFault{Name: f.Kind, Ping: ping}
 	var degradation fault.Degradation
@@ -44,7 +46,8 @@ func (r *Runner) networkFault(f profile.Fault) fault.Fault {
 	case profile.FaultBandwidth:
 		degradation.Bandwidth, h.Counters = f.Bandwidth, r.slowEvidence(f.Target, slowResponseBound)
 	default:
-		degradation.Reset, h.Counters = true, r.brokerEvidence
+		degradation.Reset = true
+		h.Counters = r.brokerEvidence
 		if f.Target == profile.TargetDatabase {
 			h.Counters = r.databaseEvidence
 		}

@@ -60,30 +60,37 @@ func evidenceText(evidence []fault.Evidence) string {
 // one with the largest area (see storm.Storm), then the longest recovery. The worst storm's
 // amplification and size cover the whole run, and are set even without faults.
 func (r *Runner) faultsAndWorstStorm(o *lifecycle.Outcome, res *result.Result) ([]result.Fault, result.Storm) {
-	amplification, observed := r.amplification(), r.Observed()
+	amplification := r.amplification()
+	observed := r.Observed()
 	worst := result.Storm{Amplification: amplification}
 	var worstArea, worstRecovery float64 = -1, -1
 	windows := r.timeline.Windows()
-	faults, spans := make([]result.Fault, len(windows)), make([]storm.Window, len(windows))
+	faults := make([]result.Fault, len(windows))
+	spans := make([]storm.Window, len(windows))
 	for i, w := range windows {
 		spans[i] = storm.Window{Start: w.Start, End: w.End, LoadStart: lifecycle.LeadTime, LoadEnd: o.OfferedUntil, RunEnd: drainEnd(o, res), Drained: o.Drained}
 	}
 	for i, measured := range r.analyseStorms(o, spans) {
 		s := stormOf(measured, observed)
-		s.Amplification, s.SizePerSecond = amplification, s.PeakReturnsPerSecond
+		s.Amplification = amplification
+		s.SizePerSecond = s.PeakReturnsPerSecond
 		faults[i] = faultResult(windows[i], &s)
-		area, recovery := measured.AreaMessages, orNoRecovery(s.RecoverySeconds)
+		area := measured.AreaMessages
+		recovery := orNoRecovery(s.RecoverySeconds)
 		if s.AreaMessages == nil {
 			area = 0
 		}
 		if area > worstArea || (area == worstArea && recovery > worstRecovery) {
-			worstArea, worstRecovery, worst = area, recovery, s
+			worstArea = area
+			worstRecovery = recovery
+			worst = s
 		}
 	}
 	if len(faults) == 0 && !observed.Lacks(result.SeeMessages) {
 		worst.DebtMax = result.Number(float64(r.maxRetryDebt))
 	}
-	worst.SizePerSecond, worst.SmoothedPerSecond = nil, nil
+	worst.SizePerSecond = nil
+	worst.SmoothedPerSecond = nil
 	if r.meter != nil && !observed.Lacks(result.SeeDeliveries) {
 		peak := r.meter.Peak()
 		worst.SizePerSecond = result.Number(peak.Unsmoothed)
@@ -128,8 +135,10 @@ func stormOf(s storm.Storm, observed result.Observed) result.Storm {
 	}
 	out := result.Storm{BaselinePerSecond: result.Number(s.BaselinePerSecond), DebtMax: result.Number(float64(s.DebtMax)), Outcome: string(s.Outcome)}
 	if !observed.Lacks(result.SeeDeliveries) {
-		out.PeakReturnsPerSecond, out.Synchronisation = result.Number(s.PeakReturnsPerSecond), result.Number(s.Synchronisation)
-		out.AreaMessages, out.SmoothedPerSecond = result.Number(s.AreaMessages), result.Number(s.SmoothedPerSecond)
+		out.PeakReturnsPerSecond = result.Number(s.PeakReturnsPerSecond)
+		out.Synchronisation = result.Number(s.Synchronisation)
+		out.AreaMessages = result.Number(s.AreaMessages)
+		out.SmoothedPerSecond = result.Number(s.SmoothedPerSecond)
 	}
 	if s.HasRecovered() {
 		out.RecoverySeconds = result.Seconds(s.Recovery)

@@ -34,7 +34,8 @@ func ExternalServerReason(service string) string {
 // serverFault returns a fault that disrupts one server of the stack, the servers that spillway
 // started. service is the stack's name for that server, such as stack.PostgreSQL.
 func (r *Runner) serverFault(f profile.Fault, service string, d stack.Disruption) *fault.HeldFault {
-	h, control := &fault.HeldFault{Name: f.Kind, Server: service}, r.Control(service)
+	h := &fault.HeldFault{Name: f.Kind, Server: service}
+	control := r.Control(service)
 	if control == nil {
 		h.Unavailable = ExternalServerReason(service)
 	}
@@ -47,7 +48,8 @@ func (r *Runner) serverFault(f profile.Fault, service string, d stack.Disruption
 func brokerFault(d stack.Disruption) func(*Runner, profile.Fault) fault.Fault {
 	return func(r *Runner, f profile.Fault) fault.Fault {
 		h := r.serverFault(f, r.broker(), d)
-		h.Ping, h.Counters = r.pingBroker, r.brokerEvidence
+		h.Ping = r.pingBroker
+		h.Counters = r.brokerEvidence
 		switch d {
 		case stack.Killed:
 			h.NotBefore = r.DeclaredAt.Add(minQueueAge)
@@ -72,9 +74,12 @@ func (r *Runner) pingBroker(ctx context.Context) error {
 // clusterFault disrupts one node of a cluster. The node is chosen when the fault starts, because
 // the leader can move.
 func (r *Runner) clusterFault(f profile.Fault) fault.Fault {
-	w, d, wantLeader := &clusterWatch{Runner: r}, stack.Killed, f.Kind == profile.FaultLeaderLoss
+	w := &clusterWatch{Runner: r}
+	d := stack.Killed
+	wantLeader := f.Kind == profile.FaultLeaderLoss
 	if f.Kind == profile.FaultPartition {
-		d, wantLeader = stack.Partitioned, f.Minority == profile.MinorityLeader
+		d = stack.Partitioned
+		wantLeader = f.Minority == profile.MinorityLeader
 	}
 	h := r.serverFault(f, r.broker(), d)
 	h.Ping, h.Counters, h.NotBefore = r.Broker.CheckHealth, w.counts, r.DeclaredAt.Add(minQueueAge)

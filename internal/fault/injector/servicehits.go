@@ -80,7 +80,8 @@ const minSleep = 2 * time.Second
 // watchSilence adds the time in which the service completed no message. That is evidence only if the service cannot have
 // slept through the fault.
 func (r *Runner) watchSilence(h *fault.HeldFault, name profile.Counter) {
-	o, others := r.outlastPauses(h, func() bool { return true }), h.Counters
+	o := r.outlastPauses(h, func() bool { return true })
+	others := h.Counters
 	h.Counters = func() []fault.Evidence {
 		silence := r.handlerSilence(name)
 		silence.Informative = o.period() >= minSleep && o.length() < o.period()
@@ -90,7 +91,9 @@ func (r *Runner) watchSilence(h *fault.HeldFault, name profile.Counter) {
 
 // watchClosing makes the service's connections the evidence of a fault that closes those of the run too.
 func (r *Runner) watchClosing(c *fault.Repeated) {
-	own, closeAll, closed := informative(c.Counters), c.Do, &r.disconnects
+	own := informative(c.Counters)
+	closeAll := c.Do
+	closed := &r.disconnects
 	if r.Tap == nil {
 		closed = new(atomic.Int64)
 		c.Do = func(ctx context.Context) (bool, error) {

@@ -19,7 +19,8 @@ func NeedsEscaping(uri string) bool {
 	if end < 0 {
 		return false
 	}
-	authority, tail := rest[:end], rest[end:]
+	authority := rest[:end]
+	tail := rest[end:]
 	path, query, _ := strings.Cut(tail, "?")
 	if strings.Contains(tail, "#") || strings.Contains(path, "@") { // a server address never has a fragment
 		return true

@@ -135,7 +135,8 @@ func (f *arrivalsFile) checkTotals() error {
 		return err
 	}
 	first := float64(f.first.seconds) + time.Duration(f.first.nanos).Seconds()
-	sum, last := 0.0, first+f.last.Seconds()
+	sum := 0.0
+	last := first + f.last.Seconds()
 	for _, at := range f.times[:len(f.times)-1] {
 		sum += first + at.Seconds()
 	}
@@ -170,7 +171,8 @@ func (f *arrivalsFile) addArrival(text string) error {
 	}
 	f.hasFractions = f.hasFractions || at.nanos != 0
 	if !f.hasFirst {
-		f.first, f.hasFirst = at, true
+		f.first = at
+		f.hasFirst = true
 	}
 	due := at.since(f.first)
 	if f.newestFirst {

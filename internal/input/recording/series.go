@@ -40,7 +40,8 @@ func (l *layout) findSeries(data []textfile.Row) []int {
 // holdsValues reports whether most cells of a column that are not missing begin with a number. A
 // named column without any is a series that begins later.
 func (l *layout) holdsValues(data []textfile.Row, column int) bool {
-	numbers, others := 0, 0
+	numbers := 0
+	others := 0
 	for _, row := range data {
 		text := cell(row.Cells, column)
 		if valuePattern.MatchString(text) && !dateAlone.MatchString(text) || numberAndWords.MatchString(text) {

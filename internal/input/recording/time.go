@@ -88,7 +88,8 @@ func notationOf(name string, column []string, separator rune) notation {
 		n.decimalMark.Learn(text)
 	}
 	if n.dates = 2*dates > len(column); n.dates {
-		n.unit.name, n.unitGuessed = "dates", false
+		n.unit.name = "dates"
+		n.unitGuessed = false
 		return n
 	}
 	if separator != ';' { // a file separated by semicolons probably has decimal commas, so 1.500 may mean 1500 there
@@ -97,12 +98,14 @@ func notationOf(name string, column []string, separator rune) notation {
 		}
 	}
 	if named := unitOf(name); named != nil {
-		n.unit, n.unitGuessed = *named, false
+		n.unit = *named
+		n.unitGuessed = false
 		return n
 	}
 	for _, text := range column {
 		if u, isEpoch := epochUnit(text); isEpoch {
-			n.unit, n.unitGuessed = u, false
+			n.unit = u
+			n.unitGuessed = false
 			break
 		}
 	}

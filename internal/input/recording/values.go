@@ -140,7 +140,8 @@ func isCountName(name string) bool {
 // isCounter reports whether values only grow, apart from rare restarts, like a counter's total.
 func isCounter(values []float64) bool {
 	const minRises, risesPerRestart = 10, 50
-	rises, falls := 0, 0
+	rises := 0
+	falls := 0
 	for i := 1; i < len(values); i++ {
 		switch {
 		case values[i] > values[i-1]:

@@ -53,7 +53,8 @@ func encodedSize(text, value string, next decoder) (size int) {
 		if !found {
 			return 0
 		}
-		value, size = rest, size+n
+		value = rest
+		size = size + n
 	}
 	return size
 }

@@ -108,7 +108,8 @@ func (n namedValue) replace(text string, with func(value string) string) string 
 	var out strings.Builder
 	copied := 0
 	for _, match := range n.name.FindAllStringSubmatchIndex(text, -1) {
-		name, start := text[match[2]:match[3]], match[1]
+		name := text[match[2]:match[3]]
+		start := match[1]
 		if match[2] < copied || likelihoodOf(name) == never {
 			continue
 		}

@@ -68,7 +68,8 @@ func (w *LineWriter) Write(p []byte) (int, error) {
 			break
 		}
 		w.buffer(rest[:end])
-		out, rest = append(w.flushLine(out), rest[end]), rest[end+1:]
+		out = append(w.flushLine(out), rest[end])
+		rest = rest[end+1:]
 	}
 	_, err := w.to.Write(out)
 	return len(p), err
@@ -76,7 +77,8 @@ func (w *LineWriter) Write(p []byte) (int, error) {
 
 func (w *LineWriter) buffer(p []byte) {
 	free := 2*maxLine - len(w.line)
-	w.line, w.truncated = append(w.line, p[:min(len(p), free)]...), w.truncated || len(p) > free
+	w.line = append(w.line, p[:min(len(p), free)]...)
+	w.truncated = w.truncated || len(p) > free
 }
 
 // flushLine appends the pending line, redacted, to out.
@@ -85,7 +87,8 @@ func (w *LineWriter) flushLine(out []byte) []byte {
 	if w.truncated {
 		text = text[:len(text)/2] + " (line truncated)"
 	}
-	w.line, w.truncated = w.line[:0], false
+	w.line = w.line[:0]
+	w.truncated = false
 	return append(out, text...)
 }
 

@@ -104,8 +104,10 @@ func markOf(digits string) byte {
 	if last < 0 {
 		return 0
 	}
-	mark, other := digits[last], '.'+','-digits[last]
-	whole, fraction := digits[:last], digits[last+1:]
+	mark := digits[last]
+	other := '.' + ',' - digits[last]
+	whole := digits[:last]
+	fraction := digits[last+1:]
 	switch {
 	case strings.IndexByte(whole, mark) >= 0: // 1,000,000
 		return other

@@ -74,7 +74,8 @@ func NewTable(from io.Reader) *Table {
 	t := &Table{limit: &limitedReader{from: in}}
 	sample := peekSample(in)
 	if separator, length := separatorLine(sample); length > 0 {
-		t.separator, t.skipped = separator, 1
+		t.separator = separator
+		t.skipped = 1
 		_, _ = in.Discard(length) // cannot fail: already peeked
 	} else {
 		t.separator, t.err = separatorOf(sample)
@@ -83,7 +84,9 @@ func NewTable(from io.Reader) *Table {
 		t.limit.from = &lineReader{from: in, rewrite: trimAfterQuotes}
 	}
 	t.rows = csv.NewReader(t.limit)
-	t.rows.Comma, t.rows.FieldsPerRecord, t.rows.ReuseRecord = t.separator, -1, true
+	t.rows.Comma = t.separator
+	t.rows.FieldsPerRecord = -1
+	t.rows.ReuseRecord = true
 	t.rows.TrimLeadingSpace = t.separator != '\t' // it would trim tabs, too
 	return t
 }
@@ -200,7 +203,9 @@ var (
 // single column. Without either, it returns ErrAmbiguousSeparator.
 func separatorOf(sample string) (rune, error) {
 	var votes [utf8.RuneSelf]int
-	best, oneColumn, firstAmbiguousLine := byte(0), false, 0
+	best := byte(0)
+	oneColumn := false
+	firstAmbiguousLine := 0
 	for i, line := range strings.Split(sample, "\n") {
 		separator, ambiguous := firstSeparator(line)
 		switch {
@@ -240,7 +245,8 @@ func firstSeparator(line string) (separator byte, ambiguous bool) {
 	if at < 0 {
 		return 0, false
 	}
-	cell, end := line, strings.IndexAny(line, separators[1:])
+	cell := line
+	end := strings.IndexAny(line, separators[1:])
 	if end >= 0 {
 		cell = line[:end]
 	}

@@ -203,7 +203,8 @@ func (l *lineReader) Read(p []byte) (int, error) {
 		l.line++
 		l.rest, l.err = l.from.ReadSlice('\n')
 		if errors.Is(l.err, bufio.ErrBufferFull) {
-			l.rest, l.err = nil, &PositionError{Line: l.line, Err: ErrLongLine}
+			l.rest = nil
+			l.err = &PositionError{Line: l.line, Err: ErrLongLine}
 		}
 		if len(l.rest) > 0 {
 			l.rest = l.rewrite(l.rest)

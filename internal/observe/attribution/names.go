@@ -173,7 +173,8 @@ func (n *Names) find(c *decoding.Column, m *mentions) {
 }
 
 func (n *Names) findIn(text string, m *mentions) {
-	lower, span := strings.ToLower(text), n.span()
+	lower := strings.ToLower(text)
+	span := n.span()
 	for rest, found := lower, true; found; {
 		_, rest, found = strings.Cut(rest, n.idStart[:4])
 		if !found {
@@ -202,7 +203,8 @@ func (n *Names) appendFound(seqs []int64, keys []func(string, func(int64)), text
 		find(text, func(content int64) {
 			seq, sent := n.seqOf[content]
 			if n.seqOf == nil {
-				seq, sent = content, true
+				seq = content
+				sent = true
 			}
 			if sent && seq < n.span() {
 				seqs = append(seqs, seq)

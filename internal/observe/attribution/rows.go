@@ -41,7 +41,8 @@ func bytesOf(c *rows.Change) int {
 }
 
 func (k *keptRows) reset() {
-	k.changes, k.bytes = nil, 0
+	k.changes = nil
+	k.bytes = 0
 	clear(k.blind)
 }
 

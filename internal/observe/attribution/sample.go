@@ -20,7 +20,8 @@ type Sample struct {
 func (s *Sample) Add(c *decoding.Change, names *Names) (more bool) {
 	i := slices.IndexFunc(s.writes, func(w validate.TableWrite) bool { return w.Table == c.Table && w.Op == c.Op.String() })
 	if i < 0 {
-		i, s.writes = len(s.writes), append(s.writes, validate.TableWrite{Table: intern(c.Table), Op: c.Op.String()})
+		i = len(s.writes)
+		s.writes = append(s.writes, validate.TableWrite{Table: intern(c.Table), Op: c.Op.String()})
 	}
 	w := &s.writes[i]
 	for k := range c.New {

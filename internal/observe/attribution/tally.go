@@ -31,7 +31,8 @@ type Tally struct {
 // NewTally returns an empty tally. start is when the set-up of the database began.
 func NewTally(rules *rows.Rules, names *Names, start time.Time) *Tally {
 	t := &Tally{Tally: writes.NewTally(rules, names.order), names: names, written: map[string]time.Time{}}
-	t.Start, t.End = start, start
+	t.Start = start
+	t.End = start
 	return t
 }
 
@@ -56,7 +57,8 @@ func (t *Tally) Add(tx *Transaction, at time.Time, counts bool) {
 			if t.Named[content] == nil {
 				t.Named[content] = &writes.Span{First: at}
 			}
-			t.Named[content].Last, t.lastNamed = at, time.Now()
+			t.Named[content].Last = at
+			t.lastNamed = time.Now()
 		}
 	}
 	t.Bytes += tx.rows.bytes
@@ -64,7 +66,8 @@ func (t *Tally) Add(tx *Transaction, at time.Time, counts bool) {
 		t.Largest = t.largestTable(tx)
 	}
 	if t.Overflow = t.Overflow || tx.overflow || t.Bytes > writes.MaxBytes; t.Overflow {
-		t.Changes, t.Bytes = nil, 0
+		t.Changes = nil
+		t.Bytes = 0
 		return
 	}
 	owner := int64(rows.Unowned)
@@ -76,7 +79,9 @@ func (t *Tally) Add(tx *Transaction, at time.Time, counts bool) {
 		if !named[c.Owner] {
 			c.Owner = owner
 		}
-		c.Owner, c.Commit, c.InBatch = t.Order.Content(c.Owner), t.commits, len(named) > 1
+		c.Owner = t.Order.Content(c.Owner)
+		c.Commit = t.commits
+		c.InBatch = len(named) > 1
 		t.add(&c, at)
 	}
 	maps.Copy(t.Blind, tx.rows.blind)
@@ -100,7 +105,8 @@ func (t *Tally) add(c *keptChange, at time.Time) {
 		t.written[name] = time.Now()
 	}
 	c.Bookkeeping = len(c.written) == 0 && (c.Owner == rows.Unowned || !c.setsTime)
-	t.Changes, t.End = append(t.Changes, c.Change), at
+	t.Changes = append(t.Changes, c.Change)
+	t.End = at
 }
 
 // Describe adds the columns and keys of the tables.
@@ -119,8 +125,10 @@ func (t *Tally) Describe(tables map[string]decoding.Table) {
 // been empty since the given time, after it got this many messages. The last call must come just
 // before the service is stopped.
 func (t *Tally) Settled(drained time.Time, messages int64) bool {
-	now, quietTime := time.Now(), t.QuietTime()
-	t.Busy, t.Quiet = nil, time.Hour
+	now := time.Now()
+	quietTime := t.QuietTime()
+	t.Busy = nil
+	t.Quiet = time.Hour
 	for name, at := range t.written {
 		t.Quiet = min(t.Quiet, now.Sub(at))
 		if now.Sub(at) < quietTime {

@@ -45,7 +45,10 @@ func NewTransaction(names *Names) *Transaction {
 
 // Reset empties the transaction.
 func (t *Transaction) Reset() {
-	t.writes, t.fresh, t.kept, t.overflow = map[write]bool{}, map[int64]bool{}, map[int64]bool{}, false
+	t.writes = map[write]bool{}
+	t.fresh = map[int64]bool{}
+	t.kept = map[int64]bool{}
+	t.overflow = false
 	t.ofOrders = nil
 	clear(t.inserts)
 	if t.rows != nil {
@@ -77,9 +80,11 @@ func (t *Transaction) Add(c *decoding.Change) {
 		t.names.find(&c.Old[i], &kept)
 	}
 	t.ofOrders = append(append(t.ofOrders, fresh.byOrder...), kept.byOrder...)
-	named, into := fresh.best(), t.fresh
+	named := fresh.best()
+	into := t.fresh
 	if len(named) == 0 {
-		named, into = kept.best(), t.kept
+		named = kept.best()
+		into = t.kept
 	}
 	for _, seq := range named {
 		into[seq] = true

@@ -30,7 +30,8 @@ func (o *Observer) Reconcile(outcome *lifecycle.Outcome, truth *account.Truth) {
 	if o.gap.Load() != nil {
 		return
 	}
-	e, pairing := o.evidence(outcome), o.cfg.Pairing
+	e := o.evidence(outcome)
+	pairing := o.cfg.Pairing
 	if pairing != nil && pairing.Lock != nil {
 		pairing.Lock.Lock()
 		defer pairing.Lock.Unlock()
@@ -91,7 +92,8 @@ func (o *Observer) evidence(outcome *lifecycle.Outcome) writes.Evidence {
 		e.Turns = o.wiring.Turns()
 	}
 	if p := o.cfg.Pairing; p != nil {
-		e.References, e.IsSteady = p.References, p.IsSteady
+		e.References = p.References
+		e.IsSteady = p.IsSteady
 	}
 	return e
 }

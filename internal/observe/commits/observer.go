@@ -110,7 +110,8 @@ func Open(ctx context.Context, c Config) (*Observer, error) {
 
 // Wire connects the observer to the run.
 func (o *Observer) Wire(w Wiring) {
-	o.wiring, o.log = w, attribution.NewLog(&o.rules)
+	o.wiring = w
+	o.log = attribution.NewLog(&o.rules)
 	o.log.TypeOf = w.TypeOf
 	o.written = map[string]bool{}
 	o.names = attribution.NewNames(o.cfg.Run, o.cfg.Keys, w.Messages.Span, o.cfg.Pairing.Contents())
@@ -173,7 +174,8 @@ func (h handler) Commit(c decoding.Commit) {
 		}
 	}
 	h.mu.Unlock()
-	shape, messages := h.tx.Shape(), h.tx.Messages()
+	shape := h.tx.Shape()
+	messages := h.tx.Messages()
 	if c.Asynchronous && counts && len(messages) > 0 {
 		h.asynchronous.Store(true)
 	}

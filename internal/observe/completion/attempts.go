@@ -36,7 +36,8 @@ func (a *attempts) retry(last *delivery, at time.Duration) {
 	if last.handedBack == 0 || last.failures >= maxRetries {
 		return
 	}
-	held, wait := last.handedBack-last.delivered, at-last.handedBack
+	held := last.handedBack - last.delivered
+	wait := at - last.handedBack
 	a.failed.Record(held)
 	if last.failures == len(a.retries) {
 		a.retries = append(a.retries, result.ServiceRetry{MinHeldSeconds: held.Seconds(), MinWaitSeconds: wait.Seconds()})

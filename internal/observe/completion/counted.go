@@ -75,7 +75,8 @@ func (c *Counted) poll(ctx context.Context) error {
 		c.cfg.Observer.Delivered(event.Delivered{Seq: event.Unnamed, Attempt: 2, Redelivered: true, At: at})
 	}
 	if counts := c.cfg.Counts(); counts.Applied+counts.Parked > c.finished {
-		c.finished, c.idleFrom = counts.Applied+counts.Parked, c.sum.Repeated
+		c.finished = counts.Applied + counts.Parked
+		c.idleFrom = c.sum.Repeated
 	}
 	c.polledAt = now
 	return nil

@@ -78,7 +78,8 @@ func NewEffects(cfg EffectsConfig) *Effects {
 	if len(cfg.Counters) == 0 {
 		return nil
 	}
-	e, done := &Effects{cfg: cfg}, &cfg.Profile.Service.Done
+	e := &Effects{cfg: cfg}
+	done := &cfg.Profile.Service.Done
 	for _, name := range profile.Sources {
 		if c := cfg.Counters[name]; c != nil {
 			leads := name == profile.SourceCommand || !done.Configured()
@@ -170,14 +171,16 @@ func (e *Effects) awaits(start time.Time) bool {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	return slices.ContainsFunc(e.sources, func(s *source) bool {
-		fewest, most := math.MaxInt, 1
+		fewest := math.MaxInt
+		most := 1
 		isExempt := s.evidence.ExemptTypes(e.cfg.TypeOf, e.handledMessages())
 		for seq := range e.handledMessages() {
 			if isExempt(seq) {
 				continue
 			}
 			n := s.evidence.Number(s.Count(seq))
-			fewest, most = min(fewest, n), max(most, n)
+			fewest = min(fewest, n)
+			most = max(most, n)
 		}
 		due := s.evidence.PerMessage > 0 && e.cfg.Profile.Expect.WithoutEffect == nil
 		stalled := min(time.Since(start), time.Since(s.changedAt)) >= result.StallTime

@@ -96,7 +96,8 @@ func (e *Events) receive() (rows []Row) {
 				e.Close()
 				return rows
 			}
-			rows, tag = e.record(rows, batch), batch[len(batch)-1].Tag
+			rows = e.record(rows, batch)
+			tag = batch[len(batch)-1].Tag
 		default:
 			if tag > 0 {
 				_ = e.consumer.Ack(tag, true) // the next poll detects a lost connection
@@ -111,7 +112,8 @@ func (e *Events) receive() (rows []Row) {
 func (e *Events) drain(ctx context.Context) (rows []Row, err error) {
 	lastEvent := time.Now()
 	for quiet := 0; quiet < quietPolls; quiet++ {
-		readBefore, ready := e.read, 0
+		readBefore := e.read
+		ready := 0
 		polled, err := e.Poll(ctx, false)
 		rows = append(rows, polled...)
 		if err == nil {

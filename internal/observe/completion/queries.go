@@ -66,7 +66,8 @@ func (q *Queries) Poll(ctx context.Context, last bool) ([]Row, error) {
 	defer cancel()
 	q.polls++
 	var rows []Row
-	match, span := q.matcher(), int64(0)
+	match := q.matcher()
+	span := int64(0)
 	err := q.inReadOnlyTx(ctx, func(tx pgx.Tx) error {
 		return q.eachHandled(ctx, tx, q.since(last || q.polls%deepEvery == 0), func(key string, at time.Time) {
 			if span == 0 { // read after the query has started, so that it covers every row of the snapshot
@@ -146,7 +147,8 @@ func (q *Queries) checkTimes(rows []Row, now time.Time) {
 		}
 		switch {
 		case q.timeError != 0:
-			rows[i].At, q.newest = time.Time{}, time.Time{}
+			rows[i].At = time.Time{}
+			q.newest = time.Time{}
 		case at.After(now): // a future time would hide the rows until then
 			q.newest = now
 		case at.After(q.newest):
@@ -158,7 +160,8 @@ func (q *Queries) checkTimes(rows []Row, now time.Time) {
 // Audit implements Done.
 func (q *Queries) Audit(ctx context.Context, truth *account.Truth) error {
 	err := q.AwaitTransactions(ctx)
-	anyOfRun, others := false, false
+	anyOfRun := false
+	others := false
 	if err == nil {
 		others, err = q.readEffects(ctx, truth.Span(), func(seq, n int64, noEffect bool) {
 			anyOfRun = anyOfRun || seq != envelope.NoSeq
@@ -194,7 +197,8 @@ func (q *Queries) keyHint() string {
 // be recent.
 func (q *Queries) readEffects(ctx context.Context, span int64, each func(seq, n int64, noEffect bool)) (others bool, err error) {
 	var rows, effects perMessage
-	match, recent := q.matcher(), q.Started.Add(-maxSkew)
+	match := q.matcher()
+	recent := q.Started.Add(-maxSkew)
 	err = q.inReadOnlyTx(ctx, func(tx pgx.Tx) error {
 		err := q.eachHandled(ctx, tx, q.earliest(), func(key string, at time.Time) {
 			if seq := match(key); !q.Shared || at.After(recent) || seq >= 0 && seq < span {
@@ -264,7 +268,8 @@ func (q *Queries) Report(o *lifecycle.Outcome, res *result.Result, f *validate.F
 // offsetText explains implausible row times. All time zones differ by multiples of 15 minutes.
 func offsetText(offset time.Duration) result.Finding {
 	const zoneStep, tolerance = 15 * time.Minute, 2 * time.Minute
-	direction, size := "ahead of", offset.Abs()
+	direction := "ahead of"
+	size := offset.Abs()
 	if offset < 0 {
 		direction = "behind"
 	}

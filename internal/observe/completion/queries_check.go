@@ -103,7 +103,8 @@ func (q *Queries) CheckNoRunKeys(ctx context.Context) error {
 	}
 	ctx, cancel := context.WithTimeout(ctx, checkTimeout)
 	defer cancel()
-	match, used := q.Key.Matcher(q.Run), ""
+	match := q.Key.Matcher(q.Run)
+	used := ""
 	note := func(key string) {
 		if used == "" && match(key) != envelope.NoSeq {
 			used = key

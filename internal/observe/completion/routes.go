@@ -47,7 +47,8 @@ func (r *routes) recordDelivery(seq int64, queue string, redelivered bool) deliv
 	if r.isRetryQueue(queue) {
 		return onwardDelivery
 	}
-	bit, deliveredBy := r.bit(queue), r.deliveredBy.At(seq)
+	bit := r.bit(queue)
+	deliveredBy := r.deliveredBy.At(seq)
 	switch {
 	case deliveredBy == 0:
 		r.inputs |= bit

@@ -46,7 +46,8 @@ func (w *Watcher) timeOf(s *observation, m *message) (at time.Duration, end stri
 	if at, ok := w.commitTime(s, m); ok {
 		return at, result.EndCommit
 	}
-	ack, onWire := m.settled, m.attempt > 0 && w.seesDeliveries()
+	ack := m.settled
+	onWire := m.attempt > 0 && w.seesDeliveries()
 	if m.held { // the row was seen before the ack
 		ack = s.seen
 	}

@@ -51,10 +51,12 @@ func (u *Unchecked) sample(at time.Duration, depths *ledger.QueueDepths) int64 {
 // so at least one message is assumed to be unacked until the queues have been idle for
 // StatisticsLag. Only one goroutine may call it, and not concurrently with Report.
 func (u *Unchecked) SetDepths(at time.Duration, depths ledger.QueueDepths) {
-	n, c := depths.Waiting(), u.Ledger.Counts()
+	n := depths.Waiting()
+	c := u.Ledger.Counts()
 	confirmed := c.Confirmed - c.Repeated
 	if n > 0 || confirmed != u.confirmed {
-		u.lastActivity, u.confirmed = at, confirmed
+		u.lastActivity = at
+		u.confirmed = confirmed
 	}
 	if at-u.lastActivity < StatisticsLag {
 		depths.Held = max(depths.Held, 1)

@@ -58,7 +58,8 @@ func (w *Watcher) poll(ctx context.Context, last bool) {
 	if !fromCommit && len(rows) > 0 {
 		w.catchUp(ctx)
 	}
-	w.pollSucceeded, w.firstErr = w.pollSucceeded || err == nil, cmp.Or(w.firstErr, err)
+	w.pollSucceeded = w.pollSucceeded || err == nil
+	w.firstErr = cmp.Or(w.firstErr, err)
 	for _, r := range rows {
 		w.sight(r, fromCommit)
 	}
@@ -72,7 +73,8 @@ func (w *Watcher) poll(ctx context.Context, last bool) {
 		w.polledAt = time.Time{}
 	}
 	w.updateAges(w.cfg.Base.Offset(start))
-	w.endedBeforePoll, w.endedSincePoll = w.endedSincePoll, 0
+	w.endedBeforePoll = w.endedSincePoll
+	w.endedSincePoll = 0
 }
 
 // ended records the age at which a message ended, as precise as ledger.History has it.
@@ -111,7 +113,9 @@ func (w *Watcher) sighted() []int64 {
 func (w *Watcher) handled(seq int64, last bool) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	s, m, now := w.observations[seq], w.unresolved[seq], w.cfg.Base.Now()
+	s := w.observations[seq]
+	m := w.unresolved[seq]
+	now := w.cfg.Base.Now()
 	if s == nil || w.postponed(s, m, now, last) {
 		return
 	}

@@ -98,7 +98,8 @@ func (w *Watcher) Observe(e *wiretap.Event) {
 }
 
 func (w *Watcher) translate(e *wiretap.Event) {
-	m, at := w.unresolved[e.Seq], w.cfg.Base.Offset(e.At)
+	m := w.unresolved[e.Seq]
+	at := w.cfg.Base.Offset(e.At)
 	if m == nil {
 		m = &message{} // a copy of a resolved message, which is only counted
 	}
@@ -185,7 +186,8 @@ func (m *message) endDelivery(e *wiretap.Event, at time.Duration) {
 		m.handedBack = at
 	}
 	if m.acked == 0 && (e.Kind == wiretap.Acked || e.AutoAck) {
-		m.acked, m.autoAcked = at, e.Kind != wiretap.Acked
+		m.acked = at
+		m.autoAcked = e.Kind != wiretap.Acked
 	}
 }
 
@@ -208,7 +210,8 @@ func (w *Watcher) markLeftQueues(seq int64, m *message) {
 
 func (w *Watcher) published(e *wiretap.Event, m *message, at time.Duration) {
 	if m.attempt > 0 && !m.retried {
-		m.copied, m.handedBack = true, at
+		m.copied = true
+		m.handedBack = at
 		if !m.held { // the service acked the message before publishing the copy
 			w.markLeftQueues(e.Seq, m)
 		}

@@ -34,7 +34,10 @@ func deliver(t *diagnosis.History, e *wiretap.Event, queue diagnosis.PlaceID, re
 	} else if t.Held < maxCount {
 		t.Held++
 	}
-	t.Flags, t.Queue, t.Copy, t.Route = next, queue, diagnosis.NoCopy, 0
+	t.Flags = next
+	t.Queue = queue
+	t.Copy = diagnosis.NoCopy
+	t.Route = 0
 }
 
 // settle ends a delivery. stopping is set if the run is stopping the service.
@@ -65,7 +68,8 @@ func settle(t *diagnosis.History, e *wiretap.Event, stopping bool) {
 // publish tracks a copy from its publish to the broker's response.
 func publish(t *diagnosis.History, e *wiretap.Event, route diagnosis.PlaceID) {
 	if e.Kind == wiretap.Published {
-		t.Copy, t.Route = diagnosis.CopyUnconfirmed, route
+		t.Copy = diagnosis.CopyUnconfirmed
+		t.Route = route
 		if e.Transacted {
 			t.Copy = diagnosis.CopyConfirmed
 		} else if t.Has(diagnosis.Acked) && t.Held == 0 {
@@ -101,7 +105,8 @@ func (l loops) add(seq int64, at time.Time) {
 		}
 		entry.First = at
 	}
-	entry.Requeues, entry.Last = entry.Requeues+1, at
+	entry.Requeues = entry.Requeues + 1
+	entry.Last = at
 	l[seq] = entry
 }
 

@@ -69,11 +69,15 @@ func (qs *queues) consumerChanged(e *wiretap.Event) {
 			q.Counts.Prefetch = e.Prefetch
 		}
 		q.consumers++
-		q.consumed, q.prefetch, q.lastChannel, q.cancel = true, e.Prefetch, channelOf(e), cancellation{}
+		q.consumed = true
+		q.prefetch = e.Prefetch
+		q.lastChannel = channelOf(e)
+		q.cancel = cancellation{}
 	case wiretap.PrefetchChanged:
 		q.prefetch = e.Prefetch
 	default:
-		q.consumers, q.cancel.at = max(0, q.consumers-1), e.At
+		q.consumers = max(0, q.consumers-1)
+		q.cancel.at = e.At
 		if q.consumers == 0 && q.ID == 0 && len(qs.byName) > maxQueues/2 {
 			delete(qs.byName, e.Queue)
 		}
@@ -132,7 +136,8 @@ func (qs *queues) delivered(e *wiretap.Event) *queue {
 
 func (qs *queues) settled(e *wiretap.Event) {
 	q := qs.register(e.Queue)
-	q.held, q.lastActivity = max(0, q.held-1), e.At
+	q.held = max(0, q.held-1)
+	q.lastActivity = e.At
 	switch {
 	case e.Kind == wiretap.Released:
 		q.Counts.Released++
@@ -149,7 +154,8 @@ func (qs *queues) settled(e *wiretap.Event) {
 
 func (qs *queues) revoked(e *wiretap.Event) {
 	q := qs.register(e.Queue)
-	q.RevokedAfter, q.TimeoutNamed = max(q.RevokedAfter, e.At.Sub(e.DeliveredAt)), q.TimeoutNamed || e.Text != ""
+	q.RevokedAfter = max(q.RevokedAfter, e.At.Sub(e.DeliveredAt))
+	q.TimeoutNamed = q.TimeoutNamed || e.Text != ""
 }
 
 // stalled reports whether the consumers have been idle for the longest time that they took to
@@ -166,7 +172,8 @@ func (q *queue) state(now time.Time, grace time.Duration) (s diagnosis.QueueStat
 		s.FullPrefetch = q.prefetch
 	}
 	if q.consumed && q.consumers == 0 && now.Sub(q.cancel.at) >= grace {
-		s.AbandonedFor, s.Reason = now.Sub(q.cancel.at), q.cancel.reason
+		s.AbandonedFor = now.Sub(q.cancel.at)
+		s.Reason = q.cancel.reason
 	}
 	return s
 }

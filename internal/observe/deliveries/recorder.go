@@ -98,7 +98,8 @@ func (r *Recorder) Observe(e *wiretap.Event) {
 
 func (r *Recorder) addRefusal(e *wiretap.Event) {
 	if r.refused.Count == 0 {
-		r.refused.Code, r.refused.Text = e.Code, e.Text
+		r.refused.Code = e.Code
+		r.refused.Text = e.Text
 	}
 	r.refused.Count++
 	r.refused.Several = r.refused.Several || e.Text != r.refused.Text
@@ -203,7 +204,9 @@ func (r *Recorder) Summary() *result.UserService {
 	if !r.sawAllTraffic() {
 		return s
 	}
-	s.Connections, s.Consumers, s.Publishes = countIf(true, r.connections), []result.ServiceConsumer{}, []result.ServicePublishes{}
+	s.Connections = countIf(true, r.connections)
+	s.Consumers = []result.ServiceConsumer{}
+	s.Publishes = []result.ServicePublishes{}
 	s.DeliveriesWithoutID = r.withoutID
 	for _, q := range r.queues.used {
 		s.Consumers = append(s.Consumers, q.Counts)

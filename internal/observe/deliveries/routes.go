@@ -29,7 +29,9 @@ func (rs *routes) count(e *wiretap.Event) *route {
 	switch e.Kind {
 	case wiretap.Published:
 		r.published++
-		r.confirming, r.mandatory, r.NotMandatory = r.confirming || e.Confirming, r.mandatory || e.Mandatory, r.NotMandatory || !e.Mandatory
+		r.confirming = r.confirming || e.Confirming
+		r.mandatory = r.mandatory || e.Mandatory
+		r.NotMandatory = r.NotMandatory || !e.Mandatory
 		r.expiring = r.expiring || e.Expiration > 0
 		r.lastChannel = channelOf(e)
 	case wiretap.Confirmed:

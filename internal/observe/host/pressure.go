@@ -72,7 +72,8 @@ func histogramOf(s metrics.Sample) metrics.Float64Histogram {
 
 // since returns the pressure between two readings.
 func (t *totals) since(before *totals, span time.Duration) validate.Pressure {
-	gcPauses, waits := difference(&t.pauses, &before.pauses), difference(&t.goroutineWaits, &before.goroutineWaits)
+	gcPauses := difference(&t.pauses, &before.pauses)
+	waits := difference(&t.goroutineWaits, &before.goroutineWaits)
 	return validate.Pressure{
 		Span: span, CPUs: runtime.NumCPU(), GOMAXPROCS: runtime.GOMAXPROCS(0), CPU: t.cpu - before.cpu,
 		Pauses: valueCount(&gcPauses), PauseP99: quantile(&gcPauses, 0.99), PauseMax: quantile(&gcPauses, 1), GoroutineWaitP99: quantile(&waits, 0.99),
@@ -84,7 +85,8 @@ func (t *totals) since(before *totals, span time.Duration) validate.Pressure {
 // since returns the wait between two readings, or nil if a reading is unknown or no thread ran. The
 // total can be negative, and is then discarded, because an exited thread drops out of the sums.
 func (s schedStats) since(before schedStats) *validate.ThreadWait {
-	total, runs := s.waited-before.waited, s.runs-before.runs
+	total := s.waited - before.waited
+	runs := s.runs - before.runs
 	if !s.known || !before.known || total < 0 || runs <= 0 {
 		return nil
 	}
@@ -105,7 +107,8 @@ func difference(now, before *metrics.Float64Histogram) metrics.Float64Histogram 
 // bucket, it uses twice the lower edge.
 func quantile(h *metrics.Float64Histogram, q float64) time.Duration {
 	total := valueCount(h)
-	rank, seen := max(1, uint64(math.Ceil(float64(total)*q))), uint64(0)
+	rank := max(1, uint64(math.Ceil(float64(total)*q)))
+	seen := uint64(0)
 	for i, n := range h.Counts {
 		seen += n
 		if n > 0 && seen >= min(rank, total) {

@@ -80,12 +80,15 @@ func (u *Usage) CPU() time.Duration { return cpuTime() - u.start.cpu }
 // Report implements lifecycle.Part. It writes the CPU time, memory and scheduling delays into the
 // result, and records a finding for each exceeded limit.
 func (u *Usage) Report(o *lifecycle.Outcome, res *result.Result, f *validate.Findings) {
-	now, p := readTotals(), &res.Process
+	now := readTotals()
+	p := &res.Process
 	cpu := now.cpu - u.start.cpu
 	if u.ChildrenCPU != nil {
 		cpu += u.ChildrenCPU()
 	}
-	p.CPUSeconds, p.MaxRSSBytes, p.GCPauseMaxSeconds = result.Seconds(cpu), maxRSS(), result.Seconds(quantile(&now.pauses, 1))
+	p.CPUSeconds = result.Seconds(cpu)
+	p.MaxRSSBytes = maxRSS()
+	p.GCPauseMaxSeconds = result.Seconds(quantile(&now.pauses, 1))
 	if offered := float64(o.Account.Offered); offered > 0 {
 		p.CPUMicrosecondsPerMessage = result.Number(float64(cpu.Microseconds()) / offered)
 		if u.ChildrenCPU == nil {

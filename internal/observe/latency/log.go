@@ -94,7 +94,8 @@ func (s *Set) OpenLogs(dir string, start time.Time) (*Logs, error) {
 // Rotate writes the samples since the last call as an interval that ends at now, an offset on the
 // run's clock. Call it every few seconds. It tries all files and joins their errors.
 func (l *Logs) Rotate(now time.Duration) error {
-	from, to := l.start.Add(l.rotatedAt), l.start.Add(now)
+	from := l.start.Add(l.rotatedAt)
+	to := l.start.Add(now)
 	l.rotatedAt = now
 	var err error
 	all := l.set.All()

@@ -31,7 +31,9 @@ func ReadLog(name string, from io.Reader) (*Recorder, error) {
 // Intervals are decoded sparsely. With the library's own reader, which expands every count, a day
 // of logs takes minutes.
 func ReadIntervals(name string, from io.Reader, qs []float64, visit func(end time.Duration, quantiles []time.Duration)) (*Recorder, error) {
-	r, sum, origin := NewRecorder(name), newHistogram(), math.NaN()
+	r := NewRecorder(name)
+	sum := newHistogram()
+	origin := math.NaN()
 	lines := bufio.NewReader(from)
 	for {
 		line, err := lines.ReadString('\n')

@@ -76,7 +76,8 @@ func newRecorder(name string, mu *sync.Mutex) *Recorder {
 
 // newRecordersWithOneLock returns recorders that share one mutex, because one event updates them all.
 func newRecordersWithOneLock(names ...string) (*sync.Mutex, []*Recorder) {
-	mu, all := newMutex(), make([]*Recorder, len(names))
+	mu := newMutex()
+	all := make([]*Recorder, len(names))
 	for i, name := range names {
 		all[i] = newRecorder(name, mu)
 	}
@@ -230,7 +231,8 @@ func (w *Window) Next(quantiles ...float64) []time.Duration {
 		return nil
 	}
 	out := make([]time.Duration, len(quantiles))
-	i, seen := 0, w.fresh[0]
+	i := 0
+	seen := w.fresh[0]
 	for k, q := range quantiles {
 		for rank := min(total, max(1, int64(q*float64(total)+0.5))); seen < rank; seen += w.fresh[i] {
 			i++

@@ -71,10 +71,14 @@ func (r *Recorder) Recent(qs ...float64) []time.Duration {
 func (r *Recorder) Buckets(bounds []time.Duration) (cumulative []uint64, count uint64, sum time.Duration) {
 	r.lockAndFlush()
 	defer r.mu.Unlock()
-	counts, from, total := r.total.Counts, 0, 0.0
+	counts := r.total.Counts
+	from := 0
+	total := 0.0
 	add := func(to int) {
 		n, sum := countAndSum(counts[from:to], from)
-		count, total, from = count+n, total+sum, to
+		count = count + n
+		total = total + sum
+		from = to
 	}
 	for _, bound := range bounds {
 		add(min(len(counts), indexOf(bound)+1))
@@ -122,7 +126,9 @@ func (r *Recorder) PartMeans(n int) []time.Duration {
 		return nil
 	}
 	out := make([]time.Duration, n)
-	part, size, sum := 0, float64(total)/float64(n), 0.0
+	part := 0
+	size := float64(total) / float64(n)
+	sum := 0.0
 	room := size
 	for _, bucket := range samples.Distribution() {
 		value := float64(bucket.From+bucket.To) / 2
@@ -133,7 +139,9 @@ func (r *Recorder) PartMeans(n int) []time.Duration {
 			room -= taken
 			if room <= size*1e-9 { // the part is full, within rounding error
 				out[part] = time.Duration(sum / size)
-				part, room, sum = part+1, size, 0
+				part = part + 1
+				room = size
+				sum = 0
 			}
 		}
 	}

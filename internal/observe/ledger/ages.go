@@ -62,7 +62,8 @@ func (l *Ledger) scan(now, goneBefore time.Duration) pageSummary {
 	l.scanMu.Lock()
 	defer l.scanMu.Unlock()
 	l.mu.Lock()
-	reopened, pages := l.reopened, l.table()
+	reopened := l.reopened
+	pages := l.table()
 	l.reopened = nil
 	l.mu.Unlock()
 	l.activate(reopened...)

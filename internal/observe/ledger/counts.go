@@ -68,7 +68,9 @@ func (l *Ledger) Counts() Counts {
 	for i := range c.handled {
 		out.Handled[i] = c.handled[i].Load()
 	}
-	out.Applied, out.Refused, out.Duplicates = out.Handled[event.Applied], out.Handled[event.Refused], out.Handled[event.Duplicate]
+	out.Applied = out.Handled[event.Applied]
+	out.Refused = out.Handled[event.Refused]
+	out.Duplicates = out.Handled[event.Duplicate]
 	for i := range c.copies {
 		out.Copies[i] = c.copies[i].Load()
 	}

@@ -58,7 +58,8 @@ func (v *View) distribute(d *QueueDepths) {
 		v.InTier[name] = take(counted)
 		v.RetryDebt += v.InTier[name]
 	}
-	v.Held, v.Retry = take(d.Held), UnknownAge
+	v.Held = take(d.Held)
+	v.Retry = UnknownAge
 }
 
 // Keep keeps at most n messages in the backlog, and marks the others done. It is for consumers that

@@ -53,7 +53,8 @@ func (h *History) end(due, at time.Duration) *slot {
 	}
 	h.longestSojourn = max(h.longestSojourn, at-due)
 	s := &h.slots[at/h.width]
-	s.earliestDue, s.longest = min(s.earliestDue, due), max(s.longest, at-due)
+	s.earliestDue = min(s.earliestDue, due)
+	s.longest = max(s.longest, at-due)
 	s.ended++
 	return s
 }
@@ -67,7 +68,8 @@ func (h *History) widen() {
 		}
 		h.slots[i/2] = s
 	}
-	h.slots, h.width = h.slots[:(len(h.slots)+1)/2], 2*h.width
+	h.slots = h.slots[:(len(h.slots)+1)/2]
+	h.width = 2 * h.width
 }
 
 // Age returns the age of the oldest unsettled message at the given time, excluding messages that
@@ -104,7 +106,8 @@ func (h *History) LongestEnded(from, until time.Duration) (longest time.Duration
 // Count returns how many messages finished in [from, until), and how many of those were done.
 func (h *History) Count(from, until time.Duration) (ended, done int64) {
 	for _, s := range h.between(from, until) {
-		ended, done = ended+int64(s.ended), done+int64(s.done)
+		ended = ended + int64(s.ended)
+		done = done + int64(s.done)
 	}
 	return ended, done
 }

@@ -198,7 +198,8 @@ func (l *Ledger) Republished(outcome broker.Outcome, _ time.Duration) {
 
 // finish records the final result of a message and counts its retries, once.
 func (l *Ledger) finish(seq int64, attempt int, reported reportedResult, at time.Duration) {
-	retries, first := 0, false
+	retries := 0
+	first := false
 	l.update(seq, func(r *record) {
 		if r.place != unseen && r.place != finished {
 			l.recordEnded(at - r.scheduled)

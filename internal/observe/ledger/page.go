@@ -173,7 +173,8 @@ func (p *page) summary(now, goneBefore time.Duration) (s pageSummary, done bool)
 		return emptySummary(), true
 	}
 	if p.dirty || now >= p.cached.nextReadyAt || p.cached.readySince < goneBefore {
-		p.cached, p.dirty = p.summarise(now, goneBefore), false
+		p.cached = p.summarise(now, goneBefore)
+		p.dirty = false
 	}
 	return p.cached, false
 }
@@ -206,7 +207,8 @@ func (s *pageSummary) add(r *record, now, goneBefore time.Duration) {
 		s.pending++
 	case ready:
 		s.backlog++
-		s.oldestEntered, s.readySince = min(s.oldestEntered, r.entered), min(s.readySince, r.readyAt)
+		s.oldestEntered = min(s.oldestEntered, r.entered)
+		s.readySince = min(s.readySince, r.readyAt)
 	case held:
 		s.held++
 	case inTier:
@@ -238,6 +240,7 @@ func (s *pageSummary) merge(o pageSummary) {
 	s.held += o.held
 	for i, other := range o.tiers {
 		t := s.tier(i)
-		t.count, t.oldest = t.count+other.count, min(t.oldest, other.oldest)
+		t.count = t.count + other.count
+		t.oldest = min(t.oldest, other.oldest)
 	}
 }

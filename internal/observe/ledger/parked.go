@@ -43,7 +43,8 @@ func (q *parkingQueue) redrive(seq int64) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	if q.present == nil {
-		q.present, q.redriven = map[int64]int{}, map[int64]int{}
+		q.present = map[int64]int{}
+		q.redriven = map[int64]int{}
 		for _, p := range q.parked {
 			q.present[p.seq]++
 		}

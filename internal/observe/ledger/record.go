@@ -70,7 +70,8 @@ func (r *record) set(m marks, on bool) {
 func (r *record) arrive(scheduled time.Duration) {
 	r.scheduled = scheduled
 	if r.place == unseen {
-		r.place, r.entered = pending, scheduled
+		r.place = pending
+		r.entered = scheduled
 	}
 }
 
@@ -93,7 +94,9 @@ func (r *record) settle(e *event.Settled) {
 	r.set(lastPublish, e.Final)
 	switch {
 	case r.place == pending && e.Outcome == broker.Confirmed:
-		r.place, r.entered, r.readyAt = ready, e.Sent, e.At
+		r.place = ready
+		r.entered = e.Sent
+		r.readyAt = e.At
 	case r.place == pending && e.Final:
 		r.place = finished
 	}
@@ -121,7 +124,10 @@ func (r *record) retry(tier uint16, attempt int, at, readyAt time.Duration) {
 	if r.reportedResult != reportedNone || int(r.attempt) > attempt {
 		return
 	}
-	r.place, r.tier, r.entered, r.readyAt = inTier, tier, at, readyAt
+	r.place = inTier
+	r.tier = tier
+	r.entered = at
+	r.readyAt = readyAt
 }
 
 // ackEarly records that a held message was acked early, so the broker will not redeliver it.
@@ -136,9 +142,12 @@ func (r *record) release(at time.Duration) {
 	case r.has(ackedEarly) && r.has(lastPublish):
 		r.place = finished
 	case r.has(ackedEarly):
-		r.place, r.entered, r.attempt = pending, r.scheduled, 0
+		r.place = pending
+		r.entered = r.scheduled
+		r.attempt = 0
 	default:
-		r.place, r.readyAt = ready, at
+		r.place = ready
+		r.readyAt = at
 	}
 }
 
@@ -159,7 +168,8 @@ func (r *record) finish(attempt int, reported reportedResult) (retries int, firs
 	if r.reportedResult != reportedNone {
 		return 0, false
 	}
-	r.reportedResult, r.place = reported, finished
+	r.reportedResult = reported
+	r.place = finished
 	r.set(awaitingResult, false)
 	r.attempt = uint8(min(max(attempt, int(r.attempt)), 255))
 	first = !r.has(retriesCounted)
@@ -173,8 +183,12 @@ func (r *record) redrive(at time.Duration) {
 	if r.reportedResult == reportedDone {
 		return
 	}
-	r.reportedResult, r.place, r.attempt = reportedNone, ready, 0
-	r.scheduled, r.entered, r.readyAt = at, at, at
+	r.reportedResult = reportedNone
+	r.place = ready
+	r.attempt = 0
+	r.scheduled = at
+	r.entered = at
+	r.readyAt = at
 }
 
 // closed reports whether no more events are expected: the producer is done with the message, and it

@@ -66,7 +66,8 @@ func (v *View) addUnreported(p *PollState, d *QueueDepths) {
 	}
 	v.Held += take(d.Held, v.Held)
 	v.Backlog += take(d.Ready, v.Backlog)
-	v.Retry, v.Unsettled = UnknownAge, max(v.Unsettled, p.Ended)
+	v.Retry = UnknownAge
+	v.Unsettled = max(v.Unsettled, p.Ended)
 	if v.RetryDebt > 0 {
 		v.Unsettled = max(v.Unsettled, p.Copied)
 	}
@@ -82,7 +83,8 @@ func (l *Ledger) Enqueued(seq int64, enqueued bool) {
 		case enqueued:
 			r.outcome = broker.Confirmed
 		case r.outcome == broker.Confirmed:
-			r.outcome, r.place = broker.Unknown, finished
+			r.outcome = broker.Unknown
+			r.place = finished
 		default:
 			r.place = finished
 		}

@@ -132,9 +132,13 @@ func (h dualHistogram) Write(out *dto.Metric) error {
 	if err := h.Metric.Write(out); err != nil {
 		return err
 	}
-	n, both := native.GetHistogram(), out.GetHistogram()
-	both.Schema, both.ZeroThreshold, both.ZeroCount = n.Schema, n.ZeroThreshold, n.ZeroCount
-	both.PositiveSpan, both.PositiveDelta = n.PositiveSpan, n.PositiveDelta
+	n := native.GetHistogram()
+	both := out.GetHistogram()
+	both.Schema = n.Schema
+	both.ZeroThreshold = n.ZeroThreshold
+	both.ZeroCount = n.ZeroCount
+	both.PositiveSpan = n.PositiveSpan
+	both.PositiveDelta = n.PositiveDelta
 	return nil
 }
 

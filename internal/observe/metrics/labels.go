@@ -33,7 +33,8 @@ func runLabels(o Options) prometheus.Labels {
 // seriesLabels returns the labels for every series. It drops the user's longest labels until the
 // rest fit in maxLabelBytes.
 func seriesLabels(allLabels prometheus.Labels) prometheus.Labels {
-	out, userLabelNames := prometheus.Labels{}, []string{}
+	out := prometheus.Labels{}
+	userLabelNames := []string{}
 	for name, text := range allLabels {
 		if strings.HasPrefix(name, labelPrefix) {
 			userLabelNames = append(userLabelNames, name)

@@ -73,7 +73,8 @@ func (s *state) WithPeaks(g prometheus.Gatherer) prometheus.Gatherer {
 	return prometheus.GathererFunc(func() ([]*dto.MetricFamily, error) {
 		mu.Lock()
 		defer mu.Unlock()
-		from, now := previous, time.Now()
+		from := previous
+		now := time.Now()
 		previous = now
 		if now.Sub(from) < minPeakWindow {
 			from = now.Add(-minPeakWindow)

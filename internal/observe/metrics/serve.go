@@ -209,7 +209,8 @@ func (s *Server) WaitFirstScrape(ctx context.Context) error {
 func (s *Server) waitScrapeAfter(ctx context.Context, lastStale int64, expectPrometheus bool) error {
 	for {
 		s.mu.Lock()
-		seen, changed := s.scrapedAfter(lastStale, expectPrometheus), s.changed
+		seen := s.scrapedAfter(lastStale, expectPrometheus)
+		changed := s.changed
 		s.mu.Unlock()
 		if seen {
 			return nil
@@ -225,12 +226,15 @@ func (s *Server) waitScrapeAfter(ctx context.Context, lastStale int64, expectPro
 // scrapedAfter reports whether the scrapers that WaitScrape waits for have each completed a scrape
 // with a number above lastStale. The caller holds the lock.
 func (s *Server) scrapedAfter(lastStale int64, expectPrometheus bool) bool {
-	anyFresh, anyPrometheus, allFresh := false, false, true
+	anyFresh := false
+	anyPrometheus := false
+	allFresh := true
 	for _, client := range s.scrapers {
 		fresh := client.latest > lastStale
 		anyFresh = anyFresh || fresh
 		if client.isPrometheus {
-			anyPrometheus, allFresh = true, allFresh && fresh
+			anyPrometheus = true
+			allFresh = allFresh && fresh
 		}
 	}
 	if anyPrometheus || expectPrometheus {

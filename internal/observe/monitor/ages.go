@@ -70,7 +70,8 @@ func (s *samples) add(age time.Duration) {
 	if age == ledger.UnknownAge {
 		return
 	}
-	s.longest, s.last = max(s.longest, age), age
+	s.longest = max(s.longest, age)
+	s.last = age
 	if s.n%(1<<s.halvings) == 0 {
 		if len(s.kept) == maxSamples {
 			s.halve() // the current sample is also one to keep at the doubled spacing

@@ -60,7 +60,8 @@ func (e *Endpoint) export(c *Config, newReader func() prometheus.Gatherer) (end 
 		}
 		c.Logf("metrics: http://%s/metrics", e.server.Addr())
 	}
-	e.persistent, e.logf = c.Persistent, c.Logf
+	e.persistent = c.Persistent
+	e.logf = c.Logf
 	if err := e.announce(c.TargetsDir, c.Run.ID); err != nil {
 		return nil, err
 	}
@@ -82,7 +83,8 @@ func (e *Endpoint) replace(run prometheus.Gatherer, now time.Time) {
 	if e.result != nil {
 		e.earlier = append(e.earlier, *e.result)
 	}
-	e.latest, e.result = run, nil
+	e.latest = run
+	e.result = nil
 }
 
 // freeze replaces the live metrics of the latest run with a copy of their last values, so that the

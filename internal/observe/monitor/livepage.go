@@ -38,7 +38,9 @@ func (w *seriesWriter) sendStep(v ledger.View) {
 }
 
 func (w *seriesWriter) stepAt(v ledger.View) live.Step {
-	c, s, highest := w.cfg.Messages.Counts(), w.Latencies, w.stepPeaks.endInterval()
+	c := w.cfg.Messages.Counts()
+	s := w.Latencies
+	highest := w.stepPeaks.endInterval()
 	tiers := make([]int, len(w.cfg.Plan.Tiers))
 	for i, t := range w.cfg.Plan.Tiers {
 		tiers[i] = v.InTier[t.Name]

@@ -21,13 +21,17 @@ func (m *Monitor) Report(o *lifecycle.Outcome, res *result.Result, f *validate.F
 		m.series.revise(o.History, observed)
 		m.reviseGauge(res.OldestAge.Unsettled)
 	}
-	now, counts, s := m.cfg.Base.Now(), m.cfg.Messages.Counts(), &res.Signals
+	now := m.cfg.Base.Now()
+	counts := m.cfg.Messages.Counts()
+	s := &res.Signals
 	s.BlockedSeconds, s.Reconnects, s.ConsumerCancels = result.Seconds(m.BlockedFor(now)), m.reconnects.Load(), m.cancels.Load()
 	if !observed.Lacks(result.SeeInternals) {
 		s.BreakerOpens, s.BreakerOpenSeconds = m.breakerOpens.Load(), result.Seconds(m.breakerOpenFor(now))
 	}
-	s.Nacks, s.Unknowns = counts.Nacked, counts.Unknown
-	res.Process.ProbeGapMaxSeconds, res.Process.ClockDriftSeconds = result.Seconds(m.probe.ages.longestGap), result.Seconds(m.probe.drift)
+	s.Nacks = counts.Nacked
+	s.Unknowns = counts.Unknown
+	res.Process.ProbeGapMaxSeconds = result.Seconds(m.probe.ages.longestGap)
+	res.Process.ClockDriftSeconds = result.Seconds(m.probe.drift)
 
 	f.Clock(m.probe.drift, m.probe.ages.longestGap)
 	m.checkLatencies(f)

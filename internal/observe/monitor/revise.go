@@ -21,7 +21,8 @@ func (a *ages) revised(h *ledger.History) result.OldestAges {
 	case h == nil || a.times.n == 0:
 		return out
 	case h.Undated:
-		out.Work, out.Unsettled = nil, nil
+		out.Work = nil
+		out.Unsettled = nil
 		return out
 	}
 	var work, unsettled samples
@@ -60,18 +61,23 @@ func (a *ages) reviseRows(rows []result.Row, h *ledger.History) {
 		row := &rows[i]
 		at := durationOf(row.Elapsed)
 		_, done := h.Count(before, at)
-		until, age := at, h.Age(at)
+		until := at
+		age := h.Age(at)
 		if i == len(rows)-1 {
-			until, age = math.MaxInt64, max(age, h.Age(a.lastSampledAt))
+			until = math.MaxInt64
+			age = max(age, h.Age(a.lastSampledAt))
 		}
 		age = min(max(age, h.LongestEnded(before, until)), longest)
 		work := a.highestWork(before, until, h)
 		if a.times.halvings > 0 { // downsampling may have dropped the highest sample
 			work = durationOf(*row.OldestWork)
 		}
-		row.Applied, row.OldestUnsettled, row.OldestWork = result.Number(float64(done)), result.Seconds(age), result.Seconds(min(work, age))
+		row.Applied = result.Number(float64(done))
+		row.OldestUnsettled = result.Seconds(age)
+		row.OldestWork = result.Seconds(min(work, age))
 		if h.Undated {
-			row.OldestUnsettled, row.OldestWork = nil, nil
+			row.OldestUnsettled = nil
+			row.OldestWork = nil
 		}
 		before = at
 	}

@@ -73,7 +73,8 @@ func openSeries(m *Monitor, dir string, from Sources) (*seriesWriter, error) {
 		return nil, errors.Join(fmt.Errorf("series: %w", err), file.Close())
 	}
 	w := &seriesWriter{Monitor: m, sources: from, file: file, rows: rows, logs: logs, phase: lifecycle.PhaseWarmup}
-	w.confirms, w.sojourns = latency.NewWindow(m.Latencies.Confirm), latency.NewWindow(m.Latencies.Sojourn)
+	w.confirms = latency.NewWindow(m.Latencies.Confirm)
+	w.sojourns = latency.NewWindow(m.Latencies.Sojourn)
 	if m.Latencies.Response != nil {
 		w.responses = latency.NewWindow(m.Latencies.Response)
 	}
@@ -104,7 +105,8 @@ func (w *seriesWriter) showProgress(p Progress) {
 // ObserveDepths implements listener. It passes a poll of the queue depths to the autoscaler, the ledger
 // and the gauges, and keeps it for the next row.
 func (w *seriesWriter) ObserveDepths(d depths) {
-	m, p := w.Metrics, w.cfg.Plan
+	m := w.Metrics
+	p := w.cfg.Plan
 	ready := readyIn(d.Ready, p.WorkQueues())
 	w.sources.ObserveDepth(d.At, ready)
 	if ready == 0 {
@@ -186,7 +188,8 @@ func (w *seriesWriter) writeRow(v ledger.View) Progress {
 }
 
 func (w *seriesWriter) row(v ledger.View, highest peaks, now snapshot) result.Row {
-	c, b := now.counts, w.last.counts
+	c := now.counts
+	b := w.last.counts
 	row := result.Row{
 		Elapsed: v.At.Seconds(), Phase: w.phase,
 		Offered: c.Offered - b.Offered, Sent: c.Publishes - b.Publishes, Confirmed: c.Confirmed - b.Confirmed,

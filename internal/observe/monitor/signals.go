@@ -158,9 +158,12 @@ func (e *linkErrors) ConnChanged(link event.ConnState) {
 		l.outageStart = link.At
 	}
 	if l.everConnected && l.reason == "" && link.Why != "" {
-		l.drops, l.dropReason = l.drops+1, cmp.Or(l.dropReason, link.Why)
+		l.drops = l.drops + 1
+		l.dropReason = cmp.Or(l.dropReason, link.Why)
 	}
-	l.everConnected, l.reason, l.lastAttempt = l.everConnected || link.Why == "", link.Why, link.At
+	l.everConnected = l.everConnected || link.Why == ""
+	l.reason = link.Why
+	l.lastAttempt = link.At
 }
 
 // AwaitConnections waits until n clients have connected or failed to, or ctx is done. It returns
@@ -249,10 +252,12 @@ func (e *linkErrors) warnDrops(f *validate.Findings) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	for _, r := range linkRoles {
-		drops, reason := 0, ""
+		drops := 0
+		reason := ""
 		for _, name := range slices.Sorted(maps.Keys(e.links)) {
 			if l := e.links[name]; l.role == r.role {
-				drops, reason = drops+l.drops, cmp.Or(reason, l.dropReason)
+				drops = drops + l.drops
+				reason = cmp.Or(reason, l.dropReason)
 			}
 		}
 		if drops > 0 {
@@ -270,14 +275,17 @@ func (e *linkErrors) eachRole(matches func(*linkState) bool, f func(n, total int
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	for _, r := range linkRoles {
-		n, total, reason := 0, 0, ""
+		n := 0
+		total := 0
+		reason := ""
 		for _, l := range e.links {
 			if l.role != r.role {
 				continue
 			}
 			total++
 			if matches(l) {
-				n, reason = n+1, l.reason
+				n = n + 1
+				reason = l.reason
 			}
 		}
 		if n > 0 {

@@ -164,12 +164,14 @@ func (q *Queues) countVhostQueues(ctx context.Context) (depths ledger.QueueDepth
 			tierOf[queue.Queue] = tier.Name
 		}
 	}
-	depths.Tiers, q.parking.queue = map[string]int{}, ""
+	depths.Tiers = map[string]int{}
+	q.parking.queue = ""
 	for _, c := range snapshot {
 		switch {
 		case c.Stream:
 		case c.Role == account.InWork:
-			depths.Ready, depths.Held = depths.Ready+c.Ready, depths.Held+c.Unacked
+			depths.Ready = depths.Ready + c.Ready
+			depths.Held = depths.Held + c.Unacked
 		case c.Role == account.InTier:
 			depths.Tiers[cmp.Or(tierOf[c.Name], c.Name)] += c.Ready + c.Unacked
 		case c.Name == q.cfg.Plan.Parking && c.Unreadable == "" && !c.AutoDelete:
@@ -185,7 +187,8 @@ func (q *Queues) countPlanQueues(ctx context.Context) (depths ledger.QueueDepths
 	if err != nil {
 		return depths, err
 	}
-	depths.Ready, depths.Tiers = work.Ready, map[string]int{}
+	depths.Ready = work.Ready
+	depths.Tiers = map[string]int{}
 	for _, tier := range q.cfg.Plan.Tiers {
 		for _, queue := range tier.Queues {
 			depth, err := q.cfg.Stats.Depth(ctx, queue.Queue)
@@ -243,10 +246,12 @@ func (p *parking) poll(ctx context.Context, stats QueueStats) (parked []int64, e
 	p.nextPeek = time.Now().Add(completion.PauseAfter(time.Since(start)))
 	switch {
 	case err == nil:
-		p.seen, p.unidentified = len(found), max(0, depth.Ready-len(found))
+		p.seen = len(found)
+		p.unidentified = max(0, depth.Ready-len(found))
 		return p.newSequences(found), nil
 	case errors.Is(err, errors.ErrUnsupported), p.failedPeeks == maxFailedPeeks:
-		p.peek, p.unidentified = nil, 0
+		p.peek = nil
+		p.unidentified = 0
 		return p.addUnidentified(added), nil
 	default:
 		p.failedPeeks++

@@ -96,7 +96,8 @@ func (e *evidence) followDeadLetters(queues []Queue, byName map[string]*Queue) (
 				continue
 			}
 			if !named && from.Role == account.InParking && to.Role != account.InParking {
-				from.Role, changed = account.InTier, true
+				from.Role = account.InTier
+				changed = true
 			}
 			if joinPath(from, to) {
 				changed = true

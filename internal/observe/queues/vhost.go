@@ -114,7 +114,8 @@ func (v *Vhost) Poll(ctx context.Context, maxAge time.Duration) (Snapshot, error
 	if err := v.list(ctx, maxAge); err != nil {
 		return v.last, err
 	}
-	counts, exactUnacked := map[string]Count{}, v.cfg.Unacked()
+	counts := map[string]Count{}
+	exactUnacked := v.cfg.Unacked()
 	for _, q := range v.layout.Queues {
 		switch c, err := v.count(ctx, q, exactUnacked); {
 		case err == nil:
@@ -131,7 +132,8 @@ func (v *Vhost) Poll(ctx context.Context, maxAge time.Duration) (Snapshot, error
 		}
 	}
 	v.noteDeleted(counts)
-	v.polledAt, v.pollDuration = time.Now(), time.Since(start)
+	v.polledAt = time.Now()
+	v.pollDuration = time.Since(start)
 	return v.last, nil
 }
 
@@ -149,7 +151,8 @@ func (v *Vhost) list(ctx context.Context, maxAge time.Duration) error {
 		return err
 	}
 	layout.Queues = slices.DeleteFunc(layout.Queues, func(q admin.Queue) bool { return slices.Contains(v.cfg.Ignored, q.Name) })
-	v.layout, v.listedAt = layout, time.Now()
+	v.layout = layout
+	v.listedAt = time.Now()
 	return nil
 }
 
@@ -233,7 +236,8 @@ func (v *Vhost) Peek(ctx context.Context, queue string) ([]admin.Stored, error) 
 // any are pending, it reuses a recent poll, so that polling takes at most a quarter of the time.
 func (v *Vhost) Pending(ctx context.Context) (onPath, others int, err error) {
 	v.mu.Lock()
-	snapshot, fresh := v.last, time.Since(v.polledAt) < 3*v.pollDuration
+	snapshot := v.last
+	fresh := time.Since(v.polledAt) < 3*v.pollDuration
 	v.mu.Unlock()
 	onPath, others = snapshot.pending()
 	if fresh && onPath+others > 0 {
@@ -249,7 +253,8 @@ func (s Snapshot) pending() (onPath, others int) {
 		switch {
 		case q.Role == account.InParking, q.Stream:
 		case q.OnPath:
-			onPath, others = onPath+q.Ready, others+q.Unacked
+			onPath = onPath + q.Ready
+			others = others + q.Unacked
 		default:
 			others += q.Ready + q.Unacked
 		}

@@ -37,10 +37,13 @@ func (b *block) full() bool { return len(b.data) > blockSize-maxEntrySize }
 
 func (b *block) append(seq int64, e *entry) {
 	if len(b.data) == 0 {
-		b.minSeq, b.maxSeq = seq, seq
+		b.minSeq = seq
+		b.maxSeq = seq
 	}
-	b.minSeq, b.maxSeq = min(b.minSeq, seq), max(b.maxSeq, seq)
-	previous, header := &b.previous[e.kind], byte(e.kind)
+	b.minSeq = min(b.minSeq, seq)
+	b.maxSeq = max(b.maxSeq, seq)
+	previous := &b.previous[e.kind]
+	header := byte(e.kind)
 	if e.flag {
 		header |= flagBit
 	}
@@ -52,13 +55,17 @@ func (b *block) append(seq int64, e *entry) {
 	}
 	data := binary.AppendVarint(binary.AppendVarint(append(b.data, header), seq-b.seq), int64(e.at-b.at))
 	if header&numberBit != 0 {
-		data, previous.number = binary.AppendVarint(data, e.number), e.number
+		data = binary.AppendVarint(data, e.number)
+		previous.number = e.number
 	}
 	if header&stringsBit != 0 {
 		data = appendText(appendText(data, e.text), e.extra)
-		previous.text, previous.extra = e.text, e.extra
+		previous.text = e.text
+		previous.extra = e.extra
 	}
-	b.data, b.seq, b.at = data, seq, e.at
+	b.data = data
+	b.seq = seq
+	b.at = e.at
 }
 
 func appendText(data []byte, text string) []byte {
@@ -77,7 +84,8 @@ type decoder struct {
 func (d *decoder) varint() int64 {
 	x, n := binary.Varint(d.data)
 	if n <= 0 {
-		d.data, d.err = nil, errCorrupt
+		d.data = nil
+		d.err = errCorrupt
 		return 0
 	}
 	d.data = d.data[n:]
@@ -87,7 +95,8 @@ func (d *decoder) varint() int64 {
 func (d *decoder) text() string {
 	n := d.varint()
 	if n < 0 || n > int64(len(d.data)) {
-		d.data, d.err = nil, errCorrupt
+		d.data = nil
+		d.err = errCorrupt
 		return ""
 	}
 	text := string(d.data[:n])
@@ -113,7 +122,9 @@ func decode(data []byte, visit func(seq int64, e *entry)) error {
 		seq += d.varint()
 		at += time.Duration(d.varint())
 		e := &previous[k]
-		e.kind, e.at, e.flag = k, at, header&flagBit != 0
+		e.kind = k
+		e.at = at
+		e.flag = header&flagBit != 0
 		if header&numberBit != 0 {
 			e.number = d.varint()
 		}

@@ -30,10 +30,12 @@ func newDueTimes(start, end time.Duration) *dueTimes {
 
 func (d *dueTimes) add(at time.Duration, faults []result.Fault) {
 	if d.count == 0 {
-		d.first, d.last = at, at
+		d.first = at
+		d.last = at
 	}
 	d.count++
-	d.first, d.last = min(d.first, at), max(d.last, at)
+	d.first = min(d.first, at)
+	d.last = max(d.last, at)
 	d.buckets[min(max(0, int((at-d.start)/d.step)), len(d.buckets)-1)]++
 	for _, kind := range journal.ActiveFaults(faults, seconds(at), seconds(at)) {
 		d.byFault[kind]++
@@ -47,7 +49,8 @@ func (d *dueTimes) problem(name string, count int64) journal.Problem {
 		DueHistogram: journal.Histogram{StartSeconds: seconds(d.start), StepSeconds: seconds(d.step), Counts: d.buckets},
 	}
 	if d.count > 0 {
-		p.FirstDueSeconds, p.LastDueSeconds = new(seconds(d.first)), new(seconds(d.last))
+		p.FirstDueSeconds = new(seconds(d.first))
+		p.LastDueSeconds = new(seconds(d.last))
 	}
 	return p
 }

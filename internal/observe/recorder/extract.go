@@ -102,7 +102,9 @@ func (ex *extraction) summary(offered int64) *journal.Summary {
 	for i, name := range problemNames {
 		if ex.counts[i] > 0 {
 			p := ex.due[i].problem(name, ex.counts[i])
-			p.Listed, p.FirstIDs, p.InFlightAt = problems[i].count, problems[i].firstIDs, byCount(problems[i].inFlight)
+			p.Listed = problems[i].count
+			p.FirstIDs = problems[i].firstIDs
+			p.InFlightAt = byCount(problems[i].inFlight)
 			s.Problems = append(s.Problems, p)
 		}
 	}

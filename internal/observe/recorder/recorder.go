@@ -167,18 +167,22 @@ func (r *Recorder) Observe(e *wiretap.Event) {
 		r.parseFailure.CompareAndSwap(nil, new(e.Text))
 		return
 	case wiretap.Delivered:
-		out.kind, out.flag, out.number = wireDelivered, e.Redelivered, int64(e.Connection)
+		out.kind = wireDelivered
+		out.flag = e.Redelivered
+		out.number = int64(e.Connection)
 		if e.AutoAck {
 			out.kind = wireAutoAcked
 		}
 	case wiretap.Acked:
 		out.kind = wireAcked
 	case wiretap.Rejected:
-		out.kind, out.flag = wireRejected, e.Requeue
+		out.kind = wireRejected
+		out.flag = e.Requeue
 	case wiretap.Released:
 		out.kind = wireReleased
 	case wiretap.Published:
-		out.kind, out.flag = wirePublished, e.Confirming
+		out.kind = wirePublished
+		out.flag = e.Confirming
 	case wiretap.Confirmed:
 		out.kind = wireConfirmed
 	case wiretap.Nacked:
@@ -189,7 +193,8 @@ func (r *Recorder) Observe(e *wiretap.Event) {
 		return
 	}
 	if out.kind >= wirePublished {
-		out.text, out.extra = e.Exchange, e.RoutingKey
+		out.text = e.Exchange
+		out.extra = e.RoutingKey
 	}
 	r.record(e.Seq, out)
 }

@@ -49,7 +49,8 @@ func (s *shard) record(seq int64, e *entry) {
 	slot := &s.slots[seq/shardCount%slotCount]
 	if slot.seq != seq {
 		slot.flush(s.append)
-		slot.seq, slot.count = seq, 0
+		slot.seq = seq
+		slot.count = 0
 	}
 	slot.count++
 	if slot.count <= headLength {

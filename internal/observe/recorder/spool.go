@@ -101,7 +101,8 @@ func (s *spool) drop(c chunk, err error) {
 	if s.dropped.err == nil {
 		s.dropped = droppedRange{err: err, minSeq: c.minSeq, maxSeq: c.maxSeq}
 	}
-	s.dropped.minSeq, s.dropped.maxSeq = min(s.dropped.minSeq, c.minSeq), max(s.dropped.maxSeq, c.maxSeq)
+	s.dropped.minSeq = min(s.dropped.minSeq, c.minSeq)
+	s.dropped.maxSeq = max(s.dropped.maxSeq, c.maxSeq)
 }
 
 func (s *spool) run() {

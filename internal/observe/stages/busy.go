@@ -25,7 +25,8 @@ func (t *Tracker) End(at time.Duration) { t.until.Store(int64(at)) }
 
 // inWindow returns the overlap of an interval with the window.
 func (t *Tracker) inWindow(start, end time.Duration) time.Duration {
-	start, end = max(start, time.Duration(t.from.Load())), min(end, time.Duration(t.until.Load()))
+	start = max(start, time.Duration(t.from.Load()))
+	end = min(end, time.Duration(t.until.Load()))
 	if end <= start {
 		return 0
 	}

@@ -71,7 +71,8 @@ func (h *history) release(e *event.Released) {
 	}
 	h.advance(e.At-e.Admission, stage)
 	h.advance(e.At, Admission)
-	h.waiting, h.readyAt = true, e.At
+	h.waiting = true
+	h.readyAt = e.At
 }
 
 // fit stretches or shrinks the history to the length end - first. Missing time is charged to
@@ -85,6 +86,7 @@ func (h *history) fit(first, end time.Duration) {
 	}
 	for stage, d := range h.spent {
 		cut := min(d, excess)
-		h.spent[stage], excess = d-cut, excess-cut
+		h.spent[stage] = d - cut
+		excess = excess - cut
 	}
 }

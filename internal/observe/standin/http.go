@@ -132,7 +132,8 @@ func readBody(r *http.Request) (body []byte, tooLarge bool, err error) {
 // count records the effect of a request, and returns the messages that its response is about. Safe methods have
 // no effect, and PUT and DELETE have one for each URL (RFC 9110, section 9.2).
 func (d *Dependency) count(r *http.Request, body []byte, tooLarge bool) []int64 {
-	target, key := targetOf(r), d.cfg.Key.Find("", "", r.Header.Get, body)
+	target := targetOf(r)
+	key := d.cfg.Key.Find("", "", r.Header.Get, body)
 	e := effect{content: d.hash(target + string(body)), keyed: key != ""}
 	switch {
 	case r.Method == http.MethodGet, r.Method == http.MethodHead, r.Method == http.MethodOptions, r.Method == http.MethodTrace:

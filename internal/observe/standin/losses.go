@@ -65,7 +65,8 @@ func (l *losses) lose(r *http.Request, seq int64, now time.Time) bool {
 		return false
 	}
 	v.lost++
-	l.total, l.lastAt = l.total+1, now
+	l.total = l.total + 1
+	l.lastAt = now
 	return true
 }
 
@@ -74,7 +75,9 @@ func (d *Dependency) LoseResponses() {
 	l := &d.losses
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	l.active, l.victims, l.since = true, map[string]*victim{}, time.Now()
+	l.active = true
+	l.victims = map[string]*victim{}
+	l.since = time.Now()
 }
 
 // EndLosses ends LoseResponses, unless a victim is still to lose some. It reports whether it did.

@@ -35,8 +35,12 @@ func StartMail() (*Mail, error) {
 	m := &Mail{Tally: newTally(), listener: listener}
 	m.Host, m.Port, _ = net.SplitHostPort(listener.Addr().String()) // it is a TCP address
 	s := smtp.NewServer(smtp.BackendFunc(func(*smtp.Conn) (smtp.Session, error) { return &session{tally: m.Tally}, nil }))
-	s.Domain, s.AllowInsecureAuth, s.EnableSMTPUTF8, s.ErrorLog = "localhost", true, true, log.New(io.Discard, "", 0)
-	s.MaxRecipients, s.MaxLineLength = maxRecipients, MaxBytes
+	s.Domain = "localhost"
+	s.AllowInsecureAuth = true
+	s.EnableSMTPUTF8 = true
+	s.ErrorLog = log.New(io.Discard, "", 0)
+	s.MaxRecipients = maxRecipients
+	s.MaxLineLength = MaxBytes
 	m.server = s
 	go func() { _ = s.Serve(listener) }() // serves until Close
 	return m, nil

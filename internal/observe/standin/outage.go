@@ -57,7 +57,8 @@ func (d *Dependency) countRefusal(r *http.Request, body []byte, now time.Time) {
 	if find := d.find.Load(); find != nil {
 		seqs, _ = (*find)(searchedText(r, body))
 	}
-	o, perMessage := &d.outage, d.mostEffects()
+	o := &d.outage
+	perMessage := d.mostEffects()
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	o.refusals.Calls++

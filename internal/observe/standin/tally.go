@@ -96,7 +96,8 @@ func (t *Tally) add(text string, e effect, tooLarge bool) []int64 {
 	if !used && e.key != 0 {
 		t.keys[e.key] = seqs[0]
 	}
-	taken, before := used && !slices.Contains(seqs, first), len(t.arrivals)
+	taken := used && !slices.Contains(seqs, first)
+	before := len(t.arrivals)
 	for _, seq := range seqs {
 		if t.messages[seq] == nil {
 			t.messages[seq] = &record{}
@@ -155,7 +156,8 @@ func (t *Tally) mostEffects() int {
 func (t *Tally) Take() (arrivals []Arrival) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	arrivals, t.arrivals = t.arrivals, nil
+	arrivals = t.arrivals
+	t.arrivals = nil
 	return arrivals
 }
 

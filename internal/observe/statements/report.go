@@ -93,7 +93,8 @@ func (c *Counter) addStatements(w *result.Work, from, to *reading) {
 
 // idleRate returns the rate of what happened n times while there were no messages, or nil.
 func (c *Counter) idleRate(n int64) *float64 {
-	from, to := &c.idle[0], &c.idle[1]
+	from := &c.idle[0]
+	to := &c.idle[1]
 	if to.at.IsZero() || errors.Join(from.err, to.err) != nil {
 		return nil
 	}

@@ -73,7 +73,8 @@ func (r *Recorder) Sample(s Sample) {
 		r.samples = r.samples[:maxSamples/2]
 		r.halvings++
 	}
-	r.samples, r.merged = append(r.samples, s), 1
+	r.samples = append(r.samples, s)
+	r.merged = 1
 }
 
 // mergeMax merges two samples into their maximums, at the time of the later one.

@@ -94,7 +94,8 @@ func calmBefore(w Window) interval { return interval{w.LoadStart, max(w.LoadStar
 // because the aftermath of one fault is no baseline for the others. If the first fault started with
 // the load, the period after its recovery is used.
 func AnalyseAll(s Series, windows []Window) []Storm {
-	out, calm := make([]Storm, len(windows)), interval{}
+	out := make([]Storm, len(windows))
+	calm := interval{}
 	for nth, i := range byStart(windows) {
 		w := windows[i]
 		if nth == 0 {
@@ -163,7 +164,8 @@ func (s Series) baseline(w Window) float64 {
 // rate returns the arrivals per second over the bins that are entirely in [from, until), or 0 if
 // there are none.
 func (s Series) rate(from, until time.Duration) float64 {
-	first, end := int((from+s.Width-1)/s.Width), int(until/s.Width)
+	first := int((from + s.Width - 1) / s.Width)
+	end := int(until / s.Width)
 	if first >= end {
 		return 0
 	}
@@ -193,7 +195,8 @@ func synchronisation(bins []int, peak int) float64 {
 	if first < 0 {
 		return 0
 	}
-	last, total := first, 0
+	last := first
+	total := 0
 	for i, n := range bins {
 		total += n
 		if n > 0 {

@@ -56,7 +56,9 @@ func (r *Recorder) Settled(e event.Settled) {
 	sl := r.lockSlot(e.Seq)
 	if sl != nil && sl.sent == 0 {
 		sl.setDue(e.Scheduled, e.Warmup)
-		sl.sent, sl.settled, sl.outcome = e.Sent, e.At, e.Outcome
+		sl.sent = e.Sent
+		sl.settled = e.At
+		sl.outcome = e.Outcome
 		sl.marks |= m
 		r.unlockSlot(sl, e.Seq)
 		return
@@ -65,7 +67,9 @@ func (r *Recorder) Settled(e event.Settled) {
 		first.setDue(e.Scheduled, e.Warmup)
 		first.marks |= m
 		if first.from == 0 {
-			first.from, first.to, first.detail = e.Sent, e.At, uint8(e.Outcome)
+			first.from = e.Sent
+			first.to = e.At
+			first.detail = uint8(e.Outcome)
 			return
 		}
 		s.add(first, step{kind: published, from: e.Sent, to: e.At, detail: uint8(e.Outcome)})
@@ -85,7 +89,10 @@ func (r *Recorder) Handled(e event.Handled) {
 	}
 	sl := r.lockSlot(e.Seq)
 	if sl != nil && sl.finished == 0 && e.Attempt == 1 {
-		sl.delivered, sl.started, sl.finished, sl.result = e.Delivered, e.Started, e.Finished, e.Result
+		sl.delivered = e.Delivered
+		sl.started = e.Started
+		sl.finished = e.Finished
+		sl.result = e.Result
 		sl.marks |= m
 		r.unlockSlot(sl, e.Seq)
 		return

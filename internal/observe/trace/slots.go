@@ -86,7 +86,8 @@ func (r *Recorder) lockSlot(seq int64) *slot {
 	if seq < 0 || seq >= maxMessages {
 		return nil
 	}
-	index, turn := seq&(numSlots-1), uint32(seq>>slotBits)
+	index := seq & (numSlots - 1)
+	turn := uint32(seq >> slotBits)
 	sl := &r.slots[index]
 	sl.mu.Lock()
 	for sl.nextTurn <= turn {

@@ -149,6 +149,7 @@ func (s *shard) forget(seq int64) {
 	for s.at(last).link != 0 {
 		last = s.at(last).link
 	}
-	s.at(last).link, s.free = s.free, first
+	s.at(last).link = s.free
+	s.free = first
 	delete(s.open, seq)
 }

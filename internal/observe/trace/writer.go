@@ -71,7 +71,8 @@ func (w *writer) send() {
 	body.end(scope)
 	body.end(resources)
 	w.exporter.export(body, w.bufferedSpans)
-	w.spans, w.bufferedSpans = w.spans[:0], 0
+	w.spans = w.spans[:0]
+	w.bufferedSpans = 0
 }
 
 // write adds the spans of a message's trace, or of its late steps.
@@ -203,7 +204,8 @@ func (s *spanBuilder) add(p span, more ...attribute.KeyValue) {
 
 // operation adds the span of a messaging operation on a destination.
 func (s *spanBuilder) operation(name, destinationName string, kind attribute.KeyValue, p span) {
-	p.name, p.linked = name+" "+destinationName, p.kind != tracepb.Span_SPAN_KIND_PRODUCER
+	p.name = name + " " + destinationName
+	p.linked = p.kind != tracepb.Span_SPAN_KIND_PRODUCER
 	s.add(p, semconv.MessagingOperationName(name), kind, semconv.MessagingDestinationName(destinationName))
 }
 
@@ -213,7 +215,8 @@ func (s *spanBuilder) create(m *message) {
 	p := span{kind: tracepb.Span_SPAN_KIND_PRODUCER, from: first.since, to: first.from, attrs: append(s.routing(),
 		attribute.Int64("spillway.seq", m.seq), attribute.String("spillway.traced", m.tracedFor), attribute.String("spillway.end", endOf(m)))}
 	if first.marks&unsent != 0 {
-		p.to, p.errorType = first.to, "shed"
+		p.to = first.to
+		p.errorType = "shed"
 	}
 	if m.tracedFor == Lost {
 		p.errorType = Lost
@@ -265,7 +268,8 @@ func (s *spanBuilder) attempt(st *step) {
 	number := attribute.Int("spillway.attempt", int(st.attempt))
 	wait := span{name: "wait for handler", kind: tracepb.Span_SPAN_KIND_INTERNAL, from: st.since, to: st.from, attrs: []attribute.KeyValue{number}}
 	if st.from == 0 {
-		wait.to, wait.errorType = max(st.since, st.to), "released"
+		wait.to = max(st.since, st.to)
+		wait.errorType = "released"
 	}
 	if wait.to > wait.from || wait.errorType != "" { // a retry within a delivery has no wait
 		s.add(wait)

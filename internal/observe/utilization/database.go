@@ -59,7 +59,8 @@ func (d *databaseSamples) add(a postgres.Activity, err error) {
 	}
 	switch {
 	case errors.Is(err, postgres.ErrActivityHidden), errors.Is(err, postgres.ErrActivityDisabled):
-		d.err, d.hidden = err, true
+		d.err = err
+		d.hidden = true
 	case err != nil:
 		d.err = cmp.Or(d.err, err)
 	default:
@@ -109,7 +110,8 @@ func (d *databaseSamples) report(u *result.Utilization) {
 		u.InProgressMean = new(max(*u.InProgressMean, min(float64(peak), *u.UnackedMean)))
 	}
 	u.DatabaseConnections = result.Number(float64(d.connections))
-	u.DatabaseWaits, u.SessionsAtPeak = []result.DatabaseWait{}, &share
+	u.DatabaseWaits = []result.DatabaseWait{}
+	u.SessionsAtPeak = &share
 	for w, sessions := range d.sessions {
 		u.DatabaseWaits = append(u.DatabaseWaits, result.DatabaseWait{Type: w.Type, Event: w.Event, Sessions: float64(sessions) / float64(d.n)})
 	}

@@ -20,7 +20,8 @@ func WorkerPrefetch(p *profile.Profile, counts func() ledger.Counts, held func()
 		c := counts()
 		unacked := c.Delivered - c.Acked - c.Released - rejected(&p.Topology, &c)
 		if current := reconnects() + c.Released; current != closeEvents { // a channel closed, so its pending acks are lost
-			lostAcks, closeEvents = unacked-int64(held()), current
+			lostAcks = unacked - int64(held())
+			closeEvents = current
 		}
 		return float64(max(0, unacked-lostAcks)) / float64(workers*p.Workers.Prefetch), true
 	}

@@ -241,13 +241,16 @@ func (m *Meter) busiestMainThread() (busiest *float64) {
 }
 
 func (m *Meter) reportBusy(u *result.Utilization) {
-	c, busy, span := &m.cfg, m.cfg.Tracker.Busy(), m.span.Seconds()
+	c := &m.cfg
+	busy := m.cfg.Tracker.Busy()
+	span := m.span.Seconds()
 	workers := float64(c.Workers)
 	if sampled := m.meanWorkers.value(); sampled != nil {
 		workers = *sampled
 	}
 	capacity := span * workers * float64(c.Concurrency)
-	u.Handlers, u.Admission = share(busy.Handlers, capacity), share(busy.Admission, capacity)
+	u.Handlers = share(busy.Handlers, capacity)
+	u.Admission = share(busy.Admission, capacity)
 	u.Retries = share(busy.Failed, busy.Handlers.Seconds())
 	u.ConfirmWindow = share(busy.Unconfirmed, span*float64(c.ConfirmWindow))
 	if c.PoolSize == 0 {

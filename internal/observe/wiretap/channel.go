@@ -151,7 +151,8 @@ func (c *channel) declared(queue string, passive bool) {
 // startClosing reports the unacked deliveries as Released. It does so before the broker learns of
 // the close, so that these events precede those of the redeliveries.
 func (c *channel) startClosing() {
-	c.closing, c.ignored = true, true
+	c.closing = true
+	c.ignored = true
 	c.rollback()
 	c.release()
 }

@@ -50,7 +50,8 @@ func (c *channel) qos(m *frame.Method) {
 	if m.Global && !c.session.noGlobalQos {
 		cs.globalPrefetch = m.Prefetch
 	} else {
-		cs.prefetch, cs.globalPrefetch = m.Prefetch, 0
+		cs.prefetch = m.Prefetch
+		cs.globalPrefetch = 0
 	}
 	if cs.globalPrefetch == before.globalPrefetch {
 		return

@@ -23,7 +23,8 @@ type content struct {
 
 func (c *content) begin(kind Kind, e Event) {
 	e.Kind = kind
-	c.event, c.awaits = e, frame.TypeHeader
+	c.event = e
+	c.awaits = frame.TypeHeader
 }
 
 func (c *channel) contentFrame(in *content, f *frame.Frame) error {
@@ -58,10 +59,14 @@ func (t *tracker) readHeader(in *content, f *frame.Frame) error {
 		return err
 	}
 	if in.event.Kind == Published {
-		in.event.Persistent, in.event.Expiration = h.Persistent, h.Expiration
+		in.event.Persistent = h.Persistent
+		in.event.Expiration = h.Expiration
 	}
 	if t.identify != nil {
-		in.awaits, in.remaining, in.keepsBody, in.header = frame.TypeBody, h.BodySize, true, string(f.Payload)
+		in.awaits = frame.TypeBody
+		in.remaining = h.BodySize
+		in.keepsBody = true
+		in.header = string(f.Payload)
 		if h.BodySize > maxBody {
 			return errBodySize
 		}
@@ -141,7 +146,9 @@ func (c *content) whole() *envelope.Content {
 	var h frame.Header
 	m := &envelope.Content{Published: c.event.Kind == Published, Exchange: c.event.Exchange, RoutingKey: c.event.RoutingKey, Body: c.body}
 	_ = h.Read(c.header, allHeaders{m}) // it was read before
-	m.MessageID, m.CorrelationID, c.header = h.MessageID, h.CorrelationID, ""
+	m.MessageID = h.MessageID
+	m.CorrelationID = h.CorrelationID
+	c.header = ""
 	return m
 }
 

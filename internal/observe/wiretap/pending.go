@@ -70,7 +70,8 @@ func (p *pending[T]) remove(entries []entry[T], visit func(tag uint64, value *T)
 }
 
 func (p *pending[T]) compact() {
-	p.entries, p.head = slices.DeleteFunc(p.entries, func(e entry[T]) bool { return e.removed }), 0
+	p.entries = slices.DeleteFunc(p.entries, func(e entry[T]) bool { return e.removed })
+	p.head = 0
 	if cap(p.entries) > keptCapacity+4*p.live {
 		p.entries = append([]entry[T](nil), p.entries...)
 	}

@@ -67,7 +67,8 @@ func Listen(c Config) (*Proxy, error) {
 	}
 	ctx, stop := context.WithCancel(context.Background())
 	p := &Proxy{tracker: newTracker(c.Run, c.ID), upstream: c.Upstream, opaque: c.Opaque, shortener: c.Shortener, port: port, stop: stop, stopped: ctx.Done()}
-	p.tracker.vhost, p.tracker.identify = c.Vhost, c.Identify
+	p.tracker.vhost = c.Vhost
+	p.tracker.identify = c.Identify
 	p.tracker.trace = c.Trace
 	p.start = func(l *net.TCPListener) { p.running.Go(func() { p.accept(ctx, l) }) }
 	p.start(port.listener)

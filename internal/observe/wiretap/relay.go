@@ -48,7 +48,8 @@ func (r *relay) run(ctx context.Context) {
 // copy forwards one direction, and passes its bytes to the session. It reads only after its last
 // write is complete, so a peer that stops reading blocks the other one, as without a proxy.
 func (r *relay) copy(ctx context.Context, from direction, src, dst *net.TCPConn) {
-	in, out := io.Reader(rawio.New(src)), io.Writer(rawio.New(dst))
+	in := io.Reader(rawio.New(src))
+	out := io.Writer(rawio.New(dst))
 	if from == fromService && r.shortener != nil {
 		in = (&shortening{src: in, shortener: r.shortener, responses: r.responses}).reader(ctx)
 	}

@@ -120,7 +120,8 @@ func (s *session) connectionMethod(from direction, m *frame.Method) {
 	}
 	switch m.ID {
 	case frame.ConnectionStart:
-		s.noGlobalQos, s.noSmallFrames = deniesGlobalQos(m.Text), isAtLeast(m.Text, 4, 1)
+		s.noGlobalQos = deniesGlobalQos(m.Text)
+		s.noSmallFrames = isAtLeast(m.Text, 4, 1)
 	case frame.ConnectionOpenOk:
 		if !s.connected {
 			s.connected = true
@@ -181,7 +182,8 @@ func (s *session) end(reason string) {
 		s.connected = false
 		s.tracker.connections.Add(-1)
 	}
-	s.done, s.streams = true, [2]stream{}
+	s.done = true
+	s.streams = [2]stream{}
 	s.tracker.charge(&s.chargedBytes, 0)
 }
 
@@ -194,7 +196,8 @@ func (s *session) goBlind(reason string) {
 
 func (s *session) emit(e *Event) {
 	if !s.done {
-		e.At, e.Connection = s.at, s.id
+		e.At = s.at
+		e.Connection = s.id
 		s.tracker.emit(e)
 	}
 }

@@ -64,10 +64,12 @@ func (s *shortening) read(ctx context.Context, p []byte) (int, error) {
 		}
 		s.buffer = slices.Grow(s.buffer, len(p))
 		n, err := s.src.Read(s.buffer[len(s.buffer) : len(s.buffer)+len(p)])
-		s.buffer, s.err = s.buffer[:len(s.buffer)+max(n, 0)], err
+		s.buffer = s.buffer[:len(s.buffer)+max(n, 0)]
+		s.err = err
 	}
 	n := copy(p, s.buffer[:s.ready])
-	s.buffer, s.ready = s.buffer[:copy(s.buffer, s.buffer[n:])], s.ready-n
+	s.buffer = s.buffer[:copy(s.buffer, s.buffer[n:])]
+	s.ready = s.ready - n
 	return n, nil
 }
 
@@ -76,7 +78,9 @@ func (s *shortening) read(ctx context.Context, p []byte) (int, error) {
 func (s *shortening) scan(ctx context.Context) {
 	if !s.begun && len(s.buffer) >= protocolHeaderSize {
 		_, err := new(stream).readHeader(s.buffer)
-		s.begun, s.opaque, s.ready = true, err != nil, protocolHeaderSize
+		s.begun = true
+		s.opaque = err != nil
+		s.ready = protocolHeaderSize
 	}
 	for s.begun && !s.opaque {
 		var f frame.Frame

@@ -70,7 +70,8 @@ func (s *stream) readHeader(chunk []byte) (used int, err error) {
 		return used, nil
 	}
 	header := string(s.partial)
-	s.needsHeader, s.partial = false, s.partial[:0]
+	s.needsHeader = false
+	s.partial = s.partial[:0]
 	switch {
 	case header == "AMQP\x00\x00\x09\x01", header == "AMQP\x01\x01\x00\x09": // RabbitMQ speaks 0-9-1 with clients that announce 0-9
 		return used, nil

@@ -59,7 +59,8 @@ func (t *tracker) attach(o Observer) {
 	for i := range t.earlyEvents {
 		o.Observe(&t.earlyEvents[i])
 	}
-	t.observer, t.earlyEvents = o, nil
+	t.observer = o
+	t.earlyEvents = nil
 }
 
 func (t *tracker) emit(e *Event) {
@@ -111,7 +112,8 @@ func (t *tracker) hold(d *delivery) {
 	}
 	m := t.held[d.seq]
 	m.deliveries++
-	t.held[d.seq], d.publishes = m, m.publishes
+	t.held[d.seq] = m
+	d.publishes = m.publishes
 	t.unacked.add(d.queue, 1)
 }
 

@@ -54,5 +54,6 @@ func (c *channel) rollback() {
 }
 
 func (t *transaction) clear() {
-	t.publishes, t.settlements = reuse(t.publishes, smallSlice), reuse(t.settlements, smallSlice)
+	t.publishes = reuse(t.publishes, smallSlice)
+	t.settlements = reuse(t.settlements, smallSlice)
 }

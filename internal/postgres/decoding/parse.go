@@ -71,7 +71,8 @@ func (s *scanner) until(ends string) (text string) {
 	if i < 0 {
 		i = len(s.rest)
 	}
-	text, s.rest = s.rest[:i], s.rest[i:]
+	text = s.rest[:i]
+	s.rest = s.rest[i:]
 	return text
 }
 
@@ -133,7 +134,8 @@ func (s *scanner) row(columns []Column) []Column {
 			c.Value = s.quoted("'")
 		} else {
 			c.Value = s.until(" ")
-			c.Null, c.Unchanged = c.Value == "null", c.Value == "unchanged-toast-datum"
+			c.Null = c.Value == "null"
+			c.Unchanged = c.Value == "unchanged-toast-datum"
 		}
 		if c.Null || c.Unchanged {
 			c.Value = ""

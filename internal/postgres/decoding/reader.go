@@ -178,7 +178,8 @@ func (r *Reader) decode(ctx context.Context, line string, lsn uint64, h Handler)
 		hasOld := r.change.WholeOld
 		for _, name := range tables {
 			t := r.tables.find(ctx, name)
-			r.change.Table, r.change.WholeOld = t.name, hasOld && t.logsOldRows
+			r.change.Table = t.name
+			r.change.WholeOld = hasOld && t.logsOldRows
 			h.Change(&r.change)
 		}
 		return err

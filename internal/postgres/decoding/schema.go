@@ -52,7 +52,8 @@ func Schema(ctx context.Context, pool *pgxpool.Pool, tables []string) (map[strin
 	var t Table
 	rows, _ := pool.Query(ctx, sqlSchema, tables) // ForEachRow returns the error
 	_, err := pgx.ForEachRow(rows, []any{&name, &t}, func() error {
-		all[name], t = t, Table{}
+		all[name] = t
+		t = Table{}
 		return nil
 	})
 	return all, err

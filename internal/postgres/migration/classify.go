@@ -59,7 +59,8 @@ func classify(it item, dump bool) (statement, error) {
 	case ts.startsWith("COPY") && ts.contains("FROM STDIN"):
 		st.kind = copyIn
 	case preparesDropDatabase(it):
-		st.kind, st.extra = skipped, omitDatabaseStatement
+		st.kind = skipped
+		st.extra = omitDatabaseStatement
 	case ts.startsWith("DO", "SELECT", "CALL"):
 		st.kind = procedural
 	case ts.startsWith("INSERT"):
@@ -137,7 +138,8 @@ func classifyDatabase(st *statement, ts tokens) bool {
 		names := ts.list(on + 2)
 		st.replaceWithDatabase(names[0].offset, max(names[0].end(), names[len(names)-1].end()), "")
 	case ts.startsWith("CREATE DATABASE", "DROP DATABASE", "ALTER DATABASE", "COMMENT ON DATABASE"), ts.startsWith("SECURITY LABEL") && on > 0:
-		st.kind, st.extra = skipped, omitDatabaseStatement
+		st.kind = skipped
+		st.extra = omitDatabaseStatement
 	default:
 		return false
 	}
@@ -158,10 +160,12 @@ func classifyRole(st *statement, ts tokens) bool {
 	case ts.startsWith("DROP OWNED BY", "REASSIGN OWNED BY"):
 		st.kind, st.roles = alterRole, [][]string{ts.list(3).names()}
 	case ts.startsWith("GRANT", "REVOKE") && !ts.contains("ON"): // a membership, which disappears when either of its roles is dropped
-		granted, members := ts.list(max(1, ts.index("OPTION FOR")+2)), ts.list(ts.index("TO", "FROM")+1)
+		granted := ts.list(max(1, ts.index("OPTION FOR")+2))
+		members := ts.list(ts.index("TO", "FROM") + 1)
 		st.kind, st.roles = alterRole, [][]string{granted.names(), members.names()}
 	case ts.startsWith("COMMENT ON ROLE"), ts.startsWith("SECURITY LABEL") && ts.contains("ON ROLE"):
-		st.kind, st.extra = skipped, omitForeignRole
+		st.kind = skipped
+		st.extra = omitForeignRole
 	default:
 		return false
 	}
@@ -186,7 +190,8 @@ func classifyRoleDefinition(st *statement, ts tokens) {
 func classifyPrivilege(st *statement, ts tokens) bool {
 	switch authorizationAt := ts.index("AUTHORIZATION"); {
 	case ts.startsWith("GRANT", "REVOKE", "COMMENT", "SECURITY LABEL") && isServerObject(ts):
-		st.kind, st.extra = skipped, omitForeignRole
+		st.kind = skipped
+		st.extra = omitForeignRole
 	case ts.startsWith("GRANT", "REVOKE", "ALTER DEFAULT PRIVILEGES", "CREATE POLICY", "CREATE USER MAPPING"),
 		ts.startsWith("ALTER") && ts.index("OWNER TO") == len(ts)-3 && !ts.contains(",", "RENAME"):
 		st.kind = privilege

@@ -79,7 +79,8 @@ func (d *directory) migrations() ([]string, error) {
 		if err != nil {
 			return nil, err
 		}
-		names, subdirs = append(names, subdirNames...), append(subdirs, nestedDirs...)
+		names = append(names, subdirNames...)
+		subdirs = append(subdirs, nestedDirs...)
 	}
 	ordered, err := order(d.script.tool, slices.Clone(names))
 	if err == nil && len(ordered) == 0 {
@@ -136,7 +137,8 @@ func (d *directory) readEntries(dir string) ([]fs.DirEntry, error) {
 // there are none, or only Flyway callbacks, it assumes Flyway, the only tool that looks for
 // migrations in subdirectories.
 func (d *directory) detectTool(names []string) (tool, error) {
-	found, firstFile := plain, ""
+	found := plain
+	firstFile := ""
 	for _, name := range names {
 		t, err := d.toolOf(name)
 		switch {
@@ -144,7 +146,8 @@ func (d *directory) detectTool(names []string) (tool, error) {
 			return "", err
 		case t == plain, t == found:
 		case found == plain:
-			found, firstFile = t, name
+			found = t
+			firstFile = name
 		default:
 			return "", fmt.Errorf("%s is for %s, but %s is for %s; keep the migrations of each tool in a directory of their own", firstFile, found, name, t)
 		}

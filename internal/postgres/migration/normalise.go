@@ -29,7 +29,8 @@ var (
 // bare word, as SET has, or a generated name, as SAVEPOINT has, so most keep only their first word.
 func Normalise(sql string) string {
 	var out strings.Builder
-	first, spaced := true, false
+	first := true
+	spaced := false
 	for s := newScanner(strings.ToValidUTF8(sql, "?")); s.pos < len(s.text); {
 		text, ok := s.normalToken()
 		switch {
@@ -44,7 +45,8 @@ func Normalise(sql string) string {
 			out.WriteByte(' ')
 		}
 		out.WriteString(text)
-		first, spaced = false, false
+		first = false
+		spaced = false
 	}
 	return withParameters(out.String())
 }

@@ -53,7 +53,8 @@ func (s *Session) createRole(ctx context.Context, sql string) (reason string, er
 	err = s.markNewRoles(ctx, func() error {
 		reason, err = s.tryPrivilege(ctx, sql)
 		if code := sqlState(err); code == duplicateObject || code == uniqueViolation { // the latter if another run creates it concurrently
-			reason, err = omitForeignRole, nil
+			reason = omitForeignRole
+			err = nil
 		}
 		return err
 	})

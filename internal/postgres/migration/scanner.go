@@ -78,11 +78,13 @@ func (s *scanner) next() (item, error) {
 // statement reads up to a semicolon outside parentheses and BEGIN ATOMIC ... END, or up to the next
 // item of another kind.
 func (s *scanner) statement() (item, error) {
-	start, end := s.pos, s.pos
+	start := s.pos
+	end := s.pos
 	var depth nesting
 	s.tokens = s.tokens[:0]
 	for s.pos < len(s.text) {
-		tokenStart, c := s.pos, s.text[s.pos]
+		tokenStart := s.pos
+		c := s.text[s.pos]
 		if c == '\\' || c == ';' && depth.outermost() || s.atAnnotation() {
 			break
 		}
@@ -185,7 +187,8 @@ func (s *scanner) skipComment() error {
 	for depth := 0; s.pos < len(s.text); { // block comments nest
 		switch {
 		case s.at("/*"):
-			depth, s.pos = depth+1, s.pos+2
+			depth = depth + 1
+			s.pos = s.pos + 2
 		case s.at("*/"):
 			if depth, s.pos = depth-1, s.pos+2; depth == 0 {
 				return nil

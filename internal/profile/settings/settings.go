@@ -49,11 +49,13 @@ func Spans(l *profile.Load) []time.Duration {
 		total += part.Share
 	}
 	spans := make([]time.Duration, len(l.Shape))
-	share, start := 0.0, time.Duration(0)
+	share := 0.0
+	start := time.Duration(0)
 	for i, part := range l.Shape {
 		share += part.Share
 		end := time.Duration(float64(l.Duration) * (share / total)) // cumulative, so that the last part ends with the load
-		spans[i], start = end-start, end
+		spans[i] = end - start
+		start = end
 	}
 	return spans
 }
@@ -92,7 +94,8 @@ func Path(p *profile.Profile) topology.Path {
 
 // Topology returns the queue settings. The caller adds the prefix and the broker's version.
 func Topology(p *profile.Profile) topology.Settings {
-	t, shards := &p.Topology, 0
+	t := &p.Topology
+	shards := 0
 	if p.Sharded() {
 		shards = p.Order.Shards
 	}

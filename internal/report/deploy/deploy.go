@@ -99,7 +99,9 @@ func newView(p *plan.Plan) *view {
 		quietest = min(quietest, m.RatePerSecond)
 	}
 	v.Retrying = math.Ceil(stormFactor*f.Queues.Retrying + stormSeconds*max(1, stormShare*quietest))
-	v.Work, v.Retry, v.Parking = selector(f.Queues.Work), selector(f.Queues.Retry...), selector(f.Queues.Parking)
+	v.Work = selector(f.Queues.Work)
+	v.Retry = selector(f.Queues.Retry...)
+	v.Parking = selector(f.Queues.Parking)
 	copies := slices.Clone(f.Queues.Retry)
 	if f.Queues.Parking != "" {
 		copies = append(copies, f.Queues.Parking)

@@ -131,7 +131,9 @@ func QuantilesOf(p50, p99 time.Duration) *Quantiles {
 
 // merge combines a step with the next one, b. The time and the cumulative counts are those of b.
 func merge(a, b Step) Step {
-	b.Pending, b.Ready, b.Unacked = max(a.Pending, b.Pending), max(a.Ready, b.Ready), max(a.Unacked, b.Unacked)
+	b.Pending = max(a.Pending, b.Pending)
+	b.Ready = max(a.Ready, b.Ready)
+	b.Unacked = max(a.Unacked, b.Unacked)
 	b.StormReturns = maxKnown(a.StormReturns, b.StormReturns)
 	b.Tiers = maxEach(a.Tiers, b.Tiers)
 	b.Oldest = Ages{

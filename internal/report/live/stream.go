@@ -39,7 +39,8 @@ func (p *Page) since(r *reader) update {
 	next := update{changed: p.changed}
 	if r.stateVersion != p.stateVersion {
 		latest := p.state // a shallow copy is enough: its slices are copy-on-write
-		next.State, r.stateVersion = &latest, p.stateVersion
+		next.State = &latest
+		r.stateVersion = p.stateVersion
 	}
 	next.From, next.Steps, r.steps = p.history.since(r.steps)
 	return next

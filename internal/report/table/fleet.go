@@ -17,7 +17,8 @@ func Fleet(p *plan.Plan) [][]string {
 	}
 	var rows [][]string
 	add := func(name string, cell func(*plan.FleetSize) string) {
-		cells, known := []string{name}, false
+		cells := []string{name}
+		known := false
 		for i := range p.Fleet.Sizes {
 			cells = append(cells, cell(&p.Fleet.Sizes[i]))
 			known = known || cells[i+1] != "-"

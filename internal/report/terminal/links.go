@@ -28,7 +28,8 @@ func (s Screen) WithLinks(next []series.Next, page string) Screen {
 	if page != "" {
 		details = "spillway report " + profile.ShellPath(filepath.Dir(page))
 	}
-	links, label := []Field{{Label: "Details", Text: details}}, "Next"
+	links := []Field{{Label: "Details", Text: details}}
+	label := "Next"
 	for _, n := range next {
 		if n.Command == "" {
 			continue
@@ -40,7 +41,8 @@ func (s Screen) WithLinks(next []series.Next, page string) Screen {
 			links = append(links, why)
 			break
 		}
-		links, label = append(links, why, Field{Text: n.Command}), ""
+		links = append(links, why, Field{Text: n.Command})
+		label = ""
 	}
 	s.Links = slices.Concat(links, []Field{{Label: "Report", Text: page}})
 	return s

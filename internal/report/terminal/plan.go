@@ -20,12 +20,15 @@ const minDrainRows = 4
 // the plan, or nil; it was passed to Check.Judge or to NoteUnusable. columns is the width of the
 // terminal, or 0.
 func PlanScreen(p *plan.Plan, run *result.Result, columns int) Screen {
-	s, notes, unusable := Screen{Verdict: p.Verdict(), Headline: p.Headline()}, p.Notes, run != nil && p.Verification == nil
+	s := Screen{Verdict: p.Verdict(), Headline: p.Headline()}
+	notes := p.Notes
+	unusable := run != nil && p.Verification == nil
 	if run != nil {
 		s.Fields = busyFields(compare.BusyOf(run), run.InvalidOnlyByHost())
 	}
 	if unusable {
-		s.Headline, notes = s.Headline+"; "+plan.NotVerified(run), notes[:len(notes)-1]
+		s.Headline = s.Headline + "; " + plan.NotVerified(run)
+		notes = notes[:len(notes)-1]
 	}
 	if unusable && !run.InvalidOnlyByHost() {
 		s.Fields = slices.Insert(s.Fields, 0, listField("Run", 3, run.FirstError()))

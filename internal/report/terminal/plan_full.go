@@ -166,7 +166,8 @@ func drainTable(p *plan.Plan) [][]string {
 // objectiveText returns whether an objective is met, missed or open, and the objective with its
 // predicted value.
 func objectiveText(p *plan.Plan, o result.ThresholdOutcome) (status, text string) {
-	status, observed := table.ObjectiveStatus(p, o), "no value"
+	status = table.ObjectiveStatus(p, o)
+	observed := "no value"
 	switch {
 	case o.Observed == nil && len(p.Instances) > 0:
 		return status, o.Expression

@@ -18,7 +18,8 @@ const (
 
 // RunScreen returns what a run prints: its verdict, and only the figures that apply to it.
 func RunScreen(r *result.Result) Screen {
-	p, problems := profile.Recorded(r.Profile), r.Problems()
+	p := profile.Recorded(r.Profile)
+	problems := r.Problems()
 	s := Screen{Verdict: r.Verdict.Word(), Headline: runHeadline(r, problems)}
 	s.Fields = slices.Concat(problemFields(r, problems), caveatFields(r, problems), uncheckedFields(r), figures(r, p), limitFields(r), warningFields(r), []Field{machineField(r)})
 	if r.Dir != "" {
@@ -86,7 +87,8 @@ func problemFields(r *result.Result, problems []result.Problem) (fields []Field)
 		fields = append(fields, Field{Label: "Error", Text: quote, Lines: 3, Whole: true})
 	}
 	if setup, found := r.FirstMessages(); found {
-		fields, first.Fix = append(fields, Field{Label: "Set-up", Text: setup.Headline(), Lines: 3, Whole: true}), setup.Remedy()
+		fields = append(fields, Field{Label: "Set-up", Text: setup.Headline(), Lines: 3, Whole: true})
+		first.Fix = setup.Remedy()
 	}
 	return append(append(fields, fixField(first.Fix)), listed("Also", others, 2, false)...)
 }
@@ -164,7 +166,9 @@ func listed(label string, texts []string, lines int, whole bool) (fields []Field
 		if len(texts) > 1 {
 			text = fmt.Sprintf("(%d of %d) %s", i+1, len(texts), text)
 		}
-		fields, label, lines = append(fields, Field{Label: label, Text: text, Lines: lines, Whole: whole}), "", 0
+		fields = append(fields, Field{Label: label, Text: text, Lines: lines, Whole: whole})
+		label = ""
+		lines = 0
 	}
 	return fields
 }

@@ -19,7 +19,9 @@ func figures(r *result.Result, p *profile.Profile) []Field {
 		return Field{Label: label, Text: text, Lines: 1}
 	}
 	m := result.Measures()
-	oldest, confirm, storm := m[0], m[1], m[2]
+	oldest := m[0]
+	confirm := m[1]
+	storm := m[2]
 	throughput := timing("Throughput", throughputText(r, p))
 	throughput.Lines = 2
 	latency := timing("Latency", latencyText(r))
@@ -30,7 +32,8 @@ func figures(r *result.Result, p *profile.Profile) []Field {
 	}
 	account := accountText(r)
 	if r.EndsAtQueue() { // the requests are the whole account
-		account, retries = "", ""
+		account = ""
+		retries = ""
 	}
 	return slices.Concat([]Field{loadField(r, p)}, requestFields(r, timing), []Field{
 		throughput,
@@ -94,7 +97,8 @@ func loadText(r *result.Result, p *profile.Profile) string {
 	if !p.Service.Configured() {
 		return result.Joined("; ", load, result.Plural(p.Workers.Count, "worker")+", "+prefetchText(p.Workers.Prefetch))
 	}
-	instances, prefetch := "", ""
+	instances := ""
+	prefetch := ""
 	if !p.ServiceAlreadyRunning() {
 		instances = result.Plural(max(1, p.Service.Count), "instance")
 	}
@@ -300,7 +304,9 @@ func perMessageText(r *result.Result) string {
 			return text + " " + many
 		}
 	}
-	cpu, peak, growth := "", "", ""
+	cpu := ""
+	peak := ""
+	growth := ""
 	if s.CPUSecondsPerMessage != nil {
 		cpu = result.DurationText(*s.CPUSecondsPerMessage) + " CPU"
 	}
@@ -376,7 +382,8 @@ func requestFields(r *result.Result, timing func(label, text string) Field) []Fi
 	if r.Requests == nil {
 		return nil
 	}
-	states, response := []string{result.CountText(r.Messages.Offered) + " offered"}, ""
+	states := []string{result.CountText(r.Messages.Offered) + " offered"}
+	response := ""
 	for _, c := range r.RequestCounts() {
 		if result.OrZero(c.Count) > 0 {
 			states = append(states, result.CountText(*c.Count)+" "+c.Name)

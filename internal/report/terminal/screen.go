@@ -94,7 +94,8 @@ func (s Screen) fitted(width int) []Field {
 	for _, link := range s.links() {
 		room -= (utf8.RuneCountInString(link) + width - 1) / width // the terminal wraps it
 	}
-	textWidth, sizes := width-len("  "+padded("", fields)), make([]int, len(fields))
+	textWidth := width - len("  "+padded("", fields))
+	sizes := make([]int, len(fields))
 	for i := range fields {
 		fields[i].Text = result.Plain(fields[i].Text)
 		sizes[i] = min(ScreenLines, fields[i].textLines(textWidth)+len(fields[i].Table))
@@ -109,7 +110,8 @@ func (s Screen) fitted(width int) []Field {
 		if fields[i].Whole {
 			lost = sizes[i]
 		}
-		sizes[i], room = sizes[i]-lost, room+lost
+		sizes[i] = sizes[i] - lost
+		room = room + lost
 	}
 	for i := range fields {
 		fields[i] = fields[i].cut(sizes[i], textWidth)
@@ -119,7 +121,9 @@ func (s Screen) fitted(width int) []Field {
 
 // nextCut returns the field that loses a line next, or -1 if none may.
 func nextCut(fields []Field, sizes []int) int {
-	cut, optional, last := -1, -1, -1
+	cut := -1
+	optional := -1
+	last := -1
 	for i, field := range fields {
 		if field.Whole {
 			if field.Lines == 0 && sizes[i] > 0 {
@@ -184,7 +188,8 @@ func padded(label string, fields []Field) string {
 // hanging wraps a text beside its prefix, or below it if the terminal is too narrow.
 func hanging(prefix, text string, width int) (lines []string) {
 	if prefix != "" && width-len(prefix) < minText {
-		lines, prefix = []string{strings.TrimRight(prefix, " ")}, "    "
+		lines = []string{strings.TrimRight(prefix, " ")}
+		prefix = "    "
 	}
 	for _, line := range Wrap(text, max(width-len(prefix), minText/2), 0) {
 		lines = append(lines, prefix+line)

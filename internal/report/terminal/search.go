@@ -19,13 +19,15 @@ const valuesBeside = 3
 // SearchScreen returns the answer that fits a screen, without its links. columns is the width of the
 // terminal, or 0.
 func SearchScreen(s *search.Series, columns int) Screen {
-	screen, started := Screen{Headline: search.NoRun}, s.Started()
+	screen := Screen{Headline: search.NoRun}
+	started := s.Started()
 	switch len(started) {
 	case 0:
 	case 1:
 		screen.Headline, screen.Fields = started[0].Headline(), searchFields(started[0], columns, s.TooBusy())
 	default:
-		screen.Headline, screen.Fields = started[0].Headline(), loadFields(started, columns)
+		screen.Headline = started[0].Headline()
+		screen.Fields = loadFields(started, columns)
 	}
 	screen.Fields = append(screen.Fields, listField("Time scale", 3, s.TimeScaleText()), listField("Incomplete", 2, s.Stopped))
 	screen.Fields = append(screen.Fields, busyFields(s.Busy(), s.TooBusy())...)
@@ -75,9 +77,11 @@ func searchTable(s *search.Search) [][]string {
 	points := s.Points()
 	limit, _ := slices.BinarySearch(s.Values(), high)
 	for _, p := range points[max(0, limit-valuesBeside):min(len(points), limit+valuesBeside)] {
-		value, middle := result.NumberText(p.Rate), p.P50
+		value := result.NumberText(p.Rate)
+		middle := p.P50
 		if !s.IsRate() {
-			value, middle = s.ValueText(p.Rate), s.RecoveryAt(p.Rate)
+			value = s.ValueText(p.Rate)
+			middle = s.RecoveryAt(p.Rate)
 		}
 		rows = append(rows, []string{value, table.OrDash(p.Goodput, result.NumberText), table.OrDash(middle, result.DurationText), table.OrDash(p.P99, result.DurationText), valueOutcome(s, p.Rate)})
 	}
@@ -101,7 +105,8 @@ func valueOutcome(s *search.Search, value float64) string {
 
 // loadFields returns the result at each load, and why each found no longer outage.
 func loadFields(searches []*search.Search, columns int) []Field {
-	rows, reasons := [][]string{loadHeader}, []string{}
+	rows := [][]string{loadHeader}
+	reasons := []string{}
 	for _, s := range searches {
 		load := s.Load()
 		rows = append(rows, loadCells(load))

@@ -28,7 +28,8 @@ func Search(w io.Writer, r search.Report) error {
 
 // rateSearch writes the result with a table of the tested rates.
 func rateSearch(w io.Writer, r search.RateReport) error {
-	rows, outcomes := [][]string{{"offered/s", "goodput/s", "end-to-end p50", "p95", "p99", "runs", "bottleneck"}}, []string{"outcome"}
+	rows := [][]string{{"offered/s", "goodput/s", "end-to-end p50", "p95", "p99", "runs", "bottleneck"}}
+	outcomes := []string{"outcome"}
 	for _, p := range r.Rates {
 		row := append([]string{result.NumberText(p.Rate)}, table.RateCells(p, "-")...)
 		rows = append(rows, append(row, strconv.Itoa(len(p.Dirs)), table.Bottleneck(p.Bottleneck)))
@@ -40,7 +41,9 @@ func rateSearch(w io.Writer, r search.RateReport) error {
 // outageSearch writes the result with a table of the tested outages, and one of the loads if there are
 // several. Loads without runs are omitted.
 func outageSearch(w io.Writer, r search.OutageReport) error {
-	rows, outcomes, loads := [][]string{{"load", "outage", "bottleneck"}}, []string{"outcome"}, [][]string{loadHeader}
+	rows := [][]string{{"load", "outage", "bottleneck"}}
+	outcomes := []string{"outcome"}
+	loads := [][]string{loadHeader}
 	for _, load := range r.Loads {
 		for _, p := range slices.SortedStableFunc(slices.Values(load.Probes), func(a, b search.OutageProbe) int { return cmp.Compare(a.Outage, b.Outage) }) {
 			rows = append(rows, []string{format.Rate(load.Rate), result.DurationText(p.Outage), table.Bottleneck(p.Bottleneck)})

@@ -58,7 +58,8 @@ func (s *summary) verdict() {
 	}
 	s.printf("      run %s, %s, seed %d, spillway %s\n", result.Plain(cmp.Or(r.Run.ID, "unknown")),
 		result.DurationText(r.Run.FinishedAt.Sub(r.Run.StartedAt).Truncate(100*time.Millisecond).Seconds()), r.Run.Seed, result.Plain(cmp.Or(r.Run.Version, "unknown")))
-	e, where := &r.Environment, ""
+	e := &r.Environment
+	where := ""
 	if others := r.Run.OtherInstances(); others != "" {
 		where = ", with " + others
 	} else if e.Colocated {
@@ -112,7 +113,8 @@ func (s *summary) thresholds() {
 	}
 	s.section("Thresholds")
 	for _, t := range s.r.Thresholds {
-		word, observed := "missed", result.NotMeasured
+		word := "missed"
+		observed := result.NotMeasured
 		if t.OK {
 			word = "met"
 		}

@@ -67,7 +67,8 @@ func (s *summary) latencies() {
 
 // table writes the header row as a section title, and the other rows below it.
 func (s *summary) table(rows [][]string) {
-	lines, name := alignTable(rows), rows[0][0]
+	lines := alignTable(rows)
+	name := rows[0][0]
 	s.section(name + "  " + strings.TrimPrefix(lines[0], "  "+name)) // unindented, with the columns still aligned
 	for _, line := range lines[1:] {
 		s.printf("%s\n", line)

@@ -63,7 +63,8 @@ func databaseText(u *result.Utilization) string {
 	if u.DatabaseRoundTripSeconds == nil {
 		return ""
 	}
-	text, separator := "database round trip "+result.DurationText(*u.DatabaseRoundTripSeconds), "; mean sessions by wait event: "
+	text := "database round trip " + result.DurationText(*u.DatabaseRoundTripSeconds)
+	separator := "; mean sessions by wait event: "
 	for _, w := range u.DatabaseWaits[:min(len(u.DatabaseWaits), maxWaitsShown)] {
 		if w.Sessions >= minWaitSessions {
 			text += fmt.Sprintf("%s%s %.1f", separator, strings.TrimSuffix(w.Type+":"+w.Event, ":"), w.Sessions)

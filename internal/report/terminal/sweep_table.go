@@ -82,7 +82,8 @@ func (l sweepLayout) rows(columns []table.SweepColumn) [][]string {
 	for i, c := range columns {
 		rows[0][i+1] = c.Short
 		if first, rest, found := strings.Cut(c.Short, " "); found {
-			above[i+1], rows[0][i+1] = first, rest
+			above[i+1] = first
+			rows[0][i+1] = rest
 		}
 	}
 	if strings.Join(above, "") == "" {

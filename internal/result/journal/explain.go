@@ -119,7 +119,9 @@ func Explain(res *result.Result, text string) (*Explanation, error) {
 	e := &Explanation{Run: s.Run, Seq: q.seq, Message: m, Faults: []FaultWindow{}, Notes: s.Notes, Summary: s}
 	switch {
 	case m != nil:
-		e.Seq, e.Status, e.Faults = m.Seq, StatusListed, windowsOf(res.Faults, m)
+		e.Seq = m.Seq
+		e.Status = StatusListed
+		e.Faults = windowsOf(res.Faults, m)
 	case q.seq == envelope.NoSeq:
 		return nil, fmt.Errorf("%w: no listed message starts with %s; give the full id or the sequence number", ErrID, q.prefix)
 	case q.seq >= s.Sequences && !hasGaps(res):

@@ -131,7 +131,8 @@ func ActiveFaults(faults []result.Fault, start, end float64) []string {
 // Sentence says when the messages were due, without a full stop: "585 of 585 lost messages were due
 // during postgres.stop, from 8.46 s to 14.3 s".
 func (p *Problem) Sentence() string {
-	sentence, bound := p.dueSentence(), ""
+	sentence := p.dueSentence()
+	bound := ""
 	if p.Listed < p.Count {
 		bound = "at least "
 	}
@@ -169,7 +170,8 @@ func (p *Problem) dueSentence() string {
 
 // noun returns the messages with their number: "585 lost messages".
 func (p *Problem) noun() string {
-	n, messages := count(p.Count), "messages"
+	n := count(p.Count)
+	messages := "messages"
 	if p.Count == 1 {
 		messages = "message"
 	}

@@ -91,7 +91,8 @@ func (l *Log) search(name string, text []byte, spellings [][]byte) {
 	if bytes.Contains(text, []byte(logTruncated)) || bytes.Contains(text, []byte(oldLogTruncated)) {
 		l.Notes = append(l.Notes, name+" was truncated during the run, so later lines are missing.")
 	}
-	number, key := 0, []byte(l.Key)
+	number := 0
+	key := []byte(l.Key)
 	for line := range bytes.Lines(text) {
 		number++
 		offset := indexWord(line, key)

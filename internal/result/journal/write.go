@@ -87,7 +87,8 @@ func rowOf(s *Summary, m *Message) []string {
 		due = s.WallTime(*m.DueSeconds).Format(timeLayout)
 	}
 	if n := len(m.Events); n > 0 {
-		lastSeen, lastEvent = secondsCell(&m.Events[n-1].AtSeconds), m.Events[n-1].String()
+		lastSeen = secondsCell(&m.Events[n-1].AtSeconds)
+		lastEvent = m.Events[n-1].String()
 	}
 	return []string{
 		m.ID, strings.Join(m.Problems, " "), strconv.FormatInt(m.Seq, 10), due, secondsCell(m.DueSeconds), secondsCell(m.ConfirmedSeconds), lastSeen,

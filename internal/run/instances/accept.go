@@ -40,7 +40,8 @@ func (l *Lead) serveConn(c net.Conn) {
 	if err := k.receive(&h); err != nil {
 		return // the peer has disconnected
 	}
-	h.Name, h.Role = profile.Printable(h.Name), profile.Printable(h.Role)
+	h.Name = profile.Printable(h.Name)
+	h.Role = profile.Printable(h.Role)
 	if h.Clock {
 		serveClock(k, l.epoch)
 		return
@@ -63,7 +64,8 @@ func (l *Lead) admit(m *member) (refused string) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	want := map[string]int{RoleLoad: l.cfg.Load, RoleWork: l.cfg.Work}[m.Role]
-	sameNameIndex, othersInRole := -1, 0
+	sameNameIndex := -1
+	othersInRole := 0
 	for i, joined := range l.members {
 		if joined.Role == m.Role && joined.Name == m.Name {
 			sameNameIndex = i

@@ -28,7 +28,8 @@ type origin struct {
 // serveClock responds to each request with the lead's clock reading, until the connection is
 // closed.
 func serveClock(k *link, epoch time.Time) {
-	request, reading := make([]byte, 1), make([]byte, 8)
+	request := make([]byte, 1)
+	reading := make([]byte, 8)
 	for {
 		if _, err := io.ReadFull(k.conn, request); err != nil {
 			return
@@ -64,7 +65,8 @@ func newClock(k *link) (*clock, error) {
 
 // compare narrows the bounds of the clock offset with the given number of round trips to the lead.
 func (c *clock) compare(times int) error {
-	request, reading := []byte{0}, make([]byte, 8)
+	request := []byte{0}
+	reading := make([]byte, 8)
 	for first := c.comparedAt == 0; times > 0; times-- {
 		sent := time.Since(c.epoch)
 		if _, err := c.link.conn.Write(request); err != nil {
@@ -86,7 +88,8 @@ func (c *clock) updateBounds(bounds offsetBounds, now time.Duration, first bool)
 	if !first {
 		bounds = c.bounds.widen(now - c.comparedAt).intersect(bounds)
 	}
-	c.bounds, c.comparedAt = bounds, now
+	c.bounds = bounds
+	c.comparedAt = now
 }
 
 // start sets the run's clock.

@@ -242,7 +242,8 @@ func (i *instance) send(r report) error {
 	i.sendLock <- struct{}{}
 	defer func() { <-i.sendLock }()
 	taken, first := i.events.Take(i.scratch)
-	r.Events, i.scratch = taken, taken
+	r.Events = taken
+	i.scratch = taken
 	if len(taken) > 0 {
 		r.First = i.clock.runClock.Offset(first)
 	}

@@ -95,7 +95,8 @@ func (m *member) writeLoop() {
 func (m *member) start(s *start, observers codec.Observers) {
 	m.mu.Lock()
 	m.work = observers.Work
-	observers.Load, observers.Work = append(event.Load{&m.tally}, observers.Load...), append(event.Work{&m.held, &m.tally}, observers.Work...)
+	observers.Load = append(event.Load{&m.tally}, observers.Load...)
+	observers.Work = append(event.Work{&m.held, &m.tally}, observers.Work...)
 	m.events = codec.NewReader(observers)
 	m.mu.Unlock()
 	m.send(instruction{Start: s})
@@ -153,7 +154,8 @@ func (m *member) handle(r *report, now func() time.Duration) error {
 		m.eventDelay = max(0, now()-r.First)
 		m.peakEventDelay = max(m.peakEventDelay, m.eventDelay)
 	}
-	m.ready, m.failureReason = m.ready || r.Ready, m.failureReason+r.Failed
+	m.ready = m.ready || r.Ready
+	m.failureReason = m.failureReason + r.Failed
 	if r.Status != nil {
 		m.status = *r.Status
 	}

@@ -44,7 +44,8 @@ func marshal(p *profile.Profile) []byte {
 
 // unpack is the inverse of Pack. It leaves no files on disk.
 func unpack(text []byte, contents map[string][]byte) (*profile.Profile, traffic.Files, error) {
-	source, files := profile.Source{Name: "the run's profile", Data: text}, traffic.Files{}
+	source := profile.Source{Name: "the run's profile", Data: text}
+	files := traffic.Files{}
 	_, err := profile.Parse(source, nil, rejectUnsentFiles)
 	if err != nil {
 		return nil, nil, err

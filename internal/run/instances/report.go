@@ -39,7 +39,8 @@ func (l *Lead) Instances() (all []result.Instance) {
 func (l *Lead) Metrics() (all []metrics.Instance) {
 	for _, m := range l.allMembers() {
 		m.mu.Lock()
-		s, delay := m.status, m.eventDelay
+		s := m.status
+		delay := m.eventDelay
 		m.mu.Unlock()
 		all = append(all, metrics.Instance{
 			Name: m.Name, Role: m.Role, Messages: m.tally.offered.Load() + m.tally.delivered.Load(), Lag: time.Duration(m.tally.lag.Load()),

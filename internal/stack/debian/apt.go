@@ -147,7 +147,8 @@ func (a apt) write(name string, content []byte, mode os.FileMode) error {
 // get runs apt-get in the directory and returns its standard output.
 func (a apt) get(ctx context.Context, args ...string) (string, error) {
 	cmd := exec.CommandContext(ctx, "apt-get", slices.Concat(a.options, args)...)
-	cmd.Dir, cmd.Env = a.dir, append(os.Environ(), "APT_CONFIG="+filepath.Join(a.dir, "apt.conf"), "TMPDIR="+a.dir, "LC_ALL=C")
+	cmd.Dir = a.dir
+	cmd.Env = append(os.Environ(), "APT_CONFIG="+filepath.Join(a.dir, "apt.conf"), "TMPDIR="+a.dir, "LC_ALL=C")
 	return output(ctx, cmd)
 }
 
@@ -155,7 +156,8 @@ func (a apt) get(ctx context.Context, args ...string) (string, error) {
 // includes only the start of standard error, because apt repeats the cause for every file.
 func output(ctx context.Context, cmd *exec.Cmd) (string, error) {
 	var stdout, stderr bytes.Buffer
-	cmd.Stdout, cmd.Stderr = &stdout, &stderr
+	cmd.Stdout = &stdout
+	cmd.Stderr = &stderr
 	err := child.Run(cmd)
 	switch {
 	case ctx.Err() != nil:

@@ -21,7 +21,8 @@ func Start(cmd *exec.Cmd) (ended <-chan error, err error) {
 	if cmd.SysProcAttr == nil {
 		cmd.SysProcAttr = attributes()
 	}
-	started, waited := make(chan error, 1), make(chan error, 1)
+	started := make(chan error, 1)
+	waited := make(chan error, 1)
 	go func() {
 		// Linux sends the parent-death signal when the thread that started the child exits, so that
 		// thread must outlive the child. The thread is never unlocked, and exits with this
@@ -50,7 +51,8 @@ func Run(cmd *exec.Cmd) error {
 		return err
 	}
 	defer func() { _, _ = parentPipe.Close(), leader.Wait() }() // the leader kills itself too
-	cmd.SysProcAttr, cmd.Cancel = &syscall.SysProcAttr{Setpgid: true, Pgid: leader.Process.Pid}, parentPipe.Close
+	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true, Pgid: leader.Process.Pid}
+	cmd.Cancel = parentPipe.Close
 	return cmd.Run()
 }
 

@@ -20,7 +20,8 @@ type Cleanup struct {
 // Defer starts a shell that runs the script when run is called or this process dies. run waits for it.
 func (c Cleanup) Defer() (run func(), err error) {
 	shell := exec.CommandContext(context.Background(), "/bin/sh", append([]string{"-c", "read -r line; " + c.Script, "cleanup"}, c.Args...)...)
-	shell.Env, shell.ExtraFiles = c.Env, []*os.File{c.Lock}
+	shell.Env = c.Env
+	shell.ExtraFiles = []*os.File{c.Lock}
 	shell.SysProcAttr = &syscall.SysProcAttr{Setsid: true} // no signal for this process or its group may reach it
 	parentPipe, err := shell.StdinPipe()
 	if err == nil {

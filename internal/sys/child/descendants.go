@@ -76,7 +76,8 @@ func allIn(states string, pids ...int) bool {
 
 // poll reports whether the condition came true within the timeout.
 func poll(timeout time.Duration, condition func() bool) bool {
-	expired, tick := time.After(timeout), time.Tick(statePoll)
+	expired := time.After(timeout)
+	tick := time.Tick(statePoll)
 	for !condition() {
 		select {
 		case <-tick:

@@ -38,7 +38,8 @@ func RunSupervisor(afterServer func()) int {
 	runtime.LockOSThread() // Linux sends the parent-death signal when the thread that started the program exits
 	syscall.CloseOnExec(parentPipeFD)
 	syscall.CloseOnExec(reportFD)
-	parentPipe, report := os.NewFile(parentPipeFD, "parent pipe"), gob.NewEncoder(os.NewFile(reportFD, "report"))
+	parentPipe := os.NewFile(parentPipeFD, "parent pipe")
+	report := gob.NewEncoder(os.NewFile(reportFD, "report"))
 	var r request
 	err := gob.NewDecoder(parentPipe).Decode(&r)
 	if err != nil {

@@ -65,14 +65,17 @@ func startSupervisor(cmd *exec.Cmd, r request, output io.Writer) (*Tree, error) 
 		return nil, errors.Join(err, parentPipeEnd.Close(), parentPipe.Close())
 	}
 	cmd.ExtraFiles = append([]*os.File{parentPipeEnd, reportsEnd}, cmd.ExtraFiles...)
-	cmd.Stdout, cmd.Stderr, cmd.WaitDelay = output, output, outputDelay
+	cmd.Stdout = output
+	cmd.Stderr = output
+	cmd.WaitDelay = outputDelay
 	cmd.SysProcAttr = &syscall.SysProcAttr{Setsid: true} // no signal for this process or its group may reach the supervisor
 	err = cmd.Start()
 	_, _ = parentPipeEnd.Close(), reportsEnd.Close() // the supervisor has its own copies
 	if err != nil {
 		return nil, errors.Join(err, parentPipe.Close(), reports.Close())
 	}
-	t, decoder := &Tree{supervisor: cmd.Process, parentPipe: parentPipe, gone: make(chan struct{})}, gob.NewDecoder(reports)
+	t := &Tree{supervisor: cmd.Process, parentPipe: parentPipe, gone: make(chan struct{})}
+	decoder := gob.NewDecoder(reports)
 	var errno syscall.Errno
 	err = errors.Join(gob.NewEncoder(parentPipe).Encode(r), decoder.Decode(&errno))
 	if errno != 0 {

@@ -70,7 +70,8 @@ func connectedTo(pid int, ports []int) bool {
 
 // socketsOf returns the open sockets of a process, in the form "socket:[INODE]".
 func socketsOf(pid int) map[string]bool {
-	dir, sockets := fmt.Sprintf("/proc/%d/fd/", pid), map[string]bool{}
+	dir := fmt.Sprintf("/proc/%d/fd/", pid)
+	sockets := map[string]bool{}
 	open, _ := os.ReadDir(dir) // unreadable if the process is gone, or another user's
 	for _, fd := range open {
 		if target, _ := os.Readlink(dir + fd.Name()); strings.HasPrefix(target, "socket:") {

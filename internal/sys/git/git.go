@@ -105,7 +105,10 @@ func (r *Repository) runWith(ctx context.Context, env []string, input string, ar
 	}
 	var stdout, stderr bytes.Buffer
 	cmd := exec.CommandContext(ctx, "git", slices.Concat([]string{"-c", "core.hooksPath=" + os.DevNull, "-c", "core.fsmonitor=false"}, args)...)
-	cmd.Dir, cmd.Stdin, cmd.Stdout, cmd.Stderr = r.Root, strings.NewReader(input), &stdout, &stderr
+	cmd.Dir = r.Root
+	cmd.Stdin = strings.NewReader(input)
+	cmd.Stdout = &stdout
+	cmd.Stderr = &stderr
 	cmd.Env = slices.Concat(slices.DeleteFunc(os.Environ(), selectsRepository), []string{"GIT_OPTIONAL_LOCKS=0", "GIT_TERMINAL_PROMPT=0"}, env)
 	if err := child.Run(cmd); err != nil {
 		first, _, _ := strings.Cut(strings.TrimSpace(stderr.String()), "\n")

@@ -38,7 +38,8 @@ func (r *Repository) copySubmodule(ctx context.Context, s submodule, dir string)
 	if err != nil {
 		return nil, err
 	}
-	inPlace, source := slices.Contains(current, s.path), &Repository{Root: filepath.Join(r.Root, s.path)}
+	inPlace := slices.Contains(current, s.path)
+	source := &Repository{Root: filepath.Join(r.Root, s.path)}
 	if inPlace && !source.isCheckedOut() {
 		return nil, nil // it is empty on both sides
 	}

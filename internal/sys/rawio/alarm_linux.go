@@ -36,7 +36,8 @@ func NewAlarm() Alarm {
 
 // Sleep implements Alarm.
 func (a *kernelAlarm) Sleep(d time.Duration) bool {
-	a.end, a.err = time.Now().Add(d), nil
+	a.end = time.Now().Add(d)
+	a.err = nil
 	return a.raw.Read(a.ready) == nil && a.err == nil // parks the goroutine, like a socket read
 }
 

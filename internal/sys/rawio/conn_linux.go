@@ -57,7 +57,8 @@ func (c *Conn) netError(operation string, rawErr error, errno syscall.Errno) err
 	case rawErr != nil:
 		return rawErr
 	case errno != 0:
-		local, remote := c.LocalAddr(), c.RemoteAddr()
+		local := c.LocalAddr()
+		remote := c.RemoteAddr()
 		return &net.OpError{Op: operation, Net: local.Network(), Source: local, Addr: remote, Err: os.NewSyscallError(operation, errno)}
 	}
 	return nil

@@ -80,7 +80,8 @@ func (p *page[T]) set(i int, value T) {
 		return
 	}
 	if p.values == nil {
-		p.values, p.counts = slices.Repeat([]T{p.shared}, pageSize), []valueCount[T]{{p.shared, pageSize}}
+		p.values = slices.Repeat([]T{p.shared}, pageSize)
+		p.counts = []valueCount[T]{{p.shared, pageSize}}
 	}
 	p.values[i] = value
 	p.count(before, -1)

@@ -109,7 +109,8 @@ func (s *System) add(p lifecycle.Part) {
 }
 
 func (s *System) addWorkers() (err error) {
-	w, config := &s.wiring, WorkerConfig(s.Env, s.wiring.Seed, s.calls)
+	w := &s.wiring
+	config := WorkerConfig(s.Env, s.wiring.Seed, s.calls)
 	config.Traced = w.Traced
 	c := workergroup.GroupConfig{
 		WorkerConfig: config, Broker: s.RunAddress(), Scope: s.Namespace.Scope(),
@@ -119,7 +120,8 @@ func (s *System) addWorkers() (err error) {
 		},
 	}
 	if s.DB.Schema() != "" {
-		c.Postgres, c.PoolStats = s.DatabaseConfig(s.DB.Schema(), HandlerConnections(s.Profile), "spillway-worker"), s.DB.PoolStats
+		c.Postgres = s.DatabaseConfig(s.DB.Schema(), HandlerConnections(s.Profile), "spillway-worker")
+		c.PoolStats = s.DB.PoolStats
 	}
 	if w.Remote != nil {
 		c.NewRemote = w.Remote(&c)

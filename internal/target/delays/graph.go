@@ -38,7 +38,8 @@ func (g *graph) route(exchange, key string) route {
 	for _, name := range entered {
 		delays := g.delaysFrom(name, key, map[string]bool{})
 		r.delays = append(r.delays, delays...)
-		r.onlyDelays, r.toWork = r.onlyDelays && len(delays) > 0, r.toWork || g.work[name]
+		r.onlyDelays = r.onlyDelays && len(delays) > 0
+		r.toWork = r.toWork || g.work[name]
 	}
 	r.timed = slices.ContainsFunc(r.delays, func(name string) bool { return g.queues[name].TTL > 0 })
 	return r
@@ -60,11 +61,13 @@ func (g *graph) delaysFrom(queue, key string, visited map[string]bool) (delays [
 	if q == nil || !q.DeadLetters || !g.mayDelay(queue) || visited[queue] {
 		return nil
 	}
-	visited[queue], key = true, deadLetterKey(q, key)
+	visited[queue] = true
+	key = deadLetterKey(q, key)
 	returns := false
 	for _, next := range g.layout.MayRoute(q.DeadLetterExchange, key) {
 		later := g.delaysFrom(next, key, visited)
-		delays, returns = append(delays, later...), returns || g.work[next] || len(later) > 0
+		delays = append(delays, later...)
+		returns = returns || g.work[next] || len(later) > 0
 	}
 	if !returns {
 		return nil

@@ -96,7 +96,8 @@ func (r *Recorder) setWork(q *admin.Queue, delaying map[string]bool) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if r.delaying = delaying; q != nil {
-		r.timers.TTL, r.timers.ConsumerTimeout = q.TTL, q.ConsumerTimeout
+		r.timers.TTL = q.TTL
+		r.timers.ConsumerTimeout = q.ConsumerTimeout
 	}
 }
 
@@ -111,7 +112,8 @@ func (r *Recorder) Miss(reason string) {
 func (r *Recorder) publishing(to address, route *route, expiration time.Duration) (rewrite bool) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	rewrite, f := expiration > 0 && route.onlyDelays, nowhere
+	rewrite = expiration > 0 && route.onlyDelays
+	f := nowhere
 	switch {
 	case rewrite || route.timed && expiration == 0:
 		f = toDelay
@@ -174,7 +176,8 @@ func (r *Recorder) delivered(e *wiretap.Event) {
 	}
 	last := r.attempts[e.Seq]
 	if last != nil {
-		next.history, next.returned = last.history, last.fate == toDelay
+		next.history = last.history
+		next.returned = last.fate == toDelay
 	} else if len(r.attempts) == maxFollowed {
 		clear(r.attempts)
 	}
@@ -226,7 +229,8 @@ func (r *Recorder) end(e *wiretap.Event, f fate) {
 	case f == nowhere && a.since.IsZero() && !a.returned:
 		r.handler.add(a, e.At)
 	}
-	a.fate, a.ended = f, true
+	a.fate = f
+	a.ended = true
 }
 
 // noteExpiration compares the first two expirations of a message.
@@ -250,12 +254,14 @@ func (r *Recorder) Evidence(final bool) *validate.Shortening {
 		s.Handler = r.handler.typical()
 	}
 	if names := byTTL(r.queues); len(names) > 0 {
-		s.Shortest, s.ShortestOf = r.queues[names[0]], fmt.Sprintf("the TTL of queue %q", names[0])
+		s.Shortest = r.queues[names[0]]
+		s.ShortestOf = fmt.Sprintf("the TTL of queue %q", names[0])
 	}
 	// The first expirations are mostly those of first retries. Jitter can make single ones arbitrarily short.
 	first := r.firstExpiration[:min(len(r.firstExpiration), minSamples)]
 	if usual := median(first); usual > 0 && (final || len(first) == minSamples) && (s.Shortest == 0 || usual < s.Shortest) {
-		s.Shortest, s.ShortestOf = usual, "the expiration of a retry"
+		s.Shortest = usual
+		s.ShortestOf = "the expiration of a retry"
 	}
 	return s
 }

@@ -71,7 +71,8 @@ func New(scale float64, a Admin) *Shortener {
 func (s *Shortener) Start(ctx context.Context, p Path) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.path, s.work[p.Work] = p, true
+	s.path = p
+	s.work[p.Work] = true
 	return s.list(ctx)
 }
 
@@ -191,16 +192,19 @@ func (s *Shortener) list(ctx context.Context) error {
 			fixed[name] = true
 		}
 	}
-	g, delaying := newGraph(layout, s.work, fixed), map[string]bool{}
+	g := newGraph(layout, s.work, fixed)
+	delaying := map[string]bool{}
 	var delays []string
 	for _, q := range layout.Queues {
 		delays = append(delays, g.route("", q.Name).delays...)
 		for i := 0; s.work[q.Name] && i < len(s.path.Keys); i++ {
 			r := g.rejected(q.Name, s.path.Keys[i])
-			delays, delaying[q.Name] = append(delays, r.delays...), delaying[q.Name] || r.timed
+			delays = append(delays, r.delays...)
+			delaying[q.Name] = delaying[q.Name] || r.timed
 		}
 	}
-	s.graph, s.routes = g, map[address]route{}
+	s.graph = g
+	s.routes = map[address]route{}
 	if err := s.limit(ctx, delays); err != nil {
 		return err
 	}

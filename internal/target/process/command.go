@@ -127,9 +127,14 @@ func (c *Command) run(ctx context.Context) ([]byte, error) {
 	}
 	limited, cancel := context.WithTimeout(ctx, c.Timeout)
 	defer cancel()
-	stdout, stderr := &cappedBuffer{full: cancel}, &child.Tail{}
+	stdout := &cappedBuffer{full: cancel}
+	stderr := &child.Tail{}
 	cmd := exec.CommandContext(limited, cmp.Or(program.Path, program.Args[0]), program.Args[1:]...)
-	cmd.Dir, cmd.Env, cmd.Stdout, cmd.Stderr, cmd.WaitDelay = program.Dir, program.Env, stdout, stderr, time.Second
+	cmd.Dir = program.Dir
+	cmd.Env = program.Env
+	cmd.Stdout = stdout
+	cmd.Stderr = stderr
+	cmd.WaitDelay = time.Second
 	err = child.Run(cmd)
 	switch silent := len(stdout.data) == 0 && stderr.String() == ""; {
 	case ctx.Err() != nil:
@@ -160,7 +165,8 @@ func withLogs(args []string, service *Config) (replaced []string, err error) {
 		if info, _ := os.Stat(path); err != nil || info != nil && info.Size() >= maxLog {
 			return nil, cmp.Or(err, errLogFull)
 		}
-		paths, words = append(paths, path), append(words, profile.ShellWord(path))
+		paths = append(paths, path)
+		words = append(words, profile.ShellWord(path))
 	}
 	for _, argument := range args {
 		if argument != "" && profile.LogPlaceholder.FindString(argument) == argument {
@@ -193,7 +199,9 @@ func (b *cappedBuffer) Write(p []byte) (int, error) {
 
 func (c *Command) parse(output []byte) (p printed) {
 	key, _ := envelope.ParseKey(c.Key) // validated with the profile
-	match, ofAnyRun, span := key.Matcher(c.Run), keyPattern(c.Key), int64(0)
+	match := key.Matcher(c.Run)
+	ofAnyRun := keyPattern(c.Key)
+	span := int64(0)
 	if c.Span != nil { // read after the command has run, so that it covers every line
 		span = c.Span()
 	}
@@ -213,12 +221,14 @@ func (c *Command) parse(output []byte) (p printed) {
 		case seq >= maxOfLoad: // the request before the load
 			p.keys++
 		case seq >= 0:
-			p.keys, p.firstKey = p.keys+1, cmp.Or(p.firstKey, line)
+			p.keys = p.keys + 1
+			p.firstKey = cmp.Or(p.firstKey, line)
 		case line == "":
 		case isKey:
 			p.keys++
 		default:
-			p.other, p.firstOther = p.other+1, cmp.Or(p.firstOther, line)
+			p.other = p.other + 1
+			p.firstOther = cmp.Or(p.firstOther, line)
 		}
 		if seq >= 0 && seq < span {
 			p.effects.Set(seq, p.effects.At(seq)+1)

@@ -69,7 +69,8 @@ func inContainer(p child.Program, variables []string) (*container, child.Program
 	}
 	c := &container{client: append([]string{cmp.Or(p.Path, p.Args[0])}, line.global...), env: p.Env, filter: "label=" + label}
 	remove, err := child.Cleanup{Script: removeScript, Args: append([]string{c.filter}, c.client...), Env: p.Env}.Defer()
-	c.remove, p.Args = remove, slices.Insert(slices.Clone(p.Args), line.start, added...)
+	c.remove = remove
+	p.Args = slices.Insert(slices.Clone(p.Args), line.start, added...)
 	return c, p, err
 }
 
@@ -81,7 +82,10 @@ func (c *container) ask(args ...string) (string, error) {
 	var output strings.Builder
 	stderr := &child.Tail{}
 	cmd := exec.CommandContext(ctx, c.client[0], slices.Concat(c.client[1:], args)...)
-	cmd.Env, cmd.Stdout, cmd.Stderr, cmd.WaitDelay = c.env, &output, stderr, time.Second
+	cmd.Env = c.env
+	cmd.Stdout = &output
+	cmd.Stderr = stderr
+	cmd.WaitDelay = time.Second
 	if err := child.Run(cmd); err != nil {
 		return "", fmt.Errorf("%s %s: %w: %s", filepath.Base(c.client[0]), args[0], err, stderr.String())
 	}

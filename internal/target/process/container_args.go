@@ -50,7 +50,8 @@ func readOptions(args []string, at int) (names []string, end int) {
 	for at < len(args) && strings.HasPrefix(args[at], "-") && args[at] != "--" {
 		name, _, complete := strings.Cut(args[at], "=")
 		if strings.HasPrefix(name, "--") {
-			names, complete = append(names, name), complete || slices.Contains(longSwitches, name)
+			names = append(names, name)
+			complete = complete || slices.Contains(longSwitches, name)
 		} else { // as in -itp8080:80: switches, then at most one option, whose value may follow at once
 			rest := strings.TrimLeft(name[1:], shortSwitches)
 			for _, letter := range name[1:min(len(name), len(name)-len(rest)+1)] {

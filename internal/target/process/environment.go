@@ -35,7 +35,8 @@ func Environment(p *profile.UserService, s *Servers) ([]string, error) {
 
 // render returns the texts of a service with their placeholders filled in, by profile key.
 func render(p *profile.UserService, s *Servers) (map[string]string, error) {
-	t, texts := templates{values: s.values(), env: lookupEnv, used: map[string]bool{}}, p.Texts()
+	t := templates{values: s.values(), env: lookupEnv, used: map[string]bool{}}
+	texts := p.Texts()
 	for _, key := range slices.Sorted(maps.Keys(texts)) {
 		var err error
 		if texts[key], err = t.fill(texts[key]); err != nil {
@@ -142,7 +143,8 @@ func Check(in *Checkout) profile.Check {
 func checkTemplates(p *profile.Profile, report func(path, message string)) {
 	servers := blankServers(p.Broker)
 	t := templates{values: servers.values(), env: func(string) (string, error) { return "", nil }, used: map[string]bool{}}
-	valid, texts := true, p.Service.Texts()
+	valid := true
+	texts := p.Service.Texts()
 	for _, key := range slices.Sorted(maps.Keys(texts)) {
 		if _, err := t.fill(texts[key]); err != nil {
 			report(key, err.Error())

@@ -54,7 +54,8 @@ func errorIn(line string) (text string, named bool) {
 		text = leadingTime.ReplaceAllString(line, "")
 	}
 	if match := cmp.Or(namedError.FindString(line), wrappedError.FindString(line)); match != "" {
-		text, named = match, true
+		text = match
+		named = true
 	}
 	if stopError.MatchString(text) {
 		return "", false

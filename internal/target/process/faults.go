@@ -79,7 +79,8 @@ func (s Selection) freezeNext() (frozen []*process, resume func(), err error) {
 	var resumes []func()
 	for _, p := range s.nextTargets() {
 		if resumeOne, failed := p.Freeze(); failed == nil {
-			frozen, resumes = append(frozen, p), append(resumes, resumeOne)
+			frozen = append(frozen, p)
+			resumes = append(resumes, resumeOne)
 		} else if !errors.Is(failed, os.ErrProcessDone) {
 			err = failed
 		}

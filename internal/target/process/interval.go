@@ -43,10 +43,12 @@ func steadyIntervals(samples []sample, loadStart time.Duration) (all []steadyInt
 	steady := false
 	for i, s := range samples {
 		if i == 0 || s.generation != first.generation {
-			first, steady = s, false
+			first = s
+			steady = false
 		}
 		if !steady && s.finished > first.finished && s.consumers == allConsumers {
-			all, steady = append(all, nil), true
+			all = append(all, nil)
+			steady = true
 		}
 		if steady && s.at >= loadStart {
 			all[len(all)-1] = append(all[len(all)-1], s)
@@ -65,7 +67,8 @@ func (s steadyInterval) used() (cpu, elapsed time.Duration, messages int64) {
 	if len(s) == 0 {
 		return 0, 0, 0
 	}
-	first, last := s[0], s[len(s)-1]
+	first := s[0]
+	last := s[len(s)-1]
 	return max(0, last.cpu-first.cpu), last.at - first.at, last.finished - first.finished // the time of a child that nobody waits for vanishes with it
 }
 
@@ -74,7 +77,8 @@ func cpuPerMessage(all []steadyInterval) *float64 {
 	var seconds, total float64
 	for _, s := range all {
 		cpu, _, messages := s.progress().used()
-		seconds, total = seconds+cpu.Seconds(), total+float64(messages)
+		seconds = seconds + cpu.Seconds()
+		total = total + float64(messages)
 	}
 	return result.Number(seconds / total)
 }
@@ -84,7 +88,8 @@ func cpuCores(all []steadyInterval, loadEnd time.Duration) *float64 {
 	var busy, total time.Duration
 	for _, s := range all {
 		cpu, elapsed, _ := slices.DeleteFunc(slices.Clone(s), func(x sample) bool { return x.at > loadEnd }).used()
-		busy, total = busy+cpu, total+elapsed
+		busy = busy + cpu
+		total = total + elapsed
 	}
 	return result.Number(busy.Seconds() / total.Seconds())
 }
@@ -106,7 +111,9 @@ func memoryGrowth(all []steadyInterval) *float64 {
 	if n < minGrowthSamples {
 		return nil
 	}
-	early, middle, late := longest[:n/3].median(), longest[n/3:n-n/3].median(), longest[n-n/3:].median()
+	early := longest[:n/3].median()
+	middle := longest[n/3 : n-n/3].median()
+	late := longest[n-n/3:].median()
 	slope := func(a, b sample) float64 { return float64(b.memory-a.memory) / float64(b.finished-a.finished) }
 	return new(max(0, min(slope(early, middle), slope(middle, late))))
 }

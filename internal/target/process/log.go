@@ -96,7 +96,8 @@ func (l *logFile) Write(p []byte) (int, error) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if l.extension == "" && bytes.Contains(p, []byte(" is not available")) {
-		l.extension, l.extensionAt = migration.MissingExtension(string(p)), time.Now()
+		l.extension = migration.MissingExtension(string(p))
+		l.extensionAt = time.Now()
 	}
 	kept := p[:min(int64(len(p)), maxLog-l.size)]
 	n, _ := l.file.Write(kept)

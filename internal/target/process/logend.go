@@ -71,7 +71,8 @@ func lastLines(path string, filter func(line string) string) string {
 		return ""
 	}
 	lines := strings.Split(text, "\n")
-	before, shown := lines[:max(0, len(lines)-maxLines)], lines[max(0, len(lines)-maxLines):]
+	before := lines[:max(0, len(lines)-maxLines)]
+	shown := lines[max(0, len(lines)-maxLines):]
 	if i := slices.IndexFunc(before, startsError); i >= 0 && !slices.ContainsFunc(shown, startsError) {
 		shown = append([]string{before[i], omitted}, shown[maxLines-afterError:]...)
 	}

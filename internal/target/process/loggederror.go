@@ -182,7 +182,8 @@ func commonWords(text, other string) string {
 	if text == other {
 		return text
 	}
-	words, others := strings.Split(text, " "), strings.Split(other, " ")
+	words := strings.Split(text, " ")
+	others := strings.Split(other, " ")
 	for i := range words {
 		if i >= len(others) || words[i] != others[i] {
 			words[i] = omitted

@@ -89,7 +89,8 @@ func (r *Resources) pollConsumers(ctx context.Context) {
 	if consumers, err := r.cfg.Consumers(ctx); err == nil {
 		r.mu.Lock()
 		defer r.mu.Unlock()
-		r.polled.consumers, r.polled.generation = consumers, generation
+		r.polled.consumers = consumers
+		r.polled.generation = generation
 	}
 }
 
@@ -142,7 +143,9 @@ func (r *Resources) Report(o *lifecycle.Outcome, res *result.Result, _ *validate
 	}
 	countFinished(r.samples, o.History)
 	steady := steadyIntervals(r.samples, r.load[0])
-	s.CPUSecondsPerMessage, s.CPUCores, s.MemoryGrowthBytesPerMessage = cpuPerMessage(steady), cpuCores(steady, r.load[1]), memoryGrowth(steady)
+	s.CPUSecondsPerMessage = cpuPerMessage(steady)
+	s.CPUCores = cpuCores(steady, r.load[1])
+	s.MemoryGrowthBytesPerMessage = memoryGrowth(steady)
 }
 
 // Close implements lifecycle.Part.

@@ -25,7 +25,8 @@ func (u *System) serviceAddresses() (*process.Servers, error) {
 		return nil, target.Errorf("service: %w by %s", errors.ErrUnsupported, u.Product)
 	}
 	brokerURL, tlsSettings := namespace.Address()
-	database, err := &url.URL{}, error(nil)
+	database := &url.URL{}
+	err := error(nil)
 	if u.db != nil {
 		database, err = postgres.AddressOf(u.PostgresURI, u.db.name)
 	}

@@ -32,7 +32,8 @@ func (d *declarations) findWorkQueue(ctx context.Context) bool {
 		return false
 	}
 	lasting := slices.IndexFunc(consumed, func(queue string) bool { return !slices.Contains(d.exclusive, queue) })
-	d.path.Work, d.path.Found = consumed[max(0, lasting)], true
+	d.path.Work = consumed[max(0, lasting)]
+	d.path.Found = true
 	return true
 }
 

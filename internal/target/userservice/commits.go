@@ -181,7 +181,8 @@ func (u *System) openWork(ctx context.Context) {
 // addWork adds the part that counts the work. It must follow the parts that read the commits and the wire.
 func (u *System) addWork() {
 	if u.work != nil {
-		u.work.Clock, u.work.Publishes = u.wiring.Clock, u.recorder.Publishes
+		u.work.Clock = u.wiring.Clock
+		u.work.Publishes = u.recorder.Publishes
 		u.wiring.Add(u.work)
 	}
 }

@@ -85,7 +85,8 @@ func (d *serviceDatabase) initialise(ctx context.Context) error {
 		return err
 	}
 	d.DB.Close()
-	d.DB, d.runConfig = db, runConfig
+	d.DB = db
+	d.runConfig = runConfig
 	if p := d.env.Profile; p.Service.Done.SQL == "" || len(p.Setup.Command) > 0 { // no query to check, or setup.command may still change the tables
 		return nil
 	}

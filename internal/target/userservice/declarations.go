@@ -73,7 +73,8 @@ func (u *System) startDeclaring(ctx context.Context, c process.Config) (*process
 	starting, abort := context.WithCancelCause(ctx)
 	defer abort(nil)
 	d := &declarations{namespace: namespace, path: u.serviceQueuePath(), keys: u.Files.RoutingKeys(u.Profile), ready: c.Ready, abort: abort, now: time.Now}
-	d.byConsumers, d.produces = u.Profile.Service.Ready == profile.ReadyConsumers, u.producer != nil
+	d.byConsumers = u.Profile.Service.Ready == profile.ReadyConsumers
+	d.produces = u.producer != nil
 	c.Ready = d.poll
 	s, err := u.launcher()(starting, c)
 	if err != nil {
@@ -202,7 +203,10 @@ func (d *declarations) export(ctx context.Context) ([]byte, error) {
 	if d.changedAt.IsZero() || !slices.Equal(queues, d.queues) || !slices.Equal(exchanges, d.exchanges) || !slices.Equal(inputs, d.inputs) {
 		d.changedAt = d.now()
 	}
-	d.queues, d.exchanges, d.inputs, d.exclusive = queues, exchanges, inputs, exclusive
+	d.queues = queues
+	d.exchanges = exchanges
+	d.inputs = inputs
+	d.exclusive = exclusive
 	return text, nil
 }
 

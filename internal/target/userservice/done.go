@@ -15,7 +15,8 @@ func (u *System) doneSource() completion.Done {
 		return &completion.Unchecked{Ledger: u.wiring.Messages}
 	case done.SQL != "":
 		q := u.db.queries()
-		q.Started, q.Span = u.wiring.Clock.Start(), u.wiring.Messages.Span
+		q.Started = u.wiring.Clock.Start()
+		q.Span = u.wiring.Messages.Span
 		if u.producer != nil {
 			q.OfEvent = u.producer.OfEvent
 		}
@@ -38,7 +39,8 @@ func (u *System) newEvents() *completion.Events {
 
 // seesDuplicates reports whether a second effect would show wherever the run counts effects.
 func (u *System) seesDuplicates() bool {
-	events, effects := u.events.Load(), u.effects.Load()
+	events := u.events.Load()
+	effects := u.effects.Load()
 	counted := (u.Profile.Service.Done.CountsEffects() || effects.Counted()) && (events == nil || events.AllNamed())
 	return (counted || u.commits.Compared()) && !effects.Doubtful()
 }

@@ -35,13 +35,15 @@ func (u *System) startStandIns(servers *process.Servers) (err error) {
 		if err != nil {
 			return target.Errorf("start the stand-in for {{dependency}}: %w", err)
 		}
-		u.dependency, servers.Dependency = dependency, dependency.URL
+		u.dependency = dependency
+		servers.Dependency = dependency.URL
 	}
 	if p.Has(profile.SourceMail) {
 		if u.mail, err = standin.StartMail(); err != nil {
 			return target.Errorf("start the stand-in for {{smtp_port}}: %w", err)
 		}
-		servers.SMTPHost, servers.SMTPPort = u.mail.Host, u.mail.Port
+		servers.SMTPHost = u.mail.Host
+		servers.SMTPPort = u.mail.Port
 	}
 	return nil
 }
@@ -73,7 +75,8 @@ func (u *System) dependencyTarget() injector.Dependency {
 
 // newEffects connects the sources to the run. It returns nil if there are none.
 func (u *System) newEffects() *completion.Effects {
-	w, counters := &u.wiring, map[string]completion.Counter{}
+	w := &u.wiring
+	counters := map[string]completion.Counter{}
 	if u.Profile.Service.Has(profile.SourceEvent) {
 		counters[profile.SourceEvent] = u.newEvents()
 	}

@@ -30,8 +30,10 @@ const resultPoll = 10 * time.Millisecond
 // Otherwise it counts the messages before it asks the broker and reads the results, so that whatever
 // changes meanwhile lowers the count.
 func (t faultTarget) InHand(ctx context.Context) (int, error) {
-	u, since := t.system, time.Now()
-	unacked, before := u.exactUnacked()[u.Plan.Work], u.wiring.Messages.Counts()
+	u := t.system
+	since := time.Now()
+	unacked := u.exactUnacked()[u.Plan.Work]
+	before := u.wiring.Messages.Counts()
 	if u.Plan.Transient { // the work queue may have a new name
 		unacked = 0
 		for _, n := range u.exactUnacked() {

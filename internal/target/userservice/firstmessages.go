@@ -52,7 +52,8 @@ func (u *System) watchFirstMessages(ctx context.Context) {
 	if !broker.Wait(ctx, firstMessagesWait) || u.watcher.Load().LastHandled() > 0 {
 		return
 	}
-	e, logged := u.firstEvidence(), u.loggedErrors()
+	e := u.firstEvidence()
+	logged := u.loggedErrors()
 	u.Logf("first messages: none was seen to take effect within %v: %s", firstMessagesWait, e.Fate())
 	for _, l := range logged {
 		u.Logf("first messages: %s", l.Quote)

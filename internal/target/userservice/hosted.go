@@ -81,7 +81,8 @@ func (u *System) startHosted(ctx context.Context, c process.Config) (*process.Se
 		return u.startShared(ctx, c, hosting)
 	}
 	s, first := startAdopted(ctx, c, hosting)
-	err, last := first, ""
+	err := first
+	last := ""
 	for _, what := range provisions(u.Profile, u.Plan.Literal)[1:] {
 		if !mayNotFit(err) {
 			break

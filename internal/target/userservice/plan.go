@@ -67,7 +67,8 @@ func (u *System) replanFromPolicies(ctx context.Context) (err error) {
 	if err != nil {
 		return err
 	}
-	plan.Definitions, plan.Omitted = u.Plan.Definitions, u.Plan.Omitted
+	plan.Definitions = u.Plan.Definitions
+	plan.Omitted = u.Plan.Omitted
 	*u.Plan = *plan // in place, because the namespace shares the pointer
 	return nil
 }

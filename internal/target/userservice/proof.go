@@ -64,7 +64,8 @@ func (u *System) timer(ctx context.Context) (admin.Progress, error) {
 	}
 	p, err := u.brokerTimer(ctx)
 	if err == nil && !p.Paused && u.db != nil && !u.Plan.InUse && u.db.Stalled(ctx) {
-		p.Timer, p.Paused = "a stall of PostgreSQL", true
+		p.Timer = "a stall of PostgreSQL"
+		p.Paused = true
 	}
 	return p, err
 }
@@ -83,7 +84,8 @@ func (u *System) brokerTimer(ctx context.Context) (p admin.Progress, err error) 
 	for _, tier := range u.Plan.Tiers {
 		for _, q := range tier.Queues {
 			if waiting[tier.Name] > 0 && q.Delay > p.Hold {
-				p.Hold, p.Hidden = q.Delay, waiting[tier.Name]
+				p.Hold = q.Delay
+				p.Hidden = waiting[tier.Name]
 			}
 		}
 	}

@@ -50,7 +50,8 @@ func (u *System) newProducer() (p *producer, err error) {
 		return nil, target.Errorf("request: the account of requests needs the observers; leave them on")
 	}
 	p = &producer{system: u, port: u.port}
-	clock, now := event.NewClock(), time.Now()
+	clock := event.NewClock()
+	now := time.Now()
 	clock.Restart(now, now)
 	if p.first, err = traffic.RequestTemplates(traffic.Config{Profile: u.Profile, Run: u.RunID, Files: u.Files, Base: clock}, p.port); err != nil {
 		return nil, target.Errorf("%w", err)
@@ -121,7 +122,8 @@ type startFunc func(ctx context.Context, c process.Config) (*process.Service, er
 func (p *producer) start(ctx context.Context, c process.Config) (*process.Service, error) {
 	starting, abort := context.WithCancelCause(ctx)
 	defer abort(nil)
-	up, declared := p.listening, c.Ready
+	up := p.listening
+	declared := c.Ready
 	if ready := p.system.Profile.Service.Ready; ready != profile.ReadyConsumers {
 		up = func(ctx context.Context) error { return healthy(ctx, ready) }
 	}

@@ -109,7 +109,8 @@ func (u *System) MakePlan(ctx context.Context) (err error) {
 
 // Start implements target.System.
 func (u *System) Start(ctx context.Context, dir string) (target.Traits, error) {
-	u.logDir, u.secrets = dir, secret.From(ctx)
+	u.logDir = dir
+	u.secrets = secret.From(ctx)
 	if err := u.start(ctx, dir); err != nil {
 		return target.Traits{}, u.explainStart(err)
 	}
@@ -118,7 +119,8 @@ func (u *System) Start(ctx context.Context, dir string) (target.Traits, error) {
 	t := target.Traits{UnseenFor: completion.StatisticsLag, Polled: true, Tap: u.tap, Fronts: u.fronts}
 	t.Service = func(name string) injector.Service { return faultTarget{u.service.Select(name), u} }
 	if u.producer != nil {
-		t.Requests, t.Producer = u.producer, u.producer
+		t.Requests = u.producer
+		t.Producer = u.producer
 	}
 	t.Stages = stages.Config{UserService: true, Unreported: func() bool { return u.Profile.Unchecked() && !u.commits.MayName() && u.effects.Load() == nil }}
 	t.Commits, t.CommitsUnavailable = u.commitTarget()
@@ -129,7 +131,8 @@ func (u *System) Start(ctx context.Context, dir string) (target.Traits, error) {
 
 // Assemble implements target.System.
 func (u *System) Assemble(w target.Wiring) (target.Consumers, error) {
-	u.wiring, u.recorder = w, deliveries.NewRecorder(u.tap != nil)
+	u.wiring = w
+	u.recorder = deliveries.NewRecorder(u.tap != nil)
 	if !u.Plan.InUse { // a running service shares its virtual host
 		u.vhost = u.newVhostWatcher()
 	}

@@ -111,7 +111,8 @@ func (u *System) readVhost(ctx context.Context, vhost *queues.Vhost, truth *acco
 	var names []string
 	for _, q := range snapshot {
 		if q.Unreadable == "" && !q.OtherSubscriber {
-			names, reading.queues[q.Name] = append(names, q.Name), q.Queue
+			names = append(names, q.Name)
+			reading.queues[q.Name] = q.Queue
 		}
 	}
 	contents, err := u.Namespace.Read(ctx, names, reading.anyMissing)
@@ -248,7 +249,8 @@ func (a *vhostAudit) isMessage(q *queues.Queue, seq int64) bool {
 // overlap compares the ids in a queue with those of the handled messages. If the service does not
 // report what it handled, every message counts as handled.
 func (a *vhostAudit) overlap(messages []admin.Stored) queues.Overlap {
-	c, unchecked := a.wiring.Messages.Counts(), a.unchecked()
+	c := a.wiring.Messages.Counts()
+	unchecked := a.unchecked()
 	o := queues.Overlap{AllHandled: a.truth.HandledCount(), Repeats: c.Republished + c.Redelivered}
 	if unchecked {
 		o.AllHandled = c.Confirmed - c.Repeated

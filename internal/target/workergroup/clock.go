@@ -51,7 +51,9 @@ func bothClocks() (now time.Time, clock time.Duration, ok bool) {
 			return time.Time{}, 0, false
 		}
 		if elapsed := time.Since(before); elapsed < closest {
-			closest, now, clock = elapsed, before.Add(elapsed/2), read
+			closest = elapsed
+			now = before.Add(elapsed / 2)
+			clock = read
 		}
 	}
 	return now, clock, true

@@ -88,7 +88,8 @@ func NewGroup(c GroupConfig) (*Group, error) {
 	}
 	var err error
 	g.service, err = NewService(&c.WorkerConfig, c.Deps)
-	g.runner, g.scaler = g.service, newScaler(&c.WorkerConfig.Workers, g.service)
+	g.runner = g.service
+	g.scaler = newScaler(&c.WorkerConfig.Workers, g.service)
 	return g, err
 }
 
@@ -239,7 +240,8 @@ func (s *scaler) observe(at time.Duration, ready int) {
 	if want != s.current {
 		s.service.Scale(want)
 	}
-	s.current, s.peak = want, max(s.peak, want)
+	s.current = want
+	s.peak = max(s.peak, want)
 }
 
 // report returns the peak number of workers, or nil without autoscaling.

@@ -52,7 +52,9 @@ func startProcess() (*process, error) {
 		return nil, err
 	}
 	c.cmd.Stdout = write
-	c.stdin, c.commands, c.stdout = in, gob.NewEncoder(in), read
+	c.stdin = in
+	c.commands = gob.NewEncoder(in)
+	c.stdout = read
 	ended, err := child.Start(c.cmd)
 	if err == nil {
 		go func() { c.exitErr <- <-ended; close(c.exited) }()

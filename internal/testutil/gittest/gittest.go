@@ -33,7 +33,8 @@ func New(t *testing.T, dir string, files map[string]string) Repository {
 func (r Repository) Git(t *testing.T, args ...string) string {
 	t.Helper()
 	cmd := exec.CommandContext(t.Context(), "git", append([]string{"-c", "user.name=user", "-c", "user.email=user@localhost", "-c", "protocol.file.allow=always"}, args...)...)
-	cmd.Dir, cmd.Env = string(r), append(os.Environ(), "GIT_CONFIG_GLOBAL="+os.DevNull)
+	cmd.Dir = string(r)
+	cmd.Env = append(os.Environ(), "GIT_CONFIG_GLOBAL="+os.DevNull)
 	output, err := cmd.CombinedOutput()
 	if err != nil {
 		t.Fatalf("git %v: %v\n%s", args, err, output)

@@ -45,7 +45,8 @@ func Rendered[T any](tb testing.TB, render func(io.Writer, T) error, value T) st
 // the indented block that starts with the file's first line. It may omit lines, but not change them.
 func Shown(tb testing.TB, page, name string) {
 	tb.Helper()
-	text, want := string(must.Get(os.ReadFile(page))(tb)), string(must.Get(os.ReadFile(filepath.Join("testdata", name)))(tb))
+	text := string(must.Get(os.ReadFile(page))(tb))
+	want := string(must.Get(os.ReadFile(filepath.Join("testdata", name)))(tb))
 	first, _, _ := strings.Cut(want, "\n")
 	_, example, found := strings.Cut(text, "\n    "+first+"\n")
 	if !found {

@@ -73,7 +73,8 @@ func (a *Authority) sign(tb testing.TB, name string, c *x509.Certificate) (certF
 	if signer == nil {
 		signer = key
 	}
-	c.SerialNumber, c.Subject = big.NewInt(time.Now().UnixNano()), pkix.Name{CommonName: name}
+	c.SerialNumber = big.NewInt(time.Now().UnixNano())
+	c.Subject = pkix.Name{CommonName: name}
 	c.NotBefore, c.NotAfter = time.Now().Add(-time.Hour), time.Now().Add(time.Hour)
 	der := must.Get(x509.CreateCertificate(rand.Reader, c, a.certificate, key.Public(), signer))(tb)
 	if signer == key {

@@ -50,7 +50,8 @@ func (t *Tracker) Reconcile(o *lifecycle.Outcome, truth *account.Truth, sawAll b
 	for seq, r := range t.all {
 		r.Found = r.Found || truth.Found(seq)
 	}
-	e, end := t.evidence(), t.wiring.Clock.Offset(t.readAt)
+	e := t.evidence()
+	end := t.wiring.Clock.Offset(t.readAt)
 	e.Unread, e.SawAll, e.Waited, e.Silent = !t.audited, sawAll, t.readAt.Sub(t.startedAt), end-t.lastPublishAt
 	e.UnnamedRoutes = slices.Collect(maps.Keys(t.unnamed))
 	e.Cut = o.Drain == nil || o.Interrupted || !o.Drained && t.wiring.Clock.Now()-t.progressAt < result.StallTime
@@ -77,7 +78,8 @@ func (t *Tracker) asReference() orders.Reference {
 	}
 	for _, r := range t.all {
 		kept := *r
-		kept.Commits, kept.Events = slices.Clone(r.Commits), slices.Clone(r.Events)
+		kept.Commits = slices.Clone(r.Commits)
+		kept.Events = slices.Clone(r.Events)
 		reference.Requests = append(reference.Requests, kept)
 	}
 	return reference
@@ -110,6 +112,8 @@ func (t *Tracker) Report(_ *lifecycle.Outcome, res *result.Result, f *validate.F
 	q := res.Requests
 	q.ByStatus, q.EndsAtQueue, q.Delivered = t.byStatus, t.cfg.Profile.EndsAtQueue(), t.delivered
 	if t.published > 0 {
-		q.Confirms, q.Mandatory, q.Persistent = !t.NoConfirms, !t.NotMandatory, !t.NotPersistent
+		q.Confirms = !t.NoConfirms
+		q.Mandatory = !t.NotMandatory
+		q.Persistent = !t.NotPersistent
 	}
 }

@@ -124,7 +124,8 @@ func (c *client) send(request *http.Request, used *credentials) response {
 	if target := targetOf(r); target != nil {
 		out.redirect = redirectTo(target)
 		if c.session.isLoginPage(target, request.URL) {
-			out.class, out.needsLogin = orders.Rejected, true
+			out.class = orders.Rejected
+			out.needsLogin = true
 		}
 	}
 	switch {

@@ -50,7 +50,8 @@ func (t *Tracker) OrderTables() []string {
 	shapes, _ := t.wiring.Commits.Shapes()
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	s, layout := &t.cfg.Profile.Service, t.evidence().LearnLayout()
+	s := &t.cfg.Profile.Service
+	layout := t.evidence().LearnLayout()
 	tables := layout.Targets()
 	if len(tables) == 0 {
 		tables = appendMentioned(tables, shapes, s.Committed)

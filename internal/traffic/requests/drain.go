@@ -45,13 +45,15 @@ func (t *Tracker) Outstanding(ctx context.Context) (n int) {
 	if err != nil || t.byStatus[statusTimeout]+t.byStatus[statusBroken] > 0 && idle < quiet {
 		n++
 	}
-	t.outstanding, t.readAt = n, time.Now()
+	t.outstanding = n
+	t.readAt = time.Now()
 	return n
 }
 
 // countAwaited counts the requests that may yet get an order or an event. The caller holds mu.
 func (t *Tracker) countAwaited(isBusy bool) (n int) {
-	model, timeout := orders.Learn(t.evidence()), t.cfg.Profile.Service.PendingTimeout
+	model := orders.Learn(t.evidence())
+	timeout := t.cfg.Profile.Service.PendingTimeout
 	isOverdue := timeout > 0 && time.Since(t.startedAt) > timeout
 	t.inOutbox = 0
 	for _, r := range t.all {

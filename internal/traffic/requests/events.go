@@ -37,7 +37,10 @@ func (r *request) addPublish(route *orders.Route, p *wiretap.Event, isOwn, isMen
 		return -1
 	}
 	e := &r.Events[i]
-	e.Foreign, e.Transient, e.Doubtful, e.Publishes = !isOwn, !p.Persistent, false, min(e.Publishes, math.MaxUint16-1)+1
+	e.Foreign = !isOwn
+	e.Transient = !p.Persistent
+	e.Doubtful = false
+	e.Publishes = min(e.Publishes, math.MaxUint16-1) + 1
 	switch {
 	case e.State == orders.Confirmed:
 	case p.Confirming:

@@ -35,10 +35,12 @@ func hashOf(id string) uint32 {
 
 // Identify implements wiretap.Config.Identify. Of several requests, it returns the last.
 func (t *Tracker) Identify(c *envelope.Content) (seq int64, o wiretap.Origin) {
-	plain, named := *c, []int64(nil)
+	plain := *c
+	named := []int64(nil)
 	var expands, partsExpand bool
 	plain.Body, expands = attribution.Decompress(c.Body, attribution.MaxExpanded)
-	o.EventID, o.Body = strings.Clone(plain.At(&t.idAt)), uint32(maphash.Bytes(hashSeed, plain.Body))
+	o.EventID = strings.Clone(plain.At(&t.idAt))
+	o.Body = uint32(maphash.Bytes(hashSeed, plain.Body))
 	if t.keyAt != nil {
 		o.Key = strings.Clone(plain.At(t.keyAt))
 	} else if !expands {
@@ -52,7 +54,8 @@ func (t *Tracker) Identify(c *envelope.Content) (seq int64, o wiretap.Origin) {
 	if c.Published && t.began.IsZero() && len(t.observations) < maxObservations {
 		t.observations = append(t.observations, observation{Route{c.Exchange, c.RoutingKey}, o, slices.Clone(named), time.Now()})
 	}
-	seq, o.Unnamed = envelope.NoSeq, len(named) == 0 && o.Key == ""
+	seq = envelope.NoSeq
+	o.Unnamed = len(named) == 0 && o.Key == ""
 	for _, next := range named {
 		if t.at(next) != nil && seq != envelope.NoSeq {
 			o.Others += strconv.FormatInt(seq, 10) + " "

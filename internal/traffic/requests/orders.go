@@ -41,7 +41,8 @@ func (t *Tracker) readOrders(ctx context.Context) error {
 	for seq := range int64(len(t.requests)) {
 		t.at(seq).Listed, t.at(seq).Pending = committed.requests.At(seq), pending.requests.At(seq)
 	}
-	t.strayOrders, t.strayPending = committed.strays, pending.strays
+	t.strayOrders = committed.strays
+	t.strayPending = pending.strays
 	return nil
 }
 

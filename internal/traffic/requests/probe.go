@@ -114,7 +114,8 @@ func (t *Tracker) ProbeAgain(ctx context.Context, messages publish.Messages) {
 
 func (t *Tracker) sendProbe(ctx context.Context, messages publish.Messages) response {
 	seq := firstProbe - t.sent
-	t.sent, t.probedAt = t.sent+1, time.Now()
+	t.sent = t.sent + 1
+	t.probedAt = time.Now()
 	r := t.client.do(ctx, t.render(messages, seq, 0))
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -235,7 +236,8 @@ func (t *Tracker) countProbeEvents(seq int64) bool {
 	bodies := map[uint32]bool{}
 	for _, s := range t.publishesOf(seq) {
 		if t.routeOf(s.Route).ToQueue {
-			bodies[s.Body], t.probeEventAt = true, s.at
+			bodies[s.Body] = true
+			t.probeEventAt = s.at
 		}
 	}
 	t.probeEvents = len(bodies)

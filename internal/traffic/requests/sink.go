@@ -118,7 +118,9 @@ func (t *Tracker) responded(a publish.Arrival, sent time.Duration, r response) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	q := t.at(a.Seq)
-	q.Class, q.Redirect, q.Responded = r.class, r.redirect, now
+	q.Class = r.class
+	q.Redirect = r.redirect
+	q.Responded = now
 	t.learnKey(r.key, a.Seq)
 	if r.onReuse {
 		t.brokenOnReuse++

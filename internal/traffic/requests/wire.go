@@ -73,7 +73,8 @@ func (t *Tracker) observeNamed(e *wiretap.Event) {
 // observe records an event, and reports whether it is the producer's, on its way to the queue. isMention means that it
 // names a later request too.
 func (t *Tracker) observe(e *wiretap.Event, isMention bool) (own bool) {
-	r, at := t.at(e.Seq), t.wiring.Clock.Offset(e.At)
+	r := t.at(e.Seq)
+	at := t.wiring.Clock.Offset(e.At)
 	if r == nil {
 		return false
 	}
@@ -131,14 +132,16 @@ func (t *Tracker) deliver(r *request, e *wiretap.Event, at time.Duration, isMent
 
 // addPublish records any publish that names a request, and reports whether it is the producer's, and for the queue.
 func (t *Tracker) addPublish(r *request, e *wiretap.Event, at time.Duration, isMention bool) bool {
-	route, known := t.routeOf(Route{e.Exchange, e.RoutingKey}), len(r.Events)
+	route := t.routeOf(Route{e.Exchange, e.RoutingKey})
+	known := len(r.Events)
 	own := t.isProducers(r, route, e)
 	i := r.addPublish(route, e, own, isMention)
 	if !own {
 		return false
 	}
 	if t.lastPublishAt, r.PublishedAt = at, cmp.Or(r.PublishedAt, at); i == known {
-		t.progressAt, t.longestLag = max(t.progressAt, at), max(t.longestLag, at-r.Due)
+		t.progressAt = max(t.progressAt, at)
+		t.longestLag = max(t.longestLag, at-r.Due)
 	}
 	if i >= 0 && !e.Confirming && len(t.cfg.Profile.Faults) > 0 {
 		t.connection(e.Connection).addUnsafe(unsafePublish{e.Seq, i, at})
@@ -148,10 +151,13 @@ func (t *Tracker) addPublish(r *request, e *wiretap.Event, at time.Duration, isM
 
 func (t *Tracker) publish(r *request, e *wiretap.Event, at time.Duration) {
 	t.observer.Sent(event.Sent{Seq: e.Seq, Scheduled: r.Due, At: at, Republish: r.publishes > 0, Relayed: true, Warmup: r.warmup})
-	r.publishes, r.sentAt = r.publishes+1, at
+	r.publishes = r.publishes + 1
+	r.sentAt = at
 	t.connection(e.Connection).produces = true
 	t.published++
-	t.NoConfirms, t.NotMandatory, t.NotPersistent = t.NoConfirms || !e.Confirming && !e.Transacted, t.NotMandatory || !e.Mandatory, t.NotPersistent || !e.Persistent
+	t.NoConfirms = t.NoConfirms || !e.Confirming && !e.Transacted
+	t.NotMandatory = t.NotMandatory || !e.Mandatory
+	t.NotPersistent = t.NotPersistent || !e.Persistent
 	t.NoID = t.NoID || e.EventID == ""
 	switch {
 	case r.state == orders.Confirmed:

@@ -61,7 +61,8 @@ func (l Log) Account(t *Truth) Account {
 	}
 	var waiting absentWaiting
 	for seq := range t.span {
-		s, m := l.Entry(seq), t.marks.At(seq)
+		s := l.Entry(seq)
+		m := t.marks.At(seq)
 		if !s.Offered { // the audit found a sequence number that was never offered
 			a.Foreign += int64(bits.OnesCount16(uint16(m &^ markEffectRows)))
 			continue
@@ -72,7 +73,8 @@ func (l Log) Account(t *Truth) Account {
 		a.countOutcome(s, m)
 		a.classify(seq, s, m, t, &waiting)
 	}
-	a.Absent, a.MissingEffects = a.Lost+waiting.unconfirmed, max(a.MissingEffects, t.unattributedMissing)
+	a.Absent = a.Lost + waiting.unconfirmed
+	a.MissingEffects = max(a.MissingEffects, t.unattributedMissing)
 	if t.unchecked {
 		a.creditUnread(t)
 		a.creditSettled(t)
@@ -106,11 +108,13 @@ type absentWaiting struct {
 func (a *Account) creditUnreadable(waiting *absentWaiting, t *Truth) {
 	a.Unreadable = min(t.unreadable, waiting.confirmed+waiting.unconfirmed)
 	unmatched := waiting.confirmed + waiting.unconfirmed - a.Unreadable
-	minLost, maxLost := max(0, waiting.confirmed-a.Unreadable), min(waiting.confirmed, unmatched)
+	minLost := max(0, waiting.confirmed-a.Unreadable)
+	maxLost := min(waiting.confirmed, unmatched)
 	surplus := min(t.unreadable-a.Unreadable, a.Lost-waiting.confirmed)
 	doubtful := maxLost - minLost + surplus
 	if t.unreadable > a.Unreadable+surplus {
-		a.Unreadable, doubtful = a.Unreadable-waiting.confirmed, doubtful+waiting.confirmed
+		a.Unreadable = a.Unreadable - waiting.confirmed
+		doubtful = doubtful + waiting.confirmed
 	}
 	a.Queued += a.Unreadable
 	a.NeverSent += unmatched - maxLost - waiting.unconfirmed
@@ -136,7 +140,8 @@ func (a *Account) OnlyCounted() int64 { return a.Unreadable + a.UnreadParked + a
 func (a *Account) creditUnread(t *Truth) {
 	a.UnreadParked = min(t.unreadParked, a.Lost)
 	a.UnreadQueued = min(t.unreadQueued, a.Lost-a.UnreadParked)
-	a.Parked, a.Queued = a.Parked+a.UnreadParked, a.Queued+a.UnreadQueued
+	a.Parked = a.Parked + a.UnreadParked
+	a.Queued = a.Queued + a.UnreadQueued
 	if taken := a.UnreadParked + a.UnreadQueued; taken > 0 {
 		a.Lost, a.LostSamples = a.Lost-taken, nil // any sample could be an unread message
 	}
@@ -148,7 +153,9 @@ func (a *Account) creditUnread(t *Truth) {
 func (a *Account) creditSettled(t *Truth) {
 	a.Unreadable = min(t.unreadable, a.Lost)
 	a.Queued += a.Unreadable
-	a.Settled, a.Lost, a.LostSamples = a.Lost-a.Unreadable, 0, nil
+	a.Settled = a.Lost - a.Unreadable
+	a.Lost = 0
+	a.LostSamples = nil
 }
 
 // withdrawAbsences withdraws the conclusions that rest on not finding something, if a queue or the
@@ -161,9 +168,14 @@ func (a *Account) withdrawAbsences(t *Truth) {
 	if len(t.unaudited) == 0 && !inconclusive {
 		return
 	}
-	a.NotAudited, a.Lost, a.Settled, a.Absent, a.LostSamples = a.NotAudited+a.Lost+a.Settled, 0, 0, 0, nil
+	a.NotAudited = a.NotAudited + a.Lost + a.Settled
+	a.Lost = 0
+	a.Settled = 0
+	a.Absent = 0
+	a.LostSamples = nil
 	if t.databaseUnread {
-		a.MissingEffects, a.MissingSamples = 0, nil
+		a.MissingEffects = 0
+		a.MissingSamples = nil
 	}
 }
 

@@ -252,7 +252,8 @@ func (t *Truth) Differs(seq int64) { t.add(seq, markDiffers) }
 // Unattributed records repeated and missing effects whose messages are unknown. They may be the same as
 // those of another call, or of the marked messages, so the highest count stands.
 func (t *Truth) Unattributed(repeated, missing int64) {
-	t.unattributedRepeats, t.unattributedMissing = max(t.unattributedRepeats, repeated), max(t.unattributedMissing, missing)
+	t.unattributedRepeats = max(t.unattributedRepeats, repeated)
+	t.unattributedMissing = max(t.unattributedMissing, missing)
 }
 
 // Complete reports whether every place was read, so that a message that was not found is nowhere.

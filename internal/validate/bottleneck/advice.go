@@ -67,7 +67,9 @@ func (r *run) sizeWorkers(service float64) advice {
 // for the service time plus the transit time, which runs from the end of a handler to the slot's
 // next delivery. Both are in seconds.
 func (r *run) sizeWorkersWith(service, transit float64) (a advice) {
-	w, rate, workers := &r.profile.Workers, r.targetAttempts(), r.workers()
+	w := &r.profile.Workers
+	rate := r.targetAttempts()
+	workers := r.workers()
 	if math.IsNaN(service) { // no attempt has finished
 		service = simulatedWork(r.profile)
 	}
@@ -82,7 +84,8 @@ func (r *run) sizeWorkersWith(service, transit float64) (a advice) {
 	if !r.profile.NeedsDatabase() || r.profile.Inbox.Strategy == strategyBatch {
 		return a
 	}
-	processes, limit := float64(max(1, w.Processes)), r.connectionLimit()
+	processes := float64(max(1, w.Processes))
+	limit := r.connectionLimit()
 	connections := min(rate*min(r.databaseTime(), service), limit) / processes
 	switch {
 	case w.PoolSize > 0:

@@ -159,7 +159,9 @@ func merge(found []*finding) *finding {
 			continue
 		}
 		merged.names = slices.Concat(merged.names, added)
-		merged.unsure, merged.causedByProfile, merged.steady = true, merged.causedByProfile && f.causedByProfile, false
+		merged.unsure = true
+		merged.causedByProfile = merged.causedByProfile && f.causedByProfile
+		merged.steady = false
 		merged.evidence = sentences(merged.evidence, f.evidence)
 		merged.advice = advice{sentences(merged.advice.text, f.advice.text), slices.Concat(merged.advice.set, f.advice.set)}
 	}
@@ -182,7 +184,8 @@ func (r *run) conclude(f *finding, unexplained string) *result.Bottleneck {
 		b.Evidence = sentences(append([]string{f.evidence}, r.notes(b)...)...)
 		return b
 	}
-	b.Name, b.Candidates = result.BottleneckUnclear, append(b.Candidates, f.names...)
+	b.Name = result.BottleneckUnclear
+	b.Candidates = append(b.Candidates, f.names...)
 	b.Evidence = sentences(append([]string{candidatesSentence(f.names), f.evidence}, doubts...)...)
 	return b
 }
@@ -193,7 +196,8 @@ func (r *run) conclude(f *finding, unexplained string) *result.Bottleneck {
 func (r *run) behindFaults(kinds []string, f *finding, doubts []string) *result.Bottleneck {
 	faults := "the injected " + strings.Join(kinds, " and ")
 	b := unclear("The waits follow from "+faults+".", "Run without faults to find the limit.")
-	b.Faults, b.Candidates = kinds, append(b.Candidates, f.names...)
+	b.Faults = kinds
+	b.Candidates = append(b.Candidates, f.names...)
 	if r.behind || r.result.RetryStorm.Outcome != result.StormRecovered {
 		b.Evidence = sentences(append([]string{"The waits include those of " + faults + ".", candidatesSentence(f.names), f.evidence}, doubts...)...)
 	}

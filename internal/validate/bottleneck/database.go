@@ -17,7 +17,8 @@ func rowLock(r *run) *finding {
 	// With inbox.strategy "transaction", the row lock is held across one round trip to the
 	// database. That alone keeps a row locked for a share of the time equal to demand x round trip
 	// (the utilization law).
-	demand, lockSpansTrip := max(r.offered, r.attempts), r.profile.Inbox.Strategy == strategyTransaction
+	demand := max(r.offered, r.attempts)
+	lockSpansTrip := r.profile.Inbox.Strategy == strategyTransaction
 	f := &finding{
 		names: []string{result.BottleneckRowLock}, evidence: r.lockEvidence(), causedByProfile: lockSpansTrip && demand*r.delay(profile.TargetDatabase) >= dominant,
 		advice: advice{text: "More handlers or connections do not help. Spread the writes over more rows."},
@@ -120,7 +121,8 @@ func (r *run) databaseDistance() float64 {
 
 // distantDatabase applies if all handlers are busy, mostly with round trips to the database.
 func distantDatabase(r *run) *finding {
-	trip, trips := r.databaseDistance(), r.databaseTrips()
+	trip := r.databaseDistance()
+	trips := r.databaseTrips()
 	if trip > 0 && r.handlersFull() && trips*trip >= dominant*(r.serviceTime-r.poolTime()) {
 		a := r.sizeWorkers(r.serviceTime - (trips-1)*trip)
 		a.text = "Move the workers closer to the database, or overlap more round trips."
@@ -145,9 +147,11 @@ func (r *run) doubtDatabase(f *finding) {
 	case r.databaseTrips()*r.databaseDistance() > dominant*r.databaseTime(): // the time is network latency
 	case r.util.DatabaseWaits == nil:
 		f.names = append(f.names, result.BottleneckRowLock, result.BottleneckDatabase)
-		f.evidence, f.advice.text = sentences(f.evidence, r.waitsUnknown()), caveat
+		f.evidence = sentences(f.evidence, r.waitsUnknown())
+		f.advice.text = caveat
 	case r.sessions.Busy > 1 && r.databaseTime() >= inflated*latency(r.result.Latency.Service).Min:
-		f.names, f.advice.text = append(f.names, result.BottleneckDatabase), caveat
+		f.names = append(f.names, result.BottleneckDatabase)
+		f.advice.text = caveat
 		f.evidence += fmt.Sprintf(" An attempt takes %s in the database (%s), and the fastest took %s.", formatSeconds(r.databaseTime()), r.topWait(), formatSeconds(r.result.Latency.Service.Min))
 	}
 }

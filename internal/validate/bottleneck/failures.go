@@ -37,14 +37,16 @@ func (r *run) failedShare() float64 {
 // connections are all idle in a transaction, and more attempts wait than it has. One that is held without a
 // transaction cannot be seen.
 func serviceSlowFailures(r *run) *finding {
-	held, share := r.failureTime(), r.failedShare()
+	held := r.failureTime()
+	share := r.failedShare()
 	if !r.saturatesService() || share < significant || held < minTimeout || r.sessions.Active+r.sessions.AnyLock >= dominant {
 		return nil
 	}
 	waiting := r.done * share / (1 - share) * held
 	f := &finding{evidence: fmt.Sprintf("%s of the attempts fail, each after %s or more, while the database runs next to no statement.", percent(share), formatSeconds(held))}
 	if r.sessionsCapped() && r.sessions.Idle >= saturated*r.sessions.Busy && saturated*waiting > r.sessions.Busy {
-		f.names, f.steady = []string{result.BottleneckPool}, true
+		f.names = []string{result.BottleneckPool}
+		f.steady = true
 		f.evidence += fmt.Sprintf(" About %s wait at once, and its %s connections are idle in a transaction: the handlers time out on their pool.", count(waiting), count(r.sessions.Busy))
 		f.advice.text = "Take one connection per message, and release it soon. Otherwise make the pool larger than the prefetch; more prefetch makes it worse."
 		return f
@@ -57,7 +59,8 @@ func serviceSlowFailures(r *run) *finding {
 
 // sleeps returns a sentence if a few failed attempts take much of the service's time, or "".
 func (r *run) sleeps() string {
-	held, share := r.failureTime(), r.failedShare()
+	held := r.failureTime()
+	share := r.failedShare()
 	if held < minTimeout || share/(1-share)*held < significant*r.split.total/(1-r.retriedShare) {
 		return ""
 	}

@@ -49,7 +49,8 @@ func serviceHoarding(r *run) *finding {
 // hoardedWait returns the mean wait in the service's buffer, if half of its instances are idle under an
 // even load; otherwise 0. Each instance that holds a message has one in progress.
 func (r *run) hoardedWait() float64 {
-	s, load := &r.split, &r.profile.Load
+	s := &r.split
+	load := &r.profile.Load
 	even := len(load.Shape) == 0 && !r.saturatesService() // with a backlog, idle instances are not allowed to consume
 	if even && r.instances() > 1 && s.working <= dominant*min(r.instances(), s.unacked) {
 		return finite((s.unacked - s.working) / r.attempts)
@@ -107,7 +108,8 @@ func (r *run) acksItsWindow() bool {
 
 // serviceBatch applies if the service commits and acks its whole prefetch at once, while the database is mostly idle.
 func serviceBatch(r *run) *finding {
-	batch, work := orNaN(r.util.AckBatchMean), r.result.Work
+	batch := orNaN(r.util.AckBatchMean)
+	work := r.result.Work
 	if !r.prefetchMayLimit() || !r.acksItsWindow() || work == nil || !(orNaN(work.CommitsPerMessage) <= dominant && r.sessions.Busy < dominant*r.instances()) {
 		return nil
 	}

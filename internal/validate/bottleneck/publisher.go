@@ -92,18 +92,22 @@ func (r *run) windowOrBroker(inFlight float64, window *finding) *finding {
 	if inFlight >= largeWindow && fastest <= dominant*r.roundTrip {
 		return r.brokerSaturated(queueing)
 	}
-	window.names, window.evidence = append(window.names, result.BottleneckBroker), sentences(window.evidence, queueing)
+	window.names = append(window.names, result.BottleneckBroker)
+	window.evidence = sentences(window.evidence, queueing)
 	return window
 }
 
 // outboxRelay applies if rows wait in the outbox and the relay's batches are full. A relay that
 // keeps up claims partial batches.
 func outboxRelay(r *run) *finding {
-	relay, o, lag := r.result.Publish.Relay, &r.profile.Publish.Outbox, latency(r.result.Latency.RelayLag).Mean
+	relay := r.result.Publish.Relay
+	o := &r.profile.Publish.Outbox
+	lag := latency(r.result.Latency.RelayLag).Mean
 	if relay == nil || relay.Batches == 0 {
 		return nil
 	}
-	rows, rate := float64(relay.Published)/float64(relay.Batches), *r.result.Rates.Confirmed
+	rows := float64(relay.Published) / float64(relay.Batches)
+	rate := *r.result.Rates.Confirmed
 	if orNaN(r.util.Relay) >= saturated && lag >= dominant*r.wait.publish && rows >= dominant*float64(o.Batch) && rate > 0 {
 		var a advice
 		need := float64(o.Batch) * r.targetRate() / rate

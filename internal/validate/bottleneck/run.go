@@ -49,7 +49,8 @@ func newRun(r *result.Result, p *profile.Profile) *run {
 	}
 	m.behind = r.FellBehind() || m.shedUnderLoad()
 	m.backlogged = m.behind && r.Signals.FellBehind != result.BehindProducer
-	m.serviceTime, m.roundTrip = latency(r.Latency.Service).Mean, latency(r.Latency.Confirm).P50
+	m.serviceTime = latency(r.Latency.Service).Mean
+	m.roundTrip = latency(r.Latency.Confirm).P50
 	m.roundTripMean = latency(r.Latency.Confirm).Mean
 	if p.Service.Configured() {
 		m.split = m.splitService()
@@ -57,7 +58,9 @@ func newRun(r *result.Result, p *profile.Profile) *run {
 	m.splitTime()
 	if p.Load.BacklogOnly() { // a backlog is published at full speed, so only the fastest confirm is a plain round trip
 		fastest := latency(r.Latency.Confirm).Min
-		m.roundTrip, m.roundTripMean, m.wait.publish = fastest, fastest, 0
+		m.roundTrip = fastest
+		m.roundTripMean = fastest
+		m.wait.publish = 0
 	}
 	return m
 }
@@ -81,8 +84,10 @@ func (r *run) shedUnderLoad() bool {
 // omit messages that never finished and so can understate a wait; each wait is therefore at least
 // what the queue depth or the broker's blocking during the load implies.
 func (r *run) splitTime() {
-	s, p := r.result.Stages, r.profile
-	handler, database := orZero(s.Handler), orZero(s.Database)
+	s := r.result.Stages
+	p := r.profile
+	handler := orZero(s.Handler)
+	database := orZero(s.Database)
 	hiddenWait := 0.0 // time that the stages count as work, but that is a wait
 	if r.sessions.RowLock > 0 {
 		hiddenWait = database * r.sessions.RowLock / r.sessions.Busy
@@ -114,7 +119,8 @@ func (r *run) splitTime() {
 	r.wait.consume = ready + orZero(s.Prefetch) + orZero(s.Admission) + orZero(s.Pool) + hiddenWait
 	r.wait.retry = orZero(s.RetryDelay)
 	if p.Topology.MaxLength > 0 && r.result.Signals.Nacks > 0 { // a full queue passes the consumers' wait on to the publisher
-		r.wait.consume, r.wait.publish = r.wait.consume+r.wait.publish, 0
+		r.wait.consume = r.wait.consume + r.wait.publish
+		r.wait.publish = 0
 	}
 }
 

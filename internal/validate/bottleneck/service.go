@@ -79,8 +79,10 @@ func (r *run) doubtLock(f *finding) {
 		return
 	}
 	name, waits := r.sessions.Lock()
-	f.names, f.evidence = append(f.names, name), sentences(f.evidence, "On average "+waits+".")
-	f.advice, f.shared = advice{text: "Shorten its transactions first: more instances, handlers or prefetch would also wait for the lock."}, true
+	f.names = append(f.names, name)
+	f.evidence = sentences(f.evidence, "On average "+waits+".")
+	f.advice = advice{text: "Shorten its transactions first: more instances, handlers or prefetch would also wait for the lock."}
+	f.shared = true
 }
 
 // serviceWork applies if the service takes no more messages than it does.
@@ -195,7 +197,8 @@ func serviceCapacity(r *run) *finding {
 		f.names = append(f.names, result.BottleneckRowLock, result.BottleneckDatabase)
 		f.evidence = sentences(f.evidence, r.waitsUnknown())
 	case r.result.DatabaseContended():
-		f.names, f.shared = append(f.names, result.BottleneckPool, result.BottleneckDatabase), true
+		f.names = append(f.names, result.BottleneckPool, result.BottleneckDatabase)
+		f.shared = true
 		f.evidence += fmt.Sprintf(" On average %s sessions are active (%s).", number(r.sessions.Active), r.topWait())
 		f.advice.text = "The database may be saturated. Reduce its work before you add handlers or instances."
 	case r.sessionsCapped() || s.outside < dominant*s.total || r.sessions.Busy > dominant*s.proven:

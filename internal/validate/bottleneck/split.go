@@ -40,7 +40,8 @@ func (r *run) splitService() split {
 	case inDatabase && r.sessionsCapped(): // what happens elsewhere is no limit
 		s.working = s.proven
 	case inDatabase && r.sessions.Busy < dominant*estimate:
-		s.working, s.disputed = s.proven, true
+		s.working = s.proven
+		s.disputed = true
 	default:
 		s.working = max(s.proven, estimate)
 	}
@@ -52,7 +53,8 @@ func (r *run) splitService() split {
 	idle := perAttempt(r.sessions.Idle)
 	executing := perAttempt(r.sessions.Busy) - s.locks - idle
 	trips := min(r.roundTrips(), s.total-s.locks-executing)
-	s.statements, s.transaction = executing+trips, max(0, idle-trips)
+	s.statements = executing + trips
+	s.transaction = max(0, idle-trips)
 	s.outside = max(0, s.total-s.locks-s.statements-s.transaction)
 	return s
 }
@@ -107,7 +109,8 @@ func (r *run) costliest() (costliest statement) {
 	}
 	attempts := float64(r.result.Work.Messages) / (1 - r.retriedShare)
 	for _, s := range r.result.Work.Statements {
-		calls, executing := float64(s.Calls)/attempts, s.Seconds/attempts
+		calls := float64(s.Calls) / attempts
+		executing := s.Seconds / attempts
 		room := max(0, r.split.statements-executing) // the round trips of a loop are faster than the sampled ones
 		if seconds := executing + min(room, calls*orZero(r.util.DatabaseRoundTripSeconds)); seconds > costliest.seconds {
 			costliest = statement{s.Quoted(), calls, executing, seconds}

@@ -16,7 +16,8 @@ func Waits(r *result.Result) string {
 	if r.Stages == nil || orZero(r.Stages.Total) <= 0 {
 		return "it is unknown where messages waited"
 	}
-	total, stages := *r.Stages.Total, r.Stages.List()
+	total := *r.Stages.Total
+	stages := r.Stages.List()
 	slices.SortStableFunc(stages, func(a, b result.Stage) int { return cmp.Compare(orZero(b.Seconds), orZero(a.Seconds)) })
 	var parts []string
 	for i, s := range stages[:2] {

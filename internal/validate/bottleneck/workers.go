@@ -47,7 +47,8 @@ func rateLimit(r *run) *finding {
 
 // serviceSlots applies if the simulated downstream that the handlers call is at capacity.
 func serviceSlots(r *run) *finding {
-	slots, call := r.profile.Workers.Service.Slots, simulatedWork(r.profile)
+	slots := r.profile.Workers.Service.Slots
+	call := simulatedWork(r.profile)
 	if slots == 0 || r.attempts*call < saturated*float64(slots) {
 		return nil
 	}
@@ -91,7 +92,8 @@ func shards(r *run) *finding {
 // prefetchTooLow applies if handlers are idle while messages are ready, and the round trip from an
 // ack to the next delivery explains it.
 func prefetchTooLow(r *run) *finding {
-	w, s := &r.profile.Workers, r.result.Stages
+	w := &r.profile.Workers
+	s := r.result.Stages
 	slots := r.workers() * float64(w.Prefetch)
 	cycle := slots / r.attempts // Little's law: from one delivery of a prefetch slot to its next
 	transit := cycle - r.serviceTime - (orZero(s.Prefetch)+orZero(s.Admission))*(1-r.retriedShare)
@@ -111,7 +113,8 @@ func prefetchTooLow(r *run) *finding {
 // prefetch buffers.
 func prefetchHidesBacklog(r *run) *finding {
 	w := &r.profile.Workers
-	ready, buffered := finite(r.ready), r.attempts*orZero(r.result.Stages.Prefetch)
+	ready := finite(r.ready)
+	buffered := r.attempts * orZero(r.result.Stages.Prefetch)
 	enough := 2 * w.Concurrency // per handler, one message in progress and one buffered
 	if float64(w.Scale.Max) > r.workers() && r.handlersFull() && w.Prefetch > enough && buffered >= ready {
 		a := r.lowerPrefetch(enough)
@@ -130,7 +133,8 @@ func prefetchHidesBacklog(r *run) *finding {
 // prefetchTooHigh applies if service times vary, and messages wait in one worker's buffer while
 // another worker is idle.
 func prefetchTooHigh(r *run) *finding {
-	w, buffered := &r.profile.Workers, orZero(r.result.Stages.Prefetch)
+	w := &r.profile.Workers
+	buffered := orZero(r.result.Stages.Prefetch)
 	uneven := w.Service.Distribution != "fixed" && len(r.profile.Load.Shape) == 0 && r.profile.Load.Backlog == 0
 	enough := max(w.Concurrency, int(math.Round(finite(float64(w.Concurrency)*(r.serviceTime+r.roundTrip)/r.serviceTime))))
 	if uneven && r.workers() > 1 && r.busy() < saturated && buffered >= saturated*r.wait.consume && buffered >= dominant*r.work && w.Prefetch > enough {

@@ -150,7 +150,8 @@ func (j *join) addToGroup(c cause, seq int64, t *History) *group {
 		r = j.Routes[t.Route-1]
 	}
 	if g.messages == 0 {
-		g.queue, g.route = q, r
+		g.queue = q
+		g.route = r
 	}
 	g.several = g.several || r != g.route || r == nil && q.ID != g.queue.ID
 	g.count(j.audit.Bad(seq))

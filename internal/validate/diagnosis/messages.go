@@ -67,14 +67,16 @@ var texts = [numCauses]struct{ what, why, fix string }{
 }
 
 func (j *join) finding(c cause) result.Finding {
-	fill, kind := j.placeholders(&j.groups[c], c).Replace, kinds[c]
+	fill := j.placeholders(&j.groups[c], c).Replace
+	kind := kinds[c]
 	f := result.Finding{
 		Severity: result.ErrorIf(j.audit.Failing&kind.problem != 0), Code: kind.code,
 		What: fill(texts[c].what), Why: fill(texts[c].why), Fix: fill(texts[c].fix),
 	}
 	g := &j.groups[c]
 	if route := j.audit.BrokenDeadLettering[g.queue.Counts.Queue]; route != "" && c == lostByReject {
-		f.Why, f.Fix = route, "declare that exchange, and bind a queue to it"
+		f.Why = route
+		f.Fix = "declare that exchange, and bind a queue to it"
 	}
 	if c == lostAsDeadLetter && j.audit.ParkingRefused {
 		f.Why = "at-most-once dead-lettering dropped them while the parking queue was unavailable"
@@ -99,7 +101,8 @@ func (j *join) placeholders(g *group, c cause) *strings.Replacer {
 	state := g.queue.AtStop
 	var route, failure string
 	if g.route != nil {
-		route, failure = g.route.String()+when(g.several, " and others"), g.route.Failure
+		route = g.route.String() + when(g.several, " and others")
+		failure = g.route.Failure
 	}
 	retried := j.groups[withoutEffectAfterRetry].messages
 	stall := "the service leaves some deliveries unsettled"
@@ -135,9 +138,11 @@ func (g *group) allowDiscards() string {
 // subject returns the start of a message, such as "3 messages were". If the group was harmed, and
 // not only at risk, it adds how many of them were invalid on purpose.
 func (g *group) subject(harmed bool) string {
-	noun, verb := " messages", " were"
+	noun := " messages"
+	verb := " were"
 	if g.messages == 1 {
-		noun, verb = " message", " was"
+		noun = " message"
+		verb = " was"
 	}
 	switch {
 	case !harmed || g.bad == 0:

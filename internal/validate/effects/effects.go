@@ -121,7 +121,8 @@ func isFinished(truth *account.Truth, seq int64) bool {
 
 // measure counts the effects of all messages, and their range for valid ones.
 func (s *source) measure(truth *account.Truth, isBad func(int64) bool) {
-	fewest, repeats := math.MaxInt, math.MaxInt
+	fewest := math.MaxInt
+	repeats := math.MaxInt
 	for seq := range truth.Span() {
 		c := s.Count(seq)
 		s.totals.Total += int64(c.Effects)
@@ -145,7 +146,9 @@ func (s *source) measure(truth *account.Truth, isBad func(int64) bool) {
 // judge marks a message that has a second effect, or none in some source. An invalid message is without an
 // effect only if it has none anywhere.
 func (j *Judgement) judge(seq int64, counted []*source, truth *account.Truth) {
-	bad, finished, none := j.evidence.IsBad(seq), isFinished(truth, seq), 0
+	bad := j.evidence.IsBad(seq)
+	finished := isFinished(truth, seq)
+	none := 0
 	for _, s := range counted {
 		c := s.Count(seq)
 		if s.hasSecond(c) {

@@ -24,7 +24,8 @@ func (s *Streak) Add(at time.Time, perMessage int) bool {
 	if at.Sub(s.last) >= LoopInterval {
 		s.calls = 0
 	}
-	s.calls, s.last = s.calls+1, at
+	s.calls = s.calls + 1
+	s.last = at
 	proves := !s.hot && s.calls >= LoopCalls*max(1, perMessage)
 	s.hot = s.hot || proves
 	return proves

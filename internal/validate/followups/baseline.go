@@ -117,7 +117,8 @@ func (b *Baseline) hasOther(than *route, content int64, m *Message) bool {
 func (b *Baseline) untracedEach(name string) int {
 	each := 0
 	for _, run := range b.calm {
-		n, messages := run.Untraced[name], len(run.Messages)
+		n := run.Untraced[name]
+		messages := len(run.Messages)
 		if messages == 0 || n == 0 || n%messages != 0 || each > 0 && n != each*messages {
 			return 0
 		}

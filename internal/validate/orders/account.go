@@ -36,7 +36,8 @@ func Judge(e *Evidence, truth *account.Truth) *Judgement {
 	}
 	for _, r := range e.Requests {
 		if j.stateOf(r, j.tallyOf(r), j.count(r, (*Event).exists)) == published {
-			j.lastWhole, j.counts.LastPublishedDueSeconds = r.Due, result.Seconds(r.Due)
+			j.lastWhole = r.Due
+			j.counts.LastPublishedDueSeconds = result.Seconds(r.Due)
 		}
 	}
 	strays := e.Strays.Events

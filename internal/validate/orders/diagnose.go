@@ -73,7 +73,8 @@ func causeOfPhantom(outboxRows int) cause {
 
 // causeOfLoss is the cause for an order whose event is nowhere.
 func (j *Judgement) causeOfLoss(r *Request, t tally) cause {
-	e, rowsLeft := j.missing(r), j.lacksOutboxEvent(r, t)
+	e := j.missing(r)
+	rowsLeft := j.lacksOutboxEvent(r, t)
 	switch uncommitted := j.causeOfMissingRow(r, t); {
 	case rowsLeft && j.failedAttempts(r, t) > 0:
 		return gaveUp

@@ -55,7 +55,8 @@ func (s *shape) add(r *Request, c *Commit) {
 // LearnLayout returns the layout that some requests show.
 func LearnLayout(p *profile.Profile, requests iter.Seq[*Request]) *Layout {
 	l := &Layout{tables: map[string]bool{}, others: map[string]bool{}, reference: map[string]*shape{}}
-	all, inserted := shapesOf(requests), map[string]bool{}
+	all := shapesOf(requests)
+	inserted := map[string]bool{}
 	for _, s := range all {
 		l.reference[s.Shape] = s
 		into := l.others
@@ -118,10 +119,12 @@ func (l *Layout) findRoles(p *profile.Profile, rules *rows.Rules, inserted []str
 		pending, where(inserted, outboxName.MatchString))
 	rest := where(tables, func(table string) bool { return !slices.Contains(l.outbox, table) })
 	unnamed := where(rest, func(table string) bool { return !bookkeepingName.MatchString(table) })
-	l.order, l.isCertain = firstNonEmpty(named, unnamed, l.outbox, rest), len(named) > 0
+	l.order = firstNonEmpty(named, unnamed, l.outbox, rest)
+	l.isCertain = len(named) > 0
 	l.hasEffects = slices.ContainsFunc(tables, rules.HasEffectIn)
 	if len(byProfile) == 0 && hasAny(named, l.outbox) { // the URL may be named after the events
-		l.order, l.isCertain = slices.Concat(unnamed, named), false
+		l.order = slices.Concat(unnamed, named)
+		l.isCertain = false
 	}
 }
 

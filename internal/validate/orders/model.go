@@ -58,7 +58,8 @@ type tally struct {
 
 // Learn returns the model of a run's requests.
 func Learn(e *Evidence) *Model {
-	all, sample := values(e.Requests), e.undisturbed()
+	all := values(e.Requests)
+	sample := e.undisturbed()
 	if e.Reference != nil && len(e.Reference.Requests) > 0 {
 		sample = e.Reference.All
 	}
@@ -116,7 +117,8 @@ func (e *Evidence) undisturbed() iter.Seq[*Request] {
 	if len(e.Profile.Faults) == 0 {
 		return values(e.Requests)
 	}
-	firstFault, until := time.Duration(math.MaxInt64), time.Duration(0)
+	firstFault := time.Duration(math.MaxInt64)
+	until := time.Duration(0)
 	for _, f := range e.Profile.Faults {
 		firstFault = min(firstFault, e.LoadStart+f.From)
 	}
@@ -147,7 +149,9 @@ func (m *Model) tallyOf(r *Request) tally {
 	for i := 0; i < len(r.Commits) && m.HasCommits; i++ {
 		switch role, times := m.roleOf(r.Commits[i].Transaction), int(r.Commits[i].Times); {
 		case role.bit != 0:
-			t.transactions, t.rows, t.commits = t.transactions|role.bit, t.rows+role.rows*times, t.commits+times
+			t.transactions = t.transactions | role.bit
+			t.rows = t.rows + role.rows*times
+			t.commits = t.commits + times
 			if role.rows > 0 && role.bit&m.orderBits == 0 {
 				t.separate += times
 			} else if role.rows > 0 {
@@ -222,11 +226,13 @@ func (m *Model) estimate(f form, class Class) (fewest, most int) {
 		if other.refused && class == Accepted || other.listed != f.listed || f.rows > 0 && other.rows == 0 {
 			continue
 		}
-		fewest, most = min(fewest, u.fewest), max(most, u.most)
+		fewest = min(fewest, u.fewest)
+		most = max(most, u.most)
 		surplus[u.fewest-other.rows], surplus[u.most-other.rows] = true, true
 	}
 	if most == 0 {
-		fewest, most = max(1, m.ProbeEvents), max(1, m.ProbeEvents)
+		fewest = max(1, m.ProbeEvents)
+		most = max(1, m.ProbeEvents)
 	}
 	for n := range surplus {
 		if len(surplus) == 1 && f.rows > 0 && len(m.batched) == 0 {
@@ -242,7 +248,8 @@ func (m *Model) estimate(f form, class Class) (fewest, most int) {
 // highest returns the most commits and updates of any reference request.
 func (m *Model) highest() (u usual) {
 	for _, kind := range m.kinds {
-		u.commits, u.updates = max(u.commits, kind.commits), max(u.updates, kind.updates)
+		u.commits = max(u.commits, kind.commits)
+		u.updates = max(u.updates, kind.updates)
 		u.separate = max(u.separate, kind.separate)
 	}
 	return u

@@ -12,7 +12,8 @@ import (
 // Report adds the counts to the result, and records the violations with their causes.
 func (j *Judgement) Report(res *result.Result, f *validate.Findings) {
 	out := &res.Publish
-	res.Requests, j.counts.BrokenOnReuse = &j.counts, j.BrokenOnReuse
+	res.Requests = &j.counts
+	j.counts.BrokenOnReuse = j.BrokenOnReuse
 	if j.counts.OrdersFrom != "" {
 		out.Orders = &j.orders
 		out.OrdersWithoutEvent = proven(j.withoutEvent, j.counts.NotAudited+j.counts.Undecided == 0)

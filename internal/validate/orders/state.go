@@ -72,7 +72,8 @@ func (m *Model) orderOf(r *Request, f form, events int) (some, all bool) {
 		some = r.Class == Accepted || events > 0
 		return some, some
 	}
-	own, isPart := f.transactions&m.orderBits, false
+	own := f.transactions & m.orderBits
+	isPart := false
 	for other := range m.kinds {
 		if own != 0 && own == other.transactions&m.orderBits {
 			return true, true
@@ -137,7 +138,8 @@ const (
 // WaitFor returns how long a drain must wait for a request. With service.pending, an event that is not in the
 // outbox can only be on its way.
 func (m *Model) WaitFor(r *Request) Wait {
-	t, events := m.tallyOf(r), m.count(r, (*Event).IsHanded)
+	t := m.tallyOf(r)
+	events := m.count(r, (*Event).IsHanded)
 	s := m.stateOf(r, t, events)
 	_, most := m.owed(t.form, r.Class)
 	awaitsCommit := slices.Contains([]state{partOfOrder, draft, unfinished, eventAhead}, s)

@@ -131,7 +131,8 @@ func (q *sequence) positionOf(own []step) (p position) {
 	for _, s := range own {
 		left[s.writes] += s.times
 	}
-	isReached, afterRow := true, false
+	isReached := true
+	afterRow := false
 	for _, s := range q.steps {
 		times := s.times
 		if s.writes != "" {

@@ -60,11 +60,13 @@ func (w writers) equals(other writers) bool {
 
 // commitsOf counts the commits that wrote a column of the items.
 func (t *table) commitsOf(items []*item, column string) writers {
-	w, seen := writers{byOwner: map[int64]int64{}}, map[[2]int64]bool{}
+	w := writers{byOwner: map[int64]int64{}}
+	seen := map[[2]int64]bool{}
 	for _, it := range items {
 		for _, c := range it.steps {
 			if id := [2]int64{int64(c.Commit), c.Owner}; !seen[id] && c.writes(column) {
-				seen[id], w.batches = true, w.batches || c.InBatch
+				seen[id] = true
+				w.batches = w.batches || c.InBatch
 				w.byOwner[c.Owner]++
 				w.total++
 			}
@@ -117,12 +119,14 @@ func soleOwner(items []*item) int64 {
 func (b *Blame) blameRows(got, want []*item) {
 	b.Writes += int64(len(got))
 	b.ReferenceWrites += int64(len(want))
-	all, surplus := slices.Concat(got, want), int64(len(got)-len(want))
+	all := slices.Concat(got, want)
+	surplus := int64(len(got) - len(want))
 	if !slices.ContainsFunc(all, func(it *item) bool { return !it.seeded() }) {
 		b.add(Unowned, -surplus)
 		return
 	}
-	gotBy, wantBy := inserters(got), inserters(want)
+	gotBy := inserters(got)
+	wantBy := inserters(want)
 	var byMessage Blame
 	byMessage.addSurplus(gotBy, wantBy)
 	if byMessage.HasRepeats() == byMessage.HasMissing() { // which message inserts a shared row is an accident
@@ -199,7 +203,8 @@ func show(cells []cell) string {
 // showDifference is show for both sides. Of several values, it adds one that the other side lacks.
 func showDifference(m *mismatch) (got, want string) {
 	describe := func(cells, others []cell) string {
-		texts, left := textsOf(cells), map[string]int{}
+		texts := textsOf(cells)
+		left := map[string]int{}
 		for _, text := range textsOf(others) {
 			left[text]++
 		}

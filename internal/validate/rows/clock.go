@@ -72,8 +72,10 @@ func (t *table) epochScale(f *field) float64 {
 // clockHasTurned reports whether the start of a new minute, hour or day may explain a difference in the
 // table. A service that counts by the hour then has other rows, whatever the format of its hours.
 func (t *table) clockHasTurned() bool {
-	a, b := t.got.run, t.want.run
-	first, last := min(unixSeconds(a.Start), unixSeconds(b.Start)), max(unixSeconds(a.End), unixSeconds(b.End))
+	a := t.got.run
+	b := t.want.run
+	first := min(unixSeconds(a.Start), unixSeconds(b.Start))
+	last := max(unixSeconds(a.End), unixSeconds(b.End))
 	crosses := func(length float64) bool { return math.Floor(first/length) != math.Floor(last/length) }
 	return slices.ContainsFunc(t.fields, func(f *field) bool {
 		got, want := f.distinct()

@@ -134,7 +134,8 @@ func (t *table) noteLimits(v *Variation, c *Comparison) {
 		c.Omitted = append(c.Omitted, Name(t.name, column))
 	}
 	for _, f := range t.fields {
-		name, isNoise := Name(t.name, f.column), v.of(t.name, f.fieldID).Stability == noise
+		name := Name(t.name, f.column)
+		isNoise := v.of(t.name, f.fieldID).Stability == noise
 		switch e := t.equalityOf(f, v); {
 		case t.isRedundant(f, v):
 		case isNoise && f.part == layout:
@@ -197,7 +198,8 @@ func (t *table) leftovers() (d Difference, differs bool) {
 	if !t.emptied || remaining == 0 {
 		return d, false
 	}
-	d.Doubt, d.Writes = "the service may yet remove those that are left", int64(remaining)
+	d.Doubt = "the service may yet remove those that are left"
+	d.Writes = int64(remaining)
 	d.addLine(t.name, rowsText(remaining), rowsText(0))
 	return d, true
 }
@@ -227,7 +229,8 @@ func (t *table) compareField(f *field, v *Variation) (d Difference, differs bool
 		d.addLine(t.labelOf(groups[m.group][0])+"."+f.column+f.path, gotText, wantText)
 	}
 	if !d.HasRepeats() && !d.HasMissing() {
-		bySize.Writes, bySize.ReferenceWrites = d.Writes, d.ReferenceWrites
+		bySize.Writes = d.Writes
+		bySize.ReferenceWrites = d.ReferenceWrites
 		d.Blame = bySize
 	}
 	return d, true

@@ -29,7 +29,8 @@ func (t *table) effects() (columns []string) {
 func (t *table) cancellations(v *Variation) (found []Difference) {
 	got, want := t.sides()
 	for _, column := range t.effects() {
-		d, wrote := Difference{Column: column}, t.commitsOf(got, column)
+		d := Difference{Column: column}
+		wrote := t.commitsOf(got, column)
 		d.blameCommits(wrote, t.commitsOf(want, column), t.isCountable(column, v))
 		d.Missing = slices.DeleteFunc(d.Missing, func(message int64) bool { return wrote.byOwner[message] > 0 })
 		if len(d.Missing) == 0 || len(d.Repeated) == 0 && d.UnnamedRepeats == 0 {

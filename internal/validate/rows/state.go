@@ -61,7 +61,8 @@ func (r *Run) State() *State {
 			changed = &row{before: c.Old}
 			s.tables[c.Table] = append(s.tables[c.Table], changed)
 		}
-		changed.after, changed.steps = c.New, append(changed.steps, c)
+		changed.after = c.New
+		changed.steps = append(changed.steps, c)
 		if c.New != nil {
 			image := c.New.image()
 			live[c.Table][image] = append(live[c.Table][image], changed)
@@ -89,7 +90,8 @@ func take(live map[string][]*row, values Row) *row {
 func (s *State) truncate(c *Change, live map[string][]*row) {
 	for _, rows := range live {
 		for _, r := range rows {
-			r.after, r.steps = nil, append(r.steps, c)
+			r.after = nil
+			r.steps = append(r.steps, c)
 		}
 	}
 	clear(live)

@@ -125,7 +125,8 @@ func (t *table) addItem(it *item, values Row, s *State, v *Variation) {
 		if t.rules.Ignores(t.name, value.Column) {
 			continue
 		}
-		column, key := t.schema.Columns[value.Column], t.referredKey(value, s)
+		column := t.schema.Columns[value.Column]
+		key := t.referredKey(value, s)
 		if p := s.parentOf(key, value.Text); p != nil {
 			t.addCell(fieldID{column: value.Column, part: parent}, it, false, []atom{{text: parentLabel(p, key, s)}})
 			if s.run.Tables[key.table].Columns[key.column].Serial || v.isGenerated(key) {
@@ -166,13 +167,15 @@ func (t *table) addCell(id fieldID, it *item, names bool, atoms []atom) {
 		f = &field{fieldID: id}
 		t.byID[id] = f
 	}
-	f.cells, f.names = append(f.cells, cell{it, atoms}), f.names || names && id.path == ""
+	f.cells = append(f.cells, cell{it, atoms})
+	f.names = f.names || names && id.path == ""
 }
 
 // parentLabel identifies a new row without its generated key: by another key, by the values that name a
 // message, or else by the message that inserted it.
 func parentLabel(r *row, key parentKey, s *State) string {
-	schema, first := s.run.Tables[key.table], r.steps[0]
+	schema := s.run.Tables[key.table]
+	first := r.steps[0]
 	tells := func(v Value) bool { return v.Names }
 	if i := slices.IndexFunc(schema.Keys, func(k []string) bool { return !slices.Contains(k, key.column) }); i >= 0 {
 		tells = func(v Value) bool { return slices.Contains(schema.Keys[i], v.Column) }
@@ -207,14 +210,16 @@ func (t *table) isEffect(column string) bool {
 	if t.rules.Lists(t.name, column) || !t.rules.Lists(t.name, "") {
 		return t.rules.Lists(t.name, column)
 	}
-	changes, countsWrites := false, true
+	changes := false
+	countsWrites := true
 	for _, r := range t.want.tables[t.name] {
 		if !r.seeded() || r.after == nil {
 			return false
 		}
 		for _, c := range r.steps {
 			if c.writes(column) {
-				changes, countsWrites = true, countsWrites && c.addsOne(column)
+				changes = true
+				countsWrites = countsWrites && c.addsOne(column)
 			}
 		}
 	}

@@ -190,7 +190,9 @@ func (t *table) refine(reversed map[fieldID]behaviour) map[fieldID]behaviour {
 // drawsFromPool reports whether each message takes the next free one of the seeded rows, such as a seat.
 // After a rollback, a sound service may then take others.
 func (t *table) drawsFromPool() bool {
-	takenBy, same, other := map[string]int64{}, 0, 0
+	takenBy := map[string]int64{}
+	same := 0
+	other := 0
 	for _, s := range []*State{t.got, t.want} {
 		for _, r := range s.tables[t.name] {
 			owner := r.steps[0].Owner

@@ -57,7 +57,8 @@ func (t *Trial) duplicates(c result.Check) result.Check {
 // that circle through a retry queue. A drill tolerates a requeue loop only while a queue is blocked,
 // since the service then has nowhere else to put the message.
 func (t *Trial) loops(c result.Check) result.Check {
-	res, m := t.Result, &t.Result.Messages
+	res := t.Result
+	m := &t.Result.Messages
 	if i := slices.IndexFunc(res.Findings, func(f result.Finding) bool { return f.Code == result.CodeRequeueLoop }); i >= 0 && !t.blocksQueue {
 		return c.FailedBy(res.Findings[i])
 	}
@@ -74,7 +75,9 @@ func (t *Trial) loops(c result.Check) result.Check {
 // progress fails if messages are stuck: they wait for no retry and no timer of the broker, and the
 // service has stopped finishing any.
 func (t *Trial) progress() result.Check {
-	c, drain, stuck := result.Check{Name: result.CheckProgress}, t.Result.Drain, t.stuckCount()
+	c := result.Check{Name: result.CheckProgress}
+	drain := t.Result.Drain
+	stuck := t.stuckCount()
 	for _, f := range t.Result.Findings {
 		if f.Severity == result.Error && slices.Contains([]string{result.CodePrefetchStalled, result.CodeNoReconnect, result.CodeConsumerTimeout}, f.Code) {
 			return c.FailedBy(f)
@@ -169,7 +172,8 @@ const minRecoveryLoadSeconds = 3
 // recovered if it applied as many messages as arrived before the fault, plus a quarter of those that
 // arrived after it.
 func (t *Trial) recovery() result.Check {
-	c, res := result.Check{Name: result.CheckRecovery}, t.Result
+	c := result.Check{Name: result.CheckRecovery}
+	res := t.Result
 	i := slices.IndexFunc(res.Phases, func(p result.Phase) bool { return p.Name == "load" })
 	if !t.mustRecover || i < 0 || len(res.Faults) == 0 {
 		return c.With(result.CheckNotApplicable, "the drill has no outage to recover from")
@@ -181,7 +185,8 @@ func (t *Trial) recovery() result.Check {
 	if t.CatchUp { // an early end does not lower the bar
 		load.EndSeconds = load.StartSeconds + t.Profile.Load.Duration.Seconds()
 	}
-	before, after := res.Faults[0].StartSeconds-load.StartSeconds, load.EndSeconds-res.Faults[0].EndSeconds
+	before := res.Faults[0].StartSeconds - load.StartSeconds
+	after := load.EndSeconds - res.Faults[0].EndSeconds
 	switch {
 	case res.Messages.Settled > 0 && res.Known("messages.applied"):
 		return c.With(result.CheckUnknown, "it is unknown whether the service meant to ignore the messages without a commit")
@@ -205,7 +210,8 @@ func (t *Trial) recovery() result.Check {
 
 // producerRecovery is recovery for a producer, which must publish a request that was due after its faults.
 func (t *Trial) producerRecovery(c result.Check, loadEnd float64) result.Check {
-	healed, last := 0.0, t.Result.Requests.LastPublishedDueSeconds
+	healed := 0.0
+	last := t.Result.Requests.LastPublishedDueSeconds
 	for _, f := range t.Result.Faults {
 		healed = max(healed, f.EndSeconds)
 	}

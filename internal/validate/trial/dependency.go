@@ -76,7 +76,8 @@ func (t *Trial) pendingRetries(c result.Check) result.Check {
 			names = append(names, q.Name)
 		}
 	}
-	left, cause := count(res.Messages.QueuedAtEnd, "message")+" still waited", "the retry delay outlasts the drill"
+	left := count(res.Messages.QueuedAtEnd, "message") + " still waited"
+	cause := "the retry delay outlasts the drill"
 	if len(names) > 0 {
 		left += " in " + strings.Join(names, " and ")
 	}

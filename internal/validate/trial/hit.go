@@ -124,7 +124,8 @@ func hitParkingQueue(res *result.Result) result.Check {
 }
 
 func hitBlocked(res *result.Result, miss string) result.Check {
-	rejected, taken := res.Evidence().Count(blockEvidence...), res.Evidence().Count(profile.CounterEnqueuedAnyway)
+	rejected := res.Evidence().Count(blockEvidence...)
+	taken := res.Evidence().Count(profile.CounterEnqueuedAnyway)
 	if rejected == 0 && taken > maxOvershoot {
 		return faultCheck.With(result.CheckNotApplicable, "the queue took %s beyond its limit: a quorum queue cannot be made to reject at-most-once dead letters",
 			count(taken, "message"))

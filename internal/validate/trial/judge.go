@@ -118,9 +118,12 @@ func (t *Trial) decide(checks result.Checks) Judgement {
 // passOrDoubt decides a valid run in which no check has failed. A drill passes with unknown checks, unless
 // they are what it is for: loss, progress, its fault, the listed effects, the end of a poison message, and the order.
 func (t *Trial) passOrDoubt(checks result.Checks) Judgement {
-	progress, loss, hit := checks.Named(result.CheckProgress), checks.Named(result.CheckLoss), checks.Named(result.CheckFault)
+	progress := checks.Named(result.CheckProgress)
+	loss := checks.Named(result.CheckLoss)
+	hit := checks.Named(result.CheckFault)
 	differing := t.doubtsOfWrites()
-	order, loops := checks.Named(result.CheckOrder), checks.Named(result.CheckLoops)
+	order := checks.Named(result.CheckOrder)
+	loops := checks.Named(result.CheckLoops)
 	switch {
 	case t.needed(checks).Name != "":
 		return Judgement{Status: Inconclusive, Summary: t.needed(checks).Name + " not checked: " + t.needed(checks).Evidence}
@@ -182,7 +185,8 @@ func (t *Trial) asFindings(failed result.Checks) (all []result.Finding) {
 		diagnosed := slices.ContainsFunc(t.diagnoses(), func(f result.Finding) bool { return f.Code == c.Finding.Code })
 		isThreshold := slices.ContainsFunc(t.Result.Thresholds, func(o result.ThresholdOutcome) bool { return o.Expression == c.Name })
 		if !diagnosed && !isThreshold {
-			c.Finding.Severity, c.Finding.Code = result.Error, result.CodeExpectation
+			c.Finding.Severity = result.Error
+			c.Finding.Code = result.CodeExpectation
 			all = append(all, c.Finding)
 		}
 	}
@@ -202,7 +206,8 @@ func (t *Trial) fail(harm []result.Finding) Judgement {
 // problems returns the problems of the run as if these findings were its only errors.
 func (t *Trial) problems(failures []result.Finding) []result.Problem {
 	res := *t.Result
-	res.Verdict, res.Findings = result.Fail, slices.Clone(failures)
+	res.Verdict = result.Fail
+	res.Findings = slices.Clone(failures)
 	for i := range res.Findings {
 		res.Findings[i].Severity = result.Error
 	}
@@ -211,7 +216,8 @@ func (t *Trial) problems(failures []result.Finding) []result.Problem {
 
 // invalidReason returns why the run proves nothing about the service, or "" if it is valid.
 func (t *Trial) invalidReason() string {
-	res, m := t.Result, &t.Result.Messages
+	res := t.Result
+	m := &t.Result.Messages
 	invalid := t.findings(func(f result.Finding) bool {
 		if f.Code == result.CodeFaultFailed {
 			return t.stopsServer
@@ -268,12 +274,15 @@ func (j *Judgement) AlignResult(res *result.Result) {
 				res.Findings[i].Severity = result.Warning
 			}
 		}
-		res.Verdict, res.Run.ExitCode = result.Pass, result.ExitPass
+		res.Verdict = result.Pass
+		res.Run.ExitCode = result.ExitPass
 	case j.Status == Fail && res.Verdict != result.Fail:
 		failure := j.Failures[0]
 		others := slices.DeleteFunc(res.Findings, func(f result.Finding) bool { return f == failure })
 		failure.Severity = result.Error
-		res.Findings, res.Verdict, res.Run.ExitCode = append([]result.Finding{failure}, others...), result.Fail, result.ExitMissed
+		res.Findings = append([]result.Finding{failure}, others...)
+		res.Verdict = result.Fail
+		res.Run.ExitCode = result.ExitMissed
 	}
 }
 

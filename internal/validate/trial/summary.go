@@ -60,7 +60,8 @@ func summaryCrash(t *Trial) string {
 // summaryHeld says at how many shapes of transaction a fault has struck.
 func summaryHeld(what string) func(*Trial) string {
 	return func(t *Trial) string {
-		held, shapes := t.Result.Evidence().Count(profile.CounterCommitsHeld), t.Result.Evidence().Count(profile.CounterShapes)
+		held := t.Result.Evidence().Count(profile.CounterCommitsHeld)
+		shapes := t.Result.Evidence().Count(profile.CounterShapes)
 		if held < shapes {
 			return fmt.Sprintf("%s a commit of %d of %d shapes: nothing lost", what, held, shapes)
 		}

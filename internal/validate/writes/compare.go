@@ -149,7 +149,8 @@ func (c *comparison) tryKnownRuns(candidates []*Tally) (best verdict, decided bo
 			return v, true
 		}
 		if !decided && varies.Variation != nil && !slices.ContainsFunc(v.Differences, mayChange) {
-			best, decided = v, true
+			best = v
+			decided = true
 		}
 	}
 	return best, decided
@@ -161,7 +162,8 @@ func (c *comparison) needsOwnOrder(t *Tally) bool {
 	if t.follows(c.applied) {
 		return false
 	}
-	ours, theirs := c.Tally.withEffect(), t.withEffect()
+	ours := c.Tally.withEffect()
+	theirs := t.withEffect()
 	return slices.ContainsFunc(c.applied, func(m int64) bool { return theirs[m] && !ours[m] })
 }
 

@@ -114,7 +114,8 @@ func (j *Judgement) compare(absent []int64, truth *account.Truth) (lossKnown boo
 	if len(a.lost) > 0 {
 		j.gap = gap{why: "the rows were not compared, since messages are missing"}
 	} else if reference := j.compareRows(c, truth); j.equalsOwnOrder && !slices.ContainsFunc(a.undecided, func(seq int64) bool { return !reference.ignores(seq) }) {
-		a.ignored, a.undecided = append(a.ignored, a.undecided...), nil
+		a.ignored = append(a.ignored, a.undecided...)
+		a.undecided = nil
 	}
 	if j.Needs != nil || e.IsSteady && len(a.lost) == 0 || j.mayBeOverwritten {
 		return false
@@ -126,7 +127,8 @@ func (j *Judgement) compare(absent []int64, truth *account.Truth) (lossKnown boo
 }
 
 func (j *Judgement) failReference(err error) {
-	j.gap, j.referenceFailed = gap{why: "the reference run failed: " + err.Error()}, true
+	j.gap = gap{why: "the reference run failed: " + err.Error()}
+	j.referenceFailed = true
 }
 
 // compareRows adds the differences from a reference run to truth, and returns that run.

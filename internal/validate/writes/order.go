@@ -97,7 +97,8 @@ type Turn struct {
 // commitOrder sorts messages by their first commit with a listed effect, or else their first commit. A
 // message without any follows the one before it, and known is then false.
 func (t *Tally) commitOrder(messages Order) (order Order, known bool) {
-	position, hasEffect := map[int64]int{}, map[int64]bool{}
+	position := map[int64]int{}
+	hasEffect := map[int64]bool{}
 	for i := range t.Changes {
 		c := &t.Changes[i]
 		if _, seen := position[c.Owner]; c.Bookkeeping || hasEffect[c.Owner] || seen && !t.Rules.HasEffectIn(c.Table) {
@@ -105,10 +106,12 @@ func (t *Tally) commitOrder(messages Order) (order Order, known bool) {
 		}
 		position[c.Owner], hasEffect[c.Owner] = i, t.Rules.HasEffectIn(c.Table)
 	}
-	known, last := true, -1
+	known = true
+	last := -1
 	for _, m := range messages {
 		if _, seen := position[m]; !seen {
-			position[m], known = last, false
+			position[m] = last
+			known = false
 		}
 		last = position[m]
 	}

@@ -18,7 +18,8 @@ import (
 // Report adds the judgement to a result that has its service's commits.
 func (j *Judgement) Report(a *account.Account, res *result.Result, f *validate.Findings) {
 	c := res.Service.Commits
-	c.Compared, c.NotCompared = j.Compared, j.gap.why
+	c.Compared = j.Compared
+	c.NotCompared = j.gap.why
 	if j.KnowsEffects {
 		res.Messages.WithoutEffect = &a.WithoutEffect
 	}

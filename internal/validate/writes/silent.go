@@ -65,7 +65,8 @@ func gapOfJob(d *rows.Difference) gap {
 // a steady rate. At their rate, the gaps before and after them would each be all but impossible.
 func isBurst(seqs []int64, n int64) bool {
 	const chance = 1e-6
-	first, last := seqs[0], seqs[len(seqs)-1]
+	first := seqs[0]
+	last := seqs[len(seqs)-1]
 	rate := float64(len(seqs)-1) / float64(last-first+1)
 	return math.Pow(1-rate, float64(min(first, n-1-last))) < chance
 }

@@ -30,7 +30,8 @@ func WritePart(path, name, text string) error {
 	if err != nil {
 		return err
 	}
-	begins, ends := "<!-- "+name+" -->\n", "<!-- /"+name+" -->"
+	begins := "<!-- " + name + " -->\n"
+	ends := "<!-- /" + name + " -->"
 	before, rest, found := strings.Cut(string(data), begins)
 	_, after, closed := strings.Cut(rest, ends)
 	if !found || !closed {

@@ -68,9 +68,13 @@ func gates() []Question {
 
 func (c change) generate(source *rand.Rand, candidate bool) *result.Result {
 	noisy := func(x, by float64) float64 { return x * max(0.01, 1+by*c.noise*source.NormFloat64()) }
-	handler, wal, cpu := 0.040, 700.0, 310.0
+	handler := 0.040
+	wal := 700.0
+	cpu := 310.0
 	if candidate {
-		handler, wal, cpu = handler*(1+c.handler), wal*(1+c.wal), cpu*(1+c.cpu)
+		handler = handler * (1 + c.handler)
+		wal = wal * (1 + c.wal)
+		cpu = cpu * (1 + c.cpu)
 	}
 	if source.Float64() < c.disturbed {
 		handler *= neighbourSlowdown
@@ -92,7 +96,8 @@ const maxPairs = 15
 // decide runs a gate on generated runs, and returns its status and the number of pairs that it
 // used.
 func decide(runs runGenerator, source *rand.Rand) (gate.Status, int, error) {
-	baseline, candidate := make([]*result.Result, maxPairs), make([]*result.Result, maxPairs)
+	baseline := make([]*result.Result, maxPairs)
+	candidate := make([]*result.Result, maxPairs)
 	for i := range baseline {
 		baseline[i], candidate[i] = runs.generate(source, false), runs.generate(source, true)
 	}

@@ -40,8 +40,11 @@ func (s survivor) find(source *rand.Rand) (Verdict, int, error) {
 	if err != nil {
 		return Undecided, 0, err
 	}
-	p.Load.Rate, p.Load.Warmup = s.utilisation*system.limit(p), 0
-	p.Retry.Attempts, p.Retry.MaxAge, p.Topology.Jitter = s.attempts, time.Hour, false
+	p.Load.Rate = s.utilisation * system.limit(p)
+	p.Load.Warmup = 0
+	p.Retry.Attempts = s.attempts
+	p.Retry.MaxAge = time.Hour
+	p.Topology.Jitter = false
 	fault := profile.Fault{Kind: profile.FaultPostgresStop, For: search.ShortestOutage + time.Duration(source.Int64N(int64(longestOutage-search.ShortestOutage)))}
 	asked := search.ForOutage(search.Outage{Profile: p, Fault: fault}, longestOutage)
 	if err := runSearch(asked, source); err != nil {

@@ -82,7 +82,8 @@ func runSearch(asked *search.Search, source *rand.Rand) error {
 
 // withTimeline adds the start and end of load and faults to a forecast, as a real result has them.
 func withTimeline(p *profile.Profile, r *result.Result) *result.Result {
-	from, until := p.Load.Warmup.Seconds(), (p.Load.Warmup + p.Load.Duration).Seconds()
+	from := p.Load.Warmup.Seconds()
+	until := (p.Load.Warmup + p.Load.Duration).Seconds()
 	r.Phases = []result.Phase{{Name: "load", StartSeconds: from, EndSeconds: until}}
 	for _, f := range p.Faults {
 		r.Faults = append(r.Faults, result.Fault{Kind: f.Kind, StartSeconds: from + f.From.Seconds(), EndSeconds: from + (f.From + f.For).Seconds()})
@@ -98,10 +99,14 @@ func (s searchedSystem) profile() (*profile.Profile, error) {
 	if err != nil {
 		return nil, err
 	}
-	p.Workers.Count, p.Workers.Concurrency, p.Workers.Prefetch = 1, s.handlers, 2*s.handlers+p.Workers.AckBatch
-	p.Workers.Service.Mean, p.Workers.Service.Distribution = s.serviceTime, s.distribution
+	p.Workers.Count = 1
+	p.Workers.Concurrency = s.handlers
+	p.Workers.Prefetch = 2*s.handlers + p.Workers.AckBatch
+	p.Workers.Service.Mean = s.serviceTime
+	p.Workers.Service.Distribution = s.distribution
 	p.Workers.Fail.Transient = s.transientShare
-	p.Load.Duration, p.Load.Warmup = 15*time.Second, 2*time.Second
+	p.Load.Duration = 15 * time.Second
+	p.Load.Warmup = 2 * time.Second
 	return p, nil
 }
 
@@ -110,7 +115,8 @@ func seriesOf(p *profile.Profile, o *sim.Outcome) *result.Series {
 	s := &result.Series{Numbers: map[string][]float64{}, Texts: map[string][]string{}}
 	stepsPerSecond := int(time.Second / o.Step)
 	for i := stepsPerSecond - 1; i < len(o.Steps); i += stepsPerSecond {
-		at, phase := time.Duration(i+1)*o.Step, "load"
+		at := time.Duration(i+1) * o.Step
+		phase := "load"
 		switch {
 		case at <= p.Load.Warmup:
 			phase = "warm-up"

@@ -65,7 +65,8 @@ func choose(source *rand.Rand, truth []cell) (r *sweep.Report, runs int, err err
 	s := sweep.Series{Name: "known", Axes: []profile.Axis{{Key: "workers.prefetch"}}, Repeat: repeats, Pairs: maxFinalPairs, StopEarly: true}
 	for i := range truth {
 		s.Axes[0].Values = append(s.Axes[0].Values, strconv.Itoa(i+1))
-		s.Cells, s.Profiles = append(s.Cells, sweep.Cell{i}), append(s.Profiles, &profile.Profile{})
+		s.Cells = append(s.Cells, sweep.Cell{i})
+		s.Profiles = append(s.Profiles, &profile.Profile{})
 	}
 	s.Run = func(_ context.Context, job sweep.Job) (*result.Result, error) {
 		runs++

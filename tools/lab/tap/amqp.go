@@ -49,7 +49,8 @@ func (s *stream) feed(data []byte, visit func(frame)) {
 		if int64(len(rest)) <= end { // the frame-end octet follows
 			break
 		}
-		channel, payload := binary.BigEndian.Uint16(rest[1:]), rest[frameHeaderSize:end]
+		channel := binary.BigEndian.Uint16(rest[1:])
+		payload := rest[frameHeaderSize:end]
 		switch {
 		case rest[0] == frameMethod && len(payload) >= 4:
 			visit(frame{channel, binary.BigEndian.Uint32(payload), payload[4:]})
@@ -94,7 +95,8 @@ func (c *connection) fromClient(data []byte, at time.Time) {
 	c.client.feed(data, func(f frame) {
 		switch ch := c.channel(f.channel); {
 		case f.method == confirmSelect:
-			ch.tag, ch.inFlight = 0, map[uint64]publish{}
+			ch.tag = 0
+			ch.inFlight = map[uint64]publish{}
 		case ch.inFlight == nil:
 		case f.method == basicPublish:
 			ch.tag++
@@ -127,7 +129,8 @@ func (c *connection) settle(ch *channel, f frame, at time.Time) {
 	if len(f.payload) < 9 {
 		return
 	}
-	last, multiple := binary.BigEndian.Uint64(f.payload), f.payload[8]&1 != 0
+	last := binary.BigEndian.Uint64(f.payload)
+	multiple := f.payload[8]&1 != 0
 	for tag, p := range ch.inFlight {
 		if tag > last || tag < last && !multiple {
 			continue

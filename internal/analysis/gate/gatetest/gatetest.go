@@ -36,7 +36,8 @@ func JudgedBy(t *testing.T, p gate.Policy, was, now []*result.Result, paired boo
 
 // Loses marks a run as having violated a guarantee.
 func Loses(r *result.Result) {
-	r.Verdict, r.Run.ExitCode = result.Fail, 4
+	r.Verdict = result.Fail
+	r.Run.ExitCode = 4
 	r.Findings = []result.Finding{{Severity: result.Warning, What: "busy"}, {Severity: result.Error, Code: "lost", What: "2 messages lost"}}
 }
 
@@ -53,12 +54,15 @@ func StormRuns(n int, s Storm, sigma float64, seed uint64) []*result.Result {
 	for _, r := range runs {
 		noisy := func(x float64) float64 { return x * math.Exp(sigma*source.NormFloat64()) }
 		r.Latency.Sojourn.P99, r.OldestAge.Unsettled = noisy(s.P99), &result.Age{Max: noisy(s.Age)}
-		r.RetryStorm.SizePerSecond, r.RetryStorm.Outcome = result.Number(noisy(s.Size)), "metastable"
+		r.RetryStorm.SizePerSecond = result.Number(noisy(s.Size))
+		r.RetryStorm.Outcome = "metastable"
 		r.RetryStorm.SmoothedPerSecond = new(*r.RetryStorm.SizePerSecond)
 		if s.Recovery >= 0 {
-			r.RetryStorm.RecoverySeconds, r.RetryStorm.Outcome = result.Number(noisy(s.Recovery)), "recovered"
+			r.RetryStorm.RecoverySeconds = result.Number(noisy(s.Recovery))
+			r.RetryStorm.Outcome = "recovered"
 		}
-		r.Faults, r.Phases = []result.Fault{{EndSeconds: 1}}, []result.Phase{{Name: "drain", EndSeconds: 8}}
+		r.Faults = []result.Fault{{EndSeconds: 1}}
+		r.Phases = []result.Phase{{Name: "drain", EndSeconds: 8}}
 	}
 	return runs
 }

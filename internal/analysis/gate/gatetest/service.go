@@ -79,7 +79,10 @@ func (s *Service) Result(id string, source *rand.Rand) *result.Result {
 		r.Findings = []result.Finding{{Severity: result.Info, Code: result.CodeStatementsUnread, What: s.Unread}}
 		return r
 	}
-	w.Statements, w.StatementsPerMessage, w.RowsPerMessage, w.BlocksPerMessage = s.Statements, new(0.0), new(0.0), new(0.0)
+	w.Statements = s.Statements
+	w.StatementsPerMessage = new(0.0)
+	w.RowsPerMessage = new(0.0)
+	w.BlocksPerMessage = new(0.0)
 	for i, st := range w.Statements {
 		*w.StatementsPerMessage += float64(st.Calls) / Messages
 		*w.RowsPerMessage += float64(st.Rows) / Messages

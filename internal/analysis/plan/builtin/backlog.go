@@ -21,7 +21,9 @@ const (
 func (pl *planner) fitBacklog() {
 	l := &pl.planned.Load
 	part := math.Ceil(min(float64(pl.req.Backlog)/pl.totalQueues(), max(simulatedBacklogMessages, float64(simulatedBacklogBuffers*pl.planned.Workers.Count*pl.planned.Workers.Prefetch))))
-	l.Backlog, l.Warmup, l.Duration = int64(part), 0, plan.ExtraLoadTime
+	l.Backlog = int64(part)
+	l.Warmup = 0
+	l.Duration = plan.ExtraLoadTime
 	for _, scenario := range []*planner{pl.pessimistic(), pl} {
 		if drain := scenario.fluidDrain(part); !math.IsInf(drain, 1) {
 			l.Duration += seconds(min(maxLoadDuration.Seconds(), 2*drain))

@@ -126,30 +126,40 @@ func (c *Calibration) add(r plan.Run) (mean float64, err error) {
 		return 0, err
 	}
 	if len(c.Used) == 0 {
-		c.Hardware, c.Inbox, c.Size = plan.HardwareOf(r.Result), r.Profile.Inbox.Strategy, r.Profile.Load.Size
-		c.brokerDelay, c.databaseDelay = effectiveDelay(r.Profile.Network.BrokerDelay), databaseDelayOf(r.Profile)
+		c.Hardware = plan.HardwareOf(r.Result)
+		c.Inbox = r.Profile.Inbox.Strategy
+		c.Size = r.Profile.Load.Size
+		c.brokerDelay = effectiveDelay(r.Profile.Network.BrokerDelay)
+		c.databaseDelay = databaseDelayOf(r.Profile)
 		c.maxConnections, _ = strconv.Atoi(r.Result.Environment.Postgres.Settings["max_connections"]) // 0 if it is missing
 	}
 	database = shifted(database, c.databaseDelay-databaseDelayOf(r.Profile))
 	if c.Database == nil || database.Mean() < c.Database.Mean() {
-		c.Database, c.measuredProfile = database, r.Profile
+		c.Database = database
+		c.measuredProfile = r.Profile
 	}
 	confirm := max(plan.MinCallTime, seconds(r.Result.Latency.Confirm.P50)+c.brokerDelay-effectiveDelay(r.Profile.Network.BrokerDelay))
 	c.Confirm = min(cmp.Or(c.Confirm, confirm), confirm)
 	t := plan.ThroughputOf(r)
-	c.throughputs, c.MaxRate = append(c.throughputs, t), max(c.MaxRate, t.Rate)
+	c.throughputs = append(c.throughputs, t)
+	c.MaxRate = max(c.MaxRate, t.Rate)
 	return database.Mean().Seconds(), nil
 }
 
 // forNetwork returns the calibration adjusted to the network delays of p.
 func (c *Calibration) forNetwork(p *profile.Profile) *Calibration {
-	databaseChange, brokerChange := databaseDelayOf(p)-c.databaseDelay, effectiveDelay(p.Network.BrokerDelay)-c.brokerDelay
+	databaseChange := databaseDelayOf(p) - c.databaseDelay
+	brokerChange := effectiveDelay(p.Network.BrokerDelay) - c.brokerDelay
 	if databaseChange == 0 && brokerChange == 0 {
 		return c
 	}
 	out := *c
-	out.databaseDelay, out.brokerDelay, out.Curve = c.databaseDelay+databaseChange, c.brokerDelay+brokerChange, nil
-	out.Database, out.unstalled, out.Confirm = shifted(c.Database, databaseChange), shifted(c.unstalled, databaseChange), max(plan.MinCallTime, c.Confirm+brokerChange)
+	out.databaseDelay = c.databaseDelay + databaseChange
+	out.brokerDelay = c.brokerDelay + brokerChange
+	out.Curve = nil
+	out.Database = shifted(c.Database, databaseChange)
+	out.unstalled = shifted(c.unstalled, databaseChange)
+	out.Confirm = max(plan.MinCallTime, c.Confirm+brokerChange)
 	return &out
 }
 

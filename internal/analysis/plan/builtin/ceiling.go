@@ -34,7 +34,8 @@ func (c *Calibration) findCeiling() {
 func (c *Calibration) fitCurve() {
 	var points []queueing.Point
 	for _, t := range c.throughputs {
-		b, w := t.Result.Bottleneck, &t.Profile.Workers
+		b := t.Result.Bottleneck
+		w := &t.Profile.Workers
 		limited := b.ServerSaturated() || b.Identified() && b.Name == result.BottleneckConcurrency
 		if !limited || !t.Backlogged || w.Service.Slots > 0 || t.Profile.Network != c.throughputs[0].Profile.Network {
 			continue
@@ -55,7 +56,8 @@ func (c *Calibration) fitCurve() {
 // cappedAtMaxRate returns a calibration whose servers saturate at the highest measured rate.
 func (c *Calibration) cappedAtMaxRate() *Calibration {
 	out := *c
-	out.Ceiling, out.ceilingIsLowerBound = c.MaxRate, true
+	out.Ceiling = c.MaxRate
+	out.ceilingIsLowerBound = true
 	return &out
 }
 

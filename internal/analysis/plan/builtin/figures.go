@@ -21,7 +21,8 @@ func (pl *planner) fillPlan() error {
 	if err != nil {
 		return err
 	}
-	answer.Simulated, answer.Formulas = pl.figures(pl.forecast), formulas
+	answer.Simulated = pl.figures(pl.forecast)
+	answer.Formulas = formulas
 	if f := pl.forecast; f.Min != nil {
 		answer.Least, answer.Greatest = pl.figures(&Forecast{Result: f.Min, Outcome: f.Outcome}), pl.figures(&Forecast{Result: f.Max, Outcome: f.Outcome})
 	}
@@ -49,7 +50,8 @@ func (pl *planner) diskBytes(backlog float64) *float64 {
 // figures extracts the plan's predictions from the forecast of one queue, and scales counts and
 // rates to all queues.
 func (pl *planner) figures(f *Forecast) plan.Figures {
-	r, queues := f.Result, pl.totalQueues()
+	r := f.Result
+	queues := pl.totalQueues()
 	if pl.req.Backlog > 0 {
 		return pl.backlogFigures(pl.drainTime(f))
 	}
@@ -80,7 +82,8 @@ func (pl *planner) formulas() (plan.Figures, error) {
 	if pl.req.Backlog > 0 {
 		return pl.backlogFigures(result.Number(pl.fluidDrain(float64(pl.req.Backlog) / pl.totalQueues()))), nil
 	}
-	rate, outage := pl.planned.Load.Rate, pl.req.Outage.Seconds()
+	rate := pl.planned.Load.Rate
+	outage := pl.req.Outage.Seconds()
 	times, err := pl.handlerTimes()
 	if err != nil {
 		return plan.Figures{}, err
@@ -110,7 +113,8 @@ func (pl *planner) formulas() (plan.Figures, error) {
 		out.PeakReturnsPerSecond = result.Number(pl.totalQueues() * min(pl.maxFailureRate(), rate*float64(pattern.retries)))
 	}
 	oldest = max(oldest, longestRetryWait(pl.planned))
-	out.OldestAgeMaxSeconds, out.DrainSeconds = result.Seconds(oldest), result.Number(drain)
+	out.OldestAgeMaxSeconds = result.Seconds(oldest)
+	out.DrainSeconds = result.Number(drain)
 	out.BacklogMessages = result.Number(backlog * pl.totalQueues())
 	out.DiskBytes = pl.diskBytes(backlog * pl.totalQueues())
 	return out, nil
@@ -160,7 +164,8 @@ func differences(p *plan.Plan) []string {
 		{"peak retry rate", func(f *plan.Figures) *float64 { return f.PeakReturnsPerSecond }, format.Count[float64]},
 		{"drain time", func(f *plan.Figures) *float64 { return f.DrainSeconds }, result.DurationText},
 	} {
-		simulated, formula := row.value(&p.Simulated), row.value(&p.Formulas)
+		simulated := row.value(&p.Simulated)
+		formula := row.value(&p.Formulas)
 		if simulated == nil || formula == nil {
 			continue
 		}

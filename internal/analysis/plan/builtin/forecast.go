@@ -127,7 +127,8 @@ func (s *system) resultOf(p *profile.Profile, o *sim.Outcome) *result.Result {
 	r.Latency.Sojourn = sojournOf(o)
 	r.OldestAge.Work = ageOf(o, func(x *sim.Step) time.Duration { return x.WorkAge })
 	r.OldestAge.Unsettled = ageOf(o, func(x *sim.Step) time.Duration { return x.Age })
-	r.Signals.BreakerOpens, r.Signals.BreakerOpenSeconds = o.BreakerOpens, result.Seconds(o.BreakerOpen)
+	r.Signals.BreakerOpens = o.BreakerOpens
+	r.Signals.BreakerOpenSeconds = result.Seconds(o.BreakerOpen)
 	if s.Backlog > 0 {
 		r.Backlog = &result.Backlog{Messages: s.Backlog}
 		if o.Drained > 0 {
@@ -152,7 +153,8 @@ func levelsAt(o *sim.Outcome, at time.Duration) sim.Step {
 // perSecond returns the mean rate of a count over [from, until).
 func (s *system) perSecond(o *sim.Outcome, from, until time.Duration, count func(*sim.Step) int64) *float64 {
 	sum := int64(0)
-	first, end := int(from/o.Step), min(int(until/o.Step), len(o.Steps))
+	first := int(from / o.Step)
+	end := min(int(until/o.Step), len(o.Steps))
 	for i := first; i < end; i++ {
 		sum += count(&o.Steps[i])
 	}
@@ -261,7 +263,8 @@ func judge(slos []profile.Threshold, r *result.Result) []result.ThresholdOutcome
 	out := result.Evaluate(slos, r)
 	for i, t := range slos {
 		if !Predicts(t.Path) {
-			out[i].Observed, out[i].OK = nil, false
+			out[i].Observed = nil
+			out[i].OK = false
 		}
 	}
 	return out

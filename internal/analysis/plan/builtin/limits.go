@@ -54,7 +54,8 @@ const bisections = 4
 // lowestMissedRate returns the lowest tested per-queue rate, between the planned rate and the capacity,
 // at which an objective is missed.
 func (pl *planner) lowestMissedRate() (float64, error) {
-	good, bad := pl.planned.Load.Rate, pl.capacity()/pl.attemptRate(1)
+	good := pl.planned.Load.Rate
+	bad := pl.capacity() / pl.attemptRate(1)
 	for range bisections {
 		other := *pl.planned
 		other.Load.Rate = (good + bad) / 2
@@ -139,7 +140,8 @@ func (pl *planner) addDay() error {
 		return nil
 	}
 	p := *pl.planned
-	p.Faults, p.Load.Duration = nil, 24*time.Hour
+	p.Faults = nil
+	p.Load.Duration = 24 * time.Hour
 	p.Load.Shape = []profile.ShapePart{{Kind: "steps", Share: 1, Levels: pl.req.Day}}
 	f, err := Simulate(&p, pl.calibration, 0, plan.FinalEvents)
 	if err != nil {

@@ -99,10 +99,12 @@ const (
 // findUncertain records which predictions may be off by more than 15 %, and why.
 func (f *Forecast) findUncertain(p *profile.Profile, c *Calibration, events float64) error {
 	varied := c.slower(serverDrift)
-	varied.Ceiling, varied.Curve = c.Ceiling, c.Curve
+	varied.Ceiling = c.Ceiling
+	varied.Curve = c.Curve
 	if p.Network.DatabaseDelay > 0 {
 		late := time.Duration(roundTrips(p)) * timerResolution / 2
-		varied.Database, varied.unstalled = shifted(varied.Database, late), shifted(varied.unstalled, late)
+		varied.Database = shifted(varied.Database, late)
+		varied.unstalled = shifted(varied.unstalled, late)
 	}
 	slow, err := predict(slowerWork(p, workDrift), varied, events, minRuns)
 	if err != nil {
@@ -138,7 +140,8 @@ func (f *Forecast) borderline(slos []profile.Threshold) (objectives []string) {
 	if f.Min == nil {
 		return nil
 	}
-	low, high := judge(slos, f.Min), judge(slos, f.Max)
+	low := judge(slos, f.Min)
+	high := judge(slos, f.Max)
 	for i := range slos {
 		if low[i].OK != high[i].OK {
 			objectives = append(objectives, low[i].Expression)

@@ -125,7 +125,8 @@ func findSettingsOnce(req plan.Request, p *profile.Profile, c *Calibration, tier
 // with returns a planner for the same request with another calibration or other settings.
 func (pl *planner) with(c *Calibration, p *profile.Profile) *planner {
 	other := *pl
-	other.calibration, other.planned = c, p
+	other.calibration = c
+	other.planned = p
 	return &other
 }
 

@@ -35,7 +35,8 @@ type retryPattern struct {
 // the shortest, middle or longest jittered delay. The oldest message is one whose delays add up to
 // just less than the outage, so that it fails once more and waits another delay.
 func retryPatternOf(p *profile.Profile, outage time.Duration) retryPattern {
-	t, out := &p.Topology, retryPattern{}
+	t := &p.Topology
+	out := retryPattern{}
 	failureAges := map[time.Duration]bool{0: true} // ages at which an attempt can fail
 	nominal := time.Duration(0)
 	for i := 0; len(failureAges) > 0 && i < plan.MaxAttempts; i++ {
@@ -85,7 +86,8 @@ func (pl *planner) planRetries() {
 		return
 	}
 	t := &pl.planned.Topology
-	covered, attempts := time.Duration(0), 1
+	covered := time.Duration(0)
+	attempts := 1
 	for covered < pl.req.Outage+pl.planned.Topology.LongestDelay() && attempts < plan.MaxAttempts {
 		covered += t.Delays(attempts - 1)[0]
 		attempts++
@@ -133,7 +135,8 @@ func maxAge(r *plan.Request) float64 {
 // tierCounts returns every number of the profile's first retry tiers that a plan may keep, in the order in which to try them. It
 // starts with the most whose longest delay fits after the outage. That is only a guess, since a message can fail again.
 func tierCounts(req *plan.Request, p *profile.Profile) (counts []int) {
-	t, all := p.Topology, len(p.Topology.Tiers)
+	t := p.Topology
+	all := len(p.Topology.Tiers)
 	retries := req.Outage > 0 && !p.Workers.Breaker.Enabled || p.Workers.Fail.Transient > 0
 	if !retries || all < 2 || req.SetByUser("topology.tiers") || math.IsInf(maxAge(req), 1) {
 		return []int{all}

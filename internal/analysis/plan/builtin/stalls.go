@@ -51,7 +51,8 @@ const confirmedShare = 0.95
 
 // fellBehind reports whether clearly fewer messages were confirmed than offered.
 func fellBehind(r *result.Result) bool {
-	offered, confirmed := r.Rates.Offered, r.Rates.Confirmed
+	offered := r.Rates.Offered
+	confirmed := r.Rates.Confirmed
 	return offered != nil && confirmed != nil && *confirmed < confirmedShare**offered
 }
 

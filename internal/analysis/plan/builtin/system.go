@@ -58,7 +58,8 @@ func systemOf(p *profile.Profile, c *Calibration) (*system, error) {
 		s.DrainTimeout += p.Load.Duration
 	}
 	if step := p.Load.Duration / plan.MaxSteps; step > plan.SamplingInterval && len(p.Faults) == 0 {
-		s.Step, s.Bin = step, step
+		s.Step = step
+		s.Bin = step
 	}
 	s.addFaults(p)
 	return s, nil

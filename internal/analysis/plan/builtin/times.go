@@ -29,9 +29,11 @@ func databaseTimes(r plan.Run) (sim.Times, error) {
 	if err != nil || stages == nil || stages.Database == nil || *stages.Database <= 0 {
 		return remainder, err
 	}
-	database, pool := *stages.Database, *cmp.Or(stages.Pool, new(0.0))
+	database := *stages.Database
+	pool := *cmp.Or(stages.Pool, new(0.0))
 	if r.Profile.Inbox.Strategy == plan.InboxBatch { // the wait for a batch to start is not simulated, so it counts as database time
-		database, pool = database+pool, 0
+		database = database + pool
+		pool = 0
 	}
 	if pool > plan.MinMargin*database || workVaries(r.Profile) { // service time minus work is then mostly noise, so use the measured mean
 		return sim.Constant(seconds(database)), nil
@@ -66,7 +68,8 @@ func serviceTimes(r *result.Result) (sim.Times, error) {
 func fromQuantiles(l *result.Latency) sim.Times {
 	quantiles := []float64{0, 0.5, 0.9, 0.95, 0.99, 0.999, 1}
 	values := []float64{l.Min, l.P50, l.P90, l.P95, l.P99, l.P999, l.Max}
-	times, sum := make(sim.Times, sim.TimesLevels), 0.0
+	times := make(sim.Times, sim.TimesLevels)
+	sum := 0.0
 	segment := 0
 	for i := range times {
 		q := (float64(i) + 0.5) / sim.TimesLevels
@@ -75,7 +78,8 @@ func fromQuantiles(l *result.Latency) sim.Times {
 		}
 		share := (q - quantiles[segment]) / (quantiles[segment+1] - quantiles[segment])
 		x := values[segment] + share*(values[segment+1]-values[segment])
-		times[i], sum = seconds(x), sum+x
+		times[i] = seconds(x)
+		sum = sum + x
 	}
 	return times.Scaled(l.Mean * sim.TimesLevels / sum)
 }
@@ -139,7 +143,9 @@ func workVaries(p *profile.Profile) bool {
 func slowerWork(p *profile.Profile, by float64) *profile.Profile {
 	out := *p
 	s := &out.Workers.Service
-	s.Mean, s.Min, s.Max = scaled(s.Mean, by), scaled(s.Min, by), scaled(s.Max, by)
+	s.Mean = scaled(s.Mean, by)
+	s.Min = scaled(s.Min, by)
+	s.Max = scaled(s.Max, by)
 	return &out
 }
 

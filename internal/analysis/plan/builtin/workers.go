@@ -88,7 +88,8 @@ func (pl *planner) maxConcurrency() int {
 // workers.
 func (pl *planner) searchPrefetch(scenario func(*planner) *planner, concurrency int) (best sizing, found bool, err error) {
 	for _, spare := range pl.spareCandidates(concurrency) {
-		s, limit := sizing{1, concurrency, spare}, plan.MaximumOf("workers.count")
+		s := sizing{1, concurrency, spare}
+		limit := plan.MaximumOf("workers.count")
 		if found {
 			limit = best.workers - 1
 		}
@@ -96,7 +97,8 @@ func (pl *planner) searchPrefetch(scenario func(*planner) *planner, concurrency 
 			return best, false, err
 		}
 		if s.workers > 0 {
-			best, found = s, true
+			best = s
+			found = true
 		}
 	}
 	return best, found, nil
@@ -208,8 +210,11 @@ func (pl *planner) simulateMisses() ([]string, error) {
 
 // resize applies a sizing and derives prefetch, ack batch and pool size from it.
 func (pl *planner) resize(s sizing) {
-	p, original := &pl.planned.Workers, &pl.original.Workers
-	p.Count, p.Concurrency, pl.prefetchHeadroom = s.workers, s.concurrency, s.prefetchHeadroom
+	p := &pl.planned.Workers
+	original := &pl.original.Workers
+	p.Count = s.workers
+	p.Concurrency = s.concurrency
+	pl.prefetchHeadroom = s.prefetchHeadroom
 	if !pl.req.SetByUser("workers.prefetch") {
 		// The buffer must cover the messages that a worker finishes while an ack is batched and in
 		// transit.
@@ -219,7 +224,8 @@ func (pl *planner) resize(s sizing) {
 			p.Prefetch = max(p.Prefetch, original.AckBatch)
 		}
 	}
-	p.AckBatch, p.PoolSize = min(original.AckBatch, p.Prefetch), original.PoolSize
+	p.AckBatch = min(original.AckBatch, p.Prefetch)
+	p.PoolSize = original.PoolSize
 	if free := pl.calibration.freeConnections(); p.PoolSize == 0 && free > 0 && pl.connections() > free && !pl.req.SetByUser("workers.pool_size") {
 		p.PoolSize = max(1, min(free/pl.req.Queues, pl.poolNeeded())/max(1, p.Processes))
 	}
@@ -237,7 +243,8 @@ func (pl *planner) poolNeeded() int {
 
 // addWorkerSettings adds the workers' settings to the plan.
 func (pl *planner) addWorkerSettings(reason string) {
-	p, original := &pl.planned.Workers, &pl.original.Workers
+	p := &pl.planned.Workers
+	original := &pl.original.Workers
 	add := func(path string, value int, reason string) {
 		if pl.req.SetByUser(path) {
 			reason = "as given with --set"

@@ -55,7 +55,8 @@ func Near(t *testing.T, what string, got, want, share float64) {
 // SeriesDir returns a run directory whose series has the given rows.
 func SeriesDir(t *testing.T, rows ...string) string {
 	t.Helper()
-	dir, text := t.TempDir(), "elapsed_seconds,applied,refused,ready,breaker_state,fault\n"+strings.Join(rows, "\n")+"\n"
+	dir := t.TempDir()
+	text := "elapsed_seconds,applied,refused,ready,breaker_state,fault\n" + strings.Join(rows, "\n") + "\n"
 	must.Do(t, os.WriteFile(filepath.Join(dir, result.FileSeries), []byte(text), 0o644))
 	return dir
 }

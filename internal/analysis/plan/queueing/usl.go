@@ -57,11 +57,13 @@ func FitUSL(points []Point) (USL, error) {
 	if len(levels) < MinPoints {
 		return USL{}, fmt.Errorf("%w: %d, want %d", ErrFewPoints, len(levels), MinPoints)
 	}
-	best, minResidual := USL{}, math.Inf(1)
+	best := USL{}
+	minResidual := math.Inf(1)
 	for _, free := range [][3]bool{{true, true, true}, {true, true, false}, {true, false, true}, {true, false, false}} {
 		u := refine(points, free)
 		if residual := u.residual(points); u.Contention >= 0 && u.Coherence >= 0 && residual < minResidual*(1-minImprovement) {
-			best, minResidual = u, residual
+			best = u
+			minResidual = residual
 		}
 	}
 	return best, nil
@@ -89,7 +91,8 @@ func (u USL) residual(points []Point) float64 {
 // fitted; the others stay 0.
 func refine(points []Point, free [3]bool) USL {
 	u := USL{Single: initialGuess(points)}
-	minResidual, damp := u.residual(points), initialDamping
+	minResidual := u.residual(points)
+	damp := initialDamping
 	for range maxIterations {
 		matrix, gradient := u.normalEquations(points, free)
 		for i := range matrix {
@@ -105,7 +108,9 @@ func refine(points []Point, free [3]bool) USL {
 			continue
 		}
 		done := residual >= minResidual*(1-minImprovement)
-		u, minResidual, damp = next, residual, damp/10
+		u = next
+		minResidual = residual
+		damp = damp / 10
 		if done {
 			break
 		}
@@ -126,7 +131,8 @@ func initialGuess(points []Point) float64 {
 // step = 0.
 func (u USL) normalEquations(points []Point, free [3]bool) (matrix [3][3]float64, gradient [3]float64) {
 	for _, p := range points {
-		n, d := p.Concurrency, u.divisor(p.Concurrency)
+		n := p.Concurrency
+		d := u.divisor(p.Concurrency)
 		x := u.Throughput(n)
 		slopes := [3]float64{n / d, -x * (n - 1) / d, -x * n * (n - 1) / d}
 		for i := range slopes {

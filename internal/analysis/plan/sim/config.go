@@ -183,7 +183,8 @@ func (t Times) Mean() time.Duration {
 // Variation returns the squared coefficient of variation, variance / mean^2: 0 for one duration, 1
 // for an exponential distribution.
 func (t Times) Variation() float64 {
-	mean, sum := float64(t.Mean()), 0.0
+	mean := float64(t.Mean())
+	sum := 0.0
 	for _, d := range t {
 		sum += (float64(d) - mean) * (float64(d) - mean)
 	}

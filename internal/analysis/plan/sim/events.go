@@ -66,7 +66,8 @@ func (c *calendar) add(e event) {
 // pop removes and returns the earliest event. The calendar must not be empty.
 func (c *calendar) pop() event {
 	h := *c
-	first, last := h[0], h[len(h)-1]
+	first := h[0]
+	last := h[len(h)-1]
 	h = h[:len(h)-1]
 	*c = h
 	if len(h) == 0 {

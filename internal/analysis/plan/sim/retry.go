@@ -72,7 +72,8 @@ func (s *slot) class(down bool) retry.Class {
 // fail applies the retry budget to a failed attempt. It reports whether the handler stays busy,
 // sleeping for the retry delay.
 func (s *simulation) fail(slotIndex int32, h *slot, class retry.Class) (sleeps bool) {
-	seq, attempt := h.seq(), h.attempt()
+	seq := h.seq()
+	attempt := h.attempt()
 	d := s.config.Budget.Decide(retry.Failure{
 		Class: class, Attempt: attempt, Born: s.unsettled.due(h.message), Now: s.now, Spread: retry.Spread("", seq, attempt, s.jitterSeed),
 	})

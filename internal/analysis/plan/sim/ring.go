@@ -47,7 +47,8 @@ func (r *ring[T]) grow() {
 	items := make([]T, max(minRing, 2*len(r.items)))
 	n := copy(items, r.items[r.head:])
 	copy(items[n:], r.items[:r.head])
-	r.items, r.head = items, 0
+	r.items = items
+	r.head = 0
 }
 
 // message packs a sequence number and the number of the next attempt.

@@ -161,7 +161,8 @@ func (s *simulation) dispatch(e event) {
 }
 
 func (s *simulation) nextArrival() {
-	s.nextDue, s.enqueueAt = never, never
+	s.nextDue = never
+	s.enqueueAt = never
 	if s.arrivals == nil {
 		return
 	}

@@ -42,7 +42,8 @@ func (c *Config) divide(n float64) (parts float64) {
 		handlers := max(1, math.Round(float64(c.Workers*c.Concurrency)/n))
 		parts = float64(c.Workers*c.Concurrency) / handlers
 		share := float64(c.Workers) / parts // the slice as a fraction of one worker
-		c.Workers, c.Concurrency = 1, int(handlers)
+		c.Workers = 1
+		c.Concurrency = int(handlers)
 		c.Prefetch = max(c.Concurrency, int(math.Round(float64(c.Prefetch)*share)))
 		c.AckBatch = max(1, int(float64(c.AckBatch)*share))
 	}

@@ -85,7 +85,8 @@ func (s *simulation) startHandler(workerIndex int32, m message, ticket breaker.T
 	s.freeSlots = s.freeSlots[:len(s.freeSlots)-1]
 	h := &s.slots[slotIndex]
 	*h = slot{message: m, worker: workerIndex, databaseDown: s.databaseDown(), ticket: ticket, result: service.Draw(s.failureShares(), s.config.Seed, m.seq(), m.attempt())}
-	end, next := s.work(h, s.rateLimitedStart()), handlerEnds
+	end := s.work(h, s.rateLimitedStart())
+	next := handlerEnds
 	switch {
 	case h.class(false) != noFailure:
 		end += s.config.FailedAttempt.draw(s.rng)
@@ -131,7 +132,8 @@ func (s *simulation) work(h *slot, start time.Duration) time.Duration {
 		d = s.workSlots.Call(start, s.config.Work.Draw(h.seq(), h.attempt()))
 	}
 	if s.config.Timeout > 0 && d > s.config.Timeout {
-		d, h.result = s.config.Timeout, service.Transient
+		d = s.config.Timeout
+		h.result = service.Transient
 	}
 	return start + d
 }

@@ -18,7 +18,8 @@ func Rates() []*search.Search {
 			Bottleneck: &result.Bottleneck{Name: bottleneck},
 		}
 		if !p.Holds {
-			p.Because, p.Growth = "consumers fall behind: queue wait grows by 0.31 s per second", 0.31
+			p.Because = "consumers fall behind: queue wait grows by 0.31 s per second"
+			p.Growth = 0.31
 		}
 		return p
 	}

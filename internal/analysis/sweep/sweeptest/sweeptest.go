@@ -31,7 +31,8 @@ func Measured(goodput, sojourn, commits float64) *result.Result {
 // Fails returns a run with the given verdict and its cause.
 func Fails(verdict result.Verdict, exit int, message string) *result.Result {
 	r := Measured(500, 20, 1)
-	r.Verdict, r.Run.ExitCode = verdict, exit
+	r.Verdict = verdict
+	r.Run.ExitCode = exit
 	r.Findings = []result.Finding{{Severity: result.Warning, What: "a remark"}, {Severity: result.Error, What: message}}
 	return r
 }
@@ -80,7 +81,8 @@ var Delay = profile.Axis{Key: "service.env.RETRY_MS", Values: []string{"100", "3
 // With returns a fast run, changed.
 func With(change func(r *result.Result, m *result.Messages)) *result.Result {
 	r := Measured(500, 5, 1)
-	r.Messages.ParkedValid, r.Messages.ExpiredValid = new(int64(0)), new(int64(0))
+	r.Messages.ParkedValid = new(int64(0))
+	r.Messages.ExpiredValid = new(int64(0))
 	change(r, &r.Messages)
 	return r
 }

@@ -63,7 +63,8 @@ func Start(s *metrics.Server, g prometheus.Gatherer, target string, timeout time
 	if err != nil {
 		return err
 	}
-	cmd.Dir, cmd.ExtraFiles = "/", []*os.File{port}
+	cmd.Dir = "/"
+	cmd.ExtraFiles = []*os.File{port}
 	cmd.SysProcAttr = &syscall.SysProcAttr{Setsid: true} // survives the terminal closing
 	in, err := cmd.StdinPipe()
 	if err != nil {

@@ -50,10 +50,12 @@ func bucketsOf(metric string, h *dto.Histogram) (buckets []bucket) {
 	if metric != fineHistogram || h.Schema == nil {
 		return buckets
 	}
-	native, count := nativeBuckets(h), h.GetZeroCount()
+	native := nativeBuckets(h)
+	count := h.GetZeroCount()
 	for _, bound := range fineBounds {
 		for len(native) > 0 && native[0].bound <= bound {
-			count, native = native[0].count, native[1:]
+			count = native[0].count
+			native = native[1:]
 		}
 		if !slices.ContainsFunc(buckets, func(b bucket) bool { return b.bound == bound }) {
 			buckets = append(buckets, bucket{bound, count})
@@ -64,7 +66,8 @@ func bucketsOf(metric string, h *dto.Histogram) (buckets []bucket) {
 
 // nativeBuckets decodes the spans and deltas of a native histogram.
 func nativeBuckets(h *dto.Histogram) (buckets []bucket) {
-	deltas, total := h.GetPositiveDelta(), h.GetZeroCount()
+	deltas := h.GetPositiveDelta()
+	total := h.GetZeroCount()
 	var index, count int64
 	for _, span := range h.GetPositiveSpan() {
 		index += int64(span.GetOffset())

@@ -210,7 +210,8 @@ func (c *Client) flush() {
 func (c *Client) lossError() error {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	dropped, cause := c.dropped+len(c.queue), c.cause
+	dropped := c.dropped + len(c.queue)
+	cause := c.cause
 	if dropped == 0 {
 		return nil
 	}

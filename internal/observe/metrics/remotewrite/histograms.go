@@ -102,7 +102,8 @@ func (l *latencyLog) addInterval(line string) error {
 		bounds = append(bounds, time.Duration(seconds*float64(time.Second)))
 	}
 	if l.times == nil {
-		l.times, l.totals = []int64{milliseconds(start)}, [][]float64{make([]float64, len(bounds)+2)}
+		l.times = []int64{milliseconds(start)}
+		l.totals = [][]float64{make([]float64, len(bounds)+2)}
 	}
 	buckets, count, sum := recorder.Buckets(bounds)
 	totals := slices.Clone(l.totals[len(l.totals)-1])
@@ -111,14 +112,16 @@ func (l *latencyLog) addInterval(line string) error {
 	}
 	totals[len(bounds)] += float64(count)
 	totals[len(bounds)+1] += sum.Seconds()
-	l.times, l.totals = append(l.times, milliseconds(start+length)), append(l.totals, totals)
+	l.times = append(l.times, milliseconds(start+length))
+	l.totals = append(l.totals, totals)
 	return nil
 }
 
 // addHistogram adds the _bucket, _count and _sum series of a log, unless it has no samples.
 func (r *Run) addHistogram(l latencyLog) {
 	bounds := latencyBounds("spillway_" + l.metric)
-	countIndex, sumIndex := len(bounds), len(bounds)+1
+	countIndex := len(bounds)
+	sumIndex := len(bounds) + 1
 	if l.totals[len(l.totals)-1][countIndex] == 0 {
 		return
 	}

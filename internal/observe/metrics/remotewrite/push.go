@@ -91,7 +91,8 @@ func batches(samples iter.Seq[Sample], size int) iter.Seq[[]Sample] {
 				if !yield(batch[:complete]) {
 					return
 				}
-				batch, complete = slices.Delete(batch, 0, complete), 0
+				batch = slices.Delete(batch, 0, complete)
+				complete = 0
 			}
 		}
 		if len(batch) > 0 {
@@ -116,16 +117,19 @@ func (r *Run) thinned(interval time.Duration) *Run {
 	var kept []int
 	for i, at := range r.times {
 		if i%rows == 0 || i >= len(r.times)-2 {
-			kept, thin.times = append(kept, i), append(thin.times, at)
+			kept = append(kept, i)
+			thin.times = append(thin.times, at)
 		}
 	}
 	for _, t := range r.tracks {
-		values, from := thin.addTrack(t.series), 0
+		values := thin.addTrack(t.series)
+		from := 0
 		for k, i := range kept {
 			if !slices.Contains(peakGauges, t.series.name) {
 				from = i
 			}
-			values[k], from = highest(t.values[from:i+1]), i+1
+			values[k] = highest(t.values[from : i+1])
+			from = i + 1
 		}
 	}
 	return thin

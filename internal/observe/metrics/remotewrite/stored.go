@@ -41,7 +41,9 @@ func Load(res *result.Result) (*Run, error) {
 	}
 	table, err := result.ReadSeries(res.Dir)
 	if errors.Is(err, fs.ErrNotExist) {
-		table, err, r.Missing = &result.Series{}, nil, []string{result.FileSeries}
+		table = &result.Series{}
+		err = nil
+		r.Missing = []string{result.FileSeries}
 	}
 	if err == nil {
 		err = checkTable(res.Dir, table)

@@ -16,7 +16,8 @@ func (c *Client) Watch(g prometheus.Gatherer) (stop func()) {
 	}
 	c.startOnce.Do(c.startSender)
 	w := &watcher{client: c, gatherer: g, index: index{}}
-	stopping, done := make(chan struct{}), make(chan struct{})
+	stopping := make(chan struct{})
+	done := make(chan struct{})
 	go func() {
 		defer close(done)
 		w.run(stopping)

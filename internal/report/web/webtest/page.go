@@ -134,9 +134,13 @@ func (p *Page) Drag(selector string, from, to float64) {
 	p.do(chromedp.ScrollIntoView(chromedp.CSS(selector)))
 	box := Eval[struct{ X, Y, Width, Height float64 }](p,
 		fmt.Sprintf(`(({ x, y, width, height }) => ({ X: x, Y: y, Width: width, Height: height }))(document.querySelector(%q).getBoundingClientRect())`, selector))
-	y, left, right := box.Y+box.Height/2, box.X+box.Width*from, box.X+box.Width*to
+	y := box.Y + box.Height/2
+	left := box.X + box.Width*from
+	right := box.X + box.Width*to
 	holdLeftButton := func(e *input.DispatchMouseEventParams) {
-		e.Button, e.Buttons, e.ClickCount = input.MouseButtonLeft, 1, 1
+		e.Button = input.MouseButtonLeft
+		e.Buttons = 1
+		e.ClickCount = 1
 	}
 	p.do(chromedp.MouseEvent(chromedp.MousePressed, left, y, holdLeftButton), chromedp.MouseEvent(chromedp.MouseMoved, right, y, holdLeftButton),
 		chromedp.MouseEvent(chromedp.MouseReleased, right, y, chromedp.ButtonLeft, chromedp.ClickCount(1)))

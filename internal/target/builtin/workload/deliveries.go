@@ -33,7 +33,8 @@ func (c *DeliveryCounts) Delivered(e event.Delivered) {
 
 // Report implements lifecycle.Part. Empty buckets are omitted.
 func (c *DeliveryCounts) Report(_ *lifecycle.Outcome, res *result.Result, _ *validate.Findings) {
-	res.Messages.ByDeliveryCount, res.Messages.ByAcquiredCount = countsOf(&c.byDeliveryCount), countsOf(&c.byAcquiredCount)
+	res.Messages.ByDeliveryCount = countsOf(&c.byDeliveryCount)
+	res.Messages.ByAcquiredCount = countsOf(&c.byAcquiredCount)
 }
 
 func countsOf(deliveries *[lastBucket + 1]atomic.Int64) map[string]int64 {

@@ -67,7 +67,8 @@ func EventConnections(p *profile.Profile) int {
 
 // NewEventRelay builds the relays.
 func NewEventRelay(cfg EventsConfig) *EventRelay {
-	e, r := &cfg.Profile.Inbox.Events, &EventRelay{cfg: cfg, tracker: outbox.NewRelayTracker()}
+	e := &cfg.Profile.Inbox.Events
+	r := &EventRelay{cfg: cfg, tracker: outbox.NewRelayTracker()}
 	r.relays = outbox.NewRelays(outbox.RelayConfig{
 		Name: lifecycle.EventsName, Driver: cfg.Driver, Pool: cfg.DB.Pool(), RelayTracker: r.tracker, Base: cfg.Base,
 		Source:      outbox.Refusals(cfg.Exchange, inbox.TypeStockRefused, cfg.Run),
@@ -149,8 +150,13 @@ func (r *EventRelay) Report(_ *lifecycle.Outcome, res *result.Result, f *validat
 	if r.result == nil || !r.queueRead {
 		return
 	}
-	events, out := r.found.Account(), r.result
-	out.Refused, out.Rows, out.Unsent, out.Distinct, out.Duplicates = events.Refused, events.Rows, events.Unsent, events.Distinct, events.Duplicates
+	events := r.found.Account()
+	out := r.result
+	out.Refused = events.Refused
+	out.Rows = events.Rows
+	out.Unsent = events.Unsent
+	out.Distinct = events.Distinct
+	out.Duplicates = events.Duplicates
 	res.Inbox.Events = out
 	f.RefusalEvents(&events)
 	f.Relay(out.Relay)

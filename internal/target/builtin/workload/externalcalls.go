@@ -63,7 +63,8 @@ const (
 // NewExternalCalls starts the simulated service and builds the relay, if the profile asks for them.
 // On error, nothing is left open.
 func NewExternalCalls(ctx context.Context, cfg CallsConfig) (*ExternalCalls, error) {
-	e, x := &cfg.Profile.Effect, &ExternalCalls{cfg: cfg}
+	e := &cfg.Profile.Effect
+	x := &ExternalCalls{cfg: cfg}
 	if e.UsesBuiltinEndpoint() {
 		var err error
 		if x.service, err = startRemoteService(e.Service, cfg.Run); err != nil {
@@ -164,7 +165,8 @@ func (ec *ExternalCalls) Audit(ctx context.Context, truth *account.Truth) error 
 // Report implements lifecycle.Part. It compares the simulated service's record with the applied
 // messages.
 func (ec *ExternalCalls) Report(_ *lifecycle.Outcome, res *result.Result, f *validate.Findings) {
-	e, allowed := &ec.cfg.Profile.Effect, &ec.cfg.Profile.Expect
+	e := &ec.cfg.Profile.Effect
+	allowed := &ec.cfg.Profile.Expect
 	res.Effect = &result.Effect{Kind: e.Kind}
 	ec.reportCommand(res.Effect, f)
 	ec.reportRelay(res.Effect, f)

@@ -128,7 +128,10 @@ func (o *Order) Report(_ *lifecycle.Outcome, res *result.Result, f *validate.Fin
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	out := o.cost
-	out.Policy, out.WentBack, out.Skipped, out.Overtaken = o.policy, o.found.Backwards, o.found.Skipped, o.found.Overtaken
+	out.Policy = o.policy
+	out.WentBack = o.found.Backwards
+	out.Skipped = o.found.Skipped
+	out.Overtaken = o.found.Overtaken
 	res.Order, res.Messages.OrderViolations = &out, new(o.found.Violations())
 	f.Order(&o.found, o.policy, o.limit)
 }

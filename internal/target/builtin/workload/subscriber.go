@@ -68,11 +68,13 @@ func (s *Subscriber) Finish(ctx context.Context) {
 	}
 	ctx, cancel := context.WithTimeout(ctx, s.cfg.DrainTimeout)
 	defer cancel()
-	seen, quietSince := s.deliveries.Load(), time.Now()
+	seen := s.deliveries.Load()
+	quietSince := time.Now()
 	for time.Since(quietSince) < subscriberQuiet && broker.Wait(ctx, subscriberPoll) {
 		ready, err := s.cfg.Depth(ctx)
 		if n := s.deliveries.Load(); err != nil || ready > 0 || n != seen {
-			seen, quietSince = n, time.Now()
+			seen = n
+			quietSince = time.Now()
 		}
 	}
 }

@@ -166,7 +166,7 @@ type RetryRow struct {
 	Greatest        Figures   `json:"greatest"`
 }
 
-func (r *RetryRow) delays() (delays []time.Duration) {
+func (r *RetryRow) delayDurations() (delays []time.Duration) {
 	for _, s := range r.DelaysSeconds {
 		delays = append(delays, seconds(s).Round(time.Millisecond))
 	}
@@ -174,12 +174,14 @@ func (r *RetryRow) delays() (delays []time.Duration) {
 }
 
 // AttemptsText returns the attempts, such as "5" or "at least 5".
-func (r *RetryRow) AttemptsText() string { return r.atLeast() + strconv.Itoa(r.Attempts) }
+func (r *RetryRow) AttemptsText() string { return r.lowerBoundPrefix() + strconv.Itoa(r.Attempts) }
 
 // SurvivesText returns the longest outage that leaves every message an attempt.
-func (r *RetryRow) SurvivesText() string { return r.atLeast() + result.DurationText(r.SurvivesSeconds) }
+func (r *RetryRow) SurvivesText() string {
+	return r.lowerBoundPrefix() + result.DurationText(r.SurvivesSeconds)
+}
 
-func (r *RetryRow) atLeast() string {
+func (r *RetryRow) lowerBoundPrefix() string {
 	if r.OrMoreAttempts {
 		return "at least "
 	}
@@ -187,7 +189,7 @@ func (r *RetryRow) atLeast() string {
 }
 
 // DelaysText returns the delays, such as "30s, 5m".
-func (r *RetryRow) DelaysText() string { return DelayNames(r.delays()) }
+func (r *RetryRow) DelaysText() string { return DelayNames(r.delayDurations()) }
 
 // Limit is the rate above which a component no longer keeps up.
 type Limit struct {

@@ -49,24 +49,26 @@ const (
 )
 
 // Prepare sets Sets and Profile. base is the plan's initial profile.
-func (ch *Check) Prepare(base *profile.Profile, sets []string) (err error) {
-	ch.Sets = sets
-	if ch.Profile, err = WithSets(base, sets); err != nil {
+func (check *Check) Prepare(base *profile.Profile, sets []string) (err error) {
+	check.Sets = sets
+	if check.Profile, err = WithSets(base, sets); err != nil {
 		return fmt.Errorf("the verification run %w: %w", ErrRequest, err)
 	}
 	return nil
 }
 
 // Length returns how long the load of the check lasts.
-func (ch *Check) Length() time.Duration { return ch.Profile.Load.Warmup + ch.Profile.Load.Duration }
+func (check *Check) Length() time.Duration {
+	return check.Profile.Load.Warmup + check.Profile.Load.Duration
+}
 
 // SteadyLoad returns one work queue's share of the request's rate, for length or else at least
 // defaultLength. A backlog is scaled down to what drains in that time, which sets BacklogShare.
-func (ch *Check) SteadyLoad(p *profile.Profile, length, defaultLength time.Duration) Load {
-	queues := float64(ch.Plan.Asked.Stacks * ch.Plan.Asked.Queues)
-	longestDelay := seconds(ch.TimeScale * p.Topology.LongestDelay().Seconds())
+func (check *Check) SteadyLoad(p *profile.Profile, length, defaultLength time.Duration) Load {
+	queues := float64(check.Plan.Asked.Stacks * check.Plan.Asked.Queues)
+	longestDelay := seconds(check.TimeScale * p.Topology.LongestDelay().Seconds())
 	load := Load{
-		Rate: ch.Request.Rate / queues, Arrivals: ch.Plan.Asked.Arrivals, Warmup: CheckWarmup, Thresholds: ch.objectives(),
+		Rate: check.Request.Rate / queues, Arrivals: check.Plan.Asked.Arrivals, Warmup: CheckWarmup, Thresholds: check.scaledObjectives(),
 		DrainTimeout: max(p.Drain.Timeout, longestDelay+defaultLength).Round(time.Second),
 	}
 	var enoughMessages time.Duration // only new messages have confirm latencies
@@ -74,25 +76,25 @@ func (ch *Check) SteadyLoad(p *profile.Profile, length, defaultLength time.Durat
 		enoughMessages = seconds(min(MinCheckMessages/load.Rate, maxCheckDuration.Seconds()))
 	}
 	load.Duration = cmp.Or(length, max(defaultLength, enoughMessages))
-	if backlog := float64(ch.Request.Backlog); backlog > 0 {
-		drain := *ch.Plan.Simulated.DrainSeconds
-		ch.BacklogShare = min(1, max(cmp.Or(length, defaultLength).Seconds()/drain, MinCheckMessages*queues/backlog))
-		load.Backlog = math.Ceil(ch.BacklogShare * backlog / queues)
+	if backlog := float64(check.Request.Backlog); backlog > 0 {
+		drain := *check.Plan.Simulated.DrainSeconds
+		check.BacklogShare = min(1, max(cmp.Or(length, defaultLength).Seconds()/drain, MinCheckMessages*queues/backlog))
+		load.Backlog = math.Ceil(check.BacklogShare * backlog / queues)
 		load.Warmup = 0
-		load.Duration = max(seconds(drainReserve*ch.BacklogShare*drain)+CheckWarmup, enoughMessages)
+		load.Duration = max(seconds(drainReserve*check.BacklogShare*drain)+CheckWarmup, enoughMessages)
 	}
 	load.Duration = max(time.Second, load.Duration.Round(time.Second))
 	return load
 }
 
 // DescribeLoad describes a run with a SteadyLoad.
-func (ch *Check) DescribeLoad() string {
-	l := &ch.Profile.Load
-	text := fmt.Sprintf("%s for %s", format.Rate(l.Rate), result.DurationText(l.Duration.Seconds()))
-	if l.Backlog > 0 {
-		text = fmt.Sprintf("a backlog of %s messages, and %s", format.Count(l.Backlog), text)
+func (check *Check) DescribeLoad() string {
+	load := &check.Profile.Load
+	text := fmt.Sprintf("%s for %s", format.Rate(load.Rate), result.DurationText(load.Duration.Seconds()))
+	if load.Backlog > 0 {
+		text = fmt.Sprintf("a backlog of %s messages, and %s", format.Count(load.Backlog), text)
 	}
-	if n := ch.Plan.Asked.Stacks * ch.Plan.Asked.Queues; n > 1 {
+	if n := check.Plan.Asked.Stacks * check.Plan.Asked.Queues; n > 1 {
 		text += fmt.Sprintf(", on one of the %d work queues", n)
 	}
 	return text
@@ -100,18 +102,18 @@ func (ch *Check) DescribeLoad() string {
 
 // MeasuredRows returns the figures to compare for a run with a SteadyLoad, without predictions. The
 // first is the drain time of a backlog, or else the goodput.
-func (ch *Check) MeasuredRows(r *result.Result) []Comparison {
-	if ch.Request.Backlog > 0 {
+func (check *Check) MeasuredRows(r *result.Result) []Comparison {
+	if check.Request.Backlog > 0 {
 		return []Comparison{{Name: "drain time", Path: DrainPath, Measured: NumberAt(r, DrainPath)}}
 	}
 	rows := []Comparison{{Name: "goodput/s", Path: goodputPath}}
-	if ch.TimeScale == 1 { // otherwise a percentile mixes times that were shortened with others that were not
+	if check.TimeScale == 1 { // otherwise a percentile mixes times that were shortened with others that were not
 		rows = append(rows, Comparison{Name: "sojourn p50", Path: "latency_seconds.sojourn.p50"}, Comparison{Name: "sojourn p99", Path: "latency_seconds.sojourn.p99"})
 	}
-	if ch.Request.Outage > 0 {
+	if check.Request.Outage > 0 {
 		rows = append(rows, Comparison{Name: "oldest message", Path: OldestPath}, Comparison{Name: "recovery", Path: "retry_storm.recovery_seconds"})
 	}
-	for _, t := range ch.Request.SLOs {
+	for _, t := range check.Request.SLOs {
 		if !slices.ContainsFunc(rows, func(row Comparison) bool { return row.Path == t.Path }) && t.Word == "" {
 			rows = append(rows, Comparison{Name: t.Path, Path: t.Path})
 		}

@@ -13,46 +13,46 @@ import (
 
 // Judge compares the run with its prediction, and sets the plan's verdict. directory is that of the
 // run, relative to the plan's.
-func (ch *Check) Judge(r *result.Result, directory string) {
-	description, rows, err := ch.Compare(r)
+func (check *Check) Judge(r *result.Result, directory string) {
+	description, rows, err := check.Compare(r)
 	if err != nil {
-		ch.Plan.MarkUndecided(err.Error())
+		check.Plan.MarkUndecided(err.Error())
 		return
 	}
 	for i := range rows {
-		rows[i].Predicted = ch.inProduction(rows[i].Path, rows[i].Predicted)
-		rows[i].Greatest = ch.inProduction(rows[i].Path, rows[i].Greatest)
-		rows[i].Measured = ch.inProduction(rows[i].Path, rows[i].Measured)
+		rows[i].Predicted = check.productionValue(rows[i].Path, rows[i].Predicted)
+		rows[i].Greatest = check.productionValue(rows[i].Path, rows[i].Greatest)
+		rows[i].Measured = check.productionValue(rows[i].Path, rows[i].Measured)
 	}
-	v := &Verification{Directory: directory, Run: description, Misses: []string{}, Rows: rows, Bottleneck: r.Bottleneck.String()}
-	ch.Plan.Verification = v
-	if ch.OnlyRefutes {
-		ch.judgeScaledDown(v, r)
+	verification := &Verification{Directory: directory, Run: description, Misses: []string{}, Rows: rows, Bottleneck: r.Bottleneck.String()}
+	check.Plan.Verification = verification
+	if check.OnlyRefutes {
+		check.judgeScaledDown(verification, r)
 	} else {
-		ch.judgeObjectives(v, r)
+		check.judgeObjectives(verification, r)
 	}
-	if worse := ch.worseThanPredicted(v.Rows); len(worse) > 0 && len(ch.Plan.Misses) == 0 {
-		v.Misses = append(v.Misses, worse...)
-		v.Met = false
+	if worse := check.worseThanPredicted(verification.Rows); len(worse) > 0 && len(check.Plan.Misses) == 0 {
+		verification.Misses = append(verification.Misses, worse...)
+		verification.Met = false
 	}
 	switch {
-	case len(ch.Plan.Misses) > 0:
-	case !v.Met:
-		ch.Plan.Assumption = ""
-		ch.Plan.MarkUndecided("the verification run refutes the prediction: " + format.Clauses(v.Misses...))
-	case ch.StaysUndecided != "" && ch.Plan.Undecided == "":
-		ch.Plan.MarkUndecided(ch.StaysUndecided)
+	case len(check.Plan.Misses) > 0:
+	case !verification.Met:
+		check.Plan.Assumption = ""
+		check.Plan.MarkUndecided("the verification run refutes the prediction: " + format.Clauses(verification.Misses...))
+	case check.StaysUndecided != "" && check.Plan.Undecided == "":
+		check.Plan.MarkUndecided(check.StaysUndecided)
 	}
 }
 
 // worseThanPredicted describes the figures that exceed the bad end of their range by PredictionTolerance, and
 // by one of their unit in the run's own time.
-func (ch *Check) worseThanPredicted(rows []Comparison) (out []string) {
+func (check *Check) worseThanPredicted(rows []Comparison) (out []string) {
 	for _, row := range rows {
 		if row.Greatest == nil || row.Measured == nil {
 			continue
 		}
-		slack := *ch.inProduction(row.Path, new(1.0))
+		slack := *check.productionValue(row.Path, new(1.0))
 		if *row.Measured-*row.Greatest > max(PredictionTolerance**row.Greatest, slack) {
 			out = append(out, fmt.Sprintf("its %s was %s, not at most %s", row.Name, row.Cells()[2], result.ValueText(row.Path, *row.Greatest)))
 		}
@@ -61,128 +61,128 @@ func (ch *Check) worseThanPredicted(rows []Comparison) (out []string) {
 }
 
 // judgeScaledDown finds what refutes a plan in a run with less than its load, apart from the figures.
-func (ch *Check) judgeScaledDown(v *Verification, r *result.Result) {
-	for _, row := range v.Rows {
+func (check *Check) judgeScaledDown(verification *Verification, r *result.Result) {
+	for _, row := range verification.Rows {
 		switch {
 		case row.Measured == nil && row.Greatest != nil && row.Path == DrainPath:
-			v.Misses = append(v.Misses, "its backlog outlasted the load, and was to drain within "+result.DurationText(*row.Greatest))
+			verification.Misses = append(verification.Misses, "its backlog outlasted the load, and was to drain within "+result.DurationText(*row.Greatest))
 		case row.Measured == nil && row.Greatest != nil, row.Predicted == nil:
-			v.Misses = append(v.Misses, "it has no "+row.Name+" to compare")
+			verification.Misses = append(verification.Misses, "it has no "+row.Name+" to compare")
 		}
 	}
-	if n := ParkedValid(r); n > 0 && result.OrZero(ch.Plan.Simulated.Parked) == 0 {
-		v.Misses = append(v.Misses, "it parked "+format.Count(n)+" valid messages")
+	if n := ParkedValid(r); n > 0 && result.OrZero(check.Plan.Simulated.Parked) == 0 {
+		verification.Misses = append(verification.Misses, "it parked "+format.Count(n)+" valid messages")
 	}
-	v.Met = len(v.Misses) == 0
+	verification.Met = len(verification.Misses) == 0
 }
 
 // judgeObjectives lets the run decide whether the plan is met.
-func (ch *Check) judgeObjectives(v *Verification, r *result.Result) {
+func (check *Check) judgeObjectives(verification *Verification, r *result.Result) {
 	judged := *r
 	exhausted := Exhausted(r)
-	if len(ch.Plan.Retries) > 0 { // a user's service gives no reasons for parking
+	if len(check.Plan.Retries) > 0 { // a user's service gives no reasons for parking
 		judged.Messages.Parked = ParkedValid(r)
 		exhausted = 0
-		if !ch.Request.LimitsParked() {
+		if !check.Request.LimitsParked() {
 			exhausted = ParkedValid(r)
 		}
 	}
-	outcomes := ch.evaluate(&judged)
-	v.Misses = append(ch.misses(r, v.Rows[0], exhausted), MissedObjectives(outcomes, "measured")...)
-	if v.Met = len(v.Misses) == 0; v.Met && r.Bottleneck != nil { // the run's own advice would compete with the plan's settings
-		v.Bottleneck = (&result.Bottleneck{Name: r.Bottleneck.Name, Evidence: r.Bottleneck.Evidence}).String()
+	outcomes := check.evaluateObjectives(&judged)
+	verification.Misses = append(check.implicitMisses(r, verification.Rows[0], exhausted), MissedObjectives(outcomes, "measured")...)
+	if verification.Met = len(verification.Misses) == 0; verification.Met && r.Bottleneck != nil { // the run's own advice would compete with the plan's settings
+		verification.Bottleneck = (&result.Bottleneck{Name: r.Bottleneck.Name, Evidence: r.Bottleneck.Evidence}).String()
 	}
-	undecided := ch.Plan.Undecided
-	ch.Plan.conclude(v, outcomes)
+	undecided := check.Plan.Undecided
+	check.Plan.adoptVerification(verification, outcomes)
 	switch {
-	case v.Met && ch.Request.Queues == 1:
-		ch.markTested()
-	case v.Met && undecided != "": // the run had only one queue, so the servers' total rate is still untested
-		ch.Plan.MarkUndecided(undecided)
+	case verification.Met && check.Request.Queues == 1:
+		check.markTested()
+	case verification.Met && undecided != "": // the run had only one queue, so the servers' total rate is still untested
+		check.Plan.MarkUndecided(undecided)
 	}
 }
 
 // minGoodputRatio is the fraction of the predicted goodput below which the run did not keep up.
 const minGoodputRatio = 0.95
 
-// misses returns the implicit objectives that the run missed: to drain in time or keep up, and to
+// implicitMisses returns the implicit objectives that the run missed: to drain in time or keep up, and to
 // leave no message unsent, queued, or parked for lack of retries. first is the first of the compared
 // figures, and exhausted the number of those parked messages.
-func (ch *Check) misses(r *result.Result, first Comparison, exhausted int64) []string {
-	out := []string{}
+func (check *Check) implicitMisses(r *result.Result, first Comparison, exhausted int64) []string {
+	misses := []string{}
 	switch {
-	case ch.Request.Backlog > 0:
-		out = append(out, MissedDrain(ch.fullDrain(r, first), ch.Request.Within)...)
+	case check.Request.Backlog > 0:
+		misses = append(misses, MissedDrain(check.fullDrain(r, first), check.Request.Within)...)
 	case first.Path == goodputPath && first.Predicted != nil && (first.Measured == nil || *first.Measured < minGoodputRatio**first.Predicted):
-		out = append(out, fmt.Sprintf("the run did not keep up: goodput was %s/s, not %s/s", first.Cells()[2], first.Cells()[1]))
+		misses = append(misses, fmt.Sprintf("the run did not keep up: goodput was %s/s, not %s/s", first.Cells()[2], first.Cells()[1]))
 	}
-	for _, n := range []struct {
+	for _, leftover := range []struct {
 		messages int64
 		what     string
 	}{
 		{r.Messages.Shed, "were never sent"}, {r.Messages.QueuedAtEnd, "were still queued at the end"},
 		{exhausted, result.Joined(": ", "were parked after their last retry", r.ParkedProblem().Text())},
 	} {
-		if n.messages > 0 {
-			out = append(out, format.Count(n.messages)+" messages "+n.what)
+		if leftover.messages > 0 {
+			misses = append(misses, format.Count(leftover.messages)+" messages "+leftover.what)
 		}
 	}
-	return out
+	return misses
 }
 
 // fullDrain extrapolates the drain time of the full backlog from the part that was run. It returns
 // nil if that part did not drain under load.
-func (ch *Check) fullDrain(r *result.Result, row Comparison) *float64 {
+func (check *Check) fullDrain(r *result.Result, row Comparison) *float64 {
 	if row.Measured == nil || row.Predicted == nil || r.Backlog.OutlastedLoad && *row.Measured > drainReserve**row.Predicted {
 		return nil
 	}
-	if ch.BacklogShare == 1 {
+	if check.BacklogShare == 1 {
 		return row.Measured
 	}
-	return result.Number(*ch.Plan.Simulated.DrainSeconds * *row.Measured / *row.Predicted)
+	return result.Number(*check.Plan.Simulated.DrainSeconds * *row.Measured / *row.Predicted)
 }
 
-// conclude sets the verdict and the confidence from a verification run.
-func (p *Plan) conclude(v *Verification, outcomes []result.ThresholdOutcome) {
-	c := &p.Certainty
-	c.Reasons = slices.DeleteFunc(c.Reasons, func(reason string) bool { return reason == p.Undecided })
-	p.Met = v.Met
-	p.Misses = v.Misses
+// adoptVerification sets the verdict and the confidence from a verification run.
+func (p *Plan) adoptVerification(verification *Verification, outcomes []result.ThresholdOutcome) {
+	certainty := &p.Certainty
+	certainty.Reasons = slices.DeleteFunc(certainty.Reasons, func(reason string) bool { return reason == p.Undecided })
+	p.Met = verification.Met
+	p.Misses = verification.Misses
 	p.Undecided = ""
 	p.Assumption = ""
 	for i := range p.Objectives {
 		p.Objectives[i].OK = outcomes[i].OK
 	}
-	for _, row := range v.Rows {
+	for _, row := range verification.Rows {
 		if share, ok := row.Deviation(); ok && math.Abs(share) > PredictionTolerance {
 			cells := row.Cells()
-			c.AddCaveat("%s was predicted as %s, but the run measured %s", row.Name, cells[1], cells[2])
+			certainty.AddCaveat("%s was predicted as %s, but the run measured %s", row.Name, cells[1], cells[2])
 		}
 	}
 	switch {
-	case !v.Met:
-		c.Level = Poor
-	case len(c.Reasons) > 0:
-		c.Level = Fair
+	case !verification.Met:
+		certainty.Level = Poor
+	case len(certainty.Reasons) > 0:
+		certainty.Level = Fair
 	default:
-		c.Level = Good
+		certainty.Level = Good
 	}
 }
 
 // markTested removes the warnings about rates that the run has reached.
-func (ch *Check) markTested() {
-	reached := ch.Request.Rate
-	workers := ch.Profile.Workers.Count
-	if ch.Profile.Service.Configured() {
-		workers = ch.Profile.Service.Count
+func (check *Check) markTested() {
+	reached := check.Request.Rate
+	workers := check.Profile.Workers.Count
+	if check.Profile.Service.Configured() {
+		workers = check.Profile.Service.Count
 	}
-	for i := range ch.Plan.Drain {
-		if row := &ch.Plan.Drain[i]; row.Workers <= workers {
+	for i := range check.Plan.Drain {
+		if row := &check.Plan.Drain[i]; row.Workers <= workers {
 			row.Measured = true
 			reached = max(reached, row.RatePerSecond)
 		}
 	}
-	ch.Plan.Limits = slices.DeleteFunc(ch.Plan.Limits, func(l Limit) bool { return l.What == UntestedLimit && l.RatePerSecond < reached })
+	check.Plan.Limits = slices.DeleteFunc(check.Plan.Limits, func(l Limit) bool { return l.What == UntestedLimit && l.RatePerSecond < reached })
 }
 
 const UntestedLimit = "broker and database are untested: no run reached a higher rate"
@@ -194,12 +194,12 @@ func GrowsWithOutage(path string) bool {
 	}, path)
 }
 
-// objectives returns the request's objectives as thresholds of the run.
-func (ch *Check) objectives() []profile.Threshold {
-	all := slices.Clone(ch.Request.SLOs)
+// scaledObjectives returns the request's objectives as thresholds of the run.
+func (check *Check) scaledObjectives() []profile.Threshold {
+	all := slices.Clone(check.Request.SLOs)
 	for i := range all {
-		if t := &all[i]; ch.TimeScale < 1 && GrowsWithOutage(t.Path) {
-			t.Value = math.Round(t.Value*ch.TimeScale*1e6) / 1e6
+		if t := &all[i]; check.TimeScale < 1 && GrowsWithOutage(t.Path) {
+			t.Value = math.Round(t.Value*check.TimeScale*1e6) / 1e6
 			t.Text = t.Path + t.Op + format.Exact(t.Value)
 			if strings.Contains(t.Path, "_seconds") {
 				t.Text += "s"
@@ -209,19 +209,19 @@ func (ch *Check) objectives() []profile.Threshold {
 	return all
 }
 
-// evaluate judges the request's objectives by the production values of the run.
-func (ch *Check) evaluate(r *result.Result) []result.ThresholdOutcome {
-	outcomes := result.Evaluate(ch.objectives(), r)
-	for i, t := range ch.Request.SLOs {
+// evaluateObjectives judges the request's objectives by the production values of the run.
+func (check *Check) evaluateObjectives(r *result.Result) []result.ThresholdOutcome {
+	outcomes := result.Evaluate(check.scaledObjectives(), r)
+	for i, t := range check.Request.SLOs {
 		outcomes[i].Expression = t.Text
-		outcomes[i].Observed = ch.inProduction(t.Path, outcomes[i].Observed)
+		outcomes[i].Observed = check.productionValue(t.Path, outcomes[i].Observed)
 	}
 	return outcomes
 }
 
-func (ch *Check) inProduction(path string, x *float64) *float64 {
+func (check *Check) productionValue(path string, x *float64) *float64 {
 	if x == nil || !GrowsWithOutage(path) {
 		return x
 	}
-	return result.Number(*x / ch.TimeScale)
+	return result.Number(*x / check.TimeScale)
 }

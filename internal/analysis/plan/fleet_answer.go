@@ -105,8 +105,8 @@ type Usage struct {
 // fleetHeadline states the decision in one sentence.
 func (p *Plan) fleetHeadline() string {
 	question := p.Fleet.Traffic
-	if a := &p.Asked; a.OutageSeconds > 0 {
-		question += " and a " + cmp.Or(a.OutageOf, OfDatabase) + " outage of " + RoundText(a.OutageSeconds)
+	if asked := &p.Asked; asked.OutageSeconds > 0 {
+		question += " and a " + cmp.Or(asked.OutageOf, OfDatabase) + " outage of " + RoundText(asked.OutageSeconds)
 	}
 	size := p.Fleet.Size()
 	objective := "every message is handled"
@@ -131,14 +131,14 @@ func (p *Plan) fleetHeadline() string {
 
 // ConnectionsText returns the database connections beside their limit, or "" if they are unknown.
 func (p *Plan) ConnectionsText() string {
-	switch d := p.Demand; {
+	switch demand := p.Demand; {
 	case p.Connections == nil:
 		return ""
-	case d == nil || d.ConnectionLimit == nil:
+	case demand == nil || demand.ConnectionLimit == nil:
 		return format.Count(*p.Connections)
-	case d.LimitIsGiven:
-		return format.Count(*p.Connections) + " of at most " + format.Count(*d.ConnectionLimit)
+	case demand.LimitIsGiven:
+		return format.Count(*p.Connections) + " of at most " + format.Count(*demand.ConnectionLimit)
 	default:
-		return format.Count(*p.Connections) + "; the test server allows " + format.Count(*d.ConnectionLimit)
+		return format.Count(*p.Connections) + "; the test server allows " + format.Count(*demand.ConnectionLimit)
 	}
 }

@@ -16,28 +16,28 @@ func (p *Plan) Headline() string {
 	if p.Fleet != nil {
 		return p.fleetHeadline()
 	}
-	a := &p.Asked
-	question := format.Rate(a.RatePerSecond)
-	if a.SizeBytes > 0 {
-		question += " of " + format.Count(a.SizeBytes) + " bytes"
+	asked := &p.Asked
+	question := format.Rate(asked.RatePerSecond)
+	if asked.SizeBytes > 0 {
+		question += " of " + format.Count(asked.SizeBytes) + " bytes"
 	}
 	switch {
-	case a.Backlog > 0 && a.RatePerSecond == 0:
-		question = fmt.Sprintf("a backlog of %s messages, and no new ones", format.Count(a.Backlog))
-	case a.Backlog > 0:
-		question = fmt.Sprintf("a backlog of %s messages, while %s arrive", format.Count(a.Backlog), format.Rate(a.RatePerSecond))
-	case a.Arrivals == "constant":
+	case asked.Backlog > 0 && asked.RatePerSecond == 0:
+		question = fmt.Sprintf("a backlog of %s messages, and no new ones", format.Count(asked.Backlog))
+	case asked.Backlog > 0:
+		question = fmt.Sprintf("a backlog of %s messages, while %s arrive", format.Count(asked.Backlog), format.Rate(asked.RatePerSecond))
+	case asked.Arrivals == "constant":
 		question += ", evenly spaced"
 	default:
 		question += ", arriving at random"
 	}
-	if a.OutageSeconds > 0 {
-		question += ", with a " + cmp.Or(a.OutageOf, OfDatabase) + " outage of " + result.DurationText(a.OutageSeconds)
+	if asked.OutageSeconds > 0 {
+		question += ", with a " + cmp.Or(asked.OutageOf, OfDatabase) + " outage of " + result.DurationText(asked.OutageSeconds)
 	}
 	if len(p.Retries) > 0 && len(p.Settings) > 0 {
 		return question + ": " + p.retryAdvice()
 	}
-	return question + ": " + p.advice()
+	return question + ": " + p.settingsAdvice()
 }
 
 // countText returns the setting for the workers or instances, with the drain time of a backlog.
@@ -53,7 +53,7 @@ func (p *Plan) countText() (advice string) {
 	return advice
 }
 
-func (p *Plan) advice() string {
+func (p *Plan) settingsAdvice() string {
 	switch advice := p.countText(); {
 	case p.Met && p.Asked.Backlog > 0:
 		return advice
@@ -79,7 +79,7 @@ func (p *Plan) advice() string {
 // retryAdvice is the advice for a user's service in an outage.
 func (p *Plan) retryAdvice() string {
 	row := &p.Retries[len(p.Retries)-1]
-	advice := RetriesText(row.delays(), row.Attempts)
+	advice := RetriesText(row.delayDurations(), row.Attempts)
 	if row.OrMoreAttempts {
 		advice = "delays of " + row.DelaysText() + " with " + row.AttemptsText() + " attempts"
 	}

@@ -37,14 +37,14 @@ const memoryStep = 1 << 30
 // HardwareOf describes the machine and servers of a run. Runs can be combined only if their
 // descriptions are equal.
 func HardwareOf(r *result.Result) string {
-	e := &r.Environment
+	env := &r.Environment
 	place := "remote servers"
-	if e.Colocated {
+	if env.Colocated {
 		place = "servers on the same machine"
 	}
-	memory := math.Round(float64(e.Host.MemoryBytes) / memoryStep)
-	return fmt.Sprintf("%s, %d CPUs, %.0f GiB, %s %s, PostgreSQL %s, %s", e.Host.OS, e.Host.CPUs, memory,
-		e.Broker.Product, leadingVersion(e.Broker.Version, 2), leadingVersion(e.Postgres.Version, 1), place)
+	memory := math.Round(float64(env.Host.MemoryBytes) / memoryStep)
+	return fmt.Sprintf("%s, %d CPUs, %.0f GiB, %s %s, PostgreSQL %s, %s", env.Host.OS, env.Host.CPUs, memory,
+		env.Broker.Product, leadingVersion(env.Broker.Version, 2), leadingVersion(env.Postgres.Version, 1), place)
 }
 
 // leadingVersion returns the leading parts of a version, without the patch level.
@@ -81,25 +81,25 @@ const minBackloggedSeconds = 3
 // messages than there are handlers, no fault was active and no breaker was open. It returns 0 if
 // that lasted less than minBackloggedSeconds.
 func backloggedRate(r Run) float64 {
-	s, err := result.ReadSeries(r.Result.Dir)
+	series, err := result.ReadSeries(r.Result.Dir)
 	if err != nil {
 		return 0 // the result is still usable without its series
 	}
 	handlers := float64(r.Profile.Workers.Count * r.Profile.Workers.Concurrency)
-	elapsed := s.Numbers[result.ElapsedColumn]
-	ready := s.Numbers["ready"]
-	applied := s.Numbers["applied"]
-	refused := s.Numbers["refused"]
+	elapsed := series.Numbers[result.ElapsedColumn]
+	ready := series.Numbers["ready"]
+	applied := series.Numbers["applied"]
+	refused := series.Numbers["refused"]
 	if ready == nil || applied == nil {
 		return 0
 	}
 	steps := 0
 	effects := 0.0
 	duration := 0.0
-	for i := 1; i < s.Len(); i++ {
-		full := ready[i-1] > handlers && ready[i] > handlers // false for NaN, which is unknown
-		state := textAt(s, "breaker_state", i)
-		if !full || state == "open" || state == "half-open" || textAt(s, "fault", i) != "" || math.IsNaN(applied[i]) {
+	for i := 1; i < series.Len(); i++ {
+		backlogged := ready[i-1] > handlers && ready[i] > handlers // false for NaN, which is unknown
+		state := textAt(series, "breaker_state", i)
+		if !backlogged || state == "open" || state == "half-open" || textAt(series, "fault", i) != "" || math.IsNaN(applied[i]) {
 			continue
 		}
 		steps = steps + 1

@@ -13,11 +13,11 @@ import (
 
 // Traffic is a rate that changes in steps. It implements arrival.Shape.
 type Traffic struct {
-	at    []float64 // seconds at which the steps begin, and the last ends
-	total []float64 // messages before each of at
+	stepStarts     []float64 // seconds at which the steps begin, and the last ends
+	messagesBefore []float64 // messages before each of at
 
-	// smoothed is the most messages by which the steps differ from the recording at any second.
-	smoothed float64
+	// smoothingError is the most messages by which the steps differ from the recording at any second.
+	smoothingError float64
 	// Averaged is true if the steps are the means of intervals, which do not show how messages arrive.
 	Averaged bool
 }
@@ -36,7 +36,7 @@ func RecordedTraffic(arrivals []time.Duration, mean float64) (*Traffic, error) {
 			result.DurationText(span.Seconds()), maxTrafficSpan/Day)
 	}
 	t := countArrivals(arrivals, span, 0)
-	for tolerance := 1.0; len(t.at) > maxTrafficSteps+1; tolerance *= math.Sqrt2 {
+	for tolerance := 1.0; len(t.stepStarts) > maxTrafficSteps+1; tolerance *= math.Sqrt2 {
 		t = countArrivals(arrivals, span, tolerance)
 	}
 	if mean > 0 {
@@ -49,18 +49,18 @@ func RecordedTraffic(arrivals []time.Duration, mean float64) (*Traffic, error) {
 // constant rate stays within tolerance messages of the recording, so a burst keeps steps of its own.
 // It gives up once there are more than maxTrafficSteps.
 func countArrivals(arrivals []time.Duration, span time.Duration, tolerance float64) Traffic {
-	t := Traffic{at: []float64{0}, total: []float64{0}, smoothed: tolerance}
+	t := Traffic{stepStarts: []float64{0}, messagesBefore: []float64{0}, smoothingError: tolerance}
 	lowest := math.Inf(-1) // the range of rates that fit every second of the open step
 	highest := math.Inf(1)
 	counted := 0
-	for now := time.Second; now <= span && len(t.at) <= maxTrafficSteps; now += time.Second {
+	for now := time.Second; now <= span && len(t.stepStarts) <= maxTrafficSteps; now += time.Second {
 		before := counted
 		for counted < len(arrivals) && arrivals[counted] < now {
 			counted++
 		}
 		if rate := (float64(counted) - t.Messages()) / (now.Seconds() - t.End()); rate < lowest || rate > highest {
-			t.at = append(t.at, now.Seconds()-1)
-			t.total = append(t.total, float64(before))
+			t.stepStarts = append(t.stepStarts, now.Seconds()-1)
+			t.messagesBefore = append(t.messagesBefore, float64(before))
 			lowest = math.Inf(-1)
 			highest = math.Inf(1)
 		}
@@ -69,8 +69,8 @@ func countArrivals(arrivals []time.Duration, span time.Duration, tolerance float
 		lowest = max(lowest, (messages-tolerance)/length)
 		highest = min(highest, (messages+tolerance)/length)
 	}
-	t.at = append(t.at, span.Seconds())
-	t.total = append(t.total, float64(counted))
+	t.stepStarts = append(t.stepStarts, span.Seconds())
+	t.messagesBefore = append(t.messagesBefore, float64(counted))
 	return t
 }
 
@@ -81,43 +81,43 @@ func ConstantTraffic(rate float64, length time.Duration) (t Traffic) {
 }
 
 // IsConstant reports whether the traffic has one step.
-func (t Traffic) IsConstant() bool { return len(t.at) == 2 }
+func (t Traffic) IsConstant() bool { return len(t.stepStarts) == 2 }
 
 // FinalRate returns the rate of the last step.
-func (t Traffic) FinalRate() float64 { return t.rateOf(len(t.at) - 2) }
+func (t Traffic) FinalRate() float64 { return t.rateOf(len(t.stepStarts) - 2) }
 
 // Add appends a step.
 func (t *Traffic) Add(rate, length float64) {
-	if len(t.at) == 0 {
-		t.at = []float64{0}
-		t.total = []float64{0}
+	if len(t.stepStarts) == 0 {
+		t.stepStarts = []float64{0}
+		t.messagesBefore = []float64{0}
 	}
-	t.at, t.total = append(t.at, t.End()+length), append(t.total, t.Messages()+rate*length)
+	t.stepStarts, t.messagesBefore = append(t.stepStarts, t.End()+length), append(t.messagesBefore, t.Messages()+rate*length)
 }
 
 // Then returns a copy with one more step.
 func (t Traffic) Then(rate, length float64) Traffic {
-	t.at = slices.Clip(t.at)
-	t.total = slices.Clip(t.total)
+	t.stepStarts = slices.Clip(t.stepStarts)
+	t.messagesBefore = slices.Clip(t.messagesBefore)
 	t.Add(rate, length)
 	return t
 }
 
 // Times returns a copy with all rates multiplied.
 func (t Traffic) Times(factor float64) Traffic {
-	t.smoothed *= factor
-	t.total = slices.Clone(t.total)
-	for i := range t.total {
-		t.total[i] *= factor
+	t.smoothingError *= factor
+	t.messagesBefore = slices.Clone(t.messagesBefore)
+	for i := range t.messagesBefore {
+		t.messagesBefore[i] *= factor
 	}
 	return t
 }
 
 // End returns the length in seconds.
-func (t Traffic) End() float64 { return t.at[len(t.at)-1] }
+func (t Traffic) End() float64 { return t.stepStarts[len(t.stepStarts)-1] }
 
 // Messages returns the number of all messages.
-func (t Traffic) Messages() float64 { return t.total[len(t.total)-1] }
+func (t Traffic) Messages() float64 { return t.messagesBefore[len(t.messagesBefore)-1] }
 
 // Mean returns the mean rate.
 func (t Traffic) Mean() float64 { return t.Messages() / t.End() }
@@ -128,14 +128,14 @@ func stepOf(starts []float64, x float64) int {
 }
 
 func (t Traffic) rateOf(step int) float64 {
-	return (t.total[step+1] - t.total[step]) / (t.at[step+1] - t.at[step])
+	return (t.messagesBefore[step+1] - t.messagesBefore[step]) / (t.stepStarts[step+1] - t.stepStarts[step])
 }
 
 // Before returns the messages before a second.
 func (t Traffic) Before(at float64) float64 {
 	at = max(0, min(at, t.End()))
-	i := stepOf(t.at, at)
-	return t.total[i] + t.rateOf(i)*(at-t.at[i])
+	i := stepOf(t.stepStarts, at)
+	return t.messagesBefore[i] + t.rateOf(i)*(at-t.stepStarts[i])
 }
 
 // Between returns the mean rate of a period.
@@ -144,7 +144,7 @@ func (t Traffic) Between(from, to float64) float64 {
 }
 
 // Rate implements arrival.Shape.
-func (t Traffic) Rate(at time.Duration) float64 { return t.rateOf(stepOf(t.at, at.Seconds())) }
+func (t Traffic) Rate(at time.Duration) float64 { return t.rateOf(stepOf(t.stepStarts, at.Seconds())) }
 
 // Integral implements arrival.Shape.
 func (t Traffic) Integral(to time.Duration) float64 { return t.Before(to.Seconds()) }
@@ -157,15 +157,15 @@ func (t Traffic) Invert(n float64) time.Duration {
 	if n >= t.Messages() {
 		return t.Span()
 	}
-	i := stepOf(t.total, n)
-	return seconds(t.at[i] + (n-t.total[i])/t.rateOf(i))
+	i := stepOf(t.messagesBefore, n)
+	return seconds(t.stepStarts[i] + (n-t.messagesBefore[i])/t.rateOf(i))
 }
 
 // Extremes returns the rates of the quietest and of the busiest minute.
 func (t Traffic) Extremes() (lowest, highest float64) {
 	window := min(time.Minute.Seconds(), t.End())
 	lowest = math.Inf(1)
-	for _, at := range t.at {
+	for _, at := range t.stepStarts {
 		for _, from := range []float64{min(at, t.End()-window), max(0, at-window)} {
 			rate := t.Between(from, from+window)
 			lowest = min(lowest, rate)
@@ -190,9 +190,9 @@ func (t Traffic) WorstMoments(capacity, outage, last float64) []float64 {
 		arrived[i] = t.Before(float64(i) * step)
 	}
 	type harm struct{ from, age, waits float64 }
-	var all []harm
-	for _, from := range t.moments(outage, last) {
-		h := harm{from: from}
+	var harms []harm
+	for _, from := range t.candidateOutageStarts(outage, last) {
+		outcome := harm{from: from}
 		done := 0.0
 		oldest := 0
 		for i := 1; i <= fluidSteps; i++ {
@@ -202,25 +202,25 @@ func (t Traffic) WorstMoments(capacity, outage, last float64) []float64 {
 			for oldest < i && arrived[oldest+1] <= done {
 				oldest++
 			}
-			h.age = max(h.age, float64(i-oldest)*step)
-			h.waits = h.waits + arrived[i] - done
+			outcome.age = max(outcome.age, float64(i-oldest)*step)
+			outcome.waits = outcome.waits + arrived[i] - done
 		}
-		all = append(all, h)
+		harms = append(harms, outcome)
 	}
-	longest := slices.MaxFunc(all, func(a, b harm) int { return cmp.Compare(a.waits, b.waits) })
-	if oldest := slices.MaxFunc(all, func(a, b harm) int { return cmp.Compare(a.age, b.age) }); oldest.age > longest.age+1.5*step { // one step is rounding
+	longest := slices.MaxFunc(harms, func(a, b harm) int { return cmp.Compare(a.waits, b.waits) })
+	if oldest := slices.MaxFunc(harms, func(a, b harm) int { return cmp.Compare(a.age, b.age) }); oldest.age > longest.age+1.5*step { // one step is rounding
 		return []float64{longest.from, oldest.from}
 	}
 	return []float64{longest.from}
 }
 
-// moments returns the times at which an outage is tried: evenly spaced, at each step if they are few, and where it misses the
+// candidateOutageStarts returns the times at which an outage is tried: evenly spaced, at each step if they are few, and where it misses the
 // most messages.
-func (t Traffic) moments(outage, last float64) (times []float64) {
+func (t Traffic) candidateOutageStarts(outage, last float64) (times []float64) {
 	for i := range fluidMoments {
 		times = append(times, last*float64(i)/fluidMoments)
 	}
-	starts := t.at[:stepOf(t.at, last)+1]
+	starts := t.stepStarts[:stepOf(t.stepStarts, last)+1]
 	if len(starts) <= fluidMoments {
 		times = append(times, starts...)
 	}
@@ -238,26 +238,26 @@ type Backlog struct {
 // BacklogAt calculates the backlog step by step, so that it misses no burst.
 func (t Traffic) BacklogAt(capacity float64) (b Backlog) {
 	emptyAt := 0.0
-	for i := range len(t.at) - 1 {
+	for i := range len(t.stepStarts) - 1 {
 		if b.AtEnd == 0 {
-			emptyAt = t.at[i]
+			emptyAt = t.stepStarts[i]
 		}
-		b.AtEnd = max(0, b.AtEnd+(t.rateOf(i)-capacity)*(t.at[i+1]-t.at[i]))
+		b.AtEnd = max(0, b.AtEnd+(t.rateOf(i)-capacity)*(t.stepStarts[i+1]-t.stepStarts[i]))
 		if b.AtEnd > b.Largest {
 			b.Largest = b.AtEnd
-			b.LargestAt = t.at[i+1]
+			b.LargestAt = t.stepStarts[i+1]
 			b.Since = emptyAt
 		}
 	}
-	b.Largest += 2 * t.smoothed // the steps may have too many messages before a burst, and too few after it
+	b.Largest += 2 * t.smoothingError // the steps may have too many messages before a burst, and too few after it
 	return b
 }
 
 // ShortestStep returns the seconds of the shortest step.
 func (t Traffic) ShortestStep() float64 {
 	shortest := t.End()
-	for i := range len(t.at) - 1 {
-		shortest = min(shortest, t.at[i+1]-t.at[i])
+	for i := range len(t.stepStarts) - 1 {
+		shortest = min(shortest, t.stepStarts[i+1]-t.stepStarts[i])
 	}
 	return shortest
 }

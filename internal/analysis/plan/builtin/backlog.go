@@ -19,32 +19,32 @@ const (
 
 // fitBacklog sets the part of the backlog that is simulated, and a load that outlasts it.
 func (pl *planner) fitBacklog() {
-	l := &pl.planned.Load
-	part := math.Ceil(min(float64(pl.req.Backlog)/pl.totalQueues(), max(simulatedBacklogMessages, float64(simulatedBacklogBuffers*pl.planned.Workers.Count*pl.planned.Workers.Prefetch))))
-	l.Backlog = int64(part)
-	l.Warmup = 0
-	l.Duration = plan.ExtraLoadTime
-	for _, scenario := range []*planner{pl.pessimistic(), pl} {
-		if drain := scenario.fluidDrain(part); !math.IsInf(drain, 1) {
-			l.Duration += seconds(min(maxLoadDuration.Seconds(), 2*drain))
+	load := &pl.planned.Load
+	simulated := math.Ceil(min(float64(pl.req.Backlog)/pl.totalQueues(), max(simulatedBacklogMessages, float64(simulatedBacklogBuffers*pl.planned.Workers.Count*pl.planned.Workers.Prefetch))))
+	load.Backlog = int64(simulated)
+	load.Warmup = 0
+	load.Duration = plan.ExtraLoadTime
+	for _, scenario := range []*planner{pl.pessimisticCase(), pl} {
+		if drain := scenario.fluidDrain(simulated); !math.IsInf(drain, 1) {
+			load.Duration += seconds(min(maxLoadDuration.Seconds(), 2*drain))
 			break
 		}
 	}
-	if l.Rate > 0 {
-		l.Duration = max(l.Duration, seconds(min(maxLoadDuration.Seconds(), 2/l.Rate))).Round(time.Second)
+	if load.Rate > 0 {
+		load.Duration = max(load.Duration, seconds(min(maxLoadDuration.Seconds(), 2/load.Rate))).Round(time.Second)
 	}
 }
 
 // fluidDrain returns the seconds that one queue needs to drain a backlog if messages flow in and
 // out at constant rates (the fluid approximation). It is infinite if the workers do not keep up.
 func (pl *planner) fluidDrain(backlog float64) float64 {
-	return queueing.DrainTime(pl.attemptRate(backlog), pl.capacity(), pl.attemptRate(pl.planned.Load.Rate))
+	return queueing.DrainTime(pl.attemptRate(backlog), pl.attemptCapacity(), pl.attemptRate(pl.planned.Load.Rate))
 }
 
 // drainTime returns the seconds needed to drain the full backlog, or nil if it does not drain while
 // new messages arrive.
 func (pl *planner) drainTime(f *Forecast) *float64 {
-	if f.Outcome.Drained == 0 || pl.utilisation(pl.planned.Load.Rate) >= 1 {
+	if f.Outcome.Drained == 0 || pl.utilisationAt(pl.planned.Load.Rate) >= 1 {
 		return nil
 	}
 	total := float64(pl.req.Backlog) / pl.totalQueues()
@@ -63,7 +63,7 @@ func (pl *planner) drainTime(f *Forecast) *float64 {
 // the backlog is simulated.
 func (pl *planner) backlogFigures(drain *float64) plan.Figures {
 	backlog := float64(pl.req.Backlog)
-	return plan.Figures{Utilisation: result.Number(pl.utilisation(pl.planned.Load.Rate)), DrainSeconds: drain, BacklogMessages: &backlog, DiskBytes: pl.diskBytes(backlog)}
+	return plan.Figures{Utilisation: result.Number(pl.utilisationAt(pl.planned.Load.Rate)), DrainSeconds: drain, BacklogMessages: &backlog, DiskBytes: pl.diskBytes(backlog)}
 }
 
 // addDrainTable adds the drain time for other worker counts, up to the first count at which the
@@ -73,20 +73,20 @@ func (pl *planner) addDrainTable() error {
 		return nil
 	}
 	for _, workers := range plan.DrainTableCounts(pl.original.Workers.Count, pl.planned.Workers.Count, plan.MaximumOf("workers.count")) {
-		p := *pl.planned
-		other := pl.with(pl.calibration, &p)
-		other.resize(sizing{workers, p.Workers.Concurrency, pl.prefetchHeadroom})
-		f, err := Simulate(&p, pl.calibration, 0, plan.SearchEvents)
+		resized := *pl.planned
+		other := pl.copyWith(pl.calibration, &resized)
+		other.applySizing(sizing{workers, resized.Workers.Concurrency, pl.prefetchHeadroom})
+		f, err := Simulate(&resized, pl.calibration, 0, plan.SearchEvents)
 		if err != nil {
 			return err
 		}
-		b := other.tightestBound()
-		rate := b.rate / pl.attemptRate(1)
+		tightest := other.tightestBound()
+		rate := tightest.rate / pl.attemptRate(1)
 		pl.plan.Drain = append(pl.plan.Drain, plan.DrainRow{
-			Workers: workers, Seconds: other.drainTime(f), RatePerSecond: rate * pl.totalQueues(), LimitedBy: b.name,
-			Measured: !pl.calibration.untested(rate * float64(pl.req.Queues)),
+			Workers: workers, Seconds: other.drainTime(f), RatePerSecond: rate * pl.totalQueues(), LimitedBy: tightest.name,
+			Measured: !pl.calibration.isUntestedRate(rate * float64(pl.req.Queues)),
 		})
-		if b != other.workerBound() && workers >= pl.planned.Workers.Count {
+		if tightest != other.workerBound() && workers >= pl.planned.Workers.Count {
 			break
 		}
 	}

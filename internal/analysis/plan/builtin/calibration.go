@@ -72,7 +72,7 @@ func Calibrate(runs []plan.Run) (*Calibration, error) {
 			c.Excluded = append(c.Excluded, id+": "+why)
 			continue
 		}
-		mean, err := c.add(r)
+		mean, err := c.addRun(r)
 		if errors.Is(err, plan.ErrNoMetric) {
 			missing = fmt.Errorf("result %s %w", id, err)
 			c.Excluded = append(c.Excluded, id+" "+err.Error())
@@ -112,9 +112,9 @@ func (c *Calibration) exclusionReason(r plan.Run) string {
 	}
 }
 
-// add adds one run and returns its handlers' mean database time in seconds. It adjusts the run's
+// addRun adds one run and returns its handlers' mean database time in seconds. It adjusts the run's
 // times to the network delays of the first run, so that all runs are comparable.
-func (c *Calibration) add(r plan.Run) (mean float64, err error) {
+func (c *Calibration) addRun(r plan.Run) (mean float64, err error) {
 	if r.Result.Latency.Service == nil || r.Result.Latency.Confirm == nil {
 		return 0, fmt.Errorf("%w: latency_seconds.service and latency_seconds.confirm", plan.ErrNoMetric)
 	}
@@ -133,7 +133,7 @@ func (c *Calibration) add(r plan.Run) (mean float64, err error) {
 		c.databaseDelay = databaseDelayOf(r.Profile)
 		c.maxConnections, _ = strconv.Atoi(r.Result.Environment.Postgres.Settings["max_connections"]) // 0 if it is missing
 	}
-	database = shifted(database, c.databaseDelay-databaseDelayOf(r.Profile))
+	database = shiftTimes(database, c.databaseDelay-databaseDelayOf(r.Profile))
 	if c.Database == nil || database.Mean() < c.Database.Mean() {
 		c.Database = database
 		c.measuredProfile = r.Profile
@@ -157,8 +157,8 @@ func (c *Calibration) forNetwork(p *profile.Profile) *Calibration {
 	out.databaseDelay = c.databaseDelay + databaseChange
 	out.brokerDelay = c.brokerDelay + brokerChange
 	out.Curve = nil
-	out.Database = shifted(c.Database, databaseChange)
-	out.unstalled = shifted(c.unstalled, databaseChange)
+	out.Database = shiftTimes(c.Database, databaseChange)
+	out.unstalled = shiftTimes(c.unstalled, databaseChange)
 	out.Confirm = max(plan.MinCallTime, c.Confirm+brokerChange)
 	return &out
 }
@@ -168,8 +168,8 @@ func (c *Calibration) brokerLatency() time.Duration {
 	return max(plan.MinCallTime, c.Confirm-c.brokerDelay)
 }
 
-// slower returns the calibration with the servers slowed by a factor. Network delays are unchanged.
-func (c *Calibration) slower(by float64) *Calibration {
+// slowedBy returns the calibration with the servers slowed by a factor. Network delays are unchanged.
+func (c *Calibration) slowedBy(by float64) *Calibration {
 	out := *c
 	out.Ceiling /= by
 	if c.Curve != nil {
@@ -177,9 +177,9 @@ func (c *Calibration) slower(by float64) *Calibration {
 		curve.Single /= by
 		out.Curve = &curve
 	}
-	networkCorrection := -scaled(c.databaseDelay, by-1)
-	out.Database, out.unstalled = shifted(c.Database.Scaled(by), networkCorrection), shifted(c.unstalled.Scaled(by), networkCorrection)
-	out.Confirm, out.Stalls = scaled(c.brokerLatency(), by)+c.brokerDelay, c.Stalls.Scaled(by)
+	networkCorrection := -scaleDuration(c.databaseDelay, by-1)
+	out.Database, out.unstalled = shiftTimes(c.Database.Scaled(by), networkCorrection), shiftTimes(c.unstalled.Scaled(by), networkCorrection)
+	out.Confirm, out.Stalls = scaleDuration(c.brokerLatency(), by)+c.brokerDelay, c.Stalls.Scaled(by)
 	return &out
 }
 

@@ -16,21 +16,21 @@ type bound struct {
 	rate        float64
 }
 
-// bounds returns the throughput limits imposed by the settings and the servers.
-func (pl *planner) bounds() []bound {
-	p := &pl.planned.Workers
+// throughputBounds returns the throughput limits imposed by the settings and the servers.
+func (pl *planner) throughputBounds() []bound {
+	workers := &pl.planned.Workers
 	bounds := []bound{pl.workerBound()}
 	if pool := poolSizeOf(pl.planned); pool > 0 {
-		bounds = append(bounds, bound{fmt.Sprintf("workers.pool_size=%d", p.PoolSize), "all database connections are in use", float64(pool) / pl.calibration.Database.Mean().Seconds()})
+		bounds = append(bounds, bound{fmt.Sprintf("workers.pool_size=%d", workers.PoolSize), "all database connections are in use", float64(pool) / pl.calibration.Database.Mean().Seconds()})
 	}
-	if p.RateLimit > 0 {
-		bounds = append(bounds, bound{fmt.Sprintf("workers.rate_limit=%g", p.RateLimit), "workers.rate_limit is reached", p.RateLimit})
+	if workers.RateLimit > 0 {
+		bounds = append(bounds, bound{fmt.Sprintf("workers.rate_limit=%g", workers.RateLimit), "workers.rate_limit is reached", workers.RateLimit})
 	}
-	if slots := p.Service.Slots; slots > 0 && meanWorkTime(pl.planned) > 0 {
+	if slots := workers.Service.Slots; slots > 0 && meanWorkTime(pl.planned) > 0 {
 		bounds = append(bounds, bound{fmt.Sprintf("workers.service.slots=%d", slots), "the dependency that handlers call is saturated", float64(slots) / meanWorkTime(pl.planned)})
 	}
-	switch servers := pl.calibration.ceilingFor(pl.handlers(), meanWorkTime(pl.planned)); {
-	case pl.calibration.saturated():
+	switch servers := pl.calibration.ceilingFor(pl.handlerCount(), meanWorkTime(pl.planned)); {
+	case pl.calibration.hasMeasuredCeiling():
 		bounds = append(bounds, bound{"broker and database", "broker or database is saturated", servers})
 	case servers > 0:
 		bounds = append(bounds, bound{"the highest measured rate", "", servers})
@@ -41,11 +41,11 @@ func (pl *planner) bounds() []bound {
 // workerBound returns the limit that scales with the number of workers: their handlers, or their
 // prefetch if that leaves handlers idle.
 func (pl *planner) workerBound() bound {
-	p := &pl.planned.Workers
-	handlerRate := float64(pl.handlers()) / pl.handlerSeconds()
-	if prefetchRate := float64(p.Count*p.Prefetch) / (pl.handlerSeconds() + pl.refillSeconds()); prefetchRate < handlerRate {
+	workers := &pl.planned.Workers
+	handlerRate := float64(pl.handlerCount()) / pl.handlerSeconds()
+	if prefetchRate := float64(workers.Count*workers.Prefetch) / (pl.handlerSeconds() + pl.refillSeconds()); prefetchRate < handlerRate {
 		if pl.refillSeconds() > idleShare*pl.handlerSeconds() {
-			return bound{fmt.Sprintf("workers.prefetch=%d", p.Prefetch), "the prefetch limit leaves handlers idle", prefetchRate}
+			return bound{fmt.Sprintf("workers.prefetch=%d", workers.Prefetch), "the prefetch limit leaves handlers idle", prefetchRate}
 		}
 		handlerRate = prefetchRate
 	}
@@ -67,11 +67,11 @@ func (pl *planner) refillSeconds() float64 {
 
 // tightestBound returns the lowest of the bounds.
 func (pl *planner) tightestBound() bound {
-	return slices.MinFunc(pl.bounds(), func(a, b bound) int { return cmp.Compare(a.rate, b.rate) })
+	return slices.MinFunc(pl.throughputBounds(), func(a, b bound) int { return cmp.Compare(a.rate, b.rate) })
 }
 
-// capacity returns the maximum attempts per second of one queue.
-func (pl *planner) capacity() float64 { return pl.tightestBound().rate }
+// attemptCapacity returns the maximum attempts per second of one queue.
+func (pl *planner) attemptCapacity() float64 { return pl.tightestBound().rate }
 
 // attemptRate returns the attempts per second, including retries, that a rate of new messages
 // causes.
@@ -79,18 +79,22 @@ func (pl *planner) attemptRate(rate float64) float64 {
 	return rate * queueing.Amplification(pl.planned.Workers.Fail.Transient, pl.planned.Retry.Attempts)
 }
 
-func (pl *planner) utilisation(rate float64) float64 { return pl.attemptRate(rate) / pl.capacity() }
+func (pl *planner) utilisationAt(rate float64) float64 {
+	return pl.attemptRate(rate) / pl.attemptCapacity()
+}
 
-func (pl *planner) handlers() int { return pl.planned.Workers.Count * pl.planned.Workers.Concurrency }
+func (pl *planner) handlerCount() int {
+	return pl.planned.Workers.Count * pl.planned.Workers.Concurrency
+}
 
 // handlerSeconds returns the mean service time: handler work plus database time.
 func (pl *planner) handlerSeconds() float64 {
 	return meanWorkTime(pl.planned) + pl.calibration.Database.Mean().Seconds()
 }
 
-// connections returns how many connections the handlers of all queues open to one database.
-func (pl *planner) connections() int {
-	n := pl.handlers()
+// databaseConnections returns how many connections the handlers of all queues open to one database.
+func (pl *planner) databaseConnections() int {
+	n := pl.handlerCount()
 	if pl.planned.Inbox.Strategy == plan.InboxBatch {
 		n = pl.planned.Inbox.Batch.Lanes * max(1, pl.planned.Workers.Processes)
 	}

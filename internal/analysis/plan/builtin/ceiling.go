@@ -34,10 +34,10 @@ func (c *Calibration) findCeiling() {
 func (c *Calibration) fitCurve() {
 	var points []queueing.Point
 	for _, t := range c.throughputs {
-		b := t.Result.Bottleneck
-		w := &t.Profile.Workers
-		limited := b.ServerSaturated() || b.Identified() && b.Name == result.BottleneckConcurrency
-		if !limited || !t.Backlogged || w.Service.Slots > 0 || t.Profile.Network != c.throughputs[0].Profile.Network {
+		bottleneck := t.Result.Bottleneck
+		workers := &t.Profile.Workers
+		limited := bottleneck.ServerSaturated() || bottleneck.Identified() && bottleneck.Name == result.BottleneckConcurrency
+		if !limited || !t.Backlogged || workers.Service.Slots > 0 || t.Profile.Network != c.throughputs[0].Profile.Network {
 			continue
 		}
 		if len(points) == 0 {
@@ -46,7 +46,7 @@ func (c *Calibration) fitCurve() {
 		if !similarWorkTime(meanWorkTime(t.Profile), c.curveWorkTime) {
 			return
 		}
-		points = append(points, queueing.Point{Concurrency: float64(w.Count * w.Concurrency), Throughput: t.Rate})
+		points = append(points, queueing.Point{Concurrency: float64(workers.Count * workers.Concurrency), Throughput: t.Rate})
 	}
 	if curve, err := queueing.FitUSL(points); err == nil {
 		c.Curve = &curve
@@ -61,9 +61,9 @@ func (c *Calibration) cappedAtMaxRate() *Calibration {
 	return &out
 }
 
-// saturated reports whether Ceiling is the measured limit of broker and database rather than a
+// hasMeasuredCeiling reports whether Ceiling is the measured limit of broker and database rather than a
 // lower bound.
-func (c *Calibration) saturated() bool { return c.Ceiling > 0 && !c.ceilingIsLowerBound }
+func (c *Calibration) hasMeasuredCeiling() bool { return c.Ceiling > 0 && !c.ceilingIsLowerBound }
 
 // ceilingFor returns the servers' maximum messages per second for a number of handlers with the given
 // mean work time in seconds, or 0 if unknown.
@@ -92,10 +92,10 @@ func similarWorkTime(a, b float64) bool {
 	return math.Abs(a-b) <= max(workTolerance*max(a, b), time.Millisecond.Seconds())
 }
 
-// untested reports whether it is unknown if one broker and database can sustain rate: no run
+// isUntestedRate reports whether it is unknown if one broker and database can sustain rate: no run
 // reached that rate, and none showed their limit.
-func (c *Calibration) untested(rate float64) bool {
-	return !c.saturated() && rate > plan.RateTolerance*c.MaxRate
+func (c *Calibration) isUntestedRate(rate float64) bool {
+	return !c.hasMeasuredCeiling() && rate > plan.RateTolerance*c.MaxRate
 }
 
 // untestedReason explains that a plan needs more throughput than any run reached.

@@ -16,26 +16,26 @@ import (
 // fillPlan fills in the predictions for the chosen settings.
 func (pl *planner) fillPlan() error {
 	answer := pl.plan
-	answer.Objectives = pl.judge(pl.forecast)
-	formulas, err := pl.formulas()
+	answer.Objectives = pl.judgeObjectives(pl.forecast)
+	formulas, err := pl.formulaFigures()
 	if err != nil {
 		return err
 	}
-	answer.Simulated = pl.figures(pl.forecast)
+	answer.Simulated = pl.simulatedFigures(pl.forecast)
 	answer.Formulas = formulas
 	if f := pl.forecast; f.Min != nil {
-		answer.Least, answer.Greatest = pl.figures(&Forecast{Result: f.Min, Outcome: f.Outcome}), pl.figures(&Forecast{Result: f.Max, Outcome: f.Outcome})
+		answer.Least, answer.Greatest = pl.simulatedFigures(&Forecast{Result: f.Min, Outcome: f.Outcome}), pl.simulatedFigures(&Forecast{Result: f.Max, Outcome: f.Outcome})
 	}
-	answer.Differences = differences(answer)
+	answer.Differences = formulaDisagreements(answer)
 	if pl.planned.NeedsDatabase() {
-		answer.Connections = new(pl.connections())
+		answer.Connections = new(pl.databaseConnections())
 	}
-	slow := pl.pessimistic()
-	worse, err := predict(slow.planned, slow.calibration, plan.SearchEvents, minRuns) // a few runs suffice for the median
+	slow := pl.pessimisticCase()
+	worse, err := simulateRuns(slow.planned, slow.calibration, plan.SearchEvents, minRuns) // a few runs suffice for the median
 	if err != nil {
 		return err
 	}
-	answer.Pessimistic = slow.figures(worse)
+	answer.Pessimistic = slow.simulatedFigures(worse)
 	pl.addCertainty(pl.forecast)
 	pl.addAlarms()
 	return errors.Join(pl.addLimits(), pl.addVariants(), pl.addDay(), pl.addDrainTable())
@@ -47,38 +47,38 @@ func (pl *planner) diskBytes(backlog float64) *float64 {
 	return result.Number(backlog*float64(pl.req.Size+plan.MessageOverheadBytes) + float64(pl.plan.Asked.Stacks)*plan.BrokerLogBytes)
 }
 
-// figures extracts the plan's predictions from the forecast of one queue, and scales counts and
+// simulatedFigures extracts the plan's predictions from the forecast of one queue, and scales counts and
 // rates to all queues.
-func (pl *planner) figures(f *Forecast) plan.Figures {
+func (pl *planner) simulatedFigures(f *Forecast) plan.Figures {
 	r := f.Result
 	queues := pl.totalQueues()
 	if pl.req.Backlog > 0 {
 		return pl.backlogFigures(pl.drainTime(f))
 	}
-	out := plan.Figures{
-		Utilisation: result.Number(pl.utilisation(pl.planned.Load.Rate)), OldestAgeMaxSeconds: &r.OldestAge.Unsettled.Max,
+	figures := plan.Figures{
+		Utilisation: result.Number(pl.utilisationAt(pl.planned.Load.Rate)), OldestAgeMaxSeconds: &r.OldestAge.Unsettled.Max,
 		Parked: result.Number(float64(r.Messages.Parked) * queues), DrainSeconds: r.RetryStorm.RecoverySeconds,
 	}
 	if pl.planned.Workers.Fail.Transient > 0 {
-		out.ParkedPerDay = result.Number(queues * pl.parkedPerDay())
+		figures.ParkedPerDay = result.Number(queues * pl.parkedPerDay())
 	}
 	if r.Latency.Sojourn != nil {
-		out.SojournP99Seconds = &r.Latency.Sojourn.P99
+		figures.SojournP99Seconds = &r.Latency.Sojourn.P99
 	}
 	if pl.req.Outage == 0 {
-		return out
+		return figures
 	}
 	end := levelsAt(f.Outcome, pl.planned.Load.Warmup+plan.BeforeOutage+pl.req.Outage)
 	backlog := float64(end.Ready+end.Unacked+end.Waiting) * queues
-	out.BacklogMessages, out.DiskBytes = &backlog, pl.diskBytes(backlog)
+	figures.BacklogMessages, figures.DiskBytes = &backlog, pl.diskBytes(backlog)
 	if peak := r.RetryStorm.PeakReturnsPerSecond; peak != nil {
-		out.PeakReturnsPerSecond = result.Number(*peak * queues)
+		figures.PeakReturnsPerSecond = result.Number(*peak * queues)
 	}
-	return out
+	return figures
 }
 
-// formulas returns the figures predicted by queueing theory, without simulation.
-func (pl *planner) formulas() (plan.Figures, error) {
+// formulaFigures returns the figures predicted by queueing theory, without simulation.
+func (pl *planner) formulaFigures() (plan.Figures, error) {
 	if pl.req.Backlog > 0 {
 		return pl.backlogFigures(result.Number(pl.fluidDrain(float64(pl.req.Backlog) / pl.totalQueues()))), nil
 	}
@@ -95,29 +95,29 @@ func (pl *planner) formulas() (plan.Figures, error) {
 	if pl.planned.Load.Arrivals == "poisson" {
 		station.ArrivalVariation = 1
 	}
-	out := plan.Figures{Utilisation: result.Number(pl.utilisation(rate))}
+	figures := plan.Figures{Utilisation: result.Number(pl.utilisationAt(rate))}
 	if outage == 0 {
-		out.OldestAgeMaxSeconds = result.Number(station.WaitQuantile(0.999) + slices.Max(times).Seconds() + longestRetryWait(pl.planned).Seconds())
-		return out, nil
+		figures.OldestAgeMaxSeconds = result.Number(station.WaitQuantile(0.999) + slices.Max(times).Seconds() + longestRetryWait(pl.planned).Seconds())
+		return figures, nil
 	}
 	backlog := rate * outage
-	drain := queueing.DrainTime(backlog, pl.capacity(), pl.attemptRate(rate))
+	drain := queueing.DrainTime(backlog, pl.attemptCapacity(), pl.attemptRate(rate))
 	// Messages return from the retry tiers in any order, as do those that a breaker used as probes.
 	// The oldest message may therefore be last in the outage's backlog, but new arrivals queue
 	// behind it.
-	oldest := pl.req.Outage + seconds(backlog/pl.capacity())
+	oldest := pl.req.Outage + seconds(backlog/pl.attemptCapacity())
 	if !pl.planned.Workers.Breaker.Enabled {
 		pattern := retryPatternOf(pl.planned, pl.req.Outage)
 		oldest = max(pattern.oldest, oldest)
 		drain = max(drain, pattern.lastReturn.Seconds())
-		out.PeakReturnsPerSecond = result.Number(pl.totalQueues() * min(pl.maxFailureRate(), rate*float64(pattern.retries)))
+		figures.PeakReturnsPerSecond = result.Number(pl.totalQueues() * min(pl.maxFailureRate(), rate*float64(pattern.retries)))
 	}
 	oldest = max(oldest, longestRetryWait(pl.planned))
-	out.OldestAgeMaxSeconds = result.Seconds(oldest)
-	out.DrainSeconds = result.Number(drain)
-	out.BacklogMessages = result.Number(backlog * pl.totalQueues())
-	out.DiskBytes = pl.diskBytes(backlog * pl.totalQueues())
-	return out, nil
+	figures.OldestAgeMaxSeconds = result.Seconds(oldest)
+	figures.DrainSeconds = result.Number(drain)
+	figures.BacklogMessages = result.Number(backlog * pl.totalQueues())
+	figures.DiskBytes = pl.diskBytes(backlog * pl.totalQueues())
+	return figures, nil
 }
 
 // handlerTimes returns the distribution of service times: handler work plus database time.
@@ -151,8 +151,8 @@ func (pl *planner) maxDeadLetterRate() float64 {
 // exceeds the expected error of either.
 const disagreementFactor = 1.3
 
-// differences lists the figures for which the formulas disagree with the whole simulated range.
-func differences(p *plan.Plan) []string {
+// formulaDisagreements lists the figures for which the formulas disagree with the whole simulated range.
+func formulaDisagreements(p *plan.Plan) []string {
 	out := []string{}
 	for _, row := range []struct {
 		what  string

@@ -54,7 +54,7 @@ const (
 // each metric. A system with too many events is simulated once, since large systems vary little
 // between runs. events limits the size of each simulation, as in Simulate.
 func Predict(p *profile.Profile, c *Calibration, events float64) (*Forecast, error) {
-	f, err := predict(p, c, events, maxRuns)
+	f, err := simulateRuns(p, c, events, maxRuns)
 	if err != nil {
 		return nil, err
 	}
@@ -63,7 +63,7 @@ func Predict(p *profile.Profile, c *Calibration, events float64) (*Forecast, err
 	return f, err
 }
 
-func predict(p *profile.Profile, c *Calibration, events, runs float64) (*Forecast, error) {
+func simulateRuns(p *profile.Profile, c *Calibration, events, runs float64) (*Forecast, error) {
 	first, err := Simulate(p, c, 0, events)
 	if err != nil {
 		return nil, err
@@ -80,7 +80,7 @@ func predict(p *profile.Profile, c *Calibration, events, runs float64) (*Forecas
 		}
 		results = append(results, f.Result)
 	}
-	err = first.aggregate(results)
+	err = first.aggregateRuns(results)
 	return first, err
 }
 
@@ -104,7 +104,7 @@ func Simulate(p *profile.Profile, c *Calibration, replicate int, events float64)
 		return nil, err
 	}
 	s.Replicate = uint64(replicate)
-	o, err := sim.RunSlice(s.Config, s.events()/events) // only a slice, if the system is too large
+	o, err := sim.RunSlice(s.Config, s.estimateEvents()/events) // only a slice, if the system is too large
 	if err != nil {
 		return nil, err
 	}
@@ -257,9 +257,9 @@ func (f *Forecast) Measures() []Measure {
 	return out
 }
 
-// judge evaluates thresholds against a predicted result. A threshold on a metric that is not
+// evaluatePredicted evaluates thresholds against a predicted result. A threshold on a metric that is not
 // predicted has no samples and therefore fails.
-func judge(slos []profile.Threshold, r *result.Result) []result.ThresholdOutcome {
+func evaluatePredicted(slos []profile.Threshold, r *result.Result) []result.ThresholdOutcome {
 	out := result.Evaluate(slos, r)
 	for i, t := range slos {
 		if !Predicts(t.Path) {

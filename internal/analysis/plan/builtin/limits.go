@@ -22,10 +22,10 @@ func (pl *planner) addLimits() error {
 			pl.plan.Limits = append(pl.plan.Limits, plan.Limit{What: what, RatePerSecond: rate})
 		}
 	}
-	for _, b := range pl.bounds() {
+	for _, b := range pl.throughputBounds() {
 		add(b.whenReached, queues*b.rate/attemptsPerMessage)
 	}
-	if !pl.calibration.saturated() {
+	if !pl.calibration.hasMeasuredCeiling() {
 		add(plan.UntestedLimit, pl.calibration.MaxRate*float64(pl.plan.Asked.Stacks))
 	}
 	if pl.outageUsesTiers() && pl.maxFailureRate() > pl.maxDeadLetterRate() {
@@ -55,7 +55,7 @@ const bisections = 4
 // at which an objective is missed.
 func (pl *planner) lowestMissedRate() (float64, error) {
 	good := pl.planned.Load.Rate
-	bad := pl.capacity() / pl.attemptRate(1)
+	bad := pl.attemptCapacity() / pl.attemptRate(1)
 	for range bisections {
 		other := *pl.planned
 		other.Load.Rate = (good + bad) / 2
@@ -63,7 +63,7 @@ func (pl *planner) lowestMissedRate() (float64, error) {
 		if err != nil {
 			return 0, err
 		}
-		if len(pl.with(pl.calibration, &other).misses(f)) == 0 {
+		if len(pl.copyWith(pl.calibration, &other).findMisses(f)) == 0 {
 			good = other.Load.Rate
 		} else {
 			bad = other.Load.Rate
@@ -108,7 +108,7 @@ func (pl *planner) addVariants() error {
 			return err
 		}
 	}
-	if n := pl.plan.Asked.Stacks; n > 1 && pl.calibration.saturated() { // otherwise the broker's limit is unknown
+	if n := pl.plan.Asked.Stacks; n > 1 && pl.calibration.hasMeasuredCeiling() { // otherwise the broker's limit is unknown
 		higherRate := *pl.planned
 		higherRate.Load.Rate *= float64(n) / float64(n-1)
 		return pl.addVariant("with one broker fewer", &higherRate)
@@ -118,19 +118,19 @@ func (pl *planner) addVariants() error {
 
 // addVariant simulates the plan with other settings, using the same criteria as the worker search.
 func (pl *planner) addVariant(name string, p *profile.Profile) error {
-	f, err := predict(p, pl.calibration, plan.SearchEvents, minRuns)
+	f, err := simulateRuns(p, pl.calibration, plan.SearchEvents, minRuns)
 	if err != nil {
 		return err
 	}
-	other := pl.with(pl.calibration, p)
-	misses := other.misses(f)
-	v := plan.Variant{Name: name, Met: len(misses) == 0, Figures: other.figures(f), Outcome: "every objective is met"}
-	if !v.Met {
-		v.Outcome = misses[0]
-	} else if misses, err = other.pessimistic().simulateMisses(); len(misses) > 0 {
-		v.Outcome = fmt.Sprintf("every objective is met at the measured speed, but if %s slower, %s", format.Percent(pl.calibration.margin()), misses[0])
+	other := pl.copyWith(pl.calibration, p)
+	misses := other.findMisses(f)
+	variant := plan.Variant{Name: name, Met: len(misses) == 0, Figures: other.simulatedFigures(f), Outcome: "every objective is met"}
+	if !variant.Met {
+		variant.Outcome = misses[0]
+	} else if misses, err = other.pessimisticCase().simulateMisses(); len(misses) > 0 {
+		variant.Outcome = fmt.Sprintf("every objective is met at the measured speed, but if %s slower, %s", format.Percent(pl.calibration.safetyMargin()), misses[0])
 	}
-	pl.plan.Variants = append(pl.plan.Variants, v)
+	pl.plan.Variants = append(pl.plan.Variants, variant)
 	return err
 }
 
@@ -156,8 +156,8 @@ func (pl *planner) addDay() error {
 		}
 		rate := level * pl.planned.Load.Rate
 		pl.plan.Day = append(pl.plan.Day, plan.DayInterval{
-			FromSeconds: from.Seconds(), RatePerSecond: rate * pl.totalQueues(), Utilisation: pl.utilisation(rate), OldestSeconds: oldest.Seconds(),
-			Workers: pl.pessimistic().workersFor(rate),
+			FromSeconds: from.Seconds(), RatePerSecond: rate * pl.totalQueues(), Utilisation: pl.utilisationAt(rate), OldestSeconds: oldest.Seconds(),
+			Workers: pl.pessimisticCase().workersFor(rate),
 		})
 	}
 	return nil

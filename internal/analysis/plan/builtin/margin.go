@@ -22,8 +22,8 @@ const (
 // caveat.
 const sizeTolerance = 1.5
 
-// margin returns the fraction by which handlers and servers may be slower than measured.
-func (c *Calibration) margin() float64 {
+// safetyMargin returns the fraction by which handlers and servers may be slower than measured.
+func (c *Calibration) safetyMargin() float64 {
 	if len(c.Used) == 1 {
 		return singleRunMargin
 	}
@@ -38,25 +38,25 @@ func (c *Calibration) margin() float64 {
 // addCertainty collects the plan's caveats and grades it.
 func (pl *planner) addCertainty(f *Forecast) {
 	c := pl.calibration
-	out := plan.Certainty{
-		Margin: c.margin(), Reasons: append([]string{}, pl.plan.Certainty.Reasons...), Calibration: c.Used, Excluded: append([]string{}, c.Excluded...),
+	certainty := plan.Certainty{
+		Margin: c.safetyMargin(), Reasons: append([]string{}, pl.plan.Certainty.Reasons...), Calibration: c.Used, Excluded: append([]string{}, c.Excluded...),
 		Hardware: c.Hardware, Bottlenecks: plan.Bottlenecks(c.throughputs), Ignored: append(append([]string{}, f.Missing...), plan.IgnoredKeys(pl.planned, c.measuredProfile)...),
 	}
-	addRunCaveats(&out, c.throughputs)
+	addRunCaveats(&certainty, c.throughputs)
 	if c.Spread > maxMargin && c.Spread*c.Database.Mean().Seconds() > plan.MinMargin*meanWorkTime(pl.planned) {
-		out.AddCaveat("database time differs by %s between the runs: some ran near saturation or on a busy machine", format.Percent(c.Spread))
+		certainty.AddCaveat("database time differs by %s between the runs: some ran near saturation or on a busy machine", format.Percent(c.Spread))
 	}
 	if requested, measured := float64(pl.req.Size), float64(c.Size); requested > 0 && max(requested, measured) > sizeTolerance*min(requested, measured) {
-		out.AddCaveat("the runs used bodies of %d bytes: the requested %d bytes affect only the disk estimate, not the speed of handlers and servers", c.Size, pl.req.Size)
+		certainty.AddCaveat("the runs used bodies of %d bytes: the requested %d bytes affect only the disk estimate, not the speed of handlers and servers", c.Size, pl.req.Size)
 	}
 	if windowFills(pl.planned, c) {
-		out.AddCaveat("%s", windowCaveat)
+		certainty.AddCaveat("%s", windowCaveat)
 	}
-	for _, objective := range f.borderline(pl.req.SLOs) {
-		out.AddCaveat("%s holds in some simulated runs and not in others", objective)
+	for _, objective := range f.borderlineObjectives(pl.req.SLOs) {
+		certainty.AddCaveat("%s holds in some simulated runs and not in others", objective)
 	}
-	out.Grade()
-	pl.plan.Certainty = out
+	certainty.Grade()
+	pl.plan.Certainty = certainty
 }
 
 // addRunCaveats adds the caveats that follow from the calibration runs.
@@ -98,15 +98,15 @@ const (
 
 // findUncertain records which predictions may be off by more than 15 %, and why.
 func (f *Forecast) findUncertain(p *profile.Profile, c *Calibration, events float64) error {
-	varied := c.slower(serverDrift)
+	varied := c.slowedBy(serverDrift)
 	varied.Ceiling = c.Ceiling
 	varied.Curve = c.Curve
 	if p.Network.DatabaseDelay > 0 {
 		late := time.Duration(roundTrips(p)) * timerResolution / 2
-		varied.Database = shifted(varied.Database, late)
-		varied.unstalled = shifted(varied.unstalled, late)
+		varied.Database = shiftTimes(varied.Database, late)
+		varied.unstalled = shiftTimes(varied.unstalled, late)
 	}
-	slow, err := predict(slowerWork(p, workDrift), varied, events, minRuns)
+	slow, err := simulateRuns(slowerWork(p, workDrift), varied, events, minRuns)
 	if err != nil {
 		return err
 	}
@@ -114,7 +114,7 @@ func (f *Forecast) findUncertain(p *profile.Profile, c *Calibration, events floa
 	switch applied := f.Result.Rates.Applied; {
 	case len(f.Missing) > 0:
 		commonReason = "the model ignores " + strings.Join(f.Missing, ", ")
-	case applied != nil && c.MaxRate > 0 && c.untested(*applied):
+	case applied != nil && c.MaxRate > 0 && c.isUntestedRate(*applied):
 		commonReason = "no run reached more than " + format.Rate(c.MaxRate)
 	case windowFills(p, c):
 		commonReason = windowCaveat
@@ -135,13 +135,13 @@ func (f *Forecast) findUncertain(p *profile.Profile, c *Calibration, events floa
 	return nil
 }
 
-// borderline returns the objectives that hold in only some of the simulated runs.
-func (f *Forecast) borderline(slos []profile.Threshold) (objectives []string) {
+// borderlineObjectives returns the objectives that hold in only some of the simulated runs.
+func (f *Forecast) borderlineObjectives(slos []profile.Threshold) (objectives []string) {
 	if f.Min == nil {
 		return nil
 	}
-	low := judge(slos, f.Min)
-	high := judge(slos, f.Max)
+	low := evaluatePredicted(slos, f.Min)
+	high := evaluatePredicted(slos, f.Max)
 	for i := range slos {
 		if low[i].OK != high[i].OK {
 			objectives = append(objectives, low[i].Expression)

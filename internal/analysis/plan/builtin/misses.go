@@ -13,36 +13,36 @@ import (
 	"spillway/internal/result"
 )
 
-// misses returns the reasons why the settings are insufficient. Besides the explicit objectives,
+// findMisses returns the reasons why the settings are insufficient. Besides the explicit objectives,
 // they must keep up with the load, recover from the outage, and park no message for lack of
 // retries.
-func (pl *planner) misses(f *Forecast) []string {
-	out := append(pl.missesByFormula(), plan.MissedObjectives(pl.judge(f), "expected")...)
-	overloaded := pl.utilisation(pl.planned.Load.Rate) >= 1
+func (pl *planner) findMisses(f *Forecast) []string {
+	misses := append(pl.missesByFormula(), plan.MissedObjectives(pl.judgeObjectives(f), "expected")...)
+	overloaded := pl.utilisationAt(pl.planned.Load.Rate) >= 1
 	if pl.req.Backlog > 0 && !overloaded {
-		out = append(out, plan.MissedDrain(pl.drainTime(f), pl.req.Within)...)
+		misses = append(misses, plan.MissedDrain(pl.drainTime(f), pl.req.Within)...)
 	}
 	if n := plan.Exhausted(f.Result); n > 0 {
 		remedy := "raise retry.attempts, retry.max_age or retry.tokens"
 		if timeout := pl.planned.Workers.HandlerTimeout; meanWorkTime(pl.planned) >= timeout.Seconds()/2 {
 			remedy = "handlers exceed workers.handler_timeout=" + timeout.String()
 		}
-		out = append(out, fmt.Sprintf("%s of the messages are parked after their last retry: %s", format.Share(float64(n)/float64(max(1, f.Result.Messages.Offered))), remedy))
+		misses = append(misses, fmt.Sprintf("%s of the messages are parked after their last retry: %s", format.Share(float64(n)/float64(max(1, f.Result.Messages.Offered))), remedy))
 	}
 	end := levelsAt(f.Outcome, pl.planned.Load.Warmup+pl.planned.Load.Duration)
 	switch {
 	case overloaded:
 	case f.Result.Messages.QueuedAtEnd > 0:
-		out = append(out, fmt.Sprintf("messages are still queued %s after the load has ended", result.DurationText(pl.planned.Drain.Timeout.Seconds())))
-	case f.Result.RetryStorm.Outcome == result.StormMetastable && end.Ready+end.Unacked > int64(pl.handlers()): // require a backlog too: with few messages, low goodput may be noise
-		out = append(out, "goodput does not recover after the outage while the load lasts")
+		misses = append(misses, fmt.Sprintf("messages are still queued %s after the load has ended", result.DurationText(pl.planned.Drain.Timeout.Seconds())))
+	case f.Result.RetryStorm.Outcome == result.StormMetastable && end.Ready+end.Unacked > int64(pl.handlerCount()): // require a backlog too: with few messages, low goodput may be noise
+		misses = append(misses, "goodput does not recover after the outage while the load lasts")
 	}
-	return out
+	return misses
 }
 
-// judge evaluates the objectives against a forecast, with the parked messages of a day.
-func (pl *planner) judge(f *Forecast) []result.ThresholdOutcome {
-	return judge(pl.req.SLOs, plan.WithParkedOfADay(f.Result, pl.totalQueues()*pl.parkedPerDay()))
+// judgeObjectives evaluates the objectives against a forecast, with the parked messages of a day.
+func (pl *planner) judgeObjectives(f *Forecast) []result.ThresholdOutcome {
+	return evaluatePredicted(pl.req.SLOs, plan.WithParkedOfADay(f.Result, pl.totalQueues()*pl.parkedPerDay()))
 }
 
 // parkedPerDay returns how many messages of one queue fail every attempt by chance in a day.
@@ -52,19 +52,19 @@ func (pl *planner) parkedPerDay() float64 {
 
 // missesByFormula returns the misses that need no simulation.
 func (pl *planner) missesByFormula() []string {
-	out := []string{}
+	misses := []string{}
 	if b := pl.tightestBound(); pl.attemptRate(pl.planned.Load.Rate) >= b.rate {
-		out = append(out, fmt.Sprintf("the queue grows without bound: the limit of %s is %s", b.name, format.Rate(pl.totalQueues()*b.rate/pl.attemptRate(1))))
+		misses = append(misses, fmt.Sprintf("the queue grows without bound: the limit of %s is %s", b.name, format.Rate(pl.totalQueues()*b.rate/pl.attemptRate(1))))
 	}
 	timeout := cmp.Or(pl.planned.Topology.ConsumerTimeout, defaultConsumerTimeout)
 	if held := pl.longestUnacked(); held >= timeout.Seconds() {
-		out = append(out, fmt.Sprintf("a delivery can stay unacked for %s with workers.prefetch=%d, and the consumer timeout is %s",
+		misses = append(misses, fmt.Sprintf("a delivery can stay unacked for %s with workers.prefetch=%d, and the consumer timeout is %s",
 			result.DurationText(held), pl.planned.Workers.Prefetch, result.DurationText(timeout.Seconds())))
 	}
-	if free := pl.calibration.freeConnections(); pl.planned.NeedsDatabase() && free > 0 && pl.connections() > free {
-		out = append(out, fmt.Sprintf("handlers open %d database connections, too many for max_connections=%d: lower workers.pool_size", pl.connections(), pl.calibration.maxConnections))
+	if free := pl.calibration.freeConnections(); pl.planned.NeedsDatabase() && free > 0 && pl.databaseConnections() > free {
+		misses = append(misses, fmt.Sprintf("handlers open %d database connections, too many for max_connections=%d: lower workers.pool_size", pl.databaseConnections(), pl.calibration.maxConnections))
 	}
-	return out
+	return misses
 }
 
 // defaultConsumerTimeout is RabbitMQ's default consumer_timeout.
@@ -73,13 +73,13 @@ const defaultConsumerTimeout = 30 * time.Minute
 // longestUnacked estimates how many seconds a delivery stays unacked when the prefetch buffer is
 // full: the wait in the buffer plus a slow handler.
 func (pl *planner) longestUnacked() float64 {
-	p := &pl.planned.Workers
+	workers := &pl.planned.Workers
 	times, err := pl.handlerTimes()
 	if err != nil {
 		return 0 // the simulation reports the error
 	}
-	waiting := max(0, float64(p.Count*p.Prefetch)/pl.capacity()-pl.handlerSeconds())
-	return waiting + min(slices.Max(times), p.HandlerTimeout).Seconds()
+	waiting := max(0, float64(workers.Count*workers.Prefetch)/pl.attemptCapacity()-pl.handlerSeconds())
+	return waiting + min(slices.Max(times), workers.HandlerTimeout).Seconds()
 }
 
 // validationErrors returns the reasons why `spillway run` would reject the plan's settings.

@@ -64,7 +64,7 @@ func Build(req plan.Request, p *profile.Profile, c *Calibration) (*plan.Plan, er
 // outage is therefore planned with the highest measured rate as the limit, and with no limit only
 // if that plan misses an objective.
 func chooseSettings(req plan.Request, p *profile.Profile, c *Calibration) (pl *planner, throughputProven bool, err error) {
-	if req.Outage > 0 && !c.saturated() {
+	if req.Outage > 0 && !c.hasMeasuredCeiling() {
 		if pl, err = findSettings(req, p, c.cappedAtMaxRate()); err != nil || pl.plan.Met {
 			return pl, true, err
 		}
@@ -72,14 +72,14 @@ func chooseSettings(req plan.Request, p *profile.Profile, c *Calibration) (pl *p
 	if pl, err = findSettings(req, p, c); err != nil {
 		return nil, false, err
 	}
-	return pl, c.saturated() || req.Outage == 0 && !c.untested(pl.peakRate()*float64(req.Queues)), nil
+	return pl, c.hasMeasuredCeiling() || req.Outage == 0 && !c.isUntestedRate(pl.peakRate()*float64(req.Queues)), nil
 }
 
 // peakRate returns the highest rate, in messages per second, that the plan needs from one queue. A
 // backlog drains at the queue's full capacity.
 func (pl *planner) peakRate() float64 {
 	if pl.req.Backlog > 0 {
-		return pl.capacity() / pl.attemptRate(1)
+		return pl.attemptCapacity() / pl.attemptRate(1)
 	}
 	return pl.planned.Load.Rate * slices.Max(append([]float64{1}, pl.req.Day...))
 }
@@ -92,7 +92,7 @@ func findSettings(req plan.Request, p *profile.Profile, c *Calibration) (*planne
 	counts := tierCounts(&req, p)
 	for _, tiers := range counts {
 		pl, err := findSettingsOnce(req, p, c, tiers)
-		if err != nil || plan.AllMet(judge(ageObjectives(req.SLOs), pl.forecast.Result)) {
+		if err != nil || plan.AllMet(evaluatePredicted(ageObjectives(req.SLOs), pl.forecast.Result)) {
 			return pl, err
 		}
 		if tiers == len(p.Topology.Tiers) {
@@ -108,7 +108,7 @@ func findSettings(req plan.Request, p *profile.Profile, c *Calibration) (*planne
 // findSettingsOnce searches with the first so many retry tiers.
 func findSettingsOnce(req plan.Request, p *profile.Profile, c *Calibration, tiers int) (*planner, error) {
 	copied := *p
-	pl := &planner{req: req, calibration: c, slowCalibration: c.slower(1 + c.margin()), original: p, planned: &copied, plan: plan.New(req)}
+	pl := &planner{req: req, calibration: c, slowCalibration: c.slowedBy(1 + c.safetyMargin()), original: p, planned: &copied, plan: plan.New(req)}
 	pl.planStacks()
 	pl.calibration, pl.slowCalibration = pl.calibration.sharedBy(req.Queues), pl.slowCalibration.sharedBy(req.Queues)
 	pl.planLoad()
@@ -117,28 +117,28 @@ func findSettingsOnce(req plan.Request, p *profile.Profile, c *Calibration, tier
 	if err := pl.planWorkers(); err != nil {
 		return nil, err
 	}
-	pl.plan.Misses = append(pl.misses(pl.forecast), validationErrors(p, pl.plan)...)
+	pl.plan.Misses = append(pl.findMisses(pl.forecast), validationErrors(p, pl.plan)...)
 	pl.plan.Met = len(pl.plan.Misses) == 0
 	return pl, nil
 }
 
-// with returns a planner for the same request with another calibration or other settings.
-func (pl *planner) with(c *Calibration, p *profile.Profile) *planner {
+// copyWith returns a planner for the same request with another calibration or other settings.
+func (pl *planner) copyWith(c *Calibration, p *profile.Profile) *planner {
 	other := *pl
 	other.calibration = c
 	other.planned = p
 	return &other
 }
 
-// pessimistic returns the planner with handlers and servers slowed by the margin.
-func (pl *planner) pessimistic() *planner {
-	return pl.with(pl.slowCalibration, slowerWork(pl.planned, 1+pl.calibration.margin()))
+// pessimisticCase returns the planner with handlers and servers slowed by the margin.
+func (pl *planner) pessimisticCase() *planner {
+	return pl.copyWith(pl.slowCalibration, slowerWork(pl.planned, 1+pl.calibration.safetyMargin()))
 }
 
 // planStacks determines how many broker and database pairs the load needs. It adds stacks only if a run
 // saturated a server.
 func (pl *planner) planStacks() {
-	if !pl.calibration.saturated() {
+	if !pl.calibration.hasMeasuredCeiling() {
 		return
 	}
 	need := int(math.Ceil(pl.attemptRate(pl.req.Rate) / (plan.MaxUtilisation * pl.slowCalibration.Ceiling)))
@@ -157,17 +157,17 @@ func (pl *planner) planLoad() {
 		pl.planned.Topology.TimeScale = 1
 		pl.addSetting("topology.time_scale", "1", "the measured run had shortened retry delays")
 	}
-	l := &pl.planned.Load
-	l.Mode, l.Shape, l.Backlog, l.Arrivals, l.Rate = "open", nil, 0, pl.plan.Asked.Arrivals, pl.req.Rate/pl.totalQueues()
+	load := &pl.planned.Load
+	load.Mode, load.Shape, load.Backlog, load.Arrivals, load.Rate = "open", nil, 0, pl.plan.Asked.Arrivals, pl.req.Rate/pl.totalQueues()
 	pl.planned.Faults = nil
 	if pl.req.Outage > 0 {
 		pl.planned.Faults = []profile.Fault{{Kind: profile.FaultPostgresStop, From: plan.BeforeOutage, For: pl.req.Outage}}
 	}
 	if !pl.req.SetByUser("load.warmup") {
-		l.Warmup = 0
+		load.Warmup = 0
 	}
 	if !pl.req.SetByUser("load.duration") {
-		l.Duration = pl.loadDuration()
+		load.Duration = pl.loadDuration()
 	}
 	if !pl.req.SetByUser("drain.timeout") {
 		pl.planned.Drain.Timeout = plan.DrainTimeout

@@ -36,32 +36,32 @@ type retryPattern struct {
 // just less than the outage, so that it fails once more and waits another delay.
 func retryPatternOf(p *profile.Profile, outage time.Duration) retryPattern {
 	t := &p.Topology
-	out := retryPattern{}
+	pattern := retryPattern{}
 	failureAges := map[time.Duration]bool{0: true} // ages at which an attempt can fail
 	nominal := time.Duration(0)
 	for i := 0; len(failureAges) > 0 && i < plan.MaxAttempts; i++ {
 		delays := t.Delays(i)
 		if nominal += delays[len(delays)/2]; nominal <= outage {
-			out.retries++
+			pattern.retries++
 			if i >= len(t.Tiers)-1 {
-				out.lastTierRetries++
+				pattern.lastTierRetries++
 			}
 		}
 		next := make(map[time.Duration]bool)
 		for age := range failureAges {
 			for _, wait := range delays {
-				out.lastReturn = max(out.lastReturn, wait)
+				pattern.lastReturn = max(pattern.lastReturn, wait)
 				if age+wait < outage {
 					next[age+wait] = true
 				} else {
-					out.oldest = max(out.oldest, age+wait)
+					pattern.oldest = max(pattern.oldest, age+wait)
 				}
 			}
 		}
 		failureAges = next
 	}
-	out.lastTierRetries = max(1, out.lastTierRetries)
-	return out
+	pattern.lastTierRetries = max(1, pattern.lastTierRetries)
+	return pattern
 }
 
 // longestRetryWait returns the total retry delay of the message that fails most often when there is
@@ -85,11 +85,11 @@ func (pl *planner) planRetries() {
 		pl.planAttemptsForChance()
 		return
 	}
-	t := &pl.planned.Topology
+	topo := &pl.planned.Topology
 	covered := time.Duration(0)
 	attempts := 1
 	for covered < pl.req.Outage+pl.planned.Topology.LongestDelay() && attempts < plan.MaxAttempts {
-		covered += t.Delays(attempts - 1)[0]
+		covered += topo.Delays(attempts - 1)[0]
 		attempts++
 	}
 	attempts = max(attempts, plan.AttemptsFor(pl.req.Rate, pl.planned.Workers.Fail.Transient))
@@ -135,18 +135,18 @@ func maxAge(r *plan.Request) float64 {
 // tierCounts returns every number of the profile's first retry tiers that a plan may keep, in the order in which to try them. It
 // starts with the most whose longest delay fits after the outage. That is only a guess, since a message can fail again.
 func tierCounts(req *plan.Request, p *profile.Profile) (counts []int) {
-	t := p.Topology
-	all := len(p.Topology.Tiers)
+	topo := p.Topology
+	tierCount := len(p.Topology.Tiers)
 	retries := req.Outage > 0 && !p.Workers.Breaker.Enabled || p.Workers.Fail.Transient > 0
-	if !retries || all < 2 || req.SetByUser("topology.tiers") || math.IsInf(maxAge(req), 1) {
-		return []int{all}
+	if !retries || tierCount < 2 || req.SetByUser("topology.tiers") || math.IsInf(maxAge(req), 1) {
+		return []int{tierCount}
 	}
 	if !req.SetByUser("topology.time_scale") {
-		t.TimeScale = 1
+		topo.TimeScale = 1
 	}
 	var tooLong []int
-	for n := all; n > 0; n-- {
-		if t.Tiers = t.Tiers[:n]; req.Outage > 0 && (req.Outage+t.LongestDelay()).Seconds() >= maxAge(req) {
+	for n := tierCount; n > 0; n-- {
+		if topo.Tiers = topo.Tiers[:n]; req.Outage > 0 && (req.Outage+topo.LongestDelay()).Seconds() >= maxAge(req) {
 			tooLong = append(tooLong, n)
 		} else {
 			counts = append(counts, n)
@@ -182,7 +182,7 @@ func (pl *planner) planBatchSize() {
 	}
 	// Up to inbox.batch.lanes batches commit concurrently, so each takes only its share of the
 	// messages.
-	size := min(pl.handlers(), plan.MaximumOf("inbox.batch.size"), int(math.Ceil(pl.capacity()*pl.calibration.Database.Mean().Seconds()/float64(pl.planned.Inbox.Batch.Lanes))))
+	size := min(pl.handlerCount(), plan.MaximumOf("inbox.batch.size"), int(math.Ceil(pl.attemptCapacity()*pl.calibration.Database.Mean().Seconds()/float64(pl.planned.Inbox.Batch.Lanes))))
 	if size > pl.planned.Inbox.Batch.Size { // a higher limit is harmless: a batch takes only what is waiting
 		pl.addSetting("inbox.batch.size", strconv.Itoa(size), "as many messages as arrive during one commit")
 	}
@@ -194,13 +194,13 @@ const tierLoad = 0.8
 // planTierShards raises topology.shards, which splits each retry tier into several queues, if a tier cannot
 // dead-letter messages as fast as handlers fail them.
 func (pl *planner) planTierShards() {
-	t := &pl.planned.Topology
-	if !pl.outageUsesTiers() || t.Strategy != topology.TTLTiers || pl.req.SetByUser("topology.shards") {
+	topo := &pl.planned.Topology
+	if !pl.outageUsesTiers() || topo.Strategy != topology.TTLTiers || pl.req.SetByUser("topology.shards") {
 		return
 	}
 	returns := min(pl.maxFailureRate(), pl.planned.Load.Rate*float64(retryPatternOf(pl.planned, pl.req.Outage).lastTierRetries))
-	if need := min(plan.MaximumOf("topology.shards"), int(math.Ceil(returns/(tierLoad*pl.maxDeadLetterRate()/float64(t.Shards))))); need > t.Shards {
-		t.Shards = need
+	if need := min(plan.MaximumOf("topology.shards"), int(math.Ceil(returns/(tierLoad*pl.maxDeadLetterRate()/float64(topo.Shards))))); need > topo.Shards {
+		topo.Shards = need
 		pl.addSetting("topology.shards", strconv.Itoa(need), format.Rate(returns)+" return from the longest retry tier")
 	}
 }

@@ -10,8 +10,8 @@ import (
 	"spillway/internal/result"
 )
 
-// aggregate sets the forecast to the median, minimum and maximum of each metric over several runs.
-func (f *Forecast) aggregate(runs []*result.Result) error {
+// aggregateRuns sets the forecast to the median, minimum and maximum of each metric over several runs.
+func (f *Forecast) aggregateRuns(runs []*result.Result) error {
 	documents := make([]any, len(runs))
 	for i, r := range runs {
 		data, err := json.Marshal(r)

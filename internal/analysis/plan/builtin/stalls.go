@@ -28,11 +28,11 @@ func (c *Calibration) addStalls(r plan.Run, database sim.Times) error {
 		return nil
 	}
 	waits := longestWaits{}
-	if err := waits.add(r.Result, "acceptance", seconds(r.Result.Latency.Confirm.P50)); err != nil {
+	if err := waits.addLog(r.Result, "acceptance", seconds(r.Result.Latency.Confirm.P50)); err != nil {
 		return err
 	}
 	if !workVaries(r.Profile) && r.Profile.Workers.PoolSize == 0 { // otherwise the longest service time may be long work or a pool wait, not a stall
-		if err := waits.add(r.Result, "service", seconds(meanWorkTime(r.Profile))+database[len(database)/2]); err != nil {
+		if err := waits.addLog(r.Result, "service", seconds(meanWorkTime(r.Profile))+database[len(database)/2]); err != nil {
 			return err
 		}
 	}
@@ -77,8 +77,8 @@ func (c *Calibration) summariseStalls() {
 // longestWaits maps the end of each log interval to its longest wait.
 type longestWaits map[time.Duration]time.Duration
 
-// add records the maximum of each interval of a latency log, minus the typical latency.
-func (w longestWaits) add(r *result.Result, name string, typical time.Duration) error {
+// addLog records the maximum of each interval of a latency log, minus the typical latency.
+func (w longestWaits) addLog(r *result.Result, name string, typical time.Duration) error {
 	f, err := os.Open(latencyLog(r, name))
 	if errors.Is(err, os.ErrNotExist) {
 		return nil

@@ -38,17 +38,17 @@ func systemOf(p *profile.Profile, c *Calibration) (*system, error) {
 			return nil, err
 		}
 	}
-	w := &p.Workers
+	workers := &p.Workers
 	s := &system{}
 	s.Config = sim.Config{
-		Seed: p.Seed, Load: load, Arrivals: p.Load.Arrivals, Warmup: p.Load.Warmup, Backlog: p.Load.Backlog, RateLimit: w.RateLimit, Pool: poolSizeOf(p),
-		Workers: w.Count, Prefetch: w.Prefetch, Concurrency: w.Concurrency, AckBatch: w.AckBatch, AckInterval: w.AckInterval,
+		Seed: p.Seed, Load: load, Arrivals: p.Load.Arrivals, Warmup: p.Load.Warmup, Backlog: p.Load.Backlog, RateLimit: workers.RateLimit, Pool: poolSizeOf(p),
+		Workers: workers.Count, Prefetch: workers.Prefetch, Concurrency: workers.Concurrency, AckBatch: workers.AckBatch, AckInterval: workers.AckInterval,
 		// The broker returns credit once the queue's nodes have replicated the ack, which takes as
 		// long as a confirm.
 		AckRoundTrip: c.Confirm, PublishDelay: c.Confirm, Stalls: c.Stalls,
-		Work: work, WorkSlots: w.Service.Slots, Timeout: w.HandlerTimeout, Database: c.commitTimes(), FailedAttempt: sim.Constant(max(plan.MinCallTime, c.Confirm)),
-		Capacity: c.rateBetweenStalls(p), Fail: settings.Shares(w.Fail),
-		Budget: settings.Budget(&p.Retry, queues.Tiers), Tokens: settings.Tokens(p.Retry.Tokens), Breaker: settings.Breaker(w.Breaker),
+		Work: work, WorkSlots: workers.Service.Slots, Timeout: workers.HandlerTimeout, Database: c.commitTimes(), FailedAttempt: sim.Constant(max(plan.MinCallTime, c.Confirm)),
+		Capacity: c.rateBetweenStalls(p), Fail: settings.Shares(workers.Fail),
+		Budget: settings.Budget(&p.Retry, queues.Tiers), Tokens: settings.Tokens(p.Retry.Tokens), Breaker: settings.Breaker(workers.Breaker),
 		Return: returnModeOf(p.Topology.Strategy), DrainTimeout: p.Drain.Timeout, Step: plan.SamplingInterval, Bin: storm.BinWidth(queues.ShortestTierDelay()),
 	}
 	if p.Topology.DeadLetterStrategy == "at-least-once" {
@@ -117,9 +117,9 @@ func (s *system) addFaults(p *profile.Profile) {
 	}
 }
 
-// events estimates the number of events in a full simulation. Without a breaker, each message of an
+// estimateEvents estimates the number of events in a full simulation. Without a breaker, each message of an
 // outage is retried repeatedly.
-func (s *system) events() float64 {
+func (s *system) estimateEvents() float64 {
 	n := plan.EventsPerMessage * float64(s.Backlog)
 	if s.Load == nil {
 		return n

@@ -143,9 +143,9 @@ func workVaries(p *profile.Profile) bool {
 func slowerWork(p *profile.Profile, by float64) *profile.Profile {
 	out := *p
 	s := &out.Workers.Service
-	s.Mean = scaled(s.Mean, by)
-	s.Min = scaled(s.Min, by)
-	s.Max = scaled(s.Max, by)
+	s.Mean = scaleDuration(s.Mean, by)
+	s.Min = scaleDuration(s.Min, by)
+	s.Max = scaleDuration(s.Max, by)
 	return &out
 }
 
@@ -178,9 +178,9 @@ func databaseDelayOf(p *profile.Profile) time.Duration {
 	return time.Duration(roundTrips(p)) * effectiveDelay(p.Network.DatabaseDelay)
 }
 
-// shifted returns the distribution with by added to every value. by may be negative, but no value
+// shiftTimes returns the distribution with by added to every value. by may be negative, but no value
 // falls below MinCallTime.
-func shifted(t sim.Times, by time.Duration) sim.Times {
+func shiftTimes(t sim.Times, by time.Duration) sim.Times {
 	out := make(sim.Times, len(t))
 	for i, d := range t {
 		out[i] = max(plan.MinCallTime, d+by)
@@ -188,6 +188,6 @@ func shifted(t sim.Times, by time.Duration) sim.Times {
 	return out
 }
 
-func scaled(d time.Duration, by float64) time.Duration { return time.Duration(float64(d) * by) }
+func scaleDuration(d time.Duration, by float64) time.Duration { return time.Duration(float64(d) * by) }
 
 func seconds(x float64) time.Duration { return time.Duration(x * float64(time.Second)) }

@@ -20,13 +20,13 @@ type sizing struct {
 // the pessimistic case or, failing that, at the measured speed.
 func (pl *planner) planWorkers() error {
 	asMeasured := func(w *planner) *planner { return w }
-	reason := fmt.Sprintf("the minimum that meets every objective at no more than %s utilization, even if handlers and servers are %s slower", format.Percent(plan.MaxUtilisation), format.Percent(pl.calibration.margin()))
-	best, found, err := pl.searchSizing((*planner).pessimistic)
+	reason := fmt.Sprintf("the minimum that meets every objective at no more than %s utilization, even if handlers and servers are %s slower", format.Percent(plan.MaxUtilisation), format.Percent(pl.calibration.safetyMargin()))
+	best, found, err := pl.searchSizing((*planner).pessimisticCase)
 	if err == nil && !found {
 		reason = fmt.Sprintf("the minimum that meets every objective at the measured speed and no more than %s utilization", format.Percent(plan.MaxUtilisation))
 		best, found, err = pl.searchSizing(asMeasured)
 		if found {
-			pl.plan.Certainty.Reasons = []string{fmt.Sprintf("there is no margin: an objective is missed if handlers and servers are %s slower", format.Percent(pl.calibration.margin()))}
+			pl.plan.Certainty.Reasons = []string{fmt.Sprintf("there is no margin: an objective is missed if handlers and servers are %s slower", format.Percent(pl.calibration.safetyMargin()))}
 		}
 	}
 	if err != nil {
@@ -35,11 +35,11 @@ func (pl *planner) planWorkers() error {
 	if !found {
 		reason = "more workers do not help"
 	}
-	pl.resize(best)
+	pl.applySizing(best)
 	pl.addWorkerSettings(reason)
 	pl.planBatchSize()
 	pl.planTierShards()
-	pl.forecast, err = predict(pl.planned, pl.calibration, plan.FinalEvents, maxRuns)
+	pl.forecast, err = simulateRuns(pl.planned, pl.calibration, plan.FinalEvents, maxRuns)
 	return err
 }
 
@@ -53,7 +53,7 @@ const maxWorkersFactor = 16
 // of workers.count is not enough.
 func (pl *planner) searchSizing(scenario func(*planner) *planner) (best sizing, found bool, err error) {
 	best = sizing{1, pl.original.Workers.Concurrency, 1}
-	pl.resize(best)
+	pl.applySizing(best)
 	limit := plan.MaximumOf("workers.count")
 	neededHandlers := scenario(pl).initialWorkers() * best.concurrency
 	best.concurrency = max(best.concurrency, min(pl.maxConcurrency(), (neededHandlers+limit-1)/limit))
@@ -65,9 +65,9 @@ func (pl *planner) searchSizing(scenario func(*planner) *planner) (best sizing, 
 			break
 		}
 	}
-	best.prefetchHeadroom = pl.spareCandidates(best.concurrency)[0]
-	pl.resize(best)
-	best.workers = pl.clampWorkers(max(pl.pessimistic().initialWorkers(), pl.original.Workers.Count))
+	best.prefetchHeadroom = pl.headroomCandidates(best.concurrency)[0]
+	pl.applySizing(best)
+	best.workers = pl.clampWorkers(max(pl.pessimisticCase().initialWorkers(), pl.original.Workers.Count))
 	return best, false, nil
 }
 
@@ -87,28 +87,28 @@ func (pl *planner) maxConcurrency() int {
 // searchPrefetch tries each candidate prefetch in order. A later one wins only if it needs fewer
 // workers.
 func (pl *planner) searchPrefetch(scenario func(*planner) *planner, concurrency int) (best sizing, found bool, err error) {
-	for _, spare := range pl.spareCandidates(concurrency) {
-		s := sizing{1, concurrency, spare}
+	for _, headroom := range pl.headroomCandidates(concurrency) {
+		candidate := sizing{1, concurrency, headroom}
 		limit := plan.MaximumOf("workers.count")
 		if found {
 			limit = best.workers - 1
 		}
-		if s.workers, err = pl.searchCount(scenario, s, limit); err != nil {
+		if candidate.workers, err = pl.searchCount(scenario, candidate, limit); err != nil {
 			return best, false, err
 		}
-		if s.workers > 0 {
-			best = s
+		if candidate.workers > 0 {
+			best = candidate
 			found = true
 		}
 	}
 	return best, found, nil
 }
 
-// spareCandidates returns the values of planner.prefetchHeadroom to try, the preferred one first. A larger
+// headroomCandidates returns the values of planner.prefetchHeadroom to try, the preferred one first. A larger
 // prefetch keeps fast handlers busy. With slow handlers it only makes messages wait behind a slow
 // job while other workers are idle.
-func (pl *planner) spareCandidates(concurrency int) []int {
-	pl.resize(sizing{1, concurrency, 0})
+func (pl *planner) headroomCandidates(concurrency int) []int {
+	pl.applySizing(sizing{1, concurrency, 0})
 	switch {
 	case pl.req.SetByUser("workers.prefetch"):
 		return []int{0}
@@ -121,16 +121,16 @@ func (pl *planner) spareCandidates(concurrency int) []int {
 
 // searchCount returns the minimum sufficient number of workers up to limit, or 0 if there is none.
 // It doubles the count and then bisects.
-func (pl *planner) searchCount(scenario func(*planner) *planner, s sizing, limit int) (n int, err error) {
+func (pl *planner) searchCount(scenario func(*planner) *planner, candidate sizing, limit int) (n int, err error) {
 	enough := func(workers int) bool {
 		var misses []string
-		if s.workers = workers; err == nil {
-			pl.resize(s)
+		if candidate.workers = workers; err == nil {
+			pl.applySizing(candidate)
 			misses, err = scenario(pl).simulateMisses()
 		}
 		return err == nil && len(misses) == 0
 	}
-	pl.resize(s)
+	pl.applySizing(candidate)
 	start := pl.clampWorkers(scenario(pl).initialWorkers())
 	limit = min(limit, pl.clampWorkers(maxWorkersFactor*start))
 	tooFew := start - 1
@@ -200,34 +200,34 @@ func (pl *planner) simulateMisses() ([]string, error) {
 	}
 	f, err := Simulate(pl.planned, pl.calibration, 0, plan.SearchEvents)
 	if err == nil && f.Outcome.Events < fewEvents && len(pl.req.SLOs) > 0 {
-		f, err = predict(pl.planned, pl.calibration, plan.SearchEvents, minRuns)
+		f, err = simulateRuns(pl.planned, pl.calibration, plan.SearchEvents, minRuns)
 	}
 	if err != nil {
 		return nil, err
 	}
-	return pl.misses(f), nil
+	return pl.findMisses(f), nil
 }
 
-// resize applies a sizing and derives prefetch, ack batch and pool size from it.
-func (pl *planner) resize(s sizing) {
-	p := &pl.planned.Workers
+// applySizing applies a sizing and derives prefetch, ack batch and pool size from it.
+func (pl *planner) applySizing(size sizing) {
+	workers := &pl.planned.Workers
 	original := &pl.original.Workers
-	p.Count = s.workers
-	p.Concurrency = s.concurrency
-	pl.prefetchHeadroom = s.prefetchHeadroom
+	workers.Count = size.workers
+	workers.Concurrency = size.concurrency
+	pl.prefetchHeadroom = size.prefetchHeadroom
 	if !pl.req.SetByUser("workers.prefetch") {
 		// The buffer must cover the messages that a worker finishes while an ack is batched and in
 		// transit.
-		inFlight := float64(p.Concurrency) / pl.handlerSeconds() * (pl.calibration.Confirm + p.AckInterval).Seconds()
-		p.Prefetch = min(plan.MaximumOf("workers.prefetch"), p.Concurrency+int(math.Ceil(float64(s.prefetchHeadroom)*inFlight)))
+		inFlight := float64(workers.Concurrency) / pl.handlerSeconds() * (pl.calibration.Confirm + workers.AckInterval).Seconds()
+		workers.Prefetch = min(plan.MaximumOf("workers.prefetch"), workers.Concurrency+int(math.Ceil(float64(size.prefetchHeadroom)*inFlight)))
 		if pl.req.SetByUser("workers.ack_batch") {
-			p.Prefetch = max(p.Prefetch, original.AckBatch)
+			workers.Prefetch = max(workers.Prefetch, original.AckBatch)
 		}
 	}
-	p.AckBatch = min(original.AckBatch, p.Prefetch)
-	p.PoolSize = original.PoolSize
-	if free := pl.calibration.freeConnections(); p.PoolSize == 0 && free > 0 && pl.connections() > free && !pl.req.SetByUser("workers.pool_size") {
-		p.PoolSize = max(1, min(free/pl.req.Queues, pl.poolNeeded())/max(1, p.Processes))
+	workers.AckBatch = min(original.AckBatch, workers.Prefetch)
+	workers.PoolSize = original.PoolSize
+	if free := pl.calibration.freeConnections(); workers.PoolSize == 0 && free > 0 && pl.databaseConnections() > free && !pl.req.SetByUser("workers.pool_size") {
+		workers.PoolSize = max(1, min(free/pl.req.Queues, pl.poolNeeded())/max(1, workers.Processes))
 	}
 	if pl.req.Backlog > 0 {
 		pl.fitBacklog()
@@ -238,12 +238,12 @@ func (pl *planner) resize(s sizing) {
 // busy, plus an allowance for bursts.
 func (pl *planner) poolNeeded() int {
 	const bursts = 8
-	return bursts + int(math.Ceil(2*float64(pl.handlers())*pl.calibration.Database.Mean().Seconds()/pl.handlerSeconds()))
+	return bursts + int(math.Ceil(2*float64(pl.handlerCount())*pl.calibration.Database.Mean().Seconds()/pl.handlerSeconds()))
 }
 
 // addWorkerSettings adds the workers' settings to the plan.
 func (pl *planner) addWorkerSettings(reason string) {
-	p := &pl.planned.Workers
+	workers := &pl.planned.Workers
 	original := &pl.original.Workers
 	add := func(path string, value int, reason string) {
 		if pl.req.SetByUser(path) {
@@ -251,30 +251,30 @@ func (pl *planner) addWorkerSettings(reason string) {
 		}
 		pl.addSetting(path, strconv.Itoa(value), reason)
 	}
-	if pl.req.Backlog > 0 && pl.req.Within == 0 && p.Count == original.Count {
+	if pl.req.Backlog > 0 && pl.req.Within == 0 && workers.Count == original.Count {
 		reason = "as measured; use --within to size the workers for a drain time"
 	}
 	if pl.totalQueues() > 1 {
 		reason = "for each work queue: " + reason
 	}
-	add("workers.count", p.Count, reason)
-	if p.Concurrency == original.Concurrency {
-		add("workers.concurrency", p.Concurrency, "handlers per worker, as in the input runs")
+	add("workers.count", workers.Count, reason)
+	if workers.Concurrency == original.Concurrency {
+		add("workers.concurrency", workers.Concurrency, "handlers per worker, as in the input runs")
 	} else {
-		add("workers.concurrency", p.Concurrency, fmt.Sprintf("raised from %d, since a profile has at most %d workers", original.Concurrency, plan.MaximumOf("workers.count")))
+		add("workers.concurrency", workers.Concurrency, fmt.Sprintf("raised from %d, since a profile has at most %d workers", original.Concurrency, plan.MaximumOf("workers.count")))
 	}
 	if pl.prefetchHeadroom == 0 {
-		add("workers.prefetch", p.Prefetch, "one message per handler, so that none waits behind a slow one")
+		add("workers.prefetch", workers.Prefetch, "one message per handler, so that none waits behind a slow one")
 	} else {
-		add("workers.prefetch", p.Prefetch, "one message per handler, plus enough to cover an ack's round trip")
+		add("workers.prefetch", workers.Prefetch, "one message per handler, plus enough to cover an ack's round trip")
 	}
-	if p.AckBatch != original.AckBatch || pl.calibration.measuredProfile != nil && p.AckBatch < pl.calibration.measuredProfile.Workers.AckBatch {
-		add("workers.ack_batch", p.AckBatch, "must not exceed the prefetch")
+	if workers.AckBatch != original.AckBatch || pl.calibration.measuredProfile != nil && workers.AckBatch < pl.calibration.measuredProfile.Workers.AckBatch {
+		add("workers.ack_batch", workers.AckBatch, "must not exceed the prefetch")
 	}
-	if p.PoolSize != original.PoolSize {
-		add("workers.pool_size", p.PoolSize, fmt.Sprintf("one connection per handler would exceed max_connections=%d", pl.calibration.maxConnections))
+	if workers.PoolSize != original.PoolSize {
+		add("workers.pool_size", workers.PoolSize, fmt.Sprintf("one connection per handler would exceed max_connections=%d", pl.calibration.maxConnections))
 	}
-	if limit := original.Scale.Max; limit > 0 && limit < p.Count && !pl.req.SetByUser("workers.scale.most") {
-		add("workers.scale.most", p.Count, "must not be below workers.count")
+	if limit := original.Scale.Max; limit > 0 && limit < workers.Count && !pl.req.SetByUser("workers.scale.most") {
+		add("workers.scale.most", workers.Count, "must not be below workers.count")
 	}
 }

@@ -64,24 +64,24 @@ func (s Station) Wait() float64 {
 	if rho >= 1 {
 		return math.Inf(1)
 	}
-	if s.Arrivals == 0 || s.variation() == 0 {
+	if s.Arrivals == 0 || s.totalVariation() == 0 {
 		return 0
 	}
-	return ErlangC(s.Handlers, s.Arrivals*s.Service) / (s.Capacity() - s.Arrivals) * s.variation() / 2 * s.regularity(rho)
+	return ErlangC(s.Handlers, s.Arrivals*s.Service) / (s.Capacity() - s.Arrivals) * s.totalVariation() / 2 * s.regularityFactor(rho)
 }
 
 // Capacity returns the handlers' maximum throughput in messages per second.
 func (s Station) Capacity() float64 { return float64(s.Handlers) / s.Service }
 
-func (s Station) variation() float64 { return s.ArrivalVariation + s.ServiceVariation }
+func (s Station) totalVariation() float64 { return s.ArrivalVariation + s.ServiceVariation }
 
-// regularity returns the correction factor g in the formula of Wait.
-func (s Station) regularity(rho float64) float64 {
+// regularityFactor returns the correction factor g in the formula of Wait.
+func (s Station) regularityFactor(rho float64) float64 {
 	if s.ArrivalVariation >= 1 {
 		return 1
 	}
 	even := 1 - s.ArrivalVariation
-	return math.Exp(-2 * (1 - rho) * even * even / (3 * rho * s.variation()))
+	return math.Exp(-2 * (1 - rho) * even * even / (3 * rho * s.totalVariation()))
 }
 
 // WaitQuantile returns the q-quantile of the waiting time, in seconds.

@@ -60,8 +60,8 @@ func FitUSL(points []Point) (USL, error) {
 	best := USL{}
 	minResidual := math.Inf(1)
 	for _, free := range [][3]bool{{true, true, true}, {true, true, false}, {true, false, true}, {true, false, false}} {
-		u := refine(points, free)
-		if residual := u.residual(points); u.Contention >= 0 && u.Coherence >= 0 && residual < minResidual*(1-minImprovement) {
+		u := fitParameters(points, free)
+		if residual := u.squaredError(points); u.Contention >= 0 && u.Coherence >= 0 && residual < minResidual*(1-minImprovement) {
 			best = u
 			minResidual = residual
 		}
@@ -77,8 +77,8 @@ const (
 	maxDamping     = 1e12  // steps are negligible beyond it
 )
 
-// residual returns the residual sum of squares.
-func (u USL) residual(points []Point) float64 {
+// squaredError returns the residual sum of squares.
+func (u USL) squaredError(points []Point) float64 {
 	sum := 0.0
 	for _, p := range points {
 		deviation := p.Throughput - u.Throughput(p.Concurrency)
@@ -87,20 +87,20 @@ func (u USL) residual(points []Point) float64 {
 	return sum
 }
 
-// refine fits the law by Levenberg-Marquardt iteration. free selects which of γ, α and β are
+// fitParameters fits the law by Levenberg-Marquardt iteration. free selects which of γ, α and β are
 // fitted; the others stay 0.
-func refine(points []Point, free [3]bool) USL {
+func fitParameters(points []Point, free [3]bool) USL {
 	u := USL{Single: initialGuess(points)}
-	minResidual := u.residual(points)
+	minResidual := u.squaredError(points)
 	damp := initialDamping
 	for range maxIterations {
 		matrix, gradient := u.normalEquations(points, free)
 		for i := range matrix {
 			matrix[i][i] *= 1 + damp
 		}
-		step := solve(matrix, gradient)
+		step := solveLinearSystem(matrix, gradient)
 		next := USL{u.Single + step[0], u.Contention + step[1], u.Coherence + step[2]}
-		residual := next.residual(points)
+		residual := next.squaredError(points)
 		if !(residual < minResidual) {
 			if damp *= 10; damp > maxDamping {
 				break
@@ -155,8 +155,8 @@ func (u USL) normalEquations(points []Point, free [3]bool) (matrix [3][3]float64
 	return matrix, gradient
 }
 
-// solve solves three linear equations by Cramer's rule. It returns zeros if the matrix is singular.
-func solve(m [3][3]float64, right [3]float64) (out [3]float64) {
+// solveLinearSystem solves three linear equations by Cramer's rule. It returns zeros if the matrix is singular.
+func solveLinearSystem(m [3][3]float64, right [3]float64) (out [3]float64) {
 	det := determinant(m)
 	if det == 0 {
 		return out

@@ -116,7 +116,7 @@ func configError(format string, args ...any) error {
 	return fmt.Errorf("%w: "+format, append([]any{ErrConfig}, args...)...)
 }
 
-func (c *Config) check() error {
+func (c *Config) validate() error {
 	switch {
 	case c.Workers < 1 || c.Workers > maxWorkers:
 		return configError("%d workers", c.Workers)

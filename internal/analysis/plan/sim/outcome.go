@@ -95,15 +95,15 @@ func (s *simulation) stepAt(at time.Duration) *Step {
 	return &s.out.Steps[i]
 }
 
-// sample records the levels at every sampling instant up to until.
-func (s *simulation) sample(until time.Duration) {
+// sampleUntil records the levels at every sampling instant up to until.
+func (s *simulation) sampleUntil(until time.Duration) {
 	for s.sampleAt <= until {
 		step := s.stepAt(s.sampleAt - 1)
 		step.At, step.Ready, step.Unacked, step.Waiting = s.sampleAt, int64(s.ready.len()), int64(s.unacked), int64(s.inTiers)
 		if s.ready.len() > 0 {
 			step.WorkAge = s.sampleAt - s.ready.first().at
 		}
-		due, ok := s.unsettled.oldest()
+		due, ok := s.unsettled.oldestDueTime()
 		if !ok {
 			due = s.nextDue // the next message may be due but not yet queued
 		}

@@ -5,11 +5,11 @@ import "time"
 // pool is the handlers' database connection pool. Waiters are served in FIFO order.
 type pool struct {
 	free    int
-	waiting ring[request]
+	waiting ring[connectionRequest]
 }
 
-// request is a handler that waits for a connection.
-type request struct {
+// connectionRequest is a handler that waits for a connection.
+type connectionRequest struct {
 	since time.Duration
 	slot  int32
 }
@@ -17,11 +17,11 @@ type request struct {
 // acquireConnection starts a handler's transaction, or queues it if no connection is free.
 func (s *simulation) acquireConnection(slotIndex int32) {
 	if s.pool.free == 0 {
-		s.pool.waiting.push(request{s.now, slotIndex})
+		s.pool.waiting.push(connectionRequest{s.now, slotIndex})
 		return
 	}
 	s.pool.free--
-	s.transact(request{s.now, slotIndex})
+	s.startTransaction(connectionRequest{s.now, slotIndex})
 }
 
 // releaseConnection hands a connection to the next handler that waits.
@@ -30,12 +30,12 @@ func (s *simulation) releaseConnection() {
 		s.pool.free++
 		return
 	}
-	s.transact(s.pool.waiting.pop())
+	s.startTransaction(s.pool.waiting.pop())
 }
 
-func (s *simulation) transact(r request) {
+func (s *simulation) startTransaction(r connectionRequest) {
 	s.slots[r.slot].pooled = true
-	end := s.now + s.commit(s.now)
+	end := s.now + s.simulateCommit(s.now)
 	s.busyTime += end - r.since
 	s.events.add(event{end, tagOf(handlerEnds, int(r.slot), 0)})
 }

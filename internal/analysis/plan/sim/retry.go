@@ -17,8 +17,8 @@ type gate struct {
 	lastWorker int32            // index of the worker that was admitted last
 }
 
-// allow asks the breaker for permission to start one handler.
-func (s *simulation) allow() (breaker.Ticket, bool) {
+// askBreaker asks the breaker for permission to start one handler.
+func (s *simulation) askBreaker() (breaker.Ticket, bool) {
 	if s.gate.breaker == nil {
 		return breaker.Ticket{}, true
 	}
@@ -55,8 +55,8 @@ func (s *simulation) reportToBreaker(t breaker.Ticket, class retry.Class) {
 // noFailure is the class of a successful attempt.
 const noFailure retry.Class = 0
 
-// class returns the failure class of the attempt. down specifies whether the database is down now.
-func (s *slot) class(down bool) retry.Class {
+// failureClass returns the failure class of the attempt. down specifies whether the database is down now.
+func (s *slot) failureClass(down bool) retry.Class {
 	switch {
 	case !s.databaseDown && !down && (s.result == service.None || s.result == service.Refused):
 		return noFailure
@@ -69,45 +69,45 @@ func (s *slot) class(down bool) retry.Class {
 	}
 }
 
-// fail applies the retry budget to a failed attempt. It reports whether the handler stays busy,
+// retryOrPark applies the retry budget to a failed attempt. It reports whether the handler stays busy,
 // sleeping for the retry delay.
-func (s *simulation) fail(slotIndex int32, h *slot, class retry.Class) (sleeps bool) {
-	seq := h.seq()
-	attempt := h.attempt()
-	d := s.config.Budget.Decide(retry.Failure{
-		Class: class, Attempt: attempt, Born: s.unsettled.due(h.message), Now: s.now, Spread: retry.Spread("", seq, attempt, s.jitterSeed),
+func (s *simulation) retryOrPark(slotIndex int32, handler *slot, class retry.Class) (sleeps bool) {
+	seq := handler.seq()
+	attempt := handler.attempt()
+	decision := s.config.Budget.Decide(retry.Failure{
+		Class: class, Attempt: attempt, Born: s.unsettled.dueTime(handler.message), Now: s.now, Spread: retry.Spread("", seq, attempt, s.jitterSeed),
 	})
-	if !d.Park && !s.tokens.Spend(s.now) {
-		d = s.config.Budget.Over(d, s.config.Tokens)
+	if !decision.Park && !s.tokens.Spend(s.now) {
+		decision = s.config.Budget.Over(decision, s.config.Tokens)
 	}
-	if d.Park {
-		s.out.Parked[d.Reason]++
-		s.unsettled.settle(h.message)
+	if decision.Park {
+		s.out.Parked[decision.Reason]++
+		s.unsettled.settle(handler.message)
 		return false
 	}
 	s.out.Retries++
-	h.message++ // increments the attempt number
+	handler.message++ // increments the attempt number
 	if !s.config.ReturnsAtDelivery {
-		s.out.Returned.increment((s.now + d.Delay) / s.out.Bin)
+		s.out.Returned.increment((s.now + decision.Delay) / s.out.Bin)
 	}
 	switch s.config.Return {
 	case AfterSleep:
-		s.busyTime += d.Delay
-		s.events.add(event{s.now + d.Delay, tagOf(sleeperWakes, int(slotIndex), 0)})
+		s.busyTime += decision.Delay
+		s.events.add(event{s.now + decision.Delay, tagOf(sleeperWakes, int(slotIndex), 0)})
 		return true
 	case Immediately:
-		s.ready.pushFirst(queued{s.now, h.message})
+		s.ready.pushFirst(queued{s.now, handler.message})
 	default:
-		s.enqueueRetry(h.message, d)
+		s.enqueueRetry(handler.message, decision)
 	}
 	return false
 }
 
-// wake ends a handler's sleep and requeues its message at the head of the work queue.
-func (s *simulation) wake(slotIndex int32) {
+// endRetrySleep ends a handler's sleep and requeues its message at the head of the work queue.
+func (s *simulation) endRetrySleep(slotIndex int32) {
 	s.ready.pushFirst(queued{s.now, s.slots[slotIndex].message})
 	s.freeSlot(slotIndex)
-	s.deliver()
+	s.deliverReady()
 }
 
 // route identifies a tier queue.
@@ -125,8 +125,8 @@ type tier struct {
 }
 
 // enqueueRetry puts a message into its tier.
-func (s *simulation) enqueueRetry(m message, d retry.Decision) {
-	to := route{d.Key, d.Delay}
+func (s *simulation) enqueueRetry(m message, decision retry.Decision) {
+	to := route{decision.Key, decision.Delay}
 	if s.config.Return == BySharedQueue {
 		to = route{}
 	}
@@ -137,7 +137,7 @@ func (s *simulation) enqueueRetry(m message, d retry.Decision) {
 		s.tiers = append(s.tiers, tier{})
 	}
 	t := &s.tiers[tierIndex]
-	t.messages.push(queued{s.now + d.Delay, m})
+	t.messages.push(queued{s.now + decision.Delay, m})
 	s.inTiers++
 	if t.messages.len() == 1 {
 		s.scheduleExpiry(tierIndex)
@@ -150,8 +150,8 @@ func (s *simulation) scheduleExpiry(tierIndex int32) {
 	s.events.add(event{max(t.messages.first().at, t.freeAt), tagOf(tierExpires, int(tierIndex), 0)})
 }
 
-// expire moves the message at the head of a tier back to the work queue.
-func (s *simulation) expire(tierIndex int32) {
+// expireTierHead moves the message at the head of a tier back to the work queue.
+func (s *simulation) expireTierHead(tierIndex int32) {
 	t := &s.tiers[tierIndex]
 	m := t.messages.pop().message
 	s.inTiers--
@@ -162,5 +162,5 @@ func (s *simulation) expire(tierIndex int32) {
 		s.scheduleExpiry(tierIndex)
 	}
 	s.ready.push(queued{s.now, m})
-	s.deliver()
+	s.deliverReady()
 }

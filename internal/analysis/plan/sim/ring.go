@@ -79,36 +79,38 @@ type unsettledMessages struct {
 const settled = time.Duration(-1)
 
 // add registers the next message, and returns it at its first attempt.
-func (o *unsettledMessages) add(due time.Duration) message {
-	if o.next-o.first == int64(len(o.dues)) {
-		o.grow()
+func (u *unsettledMessages) add(due time.Duration) message {
+	if u.next-u.first == int64(len(u.dues)) {
+		u.grow()
 	}
-	o.dues[o.next&int64(len(o.dues)-1)] = due
-	o.next++
-	return message((o.next-1)<<attemptBits | 1)
+	u.dues[u.next&int64(len(u.dues)-1)] = due
+	u.next++
+	return message((u.next-1)<<attemptBits | 1)
 }
 
-func (o *unsettledMessages) grow() {
-	dues := make([]time.Duration, max(minRing, 2*len(o.dues)))
-	for seq := o.first; seq < o.next; seq++ {
-		dues[seq&int64(len(dues)-1)] = o.dues[seq&int64(len(o.dues)-1)]
+func (u *unsettledMessages) grow() {
+	dues := make([]time.Duration, max(minRing, 2*len(u.dues)))
+	for seq := u.first; seq < u.next; seq++ {
+		dues[seq&int64(len(dues)-1)] = u.dues[seq&int64(len(u.dues)-1)]
 	}
-	o.dues = dues
+	u.dues = dues
 }
 
-func (o *unsettledMessages) due(m message) time.Duration { return o.dues[m.seq()&int64(len(o.dues)-1)] }
+func (u *unsettledMessages) dueTime(m message) time.Duration {
+	return u.dues[m.seq()&int64(len(u.dues)-1)]
+}
 
-func (o *unsettledMessages) settle(m message) {
-	o.dues[m.seq()&int64(len(o.dues)-1)] = settled
-	for o.first < o.next && o.dues[o.first&int64(len(o.dues)-1)] == settled {
-		o.first++
+func (u *unsettledMessages) settle(m message) {
+	u.dues[m.seq()&int64(len(u.dues)-1)] = settled
+	for u.first < u.next && u.dues[u.first&int64(len(u.dues)-1)] == settled {
+		u.first++
 	}
 }
 
-// oldest returns when the oldest unsettled message was due, and false when all are settled.
-func (o *unsettledMessages) oldest() (time.Duration, bool) {
-	if o.first == o.next {
+// oldestDueTime returns when the oldest unsettled message was due, and false when all are settled.
+func (u *unsettledMessages) oldestDueTime() (time.Duration, bool) {
+	if u.first == u.next {
 		return 0, false
 	}
-	return o.dues[o.first&int64(len(o.dues)-1)], true
+	return u.dues[u.first&int64(len(u.dues)-1)], true
 }

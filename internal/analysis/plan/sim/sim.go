@@ -25,7 +25,7 @@ type simulation struct {
 	nextDue    time.Duration // due time of the next message; the constant never after the last message
 	enqueueAt  time.Duration // when that message reaches the work queue
 	servers    servers
-	events     calendar
+	events     eventHeap
 	rng        *rand.PCG
 	jitterSeed uint64 // seed of retry jitter; a real run derives it from its unique message ids
 
@@ -65,7 +65,7 @@ const rngStream = 0x7669_7274_7561_6c
 // Run simulates a configuration until the last message is settled or Config.DrainTimeout expires.
 // Errors wrap ErrConfig or an error of arrival.FromShape.
 func Run(c Config) (*Outcome, error) {
-	if err := c.check(); err != nil {
+	if err := c.validate(); err != nil {
 		return nil, err
 	}
 	var arrivals arrival.Process
@@ -79,7 +79,7 @@ func Run(c Config) (*Outcome, error) {
 	}
 	s := newSimulation(&c, arrivals)
 	s.run(end)
-	s.finish()
+	s.computeTotals()
 	return s.out, nil
 }
 
@@ -112,8 +112,8 @@ func newSimulation(c *Config, arrivals arrival.Process) *simulation {
 		s.ready.push(queued{0, s.unsettled.add(0)})
 	}
 	s.out.Offered = c.Backlog
-	s.deliver()
-	s.nextArrival()
+	s.deliverReady()
+	s.scheduleNextArrival()
 	return s
 }
 
@@ -128,19 +128,19 @@ func (s *simulation) run(end time.Duration) {
 			return
 		}
 		if at >= s.sampleAt {
-			s.sample(at)
+			s.sampleUntil(at)
 		}
 		s.now = at
 		s.out.Events++
 		if at == s.enqueueAt {
-			s.arrive()
+			s.enqueueArrival()
 			continue
 		}
-		s.dispatch(s.events.pop())
+		s.handleEvent(s.events.pop())
 	}
 }
 
-func (s *simulation) dispatch(e event) {
+func (s *simulation) handleEvent(e event) {
 	switch e.kind() {
 	case handlerEnds:
 		s.endHandler(int32(e.target()))
@@ -149,18 +149,18 @@ func (s *simulation) dispatch(e event) {
 	case acksDue:
 		s.onAckTimer(int32(e.target()))
 	case tierExpires:
-		s.expire(int32(e.target()))
+		s.expireTierHead(int32(e.target()))
 	case gateOpens:
 		s.gate.armed = false
 		s.startAll()
 	case sleeperWakes:
-		s.wake(int32(e.target()))
+		s.endRetrySleep(int32(e.target()))
 	case workEnds:
 		s.acquireConnection(int32(e.target()))
 	}
 }
 
-func (s *simulation) nextArrival() {
+func (s *simulation) scheduleNextArrival() {
 	s.nextDue = never
 	s.enqueueAt = never
 	if s.arrivals == nil {
@@ -171,13 +171,13 @@ func (s *simulation) nextArrival() {
 	}
 }
 
-func (s *simulation) arrive() {
+func (s *simulation) enqueueArrival() {
 	s.out.Offered++
 	s.stepAt(s.nextDue).Arrived++
 	s.out.Arrived.increment(s.nextDue / s.out.Bin)
 	s.ready.push(queued{s.now, s.unsettled.add(s.nextDue)})
-	s.nextArrival()
-	s.deliver()
+	s.scheduleNextArrival()
+	s.deliverReady()
 }
 
 // activeOutage returns the current outage, or nil.
@@ -201,9 +201,9 @@ func (s *simulation) databaseDown() bool {
 	return o != nil && o.Fail == service.Shares{} && !o.Blocks
 }
 
-// finish computes the totals of the outcome.
-func (s *simulation) finish() {
-	s.sample(s.now + s.config.Step)
+// computeTotals computes the totals of the outcome.
+func (s *simulation) computeTotals() {
+	s.sampleUntil(s.now + s.config.Step)
 	o := s.out
 	o.End = s.now
 	o.Left = o.Offered - o.Applied - o.Refused - o.TotalParked()

@@ -16,21 +16,21 @@ import (
 // the size: a few handlers queue at a load at which many do not, so short waits are overestimated.
 // At least one handler is kept, and Outcome.Slices reports the actual divisor.
 func RunSlice(c Config, n float64) (*Outcome, error) {
-	if err := c.check(); err != nil {
+	if err := c.validate(); err != nil {
 		return nil, err
 	}
-	parts := c.divide(n)
+	parts := c.scaleDown(n)
 	o, err := Run(c)
 	if err != nil {
 		return nil, err
 	}
-	o.multiply(parts)
+	o.scaleUp(parts)
 	return o, nil
 }
 
-// divide reduces c to one of about n equal slices and returns the actual divisor, which differs
+// scaleDown reduces c to one of about n equal slices and returns the actual divisor, which differs
 // from n because workers and handlers are integers.
-func (c *Config) divide(n float64) (parts float64) {
+func (c *Config) scaleDown(n float64) (parts float64) {
 	if n <= 1 {
 		return 1
 	}
@@ -80,9 +80,9 @@ func (s scaledShape) Rate(at time.Duration) float64     { return s.Shape.Rate(at
 func (s scaledShape) Integral(to time.Duration) float64 { return s.Shape.Integral(to) / s.by }
 func (s scaledShape) Invert(n float64) time.Duration    { return s.Shape.Invert(n * s.by) }
 
-// multiply scales the outcome of a slice to the full system. Events and the histogram are not
+// scaleUp scales the outcome of a slice to the full system. Events and the histogram are not
 // scaled.
-func (o *Outcome) multiply(parts float64) {
+func (o *Outcome) scaleUp(parts float64) {
 	o.Slices = parts
 	scale := func(counts ...*int64) {
 		for _, n := range counts {

@@ -37,13 +37,13 @@ type stall struct{ from, until time.Duration }
 func newServers(c *Stalls, rng *rand.PCG) servers {
 	s := servers{settings: c, rng: rng, nextStallAt: never}
 	if len(c.Lengths) > 0 {
-		s.nextStallAt = s.gap()
+		s.nextStallAt = s.drawGap()
 	}
 	return s
 }
 
-// gap draws an exponentially distributed time between two stalls.
-func (s *servers) gap() time.Duration {
+// drawGap draws an exponentially distributed time between two stalls.
+func (s *servers) drawGap() time.Duration {
 	return 1 + time.Duration(rand.New(s.rng).ExpFloat64()*float64(s.settings.Between))
 }
 
@@ -56,7 +56,7 @@ func (s *servers) readyAt(now, at time.Duration) time.Duration {
 	for s.nextStallAt <= at {
 		until := s.nextStallAt + s.settings.Lengths.draw(s.rng)
 		s.stalls = append(s.stalls, stall{s.nextStallAt, until})
-		s.nextStallAt = until + s.gap()
+		s.nextStallAt = until + s.drawGap()
 	}
 	for _, pause := range s.stalls {
 		if pause.from <= at && at < pause.until {

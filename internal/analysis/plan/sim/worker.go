@@ -28,8 +28,8 @@ type slot struct {
 	ticket       breaker.Ticket
 }
 
-// deliver distributes messages round-robin among the workers with credit, as RabbitMQ does.
-func (s *simulation) deliver() {
+// deliverReady distributes messages round-robin among the workers with credit, as RabbitMQ does.
+func (s *simulation) deliverReady() {
 	for s.ready.len() > 0 && s.roundRobin.len() > 0 {
 		i := s.roundRobin.pop()
 		w := &s.workers[i]
@@ -56,7 +56,7 @@ func (s *simulation) deliver() {
 func (s *simulation) startBuffered(workerIndex int32) {
 	w := &s.workers[workerIndex]
 	for w.busy < int32(s.config.Concurrency) && w.buffered.len() > 0 {
-		ticket, ok := s.allow()
+		ticket, ok := s.askBreaker()
 		if !ok {
 			return
 		}
@@ -83,17 +83,17 @@ func (s *simulation) startHandler(workerIndex int32, m message, ticket breaker.T
 	}
 	slotIndex := s.freeSlots[len(s.freeSlots)-1]
 	s.freeSlots = s.freeSlots[:len(s.freeSlots)-1]
-	h := &s.slots[slotIndex]
-	*h = slot{message: m, worker: workerIndex, databaseDown: s.databaseDown(), ticket: ticket, result: service.Draw(s.failureShares(), s.config.Seed, m.seq(), m.attempt())}
-	end := s.work(h, s.rateLimitedStart())
+	handler := &s.slots[slotIndex]
+	*handler = slot{message: m, worker: workerIndex, databaseDown: s.databaseDown(), ticket: ticket, result: service.Draw(s.failureShares(), s.config.Seed, m.seq(), m.attempt())}
+	end := s.simulateWork(handler, s.rateLimitedStart())
 	next := handlerEnds
 	switch {
-	case h.class(false) != noFailure:
+	case handler.failureClass(false) != noFailure:
 		end += s.config.FailedAttempt.draw(s.rng)
 	case s.config.Pool > 0:
 		next = workEnds
 	default:
-		end += s.commit(end)
+		end += s.simulateCommit(end)
 	}
 	if s.speed > 0 {
 		end = s.now + time.Duration(float64(end-s.now)/s.speed)
@@ -125,22 +125,22 @@ func (s *simulation) failureShares() service.Shares {
 	return s.config.Fail
 }
 
-// work returns when a handler's own work ends. A handler that times out has failed.
-func (s *simulation) work(h *slot, start time.Duration) time.Duration {
+// simulateWork returns when a handler's own work ends. A handler that times out has failed.
+func (s *simulation) simulateWork(handler *slot, start time.Duration) time.Duration {
 	d := time.Duration(0)
 	if !s.config.Work.IsZero() {
-		d = s.workSlots.Call(start, s.config.Work.Draw(h.seq(), h.attempt()))
+		d = s.workSlots.Call(start, s.config.Work.Draw(handler.seq(), handler.attempt()))
 	}
 	if s.config.Timeout > 0 && d > s.config.Timeout {
 		d = s.config.Timeout
-		h.result = service.Transient
+		handler.result = service.Transient
 	}
 	return start + d
 }
 
-// commit draws the database time of a request made at the given time, including any stall. If
+// simulateCommit draws the database time of a request made at the given time, including any stall. If
 // Config.Capacity is set, commits also wait their turn, commitGap apart.
-func (s *simulation) commit(at time.Duration) time.Duration {
+func (s *simulation) simulateCommit(at time.Duration) time.Duration {
 	d := s.config.Database.draw(s.rng) + s.servers.readyAt(s.now, at) - at
 	if s.commitGap == 0 {
 		return d
@@ -152,20 +152,20 @@ func (s *simulation) commit(at time.Duration) time.Duration {
 
 // endHandler processes the result of a handler.
 func (s *simulation) endHandler(slotIndex int32) {
-	h := &s.slots[slotIndex]
-	if h.pooled {
+	handler := &s.slots[slotIndex]
+	if handler.pooled {
 		s.releaseConnection()
 	}
-	class := h.class(s.databaseDown())
-	s.reportToBreaker(h.ticket, class)
+	class := handler.failureClass(s.databaseDown())
+	s.reportToBreaker(handler.ticket, class)
 	defer s.watchBacklog()
 	if class == noFailure {
-		s.apply(h)
-	} else if s.fail(slotIndex, h, class) {
+		s.settleApplied(handler)
+	} else if s.retryOrPark(slotIndex, handler, class) {
 		return
 	}
 	s.freeSlot(slotIndex)
-	s.deliver() // the message may have been requeued immediately
+	s.deliverReady() // the message may have been requeued immediately
 }
 
 // caughtUpWithin is how many messages the work queue may hold and still count as caught up, in
@@ -188,19 +188,19 @@ func (s *simulation) watchBacklog() {
 	}
 }
 
-// apply settles a message whose effect, or refusal, is in the database.
-func (s *simulation) apply(h *slot) {
-	if h.result == service.Refused {
+// settleApplied settles a message whose effect, or refusal, is in the database.
+func (s *simulation) settleApplied(handler *slot) {
+	if handler.result == service.Refused {
 		s.out.Refused++
 	} else {
 		s.out.Applied++
 	}
 	s.stepAt(s.now).Applied++
-	if due := s.unsettled.due(h.message); due >= s.config.Warmup {
+	if due := s.unsettled.dueTime(handler.message); due >= s.config.Warmup {
 		_ = s.out.Sojourn.RecordValue(int64(s.now - due)) // out-of-range values are dropped
 		s.out.LongestSojourn = max(s.out.LongestSojourn, s.now-due)
 	}
-	s.unsettled.settle(h.message)
+	s.unsettled.settle(handler.message)
 }
 
 // freeSlot frees a handler's slot, acks its message and starts the worker's next one.
@@ -249,5 +249,5 @@ func (s *simulation) giveCredit(workerIndex, n int32) {
 		w.inRoundRobin = true
 		s.roundRobin.push(workerIndex)
 	}
-	s.deliver()
+	s.deliverReady()
 }

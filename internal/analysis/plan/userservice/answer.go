@@ -17,14 +17,14 @@ import (
 type Answer struct {
 	*plan.Plan
 
-	req          plan.Request
-	model        *Model
-	chosen       Prediction // for the recommended settings, in an outage or in varying traffic
-	plannedCount int        // the recommended service.count; 0 if there is none
-	extrapolated bool       // plannedCount is more than any run had
-	wantedCount  int        // a service.count whose run would improve the plan; 0 if there is none
-	doubt        string     // why the plan is undecided, if nothing misses
-	lastingDoubt string     // the same, for a reason that no verification can remove
+	req              plan.Request
+	model            *Model
+	chosenPrediction Prediction // for the recommended settings, in an outage or in varying traffic
+	plannedCount     int        // the recommended service.count; 0 if there is none
+	extrapolated     bool       // plannedCount is more than any run had
+	countToMeasure   int        // a service.count whose run would improve the plan; 0 if there is none
+	doubt            string     // why the plan is undecided, if nothing misses
+	lastingDoubt     string     // the same, for a reason that no verification can remove
 }
 
 // maxInstances bounds the fleet that a plan considers.
@@ -53,7 +53,7 @@ func Build(req plan.Request, p *profile.Profile, runs []plan.Run) (*Answer, erro
 	if err != nil {
 		return nil, err
 	}
-	a.conclude()
+	a.decideVerdict()
 	return a, nil
 }
 
@@ -76,8 +76,8 @@ func newAnswer(req plan.Request, m *Model) *Answer {
 	return a
 }
 
-// conclude grades the plan, and makes it undecided where it exceeds the runs.
-func (a *Answer) conclude() {
+// decideVerdict grades the plan, and makes it undecided where it exceeds the runs.
+func (a *Answer) decideVerdict() {
 	a.Met = len(a.Settings) > 0 && len(a.Misses) == 0
 	a.addQueueDoubts()
 	a.Certainty.AddCPUCaveat(a.model.runs)
@@ -118,17 +118,17 @@ func (a *Answer) recommendCount(n int, reason string) {
 	a.addSetting(countKey, strconv.Itoa(n), reason)
 }
 
-// extrapolate records that n instances are more than the runs show, and the assumption behind them.
-func (a *Answer) extrapolate(n int) {
-	c := &a.model.curve
-	a.doubt = c.untestedReason()
-	a.extrapolated = c.untested(n)
+// noteExtrapolation records that n instances are more than the runs show, and the assumption behind them.
+func (a *Answer) noteExtrapolation(n int) {
+	curve := &a.model.curve
+	a.doubt = curve.untestedReason()
+	a.extrapolated = curve.isUntested(n)
 	switch {
 	case !a.extrapolated:
-	case c.cpuLimit != "":
-		a.Assumption = fmt.Sprintf("each has CPUs of its own and handles %s, and the servers keep up", format.Rate(c.perInstance(n)))
+	case curve.cpuLimit != "":
+		a.Assumption = fmt.Sprintf("each has CPUs of its own and handles %s, and the servers keep up", format.Rate(curve.busiestInstanceRate(n)))
 	default:
-		a.Assumption = fmt.Sprintf("each beyond the %d that ran adds %s", c.largest().Count, format.Rate(c.extrapolatedGain()))
+		a.Assumption = fmt.Sprintf("each beyond the %d that ran adds %s", curve.largestRow().Count, format.Rate(curve.extrapolatedGain()))
 	}
 }
 
@@ -145,8 +145,8 @@ func (a *Answer) addCapacityCaveats() {
 // addRetryCaveats says what the model assumes about failed attempts.
 func (a *Answer) addRetryCaveats() {
 	m := a.model
-	if r := &m.retries; r.delaysAreMeasured && len(r.current.Delays) > 0 && r.current.Attempts > r.mostSeen+1 {
-		a.Certainty.AddCaveat("no message had more than %d retries in a run, so later ones are taken to have the same delay", r.mostSeen)
+	if r := &m.retries; r.delaysAreMeasured && len(r.current.Delays) > 0 && r.current.Attempts > r.maxRetriesSeen+1 {
+		a.Certainty.AddCaveat("no message had more than %d retries in a run, so later ones are taken to have the same delay", r.maxRetriesSeen)
 	}
 	if !m.attempts.failShareKnown && m.profile.Broker == profile.BrokerRabbitMQ {
 		a.Certainty.AddCaveat("every run had a fault, so it is unknown how often attempts fail without one; the plan assumes never")

@@ -18,7 +18,7 @@ import (
 func (a *Answer) planRetries() error {
 	m := a.model
 	a.addRetryCaveats()
-	if m.attempts.success == 0 || m.outage.behaviour != returnsAfterDelays {
+	if m.attempts.successTime == 0 || m.outage.behaviour != returnsAfterDelays {
 		a.requestOutage(whyRetriesAreUnknown(m))
 		return nil
 	}
@@ -53,9 +53,9 @@ func (a *Answer) planRetries() error {
 // outageScenario returns an outage at the request's rate, for n instances with their current retry settings.
 func outageScenario(m *Model, req *plan.Request, n int, outage time.Duration) Scenario {
 	length := plan.BeforeOutage + (1+plan.LoadAfterFactor)*outage + plan.ExtraLoadTime
-	s := m.scenario(n, plan.ConstantTraffic(req.Rate, length), req.Arrivals)
+	s := m.newScenario(n, plan.ConstantTraffic(req.Rate, length), req.Arrivals)
 	s.Outage = Outage{From: plan.BeforeOutage.Seconds(), For: outage.Seconds()}
-	s.Retries = m.retries.shownToHave()
+	s.Retries = m.retries.currentWithKnownAttempts()
 	return s
 }
 
@@ -69,7 +69,7 @@ type candidate struct {
 // searchCountsAndRetries searches with the fewest instances that meet the objectives throughout. If none
 // do, it returns the best of the first count and the last, which is zero if none keeps up with the rate.
 func searchCountsAndRetries(m *Model, req *plan.Request) (best candidate, err error) {
-	counts := slices.DeleteFunc(countsToTry(m, req), func(n int) bool { return req.Rate > plan.MaxUtilisation*m.curve.capacity(n) })
+	counts := slices.DeleteFunc(countsToTry(m, req), func(n int) bool { return req.Rate > plan.MaxUtilisation*m.curve.capacityOf(n) })
 	if len(counts) == 0 {
 		return best, nil
 	}
@@ -77,12 +77,12 @@ func searchCountsAndRetries(m *Model, req *plan.Request) (best candidate, err er
 	if best, err = search(counts[0]); err != nil || best.grade == metThroughout || len(counts) == 1 {
 		return best, err
 	}
-	most, err := search(slices.Max(counts))
-	if err != nil || most.grade == missedThroughout && best.grade == missedThroughout {
-		return most, err
+	withMostInstances, err := search(slices.Max(counts))
+	if err != nil || withMostInstances.grade == missedThroughout && best.grade == missedThroughout {
+		return withMostInstances, err
 	}
 	for _, n := range counts[1:] {
-		if err != nil || best.grade >= most.grade {
+		if err != nil || best.grade >= withMostInstances.grade {
 			break
 		}
 		best, err = search(n)
@@ -94,7 +94,7 @@ func searchCountsAndRetries(m *Model, req *plan.Request) (best candidate, err er
 func countsToTry(m *Model, req *plan.Request) []int {
 	n := m.profile.Service.Count
 	counts := []int{n}
-	for m.curve.anySaturated() && !req.SetByUser(countKey) && m.curve.capacity(min(maxInstances, 2*n)) > m.curve.capacity(n) {
+	for m.curve.anySaturated() && !req.SetByUser(countKey) && m.curve.capacityOf(min(maxInstances, 2*n)) > m.curve.capacityOf(n) {
 		n = min(maxInstances, 2*n)
 		counts = append(counts, n)
 	}
@@ -104,14 +104,14 @@ func countsToTry(m *Model, req *plan.Request) []int {
 // retriesToTry returns the current settings, and then every alternative that the service can have. If
 // the current delays block each other, it returns single delays, the longest first.
 func retriesToTry(m *Model, req *plan.Request) (settings []Retries) {
-	current := m.retries.shownToHave()
-	lists := alternatives(current.Delays)
+	current := m.retries.currentWithKnownAttempts()
+	lists := alternativeDelays(current.Delays)
 	if m.queues.blocksDelays(current.Delays) {
 		slices.SortStableFunc(lists, func(a, b []time.Duration) int { return cmp.Compare(b[0], a[0]) })
 	} else {
 		settings = append(settings, current)
 	}
-	oneDelay := m.queues.onlyRejects && len(distinct(current.Delays)) == 1
+	oneDelay := m.queues.onlyRejects && len(distinctDelays(current.Delays)) == 1
 	for _, delays := range lists {
 		if len(delays) == 1 || !oneDelay && !m.queues.blocksDelays(delays) {
 			settings = append(settings, withEnoughAttempts(m, req, delays))
@@ -121,19 +121,19 @@ func retriesToTry(m *Model, req *plan.Request) (settings []Retries) {
 }
 
 // searchRetries returns the first of retriesToTry with the best grade in a scenario, or the closest miss.
-func searchRetries(m *Model, req *plan.Request, s Scenario) (best candidate, err error) {
+func searchRetries(m *Model, req *plan.Request, scenario Scenario) (best candidate, err error) {
 	for i, retries := range retriesToTry(m, req) {
-		s.Retries = retries
-		var c candidate
-		if c.Median, err = Predict(m, s); err == nil && nearlyMeets(req, c.Median) {
-			c.Range, err = PredictRange(m, s)
-			c.grade = gradeOf(req, &c.Range)
+		scenario.Retries = retries
+		var tried candidate
+		if tried.Median, err = Predict(m, scenario); err == nil && nearlyMeets(req, tried.Median) {
+			tried.Range, err = PredictRange(m, scenario)
+			tried.grade = gradeOf(req, &tried.Range)
 		}
-		if err != nil || c.grade == metThroughout {
-			return c, err
+		if err != nil || tried.grade == metThroughout {
+			return tried, err
 		}
-		if i == 0 || c.grade > best.grade || best.grade == missedThroughout && isCloser(&c.Median, &best.Median) {
-			best = c
+		if i == 0 || tried.grade > best.grade || best.grade == missedThroughout && isCloser(&tried.Median, &best.Median) {
+			best = tried
 		}
 	}
 	return best, nil
@@ -146,10 +146,10 @@ func withEnoughAttempts(m *Model, req *plan.Request, delays []time.Duration) Ret
 	failShare := m.withBadLuck(Scenario{FailShare: m.attempts.failShare}).FailShare
 	r := Retries{Delays: delays}
 	r.Attempts = r.failuresIn(seconds(slack*req.Outage.Seconds())) + 1
-	for spare := 1; r.Attempts < plan.MaxAttempts && plan.ParkedIn(req.Outage, req.Rate, failShare, spare) >= badLuck; spare++ {
+	for spare := 1; r.Attempts < plan.MaxAttempts && plan.ParkedIn(req.Outage, req.Rate, failShare, spare) >= badLuckThreshold; spare++ {
 		r.Attempts++
 	}
-	r.Attempts = min(plan.MaxAttempts, max(r.Attempts, m.retries.shownToHave().Attempts, plan.AttemptsFor(req.Rate, failShare)))
+	r.Attempts = min(plan.MaxAttempts, max(r.Attempts, m.retries.currentWithKnownAttempts().Attempts, plan.AttemptsFor(req.Rate, failShare)))
 	return r
 }
 
@@ -163,7 +163,7 @@ func nearlyMeets(req *plan.Request, p Prediction) bool {
 	better.Parked = result.Number(max(0, share**p.Parked-1))
 	better.queueWait = result.Number(share * *p.queueWait)
 	better.queueLength = result.Number(share * *p.queueLength)
-	return meets(req, &p) || meets(req, &better)
+	return meetsObjectives(req, &p) || meetsObjectives(req, &better)
 }
 
 // isCloser reports whether a parks fewer messages than b, or as many with a lower oldest age.
@@ -176,29 +176,29 @@ func isCloser(a, b *Prediction) bool {
 // does, and what it parks is unknown.
 func (a *Answer) addCurrentRow() (err error) {
 	m := a.model
-	s := outageScenario(m, &a.req, m.profile.Service.Count, a.req.Outage)
-	shown := s.Retries
-	s.Retries = m.outage.retries
-	var r Range
-	if a.req.Rate < s.Capacity && !m.queues.blocksDelays(shown.Delays) {
-		r, err = PredictRange(m, s)
+	scenario := outageScenario(m, &a.req, m.profile.Service.Count, a.req.Outage)
+	knownRetries := scenario.Retries
+	scenario.Retries = m.outage.retries
+	var predicted Range
+	if a.req.Rate < scenario.Capacity && !m.queues.blocksDelays(knownRetries.Delays) {
+		predicted, err = PredictRange(m, scenario)
 	}
-	if shown.Attempts < s.Retries.Attempts && shown.failuresIn(a.req.Outage) >= shown.Attempts {
-		for _, p := range []*Prediction{&r.Median, &r.Least, &r.Greatest} {
+	if knownRetries.Attempts < scenario.Retries.Attempts && knownRetries.failuresIn(a.req.Outage) >= knownRetries.Attempts {
+		for _, p := range []*Prediction{&predicted.Median, &predicted.Least, &predicted.Greatest} {
 			p.Parked = nil
 		}
 	}
-	for _, limit := range r.Median.limits.exceededBy(&r.Median) {
+	for _, limit := range predicted.Median.limits.exceededBy(&predicted.Median) {
 		a.Notes = append(a.Notes, "with the current settings, "+limit)
 	}
-	s.Retries = shown
-	a.addRetryRow("current", s, &r)
+	scenario.Retries = knownRetries
+	a.addRetryRow("current", scenario, &predicted)
 	return err
 }
 
 func (a *Answer) addRetryRow(name string, s Scenario, r *Range) {
 	row := plan.RetryRow{
-		Name: name, Instances: s.Instances, DelaysSeconds: []float64{}, Attempts: s.Retries.Attempts, SurvivesSeconds: s.Retries.survives().Seconds(),
+		Name: name, Instances: s.Instances, DelaysSeconds: []float64{}, Attempts: s.Retries.Attempts, SurvivesSeconds: s.Retries.longestSurvivedOutage().Seconds(),
 		OrMoreAttempts: a.model.retries.current.Attempts == 0, Simulated: r.Median.Figures, Least: r.Least.Figures, Greatest: r.Greatest.Figures,
 	}
 	for _, d := range s.Retries.Delays {
@@ -210,15 +210,15 @@ func (a *Answer) addRetryRow(name string, s Scenario, r *Range) {
 // recommendRetries makes the settings of a range those of the plan.
 func (a *Answer) recommendRetries(best *Range) error {
 	m := a.model
-	s := best.Median.Scenario
-	current := m.retries.shownToHave()
-	moreInstances := s.Instances != m.profile.Service.Count
-	a.judge(best)
-	if s.Retries.equal(current) {
+	scenario := best.Median.Scenario
+	current := m.retries.currentWithKnownAttempts()
+	moreInstances := scenario.Instances != m.profile.Service.Count
+	a.adoptRange(best)
+	if scenario.Retries.equal(current) {
 		a.doubtUnseenDelays()
 	}
-	if moreInstances || !s.Retries.equal(current) {
-		a.addRetryRow("recommended", s, best)
+	if moreInstances || !scenario.Retries.equal(current) {
+		a.addRetryRow("recommended", scenario, best)
 	}
 	reason := func(changed bool, why string) string {
 		if changed {
@@ -226,21 +226,21 @@ func (a *Answer) recommendRetries(best *Range) error {
 		}
 		return "unchanged"
 	}
-	if len(s.Retries.Delays) > 0 {
-		a.addSetting(tiersKey, s.Retries.tiersValue(), reason(!slices.Equal(s.Retries.Delays, current.Delays), "the closest to the current delays that meet every objective"))
+	if len(scenario.Retries.Delays) > 0 {
+		a.addSetting(tiersKey, scenario.Retries.tiersValue(), reason(!slices.Equal(scenario.Retries.Delays, current.Delays), "the closest to the current delays that meet every objective"))
 	}
-	a.addSetting(attemptsKey, strconv.Itoa(s.Retries.Attempts), reason(s.Retries.Attempts != current.Attempts, "with fewer, the outage or a chance failure after it parks messages"))
+	a.addSetting(attemptsKey, strconv.Itoa(scenario.Retries.Attempts), reason(scenario.Retries.Attempts != current.Attempts, "with fewer, the outage or a chance failure after it parks messages"))
 	if moreInstances {
-		a.recommendCount(s.Instances, "no delays meet every objective with half as many instances")
+		a.recommendCount(scenario.Instances, "no delays meet every objective with half as many instances")
 	}
-	a.addDemand(s.Instances, a.req.Rate)
+	a.addDemand(scenario.Instances, a.req.Rate)
 	a.noteStorm(&best.Median)
-	if a.doubt == "" && m.curve.untested(s.Instances) {
-		a.extrapolate(s.Instances)
+	if a.doubt == "" && m.curve.isUntested(scenario.Instances) {
+		a.noteExtrapolation(scenario.Instances)
 	}
-	return a.addHeadroom(s.Instances, func(n int, outage float64) (Prediction, error) {
+	return a.addHeadroom(scenario.Instances, func(n int, outage float64) (Prediction, error) {
 		other := outageScenario(m, &a.req, n, seconds(outage))
-		other.Retries = s.Retries
+		other.Retries = scenario.Retries
 		return Predict(m, m.atBadEnd(other))
 	})
 }
@@ -259,20 +259,20 @@ func (a *Answer) noteStorm(p *Prediction) {
 func (a *Answer) explainMissedRetries(closest *Prediction) error {
 	m := a.model
 	if !m.curve.anySaturated() {
-		s := outageScenario(m, &a.req, m.profile.Service.Count, a.req.Outage)
-		s.Capacity = m.bestCapacity(s.Instances)
-		if best, err := searchRetries(m, &a.req, s); best.grade > missedThroughout || err != nil {
+		scenario := outageScenario(m, &a.req, m.profile.Service.Count, a.req.Outage)
+		scenario.Capacity = m.bestCapacity(scenario.Instances)
+		if best, err := searchRetries(m, &a.req, scenario); best.grade > missedThroughout || err != nil {
 			a.requestCapacityRun()
 			return err
 		}
 	}
-	s := closest.Scenario
-	if s.Instances == 0 {
+	scenario := closest.Scenario
+	if scenario.Instances == 0 {
 		a.Misses = []string{m.curve.whyTooFew(slices.Max(countsToTry(m, &a.req)), a.req.Rate)}
 		return nil
 	}
-	a.Objectives = outcomes(&a.req, closest)
+	a.Objectives = judgeObjectives(&a.req, closest)
 	a.Misses = []string{fmt.Sprintf("no delays from %s to %s help; at best, with %s and service.count=%d, %s",
-		plan.DelayNames(roundDelays[:1]), plan.DelayNames(roundDelays[len(roundDelays)-1:]), s.Retries, s.Instances, strings.Join(misses(&a.req, closest), ", and "))}
+		plan.DelayNames(roundDelays[:1]), plan.DelayNames(roundDelays[len(roundDelays)-1:]), scenario.Retries, scenario.Instances, strings.Join(findMisses(&a.req, closest), ", and "))}
 	return nil
 }

@@ -11,44 +11,44 @@ import (
 	"spillway/internal/result"
 )
 
-// connections returns the database connections of n instances: for each, the most that one had in
+// databaseConnections returns the database connections of n instances: for each, the most that one had in
 // any run. It is nil if no run counted them.
-func (m *Model) connections(n int) *int {
-	each := 0.0
+func (m *Model) databaseConnections(n int) *int {
+	perInstance := 0.0
 	for _, t := range m.runs {
 		if u := t.Result.Utilization; u != nil && u.DatabaseConnections != nil {
-			each = max(each, math.Ceil(*u.DatabaseConnections/float64(t.Profile.Service.Count)))
+			perInstance = max(perInstance, math.Ceil(*u.DatabaseConnections/float64(t.Profile.Service.Count)))
 		}
 	}
-	if each == 0 {
+	if perInstance == 0 {
 		return nil
 	}
-	return new(n * int(each))
+	return new(n * int(perInstance))
 }
 
 // addDemand adds what n instances ask of the shared servers at a rate. Connections above the user's
 // limit are a miss.
 func (a *Answer) addDemand(n int, rate float64) {
-	r := a.model.fastestRun().Result
-	d := &plan.Demand{PerMessage: usageOf(r, 1), AtPeak: usageOf(r, rate), AtCapacity: usageOf(r, a.model.curve.capacity(n))}
-	if limit, err := strconv.Atoi(r.Environment.Postgres.Settings["max_connections"]); err == nil {
-		d.ConnectionLimit = &limit
+	fastest := a.model.fastestRun().Result
+	demand := &plan.Demand{PerMessage: usageOf(fastest, 1), AtPeak: usageOf(fastest, rate), AtCapacity: usageOf(fastest, a.model.curve.capacityOf(n))}
+	if limit, err := strconv.Atoi(fastest.Environment.Postgres.Settings["max_connections"]); err == nil {
+		demand.ConnectionLimit = &limit
 	}
-	if d.LimitIsGiven = a.req.MaxConnections > 0; d.LimitIsGiven {
-		d.ConnectionLimit = &a.req.MaxConnections
+	if demand.LimitIsGiven = a.req.MaxConnections > 0; demand.LimitIsGiven {
+		demand.ConnectionLimit = &a.req.MaxConnections
 	}
-	a.Demand = d
-	a.Connections = a.model.connections(n)
+	a.Demand = demand
+	a.Connections = a.model.databaseConnections(n)
 	switch {
-	case a.Connections == nil && d.LimitIsGiven && a.model.profile.Service.UsesDatabase():
+	case a.Connections == nil && demand.LimitIsGiven && a.model.profile.Service.UsesDatabase():
 		a.doubt = "no run counted the service's database connections, which takes a run of this release"
-	case a.Connections == nil || d.ConnectionLimit == nil || *a.Connections <= *d.ConnectionLimit:
-	case d.LimitIsGiven:
+	case a.Connections == nil || demand.ConnectionLimit == nil || *a.Connections <= *demand.ConnectionLimit:
+	case demand.LimitIsGiven:
 		a.Misses = append(a.Misses, fmt.Sprintf("%s open %s database connections, and the limit is %s; use a pooler or smaller pools, and plan again",
-			plan.InstancesText(n), format.Count(*a.Connections), format.Count(*d.ConnectionLimit)))
+			plan.InstancesText(n), format.Count(*a.Connections), format.Count(*demand.ConnectionLimit)))
 	default:
 		a.Certainty.AddCaveat("%s database connections exceed the test server's %s; give yours with --max-connections",
-			format.Count(*a.Connections), format.Count(*d.ConnectionLimit))
+			format.Count(*a.Connections), format.Count(*demand.ConnectionLimit))
 	}
 }
 
@@ -63,20 +63,20 @@ func (a *Answer) addDiskDemand(p *Prediction) {
 
 // usageOf returns the work that a number of messages took in a run.
 func usageOf(r *result.Result, messages float64) plan.Usage {
-	u := plan.Usage{WALBytes: r.Inbox.WALBytesPerMessage}
+	usage := plan.Usage{WALBytes: r.Inbox.WALBytesPerMessage}
 	if w := r.Work; w != nil {
-		u.Commits = w.CommitsPerMessage
+		usage.Commits = w.CommitsPerMessage
 		if w.PublishesPerMessage != nil {
-			u.Messages = result.Number(1 + *w.PublishesPerMessage)
+			usage.Messages = result.Number(1 + *w.PublishesPerMessage)
 		}
 	}
 	if c := r.Commits(); c != nil && r.AcksEarly() && r.Messages.Applied > 0 { // Work also counts the messages that it has only taken
-		u.Commits = result.Number(float64(c.Count) / float64(r.Messages.Applied))
+		usage.Commits = result.Number(float64(c.Count) / float64(r.Messages.Applied))
 	}
-	for _, x := range []**float64{&u.Messages, &u.Commits, &u.WALBytes} {
-		if *x != nil {
-			*x = result.Number(**x * messages)
+	for _, figure := range []**float64{&usage.Messages, &usage.Commits, &usage.WALBytes} {
+		if *figure != nil {
+			*figure = result.Number(**figure * messages)
 		}
 	}
-	return u
+	return usage
 }

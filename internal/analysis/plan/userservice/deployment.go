@@ -14,22 +14,22 @@ import (
 // addDeployment adds the timeline, the scaler, the prefetch, the queues and the assumptions of the
 // chosen fleet.
 func (a *Answer) addDeployment(w *workload, size sizing) (err error) {
-	s := a.chosen.Scenario
-	end := max(s.Until, s.Outage.end()+result.OrZero(a.chosen.DrainSeconds))
+	scenario := a.chosenPrediction.Scenario
+	end := max(scenario.Until, scenario.Outage.end()+result.OrZero(a.chosenPrediction.DrainSeconds))
 	if a.req.Peak > 0 { // show some of the normal load after it
-		end = min(s.Traffic.End(), end+s.Until/8)
+		end = min(scenario.Traffic.End(), end+scenario.Until/8)
 	}
 	width := end / timelineMoments
-	for i, state := range timelineOf(&a.chosen, width) {
+	for i, state := range timelineOf(&a.chosenPrediction, width) {
 		from := float64(i) * width
-		a.Fleet.Timeline = append(a.Fleet.Timeline, plan.Moment{Seconds: from, RatePerSecond: s.Traffic.Between(from, from+width), Fixed: state})
+		a.Fleet.Timeline = append(a.Fleet.Timeline, plan.Moment{Seconds: from, RatePerSecond: scenario.Traffic.Between(from, from+width), Fixed: state})
 	}
-	if s.Outage.For > 0 {
-		a.Fleet.OutageFromSeconds = &s.Outage.From
+	if scenario.Outage.For > 0 {
+		a.Fleet.OutageFromSeconds = &scenario.Outage.From
 	}
-	a.Fleet.Queues = queuesOf(a.model, s.Peak)
+	a.Fleet.Queues = queuesOf(a.model, scenario.Peak)
 	if a.Fleet.ObjectiveSeconds > 0 {
-		a.addPrefetch(s.Instances)
+		a.addPrefetch(scenario.Instances)
 		if a.model.profile.Broker == profile.BrokerRabbitMQ && len(a.Misses) == 0 {
 			err = a.addScaler(w, size, width)
 		}
@@ -50,14 +50,14 @@ func (a *Answer) addScaler(w *workload, size sizing, width float64) error {
 	if err != nil {
 		return err
 	}
-	s := a.chosen.Scenario
-	s.Scaler = &rule
-	all, err := predictAll(m, append([]Scenario{s}, scalerScenarios(m, w, &rule, rule.Min, 1)...)...)
-	for i, state := range timelineOf(&all[0], width) {
+	scenario := a.chosenPrediction.Scenario
+	scenario.Scaler = &rule
+	predictions, err := predictAll(m, append([]Scenario{scenario}, scalerScenarios(m, w, &rule, rule.Min, 1)...)...)
+	for i, state := range timelineOf(&predictions[0], width) {
 		a.Fleet.Timeline[i].Scaled = &state
 		rule.MeanInstances += float64(state.Instances) / timelineMoments
 	}
-	rule.OldestSeconds = max(*rule.EverydaySeconds, result.OrZero(atRank(all, len(all)-1).OldestAgeMaxSeconds))
+	rule.OldestSeconds = max(*rule.EverydaySeconds, result.OrZero(figuresAtRank(predictions, len(predictions)-1).OldestAgeMaxSeconds))
 	a.Fleet.Scaler = &rule
 	return err
 }
@@ -87,23 +87,23 @@ func timelineOf(p *Prediction, width float64) []plan.State {
 // addPrefetch keeps the measured prefetch, unless an instance would hold so much that new ones get nothing.
 func (a *Answer) addPrefetch(n int) {
 	m := a.model
-	c := m.consumer()
-	if c == nil {
+	curve := m.workQueueConsumer()
+	if curve == nil {
 		return
 	}
 	const divisor = 10 // an instance may hold a tenth of the wait that the objective allows
 	spareSeconds := a.Fleet.ObjectiveSeconds - a.req.Outage.Seconds()
-	prefetch := int(math.Ceil(plan.RoundedUp(m.curve.perInstance(n) * max(2*m.attempts.latency, spareSeconds/divisor))))
-	switch b := m.runs[0].Result.Bottleneck; {
-	case c.AutoAck:
+	prefetch := int(math.Ceil(plan.RoundedUp(m.curve.busiestInstanceRate(n) * max(2*m.attempts.latency, spareSeconds/divisor))))
+	switch bottleneck := m.runs[0].Result.Bottleneck; {
+	case curve.AutoAck:
 		a.Fleet.PrefetchReason = "with manual acks: under auto-ack, neither an autoscaler nor an alert sees the backlog"
-	case c.Prefetch == 0 || c.Prefetch > prefetch:
+	case curve.Prefetch == 0 || curve.Prefetch > prefetch:
 		a.Fleet.PrefetchReason = "less than now, so that a few instances cannot hold the whole backlog"
-	case b.Identified() && b.Name == result.BottleneckPrefetch && isSaturated(m.runs[0]):
-		prefetch = c.Prefetch
+	case bottleneck.Identified() && bottleneck.Name == result.BottleneckPrefetch && isSaturated(m.runs[0]):
+		prefetch = curve.Prefetch
 		a.Fleet.PrefetchReason = "as measured, and the limit of each instance: with more, fewer instances may be enough"
 	default:
-		prefetch = c.Prefetch
+		prefetch = curve.Prefetch
 		a.Fleet.PrefetchReason = "as measured"
 	}
 	a.Fleet.Prefetch = &prefetch
@@ -114,37 +114,37 @@ func queuesOf(m *Model, rate float64) plan.Queues {
 	q := plan.Queues{Work: m.profile.Service.Queue, Retry: m.queues.retry, Parking: m.queues.parking, AutoAck: m.queues.autoAck}
 	r := m.outage.retries
 	for failures := 1; failures < min(r.Attempts, len(r.Delays)+1); failures++ {
-		q.Retrying += rate * math.Pow(m.attempts.failShare, float64(failures)) * r.delay(failures).Seconds() // Little's law
+		q.Retrying += rate * math.Pow(m.attempts.failShare, float64(failures)) * r.delayAfter(failures).Seconds() // Little's law
 	}
 	return q
 }
 
 // addAssumptions puts the general assumptions around those about the outage.
 func (a *Answer) addAssumptions(size sizing) {
-	f := a.Fleet
-	aboutOutage := f.Assumptions
-	f.Assumptions = nil
+	fleet := a.Fleet
+	aboutOutage := fleet.Assumptions
+	fleet.Assumptions = nil
 	margin := ""
 	if size.hasMargin {
 		margin = ", and the plan still holds if it is " + format.Percent(a.model.curve.margin) + " slower"
 	}
-	a.assume("An instance handles %s in production, as on the test machine%s.", format.Rate(a.model.curve.perInstance(size.count)), margin)
-	a.assume("The production broker and database can take the demand below, and the messages cost as much as those of the runs.")
-	if f.OutageFromSeconds != nil {
-		a.assume("The outage comes at the worst moment, %s into the chart.", result.DurationText(*f.OutageFromSeconds))
+	a.addAssumption("An instance handles %s in production, as on the test machine%s.", format.Rate(a.model.curve.busiestInstanceRate(size.count)), margin)
+	a.addAssumption("The production broker and database can take the demand below, and the messages cost as much as those of the runs.")
+	if fleet.OutageFromSeconds != nil {
+		a.addAssumption("The outage comes at the worst moment, %s into the chart.", result.DurationText(*fleet.OutageFromSeconds))
 	}
-	f.Assumptions = append(f.Assumptions, aboutOutage...)
-	if a.LongestOutageSeconds != nil && f.OutageFromSeconds == nil && a.model.outage.behaviour == keepsOrder {
-		a.assume("For the longest outage, the service waits it out and keeps its messages in order. A plan with --outage measures that.")
+	fleet.Assumptions = append(fleet.Assumptions, aboutOutage...)
+	if a.LongestOutageSeconds != nil && fleet.OutageFromSeconds == nil && a.model.outage.behaviour == keepsOrder {
+		a.addAssumption("For the longest outage, the service waits it out and keeps its messages in order. A plan with --outage measures that.")
 	}
 	if a.model.hasPartitions() {
-		a.assume("Each instance is one consumer, and the keys are spread evenly over the partitions.")
+		a.addAssumption("Each instance is one consumer, and the keys are spread evenly over the partitions.")
 	}
-	if f.Scaler != nil {
-		a.assume("A new instance consumes %s after the autoscaler adds it (--start-time), and none starts during an outage.", plan.RoundText(f.Scaler.StartSeconds))
+	if fleet.Scaler != nil {
+		a.addAssumption("A new instance consumes %s after the autoscaler adds it (--start-time), and none starts during an outage.", plan.RoundText(fleet.Scaler.StartSeconds))
 	}
 }
 
-func (a *Answer) assume(sentence string, args ...any) {
+func (a *Answer) addAssumption(sentence string, args ...any) {
 	a.Fleet.Assumptions = append(a.Fleet.Assumptions, fmt.Sprintf(sentence, args...))
 }

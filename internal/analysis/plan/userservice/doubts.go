@@ -12,17 +12,17 @@ import (
 
 // This file says where the runs do not support the model of a service's retries.
 
-const stateRetries = "state them with --set '" + tiersKey + "=[30s, 5m]' --set " + attemptsKey + "=N"
+const stateRetriesAdvice = "state them with --set '" + tiersKey + "=[30s, 5m]' --set " + attemptsKey + "=N"
 
 // whyRetriesAreUnknown says what the runs do not show of the service's retries.
 func whyRetriesAreUnknown(m *Model) string {
 	switch r := &m.retries; {
-	case m.attempts.success == 0:
+	case m.attempts.successTime == 0:
 		return "no run timed the service's attempts, which takes a run of this release with the wire observer, and its commits or service.done"
-	case r.mostSeen > 0:
-		return "the retries show no delays, since they waited in the service's process or behind a backlog; lower load.rate, or, if they wait at the broker, " + stateRetries
+	case r.maxRetriesSeen > 0:
+		return "the retries show no delays, since they waited in the service's process or behind a backlog; lower load.rate, or, if they wait at the broker, " + stateRetriesAdvice
 	default:
-		return "no run shows the service's retry delays; run an outage, or " + stateRetries
+		return "no run shows the service's retry delays; run an outage, or " + stateRetriesAdvice
 	}
 }
 
@@ -30,22 +30,22 @@ func whyRetriesAreUnknown(m *Model) string {
 // model does not explain, or returns "".
 func (a *Answer) compareWithOutageRuns() (difference string, err error) {
 	m := a.model
-	outages := slices.DeleteFunc(slices.Clone(m.runs), func(t plan.Throughput) bool { return outageOf(t.Run) == "" || isPartlyShortened(t.Result) })
+	outages := slices.DeleteFunc(slices.Clone(m.runs), func(run plan.Throughput) bool { return outageOf(run.Run) == "" || isPartlyShortened(run.Result) })
 	if len(outages) == 0 {
 		a.Certainty.AddCaveat("no run had an outage, so the plan assumes that the service retries each failed message through the broker")
 	}
-	for _, t := range outages {
-		retries := passedRetries(t.Profile).or(m.retries.shown).or(m.outage.retries)
-		s := m.scenarioOfRun(t.Run, retries)
-		if refused := t.Profile.Service.Dependency.Refused(); refused != m.profile.Service.Dependency.Refused() {
-			s.FailShare = refused
+	for _, run := range outages {
+		retries := passedRetries(run.Profile).withDefaults(m.retries.observed).withDefaults(m.outage.retries)
+		scenario := m.scenarioOfRun(run.Run, retries)
+		if refused := run.Profile.Service.Dependency.Refused(); refused != m.profile.Service.Dependency.Refused() {
+			scenario.FailShare = refused
 		}
-		r, err := predictRealRun(m, s)
+		predicted, err := predictRealRun(m, scenario)
 		if err != nil {
 			return "", err
 		}
-		if difference = r.differenceFrom(t.Result); difference != "" {
-			return fmt.Sprintf("with %s, the simulation does not explain run %s: %s", retries, t.Result.Run.ID, difference), nil
+		if difference = predicted.differenceFrom(run.Result); difference != "" {
+			return fmt.Sprintf("with %s, the simulation does not explain run %s: %s", retries, run.Result.Run.ID, difference), nil
 		}
 	}
 	return "", nil
@@ -60,21 +60,21 @@ func isPartlyShortened(r *result.Result) bool {
 	return s.Incomplete != "" && (len(s.Queues) > 0 || s.Expirations > 0)
 }
 
-// outageBlur is how many seconds shorter or longer an outage may be for a service, whose
+// outageSlackSeconds is how many seconds shorter or longer an outage may be for a service, whose
 // connections end and return at other times.
-const outageBlur = 1.0
+const outageSlackSeconds = 1.0
 
 // predictRealRun returns a range that also covers outageBlur, and bad luck with the failures.
 func predictRealRun(m *Model, s Scenario) (Range, error) {
 	const moreFailures = 3
 	lucky := s
-	lucky.Outage.For = max(s.Outage.For/2, s.Outage.For-outageBlur)
+	lucky.Outage.For = max(s.Outage.For/2, s.Outage.For-outageSlackSeconds)
 	unlucky := s
-	unlucky.Outage.For += outageBlur
+	unlucky.Outage.For += outageSlackSeconds
 	unlucky.FailShare = min(1, moreFailures*s.FailShare)
 	r, err := PredictRange(m, s)
 	if err == nil {
-		err = r.cover(m, lucky, unlucky)
+		err = r.widenTo(m, lucky, unlucky)
 	}
 	return r, err
 }
@@ -86,10 +86,10 @@ func (r *Range) differenceFrom(run *result.Result) string {
 		isComplete := run.Messages.QueuedAtEnd == 0 // otherwise x may have grown further
 		return isComplete && x < (1-plan.PredictionTolerance)**least-noise || x > (1+plan.PredictionTolerance)**greatest+noise
 	}
-	if parked := plan.ParkedValid(run); outside(float64(parked), r.Least.Parked, r.Greatest.Parked, r.Median.Scenario.Peak*outageBlur/10+1) {
+	if parked := plan.ParkedValid(run); outside(float64(parked), r.Least.Parked, r.Greatest.Parked, r.Median.Scenario.Peak*outageSlackSeconds/10+1) {
 		return fmt.Sprintf("it parked %s messages, not %s", format.Count(parked), format.Count(*r.Median.Parked))
 	}
-	if age := plan.NumberAt(run, plan.OldestPath); age != nil && outside(*age, r.Least.OldestAgeMaxSeconds, r.Greatest.OldestAgeMaxSeconds, outageBlur) {
+	if age := plan.NumberAt(run, plan.OldestPath); age != nil && outside(*age, r.Least.OldestAgeMaxSeconds, r.Greatest.OldestAgeMaxSeconds, outageSlackSeconds) {
 		return fmt.Sprintf("its oldest age was %s, not %s", result.DurationText(*age), result.DurationText(*r.Median.OldestAgeMaxSeconds))
 	}
 	return ""
@@ -101,9 +101,9 @@ func doubtWithoutOutage(m *Model, req *plan.Request) string {
 	case m.attempts.failShare == 0:
 		return ""
 	case m.outage.behaviour != returnsAfterDelays && m.retriesAtBroker():
-		return format.Share(m.attempts.failShare) + " of the attempts fail, and no run shows the delays of their retries; " + stateRetries
+		return format.Share(m.attempts.failShare) + " of the attempts fail, and no run shows the delays of their retries; " + stateRetriesAdvice
 	case req.LimitsParked() && m.retries.current.Attempts == 0:
-		return "no run shows how many attempts a message has; " + stateRetries
+		return "no run shows how many attempts a message has; " + stateRetriesAdvice
 	default:
 		return ""
 	}
@@ -111,35 +111,35 @@ func doubtWithoutOutage(m *Model, req *plan.Request) string {
 
 // doubtUnseenDelays adds a doubt if a message of the chosen scenario may have a retry whose delay no run has shown.
 func (a *Answer) doubtUnseenDelays() {
-	r := &a.model.retries
-	s := a.model.withBadLuck(a.chosen.Scenario)
-	if !r.delaysAreMeasured || len(r.current.Delays) == 0 || r.mostSeen >= len(r.current.Delays)+plateau-1 {
+	model := &a.model.retries
+	scenario := a.model.withBadLuck(a.chosenPrediction.Scenario)
+	if !model.delaysAreMeasured || len(model.current.Delays) == 0 || model.maxRetriesSeen >= len(model.current.Delays)+plateauLength-1 {
 		return
 	}
 	retries := 0
-	if s.Outage.For > 0 {
-		retries = s.Retries.failuresIn(seconds(s.Outage.For))
+	if scenario.Outage.For > 0 {
+		retries = scenario.Retries.failuresIn(seconds(scenario.Outage.For))
 	}
-	for unlucky := s.Traffic.Messages() * s.FailShare; unlucky >= badLuck && retries < s.Retries.Attempts; unlucky *= s.FailShare {
+	for unlucky := scenario.Traffic.Messages() * scenario.FailShare; unlucky >= badLuckThreshold && retries < scenario.Retries.Attempts; unlucky *= scenario.FailShare {
 		retries++
 	}
-	if retries = min(retries, s.Retries.Attempts-1); retries > r.mostSeen {
-		a.addLastingDoubt(fmt.Sprintf("a message may have %d retries, and the runs show the delays of only %d; %s", retries, r.mostSeen, stateRetries))
+	if retries = min(retries, scenario.Retries.Attempts-1); retries > model.maxRetriesSeen {
+		a.addLastingDoubt(fmt.Sprintf("a message may have %d retries, and the runs show the delays of only %d; %s", retries, model.maxRetriesSeen, stateRetriesAdvice))
 	}
 }
 
 // assessDelays returns why the delays and attempts may not describe a fleet's outage, or "".
 func (a *Answer) assessDelays() (doubt string, err error) {
 	m := a.model
-	r := m.outage.retries
-	if failures := r.failuresIn(a.req.Outage); m.retries.current.Attempts == 0 && failures > m.retries.mostSeen {
+	retries := m.outage.retries
+	if failures := retries.failuresIn(a.req.Outage); m.retries.current.Attempts == 0 && failures > m.retries.maxRetriesSeen {
 		return fmt.Sprintf("the outage takes %d retries, and no message had more than %d in a run; state the attempts with --set %s=N, or %d if it never gives up",
-			failures, m.retries.mostSeen, attemptsKey, plan.MaxAttempts), nil
+			failures, m.retries.maxRetriesSeen, attemptsKey, plan.MaxAttempts), nil
 	}
-	if len(r.Delays) > 0 {
-		a.assume("In the outage, the service retries through the broker, with delays of %s.", plan.DelayNames(r.Delays))
+	if len(retries.Delays) > 0 {
+		a.addAssumption("In the outage, the service retries through the broker, with delays of %s.", plan.DelayNames(retries.Delays))
 	}
-	if m.attempts.success == 0 {
+	if m.attempts.successTime == 0 {
 		return "no run timed the service's attempts", nil
 	}
 	return a.compareWithOutageRuns()
@@ -148,33 +148,33 @@ func (a *Answer) assessDelays() (doubt string, err error) {
 // assessOutageRun returns why the run of a service without delays at the broker may not describe a
 // fleet's outage, or "". If that run parked messages, the plan is missed.
 func (a *Answer) assessOutageRun() (doubt string) {
-	o := &a.model.outage
-	id := o.run.Result.Run.ID
-	length := plan.RoundText(math.Round(o.runSeconds))
-	switch n := plan.ParkedValid(o.run.Result); {
-	case n > 0 && o.runSeconds > (1+plan.MinMargin)*a.req.Outage.Seconds()+outageBlur:
-		return fmt.Sprintf("run %s parked %s valid messages in an outage of %s, and no run shows a shorter one", id, format.Count(n), length)
-	case n > 0:
-		a.Misses = []string{fmt.Sprintf("an outage of only %s parked %s valid messages in run %s; give them more attempts, or longer delays", length, format.Count(n), id)}
+	outage := &a.model.outage
+	id := outage.run.Result.Run.ID
+	length := plan.RoundText(math.Round(outage.runSeconds))
+	switch parked := plan.ParkedValid(outage.run.Result); {
+	case parked > 0 && outage.runSeconds > (1+plan.MinMargin)*a.req.Outage.Seconds()+outageSlackSeconds:
+		return fmt.Sprintf("run %s parked %s valid messages in an outage of %s, and no run shows a shorter one", id, format.Count(parked), length)
+	case parked > 0:
+		a.Misses = []string{fmt.Sprintf("an outage of only %s parked %s valid messages in run %s; give them more attempts, or longer delays", length, format.Count(parked), id)}
 		return ""
-	case leftToBroker(*o.run):
-		return "the runs do not show the service's retry delays; " + stateRetries
-	case !recovered(*o.run):
+	case retriesWaitedAtBroker(*outage.run):
+		return "the runs do not show the service's retry delays; " + stateRetriesAdvice
+	case !recoveredFromOutage(*outage.run):
 		return fmt.Sprintf("the service did not recover from an outage of %s within run %s", length, id)
 	}
-	does := "keeps its messages in order"
-	if o.behaviour == returnsAtOnce {
-		does = "publishes its messages again at once"
+	behaviour := "keeps its messages in order"
+	if outage.behaviour == returnsAtOnce {
+		behaviour = "publishes its messages again at once"
 	}
-	a.assume("In the outage, the service %s, gives none up, and continues within %s after it. A run shows that for an outage of %s only.",
-		does, result.DurationText(max(1, o.resumeSeconds)), length)
-	if (1+plan.MinMargin)*o.runSeconds >= a.req.Outage.Seconds() {
+	a.addAssumption("In the outage, the service %s, gives none up, and continues within %s after it. A run shows that for an outage of %s only.",
+		behaviour, result.DurationText(max(1, outage.resumeSeconds)), length)
+	if (1+plan.MinMargin)*outage.runSeconds >= a.req.Outage.Seconds() {
 		return ""
 	}
 	a.assessHeldDeliveries()
 	a.Certainty.AddCaveat("the longest outage in a run was %s, too short to show every timeout or backoff", length)
 	switch asked := plan.RoundText(a.req.Outage.Seconds()); {
-	case o.backsOff():
+	case outage.backsOff():
 		return fmt.Sprintf("the service backs off in its own process, and no run shows how long it waits in an outage of %s; "+
 			"add a run with that outage, or state its delays with --set '%s=[1s, 2s, 4s]' --set %s=N", asked, tiersKey, attemptsKey)
 	case a.req.LimitsParked():

@@ -19,7 +19,7 @@ func (a *Answer) planFleet() (err error) {
 	m := a.model
 	w := workloadOf(&a.req)
 	a.Fleet = &plan.Fleet{
-		Name: m.profile.Name, Traffic: w.description, PeakPerSecond: w.peak, ObjectiveSeconds: ageObjective(&a.req),
+		Name: m.profile.Name, Traffic: w.description, PeakPerSecond: w.peakRate, ObjectiveSeconds: ageObjective(&a.req),
 		Sizes: []plan.FleetSize{}, Timeline: []plan.Moment{}, Assumptions: []string{}, Files: []string{},
 	}
 	a.addRetryCaveats()
@@ -54,56 +54,56 @@ func (a *Answer) planFleet() (err error) {
 func (a *Answer) sizeFleet(w *workload) error {
 	m := a.model
 	var size sizing
-	var r Range
+	var predicted Range
 	for _, outage := range slices.Compact([]float64{0, a.req.Outage.Seconds()}) {
 		var err error
 		if size, err = searchFleet(m, w, outage); err != nil {
 			return err
 		}
-		if size.toMeasure > 0 || size.shortfall != "" {
+		if size.countToMeasure > 0 || size.shortfall != "" {
 			a.explainNoFleet(size)
 			return nil
 		}
-		if r, err = predictFleet(m, w, size.count, outage); err != nil {
+		if predicted, err = predictFleet(m, w, size.count, outage); err != nil {
 			return err
 		}
 		a.Fleet.Sizes = append(a.Fleet.Sizes, plan.FleetSize{
-			Outage: outage > 0, Instances: size.count, Extrapolated: m.curve.untested(size.count), Connections: m.connections(size.count),
-			Simulated: r.Median.Figures, Least: r.Least.Figures, Greatest: r.Greatest.Figures,
+			Outage: outage > 0, Instances: size.count, Extrapolated: m.curve.isUntested(size.count), Connections: m.databaseConnections(size.count),
+			Simulated: predicted.Median.Figures, Least: predicted.Least.Figures, Greatest: predicted.Greatest.Figures,
 		})
 	}
-	a.recommendFleet(size, &r)
+	a.recommendFleet(size, &predicted)
 	err := a.addHeadroom(size.count, func(n int, outage float64) (Prediction, error) {
-		return predictWorst(m, w.req, w.unluckyScenarios(m, (1-m.curve.noise)*m.curve.capacity(n), outage))
+		return predictWorst(m, w.req, w.unluckyScenarios(m, (1-m.curve.noise)*m.curve.capacityOf(n), outage))
 	})
 	return cmp.Or(err, a.addDeployment(w, size))
 }
 
 // explainNoFleet says why no number of instances is enough, or asks for the run that would tell.
 func (a *Answer) explainNoFleet(size sizing) {
-	if calm := a.Fleet.Size(); calm != nil {
-		a.Notes = append(a.Notes, "without the outage, "+plan.InstancesText(calm.Instances)+" would be enough")
+	if withoutOutage := a.Fleet.Size(); withoutOutage != nil {
+		a.Notes = append(a.Notes, "without the outage, "+plan.InstancesText(withoutOutage.Instances)+" would be enough")
 	}
 	a.Fleet.Sizes = []plan.FleetSize{}
-	if size.toMeasure > 0 {
-		a.requestEndOfCurve(size)
+	if size.countToMeasure > 0 {
+		a.requestPlateauRun(size)
 	} else {
 		a.Misses = []string{size.shortfall}
 	}
 }
 
 func (a *Answer) recommendFleet(size sizing, r *Range) {
-	a.judge(r)
+	a.adoptRange(r)
 	a.doubtUnseenDelays()
 	reason := givenReason
-	if size.needed > 0 {
+	if size.neededCapacity > 0 {
 		reason = a.model.curve.sizingReason(size, "meets every objective")
 	}
 	a.recommendSize(size, reason)
 	a.addDemand(size.count, r.Median.Scenario.Peak)
 	a.addDiskDemand(&r.Median)
 	if len(a.Misses) == 0 && a.Fleet.Size().Extrapolated {
-		a.extrapolate(size.count)
+		a.noteExtrapolation(size.count)
 	}
 }
 
@@ -111,37 +111,37 @@ func (a *Answer) recommendFleet(size sizing, r *Range) {
 // are slower by the margin. If no number does, it returns those that come closest. outage is in
 // seconds, and may be 0.
 func searchFleet(m *Model, w *workload, outage float64) (sizing, error) {
-	c := &m.curve
+	curve := &m.curve
 	if n := givenCount(w.req, m.profile); n > 0 {
-		if (1+c.noise)*c.capacity(n) <= w.after {
-			return sizing{shortfall: c.whyTooFew(n, w.after)}, nil
+		if (1+curve.noise)*curve.capacityOf(n) <= w.rateAfter {
+			return sizing{shortfall: curve.whyTooFew(n, w.rateAfter)}, nil
 		}
-		hasMargin, err := allMeet(m, w.req, w.unluckyScenarios(m, c.capacity(n)/(1+c.margin), outage))
+		hasMargin, err := allMeet(m, w.req, w.unluckyScenarios(m, curve.capacityOf(n)/(1+curve.margin), outage))
 		return sizing{count: n, hasMargin: hasMargin}, err
 	}
 	const plenty = 100 // times the peak
-	highest := plenty * max(w.peak, 1)
+	highest := plenty * max(w.peakRate, 1)
 	var closest Prediction
-	for _, scenarios := range []func(*Model, float64, float64) []Scenario{w.unluckyScenarios, w.scenarios} {
+	for _, scenarios := range []func(*Model, float64, float64) []Scenario{w.unluckyScenarios, w.usualScenarios} {
 		var err error
 		if closest, err = predictWorst(m, w.req, scenarios(m, highest, outage)); err != nil {
 			return sizing{}, err
 		}
-		if !meets(w.req, &closest) {
+		if !meetsObjectives(w.req, &closest) {
 			continue
 		}
-		needed, err := searchCapacity(w.after/plan.MaxUtilisation, highest, func(capacity float64) (bool, error) {
+		needed, err := searchCapacity(w.rateAfter/plan.MaxUtilisation, highest, func(capacity float64) (bool, error) {
 			return allMeet(m, w.req, scenarios(m, capacity, outage))
 		})
-		size := c.sizeFor(needed)
+		size := curve.sizeFor(needed)
 		if size.shortfall != "" {
 			size.shortfall = fmt.Sprintf("it takes %s, and %s", format.Rate(needed), size.shortfall)
 		}
 		return size, err
 	}
-	shortfall := "more instances do not help: even with plenty, " + format.Clauses(misses(w.req, &closest)...)
+	shortfall := "more instances do not help: even with plenty, " + format.Clauses(findMisses(w.req, &closest)...)
 	if r := m.outage.retries; len(r.Delays) > 0 && m.outage.behaviour == returnsAfterDelays {
-		shortfall += fmt.Sprintf(". The service has delays of %s; plan finds better ones for --rate %s and --outage alone", plan.DelayNames(r.Delays), format.Exact(math.Ceil(w.peak)))
+		shortfall += fmt.Sprintf(". The service has delays of %s; plan finds better ones for --rate %s and --outage alone", plan.DelayNames(r.Delays), format.Exact(math.Ceil(w.peakRate)))
 	}
 	return sizing{shortfall: shortfall}, nil
 }
@@ -166,26 +166,26 @@ func searchCapacity(low, high float64, isEnough func(capacity float64) (bool, er
 
 // predictFleet returns the range for n instances. At each of its ends, the outage comes at the worst moment.
 func predictFleet(m *Model, w *workload, n int, outage float64) (Range, error) {
-	capacity := m.curve.capacity(n)
-	worst, err := predictWorst(m, w.req, w.scenarios(m, capacity, outage))
+	capacity := m.curve.capacityOf(n)
+	worst, err := predictWorst(m, w.req, w.usualScenarios(m, capacity, outage))
 	if err != nil {
 		return Range{}, err
 	}
-	best, err := predictWorst(m, w.req, w.scenarios(m, (1+m.curve.noise)*capacity, outage))
+	best, err := predictWorst(m, w.req, w.usualScenarios(m, (1+m.curve.noise)*capacity, outage))
 	if err != nil {
 		return Range{}, err
 	}
 	worst.Scenario.Instances = n
-	r := Range{Median: worst, Least: atRank([]Prediction{worst, best}, 0)}
+	predicted := Range{Median: worst, Least: figuresAtRank([]Prediction{worst, best}, 0)}
 	badEnd, err := predictAll(m, w.unluckyScenarios(m, (1-m.curve.noise)*capacity, outage)...)
-	r.Greatest = atRank(append([]Prediction{worst}, badEnd...), len(badEnd))
-	return r, err
+	predicted.Greatest = figuresAtRank(append([]Prediction{worst}, badEnd...), len(badEnd))
+	return predicted, err
 }
 
 // allMeet reports whether the prediction for every scenario meets the objectives.
 func allMeet(m *Model, req *plan.Request, scenarios []Scenario) (bool, error) {
 	for _, s := range scenarios {
-		if p, err := Predict(m, s); err != nil || !meets(req, &p) {
+		if p, err := Predict(m, s); err != nil || !meetsObjectives(req, &p) {
 			return false, err
 		}
 	}
@@ -200,7 +200,7 @@ func predictWorst(m *Model, req *plan.Request, scenarios []Scenario) (Prediction
 	}
 	worst := all[0]
 	for _, p := range all[1:] {
-		moreMisses := len(misses(req, &p)) - len(misses(req, &worst))
+		moreMisses := len(findMisses(req, &p)) - len(findMisses(req, &worst))
 		resolution := p.Scenario.Step
 		if p.Scenario.hasShortBursts() { // these ages do not come from samples
 			resolution = 0

@@ -11,41 +11,41 @@ import (
 
 // This file says how far a recommendation is from missing an objective.
 
-// question predicts the bad end of a plan's scenario, for other instances or another outage, in seconds.
-type question func(instances int, outage float64) (Prediction, error)
+// badEndPredictor predicts the bad end of a plan's scenario, for other instances or another outage, in seconds.
+type badEndPredictor func(instances int, outage float64) (Prediction, error)
 
 // addHeadroom adds what the loss of one of n instances does, and the longest outage that they survive.
-func (a *Answer) addHeadroom(n int, ask question) error {
+func (a *Answer) addHeadroom(n int, predict badEndPredictor) error {
 	if len(a.Misses) > 0 {
 		return nil
 	}
-	if err := a.addLostInstance(n, ask); err != nil {
+	if err := a.addLostInstance(n, predict); err != nil {
 		return err
 	}
 	limit := ageObjective(&a.req)
-	if r := a.chosen.Scenario.Retries; limit == 0 && r.Attempts < plan.MaxAttempts {
-		limit = r.survives().Seconds()
+	if r := a.chosenPrediction.Scenario.Retries; limit == 0 && r.Attempts < plan.MaxAttempts {
+		limit = r.longestSurvivedOutage().Seconds()
 	}
 	if limit == 0 || a.req.Outage == 0 && a.Fleet == nil {
 		return nil
 	}
-	longest, err := longestOutage(&a.req, min(limit, plan.Day.Seconds()), func(outage float64) (Prediction, error) { return ask(n, outage) })
+	longest, err := longestOutage(&a.req, min(limit, plan.Day.Seconds()), func(outage float64) (Prediction, error) { return predict(n, outage) })
 	a.LongestOutageSeconds = &longest
 	return err
 }
 
-func (a *Answer) addLostInstance(n int, ask question) error {
-	v := plan.Variant{Name: "one instance fewer", Outcome: "nothing is handled"}
+func (a *Answer) addLostInstance(n int, predict badEndPredictor) error {
+	variant := plan.Variant{Name: "one instance fewer", Outcome: "nothing is handled"}
 	if n > 1 {
-		p, err := ask(n-1, a.req.Outage.Seconds())
+		p, err := predict(n-1, a.req.Outage.Seconds())
 		if err != nil {
 			return err
 		}
-		v.Met = meets(&a.req, &p)
-		v.Figures = p.Figures
-		v.Outcome = lostInstanceText(&p, v.Met)
+		variant.Met = meetsObjectives(&a.req, &p)
+		variant.Figures = p.Figures
+		variant.Outcome = lostInstanceText(&p, variant.Met)
 	}
-	a.Variants = append(a.Variants, v)
+	a.Variants = append(a.Variants, variant)
 	return nil
 }
 
@@ -69,15 +69,15 @@ func lostInstanceText(p *Prediction, met bool) string {
 
 // longestOutage bisects for the longest outage up to high that meets the objectives, in seconds. It
 // begins with the request's.
-func longestOutage(req *plan.Request, high float64, ask func(outage float64) (Prediction, error)) (low float64, err error) {
+func longestOutage(req *plan.Request, high float64, predict func(outage float64) (Prediction, error)) (low float64, err error) {
 	const precision = 0.02
 	asked := req.Outage.Seconds()
 	for next := cmp.Or(asked, high/2); high > (1+precision)*max(1, low); next = math.Sqrt(max(1, low) * high) {
-		p, err := ask(next)
+		p, err := predict(next)
 		if err != nil {
 			return 0, err
 		}
-		if meets(req, &p) {
+		if meetsObjectives(req, &p) {
 			low = next
 		} else {
 			high = next

@@ -21,23 +21,23 @@ func (a *Answer) planInstances() error {
 		return nil
 	}
 	size, reason := chooseCount(m, &a.req)
-	if size.toMeasure > 0 {
-		a.requestEndOfCurve(size)
+	if size.countToMeasure > 0 {
+		a.requestPlateauRun(size)
 		return nil
 	}
 	n := size.count
 	a.recommendSize(size, reason)
-	r, err := PredictRange(m, steadyScenario(m, &a.req, n))
+	predicted, err := PredictRange(m, steadyScenario(m, &a.req, n))
 	if err != nil {
 		return err
 	}
-	a.judge(&r)
+	a.adoptRange(&predicted)
 	a.Pessimistic = predictSteady(m, &a.req, n, 1/(1+m.curve.margin)).Figures
 	a.Objectives = measuredOutcomes(m, &a.req, n)
 	if a.req.Backlog > 0 {
 		a.addDrainTable(n)
 	}
-	a.qualifySteadyVerdict(size, &r)
+	a.qualifySteadyVerdict(size, &predicted)
 	if len(a.Misses) == 0 {
 		a.addDemand(n, a.req.Rate)
 	}
@@ -52,13 +52,13 @@ func (a *Answer) qualifySteadyVerdict(size sizing, r *Range) {
 	m := a.model
 	n := size.count
 	switch missed := len(a.Misses) > 0; {
-	case missed && !m.curve.largest().Saturated && m.curve.ceiling.count == 0:
+	case missed && !m.curve.largestRow().Saturated && m.curve.ceiling.count == 0:
 		a.distrustModel(m.curve.untestedReason())
 	case missed && len(r.Median.limits.exceededBy(&r.Median)) == 0:
 		a.Misses = []string{cmp.Or(size.shortfall, m.curve.whyTooFew(n, steadyCapacity(m, &a.req)))}
 	case missed:
-	case m.curve.untested(n) && (a.req.Backlog > 0 || a.req.Rate > (1-m.curve.noise)*m.curve.capacity(m.curve.fastest().Count)):
-		a.extrapolate(n)
+	case m.curve.isUntested(n) && (a.req.Backlog > 0 || a.req.Rate > (1-m.curve.noise)*m.curve.capacityOf(m.curve.fastestRow().Count)):
+		a.noteExtrapolation(n)
 	case !plan.AllMet(a.Objectives):
 		a.doubt = undecidedObjectives
 	}
@@ -66,7 +66,7 @@ func (a *Answer) qualifySteadyVerdict(size sizing, r *Range) {
 
 // steadyScenario returns the request's rate and backlog for n instances.
 func steadyScenario(m *Model, req *plan.Request, n int) Scenario {
-	s := m.scenario(n, plan.ConstantTraffic(req.Rate, time.Second), req.Arrivals)
+	s := m.newScenario(n, plan.ConstantTraffic(req.Rate, time.Second), req.Arrivals)
 	s.Backlog = req.Backlog
 	return s
 }
@@ -91,19 +91,19 @@ func steadyCapacity(m *Model, req *plan.Request) float64 {
 
 // chooseCount returns the fewest instances that keep up even if they are slower by the margin, and the reason.
 func chooseCount(m *Model, req *plan.Request) (size sizing, reason string) {
-	c := &m.curve
+	curve := &m.curve
 	needed := steadyCapacity(m, req)
 	if n := givenCount(req, m.profile); n > 0 {
 		return sizing{count: n}, givenReason
 	}
-	if n := m.profile.Service.Count; req.Backlog > 0 && req.Within == 0 && c.capacity(n) >= (1+c.margin)*needed {
+	if n := m.profile.Service.Count; req.Backlog > 0 && req.Within == 0 && curve.capacityOf(n) >= (1+curve.margin)*needed {
 		return sizing{count: n}, "as measured; use --within to size the instances for a drain time"
 	}
-	size = c.sizeFor(needed)
+	size = curve.sizeFor(needed)
 	if passing := smallestPassingRun(m, req); size.hasMargin && passing != nil && passing.Profile.Service.Count > size.count {
 		return sizing{count: passing.Profile.Service.Count}, "the minimum with which a run met every objective at this rate"
 	}
-	return size, c.sizingReason(size, "keeps up at no more than "+format.Percent(plan.MaxUtilisation)+" utilization")
+	return size, curve.sizingReason(size, "keeps up at no more than "+format.Percent(plan.MaxUtilisation)+" utilization")
 }
 
 // smallestPassingRun returns the run with the fewest instances that met every objective at the
@@ -136,9 +136,9 @@ func measuredOutcomes(m *Model, req *plan.Request, n int) []result.ThresholdOutc
 }
 
 func (a *Answer) addDrainTable(planned int) {
-	c := &a.model.curve
-	for _, n := range plan.DrainTableCounts(c.rows[0].Count, planned, max(2*planned, MaxRunInstances())) {
+	curve := &a.model.curve
+	for _, n := range plan.DrainTableCounts(curve.rows[0].Count, planned, max(2*planned, MaxRunInstances())) {
 		drain := predictSteady(a.model, &a.req, n, 1).DrainSeconds
-		a.Drain = append(a.Drain, plan.DrainRow{Workers: n, Seconds: drain, RatePerSecond: c.capacity(n), Measured: !c.untested(n)})
+		a.Drain = append(a.Drain, plan.DrainRow{Workers: n, Seconds: drain, RatePerSecond: curve.capacityOf(n), Measured: !curve.isUntested(n)})
 	}
 }

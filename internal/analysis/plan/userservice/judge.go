@@ -10,9 +10,9 @@ import (
 
 // This file judges predictions by the request's objectives, and by the limits of the service.
 
-// outcomes judges a prediction by the request's objectives. It returns none for a steady state, of
+// judgeObjectives judges a prediction by the request's objectives. It returns none for a steady state, of
 // which nothing that they limit is predicted.
-func outcomes(req *plan.Request, p *Prediction) []result.ThresholdOutcome {
+func judgeObjectives(req *plan.Request, p *Prediction) []result.ThresholdOutcome {
 	if p.OldestAgeMaxSeconds == nil {
 		return []result.ThresholdOutcome{}
 	}
@@ -23,28 +23,28 @@ func outcomes(req *plan.Request, p *Prediction) []result.ThresholdOutcome {
 	return result.Evaluate(req.SLOs, plan.WithParkedOfADay(r, result.OrZero(p.ParkedPerDay)))
 }
 
-// misses returns why a prediction is not good enough. Without an objective on parked messages, the
+// findMisses returns why a prediction is not good enough. Without an objective on parked messages, the
 // outage must park none. Retry settings must also park none by chance.
-func misses(req *plan.Request, p *Prediction) []string {
+func findMisses(req *plan.Request, p *Prediction) []string {
 	if p.fallsBehind() {
 		return []string{"the instances do not keep up with " + format.Rate(p.Scenario.Traffic.FinalRate())}
 	}
-	s := &p.Scenario
-	out := append(p.limits.exceededBy(p), plan.MissedObjectives(outcomes(req, p), "expected")...)
+	scenario := &p.Scenario
+	misses := append(p.limits.exceededBy(p), plan.MissedObjectives(judgeObjectives(req, p), "expected")...)
 	parked := result.OrZero(p.Parked)
-	if s.Traffic.IsConstant() && s.Outage.For > 0 {
+	if scenario.Traffic.IsConstant() && scenario.Outage.For > 0 {
 		parked = max(parked, math.Round(result.OrZero(p.ParkedPerDay)))
 	}
 	if parked > 0 && !req.LimitsParked() {
-		out = append(out, format.Count(parked)+" messages are parked after their last retry")
+		misses = append(misses, format.Count(parked)+" messages are parked after their last retry")
 	}
-	if req.Within > 0 && (s.Outage.For > 0 || s.Backlog > 0) {
-		out = append(out, plan.MissedDrain(p.DrainSeconds, req.Within)...)
+	if req.Within > 0 && (scenario.Outage.For > 0 || scenario.Backlog > 0) {
+		misses = append(misses, plan.MissedDrain(p.DrainSeconds, req.Within)...)
 	}
-	return out
+	return misses
 }
 
-func meets(req *plan.Request, p *Prediction) bool { return len(misses(req, p)) == 0 }
+func meetsObjectives(req *plan.Request, p *Prediction) bool { return len(findMisses(req, p)) == 0 }
 
 // grade says how much of a range meets the objectives.
 type grade int
@@ -57,30 +57,30 @@ const (
 )
 
 func gradeOf(req *plan.Request, r *Range) grade {
-	switch usually := meets(req, &r.Median); {
-	case usually && meets(req, &r.Greatest):
+	switch usually := meetsObjectives(req, &r.Median); {
+	case usually && meetsObjectives(req, &r.Greatest):
 		return metThroughout
 	case usually:
 		return metUsually
-	case meets(req, &r.Least):
+	case meetsObjectives(req, &r.Least):
 		return metAtGoodEnd
 	default:
 		return missedThroughout
 	}
 }
 
-// judge makes a range the plan's prediction. The plan is met only if the bad end is.
-func (a *Answer) judge(r *Range) {
-	a.chosen = r.Median
+// adoptRange makes a range the plan's prediction. The plan is met only if the bad end is.
+func (a *Answer) adoptRange(r *Range) {
+	a.chosenPrediction = r.Median
 	a.Simulated = r.Median.Figures
 	a.Least = r.Least.Figures
 	a.Greatest = r.Greatest.Figures
-	a.Objectives = outcomes(&a.req, &r.Median)
+	a.Objectives = judgeObjectives(&a.req, &r.Median)
 	switch gradeOf(&a.req, r) {
 	case missedThroughout:
-		a.Misses = append(a.Misses, misses(&a.req, &r.Median)...)
+		a.Misses = append(a.Misses, findMisses(&a.req, &r.Median)...)
 	case metThroughout:
 	default:
-		a.addLastingDoubt("it depends on luck and on the speed of the instances; at the bad end of the range, " + format.Clauses(misses(&a.req, &r.Greatest)...))
+		a.addLastingDoubt("it depends on luck and on the speed of the instances; at the bad end of the range, " + format.Clauses(findMisses(&a.req, &r.Greatest)...))
 	}
 }

@@ -43,12 +43,12 @@ func Calibrate(req *plan.Request, p *profile.Profile, runs []plan.Run) (*Model, 
 	}
 	m := &Model{profile: p}
 	for _, r := range runs {
-		t := plan.ThroughputOf(r)
-		if why := cmp.Or(whyUnusable(t), whyIncomparable(t, m.runs, mayDiffer)); why != "" {
+		throughput := plan.ThroughputOf(r)
+		if why := cmp.Or(whyUnusable(throughput), whyIncomparable(throughput, m.runs, mayDiffer)); why != "" {
 			m.excluded = append(m.excluded, r.Result.Run.ID+": "+why)
 			continue
 		}
-		m.runs = append(m.runs, t)
+		m.runs = append(m.runs, throughput)
 	}
 	if len(m.runs) == 0 {
 		return nil, fmt.Errorf("%w: %s", plan.ErrNoRun, format.TruncatedList(m.excluded))
@@ -105,8 +105,8 @@ func (m *Model) fastestRun() plan.Run {
 	return slices.MaxFunc(m.runs, func(a, b plan.Throughput) int { return cmp.Compare(a.Rate, b.Rate) }).Run
 }
 
-// consumer returns what the first run saw of the consumers of the work queue, or nil.
-func (m *Model) consumer() *result.ServiceConsumer { return consumerOf(m.runs[0].Run) }
+// workQueueConsumer returns what the first run saw of the consumers of the work queue, or nil.
+func (m *Model) workQueueConsumer() *result.ServiceConsumer { return consumerOf(m.runs[0].Run) }
 
 // consumerOf returns what a run saw of the consumers of the work queue, or nil.
 func consumerOf(r plan.Run) *result.ServiceConsumer {
@@ -120,7 +120,7 @@ func consumerOf(r plan.Run) *result.ServiceConsumer {
 
 // totalPrefetch returns the prefetch of n instances together, or 0 if it is unlimited or unknown.
 func (m *Model) totalPrefetch(n int) int {
-	if c := m.consumer(); c != nil && !c.AutoAck {
+	if c := m.workQueueConsumer(); c != nil && !c.AutoAck {
 		return n * c.Prefetch
 	}
 	return 0
@@ -128,7 +128,7 @@ func (m *Model) totalPrefetch(n int) int {
 
 // retriesAtBroker reports whether the runs show that retries may wait at the broker.
 func (m *Model) retriesAtBroker() bool {
-	return len(m.queues.retry) > 0 || slices.ContainsFunc(m.runs, func(t plan.Throughput) bool { return leftToBroker(t.Run) })
+	return len(m.queues.retry) > 0 || slices.ContainsFunc(m.runs, func(t plan.Throughput) bool { return retriesWaitedAtBroker(t.Run) })
 }
 
 // hasPartitions reports whether the service is a Kafka consumer group, in which a partition has one consumer.
@@ -142,8 +142,8 @@ func isConsumerGroup(p *profile.Profile) bool {
 // service, only their prefetch bounds it.
 func (m *Model) bestCapacity(n int) float64 {
 	if m.curve.anySaturated() {
-		return (1 + m.curve.noise) * m.curve.capacity(n)
+		return (1 + m.curve.noise) * m.curve.capacityOf(n)
 	}
 	prefetch := cmp.Or(m.totalPrefetch(n), maxSimulatedPrefetch)
-	return max(m.curve.capacity(n), float64(prefetch)/m.attempts.success.Seconds())
+	return max(m.curve.capacityOf(n), float64(prefetch)/m.attempts.successTime.Seconds())
 }

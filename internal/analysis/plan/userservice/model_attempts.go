@@ -13,8 +13,8 @@ import (
 
 // attemptModel says how long an attempt takes, and how often one fails outside an outage.
 type attemptModel struct {
-	success, failure time.Duration // the shortest in any run; 0 if no run timed them
-	latency          float64       // seconds for which the service holds a message that has not waited
+	successTime, failureTime time.Duration // the shortest in any run; 0 if no run timed them
+	latency                  float64       // seconds for which the service holds a message that has not waited
 
 	failShare           float64
 	failShareKnown      bool    // otherwise 0 is assumed
@@ -26,14 +26,14 @@ func calibrateAttempts(req *plan.Request, p *profile.Profile, runs []plan.Throug
 	var m attemptModel
 	var latencies []float64
 	for _, t := range runs {
-		m.success = shorterTime(m.success, attemptsOf(t.Run).SuccessSeconds)
-		m.failure = shorterTime(m.failure, attemptsOf(t.Run).FailureSeconds)
+		m.successTime = shorterTime(m.successTime, attemptsOf(t.Run).SuccessSeconds)
+		m.failureTime = shorterTime(m.failureTime, attemptsOf(t.Run).FailureSeconds)
 		if u := t.Result.Utilization; u != nil && u.FastestAckSeconds != nil {
 			latencies = append(latencies, *u.FastestAckSeconds)
 		}
 	}
-	m.failure = cmp.Or(m.failure, m.success)
-	m.latency = m.success.Seconds()
+	m.failureTime = cmp.Or(m.failureTime, m.successTime)
+	m.latency = m.successTime.Seconds()
 	if len(latencies) > 0 {
 		m.latency = slices.Min(latencies)
 	}
@@ -60,10 +60,10 @@ func shorterTime(d time.Duration, measuredSeconds *float64) time.Duration {
 // quickest failure is delivered and published again.
 func (m *attemptModel) failCost() float64 {
 	const minCost, maxCost = 0.05, 1000
-	if m.success == 0 {
+	if m.successTime == 0 {
 		return 1
 	}
-	return max(minCost, min(maxCost, m.failure.Seconds()/m.success.Seconds()))
+	return max(minCost, min(maxCost, m.failureTime.Seconds()/m.successTime.Seconds()))
 }
 
 // attemptsOf returns what a run saw of its service's attempts, which may be nothing.
@@ -95,25 +95,25 @@ type failureCounts struct {
 }
 
 func countFailures(runs []plan.Throughput) (counts failureCounts) {
-	for _, t := range runs {
-		c := consumerOf(t.Run)
-		if !showsFailShare(t) || c == nil {
+	for _, run := range runs {
+		consumer := consumerOf(run.Run)
+		if !showsFailShare(run) || consumer == nil {
 			continue
 		}
-		failed := failedAttempts(t.Run, c)
-		returned := retriesOf(t.Run)
-		messages := float64(max(c.Acked+c.Rejected+c.Requeued, c.Deliveries-c.Released) - returned)
+		failed := failedAttempts(run.Run, consumer)
+		returned := retriesOf(run.Run)
+		messages := float64(max(consumer.Acked+consumer.Rejected+consumer.Requeued, consumer.Deliveries-consumer.Released) - returned)
 		counts.messages += messages
-		counts.expected += messages * t.Profile.Service.Dependency.Refused()
+		counts.expected += messages * run.Profile.Service.Dependency.Refused()
 		counts.failed += float64(failed)
-		if seen := attemptsOf(t.Run).Retries; len(seen) > 0 {
+		if seen := attemptsOf(run.Run).Retries; len(seen) > 0 {
 			counts.failed -= float64(returned - seen[0].Messages) // of later attempts
 		}
 		var published int64
-		for _, p := range t.Result.Service.Publishes {
+		for _, p := range run.Result.Service.Publishes {
 			published += p.Published
 		}
-		counts.mayBeMore = counts.mayBeMore || t.Result.Messages.QueuedAtEnd > 0 && published > failed
+		counts.mayBeMore = counts.mayBeMore || run.Result.Messages.QueuedAtEnd > 0 && published > failed
 	}
 	counts.failed = min(counts.failed, counts.messages)
 	return counts

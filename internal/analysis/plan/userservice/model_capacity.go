@@ -93,28 +93,28 @@ func withRow(rows []plan.InstanceRow, row plan.InstanceRow) []plan.InstanceRow {
 	return rows
 }
 
-// capacity returns the messages per second that n instances can be given.
-func (c *capacityCurve) capacity(n int) float64 {
+// capacityOf returns the messages per second that n instances can be given.
+func (c *capacityCurve) capacityOf(n int) float64 {
 	busy := c.busyInstances(n)
-	return c.throughput(busy) * c.evenInstances(n) / float64(busy)
+	return c.busyThroughput(busy) * c.effectiveInstances(n) / float64(busy)
 }
 
 // busyInstances returns how many of n instances have a partition.
 func (c *capacityCurve) busyInstances(n int) int { return min(n, cmp.Or(c.partitions, n)) }
 
-// evenInstances returns how many instances with equal shares take as much load as n. With
+// effectiveInstances returns how many instances with equal shares take as much load as n. With
 // partitions, the instance that has the most of them falls behind first.
-func (c *capacityCurve) evenInstances(n int) float64 {
+func (c *capacityCurve) effectiveInstances(n int) float64 {
 	if c.partitions == 0 {
 		return float64(n)
 	}
 	return float64(c.partitions) / math.Ceil(float64(c.partitions)/float64(n))
 }
 
-// throughput returns the messages per second that n instances handle while each has work. It is
+// busyThroughput returns the messages per second that n instances handle while each has work. It is
 // interpolated between the measured counts, and extrapolated beyond them up to the ceiling.
-func (c *capacityCurve) throughput(n int) (rate float64) {
-	switch last := c.largest(); {
+func (c *capacityCurve) busyThroughput(n int) (rate float64) {
+	switch last := c.largestRow(); {
 	case c.ceiling.count > 0 && n >= c.ceiling.count:
 		return c.ceiling.rate
 	case n <= last.Count:
@@ -144,14 +144,14 @@ func (c *capacityCurve) slopeUpTo(i int) float64 {
 
 // extrapolatedGain returns what each instance beyond the largest run adds.
 func (c *capacityCurve) extrapolatedGain() float64 {
-	each := ratePerInstance(c.largest())
+	instanceRate := ratePerInstance(c.largestRow())
 	switch {
-	case !c.largest().Saturated:
-		return each
+	case !c.largestRow().Saturated:
+		return instanceRate
 	case c.hasFlattened():
 		return 0
 	default:
-		return min(each, c.slopeUpTo(len(c.rows)-1))
+		return min(instanceRate, c.slopeUpTo(len(c.rows)-1))
 	}
 }
 
@@ -159,17 +159,19 @@ func (c *capacityCurve) extrapolatedGain() float64 {
 // they had CPUs. Such a curve may have ended anywhere between its last two points.
 func (c *capacityCurve) hasFlattened() bool {
 	const minShare = 0.5
-	return c.largest().Saturated && c.cpuLimit == "" && c.slopeUpTo(len(c.rows)-1) < minShare*ratePerInstance(c.rows[0])
+	return c.largestRow().Saturated && c.cpuLimit == "" && c.slopeUpTo(len(c.rows)-1) < minShare*ratePerInstance(c.rows[0])
 }
 
 func ratePerInstance(r plan.InstanceRow) float64 { return r.RatePerSecond / float64(r.Count) }
 
-// perInstance returns the rate of the busiest of n instances, at their capacity.
-func (c *capacityCurve) perInstance(n int) float64 { return c.capacity(n) / c.evenInstances(n) }
+// busiestInstanceRate returns the rate of the busiest of n instances, at their capacity.
+func (c *capacityCurve) busiestInstanceRate(n int) float64 {
+	return c.capacityOf(n) / c.effectiveInstances(n)
+}
 
-func (c *capacityCurve) largest() plan.InstanceRow { return c.rows[len(c.rows)-1] }
+func (c *capacityCurve) largestRow() plan.InstanceRow { return c.rows[len(c.rows)-1] }
 
-func (c *capacityCurve) fastest() plan.InstanceRow {
+func (c *capacityCurve) fastestRow() plan.InstanceRow {
 	return slices.MaxFunc(c.rows, func(a, b plan.InstanceRow) int { return cmp.Compare(a.RatePerSecond, b.RatePerSecond) })
 }
 
@@ -179,16 +181,16 @@ func (c *capacityCurve) anySaturated() bool {
 
 // showsScaling reports whether the runs show what a further instance adds.
 func (c *capacityCurve) showsScaling() bool {
-	return len(c.rows) > 1 || c.ceiling.count > 0 || c.largest().Count == c.partitions
+	return len(c.rows) > 1 || c.ceiling.count > 0 || c.largestRow().Count == c.partitions
 }
 
-// untested reports whether the capacity of n instances rests on more than the runs show.
-func (c *capacityCurve) untested(n int) bool { return c.busyInstances(n) > c.largest().Count }
+// isUntested reports whether the capacity of n instances rests on more than the runs show.
+func (c *capacityCurve) isUntested(n int) bool { return c.busyInstances(n) > c.largestRow().Count }
 
 func (c *capacityCurve) untestedReason() string {
 	if c.cpuLimit != "" {
-		return fmt.Sprintf("this machine's CPUs limited the run of %s to %s: %s", plan.InstancesText(c.largest().Count), format.Rate(c.largest().RatePerSecond), c.cpuLimit)
+		return fmt.Sprintf("this machine's CPUs limited the run of %s to %s: %s", plan.InstancesText(c.largestRow().Count), format.Rate(c.largestRow().RatePerSecond), c.cpuLimit)
 	}
-	fastest := c.fastest()
+	fastest := c.fastestRow()
 	return fmt.Sprintf("the plan needs more than %s, the highest rate that any run reached (service.count=%d)", format.Rate(fastest.RatePerSecond), fastest.Count)
 }

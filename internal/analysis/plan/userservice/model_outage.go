@@ -35,7 +35,7 @@ type outageModel struct {
 // calibrateOutage takes the rest of the model as a copy, with which it predicts a run.
 func calibrateOutage(req *plan.Request, m Model) (outageModel, error) {
 	if current := m.retries.current; len(current.Delays) > 0 || current.Attempts == 1 {
-		return outageModel{behaviour: returnsAfterDelays, retries: current.or(Retries{Attempts: plan.MaxAttempts})}, nil
+		return outageModel{behaviour: returnsAfterDelays, retries: current.withDefaults(Retries{Attempts: plan.MaxAttempts})}, nil
 	}
 	outages := slices.DeleteFunc(slices.Clone(m.runs), func(t plan.Throughput) bool { return !hadOutage(req, t.Run) })
 	switch {
@@ -45,21 +45,21 @@ func calibrateOutage(req *plan.Request, m Model) (outageModel, error) {
 	default:
 		return outageModel{}, nil
 	}
-	r := slices.MaxFunc(outages, func(a, b plan.Throughput) int { return cmp.Compare(a.Profile.Faults[0].For, b.Profile.Faults[0].For) }).Run
-	s := m.scenarioOfRun(r, Retries{})
-	m.outage = outageModel{run: &r, runSeconds: s.Outage.For}
-	if plan.ParkedValid(r.Result) > 0 || leftToBroker(r) || !recovered(r) {
+	longestRun := slices.MaxFunc(outages, func(a, b plan.Throughput) int { return cmp.Compare(a.Profile.Faults[0].For, b.Profile.Faults[0].For) }).Run
+	scenario := m.scenarioOfRun(longestRun, Retries{})
+	m.outage = outageModel{run: &longestRun, runSeconds: scenario.Outage.For}
+	if plan.ParkedValid(longestRun.Result) > 0 || retriesWaitedAtBroker(longestRun) || !recoveredFromOutage(longestRun) {
 		return m.outage, nil
 	}
-	if republishes(r) {
+	if retriesByRepublishing(longestRun) {
 		m.outage.behaviour = returnsAtOnce
 		m.outage.retries = immediateRetries()
 	}
-	s.Retries = m.outage.retries
-	s.Arrivals = arrival.Constant
-	s.Capacity = max(s.Capacity, s.Peak/plan.MaxUtilisation)
-	p, err := Predict(&m, s)
-	m.outage.resumeSeconds = max(0, r.Result.OldestAge.Unsettled.Max-result.OrZero(p.OldestAgeMaxSeconds))
+	scenario.Retries = m.outage.retries
+	scenario.Arrivals = arrival.Constant
+	scenario.Capacity = max(scenario.Capacity, scenario.Peak/plan.MaxUtilisation)
+	predicted, err := Predict(&m, scenario)
+	m.outage.resumeSeconds = max(0, longestRun.Result.OldestAge.Unsettled.Max-result.OrZero(predicted.OldestAgeMaxSeconds))
 	return m.outage, err
 }
 
@@ -74,7 +74,7 @@ func mayRepublish(t plan.Throughput) bool {
 }
 
 // hasNoDelays reports whether a run shows that the service goes through an outage without delays at the broker.
-func (o *outageModel) hasNoDelays() bool { return o.run != nil && !leftToBroker(*o.run) }
+func (o *outageModel) hasNoDelays() bool { return o.run != nil && !retriesWaitedAtBroker(*o.run) }
 
 // outageOf returns what was down in a run with a steady load and one outage: plan.OfDatabase or
 // plan.OfDependency. It returns "" for any other run.
@@ -111,20 +111,20 @@ func outageFault(req *plan.Request, from, length time.Duration) string {
 	return fmt.Sprintf("{kind: %s, from: %s, for: %s}", kind, from.Round(time.Millisecond), length.Round(time.Millisecond))
 }
 
-// recovered reports whether the service finished its messages after a run's outage.
-func recovered(r plan.Run) bool {
+// recoveredFromOutage reports whether the service finished its messages after a run's outage.
+func recoveredFromOutage(r plan.Run) bool {
 	return r.Result.Messages.QueuedAtEnd == 0 && r.Result.OldestAge.Unsettled != nil
 }
 
-// leftToBroker reports whether a run's retries waited at the broker, or still did at its end.
-func leftToBroker(r plan.Run) bool {
+// retriesWaitedAtBroker reports whether a run's retries waited at the broker, or still did at its end.
+func retriesWaitedAtBroker(r plan.Run) bool {
 	seen := attemptsOf(r).Retries
 	return len(seen) > 0 && seen[0].MinWaitSeconds >= returnTime.Seconds() && seen[0].QueueEmpty ||
 		slices.ContainsFunc(r.Result.Messages.Queues, func(q result.QueueAtEnd) bool { return q.Role == result.RoleRetry })
 }
 
-// republishes reports whether most retries of a run were new copies, which go to the end of the queue.
-func republishes(r plan.Run) bool {
+// retriesByRepublishing reports whether most retries of a run were new copies, which go to the end of the queue.
+func retriesByRepublishing(r plan.Run) bool {
 	var putBack int64
 	if c := consumerOf(r); c != nil {
 		putBack = c.Requeued + c.Released

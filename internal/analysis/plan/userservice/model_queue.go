@@ -38,24 +38,24 @@ func calibrateQueues(runs []plan.Throughput) queueModel {
 	q := queueModel{retry: append([]string{}, service.Retry...), parking: service.Parking}
 	var rejected, retried int64
 	for _, t := range runs {
-		s := t.Result.Service
-		if s == nil {
+		observed := t.Result.Service
+		if observed == nil {
 			continue
 		}
-		if s.Path != nil {
-			q.addPath(s.Path)
+		if observed.Path != nil {
+			q.addPath(observed.Path)
 		}
-		if s.Shortened != nil { // these include the queues that a service declares on its first retry
-			for _, delay := range s.Shortened.Queues {
+		if observed.Shortened != nil { // these include the queues that a service declares on its first retry
+			for _, delay := range observed.Shortened.Queues {
 				q.retry = append(q.retry, delay.Name)
 			}
 		}
-		if c := consumerOf(t.Run); c != nil {
-			q.autoAck = q.autoAck || c.AutoAck
-			rejected += c.Rejected
+		if consumer := consumerOf(t.Run); consumer != nil {
+			q.autoAck = q.autoAck || consumer.AutoAck
+			rejected += consumer.Rejected
 		}
 		retried += retriesOf(t.Run)
-		q.expiringQueues = max(q.expiringQueues, expiringRoutes(s))
+		q.expiringQueues = max(q.expiringQueues, expiringRoutes(observed))
 	}
 	slices.Sort(q.retry)
 	q.retry = slices.Compact(q.retry)
@@ -69,20 +69,20 @@ func calibrateQueues(runs []plan.Throughput) queueModel {
 func (q *queueModel) addPath(path *result.MessagePath) {
 	q.retry = append(q.retry, path.Retry...)
 	q.parking = cmp.Or(q.parking, path.Parking)
-	l := path.Limits
-	if l == nil {
+	limits := path.Limits
+	if limits == nil {
 		return
 	}
 	q.limitsKnown = true
-	q.limits = queueLimits{ttl: l.TTLSeconds, consumerTimeout: seconds(l.ConsumerTimeoutSeconds)}
-	if l.DeliveryLimit != nil {
-		q.limits.deliveries = max(1, *l.DeliveryLimit)
+	q.limits = queueLimits{ttl: limits.TTLSeconds, consumerTimeout: seconds(limits.ConsumerTimeoutSeconds)}
+	if limits.DeliveryLimit != nil {
+		q.limits.deliveries = max(1, *limits.DeliveryLimit)
 	}
-	if l.MaxLength != nil {
-		q.limits.length = max(1, float64(*l.MaxLength))
+	if limits.MaxLength != nil {
+		q.limits.length = max(1, float64(*limits.MaxLength))
 	}
-	if l.MaxLengthBytes != nil {
-		fitting := max(1, float64(*l.MaxLengthBytes/int64(max(1, path.BodyBytes))))
+	if limits.MaxLengthBytes != nil {
+		fitting := max(1, float64(*limits.MaxLengthBytes/int64(max(1, path.BodyBytes))))
 		q.limits.length = min(fitting, cmp.Or(q.limits.length, fitting))
 	}
 }
@@ -103,10 +103,10 @@ func expiringRoutes(s *result.UserService) (routes int) {
 // blocksDelays reports whether different delays would wait in one queue. RabbitMQ expires only the
 // message at its head, so a long delay holds back the shorter ones behind it.
 func (q *queueModel) blocksDelays(delays []time.Duration) bool {
-	return q.expiringQueues > 0 && len(distinct(delays)) > q.expiringQueues
+	return q.expiringQueues > 0 && len(distinctDelays(delays)) > q.expiringQueues
 }
 
-func distinct(delays []time.Duration) []time.Duration {
+func distinctDelays(delays []time.Duration) []time.Duration {
 	return slices.Compact(slices.Sorted(slices.Values(delays)))
 }
 

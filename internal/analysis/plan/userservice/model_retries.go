@@ -13,23 +13,25 @@ import (
 // retryModel has the current retry settings of a service.
 type retryModel struct {
 	current           Retries // as the user states them, the profile passes them, or else the runs show them
-	shown             Retries // by the runs alone
-	mostSeen          int     // retries of one message in the runs
+	observed          Retries // by the runs alone
+	maxRetriesSeen    int     // retries of one message in the runs
 	delaysAreMeasured bool    // only the runs give the delays
 }
 
 func calibrateRetries(req *plan.Request, p *profile.Profile, runs []plan.Throughput) (m retryModel, err error) {
 	stated, err := statedRetries(req.StatedRetries)
-	declared := stated.or(passedRetries(p))
-	m.shown, m.mostSeen = shownRetries(runs)
-	m.current = declared.or(m.shown)
+	declared := stated.withDefaults(passedRetries(p))
+	m.observed, m.maxRetriesSeen = observedRetries(runs)
+	m.current = declared.withDefaults(m.observed)
 	m.delaysAreMeasured = len(declared.Delays) == 0
 	return m, err
 }
 
-// shownToHave returns the current settings. If no run saw the service give up, they have the attempts that a message
+// currentWithKnownAttempts returns the current settings. If no run saw the service give up, they have the attempts that a message
 // had, and the service may have any number more.
-func (m *retryModel) shownToHave() Retries { return m.current.or(Retries{Attempts: m.mostSeen + 1}) }
+func (m *retryModel) currentWithKnownAttempts() Retries {
+	return m.current.withDefaults(Retries{Attempts: m.maxRetriesSeen + 1})
+}
 
 // statedRetries returns the settings that --set arguments for RetryKeys state.
 func statedRetries(sets []string) (r Retries, err error) {
@@ -58,8 +60,8 @@ func passedRetries(p *profile.Profile) (r Retries) {
 	return r
 }
 
-// passedTo returns the --set arguments for those settings that a profile passes to its service.
-func (r Retries) passedTo(p *profile.Profile) (sets []string) {
+// setsPassedTo returns the --set arguments for those settings that a profile passes to its service.
+func (r Retries) setsPassedTo(p *profile.Profile) (sets []string) {
 	passed := passedRetries(p)
 	if passed.Delays != nil && len(r.Delays) > 0 {
 		sets = append(sets, tiersKey+"="+r.tiersValue())
@@ -70,44 +72,44 @@ func (r Retries) passedTo(p *profile.Profile) (sets []string) {
 	return sets
 }
 
-// shownRetries returns the settings that the runs show, and the most retries that any message had. The attempts are known once
+// observedRetries returns the settings that the runs show, and the most retries that any message had. The attempts are known once
 // a run has parked valid messages, and at least as many had its last retry.
-func shownRetries(runs []plan.Throughput) (shown Retries, mostRetries int) {
-	var waits []wait
+func observedRetries(runs []plan.Throughput) (observed Retries, mostRetries int) {
+	var waits []retryWait
 	for _, t := range runs {
 		seen := attemptsOf(t.Run)
 		parked := plan.ParkedValid(t.Result)
-		n := len(seen.Retries)
-		if len(t.Result.Faults) > 0 && seen.Retries != nil && parked > 0 && (n == 0 || seen.Retries[n-1].Messages >= parked) {
-			shown.Attempts = max(shown.Attempts, n+1)
+		retryCount := len(seen.Retries)
+		if len(t.Result.Faults) > 0 && seen.Retries != nil && parked > 0 && (retryCount == 0 || seen.Retries[retryCount-1].Messages >= parked) {
+			observed.Attempts = max(observed.Attempts, retryCount+1)
 		}
-		for i, w := range shownWaits(t.Run) {
+		for i, w := range observedWaits(t.Run) {
 			if i == len(waits) {
 				waits = append(waits, w)
 			}
-			waits[i] = wait{min(waits[i].length, w.length), waits[i].isDelay || w.isDelay}
+			waits[i] = retryWait{min(waits[i].length, w.length), waits[i].isDelay || w.isDelay}
 		}
-		mostRetries = max(mostRetries, n)
+		mostRetries = max(mostRetries, retryCount)
 	}
-	if shown.Attempts <= mostRetries { // another run retried more often, so something else parked those messages
-		shown.Attempts = 0
+	if observed.Attempts <= mostRetries { // another run retried more often, so something else parked those messages
+		observed.Attempts = 0
 	}
-	shown.Delays = delaysOf(waits)
-	return shown, mostRetries
+	observed.Delays = delaysOf(waits)
+	return observed, mostRetries
 }
 
 // returnTime is how long the broker may take to deliver a message after its delay. A shorter wait shows no delay.
 const returnTime = 25 * time.Millisecond
 
-// wait is the shortest time that a retry took to come back.
-type wait struct {
+// retryWait is the shortest time that a retry took to come back.
+type retryWait struct {
 	length  time.Duration
 	isDelay bool // it includes no wait in the work queue
 }
 
-// shownWaits returns the waits of a run's retries in production time. There are none if the service retries at once or waits in
+// observedWaits returns the waits of a run's retries in production time. There are none if the service retries at once or waits in
 // its process, or if it is unknown which of the delays were shortened.
-func shownWaits(r plan.Run) (waits []wait) {
+func observedWaits(r plan.Run) (waits []retryWait) {
 	scale, _ := r.Result.TimeScale()
 	if scale != r.Profile.Topology.TimeScale {
 		return nil
@@ -117,7 +119,7 @@ func shownWaits(r plan.Run) (waits []wait) {
 			return nil
 		}
 		d := seconds(retry.MinWaitSeconds / scale)
-		waits = append(waits, wait{roundedDown(d, min(d/5, d/100+seconds(returnTime.Seconds()/scale))), retry.QueueEmpty})
+		waits = append(waits, retryWait{roundedDown(d, min(d/5, d/100+seconds(returnTime.Seconds()/scale))), retry.QueueEmpty})
 	}
 	return waits
 }
@@ -132,12 +134,12 @@ func roundedDown(d, slack time.Duration) time.Duration {
 	return d.Truncate(time.Millisecond)
 }
 
-// plateau is the number of equal delays that are taken to be the last.
-const plateau = 3
+// plateauLength is the number of equal delays that are taken to be the last.
+const plateauLength = 3
 
 // delaysOf returns the delays that waits show, without repeats of the last, or nil if the work queue hides one. Delays are taken
 // to grow, so a wait shows no more than the next one.
-func delaysOf(waits []wait) (delays []time.Duration) {
+func delaysOf(waits []retryWait) (delays []time.Duration) {
 	for i := len(waits) - 2; i >= 0; i-- {
 		waits[i].length = min(waits[i].length, waits[i+1].length)
 	}
@@ -147,7 +149,7 @@ func delaysOf(waits []wait) (delays []time.Duration) {
 			delays = append(delays, delays[i-1])
 		case w.isDelay:
 			delays = append(delays, w.length)
-		case i >= plateau && delays[i-plateau] == delays[i-1]: // the last retries of an outage return behind its backlog
+		case i >= plateauLength && delays[i-plateauLength] == delays[i-1]: // the last retries of an outage return behind its backlog
 			delays = append(delays, delays[i-1])
 		default:
 			return nil

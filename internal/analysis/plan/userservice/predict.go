@@ -35,11 +35,11 @@ type Outage struct{ From, For float64 }
 
 func (o Outage) end() float64 { return o.From + o.For }
 
-// scenario returns the scenario in which n instances, as they were measured, handle some traffic.
-func (m *Model) scenario(n int, traffic plan.Traffic, arrivals string) Scenario {
+// newScenario returns the scenario in which n instances, as they were measured, handle some traffic.
+func (m *Model) newScenario(n int, traffic plan.Traffic, arrivals string) Scenario {
 	return Scenario{
 		Traffic: traffic, Peak: traffic.Mean(), Until: traffic.End(), Arrivals: arrivals, FailShare: m.attempts.failShare,
-		Instances: n, Capacity: m.curve.capacity(n), Retries: m.outage.retries, Step: plan.SamplingInterval.Seconds(),
+		Instances: n, Capacity: m.curve.capacityOf(n), Retries: m.outage.retries, Step: plan.SamplingInterval.Seconds(),
 	}
 }
 
@@ -49,9 +49,9 @@ func (m *Model) scenarioOfRun(r plan.Run, retries Retries) Scenario {
 	load := &r.Profile.Load
 	fault := &r.Result.Faults[0]
 	scale, _ := r.Result.TimeScale()
-	s := m.scenario(r.Profile.Service.Count, plan.ConstantTraffic(load.Rate, load.Warmup+load.Duration), load.Arrivals)
+	s := m.newScenario(r.Profile.Service.Count, plan.ConstantTraffic(load.Rate, load.Warmup+load.Duration), load.Arrivals)
 	s.Outage = Outage{From: (load.Warmup + r.Profile.Faults[0].From).Seconds(), For: fault.EndSeconds - fault.StartSeconds}
-	s.Retries = retries.scaled(scale)
+	s.Retries = retries.scaledBy(scale)
 	return s
 }
 

@@ -39,7 +39,7 @@ func simulateBatches(m *Model, s Scenario) (p Prediction, err error) {
 		Seed: s.Seed + 1, Load: s.Traffic.Times(1 / p.batchSize), Arrivals: arrival.Constant,
 		Workers: 1, Concurrency: 1, Prefetch: 1, AckBatch: 1,
 		Database: sim.Constant(max(1, seconds(batchSeconds))), FailedAttempt: sim.Constant(max(1, seconds(batchSeconds*failCost))),
-		Budget: s.Retries.budget(), DrainTimeout: plan.DrainTimeout, Step: seconds(s.Step),
+		Budget: s.Retries.asBudget(), DrainTimeout: plan.DrainTimeout, Step: seconds(s.Step),
 	}
 	if s.Outage.For > 0 {
 		config.Outages = []sim.Outage{outage}
@@ -47,14 +47,14 @@ func simulateBatches(m *Model, s Scenario) (p Prediction, err error) {
 	scaler := &autoscaler{rule: s.Scaler, outage: s.Outage}
 	if s.Scaler != nil {
 		config.Speed = func(now time.Duration, queued int) float64 {
-			return m.curve.capacity(scaler.readyInstances(now.Seconds(), float64(queued)*p.batchSize)) / m.curve.capacity(s.Instances)
+			return m.curve.capacityOf(scaler.readyInstances(now.Seconds(), float64(queued)*p.batchSize)) / m.curve.capacityOf(s.Instances)
 		}
 	}
-	o, err := sim.Run(config)
+	outcome, err := sim.Run(config)
 	if err != nil {
 		return p, err
 	}
-	p.samples = slices.DeleteFunc(o.Steps, func(sample sim.Step) bool { return sample.At == 0 })
+	p.samples = slices.DeleteFunc(outcome.Steps, func(sample sim.Step) bool { return sample.At == 0 })
 	p.replicas = scaler.replicas
 	p.measureQueue(p.samples, p.batchSize)
 	ageByChance, parkedByChance := outcomeByChance(s, p.samples)
@@ -67,7 +67,7 @@ func simulateBatches(m *Model, s Scenario) (p Prediction, err error) {
 		calculated := s.Traffic.BacklogAt(s.Capacity)
 		*p.queueWait = max(*p.queueWait, burstWait(s, calculated, outage))
 		*p.queueLength = max(*p.queueLength, calculated.Largest)
-		age = max(age, o.LongestSojourn.Seconds()-batchSeconds, *p.queueWait)
+		age = max(age, outcome.LongestSojourn.Seconds()-batchSeconds, *p.queueWait)
 		backlog = max(backlog, calculated.Largest)
 	}
 	age += m.attempts.latency
@@ -81,7 +81,7 @@ func simulateBatches(m *Model, s Scenario) (p Prediction, err error) {
 		p.DrainSeconds = drainTime(p.samples, s.Outage.end(), max(idleBatches*batchSeconds, s.DrainedShare*age))
 	}
 	if retriesInOutage {
-		p.Parked = result.Number(math.Round(float64(o.TotalParked())*p.batchSize) + parkedByChance)
+		p.Parked = result.Number(math.Round(float64(outcome.TotalParked())*p.batchSize) + parkedByChance)
 	}
 	return p, nil
 }

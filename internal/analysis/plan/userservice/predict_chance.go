@@ -12,9 +12,9 @@ import (
 
 // This file calculates what chance adds to a simulation, which has too few messages to show it.
 
-// badLuck is the expected number of messages from which an unlucky scenario counts a rare outcome. A
+// badLuckThreshold is the expected number of messages from which an unlucky scenario counts a rare outcome. A
 // worse one then happens in fewer than one of a hundred such scenarios.
-const badLuck = 0.01
+const badLuckThreshold = 0.01
 
 // outcomeByChance returns the age of the unluckiest message that fails repeatedly, and the number that
 // fail in the outage and are parked by a chance failure. Each retry waits again in the work queue, as
@@ -23,16 +23,16 @@ func outcomeByChance(s Scenario, samples []sim.Step) (age, parked float64) {
 	if s.FailShare == 0 || len(s.Retries.Delays) == 0 {
 		return 0, 0
 	}
-	var fates []fate
+	var fates []cohortOutcome
 	times := cohortTimes(s)
 	for i, due := range times[:len(times)-1] {
 		fates = followCohort(fates, s, samples, due, s.Traffic.Before(times[i+1])-s.Traffic.Before(due))
 	}
 	threshold := 1.0
 	if s.Unlucky {
-		threshold = badLuck
+		threshold = badLuckThreshold
 	}
-	slices.SortFunc(fates, func(a, b fate) int { return cmp.Compare(b.age, a.age) })
+	slices.SortFunc(fates, func(a, b cohortOutcome) int { return cmp.Compare(b.age, a.age) })
 	older := 0.0
 	for _, f := range fates {
 		if older < threshold {
@@ -49,8 +49,8 @@ func outcomeByChance(s Scenario, samples []sim.Step) (age, parked float64) {
 	return age, math.Ceil(parked)
 }
 
-// fate is the age at which an expected number of messages is handled or parked.
-type fate struct {
+// cohortOutcome is the age at which an expected number of messages is handled or parked.
+type cohortOutcome struct {
 	age, messages     float64
 	parkedAfterOutage bool
 }
@@ -69,7 +69,7 @@ func cohortTimes(s Scenario) (times []float64) {
 }
 
 // followCohort appends the fates of messages that arrive together.
-func followCohort(fates []fate, s Scenario, samples []sim.Step, due, messages float64) []fate {
+func followCohort(fates []cohortOutcome, s Scenario, samples []sim.Step, due, messages float64) []cohortOutcome {
 	const negligible = 1e-7
 	var failedInOutage, failedByChance bool
 	at := due
@@ -78,14 +78,14 @@ func followCohort(fates []fate, s Scenario, samples []sim.Step, due, messages fl
 		if at >= s.Outage.From && at < s.Outage.end() {
 			failedInOutage = true
 		} else {
-			fates = append(fates, fate{age: at - due, messages: messages * (1 - s.FailShare)})
+			fates = append(fates, cohortOutcome{age: at - due, messages: messages * (1 - s.FailShare)})
 			messages *= s.FailShare
 			failedByChance = true
 		}
 		if attempt >= s.Retries.Attempts {
-			return append(fates, fate{at - due, messages, failedInOutage && failedByChance})
+			return append(fates, cohortOutcome{at - due, messages, failedInOutage && failedByChance})
 		}
-		at += s.Retries.delay(attempt).Seconds()
+		at += s.Retries.delayAfter(attempt).Seconds()
 	}
 	return fates
 }

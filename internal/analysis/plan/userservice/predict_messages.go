@@ -19,30 +19,30 @@ const maxSimulatedPrefetch = 1<<16 - 1
 func simulateMessages(m *Model, s Scenario) (p Prediction, err error) {
 	attempts := &m.attempts
 	outage := sim.Outage{From: seconds(s.Outage.From), For: seconds(s.Outage.For)}
-	handlers := min(maxSimulatedPrefetch, max(1, int(math.Round(s.Capacity*attempts.success.Seconds()))))
+	handlers := min(maxSimulatedPrefetch, max(1, int(math.Round(s.Capacity*attempts.successTime.Seconds()))))
 	prefetch := min(maxSimulatedPrefetch, max(handlers, cmp.Or(m.totalPrefetch(s.Instances), maxSimulatedPrefetch)))
 	success := seconds(float64(handlers) / s.Capacity)
-	overhead := success - attempts.success // such as the ack, which a failed attempt has too
+	overhead := success - attempts.successTime // such as the ack, which a failed attempt has too
 	failures := s.Peak * s.Outage.For * float64(min(s.Retries.Attempts, s.Retries.failuresIn(outage.For)))
-	o, err := sim.RunSlice(sim.Config{
+	outcome, err := sim.RunSlice(sim.Config{
 		Seed: s.Seed + 1, Load: s.Traffic, Arrivals: s.Arrivals,
 		Workers: 1, Concurrency: handlers, Prefetch: prefetch, AckBatch: 1,
-		Database: sim.Constant(success), FailedAttempt: sim.Constant(max(plan.MinCallTime, attempts.failure/2, attempts.failure+overhead)),
-		Fail: service.Shares{Transient: s.FailShare}, Outages: []sim.Outage{outage}, Budget: s.Retries.budget(), ReturnsAtDelivery: true,
+		Database: sim.Constant(success), FailedAttempt: sim.Constant(max(plan.MinCallTime, attempts.failureTime/2, attempts.failureTime+overhead)),
+		Fail: service.Shares{Transient: s.FailShare}, Outages: []sim.Outage{outage}, Budget: s.Retries.asBudget(), ReturnsAtDelivery: true,
 		DrainTimeout: plan.DrainTimeout, Step: max(seconds(s.Step), s.Traffic.Span()/plan.MaxSteps), Bin: time.Second,
 	}, plan.EventsPerMessage*(s.Traffic.Messages()+failures)/plan.SearchEvents)
 	if err != nil {
 		return p, err
 	}
-	samples := slices.DeleteFunc(o.Steps, func(sample sim.Step) bool { return sample.At == 0 })
+	samples := slices.DeleteFunc(outcome.Steps, func(sample sim.Step) bool { return sample.At == 0 })
 	var ageByChance, parkedByChance float64
 	if s.Unlucky { // the simulation has the usual luck
 		ageByChance, parkedByChance = outcomeByChance(s, samples)
 	}
 	p.measureQueue(samples, 1)
-	p.Parked = result.Number(max(float64(o.TotalParked()), parkedByChance))
+	p.Parked = result.Number(max(float64(outcome.TotalParked()), parkedByChance))
 	p.OldestAgeMaxSeconds = result.Number(max(oldestAge(samples).Seconds(), ageByChance))
-	p.PeakReturnsPerSecond = result.Number(float64(slices.Max(append(o.Returned, 0))) / o.Bin.Seconds())
+	p.PeakReturnsPerSecond = result.Number(float64(slices.Max(append(outcome.Returned, 0))) / outcome.Bin.Seconds())
 	end := outage.From + outage.For
 	if i := slices.IndexFunc(samples, func(x sim.Step) bool { return x.At-x.Age > end }); i >= 0 {
 		p.DrainSeconds = result.Seconds(samples[i].At - end)

@@ -28,8 +28,8 @@ func PredictRange(m *Model, s Scenario) (Range, error) {
 	if err != nil {
 		return Range{}, err
 	}
-	r := Range{atRank(all, len(all)/2), atRank(all, 0), atRank(all, len(all)-1)}
-	err = r.cover(m, goodEnd, m.atBadEnd(s))
+	r := Range{figuresAtRank(all, len(all)/2), figuresAtRank(all, 0), figuresAtRank(all, len(all)-1)}
+	err = r.widenTo(m, goodEnd, m.atBadEnd(s))
 	return r, err
 }
 
@@ -40,7 +40,7 @@ func (m *Model) atBadEnd(s Scenario) Scenario { return m.withBadLuck(s.withSpeed
 // retry that is due just as the outage ends fails too.
 func (m *Model) withBadLuck(s Scenario) Scenario {
 	if s.Outage.For > 0 && m.outage.behaviour == returnsAfterDelays {
-		s.Outage.For += outageBlur
+		s.Outage.For += outageSlackSeconds
 	}
 	s.FailShare = min(1, s.FailShare*(1+m.attempts.failShareError))
 	s.Unlucky = true
@@ -56,31 +56,31 @@ func predictAll(m *Model, scenarios ...Scenario) (all []Prediction, err error) {
 	return all, err
 }
 
-// cover widens the range to the predictions for further scenarios.
-func (r *Range) cover(m *Model, scenarios ...Scenario) error {
+// widenTo widens the range to the predictions for further scenarios.
+func (r *Range) widenTo(m *Model, scenarios ...Scenario) error {
 	all, err := predictAll(m, scenarios...)
-	r.Least = atRank(append([]Prediction{r.Least}, all...), 0)
-	r.Greatest = atRank(append([]Prediction{r.Greatest}, all...), len(all))
+	r.Least = figuresAtRank(append([]Prediction{r.Least}, all...), 0)
+	r.Greatest = figuresAtRank(append([]Prediction{r.Greatest}, all...), len(all))
 	return err
 }
 
-// atRank sorts each figure over the predictions, and takes the one at a rank. A null, such as a
+// figuresAtRank sorts each figure over the predictions, and takes the one at a rank. A null, such as a
 // drain that never ends, sorts last. All else is that of the first prediction.
-func atRank(all []Prediction, rank int) Prediction {
+func figuresAtRank(all []Prediction, rank int) Prediction {
 	out := all[0]
 	never := new(math.Inf(1))
-	for field, into := range out.figures() {
+	for field, target := range out.judgedFields() {
 		values := make([]*float64, len(all))
 		for i := range all {
-			values[i] = *all[i].figures()[field]
+			values[i] = *all[i].judgedFields()[field]
 		}
 		slices.SortFunc(values, func(a, b *float64) int { return cmp.Compare(*cmp.Or(a, never), *cmp.Or(b, never)) })
-		*into = values[rank]
+		*target = values[rank]
 	}
 	return out
 }
 
-// figures returns the address of each figure by which a prediction is judged.
-func (p *Prediction) figures() []**float64 {
+// judgedFields returns the address of each figure by which a prediction is judged.
+func (p *Prediction) judgedFields() []**float64 {
 	return append(p.Fields(), &p.queueWait, &p.queueLength, &p.finalUtilisation)
 }

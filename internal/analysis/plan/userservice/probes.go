@@ -32,29 +32,29 @@ const MaxProbes = 8
 // NextProbe returns the next run that a plan for a profile needs, or nil. runs are those made so
 // far, and a is their answer, or nil before the first. The caller must stop at a probe that it has
 // run already.
-func NextProbe(p *profile.Profile, runs []plan.Run, a *Answer) *plan.Probe {
+func NextProbe(p *profile.Profile, runs []plan.Run, answer *Answer) *plan.Probe {
 	if len(runs) == 0 {
 		return overloadProbe(p, p.Service.Count, probeMessages, plan.Load{Backlog: firstBacklog, Duration: probeLength})
 	}
-	m := a.model
+	m := answer.model
 	if len(runs) == 1 && wasTooShort(m.runs[0]) {
 		return capacityProbe(m, p.Service.Count)
 	}
-	count := a.nextCount()
-	if count > 0 && !m.curve.showsScaling() && a.Fleet != nil {
+	count := answer.nextCount()
+	if count > 0 && !m.curve.showsScaling() && answer.Fleet != nil {
 		return capacityProbe(m, count)
 	}
-	if req := a.probedOutage(); req.Outage > 0 && !slices.ContainsFunc(runs, func(r plan.Run) bool { return hadOutage(req, r) }) {
+	if req := answer.probedOutage(); req.Outage > 0 && !slices.ContainsFunc(runs, func(r plan.Run) bool { return hadOutage(req, r) }) {
 		return &plan.Probe{Purpose: "an outage", Sets: outageProbeSets(m, req)}
 	}
 	if count > 0 { // after the outage, which may change the planned count
 		return capacityProbe(m, count)
 	}
-	if len(a.MissingRunSets) > 0 && a.wantedCount == 0 {
-		return &plan.Probe{Purpose: "what the runs do not show", Sets: slices.Concat(a.MissingRunSets, []string{"thresholds=[]", "load.shape=[]", "expect.queued=any"})}
+	if len(answer.MissingRunSets) > 0 && answer.countToMeasure == 0 {
+		return &plan.Probe{Purpose: "what the runs do not show", Sets: slices.Concat(answer.MissingRunSets, []string{"thresholds=[]", "load.shape=[]", "expect.queued=any"})}
 	}
-	if n := a.plannedCount; a.Undecided == undecidedObjectives && n <= fittingCount(m) {
-		load := plan.Load{Rate: a.req.Rate, Arrivals: a.req.Arrivals, Warmup: plan.CheckWarmup, Duration: plan.CheckDuration}
+	if n := answer.plannedCount; answer.Undecided == undecidedObjectives && n <= maxCountOnThisMachine(m) {
+		load := plan.Load{Rate: answer.req.Rate, Arrivals: answer.req.Arrivals, Warmup: plan.CheckWarmup, Duration: plan.CheckDuration}
 		return &plan.Probe{Purpose: "the objectives with " + plan.InstancesText(n), Sets: runSets(n, load)}
 	}
 	return nil
@@ -94,14 +94,14 @@ func runSets(n int, load plan.Load, more ...string) []string {
 // asks for, or as many of the planned ones as fit.
 func (a *Answer) nextCount() int {
 	const maxCounts = 4
-	c := &a.model.curve
-	fitting := fittingCount(a.model)
+	curve := &a.model.curve
+	fitting := maxCountOnThisMachine(a.model)
 	switch n := min(a.plannedCount, fitting); {
-	case a.wantedCount > 0 && a.wantedCount <= max(fitting, 2*c.rows[0].Count, c.largest().Count):
-		return a.wantedCount
-	case c.ceiling.count > 0, c.cpuLimit != "":
+	case a.countToMeasure > 0 && a.countToMeasure <= max(fitting, 2*curve.rows[0].Count, curve.largestRow().Count):
+		return a.countToMeasure
+	case curve.ceiling.count > 0, curve.cpuLimit != "":
 		return 0
-	case a.extrapolated && n > c.largest().Count && len(c.rows) < maxCounts:
+	case a.extrapolated && n > curve.largestRow().Count && len(curve.rows) < maxCounts:
 		return n
 	default:
 		return 0
@@ -116,28 +116,28 @@ func secondCount(first int) int {
 	return 2 * first
 }
 
-// fittingCount returns how many instances take at most half of the machine's CPUs and memory. It is
+// maxCountOnThisMachine returns how many instances take at most half of the machine's CPUs and memory. It is
 // 0 if the runs do not show that.
-func fittingCount(m *Model) int {
-	r := m.fastestRun()
-	s := r.Result.Service
-	if s == nil || s.CPUCores == nil || s.MemoryPeakBytes == nil {
+func maxCountOnThisMachine(m *Model) int {
+	run := m.fastestRun()
+	service := run.Result.Service
+	if service == nil || service.CPUCores == nil || service.MemoryPeakBytes == nil {
 		return 0
 	}
 	const withServers = 2 // the broker and the database need about as much CPU again
-	host := &r.Result.Environment.Host
-	byCPU := float64(host.CPUs) / (withServers * *s.CPUCores)
-	byMemory := float64(host.MemoryBytes) / *s.MemoryPeakBytes
-	return int(min(maxProbeCount, float64(r.Profile.Service.Count)*min(byCPU, byMemory)/2))
+	host := &run.Result.Environment.Host
+	byCPU := float64(host.CPUs) / (withServers * *service.CPUCores)
+	byMemory := float64(host.MemoryBytes) / *service.MemoryPeakBytes
+	return int(min(maxProbeCount, float64(run.Profile.Service.Count)*min(byCPU, byMemory)/2))
 }
 
 // capacityProbe overloads n instances. It uses a high rate instead of a backlog if their prefetch
 // would let the first to start take all of that.
 func capacityProbe(m *Model, n int) *plan.Probe {
 	first := m.runs[0]
-	rate := probeOverload * max(m.curve.capacity(n), first.Rate*float64(n)/float64(first.Profile.Service.Count))
+	rate := probeOverload * max(m.curve.capacityOf(n), first.Rate*float64(n)/float64(first.Profile.Service.Count))
 	length := min(maxProbeLength, max(probeLength, seconds(probeMessages/first.Rate))).Round(time.Second)
-	handled := m.curve.capacity(n) * length.Seconds()
+	handled := m.curve.capacityOf(n) * length.Seconds()
 	if prefetch := float64(m.totalPrefetch(n)); prefetch > 0 && prefetch < firstBacklog {
 		backlog := max(rate*(length+plan.CheckWarmup).Seconds(), probeMessages) + prefetch
 		return overloadProbe(m.profile, n, handled, plan.Load{Backlog: math.Ceil(min(maxBacklog, backlog)), Duration: length})
@@ -181,7 +181,7 @@ func shortenedOutage(m *Model, full time.Duration) (outage time.Duration, scale 
 		minScale  = 0.02 // with less, a delay of 30 s is hardly longer than an attempt
 		maxOutage = time.Minute
 	)
-	if full <= probeOutage || m.consumer() == nil {
+	if full <= probeOutage || m.workQueueConsumer() == nil {
 		return min(full, probeOutage), 1
 	}
 	scale = plan.RoundedUp(probeOutage.Seconds() / (reserve * full.Seconds()))
@@ -195,22 +195,22 @@ func timeScaleSet(scale float64) string { return "topology.time_scale=" + format
 
 // requestSecondCount asks for a run at another count.
 func (a *Answer) requestSecondCount() {
-	c := &a.model.curve
-	only := c.rows[0].Count
-	a.requestCount(c.busyInstances(secondCount(only)), fmt.Sprintf("all runs have service.count=%d, so it is unknown how throughput grows with instances", only))
+	curve := &a.model.curve
+	only := curve.rows[0].Count
+	a.requestCount(curve.busyInstances(secondCount(only)), fmt.Sprintf("all runs have service.count=%d, so it is unknown how throughput grows with instances", only))
 }
 
-// requestEndOfCurve asks for the run that shows whether a flattened curve reaches what the question takes.
-func (a *Answer) requestEndOfCurve(size sizing) {
-	c := &a.model.curve
-	a.requestCount(size.toMeasure, fmt.Sprintf("it takes %s, and the throughput has flattened at %s with %s; no run shows whether it still rises",
-		format.Rate((1+c.margin)*size.needed), format.Rate(c.largest().RatePerSecond), plan.InstancesText(c.largest().Count)))
+// requestPlateauRun asks for the run that shows whether a flattened curve reaches what the question takes.
+func (a *Answer) requestPlateauRun(size sizing) {
+	curve := &a.model.curve
+	a.requestCount(size.countToMeasure, fmt.Sprintf("it takes %s, and the throughput has flattened at %s with %s; no run shows whether it still rises",
+		format.Rate((1+curve.margin)*size.neededCapacity), format.Rate(curve.largestRow().RatePerSecond), plan.InstancesText(curve.largestRow().Count)))
 }
 
 // requestCount asks for a run of n instances, with enough load to saturate them.
 func (a *Answer) requestCount(n int, why string) {
 	rate := math.Ceil(probeOverload * ratePerInstance(a.model.curve.rows[0]) * float64(n))
-	a.wantedCount = n
+	a.countToMeasure = n
 	a.requestRun(why, []string{countKey + "=" + strconv.Itoa(n), "load.rate=" + format.Exact(rate), "faults=[]"})
 }
 
@@ -229,7 +229,7 @@ func (a *Answer) requestOutage(why string) {
 func (a *Answer) requestCapacityRun() {
 	const backlogSeconds, maxSpeedup = 10, 20
 	n := a.model.profile.Service.Count
-	handled := a.model.curve.capacity(n)
+	handled := a.model.curve.capacityOf(n)
 	backlog := backlogSeconds * min(a.model.bestCapacity(n), maxSpeedup*handled)
 	a.requestRun("no run saturated the service, and the "+format.Rate(handled)+" that it handled are not enough",
 		[]string{"load.backlog=" + format.Exact(math.Ceil(plan.RoundedUp(backlog))), "faults=[]"})

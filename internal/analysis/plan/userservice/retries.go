@@ -15,8 +15,8 @@ type Retries struct {
 	Attempts int
 }
 
-// or fills in the unknown fields from other.
-func (r Retries) or(other Retries) Retries {
+// withDefaults fills in the unknown fields from other.
+func (r Retries) withDefaults(other Retries) Retries {
 	if len(r.Delays) == 0 {
 		r.Delays = other.Delays
 	}
@@ -30,13 +30,15 @@ func (r Retries) equal(other Retries) bool {
 	return r.Attempts == other.Attempts && slices.Equal(r.Delays, other.Delays)
 }
 
-// delay returns the delay after the given number of failed attempts, from 1.
-func (r Retries) delay(failures int) time.Duration { return r.Delays[min(failures, len(r.Delays))-1] }
+// delayAfter returns the delay after the given number of failed attempts, from 1.
+func (r Retries) delayAfter(failures int) time.Duration {
+	return r.Delays[min(failures, len(r.Delays))-1]
+}
 
-// survives returns the longest outage that leaves an attempt to a message that failed at its start.
-func (r Retries) survives() (sum time.Duration) {
+// longestSurvivedOutage returns the longest outage that leaves an attempt to a message that failed at its start.
+func (r Retries) longestSurvivedOutage() (sum time.Duration) {
 	for failures := 1; failures < r.Attempts; failures++ {
-		sum += r.delay(failures)
+		sum += r.delayAfter(failures)
 	}
 	return sum
 }
@@ -45,15 +47,15 @@ func (r Retries) survives() (sum time.Duration) {
 func (r Retries) failuresIn(outage time.Duration) int {
 	failures := 1
 	for age := time.Duration(0); len(r.Delays) > 0 && failures < plan.MaxAttempts; failures++ {
-		if age += r.delay(failures); age > outage {
+		if age += r.delayAfter(failures); age > outage {
 			break
 		}
 	}
 	return failures
 }
 
-// budget returns the settings as the simulator takes them.
-func (r Retries) budget() retry.Budget {
+// asBudget returns the settings as the simulator takes them.
+func (r Retries) asBudget() retry.Budget {
 	b := retry.Budget{Attempts: r.Attempts}
 	for i, d := range r.Delays {
 		b.Tiers = append(b.Tiers, retry.Tier{Routes: []retry.Route{{Key: strconv.Itoa(i), Delay: d}}})
@@ -61,7 +63,7 @@ func (r Retries) budget() retry.Budget {
 	return b
 }
 
-func (r Retries) scaled(by float64) Retries {
+func (r Retries) scaledBy(by float64) Retries {
 	out := Retries{Attempts: r.Attempts}
 	for _, d := range r.Delays {
 		out.Delays = append(out.Delays, seconds(d.Seconds()*by))
@@ -80,10 +82,10 @@ var roundDelays = []time.Duration{
 	time.Minute, 2 * time.Minute, 5 * time.Minute, 10 * time.Minute, 30 * time.Minute, time.Hour,
 }
 
-// alternatives returns the lists of delays to try, the closest to the current ones first: those, those up to a shorter last
+// alternativeDelays returns the lists of delays to try, the closest to the current ones first: those, those up to a shorter last
 // delay, those with a longer one added, and a single delay. A service that has one delay keeps one if it can. They do not depend on the question, so an easier one has no fewer.
-func alternatives(current []time.Duration) (lists [][]time.Duration) {
-	current = distinct(current)
+func alternativeDelays(current []time.Duration) (lists [][]time.Duration) {
+	current = distinctDelays(current)
 	add := func(list ...time.Duration) {
 		if len(list) > 0 && !slices.ContainsFunc(lists, func(other []time.Duration) bool { return slices.Equal(list, other) }) {
 			lists = append(lists, list)

@@ -64,23 +64,23 @@ const everydayShare = 0.1
 // last minimum that it tries is the fixed fleet.
 func searchScaler(m *Model, w *workload, n int, speed float64) (plan.Scaler, error) {
 	fewest := fewestInstances(func(k int) bool {
-		return k == n || plan.MaxUtilisation*m.curve.capacity(k) >= (1+m.curve.margin)*w.lowest
+		return k == n || plan.MaxUtilisation*m.curve.capacityOf(k) >= (1+m.curve.margin)*w.lowestRate
 	})
 	rule := plan.Scaler{Max: n, StartSeconds: cmp.Or(w.req.StartTime, defaultStartTime).Seconds()}
 	scenarios := scalerScenarios(m, w, &rule, fewest, speed)
-	everyday, err := newEverydayWait(m, w, scenarios[0], speed)
+	everyday, err := newEverydayWaitPredictor(m, w, scenarios[0], speed)
 	if err != nil {
 		return rule, err
 	}
 	const inProgress = 4 // the target must exceed what a busy instance holds, or the fleet never shrinks
-	each := m.curve.perInstance(n)
+	instanceRate := m.curve.busiestInstanceRate(n)
 	objective := ageObjective(w.req)
 	longestTarget := min((objective-w.req.Outage.Seconds())/4, everydayShare*objective/2)
 	for _, rule.Min = range slices.Compact([]int{fewest, (3*fewest + n) / 4, (fewest + n) / 2, (fewest + 3*n) / 4, n}) {
 		for _, divisor := range []float64{1, 3, 9} {
-			rule.Target = int(math.Ceil(plan.RoundedUp(each * max(inProgress*m.attempts.latency, longestTarget/divisor))))
-			rule.TargetSeconds = float64(rule.Target) / each
-			wait, err := everyday.under(&rule)
+			rule.Target = int(math.Ceil(plan.RoundedUp(instanceRate * max(inProgress*m.attempts.latency, longestTarget/divisor))))
+			rule.TargetSeconds = float64(rule.Target) / instanceRate
+			wait, err := everyday.predictFor(&rule)
 			rule.EverydaySeconds = &wait
 			if err != nil || rule.Min == n {
 				return rule, err
@@ -98,11 +98,11 @@ func searchScaler(m *Model, w *workload, n int, speed float64) (plan.Scaler, err
 
 // scalerScenarios returns the scenarios that a rule must meet. The first has no outage.
 func scalerScenarios(m *Model, w *workload, rule *plan.Scaler, fewest int, speed float64) []Scenario {
-	capacity := speed * m.curve.capacity(rule.Max)
+	capacity := speed * m.curve.capacityOf(rule.Max)
 	scenarios := w.unluckyScenarios(m, capacity, 0)
 	if outage := w.req.Outage.Seconds(); outage > 0 {
 		worst := w.unluckyScenarios(m, capacity, outage)
-		beforeScaling := atWorstMoments(worst[0], max(m.curve.capacity(fewest), w.after)) // the most harm may now be done before the instances have followed the load
+		beforeScaling := atWorstMoments(worst[0], max(m.curve.capacityOf(fewest), w.rateAfter)) // the most harm may now be done before the instances have followed the load
 		scenarios = slices.CompactFunc(slices.Concat(scenarios, worst, beforeScaling), func(a, b Scenario) bool { return a.Outage == b.Outage })
 	}
 	for i := range scenarios {
@@ -112,8 +112,8 @@ func scalerScenarios(m *Model, w *workload, rule *plan.Scaler, fewest int, speed
 	return scenarios
 }
 
-// everydayWait predicts how long messages wait under a rule while nothing is wrong.
-type everydayWait struct {
+// everydayWaitPredictor predicts how long messages wait under a rule while nothing is wrong.
+type everydayWaitPredictor struct {
 	model *Model
 	speed float64
 	calm  Scenario // without an outage
@@ -122,10 +122,10 @@ type everydayWait struct {
 	ordinary []int
 }
 
-func newEverydayWait(m *Model, w *workload, calm Scenario, speed float64) (*everydayWait, error) {
+func newEverydayWaitPredictor(m *Model, w *workload, calm Scenario, speed float64) (*everydayWaitPredictor, error) {
 	calm.FailShare = 0 // the wait of a retry is not the rule's
 	calm.Scaler = nil
-	e := &everydayWait{model: m, speed: speed, calm: calm}
+	e := &everydayWaitPredictor{model: m, speed: speed, calm: calm}
 	if w.req.Day == nil && w.req.Traffic == nil {
 		return e, nil
 	}
@@ -138,10 +138,10 @@ func newEverydayWait(m *Model, w *workload, calm Scenario, speed float64) (*ever
 	return e, err
 }
 
-// under returns the wait in seconds. A rule keeps Target messages for each instance, so above its minimum
+// predictFor returns the wait in seconds. A rule keeps Target messages for each instance, so above its minimum
 // a steady load waits for those. In ordinary traffic, the wait is also the oldest age that holds 99 % of
 // the time.
-func (e *everydayWait) under(rule *plan.Scaler) (wait float64, err error) {
+func (e *everydayWaitPredictor) predictFor(rule *plan.Scaler) (wait float64, err error) {
 	const quantile = 0.99
 	if rule.Min < rule.Max {
 		wait = (1 + scalerTolerance) * rule.TargetSeconds / e.speed

@@ -12,34 +12,34 @@ import (
 
 // sizing is a number of instances for a question.
 type sizing struct {
-	count     int
-	needed    float64 // the capacity that the question takes, without a margin; 0 if the count was not searched
-	hasMargin bool    // they have that capacity even if they are slower by the margin
-	shortfall string  // why they are not enough; "" if they may be
-	toMeasure int     // a count whose run must come first; 0 if there is none
+	count          int
+	neededCapacity float64 // the capacity that the question takes, without a margin; 0 if the count was not searched
+	hasMargin      bool    // they have that capacity even if they are slower by the margin
+	shortfall      string  // why they are not enough; "" if they may be
+	countToMeasure int     // a count whose run must come first; 0 if there is none
 }
 
 // sizeFor returns the fewest instances that have a capacity with the margin. If there are none, it
 // returns the fewest that have the most.
 func (c *capacityCurve) sizeFor(needed float64) sizing {
-	s := sizing{needed: needed}
-	if s.count = c.fewestWith((1 + c.margin) * needed); s.count > 0 {
-		s.hasMargin = true
-		return s
+	size := sizing{neededCapacity: needed}
+	if size.count = c.fewestWith((1 + c.margin) * needed); size.count > 0 {
+		size.hasMargin = true
+		return size
 	}
-	most := max(c.capacity(maxInstances), c.capacity(c.fastest().Count))
-	s.count = c.fewestWith((1 - minNoise/2) * most)
+	most := max(c.capacityOf(maxInstances), c.capacityOf(c.fastestRow().Count))
+	size.count = c.fewestWith((1 - minNoise/2) * most)
 	if belowCeiling := c.ceiling.rate == 0 || needed < c.ceiling.rate; belowCeiling {
-		s.toMeasure = c.countThatShowsTheEnd()
+		size.countToMeasure = c.countToConfirmPlateau()
 	}
 	if (1+c.noise)*most < needed {
-		s.shortfall = c.whyNoneSuffice(needed)
+		size.shortfall = c.whyNoneSuffice(needed)
 	}
-	return s
+	return size
 }
 
 func (c *capacityCurve) fewestWith(capacity float64) int {
-	return fewestInstances(func(n int) bool { return c.capacity(n) >= capacity })
+	return fewestInstances(func(n int) bool { return c.capacityOf(n) >= capacity })
 }
 
 // fewestInstances returns the lowest count that is enough, or 0. It tries each, since more
@@ -53,16 +53,16 @@ func fewestInstances(enough func(n int) bool) int {
 	return 0
 }
 
-// countThatShowsTheEnd returns the count whose run would show whether a flattened curve still rises,
+// countToConfirmPlateau returns the count whose run would show whether a flattened curve still rises,
 // or 0 if twice the instances added next to nothing. That is a little above the count at which a long
 // last segment may have ended, or else twice the largest.
-func (c *capacityCurve) countThatShowsTheEnd() int {
+func (c *capacityCurve) countToConfirmPlateau() int {
 	const reserve = 1.2
 	if !c.hasFlattened() || c.ceiling.count > 0 {
 		return 0
 	}
-	last := c.largest()
-	if last.RatePerSecond < (1+plan.MinMargin)*c.throughput(max(c.rows[0].Count, last.Count/2)) {
+	last := c.largestRow()
+	if last.RatePerSecond < (1+plan.MinMargin)*c.busyThroughput(max(c.rows[0].Count, last.Count/2)) {
 		return 0
 	}
 	before := c.rows[len(c.rows)-2]
@@ -75,16 +75,16 @@ func (c *capacityCurve) countThatShowsTheEnd() int {
 	return 0
 }
 
-// smallerCount returns fewer instances than s that would be enough if the curve flattened only above
+// smallerCountToMeasure returns fewer instances than s that would be enough if the curve flattened only above
 // them, or 0.
-func (c *capacityCurve) smallerCount(s sizing) int {
-	i := c.rowAtOrAbove(c.busyInstances(s.count))
-	if i < 1 || !s.hasMargin || s.needed == 0 {
+func (c *capacityCurve) smallerCountToMeasure(size sizing) int {
+	i := c.rowAtOrAbove(c.busyInstances(size.count))
+	if i < 1 || !size.hasMargin || size.neededCapacity == 0 {
 		return 0
 	}
 	below := c.rows[i-1]
-	for n := below.Count + 1; n < s.count; n++ {
-		if ratePerInstance(below)*c.evenInstances(n) >= (1+c.margin)*s.needed {
+	for n := below.Count + 1; n < size.count; n++ {
+		if ratePerInstance(below)*c.effectiveInstances(n) >= (1+c.margin)*size.neededCapacity {
 			return n
 		}
 	}
@@ -97,61 +97,61 @@ func (c *capacityCurve) whyNoneSuffice(needed float64) string {
 	case c.ceiling.rate > 0 && c.ceiling.rate < needed:
 		return "more instances would share the same limit: " + c.ceiling.text
 	case c.hasFlattened():
-		last := c.largest()
+		last := c.largestRow()
 		half := c.rows[max(0, c.rowAtOrAbove(last.Count/2+1)-1)]
 		return fmt.Sprintf("more instances do not help: %d handled %s, and %d handled %s",
 			half.Count, format.Rate(half.RatePerSecond), last.Count, format.Rate(last.RatePerSecond))
 	case c.partitions > 0:
 		return fmt.Sprintf("kafka.partitions=%d allows only as many busy instances, which handle %s; that rate needs %s partitions and instances",
-			c.partitions, format.Rate(c.capacity(c.partitions)), format.Count(c.partitionsFor(needed)))
+			c.partitions, format.Rate(c.capacityOf(c.partitions)), format.Count(c.partitionsFor(needed)))
 	default:
-		return fmt.Sprintf("%s would handle %s, which is not enough", plan.InstancesText(maxInstances), format.Rate(c.capacity(maxInstances)))
+		return fmt.Sprintf("%s would handle %s, which is not enough", plan.InstancesText(maxInstances), format.Rate(c.capacityOf(maxInstances)))
 	}
 }
 
 // partitionsFor returns the partitions that have a capacity with the margin, with an instance for each.
 func (c *capacityCurve) partitionsFor(needed float64) int {
-	return int(math.Ceil((1 + c.margin) * needed / c.perInstance(c.partitions)))
+	return int(math.Ceil((1 + c.margin) * needed / c.busiestInstanceRate(c.partitions)))
 }
 
 // whyTooFew explains why n instances do not have a capacity.
 func (c *capacityCurve) whyTooFew(n int, needed float64) string {
-	if c.capacity(n) >= c.capacity(maxInstances) && c.showsScaling() {
-		return c.whyNoneSuffice(max(needed, (1+c.noise)*c.capacity(n)))
+	if c.capacityOf(n) >= c.capacityOf(maxInstances) && c.showsScaling() {
+		return c.whyNoneSuffice(max(needed, (1+c.noise)*c.capacityOf(n)))
 	}
-	return fmt.Sprintf("service.count=%d handles %s, which is not enough", n, format.Rate(c.capacity(n)))
+	return fmt.Sprintf("service.count=%d handles %s, which is not enough", n, format.Rate(c.capacityOf(n)))
 }
 
 // recommendSize recommends a number of instances, and says what the curve leaves open about it.
-func (a *Answer) recommendSize(s sizing, reason string) {
-	c := &a.model.curve
-	a.recommendCount(s.count, reason)
-	if n := c.smallerCount(s); n > 0 {
-		a.wantedCount = n
+func (a *Answer) recommendSize(size sizing, reason string) {
+	curve := &a.model.curve
+	a.recommendCount(size.count, reason)
+	if n := curve.smallerCountToMeasure(size); n > 0 {
+		a.countToMeasure = n
 		a.Certainty.AddCaveat("the throughput flattens between two measured counts, so a run with service.count=%d may show that to be enough", n)
 	}
-	if a.model.hasPartitions() && s.shortfall == "" {
-		a.Notes = append(a.Notes, c.partitionsText(s))
+	if a.model.hasPartitions() && size.shortfall == "" {
+		a.Notes = append(a.Notes, curve.partitionsText(size))
 	}
 }
 
 // partitionsText says how the instances of a Kafka consumer group share the topic.
-func (c *capacityCurve) partitionsText(s sizing) string {
+func (c *capacityCurve) partitionsText(size sizing) string {
 	switch {
 	case c.partitions == 0:
-		return fmt.Sprintf("the topic needs a multiple of %s partitions; if it has another number, set kafka.partitions", format.Count(s.count))
-	case s.count > c.partitions:
-		return fmt.Sprintf("with kafka.partitions=%d, %d of the instances are idle", c.partitions, s.count-c.partitions)
-	case s.needed > 0 && !s.hasMargin && s.count == c.partitions:
-		return fmt.Sprintf("kafka.partitions=%d allows no more instances; a margin needs %s", c.partitions, format.Count(c.partitionsFor(s.needed)))
+		return fmt.Sprintf("the topic needs a multiple of %s partitions; if it has another number, set kafka.partitions", format.Count(size.count))
+	case size.count > c.partitions:
+		return fmt.Sprintf("with kafka.partitions=%d, %d of the instances are idle", c.partitions, size.count-c.partitions)
+	case size.neededCapacity > 0 && !size.hasMargin && size.count == c.partitions:
+		return fmt.Sprintf("kafka.partitions=%d allows no more instances; a margin needs %s", c.partitions, format.Count(c.partitionsFor(size.neededCapacity)))
 	default:
-		return fmt.Sprintf("the busiest instance has %d of the %d partitions, and decides", (c.partitions+s.count-1)/s.count, c.partitions)
+		return fmt.Sprintf("the busiest instance has %d of the %d partitions, and decides", (c.partitions+size.count-1)/size.count, c.partitions)
 	}
 }
 
 // sizingReason says why a searched count is recommended. goal is what it does.
-func (c *capacityCurve) sizingReason(s sizing, goal string) string {
-	if s.hasMargin {
+func (c *capacityCurve) sizingReason(size sizing, goal string) string {
+	if size.hasMargin {
 		return fmt.Sprintf("the minimum that %s, even if instances are %s slower", goal, format.Percent(c.margin))
 	}
 	return "the minimum that has the highest throughput"

@@ -32,7 +32,7 @@ func (a *Answer) ExceedsRun() bool { return a.plannedCount > MaxRunInstances() }
 // WhyNotRun says why no run can verify the plan, or returns "".
 func (a *Answer) WhyNotRun() string {
 	const needs = "the %s would not reach the service without {{%s}} in service.env or service.files"
-	chosen := a.chosen.Scenario.Retries
+	chosen := a.chosenPrediction.Scenario.Retries
 	current := a.model.retries.current
 	switch passed := passedRetries(a.model.profile); {
 	case !a.Verifiable() || a.Fleet != nil:
@@ -92,23 +92,23 @@ func (a *Answer) steadyRows(check *plan.Check, r *result.Result) []plan.Comparis
 // the delays are shortened alike.
 func (a *Answer) shortenOutage(check *plan.Check, after time.Duration) []string {
 	m := a.model
-	s := a.chosen.Scenario
-	drain := *cmp.Or(a.chosen.DrainSeconds, new(plan.LoadAfterFactor*s.Outage.For))
-	scale := min(1, plan.RoundedUp(max(outageCheckLength/(s.Outage.For+drain), minCheckOutage/s.Outage.For, minTimeScale(m, s.Retries))))
+	scenario := a.chosenPrediction.Scenario
+	drain := *cmp.Or(a.chosenPrediction.DrainSeconds, new(plan.LoadAfterFactor*scenario.Outage.For))
+	scale := min(1, plan.RoundedUp(max(outageCheckLength/(scenario.Outage.For+drain), minCheckOutage/scenario.Outage.For, minTimeScale(m, scenario.Retries))))
 	if a.req.SetByUser("topology.time_scale") {
 		scale = m.profile.Topology.TimeScale
 	}
-	outage := seconds(scale * s.Outage.For)
+	outage := seconds(scale * scenario.Outage.For)
 	load := plan.Load{
-		Rate: a.req.Rate, Arrivals: s.Arrivals, Warmup: plan.CheckWarmup, Fault: outageFault(&a.req, plan.CheckWarmup, outage),
+		Rate: a.req.Rate, Arrivals: scenario.Arrivals, Warmup: plan.CheckWarmup, Fault: outageFault(&a.req, plan.CheckWarmup, outage),
 		Duration:     (plan.CheckWarmup + outage + cmp.Or(after, seconds(scale*drain)+plan.CheckWarmup)).Round(time.Second),
-		DrainTimeout: max(m.profile.Drain.Timeout, seconds(scale*s.Retries.survives().Seconds())+plan.CheckDuration).Round(time.Second),
+		DrainTimeout: max(m.profile.Drain.Timeout, seconds(scale*scenario.Retries.longestSurvivedOutage().Seconds())+plan.CheckDuration).Round(time.Second),
 	}
 	check.TimeScale = scale
 	check.Compare = func(r *result.Result) (string, []plan.Comparison, error) {
 		return a.compareOutage(plan.Run{Result: r, Profile: check.Profile}, scale)
 	}
-	return runSets(s.Instances, load, append([]string{timeScaleSet(scale)}, s.Retries.passedTo(m.profile)...)...)
+	return runSets(scenario.Instances, load, append([]string{timeScaleSet(scale)}, scenario.Retries.setsPassedTo(m.profile)...)...)
 }
 
 // minTimeScale returns the lowest scale at which the delays are still long next to an attempt, and
@@ -118,7 +118,7 @@ func minTimeScale(m *Model, r Retries) float64 {
 	if len(r.Delays) == 0 {
 		return 0
 	}
-	return max(minDelay, plan.MinDelayAttempts*m.attempts.success).Seconds() / slices.Min(r.Delays).Seconds()
+	return max(minDelay, plan.MinDelayAttempts*m.attempts.successTime).Seconds() / slices.Min(r.Delays).Seconds()
 }
 
 // compareOutage predicts the shortened run itself, since it has fewer messages than production, and
@@ -128,22 +128,22 @@ func (a *Answer) compareOutage(run plan.Run, scale float64) (description string,
 	if ranAt, _ := r.TimeScale(); outageOf(run) == "" || ranAt != scale {
 		return "", nil, errors.New("the verification run could not shorten the service's delays; add --set topology.time_scale=1")
 	}
-	s := a.model.scenarioOfRun(run, a.chosen.Scenario.Retries)
-	description = fmt.Sprintf("%s with an outage of %s", format.Rate(s.Peak), result.DurationText(s.Outage.For/scale))
+	scenario := a.model.scenarioOfRun(run, a.chosenPrediction.Scenario.Retries)
+	description = fmt.Sprintf("%s with an outage of %s", format.Rate(scenario.Peak), result.DurationText(scenario.Outage.For/scale))
 	if scale < 1 {
-		description += fmt.Sprintf(", shortened to %s; in production time", result.DurationText(s.Outage.For))
+		description += fmt.Sprintf(", shortened to %s; in production time", result.DurationText(scenario.Outage.For))
 	}
 	rows = []plan.Comparison{
 		{Name: "oldest message", Path: plan.OldestPath, Measured: plan.NumberAt(r, plan.OldestPath)},
 		{Name: "storm peak", Path: plan.StormPath, Measured: plan.NumberAt(r, plan.StormPath)},
 		{Name: "parked", Path: plan.ParkedPath, Measured: result.Number(float64(plan.ParkedValid(r)))},
 	}
-	return description, rows, predictRows(a.model, s, rows)
+	return description, rows, predictRows(a.model, scenario, rows)
 }
 
 // predictRows fills in the predictions for a run's scenario, and flags those with a wide range.
 func predictRows(m *Model, s Scenario, rows []plan.Comparison) error {
-	r, err := PredictRange(m, s)
+	predicted, err := PredictRange(m, s)
 	unsure := fmt.Sprintf("a change of %s in the capacity moves it by more than %s", format.Percent(m.curve.noise), format.Percent(plan.PredictionTolerance))
 	if m.followsEachMessage(s) {
 		unsure = "it varies from run to run"
@@ -155,9 +155,9 @@ func predictRows(m *Model, s Scenario, rows []plan.Comparison) error {
 				plan.OldestPath: p.OldestAgeMaxSeconds, plan.StormPath: p.PeakReturnsPerSecond, plan.ParkedPath: p.Parked, plan.DrainPath: p.DrainSeconds,
 			}[row.Path]
 		}
-		row.Predicted = figure(&r.Median)
-		row.Greatest = figure(&r.Greatest)
-		if from, to := plan.ReportedRange(result.OrZero(row.Predicted), figure(&r.Least), figure(&r.Greatest)); from != to {
+		row.Predicted = figure(&predicted.Median)
+		row.Greatest = figure(&predicted.Greatest)
+		if from, to := plan.ReportedRange(result.OrZero(row.Predicted), figure(&predicted.Least), figure(&predicted.Greatest)); from != to {
 			row.Unsure = unsure
 		}
 	}
@@ -169,9 +169,9 @@ func predictRows(m *Model, s Scenario, rows []plan.Comparison) error {
 func (a *Answer) scaleDownFleet(check *plan.Check, length time.Duration) []string {
 	const steps = 100 // the most that a profile may have
 	m := a.model
-	full := a.chosen.Scenario
-	n := min(full.Instances, checkCount(m))
-	from, to := backlogSpan(&a.chosen)
+	full := a.chosenPrediction.Scenario
+	n := min(full.Instances, verificationCount(m))
+	from, to := backlogSpan(&a.chosenPrediction)
 	scale := length.Seconds() / (to - from)
 	if length == 0 && full.Outage.For > 0 {
 		scale = min(maxFleetCheck/(to-from), minCheckOutage/full.Outage.For)
@@ -180,7 +180,7 @@ func (a *Answer) scaleDownFleet(check *plan.Check, length time.Duration) []strin
 		scale = min(1, max(scale, minFleetCheck/(to-from)))
 	}
 	load := plan.Load{
-		Rate: m.curve.capacity(n) / full.Capacity * full.Peak, Arrivals: arrival.Constant, Warmup: plan.CheckWarmup,
+		Rate: m.curve.capacityOf(n) / full.Capacity * full.Peak, Arrivals: arrival.Constant, Warmup: plan.CheckWarmup,
 		Duration: seconds(scale * (to - from)).Round(time.Millisecond), DrainTimeout: max(m.profile.Drain.Timeout, plan.CheckDuration),
 	}
 	width := (to - from) / steps
@@ -199,15 +199,15 @@ func (a *Answer) scaleDownFleet(check *plan.Check, length time.Duration) []strin
 	check.Compare = func(r *result.Result) (string, []plan.Comparison, error) {
 		return compareFleet(m, plan.Run{Result: r, Profile: check.Profile}, load)
 	}
-	return append(sets, m.retries.current.passedTo(m.profile)...)
+	return append(sets, m.retries.current.setsPassedTo(m.profile)...)
 }
 
-// checkCount returns the instances of a scaled-down run: the largest measured count that leaves
+// verificationCount returns the instances of a scaled-down run: the largest measured count that leaves
 // this machine CPUs to spare, or else the smallest.
-func checkCount(m *Model) int {
+func verificationCount(m *Model) int {
 	count := m.curve.rows[0].Count
 	for _, row := range m.curve.rows {
-		if row.Count <= max(2, fittingCount(m)) && m.curve.cpuLimit == "" {
+		if row.Count <= max(2, maxCountOnThisMachine(m)) && m.curve.cpuLimit == "" {
 			count = row.Count
 		}
 	}
@@ -217,12 +217,12 @@ func checkCount(m *Model) int {
 // backlogSpan returns the seconds around the oldest message of a prediction, from before its
 // backlog began until after it is gone.
 func backlogSpan(p *Prediction) (from, to float64) {
-	s := p.Scenario
+	scenario := p.Scenario
 	hasBacklog := func(i int) bool { return p.backlogAt(p.samples[i]) > p.batchSize }
 	oldest := oldestAge(p.samples)
 	first := slices.IndexFunc(p.samples, func(sample sim.Step) bool { return sample.Age == oldest })
 	if !hasBacklog(first) {
-		return 0, s.Until
+		return 0, scenario.Until
 	}
 	last := first
 	for first > 0 && hasBacklog(first) {
@@ -233,12 +233,12 @@ func backlogSpan(p *Prediction) (from, to float64) {
 	}
 	from = p.samples[first].At.Seconds()
 	to = p.samples[last].At.Seconds()
-	if s.Outage.For > 0 {
-		from = min(from, s.Outage.From)
-		to = max(to, s.Outage.end())
+	if scenario.Outage.For > 0 {
+		from = min(from, scenario.Outage.From)
+		to = max(to, scenario.Outage.end())
 	}
 	const shareBefore, shareAfter = 0.03, 0.25
-	return max(0, from-shareBefore*(to-from)), min(s.Traffic.End(), to+shareAfter*(to-from))
+	return max(0, from-shareBefore*(to-from)), min(scenario.Traffic.End(), to+shareAfter*(to-from))
 }
 
 // drainedShare ends the drain of a scaled-down run, and that of its prediction, once the oldest age
@@ -252,32 +252,32 @@ func compareFleet(m *Model, run plan.Run, load plan.Load) (description string, r
 	for _, level := range load.Levels {
 		traffic.Add(level*load.Rate, load.Duration.Seconds()/float64(len(load.Levels)))
 	}
-	s := m.scenario(run.Profile.Service.Count, traffic, load.Arrivals)
-	s.DrainedShare = drainedShare
+	scenario := m.newScenario(run.Profile.Service.Count, traffic, load.Arrivals)
+	scenario.DrainedShare = drainedShare
 	if scale, _ := r.TimeScale(); m.outage.behaviour == returnsAfterDelays {
-		s.Retries = s.Retries.scaled(scale)
+		scenario.Retries = scenario.Retries.scaledBy(scale)
 	}
 	oldest := plan.NumberAt(r, plan.OldestPath)
 	rows = []plan.Comparison{{Name: "oldest age", Path: plan.OldestPath, Measured: oldest}}
 	if len(r.Faults) == 1 {
-		s.Outage = Outage{From: run.Profile.Faults[0].From.Seconds(), For: r.Faults[0].EndSeconds - r.Faults[0].StartSeconds}
-		drainedAge := drainedShare*result.OrZero(oldest) + cmp.Or(m.attempts.success.Seconds(), m.attempts.latency)
+		scenario.Outage = Outage{From: run.Profile.Faults[0].From.Seconds(), For: r.Faults[0].EndSeconds - r.Faults[0].StartSeconds}
+		drainedAge := drainedShare*result.OrZero(oldest) + cmp.Or(m.attempts.successTime.Seconds(), m.attempts.latency)
 		rows = append(rows, plan.Comparison{Name: "drain time", Path: plan.DrainPath, Measured: measuredDrain(r, drainedAge)})
 	}
-	description = fmt.Sprintf("the scenario scaled down to %s, %s and %s", plan.InstancesText(s.Instances), format.Rate(load.Rate), result.DurationText(load.Duration.Seconds()))
-	return description, rows, predictRows(m, s, rows)
+	description = fmt.Sprintf("the scenario scaled down to %s, %s and %s", plan.InstancesText(scenario.Instances), format.Rate(load.Rate), result.DurationText(load.Duration.Seconds()))
+	return description, rows, predictRows(m, scenario, rows)
 }
 
 // measuredDrain returns the seconds from the end of a run's fault until no message was older than
 // maxAge, or nil.
 func measuredDrain(r *result.Result, maxAge float64) *float64 {
-	s, err := result.ReadSeries(r.Dir)
+	series, err := result.ReadSeries(r.Dir)
 	if err != nil {
 		return nil
 	}
 	end := r.Faults[0].EndSeconds
-	times := s.Numbers[result.ElapsedColumn]
-	ages := s.Numbers["oldest_unsettled_seconds"]
+	times := series.Numbers[result.ElapsedColumn]
+	ages := series.Numbers["oldest_unsettled_seconds"]
 	for i := 1; i < len(ages); i++ {
 		if times[i] > end && ages[i] <= maxAge {
 			return result.Number(max(0, (times[i-1]+times[i])/2-end))

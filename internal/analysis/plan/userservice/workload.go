@@ -14,13 +14,13 @@ import (
 
 // workload is the traffic of a request.
 type workload struct {
-	req          *plan.Request
-	description  string
-	traffic      plan.Traffic
-	arrivals     string
-	until        float64 // second up to which an outage may begin
-	after        float64 // the rate that follows the traffic
-	lowest, peak float64 // rates of the quietest and the busiest minute
+	req                  *plan.Request
+	description          string
+	traffic              plan.Traffic
+	arrivals             string
+	latestOutageStart    float64 // second up to which an outage may begin
+	rateAfter            float64 // the rate that follows the traffic
+	lowestRate, peakRate float64 // rates of the quietest and the busiest minute
 }
 
 func workloadOf(req *plan.Request) *workload {
@@ -41,20 +41,20 @@ func workloadOf(req *plan.Request) *workload {
 		w.traffic.Add(req.Rate, max(time.Minute, req.PeakFor/8).Seconds())
 		w.traffic.Add(req.Peak, req.PeakFor.Seconds())
 	}
-	w.until = w.traffic.End()
-	w.after = w.traffic.Mean()
-	w.lowest, w.peak = w.traffic.Extremes()
+	w.latestOutageStart = w.traffic.End()
+	w.rateAfter = w.traffic.Mean()
+	w.lowestRate, w.peakRate = w.traffic.Extremes()
 	switch {
 	case req.Traffic != nil:
-		w.description = fmt.Sprintf("recorded traffic of %s with up to %s", recordingLength(w.until), format.Rate(w.peak))
+		w.description = fmt.Sprintf("recorded traffic of %s with up to %s", recordingLength(w.latestOutageStart), format.Rate(w.peakRate))
 	case req.Day != nil:
-		w.until = plan.Day.Seconds()
-		w.description = "a day of up to " + format.Rate(w.peak)
+		w.latestOutageStart = plan.Day.Seconds()
+		w.description = "a day of up to " + format.Rate(w.peakRate)
 	case req.Peak == 0:
 		w.description = "a load of " + format.Rate(req.Rate)
 	default:
-		w.after = req.Rate
-		w.peak = req.Peak
+		w.rateAfter = req.Rate
+		w.peakRate = req.Peak
 		w.description = fmt.Sprintf("a peak of %s for %s", format.Rate(req.Peak), plan.RoundText(req.PeakFor.Seconds()))
 	}
 	return w
@@ -77,19 +77,19 @@ const (
 	maxSamples          = 50_000 // each costs memory
 )
 
-// scenarios returns the traffic with an outage at each of its worst moments, followed by enough
+// usualScenarios returns the traffic with an outage at each of its worst moments, followed by enough
 // normal load to drain. The scenarios have no number of instances.
-func (w *workload) scenarios(m *Model, capacity, outage float64) []Scenario {
+func (w *workload) usualScenarios(m *Model, capacity, outage float64) []Scenario {
 	const minSpareShare = 0.01 // with less, the drain is too long to simulate
-	spare := max(capacity-w.after, minSpareShare*w.after)
-	drain := (w.traffic.BacklogAt(capacity).AtEnd + (outage+m.outage.resumeSeconds)*w.peak) / spare
+	spare := max(capacity-w.rateAfter, minSpareShare*w.rateAfter)
+	drain := (w.traffic.BacklogAt(capacity).AtEnd + (outage+m.outage.resumeSeconds)*w.peakRate) / spare
 	if delays := m.outage.retries.Delays; outage > 0 && len(delays) > 0 {
 		drain += 2 * slices.Max(delays).Seconds()
 	}
-	s := m.scenario(0, w.traffic.Then(w.after, outage+drain+w.until/8), w.arrivals)
+	s := m.newScenario(0, w.traffic.Then(w.rateAfter, outage+drain+w.latestOutageStart/8), w.arrivals)
 	s.Capacity = capacity
-	s.Peak = w.peak
-	s.Until = w.until
+	s.Peak = w.peakRate
+	s.Until = w.latestOutageStart
 	s.Outage.For = outage
 	s.Step = max(s.Traffic.End()/maxSamples, min(maxSampleSeconds, cmp.Or(ageObjective(w.req), outage)/samplesPerObjective))
 	return atWorstMoments(s, capacity)
@@ -97,7 +97,7 @@ func (w *workload) scenarios(m *Model, capacity, outage float64) []Scenario {
 
 // unluckyScenarios returns the scenarios with bad luck.
 func (w *workload) unluckyScenarios(m *Model, capacity, outage float64) []Scenario {
-	all := w.scenarios(m, capacity, outage)
+	all := w.usualScenarios(m, capacity, outage)
 	for i := range all {
 		all[i] = m.withBadLuck(all[i])
 	}

@@ -18,8 +18,13 @@ var (
 	link      = regexp.MustCompile(`\]\(([^)\s]+)\)`)
 	heading   = regexp.MustCompile(`(?m)^#+ (.*)$`)
 	notInSlug = regexp.MustCompile(`[^\p{L}\p{N}_ -]`)
-	page      = regexp.MustCompile(`\bdocs/[a-z./-]+\.(md|yml|json)\b`)
+	// page matches the whole path of a page of the manual, with its anchor if it has one.
+	page = regexp.MustCompile(`\b(docs/[a-z./-]+\.(md|yml|json)|(examples|profiles|results)/[a-zA-Z/-]+\.md)\b(#[a-z0-9_-]+)?`)
 )
+
+// textExtensions are those of the files that may name a page: the manual, and the source of
+// spillway, its profiles and its examples.
+var textExtensions = []string{"", ".go", ".java", ".md", ".properties", ".py", ".sh", ".sql", ".tmpl", ".ts", ".yaml", ".yml"}
 
 // anchors returns the names that GitHub gives to the headings of a page.
 func anchors(text string) (names []string) {
@@ -29,8 +34,8 @@ func anchors(text string) (names []string) {
 	return names
 }
 
-// TestEveryLinkLeadsSomewhere checks the links in pages, and the page names in code, profiles and
-// scripts.
+// TestEveryLinkLeadsSomewhere checks the links in pages, and the pages and anchors that code,
+// profiles, examples and scripts name.
 func TestEveryLinkLeadsSomewhere(t *testing.T) {
 	t.Parallel()
 	seen, headings := 0, map[string][]string{}
@@ -44,7 +49,7 @@ func TestEveryLinkLeadsSomewhere(t *testing.T) {
 		if entry.IsDir() && slices.Contains([]string{".git", ".venv", "node_modules", "bin"}, entry.Name()) {
 			return fs.SkipDir
 		}
-		if entry.IsDir() || !slices.Contains([]string{".md", ".go", ".yaml", ".yml", ".sh", ""}, filepath.Ext(path)) {
+		if entry.IsDir() || !slices.Contains(textExtensions, filepath.Ext(path)) {
 			return nil
 		}
 		data, err := os.ReadFile(path)
@@ -54,11 +59,9 @@ func TestEveryLinkLeadsSomewhere(t *testing.T) {
 		if err != nil {
 			return err
 		}
-		if bytes.Contains(data, []byte("docs/")) { // few files match, and the regexp is slow
+		if bytes.Contains(data, []byte("docs/")) || bytes.Contains(data, []byte(".md")) { // few files match, and the regexp is slow
 			for _, name := range page.FindAllString(string(data), -1) {
-				if _, err := os.Stat(filepath.Join("..", name)); err != nil {
-					t.Errorf("%s names %s, which does not exist", path, name)
-				}
+				checkTarget(t, headings, path, filepath.Join("..", name))
 			}
 		}
 		if filepath.Ext(path) != ".md" {
@@ -75,20 +78,27 @@ func TestEveryLinkLeadsSomewhere(t *testing.T) {
 	}
 }
 
-// checkLink follows a page's link. Headings are cached by page path.
+// checkLink follows a page's link.
 func checkLink(t *testing.T, headings map[string][]string, from, to string) {
 	t.Helper()
 	if strings.Contains(to, "://") || strings.HasPrefix(to, "mailto:") {
 		return
 	}
-	path := from
-	name, anchor, _ := strings.Cut(to, "#")
-	if name != "" {
-		path = filepath.Join(filepath.Dir(from), name)
+	if strings.HasPrefix(to, "#") {
+		checkTarget(t, headings, from, from+to)
+		return
 	}
+	checkTarget(t, headings, from, filepath.Join(filepath.Dir(from), to))
+}
+
+// checkTarget checks that a path exists, and the heading of its anchor if it has one. Headings are
+// cached by page path.
+func checkTarget(t *testing.T, headings map[string][]string, from, to string) {
+	t.Helper()
+	path, anchor, _ := strings.Cut(to, "#")
 	info, err := os.Stat(path)
 	if err != nil {
-		t.Errorf("%s links to %s, which does not exist", from, to)
+		t.Errorf("%s refers to %s, which does not exist", from, to)
 		return
 	}
 	if anchor == "" || info.IsDir() {
@@ -99,6 +109,6 @@ func checkLink(t *testing.T, headings map[string][]string, from, to string) {
 		headings[path] = anchors(string(data))
 	}
 	if !slices.Contains(headings[path], anchor) {
-		t.Errorf("%s links to %s, and there is no such heading", from, to)
+		t.Errorf("%s refers to %s, and there is no such heading", from, to)
 	}
 }

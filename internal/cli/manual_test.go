@@ -14,7 +14,7 @@ import (
 // These commands need no servers. Their last argument is the directory that they write to.
 func TestManual_offlineCommandsSucceed(t *testing.T) {
 	t.Parallel()
-	for page, name := range map[string]string{"guides/service.md": "init", "guides/grafana.md": "dashboards"} {
+	for page, name := range map[string]string{"guides/service.md": "init", "guides/monitoring.md": "dashboards"} {
 		text := string(must.Get(os.ReadFile(filepath.Join("../../docs", page)))(t))
 		command := regexp.MustCompile(`(?m)^ +spillway (` + name + ` [^#\n]*)`).FindStringSubmatch(text)
 		if command == nil {

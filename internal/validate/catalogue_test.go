@@ -21,7 +21,7 @@ const pageHead = "# Findings\n\n" +
 var catalogue = []section{
 	{
 		title: "Violated guarantees",
-		intro: "These fail the run with exit code 4. [`spillway explain`](../guides/explain.md) shows the timelines of lost and " +
+		intro: "These fail the run with exit code 4. [`spillway explain`](../guides/service.md#investigate-a-lost-message) shows the timelines of lost and " +
 			"duplicated messages.",
 		entries: []entry{
 			{

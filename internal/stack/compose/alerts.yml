@@ -1,7 +1,7 @@
 # Alert rules for spillway. The first two matter most: a parked message needs an operator, and if
 # dead-lettering fails, failed messages have nowhere to go. Both resolve 15 s after the last such message.
 #
-# The ranges suit a scrape interval of 1 to 5 s, as in docs/guides/grafana.md. For a longer interval, set them to
+# The ranges suit a scrape interval of 1 to 5 s, as in docs/guides/monitoring.md. For a longer interval, set them to
 # four times the interval.
 groups:
   - name: spillway

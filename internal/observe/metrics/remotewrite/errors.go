@@ -63,7 +63,7 @@ func remedy(status int) string {
 	case status == http.StatusUnauthorized:
 		return checkCredentials
 	case status == http.StatusForbidden:
-		return checkCredentials + "; a receiver that needs AWS SigV4 needs a signing proxy, see docs/guides/push.md"
+		return checkCredentials + "; a receiver that needs AWS SigV4 needs a signing proxy, see docs/guides/monitoring.md"
 	case status == http.StatusTooManyRequests:
 		return "raise the receiver's ingestion limit, or --remote-write-interval"
 	case status/100 == 3:

@@ -179,24 +179,45 @@ linters:
     paralleltest:
       ignore-missing-subtests: true # see tparallel above
 
-    # The architecture. ARCHITECTURE.md shows the layers; imports point downward. Tests are exempt unless a rule omits !$test.
+    # The architecture, as ARCHITECTURE.md states it. Tests are exempt unless a rule omits !$test.
     depguard:
       rules:
-        cli-is-the-top-layer:
+        # The order of imports: a directory may be imported only by itself and by those after it, which its rule lists.
+        # A new directory needs a rule, and its name in each rule above that one.
+        order-sys: { deny: [{ pkg: spillway/internal/sys }], files: [&internal "**/internal/**", "!$test", "!**/internal/{sys,stack,input,envelope,profile,broker,event,postgres,result,settings,validate,lifecycle,observe,fault,traffic,target,analysis,drill,report,run,cli}/**"] }
+        order-stack: { deny: [{ pkg: spillway/internal/stack }], files: [*internal, "!$test", "!**/internal/{stack,input,envelope,profile,broker,event,postgres,result,settings,validate,lifecycle,observe,fault,traffic,target,analysis,drill,report,run,cli}/**"] }
+        order-input: { deny: [{ pkg: spillway/internal/input }], files: [*internal, "!$test", "!**/internal/{input,envelope,profile,broker,event,postgres,result,settings,validate,lifecycle,observe,fault,traffic,target,analysis,drill,report,run,cli}/**"] }
+        order-envelope: { deny: [{ pkg: spillway/internal/envelope }], files: [*internal, "!$test", "!**/internal/{envelope,profile,broker,event,postgres,result,settings,validate,lifecycle,observe,fault,traffic,target,analysis,drill,report,run,cli}/**"] }
+        order-profile: { deny: [{ pkg: spillway/internal/profile }], files: [*internal, "!$test", "!**/internal/{profile,broker,event,postgres,result,settings,validate,lifecycle,observe,fault,traffic,target,analysis,drill,report,run,cli}/**"] }
+        order-broker: { deny: [{ pkg: spillway/internal/broker }], files: [*internal, "!$test", "!**/internal/{broker,event,postgres,result,settings,validate,lifecycle,observe,fault,traffic,target,analysis,drill,report,run,cli}/**"] }
+        order-event: { deny: [{ pkg: spillway/internal/event }], files: [*internal, "!$test", "!**/internal/{event,postgres,result,settings,validate,lifecycle,observe,fault,traffic,target,analysis,drill,report,run,cli}/**"] }
+        order-postgres: { deny: [{ pkg: spillway/internal/postgres }], files: [*internal, "!$test", "!**/internal/{postgres,result,settings,validate,lifecycle,observe,fault,traffic,target,analysis,drill,report,run,cli}/**"] }
+        order-result: { deny: [{ pkg: spillway/internal/result }], files: [*internal, "!$test", "!**/internal/{result,settings,validate,lifecycle,observe,fault,traffic,target,analysis,drill,report,run,cli}/**"] }
+        order-settings: { deny: [{ pkg: spillway/internal/settings }], files: [*internal, "!$test", "!**/internal/{settings,validate,lifecycle,observe,fault,traffic,target,analysis,drill,report,run,cli}/**"] }
+        order-validate: { deny: [{ pkg: spillway/internal/validate }], files: [*internal, "!$test", "!**/internal/{validate,lifecycle,observe,fault,traffic,target,analysis,drill,report,run,cli}/**"] }
+        order-lifecycle: { deny: [{ pkg: spillway/internal/lifecycle }], files: [*internal, "!$test", "!**/internal/{lifecycle,observe,fault,traffic,target,analysis,drill,report,run,cli}/**"] }
+        order-observe: { deny: [{ pkg: spillway/internal/observe }], files: [*internal, "!$test", "!**/internal/{observe,fault,traffic,target,analysis,drill,report,run,cli}/**"] }
+        order-fault: { deny: [{ pkg: spillway/internal/fault }], files: [*internal, "!$test", "!**/internal/{fault,traffic,target,analysis,drill,report,run,cli}/**"] }
+        order-traffic: { deny: [{ pkg: spillway/internal/traffic }], files: [*internal, "!$test", "!**/internal/{traffic,target,analysis,drill,report,run,cli}/**"] }
+        order-target: { deny: [{ pkg: spillway/internal/target }], files: [*internal, "!$test", "!**/internal/{target,analysis,drill,report,run,cli}/**"] }
+        order-analysis: { deny: [{ pkg: spillway/internal/analysis }], files: [*internal, "!$test", "!**/internal/{analysis,drill,report,run,cli}/**"] }
+        order-drill: { deny: [{ pkg: spillway/internal/drill }], files: [*internal, "!$test", "!**/internal/{drill,report,run,cli}/**"] }
+        order-report: { deny: [{ pkg: spillway/internal/report }], files: [*internal, "!$test", "!**/internal/{report,run,cli}/**"] }
+        order-run: { deny: [{ pkg: spillway/internal/run }], files: [*internal, "!$test", "!**/internal/{run,cli}/**"] }
+        order-cli:
           list-mode: lax
           files: ["**/*.go", "!**/internal/cli/**", "!**/cmd/**", "!$test"]
           deny: [{ pkg: spillway/internal/cli, desc: only cmd imports the command line }]
-        only-cli-starts-runs-and-servers:
+        only-runs-start-services-and-servers:
           list-mode: lax
           files:
             - "**/*.go"
             - "!**/cmd/**"
-            - "!**/internal/{cli,drill/crosscheck,fault/injector,run,stack,target}/**"
+            - "!**/internal/{cli,fault/injector,run,stack,target}/**"
             - "!**/{brokertest,jetstreamtest}/**"
             - "!**/tools/{debiankeys,lab}/**"
             - "!$test"
           deny:
-            - { pkg: spillway/internal/run$, desc: take a run function or a result }
             - { pkg: spillway/internal/target, desc: take what is needed as a parameter }
             - { pkg: spillway/internal/stack, desc: take server addresses }
         validate-is-pure: # no socket, file, lock or context; forbidigo keeps the clock out
@@ -238,21 +259,15 @@ linters:
             - spillway/internal/observe/storm$
             - spillway/internal/profile$
             - spillway/internal/result$
-            - spillway/internal/result/stored$
-            - spillway/internal/profile/settings$
+            - spillway/internal/settings$
             - spillway/internal/validate/trial$
             - spillway/loadgen/arrival$
             - spillway/workers/
         observe-only-records:
           list-mode: lax
           files: ["**/internal/observe/**", "!$test"]
-          allow: [spillway/internal/report/live$, spillway/loadgen/arrival$] # the monitor feeds the live page, with the offered rate
+          allow: [spillway/loadgen/arrival$] # the monitor records the offered rate
           deny:
-            - { pkg: spillway/internal/analysis, desc: higher layer }
-            - { pkg: spillway/internal/drill, desc: higher layer }
-            - { pkg: spillway/internal/report, desc: higher layer }
-            - { pkg: spillway/internal/fault, desc: observers do not change a run }
-            - { pkg: spillway/internal/traffic, desc: observers receive events }
             - { pkg: spillway/loadgen, desc: observers receive events }
             - { pkg: spillway/workers$, desc: observers receive events }
         auditor-is-independent: # it shares no code with the ledger or the drivers
@@ -272,19 +287,17 @@ linters:
           list-mode: lax
           files: ["**/workers/**"]
           deny: [{ pkg: spillway/loadgen, desc: producer and workers meet only at the broker }]
-        lower-layers: # they know nothing of measurement, analysis or the two sides of a run
+        order-loadgen-and-workers: # they come after result
           list-mode: lax
-          files: ["**/internal/{broker,envelope,event,input,postgres,profile,result,stack,sys}/**", "!**/internal/{profile/settings,result/stored}/**", "!$test"]
+          files: ["**/internal/{sys,stack,input,envelope,profile,broker,event,postgres,result}/**", "!$test"]
           deny:
-            - { pkg: spillway/internal/analysis, desc: higher layer }
-            - { pkg: spillway/internal/fault, desc: higher layer }
-            - { pkg: spillway/internal/observe, desc: higher layer }
-            - { pkg: spillway/internal/profile/settings, desc: higher layer }
-            - { pkg: spillway/internal/report, desc: higher layer }
-            - { pkg: spillway/internal/traffic, desc: higher layer }
-            - { pkg: spillway/internal/validate, desc: higher layer }
             - { pkg: spillway/loadgen, desc: higher layer }
             - { pkg: spillway/workers, desc: higher layer }
+        loadgen-and-workers-import-lower-layers:
+          list-mode: lax
+          files: ["**/{loadgen,workers}/**", "!$test"]
+          allow: [spillway/internal/broker, spillway/internal/envelope, spillway/internal/event, spillway/internal/input, spillway/internal/postgres, spillway/internal/sys]
+          deny: [{ pkg: spillway/internal, desc: higher layer }]
         drivers-are-opened-in-one-place:
           list-mode: lax
           files: ["**/*.go", "!**/internal/broker/**", "!**/tools/**", "!$test"]

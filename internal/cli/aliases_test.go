@@ -8,8 +8,8 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"spillway/internal/analysis/stored"
 	"spillway/internal/result"
-	"spillway/internal/result/stored"
 	"spillway/internal/testutil/must"
 )
 

@@ -9,11 +9,11 @@ import (
 	"time"
 
 	"spillway/internal/drill"
-	"spillway/internal/drill/crosscheck"
 	"spillway/internal/fault"
 	"spillway/internal/input/secret"
 	"spillway/internal/profile"
 	"spillway/internal/run"
+	"spillway/internal/run/crosscheck"
 	"spillway/internal/stack"
 	"spillway/internal/target/process"
 	"spillway/internal/traffic"

@@ -7,11 +7,11 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"spillway/internal/analysis/stored"
 	"spillway/internal/report"
 	"spillway/internal/report/terminal"
 	"spillway/internal/result"
 	"spillway/internal/result/journal"
-	"spillway/internal/result/stored"
 )
 
 func (a *app) newExplain() *cobra.Command {

@@ -5,8 +5,8 @@ import (
 	"strings"
 	"testing"
 
+	"spillway/internal/analysis/stored"
 	"spillway/internal/result"
-	"spillway/internal/result/stored"
 	"spillway/internal/testutil/must"
 )
 

@@ -16,10 +16,10 @@ import (
 	"spillway/internal/analysis/plan"
 	"spillway/internal/analysis/plan/builtin"
 	"spillway/internal/analysis/plan/userservice"
+	"spillway/internal/analysis/stored"
 	"spillway/internal/analysis/sweep"
 	"spillway/internal/profile"
 	"spillway/internal/result"
-	"spillway/internal/result/stored"
 	"spillway/internal/target/process"
 )
 

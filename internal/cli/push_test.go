@@ -12,9 +12,9 @@ import (
 	"testing"
 	"time"
 
+	"spillway/internal/analysis/stored"
 	"spillway/internal/input/secret"
 	"spillway/internal/result"
-	"spillway/internal/result/stored"
 	"spillway/internal/testutil/must"
 )
 

@@ -13,12 +13,12 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"spillway/internal/analysis/stored"
 	"spillway/internal/broker"
 	"spillway/internal/broker/redrive"
 	"spillway/internal/envelope"
 	"spillway/internal/profile"
 	"spillway/internal/result"
-	"spillway/internal/result/stored"
 	"spillway/internal/run"
 	"spillway/workers/retry"
 )

@@ -6,10 +6,10 @@ import (
 	"strings"
 	"testing"
 
+	"spillway/internal/analysis/stored"
 	"spillway/internal/input/secret"
 	"spillway/internal/report"
 	"spillway/internal/result"
-	"spillway/internal/result/stored"
 	"spillway/internal/testutil/must"
 )
 

@@ -14,9 +14,9 @@ import (
 
 	"spillway/internal/analysis/compare"
 	"spillway/internal/analysis/search"
+	"spillway/internal/analysis/stored"
 	"spillway/internal/profile"
 	"spillway/internal/result"
-	"spillway/internal/result/stored"
 	"spillway/internal/testutil/must"
 	"spillway/internal/traffic"
 )

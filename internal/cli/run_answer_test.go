@@ -9,11 +9,11 @@ import (
 	"testing"
 	"time"
 
+	"spillway/internal/analysis/stored"
 	"spillway/internal/profile"
 	"spillway/internal/report/terminal"
 	"spillway/internal/result"
 	"spillway/internal/result/journal"
-	"spillway/internal/result/stored"
 	"spillway/internal/run"
 	"spillway/internal/testutil/must"
 )

@@ -14,8 +14,8 @@ import (
 	"spillway/internal/analysis/search"
 	"spillway/internal/broker/topology"
 	"spillway/internal/profile"
-	"spillway/internal/profile/settings"
 	"spillway/internal/result"
+	"spillway/internal/settings"
 )
 
 type searchFlags struct {

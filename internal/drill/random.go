@@ -12,9 +12,9 @@ import (
 	"strings"
 	"time"
 
+	"spillway/internal/analysis/stored"
 	"spillway/internal/profile"
 	"spillway/internal/result"
-	"spillway/internal/result/stored"
 )
 
 // Random returns the YAML profile of a random drill, drawn from nearly all profile settings, with

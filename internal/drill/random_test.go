@@ -8,8 +8,8 @@ import (
 
 	"spillway/internal/broker/topology"
 	"spillway/internal/profile"
-	"spillway/internal/profile/settings"
 	"spillway/internal/result"
+	"spillway/internal/settings"
 	"spillway/internal/testutil/golden"
 )
 

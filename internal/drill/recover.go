@@ -12,8 +12,8 @@ import (
 	"strconv"
 	"strings"
 
+	"spillway/internal/analysis/stored"
 	"spillway/internal/result"
-	"spillway/internal/result/stored"
 	"spillway/profiles"
 )
 

@@ -17,11 +17,11 @@ import (
 	"testing"
 
 	"spillway/internal/analysis/compare"
+	"spillway/internal/analysis/stored"
 	"spillway/internal/analysis/sweep"
-	"spillway/internal/report/live"
+	"spillway/internal/observe/livefeed"
 	"spillway/internal/report/terminal"
 	"spillway/internal/result"
-	"spillway/internal/result/stored"
 	"spillway/internal/testutil/must"
 )
 
@@ -118,7 +118,7 @@ type liveRecord struct {
 		End      struct{ Result *result.Result }
 	}
 	From  int
-	Steps []live.Step
+	Steps []livefeed.Step
 }
 
 func readLivePage(t *testing.T, events io.Reader) (record liveRecord) {

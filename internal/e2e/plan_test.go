@@ -9,7 +9,7 @@ import (
 	"testing"
 
 	"spillway/internal/analysis/plan"
-	"spillway/internal/result/stored"
+	"spillway/internal/analysis/stored"
 	"spillway/internal/testutil/must"
 )
 

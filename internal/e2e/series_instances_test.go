@@ -9,8 +9,8 @@ import (
 	"syscall"
 	"testing"
 
+	"spillway/internal/analysis/stored"
 	"spillway/internal/result"
-	"spillway/internal/result/stored"
 	"spillway/internal/testutil/must"
 )
 

@@ -15,9 +15,9 @@ import (
 	"testing"
 	"time"
 
+	"spillway/internal/analysis/stored"
 	"spillway/internal/report/terminal"
 	"spillway/internal/result"
-	"spillway/internal/result/stored"
 	"spillway/internal/testutil/must"
 )
 

@@ -14,8 +14,8 @@ import (
 	"syscall"
 	"testing"
 
+	"spillway/internal/analysis/stored"
 	"spillway/internal/result"
-	"spillway/internal/result/stored"
 	"spillway/internal/stack/debian"
 	"spillway/internal/testutil/must"
 )

@@ -8,7 +8,7 @@ import (
 	"sync"
 	"testing"
 
-	"spillway/internal/result/stored"
+	"spillway/internal/analysis/stored"
 	"spillway/internal/testutil/must"
 )
 

@@ -7,9 +7,9 @@ import (
 	"os"
 	"path/filepath"
 
+	"spillway/internal/analysis/stored"
 	"spillway/internal/drill"
 	"spillway/internal/input/textfile"
-	"spillway/internal/result/stored"
 )
 
 // ErrNoDrills is returned for a directory that is not the output of a drill command.

@@ -11,12 +11,12 @@ import (
 	"strings"
 	"testing"
 
+	"spillway/internal/analysis/stored"
 	"spillway/internal/drill"
 	"spillway/internal/profile"
 	"spillway/internal/report"
 	"spillway/internal/report/terminal"
 	"spillway/internal/result"
-	"spillway/internal/result/stored"
 	"spillway/internal/testutil/golden"
 	"spillway/internal/testutil/must"
 )

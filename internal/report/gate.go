@@ -7,8 +7,8 @@ import (
 
 	"spillway/internal/analysis/compare"
 	"spillway/internal/analysis/gate"
+	"spillway/internal/analysis/stored"
 	"spillway/internal/result"
-	"spillway/internal/result/stored"
 )
 
 // gatePage shows why the gate decided as it did and what to do, then each metric's change against

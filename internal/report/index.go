@@ -15,11 +15,11 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
+	"spillway/internal/analysis/stored"
 	"spillway/internal/analysis/sweep"
 	"spillway/internal/drill"
 	"spillway/internal/report/web"
 	"spillway/internal/result"
-	"spillway/internal/result/stored"
 )
 
 // FileIndex is the page that lists a directory of results.

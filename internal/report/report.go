@@ -17,10 +17,10 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
+	"spillway/internal/analysis/stored"
 	"spillway/internal/observe/latency"
 	"spillway/internal/result"
 	"spillway/internal/result/journal"
-	"spillway/internal/result/stored"
 )
 
 // Run is the saved output of one run.

@@ -12,6 +12,7 @@ import (
 	"spillway/internal/broker/admin"
 	"spillway/internal/event"
 	"spillway/internal/fault/injector"
+	"spillway/internal/lifecycle"
 	"spillway/internal/observe/host"
 	"spillway/internal/observe/ledger"
 	"spillway/internal/observe/monitor"
@@ -23,7 +24,6 @@ import (
 	"spillway/internal/postgres"
 	"spillway/internal/result"
 	"spillway/internal/run/instances"
-	"spillway/internal/run/lifecycle"
 	"spillway/internal/target"
 	"spillway/internal/traffic"
 )
@@ -103,8 +103,11 @@ func reportOrder(p lifecycle.Part) int {
 func (r *run) addMonitor() (err error) {
 	c := monitor.Config{
 		Run: r.id, Profile: r.Profile, Plan: r.Plan, Base: r.clock, Messages: r.ledger, Observed: r.observed, ReviseSeries: r.traits.Polled,
-		Endpoint: r.opts.Metrics, TargetsDir: r.opts.Servers.TargetsDir, Persistent: r.opts.Servers.Persistent, Page: r.opts.Page, Progress: r.opts.Progress,
+		Endpoint: r.opts.Metrics, TargetsDir: r.opts.Servers.TargetsDir, Persistent: r.opts.Servers.Persistent, Progress: r.opts.Progress,
 		Logf: (&target.Env{Log: r.Log}).Logf, // the endpoint keeps it, and r.Logf would keep the whole run
+	}
+	if r.opts.Page != nil { // a nil pointer would make a non-nil interface
+		c.Page = r.opts.Page
 	}
 	if r.leader != nil {
 		c.Instances = r.leader.Metrics

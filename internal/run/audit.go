@@ -4,8 +4,8 @@ import (
 	"context"
 	"time"
 
+	"spillway/internal/lifecycle"
 	"spillway/internal/result"
-	"spillway/internal/run/lifecycle"
 	"spillway/internal/target/builtin"
 	"spillway/internal/validate/account"
 )

@@ -6,8 +6,8 @@ import (
 	"time"
 
 	"spillway/internal/broker"
+	"spillway/internal/lifecycle"
 	"spillway/internal/result"
-	"spillway/internal/run/lifecycle"
 	"spillway/internal/target"
 	"spillway/internal/validate"
 )

@@ -6,9 +6,9 @@ import (
 	"time"
 
 	"spillway/internal/broker/admin"
+	"spillway/internal/lifecycle"
 	"spillway/internal/profile"
 	"spillway/internal/result"
-	"spillway/internal/run/lifecycle"
 	"spillway/internal/validate"
 )
 

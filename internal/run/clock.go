@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"spillway/internal/broker"
-	"spillway/internal/run/lifecycle"
+	"spillway/internal/lifecycle"
 )
 
 const (

@@ -8,8 +8,8 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"spillway/internal/broker"
+	"spillway/internal/lifecycle"
 	"spillway/internal/result"
-	"spillway/internal/run/lifecycle"
 )
 
 // phase builds a result.Phase from offsets on the run's clock.

@@ -3,10 +3,10 @@ package run
 import (
 	"strings"
 
+	"spillway/internal/lifecycle"
 	"spillway/internal/observe/recorder"
 	"spillway/internal/result"
 	"spillway/internal/result/journal"
-	"spillway/internal/run/lifecycle"
 	"spillway/internal/validate"
 )
 

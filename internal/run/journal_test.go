@@ -8,9 +8,9 @@ import (
 
 	"spillway/internal/event"
 	"spillway/internal/input/secret"
+	"spillway/internal/lifecycle"
 	"spillway/internal/result"
 	"spillway/internal/result/journal"
-	"spillway/internal/run/lifecycle"
 	"spillway/internal/testutil/must"
 	"spillway/internal/validate"
 	"spillway/internal/validate/account"

@@ -8,10 +8,10 @@ import (
 
 	"spillway/internal/broker/admin"
 	"spillway/internal/event"
+	"spillway/internal/lifecycle"
 	"spillway/internal/observe/ledger"
 	"spillway/internal/profile"
 	"spillway/internal/result"
-	"spillway/internal/run/lifecycle"
 	"spillway/internal/stack"
 	"spillway/internal/target"
 	"spillway/internal/target/userservice"
@@ -179,7 +179,7 @@ func TestWarnBehind_ignoresDiscardedMessages(t *testing.T) {
 	r, f := runOf(&profile.Profile{}), &validate.Findings{}
 	r.measured.set(&r.measured.start, reading{taken: true})
 	r.measured.set(&r.measured.end, reading{taken: true, at: 10 * time.Second, counts: ledger.Counts{Offered: 1000, Confirmed: 1000}})
-	r.History = ledger.NewHistory()
+	r.History = lifecycle.NewHistory()
 	for range 1000 {
 		r.History.Dropped(time.Second, time.Second)
 	}

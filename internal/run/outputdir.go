@@ -14,11 +14,11 @@ import (
 	"strings"
 	"syscall"
 
+	"spillway/internal/analysis/stored"
 	"spillway/internal/input/textfile"
 	"spillway/internal/profile"
 	"spillway/internal/result"
 	"spillway/internal/result/journal"
-	"spillway/internal/result/stored"
 	"spillway/internal/stack"
 	"spillway/internal/target"
 	"spillway/internal/target/process"

@@ -5,8 +5,8 @@ import (
 	"time"
 
 	"spillway/internal/event"
+	"spillway/internal/lifecycle"
 	"spillway/internal/observe/ledger"
-	"spillway/internal/run/lifecycle"
 	"spillway/internal/validate/account"
 	"spillway/workers/retry"
 )

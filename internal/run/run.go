@@ -8,9 +8,9 @@ import (
 
 	"spillway/internal/event"
 	"spillway/internal/input/secret"
+	"spillway/internal/lifecycle"
 	"spillway/internal/observe/host"
 	"spillway/internal/result"
-	"spillway/internal/run/lifecycle"
 	"spillway/internal/stack"
 	"spillway/internal/target"
 )

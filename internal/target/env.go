@@ -18,7 +18,7 @@ import (
 	"spillway/internal/observe/publishes"
 	"spillway/internal/postgres"
 	"spillway/internal/profile"
-	"spillway/internal/profile/settings"
+	"spillway/internal/settings"
 	"spillway/internal/target/process"
 	"spillway/internal/traffic"
 	"spillway/internal/validate/orders"

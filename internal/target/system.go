@@ -11,6 +11,7 @@ import (
 	"spillway/internal/broker/admin"
 	"spillway/internal/event"
 	"spillway/internal/fault/injector"
+	"spillway/internal/lifecycle"
 	"spillway/internal/observe/host"
 	"spillway/internal/observe/ledger"
 	"spillway/internal/observe/monitor"
@@ -18,7 +19,6 @@ import (
 	"spillway/internal/observe/utilization"
 	"spillway/internal/observe/wiretap"
 	"spillway/internal/result"
-	"spillway/internal/run/lifecycle"
 	"spillway/internal/target/cleanup"
 	"spillway/internal/target/workergroup"
 	"spillway/internal/traffic"
@@ -49,7 +49,7 @@ type System interface {
 	ReadDatabase(ctx context.Context, o *lifecycle.Outcome, truth *account.Truth)
 	ReadQueues(ctx context.Context, o *lifecycle.Outcome, truth *account.Truth)
 	// History returns when each message completed, or nil if events report completions promptly.
-	History(o *lifecycle.Outcome) *ledger.History
+	History(o *lifecycle.Outcome) *lifecycle.History
 	// Close ends the system's processes. It may be called at any time.
 	Close()
 }

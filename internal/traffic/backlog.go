@@ -9,7 +9,7 @@ import (
 
 	"spillway/internal/broker"
 	"spillway/internal/event"
-	"spillway/internal/run/lifecycle"
+	"spillway/internal/lifecycle"
 	"spillway/loadgen"
 	"spillway/loadgen/arrival"
 	"spillway/loadgen/publish"

@@ -15,8 +15,8 @@ import (
 	"spillway/internal/input/recording"
 	"spillway/internal/postgres/migration"
 	"spillway/internal/profile"
-	"spillway/internal/profile/settings"
 	"spillway/internal/result"
+	"spillway/internal/settings"
 	"spillway/loadgen/arrival"
 	"spillway/loadgen/captured"
 )

@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"spillway/internal/profile"
-	"spillway/internal/profile/settings"
+	"spillway/internal/settings"
 	"spillway/internal/testutil/must"
 	"spillway/loadgen/arrival"
 )

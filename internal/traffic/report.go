@@ -7,9 +7,9 @@ import (
 	"time"
 
 	"spillway/internal/event"
+	"spillway/internal/lifecycle"
 	"spillway/internal/postgres"
 	"spillway/internal/result"
-	"spillway/internal/run/lifecycle"
 	"spillway/internal/validate"
 	"spillway/internal/validate/account"
 	"spillway/loadgen/outbox"

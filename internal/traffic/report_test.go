@@ -7,10 +7,10 @@ import (
 	"time"
 
 	"spillway/internal/event"
+	"spillway/internal/lifecycle"
 	"spillway/internal/observe/latency"
 	"spillway/internal/profile"
 	"spillway/internal/result"
-	"spillway/internal/run/lifecycle"
 	"spillway/internal/validate"
 	"spillway/internal/validate/account"
 	"spillway/loadgen/publish"

@@ -15,8 +15,8 @@ import (
 	"spillway/internal/broker"
 	"spillway/internal/broker/topology"
 	"spillway/internal/event"
+	"spillway/internal/lifecycle"
 	"spillway/internal/profile"
-	"spillway/internal/run/lifecycle"
 )
 
 // memoryBroker confirms each message and stores it as text by sequence, with the number of times it

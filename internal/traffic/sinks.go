@@ -9,9 +9,9 @@ import (
 	"time"
 
 	"spillway/internal/event"
+	"spillway/internal/lifecycle"
 	"spillway/internal/postgres"
 	"spillway/internal/result"
-	"spillway/internal/run/lifecycle"
 	"spillway/internal/validate"
 	"spillway/loadgen"
 	"spillway/loadgen/arrival"

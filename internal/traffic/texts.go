@@ -11,7 +11,7 @@ import (
 	"spillway/internal/broker/topology"
 	"spillway/internal/input/textfile"
 	"spillway/internal/profile"
-	"spillway/internal/profile/settings"
+	"spillway/internal/settings"
 	"spillway/loadgen/captured"
 )
 

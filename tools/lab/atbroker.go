@@ -11,7 +11,7 @@ import (
 	"spillway/internal/broker/drivers"
 	"spillway/internal/broker/topology"
 	"spillway/internal/profile"
-	"spillway/internal/profile/settings"
+	"spillway/internal/settings"
 	"spillway/tools/lab/runs"
 )
 

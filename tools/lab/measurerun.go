@@ -11,9 +11,9 @@ import (
 	"syscall"
 	"time"
 
+	"spillway/internal/analysis/stored"
 	"spillway/internal/profile"
 	"spillway/internal/result"
-	"spillway/internal/result/stored"
 	"spillway/tools/lab/runs"
 )
 

@@ -11,10 +11,10 @@ import (
 	"slices"
 	"time"
 
+	"spillway/internal/analysis/stored"
 	"spillway/internal/postgres"
 	"spillway/internal/profile"
 	"spillway/internal/result"
-	"spillway/internal/result/stored"
 	"spillway/tools/lab/runs"
 	"spillway/tools/lab/tap"
 )

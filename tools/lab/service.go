@@ -10,8 +10,8 @@ import (
 	"slices"
 	"strconv"
 
+	"spillway/internal/analysis/stored"
 	"spillway/internal/result"
-	"spillway/internal/result/stored"
 	"spillway/tools/lab/runs"
 )
 

@@ -11,9 +11,9 @@ import (
 	"time"
 
 	"spillway/internal/analysis/series"
+	"spillway/internal/analysis/stored"
 	"spillway/internal/profile"
 	"spillway/internal/result"
-	"spillway/internal/result/stored"
 )
 
 // Names of the sides, which are also their directory names.

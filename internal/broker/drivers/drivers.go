@@ -8,7 +8,7 @@
 //   - its server in internal/stack;
 //   - the settings that it rejects, in internal/profile/rules_broker.go;
 //   - a message reader in internal/drill/auditor, and its address in auditedRun of
-//     internal/drill/crosscheck;
+//     internal/run/crosscheck;
 //   - an entry in the variable studied of tools/lab/brokers.go.
 package drivers
 

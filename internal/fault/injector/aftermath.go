@@ -3,10 +3,10 @@ package injector
 import (
 	"time"
 
+	"spillway/internal/lifecycle"
 	"spillway/internal/observe/storm"
 	"spillway/internal/profile"
 	"spillway/internal/result"
-	"spillway/internal/run/lifecycle"
 )
 
 // reconnectGrace is how long after a fault a reconnect still counts for it. A client waits for up

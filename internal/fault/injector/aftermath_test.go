@@ -5,10 +5,10 @@ import (
 	"testing"
 	"time"
 
+	"spillway/internal/lifecycle"
 	"spillway/internal/observe/ledger"
 	"spillway/internal/profile"
 	"spillway/internal/result"
-	"spillway/internal/run/lifecycle"
 )
 
 // countedLinks reports a number of reconnects that the test sets.

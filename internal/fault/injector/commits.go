@@ -8,9 +8,9 @@ import (
 	"time"
 
 	"spillway/internal/fault"
+	"spillway/internal/lifecycle"
 	"spillway/internal/postgres/decoding"
 	"spillway/internal/profile"
-	"spillway/internal/run/lifecycle"
 	"spillway/internal/stack"
 )
 

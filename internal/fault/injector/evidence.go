@@ -8,8 +8,8 @@ import (
 	"spillway/internal/broker"
 	"spillway/internal/event"
 	"spillway/internal/fault"
+	"spillway/internal/lifecycle"
 	"spillway/internal/profile"
-	"spillway/internal/run/lifecycle"
 )
 
 // evidence counts effects of faults that no other part counts. It observes only runs with faults,

@@ -8,8 +8,8 @@ import (
 
 	"spillway/internal/event"
 	"spillway/internal/fault"
+	"spillway/internal/lifecycle"
 	"spillway/internal/profile"
-	"spillway/internal/run/lifecycle"
 	"spillway/internal/testutil/must"
 )
 

@@ -15,11 +15,11 @@ import (
 	"spillway/internal/broker/topology"
 	"spillway/internal/event"
 	"spillway/internal/fault"
+	"spillway/internal/lifecycle"
 	"spillway/internal/observe/ledger"
 	"spillway/internal/observe/storm"
 	"spillway/internal/profile"
 	"spillway/internal/result"
-	"spillway/internal/run/lifecycle"
 	"spillway/internal/stack"
 	"spillway/internal/testutil/must"
 	"spillway/internal/validate"
@@ -128,7 +128,7 @@ func TestStorm_isNullWithUnknownDeliveries(t *testing.T) {
 
 func TestStorm_lossIsNotRecovery(t *testing.T) {
 	t.Parallel()
-	r, o := of(&profile.Profile{}), &lifecycle.Outcome{History: ledger.NewHistory()}
+	r, o := of(&profile.Profile{}), &lifecycle.Outcome{History: lifecycle.NewHistory()}
 	for at := range 10 {
 		r.storm.Sample(storm.Sample{At: time.Duration(at) * time.Second})
 	}

@@ -6,8 +6,8 @@ import (
 	"spillway/internal/broker/admin"
 	"spillway/internal/broker/topology"
 	"spillway/internal/fault"
+	"spillway/internal/lifecycle"
 	"spillway/internal/profile"
-	"spillway/internal/run/lifecycle"
 	"spillway/internal/stack"
 )
 

@@ -8,10 +8,10 @@ import (
 	"time"
 
 	"spillway/internal/fault"
+	"spillway/internal/lifecycle"
 	"spillway/internal/observe/storm"
 	"spillway/internal/profile"
 	"spillway/internal/result"
-	"spillway/internal/run/lifecycle"
 	"spillway/internal/validate"
 )
 

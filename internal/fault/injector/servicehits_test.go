@@ -9,8 +9,8 @@ import (
 	"spillway/internal/broker/topology"
 	"spillway/internal/event"
 	"spillway/internal/fault"
+	"spillway/internal/lifecycle"
 	"spillway/internal/profile"
-	"spillway/internal/run/lifecycle"
 	"spillway/internal/stack"
 )
 

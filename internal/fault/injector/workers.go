@@ -6,7 +6,7 @@ import (
 
 	"spillway/internal/fault"
 	"spillway/internal/profile"
-	"spillway/internal/profile/settings"
+	"spillway/internal/settings"
 	"spillway/workers"
 )
 

@@ -6,9 +6,9 @@ import (
 	"sync"
 	"time"
 
+	"spillway/internal/lifecycle"
 	"spillway/internal/profile"
 	"spillway/internal/result"
-	"spillway/internal/run/lifecycle"
 	"spillway/internal/validate"
 	"spillway/internal/validate/account"
 	"spillway/internal/validate/writes"

@@ -14,10 +14,10 @@ import (
 
 	"spillway/internal/envelope"
 	"spillway/internal/event"
+	"spillway/internal/lifecycle"
 	"spillway/internal/observe/attribution"
 	"spillway/internal/postgres/decoding"
 	"spillway/internal/profile"
-	"spillway/internal/run/lifecycle"
 	"spillway/internal/validate/account"
 	"spillway/internal/validate/rows"
 	"spillway/internal/validate/writes"

@@ -9,8 +9,8 @@ import (
 
 	"spillway/internal/broker/admin"
 	"spillway/internal/event"
+	"spillway/internal/lifecycle"
 	"spillway/internal/observe/ledger"
-	"spillway/internal/run/lifecycle"
 )
 
 // Counted is the part that turns a broker's count of deliveries into events. They name no message.

@@ -13,10 +13,10 @@ import (
 	"time"
 
 	"spillway/internal/broker"
+	"spillway/internal/lifecycle"
 	"spillway/internal/observe/standin"
 	"spillway/internal/profile"
 	"spillway/internal/result"
-	"spillway/internal/run/lifecycle"
 	"spillway/internal/sys/sparse"
 	"spillway/internal/validate"
 	"spillway/internal/validate/account"

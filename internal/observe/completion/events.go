@@ -12,9 +12,9 @@ import (
 
 	"spillway/internal/broker"
 	"spillway/internal/envelope"
+	"spillway/internal/lifecycle"
 	"spillway/internal/profile"
 	"spillway/internal/result"
-	"spillway/internal/run/lifecycle"
 	"spillway/internal/validate"
 	"spillway/internal/validate/account"
 	"spillway/internal/validate/effects"

@@ -9,8 +9,8 @@ import (
 	"github.com/jackc/pgx/v5/pgxpool"
 
 	"spillway/internal/envelope"
+	"spillway/internal/lifecycle"
 	"spillway/internal/result"
-	"spillway/internal/run/lifecycle"
 	"spillway/internal/sys/sparse"
 	"spillway/internal/validate"
 	"spillway/internal/validate/account"

@@ -4,9 +4,9 @@ import (
 	"context"
 	"time"
 
+	"spillway/internal/lifecycle"
 	"spillway/internal/observe/ledger"
 	"spillway/internal/result"
-	"spillway/internal/run/lifecycle"
 	"spillway/internal/validate"
 	"spillway/internal/validate/account"
 )

@@ -5,9 +5,9 @@ import (
 	"testing"
 	"time"
 
+	"spillway/internal/lifecycle"
 	"spillway/internal/observe/ledger"
 	"spillway/internal/result"
-	"spillway/internal/run/lifecycle"
 	"spillway/internal/validate"
 )
 

@@ -13,10 +13,10 @@ import (
 	"spillway/internal/broker"
 	"spillway/internal/broker/topology"
 	"spillway/internal/event"
+	"spillway/internal/lifecycle"
 	"spillway/internal/observe/commits"
 	"spillway/internal/observe/ledger"
 	"spillway/internal/result"
-	"spillway/internal/run/lifecycle"
 	"spillway/internal/validate"
 	"spillway/internal/validate/account"
 )
@@ -39,7 +39,7 @@ type Watcher struct {
 	mu           sync.Mutex             // guards all below; held while events are reported, to keep their order
 	unresolved   map[int64]*message     // messages by sequence, until they are added to history
 	observations map[int64]*observation // the unresolved messages that a poll has returned
-	history      *ledger.History
+	history      *lifecycle.History
 	polledAt     time.Time     // start of the last poll; zero if it failed
 	handledAt    time.Duration // when the last result was seen
 	wire         wire
@@ -83,7 +83,7 @@ func NewWatcher(cfg WatcherConfig) *Watcher {
 	unchecked, _ := cfg.Done.(*Unchecked)
 	return &Watcher{
 		cfg: cfg, unchecked: unchecked, unresolved: map[int64]*message{}, observations: map[int64]*observation{}, ends: map[string]int64{},
-		history: ledger.NewHistory(), wire: newWire(cfg.Plan),
+		history: lifecycle.NewHistory(), wire: newWire(cfg.Plan),
 	}
 }
 
@@ -235,7 +235,7 @@ func (w *Watcher) Reconcile(truth *account.Truth) {
 
 // History resolves the open messages from the audit's outcome, and returns when each message ended,
 // or nil if that is unknown. Call it once.
-func (w *Watcher) History(o *lifecycle.Outcome) *ledger.History {
+func (w *Watcher) History(o *lifecycle.Outcome) *lifecycle.History {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	if w.isUnchecked() && !w.seesDeliveries() || !w.pollSucceeded {

@@ -77,7 +77,7 @@ func (w *Watcher) poll(ctx context.Context, last bool) {
 	w.endedSincePoll = 0
 }
 
-// ended records the age at which a message ended, as precise as ledger.History has it.
+// ended records the age at which a message ended, as precise as lifecycle.History has it.
 func (w *Watcher) ended(m *message, at time.Duration) {
 	w.endedSincePoll = max(w.endedSincePoll, (at - m.due).Truncate(time.Millisecond))
 }

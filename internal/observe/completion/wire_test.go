@@ -11,9 +11,9 @@ import (
 	"spillway/internal/broker"
 	"spillway/internal/broker/topology"
 	"spillway/internal/event"
+	"spillway/internal/lifecycle"
 	"spillway/internal/observe/ledger"
 	"spillway/internal/observe/wiretap"
-	"spillway/internal/run/lifecycle"
 	"spillway/internal/validate/account"
 )
 
@@ -85,7 +85,7 @@ func (s *scenario) step(t *testing.T, step string) {
 	s.Observe(&e)
 }
 
-func (s *scenario) history(problems account.Problem) *ledger.History {
+func (s *scenario) history(problems account.Problem) *lifecycle.History {
 	return s.History(&lifecycle.Outcome{Drained: true, Exceptions: slices.Values([]account.Exception{{Problems: problems}})})
 }
 

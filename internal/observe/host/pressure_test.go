@@ -6,8 +6,8 @@ import (
 	"testing"
 	"time"
 
+	"spillway/internal/lifecycle"
 	"spillway/internal/result"
-	"spillway/internal/run/lifecycle"
 	"spillway/internal/validate"
 	"spillway/internal/validate/account"
 )

@@ -16,8 +16,8 @@ import (
 	"sync"
 	"time"
 
+	"spillway/internal/lifecycle"
 	"spillway/internal/result"
-	"spillway/internal/run/lifecycle"
 	"spillway/internal/validate"
 )
 

@@ -4,9 +4,9 @@ import (
 	"context"
 	"time"
 
+	"spillway/internal/lifecycle"
 	"spillway/internal/observe/metrics"
 	"spillway/internal/postgres"
-	"spillway/internal/run/lifecycle"
 )
 
 // The database is polled at Prometheus's scrape interval. It may be down during a fault.

@@ -8,8 +8,8 @@ import (
 	"sync"
 
 	"spillway/internal/event"
+	"spillway/internal/lifecycle"
 	"spillway/internal/result"
-	"spillway/internal/run/lifecycle"
 	"spillway/internal/validate"
 )
 

@@ -6,18 +6,21 @@ import (
 	"runtime/pprof"
 	"time"
 
+	"spillway/internal/lifecycle"
 	"spillway/internal/observe/latency"
 	"spillway/internal/observe/ledger"
-	"spillway/internal/report/live"
+	"spillway/internal/observe/livefeed"
 	"spillway/internal/result"
-	"spillway/internal/run/lifecycle"
 	"spillway/loadgen/arrival"
 )
 
 // startPage announces the run to the live page.
 func (m *Monitor) startPage() {
+	if m.cfg.Page == nil {
+		return
+	}
 	l := &m.cfg.Profile.Load
-	m.cfg.Page.Begin(live.Run{
+	m.cfg.Page.Begin(livefeed.Run{
 		ID: m.cfg.Run.ID, Name: m.cfg.Run.Name, Labels: m.cfg.Run.Labels, StartSeconds: lifecycle.LeadTime.Seconds(),
 		PlannedSeconds: (l.Warmup + l.Duration).Seconds(), DrainSeconds: m.cfg.Profile.Drain.Timeout.Seconds(), Tiers: m.cfg.Plan.TierNames(),
 		Settings: result.SettingsOf(m.cfg.Profile).Text, HasBreaker: m.cfg.Profile.Workers.Breaker.Enabled,
@@ -25,7 +28,7 @@ func (m *Monitor) startPage() {
 }
 
 // stepLength is the time between two steps, the data points that the live page receives.
-const stepLength = time.Second / live.StepsPerSecond
+const stepLength = time.Second / livefeed.StepsPerSecond
 
 // sendStep sends the live page its next step when that is due. A pprof label marks the cost in CPU
 // profiles.
@@ -34,10 +37,10 @@ func (w *seriesWriter) sendStep(v ledger.View) {
 		return
 	}
 	w.lastStep = v.At / stepLength
-	pprof.Do(context.Background(), live.PprofLabels, func(context.Context) { w.cfg.Page.Add(w.stepAt(v)) })
+	pprof.Do(context.Background(), livefeed.PprofLabels, func(context.Context) { w.cfg.Page.Add(w.stepAt(v)) })
 }
 
-func (w *seriesWriter) stepAt(v ledger.View) live.Step {
+func (w *seriesWriter) stepAt(v ledger.View) livefeed.Step {
 	c := w.cfg.Messages.Counts()
 	s := w.Latencies
 	highest := w.stepPeaks.endInterval()
@@ -48,16 +51,16 @@ func (w *seriesWriter) stepAt(v ledger.View) live.Step {
 	count := func(needs result.Observed, n int64) *float64 {
 		return w.nilIfUnmeasured(needs, result.Number(float64(n)))
 	}
-	return live.Step{
+	return livefeed.Step{
 		At: v.At.Seconds(), Expected: expectedBy(w.sources.Shape, v.At-lifecycle.LeadTime),
 		Offered: c.Offered, Shed: c.Shed, Confirmed: c.Confirmed, Returned: c.Returned, Nacked: c.Nacked, Unknown: c.Unknown,
 		Delivered: count(result.SeeDeliveries, c.Delivered), Applied: w.effectsOrNil(c.Applied), Refused: c.Refused,
 		Duplicates: count(result.SeeHandlers, c.Duplicates), Retried: count(result.SeeDeliveries, c.Retried), Parked: c.Parked,
 		Pending: v.Pending, Ready: v.Backlog, Unacked: v.Held, Tiers: tiers,
-		Oldest: live.Ages{
+		Oldest: livefeed.Ages{
 			Work: highest.work.Seconds(), Retry: secondsOf(highest.retry), Parking: highest.parking.Seconds(), Unsettled: highest.unsettled.Seconds(),
 		},
-		Latency: live.Latency{
+		Latency: livefeed.Latency{
 			Acceptance: recentQuantiles(s.Acceptance), AcceptanceUncorrected: recentQuantiles(s.AcceptanceUncorrected),
 			Sojourn: recentQuantiles(s.Sojourn), SojournUncorrected: recentQuantiles(s.SojournUncorrected),
 		},
@@ -75,12 +78,12 @@ func expectedBy(shape arrival.Shape, elapsed time.Duration) *float64 {
 	return &expected
 }
 
-func recentQuantiles(r *latency.Recorder) *live.Quantiles {
+func recentQuantiles(r *latency.Recorder) *livefeed.Quantiles {
 	q := r.Recent(0.5, 0.99)
 	if q == nil {
 		return nil
 	}
-	return live.QuantilesOf(q[0], q[1])
+	return livefeed.QuantilesOf(q[0], q[1])
 }
 
 // offeredRate returns the scheduled rate in msg/s. It is 0 outside the warm-up and load phases, and

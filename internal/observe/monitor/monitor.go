@@ -13,14 +13,14 @@ import (
 
 	"spillway/internal/broker/topology"
 	"spillway/internal/event"
+	"spillway/internal/lifecycle"
 	"spillway/internal/observe/latency"
 	"spillway/internal/observe/ledger"
+	"spillway/internal/observe/livefeed"
 	"spillway/internal/observe/metrics"
 	"spillway/internal/postgres"
 	"spillway/internal/profile"
-	"spillway/internal/report/live"
 	"spillway/internal/result"
-	"spillway/internal/run/lifecycle"
 	"spillway/loadgen/arrival"
 )
 
@@ -56,7 +56,7 @@ type Config struct {
 	Instances func() []metrics.Instance // nil in a single-instance run
 	Stages    func() map[string]float64 // total seconds that messages spent in each stage of processing; nil if not tracked
 
-	Page     *live.Page     // nil without a live page
+	Page     livefeed.Page  // nil without a live page
 	Progress func(Progress) // called once a second; may be nil
 	Logf     func(format string, args ...any)
 }
@@ -134,14 +134,18 @@ func (m *Monitor) Run(ctx context.Context) { m.probe.Run(ctx) }
 // EnterPhase records that the run has entered a phase.
 func (m *Monitor) EnterPhase(phase string) {
 	m.Metrics.SetPhase(phase)
-	m.cfg.Page.SetPhase(phase)
+	if m.cfg.Page != nil {
+		m.cfg.Page.SetPhase(phase)
+	}
 	m.series.setPhase(phase)
 }
 
 // FaultChanged records that a fault has started or was healed.
 func (m *Monitor) FaultChanged(kind string, active bool, at time.Duration) {
 	m.Metrics.SetFault(kind, m.series.setFaultActive(kind, active))
-	m.cfg.Page.Fault(kind, active, at.Seconds())
+	if m.cfg.Page != nil {
+		m.cfg.Page.Fault(kind, active, at.Seconds())
+	}
 	if active {
 		m.cfg.Logf("fault: %s started at %.1fs", kind, at.Seconds())
 		return

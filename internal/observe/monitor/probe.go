@@ -6,8 +6,8 @@ import (
 	"time"
 
 	"spillway/internal/event"
+	"spillway/internal/lifecycle"
 	"spillway/internal/observe/ledger"
-	"spillway/internal/run/lifecycle"
 )
 
 // Sampling intervals. Ages are documented to be accurate within 100 ms. Depths are polled less

@@ -3,9 +3,9 @@ package monitor
 import (
 	"cmp"
 
+	"spillway/internal/lifecycle"
 	"spillway/internal/observe/latency"
 	"spillway/internal/result"
-	"spillway/internal/run/lifecycle"
 	"spillway/internal/validate"
 )
 

@@ -7,7 +7,7 @@ import (
 	"slices"
 	"time"
 
-	"spillway/internal/observe/ledger"
+	"spillway/internal/lifecycle"
 	"spillway/internal/observe/metrics"
 	"spillway/internal/result"
 )
@@ -15,7 +15,7 @@ import (
 // revised returns the ages, corrected by the messages' actual completion times in h. A user's
 // service is polled for completions, so the ages sampled during its run are too high. h is nil if
 // the samples need no correction.
-func (a *ages) revised(h *ledger.History) result.OldestAges {
+func (a *ages) revised(h *lifecycle.History) result.OldestAges {
 	out := a.summary()
 	switch {
 	case h == nil || a.times.n == 0:
@@ -43,7 +43,7 @@ func (a *ages) revised(h *ledger.History) result.OldestAges {
 
 // revise rewrites the series with the ages and effects from h, which may be nil. It empties the
 // columns that turned out to be unmeasurable.
-func (w *seriesWriter) revise(h *ledger.History, observed result.Observed) {
+func (w *seriesWriter) revise(h *lifecycle.History, observed result.Observed) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	if h != nil {
@@ -54,7 +54,7 @@ func (w *seriesWriter) revise(h *ledger.History, observed result.Observed) {
 
 // reviseRows corrects the rows as revised corrects the result. The ages of the last row also cover
 // the rest of the run.
-func (a *ages) reviseRows(rows []result.Row, h *ledger.History) {
+func (a *ages) reviseRows(rows []result.Row, h *lifecycle.History) {
 	var before time.Duration
 	longest := h.MaxAge(a.lastSampledAt)
 	for i := range rows {
@@ -84,7 +84,7 @@ func (a *ages) reviseRows(rows []result.Row, h *ledger.History) {
 }
 
 // highestWork returns the highest corrected age in the work queue among the samples in (from, until].
-func (a *ages) highestWork(from, until time.Duration, h *ledger.History) (highest time.Duration) {
+func (a *ages) highestWork(from, until time.Duration, h *lifecycle.History) (highest time.Duration) {
 	first, _ := slices.BinarySearch(a.times.kept, from+1)
 	for i := first; i < len(a.times.kept) && a.times.kept[i] <= until; i++ {
 		highest = max(highest, min(a.work.kept[i], h.Age(a.times.kept[i])))

@@ -4,6 +4,7 @@ import (
 	"testing"
 	"time"
 
+	"spillway/internal/lifecycle"
 	"spillway/internal/observe/ledger"
 	"spillway/internal/result"
 )
@@ -11,7 +12,7 @@ import (
 // TestRevise has one message, due at 1 s and done at 2.5 s, which a poll finds only after 4 s.
 func TestRevise(t *testing.T) {
 	t.Parallel()
-	h, a := ledger.NewHistory(), &ages{}
+	h, a := lifecycle.NewHistory(), &ages{}
 	h.Done(time.Second, 2500*time.Millisecond)
 	var rows []result.Row
 	for at := time.Second; at <= 4*time.Second; at += time.Second {

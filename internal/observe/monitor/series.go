@@ -10,11 +10,11 @@ import (
 	"sync"
 	"time"
 
+	"spillway/internal/lifecycle"
 	"spillway/internal/observe/latency"
 	"spillway/internal/observe/ledger"
 	"spillway/internal/observe/metrics"
 	"spillway/internal/result"
-	"spillway/internal/run/lifecycle"
 )
 
 // logInterval is the length of an interval in the latency logs. Encoding a histogram takes 0.5 ms,

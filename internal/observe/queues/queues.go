@@ -16,11 +16,11 @@ import (
 	"spillway/internal/broker/topology"
 	"spillway/internal/envelope"
 	"spillway/internal/event"
+	"spillway/internal/lifecycle"
 	"spillway/internal/observe/completion"
 	"spillway/internal/observe/ledger"
 	"spillway/internal/observe/wiretap"
 	"spillway/internal/result"
-	"spillway/internal/run/lifecycle"
 	"spillway/internal/validate"
 	"spillway/internal/validate/account"
 )

@@ -15,11 +15,11 @@ import (
 
 	"spillway/internal/broker"
 	"spillway/internal/event"
+	"spillway/internal/lifecycle"
 	"spillway/internal/postgres"
 	"spillway/internal/postgres/migration"
 	"spillway/internal/profile"
 	"spillway/internal/result"
-	"spillway/internal/run/lifecycle"
 )
 
 // Config configures a Counter.

@@ -7,9 +7,9 @@ import (
 	"math"
 	"slices"
 
+	"spillway/internal/lifecycle"
 	"spillway/internal/postgres"
 	"spillway/internal/result"
-	"spillway/internal/run/lifecycle"
 	"spillway/internal/validate"
 )
 

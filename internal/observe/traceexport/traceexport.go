@@ -5,9 +5,9 @@ package traceexport
 import (
 	"context"
 
+	"spillway/internal/lifecycle"
 	"spillway/internal/observe/trace"
 	"spillway/internal/result"
-	"spillway/internal/run/lifecycle"
 	"spillway/internal/validate"
 	"spillway/internal/validate/account"
 )

@@ -10,8 +10,8 @@ import (
 	"sync"
 	"time"
 
+	"spillway/internal/lifecycle"
 	"spillway/internal/observe/wiretap"
-	"spillway/internal/run/lifecycle"
 	"spillway/internal/validate/writes"
 )
 

@@ -11,10 +11,10 @@ import (
 	"time"
 
 	"spillway/internal/broker"
+	"spillway/internal/lifecycle"
 	"spillway/internal/observe/stages"
 	"spillway/internal/postgres"
 	"spillway/internal/result"
-	"spillway/internal/run/lifecycle"
 	"spillway/internal/validate"
 )
 

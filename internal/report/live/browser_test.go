@@ -9,6 +9,7 @@ import (
 	"sync"
 	"testing"
 
+	"spillway/internal/observe/livefeed"
 	"spillway/internal/report/web/webtest"
 	"spillway/internal/result"
 	"spillway/internal/testutil/must"
@@ -21,7 +22,7 @@ const hostile = `"quoted" <script>document.title = "taken"</script> & <img src=x
 func played(t *testing.T) *site {
 	t.Helper()
 	s := serve(t, DefaultAddr)
-	s.Begin(Run{ID: "run-1", Name: "outage", HasBreaker: true, Labels: map[string]string{"note": hostile}, PlannedSeconds: 60, Tiers: []string{"5s", hostile}})
+	s.Begin(livefeed.Run{ID: "run-1", Name: "outage", HasBreaker: true, Labels: map[string]string{"note": hostile}, PlannedSeconds: 60, Tiers: []string{"5s", hostile}})
 	s.SetPhase("load")
 	for i := range 60 {
 		step := raw(i)
@@ -67,7 +68,7 @@ var shown = map[string]func(t *testing.T, b *webtest.Browser){
 		for i := range 96 {
 			labels[fmt.Sprintf("more-%02d", i)] = "x"
 		}
-		s.Begin(Run{ID: "run-1", Name: "outage", Labels: labels, PlannedSeconds: 60})
+		s.Begin(livefeed.Run{ID: "run-1", Name: "outage", Labels: labels, PlannedSeconds: 60})
 		p := b.Open(t, s.URL(), webtest.Display{})
 		p.Await(`document.querySelectorAll('#identity bdi').length === 10`)
 		p.Screenshot("live-labels")
@@ -103,8 +104,8 @@ var shown = map[string]func(t *testing.T, b *webtest.Browser){
 	"a breaker that is off is not called closed": func(t *testing.T, b *webtest.Browser) {
 		for enabled, want := range map[bool]string{false: "Breakeroff", true: "Breakerclosed"} {
 			s := serve(t, DefaultAddr)
-			s.Begin(Run{ID: "run-1", Name: "orders", Settings: "100 msg/s", HasBreaker: enabled, Labels: map[string]string{}, PlannedSeconds: 60, Tiers: []string{}})
-			s.Add(Step{At: 1, Breaker: breakerClosed, Tiers: []int{}})
+			s.Begin(livefeed.Run{ID: "run-1", Name: "orders", Settings: "100 msg/s", HasBreaker: enabled, Labels: map[string]string{}, PlannedSeconds: 60, Tiers: []string{}})
+			s.Add(livefeed.Step{At: 1, Breaker: breakerClosed, Tiers: []int{}})
 			p := b.Open(t, s.URL(), webtest.Display{})
 			p.Await(`document.getElementById('tiles').textContent.includes('` + want + `')`)
 			p.Await(`document.getElementById('identity').textContent.startsWith('100 msg/s')`)
@@ -112,8 +113,8 @@ var shown = map[string]func(t *testing.T, b *webtest.Browser){
 	},
 	"the outcome bar shares out all offered messages": func(t *testing.T, b *webtest.Browser) {
 		s := serve(t, DefaultAddr)
-		s.Begin(Run{ID: "run-1", Name: "orders", Labels: map[string]string{}, PlannedSeconds: 60, Tiers: []string{}})
-		s.Add(Step{At: 1, Offered: 348, Applied: new(324.0), Tiers: []int{}})
+		s.Begin(livefeed.Run{ID: "run-1", Name: "orders", Labels: map[string]string{}, PlannedSeconds: 60, Tiers: []string{}})
+		s.Add(livefeed.Step{At: 1, Offered: 348, Applied: new(324.0), Tiers: []int{}})
 		p := b.Open(t, s.URL(), webtest.Display{})
 		p.Await(`document.querySelector('[data-key=rest]')?.textContent === 'outcome not known yet24'`)
 		const shares = `[...document.querySelectorAll('#flow i')].map((e) => e.className + ' ' + Math.round(100 * e.offsetWidth / e.parentNode.offsetWidth)).join(', ')`

@@ -2,7 +2,8 @@ package live
 
 import (
 	"slices"
-	"time"
+
+	"spillway/internal/observe/livefeed"
 )
 
 // maxSteps limits the history to ten minutes at two steps per second, which is more points than a
@@ -12,7 +13,7 @@ const maxSteps = 1200
 // history holds the steps of the run so far. All stored steps cover the same length of time, except
 // that the last may still grow.
 type history struct {
-	steps      []Step
+	steps      []livefeed.Step
 	stride     int // number of added steps that are merged into each stored step; a power of two
 	inLastStep int // number of added steps in the last stored step, 1 to stride
 	halvings   int // times the resolution was halved; after each time, readers need all steps again
@@ -20,7 +21,7 @@ type history struct {
 }
 
 // add appends a step. If the history is full, it first merges adjacent pairs.
-func (h *history) add(s Step) {
+func (h *history) add(s livefeed.Step) {
 	h.added++
 	h.stride = max(1, h.stride)
 	if len(h.steps) > 0 && h.inLastStep < h.stride {
@@ -54,7 +55,7 @@ type cursor struct {
 
 // since returns a copy of the steps that changed after the cursor, if any, and the new cursor. The
 // reader replaces its own steps with them, starting at the returned index.
-func (h *history) since(p cursor) (from int, update []Step, next cursor) {
+func (h *history) since(p cursor) (from int, update []livefeed.Step, next cursor) {
 	next = cursor{halvings: h.halvings, added: h.added, finalSteps: len(h.steps)}
 	if h.inLastStep < h.stride {
 		next.finalSteps--
@@ -68,79 +69,18 @@ func (h *history) since(p cursor) (from int, update []Step, next cursor) {
 	return from, slices.Clone(h.steps[from:]), next
 }
 
-// Step is the state of a run at the end of an interval, which is half a second in a short run.
-// Counts are cumulative, so a rate is a difference of two steps. They are counted as events happen,
-// so the audit after the run may correct them. A merged step has the maximum of each age, gauge and
-// quantile.
-type Step struct {
-	At       float64  `json:"at"`       // seconds since the start of the run, as in series.csv
-	Expected *float64 `json:"expected"` // messages that the schedule calls for so far; null for a load without a schedule
-
-	Offered    int64    `json:"offered"`
-	Shed       int64    `json:"shed"`      // offered, but dropped without being sent
-	Confirmed  int64    `json:"confirmed"` // broker confirms; a message that was published again may have several
-	Returned   int64    `json:"returned"`  // returned by the broker as unroutable
-	Nacked     int64    `json:"nacked"`
-	Unknown    int64    `json:"unknown"`   // sent, but no confirm was received
-	Delivered  *float64 `json:"delivered"` // null if not measured, like Duplicates and Retried
-	Applied    *float64 `json:"applied"`   // messages whose effect was applied, without duplicates; null if effects are not reported
-	Refused    int64    `json:"refused"`
-	Duplicates *float64 `json:"duplicates"`
-	Retried    *float64 `json:"retried"`
-	Parked     int64    `json:"parked"`
-
-	Pending int   `json:"pending"` // messages due and not known to be at the broker
-	Ready   int   `json:"ready"`   // messages in the work queue
-	Unacked int   `json:"unacked"`
-	Tiers   []int `json:"tiers"` // messages per retry tier, in the order of Run.Tiers; read-only
-
-	Oldest  Ages    `json:"oldest_seconds"`
-	Latency Latency `json:"latency_seconds"`
-	Breaker string  `json:"breaker"` // state of the circuit breaker
-
-	StormReturns *float64 `json:"storm_returns_per_second"` // peak rate at which messages came back from the retry tiers in the interval; null if not measured
-}
-
-// Ages holds the age of the oldest message in each place, in seconds, or 0 if the place is empty.
-type Ages struct {
-	Work      float64  `json:"work"`
-	Retry     *float64 `json:"retry"` // null if not measurable
-	Parking   float64  `json:"parking"`
-	Unsettled float64  `json:"unsettled"` // among all messages without a final state
-}
-
-// Latency holds the latencies of recent messages, from their due time and, uncorrected, from their
-// send time. A latency without samples is null.
-type Latency struct {
-	Acceptance            *Quantiles `json:"acceptance"` // until the confirm
-	AcceptanceUncorrected *Quantiles `json:"acceptance_uncorrected"`
-	Sojourn               *Quantiles `json:"sojourn"` // until the effect was committed
-	SojournUncorrected    *Quantiles `json:"sojourn_uncorrected"`
-}
-
-// Quantiles are in seconds.
-type Quantiles struct {
-	P50 float64 `json:"p50"`
-	P99 float64 `json:"p99"`
-}
-
-// QuantilesOf returns the quantiles in seconds.
-func QuantilesOf(p50, p99 time.Duration) *Quantiles {
-	return &Quantiles{P50: p50.Seconds(), P99: p99.Seconds()}
-}
-
 // merge combines a step with the next one, b. The time and the cumulative counts are those of b.
-func merge(a, b Step) Step {
+func merge(a, b livefeed.Step) livefeed.Step {
 	b.Pending = max(a.Pending, b.Pending)
 	b.Ready = max(a.Ready, b.Ready)
 	b.Unacked = max(a.Unacked, b.Unacked)
 	b.StormReturns = maxKnown(a.StormReturns, b.StormReturns)
 	b.Tiers = maxEach(a.Tiers, b.Tiers)
-	b.Oldest = Ages{
+	b.Oldest = livefeed.Ages{
 		Work: max(a.Oldest.Work, b.Oldest.Work), Retry: maxKnown(a.Oldest.Retry, b.Oldest.Retry),
 		Parking: max(a.Oldest.Parking, b.Oldest.Parking), Unsettled: max(a.Oldest.Unsettled, b.Oldest.Unsettled),
 	}
-	b.Latency = Latency{
+	b.Latency = livefeed.Latency{
 		Acceptance:            maxQuantiles(a.Latency.Acceptance, b.Latency.Acceptance),
 		AcceptanceUncorrected: maxQuantiles(a.Latency.AcceptanceUncorrected, b.Latency.AcceptanceUncorrected),
 		Sojourn:               maxQuantiles(a.Latency.Sojourn, b.Latency.Sojourn),
@@ -173,12 +113,12 @@ func maxKnown(a, b *float64) *float64 {
 	return a
 }
 
-func maxQuantiles(a, b *Quantiles) *Quantiles {
+func maxQuantiles(a, b *livefeed.Quantiles) *livefeed.Quantiles {
 	if a == nil || b == nil {
 		if b == nil {
 			return a
 		}
 		return b
 	}
-	return &Quantiles{P50: max(a.P50, b.P50), P99: max(a.P99, b.P99)}
+	return &livefeed.Quantiles{P50: max(a.P50, b.P50), P99: max(a.P99, b.P99)}
 }

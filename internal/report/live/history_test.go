@@ -5,15 +5,17 @@ import (
 	"reflect"
 	"slices"
 	"testing"
+
+	"spillway/internal/observe/livefeed"
 )
 
 // raw returns the i-th step of a run: totals grow by one, and the age spikes once in a hundred
 // steps.
-func raw(i int) Step {
-	s := Step{At: float64(i+1) / StepsPerSecond, Offered: int64(i + 1), Tiers: []int{i % 7}, Breaker: breakerClosed}
+func raw(i int) livefeed.Step {
+	s := livefeed.Step{At: float64(i+1) / livefeed.StepsPerSecond, Offered: int64(i + 1), Tiers: []int{i % 7}, Breaker: breakerClosed}
 	if i%100 == 50 {
 		s.Oldest.Work, s.Breaker = float64(i), "open"
-		s.Latency.Sojourn = &Quantiles{P99: float64(i)}
+		s.Latency.Sojourn = &livefeed.Quantiles{P99: float64(i)}
 	}
 	return s
 }
@@ -31,7 +33,7 @@ func TestAShortRunKeepsEachOfItsSteps(t *testing.T) {
 
 func TestALongRunKeepsItsWholeLengthInStepsOfOneLength(t *testing.T) {
 	t.Parallel()
-	const hour = 3600 * StepsPerSecond
+	const hour = 3600 * livefeed.StepsPerSecond
 	var h history
 	for i := range hour {
 		h.add(raw(i))
@@ -40,11 +42,11 @@ func TestALongRunKeepsItsWholeLengthInStepsOfOneLength(t *testing.T) {
 		}
 	}
 	const length = 4.0 // seconds: half a second, doubled three times
-	if n := len(h.steps); n != hour/StepsPerSecond/length || h.steps[n-1].Offered != hour {
+	if n := len(h.steps); n != hour/livefeed.StepsPerSecond/length || h.steps[n-1].Offered != hour {
 		t.Fatalf("%d steps, the last after %d of %d arrivals", n, h.steps[n-1].Offered, hour)
 	}
 	for i, s := range h.steps {
-		if s.At != float64(i+1)*length || s.Offered != int64(s.At*StepsPerSecond) || s.Tiers[0] < 6 {
+		if s.At != float64(i+1)*length || s.Offered != int64(s.At*livefeed.StepsPerSecond) || s.Tiers[0] < 6 {
 			t.Fatalf("step %d is %+v, want one of %v s with its highest level", i, s, length)
 		}
 	}
@@ -58,7 +60,7 @@ func TestNoPeakIsLostInALongRun(t *testing.T) {
 		h.add(raw(i))
 	}
 	for i := 50; i < n; i += 100 {
-		at := slices.IndexFunc(h.steps, func(s Step) bool { return s.At >= raw(i).At })
+		at := slices.IndexFunc(h.steps, func(s livefeed.Step) bool { return s.At >= raw(i).At })
 		s := h.steps[at]
 		if s.Oldest.Work != float64(i) || s.Latency.Sojourn == nil || s.Latency.Sojourn.P99 != float64(i) || s.Breaker != "open" {
 			t.Fatalf("the peak of step %d is not in %+v", i, s)
@@ -72,8 +74,10 @@ func TestAReaderThatAsksNowAndThenHasWhatTheHistoryHas(t *testing.T) {
 	random := rand.New(rand.NewPCG(seed, 0))
 	var h history
 	var has cursor
-	var steps []Step
-	same := func(a, b Step) bool { return a.At == b.At && a.Offered == b.Offered && a.Oldest.Work == b.Oldest.Work } // what each addition changes
+	var steps []livefeed.Step
+	same := func(a, b livefeed.Step) bool {
+		return a.At == b.At && a.Offered == b.Offered && a.Oldest.Work == b.Oldest.Work
+	} // what each addition changes
 	for i := range 6 * maxSteps {
 		h.add(raw(i))
 		if random.IntN(50) > 0 {

@@ -18,13 +18,10 @@ import (
 	"sync"
 	"time"
 
+	"spillway/internal/observe/livefeed"
 	"spillway/internal/report"
 	"spillway/internal/result"
 )
-
-// StepsPerSecond is the rate at which a run adds steps. It is enough for the page to look live, and
-// faster than people read.
-const StepsPerSecond = 2
 
 const (
 	// maxLogLines fits a run's normal output and a hundred errors. The oldest lines are dropped
@@ -33,19 +30,6 @@ const (
 	// maxLineBytes fits a long server error.
 	maxLineBytes = 1000
 )
-
-// Run describes a run at the start of its load.
-type Run struct {
-	ID             string            `json:"id"`
-	Name           string            `json:"name"`
-	Labels         map[string]string `json:"labels"`
-	Settings       string            `json:"settings"`        // see result.Settings
-	HasBreaker     bool              `json:"has_breaker"`     // the workers' circuit breaker is enabled
-	StartSeconds   float64           `json:"start_seconds"`   // when the first message is due, in seconds since the start of the run
-	PlannedSeconds float64           `json:"planned_seconds"` // planned duration of warm-up and load
-	DrainSeconds   float64           `json:"drain_seconds"`   // how long the run waits for the queues to empty after the load
-	Tiers          []string          `json:"tiers"`           // names of the retry tiers
-}
 
 // Fault is the period in which a fault was active, in seconds since the start of the run.
 type Fault struct {
@@ -65,12 +49,12 @@ type End struct {
 
 // state is everything but the steps. It is small and rarely changes, so it is sent in full.
 type state struct {
-	Run      *Run     `json:"run"` // null during setup
-	Phase    string   `json:"phase"`
-	Stopping bool     `json:"stopping"`
-	Faults   []Fault  `json:"faults"`
-	Log      []string `json:"words"`
-	End      *End     `json:"end"` // null until the run ends
+	Run      *livefeed.Run `json:"run"` // null during setup
+	Phase    string        `json:"phase"`
+	Stopping bool          `json:"stopping"`
+	Faults   []Fault       `json:"faults"`
+	Log      []string      `json:"words"`
+	End      *End          `json:"end"` // null until the run ends
 
 	Measures []result.Measure `json:"measures"` // the four headline measures
 }
@@ -93,7 +77,7 @@ func NewPage() *Page {
 }
 
 // Begin records the start of the load.
-func (p *Page) Begin(r Run) { p.change(func(s *state) { s.Run = &r }) }
+func (p *Page) Begin(r livefeed.Run) { p.change(func(s *state) { s.Run = &r }) }
 
 // SetPhase records the start of a phase.
 func (p *Page) SetPhase(phase string) { p.change(func(s *state) { s.Phase = phase }) }
@@ -146,7 +130,7 @@ func (p *Page) Write(data []byte) (int, error) {
 }
 
 // Add appends the next step of the run.
-func (p *Page) Add(s Step) {
+func (p *Page) Add(s livefeed.Step) {
 	if p == nil {
 		return
 	}

@@ -16,6 +16,7 @@ import (
 	"strings"
 	"time"
 
+	"spillway/internal/observe/livefeed"
 	"spillway/internal/report/web"
 )
 
@@ -25,10 +26,6 @@ const DefaultAddr = "127.0.0.1:0"
 // headerTimeout bounds the time a browser takes to send its request, so that idle connections do
 // not pile up.
 const headerTimeout = 5 * time.Second
-
-// PprofLabels marks the page's goroutines in a CPU profile, so that their cost can be measured with go
-// tool pprof -tagfocus part=live.
-var PprofLabels = pprof.Labels("part", "live")
 
 // Config configures a Server.
 type Config struct {
@@ -59,7 +56,7 @@ func Serve(ctx context.Context, c Config) (*Server, error) {
 	}
 	s := &Server{listener: listener, token: rand.Text(), stopped: make(chan struct{})}
 	s.http = &http.Server{Handler: guard(c.routes(), host, s.token), ReadHeaderTimeout: headerTimeout}
-	go pprof.Do(context.Background(), PprofLabels, s.accept) // connections inherit the labels
+	go pprof.Do(context.Background(), livefeed.PprofLabels, s.accept) // connections inherit the labels
 	return s, nil
 }
 

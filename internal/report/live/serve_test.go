@@ -13,6 +13,7 @@ import (
 	"testing"
 	"time"
 
+	"spillway/internal/observe/livefeed"
 	"spillway/internal/report/web"
 	"spillway/internal/result"
 	"spillway/internal/testutil/leaktest"
@@ -78,7 +79,7 @@ type browser struct {
 	t     *testing.T
 	lines *bufio.Scanner
 	state state
-	steps []Step
+	steps []livefeed.Step
 }
 
 func open(t *testing.T, s *site) *browser {
@@ -133,7 +134,7 @@ func TestABrowserIsToldWhatARunTells(t *testing.T) {
 	if b.state.Run != nil || b.state.Phase != "" {
 		t.Errorf("before the run: %+v", b.state)
 	}
-	s.Begin(Run{ID: "run-1", Labels: map[string]string{"note": `say "hi" <b>`}, Tiers: []string{"5s"}})
+	s.Begin(livefeed.Run{ID: "run-1", Labels: map[string]string{"note": `say "hi" <b>`}, Tiers: []string{"5s"}})
 	s.SetPhase("load")
 	_, _ = io.WriteString(s.Page, "one\ntwo\n")
 	s.Fault("postgres.stop", true, 3)
@@ -160,7 +161,7 @@ func TestABrowserThatComesLateGetsTheWholeRun(t *testing.T) {
 	for i := range maxSteps + 10 {
 		s.Add(raw(i))
 	}
-	s.Begin(Run{ID: "run-1"})
+	s.Begin(livefeed.Run{ID: "run-1"})
 	b := open(t, s)
 	b.next()
 	if n := len(b.steps); n != maxSteps/2+5 || b.steps[0].At != 1 || b.steps[n-1].Offered != maxSteps+10 || b.state.Run.ID != "run-1" {
@@ -338,10 +339,10 @@ func TestBrowsersBeyondTheBoundAreRefused(t *testing.T) {
 func TestANilPageTakesEverything(t *testing.T) {
 	t.Parallel()
 	var p *Page
-	p.Begin(Run{})
+	p.Begin(livefeed.Run{})
 	p.SetPhase("load")
 	p.Fault("postgres.stop", true, 1)
-	p.Add(Step{})
+	p.Add(livefeed.Step{})
 	if n, err := p.Write([]byte("four")); n != 4 || err != nil {
 		t.Errorf("%d, %v", n, err)
 	}

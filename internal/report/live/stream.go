@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"net/http"
 	"time"
+
+	"spillway/internal/observe/livefeed"
 )
 
 const (
@@ -25,9 +27,9 @@ type reader struct {
 
 // update is the JSON of one event: the changes that a browser has not received.
 type update struct {
-	State *state `json:"state,omitempty"` // in full; omitted if unchanged
-	From  int    `json:"from"`            // Steps replaces the browser's steps from this index
-	Steps []Step `json:"steps,omitempty"`
+	State *state          `json:"state,omitempty"` // in full; omitted if unchanged
+	From  int             `json:"from"`            // Steps replaces the browser's steps from this index
+	Steps []livefeed.Step `json:"steps,omitempty"`
 
 	changed <-chan struct{} // closed at the next change
 }

@@ -17,7 +17,7 @@ import (
 	"spillway/internal/observe/ledger"
 	"spillway/internal/observe/monitor"
 	"spillway/internal/profile"
-	"spillway/internal/profile/settings"
+	"spillway/internal/settings"
 	"spillway/internal/target/workergroup"
 	"spillway/internal/testutil/must"
 	"spillway/internal/traffic"

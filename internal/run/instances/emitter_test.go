@@ -10,7 +10,7 @@ import (
 
 	"spillway/internal/broker"
 	"spillway/internal/event"
-	"spillway/internal/run/lifecycle"
+	"spillway/internal/lifecycle"
 )
 
 // emittersEnv holds the address of a lead and a number of messages. A process that has it set runs

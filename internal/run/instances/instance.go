@@ -8,10 +8,10 @@ import (
 	"time"
 
 	"spillway/internal/event/codec"
+	"spillway/internal/lifecycle"
 	"spillway/internal/observe/host"
 	"spillway/internal/profile"
 	"spillway/internal/result"
-	"spillway/internal/run/lifecycle"
 	"spillway/internal/traffic"
 	"spillway/internal/validate"
 	"spillway/workers/service"

@@ -13,8 +13,8 @@ import (
 	"time"
 
 	"spillway/internal/event"
+	"spillway/internal/lifecycle"
 	"spillway/internal/result"
-	"spillway/internal/run/lifecycle"
 )
 
 // Config configures a Lead.

@@ -5,9 +5,9 @@ import (
 	"slices"
 	"time"
 
+	"spillway/internal/lifecycle"
 	"spillway/internal/observe/metrics"
 	"spillway/internal/result"
-	"spillway/internal/run/lifecycle"
 	"spillway/internal/validate"
 )
 

@@ -6,8 +6,8 @@ import (
 	"time"
 
 	"spillway/internal/broker/admin"
+	"spillway/internal/lifecycle"
 	"spillway/internal/postgres"
-	"spillway/internal/run/lifecycle"
 	"spillway/internal/target"
 	"spillway/internal/validate/account"
 )

@@ -5,10 +5,10 @@ import (
 
 	"github.com/jackc/pgx/v5/pgxpool"
 
+	"spillway/internal/lifecycle"
 	"spillway/internal/postgres"
 	"spillway/internal/profile"
 	"spillway/internal/result"
-	"spillway/internal/run/lifecycle"
 	"spillway/internal/target"
 	"spillway/internal/validate"
 	"spillway/workers/inbox"

@@ -6,10 +6,10 @@ import (
 	"os/exec"
 	"sync/atomic"
 
+	"spillway/internal/lifecycle"
 	"spillway/internal/observe/monitor"
 	"spillway/internal/postgres"
 	"spillway/internal/profile"
-	"spillway/internal/run/lifecycle"
 	"spillway/internal/target"
 	"spillway/internal/target/builtin/workload"
 	"spillway/loadgen/outbox"

@@ -9,14 +9,13 @@ import (
 
 	"spillway/internal/broker"
 	"spillway/internal/broker/admin"
-	"spillway/internal/observe/ledger"
+	"spillway/internal/lifecycle"
 	"spillway/internal/observe/monitor"
 	"spillway/internal/observe/stages"
 	"spillway/internal/observe/utilization"
 	"spillway/internal/postgres"
 	"spillway/internal/profile"
 	"spillway/internal/result"
-	"spillway/internal/run/lifecycle"
 	"spillway/internal/target"
 	"spillway/internal/target/builtin/workload"
 	"spillway/internal/target/cleanup"
@@ -172,7 +171,7 @@ func (s *System) Pending(ctx context.Context) (int, error) { return s.ReadyInPla
 func (*System) Stopping(context.Context, *lifecycle.Outcome) {}
 
 // History implements target.System.
-func (*System) History(*lifecycle.Outcome) *ledger.History { return nil }
+func (*System) History(*lifecycle.Outcome) *lifecycle.History { return nil }
 
 // Close implements target.System. The run closes the workers with its other parts.
 func (*System) Close() {}

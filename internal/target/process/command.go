@@ -16,10 +16,10 @@ import (
 
 	"spillway/internal/broker"
 	"spillway/internal/envelope"
+	"spillway/internal/lifecycle"
 	"spillway/internal/observe/completion"
 	"spillway/internal/profile"
 	"spillway/internal/result"
-	"spillway/internal/run/lifecycle"
 	"spillway/internal/sys/child"
 	"spillway/internal/sys/sparse"
 	"spillway/internal/validate"

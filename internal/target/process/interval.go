@@ -5,7 +5,7 @@ import (
 	"slices"
 	"time"
 
-	"spillway/internal/observe/ledger"
+	"spillway/internal/lifecycle"
 	"spillway/internal/result"
 )
 
@@ -23,7 +23,7 @@ type sample struct {
 type steadyInterval []sample
 
 // countFinished adds the message counts to the samples. A run knows them only after its audit.
-func countFinished(samples []sample, h *ledger.History) {
+func countFinished(samples []sample, h *lifecycle.History) {
 	var before sample
 	for i := range samples {
 		ended, _ := h.Count(before.at, samples[i].at)

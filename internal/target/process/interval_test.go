@@ -5,7 +5,7 @@ import (
 	"testing"
 	"time"
 
-	"spillway/internal/observe/ledger"
+	"spillway/internal/lifecycle"
 )
 
 const megabyte = 1_000_000
@@ -107,7 +107,7 @@ func TestMemoryGrowth(t *testing.T) {
 
 func TestCountFinished_includesMessagesGivenUp(t *testing.T) {
 	t.Parallel()
-	h, samples := ledger.NewHistory(), []sample{{at: time.Second}, {at: 2 * time.Second}, {at: 3 * time.Second}}
+	h, samples := lifecycle.NewHistory(), []sample{{at: time.Second}, {at: 2 * time.Second}, {at: 3 * time.Second}}
 	h.Done(0, 500*time.Millisecond)
 	h.Done(0, 2500*time.Millisecond)
 	h.Dropped(0, 2600*time.Millisecond)

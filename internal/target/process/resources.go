@@ -10,9 +10,9 @@ import (
 
 	"spillway/internal/broker"
 	"spillway/internal/event"
+	"spillway/internal/lifecycle"
 	"spillway/internal/observe/completion"
 	"spillway/internal/result"
-	"spillway/internal/run/lifecycle"
 	"spillway/internal/sys/child"
 	"spillway/internal/validate"
 )

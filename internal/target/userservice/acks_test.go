@@ -4,11 +4,11 @@ import (
 	"slices"
 	"testing"
 
+	"spillway/internal/lifecycle"
 	"spillway/internal/observe/deliveries"
 	"spillway/internal/observe/wiretap"
 	"spillway/internal/profile"
 	"spillway/internal/result"
-	"spillway/internal/run/lifecycle"
 	"spillway/internal/target"
 	"spillway/internal/validate/account"
 )

@@ -8,6 +8,7 @@ import (
 
 	"spillway/internal/broker"
 	"spillway/internal/fault/injector"
+	"spillway/internal/lifecycle"
 	"spillway/internal/observe/attribution"
 	"spillway/internal/observe/commits"
 	"spillway/internal/observe/statements"
@@ -15,7 +16,6 @@ import (
 	"spillway/internal/postgres/decoding"
 	"spillway/internal/profile"
 	"spillway/internal/result"
-	"spillway/internal/run/lifecycle"
 	"spillway/internal/stack"
 	"spillway/internal/validate/orders"
 	"spillway/internal/validate/writes"

@@ -7,10 +7,10 @@ import (
 	"time"
 
 	"spillway/internal/broker"
+	"spillway/internal/lifecycle"
 	"spillway/internal/observe/deliveries"
 	"spillway/internal/profile"
 	"spillway/internal/result"
-	"spillway/internal/run/lifecycle"
 	"spillway/internal/validate"
 	"spillway/internal/validate/diagnosis"
 )

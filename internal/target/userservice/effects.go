@@ -5,11 +5,11 @@ import (
 
 	"spillway/internal/event"
 	"spillway/internal/fault/injector"
+	"spillway/internal/lifecycle"
 	"spillway/internal/observe/attribution"
 	"spillway/internal/observe/completion"
 	"spillway/internal/observe/standin"
 	"spillway/internal/profile"
-	"spillway/internal/run/lifecycle"
 	"spillway/internal/target"
 	"spillway/internal/target/process"
 )

@@ -5,10 +5,10 @@ import (
 	"time"
 
 	"spillway/internal/broker"
+	"spillway/internal/lifecycle"
 	"spillway/internal/observe/attribution"
 	"spillway/internal/observe/outcomes"
 	"spillway/internal/result"
-	"spillway/internal/run/lifecycle"
 	"spillway/internal/validate"
 	"spillway/internal/validate/account"
 	"spillway/internal/validate/followups"

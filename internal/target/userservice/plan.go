@@ -7,7 +7,7 @@ import (
 	"spillway/internal/broker/admin"
 	"spillway/internal/broker/topology"
 	"spillway/internal/profile"
-	"spillway/internal/profile/settings"
+	"spillway/internal/settings"
 	"spillway/internal/target"
 )
 

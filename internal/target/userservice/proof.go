@@ -4,8 +4,8 @@ import (
 	"context"
 
 	"spillway/internal/broker/admin"
+	"spillway/internal/lifecycle"
 	"spillway/internal/result"
-	"spillway/internal/run/lifecycle"
 	"spillway/internal/validate"
 	"spillway/internal/validate/account"
 	"spillway/internal/validate/diagnosis"

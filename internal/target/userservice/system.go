@@ -13,6 +13,7 @@ import (
 	"spillway/internal/broker/admin"
 	"spillway/internal/fault/injector"
 	"spillway/internal/input/secret"
+	"spillway/internal/lifecycle"
 	"spillway/internal/observe/commits"
 	"spillway/internal/observe/completion"
 	"spillway/internal/observe/deliveries"
@@ -27,7 +28,6 @@ import (
 	"spillway/internal/postgres/decoding"
 	"spillway/internal/profile"
 	"spillway/internal/result"
-	"spillway/internal/run/lifecycle"
 	"spillway/internal/target"
 	"spillway/internal/target/cleanup"
 	"spillway/internal/target/delays"
@@ -358,7 +358,7 @@ func (u *System) ReadQueues(ctx context.Context, o *lifecycle.Outcome, truth *ac
 }
 
 // History implements target.System.
-func (u *System) History(o *lifecycle.Outcome) *ledger.History {
+func (u *System) History(o *lifecycle.Outcome) *lifecycle.History {
 	if u.Unobserved {
 		return nil
 	}

@@ -7,9 +7,9 @@ import (
 	"strings"
 
 	"spillway/internal/envelope"
+	"spillway/internal/lifecycle"
 	"spillway/internal/observe/wiretap"
 	"spillway/internal/profile"
-	"spillway/internal/run/lifecycle"
 	"spillway/internal/target"
 )
 

@@ -7,10 +7,10 @@ import (
 
 	"spillway/internal/broker/drivers"
 	"spillway/internal/event"
+	"spillway/internal/lifecycle"
 	"spillway/internal/postgres"
 	"spillway/internal/profile"
 	"spillway/internal/result"
-	"spillway/internal/run/lifecycle"
 	"spillway/internal/validate"
 	"spillway/workers"
 	"spillway/workers/effect"

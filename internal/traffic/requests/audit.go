@@ -7,8 +7,8 @@ import (
 	"time"
 
 	"spillway/internal/event"
+	"spillway/internal/lifecycle"
 	"spillway/internal/result"
-	"spillway/internal/run/lifecycle"
 	"spillway/internal/validate"
 	"spillway/internal/validate/account"
 	"spillway/internal/validate/orders"

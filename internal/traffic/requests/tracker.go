@@ -16,11 +16,11 @@ import (
 
 	"spillway/internal/envelope"
 	"spillway/internal/event"
+	"spillway/internal/lifecycle"
 	"spillway/internal/observe/attribution"
 	"spillway/internal/observe/latency"
 	"spillway/internal/observe/wiretap"
 	"spillway/internal/profile"
-	"spillway/internal/run/lifecycle"
 	"spillway/internal/validate/orders"
 )
 

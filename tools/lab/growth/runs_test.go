@@ -8,6 +8,7 @@ import (
 	"spillway/internal/event"
 	"spillway/internal/observe/latency"
 	"spillway/internal/observe/ledger"
+	"spillway/internal/observe/livefeed"
 	"spillway/internal/observe/storm"
 	"spillway/internal/report/live"
 	"spillway/internal/validate/account"
@@ -115,8 +116,8 @@ func samples(_ *testing.T, n int) func() any {
 func livePage(_ *testing.T, n int) func() any {
 	return func() any {
 		page := live.NewPage()
-		for i := range n * live.StepsPerSecond {
-			page.Add(live.Step{At: float64(i) / live.StepsPerSecond, Tiers: []int{0}})
+		for i := range n * livefeed.StepsPerSecond {
+			page.Add(livefeed.Step{At: float64(i) / livefeed.StepsPerSecond, Tiers: []int{0}})
 		}
 		return page
 	}

@@ -15,9 +15,9 @@ import (
 	"syscall"
 	"time"
 
+	"spillway/internal/analysis/stored"
 	"spillway/internal/profile"
 	"spillway/internal/result"
-	"spillway/internal/result/stored"
 	"spillway/profiles"
 )
 

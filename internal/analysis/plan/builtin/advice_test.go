@@ -8,8 +8,8 @@ import (
 
 	"spillway/internal/analysis/plan"
 	"spillway/internal/analysis/plan/builtin"
-	"spillway/internal/analysis/plan/plantest"
 	"spillway/internal/profile"
+	"spillway/internal/report/plantest"
 	"spillway/internal/result"
 	"spillway/internal/testutil/must"
 )

@@ -9,10 +9,10 @@ import (
 
 	"spillway/internal/analysis/plan"
 	"spillway/internal/analysis/plan/builtin"
-	"spillway/internal/analysis/plan/plantest"
 	"spillway/internal/analysis/plan/sim"
 	"spillway/internal/observe/latency"
 	"spillway/internal/profile"
+	"spillway/internal/report/plantest"
 	"spillway/internal/result"
 	"spillway/internal/testutil/must"
 )

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"spillway/internal/analysis/plan"
-	"spillway/internal/analysis/plan/plantest"
+	"spillway/internal/report/plantest"
 )
 
 // question is a plan for workers whose calls fail at times, so that a message can reach a long tier after the outage.

@@ -11,7 +11,7 @@ import (
 	"spillway/internal/broker/topology"
 	"spillway/internal/observe/storm"
 	"spillway/internal/profile"
-	"spillway/internal/profile/settings"
+	"spillway/internal/settings"
 	"spillway/loadgen/arrival"
 )
 

@@ -12,8 +12,8 @@ import (
 	"spillway/internal/analysis/plan/sim"
 	"spillway/internal/observe/latency"
 	"spillway/internal/profile"
-	"spillway/internal/profile/settings"
 	"spillway/internal/result"
+	"spillway/internal/settings"
 	"spillway/workers/service"
 )
 

@@ -7,9 +7,9 @@ import (
 	"time"
 
 	"spillway/internal/analysis/plan"
-	"spillway/internal/analysis/plan/plantest"
 	"spillway/internal/analysis/plan/userservice"
 	"spillway/internal/profile"
+	"spillway/internal/report/plantest"
 	"spillway/internal/result"
 	"spillway/internal/testutil/must"
 )

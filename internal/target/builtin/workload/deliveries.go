@@ -5,8 +5,8 @@ import (
 	"sync/atomic"
 
 	"spillway/internal/event"
+	"spillway/internal/lifecycle"
 	"spillway/internal/result"
-	"spillway/internal/run/lifecycle"
 	"spillway/internal/validate"
 )
 

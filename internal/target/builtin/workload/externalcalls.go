@@ -7,10 +7,10 @@ import (
 
 	"spillway/internal/broker"
 	"spillway/internal/envelope"
+	"spillway/internal/lifecycle"
 	"spillway/internal/postgres"
 	"spillway/internal/profile"
 	"spillway/internal/result"
-	"spillway/internal/run/lifecycle"
 	"spillway/internal/sys/sparse"
 	"spillway/internal/validate"
 	"spillway/internal/validate/account"

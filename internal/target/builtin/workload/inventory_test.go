@@ -10,9 +10,9 @@ import (
 
 	"spillway/internal/envelope"
 	"spillway/internal/event"
+	"spillway/internal/lifecycle"
 	"spillway/internal/profile"
 	"spillway/internal/result"
-	"spillway/internal/run/lifecycle"
 	"spillway/internal/testutil/must"
 	"spillway/internal/validate"
 )

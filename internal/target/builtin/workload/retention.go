@@ -7,10 +7,10 @@ import (
 	"context"
 	"sync"
 
+	"spillway/internal/lifecycle"
 	"spillway/internal/postgres"
 	"spillway/internal/profile"
 	"spillway/internal/result"
-	"spillway/internal/run/lifecycle"
 	"spillway/internal/validate"
 	"spillway/internal/validate/account"
 	"spillway/workers/inbox"

@@ -8,7 +8,6 @@ import (
 	"iter"
 	"time"
 
-	"spillway/internal/observe/ledger"
 	"spillway/internal/result"
 	"spillway/internal/validate"
 	"spillway/internal/validate/account"
@@ -57,7 +56,7 @@ const (
 type Outcome struct {
 	Account       account.Account
 	Exceptions    iter.Seq[account.Exception] // the messages with a problem, in sequence order; can be iterated repeatedly
-	History       *ledger.History             // completion times for a user's service; nil if events report them promptly
+	History       *History                    // completion times for a user's service; nil if events report them promptly
 	Commits       int64                       // transactions with an effect
 	OfferedUntil  time.Duration               // end of the offered load, on the run's clock
 	MeasuredUntil time.Duration               // end of the measured load; 0 if the run stopped earlier

@@ -1,6 +1,9 @@
-package ledger
+package lifecycle
 
-import "time"
+import (
+	"math"
+	"time"
+)
 
 // History records when each message was due and when it finished. For a user's service the finish
 // time arrives late, from a polled query, so the ages and rates sampled during a run are corrected
@@ -30,6 +33,9 @@ const (
 	slotWidth = 10 * time.Millisecond
 	maxSlots  = 1 << 20
 )
+
+// never is later than any real time, and stands for "none" in a minimum of times.
+const never = time.Duration(math.MaxInt64)
 
 // NewHistory returns an empty history.
 func NewHistory() *History { return &History{width: slotWidth, oldestOpenDue: never} }
@@ -85,13 +91,13 @@ func (h *History) Age(at time.Duration) time.Duration {
 	if next := int(max(0, at)/h.width) + 1; next < len(h.slots) {
 		due = min(due, h.slots[next].earliestDue)
 	}
-	return age(at, due)
+	return ageAt(at, due)
 }
 
 // MaxAge returns the maximum age of any message, truncated to milliseconds. The age of unfinished
 // messages is taken at the given time.
 func (h *History) MaxAge(until time.Duration) time.Duration {
-	return max(h.longestSojourn, age(until, h.oldestOpenDue)).Truncate(time.Millisecond)
+	return max(h.longestSojourn, ageAt(until, h.oldestOpenDue)).Truncate(time.Millisecond)
 }
 
 // LongestEnded returns the maximum age at which a message finished in [from, until), truncated as
@@ -115,4 +121,12 @@ func (h *History) Count(from, until time.Duration) (ended, done int64) {
 func (h *History) between(from, until time.Duration) []slot {
 	end := min(max(0, until)/h.width, time.Duration(len(h.slots)))
 	return h.slots[min(max(0, from)/h.width, end):end]
+}
+
+// ageAt returns the age of a message that was due at the given time, or 0 if there is none.
+func ageAt(now, due time.Duration) time.Duration {
+	if due == never {
+		return 0
+	}
+	return max(0, now-due)
 }

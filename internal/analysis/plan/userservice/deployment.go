@@ -87,23 +87,23 @@ func timelineOf(p *Prediction, width float64) []plan.State {
 // addPrefetch keeps the measured prefetch, unless an instance would hold so much that new ones get nothing.
 func (a *Answer) addPrefetch(n int) {
 	m := a.model
-	curve := m.workQueueConsumer()
-	if curve == nil {
+	consumer := m.workQueueConsumer()
+	if consumer == nil {
 		return
 	}
 	const divisor = 10 // an instance may hold a tenth of the wait that the objective allows
 	spareSeconds := a.Fleet.ObjectiveSeconds - a.req.Outage.Seconds()
 	prefetch := int(math.Ceil(plan.RoundedUp(m.curve.busiestInstanceRate(n) * max(2*m.attempts.latency, spareSeconds/divisor))))
 	switch bottleneck := m.runs[0].Result.Bottleneck; {
-	case curve.AutoAck:
+	case consumer.AutoAck:
 		a.Fleet.PrefetchReason = "with manual acks: under auto-ack, neither an autoscaler nor an alert sees the backlog"
-	case curve.Prefetch == 0 || curve.Prefetch > prefetch:
+	case consumer.Prefetch == 0 || consumer.Prefetch > prefetch:
 		a.Fleet.PrefetchReason = "less than now, so that a few instances cannot hold the whole backlog"
 	case bottleneck.Identified() && bottleneck.Name == result.BottleneckPrefetch && isSaturated(m.runs[0]):
-		prefetch = curve.Prefetch
+		prefetch = consumer.Prefetch
 		a.Fleet.PrefetchReason = "as measured, and the limit of each instance: with more, fewer instances may be enough"
 	default:
-		prefetch = curve.Prefetch
+		prefetch = consumer.Prefetch
 		a.Fleet.PrefetchReason = "as measured"
 	}
 	a.Fleet.Prefetch = &prefetch

@@ -61,8 +61,8 @@ type RowSummary struct {
 // it is empty.
 func (c *Comparison) Summary(dir string) Summary {
 	s := Summary{
-		Headline: c.headline(), Certainty: c.certainty(), Paired: c.Paired, Broken: len(c.Broken) > 0,
-		A: c.A.summary(dir), B: c.B.summary(dir), Interval: c.IntervalLabel(),
+		Headline: c.headlineText(), Certainty: c.certaintyText(), Paired: c.Paired, Broken: len(c.Broken) > 0,
+		A: c.A.summarise(dir), B: c.B.summarise(dir), Interval: c.IntervalLabel(),
 		Rows: make([]RowSummary, len(c.Rows)), Settings: differenceTexts(c.Settings), Warnings: append([]string{}, c.Warnings...),
 		Measures: c.measureSummaries(), Absent: c.Absent,
 	}
@@ -72,15 +72,15 @@ func (c *Comparison) Summary(dir string) Summary {
 	return s
 }
 
-func (s Side) summary(dir string) SideSummary {
+func (s Side) summarise(dir string) SideSummary {
 	out := SideSummary{Name: s.Name, Dirs: make([]string, len(s.Runs))}
 	for i, r := range s.Runs {
-		out.Dirs[i] = relative(dir, r)
+		out.Dirs[i] = relativeRunDir(dir, r)
 	}
 	return out
 }
 
-func relative(dir string, r *result.Result) string {
+func relativeRunDir(dir string, r *result.Result) string {
 	from, errFrom := filepath.Abs(dir)
 	to, errTo := filepath.Abs(r.Dir)
 	path, err := filepath.Rel(from, to)

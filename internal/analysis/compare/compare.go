@@ -157,7 +157,7 @@ func Of(a, b Side, o Options) (*Comparison, error) {
 		return c, err
 	}
 	for _, m := range o.Metrics {
-		if row, present := c.row(m); present || !o.OmitAbsent {
+		if row, present := c.compareMetric(m); present || !o.OmitAbsent {
 			c.Rows = append(c.Rows, row)
 		} else {
 			c.Absent = append(c.Absent, m.Path)
@@ -165,7 +165,7 @@ func Of(a, b Side, o Options) (*Comparison, error) {
 	}
 	c.adjustPValues()
 	c.addMeasures(o.Measures)
-	c.warn()
+	c.addWarnings()
 	return c, nil
 }
 
@@ -255,8 +255,8 @@ func (c *Comparison) CheckUsable() error {
 	return nil
 }
 
-// row compares one metric, and reports whether any run has it.
-func (c *Comparison) row(m Metric) (row Row, present bool) {
+// compareMetric compares one metric, and reports whether any run has it.
+func (c *Comparison) compareMetric(m Metric) (row Row, present bool) {
 	row.Metric = m
 	a, missingA := m.Values(c.A.Runs)
 	b, missingB := m.Values(c.B.Runs)
@@ -276,7 +276,7 @@ func (c *Comparison) row(m Metric) (row Row, present bool) {
 // RowOf compares the per-run values of both sides. Its P is not adjusted for multiple comparisons.
 func (c *Comparison) RowOf(m Metric, a, b []float64) Row {
 	row := Row{Metric: m, A: stats.Median(a), B: stats.Median(b), ValuesA: a, ValuesB: b, ModesA: stats.Split(a), ModesB: stats.Split(b)}
-	c.estimate(&row, a, b)
+	c.estimateChange(&row, a, b)
 	return row
 }
 
@@ -293,13 +293,13 @@ func PairedRow(m Metric, a, b []float64) Row {
 // pairs would be so large that no regression could exceed it.
 const minNoisePairs = 10
 
-// estimate fills in the ratio, the unadjusted p-value and the noise.
-func (c *Comparison) estimate(row *Row, a, b []float64) {
+// estimateChange fills in the ratio, the unadjusted p-value and the noise.
+func (c *Comparison) estimateChange(row *Row, a, b []float64) {
 	floor := slices.Max(slices.Concat(a, b)) / noiseFloorDivisor
 	if !c.Paired {
 		row.Ratio = stats.RatioInterval(a, b)
 		row.P = stats.MannWhitney(a, b)
-		row.Noise = stats.Noise(atLeast(floor, a), len(a), len(b))
+		row.Noise = stats.Noise(raiseToFloor(floor, a), len(a), len(b))
 		return
 	}
 	differences := make([]float64, len(a))
@@ -309,7 +309,7 @@ func (c *Comparison) estimate(row *Row, a, b []float64) {
 	}
 	row.Ratio = stats.MedianInterval(row.Ratios)
 	row.P = stats.SignTest(differences)
-	row.Noise = stats.PairedNoise(controlRatios(c.usedPairs, atLeast(floor, a), atLeast(floor, b)), max(minNoisePairs, len(a)))
+	row.Noise = stats.PairedNoise(controlRatios(c.usedPairs, raiseToFloor(floor, a), raiseToFloor(floor, b)), max(minNoisePairs, len(a)))
 }
 
 // noiseFloorDivisor sets the floor for noise estimation: values are raised to at least the largest one
@@ -317,7 +317,7 @@ func (c *Comparison) estimate(row *Row, a, b []float64) {
 // noise, even if the other side is in the thousands.
 const noiseFloorDivisor = 1000
 
-func atLeast(floor float64, values []float64) []float64 {
+func raiseToFloor(floor float64, values []float64) []float64 {
 	out := make([]float64, len(values))
 	for i, v := range values {
 		out[i] = max(floor, v)
@@ -344,10 +344,10 @@ func controlRatios(pairs []int, a, b []float64) (out []float64) {
 
 // adjustPValues adjusts the p-values for multiple comparisons, within each family.
 func (c *Comparison) adjustPValues() {
-	for kind := range families {
+	for kind := range testFamilyCount {
 		var family []*Row
 		for i := range c.Rows {
-			if row := &c.Rows[i]; row.NoData == "" && row.Metric.family() == kind {
+			if row := &c.Rows[i]; row.NoData == "" && row.Metric.testFamily() == kind {
 				family = append(family, row)
 			}
 		}

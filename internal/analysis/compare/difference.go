@@ -46,24 +46,24 @@ func SettingDifferences(a, b []*result.Result) []Difference {
 	}
 	settingsA, unknownA := settingsOf(a)
 	settingsB, unknownB := settingsOf(b)
-	out := differences(settingsA, settingsB, "name", "description", "adapted", "labels", "seed", "fault_order", "thresholds", "expect", "sweep")
-	return append(withUnits(out), differences(intersect(unknownA, unknownB), intersect(unknownB, unknownA))...)
+	out := differingPaths(settingsA, settingsB, "name", "description", "adapted", "labels", "seed", "fault_order", "thresholds", "expect", "sweep")
+	return append(withUnits(out), differingPaths(intersectPaths(unknownA, unknownB), intersectPaths(unknownB, unknownA))...)
 }
 
 // settingsOf returns the settings of a side's profiles. Keys that this build does not know are
 // returned separately, in unknown.
-func settingsOf(runs []*result.Result) (settings, unknown values) {
-	settings = values{}
-	unknown = values{}
+func settingsOf(runs []*result.Result) (settings, unknown pathValues) {
+	settings = pathValues{}
+	unknown = pathValues{}
 	for i, r := range runs {
 		if i > 0 && sameProfile(r, runs[i-1]) {
 			continue
 		}
 		known, unknownKeys := profile.RecordedSettings(r.Profile)
 		nameByContent(known, r.Run.Replays)
-		settings.add("", readable(known, reflect.TypeFor[profile.Profile]()))
+		settings.addLeaves("", readableSetting(known, reflect.TypeFor[profile.Profile]()))
 		for path, value := range unknownKeys {
-			unknown.add(path, value)
+			unknown.addLeaves(path, value)
 		}
 	}
 	return settings, unknown
@@ -83,30 +83,30 @@ func nameByContent(settings map[string]any, files []result.Replay) {
 	}
 	load, _ := settings["load"].(map[string]any)
 	for _, section := range []any{load["shape"], settings["message"], settings["setup"]} {
-		renamed(section, sums)
+		replaceStrings(section, sums)
 	}
 }
 
-// renamed replaces the strings in value according to names. It modifies maps and lists in place.
-func renamed(value any, names map[string]string) any {
+// replaceStrings replaces the strings in value according to names. It modifies maps and lists in place.
+func replaceStrings(value any, names map[string]string) any {
 	switch value := value.(type) {
 	case string:
 		return cmp.Or(names[value], value)
 	case map[string]any:
 		for key, below := range value {
-			value[key] = renamed(below, names)
+			value[key] = replaceStrings(below, names)
 		}
 	case []any:
 		for i, below := range value {
-			value[i] = renamed(below, names)
+			value[i] = replaceStrings(below, names)
 		}
 	}
 	return value
 }
 
-// intersect returns the entries of v whose paths are also in other.
-func intersect(v, other values) values {
-	out := values{}
+// intersectPaths returns the entries of v whose paths are also in other.
+func intersectPaths(v, other pathValues) pathValues {
+	out := pathValues{}
 	for path := range other {
 		if found, ok := v[path]; ok {
 			out[path] = found
@@ -129,14 +129,14 @@ const (
 func environmentDifferences(a, b []*result.Result) []Difference {
 	envA := environmentOf(a)
 	envB := environmentOf(b)
-	out := differences(intersect(envA, envB), intersect(envB, envA), "host.steal_ratio", "host.fsync_seconds")
+	out := differingPaths(intersectPaths(envA, envB), intersectPaths(envB, envA), "host.steal_ratio", "host.fsync_seconds")
 	out = slices.DeleteFunc(out, func(d Difference) bool { return d.Path == pathMemory && similarMemory(a, b) })
 	if i := slices.IndexFunc(out, func(d Difference) bool { return d.Path == pathProduct }); i >= 0 { // versions of different products are not comparable
-		out[i] = Difference{Path: pathProduct, A: brokers(a), B: brokers(b)}
+		out[i] = Difference{Path: pathProduct, A: brokersText(a), B: brokersText(b)}
 		out = slices.DeleteFunc(out, func(d Difference) bool { return d.Path == pathBrokerVersion })
 	}
 	for _, path := range slices.Sorted(maps.Keys(envA)) { // equal sides count too if both mix runs from several machines
-		if d := (Difference{Path: path, A: envA.text(path), B: envB.text(path)}); d.A == d.B && len(envA[path]) > 1 && d.OtherMachine() && !(path == pathMemory && similarMemory(a, b)) {
+		if d := (Difference{Path: path, A: envA.textAt(path), B: envB.textAt(path)}); d.A == d.B && len(envA[path]) > 1 && d.OtherMachine() && !(path == pathMemory && similarMemory(a, b)) {
 			out = append(out, d)
 		}
 	}
@@ -154,27 +154,27 @@ func MachineDifference(a, b *result.Result) *Difference {
 	return nil
 }
 
-// brokers names the brokers of a side with their versions.
-func brokers(runs []*result.Result) string {
-	names := values{}
+// brokersText names the brokers of a side with their versions.
+func brokersText(runs []*result.Result) string {
+	names := pathValues{}
 	for _, r := range runs {
-		names.add(pathProduct, strings.TrimSpace(r.Environment.Broker.Product+" "+r.Environment.Broker.Version))
+		names.addLeaves(pathProduct, strings.TrimSpace(r.Environment.Broker.Product+" "+r.Environment.Broker.Version))
 	}
-	return names.text(pathProduct)
+	return names.textAt(pathProduct)
 }
 
 // environmentOf returns what is known about the machines and servers of runs.
-func environmentOf(runs []*result.Result) values {
-	out := values{}
+func environmentOf(runs []*result.Result) pathValues {
+	out := pathValues{}
 	for i, r := range runs {
 		if i == 0 || !reflect.DeepEqual(r.Environment, runs[i-1].Environment) {
 			text, _ := json.Marshal(r.Environment) // cannot fail: the value was decoded from JSON
 			var tree any
 			_ = json.Unmarshal(text, &tree)
-			out.add("", tree)
+			out.addLeaves("", tree)
 		}
 		if n := r.Process.GOMAXPROCS; n > 0 {
-			out.add(pathProcessors, n)
+			out.addLeaves(pathProcessors, n)
 		}
 	}
 	for path, found := range out {
@@ -212,14 +212,14 @@ func (d Difference) OtherMachine() bool {
 // set in the profile.
 func (d Difference) OtherBroker() bool { return d.Path == pathProduct || d.Path == "broker" }
 
-// values maps each path to its distinct values in several documents.
-type values map[string][]string
+// pathValues maps each path to its distinct values in several documents.
+type pathValues map[string][]string
 
-// add records the leaves of node. A list counts as one leaf, because its items have no names.
-func (v values) add(path string, node any) {
+// addLeaves records the leaves of node. A list counts as one leaf, because its items have no names.
+func (v pathValues) addLeaves(path string, node any) {
 	if branches, ok := node.(map[string]any); ok {
 		for name, below := range branches {
-			v.add(strings.TrimPrefix(path+"."+name, "."), below)
+			v.addLeaves(strings.TrimPrefix(path+"."+name, "."), below)
 		}
 		return
 	}
@@ -229,20 +229,20 @@ func (v values) add(path string, node any) {
 	}
 }
 
-func differences(a, b values, ignored ...string) []Difference {
+func differingPaths(a, b pathValues, ignored ...string) []Difference {
 	paths := maps.Clone(a)
 	maps.Copy(paths, b)
 	var out []Difference
 	for _, path := range slices.Sorted(maps.Keys(paths)) {
 		skip := slices.ContainsFunc(ignored, func(w string) bool { return path == w || strings.HasPrefix(path, w+".") })
-		if d := (Difference{Path: path, A: a.text(path), B: b.text(path)}); !skip && d.A != d.B {
+		if d := (Difference{Path: path, A: a.textAt(path), B: b.textAt(path)}); !skip && d.A != d.B {
 			out = append(out, d)
 		}
 	}
 	return out
 }
 
-func (v values) text(path string) string {
+func (v pathValues) textAt(path string) string {
 	if len(v[path]) == 0 {
 		return absent
 	}
@@ -260,11 +260,11 @@ func (c *Comparison) EndDifference() string {
 		return ""
 	}
 	ends := func(s Side) string {
-		found := values{}
+		found := pathValues{}
 		for _, r := range s.Runs {
-			found.add("end", result.EndText(r.LatencyEnd()))
+			found.addLeaves("end", result.EndText(r.LatencyEnd()))
 		}
-		return found.text("end") + " in " + s.Name
+		return found.textAt("end") + " in " + s.Name
 	}
 	return fmt.Sprintf("latencies, ages and recovery are not comparable: they end at %s, and at %s", ends(c.A), ends(c.B))
 }

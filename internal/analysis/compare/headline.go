@@ -11,16 +11,16 @@ import (
 	"spillway/internal/result"
 )
 
-// headline summarises the result in one line.
-func (c *Comparison) headline() string {
+// headlineText summarises the result in one line.
+func (c *Comparison) headlineText() string {
 	if c.OmitsTimes() {
-		return c.outcome() + "; latencies are not comparable"
+		return c.outcomeText() + "; latencies are not comparable"
 	}
-	return c.outcome()
+	return c.outcomeText()
 }
 
-// outcome describes the metrics that were compared.
-func (c *Comparison) outcome() string {
+// outcomeText describes the metrics that were compared.
+func (c *Comparison) outcomeText() string {
 	found := map[Change][]string{}
 	for _, row := range c.testedRows() {
 		found[row.Change()] = append(found[row.Change()], fmt.Sprintf("%s (%s)", row.Metric.Path, format.Change(row.Ratio.Mid-1)))
@@ -28,7 +28,7 @@ func (c *Comparison) outcome() string {
 	better := strings.Join(found[Better], ", ")
 	worse := strings.Join(found[Worse], ", ")
 	other := strings.Join(slices.Concat(found[More], found[Less]), ", ")
-	switch groups := c.bimodal(); {
+	switch groups := c.bimodalWarnings(); {
 	case len(c.Broken) > 0:
 		return fmt.Sprintf("Run %s of %s broke a guarantee; investigate that first", c.Broken[0].Run.Run.ID, c.Broken[0].Side)
 	case c.TooFewRunsText() != "":
@@ -48,8 +48,8 @@ func (c *Comparison) outcome() string {
 	}
 }
 
-// certainty describes the confidence in the headline.
-func (c *Comparison) certainty() string {
+// certaintyText describes the confidence in the headline.
+func (c *Comparison) certaintyText() string {
 	switch tooFew := c.TooFewRunsText(); {
 	case len(c.Broken) > 0:
 		return "certain; a single violation is conclusive"

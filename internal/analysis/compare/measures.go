@@ -69,7 +69,7 @@ func (c *Comparison) rowIndex(path string) int {
 
 // measureRow is like row, but says why a side has no recovery time.
 func (c *Comparison) measureRow(m Metric) Row {
-	row, _ := c.row(m)
+	row, _ := c.compareMetric(m)
 	if row.NoData == "" || m.Path != pathRecovery {
 		return row
 	}

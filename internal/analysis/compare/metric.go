@@ -94,8 +94,8 @@ func Default() []Metric {
 	}
 }
 
-// ofServices returns the metrics that only the runs of a user's service have.
-func ofServices() []Metric {
+// serviceMetrics returns the metrics that only the runs of a user's service have.
+func serviceMetrics() []Metric {
 	return []Metric{
 		{Path: "latency_seconds.sojourn.p1"},
 		{Path: "work.statements_per_message", Counted: true},
@@ -117,7 +117,7 @@ func DefaultFor(runs []*result.Result) []Metric {
 	metrics := slices.DeleteFunc(Default(), func(m Metric) bool {
 		return strings.HasPrefix(m.Path, OwnCostPrefix) || m.Path == "inbox.commits_per_message" || m.Path == "latency_seconds.service.p50"
 	})
-	for _, m := range ofServices() {
+	for _, m := range serviceMetrics() {
 		if _, missing := m.Values(runs); missing == 0 {
 			metrics = append(metrics, m)
 		}
@@ -125,12 +125,12 @@ func DefaultFor(runs []*result.Result) []Metric {
 	return metrics
 }
 
-// families is the number of groups of metrics that are corrected for multiple comparisons separately: times,
+// testFamilyCount is the number of groups of metrics that are corrected for multiple comparisons separately: times,
 // counts, and a service's resources. Noisy neighbours affect them differently, and adding a count should not
 // weaken the test of a time.
-const families = 3
+const testFamilyCount = 3
 
-func (m Metric) family() int {
+func (m Metric) testFamily() int {
 	switch {
 	case m.Counted:
 		return 1
@@ -142,9 +142,9 @@ func (m Metric) family() int {
 }
 
 func largestFamily(metrics []Metric) int {
-	var sizes [families]int
+	var sizes [testFamilyCount]int
 	for _, m := range metrics {
-		sizes[m.family()]++
+		sizes[m.testFamily()]++
 	}
 	return slices.Max(sizes[:])
 }
@@ -157,7 +157,7 @@ func Parse(paths []string) ([]Metric, error) {
 			return nil, err
 		}
 		out[i] = Metric{Path: path}
-		for _, m := range slices.Concat(Default(), ofServices()) {
+		for _, m := range slices.Concat(Default(), serviceMetrics()) {
 			if m.Path == path {
 				out[i] = m
 			}

@@ -146,7 +146,7 @@ const (
 	maxAttemptsCPUSteal = 6
 )
 
-func giveUp(attempts int, r *result.Result) bool {
+func shouldGiveUp(attempts int, r *result.Result) bool {
 	return attempts >= maxAttemptsCPUSteal || attempts >= maxAttempts && !r.InvalidOnlyByCPUSteal()
 }
 
@@ -161,7 +161,7 @@ func ReadOrRun(ctx context.Context, dir, objective string, run func(ctx context.
 		if ctx.Err() != nil {
 			return nil, context.Cause(ctx)
 		}
-		if r, err = run(ctx, dir); err != nil || r.Measured() || r.BrokeGuarantee() || giveUp(attempt, r) {
+		if r, err = run(ctx, dir); err != nil || r.Measured() || r.BrokeGuarantee() || shouldGiveUp(attempt, r) {
 			return r, err
 		}
 	}
@@ -193,7 +193,7 @@ func Load(path string) (Side, error) {
 	if err != nil {
 		return side, err
 	}
-	if !info.IsDir() || exists(filepath.Join(path, result.FileResult)) {
+	if !info.IsDir() || fileExists(filepath.Join(path, result.FileResult)) {
 		r, err := stored.Read(path)
 		side.Runs = []*result.Result{r}
 		return side, err
@@ -204,7 +204,7 @@ func Load(path string) (Side, error) {
 	}
 	for _, e := range entries {
 		file := filepath.Join(path, e.Name(), result.FileResult)
-		if !exists(file) { // not a run, or an aborted one
+		if !fileExists(file) { // not a run, or an aborted one
 			continue
 		}
 		r, err := stored.Read(file)
@@ -219,7 +219,7 @@ func Load(path string) (Side, error) {
 	return side, nil
 }
 
-func exists(path string) bool {
+func fileExists(path string) bool {
 	_, err := os.Stat(path)
 	return err == nil
 }

@@ -12,9 +12,9 @@ import (
 	"spillway/internal/profile"
 )
 
-// readable converts recorded settings of type t for display. Durations get their unit, and lists of
+// readableSetting converts recorded settings of type t for display. Durations get their unit, and lists of
 // sections are keyed by index so that a difference names a single field. Empty lists are dropped.
-func readable(node any, t reflect.Type) any {
+func readableSetting(node any, t reflect.Type) any {
 	switch node := node.(type) {
 	case float64:
 		if t == reflect.TypeFor[time.Duration]() {
@@ -24,7 +24,7 @@ func readable(node any, t reflect.Type) any {
 		if t.Kind() == reflect.Struct {
 			for i := range t.NumField() {
 				if key := t.Field(i).Tag.Get("yaml"); node[key] != nil {
-					node[key] = readable(node[key], t.Field(i).Type)
+					node[key] = readableSetting(node[key], t.Field(i).Type)
 				}
 			}
 		}
@@ -41,13 +41,13 @@ func readableList(list []any, item reflect.Type) any {
 	case len(list) == 0 || item.Kind() == reflect.Struct:
 		byIndex := map[string]any{}
 		for i := range list {
-			byIndex[strconv.Itoa(i)] = readable(list[i], item)
+			byIndex[strconv.Itoa(i)] = readableSetting(list[i], item)
 		}
 		return byIndex
 	case item == reflect.TypeFor[time.Duration]():
 		texts := make([]string, len(list))
 		for i := range list {
-			texts[i], _ = readable(list[i], item).(string)
+			texts[i], _ = readableSetting(list[i], item).(string)
 		}
 		return "[" + strings.Join(texts, ", ") + "]"
 	default:

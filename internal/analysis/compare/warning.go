@@ -12,10 +12,10 @@ import (
 	"spillway/internal/result"
 )
 
-const allowedBusy = "allowed a busy machine (expect.busy_machine), so their times are unreliable"
+const allowedBusyWarning = "allowed a busy machine (expect.busy_machine), so their times are unreliable"
 
-// warn adds the warnings that qualify the results.
-func (c *Comparison) warn() {
+// addWarnings adds the warnings that qualify the results.
+func (c *Comparison) addWarnings() {
 	if warning := c.TooFewRunsText(); warning != "" {
 		c.Warnings = append(c.Warnings, warning)
 	}
@@ -27,13 +27,13 @@ func (c *Comparison) warn() {
 	}
 	for _, s := range []Side{c.A, c.B} {
 		if strict := slices.DeleteFunc(slices.Clone(s.Runs), allowsBusyMachine); len(strict) < len(s.Runs) {
-			c.Warnings = append(c.Warnings, fmt.Sprintf("%d of %d runs of %s %s", len(s.Runs)-len(strict), len(s.Runs), s.Name, allowedBusy))
+			c.Warnings = append(c.Warnings, fmt.Sprintf("%d of %d runs of %s %s", len(s.Runs)-len(strict), len(s.Runs), s.Name, allowedBusyWarning))
 		}
 		if behind := producerBehind(s.Runs); behind > 0 {
 			c.Warnings = append(c.Warnings, fmt.Sprintf("the producer fell behind in %d of %d runs of %s, so those do not show what the consumers can do", behind, len(s.Runs), s.Name))
 		}
 	}
-	c.Warnings = append(c.Warnings, c.bimodal()...)
+	c.Warnings = append(c.Warnings, c.bimodalWarnings()...)
 	c.warnOfDrift()
 }
 
@@ -59,13 +59,13 @@ func (c *Comparison) isIncidental(m Metric) bool {
 // about spillway's own cost.
 func MainWarnings(warnings []string) []string {
 	return slices.DeleteFunc(slices.Clone(warnings), func(w string) bool {
-		return strings.HasPrefix(w, busyNote) || strings.HasSuffix(w, allowedBusy) || strings.HasPrefix(w, OwnCostPrefix)
+		return strings.HasPrefix(w, busyNote) || strings.HasSuffix(w, allowedBusyWarning) || strings.HasPrefix(w, OwnCostPrefix)
 	})
 }
 
-// bimodal describes the metrics whose values form two groups on a side. A median represents at most
+// bimodalWarnings describes the metrics whose values form two groups on a side. A median represents at most
 // one of the groups.
-func (c *Comparison) bimodal() (out []string) {
+func (c *Comparison) bimodalWarnings() (out []string) {
 	for _, row := range c.Rows {
 		for _, side := range []struct {
 			side  Side

@@ -16,16 +16,16 @@ const AcceptTrailer = "Spillway-Accept"
 // applyTrailers accepts what the trailers of a change cover.
 func (r *Report) applyTrailers(reasons []string, allowances []Trailer) {
 	r.acceptSlowdowns(reasons)
-	r.allow(allowances)
+	r.applyAllowances(allowances)
 	if len(r.AcceptedFor) == 0 {
 		return
 	}
 	r.excuseSkipped()
 	metricFails := slices.ContainsFunc(r.Checks, func(c Check) bool { return c.Row != nil && c.Status == Fail })
 	if i := slices.IndexFunc(r.Checks, func(c Check) bool { return c.Name == checkComparable }); !metricFails {
-		r.Checks[i] = comparability(r.Comparison) // a failure may need fewer runs than a pass
+		r.Checks[i] = checkComparability(r.Comparison) // a failure may need fewer runs than a pass
 	}
-	r.Status = worst(r.Checks)
+	r.Status = worstStatus(r.Checks)
 }
 
 // acceptSlowdowns turns each slowdown that failed into an accepted one. If there is one, more pairs could not
@@ -86,9 +86,9 @@ func (r *Report) canAccept() bool {
 	return r.Status == Fail && !slices.ContainsFunc(r.Checks, func(c Check) bool { return c.Status == Fail && !c.isSlowdown() })
 }
 
-// accepted describes the outcomes that were accepted, or else the first slowdown, and counts the other slowdowns. They
+// acceptedText describes the outcomes that were accepted, or else the first slowdown, and counts the other slowdowns. They
 // are often its effects, such as the rows and blocks of an added query.
-func (r *Report) accepted() string {
+func (r *Report) acceptedText() string {
 	all := slices.DeleteFunc(slices.Clone(r.Checks), func(c Check) bool { return c.Status != Accepted })
 	named := r.acceptedOutcomes()
 	if len(named) == 0 {

@@ -45,8 +45,8 @@ func parseAllowance(t Trailer) (allowance, bool) {
 	return a, err == nil
 }
 
-// allow applies the trailers, which are newest first. Of several with one name, the newest counts.
-func (r *Report) allow(trailers []Trailer) {
+// applyAllowances applies the trailers, which are newest first. Of several with one name, the newest counts.
+func (r *Report) applyAllowances(trailers []Trailer) {
 	var names []string
 	for _, t := range trailers {
 		a, ok := parseAllowance(t)
@@ -77,7 +77,7 @@ func (r *Report) ignoreTrailer(t Trailer, why string) {
 func (c *Check) trailerName() string {
 	switch {
 	case c.IsOutcome() && c.Status != Info && c.outcome.share > 0:
-		return c.outcome.label()
+		return c.outcome.outcomeLabel()
 	case c.Row != nil && c.isSlowdown():
 		return c.Name
 	default:
@@ -90,7 +90,7 @@ func (c *Check) applyAllowance(a allowance) bool {
 	if c.Status != Fail && c.Status != Undecided && (c.Status != Unknown || c.Row.NoData != "" || c.Worse <= c.Allowed) {
 		return false
 	}
-	if c.change(a.isRelative) <= a.bound {
+	if c.worseningAmount(a.isRelative) <= a.bound {
 		c.Status = Accepted
 		c.Conclusive = true
 		c.proven = false
@@ -105,8 +105,8 @@ func (c *Check) applyAllowance(a allowance) bool {
 	return false
 }
 
-// change returns by how much the candidate is worse: as a share, or in the metric's unit.
-func (c *Check) change(relative bool) float64 {
+// worseningAmount returns by how much the candidate is worse: as a share, or in the metric's unit.
+func (c *Check) worseningAmount(relative bool) float64 {
 	if c.IsOutcome() {
 		return c.outcome.share
 	}
@@ -121,11 +121,11 @@ func (c *Check) amountOf(share float64, relative bool) float64 {
 	case c.scale > 0:
 		return share * c.scale
 	case relative:
-		return c.ofBaseline(share)
+		return c.shareOfBaseline(share)
 	case c.Row.A == 0:
 		return c.Row.B
 	default:
-		return c.ofBaseline(share) * c.Row.A
+		return c.shareOfBaseline(share) * c.Row.A
 	}
 }
 
@@ -140,7 +140,7 @@ func (c *Check) suggestedTrailer() string {
 	isCount := strings.HasPrefix(c.Name, "work.") && !strings.Contains(c.Name, "seconds") || c.Name == pathDeliveries
 	relative := c.IsOutcome() || !isCount && c.Row.A > 0
 	var bound float64
-	switch change := c.change(relative); {
+	switch change := c.worseningAmount(relative); {
 	case c.IsOutcome():
 		bound = c.outcome.shareBound(outcomeMargin)
 	case relative && !c.Row.Metric.HigherIsBetter():
@@ -200,11 +200,11 @@ func (c *Check) isAlwaysBeyondLimit() bool {
 	if c.Row.NoData != "" || c.Worse <= c.Allowed || len(c.Row.Ratios) == 0 {
 		return false
 	}
-	by := increases(c.Row)
+	increases := pairIncreases(c.Row)
 	if c.Row.Metric.HigherIsBetter() {
-		return -slices.Max(by) > c.amountOf(c.Allowed, false)
+		return -slices.Max(increases) > c.amountOf(c.Allowed, false)
 	}
-	return slices.Min(by) > c.amountOf(c.Allowed, false)
+	return slices.Min(increases) > c.amountOf(c.Allowed, false)
 }
 
 // followsFromParking reports whether a check is the runs' own check of parked messages, beside that of the outcome.
@@ -244,7 +244,7 @@ func (r *Report) excuseSkipped() {
 			c.markInfo("")
 		case parked > 0 && c.Name == result.CheckParking:
 			c.markInfo("the trailer accepts that")
-		case vanished > 0 && c.Status == Invalid && c.isUnmade:
+		case vanished > 0 && c.Status == Invalid && c.isUnchecked:
 			c.Status = Unknown
 		}
 	}

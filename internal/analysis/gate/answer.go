@@ -50,7 +50,7 @@ func (r *Report) Answer(dir string) *Answer {
 	c := r.Comparison.Summary(dir)
 	a := &Answer{
 		Command: "gate", Name: r.Name, Status: r.Status, Headline: r.Headline(), Paired: c.Paired,
-		Baseline: c.A, Candidate: c.B, Interval: c.Interval, Metrics: []MetricAnswer{}, Notes: append([]string{}, r.notes()...),
+		Baseline: c.A, Candidate: c.B, Interval: c.Interval, Metrics: []MetricAnswer{}, Notes: append([]string{}, r.allNotes()...),
 	}
 	if certainty := r.Certainty(); certainty != "" {
 		a.Certainty = "Confidence: " + certainty
@@ -60,7 +60,7 @@ func (r *Report) Answer(dir string) *Answer {
 			a.Checks = append(a.Checks, CheckAnswer{check.Name, check.Status, check.Reason})
 			continue
 		}
-		m := MetricAnswer{RowSummary: check.Row.Summary(), Limit: check.limit()}
+		m := MetricAnswer{RowSummary: check.Row.Summary(), Limit: check.worstAllowedValue()}
 		m.Outcome = string(check.Status)
 		m.Reason = check.Reason
 		m.WorseBy, m.Allowed = check.Margins()
@@ -81,7 +81,7 @@ func (a *Answer) ShownMetrics() []MetricAnswer {
 	})
 }
 
-func (c *Check) limit() *float64 {
+func (c *Check) worstAllowedValue() *float64 {
 	switch {
 	case c.Row.NoData != "" || c.Status == Info:
 		return nil

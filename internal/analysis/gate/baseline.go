@@ -124,7 +124,7 @@ func Accept(dir string, profile []byte, runs []*result.Result, acceptance Accept
 		return err
 	}
 	acceptance.Runs = len(runs)
-	acceptance.Medians = medians(runs)
+	acceptance.Medians = gatedMedians(runs)
 	next.Accepted = acceptance
 	for i, r := range runs {
 		run := filepath.Join(dir, dirRuns, fmt.Sprintf("%02d", i+1))
@@ -177,8 +177,8 @@ func prepareDir(dir string) (*Baseline, error) {
 	}
 }
 
-// medians returns the medians of the gated metrics that every run has.
-func medians(runs []*result.Result) map[string]float64 {
+// gatedMedians returns the medians of the gated metrics that every run has.
+func gatedMedians(runs []*result.Result) map[string]float64 {
 	out := map[string]float64{}
 	metrics := append(GatedMetrics(IsUserService(runs)), compare.Metric{Path: result.UnsmoothedStormPath})
 	for _, t := range tailMetrics(runs) {

@@ -21,8 +21,8 @@ const (
 	failRisk        = 0.01 // probability per analysis of failing an unchanged candidate
 )
 
-// check judges one metric, out of metricCount in the comparison.
-func (p Policy) check(row *compare.Row, metricCount int) Check {
+// checkMetric judges one metric, out of metricCount in the comparison.
+func (p Policy) checkMetric(row *compare.Row, metricCount int) Check {
 	c := Check{Name: row.Metric.Path, Row: row, Status: Pass}
 	if row.NoData != "" {
 		return withoutData(row)
@@ -30,12 +30,12 @@ func (p Policy) check(row *compare.Row, metricCount int) Check {
 	minWaitShare := p.waitAllowance(row)
 	minEffect := max(p.minEffect(row.Metric), minWaitShare)
 	maxNoise := max(p.MaxNoise, minWaitShare/2)
-	c.Worse = worse(row)
+	c.Worse = relativeRegression(row)
 	c.Allowed = max(minEffect, 2*row.Noise)
-	noisy := p.inconclusive(row.Metric, Noisy)
-	unproven := p.inconclusive(row.Metric, Unknown)
-	low, high := bounds(row, metricCount)
-	c.Significant = low > 0 || significant(row)
+	noisy := p.inconclusiveStatus(row.Metric, Noisy)
+	unproven := p.inconclusiveStatus(row.Metric, Unknown)
+	low, high := regressionBounds(row, metricCount)
+	c.Significant = low > 0 || isSignificant(row)
 	c.LimitIsMinWait = minWaitShare > 0 && c.Allowed == minWaitShare
 	tooMuch := c.Worse > c.Allowed
 	pairs := len(row.Ratios)
@@ -111,13 +111,13 @@ func (c *Check) FormatShare(share float64) string {
 	case c.LimitIsMinWait:
 		return result.DurationText(share * c.Row.A)
 	default:
-		return format.Magnitude(c.ofBaseline(share))
+		return format.Magnitude(c.shareOfBaseline(share))
 	}
 }
 
-// ofBaseline converts a regression as worse returns it to a fraction of the baseline's value. A rate
+// shareOfBaseline converts a regression as worse returns it to a fraction of the baseline's value. A rate
 // that is worse by 1 is lower by 0.5.
-func (c *Check) ofBaseline(share float64) float64 {
+func (c *Check) shareOfBaseline(share float64) float64 {
 	unlimited := math.IsInf(share, 1) && math.IsInf(c.Allowed, 1)
 	if !c.Row.Metric.HigherIsBetter() || unlimited {
 		return share
@@ -125,21 +125,21 @@ func (c *Check) ofBaseline(share float64) float64 {
 	return 1 - 1/(1+share)
 }
 
-// inconclusive returns the status of a metric that cannot be decided: unjudged if the gate can do
+// inconclusiveStatus returns the status of a metric that cannot be decided: unjudged if the gate can do
 // without it, and otherwise Undecided.
-func (p Policy) inconclusive(m compare.Metric, unjudged Status) Status {
+func (p Policy) inconclusiveStatus(m compare.Metric, unjudged Status) Status {
 	if m.Counted && !p.MetricsChosen {
 		return unjudged
 	}
 	return Undecided
 }
 
-// significant reports whether the one-sided p-value is below Alpha. Row.P is two-sided.
-func significant(row *compare.Row) bool { return row.P/2 < stats.Alpha }
+// isSignificant reports whether the one-sided p-value is below Alpha. Row.P is two-sided.
+func isSignificant(row *compare.Row) bool { return row.P/2 < stats.Alpha }
 
-// bounds returns confidence bounds for the mean regression over the pairs. failRisk is divided
+// regressionBounds returns confidence bounds for the mean regression over the pairs. failRisk is divided
 // among the metrics, since any one of them can fail the gate.
-func bounds(row *compare.Row, metricCount int) (low, high float64) {
+func regressionBounds(row *compare.Row, metricCount int) (low, high float64) {
 	failRiskPerMetric := failRisk / float64(metricCount)
 	if row.Metric.HigherIsBetter() {
 		low, high = row.MeanBounds(passRisk, failRiskPerMetric)
@@ -149,9 +149,9 @@ func bounds(row *compare.Row, metricCount int) (low, high float64) {
 	return low - 1, high - 1
 }
 
-// worse returns the relative regression. Half the rate counts as 100 % worse, like twice the time.
+// relativeRegression returns the relative regression. Half the rate counts as 100 % worse, like twice the time.
 // Limits apply to this number; readers get that of ofBaseline.
-func worse(row *compare.Row) float64 {
+func relativeRegression(row *compare.Row) float64 {
 	if row.Metric.HigherIsBetter() {
 		return 1/row.Ratio.Mid - 1
 	}

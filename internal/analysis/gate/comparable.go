@@ -13,8 +13,8 @@ import (
 
 // This file decides whether the runs of the two sides can be compared.
 
-// comparability rejects a comparison that cannot isolate the effect of the change.
-func comparability(c *compare.Comparison) Check {
+// checkComparability rejects a comparison that cannot isolate the effect of the change.
+func checkComparability(c *compare.Comparison) Check {
 	check := Check{Name: checkComparable, Status: Pass, Conclusive: true}
 	reject := func(format string, args ...any) Check {
 		check.Status = Invalid
@@ -27,7 +27,7 @@ func comparability(c *compare.Comparison) Check {
 	if err := c.CheckUsable(); err != nil {
 		return reject("%v", err)
 	}
-	if why := incomparable(c); why != "" {
+	if why := whyIncomparable(c); why != "" {
 		return reject("%s", why)
 	}
 	if pairs := len(c.A.Runs); c.Paired && pairs < minPairsToJudge {
@@ -57,8 +57,8 @@ func isUnreached(c *compare.Comparison) bool {
 	return len(c.AllB) > 0 && !slices.ContainsFunc(c.AllA, someReturned) && !slices.ContainsFunc(c.AllB, someRouted)
 }
 
-// incomparable returns how the sides differ apart from the change, or "" if they do not.
-func incomparable(c *compare.Comparison) string {
+// whyIncomparable returns how the sides differ apart from the change, or "" if they do not.
+func whyIncomparable(c *compare.Comparison) string {
 	if d := WorkloadDifference(c.Settings); d != nil {
 		return fmt.Sprintf("the baseline has different settings (%s): accept a new one%s", d, setFlagHint(d))
 	}

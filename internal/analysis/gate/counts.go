@@ -42,7 +42,7 @@ func (p Policy) withCounts(c *compare.Comparison, checks []Check) []Check {
 	low := p.checkLowLatency(c)
 	rest := slices.DeleteFunc(checks[2:], func(check Check) bool { return check.Name == pathDeliveries || check.Name == pathWAL })
 	checks = slices.Concat(checks[:2], added, low, rest)
-	if slices.ContainsFunc(slices.Concat(added, low), func(check Check) bool { return check.Status == Fail }) && incomparable(c) == "" {
+	if slices.ContainsFunc(slices.Concat(added, low), func(check Check) bool { return check.Status == Fail }) && whyIncomparable(c) == "" {
 		checks[1] = Check{Name: checkComparable, Status: Pass, Conclusive: true} // a failure that has repeated needs no more runs
 	}
 	for i := len(added) + 2; i < len(checks); i++ {
@@ -57,7 +57,7 @@ func (p Policy) withCounts(c *compare.Comparison, checks []Check) []Check {
 			p.allowForNoise(c, check)
 		}
 	}
-	nameJump(c, checks)
+	explainLatencyByStatement(c, checks)
 	return checks
 }
 
@@ -65,31 +65,31 @@ func (p Policy) withCounts(c *compare.Comparison, checks []Check) []Check {
 // lasts a whole run. So where the pairs leave it open, the two best runs of each side decide. If that
 // widens the limit, a second check says so.
 func (p Policy) checkLowLatency(c *compare.Comparison) []Check {
-	m := compare.Metric{Path: pathLowLatency}
-	a, missingA := m.Values(c.A.Runs)
-	b, missingB := m.Values(c.B.Runs)
-	if len(a) == 0 || missingA+missingB > 0 || c.LacksCommonEnd(m.Path) {
+	metric := compare.Metric{Path: pathLowLatency}
+	baseline, missingA := metric.Values(c.A.Runs)
+	candidate, missingB := metric.Values(c.B.Runs)
+	if len(baseline) == 0 || missingA+missingB > 0 || c.LacksCommonEnd(metric.Path) {
 		return nil // the median reports it
 	}
-	row := c.RowOf(m, a, b)
-	paired := p.check(&row, 2) // it shares the risk of a false failure with the median
-	if paired.Conclusive || len(a) < earlyPairs {
+	row := c.RowOf(metric, baseline, candidate)
+	paired := p.checkMetric(&row, 2) // it shares the risk of a false failure with the median
+	if paired.Conclusive || len(baseline) < earlyPairs {
 		return []Check{paired}
 	}
-	a = slices.Sorted(slices.Values(a))
-	b = slices.Sorted(slices.Values(b))
+	baseline = slices.Sorted(slices.Values(baseline))
+	candidate = slices.Sorted(slices.Values(candidate))
 	best := row
-	best.A = a[0]
-	best.B = b[0]
-	best.Ratio = stats.Interval{Low: math.Inf(-1), Mid: b[0] / a[0], High: math.Inf(1)}
+	best.A = baseline[0]
+	best.B = candidate[0]
+	best.Ratio = stats.Interval{Low: math.Inf(-1), Mid: candidate[0] / baseline[0], High: math.Inf(1)}
 	limit := max(p.MinEffect, p.waitAllowance(&best))
-	check := Check{Name: m.Path, Status: Pass, Row: &best, Worse: worse(&best), Allowed: limit, Conclusive: true}
-	atLeast := b[0]/a[1] - 1
-	atMost := b[1]/a[0] - 1
+	check := Check{Name: metric.Path, Status: Pass, Row: &best, Worse: relativeRegression(&best), Allowed: limit, Conclusive: true}
+	atLeast := candidate[0]/baseline[1] - 1
+	atMost := candidate[1]/baseline[0] - 1
 	switch {
 	// Two runs of a side can be lucky, such as in the phase of a poller. So the pairs must agree, and most runs of the
 	// baseline, at least three, must beat all of the candidate's.
-	case atLeast > max(limit, minEarlyEffect) && paired.Worse > limit && b[0] > a[max(2, len(a)/2)] && b[0]-a[1] > minEarlyGap*max(a[1]-a[0], b[1]-b[0]):
+	case atLeast > max(limit, minEarlyEffect) && paired.Worse > limit && candidate[0] > baseline[max(2, len(baseline)/2)] && candidate[0]-baseline[1] > minEarlyGap*max(baseline[1]-baseline[0], candidate[1]-candidate[0]):
 		check.Status, check.Significant, check.Reason = Fail, true, check.regressionText()
 	case paired.Status == Fail || check.Worse > limit || atMost > max(coarseEffect, coarseWaits*p.waitAllowance(&best)):
 		check = paired
@@ -130,14 +130,14 @@ func (p Policy) allowForNoise(c *compare.Comparison, check *Check) {
 
 // bestRunsAgree reports whether the candidate's best run is within the policy's limit of the baseline's.
 func (p Policy) bestRunsAgree(check *Check) bool {
-	a := check.Row.ValuesA
-	b := check.Row.ValuesB
+	baseline := check.Row.ValuesA
+	candidate := check.Row.ValuesB
 	switch {
 	case check.IsTailMetric:
-		return slices.Min(b)-slices.Min(a) <= p.MinTailEffect*check.scale
+		return slices.Min(candidate)-slices.Min(baseline) <= p.MinTailEffect*check.scale
 	case check.Row.Metric.HigherIsBetter():
-		return slices.Max(b)*(1+p.MinEffect) >= slices.Max(a)
+		return slices.Max(candidate)*(1+p.MinEffect) >= slices.Max(baseline)
 	default:
-		return slices.Min(b) <= slices.Min(a)*(1+max(p.MinEffect, p.waitAllowance(check.Row)))
+		return slices.Min(candidate) <= slices.Min(baseline)*(1+max(p.MinEffect, p.waitAllowance(check.Row)))
 	}
 }

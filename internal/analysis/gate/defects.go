@@ -25,13 +25,13 @@ func newDiagnoses(c *compare.Comparison) (checks []Check) {
 			if !result.IsDiagnosis(f.Code) || slices.ContainsFunc(c.AllA, has) || slices.ContainsFunc(checks, func(c Check) bool { return c.Name == f.Code }) {
 				continue
 			}
-			n := countRuns(c.AllB, has)
-			check := Check{Name: f.Code, Status: Info, Reason: f.Headline() + onlyInCandidate(n, c), Conclusive: true, isDiagnosis: true}
-			check.novelty = diagnosisNovelty(c, f, n)
-			if n == len(c.AllB) && slices.Contains(unsafeDiagnoses, f.Code) && observedAlike(c) {
+			runsWithIt := countRuns(c.AllB, has)
+			check := Check{Name: f.Code, Status: Info, Reason: f.Headline() + onlyInCandidate(runsWithIt, c), Conclusive: true, isDiagnosis: true}
+			check.novelty = diagnosisNovelty(c, f, runsWithIt)
+			if runsWithIt == len(c.AllB) && slices.Contains(unsafeDiagnoses, f.Code) && observedAlike(c) {
 				check.Status = Fail
 				check.proven = true
-				check.Conclusive = n >= minPairsToJudge
+				check.Conclusive = runsWithIt >= minPairsToJudge
 				check.problem = result.Problem{Fix: f.Remedy()}
 			}
 			checks = append(checks, check)
@@ -44,8 +44,8 @@ func newDiagnoses(c *compare.Comparison) (checks []Check) {
 // without the wire observer, may lack them whatever the service does.
 func observedAlike(c *compare.Comparison) bool {
 	return len(c.AllA) > 0 && !slices.ContainsFunc(c.AllA, func(r *result.Result) bool {
-		b := c.AllB[0]
-		return r.Run.Version != b.Run.Version || r.Run.Revision != b.Run.Revision || r.Observed.Lacks(result.SeeEachDelivery) || r.Commits() == nil && b.Commits() != nil
+		candidate := c.AllB[0]
+		return r.Run.Version != candidate.Run.Version || r.Run.Revision != candidate.Run.Revision || r.Observed.Lacks(result.SeeEachDelivery) || r.Commits() == nil && candidate.Commits() != nil
 	})
 }
 
@@ -62,8 +62,8 @@ func countRuns(runs []*result.Result, match func(*result.Result) bool) (n int) {
 	return n
 }
 
-// works returns a check if the candidate completes nothing or crashes, where the baseline works.
-func (g Gate) works(c *compare.Comparison) []Check {
+// checkServiceWorks returns a check if the candidate completes nothing or crashes, where the baseline works.
+func (g Gate) checkServiceWorks(c *compare.Comparison) []Check {
 	if !IsUserService(c.AllB) || !allWork(c.AllA) {
 		return nil
 	}

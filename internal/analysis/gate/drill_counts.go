@@ -14,21 +14,21 @@ import (
 
 // drillCount is a number of messages that a drill has harmed.
 type drillCount struct {
-	verb   string
-	check  string  // without which the number is unknown
-	factor float64 // by which the candidate's number must exceed the baseline's
-	status Status  // of a change that is to blame
-	fix    string  // for a drill that has no advice
-	of     func(*result.Messages) int64
+	verb    string
+	check   string  // without which the number is unknown
+	factor  float64 // by which the candidate's number must exceed the baseline's
+	status  Status  // of a change that is to blame
+	fix     string  // for a drill that has no advice
+	countIn func(*result.Messages) int64
 }
 
 var drillCounts = []drillCount{
-	{verb: "loses", check: result.CheckLoss, factor: 2, status: Broken, of: func(m *result.Messages) int64 { return m.Lost }},
-	{verb: "drops the effect of", check: result.CheckEffects, factor: 2, status: Broken, of: func(m *result.Messages) int64 { return m.MissingEffects }},
-	{verb: "doubles", check: result.CheckDuplicates, factor: 2, status: Broken, of: func(m *result.Messages) int64 { return m.DuplicateEffects }},
+	{verb: "loses", check: result.CheckLoss, factor: 2, status: Broken, countIn: func(m *result.Messages) int64 { return m.Lost }},
+	{verb: "drops the effect of", check: result.CheckEffects, factor: 2, status: Broken, countIn: func(m *result.Messages) int64 { return m.MissingEffects }},
+	{verb: "doubles", check: result.CheckDuplicates, factor: 2, status: Broken, countIn: func(m *result.Messages) int64 { return m.DuplicateEffects }},
 	{
 		verb: "parks", check: result.CheckParking, factor: 1, status: Fail, fix: "retry a message after a transient error, as the baseline does",
-		of: func(m *result.Messages) int64 { return result.OrZero(m.ParkedValid) + result.OrZero(m.ExpiredValid) },
+		countIn: func(m *result.Messages) int64 { return result.OrZero(m.ParkedValid) + result.OrZero(m.ExpiredValid) },
 	},
 }
 
@@ -42,100 +42,100 @@ const (
 // judgeCounts amends the check of a drill whose statuses do not blame the change.
 func (d *drillRounds) judgeCounts(c *Check) {
 	for i := range drillCounts {
-		if k := &drillCounts[i]; k.judge(d, c) {
+		if count := &drillCounts[i]; count.amendCheck(d, c) {
 			return
 		}
 	}
 }
 
-// judge reports whether the count has failed the check, or needs another round.
-func (k *drillCount) judge(d *drillRounds, c *Check) bool {
-	harmful := k.excessive(d, nil)
+// amendCheck reports whether the count has failed the check, or needs another round.
+func (dc *drillCount) amendCheck(rounds *drillRounds, c *Check) bool {
+	harmful := dc.excessiveRuns(rounds, nil)
 	if len(harmful) == 0 {
 		return false
 	}
-	baseline := slices.DeleteFunc(slices.Clone(d.baseline), func(o DrillOutcome) bool { return !k.isKnownIn(&o) })
-	blamed := k.excessive(d, baseline)
-	rounds := len(d.candidate)
+	baseline := slices.DeleteFunc(slices.Clone(rounds.baseline), func(o DrillOutcome) bool { return !dc.isKnownIn(&o) })
+	blamed := dc.excessiveRuns(rounds, baseline)
+	roundCount := len(rounds.candidate)
 	switch {
 	case len(blamed) == 0:
 		return false
-	case len(d.baseline) < rounds:
+	case len(rounds.baseline) < roundCount:
 		c.Status = Unknown
 		c.Conclusive = false
-		c.Reason = fmt.Sprintf("the candidate %s %s, which was not compared with the baseline", k.verb, k.text(harmful))
-	case len(baseline) == 0 && rounds >= maxBlindRounds:
+		c.Reason = fmt.Sprintf("the candidate %s %s, which was not compared with the baseline", dc.verb, dc.messagesText(harmful))
+	case len(baseline) == 0 && roundCount >= maxBlindRounds:
 		c.Status = Unknown
-		c.Reason = fmt.Sprintf("the candidate %s %s, but the baseline cannot be drilled: %s", k.verb, k.text(harmful), d.baseline[0].Summary)
+		c.Reason = fmt.Sprintf("the candidate %s %s, but the baseline cannot be drilled: %s", dc.verb, dc.messagesText(harmful), rounds.baseline[0].Summary)
 		return false
 	case len(blamed) >= roundsToBlame && len(baseline) >= roundsToBlame:
-		k.blame(c, blamed, baseline)
-		c.Reason += fmt.Sprintf(" (in %d of %d runs)", len(blamed), rounds)
-	case len(blamed)+maxRounds-rounds >= roundsToBlame && rounds < maxRounds:
+		dc.blameChange(c, blamed, baseline)
+		c.Reason += fmt.Sprintf(" (in %d of %d runs)", len(blamed), roundCount)
+	case len(blamed)+maxRounds-roundCount >= roundsToBlame && roundCount < maxRounds:
 		c.Conclusive = false
 	default:
-		c.Reason += fmt.Sprintf("; in %d of %d runs the candidate %s more messages than the baseline, which may be chance", len(blamed), rounds, k.verb)
+		c.Reason += fmt.Sprintf("; in %d of %d runs the candidate %s more messages than the baseline, which may be chance", len(blamed), roundCount, dc.verb)
 		return false
 	}
 	return true
 }
 
-func (k *drillCount) blame(c *Check, blamed, baseline []DrillOutcome) {
-	c.Status = k.status
+func (dc *drillCount) blameChange(c *Check, blamed, baseline []DrillOutcome) {
+	c.Status = dc.status
 	c.proven = true
-	c.Reason = fmt.Sprintf("the candidate %s %s, and the baseline %s", k.verb, k.text(blamed), k.rangeIn(baseline))
+	c.Reason = fmt.Sprintf("the candidate %s %s, and the baseline %s", dc.verb, dc.messagesText(blamed), dc.rangeIn(baseline))
 	c.problem = blamed[0].Problem
-	c.problem.Fix = cmp.Or(k.fix, c.problem.Fix)
+	c.problem.Fix = cmp.Or(dc.fix, c.problem.Fix)
 	c.details = blamed[0].Details
 }
 
 // isKnownIn reports whether a run was hit by its fault, and has the count.
-func (k *drillCount) isKnownIn(o *DrillOutcome) bool {
+func (dc *drillCount) isKnownIn(o *DrillOutcome) bool {
 	return o.Messages != nil && o.Status != trial.Skipped &&
-		o.Checks.Named(result.CheckFault).Status != result.CheckUnknown && o.Checks.Named(k.check).Status != result.CheckUnknown
+		o.Checks.Named(result.CheckFault).Status != result.CheckUnknown && o.Checks.Named(dc.check).Status != result.CheckUnknown
 }
 
-// excessive returns the runs of the candidate whose count is clearly above those of some runs of the baseline.
-func (k *drillCount) excessive(d *drillRounds, baseline []DrillOutcome) []DrillOutcome {
-	return slices.DeleteFunc(slices.Clone(d.candidate), func(o DrillOutcome) bool {
+// excessiveRuns returns the runs of the candidate whose count is clearly above those of some runs of the baseline.
+func (dc *drillCount) excessiveRuns(rounds *drillRounds, baseline []DrillOutcome) []DrillOutcome {
+	return slices.DeleteFunc(slices.Clone(rounds.candidate), func(o DrillOutcome) bool {
 		if o.Messages == nil {
 			return true
 		}
-		count := float64(k.of(o.Messages))
-		if k.check == result.CheckParking {
-			count -= d.parkedOnPurpose * float64(o.Messages.Offered)
+		count := float64(dc.countIn(o.Messages))
+		if dc.check == result.CheckParking {
+			count -= rounds.parkedOnPurpose * float64(o.Messages.Offered)
 		}
-		return count <= k.limit(baseline, o.Messages.Offered)
+		return count <= dc.highestTolerated(baseline, o.Messages.Offered)
 	})
 }
 
-// limit returns the highest count that is not clearly above the baseline's, for a drill with some number of messages.
-func (k *drillCount) limit(baseline []DrillOutcome, offered int64) float64 {
+// highestTolerated returns the highest count that is not clearly above the baseline's, for a drill with some number of messages.
+func (dc *drillCount) highestTolerated(baseline []DrillOutcome, offered int64) float64 {
 	var counts []float64
 	for _, o := range baseline {
 		longer := max(1, float64(offered)/float64(max(1, o.Messages.Offered)))
-		counts = append(counts, longer*float64(k.of(o.Messages)))
+		counts = append(counts, longer*float64(dc.countIn(o.Messages)))
 	}
 	if len(counts) == 0 || slices.Max(counts) == 0 {
 		return 0
 	}
 	most := slices.Max(counts)
-	return max(k.factor*most, most+minExcess+spreadsApart*(most-slices.Min(counts)))
+	return max(dc.factor*most, most+minExcess+spreadsApart*(most-slices.Min(counts)))
 }
 
-// text returns the counts of some runs, as "5 to 6 valid messages".
-func (k *drillCount) text(runs []DrillOutcome) string {
-	counts := k.rangeIn(runs)
+// messagesText returns the counts of some runs, as "5 to 6 valid messages".
+func (dc *drillCount) messagesText(runs []DrillOutcome) string {
+	counts := dc.rangeIn(runs)
 	if counts == "1" {
 		return "1 valid message"
 	}
 	return counts + " valid messages"
 }
 
-func (k *drillCount) rangeIn(runs []DrillOutcome) string {
+func (dc *drillCount) rangeIn(runs []DrillOutcome) string {
 	var counts []int64
 	for _, o := range runs {
-		counts = append(counts, k.of(o.Messages))
+		counts = append(counts, dc.countIn(o.Messages))
 	}
 	switch low, high := slices.Min(counts), slices.Max(counts); high {
 	case 0:

@@ -51,7 +51,7 @@ func (d Drills) addTo(ctx context.Context, r *Report) error {
 	if err != nil {
 		return err
 	}
-	slices.SortStableFunc(first, func(a, b DrillOutcome) int { return cmp.Compare(severity(&b), severity(&a)) })
+	slices.SortStableFunc(first, func(a, b DrillOutcome) int { return cmp.Compare(failureSeverity(&b), failureSeverity(&a)) })
 	drills := make([]*drillRounds, len(first))
 	for i := range first {
 		drills[i] = &drillRounds{candidate: first[i : i+1 : i+1], parkedOnPurpose: r.parkedOnPurpose()}
@@ -63,16 +63,16 @@ func (d Drills) addTo(ctx context.Context, r *Report) error {
 	}
 	var all []DrillOutcome
 	for _, rounds := range drills {
-		r.Checks = append(r.Checks, rounds.check())
+		r.Checks = append(r.Checks, rounds.judgeRounds())
 		all = append(all, rounds.candidate...)
 	}
-	r.Checks = withDrilled(r.Checks, all)
-	r.Status = worst(r.Checks)
+	r.Checks = withDrillCoverage(r.Checks, all)
+	r.Status = worstStatus(r.Checks)
 	return nil
 }
 
-// severity ranks a broken guarantee above another failure.
-func severity(o *DrillOutcome) int {
+// failureSeverity ranks a broken guarantee above another failure.
+func failureSeverity(o *DrillOutcome) int {
 	if o.Status == trial.Fail && o.ExitCode == result.ExitBroken {
 		return 2
 	}
@@ -86,7 +86,7 @@ func severity(o *DrillOutcome) int {
 func nextToRepeat(drills []*drillRounds) (next *drillRounds) {
 	misses := func(d *drillRounds) int { return len(d.candidate) - len(withOutcome(d.candidate, trial.Fail)) }
 	for _, d := range drills {
-		switch check := d.check(); {
+		switch check := d.judgeRounds(); {
 		case check.proven:
 			return nil
 		case !check.Conclusive && (next == nil || misses(d) < misses(next)):
@@ -101,7 +101,7 @@ func (d Drills) runRound(ctx context.Context, rounds *drillRounds) error {
 	names := []string{rounds.candidate[0].Name}
 	if len(rounds.baseline) == len(rounds.candidate) {
 		next, err := d.Run(ctx, compare.B, names)
-		if rounds.candidate = append(rounds.candidate, next...); err != nil || rounds.check().Conclusive {
+		if rounds.candidate = append(rounds.candidate, next...); err != nil || rounds.judgeRounds().Conclusive {
 			return err
 		}
 	}
@@ -116,8 +116,8 @@ type drillRounds struct {
 	parkedOnPurpose     float64 // the share of the messages that a trailer accepts as parked without a fault
 }
 
-// check judges the rounds. It is conclusive unless another should be run.
-func (d *drillRounds) check() Check {
+// judgeRounds judges the rounds. It is conclusive unless another should be run.
+func (d *drillRounds) judgeRounds() Check {
 	c := d.checkStatuses()
 	if c.Conclusive && !c.proven {
 		d.judgeCounts(&c)
@@ -138,7 +138,7 @@ func (d *drillRounds) checkStatuses() Check {
 		}
 	case len(failures) == 0 && last.Status == trial.Skipped:
 	case len(d.baseline) < len(d.candidate):
-		c.Reason = d.unrepeated()
+		c.Reason = d.unrepeatedText()
 		c.Conclusive = false
 	case len(failures) > 0:
 		d.judgeFailures(&c, failures)
@@ -154,8 +154,8 @@ func (d *drillRounds) checkStatuses() Check {
 	return c
 }
 
-// unrepeated describes a drill whose repeats were left out, since another one has decided the gate.
-func (d *drillRounds) unrepeated() string {
+// unrepeatedText describes a drill whose repeats were left out, since another one has decided the gate.
+func (d *drillRounds) unrepeatedText() string {
 	return fmt.Sprintf("%s, and not compared with the baseline: %s", d.candidate[0].Status, d.candidate[0].Summary)
 }
 
@@ -170,20 +170,20 @@ func (d *drillRounds) judgeFailures(c *Check, failures []DrillOutcome) {
 	survived := 0
 	rounds := len(d.candidate)
 	for i := range d.baseline {
-		if survives(&d.baseline[i], name) {
+		if survivesFault(&d.baseline[i], name) {
 			survived++
 		}
 	}
-	o := slices.MaxFunc(blamed, func(a, b DrillOutcome) int { return cmp.Compare(severity(&a), severity(&b)) })
+	mostSevere := slices.MaxFunc(blamed, func(a, b DrillOutcome) int { return cmp.Compare(failureSeverity(&a), failureSeverity(&b)) })
 	counts := fmt.Sprintf("in %d of %d runs, and in none of the baseline", len(blamed), rounds)
-	c.Reason = o.Summary + " (" + counts + ")"
-	c.problem = o.Problem
-	c.details = o.Details
+	c.Reason = mostSevere.Summary + " (" + counts + ")"
+	c.problem = mostSevere.Problem
+	c.details = mostSevere.Details
 	switch {
 	case len(blamed) >= roundsToBlame && survived >= roundsToBlame:
 		c.Status = Fail
 		c.proven = true
-		if o.ExitCode == result.ExitBroken {
+		if mostSevere.ExitCode == result.ExitBroken {
 			c.Status = Broken
 		}
 	case survived == 0 && rounds >= maxBlindRounds:
@@ -191,12 +191,12 @@ func (d *drillRounds) judgeFailures(c *Check, failures []DrillOutcome) {
 		if d.baseline[0].Status == trial.Pass {
 			why = name + " not checked"
 		}
-		c.Reason = fmt.Sprintf("the candidate fails it (%s), but the baseline cannot be drilled: %s", o.Summary, why)
+		c.Reason = fmt.Sprintf("the candidate fails it (%s), but the baseline cannot be drilled: %s", mostSevere.Summary, why)
 	case rounds < maxRounds:
 		c.Conclusive = false
 	default:
 		c.Status = Undecided
-		c.Reason = o.Summary + " (" + counts + ", which may be chance)"
+		c.Reason = mostSevere.Summary + " (" + counts + ", which may be chance)"
 	}
 }
 
@@ -232,9 +232,9 @@ func failedChecks(o *DrillOutcome) (names []string) {
 // isClean reports whether a side has shown no defect. A drill that does not apply to a service finds none in it.
 func isClean(o DrillOutcome) bool { return o.Status == trial.Pass || o.Status == trial.Skipped }
 
-// survives reports whether a run was hit by its fault and passed a check, whatever became of the others. A drill can pass
+// survivesFault reports whether a run was hit by its fault and passed a check, whatever became of the others. A drill can pass
 // without making every check.
-func survives(o *DrillOutcome, check string) bool {
+func survivesFault(o *DrillOutcome, check string) bool {
 	status := o.Checks.Named(check).Status
 	return isClean(*o) && status != result.CheckUnknown || status == result.CheckPass && o.Checks.Named(result.CheckFault).Status != result.CheckUnknown
 }

@@ -12,10 +12,10 @@ import (
 // statement a failure names, and never the verdict.
 
 // withEdits returns the runs as if the baseline had run each edited statement under its new text.
-func (p pairs) withEdits() pairs {
-	newText := p.edits()
-	out := pairs{b: p.b}
-	for _, r := range p.a {
+func (p pairedRuns) withEdits() pairedRuns {
+	newText := p.matchEditedStatements()
+	out := pairedRuns{candidate: p.candidate}
+	for _, r := range p.baseline {
 		run := *r
 		work := *r.Work
 		run.Work = &work
@@ -23,23 +23,23 @@ func (p pairs) withEdits() pairs {
 		for i, s := range work.Statements {
 			work.Statements[i].Text = cmp.Or(newText[s.Text], s.Text)
 		}
-		out.a = append(out.a, &run)
+		out.baseline = append(out.baseline, &run)
 	}
 	return out
 }
 
-// edits maps the text of a statement that vanished to that of the one that replaced it. The most
+// matchEditedStatements maps the text of a statement that vanished to that of the one that replaced it. The most
 // similar ones are paired first.
-func (p pairs) edits() map[string]string {
+func (p pairedRuns) matchEditedStatements() map[string]string {
 	type edit struct {
 		from, to string
 		likeness float64
 	}
 	var possible []edit
-	vanished, added := p.unmatched()
+	vanished, added := p.unmatchedStatements()
 	for _, from := range vanished {
 		for _, to := range added {
-			if likeness := from.likeness(to); likeness > 0 {
+			if likeness := from.similarityTo(to); likeness > 0 {
 				possible = append(possible, edit{from.text, to.text, likeness})
 			}
 		}
@@ -56,10 +56,10 @@ func (p pairs) edits() map[string]string {
 	return newText
 }
 
-// unmatched returns the statements that only the baseline's messages cause, and those of the candidate.
-func (p pairs) unmatched() (vanished, added []outline) {
-	for _, text := range p.statements() {
-		switch was, now := calls.medians(p, text); {
+// unmatchedStatements returns the statements that only the baseline's messages cause, and those of the candidate.
+func (p pairedRuns) unmatchedStatements() (vanished, added []statementOutline) {
+	for _, text := range p.statementTexts() {
+		switch was, now := callCounter.mediansPerMessage(p, text); {
 		case was > 0 && now == 0:
 			vanished = append(vanished, outlineOf(text, was))
 		case was == 0 && now > 0:
@@ -69,8 +69,8 @@ func (p pairs) unmatched() (vanished, added []outline) {
 	return vanished, added
 }
 
-// outline is what tells an edit of a statement from another statement.
-type outline struct {
+// statementOutline is what tells an edit of a statement from another statement.
+type statementOutline struct {
 	text        string
 	verb, table string   // table is "" if it names none
 	words       []string // sorted and distinct
@@ -84,9 +84,9 @@ var (
 	sqlWord      = regexp.MustCompile(`[\pL_][\pL\pN_]*`)
 )
 
-func outlineOf(text string, calls float64) outline {
+func outlineOf(text string, calls float64) statementOutline {
 	plain := strings.ToLower(strings.ReplaceAll(text, `"`, ""))
-	o := outline{text: text, verb: sqlWord.FindString(plain), calls: calls}
+	o := statementOutline{text: text, verb: sqlWord.FindString(plain), calls: calls}
 	o.words = slices.Compact(slices.Sorted(slices.Values(sqlWord.FindAllString(plain, -1))))
 	if m := writtenTable.FindStringSubmatch(plain); m != nil {
 		o.verb = m[1]
@@ -102,9 +102,9 @@ func outlineOf(text string, calls float64) outline {
 // verbs, must have in common. Keywords alone give short statements about a third.
 const minSharedWords = 0.5
 
-// likeness is 0 if other is no edit of o, and otherwise grows with their similarity. An edit keeps the
+// similarityTo is 0 if other is no edit of o, and otherwise grows with their similarity. An edit keeps the
 // verb and the table. Or it keeps the number of calls and most words, as when a table is renamed.
-func (o outline) likeness(other outline) float64 {
+func (o statementOutline) similarityTo(other statementOutline) float64 {
 	both := len(slices.DeleteFunc(slices.Clone(o.words), func(word string) bool { return !slices.Contains(other.words, word) }))
 	shared := float64(both) / float64(max(1, len(o.words)+len(other.words)-both))
 	sameCalls := math.Abs(o.calls-other.calls) <= 0.1*o.calls // messages in progress blur the count

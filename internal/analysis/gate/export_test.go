@@ -10,7 +10,7 @@ const (
 
 var (
 	CanStop = Gate.canStop
-	IsBlind = Gate.isBlind
+	IsBlind = Gate.cannotSeeCompletions
 )
 
 // CheckTails returns the check of each tail metric.

@@ -40,7 +40,7 @@ type Policy struct {
 	// not judged. Times are always judged.
 	MetricsChosen bool
 
-	counts bool // Gate.Counts applies to the runs
+	judgesCosts bool // Gate.Counts applies to the runs
 }
 
 // Default returns the default policy. Ten pairs on a small machine can detect a 5 % change in a
@@ -101,7 +101,7 @@ type Check struct {
 	isDiagnosis bool
 	novelty     string // how the headline names it among what is new; see Report.Novelties
 	isRemoval   bool   // a table is no longer written, and has no successor
-	isUnmade    bool   // a check of the runs that the candidate's could not make
+	isUnchecked bool   // a check of the runs that the candidate's could not make
 
 	outcome *outcomeChange // nil unless the check is that of an outcome
 
@@ -128,7 +128,7 @@ type Report struct {
 	Base        string              // set by the caller: describes the revision that is the baseline; "" if it is none
 	AcceptedFor []string            // why the checks with the status Accepted were accepted
 
-	counts          bool     // see Gate.Counts
+	judgesCosts     bool     // see Gate.Counts
 	ignoredTrailers []string // why some have no effect
 }
 
@@ -167,12 +167,12 @@ func IsUserService(runs []*result.Result) bool {
 // Judge builds the report for a comparison of the baseline (A) with the candidate (B). Without
 // usable runs its status is Invalid or Broken. name is the profile's name.
 func Judge(name string, c *compare.Comparison, p Policy, at time.Time) *Report {
-	r := &Report{Comparison: c, At: at, Name: name, counts: p.counts}
-	r.Checks = append(r.Checks, guarantee(c), comparability(c))
-	r.Checks = slices.Concat(r.Checks, validity(c), missingMetrics(c), p.latencyEnds(c))
+	r := &Report{Comparison: c, At: at, Name: name, judgesCosts: p.judgesCosts}
+	r.Checks = append(r.Checks, guaranteesCheck(c), checkComparability(c))
+	r.Checks = slices.Concat(r.Checks, validityChecks(c), missingMetrics(c), p.latencyEnds(c))
 	var ownCostChecks []Check // checks of spillway's own cost, which are shown last
 	for i := range c.Rows {
-		check := p.check(&c.Rows[i], len(c.Rows))
+		check := p.checkMetric(&c.Rows[i], len(c.Rows))
 		p.excuseWAL(c, &check)
 		if !strings.HasPrefix(check.Name, compare.OwnCostPrefix) || p.MetricsChosen || p.OwnCost {
 			r.Checks = append(r.Checks, check)
@@ -184,17 +184,17 @@ func Judge(name string, c *compare.Comparison, p Policy, at time.Time) *Report {
 		}
 		ownCostChecks = append(ownCostChecks, check)
 	}
-	r.Checks = slices.Concat(r.Checks, p.checkTails(c), ownCostChecks, thresholds(c), unknownChecks(c), unprovoked(c), newDiagnoses(c), newScans(c))
-	if p.counts {
+	r.Checks = slices.Concat(r.Checks, p.checkTails(c), ownCostChecks, thresholdChecks(c), unknownChecks(c), unprovokedChecks(c), newDiagnoses(c), newScans(c))
+	if p.judgesCosts {
 		r.Checks = p.withCounts(c, r.Checks)
 	}
 	r.Checks = append(r.Checks, outcomeChecks(c)...)
 	r.excuseSkipped()
-	r.Status = worst(r.Checks)
+	r.Status = worstStatus(r.Checks)
 	return r
 }
 
-func worst(checks []Check) Status {
+func worstStatus(checks []Check) Status {
 	weight := 0
 	for _, c := range checks {
 		weight = max(weight, slices.Index(statusOrder, c.Status))
@@ -205,9 +205,9 @@ func worst(checks []Check) Status {
 	return statusOrder[weight]
 }
 
-// guarantee fails if the candidate broke a guarantee. One that only the baseline broke appears in
+// guaranteesCheck fails if the candidate broke a guarantee. One that only the baseline broke appears in
 // the notes, since the change may be its fix.
-func guarantee(c *compare.Comparison) Check {
+func guaranteesCheck(c *compare.Comparison) Check {
 	broken := slices.DeleteFunc(slices.Clone(c.Broken), func(b compare.Breach) bool { return b.Side != c.B.Name })
 	if len(broken) == 0 {
 		return Check{Name: checkGuarantees, Status: Pass, Conclusive: true}
@@ -220,28 +220,28 @@ func guarantee(c *compare.Comparison) Check {
 	return Check{Name: checkGuarantees, Status: Broken, Reason: reason + ")"}
 }
 
-// validity returns a check if runs of the candidate are invalid. The comparison excludes them, but
+// validityChecks returns a check if runs of the candidate are invalid. The comparison excludes them, but
 // the change may be their cause, and the remaining runs would then flatter it.
-func validity(c *compare.Comparison) []Check {
+func validityChecks(c *compare.Comparison) []Check {
 	counts := thresholdCounts{checkValidity, invalidRuns(c.AllA), invalidRuns(c.AllB)}
 	if !counts.missedMoreOften() || len(c.B.Runs) == 0 {
 		return nil
 	}
-	check := Check{Name: checkValidity, Status: Pass, Reason: counts.summary("invalid")}
+	check := Check{Name: checkValidity, Status: Pass, Reason: counts.summaryText("invalid")}
 	if counts.pValue() < stats.Alpha || counts.candidate.majorityMissed() {
 		check.Status = Undecided
 	}
 	return []Check{check}
 }
 
-func invalidRuns(runs []*result.Result) outcomes {
-	o := outcomes{runs: len(runs)}
+func invalidRuns(runs []*result.Result) missCounts {
+	counts := missCounts{runs: len(runs)}
 	for _, r := range runs {
 		if !r.Measured() {
-			o.missed, o.example = o.missed+1, cmp.Or(o.example, r.FirstError())
+			counts.missed, counts.example = counts.missed+1, cmp.Or(counts.example, r.FirstError())
 		}
 	}
-	return o
+	return counts
 }
 
 // LacksData reports whether the gate is undecided for lack of data, rather than because valid
@@ -265,7 +265,7 @@ func (r *Report) StaysUndecided() bool {
 func (r *Report) LacksPairs() bool {
 	c := r.Comparison
 	tooFew := c.Paired && len(c.A.Runs) < minPairsToJudge || !c.Paired && c.TooFewRunsText() != ""
-	return r.Status == Invalid && incomparable(c) == "" && !isUnreached(c) && (c.CheckUsable() != nil || tooFew)
+	return r.Status == Invalid && whyIncomparable(c) == "" && !isUnreached(c) && (c.CheckUsable() != nil || tooFew)
 }
 
 // TooBusy reports whether the gate lacks valid runs, and a busy machine invalidated some.

@@ -21,12 +21,12 @@ type growth struct {
 	weight   float64 // ranks the statements
 }
 
-// growths returns the statements among texts whose counter grew, the largest growth first.
-func (k *counter) growths(runs pairs, texts []string) (grown []growth) {
+// grownStatements returns the statements among texts whose counter grew, the largest growth first.
+func (counter *statementCounter) grownStatements(runs pairedRuns, texts []string) (grown []growth) {
 	for _, text := range texts {
-		was, now := k.medians(runs, text)
+		was, now := counter.mediansPerMessage(runs, text)
 		weight := now - was
-		if _, read := blocks.medians(runs, text); read == 0 { // rather a query than the BEGIN that comes with it
+		if _, read := blockCounter.mediansPerMessage(runs, text); read == 0 { // rather a query than the BEGIN that comes with it
 			weight /= 2
 		}
 		if weight > 0 {
@@ -37,15 +37,15 @@ func (k *counter) growths(runs pairs, texts []string) (grown []growth) {
 	return grown
 }
 
-// cause describes the statement whose counter grew most, and lists the others that grew. It returns ""
+// causeText describes the statement whose counter grew most, and lists the others that grew. It returns ""
 // if none did. An edited statement is compared with its earlier form.
-func (k *counter) cause(runs pairs, texts []string) string {
+func (counter *statementCounter) causeText(runs pairedRuns, texts []string) string {
 	runs = runs.withEdits()
-	grown := k.growths(runs, texts)
+	grown := counter.grownStatements(runs, texts)
 	if len(grown) == 0 {
 		return ""
 	}
-	first := k.describe(runs, grown[0])
+	first := counter.describeGrowth(runs, grown[0])
 	others := slices.DeleteFunc(grown[1:], growth.isSlight)
 	for shown := len(others); ; shown-- {
 		if text := first + listGrowths(others, shown); shown == 0 || utf8.RuneCountInString(text) <= maxCause {
@@ -62,19 +62,19 @@ const (
 // isSlight reports whether messages in progress, or a page split, may explain a growth.
 func (g growth) isSlight() bool { return g.now-g.was < max(0.2, 0.1*g.was) }
 
-func (k *counter) describe(runs pairs, g growth) string {
+func (counter *statementCounter) describeGrowth(runs pairedRuns, g growth) string {
 	quoted := result.Statement{Text: g.text}.Quoted()
 	was := g.was
 	now := g.now
-	switch callsWas, callsNow := calls.medians(runs, g.text); {
-	case k.unit == "" && rounded(now) == "1":
-		return fmt.Sprintf("%s now runs once per message, was %s", quoted, rounded(was))
-	case k.unit == "":
-		return fmt.Sprintf("%s now runs %s times per message, was %s", quoted, rounded(now), rounded(was))
+	switch callsWas, callsNow := callCounter.mediansPerMessage(runs, g.text); {
+	case counter.unit == "" && roundedCountText(now) == "1":
+		return fmt.Sprintf("%s now runs once per message, was %s", quoted, roundedCountText(was))
+	case counter.unit == "":
+		return fmt.Sprintf("%s now runs %s times per message, was %s", quoted, roundedCountText(now), roundedCountText(was))
 	case callsWas > 0 && now/callsNow-was/callsWas > (now-was)/callsNow/2: // most of the growth is within each call
-		return fmt.Sprintf("%s now touches %s %s per call, was %s", quoted, rounded(now/callsNow), k.unit, rounded(was/callsWas))
+		return fmt.Sprintf("%s now touches %s %s per call, was %s", quoted, roundedCountText(now/callsNow), counter.unit, roundedCountText(was/callsWas))
 	default:
-		return fmt.Sprintf("%s now touches %s %s per message, was %s", quoted, rounded(now), k.unit, rounded(was))
+		return fmt.Sprintf("%s now touches %s %s per message, was %s", quoted, roundedCountText(now), counter.unit, roundedCountText(was))
 	}
 }
 
@@ -83,7 +83,7 @@ func listGrowths(grown []growth, shown int) string {
 	var items []string
 	for _, g := range grown[:shown] {
 		quoted := result.Abridged(result.Statement{Text: g.text}.Quoted(), maxOther)
-		items = append(items, fmt.Sprintf("%s (%s per message, was %s)", quoted, rounded(g.now), rounded(g.was)))
+		items = append(items, fmt.Sprintf("%s (%s per message, was %s)", quoted, roundedCountText(g.now), roundedCountText(g.was)))
 	}
 	if rest := len(grown) - shown; rest > 0 {
 		items = append(items, result.Plural(rest, "other statement"))
@@ -94,8 +94,8 @@ func listGrowths(grown []growth, shown int) string {
 	return "; also grew: " + strings.Join(items, ", ")
 }
 
-// rounded formats a count without the error that messages in progress cause.
-func rounded(x float64) string {
+// roundedCountText formats a count without the error that messages in progress cause.
+func roundedCountText(x float64) string {
 	if whole := math.Round(x); x >= 10 || math.Abs(x-whole) < 0.03*whole {
 		return result.NumberText(whole)
 	}

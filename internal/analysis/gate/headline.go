@@ -51,7 +51,7 @@ func (r *Report) Verdict() (word, outcome string) {
 func (r *Report) Limits() (text string) {
 	if r.Status == Pass || r.Status == Undecided { // the two that may let a change in
 		text = result.NotChecked(slices.Concat(r.Unchecked(), r.undecidedMetrics()))
-		text = r.removedTables() + r.known() + text + r.editedJudge()
+		text = r.removedTablesClause() + r.knownDefectsClause() + text + r.editedRulesClause()
 	}
 	if r.Caveat != "" {
 		text += "; " + r.Caveat
@@ -59,8 +59,8 @@ func (r *Report) Limits() (text string) {
 	return text
 }
 
-// known returns a clause with the drills that both sides fail, or "".
-func (r *Report) known() string {
+// knownDefectsClause returns a clause with the drills that both sides fail, or "".
+func (r *Report) knownDefectsClause() string {
 	var names []string
 	for _, c := range r.Checks {
 		if c.Status == Known {
@@ -73,12 +73,12 @@ func (r *Report) known() string {
 	return "; known: like the baseline, it fails " + strings.Join(names, ", ")
 }
 
-// judgeKeys say what a service must do. Each side has its own, since they name its tables.
-var judgeKeys = []string{"service.writes", "service.done", "service.discards_invalid", "service.late_events", "service.best_effort", "service.outputs"}
+// drillRuleKeys say what a service must do. Each side has its own, since they name its tables.
+var drillRuleKeys = []string{"service.writes", "service.done", "service.discards_invalid", "service.late_events", "service.best_effort", "service.outputs"}
 
-// editedJudge returns a clause if the candidate was drilled by other rules than the baseline's, or "".
-func (r *Report) editedJudge() string {
-	edited := slices.DeleteFunc(slices.Clone(judgeKeys), func(key string) bool {
+// editedRulesClause returns a clause if the candidate was drilled by other rules than the baseline's, or "".
+func (r *Report) editedRulesClause() string {
+	edited := slices.DeleteFunc(slices.Clone(drillRuleKeys), func(key string) bool {
 		return !slices.ContainsFunc(r.Comparison.Settings, func(d compare.Difference) bool { return strings.HasPrefix(d.Path, key) })
 	})
 	if len(edited) == 0 || !slices.ContainsFunc(r.Checks, func(c Check) bool { return c.IsDrill() }) {
@@ -101,7 +101,7 @@ func (r *Report) Unchecked() (names []string) {
 // run has is not among them.
 func (r *Report) undecidedMetrics() (names []string) {
 	for _, c := range r.Checks {
-		if r.counts && c.Row != nil && (c.Status == Unknown || c.Status == Noisy) && (!c.IsTailMetric || c.Row.NoData == "") {
+		if r.judgesCosts && c.Row != nil && (c.Status == Unknown || c.Status == Noisy) && (!c.IsTailMetric || c.Row.NoData == "") {
 			names = append(names, result.NameOf(c.Name))
 		}
 	}
@@ -111,7 +111,7 @@ func (r *Report) undecidedMetrics() (names []string) {
 // Reason describes the checks that determined the status.
 func (r *Report) Reason() string {
 	if r.Status == Pass && len(r.AcceptedFor) > 0 {
-		return r.accepted()
+		return r.acceptedText()
 	}
 	if r.Status == Pass {
 		if c := r.worstMetric(func(c *Check) bool {
@@ -130,15 +130,15 @@ func (r *Report) Reason() string {
 	}
 	var why []string
 	for _, c := range WorstFirst(r.Checks) {
-		if r.decides(&c) {
+		if r.isDecidedBy(&c) {
 			why = append(why, c.text())
 		}
 	}
 	return strings.Join(why, "; ")
 }
 
-// decides reports whether a check is a reason for a status other than a pass.
-func (r *Report) decides(c *Check) bool {
+// isDecidedBy reports whether a check is a reason for a status other than a pass.
+func (r *Report) isDecidedBy(c *Check) bool {
 	return c.Status == r.Status && (c.Row == nil || r.Status != Fail || r.Comparable())
 }
 
@@ -179,22 +179,22 @@ func (r *Report) Certainty() string {
 		if r.HasDefect() { // its reason has the counts
 			return ""
 		}
-		return r.evidence(sample)
+		return r.failureEvidence(sample)
 	case Pass:
-		if r.counts {
+		if r.judgesCosts {
 			return "based on " + sample + "; the limits are those that their noise allows"
 		}
 		if r.CanStop() && len(r.AcceptedFor) == 0 && !slices.ContainsFunc(r.Checks, func(c Check) bool { return !c.Conclusive }) {
 			return fmt.Sprintf("high after %s; a regression beyond the limits has at most a %.0f %% chance of such a result", sample, 100*passRisk)
 		}
-		return fmt.Sprintf("based on the medians of %s; run-to-run noise is up to %s", sample, format.Magnitude(r.noise()))
+		return fmt.Sprintf("based on the medians of %s; run-to-run noise is up to %s", sample, format.Magnitude(r.maxTimingNoise()))
 	default:
 		return ""
 	}
 }
 
-// evidence describes the evidence for a failure, using the metric with the largest regression.
-func (r *Report) evidence(sample string) string {
+// failureEvidence describes the evidence for a failure, using the metric with the largest regression.
+func (r *Report) failureEvidence(sample string) string {
 	top := r.worstMetric(func(c *Check) bool { return c.Status == Fail })
 	if top == nil || !r.Comparison.Paired {
 		return "the difference is significant over " + sample
@@ -208,8 +208,8 @@ func (r *Report) evidence(sample string) string {
 	return fmt.Sprintf("%s was worse in %d of %d pairs", top.Name, worsePairs, len(top.Row.Ratios))
 }
 
-// noise returns the largest noise among the timed metrics.
-func (r *Report) noise() (noise float64) {
+// maxTimingNoise returns the largest noise among the timed metrics.
+func (r *Report) maxTimingNoise() (noise float64) {
 	for _, c := range r.Checks {
 		if c.Row != nil && !c.Row.Metric.Counted && !c.IsTailMetric {
 			noise = max(noise, c.Row.Noise)
@@ -244,7 +244,7 @@ func (c *Check) Margins() (worseBy, allowed string) {
 func (c *Check) Change() string {
 	switch {
 	case !c.LimitIsMinWait && c.scale == 0:
-		return format.Change(c.ofBaseline(c.Worse))
+		return format.Change(c.shareOfBaseline(c.Worse))
 	case c.Worse > 0:
 		return "+" + c.FormatShare(c.Worse)
 	default:
@@ -252,11 +252,11 @@ func (c *Check) Change() string {
 	}
 }
 
-// notes returns the reasons that are not in the headline, the differing settings, and the warnings.
-func (r *Report) notes() (out []string) {
+// allNotes returns the reasons that are not in the headline, the differing settings, and the warnings.
+func (r *Report) allNotes() (out []string) {
 	out = append(r.adviceNotes(), r.changeNotes()...)
 	for _, c := range r.Checks {
-		if c.Reason != "" && (c.Status == Pass || !r.decides(&c)) {
+		if c.Reason != "" && (c.Status == Pass || !r.isDecidedBy(&c)) {
 			out = append(out, fmt.Sprintf("%s (%s): %s", c.Name, c.Status, c.Reason))
 		}
 	}
@@ -266,14 +266,14 @@ func (r *Report) notes() (out []string) {
 	for _, d := range r.Comparison.Settings {
 		out = append(out, "setting "+d.String())
 	}
-	out = append(out, r.warnings()...)
+	out = append(out, r.comparisonWarnings()...)
 	if len(r.Comparison.Absent) > 0 {
 		out = append(out, notMeasured+": "+strings.Join(r.Comparison.Absent, ", "))
 	}
 	return out
 }
 
-func (r *Report) warnings() []string {
+func (r *Report) comparisonWarnings() []string {
 	tooFew := r.Comparison.TooFewRunsText() // a warning about the rank-based test only; if it affects the verdict, a check reports it
 	return slices.DeleteFunc(slices.Clone(r.Comparison.Warnings), func(w string) bool { return w == tooFew })
 }

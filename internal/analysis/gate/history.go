@@ -41,7 +41,7 @@ func (r *Report) AppendHistory(path string) error {
 	if err != nil {
 		return err
 	}
-	if h.has(head, row) {
+	if h.containsRow(head, row) {
 		return nil
 	}
 	text, err := h.formatRow(head, row)
@@ -140,7 +140,7 @@ func openHistory(path string) (*history, error) {
 		case h.head != nil:
 			h.detectDecimalMark(row.Cells)
 			h.rows = append(h.rows, slices.Clone(row.Cells))
-		case column(row.Cells, "time") >= 0 && column(row.Cells, "revision") >= 0 && column(row.Cells, "status") >= 0:
+		case columnIndex(row.Cells, "time") >= 0 && columnIndex(row.Cells, "revision") >= 0 && columnIndex(row.Cells, "status") >= 0:
 			h.head = slices.Clone(row.Cells)
 			for _, name := range h.head {
 				h.isMetric = append(h.isMetric, metricOf(name) != "")
@@ -158,22 +158,22 @@ func (h *history) detectDecimalMark(cells []string) {
 	}
 }
 
-// has reports whether the file has the measurements of row: the same numbers, at the same time or
+// containsRow reports whether the file has the measurements of row: the same numbers, at the same time or
 // later. Earlier releases wrote the time of the gate, which follows that of its last run.
-func (h *history) has(head, row []string) bool {
-	want, err := h.arrange(head, row)
+func (h *history) containsRow(head, row []string) bool {
+	want, err := h.inColumnOrder(head, row)
 	if err != nil {
 		return false
 	}
-	at := column(h.head, "time")
+	timeColumn := columnIndex(h.head, "time")
 	return slices.ContainsFunc(h.rows, func(cells []string) bool {
 		for i := range want {
-			if (h.isMetric[i] || i == at) && i >= len(cells) || h.isMetric[i] && !sameNumber(cells[i], want[i]) {
+			if (h.isMetric[i] || i == timeColumn) && i >= len(cells) || h.isMetric[i] && !sameNumber(cells[i], want[i]) {
 				return false
 			}
 		}
-		written, err := time.Parse(time.RFC3339, cells[at])
-		return err == nil && written.UTC().Format(time.RFC3339) >= want[at]
+		written, err := time.Parse(time.RFC3339, cells[timeColumn])
+		return err == nil && written.UTC().Format(time.RFC3339) >= want[timeColumn]
 	})
 }
 
@@ -184,9 +184,9 @@ func sameNumber(a, b string) bool {
 	return errA == nil && errB == nil && x == y
 }
 
-// column returns the index of a name in a header, or -1. An exact match wins over one that differs
+// columnIndex returns the index of a name in a header, or -1. An exact match wins over one that differs
 // in upper and lower case.
-func column(head []string, name string) int {
+func columnIndex(head []string, name string) int {
 	if index := slices.Index(head, name); index >= 0 {
 		return index
 	}
@@ -216,7 +216,7 @@ func (h *history) formatRow(head, row []string) (string, error) {
 		_ = w.Write(head) // writes to a Builder cannot fail
 	} else {
 		var err error
-		if row, err = h.arrange(head, row); err != nil {
+		if row, err = h.inColumnOrder(head, row); err != nil {
 			return "", err
 		}
 	}
@@ -231,11 +231,11 @@ func (h *history) formatRow(head, row []string) (string, error) {
 	return "\n" + b.String(), w.Error()
 }
 
-// arrange puts the cells in the file's column order.
-func (h *history) arrange(head, row []string) ([]string, error) {
+// inColumnOrder puts the cells in the file's column order.
+func (h *history) inColumnOrder(head, row []string) ([]string, error) {
 	out := make([]string, len(h.head))
 	for i, name := range head {
-		index := column(h.head, name)
+		index := columnIndex(h.head, name)
 		if index < 0 {
 			return nil, ErrOtherColumns
 		}
@@ -262,11 +262,11 @@ func CheckHistory(path string, metrics []compare.Metric, metricsChosen bool) err
 	}
 	want := []string{"time", "revision", "status"}
 	for _, m := range metrics {
-		if metricsChosen || !m.Counted || column(h.head, m.Path) >= 0 {
+		if metricsChosen || !m.Counted || columnIndex(h.head, m.Path) >= 0 {
 			want = append(want, m.Path, m.Path+ratioSuffix)
 		}
 	}
-	if _, err := h.arrange(want, slices.Repeat([]string{"0"}, len(want))); err != nil {
+	if _, err := h.inColumnOrder(want, slices.Repeat([]string{"0"}, len(want))); err != nil {
 		return fmt.Errorf("%s %w", path, err)
 	}
 	return nil

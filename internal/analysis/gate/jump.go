@@ -17,16 +17,16 @@ import (
 // batches raise only the first, and more polls only the second.
 const minJump = 2
 
-// nameJump puts the statement whose blocks have jumped into the reason of the first latency that failed. It
+// explainLatencyByStatement puts the statement whose blocks have jumped into the reason of the first latency that failed. It
 // changes no verdict.
-func nameJump(c *compare.Comparison, checks []Check) {
-	k := &costs[slices.IndexFunc(costs, func(k cost) bool { return k.counter == &blocks })]
-	total := &checks[slices.IndexFunc(checks, func(c Check) bool { return c.Name == k.path })]
+func explainLatencyByStatement(c *compare.Comparison, checks []Check) {
+	blockCost := &costs[slices.IndexFunc(costs, func(blockCost cost) bool { return blockCost.counter == &blockCounter })]
+	total := &checks[slices.IndexFunc(checks, func(c Check) bool { return c.Name == blockCost.path })]
 	failed := slices.IndexFunc(checks, isFailedLatency)
 	if failed < 0 || total.Status == Fail { // that failure names its statement, and comes first
 		return
 	}
-	jump := k.largestJump(c)
+	jump := blockCost.largestJump(c)
 	if jump == "" {
 		return
 	}
@@ -49,21 +49,21 @@ func isFailedLatency(c Check) bool {
 // timers. It returns "" if none did.
 func (k *cost) largestJump(c *compare.Comparison) (text string) {
 	runs := pairsWith(c, func(r *result.Result) (float64, bool) { return 0, r.Work != nil && len(r.Work.Statements) > 0 })
-	if len(runs.a) < k.pairs {
+	if len(runs.baseline) < k.minPairs {
 		return ""
 	}
 	runs = runs.withEdits()
 	metric := compare.Metric{Path: k.path, Counted: true}
 	limit := func(was float64) float64 { return max(k.floor, (minJump-1)*was) }
 	largest := 0.0
-	for _, statement := range runs.statements() {
-		perCall := runs.row(metric, blocksPerCall(statement))
-		perMessage := runs.row(metric, blocksPerMessage(statement))
-		growth := stats.Median(increases(&perMessage)) // the calls of a timer vary with the machine's load
-		if growth > max(largest, limit(perMessage.A)) && repetition(&perCall, limit(perCall.A), k.pairs) == Fail {
+	for _, statement := range runs.statementTexts() {
+		perCall := runs.compareBy(metric, blocksPerCall(statement))
+		perMessage := runs.compareBy(metric, blocksPerMessage(statement))
+		growth := stats.Median(pairIncreases(&perMessage)) // the calls of a timer vary with the machine's load
+		if growth > max(largest, limit(perMessage.A)) && judgeRepeatedIncrease(&perCall, limit(perCall.A), k.minPairs) == Fail {
 			largest = growth
 			quoted := result.Statement{Text: statement}.Quoted()
-			text = fmt.Sprintf("%s now touches %s blocks per call, was %s", quoted, rounded(perCall.B), rounded(perCall.A))
+			text = fmt.Sprintf("%s now touches %s blocks per call, was %s", quoted, roundedCountText(perCall.B), roundedCountText(perCall.A))
 		}
 	}
 	return text

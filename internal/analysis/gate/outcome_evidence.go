@@ -21,16 +21,16 @@ type worsening struct {
 	repeatSeed uint64
 }
 
-func (s *outcomeSamples) worsening() worsening { return s.byMessages(s.byCounts()) }
+func (s *outcomeSamples) findWorsening() worsening { return s.addMessageEvidence(s.compareShares()) }
 
-// byMessages adds what the runs with one seed show.
-func (s *outcomeSamples) byMessages(w worsening) worsening {
-	if slices.ContainsFunc(s.a, func(x sample) bool { return x.hadFault }) { // timing decides which messages a fault hits
+// addMessageEvidence adds what the runs with one seed show.
+func (s *outcomeSamples) addMessageEvidence(w worsening) worsening {
+	if slices.ContainsFunc(s.baseline, func(x sample) bool { return x.hadFault }) { // timing decides which messages a fault hits
 		return w
 	}
-	var repeated sameMessages
+	var repeated messageComparison
 	var unrepeated uint64
-	for _, seed := range s.seeds() {
+	for _, seed := range s.candidateSeeds() {
 		same := s.compareMessages(seed)
 		switch {
 		case same.pairs > 1:
@@ -41,7 +41,7 @@ func (s *outcomeSamples) byMessages(w worsening) worsening {
 	}
 	byChance := repeated.spared+repeated.unstable > 0
 	switch {
-	case repeated.newlyHarmed > 0 && !byChance, repeated.newlyHarmed >= minAmongChance+repeated.unstable:
+	case repeated.newlyHarmed > 0 && !byChance, repeated.newlyHarmed >= minHarmedAmidChance+repeated.unstable:
 		w.proven = true
 		if repeated.spared > 0 { // the counts show only the balance
 			w.share = float64(repeated.newlyHarmed) / float64(repeated.compared)
@@ -53,12 +53,12 @@ func (s *outcomeSamples) byMessages(w worsening) worsening {
 	return w
 }
 
-// minAmongChance is the number of newly harmed messages that prove a change beside others whose outcome varies. Two
+// minHarmedAmidChance is the number of newly harmed messages that prove a change beside others whose outcome varies. Two
 // messages that race for one row can swap their outcomes in the same way twice.
-const minAmongChance = 5
+const minHarmedAmidChance = 5
 
-// sameMessages compares the runs with one seed, message by message.
-type sameMessages struct {
+// messageComparison compares the runs with one seed, message by message.
+type messageComparison struct {
 	pairs       int
 	compared    int // messages that all runs have finished
 	newlyHarmed int // in each run of the candidate, and in none of the baseline
@@ -66,16 +66,16 @@ type sameMessages struct {
 	unstable    int // in some runs of a side, and not in the others
 }
 
-func (m *sameMessages) add(other sameMessages) {
+func (m *messageComparison) add(other messageComparison) {
 	m.compared += other.compared
 	m.newlyHarmed += other.newlyHarmed
 	m.spared += other.spared
 	m.unstable += other.unstable
 }
 
-// seeds returns the distinct seeds of the candidate's runs.
-func (s *outcomeSamples) seeds() (seeds []uint64) {
-	for _, x := range s.b {
+// candidateSeeds returns the distinct seeds of the candidate's runs.
+func (s *outcomeSamples) candidateSeeds() (seeds []uint64) {
+	for _, x := range s.candidate {
 		if !slices.Contains(seeds, x.seed) {
 			seeds = append(seeds, x.seed)
 		}
@@ -83,27 +83,27 @@ func (s *outcomeSamples) seeds() (seeds []uint64) {
 	return seeds
 }
 
-func (s *outcomeSamples) compareMessages(seed uint64) sameMessages {
+func (s *outcomeSamples) compareMessages(seed uint64) messageComparison {
 	isOther := func(x sample) bool { return x.seed != seed || x.Each == "" }
-	a := slices.DeleteFunc(slices.Clone(s.a), isOther)
-	b := slices.DeleteFunc(slices.Clone(s.b), isOther)
-	same := sameMessages{pairs: min(len(a), len(b))}
+	baseline := slices.DeleteFunc(slices.Clone(s.baseline), isOther)
+	candidate := slices.DeleteFunc(slices.Clone(s.candidate), isOther)
+	same := messageComparison{pairs: min(len(baseline), len(candidate))}
 	if same.pairs == 0 {
 		return same
 	}
-	for seq := range len(a[0].Each) {
-		inA, knownA := s.runsThatHarm(a, seq)
-		inB, knownB := s.runsThatHarm(b, seq)
+	for seq := range len(baseline[0].Each) {
+		harmedInBaseline, knownA := s.runsThatHarm(baseline, seq)
+		harmedInCandidate, knownB := s.runsThatHarm(candidate, seq)
 		if !knownA || !knownB {
 			continue
 		}
 		same.compared++
 		switch {
-		case inA%len(a) != 0 || inB%len(b) != 0:
+		case harmedInBaseline%len(baseline) != 0 || harmedInCandidate%len(candidate) != 0:
 			same.unstable++
-		case inA == 0 && inB > 0:
+		case harmedInBaseline == 0 && harmedInCandidate > 0:
 			same.newlyHarmed++
-		case inA > 0 && inB == 0:
+		case harmedInBaseline > 0 && harmedInCandidate == 0:
 			same.spared++
 		}
 	}
@@ -133,21 +133,21 @@ const (
 	minSeparatedRuns = 3
 )
 
-// byCounts compares the shares of harmed messages. The messages of all runs together must differ, and so must the
+// compareShares compares the shares of harmed messages. The messages of all runs together must differ, and so must the
 // runs, since one fault or stall harms many messages at once.
-func (s *outcomeSamples) byCounts() worsening {
-	a := s.harmOf(s.a)
-	b := s.harmOf(s.b)
-	w := worsening{share: max(0, b.share()-a.share()), messages: b.messages * float64(len(s.seeds())) / float64(len(s.b))}
+func (s *outcomeSamples) compareShares() worsening {
+	baseline := s.harmOf(s.baseline)
+	candidate := s.harmOf(s.candidate)
+	w := worsening{share: max(0, candidate.harmedShare()-baseline.harmedShare()), messages: candidate.messages * float64(len(s.candidateSeeds())) / float64(len(s.candidate))}
 	if w.share == 0 {
 		return w
 	}
-	pooled := (a.harmed + b.harmed) / (a.messages + b.messages)
-	standardErrors := w.share / math.Sqrt(pooled*(1-pooled)*(1/a.messages+1/b.messages))
-	risk := stats.MannWhitney(a.runShares, b.runShares) / 2
-	isSeparated := min(len(s.a), len(s.b)) >= minSeparatedRuns && slices.Min(b.runShares) > slices.Max(a.runShares)
-	w.proven = standardErrors >= provingErrors && (risk < provingRisk || isSeparated && !s.a[0].hadFault)
-	w.suspected = standardErrors >= suspiciousErrors && risk < suspiciousRisk || a.harmed == 0 && b.harmedRuns > 1
+	pooled := (baseline.harmed + candidate.harmed) / (baseline.messages + candidate.messages)
+	standardErrors := w.share / math.Sqrt(pooled*(1-pooled)*(1/baseline.messages+1/candidate.messages))
+	risk := stats.MannWhitney(baseline.runShares, candidate.runShares) / 2
+	isSeparated := min(len(s.baseline), len(s.candidate)) >= minSeparatedRuns && slices.Min(candidate.runShares) > slices.Max(baseline.runShares)
+	w.proven = standardErrors >= provingErrors && (risk < provingRisk || isSeparated && !s.baseline[0].hadFault)
+	w.suspected = standardErrors >= suspiciousErrors && risk < suspiciousRisk || baseline.harmed == 0 && candidate.harmedRuns > 1
 	return w
 }
 
@@ -158,7 +158,7 @@ type harm struct {
 	runShares        []float64
 }
 
-func (h *harm) share() float64 { return h.harmed / max(1, h.messages) }
+func (h *harm) harmedShare() float64 { return h.harmed / max(1, h.messages) }
 
 func (s *outcomeSamples) harmOf(samples []sample) (h harm) {
 	for _, x := range samples {
@@ -191,8 +191,8 @@ func (s *outcomeSamples) stoppedShare() float64 {
 	stopped := func(x sample) bool {
 		return openShare(x) > 0.1 && math.Pow(1-shareWith([]sample{x}), float64(x.Open)) < unlikely
 	}
-	if len(s.b) < minSeparatedRuns || slices.ContainsFunc(s.a, stopped) || slices.ContainsFunc(s.b, func(x sample) bool { return !stopped(x) }) {
+	if len(s.candidate) < minSeparatedRuns || slices.ContainsFunc(s.baseline, stopped) || slices.ContainsFunc(s.candidate, func(x sample) bool { return !stopped(x) }) {
 		return 0
 	}
-	return openShare(s.b[0])
+	return openShare(s.candidate[0])
 }

@@ -14,10 +14,10 @@ import (
 
 // outcomeSamples holds one outcome, such as the writes to one table, in the runs of both sides.
 type outcomeSamples struct {
-	kind   result.OutcomeKind
-	name   string
-	listed bool // a side's profile lists the table as an effect
-	a, b   []sample
+	kind                result.OutcomeKind
+	name                string
+	listed              bool // a side's profile lists the table as an effect
+	baseline, candidate []sample
 }
 
 // sample is an outcome in one run.
@@ -39,13 +39,13 @@ type countedRun struct {
 // collectOutcomes returns the outcomes that both sides have counted, causes first. Noise does not change what
 // becomes of a message, so invalid runs count too.
 func collectOutcomes(allA, allB []*result.Result) (all []*outcomeSamples) {
-	a := countedRuns(allA, recordedOutcomes)
-	b := countedRuns(allB, recordedOutcomes)
-	if len(a) == 0 || len(b) == 0 {
-		a = countedRuns(allA, outcomesOfTotals)
-		b = countedRuns(allB, outcomesOfTotals)
+	baseline := countedRuns(allA, recordedOutcomes)
+	candidate := countedRuns(allB, recordedOutcomes)
+	if len(baseline) == 0 || len(candidate) == 0 {
+		baseline = countedRuns(allA, outcomesOfTotals)
+		candidate = countedRuns(allB, outcomesOfTotals)
 	}
-	for _, run := range slices.Concat(a, b) {
+	for _, run := range slices.Concat(baseline, candidate) {
 		for _, o := range run.outcomes {
 			i := slices.IndexFunc(all, func(s *outcomeSamples) bool { return s.kind == o.Kind && s.name == o.Name })
 			if i < 0 {
@@ -56,10 +56,12 @@ func collectOutcomes(allA, allB []*result.Result) (all []*outcomeSamples) {
 		}
 	}
 	for _, s := range all {
-		s.a = s.samplesOf(a)
-		s.b = s.samplesOf(b)
+		s.baseline = s.samplesOf(baseline)
+		s.candidate = s.samplesOf(candidate)
 	}
-	return slices.DeleteFunc(all, func(s *outcomeSamples) bool { return len(s.a) == 0 || len(s.b) == 0 || !s.followsMessages() })
+	return slices.DeleteFunc(all, func(s *outcomeSamples) bool {
+		return len(s.baseline) == 0 || len(s.candidate) == 0 || !s.followsMessages()
+	})
 }
 
 // firstUncompared returns the label of a table or a route that a run has counted, but that is not among the compared
@@ -141,24 +143,24 @@ func (r countedRun) wouldHaveSeen(kind result.OutcomeKind) bool {
 // Others may be those of a timer.
 func (s *outcomeSamples) followsMessages() bool {
 	isUntraced := func(x sample) bool { return x.Untraced }
-	if !slices.ContainsFunc(slices.Concat(s.a, s.b), isUntraced) {
+	if !slices.ContainsFunc(slices.Concat(s.baseline, s.candidate), isUntraced) {
 		return true
 	}
-	return !slices.ContainsFunc(s.a, func(x sample) bool { return x.Messages != x.Of })
+	return !slices.ContainsFunc(s.baseline, func(x sample) bool { return x.Messages != x.Of })
 }
 
-// label names the outcome in a check and in a trailer.
-func (s *outcomeSamples) label() string { return result.Joined(" ", string(s.kind), s.name) }
+// outcomeLabel names the outcome in a check and in a trailer.
+func (s *outcomeSamples) outcomeLabel() string { return result.Joined(" ", string(s.kind), s.name) }
 
 // isMishap reports whether it is worse for a message to have the outcome than to lack it.
 func (s *outcomeSamples) isMishap() bool {
 	return s.kind == result.OutcomeParked || s.kind == result.OutcomeVanished
 }
 
-// swapped returns the samples with the candidate as the baseline.
-func (s *outcomeSamples) swapped() *outcomeSamples {
+// withSidesSwapped returns the samples with the candidate as the baseline.
+func (s *outcomeSamples) withSidesSwapped() *outcomeSamples {
 	other := *s
-	other.a, other.b = s.b, s.a
+	other.baseline, other.candidate = s.candidate, s.baseline
 	return &other
 }
 
@@ -166,14 +168,14 @@ func (s *outcomeSamples) swapped() *outcomeSamples {
 // It changes only Outcome.Each.
 func (s *outcomeSamples) withoutMishaps(all []*outcomeSamples) *outcomeSamples {
 	rest := *s
-	rest.b = slices.Clone(s.b)
+	rest.candidate = slices.Clone(s.candidate)
 	for _, mishap := range all {
 		if !mishap.isMishap() {
 			continue
 		}
-		for _, harmed := range mishap.b {
-			if i := slices.IndexFunc(rest.b, func(x sample) bool { return x.runID == harmed.runID }); i >= 0 {
-				rest.b[i].Each = unknownWhere(rest.b[i].Each, harmed.Each)
+		for _, harmed := range mishap.candidate {
+			if i := slices.IndexFunc(rest.candidate, func(x sample) bool { return x.runID == harmed.runID }); i >= 0 {
+				rest.candidate[i].Each = unknownWhere(rest.candidate[i].Each, harmed.Each)
 			}
 		}
 	}
@@ -194,8 +196,8 @@ func unknownWhere(each, other string) string {
 // isOnlyInBaseline reports whether every run of the baseline has the outcome, and none of the candidate.
 func (s *outcomeSamples) isOnlyInBaseline() bool {
 	return !s.isMishap() && s.kind != result.OutcomeEffect &&
-		!slices.ContainsFunc(s.a, func(x sample) bool { return x.Messages == 0 }) &&
-		!slices.ContainsFunc(s.b, func(x sample) bool { return x.Messages > 0 })
+		!slices.ContainsFunc(s.baseline, func(x sample) bool { return x.Messages == 0 }) &&
+		!slices.ContainsFunc(s.candidate, func(x sample) bool { return x.Messages > 0 })
 }
 
 // shareWith returns the share of a side's messages that have an outcome.

@@ -32,18 +32,18 @@ func (c *Check) IsOutcome() bool { return c.outcome != nil }
 // outcomeChecks returns a check for each outcome that has changed, and that no earlier one explains.
 func outcomeChecks(c *compare.Comparison) []Check {
 	all := joinRenamedEffect(collectOutcomes(c.AllA, c.AllB))
-	if len(all) == 0 || incomparable(c) != "" { // other messages have other outcomes
+	if len(all) == 0 || whyIncomparable(c) != "" { // other messages have other outcomes
 		return nil
 	}
 	var checks []Check
 	for _, s := range all {
-		if check, changed := s.check(c, all); changed {
+		if check, changed := s.judgeOutcome(c, all); changed {
 			checks = append(checks, check)
 		}
 	}
 	excuseVanished(checks, all)
 	checks = withoutConsequences(checks, all)
-	if worst(checks) != Pass {
+	if worstStatus(checks) != Pass {
 		return checks
 	}
 	if label := firstUncompared(c, all); label != "" {
@@ -60,7 +60,7 @@ func joinRenamedEffect(all []*outcomeSamples) []*outcomeSamples {
 		switch {
 		case s.listed && s.isOnlyInBaseline():
 			gone = append(gone, s)
-		case s.listed && s.swapped().isOnlyInBaseline():
+		case s.listed && s.withSidesSwapped().isOnlyInBaseline():
 			added = append(added, s)
 		}
 	}
@@ -68,40 +68,40 @@ func joinRenamedEffect(all []*outcomeSamples) []*outcomeSamples {
 		return all
 	}
 	renamed := *added[0]
-	renamed.a = gone[0].a
+	renamed.baseline = gone[0].baseline
 	return append(all, &renamed)
 }
 
-// check returns the check of an outcome, and whether the outcome has changed.
-func (s *outcomeSamples) check(c *compare.Comparison, all []*outcomeSamples) (check Check, changed bool) {
-	change := &outcomeChange{s, s.worsening()}
-	check = Check{Name: outcomePrefix + s.label(), Status: Info, Conclusive: true, standsAlone: true, outcome: change}
-	switch improvement := s.swapped().worsening(); {
+// judgeOutcome returns the check of an outcome, and whether the outcome has changed.
+func (s *outcomeSamples) judgeOutcome(c *compare.Comparison, all []*outcomeSamples) (check Check, changed bool) {
+	change := &outcomeChange{s, s.findWorsening()}
+	check = Check{Name: outcomePrefix + s.outcomeLabel(), Status: Info, Conclusive: true, standsAlone: true, outcome: change}
+	switch improvement := s.withSidesSwapped().findWorsening(); {
 	case s.mayBeExempted(c):
 		change.share = 0
 		check.Status = Unknown
 		check.Reason = fmt.Sprintf("only one side has counted %s, and the change edits %s", s.name, exemptingKeys[s.kind])
 	case s.isOnlyInBaseline():
-		change.share = shareWith(s.a)
+		change.share = shareWith(s.baseline)
 		s.judgeRemoval(&check, c, all)
-	case s.swapped().isOnlyInBaseline():
-		check.Reason = fmt.Sprintf("%s now %s; in the base none did", messagesText(shareWith(s.b)), s.verb())
+	case s.withSidesSwapped().isOnlyInBaseline():
+		check.Reason = fmt.Sprintf("%s now %s; in the base none did", messagesText(shareWith(s.candidate)), s.verbPhrase())
 	case change.proven:
 		check.Status = Fail
 		check.proven = true
-		check.Reason = change.text()
-		check.problem.Fix = s.fix()
+		check.Reason = change.worseningText()
+		check.problem.Fix = s.fixAdvice()
 	case change.suspected:
 		check.Status = Undecided
 		check.Conclusive = false
-		check.Reason = change.text() + ", which may be chance"
+		check.Reason = change.worseningText() + ", which may be chance"
 	case s.stoppedShare() > 0:
 		change.share = s.stoppedShare()
 		check.Status = Undecided
-		check.Reason = fmt.Sprintf("the last %s of the messages did not %s before the run ended, unlike in the base", percentText(change.share), s.verb())
+		check.Reason = fmt.Sprintf("the last %s of the messages did not %s before the run ended, unlike in the base", percentText(change.share), s.verbPhrase())
 		check.problem.Fix = "check that the service does not stop doing so; if a timer is merely slow, shorten its interval in service.env"
 	case improvement.proven:
-		check.Reason = fmt.Sprintf("%s %s; in the base %s", messagesText(shareWith(s.b)), s.verb(), s.baseText())
+		check.Reason = fmt.Sprintf("%s %s; in the base %s", messagesText(shareWith(s.candidate)), s.verbPhrase(), s.baseText())
 		check.outcome.share = 0
 	default:
 		return check, false
@@ -116,14 +116,16 @@ var exemptingKeys = map[result.OutcomeKind]string{result.OutcomeTable: "service.
 func (s *outcomeSamples) mayBeExempted(c *compare.Comparison) bool {
 	key, canBeExempted := exemptingKeys[s.kind]
 	isEdited := slices.ContainsFunc(c.Settings, func(d compare.Difference) bool { return strings.HasPrefix(d.Path, key) })
-	return canBeExempted && isEdited && (s.isOnlyInBaseline() || s.swapped().isOnlyInBaseline()) && !listsEffectIn(c, s.name)
+	return canBeExempted && isEdited && (s.isOnlyInBaseline() || s.withSidesSwapped().isOnlyInBaseline()) && !listsEffectIn(c, s.name)
 }
 
 // judgeRemoval judges a table or a route that no message reaches any more. That is a note, unless the candidate's
 // profile still counts it as an effect. Every event is one, except for those in service.best_effort.
 func (s *outcomeSamples) judgeRemoval(check *Check, c *compare.Comparison, all []*outcomeSamples) {
-	check.Reason = fmt.Sprintf("the messages no longer %s at all; in the base %s", s.verb(), s.baseText())
-	hasSuccessor := slices.ContainsFunc(all, func(other *outcomeSamples) bool { return other.kind == s.kind && other.swapped().isOnlyInBaseline() })
+	check.Reason = fmt.Sprintf("the messages no longer %s at all; in the base %s", s.verbPhrase(), s.baseText())
+	hasSuccessor := slices.ContainsFunc(all, func(other *outcomeSamples) bool {
+		return other.kind == s.kind && other.withSidesSwapped().isOnlyInBaseline()
+	})
 	switch {
 	case s.kind == result.OutcomeTable && listsEffectIn(c, s.name):
 		check.Status = Undecided
@@ -141,7 +143,9 @@ func (s *outcomeSamples) judgeRemoval(check *Check, c *compare.Comparison, all [
 // excuseVanished makes a note of messages that now leave without a commit, if they had no effect in the base either.
 func excuseVanished(checks []Check, all []*outcomeSamples) {
 	knowsEffects := slices.ContainsFunc(all, func(s *outcomeSamples) bool { return s.kind == result.OutcomeEffect })
-	wereParked := slices.ContainsFunc(all, func(s *outcomeSamples) bool { return s.kind == result.OutcomeParked && shareWith(s.b) < shareWith(s.a) })
+	wereParked := slices.ContainsFunc(all, func(s *outcomeSamples) bool {
+		return s.kind == result.OutcomeParked && shareWith(s.candidate) < shareWith(s.baseline)
+	})
 	loseMore := slices.ContainsFunc(checks, func(c Check) bool {
 		return c.Status != Info && (c.outcome.listed || c.outcome.kind == result.OutcomeEffect || c.outcome.kind == result.OutcomeEvent)
 	})
@@ -175,22 +179,22 @@ func withoutConsequences(checks []Check, all []*outcomeSamples) []Check {
 		case o.kind == result.OutcomeEffect && o.share <= tolerance*lostTables:
 			return true
 		default:
-			return o.share <= tolerance*skipped && !o.withoutMishaps(all).byMessages(worsening{}).proven
+			return o.share <= tolerance*skipped && !o.withoutMishaps(all).addMessageEvidence(worsening{}).proven
 		}
 	})
 }
 
-// text describes a worsening.
-func (c *outcomeChange) text() string {
-	verb := "no longer " + c.verb()
+// worseningText describes a worsening.
+func (c *outcomeChange) worseningText() string {
+	verb := "no longer " + c.verbPhrase()
 	if c.isMishap() {
-		verb = "now " + c.verb()
+		verb = "now " + c.verbPhrase()
 	}
 	return fmt.Sprintf("%s %s; in the base %s", messagesText(c.share), verb, c.baseText())
 }
 
-// verb says what the messages with the outcome do.
-func (s *outcomeSamples) verb() string {
+// verbPhrase says what the messages with the outcome do.
+func (s *outcomeSamples) verbPhrase() string {
 	switch s.kind {
 	case result.OutcomeParked:
 		return "get parked"
@@ -206,7 +210,7 @@ func (s *outcomeSamples) verb() string {
 }
 
 func (s *outcomeSamples) baseText() string {
-	switch share := shareWith(s.a); share {
+	switch share := shareWith(s.baseline); share {
 	case 0:
 		return "none did"
 	case 1:
@@ -216,8 +220,8 @@ func (s *outcomeSamples) baseText() string {
 	}
 }
 
-// fix returns what to do about a worsening that is not intended.
-func (s *outcomeSamples) fix() string {
+// fixAdvice returns what to do about a worsening that is not intended.
+func (s *outcomeSamples) fixAdvice() string {
 	switch {
 	case s.kind == result.OutcomeParked:
 		return "look for a new check or error that rejects valid messages"
@@ -254,8 +258,8 @@ func (r *Report) OutcomeNotes() (notes []string) {
 	return notes
 }
 
-// removedTables returns a clause with the tables that are no longer written, and have no successor. It may be "".
-func (r *Report) removedTables() string {
+// removedTablesClause returns a clause with the tables that are no longer written, and have no successor. It may be "".
+func (r *Report) removedTablesClause() string {
 	var names []string
 	for _, c := range r.Checks {
 		if c.isRemoval {

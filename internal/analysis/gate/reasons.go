@@ -51,7 +51,7 @@ func WorstFirst(checks []Check) []Check {
 // Advice returns the cause and the fix of the check that has decided the gate, and a command that shows an affected message. Each may be "".
 func (r *Report) Advice() (why, fix, command string) {
 	for _, c := range WorstFirst(r.Checks) {
-		if r.Status != Pass && r.decides(&c) && (c.problem != result.Problem{} || c.details != "") {
+		if r.Status != Pass && r.isDecidedBy(&c) && (c.problem != result.Problem{} || c.details != "") {
 			return c.problem.Why, c.problem.Fix, c.details
 		}
 	}
@@ -157,5 +157,5 @@ func (r *Report) Reservations() (out []string) {
 			out = append(out, c.text())
 		}
 	}
-	return format.AllNames(append(out, compare.MainWarnings(r.warnings())...))
+	return format.AllNames(append(out, compare.MainWarnings(r.comparisonWarnings())...))
 }

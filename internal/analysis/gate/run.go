@@ -59,7 +59,7 @@ func (g Gate) Run(ctx context.Context, loop compare.Loop) (*Report, error) {
 		return nil, err
 	}
 	r, err := g.Judge(baseline, candidate, true)
-	if err == nil && g.isBlind(r) {
+	if err == nil && g.cannotSeeCompletions(r) {
 		err = ErrNoDoneSignal
 	}
 	if err != nil {
@@ -101,7 +101,7 @@ func (g Gate) canStop(baseline, candidate compare.Side) bool {
 		return false
 	}
 	r, err := g.Judge(baseline, candidate, true)
-	return err == nil && (r.CanStop() || g.isBlind(r) || r.Status == Invalid && (staysInvalid(baseline.Runs) || isUnreached(r.Comparison)))
+	return err == nil && (r.CanStop() || g.cannotSeeCompletions(r) || r.Status == Invalid && (staysInvalid(baseline.Runs) || isUnreached(r.Comparison)))
 }
 
 // staysInvalid reports whether enough runs were all invalid, and not just because the machine was busy.
@@ -109,9 +109,9 @@ func staysInvalid(runs []*result.Result) bool {
 	return len(runs) >= minPairsToJudge && !slices.ContainsFunc(runs, func(r *result.Result) bool { return r.Measured() || r.InvalidOnlyByHost() })
 }
 
-// isBlind reports whether the default metrics are missing because the commits of a service turned out
+// cannotSeeCompletions reports whether the default metrics are missing because the commits of a service turned out
 // not to show which messages it has completed. More pairs would not change that.
-func (g Gate) isBlind(r *Report) bool {
+func (g Gate) cannotSeeCompletions(r *Report) bool {
 	return len(g.Metrics) == 0 && r.Status != Broken && !r.HasDefect() && lacksDoneSignal(r.Comparison)
 }
 
@@ -123,20 +123,20 @@ func (g Gate) Judge(baseline, candidate compare.Side, paired bool) (*Report, err
 	metrics := g.Metrics
 	if policy.MetricsChosen = len(metrics) > 0; !policy.MetricsChosen {
 		metrics = GatedMetrics(IsUserService(candidate.Runs))
-		policy.counts = g.Counts && paired && IsUserService(candidate.Runs)
+		policy.judgesCosts = g.Counts && paired && IsUserService(candidate.Runs)
 	}
 	c, err := compare.Of(baseline, candidate, compare.Options{Metrics: metrics, OmitAbsent: !policy.MetricsChosen, Paired: paired})
 	if err != nil && !errors.Is(err, compare.ErrNoUsableRuns) && !c.BrokeGuarantee(candidate) { // otherwise the report describes the problem
 		return nil, err
 	}
-	if policy.counts { // the costs report their own absence
+	if policy.judgesCosts { // the costs report their own absence
 		c.Absent = slices.DeleteFunc(c.Absent, func(path string) bool {
 			return slices.Contains([]string{"inbox.commits_per_message", pathDeliveries, pathWAL}, path)
 		})
 	}
 	r := Judge(candidate.Runs[0].Run.Name, c, policy, time.Now())
-	r.Checks = append(r.Checks, g.works(c)...)
-	r.Status = worst(r.Checks)
+	r.Checks = append(r.Checks, g.checkServiceWorks(c)...)
+	r.Status = worstStatus(r.Checks)
 	r.applyTrailers(g.AcceptFor, g.Allowances)
 	return r, nil
 }

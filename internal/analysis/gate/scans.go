@@ -36,16 +36,16 @@ const checkScan = "sequential scan of "
 // newScans returns a check for each such table. None affects the verdict.
 func newScans(c *compare.Comparison) (checks []Check) {
 	runs := pairsWith(c, func(r *result.Result) (float64, bool) { return 0, r.Work != nil && r.Work.Tables != nil })
-	if len(runs.b) < minScanPairs {
+	if len(runs.candidate) < minScanPairs {
 		return nil
 	}
 	vanished := vanishedTables(runs)
-	for _, t := range runs.b[0].Work.Tables {
-		now := tableIn(runs.b, t.Name)
-		if slices.ContainsFunc(now, func(u tableUse) bool { return !u.grows() || !u.isScanned() }) {
+	for _, t := range runs.candidate[0].Work.Tables {
+		now := tableIn(runs.candidate, t.Name)
+		if slices.ContainsFunc(now, func(u tableUse) bool { return !u.growsWithMessages() || !u.isScanned() }) {
 			continue
 		}
-		was := tableIn(runs.a, t.Name)
+		was := tableIn(runs.baseline, t.Name)
 		renamed := slices.IndexFunc(vanished, func(old tableUses) bool { return old.scannedLike(now) })
 		switch {
 		case was.scannedLike(now):
@@ -68,7 +68,7 @@ func scanCheck(was, now tableUses) Check {
 	}
 	check := Check{Name: name, Status: Info, Conclusive: true}
 	check.Reason = fmt.Sprintf("%s per message, of %s rows each, and the table grows with the messages",
-		result.NumberText(stats.Median(perMessage)), rounded(stats.Median(rowsPerScan)))
+		result.NumberText(stats.Median(perMessage)), roundedCountText(stats.Median(rowsPerScan)))
 	hasFewerIndexes := now[0].Indexes < was[0].Indexes
 	if !hasFewerIndexes && now.mayIgnoreIndex() {
 		check.Reason += "; the planner may have ignored an index of so small a table, so give it more rows in setup.sql"
@@ -81,9 +81,9 @@ func scanCheck(was, now tableUses) Check {
 }
 
 // vanishedTables returns the growing tables that only the baseline uses. The change may have renamed them.
-func vanishedTables(runs pairs) (vanished []tableUses) {
-	for _, t := range runs.a[0].Work.Tables {
-		if was := tableIn(runs.a, t.Name); was[0].grows() && tableIn(runs.b, t.Name).isUnused() {
+func vanishedTables(runs pairedRuns) (vanished []tableUses) {
+	for _, t := range runs.baseline[0].Work.Tables {
+		if was := tableIn(runs.baseline, t.Name); was[0].growsWithMessages() && tableIn(runs.candidate, t.Name).isUnused() {
 			vanished = append(vanished, was)
 		}
 	}
@@ -97,7 +97,9 @@ type tableUse struct {
 	messages int64
 }
 
-func (u tableUse) grows() bool { return u.RowsAdded >= max(minRowsAdded, u.messages/messagesPerRow) }
+func (u tableUse) growsWithMessages() bool {
+	return u.RowsAdded >= max(minRowsAdded, u.messages/messagesPerRow)
+}
 
 func (u tableUse) isScanned() bool {
 	return u.SeqScans >= minScans && u.SeqRows >= minScanRows*u.SeqScans

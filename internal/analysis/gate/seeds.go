@@ -20,7 +20,7 @@ func nextSeed(baseline, candidate []*result.Result) uint64 {
 		return candidate[len(candidate)-1].Run.Seed
 	}
 	for _, s := range joinRenamedEffect(collectOutcomes(baseline, candidate)) {
-		if w := s.worsening(); w.repeatSeed != 0 && !w.proven {
+		if w := s.findWorsening(); w.repeatSeed != 0 && !w.proven {
 			return w.repeatSeed
 		}
 	}

@@ -9,9 +9,9 @@ import (
 
 // This file separates the statements that messages cause from those of timers and batches.
 
-// counter is one of the numbers that a result has for each statement.
-type counter struct {
-	of func(result.Statement) int64
+// statementCounter is one of the numbers that a result has for each statement.
+type statementCounter struct {
+	valueIn func(result.Statement) int64
 	// minCalls is the number of calls per message from which a statement can fail the gate. Fewer are
 	// those of a timer that was too slow to be seen, or of batches, whose size follows the machine's load.
 	minCalls float64
@@ -19,9 +19,9 @@ type counter struct {
 }
 
 var (
-	calls  = counter{of: func(s result.Statement) int64 { return s.Calls }, minCalls: 0.8}
-	blocks = counter{of: func(s result.Statement) int64 { return s.Blocks }, minCalls: 0.2, unit: "blocks"}
-	rows   = counter{of: func(s result.Statement) int64 { return s.Rows }, minCalls: 0.2, unit: "rows"}
+	callCounter  = statementCounter{valueIn: func(s result.Statement) int64 { return s.Calls }, minCalls: 0.8}
+	blockCounter = statementCounter{valueIn: func(s result.Statement) int64 { return s.Blocks }, minCalls: 0.2, unit: "blocks"}
+	rowCounter   = statementCounter{valueIn: func(s result.Statement) int64 { return s.Rows }, minCalls: 0.2, unit: "rows"}
 )
 
 // sawTimers reports whether a run has counted the statements of its service without messages, too.
@@ -37,27 +37,27 @@ func timerShare(w *result.Work, s result.Statement) float64 {
 	return min(1, *s.IdleCallsPerSecond*w.Seconds/float64(s.Calls))
 }
 
-// ofTimers returns the part of the counter that timers caused, per message.
-func (k *counter) ofTimers(w *result.Work) (total float64) {
+// timerPartPerMessage returns the part of the counter that timers caused, per message.
+func (counter *statementCounter) timerPartPerMessage(w *result.Work) (total float64) {
 	for _, s := range w.Statements {
-		total += timerShare(w, s) * float64(k.of(s)) / float64(w.Messages)
+		total += timerShare(w, s) * float64(counter.valueIn(s)) / float64(w.Messages)
 	}
 	return total
 }
 
-// sum returns the counter of some statements per message, without the part of timers.
-func (k *counter) sum(w *result.Work, texts []string) (total float64) {
+// sumPerMessage returns the counter of some statements per message, without the part of timers.
+func (counter *statementCounter) sumPerMessage(w *result.Work, texts []string) (total float64) {
 	for _, s := range w.Statements {
 		if slices.Contains(texts, s.Text) {
-			total += (1 - timerShare(w, s)) * float64(k.of(s)) / float64(w.Messages)
+			total += (1 - timerShare(w, s)) * float64(counter.valueIn(s)) / float64(w.Messages)
 		}
 	}
 	return total
 }
 
-// statements returns the sorted texts of the statements of all runs.
-func (p pairs) statements() (texts []string) {
-	for _, r := range slices.Concat(p.a, p.b) {
+// statementTexts returns the sorted texts of the statements of all runs.
+func (p pairedRuns) statementTexts() (texts []string) {
+	for _, r := range slices.Concat(p.baseline, p.candidate) {
 		for _, s := range r.Work.Statements {
 			texts = append(texts, s.Text)
 		}
@@ -70,28 +70,28 @@ func (p pairs) statements() (texts []string) {
 // under load, so what is left of its calls is inexact.
 const maxTimerShare = 0.5
 
-// regular returns the statements that follow the messages: in some run they have minCalls, and in none do
+// messageDrivenStatements returns the statements that follow the messages: in some run they have minCalls, and in none do
 // timers dominate them.
-func (k *counter) regular(runs pairs) []string {
+func (counter *statementCounter) messageDrivenStatements(runs pairedRuns) []string {
 	frequent := map[string]bool{}
 	timed := map[string]bool{}
-	for _, r := range slices.Concat(runs.a, runs.b) {
+	for _, r := range slices.Concat(runs.baseline, runs.candidate) {
 		for _, s := range r.Work.Statements {
-			frequent[s.Text] = frequent[s.Text] || calls.sum(r.Work, []string{s.Text}) >= k.minCalls
+			frequent[s.Text] = frequent[s.Text] || callCounter.sumPerMessage(r.Work, []string{s.Text}) >= counter.minCalls
 			timed[s.Text] = timed[s.Text] || timerShare(r.Work, s) >= maxTimerShare
 		}
 	}
-	return slices.DeleteFunc(runs.statements(), func(text string) bool { return !frequent[text] || timed[text] })
+	return slices.DeleteFunc(runs.statementTexts(), func(text string) bool { return !frequent[text] || timed[text] })
 }
 
-// medians returns the counter of one statement per message, in the baseline and the candidate.
-func (k *counter) medians(runs pairs, text string) (was, now float64) {
-	value := measure(func(r *result.Result) (float64, bool) { return k.sum(r.Work, []string{text}), true })
-	return stats.Median(value.of(runs.a)), stats.Median(value.of(runs.b))
+// mediansPerMessage returns the counter of one statement per message, in the baseline and the candidate.
+func (counter *statementCounter) mediansPerMessage(runs pairedRuns, text string) (was, now float64) {
+	value := measure(func(r *result.Result) (float64, bool) { return counter.sumPerMessage(r.Work, []string{text}), true })
+	return stats.Median(value.valuesOf(runs.baseline)), stats.Median(value.valuesOf(runs.candidate))
 }
 
 // timersGrew reports whether the candidate runs clearly more statements without messages.
-func timersGrew(runs pairs) bool {
+func timersGrew(runs pairedRuns) bool {
 	rate := measure(func(r *result.Result) (total float64, ok bool) {
 		if !sawTimers(r) {
 			return 0, r.Work != nil && r.Work.Statements != nil
@@ -101,7 +101,7 @@ func timersGrew(runs pairs) bool {
 		}
 		return total, true
 	})
-	was := rate.of(runs.a)
-	now := rate.of(runs.b)
+	was := rate.valuesOf(runs.baseline)
+	now := rate.valuesOf(runs.candidate)
 	return len(was) > 0 && len(now) > 0 && stats.Median(now) > 1.25*stats.Median(was)+1
 }

@@ -13,8 +13,8 @@ import (
 // checkCrashes stands for what a crash of a user's service does to its messages.
 const checkCrashes = "crashes"
 
-// unprovoked returns an Unknown check for each stimulus that no run of the candidate had.
-func unprovoked(c *compare.Comparison) (checks []Check) {
+// unprovokedChecks returns an Unknown check for each stimulus that no run of the candidate had.
+func unprovokedChecks(c *compare.Comparison) (checks []Check) {
 	runs := c.B.Runs
 	passed := withStatus(runs, result.CheckDuplicates, result.CheckPass)
 	if len(runs) > 0 && len(passed) == len(runs) && !slices.ContainsFunc(runs, func(r *result.Result) bool { return r.Stimuli().Duplicate }) {
@@ -26,10 +26,10 @@ func unprovoked(c *compare.Comparison) (checks []Check) {
 	return checks
 }
 
-// withDrilled drops the Unknown checks that a drill of the candidate has made, and adds those that a passed drill has left open.
-func withDrilled(checks []Check, outcomes []DrillOutcome) []Check {
+// withDrillCoverage drops the Unknown checks that a drill of the candidate has made, and adds those that a passed drill has left open.
+func withDrillCoverage(checks []Check, outcomes []DrillOutcome) []Check {
 	made := func(name string) bool {
-		return slices.ContainsFunc(outcomes, func(o DrillOutcome) bool { return makes(&o, name) })
+		return slices.ContainsFunc(outcomes, func(o DrillOutcome) bool { return drillMadeCheck(&o, name) })
 	}
 	checks = slices.DeleteFunc(checks, func(c Check) bool { return c.Status == Unknown && c.Row == nil && made(c.Name) })
 	for _, passed := range withOutcome(outcomes, trial.Pass) {
@@ -42,8 +42,8 @@ func withDrilled(checks []Check, outcomes []DrillOutcome) []Check {
 	return checks
 }
 
-// makes reports whether a drill has made a check, with its stimulus.
-func makes(o *DrillOutcome, name string) bool {
+// drillMadeCheck reports whether a drill has made a check, with its stimulus.
+func drillMadeCheck(o *DrillOutcome, name string) bool {
 	status := o.Checks.Named(name).Status
 	switch {
 	case o.Status != trial.Pass && o.Status != trial.Fail:

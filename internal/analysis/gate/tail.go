@@ -91,21 +91,21 @@ func (p Policy) checkUnsmoothedStorm(c *compare.Comparison, tails []Check) []Che
 // checkTail judges the ratio (b+k) / (a+k), where k = floor / share. It is above 1+share exactly if b >
 // a + share*a + floor, and it is finite for a baseline of 0.
 func (p Policy) checkTail(c *compare.Comparison, t tailMetric) Check {
-	m := compare.Metric{Path: t.path}
-	a, b, note := t.values(c)
+	metric := compare.Metric{Path: t.path}
+	a, b, note := t.valuesBySide(c)
 	if len(a) < len(c.A.Runs) || len(b) < len(c.B.Runs) {
-		return t.unknown(c, len(c.A.Runs)-len(a), len(c.B.Runs)-len(b))
+		return t.checkWithMissingValues(c, len(c.A.Runs)-len(a), len(c.B.Runs)-len(b))
 	}
 	if c.LacksCommonEnd(t.path) {
-		row := &compare.Row{Metric: m, NoData: compare.NoCommonEnd}
+		row := &compare.Row{Metric: metric, NoData: compare.NoCommonEnd}
 		return Check{Name: t.path, Status: Unknown, Reason: row.NoData, Row: row, IsTailMetric: true, Conclusive: true}
 	}
 	share := max(p.MinTailEffect, minTailEffect)
-	k := t.floor / share
-	row := c.RowOf(m, a, b)
-	shifted := c.RowOf(m, plus(a, k), plus(b, k))
+	offset := t.floor / share
+	row := c.RowOf(metric, a, b)
+	shifted := c.RowOf(metric, addToEach(a, offset), addToEach(b, offset))
 	check := Check{
-		Name: t.path, Status: Pass, Reason: note, Row: &row, IsTailMetric: true, scale: row.A + k,
+		Name: t.path, Status: Pass, Reason: note, Row: &row, IsTailMetric: true, scale: row.A + offset,
 		Worse: shifted.Ratio.Mid - 1, Allowed: max(share, 2*shifted.Noise),
 	}
 	if math.IsInf(check.Allowed, 1) {
@@ -134,10 +134,10 @@ func (p Policy) checkTail(c *compare.Comparison, t tailMetric) Check {
 	return check
 }
 
-// values returns the tail's value in each run that has one. For the recovery time, if some runs
+// valuesBySide returns the tail's value in each run that has one. For the recovery time, if some runs
 // recovered, a run that never did counts with the time from the earliest end of a fault to the end
 // of the run, and note says so.
-func (t tailMetric) values(c *compare.Comparison) (a, b []float64, note string) {
+func (t tailMetric) valuesBySide(c *compare.Comparison) (a, b []float64, note string) {
 	m := compare.Metric{Path: t.path}
 	a, missingA := m.Values(c.A.Runs)
 	b, missingB := m.Values(c.B.Runs)
@@ -170,9 +170,9 @@ const (
 	notMeasured = "not measured in any run"
 )
 
-// unknown returns the check for a tail that some runs lack. It affects the verdict only if every
+// checkWithMissingValues returns the check for a tail that some runs lack. It affects the verdict only if every
 // run of the baseline has the tail.
-func (t tailMetric) unknown(c *compare.Comparison, missingA, missingB int) Check {
+func (t tailMetric) checkWithMissingValues(c *compare.Comparison, missingA, missingB int) Check {
 	check := Check{Name: t.path, Status: Unknown, IsTailMetric: true, Conclusive: true}
 	everywhere := missingA == len(c.A.Runs) && missingB == len(c.B.Runs)
 	switch {
@@ -192,7 +192,7 @@ func (t tailMetric) unknown(c *compare.Comparison, missingA, missingB int) Check
 	return check
 }
 
-func plus(values []float64, k float64) []float64 {
+func addToEach(values []float64, k float64) []float64 {
 	out := make([]float64, len(values))
 	for i, v := range values {
 		out[i] = v + k

@@ -9,58 +9,58 @@ import (
 	"spillway/internal/result"
 )
 
-// thresholds evaluates the candidate's thresholds, and each other check that it failed, in the
+// thresholdChecks evaluates the candidate's thresholds, and each other check that it failed, in the
 // runs of both sides.
 //
 // A threshold without samples is invalid. One that the candidate misses significantly more often
 // fails, whatever the size of the change (Fisher's exact test with Holm's correction). If the
 // difference is not significant, but most of the candidate's runs miss a threshold that most of the
 // baseline's meet, it is undecided.
-func thresholds(c *compare.Comparison) []Check {
+func thresholdChecks(c *compare.Comparison) []Check {
 	if len(c.A.Runs) == 0 || len(c.B.Runs) == 0 {
 		return nil
 	}
 	var counts []thresholdCounts
 	for _, t := range c.B.Runs[0].Thresholds {
-		counts = append(counts, thresholdCounts{t.Expression, countOutcomes(c.A.Runs, t.Expression), countOutcomes(c.B.Runs, t.Expression)})
+		counts = append(counts, thresholdCounts{t.Expression, countThresholdMisses(c.A.Runs, t.Expression), countThresholdMisses(c.B.Runs, t.Expression)})
 	}
 	if !c.BrokeGuarantee(c.B) { // otherwise one failure is enough, and guarantee reports it
 		for _, name := range checkNames(c.B.Runs, result.CheckFail) {
 			counts = append(counts, thresholdCounts{name, countChecks(c.A.Runs, name), countChecks(c.B.Runs, name)})
 		}
 	}
-	p := make([]float64, len(counts))
+	pValues := make([]float64, len(counts))
 	for i := range counts {
-		p[i] = counts[i].pValue()
+		pValues[i] = counts[i].pValue()
 	}
-	p = stats.Holm(p)
+	pValues = stats.Holm(pValues)
 	out := make([]Check, len(counts))
 	for i := range counts {
-		out[i] = counts[i].check(p[i])
+		out[i] = counts[i].judgeThreshold(pValues[i])
 		if counts[i].candidate.noSamples == 0 && thresholdLacksCommonEnd(c, counts[i].name) {
-			out[i] = Check{Name: counts[i].name, Status: Unknown, Reason: compare.NoCommonEnd + "; " + counts[i].summary("missed"), Conclusive: true}
+			out[i] = Check{Name: counts[i].name, Status: Unknown, Reason: compare.NoCommonEnd + "; " + counts[i].summaryText("missed"), Conclusive: true}
 		}
 	}
 	return out
 }
 
-// outcomes counts how many of a side's runs missed a threshold, and how many had no samples for it.
-type outcomes struct {
+// missCounts counts how many of a side's runs missed a threshold, and how many had no samples for it.
+type missCounts struct {
 	missed, noSamples, runs int
 	example                 string // message of one miss, if the check's name does not describe it
 }
 
-func countOutcomes(runs []*result.Result, expression string) outcomes {
-	o := outcomes{runs: len(runs)}
+func countThresholdMisses(runs []*result.Result, expression string) missCounts {
+	counts := missCounts{runs: len(runs)}
 	for _, r := range runs {
 		switch t := r.Threshold(expression); {
 		case t.Observed == nil && t.Word == "":
-			o.noSamples++
+			counts.noSamples++
 		case !t.OK:
-			o.missed++
+			counts.missed++
 		}
 	}
-	return o
+	return counts
 }
 
 // checkNames returns the checks, other than thresholds, that have a status in any of the runs.
@@ -88,16 +88,16 @@ func withStatus(runs []*result.Result, name string, statuses ...result.CheckStat
 
 // countChecks counts the runs that failed a check. Only a side that never made the check has no
 // samples; unknownChecks judges the rest.
-func countChecks(runs []*result.Result, name string) outcomes {
+func countChecks(runs []*result.Result, name string) missCounts {
 	failed := withStatus(runs, name, result.CheckFail)
-	o := outcomes{runs: len(runs), missed: len(failed)}
+	counts := missCounts{runs: len(runs), missed: len(failed)}
 	if len(failed) > 0 {
-		o.example = failed[0].Evidence
+		counts.example = failed[0].Evidence
 	}
 	if len(withStatus(runs, name, result.CheckUnknown)) == len(runs) {
-		o.noSamples = len(runs)
+		counts.noSamples = len(runs)
 	}
-	return o
+	return counts
 }
 
 // unknownChecks returns a check for each one that a run of the candidate could not make. It is
@@ -106,7 +106,7 @@ func unknownChecks(c *compare.Comparison) (checks []Check) {
 	for _, name := range checkNames(c.B.Runs, result.CheckUnknown) {
 		unknown := withStatus(c.B.Runs, name, result.CheckUnknown)
 		known := len(withStatus(c.A.Runs, name, result.CheckPass, result.CheckFail))
-		check := Check{Name: name, Status: Unknown, Conclusive: true, isUnmade: true}
+		check := Check{Name: name, Status: Unknown, Conclusive: true, isUnchecked: true}
 		if known == len(c.A.Runs) || 2*known > len(c.A.Runs) && 2*len(unknown) > len(c.B.Runs) {
 			check.Status = Invalid
 		}
@@ -117,12 +117,12 @@ func unknownChecks(c *compare.Comparison) (checks []Check) {
 	return checks
 }
 
-func (o outcomes) majorityMissed() bool { return 2*o.missed > o.runs }
+func (m missCounts) majorityMissed() bool { return 2*m.missed > m.runs }
 
 // thresholdCounts holds the outcomes of one threshold on both sides.
 type thresholdCounts struct {
 	name                string
-	baseline, candidate outcomes
+	baseline, candidate missCounts
 }
 
 func (c thresholdCounts) pValue() float64 {
@@ -133,8 +133,8 @@ func (c thresholdCounts) missedMoreOften() bool {
 	return c.candidate.missed*c.baseline.runs > c.baseline.missed*c.candidate.runs
 }
 
-// summary describes both counts. what says what was counted, such as "missed".
-func (c thresholdCounts) summary(what string) string {
+// summaryText describes both counts. what says what was counted, such as "missed".
+func (c thresholdCounts) summaryText(what string) string {
 	text := fmt.Sprintf("%s in %d of %d runs, and in %d of %d of the baseline", what, c.candidate.missed, c.candidate.runs, c.baseline.missed, c.baseline.runs)
 	if c.candidate.example != "" {
 		text += ": " + c.candidate.example
@@ -142,8 +142,8 @@ func (c thresholdCounts) summary(what string) string {
 	return text
 }
 
-func (c thresholdCounts) check(p float64) Check {
-	summary := c.summary("missed")
+func (c thresholdCounts) judgeThreshold(p float64) Check {
+	summary := c.summaryText("missed")
 	missedMoreOften := c.missedMoreOften()
 	check := Check{Name: c.name, Status: Pass, Conclusive: !missedMoreOften}
 	switch {

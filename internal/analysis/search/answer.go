@@ -19,23 +19,23 @@ func (s *Series) Started() []*Search {
 	return slices.DeleteFunc(slices.Clone(s.Searches), func(search *Search) bool { return len(search.Probes) == 0 })
 }
 
-// summary returns the text of the result, under the first search's headline. The headlines of other
+// buildSummary returns the text of the result, under the first search's headline. The headlines of other
 // loads go into the details.
-func (s *Series) summary(next []series.Next) Summary {
+func (s *Series) buildSummary(next []series.Next) Summary {
 	first := s.Searches[0]
-	out := Summary{Name: first.ProfileFor(first.First).Name, Dir: s.Dir, Headline: NoRun, Details: []string{}, Notes: s.notes(), Next: append([]series.Next{}, next...)}
+	out := Summary{Name: first.ProfileFor(first.First).Name, Dir: s.Dir, Headline: NoRun, Details: []string{}, Notes: s.summaryNotes(), Next: append([]series.Next{}, next...)}
 	for i, search := range s.Started() {
 		if i == 0 {
 			out.Headline = search.Headline()
 		} else {
 			out.Details = append(out.Details, search.Headline())
 		}
-		out.Details = append(out.Details, search.details()...)
+		out.Details = append(out.Details, search.detailLines()...)
 	}
 	return out
 }
 
-func (s *Series) notes() []string {
+func (s *Series) summaryNotes() []string {
 	notes := append([]string{}, s.LengthNotes()...)
 	if text := s.TimeScaleText(); text != "" {
 		notes = append(notes, "Time scale "+text+".")
@@ -90,8 +90,8 @@ func (s *Search) Headline() string {
 	return s.AnswerText(low, high, s.HitOwnLimit(high))
 }
 
-// details returns the lines below the headline.
-func (s *Search) details() []string {
+// detailLines returns the lines below the headline.
+func (s *Search) detailLines() []string {
 	low, high := s.Answer()
 	lines := []string{"Based on " + s.Support(low, high) + "."}
 	if low == 0 && !s.HitOwnLimit(high) {

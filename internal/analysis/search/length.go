@@ -57,31 +57,31 @@ func (rt Rate) longestDuration() time.Duration {
 	return max(rt.Profile.Load.Duration, maxLoadDuration)
 }
 
-// duration returns the load duration of a run at a rate.
-func (rt Rate) duration(rate float64) time.Duration {
+// loadDuration returns the load duration of a run at a rate.
+func (rt Rate) loadDuration(rate float64) time.Duration {
 	return min(max(rt.Profile.Load.Duration, rt.neededDuration(rate)), rt.longestDuration())
 }
 
-// warmup returns the warm-up that slow handlers need, in whole seconds, and at least the profile's.
-func (rt Rate) warmup() time.Duration {
+// warmupDuration returns the warm-up that slow handlers need, in whole seconds, and at least the profile's.
+func (rt Rate) warmupDuration() time.Duration {
 	if rt.Fixed.Warmup {
 		return rt.Profile.Load.Warmup
 	}
 	return max(rt.Profile.Load.Warmup, min((warmupHandlerTimes*rt.handlerTime()).Truncate(time.Second), maxWarmup))
 }
 
-// lengthen measures the handler time in the first run of a rate search, because the profile does
+// lengthenForSlowHandlers measures the handler time in the first run of a rate search, because the profile does
 // not give it for a user's service, an external call or a distant database. It reports whether that
 // run was too short by more than a third. If so, later runs are longer and the caller must repeat
 // the first.
-func (s *Search) lengthen(r *result.Result, rate float64) (handler time.Duration, longer bool) {
+func (s *Search) lengthenForSlowHandlers(r *result.Result, rate float64) (handler time.Duration, longer bool) {
 	goal, ok := s.Goal.(Rate)
 	if !ok || len(s.Probes) > 0 || goal.firstRunHandlerTime > 0 || !r.Measured() {
 		return 0, false
 	}
-	firstDuration := goal.duration(rate)
+	firstDuration := goal.loadDuration(rate)
 	goal.firstRunHandlerTime = measuredHandlerTime(r, goal.Profile).Round(100 * time.Millisecond)
-	if 2*goal.duration(rate) <= 3*firstDuration {
+	if 2*goal.loadDuration(rate) <= 3*firstDuration {
 		return 0, false
 	}
 	s.Goal = goal
@@ -108,7 +108,7 @@ func measuredHandlerTime(r *result.Result, p *profile.Profile) time.Duration {
 // were too short.
 func (rt Rate) lengthNotes(rates []float64) (notes []string) {
 	configured := rt.Profile.Load
-	longest := rt.duration(slices.Min(rates))
+	longest := rt.loadDuration(slices.Min(rates))
 	handler := rt.handlerTime()
 	if longest > configured.Duration {
 		why := fmt.Sprintf("%v and %d messages", defaultLoadDuration, minMessages)
@@ -116,7 +116,7 @@ func (rt Rate) lengthNotes(rates []float64) (notes []string) {
 			why = fmt.Sprintf("%d messages and %d times the handler time of %v", minMessages, loadHandlerTimes, handler)
 		}
 		to := longest.String()
-		if rt.duration(slices.Max(rates)) < longest {
+		if rt.loadDuration(slices.Max(rates)) < longest {
 			to = "at most " + to
 		}
 		notes = append(notes, fmt.Sprintf("load.duration was raised from %v to %s: a run needs %s. --set load.duration=... overrides this.", configured.Duration, to, why))

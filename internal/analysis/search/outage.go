@@ -56,11 +56,11 @@ const (
 // returned from its retry tier.
 func (o Outage) ProfileFor(seconds float64) *profile.Profile {
 	p := *o.Profile
-	f := o.Fault
-	f.From = leadIn
-	f.For = time.Duration(seconds * float64(time.Second))
-	p.Faults = []profile.Fault{f}
-	p.Load.Duration = leadIn + f.For + restartTime + max(loadAfterFactor*(f.For+restartTime), o.longestWait(f.For)) + recoveryHold
+	fault := o.Fault
+	fault.From = leadIn
+	fault.For = time.Duration(seconds * float64(time.Second))
+	p.Faults = []profile.Fault{fault}
+	p.Load.Duration = leadIn + fault.For + restartTime + max(loadAfterFactor*(fault.For+restartTime), o.longestWait(fault.For)) + recoveryHold
 	return &p
 }
 
@@ -87,25 +87,25 @@ func (o Outage) longestWait(outage time.Duration) (wait time.Duration) {
 
 // Judge decides from a run whether the outage was survived; see Outage. Errors wrap ErrUndecided.
 func (o Outage) Judge(r *result.Result, s *result.Series, slos []profile.Threshold, seconds float64) (Probe, error) {
-	p, err := judgeCommon(r, slos, seconds)
+	probe, err := judgeCommon(r, slos, seconds)
 	if err != nil {
-		return p, err
+		return probe, err
 	}
 	if len(r.Faults) == 0 || r.RetryStorm.Outcome == "" {
-		return p, fmt.Errorf("run %s %w: no fault took effect", r.Run.ID, ErrUndecided)
+		return probe, fmt.Errorf("run %s %w: no fault took effect", r.Run.ID, ErrUndecided)
 	}
-	p.RecoverySeconds = r.RetryStorm.RecoverySeconds
+	probe.RecoverySeconds = r.RetryStorm.RecoverySeconds
 	outageEnd := r.Faults[0].EndSeconds
 	switch {
 	case r.RetryStorm.Outcome == result.StormMetastable:
-		p.fail("metastable: retries kept goodput low after the outage")
+		probe.markFailed("metastable: retries kept goodput low after the outage")
 	case !recoveredUnderLoad(r, outageEnd):
-		p.RemainingDrainSeconds = remainingDrain(s, outageEnd)
-		if p.RemainingDrainSeconds == nil {
-			p.fail("the backlog did not shrink while the load continued")
+		probe.RemainingDrainSeconds = remainingDrain(s, outageEnd)
+		if probe.RemainingDrainSeconds == nil {
+			probe.markFailed("the backlog did not shrink while the load continued")
 		}
 	}
-	return p, nil
+	return probe, nil
 }
 
 // FailsEarly returns false, because an outage can be judged only once its retries have returned.

@@ -38,14 +38,14 @@ const rateResolution = 1.05
 // tier at the end. The load phase alone shows whether handlers keep up, so the drain is short and
 // there is no redrive.
 func (rt Rate) ProfileFor(rate float64) *profile.Profile {
-	p := rt.unlengthened(rate)
-	p.Load.Duration, p.Load.Warmup = rt.duration(rate), max(p.Load.Warmup, rt.warmup())
+	p := rt.unlengthenedProfile(rate)
+	p.Load.Duration, p.Load.Warmup = rt.loadDuration(rate), max(p.Load.Warmup, rt.warmupDuration())
 	p.Drain.Timeout = min(rt.Profile.Drain.Timeout, max(maxDrain, warmupHandlerTimes*rt.handlerTime()))
 	return p
 }
 
-// unlengthened is like ProfileFor but does not lengthen runs for slow consumers.
-func (rt Rate) unlengthened(rate float64) *profile.Profile {
+// unlengthenedProfile is like ProfileFor but does not lengthen runs for slow consumers.
+func (rt Rate) unlengthenedProfile(rate float64) *profile.Profile {
 	p := *rt.Profile
 	p.Load.Rate = rate
 	p.Expect.Parked = nil
@@ -66,7 +66,7 @@ func (s *Search) ProfileVariants(value float64) []*profile.Profile {
 		earlier := *goal.Profile
 		earlier.Load.Rate = value
 		earlier.Expect.Parked = nil
-		variants = append(variants, goal.unlengthened(value), &earlier)
+		variants = append(variants, goal.unlengthenedProfile(value), &earlier)
 	}
 	return variants
 }
@@ -108,20 +108,20 @@ func (rt Rate) Judge(r *result.Result, s *result.Series, slos []profile.Threshol
 	if r.InvalidOnlyByOwnLimit() {
 		return Probe{Value: rate, Run: r.Run.ID, OwnLimit: true, Because: "spillway's own limit: " + r.FirstError()}, nil
 	}
-	p, err := judgeCommon(r, slos, rate)
+	probe, err := judgeCommon(r, slos, rate)
 	if err != nil {
-		return p, err
+		return probe, err
 	}
-	trend, seconds := rt.trend(s, rate, 0)
+	trend, seconds := rt.steepestTrend(s, rate, 0)
 	if seconds < minTrendSeconds && r.Run.Shortened == nil {
-		return p, fmt.Errorf("run %s %w: it has %d s of samples, and a trend needs %d s; use a longer --set load.duration", r.Run.ID, ErrUndecided, seconds, minTrendSeconds)
+		return probe, fmt.Errorf("run %s %w: it has %d s of samples, and a trend needs %d s; use a longer --set load.duration", r.Run.ID, ErrUndecided, seconds, minTrendSeconds)
 	}
-	p.judgeGrowth(r, trend)
+	probe.judgeGrowth(r, trend)
 	if message, found := r.FindingMessage(result.CodeExpectation); found {
-		p.fail("%s", message)
+		probe.markFailed("%s", message)
 	}
-	p.Decisive = r.Run.Shortened != nil || trend.Low > decisiveGrowth || p.Holds && len(slos) == 0 && trend.High < maxGrowth
-	return p, nil
+	probe.Decisive = r.Run.Shortened != nil || trend.Low > decisiveGrowth || probe.Holds && len(slos) == 0 && trend.High < maxGrowth
+	return probe, nil
 }
 
 // judgeGrowth fails a probe whose run fell behind, and says whether spillway itself was the limit.
@@ -131,12 +131,12 @@ func (p *Probe) judgeGrowth(r *result.Result, trend trend) {
 	beforeQueue := trend.what == confirmWait
 	switch {
 	case r.Run.Shortened != nil:
-		p.fail("%s", r.Run.Shortened.Reason)
+		p.markFailed("%s", r.Run.Shortened.Reason)
 	case trend.Low > maxGrowth:
-		p.fail("%s", trend)
+		p.markFailed("%s", trend)
 	case r.ProducerFellBehind(): // after a stall, no wait grows, but the rate was not sent
 		beforeQueue = true
-		p.fail("the producer fell behind")
+		p.markFailed("the producer fell behind")
 	default:
 		p.FellBehind = false
 	}
@@ -149,7 +149,7 @@ func (p *Probe) judgeGrowth(r *result.Result, trend trend) {
 
 // FailsEarly reports whether a wait grew during the load by more than noise can explain.
 func (rt Rate) FailsEarly(s *result.Series, rate float64) bool {
-	trend, seconds := rt.trend(s, rate, 0)
+	trend, seconds := rt.steepestTrend(s, rate, 0)
 	return seconds >= minTrendSeconds && trend.Low > decisiveGrowth
 }
 

@@ -108,12 +108,12 @@ func (OutageReport) isReport() {}
 func (s *Series) Report(next []series.Next) Report {
 	first := s.Searches[0]
 	if goal, ok := first.Goal.(Outage); ok {
-		return OutageReport{Command: Command, For: ForOutages, Fault: goal.Fault.Kind, Summary: s.summary(next), Loads: s.loads()}
+		return OutageReport{Command: Command, For: ForOutages, Fault: goal.Fault.Kind, Summary: s.buildSummary(next), Loads: s.loadReports()}
 	}
 	low, high := first.Answer()
 	out := RateReport{
 		Command: Command, For: ForRates, Sustained: low, Missed: result.Number(high), OwnLimit: first.HitOwnLimit(high),
-		Knee: first.Knee(), Summary: s.summary(next), Rates: first.Points(), Probes: make([]RateProbe, len(first.Probes)),
+		Knee: first.Knee(), Summary: s.buildSummary(next), Rates: first.Points(), Probes: make([]RateProbe, len(first.Probes)),
 	}
 	if b, at := first.Bottleneck(); b != nil {
 		out.Bottleneck = b
@@ -125,7 +125,7 @@ func (s *Series) Report(next []series.Next) Report {
 	return out
 }
 
-func (s *Series) loads() []LoadReport {
+func (s *Series) loadReports() []LoadReport {
 	loads := make([]LoadReport, len(s.Searches))
 	for i, search := range s.Searches {
 		loads[i] = search.Load()
@@ -161,10 +161,10 @@ func (s *Search) Points() []RatePoint {
 		passed, failed := s.Votes(value)
 		point := RatePoint{
 			Rate: value, Holds: passed > failed,
-			Goodput: median(probes, func(p Probe) *float64 { return p.Goodput }),
-			P50:     median(probes, func(p Probe) *float64 { return p.P50 }),
-			P95:     median(probes, func(p Probe) *float64 { return p.P95 }),
-			P99:     median(probes, func(p Probe) *float64 { return p.P99 }),
+			Goodput: medianOfProbes(probes, func(p Probe) *float64 { return p.Goodput }),
+			P50:     medianOfProbes(probes, func(p Probe) *float64 { return p.P50 }),
+			P95:     medianOfProbes(probes, func(p Probe) *float64 { return p.P95 }),
+			P99:     medianOfProbes(probes, func(p Probe) *float64 { return p.P99 }),
 		}
 		if !point.Holds {
 			point.OwnLimit, point.Because = s.HitOwnLimit(value), s.FailureReason(value)
@@ -186,10 +186,10 @@ func (s *Search) probesAt(value float64) []Probe {
 
 // RecoveryAt returns the median time to recover from an outage of this length, or nil if no run recovered.
 func (s *Search) RecoveryAt(value float64) *float64 {
-	return median(s.probesAt(value), func(p Probe) *float64 { return p.RecoverySeconds })
+	return medianOfProbes(s.probesAt(value), func(p Probe) *float64 { return p.RecoverySeconds })
 }
 
-func median(probes []Probe, value func(Probe) *float64) *float64 {
+func medianOfProbes(probes []Probe, value func(Probe) *float64) *float64 {
 	var values []float64
 	for _, p := range probes {
 		if x := value(p); x != nil {

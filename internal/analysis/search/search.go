@@ -83,16 +83,16 @@ type Search struct {
 // used up. It never ends a search whose lowest failed value rests on one noisy run.
 func (s *Search) Next() (value float64, more bool) {
 	low, high := s.Answer()
-	value, more = s.narrow(low, high)
+	value, more = s.narrowInterval(low, high)
 	if s.restsOnOneNoisyRun(high) && (!more || s.noiseJustBegan()) {
 		return high, true
 	}
 	return value, more
 }
 
-// narrow returns the value that narrows or confirms an interval. Noise matters most at its ends, so
+// narrowInterval returns the value that narrows or confirms an interval. Noise matters most at its ends, so
 // an end whose only run was not decisive is tested again, and a third time if the two runs disagree.
-func (s *Search) narrow(low, high float64) (value float64, more bool) {
+func (s *Search) narrowInterval(low, high float64) (value float64, more bool) {
 	switch guess := s.nearGoodput(low, high); {
 	case len(s.Probes) >= s.maxProbes():
 		return 0, false
@@ -106,12 +106,12 @@ func (s *Search) narrow(low, high float64) (value float64, more bool) {
 		return s.Clamp(low * stepFactor), true
 	case guess > 0:
 		return guess, true
-	case low == 0 && high > s.Min && !s.futile(high):
+	case low == 0 && high > s.Min && !s.isLowerValueFutile(high):
 		return s.Clamp(high / stepFactor), true
 	case low > 0 && high/low > s.Resolution:
 		return s.Clamp(math.Sqrt(low * high)), true
 	default:
-		return s.retest(low, high)
+		return s.endToRetest(low, high)
 	}
 }
 
@@ -138,9 +138,9 @@ func (s *Search) nearGoodput(low, high float64) float64 {
 // backlog before lower values count as futile.
 const futileAfter = 3
 
-// futile reports whether the next lower value would need a long run and still fail, because load is
+// isLowerValueFutile reports whether the next lower value would need a long run and still fail, because load is
 // not the cause of the failures. An example is a latency objective below the service time.
-func (s *Search) futile(high float64) bool {
+func (s *Search) isLowerValueFutile(high float64) bool {
 	return high/stepFactor < s.SlowBelow && len(slices.DeleteFunc(s.Values(), s.fellBehind)) >= futileAfter
 }
 
@@ -159,8 +159,8 @@ func (s *Search) Clamp(value float64) float64 {
 	return value
 }
 
-// retest returns an end of the interval whose only run was not decisive, or false if there is none.
-func (s *Search) retest(low, high float64) (value float64, more bool) {
+// endToRetest returns an end of the interval whose only run was not decisive, or false if there is none.
+func (s *Search) endToRetest(low, high float64) (value float64, more bool) {
 	for _, end := range []float64{low, high} {
 		if s.RunsAt(end) == 1 && !s.isDecisive(end) {
 			return end, true
@@ -287,35 +287,35 @@ var ErrUndecided = errors.New("is inconclusive")
 // judgeCommon performs the checks common to all goals: the run is valid, every objective holds, and no
 // message was shed or parked after retries. Errors wrap ErrUndecided.
 func judgeCommon(r *result.Result, slos []profile.Threshold, value float64) (Probe, error) {
-	p := Probe{Value: value, Holds: true, Run: r.Run.ID}
+	probe := Probe{Value: value, Holds: true, Run: r.Run.ID}
 	if r.Verdict == result.Invalid {
-		return p, fmt.Errorf("run %s %w: %s", r.Run.ID, ErrUndecided, cmp.Or(r.FirstError(), "its measurement is invalid"))
+		return probe, fmt.Errorf("run %s %w: %s", r.Run.ID, ErrUndecided, cmp.Or(r.FirstError(), "its measurement is invalid"))
 	}
-	p.Goodput = r.Handled()
-	p.Bottleneck = r.Bottleneck
+	probe.Goodput = r.Handled()
+	probe.Bottleneck = r.Bottleneck
 	if i := slices.IndexFunc(r.Findings, result.Finding.IsOwnLimit); i >= 0 { // with expect.busy_machine, a CPU shortage is only a warning and the run stays valid
-		p.CPUShortage = r.Findings[i].Code
+		probe.CPUShortage = r.Findings[i].Code
 	}
 	if l := r.Latency.Sojourn; l != nil {
-		p.P50 = result.Number(l.P50)
-		p.P95 = result.Number(l.P95)
-		p.P99 = result.Number(l.P99)
+		probe.P50 = result.Number(l.P50)
+		probe.P95 = result.Number(l.P95)
+		probe.P99 = result.Number(l.P99)
 	}
 	for _, o := range result.Evaluate(slos, r) {
 		switch {
 		case o.Observed == nil && o.Word == "":
-			return p, fmt.Errorf("run %s %w: %s has no samples", r.Run.ID, ErrUndecided, o.Expression)
+			return probe, fmt.Errorf("run %s %w: %s has no samples", r.Run.ID, ErrUndecided, o.Expression)
 		case !o.OK:
-			p.fail("%s does not hold (observed %s)%s", o.Expression, o.Text(), whyParked(r, o.Expression))
+			probe.markFailed("%s does not hold (observed %s)%s", o.Expression, o.Text(), whyParked(r, o.Expression))
 		}
 	}
 	if r.Messages.Shed > 0 {
-		p.fail("%d messages were never sent", r.Messages.Shed)
+		probe.markFailed("%d messages were never sent", r.Messages.Shed)
 	}
 	if parked := parkedByLoad(r); parked > 0 {
-		p.fail("%d messages were parked%s", parked, whyParked(r, parkedPath))
+		probe.markFailed("%d messages were parked%s", parked, whyParked(r, parkedPath))
 	}
-	return p, nil
+	return probe, nil
 }
 
 const parkedPath = "messages.parked"
@@ -343,8 +343,8 @@ func parkedByLoad(r *result.Result) int64 {
 	return max(0, n)
 }
 
-// fail marks the probe as failed. Only the first reason is kept.
-func (p *Probe) fail(format string, args ...any) {
+// markFailed marks the probe as failed. Only the first reason is kept.
+func (p *Probe) markFailed(format string, args ...any) {
 	if p.Holds {
 		p.Holds = false
 		p.Because = fmt.Sprintf(format, args...)

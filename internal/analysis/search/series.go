@@ -53,8 +53,8 @@ func (s *Series) Go(ctx context.Context) error {
 			search.StartFrom(s.Searches[i-1])
 		}
 		for value, more := search.Next(); more; value, more = search.Next() {
-			s.announce(s.Searches[i:], value)
-			if err := s.probe(ctx, search, value); err != nil {
+			s.announceRun(s.Searches[i:], value)
+			if err := s.runProbe(ctx, search, value); err != nil {
 				s.Stopped = "stopped at " + search.ValueText(value) + stopReason(err)
 				return err
 			}
@@ -91,9 +91,9 @@ func (s *Series) Found() bool {
 	})
 }
 
-// announce reports through Progress that remaining[0] is about to test a value, with an estimate of
+// announceRun reports through Progress that remaining[0] is about to test a value, with an estimate of
 // the runs and the time left.
-func (s *Series) announce(remaining []*Search, value float64) {
+func (s *Series) announceRun(remaining []*Search, value float64) {
 	if s.Progress == nil {
 		return
 	}
@@ -103,19 +103,19 @@ func (s *Series) announce(remaining []*Search, value float64) {
 	for _, search := range remaining {
 		for _, ahead := range search.Remaining() {
 			total = total + 1
-			timeLeft = timeLeft + s.estimate(search.ProfileFor(ahead))
+			timeLeft = timeLeft + s.estimateDuration(search.ProfileFor(ahead))
 		}
 	}
 	search := remaining[0]
 	step := fmt.Sprintf("run %d of about %d: %s", done+1, total, search.ValueText(value))
-	if goal, ok := search.Goal.(Rate); ok && goal.duration(value) != goal.Profile.Load.Duration {
-		step += fmt.Sprintf(", for %v", goal.duration(value))
+	if goal, ok := search.Goal.(Rate); ok && goal.loadDuration(value) != goal.Profile.Load.Duration {
+		step += fmt.Sprintf(", for %v", goal.loadDuration(value))
 	}
 	s.Progress(step, done, total, timeLeft.Round(time.Second))
 }
 
-// estimate returns how long a run will take.
-func (s *Series) estimate(p *profile.Profile) time.Duration {
+// estimateDuration returns how long a run will take.
+func (s *Series) estimateDuration(p *profile.Profile) time.Duration {
 	assumed := series.DefaultOverhead
 	if p.Workers.Fail.Transient > 0 { // messages in retry tiers keep the drain going
 		assumed += p.Drain.Timeout
@@ -123,10 +123,10 @@ func (s *Series) estimate(p *profile.Profile) time.Duration {
 	return series.LoadTime(p) + s.overheads.Mean(assumed)
 }
 
-// probe runs a value once more, and adds the outcome to the search.
-func (s *Series) probe(ctx context.Context, search *Search, value float64) error {
+// runProbe runs a value once more, and adds the outcome to the search.
+func (s *Series) runProbe(ctx context.Context, search *Search, value float64) error {
 	dir := s.runDir(search, value)
-	r, samples, err := s.Run(ctx, Job{Search: search, Value: value, Dir: filepath.Join(s.Dir, dir), Objective: s.objective(search)})
+	r, samples, err := s.Run(ctx, Job{Search: search, Value: value, Dir: filepath.Join(s.Dir, dir), Objective: s.earlyStopObjective(search)})
 	if err != nil {
 		return err
 	}
@@ -136,7 +136,7 @@ func (s *Series) probe(ctx context.Context, search *Search, value float64) error
 		return fmt.Errorf("at %s %w: see %s", search.ValueText(value), ErrBroken, s.BrokenDir)
 	}
 	s.overheads.Add(series.LoadTime(search.ProfileFor(value)), r.Run.FinishedAt.Sub(r.Run.StartedAt))
-	if handler, longer := search.lengthen(r, value); longer {
+	if handler, longer := search.lengthenForSlowHandlers(r, value); longer {
 		s.Logf("%s: handlers take %v, so the search starts again with longer runs", search.ValueText(value), handler)
 		return nil
 	}
@@ -155,7 +155,7 @@ func (s *Series) probe(ctx context.Context, search *Search, value float64) error
 	return nil
 }
 
-func (s *Series) objective(search *Search) string {
+func (s *Series) earlyStopObjective(search *Search) string {
 	if !s.StopEarly || !search.IsRate() {
 		return ""
 	}

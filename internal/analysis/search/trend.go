@@ -36,20 +36,20 @@ const minOverloadSeconds = 5
 func Overload(p *profile.Profile, s *result.Series) string {
 	times, _ := loadSamples(s, result.ElapsedColumn, 0)
 	if l := &p.Load; l.Closed() || l.Backlog > 0 || len(l.Shape)+len(p.Faults) > 0 || // a backlog may then be expected to shrink
-		len(times) < minOverloadSeconds || 3*float64(len(times)) < l.Duration.Seconds() || finished(s) < minMessages {
+		len(times) < minOverloadSeconds || 3*float64(len(times)) < l.Duration.Seconds() || appliedDuringLoad(s) < minMessages {
 		return ""
 	}
 	rt := Rate{Profile: p}
-	if last, _ := rt.trend(s, p.Load.Rate, times[len(times)-minOverloadSeconds]); last.Low > decisiveGrowth {
-		if whole, _ := rt.trend(s, p.Load.Rate, 0); whole.Low > decisiveGrowth {
+	if last, _ := rt.steepestTrend(s, p.Load.Rate, times[len(times)-minOverloadSeconds]); last.Low > decisiveGrowth {
+		if whole, _ := rt.steepestTrend(s, p.Load.Rate, 0); whole.Low > decisiveGrowth {
 			return whole.String()
 		}
 	}
 	return ""
 }
 
-// finished returns how many messages the measured load has seen applied.
-func finished(s *result.Series) (n float64) {
+// appliedDuringLoad returns how many messages the measured load has seen applied.
+func appliedDuringLoad(s *result.Series) (n float64) {
 	_, counts := loadSamples(s, "applied", 0)
 	for _, count := range counts {
 		n += count
@@ -57,9 +57,9 @@ func finished(s *result.Series) (n float64) {
 	return n
 }
 
-// trend returns the wait whose growth has the highest lower bound, and the number of seconds of
+// steepestTrend returns the wait whose growth has the highest lower bound, and the number of seconds of
 // load sampled, from the given time on.
-func (rt Rate) trend(s *result.Series, rate, from float64) (steepest trend, seconds int) {
+func (rt Rate) steepestTrend(s *result.Series, rate, from float64) (steepest trend, seconds int) {
 	times, ages := loadSamples(s, "oldest_work_seconds", from)
 	steepest = trend{stats.Slope(times, ages), queueWait}
 	for _, other := range []trend{rt.handlerTrend(s, rate, from), confirmTrend(s, rate, from)} {

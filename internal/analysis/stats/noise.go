@@ -31,7 +31,7 @@ func Noise(control []float64, n, m int) float64 {
 		return math.Inf(1)
 	}
 	var ratios []float64
-	control = thinned(control)
+	control = thinToQuantiles(control)
 	for i, x := range control {
 		for _, y := range control[:i] {
 			ratios = append(ratios, Ratio(x, y))

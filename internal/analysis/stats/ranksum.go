@@ -106,8 +106,8 @@ const maxRatios = 100
 func RatioInterval(a, b []float64) Interval {
 	k, _ := ratiosOutside(len(a), len(b))
 	outsideShare := float64(k) / float64(len(a)*len(b))
-	a = thinned(a)
-	b = thinned(b)
+	a = thinToQuantiles(a)
+	b = thinToQuantiles(b)
 	ratios := make([]float64, 0, len(a)*len(b))
 	for _, x := range a {
 		for _, y := range b {
@@ -125,8 +125,8 @@ func RatioLevel(n, m int) float64 {
 	return level
 }
 
-// thinned returns the values, reduced to maxRatios quantiles if there are more.
-func thinned(values []float64) []float64 {
+// thinToQuantiles returns the values, reduced to maxRatios quantiles if there are more.
+func thinToQuantiles(values []float64) []float64 {
 	if len(values) <= maxRatios {
 		return values
 	}

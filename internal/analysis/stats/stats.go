@@ -77,12 +77,14 @@ func MeanBounds(values []float64, alphaLow, alphaHigh float64) (low, high float6
 //
 // Pairs with equal x are skipped; if none remain, all three values are NaN. Long series are first
 // reduced to maxPoints.
-func Slope(x, y []float64) Interval { return slope(downsampled(x), downsampled(y), zOfAlpha) }
+func Slope(x, y []float64) Interval {
+	return theilSenSlope(downsampleToMedians(x), downsampleToMedians(y), zOfAlpha)
+}
 
 // zOfAlpha is the two-sided critical value of the standard normal distribution at Alpha.
 const zOfAlpha = 1.959963984540054
 
-func slope(x, y []float64, z float64) Interval {
+func theilSenSlope(x, y []float64, z float64) Interval {
 	var slopes []float64
 	for i := range x {
 		for k := i + 1; k < len(x); k++ {
@@ -135,8 +137,8 @@ func Ratio(a, b float64) float64 {
 // maxPoints limits the points used by Slope, whose cost is quadratic.
 const maxPoints = 150
 
-// downsampled returns the values, reduced to the medians of maxPoints segments if there are more.
-func downsampled(values []float64) []float64 {
+// downsampleToMedians returns the values, reduced to the medians of maxPoints segments if there are more.
+func downsampleToMedians(values []float64) []float64 {
 	if len(values) <= maxPoints {
 		return values
 	}

@@ -140,7 +140,7 @@ func TestTheLeastNumberOfRunsIsWhereATestCanSpeak(t *testing.T) {
 func TestTheSlopeAgreesWithSen(t *testing.T) {
 	t.Parallel()
 	const zOf93 = 1.8119
-	got := slope([]float64{1, 2, 3, 4, 10, 12, 18}, []float64{9, 15, 19, 20, 45, 55, 78}, zOf93)
+	got := theilSenSlope([]float64{1, 2, 3, 4, 10, 12, 18}, []float64{9, 15, 19, 20, 45, 55, 78}, zOf93)
 	near(t, "slope", got.Mid, 4, 1e-12)
 	near(t, "lower bound", got.Low, 3.71, 0.005)
 	near(t, "upper bound", got.High, 4.38, 0.005)

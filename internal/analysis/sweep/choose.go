@@ -62,9 +62,9 @@ func (r *Report) computeRegrets(group []int) {
 		for _, i := range group {
 			values = append(values, *r.Rows[i].Medians[k])
 		}
-		best := o.best(values)
+		best := o.bestValue(values)
 		for n, i := range group {
-			r.Rows[i].Regrets = append(r.Rows[i].Regrets, o.regret(values[n], best))
+			r.Rows[i].Regrets = append(r.Rows[i].Regrets, o.regretOf(values[n], best))
 		}
 	}
 	for _, i := range group {
@@ -98,10 +98,10 @@ func (r *Report) dominates(a, b []float64) (dominates bool) {
 	return dominates
 }
 
-// choose selects the setting with the lowest weighted sum of worst-case regrets (Savage's minimax
+// chooseFinalists selects the setting with the lowest weighted sum of worst-case regrets (Savage's minimax
 // regret, 1951). The first one wins a tie.
-func (r *Report) choose() {
-	options := r.options()
+func (r *Report) chooseFinalists() {
+	options := r.eligibleOptions()
 	if len(options) == 0 {
 		r.Choice = nil
 		return
@@ -112,7 +112,7 @@ func (r *Report) choose() {
 	if len(options) == 1 {
 		return
 	}
-	second := r.challenger(options)
+	second := r.pickChallenger(options)
 	by := r.decisiveObjective(first, second)
 	condition := r.widestGap(first, second, by)
 	r.Choice = &Choice{Best: first.rows[condition], RunnerUp: &second.rows[condition], By: by}
@@ -133,8 +133,8 @@ func (r *Report) Contested() []Objective {
 	return out
 }
 
-// options returns the settings that are eligible under every condition.
-func (r *Report) options() (all []option) {
+// eligibleOptions returns the settings that are eligible under every condition.
+func (r *Report) eligibleOptions() (all []option) {
 	conditions := len(r.groupRows(IsCondition))
 	for _, rows := range r.groupRows(isSetting) {
 		if len(rows) < conditions || slices.ContainsFunc(rows, func(i int) bool { return !r.Rows[i].Eligible }) {
@@ -156,7 +156,7 @@ func (r *Report) options() (all []option) {
 
 // optionOf returns the option that a cell belongs to, or nil if it has none.
 func (r *Report) optionOf(cell int) *option {
-	for _, o := range r.options() {
+	for _, o := range r.eligibleOptions() {
 		if slices.Contains(o.rows, cell) {
 			return &o
 		}

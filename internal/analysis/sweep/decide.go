@@ -32,14 +32,14 @@ type Final struct {
 // setting as side A. A comparison without a usable pair has no rows and decides nothing, but its
 // broken guarantees still count.
 func (r *Report) Decide(c *compare.Comparison) {
-	f := &Final{Ratio: stats.Exactly(1), P: 1, Broken: len(c.Broken) > 0, Missed: []int{}, Warnings: append([]string{}, c.Warnings...)}
-	f.Warnings = slices.DeleteFunc(f.Warnings, func(warning string) bool { return warning == c.TooFewRunsText() }) // that warning's advice applies only to the compare command
-	r.Choice.Final = f
+	final := &Final{Ratio: stats.Exactly(1), P: 1, Broken: len(c.Broken) > 0, Missed: []int{}, Warnings: append([]string{}, c.Warnings...)}
+	final.Warnings = slices.DeleteFunc(final.Warnings, func(warning string) bool { return warning == c.TooFewRunsText() }) // that warning's advice applies only to the compare command
+	r.Choice.Final = final
 	cells := []int{r.Choice.Best, *r.Choice.RunnerUp}
 	for i, side := range []compare.Side{c.A, c.B} {
 		if missed := countFailed(side.Runs); missed > 0 {
-			f.Missed = append(f.Missed, cells[i])
-			f.Warnings = append(f.Warnings, fmt.Sprintf("%s failed the profile's checks in %d of %d runs", side.Name, missed, len(side.Runs)))
+			final.Missed = append(final.Missed, cells[i])
+			final.Warnings = append(final.Warnings, fmt.Sprintf("%s failed the profile's checks in %d of %d runs", side.Name, missed, len(side.Runs)))
 		}
 	}
 	if len(c.Rows) == 0 {
@@ -47,15 +47,15 @@ func (r *Report) Decide(c *compare.Comparison) {
 	}
 	row, verdict := r.finalVerdict(c)
 	bounded := func(x float64) float64 { return min(max(x, 0), maxRegret) } // JSON has no infinity
-	f.Pairs, f.P, f.Verdict, f.equivalent = len(c.A.Runs), row.P, verdict, r.equivalent(c)
-	f.Tie = r.tie(c, f)
-	if f.Verdict == compare.Undecided && f.Tie == nil && f.Pairs < stats.MinPairs(1) {
-		f.Warnings = append(f.Warnings, fmt.Sprintf("Too few pairs to detect a small difference or a tie: use --pairs %d or more.", stats.MinPairs(1)))
+	final.Pairs, final.P, final.Verdict, final.equivalent = len(c.A.Runs), row.P, verdict, r.areFinalistsEquivalent(c)
+	final.Tie = r.findTie(c, final)
+	if final.Verdict == compare.Undecided && final.Tie == nil && final.Pairs < stats.MinPairs(1) {
+		final.Warnings = append(final.Warnings, fmt.Sprintf("Too few pairs to detect a small difference or a tie: use --pairs %d or more.", stats.MinPairs(1)))
 	}
-	f.Ratio = stats.Interval{Low: bounded(row.Ratio.Low), Mid: bounded(row.Ratio.Mid), High: bounded(row.Ratio.High)}
+	final.Ratio = stats.Interval{Low: bounded(row.Ratio.Low), Mid: bounded(row.Ratio.Mid), High: bounded(row.Ratio.High)}
 	r.Choice.By = r.objectiveIndex(row.Metric)
 	if row.NoData != "" {
-		f.Warnings = append(f.Warnings, row.Metric.Path+": "+row.NoData)
+		final.Warnings = append(final.Warnings, row.Metric.Path+": "+row.NoData)
 	}
 }
 
@@ -118,11 +118,11 @@ func (r *Report) CanStop(c *compare.Comparison) bool {
 		return false
 	}
 	_, verdict := r.finalVerdict(c)
-	return verdict != compare.Undecided || r.equivalent(c)
+	return verdict != compare.Undecided || r.areFinalistsEquivalent(c)
 }
 
-// equivalent reports whether every contested objective is shown to be within tolerance.
-func (r *Report) equivalent(c *compare.Comparison) bool {
+// areFinalistsEquivalent reports whether every contested objective is shown to be within tolerance.
+func (r *Report) areFinalistsEquivalent(c *compare.Comparison) bool {
 	return !slices.ContainsFunc(c.Rows, func(row compare.Row) bool {
 		o := r.Objectives[r.objectiveIndex(row.Metric)]
 		low, high := row.MeanBounds(earlyRisk, earlyRisk)
@@ -153,18 +153,18 @@ const (
 
 // Outcome returns how the sweep ended, and the index of the recommended cell if there is one.
 func (r *Report) Outcome() (Outcome, int) {
-	c := r.Choice
+	choice := r.Choice
 	switch {
 	case !slices.ContainsFunc(r.Axes, isSetting):
 		return ConditionsOnly, 0
-	case c == nil:
+	case choice == nil:
 		return None, 0
-	case c.RunnerUp == nil && r.Unmeasured() == 0:
-		return Recommended, c.Best
-	case c.Final == nil || c.Final.Broken || c.Final.Verdict == compare.Undecided && c.Final.Tie == nil || slices.Contains(c.Final.Missed, c.Winner()):
-		return Undecided, c.Best
+	case choice.RunnerUp == nil && r.Unmeasured() == 0:
+		return Recommended, choice.Best
+	case choice.Final == nil || choice.Final.Broken || choice.Final.Verdict == compare.Undecided && choice.Final.Tie == nil || slices.Contains(choice.Final.Missed, choice.Winner()):
+		return Undecided, choice.Best
 	default:
-		return Recommended, c.Winner()
+		return Recommended, choice.Winner()
 	}
 }
 
@@ -189,21 +189,21 @@ func (r *Report) outcomeCell() int {
 // Settings returns a cell's settings, with the adjusted ones and without its conditions, as --set
 // arguments with secrets masked.
 func (r *Report) Settings(cell int) []string {
-	return append(r.assignments(r.Rows[cell].Cell, isSetting), r.adjustedSettings(cell)...)
+	return append(r.axisAssignments(r.Rows[cell].Cell, isSetting), r.adjustedSettings(cell)...)
 }
 
 // Broken reports whether any run broke a guarantee.
 func (r *Report) Broken() bool {
-	return r.Choice != nil && r.Choice.Final != nil && r.Choice.Final.Broken || r.count(func(row Row) bool { return row.Broken }) > 0
+	return r.Choice != nil && r.Choice.Final != nil && r.Choice.Final.Broken || r.countRows(func(row Row) bool { return row.Broken }) > 0
 }
 
 // Unmeasured returns the number of cells without a valid run.
-func (r *Report) Unmeasured() int { return r.count(func(row Row) bool { return row.Runs == 0 }) }
+func (r *Report) Unmeasured() int { return r.countRows(func(row Row) bool { return row.Runs == 0 }) }
 
 // Ineligible returns the number of cells that cannot be recommended, for any reason.
-func (r *Report) Ineligible() int { return r.count(func(row Row) bool { return !row.Eligible }) }
+func (r *Report) Ineligible() int { return r.countRows(func(row Row) bool { return !row.Eligible }) }
 
-func (r *Report) count(match func(Row) bool) (n int) {
+func (r *Report) countRows(match func(Row) bool) (n int) {
 	for _, row := range r.Rows {
 		if match(row) {
 			n++
@@ -219,10 +219,10 @@ func (r *Report) settingsText(c Cell) string {
 func (r *Report) conditionsText(c Cell) string { return r.assignmentsText(c, IsCondition) }
 
 func (r *Report) assignmentsText(c Cell, selected func(profile.Axis) bool) string {
-	return strings.Join(r.assignments(c, selected), " ")
+	return strings.Join(r.axisAssignments(c, selected), " ")
 }
 
-func (r *Report) assignments(c Cell, selected func(profile.Axis) bool) (words []string) {
+func (r *Report) axisAssignments(c Cell, selected func(profile.Axis) bool) (words []string) {
 	for i, v := range c {
 		if selected(r.Axes[i]) {
 			words = append(words, r.Axes[i].Key+"="+r.Axes[i].Values[v])

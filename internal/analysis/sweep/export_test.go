@@ -3,8 +3,8 @@ package sweep
 const (
 	Finalist  = finalist
 	KeyTiers  = keyTiers
-	OwnMemory = ownMemory
-	Settled   = settled
+	OwnMemory = ownMemoryPath
+	Settled   = settledPath
 )
 
-var Cheaper = (*Report).cheaper
+var Cheaper = (*Report).cheaperCell

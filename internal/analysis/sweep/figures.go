@@ -20,7 +20,7 @@ func (r *Report) computeFigures() {
 		row.NoisyRuns = compare.BusyOf(runs...).Noisy
 		row.Medians = make([]*float64, len(r.Objectives))
 		for k, o := range r.Objectives {
-			row.Medians[k] = median(o, runs)
+			row.Medians[k] = objectiveMedian(o, runs)
 		}
 		row.Measures = make([]*float64, len(r.Measures))
 		for k, m := range r.Measures {
@@ -67,8 +67,8 @@ func (r *Report) countFinal() {
 	}
 }
 
-// median returns the median of an objective over the runs, or nil if no run has samples.
-func median(o Objective, runs []*result.Result) *float64 {
+// objectiveMedian returns the median of an objective over the runs, or nil if no run has samples.
+func objectiveMedian(o Objective, runs []*result.Result) *float64 {
 	var values []float64
 	for _, run := range runs {
 		x, ok, _ := run.Lookup(o.Path)
@@ -96,7 +96,7 @@ func medianMeasure(m result.Measure, runs []*result.Result) *float64 {
 // Goodput scores the inbox throughput, up to the offered rate.
 func (r *Report) MeasureOf(k int) int {
 	i := slices.IndexFunc(r.Measures, func(m result.Measure) bool { return m.Name == result.InboxThroughputName })
-	if i < 0 || r.Objectives[k].Path != goodput || !slices.ContainsFunc(r.Rows, func(row Row) bool { return row.Measures[i] != nil }) {
+	if i < 0 || r.Objectives[k].Path != goodputPath || !slices.ContainsFunc(r.Rows, func(row Row) bool { return row.Measures[i] != nil }) {
 		return -1
 	}
 	return i
@@ -119,7 +119,7 @@ func (r *Report) tradeOffs(cell int) (clauses []string) {
 			continue
 		}
 		worst := chosen.rows[slices.IndexFunc(chosen.rows, func(i int) bool { return r.Rows[i].Regrets[k] == chosen.regrets[k] })]
-		best := r.bestBeside(worst, k)
+		best := r.bestUnderSameConditions(worst, k)
 		clause := fmt.Sprintf("%s is %s in cell %d", o.Title(), differenceText(*r.Rows[worst].Medians[k], *r.Rows[best].Medians[k]), best+1)
 		if conditions := r.conditionsText(r.Rows[worst].Cell); conditions != "" {
 			clause += ", at " + conditions
@@ -129,8 +129,8 @@ func (r *Report) tradeOffs(cell int) (clauses []string) {
 	return clauses
 }
 
-// bestBeside returns the cell that is best in the k-th objective, under the conditions of an eligible cell.
-func (r *Report) bestBeside(cell, k int) int {
+// bestUnderSameConditions returns the cell that is best in the k-th objective, under the conditions of an eligible cell.
+func (r *Report) bestUnderSameConditions(cell, k int) int {
 	groups := r.groupRows(IsCondition)
 	best := cell
 	for _, i := range groups[slices.IndexFunc(groups, func(group []int) bool { return slices.Contains(group, cell) })] {

@@ -15,41 +15,41 @@ import (
 // an invalid run, since the remaining ones may be too few to decide.
 const finalPasses = 2
 
-// final runs the two finalists in pairs, and passes the comparison to the report. Without time for
+// runFinal runs the two finalists in pairs, and passes the comparison to the report. Without time for
 // one pair, the report stays undecided.
-func (s *Series) final(ctx context.Context, report *Report) error {
-	c := report.Choice
+func (s *Series) runFinal(ctx context.Context, report *Report) error {
+	choice := report.Choice
 	metrics := contestedMetrics(report) // must be read before Decide changes the choice
-	var a, b compare.Side
-	a.Name, b.Name = s.Cells[c.Best].Name(s.Axes), s.Cells[*c.RunnerUp].Name(s.Axes)
+	var best, runnerUp compare.Side
+	best.Name, runnerUp.Name = s.Cells[choice.Best].Name(s.Axes), s.Cells[*choice.RunnerUp].Name(s.Axes)
 	for i := range finalPasses * s.Pairs {
 		pair := i % s.Pairs
-		if pair < len(a.Runs) && a.Runs[pair].Measured() && b.Runs[pair].Measured() {
+		if pair < len(best.Runs) && best.Runs[pair].Measured() && runnerUp.Runs[pair].Measured() {
 			continue
 		}
-		if !s.hasTime(s.pace.Estimate(c.Best) + s.pace.Estimate(*c.RunnerUp)) {
+		if !s.hasTime(s.pace.Estimate(choice.Best) + s.pace.Estimate(*choice.RunnerUp)) {
 			return nil
 		}
-		runs, err := s.pair(ctx, report, pair+1)
+		runs, err := s.runFinalPair(ctx, report, pair+1)
 		if err != nil {
 			return err
 		}
-		a.Runs, b.Runs = setRun(a.Runs, pair, runs[compare.A]), setRun(b.Runs, pair, runs[compare.B])
-		comparison, err := compare.Of(a, b, compare.Options{Metrics: metrics, Paired: true})
+		best.Runs, runnerUp.Runs = setRun(best.Runs, pair, runs[compare.A]), setRun(runnerUp.Runs, pair, runs[compare.B])
+		comparison, err := compare.Of(best, runnerUp, compare.Options{Metrics: metrics, Paired: true})
 		if err != nil && !errors.Is(err, compare.ErrNoUsableRuns) { // not an error of the sweep: the final is then undecided
 			return err
 		}
 		report.Decide(comparison)
-		if c.Final.Broken {
+		if choice.Final.Broken {
 			return nil
 		}
-		if report.withdraw(runs[compare.A], runs[compare.B]) {
+		if report.withdrawIneligibleFinalists(runs[compare.A], runs[compare.B]) {
 			s.Logf("a finalist lost or parked valid messages, or may have; choosing again without it")
 			return nil
 		}
 		if s.StopEarly && report.CanStop(comparison) {
-			if len(a.Runs) < s.Pairs {
-				s.Logf("decided after %d of %d pairs; --stop-early=false runs them all", len(a.Runs), s.Pairs)
+			if len(best.Runs) < s.Pairs {
+				s.Logf("decided after %d of %d pairs; --stop-early=false runs them all", len(best.Runs), s.Pairs)
 			}
 			return nil
 		}
@@ -77,12 +77,12 @@ func setRun(runs []*result.Result, i int, r *result.Result) []*result.Result {
 	return runs
 }
 
-// pair performs pair n of the final, counting from 1, and returns its runs by side.
-func (s *Series) pair(ctx context.Context, report *Report, n int) (map[string]*result.Result, error) {
-	c := report.Choice
-	cells := map[string]int{compare.A: c.Best, compare.B: *c.RunnerUp}
+// runFinalPair performs pair n of the final, counting from 1, and returns its runs by side.
+func (s *Series) runFinalPair(ctx context.Context, report *Report, n int) (map[string]*result.Result, error) {
+	choice := report.Choice
+	cells := map[string]int{compare.A: choice.Best, compare.B: *choice.RunnerUp}
 	runs := map[string]*result.Result{}
-	dir := filepath.Join("final", fmt.Sprintf("%02d-%02d", c.Best+1, *c.RunnerUp+1))
+	dir := filepath.Join("final", fmt.Sprintf("%02d-%02d", choice.Best+1, *choice.RunnerUp+1))
 	for i, step := range compare.Order(n)[2*(n-1):] {
 		cell := cells[step.Side]
 		runsLeft := 2*(s.Pairs-n+1) - i
@@ -122,7 +122,7 @@ const repeatSuffix = "-again"
 func (s *Series) runInFinal(ctx context.Context, report *Report, cell int, dir string) (*result.Result, error) {
 	p := *s.Profiles[cell]
 	p.Seed = 0 // each run draws its own seed
-	r, err := s.run(ctx, Job{cell, &p, filepath.Join(s.Dir, dir), ""})
+	r, err := s.runJob(ctx, Job{cell, &p, filepath.Join(s.Dir, dir), ""})
 	if err == nil {
 		report.addFinalRun(cell, dir, r)
 	}

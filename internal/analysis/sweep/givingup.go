@@ -15,11 +15,11 @@ import (
 // Giving up on a message improves every objective: it has no latency, and costs nothing more. This
 // file therefore decides which cells may compete, before any objective counts.
 
-// givenUp returns how many valid messages a run lost or parked, even if its profile allows that.
+// messagesGivenUp returns how many valid messages a run lost or parked, even if its profile allows that.
 // known is false if it found none, but could not check for loss.
-func givenUp(r *result.Result) (n int64, known bool) {
+func messagesGivenUp(r *result.Result) (n int64, known bool) {
 	m := &r.Messages
-	parked := max(0, m.Parked+m.Expired-poison(r))
+	parked := max(0, m.Parked+m.Expired-countPoisonMessages(r))
 	if m.ParkedValid != nil && m.ExpiredValid != nil { // older results have only the reasons
 		parked = min(parked, *m.ParkedValid+*m.ExpiredValid)
 	}
@@ -27,8 +27,8 @@ func givenUp(r *result.Result) (n int64, known bool) {
 	return n, n > 0 || r.Known("messages.lost")
 }
 
-// poison counts the messages that were parked for a reason that no setting can change.
-func poison(r *result.Result) (n int64) {
+// countPoisonMessages counts the messages that were parked for a reason that no setting can change.
+func countPoisonMessages(r *result.Result) (n int64) {
 	for _, reason := range retry.PermanentReasons() {
 		n += r.Messages.ParkedByReason[string(reason)]
 	}
@@ -47,7 +47,7 @@ func (r *Row) countGivenUp(run *result.Result) {
 	if !run.Measured() && !run.InvalidOnlyByHost() {
 		return
 	}
-	n, known := givenUp(run)
+	n, known := messagesGivenUp(run)
 	r.lossUnknown = r.lossUnknown || !known
 	r.Outvoted = r.Outvoted && n == 0
 	if n > result.OrZero(r.GivenUp) {
@@ -76,29 +76,29 @@ func (r *Report) excludeGivingUp(group []int) {
 			row.Eligible = false
 		case row.Eligible && !row.keptAll() && anySafe:
 			row.Eligible = false
-			row.note("it may have lost messages, whereas another setting is known to lose none")
+			row.addNote("it may have lost messages, whereas another setting is known to lose none")
 		}
 	}
 }
 
-// withdraw adds a pair of the final to its cells. If that makes a finalist ineligible, it ranks the
+// withdrawIneligibleFinalists adds a pair of the final to its cells. If that makes a finalist ineligible, it ranks the
 // cells again and returns true.
-func (r *Report) withdraw(best, runnerUp *result.Result) bool {
-	c := r.Choice
+func (r *Report) withdrawIneligibleFinalists(best, runnerUp *result.Result) bool {
+	choice := r.Choice
 	before := r.Ineligible()
-	r.Rows[c.Best].countGivenUp(best)
-	r.Rows[*c.RunnerUp].countGivenUp(runnerUp)
-	r.excludeGivingUp([]int{c.Best, *c.RunnerUp})
+	r.Rows[choice.Best].countGivenUp(best)
+	r.Rows[*choice.RunnerUp].countGivenUp(runnerUp)
+	r.excludeGivingUp([]int{choice.Best, *choice.RunnerUp})
 	if r.Ineligible() == before {
 		return false
 	}
-	for _, cell := range c.Final.Missed { // the next final must not forget them
+	for _, cell := range choice.Final.Missed { // the next final must not forget them
 		row := &r.Rows[cell]
 		row.Eligible = false
 		row.failed = true
-		row.note("failed the profile's checks in the final")
+		row.addNote("failed the profile's checks in the final")
 	}
-	r.rank()
+	r.rankCells()
 	return true
 }
 

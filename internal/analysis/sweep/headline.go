@@ -22,9 +22,9 @@ func (r *Report) Verdict() string {
 }
 
 // Conclusion returns the rest of the headline: the profile's name, and the setting or why there is none.
-func (r *Report) Conclusion() string { return r.Name + ": " + r.answer(r.Outcome()) }
+func (r *Report) Conclusion() string { return r.Name + ": " + r.conclusionText(r.Outcome()) }
 
-func (r *Report) answer(outcome Outcome, cell int) string {
+func (r *Report) conclusionText(outcome Outcome, cell int) string {
 	switch {
 	case outcome == ConditionsOnly:
 		return "only conditions were varied, so there is no setting to recommend"
@@ -49,7 +49,7 @@ func (r *Report) recommendationText(cell int) string {
 // whyNone says why no setting is eligible.
 func (r *Report) whyNone() string {
 	switch {
-	case r.count(func(row Row) bool { return row.tooBusy }) == len(r.Rows):
+	case r.countRows(func(row Row) bool { return row.tooBusy }) == len(r.Rows):
 		return "no run is valid; the machine was too busy"
 	case r.Unmeasured() == len(r.Rows):
 		return "no run is valid; see the notes"
@@ -100,15 +100,15 @@ func (r *Report) Reasons() (lines []string) {
 	for _, why := range r.WhyParked() {
 		lines = append(lines, "Parked in "+why+".")
 	}
-	if lines = append(lines, r.comparisons()...); r.RealTime != "" {
+	if lines = append(lines, r.comparisonLines()...); r.RealTime != "" {
 		lines = append(lines, r.RealTime)
 	}
 	return lines
 }
 
-// comparisons returns sentences on how the chosen setting compares with the best one in each
+// comparisonLines returns sentences on how the chosen setting compares with the best one in each
 // objective, under the condition in which it is furthest behind.
-func (r *Report) comparisons() []string {
+func (r *Report) comparisonLines() []string {
 	outcome, cell := r.Outcome()
 	if outcome != Recommended && outcome != Undecided {
 		return nil
@@ -131,7 +131,7 @@ func (r *Report) comparisons() []string {
 	if len(matching) > 0 {
 		lines = slices.Insert(lines, 0, name+" matches the best setting in "+strings.Join(matching, ", ")+everywhere+".")
 	}
-	if r.uncounted && slices.ContainsFunc(chosen.rows, func(i int) bool { return r.Rows[i].Retries.parkedAny() }) {
+	if r.lacksGivenUp && slices.ContainsFunc(chosen.rows, func(i int) bool { return r.Rows[i].Retries.parkedAny() }) {
 		lines = append(lines, name+" parked messages, and the release that ran this sweep did not check whether they were valid.")
 	}
 	return lines
@@ -145,33 +145,33 @@ func (r *Report) FinalLines() []string {
 	first := r.Rows[r.Choice.Best].Cell
 	second := r.Rows[*r.Choice.RunnerUp].Cell
 	both := r.settingsText(first) + " and " + r.settingsText(second)
-	f := r.Choice.Final
-	if f == nil {
+	final := r.Choice.Final
+	if final == nil {
 		return []string{"The final between " + both + " was not run, so their order may be chance."}
 	}
-	if f.Pairs == 0 {
-		return append([]string{"The final between " + both + " had no valid pair of runs, so their order may be chance."}, format.AllNames(f.Warnings)...)
+	if final.Pairs == 0 {
+		return append([]string{"The final between " + both + " had no valid pair of runs, so their order may be chance."}, format.AllNames(final.Warnings)...)
 	}
 	text := r.FinalText(r.settingsText(first), r.settingsText(second), r.conditionsText(first))
-	return slices.Concat(r.tieLines(), []string{"Final, " + text + "."}, format.AllNames(f.Warnings))
+	return slices.Concat(r.tieLines(), []string{"Final, " + text + "."}, format.AllNames(final.Warnings))
 }
 
 // FinalText describes a final that has pairs, given names for the best setting and the runner-up.
 // conditions may be "".
 func (r *Report) FinalText(first, second, conditions string) string {
-	f := r.Choice.Final
-	pairs := fmt.Sprintf("%d pairs", f.Pairs)
-	if f.Pairs == 1 {
+	final := r.Choice.Final
+	pairs := fmt.Sprintf("%d pairs", final.Pairs)
+	if final.Pairs == 1 {
 		pairs = "1 pair"
 	}
-	text := fmt.Sprintf("%s of runs: %s of %s was %s compared with %s", pairs, r.Objectives[r.Choice.By].Title(), second, format.Change(f.Ratio.Mid-1), first)
+	text := fmt.Sprintf("%s of runs: %s of %s was %s compared with %s", pairs, r.Objectives[r.Choice.By].Title(), second, format.Change(final.Ratio.Mid-1), first)
 	if conditions != "" {
 		text += " at " + conditions
 	}
-	if bounds := f.boundsText(); bounds != "" {
+	if bounds := final.boundsText(); bounds != "" {
 		text += " (" + bounds + ")"
 	}
-	if f.Verdict == compare.Undecided {
+	if final.Verdict == compare.Undecided {
 		text += ". That is not significant"
 	}
 	return text

@@ -16,11 +16,11 @@ var ErrNotReport = errors.New("not the report of a sweep")
 // Read decodes what Report.JSON wrote, as far as its full text needs it. It returns ErrNotReport or
 // an error of the decoder.
 func Read(data []byte) (*Report, error) {
-	r := &Report{uncounted: !bytes.Contains(data, []byte(`"given_up"`))}
+	r := &Report{lacksGivenUp: !bytes.Contains(data, []byte(`"given_up"`))}
 	if err := textfile.JSON(data, r); err != nil {
 		return nil, err
 	}
-	if len(r.Rows) == 0 || len(r.Rows) > MaxCells || slices.ContainsFunc(r.Rows, r.misfits) {
+	if len(r.Rows) == 0 || len(r.Rows) > MaxCells || slices.ContainsFunc(r.Rows, r.isMalformedRow) {
 		return nil, ErrNotReport
 	}
 	if slices.ContainsFunc(r.Adjusted, func(a Adjusted) bool { return len(a.Values) != len(r.Rows) }) {
@@ -35,8 +35,8 @@ func Read(data []byte) (*Report, error) {
 	return r, nil
 }
 
-// misfits reports whether a row does not match the axes, the objectives or the first row.
-func (r *Report) misfits(row Row) bool {
+// isMalformedRow reports whether a row does not match the axes, the objectives or the first row.
+func (r *Report) isMalformedRow(row Row) bool {
 	if len(row.Cell) != len(r.Axes) || len(row.Medians) != len(r.Objectives) || len(row.Measures) != len(r.Measures) || row.Eligible && slices.Contains(row.Medians, nil) {
 		return true
 	}
@@ -50,16 +50,16 @@ func (r *Report) misfits(row Row) bool {
 
 // choiceFits reports whether the choice refers to eligible settings and to an objective.
 func (r *Report) choiceFits() bool {
-	c := r.Choice
+	choice := r.Choice
 	switch {
-	case r.optionOf(c.Best) == nil:
+	case r.optionOf(choice.Best) == nil:
 		return false
-	case c.RunnerUp == nil:
-		return c.Final == nil
-	case c.Final != nil && c.Final.Tie != nil && c.Final.Tie.Cheaper != c.Best && c.Final.Tie.Cheaper != *c.RunnerUp:
+	case choice.RunnerUp == nil:
+		return choice.Final == nil
+	case choice.Final != nil && choice.Final.Tie != nil && choice.Final.Tie.Cheaper != choice.Best && choice.Final.Tie.Cheaper != *choice.RunnerUp:
 		return false
 	default:
-		return r.optionOf(*c.RunnerUp) != nil && c.By >= 0 && c.By < len(r.Objectives)
+		return r.optionOf(*choice.RunnerUp) != nil && choice.By >= 0 && choice.By < len(r.Objectives)
 	}
 }
 

@@ -22,7 +22,7 @@ func isNoisy(r *result.Result) bool { return compare.BusyOf(r).Noisy > 0 }
 
 // rulesOut reports whether a run makes its cell ineligible, unless it is outvoted.
 func rulesOut(r *result.Result) bool {
-	n, _ := givenUp(r)
+	n, _ := messagesGivenUp(r)
 	return r.Verdict == result.Fail || n > 0
 }
 
@@ -31,9 +31,9 @@ func noiseMayExplain(r *result.Result) bool {
 	return rulesOut(r) && isNoisy(r) && !r.BrokeGuarantee() && r.Messages.Lost+r.Messages.MissingEffects == 0
 }
 
-// outvoted returns the noisy run that alone would rule out a cell although enough of its other runs
+// findOutvotedRun returns the noisy run that alone would rule out a cell although enough of its other runs
 // passed, or nil.
-func outvoted(runs []*result.Result) *result.Result {
+func findOutvotedRun(runs []*result.Result) *result.Result {
 	i := slices.IndexFunc(runs, noiseMayExplain)
 	if i < 0 {
 		return nil
@@ -53,21 +53,21 @@ func validRuns(runs []*result.Result) []*result.Result {
 	return slices.DeleteFunc(slices.Clone(runs), func(r *result.Result) bool { return !r.Measured() })
 }
 
-// inDoubt marks the cells whose place rests on one noisy run.
-func (r *Report) inDoubt() []bool {
+// cellsInDoubt marks the cells whose place rests on one noisy run.
+func (r *Report) cellsInDoubt() []bool {
 	doubts := make([]bool, len(r.Rows))
 	limit := r.lowestLoss() + farBehind
 	for _, group := range r.groupRows(IsCondition) {
 		for _, cell := range group {
 			contends := func(run *result.Result) bool { return r.lossOf(run, group) <= limit }
-			doubts[cell] = r.noiseMayHaveCost(cell) && r.restsOnOneRun(r.runs[cell], contends)
+			doubts[cell] = r.mayBeHurtByNoise(cell) && r.restsOnOneRun(r.runs[cell], contends)
 		}
 	}
 	return doubts
 }
 
-// noiseMayHaveCost reports whether a cell has a noisy run, and would gain from better ones.
-func (r *Report) noiseMayHaveCost(cell int) bool {
+// mayBeHurtByNoise reports whether a cell has a noisy run, and would gain from better ones.
+func (r *Report) mayBeHurtByNoise(cell int) bool {
 	row := &r.Rows[cell]
 	return slices.ContainsFunc(r.runs[cell], isNoisy) && (!row.Eligible || !r.matchesBest(row))
 }
@@ -76,7 +76,7 @@ func (r *Report) noiseMayHaveCost(cell int) bool {
 // whether a run is good enough for the cell to matter.
 func (r *Report) restsOnOneRun(runs []*result.Result, contends func(*result.Result) bool) bool {
 	against := runsAgainst(runs)
-	if len(against) > 0 && outvoted(runs) == nil {
+	if len(against) > 0 && findOutvotedRun(runs) == nil {
 		return len(against) == 1 && noiseMayExplain(against[0])
 	}
 	switch valid := validRuns(runs); len(valid) {
@@ -95,16 +95,16 @@ func (r *Report) restsOnOneRun(runs []*result.Result, contends func(*result.Resu
 // isWorse reports whether run a is worse than run b in some objective, by more than the tolerance.
 func (r *Report) isWorse(a, b *result.Result) bool {
 	return slices.ContainsFunc(r.Objectives, func(o Objective) bool {
-		x := median(o, []*result.Result{a})
-		y := median(o, []*result.Result{b})
-		return y != nil && (x == nil || !o.WithinTolerance(o.regret(*x, *y)))
+		x := objectiveMedian(o, []*result.Result{a})
+		y := objectiveMedian(o, []*result.Result{b})
+		return y != nil && (x == nil || !o.WithinTolerance(o.regretOf(*x, *y)))
 	})
 }
 
 // lossOf returns the option.loss that one run would have among some cells.
 func (r *Report) lossOf(run *result.Result, group []int) (loss float64) {
 	for k, o := range r.Objectives {
-		x := median(o, []*result.Result{run})
+		x := objectiveMedian(o, []*result.Result{run})
 		if x == nil {
 			return math.Inf(1)
 		}
@@ -114,14 +114,14 @@ func (r *Report) lossOf(run *result.Result, group []int) (loss float64) {
 				values = append(values, *row.Medians[k])
 			}
 		}
-		loss += o.Weight * o.inTolerances(o.regret(*x, o.best(values)))
+		loss += o.Weight * o.inTolerances(o.regretOf(*x, o.bestValue(values)))
 	}
 	return loss
 }
 
-// toRepeat returns the cells that one noisy run would keep out of the final.
-func (r *Report) toRepeat() (cells []int) {
-	for cell, doubt := range r.inDoubt() {
+// cellsToRepeat returns the cells that one noisy run would keep out of the final.
+func (r *Report) cellsToRepeat() (cells []int) {
+	for cell, doubt := range r.cellsInDoubt() {
 		if doubt && !r.hasChosenSetting(cell) {
 			cells = append(cells, cell)
 		}
@@ -146,7 +146,7 @@ func (r *Report) spoilsFinal(cell int, run *result.Result, maxPairs int) bool {
 // skipRepeats records that the budget had no room to repeat these cells.
 func (r *Report) skipRepeats(cells []int) {
 	for _, cell := range cells {
-		r.Rows[cell].note("its place rests on one noisy run, which the budget left no time to repeat")
+		r.Rows[cell].addNote("its place rests on one noisy run, which the budget left no time to repeat")
 		if len(r.runs[cell]) >= r.Repeat { // otherwise its missing runs are already counted
 			r.LeftOut++
 		}
@@ -156,8 +156,8 @@ func (r *Report) skipRepeats(cells []int) {
 // hasChosenSetting reports whether a cell has the setting of the best cell or of its challenger.
 func (r *Report) hasChosenSetting(cell int) bool {
 	same := func(other int) bool { return r.settingsText(r.Rows[cell].Cell) == r.settingsText(r.Rows[other].Cell) }
-	c := r.Choice
-	return c != nil && (same(c.Best) || c.RunnerUp != nil && same(*c.RunnerUp))
+	choice := r.Choice
+	return choice != nil && (same(choice.Best) || choice.RunnerUp != nil && same(*choice.RunnerUp))
 }
 
 // NoiseText names the cells that fell behind without a single quiet run, or returns "".

@@ -27,9 +27,9 @@ type Objective struct {
 
 // Paths of the objectives that depend on what is under test.
 const (
-	goodput   = "rates.applied_per_second"
-	settled   = "rates.settled_per_second"
-	ownMemory = "process.max_rss_bytes"
+	goodputPath   = "rates.applied_per_second"
+	settledPath   = "rates.settled_per_second"
+	ownMemoryPath = "process.max_rss_bytes"
 )
 
 // SojournPath is the path of the objective for latency.
@@ -40,11 +40,11 @@ const SojournPath = "latency_seconds.sojourn.p99"
 // the latency.
 func Objectives() []Objective {
 	return []Objective{
-		{Name: "goodput/s", Path: goodput, Tolerance: 0.03, Weight: 1, Column: "goodput/s"},
+		{Name: "goodput/s", Path: goodputPath, Tolerance: 0.03, Weight: 1, Column: "goodput/s"},
 		{Name: "sojourn p99", Path: SojournPath, Tolerance: 0.15, Weight: 1. / 8, Column: "end-to-end p99"},
 		{Name: "deliveries/message", Path: "retry_storm.amplification", Tolerance: 0.05, Weight: 1. / 16, cost: true},
 		{Name: "commits/message", Path: "inbox.commits_per_message", Tolerance: 0.05, Weight: 1. / 32, cost: true},
-		{Name: "memory", Path: ownMemory, Tolerance: 0.15, Weight: 1. / 64, cost: true},
+		{Name: "memory", Path: ownMemoryPath, Tolerance: 0.15, Weight: 1. / 64, cost: true},
 		{Name: "service memory", Path: "service.memory_peak_bytes", Tolerance: 0.15, Weight: 1. / 64, cost: true, Column: "peak memory"},
 		{Name: "service CPU/message", Path: "service.cpu_seconds_per_message", Tolerance: 0.25, Weight: 1. / 64, cost: true, Column: "CPU/msg"},
 	}
@@ -55,11 +55,11 @@ func objectivesOf(runs [][]*result.Result) (out []Objective) {
 	all := slices.Concat(runs...)
 	for _, o := range Objectives() {
 		switch {
-		case o.Path == goodput && appliedOmitsMessages(all):
+		case o.Path == goodputPath && appliedOmitsMessages(all):
 			o.Name = "settled/s"
-			o.Path = settled
+			o.Path = settledPath
 			o.Column = "settled/s"
-		case o.Path == ownMemory && slices.ContainsFunc(all, func(r *result.Result) bool { return r.Service != nil }):
+		case o.Path == ownMemoryPath && slices.ContainsFunc(all, func(r *result.Result) bool { return r.Service != nil }):
 			o.Weight = 0 // it says nothing about the service
 		case strings.HasPrefix(o.Path, "service.") && slices.ContainsFunc(runs, o.missingIn):
 			continue // a cost that a short or an older run lacks must not rule out its cell
@@ -105,7 +105,7 @@ func (o Objective) Metric() compare.Metric { return compare.Metric{Path: o.Path}
 
 // Title returns the name to show. Name is that in JSON.
 func (o Objective) Title() string {
-	if o.Path == goodput {
+	if o.Path == goodputPath {
 		return result.InboxThroughputName
 	}
 	return result.NameOf(o.Path)
@@ -122,9 +122,9 @@ func (o Objective) Text(x float64) string {
 // maxRegret stands in for an infinite regret.
 const maxRegret = 1e9
 
-// regret returns the factor, at least 1, by which x is worse than best. Two zeros are equal, and so
+// regretOf returns the factor, at least 1, by which x is worse than best. Two zeros are equal, and so
 // are all values of an objective without weight.
-func (o Objective) regret(x, best float64) float64 {
+func (o Objective) regretOf(x, best float64) float64 {
 	if o.Weight == 0 {
 		return 1
 	}
@@ -144,8 +144,8 @@ func (o Objective) inTolerances(ratio float64) float64 {
 // WithinTolerance reports whether a regret is within the run-to-run variation.
 func (o Objective) WithinTolerance(regret float64) bool { return regret < 1+o.Tolerance }
 
-// best returns the best of the values.
-func (o Objective) best(values []float64) float64 {
+// bestValue returns the best of the values.
+func (o Objective) bestValue(values []float64) float64 {
 	if o.Metric().HigherIsBetter() {
 		return slices.Max(values)
 	}

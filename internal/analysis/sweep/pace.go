@@ -37,17 +37,17 @@ func (p *Pace) Add(cell int, took time.Duration) {
 // Estimate estimates the duration of a run of the cell, from its slowest run so far or else from the
 // median overhead of all runs.
 func (p *Pace) Estimate(cell int) time.Duration {
-	return p.estimate(cell, p.all.Median(defaultOverhead))
+	return p.estimateWithOverhead(cell, p.all.Median(defaultOverhead))
 }
 
-func (p *Pace) estimate(cell int, untriedOverhead time.Duration) time.Duration {
+func (p *Pace) estimateWithOverhead(cell int, untriedOverhead time.Duration) time.Duration {
 	return p.loads[cell] + p.byCell[cell].Max(untriedOverhead)
 }
 
 // worstCase is a conservative Estimate for budget checks: an untested cell may be as slow as the
 // slowest one, whose backlog had to drain.
 func (p *Pace) worstCase(cell int) time.Duration {
-	return p.estimate(cell, p.all.Max(defaultOverhead))
+	return p.estimateWithOverhead(cell, p.all.Max(defaultOverhead))
 }
 
 // Left estimates the duration of the steps plus a final (the paired runs of the two finalists) with
@@ -56,7 +56,7 @@ func (p *Pace) Left(steps []Step, pairs int) time.Duration {
 	sum := p.Final(pairs)
 	untriedOverhead := p.all.Median(defaultOverhead)
 	for _, s := range steps {
-		sum += p.estimate(s.Cell, untriedOverhead)
+		sum += p.estimateWithOverhead(s.Cell, untriedOverhead)
 	}
 	return sum
 }

@@ -32,10 +32,10 @@ type Report struct {
 	RealTime   string           `json:"real_time"`     // the retry delays in production, as a sentence; "" unless the profile scales time
 	Next       []series.Next    `json:"next"`
 
-	Results   []*result.Result   `json:"-"` // of all runs, the final's too; nil in a report that was read
-	runs      [][]*result.Result // the same, by cell
-	finalDirs map[int][]string   // directories of the final's runs, by cell
-	uncounted bool               // it is from a release without Row.GivenUp
+	Results      []*result.Result   `json:"-"` // of all runs, the final's too; nil in a report that was read
+	runs         [][]*result.Result // the same, by cell
+	finalDirs    map[int][]string   // directories of the final's runs, by cell
+	lacksGivenUp bool               // it is from a release without Row.GivenUp
 }
 
 // Row holds the results of one cell.
@@ -82,31 +82,31 @@ func NewReport(name string, axes []profile.Axis, repeat int, cells []Cell, runs 
 	r.computeFigures()
 	for i := range r.Rows {
 		row := &r.Rows[i]
-		r.judge(row, runs[i])
+		r.judgeEligibility(row, runs[i])
 		switch missing := repeat - len(runs[i]); {
 		case missing <= 0:
 		case len(behind) > 0 && behind[i]:
-			row.note(notRepeated)
+			row.addNote(notRepeated)
 		default:
 			r.LeftOut += missing
-			row.note("%d of %d runs were skipped", missing, repeat)
+			row.addNote("%d of %d runs were skipped", missing, repeat)
 		}
 	}
-	r.rank()
+	r.rankCells()
 	return r
 }
 
 const notRepeated = "not repeated: under some condition, its setting failed or was far behind the best"
 
-// rank compares the cells under each condition, and chooses the finalists.
-func (r *Report) rank() {
+// rankCells compares the cells under each condition, and chooses the finalists.
+func (r *Report) rankCells() {
 	for _, group := range r.groupRows(IsCondition) {
 		if slices.ContainsFunc(r.Axes, isSetting) {
 			r.excludeGivingUp(group)
 		}
 		r.computeRegrets(group)
 	}
-	r.choose()
+	r.chooseFinalists()
 }
 
 // farBehind is how much a setting's option.loss may exceed the best one's before the setting is not
@@ -119,8 +119,8 @@ const farBehind = 5
 func (r *Report) Behind() []bool {
 	out := make([]bool, len(r.Rows))
 	minLoss := r.lowestLoss()
-	doubts := r.inDoubt()
-	for _, o := range r.options() {
+	doubts := r.cellsInDoubt()
+	for _, o := range r.eligibleOptions() {
 		for _, i := range o.rows {
 			out[i] = o.loss > minLoss+farBehind
 		}
@@ -138,15 +138,15 @@ func (r *Report) Behind() []bool {
 // lowestLoss returns the option.loss of the best setting, or infinity if none is eligible.
 func (r *Report) lowestLoss() float64 {
 	lowest := math.Inf(1)
-	for _, o := range r.options() {
+	for _, o := range r.eligibleOptions() {
 		lowest = min(lowest, o.loss)
 	}
 	return lowest
 }
 
-// judge decides from a cell's runs and medians whether it is eligible, and notes its problems.
-func (r *Report) judge(row *Row, runs []*result.Result) {
-	excused := outvoted(runs)
+// judgeEligibility decides from a cell's runs and medians whether it is eligible, and notes its problems.
+func (r *Report) judgeEligibility(row *Row, runs []*result.Result) {
+	excused := findOutvotedRun(runs)
 	for _, run := range runs {
 		if run == excused {
 			row.addOutvoted(run)
@@ -156,10 +156,10 @@ func (r *Report) judge(row *Row, runs []*result.Result) {
 			row.Bottleneck = cmp.Or(run.Bottleneck, row.Bottleneck)
 		}
 		if run.Verdict != result.Pass {
-			row.note("%s: %s", run.Verdict, cmp.Or(run.FirstError(), run.Sentence()))
+			row.addNote("%s: %s", run.Verdict, cmp.Or(run.FirstError(), run.Sentence()))
 		}
 		if why := run.Run.Shortened; why != nil {
-			row.note("ended early, since another setting kept up: %s", why.Reason)
+			row.addNote("ended early, since another setting kept up: %s", why.Reason)
 		}
 		row.countGivenUp(run)
 		row.Broken = row.Broken || run.BrokeGuarantee()
@@ -168,7 +168,7 @@ func (r *Report) judge(row *Row, runs []*result.Result) {
 	row.tooBusy = len(runs) > 0 && compare.BusyOf(runs...).Invalid == len(runs)
 	for i, o := range r.Objectives {
 		if row.Medians[i] == nil && row.Runs > 0 {
-			row.note("no samples of %s", o.Path)
+			row.addNote("no samples of %s", o.Path)
 		}
 	}
 	row.Eligible = !row.failed && !slices.Contains(row.Medians, nil) && row.Runs > 0
@@ -180,14 +180,14 @@ func (r *Row) addOutvoted(run *result.Result) {
 	r.countGivenUp(run)
 	r.Outvoted = !gaveUp && result.OrZero(r.GivenUp) > 0
 	what := run.FirstError()
-	if n, _ := givenUp(run); n > 0 {
+	if n, _ := messagesGivenUp(run); n > 0 {
 		what = "it parked " + result.Plural(int(n), "valid message")
 	}
-	r.note("one noisy run does not rule it out, since its other runs passed: %s", what)
+	r.addNote("one noisy run does not rule it out, since its other runs passed: %s", what)
 }
 
-// note adds a note unless it is a duplicate. Runs of one cell usually fail in the same way.
-func (r *Row) note(format string, args ...any) {
+// addNote adds a note unless it is a duplicate. Runs of one cell usually fail in the same way.
+func (r *Row) addNote(format string, args ...any) {
 	if note := fmt.Sprintf(format, args...); !slices.Contains(r.Notes, note) {
 		r.Notes = append(r.Notes, note)
 	}

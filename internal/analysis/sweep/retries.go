@@ -31,12 +31,12 @@ func (r *Retries) parkedAny() bool { return r != nil && r.Parked != nil && *r.Pa
 
 // OldestAgeText formats the oldest age for a table.
 func (r *Retries) OldestAgeText() string {
-	return withProduction(r.OldestAge, r.production().OldestAge, result.DurationText)
+	return withProduction(r.OldestAge, r.productionValues().OldestAge, result.DurationText)
 }
 
 // RecoveryText formats the recovery time for a table.
 func (r *Retries) RecoveryText() string {
-	return withProduction(r.Recovery, r.production().Recovery, result.DurationText)
+	return withProduction(r.Recovery, r.productionValues().Recovery, result.DurationText)
 }
 
 // PeakText formats the peak rate of returns for a table.
@@ -46,10 +46,12 @@ func (r *Retries) PeakText() string {
 
 // ParkedText formats the parked messages for a table.
 func (r *Retries) ParkedText() string {
-	return withProduction(r.Parked, r.production().Parked, result.NumberText)
+	return withProduction(r.Parked, r.productionValues().Parked, result.NumberText)
 }
 
-func (r *Retries) production() *result.Production { return cmp.Or(r.Production, &result.Production{}) }
+func (r *Retries) productionValues() *result.Production {
+	return cmp.Or(r.Production, &result.Production{})
+}
 
 // withProduction formats a measured value, followed by its production value in parentheses.
 func withProduction(measured, production *float64, format func(float64) string) string {

@@ -31,11 +31,11 @@ type Series struct {
 	Run func(ctx context.Context, job Job) (*result.Result, error)
 	series.Reporter
 
-	pace   *Pace
-	start  time.Time
-	runs   int  // number of runs so far
-	leader *int // the first cell that kept up with the load
-	full   bool // no run may be shortened
+	pace       *Pace
+	start      time.Time
+	runs       int  // number of runs so far
+	leader     *int // the first cell that kept up with the load
+	runsInFull bool // no run may be shortened
 }
 
 // Job is one run of a series.
@@ -77,18 +77,18 @@ func runDir(step Step) string { return fmt.Sprintf("%s/%02d", CellDir(step.Cell)
 func (s *Series) Go(ctx context.Context) (*Report, error) {
 	s.pace = NewPace(s.Profiles)
 	s.start = time.Now()
-	report, err := s.contest(ctx)
+	report, err := s.runRoundsAndFinal(ctx)
 	if err == nil && s.leader != nil && !report.Rows[*s.leader].Eligible && compare.ShortenedNotes(report.Results) != nil {
 		s.Logf("the setting that kept up is ruled out; repeating the shortened runs in full")
-		s.full = true
-		return s.contest(ctx)
+		s.runsInFull = true
+		return s.runRoundsAndFinal(ctx)
 	}
 	return report, err
 }
 
-// contest performs the rounds and the final.
-func (s *Series) contest(ctx context.Context) (*Report, error) {
-	report, err := s.rounds(ctx)
+// runRoundsAndFinal performs the rounds and the final.
+func (s *Series) runRoundsAndFinal(ctx context.Context) (*Report, error) {
+	report, err := s.runRounds(ctx)
 	if err != nil {
 		return nil, err
 	}
@@ -96,14 +96,14 @@ func (s *Series) contest(ctx context.Context) (*Report, error) {
 	report.Adjusted = adjustedKeys(s.Axes, s.Profiles)
 	for last := (*Choice)(nil); err == nil && report.Choice != last && report.Choice != nil && report.Choice.RunnerUp != nil; {
 		last = report.Choice // a final replaces it if a finalist gives up, which then cannot return
-		err = s.final(ctx, report)
+		err = s.runFinal(ctx, report)
 	}
 	report.countFinal()
 	report.RealTime = report.realTimeText(s.Profiles[report.outcomeCell()])
 	return report, err
 }
 
-func (s *Series) rounds(ctx context.Context) (*Report, error) {
+func (s *Series) runRounds(ctx context.Context) (*Report, error) {
 	steps := Order(len(s.Cells), s.Repeat, s.Seed)
 	round := 1
 	runs := make([][]*result.Result, len(s.Cells))
@@ -133,7 +133,7 @@ func (s *Series) rounds(ctx context.Context) (*Report, error) {
 // runStep performs a run before the final, and adds it to the runs of its cell.
 func (s *Series) runStep(ctx context.Context, step Step, runs [][]*result.Result) error {
 	dir := filepath.Join(s.Dir, runDir(step))
-	r, err := s.run(ctx, Job{step.Cell, s.Profiles[step.Cell], dir, s.objective(step.Cell)})
+	r, err := s.runJob(ctx, Job{step.Cell, s.Profiles[step.Cell], dir, s.earlyStopObjective(step.Cell)})
 	if err != nil {
 		return err
 	}
@@ -150,7 +150,7 @@ func (s *Series) repeatNoisy(ctx context.Context, runs [][]*result.Result, behin
 	repeats := make([]int, len(s.Cells))
 	for {
 		report := NewReport(s.Name, s.Axes, s.Repeat, s.Cells, runs, behind)
-		cells := slices.DeleteFunc(report.toRepeat(), func(cell int) bool { return repeats[cell] == votesAgainstNoise })
+		cells := slices.DeleteFunc(report.cellsToRepeat(), func(cell int) bool { return repeats[cell] == votesAgainstNoise })
 		if len(cells) == 0 {
 			return report, nil
 		}
@@ -170,16 +170,16 @@ func (s *Series) repeatNoisy(ctx context.Context, runs [][]*result.Result, behin
 
 // keptUp reports whether a run has passed with the goodput of its load, and has given up on no message.
 func keptUp(r *result.Result) bool {
-	n, known := givenUp(r)
+	n, known := messagesGivenUp(r)
 	rates := &r.Rates
 	return r.Verdict == result.Pass && n == 0 && known && rates.Offered != nil && rates.Applied != nil &&
 		Objectives()[0].WithinTolerance(*rates.Offered / *rates.Applied)
 }
 
-// objective returns what a run of the cell must reach to matter, or "". Under several conditions, a setting that
+// earlyStopObjective returns what a run of the cell must reach to matter, or "". Under several conditions, a setting that
 // falls behind in one may still be the best.
-func (s *Series) objective(cell int) string {
-	if !s.StopEarly || s.full || s.leader == nil || *s.leader == cell || slices.ContainsFunc(s.Axes, IsCondition) {
+func (s *Series) earlyStopObjective(cell int) string {
+	if !s.StopEarly || s.runsInFull || s.leader == nil || *s.leader == cell || slices.ContainsFunc(s.Axes, IsCondition) {
 		return ""
 	}
 	return "keep up with the load, as another setting does"
@@ -195,7 +195,7 @@ func dropBehind(steps []Step, behind []bool) (rest []Step) {
 	return rest
 }
 
-func (s *Series) run(ctx context.Context, job Job) (*result.Result, error) {
+func (s *Series) runJob(ctx context.Context, job Job) (*result.Result, error) {
 	start := time.Now()
 	r, err := s.Run(ctx, job)
 	if err != nil {

@@ -23,7 +23,7 @@ func (r *Report) TooBusy() bool {
 // rest, and last the settings that gave up, by how many messages. A cell that broke another
 // guarantee comes first, so that a full screen shows it.
 func (r *Report) Ranked() (order []int) {
-	options := r.options()
+	options := r.eligibleOptions()
 	slices.SortStableFunc(options, func(a, b option) int { return cmp.Compare(a.loss, b.loss) })
 	for _, o := range options {
 		order = append(order, o.rows...)
@@ -54,7 +54,7 @@ const (
 // Standing describes what became of a cell, or returns "" for one that merely lost.
 func (r *Report) Standing(cell int) string {
 	row := &r.Rows[cell]
-	c := r.Choice
+	choice := r.Choice
 	switch {
 	case row.Broken:
 		return brokeGuarantee
@@ -68,11 +68,11 @@ func (r *Report) Standing(cell int) string {
 		return "no samples"
 	case !row.Eligible:
 		return "loss unknown"
-	case c == nil:
+	case choice == nil:
 		return ""
 	case r.IsRecommended(cell):
 		return recommended
-	case c.RunnerUp != nil && (cell == c.Best || cell == *c.RunnerUp):
+	case choice.RunnerUp != nil && (cell == choice.Best || cell == *choice.RunnerUp):
 		return finalist
 	default:
 		return ""

@@ -56,7 +56,7 @@ func Cells(axes []profile.Axis, sample int, seed uint64) ([]Cell, error) {
 	case sample > 0 && sample < settingCount && sample*conditionCount <= MaxCells:
 		settings, err = latinHypercube(axes, settingAxes, sample, seed)
 	case settingCount*conditionCount <= MaxCells:
-		settings = grid(axes, settingAxes, make(Cell, len(axes)))
+		settings = expandGrid(axes, settingAxes, make(Cell, len(axes)))
 	default:
 		err = ErrTooMany
 	}
@@ -65,7 +65,7 @@ func Cells(axes []profile.Axis, sample int, seed uint64) ([]Cell, error) {
 	}
 	var cells []Cell
 	for _, setting := range settings {
-		cells = append(cells, grid(axes, conditionAxes, setting)...)
+		cells = append(cells, expandGrid(axes, conditionAxes, setting)...)
 	}
 	slices.SortFunc(cells, slices.Compare[Cell])
 	return cells, nil
@@ -92,8 +92,8 @@ func countCombinations(axes []profile.Axis, axisIndices []int) int {
 	return n
 }
 
-// grid returns copies of base with every combination of values on the axes at axisIndices.
-func grid(axes []profile.Axis, axisIndices []int, base Cell) []Cell {
+// expandGrid returns copies of base with every combination of values on the axes at axisIndices.
+func expandGrid(axes []profile.Axis, axisIndices []int, base Cell) []Cell {
 	cells := []Cell{base}
 	for _, axis := range axisIndices {
 		var more []Cell
@@ -193,9 +193,9 @@ func makeDistinct(cells []Cell, axisIndices []int, source *rand.Rand) {
 		}
 		swaps++
 		before := len(counts)
-		counts.swap(a, b, axis)
+		counts.swapAxisValues(a, b, axis)
 		if len(counts) < before {
-			counts.swap(a, b, axis)
+			counts.swapAxisValues(a, b, axis)
 		}
 	}
 }
@@ -213,7 +213,7 @@ func (c Cell) Key() string {
 // cellCounts counts the cells of each key.
 type cellCounts map[string]int
 
-func (c cellCounts) swap(a, b Cell, axis int) {
+func (c cellCounts) swapAxisValues(a, b Cell, axis int) {
 	for _, cell := range []Cell{a, b} {
 		c[cell.Key()]--
 		if c[cell.Key()] == 0 {

@@ -21,8 +21,8 @@ type Tie struct {
 // resource is a key for which a lower value saves resources.
 type resource struct{ key, saves string }
 
-// resources returns the keys that decide which setting is cheaper, the most expensive first.
-func resources() []resource {
+// resourceKeys returns the keys that decide which setting is cheaper, the most expensive first.
+func resourceKeys() []resource {
 	return []resource{
 		{"service.count", "fewer processes"},
 		{"workers.processes", "fewer processes"},
@@ -39,10 +39,10 @@ func resources() []resource {
 	}
 }
 
-// cheaper returns the cheaper of two cells under the same conditions, and the reason. The first
+// cheaperCell returns the cheaper of two cells under the same conditions, and the reason. The first
 // difference decides: in a key that resources lists, in a measured cost, or in the number of retry
 // tiers. Otherwise the earlier cell wins, without a reason.
-func (r *Report) cheaper(a, b int) Tie {
+func (r *Report) cheaperCell(a, b int) Tie {
 	for _, by := range []func(a, b *Row) (order int, why string){r.byResource, r.byMeasuredCost, r.byTiers} {
 		switch order, why := by(&r.Rows[a], &r.Rows[b]); {
 		case order < 0:
@@ -55,9 +55,9 @@ func (r *Report) cheaper(a, b int) Tie {
 }
 
 func (r *Report) byResource(a, b *Row) (order int, why string) {
-	for _, res := range resources() {
-		x, errA := strconv.ParseFloat(r.value(a, res.key), 64)
-		y, errB := strconv.ParseFloat(r.value(b, res.key), 64)
+	for _, res := range resourceKeys() {
+		x, errA := strconv.ParseFloat(r.axisValue(a, res.key), 64)
+		y, errB := strconv.ParseFloat(r.axisValue(b, res.key), 64)
 		if errA != nil || errB != nil || x == y || res.key == "workers.pool_size" && min(x, y) == 0 { // a pool size of 0 means one connection per handler
 			continue
 		}
@@ -77,30 +77,30 @@ func (r *Report) byMeasuredCost(a, b *Row) (order int, why string) {
 
 func (r *Report) byTiers(a, b *Row) (order int, why string) {
 	tiers := func(row *Row) int {
-		return len(strings.FieldsFunc(r.value(row, keyTiers), func(c rune) bool { return strings.ContainsRune("[], ", c) }))
+		return len(strings.FieldsFunc(r.axisValue(row, keyTiers), func(c rune) bool { return strings.ContainsRune("[], ", c) }))
 	}
 	return cmp.Compare(tiers(a), tiers(b)), "fewer retry tiers mean fewer queues"
 }
 
-// value returns a cell's value of a key, or "" if the key is not varied.
-func (r *Report) value(row *Row, key string) string {
+// axisValue returns a cell's value of a key, or "" if the key is not varied.
+func (r *Report) axisValue(row *Row, key string) string {
 	if i := slices.IndexFunc(r.Axes, func(a profile.Axis) bool { return a.Key == key }); i >= 0 {
 		return r.Axes[i].Values[row.Cell[i]]
 	}
 	return ""
 }
 
-// challenger returns the option that meets the best one, options[0], in the final. That is the
+// pickChallenger returns the option that meets the best one, options[0], in the final. That is the
 // cheapest option within tolerance of the best, if it is cheaper than the best, because among many
 // equal settings the second best is merely another lucky one. Otherwise it is the second best.
-func (r *Report) challenger(options []option) option {
+func (r *Report) pickChallenger(options []option) option {
 	best := options[0]
 	cheapest := 0
 	for i, o := range options {
 		if i == 0 || !r.isTied(best, o) {
 			continue
 		}
-		if tie := r.cheaper(options[cheapest].rows[0], o.rows[0]); tie.Cheaper == o.rows[0] && tie.Because != "" {
+		if tie := r.cheaperCell(options[cheapest].rows[0], o.rows[0]); tie.Cheaper == o.rows[0] && tie.Because != "" {
 			cheapest = i
 		}
 	}
@@ -122,13 +122,13 @@ func (r *Report) isTied(best, o option) bool {
 // tell.
 const maxTieTolerances = 2
 
-// tie returns the tie for a final without a winner, or nil if the final is too inconclusive to
+// findTie returns the tie for a final without a winner, or nil if the final is too inconclusive to
 // count as one.
-func (r *Report) tie(c *compare.Comparison, f *Final) *Tie {
-	if f.Verdict != compare.Undecided || f.Broken || len(f.Missed) > 0 || f.Pairs < compare.MinMeanPairs || !f.equivalent && f.Pairs < stats.MinPairs(1) {
+func (r *Report) findTie(c *compare.Comparison, final *Final) *Tie {
+	if final.Verdict != compare.Undecided || final.Broken || len(final.Missed) > 0 || final.Pairs < compare.MinMeanPairs || !final.equivalent && final.Pairs < stats.MinPairs(1) {
 		return nil
 	}
-	tie := r.cheaper(r.Choice.Best, *r.Choice.RunnerUp)
+	tie := r.cheaperCell(r.Choice.Best, *r.Choice.RunnerUp)
 	for _, row := range c.Rows {
 		o := r.Objectives[r.objectiveIndex(row.Metric)]
 		behind := o.inTolerances(row.Ratio.Mid) // with the sign set below, how far the cheaper finalist is behind

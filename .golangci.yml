@@ -260,6 +260,7 @@ linters:
             - spillway/internal/profile$
             - spillway/internal/result$
             - spillway/internal/settings$
+            - spillway/internal/validate$ # stored repeats the checks that early releases did not save
             - spillway/internal/validate/trial$
             - spillway/loadgen/arrival$
             - spillway/workers/

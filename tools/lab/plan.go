@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"math"
-	"os"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -70,7 +69,7 @@ func checkPlans(ctx context.Context, o options) (table string, complete bool, er
 	if o.only != nil {
 		return detailsOf(all), false, nil
 	}
-	return summaryOf(current.Measured, all), true, os.WriteFile(planDetails, []byte("# Plans and runs\n\n"+detailsOf(all)), 0o644)
+	return summaryOf(current.Measured, all), true, evidence.WritePart(planDetails, "details", detailsOf(all))
 }
 
 func planPaths() (paths []string) {
@@ -153,6 +152,7 @@ func errorText(format string, share float64) string {
 func detailsOf(all []setting) string {
 	lines := [][]string{{"setting", "measure", "predicted", "measured", "error"}}
 	for _, s := range all {
+		label := fmt.Sprintf("%s (%s)", s.name, s.description)
 		for _, f := range planFigures {
 			share, ok := s.relativeError(&f)
 			if !ok {
@@ -164,13 +164,11 @@ func detailsOf(all []setting) string {
 				predicted = x.Text()
 			}
 			measured := medianAndRange(valuesOf(s.rounds, "run "+f.path), len(s.rounds), text)
-			lines = append(lines, []string{fmt.Sprintf("%s (%s)", s.name, s.description), f.name, predicted, measured, errorText("%+.0f %%", share)})
+			lines = append(lines, []string{label, f.name, predicted, measured, errorText("%+.0f %%", share)})
+			label = "" // only the first row of a setting names it
 		}
 	}
-	return evidence.Table("Written by `make validate-plan`. *Measured* is the median, minimum and maximum of the runs. "+
-		"The error is relative to the median.\n"+
-		"Where chance moves a figure by more than 15 %, a range is predicted, and a median within it is no error.\n"+
-		"If only one side has a value, as when a predicted recovery did not happen, the prediction missed.", lines)
+	return evidence.Table("*Measured* is the median, minimum and maximum. A median within a predicted range is no error.", lines)
 }
 
 // summaryOf tabulates the error of each figure over all settings.

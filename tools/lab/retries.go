@@ -3,7 +3,6 @@ package main
 import (
 	"context"
 	"fmt"
-	"os"
 	"slices"
 	"strings"
 
@@ -11,7 +10,7 @@ import (
 )
 
 const (
-	retryDetails = "results/baselines/study-retry.md" // has a table of all settings
+	retryDetails = "results/baselines/study-retry.md" // has the tables that the evidence lacks
 	// comparisonRounds is how often each setting is measured, here and in the broker study. With five
 	// runs on each side, chance alone puts all runs of either side below all runs of the other in 1
 	// of 126 comparisons.
@@ -95,22 +94,33 @@ func retries(ctx context.Context, o options) (table string, complete bool, err e
 		return "", false, err
 	}
 	var tables []string
-	for _, b := range studies {
+	details := []string{retryCaption(current.Measured, comparisonRounds)}
+	for i, b := range studies {
 		measured, err := b.measure(ctx, o, current, comparisonRounds)
 		if err != nil {
 			return "", false, err
 		}
 		tables = append(tables, retryTable(b.sides, measured))
+		if i > 0 { // the first table goes to the evidence
+			details = append(details, evidence.Table("", retryRows(b.sides, measured)))
+		}
 	}
 	if o.only != nil {
 		return strings.Join(tables, "\n"), false, nil
 	}
-	details := "# Retry strategies and their settings\n\n" + strings.Join(tables, "\n")
-	return tables[0], true, os.WriteFile(retryDetails, []byte(details), 0o644)
+	return tables[0], true, evidence.WritePart(retryDetails, "details", strings.Join(details, ""))
 }
 
-// retryTable has a line for each side, and a column for each figure that any of them has.
 func retryTable(sides []side, measured *record) string {
+	return evidence.Table(retryCaption(measured.Measured, len(measured.Rounds)), retryRows(sides, measured))
+}
+
+func retryCaption(when string, rounds int) string {
+	return fmt.Sprintf("%s Median, minimum and maximum of %d runs. **Bold**: no overlap with the first row.", when, rounds)
+}
+
+// retryRows has a row for each side, and a column for each figure that any of them has.
+func retryRows(sides []side, measured *record) [][]string {
 	lines := make([][]string, 1+len(sides))
 	lines[0] = []string{"setting"}
 	for i, s := range sides {
@@ -129,8 +139,7 @@ func retryTable(sides []side, measured *record) string {
 			lines[i+1] = append(lines[i+1], retryCell(f.format, values[i], values[0], len(measured.Rounds)))
 		}
 	}
-	return evidence.Table(fmt.Sprintf("%s Median, minimum and maximum of %d runs. **Bold**: no overlap with the first row.",
-		measured.Measured, len(measured.Rounds)), lines)
+	return lines
 }
 
 // retryCell formats a cell. It is bold if its runs do not overlap with those of the first setting.

@@ -69,16 +69,16 @@ func ReadAnswer(dir string) (*Answer, error) {
 // to runs are relative to pageDir, where the page will be saved. Errors wrap ErrNotAnswer or
 // ErrNoPage, or come from w.
 func (a *Answer) HTML(w io.Writer, pageDir string) (headline string, err error) {
-	p, err := a.page(linker{a.dir, pageDir})
+	p, err := a.buildPage(linker{a.dir, pageDir})
 	if err != nil {
 		return "", fmt.Errorf("%s: %w", filepath.Join(a.dir, FileAnswer), err)
 	}
 	p.useNames()
 	p.Command, p.Style = a.Command, template.CSS(web.Report().Style) //nolint:gosec // our own
-	return p.Verdict + "  " + p.Headline, render(w, "answer.html", p)
+	return p.Verdict + "  " + p.Headline, renderPage(w, "answer.html", p)
 }
 
-func (a *Answer) page(links linker) (*answerPage, error) {
+func (a *Answer) buildPage(links linker) (*answerPage, error) {
 	switch a.Command {
 	case search.Command:
 		if a.goal == search.ForOutages {
@@ -135,8 +135,8 @@ type section struct {
 	List    []string
 }
 
-// add appends the sections, leaving out those that have nothing but Title and Text.
-func (p *answerPage) add(sections ...section) {
+// addSections appends the sections, leaving out those that have nothing but Title and Text.
+func (p *answerPage) addSections(sections ...section) {
 	for _, s := range sections {
 		if s.Table != nil && len(s.Table.Rows) == 0 {
 			s.Table = nil
@@ -177,20 +177,20 @@ type linker struct {
 	pageDir   string
 }
 
-// path returns the path of a run directory that the answer names.
-func (l linker) path(runDir string) string {
+// runPath returns the path of a run directory that the answer names.
+func (l linker) runPath(runDir string) string {
 	if filepath.IsAbs(runDir) {
 		return runDir
 	}
 	return filepath.Join(l.answerDir, runDir)
 }
 
-// href returns the relative URL of a run's report, or "" if there is no such file.
-func (l linker) href(runDir string) string {
+// reportURL returns the relative URL of a run's report, or "" if there is no such file.
+func (l linker) reportURL(runDir string) string {
 	if runDir == "" {
 		return ""
 	}
-	return relativeURL(filepath.Join(l.path(runDir), result.FileReport), l.pageDir)
+	return relativeURL(filepath.Join(l.runPath(runDir), result.FileReport), l.pageDir)
 }
 
 // relativeURL returns the link to a file from a page in pageDir, or "" if there is no such file.
@@ -205,12 +205,12 @@ func relativeURL(file, pageDir string) string {
 	return "./" + (&url.URL{Path: filepath.ToSlash(path)}).EscapedPath() // "./" prevents a colon from being read as a scheme
 }
 
-// runs returns a cell that names the directories of runs, with links to the reports that exist.
-func (l linker) runs(dirs ...string) cell {
+// runLinksCell returns a cell that names the directories of runs, with links to the reports that exist.
+func (l linker) runLinksCell(dirs ...string) cell {
 	var c cell
 	for _, dir := range dirs {
 		if dir != "" {
-			c.Links = append(c.Links, link{dir, l.href(dir)})
+			c.Links = append(c.Links, link{dir, l.reportURL(dir)})
 		}
 	}
 	return c
@@ -250,7 +250,7 @@ type cell struct {
 
 type link struct{ Text, Href string }
 
-func cells(texts ...string) []cell {
+func textCells(texts ...string) []cell {
 	out := make([]cell, len(texts))
 	for i, text := range texts {
 		out[i].Text = text

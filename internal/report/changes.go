@@ -55,23 +55,23 @@ func changesOf(title, legend string, changes []change) *changesView {
 	for _, percent := range []float64{-50, -20, -5, 0, 5, 20, 100} {
 		t := tick{At: changePosition(1 + percent/100), Text: "0", Zero: percent == 0}
 		if !t.Zero {
-			t.Text = signed(percent, fmt.Sprint(math.Abs(percent)))
+			t.Text = withSign(percent, fmt.Sprint(math.Abs(percent)))
 		}
 		v.Ticks = append(v.Ticks, t)
 	}
 	for _, c := range changes {
-		v.Rows = append(v.Rows, c.row())
+		v.Rows = append(v.Rows, c.layOutRow())
 	}
 	return v
 }
 
-func (c *change) row() changeRow {
+func (c *change) layOutRow() changeRow {
 	r := changeRow{Name: c.name, Values: c.values, Outcome: c.outcome, Class: c.class}
 	if c.median != nil {
 		r.Median = new(changePosition(*c.median))
 	}
 	if c.low != nil && c.high != nil {
-		r.Interval = between(changePosition(*c.low), changePosition(*c.high))
+		r.Interval = extentBetween(changePosition(*c.low), changePosition(*c.high))
 	}
 	for _, ratio := range c.pairs {
 		r.Pairs = append(r.Pairs, changePosition(ratio))
@@ -79,9 +79,9 @@ func (c *change) row() changeRow {
 	if c.limit != nil {
 		at := changePosition(*c.limit)
 		r.Limit = &at
-		r.Beyond = between(at, 100)
+		r.Beyond = extentBetween(at, 100)
 		if *c.limit < 1 {
-			r.Beyond = between(0, at)
+			r.Beyond = extentBetween(0, at)
 		}
 	}
 	return r

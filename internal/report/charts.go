@@ -80,14 +80,14 @@ func (c column) MarshalJSON() ([]byte, error) {
 			continue
 		}
 		if x != peak {
-			x = min(rounded(x), peak)
+			x = min(roundForChart(x), peak)
 		}
 		out = strconv.AppendFloat(out, x, 'f', -1, 64)
 	}
 	return append(out, ']'), nil
 }
 
-func rounded(x float64) float64 {
+func roundForChart(x float64) float64 {
 	const digits = 4
 	decimals := digits
 	if x != 0 {
@@ -148,7 +148,7 @@ func chartsOverTime(s *result.Series) []chart {
 		for _, l := range c.Series {
 			drawn = append(drawn, l.column)
 		}
-		if c.fill(s) {
+		if c.fillFromSeries(s) {
 			out = append(out, c.chart)
 		}
 	}
@@ -162,8 +162,8 @@ func chartsOverTime(s *result.Series) []chart {
 	return out
 }
 
-// fill copies the chart's data from the series, and reports whether there is anything to draw.
-func (c *timeChart) fill(s *result.Series) bool {
+// fillFromSeries copies the chart's data from the series, and reports whether there is anything to draw.
+func (c *timeChart) fillFromSeries(s *result.Series) bool {
 	xs := s.Numbers[result.ElapsedColumn]
 	var lines []line
 	var columns [][]float64
@@ -264,12 +264,12 @@ func otherCharts(s *result.Series, drawn []string) []chart {
 			}
 			c.Series = append(c.Series, line{Label: name, Colour: colours[len(c.Series)], column: name})
 			if len(c.Series) == maxOtherLines {
-				c.fill(s)
+				c.fillFromSeries(s)
 				out = append(out, c.chart)
 				c.Series = nil
 			}
 		}
-		if c.fill(s) {
+		if c.fillFromSeries(s) {
 			out = append(out, c.chart)
 		}
 	}

@@ -41,7 +41,7 @@ func comparePage(a *compare.Answer, links linker) *answerPage {
 		if len(c.Measures) == 0 { // an answer of an earlier release
 			othersTitle = "Changes"
 		}
-		p.add(
+		p.addSections(
 			s.changesSection(prefix+"Main measures", c.Measures),
 			s.changesSection(prefix+othersTitle, others),
 			section{Title: prefix + "Settings that differ", List: c.Settings},
@@ -54,7 +54,7 @@ func comparePage(a *compare.Answer, links linker) *answerPage {
 
 // changesSection draws and lists the change of each row, and names the rows that were not measured.
 func (s *sides) changesSection(title string, rows []compare.RowSummary) section {
-	metrics := &grid{Head: append(s.head(), "noise", "p")}
+	metrics := &grid{Head: append(s.tableHead(), "noise", "p")}
 	var changes []change
 	var unmeasured []string
 	for _, r := range rows {
@@ -62,12 +62,12 @@ func (s *sides) changesSection(title string, rows []compare.RowSummary) section 
 			unmeasured = append(unmeasured, result.NameOf(r.Metric))
 			continue
 		}
-		changes = append(changes, s.change(&r))
+		changes = append(changes, s.changeOf(&r))
 		noise := table.Or(noValue, r.Noise, format.Magnitude)
 		p := table.Or(noValue, r.P, func(p float64) string { return fmt.Sprintf("%.3f", p) })
-		metrics.Rows = append(metrics.Rows, append(metricCells(&r), cells(noise, p)...))
+		metrics.Rows = append(metrics.Rows, append(metricCells(&r), textCells(noise, p)...))
 	}
-	return section{Title: title, Changes: changesOf(s.axisTitle(), s.legend(changes), changes), Table: metrics, Hint: notMeasuredSentence(unmeasured)}
+	return section{Title: title, Changes: changesOf(s.axisTitle(), s.legendText(changes), changes), Table: metrics, Hint: notMeasuredSentence(unmeasured)}
 }
 
 func compareVerdict(c *compare.Summary) (word, class string) {
@@ -107,7 +107,7 @@ type sides struct {
 	interval     string // label of the intervals, such as "98 % interval"
 }
 
-func (s *sides) head() []string {
+func (s *sides) tableHead() []string {
 	return []string{"metric", "outcome", s.nameA, s.nameB, "change", s.interval}
 }
 
@@ -115,7 +115,7 @@ func (s *sides) axisTitle() string {
 	return "change from " + s.nameA + " to " + s.nameB + " (%, compressed scale)"
 }
 
-func (s *sides) legend(changes []change) string {
+func (s *sides) legendText(changes []change) string {
 	text := "The dot is the median change. No metric has an interval yet."
 	if slices.ContainsFunc(changes, func(c change) bool { return c.low != nil && *c.low != *c.high }) {
 		text = "The dot is the median change, and the bar its " + s.interval + "."
@@ -126,7 +126,7 @@ func (s *sides) legend(changes []change) string {
 	return text
 }
 
-func (s *sides) change(r *compare.RowSummary) change {
+func (s *sides) changeOf(r *compare.RowSummary) change {
 	c := change{name: result.NameOf(r.Metric), outcome: r.Outcome, class: outcomeClasses[r.Outcome]}
 	if r.A == nil || r.B == nil {
 		return c
@@ -162,7 +162,7 @@ func metricCells(r *compare.RowSummary) []cell {
 		interval = format.Change(*r.Low) + " to " + format.Change(table.OrInfinite(r.High))
 	}
 	row := []cell{{Text: result.NameOf(r.Metric)}, {Text: r.Outcome, Class: outcomeClasses[r.Outcome]}}
-	return append(row, cells(metricValue(r, r.A), metricValue(r, r.B), change, interval)...)
+	return append(row, textCells(metricValue(r, r.A), metricValue(r, r.B), change, interval)...)
 }
 
 func metricValue(r *compare.RowSummary, x *float64) string {
@@ -177,19 +177,19 @@ func metricValue(r *compare.RowSummary, x *float64) string {
 func (s *sides) runsSection(prefix string, rows []compare.RowSummary, links linker) section {
 	pairs := min(len(s.a.Dirs), len(s.b.Dirs))
 	if !s.paired || pairs == 0 {
-		a := links.runs(s.a.Dirs...)
-		b := links.runs(s.b.Dirs...)
+		a := links.runLinksCell(s.a.Dirs...)
+		b := links.runLinksCell(s.b.Dirs...)
 		a.Class, b.Class = "prose", "prose"
 		return section{Title: prefix + "Runs", Table: &grid{Head: []string{"side", "runs"}, Rows: [][]cell{{{Text: s.nameA}, a}, {{Text: s.nameB}, b}}}}
 	}
-	g := &grid{Head: []string{"pair"}, Rows: [][]cell{cells("run of " + s.nameA), cells("run of " + s.nameB)}}
+	g := &grid{Head: []string{"pair"}, Rows: [][]cell{textCells("run of " + s.nameA), textCells("run of " + s.nameB)}}
 	for i := range pairs {
 		g.Head = append(g.Head, strconv.Itoa(i+1))
-		g.Rows[0], g.Rows[1] = append(g.Rows[0], links.runs(s.a.Dirs[i])), append(g.Rows[1], links.runs(s.b.Dirs[i]))
+		g.Rows[0], g.Rows[1] = append(g.Rows[0], links.runLinksCell(s.a.Dirs[i])), append(g.Rows[1], links.runLinksCell(s.b.Dirs[i]))
 	}
 	for _, r := range rows {
 		if ratios := pairRatios(&r); len(ratios) == pairs {
-			row := cells(result.NameOf(r.Metric))
+			row := textCells(result.NameOf(r.Metric))
 			for _, ratio := range ratios {
 				row = append(row, cell{Text: format.Change(ratio - 1)})
 			}

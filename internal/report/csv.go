@@ -43,12 +43,12 @@ func SweepCSV(w io.Writer, r *sweep.Report) error {
 	for cell, row := range r.Rows {
 		line := slices.Concat(r.Values(row.Cell), exactTexts(row.Medians))
 		line = append(line, strconv.Itoa(row.Runs), strconv.FormatBool(row.Eligible), strconv.FormatBool(row.ParetoOptimal))
-		x := cmp.Or(row.Retries, &sweep.Retries{})
+		retries := cmp.Or(row.Retries, &sweep.Retries{})
 		givenUp := ""
 		if row.GivenUp != nil {
 			givenUp = strconv.FormatInt(*row.GivenUp, 10)
 		}
-		line = slices.Concat(line, exactTexts([]*float64{x.Recovery, x.PeakReturns, x.Parked}), []string{rowBottleneck(&row), givenUp}, exactTexts(row.Measures))
+		line = slices.Concat(line, exactTexts([]*float64{retries.Recovery, retries.PeakReturns, retries.Parked}), []string{rowBottleneck(&row), givenUp}, exactTexts(row.Measures))
 		for _, a := range r.Adjusted {
 			line = append(line, a.Values[cell])
 		}
@@ -96,7 +96,7 @@ func eachNumber(r *result.Result, visit func(path, number string)) error {
 	bare := *r
 	bare.Profile = nil
 	text, err := json.Marshal(&bare)
-	flatten(text, func(path string, value any) {
+	flattenJSON(text, func(path string, value any) {
 		if n, ok := value.(json.Number); ok {
 			visit(path, n.String())
 		}

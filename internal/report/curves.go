@@ -53,7 +53,7 @@ func sideBySide(runs []*Run) (charts, curves []chart) {
 				ys = perSecond(r.Series.Numbers[result.ElapsedColumn], ys)
 			}
 			c.Series = append(c.Series, runLine(i, r))
-			columns = append(columns, padded(ys, len(xs)))
+			columns = append(columns, padWithNaN(ys, len(xs)))
 		}
 		if len(columns) > 0 {
 			c.Data = chartData(xs, columns)
@@ -74,8 +74,8 @@ func sideBySide(runs []*Run) (charts, curves []chart) {
 	return charts, curves
 }
 
-// padded pads a column with NaN to n rows.
-func padded(ys []float64, n int) []float64 {
+// padWithNaN pads a column with NaN to n rows.
+func padWithNaN(ys []float64, n int) []float64 {
 	out := make([]float64, n)
 	for i := range out {
 		out[i] = math.NaN()
@@ -114,15 +114,15 @@ func percentileGrid(samples float64) (xs, quantiles []float64) {
 	return xs, quantiles
 }
 
-func (h *History) samples() float64 {
+func (h *History) sampleCount() float64 {
 	s, _ := h.All.Summary()
 	return float64(s.Count)
 }
 
-// curve returns the latency in seconds at each quantile, or NaN if there are too few samples for
+// percentileCurve returns the latency in seconds at each quantile, or NaN if there are too few samples for
 // it.
-func (h *History) curve(xs, quantiles []float64) []float64 {
-	samples := h.samples()
+func (h *History) percentileCurve(xs, quantiles []float64) []float64 {
+	samples := h.sampleCount()
 	out := make([]float64, len(xs))
 	for i, d := range h.All.Quantiles(quantiles) {
 		out[i] = d.Seconds()
@@ -139,14 +139,14 @@ func percentileChart(title string, lines []line, histories []*History) (chart, b
 	var samples float64
 	for _, h := range histories {
 		if h != nil {
-			samples = max(samples, h.samples())
+			samples = max(samples, h.sampleCount())
 		}
 	}
 	xs, quantiles := percentileGrid(samples)
 	c := chart{Title: title, Unit: "s", YTitle: "latency (log scale)", Log: true, Height: 280, Data: []column{xs}}
 	for i, h := range histories {
 		if h != nil {
-			c.Series, c.Data = append(c.Series, lines[i]), append(c.Data, h.curve(xs, quantiles))
+			c.Series, c.Data = append(c.Series, lines[i]), append(c.Data, h.percentileCurve(xs, quantiles))
 		}
 	}
 	return c, len(c.Series) > 0

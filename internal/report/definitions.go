@@ -21,10 +21,10 @@ import (
 // its text is kept.
 var otherPageLink = regexp.MustCompile(`\[([^\[\]]+)\]\([^()#]+\.md(?:#[^()]*)?\)`)
 
-// definitions returns docs/reference/measurement.md as HTML. Headings and table rows get ids from
+// definitionsHTML returns docs/reference/measurement.md as HTML. Headings and table rows get ids from
 // definitionID, so that the report can link to them. A row's id comes from its first cell. If
 // several would have the same id, only the first gets it.
-func definitions() (template.HTML, error) {
+func definitionsHTML() (template.HTML, error) {
 	markdown := goldmark.New(goldmark.WithExtensions(extension.Table))
 	source := otherPageLink.ReplaceAll(bytes.ReplaceAll(docs.Measurement, []byte("](#"), []byte("](#def-")), []byte("$1"))
 	page := markdown.Parser().Parse(text.NewReader(source), parser.WithContext(parser.NewContext()))

@@ -35,7 +35,7 @@ func downsample(xs []float64, columns [][]float64, limit, perColumn int) []int {
 		}
 		byValue := func(a, b int) int { return cmp.Compare(ys[a], ys[b]) }
 		keep = append(keep, slices.MinFunc(known, byValue), slices.MaxFunc(known, byValue))
-		gaps := gaps(ys, 1+2*len(ys)/perColumn) // a shorter gap is ignored, so gaps use at most half of the points
+		gaps := gapRows(ys, 1+2*len(ys)/perColumn) // a shorter gap is ignored, so gaps use at most half of the points
 		keep = append(keep, gaps...)
 		keep = append(keep, lttb(xs, ys, known, perColumn-2-len(gaps))...)
 	}
@@ -43,9 +43,9 @@ func downsample(xs []float64, columns [][]float64, limit, perColumn int) []int {
 	return slices.Compact(keep)
 }
 
-// gaps returns one row index for each stretch of at least minLength consecutive unknown (NaN)
+// gapRows returns one row index for each stretch of at least minLength consecutive unknown (NaN)
 // values.
-func gaps(ys []float64, minLength int) (rows []int) {
+func gapRows(ys []float64, minLength int) (rows []int) {
 	length := 0
 	for i, y := range ys {
 		length++
@@ -75,24 +75,24 @@ func lttb(xs, ys []float64, known []int, n int) []int {
 		if i < n-3 {
 			next = bucket(i + 1)
 		}
-		nextX := mean(xs, next)
-		nextY := mean(ys, next)
+		nextX := meanOfRows(xs, next)
+		nextY := meanOfRows(ys, next)
 		last := out[len(out)-1]
 		out = append(out, slices.MaxFunc(bucket(i), func(a, b int) int {
-			return cmp.Compare(area(xs[last], ys[last], xs[a], ys[a], nextX, nextY), area(xs[last], ys[last], xs[b], ys[b], nextX, nextY))
+			return cmp.Compare(doubledTriangleArea(xs[last], ys[last], xs[a], ys[a], nextX, nextY), doubledTriangleArea(xs[last], ys[last], xs[b], ys[b], nextX, nextY))
 		}))
 	}
 	return append(out, known[len(known)-1])
 }
 
-func mean(values []float64, rows []int) (m float64) {
+func meanOfRows(values []float64, rows []int) (m float64) {
 	for _, i := range rows {
 		m += values[i] / float64(len(rows))
 	}
 	return m
 }
 
-// area returns twice the area of a triangle.
-func area(ax, ay, bx, by, cx, cy float64) float64 {
+// doubledTriangleArea returns twice the area of a triangle.
+func doubledTriangleArea(ax, ay, bx, by, cx, cy float64) float64 {
 	return math.Abs((ax-cx)*(by-ay) - (ax-bx)*(cy-ay))
 }

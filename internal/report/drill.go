@@ -43,7 +43,7 @@ func Suite(w io.Writer, r *drill.Report) error {
 
 // DrillsHTML writes the page of the drills in dir. Its links are relative to pageDir, where it will be saved.
 func DrillsHTML(w io.Writer, a *drill.Answer, dir, pageDir string) error {
-	return writeSuite(w, a, func(o *drill.Outcome) string { return linker{dir, pageDir}.href(o.Name) })
+	return writeSuite(w, a, func(o *drill.Outcome) string { return linker{dir, pageDir}.reportURL(o.Name) })
 }
 
 // writeSuite writes the page. href returns the link to the report of a drill that was run, or "".
@@ -58,7 +58,7 @@ func writeSuite(w io.Writer, a *drill.Answer, href func(*drill.Outcome) string) 
 	if err != nil {
 		return err
 	}
-	return execute(w, t, suitePageOf(a))
+	return executeTemplate(w, t, suitePageOf(a))
 }
 
 func suitePageOf(a *drill.Answer) *suitePage {

@@ -34,7 +34,7 @@ func measuredCounts(o *drill.Outcome) []string {
 	if o.Messages == nil {
 		return counts
 	}
-	flatten((&result.Result{Messages: *o.Messages, NotMeasured: o.NotMeasured}).MessagesJSON(), func(key string, value any) {
+	flattenJSON((&result.Result{Messages: *o.Messages, NotMeasured: o.NotMeasured}).MessagesJSON(), func(key string, value any) {
 		if i := slices.Index(drillCounts, key); i >= 0 {
 			counts[i] = fmt.Sprint(value)
 		}

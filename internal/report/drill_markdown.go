@@ -17,7 +17,7 @@ func DrillsMarkdown(w io.Writer, a *drill.Answer) error {
 	p := suitePageOf(a)
 	fmt.Fprintf(&b, "**%s** %s\n", p.Verdict().Word(), markdownLine(p.Name+": "+p.Headline()))
 	if p.Incomplete != "" {
-		fmt.Fprintf(&b, "\n**Incomplete:** %s\n", markdownLine(sentence(p.Incomplete)))
+		fmt.Fprintf(&b, "\n**Incomplete:** %s\n", markdownLine(asSentence(p.Incomplete)))
 	}
 	b.WriteString("\n| drill | outcome | what it showed |\n|---|---|---|\n")
 	for i := range p.Drills {

@@ -83,15 +83,15 @@ func (f Figure) Difference(first, r *result.Result) string {
 	case a == b:
 		return "="
 	case a == 0 || f.Unit == "messages":
-		return signed(b-a, result.ValueText(f.Path, math.Abs(b-a)))
+		return withSign(b-a, result.ValueText(f.Path, math.Abs(b-a)))
 	case math.Abs(b-a) >= 9.99*math.Abs(a): // three digits would need an exponent
-		return signed(b-a, result.CountText(int64(math.Round(math.Abs((b-a)/a)*100)))+" %")
+		return withSign(b-a, result.CountText(int64(math.Round(math.Abs((b-a)/a)*100)))+" %")
 	default:
-		return signed(b-a, fmt.Sprintf("%.3g %%", math.Abs(b-a)/math.Abs(a)*100))
+		return withSign(b-a, fmt.Sprintf("%.3g %%", math.Abs(b-a)/math.Abs(a)*100))
 	}
 }
 
-func signed(difference float64, text string) string {
+func withSign(difference float64, text string) string {
 	if difference < 0 {
 		return "−" + text
 	}

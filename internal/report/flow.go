@@ -90,7 +90,7 @@ func flowOf(r *result.Result) flow {
 		r := band{finalState: state, Count: format.Count(state.Count), Y: middle}
 		if thickness[i] > 0 {
 			r.Share = format.Share(float64(state.Count) / float64(m.Offered))
-			r.Path = outline(barY, middle-thickness[i]/2, thickness[i])
+			r.Path = bandPath(barY, middle-thickness[i]/2, thickness[i])
 		}
 		f.Bands = append(f.Bands, r)
 		f.Words += fmt.Sprintf(", %s %s", r.Count, state.Name)
@@ -107,9 +107,9 @@ func bandHeight(n, total int64) int {
 	return max(bandHeightMin, int(float64(n)/float64(total)*flowSpan))
 }
 
-// outline returns the SVG path of a band: two curves with horizontal ends. Its upper edge runs from
+// bandPath returns the SVG path of a band: two curves with horizontal ends. Its upper edge runs from
 // leftY to rightY.
-func outline(leftY, rightY, thickness int) string {
+func bandPath(leftY, rightY, thickness int) string {
 	const half = flowWidth / 2
 	return fmt.Sprintf("M0 %dC%d %d %d %d %d %dV%dC%d %d %d %d 0 %dZ", leftY, half, leftY, half, rightY, flowWidth, rightY,
 		rightY+thickness, half, rightY+thickness, half, leftY+thickness, leftY+thickness)

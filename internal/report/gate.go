@@ -21,7 +21,7 @@ func gatePage(a *gate.Answer, links linker) *answerPage {
 	p.NextFirst = a.Status != gate.Pass
 	for _, clause := range append(reasons, a.Certainty) {
 		if clause != "" {
-			p.Details = append(p.Details, sentence(clause))
+			p.Details = append(p.Details, asSentence(clause))
 		}
 	}
 	if a.Status == gate.Broken {
@@ -38,7 +38,7 @@ func gatePage(a *gate.Answer, links linker) *answerPage {
 	for _, m := range a.ShownMetrics() {
 		rows = append(rows, m.RowSummary)
 	}
-	p.add(
+	p.addSections(
 		limitsSection(a, &s),
 		section{Title: "Other checks", Table: checksTable(a)},
 		section{Title: "Notes", List: a.Notes},
@@ -63,7 +63,7 @@ func withdrawOutcomes(a *gate.Answer) {
 // guarantee, since the answer has only the violation. Without that run, the page stays as it is.
 func explainBreach(p *answerPage, a *gate.Answer, links linker) {
 	for _, dir := range a.Candidate.Dirs {
-		r, err := stored.Read(links.path(dir))
+		r, err := stored.Read(links.runPath(dir))
 		if err != nil || !r.BrokeGuarantee() {
 			continue
 		}
@@ -80,7 +80,7 @@ func limitsSection(a *gate.Answer, s *sides) section {
 	rank := func(m gate.MetricAnswer) int {
 		return slices.Index([]gate.Status{gate.Undecided, gate.Invalid, gate.Fail}, gate.Status(m.Outcome))
 	}
-	table := &grid{Head: append(s.head(), "worse by", "allowed")}
+	table := &grid{Head: append(s.tableHead(), "worse by", "allowed")}
 	var changes []change
 	var unmeasured []string
 	for _, m := range slices.SortedStableFunc(slices.Values(a.ShownMetrics()), func(a, b gate.MetricAnswer) int { return rank(b) - rank(a) }) {
@@ -88,7 +88,7 @@ func limitsSection(a *gate.Answer, s *sides) section {
 			unmeasured = append(unmeasured, result.NameOf(m.Metric))
 			continue
 		}
-		c := s.change(&m.RowSummary)
+		c := s.changeOf(&m.RowSummary)
 		if m.Limit != nil && m.A != nil && *m.A > 0 {
 			c.limit = new(*m.Limit / *m.A)
 			if m.Judged != nil { // a worst-case metric is judged by its difference, so draw that: its ratio could be on the other side of the limit
@@ -96,10 +96,10 @@ func limitsSection(a *gate.Answer, s *sides) section {
 			}
 		}
 		changes = append(changes, c)
-		table.Rows = append(table.Rows, append(metricCells(&m.RowSummary), cells(m.WorseBy, m.Allowed)...))
+		table.Rows = append(table.Rows, append(metricCells(&m.RowSummary), textCells(m.WorseBy, m.Allowed)...))
 	}
 	title := "Changes"
-	legend := s.legend(changes)
+	legend := s.legendText(changes)
 	if slices.ContainsFunc(changes, func(c change) bool { return c.limit != nil }) {
 		title += " against their limits"
 		legend += " The orange line is the limit: a metric fails if it is in the shaded area and the change is significant."

@@ -30,8 +30,8 @@ type gateComment struct {
 	blocks []string // each ends with a newline
 }
 
-// add appends a block, unless it is empty.
-func (c *gateComment) add(block string) {
+// addBlock appends a block, unless it is empty.
+func (c *gateComment) addBlock(block string) {
 	if block != "" {
 		c.blocks = append(c.blocks, block)
 	}
@@ -43,13 +43,13 @@ func (c *gateComment) addVerdict() {
 	word, outcome := r.Verdict()
 	problem, others := gateCause(r)
 	headline := result.Joined(": ", r.Name, result.Joined("; ", outcome, problem.What)) + r.Novelties() + format.Names(r.Limits())
-	c.add("**" + word + "** " + markdownSentence(headline) + "\n")
+	c.addBlock("**" + word + "** " + markdownSentence(headline) + "\n")
 	notes := slices.DeleteFunc(gateNotes(r), func(note string) bool { return strings.Contains(headline, note) })
-	list := bullets("Cause", problem.Why) + bullets("Fix", problem.Fix) + bullets("Also", others...) + bullets("Note", notes...)
+	list := labelledBullets("Cause", problem.Why) + labelledBullets("Fix", problem.Fix) + labelledBullets("Also", others...) + labelledBullets("Note", notes...)
 	if busy := r.Comparison.Busy(); busy.Noisy > 0 && r.LacksQuiet() {
-		list += bullets("Machine", "timings are "+busy.Text()+"; "+busy.Remedy())
+		list += labelledBullets("Machine", "timings are "+busy.Text()+"; "+busy.Remedy())
 	}
-	c.add(list)
+	c.addBlock(list)
 }
 
 // gateCause returns what decided the gate, and the other reasons that neither the drills nor the
@@ -90,8 +90,8 @@ func (c *gateComment) addDrills() {
 		}
 	}
 	if list != "" {
-		c.add("**Drills**\n")
-		c.add(list)
+		c.addBlock("**Drills**\n")
+		c.addBlock(list)
 	}
 }
 
@@ -107,7 +107,7 @@ func (c *gateComment) drillReason(check *gate.Check) string {
 // addMetrics adds the metrics that did not pass.
 func (c *gateComment) addMetrics() {
 	open, _ := gateMetrics(c.report)
-	c.add(metricsTable(open))
+	c.addBlock(metricsTable(open))
 }
 
 // addAcceptance adds why the change was accepted, the trailers without effect, and those that would accept it.
@@ -119,10 +119,10 @@ func (c *gateComment) addAcceptance() {
 	for _, why := range c.report.IgnoredTrailers() {
 		list += "- **Ignored:** " + escapeMarkdown(why) + "\n"
 	}
-	c.add(list)
+	c.addBlock(list)
 	if introduction, trailers := c.report.HowToAccept(); len(trailers) > 0 {
-		c.add(result.Capitalised(introduction) + ":\n")
-		c.add(markdownCodeBlock(trailers))
+		c.addBlock(result.Capitalised(introduction) + ":\n")
+		c.addBlock(markdownCodeBlock(trailers))
 	}
 }
 
@@ -130,20 +130,20 @@ func (c *gateComment) addAcceptance() {
 func (c *gateComment) addFolded() {
 	r := c.report
 	_, rest := gateMetrics(r)
-	list := bullets("Metric", explainMetrics(r)...) + bullets("Confidence", format.Names(r.Certainty())) + bullets("Base", r.Base) +
-		bullets("Not checked", notChecked(r)...) + bullets("Changed", r.Comparison.Summary("").Settings...) + bullets("Note", r.Reservations()...)
+	list := labelledBullets("Metric", explainMetrics(r)...) + labelledBullets("Confidence", format.Names(r.Certainty())) + labelledBullets("Base", r.Base) +
+		labelledBullets("Not checked", notChecked(r)...) + labelledBullets("Changed", r.Comparison.Summary("").Settings...) + labelledBullets("Note", r.Reservations()...)
 	if busy := r.Comparison.Busy(); busy.Noisy > 0 && !r.LacksQuiet() {
-		list += bullets("Machine", "timings are "+busy.Text())
+		list += labelledBullets("Machine", "timings are "+busy.Text())
 	}
 	summary := "Details"
 	if passed := slices.DeleteFunc(slices.Clone(rest), func(m gate.MetricAnswer) bool { return m.Outcome != string(gate.Pass) }); len(passed) > 0 {
 		summary = result.Plural(len(passed), "metric") + " passed; details"
 	}
 	if len(rest) > 0 || list != "" {
-		c.add("<details><summary>" + summary + "</summary>\n")
-		c.add(metricsTable(rest))
-		c.add(list)
-		c.add("</details>\n")
+		c.addBlock("<details><summary>" + summary + "</summary>\n")
+		c.addBlock(metricsTable(rest))
+		c.addBlock(list)
+		c.addBlock("</details>\n")
 	}
 }
 
@@ -202,8 +202,8 @@ func explainMetrics(r *gate.Report) (texts []string) {
 	return slices.Compact(texts)
 }
 
-// bullets returns a list item for each text that is not empty.
-func bullets(label string, texts ...string) (list string) {
+// labelledBullets returns a list item for each text that is not empty.
+func labelledBullets(label string, texts ...string) (list string) {
 	for _, text := range texts {
 		if text != "" {
 			list += "- **" + label + ":** " + markdownSentence(text) + "\n"

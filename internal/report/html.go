@@ -96,20 +96,20 @@ func HTML(w io.Writer, runs ...*Run) error {
 	if err != nil {
 		return err
 	}
-	return render(w, "page.html", p)
+	return renderPage(w, "page.html", p)
 }
 
-// render executes one of the pages.
-func render(w io.Writer, name string, data any) error {
+// renderPage executes one of the pages.
+func renderPage(w io.Writer, name string, data any) error {
 	t, err := template.New(name).Funcs(template.FuncMap{"anchor": definitionID, "pathParts": pathParts, "proseParts": proseParts}).ParseFS(pages, name, "parts.html")
 	if err != nil {
 		return err
 	}
-	return execute(w, t, data)
+	return executeTemplate(w, t, data)
 }
 
-// execute writes to w only if the template succeeds. A long page gets a table of contents.
-func execute(w io.Writer, t *template.Template, data any) error {
+// executeTemplate writes to w only if the template succeeds. A long page gets a table of contents.
+func executeTemplate(w io.Writer, t *template.Template, data any) error {
 	var out bytes.Buffer
 	if err := t.Execute(&out, data); err != nil {
 		return err
@@ -156,19 +156,19 @@ func Save(dir string) error {
 }
 
 func newPage(runs []*Run) (*page, error) {
-	d := chartsOf(runs)
-	text, err := json.Marshal(d) // escapes anything that could close the script element
+	charts := chartsOf(runs)
+	text, err := json.Marshal(charts) // escapes anything that could close the script element
 	if err != nil {
 		return nil, err
 	}
 	p := &page{Title: runs[0].Result.Run.Name, Data: template.JS(text), //nolint:gosec // see above
-		Windows: d.Windows, HasCurves: len(d.Curves) > 0, HasMore: slices.ContainsFunc(d.Charts, func(c chart) bool { return c.Place == placeMore })}
+		Windows: charts.Windows, HasCurves: len(charts.Curves) > 0, HasMore: slices.ContainsFunc(charts.Charts, func(c chart) bool { return c.Place == placeMore })}
 	p.Figures, p.Unmeasured = figureRows(runs)
 	bundle := web.Report()
 	p.Style, p.Script = template.CSS(bundle.Style), template.JS(bundle.Script) //nolint:gosec // our own
 	hash := sha256.Sum256([]byte(bundle.Script))
 	p.Policy = "default-src 'none'; style-src 'unsafe-inline'; script-src 'sha256-" + base64.StdEncoding.EncodeToString(hash[:]) + "'"
-	if len(d.Charts) == 0 {
+	if len(charts.Charts) == 0 {
 		p.Missing = "There are no charts: the run saved no time series."
 	}
 	if len(runs) > 1 {
@@ -178,24 +178,24 @@ func newPage(runs []*Run) (*page, error) {
 	for _, r := range runs {
 		p.Runs = append(p.Runs, newView(r))
 	}
-	p.Definitions, err = definitions()
+	p.Definitions, err = definitionsHTML()
 	return p, err
 }
 
 // chartsOf returns the charts of one run, or the charts that compare several.
 func chartsOf(runs []*Run) chartSet {
 	r := runs[0]
-	d := chartSet{Windows: faultWindows(r.Result), Charts: []chart{}, Curves: []chart{}}
+	set := chartSet{Windows: faultWindows(r.Result), Charts: []chart{}, Curves: []chart{}}
 	if len(runs) > 1 {
-		d.Charts, d.Curves = sideBySide(runs)
-		return d
+		set.Charts, set.Curves = sideBySide(runs)
+		return set
 	}
 	if r.Series != nil {
-		d.Charts = chartsOverTime(r.Series)
+		set.Charts = chartsOverTime(r.Series)
 	}
-	d.Charts = addLatencyCharts(d.Charts, r)
+	set.Charts = addLatencyCharts(set.Charts, r)
 	if c, ok := dueChart(r.Journal); ok {
-		d.Charts = append(d.Charts, c)
+		set.Charts = append(set.Charts, c)
 	}
 	lines := make([]line, len(latencyLogs))
 	histories := make([]*History, len(latencyLogs))
@@ -204,9 +204,9 @@ func chartsOf(runs []*Run) chartSet {
 		histories[i] = r.Latency[name]
 	}
 	if c, ok := percentileChart("Latency by percentile", lines, histories); ok {
-		d.Curves = append(d.Curves, c)
+		set.Curves = append(set.Curves, c)
 	}
-	return d
+	return set
 }
 
 // figureRows returns the key metrics that some run has, and a sentence that names the others.
@@ -262,7 +262,7 @@ func settingDiffs(runs []*Run) []row {
 		settings[i] = settingsOf(r.Result)
 		addDefaults(settings[i], r.Result)
 	}
-	return differing(settings)
+	return differingRows(settings)
 }
 
 // environmentDiffs returns the differences between the runs' environments.
@@ -274,11 +274,11 @@ func environmentDiffs(runs []*Run) []row {
 			environments[i][entry.Name] = entry.Cells[0]
 		}
 	}
-	return differing(environments)
+	return differingRows(environments)
 }
 
-// differing returns a row for each key whose value is not the same in all maps.
-func differing(texts []map[string]string) []row {
+// differingRows returns a row for each key whose value is not the same in all maps.
+func differingRows(texts []map[string]string) []row {
 	names := map[string]bool{}
 	for _, values := range texts {
 		for name := range values {

@@ -165,10 +165,10 @@ func (e *Entry) readAnswer() error {
 	if err != nil {
 		return err
 	}
-	return e.summarise(answer)
+	return e.summariseAnswer(answer)
 }
 
-func (e *Entry) summarise(answer *Answer) error {
+func (e *Entry) summariseAnswer(answer *Answer) error {
 	e.Command = result.Abridged(result.Plain(answer.Command), maxSummaryRunes)
 	if answer.Command == "sweep" {
 		r, err := sweep.Read(answer.JSON)
@@ -181,7 +181,7 @@ func (e *Entry) summarise(answer *Answer) error {
 		}
 		return nil
 	}
-	p, err := answer.page(linker{e.Dir, e.Dir})
+	p, err := answer.buildPage(linker{e.Dir, e.Dir})
 	if err == nil {
 		e.Verdict = cmp.Or(p.Verdict, verdictNoAnswer)
 		e.Summary = inWords(p.Headline)
@@ -229,7 +229,7 @@ func Index(w io.Writer, entries []Entry, dir, pageDir string) error {
 		}
 		p.Rows = append(p.Rows, row)
 	}
-	return render(w, FileIndex, p)
+	return renderPage(w, FileIndex, p)
 }
 
 // When returns the start to the minute, in UTC.

@@ -33,7 +33,7 @@ type noteList []Note
 // add appends a clause as a sentence, unless it is empty.
 func (l *noteList) add(label, clause string) {
 	if clause != "" {
-		*l = append(*l, Note{Label: label, Text: sentence(clause)})
+		*l = append(*l, Note{Label: label, Text: asSentence(clause)})
 	}
 }
 
@@ -91,7 +91,7 @@ func speedNotes(r *result.Result, problems []result.Problem) []Note {
 		notes.add("Fell behind", behind.Headline())
 	}
 	if b := bottleneckOf(r.Bottleneck); b.Identified {
-		notes = append(notes, Note{"Bottleneck", sentence(b.Name) + " " + b.Text, b.Try})
+		notes = append(notes, Note{"Bottleneck", asSentence(b.Name) + " " + b.Text, b.Try})
 	}
 	if noise := r.Noise(); !slices.ContainsFunc(problems, func(p result.Problem) bool { return p.Why == noise }) {
 		notes.add("Noisy timings", noise)

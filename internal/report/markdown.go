@@ -63,7 +63,7 @@ func padDifferenceColumns(rows []row) []row {
 // settingsOf returns the effective profile as --set paths and values. Durations are in seconds.
 func settingsOf(r *result.Result) map[string]string {
 	out := map[string]string{}
-	flatten(r.Profile, func(path string, value any) { out[path] = fmt.Sprint(value) })
+	flattenJSON(r.Profile, func(path string, value any) { out[path] = fmt.Sprint(value) })
 	return out
 }
 
@@ -72,33 +72,33 @@ func settingsOf(r *result.Result) map[string]string {
 func addDefaults(settings map[string]string, r *result.Result) {
 	withDefaults, _ := profile.RecordedSettings(r.Profile)
 	text, _ := json.Marshal(withDefaults) // cannot fail: the value was decoded from JSON
-	flatten(text, func(path string, value any) {
+	flattenJSON(text, func(path string, value any) {
 		if _, written := settings[path]; !written {
 			settings[path] = result.Plain(fmt.Sprint(value))
 		}
 	})
 }
 
-// flatten calls visit for each non-null value in a JSON text, with its dotted path. Invalid JSON
+// flattenJSON calls visit for each non-null value in a JSON text, with its dotted path. Invalid JSON
 // has no values.
-func flatten(text []byte, visit func(path string, value any)) {
+func flattenJSON(text []byte, visit func(path string, value any)) {
 	var root any
 	decoder := json.NewDecoder(bytes.NewReader(text))
 	decoder.UseNumber() // keeps numbers as they were written
 	if decoder.Decode(&root) == nil {
-		walk("", root, visit)
+		walkJSON("", root, visit)
 	}
 }
 
-func walk(path string, v any, visit func(path string, value any)) {
+func walkJSON(path string, v any, visit func(path string, value any)) {
 	switch v := v.(type) {
 	case map[string]any:
 		for key, inner := range v {
-			walk(strings.TrimPrefix(path+"."+key, "."), inner, visit)
+			walkJSON(strings.TrimPrefix(path+"."+key, "."), inner, visit)
 		}
 	case []any:
 		for i, inner := range v {
-			walk(fmt.Sprintf("%s.%d", path, i), inner, visit)
+			walkJSON(fmt.Sprintf("%s.%d", path, i), inner, visit)
 		}
 	case nil:
 	default:

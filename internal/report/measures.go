@@ -45,13 +45,13 @@ func latencyTile(name, definition string, l *result.Latency) tile {
 
 // requestTiles returns the tiles of HTTP load, or nil for a load of messages.
 func requestTiles(r *result.Result) []tile {
-	q := r.Requests
-	if q == nil {
+	requests := r.Requests
+	if requests == nil {
 		return nil
 	}
 	return []tile{
 		latencyTile(responseTimeName, "response", r.Latency.Response),
-		{Name: "Accepted requests", Value: format.Count(q.Accepted), Unit: "of " + format.Count(r.Messages.Offered), Statistic: q.StatusText()},
+		{Name: "Accepted requests", Value: format.Count(requests.Accepted), Unit: "of " + format.Count(r.Messages.Offered), Statistic: requests.StatusText()},
 	}
 }
 

@@ -18,7 +18,7 @@ func planPage(a *plan.Plan, links linker) *answerPage {
 		return fleetPage(a)
 	}
 	p := &answerPage{Verdict: a.Verdict(), Class: planClass(a), Headline: a.Headline(), Details: planDetails(a), Next: a.Next}
-	p.add(
+	p.addSections(
 		section{Title: "Ignored by the model", Text: []string{"The plan does not account for these settings, so any of its figures may be wrong."}, List: a.Certainty.Ignored},
 		settingsSection(a),
 		section{Title: "Objectives", Table: objectivesTable(a)},
@@ -26,7 +26,7 @@ func planPage(a *plan.Plan, links linker) *answerPage {
 		verificationSection(a.Verification, links),
 		instancesSection(a.Instances),
 		drainSection(a),
-		section{Title: "What to expect", Table: gridOf(table.Expected(a)), List: prefixed("Two estimates disagree: ", a.Differences)},
+		section{Title: "What to expect", Table: gridOf(table.Expected(a)), List: prefixedSentences("Two estimates disagree: ", a.Differences)},
 		section{Title: "Demand on the shared servers", Table: gridOf(table.Demand(a))},
 		section{Title: "What breaks first", List: planLimits(a)},
 		daySection(a.Day),
@@ -50,10 +50,10 @@ func planDetails(a *plan.Plan) []string {
 		lines = append(lines, "Not verified: these settings have not been run.")
 	}
 	lines = append(lines, "Confidence: "+a.Certainty.Level+".")
-	return append(lines, prefixed("– ", a.Certainty.Reasons)...)
+	return append(lines, prefixedSentences("– ", a.Certainty.Reasons)...)
 }
 
-func prefixed(prefix string, texts []string) []string {
+func prefixedSentences(prefix string, texts []string) []string {
 	lines := make([]string, len(texts))
 	for i, text := range texts {
 		lines[i] = prefix + text + "."
@@ -68,7 +68,7 @@ func gridOf(rows [][]string) *grid {
 	}
 	g := &grid{Head: rows[0]}
 	for _, row := range rows[1:] {
-		g.Rows = append(g.Rows, cells(row...))
+		g.Rows = append(g.Rows, textCells(row...))
 	}
 	return g
 }
@@ -82,7 +82,7 @@ func settingsSection(a *plan.Plan) section {
 		s.Table.Rows = append(s.Table.Rows, []cell{{Text: cmp.Or(setting.Path, "deployment")}, {Text: setting.Value}, {Text: setting.Reason, Class: "prose"}})
 	}
 	if a.Connections != nil {
-		s.Table.Rows = append(s.Table.Rows, cells("database connections", a.ConnectionsText(), "opened by the handlers, per database"))
+		s.Table.Rows = append(s.Table.Rows, textCells("database connections", a.ConnectionsText(), "opened by the handlers, per database"))
 	}
 	s.Code = setFlags(a.Sets())
 	return s
@@ -109,7 +109,7 @@ func verificationSection(v *plan.Verification, links linker) section {
 	var reasons []string
 	unsure := map[string][]string{} // names of metrics, by the reason why their prediction was uncertain
 	for _, c := range v.Rows {
-		row := cells(c.Cells()...)
+		row := textCells(c.Cells()...)
 		if c.Measured == nil {
 			row[2].Text = result.NotMeasured
 		}
@@ -119,7 +119,7 @@ func verificationSection(v *plan.Verification, links linker) section {
 			}
 			unsure[c.Unsure] = append(unsure[c.Unsure], c.Name)
 		}
-		g.Rows = append(g.Rows, append(row, links.runs(v.Directory)))
+		g.Rows = append(g.Rows, append(row, links.runLinksCell(v.Directory)))
 	}
 	for i, reason := range reasons {
 		reasons[i] = "The prediction of " + strings.Join(unsure[reason], ", ") + " was uncertain: " + reason + "."
@@ -131,7 +131,7 @@ func instancesSection(rows []plan.InstanceRow) section {
 	g := &grid{Head: []string{"instances", "measured msg/s", "state", "run"}}
 	line := plotLine{name: "measured", colour: "teal"}
 	for _, r := range rows {
-		g.Rows = append(g.Rows, cells(append(table.InstanceCells(r, strconv.Itoa), r.Run)...))
+		g.Rows = append(g.Rows, textCells(append(table.InstanceCells(r, strconv.Itoa), r.Run)...))
 		line.points = append(line.points, point{float64(r.Count), &r.RatePerSecond, !r.Saturated})
 	}
 	return section{
@@ -157,7 +157,7 @@ func drainSection(a *plan.Plan) section {
 		if r.Measured {
 			rate = "reached in a run"
 		}
-		g.Rows = append(g.Rows, cells(append(table.DrainCells(r, strconv.Itoa), rate, r.LimitedBy)...))
+		g.Rows = append(g.Rows, textCells(append(table.DrainCells(r, strconv.Itoa), rate, r.LimitedBy)...))
 		line.points = append(line.points, point{float64(r.Workers), r.Seconds, !r.Measured})
 		deadline.points = append(deadline.points, point{x: float64(r.Workers), y: &a.Asked.WithinSeconds})
 	}
@@ -175,13 +175,13 @@ func planLimits(a *plan.Plan) (lines []string) {
 		lines = append(lines, "Above "+format.Rate(l.RatePerSecond)+": "+l.What+".")
 	}
 	for _, alarm := range table.Alarms(a.Alarms) {
-		lines = append(lines, sentence(alarm))
+		lines = append(lines, asSentence(alarm))
 	}
 	if len(a.Instances) > 0 {
 		return asSentences(table.HeadroomTexts(a))
 	}
 	for _, v := range a.Variants {
-		lines = append(lines, sentence(v.Name+": "+v.Outcome))
+		lines = append(lines, asSentence(v.Name+": "+v.Outcome))
 	}
 	return lines
 }
@@ -189,7 +189,7 @@ func planLimits(a *plan.Plan) (lines []string) {
 func daySection(day []plan.DayInterval) section {
 	g := &grid{Head: []string{"from", "msg/s", "utilization", "workers needed", "oldest message"}}
 	for _, h := range day {
-		g.Rows = append(g.Rows, cells(table.DayCells(h, format.Share)...))
+		g.Rows = append(g.Rows, textCells(table.DayCells(h, format.Share)...))
 	}
 	return section{Title: "Over a day", Table: g}
 }
@@ -199,5 +199,5 @@ func planBasis(c *plan.Certainty) []string {
 	if len(c.Calibration) > 0 {
 		lines = append(lines, "Runs: "+strings.Join(c.Calibration, ", "))
 	}
-	return slices.DeleteFunc(slices.Concat(lines, c.Bottlenecks, prefixed("Excluded: ", c.Excluded)), func(line string) bool { return line == "" })
+	return slices.DeleteFunc(slices.Concat(lines, c.Bottlenecks, prefixedSentences("Excluded: ", c.Excluded)), func(line string) bool { return line == "" })
 }

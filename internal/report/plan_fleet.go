@@ -16,24 +16,24 @@ import (
 // fleetPage is for the person who pays: the decision, one chart, and the assumptions. What an engineer sets follows.
 func fleetPage(a *plan.Plan) *answerPage {
 	f := a.Fleet
-	p := &answerPage{Verdict: a.Verdict(), Class: planClass(a), Headline: sentence(a.Headline()), Name: f.Name, Details: fleetDetails(a), Timeline: newTimeline(a)}
+	p := &answerPage{Verdict: a.Verdict(), Class: planClass(a), Headline: asSentence(a.Headline()), Name: f.Name, Details: fleetDetails(a), Timeline: newTimeline(a)}
 	if len(a.MissingRunSets) > 0 {
 		p.Next = a.Next
 		p.NextFirst = true
 	}
-	p.add(
+	p.addSections(
 		section{Title: "Assumptions", List: slices.Concat(f.Assumptions, asSentences(a.Caveats()))},
 		section{Title: "What to set", Table: gridOf(table.Fleet(a)), List: fleetSettings(a)},
 		section{Title: "What breaks first", List: asSentences(table.HeadroomTexts(a))},
 		section{Title: "Demand on the shared servers", Table: gridOf(table.Demand(a)), List: asSentences(table.DiskTexts(a))},
-		section{Title: "Measured", List: slices.Concat([]string{measuredText(a.Instances) + " " + a.Certainty.Hardware + "."}, checkedTexts(a.Verification), prefixed("Excluded: ", a.Certainty.Excluded))},
+		section{Title: "Measured", List: slices.Concat([]string{measuredText(a.Instances) + " " + a.Certainty.Hardware + "."}, verificationSentences(a.Verification), prefixedSentences("Excluded: ", a.Certainty.Excluded))},
 	)
 	return p
 }
 
 func asSentences(texts []string) (out []string) {
 	for _, text := range texts {
-		out = append(out, sentence(text))
+		out = append(out, asSentence(text))
 	}
 	return out
 }
@@ -73,8 +73,8 @@ func measuredText(rows []plan.InstanceRow) string {
 	return "Instances: " + strings.Join(texts, "; ") + ". All else is simulated from that. The test machine:"
 }
 
-// checkedTexts says in one sentence what the scaled-down run measured, if there was one.
-func checkedTexts(v *plan.Verification) []string {
+// verificationSentences says in one sentence what the scaled-down run measured, if there was one.
+func verificationSentences(v *plan.Verification) []string {
 	if v == nil {
 		return nil
 	}
@@ -120,7 +120,7 @@ func newTimeline(a *plan.Plan) *timeline {
 		}
 	}
 	if from := a.Fleet.OutageFromSeconds; from != nil {
-		t.Outage = between(percentOf(*from/span), percentOf(min(1, (*from+a.Asked.OutageSeconds)/span)))
+		t.Outage = extentBetween(percentOf(*from/span), percentOf(min(1, (*from+a.Asked.OutageSeconds)/span)))
 	}
 	values := func(of func(*plan.Moment) float64) (all []float64) {
 		for i := range moments {

@@ -66,7 +66,7 @@ type markView struct {
 // extent is a horizontal range, in percent of the width.
 type extent struct{ From, Width float64 }
 
-func between(from, to float64) *extent { return &extent{from, math.Round(100*(to-from)) / 100} }
+func extentBetween(from, to float64) *extent { return &extent{from, math.Round(100*(to-from)) / 100} }
 
 type lineView struct {
 	Name, Colour string
@@ -92,20 +92,20 @@ const (
 // plotViews lays out the plots that have data.
 func plotViews(plots ...plot) (out []plotView) {
 	for _, p := range plots {
-		if v, ok := p.view(); ok {
+		if v, ok := p.layOut(); ok {
 			out = append(out, v)
 		}
 	}
 	return out
 }
 
-func (p *plot) view() (plotView, bool) {
+func (p *plot) layOut() (plotView, bool) {
 	var xs, ys []float64
 	measured := false
 	for _, l := range p.lines {
 		for _, pt := range l.points {
 			xs = append(xs, pt.x)
-			if p.drawable(pt) {
+			if p.isDrawable(pt) {
 				ys = append(ys, *pt.y)
 				measured = measured || !l.dashed
 			}
@@ -129,7 +129,7 @@ func (p *plot) view() (plotView, bool) {
 		v.Marks = append(v.Marks, markView{At: percentOf(x.position(m.x)), Y: -markHeight * (i + 1), Text: m.text})
 	}
 	if p.shadedFrom != nil {
-		v.Shade = between(percentOf(x.position(*p.shadedFrom)), 100)
+		v.Shade = extentBetween(percentOf(x.position(*p.shadedFrom)), 100)
 	}
 	for _, l := range p.lines {
 		v.Lines = append(v.Lines, p.lineView(l, x, y))
@@ -141,7 +141,7 @@ func (p *plot) view() (plotView, bool) {
 // any input.
 const maxPlotted = 1e15
 
-func (p *plot) drawable(pt point) bool {
+func (p *plot) isDrawable(pt point) bool {
 	return pt.y != nil && *pt.y < maxPlotted && (!p.y.log || *pt.y > 1/maxPlotted)
 }
 
@@ -149,7 +149,7 @@ func (p *plot) lineView(l plotLine, x, y scale) lineView {
 	v := lineView{Name: l.name, Colour: l.colour, Dashed: l.dashed}
 	var last *dot
 	for _, pt := range l.points {
-		if !p.drawable(pt) {
+		if !p.isDrawable(pt) {
 			last = nil
 			continue
 		}

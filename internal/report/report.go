@@ -71,10 +71,10 @@ func Open(path string) (*Run, error) {
 	}
 	res := r.Result
 	if r.Series, err = result.ReadSeries(res.Dir); err != nil {
-		r.note(err)
+		r.noteReadError(err)
 	}
 	if r.Journal, err = journal.ReadSummary(res); err != nil {
-		r.note(err)
+		r.noteReadError(err)
 	}
 	r.Logs = journal.ServiceLogs(res.Dir)
 	histories := make([]*History, len(latencyLogs))
@@ -88,16 +88,16 @@ func Open(path string) (*Run, error) {
 	}
 	_ = readers.Wait() // the errors are in errs
 	for i, name := range latencyLogs {
-		r.note(errs[i])
-		if histories[i] != nil && histories[i].samples() > 0 {
+		r.noteReadError(errs[i])
+		if histories[i] != nil && histories[i].sampleCount() > 0 {
 			r.Latency[name] = histories[i]
 		}
 	}
 	return r, nil
 }
 
-// note records a read error. A missing file is not an error, since not every run writes every file.
-func (r *Run) note(err error) {
+// noteReadError records a read error. A missing file is not an error, since not every run writes every file.
+func (r *Run) noteReadError(err error) {
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		r.Notes = append(r.Notes, err.Error())
 	}

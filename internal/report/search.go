@@ -37,7 +37,7 @@ func ratePage(r *search.RateReport, links linker) *answerPage {
 		p.Details = r.Summary.DetailsWithoutBottleneck()
 	}
 	p.Tiles = rateTiles(r)
-	p.add(
+	p.addSections(
 		section{Title: "Latency and goodput over the offered rate", Plots: ratePlots(r), Text: []string{
 			"End-to-end latency (sojourn) is the time from when a message was due until it was processed. A hollow dot is a rate that failed, and the shading begins at the lowest of them.",
 		}},
@@ -59,15 +59,15 @@ func rateTiles(r *search.RateReport) []tile {
 		}
 		tiles = append(tiles, t)
 	}
-	add("latency knee", knee(r))
+	add("latency knee", shownKnee(r))
 	add("maximum sustained rate", &r.Sustained)
 	add(failedRateLabel(r), r.Missed)
 	return tiles
 }
 
-// knee returns the highest rate before latency rose, or nil unless latency rose at a rate that was
+// shownKnee returns the highest rate before latency rose, or nil unless latency rose at a rate that was
 // still sustained.
-func knee(r *search.RateReport) *float64 {
+func shownKnee(r *search.RateReport) *float64 {
 	if r.Knee == nil || *r.Knee >= r.Sustained {
 		return nil
 	}
@@ -91,7 +91,7 @@ func ratePlots(r *search.RateReport) []plotView {
 		return l
 	}
 	base := plot{x: axis{title: "offered rate (msg/s)", format: result.NumberText}, shadedFrom: r.Missed}
-	if at := knee(r); at != nil {
+	if at := shownKnee(r); at != nil {
 		base.marks = append(base.marks, mark{*at, "knee: " + result.NumberText(*at)})
 	}
 	if r.Sustained > 0 {
@@ -124,8 +124,8 @@ func rateTable(rates []search.RatePoint, links linker) *grid {
 		if p.OwnLimit {
 			row[1] = cell{Text: "not offered", Class: "warn"}
 		}
-		row = append(row, cells(table.RateCells(p, result.NotMeasured)...)...)
-		g.Rows = append(g.Rows, append(row, cell{Text: bottleneckName(p.Bottleneck)}, links.runs(p.Dirs...), cell{Text: p.Because, Class: "prose"}))
+		row = append(row, textCells(table.RateCells(p, result.NotMeasured)...)...)
+		g.Rows = append(g.Rows, append(row, cell{Text: bottleneckName(p.Bottleneck)}, links.runLinksCell(p.Dirs...), cell{Text: p.Because, Class: "prose"}))
 	}
 	return g
 }
@@ -144,7 +144,7 @@ func outagePage(r *search.OutageReport, links linker) *answerPage {
 	p := searchPage(&r.Summary, slices.ContainsFunc(r.Loads, func(l search.LoadReport) bool { return l.Survived > 0 }),
 		slices.ContainsFunc(r.Loads, func(l search.LoadReport) bool { return l.Missed != nil }))
 	if len(r.Loads) > 1 {
-		p.add(section{Title: "Outage over the offered rate", Plots: plotViews(loadsPlot(r.Loads))})
+		p.addSections(section{Title: "Outage over the offered rate", Plots: plotViews(loadsPlot(r.Loads))})
 	}
 	for _, l := range r.Loads {
 		if len(l.Probes) == 0 {
@@ -163,11 +163,11 @@ func outagePage(r *search.OutageReport, links linker) *answerPage {
 			t.Statistic = result.DurationText(*l.Missed) + " failed"
 		}
 		p.Tiles = append(p.Tiles, t)
-		p.add(section{Title: r.Fault + " at " + format.Rate(l.Rate), Plots: plotViews(recoveryPlot(&l)), Table: outageTable(l.Probes, links), Text: []string{
+		p.addSections(section{Title: r.Fault + " at " + format.Rate(l.Rate), Plots: plotViews(recoveryPlot(&l)), Table: outageTable(l.Probes, links), Text: []string{
 			"Recovery is the time from the end of the outage until the system was back to normal. A hollow dot is a run that failed, and a run without a recovery has no dot. The shading begins at the shortest outage that failed.",
 		}})
 	}
-	p.add(section{Title: "Notes", List: r.Summary.Notes})
+	p.addSections(section{Title: "Notes", List: r.Summary.Notes})
 	return p
 }
 
@@ -207,7 +207,7 @@ func outageTable(probes []search.OutageProbe, links linker) *grid {
 	for _, p := range probes {
 		recovery := table.Or("not seen", p.RecoverySeconds, result.DurationText)
 		g.Rows = append(g.Rows, []cell{
-			{Text: result.DurationText(p.Outage)}, outcomeCell(p.Holds, "survived"), {Text: recovery}, {Text: bottleneckName(p.Bottleneck)}, links.runs(p.Dir), {Text: p.Because, Class: "prose"},
+			{Text: result.DurationText(p.Outage)}, outcomeCell(p.Holds, "survived"), {Text: recovery}, {Text: bottleneckName(p.Bottleneck)}, links.runLinksCell(p.Dir), {Text: p.Because, Class: "prose"},
 		})
 	}
 	return g

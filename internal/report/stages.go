@@ -77,7 +77,7 @@ func stagesOf(r *result.Result) *stagesView {
 	if u == nil {
 		return v
 	}
-	v.Utilization = gauges(u)
+	v.Utilization = utilizationGauges(u)
 	v.Unknown = u.Unknown
 	if u.DatabaseWaits != nil {
 		v.NoWaits = "no session was active in any sample"
@@ -106,8 +106,8 @@ func stageRows(s *result.Stages) []stageRow {
 	return rows
 }
 
-// gauges returns the measures of utilization that the run has.
-func gauges(u *result.Utilization) []gauge {
+// utilizationGauges returns the measures of utilization that the run has.
+func utilizationGauges(u *result.Utilization) []gauge {
 	ratio := func(name string, x *float64) gauge {
 		if x == nil {
 			return gauge{Name: name, Value: result.NotMeasured}
@@ -149,7 +149,7 @@ func markdownStages(b *strings.Builder, runs []*Run) {
 			continue
 		}
 		for _, s := range v.Stages {
-			stages.set(s.Title, i, s.markdown())
+			stages.set(s.Title, i, s.markdownCell())
 		}
 		for _, g := range v.Utilization {
 			utilization.set(g.Name, i, g.Value)
@@ -163,9 +163,9 @@ func markdownStages(b *strings.Builder, runs []*Run) {
 	}
 	notMeasured := func(*result.Result) string { return result.NotMeasured }
 	b.WriteString("\n<details><summary>Where the time went</summary>\n")
-	stages.markdown(b, "stage, mean", runs, notMeasured)
-	utilization.markdown(b, "utilization", runs, notMeasured)
-	waits.markdown(b, "database wait event, mean sessions", runs, func(r *result.Result) string {
+	stages.writeMarkdown(b, "stage, mean", runs, notMeasured)
+	utilization.writeMarkdown(b, "utilization", runs, notMeasured)
+	waits.writeMarkdown(b, "database wait event, mean sessions", runs, func(r *result.Result) string {
 		if r.Utilization == nil || r.Utilization.DatabaseWaits == nil {
 			return result.NotMeasured
 		}
@@ -174,8 +174,8 @@ func markdownStages(b *strings.Builder, runs []*Run) {
 	b.WriteString("\n</details>\n")
 }
 
-// markdown returns the stage's mean duration, its share of the total and a bar of up to 20 blocks.
-func (s stageRow) markdown() string {
+// markdownCell returns the stage's mean duration, its share of the total and a bar of up to 20 blocks.
+func (s stageRow) markdownCell() string {
 	if s.Share == "" {
 		return s.Mean
 	}
@@ -200,8 +200,8 @@ func (c *sparseTable) set(name string, column int, text string) {
 	(*c)[i].cells[column] = text
 }
 
-// markdown writes the table, if it has rows. missing gives the text of a cell that was not set.
-func (c sparseTable) markdown(b *strings.Builder, title string, runs []*Run, missing func(*result.Result) string) {
+// writeMarkdown writes the table, if it has rows. missing gives the text of a cell that was not set.
+func (c sparseTable) writeMarkdown(b *strings.Builder, title string, runs []*Run, missing func(*result.Result) string) {
 	if len(c) == 0 {
 		return
 	}

@@ -8,9 +8,9 @@ import (
 	"spillway/internal/result"
 )
 
-// summary describes the end-to-end latency and the cost of retries, below the charts of the four
+// summarySentences describes the end-to-end latency and the cost of retries, below the charts of the four
 // measures.
-func summary(r *result.Result) []string {
+func summarySentences(r *result.Result) []string {
 	var out []string
 	if r.Latency.Sojourn != nil {
 		out = append(out, strings.TrimSpace(sojournSentence(r)+" "+strings.Join(r.LatencyEndClauses(), "; ")))
@@ -75,5 +75,5 @@ func retryCostSentence(r *result.Result) string {
 	return text + fmt.Sprintf("; they peaked at %s/s, %s times the arrival rate before the fault.", result.NumberText(peak), result.NumberText(peak / *s.BaselinePerSecond))
 }
 
-// sentence capitalises a clause and ends it with a full stop.
-func sentence(text string) string { return strings.TrimSuffix(result.Capitalised(text), ".") + "." }
+// asSentence capitalises a clause and ends it with a full stop.
+func asSentence(text string) string { return strings.TrimSuffix(result.Capitalised(text), ".") + "." }

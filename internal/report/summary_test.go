@@ -70,7 +70,7 @@ func TestSummary_saysWhereLatencyEnds(t *testing.T) {
 		return &result.Result{Service: &result.UserService{LatencyEnd: end}, Latency: result.Latencies{Sojourn: &result.Latency{Count: 1, P99: p99}}}
 	}
 	row, commit := run(result.EndRow, 1), run(result.EndCommit, 2)
-	if got := summary(row)[0]; !strings.Contains(got, "now() is the start of the transaction") {
+	if got := summarySentences(row)[0]; !strings.Contains(got, "now() is the start of the transaction") {
 		t.Error(got)
 	}
 	f := Figure{Path: "latency_seconds.sojourn.p99"}

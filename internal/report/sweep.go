@@ -60,7 +60,7 @@ type sweepRow struct {
 // Sweep renders a sweep as a self-contained page without scripts. Its links are relative to the
 // sweep's directory.
 func Sweep(w io.Writer, r *sweep.Report) error {
-	return render(w, "sweep.html", newSweepView(r))
+	return renderPage(w, "sweep.html", newSweepView(r))
 }
 
 func newSweepView(r *sweep.Report) *sweepView {
@@ -102,7 +102,7 @@ func measuresGrid(r *sweep.Report) *grid {
 	rows := table.SweepRows(columns, best)
 	g := &grid{Head: rows[0]}
 	for i, texts := range rows[1:] {
-		row := cells(texts...)
+		row := textCells(texts...)
 		if r.IsRecommended(best[i]) {
 			row[len(row)-1].Class = "good"
 		}
@@ -143,7 +143,7 @@ func sweepClass(r *sweep.Report) string {
 // settings.
 func cellRuns(r *sweep.Report, cell int) (runs []link) {
 	for _, dir := range r.RunDirs(cell) {
-		if href := (linker{r.Dir, r.Dir}).href(dir); href != "" {
+		if href := (linker{r.Dir, r.Dir}).reportURL(dir); href != "" {
 			runs = append(runs, link{strconv.Itoa(len(runs) + 1), href})
 		}
 	}

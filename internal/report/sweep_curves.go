@@ -50,14 +50,14 @@ func sweepCurvesOf(r *sweep.Report) *sweepCurves {
 		default:
 			continue
 		}
-		p.lines = layout.lines(r, k)
+		p.lines = layout.plotLines(r, k)
 		plots = append(plots, p)
 	}
 	views := plotViews(plots...)
 	if len(views) == 0 {
 		return nil
 	}
-	return &sweepCurves{Text: layout.text(r), Plots: views}
+	return &sweepCurves{Text: layout.captionText(r), Plots: views}
 }
 
 // curveLayoutOf puts the numeric axis with the most values on the x axis, or the first of several.
@@ -114,8 +114,8 @@ func scaledFor(a axis, values []float64) axis {
 	return a
 }
 
-// lines returns the curves of the k-th objective.
-func (l *curveLayout) lines(r *sweep.Report, k int) (lines []plotLine) {
+// plotLines returns the curves of the k-th objective.
+func (l *curveLayout) plotLines(r *sweep.Report, k int) (lines []plotLine) {
 	for i, v := range l.values {
 		line := plotLine{name: r.Objectives[k].Title(), colour: curveColours[i]}
 		want := slices.Clone(baseCell(r))
@@ -135,8 +135,8 @@ func (l *curveLayout) lines(r *sweep.Report, k int) (lines []plotLine) {
 	return lines
 }
 
-// text says what the curves leave out, and what else changes along them.
-func (l *curveLayout) text(r *sweep.Report) string {
+// captionText says what the curves leave out, and what else changes along them.
+func (l *curveLayout) captionText(r *sweep.Report) string {
 	text := "Throughput and latency over " + r.Axes[l.across].Key + ". Each dot is a cell; a hollow one is not eligible."
 	if l.other >= 0 && len(l.values) < len(r.Axes[l.other].Values) {
 		text += " Only the best " + strconv.Itoa(len(l.values)) + " values of " + r.Axes[l.other].Key + " have a curve."

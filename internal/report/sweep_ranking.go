@@ -29,7 +29,7 @@ func rankingOf(r *sweep.Report) *ranking {
 	if len(r.Objectives) == 0 {
 		return nil
 	}
-	k := tellingObjective(r)
+	k := distinguishingObjective(r)
 	objective := r.Objectives[k]
 	order := bestCells(r)
 	out := &ranking{Title: objective.Title(), Better: "lower"}
@@ -60,9 +60,9 @@ func rankingOf(r *sweep.Report) *ranking {
 	return out
 }
 
-// tellingObjective returns the index of the most important objective in which eligible cells differ by
+// distinguishingObjective returns the index of the most important objective in which eligible cells differ by
 // more than noise, or else 0.
-func tellingObjective(r *sweep.Report) int {
+func distinguishingObjective(r *sweep.Report) int {
 	for k, o := range r.Scored() {
 		if slices.ContainsFunc(r.Rows, func(row sweep.Row) bool { return row.Eligible && !o.WithinTolerance(row.Regrets[k]) }) {
 			return k

@@ -56,9 +56,9 @@ type tile struct {
 func newView(r *Run) view {
 	res := r.Result
 	v := view{
-		ID: res.Run.ID, Name: res.Run.Name, Lead: LeadOf(res), Summary: summary(res), When: web.Date(res.Run.StartedAt),
+		ID: res.Run.ID, Name: res.Run.Name, Lead: LeadOf(res), Summary: summarySentences(res), When: web.Date(res.Run.StartedAt),
 		Verdict: res.Verdict.Word(), Class: verdictClass(res.Verdict),
-		Facts: facts(res), Thresholds: thresholdsTable(res), Flow: flowOf(res),
+		Facts: factRows(res), Thresholds: thresholdsTable(res), Flow: flowOf(res),
 		Latencies: latencyRows(&res.Latency), Storms: stormsOf(res), Traces: traceRows(res.Traces), Notes: r.Notes,
 		Bottleneck: bottleneckOf(res.Bottleneck), Stages: stagesOf(res),
 		Main: measureTiles(res), Errors: errorRows(res.Errors), FollowUp: followUpOf(r), Service: serviceOf(res.Service), Requests: requestRows(res), Queues: queueRows(res.Messages.Queues),
@@ -188,8 +188,8 @@ func (l *rowList) add(name string, parts ...string) {
 	}
 }
 
-// facts identifies the run and its environment.
-func facts(r *result.Result) []row {
+// factRows identifies the run and its environment.
+func factRows(r *result.Result) []row {
 	var out rowList
 	out.add("run", r.Run.ID)
 	out.add("duration", result.DurationText(r.Run.FinishedAt.Sub(r.Run.StartedAt).Seconds()))

@@ -32,7 +32,7 @@ const Header = "# Written by spillway plan."
 var sources embed.FS
 
 var templates = template.Must(template.New("").Funcs(template.FuncMap{
-	"quote": quote, "indent": indent, "time": result.DurationText, "number": result.NumberText, "exact": format.Exact, "share": format.Percent,
+	"quote": quoteYAML, "indent": indentYAMLBlock, "time": result.DurationText, "number": result.NumberText, "exact": format.Exact, "share": format.Percent,
 }).ParseFS(sources, "*.tmpl"))
 
 // Files returns the files for a plan by their names; none unless it has a scaler.
@@ -99,19 +99,19 @@ func newView(p *plan.Plan) *view {
 		quietest = min(quietest, m.RatePerSecond)
 	}
 	v.Retrying = math.Ceil(stormFactor*f.Queues.Retrying + stormSeconds*max(1, stormShare*quietest))
-	v.Work = selector(f.Queues.Work)
-	v.Retry = selector(f.Queues.Retry...)
-	v.Parking = selector(f.Queues.Parking)
+	v.Work = queueSelector(f.Queues.Work)
+	v.Retry = queueSelector(f.Queues.Retry...)
+	v.Parking = queueSelector(f.Queues.Parking)
 	copies := slices.Clone(f.Queues.Retry)
 	if f.Queues.Parking != "" {
 		copies = append(copies, f.Queues.Parking)
 	}
-	v.Copies = selector(copies...)
+	v.Copies = queueSelector(copies...)
 	return v
 }
 
-// selector returns the PromQL matcher for queues, or "" without one.
-func selector(queues ...string) string {
+// queueSelector returns the PromQL matcher for queues, or "" without one.
+func queueSelector(queues ...string) string {
 	switch {
 	case len(queues) == 0 || queues[0] == "":
 		return ""
@@ -125,8 +125,8 @@ func selector(queues ...string) string {
 	return "{queue=~" + strconv.Quote(strings.Join(patterns, "|")) + "}"
 }
 
-// quote returns its joined arguments as a YAML string, in single quotes if it can.
-func quote(parts ...string) string {
+// quoteYAML returns its joined arguments as a YAML string, in single quotes if it can.
+func quoteYAML(parts ...string) string {
 	text := strings.Join(parts, "")
 	if !strings.ContainsFunc(text, func(r rune) bool { return !strconv.IsPrint(r) }) {
 		return "'" + strings.ReplaceAll(text, "'", "''") + "'"
@@ -134,9 +134,9 @@ func quote(parts ...string) string {
 	return strconv.Quote(text) // YAML has Go's escapes
 }
 
-// indent indents all lines of an expression but the first, for a YAML block. A selector is always one line
+// indentYAMLBlock indents all lines of an expression but the first, for a YAML block. A selector is always one line
 // of printable characters.
-func indent(spaces int, expression string) string {
+func indentYAMLBlock(spaces int, expression string) string {
 	return strings.ReplaceAll(expression, "\n", "\n"+strings.Repeat(" ", spaces))
 }
 

@@ -26,21 +26,21 @@ func (h *history) add(s livefeed.Step) {
 	h.stride = max(1, h.stride)
 	if len(h.steps) > 0 && h.inLastStep < h.stride {
 		last := len(h.steps) - 1
-		h.steps[last] = merge(h.steps[last], s)
+		h.steps[last] = mergeSteps(h.steps[last], s)
 		h.inLastStep++
 		return
 	}
 	if len(h.steps) == maxSteps {
-		h.halve()
+		h.halveResolution()
 	}
 	h.steps = append(h.steps, s)
 	h.inLastStep = 1
 }
 
-func (h *history) halve() {
+func (h *history) halveResolution() {
 	kept := h.steps[:0]
 	for i := 0; i < len(h.steps); i += 2 {
-		kept = append(kept, merge(h.steps[i], h.steps[i+1])) // maxSteps is even
+		kept = append(kept, mergeSteps(h.steps[i], h.steps[i+1])) // maxSteps is even
 	}
 	h.steps = kept
 	h.stride *= 2
@@ -53,9 +53,9 @@ type cursor struct {
 	finalSteps      int // number of steps that the reader has and that can no longer grow
 }
 
-// since returns a copy of the steps that changed after the cursor, if any, and the new cursor. The
+// stepsSince returns a copy of the steps that changed after the cursor, if any, and the new cursor. The
 // reader replaces its own steps with them, starting at the returned index.
-func (h *history) since(p cursor) (from int, update []livefeed.Step, next cursor) {
+func (h *history) stepsSince(p cursor) (from int, update []livefeed.Step, next cursor) {
 	next = cursor{halvings: h.halvings, added: h.added, finalSteps: len(h.steps)}
 	if h.inLastStep < h.stride {
 		next.finalSteps--
@@ -69,8 +69,8 @@ func (h *history) since(p cursor) (from int, update []livefeed.Step, next cursor
 	return from, slices.Clone(h.steps[from:]), next
 }
 
-// merge combines a step with the next one, b. The time and the cumulative counts are those of b.
-func merge(a, b livefeed.Step) livefeed.Step {
+// mergeSteps combines a step with the next one, b. The time and the cumulative counts are those of b.
+func mergeSteps(a, b livefeed.Step) livefeed.Step {
 	b.Pending = max(a.Pending, b.Pending)
 	b.Ready = max(a.Ready, b.Ready)
 	b.Unacked = max(a.Unacked, b.Unacked)

@@ -83,7 +83,7 @@ func TestAReaderThatAsksNowAndThenHasWhatTheHistoryHas(t *testing.T) {
 		if random.IntN(50) > 0 {
 			continue
 		}
-		from, update, now := h.since(has)
+		from, update, now := h.stepsSince(has)
 		if from > len(steps) || len(update) == 0 {
 			t.Fatalf("seed %d: after %d steps %d come from %d on, to a reader that has %d", seed, i+1, len(update), from, len(steps))
 		}
@@ -98,8 +98,8 @@ func TestAReaderWithoutNewsGetsNone(t *testing.T) {
 	t.Parallel()
 	var h history
 	h.add(raw(0))
-	_, update, has := h.since(cursor{})
-	_, again, _ := h.since(has)
+	_, update, has := h.stepsSince(cursor{})
+	_, again, _ := h.stepsSince(has)
 	if len(update) != 1 || len(again) != 0 {
 		t.Errorf("%d steps, then %d; want 1 and none", len(update), len(again))
 	}

@@ -77,13 +77,13 @@ func NewPage() *Page {
 }
 
 // Begin records the start of the load.
-func (p *Page) Begin(r livefeed.Run) { p.change(func(s *state) { s.Run = &r }) }
+func (p *Page) Begin(r livefeed.Run) { p.updateState(func(s *state) { s.Run = &r }) }
 
 // SetPhase records the start of a phase.
-func (p *Page) SetPhase(phase string) { p.change(func(s *state) { s.Phase = phase }) }
+func (p *Page) SetPhase(phase string) { p.updateState(func(s *state) { s.Phase = phase }) }
 
 // SetStopping records that the run was asked to stop.
-func (p *Page) SetStopping() { p.change(func(s *state) { s.Stopping = true }) }
+func (p *Page) SetStopping() { p.updateState(func(s *state) { s.Stopping = true }) }
 
 // Finish records the outcome of the run. It is the last update.
 func (p *Page) Finish(e End) {
@@ -95,13 +95,13 @@ func (p *Page) Finish(e End) {
 			measures[i].Statistic += m.InProduction(r)
 		}
 	}
-	p.change(func(s *state) { s.End, s.Measures = &e, measures })
+	p.updateState(func(s *state) { s.End, s.Measures = &e, measures })
 }
 
 // Fault records the start (if active) or the end of a fault. atSeconds counts from the start of the
 // run.
 func (p *Page) Fault(kind string, active bool, atSeconds float64) {
-	p.change(func(s *state) {
+	p.updateState(func(s *state) {
 		if active {
 			s.Faults = append(slices.Clone(s.Faults), Fault{Kind: kind, StartSeconds: atSeconds})
 			return
@@ -118,7 +118,7 @@ func (p *Page) Fault(kind string, active bool, atSeconds float64) {
 
 // Write appends log lines. It implements io.Writer and never fails.
 func (p *Page) Write(data []byte) (int, error) {
-	p.change(func(s *state) {
+	p.updateState(func(s *state) {
 		lines := slices.Clone(s.Log)
 		for line := range strings.Lines(string(data)) {
 			line = strings.TrimSuffix(line, "\n")
@@ -137,10 +137,10 @@ func (p *Page) Add(s livefeed.Step) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.history.add(s)
-	p.notify()
+	p.wakeStreams()
 }
 
-func (p *Page) change(f func(*state)) {
+func (p *Page) updateState(f func(*state)) {
 	if p == nil {
 		return
 	}
@@ -148,11 +148,11 @@ func (p *Page) change(f func(*state)) {
 	defer p.mu.Unlock()
 	f(&p.state)
 	p.stateVersion++
-	p.notify()
+	p.wakeStreams()
 }
 
-// notify wakes all streams. The caller holds mu.
-func (p *Page) notify() {
+// wakeStreams wakes all streams. The caller holds mu.
+func (p *Page) wakeStreams() {
 	close(p.changed)
 	p.changed = make(chan struct{})
 }

@@ -55,12 +55,12 @@ func Serve(ctx context.Context, c Config) (*Server, error) {
 		return nil, fmt.Errorf("serve the live page: %w", err)
 	}
 	s := &Server{listener: listener, token: rand.Text(), stopped: make(chan struct{})}
-	s.http = &http.Server{Handler: guard(c.routes(), host, s.token), ReadHeaderTimeout: headerTimeout}
-	go pprof.Do(context.Background(), livefeed.PprofLabels, s.accept) // connections inherit the labels
+	s.http = &http.Server{Handler: guardRequests(c.routes(), host, s.token), ReadHeaderTimeout: headerTimeout}
+	go pprof.Do(context.Background(), livefeed.PprofLabels, s.acceptConnections) // connections inherit the labels
 	return s, nil
 }
 
-func (s *Server) accept(context.Context) {
+func (s *Server) acceptConnections(context.Context) {
 	defer close(s.stopped)
 	_ = s.http.Serve(s.listener) // returns ErrServerClosed; after any other error the page fails to load
 }
@@ -97,7 +97,7 @@ func (c Config) routes() http.Handler {
 	mux.HandleFunc("GET /icon.svg", serveText("image/svg+xml", icon))
 	mux.HandleFunc("GET /style.css", serveText("text/css", c.Assets.Style))
 	mux.HandleFunc("GET /live.js", serveText("text/javascript", c.Assets.Script))
-	mux.Handle("GET /events", limitConcurrency(maxStreams, http.HandlerFunc(c.Page.stream)))
+	mux.Handle("GET /events", limitConcurrency(maxStreams, http.HandlerFunc(c.Page.streamEvents)))
 	mux.HandleFunc("POST /stop", func(w http.ResponseWriter, _ *http.Request) {
 		c.Stop()
 		w.WriteHeader(http.StatusAccepted)
@@ -162,11 +162,11 @@ func splitAddr(addr string) (host, port string, err error) {
 const policy = "default-src 'none'; script-src 'self'; style-src 'self'; img-src 'self'; connect-src 'self'; " +
 	"base-uri 'none'; form-action 'none'; frame-ancestors 'none'"
 
-// guard protects the run from other websites in the user's browser and from other users of the
+// guardRequests protects the run from other websites in the user's browser and from other users of the
 // machine. It makes three independent checks: the Host header must be trusted, which defeats DNS
 // rebinding; the path must begin with the token; and a request that changes state must be
 // same-origin.
-func guard(next http.Handler, host, token string) http.Handler {
+func guardRequests(next http.Handler, host, token string) http.Handler {
 	protected := http.StripPrefix("/"+token, http.NewCrossOriginProtection().Handler(next))
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		h := w.Header()

@@ -213,7 +213,7 @@ func TestOnlyTheLatestWordsAreKept(t *testing.T) {
 		_, _ = io.WriteString(p, strings.Repeat("x", i+1)+"\n")
 	}
 	_, _ = io.WriteString(p, strings.Repeat("€", maxLineBytes))
-	words := p.since(&reader{}).State.Log
+	words := p.updateFor(&reader{}).State.Log
 	if len(words) != maxLogLines || len(words[maxLogLines-2]) != 3*maxLogLines || words[maxLogLines-1] != strings.Repeat("€", maxLineBytes/3) {
 		t.Errorf("%d lines, the last two of %d and %d bytes", len(words), len(words[maxLogLines-2]), len(words[maxLogLines-1]))
 	}

@@ -34,8 +34,8 @@ type update struct {
 	changed <-chan struct{} // closed at the next change
 }
 
-// since returns what a reader has not received yet, and records it as received.
-func (p *Page) since(r *reader) update {
+// updateFor returns what a reader has not received yet, and records it as received.
+func (p *Page) updateFor(r *reader) update {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	next := update{changed: p.changed}
@@ -44,18 +44,18 @@ func (p *Page) since(r *reader) update {
 		next.State = &latest
 		r.stateVersion = p.stateVersion
 	}
-	next.From, next.Steps, r.steps = p.history.since(r.steps)
+	next.From, next.Steps, r.steps = p.history.stepsSince(r.steps)
 	return next
 }
 
-// stream sends updates to one browser until the run ends or the browser disconnects.
-func (p *Page) stream(w http.ResponseWriter, r *http.Request) {
+// streamEvents sends updates to one browser until the run ends or the browser disconnects.
+func (p *Page) streamEvents(w http.ResponseWriter, r *http.Request) {
 	w.Header().Set("Content-Type", "text/event-stream")
 	control := http.NewResponseController(w)
 	fmt.Fprintf(w, "retry: %d\n\n", reconnectDelay.Milliseconds())
 	var received reader
 	for {
-		next := p.since(&received)
+		next := p.updateFor(&received)
 		if err := next.send(w, control, p.writeTimeout); err != nil {
 			return // the browser has disconnected
 		}

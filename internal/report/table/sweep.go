@@ -15,7 +15,7 @@ func SweepLegend(r *sweep.Report) []string {
 	if r.Measures == nil { // from a release whose table left out the final
 		lines[0] = "Each value is the median of a cell's valid runs before the final."
 	}
-	if slices.ContainsFunc(r.Rows, func(row sweep.Row) bool { return mark(&row) == "*" }) {
+	if slices.ContainsFunc(r.Rows, func(row sweep.Row) bool { return sweepMark(&row) == "*" }) {
 		lines = append(lines, "* Pareto-optimal: under the same conditions, no other cell is better in one metric without being worse in another.")
 	}
 	if r.Ineligible() > 0 {
@@ -62,7 +62,7 @@ func Sweep(r *sweep.Report) [][]string {
 	if slices.ContainsFunc(r.Rows, func(row sweep.Row) bool { return row.Bottleneck != nil }) {
 		columns = append(columns, SweepColumnOf(r, "bottleneck", "", func(cell int) string { return Bottleneck(r.Rows[cell].Bottleneck) }))
 	}
-	columns = append(columns, SweepColumnOf(r, "mark", "", func(cell int) string { return mark(&r.Rows[cell]) }))
+	columns = append(columns, SweepColumnOf(r, "mark", "", func(cell int) string { return sweepMark(&r.Rows[cell]) }))
 	cells := make([]int, len(r.Rows))
 	for i := range cells {
 		cells[i] = i
@@ -155,8 +155,8 @@ func runsText(row *sweep.Row) string {
 	return strconv.Itoa(row.Runs) + " (" + strconv.Itoa(row.NoisyRuns) + " noisy)"
 }
 
-// mark returns "*" for a Pareto-optimal cell and "!" for an ineligible one.
-func mark(r *sweep.Row) string {
+// sweepMark returns "*" for a Pareto-optimal cell and "!" for an ineligible one.
+func sweepMark(r *sweep.Row) string {
 	switch {
 	case !r.Eligible:
 		return "!"

@@ -74,7 +74,7 @@ func Explanation(e *journal.Explanation) string {
 	switch e.Status {
 	case journal.StatusListed:
 		describeMessage(e, &p)
-		timeline(e, &p)
+		writeTimeline(e, &p)
 	case journal.StatusNoProblem:
 		p.line("Message %d of run %s was not found lost, duplicated, stuck or parked. Only such messages have a timeline.", e.Seq, e.Run)
 	default:
@@ -82,7 +82,7 @@ func Explanation(e *journal.Explanation) string {
 			e.Seq, e.Run, result.CountText(e.Summary.Listed), result.CountText(e.Summary.Messages))
 	}
 	if e.Log != nil {
-		serviceLog(e.Log, &p)
+		writeServiceLog(e.Log, &p)
 	}
 	writeList(&p.Builder, "Notes", e.Notes)
 	return p.String()
@@ -108,8 +108,8 @@ func describeMessage(e *journal.Explanation, p *page) {
 	}
 }
 
-// timeline prints the events of the message, merged with the starts and ends of its faults.
-func timeline(e *journal.Explanation, p *page) {
+// writeTimeline prints the events of the message, merged with the starts and ends of its faults.
+func writeTimeline(e *journal.Explanation, p *page) {
 	m := e.Message
 	var events []journal.Event
 	if m.DueSeconds != nil {
@@ -130,7 +130,7 @@ func timeline(e *journal.Explanation, p *page) {
 	}
 }
 
-func serviceLog(l *journal.Log, p *page) {
+func writeServiceLog(l *journal.Log, p *page) {
 	p.line("")
 	p.line("Service log")
 	for _, line := range l.Lines {

@@ -25,18 +25,18 @@ func tableFields(rows [][]string, minRows, columns int, optional ...int) []Field
 		return nil
 	}
 	width := min(cmp.Or(columns, tableColumns), tableColumns)
-	lines := aligned(rows, nil, tableColumns/2)
-	for n := 1; n <= len(optional) && longest(lines) > width; n++ {
-		lines = aligned(rows, optional[:n], tableColumns/2)
+	lines := alignColumns(rows, nil, tableColumns/2)
+	for n := 1; n <= len(optional) && longestLine(lines) > width; n++ {
+		lines = alignColumns(rows, optional[:n], tableColumns/2)
 	}
-	for cell := tableColumns / 2; cell >= minCell && longest(lines) > width; cell-- {
-		lines = aligned(rows, optional, cell)
+	for cell := tableColumns / 2; cell >= minCell && longestLine(lines) > width; cell-- {
+		lines = alignColumns(rows, optional, cell)
 	}
 	return []Field{{Table: lines, Lines: 1 + minRows}, {Table: []string{""}, Lines: 1}}
 }
 
-// aligned formats a table without some columns, and with cells of at most maxCell runes.
-func aligned(rows [][]string, without []int, maxCell int) []string {
+// alignColumns formats a table without some columns, and with cells of at most maxCell runes.
+func alignColumns(rows [][]string, without []int, maxCell int) []string {
 	kept := make([][]string, len(rows))
 	for i, row := range rows {
 		for k, cell := range row {
@@ -48,7 +48,7 @@ func aligned(rows [][]string, without []int, maxCell int) []string {
 	return alignTable(kept)
 }
 
-func longest(lines []string) (n int) {
+func longestLine(lines []string) (n int) {
 	for _, line := range lines {
 		n = max(n, utf8.RuneCountInString(line))
 	}

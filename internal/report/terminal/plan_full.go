@@ -16,18 +16,18 @@ import (
 // Plan writes a plan as text: the verdict and the confidence, followed by settings, predictions,
 // limits and the runs it is based on.
 func Plan(w io.Writer, p *plan.Plan) error {
-	t := &planWriter{}
-	t.answer(p)
-	t.verification(p.Verification)
-	t.settings(p)
-	t.instances(p)
-	t.drain(p)
-	t.expected(p)
-	t.demand(p)
-	t.limits(p)
-	t.day(p)
-	t.basis(p)
-	_, err := io.WriteString(w, t.String())
+	writer := &planWriter{}
+	writer.writeVerdict(p)
+	writer.writeVerification(p.Verification)
+	writer.writeSettings(p)
+	writer.writeInstances(p)
+	writer.writeDrainTable(p)
+	writer.writePredictions(p)
+	writer.writeDemand(p)
+	writer.writeLimits(p)
+	writer.writeDay(p)
+	writer.writeBasis(p)
+	_, err := io.WriteString(w, writer.String())
 	return err
 }
 
@@ -43,8 +43,8 @@ func (w *planWriter) line(format string, args ...any) {
 	fmt.Fprintf(w, format+"\n", args...)
 }
 
-// table writes rows with the first column aligned left and the others right.
-func (w *planWriter) table(rows [][]string) {
+// writeTable writes rows with the first column aligned left and the others right.
+func (w *planWriter) writeTable(rows [][]string) {
 	widths := make([]int, len(rows[0]))
 	for _, row := range rows {
 		for i, cell := range row {
@@ -64,7 +64,7 @@ func (w *planWriter) table(rows [][]string) {
 	}
 }
 
-func (w *planWriter) answer(p *plan.Plan) {
+func (w *planWriter) writeVerdict(p *plan.Plan) {
 	w.line("%s  %s", p.Verdict(), p.Headline())
 	for _, miss := range p.OtherMisses() {
 		w.line("  because %s", miss)
@@ -92,7 +92,7 @@ func verificationWord(v *plan.Verification) string {
 	return "Refuted"
 }
 
-func (w *planWriter) verification(v *plan.Verification) {
+func (w *planWriter) writeVerification(v *plan.Verification) {
 	if v == nil {
 		return
 	}
@@ -101,11 +101,11 @@ func (w *planWriter) verification(v *plan.Verification) {
 	for _, row := range v.Rows {
 		rows = append(rows, row.Cells())
 	}
-	w.table(rows)
+	w.writeTable(rows)
 	w.line("  %s", v.Bottleneck)
 }
 
-func (w *planWriter) settings(p *plan.Plan) {
+func (w *planWriter) writeSettings(p *plan.Plan) {
 	if len(p.Settings) == 0 && len(p.Notes) == 0 {
 		return
 	}
@@ -131,7 +131,7 @@ func (w *planWriter) settings(p *plan.Plan) {
 	}
 }
 
-func (w *planWriter) instances(p *plan.Plan) {
+func (w *planWriter) writeInstances(p *plan.Plan) {
 	if len(p.Instances) == 0 {
 		return
 	}
@@ -139,12 +139,12 @@ func (w *planWriter) instances(p *plan.Plan) {
 	for _, row := range p.Instances {
 		rows = append(rows, table.InstanceCells(row, format.Count[int]))
 	}
-	w.table(rows)
+	w.writeTable(rows)
 }
 
-func (w *planWriter) drain(p *plan.Plan) {
+func (w *planWriter) writeDrainTable(p *plan.Plan) {
 	if len(p.Drain) > 0 {
-		w.table(drainTable(p))
+		w.writeTable(drainTable(p))
 	}
 }
 
@@ -179,10 +179,10 @@ func objectiveText(p *plan.Plan, o result.ThresholdOutcome) (status, text string
 	return status, o.Expression + ", expected " + observed
 }
 
-func (w *planWriter) expected(p *plan.Plan) {
+func (w *planWriter) writePredictions(p *plan.Plan) {
 	for _, rows := range [][][]string{table.Fleet(p), table.Retries(p), table.Expected(p)} {
 		if rows != nil {
-			w.table(rows)
+			w.writeTable(rows)
 		}
 	}
 	for _, text := range table.HeadroomTexts(p) {
@@ -193,9 +193,9 @@ func (w *planWriter) expected(p *plan.Plan) {
 	}
 }
 
-func (w *planWriter) demand(p *plan.Plan) {
+func (w *planWriter) writeDemand(p *plan.Plan) {
 	if rows := table.Demand(p); rows != nil {
-		w.table(rows)
+		w.writeTable(rows)
 	}
 	for _, text := range table.DiskTexts(p) {
 		w.line("  %s", text)
@@ -208,7 +208,7 @@ func (w *planWriter) demand(p *plan.Plan) {
 	}
 }
 
-func (w *planWriter) limits(p *plan.Plan) {
+func (w *planWriter) writeLimits(p *plan.Plan) {
 	if len(p.Limits) == 0 {
 		return
 	}
@@ -228,7 +228,7 @@ func (w *planWriter) limits(p *plan.Plan) {
 	}
 }
 
-func (w *planWriter) day(p *plan.Plan) {
+func (w *planWriter) writeDay(p *plan.Plan) {
 	if len(p.Day) == 0 {
 		return
 	}
@@ -239,7 +239,7 @@ func (w *planWriter) day(p *plan.Plan) {
 	}
 }
 
-func (w *planWriter) basis(p *plan.Plan) {
+func (w *planWriter) writeBasis(p *plan.Plan) {
 	c := &p.Certainty
 	w.line("\nBased on")
 	w.line("  %s", c.Hardware)

@@ -21,7 +21,7 @@ func RunScreen(r *result.Result) Screen {
 	p := profile.Recorded(r.Profile)
 	problems := r.Problems()
 	s := Screen{Verdict: r.Verdict.Word(), Headline: runHeadline(r, problems)}
-	s.Fields = slices.Concat(problemFields(r, problems), caveatFields(r, problems), uncheckedFields(r), figures(r, p), limitFields(r), warningFields(r), []Field{machineField(r)})
+	s.Fields = slices.Concat(problemFields(r, problems), caveatFields(r, problems), uncheckedFields(r), figureFields(r, p), limitFields(r), warningFields(r), []Field{machineField(r)})
 	if r.Dir != "" {
 		s.Links = []Field{{Label: "Details", Text: "spillway report " + profile.ShellPath(r.Dir)}, {Label: "Report", Text: reportPath(r)}}
 	}
@@ -55,7 +55,7 @@ func runHeadline(r *result.Result, problems []result.Problem) string {
 	if r.Interrupted() {
 		text += "; interrupted"
 	}
-	if noisy(r) {
+	if hasNoisyTimings(r) {
 		text += "; timings are noisy"
 	}
 	unchecked := r.Unchecked()
@@ -90,7 +90,7 @@ func problemFields(r *result.Result, problems []result.Problem) (fields []Field)
 		fields = append(fields, Field{Label: "Set-up", Text: setup.Headline(), Lines: 3, Whole: true})
 		first.Fix = setup.Remedy()
 	}
-	return append(append(fields, fixField(first.Fix)), listed("Also", others, 2, false)...)
+	return append(append(fields, fixField(first.Fix)), numberedFields("Also", others, 2, false)...)
 }
 
 // caveatFields says why valid messages were parked, which policies did not apply, and which timers a shortened
@@ -98,14 +98,14 @@ func problemFields(r *result.Result, problems []result.Problem) (fields []Field)
 func caveatFields(r *result.Result, problems []result.Problem) []Field {
 	bypassed, _ := r.FindingMessage(result.CodeRowSecurityBypassed)
 	fields := []Field{{Label: "Parked", Text: r.ParkedText(problems), Lines: 3, Whole: true}, {Label: "Policies", Text: bypassed, Lines: 3, Whole: true}}
-	return append(fields, listed("Time scale", r.UnscaledTimers(), 3, true)...)
+	return append(fields, numberedFields("Time scale", r.UnscaledTimers(), 3, true)...)
 }
 
 // uncheckedFields says how to make the checks that the headline names. An unknown threshold is among
 // the problems.
 func uncheckedFields(r *result.Result) []Field {
 	unknown := slices.DeleteFunc(r.Checks.With(result.CheckUnknown), func(c result.Check) bool { return c.Evidence == result.NotMeasured })
-	return listed("Not checked", unknown.Reasons(), 2, true)
+	return numberedFields("Not checked", unknown.Reasons(), 2, true)
 }
 
 // limitFields names the bottleneck and its remedy. That there was none matters only after a pass.
@@ -139,16 +139,16 @@ func warningFields(r *result.Result) []Field {
 			texts = append(texts, f.Message())
 		}
 	}
-	return listed("Warning", texts, 2, true)
+	return numberedFields("Warning", texts, 2, true)
 }
 
-// noisy reports whether a verdict stands although the timings are distorted. For an invalid run,
+// hasNoisyTimings reports whether a verdict stands although the timings are distorted. For an invalid run,
 // the noise is among the problems.
-func noisy(r *result.Result) bool { return r.Verdict != result.Invalid && r.Noise() != "" }
+func hasNoisyTimings(r *result.Result) bool { return r.Verdict != result.Invalid && r.Noise() != "" }
 
 func machineField(r *result.Result) Field {
 	switch {
-	case noisy(r):
+	case hasNoisyTimings(r):
 		return Field{Label: "Machine", Text: "* noisy: " + r.Noise(), Lines: 2}
 	case r.Noise() != "", r.Process.GOMAXPROCS == 0: // 0 if the run ended before its load
 		return Field{}
@@ -159,9 +159,9 @@ func machineField(r *result.Result) Field {
 	}
 }
 
-// listed returns the first texts under one label. Only the first is sure to be shown, so it says how
+// numberedFields returns the first texts under one label. Only the first is sure to be shown, so it says how
 // many there are. For whole, see Field.Whole.
-func listed(label string, texts []string, lines int, whole bool) (fields []Field) {
+func numberedFields(label string, texts []string, lines int, whole bool) (fields []Field) {
 	for i, text := range texts[:min(len(texts), maxListed)] {
 		if len(texts) > 1 {
 			text = fmt.Sprintf("(%d of %d) %s", i+1, len(texts), text)

@@ -10,18 +10,18 @@ import (
 	"spillway/internal/result"
 )
 
-// figures returns the load, the account, the four measures, and what the faults did.
-func figures(r *result.Result, p *profile.Profile) []Field {
+// figureFields returns the load, the account, the four measures, and what the faults did.
+func figureFields(r *result.Result, p *profile.Profile) []Field {
 	timing := func(label, text string) Field {
-		if noisy(r) && text != result.NotMeasured && text != "" {
+		if hasNoisyTimings(r) && text != result.NotMeasured && text != "" {
 			text += " *" // machineField explains it
 		}
 		return Field{Label: label, Text: text, Lines: 1}
 	}
-	m := result.Measures()
-	oldest := m[0]
-	confirm := m[1]
-	storm := m[2]
+	measures := result.Measures()
+	oldest := measures[0]
+	confirm := measures[1]
+	storm := measures[2]
 	throughput := timing("Throughput", throughputText(r, p))
 	throughput.Lines = 2
 	latency := timing("Latency", latencyText(r))

@@ -48,12 +48,12 @@ type Field struct {
 // Pass 0 for a pipe: the headline then stays on one line, for scripts that read only the first.
 func (s Screen) Text(columns int) string {
 	width := min(cmp.Or(columns, screenColumns), maxColumns)
-	s.Fields = s.fitted(max(width, screenColumns))
-	lines := s.headline(width)
+	s.Fields = s.fittedFields(max(width, screenColumns))
+	lines := s.headlineLines(width)
 	if columns == 0 {
-		lines = []string{s.prefix() + result.Plain(s.Headline)}
+		lines = []string{s.verdictPrefix() + result.Plain(s.Headline)}
 	}
-	for _, part := range [][]string{s.body(width), s.links()} {
+	for _, part := range [][]string{s.bodyLines(width), s.linkLines()} {
 		if len(part) > 0 {
 			lines = append(append(lines, ""), part...)
 		}
@@ -61,40 +61,40 @@ func (s Screen) Text(columns int) string {
 	return strings.Join(lines, "\n") + "\n"
 }
 
-func (s Screen) headline(width int) []string {
-	return hanging(s.prefix(), result.Plain(s.Headline), width)
+func (s Screen) headlineLines(width int) []string {
+	return wrapWithHangingIndent(s.verdictPrefix(), result.Plain(s.Headline), width)
 }
 
-func (s Screen) prefix() string { return strings.TrimLeft(s.Verdict+"  ", " ") }
+func (s Screen) verdictPrefix() string { return strings.TrimLeft(s.Verdict+"  ", " ") }
 
-func (s Screen) body(width int) (lines []string) {
+func (s Screen) bodyLines(width int) (lines []string) {
 	for _, field := range s.Fields {
 		if field.Text != "" {
-			lines = append(lines, hanging("  "+padded(field.Label, s.Fields), field.Text, width)...)
+			lines = append(lines, wrapWithHangingIndent("  "+paddedLabel(field.Label, s.Fields), field.Text, width)...)
 		}
 		lines = append(lines, field.Table...)
 	}
 	return lines
 }
 
-// links formats the commands and paths, each on one line so that it can be copied.
-func (s Screen) links() (lines []string) {
+// linkLines formats the commands and paths, each on one line so that it can be copied.
+func (s Screen) linkLines() (lines []string) {
 	for _, link := range s.Links {
 		if link.Text != "" {
-			lines = append(lines, padded(link.Label, s.Links)+result.Plain(link.Text))
+			lines = append(lines, paddedLabel(link.Label, s.Links)+result.Plain(link.Text))
 		}
 	}
 	return lines
 }
 
-// fitted returns the fields, escaped and cut so that the screen fits at this width.
-func (s Screen) fitted(width int) []Field {
+// fittedFields returns the fields, escaped and cut so that the screen fits at this width.
+func (s Screen) fittedFields(width int) []Field {
 	fields := slices.DeleteFunc(slices.Clone(s.Fields), func(r Field) bool { return r.Text == "" && len(r.Table) == 0 })
-	room := ScreenLines - len(s.headline(width)) - 2 // the blank lines
-	for _, link := range s.links() {
+	room := ScreenLines - len(s.headlineLines(width)) - 2 // the blank lines
+	for _, link := range s.linkLines() {
 		room -= (utf8.RuneCountInString(link) + width - 1) / width // the terminal wraps it
 	}
-	textWidth := width - len("  "+padded("", fields))
+	textWidth := width - len("  "+paddedLabel("", fields))
 	sizes := make([]int, len(fields))
 	for i := range fields {
 		fields[i].Text = result.Plain(fields[i].Text)
@@ -114,7 +114,7 @@ func (s Screen) fitted(width int) []Field {
 		room = room + lost
 	}
 	for i := range fields {
-		fields[i] = fields[i].cut(sizes[i], textWidth)
+		fields[i] = fields[i].cutToLines(sizes[i], textWidth)
 	}
 	return fields
 }
@@ -151,31 +151,31 @@ func nextCut(fields []Field, sizes []int) int {
 	}
 }
 
-func (r Field) textLines(width int) int {
-	if r.Text == "" {
+func (f Field) textLines(width int) int {
+	if f.Text == "" {
 		return 0
 	}
-	return len(Wrap(r.Text, width, ScreenLines))
+	return len(Wrap(f.Text, width, ScreenLines))
 }
 
-// cut shortens the field to a number of lines, and marks where.
-func (r Field) cut(lines, width int) Field {
-	text := r.textLines(width)
+// cutToLines shortens the field to a number of lines, and marks where.
+func (f Field) cutToLines(lines, width int) Field {
+	text := f.textLines(width)
 	if shown := lines - text; shown <= 0 {
-		r.Table = nil
-	} else if shown < len(r.Table) {
-		r.Table = append(slices.Clone(r.Table[:shown-1]), "  … and "+result.CountText(int64(len(r.Table)-shown+1))+" more rows")
+		f.Table = nil
+	} else if shown < len(f.Table) {
+		f.Table = append(slices.Clone(f.Table[:shown-1]), "  … and "+result.CountText(int64(len(f.Table)-shown+1))+" more rows")
 	}
 	if lines == 0 {
-		r.Text = ""
+		f.Text = ""
 	} else if lines < text || text == ScreenLines {
-		r.Text = strings.Join(Wrap(r.Text, width, lines), " ")
+		f.Text = strings.Join(Wrap(f.Text, width, lines), " ")
 	}
-	return r
+	return f
 }
 
-// padded returns a label with the spaces that align the texts of the fields.
-func padded(label string, fields []Field) string {
+// paddedLabel returns a label with the spaces that align the texts of the fields.
+func paddedLabel(label string, fields []Field) string {
 	width := 0
 	for _, field := range fields {
 		if field.Text != "" {
@@ -185,8 +185,8 @@ func padded(label string, fields []Field) string {
 	return label + strings.Repeat(" ", max(0, width-len(label))+2)
 }
 
-// hanging wraps a text beside its prefix, or below it if the terminal is too narrow.
-func hanging(prefix, text string, width int) (lines []string) {
+// wrapWithHangingIndent wraps a text beside its prefix, or below it if the terminal is too narrow.
+func wrapWithHangingIndent(prefix, text string, width int) (lines []string) {
 	if prefix != "" && width-len(prefix) < minText {
 		lines = []string{strings.TrimRight(prefix, " ")}
 		prefix = "    "

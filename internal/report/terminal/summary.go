@@ -16,25 +16,25 @@ import (
 // messages, and every measurement. RunScreen is the short form.
 func Summary(w io.Writer, r *result.Result) error {
 	s := &summary{r: r}
-	s.verdict()
-	s.findings()
-	s.unchecked()
-	s.thresholds()
-	s.measures()
-	s.bottleneck()
-	s.account()
-	s.backlog()
-	s.rates()
-	s.latencies()
-	s.stages()
-	s.utilization()
-	s.resources()
-	s.ages()
-	s.storm()
-	s.faults()
-	s.signals()
-	s.traces()
-	s.files()
+	s.writeVerdict()
+	s.writeFindings()
+	s.writeUnchecked()
+	s.writeThresholds()
+	s.writeMeasures()
+	s.writeBottleneck()
+	s.writeAccount()
+	s.writeBacklog()
+	s.writeRates()
+	s.writeLatencies()
+	s.writeStages()
+	s.writeUtilization()
+	s.writeResources()
+	s.writeAges()
+	s.writeStorm()
+	s.writeFaults()
+	s.writeSignals()
+	s.writeTraces()
+	s.writeFiles()
 	_, err := io.WriteString(w, s.text.String())
 	return err
 }
@@ -50,7 +50,7 @@ func (s *summary) printf(format string, args ...any) { fmt.Fprintf(&s.text, form
 
 func (s *summary) section(title string) { s.printf("\n%s\n", title) }
 
-func (s *summary) verdict() {
+func (s *summary) writeVerdict() {
 	r := s.r
 	s.printf("%s  %s: %s\n", r.Verdict.Word(), result.Plain(cmp.Or(r.Run.Name, "unknown")), r.Sentence())
 	if advice := r.Advice(); advice != "" {
@@ -71,11 +71,11 @@ func (s *summary) verdict() {
 	}
 	s.printf("      %s %s%s, %d CPUs%s\n", result.Plain(cmp.Or(e.Broker.Product, "broker")), result.Plain(cmp.Or(e.Broker.Version, "unknown")), database, e.Host.CPUs, where)
 	if len(r.Run.Labels) > 0 {
-		s.printf("      %s\n", labels(r.Run.Labels))
+		s.printf("      %s\n", labelsText(r.Run.Labels))
 	}
 }
 
-func labels(values map[string]string) string {
+func labelsText(values map[string]string) string {
 	var out []string
 	for _, name := range slices.Sorted(maps.Keys(values)) {
 		out = append(out, result.Plain(name)+"="+result.Plain(values[name]))
@@ -83,7 +83,7 @@ func labels(values map[string]string) string {
 	return strings.Join(out, " ")
 }
 
-func (s *summary) findings() {
+func (s *summary) writeFindings() {
 	if len(s.r.Findings) == 0 {
 		return
 	}
@@ -96,8 +96,8 @@ func (s *summary) findings() {
 	}
 }
 
-// unchecked explains the checks that could not be made. The thresholds have their own section.
-func (s *summary) unchecked() {
+// writeUnchecked explains the checks that could not be made. The thresholds have their own section.
+func (s *summary) writeUnchecked() {
 	title := "\nNot checked\n"
 	for _, c := range s.r.Checks.With(result.CheckUnknown) {
 		if c.Evidence != result.NotMeasured {
@@ -107,7 +107,7 @@ func (s *summary) unchecked() {
 	}
 }
 
-func (s *summary) thresholds() {
+func (s *summary) writeThresholds() {
 	if len(s.r.Thresholds) == 0 {
 		return
 	}
@@ -125,7 +125,7 @@ func (s *summary) thresholds() {
 	}
 }
 
-func (s *summary) measures() {
+func (s *summary) writeMeasures() {
 	s.section("Measures")
 	for _, m := range result.Measures() {
 		text := m.Text(s.r)
@@ -141,14 +141,14 @@ func (s *summary) measures() {
 	}
 }
 
-func (s *summary) bottleneck() {
+func (s *summary) writeBottleneck() {
 	if s.r.Bottleneck != nil {
 		s.section(strings.Join(Wrap(result.Plain(s.r.Bottleneck.String()), screenColumns, 0), "\n  "))
 	}
 }
 
-// files lists the run's files, and its directories without their contents.
-func (s *summary) files() {
+// writeFiles lists the run's files, and its directories without their contents.
+func (s *summary) writeFiles() {
 	if s.r.Dir == "" {
 		return
 	}

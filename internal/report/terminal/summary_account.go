@@ -8,58 +8,58 @@ import (
 	"spillway/internal/result"
 )
 
-// account prints what happened to the messages. Rows with a zero count are omitted, unless the zero
+// writeAccount prints what happened to the messages. Rows with a zero count are omitted, unless the zero
 // itself is a result.
-func (s *summary) account() {
+func (s *summary) writeAccount() {
 	m := &s.r.Messages
-	s.requests()
+	s.writeRequests()
 	if s.r.EndsAtQueue() {
 		return
 	}
 	s.section("Message accounting             messages")
-	s.row(0, "offered", m.Offered, true)
-	s.row(1, "confirmed by the broker", m.Confirmed, true)
-	s.row(1, "returned, no queue bound", m.Returned, false)
-	s.row(1, "nacked by the broker", m.Nacked, false)
-	s.row(1, "unknown, never confirmed", m.Unknown, false)
-	s.row(1, "shed, never sent", m.Shed, true)
-	s.row(1, "waiting in the outbox", m.OutboxPending, false)
+	s.writeCount(0, "offered", m.Offered, true)
+	s.writeCount(1, "confirmed by the broker", m.Confirmed, true)
+	s.writeCount(1, "returned, no queue bound", m.Returned, false)
+	s.writeCount(1, "nacked by the broker", m.Nacked, false)
+	s.writeCount(1, "unknown, never confirmed", m.Unknown, false)
+	s.writeCount(1, "shed, never sent", m.Shed, true)
+	s.writeCount(1, "waiting in the outbox", m.OutboxPending, false)
 	s.printf("  final state\n")
-	s.row(1, "settled, effects unknown", m.Settled, false)
-	s.rowIfKnown(1, "applied to the database", "messages.applied", m.Applied)
-	s.appliedDetails()
-	s.row(1, "refused by business rule", m.Refused, false)
-	s.row(1, "ignored", m.Ignored, false)
-	s.row(1, "parked", m.Parked, true)
+	s.writeCount(1, "settled, effects unknown", m.Settled, false)
+	s.writeCountIfKnown(1, "applied to the database", "messages.applied", m.Applied)
+	s.writeAppliedDetails()
+	s.writeCount(1, "refused by business rule", m.Refused, false)
+	s.writeCount(1, "ignored", m.Ignored, false)
+	s.writeCount(1, "parked", m.Parked, true)
 	parkings := int64(0)
 	for _, reason := range slices.Sorted(maps.Keys(m.ParkedByReason)) {
 		parkings += m.ParkedByReason[reason]
 		if m.ParkedByReason[reason] == 0 {
 			continue // ParkedByReason also holds the reasons that did not occur
 		}
-		s.row(2, reason, m.ParkedByReason[reason], false)
+		s.writeCount(2, reason, m.ParkedByReason[reason], false)
 	}
-	s.note(m.WhereParked())
-	s.row(1, "still queued at the end", m.QueuedAtEnd, true)
-	s.note(m.WhereQueued())
-	s.row(1, "expired in parking", m.Expired, false)
-	s.rowIfKnown(1, "lost", "messages.lost", m.Lost)
-	s.row(1, "unaudited, possibly lost", m.NotAudited, false)
-	s.rowIfKnown(0, "duplicate effects", "messages.duplicate_effects", m.DuplicateEffects)
-	s.rowIfKnown(0, "missing effects", "messages.missing_effects", m.MissingEffects)
-	s.row(0, "found in two states", m.Overlaps, false)
+	s.writeNote(m.WhereParked())
+	s.writeCount(1, "still queued at the end", m.QueuedAtEnd, true)
+	s.writeNote(m.WhereQueued())
+	s.writeCount(1, "expired in parking", m.Expired, false)
+	s.writeCountIfKnown(1, "lost", "messages.lost", m.Lost)
+	s.writeCount(1, "unaudited, possibly lost", m.NotAudited, false)
+	s.writeCountIfKnown(0, "duplicate effects", "messages.duplicate_effects", m.DuplicateEffects)
+	s.writeCountIfKnown(0, "missing effects", "messages.missing_effects", m.MissingEffects)
+	s.writeCount(0, "found in two states", m.Overlaps, false)
 	if m.OrderViolations != nil {
-		s.row(0, "out of order", *m.OrderViolations, true)
+		s.writeCount(0, "out of order", *m.OrderViolations, true)
 	}
 	if parkings > m.Parked {
 		s.printf("  the reasons above count %s parking events; %s messages remained parked\n", result.CountText(parkings), result.CountText(m.Parked))
 	}
-	s.workload()
-	s.traffic()
+	s.writeWorkerCounts()
+	s.writeTraffic()
 }
 
-// workload prints the counts that only the built-in workers have.
-func (s *summary) workload() {
+// writeWorkerCounts prints the counts that only the built-in workers have.
+func (s *summary) writeWorkerCounts() {
 	if o := s.r.Order; o != nil {
 		s.printf("  order policy %s: %s version regressions, %s version gaps, %s overtaken; %s deferred for up to %s; shards blocked for %s\n", result.Plain(o.Policy),
 			result.CountText(o.WentBack), result.CountText(o.Skipped), result.CountText(o.Overtaken), result.CountText(o.Waiters), result.DurationText(o.WaitedSecondsMax), result.DurationText(o.BlockedSeconds))
@@ -84,65 +84,65 @@ func (s *summary) workload() {
 	}
 }
 
-// row writes one line of the account, indented by depth.
-func (s *summary) row(depth int, name string, n int64, always bool) {
+// writeCount writes one line of the account, indented by depth.
+func (s *summary) writeCount(depth int, name string, n int64, always bool) {
 	if n != 0 || always {
 		s.printf("  %-27s%10s\n", strings.Repeat("  ", depth)+result.Plain(name), result.CountText(n))
 	}
 }
 
-// rowIfKnown writes the line of a count that may not have been measured.
-func (s *summary) rowIfKnown(depth int, name, path string, n int64) {
+// writeCountIfKnown writes the line of a count that may not have been measured.
+func (s *summary) writeCountIfKnown(depth int, name, path string, n int64) {
 	if s.r.Known(path) {
-		s.row(depth, name, n, true)
+		s.writeCount(depth, name, n, true)
 		return
 	}
 	s.printf("  %-25s%12s\n", strings.Repeat("  ", depth)+name, result.NotMeasured)
 }
 
-// note writes a line under a row of the account, unless it is empty.
-func (s *summary) note(text string) {
+// writeNote writes a line under a row of the account, unless it is empty.
+func (s *summary) writeNote(text string) {
 	if text != "" {
 		s.printf("      %s\n", text)
 	}
 }
 
-// appliedDetails adds what is known of the messages that a user's service has applied.
-func (s *summary) appliedDetails() {
+// writeAppliedDetails adds what is known of the messages that a user's service has applied.
+func (s *summary) writeAppliedDetails() {
 	if n := s.r.Messages.WithoutEffect; n != nil {
-		s.row(2, "handled without effect", *n, true)
+		s.writeCount(2, "handled without effect", *n, true)
 	}
 	if n := s.r.Messages.Unacked; n != nil {
-		s.row(2, "never acked", *n, false)
+		s.writeCount(2, "never acked", *n, false)
 	}
 }
 
-// requests prints the account of requests.
-func (s *summary) requests() {
-	q := s.r.Requests
-	if q == nil {
+// writeRequests prints the account of requests.
+func (s *summary) writeRequests() {
+	requests := s.r.Requests
+	if requests == nil {
 		return
 	}
 	s.section("Request accounting             requests")
-	s.row(0, "offered", s.r.Messages.Offered, true)
-	s.row(1, "accepted (2xx)", q.Accepted, true)
-	s.row(1, "rejected (4xx)", q.Rejected, false)
-	s.row(1, "unknown", q.Unknown, false)
-	s.row(1, "unsent", q.Unsent, false)
-	s.note(q.StatusText())
-	s.printf("  final state, by %s\n", result.Plain(q.OrdersFrom))
+	s.writeCount(0, "offered", s.r.Messages.Offered, true)
+	s.writeCount(1, "accepted (2xx)", requests.Accepted, true)
+	s.writeCount(1, "rejected (4xx)", requests.Rejected, false)
+	s.writeCount(1, "unknown", requests.Unknown, false)
+	s.writeCount(1, "unsent", requests.Unsent, false)
+	s.writeNote(requests.StatusText())
+	s.printf("  final state, by %s\n", result.Plain(requests.OrdersFrom))
 	for _, c := range s.r.RequestCounts() {
 		if c.Count == nil {
 			s.printf("    %-23s%12s\n", c.Name, result.NotMeasured)
 		} else {
-			s.row(1, c.Name, *c.Count, c.Bad)
+			s.writeCount(1, c.Name, *c.Count, c.Bad)
 		}
 	}
 }
 
-// traffic prints the counts of publishes, deliveries and retries. They come from the events of the
+// writeTraffic prints the counts of publishes, deliveries and retries. They come from the events of the
 // producer and the workers, not from the audit, so some may not have been measured.
-func (s *summary) traffic() {
+func (s *summary) writeTraffic() {
 	m := &s.r.Messages
 	s.printf("  %s publishes (%s republished), ", result.CountText(m.Publishes), result.CountText(m.Republished))
 	switch {

@@ -10,29 +10,29 @@ import (
 	"spillway/internal/result"
 )
 
-// rate formats an optional value, with "-" for nil.
-func rate(x *float64) string {
+// rateText formats an optional value, with "-" for nil.
+func rateText(x *float64) string {
 	if x == nil {
 		return "-"
 	}
 	return result.NumberText(*x)
 }
 
-func (s *summary) rates() {
+func (s *summary) writeRates() {
 	r := &s.r.Rates
 	s.section("Rates under load (messages/s)")
 	if r.Settled != nil && r.Applied == nil {
-		s.printf("  offered %s   confirmed %s   left the queues %s\n", rate(r.Offered), rate(r.Confirmed), rate(r.Settled))
+		s.printf("  offered %s   confirmed %s   left the queues %s\n", rateText(r.Offered), rateText(r.Confirmed), rateText(r.Settled))
 		return
 	}
 	s.printf("  offered %s   confirmed %s   delivered %s   applied %s   acked %s   parked %s\n",
-		rate(r.Offered), rate(r.Confirmed), rate(r.Delivered), rate(r.Applied), rate(r.Acked), rate(r.Parked))
+		rateText(r.Offered), rateText(r.Confirmed), rateText(r.Delivered), rateText(r.Applied), rateText(r.Acked), rateText(r.Parked))
 	if settledMore(s.r) {
-		s.printf("  left the queues %s, including messages that no commit names\n", rate(r.Settled))
+		s.printf("  left the queues %s, including messages that no commit names\n", rateText(r.Settled))
 	}
 }
 
-func (s *summary) latencies() {
+func (s *summary) writeLatencies() {
 	l := &s.r.Latency
 	rows := [][]string{{"Latency", "p50", "p99", "p99.9", "max", "samples"}}
 	for _, row := range []struct {
@@ -78,8 +78,8 @@ func (s *summary) table(rows [][]string) {
 	}
 }
 
-// resources prints what the processes of a user's service used.
-func (s *summary) resources() {
+// writeResources prints what the processes of a user's service used.
+func (s *summary) writeResources() {
 	if s.r.Service == nil {
 		return
 	}
@@ -93,7 +93,7 @@ func (s *summary) resources() {
 	}
 }
 
-func (s *summary) ages() {
+func (s *summary) writeAges() {
 	a := &s.r.OldestAge
 	rows := [][]string{{"Oldest-message age", "p50", "p99", "max", "end"}}
 	add := func(name string, age *result.Age) {
@@ -121,8 +121,8 @@ func byDelay(a, b string) int {
 	return cmp.Or(cmp.Compare(x, y), cmp.Compare(a, b))
 }
 
-// storm prints the run's worst fault window, without the values that were not measured.
-func (s *summary) storm() {
+// writeStorm prints the run's worst fault window, without the values that were not measured.
+func (s *summary) writeStorm() {
 	storm := &s.r.RetryStorm
 	if storm.Outcome == "" && result.OrZero(storm.DebtMax) == 0 && amplificationText(s.r) == "" { // no fault, and no retries
 		return
@@ -146,24 +146,24 @@ func (s *summary) storm() {
 }
 
 // stormOutcome formats the outcome and the recovery time.
-func stormOutcome(r *result.Result, st *result.Storm) string {
-	text := result.Plain(st.Outcome)
+func stormOutcome(r *result.Result, storm *result.Storm) string {
+	text := result.Plain(storm.Outcome)
 	if text == "" {
 		text = "not applicable, no fault was injected"
 	}
-	if st.RecoverySeconds != nil {
-		text += " after " + r.RecoveryText(st)
+	if storm.RecoverySeconds != nil {
+		text += " after " + r.RecoveryText(storm)
 	}
 	return text
 }
 
-func (s *summary) faults() {
+func (s *summary) writeFaults() {
 	if len(s.r.Faults) == 0 {
 		return
 	}
 	s.section("Faults")
 	for _, f := range s.r.Faults {
-		s.printf("  %s from %s to %s: %s\n", result.Plain(f.Kind), result.DurationText(f.StartSeconds), result.DurationText(f.EndSeconds), evidence(f.Evidence))
+		s.printf("  %s from %s to %s: %s\n", result.Plain(f.Kind), result.DurationText(f.StartSeconds), result.DurationText(f.EndSeconds), evidenceText(f.Evidence))
 		if f.Storm != nil && len(s.r.Faults) > 1 { // the storm of a single fault is already shown above
 			s.printf("    %s\n", result.Joined(", ", stormOutcome(s.r, f.Storm), stormSizeText(f.Storm)))
 		}
@@ -178,7 +178,7 @@ func stormSizeText(storm *result.Storm) string {
 	return ""
 }
 
-func evidence(values result.Evidence) string {
+func evidenceText(values result.Evidence) string {
 	var parts []string
 	for _, name := range slices.Sorted(maps.Keys(values)) {
 		parts = append(parts, result.Plain(result.EvidenceLabel(name))+" "+result.ValueText(string(name), values[name]))
@@ -189,8 +189,8 @@ func evidence(values result.Evidence) string {
 	return strings.Join(parts, ", ")
 }
 
-// signals prints the signals that occurred.
-func (s *summary) signals() {
+// writeSignals prints the signals that occurred.
+func (s *summary) writeSignals() {
 	signals := &s.r.Signals
 	var parts []string
 	for _, c := range []struct {
@@ -224,8 +224,8 @@ func (s *summary) signals() {
 	}
 }
 
-// traces prints one message of each kind; result.json and the report list the others.
-func (s *summary) traces() {
+// writeTraces prints one message of each kind; result.json and the report list the others.
+func (s *summary) writeTraces() {
 	if s.r.Traces == nil || len(s.r.Traces.Messages) == 0 {
 		return
 	}
@@ -244,7 +244,7 @@ func (s *summary) traces() {
 	}
 }
 
-func (s *summary) backlog() {
+func (s *summary) writeBacklog() {
 	b := s.r.Backlog
 	if b == nil {
 		return

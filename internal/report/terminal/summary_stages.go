@@ -10,23 +10,23 @@ import (
 // minStageShare hides stages that would be shown as 0 %.
 const minStageShare = 0.005
 
-// stages prints how a message's time from due to done divides into stages.
-func (s *summary) stages() {
-	st := s.r.Stages
-	if st == nil || st.Total == nil || *st.Total <= 0 {
+// writeStages prints how a message's time from due to done divides into stages.
+func (s *summary) writeStages() {
+	stages := s.r.Stages
+	if stages == nil || stages.Total == nil || *stages.Total <= 0 {
 		return
 	}
 	rows := [][]string{{"Time from due to done", "share", "mean"}}
-	for _, stage := range st.List() {
-		if x := stage.Seconds; x != nil && *x / *st.Total >= minStageShare {
-			rows = append(rows, []string{stage.Title, result.PercentText(*x / *st.Total), result.DurationText(*x)})
+	for _, stage := range stages.List() {
+		if x := stage.Seconds; x != nil && *x / *stages.Total >= minStageShare {
+			rows = append(rows, []string{stage.Title, result.PercentText(*x / *stages.Total), result.DurationText(*x)})
 		}
 	}
-	s.table(append(rows, []string{"total", "", result.DurationText(*st.Total)}))
+	s.table(append(rows, []string{"total", "", result.DurationText(*stages.Total)}))
 }
 
-// utilization shows how busy the resources were. Conditions that did not occur are left out.
-func (s *summary) utilization() {
+// writeUtilization shows how busy the resources were. Conditions that did not occur are left out.
+func (s *summary) writeUtilization() {
 	u := s.r.Utilization
 	if u == nil {
 		return

@@ -38,16 +38,16 @@ func sweepTables(r *sweep.Report, columns int) []Field {
 	}
 	outcomes := table.SweepOutcomes(r)
 	if layout.fits(append(slices.Clone(lead), outcomes)) {
-		return layout.fields(layout.filled(lead, objectives, outcomes))
+		return layout.asFields(layout.fillColumns(lead, objectives, outcomes))
 	}
 	if layout.fits(lead) {
-		return append(layout.fields(layout.filled(lead, objectives)), listField(SweepOutcomeLabel, 2, r.StandingTexts()...))
+		return append(layout.asFields(layout.fillColumns(lead, objectives)), listField(SweepOutcomeLabel, 2, r.StandingTexts()...))
 	}
 	n := len(lead)
 	for n > len(settings) && !layout.fits(lead[:n]) {
 		n--
 	}
-	return append(layout.fields(lead[:n]), layout.fields(layout.filled(lead[n:], objectives, outcomes))...)
+	return append(layout.asFields(lead[:n]), layout.asFields(layout.fillColumns(lead[n:], objectives, outcomes))...)
 }
 
 // sweepLayout formats columns of a sweep for a screen.
@@ -56,8 +56,8 @@ type sweepLayout struct {
 	width int
 }
 
-// filled returns the first columns, as many optional ones as fit, and the last ones.
-func (l sweepLayout) filled(first, optional []table.SweepColumn, last ...table.SweepColumn) []table.SweepColumn {
+// fillColumns returns the first columns, as many optional ones as fit, and the last ones.
+func (l sweepLayout) fillColumns(first, optional []table.SweepColumn, last ...table.SweepColumn) []table.SweepColumn {
 	for n := len(optional); ; n-- {
 		if all := slices.Concat(first, optional[:n], last); n == 0 || l.fits(all) {
 			return all
@@ -66,17 +66,17 @@ func (l sweepLayout) filled(first, optional []table.SweepColumn, last ...table.S
 }
 
 func (l sweepLayout) fits(columns []table.SweepColumn) bool {
-	return longest(aligned(l.rows(columns), nil, tableColumns/2)) <= l.width
+	return longestLine(alignColumns(l.tableRows(columns), nil, tableColumns/2)) <= l.width
 }
 
-func (l sweepLayout) fields(columns []table.SweepColumn) []Field {
-	rows := l.rows(columns)
+func (l sweepLayout) asFields(columns []table.SweepColumn) []Field {
+	rows := l.tableRows(columns)
 	headerLines := len(rows) - len(l.cells)
 	return tableFields(rows, minCellsShown+headerLines-1, l.width)
 }
 
-// rows returns the table under the short titles. They take two lines if one has a space.
-func (l sweepLayout) rows(columns []table.SweepColumn) [][]string {
+// tableRows returns the table under the short titles. They take two lines if one has a space.
+func (l sweepLayout) tableRows(columns []table.SweepColumn) [][]string {
 	rows := table.SweepRows(columns, l.cells)
 	above := make([]string, len(rows[0]))
 	for i, c := range columns {

@@ -87,8 +87,8 @@ func (p *Page) do(steps ...chromedp.Action[chromedp.Void]) {
 	}
 }
 
-// run runs an action that has a result.
-func run[T any](p *Page, action chromedp.Action[T]) T {
+// runAction runs an action that has a result.
+func runAction[T any](p *Page, action chromedp.Action[T]) T {
 	p.tb.Helper()
 	ctx, cancel := context.WithTimeout(p.ctx, timeout)
 	defer cancel()
@@ -102,7 +102,7 @@ func run[T any](p *Page, action chromedp.Action[T]) T {
 // Eval evaluates an expression in the page, and awaits it if it is a promise.
 func Eval[T any](p *Page, expression string) T {
 	p.tb.Helper()
-	return run(p, chromedp.Evaluate[T](expression, chromedp.EvalAwaitPromise))
+	return runAction(p, chromedp.Evaluate[T](expression, chromedp.EvalAwaitPromise))
 }
 
 // pollInterval is how often Await evaluates its expression. Polling on every frame would keep the
@@ -112,7 +112,7 @@ const pollInterval = 50 * time.Millisecond
 // Await waits until an expression in the page is true.
 func (p *Page) Await(expression string) {
 	p.tb.Helper()
-	run(p, chromedp.Poll[any](expression, chromedp.WithPollingInterval(pollInterval), chromedp.WithPollingTimeout(0))) // run applies its own timeout
+	runAction(p, chromedp.Poll[any](expression, chromedp.WithPollingInterval(pollInterval), chromedp.WithPollingTimeout(0))) // run applies its own timeout
 }
 
 // Click clicks the first element that a CSS selector finds.
@@ -177,8 +177,8 @@ func (p *Page) Violations() []string {
 // with -v.
 func (p *Page) Screenshot(name string) {
 	p.tb.Helper()
-	if verbose() {
-		p.save(name+".png", run(p, chromedp.FullScreenshot(100)))
+	if isVerbose() {
+		p.saveScreenshot(name+".png", runAction(p, chromedp.FullScreenshot(100)))
 	}
 }
 
@@ -186,15 +186,15 @@ func (p *Page) Screenshot(name string) {
 // -v.
 func (p *Page) Print(name string) {
 	p.tb.Helper()
-	if verbose() {
-		p.save(name+".pdf", run(p, chromedp.PrintToPDF(chromedp.PDFPaper(chromedp.PaperA4))))
+	if isVerbose() {
+		p.saveScreenshot(name+".pdf", runAction(p, chromedp.PrintToPDF(chromedp.PDFPaper(chromedp.PaperA4))))
 	}
 }
 
-// verbose reports whether go test has -v. testing.Verbose is also true with -json, which make uses.
-func verbose() bool { return flag.Lookup("test.v").Value.String() == "true" }
+// isVerbose reports whether go test has -v. testing.Verbose is also true with -json, which make uses.
+func isVerbose() bool { return flag.Lookup("test.v").Value.String() == "true" }
 
-func (p *Page) save(name string, data []byte) {
+func (p *Page) saveScreenshot(name string, data []byte) {
 	p.tb.Helper()
 	dir := filepath.Join(moduleRoot(p.tb), "results", "screenshots")
 	must.Do(p.tb, os.MkdirAll(dir, 0o755))

@@ -99,7 +99,7 @@ func savedText(answer *report.Answer) (t answerText, err error) {
 }
 
 func addVerboseFlag(cmd *cobra.Command, verbose *bool) {
-	cmd.Flags().BoolVar(verbose, "verbose", false, "print all details, not only the answer that fits a screen")
+	cmd.Flags().BoolVar(verbose, "verbose", false, "print all details, not only the answer that fits a screen, and where the wall time went")
 }
 
 // printScreen prints a command's answer. Its commands name the program as the user did, if that was

@@ -15,6 +15,7 @@ import (
 	"spillway/internal/input/secret"
 	"spillway/internal/profile"
 	"spillway/internal/result"
+	"spillway/internal/sys/walltime"
 	"spillway/internal/traffic"
 )
 
@@ -143,7 +144,20 @@ func (a *app) configureCommand(cmd *cobra.Command) {
 			return err
 		}
 		defer a.unlockMachine()
+		defer a.accountForWallTime(cmd)()
 		return mentionVariables(cmd, run(cmd, args))
+	}
+}
+
+// accountForWallTime starts the account of a command, and returns the function that prints it with --verbose.
+func (a *app) accountForWallTime(cmd *cobra.Command) (printAccount func()) {
+	ctx, account := walltime.NewContext(cmd.Context())
+	cmd.SetContext(ctx)
+	return func() {
+		verbose, _ := cmd.Flags().GetBool("verbose") // false for a command without that flag
+		if summary := account.Summary(); verbose && summary != "" {
+			fmt.Fprintln(a.stderr, summary)
+		}
 	}
 }
 

@@ -112,6 +112,7 @@ Exit codes:
 	useCommandVariable(flags, "drill", "markdown") // SPILLWAY_MARKDOWN is the file of gate
 	flags.BoolVar(&f.keep, "keep", false, "leave each drill's queues and schema on the servers for inspection")
 	flags.BoolVar(&f.quiet, "quiet", false, "print only the table, without progress")
+	flags.Bool("verbose", false, "also print where the wall time went")
 	f.export.register(flags)
 	f.servers.register(flags, a.getenv)
 	return cmd

@@ -36,7 +36,7 @@ var commandFlagGroups = map[string][]flagGroup{
 	},
 	"spillway drill": {
 		{"Drills", "list all only random seed again parallel broker rate set"},
-		{"Output", "out json markdown junit strict keep quiet"},
+		{"Output", "out json markdown junit strict keep quiet verbose"},
 	},
 	"spillway init": {{"Service", "queue broker framework message request running uri management allow-host"}},
 	"spillway join": {{"Instance", "role name join-timeout"}},

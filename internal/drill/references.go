@@ -11,6 +11,7 @@ import (
 
 	"spillway/internal/observe/commits"
 	"spillway/internal/profile"
+	"spillway/internal/sys/walltime"
 	"spillway/internal/validate/trial"
 	"spillway/internal/validate/writes"
 )
@@ -43,6 +44,7 @@ func (s *Series) pairing(ctx context.Context, t *task, suite *Suite, d *ServiceD
 		References: &runs.References, Lock: &s.mu, IsSteady: d.Name == trial.SteadyLoad,
 		Refuses: steady != nil && steady.Messages.WithoutEffect != nil && *steady.Messages.WithoutEffect > 0,
 		Make: func(r *writes.Request) (*writes.Tally, error) {
+			defer walltime.Suspend(ctx, walltime.Audit)()
 			if runs.isMaking(r) {
 				s.changed.Wait()
 				return nil, nil //nolint:nilnil // see commits.Pairing

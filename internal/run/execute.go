@@ -10,6 +10,7 @@ import (
 	"spillway/internal/broker"
 	"spillway/internal/lifecycle"
 	"spillway/internal/result"
+	"spillway/internal/sys/walltime"
 )
 
 // phase builds a result.Phase from offsets on the run's clock.
@@ -55,6 +56,7 @@ func (r *run) execute(ctx context.Context) error {
 	workersGroup.Go(func() error { r.backlog.awaitRelease(); return r.serve(hardStopCtx) })
 	loadGroup.Go(func() error { r.load.Run(sendCtx); return nil })
 	r.startClock(offerCtx)
+	r.steps.Next(ctx, walltime.Load)
 	background.Go(func() error { r.monitor.Run(watchCtx); return nil })
 	finishPartialSave := r.saveWhenInterrupted(ctx)
 	r.fillBacklog(offerCtx, sendCtx)
@@ -66,6 +68,7 @@ func (r *run) execute(ctx context.Context) error {
 	background.Go(func() error { return r.stopWhenRefused(offerCtx, cancelAlive) })
 
 	r.offer(offerCtx, sendCtx, abandonUnconfirmed, &loadGroup)
+	r.steps.Next(ctx, walltime.Drain)
 	if !r.serverExits.anyExited() && !r.refused.Load() && r.drain(hardStopCtx) { // the queues cannot drain once a server has died
 		r.redriveParked(aliveCtx, hardStopCtx)
 	}

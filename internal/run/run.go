@@ -12,6 +12,7 @@ import (
 	"spillway/internal/observe/host"
 	"spillway/internal/result"
 	"spillway/internal/stack"
+	"spillway/internal/sys/walltime"
 	"spillway/internal/target"
 )
 
@@ -32,6 +33,7 @@ type run struct {
 	measured measured
 	backlog  *backlog           // nil without load.backlog
 	env      result.Environment // set by the audit
+	steps    walltime.Sequence
 
 	assembly
 }
@@ -53,6 +55,8 @@ func Run(ctx context.Context, o Options) (*result.Result, error) {
 	ctx, secrets := collectSecrets(ctx, &o)
 	r := &run{servers: serversOf(&o), secrets: secrets, id: identityOf(&o), assembly: assembly{usage: usage}, clock: event.NewClock()}
 	r.Redact, r.DatabaseLog = secrets.Redact, r.databaseLog
+	r.steps.Next(ctx, walltime.SetUp)
+	defer r.steps.End()
 	defer r.close()
 	if text := r.maskedSecretsWarning().Message(); text != "" { // the service may fail before there is a result
 		r.Logf("warning: %s", text)
@@ -65,6 +69,7 @@ func Run(ctx context.Context, o Options) (*result.Result, error) {
 		return nil, err
 	}
 	res, err := r.measure(ctx)
+	r.steps.Next(ctx, walltime.CleanUp)
 	if err != nil {
 		r.discardDir()
 		_ = r.clean(r.nothingOffered()) // the original error matters more
@@ -84,6 +89,7 @@ func (r *run) prepare(ctx context.Context) error {
 	if err := r.provision(ctx); err != nil {
 		return err
 	}
+	r.steps.Next(ctx, walltime.Start)
 	var err error
 	if r.traits, err = r.system.Start(ctx, r.dir); err != nil { // before verifyInstances: a service may declare the queue that the instances look for
 		return errors.Join(err, r.remove())
@@ -108,6 +114,7 @@ func (r *run) measure(ctx context.Context) (*result.Result, error) {
 	if r.Interrupted && r.nothingOffered() {
 		return nil, target.Errorf("interrupted before the first message")
 	}
+	r.steps.Next(ctx, walltime.Audit)
 	r.audit()
 	r.History = r.system.History(&r.Outcome)
 	res, err := r.result()

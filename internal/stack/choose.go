@@ -4,6 +4,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
+
+	"spillway/internal/sys/walltime"
 )
 
 // Selection is a running stack, with its origin and the means to release it.
@@ -21,6 +23,7 @@ type Selection struct {
 // the required services. Otherwise it starts one from the source that Pick returns. If the start
 // fails, there is no fallback to another source, which would measure different servers.
 func Choose(ctx context.Context, o Options) (*Selection, error) {
+	defer walltime.Begin(ctx, walltime.Servers)()
 	if err := o.CheckRoot(); err != nil {
 		return nil, err
 	}
@@ -33,7 +36,11 @@ func Choose(ctx context.Context, o Options) (*Selection, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &Selection{Control: s, Source: o.Source, Close: s.Close}, nil
+	stop := func(stopCtx context.Context) error {
+		defer walltime.Begin(ctx, walltime.Servers)()
+		return s.Close(stopCtx)
+	}
+	return &Selection{Control: s, Source: o.Source, Close: stop}, nil
 }
 
 // CheckRoot validates Options.Root before anything is started or attached. The error wraps

@@ -10,6 +10,7 @@ import (
 
 	"spillway/internal/input/secret"
 	"spillway/internal/sys/child"
+	"spillway/internal/sys/walltime"
 )
 
 // SetupTimeout bounds setup.command, which may have to download or compile its tool first.
@@ -33,6 +34,7 @@ const buildTimeout = time.Hour
 // Build runs service.build with spillway's whole environment, as the user would run it. Its log is
 // a temporary file, which is kept only if the build fails.
 func Build(ctx context.Context, command []string, in *Checkout) error {
+	defer walltime.Begin(ctx, walltime.SetUp)()
 	for _, variable := range os.Environ() {
 		if name, value, _ := strings.Cut(variable, "="); name != "PWD" && name != "OLDPWD" { // these are no passwords
 			for _, found := range secret.Find(name, value) {

@@ -12,6 +12,7 @@ import (
 
 	"spillway/internal/profile"
 	"spillway/internal/stack"
+	"spillway/internal/sys/walltime"
 	"spillway/internal/target"
 	"spillway/internal/target/process"
 )
@@ -63,6 +64,8 @@ func (u *System) start(ctx context.Context, dir string) (err error) {
 
 // prepareStart runs the steps between provisioning and the start of the service's processes.
 func (u *System) prepareStart(ctx context.Context, c *process.Config) error {
+	defer walltime.Suspend(ctx, walltime.Start)()
+	defer walltime.Begin(ctx, walltime.SetUp)()
 	if err := u.replanFromPolicies(ctx); err != nil {
 		return err
 	}

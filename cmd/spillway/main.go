@@ -10,6 +10,7 @@ import (
 	"spillway/internal/observe/metrics/lastscrape"
 	"spillway/internal/stack"
 	"spillway/internal/sys/child"
+	"spillway/internal/sys/interrupt"
 	"spillway/internal/target/builtin/workload"
 	"spillway/internal/target/cleanup"
 	"spillway/internal/target/workergroup"
@@ -34,7 +35,7 @@ func main() {
 		os.Exit(lastscrape.RunChild())
 	}
 	child.CloseInheritedOnExec()
-	ctx, stop := cli.Signals(context.Background())
+	ctx, stop := interrupt.Signals(context.Background())
 	code := cli.Run(ctx, os.Args[1:], os.Stdout, os.Stderr)
 	stop()
 	os.Exit(code)

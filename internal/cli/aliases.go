@@ -6,6 +6,8 @@ import (
 	"strings"
 
 	"github.com/spf13/cobra"
+
+	"spillway/internal/result/exit"
 )
 
 // This file has the spellings that make a flag mean the same in every command.
@@ -61,7 +63,7 @@ func addJSONFormatFlag(cmd *cobra.Command, format *string) {
 		case *asJSON && !explicit:
 			*format = "json"
 		case *asJSON && *format != "json" && sourceVariable(flags.Lookup("json")) == "":
-			return usageError(fmt.Errorf("%w: --json cannot be combined with --format %q", errFlag, *format))
+			return exit.Usage(fmt.Errorf("%w: --json cannot be combined with --format %q", exit.ErrUsage, *format))
 		}
 		return run(cmd, args)
 	}

@@ -15,6 +15,9 @@ import (
 	"spillway/internal/profile"
 	"spillway/internal/report"
 	"spillway/internal/result"
+	"spillway/internal/result/exit"
+	"spillway/internal/sys/fspath"
+	"spillway/internal/sys/interrupt"
 )
 
 // saveAnswer saves an answer, which is the result of a command with several runs, such as search or
@@ -46,7 +49,7 @@ func saveAnswer(ctx context.Context, dir string, answer any) (page string, err e
 // answer.json that is not drill's, and only warns.
 func (a *app) saveDrills(ctx context.Context, dir string, answer *drill.Answer) error {
 	path := filepath.Join(dir, report.FileAnswer)
-	if fileExists(path) && !isEmptyFile(path) && !hasDrillAnswer(dir) {
+	if fspath.Exists(path) && !isEmptyFile(path) && !hasDrillAnswer(dir) {
 		a.warn("%v", foreignFileError(path))
 		return nil
 	}
@@ -65,10 +68,10 @@ func writeAnswerFile(ctx context.Context, dir string, answer any) error {
 		return err
 	}
 	if err := os.MkdirAll(dir, 0o755); err != nil {
-		return environmentError(err)
+		return exit.Environment(err)
 	}
 	if err := os.WriteFile(filepath.Join(dir, report.FileAnswer), text.Bytes(), 0o644); err != nil {
-		return environmentError(err)
+		return exit.Environment(err)
 	}
 	return nil
 }
@@ -97,7 +100,7 @@ func isEmptyFile(path string) bool {
 }
 
 func foreignFileError(path string) error {
-	return environmentError(fmt.Errorf("%s is not from an earlier run of this command and was not replaced; remove it, or use -o to write elsewhere", profile.Printable(path)))
+	return exit.Environment(fmt.Errorf("%s is not from an earlier run of this command and was not replaced; remove it, or use -o to write elsewhere", profile.Printable(path)))
 }
 
 // answerDir returns the directory that path refers to, and whether it holds a saved answer and not
@@ -105,33 +108,28 @@ func foreignFileError(path string) error {
 func answerDir(path string) (dir string, ok bool) {
 	if filepath.Base(path) == report.FileAnswer {
 		path = filepath.Dir(path)
-	} else if fileExists(filepath.Join(path, result.FileResult)) {
+	} else if fspath.Exists(filepath.Join(path, result.FileResult)) {
 		return "", false
 	}
-	return path, fileExists(filepath.Join(path, report.FileAnswer))
-}
-
-func fileExists(path string) bool {
-	_, err := os.Stat(path)
-	return err == nil
+	return path, fspath.Exists(filepath.Join(path, report.FileAnswer))
 }
 
 // reportAnswer renders the saved answer of search, sweep, plan, compare or gate.
 func (a *app) reportAnswer(dir string, f *reportFlags) error {
-	answer, err := interruptible(a, func() (*report.Answer, error) { return report.ReadAnswer(dir) })
+	answer, err := interrupt.Call(a.interrupted, func() (*report.Answer, error) { return report.ReadAnswer(dir) })
 	if err == nil {
 		err = a.writeAnswer(answer, dir, f)
 	}
-	_, hasCode := errors.AsType[*exitError](err)
+	_, hasCode := errors.AsType[*exit.Error](err)
 	switch page := filepath.Join(dir, result.FileReport); {
 	case err == nil || hasCode:
 		return err
-	case errors.Is(err, report.ErrNoPage) && fileExists(page):
-		return usageError(fmt.Errorf("the report of this %s cannot be rendered again; open %s", profile.Printable(answer.Command), profile.Printable(page)))
+	case errors.Is(err, report.ErrNoPage) && fspath.Exists(page):
+		return exit.Usage(fmt.Errorf("the report of this %s cannot be rendered again; open %s", profile.Printable(answer.Command), profile.Printable(page)))
 	case errors.Is(err, report.ErrNoPage) || errors.Is(err, report.ErrNotAnswer):
-		return usageError(fmt.Errorf("%w; %s", err, repeatAdvice(dir)))
+		return exit.Usage(fmt.Errorf("%w; %s", err, repeatAdvice(dir)))
 	default:
-		return environmentError(err)
+		return exit.Environment(err)
 	}
 }
 
@@ -143,8 +141,8 @@ func (a *app) writeAnswer(answer *report.Answer, dir string, f *reportFlags) err
 		_, err := answer.HTML(a.stdout, ".")
 		return err
 	case f.format != "html" && f.format != "text":
-		return usageError(fmt.Errorf("%w: --format %s is for single runs, and %s holds the result of a %s; use html or json, or name one of its runs",
-			errFlag, f.format, profile.Printable(dir), profile.Printable(answer.Command)))
+		return exit.Usage(fmt.Errorf("%w: --format %s is for single runs, and %s holds the result of a %s; use html or json, or name one of its runs",
+			exit.ErrUsage, f.format, profile.Printable(dir), profile.Printable(answer.Command)))
 	}
 	page := cmp.Or(f.out, filepath.Join(dir, result.FileReport))
 	err := savePage(answer, page, f.out != "")
@@ -158,7 +156,7 @@ func (a *app) writeAnswer(answer *report.Answer, dir string, f *reportFlags) err
 	if err != nil {
 		return fmt.Errorf("%s: %w", filepath.Join(dir, report.FileAnswer), err)
 	}
-	if fileExists(page) {
+	if fspath.Exists(page) {
 		text.page = page
 	}
 	return a.printAnswer(text, true)
@@ -179,7 +177,7 @@ func notARunError(path string) error {
 		return fmt.Errorf("%s holds the result of several runs; pass it as the only argument", name)
 	case run == "":
 		return fmt.Errorf("%s is not a run directory: it has no %s; specify the directory that a run wrote, by default results/<run-id>", name, result.FileResult)
-	case fileExists(page):
+	case fspath.Exists(page):
 		return fmt.Errorf("%s holds several runs; open %s, or name one run, such as %s", name, profile.Printable(page), profile.Printable(run))
 	default:
 		return fmt.Errorf("%s holds runs but no %s. Name one run, such as %s. If it is from an interrupted search, compare or gate, or from an earlier release, %s",

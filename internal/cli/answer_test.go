@@ -10,6 +10,7 @@ import (
 	"spillway/internal/input/secret"
 	"spillway/internal/report"
 	"spillway/internal/result"
+	"spillway/internal/result/exit"
 	"spillway/internal/result/resulttest"
 	"spillway/internal/testutil/must"
 )
@@ -41,7 +42,7 @@ func TestSaveAnswer_replacesOnlyItsOwnFiles(t *testing.T) {
 		path := filepath.Join(dir, name)
 		must.Do(t, os.WriteFile(path, []byte("mine"), 0o600))
 		_, err := saveAnswer(t.Context(), dir, passedGate())
-		if text := string(must.Get(os.ReadFile(path))(t)); exitCode(err) != result.ExitEnvironment || text != "mine" {
+		if text := string(must.Get(os.ReadFile(path))(t)); exit.Code(err) != result.ExitEnvironment || text != "mine" {
 			t.Errorf("%s: %v, and the file holds %.20q", name, err, text)
 		}
 	}

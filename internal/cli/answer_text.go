@@ -18,6 +18,7 @@ import (
 	"spillway/internal/analysis/search"
 	"spillway/internal/analysis/series"
 	"spillway/internal/analysis/sweep"
+	"spillway/internal/console"
 	"spillway/internal/input/secret"
 	"spillway/internal/input/textfile"
 	"spillway/internal/profile"
@@ -131,8 +132,8 @@ func programName(invoked string) string {
 
 // columns returns the width of the terminal, or 0 if the output is not one.
 func (a *app) columns() int {
-	if !isTerminal(a.stdout) {
+	if !console.IsTerminal(a.stdout) {
 		return 0
 	}
-	return widthOf(a.stdout)
+	return console.Width(a.stdout)
 }

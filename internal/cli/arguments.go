@@ -6,6 +6,8 @@ import (
 	"strings"
 
 	"github.com/spf13/cobra"
+
+	"spillway/internal/result/exit"
 )
 
 const profileArgument = `a profile: a file, or a name from "spillway profile list"`
@@ -30,15 +32,15 @@ func usageArgs(check cobra.PositionalArgs) cobra.PositionalArgs {
 			return nil
 		}
 		if i := slices.IndexFunc(args, isSwitchValue); i >= 0 && cmd.Flags().Changed(breakerFlag) {
-			return usageError(fmt.Errorf("unexpected argument %q; use --breaker or --breaker=false", args[i]))
+			return exit.Usage(fmt.Errorf("unexpected argument %q; use --breaker or --breaker=false", args[i]))
 		}
 		for n := len(args) - 1; n >= 0; n-- {
 			if check(cmd, args[:n]) == nil {
-				return usageError(fmt.Errorf("unexpected argument %q; usage: %s", args[n], cmd.UseLine()))
+				return exit.Usage(fmt.Errorf("unexpected argument %q; usage: %s", args[n], cmd.UseLine()))
 			}
 		}
 		example, _, _ := strings.Cut(cmd.Example, "\n")
-		return usageError(fmt.Errorf("%s needs %s. For example:\n%s", strings.TrimPrefix(cmd.CommandPath(), "spillway "), requiredArguments[cmd.CommandPath()], example))
+		return exit.Usage(fmt.Errorf("%s needs %s. For example:\n%s", strings.TrimPrefix(cmd.CommandPath(), "spillway "), requiredArguments[cmd.CommandPath()], example))
 	}
 }
 

@@ -2,23 +2,29 @@ package cli
 
 import (
 	"cmp"
-	"errors"
 	"fmt"
 	"net/url"
 	"slices"
 	"strings"
 
-	"spillway/internal/broker/admin"
 	"spillway/internal/broker/drivers"
+	"spillway/internal/loader"
 	"spillway/internal/profile"
+	"spillway/internal/result/exit"
 )
 
 // uriBroker returns the broker that the --uri schemes indicate, or "".
 func (f *serverFlags) uriBroker() string {
-	if f == nil {
-		return ""
-	}
 	return drivers.BrokerName(f.uris)
+}
+
+func (f *serverFlags) brokerURI() loader.BrokerURI {
+	return loader.BrokerURI{Broker: f.uriBroker(), Origin: f.origin("uri"), OnCommandLine: f.onCommandLine("uri")}
+}
+
+// overrides returns the overrides of a command with these server flags and these --set arguments.
+func (f *serverFlags) overrides(sets []string) loader.Overrides {
+	return loader.Overrides{URI: f.brokerURI(), Sets: sets}
 }
 
 // broker is like uriBroker, but defaults to RabbitMQ.
@@ -50,7 +56,7 @@ func (a *app) forBroker(f serverFlags, name string) (serverFlags, error) {
 		return f, nil
 	}
 	if f.onCommandLine("uri") {
-		return f, usageError(fmt.Errorf("%w: --uri is an address of %s, but the broker is %s; change one of them", errFlag, uriBroker, name))
+		return f, exit.Usage(fmt.Errorf("%w: --uri is an address of %s, but the broker is %s; change one of them", exit.ErrUsage, uriBroker, name))
 	}
 	f.uris = nil
 	if variable := variablePrefix + strings.ToUpper(name); a.getenv(variable) != "" {
@@ -118,24 +124,6 @@ func userIn(uris []string) *url.Userinfo {
 		return nil // reported when the URI is used
 	}
 	return u.User
-}
-
-// openBroker returns the broker at an address. Errors name the flag or variable at fault.
-func (f *serverFlags) openBroker(a drivers.Address) (admin.Broker, error) {
-	b, err := drivers.Broker(a)
-	if err == nil {
-		return b, nil
-	}
-	origin := f.origin("uri")
-	switch {
-	case errors.Is(err, drivers.ErrManagement):
-		origin = f.origin("management")
-	case errors.Is(err, drivers.ErrCredentials):
-		origin = f.origin("credentials")
-	case errors.Is(err, admin.ErrBadTLS):
-		origin = cmp.Or(f.tlsOrigins(), origin)
-	}
-	return nil, usageError(fmt.Errorf("%s: %w", origin, err))
 }
 
 // tlsOrigins names the flags and variables that hold TLS settings, or returns "" if there are none.

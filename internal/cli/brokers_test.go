@@ -12,6 +12,7 @@ import (
 
 	"spillway/internal/profile"
 	"spillway/internal/result"
+	"spillway/internal/result/exit"
 	"spillway/internal/testutil/must"
 	"spillway/internal/traffic"
 	"spillway/profiles"
@@ -67,8 +68,8 @@ func TestBroker_defaultsToURIScheme(t *testing.T) {
 		if row.uri != "" {
 			args = append(args, "--uri", row.uri)
 		}
-		if err := runIn(t, row.variables, args...); exitCode(err) != row.code || !strings.Contains(fmt.Sprint(err), row.want) {
-			t.Errorf("%s: exit %d with %v, want %d with %q", name, exitCode(err), err, row.code, row.want)
+		if err := runIn(t, row.variables, args...); exit.Code(err) != row.code || !strings.Contains(fmt.Sprint(err), row.want) {
+			t.Errorf("%s: exit %d with %v, want %d with %q", name, exit.Code(err), err, row.code, row.want)
 		}
 	}
 }
@@ -105,7 +106,7 @@ func TestSetFlag_overridesFlagVariable(t *testing.T) {
 		"SPILLWAY_RATES": {"-5", "has no rate to vary", []string{"search", "steady", "--for", "outage", "--set", "load.rate=30", "--set", "load.mode=closed"}},
 		"SPILLWAY_FAULT": {"pigeon", "--rates -5", []string{"search", "steady", "--for", "outage", "--rates", "30,-5", "--set", "faults=[{kind: postgres.stop, from: 1s, for: 1s}]"}},
 	} {
-		if err := callIn(t, map[string]string{variable: row.value}, row.args...); exitCode(err) != result.ExitUsage || !strings.Contains(err.Error(), row.want) {
+		if err := callIn(t, map[string]string{variable: row.value}, row.args...); exit.Code(err) != result.ExitUsage || !strings.Contains(err.Error(), row.want) {
 			t.Errorf("%s: %v, want %q", variable, err, row.want)
 		}
 	}
@@ -207,7 +208,7 @@ func TestForBroker_ignoresURIVariableOfAnotherBroker(t *testing.T) {
 		t.Errorf("%v, %v; want no address, so that the run starts a server", got.uris, err)
 	}
 	a, f = parseServerFlags(t, nil, "--uri", rabbit)
-	if _, err := a.forBroker(*f, profile.BrokerJetStream); exitCode(err) != result.ExitUsage {
+	if _, err := a.forBroker(*f, profile.BrokerJetStream); exit.Code(err) != result.ExitUsage {
 		t.Errorf("the same typed: %v", err)
 	}
 }
@@ -229,14 +230,14 @@ func TestServerFlags_errorNamesOriginOfValue(t *testing.T) {
 		"SPILLWAY_TLS_CA":        {none, []string{"--uri", "amqps" + rabbit[4:]}},
 	} {
 		args := append([]string{"steady"}, row.args...)
-		if err := runIn(t, map[string]string{variable: row.value}, args...); exitCode(err) != result.ExitUsage || !strings.HasPrefix(err.Error(), "$"+variable+": ") {
+		if err := runIn(t, map[string]string{variable: row.value}, args...); exit.Code(err) != result.ExitUsage || !strings.HasPrefix(err.Error(), "$"+variable+": ") {
 			t.Errorf("%s: %v", variable, err)
 		}
 		flag := "--" + strings.ToLower(strings.ReplaceAll(strings.TrimPrefix(variable, variablePrefix), "_", "-"))
 		if flag == "--jetstream" {
 			continue // there is none
 		}
-		if err := runIn(t, nil, append(args, flag, row.value)...); exitCode(err) != result.ExitUsage || !strings.HasPrefix(err.Error(), flag+": ") {
+		if err := runIn(t, nil, append(args, flag, row.value)...); exit.Code(err) != result.ExitUsage || !strings.HasPrefix(err.Error(), flag+": ") {
 			t.Errorf("%s: %v", flag, err)
 		}
 	}

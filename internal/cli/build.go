@@ -9,6 +9,7 @@ import (
 
 	"spillway/internal/input/secret"
 	"spillway/internal/profile"
+	"spillway/internal/result/exit"
 	"spillway/internal/target/process"
 )
 
@@ -20,7 +21,7 @@ func (a *app) build(ctx context.Context, log io.Writer, profiles ...*profile.Pro
 	profiles = slices.DeleteFunc(slices.Clone(profiles), a.hasBuilt)
 	for i, p := range profiles {
 		if slices.ContainsFunc(profiles[:i], func(other *profile.Profile) bool { return overwrite(&p.Service, &other.Service) }) {
-			return usageError(errTwoBuilds)
+			return exit.Usage(errTwoBuilds)
 		}
 	}
 	for _, p := range profiles {
@@ -58,8 +59,8 @@ func runBuild(ctx context.Context, log io.Writer, p *profile.Profile, in *proces
 	case err == nil:
 		return nil
 	case in != nil:
-		return runError(ctx, environmentError(fmt.Errorf("%s, in a checkout without ignored files: %w", what, err)))
+		return runError(ctx, exit.Environment(fmt.Errorf("%s, in a checkout without ignored files: %w", what, err)))
 	default:
-		return runError(ctx, environmentError(err))
+		return runError(ctx, exit.Environment(err))
 	}
 }

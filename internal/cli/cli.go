@@ -12,9 +12,13 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
+	"spillway/internal/console"
 	"spillway/internal/input/secret"
+	"spillway/internal/loader"
 	"spillway/internal/profile"
 	"spillway/internal/result"
+	"spillway/internal/result/exit"
+	"spillway/internal/sys/interrupt"
 	"spillway/internal/sys/walltime"
 	"spillway/internal/traffic"
 )
@@ -24,7 +28,7 @@ type app struct {
 	stdout io.Writer
 	stderr io.Writer
 	getenv func(string) string
-	status *statusLine // nil unless stdout is a terminal
+	status *console.StatusLine // nil unless stdout is a terminal
 
 	interrupted    <-chan struct{}        // closed when the command's context is done; may be nil
 	files          traffic.Files          // files that this command's profiles refer to
@@ -34,24 +38,34 @@ type app struct {
 }
 
 // Run executes one command line and returns the exit code. It prints errors to stderr and never
-// calls os.Exit. The first Ctrl-C should cancel ctx with the cause errInterrupted; see Signals.
+// calls os.Exit. The first Ctrl-C should cancel ctx with the cause interrupt.ErrInterrupted; see Signals.
 func Run(ctx context.Context, args []string, stdout, stderr io.Writer) int {
-	out := &output{to: stdout, colour: useColour(stdout, os.Getenv)}
+	out := console.NewOutput(stdout, os.Getenv)
 	secrets := secretsOf(args)
-	status := newStatusLine(stdout, os.Getenv, secrets.Redact)
+	status := console.NewStatusLine(stdout, os.Getenv, secrets.Redact)
 	ctx = secret.NewContext(ctx, secrets)
-	stderr = secrets.Messages(status.above(stderr))
+	stderr = secrets.Messages(status.Above(stderr))
 	a := &app{stdout: secrets.Documents(out), stderr: stderr, getenv: os.Getenv, status: status, interrupted: ctx.Done(), files: traffic.Files{}}
 	root := a.newRoot()
 	root.SetArgs(withJSONSwitch(root, args))
-	err := out.finish(root.ExecuteContext(ctx))
-	if errors.Is(err, errAborted) {
+	err := out.Finish(root.ExecuteContext(ctx))
+	if errors.Is(err, interrupt.ErrAborted) {
 		return result.ExitInterrupted
 	}
-	if e, hasCode := errors.AsType[*exitError](err); err != nil && (!hasCode || e.err != nil) {
+	if e, hasCode := errors.AsType[*exit.Error](err); err != nil && (!hasCode || e.Err != nil) {
 		fmt.Fprintf(stderr, "spillway: %v\n", err)
 	}
-	return exitCode(err)
+	return exit.Code(err)
+}
+
+// newPanel starts the display of progress. The caller must close it.
+func (a *app) newPanel(quiet bool) *console.Panel {
+	return console.NewPanel(console.PanelOptions{Out: a.stdout, Getenv: a.getenv, Status: a.status, Interrupted: a.interrupted, Quiet: quiet})
+}
+
+// loader returns the loader of the profiles that the command runs.
+func (a *app) loader() *loader.Loader {
+	return &loader.Loader{Files: a.files, Interrupted: a.interrupted, Notify: a.printOnce}
 }
 
 // secretsOf returns the secrets in the arguments and the environment. A run adds those of its
@@ -177,18 +191,18 @@ func rejectUnknownCommand(cmd *cobra.Command, args []string) error {
 	if near := profile.Suggest(args[0], names); near != "" {
 		advice = fmt.Sprintf("did you mean %q?", near)
 	}
-	return usageError(fmt.Errorf("%w %q for %q; %s", errUnknownCommand, args[0], cmd.CommandPath(), advice))
+	return exit.Usage(fmt.Errorf("%w %q for %q; %s", errUnknownCommand, args[0], cmd.CommandPath(), advice))
 }
 
 // flagError marks a flag error as a usage error, with a suggestion for an unknown flag.
 func flagError(cmd *cobra.Command, err error) error {
 	if invalid, ok := errors.AsType[*pflag.InvalidValueError](err); ok && invalid.GetFlag().Value.Type() == "bool" {
 		name := invalid.GetFlag().Name
-		return usageError(fmt.Errorf("invalid argument %q for --%s; use --%s or --%s=false", invalid.GetValue(), name, name, name))
+		return exit.Usage(fmt.Errorf("invalid argument %q for --%s; use --%s or --%s=false", invalid.GetValue(), name, name, name))
 	}
 	var unknown *pflag.NotExistError
 	if !errors.As(err, &unknown) {
-		return usageError(err)
+		return exit.Usage(err)
 	}
 	var names []string
 	cmd.Flags().VisitAll(func(f *pflag.Flag) {
@@ -197,10 +211,10 @@ func flagError(cmd *cobra.Command, err error) error {
 		}
 	})
 	if setting := settingFor(cmd, unknown.GetSpecifiedName()); setting != "" {
-		return usageError(fmt.Errorf("%w; use %s", err, setting))
+		return exit.Usage(fmt.Errorf("%w; use %s", err, setting))
 	}
 	if near := profile.Suggest(unknown.GetSpecifiedName(), names); near != "" {
-		return usageError(fmt.Errorf("%w; did you mean --%s?", err, near))
+		return exit.Usage(fmt.Errorf("%w; did you mean --%s?", err, near))
 	}
-	return usageError(fmt.Errorf("%w; see %q", err, cmd.CommandPath()+" --help"))
+	return exit.Usage(fmt.Errorf("%w; see %q", err, cmd.CommandPath()+" --help"))
 }

@@ -15,6 +15,8 @@ import (
 	"spillway/internal/profile"
 	"spillway/internal/report/terminal"
 	"spillway/internal/result"
+	"spillway/internal/result/exit"
+	"spillway/internal/sys/interrupt"
 )
 
 type compareFlags struct {
@@ -75,7 +77,7 @@ func (a *app) compare(cmd *cobra.Command, args []string, f *compareFlags) error 
 		o.Measures = compare.ShowMeasures
 		var err error
 		if o.Metrics, err = compare.Parse(f.metrics); err != nil {
-			return usageError(fmt.Errorf("--metric: %w", err))
+			return exit.Usage(fmt.Errorf("--metric: %w", err))
 		}
 	}
 	dirs := args
@@ -86,18 +88,18 @@ func (a *app) compare(cmd *cobra.Command, args []string, f *compareFlags) error 
 		}
 	}
 	var comparisons []*compare.Comparison
-	verdict := interruptibleErr(a, func() (err error) {
+	verdict := interrupt.Do(a.interrupted, func() (err error) {
 		comparisons, err = compareDirs(dirs, f.metrics, o)
 		return err
 	})
-	if errors.Is(verdict, errAborted) || len(comparisons) == 0 {
+	if errors.Is(verdict, interrupt.ErrAborted) || len(comparisons) == 0 {
 		return verdict
 	}
 	next := suggestInspection(comparisons[len(comparisons)-1])
 	if f.run && errors.Is(verdict, errUndecided) {
 		next = suggestMorePairs(cmd, args, f.pairs.out, max(f.pairs.pairs+1, compare.MinPairs(o.Metrics)))
 	}
-	return withWriteError(verdict, a.printComparisons(cmd.Context(), comparisons, next, &f.pairs))
+	return exit.WithWriteError(verdict, a.printComparisons(cmd.Context(), comparisons, next, &f.pairs))
 }
 
 // compareDirs compares the runs in each directory with those in the first. On error it still
@@ -148,9 +150,9 @@ func (a *app) printComparisons(ctx context.Context, comparisons []*compare.Compa
 func compareExit(err error, brokeGuarantee bool) error {
 	switch {
 	case brokeGuarantee:
-		return &exitError{result.ExitBroken, err}
+		return exit.New(result.ExitBroken, err)
 	case err != nil:
-		return invalidError(err)
+		return exit.Invalid(err)
 	default:
 		return nil
 	}
@@ -159,11 +161,11 @@ func compareExit(err error, brokeGuarantee bool) error {
 // comparePairs runs two profiles in pairs and returns the directories of both sides.
 func (a *app) comparePairs(cmd *cobra.Command, args []string, f *compareFlags, metrics []compare.Metric) (dirs []string, err error) {
 	if len(args) != 2 {
-		return nil, usageError(fmt.Errorf("%w: --run takes two profiles, not %d", errFlag, len(args)))
+		return nil, exit.Usage(fmt.Errorf("%w: --run takes two profiles, not %d", exit.ErrUsage, len(args)))
 	}
 	profiles := map[string]*profile.Profile{}
 	for i, side := range []string{compare.A, compare.B} {
-		if profiles[side], err = a.profileOf(cmd, args[i], overrides{servers: &f.pairs.servers, sets: f.sets}); err != nil {
+		if profiles[side], err = a.loader().Load(args[i], cmd.InOrStdin(), f.pairs.servers.overrides(f.sets)); err != nil {
 			return nil, err
 		}
 	}
@@ -185,11 +187,11 @@ func loadSide(path string) (compare.Side, error) {
 	side, err := compare.Load(path)
 	switch {
 	case errors.Is(err, fs.ErrNotExist):
-		return side, usageError(fmt.Errorf("cannot read results: %w; specify the directory of a run, or of several runs", err))
+		return side, exit.Usage(fmt.Errorf("cannot read results: %w; specify the directory of a run, or of several runs", err))
 	case errors.Is(err, compare.ErrNoRuns):
-		return side, usageError(err)
+		return side, exit.Usage(err)
 	case err != nil:
-		return side, invalidError(err)
+		return side, exit.Invalid(err)
 	default:
 		return side, nil
 	}

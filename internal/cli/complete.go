@@ -7,6 +7,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"spillway/internal/drill"
+	"spillway/internal/loader"
 	"spillway/internal/profile"
 	"spillway/internal/result"
 	"spillway/internal/stack"
@@ -77,7 +78,7 @@ func completeDrills(others ...string) cobra.CompletionFunc {
 	return func(_ *cobra.Command, args []string, typed string) ([]string, cobra.ShellCompDirective) {
 		drills := drill.ServiceDrills()
 		if len(args) > 0 {
-			if p, err := readProfile(args[0], nil); err == nil {
+			if p, err := loader.Read(args[0], nil); err == nil {
 				drills = drill.DrillsOf(p)
 			}
 		}

@@ -15,6 +15,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"spillway/grafana/dashboards"
+	"spillway/internal/result/exit"
 	"spillway/internal/stack"
 )
 
@@ -66,11 +67,11 @@ Exit codes:
 		},
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if args[0] == "" {
-				return usageError(errors.New("DIR is empty: name a directory, such as spillway-grafana"))
+				return exit.Usage(errors.New("DIR is empty: name a directory, such as spillway-grafana"))
 			}
 			prometheus := cmp.Or(os.Getenv("SPILLWAY_PROMETHEUS"), defaultPrometheus)
 			if err := writeDashboards(args[0], prometheus, cmd.OutOrStdout()); err != nil {
-				return environmentError(fmt.Errorf("write dashboards: %w; name a directory that you can write to", err))
+				return exit.Environment(fmt.Errorf("write dashboards: %w; name a directory that you can write to", err))
 			}
 			return nil
 		},

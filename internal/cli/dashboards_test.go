@@ -8,6 +8,7 @@ import (
 	"strings"
 	"testing"
 
+	"spillway/internal/result/exit"
 	"spillway/internal/testutil/must"
 )
 
@@ -56,7 +57,7 @@ func TestDashboards_rejectsInvalidDirectory(t *testing.T) {
 	file := filepath.Join(t.TempDir(), "file")
 	must.Do(t, os.WriteFile(file, nil, 0o644))
 	for dir, want := range map[string]int{"": 2, file: 6} {
-		if _, err := runDashboards(dir); exitCode(err) != want || !strings.Contains(err.Error(), dir) {
+		if _, err := runDashboards(dir); exit.Code(err) != want || !strings.Contains(err.Error(), dir) {
 			t.Errorf("dashboards %q: %v, want exit code %d", dir, err, want)
 		}
 	}

@@ -9,41 +9,12 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"spillway/internal/doctor"
+	"spillway/internal/loader"
 	"spillway/internal/result"
+	"spillway/internal/result/exit"
 	"spillway/profiles"
 )
-
-// Values of check.Condition.
-const (
-	checkOK      = "ok"
-	checkMissing = "missing" // required, so a run would not start
-	checkNote    = "note"    // not ideal, but not required
-)
-
-// check is one line of the doctor's report.
-type check struct {
-	Area      string `json:"area"`
-	Name      string `json:"name"`
-	Condition string `json:"condition"`
-	Detail    string `json:"detail"`
-	Fix       string `json:"fix,omitempty"`
-}
-
-// required returns a check of something that a run needs.
-func required(area, name string, ok bool, detail, fix string) check {
-	if ok {
-		return check{area, name, checkOK, detail, ""}
-	}
-	return check{area, name, checkMissing, detail, fix}
-}
-
-// requiredIf downgrades a failed check to a note unless needed is true.
-func (c check) requiredIf(needed bool) check {
-	if c.Condition == checkMissing && !needed {
-		c.Condition = checkNote
-	}
-	return c
-}
 
 type doctorFlags struct {
 	servers serverFlags
@@ -92,46 +63,30 @@ Exit codes:
 func (a *app) doctor(ctx context.Context, f *doctorFlags) error {
 	source, err := profiles.Resolve(f.profile)
 	if err != nil {
-		return usageError(err)
+		return exit.Usage(err)
 	}
-	p, err := parseProfile(source, overrides{servers: &f.servers})
+	p, err := loader.Parse(source, f.servers.overrides(nil))
 	if err != nil {
 		return err
 	}
-	servers, err := a.forBroker(f.servers, p.Broker)
+	servers, err := a.serverSpec(f.servers, p)
 	if err != nil {
 		return err
 	}
-	d := &diagnosis{app: a, flags: servers, profile: p}
-	defer d.close()
-	if err := d.examine(ctx); err != nil {
+	checks, err := doctor.Examine(ctx, doctor.Options{Profile: p, Servers: servers, Clean: f.clean})
+	if checks == nil {
 		return err
 	}
-	found, err := d.findLeftovers(ctx, f.clean)
-	if err != nil {
-		return environmentError(err)
+	if err := errors.Join(err, printChecks(a.stdout, checks, f.asJSON)); err != nil {
+		return exit.Environment(err)
 	}
-	if f.clean {
-		err = found.remove(ctx, d)
-	}
-	d.add(found.asCheck(f.clean && err == nil))
-	if err := errors.Join(err, printChecks(a.stdout, d.checks, f.asJSON)); err != nil {
-		return environmentError(err)
-	}
-	return d.verdict()
-}
-
-// verdict returns exit code 6 if a requirement is missing. The checks have already been printed.
-func (d *diagnosis) verdict() error {
-	for _, c := range d.checks {
-		if c.Condition == checkMissing {
-			return exitWith(result.ExitEnvironment)
-		}
+	if !doctor.Ready(checks) {
+		return exit.Silent(result.ExitEnvironment)
 	}
 	return nil
 }
 
-func printChecks(w io.Writer, checks []check, asJSON bool) error {
+func printChecks(w io.Writer, checks []doctor.Check, asJSON bool) error {
 	if asJSON {
 		return printJSON(w, map[string]any{"checks": checks})
 	}

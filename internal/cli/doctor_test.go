@@ -9,33 +9,11 @@ import (
 	"strings"
 	"syscall"
 	"testing"
-	"time"
 
+	"spillway/internal/doctor"
 	"spillway/internal/result"
 	"spillway/internal/testutil/must"
 )
-
-func TestLeftovers_onlyOldRuns(t *testing.T) {
-	t.Parallel()
-	now := time.Date(2026, 3, 4, 5, 6, 7, 0, time.UTC)
-	for name, want := range map[string]bool{
-		"20260304t050506-ab12":  true,
-		"20260304t050507-ab12":  true,
-		"20260304t050508-ab12":  false, // less than a minute old
-		"20260304t050600-ab12":  false,
-		"20260399t050506-ab12":  false, // no date
-		"production":            false,
-		"20260304t050506-ab12x": false,
-		"":                      false,
-	} {
-		if got := isOldRun(name, now); got != want {
-			t.Errorf("%q: %v, want %v", name, got, want)
-		}
-	}
-	if id := newRunID(now); !isOldRun(id, now.Add(time.Hour)) {
-		t.Errorf("%q, as runs are named, is not known for one", id)
-	}
-}
 
 func TestDoctor_rejectsRemoteHostWithoutConnecting(t *testing.T) {
 	t.Parallel()
@@ -48,12 +26,12 @@ func TestDoctor_rejectsRemoteHostWithoutConnecting(t *testing.T) {
 	if code != result.ExitEnvironment || strings.Contains(out, "secret") {
 		t.Errorf("exit %d with %s", code, out)
 	}
-	var report struct{ Checks []check }
+	var report struct{ Checks []doctor.Check }
 	must.Do(t, json.Unmarshal([]byte(out), &report))
 	refused := false
 	for _, c := range report.Checks {
 		switch {
-		case c.Name == "hosts" && c.Condition == checkMissing && strings.Contains(c.Detail, "--allow-host 0.0.0.0"):
+		case c.Name == "hosts" && c.Condition == doctor.Missing && strings.Contains(c.Detail, "--allow-host 0.0.0.0"):
 			refused = true
 		case c.Area == "broker" || c.Area == "database":
 			t.Errorf("asked: %+v", c)
@@ -121,16 +99,5 @@ func TestDoctor_reportsNoClusterWithContainers(t *testing.T) {
 		if code != result.ExitPass || !strings.Contains(output, want) {
 			t.Errorf("exit %d, and %q is not in\n%s", code, want, out)
 		}
-	}
-}
-
-func TestDoctor_checksDiskOfNearestExistingDir(t *testing.T) {
-	t.Parallel()
-	dir := t.TempDir()
-	if got := nearestExistingDir(filepath.Join(dir, "a", "b")); got != dir {
-		t.Errorf("got %q, want %q", got, dir)
-	}
-	if got := nearestExistingDir("not/there"); got != "." {
-		t.Errorf("got %q, want the current folder", got)
 	}
 }

@@ -13,11 +13,14 @@ import (
 
 	"spillway/internal/drill"
 	"spillway/internal/fault"
+	"spillway/internal/loader"
 	"spillway/internal/profile"
 	"spillway/internal/report"
 	"spillway/internal/report/terminal"
 	"spillway/internal/result"
+	"spillway/internal/result/exit"
 	"spillway/internal/run"
+	"spillway/internal/sys/interrupt"
 	"spillway/profiles"
 )
 
@@ -125,7 +128,7 @@ func (a *app) drill(cmd *cobra.Command, names []string, f *drillFlags) error {
 		return a.drillService(cmd, names, f)
 	}
 	if len(f.only) > 0 && f.servers.onCommandLine("only") {
-		return usageError(fmt.Errorf("%w: --only needs a profile with a service; give built-in drills by their names", errFlag))
+		return exit.Usage(fmt.Errorf("%w: --only needs a profile with a service; give built-in drills by their names", exit.ErrUsage))
 	}
 	if f.list {
 		return a.listProfiles(profiles.Drills(), profiles.Drill, f.json == "-")
@@ -150,7 +153,7 @@ func (a *app) drillBuiltIn(cmd *cobra.Command, drills []drill.Job, f *drillFlags
 	dir := f.dir()
 	lock, err := run.LockDir(dir)
 	if err != nil {
-		return environmentError(err)
+		return exit.Environment(err)
 	}
 	defer lock.Unlock()
 	runner, err := a.newDrillRunner(cmd.Context(), f)
@@ -172,7 +175,7 @@ func (a *app) drillBuiltIn(cmd *cobra.Command, drills []drill.Job, f *drillFlags
 		fmt.Fprintln(a.stdout)
 		err = errors.Join(err, series.Coverage.Table(a.stdout))
 	}
-	return withWriteError(f.exit(cmd.Context(), series.Outcomes), err)
+	return exit.WithWriteError(f.exit(cmd.Context(), series.Outcomes), err)
 }
 
 // chosenDrills parses the selected drills and sorts them by cluster size, so that the shared
@@ -194,7 +197,7 @@ func (a *app) chosenDrills(names []string, f *drillFlags) (jobs []drill.Job, err
 	for _, name := range expandDrillNames(names) {
 		source, err := profiles.Drill(name)
 		if err != nil {
-			return nil, usageError(err)
+			return nil, exit.Usage(err)
 		}
 		if jobs, err = a.appendDrill(jobs, name, source, f); err != nil {
 			return nil, err
@@ -219,14 +222,14 @@ func (f *drillFlags) checkChoice(names []string) error {
 	}
 	switch {
 	case ways == 0 && f.json != "-" && isProfileFile(f.json):
-		return usageError(fmt.Errorf("%w: --json took %s as the file to write; put --json after the profile", errFlag, profile.Printable(f.json)))
+		return exit.Usage(fmt.Errorf("%w: --json took %s as the file to write; put --json after the profile", exit.ErrUsage, profile.Printable(f.json)))
 	case ways == 0:
-		return usageError(fmt.Errorf("%w: no drill selected; give a profile with a service, drill names (see --list), --all or --random N. "+
-			"For example:\n  spillway drill load/spillway.yaml", errFlag))
+		return exit.Usage(fmt.Errorf("%w: no drill selected; give a profile with a service, drill names (see --list), --all or --random N. "+
+			"For example:\n  spillway drill load/spillway.yaml", exit.ErrUsage))
 	case ways > 1:
-		return usageError(fmt.Errorf("%w: drill names, --all and --random are mutually exclusive", errFlag))
+		return exit.Usage(fmt.Errorf("%w: drill names, --all and --random are mutually exclusive", exit.ErrUsage))
 	case f.random < 0 || f.maxReruns < 0:
-		return usageError(fmt.Errorf("%w: --random %d, --again %d: want 0 or more", errFlag, f.random, f.maxReruns))
+		return exit.Usage(fmt.Errorf("%w: --random %d, --again %d: want 0 or more", exit.ErrUsage, f.random, f.maxReruns))
 	default:
 		return nil
 	}
@@ -263,7 +266,7 @@ func (a *app) appendDrill(jobs []drill.Job, name string, source profile.Source, 
 	if f.broker != "" {
 		brokerSets = []profile.Set{{Path: "broker", Value: f.broker}}
 	}
-	p, err := a.profileToRun(source, overrides{sets: f.sets, flags: brokerSets})
+	p, err := a.loader().ToRun(source, loader.Overrides{Sets: f.sets, Flags: brokerSets})
 	problems, invalid := errors.AsType[profile.Problems](err)
 	if brokerSets == nil || !invalid || problems[0].Path == "broker" {
 		return append(jobs, drill.Job{Name: name, Profile: p}), err
@@ -272,7 +275,7 @@ func (a *app) appendDrill(jobs []drill.Job, name string, source profile.Source, 
 	if slices.ContainsFunc(problems, func(p profile.Problem) bool { return isBrokerKey(p.Path) }) {
 		return nil, err
 	}
-	if p, err = a.profileToRun(source, overrides{sets: slices.DeleteFunc(slices.Clone(f.sets), isBrokerKey)}); err != nil {
+	if p, err = a.loader().ToRun(source, loader.Overrides{Sets: slices.DeleteFunc(slices.Clone(f.sets), isBrokerKey)}); err != nil {
 		return nil, err
 	}
 	return append(jobs, drill.Job{Name: name, Profile: p, Unsupported: fmt.Errorf("%w: %s: %s", fault.ErrUnavailable, problems[0].Path, problems[0].Message)}), nil
@@ -313,11 +316,11 @@ func drillExit(ctx context.Context, outcomes []drill.Outcome) error {
 	allSkipped := !slices.ContainsFunc(outcomes, func(o drill.Outcome) bool { return o.Status != drill.Skipped })
 	switch code := drill.ExitCode(outcomes); {
 	case code != result.ExitPass && !allSkipped:
-		return exitWith(code)
-	case errors.Is(context.Cause(ctx), errInterrupted):
-		return exitWith(result.ExitInterrupted)
+		return exit.Silent(code)
+	case errors.Is(context.Cause(ctx), interrupt.ErrInterrupted):
+		return exit.Silent(result.ExitInterrupted)
 	case allSkipped:
-		return &exitError{code, errAllSkipped}
+		return exit.New(code, errAllSkipped)
 	default:
 		return nil
 	}

@@ -13,6 +13,7 @@ import (
 	"spillway/internal/observe/host"
 	"spillway/internal/profile"
 	"spillway/internal/result"
+	"spillway/internal/result/exit"
 	"spillway/internal/run"
 	"spillway/internal/stack"
 	"spillway/internal/target/process"
@@ -33,7 +34,7 @@ const (
 // checkParallel refuses --parallel n for the drills of a profile, if the lanes are known to clash or not to fit.
 func (a *app) checkParallel(ctx context.Context, n int, f serverFlags, export *exportFlags, p *profile.Profile) error {
 	if n < 1 {
-		return usageError(fmt.Errorf("%w: --parallel %d: want 1 or more", errFlag, n))
+		return exit.Usage(fmt.Errorf("%w: --parallel %d: want 1 or more", exit.ErrUsage, n))
 	}
 	if n == 1 {
 		return nil
@@ -43,10 +44,10 @@ func (a *app) checkParallel(ctx context.Context, n int, f serverFlags, export *e
 		return err
 	}
 	if why := laneClash(ctx, &f, export, p); why != "" {
-		return usageError(fmt.Errorf("%w: --parallel %d: %s; change that, or run one drill at a time", errFlag, n, why))
+		return exit.Usage(fmt.Errorf("%w: --parallel %d: %s; change that, or run one drill at a time", exit.ErrUsage, n, why))
 	}
 	if err := checkLanesFit(n, runtime.GOMAXPROCS(0), host.AvailableBytes()); err != nil { // GOMAXPROCS follows a container's limit
-		return environmentError(fmt.Errorf("--parallel %d: %w", n, err))
+		return exit.Environment(fmt.Errorf("--parallel %d: %w", n, err))
 	}
 	return nil
 }
@@ -117,7 +118,7 @@ func (r *drillRunner) startLanes(ctx context.Context, n int, p *profile.Profile)
 	}
 	if len(r.lanes) > 0 && err == nil {
 		r.namesDrill = true
-		r.panel.logf("running drills on %d lanes", 1+len(r.lanes))
+		r.panel.Logf("running drills on %d lanes", 1+len(r.lanes))
 	}
 	return servers, err
 }
@@ -152,15 +153,4 @@ func (r *drillRunner) stopLanes() error {
 	return errors.Join(failures...)
 }
 
-// drillLog is the log of a run beside others. It starts each line with the name of the run.
-type drillLog struct {
-	panel *panel
-	name  string
-}
-
-func (l drillLog) Write(line []byte) (int, error) {
-	if text := string(line); !l.panel.isNoise(text) {
-		l.panel.enqueue("drill " + l.name + ": " + text)
-	}
-	return len(line), nil
-}
+func gibibytes(bytes uint64) string { return fmt.Sprintf("%.1f GiB", float64(bytes)/(1<<30)) }

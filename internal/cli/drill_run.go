@@ -8,13 +8,18 @@ import (
 	"strings"
 	"time"
 
+	"spillway/internal/console"
 	"spillway/internal/drill"
+	"spillway/internal/experiment"
 	"spillway/internal/fault"
 	"spillway/internal/input/secret"
+	"spillway/internal/loader"
 	"spillway/internal/profile"
+	"spillway/internal/result/exit"
 	"spillway/internal/run"
 	"spillway/internal/run/crosscheck"
 	"spillway/internal/stack"
+	"spillway/internal/sys/buildinfo"
 	"spillway/internal/target/process"
 	"spillway/internal/traffic"
 )
@@ -24,7 +29,7 @@ import (
 type drillRunner struct {
 	app     *app
 	flags   *drillFlags
-	panel   *panel
+	panel   *console.Panel
 	servers *drillServers
 	export  *exporter
 
@@ -44,7 +49,7 @@ func (a *app) newDrillRunner(ctx context.Context, f *drillFlags) (*drillRunner, 
 		return nil, err
 	}
 	panel := a.newPanel(f.quiet || f.json == "-")
-	panel.showFaults = true
+	panel.ShowFaults()
 	return &drillRunner{app: a, flags: f, panel: panel, export: export, files: a.files, servers: &drillServers{app: a, flags: f.servers, log: panel}}, nil
 }
 
@@ -52,7 +57,7 @@ func (a *app) newDrillRunner(ctx context.Context, f *drillFlags) (*drillRunner, 
 func (r *drillRunner) close() error {
 	r.export.stopServing()
 	err := errors.Join(r.stopLanes(), r.servers.release())
-	r.panel.close()
+	r.panel.Close()
 	r.export.close()
 	r.export.printLink(r.app.stderr, r.export.runIDs, time.Now())
 	return err
@@ -65,12 +70,12 @@ func (f *drillFlags) dir() string {
 
 func (r *drillRunner) series(dir string) *drill.Series {
 	f := r.flags
-	s := &drill.Series{Runner: r, Dir: dir, MaxRepeats: f.maxReruns, RepeatMissed: !f.againGiven, Keep: f.keep, ReplayFlags: f.replayFlags(), Reporter: r.panel.reporter()}
+	s := &drill.Series{Runner: r, Dir: dir, MaxRepeats: f.maxReruns, RepeatMissed: !f.againGiven, Keep: f.keep, ReplayFlags: f.replayFlags(), Reporter: r.panel.Reporter()}
 	for _, lane := range r.lanes {
 		s.Lanes = append(s.Lanes, lane)
 	}
 	if f.out != "" {
-		s.Resume = &drill.Build{Version: version, Revision: revision()}
+		s.Resume = &drill.Build{Version: buildinfo.Version(), Revision: buildinfo.Revision()}
 	}
 	return s
 }
@@ -95,7 +100,7 @@ func (r *drillRunner) Prepare(ctx context.Context, p *profile.Profile) (persiste
 	return servers.Persistent, err
 }
 
-func (r *drillRunner) ExitCode(err error) int { return exitCode(err) }
+func (r *drillRunner) ExitCode(err error) int { return exit.Code(err) }
 
 func (r *drillRunner) Run(ctx context.Context, job drill.Job, dir string) drill.Outcome {
 	started := time.Now()
@@ -104,12 +109,12 @@ func (r *drillRunner) Run(ctx context.Context, job drill.Job, dir string) drill.
 		return drill.NewOutcome(job.Name, nil, err, 0)
 	}
 	options := run.Options{
-		Profile: job.Profile, Servers: r.servers.current, RunID: newRunID(started), Dir: dir, Version: version, Revision: revision(),
-		Keep: keepPolicy(r.flags.keep, run.KeepNone), AllowHosts: r.flags.servers.allowHosts, Files: files, Checkout: r.checkout, Log: r.panel, Progress: r.panel.show,
+		Profile: job.Profile, Servers: r.servers.current, RunID: experiment.NewRunID(started), Dir: dir, Version: buildinfo.Version(), Revision: buildinfo.Revision(),
+		Keep: keepPolicy(r.flags.keep, run.KeepNone), AllowHosts: r.flags.servers.allowHosts, Files: files, Checkout: r.checkout, Log: r.panel, Progress: r.panel.Show,
 		DefaultDrain: r.defaultDrain, Pairing: job.Pairing, Reference: job.Reference, FollowUps: job.FollowUps, Outputs: job.Outputs, Drill: job.Nested,
 	}
 	if r.namesDrill {
-		options.Log = drillLog{r.panel, job.Name}
+		options.Log = r.panel.PrefixedLog("drill " + job.Name + ": ")
 	}
 	switch {
 	case job.Nested:
@@ -132,7 +137,7 @@ func (r *drillRunner) Run(ctx context.Context, job drill.Job, dir string) drill.
 	res, err := run.Run(ctx, options)
 	o := drill.NewOutcome(job.Name, res, err, time.Since(started).Seconds())
 	if res == nil && err != nil {
-		o.ExitCode = exitCode(runError(ctx, err))
+		o.ExitCode = exit.Code(runError(ctx, err))
 	}
 	if res != nil && err != nil {
 		o.Notes = append(o.Notes, err.Error())
@@ -210,7 +215,7 @@ func drillProfiles(suite *drill.Suite, parse func([]profile.Set) (*profile.Profi
 		p, err = parse(sets)
 		problems, invalid := errors.AsType[profile.Problems](err)
 		switch {
-		case invalid && isAtOrBelow(problems[0].Path, "load.bad"):
+		case invalid && loader.IsAtOrBelow(problems[0].Path, "load.bad"):
 			return nil, "set load.bad to a kind that fits the body: " + problems[0].Message, nil
 		case invalid:
 			return nil, "", errors.New(problems[0].Path + ": " + problems[0].Message)

@@ -14,8 +14,10 @@ import (
 	"github.com/spf13/cobra"
 
 	"spillway/internal/drill"
+	"spillway/internal/loader"
 	"spillway/internal/profile"
 	"spillway/internal/report"
+	"spillway/internal/result/exit"
 	"spillway/internal/run"
 	"spillway/profiles"
 )
@@ -27,7 +29,7 @@ func isProfileFile(arg string) bool {
 		return false
 	}
 	info, err := os.Stat(arg)
-	return arg == stdinArg || err == nil && !info.IsDir() || strings.HasSuffix(arg, ".yaml") || strings.HasSuffix(arg, ".yml")
+	return arg == loader.Stdin || err == nil && !info.IsDir() || strings.HasSuffix(arg, ".yaml") || strings.HasSuffix(arg, ".yml")
 }
 
 // suiteRun runs the drills of a user's service.
@@ -56,14 +58,14 @@ func (a *app) drillService(cmd *cobra.Command, args []string, f *drillFlags) err
 	}
 	page := filepath.Join(dir, report.FileSuite)
 	if err := run.CheckDir(dir); err != nil {
-		return environmentError(err)
+		return exit.Environment(err)
 	}
 	if err := checkWritable(f.outputFiles()...); err != nil {
 		return err
 	}
 	lock, err := run.LockDir(dir)
 	if err != nil {
-		return environmentError(err)
+		return exit.Environment(err)
 	}
 	defer lock.Unlock()
 	runner, err := a.newDrillRunner(ctx, f)
@@ -81,7 +83,7 @@ func (a *app) drillService(cmd *cobra.Command, args []string, f *drillFlags) err
 	if pageErr == nil {
 		suite.Page = page
 	}
-	return withWriteError(f.exit(ctx, outcomes), errors.Join(err, pageErr, a.finishDrills(ctx, dir, &drill.Answer{Report: *suite}, f)))
+	return exit.WithWriteError(f.exit(ctx, outcomes), errors.Join(err, pageErr, a.finishDrills(ctx, dir, &drill.Answer{Report: *suite}, f)))
 }
 
 // chooseDrills reads the profile, and returns the drills of --only, or all, in the order of its suite.
@@ -89,9 +91,9 @@ func (r *suiteRun) chooseDrills(args []string, stdin io.Reader) ([]drill.Service
 	f := r.flags
 	switch {
 	case len(args) > 1 || f.all || f.random != 0:
-		return nil, usageError(fmt.Errorf("%w: a profile cannot be combined with drill names, --all or --random; select its drills with --only", errFlag))
+		return nil, exit.Usage(fmt.Errorf("%w: a profile cannot be combined with drill names, --all or --random; select its drills with --only", exit.ErrUsage))
 	case f.maxReruns < 0:
-		return nil, usageError(fmt.Errorf("%w: --again %d: want 0 or more", errFlag, f.maxReruns))
+		return nil, exit.Usage(fmt.Errorf("%w: --again %d: want 0 or more", exit.ErrUsage, f.maxReruns))
 	}
 	drills := drill.ServiceDrills()
 	if err := r.readProfile(args[0], stdin); err == nil {
@@ -105,7 +107,7 @@ func (r *suiteRun) chooseDrills(args []string, stdin io.Reader) ([]drill.Service
 	}
 	for _, name := range f.only {
 		if !slices.Contains(names, name) {
-			return nil, usageError(fmt.Errorf("%w: --only %q: want one of %s", errFlag, name, strings.Join(names, ", ")))
+			return nil, exit.Usage(fmt.Errorf("%w: --only %q: want one of %s", exit.ErrUsage, name, strings.Join(names, ", ")))
 		}
 	}
 	if f.list {
@@ -124,25 +126,25 @@ func (a *app) listServiceDrills(drills []drill.ServiceDrill, asJSON bool) error 
 
 // readProfile reads the user's profile, without the faults and thresholds that the drills replace.
 func (r *suiteRun) readProfile(arg string, stdin io.Reader) (err error) {
-	if r.source, err = r.app.profileSource(arg, stdin); err != nil {
+	if r.source, err = r.app.loader().Source(arg, stdin); err != nil {
 		return err
 	}
-	sets, err := parseSets(r.flags.sets)
+	sets, err := loader.ParseSets(r.flags.sets)
 	if err != nil {
-		return usageError(err)
+		return exit.Usage(err)
 	}
 	if r.flags.broker != "" {
 		sets = append(sets, profile.Set{Path: "broker", Value: r.flags.broker, Origin: "--broker " + r.flags.broker})
 	}
 	for _, s := range sets {
 		switch {
-		case isAtOrBelow(s.Path, "faults") && s.Value != "[]":
-			return usageError(fmt.Errorf("%w: --set %s: each drill has its own faults; choose drills with --only, or use spillway run", errFlag, s.Path))
-		case !isAtOrBelow(s.Path, "faults") && !isAtOrBelow(s.Path, "load.bad"): // the poison-message drills read load.bad from suite.Profile; the others must not get it
+		case loader.IsAtOrBelow(s.Path, "faults") && s.Value != "[]":
+			return exit.Usage(fmt.Errorf("%w: --set %s: each drill has its own faults; choose drills with --only, or use spillway run", exit.ErrUsage, s.Path))
+		case !loader.IsAtOrBelow(s.Path, "faults") && !loader.IsAtOrBelow(s.Path, "load.bad"): // the poison-message drills read load.bad from suite.Profile; the others must not get it
 			r.sets = append(r.sets, s)
 		}
 	}
-	r.suite.DefaultDrain = !setsDrainTimeout(r.source, sets)
+	r.suite.DefaultDrain = !loader.SetsDrainTimeout(r.source, sets)
 	replaced := []profile.Set{{Path: "faults", Value: "[]"}, {Path: "thresholds", Value: "[]"}}
 	if r.suite.Profile, err = r.parse(replaced, sets); err != nil {
 		return err
@@ -150,17 +152,15 @@ func (r *suiteRun) readProfile(arg string, stdin io.Reader) (err error) {
 	r.suite.TemplatePaths = r.app.files.BodyPaths(r.suite.Profile)
 	r.suite.HasJSONText = r.app.files.HasJSONText(r.suite.Profile)
 	if !r.suite.Profile.Service.Configured() {
-		return usageError(fmt.Errorf("%w: %s defines no service (service.queue); use spillway run, or a built-in drill (see --list)",
-			errFlag, profile.Printable(r.source.Name)))
+		return exit.Usage(fmt.Errorf("%w: %s defines no service (service.queue); use spillway run, or a built-in drill (see --list)",
+			exit.ErrUsage, profile.Printable(r.source.Name)))
 	}
 	return nil
 }
 
-func isAtOrBelow(path, key string) bool { return path == key || strings.HasPrefix(path, key+".") }
-
 // parse applies settings to the user's profile. Later settings override earlier ones.
 func (r *suiteRun) parse(sets ...[]profile.Set) (*profile.Profile, error) {
-	return r.app.profileToRun(r.source, overrides{servers: &r.flags.servers, flags: slices.Concat(sets...)})
+	return r.app.loader().ToRun(r.source, r.flags.servers.overrides(nil).WithFlags(slices.Concat(sets...)...))
 }
 
 // runAll starts the servers, unless no drill can run, and returns an outcome for every drill. It

@@ -2,6 +2,7 @@ package cli
 
 import (
 	"errors"
+	"fmt"
 	"os"
 	"path/filepath"
 	"strings"
@@ -12,6 +13,7 @@ import (
 	"spillway/internal/drill"
 	"spillway/internal/profile"
 	"spillway/internal/result"
+	"spillway/internal/result/exit"
 	"spillway/internal/run"
 	"spillway/internal/stack"
 	"spillway/internal/testutil/must"
@@ -48,7 +50,7 @@ func TestDrill_keepsOutcomesIfServersFailToStart(t *testing.T) {
 	a := &app{stdout: t.Output(), stderr: t.Output(), getenv: func(string) string { return "" }}
 	f := &drillFlags{quiet: true, servers: serverFlags{source: string(stack.SourceCompose)}}
 	runner := must.Get(a.newDrillRunner(t.Context(), f))(t)
-	t.Cleanup(runner.panel.close)
+	t.Cleanup(runner.panel.Close)
 	at := closedAddress(t)
 	servers := run.Servers{Broker: drivers.Address{URIs: []string{"amqp://" + at + "/"}}, Postgres: "postgres://" + at + "/d"}
 	runner.servers.nodes, runner.servers.current = 1, servers
@@ -61,7 +63,7 @@ func TestDrill_keepsOutcomesIfServersFailToStart(t *testing.T) {
 	if o.Status != drill.Inconclusive || o.ExitCode != result.ExitEnvironment || o.Attempts != 0 || !strings.Contains(strings.Join(o.Reasons, "\n"), "1 later drill was not run") {
 		t.Errorf("the one without servers: %+v", o)
 	}
-	if code := exitCode(drillExit(t.Context(), run.Outcomes)); code != result.ExitEnvironment {
+	if code := exit.Code(drillExit(t.Context(), run.Outcomes)); code != result.ExitEnvironment {
 		t.Errorf("exit %d, want %d", code, result.ExitEnvironment)
 	}
 	var covered strings.Builder
@@ -88,7 +90,7 @@ func TestDrill_replaysRandomDrillWithSettings(t *testing.T) {
 func TestNewestKept_picksRunWithParkedMessages(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
-	if _, err := newestKeptRun(dir); exitCode(err) != result.ExitUsage || !strings.Contains(err.Error(), "name the parking queue") {
+	if _, err := newestKeptRun(dir); exit.Code(err) != result.ExitUsage || !strings.Contains(err.Error(), "name the parking queue") {
 		t.Errorf("without any: %v", err)
 	}
 	started := time.Date(2026, 3, 1, 12, 0, 0, 0, time.UTC)
@@ -130,7 +132,7 @@ func TestDrillExit_agreesWithTheHeadline(t *testing.T) {
 		"all skipped":                {[]drill.Outcome{skipped}, result.Invalid, result.ExitInvalid},
 	} {
 		verdict := (&drill.Report{Drills: row.outcomes}).Verdict()
-		if code := exitCode(drillExit(t.Context(), row.outcomes)); code != row.code || verdict != row.verdict {
+		if code := exit.Code(drillExit(t.Context(), row.outcomes)); code != row.code || verdict != row.verdict {
 			t.Errorf("%s: %s with exit code %d, want %s with %d", name, verdict, code, row.verdict, row.code)
 		}
 	}
@@ -139,10 +141,22 @@ func TestDrillExit_agreesWithTheHeadline(t *testing.T) {
 func TestDrillExit_accountMismatchOutranksBrokenGuarantee(t *testing.T) {
 	t.Parallel()
 	outcomes := []drill.Outcome{{Status: drill.Fail, ExitCode: result.ExitBroken}, {Status: drill.Inconclusive, ExitCode: result.ExitInvalid}}
-	if code := exitCode(drillExit(t.Context(), outcomes)); code != result.ExitBroken {
+	if code := exit.Code(drillExit(t.Context(), outcomes)); code != result.ExitBroken {
 		t.Errorf("exit %d, want %d", code, result.ExitBroken)
 	}
-	if code := exitCode(drillExit(t.Context(), append(outcomes, drill.Outcome{Status: drill.Fail, ExitCode: result.ExitInternal}))); code != result.ExitInternal {
+	if code := exit.Code(drillExit(t.Context(), append(outcomes, drill.Outcome{Status: drill.Fail, ExitCode: result.ExitInternal}))); code != result.ExitInternal {
 		t.Errorf("exit %d, want %d", code, result.ExitInternal)
+	}
+}
+
+func TestProgress_showsDrillFaults(t *testing.T) {
+	t.Parallel()
+	var out strings.Builder
+	p := must.Get((&app{stdout: &out}).newDrillRunner(t.Context(), &drillFlags{}))(t).panel
+	p.BeginStep("drill 1 of 1", 0, 1, -1)
+	fmt.Fprintln(p, "fault: postgres.stop begins at 1.0s")
+	p.Close()
+	if want := "drill 1 of 1\nfault: postgres.stop begins at 1.0s\n"; out.String() != want {
+		t.Errorf("output = %q, want %q", out.String(), want)
 	}
 }

@@ -11,7 +11,9 @@ import (
 	"spillway/internal/report"
 	"spillway/internal/report/terminal"
 	"spillway/internal/result"
+	"spillway/internal/result/exit"
 	"spillway/internal/result/journal"
+	"spillway/internal/sys/interrupt"
 )
 
 func (a *app) newExplain() *cobra.Command {
@@ -40,7 +42,7 @@ Exit codes:
 		Args:              cobra.RangeArgs(1, 2),
 		ValidArgsFunction: completeExplain,
 		RunE: func(_ *cobra.Command, args []string) error {
-			return interruptibleErr(a, func() error { return a.explain(args, asJSON) })
+			return interrupt.Do(a.interrupted, func() error { return a.explain(args, asJSON) })
 		},
 	}
 	cmd.Flags().BoolVar(&asJSON, "json", false, "print the explanation as JSON")
@@ -55,9 +57,9 @@ func (a *app) explain(args []string, asJSON bool) error {
 	document, text, err := explanationOf(run.Result, args[1:])
 	switch {
 	case errors.Is(err, journal.ErrID):
-		return usageError(err)
+		return exit.Usage(err)
 	case err != nil:
-		return environmentError(err)
+		return exit.Environment(err)
 	case asJSON:
 		return printJSON(a.stdout, document)
 	}

@@ -14,6 +14,7 @@ import (
 
 	"spillway/internal/observe/metrics"
 	"spillway/internal/observe/metrics/remotewrite"
+	"spillway/internal/result/exit"
 	"spillway/internal/run"
 )
 
@@ -48,7 +49,7 @@ type exporter struct {
 // progress panel is closed.
 func (a *app) newExporter(ctx context.Context, f *exportFlags, command string) (*exporter, error) {
 	if err := metrics.CheckAddr(f.addr); err != nil {
-		return nil, usageError(fmt.Errorf("--metrics-addr %q: %w; want host:port such as %s", f.addr, err, metrics.DefaultAddr))
+		return nil, exit.Usage(fmt.Errorf("--metrics-addr %q: %w; want host:port such as %s", f.addr, err, metrics.DefaultAddr))
 	}
 	grafana, err := parseGrafanaURL(f.grafana)
 	if err != nil {
@@ -93,7 +94,7 @@ func parseGrafanaURL(text string) (*url.URL, error) {
 	}
 	u, err := url.Parse(text)
 	if err != nil || u.Host == "" || u.User != nil || u.Scheme != "http" && u.Scheme != "https" {
-		return nil, usageError(fmt.Errorf("%w: --grafana: want a URL without a login, such as http://127.0.0.1:3000", errFlag))
+		return nil, exit.Usage(fmt.Errorf("%w: --grafana: want a URL without a login, such as http://127.0.0.1:3000", exit.ErrUsage))
 	}
 	root := &url.URL{Scheme: u.Scheme, Host: u.Host}
 	root.Path, _, _ = strings.Cut(u.Path, "/d/")

@@ -13,6 +13,7 @@ import (
 
 	"spillway/internal/profile"
 	"spillway/internal/result"
+	"spillway/internal/result/exit"
 )
 
 // variablePrefix starts the name of each flag's environment variable.
@@ -87,7 +88,7 @@ func (a *app) applyEnvironment(cmd *cobra.Command) error {
 		}
 	})
 	if len(problems) > 0 {
-		return usageError(errors.Join(problems...))
+		return exit.Usage(errors.Join(problems...))
 	}
 	return nil
 }
@@ -169,7 +170,7 @@ func sourceVariable(f *pflag.Flag) string {
 // mentionVariables appends to a usage error the variables that set flags, since a bad value there is
 // easy to overlook.
 func mentionVariables(cmd *cobra.Command, err error) error {
-	if exitCode(err) != result.ExitUsage {
+	if exit.Code(err) != result.ExitUsage {
 		return err
 	}
 	var names []string
@@ -178,35 +179,11 @@ func mentionVariables(cmd *cobra.Command, err error) error {
 			names = append(names, name)
 		}
 	})
-	var e *exitError
-	if len(names) == 0 || !errors.As(err, &e) || e.err == nil {
+	var e *exit.Error
+	if len(names) == 0 || !errors.As(err, &e) || e.Err == nil {
 		return err
 	}
-	return usageError(fmt.Errorf("%w\n(set in the environment: %s)", e.err, strings.Join(names, ", ")))
-}
-
-// overrides are the settings that a command line applies to a profile, in ascending precedence.
-type overrides struct {
-	servers     *serverFlags  // its addresses choose the broker by default; may be nil
-	environment []profile.Set // shortcut flags set in the environment
-	sets        []string      // --set
-	flags       []profile.Set // shortcut flags on the command line
-
-	hasShortcuts bool // the command has the flags in shortcuts
-}
-
-// parse returns the settings in ascending precedence. The broker of an explicit --uri overrides
-// $SPILLWAY_BROKER.
-func (o overrides) parse() ([]profile.Set, error) {
-	sets, err := parseSets(o.sets)
-	if err != nil {
-		return nil, err
-	}
-	environment := o.environment
-	if o.servers.onCommandLine("uri") {
-		environment = slices.DeleteFunc(slices.Clone(environment), func(s profile.Set) bool { return s.Path == "broker" })
-	}
-	return slices.Concat(environment, sets, o.flags), nil
+	return exit.Usage(fmt.Errorf("%w\n(set in the environment: %s)", e.Err, strings.Join(names, ", ")))
 }
 
 // durationFlag parses durations as profiles do: 90 means 90s.

@@ -11,6 +11,7 @@ import (
 	"github.com/spf13/pflag"
 
 	"spillway/internal/result"
+	"spillway/internal/result/exit"
 	"spillway/internal/testutil/must"
 )
 
@@ -32,7 +33,7 @@ func executeWithEnv(t *testing.T, environment map[string]string, run func(*cobra
 	if err != nil {
 		out.WriteString(err.Error())
 	}
-	return exitCode(err), out.String()
+	return exit.Code(err), out.String()
 }
 
 func TestEnvironment_setsEveryRunFlag(t *testing.T) {
@@ -97,7 +98,7 @@ func TestEnvironment_commandLineTakesPrecedence(t *testing.T) {
 			if err != nil {
 				t.Error(err)
 			}
-			all, err := overridesOf(cmd, sets).parse()
+			all, err := overridesOf(cmd, sets).Settings()
 			if err != nil {
 				t.Error(err)
 			}
@@ -145,7 +146,7 @@ func TestEnvironment_invalidProfileValueNamesVariable(t *testing.T) {
 		"SPILLWAY_SET":  "(set in the environment: SPILLWAY_SET)",
 	} {
 		err := callIn(t, map[string]string{name: "x"}, "run", "steady")
-		if exitCode(err) != result.ExitUsage || !strings.Contains(err.Error(), want) {
+		if exit.Code(err) != result.ExitUsage || !strings.Contains(err.Error(), want) {
 			t.Errorf("%s: %v, want a usage error with %q", name, err, want)
 		}
 	}

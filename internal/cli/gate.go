@@ -15,9 +15,12 @@ import (
 	"spillway/internal/analysis/gate"
 	"spillway/internal/analysis/series"
 	"spillway/internal/input/secret"
+	"spillway/internal/loader"
 	"spillway/internal/report"
 	"spillway/internal/report/terminal"
 	"spillway/internal/result"
+	"spillway/internal/result/exit"
+	"spillway/internal/sys/interrupt"
 	"spillway/internal/target/process"
 )
 
@@ -172,17 +175,17 @@ func (a *app) addGateFlags(cmd *cobra.Command, f *gateFlags) {
 func (f *gateFlags) check() error {
 	switch {
 	case f.accepting && f.baseline == "":
-		return usageError(fmt.Errorf("%w: --accept requires --baseline DIR; with --base, end a commit message with \"%s: REASON\"", errFlag, gate.AcceptTrailer))
+		return exit.Usage(fmt.Errorf("%w: --accept requires --baseline DIR; with --base, end a commit message with \"%s: REASON\"", exit.ErrUsage, gate.AcceptTrailer))
 	case f.accepting && strings.TrimSpace(f.acceptReason) == "":
-		return usageError(fmt.Errorf("%w: --accept: %w; state why the baseline changes", errFlag, gate.ErrNoReason))
+		return exit.Usage(fmt.Errorf("%w: --accept: %w; state why the baseline changes", exit.ErrUsage, gate.ErrNoReason))
 	case f.undecided != undecidedFails && f.undecided != undecidedPasses:
-		return usageError(fmt.Errorf("%w: --undecided %q: want %s or %s", errFlag, f.undecided, undecidedFails, undecidedPasses))
+		return exit.Usage(fmt.Errorf("%w: --undecided %q: want %s or %s", exit.ErrUsage, f.undecided, undecidedFails, undecidedPasses))
 	case f.policy.MinWaitEffect < 0:
-		return usageError(fmt.Errorf("%w: --min-wait-effect %v: want 0 or more", errFlag, f.policy.MinWaitEffect))
+		return exit.Usage(fmt.Errorf("%w: --min-wait-effect %v: want 0 or more", exit.ErrUsage, f.policy.MinWaitEffect))
 	case f.base == "" && f.pairs.servers.onCommandLine("parallel"):
-		return usageError(fmt.Errorf("%w: --parallel requires --base, since it applies only to drills", errFlag))
+		return exit.Usage(fmt.Errorf("%w: --parallel requires --base, since it applies only to drills", exit.ErrUsage))
 	case f.validDays < 1:
-		return usageError(fmt.Errorf("%w: --valid-days %d: want 1 or more", errFlag, f.validDays))
+		return exit.Usage(fmt.Errorf("%w: --valid-days %d: want 1 or more", exit.ErrUsage, f.validDays))
 	default:
 		return errors.Join(f.checkDirs(), f.pairs.check())
 	}
@@ -192,15 +195,15 @@ func (f *gateFlags) check() error {
 func (f *gateFlags) checkDirs() error {
 	switch {
 	case f.base != "" && f.baseline+f.against+f.results != "":
-		return usageError(fmt.Errorf("%w: --base cannot be combined with --baseline, --against or --results", errFlag))
+		return exit.Usage(fmt.Errorf("%w: --base cannot be combined with --baseline, --against or --results", exit.ErrUsage))
 	case f.against != "" && (f.baseline != "" || f.results == ""):
-		return usageError(fmt.Errorf("%w: --against requires --results and cannot be combined with --baseline", errFlag))
+		return exit.Usage(fmt.Errorf("%w: --against requires --results and cannot be combined with --baseline", exit.ErrUsage))
 	case f.base == "" && f.pairs.servers.onCommandLine("drills"):
-		return usageError(fmt.Errorf("%w: --drills requires --base; otherwise run spillway drill", errFlag))
+		return exit.Usage(fmt.Errorf("%w: --drills requires --base; otherwise run spillway drill", exit.ErrUsage))
 	case f.more && f.against == "":
-		return usageError(fmt.Errorf("%w: --more-to-come requires --against and --results", errFlag))
+		return exit.Usage(fmt.Errorf("%w: --more-to-come requires --against and --results", exit.ErrUsage))
 	case f.base+f.baseline+f.against == "":
-		return usageError(fmt.Errorf("%w: --base REF or --baseline DIR is required; create a baseline with --accept REASON", errFlag))
+		return exit.Usage(fmt.Errorf("%w: --base REF or --baseline DIR is required; create a baseline with --accept REASON", exit.ErrUsage))
 	default:
 		return nil
 	}
@@ -212,9 +215,9 @@ func (a *app) gate(cmd *cobra.Command, args []string, f *gateFlags) error {
 		return err
 	}
 	if f.base != "" && len(args) == 0 {
-		return usageError(fmt.Errorf("%w: --base requires a profile, such as load/spillway.yaml", errFlag))
+		return exit.Usage(fmt.Errorf("%w: --base requires a profile, such as load/spillway.yaml", exit.ErrUsage))
 	}
-	userService, err := interruptible(a, func() (bool, error) { return f.hasUserService(args), nil })
+	userService, err := interrupt.Call(a.interrupted, func() (bool, error) { return f.hasUserService(args), nil })
 	if err != nil {
 		return err
 	}
@@ -237,7 +240,7 @@ func (a *app) gate(cmd *cobra.Command, args []string, f *gateFlags) error {
 	if err != nil {
 		return err
 	}
-	return withWriteError(gateExit(report, f.undecided), a.printGate(cmd.Context(), report, f.next(cmd, args, report), f))
+	return exit.WithWriteError(gateExit(report, f.undecided), a.printGate(cmd.Context(), report, f.next(cmd, args, report), f))
 }
 
 // judge compares the sides that the flags select.
@@ -248,7 +251,7 @@ func (a *app) judge(cmd *cobra.Command, args []string, f *gateFlags, g gate.Gate
 	case f.results == "":
 		return a.gatePairs(cmd, args, f, g)
 	default:
-		return interruptible(a, func() (*gate.Report, error) { return gateRecorded(args, f, g) })
+		return interrupt.Call(a.interrupted, func() (*gate.Report, error) { return gateRecorded(args, f, g) })
 	}
 }
 
@@ -283,7 +286,7 @@ func (f *gateFlags) suggestAccept(secrets *secret.Set, args []string) series.Nex
 	words = append(words, args...)
 	for _, set := range maskFlags(secrets, "set", f.sets) {
 		// With the candidate's command, both sides would start the same build.
-		if !slices.ContainsFunc(commandKeys, func(key string) bool { return setsKey(set, key) }) {
+		if !slices.ContainsFunc(commandKeys, func(key string) bool { return loader.SetsKey(set, key) }) {
 			words = append(words, "--set", set)
 		}
 	}
@@ -294,7 +297,7 @@ func (f *gateFlags) suggestAccept(secrets *secret.Set, args []string) series.Nex
 func (f *gateFlags) checkFiles(metrics []compare.Metric) error {
 	if f.csv != "" {
 		if err := gate.CheckHistory(f.csv, metrics, len(f.metrics) > 0); err != nil {
-			return usageError(fmt.Errorf("--csv: %w", err))
+			return exit.Usage(fmt.Errorf("--csv: %w", err))
 		}
 	}
 	return checkWritable(f.markdown, f.junit, f.bench, f.csv)
@@ -304,7 +307,7 @@ func (f *gateFlags) checkFiles(metrics []compare.Metric) error {
 // columns of --csv. It returns false without --csv.
 func (f *gateFlags) hasUserService(args []string) bool {
 	if f.csv != "" && f.base != "" {
-		p, err := readProfile(args[0], f.sets) // the error is reported when the profile is used
+		p, err := loader.Read(args[0], f.sets) // the error is reported when the profile is used
 		return err == nil && p.Service.Configured()
 	}
 	return f.csv != "" && f.baseline != "" && baselineProfile(f.baseline).Service.Configured()
@@ -316,11 +319,11 @@ func gatedMetrics(paths []string, userService bool) ([]compare.Metric, error) {
 	}
 	metrics, err := compare.Parse(paths)
 	if err != nil {
-		return nil, usageError(fmt.Errorf("--metric: %w", err))
+		return nil, exit.Usage(fmt.Errorf("--metric: %w", err))
 	}
 	for _, m := range metrics {
 		if m.Direction() == compare.Neither {
-			return nil, usageError(fmt.Errorf("%w: --metric %s: cannot tell whether higher or lower is better", errFlag, m.Path))
+			return nil, exit.Usage(fmt.Errorf("%w: --metric %s: cannot tell whether higher or lower is better", exit.ErrUsage, m.Path))
 		}
 	}
 	return metrics, nil
@@ -338,7 +341,7 @@ func (a *app) printGate(ctx context.Context, r *gate.Report, next series.Next, f
 		case errors.Is(csvErr, gate.ErrMissingData) && r.Comparison.OmitsTimes(): // the verdict stands
 			fmt.Fprintln(a.stderr, result.Plain("--csv: "+csvErr.Error()))
 		case csvErr != nil:
-			err = errors.Join(err, usageError(fmt.Errorf("--csv: %w", csvErr)))
+			err = errors.Join(err, exit.Usage(fmt.Errorf("--csv: %w", csvErr)))
 		}
 	}
 	return err
@@ -351,11 +354,11 @@ func gateExit(r *gate.Report, undecided string) error {
 	case s == gate.Pass, s == gate.Undecided && undecided == undecidedPasses && !r.LacksData() && !r.MayBeUnsafe():
 		return nil
 	case s == gate.Fail:
-		return exitWith(result.ExitMissed)
+		return exit.Silent(result.ExitMissed)
 	case s == gate.Broken:
-		return exitWith(result.ExitBroken)
+		return exit.Silent(result.ExitBroken)
 	default:
-		return exitWith(result.ExitInvalid)
+		return exit.Silent(result.ExitInvalid)
 	}
 }
 

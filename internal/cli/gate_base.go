@@ -18,7 +18,9 @@ import (
 	"spillway/internal/input/secret"
 	"spillway/internal/profile"
 	"spillway/internal/result"
+	"spillway/internal/result/exit"
 	"spillway/internal/sys/child"
+	"spillway/internal/sys/fspath"
 	"spillway/internal/sys/git"
 	"spillway/internal/target/process"
 )
@@ -48,7 +50,7 @@ func (a *app) gateBase(cmd *cobra.Command, arg string, f *gateFlags, g gate.Gate
 	f.pairs.out = outputDir(f.pairs.out, "gate")
 	dir, remove, err := child.TempDir("spillway-base-")
 	if err != nil {
-		return nil, environmentError(err)
+		return nil, exit.Environment(err)
 	}
 	defer remove()
 	description, err := b.readRepository(ctx, &g)
@@ -110,9 +112,9 @@ func gitError(ctx context.Context, err error) error {
 	err = fmt.Errorf("--base: %w", err)
 	byUser := slices.ContainsFunc([]error{git.ErrNoRepository, git.ErrUnknownRevision, git.ErrShallow, git.ErrUnrelated}, func(e error) bool { return errors.Is(err, e) })
 	if byUser && ctx.Err() == nil {
-		return usageError(err)
+		return exit.Usage(err)
 	}
-	return runError(ctx, environmentError(err))
+	return runError(ctx, exit.Environment(err))
 }
 
 // readRepository finds the base, and gives g the trailers of the change.
@@ -173,11 +175,11 @@ func (f *gateFlags) isOutput() func(path string) bool {
 	var outputs []string
 	for _, name := range []string{"results", f.pairs.out, f.markdown, f.junit, f.bench, f.csv} {
 		if name != "" {
-			outputs = append(outputs, realPath(name))
+			outputs = append(outputs, fspath.Real(name))
 		}
 	}
 	return func(path string) bool {
-		return slices.ContainsFunc(outputs, func(output string) bool { return isWithin(path, output) })
+		return slices.ContainsFunc(outputs, func(output string) bool { return fspath.IsWithin(path, output) })
 	}
 }
 
@@ -195,7 +197,7 @@ func (b *baseGate) checkOut(ctx context.Context, dir string) error {
 	}
 	originals := []string{b.repo.Root}
 	if wd, err := os.Getwd(); err == nil { // it is $PWD, which may lead through a link
-		if path := strings.TrimSuffix(wd, "/"+b.repo.Prefix); sameFile(path, b.repo.Root) {
+		if path := strings.TrimSuffix(wd, "/"+b.repo.Prefix); fspath.SameFile(path, b.repo.Root) {
 			originals = append(originals, path)
 		}
 	}
@@ -217,13 +219,13 @@ func (b *baseGate) claimOutput() error {
 			_ = json.Unmarshal(text, &earlier) // without it, the base is another one
 		}
 		if changed := b.state.ChangedSince(&earlier); changed != "" {
-			return usageError(fmt.Errorf("%s holds runs of other code, since %s has changed; use another directory, or remove this one", dir, result.Plain(changed)))
+			return exit.Usage(fmt.Errorf("%s holds runs of other code, since %s has changed; use another directory, or remove this one", dir, result.Plain(changed)))
 		}
 		return nil
 	}
 	text, err := json.MarshalIndent(b.state, "", "  ")
 	if err = cmp.Or(err, os.MkdirAll(dir, 0o755), os.WriteFile(file, text, 0o644)); err != nil {
-		return environmentError(err)
+		return exit.Environment(err)
 	}
 	return nil
 }
@@ -231,7 +233,7 @@ func (b *baseGate) claimOutput() error {
 // build builds both sides. It holds the machine's lock, so that it disturbs no other comparison.
 func (b *baseGate) build(ctx context.Context) error {
 	panel := b.app.newPanel(b.flags.pairs.hidesProgress())
-	defer panel.close()
+	defer panel.Close()
 	if err := b.app.lockMachine(ctx, panel, "gate"); err != nil {
 		return err
 	}
@@ -246,7 +248,7 @@ func (b *baseGate) build(ctx context.Context) error {
 	}
 	b.app.built = append(b.app.built, &base.Service) // it must not run in the working tree
 	if err := b.base.checkCommands(base, shared); err != nil {
-		return usageError(fmt.Errorf("%s: %w", b.name, err))
+		return exit.Usage(fmt.Errorf("%s: %w", b.name, err))
 	}
 	return nil
 }

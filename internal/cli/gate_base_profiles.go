@@ -13,7 +13,10 @@ import (
 	"github.com/spf13/cobra"
 
 	"spillway/internal/analysis/compare"
+	"spillway/internal/loader"
 	"spillway/internal/profile"
+	"spillway/internal/result/exit"
+	"spillway/internal/sys/fspath"
 	"spillway/internal/target/process"
 	"spillway/internal/traffic"
 	"spillway/profiles"
@@ -21,22 +24,22 @@ import (
 
 // readProfiles reads the profile of each side from its own tree. --set applies to both.
 func (b *baseGate) readProfiles(cmd *cobra.Command, arg string) error {
-	path := filepath.Join(realPath(filepath.Dir(arg)), filepath.Base(arg))
-	if !fileExists(path) || !isWithin(path, b.repo.Root) {
-		return usageError(fmt.Errorf("%w: --base needs a profile that is a file of the repository %s, and %s is none", errFlag, b.repo.Root, profile.Printable(arg)))
+	path := filepath.Join(fspath.Real(filepath.Dir(arg)), filepath.Base(arg))
+	if !fspath.Exists(path) || !fspath.IsWithin(path, b.repo.Root) {
+		return exit.Usage(fmt.Errorf("%w: --base needs a profile that is a file of the repository %s, and %s is none", exit.ErrUsage, b.repo.Root, profile.Printable(arg)))
 	}
-	o := overrides{servers: &b.flags.pairs.servers, sets: b.flags.sets}
-	candidate, err := b.app.profileOf(cmd, arg, o)
+	o := b.flags.pairs.servers.overrides(b.flags.sets)
+	candidate, err := b.app.loader().Load(arg, cmd.InOrStdin(), o)
 	if err != nil {
 		return err
 	}
 	base, err := b.readBaseProfile(b.base.checkout.Path(path), arg, o)
 	if err != nil {
-		return usageError(fmt.Errorf("%s: %w", b.name, err))
+		return exit.Usage(fmt.Errorf("%s: %w", b.name, err))
 	}
 	for _, p := range []*profile.Profile{base, candidate} {
 		if p.ServiceAlreadyRunning() || len(p.Effect.Command) > 0 {
-			return usageError(fmt.Errorf("%w: --base starts each side with service.command; for effect.command or a service that is already running, use --baseline or --against", errFlag))
+			return exit.Usage(fmt.Errorf("%w: --base starts each side with service.command; for effect.command or a service that is already running, use --baseline or --against", exit.ErrUsage))
 		}
 	}
 	if b.needsCandidateBuild(base, candidate) {
@@ -55,7 +58,7 @@ func (b *baseGate) readProfiles(cmd *cobra.Command, arg string) error {
 var errNoBaseProfile = errors.New("so there is nothing to compare with; merge the profile first")
 
 // readBaseProfile reads the profile at path. name is what the user calls it.
-func (b *baseGate) readBaseProfile(path, name string, o overrides) (*profile.Profile, error) {
+func (b *baseGate) readBaseProfile(path, name string, o loader.Overrides) (*profile.Profile, error) {
 	if _, err := os.Stat(path); errors.Is(err, fs.ErrNotExist) {
 		return nil, fmt.Errorf("it has no %s, %w", profile.Printable(name), errNoBaseProfile)
 	}
@@ -65,7 +68,7 @@ func (b *baseGate) readBaseProfile(path, name string, o overrides) (*profile.Pro
 	}
 	source.Name = name
 	b.base.files = traffic.Files{}
-	p, err := parseProfile(source, o, b.base.files.Reader(filepath.Dir(path)), process.Check(b.base.checkout))
+	p, err := loader.Parse(source, o, b.base.files.Reader(filepath.Dir(path)), process.Check(b.base.checkout))
 	if err != nil {
 		return nil, err
 	}
@@ -81,7 +84,7 @@ func (b *baseGate) readBaseProfile(path, name string, o overrides) (*profile.Pro
 			return nil, err
 		}
 		if info, err := os.Stat(file); err == nil && !info.IsDir() { // runs do not read a directory of migrations again
-			b.base.inputs = append(b.base.inputs, realPath(file))
+			b.base.inputs = append(b.base.inputs, fspath.Real(file))
 		}
 	}
 	return p, nil
@@ -91,7 +94,7 @@ func (b *baseGate) readBaseProfile(path, name string, o overrides) (*profile.Pro
 // is no script that only the candidate has.
 func (b *baseGate) needsCandidateBuild(base, candidate *profile.Profile) bool {
 	build := candidate.Service.Build
-	return base.Service.Configured() && len(base.Service.Build) == 0 && len(build) > 0 && (!strings.Contains(build[0], "/") || fileExists(b.base.checkout.In(base.Service.Dir).Path(build[0])))
+	return base.Service.Configured() && len(base.Service.Build) == 0 && len(build) > 0 && (!strings.Contains(build[0], "/") || fspath.Exists(b.base.checkout.In(base.Service.Dir).Path(build[0])))
 }
 
 // withWorkloadOf returns the candidate with the load and the criteria of the base, so that a change
@@ -125,9 +128,9 @@ func (b *baseGate) withWorkloadOf(base, candidate *profile.Profile) (*profile.Pr
 	}
 	keys := strings.Join(slices.Compact(edited), ", ")
 	b.caveats = append(b.caveats, "edits of "+keys+" apply only once merged")
-	merged, err := parseProfile(profile.Source{Name: "the combined profile", Data: profile.MarshalWithSecrets(&p)}, overrides{}, process.Check(nil))
+	merged, err := loader.Parse(profile.Source{Name: "the combined profile", Data: profile.MarshalWithSecrets(&p)}, loader.Overrides{}, process.Check(nil))
 	if err != nil {
-		return nil, usageError(fmt.Errorf("the candidate cannot run with the %s of %s, so merge that edit by itself first: %w", keys, b.name, err))
+		return nil, exit.Usage(fmt.Errorf("the candidate cannot run with the %s of %s, so merge that edit by itself first: %w", keys, b.name, err))
 	}
 	return merged, nil
 }

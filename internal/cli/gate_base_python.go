@@ -12,6 +12,7 @@ import (
 
 	"spillway/internal/profile"
 	"spillway/internal/result"
+	"spillway/internal/sys/fspath"
 	"spillway/internal/sys/git"
 )
 
@@ -49,7 +50,7 @@ func (s *baseSide) environmentCaveat(service *profile.UserService, edited []stri
 	}
 	environment := "one Python environment"
 	if program, err := s.checkout.In(service.Dir).LookPath(service.Command[0]); err == nil {
-		if dir := filepath.Dir(filepath.Dir(program)); fileExists(filepath.Join(dir, "pyvenv.cfg")) {
+		if dir := filepath.Dir(filepath.Dir(program)); fspath.Exists(filepath.Join(dir, "pyvenv.cfg")) {
 			environment = "the virtual environment " + profile.Printable(dir)
 		}
 	}
@@ -78,7 +79,7 @@ func (s *baseSide) usedOutsidePackages() bool {
 			continue
 		}
 		for site := range sites {
-			if isWithin(file, site) {
+			if fspath.IsWithin(file, site) {
 				return false
 			}
 		}

@@ -9,6 +9,7 @@ import (
 	"spillway/internal/analysis/gate"
 	"spillway/internal/broker/admin"
 	"spillway/internal/broker/topology"
+	"spillway/internal/result/exit"
 )
 
 // This file explains why a candidate gets no messages. The advice of a single run, to edit the
@@ -23,7 +24,7 @@ func (b *baseGate) explainRoute(err error) error {
 	case b.base.failed:
 		return err
 	case errors.Is(err, topology.ErrNoRoute):
-		return &exitError{exitCode(err), fmt.Errorf("%s: both sides get the message of %s (%s), and the candidate has no queue for it; %s", gate.Unreached, b.name, route, gate.AcceptBothRoutes)}
+		return exit.New(exit.Code(err), fmt.Errorf("%s: both sides get the message of %s (%s), and the candidate has no queue for it; %s", gate.Unreached, b.name, route, gate.AcceptBothRoutes))
 	case astray && b.rerouted: // it has other causes too, so its own text stays
 		return fmt.Errorf("%w; both sides get the message of %s (%s), so %s", err, b.name, route, gate.AcceptBothRoutes)
 	default:

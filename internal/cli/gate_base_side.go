@@ -13,6 +13,8 @@ import (
 
 	"spillway/internal/profile"
 	"spillway/internal/result"
+	"spillway/internal/result/exit"
+	"spillway/internal/sys/fspath"
 	"spillway/internal/target/process"
 	"spillway/internal/traffic"
 )
@@ -32,7 +34,7 @@ type baseSide struct {
 
 // checkOwn returns an error if a path of the base leads into the working tree.
 func (s *baseSide) checkOwn(path string) error {
-	if target := realPath(path); isWithin(target, s.workingTree) && !isWithin(target, s.checkout.Root) {
+	if target := fspath.Real(path); fspath.IsWithin(target, s.workingTree) && !fspath.IsWithin(target, s.checkout.Root) {
 		return fmt.Errorf("it would use %s of the working tree; refer to that file by a relative path", profile.Printable(target))
 	}
 	return nil
@@ -41,7 +43,7 @@ func (s *baseSide) checkOwn(path string) error {
 // checkComplete returns an error if a command names a file of the working tree that the base lacks.
 func (s *baseSide) checkComplete(command []string, dir string) error {
 	for _, file := range filesOf(command, process.InDir(dir)) {
-		if isWithin(realPath(filepath.Dir(file)), s.workingTree) && !fileExists(s.checkout.Path(file)) {
+		if fspath.IsWithin(fspath.Real(filepath.Dir(file)), s.workingTree) && !fspath.Exists(s.checkout.Path(file)) {
 			return fmt.Errorf("its checkout has no %s, which Git does not track; let service.build create it", profile.Printable(file))
 		}
 	}
@@ -52,7 +54,7 @@ func (s *baseSide) checkComplete(command []string, dir string) error {
 func (s *baseSide) sharedFiles(of *profile.UserService) map[string]time.Time {
 	times := map[string]time.Time{}
 	for _, file := range filesOf(of.Command, s.checkout.In(of.Dir)) {
-		if info, err := os.Stat(file); err == nil && info.Mode().IsRegular() && !isWithin(realPath(file), s.checkout.Root) {
+		if info, err := os.Stat(file); err == nil && info.Mode().IsRegular() && !fspath.IsWithin(fspath.Real(file), s.checkout.Root) {
 			times[file] = info.ModTime()
 		}
 	}
@@ -105,7 +107,7 @@ func (s *baseSide) watch(p *profile.Profile, run func() (*result.Result, error))
 		s.unverified = !slices.ContainsFunc(filesOf(p.Service.Command, s.checkout.In(p.Service.Dir)), func(path string) bool { return slices.Contains(files, path) })
 	case !slices.ContainsFunc(files, wasRead):
 		_ = os.Remove(filepath.Join(r.Dir, result.FileResult)) // so that it is not reused
-		return nil, usageError(errOtherCode)
+		return nil, exit.Usage(errOtherCode)
 	}
 	return r, err
 }
@@ -136,19 +138,4 @@ func markUnread(path string) bool { return os.Chtimes(path, time.Unix(0, 0), tim
 func wasRead(path string) bool {
 	var info unix.Stat_t
 	return unix.Stat(path, &info) == nil && info.Atim.Sec != 0
-}
-
-// realPath returns an absolute path, without symbolic links if it exists.
-func realPath(path string) string {
-	path, _ = filepath.Abs(path) // without a working directory, Git has failed already
-	if target, err := filepath.EvalSymlinks(path); err == nil {
-		return target
-	}
-	return path
-}
-
-// isWithin reports whether path is dir, or below it.
-func isWithin(path, dir string) bool {
-	relative, err := filepath.Rel(dir, path)
-	return err == nil && filepath.IsLocal(relative)
 }

@@ -15,6 +15,7 @@ import (
 	"spillway/internal/broker/topology"
 	"spillway/internal/profile"
 	"spillway/internal/result"
+	"spillway/internal/result/exit"
 	"spillway/internal/sys/git"
 	"spillway/internal/target/process"
 	"spillway/internal/testutil/gittest"
@@ -103,8 +104,8 @@ func TestExplainRoute(t *testing.T) {
 		if c.ofBase {
 			_, _ = b.base.watch(b.profiles[compare.A], func() (*result.Result, error) { return nil, c.err })
 		}
-		if err := b.explainRoute(environmentError(c.err)); err.Error() != c.want || exitCode(err) != result.ExitEnvironment {
-			t.Errorf("%s: exit %d, %v, want %s", name, exitCode(err), err, c.want)
+		if err := b.explainRoute(exit.Environment(c.err)); err.Error() != c.want || exit.Code(err) != result.ExitEnvironment {
+			t.Errorf("%s: exit %d, %v, want %s", name, exit.Code(err), err, c.want)
 		}
 	}
 }

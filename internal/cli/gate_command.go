@@ -2,13 +2,14 @@ package cli
 
 import (
 	"fmt"
-	"os"
 	"slices"
 	"strings"
 	"unicode"
 
 	"spillway/internal/analysis/compare"
+	"spillway/internal/loader"
 	"spillway/internal/profile"
+	"spillway/internal/sys/fspath"
 	"spillway/internal/target/process"
 )
 
@@ -24,11 +25,6 @@ func commandsOf(p *profile.Profile) []*[]string {
 	return []*[]string{&p.Service.Command, &p.Effect.Command}
 }
 
-// setsKey reports whether the value of a --set flag sets a key, or an item of it.
-func setsKey(set, key string) bool {
-	return strings.HasPrefix(set, key+"=") || strings.HasPrefix(set, key+".")
-}
-
 // onlyCommandsDiffer reports whether the sides of a gate differ in their builds and nothing else.
 // Accepting the candidate's profile would then change nothing.
 func onlyCommandsDiffer(settings []compare.Difference) bool {
@@ -42,7 +38,7 @@ func keepCommands(p, previous *profile.Profile, sets []string) (lines []string) 
 	for i, key := range commandKeys {
 		command := commandsOf(p)[i]
 		kept := *commandsOf(previous)[i]
-		if len(*command) == 0 || slices.ContainsFunc(sets, func(set string) bool { return setsKey(set, key) }) {
+		if len(*command) == 0 || slices.ContainsFunc(sets, func(set string) bool { return loader.SetsKey(set, key) }) {
 			continue
 		}
 		format := "The baseline has the profile's %[1]s, [%[2]s]. To compare two builds, name the earlier one with --set '%[1]s=[...]'."
@@ -52,7 +48,7 @@ func keepCommands(p, previous *profile.Profile, sets []string) (lines []string) 
 		}
 		lines = append(lines, fmt.Sprintf(format, key, strings.Join(*commandsOf(p.Redacted())[i], ", ")))
 	}
-	if kept := previous.Service.Dir; len(previous.Service.Command) > 0 && kept != p.Service.Dir && !slices.ContainsFunc(sets, func(set string) bool { return setsKey(set, dirKey) }) {
+	if kept := previous.Service.Dir; len(previous.Service.Command) > 0 && kept != p.Service.Dir && !slices.ContainsFunc(sets, func(set string) bool { return loader.SetsKey(set, dirKey) }) {
 		p.Service.Dir = kept
 		lines = append(lines, fmt.Sprintf("The baseline keeps its %[1]s, %[2]q. To change it, add --set %[1]s=DIR.", dirKey, kept))
 	}
@@ -79,11 +75,11 @@ func sameProgram(baseline, candidate *profile.Profile) string {
 		b := *commandsOf(candidate)[i]
 		filesA := filesOf(a, process.InDir(baseline.Service.Dir))
 		filesB := filesOf(b, process.InDir(candidate.Service.Dir))
-		if len(filesB) == 0 || !slices.EqualFunc(filesA, filesB, sameFile) {
+		if len(filesB) == 0 || !slices.EqualFunc(filesA, filesB, fspath.SameFile) {
 			continue
 		}
 		text := "both sides start the same file (" + strings.Join(slices.Concat(b[:1], filesB[1:]), " ") + ")"
-		if !slices.EqualFunc(a[1:], b[1:], func(a, b string) bool { return a == b || sameFile(a, b) }) {
+		if !slices.EqualFunc(a[1:], b[1:], func(a, b string) bool { return a == b || fspath.SameFile(a, b) }) {
 			text += " with different arguments"
 		}
 		return text
@@ -104,21 +100,14 @@ func filesOf(command []string, in *process.Checkout) []string {
 	files := []string{program}
 	for _, argument := range command[1:] {
 		names := []string{argument}
-		if !fileExists(in.Path(argument)) {
+		if !fspath.Exists(in.Path(argument)) {
 			names = strings.FieldsFunc(argument, func(r rune) bool { return r == '=' || r == ':' || unicode.IsSpace(r) })
 		}
 		for _, name := range names {
-			if name != "" && fileExists(in.Path(name)) {
+			if name != "" && fspath.Exists(in.Path(name)) {
 				files = append(files, in.Path(name))
 			}
 		}
 	}
 	return files
-}
-
-// sameFile reports whether two paths lead to one file, through any links.
-func sameFile(a, b string) bool {
-	infoA, errA := os.Stat(a)
-	infoB, errB := os.Stat(b)
-	return errA == nil && errB == nil && os.SameFile(infoA, infoB)
 }

@@ -15,8 +15,10 @@ import (
 	"spillway/internal/analysis/gate"
 	"spillway/internal/drill"
 	"spillway/internal/input/secret"
+	"spillway/internal/loader"
 	"spillway/internal/profile"
 	"spillway/internal/result"
+	"spillway/internal/result/exit"
 	"spillway/internal/target/process"
 	"spillway/internal/validate/trial"
 )
@@ -37,7 +39,7 @@ func (f *gateFlags) drillNames(p *profile.Profile) ([]string, error) {
 	case f.base == "", slices.Equal(f.drills, []string{drillsNone}):
 		return nil, nil
 	case !p.Service.Configured() && f.pairs.servers.onCommandLine("drills"):
-		return nil, usageError(fmt.Errorf("%w: --drills needs a profile with a service", errFlag))
+		return nil, exit.Usage(fmt.Errorf("%w: --drills needs a profile with a service", exit.ErrUsage))
 	case !p.Service.Configured():
 		return nil, nil
 	case len(f.drills) == 0:
@@ -47,7 +49,7 @@ func (f *gateFlags) drillNames(p *profile.Profile) ([]string, error) {
 	}
 	for _, name := range f.drills {
 		if !slices.Contains(known, name) {
-			return nil, usageError(fmt.Errorf("%w: --drills %q: want %s, %s, or some of %s", errFlag, name, drillsNone, drillsAll, strings.Join(known, ", ")))
+			return nil, exit.Usage(fmt.Errorf("%w: --drills %q: want %s, %s, or some of %s", exit.ErrUsage, name, drillsNone, drillsAll, strings.Join(known, ", ")))
 		}
 	}
 	return f.drills, nil
@@ -84,11 +86,11 @@ func (g *gateDrills) run(ctx context.Context, side string, names []string) (outc
 	}
 	series := runner.series(filepath.Join(g.flags.pairs.out, "drills-"+side, strconv.Itoa(g.series[side])))
 	series.Progress = func(step string, done, total int, left time.Duration) {
-		rn.panel.progress(gateSideNames[side]+", "+step, done, total, left)
+		rn.panel.BeginStep(gateSideNames[side]+", "+step, done, total, left)
 	}
 	source := profile.Source{Name: "the profile of the " + gateSideNames[side], Data: profile.MarshalWithSecrets(p)}
 	derive := drillProfiles(g.suites[side], func(sets []profile.Set) (*profile.Profile, error) {
-		return parseProfile(source, overrides{flags: sets}, process.Check(rn.checkout))
+		return loader.Parse(source, loader.Overrides{Flags: sets}, process.Check(rn.checkout))
 	})
 	series.RunSuite(ctx, g.suites[side], drills, rn.servers.Persistent, derive)
 	stopErr := runner.stopLanes()

@@ -8,6 +8,7 @@ import (
 
 	"spillway/internal/profile"
 	"spillway/internal/result"
+	"spillway/internal/result/exit"
 	"spillway/internal/traffic"
 	"spillway/internal/validate"
 	"spillway/loadgen/arrival"
@@ -43,7 +44,7 @@ func checkLoadSize(l *profile.Load, files traffic.Files, remedy string) error {
 	if most >= validate.MinSamples {
 		return nil
 	}
-	return invalidError(fmt.Errorf("%w: a run measures at most %s, and needs %d; %s",
+	return exit.Invalid(fmt.Errorf("%w: a run measures at most %s, and needs %d; %s",
 		errSmallLoad, result.Plural(int(most), "message"), validate.MinSamples, fmt.Sprintf(remedy, setting)))
 }
 

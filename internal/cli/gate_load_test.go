@@ -7,6 +7,7 @@ import (
 	"strings"
 	"testing"
 
+	"spillway/internal/loader"
 	"spillway/internal/result"
 	"spillway/internal/testutil/must"
 	"spillway/internal/traffic"
@@ -36,7 +37,7 @@ func TestCheckLoadSize(t *testing.T) {
 		writeTestFile(t, filepath.Join(dir, "two.csv"), "1\n2\n")
 		writeTestFile(t, filepath.Join(dir, "many.csv"), strings.Repeat("1\n", 99)+"2\n")
 		a := &app{stdout: t.Output(), stderr: t.Output(), getenv: func(string) string { return "" }, files: traffic.Files{}}
-		p := must.Get(a.profileOf(a.newRoot(), filepath.Join(dir, "p.yaml"), overrides{}))(t)
+		p := must.Get(a.loader().Load(filepath.Join(dir, "p.yaml"), nil, loader.Overrides{}))(t)
 		if err := checkLoadSize(&p.Load, a.files, "%s"); errors.Is(err, errSmallLoad) != (want != "") || !strings.Contains(fmt.Sprint(err), want) {
 			t.Errorf("%s: %v, want %q", load, err, want)
 		}

@@ -16,8 +16,13 @@ import (
 	"spillway/internal/analysis/compare"
 	"spillway/internal/analysis/gate"
 	"spillway/internal/drill"
+	"spillway/internal/loader"
 	"spillway/internal/profile"
 	"spillway/internal/result"
+	"spillway/internal/result/exit"
+	"spillway/internal/sys/buildinfo"
+	"spillway/internal/sys/fspath"
+	"spillway/internal/sys/interrupt"
 	"spillway/internal/traffic"
 )
 
@@ -30,9 +35,9 @@ func gateRecorded(args []string, f *gateFlags, g gate.Gate) (*gate.Report, error
 	report, err := g.Judge(sides[0], sides[1], f.against != "")
 	switch {
 	case err != nil:
-		return nil, invalidError(err)
+		return nil, exit.Invalid(err)
 	case f.more && !report.CanStop():
-		return nil, invalidError(report.Comparison.Busy().Explain(fmt.Errorf("%w after %s: more pairs may change the result", errUndecided, result.Plural(len(sides[0].Runs), "pair"))))
+		return nil, exit.Invalid(report.Comparison.Busy().Explain(fmt.Errorf("%w after %s: more pairs may change the result", errUndecided, result.Plural(len(sides[0].Runs), "pair"))))
 	default:
 		return report, nil
 	}
@@ -41,7 +46,7 @@ func gateRecorded(args []string, f *gateFlags, g gate.Gate) (*gate.Report, error
 // loadRecorded reads the runs of the baseline and of the candidate, in that order.
 func loadRecorded(args []string, f *gateFlags) (sides [2]compare.Side, err error) {
 	if len(args)+len(f.sets) > 0 {
-		return sides, usageError(fmt.Errorf("%w: --results names finished runs, so it cannot be combined with a profile or --set", errFlag))
+		return sides, exit.Usage(fmt.Errorf("%w: --results names finished runs, so it cannot be combined with a profile or --set", exit.ErrUsage))
 	}
 	if f.against != "" {
 		sides[0], err = loadSide(f.against)
@@ -88,7 +93,7 @@ func (a *app) judgePairs(ctx context.Context, f *gateFlags, g gate.Gate, profile
 			blameFailedStarts(s)
 		}
 		if report, err = g.RunSeries(ctx, s); errors.Is(err, gate.ErrNotComparable) {
-			notComparable = invalidError(err)
+			notComparable = exit.Invalid(err)
 			err = nil
 		}
 		return err
@@ -103,20 +108,20 @@ func (a *app) gateProfiles(cmd *cobra.Command, args []string, f *gateFlags) (map
 		return nil, err
 	}
 	profiles := map[string]*profile.Profile{}
-	if profiles[compare.A], err = a.profileOf(cmd, b.Profile(), overrides{servers: &f.pairs.servers, sets: f.baselineSets()}); err != nil {
+	if profiles[compare.A], err = a.loader().Load(b.Profile(), cmd.InOrStdin(), f.pairs.servers.overrides(f.baselineSets())); err != nil {
 		return nil, err
 	}
 	candidate := b.Profile()
 	if len(args) > 0 {
 		candidate = args[0]
 	}
-	if profiles[compare.B], err = a.profileOf(cmd, candidate, overrides{servers: &f.pairs.servers, sets: f.sets}); err != nil {
+	if profiles[compare.B], err = a.loader().Load(candidate, cmd.InOrStdin(), f.pairs.servers.overrides(f.sets)); err != nil {
 		return nil, err
 	}
 	profiles[compare.A] = profiles[compare.A].WithSecretsOf(profiles[compare.B])
 	a.matchEarlierBuiltIn(profiles)
 	if d := a.loadDifference(profiles); d != nil {
-		return nil, invalidError(fmt.Errorf("%w, %s; accept a new one with --accept REASON", errOtherSettings, d))
+		return nil, exit.Invalid(fmt.Errorf("%w, %s; accept a new one with --accept REASON", errOtherSettings, d))
 	}
 	return profiles, checkDoneSignal(f, profiles)
 }
@@ -127,7 +132,7 @@ func checkDoneSignal(f *gateFlags, profiles map[string]*profile.Profile) error {
 		return p.Unchecked() && !p.ReadsCommits() && !p.Service.HasSources()
 	}
 	if len(f.metrics) == 0 && (blind(profiles[compare.A]) || blind(profiles[compare.B])) {
-		return invalidError(fmt.Errorf("%w, or choose the metrics to judge with --metric", gate.ErrNoDoneSignal))
+		return exit.Invalid(fmt.Errorf("%w, or choose the metrics to judge with --metric", gate.ErrNoDoneSignal))
 	}
 	return nil
 }
@@ -137,12 +142,12 @@ func checkDoneSignal(f *gateFlags, profiles map[string]*profile.Profile) error {
 // candidate, and a directory that they began continues that way.
 func (f *gateFlags) baselineSets() []string {
 	if f.pairs.out != "" {
-		if stored, err := readProfile(filepath.Join(f.pairs.out, compare.A, result.FileProfile), nil); err == nil &&
+		if stored, err := loader.Read(filepath.Join(f.pairs.out, compare.A, result.FileProfile), nil); err == nil &&
 			stored.Expect.BusyMachine == baselineProfile(f.baseline).Expect.BusyMachine {
 			return nil
 		}
 	}
-	return slices.DeleteFunc(slices.Clone(f.sets), func(set string) bool { return !setsKey(set, "expect.busy_machine") })
+	return slices.DeleteFunc(slices.Clone(f.sets), func(set string) bool { return !loader.SetsKey(set, "expect.busy_machine") })
 }
 
 var errOtherSettings = errors.New("the baseline has different load settings")
@@ -164,14 +169,6 @@ func (a *app) differences(baseline, candidate *profile.Profile) []compare.Differ
 	return compare.SettingDifferences(sides[0], sides[1])
 }
 
-func (a *app) profileOf(cmd *cobra.Command, arg string, o overrides) (*profile.Profile, error) {
-	source, err := a.profileSource(arg, cmd.InOrStdin())
-	if err != nil {
-		return nil, err
-	}
-	return a.profileToRun(source, o)
-}
-
 // openBaseline opens a baseline. A missing one is a usage error; an expired or incompatible one is
 // an invalid measurement.
 func openBaseline(dir string) (*gate.Baseline, error) {
@@ -183,9 +180,9 @@ func openBaseline(dir string) (*gate.Baseline, error) {
 	case err == nil:
 		return b, nil
 	case errors.Is(err, gate.ErrSchema), errors.Is(err, gate.ErrExpired):
-		return nil, invalidError(err)
+		return nil, exit.Invalid(err)
 	default:
-		return nil, usageError(err)
+		return nil, exit.Usage(err)
 	}
 }
 
@@ -196,7 +193,7 @@ func runsOfBaseline(dir string) (compare.Side, error) {
 	}
 	side, err := b.Runs()
 	if err != nil {
-		return side, invalidError(err)
+		return side, exit.Invalid(err)
 	}
 	return side, nil
 }
@@ -204,19 +201,19 @@ func runsOfBaseline(dir string) (compare.Side, error) {
 // acceptBaseline writes a new baseline from the named profile, or from the runs of --results.
 func (a *app) acceptBaseline(cmd *cobra.Command, args []string, f *gateFlags) error {
 	now := time.Now().UTC()
-	acceptance := gate.Acceptance{At: now, Until: now.AddDate(0, 0, f.validDays), Reason: f.acceptReason, Version: version, Revision: revision()}
+	acceptance := gate.Acceptance{At: now, Until: now.AddDate(0, 0, f.validDays), Reason: f.acceptReason, Version: buildinfo.Version(), Revision: buildinfo.Revision()}
 	var side compare.Side
 	var err error
 	if f.results != "" {
-		if side, err = interruptible(a, func() (compare.Side, error) { return loadSide(f.results) }); err != nil {
+		if side, err = interrupt.Call(a.interrupted, func() (compare.Side, error) { return loadSide(f.results) }); err != nil {
 			return err
 		}
 		args = []string{filepath.Join(side.Runs[0].Dir, result.FileProfile)}
 	}
 	if len(args) == 0 {
-		return usageError(fmt.Errorf("%w: --accept requires a profile, or runs with --results", errFlag))
+		return exit.Usage(fmt.Errorf("%w: --accept requires a profile, or runs with --results", exit.ErrUsage))
 	}
-	p, err := a.profileOf(cmd, args[0], overrides{servers: &f.pairs.servers, sets: f.sets})
+	p, err := a.loader().Load(args[0], cmd.InOrStdin(), f.pairs.servers.overrides(f.sets))
 	if err != nil {
 		return err
 	}
@@ -226,14 +223,14 @@ func (a *app) acceptBaseline(cmd *cobra.Command, args []string, f *gateFlags) er
 	unlisted := unlistedCopies(previous)
 	switch err := gate.Accept(f.baseline, profile.Marshal(p), side.Runs, acceptance); {
 	case errors.Is(err, gate.ErrSchema):
-		return invalidError(fmt.Errorf("%w; to start a new baseline without its history, remove that directory", err))
+		return exit.Invalid(fmt.Errorf("%w; to start a new baseline without its history, remove that directory", err))
 	case errors.Is(err, gate.ErrInvalidBaseline), errors.Is(err, gate.ErrNotBaselineDir):
-		return usageError(err)
+		return exit.Usage(err)
 	case err != nil:
-		return environmentError(err)
+		return exit.Environment(err)
 	}
 	if err := a.copyFiles(f.baseline, p, unlisted); err != nil {
-		return environmentError(err)
+		return exit.Environment(err)
 	}
 	fmt.Fprintf(a.stdout, "wrote baseline %s: profile %q with %d recorded runs, valid until %s\n", f.baseline, p.Name, len(side.Runs), acceptance.Until.Format(time.DateOnly))
 	for _, line := range notes {
@@ -248,7 +245,7 @@ func (a *app) acceptBaseline(cmd *cobra.Command, args []string, f *gateFlags) er
 // baselineProfile returns the profile of the baseline in dir, or an empty one if none is readable.
 func baselineProfile(dir string) *profile.Profile {
 	if b, err := gate.Open(dir); err == nil { // the error is reported when the baseline is used
-		if p, err := readProfile(b.Profile(), nil); err == nil {
+		if p, err := loader.Read(b.Profile(), nil); err == nil {
 			return p
 		}
 	}
@@ -266,7 +263,7 @@ func unlistedCopies(p *profile.Profile) []string {
 // run, and removes obsolete copies. copies names the earlier copies that the baseline does not
 // list.
 func (a *app) copyFiles(dir string, p *profile.Profile, copies []string) error {
-	existing := slices.DeleteFunc(traffic.FileNames(p), func(name string) bool { return !fileExists(filepath.Join(dir, name)) }) // these may be the user's own, so they are not listed as copies
+	existing := slices.DeleteFunc(traffic.FileNames(p), func(name string) bool { return !fspath.Exists(filepath.Join(dir, name)) }) // these may be the user's own, so they are not listed as copies
 	kept, err := a.files.Keep(dir, p)
 	if err != nil {
 		return err

@@ -15,6 +15,8 @@ import (
 	"spillway/internal/broker/admin"
 	"spillway/internal/broker/topology"
 	"spillway/internal/profile"
+	"spillway/internal/result/exit"
+	"spillway/internal/sys/interrupt"
 	"spillway/internal/traffic/sample"
 )
 
@@ -88,21 +90,21 @@ Exit codes:
 func (a *app) init(ctx context.Context, dir string, f *initFlags) error {
 	fw, err := frameworkOf(f.framework)
 	if err != nil {
-		return usageError(err)
+		return exit.Usage(err)
 	}
 	f.messages = slices.DeleteFunc(f.messages, func(name string) bool { return name == "" }) // it means no sample
 	queue := cmp.Or(f.queue, fw.queue)
 	if err := cmp.Or(f.checkQueue(fw, queue), f.checkCombination(fw)); err != nil {
-		return usageError(fmt.Errorf("%w: %w", errFlag, err))
+		return exit.Usage(fmt.Errorf("%w: %w", exit.ErrUsage, err))
 	}
 	d := newDraft(fw, queue, f.running)
 	d.URL = f.request
 	d.useBroker(f.broker)
 	if len(f.messages) > 0 {
 		service := sample.Service{Subject: path.Base(cmp.Or(f.request, queue)), Running: f.running}
-		drafts, err := interruptible(a, func() ([]sample.Draft, error) { return sample.ReadAll(f.messages, service) })
+		drafts, err := interrupt.Call(a.interrupted, func() ([]sample.Draft, error) { return sample.ReadAll(f.messages, service) })
 		if err != nil {
-			return usageError(fmt.Errorf("--message %w", err))
+			return exit.Usage(fmt.Errorf("--message %w", err))
 		}
 		d.useSamples(drafts)
 	}
@@ -165,33 +167,33 @@ func (f *initFlags) checkRequest() error {
 
 // exportPlan reads a queue's topology from the broker.
 func (a *app) exportPlan(ctx context.Context, queue string, f *initFlags) (*topology.Plan, error) {
-	servers, err := a.externalServers(f.servers, &profile.Profile{Broker: f.servers.broker()})
+	servers, err := a.serverSpec(f.servers, &profile.Profile{Broker: f.servers.broker()})
 	if err != nil {
 		return nil, err
 	}
-	broker, err := f.servers.openBroker(servers.Broker)
+	broker, err := servers.OpenBroker(servers.External.Broker)
 	if err != nil {
 		return nil, err
 	}
 	defer broker.Close()
 	source, ok := broker.(admin.Exporter)
 	if !ok {
-		return nil, usageError(fmt.Errorf("%s: %w", f.servers.origin("uri"), errNotRabbitMQ))
+		return nil, exit.Usage(fmt.Errorf("%s: %w", f.servers.origin("uri"), errNotRabbitMQ))
 	}
-	if err := checkExternal(servers, f.servers); err != nil {
+	if err := servers.CheckExternal(); err != nil {
 		return nil, err
 	}
 	text, err := source.Definitions(ctx)
 	if err != nil {
-		return nil, environmentError(err)
+		return nil, exit.Environment(err)
 	}
 	path := topology.Path{Work: queue}
 	if path.Policies, err = admin.EffectivePolicies(ctx, broker, ""); err != nil && !errors.Is(err, errors.ErrUnsupported) {
-		return nil, environmentError(err)
+		return nil, exit.Environment(err)
 	}
 	plan, err := topology.FromDefinitions(text, path)
 	if err != nil {
-		return nil, usageError(fmt.Errorf("--queue: %w; correct the name, or the virtual host at the end of %s, which is %q", err, f.servers.origin("uri"), broker.Attach("").Scope()))
+		return nil, exit.Usage(fmt.Errorf("--queue: %w; correct the name, or the virtual host at the end of %s, which is %q", err, f.servers.origin("uri"), broker.Attach("").Scope()))
 	}
 	return plan, nil
 }

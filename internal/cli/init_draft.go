@@ -17,6 +17,8 @@ import (
 
 	"spillway/internal/broker/topology"
 	"spillway/internal/profile"
+	"spillway/internal/result/exit"
+	"spillway/internal/sys/fspath"
 	"spillway/internal/traffic/sample"
 )
 
@@ -278,18 +280,18 @@ func (a *app) writeDraft(dir string, d *draft) error {
 	if err != nil {
 		return err
 	}
-	files = slices.DeleteFunc(files, func(f draftFile) bool { return f.name == draftSchema && fileExists(filepath.Join(dir, f.name)) }) // of an earlier draft
+	files = slices.DeleteFunc(files, func(f draftFile) bool { return f.name == draftSchema && fspath.Exists(filepath.Join(dir, f.name)) }) // of an earlier draft
 	for _, f := range files {
 		if _, err := os.Lstat(filepath.Join(dir, f.name)); !errors.Is(err, fs.ErrNotExist) {
-			return usageError(fmt.Errorf("%w: %s already exists; name another directory", errFlag, filepath.Join(dir, f.name)))
+			return exit.Usage(fmt.Errorf("%w: %s already exists; name another directory", exit.ErrUsage, filepath.Join(dir, f.name)))
 		}
 	}
 	if err := os.MkdirAll(dir, 0o755); err != nil {
-		return environmentError(err)
+		return exit.Environment(err)
 	}
 	for _, f := range files {
 		if err := os.WriteFile(filepath.Join(dir, f.name), f.text, 0o644); err != nil {
-			return environmentError(err)
+			return exit.Environment(err)
 		}
 	}
 	path := filepath.Join(dir, draftProfile)

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"spillway/internal/profile"
+	"spillway/internal/result/exit"
 )
 
 // framework is what a consumer framework expects of a message, and how its services are usually
@@ -118,7 +119,7 @@ func frameworkOf(name string) (framework, error) {
 	}
 	f, known := frameworks[strings.ToLower(name)]
 	if !known {
-		return f, fmt.Errorf("%w: --framework %q: want one of %s; for any other service, omit it", errFlag, name, strings.Join(frameworkNames(), ", "))
+		return f, fmt.Errorf("%w: --framework %q: want one of %s; for any other service, omit it", exit.ErrUsage, name, strings.Join(frameworkNames(), ", "))
 	}
 	return f, nil
 }

@@ -5,14 +5,16 @@ import (
 	"fmt"
 	"net"
 	"runtime"
-	"slices"
 	"strconv"
 	"time"
 
 	"github.com/spf13/pflag"
 
+	"spillway/internal/loader"
 	"spillway/internal/profile"
+	"spillway/internal/result/exit"
 	"spillway/internal/run/instances"
+	"spillway/internal/sys/buildinfo"
 )
 
 // tokenVariable holds the shared secret that authenticates the instances of a run. It has no flag,
@@ -47,21 +49,21 @@ func (f *instanceFlags) enabled() bool { return f.load > 0 || f.work > 0 }
 func (f *instanceFlags) check(getenv func(string) string) error {
 	switch {
 	case f.load < 0 || f.work < 0:
-		return usageError(fmt.Errorf("%w: --load-instances %d and --work-instances %d: want 0 or more", errFlag, f.load, f.work))
+		return exit.Usage(fmt.Errorf("%w: --load-instances %d and --work-instances %d: want 0 or more", exit.ErrUsage, f.load, f.work))
 	case !f.enabled():
 		return nil
 	case f.timeout <= 0:
-		return usageError(fmt.Errorf("%w: --join-timeout %v: want more than 0", errFlag, f.timeout))
+		return exit.Usage(fmt.Errorf("%w: --join-timeout %v: want more than 0", exit.ErrUsage, f.timeout))
 	}
 	if _, port, err := net.SplitHostPort(f.listen); err != nil || port == "" {
-		return usageError(fmt.Errorf("%w: --listen %q: want host:port, or :%s for all interfaces", errFlag, f.listen, joinPort))
+		return exit.Usage(fmt.Errorf("%w: --listen %q: want host:port, or :%s for all interfaces", exit.ErrUsage, f.listen, joinPort))
 	}
 	return checkToken(getenv)
 }
 
 func checkToken(getenv func(string) string) error {
 	if err := instances.CheckToken(getenv(tokenVariable)); err != nil {
-		return usageError(fmt.Errorf("$%s, the shared secret of all instances: %w", tokenVariable, err))
+		return exit.Usage(fmt.Errorf("$%s, the shared secret of all instances: %w", tokenVariable, err))
 	}
 	return nil
 }
@@ -76,7 +78,9 @@ func (f *instanceFlags) config(getenv func(string) string) instances.Config {
 
 // buildID must match across instances. It includes the architecture, because computed arrival times
 // differ between CPU architectures.
-func buildID() string { return version + " " + revision() + " for " + runtime.GOARCH }
+func buildID() string {
+	return buildinfo.Version() + " " + buildinfo.Revision() + " for " + runtime.GOARCH
+}
 
 // sets returns the settings that distribute a profile's publishers and workers over the instances.
 func (f *instanceFlags) sets(p *profile.Profile) (sets []profile.Set) {
@@ -104,32 +108,28 @@ func (rn *runner) shareRuns(c instances.Config) {
 	})
 }
 
-// forInstances adapts a profile to a multi-instance run, or rejects it if that is unsupported.
-func (a *app) forInstances(source profile.Source, o overrides, p *profile.Profile, f *runFlags) (*profile.Profile, error) {
-	if !f.instances.enabled() {
+// profileForSeries loads a profile for a command whose runs may use other instances.
+func (a *app) profileForSeries(source profile.Source, o loader.Overrides, servers *serverFlags, f *instanceFlags) (*profile.Profile, error) {
+	p, err := a.loader().ToRun(source, o)
+	if err != nil {
+		return nil, err
+	}
+	return a.adaptToInstances(source, o, p, servers, f)
+}
+
+// adaptToInstances adapts a profile to a run on several instances, or rejects it if that is unsupported.
+// Without other instances, it returns p.
+func (a *app) adaptToInstances(source profile.Source, o loader.Overrides, p *profile.Profile, servers *serverFlags, f *instanceFlags) (*profile.Profile, error) {
+	if !f.enabled() {
 		return p, nil
 	}
-	return a.shareProfile(source, o, p, &f.instances)
-}
-
-// profileForSeries is profileToRun for a command whose runs may use instances. o.servers must be set.
-func (a *app) profileForSeries(source profile.Source, o overrides, f *instanceFlags) (*profile.Profile, error) {
-	p, err := a.profileToRun(source, o)
-	if err != nil || !f.enabled() {
-		return p, err
-	}
-	return a.shareProfile(source, o, p, f)
-}
-
-func (a *app) shareProfile(source profile.Source, o overrides, p *profile.Profile, f *instanceFlags) (*profile.Profile, error) {
-	o.flags = slices.Concat(o.flags, f.sets(p))
-	p, err := a.profileToRun(source, o, instances.Check(f.load, f.work))
+	p, err := a.loader().ToRun(source, o.WithFlags(f.sets(p)...), instances.Check(f.load, f.work))
 	if err != nil {
-		return nil, usageError(fmt.Errorf("the profile cannot run on several instances: %w", err))
+		return nil, exit.Usage(fmt.Errorf("the profile cannot run on several instances: %w", err))
 	}
-	servers, err := a.forBroker(*o.servers, p.Broker)
-	if err == nil && (len(servers.uris) == 0 || p.NeedsDatabase() && servers.postgres == "") {
-		err = usageError(errLocalServers)
+	addresses, err := a.forBroker(*servers, p.Broker)
+	if err == nil && (len(addresses.uris) == 0 || p.NeedsDatabase() && addresses.postgres == "") {
+		err = exit.Usage(errLocalServers)
 	}
 	return p, err
 }

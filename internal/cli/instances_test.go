@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"spillway/internal/result"
+	"spillway/internal/result/exit"
 )
 
 func TestInstanceFlags_usageErrors(t *testing.T) {
@@ -37,8 +38,8 @@ func TestInstanceFlags_usageErrors(t *testing.T) {
 		"a lead that is not there":      {good, []string{"join", closedAddress(t), "--role", "load", "--join-timeout", "10ms"}, result.ExitEnvironment, "no lead found at 127.0.0.1:"},
 	} {
 		err := callIn(t, map[string]string{tokenVariable: row.token}, row.args...)
-		if exitCode(err) != row.code || !strings.Contains(err.Error(), row.want) {
-			t.Errorf("%s: exit %d with %v, want %d with %q", name, exitCode(err), err, row.code, row.want)
+		if exit.Code(err) != row.code || !strings.Contains(err.Error(), row.want) {
+			t.Errorf("%s: exit %d with %v, want %d with %q", name, exit.Code(err), err, row.code, row.want)
 		}
 	}
 }

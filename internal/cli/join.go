@@ -12,7 +12,9 @@ import (
 
 	"spillway/internal/profile"
 	"spillway/internal/result"
+	"spillway/internal/result/exit"
 	"spillway/internal/run/instances"
+	"spillway/internal/sys/interrupt"
 )
 
 type joinFlags struct {
@@ -56,10 +58,10 @@ Exit codes:
 
 func (a *app) join(ctx context.Context, lead string, f *joinFlags) error {
 	if f.role != instances.RoleLoad && f.role != instances.RoleWork {
-		return usageError(fmt.Errorf("%w: --role %q: want %s or %s", errFlag, f.role, instances.RoleLoad, instances.RoleWork))
+		return exit.Usage(fmt.Errorf("%w: --role %q: want %s or %s", exit.ErrUsage, f.role, instances.RoleLoad, instances.RoleWork))
 	}
 	if f.timeout <= 0 {
-		return usageError(fmt.Errorf("%w: --join-timeout %v: want more than 0", errFlag, f.timeout))
+		return exit.Usage(fmt.Errorf("%w: --join-timeout %v: want more than 0", exit.ErrUsage, f.timeout))
 	}
 	if err := checkToken(a.getenv); err != nil {
 		return err
@@ -71,7 +73,7 @@ func (a *app) join(ctx context.Context, lead string, f *joinFlags) error {
 		f.name, _ = os.Hostname() // CheckName reports an empty name
 	}
 	if err := instances.CheckName(f.name); err != nil {
-		return usageError(fmt.Errorf("--name (default: the host name): %w", err))
+		return exit.Usage(fmt.Errorf("--name (default: the host name): %w", err))
 	}
 	err := instances.Join(ctx, instances.Options{
 		Lead: lead, Role: f.role, Name: f.name, Token: a.getenv(tokenVariable), Build: buildID(), Timeout: f.timeout, AllowHosts: f.servers.allowHosts,
@@ -81,22 +83,18 @@ func (a *app) join(ctx context.Context, lead string, f *joinFlags) error {
 	switch {
 	case err == nil:
 		return nil
-	case errors.Is(err, errInterrupted):
-		return exitWith(result.ExitInterrupted)
+	case errors.Is(err, interrupt.ErrInterrupted):
+		return exit.Silent(result.ExitInterrupted)
 	default:
-		return environmentError(err)
+		return exit.Environment(err)
 	}
 }
 
 // instanceServers returns this instance's own addresses of the servers.
 func (a *app) instanceServers(f serverFlags, p *profile.Profile) (instances.Servers, error) {
-	f, err := a.forBroker(f, p.Broker)
+	spec, err := a.serverSpec(f, p)
 	if err != nil {
 		return instances.Servers{}, err
 	}
-	external, err := a.externalServers(f, p)
-	if err == nil {
-		err = checkExternal(external, f)
-	}
-	return instances.Servers{Broker: external.Broker, Postgres: external.Postgres}, err
+	return instances.Servers{Broker: spec.External.Broker, Postgres: spec.External.Postgres}, spec.CheckExternal()
 }

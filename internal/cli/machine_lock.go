@@ -5,19 +5,21 @@ import (
 	"fmt"
 	"time"
 
+	"spillway/internal/console"
 	"spillway/internal/result"
+	"spillway/internal/result/exit"
 	"spillway/internal/stack"
 )
 
 // lockMachine waits until no other comparison runs on this machine. The command keeps the lock until
 // it ends, so that it does not queue again between its steps, such as a gate's builds and its runs.
-func (a *app) lockMachine(ctx context.Context, p *panel, command string) error {
+func (a *app) lockMachine(ctx context.Context, p *console.Panel, command string) error {
 	if a.machineLock != nil {
 		return nil
 	}
-	lock, err := stack.LockMachine(ctx, command, func(wait stack.MachineWait) { p.logf("%s", describeMachineWait(wait, time.Now())) })
+	lock, err := stack.LockMachine(ctx, command, func(wait stack.MachineWait) { p.Logf("%s", describeMachineWait(wait, time.Now())) })
 	if err != nil {
-		return runError(ctx, environmentError(err))
+		return runError(ctx, exit.Environment(err))
 	}
 	a.machineLock = lock
 	return nil

@@ -32,7 +32,7 @@ func TestLockMachine_keepsTheLockBetweenSteps(t *testing.T) {
 	t.Setenv("TMPDIR", t.TempDir())
 	a := &app{stdout: io.Discard, getenv: func(string) string { return "" }}
 	p := a.newPanel(true)
-	defer p.close()
+	defer p.Close()
 	must.Do(t, a.lockMachine(t.Context(), p, "gate"))
 	must.Do(t, a.lockMachine(canceled(t), p, "gate")) // any wait would fail
 

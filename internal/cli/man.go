@@ -7,6 +7,9 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/cobra/doc"
 	"github.com/spf13/pflag"
+
+	"spillway/internal/result/exit"
+	"spillway/internal/sys/buildinfo"
 )
 
 // newMan is hidden, because only packages and `make install` use it.
@@ -19,14 +22,14 @@ func (a *app) newMan() *cobra.Command {
 		Hidden:  true,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if err := os.MkdirAll(args[0], 0o755); err != nil {
-				return environmentError(err)
+				return exit.Environment(err)
 			}
 			root := cmd.Root()
 			root.DisableAutoGenTag = true // the tag contains the build date
 			convertHelpToMarkdown(root)
-			header := doc.GenManHeader{Section: "1", Source: "spillway " + version, Manual: "spillway"}
+			header := doc.GenManHeader{Section: "1", Source: "spillway " + buildinfo.Version(), Manual: "spillway"}
 			if err := doc.GenManTree(root, &header, args[0]); err != nil {
-				return environmentError(err)
+				return exit.Environment(err)
 			}
 			return nil
 		},

@@ -2,16 +2,15 @@ package cli
 
 import (
 	"context"
-	"errors"
 	"io/fs"
 	"os"
-	"os/signal"
 	"path/filepath"
 	"strings"
 	"syscall"
 	"testing"
 
 	"spillway/internal/result"
+	"spillway/internal/sys/interrupt"
 	"spillway/internal/testutil/must"
 )
 
@@ -44,29 +43,6 @@ func TestOutput_writeErrorFailsEveryCommand(t *testing.T) {
 	}
 }
 
-func TestOutput_writeErrorKeepsVerdict(t *testing.T) {
-	t.Parallel()
-	lost := errors.New("no space left")
-	for name, row := range map[string]struct {
-		verdict error
-		code    int
-		text    string
-	}{
-		"of a verb that passed":            {nil, result.ExitEnvironment, "no space left"},
-		"of one that returns the trouble":  {lost, result.ExitEnvironment, "no space left"},
-		"of one that failed":               {exitWith(result.ExitMissed), result.ExitMissed, "no space left"},
-		"of one that failed and says both": {&exitError{result.ExitBroken, lost}, result.ExitBroken, "no space left"},
-		"of one with an error of its own":  {usageError(errFlag), result.ExitUsage, "invalid usage\nno space left"},
-	} {
-		o := &output{to: &failingWriter{err: lost}}
-		_, _ = o.Write([]byte("text"))
-		o.err = lost // unwrapped from the path error
-		if err := o.finish(row.verdict); exitCode(err) != row.code || err.Error() != row.text {
-			t.Errorf("%s: exit %d with %q, want %d with %q", name, exitCode(err), err, row.code, row.text)
-		}
-	}
-}
-
 func TestInterrupt_endsBlockedFileRead(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
@@ -80,7 +56,7 @@ func TestInterrupt_endsBlockedFileRead(t *testing.T) {
 		})
 	}
 	interrupted, cancel := context.WithCancelCause(t.Context())
-	cancel(errInterrupted)
+	cancel(interrupt.ErrInterrupted)
 	profile := filepath.Join(dir, "profile.yaml")
 	for _, args := range [][]string{
 		{"report", dir}, {"compare", dir, dir}, {"plan", "--from", dir, "--rate", "10"}, {"gate", "--results", dir, "--against", dir},
@@ -91,21 +67,5 @@ func TestInterrupt_endsBlockedFileRead(t *testing.T) {
 		if code := Run(interrupted, args, &out, &errs); code != result.ExitInterrupted || out.String()+errs.String() != "" {
 			t.Errorf("%v: exit %d, want %d and no word of %q", args, code, result.ExitInterrupted, out.String()+errs.String())
 		}
-	}
-}
-
-func TestSignals_hangupInterruptsButNeverAborts(t *testing.T) {
-	t.Parallel()
-	if signal.Ignored(syscall.SIGHUP) {
-		t.Skip("under nohup the signal does nothing")
-	}
-	ctx, stop := Signals(t.Context())
-	defer stop()
-	for range 2 { // one from the shell, one from the kernel
-		must.Do(t, syscall.Kill(os.Getpid(), syscall.SIGHUP))
-		<-ctx.Done()
-	}
-	if !errors.Is(context.Cause(ctx), errInterrupted) {
-		t.Errorf("ended by %v, want %v", context.Cause(ctx), errInterrupted)
 	}
 }

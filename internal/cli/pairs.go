@@ -15,10 +15,16 @@ import (
 	"spillway/internal/analysis/compare"
 	"spillway/internal/analysis/series"
 	"spillway/internal/broker/topology"
+	"spillway/internal/console"
+	"spillway/internal/experiment"
 	"spillway/internal/profile"
 	"spillway/internal/result"
+	"spillway/internal/result/exit"
 	"spillway/internal/run"
 	"spillway/internal/run/instances"
+	"spillway/internal/run/serverset"
+	"spillway/internal/sys/buildinfo"
+	"spillway/internal/sys/interrupt"
 	"spillway/internal/target/process"
 	"spillway/internal/traffic"
 )
@@ -44,7 +50,7 @@ func (f *seriesFlags) hidesProgress() bool { return f.quiet || f.json }
 
 // outputDir returns the value of --out, or else a new directory that is named after the command.
 func outputDir(out, command string) string {
-	return cmp.Or(out, filepath.Join("results", command+"-"+newRunID(time.Now())))
+	return cmp.Or(out, filepath.Join("results", command+"-"+experiment.NewRunID(time.Now())))
 }
 
 // runner executes a series of comparable runs on one set of servers. Its command holds the machine's
@@ -55,7 +61,7 @@ type runner struct {
 	files               traffic.Files
 	checkout            *process.Checkout // where the service runs; nil is the working directory
 	base                *baseSide         // side A of a series, if that is another revision
-	panel               *panel
+	panel               *console.Panel
 	export              *exporter
 	release             []func() error   // in order of acquisition
 	instances           instances.Config // the zero value means this machine only
@@ -76,7 +82,7 @@ func (a *app) newRunner(ctx context.Context, f *seriesFlags, command string, pro
 		a.warnIgnoredInstances()
 	}
 	for _, p := range profiles {
-		if err := f.servers.checkRunningService(p); err != nil { // per profile, since acquireServers sees only their merged requirements
+		if err := serverset.CheckRunningService(p, f.servers.uris, f.servers.postgres); err != nil { // per profile, since acquireServers sees only their merged requirements
 			export.close()
 			return nil, err
 		}
@@ -86,7 +92,7 @@ func (a *app) newRunner(ctx context.Context, f *seriesFlags, command string, pro
 	}
 	rn := &runner{allowHosts: f.servers.allowHosts, files: a.files, panel: a.newPanel(f.hidesProgress()), export: export}
 	rn.release = append(rn.release, func() error {
-		rn.panel.close()
+		rn.panel.Close()
 		export.close()
 		export.printLink(a.stderr, export.runIDs, time.Now())
 		return nil
@@ -97,7 +103,7 @@ func (a *app) newRunner(ctx context.Context, f *seriesFlags, command string, pro
 	merged := profiles[0]
 	for _, p := range profiles[1:] {
 		if p.Broker != merged.Broker {
-			return nil, errors.Join(usageError(errTwoBrokers), rn.close())
+			return nil, errors.Join(exit.Usage(errTwoBrokers), rn.close())
 		}
 		merged = mergeRequirements(merged, p)
 	}
@@ -143,8 +149,8 @@ func (rn *runner) close() (err error) {
 // and an error. settingsLabel distinguishes the run from the others.
 func (rn *runner) run(ctx context.Context, p *profile.Profile, settingsLabel, dir string, early earlyEnd) (*result.Result, error) {
 	options := run.Options{
-		Profile: p, Servers: rn.servers, RunID: newRunID(time.Now()), Dir: dir, Version: version, Revision: revision(),
-		Keep: run.KeepNone, AllowHosts: rn.allowHosts, Files: rn.files, Log: rn.panel, Progress: rn.panel.show,
+		Profile: p, Servers: rn.servers, RunID: experiment.NewRunID(time.Now()), Dir: dir, Version: buildinfo.Version(), Revision: buildinfo.Revision(),
+		Keep: run.KeepNone, AllowHosts: rn.allowHosts, Files: rn.files, Log: rn.panel, Progress: rn.panel.Show,
 		Instances: rn.instances, Counts: rn.counts, PairSeed: rn.pairSeed, Checkout: rn.checkout,
 	}
 	early.attach(&options)
@@ -165,7 +171,7 @@ func (rn *runner) checkSameMachine(r *result.Result) error {
 		rn.first = r
 	}
 	if d := compare.MachineDifference(rn.first, r); d != nil {
-		return usageError(fmt.Errorf("%s and %s %w: %s", rn.first.Dir, r.Dir, errOtherMachine, d))
+		return exit.Usage(fmt.Errorf("%s and %s %w: %s", rn.first.Dir, r.Dir, errOtherMachine, d))
 	}
 	return nil
 }
@@ -196,7 +202,7 @@ func (rn *runner) series(dir string, n int, profiles map[string]*profile.Profile
 		if s.CanStop != nil {
 			of = "of at most"
 		}
-		rn.panel.progress(fmt.Sprintf("pair %d %s %d: %s", step.Pair, of, n, cmp.Or(settingsLabels[step.Side], step.Side)), done, 2*n, timeLeft)
+		rn.panel.BeginStep(fmt.Sprintf("pair %d %s %d: %s", step.Pair, of, n, cmp.Or(settingsLabels[step.Side], step.Side)), done, 2*n, timeLeft)
 	}
 	return s
 }
@@ -217,7 +223,7 @@ func (rn *runner) forSide(side string) *runner {
 func (rn *runner) storedProfile(dir string, p *profile.Profile) []byte {
 	kept, err := rn.files.Keep(dir, p)
 	if err != nil {
-		rn.panel.logf("%v", err) // the runs do not need the copies
+		rn.panel.Logf("%v", err) // the runs do not need the copies
 	}
 	return profile.Marshal(kept)
 }
@@ -229,9 +235,9 @@ func seriesError(ctx context.Context, err error, dir string) error {
 	case err == nil:
 		return nil
 	case errors.Is(err, compare.ErrOtherProfile):
-		return usageError(err)
-	case errors.Is(context.Cause(ctx), errInterrupted):
-		return &exitError{result.ExitInterrupted, fmt.Errorf("interrupted; run the same command with -o %s to continue", dir)}
+		return exit.Usage(err)
+	case errors.Is(context.Cause(ctx), interrupt.ErrInterrupted):
+		return exit.New(result.ExitInterrupted, fmt.Errorf("interrupted; run the same command with -o %s to continue", dir))
 	default:
 		return runError(ctx, err)
 	}
@@ -255,7 +261,7 @@ func (f *pairFlags) register(flags *pflag.FlagSet, getenv func(string) string, d
 
 func (f *pairFlags) check() error {
 	if f.pairs < 1 || f.maxTime < 0 {
-		return usageError(fmt.Errorf("%w: --pairs %d, --max-time %v: want at least 1 pair and a time of 0 or more", errFlag, f.pairs, f.maxTime))
+		return exit.Usage(fmt.Errorf("%w: --pairs %d, --max-time %v: want at least 1 pair and a time of 0 or more", exit.ErrUsage, f.pairs, f.maxTime))
 	}
 	return nil
 }

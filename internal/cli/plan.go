@@ -19,11 +19,15 @@ import (
 	"spillway/internal/analysis/plan/builtin"
 	"spillway/internal/analysis/plan/userservice"
 	"spillway/internal/input/secret"
+	"spillway/internal/loader"
 	"spillway/internal/profile"
 	"spillway/internal/report"
 	"spillway/internal/report/deploy"
 	"spillway/internal/report/terminal"
 	"spillway/internal/result"
+	"spillway/internal/result/exit"
+	"spillway/internal/sys/fspath"
+	"spillway/internal/sys/interrupt"
 )
 
 type planFlags struct {
@@ -104,10 +108,10 @@ Exit codes:
 			f.takeArguments(args)
 			f.stdin = cmd.InOrStdin()
 			if err := f.check(cmd.Flags()); err != nil {
-				return usageError(err)
+				return exit.Usage(err)
 			}
 			if f.predict != "" {
-				return interruptibleErr(a, func() error { return a.predict(&f) })
+				return interrupt.Do(a.interrupted, func() error { return a.predict(&f) })
 			}
 			return a.plan(cmd.Context(), &f)
 		},
@@ -151,11 +155,11 @@ func (f *planFlags) register(cmd *cobra.Command, getenv func(string) string) {
 func (f *planFlags) check(flags *pflag.FlagSet) error {
 	for _, name := range []string{"rate", "size", "outage", "outage-of", "slo", "brokers", "queues", "disk", "memory", "day", "backlog", "within", "verify", "verify-for", "out", "peak", "peak-for", "traffic", "start-time", "max-connections"} {
 		if f.predict != "" && flags.Changed(name) && sourceVariable(flags.Lookup(name)) == "" {
-			return fmt.Errorf("%w: --%s cannot be combined with --predict, which simulates the profile as it is; change the profile with --set", errFlag, name)
+			return fmt.Errorf("%w: --%s cannot be combined with --predict, which simulates the profile as it is; change the profile with --set", exit.ErrUsage, name)
 		}
 	}
 	if len(f.from) == 0 && f.profile == "" {
-		return fmt.Errorf("%w: --from is missing: name the directories of runs to plan from, or set $SPILLWAY_PLAN_FROM; or name a profile to measure", errFlag)
+		return fmt.Errorf("%w: --from is missing: name the directories of runs to plan from, or set $SPILLWAY_PLAN_FROM; or name a profile to measure", exit.ErrUsage)
 	}
 	return nil
 }
@@ -183,7 +187,7 @@ func (pl *planning) whyNotRun() string {
 }
 
 func (a *app) plan(ctx context.Context, f *planFlags) error {
-	req, err := interruptible(a, f.request)
+	req, err := interrupt.Call(a.interrupted, f.request)
 	if err != nil {
 		return err
 	}
@@ -191,13 +195,13 @@ func (a *app) plan(ctx context.Context, f *planFlags) error {
 		fmt.Fprintln(a.stderr, f.trafficRead)
 	}
 	pl := &planning{req: *req, dir: outputDir(f.out, "plan")}
-	if fileExists(filepath.Join(pl.dir, result.FileResult)) || holdsOtherAnswer(pl.dir) {
-		return usageError(fmt.Errorf("%w: -o %s holds a run or the result of another command; choose another directory", errFlag, profile.Printable(pl.dir)))
+	if fspath.Exists(filepath.Join(pl.dir, result.FileResult)) || holdsOtherAnswer(pl.dir) {
+		return exit.Usage(fmt.Errorf("%w: -o %s holds a run or the result of another command; choose another directory", exit.ErrUsage, profile.Printable(pl.dir)))
 	}
 	if f.profile != "" {
 		err = a.measureAndPlan(ctx, f, pl)
 	} else {
-		err = interruptibleErr(a, func() error { return f.planFromRuns(pl) })
+		err = interrupt.Do(a.interrupted, func() error { return f.planFromRuns(pl) })
 	}
 	if err != nil {
 		return err
@@ -212,12 +216,12 @@ func (a *app) plan(ctx context.Context, f *planFlags) error {
 	switch {
 	case verdict != nil, pl.Met:
 	case pl.Undecided != "":
-		verdict = exitWith(result.ExitInvalid)
+		verdict = exit.Silent(result.ExitInvalid)
 	default:
-		verdict = exitWith(result.ExitMissed)
+		verdict = exit.Silent(result.ExitMissed)
 	}
 	pl.Next = f.next(pl)
-	return withWriteError(verdict, a.printPlan(ctx, f, pl))
+	return exit.WithWriteError(verdict, a.printPlan(ctx, f, pl))
 }
 
 func holdsOtherAnswer(dir string) bool {
@@ -266,7 +270,7 @@ func saveDeployment(ctx context.Context, pl *planning) error {
 			pl.Fleet.Files = append(pl.Fleet.Files, name)
 		}
 		if err != nil {
-			return environmentError(err)
+			return exit.Environment(err)
 		}
 	}
 	return nil
@@ -285,9 +289,9 @@ func planText(p *plan.Plan, run *result.Result) answerText {
 // anything else is a usage error.
 func planError(err error) error {
 	if errors.Is(err, plan.ErrNoMetric) || errors.Is(err, plan.ErrNoRun) {
-		return &exitError{result.ExitInvalid, err}
+		return exit.New(result.ExitInvalid, err)
 	}
-	return usageError(err)
+	return exit.Usage(err)
 }
 
 // predict prints the measures that the model predicts for a run of a profile.
@@ -300,7 +304,7 @@ func (a *app) predict(f *planFlags) error {
 	if err != nil {
 		return planError(err)
 	}
-	p, err := readProfile(f.predict, f.sets)
+	p, err := loader.Read(f.predict, f.sets)
 	if err != nil {
 		return err
 	}

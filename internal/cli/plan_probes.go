@@ -14,9 +14,12 @@ import (
 	"spillway/internal/analysis/plan"
 	"spillway/internal/analysis/plan/builtin"
 	"spillway/internal/analysis/plan/userservice"
+	"spillway/internal/loader"
 	"spillway/internal/profile"
 	"spillway/internal/result"
+	"spillway/internal/result/exit"
 	"spillway/internal/run"
+	"spillway/internal/sys/interrupt"
 )
 
 // This file makes the runs of `plan PROFILE`.
@@ -44,7 +47,7 @@ type prober struct {
 
 // measureAndPlan runs a profile until its runs give a plan.
 func (a *app) measureAndPlan(ctx context.Context, f *planFlags, pl *planning) (err error) {
-	if pl.source, err = a.profileSource(f.profile, f.stdin); err != nil {
+	if pl.source, err = a.loader().Source(f.profile, f.stdin); err != nil {
 		return err
 	}
 	pr := &prober{app: a, flags: f, pl: pl}
@@ -55,8 +58,8 @@ func (a *app) measureAndPlan(ctx context.Context, f *planFlags, pl *planning) (e
 	if pr.runner, err = a.newRunner(ctx, &f.seriesFlags, "plan", p); err != nil {
 		return err
 	}
-	pr.runner.panel.expectsBacklog.Store(true)
-	defer func() { err = withWriteError(err, pr.runner.close()) }()
+	pr.runner.panel.ExpectBacklog()
+	defer func() { err = exit.WithWriteError(err, pr.runner.close()) }()
 	for len(pr.made) < userservice.MaxProbes {
 		probe := pr.nextProbe(p)
 		if probe == nil || slices.Contains(pr.made, strings.Join(probe.Sets, " ")) {
@@ -65,7 +68,7 @@ func (a *app) measureAndPlan(ctx context.Context, f *planFlags, pl *planning) (e
 		if err := pr.measure(ctx, probe); err != nil {
 			return err
 		}
-		if err := interruptibleErr(a, func() error { return pl.build(pr.runs, pr.planSets()) }); err != nil {
+		if err := interrupt.Do(a.interrupted, func() error { return pl.build(pr.runs, pr.planSets()) }); err != nil {
 			return err
 		}
 	}
@@ -83,7 +86,7 @@ func (pr *prober) nextProbe(p *profile.Profile) *plan.Probe {
 func (pr *prober) start() (*profile.Profile, error) {
 	pl := pr.pl
 	f := pr.flags
-	p, err := interruptible(pr.app, func() (*profile.Profile, error) { return parseProfile(pl.source, overrides{servers: &f.servers}) })
+	p, err := interrupt.Call(pr.app.interrupted, func() (*profile.Profile, error) { return loader.Parse(pl.source, f.servers.overrides(nil)) })
 	if err != nil {
 		p = &profile.Profile{} // it may be complete only with --set
 	}
@@ -95,7 +98,7 @@ func (pr *prober) start() (*profile.Profile, error) {
 		pl.req.Rate = p.Load.Rate
 	}
 	if pl.req.Rate == 0 && pl.req.Backlog == 0 {
-		return nil, usageError(fmt.Errorf("%w: the profile has no load.rate; give --rate, or the file of a replay as --traffic", errFlag))
+		return nil, exit.Usage(fmt.Errorf("%w: the profile has no load.rate; give --rate, or the file of a replay as --traffic", exit.ErrUsage))
 	}
 	for _, set := range pl.userSets {
 		key, _, _ := strings.Cut(set, "=")
@@ -110,14 +113,14 @@ func (pr *prober) start() (*profile.Profile, error) {
 		return nil, planError(err)
 	}
 	if p.SendsRequests() {
-		return nil, usageError(fmt.Errorf("%w: a plan sizes consumers, and this profile sends requests; `spillway search` finds the rate that it sustains", plan.ErrRequest))
+		return nil, exit.Usage(fmt.Errorf("%w: a plan sizes consumers, and this profile sends requests; `spillway search` finds the rate that it sustains", plan.ErrRequest))
 	}
 	return p, nil
 }
 
 // profileOf returns the user's profile with the settings of a probe.
 func (pr *prober) profileOf(sets []string) (*profile.Profile, error) {
-	return pr.app.profileToRun(pr.pl.source, overrides{servers: &pr.flags.servers, sets: slices.Concat(pr.pl.userSets, sets)})
+	return pr.app.loader().ToRun(pr.pl.source, pr.flags.servers.overrides(slices.Concat(pr.pl.userSets, sets)))
 }
 
 // planSets returns those of the user's settings that a probe replaces. The runs have the others.
@@ -143,7 +146,7 @@ func (pr *prober) measure(ctx context.Context, probe *plan.Probe) error {
 		const usual = 4
 		n := len(pr.runs)
 		left := time.Duration(max(1, usual-n)) * (p.Load.Warmup + p.Load.Duration + verifyOverhead)
-		pr.runner.panel.progress(fmt.Sprintf("run %d: measuring %s", n+1, probe.Purpose), n, max(usual, n+1), left)
+		pr.runner.panel.BeginStep(fmt.Sprintf("run %d: measuring %s", n+1, probe.Purpose), n, max(usual, n+1), left)
 		return pr.runner.run(ctx, p, probe.Purpose, dir, earlyEnd{})
 	})
 	if full := probe.Unshortened(); full != nil && ctx.Err() == nil && errors.Is(err, run.ErrEnvironment) {
@@ -154,15 +157,15 @@ func (pr *prober) measure(ctx context.Context, probe *plan.Probe) error {
 	case err != nil:
 		return runError(ctx, err)
 	case res.BrokeGuarantee():
-		return &exitError{result.ExitBroken, fmt.Errorf("no plan: the run of %s broke a guarantee: %s; see %s", probe.Purpose, result.Plain(res.FirstError()), dir)}
+		return exit.New(result.ExitBroken, fmt.Errorf("no plan: the run of %s broke a guarantee: %s; see %s", probe.Purpose, result.Plain(res.FirstError()), dir))
 	case res.Crashed():
-		exit := res.FirstCrash().Message()
-		return invalidError(fmt.Errorf("no plan: in the run of %s, %s. If its instances clash, give each a name, port and files of its own in service.command; see %s",
-			probe.Purpose, result.Plain(exit), dir))
+		crash := res.FirstCrash().Message()
+		return exit.Invalid(fmt.Errorf("no plan: in the run of %s, %s. If its instances clash, give each a name, port and files of its own in service.command; see %s",
+			probe.Purpose, result.Plain(crash), dir))
 	case !res.Measured():
-		return invalidError(compare.BusyOf(res).Explain(fmt.Errorf("no plan: the run of %s is invalid: %s; see %s", probe.Purpose, result.Plain(res.FirstError()), dir)))
+		return exit.Invalid(compare.BusyOf(res).Explain(fmt.Errorf("no plan: the run of %s is invalid: %s; see %s", probe.Purpose, result.Plain(res.FirstError()), dir)))
 	}
-	saved, err := readProfile(filepath.Join(dir, result.FileProfile), nil)
+	saved, err := loader.Read(filepath.Join(dir, result.FileProfile), nil)
 	pr.runs = append(pr.runs, plan.Run{Result: res, Profile: saved})
 	return err
 }

@@ -6,6 +6,7 @@ import (
 
 	"spillway/internal/analysis/plan"
 	"spillway/internal/profile"
+	"spillway/internal/result/exit"
 )
 
 // request returns the question that the flags ask. Its errors have an exit code.
@@ -15,7 +16,7 @@ func (f *planFlags) request() (*plan.Request, error) {
 		err = f.readTraffic(req)
 	}
 	if err != nil {
-		return nil, usageError(err)
+		return nil, exit.Usage(err)
 	}
 	return req, nil
 }
@@ -49,15 +50,15 @@ func (f *planFlags) checkValues() error {
 	needsRate := f.backlog == 0 && f.traffic == "" && f.profile == ""
 	switch {
 	case !(f.rate > 0) && (needsRate || f.rate != 0):
-		return fmt.Errorf("%w: --rate %g: want messages per second above 0, or --backlog", errFlag, f.rate)
+		return fmt.Errorf("%w: --rate %g: want messages per second above 0, or --backlog", exit.ErrUsage, f.rate)
 	case f.outageOf != plan.OfDatabase && (f.outageOf != plan.OfDependency || f.outage == 0):
-		return fmt.Errorf("%w: --outage-of %q: want %s or %s, with --outage", errFlag, f.outageOf, plan.OfDatabase, plan.OfDependency)
+		return fmt.Errorf("%w: --outage-of %q: want %s or %s, with --outage", exit.ErrUsage, f.outageOf, plan.OfDatabase, plan.OfDependency)
 	case f.verifyFor < 0:
-		return fmt.Errorf("%w: --verify-for %v: want a duration above 0", errFlag, f.verifyFor)
+		return fmt.Errorf("%w: --verify-for %v: want a duration above 0", exit.ErrUsage, f.verifyFor)
 	}
 	for _, level := range f.day {
 		if !(level >= 0) || math.IsInf(level, 1) {
-			return fmt.Errorf("%w: --day %g: want a fraction of the rate, 0 or more", errFlag, level)
+			return fmt.Errorf("%w: --day %g: want a fraction of the rate, 0 or more", exit.ErrUsage, level)
 		}
 	}
 	return nil
@@ -70,7 +71,7 @@ func parseBytesFlag(flag, text string) (float64, error) {
 	}
 	x, ok := profile.ParseBytes(text)
 	if !ok || !(x > 0 && x < 1e18) {
-		return 0, fmt.Errorf("%w: %s %q: want bytes above 0, such as 512, 2KB or 50GB", errFlag, flag, text)
+		return 0, fmt.Errorf("%w: %s %q: want bytes above 0, such as 512, 2KB or 50GB", exit.ErrUsage, flag, text)
 	}
 	return x, nil
 }

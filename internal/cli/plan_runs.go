@@ -18,8 +18,10 @@ import (
 	"spillway/internal/analysis/plan/userservice"
 	"spillway/internal/analysis/stored"
 	"spillway/internal/analysis/sweep"
+	"spillway/internal/loader"
 	"spillway/internal/profile"
 	"spillway/internal/result"
+	"spillway/internal/result/exit"
 	"spillway/internal/target/process"
 )
 
@@ -61,7 +63,7 @@ func (pl *planning) build(runs []plan.Run, sets []string) (err error) {
 		return err
 	}
 	if err := pl.base.complete(&pl.req); err != nil {
-		return usageError(err)
+		return exit.Usage(err)
 	}
 	if p := pl.base.profile; p.Service.Configured() {
 		if pl.service, err = userservice.Build(pl.req, p, runs); err == nil {
@@ -92,18 +94,18 @@ func (f *planFlags) readRuns() (runs []plan.Run, shortened int, err error) {
 	for _, from := range f.from {
 		dirs, err := runsBelow(from)
 		if err != nil {
-			return nil, 0, usageError(fmt.Errorf("--from %w", err))
+			return nil, 0, exit.Usage(fmt.Errorf("--from %w", err))
 		}
 		for _, dir := range dirs {
 			r, err := stored.Read(dir)
 			if err != nil {
-				return nil, 0, invalidError(err)
+				return nil, 0, exit.Invalid(err)
 			}
 			if r.Run.Shortened != nil {
 				shortened++
 				continue
 			}
-			measured, err := readProfile(filepath.Join(dir, result.FileProfile), nil)
+			measured, err := loader.Read(filepath.Join(dir, result.FileProfile), nil)
 			if err != nil {
 				return nil, 0, err
 			}
@@ -111,7 +113,7 @@ func (f *planFlags) readRuns() (runs []plan.Run, shortened int, err error) {
 		}
 	}
 	if len(runs) == 0 {
-		return nil, 0, invalidError(errShortened)
+		return nil, 0, exit.Invalid(errShortened)
 	}
 	return runs, shortened, nil
 }
@@ -127,9 +129,9 @@ type planBase struct {
 }
 
 func newPlanBase(first plan.Run, userSets []string) (*planBase, error) {
-	sets, err := parseSets(userSets)
+	sets, err := loader.ParseSets(userSets)
 	if err != nil {
-		return nil, usageError(err)
+		return nil, exit.Usage(err)
 	}
 	b := &planBase{file: filepath.Join(first.Result.Dir, result.FileProfile)}
 	for _, set := range sets {
@@ -137,7 +139,7 @@ func newPlanBase(first plan.Run, userSets []string) (*planBase, error) {
 		b.sets = append(b.sets, impliedSets(&first.Profile.Workers, set)...)
 	}
 	b.sets = append(b.sets, userSets...)
-	if b.profile, err = readProfile(b.file, b.sets); err != nil {
+	if b.profile, err = loader.Read(b.file, b.sets); err != nil {
 		return nil, err
 	}
 	process.Check(nil)(b.profile, func(_, _ string) {}) // a template of service.files may pass the retry settings, but a plan needs none
@@ -158,7 +160,7 @@ func impliedSets(saved *profile.Workers, set profile.Set) []string {
 func (b *planBase) complete(req *plan.Request) error {
 	load := &b.profile.Load
 	if req.Size != 0 && req.Size != load.Size && slices.Contains(b.fixed, "load.size") {
-		return fmt.Errorf("%w: --size and --set load.size differ; give one of them", errFlag)
+		return fmt.Errorf("%w: --size and --set load.size differ; give one of them", exit.ErrUsage)
 	}
 	req.KeysSetByUser = b.fixed
 	req.Size = cmp.Or(req.Size, load.Size)

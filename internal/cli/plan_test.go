@@ -9,8 +9,10 @@ import (
 	"strings"
 	"testing"
 
+	"spillway/internal/loader"
 	"spillway/internal/profile"
 	"spillway/internal/result"
+	"spillway/internal/sys/fspath"
 	"spillway/internal/testutil/must"
 )
 
@@ -32,7 +34,7 @@ const exampleService = "../../examples/inventory/spillway.yaml"
 func writeRun(t *testing.T, dir, ran string, change func(*result.Result), sets ...string) {
 	t.Helper()
 	must.Do(t, os.MkdirAll(dir, 0o755))
-	p := must.Get(readProfile(ran, sets))(t)
+	p := must.Get(loader.Read(ran, sets))(t)
 	r := &result.Result{Verdict: result.Pass}
 	r.Run.ID = "20261201t101500-1a2b"
 	r.Latency.Service = &result.Latency{Count: 36000, Min: 0.002, Mean: 0.005, P50: 0.0045, P90: 0.008, P95: 0.009, P99: 0.012, P999: 0.02, Max: 0.04}
@@ -249,7 +251,7 @@ func TestPlan_fleetWritesItsFilesAndKeepsOthers(t *testing.T) {
 		t.Errorf("exit %d over a user's own file: %s", code, stderr)
 	}
 	runCommand(t, "", "plan", "--from", from, "--rate", "100", "-o", out)
-	if fileExists(filepath.Join(out, "scaledobject.yaml")) || !fileExists(alerts) {
+	if fspath.Exists(filepath.Join(out, "scaledobject.yaml")) || !fspath.Exists(alerts) {
 		t.Error("a plan without a fleet must remove the scaler of the last one, and only that")
 	}
 }

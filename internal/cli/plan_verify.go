@@ -18,7 +18,10 @@ import (
 	"spillway/internal/analysis/plan/userservice"
 	"spillway/internal/analysis/series"
 	"spillway/internal/input/secret"
+	"spillway/internal/loader"
 	"spillway/internal/result"
+	"spillway/internal/result/exit"
+	"spillway/internal/sys/interrupt"
 )
 
 // verifyOverhead is the estimated time that a run takes in addition to its load, for the progress
@@ -27,7 +30,7 @@ const verifyOverhead = 5 * time.Second
 
 // verify runs the plan's settings and judges the plan by that run. On error the verdict is unchanged.
 func (a *app) verify(ctx context.Context, f *planFlags, pl *planning) error {
-	check, err := interruptible(a, func() (*plan.Check, error) {
+	check, err := interrupt.Call(a.interrupted, func() (*plan.Check, error) {
 		if pl.service != nil {
 			return pl.service.NewCheck(f.verifyFor)
 		}
@@ -39,13 +42,13 @@ func (a *app) verify(ctx context.Context, f *planFlags, pl *planning) error {
 	source := pl.source
 	sets := pl.userSets
 	if f.profile == "" {
-		source, err = a.profileSource(pl.base.file, nil)
+		source, err = a.loader().Source(pl.base.file, nil)
 		sets = pl.base.sets
 	}
 	if err != nil {
 		return err
 	}
-	p, err := a.profileToRun(source, overrides{servers: &f.servers, sets: slices.Concat(sets, check.Sets)})
+	p, err := a.loader().ToRun(source, f.servers.overrides(slices.Concat(sets, check.Sets)))
 	if err != nil {
 		return err
 	}
@@ -56,28 +59,28 @@ func (a *app) verify(ctx context.Context, f *planFlags, pl *planning) error {
 	name := freeRunName(pl.dir, "verify")
 	dir := filepath.Join(pl.dir, name)
 	res, err := compare.ReadOrRun(ctx, dir, "", func(ctx context.Context, dir string) (*result.Result, error) {
-		runner.panel.progress("verifying the plan", 0, 1, check.Length()+verifyOverhead)
+		runner.panel.BeginStep("verifying the plan", 0, 1, check.Length()+verifyOverhead)
 		return runner.run(ctx, p, strings.Join(pl.Sets(), " "), dir, earlyEnd{})
 	})
 	closeErr := runner.close()
 	if err != nil {
-		return withWriteError(runError(ctx, err), closeErr)
+		return exit.WithWriteError(runError(ctx, err), closeErr)
 	}
 	pl.run = res
 	switch {
 	case res.BrokeGuarantee():
-		err = &exitError{result.ExitBroken, fmt.Errorf("the verification run broke a guarantee; see %s", dir)}
+		err = exit.New(result.ExitBroken, fmt.Errorf("the verification run broke a guarantee; see %s", dir))
 	case res.InvalidOnlyByHost() && !f.json: // the answer has cause and remedy
-		err = exitWith(result.ExitInvalid)
+		err = exit.Silent(result.ExitInvalid)
 	case !res.Measured():
-		err = invalidError(fmt.Errorf("the verification run is invalid, so the plan is not verified; see %s", dir))
+		err = exit.Invalid(fmt.Errorf("the verification run is invalid, so the plan is not verified; see %s", dir))
 	default:
 		check.Judge(res, name)
 	}
 	if err != nil {
 		pl.NoteUnusable(res)
 	}
-	return withWriteError(err, closeErr)
+	return exit.WithWriteError(err, closeErr)
 }
 
 // freeRunName returns an unused directory name for a run. Existing runs may belong to
@@ -99,7 +102,7 @@ func (f *planFlags) reruns(pl *planning) (given, elsewhere rerun) {
 	if f.profile == "" {
 		return given, elsewhere
 	}
-	if f.profile != stdinArg {
+	if f.profile != loader.Stdin {
 		elsewhere.profile = f.profile
 	}
 	if f.rate == 0 && f.backlog == 0 && f.traffic == "" {

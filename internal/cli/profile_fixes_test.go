@@ -8,6 +8,7 @@ import (
 	"strings"
 	"testing"
 
+	"spillway/internal/loader"
 	"spillway/internal/profile"
 	"spillway/internal/testutil/must"
 	"spillway/internal/traffic"
@@ -35,7 +36,7 @@ func profilesOf(t *testing.T, environment map[string]string, line string) (ps []
 		return s.Profiles, stderr.String(), nil
 	}
 	o := overridesOf(cmd, sets)
-	p, err := a.profileToRun(must.Get(resolveProfile(arg, nil))(t), o)
+	p, err := a.loader().ToRun(must.Get(loader.Resolve(arg, nil))(t), o)
 	if err == nil {
 		a.warnIgnoredShortcuts(o, p)
 	}
@@ -135,12 +136,12 @@ func TestRefusal_printsFlagsThatWork(t *testing.T) {
 			[]string{"--vary workers.prefetch=8,10 --vary workers.concurrency=1,8" + replace, "--set workers.concurrency=1 --vary workers.prefetch=1,10" + replace}},
 	} {
 		_, _, err := profilesOf(t, nil, c.command+" "+c.vary)
-		refused, ok := errors.AsType[*refusedProfileError](err)
-		if !ok || !slices.Equal(refused.flags, c.want) || len(c.want) > 0 && !strings.Contains(err.Error(), c.want[0]) {
+		refused, ok := errors.AsType[*loader.RefusedError](err)
+		if !ok || !slices.Equal(refused.Flags, c.want) || len(c.want) > 0 && !strings.Contains(err.Error(), c.want[0]) {
 			t.Errorf("%s %s: %v\nwant the flags %q", c.command, c.vary, err, c.want)
 			continue
 		}
-		for _, flags := range refused.flags {
+		for _, flags := range refused.Flags {
 			flags, replaces := strings.CutSuffix(flags, replace)
 			if !replaces {
 				flags = c.vary + " " + flags

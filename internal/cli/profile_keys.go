@@ -9,6 +9,7 @@ import (
 
 	"spillway/internal/profile"
 	"spillway/internal/report/terminal"
+	"spillway/internal/result/exit"
 	"spillway/profiles"
 )
 
@@ -38,7 +39,7 @@ func (a *app) printKeys(word string) error {
 		return !strings.Contains(strings.ToLower(f.Path+" "+f.Alias+" "+f.Doc), strings.ToLower(word))
 	})
 	if len(fields) == 0 {
-		return usageError(fmt.Errorf("no key has %q in its path or description; `spillway profile keys` lists all keys", word))
+		return exit.Usage(fmt.Errorf("no key has %q in its path or description; `spillway profile keys` lists all keys", word))
 	}
 	for _, wantUsed := range []bool{true, false} {
 		for _, f := range fields {

@@ -8,8 +8,11 @@ import (
 	"strings"
 	"testing"
 
+	"spillway/internal/loader"
 	"spillway/internal/profile"
 	"spillway/internal/result"
+	"spillway/internal/result/exit"
+	"spillway/internal/sys/buildinfo"
 	"spillway/internal/testutil/must"
 	"spillway/internal/traffic"
 )
@@ -28,7 +31,7 @@ func runCommand(t *testing.T, stdin string, args ...string) (code int, stdout, s
 	if err != nil {
 		errs.WriteString(err.Error())
 	}
-	return exitCode(err), out.String(), errs.String()
+	return exit.Code(err), out.String(), errs.String()
 }
 
 // Without service.dir, an example's command would only be found from the repository's root.
@@ -40,7 +43,7 @@ func TestExamples_runInTheirOwnDirectories(t *testing.T) {
 	}
 	for _, path := range paths {
 		for set, want := range map[string]string{"seed=1": filepath.Dir(path), "service.dir={{profile_dir}}/..": "../../examples", "service.dir=testdata": "testdata"} {
-			p, err := readProfile(path, []string{set})
+			p, err := loader.Read(path, []string{set})
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -104,7 +107,7 @@ func TestProfileValidate_reportsAllProblemsOfAllFiles(t *testing.T) {
 func TestJSON_ofProfilesAndVersion(t *testing.T) {
 	t.Parallel()
 	for args, want := range map[string]string{
-		"version":                               `"version":"` + version + `"`,
+		"version":                               `"version":"` + buildinfo.Version() + `"`,
 		"profile list":                          `{"name":"steady","description":"A constant load`,
 		"profile show steady --set load.rate=7": `"rate":7,`,
 		"profile validate steady -": `[{"name":"profiles/steady.yaml","valid":true,"problems":[],"notices":[]},` +

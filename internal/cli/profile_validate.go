@@ -9,8 +9,11 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"spillway/internal/loader"
 	"spillway/internal/profile"
 	"spillway/internal/result"
+	"spillway/internal/result/exit"
+	"spillway/internal/sys/interrupt"
 	"spillway/internal/target/process"
 	"spillway/internal/traffic"
 	"spillway/profiles"
@@ -52,13 +55,13 @@ type validation struct {
 func (a *app) validateAll(args, sets []string, stdin io.Reader, asJSON bool) (err error) {
 	var all []validation
 	for _, arg := range args {
-		v, problems := interruptible(a, func() (validation, error) { return validateOne(arg, sets, stdin) })
-		if errors.Is(problems, errAborted) {
+		v, problems := interrupt.Call(a.interrupted, func() (validation, error) { return validateOne(arg, sets, stdin) })
+		if errors.Is(problems, interrupt.ErrAborted) {
 			return problems
 		}
 		if problems != nil {
 			v = validation{Name: arg, Problems: strings.Split(problems.Error(), "\n"), Notices: []string{}}
-			err = exitWith(result.ExitUsage)
+			err = exit.Silent(result.ExitUsage)
 		}
 		if all = append(all, v); !asJSON {
 			a.printValidation(&v)
@@ -72,20 +75,20 @@ func (a *app) validateAll(args, sets []string, stdin io.Reader, asJSON bool) (er
 
 // validateOne returns the notices of a valid profile, or its problems as the error.
 func validateOne(arg string, sets []string, stdin io.Reader) (validation, error) {
-	source, err := resolveProfile(arg, stdin)
+	source, err := loader.Resolve(arg, stdin)
 	if err != nil {
 		return validation{}, err
 	}
-	settings, err := parseSets(sets)
+	settings, err := loader.ParseSets(sets)
 	if err != nil {
 		return validation{}, err
 	}
 	files := traffic.Files{}
-	p, err := profiles.Parse(source, settings, result.CheckThresholds, files.Reader(profileDir(source)), process.Check(nil))
+	p, err := profiles.Parse(source, settings, result.CheckThresholds, files.Reader(loader.Dir(source)), process.Check(nil))
 	if err != nil {
 		return validation{}, err
 	}
-	return validation{Name: source.Name, Valid: true, Problems: []string{}, Notices: append([]string{}, notices(files, source, p)...)}, nil
+	return validation{Name: source.Name, Valid: true, Problems: []string{}, Notices: append([]string{}, loader.Notices(files, source, p)...)}, nil
 }
 
 func (a *app) printValidation(v *validation) {

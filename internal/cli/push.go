@@ -17,6 +17,8 @@ import (
 	"spillway/internal/profile"
 	"spillway/internal/report"
 	"spillway/internal/result"
+	"spillway/internal/result/exit"
+	"spillway/internal/sys/interrupt"
 )
 
 func (a *app) newPush() *cobra.Command {
@@ -51,10 +53,10 @@ func (a *app) push(ctx context.Context, args []string, receiver *remoteWriteFlag
 		return err
 	}
 	if client == nil {
-		return usageError(errors.New("no Prometheus to send to: give --remote-write URL, or set $SPILLWAY_REMOTE_WRITE"))
+		return exit.Usage(errors.New("no Prometheus to send to: give --remote-write URL, or set $SPILLWAY_REMOTE_WRITE"))
 	}
 	defer client.Close() // Close reports only on samples streamed during a run
-	results, err := interruptible(a, func() ([]*result.Result, error) { return findResults(args) })
+	results, err := interrupt.Call(a.interrupted, func() ([]*result.Result, error) { return findResults(args) })
 	if err != nil {
 		return err
 	}
@@ -66,7 +68,7 @@ func (a *app) push(ctx context.Context, args []string, receiver *remoteWriteFlag
 			pushed++
 			continue
 		}
-		if errors.Is(err, errAborted) {
+		if errors.Is(err, interrupt.ErrAborted) {
 			return err
 		}
 		failure = err
@@ -75,7 +77,7 @@ func (a *app) push(ctx context.Context, args []string, receiver *remoteWriteFlag
 		}
 	}
 	if failure != nil {
-		return environmentError(fmt.Errorf("pushed %d of %s to %s: %w", pushed, result.RunsText(len(results)), client.Host(), failure))
+		return exit.Environment(fmt.Errorf("pushed %d of %s to %s: %w", pushed, result.RunsText(len(results)), client.Host(), failure))
 	}
 	return nil
 }
@@ -89,7 +91,7 @@ func (a *app) pushRun(ctx context.Context, client *remotewrite.Client, res *resu
 	sent, err := client.Push(ctx, run)
 	if err != nil {
 		if ctx.Err() != nil {
-			return errAborted
+			return interrupt.ErrAborted
 		}
 		fmt.Fprintf(a.stdout, "%s: failed after %d samples\n", id, sent.Accepted)
 		return err
@@ -104,12 +106,12 @@ func (a *app) pushRun(ctx context.Context, client *remotewrite.Client, res *resu
 
 // loadSamples reads the samples of a run, and warns of missing files.
 func (a *app) loadSamples(res *result.Result) (*remotewrite.Run, error) {
-	run, err := interruptible(a, func() (*remotewrite.Run, error) { return remotewrite.Load(res) })
-	if errors.Is(err, errAborted) {
+	run, err := interrupt.Call(a.interrupted, func() (*remotewrite.Run, error) { return remotewrite.Load(res) })
+	if errors.Is(err, interrupt.ErrAborted) {
 		return nil, err
 	}
 	if err != nil {
-		return nil, environmentError(err)
+		return nil, exit.Environment(err)
 	}
 	if len(run.Missing) > 0 {
 		a.warn("%s has no %s, so those series are omitted", profile.Printable(res.Dir), strings.Join(run.Missing, " and no "))
@@ -153,10 +155,10 @@ func resultFiles(path string) (files []string, err error) {
 		return err
 	})
 	if err != nil {
-		return nil, environmentError(err)
+		return nil, exit.Environment(err)
 	}
 	if len(files) == 0 {
-		return nil, usageError(fmt.Errorf("no %s in or below %s; give the directory of a finished run", result.FileResult, profile.Printable(path)))
+		return nil, exit.Usage(fmt.Errorf("no %s in or below %s; give the directory of a finished run", result.FileResult, profile.Printable(path)))
 	}
 	return files, nil
 }

@@ -15,6 +15,7 @@ import (
 	"spillway/internal/analysis/stored"
 	"spillway/internal/input/secret"
 	"spillway/internal/result"
+	"spillway/internal/result/exit"
 	"spillway/internal/testutil/must"
 )
 
@@ -25,7 +26,7 @@ func pushTo(t *testing.T, url string, env map[string]string, paths ...string) (i
 	secrets := &secret.Set{}
 	a := &app{stdout: &out, stderr: &out, getenv: func(name string) string { return env[strings.TrimPrefix(name, remoteWritePrefix)] }}
 	err := a.push(secret.NewContext(t.Context(), secrets), paths, &remoteWriteFlag{url, time.Second})
-	return exitCode(err), secrets.Redact(fmt.Sprint(out.String(), err))
+	return exit.Code(err), secrets.Redact(fmt.Sprint(out.String(), err))
 }
 
 // runsToPush returns a directory with the runs "new" and "old", in that order by name.

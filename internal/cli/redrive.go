@@ -17,9 +17,13 @@ import (
 	"spillway/internal/broker"
 	"spillway/internal/broker/redrive"
 	"spillway/internal/envelope"
+	"spillway/internal/loader"
 	"spillway/internal/profile"
 	"spillway/internal/result"
+	"spillway/internal/result/exit"
 	"spillway/internal/run"
+	"spillway/internal/sys/buildinfo"
+	"spillway/internal/sys/interrupt"
 	"spillway/workers/retry"
 )
 
@@ -147,11 +151,11 @@ func redriveError(ctx context.Context, err error) error {
 	case err == nil:
 		return nil
 	case errors.Is(err, redrive.ErrParkedAgain):
-		return &exitError{result.ExitMissed, err}
-	case errors.Is(context.Cause(ctx), errInterrupted):
-		return exitWith(result.ExitInterrupted)
+		return exit.New(result.ExitMissed, err)
+	case errors.Is(context.Cause(ctx), interrupt.ErrInterrupted):
+		return exit.Silent(result.ExitInterrupted)
 	default:
-		return environmentError(err)
+		return exit.Environment(err)
 	}
 }
 
@@ -180,7 +184,7 @@ const maxRoutingKey = 255
 
 func (f *redriveFlags) check(args []string) error {
 	bad := func(format string, values ...any) error {
-		return usageError(fmt.Errorf("%w: "+format, append([]any{errFlag}, values...)...))
+		return exit.Usage(fmt.Errorf("%w: "+format, append([]any{exit.ErrUsage}, values...)...))
 	}
 	switch {
 	case len(args) == 0 && (f.from == "" || f.to == "" && !f.remove):
@@ -210,7 +214,7 @@ func (f *redriveFlags) checkClasses() error {
 	}
 	for _, class := range f.filter.ErrorClasses {
 		if !slices.Contains(classNames, class) {
-			return usageError(fmt.Errorf("%w: --error-class %q: want %s", errFlag, class, strings.Join(classNames, ", ")))
+			return exit.Usage(fmt.Errorf("%w: --error-class %q: want %s", exit.ErrUsage, class, strings.Join(classNames, ", ")))
 		}
 	}
 	return nil
@@ -219,11 +223,11 @@ func (f *redriveFlags) checkClasses() error {
 func (f *redriveFlags) checkModes(hasRunDir bool) error {
 	switch {
 	case f.work && !hasRunDir:
-		return usageError(fmt.Errorf("%w: --work requires a run directory, whose profile defines the workers", errFlag))
+		return exit.Usage(fmt.Errorf("%w: --work requires a run directory, whose profile defines the workers", exit.ErrUsage))
 	case f.work && f.dryRun:
-		return usageError(fmt.Errorf("%w: --work cannot be combined with --dry-run", errFlag))
+		return exit.Usage(fmt.Errorf("%w: --work cannot be combined with --dry-run", exit.ErrUsage))
 	case f.showBody && !f.dryRun:
-		return usageError(fmt.Errorf("%w: --show-body requires --dry-run", errFlag))
+		return exit.Usage(fmt.Errorf("%w: --show-body requires --dry-run", exit.ErrUsage))
 	default:
 		return nil
 	}
@@ -234,11 +238,11 @@ func (f *redriveFlags) checkRemove() error {
 	case !f.remove:
 		return nil
 	case f.filter.Run == "" && len(f.ids) == 0 && f.idsFile == "":
-		return usageError(fmt.Errorf("%w: --remove deletes permanently; select the messages with --run, --id or --ids", errFlag))
+		return exit.Usage(fmt.Errorf("%w: --remove deletes permanently; select the messages with --run, --id or --ids", exit.ErrUsage))
 	case f.work || f.to != "":
-		return usageError(fmt.Errorf("%w: --remove cannot be combined with --to or --work", errFlag))
+		return exit.Usage(fmt.Errorf("%w: --remove cannot be combined with --to or --work", exit.ErrUsage))
 	case f.routingKey != "" || f.dropUserID:
-		return usageError(fmt.Errorf("%w: --remove cannot be combined with --routing-key or --drop-user-id", errFlag))
+		return exit.Usage(fmt.Errorf("%w: --remove cannot be combined with --routing-key or --drop-user-id", exit.ErrUsage))
 	default:
 		return nil
 	}
@@ -265,15 +269,15 @@ func (a *app) parking(ctx context.Context, args []string, f *redriveFlags) (p ru
 		return p, stop, runError(ctx, err)
 	}
 	if !servers.Persistent {
-		return p, stop, usageError(fmt.Errorf("%w: no broker to redrive on; give --uri, or start one with `spillway stack up --detach` before the run", errFlag))
+		return p, stop, exit.Usage(fmt.Errorf("%w: no broker to redrive on; give --uri, or start one with `spillway stack up --detach` before the run", exit.ErrUsage))
 	}
 	p = run.Parking{Servers: servers}
 	if kept != nil {
 		if p, err = run.ParkingOf(effective, kept.Run.ID, kept.Environment.Broker.Version, kept.Run.Seed, servers); err != nil {
-			return p, stop, usageError(err) // the run is the user's input
+			return p, stop, exit.Usage(err) // the run is the user's input
 		}
 	}
-	p.Version = version
+	p.Version = buildinfo.Version()
 	p.From = cmp.Or(f.from, p.From)
 	p.To = cmp.Or(f.to, p.To)
 	p.Vhost = cmp.Or(f.vhost, p.Vhost)
@@ -284,9 +288,9 @@ func (a *app) parking(ctx context.Context, args []string, f *redriveFlags) (p ru
 func keptRun(dir string) (*result.Result, *profile.Profile, error) {
 	kept, err := stored.Read(dir)
 	if err != nil {
-		return nil, nil, usageError(err)
+		return nil, nil, exit.Usage(err)
 	}
-	p, err := readProfile(filepath.Join(dir, result.FileProfile), nil)
+	p, err := loader.Read(filepath.Join(dir, result.FileProfile), nil)
 	return kept, p, err
 }
 
@@ -304,7 +308,7 @@ func newestKeptRun(dir string) (string, error) {
 		}
 	}
 	if newest == nil {
-		return "", usageError(fmt.Errorf("nothing to redrive: no run in the directory %s has kept parked messages on its servers; name the parking queue with --from and the work queue with --to, or give the directory of a run made with --keep", dir))
+		return "", exit.Usage(fmt.Errorf("nothing to redrive: no run in the directory %s has kept parked messages on its servers; name the parking queue with --from and the work queue with --to, or give the directory of a run made with --keep", dir))
 	}
 	return newest.Dir, nil
 }

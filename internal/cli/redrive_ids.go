@@ -12,22 +12,23 @@ import (
 
 	"spillway/internal/envelope"
 	"spillway/internal/input/textfile"
+	"spillway/internal/result/exit"
 )
 
 // readIDs parses --id-at, and collects the ids of --id and --ids into the filter.
 func (f *redriveFlags) readIDs() (err error) {
 	if f.idPlace, err = envelope.ParseIDPlace(f.idAt); err != nil {
-		return usageError(fmt.Errorf("%w: --id-at %q: %w", errFlag, f.idAt, err))
+		return exit.Usage(fmt.Errorf("%w: --id-at %q: %w", exit.ErrUsage, f.idAt, err))
 	}
 	ids := f.ids
 	if f.idsFile != "" {
 		more, err := readIDFile(f.idsFile)
 		if err != nil {
-			return usageError(fmt.Errorf("--ids %s: %w", f.idsFile, err))
+			return exit.Usage(fmt.Errorf("--ids %s: %w", f.idsFile, err))
 		}
 		ids = append(ids, more...)
 		if len(more) == 0 {
-			return usageError(fmt.Errorf("%w: --ids %s: the file has no ids, which would select every message", errFlag, f.idsFile))
+			return exit.Usage(fmt.Errorf("%w: --ids %s: the file has no ids, which would select every message", exit.ErrUsage, f.idsFile))
 		}
 	}
 	if len(ids) > 0 {

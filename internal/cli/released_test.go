@@ -17,6 +17,7 @@ import (
 	"spillway/internal/analysis/plan"
 	"spillway/internal/analysis/search"
 	"spillway/internal/analysis/sweep"
+	"spillway/internal/doctor"
 	"spillway/internal/drill"
 	"spillway/internal/profile"
 	"spillway/internal/result"
@@ -154,7 +155,7 @@ func resultLines() (lines []string) {
 	}
 	for name, document := range map[string]reflect.Type{
 		"baseline":  reflect.TypeFor[gate.Baseline](),
-		"doctor":    reflect.TypeFor[check](),
+		"doctor":    reflect.TypeFor[doctor.Check](),
 		"drills":    reflect.TypeFor[drill.Outcome](),
 		"explain":   reflect.TypeFor[journal.Explanation](),
 		"timelines": reflect.TypeFor[journal.Summary](),

@@ -17,6 +17,7 @@ import (
 	"spillway/internal/input/secret"
 	"spillway/internal/input/textfile"
 	"spillway/internal/observe/metrics/remotewrite"
+	"spillway/internal/result/exit"
 )
 
 // remoteWritePrefix starts the names of the variables with the receiver's credentials. They have no
@@ -45,7 +46,7 @@ func (r *remoteWriteFlag) open(ctx context.Context, getenv func(string) string) 
 		return nil, nil
 	}
 	if r.interval < remotewrite.MinInterval || r.interval > remotewrite.MaxInterval {
-		return nil, usageError(fmt.Errorf("%w: --remote-write-interval %v: want 1s to 2m", errFlag, r.interval))
+		return nil, exit.Usage(fmt.Errorf("%w: --remote-write-interval %v: want 1s to 2m", exit.ErrUsage, r.interval))
 	}
 	o, err := remoteWriteCredentials(secret.From(ctx), getenv)
 	if err != nil {
@@ -59,7 +60,7 @@ func (r *remoteWriteFlag) open(ctx context.Context, getenv func(string) string) 
 		err = fmt.Errorf("%w; set $%sUSERNAME and _PASSWORD, or _TOKEN", remotewrite.ErrCredentialsInURL, remoteWritePrefix)
 	}
 	if err != nil {
-		return nil, usageError(fmt.Errorf("--remote-write: %w", err))
+		return nil, exit.Usage(fmt.Errorf("--remote-write: %w", err))
 	}
 	return client, nil
 }
@@ -85,9 +86,9 @@ func remoteWriteCredentials(secrets *secret.Set, getenv func(string) string) (o 
 	secrets.Add(o.Password, o.Token)
 	switch {
 	case o.Token != "" && o.Username+o.Password != "":
-		return o, usageError(fmt.Errorf("$%sTOKEN is set together with _USERNAME or _PASSWORD; use one kind of authentication", remoteWritePrefix))
+		return o, exit.Usage(fmt.Errorf("$%sTOKEN is set together with _USERNAME or _PASSWORD; use one kind of authentication", remoteWritePrefix))
 	case o.Password != "" && o.Username == "":
-		return o, usageError(fmt.Errorf("$%[1]sPASSWORD needs $%[1]sUSERNAME", remoteWritePrefix))
+		return o, exit.Usage(fmt.Errorf("$%[1]sPASSWORD needs $%[1]sUSERNAME", remoteWritePrefix))
 	case o.Username != "":
 		secrets.Add(base64.StdEncoding.EncodeToString([]byte(o.Username + ":" + o.Password))) // as a receiver may echo it
 	}
@@ -99,7 +100,7 @@ func readCredential(getenv func(string) string, name string) (string, error) {
 	value := getenv(name)
 	if path := getenv(name + "_FILE"); path != "" {
 		if value != "" {
-			return "", usageError(fmt.Errorf("both $%[1]s and $%[1]s_FILE are set; unset one", name))
+			return "", exit.Usage(fmt.Errorf("both $%[1]s and $%[1]s_FILE are set; unset one", name))
 		}
 		name += "_FILE"
 		data, err := textfile.ReadFile(path, maxCredentialBytes)
@@ -107,16 +108,16 @@ func readCredential(getenv func(string) string, name string) (string, error) {
 			data, err = textfile.Bytes(data)
 		}
 		if err != nil {
-			return "", usageError(fmt.Errorf("$%s: %w; name a text file with the value alone", name, err))
+			return "", exit.Usage(fmt.Errorf("$%s: %w; name a text file with the value alone", name, err))
 		}
 		value = strings.TrimSpace(string(data))
 		if value == "" {
-			return "", usageError(fmt.Errorf("$%s: %s is empty; write the value into it", name, path))
+			return "", exit.Usage(fmt.Errorf("$%s: %s is empty; write the value into it", name, path))
 		}
 	}
 	value = strings.TrimRight(value, "\r\n")
 	if strings.ContainsFunc(value, unicode.IsControl) {
-		return "", usageError(fmt.Errorf("$%s has several lines or a control character; give the value alone", name))
+		return "", exit.Usage(fmt.Errorf("$%s has several lines or a control character; give the value alone", name))
 	}
 	return value, nil
 }

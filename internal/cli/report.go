@@ -20,6 +20,8 @@ import (
 	"spillway/internal/report"
 	"spillway/internal/report/terminal"
 	"spillway/internal/result"
+	"spillway/internal/result/exit"
+	"spillway/internal/sys/interrupt"
 )
 
 type reportFlags struct {
@@ -113,7 +115,7 @@ func (a *app) report(args []string, f *reportFlags) error {
 		if near := profile.Suggest(f.format, formatNames()); near != "" {
 			advice = fmt.Sprintf("did you mean %q?", near)
 		}
-		return usageError(fmt.Errorf("%w: --format %q: %s", errFlag, f.format, advice))
+		return exit.Usage(fmt.Errorf("%w: --format %q: %s", exit.ErrUsage, f.format, advice))
 	}
 	if len(args) == 1 {
 		if err := a.reportDrills(args[0], f); !errors.Is(err, report.ErrNoDrills) {
@@ -126,7 +128,7 @@ func (a *app) report(args []string, f *reportFlags) error {
 			return err
 		}
 	}
-	text, err := interruptible(a, func() ([]byte, error) { return renderRuns(args, f, format) })
+	text, err := interrupt.Call(a.interrupted, func() ([]byte, error) { return renderRuns(args, f, format) })
 	if err != nil { // no partial output
 		return err
 	}
@@ -140,14 +142,14 @@ func (a *app) writeReport(text []byte, out string) error {
 		return err
 	}
 	if err := os.WriteFile(out, text, 0o644); err != nil {
-		return environmentError(fmt.Errorf("--out: %w", err))
+		return exit.Environment(fmt.Errorf("--out: %w", err))
 	}
 	return nil
 }
 
 // reportOpenMetrics streams its output, which is too large for memory after a long run.
 func (a *app) reportOpenMetrics(args []string, path string) error {
-	results, err := interruptible(a, func() ([]*result.Result, error) { return findResults(args) })
+	results, err := interrupt.Call(a.interrupted, func() ([]*result.Result, error) { return findResults(args) })
 	if err != nil {
 		return err
 	}
@@ -161,13 +163,13 @@ func (a *app) reportOpenMetrics(args []string, path string) error {
 	if path == "" {
 		return remotewrite.WriteOpenMetrics(a.stdout, runs...)
 	}
-	return interruptibleErr(a, func() error {
+	return interrupt.Do(a.interrupted, func() error {
 		file, err := os.Create(path)
 		if err == nil {
 			err = errors.Join(remotewrite.WriteOpenMetrics(file, runs...), file.Close())
 		}
 		if err != nil {
-			return environmentError(fmt.Errorf("--out: %w", err))
+			return exit.Environment(fmt.Errorf("--out: %w", err))
 		}
 		return nil
 	})
@@ -202,11 +204,11 @@ func openRun(path string, read func(path string) (*report.Run, error)) (*report.
 	case err == nil:
 		return run, nil
 	case errors.Is(err, fs.ErrNotExist):
-		return nil, usageError(notARunError(path))
+		return nil, exit.Usage(notARunError(path))
 	case errors.Is(err, result.ErrSchema):
-		return nil, usageError(err)
+		return nil, exit.Usage(err)
 	default:
-		return nil, environmentError(err)
+		return nil, exit.Environment(err)
 	}
 }
 
@@ -215,7 +217,7 @@ var errNoLatency = errors.New("no such latency")
 
 func reportError(err error) error {
 	if errors.Is(err, report.ErrTooMany) || errors.Is(err, errNoLatency) {
-		return usageError(err)
+		return exit.Usage(err)
 	}
 	return err
 }
@@ -246,7 +248,7 @@ func writeJSON(w io.Writer, _ *reportFlags, runs []*report.Run) error {
 // requireOneRun rejects several runs, which the hdr format cannot hold.
 func requireOneRun(runs int) error {
 	if runs != 1 {
-		return usageError(fmt.Errorf("%w: --format hdr writes one run, not %d", errFlag, runs))
+		return exit.Usage(fmt.Errorf("%w: --format hdr writes one run, not %d", exit.ErrUsage, runs))
 	}
 	return nil
 }
@@ -278,7 +280,7 @@ func writeLatency(w io.Writer, name string, dirs []string) error {
 	}
 	recorder, err := latency.ReadLog(name, io.MultiReader(logs...))
 	if err != nil {
-		return environmentError(err)
+		return exit.Environment(err)
 	}
 	return recorder.WriteDistribution(w)
 }
@@ -293,7 +295,7 @@ func openLatencyLog(dir, name string) (*os.File, error) {
 	}
 	log, err := os.Open(filepath.Join(dir, name+".hlog"))
 	if err != nil {
-		return nil, environmentError(err)
+		return nil, exit.Environment(err)
 	}
 	return log, nil
 }

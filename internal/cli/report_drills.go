@@ -14,6 +14,9 @@ import (
 	"spillway/internal/report"
 	"spillway/internal/report/terminal"
 	"spillway/internal/result"
+	"spillway/internal/result/exit"
+	"spillway/internal/sys/fspath"
+	"spillway/internal/sys/interrupt"
 )
 
 // reportDrills renders the output directory of drill, and changes nothing in it. For any other path, it
@@ -23,7 +26,7 @@ func (a *app) reportDrills(path string, f *reportFlags) error {
 	if info, err := os.Stat(dir); err != nil || !info.IsDir() {
 		return report.ErrNoDrills
 	}
-	answer, err := interruptible(a, func() (*drill.Answer, error) { return report.ReadDrills(dir) })
+	answer, err := interrupt.Call(a.interrupted, func() (*drill.Answer, error) { return report.ReadDrills(dir) })
 	if err != nil {
 		return drillsError(dir, err)
 	}
@@ -37,20 +40,20 @@ func (a *app) reportDrills(path string, f *reportFlags) error {
 // drillsError explains why report.ReadDrills has failed.
 func drillsError(dir string, err error) error {
 	switch {
-	case errors.Is(err, report.ErrNoDrills) || errors.Is(err, errAborted):
+	case errors.Is(err, report.ErrNoDrills) || errors.Is(err, interrupt.ErrAborted):
 		return err
 	case !errors.Is(err, report.ErrNotAnswer):
-		return environmentError(err)
+		return exit.Environment(err)
 	}
 	if _, headErr := report.ReadAnswer(dir); errors.Is(headErr, report.ErrNotAnswer) && !hasDrillRuns(dir) {
 		return report.ErrNoDrills // the damaged file is another command's
 	}
-	return usageError(fmt.Errorf("%w; run the drills again with another -o, or name one of the runs in %s", err, profile.Printable(dir)))
+	return exit.Usage(fmt.Errorf("%w; run the drills again with another -o, or name one of the runs in %s", err, profile.Printable(dir)))
 }
 
 func hasDrillRuns(dir string) bool {
 	builtIn, _ := drill.RecoverBuiltIn(dir) // nil after an error
-	return builtIn != nil || fileExists(filepath.Join(dir, report.FileSuite))
+	return builtIn != nil || fspath.Exists(filepath.Join(dir, report.FileSuite))
 }
 
 func writeDrills(w io.Writer, answer *drill.Answer, dir string, f *reportFlags) error {
@@ -84,7 +87,7 @@ func drillDirs(answer *drill.Answer, dir string) (dirs []string) {
 func withoutReferenceRuns(results []*result.Result, args []string) []*result.Result {
 	return slices.DeleteFunc(results, func(res *result.Result) bool {
 		parent := filepath.Dir(res.Dir)
-		isReference := filepath.Base(parent) == drill.DirReferences && fileExists(filepath.Join(filepath.Dir(parent), report.FileSuite))
-		return isReference && !slices.ContainsFunc(args, func(arg string) bool { return isWithin(filepath.Clean(arg), parent) })
+		isReference := filepath.Base(parent) == drill.DirReferences && fspath.Exists(filepath.Join(filepath.Dir(parent), report.FileSuite))
+		return isReference && !slices.ContainsFunc(args, func(arg string) bool { return fspath.IsWithin(filepath.Clean(arg), parent) })
 	})
 }

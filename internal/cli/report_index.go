@@ -13,6 +13,9 @@ import (
 	"spillway/internal/report"
 	"spillway/internal/report/terminal"
 	"spillway/internal/result"
+	"spillway/internal/result/exit"
+	"spillway/internal/sys/fspath"
+	"spillway/internal/sys/interrupt"
 )
 
 // errNoIndex is returned for a path that is not a directory of results.
@@ -23,12 +26,12 @@ const maxListed = 10
 
 // reportIndex lists the runs and answers in a directory.
 func (a *app) reportIndex(dir string, f *reportFlags) error {
-	if fileExists(filepath.Join(dir, result.FileResult)) || fileExists(filepath.Join(dir, result.FileReport)) { // the output of one command
+	if fspath.Exists(filepath.Join(dir, result.FileResult)) || fspath.Exists(filepath.Join(dir, result.FileReport)) { // the output of one command
 		return errNoIndex
 	}
-	entries, err := interruptible(a, func() ([]report.Entry, error) { return report.ReadIndex(dir) })
+	entries, err := interrupt.Call(a.interrupted, func() ([]report.Entry, error) { return report.ReadIndex(dir) })
 	switch {
-	case errors.Is(err, errAborted):
+	case errors.Is(err, interrupt.ErrAborted):
 		return err
 	case len(entries) == 0: // reading it as a run explains why
 		return errNoIndex
@@ -42,8 +45,8 @@ func (a *app) reportIndex(dir string, f *reportFlags) error {
 	case "html":
 		err = report.Index(&out, entries, dir, filepath.Dir(f.out))
 	default:
-		err = usageError(fmt.Errorf("%w: --format %s is for single runs, and %s is a directory of results; use text, html or json, or name a run, such as %s",
-			errFlag, f.format, profile.Printable(dir), profile.Printable(cmp.Or(report.FirstRunBelow(dir), entries[0].Dir))))
+		err = exit.Usage(fmt.Errorf("%w: --format %s is for single runs, and %s is a directory of results; use text, html or json, or name a run, such as %s",
+			exit.ErrUsage, f.format, profile.Printable(dir), profile.Printable(cmp.Or(report.FirstRunBelow(dir), entries[0].Dir))))
 	}
 	if err != nil {
 		return err

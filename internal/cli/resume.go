@@ -25,7 +25,7 @@ func (rn *runner) profileForDir(dir string, variants ...*profile.Profile) *profi
 			if p != nil && profile.Equivalent(stored, rn.storedProfile(dir, p)) {
 				if p != variants[0] && !rn.notedEarlierRelease {
 					rn.notedEarlierRelease = true
-					rn.panel.logf("%s is from an earlier release: its runs and their profile are reused", dir)
+					rn.panel.Logf("%s is from an earlier release: its runs and their profile are reused", dir)
 				}
 				return p
 			}

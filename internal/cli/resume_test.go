@@ -10,11 +10,10 @@ import (
 	"testing"
 	"time"
 
-	"github.com/spf13/cobra"
-
 	"spillway/internal/analysis/compare"
 	"spillway/internal/analysis/search"
 	"spillway/internal/analysis/stored"
+	"spillway/internal/loader"
 	"spillway/internal/profile"
 	"spillway/internal/result"
 	"spillway/internal/testutil/must"
@@ -51,13 +50,13 @@ func forEachRelease(t *testing.T, test func(t *testing.T, a *app, dir string, du
 
 func metastable(t *testing.T, a *app, sets ...string) *profile.Profile {
 	t.Helper()
-	return must.Get(a.profileOf(&cobra.Command{}, "metastable", overrides{sets: sets}))(t)
+	return must.Get(a.loader().Load("metastable", nil, loader.Overrides{Sets: sets}))(t)
 }
 
 // claim returns the profile for further runs in dir, and whether the directory accepts it.
 func claim(a *app, dir string, variants ...*profile.Profile) (*profile.Profile, error) {
 	b := &runner{files: a.files, panel: a.newPanel(true)}
-	defer b.panel.close()
+	defer b.panel.Close()
 	p := b.profileForDir(dir, variants...)
 	return p, compare.ClaimDir(dir, b.storedProfile(dir, p))
 }

@@ -3,24 +3,26 @@ package cli
 import (
 	"cmp"
 	"context"
-	"crypto/rand"
-	"encoding/hex"
 	"errors"
 	"fmt"
 	"maps"
 	"os"
 	"path/filepath"
 	"runtime/pprof"
-	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
 
+	"spillway/internal/experiment"
+	"spillway/internal/loader"
 	"spillway/internal/observe/trace"
 	"spillway/internal/profile"
 	"spillway/internal/report/live"
 	"spillway/internal/result"
+	"spillway/internal/result/exit"
 	"spillway/internal/run"
+	"spillway/internal/sys/buildinfo"
+	"spillway/internal/sys/interrupt"
 )
 
 type runFlags struct {
@@ -112,14 +114,14 @@ func (f *runFlags) traces(getenv func(string) string) (*run.Traces, error) {
 		return nil, nil //nolint:nilnil // without traces there is no exporter
 	}
 	if f.otlpEvery < 1 {
-		return nil, usageError(fmt.Errorf("%w: --otlp-every %d: want 1 or more", errFlag, f.otlpEvery))
+		return nil, exit.Usage(fmt.Errorf("%w: --otlp-every %d: want 1 or more", exit.ErrUsage, f.otlpEvery))
 	}
 	if f.observers == observersOff {
-		return nil, usageError(fmt.Errorf("%w: --otlp cannot be combined with --observers off, since tracing observes every message", errFlag))
+		return nil, exit.Usage(fmt.Errorf("%w: --otlp cannot be combined with --observers off, since tracing observes every message", exit.ErrUsage))
 	}
 	to, err := trace.ParseEndpoint(f.otlp, getenv)
 	if err != nil {
-		return nil, usageError(fmt.Errorf("--otlp: %w", err))
+		return nil, exit.Usage(fmt.Errorf("--otlp: %w", err))
 	}
 	return &run.Traces{To: to, Every: f.otlpEvery}, nil
 }
@@ -147,10 +149,10 @@ func keepPolicy(keepAll bool, otherwise run.Keep) run.Keep {
 // check validates the flags before anything is started.
 func (f *runFlags) check() error {
 	if f.maxTime < 0 {
-		return usageError(fmt.Errorf("%w: --max-time %v: want 0 or more", errFlag, f.maxTime))
+		return exit.Usage(fmt.Errorf("%w: --max-time %v: want 0 or more", exit.ErrUsage, f.maxTime))
 	}
 	if f.observers != observersOn && f.observers != observersOff {
-		return usageError(fmt.Errorf("%w: --observers %q: want %s or %s", errFlag, f.observers, observersOn, observersOff))
+		return exit.Usage(fmt.Errorf("%w: --observers %q: want %s or %s", exit.ErrUsage, f.observers, observersOn, observersOff))
 	}
 	if err := f.upload.check(f.servers.allowHosts); err != nil {
 		return err
@@ -159,7 +161,7 @@ func (f *runFlags) check() error {
 		return nil
 	}
 	if err := live.CheckAddr(f.ui); err != nil {
-		return usageError(fmt.Errorf("--ui %q: %w", f.ui, err))
+		return exit.Usage(fmt.Errorf("--ui %q: %w", f.ui, err))
 	}
 	return nil
 }
@@ -168,7 +170,7 @@ func (f *runFlags) check() error {
 func (f *runFlags) outputDir(id string, p *profile.Profile) (string, error) {
 	out := cmp.Or(f.out, filepath.Join("results", id))
 	if err := run.CheckDir(out); err != nil {
-		return "", environmentError(err)
+		return "", exit.Environment(err)
 	}
 	return out, f.upload.preflight(out, p, f.maxTime)
 }
@@ -186,27 +188,29 @@ func (a *app) run(cmd *cobra.Command, arg string, f *runFlags) error {
 	if err != nil {
 		return err
 	}
-	source, err := a.profileSource(arg, cmd.InOrStdin())
+	source, err := a.loader().Source(arg, cmd.InOrStdin())
 	if err != nil {
 		return err
 	}
 	settings := overridesOf(cmd, f.sets)
-	settings.servers = &f.servers
+	settings.URI = f.servers.brokerURI()
 	p, err := a.profileOfRun(source, settings, f)
 	if err != nil {
 		return err
 	}
-	sets, _ := settings.parse() // parsed with the profile
-	id := newRunID(time.Now())
+	sets, _ := settings.Settings() // parsed with the profile
+	id := experiment.NewRunID(time.Now())
 	out, err := f.outputDir(id, p)
 	if err != nil {
 		return err
 	}
 	a.warnIfReplacing(out)
 	panel := a.newPanel(f.quiet || f.json)
-	defer panel.close()
-	panel.everySecond.Store(f.verbose)
-	panel.logf("run %s: %s", id, p.Name)
+	defer panel.Close()
+	if f.verbose {
+		panel.ShowEverySecond()
+	}
+	panel.Logf("run %s: %s", id, p.Name)
 	if err := a.build(cmd.Context(), panel, p); err != nil {
 		return err
 	}
@@ -224,13 +228,13 @@ func (a *app) run(cmd *cobra.Command, arg string, f *runFlags) error {
 	}
 	defer stopProfile()
 	res, err := run.Run(cmd.Context(), run.Options{
-		Profile: p, Servers: servers, RunID: id, Dir: out, Labels: f.labelOverrides(p), Version: version, Revision: revision(),
+		Profile: p, Servers: servers, RunID: id, Dir: out, Labels: f.labelOverrides(p), Version: buildinfo.Version(), Revision: buildinfo.Revision(),
 		Keep: keepPolicy(f.keep, run.KeepFailed), AllowHosts: f.servers.allowHosts, Unobserved: f.observers == observersOff, Metrics: export.endpoint, Traces: traces, MaxTime: f.maxTime,
-		Instances: f.instances.config(a.getenv), Strict: f.strict, DefaultDrain: !setsDrainTimeout(source, sets),
-		Files: a.files, Log: panel, Progress: panel.show, Page: ui.livePage(),
+		Instances: f.instances.config(a.getenv), Strict: f.strict, DefaultDrain: !loader.SetsDrainTimeout(source, sets),
+		Files: a.files, Log: panel, Progress: panel.Show, Page: ui.livePage(),
 	})
 	export.stopServing()
-	panel.close()
+	panel.Close()
 	export.close()
 	err = errors.Join(ui.finish(res, runError(cmd.Context(), err)), stop())
 	if res == nil {
@@ -247,22 +251,22 @@ func runExit(res *result.Result, err error) error {
 		return err
 	}
 	if res.Verdict == result.Pass && res.Run.ExitCode == result.ExitInvalid {
-		return withWriteError(strictExit(res.Checks), err)
+		return exit.WithWriteError(strictExit(res.Checks), err)
 	}
-	return withWriteError(exitWith(res.Run.ExitCode), err)
+	return exit.WithWriteError(exit.Silent(res.Run.ExitCode), err)
 }
 
 // runError attaches an exit code to the error of a run without a result. A setup failure after
 // Ctrl-C is attributed to the interrupt.
 func runError(ctx context.Context, err error) error {
-	isEnvironmentErr := errors.Is(err, run.ErrEnvironment) || exitCode(err) == result.ExitEnvironment
+	isEnvironmentErr := errors.Is(err, run.ErrEnvironment) || exit.Code(err) == result.ExitEnvironment
 	switch {
 	case err == nil:
 		return nil
-	case isEnvironmentErr && errors.Is(context.Cause(ctx), errInterrupted):
-		return &exitError{result.ExitInterrupted, errInterruptedEarly}
+	case isEnvironmentErr && errors.Is(context.Cause(ctx), interrupt.ErrInterrupted):
+		return exit.New(result.ExitInterrupted, errInterruptedEarly)
 	case isEnvironmentErr, errors.Is(err, run.ErrUnsaved):
-		return environmentError(err)
+		return exit.Environment(err)
 	default:
 		return err
 	}
@@ -271,13 +275,13 @@ func runError(ctx context.Context, err error) error {
 var errInterruptedEarly = errors.New("interrupted before the load started; nothing was measured")
 
 // profileOfRun returns the profile of the command run, with its notices printed.
-func (a *app) profileOfRun(source profile.Source, settings overrides, f *runFlags) (*profile.Profile, error) {
-	p, err := a.profileToRun(source, settings)
+func (a *app) profileOfRun(source profile.Source, settings loader.Overrides, f *runFlags) (*profile.Profile, error) {
+	p, err := a.loader().ToRun(source, settings)
 	if err != nil {
 		return nil, err
 	}
 	a.warnIgnoredShortcuts(settings, p)
-	return a.forInstances(source, settings, p, f)
+	return a.adaptToInstances(source, settings, p, &f.servers, &f.instances)
 }
 
 // warnIfReplacing names the finished run in dir, if there is one.
@@ -285,16 +289,6 @@ func (a *app) warnIfReplacing(dir string) {
 	if earlier := run.FinishedRunIn(dir); earlier != "" {
 		a.warn("this run will replace %s; to keep that, copy %s before this run ends", earlier, profile.Printable(dir))
 	}
-}
-
-// runIDBytes is the number of random bytes that distinguish runs started in the same second.
-const runIDBytes = 2
-
-// newRunID returns an id that sorts by time and is valid in vhost, schema and file names.
-func newRunID(now time.Time) string {
-	var random [runIDBytes]byte
-	_, _ = rand.Read(random[:]) // never fails, see crypto/rand
-	return strings.ToLower(now.UTC().Format("20060102t150405")) + "-" + hex.EncodeToString(random[:])
 }
 
 // profileCPU writes a CPU profile to a file until the returned function is called; without a file
@@ -305,7 +299,7 @@ func profileCPU(path string) (stop func(), err error) {
 	}
 	file, err := os.Create(path)
 	if err != nil {
-		return nil, usageError(fmt.Errorf("--cpuprofile: %w", err))
+		return nil, exit.Usage(fmt.Errorf("--cpuprofile: %w", err))
 	}
 	if err := pprof.StartCPUProfile(file); err != nil {
 		_ = file.Close() // report the profiler's error instead

@@ -8,6 +8,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"spillway/internal/loader"
 	"spillway/internal/profile"
 	"spillway/internal/report/terminal"
 	"spillway/internal/result"
@@ -46,7 +47,7 @@ func (a *app) besideAnswer(asJSON bool) io.Writer {
 // afterRun returns the command to suggest after the run that cmd made, or "" if there is none.
 func afterRun(cmd *cobra.Command, arg string, p *profile.Profile, res *result.Result) string {
 	again := newRerun(arg, cmd.Flags(), p).without("upload", "cpuprofile")
-	if again.profile == stdinArg { // standard input cannot be read again, but the run has a copy of the profile
+	if again.profile == loader.Stdin { // standard input cannot be read again, but the run has a copy of the profile
 		again.profile = filepath.Join(res.Dir, result.FileProfile)
 	}
 	b := res.Bottleneck

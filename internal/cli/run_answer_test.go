@@ -1,7 +1,6 @@
 package cli
 
 import (
-	"bytes"
 	"io"
 	"os"
 	"path/filepath"
@@ -14,7 +13,6 @@ import (
 	"spillway/internal/report/terminal"
 	"spillway/internal/result"
 	"spillway/internal/result/journal"
-	"spillway/internal/run"
 	"spillway/internal/testutil/must"
 )
 
@@ -77,25 +75,6 @@ func TestAnswer_ofReleasedResults(t *testing.T) {
 	}))
 	if seen < 3 {
 		t.Errorf("read %d results, want those of three releases", seen)
-	}
-}
-
-func TestPanel_pipeGetsLinePerIntervalAndPhase(t *testing.T) {
-	t.Parallel()
-	for everySecond, want := range map[bool]int{false: 4, true: 25} {
-		var out bytes.Buffer
-		p := &panel{out: &out}
-		p.everySecond.Store(everySecond)
-		for second := range 25 {
-			s := run.Progress{Elapsed: time.Duration(second) * time.Second, Phase: "load"}
-			if second > 22 {
-				s.Phase = "drain"
-			}
-			p.drawState(s)
-		}
-		if got := strings.Count(out.String(), "\n"); got != want {
-			t.Errorf("every second %v: %d lines, want %d:\n%s", everySecond, got, want, &out)
-		}
 	}
 }
 

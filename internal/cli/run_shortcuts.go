@@ -5,6 +5,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"spillway/internal/loader"
 	"spillway/internal/profile"
 )
 
@@ -36,18 +37,19 @@ func addShortcutFlags(cmd *cobra.Command) {
 
 // overridesOf returns the profile overrides. Shortcut flags override --set, which overrides the
 // environment.
-func overridesOf(cmd *cobra.Command, sets []string) overrides {
-	o := overrides{sets: sets, hasShortcuts: true}
+func overridesOf(cmd *cobra.Command, sets []string) loader.Overrides {
+	o := loader.Overrides{Sets: sets, Shortcuts: map[string]string{}}
 	for _, s := range shortcuts {
+		o.Shortcuts[s.path] = s.name
 		flag := cmd.Flags().Lookup(s.name)
 		value := flag.Value.String()
 		switch variable := sourceVariable(flag); {
 		case variable != "":
-			o.environment = append(o.environment, profile.Set{Path: s.path, Value: value, Origin: variable + "=" + value})
+			o.Environment = append(o.Environment, profile.Set{Path: s.path, Value: value, Origin: variable + "=" + value})
 		case flag.Changed && s.name == breakerFlag:
-			o.flags = append(o.flags, profile.Set{Path: s.path, Value: value, Origin: strings.TrimSuffix("--"+s.name+"="+value, "=true")})
+			o.Flags = append(o.Flags, profile.Set{Path: s.path, Value: value, Origin: strings.TrimSuffix("--"+s.name+"="+value, "=true")})
 		case flag.Changed:
-			o.flags = append(o.flags, profile.Set{Path: s.path, Value: value, Origin: "--" + s.name + " " + value})
+			o.Flags = append(o.Flags, profile.Set{Path: s.path, Value: value, Origin: "--" + s.name + " " + value})
 		}
 	}
 	return o
@@ -55,9 +57,9 @@ func overridesOf(cmd *cobra.Command, sets []string) overrides {
 
 // warnIgnoredShortcuts warns of flags for the built-in workers in a run of a user's service. Validation
 // has refused all values but the defaults.
-func (a *app) warnIgnoredShortcuts(o overrides, p *profile.Profile) {
-	for _, s := range o.flags {
-		if p.Service.Configured() && isAtOrBelow(s.Path, "workers") {
+func (a *app) warnIgnoredShortcuts(o loader.Overrides, p *profile.Profile) {
+	for _, s := range o.Flags {
+		if p.Service.Configured() && loader.IsAtOrBelow(s.Path, "workers") {
 			a.warn("%s has no effect: it applies only to spillway's own workers; configure your service through service.env", s.Origin)
 		}
 	}

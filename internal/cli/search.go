@@ -15,6 +15,7 @@ import (
 	"spillway/internal/broker/topology"
 	"spillway/internal/profile"
 	"spillway/internal/result"
+	"spillway/internal/result/exit"
 	"spillway/internal/settings"
 )
 
@@ -102,15 +103,15 @@ func (f *searchFlags) check(flags *pflag.FlagSet) error {
 	case forRate:
 		for _, name := range []string{"fault", "longest", "rates"} {
 			if flags.Changed(name) {
-				return usageError(fmt.Errorf("%w: --%s requires --for outage", errFlag, name))
+				return exit.Usage(fmt.Errorf("%w: --%s requires --for outage", exit.ErrUsage, name))
 			}
 		}
 	case forOutage:
 		if f.longest < search.ShortestOutage {
-			return usageError(fmt.Errorf("%w: --longest %v: want %v or more", errFlag, f.longest, search.ShortestOutage))
+			return exit.Usage(fmt.Errorf("%w: --longest %v: want %v or more", exit.ErrUsage, f.longest, search.ShortestOutage))
 		}
 	default:
-		return usageError(fmt.Errorf("%w: --for %q: want %s or %s", errFlag, f.goal, forRate, forOutage))
+		return exit.Usage(fmt.Errorf("%w: --for %q: want %s or %s", exit.ErrUsage, f.goal, forRate, forOutage))
 	}
 	return nil
 }
@@ -121,9 +122,9 @@ func (a *app) search(cmd *cobra.Command, arg string, f *searchFlags) error {
 	}
 	slos, err := parseSLOs(f.slos)
 	if err != nil {
-		return usageError(err)
+		return exit.Usage(err)
 	}
-	source, err := a.profileSource(arg, cmd.InOrStdin())
+	source, err := a.loader().Source(arg, cmd.InOrStdin())
 	if err != nil {
 		return err
 	}
@@ -144,16 +145,16 @@ func (a *app) search(cmd *cobra.Command, arg string, f *searchFlags) error {
 		return err
 	}
 	rn.shareRuns(f.instances.config(a.getenv))
-	s.Run, s.Reporter = rn.runProbe, rn.panel.reporter()
+	s.Run, s.Reporter = rn.runProbe, rn.panel.Reporter()
 	verdict := seriesError(cmd.Context(), searchError(s.Go(cmd.Context())), s.Dir)
 	next := afterSearch(s, newRerun(arg, cmd.Flags(), first), f, verdict == nil)
 	switch {
 	case verdict == nil && !s.Found():
-		verdict = exitWith(result.ExitMissed)
-	case exitCode(verdict) == result.ExitInvalid && s.TooBusy() && !f.json: // the answer has cause and remedy
-		verdict = exitWith(result.ExitInvalid)
+		verdict = exit.Silent(result.ExitMissed)
+	case exit.Code(verdict) == result.ExitInvalid && s.TooBusy() && !f.json: // the answer has cause and remedy
+		verdict = exit.Silent(result.ExitInvalid)
 	}
-	return withWriteError(verdict, errors.Join(rn.close(), a.printSearch(cmd.Context(), s, next, f)))
+	return exit.WithWriteError(verdict, errors.Join(rn.close(), a.printSearch(cmd.Context(), s, next, f)))
 }
 
 // fixedLengths reports whether --set fixes the duration or the warm-up.
@@ -175,8 +176,8 @@ func (a *app) searches(f *searchFlags, source profile.Source) ([]*search.Search,
 		}
 		fixed := fixedLengths(f.sets)
 		if fixed.Duration && p.Load.Duration < search.MinDuration {
-			return nil, usageError(fmt.Errorf("%w: --set load.duration=%v: a search needs %v or more to detect a growing backlog; omit it to let the search choose",
-				errFlag, p.Load.Duration, search.MinDuration))
+			return nil, exit.Usage(fmt.Errorf("%w: --set load.duration=%v: a search needs %v or more to detect a growing backlog; omit it to let the search choose",
+				exit.ErrUsage, p.Load.Duration, search.MinDuration))
 		}
 		return []*search.Search{search.ForRate(p, fixed)}, nil
 	}
@@ -206,12 +207,12 @@ func (a *app) searches(f *searchFlags, source profile.Source) ([]*search.Search,
 // searchProfile returns the profile to search with. Its thresholds are dropped, since --slo
 // replaces them.
 func (a *app) searchProfile(f *searchFlags, source profile.Source, sets ...profile.Set) (*profile.Profile, error) {
-	p, err := a.profileForSeries(source, overrides{servers: &f.servers, sets: f.sets, flags: sets}, &f.instances)
+	p, err := a.profileForSeries(source, f.servers.overrides(f.sets).WithFlags(sets...), &f.servers, &f.instances)
 	if err != nil {
 		return nil, err
 	}
 	if p.Load.Closed() || p.Load.ReplaysOnly() {
-		return nil, usageError(fmt.Errorf("%w: profile %s has no rate to vary", errFlag, p.Name))
+		return nil, exit.Usage(fmt.Errorf("%w: profile %s has no rate to vary", exit.ErrUsage, p.Name))
 	}
 	p.Thresholds = nil
 	return p, nil

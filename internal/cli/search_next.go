@@ -12,6 +12,7 @@ import (
 	"spillway/internal/analysis/search"
 	"spillway/internal/analysis/series"
 	"spillway/internal/input/secret"
+	"spillway/internal/loader"
 	"spillway/internal/profile"
 	"spillway/internal/result"
 )
@@ -168,7 +169,7 @@ func afterSearch(s *search.Series, r rerun, f *searchFlags, complete bool) []ser
 	if !complete || len(last.Probes) == 0 {
 		return []series.Next{{Why: "Continue the search", Command: r.with("out", s.Dir).command("search")}}
 	}
-	if r.profile == stdinArg { // standard input cannot be read again, but each run has a copy of the profile
+	if r.profile == loader.Stdin { // standard input cannot be read again, but each run has a copy of the profile
 		r.profile = filepath.Join(s.Dir, last.Probes[0].Dir, result.FileProfile)
 	}
 	next := suggestFurtherSearch(last, r, f)

@@ -12,6 +12,7 @@ import (
 	"spillway/internal/profile"
 	"spillway/internal/report/terminal"
 	"spillway/internal/result"
+	"spillway/internal/result/exit"
 	"spillway/internal/run"
 )
 
@@ -81,9 +82,9 @@ func (rn *runner) runProbe(ctx context.Context, job search.Job) (*result.Result,
 func searchError(err error) error {
 	switch {
 	case errors.Is(err, search.ErrBroken):
-		return &exitError{result.ExitBroken, err}
+		return exit.New(result.ExitBroken, err)
 	case errors.Is(err, search.ErrUndecided):
-		return invalidError(err)
+		return exit.Invalid(err)
 	default:
 		return err
 	}

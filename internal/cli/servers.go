@@ -5,11 +5,8 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"maps"
-	"os"
 	"slices"
 	"strings"
-	"time"
 
 	"github.com/spf13/pflag"
 
@@ -17,12 +14,11 @@ import (
 	"spillway/internal/broker/drivers"
 	"spillway/internal/broker/topology"
 	"spillway/internal/input/textfile"
-	"spillway/internal/postgres"
 	"spillway/internal/profile"
+	"spillway/internal/result/exit"
 	"spillway/internal/run"
+	"spillway/internal/run/serverset"
 	"spillway/internal/stack"
-	"spillway/internal/target"
-	"spillway/internal/target/userservice"
 )
 
 // serverFlags locate the servers. Secrets come from the environment or from files, which keeps them
@@ -100,98 +96,26 @@ func (f *serverFlags) origin(flag string) string {
 // acquireServers returns the server addresses, starting local servers for those that are missing, and a
 // function that stops what was started.
 func (a *app) acquireServers(ctx context.Context, f serverFlags, p *profile.Profile, log io.Writer) (run.Servers, func() error, error) {
-	stopNothing := func() error { return nil }
+	spec, err := a.serverSpec(f, p)
+	if err != nil {
+		return run.Servers{}, func() error { return nil }, err
+	}
+	return spec.Acquire(ctx, p, log)
+}
+
+// serverSpec returns what the flags and the environment say about the servers of a profile.
+func (a *app) serverSpec(f serverFlags, p *profile.Profile) (*serverset.Spec, error) {
 	f, err := a.forBroker(f, p.Broker)
 	if err != nil {
-		return run.Servers{}, stopNothing, err
+		return nil, err
 	}
 	external, err := a.externalServers(f, p)
 	if err != nil {
-		return external, stopNothing, err
+		return nil, err
 	}
-	if err := checkExternal(external, f); err != nil {
-		return external, stopNothing, err
-	}
-	if err := f.checkRunningService(p); err != nil {
-		return external, stopNothing, err
-	}
-	if err := userservice.CheckStandardPorts(p, len(f.uris) == 0, f.postgres == ""); err != nil {
-		return external, stopNothing, environmentError(err)
-	}
-	needed := f.missingServers(p)
-	if len(needed) == 0 {
-		external.Persistent = true
-		return external, stopNothing, nil
-	}
-	chosen, err := stack.Choose(ctx, stack.Options{
-		Services: needed, Nodes: p.Topology.Nodes, Source: stack.Source(f.source), Root: f.root, Progress: log, NoDecoding: !p.Service.Configured(),
-		OptionalPrometheus: true, ForService: p.Hosted(), NoLogin: p.Hosted() && !p.Service.UsesBrokerLogin(),
-	})
-	if err != nil {
-		return external, stopNothing, environmentError(err)
-	}
-	printSelection(log, chosen)
-	addLocalServers(&external, chosen, f)
-	return external, func() error { return closeStack(chosen) }, nil
-}
-
-// checkRunningService requires the server addresses if the profile measures a service that is already
-// running.
-func (f *serverFlags) checkRunningService(p *profile.Profile) error {
-	switch {
-	case !p.ServiceAlreadyRunning():
-		return nil
-	case len(f.uris) == 0:
-		return usageError(fmt.Errorf("%w: the profile measures a service that is already running; give the broker that has %s with --uri", errFlag, profile.Printable(p.Service.Queue)))
-	case f.postgres == "" && p.NeedsDatabase():
-		return usageError(fmt.Errorf("%w: service.done.sql queries the service's database; give its address with --postgres (read-only access is enough)", errFlag))
-	default:
-		return nil
-	}
-}
-
-// checkExternal validates the addresses before anything is started or dialled.
-func checkExternal(external run.Servers, f serverFlags) error {
-	if err := checkSource(f.source); err != nil {
-		return usageError(err)
-	}
-	var hosts []string
-	if len(external.Broker.URIs) > 0 {
-		broker, err := f.openBroker(external.Broker)
-		if err != nil {
-			return err
-		}
-		defer broker.Close()
-		messages, others := broker.Hosts()
-		hosts = slices.Concat(messages, others)
-	}
-	if external.Postgres != "" {
-		database, err := postgres.Hosts(external.Postgres)
-		if err != nil {
-			return usageError(fmt.Errorf("%s: %w", f.origin("postgres"), err))
-		}
-		hosts = append(hosts, database...)
-	}
-	if err := target.CheckHosts(hosts, f.allowHosts); err != nil {
-		return environmentError(err)
-	}
-	return nil
-}
-
-// missingServers lists the servers that the profile needs and that have no address. Prometheus is included
-// only if all servers are local.
-func (f *serverFlags) missingServers(p *profile.Profile) []string {
-	var needed []string
-	if len(f.uris) == 0 {
-		needed = append(needed, p.Broker)
-	}
-	if f.postgres == "" && p.NeedsDatabase() {
-		needed = append(needed, stack.PostgreSQL)
-	}
-	if len(f.uris) == 0 && f.postgres == "" {
-		needed = append(needed, stack.Prometheus)
-	}
-	return needed
+	return &serverset.Spec{
+		External: external, AllowHosts: f.allowHosts, Source: stack.Source(f.source), Root: f.root, Origin: f.origin, TLSOrigins: f.tlsOrigins(),
+	}, nil
 }
 
 // externalServers converts the flags to addresses. Local servers are filled in later, with their
@@ -203,7 +127,7 @@ func (a *app) externalServers(f serverFlags, p *profile.Profile) (run.Servers, e
 	}
 	s := run.Servers{Broker: drivers.Address{Broker: p.Broker}, Postgres: f.postgres}
 	if len(f.uris) == 0 && slices.ContainsFunc([]string{"tls-ca", "tls-cert", "tls-key", "tls-server-name"}, f.onCommandLine) {
-		return s, usageError(fmt.Errorf("%w: %s: local servers have no TLS; give your broker's address with --uri", errFlag, f.tlsOrigins()))
+		return s, exit.Usage(fmt.Errorf("%w: %s: local servers have no TLS; give your broker's address with --uri", exit.ErrUsage, f.tlsOrigins()))
 	}
 	if len(f.uris) == 0 { // any login is for an external broker, not for the local one
 		return s, nil
@@ -214,77 +138,6 @@ func (a *app) externalServers(f serverFlags, p *profile.Profile) (run.Servers, e
 		s.Broker = s.Broker.WithManagement()
 	}
 	return s, nil
-}
-
-// addLocalServers fills in the addresses that the stack provides.
-func addLocalServers(s *run.Servers, chosen *stack.Selection, f serverFlags) {
-	local := chosen.Addresses()
-	s.Control = hideUnusedServers(chosen.Control, f)
-	s.TargetsDir = local.TargetsDir
-	s.Shared, _ = chosen.Control.(*stack.Remote)
-	s.Persistent = chosen.Attached || len(f.uris) > 0 || f.postgres != ""
-	if len(f.uris) == 0 {
-		s.Broker.URIs, s.Broker.Management = local.BrokerURIs(s.Broker.Broker)
-		s.Broker.Dedicated = !chosen.Attached
-	}
-	if f.postgres == "" {
-		s.Postgres = local.Postgres
-		unsetPostgresVariables()
-	}
-}
-
-// unsetPostgresVariables removes the PG* variables from this process and its children. They are
-// meant for another server, but the driver would apply them to the local one, where PGSERVICE,
-// PGSSLROOTCERT and others make the connection fail.
-func unsetPostgresVariables() {
-	for _, line := range os.Environ() {
-		if name, _, _ := strings.Cut(line, "="); strings.HasPrefix(name, "PG") {
-			_ = os.Unsetenv(name) // fails only for invalid names
-		}
-	}
-}
-
-// hideUnusedServers hides the stack's servers that external addresses replace, so that a fault
-// cannot stop a server that the run does not use.
-func hideUnusedServers(control stack.Control, f serverFlags) stack.Control {
-	if len(f.uris) > 0 {
-		for _, broker := range stack.Brokers() {
-			control = hiddenService{control, broker}
-		}
-	}
-	if f.postgres != "" {
-		control = hiddenService{control, stack.PostgreSQL}
-	}
-	return control
-}
-
-// hiddenService is a stack with one server hidden.
-type hiddenService struct {
-	stack.Control
-	service string
-}
-
-func (h hiddenService) Versions() map[string]string {
-	versions := maps.Clone(h.Control.Versions())
-	delete(versions, h.service)
-	return versions
-}
-
-func printSelection(log io.Writer, chosen *stack.Selection) {
-	versions := chosen.Versions()
-	for _, service := range slices.Sorted(maps.Keys(versions)) {
-		fmt.Fprintf(log, "%s %s\n", service, versions[service])
-	}
-}
-
-// stackCloseTimeout limits the graceful shutdown of local servers, after which the stack kills
-// them.
-const stackCloseTimeout = 30 * time.Second
-
-func closeStack(chosen *stack.Selection) error {
-	ctx, cancel := context.WithTimeout(context.Background(), stackCloseTimeout)
-	defer cancel()
-	return chosen.Close(ctx)
 }
 
 // maxPasswordBytes limits a password file. It allows for tokens such as JWTs.
@@ -301,11 +154,11 @@ func (a *app) password(f *serverFlags) (string, error) {
 		err = fmt.Errorf("%s %w; want only the password", file, err)
 	}
 	if err != nil {
-		return "", usageError(fmt.Errorf("%s: %w", f.origin("password-file"), err))
+		return "", exit.Usage(fmt.Errorf("%s: %w", f.origin("password-file"), err))
 	}
 	password, err := parsePassword(data)
 	if err != nil {
-		return "", usageError(fmt.Errorf("%s: %s %w", f.origin("password-file"), file, err))
+		return "", exit.Usage(fmt.Errorf("%s: %s %w", f.origin("password-file"), file, err))
 	}
 	return password, nil
 }

@@ -2,8 +2,6 @@ package cli
 
 import (
 	"errors"
-	"maps"
-	"os"
 	"slices"
 	"strings"
 	"testing"
@@ -15,41 +13,20 @@ import (
 	"spillway/internal/testutil/porttest"
 )
 
-// fullStack is a stack with all services.
-type fullStack struct{ stack.Control }
+// localBroker is a stack that has the address of a broker.
+type localBroker struct{ stack.Control }
 
-func (fullStack) Versions() map[string]string {
-	return map[string]string{stack.RabbitMQ: "4.3.6", stack.PostgreSQL: "18.6", stack.Prometheus: "3.5.3"}
-}
-
-func (fullStack) Addresses() stack.Addresses {
+func (localBroker) Addresses() stack.Addresses {
 	return stack.Addresses{AMQP: "amqp://ours:theirs@h", Management: "http://ours:theirs@h"}
-}
-
-// A run must not inject faults into a server that it does not use.
-func TestHideUnusedServers(t *testing.T) {
-	t.Parallel()
-	for name, row := range map[string]struct {
-		flags serverFlags
-		want  []string
-	}{
-		"none given":       {serverFlags{}, []string{stack.PostgreSQL, stack.Prometheus, stack.RabbitMQ}},
-		"a broker given":   {serverFlags{uris: []string{"amqp://h"}}, []string{stack.PostgreSQL, stack.Prometheus}},
-		"a database given": {serverFlags{postgres: "postgres://h"}, []string{stack.Prometheus, stack.RabbitMQ}},
-	} {
-		if got := slices.Sorted(maps.Keys(hideUnusedServers(fullStack{}, row.flags).Versions())); !slices.Equal(got, row.want) {
-			t.Errorf("%s: %v, want %v", name, got, row.want)
-		}
-	}
 }
 
 // The environment holds a password that is meant for another broker.
 func TestLocalServers_useTheirOwnLogin(t *testing.T) {
 	t.Parallel()
 	const postgres = "postgres://h/d"
-	a, f := &app{getenv: func(string) string { return "p" }}, serverFlags{username: "u", credentialsFile: "c", postgres: postgres}
-	s := must.Get(a.externalServers(f, &profile.Profile{Broker: profile.BrokerRabbitMQ}))(t)
-	addLocalServers(&s, &stack.Selection{Control: fullStack{}}, f)
+	a := &app{getenv: func(name string) string { return map[string]string{"SPILLWAY_PASSWORD": "p"}[name] }}
+	f := serverFlags{username: "u", credentialsFile: "c", postgres: postgres}
+	s := must.Get(a.serverSpec(f, &profile.Profile{Broker: profile.BrokerRabbitMQ}))(t).WithLocal(&stack.Selection{Control: localBroker{}})
 	if b := &s.Broker; b.Username+b.Password+b.Credentials != "" || !slices.Equal(b.URIs, []string{"amqp://ours:theirs@h"}) {
 		t.Errorf("it is reached by %+v", b)
 	}
@@ -71,15 +48,6 @@ func TestAddress_reservedCharacterIsExplainedButNotPrinted(t *testing.T) {
 				}
 			}
 		}
-	}
-}
-
-// Not parallel, because it sets environment variables.
-func TestLocalServers_ignorePostgresVariables(t *testing.T) {
-	t.Setenv("PGSERVICE", "theirs")
-	unsetPostgresVariables()
-	if value, there := os.LookupEnv("PGSERVICE"); there {
-		t.Errorf("PGSERVICE is still %q", value)
 	}
 }
 

@@ -12,7 +12,10 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"spillway/internal/console"
 	"spillway/internal/result"
+	"spillway/internal/result/exit"
+	"spillway/internal/run/serverset"
 	"spillway/internal/stack"
 )
 
@@ -73,8 +76,8 @@ const (
 )
 
 func (a *app) stackSetup(ctx context.Context, source string, with []string) error {
-	if err := errors.Join(checkSource(source), checkServices("--with", with)); err != nil {
-		return usageError(err)
+	if err := errors.Join(serverset.CheckSource(source), checkServices("--with", with)); err != nil {
+		return exit.Usage(err)
 	}
 	o := stack.Options{Root: a.getenv("SPILLWAY_STACK_ROOT"), Source: stack.Source(source), Progress: a.stderr}
 	o.Services = with
@@ -91,9 +94,9 @@ func (a *app) stackSetup(ctx context.Context, source string, with []string) erro
 	}
 	switch {
 	case ctx.Err() != nil:
-		return exitWith(result.ExitInterrupted)
+		return exit.Silent(result.ExitInterrupted)
 	case err != nil:
-		return environmentError(err)
+		return exit.Environment(err)
 	}
 	fmt.Fprintf(a.stdout, "server source %s\n", picked)
 	return nil
@@ -155,7 +158,7 @@ const detachedTTL = time.Hour
 
 func (a *app) stackUp(ctx context.Context, f stackFlags) error {
 	if err := checkStackFlags(f); err != nil {
-		return usageError(err)
+		return exit.Usage(err)
 	}
 	f.stack.Source = stack.Source(f.source)
 	f.stack.Progress = a.stderr
@@ -165,33 +168,21 @@ func (a *app) stackUp(ctx context.Context, f stackFlags) error {
 	return a.stackSupervise(ctx, f)
 }
 
-var errFlag = errors.New("invalid usage")
-
-// checkSource validates --source.
-func checkSource(source string) error {
-	switch stack.Source(source) {
-	case stack.SourceAuto, stack.SourceRoot, stack.SourceHost, stack.SourceCompose:
-		return nil
-	default:
-		return fmt.Errorf("%w: --source %q: want root, host or compose", errFlag, source)
-	}
-}
-
 func checkStackFlags(f stackFlags) error {
-	if err := checkSource(f.source); err != nil {
+	if err := serverset.CheckSource(f.source); err != nil {
 		return err
 	}
 	if f.ttl < 0 {
-		return fmt.Errorf("%w: --ttl %v: want 0 or more", errFlag, f.ttl)
+		return fmt.Errorf("%w: --ttl %v: want 0 or more", exit.ErrUsage, f.ttl)
 	}
 	if f.stack.Nodes < 1 || f.stack.Nodes > stack.MaxNodes {
-		return fmt.Errorf("%w: --nodes %d: want 1 to %d", errFlag, f.stack.Nodes, stack.MaxNodes)
+		return fmt.Errorf("%w: --nodes %d: want 1 to %d", exit.ErrUsage, f.stack.Nodes, stack.MaxNodes)
 	}
 	if err := checkServices("--services", f.stack.Services); err != nil {
 		return err
 	}
 	if f.stack.Nodes > 1 && !stack.SupportsCluster(f.stack.Services) {
-		return fmt.Errorf("%w: --nodes %d: %s cannot be clustered; only rabbitmq, jetstream and kafka can", errFlag, f.stack.Nodes, strings.Join(f.stack.Services, ", "))
+		return fmt.Errorf("%w: --nodes %d: %s cannot be clustered; only rabbitmq, jetstream and kafka can", exit.ErrUsage, f.stack.Nodes, strings.Join(f.stack.Services, ", "))
 	}
 	return nil
 }
@@ -199,7 +190,7 @@ func checkStackFlags(f stackFlags) error {
 func checkServices(flag string, services []string) error {
 	for _, s := range services {
 		if !slices.Contains(stack.AllServices(), s) {
-			return fmt.Errorf("%w: %s %q: want one or more of %s", errFlag, flag, s, strings.Join(stack.AllServices(), ", "))
+			return fmt.Errorf("%w: %s %q: want one or more of %s", exit.ErrUsage, flag, s, strings.Join(stack.AllServices(), ", "))
 		}
 	}
 	return nil
@@ -212,11 +203,11 @@ func (a *app) stackDetach(ctx context.Context, f stackFlags) error {
 		f.ttl = detachedTTL
 	}
 	if err := f.stack.CheckRoot(); err != nil {
-		return environmentError(err)
+		return exit.Environment(err)
 	}
 	remote, up, err := stack.Attach(ctx)
 	if err != nil {
-		return environmentError(err)
+		return exit.Environment(err)
 	}
 	if up {
 		fmt.Fprintln(a.stderr, "a stack is already running")
@@ -224,7 +215,7 @@ func (a *app) stackDetach(ctx context.Context, f stackFlags) error {
 	}
 	state, err := stack.Detach(ctx, stack.SuperviseOptions{Stack: f.stack, TTL: f.ttl})
 	if err != nil {
-		return environmentError(err)
+		return exit.Environment(err)
 	}
 	return printState(a.stdout, state, f.asJSON, f.asJSON)
 }
@@ -248,15 +239,15 @@ func (a *app) stackSupervise(ctx context.Context, f stackFlags) error {
 	case err == nil:
 		return nil
 	case !ready && ctx.Err() != nil: // Ctrl-C is the normal way to stop, but not during startup
-		return exitWith(result.ExitInterrupted)
+		return exit.Silent(result.ExitInterrupted)
 	default:
-		return environmentError(err)
+		return exit.Environment(err)
 	}
 }
 
 func (a *app) stackReady(s stack.State, f stackFlags) error {
 	if f.supervisor {
-		return stack.WriteReport(unredacted(a.stdout), s, nil)
+		return stack.WriteReport(console.Unredacted(a.stdout), s, nil)
 	}
 	if err := printState(a.stdout, s, f.asJSON, f.asJSON); err != nil {
 		return err
@@ -280,12 +271,12 @@ Exit codes:
 			remote, up, err := stack.Attach(cmd.Context())
 			switch {
 			case err != nil:
-				return environmentError(err)
+				return exit.Environment(err)
 			case !up:
 				return a.stackDownLeftovers(cmd.Context())
 			}
 			if err := remote.Down(cmd.Context()); err != nil {
-				return environmentError(err)
+				return exit.Environment(err)
 			}
 			fmt.Fprintln(a.stdout, "the stack is down")
 			return nil
@@ -301,7 +292,7 @@ func (a *app) stackDownLeftovers(ctx context.Context) error {
 		fmt.Fprintf(a.stdout, "removed the containers of a killed spillway process; compose projects: %d\n", projects)
 	}
 	if err != nil {
-		return environmentError(err)
+		return exit.Environment(err)
 	}
 	fmt.Fprintln(a.stdout, "no stack is running")
 	return nil
@@ -338,10 +329,10 @@ var errNoStack = errors.New("no stack is running; start one with: spillway stack
 func attachStack(ctx context.Context) (*stack.Remote, error) {
 	remote, up, err := stack.Attach(ctx)
 	if err != nil {
-		return nil, environmentError(err)
+		return nil, exit.Environment(err)
 	}
 	if !up {
-		return nil, environmentError(errNoStack)
+		return nil, exit.Environment(errNoStack)
 	}
 	return remote, nil
 }
@@ -349,7 +340,7 @@ func attachStack(ctx context.Context) (*stack.Remote, error) {
 func (a *app) stackShow(ctx context.Context, remote *stack.Remote, asJSON, showSecrets bool) error {
 	state, err := remote.State(ctx)
 	if err != nil {
-		return environmentError(err)
+		return exit.Environment(err)
 	}
 	return printState(a.stdout, state, asJSON, showSecrets)
 }
@@ -358,7 +349,7 @@ func printState(w io.Writer, s stack.State, asJSON, showSecrets bool) error {
 	if !showSecrets {
 		s.Addresses = s.Addresses.Redacted()
 	}
-	w = unredacted(w)
+	w = console.Unredacted(w)
 	if asJSON {
 		return printJSON(w, s)
 	}

@@ -11,6 +11,8 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"spillway/internal/console"
+	"spillway/internal/result/exit"
 	"spillway/internal/stack"
 )
 
@@ -92,7 +94,7 @@ Exit codes:
 			}
 			services := remote.Services()
 			if len(args) == 1 && !slices.Contains(services, args[0]) {
-				return usageError(fmt.Errorf("%w: %q: the running stack has %s", errNoService, args[0], strings.Join(services, ", ")))
+				return exit.Usage(fmt.Errorf("%w: %q: the running stack has %s", errNoService, args[0], strings.Join(services, ", ")))
 			}
 			if len(args) == 1 {
 				return a.printLog(cmd, remote, args[0])
@@ -113,7 +115,7 @@ var errNoService = errors.New("no such server")
 func (a *app) printLog(cmd *cobra.Command, remote *stack.Remote, service string) error {
 	log, err := remote.Log(cmd.Context(), service, "")
 	if err != nil {
-		return environmentError(err)
+		return exit.Environment(err)
 	}
 	defer log.Close()
 	_, err = io.Copy(a.stdout, log)
@@ -141,7 +143,7 @@ Exit codes:
 			if err != nil {
 				return err
 			}
-			printEnv(unredacted(a.stdout), prefix, remote.Addresses())
+			printEnv(console.Unredacted(a.stdout), prefix, remote.Addresses())
 			return nil
 		},
 	}

@@ -16,10 +16,12 @@ import (
 
 	"spillway/internal/analysis/stats"
 	"spillway/internal/analysis/sweep"
+	"spillway/internal/loader"
 	"spillway/internal/profile"
 	"spillway/internal/report"
 	"spillway/internal/report/terminal"
 	"spillway/internal/result"
+	"spillway/internal/result/exit"
 )
 
 type sweepFlags struct {
@@ -120,15 +122,15 @@ func (a *app) sweep(cmd *cobra.Command, arg string, f *sweepFlags) error {
 		return err
 	}
 	r.Next = afterSweep(s, r, newRerun(arg, cmd.Flags(), s.Profiles...))
-	return withWriteError(sweepExit(r), a.printSweep(r, s.Dir, f))
+	return exit.WithWriteError(sweepExit(r), a.printSweep(r, s.Dir, f))
 }
 
 // planSweep builds the series and validates everything before the first run.
 func (a *app) planSweep(cmd *cobra.Command, arg string, f *sweepFlags) (*sweep.Series, error) {
 	if f.repeat < 0 || f.sample < 0 || f.pairs < 1 || f.budget < 0 {
-		return nil, usageError(fmt.Errorf("%w: --repeat %d, --sample %d, --pairs %d, --budget %v: want at least 1 pair and no negative value", errFlag, f.repeat, f.sample, f.pairs, f.budget))
+		return nil, exit.Usage(fmt.Errorf("%w: --repeat %d, --sample %d, --pairs %d, --budget %v: want at least 1 pair and no negative value", exit.ErrUsage, f.repeat, f.sample, f.pairs, f.budget))
 	}
-	source, err := a.profileSource(arg, cmd.InOrStdin())
+	source, err := a.loader().Source(arg, cmd.InOrStdin())
 	if err != nil {
 		return nil, err
 	}
@@ -140,9 +142,9 @@ func (a *app) planSweep(cmd *cobra.Command, arg string, f *sweepFlags) (*sweep.S
 	}
 	axes, err := f.settings()
 	if err != nil {
-		return nil, usageError(err)
+		return nil, exit.Usage(err)
 	}
-	base, err := a.sweepBase(source, overrides{servers: &f.servers, sets: f.sets, flags: axes})
+	base, err := a.loader().SweepBase(source, f.servers.overrides(f.sets).WithFlags(axes...))
 	if err != nil {
 		return nil, err
 	}
@@ -154,13 +156,13 @@ func (a *app) planSweep(cmd *cobra.Command, arg string, f *sweepFlags) (*sweep.S
 		return nil, err
 	}
 	if len(s.Axes) == 0 {
-		return nil, usageError(errNothingToVary)
+		return nil, exit.Usage(errNothingToVary)
 	}
 	if f.instances.work > 0 && slices.ContainsFunc(s.Axes, func(a profile.Axis) bool { return a.Key == "workers.processes" }) {
-		return nil, usageError(fmt.Errorf("%w: workers.processes cannot vary, since --work-instances sets it; run one sweep per value", errFlag))
+		return nil, exit.Usage(fmt.Errorf("%w: workers.processes cannot vary, since --work-instances sets it; run one sweep per value", exit.ErrUsage))
 	}
 	if s.Cells, err = sweep.Cells(s.Axes, f.sample, f.seed); err != nil {
-		return nil, usageError(err)
+		return nil, exit.Usage(err)
 	}
 	return s, a.addCellProfiles(s, source, f, axes)
 }
@@ -169,16 +171,16 @@ func (a *app) planSweep(cmd *cobra.Command, arg string, f *sweepFlags) (*sweep.S
 // validates the series.
 func (a *app) addCellProfiles(s *sweep.Series, source profile.Source, f *sweepFlags, axes []profile.Set) error {
 	for _, c := range s.Cells {
-		p, err := a.profileForSeries(source, overrides{servers: &f.servers, sets: f.sets, flags: slices.Concat(axes, c.Sets(s.Axes))}, &f.instances)
+		p, err := a.profileForSeries(source, f.servers.overrides(f.sets).WithFlags(slices.Concat(axes, c.Sets(s.Axes))...), &f.servers, &f.instances)
 		if err != nil {
-			fixAllCells(err, s, source, overrides{servers: &f.servers, sets: f.sets, flags: axes})
-			return usageError(fmt.Errorf("nothing was run, because the combination %s is invalid: %w", c.Name(s.Axes), err))
+			loader.FixAllCells(err, s, source, f.servers.overrides(f.sets).WithFlags(axes...))
+			return exit.Usage(fmt.Errorf("nothing was run, because the combination %s is invalid: %w", c.Name(s.Axes), err))
 		}
 		p.Sweep = profile.Sweep{Repeat: 1} // a cell's stored profile must not depend on the other cells
 		s.Profiles = append(s.Profiles, p)
 	}
 	if err := s.Check(); err != nil {
-		return usageError(err)
+		return exit.Usage(err)
 	}
 	return nil
 }
@@ -194,7 +196,7 @@ func (f *sweepFlags) settings() (sets []profile.Set, err error) {
 	for i, text := range f.vary {
 		key, values, ok := strings.Cut(text, "=")
 		if !ok || key == "" {
-			return nil, fmt.Errorf("%w: --vary %s: want key=value,value, such as workers.prefetch=8,32,128", errFlag, text)
+			return nil, fmt.Errorf("%w: --vary %s: want key=value,value, such as workers.prefetch=8,32,128", exit.ErrUsage, text)
 		}
 		axis := profile.Axis{Key: key, Values: splitList(values)}
 		if len(axis.Values) == 1 { // may be key=[a,b], the form that $SPILLWAY_VARY needs because it is split at commas
@@ -226,7 +228,7 @@ func checkSweepDir(dir string) error {
 	}
 	for _, name := range []string{report.FileAnswer, fileSweep, fileCells, result.FileReport} {
 		if _, err := os.Lstat(filepath.Join(dir, name)); err == nil {
-			return environmentError(fmt.Errorf("results directory %s: its %s is not from a sweep and was not replaced; choose another directory with -o", dir, name))
+			return exit.Environment(fmt.Errorf("results directory %s: its %s is not from a sweep and was not replaced; choose another directory with -o", dir, name))
 		}
 	}
 	return nil
@@ -254,13 +256,13 @@ func sweepText(r *sweep.Report) answerText {
 func sweepExit(r *sweep.Report) error {
 	switch outcome, _ := r.Outcome(); {
 	case r.Broken():
-		return exitWith(result.ExitBroken)
+		return exit.Silent(result.ExitBroken)
 	case outcome == sweep.Recommended:
 		return nil
 	case outcome == sweep.Undecided || r.Unmeasured() > 0:
-		return exitWith(result.ExitInvalid)
+		return exit.Silent(result.ExitInvalid)
 	case r.Ineligible() > 0:
-		return exitWith(result.ExitMissed)
+		return exit.Silent(result.ExitMissed)
 	default:
 		return nil
 	}

@@ -9,6 +9,7 @@ import (
 	"spillway/internal/analysis/compare"
 	"spillway/internal/analysis/series"
 	"spillway/internal/analysis/sweep"
+	"spillway/internal/loader"
 	"spillway/internal/result"
 )
 
@@ -21,7 +22,7 @@ func (rn *runner) runSweep(ctx context.Context, s *sweep.Series) (*sweep.Report,
 			return nil, err
 		}
 	}
-	s.Reporter = rn.panel.reporter()
+	s.Reporter = rn.panel.Reporter()
 	s.Run = func(ctx context.Context, job sweep.Job) (*result.Result, error) {
 		return rn.runOnce(ctx, job.Dir, s.Cells[job.Cell].Name(s.Axes), earlyEnd{objective: job.Objective}, job.Profile)
 	}
@@ -54,7 +55,7 @@ func afterSweep(s *sweep.Series, report *sweep.Report, r rerun) []series.Next {
 
 // afterRecommendation returns the command that finds the limit of the recommended setting.
 func afterRecommendation(s *sweep.Series, report *sweep.Report, cell int, r rerun) series.Next {
-	if r.profile == stdinArg { // standard input cannot be read again, but each run has a copy of the profile
+	if r.profile == loader.Stdin { // standard input cannot be read again, but each run has a copy of the profile
 		r.profile = filepath.Join(cellDir(s.Dir, cell), result.FileProfile)
 	}
 	r = r.without("vary", "repeat", "sample", "pairs", "seed", "stop-early", "budget").set(report.Settings(cell)...)

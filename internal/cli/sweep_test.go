@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"spillway/internal/result"
+	"spillway/internal/result/exit"
 	"spillway/internal/result/resulttest"
 	"spillway/internal/testutil/must"
 )
@@ -56,7 +57,7 @@ func TestCheckSameMachine_rejectsRunsOfAnotherHost(t *testing.T) {
 	runs, b := resulttest.Runs(3, 40, 1), &runner{}
 	runs[2].Environment.Host.CPUs = 8
 	must.Do(t, errors.Join(b.checkSameMachine(runs[0]), b.checkSameMachine(runs[1])))
-	if err := b.checkSameMachine(runs[2]); exitCode(err) != result.ExitUsage || !strings.Contains(err.Error(), "choose another directory with -o: host.cpus: 2 vs 8") {
+	if err := b.checkSameMachine(runs[2]); exit.Code(err) != result.ExitUsage || !strings.Contains(err.Error(), "choose another directory with -o: host.cpus: 2 vs 8") {
 		t.Errorf("%v", err)
 	}
 }

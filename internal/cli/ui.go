@@ -7,10 +7,14 @@ import (
 	"strconv"
 	"time"
 
+	"spillway/internal/console"
 	"spillway/internal/input/secret"
 	"spillway/internal/report/live"
 	"spillway/internal/report/web"
 	"spillway/internal/result"
+	"spillway/internal/result/exit"
+	"spillway/internal/sys/fspath"
+	"spillway/internal/sys/interrupt"
 )
 
 // uiCloseTimeout limits the wait for browsers to receive the final result.
@@ -26,23 +30,23 @@ type ui struct {
 }
 
 // openUI serves the live page and prints its URL. It returns nil if the page is disabled.
-func (a *app) openUI(ctx context.Context, addr, dir string, p *panel) (*ui, error) {
+func (a *app) openUI(ctx context.Context, addr, dir string, p *console.Panel) (*ui, error) {
 	if addr == "" {
 		return nil, nil
 	}
 	if inCI(a.getenv("CI")) {
-		p.logf("live page: off, since $CI is set")
+		p.Logf("live page: off, since $CI is set")
 		return nil, nil
 	}
 	u := &ui{page: live.NewPage(), dir: dir, secrets: secret.From(ctx)}
 	var err error
-	u.server, err = live.Serve(ctx, live.Config{Page: u.page, Addr: addr, Assets: web.Live(), Stop: func() { interrupt(ctx) }})
+	u.server, err = live.Serve(ctx, live.Config{Page: u.page, Addr: addr, Assets: web.Live(), Stop: func() { interrupt.Trigger(ctx) }})
 	if err != nil {
-		return nil, environmentError(fmt.Errorf("--ui %s: %w", addr, err))
+		return nil, exit.Environment(fmt.Errorf("--ui %s: %w", addr, err))
 	}
 	u.unregister = context.AfterFunc(ctx, u.page.SetStopping)
 	a.announce(u.server, p)
-	p.page, p.pageURL = u.page, u.server.URL() // after announce, to keep the URL out of the page's own log
+	p.AttachPage(u.page, u.server.URL()) // after announce, to keep the URL out of the page's own log
 	return u, nil
 }
 
@@ -53,9 +57,9 @@ func inCI(value string) bool {
 }
 
 // announce prints the page's URL, even with --quiet, since the page is unreachable without it.
-func (a *app) announce(s *live.Server, p *panel) {
-	logf := p.logf
-	if p.quiet {
+func (a *app) announce(s *live.Server, p *console.Panel) {
+	logf := p.Logf
+	if p.IsQuiet() {
 		logf = func(format string, args ...any) { fmt.Fprintf(a.stderr, format+"\n", args...) }
 	}
 	logf("live page: %s", s.URL())
@@ -82,7 +86,7 @@ func (u *ui) finish(res *result.Result, err error) error {
 	if absolute, absErr := filepath.Abs(u.dir); absErr == nil {
 		end.Dir = absolute
 	}
-	if report := filepath.Join(end.Dir, result.FileReport); fileExists(report) {
+	if report := filepath.Join(end.Dir, result.FileReport); fspath.Exists(report) {
 		end.Report = report
 	}
 	if err != nil {

@@ -1,7 +1,6 @@
 package cli
 
 import (
-	"context"
 	"errors"
 	"io"
 	"net/http"
@@ -11,7 +10,6 @@ import (
 	"spillway/internal/input/secret"
 	"spillway/internal/report/live"
 	"spillway/internal/report/web"
-	"spillway/internal/run"
 	"spillway/internal/testutil/must"
 )
 
@@ -34,7 +32,7 @@ func TestUI_printsAddressEvenIfQuiet(t *testing.T) {
 			a := &app{stdout: &out, stderr: &errs}
 			p := a.newPanel(row.quiet)
 			a.announce(server, p)
-			p.close()
+			p.Close()
 			output, other := out.String(), errs.String()
 			if row.quiet {
 				output, other = other, output
@@ -43,16 +41,6 @@ func TestUI_printsAddressEvenIfQuiet(t *testing.T) {
 				t.Errorf("told %q, and %q elsewhere", output, other)
 			}
 		})
-	}
-}
-
-func TestPanel_showsUIAddress(t *testing.T) {
-	t.Parallel()
-	var out strings.Builder
-	p := &panel{out: &out, terminal: true, pageURL: "http://127.0.0.1:1/token/"}
-	p.drawState(run.Progress{})
-	if !strings.Contains(out.String(), "  live page http://127.0.0.1:1/token/\n") {
-		t.Errorf("the panel is\n%s", out.String())
 	}
 }
 
@@ -65,25 +53,11 @@ func TestInCI(t *testing.T) {
 	}
 }
 
-func TestUI_buttonInterruptsLikeCtrlC(t *testing.T) { //nolint:paralleltest // a signal handler is the process's
-	ctx, stop := Signals(t.Context())
-	defer stop()
-	below, cancel := context.WithCancel(ctx)
-	defer cancel()
-	interrupt(below)
-	interrupt(below) // must neither block nor abort
-	<-ctx.Done()
-	if cause := context.Cause(ctx); !errors.Is(cause, errInterrupted) {
-		t.Errorf("the cause is %v, want %v", cause, errInterrupted)
-	}
-	interrupt(t.Context()) // without a signal handler, nothing happens
-}
-
 func TestUI_masksFinalError(t *testing.T) {
 	t.Parallel()
 	a := &app{stdout: io.Discard, stderr: io.Discard, getenv: func(string) string { return "" }}
 	p := a.newPanel(true)
-	defer p.close()
+	defer p.Close()
 	u := must.Get(a.openUI(secret.NewContext(t.Context(), secretsOf([]string{"--token=hunter2"})), live.DefaultAddr, t.TempDir(), p))(t)
 	request := must.Get(http.NewRequestWithContext(t.Context(), http.MethodGet, u.server.URL()+"events", nil))(t)
 	response, err := http.DefaultClient.Do(request)

@@ -13,6 +13,7 @@ import (
 	"spillway/internal/input/address"
 	"spillway/internal/profile"
 	"spillway/internal/result"
+	"spillway/internal/result/exit"
 	"spillway/internal/result/upload"
 )
 
@@ -33,10 +34,10 @@ func (u *uploadFlag) check(allowed []string) (err error) {
 		return nil
 	}
 	if u.to, err = upload.Parse(u.address); err != nil {
-		return usageError(fmt.Errorf("--upload: %w", err))
+		return exit.Usage(fmt.Errorf("--upload: %w", err))
 	}
 	if host := u.to.Host(); !address.IsLoopback(host) && !slices.Contains(allowed, host) {
-		return environmentError(fmt.Errorf("--upload: host %q is not on this machine; add --allow-host %s to upload the run's files there", host, host))
+		return exit.Environment(fmt.Errorf("--upload: host %q is not on this machine; add --allow-host %s to upload the run's files there", host, host))
 	}
 	return nil
 }
@@ -48,14 +49,14 @@ func (u *uploadFlag) preflight(dir string, p *profile.Profile, maxTime time.Dura
 		return nil
 	}
 	if existing, _ := os.ReadDir(dir); len(existing) > 0 { // the run reports an unreadable directory
-		return usageError(fmt.Errorf("--upload sends the entire directory, and %s is not empty; choose a new one with -o", dir))
+		return exit.Usage(fmt.Errorf("--upload sends the entire directory, and %s is not empty; choose a new one with -o", dir))
 	}
 	load := p.Load.Warmup + p.Load.Duration
 	if maxTime > 0 {
 		load = min(load, maxTime)
 	}
 	if until := u.to.Expiry(); !until.IsZero() && until.Before(time.Now().Add(load)) {
-		return usageError(fmt.Errorf("--upload: the URL expires at %s, but the load alone takes %v; presign one with a later expiry",
+		return exit.Usage(fmt.Errorf("--upload: the URL expires at %s, but the load alone takes %v; presign one with a later expiry",
 			until.Format("2006-01-02 15:04:05 MST"), load))
 	}
 	return nil
@@ -76,7 +77,7 @@ func (u *uploadFlag) send(ctx context.Context, res *result.Result, out io.Writer
 		_, err = fmt.Fprintf(out, "  uploaded to %s\n", u.to.Host())
 		return err
 	case res.Run.ExitCode == result.ExitPass:
-		return environmentError(fmt.Errorf("the run passed, and its files are in %s, but they were not uploaded to %s, hence exit code %d: %w",
+		return exit.Environment(fmt.Errorf("the run passed, and its files are in %s, but they were not uploaded to %s, hence exit code %d: %w",
 			res.Dir, u.to.Host(), result.ExitEnvironment, err))
 	default:
 		return fmt.Errorf("the run's files are in %s, but they were not uploaded to %s: %w", res.Dir, u.to.Host(), err)

@@ -10,6 +10,7 @@ import (
 	"testing"
 
 	"spillway/internal/result"
+	"spillway/internal/result/exit"
 	"spillway/internal/testutil/must"
 	"spillway/internal/traffic"
 )
@@ -33,8 +34,8 @@ func TestUpload_validatedBeforeRun(t *testing.T) {
 		root := a.newRoot()
 		root.SetArgs(append([]string{"run", "steady"}, row.args...))
 		err := root.ExecuteContext(t.Context())
-		if exitCode(err) != row.code || !strings.Contains(err.Error(), row.want) || strings.Contains(err.Error()+out.String(), "secret") {
-			t.Errorf("%s: exit %d with %v, want %d with %q", name, exitCode(err), err, row.code, row.want)
+		if exit.Code(err) != row.code || !strings.Contains(err.Error(), row.want) || strings.Contains(err.Error()+out.String(), "secret") {
+			t.Errorf("%s: exit %d with %v, want %d with %q", name, exit.Code(err), err, row.code, row.want)
 		}
 	}
 }
@@ -56,8 +57,8 @@ func TestUpload_failureChangesExitCodeOnlyOfPass(t *testing.T) {
 		must.Do(t, u.check(nil))
 		res := &result.Result{Dir: t.TempDir(), Run: result.Run{ID: "run-1", ExitCode: row.of}}
 		err := runExit(res, u.send(interrupted, res, t.Output()))
-		if exitCode(err) != row.code || !strings.Contains(err.Error(), row.want) || strings.Contains(err.Error(), "secret") {
-			t.Errorf("after exit code %d: %d with %v, want %d with %q", row.of, exitCode(err), err, row.code, row.want)
+		if exit.Code(err) != row.code || !strings.Contains(err.Error(), row.want) || strings.Contains(err.Error(), "secret") {
+			t.Errorf("after exit code %d: %d with %v, want %d with %q", row.of, exit.Code(err), err, row.code, row.want)
 		}
 	}
 }

@@ -73,7 +73,11 @@ func (a *app) warnIgnoredInstances() {
 
 // warn prints a warning on standard error, once per command, even with --quiet.
 func (a *app) warn(format string, args ...any) {
-	line := "spillway: warning: " + fmt.Sprintf(format, args...)
+	a.printOnce("spillway: warning: " + fmt.Sprintf(format, args...))
+}
+
+// printOnce prints a line on standard error, unless the command has printed it already.
+func (a *app) printOnce(line string) {
 	if !slices.Contains(a.printedNotices, line) {
 		a.printedNotices = append(a.printedNotices, line)
 		fmt.Fprintln(a.stderr, line)

@@ -1,4 +1,4 @@
-package cli
+package doctor
 
 import (
 	"context"
@@ -29,16 +29,16 @@ func (d *diagnosis) checkHost(ctx context.Context) {
 	d.add(required("machine", "processors", cpus >= wantedCPUs, fmt.Sprint(cpus), "use 2 CPUs or more; on one, latencies mostly measure the scheduler").requiredIf(false))
 	d.add(hostMemory())
 	d.add(freeDisk("results", "."))
-	if cache, err := stack.WorkDir(); err == nil && len(d.flags.missingServers(d.profile)) > 0 {
+	if cache, err := stack.WorkDir(); err == nil && len(d.spec.Missing(d.profile)) > 0 {
 		d.add(freeDisk("servers' data", nearestExistingDir(cache)))
 	}
 	d.add(d.openFiles(), metricsPort(ctx))
 }
 
-func hostMemory() check {
+func hostMemory() Check {
 	bytes := host.MemoryBytes()
 	if bytes == 0 {
-		return check{"machine", "memory", checkNote, "unknown on this system", ""}
+		return Check{"machine", "memory", Note, "unknown on this system", ""}
 	}
 	c := required("machine", "memory", bytes >= wantedMemory, gibibytes(uint64(bytes)), "provide 2 GiB or more for the servers and the load")
 	return c.requiredIf(false)
@@ -56,11 +56,11 @@ func nearestExistingDir(dir string) string {
 	}
 }
 
-func freeDisk(name, dir string) check {
+func freeDisk(name, dir string) Check {
 	name = "disk for " + name
 	var fs syscall.Statfs_t
 	if err := syscall.Statfs(dir, &fs); err != nil {
-		return check{"machine", name, checkNote, err.Error(), ""}
+		return Check{"machine", name, Note, err.Error(), ""}
 	}
 	free := fs.Bavail * uint64(fs.Bsize)
 	return required("machine", name, free >= wantedDisk, gibibytes(free)+" free", "free 1 GiB or more")
@@ -68,10 +68,10 @@ func freeDisk(name, dir string) check {
 
 // openFiles compares the limit with what the profile opens: a connection for each publisher, worker
 // and database session.
-func (d *diagnosis) openFiles() check {
+func (d *diagnosis) openFiles() Check {
 	var limit syscall.Rlimit
 	if err := syscall.Getrlimit(syscall.RLIMIT_NOFILE, &limit); err != nil {
-		return check{"machine", "open files", checkNote, err.Error(), ""}
+		return Check{"machine", "open files", Note, err.Error(), ""}
 	}
 	need := uint64(baseOpenFiles + d.profile.Load.Publishers + d.profile.Workers.Count + builtin.DatabaseConnections(d.profile))
 	return required("machine", "open files", limit.Cur >= need, fmt.Sprintf("limit %d, needed about %d", limit.Cur, need), "raise it with ulimit -n")
@@ -79,15 +79,15 @@ func (d *diagnosis) openFiles() check {
 
 // metricsPort checks the default address of /metrics. A port in use is fine, since a run takes the
 // next free one.
-func metricsPort(ctx context.Context) check {
+func metricsPort(ctx context.Context) Check {
 	var config net.ListenConfig
 	l, err := config.Listen(ctx, "tcp", metrics.DefaultAddr)
 	switch {
 	case errors.Is(err, syscall.EADDRINUSE):
-		return check{"machine", "metrics port", checkOK, metrics.DefaultAddr + " is in use; a run takes the next free port", ""}
+		return Check{"machine", "metrics port", OK, metrics.DefaultAddr + " is in use; a run takes the next free port", ""}
 	case err != nil:
 		return required("machine", "metrics port", false, err.Error(), "choose another address with --metrics-addr")
 	}
 	_ = l.Close() // only a probe
-	return check{"machine", "metrics port", checkOK, metrics.DefaultAddr + " is free", ""}
+	return Check{"machine", "metrics port", OK, metrics.DefaultAddr + " is free", ""}
 }

@@ -1,4 +1,4 @@
-package cli
+package console
 
 import (
 	"bytes"
@@ -95,31 +95,32 @@ func (p *pty) await(t *testing.T, want ...string) {
 	}
 }
 
-func (p *pty) app(env map[string]string, secrets *secret.Set) *app {
+// panelOptions returns the options of a command whose standard output is the terminal.
+func (p *pty) panelOptions(env map[string]string, secrets *secret.Set) PanelOptions {
 	getenv := func(name string) string { return env[name] }
-	status := newStatusLine(p.slave, getenv, secrets.Redact)
-	return &app{stdout: secrets.Documents(&output{to: p.slave}), stderr: status.above(p.slave), getenv: getenv, status: status}
+	return PanelOptions{Out: secrets.Documents(&Output{to: p.slave}), Getenv: getenv, Status: NewStatusLine(p.slave, getenv, secrets.Redact)}
 }
 
 func TestProgressBar_staysBelowWarningsAndIsErased(t *testing.T) {
 	t.Parallel()
 	terminal := openPTY(t, 80)
-	a := terminal.app(map[string]string{"NO_COLOR": "1"}, &secret.Set{})
-	p := a.newPanel(false)
-	p.progress("run 1 of 4: 100 msg/s", 0, 4, 100*time.Hour)
+	o := terminal.panelOptions(map[string]string{"NO_COLOR": "1"}, &secret.Set{})
+	p := NewPanel(o)
+	p.BeginStep("run 1 of 4: 100 msg/s", 0, 4, 100*time.Hour)
 	terminal.await(t, `\[ {16}\]  0%  \w+ left  run 1 of 4: 100 msg/s`)
-	p.progress("run 3 of 4: 400 msg/s", 2, 4, -1)
+	p.BeginStep("run 3 of 4: 400 msg/s", 2, 4, -1)
 	const bar = `\[={8} {8}\] 50%  run 3 of 4: 400 msg/s`
 	terminal.await(t, bar)
 	fmt.Fprintln(p, "provision: a virtual host")
 	fmt.Fprintln(p, "warning: from a run")
-	p.show(run.Progress{Phase: "load"})
+	p.Show(run.Progress{Phase: "load"})
 	terminal.await(t, "warning: from a run", bar)
-	a.warn("on stderr")
-	fmt.Fprint(a.stderr, "in two ")
-	fmt.Fprintln(a.stderr, "writes")
+	stderr := o.Status.Above(terminal.slave)
+	fmt.Fprintln(stderr, "spillway: warning: on stderr")
+	fmt.Fprint(stderr, "in two ")
+	fmt.Fprintln(stderr, "writes")
 	terminal.await(t, "warning: from a run", "spillway: warning: on stderr", "in two writes", bar)
-	p.close()
+	p.Close()
 	terminal.await(t, "warning: from a run", "spillway: warning: on stderr", "in two writes", "")
 	if rest := strings.ReplaceAll(terminal.output(), eraseLine, ""); strings.Contains(rest, "\x1b") {
 		t.Errorf("colours or other escape sequences: %q", rest)
@@ -129,18 +130,18 @@ func TestProgressBar_staysBelowWarningsAndIsErased(t *testing.T) {
 func TestProgressBar_erasedAtFirstInterrupt(t *testing.T) {
 	t.Parallel()
 	terminal, interrupted := openPTY(t, 30), make(chan struct{})
-	a := terminal.app(nil, &secret.Set{})
-	a.interrupted = interrupted
-	p := a.newPanel(false)
-	defer p.close()
-	p.progress("run 2 of 4: workers.prefetch=32 workers.count=2", 1, 4, -1)
+	o := terminal.panelOptions(nil, &secret.Set{})
+	o.Interrupted = interrupted
+	p := NewPanel(o)
+	defer p.Close()
+	p.BeginStep("run 2 of 4: workers.prefetch=32 workers.count=2", 1, 4, -1)
 	terminal.await(t, "25%  run 2 of 4: workers.pr")
 	terminal.master.WriteString("\x03")
 	terminal.await(t, `25%  run 2 of 4: workers.pr\^C`) // the terminal discards pending output before it echoes
 	close(interrupted)
 	terminal.await(t, "stopping after.*", ".*", ".*abort", "")
-	p.progress("run 3 of 4", 2, 4, -1)
-	p.close()
+	p.BeginStep("run 3 of 4", 2, 4, -1)
+	p.Close()
 	if strings.Contains(terminal.output(), "run 3") {
 		t.Errorf("drawn after the interrupt: %q", terminal.output())
 	}
@@ -150,30 +151,31 @@ func TestProgressBar_masksSecretBeforeTruncating(t *testing.T) {
 	t.Parallel()
 	terminal, secrets := openPTY(t, 30), &secret.Set{}
 	secrets.ScanEnvironment([]string{"SPILLWAY_PASSWORD=correct-horse-battery-staple"})
-	p := terminal.app(nil, secrets).newPanel(false)
-	defer p.close()
-	p.progress("x correct-horse-battery-staple", 0, 1, -1)
+	p := NewPanel(terminal.panelOptions(nil, secrets))
+	defer p.Close()
+	p.BeginStep("x correct-horse-battery-staple", 0, 1, -1)
 	terminal.await(t, ` 0%  x [^c].*`)
 }
 
 func TestProgress_oneLinePerStepOnDumbTerminal(t *testing.T) {
 	t.Parallel()
 	terminal := openPTY(t, 80)
-	p := terminal.app(map[string]string{"TERM": "dumb"}, &secret.Set{}).newPanel(false)
-	p.progress("run 1 of 2", 0, 2, time.Minute)
-	p.progress("run 2 of 2", 1, 2, -1)
-	p.close()
+	p := NewPanel(terminal.panelOptions(map[string]string{"TERM": "dumb"}, &secret.Set{}))
+	p.BeginStep("run 1 of 2", 0, 2, time.Minute)
+	p.BeginStep("run 2 of 2", 1, 2, -1)
+	p.Close()
 	terminal.await(t, `run 1 of 2 \(about 1m0s left in total\)`, "run 2 of 2", "")
 }
 
 func TestProgress_silentIfQuiet(t *testing.T) {
 	t.Parallel()
 	terminal := openPTY(t, 80)
-	a := terminal.app(nil, &secret.Set{})
-	p := a.newPanel(true)
-	p.progress("run 1 of 2", 0, 2, time.Minute)
-	p.close()
-	fmt.Fprint(a.stdout, "{}")
+	o := terminal.panelOptions(nil, &secret.Set{})
+	o.Quiet = true
+	p := NewPanel(o)
+	p.BeginStep("run 1 of 2", 0, 2, time.Minute)
+	p.Close()
+	fmt.Fprint(o.Out, "{}")
 	terminal.await(t, "{}")
 	if got := terminal.output(); got != "{}" {
 		t.Errorf("output = %q, want the answer alone", got)

@@ -1,4 +1,4 @@
-package cli
+package loader
 
 import (
 	"errors"
@@ -10,22 +10,22 @@ import (
 	"spillway/internal/result"
 )
 
-// refusedProfileError is an invalid profile, with the flags that would make it valid.
-type refusedProfileError struct {
+// RefusedError is an invalid profile, with the flags that would make it valid.
+type RefusedError struct {
 	problems profile.Problems
 	fixes    [][]profile.Set // alternatives; see verifiedFixes
-	flags    []string        // each fix, as the command takes it
+	Flags    []string        // each fix, as the command takes it
 }
 
-func (e *refusedProfileError) Error() string {
+func (e *RefusedError) Error() string {
 	text := fmt.Sprintf("%s in the profile:\n%v", result.Plural(len(e.problems), "problem"), e.problems)
-	if len(e.flags) > 0 {
-		text += "\nThis would work: " + strings.Join(e.flags, "\n             or: ")
+	if len(e.Flags) > 0 {
+		text += "\nThis would work: " + strings.Join(e.Flags, "\n             or: ")
 	}
 	return text
 }
 
-func (e *refusedProfileError) Unwrap() error { return e.problems }
+func (e *RefusedError) Unwrap() error { return e.problems }
 
 const (
 	// maxAlternatives is the number of fixes that a refusal prints: one for each of two conflicting keys.
@@ -81,35 +81,25 @@ func overridesKey(sets []profile.Set, path string) bool {
 }
 
 // withFix returns the overrides of the command line with the flags of a fix appended.
-func (o overrides) withFix(fix []profile.Set) overrides {
+func (o Overrides) withFix(fix []profile.Set) Overrides {
 	for _, s := range fix {
-		if o.shortcutOf(s.Path) != "" {
-			o.flags = append(slices.Clone(o.flags), s)
+		if o.Shortcuts[s.Path] != "" {
+			o.Flags = append(slices.Clone(o.Flags), s)
 		} else {
-			o.sets = append(slices.Clone(o.sets), s.Path+"="+s.Value)
+			o.Sets = append(slices.Clone(o.Sets), s.Path+"="+s.Value)
 		}
 	}
 	return o
 }
 
 // flagsOf formats a fix as flags for a shell.
-func (o overrides) flagsOf(fix []profile.Set) string {
+func (o Overrides) flagsOf(fix []profile.Set) string {
 	flags := make([]string, len(fix))
 	for i, s := range fix {
 		flags[i] = "--set " + profile.ShellWord(s.Path+"="+s.Value)
-		if name := o.shortcutOf(s.Path); name != "" {
+		if name := o.Shortcuts[s.Path]; name != "" {
 			flags[i] = "--" + name + " " + profile.ShellWord(s.Value)
 		}
 	}
 	return strings.Join(flags, " ")
-}
-
-// shortcutOf returns the name of the command's flag for a profile key, or "" if it has only --set.
-func (o overrides) shortcutOf(path string) string {
-	for _, s := range shortcuts {
-		if o.hasShortcuts && s.path == path {
-			return s.name
-		}
-	}
-	return ""
 }

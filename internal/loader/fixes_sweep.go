@@ -1,4 +1,4 @@
-package cli
+package loader
 
 import (
 	"errors"
@@ -9,42 +9,42 @@ import (
 	"spillway/internal/profile"
 )
 
-// sweepBase returns the profile that has a sweep's name and axes. It is never run, so it may conflict
+// SweepBase returns the profile that has a sweep's name and axes. It is never run, so it may conflict
 // with a key that every cell replaces, as with --set workers.concurrency=64 --vary workers.prefetch=64,128.
-func (a *app) sweepBase(source profile.Source, o overrides) (*profile.Profile, error) {
-	base, err := a.profileWithFiles(source, o)
-	refused, ok := errors.AsType[*refusedProfileError](err)
+func (l *Loader) SweepBase(source profile.Source, o Overrides) (*profile.Profile, error) {
+	base, err := l.withFiles(source, o)
+	refused, ok := errors.AsType[*RefusedError](err)
 	if !ok || len(refused.fixes) == 0 {
 		return base, err
 	}
-	fixed, fixedErr := a.profileWithFiles(source, o.withFix(refused.fixes[0]))
+	fixed, fixedErr := l.withFiles(source, o.withFix(refused.fixes[0]))
 	if fixedErr != nil || !slices.ContainsFunc(fixed.Sweep.Vary, func(axis profile.Axis) bool { return overridesKey(refused.fixes[0], axis.Key) }) {
 		return nil, err
 	}
 	return fixed, nil
 }
 
-// fixAllCells replaces the flags in the error of one cell by flags that make every cell valid.
+// FixAllCells replaces the flags in the error of one cell by flags that make every cell valid.
 // o has the overrides that the cells share.
-func fixAllCells(err error, s *sweep.Series, source profile.Source, o overrides) {
-	refused, ok := errors.AsType[*refusedProfileError](err)
+func FixAllCells(err error, s *sweep.Series, source profile.Source, o Overrides) {
+	refused, ok := errors.AsType[*RefusedError](err)
 	if !ok {
 		return
 	}
 	try := func(fix []profile.Set) error {
 		for _, c := range s.Cells {
 			cell := o
-			cell.flags = slices.Concat(o.flags, c.Sets(s.Axes), fix)
+			cell.Flags = slices.Concat(o.Flags, c.Sets(s.Axes), fix)
 			if _, err := applyOverrides(source, cell); err != nil {
 				return err
 			}
 		}
 		return nil
 	}
-	refused.flags = nil
+	refused.Flags = nil
 	for _, fix := range verifiedFixes(refused.problems, try) {
 		if flags := sweepFlagsOf(fix, s.Axes, try); flags != "" {
-			refused.flags = append(refused.flags, flags)
+			refused.Flags = append(refused.Flags, flags)
 		}
 	}
 }
@@ -66,7 +66,7 @@ func sweepFlagsOf(fix []profile.Set, axes []profile.Axis, try func([]profile.Set
 			sets = slices.DeleteFunc(slices.Clone(sets), func(s profile.Set) bool { return s.Path == axis.Key })
 		}
 	}
-	flags := overrides{}.flagsOf(sets)
+	flags := Overrides{}.flagsOf(sets)
 	switch {
 	case len(vary) == 0:
 		return ""

@@ -1,4 +1,4 @@
-package cli
+package console
 
 import (
 	"fmt"
@@ -7,40 +7,27 @@ import (
 	"time"
 
 	"spillway/internal/run"
-	"spillway/internal/testutil/must"
 )
 
 func TestProgress_oneLinePerStepInPipe(t *testing.T) {
 	t.Parallel()
 	var out strings.Builder
-	p := (&app{stdout: &out}).newPanel(false)
+	p := NewPanel(PanelOptions{Out: &out})
 	for i := range 2 {
-		p.progress(fmt.Sprintf("run %d of 2: a\x1b[2J", i+1), i, 2, time.Duration(2-i)*40*time.Second)
+		p.BeginStep(fmt.Sprintf("run %d of 2: a\x1b[2J", i+1), i, 2, time.Duration(2-i)*40*time.Second)
 		fmt.Fprintln(p, "provision: a virtual host")
 		fmt.Fprintln(p, "fault: postgres.stop begins at 1.0s")
 		fmt.Fprintln(p, "backlog: 500 confirmed, starting the consumers")
 		fmt.Fprintln(p, "drain: skipped, because the load phase already decided the result")
 		fmt.Fprintln(p, "warning: the same in each run")
-		p.show(run.Progress{Phase: "load"})
+		p.Show(run.Progress{Phase: "load"})
 	}
 	fmt.Fprintln(p, "backlog: the service is not ready again")
-	p.close()
+	p.Close()
 	lines := strings.Split(out.String(), "\n")
 	if len(lines) != 5 || !strings.HasSuffix(lines[0], " (about 1m20s left in total)") || lines[1] != "warning: the same in each run" ||
 		!strings.HasSuffix(lines[2], " (about 40s left in total)") || lines[3] != "backlog: the service is not ready again" || strings.Contains(out.String(), "\x1b") {
 		t.Errorf("output:\n%q", lines)
-	}
-}
-
-func TestProgress_showsDrillFaults(t *testing.T) {
-	t.Parallel()
-	var out strings.Builder
-	p := must.Get((&app{stdout: &out}).newDrillRunner(t.Context(), &drillFlags{}))(t).panel
-	p.progress("drill 1 of 1", 0, 1, -1)
-	fmt.Fprintln(p, "fault: postgres.stop begins at 1.0s")
-	p.close()
-	if want := "drill 1 of 1\nfault: postgres.stop begins at 1.0s\n"; out.String() != want {
-		t.Errorf("output = %q, want %q", out.String(), want)
 	}
 }
 

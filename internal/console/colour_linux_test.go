@@ -1,4 +1,4 @@
-package cli
+package console
 
 import (
 	"strings"
@@ -23,7 +23,7 @@ func TestOutput_coloursOnlyVerdicts(t *testing.T) {
 		"db-outage  <1;33minconclusive<0m (attempt 2)  1.5  x\n<1;32mPASS<0m\nWAL  3\n  Fix  pass  the id\n"
 	plain := strings.NewReplacer("<1;31m", "", "<1;32m", "", "<1;33m", "", "<0m", "").Replace(want)
 	var out strings.Builder
-	n, err := (&output{to: &out, colour: true}).Write([]byte(plain))
+	n, err := (&Output{to: &out, colour: true}).Write([]byte(plain))
 	if got := strings.ReplaceAll(out.String(), "\x1b[", "<"); got != want || n != len(plain) || err != nil {
 		t.Errorf("wrote %d of %d bytes, %v:\n%s", n, len(plain), err, got)
 	}

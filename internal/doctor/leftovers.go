@@ -1,4 +1,4 @@
-package cli
+package doctor
 
 import (
 	"context"
@@ -15,7 +15,7 @@ import (
 // runSchemaPrefix starts the name of every schema and database of a run.
 const runSchemaPrefix = "spillway_"
 
-// runIDPattern matches the run id (see newRunID) after the prefix of a virtual host or schema. Other
+// runIDPattern matches the run id (see experiment.NewRunID) after the prefix of a virtual host or schema. Other
 // names with the same prefix are not leftovers. A database has an underscore for the hyphen, except
 // one of an earlier release.
 var runIDPattern = regexp.MustCompile(`^(\d{8}t\d{6})[-_][0-9a-f]{4}$`)
@@ -54,7 +54,7 @@ func (d *diagnosis) findLeftovers(ctx context.Context, forRemoval bool) (leftove
 
 // hasFailed reports whether a required check of the area has failed.
 func (d *diagnosis) hasFailed(area string) bool {
-	return slices.ContainsFunc(d.checks, func(c check) bool { return c.Area == area && c.Condition == checkMissing })
+	return slices.ContainsFunc(d.checks, func(c Check) bool { return c.Area == area && c.Condition == Missing })
 }
 
 // filterOldRuns keeps the schema or database names of runs that are at least minLeftoverAge old.
@@ -88,8 +88,8 @@ func (l leftovers) remove(ctx context.Context, d *diagnosis) error {
 }
 
 // asCheck returns doctor's line for the leftovers. removed says that they were just deleted.
-func (l leftovers) asCheck(removed bool) check {
-	c := check{Area: "servers", Name: "leftovers", Condition: checkOK, Detail: "none"}
+func (l leftovers) asCheck(removed bool) Check {
+	c := Check{Area: "servers", Name: "leftovers", Condition: OK, Detail: "none"}
 	names := map[string][]string{}
 	kinds := []string(nil)
 	for _, leftover := range l.atBroker {
@@ -113,7 +113,7 @@ func (l leftovers) asCheck(removed bool) check {
 		c.Detail = "removed " + c.Detail
 		return c
 	}
-	c.Condition = checkNote
+	c.Condition = Note
 	c.Fix = "spillway doctor --clean removes them"
 	return c
 }

@@ -1,4 +1,5 @@
-package cli
+// Package interrupt turns Ctrl-C into the cancellation of a context, and ends waits that cannot watch one.
+package interrupt
 
 import (
 	"context"
@@ -8,11 +9,11 @@ import (
 	"syscall"
 )
 
-// errInterrupted is the cancellation cause after the first Ctrl-C or SIGTERM. A run then stops the
+// ErrInterrupted is the cancellation cause after the first Ctrl-C or SIGTERM. A run then stops the
 // load, drains, audits and saves.
-var errInterrupted = errors.New("interrupted")
+var ErrInterrupted = errors.New("interrupted")
 
-// Signals returns a context that is cancelled with the cause errInterrupted at the first SIGINT or
+// Signals returns a context that is cancelled with the cause ErrInterrupted at the first SIGINT or
 // SIGTERM. The signals then regain their default action, so a second one aborts; the servers'
 // supervising processes clean up. The caller must call stop.
 //
@@ -42,7 +43,7 @@ func Signals(parent context.Context) (ctx context.Context, stop func()) {
 			return
 		}
 		signal.Stop(signals)
-		cancel(errInterrupted)
+		cancel(ErrInterrupted)
 	}()
 	return ctx, func() {
 		signal.Stop(signals) // the other signals stay caught: a second SIGHUP may arrive during exit
@@ -50,14 +51,14 @@ func Signals(parent context.Context) (ctx context.Context, stop func()) {
 	}
 }
 
-// errAborted is returned by interruptible after an interrupt. Run maps it to exit code 130, however
-// it is wrapped.
-var errAborted = errors.New("interrupted")
+// ErrAborted is returned by Call and Do after an interrupt. The command line maps it to exit code
+// 130, however it is wrapped.
+var ErrAborted = errors.New("interrupted")
 
-// interruptible returns the result of f, or errAborted as soon as the command is interrupted. f
+// Call returns the result of f, or ErrAborted as soon as interrupted is closed. f
 // then keeps running until the process exits, so it may only read and print. Work that needs
 // cleanup must watch its context instead.
-func interruptible[T any](a *app, f func() (T, error)) (T, error) {
+func Call[T any](interrupted <-chan struct{}, f func() (T, error)) (T, error) {
 	type outcome struct {
 		value T
 		err   error
@@ -70,24 +71,24 @@ func interruptible[T any](a *app, f func() (T, error)) (T, error) {
 	select {
 	case got := <-results:
 		return got.value, got.err
-	case <-a.interrupted:
+	case <-interrupted:
 		var none T
-		return none, errAborted
+		return none, ErrAborted
 	}
 }
 
-// interruptibleErr is interruptible for a function that returns only an error.
-func interruptibleErr(a *app, f func() error) error {
-	_, err := interruptible(a, func() (struct{}, error) { return struct{}{}, f() })
+// Do is Call for a function that returns only an error.
+func Do(interrupted <-chan struct{}, f func() error) error {
+	_, err := Call(interrupted, func() (struct{}, error) { return struct{}{}, f() })
 	return err
 }
 
-// interruptKey is the context key of the function that interrupt calls.
+// interruptKey is the context key of the function that Trigger calls.
 type interruptKey struct{}
 
-// interrupt acts like the first Ctrl-C on a context from Signals. A second call does nothing: only
+// Trigger acts like the first Ctrl-C on a context from Signals. A second call does nothing: only
 // a real signal aborts.
-func interrupt(ctx context.Context) {
+func Trigger(ctx context.Context) {
 	if f, ok := ctx.Value(interruptKey{}).(func()); ok {
 		f()
 	}

@@ -1,4 +1,4 @@
-package cli
+package doctor
 
 import (
 	"context"
@@ -12,6 +12,7 @@ import (
 	"spillway/internal/postgres"
 	"spillway/internal/profile"
 	"spillway/internal/run"
+	"spillway/internal/run/serverset"
 	"spillway/internal/stack"
 	"spillway/internal/target"
 	"spillway/internal/target/builtin"
@@ -19,10 +20,9 @@ import (
 
 // diagnosis collects the doctor's checks. It is not safe for concurrent use.
 type diagnosis struct {
-	app     *app
-	flags   serverFlags
+	spec    *serverset.Spec
 	profile *profile.Profile
-	checks  []check
+	checks  []Check
 
 	source        *stack.Candidate // where a run would get local servers; nil if no source is usable
 	started       *stack.Selection // servers started for the checks, or nil
@@ -32,7 +32,7 @@ type diagnosis struct {
 	db            *postgres.DB // nil if there is no database to check
 }
 
-func (d *diagnosis) add(checks ...check) { d.checks = append(d.checks, checks...) }
+func (d *diagnosis) add(checks ...Check) { d.checks = append(d.checks, checks...) }
 
 func (d *diagnosis) close() {
 	if d.db != nil {
@@ -42,25 +42,20 @@ func (d *diagnosis) close() {
 		d.broker.Close()
 	}
 	if d.started != nil {
-		_ = closeStack(d.started) // the next start of a stack removes what is left
+		_ = serverset.CloseStack(d.started) // the next start of a stack removes what is left
 	}
 }
 
-// examine runs the checks. It returns an error only for invalid flags, or if it cannot query the
-// stack.
-func (d *diagnosis) examine(ctx context.Context) error {
-	needed := d.flags.missingServers(d.profile)
+// runChecks returns an error only if it cannot query the stack.
+func (d *diagnosis) runChecks(ctx context.Context) error {
+	needed := d.spec.Missing(d.profile)
 	d.checkSources(ctx, needed)
-	external, err := d.app.externalServers(d.flags, d.profile)
-	if err != nil {
-		return err
-	}
-	d.servers = external
 	if err := d.provideLocalServers(ctx, needed); err != nil {
 		return err
 	}
+	var err error
 	if len(d.servers.Broker.URIs) > 0 {
-		if d.broker, err = d.flags.openBroker(d.servers.Broker.ForRun(d.profile, "", "")); err != nil {
+		if d.broker, err = d.spec.OpenBroker(d.servers.Broker.ForRun(d.profile, "", "")); err != nil {
 			d.add(required("broker", "address", false, err.Error(), ""))
 		}
 	}
@@ -85,12 +80,12 @@ func (d *diagnosis) hostsAllowed() bool {
 	if d.servers.Postgres != "" {
 		database, err := postgres.Hosts(d.servers.Postgres)
 		if err != nil {
-			d.add(required("database", "address", false, err.Error(), "correct "+d.flags.origin("postgres")))
+			d.add(required("database", "address", false, err.Error(), "correct "+d.spec.Origin("postgres")))
 			return false
 		}
 		hosts = append(hosts, database...)
 	}
-	err := target.CheckHosts(hosts, d.flags.allowHosts)
+	err := target.CheckHosts(hosts, d.spec.AllowHosts)
 	if err != nil {
 		d.add(required("servers", "hosts", false, err.Error(), ""))
 	}
@@ -131,7 +126,7 @@ func (d *diagnosis) checkFaults() {
 		case err != nil:
 			d.add(required("faults", kind.Name, false, err.Error(), "").requiredIf(planned))
 		case kind.Server != "" && d.servers.Control == nil:
-			d.add(check{"faults", kind.Name, checkNote, "not checked, since no server was started", ""})
+			d.add(Check{"faults", kind.Name, Note, "not checked, since no server was started", ""})
 		default:
 			d.add(required("faults", kind.Name, true, "can be injected, with this effect: "+kind.Doc, ""))
 		}
@@ -145,7 +140,7 @@ var (
 )
 
 func (d *diagnosis) faultAvailable(kind profile.FaultKind) error {
-	external := map[string]bool{"": false, stack.PostgreSQL: d.flags.postgres != "", stack.RabbitMQ: len(d.flags.uris) > 0}[kind.Server]
+	external := map[string]bool{"": false, stack.PostgreSQL: d.spec.HasDatabase(), stack.RabbitMQ: d.spec.HasBroker()}[kind.Server]
 	unsupported := injector.Unsupported(d.profile, profile.Fault{Kind: kind.Name})
 	switch {
 	case unsupported != "":
@@ -168,7 +163,7 @@ func (d *diagnosis) faultAvailable(kind profile.FaultKind) error {
 // canCloseConnections reports whether a run could make the broker close its connections. A broker that is not
 // running yet will be a local one, which can.
 func (d *diagnosis) canCloseConnections() bool {
-	if d.broker == nil || d.servers.Control != nil && len(d.flags.uris) == 0 {
+	if d.broker == nil || d.servers.Control != nil && !d.spec.HasBroker() {
 		return true
 	}
 	return d.broker.Attach("").ConnectionCloser(nil, nil) != nil

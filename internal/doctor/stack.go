@@ -1,4 +1,4 @@
-package cli
+package doctor
 
 import (
 	"context"
@@ -6,11 +6,12 @@ import (
 	"slices"
 	"strings"
 
+	"spillway/internal/result/exit"
 	"spillway/internal/stack"
 )
 
 func (d *diagnosis) stackOptions(needed []string) stack.Options {
-	return stack.Options{Services: needed, Nodes: d.profile.Topology.Nodes, Root: d.flags.root, Source: stack.Source(d.flags.source), OptionalPrometheus: true}
+	return stack.Options{Services: needed, Nodes: d.profile.Topology.Nodes, Root: d.spec.Root, Source: d.spec.Source, OptionalPrometheus: true}
 }
 
 // checkSources checks each source of local servers.
@@ -18,12 +19,12 @@ func (d *diagnosis) checkSources(ctx context.Context, needed []string) {
 	for _, c := range stack.Describe(ctx, d.stackOptions(needed)) {
 		switch {
 		case !c.Usable():
-			d.add(check{"servers", string(c.Source), checkNote, c.Err.Error(), ""})
+			d.add(Check{"servers", string(c.Source), Note, c.Err.Error(), ""})
 			continue
 		case c.NeedsInstall:
-			d.add(check{"servers", string(c.Source), checkNote, c.Detail + ": not installed yet", ""})
+			d.add(Check{"servers", string(c.Source), Note, c.Detail + ": not installed yet", ""})
 		default:
-			d.add(check{"servers", string(c.Source), checkOK, c.Detail, ""})
+			d.add(Check{"servers", string(c.Source), OK, c.Detail, ""})
 		}
 		if d.source == nil {
 			d.source = &c
@@ -40,14 +41,14 @@ func (d *diagnosis) provideLocalServers(ctx context.Context, needed []string) er
 	remote, up, err := stack.Attach(ctx)
 	switch o := d.stackOptions(needed); {
 	case err != nil:
-		return environmentError(err)
+		return exit.Environment(err)
 	case up && o.Source == stack.SourceAuto:
-		d.add(check{"servers", "stack", checkOK, "running: " + listVersions(remote), ""})
-		addLocalServers(&d.servers, &stack.Selection{Control: remote, Attached: true}, d.flags)
+		d.add(Check{"servers", "stack", OK, "running: " + listVersions(remote), ""})
+		d.servers = d.spec.WithLocal(&stack.Selection{Control: remote, Attached: true})
 	case d.source == nil:
 		d.add(required("servers", "any source", false, "no source is usable on this machine, and no stack is running", stack.Remedy))
 	case d.source.Source == stack.SourceCompose:
-		d.add(check{"servers", "stack", checkOK, "no stack is running; `run` starts containers and removes them afterwards", ""})
+		d.add(Check{"servers", "stack", OK, "no stack is running; `run` starts containers and removes them afterwards", ""})
 	case d.source.NeedsInstall:
 		o.Source = d.source.Source
 		d.tryInstall(ctx, o)
@@ -63,7 +64,7 @@ func (d *diagnosis) tryInstall(ctx context.Context, o stack.Options) {
 		d.cannotStart("installed", err)
 		return
 	}
-	d.add(check{"servers", "installed", checkNote, "not yet; the first run installs them, and the cache directory and the mirror are ready", "spillway stack setup installs them now"})
+	d.add(Check{"servers", "installed", Note, "not yet; the first run installs them, and the cache directory and the mirror are ready", "spillway stack setup installs them now"})
 }
 
 // tryServers starts the servers and tries each mechanism that faults use: signals, Erlang
@@ -74,11 +75,11 @@ func (d *diagnosis) tryServers(ctx context.Context, o stack.Options) {
 		d.cannotStart("stack", err)
 		return
 	}
-	d.add(check{"servers", "stack", checkOK, "started for this check: " + listVersions(d.started), ""})
+	d.add(Check{"servers", "stack", OK, "started for this check: " + listVersions(d.started), ""})
 	for _, warning := range stack.Warnings(d.started.Versions()) {
-		d.add(check{"servers", "warning", checkNote, warning, ""})
+		d.add(Check{"servers", "warning", Note, warning, ""})
 	}
-	addLocalServers(&d.servers, d.started, d.flags)
+	d.servers = d.spec.WithLocal(d.started)
 	for _, service := range o.Services {
 		for _, disruption := range []stack.Disruption{stack.Frozen, stack.MemoryAlarm, stack.Killed} {
 			if d.disruptionErr == nil && service != stack.Prometheus && slices.Contains(stack.Disruptions(service), disruption) {
@@ -98,7 +99,7 @@ func tryDisruption(ctx context.Context, c stack.Control, service string, disrupt
 
 func (d *diagnosis) cannotStart(name string, err error) {
 	d.source = nil
-	d.add(check{"servers", name, checkMissing, strings.ReplaceAll(err.Error(), "\n", "\n\t\t"), ""}) // continue in the table's last column
+	d.add(Check{"servers", name, Missing, strings.ReplaceAll(err.Error(), "\n", "\n\t\t"), ""}) // continue in the table's last column
 }
 
 func listVersions(c stack.Control) string {

@@ -1,6 +1,7 @@
-package cli
+package console
 
 import (
+	"bytes"
 	"strings"
 	"testing"
 	"time"
@@ -33,6 +34,35 @@ func TestPanel_doesNotShowUnreportedEffectsAsZero(t *testing.T) {
 		s := run.Progress{Interval: time.Second, Counts: ledger.Counts{Confirmed: 300}, Unchecked: unchecked}
 		if got := pipeLine(s); !strings.Contains(got, want) {
 			t.Errorf("unchecked %v: %q, want %q in it", unchecked, got, want)
+		}
+	}
+}
+
+func TestPanel_showsUIAddress(t *testing.T) {
+	t.Parallel()
+	var out strings.Builder
+	p := &Panel{out: &out, terminal: true, pageURL: "http://127.0.0.1:1/token/"}
+	p.drawState(run.Progress{})
+	if !strings.Contains(out.String(), "  live page http://127.0.0.1:1/token/\n") {
+		t.Errorf("the panel is\n%s", out.String())
+	}
+}
+
+func TestPanel_pipeGetsLinePerIntervalAndPhase(t *testing.T) {
+	t.Parallel()
+	for everySecond, want := range map[bool]int{false: 4, true: 25} {
+		var out bytes.Buffer
+		p := &Panel{out: &out}
+		p.everySecond.Store(everySecond)
+		for second := range 25 {
+			s := run.Progress{Elapsed: time.Duration(second) * time.Second, Phase: "load"}
+			if second > 22 {
+				s.Phase = "drain"
+			}
+			p.drawState(s)
+		}
+		if got := strings.Count(out.String(), "\n"); got != want {
+			t.Errorf("every second %v: %d lines, want %d:\n%s", everySecond, got, want, &out)
 		}
 	}
 }

@@ -6,13 +6,13 @@ import (
 	"spillway/internal/result"
 )
 
-// followUps returns the check of a consumer's events, if a drill has compared any.
-func (j checker) followUps() result.Checks {
-	if j.r.Service == nil || j.r.Service.FollowUps == nil {
+// checkFollowUps returns the check of a consumer's events, if a drill has compared any.
+func (j checker) checkFollowUps() result.Checks {
+	if j.result.Service == nil || j.result.Service.FollowUps == nil {
 		return nil
 	}
 	c := result.Check{Name: result.CheckFollowUps}
-	switch found := j.r.Service.FollowUps; {
+	switch found := j.result.Service.FollowUps; {
 	case found.Lost > 0:
 		c = c.With(result.CheckFail, "%s lacked a follow-up event", result.MessagesText(int(found.Lost)))
 	case found.NotChecked != "":

@@ -15,20 +15,20 @@ import (
 // judges the results of earlier releases. It expects r.Thresholds to be evaluated.
 func CheckRun(r *result.Result, p *profile.Profile) result.Checks {
 	j := checker{r, &r.Messages, p}
-	all := result.Checks{j.loss(), j.effects(), j.duplicates(), j.acks(), j.loops(), j.order(), j.parking(), j.poison()}
-	return slices.Concat(j.requests(all), j.followUps(), j.thresholds(), j.expectations())
+	all := result.Checks{j.checkLoss(), j.checkEffects(), j.checkDuplicates(), j.checkAcks(), j.checkLoops(), j.checkOrder(), j.checkParking(), j.checkPoison()}
+	return slices.Concat(j.withProducerChecks(all), j.checkFollowUps(), j.checkThresholds(), j.checkExpectations())
 }
 
 type checker struct {
-	r *result.Result
-	m *result.Messages
-	p *profile.Profile
+	result   *result.Result
+	messages *result.Messages
+	profile  *profile.Profile
 }
 
-// violation returns the first error with one of the codes. The audit reports a
+// findViolation returns the first error with one of the codes. The audit reports a
 // violated guarantee as a finding, since only it knows the messages concerned.
-func (j checker) violation(codes ...string) (_ result.Finding, found bool) {
-	for _, f := range j.r.Findings {
+func (j checker) findViolation(codes ...string) (_ result.Finding, found bool) {
+	for _, f := range j.result.Findings {
 		if f.Severity == result.Error && slices.Contains(codes, f.Code) {
 			return f, true
 		}
@@ -38,16 +38,16 @@ func (j checker) violation(codes ...string) (_ result.Finding, found bool) {
 
 // whyUnknown explains a count that is null. remedy applies if the audit was complete.
 func (j checker) whyUnknown(remedy string) string {
-	if why, incomplete := j.r.FindingMessage(result.CodeAccount); incomplete {
+	if why, incomplete := j.result.FindingMessage(result.CodeAccount); incomplete {
 		return why
 	}
-	if !j.p.Service.Configured() {
+	if !j.profile.Service.Configured() {
 		return "the run was not audited"
 	}
-	if !j.r.Observed.Lacks(result.SeeEffects) {
+	if !j.result.Observed.Lacks(result.SeeEffects) {
 		return remedy
 	}
-	return SetDone(j.r)
+	return SetDone(j.result)
 }
 
 // SetDone says what a run needs in order to know which messages its service has handled.
@@ -75,8 +75,8 @@ func EffectsKey(r *result.Result, p *profile.Profile) string {
 
 // whyNotCounted explains why the effects of a service were not counted.
 func (j checker) whyNotCounted() string {
-	switch c := j.r.Commits(); {
-	case c == nil || !j.p.ComparesWrites() || j.m.NotAudited > 0:
+	switch c := j.result.Commits(); {
+	case c == nil || !j.profile.ComparesWrites() || j.messages.NotAudited > 0:
 		return j.whyUnknown(setEffects)
 	case c.NotCompared != "":
 		return c.NotCompared
@@ -85,61 +85,61 @@ func (j checker) whyNotCounted() string {
 	}
 }
 
-// compared returns the tables whose writes equal those of a reference run, or "" if that is not known.
-func (j checker) compared() string {
-	if c := j.r.Commits(); c != nil && c.Compared {
+// comparedTables returns the tables whose writes equal those of a reference run, or "" if that is not known.
+func (j checker) comparedTables() string {
+	if c := j.result.Commits(); c != nil && c.Compared {
 		return strings.Join(c.Tables, ", ")
 	}
 	return ""
 }
 
-func (j checker) loss() result.Check {
+func (j checker) checkLoss() result.Check {
 	c := result.Check{Name: result.CheckLoss}
-	if f, found := j.violation(result.CodeLost, result.CodeRowsSkipped, result.CodeEventsMismatch); found {
+	if f, found := j.findViolation(result.CodeLost, result.CodeRowsSkipped, result.CodeEventsMismatch); found {
 		return c.FailedBy(f)
 	}
-	_, disputed := j.r.FindingMessage(result.CodeAccount)
-	silent, _ := j.r.FindingMessage(result.CodeEffectsNotChecked)
+	_, disputed := j.result.FindingMessage(result.CodeAccount)
+	silent, _ := j.result.FindingMessage(result.CodeEffectsNotChecked)
 	switch {
-	case disputed || !j.r.Known("messages.lost") || j.m.NotAudited+j.m.Settled > 0:
+	case disputed || !j.result.Known("messages.lost") || j.messages.NotAudited+j.messages.Settled > 0:
 		return c.With(result.CheckUnknown, "%s", j.whyUnknown(cmp.Or(silent, "the run was not audited")))
-	case j.p.ServiceAlreadyRunning() && j.m.QueuedAtEnd > 0:
-		return c.With(result.CheckUnknown, "%s messages count as queued, but the queues of a running service are not read", result.CountText(j.m.QueuedAtEnd))
+	case j.profile.ServiceAlreadyRunning() && j.messages.QueuedAtEnd > 0:
+		return c.With(result.CheckUnknown, "%s messages count as queued, but the queues of a running service are not read", result.CountText(j.messages.QueuedAtEnd))
 	default:
-		return c.With(result.CheckPass, "%s of %s confirmed messages were not found, allowed %d", result.CountText(j.m.Lost), result.CountText(j.m.Confirmed), j.p.Expect.Lost)
+		return c.With(result.CheckPass, "%s of %s confirmed messages were not found, allowed %d", result.CountText(j.messages.Lost), result.CountText(j.messages.Confirmed), j.profile.Expect.Lost)
 	}
 }
 
 const setEffects = "set service.done.effects to a query that counts each message's business effect, not its inbox row"
 
-func (j checker) duplicates() result.Check {
+func (j checker) checkDuplicates() result.Check {
 	c := result.Check{Name: result.CheckDuplicates}
-	if f, found := j.violation(result.CodeDuplicateEffects, result.CodeRemoteDuplicates); found {
+	if f, found := j.findViolation(result.CodeDuplicateEffects, result.CodeRemoteDuplicates); found {
 		return c.FailedBy(f)
 	}
 	switch uneven := j.whyUneven((*result.Effects).Uneven); {
 	case uneven != "":
 		return c.With(result.CheckUnknown, "%s", j.whyUnknown(uneven))
-	case j.r.Observed.Lacks(result.SeeDuplicates) && j.p.Service.Done.CountsEffects():
+	case j.result.Observed.Lacks(result.SeeDuplicates) && j.profile.Service.Done.CountsEffects():
 		return c.With(result.CheckUnknown, "%s", j.whyUnknown("the service's events have no message_id"))
-	case j.r.Observed.Lacks(result.SeeDuplicates) || j.m.NotAudited > 0 || j.writesLeftOut():
+	case j.result.Observed.Lacks(result.SeeDuplicates) || j.messages.NotAudited > 0 || j.writesLeftOut():
 		return c.With(result.CheckUnknown, "%s", j.whyNotCounted())
 	case j.externalUnread():
 		return c.With(result.CheckUnknown, "the effects outside the database cannot be read")
-	case j.m.DuplicateEffects > 0:
-		return c.With(result.CheckPass, "%s duplicate effects in %s, allowed %d", result.CountText(j.m.DuplicateEffects), j.effectSource(), j.p.Expect.DuplicateEffects)
+	case j.messages.DuplicateEffects > 0:
+		return c.With(result.CheckPass, "%s duplicate effects in %s, allowed %d", result.CountText(j.messages.DuplicateEffects), j.effectSource(), j.profile.Expect.DuplicateEffects)
 	default:
-		return c.With(result.CheckPass, "%s", j.noDifference("no second effect in"))
+		return c.With(result.CheckPass, "%s", j.noDifferenceText("no second effect in"))
 	}
 }
 
-// noDifference says what shows that no effect is repeated or missing. claim is for effects that were counted.
-func (j checker) noDifference(claim string) string {
-	if j.compared() == "" || j.r.Commits().Equal == nil {
+// noDifferenceText says what shows that no effect is repeated or missing. claim is for effects that were counted.
+func (j checker) noDifferenceText(claim string) string {
+	if j.comparedTables() == "" || j.result.Commits().Equal == nil {
 		return claim + " " + j.effectSource()
 	}
-	text := "equal rows in " + j.compared()
-	if counted := j.r.CountedText(); len(counted) > 0 {
+	text := "equal rows in " + j.comparedTables()
+	if counted := j.result.CountedText(); len(counted) > 0 {
 		text += ", and " + claim + " " + strings.Join(counted, " or ")
 	}
 	return text
@@ -147,13 +147,13 @@ func (j checker) noDifference(claim string) string {
 
 // effectSource names everything in which the run has counted effects.
 func (j checker) effectSource() string {
-	done := &j.p.Service.Done
-	sources := j.r.CountedText()
-	switch tables := j.compared(); {
+	done := &j.profile.Service.Done
+	sources := j.result.CountedText()
+	switch tables := j.comparedTables(); {
 	case tables != "":
 		sources = slices.Insert(sources, 0, tables)
 	case len(sources) == 0, done.Effects != "", done.SQL == "" && done.Event.Exchange != "":
-		sources = slices.Insert(sources, 0, EffectSource(j.p))
+		sources = slices.Insert(sources, 0, EffectSource(j.profile))
 	}
 	return strings.Join(sources, " or ")
 }
@@ -161,12 +161,14 @@ func (j checker) effectSource() string {
 // writesLeftOut reports whether effects were counted only outside PostgreSQL, although the profile has the
 // service's writes judged too.
 func (j checker) writesLeftOut() bool {
-	c := j.r.Commits()
-	return len(j.r.Counted()) > 0 && j.p.ComparesWrites() && c != nil && len(c.Tables) > 0 && !c.Compared && !j.p.Service.Done.CountsEffects()
+	c := j.result.Commits()
+	return len(j.result.Counted()) > 0 && j.profile.ComparesWrites() && c != nil && len(c.Tables) > 0 && !c.Compared && !j.profile.Service.Done.CountsEffects()
 }
 
 // externalUnread reports whether the built-in workers had effects of which the run has no record.
-func (j checker) externalUnread() bool { return j.r.Effect != nil && j.r.Effect.Service == nil }
+func (j checker) externalUnread() bool {
+	return j.result.Effect != nil && j.result.Effect.Service == nil
+}
 
 // tableName finds the tables of a plain query. It skips a function, and a column as in
 // extract(epoch from at), by the parenthesis that follows.
@@ -194,41 +196,41 @@ func EffectSource(p *profile.Profile) string {
 	return "service.done.effects (" + strings.Join(tables, ", ") + ")"
 }
 
-func (j checker) effects() result.Check {
+func (j checker) checkEffects() result.Check {
 	c := result.Check{Name: result.CheckEffects}
-	if f, found := j.violation(result.CodeMissingEffects, result.CodeRemoteMissing); found {
+	if f, found := j.findViolation(result.CodeMissingEffects, result.CodeRemoteMissing); found {
 		return c.FailedBy(f)
 	}
-	without := j.m.WithoutEffect
-	limit := j.p.Expect.WithoutEffect
+	without := j.messages.WithoutEffect
+	limit := j.profile.Expect.WithoutEffect
 	switch {
 	case limit != nil && result.OrZero(without) > *limit:
 		return c.With(result.CheckFail, "%s messages were handled without an effect, allowed %d", result.CountText(*without), *limit)
-	case j.whyUneven(j.mayLack) != "":
-		return c.With(result.CheckUnknown, "%s", j.whyUnknown(j.whyUneven(j.mayLack)))
+	case j.whyUneven(j.mayLackEffects) != "":
+		return c.With(result.CheckUnknown, "%s", j.whyUnknown(j.whyUneven(j.mayLackEffects)))
 	case j.writesLeftOut() && limit == nil:
 		return c.With(result.CheckUnknown, "%s", j.whyNotCounted())
-	case j.m.MissingEffects == 0 && (j.compared() != "" || len(j.r.Counted()) > 0 && without != nil && *without == 0 && j.m.NotAudited == 0):
-		return c.With(result.CheckPass, "%s", j.noDifference("no effect is missing in"))
+	case j.messages.MissingEffects == 0 && (j.comparedTables() != "" || len(j.result.Counted()) > 0 && without != nil && *without == 0 && j.messages.NotAudited == 0):
+		return c.With(result.CheckPass, "%s", j.noDifferenceText("no effect is missing in"))
 	default:
-		return j.countedEffects(c)
+		return j.checkCountedEffects(c)
 	}
 }
 
-// countedEffects judges effects that no reference run was compared with, and that exceed no limit.
-func (j checker) countedEffects(c result.Check) result.Check {
-	done := &j.p.Service.Done
-	without := j.m.WithoutEffect
-	limit := j.p.Expect.WithoutEffect
+// checkCountedEffects judges effects that no reference run was compared with, and that exceed no limit.
+func (j checker) checkCountedEffects(c result.Check) result.Check {
+	done := &j.profile.Service.Done
+	without := j.messages.WithoutEffect
+	limit := j.profile.Expect.WithoutEffect
 	switch {
 	case done.Event.Exchange != "" && done.SQL == "" && without == nil:
 		return c.With(result.CheckNotApplicable, "the event is the effect")
-	case !j.r.Known("messages.missing_effects"), done.SQL != "" && without == nil:
+	case !j.result.Known("messages.missing_effects"), done.SQL != "" && without == nil:
 		return c.With(result.CheckUnknown, "%s", j.whyNotCounted())
 	case j.externalUnread():
 		return c.With(result.CheckUnknown, "the effects outside the database cannot be read")
 	case without == nil:
-		return c.With(result.CheckPass, "%s messages were claimed without an effect, allowed %d", result.CountText(j.m.MissingEffects), j.p.Expect.MissingEffects)
+		return c.With(result.CheckPass, "%s messages were claimed without an effect, allowed %d", result.CountText(j.messages.MissingEffects), j.profile.Expect.MissingEffects)
 	case limit == nil && *without > 0:
 		return c.With(result.CheckNotApplicable, "%s messages were handled without an effect, and expect.without_effect allows any", result.CountText(*without))
 	default:
@@ -236,19 +238,19 @@ func (j checker) countedEffects(c result.Check) result.Check {
 	}
 }
 
-func (j checker) order() result.Check {
+func (j checker) checkOrder() result.Check {
 	c := result.Check{Name: result.CheckOrder}
-	if f, found := j.violation(result.CodeOrderViolations); found {
+	if f, found := j.findViolation(result.CodeOrderViolations); found {
 		return c.FailedBy(f)
 	}
-	switch n := j.m.OrderViolations; {
-	case !j.p.ChecksOrder():
+	switch n := j.messages.OrderViolations; {
+	case !j.profile.ChecksOrder():
 		return c.With(result.CheckNotApplicable, "each order has one event")
 	case n == nil:
-		why, _ := j.r.FindingMessage(result.CodeNoKnownOrder)
+		why, _ := j.result.FindingMessage(result.CodeNoKnownOrder)
 		return c.With(result.CheckUnknown, "%s", j.whyUnknown(cmp.Or(why, "set service.done.versions to a query for each order's stored version")))
-	case *n > 0 && j.p.Expect.OrderViolations == nil:
-		return c.With(result.CheckNotApplicable, "%s violations, which order.policy %s allows", result.CountText(*n), j.p.Order.Policy)
+	case *n > 0 && j.profile.Expect.OrderViolations == nil:
+		return c.With(result.CheckNotApplicable, "%s violations, which order.policy %s allows", result.CountText(*n), j.profile.Order.Policy)
 	default:
 		return c.With(result.CheckPass, "%s violations", result.CountText(*n))
 	}
@@ -256,8 +258,8 @@ func (j checker) order() result.Check {
 
 // whyUneven explains the first source whose number of effects varies in a way that the check cannot judge.
 func (j checker) whyUneven(matters func(e *result.Effects, perMessage int) bool) string {
-	for _, e := range j.r.Counted() {
-		switch perMessage := j.p.Service.Done.PerMessage.Of(e.Source); {
+	for _, e := range j.result.Counted() {
+		switch perMessage := j.profile.Service.Done.PerMessage.Of(e.Source); {
 		case !matters(&e, perMessage):
 		case perMessage > 0:
 			return "some effects in " + result.SourceText(e.Source) + " were not found, but the broker may still hold their messages"
@@ -269,10 +271,10 @@ func (j checker) whyUneven(matters func(e *result.Effects, perMessage int) bool)
 	return ""
 }
 
-// mayLack reports whether messages have fewer effects than others, and nothing says whether they may.
-func (j checker) mayLack(e *result.Effects, perMessage int) bool {
-	if e.Fewest == 0 && j.p.Expect.WithoutEffect != nil {
+// mayLackEffects reports whether messages have fewer effects than others, and nothing says whether they may.
+func (j checker) mayLackEffects(e *result.Effects, perMessage int) bool {
+	if e.Fewest == 0 && j.profile.Expect.WithoutEffect != nil {
 		return e.Uneven(perMessage)
 	}
-	return e.Fewest < max(perMessage, e.Most) && (perMessage == 0 || e.Fewest < perMessage && j.m.MissingEffects == 0)
+	return e.Fewest < max(perMessage, e.Most) && (perMessage == 0 || e.Fewest < perMessage && j.messages.MissingEffects == 0)
 }

@@ -8,8 +8,8 @@ import (
 
 // This file has the checks that a profile asks for.
 
-func (j checker) thresholds() (all result.Checks) {
-	for _, t := range j.r.Thresholds {
+func (j checker) checkThresholds() (all result.Checks) {
+	for _, t := range j.result.Thresholds {
 		switch c := (result.Check{Name: t.Expression}); {
 		case t.OK:
 			all = append(all, c.With(result.CheckPass, "observed %s", t.Text()))
@@ -34,37 +34,37 @@ type expectation struct {
 	atLeast    bool           // with unknown: found is a lower bound
 }
 
-func (j checker) expectations() (all result.Checks) {
-	e := &j.p.Expect
-	m := j.m
-	queued := expectation{key: "queued", count: "queued_at_end", limit: e.Queued, found: m.QueuedAtEnd, where: m.WhereQueued()}
-	parked := expectation{key: "parked", count: "parked", limit: e.Parked, found: m.Parked, exact: true, where: m.WhereParked()}
+func (j checker) checkExpectations() (all result.Checks) {
+	expect := &j.profile.Expect
+	m := j.messages
+	queued := expectation{key: "queued", count: "queued_at_end", limit: expect.Queued, found: m.QueuedAtEnd, where: m.WhereQueued()}
+	parked := expectation{key: "parked", count: "parked", limit: expect.Parked, found: m.Parked, exact: true, where: m.WhereParked()}
 	if m.NotAudited > 0 {
 		why := result.Finding{What: j.whyUnknown("the run was not audited")}
 		queued.unknown, parked.unknown, queued.atLeast, parked.atLeast = why, why, true, true
 	}
-	if why := j.r.Drain.Shortfall(); why.What != "" && e.Queued != nil && m.QueuedAtEnd > *e.Queued {
+	if why := j.result.Drain.Shortfall(); why.What != "" && expect.Queued != nil && m.QueuedAtEnd > *expect.Queued {
 		why.What = result.CountText(m.QueuedAtEnd) + " messages were still queued, but " + why.What
 		queued.unknown = why
 		queued.atLeast = false
 	}
-	if j.r.Run.Shortened != nil {
+	if j.result.Run.Shortened != nil {
 		why := result.Finding{What: "the run was ended early, without a drain"}
 		queued.unknown, parked.unknown, queued.atLeast, parked.atLeast = why, why, false, true
 	}
-	without := expectation{key: "without_effect", count: "without_effect", limit: e.WithoutEffect, found: result.OrZero(m.WithoutEffect)}
+	without := expectation{key: "without_effect", count: "without_effect", limit: expect.WithoutEffect, found: result.OrZero(m.WithoutEffect)}
 	if m.WithoutEffect == nil {
 		without.unknown.What = j.whyUnknown(setEffects)
-		if j.p.Unchecked() {
+		if j.profile.Unchecked() {
 			without.unknown.What = j.whyUnknown("the commits that write service.writes.effects do not each name one message")
 		}
 	}
-	for _, x := range []expectation{
-		{key: "shed", count: "shed", limit: e.Shed, found: m.Shed}, queued, parked,
-		{key: "confirmed_shortage", count: "offered - confirmed", limit: e.ConfirmedShortage, found: m.Offered - m.Confirmed}, without,
+	for _, candidate := range []expectation{
+		{key: "shed", count: "shed", limit: expect.Shed, found: m.Shed}, queued, parked,
+		{key: "confirmed_shortage", count: "offered - confirmed", limit: expect.ConfirmedShortage, found: m.Offered - m.Confirmed}, without,
 	} {
-		if x.limit != nil && (j.r.Requests == nil || x.key != "shed" && x.key != "confirmed_shortage") { // CheckResponses replaces these
-			all = append(all, x.check())
+		if candidate.limit != nil && (j.result.Requests == nil || candidate.key != "shed" && candidate.key != "confirmed_shortage") { // CheckResponses replaces these
+			all = append(all, candidate.check())
 		}
 	}
 	return all

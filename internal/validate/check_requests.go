@@ -9,91 +9,91 @@ import (
 	"spillway/internal/result"
 )
 
-// requests returns the checks of the producer, followed by those of the consumer as far as they apply.
-func (j checker) requests(consumer result.Checks) result.Checks {
-	q := j.r.Requests
-	if q == nil {
+// withProducerChecks returns the checks of the producer, followed by those of the consumer as far as they apply.
+func (j checker) withProducerChecks(consumer result.Checks) result.Checks {
+	requests := j.result.Requests
+	if requests == nil {
 		return consumer
 	}
-	if q.EndsAtQueue {
+	if requests.EndsAtQueue {
 		consumer = nil
 	}
-	if q.EndsAtQueue && q.Delivered > 0 {
+	if requests.EndsAtQueue && requests.Delivered > 0 {
 		consumer = result.Checks{result.Check{Name: result.CheckLoss}.With(result.CheckUnknown, "the run follows an event only to the queue; set service.done to check its consumer")}
 	}
 	return append(result.Checks{
-		j.events(), j.withoutOrder(result.CheckPhantoms, result.CodeEventWithoutOrder, j.r.Publish.EventsWithoutOrder, "every event has its order"),
-		j.withoutOrder(result.CheckAcceptance, result.CodeAcceptedWithoutOrder, q.AcceptedWithoutOrder, "every accepted request has its order"), j.eventIDs(), j.responses(),
-	}, append(j.repeats(), consumer...)...)
+		j.checkEvents(), j.checkWithoutOrder(result.CheckPhantoms, result.CodeEventWithoutOrder, j.result.Publish.EventsWithoutOrder, "every event has its order"),
+		j.checkWithoutOrder(result.CheckAcceptance, result.CodeAcceptedWithoutOrder, requests.AcceptedWithoutOrder, "every accepted request has its order"), j.checkEventIDs(), j.checkResponses(),
+	}, append(j.checkRepeatedRequests(), consumer...)...)
 }
 
-func (j checker) events() result.Check {
+func (j checker) checkEvents() result.Check {
 	c := result.Check{Name: result.CheckEvents}
-	q := j.r.Requests
-	if f, found := j.violation(result.CodeOrderWithoutEvent); found {
+	requests := j.result.Requests
+	if f, found := j.findViolation(result.CodeOrderWithoutEvent); found {
 		return c.FailedBy(f)
 	}
-	if why, undecided := j.r.FindingMessage(result.CodeRequestUndecided); undecided {
+	if why, undecided := j.result.FindingMessage(result.CodeRequestUndecided); undecided {
 		return c.With(result.CheckUnknown, "%s", why)
 	}
-	switch why, _ := j.r.FindingMessage(result.CodeEventPending); {
-	case j.r.Publish.OrdersWithoutEvent == nil || q.NotAudited > 0:
+	switch why, _ := j.result.FindingMessage(result.CodeEventPending); {
+	case j.result.Publish.OrdersWithoutEvent == nil || requests.NotAudited > 0:
 		return c.With(result.CheckUnknown, "%s", j.whyUnknown("the run was not audited"))
-	case q.Pending > 0:
+	case requests.Pending > 0:
 		return c.With(result.CheckUnknown, "%s", why)
-	case q.OrdersFrom == result.OrdersFromResponses && q.Unknown == q.BrokenOnReuse && j.r.HasFinding(result.CodeConnectionReused):
-		why, _ := j.r.FindingMessage(result.CodeConnectionReused)
+	case requests.OrdersFrom == result.OrdersFromResponses && requests.Unknown == requests.BrokenOnReuse && j.result.HasFinding(result.CodeConnectionReused):
+		why, _ := j.result.FindingMessage(result.CodeConnectionReused)
 		return c.With(result.CheckUnknown, "%s", why)
-	case q.OrdersFrom == result.OrdersFromResponses && q.Unknown > 0:
-		return c.With(result.CheckUnknown, "%s requests may have committed an order without a 2xx response; %s", result.CountText(q.Unknown), setCommitted)
+	case requests.OrdersFrom == result.OrdersFromResponses && requests.Unknown > 0:
+		return c.With(result.CheckUnknown, "%s requests may have committed an order without a 2xx response; %s", result.CountText(requests.Unknown), setCommitted)
 	default:
-		return c.With(result.CheckPass, "each of %s orders has its events%s", result.CountText(q.Published), strings.TrimSuffix("; "+q.UncheckedText(), "; "))
+		return c.With(result.CheckPass, "each of %s orders has its events%s", result.CountText(requests.Published), strings.TrimSuffix("; "+requests.UncheckedText(), "; "))
 	}
 }
 
 const setCommitted = "set service.committed to a query for the committed orders"
 
-func (j checker) withoutOrder(name, code string, count *int64, passed string) result.Check {
+func (j checker) checkWithoutOrder(name, code string, count *int64, passed string) result.Check {
 	c := result.Check{Name: name}
-	if f, found := j.violation(code); found {
+	if f, found := j.findViolation(code); found {
 		return c.FailedBy(f)
 	}
 	if count != nil {
 		return c.With(result.CheckPass, "%s", passed)
 	}
-	incomplete, _ := j.r.FindingMessage(result.CodeAccount)
-	undecided, _ := j.r.FindingMessage(result.CodeRequestUndecided)
+	incomplete, _ := j.result.FindingMessage(result.CodeAccount)
+	undecided, _ := j.result.FindingMessage(result.CodeRequestUndecided)
 	return c.With(result.CheckUnknown, "%s", cmp.Or(incomplete, undecided, setCommitted))
 }
 
-func (j checker) eventIDs() result.Check {
+func (j checker) checkEventIDs() result.Check {
 	c := result.Check{Name: result.CheckEventIDs}
-	q := j.r.Requests
-	if f, found := j.violation(result.CodeChangedEventID); found {
+	requests := j.result.Requests
+	if f, found := j.findViolation(result.CodeChangedEventID); found {
 		return c.FailedBy(f)
 	}
 	switch {
-	case q.Repeated == 0:
+	case requests.Repeated == 0:
 		return c.With(result.CheckNotApplicable, "no event was published again")
-	case q.ChangedEventIDs == nil:
+	case requests.ChangedEventIDs == nil:
 		return c.With(result.CheckUnknown, "that needs an id at message.id, no batches, and a fixed number of events for each kind of request")
 	default:
-		return c.With(result.CheckPass, "%s repeated events kept their ids", result.CountText(q.Repeated))
+		return c.With(result.CheckPass, "%s repeated events kept their ids", result.CountText(requests.Repeated))
 	}
 }
 
-// repeats returns the check of a run in which the client repeats requests, or none.
-func (j checker) repeats() result.Checks {
-	if !slices.ContainsFunc(j.p.Faults, func(f profile.Fault) bool { return f.Kind == profile.FaultRepeatedRequest }) {
+// checkRepeatedRequests returns the check of a run in which the client repeats requests, or none.
+func (j checker) checkRepeatedRequests() result.Checks {
+	if !slices.ContainsFunc(j.profile.Faults, func(f profile.Fault) bool { return f.Kind == profile.FaultRepeatedRequest }) {
 		return nil
 	}
 	c := result.Check{Name: result.CheckRepeats}
-	switch f, found := j.violation(result.CodeSecondOrder); {
+	switch f, found := j.findViolation(result.CodeSecondOrder); {
 	case found:
 		c = c.FailedBy(f)
-	case !j.p.Request.Idempotent:
+	case !j.profile.Request.Idempotent:
 		c = c.With(result.CheckNotApplicable, "only failed requests were repeated; if the API is idempotent, set request.idempotent")
-	case j.r.Requests.SecondOrders == nil:
+	case j.result.Requests.SecondOrders == nil:
 		c = c.With(result.CheckUnknown, "that needs commits that name the request")
 	default:
 		c = c.With(result.CheckPass, "no repeated request was taken twice")
@@ -101,18 +101,18 @@ func (j checker) repeats() result.Checks {
 	return result.Checks{c}
 }
 
-func (j checker) responses() result.Check {
+func (j checker) checkResponses() result.Check {
 	c := result.Check{Name: result.CheckResponses}
-	q := j.r.Requests
-	limit := j.p.Expect.ConfirmedShortage
-	switch failed := j.m.Offered - q.Accepted - q.Refused; {
-	case len(j.p.Faults) > 0 || limit == nil:
+	requests := j.result.Requests
+	limit := j.profile.Expect.ConfirmedShortage
+	switch failed := j.messages.Offered - requests.Accepted - requests.Refused; {
+	case len(j.profile.Faults) > 0 || limit == nil:
 		return c.With(result.CheckNotApplicable, "%s requests were not accepted, which a fault or expect.confirmed_shortage allows", result.CountText(failed))
-	case failed-q.BrokenOnReuse > *limit:
-		return c.With(result.CheckFail, "%s of %s requests had no 2xx response (%s)", result.CountText(failed), result.CountText(j.m.Offered), q.StatusText()).
+	case failed-requests.BrokenOnReuse > *limit:
+		return c.With(result.CheckFail, "%s of %s requests had no 2xx response (%s)", result.CountText(failed), result.CountText(j.messages.Offered), requests.StatusText()).
 			WithFix("see the service's log, list an ordinary status in request.refusal or request.success, or allow a number in expect.confirmed_shortage")
 	case failed > *limit:
-		why, _ := j.r.FindingMessage(result.CodeConnectionReused)
+		why, _ := j.result.FindingMessage(result.CodeConnectionReused)
 		return c.With(result.CheckUnknown, "%s", why)
 	default:
 		return c.With(result.CheckPass, "%s requests had no 2xx response, allowed %d", result.CountText(failed), *limit)

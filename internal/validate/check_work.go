@@ -14,26 +14,26 @@ import (
 
 // This file has the checks of how the consumers finished their work.
 
-func (j checker) acks() result.Check {
+func (j checker) checkAcks() result.Check {
 	c := result.Check{Name: result.CheckAcks}
-	never := j.m.NeverAcked
-	limit := j.p.Expect.Queued
+	never := j.messages.NeverAcked
+	limit := j.profile.Expect.Queued
 	switch {
-	case !j.p.Service.Configured():
+	case !j.profile.Service.Configured():
 		return c.With(result.CheckNotApplicable, "the workers are spillway's own")
-	case j.p.ServiceAlreadyRunning():
+	case j.profile.ServiceAlreadyRunning():
 		return c.With(result.CheckUnknown, "the service keeps running, so the broker does not return what it holds")
-	case j.m.Unacked == nil && j.r.Drain == nil:
+	case j.messages.Unacked == nil && j.result.Drain == nil:
 		return c.With(result.CheckUnknown, "%s", j.whyUnknown("the run did not count them"))
-	case j.m.Unacked == nil:
+	case j.messages.Unacked == nil:
 		return c.With(result.CheckUnknown, "%s", j.whyUnknown("the broker hides messages that the audit could not read"))
-	case *j.m.Unacked == 0 || never != nil && *never == 0:
+	case *j.messages.Unacked == 0 || never != nil && *never == 0:
 		return c.With(result.CheckPass, "the service left no applied message unacked")
-	case limit == nil || *j.m.Unacked <= *limit || never != nil && *never <= *limit:
-		return c.With(result.CheckNotApplicable, "%s applied messages are still queued, which expect.queued allows", result.CountText(*j.m.Unacked))
+	case limit == nil || *j.messages.Unacked <= *limit || never != nil && *never <= *limit:
+		return c.With(result.CheckNotApplicable, "%s applied messages are still queued, which expect.queued allows", result.CountText(*j.messages.Unacked))
 	case never == nil:
-		why := cmp.Or(j.r.Drain.Shortfall().Message(), "they may be duplicates that the service had not reached")
-		return c.With(result.CheckUnknown, "%s applied messages are still queued: %s", result.CountText(*j.m.Unacked), why)
+		why := cmp.Or(j.result.Drain.Shortfall().Message(), "they may be duplicates that the service had not reached")
+		return c.With(result.CheckUnknown, "%s applied messages are still queued: %s", result.CountText(*j.messages.Unacked), why)
 	default:
 		return c.With(result.CheckFail, "%s applied messages were never acked and returned to the work queue when the service stopped", result.CountText(*never)).
 			WithFix("%s", j.ackRemedy())
@@ -42,43 +42,43 @@ func (j checker) acks() result.Check {
 
 // ackRemedy returns the fix for applied messages that were never acked.
 func (j checker) ackRemedy() string {
-	if timeout, found := j.r.Finding(result.CodeConsumerTimeout); found && j.p.Hosted() {
+	if timeout, found := j.result.Finding(result.CodeConsumerTimeout); found && j.profile.Hosted() {
 		return timeout.Fix
 	}
-	if j.p.Broker == profile.BrokerKafka { // not every client logs that it has left its group
+	if j.profile.Broker == profile.BrokerKafka { // not every client logs that it has left its group
 		return fmt.Sprintf("make the service commit an offset within %v of its effect, or on SIGTERM; "+
 			"if its commits fail, check that a batch takes less than max.poll.interval.ms", result.AckGrace)
 	}
 	return fmt.Sprintf("make the service ack within %v of its commit, or on SIGTERM", result.AckGrace)
 }
 
-// loops fails only with the diagnosis of a loop that did harm. A drill is stricter.
-func (j checker) loops() result.Check {
+// checkLoops fails only with the diagnosis of a loop that did harm. A drill is stricter.
+func (j checker) checkLoops() result.Check {
 	c := result.Check{Name: result.CheckLoops}
-	if f, found := j.violation(result.CodeRequeueLoop, result.CodeCrashLoop); found {
+	if f, found := j.findViolation(result.CodeRequeueLoop, result.CodeCrashLoop); found {
 		return c.FailedBy(f)
 	}
-	provoked := len(j.p.Faults)+len(j.p.Load.Bad) > 0 || j.p.Service.Dependency.Refused() > 0
+	provoked := len(j.profile.Faults)+len(j.profile.Load.Bad) > 0 || j.profile.Service.Dependency.Refused() > 0
 	switch {
-	case !j.p.Service.Configured():
+	case !j.profile.Service.Configured():
 		return c.With(result.CheckNotApplicable, "spillway's own workers stop at retry.attempts")
-	case !provoked && j.m.QueuedAtEnd+j.m.Parked == 0:
+	case !provoked && j.messages.QueuedAtEnd+j.messages.Parked == 0:
 		return c.With(result.CheckNotApplicable, "no fault or invalid message made the service retry")
-	case j.r.Observed.Lacks(result.SeeDeliveries):
+	case j.result.Observed.Lacks(result.SeeDeliveries):
 		return c.With(result.CheckUnknown, "deliveries were not counted: that needs AMQP 0-9-1 without TLS, SQS through {{broker}}, JetStream, or service.retry on Kafka")
-	case j.m.QueuedAtEnd > 0 && len(j.p.Load.Bad) > 0 && j.r.HasFinding(result.CodeServiceEnded):
+	case j.messages.QueuedAtEnd > 0 && len(j.profile.Load.Bad) > 0 && j.result.HasFinding(result.CodeServiceEnded):
 		return c.With(result.CheckUnknown, "the service exited, and %s messages were still queued; if an invalid message crashes it, catch that error and park the message",
-			result.CountText(j.m.QueuedAtEnd))
-	case j.m.QueuedAtEnd > 0 && (len(j.p.Load.Bad) > 0 || j.r.Observed.Lacks(result.SeeEachDelivery)):
-		return c.With(result.CheckUnknown, "%s messages were still queued, and the service may never give up on them; raise drain.timeout", result.CountText(j.m.QueuedAtEnd))
+			result.CountText(j.messages.QueuedAtEnd))
+	case j.messages.QueuedAtEnd > 0 && (len(j.profile.Load.Bad) > 0 || j.result.Observed.Lacks(result.SeeEachDelivery)):
+		return c.With(result.CheckUnknown, "%s messages were still queued, and the service may never give up on them; raise drain.timeout", result.CountText(j.messages.QueuedAtEnd))
 	default:
-		return c.With(result.CheckPass, "no message was looping at the end, after %s deliveries of %s messages", result.CountText(j.m.Delivered), result.CountText(j.m.Confirmed))
+		return c.With(result.CheckPass, "no message was looping at the end, after %s deliveries of %s messages", result.CountText(j.messages.Delivered), result.CountText(j.messages.Confirmed))
 	}
 }
 
-func (j checker) parking() result.Check {
+func (j checker) checkParking() result.Check {
 	c := result.Check{Name: result.CheckParking}
-	m := j.m
+	m := j.messages
 	if m.Parked+m.Expired > 0 && (m.ParkedValid == nil || m.Expired > 0 && m.ExpiredValid == nil) {
 		return c.With(result.CheckUnknown, "the result does not say which parked messages were valid")
 	}
@@ -87,12 +87,12 @@ func (j checker) parking() result.Check {
 		return c.With(result.CheckUnknown, "%s", j.whyUnknown("the run was not audited"))
 	case valid == 0:
 		return c.With(result.CheckPass, "no valid message was parked")
-	case expectsParking(j.p):
+	case expectsParking(j.profile):
 		return c.With(result.CheckNotApplicable, "%s valid messages were parked, which the profile's faults, failures or limits allow", result.CountText(valid))
 	default:
 		return c.With(result.CheckFail, "%s valid messages were parked without a fault or failure setting%s",
 			result.CountText(valid), parkingReasons(m)).
-			WithFix("%s, or allow it with the threshold messages.parked<=%d", parkedRemedy(j.p), m.Parked)
+			WithFix("%s, or allow it with the threshold messages.parked<=%d", parkedRemedy(j.profile), m.Parked)
 	}
 }
 
@@ -136,15 +136,15 @@ func parkedRemedy(p *profile.Profile) string {
 	}
 }
 
-func (j checker) poison() result.Check {
+func (j checker) checkPoison() result.Check {
 	c := result.Check{Name: result.CheckPoison}
-	why, unjudged := j.r.FindingMessage(result.CodeBadNotJudged)
-	switch applied := j.m.InvalidApplied; {
-	case len(j.p.Load.Bad) == 0:
+	why, unjudged := j.result.FindingMessage(result.CodeBadNotJudged)
+	switch applied := j.messages.InvalidApplied; {
+	case len(j.profile.Load.Bad) == 0:
 		return c.With(result.CheckNotApplicable, "load.bad is empty")
 	case unjudged:
 		return c.With(result.CheckUnknown, "%s", why)
-	case applied == nil, *applied == 0 && j.m.NotAudited > 0:
+	case applied == nil, *applied == 0 && j.messages.NotAudited > 0:
 		return c.With(result.CheckUnknown, "%s", j.whyUnknown("the run did not count them"))
 	case *applied > 0:
 		return c.With(result.CheckFail, "%s deliberately invalid messages took effect", result.CountText(*applied)).

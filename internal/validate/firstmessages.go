@@ -41,13 +41,13 @@ func (e *FirstMessages) Finding(code string, logged bool) result.Finding {
 
 // Fate says how the messages were settled, what they wrote, and what named them.
 func (e *FirstMessages) Fate() string {
-	parts := []string{e.settled()}
+	parts := []string{e.settlementText()}
 	switch {
 	case !e.CommitsRead:
 	case len(e.Writes) == 0:
 		parts = append(parts, "it committed nothing")
 	default:
-		parts = append(parts, "it wrote "+e.written(), "a message is named by "+cmp.Or(e.naming(), "no column"))
+		parts = append(parts, "it wrote "+e.writtenTablesText(), "a message is named by "+cmp.Or(e.namingColumnsText(), "no column"))
 	}
 	if e.Refusal != "" {
 		parts = append(parts, fmt.Sprintf("the broker answered %q", e.Refusal))
@@ -55,7 +55,7 @@ func (e *FirstMessages) Fate() string {
 	return strings.Join(parts, ", ")
 }
 
-func (e *FirstMessages) settled() string {
+func (e *FirstMessages) settlementText() string {
 	if e.Consumers == nil {
 		return "the service's acks are not observed"
 	}
@@ -79,7 +79,7 @@ func (e *FirstMessages) settled() string {
 // The report names at most this many tables, and columns of each.
 const maxTables, maxColumns = 4, 8
 
-func (e *FirstMessages) written() string {
+func (e *FirstMessages) writtenTablesText() string {
 	var tables []string
 	for _, w := range e.Writes {
 		tables = append(tables, w.Table+" ("+result.Joined(" of ", w.Op, firstNames(w.Columns, maxColumns))+")")
@@ -87,7 +87,7 @@ func (e *FirstMessages) written() string {
 	return firstNames(tables, maxTables)
 }
 
-func (e *FirstMessages) naming() string {
+func (e *FirstMessages) namingColumnsText() string {
 	var columns []string
 	for _, w := range e.Writes {
 		for _, column := range w.Naming {
@@ -112,8 +112,8 @@ func (e *FirstMessages) Fix(logged bool) string {
 	p := e.Profile
 	body := result.Plain(cmp.Or(strings.Join(p.Message.Bodies(), ", "), p.Request.Body, "message.body"))
 	switch {
-	case e.naming() != "" && !p.Service.Unchecked():
-		return "make service.done return the values of " + e.naming() + ", or remove it so that the commits count"
+	case e.namingColumnsText() != "" && !p.Service.Unchecked():
+		return "make service.done return the values of " + e.namingColumnsText() + ", or remove it so that the commits count"
 	case logged && len(e.Writes) == 0:
 		return "fix the logged error, whose cause may be a field of " + body + ", or setup"
 	case !p.Service.Unchecked() && (!e.CommitsRead || len(e.Writes) > 0):

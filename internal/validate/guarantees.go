@@ -12,13 +12,13 @@ import (
 
 // Account judges the account of a run: the guarantees that it violates, and whether it can be trusted.
 func (f *Findings) Account(a *account.Account, expect *profile.Expect) {
-	f.violated(a.Violations(expect))
+	f.recordViolations(a.Violations(expect))
 	if err := a.Validate(); err != nil {
 		f.Invalid(result.CodeAccount, "%v", err)
 	}
 }
 
-func (f *Findings) violated(all []result.Finding) {
+func (f *Findings) recordViolations(all []result.Finding) {
 	for _, v := range all {
 		f.record(broken, result.Error, v.Code, v)
 	}
@@ -32,7 +32,7 @@ func (f *Findings) Relay(relay *result.Relay) {
 }
 
 // RefusalEvents judges the events that the built-in workers publish for the messages that they refuse.
-func (f *Findings) RefusalEvents(a *account.EventsAccount) { f.violated(a.Check()) }
+func (f *Findings) RefusalEvents(a *account.EventsAccount) { f.recordViolations(a.Check()) }
 
 // RemoteEffects judges the record of the simulated service, under the limits for database effects.
 func (f *Findings) RemoteEffects(s *result.Service, allowed *profile.Expect) {
@@ -50,7 +50,7 @@ func (f *Findings) RemoteEffects(s *result.Service, allowed *profile.Expect) {
 func (f *Findings) Order(o *account.Order, policy string, limit *int64) {
 	switch {
 	case limit != nil || policy != profile.OrderNone:
-		f.violated(o.Check(result.OrZero(limit)))
+		f.recordViolations(o.Check(result.OrZero(limit)))
 	case o.Backwards > 0:
 		f.Warn(result.CodeOrder, "an order returned to an earlier state %d times", o.Backwards).WithDetail("order.policy none does not prevent that")
 	}

@@ -62,7 +62,7 @@ func (e *Progress) rateText(messages int64) string {
 func (e *Progress) whoFellBehind(res *result.Result, p *profile.Profile) string {
 	offered := float64(e.Offered)
 	rate := offered / e.Span.Seconds()
-	dropped := e.dropped(res, p)
+	dropped := e.droppedMessages(res, p)
 	unfinished := offered - dropped - float64(e.Done+e.InRetry) - math.Floor(bottleneck.InProgress(res, p, rate))
 	unsent := 0.0
 	if !p.SendsRequests() && !queueWasFull(res, p) { // with requests, the producer is the service under test
@@ -102,9 +102,9 @@ func finishedPromptly(res *result.Result) bool {
 	return *s.Total-result.OrZero(s.BeforePublish)-result.OrZero(s.Broker) < maxInProgress.Seconds()/2
 }
 
-// dropped returns how many messages reached no queue although nobody was too slow: the broker
+// droppedMessages returns how many messages reached no queue although nobody was too slow: the broker
 // returned them, or a simulated crash came between an order and its event.
-func (e *Progress) dropped(res *result.Result, p *profile.Profile) float64 {
+func (e *Progress) droppedMessages(res *result.Result, p *profile.Profile) float64 {
 	dropped := float64(e.Returned)
 	if p.Publish.KillShare > 0 && res.Messages.Offered > 0 { // the count includes the warm-up
 		dropped += float64(result.OrZero(res.Publish.OrdersWithoutEvent)) * float64(e.Offered) / float64(res.Messages.Offered)

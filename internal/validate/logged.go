@@ -21,16 +21,16 @@ func IsCalm(p *profile.Profile) bool {
 // LoggedErrors records the errors. One is a warning if no message took effect, or if a calm run has it for every other
 // message: a service may well log a few.
 func (f *Findings) LoggedErrors(all []LoggedError, p *profile.Profile, offered int64, noEffect bool) {
-	for _, l := range all {
+	for _, logged := range all {
 		record := f.Info
-		ofMost := IsCalm(p) && 2*l.Count >= offered
+		ofMost := IsCalm(p) && 2*logged.Count >= offered
 		if noEffect || ofMost {
 			record = f.Warn
 		}
-		record(result.CodeLoggedError, "%s", l.Quote)
-		if ofMost && l.Constraint && !noEffect && p.Unchecked() && len(p.Service.Writes.Effects) == 0 {
+		record(result.CodeLoggedError, "%s", logged.Quote)
+		if ofMost && logged.Constraint && !noEffect && p.Unchecked() && len(p.Service.Writes.Effects) == 0 {
 			f.Warn(result.CodeConstraintViolations, "PostgreSQL refused %s writes for %s messages, so their commits may only record a failure",
-				result.CountText(l.Count), result.CountText(offered)).
+				result.CountText(logged.Count), result.CountText(offered)).
 				WithFix("vary the field in the message with {{seq}}, or add the row that it refers to; if the service expects the violations, set service.writes.effects")
 		}
 	}

@@ -34,8 +34,8 @@ func (f *Findings) diagnoseMistakes(res *result.Result, p *profile.Profile) {
 			continue
 		}
 		// An error would come before a violated guarantee in the answer, and none of these explains one.
-		m.Severity = result.ErrorIf(len(f.byWeight[broken]) == 0 && slices.ContainsFunc(res.Checks, m.fails))
-		if accepts(p, m.settings) {
+		m.Severity = result.ErrorIf(len(f.byWeight[broken]) == 0 && slices.ContainsFunc(res.Checks, m.explainsFailure))
+		if isValidWith(p, m.settings) {
 			m.Fix += ": --set " + strings.Join(m.settings, " --set ")
 			m.replaceAdvice(res.Bottleneck)
 		}
@@ -49,14 +49,14 @@ func (f *Findings) diagnoseMistakes(res *result.Result, p *profile.Profile) {
 	res.Checks = CheckRun(res, p) // the check of loops rests on a diagnosis
 }
 
-// fails reports whether the harm of the mistake has failed a check. A lower bound asks for that harm.
-func (m *mistake) fails(c result.Check) bool {
+// explainsFailure reports whether the harm of the mistake has failed a check. A lower bound asks for that harm.
+func (m *mistake) explainsFailure(c result.Check) bool {
 	named := slices.ContainsFunc(m.explains, func(prefix string) bool { return strings.HasPrefix(c.Name, prefix) })
 	return named && c.Status == result.CheckFail && !strings.Contains(c.Name, ">")
 }
 
-// accepts reports whether the profile is valid with the settings.
-func accepts(p *profile.Profile, settings []string) bool {
+// isValidWith reports whether the profile is valid with the settings.
+func isValidWith(p *profile.Profile, settings []string) bool {
 	sets := make([]profile.Set, len(settings))
 	for i, text := range settings {
 		sets[i].Path, sets[i].Value, _ = strings.Cut(text, "=")

@@ -141,16 +141,16 @@ func attemptsToOutlast(res *result.Result, p *profile.Profile) (sets []string) {
 // sleepingHandlers diagnoses handlers that sleep through retry delays while other messages wait for them. A
 // shard does that on purpose, to keep its order.
 func sleepingHandlers(res *result.Result, p *profile.Profile) *mistake {
-	s := res.Stages
-	u := res.Utilization
-	if p.Topology.Strategy != profile.StrategySleep || p.Sharded() || s == nil || u == nil {
+	stages := res.Stages
+	utilization := res.Utilization
+	if p.Topology.Strategy != profile.StrategySleep || p.Sharded() || stages == nil || utilization == nil {
 		return nil
 	}
-	busy := result.OrZero(u.Handlers)
-	failing := result.OrZero(u.Retries)
-	work := result.OrZero(s.Handler) + result.OrZero(s.Pool) + result.OrZero(s.Database)
-	wait := result.OrZero(s.Ready) + result.OrZero(s.Prefetch)
-	if busy < saturatedHandlers || failing < sleepingShare || result.OrZero(s.RetryDelay) < work || wait < minBlockedSeconds+outageSeconds(p) {
+	busy := result.OrZero(utilization.Handlers)
+	failing := result.OrZero(utilization.Retries)
+	work := result.OrZero(stages.Handler) + result.OrZero(stages.Pool) + result.OrZero(stages.Database)
+	wait := result.OrZero(stages.Ready) + result.OrZero(stages.Prefetch)
+	if busy < saturatedHandlers || failing < sleepingShare || result.OrZero(stages.RetryDelay) < work || wait < minBlockedSeconds+outageSeconds(p) {
 		return nil
 	}
 	return &mistake{result.Finding{

@@ -11,16 +11,16 @@ import (
 // CountValidParked counts the parked and expired messages that could have been handled. invalid is the
 // number of parked messages that were deliberately invalid.
 func CountValidParked(p *profile.Profile, m *result.Messages, invalid int64) {
-	excused := unprocessable(p, m, invalid)
+	excused := countUnprocessable(p, m, invalid)
 	parked := max(0, m.Parked-excused)
 	m.ParkedValid = &parked
 	m.ExpiredValid = new(max(0, m.Parked+m.Expired-excused) - parked)
 }
 
-// unprocessable returns how many parked messages no consumer could have handled: the deliberately
+// countUnprocessable returns how many parked messages no consumer could have handled: the deliberately
 // invalid ones, those with an unknown schema version, and those that waited in vain for an earlier
 // event.
-func unprocessable(p *profile.Profile, m *result.Messages, invalid int64) int64 {
+func countUnprocessable(p *profile.Profile, m *result.Messages, invalid int64) int64 {
 	if p.Load.Schemas.V3 > 0 {
 		invalid += m.ParkedByReason[string(retry.UnknownSchema)]
 	}

@@ -93,7 +93,7 @@ func (pr *Pressure) Report(p *result.Process) {
 // is meant to saturate the CPUs, so it is checked only for GC pauses and steal time.
 func (f *Findings) Pressure(pr *Pressure, closedLoop bool) {
 	if !closedLoop {
-		f.starvation(pr)
+		f.checkCPUStarvation(pr)
 	}
 	if pr.Pauses >= minPauses && pr.PauseP99 > maxPauseP99 || pr.PauseMax > maxPause {
 		f.HostIssue(result.CodeGCPauses, "garbage collection paused spillway for %v at p99 (limit %v) and for %v at most (limit %v), "+
@@ -101,16 +101,16 @@ func (f *Findings) Pressure(pr *Pressure, closedLoop bool) {
 	}
 	if Above(pr.Steal, maxSteal) {
 		f.HostIssue(result.CodeStolenCPU, "the hypervisor took %s of the machine's CPU time (steal time, limit %s), so other virtual machines affected the measurement",
-			percent(*pr.Steal), percent(maxSteal))
+			percentText(*pr.Steal), percentText(maxSteal))
 	}
 }
 
-// starvation checks the limits that show whether this process was short of CPU time.
-func (f *Findings) starvation(pr *Pressure) {
+// checkCPUStarvation checks the limits that show whether this process was short of CPU time.
+func (f *Findings) checkCPUStarvation(pr *Pressure) {
 	const moreCPUs = "give it more CPUs or lower the rate"
 	if max(pr.shareOfMachine(), pr.shareOfGOMAXPROCS()) > maxOwnCPU {
 		f.HostIssue(result.CodeOwnCPU, "spillway used %s of the machine's %d CPUs and %s of its GOMAXPROCS of %d (limit %s of either), so it was the bottleneck itself",
-			percent(pr.shareOfMachine()), pr.CPUs, percent(pr.shareOfGOMAXPROCS()), pr.GOMAXPROCS, percent(maxOwnCPU)).WithFix(moreCPUs)
+			percentText(pr.shareOfMachine()), pr.CPUs, percentText(pr.shareOfGOMAXPROCS()), pr.GOMAXPROCS, percentText(maxOwnCPU)).WithFix(moreCPUs)
 	}
 	if pr.GoroutineWaitP99 > maxGoroutineWait {
 		f.HostIssue(result.CodeGoroutinesWaited, "spillway's runnable goroutines waited %v for a CPU at p99 (limit %v), so the latencies "+
@@ -122,6 +122,6 @@ func (f *Findings) starvation(pr *Pressure) {
 	}
 	if Above(pr.Throttled, maxThrottled) {
 		f.HostIssue(result.CodeThrottledCPU, "the container's CPU limit throttled spillway in %s of the scheduler periods "+
-			"(limit %s), for tens of milliseconds each time", percent(*pr.Throttled), percent(maxThrottled)).WithFix("raise or remove the CPU limit")
+			"(limit %s), for tens of milliseconds each time", percentText(*pr.Throttled), percentText(maxThrottled)).WithFix("raise or remove the CPU limit")
 	}
 }

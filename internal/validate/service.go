@@ -8,16 +8,16 @@ import (
 	"spillway/internal/validate/account"
 )
 
-// stillFinishing returns how recently a service must have finished a message to count as working on those that it
+// maxIdleWhileWorking returns how recently a service must have finished a message to count as working on those that it
 // has stored for later. One that has worked through most of a long drain may just be slow.
-func stillFinishing(drainTimeout time.Duration) time.Duration {
+func maxIdleWhileWorking(drainTimeout time.Duration) time.Duration {
 	return max(time.Second, min(drainTimeout/5, result.StallTime))
 }
 
 // DoubtUnfinished records that the missing messages need not be lost, if a user's service was still at work
 // when the drain ended. d may be nil.
 func DoubtUnfinished(d *result.Drain, timeout time.Duration, truth *account.Truth) {
-	if d != nil && !d.Completed && d.IdleSeconds < stillFinishing(timeout).Seconds() {
+	if d != nil && !d.Completed && d.IdleSeconds < maxIdleWhileWorking(timeout).Seconds() {
 		truth.Inconclusive("the service was still applying messages when the drain ended, so it may yet apply the missing ones; raise drain.timeout")
 	}
 }
@@ -60,19 +60,19 @@ func (e Acks) Count(p *profile.Profile, m *result.Messages) {
 // After a drain timeout, a fault or a replay, they may be duplicates that the service had not reached
 // yet. The proof is then heldIdle, the number that the proxy saw the idle service holding, which is nil
 // without a proxy; or that all of them are back; or that the service stopped making progress.
-func neverAcked(p *profile.Profile, back, applied int64, d *result.Drain, heldIdle *int64) *int64 {
+func neverAcked(p *profile.Profile, requeued, applied int64, drain *result.Drain, heldIdle *int64) *int64 {
 	faults := len(p.Faults) > 0
 	switch {
-	case back == 0:
-		return &back
-	case d == nil, faults && d.TooShort(): // a process that was killed may still hold them
+	case requeued == 0:
+		return &requeued
+	case drain == nil, faults && drain.TooShort(): // a process that was killed may still hold them
 		return nil
-	case d.Completed && !faults && p.Publish.Replay.Share == 0, back >= applied:
-		return &back
+	case drain.Completed && !faults && p.Publish.Replay.Share == 0, requeued >= applied:
+		return &requeued
 	case heldIdle != nil:
 		return heldIdle
-	case !d.Completed && d.Waiting == 0 && d.IdleSeconds >= result.StallTime.Seconds():
-		return &back
+	case !drain.Completed && drain.Waiting == 0 && drain.IdleSeconds >= result.StallTime.Seconds():
+		return &requeued
 	default:
 		return nil
 	}

@@ -43,16 +43,16 @@ type Shortening struct {
 // Refusal returns why the scale is too small, with the smallest usable one, or the zero Finding.
 func (s *Shortening) Refusal() result.Finding {
 	least := minShortenedDelay
-	why := "the broker's timers are not precise below " + durationOf(minShortenedDelay)
+	why := "the broker's timers are not precise below " + durationText(minShortenedDelay)
 	if byHandler := minDelayToHandler * s.Handler; byHandler > least {
 		least = byHandler
-		why = fmt.Sprintf("a delay must be at least %d times the handler's %s", minDelayToHandler, durationOf(s.Handler))
+		why = fmt.Sprintf("a delay must be at least %d times the handler's %s", minDelayToHandler, durationText(s.Handler))
 	}
-	if s.Shortest == 0 || s.shortest() >= least {
+	if s.Shortest == 0 || s.shortestAfterScaling() >= least {
 		return result.Finding{}
 	}
 	f := result.Finding{
-		What: fmt.Sprintf("topology.time_scale %v shortens %s from %s to %s, but %s", s.Scale, s.ShortestOf, durationOf(s.Shortest), durationOf(s.shortest()), why),
+		What: fmt.Sprintf("topology.time_scale %v shortens %s from %s to %s, but %s", s.Scale, s.ShortestOf, durationText(s.Shortest), durationText(s.shortestAfterScaling()), why),
 		Fix:  "remove the key, since that delay is too short for any scale",
 	}
 	if usable := roundUp(float64(least) / float64(s.Shortest)); usable < 1 {
@@ -61,7 +61,7 @@ func (s *Shortening) Refusal() result.Finding {
 	return f
 }
 
-func (s *Shortening) shortest() time.Duration {
+func (s *Shortening) shortestAfterScaling() time.Duration {
 	return time.Duration(math.Round(float64(s.Shortest) * s.Scale))
 }
 
@@ -79,9 +79,9 @@ func (s *Shortening) Incomplete() result.Finding {
 		ownTimers = "the service's own waits were not shortened"
 		unused    = "no retry passed a delay queue"
 	)
-	noticeable := s.Handler + s.shortest()/minDelayToHandler
+	noticeable := s.Handler + s.shortestAfterScaling()/minDelayToHandler
 	retries := s.Shortened + s.BypassedCount
-	switch slow, refusal := s.bypassedFor(noticeable), s.Refusal(); {
+	switch slow, refusal := s.countSlowBypasses(noticeable), s.Refusal(); {
 	case s.Missed != "":
 		return result.Finding{What: "a delay may have kept its length", Detail: s.Missed}
 	case retries == 0:
@@ -98,14 +98,14 @@ func (s *Shortening) Incomplete() result.Finding {
 	case slow > maxUnshortenedShare*float64(retries):
 		return result.Finding{What: ownTimers, Fix: fix, Detail: fmt.Sprintf("about %.0f of %d retries waited outside a delay queue", slow, retries)}
 	case s.Held > noticeable:
-		return result.Finding{What: ownTimers, Fix: fix, Detail: fmt.Sprintf("it held retried messages for at least %s, and the shortest delay was %s", durationOf(s.Held), durationOf(s.shortest()))}
+		return result.Finding{What: ownTimers, Fix: fix, Detail: fmt.Sprintf("it held retried messages for at least %s, and the shortest delay was %s", durationText(s.Held), durationText(s.shortestAfterScaling()))}
 	default:
 		return result.Finding{}
 	}
 }
 
-// bypassedFor estimates how many retries passed no shortened delay, and still took longer than limit.
-func (s *Shortening) bypassedFor(limit time.Duration) (n float64) {
+// countSlowBypasses estimates how many retries passed no shortened delay, and still took longer than limit.
+func (s *Shortening) countSlowBypasses(limit time.Duration) (n float64) {
 	for _, took := range s.Bypassed {
 		if took > limit {
 			n += float64(s.BypassedCount) / float64(len(s.Bypassed))
@@ -124,4 +124,4 @@ func (f *Findings) Shortening(s *Shortening) string {
 	return result.Joined(": ", why.What, why.Detail)
 }
 
-func durationOf(d time.Duration) string { return result.DurationText(d.Seconds()) }
+func durationText(d time.Duration) string { return result.DurationText(d.Seconds()) }

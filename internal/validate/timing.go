@@ -31,7 +31,7 @@ func (f *Findings) Punctuality(instance string, lag []time.Duration, slow *float
 	if Above(slow, maxSlowRatio) {
 		f.HostIssue(result.CodePublisherSlow, "%s of the messages%s were shed or late by %v or more although their publisher was not blocked (limit %s): the publisher was "+
 			"CPU-bound, and the broker was not the bottleneck",
-			percent(*slow), ofInstance, slowAfter, percent(maxSlowRatio)).
+			percentText(*slow), ofInstance, slowAfter, percentText(maxSlowRatio)).
 			WithFix("if the machine is otherwise idle, raise load.publishers or lower the rate")
 	}
 }
@@ -83,7 +83,7 @@ const (
 func (f *Findings) Instance(name string, clockError, eventDelay time.Duration, sojourn *result.Latency) {
 	if clockError > maxClockError && distortsSojourn(clockError, sojourn) {
 		f.HostIssue(result.CodeClocksApart, "the clock of %s may have been off by %v (limit %v, or %s of the median sojourn): latencies that start on one machine "+
-			"and end on another are unreliable", name, clockError.Round(time.Microsecond), maxClockError, percent(maxClockErrorShare))
+			"and end on another are unreliable", name, clockError.Round(time.Microsecond), maxClockError, percentText(maxClockErrorShare))
 	}
 	if eventDelay > maxEventDelay {
 		f.HostIssue(result.CodeEventsLate, "events from %s arrived up to %v late (limit %v): the network or the lead's machine could not keep up, so "+

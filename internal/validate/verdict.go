@@ -47,7 +47,7 @@ type Findings struct {
 	byWeight [weightCount][]*result.Finding
 }
 
-func (f *Findings) add(w weight, severity result.Severity, code, format string, args []any) *result.Finding {
+func (f *Findings) recordFormatted(w weight, severity result.Severity, code, format string, args []any) *result.Finding {
 	return f.record(w, severity, code, result.Finding{What: fmt.Sprintf(format, args...)})
 }
 
@@ -60,12 +60,12 @@ func (f *Findings) record(w weight, severity result.Severity, code string, texts
 
 // Broken records a violated guarantee. The run fails.
 func (f *Findings) Broken(code, format string, args ...any) *result.Finding {
-	return f.add(broken, result.Error, code, format, args)
+	return f.recordFormatted(broken, result.Error, code, format, args)
 }
 
 // Invalid records a problem that invalidates the measurement.
 func (f *Findings) Invalid(code, format string, args ...any) *result.Finding {
-	return f.add(invalid, result.Error, code, format, args)
+	return f.recordFormatted(invalid, result.Error, code, format, args)
 }
 
 // HostIssue records interference by the machine, which distorts latencies and rates but not the
@@ -79,23 +79,23 @@ func (f *Findings) HostIssue(code, format string, args ...any) *result.Finding {
 
 // Missed records a missed threshold or expectation. The run fails.
 func (f *Findings) Missed(code, format string, args ...any) *result.Finding {
-	return f.add(missed, result.Error, code, format, args)
+	return f.recordFormatted(missed, result.Error, code, format, args)
 }
 
 // Cause records the diagnosis of a violated guarantee or a missed expectation. It has error
 // severity but does not affect the verdict.
 func (f *Findings) Cause(code, format string, args ...any) *result.Finding {
-	return f.add(cause, result.Error, code, format, args)
+	return f.recordFormatted(cause, result.Error, code, format, args)
 }
 
 // Warn records a warning. It does not affect the verdict.
 func (f *Findings) Warn(code, format string, args ...any) *result.Finding {
-	return f.add(remark, result.Warning, code, format, args)
+	return f.recordFormatted(remark, result.Warning, code, format, args)
 }
 
 // Info records context for the result or for another finding. It does not affect the verdict.
 func (f *Findings) Info(code, format string, args ...any) *result.Finding {
-	return f.add(remark, result.Info, code, format, args)
+	return f.recordFormatted(remark, result.Info, code, format, args)
 }
 
 // WarnOf records a warning with the texts of a finding, unless that is the zero value.
@@ -196,5 +196,5 @@ func (f *Findings) Check(res *result.Result, p *profile.Profile) {
 // Above reports whether x is non-nil and greater than bound.
 func Above(x *float64, bound float64) bool { return x != nil && *x > bound }
 
-// percent formats a ratio as a percentage with at most one decimal.
-func percent(x float64) string { return fmt.Sprintf("%v %%", math.Round(x*1000)/10) }
+// percentText formats a ratio as a percentage with at most one decimal.
+func percentText(x float64) string { return fmt.Sprintf("%v %%", math.Round(x*1000)/10) }

@@ -7,22 +7,24 @@ import "slices"
 
 // Dropped records that the broker had a message last, since its consumer gave it back. Unless it is found, it
 // is lost, despite Unchecked and Inconclusive. Call it only if every queue was read.
-func (t *Truth) Dropped(seq int64) { t.dropped.Set(seq, true) }
+func (truth *Truth) Dropped(seq int64) { truth.dropped.Set(seq, true) }
 
 // WasDropped reports whether Dropped was called for a message.
-func (t *Truth) WasDropped(seq int64) bool { return t.dropped.At(seq) }
+func (truth *Truth) WasDropped(seq int64) bool { return truth.dropped.At(seq) }
 
 // Undecided records why a message need not be lost if it is not found. It then counts as not audited.
 // Unlike Inconclusive, that leaves the other missing messages lost.
-func (t *Truth) Undecided(seq int64, reason string) {
-	t.undecided.Set(seq, true)
-	if !slices.Contains(t.whyUndecided, reason) {
-		t.whyUndecided = append(t.whyUndecided, reason)
+func (truth *Truth) Undecided(seq int64, reason string) {
+	truth.undecided.Set(seq, true)
+	if !slices.Contains(truth.whyUndecided, reason) {
+		truth.whyUndecided = append(truth.whyUndecided, reason)
 	}
 }
 
 // provesDropped is WasDropped, unless a place that may have the message's effect could not be read.
-func (t *Truth) provesDropped(seq int64) bool { return t.dropped.At(seq) && len(t.unaudited) == 0 }
+func (truth *Truth) provesDropped(seq int64) bool {
+	return truth.dropped.At(seq) && len(truth.unaudited) == 0
+}
 
 // knownAbsences counts the missing messages that have evidence of their own.
 type knownAbsences struct {
@@ -31,20 +33,20 @@ type knownAbsences struct {
 }
 
 // countAbsent counts a confirmed message that was not found.
-func (a *Account) countAbsent(seq int64, s Entry, t *Truth, waiting *absentWaiting) {
+func (a *Account) countAbsent(seq int64, entry Entry, truth *Truth, waiting *absentWaiting) {
 	switch {
-	case t.undecided.At(seq):
+	case truth.undecided.At(seq):
 		a.known.undecided++
-	case t.provesDropped(seq):
+	case truth.provesDropped(seq):
 		a.known.dropped++
 		a.known.droppedSamples = appendSample(a.known.droppedSamples, seq)
 	default:
-		a.countLost(seq, s, waiting)
+		a.countLost(seq, entry, waiting)
 	}
 }
 
 // addKnownAbsences adds the messages with evidence of their own, once the others have their states.
-func (a *Account) addKnownAbsences(t *Truth) {
+func (a *Account) addKnownAbsences(truth *Truth) {
 	a.Lost += a.known.dropped
 	a.Absent += a.known.dropped
 	for _, seq := range a.known.droppedSamples {
@@ -52,18 +54,18 @@ func (a *Account) addKnownAbsences(t *Truth) {
 	}
 	if a.known.undecided > 0 {
 		a.NotAudited += a.known.undecided
-		a.Unaudited = slices.Concat(a.Unaudited, t.whyUndecided)
+		a.Unaudited = slices.Concat(a.Unaudited, truth.whyUndecided)
 	}
 }
 
 // absenceOf returns how the account classified an absent message.
-func (a *Account) absenceOf(seq int64, s Entry, t *Truth) Problem {
+func (a *Account) absenceOf(seq int64, entry Entry, truth *Truth) Problem {
 	switch {
-	case t.undecided.At(seq):
+	case truth.undecided.At(seq):
 		return NotAudited
-	case t.provesDropped(seq):
+	case truth.provesDropped(seq):
 		return Lost
 	default:
-		return a.absence(s, t)
+		return a.inferAbsence(entry, truth)
 	}
 }

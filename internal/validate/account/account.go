@@ -54,36 +54,36 @@ type Account struct {
 }
 
 // Account joins the producer's outcomes with what the audit found on the servers.
-func (l Log) Account(t *Truth) Account {
+func (l Log) Account(truth *Truth) Account {
 	a := Account{
 		Offered: l.Offered, Publishes: l.Publishes, Republished: l.Republished,
-		DuplicateEffects: max(t.duplicateEffects, t.unattributedRepeats), Foreign: t.foreign, Unaudited: t.unaudited, Queues: t.queueCounts(), Hidden: t.unreadable,
+		DuplicateEffects: max(truth.duplicateEffects, truth.unattributedRepeats), Foreign: truth.foreign, Unaudited: truth.unaudited, Queues: truth.queueCounts(), Hidden: truth.unreadable,
 	}
 	var waiting absentWaiting
-	for seq := range t.span {
-		s := l.Entry(seq)
-		m := t.marks.At(seq)
-		if !s.Offered { // the audit found a sequence number that was never offered
+	for seq := range truth.span {
+		entry := l.Entry(seq)
+		m := truth.marks.At(seq)
+		if !entry.Offered { // the audit found a sequence number that was never offered
 			a.Foreign += int64(bits.OnesCount16(uint16(m &^ markEffectRows)))
 			continue
 		}
-		if t.unchecked && s.Outcome == broker.Confirmed {
-			t.add(seq, markConfirmed)
+		if truth.unchecked && entry.Outcome == broker.Confirmed {
+			truth.addMark(seq, markConfirmed)
 		}
-		a.countOutcome(s, m)
-		a.classify(seq, s, m, t, &waiting)
+		a.countOutcome(entry, m)
+		a.countFinalState(seq, entry, m, truth, &waiting)
 	}
 	a.Absent = a.Lost + waiting.unconfirmed
-	a.MissingEffects = max(a.MissingEffects, t.unattributedMissing)
-	if t.unchecked {
-		a.creditUnread(t)
-		a.creditSettled(t)
+	a.MissingEffects = max(a.MissingEffects, truth.unattributedMissing)
+	if truth.unchecked {
+		a.creditUnread(truth)
+		a.creditSettled(truth)
 	} else {
-		a.creditUnreadable(&waiting, t)
-		a.creditUnread(t)
+		a.creditUnreadable(&waiting, truth)
+		a.creditUnread(truth)
 	}
-	a.withdrawAbsences(t)
-	a.addKnownAbsences(t)
+	a.withdrawAbsences(truth)
+	a.addKnownAbsences(truth)
 	return a
 }
 
@@ -105,14 +105,14 @@ type absentWaiting struct {
 //     number of losses. The count then says nothing about which messages survived.
 //
 // Messages that may or may not be lost are counted as NotAudited.
-func (a *Account) creditUnreadable(waiting *absentWaiting, t *Truth) {
-	a.Unreadable = min(t.unreadable, waiting.confirmed+waiting.unconfirmed)
+func (a *Account) creditUnreadable(waiting *absentWaiting, truth *Truth) {
+	a.Unreadable = min(truth.unreadable, waiting.confirmed+waiting.unconfirmed)
 	unmatched := waiting.confirmed + waiting.unconfirmed - a.Unreadable
 	minLost := max(0, waiting.confirmed-a.Unreadable)
 	maxLost := min(waiting.confirmed, unmatched)
-	surplus := min(t.unreadable-a.Unreadable, a.Lost-waiting.confirmed)
+	surplus := min(truth.unreadable-a.Unreadable, a.Lost-waiting.confirmed)
 	doubtful := maxLost - minLost + surplus
-	if t.unreadable > a.Unreadable+surplus {
+	if truth.unreadable > a.Unreadable+surplus {
 		a.Unreadable = a.Unreadable - waiting.confirmed
 		doubtful = doubtful + waiting.confirmed
 	}
@@ -121,14 +121,14 @@ func (a *Account) creditUnreadable(waiting *absentWaiting, t *Truth) {
 	a.Lost += minLost - waiting.confirmed - surplus
 	a.NotAudited += doubtful
 	switch {
-	case t.unreadable == 0:
+	case truth.unreadable == 0:
 		a.LostSamples = append(a.LostSamples, waiting.samples...)[:min(maxSamples, len(a.LostSamples)+len(waiting.samples))]
 	case surplus > 0: // any sample could be an unreadable message
 		a.LostSamples = nil
 	}
 	if doubtful > 0 {
 		a.Unaudited = append(slices.Clip(a.Unaudited), fmt.Sprintf("%d messages that were not found: the broker holds %d that cannot be read, "+
-			"so their ids are unknown", doubtful, t.unreadable))
+			"so their ids are unknown", doubtful, truth.unreadable))
 	}
 }
 
@@ -137,9 +137,9 @@ func (a *Account) OnlyCounted() int64 { return a.Unreadable + a.UnreadParked + a
 
 // creditUnread reclassifies lost messages as parked or queued, up to the number of unread messages
 // in a running service's queues.
-func (a *Account) creditUnread(t *Truth) {
-	a.UnreadParked = min(t.unreadParked, a.Lost)
-	a.UnreadQueued = min(t.unreadQueued, a.Lost-a.UnreadParked)
+func (a *Account) creditUnread(truth *Truth) {
+	a.UnreadParked = min(truth.unreadParked, a.Lost)
+	a.UnreadQueued = min(truth.unreadQueued, a.Lost-a.UnreadParked)
 	a.Parked = a.Parked + a.UnreadParked
 	a.Queued = a.Queued + a.UnreadQueued
 	if taken := a.UnreadParked + a.UnreadQueued; taken > 0 {
@@ -150,8 +150,8 @@ func (a *Account) creditUnread(t *Truth) {
 // creditSettled reclassifies the lost messages of a run that does not check effects, where a message that
 // left the queues cannot be called lost. They count as queued up to the number of unreadable
 // messages at the broker, and the rest as Settled.
-func (a *Account) creditSettled(t *Truth) {
-	a.Unreadable = min(t.unreadable, a.Lost)
+func (a *Account) creditSettled(truth *Truth) {
+	a.Unreadable = min(truth.unreadable, a.Lost)
 	a.Queued += a.Unreadable
 	a.Settled = a.Lost - a.Unreadable
 	a.Lost = 0
@@ -160,12 +160,12 @@ func (a *Account) creditSettled(t *Truth) {
 
 // withdrawAbsences withdraws the conclusions that rest on not finding something, if a queue or the
 // database could not be read.
-func (a *Account) withdrawAbsences(t *Truth) {
-	inconclusive := len(t.inconclusive) > 0 && a.Lost > 0
+func (a *Account) withdrawAbsences(truth *Truth) {
+	inconclusive := len(truth.inconclusive) > 0 && a.Lost > 0
 	if inconclusive {
-		a.Unaudited = append(slices.Clip(a.Unaudited), t.inconclusive...)
+		a.Unaudited = append(slices.Clip(a.Unaudited), truth.inconclusive...)
 	}
-	if len(t.unaudited) == 0 && !inconclusive {
+	if len(truth.unaudited) == 0 && !inconclusive {
 		return
 	}
 	a.NotAudited = a.NotAudited + a.Lost + a.Settled
@@ -173,21 +173,21 @@ func (a *Account) withdrawAbsences(t *Truth) {
 	a.Settled = 0
 	a.Absent = 0
 	a.LostSamples = nil
-	if t.databaseUnread {
+	if truth.databaseUnread {
 		a.MissingEffects = 0
 		a.MissingSamples = nil
 	}
 }
 
-func (a *Account) countOutcome(s Entry, m mark) {
-	if s.Shed {
+func (a *Account) countOutcome(entry Entry, m mark) {
+	if entry.Shed {
 		a.Shed++
 		return
 	}
-	if s.Outcome == 0 && m&markUnsent != 0 {
+	if entry.Outcome == 0 && m&markUnsent != 0 {
 		a.OutboxPending++
 	}
-	*a.outcomeCount(s.Outcome)++
+	*a.outcomeCount(entry.Outcome)++
 }
 
 func (a *Account) outcomeCount(o broker.Outcome) *int64 {
@@ -205,10 +205,10 @@ func (a *Account) outcomeCount(o broker.Outcome) *int64 {
 	}
 }
 
-// classify counts a message under its final state, by precedence: applied | refused | ignored >
+// countFinalState counts a message under its final state, by precedence: applied | refused | ignored >
 // parked > queued > expired > lost. Only a confirmed id can be lost; the broker never took
 // responsibility for the others. A redriven message can no longer expire in the parking queue.
-func (a *Account) classify(seq int64, s Entry, m mark, t *Truth, waiting *absentWaiting) {
+func (a *Account) countFinalState(seq int64, entry Entry, m mark, truth *Truth, waiting *absentWaiting) {
 	switch {
 	case m&markApplied != 0:
 		a.Applied++
@@ -220,23 +220,23 @@ func (a *Account) classify(seq int64, s Entry, m mark, t *Truth, waiting *absent
 		a.Parked++
 	case m&(markWork|markTier) != 0:
 		a.Queued++
-	case m&markExpirable != 0 && s.Parked:
+	case m&markExpirable != 0 && entry.Parked:
 		a.Expired++
-	case s.Outcome == broker.Confirmed:
-		a.countAbsent(seq, s, t, waiting)
+	case entry.Outcome == broker.Confirmed:
+		a.countAbsent(seq, entry, truth, waiting)
 	default:
 		a.NeverSent++
-		if s.Waiting {
+		if entry.Waiting {
 			waiting.unconfirmed++
 		}
 	}
 	a.countAnomalies(seq, m)
-	a.checkOrderEvent(s, m, t)
+	a.checkOrderEvent(entry, m, truth)
 }
 
-func (a *Account) countLost(seq int64, s Entry, waiting *absentWaiting) {
+func (a *Account) countLost(seq int64, entry Entry, waiting *absentWaiting) {
 	a.Lost++
-	if s.Waiting {
+	if entry.Waiting {
 		waiting.confirmed++
 		waiting.samples = appendSample(waiting.samples, seq)
 		return
@@ -246,15 +246,15 @@ func (a *Account) countLost(seq int64, s Entry, waiting *absentWaiting) {
 
 // checkOrderEvent counts orders without an event, and events without an order. An event pending in
 // the outbox is not missing: a relay will publish it.
-func (a *Account) checkOrderEvent(s Entry, m mark, t *Truth) {
-	confirmed := s.Outcome == broker.Confirmed
+func (a *Account) checkOrderEvent(entry Entry, m mark, truth *Truth) {
+	confirmed := entry.Outcome == broker.Confirmed
 	switch {
 	case m&markOrdered != 0:
 		a.Orders++
 		if !confirmed && m&markUnsent == 0 {
 			a.OrdersWithoutEvent++
 		}
-	case t.hasOrders && confirmed:
+	case truth.hasOrders && confirmed:
 		a.EventsWithoutOrder++
 	}
 }
@@ -269,10 +269,10 @@ func (a *Account) countAnomalies(seq int64, m mark) {
 		a.MissingEffects++
 		a.MissingSamples = appendSample(a.MissingSamples, seq)
 	}
-	if bits.OnesCount16(uint16(m.places())) > 1 {
+	if bits.OnesCount16(uint16(m.distinctPlaces())) > 1 {
 		a.Overlaps++
 	}
-	if m.places()&markApplied != 0 && m&markWork != 0 {
+	if m.distinctPlaces()&markApplied != 0 && m&markWork != 0 {
 		a.Unacked++
 	}
 	if m&markNoEffect != 0 {
@@ -285,8 +285,8 @@ func (m mark) lacksEffect() bool {
 	return m&markIncomplete != 0 || m&markClaimed != 0 && m&markEffect == 0
 }
 
-// places reduces a mark to one bit per distinct place: done, parked, queued.
-func (m mark) places() mark {
+// distinctPlaces reduces a mark to one bit per distinct place: done, parked, queued.
+func (m mark) distinctPlaces() mark {
 	var p mark
 	if m&(markApplied|markRefused|markIgnored) != 0 {
 		p |= markApplied

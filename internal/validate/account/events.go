@@ -53,10 +53,10 @@ func (e *Events) Written(id [16]byte, sent, refused bool) {
 	}
 	if !sent {
 		e.account.Unsent++
-		e.mark(id, eventWritten)
+		e.addMark(id, eventWritten)
 		return
 	}
-	e.mark(id, eventWritten|eventSent)
+	e.addMark(id, eventWritten|eventSent)
 }
 
 // Stored records one copy of an event found at the broker.
@@ -66,10 +66,10 @@ func (e *Events) Stored(id [16]byte) {
 		return
 	}
 	e.account.Distinct++
-	e.mark(id, eventStored)
+	e.addMark(id, eventStored)
 }
 
-func (e *Events) mark(id [16]byte, m eventMark) {
+func (e *Events) addMark(id [16]byte, m eventMark) {
 	if e.found == nil {
 		e.found = make(map[[16]byte]eventMark)
 	}

@@ -51,16 +51,16 @@ type Exception struct {
 // Exceptions returns the messages with a problem, in sequence order. The account must be the one
 // built from t. If it knows how many absent messages are lost, but not which, they are all
 // NotAudited.
-func (l Log) Exceptions(t *Truth, a Account) iter.Seq[Exception] {
-	names := slices.Sorted(maps.Keys(t.queues))
+func (l Log) Exceptions(truth *Truth, a Account) iter.Seq[Exception] {
+	names := slices.Sorted(maps.Keys(truth.queues))
 	return func(yield func(Exception) bool) {
-		for seq := range t.span {
-			e := Exception{Seq: seq, Problems: l.problems(seq, t, &a)}
+		for seq := range truth.span {
+			e := Exception{Seq: seq, Problems: l.problemsOf(seq, truth, &a)}
 			if e.Problems == 0 {
 				continue
 			}
 			for _, name := range names {
-				if t.queues[name].has.At(seq) {
+				if truth.queues[name].has.At(seq) {
 					e.Queues = append(e.Queues, name)
 				}
 			}
@@ -71,27 +71,27 @@ func (l Log) Exceptions(t *Truth, a Account) iter.Seq[Exception] {
 	}
 }
 
-func (l Log) problems(seq int64, t *Truth, a *Account) Problem {
-	m := t.marks.At(seq)
-	p := m.problems() | t.ofRequests.At(seq)
-	if t.databaseUnread { // without the database, it is unknown whether an effect is missing
+func (l Log) problemsOf(seq int64, truth *Truth, a *Account) Problem {
+	m := truth.marks.At(seq)
+	p := m.impliedProblems() | truth.requestProblems.At(seq)
+	if truth.databaseUnread { // without the database, it is unknown whether an effect is missing
 		p &^= WithoutEffect
 	}
 	if p == 0 && m&markHandled != 0 { // fast path: the log need not be read
 		return 0
 	}
-	switch s := l.Entry(seq); {
-	case !s.Offered:
+	switch entry := l.Entry(seq); {
+	case !entry.Offered:
 		return 0
-	case s.absent(m):
-		return p | a.absenceOf(seq, s, t)
+	case entry.isAbsent(m):
+		return p | a.absenceOf(seq, entry, truth)
 	default:
 		return p
 	}
 }
 
-// problems returns the problems implied by where a message was found.
-func (m mark) problems() (p Problem) {
+// impliedProblems returns the problems implied by where a message was found.
+func (m mark) impliedProblems() (p Problem) {
 	if m&markDuplicateEffect != 0 {
 		p |= Duplicated
 	}
@@ -113,20 +113,20 @@ func (m mark) problems() (p Problem) {
 	return p
 }
 
-// absent reports whether a confirmed message was not found and has not expired.
-func (s Entry) absent(m mark) bool {
-	expired := m&markExpirable != 0 && s.Parked
-	return s.Outcome == broker.Confirmed && m&(markHandled|markParked|markWork|markTier) == 0 && !expired
+// isAbsent reports whether a confirmed message was not found and has not expired.
+func (entry Entry) isAbsent(m mark) bool {
+	expired := m&markExpirable != 0 && entry.Parked
+	return entry.Outcome == broker.Confirmed && m&(markHandled|markParked|markWork|markTier) == 0 && !expired
 }
 
-// absence returns how the account classified the absent messages without evidence of their own.
-func (a *Account) absence(s Entry, t *Truth) Problem {
+// inferAbsence returns how the account classified the absent messages without evidence of their own.
+func (a *Account) inferAbsence(entry Entry, truth *Truth) Problem {
 	queued := a.Unreadable + a.UnreadQueued
 	notAudited := a.NotAudited - a.known.undecided
 	switch {
 	case a.Settled > 0:
 		return 0
-	case notAudited+queued+a.UnreadParked == 0, len(a.LostSamples) > 0 && t.unreadable > 0 && !s.Waiting:
+	case notAudited+queued+a.UnreadParked == 0, len(a.LostSamples) > 0 && truth.unreadable > 0 && !entry.Waiting:
 		return Lost
 	case a.Lost+notAudited+a.UnreadParked == 0:
 		return Stuck

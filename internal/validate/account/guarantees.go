@@ -21,7 +21,7 @@ var ErrUnaudited = errors.New("not audited")
 func (a *Account) Violations(allowed *profile.Expect) (all []result.Finding) {
 	add := func(code, what string, found, limit int64, samples []int64) {
 		if found > limit {
-			all = append(all, violation(code, fmt.Sprintf("%s: %d, allowed %d", what, found, limit), samples))
+			all = append(all, violationFinding(code, fmt.Sprintf("%s: %d, allowed %d", what, found, limit), samples))
 		}
 	}
 	add(result.CodeLost, "confirmed messages were found nowhere: lost", a.Lost, allowed.Lost, a.LostSamples)
@@ -30,7 +30,7 @@ func (a *Account) Violations(allowed *profile.Expect) (all []result.Finding) {
 	return all
 }
 
-func violation(code, what string, samples []int64) result.Finding {
+func violationFinding(code, what string, samples []int64) result.Finding {
 	return result.Finding{Severity: result.Error, Code: code, What: what, Detail: fmt.Sprint("x-seq ", samples)}
 }
 

@@ -61,5 +61,5 @@ func (o *Order) Check(allowed int64) []result.Finding {
 	}
 	what := fmt.Sprintf("events were applied to their order out of sequence: order violations: %d (%d went back, %d skipped versions, %d overtaken in their shard), allowed %d",
 		n, o.Backwards, o.Skipped, o.Overtaken, allowed)
-	return []result.Finding{violation(result.CodeOrderViolations, what, o.samples)}
+	return []result.Finding{violationFinding(result.CodeOrderViolations, what, o.samples)}
 }

@@ -14,9 +14,9 @@ type Truth struct {
 	duplicateEffects                         int64 // effects beyond the first, over all ids
 	unattributedRepeats, unattributedMissing int64 // see Unattributed
 
-	hasOrders  bool                  // the producer commits a row in the orders table with each message
-	ofRequests sparse.Table[Problem] // see Flag
-	foreign    int64                 // rows and messages without a sequence number of this run
+	hasOrders       bool                  // the producer commits a row in the orders table with each message
+	requestProblems sparse.Table[Problem] // see Flag
+	foreign         int64                 // rows and messages without a sequence number of this run
 
 	queues     map[string]*foundQueue // by name
 	queuesRead bool
@@ -85,7 +85,7 @@ func (t *Truth) Effects(seq int64, applied, refused int64) {
 	if refused > 0 {
 		m |= markRefused
 	}
-	t.count(seq, m, applied+refused)
+	t.countEffectRows(seq, m, applied+refused)
 }
 
 // Ignored records a message's ignored rows in the effect log.
@@ -97,11 +97,11 @@ func (t *Truth) Ignored(seq, rows int64) {
 		t.foreign += rows
 		return
 	}
-	t.count(seq, markIgnored, rows)
+	t.countEffectRows(seq, markIgnored, rows)
 }
 
-// count records rows of the effect log, and their marks.
-func (t *Truth) count(seq int64, m mark, rows int64) {
+// countEffectRows records rows of the effect log, and their marks.
+func (t *Truth) countEffectRows(seq int64, m mark, rows int64) {
 	before := t.marks.At(seq)
 	m |= before
 	if rows > 0 && before&markEffect == 0 {
@@ -116,26 +116,26 @@ func (t *Truth) count(seq int64, m mark, rows int64) {
 }
 
 // Claimed records a message whose id is in the inbox.
-func (t *Truth) Claimed(seq int64) { t.mark(seq, markClaimed) }
+func (t *Truth) Claimed(seq int64) { t.markOrCountForeign(seq, markClaimed) }
 
 // Stored records a message found in a queue.
 func (t *Truth) Stored(seq int64, where Place) {
-	t.mark(seq, [...]mark{InWork: markWork, InTier: markTier, InParking: markParked}[where])
+	t.markOrCountForeign(seq, [...]mark{InWork: markWork, InTier: markTier, InParking: markParked}[where])
 }
 
 // Ordered records a message for which the producer committed a row in the orders table. Only modes
 // that publish through a database have orders.
 func (t *Truth) Ordered(seq int64) {
 	t.hasOrders = true
-	t.mark(seq, markOrdered)
+	t.markOrCountForeign(seq, markOrdered)
 }
 
 // Pending records a message whose outbox row is not marked sent.
-func (t *Truth) Pending(seq int64) { t.mark(seq, markUnsent) }
+func (t *Truth) Pending(seq int64) { t.markOrCountForeign(seq, markUnsent) }
 
 // Expirable records a message that was parked for longer than the retention, so that its absence
 // counts as expiry; see Ledger.Expired.
-func (t *Truth) Expirable(seq int64) { t.mark(seq, markExpirable) }
+func (t *Truth) Expirable(seq int64) { t.markOrCountForeign(seq, markExpirable) }
 
 // Unreadable records how many messages the broker holds that cannot be read, because they await the
 // broker's own delay or a dead-letter target. Their ids are unknown.
@@ -178,7 +178,7 @@ func (t *Truth) Span() int64 { return t.span }
 // NoEffect records that a message counts as applied, but its business effect is missing.
 func (t *Truth) NoEffect(seq int64) {
 	if t.inRange(seq) {
-		t.add(seq, markNoEffect)
+		t.addMark(seq, markNoEffect)
 	}
 }
 
@@ -198,15 +198,15 @@ func (t *Truth) Parked(seq int64) bool {
 	return t.marks.At(seq)&(markParked|markExpirable) != 0
 }
 
-func (t *Truth) mark(seq int64, m mark) {
+func (t *Truth) markOrCountForeign(seq int64, m mark) {
 	if !t.inRange(seq) {
 		t.foreign++
 		return
 	}
-	t.add(seq, m)
+	t.addMark(seq, m)
 }
 
-func (t *Truth) add(seq int64, m mark) { t.marks.Set(seq, t.marks.At(seq)|m) }
+func (t *Truth) addMark(seq int64, m mark) { t.marks.Set(seq, t.marks.At(seq)|m) }
 
 func (t *Truth) inRange(seq int64) bool { return seq >= 0 && seq < t.span }
 
@@ -239,15 +239,15 @@ func ExternalStatusOf(done, pending bool) ExternalStatus {
 func (t *Truth) Repeated(seq int64) {
 	if t.marks.At(seq)&markDuplicateEffect == 0 {
 		t.duplicateEffects++
-		t.add(seq, markDuplicateEffect)
+		t.addMark(seq, markDuplicateEffect)
 	}
 }
 
 // Incomplete records that a message lacks an effect.
-func (t *Truth) Incomplete(seq int64) { t.add(seq, markIncomplete) }
+func (t *Truth) Incomplete(seq int64) { t.addMark(seq, markIncomplete) }
 
 // Differs records that a message wrote something else than in a reference run, which need not be an effect.
-func (t *Truth) Differs(seq int64) { t.add(seq, markDiffers) }
+func (t *Truth) Differs(seq int64) { t.addMark(seq, markDiffers) }
 
 // Unattributed records repeated and missing effects whose messages are unknown. They may be the same as
 // those of another call, or of the marked messages, so the highest count stands.
@@ -268,7 +268,7 @@ func (t *Truth) Held(seq int64) bool { return t.marks.At(seq)&(markParked|markWo
 func (t *Truth) HadEffect(seq int64) { t.marks.Set(seq, t.marks.At(seq)&^markNoEffect) }
 
 // Flag records the problems that the account of requests has found with one.
-func (t *Truth) Flag(seq int64, p Problem) { t.ofRequests.Set(seq, p) }
+func (t *Truth) Flag(seq int64, p Problem) { t.requestProblems.Set(seq, p) }
 
 // Flags returns what Flag has recorded.
-func (t *Truth) Flags(seq int64) Problem { return t.ofRequests.At(seq) }
+func (t *Truth) Flags(seq int64) Problem { return t.requestProblems.At(seq) }

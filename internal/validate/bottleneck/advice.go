@@ -17,28 +17,30 @@ type advice struct {
 	set  []string // profile settings, as key=value
 }
 
-// put advises setting a profile key to a value.
-func (a *advice) put(key string, value any) { a.set = append(a.set, fmt.Sprintf("%s=%v", key, value)) }
+// addSetting advises setting a profile key to a value.
+func (a *advice) addSetting(key string, value any) {
+	a.set = append(a.set, fmt.Sprintf("%s=%v", key, value))
+}
 
-// raise advises raising a profile key to the needed value, rounded up and capped at the key's
+// raiseSetting advises raising a profile key to the needed value, rounded up and capped at the key's
 // maximum, unless the current value is enough. It returns the resulting value.
-func (a *advice) raise(key string, current int, need float64) int {
+func (a *advice) raiseSetting(key string, current int, need float64) int {
 	fields := profile.Fields()
 	i := slices.IndexFunc(fields, func(f profile.Field) bool { return f.Path == key })
-	n := int(min(math.Ceil(finite(need)), fields[i].Range.High))
+	n := int(min(math.Ceil(finiteOrZero(need)), fields[i].Range.High))
 	if n <= current {
 		return current
 	}
-	a.put(key, n)
+	a.addSetting(key, n)
 	return n
 }
 
-// sentence returns the advice text, followed by the given settings.
-func (a *advice) sentence(set []string) string {
+// textWithSettings returns the advice text, followed by the given settings.
+func (a *advice) textWithSettings(set []string) string {
 	if len(set) == 0 {
 		return a.text
 	}
-	return sentences(a.text, "Try "+strings.Join(set, " ")+".")
+	return joinSentences(a.text, "Try "+strings.Join(set, " ")+".")
 }
 
 // targetRate returns the message rate that advice is sized for: the offered rate with headroom. A
@@ -47,11 +49,11 @@ func (a *advice) sentence(set []string) string {
 func (r *run) targetRate() float64 {
 	switch {
 	case r.profile.Load.Closed():
-		return 2 * r.done
+		return 2 * r.finishedRate
 	case r.profile.Load.Backlog > 0:
-		return max(2*r.done, r.offered/targetUtilization)
+		return max(2*r.finishedRate, r.offeredRate/targetUtilization)
 	}
-	return r.offered / targetUtilization
+	return r.offeredRate / targetUtilization
 }
 
 func (r *run) targetAttempts() float64 { return r.targetRate() / (1 - r.retriedShare) }
@@ -60,7 +62,7 @@ func (r *run) targetAttempts() float64 { return r.targetRate() / (1 - r.retriedS
 // time of an attempt in seconds. Raising only the bottleneck would often just move it to the next
 // limit.
 func (r *run) sizeWorkers(service float64) advice {
-	return r.sizeWorkersWith(service, finite(r.roundTrip)+r.profile.Workers.AckInterval.Seconds())
+	return r.sizeWorkersWith(service, finiteOrZero(r.roundTrip)+r.profile.Workers.AckInterval.Seconds())
 }
 
 // sizeWorkersWith applies Little's law to each limit: slots = rate x holding time. A prefetch slot is held
@@ -69,18 +71,18 @@ func (r *run) sizeWorkers(service float64) advice {
 func (r *run) sizeWorkersWith(service, transit float64) (a advice) {
 	w := &r.profile.Workers
 	rate := r.targetAttempts()
-	workers := r.workers()
+	workers := r.activeWorkers()
 	if math.IsNaN(service) { // no attempt has finished
 		service = simulatedWork(r.profile)
 	}
 	if w.RateLimit > 0 {
-		a.raise("workers.rate_limit", int(w.RateLimit), rate)
+		a.raiseSetting("workers.rate_limit", int(w.RateLimit), rate)
 	}
 	if workers < float64(w.Count) {
-		workers = float64(a.raise("kafka.partitions", r.profile.Kafka.Partitions, float64(w.Count)))
+		workers = float64(a.raiseSetting("kafka.partitions", r.profile.Kafka.Partitions, float64(w.Count)))
 	}
-	concurrency := a.raise("workers.concurrency", w.Concurrency, rate*service/workers)
-	a.raise("workers.prefetch", w.Prefetch, max(float64(concurrency), rate*(service+transit)/workers))
+	concurrency := a.raiseSetting("workers.concurrency", w.Concurrency, rate*service/workers)
+	a.raiseSetting("workers.prefetch", w.Prefetch, max(float64(concurrency), rate*(service+transit)/workers))
 	if !r.profile.NeedsDatabase() || r.profile.Inbox.Strategy == strategyBatch {
 		return a
 	}
@@ -89,9 +91,9 @@ func (r *run) sizeWorkersWith(service, transit float64) (a advice) {
 	connections := min(rate*min(r.databaseTime(), service), limit) / processes
 	switch {
 	case w.PoolSize > 0:
-		a.raise("workers.pool_size", w.PoolSize, connections)
+		a.raiseSetting("workers.pool_size", w.PoolSize, connections)
 	case concurrency > w.Concurrency && workers*float64(concurrency) > limit: // by default each handler has a connection
-		a.put("workers.pool_size", int(max(1, limit/processes)))
+		a.addSetting("workers.pool_size", int(max(1, limit/processes)))
 	}
 	return a
 }
@@ -107,9 +109,9 @@ func (r *run) connectionLimit() float64 {
 }
 
 func (r *run) lowerPrefetch(n int) (a advice) {
-	a.put("workers.prefetch", n)
+	a.addSetting("workers.prefetch", n)
 	if r.profile.Workers.AckBatch > n {
-		a.put("workers.ack_batch", n)
+		a.addSetting("workers.ack_batch", n)
 	}
 	return a
 }

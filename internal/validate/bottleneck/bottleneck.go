@@ -49,7 +49,7 @@ type finding struct {
 	// causedByProfile is set if the limit follows from the profile's own delays and limits, so a CPU
 	// shortage cannot have caused it.
 	causedByProfile bool
-	steady          bool // even the fastest message of a service was slow, which a CPU shortage does not explain either
+	fastestWasSlow  bool // even the fastest message of a service was slow, which a CPU shortage does not explain either
 	shared          bool // all instances of a service may share the limit, so the advice must not add capacity
 	coversCPU       bool // the finding also explains the CPU time of a service
 }
@@ -59,33 +59,33 @@ type rule func(*run) *finding
 
 // Find returns what limited a run of the profile. It never returns nil. r.Findings must already
 // contain the run's warnings, because some of them, such as a CPU shortage, affect the answer.
-func Find(r *result.Result, p *profile.Profile) *result.Bottleneck {
-	if r.Stages == nil || r.Utilization == nil {
-		return unclear("The result has no stages, so it is unknown where messages waited.", "Run the profile again.")
+func Find(res *result.Result, p *profile.Profile) *result.Bottleneck {
+	if res.Stages == nil || res.Utilization == nil {
+		return unclearBottleneck("The result has no stages, so it is unknown where messages waited.", "Run the profile again.")
 	}
-	if r.Rates.Offered == nil || r.Rates.Confirmed == nil {
-		return unclear("The run ended before its load was measured.", "")
+	if res.Rates.Offered == nil || res.Rates.Confirmed == nil {
+		return unclearBottleneck("The run ended before its load was measured.", "")
 	}
-	m := newRun(r, p)
-	found, unexplained := m.findings()
+	measured := newRun(res, p)
+	found, unexplained := measured.applyRules()
 	switch {
 	case len(found) > 0:
-		return m.conclude(merge(found), unexplained)
-	case unexplained != "" || m.behind:
-		return m.conclude(&finding{unsure: true, evidence: m.nothingSaturated()}, "")
+		return measured.toBottleneck(mergeFindings(found), unexplained)
+	case unexplained != "" || measured.behind:
+		return measured.toBottleneck(&finding{unsure: true, evidence: measured.nothingSaturatedEvidence()}, "")
 	default:
-		return &result.Bottleneck{Name: result.BottleneckNone, Evidence: m.keptUp(), Set: []string{}, Candidates: []string{}, Faults: []string{}}
+		return &result.Bottleneck{Name: result.BottleneckNone, Evidence: measured.keptUpEvidence(), Set: []string{}, Candidates: []string{}, Faults: []string{}}
 	}
 }
 
-func unclear(evidence, advice string) *result.Bottleneck {
+func unclearBottleneck(evidence, advice string) *result.Bottleneck {
 	return &result.Bottleneck{Name: result.BottleneckUnclear, Evidence: evidence, Advice: advice, Set: []string{}, Candidates: []string{}, Faults: []string{}}
 }
 
-// findings applies the rules of each path on which messages waited. unexplained names the path with
+// applyRules applies the rules of each path on which messages waited. unexplained names the path with
 // the longest wait, if no rule fits it.
-func (r *run) findings() (found []*finding, unexplained string) {
-	if f := cmp.Or(metastable(r), brokerTimer(r)); f != nil { // work is repeated, so the stages are unreliable
+func (r *run) applyRules() (found []*finding, unexplained string) {
+	if f := cmp.Or(metastableRetries(r), brokerTimer(r)); f != nil { // work is repeated, so the stages are unreliable
 		return []*finding{f}, ""
 	}
 	producer := publisherRules
@@ -128,7 +128,7 @@ func (r *run) findings() (found []*finding, unexplained string) {
 // consumerRules returns the rules for the wait for the consumers. They all rest on the rate of finished messages.
 func (r *run) consumerRules() []rule {
 	switch {
-	case math.IsNaN(r.done):
+	case math.IsNaN(r.finishedRate):
 		return []rule{rateUnknown}
 	case r.profile.Service.Configured():
 		return serviceRules
@@ -150,8 +150,8 @@ func firstFinding(r *run, rules []rule) *finding {
 	return nil
 }
 
-// merge combines the findings of several paths, dropping those that add no name.
-func merge(found []*finding) *finding {
+// mergeFindings combines the findings of several paths, dropping those that add no name.
+func mergeFindings(found []*finding) *finding {
 	merged := *found[0]
 	for _, f := range found[1:] {
 		added := slices.DeleteFunc(slices.Clone(f.names), func(name string) bool { return slices.Contains(merged.names, name) })
@@ -161,16 +161,16 @@ func merge(found []*finding) *finding {
 		merged.names = slices.Concat(merged.names, added)
 		merged.unsure = true
 		merged.causedByProfile = merged.causedByProfile && f.causedByProfile
-		merged.steady = false
-		merged.evidence = sentences(merged.evidence, f.evidence)
-		merged.advice = advice{sentences(merged.advice.text, f.advice.text), slices.Concat(merged.advice.set, f.advice.set)}
+		merged.fastestWasSlow = false
+		merged.evidence = joinSentences(merged.evidence, f.evidence)
+		merged.advice = advice{joinSentences(merged.advice.text, f.advice.text), slices.Concat(merged.advice.set, f.advice.set)}
 	}
 	return &merged
 }
 
-// conclude checks a finding against the reasons to doubt it, and builds the result.
-func (r *run) conclude(f *finding, unexplained string) *result.Bottleneck {
-	doubts := r.doubts(f)
+// toBottleneck checks a finding against the reasons to doubt it, and builds the result.
+func (r *run) toBottleneck(f *finding, unexplained string) *result.Bottleneck {
+	doubts := r.doubtsAbout(f)
 	if kinds := r.distortingFaults(f); len(kinds) > 0 {
 		return r.behindFaults(kinds, f, doubts)
 	}
@@ -178,15 +178,15 @@ func (r *run) conclude(f *finding, unexplained string) *result.Bottleneck {
 		doubts = append(doubts, "Messages waited even longer "+unexplained+", where nothing is saturated on average.")
 	}
 	set := r.validOrNone(f.advice.set)
-	b := &result.Bottleneck{Advice: f.advice.sentence(set), Set: set, Candidates: []string{}, Faults: []string{}}
+	b := &result.Bottleneck{Advice: f.advice.textWithSettings(set), Set: set, Candidates: []string{}, Faults: []string{}}
 	if len(f.names) == 1 && !f.unsure && len(doubts) == 0 {
 		b.Name = f.names[0]
-		b.Evidence = sentences(append([]string{f.evidence}, r.notes(b)...)...)
+		b.Evidence = joinSentences(append([]string{f.evidence}, r.caveatsFor(b)...)...)
 		return b
 	}
 	b.Name = result.BottleneckUnclear
 	b.Candidates = append(b.Candidates, f.names...)
-	b.Evidence = sentences(append([]string{candidatesSentence(f.names), f.evidence}, doubts...)...)
+	b.Evidence = joinSentences(append([]string{candidatesSentence(f.names), f.evidence}, doubts...)...)
 	return b
 }
 
@@ -195,11 +195,11 @@ func (r *run) conclude(f *finding, unexplained string) *result.Bottleneck {
 // explanation.
 func (r *run) behindFaults(kinds []string, f *finding, doubts []string) *result.Bottleneck {
 	faults := "the injected " + strings.Join(kinds, " and ")
-	b := unclear("The waits follow from "+faults+".", "Run without faults to find the limit.")
+	b := unclearBottleneck("The waits follow from "+faults+".", "Run without faults to find the limit.")
 	b.Faults = kinds
 	b.Candidates = append(b.Candidates, f.names...)
 	if r.behind || r.result.RetryStorm.Outcome != result.StormRecovered {
-		b.Evidence = sentences(append([]string{"The waits include those of " + faults + ".", candidatesSentence(f.names), f.evidence}, doubts...)...)
+		b.Evidence = joinSentences(append([]string{"The waits include those of " + faults + ".", candidatesSentence(f.names), f.evidence}, doubts...)...)
 	}
 	return b
 }
@@ -215,6 +215,6 @@ func candidatesSentence(names []string) string {
 	}
 }
 
-func sentences(all ...string) string {
+func joinSentences(all ...string) string {
 	return strings.Join(slices.DeleteFunc(all, func(s string) bool { return s == "" }), " ")
 }

@@ -12,8 +12,8 @@ import (
 // event loop, is never idle and does not merely wait for its turn, or CPU time is most of even the fastest message.
 func serviceCPU(r *run) *finding {
 	cores := r.serviceCores()
-	fillsFastest := r.split.fastest > 0 && cores/r.attempts >= dominant*r.split.fastest
-	computes := r.mayFillCPU() && fillsFastest && cores*r.cpuStretch() >= dominant*min(r.split.working, r.cpus())
+	fillsFastest := r.split.fastest > 0 && cores/r.attemptRate >= dominant*r.split.fastest
+	computes := r.mayFillCPU() && fillsFastest && cores*r.cpuStretch() >= dominant*min(r.split.working, r.hostCPUs())
 	if !computes && !(r.mainThreadFull() && cores >= significant) {
 		return nil
 	}
@@ -21,10 +21,10 @@ func serviceCPU(r *run) *finding {
 		names: []string{result.BottleneckCPU}, evidence: r.cpuEvidence(), coversCPU: true,
 		advice: advice{text: "Profile the service. More prefetch does not help, and more handlers or instances only if each gets a CPU of its own."},
 	}
-	if s := r.costliest(); s.calls >= repeated {
-		f.evidence = sentences(f.evidence, s.String())
+	if s := r.costliestStatement(); s.calls >= loopCalls {
+		f.evidence = joinSentences(f.evidence, s.String())
 	}
-	if cores*r.targetRate()/r.done <= saturated*r.freeCPUs() {
+	if cores*r.targetRate()/r.finishedRate <= saturated*r.freeCPUs() {
 		r.adviseInstances(f)
 	}
 	return f
@@ -36,52 +36,52 @@ func serviceCPU(r *run) *finding {
 func (r *run) doubtCPU(f *finding) {
 	const aboutOne = 1.5
 	cores := r.serviceCores()
-	mayLimit := r.mainThreadFull() && cores > 0 || r.mayFillCPU() && (cores <= aboutOne*r.instances() || cores >= dominant*r.freeCPUs())
+	mayLimit := r.mainThreadFull() && cores > 0 || r.mayFillCPU() && (cores <= aboutOne*r.activeInstances() || cores >= dominant*r.freeCPUs())
 	if f.coversCPU || !mayLimit {
 		return
 	}
 	if !f.shared && (slices.Contains(f.names, result.BottleneckPrefetch) || slices.Contains(f.names, result.BottleneckConcurrency)) {
 		f.advice = advice{text: "More handlers or prefetch help only if it has CPU to spare."}
 	}
-	f.names, f.evidence = append(f.names, result.BottleneckCPU), sentences(f.evidence, r.cpuEvidence())
-	f.advice.text = sentences(f.advice.text, "Profile the service.")
+	f.names, f.evidence = append(f.names, result.BottleneckCPU), joinSentences(f.evidence, r.cpuEvidence())
+	f.advice.text = joinSentences(f.advice.text, "Profile the service.")
 }
 
 func (r *run) mainThreadFull() bool { return orNaN(r.util.MainThread) >= saturated }
 
 // mayFillCPU reports whether each instance, or as many as there are CPUs, may have used all of one.
 func (r *run) mayFillCPU() bool {
-	return r.serviceCores()*r.cpuStretch() >= saturated*min(r.instances(), r.cpus())
+	return r.serviceCores()*r.cpuStretch() >= saturated*min(r.activeInstances(), r.hostCPUs())
 }
 
 // cpuStretch returns how much longer than its CPU time a computation may take, because other
 // programs keep the machine busy. Its cap keeps a mostly idle service from being suspected.
 func (r *run) cpuStretch() float64 {
 	const maxStretch = 3
-	return min(maxStretch, r.cpus()/r.freeCPUs())
+	return min(maxStretch, r.hostCPUs()/r.freeCPUs())
 }
 
-func (r *run) cpus() float64 { return float64(max(1, r.result.Environment.Host.CPUs)) }
+func (r *run) hostCPUs() float64 { return float64(max(1, r.result.Environment.Host.CPUs)) }
 
 func (r *run) freeCPUs() float64 {
-	return r.cpus() * max(0, 1-orZero(r.result.Process.OthersShareOfMachine))
+	return r.hostCPUs() * max(0, 1-orZero(r.result.Process.OthersShareOfMachine))
 }
 
 // serviceCores returns the mean number of CPUs that the service used, or NaN.
 func (r *run) serviceCores() float64 {
-	if r.result.Service == nil || r.attempts == 0 {
+	if r.result.Service == nil || r.attemptRate == 0 {
 		return math.NaN()
 	}
 	return orNaN(r.result.Service.CPUCores)
 }
 
 func (r *run) cpuEvidence() string {
-	text := fmt.Sprintf("The service uses %s of CPU time per message, %s CPUs in all", formatSeconds(r.serviceCores()/r.attempts), number(r.serviceCores()))
+	text := fmt.Sprintf("The service uses %s of CPU time per message, %s CPUs in all", formatSeconds(r.serviceCores()/r.attemptRate), numberText(r.serviceCores()))
 	if others := orZero(r.result.Process.OthersShareOfMachine); others >= significant {
-		text += ", while other programs use " + percent(others) + " of the machine"
+		text += ", while other programs use " + percentText(others) + " of the machine"
 	}
 	if r.mainThreadFull() {
-		text += "; a main thread is busy " + percent(*r.util.MainThread) + " of the time"
+		text += "; a main thread is busy " + percentText(*r.util.MainThread) + " of the time"
 	}
 	return text + "."
 }

@@ -17,10 +17,10 @@ func rowLock(r *run) *finding {
 	// With inbox.strategy "transaction", the row lock is held across one round trip to the
 	// database. That alone keeps a row locked for a share of the time equal to demand x round trip
 	// (the utilization law).
-	demand := max(r.offered, r.attempts)
+	demand := max(r.offeredRate, r.attemptRate)
 	lockSpansTrip := r.profile.Inbox.Strategy == strategyTransaction
 	f := &finding{
-		names: []string{result.BottleneckRowLock}, evidence: r.lockEvidence(), causedByProfile: lockSpansTrip && demand*r.delay(profile.TargetDatabase) >= dominant,
+		names: []string{result.BottleneckRowLock}, evidence: r.lockEvidence(), causedByProfile: lockSpansTrip && demand*r.injectedDelay(profile.TargetDatabase) >= dominant,
 		advice: advice{text: "More handlers or connections do not help. Spread the writes over more rows."},
 	}
 	trip := r.databaseDistance()
@@ -28,10 +28,10 @@ func rowLock(r *run) *finding {
 	case lockSpansTrip && demand*trip >= dominant:
 		f.advice = r.sizeWorkers(r.serviceTime - r.databaseTime() - r.poolTime() + trip)
 		f.advice.text = "More handlers alone do not help. Avoid holding the lock across a round trip, or spread the writes over more rows."
-		f.advice.put("inbox.strategy", strategyStatement)
+		f.advice.addSetting("inbox.strategy", strategyStatement)
 	case r.profile.Inbox.Strategy != strategyBatch:
 		f.advice.text = "More handlers or connections do not help. Batch the updates of the row, or spread the writes over more rows."
-		f.advice.put("inbox.strategy", strategyBatch)
+		f.advice.addSetting("inbox.strategy", strategyBatch)
 	}
 	if orZero(r.util.Database)+orZero(r.util.PoolWait) < dominant && r.handlersFull() { // the handlers' own work fills them as well
 		f.names = append(f.names, result.BottleneckConcurrency)
@@ -46,25 +46,25 @@ func (r *run) rowsContended() bool {
 }
 
 func (r *run) lockEvidence() string {
-	return fmt.Sprintf("On average %s of %s busy database sessions wait for a row lock.", number(r.sessions.RowLock), number(r.sessions.Busy))
+	return fmt.Sprintf("On average %s of %s busy database sessions wait for a row lock.", numberText(r.sessions.RowLock), numberText(r.sessions.Busy))
 }
 
-// inflated is the ratio of mean to fastest attempt time that indicates queueing. A server reaches
+// queueingRatio is the ratio of mean to fastest attempt time that indicates queueing. A server reaches
 // it at 75 % utilization (M/M/1: 1/(1-ρ)).
-const inflated = 4
+const queueingRatio = 4
 
 // databaseServer applies if handlers spend their time in the database, and more sessions are active
 // than it can run, so they slow each other down.
 func databaseServer(r *run) *finding {
-	if orNaN(r.util.Database) >= dominant && r.result.DatabaseContended() && r.databaseTime() >= inflated*latency(r.result.Latency.Service).Min {
+	if orNaN(r.util.Database) >= dominant && r.result.DatabaseContended() && r.databaseTime() >= queueingRatio*latencyOrNaN(r.result.Latency.Service).Min {
 		f := &finding{
 			names: []string{result.BottleneckDatabase},
 			evidence: fmt.Sprintf("Handlers spend %s of their time in the database, with %s sessions active (%s). An attempt takes %s there, and the fastest took %s.",
-				percent(*r.util.Database), number(r.sessions.Active), r.topWait(), formatSeconds(r.databaseTime()), formatSeconds(r.result.Latency.Service.Min)),
+				percentText(*r.util.Database), numberText(r.sessions.Active), r.topWait(), formatSeconds(r.databaseTime()), formatSeconds(r.result.Latency.Service.Min)),
 			advice: advice{text: "More handlers do not help. Commit less often, or give the database more CPU and faster disks."},
 		}
 		if r.profile.Inbox.Strategy != strategyBatch {
-			f.advice.put("inbox.strategy", strategyBatch)
+			f.advice.addSetting("inbox.strategy", strategyBatch)
 		}
 		return f
 	}
@@ -77,17 +77,17 @@ func (r *run) topWait() string {
 	return "mostly " + strings.TrimSuffix(w.Type+":"+w.Event, ":")
 }
 
-// pool applies if all connections are in use, and handlers wait for one.
-func pool(r *run) *finding {
+// connectionPool applies if all connections are in use, and handlers wait for one.
+func connectionPool(r *run) *finding {
 	if orNaN(r.util.Pool) >= saturated && orNaN(r.util.PoolWait) >= significant && r.serviceTime > 0 && r.poolIsLimit() {
 		f := &finding{
 			names: []string{result.BottleneckPool}, advice: r.sizeWorkers(r.serviceTime - r.poolTime()),
-			causedByProfile: r.databaseTrips()*r.delay(profile.TargetDatabase) >= dominant*r.databaseTime(),
+			causedByProfile: r.databaseTrips()*r.injectedDelay(profile.TargetDatabase) >= dominant*r.databaseTime(),
 			evidence: fmt.Sprintf("The database connections are in use %s of the time, for %s per attempt, and handlers spend %s of their time waiting for one.",
-				percent(*r.util.Pool), formatSeconds(r.databaseTime()), percent(*r.util.PoolWait)),
+				percentText(*r.util.Pool), formatSeconds(r.databaseTime()), percentText(*r.util.PoolWait)),
 		}
 		if b := &r.profile.Inbox.Batch; r.profile.Inbox.Strategy == strategyBatch {
-			f.advice.raise("inbox.batch.lanes", b.Lanes, r.targetAttempts()*r.databaseTime()/float64(b.Size))
+			f.advice.raiseSetting("inbox.batch.lanes", b.Lanes, r.targetAttempts()*r.databaseTime()/float64(b.Size))
 		}
 		r.doubtDatabase(f)
 		return f
@@ -100,7 +100,7 @@ func pool(r *run) *finding {
 // the batches are full.
 func (r *run) poolIsLimit() bool {
 	if b := &r.profile.Inbox.Batch; r.profile.Inbox.Strategy == strategyBatch {
-		return r.attempts*r.databaseTime() >= saturated*float64(b.Lanes*b.Size)
+		return r.attemptRate*r.databaseTime() >= saturated*float64(b.Lanes*b.Size)
 	}
 	return true
 }
@@ -113,7 +113,7 @@ func (r *run) poolTime() float64 { return r.serviceTime * orZero(r.util.PoolWait
 func (r *run) databaseDistance() float64 {
 	const nearby = 0.001 // seconds
 	trip := orZero(r.util.DatabaseRoundTripSeconds)
-	if trip < nearby || r.result.Environment.Colocated && r.delay(profile.TargetDatabase) < significant*trip {
+	if trip < nearby || r.result.Environment.Colocated && r.injectedDelay(profile.TargetDatabase) < significant*trip {
 		return 0
 	}
 	return trip
@@ -128,12 +128,12 @@ func distantDatabase(r *run) *finding {
 		a.text = "Move the workers closer to the database, or overlap more round trips."
 		if trips > 1 {
 			a.text = "Move the workers closer to the database, or make fewer round trips."
-			a.put("inbox.strategy", strategyStatement)
+			a.addSetting("inbox.strategy", strategyStatement)
 		}
 		return &finding{
-			names: []string{result.BottleneckDatabaseDistance}, advice: a, causedByProfile: r.delay(profile.TargetDatabase) >= dominant*trip,
+			names: []string{result.BottleneckDatabaseDistance}, advice: a, causedByProfile: r.injectedDelay(profile.TargetDatabase) >= dominant*trip,
 			evidence: fmt.Sprintf("Handlers are busy %s of the time, mostly with database round trips: each takes %s, and an attempt of %s makes %s of them.",
-				percent(r.busy()), formatSeconds(trip), formatSeconds(r.serviceTime), number(trips)),
+				percentText(r.handlerBusyShare()), formatSeconds(trip), formatSeconds(r.serviceTime), numberText(trips)),
 		}
 	}
 	return nil
@@ -147,15 +147,15 @@ func (r *run) doubtDatabase(f *finding) {
 	case r.databaseTrips()*r.databaseDistance() > dominant*r.databaseTime(): // the time is network latency
 	case r.util.DatabaseWaits == nil:
 		f.names = append(f.names, result.BottleneckRowLock, result.BottleneckDatabase)
-		f.evidence = sentences(f.evidence, r.waitsUnknown())
+		f.evidence = joinSentences(f.evidence, r.waitsUnknownText())
 		f.advice.text = caveat
-	case r.sessions.Busy > 1 && r.databaseTime() >= inflated*latency(r.result.Latency.Service).Min:
+	case r.sessions.Busy > 1 && r.databaseTime() >= queueingRatio*latencyOrNaN(r.result.Latency.Service).Min:
 		f.names = append(f.names, result.BottleneckDatabase)
 		f.advice.text = caveat
 		f.evidence += fmt.Sprintf(" An attempt takes %s in the database (%s), and the fastest took %s.", formatSeconds(r.databaseTime()), r.topWait(), formatSeconds(r.result.Latency.Service.Min))
 	}
 }
 
-func (r *run) waitsUnknown() string {
+func (r *run) waitsUnknownText() string {
 	return cmp.Or(strings.Join(r.util.Unknown, " "), "PostgreSQL's wait events are unknown.")
 }

@@ -15,15 +15,15 @@ func serviceDependency(r *run) *finding {
 	if !(busy >= saturated) {
 		return nil
 	}
-	limit := fmt.Sprintf("The dependency's %s calls/s are the limit", number(r.dependencyCalls())) // a full screen keeps only the advice
+	limit := fmt.Sprintf("The dependency's %s calls/s are the limit", numberText(r.dependencyCalls())) // a full screen keeps only the advice
 	f := &finding{
 		names: []string{result.BottleneckConcurrency}, causedByProfile: true, shared: true,
 		evidence: fmt.Sprintf("The dependency is full: it serves at most %s calls/s, and its slots (%d) are busy %s of the time. %s",
-			number(r.dependencyCalls()), r.profile.Service.Dependency.Slots, percent(busy), r.rateEvidence()),
+			numberText(r.dependencyCalls()), r.profile.Service.Dependency.Slots, percentText(busy), r.rateEvidence()),
 		advice: advice{text: limit + ", for any number of instances or handlers. Call it less, or raise its capacity."},
 	}
 	if share := r.failedShare(); share >= significant {
-		f.evidence += fmt.Sprintf(" %s of the attempts fail, and a call takes a slot even if it fails or its caller times out.", percent(share))
+		f.evidence += fmt.Sprintf(" %s of the attempts fail, and a call takes a slot even if it fails or its caller times out.", percentText(share))
 		f.advice.text = limit + ": make fewer calls at once, and delay the retries."
 	}
 	return f
@@ -37,16 +37,16 @@ func (r *run) dependencyCalls() float64 {
 
 // reachableRate returns the target rate, or the rate that fills the dependency if that is lower.
 func (r *run) reachableRate() float64 {
-	if full := r.done / orNaN(r.util.DependencySlots); full < r.targetRate() {
+	if full := r.finishedRate / orNaN(r.util.DependencySlots); full < r.targetRate() {
 		return full
 	}
 	return r.targetRate()
 }
 
-// nextLimit returns a sentence if the dependency will be full before the target rate, or "".
-func (r *run) nextLimit() string {
+// nextLimitText returns a sentence if the dependency will be full before the target rate, or "".
+func (r *run) nextLimitText() string {
 	if rate := r.reachableRate(); rate > 0 && rate < r.targetRate() {
-		return fmt.Sprintf("The dependency's %s calls/s allow at most about %s msg/s.", number(r.dependencyCalls()), number(rate))
+		return fmt.Sprintf("The dependency's %s calls/s allow at most about %s msg/s.", numberText(r.dependencyCalls()), numberText(rate))
 	}
 	return ""
 }

@@ -8,9 +8,9 @@ import (
 	"spillway/internal/result"
 )
 
-// doubts returns the reasons why a finding may be wrong, as sentences.
-func (r *run) doubts(f *finding) (doubts []string) {
-	if shortage := r.cpuShortage(); shortage != "" && !f.causedByProfile && !f.steady {
+// doubtsAbout returns the reasons why a finding may be wrong, as sentences.
+func (r *run) doubtsAbout(f *finding) (doubts []string) {
+	if shortage := r.cpuShortage(); shortage != "" && !f.causedByProfile && !f.fastestWasSlow {
 		doubts = append(doubts, shortage+", which may be the real cause.")
 	}
 	explained := slices.Contains(f.names, result.BottleneckBrokerAlarm) || r.timedOut() // both close connections
@@ -59,13 +59,13 @@ func (r *run) cpuShortage() string {
 		}
 	}
 	if others := orNaN(r.result.Process.OthersShareOfMachine); others >= dominant {
-		return "Other programs used " + percent(others) + " of the machine's CPU"
+		return "Other programs used " + percentText(others) + " of the machine's CPU"
 	}
 	return ""
 }
 
-// notes returns the caveats for a named bottleneck.
-func (r *run) notes(b *result.Bottleneck) (notes []string) {
+// caveatsFor returns the caveats for a named bottleneck.
+func (r *run) caveatsFor(b *result.Bottleneck) (notes []string) {
 	if b.ServerSaturated() && r.result.Environment.Colocated {
 		notes = append(notes, "The servers share this machine's CPUs with spillway, so the limit applies to this setup only.")
 	}
@@ -73,7 +73,7 @@ func (r *run) notes(b *result.Bottleneck) (notes []string) {
 		notes = append(notes, "A closed-loop load always saturates something.")
 	}
 	if n := r.profile.Load.Backlog; n > 0 {
-		notes = append(notes, fmt.Sprintf("The run started with a backlog of %s messages.", number(float64(n))))
+		notes = append(notes, fmt.Sprintf("The run started with a backlog of %s messages.", numberText(float64(n))))
 	}
 	return notes
 }

@@ -27,7 +27,7 @@ func (r *run) failedShare() float64 {
 			retried += retry.Messages
 		}
 	}
-	return max(r.retriedShare, finite(float64(retried)/float64(r.result.Messages.Delivered)))
+	return max(r.retriedShare, finiteOrZero(float64(retried)/float64(r.result.Messages.Delivered)))
 }
 
 // serviceSlowFailures applies if many attempts fail after a long wait, while the database does next to nothing. The
@@ -42,12 +42,12 @@ func serviceSlowFailures(r *run) *finding {
 	if !r.saturatesService() || share < significant || held < minTimeout || r.sessions.Active+r.sessions.AnyLock >= dominant {
 		return nil
 	}
-	waiting := r.done * share / (1 - share) * held
-	f := &finding{evidence: fmt.Sprintf("%s of the attempts fail, each after %s or more, while the database runs next to no statement.", percent(share), formatSeconds(held))}
+	waiting := r.finishedRate * share / (1 - share) * held
+	f := &finding{evidence: fmt.Sprintf("%s of the attempts fail, each after %s or more, while the database runs next to no statement.", percentText(share), formatSeconds(held))}
 	if r.sessionsCapped() && r.sessions.Idle >= saturated*r.sessions.Busy && saturated*waiting > r.sessions.Busy {
 		f.names = []string{result.BottleneckPool}
-		f.steady = true
-		f.evidence += fmt.Sprintf(" About %s wait at once, and its %s connections are idle in a transaction: the handlers time out on their pool.", count(waiting), count(r.sessions.Busy))
+		f.fastestWasSlow = true
+		f.evidence += fmt.Sprintf(" About %s wait at once, and its %s connections are idle in a transaction: the handlers time out on their pool.", countText(waiting), countText(r.sessions.Busy))
 		f.advice.text = "Take one connection per message, and release it soon. Otherwise make the pool larger than the prefetch; more prefetch makes it worse."
 		return f
 	}
@@ -57,13 +57,13 @@ func serviceSlowFailures(r *run) *finding {
 	return f
 }
 
-// sleeps returns a sentence if a few failed attempts take much of the service's time, or "".
-func (r *run) sleeps() string {
+// retrySleepText returns a sentence if a few failed attempts take much of the service's time, or "".
+func (r *run) retrySleepText() string {
 	held := r.failureTime()
 	share := r.failedShare()
 	if held < minTimeout || share/(1-share)*held < significant*r.split.total/(1-r.retriedShare) {
 		return ""
 	}
 	return fmt.Sprintf("Much of the time goes to the %s of the attempts that hold their message for %s before a retry, which could wait in the broker.",
-		percent(share), formatSeconds(held))
+		percentText(share), formatSeconds(held))
 }

@@ -10,10 +10,10 @@ import (
 // This file sizes the instances of a user's service. A Kafka consumer group assigns each partition to one
 // consumer, and an instance is taken to be one consumer.
 
-// instances returns the number of instances that could receive messages.
-func (r *run) instances() float64 {
+// activeInstances returns the number of instances that could receive messages.
+func (r *run) activeInstances() float64 {
 	n := max(1, r.profile.Service.Count)
-	if partitions := r.partitions(); partitions > 0 {
+	if partitions := r.partitionLimit(); partitions > 0 {
 		n = min(n, partitions)
 	}
 	return float64(n)
@@ -23,44 +23,44 @@ func (r *run) inConsumerGroup() bool {
 	return r.profile.Broker == profile.BrokerKafka && r.profile.Kafka.Group != profile.GroupShare
 }
 
-// partitions returns the number of partitions that caps the consumers, or 0 if the profile sets none.
-func (r *run) partitions() int {
+// partitionLimit returns the number of partitions that caps the consumers, or 0 if the profile sets none.
+func (r *run) partitionLimit() int {
 	if !r.inConsumerGroup() {
 		return 0
 	}
 	return r.profile.Kafka.Partitions
 }
 
-// idleInstances returns a sentence if some instances have no partition, or "".
-func (r *run) idleInstances() string {
-	if count := r.profile.Service.Count; float64(count) > r.instances() {
-		return fmt.Sprintf("Only %d of its %d instances can have a partition.", r.partitions(), count)
+// idleInstancesText returns a sentence if some instances have no partition, or "".
+func (r *run) idleInstancesText() string {
+	if count := r.profile.Service.Count; float64(count) > r.activeInstances() {
+		return fmt.Sprintf("Only %d of its %d instances can have a partition.", r.partitionLimit(), count)
 	}
 	return ""
 }
 
 // adviseInstances advises the instances for the reachable rate, and the partitions that they need.
 func (r *run) adviseInstances(f *finding) {
-	needed := int(math.Ceil(finite(r.instances() * r.reachableRate() / r.done)))
+	needed := int(math.Ceil(finiteOrZero(r.activeInstances() * r.reachableRate() / r.finishedRate)))
 	count := max(1, r.profile.Service.Count)
-	partitions := r.partitions()
-	a := &f.advice
+	partitions := r.partitionLimit()
+	fix := &f.advice
 	switch {
 	case r.profile.ServiceAlreadyRunning():
 		if r.inConsumerGroup() {
-			a.text = sentences(a.text, "Instances beyond the topic's partitions are idle.")
+			fix.text = joinSentences(fix.text, "Instances beyond the topic's partitions are idle.")
 		}
 		return
 	case needed == 0 || !r.inConsumerGroup():
 	case needed <= partitions:
 		needed = evenInstances(needed, partitions)
 	case partitions == 0: // the run creates one for each instance
-		a.text = sentences(a.text, fmt.Sprintf("Each instance needs a partition: that takes %d partitions.", needed))
+		fix.text = joinSentences(fix.text, fmt.Sprintf("Each instance needs a partition: that takes %d partitions.", needed))
 	default:
-		a.text = sentences(a.text, fmt.Sprintf("Each instance needs a partition: that takes %d partitions, and the topic has %d.", needed, partitions))
-		a.raise("kafka.partitions", partitions, float64(max(needed, count)))
+		fix.text = joinSentences(fix.text, fmt.Sprintf("Each instance needs a partition: that takes %d partitions, and the topic has %d.", needed, partitions))
+		fix.raiseSetting("kafka.partitions", partitions, float64(max(needed, count)))
 	}
-	a.raise("service.count", count, float64(needed))
+	fix.raiseSetting("service.count", count, float64(needed))
 }
 
 // evenInstances returns the fewest instances of which none gets more than 1/needed of the partitions. With 6

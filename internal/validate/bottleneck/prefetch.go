@@ -22,10 +22,10 @@ func serviceTimeout(r *run) *finding {
 		advice: advice{text: "Lower its prefetch or raise the timeout, and run it again."},
 	}
 	if r.split.working <= dominant*r.split.unacked {
-		f.names, f.unsure, f.steady = []string{result.BottleneckPrefetch}, false, r.steady()
+		f.names, f.unsure, f.fastestWasSlow = []string{result.BottleneckPrefetch}, false, r.fastestWasSlow()
 		f.evidence = "It is too high: messages wait in the service until the broker's consumer timeout takes them back."
 	}
-	f.evidence = sentences(f.evidence, r.holding())
+	f.evidence = joinSentences(f.evidence, r.prefetchText())
 	return f
 }
 
@@ -52,8 +52,8 @@ func (r *run) hoardedWait() float64 {
 	s := &r.split
 	load := &r.profile.Load
 	even := len(load.Shape) == 0 && !r.saturatesService() // with a backlog, idle instances are not allowed to consume
-	if even && r.instances() > 1 && s.working <= dominant*min(r.instances(), s.unacked) {
-		return finite((s.unacked - s.working) / r.attempts)
+	if even && r.activeInstances() > 1 && s.working <= dominant*min(r.activeInstances(), s.unacked) {
+		return finiteOrZero((s.unacked - s.working) / r.attemptRate)
 	}
 	return 0
 }
@@ -63,8 +63,8 @@ func (r *run) hoardedWait() float64 {
 func servicePrefetchTrip(r *run) *finding {
 	inside := orNaN(r.result.Stages.Unseen) * (1 - r.retriedShare)
 	if r.prefetchMayLimit() && r.roundTrip >= inside {
-		return r.windowOrBroker(r.attempts*r.roundTrip, &finding{
-			names: []string{result.BottleneckPrefetch}, causedByProfile: r.delay(profile.TargetBroker) >= dominant*r.roundTrip,
+		return r.windowOrBroker(r.attemptRate*r.roundTrip, &finding{
+			names: []string{result.BottleneckPrefetch}, causedByProfile: r.injectedDelay(profile.TargetBroker) >= dominant*r.roundTrip,
 			evidence: fmt.Sprintf("The service acks a message after %s, and a round trip to the broker takes %s.", formatSeconds(inside), formatSeconds(r.roundTrip)),
 			advice:   advice{text: fmt.Sprintf("Try a prefetch of %.0f in the service.", r.neededPrefetch())},
 		})
@@ -75,24 +75,24 @@ func servicePrefetchTrip(r *run) *finding {
 // prefetchMayLimit reports whether a prefetch limit keeps messages in the queue, while the database
 // could take more.
 func (r *run) prefetchMayLimit() bool {
-	return r.servicePrefetch() > 0 && r.done > 0 && r.ready >= 1 && !r.result.DatabaseContended()
+	return r.servicePrefetch() > 0 && r.finishedRate > 0 && r.meanReady >= 1 && !r.result.DatabaseContended()
 }
 
 func (r *run) neededPrefetch() float64 {
-	return math.Ceil(float64(r.servicePrefetch()) * max(r.reachableRate()/r.done, 1/targetUtilization))
+	return math.Ceil(float64(r.servicePrefetch()) * max(r.reachableRate()/r.finishedRate, 1/targetUtilization))
 }
 
 // servicePrefetch returns the prefetch of the service's work queue, or 0 if it is unknown or
 // unlimited.
 func (r *run) servicePrefetch() int {
-	if c := r.consumer(); c != nil && !c.AutoAck {
+	if c := r.workQueueConsumer(); c != nil && !c.AutoAck {
 		return c.Prefetch
 	}
 	return 0
 }
 
-// consumer returns the service's consumers of the work queue, or nil if they were not observed.
-func (r *run) consumer() *result.ServiceConsumer {
+// workQueueConsumer returns the service's consumers of the work queue, or nil if they were not observed.
+func (r *run) workQueueConsumer() *result.ServiceConsumer {
 	if s := r.result.Service; s != nil {
 		if i := slices.IndexFunc(s.Consumers, func(c result.ServiceConsumer) bool { return c.Queue == r.profile.Service.Queue }); i >= 0 {
 			return &s.Consumers[i]
@@ -110,13 +110,13 @@ func (r *run) acksItsWindow() bool {
 func serviceBatch(r *run) *finding {
 	batch := orNaN(r.util.AckBatchMean)
 	work := r.result.Work
-	if !r.prefetchMayLimit() || !r.acksItsWindow() || work == nil || !(orNaN(work.CommitsPerMessage) <= dominant && r.sessions.Busy < dominant*r.instances()) {
+	if !r.prefetchMayLimit() || !r.acksItsWindow() || work == nil || !(orNaN(work.CommitsPerMessage) <= dominant && r.sessions.Busy < dominant*r.activeInstances()) {
 		return nil
 	}
 	return &finding{
 		names: []string{result.BottleneckPrefetch},
 		evidence: fmt.Sprintf("The service commits and acks %s messages at once, every %s, and gets no more until then: its prefetch ends each batch.",
-			count(batch), formatSeconds(batch*r.instances()/r.attempts)),
+			countText(batch), formatSeconds(batch*r.activeInstances()/r.attemptRate)),
 		advice: advice{text: fmt.Sprintf("Raise its prefetch to its batch size, and at least to %.0f. If that does not help, the time goes to its work on the batch.", r.neededPrefetch())},
 	}
 }
@@ -130,7 +130,7 @@ func servicePrefetchFull(r *run) *finding {
 		return nil
 	}
 	f := &finding{
-		names: []string{result.BottleneckPrefetch}, evidence: sentences("The service works on all that its prefetch allows.", s.String()),
+		names: []string{result.BottleneckPrefetch}, evidence: joinSentences("The service works on all that its prefetch allows.", s.String()),
 		advice: advice{text: r.prefetchAdvice()},
 	}
 	if r.sessionsCapped() && r.sessions.Busy < saturated*s.working {

@@ -19,7 +19,7 @@ func brokerAlarm(r *run) *finding {
 	}
 	f := &finding{
 		names: []string{result.BottleneckBrokerAlarm}, causedByProfile: true,
-		evidence: fmt.Sprintf("The broker blocked publishers %s of the time.", percent(blocked)),
+		evidence: fmt.Sprintf("The broker blocked publishers %s of the time.", percentText(blocked)),
 		advice: advice{text: "No client setting helps. Free memory or disk space on the broker, or change the limit that raised the alarm " +
 			"(vm_memory_high_watermark, disk_free_limit)."},
 	}
@@ -32,7 +32,7 @@ func brokerAlarm(r *run) *finding {
 // brokerFlow applies if the broker throttled the publishers with flow control.
 func brokerFlow(r *run) *finding {
 	if flow := orNaN(r.util.BrokerFlow); flow >= dominant {
-		return r.brokerSaturated(fmt.Sprintf("The broker throttled publishers (flow control) %s of the time.", percent(flow)))
+		return r.brokerSaturated(fmt.Sprintf("The broker throttled publishers (flow control) %s of the time.", percentText(flow)))
 	}
 	return nil
 }
@@ -48,22 +48,22 @@ func (r *run) brokerSaturated(evidence string) *finding {
 func confirmWindow(r *run) *finding {
 	if orNaN(r.util.ConfirmWindow) >= saturated && r.roundTrip > 0 {
 		l := &r.profile.Load
-		key, connections := r.publishers()
+		key, connections := r.publisherConnections()
 		var a advice
 		need := r.targetRate() * r.roundTripMean
-		window := a.raise("load.confirm_window", l.ConfirmWindow, need/float64(connections))
-		a.raise(key, connections, need/float64(window))
+		window := a.raiseSetting("load.confirm_window", l.ConfirmWindow, need/float64(connections))
+		a.raiseSetting(key, connections, need/float64(window))
 		return r.windowOrBroker(float64(l.ConfirmWindow*connections), &finding{
-			names: []string{result.BottleneckConfirmWindow}, advice: a, causedByProfile: r.delay(profile.TargetBroker) >= dominant*r.roundTrip,
+			names: []string{result.BottleneckConfirmWindow}, advice: a, causedByProfile: r.injectedDelay(profile.TargetBroker) >= dominant*r.roundTrip,
 			evidence: fmt.Sprintf("The confirm window of %d is %s full, and a confirm takes %s.",
-				l.ConfirmWindow, percent(*r.util.ConfirmWindow), formatSeconds(r.roundTrip)),
+				l.ConfirmWindow, percentText(*r.util.ConfirmWindow), formatSeconds(r.roundTrip)),
 		})
 	}
 	return nil
 }
 
-// publishers returns the profile key and the number of connections that have a confirm window.
-func (r *run) publishers() (key string, n int) {
+// publisherConnections returns the profile key and the number of connections that have a confirm window.
+func (r *run) publisherConnections() (key string, n int) {
 	if r.result.Publish.Relay != nil {
 		return "publish.outbox.relays", r.profile.Publish.Outbox.Relays
 	}
@@ -84,16 +84,16 @@ const (
 // the broker, or one that names both. Network distance makes all round trips equally long, while
 // queueing in the broker makes the median much longer than the fastest.
 func (r *run) windowOrBroker(inFlight float64, window *finding) *finding {
-	fastest := latency(r.result.Latency.Confirm).Min
+	fastest := latencyOrNaN(r.result.Latency.Confirm).Min
 	if window.causedByProfile || inFlight <= smallWindow || fastest >= saturated*r.roundTrip {
 		return window
 	}
-	queueing := fmt.Sprintf("With %s messages in flight a round trip to the broker takes %s, and the fastest took %s.", number(inFlight), formatSeconds(r.roundTrip), formatSeconds(fastest))
+	queueing := fmt.Sprintf("With %s messages in flight a round trip to the broker takes %s, and the fastest took %s.", numberText(inFlight), formatSeconds(r.roundTrip), formatSeconds(fastest))
 	if inFlight >= largeWindow && fastest <= dominant*r.roundTrip {
 		return r.brokerSaturated(queueing)
 	}
 	window.names = append(window.names, result.BottleneckBroker)
-	window.evidence = sentences(window.evidence, queueing)
+	window.evidence = joinSentences(window.evidence, queueing)
 	return window
 }
 
@@ -102,7 +102,7 @@ func (r *run) windowOrBroker(inFlight float64, window *finding) *finding {
 func outboxRelay(r *run) *finding {
 	relay := r.result.Publish.Relay
 	o := &r.profile.Publish.Outbox
-	lag := latency(r.result.Latency.RelayLag).Mean
+	lag := latencyOrNaN(r.result.Latency.RelayLag).Mean
 	if relay == nil || relay.Batches == 0 {
 		return nil
 	}
@@ -111,14 +111,14 @@ func outboxRelay(r *run) *finding {
 	if orNaN(r.util.Relay) >= saturated && lag >= dominant*r.wait.publish && rows >= dominant*float64(o.Batch) && rate > 0 {
 		var a advice
 		need := float64(o.Batch) * r.targetRate() / rate
-		batch := a.raise("publish.outbox.batch", o.Batch, min(need, largeWindow))
-		a.raise("publish.outbox.relays", o.Relays, float64(o.Relays)*need/float64(batch))
+		batch := a.raiseSetting("publish.outbox.batch", o.Batch, min(need, largeWindow))
+		a.raiseSetting("publish.outbox.relays", o.Relays, float64(o.Relays)*need/float64(batch))
 		batchTime := float64(o.Relays*o.Lanes) * rows / rate // Little's law
 		return &finding{
 			names: []string{result.BottleneckOutboxRelay}, advice: a,
-			causedByProfile: 2*r.delay(profile.TargetDatabase)+r.delay(profile.TargetBroker) >= dominant*batchTime, // a batch makes three round trips: claim the rows, publish, mark them sent
+			causedByProfile: 2*r.injectedDelay(profile.TargetDatabase)+r.injectedDelay(profile.TargetBroker) >= dominant*batchTime, // a batch makes three round trips: claim the rows, publish, mark them sent
 			evidence: fmt.Sprintf("Rows wait %s in the outbox. The relay publishes %s msg/s, in batches of at most %d rows that take %s each.",
-				formatSeconds(lag), number(rate), o.Batch, formatSeconds(batchTime)),
+				formatSeconds(lag), numberText(rate), o.Batch, formatSeconds(batchTime)),
 		}
 	}
 	return nil
@@ -127,13 +127,13 @@ func outboxRelay(r *run) *finding {
 // outboxWriters applies if messages wait for the producer's transaction that writes them to the
 // outbox. Why those transactions are slow is not measured, so the finding has two candidates.
 func outboxWriters(r *run) *finding {
-	wait := orZero(r.result.Stages.BeforePublish) - finite(latency(r.result.Latency.RelayLag).Mean)
+	wait := orZero(r.result.Stages.BeforePublish) - finiteOrZero(latencyOrNaN(r.result.Latency.RelayLag).Mean)
 	if r.result.Publish.Orders == nil || wait < dominant*r.wait.publish || !r.behind {
 		return nil
 	}
 	var a advice
 	writers := r.profile.Publish.Outbox.Writers
-	a.raise("publish.outbox.writers", writers, float64(writers)*r.targetRate()/(*r.result.Rates.Confirmed))
+	a.raiseSetting("publish.outbox.writers", writers, float64(writers)*r.targetRate()/(*r.result.Rates.Confirmed))
 	return &finding{
 		names: []string{result.BottleneckDatabaseDistance, result.BottleneckDatabase}, advice: a,
 		evidence: fmt.Sprintf("Messages wait %s for the producer's own transaction.", formatSeconds(wait)),
@@ -155,9 +155,9 @@ func lateProducer(r *run) *finding {
 	if !r.result.ProducerFellBehind() {
 		return nil
 	}
-	f := &finding{unsure: true, evidence: fmt.Sprintf("The producer sent only %s of %s msg/s", number(*r.result.Rates.Confirmed), number(r.offered))}
+	f := &finding{unsure: true, evidence: fmt.Sprintf("The producer sent only %s of %s msg/s", numberText(*r.result.Rates.Confirmed), numberText(r.offeredRate))}
 	if window := r.util.ConfirmWindow; window != nil {
-		f.evidence += ", with its confirm window " + percent(*window) + " full"
+		f.evidence += ", with its confirm window " + percentText(*window) + " full"
 	}
 	f.evidence += "."
 	if r.cpuShortage() != "" {
@@ -169,7 +169,7 @@ func lateProducer(r *run) *finding {
 // slowProducer applies to a user's producer, whose inside is not measured. It says on which side of the
 // response the events wait.
 func slowProducer(r *run) *finding {
-	response := latency(r.result.Latency.Response).Mean
+	response := latencyOrNaN(r.result.Latency.Response).Mean
 	if math.IsNaN(response) {
 		return &finding{unsure: true, evidence: fmt.Sprintf("No response was timed, and an event is published after %s.", formatSeconds(r.wait.publish))}
 	}

@@ -12,19 +12,19 @@ import (
 // "Handling Overload").
 const retryBudget = 0.1
 
-// metastable applies if retries alone keep the system overloaded after a fault.
-func metastable(r *run) *finding {
+// metastableRetries applies if retries alone keep the system overloaded after a fault.
+func metastableRetries(r *run) *finding {
 	if r.result.RetryStorm.Outcome != result.StormMetastable || r.retriedShare < significant {
 		return nil
 	}
 	a := advice{text: "Set a retry budget that all messages share."}
 	if ratio := r.profile.Retry.Tokens.Ratio; !r.profile.Service.Configured() && (ratio == 0 || ratio > retryBudget) {
-		a.put("retry.tokens.ratio", retryBudget)
-		a.put("retry.tokens.floor", 1)
+		a.addSetting("retry.tokens.ratio", retryBudget)
+		a.addSetting("retry.tokens.floor", 1)
 	}
 	return &finding{
 		names: []string{result.BottleneckRetries}, advice: a, causedByProfile: true,
-		evidence: fmt.Sprintf("%s of the attempts fail and are retried, and goodput did not recover after the fault.", percent(r.retriedShare)),
+		evidence: fmt.Sprintf("%s of the attempts fail and are retried, and goodput did not recover after the fault.", percentText(r.retriedShare)),
 	}
 }
 
@@ -36,14 +36,14 @@ func orRetries(resource rule) rule {
 		if f == nil || r.retriedShare < significant {
 			return f
 		}
-		f.evidence = sentences(fmt.Sprintf("%s, so a message takes %s attempts.",
-			r.retriedAttempts(), number(1/(1-r.retriedShare))), f.evidence)
+		f.evidence = joinSentences(fmt.Sprintf("%s, so a message takes %s attempts.",
+			r.retriedAttemptsText(), numberText(1/(1-r.retriedShare))), f.evidence)
 		fix := r.retryRemedy() + ", or add capacity for the retries."
 		if f.shared {
 			fix = r.retryRemedy() + "."
 		}
-		f.advice.text = sentences(fix, f.advice.text)
-		if r.attempts >= r.offered && r.profile.Load.Backlog == 0 {
+		f.advice.text = joinSentences(fix, f.advice.text)
+		if r.attemptRate >= r.offeredRate && r.profile.Load.Backlog == 0 {
 			f.names = nil
 		}
 		f.names = append(f.names, result.BottleneckRetries)
@@ -53,12 +53,12 @@ func orRetries(resource rule) rule {
 
 // sleepingRetries applies if the handlers are full because they sleep through the retry delays.
 func sleepingRetries(r *run) *finding {
-	if r.profile.Topology.Strategy == "sleep" && r.busy() >= saturated && orNaN(r.util.Retries) >= dominant && r.wait.retry >= r.work {
+	if r.profile.Topology.Strategy == "sleep" && r.handlerBusyShare() >= saturated && orNaN(r.util.Retries) >= dominant && r.wait.retry >= r.work {
 		a := advice{text: "Fix the failures, or let messages wait for their retry in the broker."}
-		a.put("topology.strategy", "ttl-tiers")
+		a.addSetting("topology.strategy", "ttl-tiers")
 		return &finding{
 			names: []string{result.BottleneckRetries}, advice: a, causedByProfile: true,
-			evidence: fmt.Sprintf("Handlers spend %s of their time in failed attempts and sleeping between attempts%s.", percent(*r.util.Retries), r.whileWaiting()),
+			evidence: fmt.Sprintf("Handlers spend %s of their time in failed attempts and sleeping between attempts%s.", percentText(*r.util.Retries), r.whileWaitingText()),
 		}
 	}
 	return nil
@@ -69,7 +69,7 @@ func sleepingRetries(r *run) *finding {
 func retryDelays(r *run) *finding {
 	f := &finding{
 		names: []string{result.BottleneckRetries}, causedByProfile: true,
-		evidence: fmt.Sprintf("%s, and a message spends %s in retry delays on average.", r.retriedAttempts(), formatSeconds(r.wait.retry)),
+		evidence: fmt.Sprintf("%s, and a message spends %s in retry delays on average.", r.retriedAttemptsText(), formatSeconds(r.wait.retry)),
 		advice:   advice{text: r.retryRemedy() + ". Shorter delays lower the latency, but make the retry storm after an outage larger."},
 	}
 	if !r.profile.Service.Configured() {
@@ -78,7 +78,7 @@ func retryDelays(r *run) *finding {
 		for _, t := range r.profile.Topology.Tiers {
 			tiers = append(tiers, profileDuration(t.Seconds()/divisor))
 		}
-		f.advice.put("topology.tiers", "["+strings.Join(tiers, ",")+"]")
+		f.advice.addSetting("topology.tiers", "["+strings.Join(tiers, ",")+"]")
 	} else if r.profile.Broker == profile.BrokerRabbitMQ { // messages expire only at the head of a queue (RabbitMQ, "Time-To-Live and Expiration")
 		f.advice.text = "Fix the failures. If different delays share a retry queue, short ones wait behind long ones: give each its own queue."
 	}

@@ -18,11 +18,11 @@ type run struct {
 	profile *profile.Profile
 
 	loadSeconds  float64 // length of the measured load
-	offered      float64 // rate of offered messages
-	done         float64 // rate of finished messages
+	offeredRate  float64 // rate of offered messages
+	finishedRate float64 // rate of finished messages
 	retriedShare float64 // share of the attempts that were retried
-	attempts     float64 // rate of attempts, including retries
-	ready        float64 // mean number of messages in the work queue
+	attemptRate  float64 // rate of attempts, including retries
+	meanReady    float64 // mean number of messages in the work queue
 	behind       bool    // the backlog grew, or messages were shed
 	backlogged   bool    // behind, and not just because the producer was
 
@@ -30,43 +30,43 @@ type run struct {
 	roundTrip     float64 // median confirm latency, taken as the round trip to the broker
 	roundTripMean float64
 	sessions      result.Sessions
-	split         split // only for a user's service
+	split         timeSplit // only for a user's service
 
 	work float64                                   // processing time per message, without waits
 	wait struct{ publish, consume, retry float64 } // mean waits: before the queue, for the consumers, in retry delays
 }
 
-func newRun(r *result.Result, p *profile.Profile) *run {
-	m := &run{result: r, util: r.Utilization, profile: p, loadSeconds: p.Load.Duration.Seconds(), offered: orNaN(r.Rates.Offered), sessions: r.Utilization.Sessions()}
-	m.done = finishedRate(r)
-	if n := &r.Messages; n.RetriesScheduled > 0 {
-		m.retriedShare = float64(n.RetriesScheduled) / float64(n.RetriesScheduled+max(1, n.Applied+n.Refused+n.Ignored+n.Settled+n.Parked))
+func newRun(res *result.Result, p *profile.Profile) *run {
+	measured := &run{result: res, util: res.Utilization, profile: p, loadSeconds: p.Load.Duration.Seconds(), offeredRate: orNaN(res.Rates.Offered), sessions: res.Utilization.Sessions()}
+	measured.finishedRate = finishedRateOf(res)
+	if messages := &res.Messages; messages.RetriesScheduled > 0 {
+		measured.retriedShare = float64(messages.RetriesScheduled) / float64(messages.RetriesScheduled+max(1, messages.Applied+messages.Refused+messages.Ignored+messages.Settled+messages.Parked))
 	}
-	m.attempts = m.done / (1 - m.retriedShare)
-	m.ready = orNaN(m.util.ReadyMean)
-	if m.util.ReadyMean == nil { // the queue depth is unknown: polls of a very distant broker time out
-		m.ready = m.done * orNaN(r.Stages.Ready) // Little's law
+	measured.attemptRate = measured.finishedRate / (1 - measured.retriedShare)
+	measured.meanReady = orNaN(measured.util.ReadyMean)
+	if measured.util.ReadyMean == nil { // the queue depth is unknown: polls of a very distant broker time out
+		measured.meanReady = measured.finishedRate * orNaN(res.Stages.Ready) // Little's law
 	}
-	m.behind = r.FellBehind() || m.shedUnderLoad()
-	m.backlogged = m.behind && r.Signals.FellBehind != result.BehindProducer
-	m.serviceTime = latency(r.Latency.Service).Mean
-	m.roundTrip = latency(r.Latency.Confirm).P50
-	m.roundTripMean = latency(r.Latency.Confirm).Mean
+	measured.behind = res.FellBehind() || measured.shedUnderLoad()
+	measured.backlogged = measured.behind && res.Signals.FellBehind != result.BehindProducer
+	measured.serviceTime = latencyOrNaN(res.Latency.Service).Mean
+	measured.roundTrip = latencyOrNaN(res.Latency.Confirm).P50
+	measured.roundTripMean = latencyOrNaN(res.Latency.Confirm).Mean
 	if p.Service.Configured() {
-		m.split = m.splitService()
+		measured.split = measured.splitService()
 	}
-	m.splitTime()
+	measured.splitTime()
 	if p.Load.BacklogOnly() { // a backlog is published at full speed, so only the fastest confirm is a plain round trip
-		fastest := latency(r.Latency.Confirm).Min
-		m.roundTrip = fastest
-		m.roundTripMean = fastest
-		m.wait.publish = 0
+		fastest := latencyOrNaN(res.Latency.Confirm).Min
+		measured.roundTrip = fastest
+		measured.roundTripMean = fastest
+		measured.wait.publish = 0
 	}
-	return m
+	return measured
 }
 
-// finishedRate returns the rate of messages that were handled or parked, or NaN if it was not observed.
-func finishedRate(r *result.Result) float64 {
+// finishedRateOf returns the rate of messages that were handled or parked, or NaN if it was not observed.
+func finishedRateOf(r *result.Result) float64 {
 	handled := orNaN(cmp.Or(r.Handled(), r.Inbox.ClaimsPerSecond))
 	return max(handled, orZero(r.Inbox.ClaimsPerSecond)) + orZero(r.Rates.Parked)
 }
@@ -104,18 +104,18 @@ func (r *run) splitTime() {
 	}
 	producing := 0.0 // work before the publish: the producer's transaction and the relay's claim, as the fastest message took them
 	if r.result.Publish.Orders != nil {
-		producing = min(orZero(s.BeforePublish), max(0, finite(latency(r.result.Latency.Acceptance).Min-latency(r.result.Latency.Confirm).Min)))
+		producing = min(orZero(s.BeforePublish), max(0, finiteOrZero(latencyOrNaN(r.result.Latency.Acceptance).Min-latencyOrNaN(r.result.Latency.Confirm).Min)))
 	}
 	r.work = producing + handler + database - hiddenWait
 
-	distance := max(finite(latency(r.result.Latency.Confirm).Min), r.delay(profile.TargetBroker))
+	distance := max(finiteOrZero(latencyOrNaN(r.result.Latency.Confirm).Min), r.injectedDelay(profile.TargetBroker))
 	inBroker := max(0, orZero(s.Broker)-2*distance) // excluding the network round trip
 	blocked := orZero(r.util.BrokerBlocked)
 	r.wait.publish = max(orZero(s.BeforePublish)-producing+inBroker, blocked*blocked*r.loadSeconds/2) // the blocked share of the messages waits, on average, for half of the blocked time
 	if r.shedUnderLoad() {
 		r.wait.publish = max(r.wait.publish, minWait)
 	}
-	ready := max(orZero(s.Ready), finite(r.ready/max(r.offered, finite(r.done)))) // Little's law
+	ready := max(orZero(s.Ready), finiteOrZero(r.meanReady/max(r.offeredRate, finiteOrZero(r.finishedRate)))) // Little's law
 	r.wait.consume = ready + orZero(s.Prefetch) + orZero(s.Admission) + orZero(s.Pool) + hiddenWait
 	r.wait.retry = orZero(s.RetryDelay)
 	if p.Topology.MaxLength > 0 && r.result.Signals.Nacks > 0 { // a full queue passes the consumers' wait on to the publisher
@@ -124,25 +124,27 @@ func (r *run) splitTime() {
 	}
 }
 
-// workers returns the peak number of built-in workers that could receive messages. In a Kafka
+// activeWorkers returns the peak number of built-in workers that could receive messages. In a Kafka
 // consumer group, that is at most one per partition.
-func (r *run) workers() float64 {
+func (r *run) activeWorkers() float64 {
 	n := r.profile.Workers.Count
 	if scaled := r.result.Signals.WorkersMax; scaled != nil {
 		n = max(n, int(*scaled))
 	}
-	if partitions := r.partitions(); partitions > 0 {
+	if partitions := r.partitionLimit(); partitions > 0 {
 		n = min(n, partitions)
 	}
 	return float64(n)
 }
 
-func (r *run) handlers() float64 { return r.workers() * float64(r.profile.Workers.Concurrency) }
+func (r *run) totalHandlers() float64 {
+	return r.activeWorkers() * float64(r.profile.Workers.Concurrency)
+}
 
-// busy returns the share of time in which the handlers held a message, over the workers that
+// handlerBusyShare returns the share of time in which the handlers held a message, over the workers that
 // received messages.
-func (r *run) busy() float64 {
-	return min(1, (orNaN(r.util.Handlers)+orZero(r.util.Admission))*max(1, float64(r.profile.Workers.Count)/r.workers()))
+func (r *run) handlerBusyShare() float64 {
+	return min(1, (orNaN(r.util.Handlers)+orZero(r.util.Admission))*max(1, float64(r.profile.Workers.Count)/r.activeWorkers()))
 }
 
 // databaseTime returns the time that an attempt spends in the database.
@@ -177,9 +179,9 @@ func simulatedWork(p *profile.Profile) float64 {
 	return t.Seconds()
 }
 
-// delay returns the latency that the profile adds, throughout the load, to each round trip to the
+// injectedDelay returns the latency that the profile adds, throughout the load, to each round trip to the
 // target: the broker or the database.
-func (r *run) delay(target string) float64 {
+func (r *run) injectedDelay(target string) float64 {
 	d := r.profile.Network.Delay(target)
 	for _, f := range r.profile.Faults {
 		if r.spansLoad(f) && f.Kind != profile.FaultWorkersFail && f.Target == target {
@@ -203,18 +205,18 @@ func orNaN(x *float64) float64 {
 	return *x
 }
 
-func orZero(x *float64) float64 { return finite(orNaN(x)) }
+func orZero(x *float64) float64 { return finiteOrZero(orNaN(x)) }
 
-// finite returns x, or 0 if x is NaN or infinite.
-func finite(x float64) float64 {
+// finiteOrZero returns x, or 0 if x is NaN or infinite.
+func finiteOrZero(x float64) float64 {
 	if math.IsNaN(x) || math.IsInf(x, 0) {
 		return 0
 	}
 	return x
 }
 
-// latency returns *l or, if it was not measured, a latency whose Min, Mean and P50 are NaN.
-func latency(l *result.Latency) result.Latency {
+// latencyOrNaN returns *l or, if it was not measured, a latency whose Min, Mean and P50 are NaN.
+func latencyOrNaN(l *result.Latency) result.Latency {
 	if l == nil {
 		return result.Latency{Min: math.NaN(), Mean: math.NaN(), P50: math.NaN()}
 	}

@@ -20,11 +20,11 @@ var serviceRules = []rule{
 var workRules = []rule{repeatedStatement, serviceCPU, slowStatement, serviceDatabase, openTransaction, serviceBatch, servicePrefetchFull, serviceCapacity}
 
 const (
-	// slow is the time per message, in seconds, from which a statement or a transaction is worth
+	// slowSeconds is the time per message, in seconds, from which a statement or a transaction is worth
 	// shortening. Ordinary commits and round trips take less.
-	slow = 0.01
-	// repeated is the number of calls per message from which a statement is taken to be in a loop.
-	repeated = 10
+	slowSeconds = 0.01
+	// loopCalls is the number of calls per message from which a statement is taken to be in a loop.
+	loopCalls = 10
 )
 
 // serviceLimit completes the finding of a rule: it adds the causes that the rule cannot exclude, and
@@ -38,14 +38,14 @@ func serviceLimit(limit rule) rule {
 		r.doubtSplit(f)
 		r.doubtCPU(f)
 		r.doubtLock(f)
-		f.evidence = sentences(f.evidence, r.sleeps(), r.holding(), r.idleInstances())
-		f.advice.text = sentences(f.advice.text, r.nextLimit())
-		f.steady = r.steady()
+		f.evidence = joinSentences(f.evidence, r.retrySleepText(), r.prefetchText(), r.idleInstancesText())
+		f.advice.text = joinSentences(f.advice.text, r.nextLimitText())
+		f.fastestWasSlow = r.fastestWasSlow()
 		return f
 	})
 }
 
-func (r *run) steady() bool { return orNaN(r.util.FastestAckSeconds) >= slow }
+func (r *run) fastestWasSlow() bool { return orNaN(r.util.FastestAckSeconds) >= slowSeconds }
 
 // doubtSplit adds concurrency as a candidate if the database may be only a small part of the time.
 func (r *run) doubtSplit(f *finding) {
@@ -62,7 +62,7 @@ func serviceLock(r *run) *finding {
 	}
 	name, waits := r.sessions.Lock()
 	f := &finding{names: []string{name}, evidence: "On average " + waits, shared: true}
-	if s := r.costliest(); s.quoted != "" && s.executing >= dominant*r.split.locks {
+	if s := r.costliestStatement(); s.quoted != "" && s.executing >= dominant*r.split.locks {
 		f.evidence += ", in " + s.quoted
 	}
 	f.evidence += "."
@@ -80,7 +80,7 @@ func (r *run) doubtLock(f *finding) {
 	}
 	name, waits := r.sessions.Lock()
 	f.names = append(f.names, name)
-	f.evidence = sentences(f.evidence, "On average "+waits+".")
+	f.evidence = joinSentences(f.evidence, "On average "+waits+".")
 	f.advice = advice{text: "Shorten its transactions first: more instances, handlers or prefetch would also wait for the lock."}
 	f.shared = true
 }
@@ -99,8 +99,8 @@ func (r *run) saturatesService() bool {
 
 // repeatedStatement applies if most of the time goes to a statement in a loop, such as an N+1 query.
 func repeatedStatement(r *run) *finding {
-	s := r.costliest()
-	if s.calls < repeated || !r.split.dominates(min(s.seconds, r.split.statements)) {
+	s := r.costliestStatement()
+	if s.calls < loopCalls || !r.split.isDominant(min(s.seconds, r.split.statements)) {
 		return nil
 	}
 	return &finding{
@@ -111,8 +111,8 @@ func repeatedStatement(r *run) *finding {
 
 // slowStatement applies if most of the time goes to one statement.
 func slowStatement(r *run) *finding {
-	s := r.costliest()
-	if !r.split.dominates(r.split.statements) || !r.split.dominates(s.executing-r.split.locks) {
+	s := r.costliestStatement()
+	if !r.split.isDominant(r.split.statements) || !r.split.isDominant(s.executing-r.split.locks) {
 		return nil
 	}
 	f := &finding{
@@ -131,19 +131,19 @@ func serviceDatabase(r *run) *finding {
 	switch {
 	case s.statements < dominant*s.total:
 		return nil
-	case r.databaseDistance() > 0 && s.dominates(r.roundTrips()):
+	case r.databaseDistance() > 0 && s.isDominant(r.roundTrips()):
 		return &finding{
-			names: []string{result.BottleneckDatabaseDistance}, causedByProfile: r.delay(profile.TargetDatabase) >= dominant*r.databaseDistance(),
+			names: []string{result.BottleneckDatabaseDistance}, causedByProfile: r.injectedDelay(profile.TargetDatabase) >= dominant*r.databaseDistance(),
 			evidence: fmt.Sprintf("%s A round trip to the database takes %s.", s, formatSeconds(r.databaseDistance())),
 			advice:   advice{text: "Move the service closer to the database, or make fewer round trips."},
 		}
-	case r.result.DatabaseContended() && s.fastest > 0 && s.statements >= inflated*s.fastest:
+	case r.result.DatabaseContended() && s.fastest > 0 && s.statements >= queueingRatio*s.fastest:
 		return &finding{
 			names: []string{result.BottleneckDatabase}, shared: true,
-			evidence: fmt.Sprintf("%s The fastest took %s; %s sessions are active (%s).", s, formatSeconds(s.fastest), number(r.sessions.Active), r.topWait()),
+			evidence: fmt.Sprintf("%s The fastest took %s; %s sessions are active (%s).", s, formatSeconds(s.fastest), numberText(r.sessions.Active), r.topWait()),
 			advice:   advice{text: "More instances, handlers or prefetch do not help. Commit less often, or give the database more CPU and faster disks."},
 		}
-	case s.dominates(s.statements) && !r.statementsKnown():
+	case s.isDominant(s.statements) && !r.statementsKnown():
 		return &finding{
 			names: []string{result.BottleneckSlowStatement, result.BottleneckDatabase}, shared: true, evidence: s.String(),
 			advice: advice{text: "Load pg_stat_statements in PostgreSQL to see which statement it is."},
@@ -155,11 +155,11 @@ func serviceDatabase(r *run) *finding {
 // openTransaction applies if the service mostly does other work while a transaction is open. Its pool
 // and its handlers then run out at the same number of busy sessions, so the advice names both.
 func openTransaction(r *run) *finding {
-	if !r.split.dominates(r.split.transaction) {
+	if !r.split.isDominant(r.split.transaction) {
 		return nil
 	}
 	return &finding{
-		names: []string{result.BottleneckOpenTransaction}, evidence: fmt.Sprintf("%s It keeps %s connections busy.", &r.split, number(r.sessions.Busy)),
+		names: []string{result.BottleneckOpenTransaction}, evidence: fmt.Sprintf("%s It keeps %s connections busy.", &r.split, numberText(r.sessions.Busy)),
 		advice: advice{text: fmt.Sprintf("Move that work out of the transaction, or shorten it. The load needs about %.0f messages in progress: check its pool, handlers and prefetch.",
 			math.Ceil(r.targetAttempts()*r.split.total))},
 	}
@@ -174,8 +174,8 @@ func (r *run) sessionsCapped() bool {
 
 func (r *run) doubtPool(f *finding) {
 	f.names = append(f.names, result.BottleneckPool)
-	f.evidence += fmt.Sprintf(" It keeps %s connections busy, which may be its whole pool.", number(r.sessions.Busy))
-	f.advice.text = sentences(f.advice.text, "Raise its pool too.")
+	f.evidence += fmt.Sprintf(" It keeps %s connections busy, which may be its whole pool.", numberText(r.sessions.Busy))
+	f.advice.text = joinSentences(f.advice.text, "Raise its pool too.")
 }
 
 // serviceCapacity is the last resort, and unsure unless there is evidence for concurrency: messages wait inside the
@@ -187,7 +187,7 @@ func serviceCapacity(r *run) *finding {
 		advice: advice{text: "Shorten that work, or add handlers or instances unless they wait for a shared dependency."},
 	}
 	if s.total > 0 && r.util.DatabaseWaits != nil && s.unacked > 0 {
-		f.evidence = sentences(f.evidence, s.String())
+		f.evidence = joinSentences(f.evidence, s.String())
 	}
 	switch {
 	case r.result.Stages.Ready == nil:
@@ -195,11 +195,11 @@ func serviceCapacity(r *run) *finding {
 		f.evidence += " " + r.whyNoStages() + ", so it is unknown where it spends its time."
 	case r.util.DatabaseWaits == nil:
 		f.names = append(f.names, result.BottleneckRowLock, result.BottleneckDatabase)
-		f.evidence = sentences(f.evidence, r.waitsUnknown())
+		f.evidence = joinSentences(f.evidence, r.waitsUnknownText())
 	case r.result.DatabaseContended():
 		f.names = append(f.names, result.BottleneckPool, result.BottleneckDatabase)
 		f.shared = true
-		f.evidence += fmt.Sprintf(" On average %s sessions are active (%s).", number(r.sessions.Active), r.topWait())
+		f.evidence += fmt.Sprintf(" On average %s sessions are active (%s).", numberText(r.sessions.Active), r.topWait())
 		f.advice.text = "The database may be saturated. Reduce its work before you add handlers or instances."
 	case r.sessionsCapped() || s.outside < dominant*s.total || r.sessions.Busy > dominant*s.proven:
 		r.doubtPool(f)
@@ -207,7 +207,7 @@ func serviceCapacity(r *run) *finding {
 		f.names = append(f.names, result.BottleneckPrefetch)
 		f.advice.text = r.prefetchAdvice() + " Or run more instances."
 	}
-	f.advice.text = sentences(r.askForDone(), f.advice.text)
+	f.advice.text = joinSentences(r.askForDone(), f.advice.text)
 	f.unsure = s.unacked > 0 && s.unacked-s.working < dominant // no message waits for a handler
 	if !f.shared {
 		r.adviseInstances(f)
@@ -218,9 +218,9 @@ func serviceCapacity(r *run) *finding {
 // rateEvidence states the rate of finished messages as far as the run has seen it.
 func (r *run) rateEvidence() string {
 	if r.result.Rates.Applied == nil {
-		return fmt.Sprintf("The service settles %s msg/s.", number(r.done))
+		return fmt.Sprintf("The service settles %s msg/s.", numberText(r.finishedRate))
 	}
-	return fmt.Sprintf("The service handles %s msg/s.", number(r.done))
+	return fmt.Sprintf("The service handles %s msg/s.", numberText(r.finishedRate))
 }
 
 func (r *run) whyNoStages() string {

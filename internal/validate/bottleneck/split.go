@@ -8,10 +8,10 @@ import (
 	"strings"
 )
 
-// split divides the time that a user's service works on a message, in seconds per attempt. By
+// timeSplit divides the time that a user's service works on a message, in seconds per attempt. By
 // Little's law, each part is the mean number of messages in that state / the rate of attempts. The
 // parts add up to total, which excludes the wait in the service's own buffer.
-type split struct {
+type timeSplit struct {
 	total       float64
 	locks       float64
 	statements  float64 // including commits and round trips
@@ -29,10 +29,10 @@ type split struct {
 // splitService computes the split. Handlers cannot be observed. The busy sessions and the order of
 // the acks prove that some messages are in them. More are if all take as long as the fastest, but that
 // is only an estimate: once the buffer is full, the fastest is among the first, which a cold start slows.
-func (r *run) splitService() split {
-	s := split{fastest: cmp.Or(orZero(r.util.FastestAckSeconds), fastestWork(r.result)), unacked: orNaN(r.util.UnackedMean)}
-	s.proven = max(cmp.Or(orZero(r.util.InProgressMean), r.instances()), finite(r.sessions.Busy))
-	estimate := r.attempts * s.fastest
+func (r *run) splitService() timeSplit {
+	s := timeSplit{fastest: cmp.Or(orZero(r.util.FastestAckSeconds), fastestWork(r.result)), unacked: orNaN(r.util.UnackedMean)}
+	s.proven = max(cmp.Or(orZero(r.util.InProgressMean), r.activeInstances()), finiteOrZero(r.sessions.Busy))
+	estimate := r.attemptRate * s.fastest
 	if s.unacked < estimate {
 		estimate = s.unacked
 	}
@@ -45,7 +45,7 @@ func (r *run) splitService() split {
 	default:
 		s.working = max(s.proven, estimate)
 	}
-	perAttempt := func(n float64) float64 { return finite(n / r.attempts) }
+	perAttempt := func(n float64) float64 { return finiteOrZero(n / r.attemptRate) }
 	s.total, s.locks = perAttempt(s.working), perAttempt(r.sessions.AnyLock)
 	if r.saturatesService() && s.proven < saturated*s.working {
 		s.atLeast = perAttempt(s.proven)
@@ -59,11 +59,13 @@ func (r *run) splitService() split {
 	return s
 }
 
-// dominates reports whether a part is most of the time, and long enough to be worth shortening.
-func (s *split) dominates(part float64) bool { return part >= slow && part >= dominant*s.total }
+// isDominant reports whether a part is most of the time, and long enough to be worth shortening.
+func (s *timeSplit) isDominant(part float64) bool {
+	return part >= slowSeconds && part >= dominant*s.total
+}
 
 // String describes the parts that matter.
-func (s *split) String() string {
+func (s *timeSplit) String() string {
 	type part struct {
 		seconds float64
 		where   string
@@ -73,7 +75,7 @@ func (s *split) String() string {
 	var texts []string
 	for _, p := range parts {
 		if p.seconds >= significant*s.total {
-			texts = append(texts, percent(p.seconds/s.total)+" "+p.where)
+			texts = append(texts, percentText(p.seconds/s.total)+" "+p.where)
 		}
 	}
 	takes := "about"
@@ -102,8 +104,8 @@ func (r *run) roundTrips() float64 {
 	return orZero(r.result.Work.StatementsPerMessage) * (1 - r.retriedShare) * orZero(r.util.DatabaseRoundTripSeconds)
 }
 
-// costliest returns the statement that takes the most time; the zero value if none is known.
-func (r *run) costliest() (costliest statement) {
+// costliestStatement returns the statement that takes the most time; the zero value if none is known.
+func (r *run) costliestStatement() (costliest statement) {
 	if !r.statementsKnown() {
 		return costliest
 	}
@@ -121,20 +123,20 @@ func (r *run) costliest() (costliest statement) {
 
 func (s statement) String() string {
 	if s.calls >= 2 {
-		return fmt.Sprintf("%s runs %s times per message, for about %s in all.", s.quoted, count(s.calls), formatSeconds(s.seconds))
+		return fmt.Sprintf("%s runs %s times per message, for about %s in all.", s.quoted, countText(s.calls), formatSeconds(s.seconds))
 	}
 	return fmt.Sprintf("%s takes %s per message.", s.quoted, formatSeconds(s.seconds))
 }
 
-// holding returns one sentence on the service's prefetch and on where messages wait, or "".
-func (r *run) holding() string {
+// prefetchText returns one sentence on the service's prefetch and on where messages wait, or "".
+func (r *run) prefetchText() string {
 	var parts []string
-	switch c := r.consumer(); {
+	switch c := r.workQueueConsumer(); {
 	case c == nil:
 	case c.AutoAck || c.Prefetch == 0:
 		parts = append(parts, "Its prefetch is unlimited")
 	default:
-		parts = append(parts, "Its prefetch is "+count(float64(c.Prefetch)))
+		parts = append(parts, "Its prefetch is "+countText(float64(c.Prefetch)))
 	}
 	if len(parts) == 0 {
 		return ""
@@ -147,16 +149,16 @@ func (r *run) holding() string {
 	switch {
 	case r.acksItsWindow(): // they are in the batch
 	case buffered >= 1:
-		parts = append(parts, "up to "+count(max(2, buffered))+" messages wait in its buffer")
+		parts = append(parts, "up to "+countText(max(2, buffered))+" messages wait in its buffer")
 	case buffered < 1:
 		parts = append(parts, "no message waits in its buffer")
 	}
-	if r.ready >= 1 {
-		parts = append(parts, "the queue holds "+count(r.ready))
-	} else if r.ready < 1 && r.backlogged && buffered >= 1 {
+	if r.meanReady >= 1 {
+		parts = append(parts, "the queue holds "+countText(r.meanReady))
+	} else if r.meanReady < 1 && r.backlogged && buffered >= 1 {
 		parts = append(parts, "an autoscaler that counts only ready messages sees no backlog")
 	}
 	return strings.Join(parts, "; ") + "."
 }
 
-func count(x float64) string { return number(math.Round(x)) }
+func countText(x float64) string { return numberText(math.Round(x)) }

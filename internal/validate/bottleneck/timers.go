@@ -31,12 +31,12 @@ func (r *run) sawFailures() bool {
 	return !onlyCounted || provoked || r.result.HasFinding(result.CodeLoggedError, result.CodeServiceEnded)
 }
 
-// retriedAttempts says how many attempts were retried.
-func (r *run) retriedAttempts() string {
+// retriedAttemptsText says how many attempts were retried.
+func (r *run) retriedAttemptsText() string {
 	if r.sawFailures() {
-		return percent(r.retriedShare) + " of the attempts fail and are retried"
+		return percentText(r.retriedShare) + " of the attempts fail and are retried"
 	}
-	return percent(r.retriedShare) + " of the deliveries are repeated"
+	return percentText(r.retriedShare) + " of the deliveries are repeated"
 }
 
 // retryRemedy starts the advice on retries.

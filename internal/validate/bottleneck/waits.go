@@ -22,7 +22,7 @@ func Waits(r *result.Result) string {
 	var parts []string
 	for i, s := range stages[:2] {
 		if share := orZero(s.Seconds) / total; i == 0 || share >= significant {
-			parts = append(parts, percent(share)+" "+s.Place)
+			parts = append(parts, percentText(share)+" "+s.Place)
 		}
 	}
 	text := fmt.Sprintf("of a mean %s, messages spent %s", formatSeconds(total), strings.Join(parts, " and "))
@@ -36,7 +36,7 @@ func Waits(r *result.Result) string {
 // at the given rate per second. Such messages are unfinished at the end, but are not a backlog: at
 // 50 msg/s and a service time of 8 s, 400 messages are always in handlers (Little's law).
 func InProgress(r *result.Result, p *profile.Profile, rate float64) float64 {
-	transit := finite(latency(r.Latency.Confirm).Min)
+	transit := finiteOrZero(latencyOrNaN(r.Latency.Confirm).Min)
 	work := fastestWork(r) // in a user's service, any longer time may be waiting
 	inHandlers := rate * work
 	if !p.Service.Configured() {
@@ -52,7 +52,7 @@ func InProgress(r *result.Result, p *profile.Profile, rate float64) float64 {
 
 // InTransit is the part of InProgress that is on its way to the broker.
 func InTransit(r *result.Result, p *profile.Profile, rate float64) float64 {
-	return rate * max(0, finite(latency(r.Latency.Confirm).Min)-p.Load.Warmup.Seconds())
+	return rate * max(0, finiteOrZero(latencyOrNaN(r.Latency.Confirm).Min)-p.Load.Warmup.Seconds())
 }
 
 // fastestWork returns the shortest time that a message spent in a consumer, or 0 if it is unknown.
@@ -60,26 +60,26 @@ func fastestWork(r *result.Result) float64 {
 	if s := r.Latency.Service; s != nil {
 		return s.Min
 	}
-	return max(0, finite(latency(r.Latency.Sojourn).Min)-finite(latency(r.Latency.Confirm).Min))
+	return max(0, finiteOrZero(latencyOrNaN(r.Latency.Sojourn).Min)-finiteOrZero(latencyOrNaN(r.Latency.Confirm).Min))
 }
 
-// keptUp returns the evidence for a run without a bottleneck.
-func (r *run) keptUp() string {
+// keptUpEvidence returns the evidence for a run without a bottleneck.
+func (r *run) keptUpEvidence() string {
 	if r.profile.Service.Configured() {
-		return sentences(r.holding(), "The service kept up: "+Waits(r.result)+".")
+		return joinSentences(r.prefetchText(), "The service kept up: "+Waits(r.result)+".")
 	}
 	text := "No queue built up: " + Waits(r.result) + "."
-	if busy := r.busy(); busy >= 0 {
-		text += " Handlers are busy " + percent(busy) + " of the time."
+	if busy := r.handlerBusyShare(); busy >= 0 {
+		text += " Handlers are busy " + percentText(busy) + " of the time."
 	}
 	return text
 }
 
-// nothingSaturated returns the evidence for waits that no rule explains.
-func (r *run) nothingSaturated() string {
-	return sentences(append([]string{"No measured resource is saturated on average, but " + Waits(r.result) + "."}, r.util.Unknown...)...)
+// nothingSaturatedEvidence returns the evidence for waits that no rule explains.
+func (r *run) nothingSaturatedEvidence() string {
+	return joinSentences(append([]string{"No measured resource is saturated on average, but " + Waits(r.result) + "."}, r.util.Unknown...)...)
 }
 
-func percent(share float64) string         { return fmt.Sprintf("%.0f %%", 100*share) }
-func number(x float64) string              { return result.NumberText(x) }
+func percentText(share float64) string     { return fmt.Sprintf("%.0f %%", 100*share) }
+func numberText(x float64) string          { return result.NumberText(x) }
 func formatSeconds(seconds float64) string { return result.DurationText(seconds) }

@@ -14,32 +14,32 @@ var workerRules = []rule{
 	orRetries(rateLimit),
 	orRetries(rowLock),
 	orRetries(databaseServer),
-	orRetries(pool),
+	orRetries(connectionPool),
 	orRetries(serviceSlots),
-	breaker,
-	shards,
+	openBreaker,
+	serialShards,
 	sleepingRetries,
 	orRetries(prefetchTooLow),
 	prefetchHidesBacklog,
 	orRetries(distantDatabase),
 	orRetries(adaptiveLimit),
-	orRetries(concurrency),
+	orRetries(handlerConcurrency),
 	prefetchTooHigh,
 }
 
 // rateLimit applies if attempts start as fast as the limit allows, and handlers wait for it.
 func rateLimit(r *run) *finding {
 	limit := r.profile.Workers.RateLimit
-	if limit > 0 && r.attempts >= saturated*limit && (orNaN(r.util.Admission) >= significant || orZero(r.result.Stages.Admission) >= dominant*r.wait.consume) {
+	if limit > 0 && r.attemptRate >= saturated*limit && (orNaN(r.util.Admission) >= significant || orZero(r.result.Stages.Admission) >= dominant*r.wait.consume) {
 		a := r.sizeWorkers(r.serviceTime)
 		a.text = "Raise the limit, unless a downstream needs it."
 		share := ""
 		if r.util.Admission != nil {
-			share = " " + percent(*r.util.Admission) + " of the time"
+			share = " " + percentText(*r.util.Admission) + " of the time"
 		}
 		return &finding{
 			names: []string{result.BottleneckRateLimit}, advice: a, causedByProfile: true,
-			evidence: fmt.Sprintf("The limit is %s attempts/s, and handlers wait for it%s%s.", number(limit), share, r.whileWaiting()),
+			evidence: fmt.Sprintf("The limit is %s attempts/s, and handlers wait for it%s%s.", numberText(limit), share, r.whileWaitingText()),
 		}
 	}
 	return nil
@@ -49,21 +49,21 @@ func rateLimit(r *run) *finding {
 func serviceSlots(r *run) *finding {
 	slots := r.profile.Workers.Service.Slots
 	call := simulatedWork(r.profile)
-	if slots == 0 || r.attempts*call < saturated*float64(slots) {
+	if slots == 0 || r.attemptRate*call < saturated*float64(slots) {
 		return nil
 	}
 	a := r.sizeWorkers(call + r.databaseTime())
 	a.text = "More handlers alone do not help: the downstream needs more capacity."
-	a.raise("workers.service.slots", slots, r.targetAttempts()*call)
+	a.raiseSetting("workers.service.slots", slots, r.targetAttempts()*call)
 	return &finding{
 		names: []string{result.BottleneckConcurrency}, advice: a, causedByProfile: true,
-		evidence: fmt.Sprintf("The downstream that the handlers call serves %d calls concurrently, which is %s calls/s.", slots, number(float64(slots)/call)),
+		evidence: fmt.Sprintf("The downstream that the handlers call serves %d calls concurrently, which is %s calls/s.", slots, numberText(float64(slots)/call)),
 	}
 }
 
-// breaker applies if the circuit breaker was open for a significant share of the load. That is a
+// openBreaker applies if the circuit breaker was open for a significant share of the load. That is a
 // symptom of failures, not a limit in itself, so the finding names no bottleneck.
-func breaker(r *run) *finding {
+func openBreaker(r *run) *finding {
 	open := orZero(r.result.Signals.BreakerOpenSeconds)
 	if open < significant*r.loadSeconds {
 		return nil
@@ -74,15 +74,15 @@ func breaker(r *run) *finding {
 	}
 }
 
-// shards applies to any sharded run. Each shard is processed serially and so may be the limit, but
+// serialShards applies to any sharded run. Each shard is processed serially and so may be the limit, but
 // its utilization is not measured, so the finding is unsure.
-func shards(r *run) *finding {
+func serialShards(r *run) *finding {
 	if !r.profile.Sharded() {
 		return nil
 	}
 	var a advice
-	n := a.raise("order.shards", r.profile.Order.Shards, r.targetAttempts()*(r.serviceTime+r.roundTrip))
-	a.raise("workers.count", r.profile.Workers.Count, float64(n))
+	n := a.raiseSetting("order.shards", r.profile.Order.Shards, r.targetAttempts()*(r.serviceTime+r.roundTrip))
+	a.raiseSetting("workers.count", r.profile.Workers.Count, float64(n))
 	return &finding{
 		names: []string{result.BottleneckConcurrency}, unsure: true, advice: a,
 		evidence: fmt.Sprintf("Each of %d shards is processed serially; the load of a single shard is not measured.", r.profile.Order.Shards),
@@ -94,17 +94,17 @@ func shards(r *run) *finding {
 func prefetchTooLow(r *run) *finding {
 	w := &r.profile.Workers
 	s := r.result.Stages
-	slots := r.workers() * float64(w.Prefetch)
-	cycle := slots / r.attempts // Little's law: from one delivery of a prefetch slot to its next
+	slots := r.activeWorkers() * float64(w.Prefetch)
+	cycle := slots / r.attemptRate // Little's law: from one delivery of a prefetch slot to its next
 	transit := cycle - r.serviceTime - (orZero(s.Prefetch)+orZero(s.Admission))*(1-r.retriedShare)
 	expected := r.roundTripMean + w.AckInterval.Seconds()
-	if w.Ack != profile.AckAuto && r.busy() < saturated && r.ready >= 1 && transit >= significant*cycle && transit <= 2*expected {
+	if w.Ack != profile.AckAuto && r.handlerBusyShare() < saturated && r.meanReady >= 1 && transit >= significant*cycle && transit <= 2*expected {
 		f := &finding{
-			names: []string{result.BottleneckPrefetch}, advice: r.sizeWorkersWith(r.serviceTime, transit), causedByProfile: r.delay(profile.TargetBroker) >= dominant*transit,
+			names: []string{result.BottleneckPrefetch}, advice: r.sizeWorkersWith(r.serviceTime, transit), causedByProfile: r.injectedDelay(profile.TargetBroker) >= dominant*transit,
 			evidence: fmt.Sprintf("Handlers are idle %s of the time while %s messages are ready: the prefetch is %d, and the next delivery comes %s after a handler is done.",
-				percent(1-r.busy()), number(math.Round(r.ready)), w.Prefetch, formatSeconds(transit)),
+				percentText(1-r.handlerBusyShare()), numberText(math.Round(r.meanReady)), w.Prefetch, formatSeconds(transit)),
 		}
-		return r.windowOrBroker(r.attempts*transit, f)
+		return r.windowOrBroker(r.attemptRate*transit, f)
 	}
 	return nil
 }
@@ -113,18 +113,18 @@ func prefetchTooLow(r *run) *finding {
 // prefetch buffers.
 func prefetchHidesBacklog(r *run) *finding {
 	w := &r.profile.Workers
-	ready := finite(r.ready)
-	buffered := r.attempts * orZero(r.result.Stages.Prefetch)
+	ready := finiteOrZero(r.meanReady)
+	buffered := r.attemptRate * orZero(r.result.Stages.Prefetch)
 	enough := 2 * w.Concurrency // per handler, one message in progress and one buffered
-	if float64(w.Scale.Max) > r.workers() && r.handlersFull() && w.Prefetch > enough && buffered >= ready {
+	if float64(w.Scale.Max) > r.activeWorkers() && r.handlersFull() && w.Prefetch > enough && buffered >= ready {
 		a := r.lowerPrefetch(enough)
 		if need := r.targetAttempts() * r.serviceTime / float64(w.Concurrency); float64(w.Scale.Depth)*need > ready+buffered {
-			a.put("workers.scale.depth", max(1, int((ready+buffered)/need)))
+			a.addSetting("workers.scale.depth", max(1, int((ready+buffered)/need)))
 		}
 		return &finding{
 			names: []string{result.BottleneckPrefetch}, advice: a, causedByProfile: simulatedWork(r.profile) >= dominant*r.serviceTime,
 			evidence: fmt.Sprintf("Prefetch hides the backlog from the scaler, which ran %s of %d workers: it sees %s ready messages, and not the %s in prefetch buffers.",
-				number(r.workers()), w.Scale.Max, number(math.Round(ready)), number(math.Round(buffered))),
+				numberText(r.activeWorkers()), w.Scale.Max, numberText(math.Round(ready)), numberText(math.Round(buffered))),
 		}
 	}
 	return nil
@@ -136,12 +136,12 @@ func prefetchTooHigh(r *run) *finding {
 	w := &r.profile.Workers
 	buffered := orZero(r.result.Stages.Prefetch)
 	uneven := w.Service.Distribution != "fixed" && len(r.profile.Load.Shape) == 0 && r.profile.Load.Backlog == 0
-	enough := max(w.Concurrency, int(math.Round(finite(float64(w.Concurrency)*(r.serviceTime+r.roundTrip)/r.serviceTime))))
-	if uneven && r.workers() > 1 && r.busy() < saturated && buffered >= saturated*r.wait.consume && buffered >= dominant*r.work && w.Prefetch > enough {
+	enough := max(w.Concurrency, int(math.Round(finiteOrZero(float64(w.Concurrency)*(r.serviceTime+r.roundTrip)/r.serviceTime))))
+	if uneven && r.activeWorkers() > 1 && r.handlerBusyShare() < saturated && buffered >= saturated*r.wait.consume && buffered >= dominant*r.work && w.Prefetch > enough {
 		return &finding{
 			names: []string{result.BottleneckPrefetch}, advice: r.lowerPrefetch(enough), causedByProfile: simulatedWork(r.profile) >= dominant*r.serviceTime,
 			evidence: fmt.Sprintf("The prefetch is too high: messages wait %s in a worker's buffer behind slow ones, while handlers are idle %s of the time.",
-				formatSeconds(buffered), percent(1-r.busy())),
+				formatSeconds(buffered), percentText(1-r.handlerBusyShare())),
 		}
 	}
 	return nil
@@ -153,29 +153,29 @@ func adaptiveLimit(r *run) *finding {
 	w := &r.profile.Workers
 	if w.Adaptive.Enabled && orNaN(r.util.Admission) >= significant && r.serviceTime >= dominant*w.Adaptive.Target.Seconds() {
 		a := r.sizeWorkers(r.serviceTime)
-		a.put("workers.adaptive.target", profileDuration(2*max(r.result.Latency.Service.P99, w.Adaptive.Target.Seconds())))
+		a.addSetting("workers.adaptive.target", profileDuration(2*max(r.result.Latency.Service.P99, w.Adaptive.Target.Seconds())))
 		return &finding{
 			names: []string{result.BottleneckConcurrency}, advice: a, causedByProfile: simulatedWork(r.profile) >= dominant*r.serviceTime,
 			evidence: fmt.Sprintf("The adaptive limit throttles handlers %s of the time: an attempt takes %s, and the target is %v.",
-				percent(*r.util.Admission), formatSeconds(r.serviceTime), w.Adaptive.Target),
+				percentText(*r.util.Admission), formatSeconds(r.serviceTime), w.Adaptive.Target),
 		}
 	}
 	return nil
 }
 
-// concurrency applies if all handlers are busy, and none of their dependencies is saturated.
-func concurrency(r *run) *finding {
+// handlerConcurrency applies if all handlers are busy, and none of their dependencies is saturated.
+func handlerConcurrency(r *run) *finding {
 	if !r.handlersFull() {
 		return nil
 	}
 	f := &finding{
 		names: []string{result.BottleneckConcurrency}, advice: r.sizeWorkers(r.serviceTime),
-		causedByProfile: simulatedWork(r.profile)+r.databaseTrips()*r.delay(profile.TargetDatabase) >= dominant*r.serviceTime,
-		evidence:        fmt.Sprintf("Handlers are busy %s of the time%s.", percent(r.busy()), r.whileWaiting()),
+		causedByProfile: simulatedWork(r.profile)+r.databaseTrips()*r.injectedDelay(profile.TargetDatabase) >= dominant*r.serviceTime,
+		evidence:        fmt.Sprintf("Handlers are busy %s of the time%s.", percentText(r.handlerBusyShare()), r.whileWaitingText()),
 	}
 	if r.serviceTime > 0 {
 		f.evidence += fmt.Sprintf(" With %d handlers per worker, %s in total, and %s per attempt, they complete at most %s attempts/s.",
-			r.profile.Workers.Concurrency, number(r.handlers()), formatSeconds(r.serviceTime), number(r.handlers()/r.serviceTime))
+			r.profile.Workers.Concurrency, numberText(r.totalHandlers()), formatSeconds(r.serviceTime), numberText(r.totalHandlers()/r.serviceTime))
 	}
 	if orZero(r.util.Database)+orZero(r.util.PoolWait) >= dominant {
 		r.doubtDatabase(f)
@@ -187,13 +187,13 @@ func concurrency(r *run) *finding {
 // phase to fill up, which lowers their mean utilization. For those it compares the demand (attempt
 // rate x service time) with the number of handlers instead.
 func (r *run) handlersFull() bool {
-	return r.busy() >= saturated || r.busy() >= dominant && r.serviceTime >= significant*r.loadSeconds && r.offered*r.serviceTime/(1-r.retriedShare) >= r.handlers()
+	return r.handlerBusyShare() >= saturated || r.handlerBusyShare() >= dominant && r.serviceTime >= significant*r.loadSeconds && r.offeredRate*r.serviceTime/(1-r.retriedShare) >= r.totalHandlers()
 }
 
-// whileWaiting returns a clause with the number of messages that wait for a handler, or "".
-func (r *run) whileWaiting() string {
-	if n := math.Round(finite(r.ready) + r.attempts*orZero(r.result.Stages.Prefetch)); n >= 2 {
-		return " while " + number(n) + " messages wait"
+// whileWaitingText returns a clause with the number of messages that wait for a handler, or "".
+func (r *run) whileWaitingText() string {
+	if n := math.Round(finiteOrZero(r.meanReady) + r.attemptRate*orZero(r.result.Stages.Prefetch)); n >= 2 {
+		return " while " + numberText(n) + " messages wait"
 	}
 	return ""
 }

@@ -56,9 +56,9 @@ const (
 	numCauses
 )
 
-// kinds has the finding code of each cause, and the problem that it explains. A cause that is only
+// causeKinds has the finding code of each cause, and the problem that it explains. A cause that is only
 // a risk has no account.Problem.
-var kinds = [numCauses]struct {
+var causeKinds = [numCauses]struct {
 	code    string
 	problem account.Problem
 }{
@@ -100,4 +100,4 @@ var kinds = [numCauses]struct {
 }
 
 // isLostCopy reports whether the cause is a republished copy that was lost.
-func (c cause) isLostCopy() bool { return kinds[c].code == result.CodeRetryUnroutable }
+func (c cause) isLostCopy() bool { return causeKinds[c].code == result.CodeRetryUnroutable }

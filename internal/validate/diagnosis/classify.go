@@ -4,44 +4,44 @@ import "spillway/internal/validate/account"
 
 // This file finds the cause of each message that has a problem.
 
-func (j *join) add(e account.Exception) {
-	t := j.Histories.At(e.Seq)
+func (d *diagnoser) classifyException(e account.Exception) {
+	history := d.Histories.At(e.Seq)
 	if e.Problems&account.Duplicated != 0 {
-		j.addToGroup(j.whyDuplicated(e.Seq, &t), e.Seq, &t)
+		d.addToGroup(d.whyDuplicated(e.Seq, &history), e.Seq, &history)
 	}
-	if e.Problems&account.WithoutEffect != 0 && !j.audit.Bad(e.Seq) {
-		j.addWithoutEffect(e.Seq, &t)
+	if e.Problems&account.WithoutEffect != 0 && !d.audit.Bad(e.Seq) {
+		d.addWithoutEffect(e.Seq, &history)
 	}
 	switch {
-	case e.Problems&account.Lost != 0 && j.audit.QueueDeleted && !t.Has(Acked|AutoAcked|Rejected):
-		j.groups[lostWithQueue].messages++
-		j.groups[lostWithQueue].queue = &Queue{} // its name changes
-	case e.Problems&account.Lost != 0 && j.lacksOnlyEvent(e.Seq, &t):
-		j.addToGroup(lostEvent, e.Seq, &t)
-	case !j.Complete:
+	case e.Problems&account.Lost != 0 && d.audit.QueueDeleted && !history.Has(Acked|AutoAcked|Rejected):
+		d.groups[lostWithQueue].messages++
+		d.groups[lostWithQueue].queue = &Queue{} // its name changes
+	case e.Problems&account.Lost != 0 && d.lacksOnlyEvent(e.Seq, &history):
+		d.addToGroup(lostEvent, e.Seq, &history)
+	case !d.Complete:
 	case e.Problems&account.Lost != 0:
-		j.addLooping(j.whyLost(e.Seq, &t), e.Seq, &t)
+		d.addLooping(d.whyLost(e.Seq, &history), e.Seq, &history)
 	case e.Problems&(account.Stuck|account.Unacked) != 0:
-		j.addStuck(e, &t)
+		d.addStuck(e, &history)
 	case e.Problems&account.Parked != 0:
-		j.addParked(e.Seq, &t)
+		d.addParked(e.Seq, &history)
 	}
 }
 
 // lacksOnlyEvent reports whether a lost message is committed, and the service has not asked for another attempt.
-func (j *join) lacksOnlyEvent(seq int64, t *History) bool {
-	return j.audit.AwaitsEvent != nil && j.audit.AwaitsEvent(seq) && !j.audit.Bad(seq) && !t.Has(Rejected|Requeued) && !j.copied(t)
+func (d *diagnoser) lacksOnlyEvent(seq int64, history *History) bool {
+	return d.audit.AwaitsEvent != nil && d.audit.AwaitsEvent(seq) && !d.audit.Bad(seq) && !history.Has(Rejected|Requeued) && !d.publishedCopy(history)
 }
 
-func (j *join) whyDuplicated(seq int64, t *History) cause {
-	switch republished := j.Republished.At(seq); {
-	case j.Complete && t.Has(Delivered) && !t.Has(DeliveredAgain):
+func (d *diagnoser) whyDuplicated(seq int64, history *History) cause {
+	switch republished := d.Republished.At(seq); {
+	case d.Complete && history.Has(Delivered) && !history.Has(DeliveredAgain):
 		return duplicatedInOneDelivery
 	case republished:
 		return duplicatedByPublish
-	case t.Has(Redelivered):
+	case history.Has(Redelivered):
 		return duplicatedByRedelivery
-	case t.Has(Retried):
+	case history.Has(Retried):
 		return duplicatedByRetry
 	default:
 		return duplicated
@@ -49,41 +49,41 @@ func (j *join) whyDuplicated(seq int64, t *History) cause {
 }
 
 // addWithoutEffect distinguishes a likely refusal from a message whose first attempt failed.
-func (j *join) addWithoutEffect(seq int64, t *History) {
-	j.addToGroup(withoutEffect, seq, t)
-	if t.Has(Redelivered | Retried) {
-		j.addToGroup(withoutEffectAfterRetry, seq, t)
+func (d *diagnoser) addWithoutEffect(seq int64, history *History) {
+	d.addToGroup(withoutEffect, seq, history)
+	if history.Has(Redelivered | Retried) {
+		d.addToGroup(withoutEffectAfterRetry, seq, history)
 	} else {
-		j.refusals++
+		d.refusals++
 	}
 }
 
 // whyLost derives the cause from how the last delivery ended.
-func (j *join) whyLost(seq int64, t *History) cause {
+func (d *diagnoser) whyLost(seq int64, history *History) cause {
 	switch {
-	case t.Has(Rejected|Requeued) && j.audit.DeadLettering[j.queueAt(t.Queue).Counts.Queue]:
+	case history.Has(Rejected|Requeued) && d.audit.DeadLettering[d.queueAt(history.Queue).Counts.Queue]:
 		return lostAsDeadLetter
-	case t.Has(Rejected):
+	case history.Has(Rejected):
 		return lostByReject
-	case t.Has(Requeued) && j.Loops[seq].Requeues >= loopThreshold:
+	case history.Has(Requeued) && d.Loops[seq].Requeues >= loopThreshold:
 		return lostInRequeueLoop
-	case t.Has(Requeued):
+	case history.Has(Requeued):
 		return lostAfterRequeue
-	case t.Has(Released) && j.inCrashLoop(t):
+	case history.Has(Released) && d.inCrashLoop(history):
 		return lostInCrashLoop
-	case !t.Has(Acked | AutoAcked):
+	case !history.Has(Acked | AutoAcked):
 		return unknownCause // the broker still had it
-	case j.copied(t):
-		return j.whyCopyLost(t)
-	case t.Has(AutoAcked):
+	case d.publishedCopy(history):
+		return d.whyCopyLost(history)
+	case history.Has(AutoAcked):
 		return lostByAutoAck
 	default:
-		return j.whyAckedAndLost(seq)
+		return d.whyAckedAndLost(seq)
 	}
 }
 
-func (j *join) whyAckedAndLost(seq int64) cause {
-	switch a := &j.audit; {
+func (d *diagnoser) whyAckedAndLost(seq int64) cause {
+	switch a := &d.audit; {
 	case a.Bad(seq):
 		return lostByAck
 	case a.CameLate != nil && a.CameLate(seq):
@@ -95,72 +95,72 @@ func (j *join) whyAckedAndLost(seq int64) cause {
 	}
 }
 
-func (j *join) whyCopyLost(t *History) cause {
-	switch r := j.Routes[t.Route-1]; {
-	case t.Copy == CopyReturned:
+func (d *diagnoser) whyCopyLost(history *History) cause {
+	switch r := d.Routes[history.Route-1]; {
+	case history.Copy == CopyReturned:
 		return copyWasReturned
-	case t.Copy == CopyNacked:
+	case history.Copy == CopyNacked:
 		return copyWasNacked
-	case t.Copy == CopyUnconfirmed && r.Failure != "":
+	case history.Copy == CopyUnconfirmed && r.Failure != "":
 		return copyClosedChannel
-	case t.Copy == CopyConfirmed && !r.NotMandatory:
+	case history.Copy == CopyConfirmed && !r.NotMandatory:
 		return copyWasDropped
 	default:
 		return copyVanished
 	}
 }
 
-func (j *join) inCrashLoop(t *History) bool {
-	return int(t.Releases) >= j.audit.Disruptions+crashThreshold
+func (d *diagnoser) inCrashLoop(history *History) bool {
+	return int(history.Releases) >= d.audit.Disruptions+crashThreshold
 }
 
 // addLooping adds a message to the group of its cause and, if the cause is a loop, records how
 // often the message came back.
-func (j *join) addLooping(c cause, seq int64, t *History) {
-	g := j.addToGroup(c, seq, t)
+func (d *diagnoser) addLooping(c cause, seq int64, history *History) {
+	g := d.addToGroup(c, seq, history)
 	switch c {
 	case lostInCrashLoop, stuckInCrashLoop, parkedAfterCrashLoop:
-		g.repeats = max(g.repeats, int64(t.Releases))
+		g.repeats = max(g.repeats, int64(history.Releases))
 	case lostInRequeueLoop, stuckInRequeueLoop:
-		g.repeats += j.Loops[seq].Requeues
-		j.explained[seq] = true
+		g.repeats += d.Loops[seq].Requeues
+		d.explained[seq] = true
 	}
 }
 
 // addStuck classifies a message that is still in a queue. One that was already handled can block
 // its queue too.
-func (j *join) addStuck(e account.Exception, t *History) {
+func (d *diagnoser) addStuck(e account.Exception, history *History) {
 	handled := e.Problems&account.Unacked != 0
 	switch {
-	case j.heldIdle(t):
-		if g := j.addToGroup(heldUnsettled, e.Seq, t); handled {
+	case d.heldIdle(history):
+		if g := d.addToGroup(heldUnsettled, e.Seq, history); handled {
 			g.handled++
 		}
-	case j.Loops[e.Seq].Requeues >= loopThreshold && j.Loops[e.Seq].Last.After(j.audit.HealedAt):
-		j.addLooping(stuckInRequeueLoop, e.Seq, t)
-	case j.inCrashLoop(t):
-		j.addLooping(stuckInCrashLoop, e.Seq, t)
-	case t.Has(Revoked|TakenBack) && j.byTimeout(t) && !handled:
-		j.addToGroup(stuckAfterTimeout, e.Seq, t)
-	case t.Has(Revoked) && !t.Has(TakenBack) && j.byTimeout(t): // addRisks counts those that were redelivered
-		j.addToGroup(heldUntilTimeout, e.Seq, t)
+	case d.Loops[e.Seq].Requeues >= loopThreshold && d.Loops[e.Seq].Last.After(d.audit.HealedAt):
+		d.addLooping(stuckInRequeueLoop, e.Seq, history)
+	case d.inCrashLoop(history):
+		d.addLooping(stuckInCrashLoop, e.Seq, history)
+	case history.Has(Revoked|TakenBack) && d.provesConsumerTimeout(history) && !handled:
+		d.addToGroup(stuckAfterTimeout, e.Seq, history)
+	case history.Has(Revoked) && !history.Has(TakenBack) && d.provesConsumerTimeout(history): // addRisks counts those that were redelivered
+		d.addToGroup(heldUntilTimeout, e.Seq, history)
 	case !handled:
-		j.addWaiting(e)
+		d.addWaiting(e)
 	}
 }
 
-// byTimeout reports whether a revoked message that is back in its queue proves a consumer timeout.
+// provesConsumerTimeout reports whether a revoked message that is back in its queue proves a consumer timeout.
 // The queue was not deleted, so only a fault of its node could also have cancelled the consumer.
-func (j *join) byTimeout(t *History) bool {
-	return j.queueAt(t.Queue).TimeoutNamed || j.audit.Disruptions == 0
+func (d *diagnoser) provesConsumerTimeout(history *History) bool {
+	return d.queueAt(history.Queue).TimeoutNamed || d.audit.Disruptions == 0
 }
 
 // addWaiting records a stuck message that shows no cause of its own. Its queue may have lost its
 // consumer.
-func (j *join) addWaiting(e account.Exception) {
+func (d *diagnoser) addWaiting(e account.Exception) {
 	for _, name := range e.Queues {
-		if j.QueuesByName[name] != nil {
-			j.waiting[name]++
+		if d.QueuesByName[name] != nil {
+			d.waiting[name]++
 			return
 		}
 	}
@@ -168,11 +168,11 @@ func (j *join) addWaiting(e account.Exception) {
 
 // addParked finds risks that only a parked message proves: the message looped until a delivery
 // limit, or its copy had no confirm.
-func (j *join) addParked(seq int64, t *History) {
+func (d *diagnoser) addParked(seq int64, history *History) {
 	switch {
-	case t.Has(Released) && j.inCrashLoop(t) && j.audit.Exits >= crashThreshold:
-		j.addLooping(parkedAfterCrashLoop, seq, t)
-	case t.Has(AckedUnconfirmed) && !t.Has(AckedEarly) && j.copied(t):
-		j.addToGroup(ackedBeforeConfirm, seq, t)
+	case history.Has(Released) && d.inCrashLoop(history) && d.audit.Exits >= crashThreshold:
+		d.addLooping(parkedAfterCrashLoop, seq, history)
+	case history.Has(AckedUnconfirmed) && !history.Has(AckedEarly) && d.publishedCopy(history):
+		d.addToGroup(ackedBeforeConfirm, seq, history)
 	}
 }

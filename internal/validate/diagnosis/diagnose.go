@@ -47,16 +47,16 @@ type Audit struct {
 const crashThreshold = 2
 
 // Diagnose returns the defects that the evidence shows, most severe first, and then the risks.
-func (w *Wire) Diagnose(a Audit) []result.Finding {
-	j := &join{Wire: w, audit: a, waiting: map[string]int64{}, explained: map[int64]bool{}}
-	j.countOutputs()
-	for e := range a.Exceptions {
-		j.add(e)
+func (w *Wire) Diagnose(audit Audit) []result.Finding {
+	d := &diagnoser{Wire: w, audit: audit, waiting: map[string]int64{}, explained: map[int64]bool{}}
+	d.countOutputs()
+	for e := range audit.Exceptions {
+		d.classifyException(e)
 	}
-	j.addStalled()
-	j.addRisks()
-	j.addBeyondLimit()
-	return j.diagnoses()
+	d.addStalled()
+	d.addRisks()
+	d.addBeyondLimit()
+	return d.sortedFindings()
 }
 
 // NeverAcked counts the handled messages that the service held without an ack until it was stopped,
@@ -66,7 +66,7 @@ func (w *Wire) NeverAcked(exceptions iter.Seq[account.Exception]) (n int64) {
 		return 0
 	}
 	for e := range exceptions {
-		if t := w.Histories.At(e.Seq); e.Problems&account.Unacked != 0 && w.heldIdle(&t) {
+		if history := w.Histories.At(e.Seq); e.Problems&account.Unacked != 0 && w.heldIdle(&history) {
 			n++
 		}
 	}
@@ -77,7 +77,7 @@ func (w *Wire) NeverAcked(exceptions iter.Seq[account.Exception]) (n int64) {
 // consumer. The broker ignores a late ack, so they do not show that an ack is missing.
 func (w *Wire) TimedOut(exceptions iter.Seq[account.Exception]) (n int64) {
 	for e := range exceptions {
-		if t := w.Histories.At(e.Seq); e.Problems&account.Unacked != 0 && t.Has(Revoked|TakenBack) && !w.heldIdle(&t) {
+		if history := w.Histories.At(e.Seq); e.Problems&account.Unacked != 0 && history.Has(Revoked|TakenBack) && !w.heldIdle(&history) {
 			n++
 		}
 	}
@@ -87,13 +87,13 @@ func (w *Wire) TimedOut(exceptions iter.Seq[account.Exception]) (n int64) {
 // heldIdle reports whether an idle consumer held the message until the end. It excludes the
 // service's own copies, which frameworks hold on purpose until a retry is due, and deliveries that
 // the broker has revoked.
-func (w *Wire) heldIdle(t *History) bool {
-	return t.unsettled() && !t.Has(OwnCopy|Revoked) && w.queueAt(t.Queue).AtStop.IdleFor > 0
+func (w *Wire) heldIdle(history *History) bool {
+	return history.isUnsettled() && !history.Has(OwnCopy|Revoked) && w.queueAt(history.Queue).AtStop.IdleFor > 0
 }
 
-// join is the state of one Diagnose call: it joins the evidence with the audit, and
+// diagnoser is the state of one Diagnose call: it joins the evidence with the audit, and
 // groups the messages with a problem by cause.
-type join struct {
+type diagnoser struct {
 	*Wire
 
 	audit          Audit
@@ -123,42 +123,42 @@ const outputThreshold = 10
 
 // countOutputs fills healthyByRoute: it counts the messages that were delivered once, and subtracts
 // those with a problem.
-func (j *join) countOutputs() {
-	for _, t := range j.Histories.All() {
-		if !t.Has(DeliveredAgain) {
-			j.healthyByRoute[t.Route]++
+func (d *diagnoser) countOutputs() {
+	for _, history := range d.Histories.All() {
+		if !history.Has(DeliveredAgain) {
+			d.healthyByRoute[history.Route]++
 		}
 	}
-	for e := range j.audit.Exceptions {
-		if t := j.Histories.At(e.Seq); !t.Has(DeliveredAgain) {
-			j.healthyByRoute[t.Route]--
+	for e := range d.audit.Exceptions {
+		if history := d.Histories.At(e.Seq); !history.Has(DeliveredAgain) {
+			d.healthyByRoute[history.Route]--
 		}
 	}
 }
 
-// copied reports whether the service's publish after the message's last delivery was a copy of the
+// publishedCopy reports whether the service's publish after the message's last delivery was a copy of the
 // message, as for a retry, and not an output event.
-func (j *join) copied(t *History) bool {
-	return t.Copy == CopyNacked || t.Copy != NoCopy && j.healthyByRoute[t.Route] < outputThreshold
+func (d *diagnoser) publishedCopy(history *History) bool {
+	return history.Copy == CopyNacked || history.Copy != NoCopy && d.healthyByRoute[history.Route] < outputThreshold
 }
 
-func (j *join) addToGroup(c cause, seq int64, t *History) *group {
-	g := &j.groups[c]
-	q := j.queueAt(t.Queue)
+func (d *diagnoser) addToGroup(c cause, seq int64, history *History) *group {
+	g := &d.groups[c]
+	q := d.queueAt(history.Queue)
 	var r *Route
-	if t.Route != 0 && c.isLostCopy() {
-		r = j.Routes[t.Route-1]
+	if history.Route != 0 && c.isLostCopy() {
+		r = d.Routes[history.Route-1]
 	}
 	if g.messages == 0 {
 		g.queue = q
 		g.route = r
 	}
 	g.several = g.several || r != g.route || r == nil && q.ID != g.queue.ID
-	g.count(j.audit.Bad(seq))
+	g.addMessage(d.audit.Bad(seq))
 	return g
 }
 
-func (g *group) count(bad bool) {
+func (g *group) addMessage(bad bool) {
 	g.messages++
 	if bad {
 		g.bad++
@@ -167,14 +167,14 @@ func (g *group) count(bad bool) {
 
 // addStalled finds the queues whose messages wait for a consumer that is gone. It also drops the
 // group heldUnsettled if all its messages were handled and none waits behind them.
-func (j *join) addStalled() {
-	if held := &j.groups[heldUnsettled]; held.messages > 0 && held.messages == held.handled && j.countWaiting(held) == 0 {
+func (d *diagnoser) addStalled() {
+	if held := &d.groups[heldUnsettled]; held.messages > 0 && held.messages == held.handled && d.countWaiting(held) == 0 {
 		*held = group{} // all work was done; the run reports the missing acks
 	}
-	crashing := j.groups[stuckInCrashLoop].queue
-	g := &j.groups[withoutConsumer]
-	for name, n := range j.waiting {
-		q := j.QueuesByName[name]
+	crashing := d.groups[stuckInCrashLoop].queue
+	g := &d.groups[withoutConsumer]
+	for name, n := range d.waiting {
+		q := d.QueuesByName[name]
 		if q.AtStop.AbandonedFor == 0 || q == crashing {
 			continue
 		}
@@ -187,29 +187,29 @@ func (j *join) addStalled() {
 }
 
 // countWaiting returns the number of messages that wait in the queue of a group.
-func (j *join) countWaiting(g *group) int64 { return j.waiting[g.queue.Counts.Queue] }
+func (d *diagnoser) countWaiting(g *group) int64 { return d.waiting[g.queue.Counts.Queue] }
 
 // addRisks finds unsafe patterns that did no harm in this run.
-func (j *join) addRisks() {
-	for seq, l := range j.Loops {
-		if t := j.Histories.At(seq); l.hot() && !j.explained[seq] {
-			j.addToGroup(hotLoop, seq, &t).repeats += l.Requeues
+func (d *diagnoser) addRisks() {
+	for seq, l := range d.Loops {
+		if history := d.Histories.At(seq); l.isHot() && !d.explained[seq] {
+			d.addToGroup(hotLoop, seq, &history).repeats += l.Requeues
 		}
 	}
-	for seq, t := range j.Histories.All() {
-		if t.Has(AckedEarly) && j.Complete {
-			j.addToGroup(ackedBeforeConfirm, seq, &t)
+	for seq, history := range d.Histories.All() {
+		if history.Has(AckedEarly) && d.Complete {
+			d.addToGroup(ackedBeforeConfirm, seq, &history)
 		}
-		if t.Has(TakenBack) && j.byTimeout(&t) {
-			j.addToGroup(heldUntilTimeout, seq, &t)
+		if history.Has(TakenBack) && d.provesConsumerTimeout(&history) {
+			d.addToGroup(heldUntilTimeout, seq, &history)
 		}
 	}
-	for _, q := range j.Queues {
+	for _, q := range d.Queues {
 		if q.Counts.AutoAck {
-			j.groups[usesAutoAck].addQueue(q)
+			d.groups[usesAutoAck].addQueue(q)
 		}
 		if q.Unlimited {
-			j.groups[unlimitedPrefetch].addQueue(q)
+			d.groups[unlimitedPrefetch].addQueue(q)
 		}
 	}
 }
@@ -222,20 +222,20 @@ func (g *group) addQueue(q *Queue) {
 	g.messages += q.Counts.Deliveries
 }
 
-// diagnoses describes each group that is worth a finding.
-func (j *join) diagnoses() []result.Finding {
-	all := j.Refused.diagnoses(&j.audit)
+// sortedFindings describes each group that is worth a finding.
+func (d *diagnoser) sortedFindings() []result.Finding {
+	all := d.Refused.asFindings(&d.audit)
 	for c := unknownCause + 1; c < numCauses; c++ {
-		if j.groups[c].messages == 0 || !j.isReportable(c) {
+		if d.groups[c].messages == 0 || !d.isReportable(c) {
 			continue
 		}
-		all = append(all, j.finding(c))
+		all = append(all, d.findingFor(c))
 	}
-	slices.SortStableFunc(all, func(a, b result.Finding) int { return rank(a) - rank(b) })
+	slices.SortStableFunc(all, func(a, b result.Finding) int { return severityRank(a) - severityRank(b) })
 	return all
 }
 
-func rank(d result.Finding) int {
+func severityRank(d result.Finding) int {
 	if d.Severity == result.Error {
 		return 0
 	}
@@ -243,18 +243,18 @@ func rank(d result.Finding) int {
 }
 
 // isReportable reports whether a group proves something that no other group reports.
-func (j *join) isReportable(c cause) bool {
+func (d *diagnoser) isReportable(c cause) bool {
 	switch c {
 	case withoutEffect: // the profile sets the allowed number of refusals
-		return j.audit.MaxWithoutEffect != nil && j.groups[c].messages > *j.audit.MaxWithoutEffect
+		return d.audit.MaxWithoutEffect != nil && d.groups[c].messages > *d.audit.MaxWithoutEffect
 	case withoutEffectAfterRetry: // without that limit, only a service with no other refusals is suspect
-		return j.audit.MaxWithoutEffect == nil && j.refusals == 0 && j.Complete
+		return d.audit.MaxWithoutEffect == nil && d.refusals == 0 && d.Complete
 	case usesAutoAck:
-		return j.groups[lostByAutoAck].messages == 0
+		return d.groups[lostByAutoAck].messages == 0
 	case heldUntilTimeout:
-		return j.groups[stuckAfterTimeout].messages == 0
+		return d.groups[stuckAfterTimeout].messages == 0
 	case hotLoop:
-		return j.groups[stuckInRequeueLoop].messages+j.groups[lostInRequeueLoop].messages == 0
+		return d.groups[stuckInRequeueLoop].messages+d.groups[lostInRequeueLoop].messages == 0
 	default:
 		return true
 	}

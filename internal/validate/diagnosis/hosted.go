@@ -38,17 +38,17 @@ var hostedTexts = map[string]struct{ removed, keep, limit string }{
 const MaxPoisonDeliveries = 10
 
 // Diagnose returns the defects that the audit and the broker's counts show.
-func (h *Hosted) Diagnose(a *Audit) (all []result.Finding) {
+func (h *Hosted) Diagnose(audit *Audit) (all []result.Finding) {
 	var lost, stuck group
 	var queued int64 // also the applied ones, which come back as well
 	blockedByBad := false
-	for e := range a.Exceptions {
+	for e := range audit.Exceptions {
 		switch {
 		case e.Problems&account.Lost != 0:
-			lost.count(a.Bad(e.Seq))
+			lost.addMessage(audit.Bad(e.Seq))
 		case e.Problems&account.Stuck != 0:
-			blockedByBad = blockedByBad || stuck.messages == 0 && a.Bad(e.Seq)
-			stuck.count(a.Bad(e.Seq))
+			blockedByBad = blockedByBad || stuck.messages == 0 && audit.Bad(e.Seq)
+			stuck.addMessage(audit.Bad(e.Seq))
 		}
 		if e.Problems&(account.Stuck|account.Unacked) != 0 {
 			queued++
@@ -56,18 +56,18 @@ func (h *Hosted) Diagnose(a *Audit) (all []result.Finding) {
 	}
 	texts := hostedTexts[h.Broker]
 	add := func(code string, problem account.Problem, what, why, fix string) {
-		all = append(all, result.Finding{Severity: result.ErrorIf(a.Failing&problem != 0), Code: code, What: what, Why: why, Fix: fix})
+		all = append(all, result.Finding{Severity: result.ErrorIf(audit.Failing&problem != 0), Code: code, What: what, Why: why, Fix: fix})
 	}
 	if lost.messages > 0 && !h.BrokerFault {
-		what := lost.subject(true) + " lost from " + h.Queue
-		add(result.CodeAckedWithoutEffect, account.Lost, what, texts.removed+" before the effect, or after an error", texts.keep+lost.allowDiscards())
+		what := lost.subjectText(true) + " lost from " + h.Queue
+		add(result.CodeAckedWithoutEffect, account.Lost, what, texts.removed+" before the effect, or after an error", texts.keep+lost.discardAdvice())
 	}
 	switch {
 	case stuck.messages > 0 && h.IdleRepeats >= MaxPoisonDeliveries*queued:
-		what := fmt.Sprintf("%s delivered about %s times each from %s and never finished", stuck.subject(true), number(1+h.IdleRepeats/queued), h.Queue)
+		what := fmt.Sprintf("%s delivered about %s times each from %s and never finished", stuck.subjectText(true), numberText(1+h.IdleRepeats/queued), h.Queue)
 		add(result.CodeRequeueLoop, account.Stuck, what, "the service does not give up on a failing message", texts.limit)
 	case blockedByBad && h.Stalled && h.Broker == profile.BrokerKafka: // the first unfinished record heads its partition
-		what := stuck.subject(true) + " left in " + h.Queue
+		what := stuck.subjectText(true) + " left in " + h.Queue
 		add(result.CodeRequeueLoop, account.Stuck, what, "the service does not get past an invalid record, which blocks its partition", texts.limit)
 	}
 	return append(all, h.diagnoseTimers()...)

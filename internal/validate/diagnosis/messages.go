@@ -23,8 +23,8 @@ const (
 	deadLetterAtLeastOnce = "declare {queue} with x-queue-type: quorum, x-dead-letter-strategy: at-least-once and x-overflow: reject-publish"
 )
 
-// texts has the finding of each cause. The method placeholders fills in the names in braces.
-var texts = [numCauses]struct{ what, why, fix string }{
+// causeTexts has the finding of each cause. The method placeholders fills in the names in braces.
+var causeTexts = [numCauses]struct{ what, why, fix string }{
 	lostWithQueue:     {"{messages} lost, and the work queue is exclusive or auto-delete", "the broker deletes it with its messages when the service disconnects, and drops what arrives until there is a new one", "consume from a durable queue with a fixed name"},
 	lostByAutoAck:     {"{messages} lost from {queue} under auto-ack", "the broker forgets a message on delivery, so a failed one never comes back", ackAfterCommit},
 	lostByAck:         {"{messages} acked and lost from {queue}", "the service acks before its commit, or after an error", "ack after the commit, and retry or dead-letter a message that fails"},
@@ -66,78 +66,78 @@ var texts = [numCauses]struct{ what, why, fix string }{
 	unlimitedPrefetch:       {"{messages} delivered from {queue} without a prefetch limit", "one consumer loads the entire backlog into memory", "set a prefetch count (basic.qos)"},
 }
 
-func (j *join) finding(c cause) result.Finding {
-	fill := j.placeholders(&j.groups[c], c).Replace
-	kind := kinds[c]
+func (d *diagnoser) findingFor(c cause) result.Finding {
+	fill := d.placeholderReplacer(&d.groups[c], c).Replace
+	kind := causeKinds[c]
 	f := result.Finding{
-		Severity: result.ErrorIf(j.audit.Failing&kind.problem != 0), Code: kind.code,
-		What: fill(texts[c].what), Why: fill(texts[c].why), Fix: fill(texts[c].fix),
+		Severity: result.ErrorIf(d.audit.Failing&kind.problem != 0), Code: kind.code,
+		What: fill(causeTexts[c].what), Why: fill(causeTexts[c].why), Fix: fill(causeTexts[c].fix),
 	}
-	g := &j.groups[c]
-	if route := j.audit.BrokenDeadLettering[g.queue.Counts.Queue]; route != "" && c == lostByReject {
+	g := &d.groups[c]
+	if route := d.audit.BrokenDeadLettering[g.queue.Counts.Queue]; route != "" && c == lostByReject {
 		f.Why = route
 		f.Fix = "declare that exchange, and bind a queue to it"
 	}
-	if c == lostAsDeadLetter && j.audit.ParkingRefused {
+	if c == lostAsDeadLetter && d.audit.ParkingRefused {
 		f.Why = "at-most-once dead-lettering dropped them while the parking queue was unavailable"
 		f.Fix = fill(deadLetterAtLeastOnce)
 	}
 	if c == beyondDeliveryLimit {
-		f.Why, f.Fix = j.deliveryLimitText(g)
+		f.Why, f.Fix = d.deliveryLimitText(g)
 	}
-	if c == stuckInRequeueLoop && j.audit.ValidMessagesErr {
+	if c == stuckInRequeueLoop && d.audit.ValidMessagesErr {
 		f.Fix = "fix the logged error first: a limit on the attempts would only park these valid messages"
 	}
 	if c == lostAsDeadLetter {
-		f.Fix += when(g.bad == g.messages, ", or, if invalid messages may be lost, "+discardsInvalid)
+		f.Fix += textIf(g.bad == g.messages, ", or, if invalid messages may be lost, "+discardsInvalid)
 	}
 	if c == lostByReject || c == lostByAck || c == lostByAutoAck {
-		f.Fix += g.allowDiscards()
+		f.Fix += g.discardAdvice()
 	}
 	return f
 }
 
-func (j *join) placeholders(g *group, c cause) *strings.Replacer {
+func (d *diagnoser) placeholderReplacer(g *group, c cause) *strings.Replacer {
 	state := g.queue.AtStop
 	var route, failure string
 	if g.route != nil {
-		route = g.route.String() + when(g.several, " and others")
+		route = g.route.String() + textIf(g.several, " and others")
 		failure = g.route.Failure
 	}
-	retried := j.groups[withoutEffectAfterRetry].messages
+	retried := d.groups[withoutEffectAfterRetry].messages
 	stall := "the service leaves some deliveries unsettled"
 	if state.FullPrefetch > 0 {
 		stall = fmt.Sprintf("the prefetch of %d is full, so the broker delivers no more", state.FullPrefetch)
 	}
 	crashes := "closes its channel or connection each time it holds such a message"
-	if j.audit.Exits >= crashThreshold {
+	if d.audit.Exits >= crashThreshold {
 		crashes = "crashes each time it holds such a message"
 	}
 	return strings.NewReplacer(
-		"{messages}", g.subject(kinds[c].problem != 0),
-		"{queue}", g.queue.Counts.Queue+when(g.several, " and other queues"),
+		"{messages}", g.subjectText(causeKinds[c].problem != 0),
+		"{queue}", g.queue.Counts.Queue+textIf(g.several, " and other queues"),
 		"{route}", route,
 		"{failure}", failure,
-		"{repeats}", number(g.repeats),
-		"{behind}", when(j.countWaiting(g) > 0, ", with "+number(j.countWaiting(g))+" more waiting"),
-		"{retried}", when(retried > 0, ", "+number(retried)+" after a second delivery"),
+		"{repeats}", numberText(g.repeats),
+		"{behind}", textIf(d.countWaiting(g) > 0, ", with "+numberText(d.countWaiting(g))+" more waiting"),
+		"{retried}", textIf(retried > 0, ", "+numberText(retried)+" after a second delivery"),
 		"{idle}", formatDuration(state.IdleFor),
 		"{abandoned}", formatDuration(state.AbandonedFor),
-		"{reason}", when(state.Reason != "", " ("+state.Reason+")"),
+		"{reason}", textIf(state.Reason != "", " ("+state.Reason+")"),
 		"{stall}", stall,
 		"{timeout}", "the broker stopped the consumer when it had held a delivery for "+formatDuration(g.queue.RevokedAfter),
 		"{crashes}", crashes,
 	)
 }
 
-// allowDiscards returns the end of the fix for lost messages, if all of them were invalid.
-func (g *group) allowDiscards() string {
-	return when(g.bad == g.messages, ", or, if it drops invalid messages on purpose, "+discardsInvalid)
+// discardAdvice returns the end of the fix for lost messages, if all of them were invalid.
+func (g *group) discardAdvice() string {
+	return textIf(g.bad == g.messages, ", or, if it drops invalid messages on purpose, "+discardsInvalid)
 }
 
-// subject returns the start of a message, such as "3 messages were". If the group was harmed, and
+// subjectText returns the start of a message, such as "3 messages were". If the group was harmed, and
 // not only at risk, it adds how many of them were invalid on purpose.
-func (g *group) subject(harmed bool) string {
+func (g *group) subjectText(harmed bool) string {
 	noun := " messages"
 	verb := " were"
 	if g.messages == 1 {
@@ -149,18 +149,18 @@ func (g *group) subject(harmed bool) string {
 	case g.bad == g.messages:
 		noun = " deliberately invalid" + noun
 	default:
-		noun += " (" + number(g.bad) + " deliberately invalid)"
+		noun += " (" + numberText(g.bad) + " deliberately invalid)"
 	}
-	return number(g.messages) + noun + verb
+	return numberText(g.messages) + noun + verb
 }
 
-func when(condition bool, text string) string {
+func textIf(condition bool, text string) string {
 	if condition {
 		return text
 	}
 	return ""
 }
 
-func number(n int64) string { return result.NumberText(float64(n)) }
+func numberText(n int64) string { return result.NumberText(float64(n)) }
 
 func formatDuration(d time.Duration) string { return result.DurationText(d.Seconds()) }

@@ -11,13 +11,13 @@ import (
 
 func TestCauses_haveCodeCountAndRemedy(t *testing.T) {
 	t.Parallel()
-	j := &join{}
+	j := &diagnoser{}
 	for c := unknownCause + 1; c < numCauses; c++ {
 		j.groups[c] = group{messages: 1200, queue: &Queue{}}
-		f := j.finding(c)
-		if !result.IsDiagnosis(kinds[c].code) || !strings.HasPrefix(f.Message(), "1,200 messages were ") || !strings.Contains(f.Headline(), ": ") ||
+		f := j.findingFor(c)
+		if !result.IsDiagnosis(causeKinds[c].code) || !strings.HasPrefix(f.Message(), "1,200 messages were ") || !strings.Contains(f.Headline(), ": ") ||
 			f.Remedy() == "" || strings.Contains(f.Message(), "{") {
-			t.Errorf("cause %d: code %q, message %q", c, kinds[c].code, f.Message())
+			t.Errorf("cause %d: code %q, message %q", c, causeKinds[c].code, f.Message())
 		}
 	}
 }

@@ -17,19 +17,19 @@ type Refusals struct {
 	Last    time.Time
 }
 
-// diagnoses returns the finding about the refusals, if any. Refusals that ended with the faults may
+// asFindings returns the finding about the refusals, if any. Refusals that ended with the faults may
 // be their effect: a node that restarts has no queues yet, and a lost connection still holds its
 // exclusive ones.
-func (r *Refusals) diagnoses(a *Audit) []result.Finding {
-	if r.Count == 0 || a.Disruptions > 0 && !r.Last.After(a.HealedAt) {
+func (r *Refusals) asFindings(audit *Audit) []result.Finding {
+	if r.Count == 0 || audit.Disruptions > 0 && !r.Last.After(audit.HealedAt) {
 		return nil
 	}
 	times := "once"
 	if r.Count > 1 {
-		times = number(r.Count) + " times"
+		times = numberText(r.Count) + " times"
 	}
-	what := "the broker refused the service " + times + when(r.Several, ", at first with")
-	return []result.Finding{{Severity: result.Warning, Code: result.CodeBrokerRefused, What: what, Why: r.Text, Fix: r.remedy()}}
+	what := "the broker refused the service " + times + textIf(r.Several, ", at first with")
+	return []result.Finding{{Severity: result.Warning, Code: result.CodeBrokerRefused, What: what, Why: r.Text, Fix: r.fixText()}}
 }
 
 // NotFoundFix is the fix for a request that names a missing exchange or queue.
@@ -47,7 +47,7 @@ func OlderBrokerFix(text string) string {
 		"(docs/reference/servers.md has the commands)"
 }
 
-func (r *Refusals) remedy() string {
+func (r *Refusals) fixText() string {
 	if fix := OlderBrokerFix(r.Text); fix != "" {
 		return fix
 	}

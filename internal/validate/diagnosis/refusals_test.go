@@ -17,7 +17,7 @@ func TestRefusals_adviseOlderBroker(t *testing.T) {
 		invalid + "'x-max-priority' for queue 'q' in vhost '/' of queue type rabbit_quorum_queue":                            false,
 	} {
 		r := Refusals{Count: 1, Text: text}
-		if fix := r.diagnoses(&Audit{})[0].Fix; strings.Contains(fix, "--source host") != olderAccepts {
+		if fix := r.asFindings(&Audit{})[0].Fix; strings.Contains(fix, "--source host") != olderAccepts {
 			t.Errorf("%s: %s", text, fix)
 		}
 	}

@@ -32,18 +32,18 @@ var holdTexts = map[string]struct{ timer, settled, fix string }{
 
 // diagnoseTimers names the broker's timer as far as the evidence goes. The brokers do not say why they deliver again.
 func (h *Hosted) diagnoseTimers() []result.Finding {
-	t := &h.Timers
+	timers := &h.Timers
 	f := result.Finding{Severity: result.Warning, Code: result.CodeConsumerTimeout}
 	texts, holds := holdTexts[h.Broker]
 	switch {
-	case h.Broker == profile.BrokerKafka && t.PollIntervalExceeded:
+	case h.Broker == profile.BrokerKafka && timers.PollIntervalExceeded:
 		f.What = "the service logged that it exceeded max.poll.interval.ms"
 		f.Why = "it then loses its partitions of " + h.Queue + ", cannot commit its batch, and gets it again"
 		f.Fix = "lower the batch size (max.poll.records, or the count that the service consumes at a time) until a batch takes less than max.poll.interval.ms, or raise that"
-	case holds && t.Unexplained > 0 && t.Hold > 0 && t.Slowest >= t.Hold:
-		f.What = fmt.Sprintf("%s had %s without a fault or a logged error", h.Queue, redeliveries(t.Unexplained))
+	case holds && timers.Unexplained > 0 && timers.Hold > 0 && timers.Slowest >= timers.Hold:
+		f.What = fmt.Sprintf("%s had %s without a fault or a logged error", h.Queue, redeliveriesText(timers.Unexplained))
 		f.Why = fmt.Sprintf("messages took up to %s, so %s of %s probably expired before they were %s",
-			formatDuration(t.Slowest), texts.timer, formatDuration(t.Hold), texts.settled)
+			formatDuration(timers.Slowest), texts.timer, formatDuration(timers.Hold), texts.settled)
 		f.Fix = texts.fix
 	default:
 		return nil
@@ -51,9 +51,9 @@ func (h *Hosted) diagnoseTimers() []result.Finding {
 	return []result.Finding{f}
 }
 
-func redeliveries(n int64) string {
+func redeliveriesText(n int64) string {
 	if n == 1 {
 		return "1 redelivery"
 	}
-	return number(n) + " redeliveries"
+	return numberText(n) + " redeliveries"
 }

@@ -128,11 +128,11 @@ const (
 )
 
 // Has reports whether any of the flags is set.
-func (t *History) Has(f Flag) bool { return t.Flags&f != 0 }
+func (history *History) Has(f Flag) bool { return history.Flags&f != 0 }
 
-// unsettled reports whether the service held the message when the run started to stop it, and never
+// isUnsettled reports whether the service held the message when the run started to stop it, and never
 // settled it.
-func (t *History) unsettled() bool { return t.Has(HeldAtStop) || t.Held > 0 }
+func (history *History) isUnsettled() bool { return history.Has(HeldAtStop) || history.Held > 0 }
 
 const (
 
@@ -158,6 +158,6 @@ type Streak struct {
 	Returns int64
 }
 
-func (l Loop) hot() bool {
+func (l Loop) isHot() bool {
 	return l.Requeues >= hotThreshold && l.Last.Sub(l.First) < time.Duration(l.Requeues-1)*hotInterval
 }

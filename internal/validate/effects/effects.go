@@ -77,7 +77,7 @@ func Judge(e Evidence, truth *account.Truth) Judgement {
 		s := &source{Source: from, totals: result.Effects{Source: from.Name}}
 		j.sources = append(j.sources, s)
 		s.isExempt = s.ExemptTypes(e.TypeOf, e.validMessages(truth))
-		s.measure(truth, e.IsBad)
+		s.countTotals(truth, e.IsBad)
 		switch {
 		case s.Err != nil && !(e.Leading && s.Leads): // the audit has reported the others
 			truth.Unaudited(s.Err.Error())
@@ -92,7 +92,7 @@ func Judge(e Evidence, truth *account.Truth) Judgement {
 		return j
 	}
 	for seq := range truth.Span() {
-		j.judge(seq, counted, truth)
+		j.judgeMessage(seq, counted, truth)
 	}
 	for _, s := range counted {
 		j.markMissing(s, truth)
@@ -119,8 +119,8 @@ func isFinished(truth *account.Truth, seq int64) bool {
 	return truth.TookEffect(seq) && !truth.Held(seq)
 }
 
-// measure counts the effects of all messages, and their range for valid ones.
-func (s *source) measure(truth *account.Truth, isBad func(int64) bool) {
+// countTotals counts the effects of all messages, and their range for valid ones.
+func (s *source) countTotals(truth *account.Truth, isBad func(int64) bool) {
 	fewest := math.MaxInt
 	repeats := math.MaxInt
 	for seq := range truth.Span() {
@@ -143,42 +143,42 @@ func (s *source) measure(truth *account.Truth, isBad func(int64) bool) {
 	}
 }
 
-// judge marks a message that has a second effect, or none in some source. An invalid message is without an
+// judgeMessage marks a message that has a second effect, or none in some source. An invalid message is without an
 // effect only if it has none anywhere.
-func (j *Judgement) judge(seq int64, counted []*source, truth *account.Truth) {
+func (j *Judgement) judgeMessage(seq int64, counted []*source, truth *account.Truth) {
 	bad := j.evidence.IsBad(seq)
 	finished := isFinished(truth, seq)
-	none := 0
+	sourcesWithout := 0
 	for _, s := range counted {
 		c := s.Count(seq)
-		if s.hasSecond(c) {
+		if s.hasSecondEffect(c) {
 			j.markRepeated(s, seq, c, truth)
 		}
 		if !bad && s.isExempt(seq) {
 			continue
 		}
 		if c.Effects == 0 {
-			none++
+			sourcesWithout++
 		}
 		if !bad {
 			j.findMissing(s, seq, c, finished, truth)
 		}
 	}
 	switch {
-	case bad && none < len(counted):
+	case bad && sourcesWithout < len(counted):
 		truth.HadEffect(seq)
-	case bad && truth.TookEffect(seq) && !j.evidence.RowsCount, !bad && finished && none > 0:
+	case bad && truth.TookEffect(seq) && !j.evidence.RowsCount, !bad && finished && sourcesWithout > 0:
 		truth.NoEffect(seq)
 	}
 }
 
-func (s *source) hasSecond(c Count) bool {
+func (s *source) hasSecondEffect(c Count) bool {
 	return c.Repeats > s.usualRepeats || s.PerMessage > 0 && c.Effects > s.PerMessage
 }
 
-// lacks reports whether an effect is missing. A message without any is left to expect.without_effect, if
+// lacksEffect reports whether an effect is missing. A message without any is left to expect.without_effect, if
 // that is set.
-func (s *source) lacks(c Count, expect *profile.Expect) bool {
+func (s *source) lacksEffect(c Count, expect *profile.Expect) bool {
 	return c.Effects < s.PerMessage && (c.Effects > 0 || expect.WithoutEffect == nil)
 }
 
@@ -196,7 +196,7 @@ func (j *Judgement) markRepeated(s *source, seq int64, c Count, truth *account.T
 // message was handled.
 func (j *Judgement) findMissing(s *source, seq int64, c Count, finished bool, truth *account.Truth) {
 	if !c.KeyTaken || c.Effects >= max(s.PerMessage, s.totals.Most) {
-		if finished && s.lacks(c, &j.evidence.Profile.Expect) {
+		if finished && s.lacksEffect(c, &j.evidence.Profile.Expect) {
 			s.missing = append(s.missing, seq)
 		}
 		return

@@ -15,7 +15,7 @@ const (
 type Streak struct {
 	calls int
 	last  time.Time
-	hot   bool
+	isHot bool
 }
 
 // Add records a refused call, and reports whether it is the first to prove a hot loop. perMessage is
@@ -26,7 +26,7 @@ func (s *Streak) Add(at time.Time, perMessage int) bool {
 	}
 	s.calls = s.calls + 1
 	s.last = at
-	proves := !s.hot && s.calls >= LoopCalls*max(1, perMessage)
-	s.hot = s.hot || proves
+	proves := !s.isHot && s.calls >= LoopCalls*max(1, perMessage)
+	s.isHot = s.isHot || proves
 	return proves
 }

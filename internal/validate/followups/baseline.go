@@ -19,12 +19,12 @@ type Baseline struct {
 
 // route is what the calm runs show of one route.
 type route struct {
-	name string
-	lag  time.Duration // the longest time from a commit to its event
-	// direct means that every event preceded the ack of its message, so that no relay publishes it.
-	direct bool
-	// each is the number of events that every message has, by the shape of its first commit.
-	each map[string]int
+	name   string
+	maxLag time.Duration // the longest time from a commit to its event
+	// isDirect means that every event preceded the ack of its message, so that no relay publishes it.
+	isDirect bool
+	// eventsPerMessage is the number of events that every message has, by the shape of its first commit.
+	eventsPerMessage map[string]int
 }
 
 // NewBaseline learns from runs without a fault.
@@ -33,28 +33,28 @@ func NewBaseline(calm []*Run) *Baseline {
 	for _, run := range calm {
 		maps.Copy(b.revisited, run.Revisited)
 		for _, m := range run.Messages {
-			b.add(m)
+			b.learnMessage(m)
 		}
 	}
 	maps.DeleteFunc(b.routes, func(_ string, r *route) bool { return r.hasCopies(calm) })
 	for _, r := range b.routes {
-		r.count(calm)
+		r.learnEventCounts(calm)
 	}
 	return b
 }
 
-func (b *Baseline) add(m *Message) {
+func (b *Baseline) learnMessage(m *Message) {
 	b.shapes[m.Shape] = true
 	for name, e := range m.Events {
 		if e.Count == 0 {
 			continue
 		}
 		if b.routes[name] == nil {
-			b.routes[name] = &route{name: name, direct: true, each: map[string]int{}}
+			b.routes[name] = &route{name: name, isDirect: true, eventsPerMessage: map[string]int{}}
 		}
 		r := b.routes[name]
-		r.lag = max(r.lag, e.First.Sub(m.Began()))
-		r.direct = r.direct && !e.First.After(m.Acked)
+		r.maxLag = max(r.maxLag, e.First.Sub(m.Began()))
+		r.isDirect = r.isDirect && !e.First.After(m.Acked)
 	}
 }
 
@@ -76,12 +76,12 @@ func (r *route) hasCopies(calm []*Run) bool {
 	return someUnchanged && someWithout
 }
 
-func (r *route) count(calm []*Run) {
+func (r *route) learnEventCounts(calm []*Run) {
 	for _, run := range calm {
 		for _, m := range run.Messages {
 			n := m.Events[r.name].Count
-			if fewest, found := r.each[m.Shape]; (!found || n < fewest) && (n > 0 || r.isAbsent(m, run)) {
-				r.each[m.Shape] = n
+			if fewest, found := r.eventsPerMessage[m.Shape]; (!found || n < fewest) && (n > 0 || r.isAbsent(m, run)) {
+				r.eventsPerMessage[m.Shape] = n
 			}
 		}
 	}
@@ -89,32 +89,34 @@ func (r *route) count(calm []*Run) {
 
 // isAbsent reports whether a message of a calm run has no event, although it had the time to get one.
 func (r *route) isAbsent(m *Message, run *Run) bool {
-	return m.Events[r.name].Count == 0 && (r.direct || run.End.Sub(m.Began()) > 2*r.lag)
+	return m.Events[r.name].Count == 0 && (r.isDirect || run.End.Sub(m.Began()) > 2*r.maxLag)
 }
 
-// lacks reports whether a message of a drill has fewer events than it may need.
-func (r *route) lacks(m *Message) bool { return m.Events[r.name].Count < max(1, r.each[m.Shape]) }
+// lacksEvents reports whether a message of a drill has fewer events than it may need.
+func (r *route) lacksEvents(m *Message) bool {
+	return m.Events[r.name].Count < max(1, r.eventsPerMessage[m.Shape])
+}
 
-// patience is how long a service must have published nothing new to count as finished.
-func (r *route) patience() time.Duration { return max(result.StallTime, 4*r.lag) }
+// requiredQuietTime is how long a service must have published nothing new to count as finished.
+func (r *route) requiredQuietTime() time.Duration { return max(result.StallTime, 4*r.maxLag) }
 
-// hasOther reports whether a message has an event that it lacks without a fault. That may stand in for the one
+// hasSubstituteEvent reports whether a message has an event that it lacks without a fault. That may stand in for the one
 // on a route, as a refusal does.
-func (b *Baseline) hasOther(than *route, content int64, m *Message) bool {
+func (b *Baseline) hasSubstituteEvent(than *route, content int64, m *Message) bool {
 	for name, e := range m.Events {
 		r := b.routes[name]
 		switch {
 		case r == than, e.Count == 0:
-		case r == nil && !e.mayBeCopy(), r != nil && r.each[m.Shape] == 0 && !b.hadEvent(name, content, m.Shape):
+		case r == nil && !e.mayBeCopy(), r != nil && r.eventsPerMessage[m.Shape] == 0 && !b.hadEvent(name, content, m.Shape):
 			return true
 		}
 	}
 	return false
 }
 
-// untracedEach returns how many events without a name every calm run had on a route for each message. It is 0
+// untracedPerMessage returns how many events without a name every calm run had on a route for each message. It is 0
 // unless that is one whole number.
-func (b *Baseline) untracedEach(name string) int {
+func (b *Baseline) untracedPerMessage(name string) int {
 	each := 0
 	for _, run := range b.calm {
 		n := run.Untraced[name]
@@ -145,7 +147,7 @@ func (b *Baseline) Wait(drill *Run) (wait time.Duration) {
 		wait = max(wait, b.waitOn(r, drill))
 	}
 	for _, name := range b.untracedRoutes() {
-		if drill.Untraced[name] < b.untracedEach(name)*len(drill.Messages) {
+		if drill.Untraced[name] < b.untracedPerMessage(name)*len(drill.Messages) {
 			wait = max(wait, result.StallTime)
 		}
 	}
@@ -155,13 +157,13 @@ func (b *Baseline) Wait(drill *Run) (wait time.Duration) {
 func (b *Baseline) waitOn(r *route, drill *Run) (wait time.Duration) {
 	usual := usualShapes(drill, r.name)
 	for content, m := range drill.Messages {
-		isDue := r.each[m.Shape] > 0 || !b.shapes[m.Shape] && usual[m.Shape]
+		isDue := r.eventsPerMessage[m.Shape] > 0 || !b.shapes[m.Shape] && usual[m.Shape]
 		switch {
-		case !r.lacks(m), b.hasOther(r, content, m), b.wasCopied(m):
-		case isDue && (!r.direct || len(m.storedIn(b.revisited)) > 0):
+		case !r.lacksEvents(m), b.hasSubstituteEvent(r, content, m), b.wasCopied(m):
+		case isDue && (!r.isDirect || len(m.outboxTables(b.revisited)) > 0):
 			return forEver
 		case isDue, b.hadEvent(r.name, content, m.Shape):
-			wait = r.patience()
+			wait = r.requiredQuietTime()
 		}
 	}
 	return wait

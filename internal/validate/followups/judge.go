@@ -26,7 +26,7 @@ func Judge(e Evidence, truth *account.Truth) Judgement {
 	j := &judge{Evidence: e, Baseline: NewBaseline(e.Calm), isComplete: truth.Complete(), outOfOrder: e.findOutOfOrder()}
 	for _, calm := range e.Calm {
 		if calm.hasRows && e.Drill.hasRows {
-			j.pairs = append(j.pairs, newPair(e.Drill, calm))
+			j.pairs = append(j.pairs, newRunPair(e.Drill, calm))
 		}
 	}
 	var all Judgement
@@ -36,7 +36,7 @@ func Judge(e Evidence, truth *account.Truth) Judgement {
 	for _, name := range j.untracedRoutes() {
 		all.routes = append(all.routes, j.judgeUntraced(name))
 	}
-	for seq := range all.lost() {
+	for seq := range all.lostMessages() {
 		truth.Incomplete(seq)
 	}
 	all.missed = e.Missed
@@ -47,7 +47,7 @@ type judge struct {
 	Evidence
 	*Baseline
 	isComplete bool // the audit has read every place
-	pairs      []*pair
+	pairs      []*runPair
 	outOfOrder map[int64]bool
 }
 
@@ -60,11 +60,11 @@ const (
 	lost
 
 	// These make a drill inconclusive.
-	pending     // its row may still be in an outbox
-	stillComing // the service was not waited for long enough
-	doubtful    // the service may have meant to publish something else, or nothing
-	notCompared // it is unknown whether the message wrote the same as without a fault
-	fewer       // of the events that name no message
+	pending       // its row may still be in an outbox
+	stillComing   // the service was not waited for long enough
+	doubtful      // the service may have meant to publish something else, or nothing
+	notCompared   // it is unknown whether the message wrote the same as without a fault
+	fewerUntraced // of the events that name no message
 
 	// These leave the events unchecked.
 	varying
@@ -112,27 +112,27 @@ func (j *judge) judgeRoute(r *route) routeJudgement {
 }
 
 func (j *routeJudge) judgeMessage(seq int64, m *Message) outcome {
-	if !j.lacks(m) {
+	if !j.lacksEvents(m) {
 		if m.Events[j.name].Unconfirmed {
 			return unconfirmed
 		}
 		return settled
 	}
-	compared := slices.DeleteFunc(slices.Clone(j.pairs), func(p *pair) bool {
+	compared := slices.DeleteFunc(slices.Clone(j.pairs), func(p *runPair) bool {
 		twin := p.calm.Messages[seq]
 		return twin == nil || len(twin.written)+len(m.written) == 0
 	})
 	if len(compared) == 0 {
 		return j.judgeWithoutRows(seq, m)
 	}
-	alike := slices.DeleteFunc(compared, func(p *pair) bool { return !p.wroteAlike(m, p.calm.Messages[seq], j.Rules) })
-	witness := slices.IndexFunc(alike, func(p *pair) bool { return p.calm.Messages[seq].Events[j.name].Count > 0 })
+	alike := slices.DeleteFunc(compared, func(p *runPair) bool { return !p.wroteAlike(m, p.calm.Messages[seq], j.Rules) })
+	witness := slices.IndexFunc(alike, func(p *runPair) bool { return p.calm.Messages[seq].Events[j.name].Count > 0 })
 	switch {
-	case slices.ContainsFunc(alike, func(p *pair) bool { return j.isAbsent(p.calm.Messages[seq], p.calm) }):
+	case slices.ContainsFunc(alike, func(p *runPair) bool { return j.isAbsent(p.calm.Messages[seq], p.calm) }):
 		return settled
 	case witness >= 0:
 		return j.judgeMissing(seq, m, alike[witness])
-	case j.each[m.Shape] > 0 && !j.hasOther(j.route, seq, m):
+	case j.eventsPerMessage[m.Shape] > 0 && !j.hasSubstituteEvent(j.route, seq, m):
 		return varying
 	default: // it has decided otherwise, as when a version is stale or the stock is sold out
 		return settled
@@ -141,9 +141,9 @@ func (j *routeJudge) judgeMessage(seq int64, m *Message) outcome {
 
 // judgeWithoutRows judges a message of which it is unknown whether it wrote the same as without a fault.
 func (j *routeJudge) judgeWithoutRows(seq int64, m *Message) outcome {
-	isDue := j.each[m.Shape] > 0
+	isDue := j.eventsPerMessage[m.Shape] > 0
 	switch {
-	case isDue && j.isEqualForAll() && !j.hasOther(j.route, seq, m) && !j.outOfOrder[seq]:
+	case isDue && j.isEqualForAll() && !j.hasSubstituteEvent(j.route, seq, m) && !j.outOfOrder[seq]:
 		return notCompared
 	case m.Committed.IsZero() && !j.shapes[m.Shape]: // the service has ignored it
 		return settled
@@ -154,19 +154,19 @@ func (j *routeJudge) judgeWithoutRows(seq int64, m *Message) outcome {
 
 // isEqualForAll reports whether every message had the same number of events without a fault.
 func (j *routeJudge) isEqualForAll() bool {
-	return len(slices.Compact(slices.Collect(maps.Values(j.each)))) == 1
+	return len(slices.Compact(slices.Collect(maps.Values(j.eventsPerMessage)))) == 1
 }
 
 // judgeMissing judges a message that lacks an event which it had in a calm run, although it wrote the same.
-func (j *routeJudge) judgeMissing(seq int64, m *Message, p *pair) outcome {
+func (j *routeJudge) judgeMissing(seq int64, m *Message, p *runPair) outcome {
 	twin := p.calm.Messages[seq]
-	isDue := j.each[m.Shape] > 0
+	isDue := j.eventsPerMessage[m.Shape] > 0
 	switch {
-	case j.outOfOrder[seq], !isDue && (!j.isStable || !foundAlike(m, twin)):
+	case j.outOfOrder[seq], !isDue && (!j.isStable || !foundSameNumbers(m, twin)):
 		return varying
-	case slices.ContainsFunc(m.storedIn(j.revisited), func(table string) bool { return !p.wasRelayed(table, m, twin) }):
+	case slices.ContainsFunc(m.outboxTables(j.revisited), func(table string) bool { return !p.wasRelayed(table, m, twin) }):
 		return pending
-	case m.Retried, twin.Events[j.name].Shared, j.Drill.Untraced[j.name] > 0, j.hasOther(j.route, seq, m):
+	case m.Retried, twin.Events[j.name].Shared, j.Drill.Untraced[j.name] > 0, j.hasSubstituteEvent(j.route, seq, m):
 		return doubtful
 	case j.isFinal(m):
 		return lost
@@ -180,7 +180,7 @@ func (j *routeJudge) judgeMissing(seq int64, m *Message, p *pair) outcome {
 // isFinal reports whether the service has had the time to publish an event. A relay must also have gone on to
 // later ones, since it may only have paused.
 func (j *routeJudge) isFinal(m *Message) bool {
-	return j.isComplete && j.Quiet >= j.patience() && (j.direct || j.newest.After(m.Began()))
+	return j.isComplete && j.Quiet >= j.requiredQuietTime() && (j.isDirect || j.newest.After(m.Began()))
 }
 
 // calmRunsAgree reports whether several calm runs had events on a route for the same messages.
@@ -244,12 +244,12 @@ func (e *Evidence) findOutOfOrder() map[int64]bool {
 // judgeUntraced judges the events that name no message by their number. A repeat can hide a loss in it.
 func (j *judge) judgeUntraced(name string) routeJudgement {
 	found := routeJudgement{name: name, messages: map[outcome][]int64{}, got: j.Drill.Untraced[name]}
-	found.want = j.untracedEach(name) * len(j.Drill.Messages)
+	found.want = j.untracedPerMessage(name) * len(j.Drill.Messages)
 	switch {
 	case j.Missed != "":
 		found.messages[unseen] = nil
 	case found.got < found.want:
-		found.messages[fewer] = nil
+		found.messages[fewerUntraced] = nil
 	default:
 		found.messages[untraced] = nil
 	}

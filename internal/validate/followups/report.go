@@ -18,8 +18,8 @@ type Judgement struct {
 	missed string // see Evidence
 }
 
-// lost returns the messages that have lost an event.
-func (j *Judgement) lost() map[int64]bool {
+// lostMessages returns the messages that have lost an event.
+func (j *Judgement) lostMessages() map[int64]bool {
 	all := map[int64]bool{}
 	for _, r := range j.routes {
 		for _, seq := range r.messages[lost] {
@@ -31,7 +31,7 @@ func (j *Judgement) lost() map[int64]bool {
 
 // Unexplained removes from the exceptions the problems that Diagnoses explains.
 func (j *Judgement) Unexplained(all iter.Seq[account.Exception]) iter.Seq[account.Exception] {
-	explained := j.lost()
+	explained := j.lostMessages()
 	return func(yield func(account.Exception) bool) {
 		for x := range all {
 			if explained[x.Seq] {
@@ -49,9 +49,9 @@ func (j *Judgement) Diagnoses() []result.Finding {
 	for _, r := range j.routes {
 		if seqs := r.messages[lost]; len(seqs) > 0 {
 			return []result.Finding{{
-				Severity: result.Error, Code: result.CodeEventOnlyInMemory, What: r.shortage(seqs),
+				Severity: result.Error, Code: result.CodeEventOnlyInMemory, What: r.shortageText(seqs),
 				Why: "the service committed as without a fault, and the event never came",
-				Fix: result.UseOutbox, OrFix: r.exemption(),
+				Fix: result.UseOutbox, OrFix: r.exemptionAdvice(),
 			}}
 		}
 	}
@@ -63,7 +63,7 @@ func (j *Judgement) Report(res *result.Result, f *validate.Findings) {
 	if len(j.routes) == 0 {
 		return
 	}
-	summary := &result.FollowUps{Checked: []string{}, Lost: int64(len(j.lost()))}
+	summary := &result.FollowUps{Checked: []string{}, Lost: int64(len(j.lostMessages()))}
 	res.Service.FollowUps = summary
 	for _, r := range j.routes {
 		if len(r.messages) == 0 {
@@ -75,7 +75,7 @@ func (j *Judgement) Report(res *result.Result, f *validate.Findings) {
 		if i < 0 {
 			continue
 		}
-		doubt := j.describe(&j.routes[i], o)
+		doubt := j.describeDoubt(&j.routes[i], o)
 		summary.NotChecked = doubt.Message()
 		if o.isInconclusive() {
 			f.WarnOf(result.CodeFollowUpUndecided, doubt)
@@ -86,10 +86,10 @@ func (j *Judgement) Report(res *result.Result, f *validate.Findings) {
 
 const passOnID = "put the id of the message, or a key such as order-{{seq}}, into the event; a key that several messages share names none"
 
-// describe says why the events of a route were not decided.
-func (j *Judgement) describe(r *routeJudgement, o outcome) result.Finding {
-	shortage := r.shortage(r.messages[o])
-	doubt := result.Finding{OrFix: r.exemption()}
+// describeDoubt says why the events of a route were not decided.
+func (j *Judgement) describeDoubt(r *routeJudgement, o outcome) result.Finding {
+	shortage := r.shortageText(r.messages[o])
+	doubt := result.Finding{OrFix: r.exemptionAdvice()}
 	switch o {
 	case pending:
 		doubt.What = shortage + ", but the event may still be in an outbox"
@@ -103,7 +103,7 @@ func (j *Judgement) describe(r *routeJudgement, o outcome) result.Finding {
 	case notCompared:
 		doubt.What = shortage + ", although every message had one without a fault"
 		doubt.Fix = "list the effects in service.writes.effects, so that the drill compares what the message wrote, or require the event with service.done.event"
-	case fewer:
+	case fewerUntraced:
 		doubt.What = fmt.Sprintf("%s has %s instead of %s, but they name no message", r.name, result.Plural(r.got, "event"), result.CountText(int64(r.want)))
 		doubt.Fix = passOnID
 	case varying:
@@ -119,7 +119,7 @@ func (j *Judgement) describe(r *routeJudgement, o outcome) result.Finding {
 	return doubt
 }
 
-func (r *routeJudgement) shortage(seqs []int64) string {
+func (r *routeJudgement) shortageText(seqs []int64) string {
 	if len(seqs) == 0 {
 		return ""
 	}
@@ -129,7 +129,7 @@ func (r *routeJudgement) shortage(seqs []int64) string {
 // plainRoute matches the routes that YAML takes for text without quotes.
 var plainRoute = regexp.MustCompile(`^[\w/][\w./*-]*$`)
 
-func (r *routeJudgement) exemption() string {
+func (r *routeJudgement) exemptionAdvice() string {
 	name := r.name
 	if !plainRoute.MatchString(name) {
 		name = strconv.Quote(name)

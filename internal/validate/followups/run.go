@@ -59,8 +59,8 @@ func (m *Message) Began() time.Time {
 	return m.Committed
 }
 
-// storedIn returns the tables in which the message has a row that a relay may still have to handle.
-func (m *Message) storedIn(revisited map[string]bool) []string {
+// outboxTables returns the tables in which the message has a row that a relay may still have to handle.
+func (m *Message) outboxTables(revisited map[string]bool) []string {
 	return slices.DeleteFunc(slices.Clone(m.Inserted), func(table string) bool { return !revisited[table] })
 }
 

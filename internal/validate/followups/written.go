@@ -41,12 +41,12 @@ func (r *Run) AddRows(changes *rows.Run, rules *rows.Rules) {
 		if m.written == nil {
 			m.written = written{}
 		}
-		m.written.add(c, changes.Tables[c.Table].Columns, rules)
+		m.written.addChange(c, changes.Tables[c.Table].Columns, rules)
 	}
 	r.blankIdentifiers()
 }
 
-func (w written) add(c *rows.Change, columns map[string]rows.Column, rules *rows.Rules) {
+func (w written) addChange(c *rows.Change, columns map[string]rows.Column, rules *rows.Rules) {
 	if c.New == nil {
 		w[field{c.Table, "", deleted}] += "+"
 	} else if c.Old == nil {
@@ -105,17 +105,17 @@ func (r *Run) blankIdentifiers() {
 	}
 }
 
-// pair compares the messages of two runs.
-type pair struct {
-	ours, calm *Run
-	noise      map[field]bool // its value differs for every message, as that of a process id does
+// runPair compares the messages of two runs.
+type runPair struct {
+	drill, calm *Run
+	noise       map[field]bool // its value differs for every message, as that of a process id does
 }
 
-func newPair(ours, calm *Run) *pair {
-	p := &pair{ours: ours, calm: calm, noise: map[field]bool{}}
+func newRunPair(drill, calm *Run) *runPair {
+	p := &runPair{drill: drill, calm: calm, noise: map[field]bool{}}
 	wasEqual := map[field]bool{}
 	differing := map[field]int{}
-	for content, m := range ours.Messages {
+	for content, m := range drill.Messages {
 		twin := calm.Messages[content]
 		if twin == nil {
 			continue
@@ -137,7 +137,7 @@ func newPair(ours, calm *Run) *pair {
 }
 
 // isEqual reports whether two messages have written the same to a field.
-func (p *pair) isEqual(f field, m, twin *Message) bool {
+func (p *runPair) isEqual(f field, m, twin *Message) bool {
 	ours, inOurs := m.written[f]
 	theirs, inTheirs := twin.written[f]
 	return inOurs == inTheirs && (ours == theirs || ours == "" || theirs == "" || p.noise[f])
@@ -146,14 +146,14 @@ func (p *pair) isEqual(f field, m, twin *Message) bool {
 // wroteAlike reports whether a message has made the same decision as its twin in the calm run. That leaves out
 // what a relay writes, and further writes to tables without an effect, as on a redelivery. If the message has
 // no row in an outbox at all, that row is what it has lost.
-func (p *pair) wroteAlike(m, twin *Message, rules *rows.Rules) bool {
-	outboxes := twin.storedIn(p.calm.Revisited)
+func (p *runPair) wroteAlike(m, twin *Message, rules *rows.Rules) bool {
+	outboxes := twin.outboxTables(p.calm.Revisited)
 	for f := range twin.written {
 		isEffect := rules.HasEffectIn(f.table)
 		switch {
 		case f.kind == replaced, p.isEqual(f, m, twin):
 		case slices.Contains(outboxes, f.table) && (f.kind != inserted || !isEffect && !slices.Contains(m.Inserted, f.table)):
-		case !isEffect && m.written.extends(twin.written, f):
+		case !isEffect && m.written.extendsValues(twin.written, f):
 		default:
 			return false
 		}
@@ -161,8 +161,8 @@ func (p *pair) wroteAlike(m, twin *Message, rules *rows.Rules) bool {
 	return len(m.written) > 0 && !hasFurtherEffect(m, twin, rules, outboxes)
 }
 
-// extends reports whether w has the values of another in a field, and then further ones.
-func (w written) extends(other written, f field) bool {
+// extendsValues reports whether w has the values of another in a field, and then further ones.
+func (w written) extendsValues(other written, f field) bool {
 	return w[f] != "" && strings.HasPrefix(w[f], other[f])
 }
 
@@ -175,8 +175,8 @@ func hasFurtherEffect(m, twin *Message, rules *rows.Rules, outboxes []string) bo
 	return false
 }
 
-// foundAlike reports whether a message has found the same numbers as its twin in the rows that it updated.
-func foundAlike(m, twin *Message) bool {
+// foundSameNumbers reports whether a message has found the same numbers as its twin in the rows that it updated.
+func foundSameNumbers(m, twin *Message) bool {
 	for f, text := range twin.written {
 		if f.kind == replaced && m.written[f] != text {
 			return false
@@ -186,7 +186,7 @@ func foundAlike(m, twin *Message) bool {
 }
 
 // wasRelayed reports whether a message's row in a table was updated or deleted just as that of its twin.
-func (p *pair) wasRelayed(table string, m, twin *Message) bool {
+func (p *runPair) wasRelayed(table string, m, twin *Message) bool {
 	fields := slices.DeleteFunc(slices.Collect(maps.Keys(twin.written)), func(f field) bool {
 		return f.table != table || f.kind == inserted || f.kind == replaced
 	})

@@ -17,26 +17,26 @@ type Judgement struct {
 	counts                                                                             result.Requests
 	orders, withoutEvent, withoutOrder, acceptedWithoutOrder, changedIDs, secondOrders int64
 
-	causes     map[cause]int64 // of the violations
-	stuck      map[cause]int64 // of the pending events
-	doubts     map[doubt]int64
-	complete   bool          // every queue was read
-	partial    bool          // an order that lacks an event has another
-	orphanRows int           // in the outbox, of requests without an order or a known event
-	idsUnknown bool          // a copy of some event cannot be told from a further event
-	lastWhole  time.Duration // when the last request that has all its events was due
+	causes           map[cause]int64 // of the violations
+	stuck            map[cause]int64 // of the pending events
+	doubts           map[doubt]int64
+	auditComplete    bool          // every queue was read
+	hasPartialOrder  bool          // an order that lacks an event has another
+	orphanRows       int           // in the outbox, of requests without an order or a known event
+	idsUnknown       bool          // a copy of some event cannot be told from a further event
+	lastPublishedDue time.Duration // when the last request that has all its events was due
 }
 
 // Judge gives each request its final state, and flags its problems in truth, which must have the queues.
 func Judge(e *Evidence, truth *account.Truth) *Judgement {
-	j := &Judgement{Model: Learn(e), causes: map[cause]int64{}, stuck: map[cause]int64{}, doubts: map[doubt]int64{}, complete: truth.Complete() && e.SawAll}
+	j := &Judgement{Model: Learn(e), causes: map[cause]int64{}, stuck: map[cause]int64{}, doubts: map[doubt]int64{}, auditComplete: truth.Complete() && e.SawAll}
 	j.idsUnknown = e.NoID || len(j.batched) > 0
 	if !e.Unread {
 		j.counts.OrdersFrom = j.ordersFrom
 	}
 	for _, r := range e.Requests {
-		if j.stateOf(r, j.tallyOf(r), j.count(r, (*Event).exists)) == published {
-			j.lastWhole = r.Due
+		if j.stateOf(r, j.tallyOf(r), j.countEvents(r, (*Event).existsAtAudit)) == published {
+			j.lastPublishedDue = r.Due
 			j.counts.LastPublishedDueSeconds = result.Seconds(r.Due)
 		}
 	}
@@ -46,8 +46,8 @@ func Judge(e *Evidence, truth *account.Truth) *Judgement {
 			truth.Effects(seq, 1, 0)
 		}
 		j.countResponse(r.Class)
-		t := j.tallyOf(r)
-		truth.Flag(seq, j.classify(r, t, &strays)|j.compareCopies(r, t))
+		tally := j.tallyOf(r)
+		truth.Flag(seq, j.classifyRequest(r, tally, &strays)|j.compareCopies(r, tally))
 	}
 	j.countStrays(strays)
 	j.counts.UncheckedRoutes = slices.Compact(slices.Sorted(slices.Values(slices.AppendSeq(e.UnnamedRoutes, maps.Keys(j.otherRoutes)))))
@@ -70,10 +70,10 @@ func (j *Judgement) countResponse(c Class) {
 	}
 }
 
-// classify counts a request under its final state, and returns its problem. A request whose key is unknown
+// classifyRequest counts a request under its final state, and returns its problem. A request whose key is unknown
 // takes one of the stray events, which may be its own.
-func (j *Judgement) classify(r *Request, t tally, strays *int64) account.Problem {
-	s := j.finalState(r, t)
+func (j *Judgement) classifyRequest(r *Request, tally commitTally, strays *int64) account.Problem {
+	s := j.finalState(r, tally)
 	if slices.Contains([]state{published, withoutEvent, lacksEvent, mayLackEvent, extraEvent, unfinished, eventAhead, mayBeSwallowed}, s) {
 		j.orders++
 	}
@@ -83,38 +83,38 @@ func (j *Judgement) classify(r *Request, t tally, strays *int64) account.Problem
 		return account.NotAudited
 	case r.Keyless && (s == onlyAccepted || s == lacksEvent && *strays > 0):
 		*strays = max(0, *strays-1)
-		return j.undecided(doubtKey)
+		return j.countUndecided(doubtKey)
 	case s == lacksEvent || s == mayLackEvent:
-		return j.lacksEvent(r, t, s)
+		return j.classifyMissingEvent(r, tally, s)
 	case doubtOf[s] != noDoubt:
-		return j.undecided(doubtOf[s])
+		return j.countUndecided(doubtOf[s])
 	case s == lacksOrder:
 		j.withoutOrder++
-		j.causes[causeOfPhantom(t.rows)]++
+		j.causes[causeOfPhantom(tally.rows)]++
 		return account.EventWithoutOrder
 	case s == onlyAccepted:
-		return j.onlyAccepted(r)
+		return j.classifyOnlyAccepted(r)
 	}
-	j.countSound(r, t, s)
+	j.countSound(r, tally, s)
 	return 0
 }
 
-func (j *Judgement) countSound(r *Request, t tally, s state) {
+func (j *Judgement) countSound(r *Request, tally commitTally, s state) {
 	switch s {
 	case published:
 		j.counts.Published++
-		j.counts.FailedAttempts = max(j.counts.FailedAttempts, j.failedAttempts(r, t))
+		j.counts.FailedAttempts = max(j.counts.FailedAttempts, j.failedAttempts(r, tally))
 	case withoutEvent:
 		j.counts.WithoutEvent++
 	default:
 		j.counts.NotTaken++
-		j.orphanRows += t.rows
+		j.orphanRows += tally.rows
 	}
 }
 
 // failedAttempts returns a lower bound of the relay's failed attempts at a request. Each is a refused
 // publish, or as many commits to its outbox row as a success takes.
-func (j *Judgement) failedAttempts(r *Request, t tally) (n int) {
+func (j *Judgement) failedAttempts(r *Request, tally commitTally) (n int) {
 	if len(j.Profile.Faults) == 0 {
 		return 0
 	}
@@ -123,16 +123,16 @@ func (j *Judgement) failedAttempts(r *Request, t tally) (n int) {
 			n = max(n, min(int(e.Publishes)-1, max(1, int(e.Refusals)))) // a relay may also repeat what has succeeded
 		}
 	}
-	return max(n, t.updates/max(1, j.highest().updates)-1)
+	return max(n, tally.updates/max(1, j.referenceMaxima().updates)-1)
 }
 
-func (j *Judgement) undecided(d doubt) account.Problem {
+func (j *Judgement) countUndecided(d doubt) account.Problem {
 	j.counts.Undecided++
 	j.doubts[d]++
 	return account.NotAudited
 }
 
-func (j *Judgement) onlyAccepted(r *Request) account.Problem {
+func (j *Judgement) classifyOnlyAccepted(r *Request) account.Problem {
 	if j.Cut && j.isAsynchronous() {
 		j.counts.Pending++
 		return account.EventPending
@@ -146,27 +146,27 @@ func (j *Judgement) onlyAccepted(r *Request) account.Problem {
 	return account.AcceptedWithoutOrder
 }
 
-// lacksEvent is classify for an order with fewer events than it may need.
-func (j *Judgement) lacksEvent(r *Request, t tally, s state) account.Problem {
+// classifyMissingEvent is classify for an order with fewer events than it may need.
+func (j *Judgement) classifyMissingEvent(r *Request, tally commitTally, s state) account.Problem {
 	timeout := j.Profile.Service.PendingTimeout
-	j.partial = j.partial || j.count(r, (*Event).exists) > 0
+	j.hasPartialOrder = j.hasPartialOrder || j.countEvents(r, (*Event).existsAtAudit) > 0
 	switch {
-	case !r.Pending && !j.complete:
+	case !r.Pending && !j.auditComplete:
 		j.counts.NotAudited++
 		return account.NotAudited
 	case j.Cut:
 		j.counts.Pending++
 		return account.EventPending
-	case r.Pending && (timeout == 0 || j.Waited < timeout || !j.complete):
+	case r.Pending && (timeout == 0 || j.Waited < timeout || !j.auditComplete):
 		j.counts.Pending++
-		j.stuck[j.causeOfStuck(r, t)]++
+		j.stuck[j.causeOfStuck(r, tally)]++
 		return account.EventPending
 	case r.Pending:
-		j.causes[j.causeOfStuck(r, t)]++
+		j.causes[j.causeOfStuck(r, tally)]++
 	case s == mayLackEvent:
-		return j.undecided(doubtEvents)
+		return j.countUndecided(doubtEvents)
 	default:
-		j.causes[j.causeOfLoss(r, t)]++
+		j.causes[j.causeOfLoss(r, tally)]++
 	}
 	j.withoutEvent++
 	return account.OrderWithoutEvent
@@ -183,25 +183,25 @@ func (j *Judgement) countStrays(events int64) {
 	j.counts.Published += min(j.counts.NotTaken, j.Strays.Published)
 	j.counts.NotTaken = max(0, j.counts.NotTaken-j.Strays.Published-j.Strays.PendingOrders-j.Strays.Orders)
 	j.orders += j.Strays.Published + j.Strays.PendingOrders + j.Strays.Orders
-	switch fewest, _ := j.estimate(form{listed: true}, Unknown); {
+	switch fewest, _ := j.estimateOwedEvents(form{listed: true}, Unknown); {
 	case j.Strays.Orders == 0:
-	case fewest == 0 || j.Cut || !j.complete:
+	case fewest == 0 || j.Cut || !j.auditComplete:
 		j.counts.Undecided += j.Strays.Orders
 		j.doubts[doubtEvents] += j.Strays.Orders
 	default:
 		j.withoutEvent += j.Strays.Orders
-		j.causes[j.causeOfLoss(&Request{}, tally{})] += j.Strays.Orders
+		j.causes[j.causeOfLoss(&Request{}, commitTally{})] += j.Strays.Orders
 	}
 }
 
 // compareCopies counts a request that has more commits or publishes than usual, and returns its problem.
-func (j *Judgement) compareCopies(r *Request, t tally) account.Problem {
-	if r.Resent && j.Profile.Request.Idempotent && t.commits > cmp.Or(j.highest().commits, 1) {
+func (j *Judgement) compareCopies(r *Request, tally commitTally) account.Problem {
+	if r.Resent && j.Profile.Request.Idempotent && tally.commits > cmp.Or(j.referenceMaxima().commits, 1) {
 		j.secondOrders++
 		return account.Duplicated
 	}
-	fewest, most := j.owed(t.form, r.Class)
-	publishes, ids := j.copies(r)
+	fewest, most := j.owedEvents(tally.form, r.Class)
+	publishes, ids := j.countPublishes(r)
 	if publishes <= most {
 		return 0
 	}

@@ -21,7 +21,7 @@ func newCounter(reference, run iter.Seq[*Request]) counter {
 	c := counter{otherRoutes: map[string]bool{}, mentioning: map[string]bool{}, batched: map[string]bool{}}
 	for r := range reference {
 		for i := range r.Events {
-			c.learn(r, &r.Events[i])
+			c.learnEvent(r, &r.Events[i])
 		}
 	}
 	maps.DeleteFunc(c.mentioning, func(route string, _ bool) bool { return c.batched[route] })
@@ -35,7 +35,7 @@ func newCounter(reference, run iter.Seq[*Request]) counter {
 	return c
 }
 
-func (c *counter) learn(r *Request, e *Event) {
+func (c *counter) learnEvent(r *Request, e *Event) {
 	if e.Foreign {
 		return
 	}
@@ -60,9 +60,9 @@ func (c *counter) isOwed(e *Event) bool {
 	return (e.ToQueue && !e.Foreign || c.otherRoutes[e.Name]) && (!e.Mention || !c.mentioning[e.Name])
 }
 
-// count returns the number of a request's events that meet a condition. A copy does not count, even if it has
+// countEvents returns the number of a request's events that meet a condition. A copy does not count, even if it has
 // another time in its body. Batches count once, since the relay may divide the events among them in any way.
-func (c *counter) count(r *Request, has func(*Event) bool) (n int) {
+func (c *counter) countEvents(r *Request, has func(*Event) bool) (n int) {
 	for i := range r.Events {
 		e := &r.Events[i]
 		isCopy := func(earlier Event) bool {
@@ -78,22 +78,22 @@ func (c *counter) count(r *Request, has func(*Event) bool) (n int) {
 	return n
 }
 
-// missing returns a published event of a request that is nowhere, and has no copy. It is nil if there is none.
-func (c *counter) missing(r *Request) *Event {
+// missingEvent returns a published event of a request that is nowhere, and has no copy. It is nil if there is none.
+func (c *counter) missingEvent(r *Request) *Event {
 	for i := range slices.Backward(r.Events) {
 		e := &r.Events[i]
-		stands := func(other Event) bool {
-			return other.exists() && other.Name == e.Name && (other.Body == e.Body || other.ID == e.ID && e.ID != 0 && !c.sharesIDs)
+		replacesIt := func(other Event) bool {
+			return other.existsAtAudit() && other.Name == e.Name && (other.Body == e.Body || other.ID == e.ID && e.ID != 0 && !c.sharesIDs)
 		}
-		if c.isOwed(e) && !slices.ContainsFunc(r.Events, stands) {
+		if c.isOwed(e) && !slices.ContainsFunc(r.Events, replacesIt) {
 			return e
 		}
 	}
 	return nil
 }
 
-// copies returns the publishes of a request that the broker has not refused, and how many ids they have.
-func (c *counter) copies(r *Request) (publishes, ids int) {
+// countPublishes returns the publishes of a request that the broker has not refused, and how many ids they have.
+func (c *counter) countPublishes(r *Request) (publishes, ids int) {
 	for i := range r.Events {
 		e := &r.Events[i]
 		isTaken := func(e *Event) bool { return c.isOwed(e) && !e.Foreign && e.Publishes > e.Refusals }

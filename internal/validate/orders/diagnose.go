@@ -44,22 +44,22 @@ var (
 	claimedFirst   = cause{result.CodeAcceptedWithoutCommit, only2xx, "the first attempt failed, and its repetition was taken for a duplicate", "commit the idempotency key in the transaction of the order"}
 	newID          = cause{result.CodeIDChangesOnRetry, symptom{"event", "came again under a new id"}, "an inbox cannot recognise the copy", "choose the id once, and store it with the event"}
 
-	orderFirst   = cause{result.CodeSeparateCommits, noEvent, "the order was committed without its outbox row", oneTransaction}
-	listedDraft  = cause{result.CodeSeparateCommits, noEvent, "service.committed returns the order before the commit that has its outbox row", "if it is a draft until then, leave it out of that query; otherwise " + oneTransaction}
-	changeFirst  = cause{result.CodeSeparateCommits, noEvent, "a later outbox row has a transaction of its own, and the order was committed without it", eachChange}
-	swallowed    = cause{result.CodeSeparateCommits, noEvent, "the insert of its outbox row failed, and the service swallowed the error and committed the order", rollBack}
-	onlyInMemory = cause{result.CodeEventOnlyInMemory, noEvent, "no publish was seen on the wire, so after the commit the event was only in memory", useOutbox}
-	markedFirst  = cause{result.CodeMarkedBeforeConfirm, noEvent, "the relay took it out of the outbox before the broker had it", markLast}
-	gaveUp       = cause{result.CodeAttemptsUsedUp, noEvent, "the relay gave up after some attempts", "do not count an outage of the broker as an attempt, or retry for ever with a backoff"}
-	staleClaim   = cause{result.CodeStaleClaim, noEvent, "the relay claimed its row and never came back to it, while later events passed", "let a claim expire, or hold a row lock instead"}
-	noReconnect  = cause{result.CodeNoReconnect, noEvent, "the relay has stopped publishing, although the broker is reachable", "make it reconnect, or exit and be restarted"}
-	cursor       = cause{result.CodeLateCommitSkipped, noEvent, "the relay passed over a commit that came after later ones", "select the unsent rows, not those after the last id or time"}
-	noConfirms   = cause{result.CodeNoConfirms, noEvent, "the service publishes without confirms, and did not notice the loss", useConfirms}
-	unconfirmed  = cause{result.CodeUnconfirmedNotRepeated, noEvent, "a publish had no confirm, and was not repeated", useOutbox}
-	nacked       = cause{result.CodeNackIgnored, noEvent, "the broker nacked the publish, and it was not repeated", "treat a nack as a failure, and publish again"}
-	returned     = cause{result.CodeReturnIgnored, noEvent, "the broker returned the publish as unroutable, and it was not repeated", "treat a return as a failure, although a confirm follows it"}
-	transient    = cause{result.CodeTransient, noEvent, "a transient message does not survive a restart of the broker", "publish with delivery mode 2 to a durable queue"}
-	notMandatory = cause{result.CodeNotMandatory, noEvent, "the broker drops an unroutable publish silently", "set mandatory, and handle returns"}
+	orderFirst      = cause{result.CodeSeparateCommits, noEvent, "the order was committed without its outbox row", oneTransaction}
+	listedDraft     = cause{result.CodeSeparateCommits, noEvent, "service.committed returns the order before the commit that has its outbox row", "if it is a draft until then, leave it out of that query; otherwise " + oneTransaction}
+	changeFirst     = cause{result.CodeSeparateCommits, noEvent, "a later outbox row has a transaction of its own, and the order was committed without it", eachChange}
+	swallowed       = cause{result.CodeSeparateCommits, noEvent, "the insert of its outbox row failed, and the service swallowed the error and committed the order", rollBack}
+	onlyInMemory    = cause{result.CodeEventOnlyInMemory, noEvent, "no publish was seen on the wire, so after the commit the event was only in memory", useOutbox}
+	markedFirst     = cause{result.CodeMarkedBeforeConfirm, noEvent, "the relay took it out of the outbox before the broker had it", markLast}
+	gaveUp          = cause{result.CodeAttemptsUsedUp, noEvent, "the relay gave up after some attempts", "do not count an outage of the broker as an attempt, or retry for ever with a backoff"}
+	staleClaim      = cause{result.CodeStaleClaim, noEvent, "the relay claimed its row and never came back to it, while later events passed", "let a claim expire, or hold a row lock instead"}
+	noReconnect     = cause{result.CodeNoReconnect, noEvent, "the relay has stopped publishing, although the broker is reachable", "make it reconnect, or exit and be restarted"}
+	skippedByCursor = cause{result.CodeLateCommitSkipped, noEvent, "the relay passed over a commit that came after later ones", "select the unsent rows, not those after the last id or time"}
+	noConfirms      = cause{result.CodeNoConfirms, noEvent, "the service publishes without confirms, and did not notice the loss", useConfirms}
+	unconfirmed     = cause{result.CodeUnconfirmedNotRepeated, noEvent, "a publish had no confirm, and was not repeated", useOutbox}
+	nacked          = cause{result.CodeNackIgnored, noEvent, "the broker nacked the publish, and it was not repeated", "treat a nack as a failure, and publish again"}
+	returned        = cause{result.CodeReturnIgnored, noEvent, "the broker returned the publish as unroutable, and it was not repeated", "treat a return as a failure, although a confirm follows it"}
+	transient       = cause{result.CodeTransient, noEvent, "a transient message does not survive a restart of the broker", "publish with delivery mode 2 to a durable queue"}
+	notMandatory    = cause{result.CodeNotMandatory, noEvent, "the broker drops an unroutable publish silently", "set mandatory, and handle returns"}
 )
 
 func (j *Judgement) hasOutbox() bool { return j.HasOutbox() || j.Profile.Service.Pending != "" }
@@ -72,18 +72,18 @@ func causeOfPhantom(outboxRows int) cause {
 }
 
 // causeOfLoss is the cause for an order whose event is nowhere.
-func (j *Judgement) causeOfLoss(r *Request, t tally) cause {
-	e := j.missing(r)
-	rowsLeft := j.lacksOutboxEvent(r, t)
-	switch uncommitted := j.causeOfMissingRow(r, t); {
-	case rowsLeft && j.failedAttempts(r, t) > 0:
+func (j *Judgement) causeOfLoss(r *Request, tally commitTally) cause {
+	e := j.missingEvent(r)
+	rowsLeft := j.lacksOutboxEvent(r, tally)
+	switch uncommitted := j.causeOfMissingRow(r, tally); {
+	case rowsLeft && j.failedAttempts(r, tally) > 0:
 		return gaveUp
 	case e != nil && (e.State != Unconfirmed || !rowsLeft):
 		return j.causeAfterPublish(e)
 	case uncommitted.code != "":
 		return uncommitted
 	case !j.disturbsPublishing() && r.Overtaken:
-		return cursor
+		return skippedByCursor
 	case !j.disturbsPublishing():
 		return cause{}
 	case rowsLeft:
@@ -94,14 +94,14 @@ func (j *Judgement) causeOfLoss(r *Request, t tally) cause {
 }
 
 // causeOfMissingRow is the cause for an order whose event never had an outbox row, or else the zero value.
-func (j *Judgement) causeOfMissingRow(r *Request, t tally) cause {
-	c := j.compare(r, j.count(r, (*Event).exists))
+func (j *Judgement) causeOfMissingRow(r *Request, tally commitTally) cause {
+	c := j.compareWithSequences(r, j.countEvents(r, (*Event).existsAtAudit))
 	switch {
-	case !j.HasOutbox() || !j.HasCommits || len(r.Commits) == 0 || t.rows > 0 && c.progress != lacksRow:
+	case !j.HasOutbox() || !j.HasCommits || len(r.Commits) == 0 || tally.rows > 0 && c.progress != lacksRow:
 		return cause{}
 	case j.Swallowed > 0:
 		return swallowed
-	case t.rows > 0:
+	case tally.rows > 0:
 		return changeFirst
 	case c.progress == unsettled && r.Listed && r.Class != Accepted:
 		return listedDraft
@@ -112,11 +112,11 @@ func (j *Judgement) causeOfMissingRow(r *Request, t tally) cause {
 
 // lacksOutboxEvent reports whether an event that is missing has had a row in the outbox. If the service also
 // publishes directly, the relay's success at the row shows that it has not.
-func (j *Judgement) lacksOutboxEvent(r *Request, t tally) bool {
+func (j *Judgement) lacksOutboxEvent(r *Request, tally commitTally) bool {
 	if !j.HasOutbox() {
 		return j.hasOutbox() && len(j.shapes) == 0
 	}
-	return j.count(r, (*Event).exists) < t.rows
+	return j.countEvents(r, (*Event).existsAtAudit) < tally.rows
 }
 
 func (j *Judgement) causeAfterPublish(e *Event) cause {
@@ -139,20 +139,20 @@ func (j *Judgement) causeAfterPublish(e *Event) cause {
 }
 
 // causeOfStuck is the cause for an event that is still in the outbox, although the relay is not merely behind.
-func (j *Judgement) causeOfStuck(r *Request, t tally) cause {
-	switch overtaken := j.lastWhole > r.Due; {
+func (j *Judgement) causeOfStuck(r *Request, tally commitTally) cause {
+	switch overtaken := j.lastPublishedDue > r.Due; {
 	case !overtaken && j.Silent >= result.StallTime:
 		return noReconnect
 	case !overtaken:
 		return cause{}
-	case t.updates > 1 || j.failedAttempts(r, t) > 0:
+	case tally.updates > 1 || j.failedAttempts(r, tally) > 0:
 		return gaveUp
-	case t.updates == 1:
+	case tally.updates == 1:
 		return staleClaim
-	case j.missing(r) != nil:
-		return j.causeAfterPublish(j.missing(r))
+	case j.missingEvent(r) != nil:
+		return j.causeAfterPublish(j.missingEvent(r))
 	case j.HasOutbox() && j.HasCommits || r.Overtaken:
-		return cursor
+		return skippedByCursor
 	default:
 		return cause{}
 	}
@@ -184,23 +184,23 @@ func byFrequency(counts map[cause]int64) []cause {
 	return known
 }
 
-func (j *Judgement) finding(c cause, n int64, severity result.Severity) result.Finding {
-	if c.symptom == noEvent && j.partial {
+func (j *Judgement) findingFor(c cause, n int64, severity result.Severity) result.Finding {
+	if c.symptom == noEvent && j.hasPartialOrder {
 		c.what = "lacked an event"
 	}
-	return result.Finding{Severity: severity, Code: c.code, What: count(n, c.noun) + " " + c.what, Why: c.why, Fix: j.fixFor(c.fix)}
+	return result.Finding{Severity: severity, Code: c.code, What: countText(n, c.noun) + " " + c.what, Why: c.why, Fix: j.fixFor(c.fix)}
 }
 
-// diagnose records the cause of each violation and of each stuck event, and warns of the settings that risk one.
-func (j *Judgement) diagnose(f *validate.Findings) {
+// reportDiagnoses records the cause of each violation and of each stuck event, and warns of the settings that risk one.
+func (j *Judgement) reportDiagnoses(f *validate.Findings) {
 	var all []result.Finding
 	for _, c := range byFrequency(j.causes) {
-		all = append(all, j.finding(c, j.causes[c], result.Error))
+		all = append(all, j.findingFor(c, j.causes[c], result.Error))
 	}
 	for _, c := range byFrequency(j.stuck) {
 		n := j.stuck[c]
 		c.what = "had an event stuck in the outbox"
-		all = append(all, j.finding(c, n, result.Warning))
+		all = append(all, j.findingFor(c, n, result.Warning))
 	}
 	warn := func(applies bool, code, what, why, fix string) {
 		if applies && !slices.ContainsFunc(all, func(f result.Finding) bool { return f.Code == code }) {
@@ -212,8 +212,8 @@ func (j *Judgement) diagnose(f *validate.Findings) {
 	warn(j.NoID, result.CodeNoEventID, "events have no id at message.id", "an inbox cannot recognise a copy", "give each a stable id, or set message.id to where it is")
 	warn(j.NotMandatory, result.CodeNotMandatory, "the service publishes without mandatory", "the broker drops an unroutable event silently", "set it if the event must have a subscriber")
 	warn(j.Timeouts > 0 && j.hadFault(profile.FaultMemoryAlarm, profile.FaultDiskAlarm), result.CodeRequestsBlocked,
-		count(j.Timeouts, "request")+" timed out while the broker blocked publishers", "the service publishes before it responds", useOutbox)
-	warn(j.BrokenOnReuse > 0 && len(j.Profile.Faults) == 0, result.CodeConnectionReused, count(j.BrokenOnReuse, "request")+" broke on a reused connection before any response",
+		countText(j.Timeouts, "request")+" timed out while the broker blocked publishers", "the service publishes before it responds", useOutbox)
+	warn(j.BrokenOnReuse > 0 && len(j.Profile.Faults) == 0, result.CodeConnectionReused, countText(j.BrokenOnReuse, "request")+" broke on a reused connection before any response",
 		"the server closes connections without announcing it, so the run stopped reusing them", "add Connection: close to request.headers")
 	f.Diagnosed(all)
 }

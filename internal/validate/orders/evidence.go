@@ -119,8 +119,8 @@ func (e *Event) IsHanded() bool {
 	return e.Arrived || e.State == Confirmed || e.State == WithoutConfirms && !e.Doubtful
 }
 
-// exists reports whether the event counts in the audit. On other routes, the run sees only that the broker took it.
-func (e *Event) exists() bool {
+// existsAtAudit reports whether the event counts in the audit. On other routes, the run sees only that the broker took it.
+func (e *Event) existsAtAudit() bool {
 	return e.Arrived || !e.ToQueue && (e.State == Confirmed || e.State == WithoutConfirms)
 }
 

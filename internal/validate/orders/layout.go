@@ -14,15 +14,15 @@ import (
 // Layout tells the commits of an order and its outbox from the others that name a request: those of a relay,
 // of a consumer, or of a log.
 type Layout struct {
-	shapes []*shape        // of the producer, in the order of their first commits
-	tables map[string]bool // that those write, without the ignored ones
-	others map[string]bool // that other shapes insert into
+	shapes       []*shape        // of the producer, in the order of their first commits
+	tables       map[string]bool // that those write, without the ignored ones
+	otherInserts map[string]bool // that other shapes insert into
 
 	reference map[string]*shape // every shape, by its name
 
-	outbox, order []string
-	isCertain     bool // the profile or the URL has named the order's tables
-	hasEffects    bool // service.writes.effects has
+	outbox, order  []string
+	orderIsCertain bool // the profile or the URL has named the order's tables
+	hasEffects     bool // service.writes.effects has
 }
 
 // shape counts the accepted requests with a commit of one shape, by what the first has preceded.
@@ -39,7 +39,7 @@ func (s *shape) precedesResponse() bool {
 
 func (s *shape) precedesPublish() bool { return s.published > 0 && 10*s.beforePublish >= 9*s.published }
 
-func (s *shape) add(r *Request, c *Commit) {
+func (s *shape) countCommit(r *Request, c *Commit) {
 	count := func(n *int, applies bool) {
 		if applies {
 			*n++
@@ -54,12 +54,12 @@ func (s *shape) add(r *Request, c *Commit) {
 
 // LearnLayout returns the layout that some requests show.
 func LearnLayout(p *profile.Profile, requests iter.Seq[*Request]) *Layout {
-	l := &Layout{tables: map[string]bool{}, others: map[string]bool{}, reference: map[string]*shape{}}
+	l := &Layout{tables: map[string]bool{}, otherInserts: map[string]bool{}, reference: map[string]*shape{}}
 	all := shapesOf(requests)
 	inserted := map[string]bool{}
 	for _, s := range all {
 		l.reference[s.Shape] = s
-		into := l.others
+		into := l.otherInserts
 		if s.precedesResponse() || s.precedesPublish() {
 			into = inserted
 		}
@@ -92,7 +92,7 @@ func shapesOf(requests iter.Seq[*Request]) (all []*shape) {
 				all = append(all, byName[c.Shape])
 			}
 			if !slices.ContainsFunc(r.Commits[:i], func(earlier Commit) bool { return earlier.Shape == c.Shape }) {
-				byName[c.Shape].add(r, c)
+				byName[c.Shape].countCommit(r, c)
 			}
 		}
 	}
@@ -106,25 +106,25 @@ var (
 
 // findRoles finds the tables of the outbox and of the order, each by the best evidence that names any.
 func (l *Layout) findRoles(p *profile.Profile, rules *rows.Rules, inserted []string) {
-	where := func(tables []string, keep func(string) bool) []string {
+	filter := func(tables []string, keep func(string) bool) []string {
 		return slices.DeleteFunc(slices.Clone(tables), func(table string) bool { return !keep(table) })
 	}
-	tables := where(slices.Sorted(maps.Keys(l.tables)), func(table string) bool { return l.tables[table] })
-	pending := where(inserted, func(table string) bool { return Mentions(p.Service.Pending, table) })
-	byProfile := firstNonEmpty(where(tables, rules.HasEffectIn), where(tables, func(table string) bool { return Mentions(p.Service.Committed, table) }))
-	named := firstNonEmpty(byProfile, where(tables, func(table string) bool { return isResource(p.Request.URL, table) }))
+	tables := filter(slices.Sorted(maps.Keys(l.tables)), func(table string) bool { return l.tables[table] })
+	pending := filter(inserted, func(table string) bool { return Mentions(p.Service.Pending, table) })
+	byProfile := firstNonEmpty(filter(tables, rules.HasEffectIn), filter(tables, func(table string) bool { return Mentions(p.Service.Committed, table) }))
+	named := firstNonEmpty(byProfile, filter(tables, func(table string) bool { return isResource(p.Request.URL, table) }))
 	l.outbox = firstNonEmpty(
-		where(pending, outboxName.MatchString),
-		where(pending, func(table string) bool { return !slices.Contains(named, table) }),
-		pending, where(inserted, outboxName.MatchString))
-	rest := where(tables, func(table string) bool { return !slices.Contains(l.outbox, table) })
-	unnamed := where(rest, func(table string) bool { return !bookkeepingName.MatchString(table) })
+		filter(pending, outboxName.MatchString),
+		filter(pending, func(table string) bool { return !slices.Contains(named, table) }),
+		pending, filter(inserted, outboxName.MatchString))
+	rest := filter(tables, func(table string) bool { return !slices.Contains(l.outbox, table) })
+	unnamed := filter(rest, func(table string) bool { return !bookkeepingName.MatchString(table) })
 	l.order = firstNonEmpty(named, unnamed, l.outbox, rest)
-	l.isCertain = len(named) > 0
+	l.orderIsCertain = len(named) > 0
 	l.hasEffects = slices.ContainsFunc(tables, rules.HasEffectIn)
 	if len(byProfile) == 0 && hasAny(named, l.outbox) { // the URL may be named after the events
 		l.order = slices.Concat(unnamed, named)
-		l.isCertain = false
+		l.orderIsCertain = false
 	}
 }
 
@@ -151,8 +151,8 @@ func isResource(url, table string) bool {
 	return singular(path[strings.LastIndex(path, "/")+1:]) == singular(table[strings.LastIndexAny(table, "._")+1:]) && !bookkeepingName.MatchString(table)
 }
 
-// isProducers reports whether a transaction is the producer's. A fault may have given it a new shape.
-func (l *Layout) isProducers(t *Transaction) bool {
+// isProducerTransaction reports whether a transaction is the producer's. A fault may have given it a new shape.
+func (l *Layout) isProducerTransaction(t *Transaction) bool {
 	isForeign := func(table string) bool { _, known := l.tables[table]; return !known }
 	return slices.ContainsFunc(l.shapes, func(s *shape) bool { return s.Shape == t.Shape }) || len(t.Inserts) > 0 && !slices.ContainsFunc(t.Tables, isForeign)
 }
@@ -166,8 +166,8 @@ func hasAny(tables, wanted []string) bool {
 	return slices.ContainsFunc(tables, func(table string) bool { return slices.Contains(wanted, table) })
 }
 
-// significant returns the tables of a transaction that are no bookkeeping.
-func (l *Layout) significant(t *Transaction) []string {
+// significantTables returns the tables of a transaction that are no bookkeeping.
+func (l *Layout) significantTables(t *Transaction) []string {
 	return slices.DeleteFunc(slices.Clone(t.Tables), func(table string) bool {
 		return !slices.Contains(l.order, table) && !slices.Contains(l.outbox, table) && (!l.tables[table] || bookkeepingName.MatchString(table))
 	})
@@ -177,8 +177,8 @@ func (l *Layout) significant(t *Transaction) []string {
 // prefers one that no consumer writes.
 func (l *Layout) Targets() (tables []string) {
 	for _, s := range l.regularShapes() {
-		candidates := slices.DeleteFunc(l.significant(s.Transaction), func(table string) bool { return s.Inserts[table] == 0 })
-		own := slices.DeleteFunc(slices.Clone(candidates), func(table string) bool { return l.others[table] })
+		candidates := slices.DeleteFunc(l.significantTables(s.Transaction), func(table string) bool { return s.Inserts[table] == 0 })
+		own := slices.DeleteFunc(slices.Clone(candidates), func(table string) bool { return l.otherInserts[table] })
 		if len(candidates) > 0 && !hasAny(candidates, tables) {
 			tables = append(tables, firstNonEmpty(own, candidates)[0])
 		}

@@ -16,7 +16,7 @@ type Model struct {
 	*Layout
 	counter
 	ordersFrom string // see result.Requests.OrdersFrom
-	kinds      map[form]*usual
+	kinds      map[form]*kindRange
 	redirects  redirects
 
 	roles      map[*Transaction]role
@@ -34,9 +34,9 @@ type form struct {
 	listed, refused bool
 }
 
-// usual is the range of what the reference requests of a kind have.
-type usual struct {
-	fewest, most               int // events
+// kindRange is the range of what the reference requests of a kind have.
+type kindRange struct {
+	fewestEvents, mostEvents   int // events
 	commits, updates, separate int // the most; see tally
 }
 
@@ -48,8 +48,8 @@ type role struct {
 	step    step
 }
 
-// tally is a form, with the number of its commits and of the relay's.
-type tally struct {
+// commitTally is a form, with the number of its commits and of the relay's.
+type commitTally struct {
 	form
 	commits, updates int
 	separate         int  // commits that insert into the outbox, and do not write the order
@@ -58,12 +58,12 @@ type tally struct {
 
 // Learn returns the model of a run's requests.
 func Learn(e *Evidence) *Model {
-	all := values(e.Requests)
-	sample := e.undisturbed()
+	all := requestsOf(e.Requests)
+	sample := e.undisturbedRequests()
 	if e.Reference != nil && len(e.Reference.Requests) > 0 {
 		sample = e.Reference.All
 	}
-	m := &Model{Evidence: e, Layout: e.LearnLayout(), kinds: map[form]*usual{}, redirects: redirects{}, roles: map[*Transaction]role{}}
+	m := &Model{Evidence: e, Layout: e.LearnLayout(), kinds: map[form]*kindRange{}, redirects: redirects{}, roles: map[*Transaction]role{}}
 	m.counter = newCounter(sample, all)
 	switch {
 	case e.HasQuery:
@@ -75,13 +75,13 @@ func Learn(e *Evidence) *Model {
 	}
 	for r := range sample {
 		if r.Class == Accepted || r.Class == Refused {
-			m.add(m.tallyOf(r), m.count(r, (*Event).IsHanded))
+			m.addToKind(m.tallyOf(r), m.countEvents(r, (*Event).IsHanded))
 		}
 		if r.Class == Accepted {
-			m.addSequence(m.stepsOf(r), m.count(r, (*Event).IsHanded))
+			m.addSequence(m.stepsOf(r), m.countEvents(r, (*Event).IsHanded))
 		}
 		if r.Class == Accepted && (r.Listed || len(r.Events) > 0) {
-			m.redirects.add(r.Redirect)
+			m.redirects.addRedirect(r.Redirect)
 		}
 	}
 	return m
@@ -92,7 +92,7 @@ func (e *Evidence) LearnLayout() *Layout {
 	if e.Reference != nil && len(e.Reference.Requests) > 0 {
 		return LearnLayout(e.Profile, e.Reference.All)
 	}
-	return LearnLayout(e.Profile, values(e.Requests))
+	return LearnLayout(e.Profile, requestsOf(e.Requests))
 }
 
 // All yields the requests.
@@ -102,7 +102,7 @@ func (r *Reference) All(yield func(*Request) bool) {
 	}
 }
 
-func values(requests iter.Seq2[int64, *Request]) iter.Seq[*Request] {
+func requestsOf(requests iter.Seq2[int64, *Request]) iter.Seq[*Request] {
 	return func(yield func(*Request) bool) {
 		requests(func(_ int64, r *Request) bool { return yield(r) })
 	}
@@ -111,11 +111,11 @@ func values(requests iter.Seq2[int64, *Request]) iter.Seq[*Request] {
 // settleTime is how much longer than a later request an earlier one may take to be complete.
 const settleTime = 200 * time.Millisecond
 
-// undisturbed yields the requests that no fault can have reached: those well before the last that was
+// undisturbedRequests yields the requests that no fault can have reached: those well before the last that was
 // published in time.
-func (e *Evidence) undisturbed() iter.Seq[*Request] {
+func (e *Evidence) undisturbedRequests() iter.Seq[*Request] {
 	if len(e.Profile.Faults) == 0 {
-		return values(e.Requests)
+		return requestsOf(e.Requests)
 	}
 	firstFault := time.Duration(math.MaxInt64)
 	until := time.Duration(0)
@@ -132,36 +132,36 @@ func (e *Evidence) undisturbed() iter.Seq[*Request] {
 	}
 }
 
-func (m *Model) add(t tally, events int) {
-	if t.rows > 0 { // a row in the outbox is a promise, also in the reference
+func (m *Model) addToKind(tally commitTally, events int) {
+	if tally.rows > 0 { // a row in the outbox is a promise, also in the reference
 		events = max(1, events)
 	}
-	u := m.kinds[t.form]
-	if u == nil {
-		u = &usual{fewest: events}
-		m.kinds[t.form] = u
+	kind := m.kinds[tally.form]
+	if kind == nil {
+		kind = &kindRange{fewestEvents: events}
+		m.kinds[tally.form] = kind
 	}
-	*u = usual{min(u.fewest, events), max(u.most, events), max(u.commits, t.commits), max(u.updates, t.updates), max(u.separate, t.separate)}
+	*kind = kindRange{min(kind.fewestEvents, events), max(kind.mostEvents, events), max(kind.commits, tally.commits), max(kind.updates, tally.updates), max(kind.separate, tally.separate)}
 }
 
-func (m *Model) tallyOf(r *Request) tally {
-	t := tally{form: form{listed: r.Listed, refused: r.Class == Refused}}
+func (m *Model) tallyOf(r *Request) commitTally {
+	tally := commitTally{form: form{listed: r.Listed, refused: r.Class == Refused}}
 	for i := 0; i < len(r.Commits) && m.HasCommits; i++ {
 		switch role, times := m.roleOf(r.Commits[i].Transaction), int(r.Commits[i].Times); {
 		case role.bit != 0:
-			t.transactions = t.transactions | role.bit
-			t.rows = t.rows + role.rows*times
-			t.commits = t.commits + times
+			tally.transactions = tally.transactions | role.bit
+			tally.rows = tally.rows + role.rows*times
+			tally.commits = tally.commits + times
 			if role.rows > 0 && role.bit&m.orderBits == 0 {
-				t.separate += times
+				tally.separate += times
 			} else if role.rows > 0 {
-				t.isAtomic = true
+				tally.isAtomic = true
 			}
 		case role.isRelay:
-			t.updates += times
+			tally.updates += times
 		}
 	}
-	return t
+	return tally
 }
 
 // maxSignatures is the number of bits in a form. Further transactions share the last.
@@ -175,10 +175,10 @@ func (m *Model) roleOf(t *Transaction) role {
 	for _, table := range m.outbox {
 		r.rows += t.Inserts[table]
 	}
-	if isOrder := hasAny(t.Tables, m.order); !m.isProducers(t) {
+	if isOrder := hasAny(t.Tables, m.order); !m.isProducerTransaction(t) {
 		r = role{isRelay: hasAny(t.Tables, m.outbox) && r.rows == 0}
 	} else if isOrder || r.rows > 0 {
-		signature := strings.Join(m.significant(t), " ")
+		signature := strings.Join(m.significantTables(t), " ")
 		if !slices.Contains(m.signatures, signature) {
 			m.signatures = append(m.signatures, signature)
 		}
@@ -194,41 +194,41 @@ func (m *Model) roleOf(t *Transaction) role {
 
 func isProperSubset(bits, of uint64) bool { return bits != of && bits&of == bits }
 
-// owed returns the range of the events of a request. If it has only some of the transactions of another kind, the
+// owedEvents returns the range of the events of a request. If it has only some of the transactions of another kind, the
 // range includes that kind's, since it may be a part of one.
-func (m *Model) owed(f form, class Class) (fewest, most int) {
-	u := m.kinds[f]
-	if u == nil || !m.publishesAny() {
-		return m.estimate(f, class)
+func (m *Model) owedEvents(f form, class Class) (fewest, most int) {
+	kind := m.kinds[f]
+	if kind == nil || !m.publishesAny() {
+		return m.estimateOwedEvents(f, class)
 	}
-	most = u.most
-	for other, u := range m.kinds {
+	most = kind.mostEvents
+	for other, kind := range m.kinds {
 		if isProperSubset(f.transactions, other.transactions) && other.refused == f.refused {
-			most = max(most, u.most)
+			most = max(most, kind.mostEvents)
 		}
 	}
-	return u.fewest, most
+	return kind.fewestEvents, most
 }
 
 func (m *Model) publishesAny() bool {
-	for _, u := range m.kinds {
-		if u.most > 0 {
+	for _, kind := range m.kinds {
+		if kind.mostEvents > 0 {
 			return true
 		}
 	}
 	return false
 }
 
-// estimate is owed for a form that the reference lacks.
-func (m *Model) estimate(f form, class Class) (fewest, most int) {
+// estimateOwedEvents is owed for a form that the reference lacks.
+func (m *Model) estimateOwedEvents(f form, class Class) (fewest, most int) {
 	fewest, surplus := math.MaxInt, map[int]bool{} // of events over outbox rows
-	for other, u := range m.kinds {
+	for other, kind := range m.kinds {
 		if other.refused && class == Accepted || other.listed != f.listed || f.rows > 0 && other.rows == 0 {
 			continue
 		}
-		fewest = min(fewest, u.fewest)
-		most = max(most, u.most)
-		surplus[u.fewest-other.rows], surplus[u.most-other.rows] = true, true
+		fewest = min(fewest, kind.fewestEvents)
+		most = max(most, kind.mostEvents)
+		surplus[kind.fewestEvents-other.rows], surplus[kind.mostEvents-other.rows] = true, true
 	}
 	if most == 0 {
 		fewest = max(1, m.ProbeEvents)
@@ -245,12 +245,12 @@ func (m *Model) estimate(f form, class Class) (fewest, most int) {
 	return fewest, most
 }
 
-// highest returns the most commits and updates of any reference request.
-func (m *Model) highest() (u usual) {
+// referenceMaxima returns the most commits and updates of any reference request.
+func (m *Model) referenceMaxima() (maxima kindRange) {
 	for _, kind := range m.kinds {
-		u.commits = max(u.commits, kind.commits)
-		u.updates = max(u.updates, kind.updates)
-		u.separate = max(u.separate, kind.separate)
+		maxima.commits = max(maxima.commits, kind.commits)
+		maxima.updates = max(maxima.updates, kind.updates)
+		maxima.separate = max(maxima.separate, kind.separate)
 	}
-	return u
+	return maxima
 }

@@ -28,27 +28,27 @@ type comparison struct {
 	mayLackRow bool // it does in some sequence
 }
 
-func (m *Model) compare(r *Request, events int) (c comparison) {
+func (m *Model) compareWithSequences(r *Request, events int) (c comparison) {
 	if r.Class == Refused || len(m.Profile.Faults) == 0 && r.Class == Accepted { // the latter is its own reference
 		return c
 	}
-	own := m.stepsOf(r)
-	has := outboxOf(own)
+	steps := m.stepsOf(r)
+	outbox := outboxOf(steps)
 	furthest := 0
 	for i := range m.sequences {
-		q := &m.sequences[i]
-		p := q.positionOf(own)
-		if p.reached == 0 || p.reached < furthest {
+		usual := &m.sequences[i]
+		pos := usual.positionOf(steps)
+		if pos.reached == 0 || pos.reached < furthest {
 			continue
 		}
-		next := m.progressIn(q, p, has, events)
-		if p.reached > furthest {
-			furthest = p.reached
-			c = comparison{progress: lacksRow, hasRows: has.rows > 0}
+		next := m.progressIn(usual, pos, outbox, events)
+		if pos.reached > furthest {
+			furthest = pos.reached
+			c = comparison{progress: lacksRow, hasRows: outbox.rows > 0}
 		}
 		if next <= c.progress {
 			c.progress = next
-			c.needed = m.eventsOfRows(q, has.rows)
+			c.needed = m.eventsOfRows(usual, outbox.rows)
 		}
 		c.mayLackRow = c.mayLackRow || next == lacksRow
 	}
@@ -56,42 +56,42 @@ func (m *Model) compare(r *Request, events int) (c comparison) {
 }
 
 // eventsOfRows returns the share of a sequence's events that some outbox rows have. Batches count once.
-func (m *Model) eventsOfRows(q *sequence, rows int) int {
-	if len(m.batched) > 0 || q.rows == 0 {
+func (m *Model) eventsOfRows(usual *sequence, rows int) int {
+	if len(m.batched) > 0 || usual.rows == 0 {
 		return 1
 	}
-	return max(1, rows*q.events/q.rows)
+	return max(1, rows*usual.events/usual.rows)
 }
 
 // progressIn compares a request with one sequence. Without a swallowed error, a commit with fewer rows than
 // usual is of another kind, such as an order with fewer items.
-func (m *Model) progressIn(q *sequence, p position, has outboxCount, events int) progress {
-	hasOtherEvents := len(m.batched) == 0 && events-has.rows > q.events-q.rows // such as a direct publish, if the insert fails
-	isShort := has.separate < p.owed.separate && has.commits < p.owed.commits || m.Swallowed > 0 && has.rows < p.owed.rows
+func (m *Model) progressIn(usual *sequence, pos position, outbox outboxCount, events int) progress {
+	hasOtherEvents := len(m.batched) == 0 && events-outbox.rows > usual.events-usual.rows // such as a direct publish, if the insert fails
+	isShort := outbox.separate < pos.owed.separate && outbox.commits < pos.owed.commits || m.Swallowed > 0 && outbox.rows < pos.owed.rows
 	switch {
 	case isShort && !hasOtherEvents:
 		return lacksRow
-	case p.rowIsAhead:
+	case pos.rowIsAhead:
 		return rowAhead
 	case hasOtherEvents:
 		return complete
 	default:
-		return q.progressOfPart(p, has)
+		return usual.progressOfPart(pos, outbox)
 	}
 }
 
 // progressOfPart is progressIn for a request that owes no outbox row for certain.
-func (q *sequence) progressOfPart(p position, has outboxCount) progress {
-	recordsFailure := p.reached > 1 && has.commits < p.owed.commits // it may have, in place of the usual change
-	awaitsRow := q.rows > p.owed.rows
+func (usual *sequence) progressOfPart(pos position, outbox outboxCount) progress {
+	recordsFailure := pos.reached > 1 && outbox.commits < pos.owed.commits // it may have, in place of the usual change
+	awaitsRow := usual.rows > pos.owed.rows
 	switch {
-	case has.rows == 0 && (recordsFailure || p.awaitsStep && p.owed.rows == 0):
+	case outbox.rows == 0 && (recordsFailure || pos.awaitsStep && pos.owed.rows == 0):
 		return unsettled
-	case has.rows == 0 && p.owed.rows > 0:
+	case outbox.rows == 0 && pos.owed.rows > 0:
 		return otherKind
-	case has.rows == 0 || !recordsFailure && !awaitsRow:
+	case outbox.rows == 0 || !recordsFailure && !awaitsRow:
 		return complete
-	case awaitsRow && p.endsWithoutRow:
+	case awaitsRow && pos.endsWithoutRow:
 		return unsettled
 	default:
 		return stopped
@@ -99,12 +99,12 @@ func (q *sequence) progressOfPart(p position, has outboxCount) progress {
 }
 
 // stateOf judges a request that has a number of events: by its kind, and then by its steps.
-func (m *Model) stateOf(r *Request, t tally, events int) state {
-	s := m.stateOfKind(r, t, events)
-	if t.transactions&m.orderBits == 0 {
+func (m *Model) stateOf(r *Request, tally commitTally, events int) state {
+	s := m.stateOfKind(r, tally, events)
+	if tally.transactions&m.orderBits == 0 {
 		return s
 	}
-	c := m.compare(r, events)
+	c := m.compareWithSequences(r, events)
 	s = m.stateOfSteps(r, c, s, events)
 	mayLackRow := c.mayLackRow || s == withoutEvent && !m.HasOutbox()
 	if (s == published || s == withoutEvent) && mayLackRow && m.Swallowed > 0 && !m.isUnlisted(r) {
@@ -142,7 +142,7 @@ func (m *Model) stateOfSteps(r *Request, c comparison, s state, events int) stat
 // stateOfPart judges a request that has some commits with their outbox rows, and lacks the later ones.
 func (m *Model) stateOfPart(r *Request, c comparison, events int) state {
 	switch {
-	case events < c.needed || m.missing(r) != nil:
+	case events < c.needed || m.missingEvent(r) != nil:
 		return lacksEvent
 	case r.Class == Accepted:
 		return unfinished

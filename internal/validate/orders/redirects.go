@@ -15,7 +15,7 @@ type targets struct {
 	varies bool // so the pattern has an id, and not a constant such as step2
 }
 
-func (known redirects) add(r Redirect) {
+func (known redirects) addRedirect(r Redirect) {
 	t, ok := known[r.Pattern]
 	if !ok {
 		t.first = r.Target
@@ -35,12 +35,12 @@ func (known redirects) showsSuccess(r Redirect) bool {
 
 // mayHaveFailed reports whether only its status suggests that a request was taken, while its
 // response may have told the client otherwise.
-func (m *Model) mayHaveFailed(r *Request, t tally) bool {
+func (m *Model) mayHaveFailed(r *Request, tally commitTally) bool {
 	if r.Class != Accepted || m.redirects.showsSuccess(r.Redirect) {
 		return false
 	}
 	failed := *r
 	failed.Class = Unknown
-	s := m.stateOf(&failed, t, m.count(r, (*Event).exists))
+	s := m.stateOf(&failed, tally, m.countEvents(r, (*Event).existsAtAudit))
 	return s == notTaken || s == partOfOrder || s == draft
 }

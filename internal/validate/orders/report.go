@@ -16,24 +16,24 @@ func (j *Judgement) Report(res *result.Result, f *validate.Findings) {
 	j.counts.BrokenOnReuse = j.BrokenOnReuse
 	if j.counts.OrdersFrom != "" {
 		out.Orders = &j.orders
-		out.OrdersWithoutEvent = proven(j.withoutEvent, j.counts.NotAudited+j.counts.Undecided == 0)
+		out.OrdersWithoutEvent = provenCount(j.withoutEvent, j.counts.NotAudited+j.counts.Undecided == 0)
 	}
 	if j.counts.OrdersFrom == result.OrdersFromQuery || j.counts.OrdersFrom == result.OrdersFromCommits {
-		j.counts.AcceptedWithoutOrder = proven(j.acceptedWithoutOrder, j.doubts[doubtResponse] == 0)
-		out.EventsWithoutOrder = proven(j.withoutOrder, j.complete && j.doubts[doubtOrder]+j.doubts[doubtPhantom]+j.doubts[doubtEventAhead] == 0)
+		j.counts.AcceptedWithoutOrder = provenCount(j.acceptedWithoutOrder, j.doubts[doubtResponse] == 0)
+		out.EventsWithoutOrder = provenCount(j.withoutOrder, j.auditComplete && j.doubts[doubtOrder]+j.doubts[doubtPhantom]+j.doubts[doubtEventAhead] == 0)
 	}
-	j.counts.ChangedEventIDs = proven(j.changedIDs, !j.idsUnknown)
+	j.counts.ChangedEventIDs = provenCount(j.changedIDs, !j.idsUnknown)
 	if j.Profile.Request.Idempotent && j.HasCommits && len(j.order) > 0 {
 		j.counts.SecondOrders = &j.secondOrders
 	}
 	j.reportViolations(f)
 	j.reportPending(res, f)
 	j.reportDoubts(f)
-	j.diagnose(f)
+	j.reportDiagnoses(f)
 }
 
-// proven returns a count of violations, or nil if it is 0 and some may have been missed.
-func proven(n int64, sawAll bool) *int64 {
+// provenCount returns a count of violations, or nil if it is 0 and some may have been missed.
+func provenCount(n int64, sawAll bool) *int64 {
 	if n == 0 && !sawAll {
 		return nil
 	}
@@ -57,7 +57,7 @@ func (j *Judgement) reportViolations(f *validate.Findings) {
 			"store the idempotency key under a unique constraint, in the transaction of the order"}},
 	} {
 		if v.n > 0 {
-			f.Broken(v.code, "%s", j.finding(v.cause, v.n, result.Error).What).WithFix("%s", v.fix)
+			f.Broken(v.code, "%s", j.findingFor(v.cause, v.n, result.Error).What).WithFix("%s", v.fix)
 		}
 	}
 }
@@ -67,7 +67,7 @@ func (j *Judgement) reportViolations(f *validate.Findings) {
 func (j *Judgement) reportPending(res *result.Result, f *validate.Findings) {
 	p := j.Profile
 	if reported := slices.ContainsFunc(f.All(), func(x result.Finding) bool { return x.Code == result.CodeAccount }); j.counts.NotAudited > 0 && !reported {
-		f.Invalid(result.CodeAccount, "%s could not be audited, since a queue or some of the service's traffic was not read", count(j.counts.NotAudited, "request"))
+		f.Invalid(result.CodeAccount, "%s could not be audited, since a queue or some of the service's traffic was not read", countText(j.counts.NotAudited, "request"))
 	}
 	record := f.Invalid
 	switch behind := j.Cut && len(p.Faults) == 0; {
@@ -78,7 +78,7 @@ func (j *Judgement) reportPending(res *result.Result, f *validate.Findings) {
 	case behind:
 		record = f.Missed
 	}
-	pending := record(result.CodeEventPending, "%s still lacked an event when the drain ended", count(j.counts.Pending, "order"))
+	pending := record(result.CodeEventPending, "%s still lacked an event when the drain ended", countText(j.counts.Pending, "order"))
 	pending.WithFix("raise drain.timeout (%v), or find out why the relay is late", p.Drain.Timeout)
 	if causes := byFrequency(j.stuck); len(causes) > 0 && res.Drain != nil {
 		pending.WithWhy("%s", causes[0].why).WithFix("%s; %s", j.fixFor(causes[0].fix), j.decidingWait())
@@ -123,7 +123,7 @@ var doubtOf = map[state]doubt{
 func (j *Judgement) reportDoubts(f *validate.Findings) {
 	report := func(d doubt, what, why, fix string) {
 		if j.doubts[d] > 0 {
-			f.Invalid(result.CodeRequestUndecided, "%s %s", count(j.doubts[d], "request"), what).WithWhy("%s", why).WithFix("%s", fix)
+			f.Invalid(result.CodeRequestUndecided, "%s %s", countText(j.doubts[d], "request"), what).WithWhy("%s", why).WithFix("%s", fix)
 		}
 	}
 	report(doubtOrder, "made only some of the usual commits", "it is unknown which of "+result.Plain(strings.Join(j.order, ", "))+" is the order",
@@ -146,4 +146,4 @@ func (j *Judgement) reportDoubts(f *validate.Findings) {
 		"if the service does not repeat that insert, "+rollBack+"; otherwise let service.committed return only the orders that need an event, or send one kind of request")
 }
 
-func count(n int64, noun string) string { return result.Plural(int(n), noun) }
+func countText(n int64, noun string) string { return result.Plural(int(n), noun) }

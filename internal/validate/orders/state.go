@@ -29,11 +29,11 @@ const (
 )
 
 // finalState is stateOf for the audit. It adds the doubts that must not end a drain.
-func (m *Model) finalState(r *Request, t tally) state {
-	switch s := m.stateOf(r, t, m.count(r, (*Event).exists)); {
-	case (s == onlyAccepted || s == lacksEvent) && m.mayHaveFailed(r, t):
+func (m *Model) finalState(r *Request, tally commitTally) state {
+	switch s := m.stateOf(r, tally, m.countEvents(r, (*Event).existsAtAudit)); {
+	case (s == onlyAccepted || s == lacksEvent) && m.mayHaveFailed(r, tally):
 		return unclearResponse
-	case s == published && m.mayHavePhantom(r, t):
+	case s == published && m.mayHavePhantom(r, tally):
 		return extraEvent
 	default:
 		return s
@@ -41,11 +41,11 @@ func (m *Model) finalState(r *Request, t tally) state {
 }
 
 // stateOfKind is stateOf, by the kind of the request alone.
-func (m *Model) stateOfKind(r *Request, t tally, events int) state {
-	switch some, all := m.orderOf(r, t.form, events); {
+func (m *Model) stateOfKind(r *Request, tally commitTally, events int) state {
+	switch some, all := m.orderCommitted(r, tally.form, events); {
 	case all:
-		return m.stateOfOrder(r, t.form, events)
-	case some && !m.isCertain && (events > 0 || r.Class != Accepted):
+		return m.stateOfOrder(r, tally.form, events)
+	case some && !m.orderIsCertain && (events > 0 || r.Class != Accepted):
 		return partOfOrder
 	case events > 0:
 		return lacksOrder
@@ -53,16 +53,16 @@ func (m *Model) stateOfKind(r *Request, t tally, events int) state {
 		return lacksEvent
 	case r.Class != Accepted:
 		return notTaken
-	case m.isLeftOut(t.form):
+	case m.isLeftOut(tally.form):
 		return withoutEvent
 	default:
 		return onlyAccepted
 	}
 }
 
-// orderOf reports whether some of the commits of a request's order were made, and whether all.
-func (m *Model) orderOf(r *Request, f form, events int) (some, all bool) {
-	if u := m.kinds[f]; u != nil && u.fewest > 0 && (f.refused || f.rows > 0 && !m.HasQuery) { // its kind has an event instead of an order
+// orderCommitted reports whether some of the commits of a request's order were made, and whether all.
+func (m *Model) orderCommitted(r *Request, f form, events int) (some, all bool) {
+	if kind := m.kinds[f]; kind != nil && kind.fewestEvents > 0 && (f.refused || f.rows > 0 && !m.HasQuery) { // its kind has an event instead of an order
 		return true, true
 	}
 	switch m.ordersFrom {
@@ -85,12 +85,12 @@ func (m *Model) orderOf(r *Request, f form, events int) (some, all bool) {
 
 // isLeftOut reports whether service.committed leaves out the orders of a kind, which has no event.
 func (m *Model) isLeftOut(f form) bool {
-	return f.transactions&m.orderBits != 0 && m.kinds[f] != nil && m.kinds[f].most == 0 && m.publishesAny()
+	return f.transactions&m.orderBits != 0 && m.kinds[f] != nil && m.kinds[f].mostEvents == 0 && m.publishesAny()
 }
 
 // stateOfOrder is stateOfKind for a request whose order is committed.
 func (m *Model) stateOfOrder(r *Request, f form, events int) state {
-	fewest, most := m.owed(f, r.Class)
+	fewest, most := m.owedEvents(f, r.Class)
 	isReference := len(m.Profile.Faults) == 0 && (r.Class == Accepted || r.Class == Refused)
 	switch {
 	case isReference && r.Pending && m.PendingClears: // what it has so far would be taken for all
@@ -113,16 +113,16 @@ func (m *Model) stateOfOrder(r *Request, f form, events int) state {
 // isPromised reports whether a request itself shows that it must have more events.
 func (m *Model) isPromised(r *Request, f form, events, most int) bool {
 	lacksRowsEvent := len(m.batched) == 0 && events < min(f.rows, most) // one batch may have all its rows
-	return lacksRowsEvent || events == 0 && r.Listed || m.missing(r) != nil
+	return lacksRowsEvent || events == 0 && r.Listed || m.missingEvent(r) != nil
 }
 
 // mayHavePhantom reports whether the service has repeated a commit to the outbox that is separate
 // from the order. The event of a failed attempt then hides behind the order of a later one.
-func (m *Model) mayHavePhantom(r *Request, t tally) bool {
-	if r.Resent || t.isAtomic || t.separate < 2 || t.transactions&m.orderBits == 0 {
+func (m *Model) mayHavePhantom(r *Request, tally commitTally) bool {
+	if r.Resent || tally.isAtomic || tally.separate < 2 || tally.transactions&m.orderBits == 0 {
 		return false
 	}
-	return t.separate > m.highest().separate && len(m.kinds) > 0
+	return tally.separate > m.referenceMaxima().separate && len(m.kinds) > 0
 }
 
 // Wait says how long a drain must wait for a request.
@@ -138,10 +138,10 @@ const (
 // WaitFor returns how long a drain must wait for a request. With service.pending, an event that is not in the
 // outbox can only be on its way.
 func (m *Model) WaitFor(r *Request) Wait {
-	t := m.tallyOf(r)
-	events := m.count(r, (*Event).IsHanded)
-	s := m.stateOf(r, t, events)
-	_, most := m.owed(t.form, r.Class)
+	tally := m.tallyOf(r)
+	events := m.countEvents(r, (*Event).IsHanded)
+	s := m.stateOf(r, tally, events)
+	_, most := m.owedEvents(tally.form, r.Class)
 	awaitsCommit := slices.Contains([]state{partOfOrder, draft, unfinished, eventAhead}, s)
 	switch lacks := s == lacksEvent || s == mayLackEvent; {
 	case lacks && !r.Keyless && (r.Pending || m.Profile.Service.Pending == ""), s == onlyAccepted && m.isAsynchronous():

@@ -28,9 +28,9 @@ const maxSequences = 256
 // stepOf returns the step that a transaction is, or the zero value for that of a relay, a consumer or a log.
 func (l *Layout) stepOf(t *Transaction) step {
 	known := l.reference[t.Shape] // nil if a fault has given it a new shape
-	isRelays := slices.ContainsFunc(t.Tables, l.isOnlyOutbox) || known != nil && !known.precedesResponse()
-	s := l.describe(t)
-	if !l.isProducers(t) && (len(t.Inserts) > 0 || isRelays) || s.isBookkeeping && s.rows == 0 {
+	isOfRelay := slices.ContainsFunc(t.Tables, l.isOnlyOutbox) || known != nil && !known.precedesResponse()
+	s := l.describeWrites(t)
+	if !l.isProducerTransaction(t) && (len(t.Inserts) > 0 || isOfRelay) || s.isBookkeeping && s.rows == 0 {
 		return step{}
 	}
 	precedesEvent := s.rows > 0 || known != nil && known.precedesPublish()
@@ -43,10 +43,10 @@ func (l *Layout) isOnlyOutbox(table string) bool {
 	return slices.Contains(l.outbox, table) && !slices.Contains(l.order, table)
 }
 
-// describe returns what a transaction writes.
-func (l *Layout) describe(t *Transaction) (s step) {
+// describeWrites returns what a transaction writes.
+func (l *Layout) describeWrites(t *Transaction) (s step) {
 	var writes, bookkeeping []string
-	significant := l.significant(t)
+	significant := l.significantTables(t)
 	for _, table := range t.Tables {
 		switch {
 		case l.isOnlyOutbox(table):
@@ -98,7 +98,7 @@ type outboxCount struct {
 	separate      int // commits that did nothing else
 }
 
-func (c *outboxCount) add(s step, times int) {
+func (c *outboxCount) addStep(s step, times int) {
 	if s.rows == 0 {
 		return
 	}
@@ -111,7 +111,7 @@ func (c *outboxCount) add(s step, times int) {
 
 func outboxOf(steps []step) (c outboxCount) {
 	for _, s := range steps {
-		c.add(s, s.times)
+		c.addStep(s, s.times)
 	}
 	return c
 }
@@ -126,14 +126,14 @@ type position struct {
 	rowIsAhead     bool // it has a separate outbox row, and lacks the step after that, which has none
 }
 
-func (q *sequence) positionOf(own []step) (p position) {
+func (usual *sequence) positionOf(own []step) (pos position) {
 	left := map[string]int{}
 	for _, s := range own {
 		left[s.writes] += s.times
 	}
 	isReached := true
 	afterRow := false
-	for _, s := range q.steps {
+	for _, s := range usual.steps {
 		times := s.times
 		if s.writes != "" {
 			times = min(times, left[s.writes])
@@ -141,20 +141,20 @@ func (q *sequence) positionOf(own []step) (p position) {
 			isReached = times > 0
 		}
 		if isReached {
-			p.reach(s, times)
+			pos.reachStep(s, times)
 		} else if s.writes != "" {
-			p.awaitsStep = p.awaitsStep || s.mayConfirm
-			p.rowIsAhead = p.rowIsAhead || afterRow && s.rows == 0
+			pos.awaitsStep = pos.awaitsStep || s.mayConfirm
+			pos.rowIsAhead = pos.rowIsAhead || afterRow && s.rows == 0
 		}
 		afterRow = isReached && s.writes == ""
 	}
-	return p
+	return pos
 }
 
-func (p *position) reach(s step, times int) {
+func (p *position) reachStep(s step, times int) {
 	if s.writes != "" {
 		p.reached++
 	}
-	p.owed.add(s, times)
+	p.owed.addStep(s, times)
 	p.endsWithoutRow = s.rows == 0
 }

@@ -34,8 +34,8 @@ func (b *Blame) AsMissing() Blame {
 	return missing
 }
 
-// add blames a message, or Unowned, for a surplus of effects. A negative one is missing.
-func (b *Blame) add(owner, surplus int64) {
+// addSurplusOf blames a message, or Unowned, for a surplus of effects. A negative one is missing.
+func (b *Blame) addSurplusOf(owner, surplus int64) {
 	switch {
 	case owner == Unowned:
 		b.UnnamedRepeats += max(surplus, 0)
@@ -47,40 +47,40 @@ func (b *Blame) add(owner, surplus int64) {
 	}
 }
 
-// writers counts writes by their owners.
-type writers struct {
-	byOwner map[int64]int64
-	total   int64
-	batches bool // some are from commits of several messages, whose number is an accident
+// commitCounts counts writes by their owners.
+type commitCounts struct {
+	byOwner    map[int64]int64
+	total      int64
+	hasBatches bool // some are from commits of several messages, whose number is an accident
 }
 
-func (w writers) equals(other writers) bool {
-	return !w.batches && !other.batches && maps.Equal(w.byOwner, other.byOwner)
+func (w commitCounts) equals(other commitCounts) bool {
+	return !w.hasBatches && !other.hasBatches && maps.Equal(w.byOwner, other.byOwner)
 }
 
-// commitsOf counts the commits that wrote a column of the items.
-func (t *table) commitsOf(items []*item, column string) writers {
-	w := writers{byOwner: map[int64]int64{}}
+// countCommits counts the commits that wrote a column of the items.
+func (t *table) countCommits(items []*item, column string) commitCounts {
+	counts := commitCounts{byOwner: map[int64]int64{}}
 	seen := map[[2]int64]bool{}
 	for _, it := range items {
-		for _, c := range it.steps {
-			if id := [2]int64{int64(c.Commit), c.Owner}; !seen[id] && c.writes(column) {
+		for _, c := range it.changes {
+			if id := [2]int64{int64(c.Commit), c.Owner}; !seen[id] && c.writesColumn(column) {
 				seen[id] = true
-				w.batches = w.batches || c.InBatch
-				w.byOwner[c.Owner]++
-				w.total++
+				counts.hasBatches = counts.hasBatches || c.InBatch
+				counts.byOwner[c.Owner]++
+				counts.total++
 			}
 		}
 	}
-	return w
+	return counts
 }
 
 // blameCommits blames the messages that wrote more or less often than in the reference run, and reports
 // whether there are any. countable means that their numbers are the same in all reference runs.
-func (b *Blame) blameCommits(got, want writers, countable bool) (found bool) {
+func (b *Blame) blameCommits(got, want commitCounts, countable bool) (found bool) {
 	b.Writes += got.total
 	b.ReferenceWrites += want.total
-	if !countable || got.batches || want.batches || got.equals(want) {
+	if !countable || got.hasBatches || want.hasBatches || got.equals(want) {
 		return false
 	}
 	b.addSurplus(got.byOwner, want.byOwner)
@@ -93,19 +93,19 @@ func (b *Blame) addSurplus(got, want map[int64]int64) {
 		surplus[owner] -= n
 	}
 	for _, owner := range slices.Sorted(maps.Keys(surplus)) {
-		b.add(owner, surplus[owner])
+		b.addSurplusOf(owner, surplus[owner])
 	}
 }
 
 // blameSize blames a value for being larger or smaller, and its message if only one has written it.
 func (b *Blame) blameSize(larger bool, items []*item) {
-	b.add(soleOwner(items), map[bool]int64{true: 1, false: -1}[larger])
+	b.addSurplusOf(soleOwner(items), map[bool]int64{true: 1, false: -1}[larger])
 }
 
 func soleOwner(items []*item) int64 {
 	owners := map[int64]bool{}
 	for _, it := range items {
-		for _, c := range it.steps {
+		for _, c := range it.changes {
 			owners[c.Owner] = true
 		}
 	}
@@ -121,34 +121,34 @@ func (b *Blame) blameRows(got, want []*item) {
 	b.ReferenceWrites += int64(len(want))
 	all := slices.Concat(got, want)
 	surplus := int64(len(got) - len(want))
-	if !slices.ContainsFunc(all, func(it *item) bool { return !it.seeded() }) {
-		b.add(Unowned, -surplus)
+	if !slices.ContainsFunc(all, func(it *item) bool { return !it.isSeeded() }) {
+		b.addSurplusOf(Unowned, -surplus)
 		return
 	}
-	gotBy := inserters(got)
-	wantBy := inserters(want)
+	gotBy := countByInserter(got)
+	wantBy := countByInserter(want)
 	var byMessage Blame
 	byMessage.addSurplus(gotBy, wantBy)
 	if byMessage.HasRepeats() == byMessage.HasMissing() { // which message inserts a shared row is an accident
-		b.add(Unowned, surplus)
+		b.addSurplusOf(Unowned, surplus)
 	} else {
 		b.addSurplus(gotBy, wantBy)
 	}
 }
 
-func inserters(items []*item) map[int64]int64 {
+func countByInserter(items []*item) map[int64]int64 {
 	byOwner := map[int64]int64{}
 	for _, it := range items {
-		if !it.seeded() {
-			byOwner[it.steps[0].Owner]++
+		if !it.isSeeded() {
+			byOwner[it.changes[0].Owner]++
 		}
 	}
 	return byOwner
 }
 
-// size returns how far a run has moved a field: numbers from where they started, and anything else by its
+// distanceMoved returns how far a run has moved a field: numbers from where they started, and anything else by its
 // length.
-func (t *table) size(f *field, cells []cell) (size float64) {
+func (t *table) distanceMoved(f *field, cells []cell) (size float64) {
 	sum := func(atoms []atom) (n float64) {
 		for _, a := range atoms {
 			n += map[bool]float64{true: a.number, false: float64(1 + len(a.text))}[a.isNumber]
@@ -157,8 +157,8 @@ func (t *table) size(f *field, cells []cell) (size float64) {
 	}
 	for _, c := range cells {
 		var before []atom
-		if text, found := c.before.text(f.column); found {
-			before = split(f.column, t.schema.Columns[f.column].Type, text)[f.fieldID]
+		if text, found := c.before.columnText(f.column); found {
+			before = splitValue(f.column, t.schema.Columns[f.column].Type, text)[f.fieldID]
 		}
 		size += math.Abs(sum(c.atoms) - sum(before))
 	}
@@ -188,20 +188,20 @@ func rowsText(n int) string {
 	return strconv.Itoa(n) + " rows"
 }
 
-// show returns the value of some cells, or the number of their values.
-func show(cells []cell) string {
+// cellsText returns the value of some cells, or the number of their values.
+func cellsText(cells []cell) string {
 	switch texts := textsOf(cells); len(texts) {
 	case 0:
 		return "null"
 	case 1:
-		return shorten(texts[0])
+		return shortenValue(texts[0])
 	default:
 		return strconv.Itoa(len(texts)) + " values"
 	}
 }
 
-// showDifference is show for both sides. Of several values, it adds one that the other side lacks.
-func showDifference(m *mismatch) (got, want string) {
+// mismatchTexts is show for both sides. Of several values, it adds one that the other side lacks.
+func mismatchTexts(m *mismatch) (got, want string) {
 	describe := func(cells, others []cell) string {
 		texts := textsOf(cells)
 		left := map[string]int{}
@@ -211,10 +211,10 @@ func showDifference(m *mismatch) (got, want string) {
 		for _, text := range texts {
 			left[text]--
 			if left[text] < 0 && len(texts) > 1 {
-				return show(cells) + " (with an extra " + shorten(text) + ")"
+				return cellsText(cells) + " (with an extra " + shortenValue(text) + ")"
 			}
 		}
-		return show(cells)
+		return cellsText(cells)
 	}
 	return describe(m.got, m.want), describe(m.want, m.got)
 }
@@ -228,8 +228,8 @@ func textsOf(cells []cell) (texts []string) {
 	return texts
 }
 
-// shorten returns a value that fits on a line, without control characters.
-func shorten(text string) string {
+// shortenValue returns a value that fits on a line, without control characters.
+func shortenValue(text string) string {
 	const maxBytes = 48
 	if len(text) > maxBytes {
 		text = strings.ToValidUTF8(text[:maxBytes], "") + "…"

@@ -32,8 +32,8 @@ func unixSeconds(t time.Time) float64 { return float64(t.Unix()) + float64(t.Nan
 // clockSlack is added to the lengths of two runs, for a service whose clock differs from ours or is rounded.
 const clockSlack = 5 * time.Second
 
-// tolerance returns how far two times may be apart, after each is counted from the middle of its run.
-func tolerance(a, b *Run) time.Duration {
+// timeTolerance returns how far two times may be apart, after each is counted from the middle of its run.
+func timeTolerance(a, b *Run) time.Duration {
 	return (a.End.Sub(a.Start)+b.End.Sub(b.Start))/2 + clockSlack
 }
 
@@ -47,8 +47,8 @@ const (
 	quarterHour = 15 * minute // every time zone begins its hours at a multiple of this
 )
 
-// isBucket reports whether a time is the start of the minute, hour or day in which the run took place.
-func (r *Run) isBucket(seconds float64) bool {
+// isPeriodStart reports whether a time is the start of the minute, hour or day in which the run took place.
+func (r *Run) isPeriodStart(seconds float64) bool {
 	for _, length := range [...]float64{minute, 5 * minute, 10 * minute, quarterHour, 60 * minute, 24 * 60 * minute} {
 		if math.Mod(seconds, length) == 0 && seconds <= unixSeconds(r.End) && seconds+length > unixSeconds(r.Start) {
 			return true
@@ -62,23 +62,23 @@ func (t *table) epochScale(f *field) float64 {
 	const decade = 10 * 365 * 24 * 60 * minute
 	now := unixSeconds(t.want.run.Start)
 	for _, scale := range [...]float64{1, 1e3, 1e6, 1e9} {
-		if f.all(func(a atom) bool { return a.isNumber && math.Abs(a.number/scale-now) < decade }) {
+		if f.allAtoms(func(a atom) bool { return a.isNumber && math.Abs(a.number/scale-now) < decade }) {
 			return scale
 		}
 	}
 	return 0
 }
 
-// clockHasTurned reports whether the start of a new minute, hour or day may explain a difference in the
+// crossesTimePeriod reports whether the start of a new minute, hour or day may explain a difference in the
 // table. A service that counts by the hour then has other rows, whatever the format of its hours.
-func (t *table) clockHasTurned() bool {
+func (t *table) crossesTimePeriod() bool {
 	a := t.got.run
 	b := t.want.run
-	first := min(unixSeconds(a.Start), unixSeconds(b.Start))
-	last := max(unixSeconds(a.End), unixSeconds(b.End))
-	crosses := func(length float64) bool { return math.Floor(first/length) != math.Floor(last/length) }
+	start := min(unixSeconds(a.Start), unixSeconds(b.Start))
+	end := max(unixSeconds(a.End), unixSeconds(b.End))
+	crosses := func(length float64) bool { return math.Floor(start/length) != math.Floor(end/length) }
 	return slices.ContainsFunc(t.fields, func(f *field) bool {
-		got, want := f.distinct()
+		got, want := f.distinctTexts()
 		switch {
 		case len(got) == 0 || maps.Equal(got, want):
 			return false
@@ -86,9 +86,9 @@ func (t *table) clockHasTurned() bool {
 			return len(want) == 1 && t.schema.isKey(f.column) && crosses(minute)
 		case f.part != times:
 			return false
-		case f.all(func(a atom) bool { return t.got.run.isBucket(a.number) || t.want.run.isBucket(a.number) }):
+		case f.allAtoms(func(a atom) bool { return t.got.run.isPeriodStart(a.number) || t.want.run.isPeriodStart(a.number) }):
 			return len(got) > 1 || len(want) > 1
-		case f.all(func(a atom) bool { return math.Mod(a.number, quarterHour) == 0 }):
+		case f.allAtoms(func(a atom) bool { return math.Mod(a.number, quarterHour) == 0 }):
 			return crosses(quarterHour)
 		default:
 			return len(want) == 1 && len(got) > 1 && t.schema.isKey(f.column)

@@ -55,41 +55,41 @@ func (d *Difference) Overlaps(other Difference) bool {
 func (d *Difference) Name() string { return Name(d.Table, d.Column) }
 
 // Compare compares the state of a drill with that of a reference run. v may be nil.
-func Compare(got, want *State, rules *Rules, v *Variation) (c Comparison) {
+func Compare(got, want *State, rules *Rules, variation *Variation) (comparison Comparison) {
 	for _, name := range tablesOf(got, want) {
-		t := newTable(name, got, want, rules, v)
+		t := newTable(name, got, want, rules, variation)
 		if t == nil {
-			c.TooWide = append(c.TooWide, name)
+			comparison.TooWide = append(comparison.TooWide, name)
 			continue
 		}
-		found := t.compare(v, &c)
+		found := t.findDifferences(variation, &comparison)
 		if len(found) == 0 {
-			found = append(t.cancellations(v), t.rewrites(v)...)
+			found = append(t.findCancelledEffects(variation), t.findWriteCountDifferences(variation)...)
 		}
 		if len(found) > 0 {
-			t.qualify(found, v)
+			t.annotateDifferences(found, variation)
 		}
-		c.Differences = append(c.Differences, found...)
+		comparison.Differences = append(comparison.Differences, found...)
 	}
-	slices.Sort(c.Omitted)
-	c.Omitted = slices.Compact(c.Omitted)
-	return c
+	slices.Sort(comparison.Omitted)
+	comparison.Omitted = slices.Compact(comparison.Omitted)
+	return comparison
 }
 
-// compare matches the rows by the fields that identify them, and then compares the others. It notes in c
+// findDifferences matches the rows by the fields that identify them, and then compares the others. It notes in c
 // what it leaves out.
-func (t *table) compare(v *Variation, c *Comparison) (found []Difference) {
-	t.noteLimits(v, c)
+func (t *table) findDifferences(variation *Variation, comparison *Comparison) (found []Difference) {
+	t.noteOmissions(variation, comparison)
 	var exact, inexact []*field
 	identity := Stable
 	for _, f := range t.fields {
-		switch b, e := v.of(t.name, f.fieldID), t.equalityOf(f, v); {
-		case b.Stability == noise || t.isRedundant(f, v):
-		case !e.isExact() || b.Stability != Stable && !f.identifies:
+		switch known, eq := variation.behaviourOf(t.name, f.fieldID), t.equalityOf(f, variation); {
+		case known.Stability == noise || t.isRedundant(f, variation):
+		case !eq.isExact() || known.Stability != Stable && !f.identifies:
 			inexact = append(inexact, f)
 		case f.identifies:
-			t.divide(f, e)
-			identity = max(identity, b.Stability)
+			t.divideGroups(f, eq)
+			identity = max(identity, known.Stability)
 		default:
 			exact = append(exact, f)
 		}
@@ -98,11 +98,11 @@ func (t *table) compare(v *Variation, c *Comparison) (found []Difference) {
 		d.Stability = identity
 		found = append(found, d)
 	}
-	if d, differs := t.leftovers(); differs {
+	if d, differs := t.findLeftoverRows(); differs {
 		found = append(found, d)
 	}
 	for _, f := range slices.Concat(exact, inexact) {
-		d, differs := t.compareField(f, v)
+		d, differs := t.compareField(f, variation)
 		if differs && !slices.ContainsFunc(found, d.addsNothingTo) {
 			found = append(found, d)
 		}
@@ -116,48 +116,48 @@ func (d *Difference) addsNothingTo(other Difference) bool {
 }
 
 // isRedundant reports whether a field stands for a foreign key that is itself the same in every run.
-func (t *table) isRedundant(f *field, v *Variation) bool {
+func (t *table) isRedundant(f *field, variation *Variation) bool {
 	key := fieldID{column: f.column}
-	return f.part == parent && v != nil && t.byID[key] != nil && v.of(t.name, key) == behaviour{}
+	return f.part == parent && variation != nil && t.byID[key] != nil && variation.behaviourOf(t.name, key) == behaviour{}
 }
 
-func (t *table) equalityOf(f *field, v *Variation) equality {
-	if e := v.of(t.name, f.fieldID).equality; e != nil {
-		return *e
+func (t *table) equalityOf(f *field, variation *Variation) equality {
+	if eq := variation.behaviourOf(t.name, f.fieldID).equality; eq != nil {
+		return *eq
 	}
 	return t.usualEquality(f)
 }
 
-// noteLimits adds to c what the comparison of the table leaves out, or tolerates.
-func (t *table) noteLimits(v *Variation, c *Comparison) {
-	for column := range t.numbered {
-		c.Omitted = append(c.Omitted, Name(t.name, column))
+// noteOmissions adds to c what the comparison of the table leaves out, or tolerates.
+func (t *table) noteOmissions(variation *Variation, comparison *Comparison) {
+	for column := range t.serialColumns {
+		comparison.Omitted = append(comparison.Omitted, Name(t.name, column))
 	}
 	for _, f := range t.fields {
 		name := Name(t.name, f.column)
-		isNoise := v.of(t.name, f.fieldID).Stability == noise
-		switch e := t.equalityOf(f, v); {
-		case t.isRedundant(f, v):
+		isNoise := variation.behaviourOf(t.name, f.fieldID).Stability == noise
+		switch eq := t.equalityOf(f, variation); {
+		case t.isRedundant(f, variation):
 		case isNoise && f.part == layout:
-			c.Omitted = append(c.Omitted, "the order within "+name)
+			comparison.Omitted = append(comparison.Omitted, "the order within "+name)
 		case isNoise && f.path != "":
-			c.Omitted = append(c.Omitted, "a part of "+name)
+			comparison.Omitted = append(comparison.Omitted, "a part of "+name)
 		case isNoise:
-			c.Omitted = append(c.Omitted, name)
-		case e.masksUUIDs:
-			c.Omitted = append(c.Omitted, "random UUIDs in "+name)
-		case e.scale != 0:
-			c.Tolerance = tolerance(t.got.run, t.want.run)
+			comparison.Omitted = append(comparison.Omitted, name)
+		case eq.masksUUIDs:
+			comparison.Omitted = append(comparison.Omitted, "random UUIDs in "+name)
+		case eq.unitsPerSecond != 0:
+			comparison.Tolerance = timeTolerance(t.got.run, t.want.run)
 		}
 	}
 }
 
-// sides returns the items of each state.
-func (t *table) sides() (got, want []*item) { return sidesOf(t.items) }
+// itemsBySide returns the items of each state.
+func (t *table) itemsBySide() (got, want []*item) { return sidesOf(t.items) }
 
 func sidesOf(items []*item) (got, want []*item) {
 	for _, it := range items {
-		if it.ofGot {
+		if it.isGot {
 			got = append(got, it)
 		} else {
 			want = append(want, it)
@@ -186,14 +186,14 @@ func (t *table) compareRows() (d Difference, differs bool) {
 		d.blameRows(got, want)
 		d.addLine(t.labelOf(groups[id][0]), rowsText(len(got)), rowsText(len(want)))
 		for _, it := range groups[id] {
-			it.settled = true
+			it.reported = true
 		}
 	}
 	return d, differs
 }
 
-// leftovers finds the rows that the drill has left in a table which the reference run has emptied.
-func (t *table) leftovers() (d Difference, differs bool) {
+// findLeftoverRows finds the rows that the drill has left in a table which the reference run has emptied.
+func (t *table) findLeftoverRows() (d Difference, differs bool) {
 	_, remaining := t.got.countNew(t.name)
 	if !t.emptied || remaining == 0 {
 		return d, false
@@ -204,28 +204,28 @@ func (t *table) leftovers() (d Difference, differs bool) {
 	return d, true
 }
 
-func (t *table) compareField(f *field, v *Variation) (d Difference, differs bool) {
-	e := t.equalityOf(f, v)
-	mismatches := t.mismatches(f, e)
+func (t *table) compareField(f *field, variation *Variation) (d Difference, differs bool) {
+	eq := t.equalityOf(f, variation)
+	mismatches := t.findMismatches(f, eq)
 	if mismatches == nil {
-		if e.isExact() {
-			t.divide(f, e)
+		if eq.isExact() {
+			t.divideGroups(f, eq)
 		}
 		return d, false
 	}
-	d.Column, d.Stability = f.column, v.of(t.name, f.fieldID).Stability
+	d.Column, d.Stability = f.column, variation.behaviourOf(t.name, f.fieldID).Stability
 	d.InPlace = t.updated[f.column]
 	d.IsLayout = f.part == layout
-	d.IsCounter = d.InPlace && f.part == content && f.all(func(a atom) bool { return a.isNumber })
+	d.IsCounter = d.InPlace && f.part == content && f.allAtoms(func(a atom) bool { return a.isNumber })
 	groups := t.itemsByGroup()
 	var bySize Blame // only if no commits are to blame, since one wrong value can shift all later ones
 	for i := range mismatches {
 		m := &mismatches[i]
 		got, want := sidesOf(groups[m.group])
-		if !d.blameCommits(t.commitsOf(got, f.column), t.commitsOf(want, f.column), t.isCountable(f.column, v)) {
-			bySize.blameSize(t.size(f, m.got) > t.size(f, m.want), groups[m.group])
+		if !d.blameCommits(t.countCommits(got, f.column), t.countCommits(want, f.column), t.isCountable(f.column, variation)) {
+			bySize.blameSize(t.distanceMoved(f, m.got) > t.distanceMoved(f, m.want), groups[m.group])
 		}
-		gotText, wantText := showDifference(m)
+		gotText, wantText := mismatchTexts(m)
 		d.addLine(t.labelOf(groups[m.group][0])+"."+f.column+f.path, gotText, wantText)
 	}
 	if !d.HasRepeats() && !d.HasMissing() {
@@ -236,25 +236,25 @@ func (t *table) compareField(f *field, v *Variation) (d Difference, differs bool
 	return d, true
 }
 
-// qualify adds what holds for all differences of the table.
-func (t *table) qualify(found []Difference, v *Variation) {
-	doubt := t.doubt(v)
+// annotateDifferences adds what holds for all differences of the table.
+func (t *table) annotateDifferences(found []Difference, variation *Variation) {
+	doubt := t.tableDoubt(variation)
 	for i := range found {
 		d := &found[i]
 		d.Table, d.IsEffect, d.Doubt = t.name, t.isEffect(d.Column), cmp.Or(d.Doubt, doubt)
-		d.Stability = max(d.Stability, v.of(t.name, fieldID{part: rowCount}).Stability)
+		d.Stability = max(d.Stability, variation.behaviourOf(t.name, fieldID{part: rowCount}).Stability)
 	}
 }
 
-// doubt returns why even equal reference runs do not show what a sound service writes to the table, or "".
-func (t *table) doubt(v *Variation) string {
+// tableDoubt returns why even equal reference runs do not show what a sound service writes to the table, or "".
+func (t *table) tableDoubt(variation *Variation) string {
 	inserted, _ := t.got.countNew(t.name)
 	wantInserted, wantRemaining := t.want.countNew(t.name)
-	got, want := t.sides()
+	got, want := t.itemsBySide()
 	switch {
-	case t.clockHasTurned():
+	case t.crossesTimePeriod():
 		return "the start of a new minute, hour or day may explain that"
-	case v != nil && v.pools[t.name] && len(t.got.tables[t.name]) == len(t.want.tables[t.name]):
+	case variation != nil && variation.pools[t.name] && len(t.got.tables[t.name]) == len(t.want.tables[t.name]):
 		return "each message takes any free row, and as many were taken"
 	case inserted == wantInserted && wantRemaining < wantInserted && len(got) != len(want):
 		return "the service also removes rows there, and it inserted as many"

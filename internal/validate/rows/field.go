@@ -13,10 +13,10 @@ type field struct {
 	fieldID
 	cells []cell // of the items that have it, in their order
 
-	names      bool // some of its values name a message
-	identifies bool
-	isEffect   bool
-	rank       int
+	namesMessage bool // some of its values name a message
+	identifies   bool
+	isEffect     bool
+	rank         int
 }
 
 // cell is a field of one item.
@@ -25,18 +25,18 @@ type cell struct {
 	atoms []atom
 }
 
-func (f *field) all(test func(atom) bool) bool {
+func (f *field) allAtoms(test func(atom) bool) bool {
 	return !slices.ContainsFunc(f.cells, func(c cell) bool {
 		return slices.ContainsFunc(c.atoms, func(a atom) bool { return !test(a) })
 	})
 }
 
-// distinct returns the texts on each side.
-func (f *field) distinct() (got, want map[string]bool) {
+// distinctTexts returns the texts on each side.
+func (f *field) distinctTexts() (got, want map[string]bool) {
 	sides := map[bool]map[string]bool{true: {}, false: {}}
 	for _, c := range f.cells {
 		for _, a := range c.atoms {
-			sides[c.ofGot][a.text] = true
+			sides[c.isGot][a.text] = true
 		}
 	}
 	return sides[true], sides[false]
@@ -44,12 +44,12 @@ func (f *field) distinct() (got, want map[string]bool) {
 
 // equality is how the values of a field are compared. The zero value wants identical texts.
 type equality struct {
-	masksUUIDs bool    // a UUID that only one run has equals any other such
-	maxError   float64 // relative, for floating-point numbers
-	scale      float64 // for times that move with their run: units per second
+	masksUUIDs     bool    // a UUID that only one run has equals any other such
+	maxError       float64 // relative, for floating-point numbers
+	unitsPerSecond float64 // for times that move with their run: units per second
 }
 
-func (e equality) isExact() bool { return e.maxError == 0 && e.scale == 0 }
+func (eq equality) isExact() bool { return eq.maxError == 0 && eq.unitsPerSecond == 0 }
 
 // The relative errors that the order of additions explains.
 const maxErrorOfDouble, maxErrorOfReal = 1e-9, 1e-4
@@ -59,18 +59,18 @@ func (t *table) usualEquality(f *field) equality {
 	typ := strings.TrimSuffix(t.schema.Columns[f.column].Type, "[]")
 	switch {
 	case f.part == times:
-		got, want := f.distinct()
+		got, want := f.distinctTexts()
 		for text := range got {
 			if want[text] { // so they do not move with the run
 				return equality{}
 			}
 		}
-		return equality{scale: 1}
-	case f.part != content || typ == "numeric" || f.identifies || !f.all(func(a atom) bool { return a.isNumber }):
+		return equality{unitsPerSecond: 1}
+	case f.part != content || typ == "numeric" || f.identifies || !f.allAtoms(func(a atom) bool { return a.isNumber }):
 		return equality{}
 	case typ == "real":
 		return equality{maxError: maxErrorOfReal}
-	case typ == "double precision" || !f.all(func(a atom) bool { return isInteger(a) || !longFraction.MatchString(a.text) }):
+	case typ == "double precision" || !f.allAtoms(func(a atom) bool { return isInteger(a) || !longFraction.MatchString(a.text) }):
 		return equality{maxError: maxErrorOfDouble}
 	default:
 		return equality{}
@@ -83,70 +83,70 @@ type mismatch struct {
 	got, want []cell
 }
 
-// mismatches compares a field within each group.
-func (t *table) mismatches(f *field, e equality) (found []mismatch) {
+// findMismatches compares a field within each group.
+func (t *table) findMismatches(f *field, eq equality) (found []mismatch) {
 	groups := map[int]*mismatch{}
 	for _, c := range f.cells {
-		if c.settled {
+		if c.reported {
 			continue
 		}
 		if groups[c.group] == nil {
 			groups[c.group] = &mismatch{group: c.group}
 		}
-		if m := groups[c.group]; c.ofGot {
+		if m := groups[c.group]; c.isGot {
 			m.got = append(m.got, c)
 		} else {
 			m.want = append(m.want, c)
 		}
 	}
 	for _, id := range slices.Sorted(maps.Keys(groups)) {
-		if m := groups[id]; !t.agree(m, e) {
+		if m := groups[id]; !t.sidesAgree(m, eq) {
 			found = append(found, *m)
 		}
 	}
 	return found
 }
 
-func (t *table) agree(m *mismatch, e equality) bool {
-	if !e.isExact() {
-		got, want := withoutCommon(pointsOf(m.got, e), pointsOf(m.want, e))
-		return slices.EqualFunc(got, want, func(a, b point) bool { return t.near(a, b, e) })
+func (t *table) sidesAgree(m *mismatch, eq equality) bool {
+	if !eq.isExact() {
+		got, want := withoutCommon(pointsOf(m.got, eq), pointsOf(m.want, eq))
+		return slices.EqualFunc(got, want, func(a, b point) bool { return t.withinTolerance(a, b, eq) })
 	}
 	surplus := map[string]int{}
 	for _, c := range m.got {
-		surplus[t.render(c, e)]++
+		surplus[t.canonicalText(c, eq)]++
 	}
 	for _, c := range m.want {
-		surplus[t.render(c, e)]--
+		surplus[t.canonicalText(c, eq)]--
 	}
 	return !slices.ContainsFunc(slices.Collect(maps.Values(surplus)), func(n int) bool { return n != 0 })
 }
 
-// render returns a text that equal cells share. The atoms of a cell are a multiset.
-func (t *table) render(c cell, e equality) string {
-	if len(c.atoms) == 1 && !e.masksUUIDs {
+// canonicalText returns a text that equal cells share. The atoms of a cell are a multiset.
+func (t *table) canonicalText(c cell, eq equality) string {
+	if len(c.atoms) == 1 && !eq.masksUUIDs {
 		return c.atoms[0].key + c.atoms[0].text
 	}
 	texts := make([]string, len(c.atoms))
 	for i, a := range c.atoms {
 		texts[i] = a.key + a.text
-		if e.masksUUIDs {
-			texts[i] = uuidPattern.ReplaceAllStringFunc(texts[i], t.mask)
+		if eq.masksUUIDs {
+			texts[i] = uuidPattern.ReplaceAllStringFunc(texts[i], t.maskUnsharedUUID)
 		}
 	}
 	slices.Sort(texts)
 	return strings.Join(texts, "\x00,")
 }
 
-func (t *table) mask(id string) string {
+func (t *table) maskUnsharedUUID(id string) string {
 	if id = strings.ToLower(id); t.got.hasUUID(id) && t.want.hasUUID(id) {
 		return id
 	}
 	return "<uuid>"
 }
 
-// divide splits the groups by a field, so that the fields after it are compared together with it.
-func (t *table) divide(f *field, e equality) {
+// divideGroups splits the groups by a field, so that the fields after it are compared together with it.
+func (t *table) divideGroups(f *field, eq equality) {
 	type subgroup struct {
 		group int
 		text  string
@@ -154,14 +154,14 @@ func (t *table) divide(f *field, e equality) {
 	const maxLabel = 2
 	ids := map[subgroup]int{}
 	for _, c := range f.cells {
-		s := subgroup{c.group, t.render(c, e)}
+		s := subgroup{c.group, t.canonicalText(c, eq)}
 		if ids[s] == 0 {
-			t.groups++
-			ids[s] = t.groups
+			t.lastGroup++
+			ids[s] = t.lastGroup
 		}
 		c.group = ids[s]
-		if f.part != layout && !e.masksUUIDs && (len(c.label) == 0 || f.identifies && len(c.label) < maxLabel) {
-			c.label = append(c.label, f.column+f.path+"="+show([]cell{c}))
+		if f.part != layout && !eq.masksUUIDs && (len(c.label) == 0 || f.identifies && len(c.label) < maxLabel) {
+			c.label = append(c.label, f.column+f.path+"="+cellsText([]cell{c}))
 		}
 	}
 }
@@ -169,21 +169,21 @@ func (t *table) divide(f *field, e equality) {
 // point is an atom that is compared with a tolerance.
 type point struct {
 	atom
-	run *Run
-	at  float64 // the number; of a time, the seconds from the middle of its run
+	run   *Run
+	value float64 // the number; of a time, the seconds from the middle of its run
 }
 
-func pointsOf(cells []cell, e equality) (points []point) {
+func pointsOf(cells []cell, eq equality) (points []point) {
 	for _, c := range cells {
 		for _, a := range c.atoms {
 			p := point{a, c.run, a.number}
-			if e.scale != 0 {
-				p.at = c.run.sinceMiddle(a.number / e.scale)
+			if eq.unitsPerSecond != 0 {
+				p.value = c.run.sinceMiddle(a.number / eq.unitsPerSecond)
 			}
 			points = append(points, p)
 		}
 	}
-	slices.SortFunc(points, func(a, b point) int { return cmp.Or(strings.Compare(a.key, b.key), cmp.Compare(a.at, b.at)) })
+	slices.SortFunc(points, func(a, b point) int { return cmp.Or(strings.Compare(a.key, b.key), cmp.Compare(a.value, b.value)) })
 	return points
 }
 
@@ -202,15 +202,15 @@ func withoutCommon(got, want []point) (onlyGot, onlyWant []point) {
 	return without(got, want), without(want, got)
 }
 
-func (t *table) near(a, b point, e equality) bool {
+func (t *table) withinTolerance(a, b point, eq equality) bool {
 	switch {
 	case a.key != b.key || !a.isNumber || !b.isNumber:
 		return false
-	case e.scale == 0:
-		return math.Abs(a.at-b.at) <= e.maxError*max(math.Abs(a.at), math.Abs(b.at), 1)
-	case a.run.isBucket(a.number/e.scale) && b.run.isBucket(b.number/e.scale):
+	case eq.unitsPerSecond == 0:
+		return math.Abs(a.value-b.value) <= eq.maxError*max(math.Abs(a.value), math.Abs(b.value), 1)
+	case a.run.isPeriodStart(a.number/eq.unitsPerSecond) && b.run.isPeriodStart(b.number/eq.unitsPerSecond):
 		return true
 	default:
-		return math.Abs(a.at-b.at) <= tolerance(t.got.run, t.want.run).Seconds()
+		return math.Abs(a.value-b.value) <= timeTolerance(t.got.run, t.want.run).Seconds()
 	}
 }

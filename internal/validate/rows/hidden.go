@@ -8,12 +8,12 @@ import (
 // This file finds the defects that equal rows can hide, by the number of commits that wrote them.
 
 // isCountable reports whether each message writes a column in as many commits in every reference run.
-func (t *table) isCountable(column string, v *Variation) bool {
-	return v.of(t.name, fieldID{column: column, part: commits}).Stability == Stable
+func (t *table) isCountable(column string, variation *Variation) bool {
+	return variation.behaviourOf(t.name, fieldID{column: column, part: commits}).Stability == Stable
 }
 
-// effects returns the listed columns, and "" if the rows are listed.
-func (t *table) effects() (columns []string) {
+// effectColumns returns the listed columns, and "" if the rows are listed.
+func (t *table) effectColumns() (columns []string) {
 	if t.rules.Lists(t.name, "") {
 		columns = append(columns, "")
 	}
@@ -25,13 +25,13 @@ func (t *table) effects() (columns []string) {
 	return columns
 }
 
-// cancellations finds a missing effect for which a repeated one has made up, so that the rows are equal.
-func (t *table) cancellations(v *Variation) (found []Difference) {
-	got, want := t.sides()
-	for _, column := range t.effects() {
+// findCancelledEffects finds a missing effect for which a repeated one has made up, so that the rows are equal.
+func (t *table) findCancelledEffects(variation *Variation) (found []Difference) {
+	got, want := t.itemsBySide()
+	for _, column := range t.effectColumns() {
 		d := Difference{Column: column}
-		wrote := t.commitsOf(got, column)
-		d.blameCommits(wrote, t.commitsOf(want, column), t.isCountable(column, v))
+		wrote := t.countCommits(got, column)
+		d.blameCommits(wrote, t.countCommits(want, column), t.isCountable(column, variation))
 		d.Missing = slices.DeleteFunc(d.Missing, func(message int64) bool { return wrote.byOwner[message] > 0 })
 		if len(d.Missing) == 0 || len(d.Repeated) == 0 && d.UnnamedRepeats == 0 {
 			continue
@@ -45,17 +45,17 @@ func (t *table) cancellations(v *Variation) (found []Difference) {
 	return found
 }
 
-// rewrites finds the columns that were not compared exactly, and that the drill has updated more or less
+// findWriteCountDifferences finds the columns that were not compared exactly, and that the drill has updated more or less
 // often than the reference run. A second effect may be in a random value, or below the rounding of a float.
-func (t *table) rewrites(v *Variation) (found []Difference) {
-	got, want := t.sides()
+func (t *table) findWriteCountDifferences(variation *Variation) (found []Difference) {
+	got, want := t.itemsBySide()
 	for _, f := range t.fields {
 		reported := slices.ContainsFunc(found, func(d Difference) bool { return d.Column == f.column })
-		if reported || !t.updated[f.column] || !t.isUnproven(f, v) {
+		if reported || !t.updated[f.column] || !t.mayDifferUnseen(f, variation) {
 			continue
 		}
 		d := Difference{Column: f.column}
-		if !d.blameCommits(t.commitsOf(got, f.column), t.commitsOf(want, f.column), t.isCountable(f.column, v)) || d.Writes == d.ReferenceWrites {
+		if !d.blameCommits(t.countCommits(got, f.column), t.countCommits(want, f.column), t.isCountable(f.column, variation)) || d.Writes == d.ReferenceWrites {
 			continue
 		}
 		d.Doubt = "only in its number of writes: its values are random or rounded"
@@ -65,10 +65,10 @@ func (t *table) rewrites(v *Variation) (found []Difference) {
 	return found
 }
 
-// isUnproven reports whether a field may differ although the comparison has found nothing. A time that moves
+// mayDifferUnseen reports whether a field may differ although the comparison has found nothing. A time that moves
 // with the run does not count, since a sound service may refresh it.
-func (t *table) isUnproven(f *field, v *Variation) bool {
-	e := t.equalityOf(f, v)
-	isNoise := v.of(t.name, f.fieldID).Stability == noise && f.part != layout
-	return isNoise || e.masksUUIDs || e.maxError > 0 && t.mismatches(f, equality{}) != nil
+func (t *table) mayDifferUnseen(f *field, variation *Variation) bool {
+	eq := t.equalityOf(f, variation)
+	isNoise := variation.behaviourOf(t.name, f.fieldID).Stability == noise && f.part != layout
+	return isNoise || eq.masksUUIDs || eq.maxError > 0 && t.findMismatches(f, equality{}) != nil
 }

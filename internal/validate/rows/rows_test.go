@@ -34,7 +34,7 @@ func play(after int, tables map[string]Table, lines ...string) *State {
 			c.Owner = n
 		}
 		for _, v := range c.New {
-			if was, _ := c.Old.text(v.Column); c.Old != nil && was != v.Text {
+			if was, _ := c.Old.columnText(v.Column); c.Old != nil && was != v.Text {
 				c.Updated = append(c.Updated, v.Column)
 			}
 		}

@@ -17,23 +17,23 @@ func Name(table, column string) string {
 	return table + "." + column
 }
 
-func listed(names []string, name string) bool {
+func isListed(names []string, name string) bool {
 	return slices.ContainsFunc(names, func(entry string) bool {
 		return strings.EqualFold(entry, name) || strings.EqualFold(entry, "public."+name)
 	})
 }
 
 // Lists reports whether a column, or for "" a table, is itself an entry of Effects.
-func (r *Rules) Lists(table, column string) bool { return listed(r.Effects, Name(table, column)) }
+func (r *Rules) Lists(table, column string) bool { return isListed(r.Effects, Name(table, column)) }
 
 // Ignores reports whether a column is bookkeeping. An entry for a column outranks that for its table.
 func (r *Rules) Ignores(table, column string) bool {
-	return listed(r.Ignore, Name(table, column)) || listed(r.Ignore, table) && !r.Lists(table, column)
+	return isListed(r.Ignore, Name(table, column)) || isListed(r.Ignore, table) && !r.Lists(table, column)
 }
 
 // IgnoresTable reports whether all writes to a table are bookkeeping.
 func (r *Rules) IgnoresTable(table string) bool {
-	return listed(r.Ignore, table) && !r.HasEffectIn(table)
+	return isListed(r.Ignore, table) && !r.HasEffectIn(table)
 }
 
 // HasEffectIn reports whether a table or one of its columns is an effect.
@@ -43,7 +43,7 @@ func (r *Rules) HasEffectIn(table string) bool { return r.Position(table) < len(
 func (r *Rules) Position(table string) int {
 	for i, entry := range r.Effects {
 		dot := strings.LastIndex(entry, ".")
-		if listed([]string{entry}, table) || dot > 0 && listed([]string{entry[:dot]}, table) {
+		if isListed([]string{entry}, table) || dot > 0 && isListed([]string{entry[:dot]}, table) {
 			return i
 		}
 	}
@@ -65,7 +65,7 @@ func (r *Rules) Unwritten(s *State) []string {
 	}
 	return slices.DeleteFunc(slices.Clone(r.Effects), func(entry string) bool {
 		for name := range written {
-			if listed([]string{entry}, name) {
+			if isListed([]string{entry}, name) {
 				return true
 			}
 		}

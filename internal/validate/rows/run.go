@@ -45,7 +45,7 @@ type Value struct {
 	Names        bool // it names a message
 }
 
-func (r Row) text(column string) (text string, found bool) {
+func (r Row) columnText(column string) (text string, found bool) {
 	i := slices.IndexFunc(r, func(v Value) bool { return v.Column == column })
 	if i < 0 {
 		return "", false
@@ -53,13 +53,13 @@ func (r Row) text(column string) (text string, found bool) {
 	return r[i].Text, true
 }
 
-// writes reports whether the change gave a column a new value, or for "" inserted or deleted the row.
-func (c *Change) writes(column string) bool {
+// writesColumn reports whether the change gave a column a new value, or for "" inserted or deleted the row.
+func (c *Change) writesColumn(column string) bool {
 	if c.Old != nil && c.New != nil {
 		return slices.Contains(c.Updated, column)
 	}
-	_, inNew := c.New.text(column)
-	_, inOld := c.Old.text(column)
+	_, inNew := c.New.columnText(column)
+	_, inOld := c.Old.columnText(column)
 	return column == "" || inNew || inOld
 }
 

@@ -49,67 +49,67 @@ type splitter struct {
 // maxDepth is the nesting beyond which a document is compared as one text.
 const maxDepth = 32
 
-// split returns the fields of a value of the given type.
-func split(column, typ, text string) map[fieldID][]atom {
+// splitValue returns the fields of a value of the given type.
+func splitValue(column, typ, text string) map[fieldID][]atom {
 	s := splitter{column, map[fieldID][]atom{}}
 	if strings.HasSuffix(typ, "[]") {
-		s.walk("", "", arrayItems(text), 0)
-		s.add("", layout, atom{text: blurred(text)})
+		s.addValue("", "", arrayItems(text), 0)
+		s.addAtom("", layout, atom{text: layoutText(text)})
 	} else {
-		s.walk("", "", text, 0)
+		s.addValue("", "", text, 0)
 	}
 	return s.fields
 }
 
-func (s *splitter) add(path string, p part, a atom) {
+func (s *splitter) addAtom(path string, p part, a atom) {
 	id := fieldID{s.column, path, p}
 	s.fields[id] = append(s.fields[id], a)
 }
 
-// walk adds a value as encoding/json decodes it. A string may be a document again.
-func (s *splitter) walk(path, key string, value any, depth int) {
+// addValue adds a value as encoding/json decodes it. A string may be a document again.
+func (s *splitter) addValue(path, key string, value any, depth int) {
 	switch v := value.(type) {
 	case string:
 		if document, ok := parseDocument(v); ok && depth < maxDepth {
-			s.walk(path, key, document, depth+1)
+			s.addValue(path, key, document, depth+1)
 		} else {
-			s.text(path, key, v)
+			s.addText(path, key, v)
 		}
 	case map[string]any:
-		s.object(path, key, v, depth)
+		s.addObject(path, key, v, depth)
 	case []any:
-		s.array(path, key, v, depth)
+		s.addArray(path, key, v, depth)
 	case json.Number:
-		s.text(path, key, v.String())
+		s.addText(path, key, v.String())
 	default: // a boolean or null
-		s.add(path, content, atom{key: key, text: encode(v)})
+		s.addAtom(path, content, atom{key: key, text: encodeJSON(v)})
 	}
 }
 
-func (s *splitter) object(path, key string, members map[string]any, depth int) {
+func (s *splitter) addObject(path, key string, members map[string]any, depth int) {
 	if len(members) == 0 || depth >= maxDepth {
-		s.add(path, content, atom{key: key, text: encode(members)})
+		s.addAtom(path, content, atom{key: key, text: encodeJSON(members)})
 		return
 	}
 	for _, name := range slices.Sorted(maps.Keys(members)) {
 		if isMapKey(name) {
-			s.walk(path+"/*", key+s.withoutTimes(path+"/*", key, name)+": ", members[name], depth+1)
+			s.addValue(path+"/*", key+s.withoutTimes(path+"/*", key, name)+": ", members[name], depth+1)
 		} else {
-			s.walk(path+"/"+name, key, members[name], depth+1)
+			s.addValue(path+"/"+name, key, members[name], depth+1)
 		}
 	}
 }
 
-func (s *splitter) array(path, key string, items []any, depth int) {
+func (s *splitter) addArray(path, key string, items []any, depth int) {
 	if len(items) == 0 || depth >= maxDepth {
-		s.add(path, content, atom{key: key, text: encode(items)})
+		s.addAtom(path, content, atom{key: key, text: encodeJSON(items)})
 		return
 	}
-	s.add(path, layout, atom{key: key, text: blurred(encode(items))})
+	s.addAtom(path, layout, atom{key: key, text: layoutText(encodeJSON(items))})
 	for _, item := range items {
-		s.walk(path+"/*", key, item, depth+1)
+		s.addValue(path+"/*", key, item, depth+1)
 		if _, isObject := item.(map[string]any); isObject {
-			s.add(path+"/*", layout, atom{key: key, text: blurred(encode(item))})
+			s.addAtom(path+"/*", layout, atom{key: key, text: layoutText(encodeJSON(item))})
 		}
 	}
 }
@@ -121,21 +121,21 @@ func isMapKey(name string) bool {
 
 var memberName = regexp.MustCompile(`^[A-Za-z_]+\d[A-Za-z_]*$`) // such as line2 or utf8Name
 
-// text adds a text. If it has delimiters, it is a list of items.
-func (s *splitter) text(path, key, text string) {
+// addText adds a text. If it has delimiters, it is a list of items.
+func (s *splitter) addText(path, key, text string) {
 	if digits, isNumber := plainNumber(text); isNumber {
 		number, _ := strconv.ParseFloat(digits, 64) // beyond the range, it is infinite
-		s.add(path, content, atom{key: key, text: digits, number: number, isNumber: !math.IsInf(number, 0)})
+		s.addAtom(path, content, atom{key: key, text: digits, number: number, isNumber: !math.IsInf(number, 0)})
 		return
 	}
 	text = s.withoutTimes(path, key, text)
 	if !strings.ContainsAny(text, delimiters) {
-		s.add(path, content, atom{key: key, text: text})
+		s.addAtom(path, content, atom{key: key, text: text})
 		return
 	}
-	s.add(path, layout, atom{key: key, text: text})
+	s.addAtom(path, layout, atom{key: key, text: text})
 	for item := range strings.FieldsFuncSeq(text, func(r rune) bool { return strings.ContainsRune(delimiters, r) }) {
-		s.add(path, content, atom{key: key, text: item})
+		s.addAtom(path, content, atom{key: key, text: item})
 	}
 }
 
@@ -149,7 +149,7 @@ func (s *splitter) withoutTimes(path, key, text string) string {
 		if !ok {
 			return found
 		}
-		s.add(path, times, atom{key: key, text: found, number: seconds, isNumber: true})
+		s.addAtom(path, times, atom{key: key, text: found, number: seconds, isNumber: true})
 		return "<time>"
 	})
 }
@@ -179,9 +179,9 @@ func plainNumber(text string) (digits string, isNumber bool) {
 	return digits, true
 }
 
-// blurred returns a text for a layout: without the times, and with rounded floating-point numbers. Other
+// layoutText returns a text for a layout: without the times, and with rounded floating-point numbers. Other
 // fields compare those.
-func blurred(text string) string {
+func layoutText(text string) string {
 	return longFraction.ReplaceAllStringFunc(timePattern.ReplaceAllString(text, "<time>"), func(digits string) string {
 		number, _ := strconv.ParseFloat(digits, 64) // the pattern has only numbers
 		return strconv.FormatFloat(number, 'g', 8, 64)
@@ -210,8 +210,8 @@ func parseDocument(text string) (document any, ok bool) {
 	return document, err == nil
 }
 
-// encode returns a decoded value as JSON, with sorted keys.
-func encode(value any) string {
+// encodeJSON returns a decoded value as JSON, with sorted keys.
+func encodeJSON(value any) string {
 	var b strings.Builder
 	encoder := json.NewEncoder(&b)
 	encoder.SetEscapeHTML(false)

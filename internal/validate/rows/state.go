@@ -22,16 +22,16 @@ type State struct {
 
 // row is the history of one row.
 type row struct {
-	before Row // nil if the run has inserted it; otherwise it is a seeded row
-	after  Row // nil if the run has deleted it
-	steps  []*Change
+	before  Row // nil if the run has inserted it; otherwise it is a seeded row
+	after   Row // nil if the run has deleted it
+	changes []*Change
 }
 
-func (r *row) seeded() bool { return r.before != nil }
+func (r *row) isSeeded() bool { return r.before != nil }
 
 // eachWritten passes the columns that the steps have written, some more than once.
 func (r *row) eachWritten(each func(column string)) {
-	for _, c := range r.steps {
+	for _, c := range r.changes {
 		for _, column := range c.Updated {
 			each(column)
 		}
@@ -56,31 +56,31 @@ func (r *Run) State() *State {
 		if live[c.Table] == nil {
 			live[c.Table] = map[string][]*row{}
 		}
-		changed := take(live[c.Table], c.Old)
+		changed := takeRow(live[c.Table], c.Old)
 		if changed == nil {
 			changed = &row{before: c.Old}
 			s.tables[c.Table] = append(s.tables[c.Table], changed)
 		}
 		changed.after = c.New
-		changed.steps = append(changed.steps, c)
+		changed.changes = append(changed.changes, c)
 		if c.New != nil {
-			image := c.New.image()
-			live[c.Table][image] = append(live[c.Table][image], changed)
+			key := c.New.valuesKey()
+			live[c.Table][key] = append(live[c.Table][key], changed)
 		}
 	}
 	return s
 }
 
-// take removes and returns a row with the given values, or nil.
-func take(live map[string][]*row, values Row) *row {
-	image := values.image()
-	rows := live[image]
+// takeRow removes and returns a row with the given values, or nil.
+func takeRow(live map[string][]*row, values Row) *row {
+	key := values.valuesKey()
+	rows := live[key]
 	if values == nil || len(rows) == 0 {
 		return nil
 	}
-	live[image] = rows[:len(rows)-1]
+	live[key] = rows[:len(rows)-1]
 	if len(rows) == 1 {
-		delete(live, image)
+		delete(live, key)
 	}
 	return rows[len(rows)-1]
 }
@@ -91,17 +91,17 @@ func (s *State) truncate(c *Change, live map[string][]*row) {
 	for _, rows := range live {
 		for _, r := range rows {
 			r.after = nil
-			r.steps = append(r.steps, c)
+			r.changes = append(r.changes, c)
 		}
 	}
 	clear(live)
-	if rows := s.tables[c.Table]; len(rows) == 0 || rows[0].steps[0].New != nil || rows[0].steps[0].Old != nil {
-		s.tables[c.Table] = slices.Insert(rows, 0, &row{before: Row{}, steps: []*Change{c}})
+	if rows := s.tables[c.Table]; len(rows) == 0 || rows[0].changes[0].New != nil || rows[0].changes[0].Old != nil {
+		s.tables[c.Table] = slices.Insert(rows, 0, &row{before: Row{}, changes: []*Change{c}})
 	}
 }
 
-// image returns a text that only equal rows share.
-func (r Row) image() string {
+// valuesKey returns a text that only equal rows share.
+func (r Row) valuesKey() string {
 	var b strings.Builder
 	for _, v := range r {
 		b.WriteString(v.Column + "\x00" + strconv.Itoa(len(v.Text)) + ":")
@@ -118,14 +118,14 @@ func (s *State) Only(keep func(owner int64) bool) *State {
 	kept := func(c *Change) bool { return !c.Bookkeeping && keep(c.Owner) }
 	for table, rows := range s.tables {
 		for _, r := range rows {
-			switch cut := slices.IndexFunc(r.steps, dropped); {
+			switch cut := slices.IndexFunc(r.changes, dropped); {
 			case cut < 0:
-			case slices.ContainsFunc(r.steps[cut:], kept):
+			case slices.ContainsFunc(r.changes[cut:], kept):
 				only.Mixed[table] = true
 			case cut == 0:
 				continue
 			default:
-				r = &row{before: r.before, after: r.steps[cut-1].New, steps: r.steps[:cut]}
+				r = &row{before: r.before, after: r.changes[cut-1].New, changes: r.changes[:cut]}
 			}
 			only.tables[table] = append(only.tables[table], r)
 		}
@@ -139,7 +139,7 @@ func (s *State) Tables() []string { return slices.Sorted(maps.Keys(s.tables)) }
 // HasUnowned reports whether a table has a change that belongs to no single message.
 func (s *State) HasUnowned(table string) bool {
 	return slices.ContainsFunc(s.tables[table], func(r *row) bool {
-		return slices.ContainsFunc(r.steps, func(c *Change) bool { return c.Owner == Unowned && !c.Bookkeeping })
+		return slices.ContainsFunc(r.changes, func(c *Change) bool { return c.Owner == Unowned && !c.Bookkeeping })
 	})
 }
 
@@ -167,7 +167,7 @@ func (s *State) parentOf(key parentKey, value string) *row {
 		}
 		s.parents[key] = map[string]*row{}
 		for _, r := range s.tables[key.table] {
-			if text, found := r.steps[0].New.text(key.column); found && !r.seeded() {
+			if text, found := r.changes[0].New.columnText(key.column); found && !r.isSeeded() {
 				s.parents[key][text] = r
 			}
 		}

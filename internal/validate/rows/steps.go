@@ -17,25 +17,25 @@ type StaleWrite struct {
 	Overwritten int64
 }
 
-// step is a message, and the value that it found in a column.
-type step struct {
+// updateKey is a message, and the value that it found in a column.
+type updateKey struct {
 	owner int64
 	found string
 }
 
-// updates returns the value that each step left in a column. It leaves out a step that is ambiguous, since
+// updatedValues returns the value that each step left in a column. It leaves out a step that is ambiguous, since
 // its message has updated several rows with that value.
-func (r *Run) updates(table, column string) map[step]string {
-	left := map[step]string{}
-	ambiguous := map[step]bool{}
+func (r *Run) updatedValues(table, column string) map[updateKey]string {
+	left := map[updateKey]string{}
+	ambiguous := map[updateKey]bool{}
 	for i := range r.Changes {
 		c := &r.Changes[i]
 		if c.Table != table || c.Owner == Unowned || !slices.Contains(c.Updated, column) {
 			continue
 		}
-		found, _ := c.Old.text(column)
-		value, _ := c.New.text(column)
-		s := step{c.Owner, found}
+		found, _ := c.Old.columnText(column)
+		value, _ := c.New.columnText(column)
+		s := updateKey{c.Owner, found}
 		if other, seen := left[s]; seen && other != value {
 			ambiguous[s] = true
 		}
@@ -49,17 +49,17 @@ func (r *Run) updates(table, column string) map[step]string {
 
 // StaleWrites compares the updates of a column with those of two runs in the same order.
 func (s *State) StaleWrites(reference, repeated *Run, table, column string) (stale []StaleWrite) {
-	ours := s.run.updates(table, column)
-	wanted := reference.updates(table, column)
-	again := repeated.updates(table, column)
+	inThisRun := s.run.updatedValues(table, column)
+	inReferenceRun := reference.updatedValues(table, column)
+	inRepeatedRun := repeated.updatedValues(table, column)
 	for _, r := range s.tables[table] {
-		for i, c := range r.steps {
-			found, _ := c.Old.text(column)
-			value, updated := ours[step{c.Owner, found}]
-			want, inReference := wanted[step{c.Owner, found}]
-			if updated && inReference && slices.Contains(c.Updated, column) && want == again[step{c.Owner, found}] && want != value {
-				base := number(value) - (number(want) - number(found))
-				stale = append(stale, StaleWrite{c.Owner, lastToFind(r.steps[:i], column, base)})
+		for i, c := range r.changes {
+			found, _ := c.Old.columnText(column)
+			value, updated := inThisRun[updateKey{c.Owner, found}]
+			want, inReference := inReferenceRun[updateKey{c.Owner, found}]
+			if updated && inReference && slices.Contains(c.Updated, column) && want == inRepeatedRun[updateKey{c.Owner, found}] && want != value {
+				base := parseNumber(value) - (parseNumber(want) - parseNumber(found))
+				stale = append(stale, StaleWrite{c.Owner, lastToFind(r.changes[:i], column, base)})
 			}
 		}
 	}
@@ -69,15 +69,15 @@ func (s *State) StaleWrites(reference, repeated *Run, table, column string) (sta
 // lastToFind returns the owner of the last of some steps that found a number in a column, or Unowned.
 func lastToFind(steps []*Change, column string, n float64) int64 {
 	for _, c := range slices.Backward(steps) {
-		if found, _ := c.Old.text(column); isClose(number(found), n) && c.writes(column) {
+		if found, _ := c.Old.columnText(column); isClose(parseNumber(found), n) && c.writesColumn(column) {
 			return c.Owner
 		}
 	}
 	return Unowned
 }
 
-// number returns the number in a text, 0 for null, and NaN for anything else.
-func number(text string) float64 {
+// parseNumber returns the number in a text, 0 for null, and NaN for anything else.
+func parseNumber(text string) float64 {
 	n, err := strconv.ParseFloat(cmp.Or(text, "0"), 64)
 	if err != nil {
 		return math.NaN()
@@ -93,8 +93,8 @@ func isClose(a, b float64) bool {
 func (s *State) HasContention(overlap func(earlier, later int64) bool) bool {
 	for _, rows := range s.tables {
 		for _, r := range rows {
-			for i, c := range r.steps[1:] {
-				earlier := r.steps[i].Owner
+			for i, c := range r.changes[1:] {
+				earlier := r.changes[i].Owner
 				if len(c.Updated) > 0 && !c.Bookkeeping && c.Owner != Unowned && earlier != Unowned && earlier != c.Owner && overlap(earlier, c.Owner) {
 					return true
 				}
@@ -107,21 +107,21 @@ func (s *State) HasContention(overlap func(earlier, later int64) bool) bool {
 // addition is what a message did to a number.
 type addition struct{ found, amount float64 }
 
-// additions returns what each message has added to a column, and the first value that it found.
-func (r *Run) additions(table, column string) map[int64]addition {
+// additionsByOwner returns what each message has added to a column, and the first value that it found.
+func (r *Run) additionsByOwner(table, column string) map[int64]addition {
 	byOwner := map[int64]addition{}
 	for i := range r.Changes {
 		c := &r.Changes[i]
-		if c.Table != table || c.Owner == Unowned || c.New == nil || !c.writes(column) {
+		if c.Table != table || c.Owner == Unowned || c.New == nil || !c.writesColumn(column) {
 			continue
 		}
-		found, _ := c.Old.text(column)
-		value, _ := c.New.text(column)
+		found, _ := c.Old.columnText(column)
+		value, _ := c.New.columnText(column)
 		sum, seen := byOwner[c.Owner]
 		if !seen {
-			sum.found = number(found)
+			sum.found = parseNumber(found)
 		}
-		sum.amount += number(value) - number(found)
+		sum.amount += parseNumber(value) - parseNumber(found)
 		byOwner[c.Owner] = sum
 	}
 	return byOwner
@@ -130,10 +130,10 @@ func (r *Run) additions(table, column string) map[int64]addition {
 // AddsAmounts reports whether a column is a sum: each message adds the same amount in both runs, also where it
 // finds another value. Amounts that are all alike do not count, since a revision number has them too.
 func (r *Run) AddsAmounts(other *Run, table, column string) bool {
-	theirs := other.additions(table, column)
+	theirs := other.additionsByOwner(table, column)
 	amounts := map[float32]bool{} // so that rounding errors do not tell two apart
 	foundOtherValue := false
-	for owner, ours := range r.additions(table, column) {
+	for owner, ours := range r.additionsByOwner(table, column) {
 		their, inBoth := theirs[owner]
 		if !inBoth {
 			continue

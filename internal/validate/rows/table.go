@@ -15,49 +15,49 @@ type table struct {
 	rules     *Rules
 	got, want *State
 
-	items    []*item
-	fields   []*field // the most telling first
-	byID     map[fieldID]*field
-	groups   int             // the highest item.group
-	updated  map[string]bool // the columns that an update has changed
-	emptied  bool            // want has deleted every row that it inserted, as from an outbox
-	numbered map[string]bool // columns of new rows that are left out, since a sequence numbers them
+	items         []*item
+	fields        []*field // the most telling first
+	byID          map[fieldID]*field
+	lastGroup     int             // the highest item.group
+	updated       map[string]bool // the columns that an update has changed
+	emptied       bool            // want has deleted every row that it inserted, as from an outbox
+	serialColumns map[string]bool // columns of new rows that are left out, since a sequence numbers them
 }
 
 // item is a row on one side of a comparison.
 type item struct {
 	*row
-	ofGot bool
+	isGot bool
 	run   *Run // from which its values are
 	// group is the same for the items that agree in all fields so far, and label shows some of those.
-	group   int
-	label   []string
-	settled bool // its difference is reported, so further fields leave it out
+	group    int
+	label    []string
+	reported bool // its difference is reported, so further fields leave it out
 }
 
 // MaxFields is the number of columns and paths of documents that one table may have.
 const MaxFields = 10_000
 
 // newTable lines up the rows of a table. It returns nil if they have more than MaxFields.
-func newTable(name string, got, want *State, rules *Rules, v *Variation) *table {
+func newTable(name string, got, want *State, rules *Rules, variation *Variation) *table {
 	t := &table{
 		name: name, schema: want.run.Tables[name], rules: rules, got: got, want: want,
-		byID: map[fieldID]*field{}, updated: map[string]bool{}, numbered: map[string]bool{},
+		byID: map[fieldID]*field{}, updated: map[string]bool{}, serialColumns: map[string]bool{},
 	}
 	if t.schema.Columns == nil {
 		t.schema = got.run.Tables[name]
 	}
 	inserted, remaining := want.countNew(name)
 	t.emptied = inserted > 0 && remaining == 0
-	t.addRows(got, want, v)
-	t.addRows(want, got, v)
+	t.addRows(got, want, variation)
+	t.addRows(want, got, variation)
 	if len(t.byID) > MaxFields {
 		return nil
 	}
 	t.fields = slices.Collect(maps.Values(t.byID))
 	for _, f := range t.fields {
-		f.identifies, f.isEffect = t.identifies(f), t.isEffect(f.column)
-		f.rank = t.rank(f)
+		f.identifies, f.isEffect = t.identifiesRow(f), t.isEffect(f.column)
+		f.rank = t.comparisonRank(f)
 	}
 	slices.SortFunc(t.fields, func(a, b *field) int {
 		return cmp.Or(a.rank-b.rank, strings.Compare(a.column, b.column), strings.Compare(a.path, b.path), int(a.part)-int(b.part))
@@ -68,10 +68,10 @@ func newTable(name string, got, want *State, rules *Rules, v *Variation) *table 
 // countNew returns how many rows a state has inserted into a table, and how many of them remain.
 func (s *State) countNew(table string) (inserted, remaining int) {
 	for _, r := range s.tables[table] {
-		if !r.seeded() {
+		if !r.isSeeded() {
 			inserted++
 		}
-		if !r.seeded() && r.after != nil {
+		if !r.isSeeded() && r.after != nil {
 			remaining++
 		}
 	}
@@ -80,32 +80,32 @@ func (s *State) countNew(table string) (inserted, remaining int) {
 
 // addRows adds the rows of one state. A seeded row that only this state has changed is also added to the
 // other side, as it was before.
-func (t *table) addRows(s, other *State, v *Variation) {
+func (t *table) addRows(s, other *State, variation *Variation) {
 	changedByOther := map[string]int{}
 	for _, r := range other.tables[t.name] {
-		if r.seeded() {
+		if r.isSeeded() {
 			changedByOther[t.seedID(r)]++
 		}
 	}
 	for _, r := range s.tables[t.name] {
-		for _, c := range r.steps {
+		for _, c := range r.changes {
 			for _, column := range c.Updated {
 				t.updated[column] = true
 			}
 		}
 		switch {
-		case t.emptied && !r.seeded():
-			t.addItem(&item{row: r, ofGot: s == t.got}, r.steps[0].New, s, v)
+		case t.emptied && !r.isSeeded():
+			t.addItem(&item{row: r, isGot: s == t.got}, r.changes[0].New, s, variation)
 		case r.after != nil:
-			t.addItem(&item{row: r, ofGot: s == t.got}, r.after, s, v)
+			t.addItem(&item{row: r, isGot: s == t.got}, r.after, s, variation)
 		}
-		if !r.seeded() {
+		if !r.isSeeded() {
 			continue
 		}
 		id := t.seedID(r)
 		changedByOther[id]--
 		if changedByOther[id] < 0 {
-			t.addItem(&item{row: &row{before: r.before, after: r.before}, ofGot: s != t.got}, r.before, s, v)
+			t.addItem(&item{row: &row{before: r.before, after: r.before}, isGot: s != t.got}, r.before, s, variation)
 		}
 	}
 }
@@ -113,13 +113,13 @@ func (t *table) addRows(s, other *State, v *Variation) {
 // seedID identifies a seeded row in both states: by its key, or else by all its values.
 func (t *table) seedID(r *row) string {
 	if len(t.schema.Keys) == 0 {
-		return r.before.image()
+		return r.before.valuesKey()
 	}
-	return slices.DeleteFunc(slices.Clone(r.before), func(v Value) bool { return !slices.Contains(t.schema.Keys[0], v.Column) }).image()
+	return slices.DeleteFunc(slices.Clone(r.before), func(v Value) bool { return !slices.Contains(t.schema.Keys[0], v.Column) }).valuesKey()
 }
 
 // addItem splits the values of an item, which are from the state s.
-func (t *table) addItem(it *item, values Row, s *State, v *Variation) {
+func (t *table) addItem(it *item, values Row, s *State, variation *Variation) {
 	it.run, t.items = s.run, append(t.items, it)
 	for _, value := range values {
 		if t.rules.Ignores(t.name, value.Column) {
@@ -129,16 +129,16 @@ func (t *table) addItem(it *item, values Row, s *State, v *Variation) {
 		key := t.referredKey(value, s)
 		if p := s.parentOf(key, value.Text); p != nil {
 			t.addCell(fieldID{column: value.Column, part: parent}, it, false, []atom{{text: parentLabel(p, key, s)}})
-			if s.run.Tables[key.table].Columns[key.column].Serial || v.isGenerated(key) {
+			if s.run.Tables[key.table].Columns[key.column].Serial || variation.isGenerated(key) {
 				continue
 			}
 		}
-		if column.Serial && !it.seeded() {
-			t.numbered[value.Column] = true
+		if column.Serial && !it.isSeeded() {
+			t.serialColumns[value.Column] = true
 			continue
 		}
-		for id, atoms := range split(value.Column, column.Type, value.Text) {
-			if id.part == content && it.seeded() && t.schema.isKey(id.column) {
+		for id, atoms := range splitValue(value.Column, column.Type, value.Text) {
+			if id.part == content && it.isSeeded() && t.schema.isKey(id.column) {
 				id.part = seededKey
 			}
 			t.addCell(id, it, value.Names, atoms)
@@ -168,22 +168,22 @@ func (t *table) addCell(id fieldID, it *item, names bool, atoms []atom) {
 		t.byID[id] = f
 	}
 	f.cells = append(f.cells, cell{it, atoms})
-	f.names = f.names || names && id.path == ""
+	f.namesMessage = f.namesMessage || names && id.path == ""
 }
 
 // parentLabel identifies a new row without its generated key: by another key, by the values that name a
 // message, or else by the message that inserted it.
 func parentLabel(r *row, key parentKey, s *State) string {
 	schema := s.run.Tables[key.table]
-	first := r.steps[0]
-	tells := func(v Value) bool { return v.Names }
+	first := r.changes[0]
+	identifiesParent := func(v Value) bool { return v.Names }
 	if i := slices.IndexFunc(schema.Keys, func(k []string) bool { return !slices.Contains(k, key.column) }); i >= 0 {
-		tells = func(v Value) bool { return slices.Contains(schema.Keys[i], v.Column) }
+		identifiesParent = func(v Value) bool { return slices.Contains(schema.Keys[i], v.Column) }
 	}
 	var parts []string
 	for _, v := range first.New {
-		if tells(v) && schema.Columns[v.Column].Parent == "" {
-			parts = append(parts, v.Column+"="+blurred(v.Text))
+		if identifiesParent(v) && schema.Columns[v.Column].Parent == "" {
+			parts = append(parts, v.Column+"="+layoutText(v.Text))
 		}
 	}
 	if parts == nil {
@@ -192,12 +192,12 @@ func parentLabel(r *row, key parentKey, s *State) string {
 	return key.table + "[" + strings.Join(parts, ", ") + "]"
 }
 
-// identifies reports whether a row with another value of the field is another row.
-func (t *table) identifies(f *field) bool {
+// identifiesRow reports whether a row with another value of the field is another row.
+func (t *table) identifiesRow(f *field) bool {
 	if t.updated[f.column] || f.part == times || f.part == layout {
 		return false
 	}
-	return f.names || f.part == parent || t.schema.isKey(f.column) || t.schema.Columns[f.column].Parent != ""
+	return f.namesMessage || f.part == parent || t.schema.isKey(f.column) || t.schema.Columns[f.column].Parent != ""
 }
 
 // isEffect reports whether the user has listed a column, or for "" the rows. A table stands for its rows. It
@@ -210,36 +210,36 @@ func (t *table) isEffect(column string) bool {
 	if t.rules.Lists(t.name, column) || !t.rules.Lists(t.name, "") {
 		return t.rules.Lists(t.name, column)
 	}
-	changes := false
+	isWritten := false
 	countsWrites := true
 	for _, r := range t.want.tables[t.name] {
-		if !r.seeded() || r.after == nil {
+		if !r.isSeeded() || r.after == nil {
 			return false
 		}
-		for _, c := range r.steps {
-			if c.writes(column) {
-				changes = true
+		for _, c := range r.changes {
+			if c.writesColumn(column) {
+				isWritten = true
 				countsWrites = countsWrites && c.addsOne(column)
 			}
 		}
 	}
-	return changes && !countsWrites
+	return isWritten && !countsWrites
 }
 
 func (c *Change) addsOne(column string) bool {
-	from, _ := c.Old.text(column)
-	to, _ := c.New.text(column)
+	from, _ := c.Old.columnText(column)
+	to, _ := c.New.columnText(column)
 	n, err := strconv.ParseInt(cmp.Or(from, "0"), 10, 64)
 	return err == nil && to == strconv.FormatInt(n+1, 10)
 }
 
-// rank orders the fields. If each of two fields has the right values, but they are paired wrongly, the later
+// comparisonRank orders the fields. If each of two fields has the right values, but they are paired wrongly, the later
 // one is blamed. So effects come after what describes their row, and what may be a serial number comes last.
-func (t *table) rank(f *field) int {
+func (t *table) comparisonRank(f *field) int {
 	switch {
 	case f.part == layout:
 		return 4
-	case f.part == content && !f.isEffect && !f.names && t.maybeSerial(f):
+	case f.part == content && !f.isEffect && !f.namesMessage && t.maybeSerial(f):
 		return 3
 	case f.identifies:
 		return 0
@@ -251,10 +251,10 @@ func (t *table) rank(f *field) int {
 }
 
 func (t *table) maybeSerial(f *field) bool {
-	if t.updated[f.column] || !f.all(isInteger) {
+	if t.updated[f.column] || !f.allAtoms(isInteger) {
 		return false
 	}
-	got, want := f.distinct()
+	got, want := f.distinctTexts()
 	return f.identifies || len(got)+len(want) == len(f.cells)
 }
 

@@ -28,16 +28,16 @@ const (
 	noise             // it varies, and is not compared
 )
 
-func (v *Variation) of(table string, id fieldID) behaviour {
-	if v == nil {
+func (variation *Variation) behaviourOf(table string, id fieldID) behaviour {
+	if variation == nil {
 		return behaviour{}
 	}
-	return v.tables[table][id]
+	return variation.tables[table][id]
 }
 
 // isGenerated reports whether the values of a key differ in every run.
-func (v *Variation) isGenerated(key parentKey) bool {
-	b := v.of(key.table, fieldID{column: key.column})
+func (variation *Variation) isGenerated(key parentKey) bool {
+	b := variation.behaviourOf(key.table, fieldID{column: key.column})
 	return b.Stability == noise || b.equality != nil
 }
 
@@ -50,13 +50,13 @@ func Learn(forward, reversed, repeated *State, rules *Rules) *Variation {
 		if t == nil {
 			continue // Compare reports it
 		}
-		found := t.learn(t.renumbered())
+		found := t.learnBehaviours(t.findSerialNumbers())
 		v.tables[name], v.pools[name] = found, t.drawsFromPool()
 		if repeated == nil {
 			continue
 		}
 		if again := newTable(name, repeated, forward, rules, nil); again != nil {
-			v.tables[name] = again.refine(found)
+			v.tables[name] = again.refineWithRepeat(found)
 		}
 	}
 	return v
@@ -66,24 +66,24 @@ func tablesOf(a, b *State) []string {
 	return slices.Compact(slices.Sorted(slices.Values(slices.Concat(a.Tables(), b.Tables()))))
 }
 
-// learn adds the behaviours of the other fields to those that are known to vary.
-func (t *table) learn(found map[fieldID]behaviour) map[fieldID]behaviour {
-	got, want := t.sides()
+// learnBehaviours adds the behaviours of the other fields to those that are known to vary.
+func (t *table) learnBehaviours(found map[fieldID]behaviour) map[fieldID]behaviour {
+	got, want := t.itemsBySide()
 	if len(got) != len(want) {
 		found[fieldID{part: rowCount}] = behaviour{Stability: Varies}
 		return found
 	}
 	var inexact []*field // they do not divide the groups, so they come when those are smallest
 	for _, f := range t.fields {
-		switch e := t.usualEquality(f); {
+		switch eq := t.usualEquality(f); {
 		case found[f.fieldID].Stability != Stable:
-		case f.part == times || !e.isExact():
+		case f.part == times || !eq.isExact():
 			inexact = append(inexact, f)
-		case !f.isRandomSeed() && t.mismatches(f, e) == nil:
-			t.divide(f, e)
-		case f.hasUUID() && t.mismatches(f, equality{masksUUIDs: true}) == nil:
+		case !f.isRandomSeed() && t.findMismatches(f, eq) == nil:
+			t.divideGroups(f, eq)
+		case f.hasUUID() && t.findMismatches(f, equality{masksUUIDs: true}) == nil:
 			found[f.fieldID] = behaviour{equality: &equality{masksUUIDs: true}}
-			t.divide(f, equality{masksUUIDs: true})
+			t.divideGroups(f, equality{masksUUIDs: true})
 		default:
 			inexact = append(inexact, f)
 		}
@@ -91,8 +91,8 @@ func (t *table) learn(found map[fieldID]behaviour) map[fieldID]behaviour {
 	for _, f := range inexact {
 		found[f.fieldID] = t.learnInexact(f)
 	}
-	for _, column := range slices.Concat(t.effects(), slices.Sorted(maps.Keys(t.updated))) {
-		if !t.commitsOf(got, column).equals(t.commitsOf(want, column)) {
+	for _, column := range slices.Concat(t.effectColumns(), slices.Sorted(maps.Keys(t.updated))) {
+		if !t.countCommits(got, column).equals(t.countCommits(want, column)) {
 			found[fieldID{column: column, part: commits}] = behaviour{Stability: noise}
 		}
 	}
@@ -100,19 +100,19 @@ func (t *table) learn(found map[fieldID]behaviour) map[fieldID]behaviour {
 }
 
 func (t *table) learnInexact(f *field) behaviour {
-	moving := equality{scale: 1}
+	moving := equality{unitsPerSecond: 1}
 	if f.part != times {
-		moving.scale = t.epochScale(f)
+		moving.unitsPerSecond = t.epochScale(f)
 	}
 	switch {
 	case f.isRandomSeed():
 		return behaviour{Stability: noise}
-	case t.mismatches(f, t.usualEquality(f)) == nil:
+	case t.findMismatches(f, t.usualEquality(f)) == nil:
 		return behaviour{}
-	case moving.scale != 0 && t.mismatches(f, moving) == nil:
+	case moving.unitsPerSecond != 0 && t.findMismatches(f, moving) == nil:
 		return behaviour{equality: &moving}
 	default:
-		return t.varying(f)
+		return t.varyingBehaviour(f)
 	}
 }
 
@@ -130,51 +130,51 @@ func (f *field) isRandomSeed() bool {
 }
 
 func (f *field) hasUUID() bool {
-	return !f.all(func(a atom) bool { return !uuidPattern.MatchString(a.key + a.text) })
+	return !f.allAtoms(func(a atom) bool { return !uuidPattern.MatchString(a.key + a.text) })
 }
 
-// varying returns the behaviour of a field that varies. It is only noise if it cannot be an effect: a number
+// varyingBehaviour returns the behaviour of a field that varies. It is only noise if it cannot be an effect: a number
 // that is updated in place may have lost an update, and a name shows which messages have a row.
-func (t *table) varying(f *field) behaviour {
-	inPlace := t.updated[f.column] && f.part == content && f.all(func(a atom) bool { return a.isNumber })
-	if f.part != layout && (f.isEffect || inPlace || f.names && f.identifies && t.rules.Lists(t.name, "")) {
+func (t *table) varyingBehaviour(f *field) behaviour {
+	inPlace := t.updated[f.column] && f.part == content && f.allAtoms(func(a atom) bool { return a.isNumber })
+	if f.part != layout && (f.isEffect || inPlace || f.namesMessage && f.identifies && t.rules.Lists(t.name, "")) {
 		return behaviour{Stability: Varies}
 	}
 	return behaviour{Stability: noise}
 }
 
-// renumbered returns the fields that rise from one new row to the next in both runs, although their orders
+// findSerialNumbers returns the fields that rise from one new row to the next in both runs, although their orders
 // are opposite. They are serial numbers that the catalog does not show, and a rollback leaves gaps in them.
-func (t *table) renumbered() map[fieldID]behaviour {
+func (t *table) findSerialNumbers() map[fieldID]behaviour {
 	const minRises, risesPerFall = 3, 4 // concurrent handlers commit some numbers late
 	found := map[fieldID]behaviour{}
 	for _, f := range t.fields {
-		if f.part != content || t.updated[f.column] || !f.all(isInteger) {
+		if f.part != content || t.updated[f.column] || !f.allAtoms(isInteger) {
 			continue
 		}
 		balance := map[bool]int{} // by side
 		for i := 1; i < len(f.cells); i++ {
 			switch a, b := f.cells[i-1], f.cells[i]; {
-			case a.ofGot != b.ofGot || a.seeded() || b.seeded():
+			case a.isGot != b.isGot || a.isSeeded() || b.isSeeded():
 			case a.atoms[0].number < b.atoms[0].number:
-				balance[a.ofGot]++
+				balance[a.isGot]++
 			case a.atoms[0].number > b.atoms[0].number:
-				balance[a.ofGot] -= risesPerFall
+				balance[a.isGot] -= risesPerFall
 			}
 		}
 		if min(balance[true], balance[false]) >= minRises {
-			found[f.fieldID] = t.varying(f)
+			found[f.fieldID] = t.varyingBehaviour(f)
 		}
 	}
 	return found
 }
 
-// refine returns the behaviours that a reversed run has shown, with those that are stable in this pair of
+// refineWithRepeat returns the behaviours that a reversed run has shown, with those that are stable in this pair of
 // runs in the same order as Ordered.
-func (t *table) refine(reversed map[fieldID]behaviour) map[fieldID]behaviour {
+func (t *table) refineWithRepeat(reversed map[fieldID]behaviour) map[fieldID]behaviour {
 	known := maps.Clone(reversed)
 	maps.DeleteFunc(known, func(_ fieldID, b behaviour) bool { return b.Stability != noise })
-	found := t.learn(known)
+	found := t.learnBehaviours(known)
 	for id, b := range reversed {
 		switch again := found[id]; {
 		case again.Stability != Stable:
@@ -191,23 +191,23 @@ func (t *table) refine(reversed map[fieldID]behaviour) map[fieldID]behaviour {
 // After a rollback, a sound service may then take others.
 func (t *table) drawsFromPool() bool {
 	takenBy := map[string]int64{}
-	same := 0
-	other := 0
+	sameOwner := 0
+	otherOwner := 0
 	for _, s := range []*State{t.got, t.want} {
 		for _, r := range s.tables[t.name] {
-			owner := r.steps[0].Owner
-			if !r.seeded() || owner == Unowned || slices.ContainsFunc(r.steps, func(c *Change) bool { return c.Owner != owner }) {
+			owner := r.changes[0].Owner
+			if !r.isSeeded() || owner == Unowned || slices.ContainsFunc(r.changes, func(c *Change) bool { return c.Owner != owner }) {
 				continue
 			}
 			switch first, taken := takenBy[t.seedID(r)]; {
 			case s == t.got:
 				takenBy[t.seedID(r)] = owner
 			case taken && first == owner:
-				same++
+				sameOwner++
 			case taken:
-				other++
+				otherOwner++
 			}
 		}
 	}
-	return other > same
+	return otherOwner > sameOwner
 }

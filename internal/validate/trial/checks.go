@@ -10,16 +10,16 @@ import (
 	"spillway/internal/validate/diagnosis"
 )
 
-// checks makes the checks of a trial: those of its run, with a stricter one for loops, and with
+// makeChecks makes the checks of a trial: those of its run, with a stricter one for loops, and with
 // progress in place of expect.queued, since messages may still wait for a retry. A load that was not
 // confirmed is no fault of the service (see invalidReason), and effects covers expect.without_effect.
-func (t *Trial) checks() (all result.Checks) {
+func (t *Trial) makeChecks() (all result.Checks) {
 	for _, c := range validate.CheckRun(t.Result, t.Profile) {
 		switch c.Name {
 		case result.CheckLoops:
-			all = append(all, t.callLoops(t.loops(c)))
+			all = append(all, t.checkCallLoops(t.checkLoops(c)))
 		case result.CheckDuplicates:
-			all = append(all, t.unlessReference(t.duplicates(c)))
+			all = append(all, t.unlessReference(t.checkDuplicates(c)))
 		case result.CheckEffects:
 			all = append(all, t.unlessReference(c))
 		case result.CheckQueued, "expect.shed", "expect.confirmed_shortage", "expect.without_effect":
@@ -27,7 +27,7 @@ func (t *Trial) checks() (all result.Checks) {
 			all = append(all, c)
 		}
 	}
-	return append(all, t.pendingRetries(t.progress()), t.recovery(), t.hit(t.Result))
+	return append(all, t.allowPendingRetries(t.checkProgress()), t.checkRecovery(), t.hit(t.Result))
 }
 
 // isReferenceRun reports whether the trial is the one whose writes the others are compared with.
@@ -44,8 +44,8 @@ func (t *Trial) unlessReference(c result.Check) result.Check {
 	return c
 }
 
-// duplicates is unknown while the second delivery that the drill provoked may still be waiting.
-func (t *Trial) duplicates(c result.Check) result.Check {
+// checkDuplicates is unknown while the second delivery that the drill provoked may still be waiting.
+func (t *Trial) checkDuplicates(c result.Check) result.Check {
 	res := t.Result
 	if c.Status == result.CheckPass && t.Name == LostRetryAck && (res.Messages.QueuedAtEnd > 0 || res.HasFinding(result.CodeNotDrained)) {
 		return c.With(result.CheckUnknown, "retries were still waiting at the end, so a duplicate effect could not be detected yet: raise drain.timeout")
@@ -53,10 +53,10 @@ func (t *Trial) duplicates(c result.Check) result.Check {
 	return c
 }
 
-// loops also fails for a requeue loop that ended, of which a run only warns, and for poison messages
+// checkLoops also fails for a requeue loop that ended, of which a run only warns, and for poison messages
 // that circle through a retry queue. A drill tolerates a requeue loop only while a queue is blocked,
 // since the service then has nowhere else to put the message.
-func (t *Trial) loops(c result.Check) result.Check {
+func (t *Trial) checkLoops(c result.Check) result.Check {
 	res := t.Result
 	m := &t.Result.Messages
 	if i := slices.IndexFunc(res.Findings, func(f result.Finding) bool { return f.Code == result.CodeRequeueLoop }); i >= 0 && !t.blocksQueue {
@@ -66,15 +66,15 @@ func (t *Trial) loops(c result.Check) result.Check {
 		return c
 	}
 	if each := 1 + (m.Delivered-m.Offered)/(m.QueuedAtEnd+m.Parked); each >= diagnosis.MaxPoisonDeliveries {
-		return c.With(result.CheckFail, "%s still retried after about %s deliveries each: the service does not give up on poison messages", count(m.QueuedAtEnd, "message"), number(each)).
+		return c.With(result.CheckFail, "%s still retried after about %s deliveries each: the service does not give up on poison messages", countText(m.QueuedAtEnd, "message"), numberText(each)).
 			WithFix("limit the attempts, and park the messages that fail")
 	}
 	return c
 }
 
-// progress fails if messages are stuck: they wait for no retry and no timer of the broker, and the
+// checkProgress fails if messages are stuck: they wait for no retry and no timer of the broker, and the
 // service has stopped finishing any.
-func (t *Trial) progress() result.Check {
+func (t *Trial) checkProgress() result.Check {
 	c := result.Check{Name: result.CheckProgress}
 	drain := t.Result.Drain
 	stuck := t.stuckCount()
@@ -86,7 +86,7 @@ func (t *Trial) progress() result.Check {
 	m := &t.Result.Messages
 	switch queued := m.QueuedAtEnd; {
 	case queued > 0 && drain.TooShort():
-		return c.With(result.CheckUnknown, "%s still queued, but %s", count(queued, "message"), drain.Shortfall().Message())
+		return c.With(result.CheckUnknown, "%s still queued, but %s", countText(queued, "message"), drain.Shortfall().Message())
 	case stuck == 0 && m.NotAudited > 0:
 		return c.With(result.CheckUnknown, "the audit was incomplete")
 	case stuck == 0 && mayLackAcks(m):
@@ -96,7 +96,7 @@ func (t *Trial) progress() result.Check {
 	case drain == nil || drain.IdleSeconds < result.StallTime.Seconds():
 		return c.With(result.CheckUnknown, "%s", t.whyUnfinished(stuck))
 	}
-	stalled := fmt.Sprintf("%s still queued after %.0f s without progress", count(stuck, "message"), drain.IdleSeconds)
+	stalled := fmt.Sprintf("%s still queued after %.0f s without progress", countText(stuck, "message"), drain.IdleSeconds)
 	if prefetch := t.prefetchOfRetries(); prefetch > 0 {
 		return c.With(result.CheckFail, "%s: retries that are not due yet fill the prefetch of %d", stalled, prefetch).
 			WithFix("let retries wait in a queue of their own")
@@ -108,9 +108,9 @@ func (t *Trial) progress() result.Check {
 // whyUnfinished explains the messages that are left of a service that has not stalled.
 func (t *Trial) whyUnfinished(stuck int64) string {
 	if t.poisons && t.Result.HasFinding(result.CodeServiceEnded) {
-		return "the service exited, and had " + count(stuck, "message") + " left at the end: if an invalid message crashes it, catch that error and park the message"
+		return "the service exited, and had " + countText(stuck, "message") + " left at the end: if an invalid message crashes it, catch that error and park the message"
 	}
-	return "the service was still working on " + count(stuck, "message") + " at the end: lower load.rate or raise drain.timeout"
+	return "the service was still working on " + countText(stuck, "message") + " at the end: lower load.rate or raise drain.timeout"
 }
 
 // mayLackAcks reports whether applied messages are left that the service is not known to have acked.
@@ -168,10 +168,10 @@ func (t *Trial) prefetchOfRetries() int {
 // recovery.
 const minRecoveryLoadSeconds = 3
 
-// recovery fails for a service that keeps failing messages after the fault has ended. A service has
+// checkRecovery fails for a service that keeps failing messages after the fault has ended. A service has
 // recovered if it applied as many messages as arrived before the fault, plus a quarter of those that
 // arrived after it.
-func (t *Trial) recovery() result.Check {
+func (t *Trial) checkRecovery() result.Check {
 	c := result.Check{Name: result.CheckRecovery}
 	res := t.Result
 	i := slices.IndexFunc(res.Phases, func(p result.Phase) bool { return p.Name == "load" })
@@ -179,7 +179,7 @@ func (t *Trial) recovery() result.Check {
 		return c.With(result.CheckNotApplicable, "the drill has no outage to recover from")
 	}
 	if res.Requests != nil {
-		return t.producerRecovery(c, res.Phases[i].EndSeconds)
+		return t.checkProducerRecovery(c, res.Phases[i].EndSeconds)
 	}
 	load := res.Phases[i]
 	if t.CatchUp { // an early end does not lower the bar
@@ -196,7 +196,7 @@ func (t *Trial) recovery() result.Check {
 		return c.With(result.CheckUnknown, "only %.1f s of load followed the outage", max(0, after))
 	case float64(res.Messages.Applied+res.Messages.Ignored) >= t.Profile.Load.Rate*(t.Profile.Load.Warmup.Seconds()+before+after/4):
 		return c.With(result.CheckPass, "%s", summaryApplied(t))
-	case res.Messages.NotAudited > 0 || t.pendingRetries(t.progress()).Status == result.CheckUnknown:
+	case res.Messages.NotAudited > 0 || t.allowPendingRetries(t.checkProgress()).Status == result.CheckUnknown:
 		return c.With(result.CheckUnknown, "the service may not have had the time to apply the rest")
 	case t.Name == DependencyOutage:
 		return c.With(result.CheckFail, "only %s: the service still failed %.0f s after the dependency was back", summaryApplied(t), after*3/4).
@@ -208,8 +208,8 @@ func (t *Trial) recovery() result.Check {
 	}
 }
 
-// producerRecovery is recovery for a producer, which must publish a request that was due after its faults.
-func (t *Trial) producerRecovery(c result.Check, loadEnd float64) result.Check {
+// checkProducerRecovery is recovery for a producer, which must publish a request that was due after its faults.
+func (t *Trial) checkProducerRecovery(c result.Check, loadEnd float64) result.Check {
 	healed := 0.0
 	last := t.Result.Requests.LastPublishedDueSeconds
 	for _, f := range t.Result.Faults {
@@ -228,8 +228,8 @@ func (t *Trial) producerRecovery(c result.Check, loadEnd float64) result.Check {
 	}
 }
 
-// needed returns the check without which the drill of a producer shows nothing.
-func (t *Trial) needed(checks result.Checks) result.Check {
+// unknownRequiredCheck returns the check without which the drill of a producer shows nothing.
+func (t *Trial) unknownRequiredCheck(checks result.Checks) result.Check {
 	if t.Result.Requests == nil {
 		return result.Check{}
 	}

@@ -22,20 +22,20 @@ func hitDependency(res *result.Result) result.Check {
 	return hitIf(res, refused, "calls refused", "the service made no call during the outage")
 }
 
-// callLoops adds to the check of loops what the refused calls show, such as retries inside the process.
-func (t *Trial) callLoops(c result.Check) result.Check {
+// checkCallLoops adds to the check of loops what the refused calls show, such as retries inside the process.
+func (t *Trial) checkCallLoops(c result.Check) result.Check {
 	switch looping, unnamed := t.Result.Evidence().Count(profile.CounterCallsLooping), t.Result.Evidence().Count(profile.CounterCallsUnnamed); {
 	case c.Status == result.CheckFail:
 		return c
 	case looping > 0:
 		return c.With(result.CheckFail, "%s retried without a backoff: refused %d times or more in a row, less than %v apart",
-			count(looping, "call"), effects.LoopCalls, effects.LoopInterval).
+			countText(looping, "call"), effects.LoopCalls, effects.LoopInterval).
 			WithFix("retry after a delay that grows with each attempt, and limit the attempts")
 	case t.Name == DependencyOutage && retriesAtOnce(t.Result):
 		return c.With(result.CheckFail, "messages were retried up to %d times through the broker without a delay", len(t.Result.Service.Attempts.Retries)).
 			WithFix("publish a retry to a queue whose TTL returns it later, and limit the attempts")
 	case c.Status == result.CheckPass && unnamed >= effects.LoopCalls:
-		return c.With(result.CheckUnknown, "%s named no message, so a retry looks like a first attempt", count(unnamed, "refused call"))
+		return c.With(result.CheckUnknown, "%s named no message, so a retry looks like a first attempt", countText(unnamed, "refused call"))
 	default:
 		return c
 	}
@@ -62,9 +62,9 @@ func retriesAtOnce(res *result.Result) bool {
 	})
 }
 
-// pendingRetries replaces the check of progress while messages are left. A handler that sleeps before
+// allowPendingRetries replaces the check of progress while messages are left. A handler that sleeps before
 // its retry looks like one that is stuck, and the message may yet be dropped.
-func (t *Trial) pendingRetries(c result.Check) result.Check {
+func (t *Trial) allowPendingRetries(c result.Check) result.Check {
 	res := t.Result
 	consumerGone := res.HasFinding(result.CodeNoReconnect, result.CodeConsumerTimeout) && c.Status == result.CheckFail
 	if !t.awaitsRetries || res.Messages.QueuedAtEnd == 0 || c.Status == result.CheckUnknown || consumerGone {
@@ -76,7 +76,7 @@ func (t *Trial) pendingRetries(c result.Check) result.Check {
 			names = append(names, q.Name)
 		}
 	}
-	left := count(res.Messages.QueuedAtEnd, "message") + " still waited"
+	left := countText(res.Messages.QueuedAtEnd, "message") + " still waited"
 	cause := "the retry delay outlasts the drill"
 	if len(names) > 0 {
 		left += " in " + strings.Join(names, " and ")
@@ -89,5 +89,5 @@ func (t *Trial) pendingRetries(c result.Check) result.Check {
 
 func summaryDependency(t *Trial) string {
 	f := &t.Result.Faults[0]
-	return fmt.Sprintf("%s refused in %.1f s: %s", count(t.Result.Evidence().Count(profile.CounterCallsRefused), "call"), f.EndSeconds-f.StartSeconds, summaryOutage(t))
+	return fmt.Sprintf("%s refused in %.1f s: %s", countText(t.Result.Evidence().Count(profile.CounterCallsRefused), "call"), f.EndSeconds-f.StartSeconds, summaryOutage(t))
 }

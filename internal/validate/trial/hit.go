@@ -20,7 +20,7 @@ func noFault(*result.Result) result.Check {
 // hitIf passes if n is positive. Otherwise the fault missed, as its error or else miss explains.
 func hitIf(res *result.Result, n int64, what, miss string) result.Check {
 	if n > 0 {
-		return faultCheck.With(result.CheckPass, "%s: %s", what, number(n))
+		return faultCheck.With(result.CheckPass, "%s: %s", what, numberText(n))
 	}
 	failure, _ := res.FindingMessage(result.CodeFaultFailed)
 	return faultCheck.With(result.CheckUnknown, "%s", cmp.Or(failure, miss))
@@ -57,7 +57,7 @@ func hitCrash(res *result.Result) result.Check {
 	}
 }
 
-func hitHeld(res *result.Result) result.Check {
+func hitHeldCommit(res *result.Result) result.Check {
 	held := res.Evidence().Count(profile.CounterCommitsHeld)
 	if held == 0 && res.Evidence().Count(profile.CounterShapesNotWaiting) > 0 {
 		return faultCheck.With(result.CheckNotApplicable, "the service's commits cannot be held: its synchronous_commit is off or local")
@@ -128,7 +128,7 @@ func hitBlocked(res *result.Result, miss string) result.Check {
 	taken := res.Evidence().Count(profile.CounterEnqueuedAnyway)
 	if rejected == 0 && taken > maxOvershoot {
 		return faultCheck.With(result.CheckNotApplicable, "the queue took %s beyond its limit: a quorum queue cannot be made to reject at-most-once dead letters",
-			count(taken, "message"))
+			countText(taken, "message"))
 	}
 	return hitIf(res, rejected, "messages rejected", miss)
 }

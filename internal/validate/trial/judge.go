@@ -43,26 +43,26 @@ func Judge(t Trial) Judgement {
 	if t.Profile.SendsRequests() {
 		t.rules = producerRules[t.Name]
 	}
-	checks := t.checks()
+	checks := t.makeChecks()
 	suspicion := t.suspectedSetup()
 	for i, c := range checks {
 		if suspicion != nil && c.Status == result.CheckFail {
 			checks[i] = c.With(result.CheckUnknown, "the set-up is suspect; otherwise: %s", c.Evidence)
 		}
 	}
-	j := t.decide(checks)
+	j := t.decideStatus(checks)
 	if suspicion != nil && !t.Result.Interrupted() && t.Result.Messages.Returned == 0 {
 		j = judgementFor(Inconclusive, *suspicion)
 	}
-	j.Checks, j.Notes = checks, t.notes(j.Status)
-	j.Warnings = t.findings(func(f result.Finding) bool {
+	j.Checks, j.Notes = checks, t.nextStepNotes(j.Status)
+	j.Warnings = t.findingsWhere(func(f result.Finding) bool {
 		return f.Severity == result.Warning && !slices.Contains(j.Failures, f) && (result.IsDiagnosis(f.Code) || slices.Contains(setupWarnings, f.Code))
 	})
 	return j
 }
 
-// notes returns what helps with the next step after a status.
-func (t *Trial) notes(status Status) (notes []string) {
+// nextStepNotes returns what helps with the next step after a status.
+func (t *Trial) nextStepNotes(status Status) (notes []string) {
 	if status == Fail && !t.onlyDeadLettersLost() || status == Inconclusive || t.Result.LogsManyErrors() {
 		notes = t.Result.LoggedErrors()
 	}
@@ -75,7 +75,7 @@ func (t *Trial) notes(status Status) (notes []string) {
 // onlyDeadLettersLost reports whether the sole defect is that the broker dropped what the blocked parking queue
 // refused. The service's log then has only the invalid messages, which are not the cause.
 func (t *Trial) onlyDeadLettersLost() bool {
-	diagnoses := t.diagnoses()
+	diagnoses := t.failureDiagnoses()
 	return t.poisons && t.blocksQueue && len(diagnoses) == 1 && diagnoses[0].Code == result.CodeRejectedWithoutDeadLetter
 }
 
@@ -90,27 +90,27 @@ var setupWarnings = []string{
 // in a drill without faults. What follows from that says nothing about the service.
 func (t *Trial) suspectedSetup() *result.Finding {
 	for _, code := range []string{result.CodeBrokerRefused, result.CodeSetupSuspect, result.CodeConstraintViolations} {
-		if found := t.findings(func(f result.Finding) bool { return f.Code == code }); len(found) > 0 && len(t.Profile.Faults) == 0 {
+		if found := t.findingsWhere(func(f result.Finding) bool { return f.Code == code }); len(found) > 0 && len(t.Profile.Faults) == 0 {
 			return &found[0]
 		}
 	}
 	return nil
 }
 
-// decide derives the status. A violated guarantee counts even in an invalid run.
-func (t *Trial) decide(checks result.Checks) Judgement {
+// decideStatus derives the status. A violated guarantee counts even in an invalid run.
+func (t *Trial) decideStatus(checks result.Checks) Judgement {
 	failed := checks.With(result.CheckFail)
 	if len(failed) > 0 && t.Result.BrokeGuarantee() {
-		return t.fail(t.findings(func(f result.Finding) bool {
+		return t.failWith(t.findingsWhere(func(f result.Finding) bool {
 			return f.Severity == result.Error && result.KindOf(f.Code) == result.KindViolation
 		}))
 	}
 	if why := t.invalidReason(); why != "" {
 		return Judgement{Status: Inconclusive, Summary: why}
 	}
-	harm := t.findings(func(f result.Finding) bool { return f.Severity == result.Error && f.Code == result.CodeThreshold })
+	harm := t.findingsWhere(func(f result.Finding) bool { return f.Severity == result.Error && f.Code == result.CodeThreshold })
 	if len(failed)+len(harm) > 0 {
-		return t.fail(append(harm, t.asFindings(failed)...))
+		return t.failWith(append(harm, t.asFindings(failed)...))
 	}
 	return t.passOrDoubt(checks)
 }
@@ -125,8 +125,8 @@ func (t *Trial) passOrDoubt(checks result.Checks) Judgement {
 	order := checks.Named(result.CheckOrder)
 	loops := checks.Named(result.CheckLoops)
 	switch {
-	case t.needed(checks).Name != "":
-		return Judgement{Status: Inconclusive, Summary: t.needed(checks).Name + " not checked: " + t.needed(checks).Evidence}
+	case t.unknownRequiredCheck(checks).Name != "":
+		return Judgement{Status: Inconclusive, Summary: t.unknownRequiredCheck(checks).Name + " not checked: " + t.unknownRequiredCheck(checks).Evidence}
 	case progress.Status == result.CheckUnknown:
 		return Judgement{Status: Inconclusive, Summary: progress.Evidence}
 	case hit.Status == result.CheckNotApplicable && t.Name != SteadyLoad:
@@ -160,7 +160,7 @@ func (t *Trial) doubtsOfWrites() []result.Finding {
 	if t.Profile.ComparesWrites() && len(t.Profile.Service.Writes.Effects) > 0 && t.Name != SteadyLoad && t.Name != Reordering {
 		codes = append(codes, result.CodeCommitsUnread)
 	}
-	return t.findings(func(f result.Finding) bool { return slices.Contains(codes, f.Code) })
+	return t.findingsWhere(func(f result.Finding) bool { return slices.Contains(codes, f.Code) })
 }
 
 // mayRetryForEver reports whether a longer drain would tell if the service gives up on poison messages.
@@ -168,13 +168,13 @@ func (t *Trial) mayRetryForEver(loops result.Check) bool {
 	return t.Name == PoisonMessage && loops.Status == result.CheckUnknown && !t.Result.Observed.Lacks(result.SeeDeliveries)
 }
 
-func (t *Trial) findings(keep func(result.Finding) bool) []result.Finding {
+func (t *Trial) findingsWhere(keep func(result.Finding) bool) []result.Finding {
 	return slices.DeleteFunc(slices.Clone(t.Result.Findings), func(f result.Finding) bool { return !keep(f) })
 }
 
-// diagnoses returns the diagnoses that explain a failure.
-func (t *Trial) diagnoses() []result.Finding {
-	return t.findings(func(f result.Finding) bool {
+// failureDiagnoses returns the diagnoses that explain a failure.
+func (t *Trial) failureDiagnoses() []result.Finding {
+	return t.findingsWhere(func(f result.Finding) bool {
 		return f.Severity == result.Error && result.IsDiagnosis(f.Code) || f.Code == result.CodeRequeueLoop && !t.blocksQueue
 	})
 }
@@ -182,7 +182,7 @@ func (t *Trial) diagnoses() []result.Finding {
 // asFindings returns a finding for each failed check that no other finding of the failure states.
 func (t *Trial) asFindings(failed result.Checks) (all []result.Finding) {
 	for _, c := range failed {
-		diagnosed := slices.ContainsFunc(t.diagnoses(), func(f result.Finding) bool { return f.Code == c.Finding.Code })
+		diagnosed := slices.ContainsFunc(t.failureDiagnoses(), func(f result.Finding) bool { return f.Code == c.Finding.Code })
 		isThreshold := slices.ContainsFunc(t.Result.Thresholds, func(o result.ThresholdOutcome) bool { return o.Expression == c.Name })
 		if !diagnosed && !isThreshold {
 			c.Finding.Severity = result.Error
@@ -193,18 +193,18 @@ func (t *Trial) asFindings(failed result.Checks) (all []result.Finding) {
 	return all
 }
 
-func (t *Trial) fail(harm []result.Finding) Judgement {
-	j := judgementFor(Fail, append(t.diagnoses(), harm...)...)
-	j.Problems = t.problems(j.Failures)
-	if len(t.diagnoses()) == 0 && t.Result.BrokeGuarantee() && !t.Result.HasFinding(result.CodeOrderViolations) && t.Result.Requests == nil {
+func (t *Trial) failWith(harm []result.Finding) Judgement {
+	j := judgementFor(Fail, append(t.failureDiagnoses(), harm...)...)
+	j.Problems = t.problemsOf(j.Failures)
+	if len(t.failureDiagnoses()) == 0 && t.Result.BrokeGuarantee() && !t.Result.HasFinding(result.CodeOrderViolations) && t.Result.Requests == nil {
 		j.Summary = t.Result.OutcomeSentence()
 		j.SummaryIsFirstFailure = false
 	}
 	return j
 }
 
-// problems returns the problems of the run as if these findings were its only errors.
-func (t *Trial) problems(failures []result.Finding) []result.Problem {
+// problemsOf returns the problems of the run as if these findings were its only errors.
+func (t *Trial) problemsOf(failures []result.Finding) []result.Problem {
 	res := *t.Result
 	res.Verdict = result.Fail
 	res.Findings = slices.Clone(failures)
@@ -218,7 +218,7 @@ func (t *Trial) problems(failures []result.Finding) []result.Problem {
 func (t *Trial) invalidReason() string {
 	res := t.Result
 	m := &t.Result.Messages
-	invalid := t.findings(func(f result.Finding) bool {
+	invalid := t.findingsWhere(func(f result.Finding) bool {
 		if f.Code == result.CodeFaultFailed {
 			return t.stopsServer
 		}
@@ -229,13 +229,13 @@ func (t *Trial) invalidReason() string {
 	case res.Interrupted():
 		return "interrupted"
 	case m.Returned > 0 && res.Requests == nil:
-		return count(m.Returned, "message") + " had no route to a queue: check message.exchange and message.routing_key"
+		return countText(m.Returned, "message") + " had no route to a queue: check message.exchange and message.routing_key"
 	case len(invalid) > 0:
 		return invalid[0].Message()
 	case m.Confirmed < m.Offered && res.Requests == nil:
-		return "the broker confirmed only " + number(m.Confirmed) + " of " + count(m.Offered, "message")
+		return "the broker confirmed only " + numberText(m.Confirmed) + " of " + countText(m.Offered, "message")
 	case m.NotAudited > 0:
-		return count(m.NotAudited, "message") + " could not be audited"
+		return countText(m.NotAudited, "message") + " could not be audited"
 	default:
 		return ""
 	}
@@ -253,10 +253,10 @@ func (t *Trial) effectsText(checks result.Checks) string {
 func (t *Trial) unappliedText() (text string) {
 	m := &t.Result.Messages
 	if m.Parked > 0 && !t.poisons {
-		text += "; " + count(m.Parked, "valid message") + " parked" + parkedIn(t.Result)
+		text += "; " + countText(m.Parked, "valid message") + " parked" + parkedIn(t.Result)
 	}
 	if m.QueuedAtEnd > 0 {
-		text += "; " + number(m.QueuedAtEnd) + " still waiting for a retry"
+		text += "; " + numberText(m.QueuedAtEnd) + " still waiting for a retry"
 	}
 	return text
 }

@@ -37,8 +37,8 @@ var consumerRules = map[string]rules{
 	SteadyLoad:                {hit: noFault, summary: summaryApplied},
 	"duplicate-delivery":      {hit: hitDuplicates, summary: summaryDuplicates},
 	"crash-before-ack":        {hit: hitCrash, summary: summaryCrash},
-	"crash-after-commit":      {hit: hitHeld, summary: summaryHeld("SIGKILL after")},
-	"lost-commit-response":    {hit: hitHeld, summary: summaryHeld("no response to")},
+	"crash-after-commit":      {hit: hitHeldCommit, summary: summaryHeld("SIGKILL after")},
+	"lost-commit-response":    {hit: hitHeldCommit, summary: summaryHeld("no response to")},
 	"serialization-failure":   {hit: hitFailedCommits, summary: summaryFailedCommits},
 	Deadlock:                  {hit: hitDeadlock, summary: summaryDeadlock},
 	"lost-response":           {hit: hitLostResponse, summary: summaryLostResponses},
@@ -56,22 +56,22 @@ var consumerRules = map[string]rules{
 // producerRules has the rules for each drill of a producer.
 var producerRules = map[string]rules{
 	SteadyLoad:             {hit: noFault, summary: summaryPublished},
-	FailedCommit:           counted(profile.CounterCommitsFailed, "commit", "failed"),
-	Deadlock:               counted(profile.CounterStatementsFailed, "statement", "failed"),
-	RepeatedRequest:        ofProducer(hitRepeated, summaryRepeated),
-	"slow-commit":          ofProducer(hitOvertaken, summaryCount(profile.CounterCommitsOvertaken, "commit", "overtaken")),
-	"broker-unreachable":   ofProducer(hitServer("the service sent nothing to the broker"), summaryOutageOf("connections reset")),
-	"crash-before-publish": counted(profile.CounterMessagesInHand, "request", "in hand at SIGKILL"),
-	"lost-confirm":         counted(profile.CounterConfirmsDropped, "confirm", "dropped"),
-	"queue-full":           ofProducer(hitQueueFull, summaryRefused),
-	"unroutable":           counted(profile.CounterReturned, "return", "from the broker"),
-	"broker-restart":       stoppingServer("the service had no connection during the restart", "down"),
-	DatabaseOutage:         stoppingServer("the service did not notice the outage", "down"),
-	"broker-blocked":       stoppingServer("the service published nothing during the alarm", "memory alarm"),
+	FailedCommit:           countedFaultRules(profile.CounterCommitsFailed, "commit", "failed"),
+	Deadlock:               countedFaultRules(profile.CounterStatementsFailed, "statement", "failed"),
+	RepeatedRequest:        producerFaultRules(hitRepeated, summaryRepeated),
+	"slow-commit":          producerFaultRules(hitOvertaken, summaryCount(profile.CounterCommitsOvertaken, "commit", "overtaken")),
+	"broker-unreachable":   producerFaultRules(hitServer("the service sent nothing to the broker"), summaryOutageOf("connections reset")),
+	"crash-before-publish": countedFaultRules(profile.CounterMessagesInHand, "request", "in hand at SIGKILL"),
+	"lost-confirm":         countedFaultRules(profile.CounterConfirmsDropped, "confirm", "dropped"),
+	"queue-full":           producerFaultRules(hitQueueFull, summaryRefused),
+	"unroutable":           countedFaultRules(profile.CounterReturned, "return", "from the broker"),
+	"broker-restart":       serverStopRules("the service had no connection during the restart", "down"),
+	DatabaseOutage:         serverStopRules("the service did not notice the outage", "down"),
+	"broker-blocked":       serverStopRules("the service published nothing during the alarm", "memory alarm"),
 }
 
-// ofProducer returns the rules for a drill of a producer with a fault. fault says what that has done.
-func ofProducer(hit func(*result.Result) result.Check, fault func(*Trial) string) rules {
+// producerFaultRules returns the rules for a drill of a producer with a fault. fault says what that has done.
+func producerFaultRules(hit func(*result.Result) result.Check, fault func(*Trial) string) rules {
 	hitByAll := func(res *result.Result) result.Check {
 		c := hit(res)
 		if missed, found := res.Finding(result.CodeFaultWithoutEvidence); found && c.Status == result.CheckPass {
@@ -82,17 +82,17 @@ func ofProducer(hit func(*result.Result) result.Check, fault func(*Trial) string
 	return rules{hit: hitByAll, mustRecover: true, summary: func(t *Trial) string { return fault(t) + ": " + summaryPublished(t) }}
 }
 
-// counted is ofProducer for a fault that has hit if a counter is positive.
-func counted(counter profile.Counter, noun, what string) rules {
+// countedFaultRules is ofProducer for a fault that has hit if a counter is positive.
+func countedFaultRules(counter profile.Counter, noun, what string) rules {
 	hit := func(res *result.Result) result.Check {
 		return hitIf(res, res.Evidence().Count(counter), noun+"s "+what, "the fault missed: 0 "+noun+"s "+what)
 	}
-	return ofProducer(hit, summaryCount(counter, noun, what))
+	return producerFaultRules(hit, summaryCount(counter, noun, what))
 }
 
-// stoppingServer is ofProducer for a fault that stops a server.
-func stoppingServer(miss, summary string) rules {
-	r := ofProducer(hitServer(miss), summaryOutageOf(summary))
+// serverStopRules is ofProducer for a fault that stops a server.
+func serverStopRules(miss, summary string) rules {
+	r := producerFaultRules(hitServer(miss), summaryOutageOf(summary))
 	r.stopsServer = true
 	return r
 }

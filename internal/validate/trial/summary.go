@@ -10,14 +10,14 @@ import (
 
 // This file has the one-line summaries of passed drills.
 
-func number(n int64) string { return result.NumberText(float64(n)) }
+func numberText(n int64) string { return result.NumberText(float64(n)) }
 
-// count returns a number with its noun, such as "1 ack" or "3 acks".
-func count(n int64, noun string) string {
+// countText returns a number with its noun, such as "1 ack" or "3 acks".
+func countText(n int64, noun string) string {
 	if n == 1 {
 		return "1 " + noun
 	}
-	return number(n) + " " + noun + "s"
+	return numberText(n) + " " + noun + "s"
 }
 
 func fixedSummary(text string) func(*Trial) string {
@@ -26,9 +26,9 @@ func fixedSummary(text string) func(*Trial) string {
 
 func summaryApplied(t *Trial) string {
 	res := t.Result
-	text := number(res.Messages.Applied) + " of " + number(res.Messages.Offered) + " applied"
+	text := numberText(res.Messages.Applied) + " of " + numberText(res.Messages.Offered) + " applied"
 	if silent := res.Messages.Settled + res.Messages.Ignored; silent > 0 {
-		text += ", " + number(silent) + " " + silence(res)
+		text += ", " + numberText(silent) + " " + unnamedMessagesText(res)
 	}
 	if effects := res.EffectsText(); effects != "" {
 		text += ", " + effects
@@ -36,8 +36,8 @@ func summaryApplied(t *Trial) string {
 	return text
 }
 
-// silence says what is known of the messages that no commit names. Those of message.versions may have changed their order's row.
-func silence(res *result.Result) string {
+// unnamedMessagesText says what is known of the messages that no commit names. Those of message.versions may have changed their order's row.
+func unnamedMessagesText(res *result.Result) string {
 	if res.HasFinding(result.CodeVersionWithoutEffect) {
 		return "named by no row"
 	}
@@ -46,13 +46,13 @@ func silence(res *result.Result) string {
 
 func summaryDuplicates(t *Trial) string {
 	res := t.Result
-	return count(res.Messages.Republished, "duplicate") + ": nothing lost"
+	return countText(res.Messages.Republished, "duplicate") + ": nothing lost"
 }
 
 func summaryCrash(t *Trial) string {
-	text := "SIGKILL with " + count(t.Result.InHandAtKills(), "message") + " in hand"
+	text := "SIGKILL with " + countText(t.Result.InHandAtKills(), "message") + " in hand"
 	if dropped := t.Result.Evidence().Count(profile.CounterAcksDropped); dropped > 0 {
-		text = count(dropped, "ack") + " dropped, then " + text
+		text = countText(dropped, "ack") + " dropped, then " + text
 	}
 	return text + ": nothing lost"
 }
@@ -65,29 +65,29 @@ func summaryHeld(what string) func(*Trial) string {
 		if held < shapes {
 			return fmt.Sprintf("%s a commit of %d of %d shapes: nothing lost", what, held, shapes)
 		}
-		return what + " " + count(held, "commit") + ": nothing lost"
+		return what + " " + countText(held, "commit") + ": nothing lost"
 	}
 }
 
 func summaryFailedCommits(t *Trial) string {
-	return count(t.Result.Evidence().Count(profile.CounterCommitsFailed), "commit") + " failed: nothing lost"
+	return countText(t.Result.Evidence().Count(profile.CounterCommitsFailed), "commit") + " failed: nothing lost"
 }
 
 func summaryDeadlock(t *Trial) string {
-	return count(t.Result.Evidence().Count(profile.CounterStatementsFailed), "statement") + " failed: nothing lost"
+	return countText(t.Result.Evidence().Count(profile.CounterStatementsFailed), "statement") + " failed: nothing lost"
 }
 
 func summaryPoison(t *Trial) string {
 	res := t.Result
 	var parts []string
 	if res.Messages.Parked > 0 {
-		parts = append(parts, number(res.Messages.Parked)+" parked"+parkedIn(res))
+		parts = append(parts, numberText(res.Messages.Parked)+" parked"+parkedIn(res))
 	}
 	if n := result.OrZero(res.Messages.WithoutEffect); n > 0 {
-		parts = append(parts, number(n)+" handled without effect")
+		parts = append(parts, numberText(n)+" handled without effect")
 	}
 	if n := res.Messages.Ignored; n > 0 && t.Profile.Service.DiscardsInvalid {
-		parts = append(parts, number(n)+" discarded")
+		parts = append(parts, numberText(n)+" discarded")
 	}
 	return strings.Join(append(parts, "nothing lost"), ", ")
 }
@@ -108,7 +108,7 @@ func summaryOutage(t *Trial) string {
 	if a := res.RetryStorm.Amplification; a != nil {
 		text += fmt.Sprintf(", %.1f deliveries per message", *a)
 		if res.Service != nil && res.Service.DeliveriesWithoutID > 0 {
-			text += ", not counting " + number(res.Service.DeliveriesWithoutID) + " without a message id"
+			text += ", not counting " + numberText(res.Service.DeliveriesWithoutID) + " without a message id"
 		}
 	}
 	return text
@@ -116,24 +116,24 @@ func summaryOutage(t *Trial) string {
 
 func summaryBlocked(t *Trial) string {
 	res := t.Result
-	text := "the unavailable queue rejected " + count(res.Evidence().Count(blockEvidence...), "message")
+	text := "the unavailable queue rejected " + countText(res.Evidence().Count(blockEvidence...), "message")
 	if res.Messages.Ignored > 0 && t.poisons && t.Profile.Service.DiscardsInvalid {
-		return text + ", " + number(res.Messages.Ignored) + " discarded, nothing else lost"
+		return text + ", " + numberText(res.Messages.Ignored) + " discarded, nothing else lost"
 	}
 	return text + ", nothing lost"
 }
 
 func summaryLostResponses(t *Trial) string {
-	return count(t.Result.Evidence().Count(profile.CounterResponsesLost), "response") + " dropped: nothing lost"
+	return countText(t.Result.Evidence().Count(profile.CounterResponsesLost), "response") + " dropped: nothing lost"
 }
 
 func summaryRefused(t *Trial) string {
-	return "publishes refused " + count(t.Result.Evidence().Count(blockEvidence...), "time")
+	return "publishes refused " + countText(t.Result.Evidence().Count(blockEvidence...), "time")
 }
 
 func summaryRepeated(t *Trial) string {
 	if n := t.Result.Evidence().Count(profile.CounterRequestsRepeated); !t.Profile.Request.Idempotent {
-		return count(n, "failed request") + " repeated (request.idempotent repeats the others too)"
+		return countText(n, "failed request") + " repeated (request.idempotent repeats the others too)"
 	}
 	return summaryCount(profile.CounterRequestsRepeated, "request", "repeated")(t)
 }
@@ -144,33 +144,33 @@ func summaryOutageOf(what string) func(*Trial) string {
 		f := &t.Result.Faults[0]
 		text := fmt.Sprintf("%s for %.1f s", what, f.EndSeconds-f.StartSeconds)
 		if n := t.Result.Evidence().Count(profile.CounterConnectionsRefused); n > 0 {
-			text += ", " + count(n, "connection") + " refused"
+			text += ", " + countText(n, "connection") + " refused"
 		}
 		return text
 	}
 }
 
 func summaryCount(counter profile.Counter, noun, what string) func(*Trial) string {
-	return func(t *Trial) string { return count(t.Result.Evidence().Count(counter), noun) + " " + what }
+	return func(t *Trial) string { return countText(t.Result.Evidence().Count(counter), noun) + " " + what }
 }
 
 func summaryPublished(t *Trial) string {
 	res := t.Result
-	text := number(res.Requests.Published) + " of " + number(res.Messages.Offered) + " requests published"
+	text := numberText(res.Requests.Published) + " of " + numberText(res.Messages.Offered) + " requests published"
 	if n := res.Requests.WithoutEvent; n > 0 {
-		text += ", " + number(n) + " needing no event"
+		text += ", " + numberText(n) + " needing no event"
 	}
 	if n := res.Requests.NotTaken; n > 0 {
-		text += ", " + number(n) + " not taken"
+		text += ", " + numberText(n) + " not taken"
 	}
 	if n := res.Requests.Repeated; n > 0 {
-		text += ", " + number(n) + " more than once"
+		text += ", " + numberText(n) + " more than once"
 	}
 	if !res.EndsAtQueue() {
-		text += ", " + number(res.Messages.Applied) + " applied"
+		text += ", " + numberText(res.Messages.Applied) + " applied"
 	}
 	if n := res.Requests.FailedAttempts; n > 0 {
-		text += "; an event survived " + count(int64(n), "failed attempt")
+		text += "; an event survived " + countText(int64(n), "failed attempt")
 	}
 	return result.Joined("; ", text, res.Requests.UncheckedText())
 }

@@ -40,17 +40,17 @@ func newComparison(e *Evidence) *comparison {
 	}
 	c.applied, c.orderKnown = e.Tally.handledOrder(finished)
 	c.late = e.AggregateOf.lateEvents(c.applied)
-	c.state = c.ofApplied(e.Tally)
+	c.state = c.stateOfApplied(e.Tally)
 	return c
 }
 
-func (c *comparison) ofApplied(t *Tally) *rows.State {
-	return t.state().Only(func(owner int64) bool { return owner == rows.Unowned || c.isApplied[owner] })
+func (c *comparison) stateOfApplied(reference *Tally) *rows.State {
+	return reference.finalState().Only(func(owner int64) bool { return owner == rows.Unowned || c.isApplied[owner] })
 }
 
-// run returns the verdict, or a request for the next reference run.
-func (c *comparison) run() (verdict, *Request, error) {
-	v, needs, err := c.inOwnOrder()
+// compareOrRequest returns the verdict, or a request for the next reference run.
+func (c *comparison) compareOrRequest() (verdict, *Request, error) {
+	v, needs, err := c.compareInOwnOrder()
 	v.Differences = slices.DeleteFunc(v.Differences, c.isSteadyNoise)
 	mayBeEffect := func(d rows.Difference) bool { return d.IsEffect || len(c.Rules.Effects) == 0 }
 	if v.reference == nil || slices.ContainsFunc(v.Differences, mayBeEffect) {
@@ -59,33 +59,33 @@ func (c *comparison) run() (verdict, *Request, error) {
 	return c.judgeLateEvents(v)
 }
 
-// inOwnOrder is run for the first four steps.
-func (c *comparison) inOwnOrder() (verdict, *Request, error) {
-	ordered := firstOther(c.References.inOrder(c.applied, c.Tally.isInvalid), nil)
-	candidates := c.candidates(ordered)
+// compareInOwnOrder is run for the first four steps.
+func (c *comparison) compareInOwnOrder() (verdict, *Request, error) {
+	ordered := firstOther(c.References.runsInOrder(c.applied, c.Tally.isInvalid), nil)
+	candidates := c.candidateRuns(ordered)
 	if v, decided := c.tryKnownRuns(candidates); decided {
 		if c.mayShareRace(v.reference, candidates) {
 			return verdict{}, c.Tally.requestSerial(c.applied), nil
 		}
-		c.noteAbsenceOfRace(&v)
+		c.noteRaceRuledOut(&v)
 		return v, nil, nil
 	}
 	sendsAll := len(c.applied) == len(c.Tally.Order) && !slices.ContainsFunc(c.applied, c.Tally.isInvalid)
 	switch {
-	case len(candidates) == 0 && sendsAll && len(c.References.inOrder(c.Tally.Order, c.Tally.isInvalid)) == 0:
+	case len(candidates) == 0 && sendsAll && len(c.References.runsInOrder(c.Tally.Order, c.Tally.isInvalid)) == 0:
 		return verdict{}, &Request{Order: c.Tally.Order, MayBeLonger: c.Tally.AllOwned()}, nil
 	case ordered == nil:
-		return verdict{}, c.Tally.request(c.applied), nil
+		return verdict{}, c.Tally.requestRun(c.applied), nil
 	default:
 		return c.explainDifferences(ordered)
 	}
 }
 
-// candidates returns the runs that the drill may equal. ordered is the best run in its order, or nil. If that is
+// candidateRuns returns the runs that the drill may equal. ordered is the best run in its order, or nil. If that is
 // serial, it outranks those that may have raced.
-func (c *comparison) candidates(ordered *Tally) []*Tally {
+func (c *comparison) candidateRuns(ordered *Tally) []*Tally {
 	onlySerial := ordered != nil && ordered.Serial
-	return slices.DeleteFunc(slices.Clone(c.References.Runs), func(t *Tally) bool { return !c.isCoveredBy(t) || onlySerial && !t.Serial })
+	return slices.DeleteFunc(slices.Clone(c.References.Runs), func(reference *Tally) bool { return !c.isCoveredBy(reference) || onlySerial && !reference.Serial })
 }
 
 // explainDifferences is the third and fourth step, for a drill that differs from a run in its order.
@@ -100,7 +100,7 @@ func (c *comparison) explainDifferences(ordered *Tally) (verdict, *Request, erro
 		return verdict{}, ordered.requestReversed(), nil
 	}
 	varies := c.References.variationOf(ordered)
-	v := c.against(ordered, varies)
+	v := c.compareWith(ordered, varies)
 	if needs := c.nextRepetition(&v, varies); needs != nil {
 		return verdict{}, needs, nil
 	}
@@ -113,19 +113,19 @@ func (c *comparison) explainDifferences(ordered *Tally) (verdict, *Request, erro
 }
 
 // isCoveredBy reports whether a reference run shows what the applied messages write.
-func (c *comparison) isCoveredBy(t *Tally) bool {
+func (c *comparison) isCoveredBy(reference *Tally) bool {
 	differs := func(m int64) bool {
-		theirs, sent := t.sent[m]
+		theirs, sent := reference.sent[m]
 		return !sent || theirs != c.Tally.sent[m]
 	}
-	return !t.Overflow && !slices.ContainsFunc(c.applied, differs) && (len(t.Order) == len(c.applied) || t.AllOwned())
+	return !reference.Overflow && !slices.ContainsFunc(c.applied, differs) && (len(reference.Order) == len(c.applied) || reference.AllOwned())
 }
 
-func whyIncomplete(t *Tally, messages Order) error {
-	if i := slices.IndexFunc(messages, func(m int64) bool { return t.sent[m].unfinished }); i >= 0 {
+func whyIncomplete(reference *Tally, messages Order) error {
+	if i := slices.IndexFunc(messages, func(m int64) bool { return reference.sent[m].unfinished }); i >= 0 {
 		return fmt.Errorf("it did not finish message %d", messages[i])
 	}
-	return errors.New(t.OverflowFinding().What)
+	return errors.New(reference.OverflowFinding().What)
 }
 
 // tryKnownRuns is the first step. It also accepts differences that no further run would make a proof.
@@ -140,11 +140,11 @@ func (c *comparison) tryKnownRuns(candidates []*Tally) (best verdict, decided bo
 		}
 		return d.IsEffect || d.Stability != rows.Stable || d.IsCounter && d.Writes <= d.ReferenceWrites // it may be a lost update
 	}
-	for _, t := range slices.Backward(candidates) {
-		if len(c.ofApplied(t).Mixed) > 0 || c.needsOwnOrder(t) {
+	for _, candidate := range slices.Backward(candidates) {
+		if len(c.stateOfApplied(candidate).Mixed) > 0 || c.needsOwnOrder(candidate) {
 			continue
 		}
-		v := c.against(t, varies)
+		v := c.compareWith(candidate, varies)
 		if len(v.Differences) == 0 {
 			return v, true
 		}
@@ -158,24 +158,24 @@ func (c *comparison) tryKnownRuns(candidates []*Tally) (best verdict, decided bo
 
 // needsOwnOrder reports whether a message has written a listed effect in a run of another order, and none in the
 // drill. That order may have overwritten the effect, so equal rows do not show that the drill needed none.
-func (c *comparison) needsOwnOrder(t *Tally) bool {
-	if t.follows(c.applied) {
+func (c *comparison) needsOwnOrder(reference *Tally) bool {
+	if reference.committedInOrder(c.applied) {
 		return false
 	}
 	ours := c.Tally.withEffect()
-	theirs := t.withEffect()
+	theirs := reference.withEffect()
 	return slices.ContainsFunc(c.applied, func(m int64) bool { return theirs[m] && !ours[m] })
 }
 
-// against compares the drill with one reference run.
-func (c *comparison) against(t *Tally, varies variation) verdict {
-	v := verdict{rows.Compare(c.state, c.ofApplied(t), c.Rules, varies.Variation), t}
+// compareWith compares the drill with one reference run.
+func (c *comparison) compareWith(reference *Tally, varies variation) verdict {
+	v := verdict{rows.Compare(c.state, c.stateOfApplied(reference), c.Rules, varies.Variation), reference}
 	v.Differences = slices.DeleteFunc(v.Differences, func(d rows.Difference) bool {
-		return c.isSteadyNoise(d) && !d.IsCounter || c.Tally.Blind[d.Table] || t.Blind[d.Table]
+		return c.isSteadyNoise(d) && !d.IsCounter || c.Tally.Blind[d.Table] || reference.Blind[d.Table]
 	})
 	for i := range v.Differences {
 		d := &v.Differences[i]
-		d.Doubt = cmp.Or(c.doubt(d, t), d.Doubt)
+		d.Doubt = cmp.Or(c.doubtOfDifference(d, reference), d.Doubt)
 	}
 	return v
 }
@@ -188,12 +188,12 @@ func (c *comparison) isSteadyNoise(d rows.Difference) bool {
 
 const doubtUnfinished = "some messages were not applied, and their writes cannot be told from the others"
 
-// doubt returns why a difference from a reference run is no proof, apart from their orders, or "".
-func (c *comparison) doubt(d *rows.Difference, t *Tally) string {
-	busy := slices.Concat(c.Tally.Busy, t.Busy)
-	validLeft := slices.Contains(slices.Collect(maps.Values(c.Tally.sent)), message{unfinished: true})
+// doubtOfDifference returns why a difference from a reference run is no proof, apart from their orders, or "".
+func (c *comparison) doubtOfDifference(d *rows.Difference, reference *Tally) string {
+	busy := slices.Concat(c.Tally.Busy, reference.Busy)
+	validLeft := slices.Contains(slices.Collect(maps.Values(c.Tally.sent)), messageStatus{unfinished: true})
 	switch {
-	case c.state.Mixed[d.Table] || validLeft && c.mayHaveWrittenUnnamed(d.Table, t):
+	case c.state.Mixed[d.Table] || validLeft && c.mayHaveWrittenUnnamed(d.Table, reference):
 		return doubtUnfinished
 	case d.Stability == rows.Varies && c.References.TooSlowForSerial:
 		return "that also varies without a fault, and the service is too slow for a run with one message at a time"
@@ -201,9 +201,9 @@ func (c *comparison) doubt(d *rows.Difference, t *Tally) string {
 		return "that also varies without a fault"
 	case slices.Contains(busy, d.Table) || slices.Contains(busy, d.Name()):
 		return "the service was still writing there at the end"
-	case d.HasMissing() && !waitedLongEnough(c.Tally, t):
+	case d.HasMissing() && !waitedLongEnough(c.Tally, reference):
 		return "the service may not have made its later commits yet"
-	case d.HasRepeats() && slices.ContainsFunc(c.applied, func(m int64) bool { return c.Tally.Named[m] != nil && t.Named[m] == nil }):
+	case d.HasRepeats() && slices.ContainsFunc(c.applied, func(m int64) bool { return c.Tally.Named[m] != nil && reference.Named[m] == nil }):
 		return "the reference run has no commit for some of the messages"
 	default:
 		return ""
@@ -221,6 +221,6 @@ func (c *comparison) mayHaveWrittenUnnamed(table string, reference *Tally) bool 
 			return true
 		}
 	}
-	theirs := c.ofApplied(reference)
+	theirs := c.stateOfApplied(reference)
 	return theirs.HasUnowned(table) || !slices.Contains(theirs.Tables(), table)
 }

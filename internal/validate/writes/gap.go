@@ -16,10 +16,10 @@ type gap struct {
 	hidesEffect bool // a listed effect is among them, so the drill is inconclusive
 }
 
-// obstacle returns why no reference run is worth making.
-func (c *comparison) obstacle() gap {
+// gapBeforeComparing returns why no reference run is worth making.
+func (c *comparison) gapBeforeComparing() gap {
 	listsEffects := len(c.Rules.Effects) > 0
-	if unseen := c.unseen(c.Tally, nil); unseen.hidesEffect && len(c.Rules.Effects) == 1 {
+	if unseen := c.gapOfUnseenTable(c.Tally, nil); unseen.hidesEffect && len(c.Rules.Effects) == 1 {
 		return unseen
 	}
 	switch {
@@ -68,13 +68,13 @@ func (c *comparison) gapOfUnnamedType(v *verdict) gap {
 	}
 }
 
-// blindSpot returns why equal rows do not show that all effects are equal.
-func (c *comparison) blindSpot(v *verdict) gap {
-	unseen := c.unseen(v.reference, v.TooWide)
+// gapAfterComparing returns why equal rows do not show that all effects are equal.
+func (c *comparison) gapAfterComparing(v *verdict) gap {
+	unseen := c.gapOfUnseenTable(v.reference, v.TooWide)
 	if unseen.hidesEffect {
 		return unseen
 	}
-	state := c.ofApplied(v.reference)
+	state := c.stateOfApplied(v.reference)
 	if unwritten := c.Rules.Unwritten(state); len(unwritten) > 0 {
 		why := fmt.Sprintf("service.writes.effects has %s, which the reference run did not write", unwritten[0])
 		return gap{why, "check its spelling and the message: the service wrote " + tableList(state.Tables()), true}
@@ -85,8 +85,8 @@ func (c *comparison) blindSpot(v *verdict) gap {
 	return unseen
 }
 
-// unseen returns a table whose rows the commits do not show, preferring one with a listed effect.
-func (c *comparison) unseen(reference *Tally, tooWide []string) (found gap) {
+// gapOfUnseenTable returns a table whose rows the commits do not show, preferring one with a listed effect.
+func (c *comparison) gapOfUnseenTable(reference *Tally, tooWide []string) (found gap) {
 	blind := slices.Concat(slices.Sorted(maps.Keys(c.Tally.Blind)), slices.Sorted(maps.Keys(reference.Blind)))
 	for _, kind := range []struct {
 		tables   []string

@@ -75,7 +75,7 @@ func Judge(e Evidence, truth *account.Truth) Judgement {
 	if e.Tally != nil && a.Confirmed == a.Offered && !e.Interrupted {
 		e.endTally(a.Offered, unfinished)
 		j.IsReference = truth.Complete() && (e.References == nil || e.IsSteady)
-		lossKnown = e.References != nil && j.compare(absent, truth)
+		lossKnown = e.References != nil && j.judgeTally(absent, truth)
 	}
 	if j.Needs == nil && !lossKnown && len(absent) > 0 {
 		j.judgeSilent(absent, truth)
@@ -88,42 +88,42 @@ func Judge(e Evidence, truth *account.Truth) Judgement {
 func (e *Evidence) notHandled(truth *account.Truth, a account.Account) (absent []int64, unfinished map[int64]bool) {
 	const notFound = account.Lost | account.NotAudited
 	unfinished = map[int64]bool{}
-	for x := range e.Messages.Exceptions(truth, a) {
-		mayBeDiscarded := e.Profile.Service.DiscardsInvalid && e.IsBad(x.Seq)
-		if e.Named != nil && x.Problems&notFound != 0 && !mayBeDiscarded && !truth.WasDropped(x.Seq) {
-			absent = append(absent, x.Seq)
-		} else if e.Tally != nil && x.Problems&(notFound|account.Stuck|account.Parked) != 0 {
-			unfinished[x.Seq] = true
+	for exception := range e.Messages.Exceptions(truth, a) {
+		mayBeDiscarded := e.Profile.Service.DiscardsInvalid && e.IsBad(exception.Seq)
+		if e.Named != nil && exception.Problems&notFound != 0 && !mayBeDiscarded && !truth.WasDropped(exception.Seq) {
+			absent = append(absent, exception.Seq)
+		} else if e.Tally != nil && exception.Problems&(notFound|account.Stuck|account.Parked) != 0 {
+			unfinished[exception.Seq] = true
 		}
 	}
 	return absent, unfinished
 }
 
-// compare judges the tally. It reports whether the absent messages that it leaves unmarked are lost.
-func (j *Judgement) compare(absent []int64, truth *account.Truth) (lossKnown bool) {
+// judgeTally judges the tally. It reports whether the absent messages that it leaves unmarked are lost.
+func (j *Judgement) judgeTally(absent []int64, truth *account.Truth) (lossKnown bool) {
 	e := &j.evidence
 	if e.ReferenceErr != nil {
 		j.failReference(e.ReferenceErr)
 		return false
 	}
 	c := newComparison(e)
-	var a absences
-	if a, j.Needs = c.judgeAbsent(absent); j.Needs != nil {
+	var judged absences
+	if judged, j.Needs = c.judgeAbsent(absent); j.Needs != nil {
 		return false
 	}
-	if len(a.lost) > 0 {
+	if len(judged.lost) > 0 {
 		j.gap = gap{why: "the rows were not compared, since messages are missing"}
-	} else if reference := j.compareRows(c, truth); j.equalsOwnOrder && !slices.ContainsFunc(a.undecided, func(seq int64) bool { return !reference.ignores(seq) }) {
-		a.ignored = append(a.ignored, a.undecided...)
-		a.undecided = nil
+	} else if reference := j.compareRows(c, truth); j.equalsOwnOrder && !slices.ContainsFunc(judged.undecided, func(seq int64) bool { return !reference.ignoresMessage(seq) }) {
+		judged.ignored = append(judged.ignored, judged.undecided...)
+		judged.undecided = nil
 	}
-	if j.Needs != nil || e.IsSteady && len(a.lost) == 0 || j.mayBeOverwritten {
+	if j.Needs != nil || e.IsSteady && len(judged.lost) == 0 || j.mayBeOverwritten {
 		return false
 	}
-	for _, seq := range a.ignored {
+	for _, seq := range judged.ignored {
 		truth.Ignored(seq, 1)
 	}
-	return len(a.undecided) == 0
+	return len(judged.undecided) == 0
 }
 
 func (j *Judgement) failReference(err error) {
@@ -134,19 +134,19 @@ func (j *Judgement) failReference(err error) {
 // compareRows adds the differences from a reference run to truth, and returns that run.
 func (j *Judgement) compareRows(c *comparison, truth *account.Truth) *Tally {
 	e := &j.evidence
-	if j.gap = c.obstacle(); j.gap.why != "" {
+	if j.gap = c.gapBeforeComparing(); j.gap.why != "" {
 		return nil
 	}
-	v, needs, err := c.run()
+	v, needs, err := c.compareOrRequest()
 	if err != nil {
 		j.failReference(err)
 	}
 	if j.Needs = needs; v.reference == nil {
 		return nil
 	}
-	j.gap = c.blindSpot(&v)
+	j.gap = c.gapAfterComparing(&v)
 	for i := range v.Differences {
-		j.record(&v.Differences[i], truth)
+		j.recordDifference(&v.Differences[i], truth)
 	}
 	if unnamed := c.gapOfUnnamedType(&v); unnamed.why != "" {
 		j.gap = unnamed
@@ -161,8 +161,8 @@ func (j *Judgement) compareRows(c *comparison, truth *account.Truth) *Tally {
 	return v.reference
 }
 
-// record marks the messages that a difference blames.
-func (j *Judgement) record(d *rows.Difference, truth *account.Truth) {
+// recordDifference marks the messages that a difference blames.
+func (j *Judgement) recordDifference(d *rows.Difference, truth *account.Truth) {
 	if d.Doubt == "" && d.HasMissing() && !truth.Complete() {
 		d.Doubt = doubtHeld
 	}
@@ -199,7 +199,7 @@ func (j *Judgement) markPartial(truth *account.Truth) {
 	j.KnowsEffects = j.evidence.KnowsEffects
 	for p := range j.evidence.Named {
 		if p.Partial && !truth.Found(p.Seq) {
-			j.judgeBegun(p.Seq, truth)
+			j.judgePartial(p.Seq, truth)
 		}
 		if j.KnowsEffects && !p.HasEffect && truth.Handled(p.Seq) {
 			truth.NoEffect(p.Seq)

@@ -32,7 +32,7 @@ func (c *comparison) judgeLateEvents(own verdict) (verdict, *Request, error) {
 		return verdict{}, published.requestReversed(), nil
 	}
 	varies := c.References.variationOf(published)
-	differences := c.stableEffects(c.against(published, varies).Differences)
+	differences := c.stableEffects(c.compareWith(published, varies).Differences)
 	if len(differences) == 0 {
 		return own, nil, nil
 	}
@@ -40,7 +40,7 @@ func (c *comparison) judgeLateEvents(own verdict) (verdict, *Request, error) {
 	if withoutLate == nil {
 		return verdict{}, needs, err
 	}
-	unexplained := c.stableEffects(rows.Compare(c.state, withoutLate.state(), c.Rules, varies.Variation).Differences)
+	unexplained := c.stableEffects(rows.Compare(c.state, withoutLate.finalState(), c.Rules, varies.Variation).Differences)
 	for _, d := range differences {
 		d.Cause = rows.SkippedLate
 		if slices.ContainsFunc(unexplained, d.Overlaps) {
@@ -60,12 +60,12 @@ func (c *comparison) judgeLateEvents(own verdict) (verdict, *Request, error) {
 }
 
 // hasPublishedEffects reports whether a run has handled the events as published, with the effects of the drill.
-func (c *comparison) hasPublishedEffects(t *Tally) bool {
-	if !t.isAsPublished() || !c.isCoveredBy(t) || len(c.ofApplied(t).Mixed) > 0 || !t.keepsSequences(c.AggregateOf.asPublished(c.applied)) {
+func (c *comparison) hasPublishedEffects(reference *Tally) bool {
+	if !reference.isAsPublished() || !c.isCoveredBy(reference) || len(c.stateOfApplied(reference).Mixed) > 0 || !reference.keepsSequences(c.AggregateOf.asPublished(c.applied)) {
 		return false
 	}
 	varies := c.References.knownVariation((*Tally).isAsPublished) // any other run also differs from its reverse by its late events
-	return len(c.stableEffects(c.against(t, varies).Differences)) == 0
+	return len(c.stableEffects(c.compareWith(reference, varies).Differences)) == 0
 }
 
 // stableEffects keeps the differences of effects that no order among aggregates changes. A list may have its
@@ -82,16 +82,16 @@ var errOutOfSequence = errors.New("it did not handle the events of each order as
 // runInSequence returns a run of exactly these messages that has kept the sequence of each aggregate, or else
 // a request for one.
 func (c *comparison) runInSequence(order Order) (*Tally, *Request, error) {
-	runs := c.References.inOrder(order, c.Tally.isInvalid)
+	runs := c.References.runsInOrder(order, c.Tally.isInvalid)
 	i := slices.IndexFunc(runs, func(t *Tally) bool { return t.keepsSequences(order) })
 	switch {
 	case len(runs) == 0:
-		return nil, c.Tally.request(order), nil
+		return nil, c.Tally.requestRun(order), nil
 	case i < 0 && !runs[0].Serial && c.canBeSerial():
 		return nil, c.Tally.requestSerial(order), nil
 	case i < 0:
 		return nil, nil, errOutOfSequence
-	case runs[i].Overflow || slices.ContainsFunc(slices.Collect(maps.Values(runs[i].sent)), func(m message) bool { return m.unfinished }):
+	case runs[i].Overflow || slices.ContainsFunc(slices.Collect(maps.Values(runs[i].sent)), func(m messageStatus) bool { return m.unfinished }):
 		return nil, nil, whyIncomplete(runs[i], order)
 	default:
 		return runs[i], nil, nil

@@ -13,40 +13,40 @@ type absences struct {
 }
 
 // judgeAbsent has reference runs decide about absent messages. It may ask for another run.
-func (c *comparison) judgeAbsent(absent []int64) (a absences, needs *Request) {
+func (c *comparison) judgeAbsent(absent []int64) (judged absences, needs *Request) {
 	if len(absent) == 0 {
-		return a, nil
+		return judged, nil
 	}
 	reference := c.runWith(absent)
 	if reference == nil {
-		return a, &Request{Order: c.Tally.Order, MayBeLonger: c.Tally.AllOwned()}
+		return judged, &Request{Order: c.Tally.Order, MayBeLonger: c.Tally.AllOwned()}
 	}
 	for _, seq := range absent {
 		switch {
 		case c.Rejected(seq) && c.anyRun(func(t *Tally) bool { return t.Named[seq] != nil }):
-			a.lost = append(a.lost, seq)
-		case reference.ignores(seq):
-			a.ignored = append(a.ignored, seq)
+			judged.lost = append(judged.lost, seq)
+		case reference.ignoresMessage(seq):
+			judged.ignored = append(judged.ignored, seq)
 		default:
-			a.undecided = append(a.undecided, seq)
+			judged.undecided = append(judged.undecided, seq)
 		}
 	}
-	unsure, needs := c.excuseBySequence(&a)
+	unsure, needs := c.excuseBySequence(&judged)
 	if needs != nil {
-		return a, needs
+		return judged, needs
 	}
-	if len(a.undecided) > 0 && len(a.lost) == 0 {
+	if len(judged.undecided) > 0 && len(judged.lost) == 0 {
 		reversed := c.References.reverseOf(reference)
 		if reversed == nil {
-			return a, reference.requestReversed()
+			return judged, reference.requestReversed()
 		}
-		if !c.wouldHaveWritten(a.undecided, reference, reversed) {
-			a.undecided = append(a.undecided, unsure...)
-			return a, nil
+		if !c.wouldHaveWritten(judged.undecided, reference, reversed) {
+			judged.undecided = append(judged.undecided, unsure...)
+			return judged, nil
 		}
 	}
-	c.decideRest(&a, unsure)
-	return a, nil
+	c.decideRest(&judged, unsure)
+	return judged, nil
 }
 
 // runWith returns a reference run that has sent some messages, or nil.
@@ -63,29 +63,29 @@ func (c *comparison) runWith(messages []int64) *Tally {
 // excuseBySequence takes the events from a.undecided that may have written nothing because their aggregate was
 // incomplete or out of sequence. A run in the drill's order decides. It returns those for which that run has
 // not kept the sequence.
-func (c *comparison) excuseBySequence(a *absences) (unsure []int64, needs *Request) {
+func (c *comparison) excuseBySequence(judged *absences) (unsure []int64, needs *Request) {
 	disturbed := c.disturbedAggregates()
 	isDisturbed := func(seq int64) bool { return len(disturbed) > 0 && disturbed[c.AggregateOf(seq)] }
-	if !slices.ContainsFunc(a.undecided, isDisturbed) {
+	if !slices.ContainsFunc(judged.undecided, isDisturbed) {
 		return nil, nil
 	}
-	ordered := firstOther(c.References.inOrder(c.applied, c.Tally.isInvalid), nil)
+	ordered := firstOther(c.References.runsInOrder(c.applied, c.Tally.isInvalid), nil)
 	if ordered == nil {
-		return nil, c.Tally.request(c.applied)
+		return nil, c.Tally.requestRun(c.applied)
 	}
 	keptSequences := ordered.keepsSequences(c.applied)
 	var rest []int64
-	for _, seq := range a.undecided {
+	for _, seq := range judged.undecided {
 		switch {
 		case !isDisturbed(seq), keptSequences && ordered.Named[seq] != nil:
 			rest = append(rest, seq)
-		case ordered.ignores(seq):
-			a.ignored = append(a.ignored, seq)
+		case ordered.ignoresMessage(seq):
+			judged.ignored = append(judged.ignored, seq)
 		default:
 			unsure = append(unsure, seq)
 		}
 	}
-	a.undecided = rest
+	judged.undecided = rest
 	return unsure, nil
 }
 
@@ -93,7 +93,7 @@ func (c *comparison) excuseBySequence(a *absences) (unsure []int64, needs *Reque
 func (c *comparison) disturbedAggregates() map[int64]bool {
 	disturbed := map[int64]bool{}
 	for content, m := range c.Tally.sent {
-		if c.AggregateOf != nil && (c.late[content] || m != message{}) {
+		if c.AggregateOf != nil && (c.late[content] || m != messageStatus{}) {
 			disturbed[c.AggregateOf(content)] = true
 		}
 	}
@@ -102,18 +102,18 @@ func (c *comparison) disturbedAggregates() map[int64]bool {
 
 // decideRest counts the undecided messages as lost, unless a run without faults has ignored them. Those that
 // are unsure stay undecided only if no message is lost.
-func (c *comparison) decideRest(a *absences, unsure []int64) {
-	for _, seq := range a.undecided {
-		if c.anyRun(func(t *Tally) bool { return t.ignores(seq) && t.isAsPublished() }) {
-			a.ignored = append(a.ignored, seq)
+func (c *comparison) decideRest(judged *absences, unsure []int64) {
+	for _, seq := range judged.undecided {
+		if c.anyRun(func(t *Tally) bool { return t.ignoresMessage(seq) && t.isAsPublished() }) {
+			judged.ignored = append(judged.ignored, seq)
 		} else {
-			a.lost = append(a.lost, seq)
+			judged.lost = append(judged.lost, seq)
 		}
 	}
-	a.undecided = unsure
-	if len(a.lost) > 0 {
-		a.ignored = append(a.ignored, unsure...)
-		a.undecided = nil
+	judged.undecided = unsure
+	if len(judged.lost) > 0 {
+		judged.ignored = append(judged.ignored, unsure...)
+		judged.undecided = nil
 	}
 }
 
@@ -121,7 +121,7 @@ func (c *comparison) decideRest(a *absences, unsure []int64) {
 // end of the drill.
 func (e *Evidence) wouldHaveWritten(messages []int64, reference, reversed *Tally) bool {
 	unfinished := slices.ContainsFunc(messages, func(seq int64) bool { return reference.sent[seq].unfinished })
-	return !unfinished && namesAlike(reference, reversed) && waitedLongEnough(e.Tally, reference)
+	return !unfinished && nameSameMessages(reference, reversed) && waitedLongEnough(e.Tally, reference)
 }
 
 // anyRun reports whether a test holds for a run without faults.
@@ -129,8 +129,8 @@ func (e *Evidence) anyRun(test func(*Tally) bool) bool {
 	return slices.ContainsFunc(e.References.Runs, test) || e.References.Steady != nil && test(e.References.Steady)
 }
 
-// namesAlike reports whether the order of the messages has no bearing on which of them write.
-func namesAlike(reference, reversed *Tally) bool {
+// nameSameMessages reports whether the order of the messages has no bearing on which of them write.
+func nameSameMessages(reference, reversed *Tally) bool {
 	return maps.EqualFunc(reference.Named, reversed.Named, func(_, _ *Span) bool { return true })
 }
 

@@ -13,9 +13,9 @@ import (
 type Order []int64
 
 // Content returns the content of a message. Without an order, that is its own number.
-func (o Order) Content(seq int64) int64 {
-	if seq >= 0 && seq < int64(len(o)) {
-		return o[seq]
+func (order Order) Content(seq int64) int64 {
+	if seq >= 0 && seq < int64(len(order)) {
+		return order[seq]
 	}
 	return seq
 }
@@ -32,26 +32,26 @@ func FirstMessages(n int64) Order {
 // AggregateOf returns the aggregate of a message. It is nil if each aggregate has one event.
 type AggregateOf func(content int64) int64
 
-// sequences returns the events of each aggregate, as they come in o.
-func (aggregateOf AggregateOf) sequences(o Order) map[int64]Order {
+// eventsByAggregate returns the events of each aggregate, as they come in o.
+func (aggregateOf AggregateOf) eventsByAggregate(order Order) map[int64]Order {
 	events := map[int64]Order{}
 	if aggregateOf == nil {
 		return events
 	}
-	for _, m := range o {
+	for _, m := range order {
 		events[aggregateOf(m)] = append(events[aggregateOf(m)], m)
 	}
 	return events
 }
 
 // asPublished keeps the places that each aggregate has in o, and fills them with its events as they were published.
-func (aggregateOf AggregateOf) asPublished(o Order) Order {
+func (aggregateOf AggregateOf) asPublished(order Order) Order {
 	if aggregateOf == nil {
-		return o
+		return order
 	}
-	events := aggregateOf.sequences(slices.Sorted(slices.Values(o)))
-	published := make(Order, len(o))
-	for i, m := range o {
+	events := aggregateOf.eventsByAggregate(slices.Sorted(slices.Values(order)))
+	published := make(Order, len(order))
+	for i, m := range order {
 		aggregate := aggregateOf(m)
 		published[i] = events[aggregate][0]
 		events[aggregate] = events[aggregate][1:]
@@ -59,17 +59,17 @@ func (aggregateOf AggregateOf) asPublished(o Order) Order {
 	return published
 }
 
-// reversed reverses the aggregates, but not their events: no producer sends "shipped" before "created".
-func (aggregateOf AggregateOf) reversed(o Order) Order {
-	reversed := slices.Clone(o)
+// reverseAggregates reverses the aggregates, but not their events: no producer sends "shipped" before "created".
+func (aggregateOf AggregateOf) reverseAggregates(order Order) Order {
+	reversed := slices.Clone(order)
 	slices.Reverse(reversed)
 	return aggregateOf.asPublished(reversed)
 }
 
 // lateEvents returns the messages that come after a newer event of their aggregate.
-func (aggregateOf AggregateOf) lateEvents(o Order) map[int64]bool {
+func (aggregateOf AggregateOf) lateEvents(order Order) map[int64]bool {
 	late := map[int64]bool{}
-	for _, events := range aggregateOf.sequences(o) {
+	for _, events := range aggregateOf.eventsByAggregate(order) {
 		newest := events[0]
 		for _, m := range events {
 			if m < newest {
@@ -130,7 +130,7 @@ func (t *Tally) handledOrder(messages Order) (order Order, known bool) {
 	byCommit, known := t.commitOrder(messages)
 	followers := map[int64]Order{}
 	moved := map[int64]bool{}
-	for _, events := range t.aggregateOf.sequences(byCommit) {
+	for _, events := range t.aggregateOf.eventsByAggregate(byCommit) {
 		for i, m := range events {
 			if successor := t.successorOfSkipped(m, events); successor > i {
 				followers[events[successor]] = append(followers[events[successor]], m)
@@ -168,11 +168,11 @@ func (t *Tally) keepsSequences(order Order) bool {
 		find = t.commitOrder
 	}
 	handled, _ := find(order)
-	return maps.EqualFunc(t.aggregateOf.sequences(handled), t.aggregateOf.sequences(order), slices.Equal)
+	return maps.EqualFunc(t.aggregateOf.eventsByAggregate(handled), t.aggregateOf.eventsByAggregate(order), slices.Equal)
 }
 
-// follows reports whether the run has committed all messages in an order.
-func (t *Tally) follows(order Order) bool {
+// committedInOrder reports whether the run has committed all messages in an order.
+func (t *Tally) committedInOrder(order Order) bool {
 	committed, _ := t.commitOrder(order)
 	return slices.Equal(committed, order)
 }

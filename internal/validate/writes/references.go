@@ -13,7 +13,7 @@ type References struct {
 	// TooSlowForSerial means that a serial run has given up, so that no other is requested.
 	TooSlowForSerial bool
 
-	withoutRace bool // a drill with overlapping updates has equalled a serial run
+	raceRuledOut bool // a drill with overlapping updates has equalled a serial run
 }
 
 // Request asks for a reference run: one instance of the service gets some messages, and nothing fails.
@@ -30,9 +30,9 @@ type Request struct {
 	Committed map[int64]*Span
 }
 
-// inOrder returns the runs that have sent exactly these messages, the serial ones first. invalid tells which
+// runsInOrder returns the runs that have sent exactly these messages, the serial ones first. invalid tells which
 // of the messages were.
-func (r *References) inOrder(order Order, invalid func(content int64) bool) []*Tally {
+func (r *References) runsInOrder(order Order, invalid func(content int64) bool) []*Tally {
 	var serial, parallel []*Tally
 	for _, t := range r.Runs {
 		switch {
@@ -48,11 +48,13 @@ func (r *References) inOrder(order Order, invalid func(content int64) bool) []*T
 
 // reverseOf returns the run of the same messages in reverse order, or nil.
 func (r *References) reverseOf(t *Tally) *Tally {
-	return firstOther(r.inOrder(t.aggregateOf.reversed(t.Order), t.isInvalid), t)
+	return firstOther(r.runsInOrder(t.aggregateOf.reverseAggregates(t.Order), t.isInvalid), t)
 }
 
 // repeatOf returns another run of the same messages in the same order, or nil.
-func (r *References) repeatOf(t *Tally) *Tally { return firstOther(r.inOrder(t.Order, t.isInvalid), t) }
+func (r *References) repeatOf(t *Tally) *Tally {
+	return firstOther(r.runsInOrder(t.Order, t.isInvalid), t)
+}
 
 func firstOther(runs []*Tally, than *Tally) *Tally {
 	if i := slices.IndexFunc(runs, func(t *Tally) bool { return t != than }); i >= 0 {
@@ -63,21 +65,21 @@ func firstOther(runs []*Tally, than *Tally) *Tally {
 
 func (t *Tally) isInvalid(content int64) bool { return t.sent[content].invalid }
 
-// request asks for a run of some messages of t.
-func (t *Tally) request(order Order) *Request {
+// requestRun asks for a run of some messages of t.
+func (t *Tally) requestRun(order Order) *Request {
 	return &Request{Order: order, Invalid: slices.ContainsFunc(order, t.isInvalid)}
 }
 
 // requestReversed asks for a run of the messages of t in reverse order.
 func (t *Tally) requestReversed() *Request {
-	r := t.request(t.aggregateOf.reversed(t.Order))
+	r := t.requestRun(t.aggregateOf.reverseAggregates(t.Order))
 	r.Reversed = true
 	return r
 }
 
 // requestSerial asks for a serial run of some messages of t.
 func (t *Tally) requestSerial(order Order) *Request {
-	r := t.request(order)
+	r := t.requestRun(order)
 	r.Serial = true
 	r.Committed = t.Named
 	return r
@@ -96,9 +98,9 @@ func (r *References) variationOf(t *Tally) (v variation) {
 	}
 	var repeated *rows.State
 	if again := r.repeatOf(t); again != nil && !again.Overflow {
-		v.repeated, repeated = again, again.state()
+		v.repeated, repeated = again, again.finalState()
 	}
-	v.Variation = rows.Learn(t.state(), reversed.state(), repeated, t.Rules)
+	v.Variation = rows.Learn(t.finalState(), reversed.finalState(), repeated, t.Rules)
 	return v
 }
 
@@ -107,7 +109,7 @@ func (r *References) variationOf(t *Tally) (v variation) {
 func (r *References) knownVariation(eligible func(*Tally) bool) variation {
 	for i, t := range slices.Backward(r.Runs) {
 		if reversed := r.reverseOf(t); reversed != nil && slices.Index(r.Runs, reversed) > i && eligible(t) {
-			return r.variationOf(r.inOrder(t.Order, t.isInvalid)[0])
+			return r.variationOf(r.runsInOrder(t.Order, t.isInvalid)[0])
 		}
 	}
 	return variation{}

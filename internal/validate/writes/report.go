@@ -24,7 +24,7 @@ func (j *Judgement) Report(a *account.Account, res *result.Result, f *validate.F
 		res.Messages.WithoutEffect = &a.WithoutEffect
 	}
 	if e := &j.evidence; e.IsSteady && e.Tally != nil && !e.Profile.Service.Writes.Configured() {
-		c.Draft = e.Tally.draft()
+		c.Draft = e.Tally.draftWrites()
 	}
 	if j.equal != nil {
 		c.Equal = &result.EqualRows{Omitted: append([]string{}, j.equal.Omitted...), TimeToleranceSeconds: math.Ceil(j.equal.Tolerance.Seconds())}
@@ -36,7 +36,7 @@ func (j *Judgement) Report(a *account.Account, res *result.Result, f *validate.F
 	}
 	if len(j.doubts) > 0 {
 		c.NotCompared = doubtText(j.doubts)
-		fix, orFix := j.answers()
+		fix, orFix := j.fixesForDoubts()
 		f.WarnOf(result.CodeWritesDiffer, result.Finding{What: c.NotCompared, Fix: fix, OrFix: orFix})
 	}
 	if j.evidence.Asynchronous {
@@ -77,7 +77,7 @@ func (j *Judgement) Diagnoses(a *account.Account) (all []result.Finding) {
 		d := &j.proofs[i]
 		all = append(all, result.Finding{
 			Severity: result.ErrorIf(a.DuplicateEffects > j.evidence.Profile.Expect.DuplicateEffects), Code: result.CodeNotIdempotent,
-			What: subject(d.Repeated) + " took effect more than once", Why: describe(d, d.Repeated),
+			What: messageCountText(d.Repeated) + " took effect more than once", Why: describeDifference(d, d.Repeated),
 			Fix: "record the message id under a unique key in the transaction of the effect, and skip the effect if it is there",
 		})
 	}
@@ -89,7 +89,7 @@ func (j *Judgement) Diagnoses(a *account.Account) (all []result.Finding) {
 		d := &j.proofs[i]
 		missing := result.Finding{
 			Severity: result.ErrorIf(a.MissingEffects > j.evidence.Profile.Expect.MissingEffects), Code: result.CodeClaimedWithoutEffect,
-			What: subject(d.Missing) + " did not take effect", Why: describe(d, d.Missing),
+			What: messageCountText(d.Missing) + " did not take effect", Why: describeDifference(d, d.Missing),
 			Fix: "commit id and effect in one transaction, and ack only after it",
 		}
 		if d.Column != "" && (j.evidence.IsSteady || d.Writes == d.ReferenceWrites && !d.HasRepeats()) {
@@ -105,10 +105,10 @@ func (j *Judgement) withCause(missing result.Finding, d *rows.Difference) result
 	switch d.Cause {
 	case rows.LostUpdate:
 		missing.What = "concurrent handlers lose updates of " + d.Name()
-		missing.Why = fmt.Sprintf("at least %s overwrote the change of another, starting with message %d", subject(d.Missing), slices.Min(d.Missing))
+		missing.Why = fmt.Sprintf("at least %s overwrote the change of another, starting with message %d", messageCountText(d.Missing), slices.Min(d.Missing))
 		missing.Fix = "change the row in one statement, read it with FOR UPDATE, or retry on a version conflict"
 	case rows.SkippedLate:
-		missing.What = subject(d.Missing) + " came after a newer event of the same order, and did not take effect"
+		missing.What = messageCountText(d.Missing) + " came after a newer event of the same order, and did not take effect"
 		missing.Fix = "find duplicates by message id instead of the highest version, or retry an event that comes too early"
 		if j.evidence.Profile.Service.LateEvents != profile.LateEventsApply {
 			missing.OrFix = skipLate
@@ -126,15 +126,15 @@ const (
 	applyLate = "if every event must take effect as in the published order, put under service: late_events: apply"
 )
 
-func subject(messages []int64) string {
+func messageCountText(messages []int64) string {
 	if len(messages) == 0 {
 		return "some messages"
 	}
 	return result.Plural(len(slices.Compact(slices.Sorted(slices.Values(messages)))), "message")
 }
 
-// describe names a difference and its first message, without the values of rows.
-func describe(d *rows.Difference, messages []int64) string {
+// describeDifference names a difference and its first message, without the values of rows.
+func describeDifference(d *rows.Difference, messages []int64) string {
 	run := "a reference run"
 	if d.Cause.IsLate() {
 		run = "a run in published order"
@@ -159,7 +159,7 @@ func describe(d *rows.Difference, messages []int64) string {
 // doubtText describes the first difference that is no proof, preferring one that the user can settle.
 func doubtText(doubts []rows.Difference) string {
 	d := &doubts[max(0, slices.IndexFunc(doubts, func(d rows.Difference) bool { return d.Doubt == "" }))]
-	text := describe(d, slices.Concat(d.Repeated, d.Missing))
+	text := describeDifference(d, slices.Concat(d.Repeated, d.Missing))
 	if d.Doubt != "" {
 		return text + ", but " + d.Doubt
 	}
@@ -171,9 +171,9 @@ const (
 	lookForRaces = "look for handlers that read and then write the same row"
 )
 
-// answers returns the two ways to settle the doubts. Neither ignores a listed effect, and the first never
+// fixesForDoubts returns the two ways to settle the doubts. Neither ignores a listed effect, and the first never
 // ignores a number that messages add to.
-func (j *Judgement) answers() (fix, orFix string) {
+func (j *Judgement) fixesForDoubts() (fix, orFix string) {
 	var provable, unlisted []string
 	addsToUnlisted := false
 	for i := range j.doubts {

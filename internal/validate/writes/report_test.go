@@ -43,13 +43,13 @@ func TestTally_draft(t *testing.T) {
 		"total": {Type: "numeric"}, "retry_count": {Type: "integer"}, "owner": {Type: "integer", Parent: "users"},
 	}}
 	tally.Changes = []rows.Change{{Table: "processed_messages", New: row}, {Table: "workers", Old: row, New: row, Updated: []string{"beat"}, Bookkeeping: true}}
-	if got := tally.draft(); got != "" {
+	if got := tally.draftWrites(); got != "" {
 		t.Errorf("for bookkeeping alone: %s", got)
 	}
 	tally.Changes = append(tally.Changes,
 		rows.Change{Table: "stock", Old: row, New: row, Updated: []string{"reserved", "version", "at"}},
 		rows.Change{Table: "orders", Old: row, New: row, Updated: []string{"status", "total", "retry_count", "owner"}}, rows.Change{Table: "orders", New: row})
-	if got, want := tally.draft(), "writes: {effects: [orders, orders.total, stock.reserved]}"; got != want {
+	if got, want := tally.draftWrites(), "writes: {effects: [orders, orders.total, stock.reserved]}"; got != want {
 		t.Errorf("%s, want %s", got, want)
 	}
 }

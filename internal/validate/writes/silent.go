@@ -26,10 +26,10 @@ func (j *Judgement) judgeSilent(absent []int64, truth *account.Truth) {
 	}
 }
 
-// judgeBegun decides about a message that no queue holds, and that lacks a table which most messages wrote.
+// judgePartial decides about a message that no queue holds, and that lacks a table which most messages wrote.
 // If the service has settled it, it may have refused it. If the broker has dropped it, the service has either
 // only noted its arrival, or has stored it for a job. In a drill, the comparison of rows tells which.
-func (j *Judgement) judgeBegun(seq int64, truth *account.Truth) {
+func (j *Judgement) judgePartial(seq int64, truth *account.Truth) {
 	if truth.WasDropped(seq) && j.evidence.References == nil {
 		truth.Undecided(seq, "the broker dropped messages that the service had begun and given back, so they are lost unless a job finishes them; "+
 			"give the queue a dead-letter exchange with a queue bound to it, or set service.done.sql to tell which are finished")
@@ -44,18 +44,18 @@ func (e *Evidence) mayAwaitJob(d *rows.Difference) bool {
 	if !e.HasJob || e.Named == nil || !d.HasMissing() || d.HasRepeats() {
 		return false
 	}
-	begun := map[int64]bool{}
+	partial := map[int64]bool{}
 	for p := range e.Named {
 		if p.Partial {
-			begun[p.Seq] = true
+			partial[p.Seq] = true
 		}
 	}
-	return len(begun) > 0 && !slices.ContainsFunc(d.Missing, func(seq int64) bool { return !begun[seq] })
+	return len(partial) > 0 && !slices.ContainsFunc(d.Missing, func(seq int64) bool { return !partial[seq] })
 }
 
 func gapOfJob(d *rows.Difference) gap {
 	return gap{
-		why:         describe(d, d.Missing) + ", but the service has stored such messages, and a job may yet apply them",
+		why:         describeDifference(d, d.Missing) + ", but the service has stored such messages, and a job may yet apply them",
 		fix:         "raise drain.timeout, and if they stay missing, check that job",
 		hidesEffect: true,
 	}

@@ -290,7 +290,7 @@ func TestJudge_onlyAnEqualSerialRunRulesOutARace(t *testing.T) {
 func TestAggregateOf_reversedKeepsTheSequenceOfEvents(t *testing.T) {
 	t.Parallel()
 	of := AggregateOf(func(m int64) int64 { return m % carts })
-	if got, want := of.reversed(Order{0, 1, 2, 6, 4, 3}), (Order{0, 1, 3, 2, 4, 6}); !slices.Equal(got, want) {
+	if got, want := of.reverseAggregates(Order{0, 1, 2, 6, 4, 3}), (Order{0, 1, 3, 2, 4, 6}); !slices.Equal(got, want) {
 		t.Errorf("%v, want %v", got, want)
 	}
 }

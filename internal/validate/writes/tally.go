@@ -32,8 +32,8 @@ type Tally struct {
 
 	aggregateOf AggregateOf
 	turns       map[int64]Turn // by content; empty without a proxy
-	sent        map[int64]message
-	added       *rows.State
+	sent        map[int64]messageStatus
+	cachedState *rows.State
 }
 
 // Limits of a tally.
@@ -42,8 +42,8 @@ const (
 	MaxTables = 1000 // also in one transaction
 )
 
-// message is what became of a message of a run.
-type message struct {
+// messageStatus is what became of a message of a run.
+type messageStatus struct {
 	invalid    bool // load.bad has made it so
 	unfinished bool // it is parked or queued, and was not applied
 }
@@ -75,12 +75,12 @@ func (t *Tally) QuietTime() time.Duration {
 func (e *Evidence) endTally(n int64, unfinished map[int64]bool) {
 	t := e.Tally
 	order := make(Order, n)
-	t.sent = map[int64]message{}
+	t.sent = map[int64]messageStatus{}
 	t.turns = map[int64]Turn{}
 	for seq := range n {
 		content := t.Order.Content(seq)
 		order[seq] = content
-		t.sent[content] = message{invalid: e.IsBad(seq), unfinished: unfinished[seq]}
+		t.sent[content] = messageStatus{invalid: e.IsBad(seq), unfinished: unfinished[seq]}
 		if e.Turns != nil {
 			t.turns[content] = e.Turns.Of[seq]
 		}
@@ -89,11 +89,11 @@ func (e *Evidence) endTally(n int64, unfinished map[int64]bool) {
 	t.aggregateOf = e.AggregateOf
 }
 
-func (t *Tally) state() *rows.State {
-	if t.added == nil {
-		t.added = t.State()
+func (t *Tally) finalState() *rows.State {
+	if t.cachedState == nil {
+		t.cachedState = t.State()
 	}
-	return t.added
+	return t.cachedState
 }
 
 // AllOwned reports whether every write belongs to one message. The tally can then be the reference run of a
@@ -117,10 +117,10 @@ func (t *Tally) hasSent(content int64) bool {
 	return sent
 }
 
-// ignores reports whether the run has finished a valid message without a commit that names it.
-func (t *Tally) ignores(content int64) bool {
+// ignoresMessage reports whether the run has finished a valid message without a commit that names it.
+func (t *Tally) ignoresMessage(content int64) bool {
 	m, sent := t.sent[content]
-	return sent && m == message{} && t.Named[content] == nil
+	return sent && m == messageStatus{} && t.Named[content] == nil
 }
 
 // withEffect returns the messages that have written a table with a listed effect.

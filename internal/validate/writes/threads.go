@@ -22,7 +22,7 @@ func (c *comparison) nextRepetition(v *verdict, varies variation) *Request {
 	case c.canBeSerial() && (outOfSequence || effectVaries && c.mayLearnMore(varies)):
 		return c.Tally.requestSerial(c.applied)
 	case effectVaries && c.mayLearnMore(varies):
-		return c.Tally.request(c.applied)
+		return c.Tally.requestRun(c.applied)
 	default:
 		return nil
 	}
@@ -32,30 +32,30 @@ func (c *comparison) nextRepetition(v *verdict, varies variation) *Request {
 // handlers do whenever two neighbours have the same row. Once a drill has ruled that out, a series needs
 // further serial runs only if its runs differ.
 func (c *comparison) mayShareRace(equal *Tally, candidates []*Tally) bool {
-	if equal.Serial || !c.canBeSerial() || !c.state.HasContention(c.Tally.mayOverlap()) || !c.ofApplied(equal).HasContention(equal.mayOverlap()) {
+	if equal.Serial || !c.canBeSerial() || !c.state.HasContention(c.Tally.mayOverlap()) || !c.stateOfApplied(equal).HasContention(equal.mayOverlap()) {
 		return false
 	}
-	if !c.References.withoutRace {
+	if !c.References.raceRuledOut {
 		return true
 	}
 	varies := c.References.knownVariation(func(*Tally) bool { return true })
 	return slices.ContainsFunc(candidates, func(t *Tally) bool {
-		return t != equal && slices.ContainsFunc(c.against(t, varies).Differences, func(d rows.Difference) bool { return d.IsEffect && d.InPlace || d.IsCounter })
+		return t != equal && slices.ContainsFunc(c.compareWith(t, varies).Differences, func(d rows.Difference) bool { return d.IsEffect && d.InPlace || d.IsCounter })
 	})
 }
 
-// noteAbsenceOfRace records that messages have overlapped on a row, and left what a serial run does.
-func (c *comparison) noteAbsenceOfRace(v *verdict) {
+// noteRaceRuledOut records that messages have overlapped on a row, and left what a serial run does.
+func (c *comparison) noteRaceRuledOut(v *verdict) {
 	updatesDiffer := slices.ContainsFunc(v.Differences, func(d rows.Difference) bool { return d.InPlace })
 	if v.reference.Serial && !updatesDiffer && c.state.HasContention(c.Tally.mayOverlap()) {
-		c.References.withoutRace = true
+		c.References.raceRuledOut = true
 	}
 }
 
 // mayOverlap returns a test of whether the service may have begun a message before it had finished an earlier
 // one. Without acks to go by, that is any pair once the run has committed some out of order.
 func (t *Tally) mayOverlap() func(earlier, later int64) bool {
-	reordered := !t.follows(t.Order)
+	reordered := !t.committedInOrder(t.Order)
 	return func(earlier, later int64) bool {
 		if settled := t.turns[earlier].Settled; settled > 0 {
 			return t.turns[later].Delivered < settled
@@ -102,7 +102,7 @@ func (c *comparison) wasConcurrent() bool {
 	if c.Turns != nil && c.Turns.Concurrent || c.Turns == nil && c.Profile.Service.Count > 1 {
 		return true
 	}
-	return slices.ContainsFunc(c.References.inOrder(c.applied, c.Tally.isInvalid), func(t *Tally) bool { return !t.follows(c.applied) })
+	return slices.ContainsFunc(c.References.runsInOrder(c.applied, c.Tally.isInvalid), func(t *Tally) bool { return !t.committedInOrder(c.applied) })
 }
 
 const doubtConcurrent = "concurrent handlers may have decided in another order than they committed"
@@ -111,7 +111,7 @@ const doubtConcurrent = "concurrent handlers may have decided in another order t
 func (c *comparison) doubtOfOrder(d *rows.Difference, reference, repeated *Tally) string {
 	switch {
 	// No reference run changes the sequence within an aggregate, so what depends on that looks stable.
-	case c.AggregateOf != nil && c.ofApplied(reference).HasUnowned(d.Table) && (d.HasMissing() || len(c.late) > 0):
+	case c.AggregateOf != nil && c.stateOfApplied(reference).HasUnowned(d.Table) && (d.HasMissing() || len(c.late) > 0):
 		return "its commits name no message, and the service may have skipped events that came late"
 	case !reference.keepsSequences(c.applied):
 		return "the reference run handled the events of an order in another sequence"
@@ -130,12 +130,12 @@ func (c *comparison) doubtOfOrder(d *rows.Difference, reference, repeated *Tally
 func (c *comparison) isOrderRepeated(table string, reference, repeated *Tally) bool {
 	inBatch := slices.ContainsFunc(c.Tally.Changes, func(change rows.Change) bool { return change.Table == table && change.InBatch })
 	isKnown := c.orderKnown && !c.state.HasUnowned(table) && !inBatch
-	return isKnown && reference.follows(c.applied) && (reference.Serial || repeated.follows(c.applied))
+	return isKnown && reference.committedInOrder(c.applied) && (reference.Serial || repeated.committedInOrder(c.applied))
 }
 
 // isUnnamedRepeat reports whether a table was written in more commits than there are messages, although each writes
 // it once without a fault. No order explains that.
 func (c *comparison) isUnnamedRepeat(d *rows.Difference, reference *Tally) bool {
-	return d.UnnamedRepeats > 0 && !d.HasMissing() && !c.ofApplied(reference).HasUnowned(d.Table) &&
+	return d.UnnamedRepeats > 0 && !d.HasMissing() && !c.stateOfApplied(reference).HasUnowned(d.Table) &&
 		c.Tally.CountCommits(d.Table) > len(c.applied) && reference.CountCommits(d.Table) == len(c.applied)
 }

@@ -19,6 +19,7 @@ func CheckRun(r *result.Result, p *profile.Profile) result.Checks {
 	return slices.Concat(j.withProducerChecks(all), j.checkFollowUps(), j.checkThresholds(), j.checkExpectations())
 }
 
+// checker makes the checks of one run.
 type checker struct {
 	result   *result.Result
 	messages *result.Messages
@@ -36,7 +37,8 @@ func (j checker) findViolation(codes ...string) (_ result.Finding, found bool) {
 	return result.Finding{}, false
 }
 
-// whyUnknown explains a count that is null. remedy applies if the audit was complete.
+// whyUnknown returns why a count is null. It returns remedy unless there is a more basic reason,
+// such as an incomplete audit.
 func (j checker) whyUnknown(remedy string) string {
 	if why, incomplete := j.result.FindingMessage(result.CodeAccount); incomplete {
 		return why
@@ -133,7 +135,8 @@ func (j checker) checkDuplicates() result.Check {
 	}
 }
 
-// noDifferenceText says what shows that no effect is repeated or missing. claim is for effects that were counted.
+// noDifferenceText returns the evidence that no effect is repeated or missing. claim starts the
+// part about counted effects, as in "no second effect in".
 func (j checker) noDifferenceText(claim string) string {
 	if j.comparedTables() == "" || j.result.Commits().Equal == nil {
 		return claim + " " + j.effectSource()
@@ -256,7 +259,8 @@ func (j checker) checkOrder() result.Check {
 	}
 }
 
-// whyUneven explains the first source whose number of effects varies in a way that the check cannot judge.
+// whyUneven returns why the effects of a source cannot be judged, if their number differs between
+// messages. It takes the first source for which matters is true, and returns "" if there is none.
 func (j checker) whyUneven(matters func(e *result.Effects, perMessage int) bool) string {
 	for _, e := range j.result.Counted() {
 		switch perMessage := j.profile.Service.Done.PerMessage.Of(e.Source); {

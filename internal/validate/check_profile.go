@@ -41,7 +41,10 @@ func (j checker) checkExpectations() (all result.Checks) {
 	parked := expectation{key: "parked", count: "parked", limit: expect.Parked, found: m.Parked, exact: true, where: m.WhereParked()}
 	if m.NotAudited > 0 {
 		why := result.Finding{What: j.whyUnknown("the run was not audited")}
-		queued.unknown, parked.unknown, queued.atLeast, parked.atLeast = why, why, true, true
+		queued.unknown = why
+		queued.atLeast = true
+		parked.unknown = why
+		parked.atLeast = true
 	}
 	if why := j.result.Drain.Shortfall(); why.What != "" && expect.Queued != nil && m.QueuedAtEnd > *expect.Queued {
 		why.What = result.CountText(m.QueuedAtEnd) + " messages were still queued, but " + why.What
@@ -50,7 +53,10 @@ func (j checker) checkExpectations() (all result.Checks) {
 	}
 	if j.result.Run.Shortened != nil {
 		why := result.Finding{What: "the run was ended early, without a drain"}
-		queued.unknown, parked.unknown, queued.atLeast, parked.atLeast = why, why, false, true
+		queued.unknown = why
+		queued.atLeast = false
+		parked.unknown = why
+		parked.atLeast = true
 	}
 	without := expectation{key: "without_effect", count: "without_effect", limit: expect.WithoutEffect, found: result.OrZero(m.WithoutEffect)}
 	if m.WithoutEffect == nil {

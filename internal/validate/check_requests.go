@@ -22,8 +22,11 @@ func (j checker) withProducerChecks(consumer result.Checks) result.Checks {
 		consumer = result.Checks{result.Check{Name: result.CheckLoss}.With(result.CheckUnknown, "the run follows an event only to the queue; set service.done to check its consumer")}
 	}
 	return append(result.Checks{
-		j.checkEvents(), j.checkWithoutOrder(result.CheckPhantoms, result.CodeEventWithoutOrder, j.result.Publish.EventsWithoutOrder, "every event has its order"),
-		j.checkWithoutOrder(result.CheckAcceptance, result.CodeAcceptedWithoutOrder, requests.AcceptedWithoutOrder, "every accepted request has its order"), j.checkEventIDs(), j.checkResponses(),
+		j.checkEvents(),
+		j.checkWithoutOrder(result.CheckPhantoms, result.CodeEventWithoutOrder, j.result.Publish.EventsWithoutOrder, "every event has its order"),
+		j.checkWithoutOrder(result.CheckAcceptance, result.CodeAcceptedWithoutOrder, requests.AcceptedWithoutOrder, "every accepted request has its order"),
+		j.checkEventIDs(),
+		j.checkResponses(),
 	}, append(j.checkRepeatedRequests(), consumer...)...)
 }
 

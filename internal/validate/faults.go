@@ -12,8 +12,9 @@ type Fault struct {
 	Counters   string // its evidence, as the end of a sentence
 }
 
-// Faults invalidates a run whose faults tested nothing. tooLate has the kinds of the skipped ones, and planned
-// is the number that the run must have reached.
+// Faults invalidates a run whose faults tested nothing. tooLate has the kinds of the faults that
+// were skipped because the load had ended. planned is the number of faults that the run should have
+// injected.
 func (f *Findings) Faults(injected []Fault, tooLate []string, planned int) {
 	for _, fault := range injected {
 		switch {

@@ -18,8 +18,8 @@ func IsCalm(p *profile.Profile) bool {
 	return len(p.Faults)+len(p.Load.Bad) == 0 && p.Publish.Replay.Share == 0 && p.Service.Dependency.Refused() == 0
 }
 
-// LoggedErrors records the errors. One is a warning if no message took effect, or if a calm run has it for every other
-// message: a service may well log a few.
+// LoggedErrors records the logged errors. A service may well log a few, so an error is a warning
+// only if no message took effect, or if a calm run logs it for at least half of the messages.
 func (f *Findings) LoggedErrors(all []LoggedError, p *profile.Profile, offered int64, noEffect bool) {
 	for _, logged := range all {
 		record := f.Info

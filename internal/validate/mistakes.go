@@ -49,7 +49,8 @@ func (f *Findings) diagnoseMistakes(res *result.Result, p *profile.Profile) {
 	res.Checks = CheckRun(res, p) // the check of loops rests on a diagnosis
 }
 
-// explainsFailure reports whether the harm of the mistake has failed a check. A lower bound asks for that harm.
+// explainsFailure reports whether the harm of the mistake has failed a check. A threshold with a
+// lower bound does not count, since it asks for that harm.
 func (m *mistake) explainsFailure(c result.Check) bool {
 	named := slices.ContainsFunc(m.explains, func(prefix string) bool { return strings.HasPrefix(c.Name, prefix) })
 	return named && c.Status == result.CheckFail && !strings.Contains(c.Name, ">")
@@ -65,8 +66,8 @@ func isValidWith(p *profile.Profile, settings []string) bool {
 	return err == nil
 }
 
-// replaceAdvice makes the fix of a retry strategy the advice on a bottleneck that it may explain. That would
-// otherwise be to shorten the delays.
+// replaceAdvice replaces the advice on a bottleneck with the mistake's fix, if a wrong retry
+// strategy may explain the bottleneck. The usual advice would be to shorten the delays.
 func (m *mistake) replaceAdvice(b *result.Bottleneck) {
 	ofRetries := m.Code == result.CodeRequeueLoop || m.Code == result.CodeHeadOfLineBlocking
 	if ofRetries && len(b.Faults) == 0 && (b.Name == result.BottleneckRetries || b.Name == result.BottleneckUnclear) {

@@ -16,10 +16,11 @@ const (
 	// loopRetries is the number of immediate retries that make a loop even if the message succeeds in
 	// the end. The diagnosis of a user's service has the same limit.
 	loopRetries = 10
-	// minLoopMessages is how many messages must loop beyond twice those that random failures explain.
+	// minLoopMessages is the margin over chance: a loop needs this many messages more than twice
+	// the number that random failures explain.
 	minLoopMessages = 3
-	// saturatedHandlers and sleepingShare are the busy share of the handlers, and the share of that time
-	// in failed attempts, from which sleeps keep other messages from a handler.
+	// Sleeping handlers hold up other messages if they are busy for saturatedHandlers of the time,
+	// and spend sleepingShare of that in failed attempts.
 	saturatedHandlers = 0.8
 	sleepingShare     = 0.5
 	// outageShare is the share of failing attempts above which a fault counts as an outage.

@@ -77,7 +77,8 @@ func (pr *Pressure) shareOfGOMAXPROCS() float64 {
 // Report writes the pressure into the result.
 func (pr *Pressure) Report(p *result.Process) {
 	p.GOMAXPROCS = pr.GOMAXPROCS
-	p.CPUShareOfMachine, p.CPUShareOfGOMAXPROCS = result.Number(pr.shareOfMachine()), result.Number(pr.shareOfGOMAXPROCS())
+	p.CPUShareOfMachine = result.Number(pr.shareOfMachine())
+	p.CPUShareOfGOMAXPROCS = result.Number(pr.shareOfGOMAXPROCS())
 	p.GCPauseP99Seconds = result.Seconds(pr.PauseP99)
 	p.GCPauseLoadMaxSeconds = result.Seconds(pr.PauseMax)
 	p.GoroutineWaitP99Seconds = result.Seconds(pr.GoroutineWaitP99)
@@ -85,7 +86,8 @@ func (pr *Pressure) Report(p *result.Process) {
 	p.StealRatio = pr.Steal
 	p.OthersShareOfMachine = pr.Others
 	if w := pr.Threads; w != nil {
-		p.ThreadWaitMeanSeconds, p.ThreadWaitRatio = result.Seconds(w.Mean), result.Number(w.Total.Seconds()/pr.Span.Seconds())
+		p.ThreadWaitMeanSeconds = result.Seconds(w.Mean)
+		p.ThreadWaitRatio = result.Number(w.Total.Seconds() / pr.Span.Seconds())
 	}
 }
 

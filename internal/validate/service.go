@@ -8,8 +8,9 @@ import (
 	"spillway/internal/validate/account"
 )
 
-// maxIdleWhileWorking returns how recently a service must have finished a message to count as working on those that it
-// has stored for later. One that has worked through most of a long drain may just be slow.
+// maxIdleWhileWorking returns for how long a service may be idle, and still count as working on the
+// messages that it has stored for later. The limit grows with the drain, since a service that has
+// worked through most of a long drain may just be slow.
 func maxIdleWhileWorking(drainTimeout time.Duration) time.Duration {
 	return max(time.Second, min(drainTimeout/5, result.StallTime))
 }
@@ -54,8 +55,13 @@ func (e Acks) Count(p *profile.Profile, m *result.Messages) {
 	}
 }
 
-// neverAcked returns how many of the applied messages that are back in the work queue the service
-// failed to ack, or nil if that is unknown.
+// neverAcked returns how many of the requeued messages, which were applied and are back in the work
+// queue, the service failed to ack. It returns nil if that is unknown.
+//
+// After a drain timeout, a fault or a replay, they may be duplicates that the service had not
+// reached yet. They then count only with further proof: all applied messages are back, or the proxy
+// saw the idle service holding them (heldIdle, which is nil without a proxy), or the service
+// stopped making progress.
 //
 // After a drain timeout, a fault or a replay, they may be duplicates that the service had not reached
 // yet. The proof is then heldIdle, the number that the proxy saw the idle service holding, which is nil

@@ -32,7 +32,8 @@ const (
 	// minJobDelay is the time between storing and finishing a message from which a job is assumed. The
 	// next commit of the same handler, or its event, usually follows within a few milliseconds.
 	minJobDelay = 100 * time.Millisecond
-	// A fault or a busy machine delays some messages of any service, so a job takes one in delayedOneIn.
+	// A fault or a busy machine delays some messages of any service, so a job is assumed only if at
+	// least one message in delayedOneIn is delayed.
 	delayedOneIn = 10
 )
 

@@ -10,15 +10,21 @@ import (
 	"spillway/workers/retry"
 )
 
-// Timers that a profile cannot change, or not below a limit.
+// This file warns of the timers that topology.time_scale does not shorten. In a shortened run,
+// faults and retries may end before such a timer expires, although it would expire in production.
+
 const (
-	budgetWindow = 10 * time.Second // of retry.tokens
+	// budgetWindow is the window of retry.tokens, which a profile cannot change.
+	budgetWindow = 10 * time.Second
+	// minHeartbeat is the shortest workers.heartbeat that a warning advises.
 	minHeartbeat = 2 * time.Second
-	// maxTimerShare is the share of a fault up to which a timer that only delays a reaction does not matter.
+	// maxTimerShare is the share of a fault's length below which a timer or a wait is too short to
+	// matter.
 	maxTimerShare = 0.2
 )
 
-// shortenedRun is a run with shortened retry delays. Its times are as measured.
+// shortenedRun is a run with topology.time_scale. The times in its result are as measured, not
+// converted to production time.
 type shortenedRun struct {
 	findings *Findings
 	result   *result.Result
@@ -26,8 +32,8 @@ type shortenedRun struct {
 	scale    float64
 }
 
-// UnscaledTimers warns of each timer that would have changed the outcome of a shortened run at full length.
-// Of a user's service, only those of its work queue are known.
+// UnscaledTimers warns of each timer that would have changed the outcome of a shortened run at full
+// length. For a user's service, it knows only the timers of the work queue.
 func (f *Findings) UnscaledTimers(res *result.Result, p *profile.Profile) {
 	scale, shortened := res.TimeScale()
 	s := shortenedRun{f, res, p, scale}
@@ -44,17 +50,20 @@ func (f *Findings) UnscaledTimers(res *result.Result, p *profile.Profile) {
 	s.checkLimits()
 }
 
-// atFullLength returns the production time of a measured one.
+// atFullLength converts a measured duration to production time.
 func (s shortenedRun) atFullLength(d time.Duration) time.Duration {
 	return time.Duration(float64(d) / s.scale)
 }
 
-// warnOfTimer names a timer, what it would have done, and its shortened value.
+// warnOfTimer warns that a timer was not shortened, and advises its shortened value. consequence
+// completes the words "at full length would have".
 func (s shortenedRun) warnOfTimer(timer profile.Timer, consequence string) *result.Finding {
 	return s.findings.Warn(result.CodeUnscaledTimer, "%s was not shortened, and at full length would have %s", timer, consequence).WithFix("set %s", timer.Set(s.scale))
 }
 
-// warnIfWouldExpire warns if a wait stayed below a timer only because it was shortened. It returns nil otherwise.
+// warnIfWouldExpire warns if a measured wait is shorter than a timer, but would have reached it at
+// full length. The full length of the wait is appended to consequence. It returns the warning, or
+// nil.
 func (s shortenedRun) warnIfWouldExpire(timer profile.Timer, wait time.Duration, consequence string) *result.Finding {
 	if wait >= timer.Value || s.atFullLength(wait) < timer.Value {
 		return nil
@@ -66,8 +75,9 @@ func (s shortenedRun) warnIfWouldExpire(timer profile.Timer, wait time.Duration,
 	return warning
 }
 
-// checkWorkQueueTimers names the timers of a service's work queue that a fault would have reached. A wait that is much
-// shorter than the fault does not grow with it.
+// checkWorkQueueTimers warns if the TTL or the consumer timeout of a service's work queue would
+// have expired during a fault at full length. It ignores a wait that is much shorter than the
+// fault, since such a wait does not grow with the fault.
 func (s shortenedRun) checkWorkQueueTimers(timers result.WorkTimers) {
 	fault := s.longestFault()
 	wouldReach := func(timer, wait time.Duration) bool {
@@ -79,19 +89,23 @@ func (s shortenedRun) checkWorkQueueTimers(timers result.WorkTimers) {
 	}
 	if age := s.result.OldestAge.Work; age != nil && wouldReach(timers.TTL, fromSeconds(age.Max)) {
 		ttl := profile.Timer{Key: "TTL", Value: timers.TTL}
-		warn(ttl, fromSeconds(age.Max), "expired messages that waited").WithFix("set its x-message-ttl to %d for this run", ttl.Shortened(s.scale).Milliseconds())
+		warn(ttl, fromSeconds(age.Max), "expired messages that waited").
+			WithFix("set its x-message-ttl to %d for this run", ttl.Shortened(s.scale).Milliseconds())
 	}
-	if timeout := (profile.Timer{Key: "consumer timeout", Value: cmp.Or(timers.ConsumerTimeout, result.DefaultConsumerTimeout)}); wouldReach(timeout.Value, timers.LongestHold) {
-		warn(timeout, timers.LongestHold, "taken back deliveries that the service held").WithFix("set its x-consumer-timeout to %d for this run", timeout.Shortened(s.scale).Milliseconds())
+	timeout := profile.Timer{Key: "consumer timeout", Value: cmp.Or(timers.ConsumerTimeout, result.DefaultConsumerTimeout)}
+	if wouldReach(timeout.Value, timers.LongestHold) {
+		warn(timeout, timers.LongestHold, "taken back deliveries that the service held").
+			WithFix("set its x-consumer-timeout to %d for this run", timeout.Shortened(s.scale).Milliseconds())
 	}
 }
 
-// hasProductionLength reports whether a limit on retries has its production length. One below the first retry
-// delay has been shortened already.
+// hasProductionLength reports whether a time limit still has its production length. The user must
+// already have shortened a limit that is below the first retry delay.
 func (s shortenedRun) hasProductionLength(limit time.Duration) bool {
 	return limit >= s.profile.Topology.Tiers[0]
 }
 
+// checkParkingTimers warns of the time limits that would have parked messages.
 func (s shortenedRun) checkParkingTimers() {
 	p := s.profile
 	parked := s.result.Messages.ParkedByReason
@@ -103,8 +117,9 @@ func (s shortenedRun) checkParkingTimers() {
 	}
 }
 
-// ageAtLastRetry returns the delays that the message with the most retries had behind it when its last
-// retry was scheduled. Only a failure makes a worker look at the age.
+// ageAtLastRetry estimates the highest age at which a message failed: the sum of the shortened
+// delays that the most-retried message had waited before its last failure. Its last delay does not
+// count, since a worker checks retry.max_age only after a failure.
 func (s shortenedRun) ageAtLastRetry() (age time.Duration) {
 	topology := &s.profile.Topology
 	retries := s.result.Messages.MaxRetries()
@@ -119,26 +134,32 @@ func (s shortenedRun) ageAtLastRetry() (age time.Duration) {
 		}
 	}
 	age = time.Duration(float64(age) * s.scale)
-	if retries > 0 && s.result.Signals.BreakerOpens > 0 { // its probes fail after a wait in the work queue
+	if retries > 0 && s.result.Signals.BreakerOpens > 0 { // a message that probes the open breaker has waited in the work queue during the fault
 		age = max(age, s.longestFault())
 	}
 	return age
 }
 
+// checkRetentions warns of the retention periods of the parking queue and of the inbox.
 func (s shortenedRun) checkRetentions() {
 	p := s.profile
 	ages := &s.result.OldestAge
 	if keep := p.Topology.ParkingRetention; p.Redrive.Rate > 0 && s.hasProductionLength(keep) && ages.Parking != nil {
-		s.warnIfWouldExpire(profile.Timer{Key: "topology.parking_retention", Value: keep}, fromSeconds(ages.Parking.Max), "removed messages before a redrive after")
+		timer := profile.Timer{Key: "topology.parking_retention", Value: keep}
+		s.warnIfWouldExpire(timer, fromSeconds(ages.Parking.Max), "removed messages before a redrive after")
 	}
-	if retention := p.Inbox.Retention; retention.Policy != profile.RetainAll && s.hasProductionLength(retention.Keep) && s.result.Inbox.DuplicatesAbsorbed > 0 && s.result.Production().OldestAge != nil {
-		if warning := s.warnIfWouldExpire(profile.Timer{Key: "inbox.retention.keep", Value: retention.Keep}, fromSeconds(ages.Unsettled.Max), "let duplicates through at an age of up to"); warning != nil {
+	retention := p.Inbox.Retention
+	inboxExpires := retention.Policy != profile.RetainAll && s.hasProductionLength(retention.Keep)
+	if inboxExpires && s.result.Inbox.DuplicatesAbsorbed > 0 && s.result.Production().OldestAge != nil {
+		keep := profile.Timer{Key: "inbox.retention.keep", Value: retention.Keep}
+		if warning := s.warnIfWouldExpire(keep, fromSeconds(ages.Unsettled.Max), "let duplicates through at an age of up to"); warning != nil {
 			warning.Fix += ", and shorten retry.max_age, topology.parking_retention and inbox.retention.replay_horizon alike"
 		}
 	}
 }
 
-// checkTimeouts names the timers that a blocked handler, connection or publisher would have reached.
+// checkTimeouts warns of the timeouts that a blocked handler, connection or publisher would have
+// reached.
 func (s shortenedRun) checkTimeouts() {
 	workers := &s.profile.Workers
 	topology := &s.profile.Topology
@@ -146,10 +167,13 @@ func (s shortenedRun) checkTimeouts() {
 	if latency := s.result.Latency.Service; latency != nil {
 		handler.Min = fromSeconds(latency.P50 / maxTimerShare)
 	}
-	s.warnIfWouldExpire(handler, s.longestFault(profile.FaultPostgresFreeze, profile.FaultRowLock, profile.FaultPoolSqueeze), "failed the attempts that were blocked for")
+	databaseBlocked := s.longestFault(profile.FaultPostgresFreeze, profile.FaultRowLock, profile.FaultPoolSqueeze)
+	s.warnIfWouldExpire(handler, databaseBlocked, "failed the attempts that were blocked for")
 	frozen := s.longestFault(profile.FaultWorkersFreeze, profile.FaultBrokerFreeze)
 	if deadAfter := 2 * workers.Heartbeat; frozen < deadAfter && s.atFullLength(frozen) >= deadAfter {
-		heartbeat := profile.Timer{Key: "workers.heartbeat", Value: workers.Heartbeat, Min: max(minHeartbeat, (time.Duration(float64(workers.Heartbeat)*s.scale) + time.Second - 1).Truncate(time.Second))}
+		scaled := time.Duration(float64(workers.Heartbeat) * s.scale)
+		roundedUp := (scaled + time.Second - 1).Truncate(time.Second)
+		heartbeat := profile.Timer{Key: "workers.heartbeat", Value: workers.Heartbeat, Min: max(minHeartbeat, roundedUp)}
 		if warning := s.warnOfTimer(heartbeat, "closed the frozen connections, and redelivered their messages"); frozen < 2*heartbeat.Min {
 			warning.WithDetail("and make the freeze last more than %v", 2*heartbeat.Min)
 		}
@@ -166,7 +190,8 @@ func (s shortenedRun) checkTimeouts() {
 	}
 }
 
-// checkBreakerTimers names the timers of a circuit breaker that are long next to the fault.
+// checkBreakerTimers warns of the circuit breaker's timers that are long compared with the
+// shortened fault.
 func (s shortenedRun) checkBreakerTimers() {
 	fault := s.longestFault(profile.FaultPostgresStop, profile.FaultPostgresFreeze, profile.FaultWorkersFail)
 	breaker := &s.profile.Workers.Breaker
@@ -183,7 +208,8 @@ func (s shortenedRun) checkBreakerTimers() {
 	}
 }
 
-// checkLimits names the limits that a longer fault would have exhausted.
+// checkLimits warns if a fault at full length would have exhausted the retry budget or filled the
+// work queue.
 func (s shortenedRun) checkLimits() {
 	p := s.profile
 	fault := s.longestFault()

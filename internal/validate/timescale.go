@@ -28,7 +28,7 @@ type Shortening struct {
 
 	// These are lower bounds of typical times, and 0 if unknown.
 	Handler time.Duration // from a delivery to its ack
-	Held    time.Duration // the same for the attempts before a shortened delay, or for those after one
+	Held    time.Duration // likewise, for the attempts just before or just after a shortened delay
 
 	Shortened int64 // retries that went to a shortened delay
 	// Bypassed has, for each other retry, the time from the failed delivery to the end of the next attempt.
@@ -37,7 +37,7 @@ type Shortening struct {
 	BypassedCount int64
 
 	Shrinks bool   // the second expiration of a message was typically well below its first
-	Missed  string // why a delay may have kept its length without a trace in the above; "" if none
+	Missed  string // why a delay may have kept its length although no other field shows it; "" if there is no reason
 }
 
 // Refusal returns why the scale is too small, with the smallest usable one, or the zero Finding.
@@ -81,7 +81,9 @@ func (s *Shortening) Incomplete() result.Finding {
 	)
 	noticeable := s.Handler + s.shortestAfterScaling()/minDelayToHandler
 	retries := s.Shortened + s.BypassedCount
-	switch slow, refusal := s.countSlowBypasses(noticeable), s.Refusal(); {
+	slow := s.countSlowBypasses(noticeable)
+	refusal := s.Refusal()
+	switch {
 	case s.Missed != "":
 		return result.Finding{What: "a delay may have kept its length", Detail: s.Missed}
 	case retries == 0:

@@ -178,14 +178,17 @@ func (f *Findings) Decide(res *result.Result, interrupted bool) {
 // Check evaluates the profile's thresholds, makes the run's checks, and records the findings of
 // those that decide the verdict. Call it after all other findings, and before Decide.
 func (f *Findings) Check(res *result.Result, p *profile.Profile) {
-	res.Findings, res.Thresholds = f.All(), result.Evaluate(p.ParsedThresholds(), res)
+	res.Thresholds = result.Evaluate(p.ParsedThresholds(), res)
+	res.Findings = f.All()
 	res.Checks = CheckRun(res, p)
 	for _, c := range res.Checks {
 		isThreshold := slices.ContainsFunc(res.Thresholds, func(t result.ThresholdOutcome) bool { return t.Expression == c.Name })
+		isExpectation := c.Name == result.CheckAcks || c.Name == result.CheckParking || c.Name == result.CheckResponses ||
+			strings.HasPrefix(c.Name, "expect.")
 		switch {
 		case isThreshold && c.Status != result.CheckPass: // what is unknown meets no threshold
 			f.Missed(result.CodeThreshold, "%s does not hold", c.Name)
-		case c.Status == result.CheckFail && (c.Name == result.CheckAcks || c.Name == result.CheckParking || c.Name == result.CheckResponses || strings.HasPrefix(c.Name, "expect.")):
+		case c.Status == result.CheckFail && isExpectation:
 			f.record(missed, result.Error, result.CodeExpectation, c.Finding) // the other checks rest on a finding
 		case c.Status == result.CheckUnknown && c.Name == result.CheckQueued && res.Drain.TooShort():
 			f.record(invalid, result.Error, result.CodeDrainTooShort, c.Finding)

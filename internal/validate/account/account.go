@@ -143,7 +143,8 @@ func (a *Account) creditUnread(truth *Truth) {
 	a.Parked = a.Parked + a.UnreadParked
 	a.Queued = a.Queued + a.UnreadQueued
 	if taken := a.UnreadParked + a.UnreadQueued; taken > 0 {
-		a.Lost, a.LostSamples = a.Lost-taken, nil // any sample could be an unread message
+		a.Lost -= taken
+		a.LostSamples = nil // any sample could be an unread message
 	}
 }
 

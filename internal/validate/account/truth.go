@@ -143,7 +143,10 @@ func (t *Truth) Unreadable(n int64) { t.unreadable = n }
 
 // Unread records by how many messages the parking queue and the other queues of an already running
 // service grew during the run. Such a service's queues are only counted, so the ids are unknown.
-func (t *Truth) Unread(parked, queued int64) { t.unreadParked, t.unreadQueued = parked, queued }
+func (t *Truth) Unread(parked, queued int64) {
+	t.unreadParked = parked
+	t.unreadQueued = queued
+}
 
 // Unaudited records a place that could not be read. Such a run never passes.
 func (t *Truth) Unaudited(what string) { t.unaudited = append(t.unaudited, what) }
@@ -267,7 +270,7 @@ func (t *Truth) Held(seq int64) bool { return t.marks.At(seq)&(markParked|markWo
 // HadEffect withdraws NoEffect, since the message had an effect elsewhere.
 func (t *Truth) HadEffect(seq int64) { t.marks.Set(seq, t.marks.At(seq)&^markNoEffect) }
 
-// Flag records the problems that the account of requests has found with one.
+// Flag records the problems that package orders has found with a request.
 func (t *Truth) Flag(seq int64, p Problem) { t.requestProblems.Set(seq, p) }
 
 // Flags returns what Flag has recorded.

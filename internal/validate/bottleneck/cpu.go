@@ -43,7 +43,8 @@ func (r *run) doubtCPU(f *finding) {
 	if !f.shared && (slices.Contains(f.names, result.BottleneckPrefetch) || slices.Contains(f.names, result.BottleneckConcurrency)) {
 		f.advice = advice{text: "More handlers or prefetch help only if it has CPU to spare."}
 	}
-	f.names, f.evidence = append(f.names, result.BottleneckCPU), joinSentences(f.evidence, r.cpuEvidence())
+	f.names = append(f.names, result.BottleneckCPU)
+	f.evidence = joinSentences(f.evidence, r.cpuEvidence())
 	f.advice.text = joinSentences(f.advice.text, "Profile the service.")
 }
 

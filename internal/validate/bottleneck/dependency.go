@@ -8,8 +8,9 @@ import (
 
 // This file has the rules for the slots of the stand-in dependency, which all instances of a service share.
 
-// serviceDependency applies if those slots are full. The other rules would take the handlers that wait
-// for a slot for busy ones, and advise more of them. Its name is that of serviceSlots.
+// serviceDependency applies if those slots are full. The other rules would take the handlers that
+// wait for a slot for busy ones, and advise more of them. Like serviceSlots, it reports the
+// bottleneck as concurrency.
 func serviceDependency(r *run) *finding {
 	busy := orNaN(r.util.DependencySlots)
 	if !(busy >= saturated) {

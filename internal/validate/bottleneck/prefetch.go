@@ -22,7 +22,9 @@ func serviceTimeout(r *run) *finding {
 		advice: advice{text: "Lower its prefetch or raise the timeout, and run it again."},
 	}
 	if r.split.working <= dominant*r.split.unacked {
-		f.names, f.unsure, f.fastestWasSlow = []string{result.BottleneckPrefetch}, false, r.fastestWasSlow()
+		f.names = []string{result.BottleneckPrefetch}
+		f.unsure = false
+		f.fastestWasSlow = r.fastestWasSlow()
 		f.evidence = "It is too high: messages wait in the service until the broker's consumer timeout takes them back."
 	}
 	f.evidence = joinSentences(f.evidence, r.prefetchText())

@@ -23,12 +23,14 @@ type timeSplit struct {
 	proven   float64 // mean number of messages in handlers, at least
 	working  float64 // the same, as estimated
 	unacked  float64 // NaN if unknown
-	disputed bool    // the split follows the proof, but by the estimate most work is outside the database
+	disputed bool    // the parts rest on proven, although by the estimate most work is outside the database
 }
 
-// splitService computes the split. Handlers cannot be observed. The busy sessions and the order of
-// the acks prove that some messages are in them. More are if all take as long as the fastest, but that
-// is only an estimate: once the buffer is full, the fastest is among the first, which a cold start slows.
+// splitService computes the timeSplit. The service's handlers cannot be observed, so the number of
+// messages in them has a proven minimum and an estimate. The busy sessions and the order of the
+// acks prove the minimum. The estimate assumes that every message takes as long as the fastest. It
+// may be too high: once the service's buffer is full, the fastest message is one of the first,
+// which a cold start slows down.
 func (r *run) splitService() timeSplit {
 	s := timeSplit{fastest: cmp.Or(orZero(r.util.FastestAckSeconds), fastestWork(r.result)), unacked: orNaN(r.util.UnackedMean)}
 	s.proven = max(cmp.Or(orZero(r.util.InProgressMean), r.activeInstances()), finiteOrZero(r.sessions.Busy))
@@ -46,7 +48,8 @@ func (r *run) splitService() timeSplit {
 		s.working = max(s.proven, estimate)
 	}
 	perAttempt := func(n float64) float64 { return finiteOrZero(n / r.attemptRate) }
-	s.total, s.locks = perAttempt(s.working), perAttempt(r.sessions.AnyLock)
+	s.total = perAttempt(s.working)
+	s.locks = perAttempt(r.sessions.AnyLock)
 	if r.saturatesService() && s.proven < saturated*s.working {
 		s.atLeast = perAttempt(s.proven)
 	}

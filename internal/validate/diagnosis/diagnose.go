@@ -91,8 +91,8 @@ func (w *Wire) heldIdle(history *History) bool {
 	return history.isUnsettled() && !history.Has(OwnCopy|Revoked) && w.queueAt(history.Queue).AtStop.IdleFor > 0
 }
 
-// diagnoser is the state of one Diagnose call: it joins the evidence with the audit, and
-// groups the messages with a problem by cause.
+// diagnoser is the state of one Diagnose call: it joins the evidence with the audit, and groups the
+// messages with a problem by cause.
 type diagnoser struct {
 	*Wire
 

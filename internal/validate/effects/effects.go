@@ -22,7 +22,7 @@ type Evidence struct {
 	Messages account.Messages
 	IsBad    func(seq int64) bool // whether load.bad made a message invalid
 	TypeOf   func(seq int64) int  // a message's place in message.versions; nil if all have one type
-	// Leading means that the messages that were handled are known only from the sources that lead.
+	// Leading means that only the sources with Leads show which messages were handled.
 	Leading bool
 	// RowsCount means that the audit has marked the messages whose rows show no effect.
 	RowsCount bool
@@ -54,7 +54,7 @@ type Judgement struct {
 
 	evidence  Evidence
 	sources   []*source
-	explained map[int64]account.Problem // by Diagnoses
+	explained map[int64]account.Problem // the problems of each message that Diagnoses explains
 }
 
 // source is what the judgement concludes of a Source.
@@ -192,8 +192,9 @@ func (j *Judgement) markRepeated(s *source, seq int64, c Count, truth *account.T
 	}
 }
 
-// findMissing notes a valid message that lacks an effect. If its call was ignored, that is proof, and shows that the
-// message was handled.
+// findMissing notes a valid message that lacks an effect. If its call was ignored because another
+// message had used its idempotency key, the effect is missing for certain, and the call shows that
+// the message was handled.
 func (j *Judgement) findMissing(s *source, seq int64, c Count, finished bool, truth *account.Truth) {
 	if !c.KeyTaken || c.Effects >= max(s.PerMessage, s.totals.Most) {
 		if finished && s.lacksEffect(c, &j.evidence.Profile.Expect) {
@@ -209,7 +210,8 @@ func (j *Judgement) findMissing(s *source, seq int64, c Count, finished bool, tr
 	s.keyTaken = append(s.keyTaken, seq)
 }
 
-// markMissing marks the messages that lack an effect, if that is proof.
+// markMissing marks the messages that lack an effect in a source, unless the evidence is
+// incomplete.
 func (j *Judgement) markMissing(s *source, truth *account.Truth) {
 	if doubt := s.whyUnproven(); doubt != "" && len(s.missing) > 0 {
 		truth.Unaudited(doubt)

@@ -4,8 +4,9 @@ import "time"
 
 // A hot loop has LoopCalls refused calls in a row, each less than LoopInterval after the last.
 const (
-	// LoopCalls is above the 11 attempts of urllib3 2's Retry, which has no backoff by default, and
-	// above 4 attempts of a handler with 4 of its SDK each.
+	// LoopCalls exceeds the calls that ordinary retries make without a backoff. urllib3 2's Retry
+	// makes 11 attempts by default. A handler that tries 4 times, through an SDK that tries 4 times
+	// itself, makes 16.
 	LoopCalls = 20
 	// LoopInterval leaves time for a call on a busy machine. A backoff exceeds it within a few attempts.
 	LoopInterval = 100 * time.Millisecond

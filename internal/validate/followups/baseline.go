@@ -21,9 +21,11 @@ type Baseline struct {
 type route struct {
 	name   string
 	maxLag time.Duration // the longest time from a commit to its event
-	// isDirect means that every event preceded the ack of its message, so that no relay publishes it.
+	// isDirect means that every event preceded the ack of its message, so no relay publishes the
+	// events.
 	isDirect bool
-	// eventsPerMessage is the number of events that every message has, by the shape of its first commit.
+	// eventsPerMessage is the lowest number of events of any message, by the shape of its first
+	// commit.
 	eventsPerMessage map[string]int
 }
 
@@ -58,8 +60,9 @@ func (b *Baseline) learnMessage(m *Message) {
 	}
 }
 
-// hasCopies reports whether a route leads to a retry or parking queue. If every message is published there
-// unchanged, and none comes back, the service forwards them.
+// hasCopies reports whether a route leads to a retry or parking queue: a message came back through
+// it, or only some messages were published there, and unchanged. If all of them were, and none came
+// back, the service forwards them, and the copies count as events.
 func (r *route) hasCopies(calm []*Run) bool {
 	someUnchanged := false
 	someWithout := false
@@ -100,8 +103,9 @@ func (r *route) lacksEvents(m *Message) bool {
 // requiredQuietTime is how long a service must have published nothing new to count as finished.
 func (r *route) requiredQuietTime() time.Duration { return max(result.StallTime, 4*r.maxLag) }
 
-// hasSubstituteEvent reports whether a message has an event that it lacks without a fault. That may stand in for the one
-// on a route, as a refusal does.
+// hasSubstituteEvent reports whether a message has an event on another route, which it does not
+// have without a fault. That event may replace the one on the given route, as a refusal replaces a
+// confirmation.
 func (b *Baseline) hasSubstituteEvent(than *route, content int64, m *Message) bool {
 	for name, e := range m.Events {
 		r := b.routes[name]
@@ -114,8 +118,8 @@ func (b *Baseline) hasSubstituteEvent(than *route, content int64, m *Message) bo
 	return false
 }
 
-// untracedPerMessage returns how many events without a name every calm run had on a route for each message. It is 0
-// unless that is one whole number.
+// untracedPerMessage returns the number of events per message on a route whose events name no
+// message. It returns 0 unless that is the same whole number in every calm run.
 func (b *Baseline) untracedPerMessage(name string) int {
 	each := 0
 	for _, run := range b.calm {
@@ -140,8 +144,8 @@ func (b *Baseline) untracedRoutes() []string {
 // forEver is the wait for an event that a relay may publish at any time.
 const forEver = time.Duration(math.MaxInt64)
 
-// Wait returns how long a drill's service must have published nothing new before it is stopped. That is 0 unless
-// an event seems to be missing. The drill needs no rows yet.
+// Wait returns how long a drill's service must have published nothing new before it is stopped.
+// That is 0 unless an event seems to be missing. It may be called before AddRows.
 func (b *Baseline) Wait(drill *Run) (wait time.Duration) {
 	for _, r := range b.routes {
 		wait = max(wait, b.waitOn(r, drill))

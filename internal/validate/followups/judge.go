@@ -17,7 +17,8 @@ type Evidence struct {
 	// Quiet is how long the service had been waited for, and had published nothing new, when it was stopped.
 	Quiet  time.Duration
 	Missed string // why some publishes of the drill were not seen, or ""
-	// OrderVersion returns the order that a message is about, and its version. It is nil if each order has one.
+	// OrderVersion returns the order that a message is about, and its version. It is nil if each
+	// order has only one message.
 	OrderVersion func(seq int64) (order, version int64)
 }
 
@@ -88,7 +89,7 @@ type routeJudge struct {
 	*judge
 	*route
 	isStable bool      // whether a message has an event depends only on what it writes
-	newest   time.Time // of the messages with an event
+	newest   time.Time // the latest Began of the messages that have an event
 }
 
 func (j *judge) judgeRoute(r *route) routeJudgement {
@@ -206,8 +207,8 @@ func (j *judge) calmRunsAgree(r *route) bool {
 	return isRepeated
 }
 
-// hasSurplus reports whether a message has an event that it lacks without a fault. An alert may then only have
-// moved to another message.
+// hasSurplus reports whether a message has an event that it does not have without a fault. A
+// missing event, such as an alert about low stock, may then only have moved to another message.
 func (j *judge) hasSurplus(r *route) bool {
 	for content, m := range j.Drill.Messages {
 		lacksIt := func(run *Run) bool { return run.Messages[content] != nil && r.isAbsent(run.Messages[content], run) }
@@ -241,7 +242,8 @@ func (e *Evidence) findOutOfOrder() map[int64]bool {
 	return found
 }
 
-// judgeUntraced judges the events that name no message by their number. A repeat can hide a loss in it.
+// judgeUntraced judges the events that name no message by their number alone, in which a repeated
+// event can hide a lost one.
 func (j *judge) judgeUntraced(name string) routeJudgement {
 	found := routeJudgement{name: name, messages: map[outcome][]int64{}, got: j.Drill.Untraced[name]}
 	found.want = j.untracedPerMessage(name) * len(j.Drill.Messages)

@@ -29,7 +29,7 @@ const (
 // written has the values that a message has written, in the order of its commits.
 type written map[field]string
 
-// AddRows tells the messages what they have written.
+// AddRows records what each message of the run has written.
 func (r *Run) AddRows(changes *rows.Run, rules *rows.Rules) {
 	r.hasRows = true
 	for i := range changes.Changes {
@@ -79,7 +79,8 @@ func (w written) addUpdate(c *rows.Change, column, text string) {
 	w[field{c.Table, column, updated}] += text + "\x00"
 }
 
-// minForIdentifier is how many values show that a column has no small set of them, as a status does.
+// minForIdentifier is the number of distinct values from which a column may be an identifier. A
+// status has fewer.
 const minForIdentifier = 10
 
 // blankIdentifiers drops the values of the fields in which most messages have a value of their own. Such keys
@@ -143,9 +144,10 @@ func (p *runPair) isEqual(f field, m, twin *Message) bool {
 	return inOurs == inTheirs && (ours == theirs || ours == "" || theirs == "" || p.noise[f])
 }
 
-// wroteAlike reports whether a message has made the same decision as its twin in the calm run. That leaves out
-// what a relay writes, and further writes to tables without an effect, as on a redelivery. If the message has
-// no row in an outbox at all, that row is what it has lost.
+// wroteAlike reports whether a message has made the same decision as its twin, the same message in
+// the calm run. It ignores what a relay writes, and further writes to tables without an effect, as
+// after a redelivery. It also ignores a missing outbox row, since that row is the event that was
+// lost.
 func (p *runPair) wroteAlike(m, twin *Message, rules *rows.Rules) bool {
 	outboxes := twin.outboxTables(p.calm.Revisited)
 	for f := range twin.written {
@@ -161,7 +163,7 @@ func (p *runPair) wroteAlike(m, twin *Message, rules *rows.Rules) bool {
 	return len(m.written) > 0 && !hasFurtherEffect(m, twin, rules, outboxes)
 }
 
-// extendsValues reports whether w has the values of another in a field, and then further ones.
+// extendsValues reports whether the values of a field in w start with its values in other.
 func (w written) extendsValues(other written, f field) bool {
 	return w[f] != "" && strings.HasPrefix(w[f], other[f])
 }

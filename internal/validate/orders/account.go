@@ -112,8 +112,9 @@ func (j *Judgement) countSound(r *Request, tally commitTally, s state) {
 	}
 }
 
-// failedAttempts returns a lower bound of the relay's failed attempts at a request. Each is a refused
-// publish, or as many commits to its outbox row as a success takes.
+// failedAttempts returns a lower bound of the relay's failed attempts to publish a request's
+// events. It counts the refused publishes, or the surplus commits to the outbox row, in units of
+// the commits that one successful attempt makes.
 func (j *Judgement) failedAttempts(r *Request, tally commitTally) (n int) {
 	if len(j.Profile.Faults) == 0 {
 		return 0
@@ -146,7 +147,8 @@ func (j *Judgement) classifyOnlyAccepted(r *Request) account.Problem {
 	return account.AcceptedWithoutOrder
 }
 
-// classifyMissingEvent is classify for an order with fewer events than it may need.
+// classifyMissingEvent is the part of classifyRequest for an order with fewer events than it may
+// need.
 func (j *Judgement) classifyMissingEvent(r *Request, tally commitTally, s state) account.Problem {
 	timeout := j.Profile.Service.PendingTimeout
 	j.hasPartialOrder = j.hasPartialOrder || j.countEvents(r, (*Event).existsAtAudit) > 0
@@ -172,8 +174,8 @@ func (j *Judgement) classifyMissingEvent(r *Request, tally commitTally, s state)
 	return account.OrderWithoutEvent
 }
 
-// countStrays counts the orders and the events that no request is known to have. Such an order is that of a request
-// without a response, which has seemed not to be taken.
+// countStrays counts the orders and the events that no request is known to have. Such an order
+// belongs to a request that got no response, and was therefore counted as not taken.
 func (j *Judgement) countStrays(events int64) {
 	if j.ordersFrom != result.OrdersFromResponses && events > 0 {
 		j.withoutOrder += events
@@ -206,7 +208,8 @@ func (j *Judgement) compareCopies(r *Request, tally commitTally) account.Problem
 		return 0
 	}
 	j.counts.Repeated++
-	if j.idsUnknown = j.idsUnknown || fewest != most; j.NoID || len(j.batched) > 0 || fewest != most || ids <= most || most == 0 {
+	j.idsUnknown = j.idsUnknown || fewest != most
+	if j.NoID || len(j.batched) > 0 || fewest != most || ids <= most || most == 0 {
 		return 0
 	}
 	j.changedIDs++

@@ -6,13 +6,15 @@ import (
 	"slices"
 )
 
-// counter counts the events of a request, in the way that the reference calls for.
+// counter counts the events of a request. It learns from the reference requests which events count.
 type counter struct {
-	// otherRoutes has the producer's routes that do not lead to service.queue, and whether their events count. They do
-	// if one has preceded a delivery, since the others may be a consumer's.
+	// otherRoutes has the producer's routes that do not lead to service.queue, and whether their
+	// events count. They count only if some event there preceded its request's delivery; otherwise
+	// a consumer may have published them.
 	otherRoutes map[string]bool
-	// mentioning has the routes whose events name an earlier request that has an event of its own. On those in
-	// batched, an event is that of all requests that it names.
+	// An event may name several requests. On the routes in mentioning, it belongs only to the last
+	// of them, since the earlier ones have events of their own. On the routes in batched, it
+	// belongs to all of them.
 	mentioning, batched map[string]bool
 	sharesIDs           bool // the events of a request do not each have an id of their own
 }

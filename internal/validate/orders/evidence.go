@@ -1,6 +1,15 @@
-// Package orders judges a user's producer under HTTP load. A request's order is what the service commits
-// for it, and its events what the service publishes. A request must have all that a request of its kind
-// has without faults, or nothing, or the events of the commits that it has.
+// Package orders judges a user's producer under HTTP load. A request's order is what the service
+// commits for it, and its events are what the service publishes. A request is sound if it has
+// everything that a request of its kind has without faults, or nothing at all, or some of the
+// commits together with their events.
+//
+// A [Model] learns that from reference requests. layout.go finds the transactions of the order and
+// of its outbox, model.go learns what each kind of request publishes, and steps.go learns which
+// commits come with an event. [Judge] compares every request with the model, and progress.go
+// decides which events a request owes if it has only some of its commits.
+//
+// Invariant: a confirm is no proof. An event for service.queue exists only if it was delivered, or
+// found in a queue.
 //
 // A [Model] learns that from reference requests: layout.go tells the transactions of the order and its outbox
 // from the others, model.go what each kind of request publishes, and steps.go which commits come with an event.
@@ -31,10 +40,10 @@ type Evidence struct {
 
 	LoadStart     time.Duration // on the run's clock, after the warm-up
 	ProbeEvents   int           // events of the request that was sent before the load
-	PendingClears bool          // service.pending has stopped to list that request
+	PendingClears bool          // service.pending no longer lists that request
 	Timeouts      int64         // requests that had no response in time
 	BrokenOnReuse int64         // see result.Requests
-	Swallowed     int64         // inserts into the outbox that a fault has failed, in a transaction that has committed
+	Swallowed     int64         // outbox inserts that a fault made fail, although their transaction then committed
 
 	UnnamedRoutes []string // of the events that name no request
 
@@ -70,7 +79,7 @@ type Request struct {
 	Resent    bool // the client has sent it twice
 	Keyless   bool // its events cannot be recognised, since its key is unknown
 	Found     bool // the audit has found it in a queue, or among the handled messages
-	Listed    bool // by service.committed
+	Listed    bool // service.committed returns it
 	Pending   bool // service.pending lists it
 	Overtaken bool // its first commit came well after that of a later request
 }

@@ -15,24 +15,27 @@ import (
 // of a consumer, or of a log.
 type Layout struct {
 	shapes       []*shape        // of the producer, in the order of their first commits
-	tables       map[string]bool // that those write, without the ignored ones
-	otherInserts map[string]bool // that other shapes insert into
+	tables       map[string]bool // the tables that those shapes write; false for an ignored one
+	otherInserts map[string]bool // the tables that other shapes insert into
 
 	reference map[string]*shape // every shape, by its name
 
 	outbox, order  []string
 	orderIsCertain bool // the profile or the URL has named the order's tables
-	hasEffects     bool // service.writes.effects has
+	hasEffects     bool // service.writes.effects lists one of the producer's tables
 }
 
-// shape counts the accepted requests with a commit of one shape, by what the first has preceded.
+// shape counts the accepted requests that have a commit of one shape, and how often the first such
+// commit came before the response, the delivery and the publish.
 type shape struct {
 	*Transaction
 	total, beforeResponse, beforeDelivery int
 	published, beforePublish              int
 }
 
-// precedesResponse allows a tenth for the error of the clocks. A consumer's commit never precedes the delivery.
+// precedesResponse reports whether the commit usually comes before the response. A tenth may come
+// later, because of clock errors. Some must also precede the delivery, which a consumer's commit
+// never does.
 func (s *shape) precedesResponse() bool {
 	return 10*s.beforeResponse >= 9*s.total && 10*s.beforeDelivery > s.total
 }
@@ -70,7 +73,9 @@ func LearnLayout(p *profile.Profile, requests iter.Seq[*Request]) *Layout {
 	rules := rows.Rules{Effects: p.Service.Writes.Effects, Ignore: p.Service.Writes.Ignore}
 	for _, s := range all {
 		onlyUpdates := len(s.Inserts) == 0 // as a relay does, to the rows that the producer has inserted
-		if onlyUpdates && slices.ContainsFunc(s.Tables, func(table string) bool { return inserted[table] }) || !s.precedesResponse() && (onlyUpdates || !s.precedesPublish()) {
+		isOfRelay := onlyUpdates && slices.ContainsFunc(s.Tables, func(table string) bool { return inserted[table] })
+		isTooLate := !s.precedesResponse() && (onlyUpdates || !s.precedesPublish())
+		if isOfRelay || isTooLate {
 			continue
 		}
 		l.shapes = append(l.shapes, s)
@@ -166,7 +171,7 @@ func hasAny(tables, wanted []string) bool {
 	return slices.ContainsFunc(tables, func(table string) bool { return slices.Contains(wanted, table) })
 }
 
-// significantTables returns the tables of a transaction that are no bookkeeping.
+// significantTables returns the tables of a transaction, apart from bookkeeping.
 func (l *Layout) significantTables(t *Transaction) []string {
 	return slices.DeleteFunc(slices.Clone(t.Tables), func(table string) bool {
 		return !slices.Contains(l.order, table) && !slices.Contains(l.outbox, table) && (!l.tables[table] || bookkeepingName.MatchString(table))

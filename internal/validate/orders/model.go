@@ -21,7 +21,7 @@ type Model struct {
 
 	roles      map[*Transaction]role
 	signatures []string // the tables of each transaction that counts; see form
-	orderBits  uint64   // those of them that write the order
+	orderBits  uint64   // the bits of the signatures that write the order
 
 	sequences []sequence
 	steps     []step // the buffer of stepsOf
@@ -37,7 +37,7 @@ type form struct {
 // kindRange is the range of what the reference requests of a kind have.
 type kindRange struct {
 	fewestEvents, mostEvents   int // events
-	commits, updates, separate int // the most; see tally
+	commits, updates, separate int // the maximum of each; see commitTally
 }
 
 // role is what a transaction means for a request.
@@ -48,12 +48,13 @@ type role struct {
 	step    step
 }
 
-// commitTally is a form, with the number of its commits and of the relay's.
+// commitTally is the form of a request, with the number of the producer's commits and of the
+// relay's updates.
 type commitTally struct {
 	form
 	commits, updates int
 	separate         int  // commits that insert into the outbox, and do not write the order
-	isAtomic         bool // some commit does both
+	isAtomic         bool // some commit writes the order and inserts into the outbox
 }
 
 // Learn returns the model of a run's requests.
@@ -111,8 +112,8 @@ func requestsOf(requests iter.Seq2[int64, *Request]) iter.Seq[*Request] {
 // settleTime is how much longer than a later request an earlier one may take to be complete.
 const settleTime = 200 * time.Millisecond
 
-// undisturbedRequests yields the requests that no fault can have reached: those well before the last that was
-// published in time.
+// undisturbedRequests yields the requests that no fault can have reached: those that were due at
+// least settleTime before the last request that was published before the first fault.
 func (e *Evidence) undisturbedRequests() iter.Seq[*Request] {
 	if len(e.Profile.Faults) == 0 {
 		return requestsOf(e.Requests)
@@ -147,7 +148,9 @@ func (m *Model) addToKind(tally commitTally, events int) {
 func (m *Model) tallyOf(r *Request) commitTally {
 	tally := commitTally{form: form{listed: r.Listed, refused: r.Class == Refused}}
 	for i := 0; i < len(r.Commits) && m.HasCommits; i++ {
-		switch role, times := m.roleOf(r.Commits[i].Transaction), int(r.Commits[i].Times); {
+		role := m.roleOf(r.Commits[i].Transaction)
+		times := int(r.Commits[i].Times)
+		switch {
 		case role.bit != 0:
 			tally.transactions = tally.transactions | role.bit
 			tally.rows = tally.rows + role.rows*times
@@ -194,8 +197,9 @@ func (m *Model) roleOf(t *Transaction) role {
 
 func isProperSubset(bits, of uint64) bool { return bits != of && bits&of == bits }
 
-// owedEvents returns the range of the events of a request. If it has only some of the transactions of another kind, the
-// range includes that kind's, since it may be a part of one.
+// owedEvents returns the fewest and the most events that a request should have. If its transactions
+// are a subset of another kind's, it may be an unfinished request of that kind, so the range
+// includes that kind's maximum.
 func (m *Model) owedEvents(f form, class Class) (fewest, most int) {
 	kind := m.kinds[f]
 	if kind == nil || !m.publishesAny() {
@@ -219,16 +223,18 @@ func (m *Model) publishesAny() bool {
 	return false
 }
 
-// estimateOwedEvents is owed for a form that the reference lacks.
+// estimateOwedEvents is owedEvents for a form that no reference request has.
 func (m *Model) estimateOwedEvents(f form, class Class) (fewest, most int) {
-	fewest, surplus := math.MaxInt, map[int]bool{} // of events over outbox rows
+	fewest = math.MaxInt
+	surplus := map[int]bool{} // each difference between a kind's events and its outbox rows
 	for other, kind := range m.kinds {
 		if other.refused && class == Accepted || other.listed != f.listed || f.rows > 0 && other.rows == 0 {
 			continue
 		}
 		fewest = min(fewest, kind.fewestEvents)
 		most = max(most, kind.mostEvents)
-		surplus[kind.fewestEvents-other.rows], surplus[kind.mostEvents-other.rows] = true, true
+		surplus[kind.fewestEvents-other.rows] = true
+		surplus[kind.mostEvents-other.rows] = true
 	}
 	if most == 0 {
 		fewest = max(1, m.ProbeEvents)

@@ -1,6 +1,7 @@
 package orders
 
-// progress is what the steps of a request say about it. A greater value says more against the service.
+// progress is the result of comparing a request's steps with a reference sequence. A greater value
+// is stronger evidence of a defect.
 type progress uint8
 
 const (
@@ -19,17 +20,18 @@ const (
 	lacksRow
 )
 
-// comparison is a request beside the sequences that it follows furthest.
+// comparison is the result of comparing a request with the reference sequences that it follows
+// furthest.
 type comparison struct {
-	progress      // the best for the service
-	needed   int  // events, for the outbox rows that it has
-	hasRows  bool // in an outbox table
+	progress      // the most favourable one among those sequences
+	needed   int  // the number of events that its outbox rows call for
+	hasRows  bool // it has inserted into an outbox table
 
-	mayLackRow bool // it does in some sequence
+	mayLackRow bool // at least one of those sequences gives lacksRow
 }
 
 func (m *Model) compareWithSequences(r *Request, events int) (c comparison) {
-	if r.Class == Refused || len(m.Profile.Faults) == 0 && r.Class == Accepted { // the latter is its own reference
+	if r.Class == Refused || len(m.Profile.Faults) == 0 && r.Class == Accepted { // without faults, an accepted request is its own reference
 		return c
 	}
 	steps := m.stepsOf(r)
@@ -63,8 +65,9 @@ func (m *Model) eventsOfRows(usual *sequence, rows int) int {
 	return max(1, rows*usual.events/usual.rows)
 }
 
-// progressIn compares a request with one sequence. Without a swallowed error, a commit with fewer rows than
-// usual is of another kind, such as an order with fewer items.
+// progressIn compares a request with one sequence. Unless the service has swallowed an error, a
+// commit with fewer outbox rows than usual is taken for another kind of request, such as an order
+// with fewer items.
 func (m *Model) progressIn(usual *sequence, pos position, outbox outboxCount, events int) progress {
 	hasOtherEvents := len(m.batched) == 0 && events-outbox.rows > usual.events-usual.rows // such as a direct publish, if the insert fails
 	isShort := outbox.separate < pos.owed.separate && outbox.commits < pos.owed.commits || m.Swallowed > 0 && outbox.rows < pos.owed.rows
@@ -82,7 +85,7 @@ func (m *Model) progressIn(usual *sequence, pos position, outbox outboxCount, ev
 
 // progressOfPart is progressIn for a request that owes no outbox row for certain.
 func (usual *sequence) progressOfPart(pos position, outbox outboxCount) progress {
-	recordsFailure := pos.reached > 1 && outbox.commits < pos.owed.commits // it may have, in place of the usual change
+	recordsFailure := pos.reached > 1 && outbox.commits < pos.owed.commits // a commit may record a failure in place of the usual change
 	awaitsRow := usual.rows > pos.owed.rows
 	switch {
 	case outbox.rows == 0 && (recordsFailure || pos.awaitsStep && pos.owed.rows == 0):

@@ -6,16 +6,16 @@ import (
 	"spillway/internal/result"
 )
 
-// state is what a request has, beside what it must have.
+// state is the result of comparing what a request has with what it must have.
 type state uint8
 
 const (
 	notTaken     state = iota
-	published          // all of it
-	withoutEvent       // all of it, which for its kind is no event
+	published          // it has its order and all its events
+	withoutEvent       // it is complete, and its kind has no event
 	lacksEvent
-	lacksOrder   // it has an event
-	onlyAccepted // it has neither, in spite of its response
+	lacksOrder   // it has an event, but no order
+	onlyAccepted // it was accepted, but has neither an order nor an event
 	partOfOrder  // some of its commits are missing, which may be bookkeeping
 	mayLackEvent // the reference has requests of its kind with as few events, and with more
 

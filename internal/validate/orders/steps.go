@@ -8,7 +8,7 @@ import (
 // step is one of the producer's commits for a request.
 type step struct {
 	writes        string // what it does besides the outbox; "" if it only adds the event of the step before
-	rows          int    // that each commit inserts into an outbox table
+	rows          int    // the rows that each such commit inserts into an outbox table
 	times         int
 	isBookkeeping bool // it writes nothing else besides the outbox
 	mayConfirm    bool // it precedes an event in the reference, and may be what turns a draft into an order
@@ -18,7 +18,7 @@ type step struct {
 type sequence struct {
 	steps  []step
 	rows   int // of all steps
-	events int // the most
+	events int // the most events of any such request
 }
 
 // maxSequences bounds the comparisons for each request. A service has a few sequences, times the number
@@ -73,7 +73,9 @@ func (m *Model) stepsOf(r *Request) []step {
 			continue
 		}
 		s.times = int(r.Commits[i].Times)
-		// After a step with its own event, a row in a history may be all that the order's next state consists of.
+		// A bookkeeping step usually only adds the event of the step before. If that step has its
+		// own event, the bookkeeping row, such as one in a history table, may itself be the order's
+		// next state.
 		if s.isBookkeeping && len(m.steps) > 0 && m.steps[len(m.steps)-1].rows == 0 {
 			s.writes = ""
 		}

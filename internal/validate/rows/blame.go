@@ -12,7 +12,7 @@ import (
 
 // Blame says whether a difference has too much of an effect or too little, and of which messages.
 type Blame struct {
-	Repeated, Missing []int64 // a message may be in them more than once
+	Repeated, Missing []int64 // sequence numbers; a message may be listed more than once
 	// UnnamedRepeats and UnnamedMissing count the effects whose messages are unknown.
 	UnnamedRepeats, UnnamedMissing int64
 	// Writes and ReferenceWrites count the rows that differ, or for a column the commits that wrote them.
@@ -22,7 +22,7 @@ type Blame struct {
 // HasRepeats reports whether the drill has more of the effect than the reference run, in some row.
 func (b *Blame) HasRepeats() bool { return len(b.Repeated) > 0 || b.UnnamedRepeats > 0 }
 
-// HasMissing reports whether it has less in some row.
+// HasMissing reports whether the drill has less of the effect than the reference run, in some row.
 func (b *Blame) HasMissing() bool { return len(b.Missing) > 0 || b.UnnamedMissing > 0 }
 
 // AsMissing counts each wrong value as a missing effect, for a difference that no repetition has caused.
@@ -34,7 +34,8 @@ func (b *Blame) AsMissing() Blame {
 	return missing
 }
 
-// addSurplusOf blames a message, or Unowned, for a surplus of effects. A negative one is missing.
+// addSurplusOf blames an owner, which may be Unowned, for a surplus of effects. A negative surplus
+// means that effects are missing.
 func (b *Blame) addSurplusOf(owner, surplus int64) {
 	switch {
 	case owner == Unowned:
@@ -47,11 +48,11 @@ func (b *Blame) addSurplusOf(owner, surplus int64) {
 	}
 }
 
-// commitCounts counts writes by their owners.
+// commitCounts counts the commits that wrote a column, by the message that owns them.
 type commitCounts struct {
 	byOwner    map[int64]int64
 	total      int64
-	hasBatches bool // some are from commits of several messages, whose number is an accident
+	hasBatches bool // some commits name several messages, so the number of commits varies by chance
 }
 
 func (w commitCounts) equals(other commitCounts) bool {
@@ -75,8 +76,9 @@ func (t *table) countCommits(items []*item, column string) commitCounts {
 	return counts
 }
 
-// blameCommits blames the messages that wrote more or less often than in the reference run, and reports
-// whether there are any. countable means that their numbers are the same in all reference runs.
+// blameCommits blames the messages that wrote more or less often than in the reference run, and
+// reports whether there are any. countable means that each message has the same number of commits
+// in all reference runs; otherwise no message is blamed.
 func (b *Blame) blameCommits(got, want commitCounts, countable bool) (found bool) {
 	b.Writes += got.total
 	b.ReferenceWrites += want.total
@@ -97,9 +99,14 @@ func (b *Blame) addSurplus(got, want map[int64]int64) {
 	}
 }
 
-// blameSize blames a value for being larger or smaller, and its message if only one has written it.
+// blameSize counts a value that is too large as a repeated effect, and one that is too small as a
+// missing effect. It names a message only if no other has written the items.
 func (b *Blame) blameSize(larger bool, items []*item) {
-	b.addSurplusOf(soleOwner(items), map[bool]int64{true: 1, false: -1}[larger])
+	surplus := int64(-1)
+	if larger {
+		surplus = 1
+	}
+	b.addSurplusOf(soleOwner(items), surplus)
 }
 
 func soleOwner(items []*item) int64 {
@@ -115,7 +122,8 @@ func soleOwner(items []*item) int64 {
 	return slices.Collect(maps.Keys(owners))[0]
 }
 
-// blameRows blames a group that has more rows on one side. Fewer seeded rows are more deletions.
+// blameRows blames the messages behind a group that has more rows on one side. If all its rows are
+// seeded, the effect is a deletion, so fewer rows mean a repeated effect.
 func (b *Blame) blameRows(got, want []*item) {
 	b.Writes += int64(len(got))
 	b.ReferenceWrites += int64(len(want))
@@ -129,7 +137,7 @@ func (b *Blame) blameRows(got, want []*item) {
 	wantBy := countByInserter(want)
 	var byMessage Blame
 	byMessage.addSurplus(gotBy, wantBy)
-	if byMessage.HasRepeats() == byMessage.HasMissing() { // which message inserts a shared row is an accident
+	if byMessage.HasRepeats() == byMessage.HasMissing() { // which message inserts a shared row is a matter of chance
 		b.addSurplusOf(Unowned, surplus)
 	} else {
 		b.addSurplus(gotBy, wantBy)
@@ -146,12 +154,16 @@ func countByInserter(items []*item) map[int64]int64 {
 	return byOwner
 }
 
-// distanceMoved returns how far a run has moved a field: numbers from where they started, and anything else by its
-// length.
+// distanceMoved returns how far a run has moved a field from the values that its rows had before. A
+// number counts by its value, and any other text by its length.
 func (t *table) distanceMoved(f *field, cells []cell) (size float64) {
 	sum := func(atoms []atom) (n float64) {
 		for _, a := range atoms {
-			n += map[bool]float64{true: a.number, false: float64(1 + len(a.text))}[a.isNumber]
+			if a.isNumber {
+				n += a.number
+			} else {
+				n += float64(1 + len(a.text))
+			}
 		}
 		return n
 	}
@@ -200,7 +212,8 @@ func cellsText(cells []cell) string {
 	}
 }
 
-// mismatchTexts is show for both sides. Of several values, it adds one that the other side lacks.
+// mismatchTexts returns the cellsText of both sides. If a side has several values, its text also
+// names one that the other side lacks.
 func mismatchTexts(m *mismatch) (got, want string) {
 	describe := func(cells, others []cell) string {
 		texts := textsOf(cells)

@@ -9,7 +9,7 @@ import (
 	"time"
 )
 
-// This file compares times, which differ between runs because the clock has moved on.
+// This file compares timestamps, which differ between any two runs.
 
 var timePattern = regexp.MustCompile(`\d{4}-\d\d-\d\d(?:[ T]\d\d:\d\d(?::\d\d(?:\.\d+)?)?(?:Z|[+-]\d\d(?::?\d\d)?)?)?`)
 
@@ -57,7 +57,8 @@ func (r *Run) isPeriodStart(seconds float64) bool {
 	return false
 }
 
-// epochScale returns the units per second if a field counts time since 1970, or else 0.
+// epochScale returns the units per second if a field holds Unix times, such as 1000 for
+// milliseconds. It returns 0 for any other field.
 func (t *table) epochScale(f *field) float64 {
 	const decade = 10 * 365 * 24 * 60 * minute
 	now := unixSeconds(t.want.run.Start)

@@ -21,7 +21,7 @@ type Comparison struct {
 // Difference is a column, or the rows of a table, in which a drill differs from a reference run.
 type Difference struct {
 	Table, Column string // Column is "" for the rows
-	IsEffect      bool   // the rules list it
+	IsEffect      bool   // Rules.Effects lists it
 	InPlace       bool   // the service updates that column
 	IsLayout      bool   // only the order of the items in a list differs
 	IsCounter     bool   // it is updated, and has only numbers
@@ -39,14 +39,15 @@ type Cause uint8
 // The causes.
 const (
 	LostUpdate  Cause = iota + 1 // handlers read a row, and then overwrite each other's change
-	SkippedLate                  // it is what remains if the late events are left out
-	AppliedLate                  // late events did something else than in the published order
+	SkippedLate                  // the drill's rows equal those of a run that leaves the late events out
+	AppliedLate                  // late events had another effect than in the published order
 )
 
 // IsLate reports whether the difference is one from the published order.
 func (c Cause) IsLate() bool { return c == SkippedLate || c == AppliedLate }
 
-// Overlaps reports whether another difference is about the same column, or about the rows that have it.
+// Overlaps reports whether another difference is about the same column, or about the rows of the
+// same table.
 func (d *Difference) Overlaps(other Difference) bool {
 	return other.Table == d.Table && (other.Column == d.Column || other.Column == "")
 }
@@ -54,7 +55,7 @@ func (d *Difference) Overlaps(other Difference) bool {
 // Name returns the table or column as the rules list it.
 func (d *Difference) Name() string { return Name(d.Table, d.Column) }
 
-// Compare compares the state of a drill with that of a reference run. v may be nil.
+// Compare compares the state of a drill with that of a reference run. variation may be nil.
 func Compare(got, want *State, rules *Rules, variation *Variation) (comparison Comparison) {
 	for _, name := range tablesOf(got, want) {
 		t := newTable(name, got, want, rules, variation)
@@ -76,14 +77,16 @@ func Compare(got, want *State, rules *Rules, variation *Variation) (comparison C
 	return comparison
 }
 
-// findDifferences matches the rows by the fields that identify them, and then compares the others. It notes in c
-// what it leaves out.
+// findDifferences matches the rows by the fields that identify them, and then compares the other
+// fields. It notes in comparison what it leaves out.
 func (t *table) findDifferences(variation *Variation, comparison *Comparison) (found []Difference) {
 	t.noteOmissions(variation, comparison)
 	var exact, inexact []*field
 	identity := Stable
 	for _, f := range t.fields {
-		switch known, eq := variation.behaviourOf(t.name, f.fieldID), t.equalityOf(f, variation); {
+		known := variation.behaviourOf(t.name, f.fieldID)
+		eq := t.equalityOf(f, variation)
+		switch {
 		case known.Stability == noise || t.isRedundant(f, variation):
 		case !eq.isExact() || known.Stability != Stable && !f.identifies:
 			inexact = append(inexact, f)
@@ -115,7 +118,8 @@ func (d *Difference) addsNothingTo(other Difference) bool {
 	return other.Column == d.Column && other.Stability <= d.Stability
 }
 
-// isRedundant reports whether a field stands for a foreign key that is itself the same in every run.
+// isRedundant reports whether a field describes the row that a foreign key refers to, although the
+// key itself is the same in every run and can be compared directly.
 func (t *table) isRedundant(f *field, variation *Variation) bool {
 	key := fieldID{column: f.column}
 	return f.part == parent && variation != nil && t.byID[key] != nil && variation.behaviourOf(t.name, key) == behaviour{}
@@ -128,7 +132,8 @@ func (t *table) equalityOf(f *field, variation *Variation) equality {
 	return t.usualEquality(f)
 }
 
-// noteOmissions adds to c what the comparison of the table leaves out, or tolerates.
+// noteOmissions records in comparison what is left out of the table, and the tolerance of its
+// times.
 func (t *table) noteOmissions(variation *Variation, comparison *Comparison) {
 	for column := range t.serialColumns {
 		comparison.Omitted = append(comparison.Omitted, Name(t.name, column))
@@ -213,12 +218,13 @@ func (t *table) compareField(f *field, variation *Variation) (d Difference, diff
 		}
 		return d, false
 	}
-	d.Column, d.Stability = f.column, variation.behaviourOf(t.name, f.fieldID).Stability
+	d.Column = f.column
+	d.Stability = variation.behaviourOf(t.name, f.fieldID).Stability
 	d.InPlace = t.updated[f.column]
 	d.IsLayout = f.part == layout
 	d.IsCounter = d.InPlace && f.part == content && f.allAtoms(func(a atom) bool { return a.isNumber })
 	groups := t.itemsByGroup()
-	var bySize Blame // only if no commits are to blame, since one wrong value can shift all later ones
+	var bySize Blame // a fallback if the commits blame nobody: one wrong value can shift all later ones
 	for i := range mismatches {
 		m := &mismatches[i]
 		got, want := sidesOf(groups[m.group])
@@ -241,12 +247,15 @@ func (t *table) annotateDifferences(found []Difference, variation *Variation) {
 	doubt := t.tableDoubt(variation)
 	for i := range found {
 		d := &found[i]
-		d.Table, d.IsEffect, d.Doubt = t.name, t.isEffect(d.Column), cmp.Or(d.Doubt, doubt)
+		d.Table = t.name
+		d.IsEffect = t.isEffect(d.Column)
+		d.Doubt = cmp.Or(d.Doubt, doubt)
 		d.Stability = max(d.Stability, variation.behaviourOf(t.name, fieldID{part: rowCount}).Stability)
 	}
 }
 
-// tableDoubt returns why even equal reference runs do not show what a sound service writes to the table, or "".
+// tableDoubt returns how a sound service could have caused a difference in this table, even if all
+// reference runs agree. It returns "" if there is no such explanation.
 func (t *table) tableDoubt(variation *Variation) string {
 	inserted, _ := t.got.countNew(t.name)
 	wantInserted, wantRemaining := t.want.countNew(t.name)

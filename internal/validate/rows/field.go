@@ -11,7 +11,7 @@ import (
 // field has the values of one fieldID on both sides of a comparison.
 type field struct {
 	fieldID
-	cells []cell // of the items that have it, in their order
+	cells []cell // one for each item that has the field, in the order of the items
 
 	namesMessage bool // some of its values name a message
 	identifies   bool
@@ -33,25 +33,30 @@ func (f *field) allAtoms(test func(atom) bool) bool {
 
 // distinctTexts returns the texts on each side.
 func (f *field) distinctTexts() (got, want map[string]bool) {
-	sides := map[bool]map[string]bool{true: {}, false: {}}
+	got = map[string]bool{}
+	want = map[string]bool{}
 	for _, c := range f.cells {
+		side := want
+		if c.isGot {
+			side = got
+		}
 		for _, a := range c.atoms {
-			sides[c.isGot][a.text] = true
+			side[a.text] = true
 		}
 	}
-	return sides[true], sides[false]
+	return got, want
 }
 
 // equality is how the values of a field are compared. The zero value wants identical texts.
 type equality struct {
 	masksUUIDs     bool    // a UUID that only one run has equals any other such
 	maxError       float64 // relative, for floating-point numbers
-	unitsPerSecond float64 // for times that move with their run: units per second
+	unitsPerSecond float64 // set for times that are compared relative to their run; otherwise 0
 }
 
 func (eq equality) isExact() bool { return eq.maxError == 0 && eq.unitsPerSecond == 0 }
 
-// The relative errors that the order of additions explains.
+// Floating-point sums depend on the order of the additions. These relative errors allow for that.
 const maxErrorOfDouble, maxErrorOfReal = 1e-9, 1e-4
 
 // usualEquality returns how a field is compared until reference runs show that it needs a weaker equality.
@@ -61,7 +66,7 @@ func (t *table) usualEquality(f *field) equality {
 	case f.part == times:
 		got, want := f.distinctTexts()
 		for text := range got {
-			if want[text] { // so they do not move with the run
+			if want[text] { // a time that both runs have is fixed, and is compared exactly
 				return equality{}
 			}
 		}
@@ -145,7 +150,8 @@ func (t *table) maskUnsharedUUID(id string) string {
 	return "<uuid>"
 }
 
-// divideGroups splits the groups by a field, so that the fields after it are compared together with it.
+// divideGroups splits each group by the values of a field, so that later fields are compared only
+// among the rows that agree in this one.
 func (t *table) divideGroups(f *field, eq equality) {
 	type subgroup struct {
 		group int
@@ -170,7 +176,7 @@ func (t *table) divideGroups(f *field, eq equality) {
 type point struct {
 	atom
 	run   *Run
-	value float64 // the number; of a time, the seconds from the middle of its run
+	value float64 // the number, or for a time the seconds from the middle of its run
 }
 
 func pointsOf(cells []cell, eq equality) (points []point) {

@@ -12,7 +12,8 @@ func (t *table) isCountable(column string, variation *Variation) bool {
 	return variation.behaviourOf(t.name, fieldID{column: column, part: commits}).Stability == Stable
 }
 
-// effectColumns returns the listed columns, and "" if the rows are listed.
+// effectColumns returns the columns that the rules list as effects. It includes "" if they list the
+// table itself.
 func (t *table) effectColumns() (columns []string) {
 	if t.rules.Lists(t.name, "") {
 		columns = append(columns, "")
@@ -25,7 +26,8 @@ func (t *table) effectColumns() (columns []string) {
 	return columns
 }
 
-// findCancelledEffects finds a missing effect for which a repeated one has made up, so that the rows are equal.
+// findCancelledEffects finds a missing effect that a repeated effect has cancelled out, so that the
+// rows are equal.
 func (t *table) findCancelledEffects(variation *Variation) (found []Difference) {
 	got, want := t.itemsBySide()
 	for _, column := range t.effectColumns() {

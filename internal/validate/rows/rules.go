@@ -9,7 +9,8 @@ import (
 // entry is a table, or a column as table.column.
 type Rules struct{ Effects, Ignore []string }
 
-// Name returns a column as the rules list it, or for "" the table.
+// Name returns the name of a column as the rules list it. If column is "", it returns the name of
+// the table.
 func Name(table, column string) string {
 	if column == "" {
 		return table
@@ -23,7 +24,8 @@ func isListed(names []string, name string) bool {
 	})
 }
 
-// Lists reports whether a column, or for "" a table, is itself an entry of Effects.
+// Lists reports whether Effects has an entry for exactly this column, or for the table if column is
+// "".
 func (r *Rules) Lists(table, column string) bool { return isListed(r.Effects, Name(table, column)) }
 
 // Ignores reports whether a column is bookkeeping. An entry for a column outranks that for its table.

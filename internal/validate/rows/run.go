@@ -1,5 +1,16 @@
 // Package rows compares what two runs of a service left in its tables.
 //
+// A [Run] has every changed row of a run, and its [State] is what those changes add up to.
+// [Compare] splits the rows of two states into fields, and compares them as multisets. [Learn]
+// finds the fields that differ even between two reference runs, such as generated keys.
+//
+// In a comparison, "got" is the state that is judged, and "want" that of the reference run. A
+// seeded row is one that existed before the run. The owner of a change is the message that caused
+// it.
+//
+// Invariants: no value is reduced to a sum or a hash, and whatever is left out of a comparison is
+// named in its result. Only Difference.Lines has the values of rows.
+//
 // A [Run] has every changed row of a run, and its [State] is what those changes add up to. [Compare] splits
 // the rows of two states into fields, and compares them as multisets. [Learn] finds the fields that differ
 // even between two reference runs, such as generated keys.
@@ -53,7 +64,8 @@ func (r Row) columnText(column string) (text string, found bool) {
 	return r[i].Text, true
 }
 
-// writesColumn reports whether the change gave a column a new value, or for "" inserted or deleted the row.
+// writesColumn reports whether the change gave a column a new value. If column is "", it reports
+// whether the change inserted or deleted the row.
 func (c *Change) writesColumn(column string) bool {
 	if c.Old != nil && c.New != nil {
 		return slices.Contains(c.Updated, column)
@@ -71,7 +83,7 @@ type Table struct {
 
 // Column is what the catalog says about a column.
 type Column struct {
-	Type   string // of a domain, its base type
+	Type   string // for a domain, its base type
 	Serial bool   // a sequence provides its default
 	// Parent and ParentColumn are what a foreign key of this column alone refers to.
 	Parent, ParentColumn string

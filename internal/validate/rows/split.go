@@ -20,6 +20,7 @@ type fieldID struct {
 	part   part
 }
 
+// part is the aspect of a column that a field holds.
 type part uint8
 
 const (
@@ -36,7 +37,7 @@ const (
 type atom struct {
 	key      string // the keys of the maps around it, see isMapKey
 	text     string
-	number   float64 // of a time, its seconds since 1970
+	number   float64 // for a time, its seconds since 1970
 	isNumber bool
 }
 
@@ -114,7 +115,8 @@ func (s *splitter) addArray(path, key string, items []any, depth int) {
 	}
 }
 
-// isMapKey tells the key of a map, such as an id, from the name of a member. Keys would make a field each.
+// isMapKey reports whether a name in a JSON object is the key of a map, such as an id, and not the
+// name of a member. All keys share one path, since each would otherwise make a field of its own.
 func isMapKey(name string) bool {
 	return strings.ContainsAny(name, "0123456789") && !memberName.MatchString(name)
 }
@@ -179,8 +181,8 @@ func plainNumber(text string) (digits string, isNumber bool) {
 	return digits, true
 }
 
-// layoutText returns a text for a layout: without the times, and with rounded floating-point numbers. Other
-// fields compare those.
+// layoutText returns a text without its times, and with its floating-point numbers rounded. Other
+// fields compare those values.
 func layoutText(text string) string {
 	return longFraction.ReplaceAllStringFunc(timePattern.ReplaceAllString(text, "<time>"), func(digits string) string {
 		number, _ := strconv.ParseFloat(digits, 64) // the pattern has only numbers

@@ -29,7 +29,8 @@ type row struct {
 
 func (r *row) isSeeded() bool { return r.before != nil }
 
-// eachWritten passes the columns that the steps have written, some more than once.
+// eachWritten calls each with every column that the row's changes have written, possibly more than
+// once.
 func (r *row) eachWritten(each func(column string)) {
 	for _, c := range r.changes {
 		for _, column := range c.Updated {
@@ -46,7 +47,7 @@ func (r *row) eachWritten(each func(column string)) {
 // State adds up the changes. A change finds its row by the whole old row, so a table needs no key.
 func (r *Run) State() *State {
 	s := &State{run: r, tables: map[string][]*row{}}
-	live := map[string]map[string][]*row{} // by table and image
+	live := map[string]map[string][]*row{} // by table and valuesKey
 	for i := range r.Changes {
 		c := &r.Changes[i]
 		if c.Old == nil && c.New == nil {
@@ -85,8 +86,8 @@ func takeRow(live map[string][]*row, values Row) *row {
 	return rows[len(rows)-1]
 }
 
-// truncate deletes the known rows of a table. One deleted row stands for the seeded ones, which the commit
-// does not show.
+// truncate deletes the known rows of a table. The commit does not show the seeded rows, so one
+// empty deleted row stands for all of them.
 func (s *State) truncate(c *Change, live map[string][]*row) {
 	for _, rows := range live {
 		for _, r := range rows {
@@ -110,8 +111,9 @@ func (r Row) valuesKey() string {
 	return b.String()
 }
 
-// Only returns the state without the changes whose owners keep rejects. That is possible for a row if those
-// changes came last. Any other row stays whole, and its table is Mixed.
+// Only returns the state as if only the messages that keep accepts had made changes. The changes of
+// other messages can be undone only if they were the last of their row. Any other row keeps all its
+// changes, and its table is marked as Mixed.
 func (s *State) Only(keep func(owner int64) bool) *State {
 	only := &State{run: s.run, tables: map[string][]*row{}, Mixed: map[string]bool{}}
 	dropped := func(c *Change) bool { return !c.Bookkeeping && !keep(c.Owner) }
@@ -146,7 +148,7 @@ func (s *State) HasUnowned(table string) bool {
 // parentKey is a column that a foreign key refers to.
 type parentKey struct{ table, column string }
 
-// primaryKeys returns those that have one column.
+// primaryKeys returns the primary keys that consist of one column.
 func (s *State) primaryKeys() []parentKey {
 	if s.keys == nil {
 		s.keys = []parentKey{}
@@ -175,7 +177,7 @@ func (s *State) parentOf(key parentKey, value string) *row {
 	return s.parents[key][value]
 }
 
-// hasUUID reports whether any row of the run ever had a UUID, which is in lower case.
+// hasUUID reports whether any row of the run ever contained the UUID. id must be in lower case.
 func (s *State) hasUUID(id string) bool {
 	if s.uuids == nil {
 		s.uuids = map[string]bool{}

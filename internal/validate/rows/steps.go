@@ -9,22 +9,23 @@ import (
 
 // This file compares what single messages did to a column, where the final rows do not tell the cause.
 
-// StaleWrite is an update that found the same value as in two other runs, and left another one than they did.
+// StaleWrite is an update that wrote a wrong value: in two other runs, the same message found the
+// same old value, and wrote a different new one.
 type StaleWrite struct {
 	Message int64
-	// Overwritten is the message whose change it has undone, by adding its usual amount to the number that the
-	// row had before that. It is Unowned if there is none.
+	// Overwritten is the message whose change was undone: the stale write has added its usual
+	// amount to the value from before that change. It is Unowned if there is no such message.
 	Overwritten int64
 }
 
-// updateKey is a message, and the value that it found in a column.
+// updateKey identifies an update by its message and by the old value of the column.
 type updateKey struct {
 	owner int64
 	found string
 }
 
-// updatedValues returns the value that each step left in a column. It leaves out a step that is ambiguous, since
-// its message has updated several rows with that value.
+// updatedValues returns the new value of each update of a column. It omits ambiguous updates, whose
+// message has changed the same old value to different new ones.
 func (r *Run) updatedValues(table, column string) map[updateKey]string {
 	left := map[updateKey]string{}
 	ambiguous := map[updateKey]bool{}
@@ -66,9 +67,10 @@ func (s *State) StaleWrites(reference, repeated *Run, table, column string) (sta
 	return stale
 }
 
-// lastToFind returns the owner of the last of some steps that found a number in a column, or Unowned.
-func lastToFind(steps []*Change, column string, n float64) int64 {
-	for _, c := range slices.Backward(steps) {
+// lastToFind returns the owner of the last change that overwrote the number n in a column, or
+// Unowned.
+func lastToFind(changes []*Change, column string, n float64) int64 {
+	for _, c := range slices.Backward(changes) {
 		if found, _ := c.Old.columnText(column); isClose(parseNumber(found), n) && c.writesColumn(column) {
 			return c.Owner
 		}
@@ -89,7 +91,8 @@ func isClose(a, b float64) bool {
 	return math.Abs(a-b) <= maxErrorOfDouble*max(1, math.Abs(a), math.Abs(b))
 }
 
-// HasContention reports whether a message updated a row just after another message with which it overlaps.
+// HasContention reports whether two messages that overlap in time have updated a row one after the
+// other.
 func (s *State) HasContention(overlap func(earlier, later int64) bool) bool {
 	for _, rows := range s.tables {
 		for _, r := range rows {
@@ -127,8 +130,9 @@ func (r *Run) additionsByOwner(table, column string) map[int64]addition {
 	return byOwner
 }
 
-// AddsAmounts reports whether a column is a sum: each message adds the same amount in both runs, also where it
-// finds another value. Amounts that are all alike do not count, since a revision number has them too.
+// AddsAmounts reports whether a column is a sum: each message adds the same amount in both runs,
+// even if it finds a different value. It is false if all messages add the same amount, since the
+// column may then be a revision number.
 func (r *Run) AddsAmounts(other *Run, table, column string) bool {
 	theirs := other.additionsByOwner(table, column)
 	amounts := map[float32]bool{} // so that rounding errors do not tell two apart
@@ -147,8 +151,8 @@ func (r *Run) AddsAmounts(other *Run, table, column string) bool {
 	return column != "" && foundOtherValue && len(amounts) > 1
 }
 
-// RepeatsMessage reports whether one of some messages wrote a table in more commits than any message did in a
-// reference run. No order of the messages explains that.
+// RepeatsMessage reports whether one of the messages wrote a table in more commits than any message
+// did in the reference run. No order of the messages can explain that.
 func (r *Run) RepeatsMessage(reference *Run, table string, messages []int64) bool {
 	most := 1
 	for _, commits := range reference.commitsByOwner(table) {

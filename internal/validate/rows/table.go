@@ -16,7 +16,7 @@ type table struct {
 	got, want *State
 
 	items         []*item
-	fields        []*field // the most telling first
+	fields        []*field // in the order of comparisonRank
 	byID          map[fieldID]*field
 	lastGroup     int             // the highest item.group
 	updated       map[string]bool // the columns that an update has changed
@@ -28,14 +28,15 @@ type table struct {
 type item struct {
 	*row
 	isGot bool
-	run   *Run // from which its values are
-	// group is the same for the items that agree in all fields so far, and label shows some of those.
+	run   *Run // the run that its values come from
+	// group is the same for the items that agree in all fields compared so far. label shows some of
+	// those fields, to identify the row for the user.
 	group    int
 	label    []string
 	reported bool // its difference is reported, so further fields leave it out
 }
 
-// MaxFields is the number of columns and paths of documents that one table may have.
+// MaxFields limits the fields of one table: its columns, and the paths within its JSON documents.
 const MaxFields = 10_000
 
 // newTable lines up the rows of a table. It returns nil if they have more than MaxFields.
@@ -56,7 +57,8 @@ func newTable(name string, got, want *State, rules *Rules, variation *Variation)
 	}
 	t.fields = slices.Collect(maps.Values(t.byID))
 	for _, f := range t.fields {
-		f.identifies, f.isEffect = t.identifiesRow(f), t.isEffect(f.column)
+		f.identifies = t.identifiesRow(f)
+		f.isEffect = t.isEffect(f.column)
 		f.rank = t.comparisonRank(f)
 	}
 	slices.SortFunc(t.fields, func(a, b *field) int {
@@ -120,7 +122,8 @@ func (t *table) seedID(r *row) string {
 
 // addItem splits the values of an item, which are from the state s.
 func (t *table) addItem(it *item, values Row, s *State, variation *Variation) {
-	it.run, t.items = s.run, append(t.items, it)
+	it.run = s.run
+	t.items = append(t.items, it)
 	for _, value := range values {
 		if t.rules.Ignores(t.name, value.Column) {
 			continue
@@ -146,7 +149,8 @@ func (t *table) addItem(it *item, values Row, s *State, variation *Variation) {
 	}
 }
 
-// referredKey returns the key that a value refers to, if any. A UUID needs no constraint for that.
+// referredKey returns the key that a value refers to, or the zero value. A UUID refers to the
+// primary key that has the same value, even without a foreign key constraint.
 func (t *table) referredKey(value Value, s *State) parentKey {
 	column := t.schema.Columns[value.Column]
 	const uuidLength = 36
@@ -192,7 +196,8 @@ func parentLabel(r *row, key parentKey, s *State) string {
 	return key.table + "[" + strings.Join(parts, ", ") + "]"
 }
 
-// identifiesRow reports whether a row with another value of the field is another row.
+// identifiesRow reports whether a field is part of a row's identity, so that rows which differ in
+// it are different rows.
 func (t *table) identifiesRow(f *field) bool {
 	if t.updated[f.column] || f.part == times || f.part == layout {
 		return false
@@ -200,9 +205,12 @@ func (t *table) identifiesRow(f *field) bool {
 	return f.namesMessage || f.part == parent || t.schema.isKey(f.column) || t.schema.Columns[f.column].Parent != ""
 }
 
-// isEffect reports whether the user has listed a column, or for "" the rows. A table stands for its rows. It
-// stands for its columns only if the reference run adds no row and removes none, since next to rows a
-// column may well describe attempts. Even then, it does not stand for a version number.
+// isEffect reports whether the user has listed a column as an effect. The column "" stands for the
+// rows.
+//
+// A listed table also covers its columns, but only if the reference run neither inserts nor deletes
+// a row: where rows are the effect, a column may merely count attempts. A listed table never covers
+// a version number.
 func (t *table) isEffect(column string) bool {
 	if column == "" {
 		return t.rules.HasEffectIn(t.name)
@@ -233,8 +241,9 @@ func (c *Change) addsOne(column string) bool {
 	return err == nil && to == strconv.FormatInt(n+1, 10)
 }
 
-// comparisonRank orders the fields. If each of two fields has the right values, but they are paired wrongly, the later
-// one is blamed. So effects come after what describes their row, and what may be a serial number comes last.
+// comparisonRank returns the place of a field in the order of comparison. If two fields each have
+// the right values, but the values are paired wrongly, the later field is blamed. So effects come
+// after the fields that describe their row, and possible serial numbers come after the effects.
 func (t *table) comparisonRank(f *field) int {
 	switch {
 	case f.part == layout:

@@ -20,7 +20,7 @@ type behaviour struct {
 // Stability is whether a field is the same in all reference runs.
 type Stability uint8
 
-// The stabilities, from the most to the least that a difference proves.
+// The stabilities. A difference in a Stable field proves the most, and one in noise proves nothing.
 const (
 	Stable  Stability = iota
 	Ordered           // it is the same only if the messages come in the same order
@@ -41,8 +41,9 @@ func (variation *Variation) isGenerated(key parentKey) bool {
 	return b.Stability == noise || b.equality != nil
 }
 
-// Learn compares a reference run with one of the same messages in reverse order. repeated is a further run
-// in the first order, or nil. It tells what depends on the order from what varies by chance.
+// Learn compares a reference run with a run of the same messages in reverse order. repeated is a
+// further run in the forward order, or nil. With it, Learn can tell the fields that depend on the
+// order from those that vary by chance.
 func Learn(forward, reversed, repeated *State, rules *Rules) *Variation {
 	v := &Variation{tables: map[string]map[fieldID]behaviour{}, pools: map[string]bool{}}
 	for _, name := range tablesOf(forward, reversed) {
@@ -51,7 +52,8 @@ func Learn(forward, reversed, repeated *State, rules *Rules) *Variation {
 			continue // Compare reports it
 		}
 		found := t.learnBehaviours(t.findSerialNumbers())
-		v.tables[name], v.pools[name] = found, t.drawsFromPool()
+		v.tables[name] = found
+		v.pools[name] = t.drawsFromPool()
 		if repeated == nil {
 			continue
 		}
@@ -66,14 +68,15 @@ func tablesOf(a, b *State) []string {
 	return slices.Compact(slices.Sorted(slices.Values(slices.Concat(a.Tables(), b.Tables()))))
 }
 
-// learnBehaviours adds the behaviours of the other fields to those that are known to vary.
+// learnBehaviours completes found, which has the fields that are already known to vary, with the
+// behaviours of the other fields.
 func (t *table) learnBehaviours(found map[fieldID]behaviour) map[fieldID]behaviour {
 	got, want := t.itemsBySide()
 	if len(got) != len(want) {
 		found[fieldID{part: rowCount}] = behaviour{Stability: Varies}
 		return found
 	}
-	var inexact []*field // they do not divide the groups, so they come when those are smallest
+	var inexact []*field // these cannot divide the groups, so they are compared last, when the groups are smallest
 	for _, f := range t.fields {
 		switch eq := t.usualEquality(f); {
 		case found[f.fieldID].Stability != Stable:
@@ -116,8 +119,9 @@ func (t *table) learnInexact(f *field) behaviour {
 	}
 }
 
-// isRandomSeed reports whether a key of seeded rows has no value in both runs, as if setup.sql draws it. The
-// sides would still agree, since each gets the other's rows as they were before.
+// isRandomSeed reports whether a field is a key of seeded rows for which the two runs share no
+// value, as when setup.sql generates it at random. A comparison would not show that, since addRows
+// gives each side the seeded rows of the other.
 func (f *field) isRandomSeed() bool {
 	runOf := map[atom]*Run{}
 	for _, c := range f.cells {
@@ -133,8 +137,9 @@ func (f *field) hasUUID() bool {
 	return !f.allAtoms(func(a atom) bool { return !uuidPattern.MatchString(a.key + a.text) })
 }
 
-// varyingBehaviour returns the behaviour of a field that varies. It is only noise if it cannot be an effect: a number
-// that is updated in place may have lost an update, and a name shows which messages have a row.
+// varyingBehaviour returns the behaviour of a field that varies between reference runs. The field
+// is noise only if it cannot be an effect. A number that is updated in place may have lost an
+// update, and a field that names messages shows which of them have a row.
 func (t *table) varyingBehaviour(f *field) behaviour {
 	inPlace := t.updated[f.column] && f.part == content && f.allAtoms(func(a atom) bool { return a.isNumber })
 	if f.part != layout && (f.isEffect || inPlace || f.namesMessage && f.identifies && t.rules.Lists(t.name, "")) {
@@ -154,7 +159,9 @@ func (t *table) findSerialNumbers() map[fieldID]behaviour {
 		}
 		balance := map[bool]int{} // by side
 		for i := 1; i < len(f.cells); i++ {
-			switch a, b := f.cells[i-1], f.cells[i]; {
+			a := f.cells[i-1]
+			b := f.cells[i]
+			switch {
 			case a.isGot != b.isGot || a.isSeeded() || b.isSeeded():
 			case a.atoms[0].number < b.atoms[0].number:
 				balance[a.isGot]++
@@ -169,8 +176,8 @@ func (t *table) findSerialNumbers() map[fieldID]behaviour {
 	return found
 }
 
-// refineWithRepeat returns the behaviours that a reversed run has shown, with those that are stable in this pair of
-// runs in the same order as Ordered.
+// refineWithRepeat corrects the behaviours that a reversed run has shown. t compares two runs in
+// the same order, so a field that varied in the reversed run and is stable here becomes Ordered.
 func (t *table) refineWithRepeat(reversed map[fieldID]behaviour) map[fieldID]behaviour {
 	known := maps.Clone(reversed)
 	maps.DeleteFunc(known, func(_ fieldID, b behaviour) bool { return b.Stability != noise })

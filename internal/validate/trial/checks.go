@@ -208,7 +208,8 @@ func (t *Trial) checkRecovery() result.Check {
 	}
 }
 
-// checkProducerRecovery is recovery for a producer, which must publish a request that was due after its faults.
+// checkProducerRecovery is checkRecovery for a producer, which must publish a request that was due
+// after its faults.
 func (t *Trial) checkProducerRecovery(c result.Check, loadEnd float64) result.Check {
 	healed := 0.0
 	last := t.Result.Requests.LastPublishedDueSeconds
@@ -228,7 +229,8 @@ func (t *Trial) checkProducerRecovery(c result.Check, loadEnd float64) result.Ch
 	}
 }
 
-// unknownRequiredCheck returns the check without which the drill of a producer shows nothing.
+// unknownRequiredCheck returns the first unknown check without which the drill of a producer shows
+// nothing, or the zero value if there is none.
 func (t *Trial) unknownRequiredCheck(checks result.Checks) result.Check {
 	if t.Result.Requests == nil {
 		return result.Check{}

@@ -24,7 +24,9 @@ func hitDependency(res *result.Result) result.Check {
 
 // checkCallLoops adds to the check of loops what the refused calls show, such as retries inside the process.
 func (t *Trial) checkCallLoops(c result.Check) result.Check {
-	switch looping, unnamed := t.Result.Evidence().Count(profile.CounterCallsLooping), t.Result.Evidence().Count(profile.CounterCallsUnnamed); {
+	looping := t.Result.Evidence().Count(profile.CounterCallsLooping)
+	unnamed := t.Result.Evidence().Count(profile.CounterCallsUnnamed)
+	switch {
 	case c.Status == result.CheckFail:
 		return c
 	case looping > 0:

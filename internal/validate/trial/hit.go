@@ -17,7 +17,8 @@ func noFault(*result.Result) result.Check {
 	return faultCheck.With(result.CheckNotApplicable, "the drill has no fault")
 }
 
-// hitIf passes if n is positive. Otherwise the fault missed, as its error or else miss explains.
+// hitIf passes if n, the count of what, is positive. Otherwise the fault missed: the check is
+// unknown, and gives the fault's error as the reason, or else miss.
 func hitIf(res *result.Result, n int64, what, miss string) result.Check {
 	if n > 0 {
 		return faultCheck.With(result.CheckPass, "%s: %s", what, numberText(n))

@@ -54,7 +54,8 @@ func Judge(t Trial) Judgement {
 	if suspicion != nil && !t.Result.Interrupted() && t.Result.Messages.Returned == 0 {
 		j = judgementFor(Inconclusive, *suspicion)
 	}
-	j.Checks, j.Notes = checks, t.nextStepNotes(j.Status)
+	j.Checks = checks
+	j.Notes = t.nextStepNotes(j.Status)
 	j.Warnings = t.findingsWhere(func(f result.Finding) bool {
 		return f.Severity == result.Warning && !slices.Contains(j.Failures, f) && (result.IsDiagnosis(f.Code) || slices.Contains(setupWarnings, f.Code))
 	})
@@ -82,7 +83,9 @@ func (t *Trial) onlyDeadLettersLost() bool {
 // setupWarnings are the warnings about the profile or the service. Other warnings concern
 // measurement quality, which does not matter to a drill.
 var setupWarnings = []string{
-	result.CodeNoKnownID, result.CodeNoEvents, result.CodeEventsWithoutID, result.CodeEventKinds, result.CodeDefinitionsOmitted, result.CodeMaskedSecret, result.CodeLeftBehind, result.CodeServiceEnded, result.CodeForeign, result.CodeCommitsUnread, result.CodeEffectsUnread,
+	result.CodeNoKnownID, result.CodeNoEvents, result.CodeEventsWithoutID, result.CodeEventKinds,
+	result.CodeDefinitionsOmitted, result.CodeMaskedSecret, result.CodeLeftBehind, result.CodeServiceEnded,
+	result.CodeForeign, result.CodeCommitsUnread, result.CodeEffectsUnread,
 	result.CodeAsynchronousCommit, result.CodeRowSecurityBypassed, result.CodeVersionWithoutEffect,
 }
 
@@ -115,18 +118,20 @@ func (t *Trial) decideStatus(checks result.Checks) Judgement {
 	return t.passOrDoubt(checks)
 }
 
-// passOrDoubt decides a valid run in which no check has failed. A drill passes with unknown checks, unless
-// they are what it is for: loss, progress, its fault, the listed effects, the end of a poison message, and the order.
+// passOrDoubt decides a valid run in which no check has failed. An unknown check does not keep a
+// drill from passing, unless the drill exists to make that check: loss, progress, the hit of its
+// fault, the listed effects, the end of a poison message's retries, and the order of events.
 func (t *Trial) passOrDoubt(checks result.Checks) Judgement {
 	progress := checks.Named(result.CheckProgress)
 	loss := checks.Named(result.CheckLoss)
 	hit := checks.Named(result.CheckFault)
 	differing := t.doubtsOfWrites()
+	required := t.unknownRequiredCheck(checks)
 	order := checks.Named(result.CheckOrder)
 	loops := checks.Named(result.CheckLoops)
 	switch {
-	case t.unknownRequiredCheck(checks).Name != "":
-		return Judgement{Status: Inconclusive, Summary: t.unknownRequiredCheck(checks).Name + " not checked: " + t.unknownRequiredCheck(checks).Evidence}
+	case required.Name != "":
+		return Judgement{Status: Inconclusive, Summary: required.Name + " not checked: " + required.Evidence}
 	case progress.Status == result.CheckUnknown:
 		return Judgement{Status: Inconclusive, Summary: progress.Evidence}
 	case hit.Status == result.CheckNotApplicable && t.Name != SteadyLoad:
@@ -222,7 +227,10 @@ func (t *Trial) invalidReason() string {
 		if f.Code == result.CodeFaultFailed {
 			return t.stopsServer
 		}
-		judged := []string{result.CodeThreshold, result.CodeExpectation, result.CodeFaultWithoutEvidence, result.CodeFaultMissing, result.CodeTooFewSamples, result.CodeDrainTooShort}
+		judged := []string{
+			result.CodeThreshold, result.CodeExpectation, result.CodeFaultWithoutEvidence,
+			result.CodeFaultMissing, result.CodeTooFewSamples, result.CodeDrainTooShort,
+		}
 		return f.Severity == result.Error && !f.IsHostIssue() && !result.IsDiagnosis(f.Code) && !slices.Contains(judged, f.Code)
 	})
 	switch {

@@ -70,7 +70,8 @@ var producerRules = map[string]rules{
 	"broker-blocked":       serverStopRules("the service published nothing during the alarm", "memory alarm"),
 }
 
-// producerFaultRules returns the rules for a drill of a producer with a fault. fault says what that has done.
+// producerFaultRules returns the rules for a drill of a producer with a fault. fault summarises
+// what the fault has done.
 func producerFaultRules(hit func(*result.Result) result.Check, fault func(*Trial) string) rules {
 	hitByAll := func(res *result.Result) result.Check {
 		c := hit(res)
@@ -82,7 +83,7 @@ func producerFaultRules(hit func(*result.Result) result.Check, fault func(*Trial
 	return rules{hit: hitByAll, mustRecover: true, summary: func(t *Trial) string { return fault(t) + ": " + summaryPublished(t) }}
 }
 
-// countedFaultRules is ofProducer for a fault that has hit if a counter is positive.
+// countedFaultRules is producerFaultRules for a fault that has hit if a counter is positive.
 func countedFaultRules(counter profile.Counter, noun, what string) rules {
 	hit := func(res *result.Result) result.Check {
 		return hitIf(res, res.Evidence().Count(counter), noun+"s "+what, "the fault missed: 0 "+noun+"s "+what)
@@ -90,7 +91,7 @@ func countedFaultRules(counter profile.Counter, noun, what string) rules {
 	return producerFaultRules(hit, summaryCount(counter, noun, what))
 }
 
-// serverStopRules is ofProducer for a fault that stops a server.
+// serverStopRules is producerFaultRules for a fault that stops a server.
 func serverStopRules(miss, summary string) rules {
 	r := producerFaultRules(hitServer(miss), summaryOutageOf(summary))
 	r.stopsServer = true

@@ -21,9 +21,9 @@ type comparison struct {
 	*Evidence
 	applied    Order // the messages that the drill has finished, in the order of their commits
 	orderKnown bool
-	late       map[int64]bool // those that came after a newer event of their aggregate
+	late       map[int64]bool // the applied messages that came after a newer event of their aggregate
 	isApplied  map[int64]bool
-	state      *rows.State // of those messages
+	state      *rows.State // the rows that the applied messages have written
 }
 
 // verdict is the result of a comparison.
@@ -59,7 +59,7 @@ func (c *comparison) compareOrRequest() (verdict, *Request, error) {
 	return c.judgeLateEvents(v)
 }
 
-// compareInOwnOrder is run for the first four steps.
+// compareInOwnOrder takes steps 1 to 4 of the comparison.
 func (c *comparison) compareInOwnOrder() (verdict, *Request, error) {
 	ordered := firstOther(c.References.runsInOrder(c.applied, c.Tally.isInvalid), nil)
 	candidates := c.candidateRuns(ordered)
@@ -81,14 +81,16 @@ func (c *comparison) compareInOwnOrder() (verdict, *Request, error) {
 	}
 }
 
-// candidateRuns returns the runs that the drill may equal. ordered is the best run in its order, or nil. If that is
-// serial, it outranks those that may have raced.
+// candidateRuns returns the reference runs that the drill may equal. ordered is the best run in the
+// drill's order, or nil. If that run is serial, only serial runs qualify, since the others may have
+// had a race.
 func (c *comparison) candidateRuns(ordered *Tally) []*Tally {
 	onlySerial := ordered != nil && ordered.Serial
 	return slices.DeleteFunc(slices.Clone(c.References.Runs), func(reference *Tally) bool { return !c.isCoveredBy(reference) || onlySerial && !reference.Serial })
 }
 
-// explainDifferences is the third and fourth step, for a drill that differs from a run in its order.
+// explainDifferences takes steps 3 and 4, for a drill that differs from a reference run in the same
+// order.
 func (c *comparison) explainDifferences(ordered *Tally) (verdict, *Request, error) {
 	reversed := c.References.reverseOf(ordered)
 	for _, t := range []*Tally{ordered, reversed, c.References.repeatOf(ordered)} {
@@ -128,7 +130,8 @@ func whyIncomplete(reference *Tally, messages Order) error {
 	return errors.New(reference.OverflowFinding().What)
 }
 
-// tryKnownRuns is the first step. It also accepts differences that no further run would make a proof.
+// tryKnownRuns takes step 1: it looks for a candidate that equals the drill. Failing that, it
+// accepts one whose differences no further run could turn into a proof.
 func (c *comparison) tryKnownRuns(candidates []*Tally) (best verdict, decided bool) {
 	if len(candidates) == 0 {
 		return best, false
@@ -156,8 +159,9 @@ func (c *comparison) tryKnownRuns(candidates []*Tally) (best verdict, decided bo
 	return best, decided
 }
 
-// needsOwnOrder reports whether a message has written a listed effect in a run of another order, and none in the
-// drill. That order may have overwritten the effect, so equal rows do not show that the drill needed none.
+// needsOwnOrder reports whether a reference run in another order is unfit for a comparison, because
+// a message wrote a listed effect there and none in the drill. A later message may have overwritten
+// that effect, so equal rows would not show that the drill was right to omit it.
 func (c *comparison) needsOwnOrder(reference *Tally) bool {
 	if reference.committedInOrder(c.applied) {
 		return false
@@ -180,15 +184,17 @@ func (c *comparison) compareWith(reference *Tally, varies variation) verdict {
 	return v
 }
 
-// isSteadyNoise reports whether steady-load leaves a difference to the drills with a fault, which ask about it.
-// A counter is kept until it is clear that it has lost no update.
+// isSteadyNoise reports whether the drill steady-load ignores a difference: one that is not a
+// listed effect, and that is not stable. The drills with a fault ask the user about it. compareWith
+// keeps such a difference in a counter, until it is clear that no update was lost.
 func (c *comparison) isSteadyNoise(d rows.Difference) bool {
 	return c.IsSteady && !d.IsEffect && d.Stability != rows.Stable
 }
 
 const doubtUnfinished = "some messages were not applied, and their writes cannot be told from the others"
 
-// doubtOfDifference returns why a difference from a reference run is no proof, apart from their orders, or "".
+// doubtOfDifference returns why a difference from a reference run is no proof, or "". It leaves the
+// doubts about the order of the messages to doubtOfOrder.
 func (c *comparison) doubtOfDifference(d *rows.Difference, reference *Tally) string {
 	busy := slices.Concat(c.Tally.Busy, reference.Busy)
 	validLeft := slices.Contains(slices.Collect(maps.Values(c.Tally.sent)), messageStatus{unfinished: true})
@@ -210,8 +216,9 @@ func (c *comparison) doubtOfDifference(d *rows.Difference, reference *Tally) str
 	}
 }
 
-// mayHaveWrittenUnnamed reports whether an unfinished message may own some writes to a table that name no message.
-// It does not if the service names all such writes without a fault, and no commit names that message.
+// mayHaveWrittenUnnamed reports whether an unfinished message may have caused writes to a table
+// that name no message. That is ruled out if every write to the table names a message in the
+// reference run, and no commit of the drill names an unfinished message.
 func (c *comparison) mayHaveWrittenUnnamed(table string, reference *Tally) bool {
 	if !c.state.HasUnowned(table) {
 		return false

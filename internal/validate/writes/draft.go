@@ -18,9 +18,10 @@ var (
 // counterType matches the types of the columns that an upsert adds to.
 var counterType = regexp.MustCompile(`^(?:smallint|integer|bigint|numeric|real|double precision|money|interval)\b`)
 
-// draftWrites proposes service.writes: the tables that got or lost rows, the counters in those, and the columns that were updated in
-// others. It leaves out times and what is named like bookkeeping, about which a drill asks if they differ. It is "" if nothing
-// remains.
+// draftWrites proposes a value for service.writes, or returns "" if it finds no effect. It lists
+// the tables in which rows were inserted or deleted, the counters that were updated in those
+// tables, and the updated columns of other tables. It omits timestamps and names that suggest
+// bookkeeping; a drill asks about those if they differ.
 func (t *Tally) draftWrites() string {
 	changes := slices.DeleteFunc(slices.Clone(t.Changes), func(c rows.Change) bool { return c.Bookkeeping || bookkeepingTable.MatchString(c.Table) })
 	entries := map[string]bool{}

@@ -16,7 +16,7 @@ type gap struct {
 	hidesEffect bool // a listed effect is among them, so the drill is inconclusive
 }
 
-// gapBeforeComparing returns why no reference run is worth making.
+// gapBeforeComparing returns why no reference run is worth making, or the zero value.
 func (c *comparison) gapBeforeComparing() gap {
 	listsEffects := len(c.Rules.Effects) > 0
 	if unseen := c.gapOfUnseenTable(c.Tally, nil); unseen.hidesEffect && len(c.Rules.Effects) == 1 {
@@ -68,7 +68,8 @@ func (c *comparison) gapOfUnnamedType(v *verdict) gap {
 	}
 }
 
-// gapAfterComparing returns why equal rows do not show that all effects are equal.
+// gapAfterComparing returns why equal rows would not prove that all effects are equal, or the zero
+// value.
 func (c *comparison) gapAfterComparing(v *verdict) gap {
 	unseen := c.gapOfUnseenTable(v.reference, v.TooWide)
 	if unseen.hidesEffect {

@@ -54,7 +54,7 @@ type Judgement struct {
 
 	evidence         Evidence
 	equal            *rows.Comparison // nil unless all rows are equal
-	equalsOwnOrder   bool             // they are, apart from what late events did
+	equalsOwnOrder   bool             // the rows equal those of the reference run, apart from what late events did
 	proofs, doubts   []rows.Difference
 	gap              gap // why Compared is false, if not for doubts
 	referenceFailed  bool
@@ -83,8 +83,9 @@ func Judge(e Evidence, truth *account.Truth) Judgement {
 	return j
 }
 
-// notHandled returns the messages that the service has settled without a commit that names them, and for a
-// tally the others that were not applied.
+// notHandled returns the messages that were not applied. The service has settled the absent ones
+// without a commit that names them. unfinished has all others, and is filled only if there is a
+// tally.
 func (e *Evidence) notHandled(truth *account.Truth, a account.Account) (absent []int64, unfinished map[int64]bool) {
 	const notFound = account.Lost | account.NotAudited
 	unfinished = map[int64]bool{}
@@ -99,7 +100,8 @@ func (e *Evidence) notHandled(truth *account.Truth, a account.Account) (absent [
 	return absent, unfinished
 }
 
-// judgeTally judges the tally. It reports whether the absent messages that it leaves unmarked are lost.
+// judgeTally compares the drill's tally with reference runs, and marks the absent messages that the
+// service means to ignore. It reports whether the remaining absent messages are known to be lost.
 func (j *Judgement) judgeTally(absent []int64, truth *account.Truth) (lossKnown bool) {
 	e := &j.evidence
 	if e.ReferenceErr != nil {
@@ -113,9 +115,13 @@ func (j *Judgement) judgeTally(absent []int64, truth *account.Truth) (lossKnown 
 	}
 	if len(judged.lost) > 0 {
 		j.gap = gap{why: "the rows were not compared, since messages are missing"}
-	} else if reference := j.compareRows(c, truth); j.equalsOwnOrder && !slices.ContainsFunc(judged.undecided, func(seq int64) bool { return !reference.ignoresMessage(seq) }) {
-		judged.ignored = append(judged.ignored, judged.undecided...)
-		judged.undecided = nil
+	} else {
+		reference := j.compareRows(c, truth)
+		writesInReference := func(seq int64) bool { return !reference.ignoresMessage(seq) }
+		if j.equalsOwnOrder && !slices.ContainsFunc(judged.undecided, writesInReference) {
+			judged.ignored = append(judged.ignored, judged.undecided...)
+			judged.undecided = nil
+		}
 	}
 	if j.Needs != nil || e.IsSteady && len(judged.lost) == 0 || j.mayBeOverwritten {
 		return false
@@ -194,7 +200,8 @@ func (j *Judgement) recordDifference(d *rows.Difference, truth *account.Truth) {
 
 const doubtHeld = "fewer writes prove nothing, since the broker may still hold messages"
 
-// markPartial adds the named messages that no queue holds to truth, and marks those without an effect.
+// markPartial judges the messages that are Partial and in no queue, and marks the handled messages
+// that have no effect.
 func (j *Judgement) markPartial(truth *account.Truth) {
 	j.KnowsEffects = j.evidence.KnowsEffects
 	for p := range j.evidence.Named {

@@ -10,8 +10,9 @@ import (
 	"spillway/internal/validate/rows"
 )
 
-// This file judges late events. A reference run in the drill's order repeats whatever harm that order does, so
-// the effects are also compared with those of the published order.
+// This file judges late events, which arrive after a newer event of their aggregate. A reference
+// run in the drill's order suffers the same harm from them as the drill, so the effects are also
+// compared with those of a run in the published order.
 
 // Why a difference from the published order is no proof.
 const (
@@ -68,8 +69,9 @@ func (c *comparison) hasPublishedEffects(reference *Tally) bool {
 	return len(c.stableEffects(c.compareWith(reference, varies).Differences)) == 0
 }
 
-// stableEffects keeps the differences of effects that no order among aggregates changes. A list may have its
-// items as they came. If the profile lists no effect, any row or updated column may be one.
+// stableEffects keeps the differences in effects that do not depend on the order among aggregates.
+// It drops differences in the order of a list's items, which may be the order of arrival. If the
+// profile lists no effect, any row or updated column may be one.
 func (c *comparison) stableEffects(differences []rows.Difference) []rows.Difference {
 	return slices.DeleteFunc(differences, func(d rows.Difference) bool {
 		mayBeEffect := d.IsEffect || len(c.Rules.Effects) == 0 && (d.Column == "" || d.InPlace)

@@ -12,7 +12,8 @@ type absences struct {
 	undecided []int64 // whether they write may depend on their order or on time; empty if any is lost
 }
 
-// judgeAbsent has reference runs decide about absent messages. It may ask for another run.
+// judgeAbsent uses reference runs to decide whether the absent messages were ignored or lost. It
+// may ask for another run.
 func (c *comparison) judgeAbsent(absent []int64) (judged absences, needs *Request) {
 	if len(absent) == 0 {
 		return judged, nil
@@ -49,7 +50,8 @@ func (c *comparison) judgeAbsent(absent []int64) (judged absences, needs *Reques
 	return judged, nil
 }
 
-// runWith returns a reference run that has sent some messages, or nil.
+// runWith returns a reference run that has sent all of the given messages in their published
+// sequence, or nil.
 func (c *comparison) runWith(messages []int64) *Tally {
 	for _, t := range c.References.Runs {
 		allValid := !slices.ContainsFunc(t.Order, t.isInvalid) // another drill could not send its invalid ones again
@@ -60,9 +62,10 @@ func (c *comparison) runWith(messages []int64) *Tally {
 	return nil
 }
 
-// excuseBySequence takes the events from a.undecided that may have written nothing because their aggregate was
-// incomplete or out of sequence. A run in the drill's order decides. It returns those for which that run has
-// not kept the sequence.
+// excuseBySequence reconsiders the undecided events whose aggregate was incomplete or out of
+// sequence, since a sound service may write nothing for those. An event counts as ignored if a run
+// in the drill's order ignores it too, and stays undecided if that run kept the sequence and wrote
+// it. The rest are removed from judged.undecided, and returned as unsure.
 func (c *comparison) excuseBySequence(judged *absences) (unsure []int64, needs *Request) {
 	disturbed := c.disturbedAggregates()
 	isDisturbed := func(seq int64) bool { return len(disturbed) > 0 && disturbed[c.AggregateOf(seq)] }
@@ -89,7 +92,7 @@ func (c *comparison) excuseBySequence(judged *absences) (unsure []int64, needs *
 	return unsure, nil
 }
 
-// disturbedAggregates returns those that have a late, invalid or unfinished event.
+// disturbedAggregates returns the aggregates that have a late, invalid or unfinished event.
 func (c *comparison) disturbedAggregates() map[int64]bool {
 	disturbed := map[int64]bool{}
 	for content, m := range c.Tally.sent {
@@ -100,8 +103,8 @@ func (c *comparison) disturbedAggregates() map[int64]bool {
 	return disturbed
 }
 
-// decideRest counts the undecided messages as lost, unless a run without faults has ignored them. Those that
-// are unsure stay undecided only if no message is lost.
+// decideRest counts the undecided messages as lost, unless a run without faults has ignored them.
+// The unsure messages then become undecided or, if any message is lost, ignored.
 func (c *comparison) decideRest(judged *absences, unsure []int64) {
 	for _, seq := range judged.undecided {
 		if c.anyRun(func(t *Tally) bool { return t.ignoresMessage(seq) && t.isAsPublished() }) {
@@ -117,8 +120,8 @@ func (c *comparison) decideRest(judged *absences, unsure []int64) {
 	}
 }
 
-// wouldHaveWritten reports whether a sound service would have made a commit for each of some messages by the
-// end of the drill.
+// wouldHaveWritten reports whether a sound service would have made a commit for each of the
+// messages by the end of the drill.
 func (e *Evidence) wouldHaveWritten(messages []int64, reference, reversed *Tally) bool {
 	unfinished := slices.ContainsFunc(messages, func(seq int64) bool { return reference.sent[seq].unfinished })
 	return !unfinished && nameSameMessages(reference, reversed) && waitedLongEnough(e.Tally, reference)

@@ -9,10 +9,12 @@ import (
 // This file finds the order in which a run has handled its messages. The events of one customer order
 // (load.aggregates) are called an aggregate here.
 
-// Order has the content of each message of a reference run: the sequence number that it has in a drill.
+// Order is the order in which a run sends its messages. Each element is the "content" of a message:
+// the sequence number that the same message has in a drill. It identifies a message across runs.
 type Order []int64
 
-// Content returns the content of a message. Without an order, that is its own number.
+// Content returns the content of the message with a sequence number. For an empty Order, that is
+// the number itself.
 func (order Order) Content(seq int64) int64 {
 	if seq >= 0 && seq < int64(len(order)) {
 		return order[seq]
@@ -32,7 +34,7 @@ func FirstMessages(n int64) Order {
 // AggregateOf returns the aggregate of a message. It is nil if each aggregate has one event.
 type AggregateOf func(content int64) int64
 
-// eventsByAggregate returns the events of each aggregate, as they come in o.
+// eventsByAggregate returns the events of each aggregate, in the given order.
 func (aggregateOf AggregateOf) eventsByAggregate(order Order) map[int64]Order {
 	events := map[int64]Order{}
 	if aggregateOf == nil {
@@ -44,7 +46,8 @@ func (aggregateOf AggregateOf) eventsByAggregate(order Order) map[int64]Order {
 	return events
 }
 
-// asPublished keeps the places that each aggregate has in o, and fills them with its events as they were published.
+// asPublished returns the order with the events of each aggregate sorted into their published
+// sequence. Each aggregate keeps its positions.
 func (aggregateOf AggregateOf) asPublished(order Order) Order {
 	if aggregateOf == nil {
 		return order
@@ -94,8 +97,8 @@ type Turn struct {
 	Settled   int // the ack or reject that finished the message; 0 if there was none, as with auto-ack
 }
 
-// commitOrder sorts messages by their first commit with a listed effect, or else their first commit. A
-// message without any follows the one before it, and known is then false.
+// commitOrder sorts messages by their first commit with a listed effect, or else by their first
+// commit. A message without a commit stays behind its predecessor, and known is then false.
 func (t *Tally) commitOrder(messages Order) (order Order, known bool) {
 	position := map[int64]int{}
 	hasEffect := map[int64]bool{}
@@ -104,7 +107,8 @@ func (t *Tally) commitOrder(messages Order) (order Order, known bool) {
 		if _, seen := position[c.Owner]; c.Bookkeeping || hasEffect[c.Owner] || seen && !t.Rules.HasEffectIn(c.Table) {
 			continue
 		}
-		position[c.Owner], hasEffect[c.Owner] = i, t.Rules.HasEffectIn(c.Table)
+		position[c.Owner] = i
+		hasEffect[c.Owner] = t.Rules.HasEffectIn(c.Table)
 	}
 	known = true
 	last := -1
@@ -118,8 +122,9 @@ func (t *Tally) commitOrder(messages Order) (order Order, known bool) {
 	return slices.SortedStableFunc(slices.Values(messages), func(a, b int64) int { return cmp.Compare(position[a], position[b]) }), known
 }
 
-// handledOrder is commitOrder, with the best place for each event that no commit names. That is where it was
-// settled, or else behind the newer event for which the service may have skipped it.
+// handledOrder is like commitOrder, but estimates the position of each event that no commit names.
+// Such an event goes where it was settled, or behind the newer event that may have made the service
+// skip it.
 func (t *Tally) handledOrder(messages Order) (order Order, known bool) {
 	if t.aggregateOf == nil {
 		return t.commitOrder(messages)
@@ -146,8 +151,9 @@ func (t *Tally) handledOrder(messages Order) (order Order, known bool) {
 	return order, known
 }
 
-// successorOfSkipped returns the index of the first of some events for which the service may have skipped m,
-// or -1. That one is newer, has a commit, and was delivered before m was settled, as far as that is known.
+// successorOfSkipped returns the index of the first event that may have made the service skip
+// message m, or -1. Such an event is newer than m, has a commit, and was delivered before m was
+// settled, as far as that is known.
 func (t *Tally) successorOfSkipped(m int64, events Order) int {
 	if t.Named[m] != nil {
 		return -1
@@ -161,7 +167,8 @@ func (t *Tally) successorOfSkipped(m int64, events Order) int {
 // isAsPublished reports whether the run was sent the events of each aggregate in their usual sequence.
 func (t *Tally) isAsPublished() bool { return len(t.aggregateOf.lateEvents(t.Order)) == 0 }
 
-// keepsSequences reports whether the run has handled the events of each aggregate as an order has them.
+// keepsSequences reports whether the run has handled the events of each aggregate in the same
+// sequence as the given order has them.
 func (t *Tally) keepsSequences(order Order) bool {
 	find := t.handledOrder
 	if t.Serial { // an event without a commit was handled in its turn
@@ -171,7 +178,7 @@ func (t *Tally) keepsSequences(order Order) bool {
 	return maps.EqualFunc(t.aggregateOf.eventsByAggregate(handled), t.aggregateOf.eventsByAggregate(order), slices.Equal)
 }
 
-// committedInOrder reports whether the run has committed all messages in an order.
+// committedInOrder reports whether the run has committed the messages in the given order.
 func (t *Tally) committedInOrder(order Order) bool {
 	committed, _ := t.commitOrder(order)
 	return slices.Equal(committed, order)

@@ -24,14 +24,14 @@ type Request struct {
 	// MayBeLonger means that Order has the first messages, and that a run with more would serve too.
 	MayBeLonger bool
 	Reversed    bool // Order is the reverse of another run
-	// Serial means that each message is published once the last one is finished. The messages of Committed
-	// are finished only with a commit.
+	// Serial means that each message is published only when the previous one is finished. A message
+	// in Committed counts as finished only when it has a commit.
 	Serial    bool
 	Committed map[int64]*Span
 }
 
-// runsInOrder returns the runs that have sent exactly these messages, the serial ones first. invalid tells which
-// of the messages were.
+// runsInOrder returns the runs that have sent exactly these messages in this order, the serial runs
+// first. A run must also agree with invalid on which of the messages were invalid.
 func (r *References) runsInOrder(order Order, invalid func(content int64) bool) []*Tally {
 	var serial, parallel []*Tally
 	for _, t := range r.Runs {
@@ -85,7 +85,7 @@ func (t *Tally) requestSerial(order Order) *Request {
 	return r
 }
 
-// variation is how the rows vary around one reference run.
+// variation is how the rows vary between a reference run, its reverse and its repetition.
 type variation struct {
 	*rows.Variation        // nil without a reversed run
 	repeated        *Tally // nil if chance cannot be told from order
@@ -98,14 +98,15 @@ func (r *References) variationOf(t *Tally) (v variation) {
 	}
 	var repeated *rows.State
 	if again := r.repeatOf(t); again != nil && !again.Overflow {
-		v.repeated, repeated = again, again.finalState()
+		v.repeated = again
+		repeated = again.finalState()
 	}
 	v.Variation = rows.Learn(t.finalState(), reversed.finalState(), repeated, t.Rules)
 	return v
 }
 
-// knownVariation returns the variation around the newest eligible run that has one. Which fields vary is a
-// property of the service, so it holds for other messages too.
+// knownVariation returns the variation of the newest eligible run that has been reversed. Which
+// fields vary is a property of the service, so it holds for other messages too.
 func (r *References) knownVariation(eligible func(*Tally) bool) variation {
 	for i, t := range slices.Backward(r.Runs) {
 		if reversed := r.reverseOf(t); reversed != nil && slices.Index(r.Runs, reversed) > i && eligible(t) {

@@ -51,7 +51,8 @@ func (j *Judgement) Report(a *account.Account, res *result.Result, f *validate.F
 		if len(j.evidence.Rules.Effects) == 0 {
 			fix = "list its effects in service.writes.effects, and allow a number without any in expect.without_effect"
 		}
-		f.Warn(result.CodeEffectsNotChecked, "%s left the queues without a commit that names them, starting with message %d, and the service may mean to ignore them", result.Plural(len(j.silent), "message"), j.silent[0]).
+		f.Warn(result.CodeEffectsNotChecked, "%s left the queues without a commit that names them, starting with message %d, and the service may mean to ignore them",
+			result.Plural(len(j.silent), "message"), j.silent[0]).
 			WithFix("%s", fix)
 	}
 }
@@ -171,8 +172,8 @@ const (
 	lookForRaces = "look for handlers that read and then write the same row"
 )
 
-// fixesForDoubts returns the two ways to settle the doubts. Neither ignores a listed effect, and the first never
-// ignores a number that messages add to.
+// fixesForDoubts returns two alternative fixes that would settle the doubts. Neither advises
+// ignoring a listed effect, and the first never advises ignoring a counter.
 func (j *Judgement) fixesForDoubts() (fix, orFix string) {
 	var provable, unlisted []string
 	addsToUnlisted := false

@@ -8,8 +8,10 @@ import (
 	"spillway/internal/validate/rows"
 )
 
-// judgeSilent decides about messages that left the queues without a commit, when no reference run does. A service
-// may well ignore some messages, so they are lost only with further evidence. Otherwise loss is unknown.
+// judgeSilent decides about messages that left the queues without a commit, if no reference run
+// can. A service may mean to ignore some messages, so they stay lost only with further evidence:
+// expect.without_effect is exceeded, all of them are invalid, or they form a burst that a fault may
+// have reached. Otherwise loss is unknown.
 func (j *Judgement) judgeSilent(absent []int64, truth *account.Truth) {
 	valid := slices.DeleteFunc(slices.Clone(absent), j.evidence.IsBad)
 	switch allowed := j.evidence.Profile.Expect.WithoutEffect; {
@@ -18,8 +20,8 @@ func (j *Judgement) judgeSilent(absent []int64, truth *account.Truth) {
 			truth.Effects(seq, 1, 0)
 			truth.NoEffect(seq)
 		}
-	case allowed != nil, len(valid) == 0:
-	case j.evidence.Tally == nil && valid[len(valid)-1] <= j.evidence.LastExposed && isBurst(valid, truth.Span()):
+	case allowed != nil, len(valid) == 0: // they stay lost
+	case j.evidence.Tally == nil && valid[len(valid)-1] <= j.evidence.LastExposed && isBurst(valid, truth.Span()): // likewise
 	default:
 		j.silent = absent
 		truth.Unchecked()
@@ -61,8 +63,9 @@ func gapOfJob(d *rows.Difference) gap {
 	}
 }
 
-// isBurst reports whether some of n messages are too close together for a service that ignores messages at
-// a steady rate. At their rate, the gaps before and after them would each be all but impossible.
+// isBurst reports whether the given messages, out of n, lie too close together for a service that
+// ignores messages at a steady rate. At the rate within the burst, it would be all but impossible
+// that none is ignored before it, and that none is ignored after it.
 func isBurst(seqs []int64, n int64) bool {
 	const chance = 1e-6
 	first := seqs[0]

@@ -17,12 +17,12 @@ type Tally struct {
 	Serial bool // it is a reference run with one message in flight at a time
 
 	Blind    map[string]bool // tables that were changed without their old rows
-	Bytes    int             // of the changes
-	Overflow bool            // they exceeded MaxBytes or MaxTables, and were dropped
+	Bytes    int             // the size of Changes
+	Overflow bool            // the changes exceeded MaxBytes or MaxTables, and were dropped
 	Largest  string          // the table with the most bytes when they exceeded MaxBytes, or ""
 	Named    map[int64]*Span // the messages that a commit names
-	// UnnamedType is an item of message.versions of which no commit names a message, or "". What those write
-	// is credited to an earlier message of their order.
+	// UnnamedType is an item of message.versions whose messages no commit names, or "". The writes
+	// of those messages are credited to an earlier message of their order.
 	UnnamedType string
 
 	Quiet time.Duration // how long the service had written nothing when it was stopped
@@ -44,7 +44,7 @@ const (
 
 // messageStatus is what became of a message of a run.
 type messageStatus struct {
-	invalid    bool // load.bad has made it so
+	invalid    bool // load.bad has made it invalid
 	unfinished bool // it is parked or queued, and was not applied
 }
 
@@ -102,7 +102,7 @@ func (t *Tally) AllOwned() bool {
 	return t.UnnamedType == "" && !slices.ContainsFunc(t.Changes, func(c rows.Change) bool { return c.Owner == rows.Unowned && !c.Bookkeeping })
 }
 
-// changedRows counts the changes that are no bookkeeping, and have altered a row.
+// changedRows counts the changes that have altered a row, apart from bookkeeping.
 func (t *Tally) changedRows() (n int) {
 	for i := range t.Changes {
 		if c := &t.Changes[i]; !c.Bookkeeping && (c.Old == nil || c.New == nil || len(c.Updated) > 0) {

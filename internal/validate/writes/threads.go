@@ -6,8 +6,9 @@ import (
 	"spillway/internal/validate/rows"
 )
 
-// This file judges what concurrent handlers may have caused. One instance still has its threads, so a reference
-// run shares a race with the drill, unless it is serial: each message is published once the last is finished.
+// This file judges what concurrent handlers may have caused. Even one instance has several threads,
+// so a reference run can have the same race as the drill. Only a serial run cannot: it publishes
+// each message when the previous one is finished.
 
 // canBeSerial reports whether a serial run can tell when a message is finished, and would end in time.
 func (c *comparison) canBeSerial() bool {
@@ -28,9 +29,10 @@ func (c *comparison) nextRepetition(v *verdict, varies variation) *Request {
 	}
 }
 
-// mayShareRace reports whether a run could equal the drill only because it has lost the same updates, as slow
-// handlers do whenever two neighbours have the same row. Once a drill has ruled that out, a series needs
-// further serial runs only if its runs differ.
+// mayShareRace reports whether a reference run may equal the drill only because both have lost the
+// same updates. Slow handlers do that whenever two consecutive messages update the same row. Once a
+// drill of the series has ruled out a race, it reports true only if another candidate differs from
+// the drill in an updated effect or in a counter.
 func (c *comparison) mayShareRace(equal *Tally, candidates []*Tally) bool {
 	if equal.Serial || !c.canBeSerial() || !c.state.HasContention(c.Tally.mayOverlap()) || !c.stateOfApplied(equal).HasContention(equal.mayOverlap()) {
 		return false
@@ -44,7 +46,8 @@ func (c *comparison) mayShareRace(equal *Tally, candidates []*Tally) bool {
 	})
 }
 
-// noteRaceRuledOut records that messages have overlapped on a row, and left what a serial run does.
+// noteRaceRuledOut records that the service has no race, if overlapping messages have updated one
+// row and still left the same values as a serial run.
 func (c *comparison) noteRaceRuledOut(v *verdict) {
 	updatesDiffer := slices.ContainsFunc(v.Differences, func(d rows.Difference) bool { return d.InPlace })
 	if v.reference.Serial && !updatesDiffer && c.state.HasContention(c.Tally.mayOverlap()) {
@@ -52,8 +55,9 @@ func (c *comparison) noteRaceRuledOut(v *verdict) {
 	}
 }
 
-// mayOverlap returns a test of whether the service may have begun a message before it had finished an earlier
-// one. Without acks to go by, that is any pair once the run has committed some out of order.
+// mayOverlap returns a function that reports whether the service may have begun the later message
+// before it had finished the earlier one. If the acks were not seen, it reports true for every pair
+// once the run has committed any message out of order.
 func (t *Tally) mayOverlap() func(earlier, later int64) bool {
 	reordered := !t.committedInOrder(t.Order)
 	return func(earlier, later int64) bool {
@@ -64,13 +68,15 @@ func (t *Tally) mayOverlap() func(earlier, later int64) bool {
 	}
 }
 
-// mayLearnMore reports whether a further run could show that what varies is neither random nor a race.
+// mayLearnMore reports whether a further run could show that a varying field depends only on the
+// order of the messages, and not on chance or on a race.
 func (c *comparison) mayLearnMore(varies variation) bool {
 	return varies.repeated == nil || !varies.repeated.Serial && c.canBeSerial()
 }
 
-// proveLostUpdate reports whether a message found the same value as in two runs that agree, and left another. If
-// so, it makes that the proof. Runs diverge after the first lost update of a row, so it finds only few.
+// proveLostUpdate reports whether stale writes (see rows.StaleWrite) explain a difference. If so,
+// it turns d into the proof of a lost update. It finds only a few messages, since a row's values
+// diverge from those of the reference run after its first lost update.
 func (c *comparison) proveLostUpdate(d *rows.Difference, reference, repeated *Tally) bool {
 	if !d.InPlace || d.Writes > d.ReferenceWrites { // a repeated effect explains more
 		return false
@@ -82,7 +88,8 @@ func (c *comparison) proveLostUpdate(d *rows.Difference, reference, repeated *Ta
 	isRace := reference.Serial && c.wasConcurrent()
 	var messages []int64
 	for _, w := range c.state.StaleWrites(&reference.Run, &repeated.Run, d.Table, d.Column) {
-		// A counter that a restart has reset also goes back to an older value, but to that of no concurrent message.
+		// A counter also goes back to an older value when a restart resets it. Only a race undoes
+		// the change of a concurrent message.
 		undoesNeighbour := w.Overwritten != rows.Unowned && overlap(w.Overwritten, w.Message)
 		if undoesNeighbour && (d.IsEffect || c.Turns != nil) || d.IsEffect && isRace {
 			messages = append(messages, w.Message)
@@ -92,7 +99,7 @@ func (c *comparison) proveLostUpdate(d *rows.Difference, reference, repeated *Ta
 		return false
 	}
 	d.Cause = rows.LostUpdate
-	d.IsEffect = true // no list is needed for a race in a number that messages add to
+	d.IsEffect = true // a lost update is a defect even if service.writes does not list the column
 	d.Blame = rows.Blame{Missing: messages, Writes: d.Writes, ReferenceWrites: d.ReferenceWrites}
 	return true
 }
@@ -110,7 +117,8 @@ const doubtConcurrent = "concurrent handlers may have decided in another order t
 // doubtOfOrder returns why the order of the commits may explain a difference, or "".
 func (c *comparison) doubtOfOrder(d *rows.Difference, reference, repeated *Tally) string {
 	switch {
-	// No reference run changes the sequence within an aggregate, so what depends on that looks stable.
+	// No reference run changes the sequence within an aggregate, so a field that depends on that
+	// sequence looks stable.
 	case c.AggregateOf != nil && c.stateOfApplied(reference).HasUnowned(d.Table) && (d.HasMissing() || len(c.late) > 0):
 		return "its commits name no message, and the service may have skipped events that came late"
 	case !reference.keepsSequences(c.applied):
@@ -133,8 +141,9 @@ func (c *comparison) isOrderRepeated(table string, reference, repeated *Tally) b
 	return isKnown && reference.committedInOrder(c.applied) && (reference.Serial || repeated.committedInOrder(c.applied))
 }
 
-// isUnnamedRepeat reports whether a table was written in more commits than there are messages, although each writes
-// it once without a fault. No order explains that.
+// isUnnamedRepeat reports whether the drill wrote a table in more commits than it has messages,
+// although the reference run has exactly one commit for each. No order of the messages can explain
+// that.
 func (c *comparison) isUnnamedRepeat(d *rows.Difference, reference *Tally) bool {
 	return d.UnnamedRepeats > 0 && !d.HasMissing() && !c.stateOfApplied(reference).HasUnowned(d.Table) &&
 		c.Tally.CountCommits(d.Table) > len(c.applied) && reference.CountCommits(d.Table) == len(c.applied)

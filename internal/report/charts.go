@@ -59,7 +59,8 @@ type window struct {
 }
 
 // column holds a chart's values. In JSON they have four significant digits, but the integer part is
-// never shortened. The peak is exact: rounded twice, it could differ from its tile in the legend.
+// never shortened. The peak stays exact: if it were rounded here and again in the legend, it could
+// differ from the value in its tile.
 type column []float64
 
 // MarshalJSON encodes the rounded values as an array. NaN and infinities become null.

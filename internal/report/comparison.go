@@ -151,7 +151,7 @@ func pairRatios(r *compare.RowSummary) []float64 {
 	return ratios
 }
 
-// metricCells returns a metric's cells for the columns that sides.head names.
+// metricCells returns a metric's cells for the columns that sides.tableHead names.
 func metricCells(r *compare.RowSummary) []cell {
 	change := "–"
 	interval := "–"

@@ -9,8 +9,8 @@ import (
 // minSections is the number of sections from which a page has a table of contents.
 const minSections = 5
 
-// sectionHeading matches a visible heading of a template. Users' texts are escaped, so they cannot form
-// one or a tag, and the heading's text is safe to repeat.
+// sectionHeading matches a visible heading of a template, and tag matches any HTML tag. Users'
+// texts are escaped, so they cannot form either, and a heading's text is safe to repeat.
 var (
 	sectionHeading = regexp.MustCompile(`<h2>(.+?)</h2>`)
 	tag            = regexp.MustCompile(`<[^>]*>`)

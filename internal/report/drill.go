@@ -98,8 +98,8 @@ func withTitles(a *drill.Answer) *drill.Answer {
 	return &titled
 }
 
-// drillLead returns the problems of a drill that did not pass. Its line stands in for them if no run was
-// judged to have failed.
+// drillLead returns the problems of a drill that did not pass. If the drill lists none, its summary
+// line is the headline.
 func drillLead(o *drill.Outcome) Lead {
 	if len(o.Problems) == 0 {
 		return Lead{Headline: o.Line()}

@@ -47,7 +47,8 @@ func gatePage(a *gate.Answer, links linker) *answerPage {
 	return p
 }
 
-// withdrawOutcomes leaves only the values of the metrics, for runs that cannot be compared.
+// withdrawOutcomes removes the outcomes and limits of the metrics, and keeps their values. It is
+// for runs that cannot be compared.
 func withdrawOutcomes(a *gate.Answer) {
 	for i := range a.Metrics {
 		m := &a.Metrics[i]
@@ -91,7 +92,9 @@ func limitsSection(a *gate.Answer, s *sides) section {
 		c := s.changeOf(&m.RowSummary)
 		if m.Limit != nil && m.A != nil && *m.A > 0 {
 			c.limit = new(*m.Limit / *m.A)
-			if m.Judged != nil { // a worst-case metric is judged by its difference, so draw that: its ratio could be on the other side of the limit
+			// A worst-case metric is judged by its difference, so draw that. Its ratio could be on
+			// the other side of the limit.
+			if m.Judged != nil {
 				c.median = new(*m.Judged / *m.A)
 			}
 		}

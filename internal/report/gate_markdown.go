@@ -71,7 +71,8 @@ func gateCause(r *gate.Report) (problem result.Problem, others []string) {
 	return problem, others
 }
 
-// gateNotes returns what the checks that are neither metrics nor drills have seen without failing.
+// gateNotes returns the texts of the checks that did not fail but have something to report, apart
+// from metrics and drills.
 func gateNotes(r *gate.Report) (notes []string) {
 	for _, check := range r.Checks {
 		if check.Row == nil && !check.IsDrill() && slices.Contains([]gate.Status{gate.Info, gate.Accepted, gate.Known}, check.Status) {
@@ -95,7 +96,8 @@ func (c *gateComment) addDrills() {
 	}
 }
 
-// drillReason leaves out the reason of a drill that counts against the change, which the verdict gives.
+// drillReason returns the text that follows a drill's status in the list. It is "" if the verdict
+// gives that reason already.
 func (c *gateComment) drillReason(check *gate.Check) string {
 	reasons, _ := c.report.Reasons()
 	if check.Reason == "" || slices.Contains(reasons, format.Names(check.Text())) {

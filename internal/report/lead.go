@@ -7,7 +7,8 @@ import (
 	"spillway/internal/result"
 )
 
-// Limits of a lead, which the charts must follow closely. The tables of the page have the rest.
+// Limits that keep a lead short, so that the charts stay near the top of the page. The tables have
+// the rest.
 const (
 	maxLeadProblems = 4
 	maxLeadFaults   = 3
@@ -125,7 +126,7 @@ func retryNotes(r *result.Result, problems []result.Problem) []Note {
 	return notes
 }
 
-// checkNotes says what the verdict rests on, and what it does not.
+// checkNotes says which thresholds the verdict covers, and what was not checked.
 func checkNotes(r *result.Result) []Note {
 	var notes noteList
 	if r.Interrupted() {
@@ -152,8 +153,8 @@ func checkNotes(r *result.Result) []Note {
 	return notes
 }
 
-// findingsOf sorts the findings into the errors, for which the lead stands, and the remarks that it
-// does not state.
+// findingsOf splits the findings into the errors, which the lead summarises, and the remarks that
+// the lead does not mention.
 func findingsOf(r *result.Result) (errs, remarks []result.Finding) {
 	for _, f := range r.Findings {
 		switch {

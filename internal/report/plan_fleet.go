@@ -13,7 +13,8 @@ import (
 	"spillway/internal/result"
 )
 
-// fleetPage is for the person who pays: the decision, one chart, and the assumptions. What an engineer sets follows.
+// fleetPage shows a fleet plan. It begins with what a budget decision needs: the number of
+// instances, one chart, and the assumptions. The settings for an engineer follow.
 func fleetPage(a *plan.Plan) *answerPage {
 	f := a.Fleet
 	p := &answerPage{Verdict: a.Verdict(), Class: planClass(a), Headline: asSentence(a.Headline()), Name: f.Name, Details: fleetDetails(a), Timeline: newTimeline(a)}

@@ -20,7 +20,7 @@ type ranking struct {
 type bar struct {
 	Cell                   int // from 1
 	Values, Text, Standing string
-	Class                  string // taken for the recommended setting, ineligible for one that may not be
+	Class                  string // "taken" if the setting is recommended, "ineligible" if it cannot be
 	Percent                float64
 }
 

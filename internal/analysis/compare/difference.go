@@ -135,7 +135,8 @@ func environmentDifferences(a, b []*result.Result) []Difference {
 		out[i] = Difference{Path: pathProduct, A: brokersText(a), B: brokersText(b)}
 		out = slices.DeleteFunc(out, func(d Difference) bool { return d.Path == pathBrokerVersion })
 	}
-	for _, path := range slices.Sorted(maps.Keys(envA)) { // equal sides count too if both mix runs from several machines
+	// Two sides that both mix runs from several machines look equal, but must be reported too.
+	for _, path := range slices.Sorted(maps.Keys(envA)) {
 		if d := (Difference{Path: path, A: envA.textAt(path), B: envB.textAt(path)}); d.A == d.B && len(envA[path]) > 1 && d.OtherMachine() && !(path == pathMemory && similarMemory(a, b)) {
 			out = append(out, d)
 		}

@@ -8,15 +8,17 @@ import (
 	"spillway/internal/result"
 )
 
-// MeasureUse says what a comparison does with the measures that lead it: the four of result.Measures
-// and, if a run had a fault, recovery time and parked messages.
+// MeasureUse says what a comparison does with the main measures. These are the four of
+// result.Measures and, if a run had a fault, the recovery time and the parked messages.
 type MeasureUse int8
 
 // Uses of the measures.
 const (
 	OmitMeasures MeasureUse = iota
 	ShowMeasures            // they are shown, and only Options.Metrics are tested
-	TestMeasures            // they are also tested, as a family of their own, so the tests of Options.Metrics keep their power
+	// TestMeasures also tests them. They form a family of their own, so that the tests of
+	// Options.Metrics keep their power.
+	TestMeasures
 )
 
 // The measures of a fault.
@@ -67,7 +69,7 @@ func (c *Comparison) rowIndex(path string) int {
 	return slices.IndexFunc(c.Rows, func(r Row) bool { return r.Metric.Path == path })
 }
 
-// measureRow is like row, but says why a side has no recovery time.
+// measureRow is like compareMetric, but says why a side has no recovery time.
 func (c *Comparison) measureRow(m Metric) Row {
 	row, _ := c.compareMetric(m)
 	if row.NoData == "" || m.Path != pathRecovery {

@@ -51,7 +51,7 @@ type Series struct {
 type Step struct {
 	Side string
 	Pair int    // 1-based
-	Seed uint64 // that a gate gives both runs of the pair, or 0
+	Seed uint64 // the seed that a gate gives both runs of the pair, or 0
 }
 
 // Order returns the sequence of runs for a number of pairs: A B, B A, A B and so on, so that drift
@@ -93,7 +93,9 @@ func (s *Series) Loop() (Loop, error) {
 	}
 	loopStart := time.Now()
 	done := 0
-	var took series.Overheads // the whole time of each run, since the loads are not known here; stored runs do not count
+	// The loads are not known here, so the whole time of a run counts as overhead. Stored runs do
+	// not count.
+	var took series.Overheads
 	run := func(ctx context.Context, step Step) (*result.Result, error) {
 		defer func() { done++ }()
 		dir := filepath.Join(s.SideDir(step.Side), fmt.Sprintf("%02d", step.Pair))

@@ -23,13 +23,15 @@ func (r *Report) applyTrailers(reasons []string, allowances []Trailer) {
 	r.excuseSkipped()
 	metricFails := slices.ContainsFunc(r.Checks, func(c Check) bool { return c.Row != nil && c.Status == Fail })
 	if i := slices.IndexFunc(r.Checks, func(c Check) bool { return c.Name == checkComparable }); !metricFails {
-		r.Checks[i] = checkComparability(r.Comparison) // a failure may need fewer runs than a pass
+		// A failure may have passed this check with fewer runs than a pass needs, so repeat it.
+		r.Checks[i] = checkComparability(r.Comparison)
 	}
 	r.Status = worstStatus(r.Checks)
 }
 
-// acceptSlowdowns turns each slowdown that failed into an accepted one. If there is one, more pairs could not
-// change the verdict on any other time or cost either. Every other check keeps its status.
+// acceptSlowdowns marks each failed slowdown as accepted, if the change gives a reason. Once one is
+// accepted, more pairs could not change the verdict on any other time or cost, so those become
+// conclusive, and undecided ones are accepted too. Every other check keeps its status.
 func (r *Report) acceptSlowdowns(reasons []string) {
 	if len(reasons) == 0 {
 		return
@@ -65,7 +67,8 @@ func (c *Check) isSlowdown() bool {
 	return err == nil && isSpeed(t.Path)
 }
 
-// isSpeed leaves out the one rate that measures an outcome.
+// isSpeed reports whether a metric is a time, a rate or a service's cost. The rate of parked
+// messages is not, since it measures an outcome.
 func isSpeed(path string) bool {
 	return speedPaths.MatchString(path) && path != "rates.parked_per_second"
 }
@@ -86,8 +89,9 @@ func (r *Report) canAccept() bool {
 	return r.Status == Fail && !slices.ContainsFunc(r.Checks, func(c Check) bool { return c.Status == Fail && !c.isSlowdown() })
 }
 
-// acceptedText describes the outcomes that were accepted, or else the first slowdown, and counts the other slowdowns. They
-// are often its effects, such as the rows and blocks of an added query.
+// acceptedText describes the accepted outcomes or, if there are none, the first accepted slowdown.
+// It only counts the other slowdowns, which are often side effects, such as the rows and blocks of
+// an added query.
 func (r *Report) acceptedText() string {
 	all := slices.DeleteFunc(slices.Clone(r.Checks), func(c Check) bool { return c.Status != Accepted })
 	named := r.acceptedOutcomes()

@@ -26,7 +26,7 @@ type allowance struct {
 
 	name       string  // the path of a metric, or the label of an outcome
 	bound      float64 // the largest change
-	isRelative bool    // bound is a share: of the baseline's value, or for an outcome of all messages
+	isRelative bool    // bound is a share of the baseline's value or, for an outcome, of all messages
 }
 
 // allowSyntax matches "NAME by BOUND", which a reason may follow.
@@ -45,7 +45,8 @@ func parseAllowance(t Trailer) (allowance, bool) {
 	return a, err == nil
 }
 
-// applyAllowances applies the trailers, which are newest first. Of several with one name, the newest counts.
+// applyAllowances applies the trailers, which must be ordered newest first. If several name the
+// same check, only the newest counts.
 func (r *Report) applyAllowances(trailers []Trailer) {
 	var names []string
 	for _, t := range trailers {
@@ -99,7 +100,8 @@ func (c *Check) applyAllowance(a allowance) bool {
 	}
 	c.Reason += ", which is more than the trailer's " + boundText(a.bound, a.isRelative)
 	const standardErrors = 2
-	if c.IsOutcome() && c.Status == Fail && c.outcome.shareBound(-standardErrors) <= a.bound { // other messages may have a lower share
+	// The excess is within chance, so further pairs with other messages may come within the bound.
+	if c.IsOutcome() && c.Status == Fail && c.outcome.shareBound(-standardErrors) <= a.bound {
 		c.Conclusive = false
 	}
 	return false
@@ -171,8 +173,9 @@ func boundText(bound float64, relative bool) string {
 	return format.Exact(short) + suffix
 }
 
-// boundedTrailers returns the trailers that would accept what has kept the gate from passing, or nil if a failure
-// would remain. They include the costs that were beyond their limit in every pair, since a longer gate would fail those too.
+// boundedTrailers returns the trailers that would make the gate pass, or nil if a failure would
+// remain. It also suggests a trailer for each cost that has not failed yet but exceeded its limit
+// in every pair, since a longer gate would fail it.
 func (r *Report) boundedTrailers() (lines []string) {
 	if r.Status != Fail && !r.StaysUndecided() {
 		return nil
@@ -207,7 +210,8 @@ func (c *Check) isAlwaysBeyondLimit() bool {
 	return slices.Min(increases) > c.amountOf(c.Allowed, false)
 }
 
-// followsFromParking reports whether a check is the runs' own check of parked messages, beside that of the outcome.
+// followsFromParking reports whether c is the runs' own check of parked messages, and merely
+// repeats what the check of the outcome "parked" says.
 func (r *Report) followsFromParking(c *Check) bool {
 	return c.Name == result.CheckParking && slices.ContainsFunc(r.Checks, func(c Check) bool { return c.IsOutcome() && c.outcome.kind == result.OutcomeParked })
 }
@@ -222,7 +226,8 @@ func (r *Report) parkedOnPurpose() float64 {
 	return 0
 }
 
-// skippedOnPurpose returns the share of the messages with a new mishap that does not count against the change.
+// skippedOnPurpose returns the share of the messages that the candidate newly parks or lets vanish,
+// depending on kind, if that outcome was accepted or is only a note. Otherwise it returns 0.
 func (r *Report) skippedOnPurpose(kind result.OutcomeKind) float64 {
 	for _, c := range r.Checks {
 		if c.IsOutcome() && c.outcome.kind == kind && (c.Status == Accepted || c.Status == Info) {
@@ -232,8 +237,9 @@ func (r *Report) skippedOnPurpose(kind result.OutcomeKind) float64 {
 	return 0
 }
 
-// excuseSkipped takes the verdict from what must follow if messages are parked or skipped on purpose: a lower goodput,
-// the runs' check of parked messages, and the checks that a run cannot make without a commit for each message.
+// excuseSkipped keeps the consequences of messages that are parked or skipped on purpose from
+// failing the gate. There are three: a lower goodput, the runs' own check of parked messages, and
+// the checks that a run cannot make without a commit for each message.
 func (r *Report) excuseSkipped() {
 	parked := r.skippedOnPurpose(result.OutcomeParked)
 	vanished := r.skippedOnPurpose(result.OutcomeVanished)

@@ -72,8 +72,8 @@ func (r *Report) Answer(dir string) *Answer {
 	return a
 }
 
-// ShownMetrics returns the metrics for a reader, who gets one storm size unless there is something to
-// say about the other.
+// ShownMetrics returns the metrics to display. It omits the unsmoothed storm size if the smoothed
+// one is there, unless the unsmoothed one is judged or has a remark.
 func (a *Answer) ShownMetrics() []MetricAnswer {
 	hasSmoothed := slices.ContainsFunc(a.Metrics, func(m MetricAnswer) bool { return m.Metric == result.StormPath })
 	return slices.DeleteFunc(slices.Clone(a.Metrics), func(m MetricAnswer) bool {
@@ -94,9 +94,9 @@ func (c *Check) worstAllowedValue() *float64 {
 	}
 }
 
-// HeadlineParts reads the headline of a stored answer, which has its parts only as Report.Headline
-// joined them: the verdict, the profile's name with the outcome, and each reason. It leaves out the
-// lists of messages.
+// HeadlineParts splits the headline of a stored answer into the parts that Report.Headline joined:
+// the verdict, the profile's name with the outcome, and each reason. It leaves out the lists of
+// message ids.
 func (a *Answer) HeadlineParts() (verdict, outcome string, reasons []string) {
 	verdict, rest, ok := strings.Cut(a.Headline, "  ")
 	if !ok {

@@ -115,8 +115,8 @@ func (c *Check) FormatShare(share float64) string {
 	}
 }
 
-// shareOfBaseline converts a regression as worse returns it to a fraction of the baseline's value. A rate
-// that is worse by 1 is lower by 0.5.
+// shareOfBaseline converts a result of relativeRegression to a fraction of the baseline's value.
+// For example, a rate that is worse by 1 is lower by 0.5.
 func (c *Check) shareOfBaseline(share float64) float64 {
 	unlimited := math.IsInf(share, 1) && math.IsInf(c.Allowed, 1)
 	if !c.Row.Metric.HigherIsBetter() || unlimited {
@@ -125,8 +125,9 @@ func (c *Check) shareOfBaseline(share float64) float64 {
 	return 1 - 1/(1+share)
 }
 
-// inconclusiveStatus returns the status of a metric that cannot be decided: unjudged if the gate can do
-// without it, and otherwise Undecided.
+// inconclusiveStatus returns the status of a metric that cannot be decided. A per-message count
+// that the user did not choose gets the given status, which does not affect the verdict. Any other
+// metric is Undecided.
 func (p Policy) inconclusiveStatus(m compare.Metric, unjudged Status) Status {
 	if m.Counted && !p.MetricsChosen {
 		return unjudged
@@ -149,8 +150,8 @@ func regressionBounds(row *compare.Row, metricCount int) (low, high float64) {
 	return low - 1, high - 1
 }
 
-// relativeRegression returns the relative regression. Half the rate counts as 100 % worse, like twice the time.
-// Limits apply to this number; readers get that of ofBaseline.
+// relativeRegression returns how much worse the candidate is. Half the rate counts as 100 % worse,
+// like twice the time. Limits apply to this number; shareOfBaseline converts it for display.
 func relativeRegression(row *compare.Row) float64 {
 	if row.Metric.HigherIsBetter() {
 		return 1/row.Ratio.Mid - 1

@@ -42,7 +42,7 @@ func checkComparability(c *compare.Comparison) Check {
 	return check
 }
 
-// What to say if the candidate has no queue for the messages that both sides get.
+// The problem and the remedy if the broker cannot route the gate's messages to the candidate.
 const (
 	Unreached        = "the base's message no longer reaches the candidate"
 	AcceptBothRoutes = "first merge a change that accepts both routes and edits message, and then drop the old route"

@@ -11,17 +11,18 @@ import (
 	"spillway/internal/result"
 )
 
-// cost is something that a service spends on its messages, and that depends little on the machine. A
-// change in it counts as soon as it repeats, so it needs neither many pairs nor valid timings.
+// cost is a resource that a service spends on its messages, and that depends little on the machine.
+// An increase fails the gate as soon as it repeats, so it needs neither many pairs nor valid
+// timings.
 type cost struct {
 	path           string
-	share          float64 // increase that is allowed, unless the policy allows more
+	share          float64 // relative increase that is allowed, unless the policy allows more
 	floor          float64 // absolute increase that is always allowed
-	minPairs       int     // needed for a failure
+	minPairs       int     // number of pairs that a failure needs
 	perRun         bool    // floor is for all messages of a run together
 	includesTimers bool    // it includes the work of timers, which cannot be subtracted
 
-	counter *statementCounter // what it sums over the statements; nil for other costs
+	counter *statementCounter // set if the cost is a sum over SQL statements
 }
 
 const (
@@ -31,8 +32,9 @@ const (
 	mebibyte       = 1 << 20
 )
 
-// costs is in the order in which a failure names them: causes before their effects. Those that a changed
-// query plan, a checkpoint or a garbage collector can move for a whole run need a third pair.
+// costs lists the costs in the order in which a failure names them: causes before their effects. A
+// cost needs a third pair if a query plan, a checkpoint or a garbage collector can shift it for a
+// whole run.
 var costs = []cost{
 	{path: "work.statements_per_message", floor: 0.5, minPairs: 2, counter: &callCounter},
 	{path: "work.blocks_per_message", share: 0.2, floor: 10, minPairs: 3, counter: &blockCounter}, // allows for another index
@@ -107,7 +109,8 @@ func (k *cost) whyUnmeasured(c *compare.Comparison) string {
 	return notMeasured
 }
 
-// explainFailure names the statement behind a failure, and withdraws one that timers or batches may have caused.
+// explainFailure names the statement behind a failed cost. If the service's timers or its batch
+// sizes may have caused the increase, it changes the failure to Unknown.
 func (k *cost) explainFailure(check *Check, runs pairedRuns, limit float64) {
 	switch {
 	case k.counter != nil:
@@ -125,8 +128,9 @@ func (k *cost) explainFailure(check *Check, runs pairedRuns, limit float64) {
 	}
 }
 
-// minGaps has, by the number of pairs, how many times the spread of a side's runs must fit between the
-// sides. For normal noise, chance then separates them in at most 1 of 200 gates.
+// minGaps maps a number of pairs to the gap that a failure needs between the baseline's highest run
+// and the candidate's lowest. The gap is a multiple of the spread within a side. With normally
+// distributed noise, chance causes such a gap in at most 1 of 200 gates.
 var minGaps = map[int]float64{2: 5, 3: 1.5, 4: 0.5, 5: 0.1}
 
 // judgeRepeatedIncrease returns Pass if no pair increased by more than limit, Fail if a larger increase has repeated

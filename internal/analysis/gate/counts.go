@@ -10,16 +10,18 @@ import (
 	"spillway/internal/analysis/stats"
 )
 
-// This file has the decision of a gate with Gate.Counts. The costs and the low percentile resist a busy
-// machine, so the other times need only decide what their noise allows.
+// This file decides a gate with Gate.Counts. The costs and the low latency percentile are reliable
+// even on a busy machine, so they carry the verdict. The other times are judged only as far as
+// their noise allows.
 
-// pathLowLatency is the latency of the messages that other programs delayed least. A slower handler moves
-// it as much as the median.
+// pathLowLatency is the latency of the fastest messages, which other programs have delayed least. A
+// slower handler raises it as much as it raises the median.
 const pathLowLatency = "latency_seconds.sojourn.p1"
 
 const (
-	// From earlyPairs on, the best runs fail a slowdown of minEarlyEffect, if the gap between the sides is
-	// minEarlyGap times that between the best two of a side.
+	// From earlyPairs pairs on, the two best runs of each side can fail the gate. The slowdown must
+	// exceed minEarlyEffect, and the gap between the sides must be minEarlyGap times the gap
+	// between the two best runs of one side.
 	minEarlyEffect = 0.1
 	minEarlyGap    = 2
 	earlyPairs     = 3
@@ -32,8 +34,8 @@ const (
 // tooFewPairs is the reason of a check that an early failure leaves open.
 const tooFewPairs = "too few pairs"
 
-// withCounts adds the costs and the low percentile to the checks, which begin with the guarantees and the
-// comparability.
+// withCounts adds the checks of the costs and the low percentile, and relaxes those of the other
+// times. checks must begin with the check of the guarantees and that of comparability.
 func (p Policy) withCounts(c *compare.Comparison, checks []Check) []Check {
 	var added []Check
 	for i := range costs {
@@ -61,9 +63,10 @@ func (p Policy) withCounts(c *compare.Comparison, checks []Check) []Check {
 	return checks
 }
 
-// checkLowLatency judges the low percentile. Other programs only ever add to it, at times by a queue that
-// lasts a whole run. So where the pairs leave it open, the two best runs of each side decide. If that
-// widens the limit, a second check says so.
+// checkLowLatency judges the low percentile. Other programs can only raise it, sometimes for a
+// whole run. So if the paired test is inconclusive, the two best runs of each side decide. If these
+// cannot rule out a slowdown up to the usual limit, a second check names the slowdowns that may
+// have gone unnoticed.
 func (p Policy) checkLowLatency(c *compare.Comparison) []Check {
 	metric := compare.Metric{Path: pathLowLatency}
 	baseline, missingA := metric.Values(c.A.Runs)
@@ -87,8 +90,9 @@ func (p Policy) checkLowLatency(c *compare.Comparison) []Check {
 	atLeast := candidate[0]/baseline[1] - 1
 	atMost := candidate[1]/baseline[0] - 1
 	switch {
-	// Two runs of a side can be lucky, such as in the phase of a poller. So the pairs must agree, and most runs of the
-	// baseline, at least three, must beat all of the candidate's.
+	// Two runs of a side can be fast by luck, for example by being in phase with a poller. So the
+	// pairs must show the slowdown too, and most runs of the baseline, at least three, must beat
+	// every run of the candidate.
 	case atLeast > max(limit, minEarlyEffect) && paired.Worse > limit && candidate[0] > baseline[max(2, len(baseline)/2)] && candidate[0]-baseline[1] > minEarlyGap*max(baseline[1]-baseline[0], candidate[1]-candidate[0]):
 		check.Status, check.Significant, check.Reason = Fail, true, check.regressionText()
 	case paired.Status == Fail || check.Worse > limit || atMost > max(coarseEffect, coarseWaits*p.waitAllowance(&best)):
@@ -100,12 +104,12 @@ func (p Policy) checkLowLatency(c *compare.Comparison) []Check {
 	return []Check{check}
 }
 
-// minBusyPairs is the number of pairs from which a time other than the low percentile fails on a busy
-// machine. With fewer, the queues that other programs cause may all fall on one side.
+// minBusyPairs is the number of pairs that a time other than the low percentile needs to fail on a
+// busy machine. With fewer, all disturbances may have hit the same side by chance.
 const minBusyPairs = 6
 
-// allowForNoise takes the verdict from a time that noise keeps open or may explain, and postpones an early
-// failure.
+// allowForNoise marks a time as Noisy if noise keeps it undecided, or may explain its change. On a
+// busy machine, it also turns a failure with fewer than minBusyPairs into Undecided.
 func (p Policy) allowForNoise(c *compare.Comparison, check *Check) {
 	busy := c.Busy().Noisy > 0
 	pairs := len(c.A.Runs)

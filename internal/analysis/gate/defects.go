@@ -9,12 +9,14 @@ import (
 	"spillway/internal/result"
 )
 
-// This file judges the defects that the runs of a user's service show by themselves. Noise does not cause them, so invalid runs count too.
+// This file judges the defects that ordinary runs of a user's service reveal, without a drill.
+// Noise does not cause such defects, so invalid runs count too.
 
 // checkWorks names the check that the candidate starts, completes messages, and does not crash.
 const checkWorks = "service works"
 
-// unsafeDiagnoses lose a message in the next crash, however calm the run that shows them.
+// unsafeDiagnoses are the defects that would lose a message in a crash, even if the run that showed
+// them lost none.
 var unsafeDiagnoses = []string{result.CodeAutoAck, result.CodeAckBeforeCommit, result.CodeAckBeforeConfirm}
 
 // newDiagnoses returns a check for each diagnosis that only the candidate has.
@@ -40,8 +42,9 @@ func newDiagnoses(c *compare.Comparison) (checks []Check) {
 	return checks
 }
 
-// observedAlike reports whether the baseline's runs would have had the candidate's diagnoses. Those of another release, or
-// without the wire observer, may lack them whatever the service does.
+// observedAlike reports whether the baseline was observed as closely as the candidate. A run of
+// another release, or one without the wire observer, may lack a diagnosis whatever the service
+// does.
 func observedAlike(c *compare.Comparison) bool {
 	return len(c.AllA) > 0 && !slices.ContainsFunc(c.AllA, func(r *result.Result) bool {
 		candidate := c.AllB[0]
@@ -91,7 +94,8 @@ func (g Gate) checkServiceWorks(c *compare.Comparison) []Check {
 	return []Check{check}
 }
 
-// errorOf returns what the service of a run said, or else what the run says of it.
+// errorOf returns the error that the service logged in a run, or else the run's own description of
+// the problem.
 func (g Gate) errorOf(r *result.Result) string {
 	if g.LoggedError != nil {
 		if text := g.LoggedError(r); text != "" {
@@ -119,7 +123,7 @@ func completedNothing(r *result.Result) bool {
 
 // StartError is returned by a run whose service has failed to start, by its own fault.
 type StartError struct {
-	Cause string // what the service did and said
+	Cause string // how the service ended, and what it logged
 	Err   error  // of the run
 }
 

@@ -9,16 +9,17 @@ import (
 	"spillway/internal/validate/trial"
 )
 
-// This file compares how many messages a drill has lost, doubled or parked on the two sides. That finds a change
-// which the drill's status does not show: one that parks where the baseline retries, or makes a known defect worse.
+// This file compares how many messages a drill has lost, duplicated or parked on the two sides.
+// That finds regressions which the drill's status does not show, such as a candidate that parks
+// where the baseline retries, or one that makes a known defect worse.
 
-// drillCount is a number of messages that a drill has harmed.
+// drillCount describes one way in which a drill can harm messages, and how to compare its count.
 type drillCount struct {
 	verb    string
-	check   string  // without which the number is unknown
+	check   string  // the check that a run must have made for the count to be known
 	factor  float64 // by which the candidate's number must exceed the baseline's
-	status  Status  // of a change that is to blame
-	fix     string  // for a drill that has no advice
+	status  Status  // the status if the change is to blame
+	fix     string  // advice that replaces the drill's own; may be ""
 	countIn func(*result.Messages) int64
 }
 
@@ -39,7 +40,8 @@ const (
 	spreadsApart = 1.5
 )
 
-// judgeCounts amends the check of a drill whose statuses do not blame the change.
+// judgeCounts compares the counts of a drill whose statuses alone do not blame the change, and
+// updates its check.
 func (d *drillRounds) judgeCounts(c *Check) {
 	for i := range drillCounts {
 		if count := &drillCounts[i]; count.amendCheck(d, c) {
@@ -48,7 +50,8 @@ func (d *drillRounds) judgeCounts(c *Check) {
 	}
 }
 
-// amendCheck reports whether the count has failed the check, or needs another round.
+// amendCheck updates the check if the candidate's count is clearly above the baseline's. It reports
+// whether the check has now failed, or needs another round.
 func (dc *drillCount) amendCheck(rounds *drillRounds, c *Check) bool {
 	harmful := dc.excessiveRuns(rounds, nil)
 	if len(harmful) == 0 {
@@ -95,7 +98,8 @@ func (dc *drillCount) isKnownIn(o *DrillOutcome) bool {
 		o.Checks.Named(result.CheckFault).Status != result.CheckUnknown && o.Checks.Named(dc.check).Status != result.CheckUnknown
 }
 
-// excessiveRuns returns the runs of the candidate whose count is clearly above those of some runs of the baseline.
+// excessiveRuns returns the candidate's runs whose count is clearly above the counts of the given
+// baseline runs. Without baseline runs, any harm is excessive.
 func (dc *drillCount) excessiveRuns(rounds *drillRounds, baseline []DrillOutcome) []DrillOutcome {
 	return slices.DeleteFunc(slices.Clone(rounds.candidate), func(o DrillOutcome) bool {
 		if o.Messages == nil {
@@ -109,7 +113,8 @@ func (dc *drillCount) excessiveRuns(rounds *drillRounds, baseline []DrillOutcome
 	})
 }
 
-// highestTolerated returns the highest count that is not clearly above the baseline's, for a drill with some number of messages.
+// highestTolerated returns the highest count that is not clearly above the baseline's. If the
+// candidate's run was offered more messages, the baseline's counts are scaled up to match.
 func (dc *drillCount) highestTolerated(baseline []DrillOutcome, offered int64) float64 {
 	var counts []float64
 	for _, o := range baseline {

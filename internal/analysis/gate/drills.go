@@ -34,8 +34,9 @@ type DrillOutcome struct {
 }
 
 const (
-	// roundsToBlame is how often the candidate must fail a check, and the baseline survive it, without a failure of the baseline.
-	// If both have the same race, the chance of that within maxRounds is at most 3 %.
+	// To blame the change, the candidate must fail a check roundsToBlame times, and the baseline
+	// must survive it as often and never fail it. If both sides have the same race condition, the
+	// chance of that within maxRounds is at most 3 %.
 	roundsToBlame = 3
 	maxRounds     = 5
 	// maxBlindRounds is how often a side may be inconclusive before it counts as one that cannot be drilled.
@@ -82,7 +83,9 @@ func failureSeverity(o *DrillOutcome) int {
 	return 0
 }
 
-// nextToRepeat returns the open drill that fails most reliably. It returns nil if none is open, or one is blamed on the change.
+// nextToRepeat returns the drill to run again: among those without a conclusive check, the one that
+// the candidate fails most reliably. It returns nil if all are conclusive, or if one is already
+// blamed on the change.
 func nextToRepeat(drills []*drillRounds) (next *drillRounds) {
 	misses := func(d *drillRounds) int { return len(d.candidate) - len(withOutcome(d.candidate, trial.Fail)) }
 	for _, d := range drills {
@@ -96,7 +99,8 @@ func nextToRepeat(drills []*drillRounds) (next *drillRounds) {
 	return next
 }
 
-// runRound runs a drill on the candidate, unless the baseline is behind, and then on the baseline, unless that has decided it.
+// runRound runs a drill once more on each side. It skips the candidate if the baseline has had
+// fewer runs, and skips the baseline if the candidate's run has settled the check.
 func (d Drills) runRound(ctx context.Context, rounds *drillRounds) error {
 	names := []string{rounds.candidate[0].Name}
 	if len(rounds.baseline) == len(rounds.candidate) {
@@ -116,7 +120,8 @@ type drillRounds struct {
 	parkedOnPurpose     float64 // the share of the messages that a trailer accepts as parked without a fault
 }
 
-// judgeRounds judges the rounds. It is conclusive unless another should be run.
+// judgeRounds returns the drill's check. The check is not Conclusive if another round should be
+// run.
 func (d *drillRounds) judgeRounds() Check {
 	c := d.checkStatuses()
 	if c.Conclusive && !c.proven {
@@ -229,11 +234,12 @@ func failedChecks(o *DrillOutcome) (names []string) {
 	return names
 }
 
-// isClean reports whether a side has shown no defect. A drill that does not apply to a service finds none in it.
+// isClean reports whether a run of a drill found no defect. That includes a drill that was skipped
+// because it does not apply to the service.
 func isClean(o DrillOutcome) bool { return o.Status == trial.Pass || o.Status == trial.Skipped }
 
-// survivesFault reports whether a run was hit by its fault and passed a check, whatever became of the others. A drill can pass
-// without making every check.
+// survivesFault reports whether a run counts as having passed one check. A clean run does, unless
+// that check was unknown. Any other run does if its fault hit and that check passed.
 func survivesFault(o *DrillOutcome, check string) bool {
 	status := o.Checks.Named(check).Status
 	return isClean(*o) && status != result.CheckUnknown || status == result.CheckPass && o.Checks.Named(result.CheckFault).Status != result.CheckUnknown

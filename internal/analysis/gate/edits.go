@@ -8,8 +8,8 @@ import (
 	"strings"
 )
 
-// This file pairs the statements that a change has edited. That is a guess, so it only decides which
-// statement a failure names, and never the verdict.
+// This file matches the old and the new text of SQL statements that a change has edited. The match
+// is a guess, so it only affects which statement a failure names, and never the verdict.
 
 // withEdits returns the runs as if the baseline had run each edited statement under its new text.
 func (p pairedRuns) withEdits() pairedRuns {
@@ -69,7 +69,7 @@ func (p pairedRuns) unmatchedStatements() (vanished, added []statementOutline) {
 	return vanished, added
 }
 
-// statementOutline is what tells an edit of a statement from another statement.
+// statementOutline has the features by which an edited statement is recognised.
 type statementOutline struct {
 	text        string
 	verb, table string   // table is "" if it names none
@@ -102,8 +102,9 @@ func outlineOf(text string, calls float64) statementOutline {
 // verbs, must have in common. Keywords alone give short statements about a third.
 const minSharedWords = 0.5
 
-// similarityTo is 0 if other is no edit of o, and otherwise grows with their similarity. An edit keeps the
-// verb and the table. Or it keeps the number of calls and most words, as when a table is renamed.
+// similarityTo returns 0 if other cannot be an edit of o, and otherwise a score that grows with
+// their similarity. An edit either keeps the verb and the table, or keeps the number of calls and
+// most words, as when a table is renamed.
 func (o statementOutline) similarityTo(other statementOutline) float64 {
 	both := len(slices.DeleteFunc(slices.Clone(o.words), func(word string) bool { return !slices.Contains(other.words, word) }))
 	shared := float64(both) / float64(max(1, len(o.words)+len(other.words)-both))

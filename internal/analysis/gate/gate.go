@@ -58,10 +58,15 @@ type Status string
 
 // Statuses, in increasing order of severity. The zero value is invalid.
 const (
-	Pass      Status = "pass"
-	Noisy     Status = "noisy"     // a per-message count that is too noisy to judge (see Policy.MetricsChosen), or such a time with Gate.Counts
-	Info      Status = "info"      // shown but not judged
-	Unknown   Status = "unknown"   // a worst-case metric (see tailMetric) without values, a per-message count with too few pairs or that does not repeat, a metric that the sides measured differently, or a check that runs could not make
+	Pass Status = "pass"
+	// Noisy is a per-message count that is too noisy to judge (see Policy.MetricsChosen). With
+	// Gate.Counts, it can also be a time.
+	Noisy Status = "noisy"
+	Info  Status = "info" // shown but not judged
+	// Unknown is a check that could not be made, or a metric that could not be judged: a tail
+	// without values, a per-message count that has too few pairs or does not repeat, or a metric
+	// that the sides measured differently.
+	Unknown   Status = "unknown"
 	Accepted  Status = "accepted"  // a slowdown or an outcome that would have failed; see AcceptTrailer and AllowTrailer
 	Known     Status = "known"     // a drill that the baseline fails too
 	Undecided Status = "undecided" // measured, but inconclusive
@@ -86,7 +91,7 @@ type Check struct {
 	Status         Status
 	Reason         string       // may be empty for a pass
 	Row            *compare.Row // nil unless the check is a metric
-	Worse          float64      // regression, 0.1 for 10 %; negative is an improvement; see worse
+	Worse          float64      // 0.1 for 10 %; negative is an improvement; see relativeRegression
 	Allowed        float64      // limit for Worse
 	Significant    bool         // the change is statistically significant
 	LimitIsMinWait bool         // Allowed is Policy.MinWaitEffect, as a fraction of the baseline's value
@@ -95,13 +100,13 @@ type Check struct {
 	Superseded     bool         // the metric is the unsmoothed storm size, beside the smoothed one; see checkUnsmoothedStorm
 
 	scale       float64 // if above 0, Worse and Allowed are fractions of it, and are shown in the metric's unit
-	bound       float64 // of the AllowTrailer that has accepted the check
+	bound       float64 // the bound of the AllowTrailer that accepted the check
 	standsAlone bool    // Reason needs no name before it
 	proven      bool    // a failure that holds even if the runs cannot be compared
 	isDiagnosis bool
 	novelty     string // how the headline names it among what is new; see Report.Novelties
 	isRemoval   bool   // a table is no longer written, and has no successor
-	isUnchecked bool   // a check of the runs that the candidate's could not make
+	isUnchecked bool   // the candidate's runs could not make this check
 
 	outcome *outcomeChange // nil unless the check is that of an outcome
 
@@ -129,7 +134,7 @@ type Report struct {
 	AcceptedFor []string            // why the checks with the status Accepted were accepted
 
 	judgesCosts     bool     // see Gate.Counts
-	ignoredTrailers []string // why some have no effect
+	ignoredTrailers []string // why some trailers have no effect
 }
 
 const pathGoodput = "rates.applied_per_second"
@@ -194,6 +199,8 @@ func Judge(name string, c *compare.Comparison, p Policy, at time.Time) *Report {
 	return r
 }
 
+// worstStatus returns the most severe status of the checks. A proven defect fails the gate even if
+// the runs are invalid.
 func worstStatus(checks []Check) Status {
 	weight := 0
 	for _, c := range checks {
@@ -315,11 +322,13 @@ func missingMetrics(c *compare.Comparison) (checks []Check) {
 	return checks
 }
 
-// checkLatency names the check that stands for the times without a common end point.
+// checkLatency names the check that replaces the times if they end at different points on the two
+// sides, such as the ack and the commit.
 const checkLatency = "latency"
 
-// latencyEnds returns a check if a gated time has no common end point. Against recorded runs, the other
-// metrics still decide. In pairs it is invalid, since the change may have moved the end point.
+// latencyEnds returns a check if a gated time ends at different points in different runs. Against
+// recorded runs, the other metrics still decide. For paired runs or metrics that the user chose,
+// the check is Invalid, since the change itself may have moved the end point.
 func (p Policy) latencyEnds(c *compare.Comparison) []Check {
 	if !c.OmitsTimes() {
 		return nil
@@ -337,8 +346,8 @@ func thresholdLacksCommonEnd(c *compare.Comparison, expression string) bool {
 	return err == nil && c.LacksCommonEnd(t.Path)
 }
 
-// excuseWAL takes the verdict from the WAL volume if the sides differ in wal_level, which a run raises
-// to read a service's commits.
+// excuseWAL stops the WAL volume from being judged if the sides differ in wal_level. A run raises
+// that level in order to read a service's commits.
 func (p Policy) excuseWAL(c *compare.Comparison, check *Check) {
 	i := slices.IndexFunc(c.Environments, func(d compare.Difference) bool { return d.Path == "postgres.settings.wal_level" })
 	if i < 0 || !strings.HasPrefix(check.Name, "inbox.wal_bytes") || check.Row.NoData != "" {

@@ -26,7 +26,8 @@ func (counter *statementCounter) grownStatements(runs pairedRuns, texts []string
 	for _, text := range texts {
 		was, now := counter.mediansPerMessage(runs, text)
 		weight := now - was
-		if _, read := blockCounter.mediansPerMessage(runs, text); read == 0 { // rather a query than the BEGIN that comes with it
+		// Rank a query above the BEGIN that comes with it, which reads no blocks.
+		if _, read := blockCounter.mediansPerMessage(runs, text); read == 0 {
 			weight /= 2
 		}
 		if weight > 0 {

@@ -47,9 +47,9 @@ func (r *Report) Verdict() (word, outcome string) {
 	}
 }
 
-// Limits returns the end of the headline: what the verdict does not cover. It may be "".
+// Limits returns the end of the headline, which says what the verdict does not cover. It may be "".
 func (r *Report) Limits() (text string) {
-	if r.Status == Pass || r.Status == Undecided { // the two that may let a change in
+	if r.Status == Pass || r.Status == Undecided { // only with these may a change be merged
 		text = result.NotChecked(slices.Concat(r.Unchecked(), r.undecidedMetrics()))
 		text = r.removedTablesClause() + r.knownDefectsClause() + text + r.editedRulesClause()
 	}
@@ -73,7 +73,8 @@ func (r *Report) knownDefectsClause() string {
 	return "; known: like the baseline, it fails " + strings.Join(names, ", ")
 }
 
-// drillRuleKeys say what a service must do. Each side has its own, since they name its tables.
+// drillRuleKeys are the profile keys by which drills judge a service. Each side uses its own
+// values, since they name its tables.
 var drillRuleKeys = []string{"service.writes", "service.done", "service.discards_invalid", "service.late_events", "service.best_effort", "service.outputs"}
 
 // editedRulesClause returns a clause if the candidate was drilled by other rules than the baseline's, or "".
@@ -97,8 +98,8 @@ func (r *Report) Unchecked() (names []string) {
 	return names
 }
 
-// undecidedMetrics returns the names of the metrics that a gate with counts could not judge. A tail that no
-// run has is not among them.
+// undecidedMetrics returns the names of the metrics that a gate with Gate.Counts could not judge,
+// apart from tails that no run has measured.
 func (r *Report) undecidedMetrics() (names []string) {
 	for _, c := range r.Checks {
 		if r.judgesCosts && c.Row != nil && (c.Status == Unknown || c.Status == Noisy) && (!c.IsTailMetric || c.Row.NoData == "") {
@@ -274,6 +275,8 @@ func (r *Report) allNotes() (out []string) {
 }
 
 func (r *Report) comparisonWarnings() []string {
-	tooFew := r.Comparison.TooFewRunsText() // a warning about the rank-based test only; if it affects the verdict, a check reports it
+	// This warning concerns only the rank-based test. If it affects the verdict, a check reports
+	// it.
+	tooFew := r.Comparison.TooFewRunsText()
 	return slices.DeleteFunc(slices.Clone(r.Comparison.Warnings), func(w string) bool { return w == tooFew })
 }

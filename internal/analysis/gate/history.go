@@ -68,7 +68,9 @@ func (r *Report) historyRow() (head, row []string, err error) {
 	rowIndex := func(c Check) int {
 		return slices.IndexFunc(r.Comparison.Rows, func(row compare.Row) bool { return row.Metric.Path == c.Name })
 	}
-	checks := slices.DeleteFunc(slices.Clone(r.Checks), func(c Check) bool { return c.Row == nil || rowIndex(c) < 0 }) // a tail or a cost may have no value or no ratio, and every cell needs a number
+	// Every cell needs a number, so leave out the tails and costs, which may have no value or no
+	// ratio.
+	checks := slices.DeleteFunc(slices.Clone(r.Checks), func(c Check) bool { return c.Row == nil || rowIndex(c) < 0 })
 	slices.SortStableFunc(checks, func(a, b Check) int { return rowIndex(a) - rowIndex(b) })
 	for _, c := range checks {
 		if c.Row.NoData != "" {

@@ -10,8 +10,8 @@ import (
 	"spillway/internal/result"
 )
 
-// This file finds the statement behind a latency that has failed. The statement of a timer fails no cost,
-// but messages wait for it, as for the query of a relay.
+// This file finds the SQL statement behind a failed latency. A statement that a timer runs cannot
+// fail a cost, but messages may still wait for it, as they do for the query of an outbox relay.
 
 // minJump is the factor by which the blocks of a statement must grow, both per call and per message. Larger
 // batches raise only the first, and more polls only the second.
@@ -45,8 +45,8 @@ func isFailedLatency(c Check) bool {
 	return c.Status == Fail && c.Row != nil && isLatency
 }
 
-// largestJump describes the statement that grew most among those that jumped in every pair, with the work of
-// timers. It returns "" if none did.
+// largestJump describes the statement whose blocks grew most, among those that grew by minJump.
+// Unlike the costs, it includes the work of timers. It returns "" if there is no such statement.
 func (k *cost) largestJump(c *compare.Comparison) (text string) {
 	runs := pairsWith(c, func(r *result.Result) (float64, bool) { return 0, r.Work != nil && len(r.Work.Statements) > 0 })
 	if len(runs.baseline) < k.minPairs {

@@ -8,7 +8,8 @@ import (
 	"spillway/internal/result"
 )
 
-// This file has the clause of the headline that names what only the candidate has, whatever the verdict.
+// This file builds the clause of the headline that names the diagnoses and scans that only the
+// candidate has. The clause appears whatever the verdict.
 
 // maxNovelties is the number of diagnoses and scans that a headline names. It counts the others.
 const maxNovelties = 4
@@ -33,9 +34,10 @@ func (r *Report) Novelties() string {
 	}
 }
 
-// diagnosisNovelty returns how the headline names a diagnosis that n runs of the candidate have, and none of
-// the baseline. That is "" if chance or another way of observing may explain it, or if it is the cause of a
-// broken guarantee, which the headline describes.
+// diagnosisNovelty returns the headline's name for a diagnosis that n runs of the candidate have,
+// and no run of the baseline. It returns "" if chance or a difference in observation may explain
+// the diagnosis. It also does for the cause of a broken guarantee, which the headline describes
+// already.
 func diagnosisNovelty(c *compare.Comparison, f result.Finding, n int) string {
 	candidate := c.AllB[0]
 	mayLackIt := func(r *result.Result) bool {

@@ -17,13 +17,15 @@ type worsening struct {
 	suspected bool    // more pairs may prove it
 	share     float64 // of the messages that only the candidate harms
 	messages  float64 // the number of distinct messages behind share
-	// repeatSeed is the seed of a pair whose runs differ, if a second pair with it would tell why. Otherwise it is 0.
+	// repeatSeed is the seed of a pair whose runs harmed different messages. A second pair with
+	// that seed would show whether that was chance. It is 0 if no repeat is needed.
 	repeatSeed uint64
 }
 
 func (s *outcomeSamples) findWorsening() worsening { return s.addMessageEvidence(s.compareShares()) }
 
-// addMessageEvidence adds what the runs with one seed show.
+// addMessageEvidence refines w by comparing, message by message, the runs that had the same seed
+// and so the same messages.
 func (s *outcomeSamples) addMessageEvidence(w worsening) worsening {
 	if slices.ContainsFunc(s.baseline, func(x sample) bool { return x.hadFault }) { // timing decides which messages a fault hits
 		return w
@@ -43,7 +45,8 @@ func (s *outcomeSamples) addMessageEvidence(w worsening) worsening {
 	switch {
 	case repeated.newlyHarmed > 0 && !byChance, repeated.newlyHarmed >= minHarmedAmidChance+repeated.unstable:
 		w.proven = true
-		if repeated.spared > 0 { // the counts show only the balance
+		// Other messages were spared, so the totals understate the share that is newly harmed.
+		if repeated.spared > 0 {
 			w.share = float64(repeated.newlyHarmed) / float64(repeated.compared)
 		}
 	case unrepeated != 0 && !byChance:
@@ -53,17 +56,18 @@ func (s *outcomeSamples) addMessageEvidence(w worsening) worsening {
 	return w
 }
 
-// minHarmedAmidChance is the number of newly harmed messages that prove a change beside others whose outcome varies. Two
-// messages that race for one row can swap their outcomes in the same way twice.
+// minHarmedAmidChance is the number of newly harmed messages that a proof needs if the outcome of
+// other messages varies by chance. Two messages that race for one row can swap their outcomes in
+// the same way twice.
 const minHarmedAmidChance = 5
 
 // messageComparison compares the runs with one seed, message by message.
 type messageComparison struct {
 	pairs       int
 	compared    int // messages that all runs have finished
-	newlyHarmed int // in each run of the candidate, and in none of the baseline
+	newlyHarmed int // harmed in every run of the candidate, and in none of the baseline
 	spared      int // the reverse
-	unstable    int // in some runs of a side, and not in the others
+	unstable    int // harmed in only some runs of a side
 }
 
 func (m *messageComparison) add(other messageComparison) {
@@ -123,8 +127,9 @@ func (s *outcomeSamples) runsThatHarm(samples []sample, seq int) (n int, known b
 	return n, true
 }
 
-// Limits of byCounts. The first two are standard errors of the difference between the sides' shares. The others
-// are one-sided p-values of the rank-sum test on the shares of the runs.
+// Limits of compareShares. The first two are numbers of standard errors of the difference between
+// the sides' shares. The risks are one-sided p-values of the rank-sum test on the shares of the
+// runs.
 const (
 	provingErrors    = 4
 	suspiciousErrors = 3
@@ -133,8 +138,8 @@ const (
 	minSeparatedRuns = 3
 )
 
-// compareShares compares the shares of harmed messages. The messages of all runs together must differ, and so must the
-// runs, since one fault or stall harms many messages at once.
+// compareShares compares the shares of harmed messages. Both the totals over all runs and the
+// individual runs must differ, because one fault or stall can harm many messages of a single run.
 func (s *outcomeSamples) compareShares() worsening {
 	baseline := s.harmOf(s.baseline)
 	candidate := s.harmOf(s.candidate)
@@ -176,15 +181,16 @@ func (s *outcomeSamples) harmOf(samples []sample) (h harm) {
 	return h
 }
 
-// shareBound returns the share plus some standard errors, by Wilson's interval. They may be negative.
+// shareBound returns the share plus z standard errors, by Wilson's score interval. A negative z
+// gives a lower bound.
 func (w *worsening) shareBound(z float64) float64 {
 	n := max(1, w.messages)
 	spread := z * math.Sqrt(w.share*(1-w.share)/n+z*z/(4*n*n))
 	return min(1, (w.share+z*z/(2*n)+spread)/(1+z*z/n))
 }
 
-// stoppedShare returns the share of the messages that the candidate leaves without the outcome at the end of every run,
-// although the baseline never does. It is 0 otherwise.
+// stoppedShare detects a candidate that stops producing the outcome partway through every run,
+// although the baseline never does. It returns the share of the messages after that point, or 0.
 func (s *outcomeSamples) stoppedShare() float64 {
 	const unlikely = 0.001
 	openShare := func(x sample) float64 { return float64(x.Open) / float64(max(1, x.Open+x.Of)) }

@@ -94,7 +94,8 @@ func recordedOutcomes(r *result.Result) []result.Outcome {
 	return r.Service.Outcomes
 }
 
-// outcomesOfTotals returns what the account of any run shows, also of the built-in workers and of earlier releases.
+// outcomesOfTotals derives outcomes from a run's message counts. It is the fallback for runs
+// without recorded outcomes: those of the built-in workers and of earlier releases.
 func outcomesOfTotals(r *result.Result) []result.Outcome {
 	m := &r.Messages
 	if !r.Known("messages.parked") || m.NotAudited > 0 {
@@ -131,7 +132,8 @@ func (s *outcomeSamples) samplesOf(runs []countedRun) (samples []sample) {
 	return samples
 }
 
-// wouldHaveSeen reports whether a run has every table or route that its messages have reached.
+// wouldHaveSeen reports whether a run recorded all outcomes of a kind. Only then does a table or a
+// route that the run does not list count as reached by no message.
 func (r countedRun) wouldHaveSeen(kind result.OutcomeKind) bool {
 	if kind == result.OutcomeEvent {
 		return r.Service.EventsCounted
@@ -139,8 +141,9 @@ func (r countedRun) wouldHaveSeen(kind result.OutcomeKind) bool {
 	return kind == result.OutcomeTable && slices.ContainsFunc(r.outcomes, func(o result.Outcome) bool { return o.Kind == kind })
 }
 
-// followsMessages is false for events that name no message, unless the baseline has always published one for each.
-// Others may be those of a timer.
+// followsMessages reports whether the outcome can be attributed to the messages. Events that name
+// no message may come from a timer, so they count only if the baseline always published one for
+// each message.
 func (s *outcomeSamples) followsMessages() bool {
 	isUntraced := func(x sample) bool { return x.Untraced }
 	if !slices.ContainsFunc(slices.Concat(s.baseline, s.candidate), isUntraced) {
@@ -164,8 +167,8 @@ func (s *outcomeSamples) withSidesSwapped() *outcomeSamples {
 	return &other
 }
 
-// withoutMishaps returns the samples as if the candidate had not finished the messages that it parked or let vanish.
-// It changes only Outcome.Each.
+// withoutMishaps returns a copy in which the messages that the candidate parked or let vanish have
+// an unknown outcome. It changes only Outcome.Each.
 func (s *outcomeSamples) withoutMishaps(all []*outcomeSamples) *outcomeSamples {
 	rest := *s
 	rest.candidate = slices.Clone(s.candidate)
@@ -182,7 +185,8 @@ func (s *outcomeSamples) withoutMishaps(all []*outcomeSamples) *outcomeSamples {
 	return &rest
 }
 
-// unknownWhere returns an Outcome.Each without the messages that have another outcome.
+// unknownWhere returns each with OutcomeUnknown for every message that has the outcome in other.
+// Both are values of Outcome.Each.
 func unknownWhere(each, other string) string {
 	marks := []byte(each)
 	for seq := range min(len(each), len(other)) {

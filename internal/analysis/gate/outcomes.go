@@ -14,7 +14,7 @@ import (
 // parked or vanish.
 
 const (
-	// checkOutcomes stands for all outcomes, if none is worse.
+	// checkOutcomes names the single check that is reported if no outcome is worse.
 	checkOutcomes = "outcomes"
 	// outcomePrefix starts the name of the check of an outcome that has changed.
 	outcomePrefix = "outcome "
@@ -32,7 +32,7 @@ func (c *Check) IsOutcome() bool { return c.outcome != nil }
 // outcomeChecks returns a check for each outcome that has changed, and that no earlier one explains.
 func outcomeChecks(c *compare.Comparison) []Check {
 	all := joinRenamedEffect(collectOutcomes(c.AllA, c.AllB))
-	if len(all) == 0 || whyIncomparable(c) != "" { // other messages have other outcomes
+	if len(all) == 0 || whyIncomparable(c) != "" { // outcomes of different workloads cannot be compared
 		return nil
 	}
 	var checks []Check
@@ -119,8 +119,9 @@ func (s *outcomeSamples) mayBeExempted(c *compare.Comparison) bool {
 	return canBeExempted && isEdited && (s.isOnlyInBaseline() || s.withSidesSwapped().isOnlyInBaseline()) && !listsEffectIn(c, s.name)
 }
 
-// judgeRemoval judges a table or a route that no message reaches any more. That is a note, unless the candidate's
-// profile still counts it as an effect. Every event is one, except for those in service.best_effort.
+// judgeRemoval judges a table or a route that no message reaches any more. A removed table is only
+// a note, unless the candidate's profile still lists it as an effect. A removed route is undecided
+// unless a new route replaces it, since a consumer may need its events.
 func (s *outcomeSamples) judgeRemoval(check *Check, c *compare.Comparison, all []*outcomeSamples) {
 	check.Reason = fmt.Sprintf("the messages no longer %s at all; in the base %s", s.verbPhrase(), s.baseText())
 	hasSuccessor := slices.ContainsFunc(all, func(other *outcomeSamples) bool {
@@ -131,7 +132,7 @@ func (s *outcomeSamples) judgeRemoval(check *Check, c *compare.Comparison, all [
 		check.Status = Undecided
 		check.Reason = fmt.Sprintf("no message writes %s any more, but service.writes.effects still lists it", s.name)
 		check.problem.Fix = "if the table is renamed or dropped, edit service.writes.effects"
-		check.outcome.share = 0 // the edit is the remedy, and no trailer
+		check.outcome.share = 0 // suggest no trailer, since the remedy is to edit the profile
 	case s.kind == result.OutcomeEvent && !hasSuccessor:
 		check.Status = Undecided
 		check.problem.Fix = "check that no consumer needs these events"
@@ -140,7 +141,8 @@ func (s *outcomeSamples) judgeRemoval(check *Check, c *compare.Comparison, all [
 	}
 }
 
-// excuseVanished makes a note of messages that now leave without a commit, if they had no effect in the base either.
+// excuseVanished turns the failure for messages that now leave the queue without a commit into a
+// note, if those messages had no effect in the base either.
 func excuseVanished(checks []Check, all []*outcomeSamples) {
 	knowsEffects := slices.ContainsFunc(all, func(s *outcomeSamples) bool { return s.kind == result.OutcomeEffect })
 	wereParked := slices.ContainsFunc(all, func(s *outcomeSamples) bool {
@@ -159,8 +161,9 @@ func excuseVanished(checks []Check, all []*outcomeSamples) {
 	}
 }
 
-// withoutConsequences drops the losses that follow from another check. A message that is parked or vanishes writes
-// nothing, and one that lacks a listed table may lack its effect.
+// withoutConsequences drops the checks that another check explains. A message that is parked or
+// vanishes also writes nothing, and a message that no longer writes a listed table may also lack
+// its effect.
 func withoutConsequences(checks []Check, all []*outcomeSamples) []Check {
 	var skipped, lostTables float64
 	for _, c := range checks {
@@ -239,7 +242,7 @@ func messagesText(share float64) string {
 	return percentText(share) + " of the messages"
 }
 
-// percentText rounds no share to 0 or to 100 %.
+// percentText formats a share with enough decimals, up to four, not to be rounded to 0 % or 100 %.
 func percentText(share float64) string {
 	digits := 0
 	for digits < 4 && 100*min(share, 1-share)*math.Pow10(digits) < 1 && share > 0 && share < 1 {

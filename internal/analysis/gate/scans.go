@@ -124,8 +124,9 @@ func tableIn(runs []*result.Result, name string) (uses tableUses) {
 	return uses
 }
 
-// mayIgnoreIndex reports whether the planner knew the table to be small in every run. In some it does by
-// chance, after an automatic ANALYZE.
+// mayIgnoreIndex reports whether, in every run, the table had an index and PostgreSQL's planner
+// knew it to be small. The planner learns that from an automatic ANALYZE, which only some runs
+// happen to get.
 func (uses tableUses) mayIgnoreIndex() bool {
 	return !slices.ContainsFunc(uses, func(u tableUse) bool {
 		return u.Indexes == 0 || !u.SizeKnown || u.SeqRows >= smallTableRows*u.SeqScans
@@ -136,8 +137,9 @@ func (uses tableUses) isUnused() bool {
 	return !slices.ContainsFunc(uses, func(u tableUse) bool { return u.Name != "" })
 }
 
-// scannedLike reports whether the baseline, whose uses these are, has the candidate's scans too. A minority
-// of runs in which the planner may have ignored an index does not count.
+// scannedLike reports whether the baseline scans the table about as often as the candidate. uses
+// are the baseline's, and now are the candidate's. Scans in a minority of the baseline's runs do
+// not count if the planner may just have ignored an index there.
 func (uses tableUses) scannedLike(now tableUses) bool {
 	fewest := now[0].scansPerMessage()
 	for _, u := range now {

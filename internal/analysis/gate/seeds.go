@@ -9,9 +9,9 @@ import (
 // maxSeed keeps a seed exact in programs that read JSON numbers as floats.
 const maxSeed = 1 << 53
 
-// nextSeed returns the seed of the run that follows those of the baseline and the candidate. Both runs of a pair get
-// the same messages. Each pair gets new ones, unless the last pair has differed in an outcome: its repeat tells a
-// change from chance.
+// nextSeed returns the seed of the next run, given the runs so far. Both runs of a pair get the
+// same seed, and so the same messages. Each pair gets a new seed, unless an earlier pair differed
+// in an outcome. Repeating that pair's seed then tells a change from chance.
 func nextSeed(baseline, candidate []*result.Result) uint64 {
 	switch {
 	case len(baseline) > len(candidate):

@@ -24,7 +24,8 @@ var (
 	rowCounter   = statementCounter{valueIn: func(s result.Statement) int64 { return s.Rows }, minCalls: 0.2, unit: "rows"}
 )
 
-// sawTimers reports whether a run has counted the statements of its service without messages, too.
+// sawTimers reports whether a run also counted the statements that its service runs while idle,
+// which are those of its timers.
 func sawTimers(r *result.Result) bool {
 	return r.Work != nil && len(r.Work.Statements) > 0 && r.Work.Statements[0].IdleCallsPerSecond != nil
 }
@@ -70,8 +71,8 @@ func (p pairedRuns) statementTexts() (texts []string) {
 // under load, so what is left of its calls is inexact.
 const maxTimerShare = 0.5
 
-// messageDrivenStatements returns the statements that follow the messages: in some run they have minCalls, and in none do
-// timers dominate them.
+// messageDrivenStatements returns the statements that messages cause. Such a statement has at least
+// minCalls per message in some run, and is not dominated by timers in any.
 func (counter *statementCounter) messageDrivenStatements(runs pairedRuns) []string {
 	frequent := map[string]bool{}
 	timed := map[string]bool{}

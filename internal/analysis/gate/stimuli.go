@@ -8,12 +8,14 @@ import (
 	"spillway/internal/validate/trial"
 )
 
-// This file names the checks that say nothing, since nothing has put them to the test.
+// This file reports the checks that prove nothing, because no run provoked the failure that they
+// look for.
 
 // checkCrashes stands for what a crash of a user's service does to its messages.
 const checkCrashes = "crashes"
 
-// unprovokedChecks returns an Unknown check for each stimulus that no run of the candidate had.
+// unprovokedChecks returns an Unknown check for duplicates if no run of the candidate had a
+// redelivery, and one for crashes if none had a crash.
 func unprovokedChecks(c *compare.Comparison) (checks []Check) {
 	runs := c.B.Runs
 	passed := withStatus(runs, result.CheckDuplicates, result.CheckPass)
@@ -26,7 +28,8 @@ func unprovokedChecks(c *compare.Comparison) (checks []Check) {
 	return checks
 }
 
-// withDrillCoverage drops the Unknown checks that a drill of the candidate has made, and adds those that a passed drill has left open.
+// withDrillCoverage updates the list of what was not checked. It drops each Unknown check that a
+// drill of the candidate has made, and adds each check that a passed drill could not make.
 func withDrillCoverage(checks []Check, outcomes []DrillOutcome) []Check {
 	made := func(name string) bool {
 		return slices.ContainsFunc(outcomes, func(o DrillOutcome) bool { return drillMadeCheck(&o, name) })
@@ -42,7 +45,8 @@ func withDrillCoverage(checks []Check, outcomes []DrillOutcome) []Check {
 	return checks
 }
 
-// drillMadeCheck reports whether a drill has made a check, with its stimulus.
+// drillMadeCheck reports whether a drill has decided a check. For crashes, and for a pass on
+// duplicates, the drill must also have caused a crash or a redelivery.
 func drillMadeCheck(o *DrillOutcome, name string) bool {
 	status := o.Checks.Named(name).Status
 	switch {

@@ -19,8 +19,9 @@ type tailMetric struct {
 
 const pathRecovery = "retry_storm.recovery_seconds"
 
-// stormFloor allows for the chance variation of the 100 returns or fewer that a smoothed size counts in
-// a second. Unsmoothed, it is one more return in a bin of 100 ms.
+// stormFloor is the increase in the storm size, in returns per second, that is always allowed. It
+// covers the chance variation of a smoothed size of up to 100 returns per second. For the
+// unsmoothed size, it equals one more return in a bin of 100 ms.
 const stormFloor = 10
 
 // tailMetrics returns the tails by which these runs can be compared.
@@ -66,9 +67,9 @@ func hasRow(c *compare.Comparison, path string) bool {
 	return slices.ContainsFunc(c.Rows, func(r compare.Row) bool { return r.Metric.Path == path })
 }
 
-// checkUnsmoothedStorm returns a check of the size that gates judged up to 6a0c850c, unless it is a row or
-// one of the tails. It has no verdict. It keeps the metric in the files that scripts read, and tells the
-// user if it is beyond its limit.
+// checkUnsmoothedStorm returns an Info check of the unsmoothed storm size, unless that metric is
+// checked already. Releases up to 6a0c850c judged it, so scripts may read it from the gate's files.
+// The check also tells the user if the metric is beyond its limit.
 func (p Policy) checkUnsmoothedStorm(c *compare.Comparison, tails []Check) []Check {
 	const path = result.UnsmoothedStormPath
 	if hasRow(c, path) || slices.ContainsFunc(tails, func(tail Check) bool { return tail.Name == path }) {
@@ -88,8 +89,9 @@ func (p Policy) checkUnsmoothedStorm(c *compare.Comparison, tails []Check) []Che
 	return []Check{check}
 }
 
-// checkTail judges the ratio (b+k) / (a+k), where k = floor / share. It is above 1+share exactly if b >
-// a + share*a + floor, and it is finite for a baseline of 0.
+// checkTail judges the ratio (b + offset) / (a + offset), where a is the baseline's value, b is the
+// candidate's, and offset is floor / share. That ratio exceeds 1 + share exactly if b > a + share*a
+// + floor, and it is finite for a baseline of 0.
 func (p Policy) checkTail(c *compare.Comparison, t tailMetric) Check {
 	metric := compare.Metric{Path: t.path}
 	a, b, note := t.valuesBySide(c)
@@ -134,9 +136,10 @@ func (p Policy) checkTail(c *compare.Comparison, t tailMetric) Check {
 	return check
 }
 
-// valuesBySide returns the tail's value in each run that has one. For the recovery time, if some runs
-// recovered, a run that never did counts with the time from the earliest end of a fault to the end
-// of the run, and note says so.
+// valuesBySide returns the tail's value in each run that has one.
+//
+// The recovery time is special if only some runs recovered. A run that did not recover then counts
+// with the time from the earliest end of a fault to the end of the run, and note says so.
 func (t tailMetric) valuesBySide(c *compare.Comparison) (a, b []float64, note string) {
 	m := compare.Metric{Path: t.path}
 	a, missingA := m.Values(c.A.Runs)

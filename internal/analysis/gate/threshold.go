@@ -24,7 +24,7 @@ func thresholdChecks(c *compare.Comparison) []Check {
 	for _, t := range c.B.Runs[0].Thresholds {
 		counts = append(counts, thresholdCounts{t.Expression, countThresholdMisses(c.A.Runs, t.Expression), countThresholdMisses(c.B.Runs, t.Expression)})
 	}
-	if !c.BrokeGuarantee(c.B) { // otherwise one failure is enough, and guarantee reports it
+	if !c.BrokeGuarantee(c.B) { // otherwise one failure is enough, and guaranteesCheck reports it
 		for _, name := range checkNames(c.B.Runs, result.CheckFail) {
 			counts = append(counts, thresholdCounts{name, countChecks(c.A.Runs, name), countChecks(c.B.Runs, name)})
 		}

@@ -1,6 +1,7 @@
-// Package plan has what all capacity plans share: the Request, the Runs, the answer (Plan), and the
-// Check that verifies it with a real run. Packages builtin and userservice make the plans, both with
-// the simulator in package sim. Apart from reading result files, all are pure.
+// Package plan has the types that all capacity plans share: the Request, the measured runs, the
+// answer (Plan), and the Check that verifies a plan with a real run. Packages builtin and
+// userservice make the plans, both with the simulator in package sim. Apart from reading result
+// files, none of them does I/O.
 //
 // Invariants:
 //   - A plan that needs more than any run reached is undecided.
@@ -54,11 +55,12 @@ type Plan struct {
 
 	Retries []RetryRow `json:"retries,omitempty"` // a user's service in an outage: its current settings, and the recommended ones if they differ
 
-	// These are for a user's service.
-	Assumption string  `json:"assumption,omitempty"` // on which an extrapolated number of instances rests
+	// The remaining fields are set only for a user's service.
+	Assumption string  `json:"assumption,omitempty"` // what an extrapolated number of instances assumes
 	Demand     *Demand `json:"demand,omitempty"`
 	Fleet      *Fleet  `json:"fleet,omitempty"` // with varying traffic, and for the outage of a service without retry delays
-	// LongestOutageSeconds is the longest outage in which the plan holds at the bad end of its range.
+	// LongestOutageSeconds is the longest outage in which the objectives still hold, even at the
+	// bad end of the predicted range.
 	LongestOutageSeconds *float64 `json:"longest_outage_seconds,omitempty"`
 }
 
@@ -141,7 +143,7 @@ type Figures struct {
 	DrainSeconds         *float64 `json:"drain_seconds"` // time to drain the backlog or recover from the outage; null if it never drains
 	SojournP99Seconds    *float64 `json:"sojourn_p99_seconds"`
 	Parked               *float64 `json:"parked"`
-	ParkedPerDay         *float64 `json:"parked_per_day"` // without an outage, because every attempt fails by chance
+	ParkedPerDay         *float64 `json:"parked_per_day"` // messages that fail every attempt by chance, without an outage
 }
 
 // Fields returns the address of each figure.
@@ -152,8 +154,9 @@ func (f *Figures) Fields() []**float64 {
 	}
 }
 
-// RetryRow has the figures of a user's service in an outage, for one choice of settings. They are null if the instances do not
-// keep up with the load. The drain time lasts until every message from before the end of the outage is handled or parked.
+// RetryRow has the figures of a user's service in an outage, for one choice of retry settings. The
+// figures are null if the instances do not keep up with the load. The drain time lasts until every
+// message from before the end of the outage is handled or parked.
 type RetryRow struct {
 	Name            string    `json:"name"` // current or recommended
 	Instances       int       `json:"instances"`
@@ -209,7 +212,8 @@ type Variant struct {
 	Name    string  `json:"name"`
 	Met     bool    `json:"met"`
 	Figures Figures `json:"figures"`
-	Outcome string  `json:"outcome"` // Met as text, including whether it still holds in the pessimistic case
+	// Met in words, and whether it holds in the pessimistic case
+	Outcome string `json:"outcome"`
 }
 
 // DayInterval is one interval of the daily load curve.

@@ -65,7 +65,8 @@ func (c *Certainty) AddCPUCaveat(runs []Throughput) {
 // Plan.Undecided.
 func (p *Plan) Caveats() []string {
 	reasons := slices.DeleteFunc(slices.Clone(p.Certainty.Reasons), func(reason string) bool { return reason == p.Undecided })
-	if len(p.Certainty.Ignored) > 0 { // it comes last, but decides the level
+	// Grade appends the caveat about ignored settings last, but that caveat decides the level.
+	if len(p.Certainty.Ignored) > 0 {
 		slices.SortStableFunc(reasons, func(a, b string) int {
 			return strings.Count(b, ignoresPrefix) - strings.Count(a, ignoresPrefix)
 		})

@@ -12,8 +12,9 @@ import (
 	"spillway/internal/result"
 )
 
-// Check is the run that verifies a plan. The package that made the plan chooses the run's settings,
-// and predicts it. Judge then decides alike for all plans.
+// Check is the run that verifies a plan. The package that made the plan chooses the run's settings
+// and predicts its figures. Judge then compares the run with that prediction, in the same way for
+// every plan.
 type Check struct {
 	Plan    *Plan
 	Request Request
@@ -21,13 +22,14 @@ type Check struct {
 	TimeScale    float64 // factor by which the run shortens the outage and the delays; 1 if it does not
 	BacklogShare float64 // fraction of one queue's backlog that the run drains
 
-	// OnlyRefutes is set for a run with less than the planned load, which cannot show that the plan works.
+	// OnlyRefutes is set for a run with less than the planned load. Such a run can refute the plan,
+	// but cannot confirm it.
 	OnlyRefutes bool
-	// StaysUndecided is a doubt that the run cannot remove, or "".
+	// StaysUndecided is the reason why the plan stays undecided even if the run succeeds, or "".
 	StaysUndecided string
 
-	// Compare describes the run, and returns its measured and predicted figures in the run's own
-	// time. An error says why the run cannot be compared, and leaves the plan undecided.
+	// Compare describes the run, and returns its measured and predicted figures, not yet converted
+	// by TimeScale. An error says why the run cannot be compared, and leaves the plan undecided.
 	Compare func(*result.Result) (description string, rows []Comparison, err error)
 
 	Sets    []string         // --set arguments that turn the plan's initial profile into this run
@@ -62,8 +64,9 @@ func (check *Check) Length() time.Duration {
 	return check.Profile.Load.Warmup + check.Profile.Load.Duration
 }
 
-// SteadyLoad returns one work queue's share of the request's rate, for length or else at least
-// defaultLength. A backlog is scaled down to what drains in that time, which sets BacklogShare.
+// SteadyLoad returns a load at one work queue's share of the requested rate. It lasts for length
+// or, if that is 0, for at least defaultLength. A backlog is scaled down to the part that drains in
+// that time, and BacklogShare records that part.
 func (check *Check) SteadyLoad(p *profile.Profile, length, defaultLength time.Duration) Load {
 	queues := float64(check.Plan.Asked.Stacks * check.Plan.Asked.Queues)
 	longestDelay := seconds(check.TimeScale * p.Topology.LongestDelay().Seconds())
@@ -107,7 +110,8 @@ func (check *Check) MeasuredRows(r *result.Result) []Comparison {
 		return []Comparison{{Name: "drain time", Path: DrainPath, Measured: NumberAt(r, DrainPath)}}
 	}
 	rows := []Comparison{{Name: "goodput/s", Path: goodputPath}}
-	if check.TimeScale == 1 { // otherwise a percentile mixes times that were shortened with others that were not
+	// The percentiles of a shortened run would mix shortened waits with handler times that are not.
+	if check.TimeScale == 1 {
 		rows = append(rows, Comparison{Name: "sojourn p50", Path: "latency_seconds.sojourn.p50"}, Comparison{Name: "sojourn p99", Path: "latency_seconds.sojourn.p99"})
 	}
 	if check.Request.Outage > 0 {

@@ -11,8 +11,8 @@ import (
 	"spillway/internal/result"
 )
 
-// Judge compares the run with its prediction, and sets the plan's verdict. directory is that of the
-// run, relative to the plan's.
+// Judge compares the run with its prediction, and sets the plan's verdict. directory is the run's
+// directory, relative to the plan's.
 func (check *Check) Judge(r *result.Result, directory string) {
 	description, rows, err := check.Compare(r)
 	if err != nil {
@@ -45,8 +45,9 @@ func (check *Check) Judge(r *result.Result, directory string) {
 	}
 }
 
-// worseThanPredicted describes the figures that exceed the bad end of their range by PredictionTolerance, and
-// by one of their unit in the run's own time.
+// worseThanPredicted describes the figures that clearly exceed the bad end of their predicted
+// range. The excess must be above PredictionTolerance, and above one unit (such as a second or a
+// message) as measured in the run.
 func (check *Check) worseThanPredicted(rows []Comparison) (out []string) {
 	for _, row := range rows {
 		if row.Greatest == nil || row.Measured == nil {
@@ -60,7 +61,9 @@ func (check *Check) worseThanPredicted(rows []Comparison) (out []string) {
 	return out
 }
 
-// judgeScaledDown finds what refutes a plan in a run with less than its load, apart from the figures.
+// judgeScaledDown judges a run with less than the planned load. The run refutes the plan if it
+// lacks a figure to compare, or parks valid messages although none were predicted. Judge compares
+// the figures themselves.
 func (check *Check) judgeScaledDown(verification *Verification, r *result.Result) {
 	for _, row := range verification.Rows {
 		switch {
@@ -105,9 +108,10 @@ func (check *Check) judgeObjectives(verification *Verification, r *result.Result
 // minGoodputRatio is the fraction of the predicted goodput below which the run did not keep up.
 const minGoodputRatio = 0.95
 
-// implicitMisses returns the implicit objectives that the run missed: to drain in time or keep up, and to
-// leave no message unsent, queued, or parked for lack of retries. first is the first of the compared
-// figures, and exhausted the number of those parked messages.
+// implicitMisses returns the objectives of every plan that the run missed. The run must drain its
+// backlog in time, or else keep up with the load. It must leave no message unsent, queued, or
+// parked after its last retry. first is the first of MeasuredRows, and exhausted is the number of
+// messages that were parked after their last retry.
 func (check *Check) implicitMisses(r *result.Result, first Comparison, exhausted int64) []string {
 	misses := []string{}
 	switch {
@@ -185,16 +189,19 @@ func (check *Check) markTested() {
 	check.Plan.Limits = slices.DeleteFunc(check.Plan.Limits, func(l Limit) bool { return l.What == UntestedLimit && l.RatePerSecond < reached })
 }
 
+// UntestedLimit is the Limit.What of the highest measured rate, if no run has saturated a server.
 const UntestedLimit = "broker and database are untested: no run reached a higher rate"
 
-// GrowsWithOutage reports whether the value of a shortened run stands for that value divided by the scale.
+// GrowsWithOutage reports whether a metric is proportional to the length of the outage. For such a
+// metric, the production value is the value of a shortened run divided by its time scale.
 func GrowsWithOutage(path string) bool {
 	return strings.HasPrefix(path, "messages.parked") || slices.Contains([]string{
 		"oldest_age_seconds.unsettled.max", "latency_seconds.sojourn.max", "retry_storm.recovery_seconds", "retry_storm.debt_max", "messages.lost",
 	}, path)
 }
 
-// scaledObjectives returns the request's objectives as thresholds of the run.
+// scaledObjectives returns the request's objectives as thresholds of the run. In a shortened run,
+// the limits that grow with the outage are multiplied by TimeScale.
 func (check *Check) scaledObjectives() []profile.Threshold {
 	all := slices.Clone(check.Request.SLOs)
 	for i := range all {
@@ -209,7 +216,8 @@ func (check *Check) scaledObjectives() []profile.Threshold {
 	return all
 }
 
-// evaluateObjectives judges the request's objectives by the production values of the run.
+// evaluateObjectives judges the run by scaledObjectives. The outcomes have the request's own
+// expressions, and the observed values converted to production.
 func (check *Check) evaluateObjectives(r *result.Result) []result.ThresholdOutcome {
 	outcomes := result.Evaluate(check.scaledObjectives(), r)
 	for i, t := range check.Request.SLOs {
@@ -219,6 +227,7 @@ func (check *Check) evaluateObjectives(r *result.Result) []result.ThresholdOutco
 	return outcomes
 }
 
+// productionValue converts the value of a metric in the run to its value at full length.
 func (check *Check) productionValue(path string, x *float64) *float64 {
 	if x == nil || !GrowsWithOutage(path) {
 		return x

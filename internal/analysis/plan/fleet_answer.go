@@ -12,12 +12,12 @@ type Fleet struct {
 	Name             string      `json:"name"` // of the profile
 	Traffic          string      `json:"traffic"`
 	PeakPerSecond    float64     `json:"peak_per_second"`   // in the busiest minute
-	ObjectiveSeconds float64     `json:"objective_seconds"` // 0 without one, at a constant rate
-	Sizes            []FleetSize `json:"sizes"`             // without the outage, and then with it; empty if none is enough
+	ObjectiveSeconds float64     `json:"objective_seconds"` // limit on the oldest age; 0 if there is none
+	Sizes            []FleetSize `json:"sizes"`             // without and then with the outage; empty if no size is enough
 	Prefetch         *int        `json:"prefetch"`          // of each instance; null if it was not seen
 	PrefetchReason   string      `json:"prefetch_reason"`
 
-	OutageFromSeconds *float64 `json:"outage_from_seconds"` // the worst moment
+	OutageFromSeconds *float64 `json:"outage_from_seconds"` // start of the outage, at the worst moment
 	Timeline          []Moment `json:"timeline"`
 	Scaler            *Scaler  `json:"scaler"` // null without RabbitMQ, and for a missed plan
 	Queues            Queues   `json:"queues"`
@@ -30,10 +30,10 @@ type Fleet struct {
 type FleetSize struct {
 	Outage       bool    `json:"outage"`
 	Instances    int     `json:"instances"`
-	Extrapolated bool    `json:"extrapolated"` // they are more than any run had
+	Extrapolated bool    `json:"extrapolated"` // no run had so many instances
 	Connections  *int    `json:"database_connections"`
 	Simulated    Figures `json:"simulated"`
-	Least        Figures `json:"least"` // if the instances are a little faster
+	Least        Figures `json:"least"` // the good end of the range: slightly faster instances
 	Greatest     Figures `json:"greatest"`
 }
 
@@ -60,12 +60,13 @@ type State struct {
 	OldestSeconds float64 `json:"oldest_age_seconds"`
 }
 
-// Scaler is a rule that gives the work queue one instance for every Target messages, unacked ones included.
+// Scaler is an autoscaling rule: one instance for every Target messages in the work queue, unacked
+// ones included.
 type Scaler struct {
 	Min           int     `json:"min_instances"`
 	Max           int     `json:"max_instances"`
 	Target        int     `json:"target_messages"`
-	TargetSeconds float64 `json:"target_seconds"` // how long an instance works on Target
+	TargetSeconds float64 `json:"target_seconds"` // time that one instance needs for Target messages
 	StartSeconds  float64 `json:"start_seconds"`  // until a new instance consumes
 	OldestSeconds float64 `json:"oldest_age_max_seconds"`
 	// EverydaySeconds is how long messages wait while nothing is wrong; null in plans of earlier releases.
@@ -78,11 +79,12 @@ type Queues struct {
 	Work     string   `json:"work"`
 	Retry    []string `json:"retry"`
 	Parking  string   `json:"parking"`           // "" if none is known
-	Retrying float64  `json:"retrying_messages"` // in Retry at the peak, without an outage
+	Retrying float64  `json:"retrying_messages"` // messages in the retry queues at the peak, without an outage
 	AutoAck  bool     `json:"auto_ack"`
 }
 
-// Demand is what the planned instances of a user's service ask of the servers that they share.
+// Demand is the load that the planned instances of a user's service put on the broker and the
+// database.
 type Demand struct {
 	PerMessage Usage `json:"per_message"` // measured
 	AtPeak     Usage `json:"at_peak"`     // per second
@@ -92,10 +94,10 @@ type Demand struct {
 	WALBytes        *float64 `json:"wal_bytes"`         // of the whole traffic
 
 	ConnectionLimit *int `json:"connection_limit"`
-	LimitIsGiven    bool `json:"limit_is_given"` // otherwise it is max_connections of the server in the runs
+	LimitIsGiven    bool `json:"limit_is_given"` // the user gave ConnectionLimit; otherwise it is the test server's
 }
 
-// Usage is work of the shared servers. A null was not measured.
+// Usage is an amount of work for the broker and the database. A null was not measured.
 type Usage struct {
 	Messages *float64 `json:"messages"` // deliveries, and the service's publishes
 	Commits  *float64 `json:"commits"`

@@ -9,7 +9,7 @@ import (
 	"spillway/internal/profile"
 )
 
-// Load is the load of a run that a plan makes. The run may park any message.
+// Load describes the load of a probe or a verification run. Parked messages do not fail such a run.
 type Load struct {
 	Rate             float64
 	Levels           []float64 // shares of Rate in equal steps; nil for a constant rate

@@ -28,7 +28,8 @@ func InstancesText(n int) string {
 	return format.Count(n) + " instances"
 }
 
-// RoundText formats a duration that a user has given, without a smaller unit that is 0.
+// RoundText formats seconds as a whole number of hours, minutes or seconds if it can, such as "2
+// h". It suits durations that a user has given.
 func RoundText(s float64) string {
 	for _, unit := range []struct {
 		seconds float64

@@ -77,8 +77,9 @@ func AttemptsFor(rate, failShare float64) int {
 	return attempts
 }
 
-// WithParkedOfADay returns a copy of a predicted result that also counts the messages which chance parks in a day. A simulation
-// of minutes would show none of them, so an objective on parked messages is judged on this.
+// WithParkedOfADay returns a copy of a predicted result in which at least perDay messages are
+// parked. A simulation of a few minutes rarely has a message that fails every attempt by chance, so
+// an objective on parked messages is judged on a whole day.
 func WithParkedOfADay(r *result.Result, perDay float64) *result.Result {
 	copied := *r
 	copied.Messages.Parked = max(r.Messages.Parked, int64(math.Round(perDay)))

@@ -5,13 +5,14 @@ import (
 	"strings"
 )
 
-// Probe is a run that a plan lacks.
+// Probe is a run that must be made before a plan can be built.
 type Probe struct {
 	Purpose string
 	Sets    []string
 }
 
-// Unshortened returns the probe without its time scale, which a service's delays may be too short for, or nil if it has none.
+// Unshortened returns the probe at full length, for a service whose delays are too short to be
+// scaled down. It returns nil if the probe is not shortened.
 func (p *Probe) Unshortened() *Probe {
 	const fullLength = "topology.time_scale=1"
 	isScale := func(set string) bool { return strings.HasPrefix(set, "topology.time_scale=") }

@@ -45,7 +45,7 @@ type Request struct {
 	Traffic        *Traffic
 	StartTime      time.Duration // until a new instance consumes; 0 is a minute
 	MaxConnections int           // to the database, of all instances; 0 if unknown
-	Instances      int           // a service.count that the user has set, above what a profile may have
+	Instances      int           // the user's service.count, if it exceeds the maximum of a profile
 
 	// ExternalDatabase is set if further runs use a PostgreSQL server that spillway cannot stop.
 	ExternalDatabase bool

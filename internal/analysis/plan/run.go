@@ -57,7 +57,9 @@ func leadingVersion(version string, parts int) string {
 type Throughput struct {
 	Run
 
-	Rate       float64 // messages applied or refused per second: while the run had a backlog, if it did, otherwise over the entire load
+	// Rate is the messages applied or refused per second. If the run was Backlogged, it is measured
+	// while the backlog lasted, and otherwise over the entire load.
+	Rate       float64
 	Backlogged bool
 }
 

@@ -13,10 +13,10 @@ import (
 
 // Traffic is a rate that changes in steps. It implements arrival.Shape.
 type Traffic struct {
-	stepStarts     []float64 // seconds at which the steps begin, and the last ends
-	messagesBefore []float64 // messages before each of at
+	stepStarts     []float64 // in seconds; the last entry is the end of the last step
+	messagesBefore []float64 // number of messages before each entry of stepStarts
 
-	// smoothingError is the most messages by which the steps differ from the recording at any second.
+	// smoothingError is the largest difference, in messages, between the steps and the recording.
 	smoothingError float64
 	// Averaged is true if the steps are the means of intervals, which do not show how messages arrive.
 	Averaged bool
@@ -28,7 +28,8 @@ const (
 	maxTrafficSteps = 50_000
 )
 
-// RecordedTraffic counts arrivals, which are sorted offsets from the first. A mean above 0 scales them to that rate.
+// RecordedTraffic converts recorded arrivals to traffic. arrivals must be sorted offsets from the
+// first arrival. If mean is above 0, the traffic is scaled to that mean rate.
 func RecordedTraffic(arrivals []time.Duration, mean float64) (*Traffic, error) {
 	span := arrivals[len(arrivals)-1].Truncate(time.Second) + time.Second
 	if span > maxTrafficSpan {
@@ -122,7 +123,8 @@ func (t Traffic) Messages() float64 { return t.messagesBefore[len(t.messagesBefo
 // Mean returns the mean rate.
 func (t Traffic) Mean() float64 { return t.Messages() / t.End() }
 
-// stepOf returns the last step that begins at or before x, in at or in total.
+// stepOf returns the index of the last step that begins at or before x. starts is either
+// stepStarts, for a time, or messagesBefore, for a number of messages.
 func stepOf(starts []float64, x float64) int {
 	return max(0, min(len(starts)-2, sort.Search(len(starts), func(i int) bool { return starts[i] > x })-1))
 }
@@ -131,7 +133,7 @@ func (t Traffic) rateOf(step int) float64 {
 	return (t.messagesBefore[step+1] - t.messagesBefore[step]) / (t.stepStarts[step+1] - t.stepStarts[step])
 }
 
-// Before returns the messages before a second.
+// Before returns the number of messages that arrive before a time, given in seconds.
 func (t Traffic) Before(at float64) float64 {
 	at = max(0, min(at, t.End()))
 	i := stepOf(t.stepStarts, at)
@@ -181,8 +183,11 @@ const (
 	fluidMoments = 250
 )
 
-// WorstMoments returns the one or two times, up to last, at which an outage does the most harm: it gives the oldest message,
-// or the longest waits in sum. They come from a queue through which messages flow in order (the fluid approximation).
+// WorstMoments returns the start times, no later than last, at which an outage does the most harm.
+// The first gives the largest total wait. A second is added if another start gives a clearly older
+// message. All times are in seconds.
+//
+// It treats the messages as a fluid that leaves a FIFO queue at the given capacity.
 func (t Traffic) WorstMoments(capacity, outage, last float64) []float64 {
 	step := t.End() / fluidSteps
 	arrived := make([]float64, fluidSteps+1)
@@ -214,8 +219,9 @@ func (t Traffic) WorstMoments(capacity, outage, last float64) []float64 {
 	return []float64{longest.from}
 }
 
-// candidateOutageStarts returns the times at which an outage is tried: evenly spaced, at each step if they are few, and where it misses the
-// most messages.
+// candidateOutageStarts returns the start times that WorstMoments tries: evenly spaced ones, the
+// start of each step if there are few steps, and the step at which the most messages would arrive
+// during the outage.
 func (t Traffic) candidateOutageStarts(outage, last float64) (times []float64) {
 	for i := range fluidMoments {
 		times = append(times, last*float64(i)/fluidMoments)
@@ -227,12 +233,12 @@ func (t Traffic) candidateOutageStarts(outage, last float64) (times []float64) {
 	return append(times, slices.MaxFunc(starts, func(a, b float64) int { return cmp.Compare(t.Between(a, a+outage), t.Between(b, b+outage)) }))
 }
 
-// Backlog describes the queue in front of a capacity that handles messages in order.
+// Backlog describes the queue that builds up if traffic is handled in order at a fixed capacity.
 type Backlog struct {
-	Largest   float64 // messages, with those that the steps of a recording may hide
-	LargestAt float64 // second
-	Since     float64 // second at which the largest began to build up
-	AtEnd     float64 // messages
+	Largest   float64 // messages, including an allowance for the smoothing of a recording
+	LargestAt float64 // time of the largest backlog, in seconds
+	Since     float64 // time at which that backlog began to build up
+	AtEnd     float64 // messages left when the traffic ends
 }
 
 // BacklogAt calculates the backlog step by step, so that it misses no burst.

@@ -46,7 +46,8 @@ func (s *Series) summaryNotes() []string {
 	return notes
 }
 
-// TimeScaleText says what the longest survived outage stands for if the runs were shortened, or else "".
+// TimeScaleText converts the longest survived outage of a shortened search to production time. It
+// returns "" if the runs were not shortened.
 func (s *Series) TimeScaleText() string {
 	if len(s.Results) == 0 || s.Searches[0].IsRate() {
 		return ""

@@ -2,9 +2,9 @@ package search
 
 import "slices"
 
-// maxProbesWithNoise replaces MaxProbes once a noisy run has failed. Its repeats take runs, and if
-// they pass, the runs that closed in on that value were wasted. Beyond this limit, a search only
-// repeats the lowest failed value.
+// maxProbesWithNoise replaces MaxProbes once a noisy run has failed. Repeating that run costs
+// probes. If the repeats pass, the probes that narrowed the interval below that value were wasted
+// too. Beyond this limit, a search only repeats the lowest failed value.
 const maxProbesWithNoise = 2 * MaxProbes
 
 func (s *Search) maxProbes() int {
@@ -29,8 +29,9 @@ func (s *Search) failedOnlyInNoise(value float64) bool {
 }
 
 // noiseJustBegan reports whether the last run was noisy, and the one before it was not. Such noise
-// may be over by the next run, so a repeat is worth making at once. On a machine that stays noisy,
-// repeating every failure would double the runs, and a lower value that fails makes it needless.
+// may be over by the next run, so the failure is repeated at once. On a machine that stays noisy,
+// repeating every failure would double the runs, and the repeat is needless if a lower value fails
+// too.
 func (s *Search) noiseJustBegan() bool {
 	n := len(s.Probes)
 	return n > 0 && s.Probes[n-1].Noisy && (n == 1 || !s.Probes[n-2].Noisy)

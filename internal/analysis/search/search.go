@@ -74,7 +74,7 @@ type Search struct {
 
 	First      float64 // the first value to test
 	Min, Max   float64 // bounds of the tested values; a Max of 0 means none
-	SlowBelow  float64 // values below this need longer runs than the default; see futile
+	SlowBelow  float64 // values below this need longer runs than the default; see isLowerValueFutile
 	Resolution float64 // ratio of the interval's two ends at which the search stops; above 1
 	Probes     []Probe
 }
@@ -115,12 +115,14 @@ func (s *Search) narrowInterval(low, high float64) (value float64, more bool) {
 	}
 }
 
-// goodputFactors are the rates to try near the goodput of an overload, as multiples of it. They are less than
-// rateResolution apart, also when rounded. None is just above 1, where a short run passes or fails by chance.
+// goodputFactors give the rates to try after an overload, as multiples of its goodput. Adjacent
+// factors are less than rateResolution apart, even after rounding. None is just above 1, where a
+// short run passes or fails by chance.
 var goodputFactors = []float64{0.99, 1.028, 1.067}
 
-// nearGoodput returns an untested rate within the interval that is near the goodput of the first overload, or 0.
-// Consumers that fall behind work at their limit. If they do less or more than that, bisection still finds it.
+// nearGoodput returns an untested rate between low and high that is near the goodput of the first
+// overloaded run, or 0. Consumers that fall behind work at their limit, so that goodput is a good
+// guess. If the guess is wrong, bisection still finds the limit.
 func (s *Search) nearGoodput(low, high float64) float64 {
 	i := slices.IndexFunc(s.Probes, func(p Probe) bool { return p.Value >= high && p.FellBehind && p.Decisive && p.Goodput != nil })
 	if i < 0 || high <= low*s.Resolution {
@@ -293,7 +295,8 @@ func judgeCommon(r *result.Result, slos []profile.Threshold, value float64) (Pro
 	}
 	probe.Goodput = r.Handled()
 	probe.Bottleneck = r.Bottleneck
-	if i := slices.IndexFunc(r.Findings, result.Finding.IsOwnLimit); i >= 0 { // with expect.busy_machine, a CPU shortage is only a warning and the run stays valid
+	// With expect.busy_machine, a CPU shortage is only a warning, and the run stays valid.
+	if i := slices.IndexFunc(r.Findings, result.Finding.IsOwnLimit); i >= 0 {
 		probe.CPUShortage = r.Findings[i].Code
 	}
 	if l := r.Latency.Sojourn; l != nil {

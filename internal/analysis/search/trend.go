@@ -35,7 +35,7 @@ const minOverloadSeconds = 5
 // the last seconds, so that a service that is recovering from a slow start gets its time.
 func Overload(p *profile.Profile, s *result.Series) string {
 	times, _ := loadSamples(s, result.ElapsedColumn, 0)
-	if l := &p.Load; l.Closed() || l.Backlog > 0 || len(l.Shape)+len(p.Faults) > 0 || // a backlog may then be expected to shrink
+	if l := &p.Load; l.Closed() || l.Backlog > 0 || len(l.Shape)+len(p.Faults) > 0 || // with such a load, a backlog may still shrink
 		len(times) < minOverloadSeconds || 3*float64(len(times)) < l.Duration.Seconds() || appliedDuringLoad(s) < minMessages {
 		return ""
 	}

@@ -41,7 +41,8 @@ func adjustedKeys(axes []profile.Axis, profiles []*profile.Profile) []Adjusted {
 	return adjusted
 }
 
-// asRun returns the side of a comparison that has only a profile.
+// asRun wraps a profile in an otherwise empty result, so that compare.SettingDifferences can read
+// it.
 func asRun(p *profile.Profile) []*result.Result {
 	text, _ := json.Marshal(p.Redacted()) // cannot fail: every run stores its profile in this way
 	return []*result.Result{{Profile: text}}

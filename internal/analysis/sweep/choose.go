@@ -20,9 +20,11 @@ type Choice struct {
 
 // option is one combination of settings, across all conditions (see IsCondition).
 type option struct {
-	rows    []int     // row indices, one per condition, in order
-	regrets []float64 // per objective, the largest factor by which those rows are behind the best; see Objective.regret
-	loss    float64   // weighted sum of the regrets, in tolerances; the lowest wins
+	rows []int // row indices, one per condition, in order
+	// regrets has, for each objective, the largest factor by which one of the rows is behind the
+	// best cell; see Objective.regretOf.
+	regrets []float64
+	loss    float64 // weighted sum of the regrets, in tolerances; the lowest wins
 }
 
 // groupRows groups the row indices by their values on the selected axes.

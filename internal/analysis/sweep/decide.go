@@ -33,7 +33,8 @@ type Final struct {
 // broken guarantees still count.
 func (r *Report) Decide(c *compare.Comparison) {
 	final := &Final{Ratio: stats.Exactly(1), P: 1, Broken: len(c.Broken) > 0, Missed: []int{}, Warnings: append([]string{}, c.Warnings...)}
-	final.Warnings = slices.DeleteFunc(final.Warnings, func(warning string) bool { return warning == c.TooFewRunsText() }) // that warning's advice applies only to the compare command
+	// The advice in the warning about too few runs applies only to the compare command.
+	final.Warnings = slices.DeleteFunc(final.Warnings, func(warning string) bool { return warning == c.TooFewRunsText() })
 	r.Choice.Final = final
 	cells := []int{r.Choice.Best, *r.Choice.RunnerUp}
 	for i, side := range []compare.Side{c.A, c.B} {

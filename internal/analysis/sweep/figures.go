@@ -102,7 +102,7 @@ func (r *Report) MeasureOf(k int) int {
 	return i
 }
 
-// Shown returns the value that a reader gets for the k-th objective of a cell, or nil.
+// Shown returns the value to display for the k-th objective of a cell, or nil.
 func (r *Report) Shown(cell, k int) *float64 {
 	if i := r.MeasureOf(k); i >= 0 {
 		return r.Rows[cell].Measures[i]

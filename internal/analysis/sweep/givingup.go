@@ -42,7 +42,8 @@ func crashesHandlers(p *profile.Profile) bool {
 	return p.Workers.Fail.Dies > 0 || slices.ContainsFunc(p.Faults, func(f profile.Fault) bool { return f.Fail.Dies > 0 })
 }
 
-// countGivenUp adds a run to GivenUp. A run that only the machine invalidated has valid counts.
+// countGivenUp updates GivenUp with a run. It skips an invalid run, unless only a busy machine
+// invalidated it, which leaves its counts valid.
 func (r *Row) countGivenUp(run *result.Result) {
 	if !run.Measured() && !run.InvalidOnlyByHost() {
 		return
@@ -66,8 +67,9 @@ func (r *Row) gaveUp() bool { return result.OrZero(r.GivenUp) > 0 && !r.Outvoted
 // keptAll reports whether the runs that count for the cell are known to have given up on no message.
 func (r *Row) keptAll() bool { return r.GivenUp != nil && !r.gaveUp() && !r.lossUnknown }
 
-// excludeGivingUp takes the row indices of one condition. It makes the cells ineligible that gave
-// up, and those that may have, if another is known not to.
+// excludeGivingUp takes the row indices of one condition, and makes the cells that gave up
+// ineligible. If some cell is known to have kept every message, it also excludes the cells whose
+// losses are unknown.
 func (r *Report) excludeGivingUp(group []int) {
 	anySafe := slices.ContainsFunc(group, func(i int) bool { return r.Rows[i].Eligible && r.Rows[i].keptAll() })
 	for _, i := range group {
@@ -81,8 +83,8 @@ func (r *Report) excludeGivingUp(group []int) {
 	}
 }
 
-// withdrawIneligibleFinalists adds a pair of the final to its cells. If that makes a finalist ineligible, it ranks the
-// cells again and returns true.
+// withdrawIneligibleFinalists counts the messages that the two runs of a final's pair gave up on.
+// If that makes a finalist ineligible, it ranks the cells again and returns true.
 func (r *Report) withdrawIneligibleFinalists(best, runnerUp *result.Result) bool {
 	choice := r.Choice
 	before := r.Ineligible()

@@ -10,9 +10,9 @@ import (
 	"spillway/internal/result"
 )
 
-// One noisy run must not rule out a setting. This file decides which cells run again, and which
-// run the others outvote. A lost message or a broken guarantee always counts, since a slow machine
-// does not excuse it.
+// One noisy run must not rule out a setting. This file decides which cells run again, and when the
+// other runs of a cell outvote a noisy one. A lost message or a broken guarantee always counts,
+// since a slow machine does not excuse it.
 
 // votesAgainstNoise is the number of runs that outvote a noisy one. It also limits the extra runs of
 // a cell.
@@ -26,13 +26,15 @@ func rulesOut(r *result.Result) bool {
 	return r.Verdict == result.Fail || n > 0
 }
 
-// noiseMayExplain reports whether a noisy run failed a check or parked messages, and did no worse.
+// noiseMayExplain reports whether noise may be why a run rules out its cell. The run must be noisy,
+// and must not have lost a message or broken a guarantee.
 func noiseMayExplain(r *result.Result) bool {
 	return rulesOut(r) && isNoisy(r) && !r.BrokeGuarantee() && r.Messages.Lost+r.Messages.MissingEffects == 0
 }
 
-// findOutvotedRun returns the noisy run that alone would rule out a cell although enough of its other runs
-// passed, or nil.
+// findOutvotedRun returns the run of a cell that its other runs outvote, or nil. That run must be
+// the only one that rules out the cell, noise must be able to explain it, and at least
+// votesAgainstNoise other runs must be valid.
 func findOutvotedRun(runs []*result.Result) *result.Result {
 	i := slices.IndexFunc(runs, noiseMayExplain)
 	if i < 0 {
@@ -72,8 +74,8 @@ func (r *Report) mayBeHurtByNoise(cell int) bool {
 	return slices.ContainsFunc(r.runs[cell], isNoisy) && (!row.Eligible || !r.matchesBest(row))
 }
 
-// restsOnOneRun reports whether another run could change what a cell's runs say. contends reports
-// whether a run is good enough for the cell to matter.
+// restsOnOneRun reports whether a cell's result depends on a single run, so that another run could
+// change it. contends reports whether a run is good enough for the cell to have a chance.
 func (r *Report) restsOnOneRun(runs []*result.Result, contends func(*result.Result) bool) bool {
 	against := runsAgainst(runs)
 	if len(against) > 0 && findOutvotedRun(runs) == nil {
@@ -101,7 +103,8 @@ func (r *Report) isWorse(a, b *result.Result) bool {
 	})
 }
 
-// lossOf returns the option.loss that one run would have among some cells.
+// lossOf returns the option.loss that a single run would have in comparison with the cells of
+// group.
 func (r *Report) lossOf(run *result.Result, group []int) (loss float64) {
 	for k, o := range r.Objectives {
 		x := objectiveMedian(o, []*result.Result{run})
@@ -129,9 +132,9 @@ func (r *Report) cellsToRepeat() (cells []int) {
 	return cells
 }
 
-// spoilsFinal reports whether a finalist's run is noisy, and either the only one that would rule out
-// its cell or much worse than the cell was before the final. One such run can turn a win into a tie,
-// which the cheaper setting takes.
+// spoilsFinal reports whether a finalist's noisy run should be repeated. It should if it is the
+// only run that rules out its cell, or if it is much worse than the cell was before the final. One
+// such run can turn a win into a tie, which the cheaper setting would then take.
 func (r *Report) spoilsFinal(cell int, run *result.Result, maxPairs int) bool {
 	if rulesOut(run) {
 		return noiseMayExplain(run) && len(runsAgainst(r.runs[cell])) == 1

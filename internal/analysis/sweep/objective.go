@@ -21,8 +21,10 @@ type Objective struct {
 	// With 0, the objective is recorded in the files, but neither ranks nor is shown.
 	Weight float64 `json:"weight"`
 
-	cost   bool   // a resource cost, which can break a tie
-	Column string `json:"-"` // its header on the screen, on two lines if it has a space; "" if only the full table has it
+	cost bool // a resource cost, which can break a tie
+	// Column is the objective's header on a screen, where a space breaks it into two lines. It is
+	// "" if only the full table shows the objective.
+	Column string `json:"-"`
 }
 
 // Paths of the objectives that depend on what is under test.

@@ -114,8 +114,9 @@ func (r *Report) rankCells() {
 // in other objectives.
 const farBehind = 5
 
-// Behind marks the cells that can no longer win, because their setting is far behind the best or
-// one of its runs failed or gave up. It spares a setting that has a cell in doubt.
+// Behind marks the cells that can no longer win, because their setting is far behind the best, or
+// because one of its runs failed or gave up. It spares a setting if noise puts one of its cells in
+// doubt.
 func (r *Report) Behind() []bool {
 	out := make([]bool, len(r.Rows))
 	minLoss := r.lowestLoss()

@@ -95,7 +95,9 @@ func (s *Series) runRoundsAndFinal(ctx context.Context) (*Report, error) {
 	report.Dir = s.Dir
 	report.Adjusted = adjustedKeys(s.Axes, s.Profiles)
 	for last := (*Choice)(nil); err == nil && report.Choice != last && report.Choice != nil && report.Choice.RunnerUp != nil; {
-		last = report.Choice // a final replaces it if a finalist gives up, which then cannot return
+		// If a finalist gives up, the final withdraws it for good and makes a new choice, which
+		// needs another final.
+		last = report.Choice
 		err = s.runFinal(ctx, report)
 	}
 	report.countFinal()
@@ -176,8 +178,9 @@ func keptUp(r *result.Result) bool {
 		Objectives()[0].WithinTolerance(*rates.Offered / *rates.Applied)
 }
 
-// earlyStopObjective returns what a run of the cell must reach to matter, or "". Under several conditions, a setting that
-// falls behind in one may still be the best.
+// earlyStopObjective returns the Job.Objective of a cell's run, or "" if the run must not end
+// early. No run ends early in a sweep with conditions, since a setting that falls behind under one
+// condition may still be the best.
 func (s *Series) earlyStopObjective(cell int) string {
 	if !s.StopEarly || s.runsInFull || s.leader == nil || *s.leader == cell || slices.ContainsFunc(s.Axes, IsCondition) {
 		return ""

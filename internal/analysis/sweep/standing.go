@@ -19,9 +19,10 @@ func (r *Report) TooBusy() bool {
 	return r.Busy().Invalid > 0 && outcome != Recommended && !r.Broken()
 }
 
-// Ranked returns the indices of the cells: the finalists, the other eligible settings by score, the
-// rest, and last the settings that gave up, by how many messages. A cell that broke another
-// guarantee comes first, so that a full screen shows it.
+// Ranked returns the indices of the cells in display order: the finalists, the other eligible
+// settings by score, and the rest. Settings that gave up come last, ordered by the number of
+// messages. A cell that broke a guarantee without giving up comes first, so that even a truncated
+// table shows it.
 func (r *Report) Ranked() (order []int) {
 	options := r.eligibleOptions()
 	slices.SortStableFunc(options, func(a, b option) int { return cmp.Compare(a.loss, b.loss) })

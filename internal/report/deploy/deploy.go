@@ -1,5 +1,6 @@
-// Package deploy writes the files that put a plan for a fleet into production: a rule for KEDA, and alert rules for Prometheus.
-// They have no address and no secret. A user's text is always a quoted string, and never in a comment.
+// Package deploy writes the files that put a fleet plan into production: a scaling rule for KEDA,
+// and alert rules for Prometheus. The files contain no address and no secret. A user's text appears
+// only as a quoted string, and never in a comment.
 package deploy
 
 import (
@@ -58,9 +59,9 @@ type view struct {
 	Object      string // a name for Kubernetes
 	Undecided   bool
 	Window      float64
-	Wait        float64 // above which a backlog is too large
-	Stall       float64 // without an ack
-	Accumulate  float64 // for which the retry queues may grow
+	Wait        float64 // expected wait above which a backlog is too large
+	Stall       float64 // how long a condition must hold before an alert fires
+	Accumulate  float64 // time for which the retry queues may grow
 	Retrying    float64 // messages that may wait for a retry
 	Retried     float64 // the share of failed attempts that is a storm
 	CopyWeight  float64
@@ -81,7 +82,8 @@ const (
 	// copyWeight keeps the progress at or below 0 while every attempt fails. A scrape may fall between the
 	// publish of a copy and the ack, so their rates differ slightly.
 	copyWeight = 1.02
-	// minAttempts in a window show whether attempts fail. Without traffic, a single retry that fails would.
+	// minAttempts is the number of attempts that a window needs to show whether attempts fail.
+	// Otherwise, in a window without traffic, a single failed retry would raise the alert.
 	minAttempts = 10
 )
 

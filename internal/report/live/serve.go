@@ -90,7 +90,7 @@ func (s *Server) Close(ctx context.Context) error {
 	return err
 }
 
-// routes returns the handler for the paths after the /TOKEN prefix, which guard removes.
+// routes returns the handler for the paths after the /TOKEN prefix, which guardRequests removes.
 func (c Config) routes() http.Handler {
 	mux := http.NewServeMux()
 	mux.HandleFunc("GET /{$}", serveText("text/html", document))

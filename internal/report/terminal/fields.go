@@ -60,7 +60,8 @@ func listField(label string, lines int, items ...string) Field {
 	return Field{Label: label, Text: format.Clauses(items...), Lines: lines}
 }
 
-// wholeField is listField for a text that may have an instruction. Only a longer one is a list, which may be cut.
+// wholeField is like listField for a text that may contain an instruction, and so must not be cut.
+// A text above maxInstruction is taken to be a list, and may be cut after all.
 func wholeField(label string, lines int, items ...string) Field {
 	const maxInstruction = 320 // runes: five lines
 	f := listField(label, lines, items...)

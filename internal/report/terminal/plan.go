@@ -55,7 +55,7 @@ func PlanScreen(p *plan.Plan, run *result.Result, columns int) Screen {
 	return s
 }
 
-// wholeTable returns a table that is never cut.
+// wholeTable returns the fields of a table that is never cut.
 func wholeTable(rows [][]string, columns int) []Field {
 	fields := tableFields(rows, len(rows), columns)
 	for i := range fields {

@@ -221,7 +221,8 @@ func (w *planWriter) writeLimits(p *plan.Plan) {
 	}
 	for _, v := range p.Variants {
 		drained := ""
-		if s := v.Figures.DrainSeconds; s != nil && v.Figures.Utilisation != nil && *v.Figures.Utilisation < 1 { // otherwise the backlog drained only after the load had ended
+		// At a utilization of 1 or more, the backlog drained only after the load had ended.
+		if s := v.Figures.DrainSeconds; s != nil && v.Figures.Utilisation != nil && *v.Figures.Utilisation < 1 {
 			drained = " (drain time " + result.DurationText(*s) + ")"
 		}
 		w.line("  %s: %s%s", v.Name, v.Outcome, drained)

@@ -67,8 +67,8 @@ func runHeadline(r *result.Result, problems []result.Problem) string {
 	return clip(cmp.Or(r.Run.Name, "unknown"), maxHeadlinePart) + ": " + text
 }
 
-// problemFields explains the problem of the headline with what the service has logged, and names the others. If no
-// message took effect, the fix is that of the set-up.
+// problemFields explains the problem in the headline, quotes the errors that the service logged,
+// and names the other problems. If no message took effect, it advises on the set-up instead.
 func problemFields(r *result.Result, problems []result.Problem) (fields []Field) {
 	var first result.Problem
 	var others []string
@@ -108,7 +108,8 @@ func uncheckedFields(r *result.Result) []Field {
 	return numberedFields("Not checked", unknown.Reasons(), 2, true)
 }
 
-// limitFields names the bottleneck and its remedy. That there was none matters only after a pass.
+// limitFields names the bottleneck and its remedy. If there was no bottleneck, it says so only for
+// a run that passed.
 func limitFields(r *result.Result) []Field {
 	b := r.Bottleneck
 	switch {
@@ -159,8 +160,9 @@ func machineField(r *result.Result) Field {
 	}
 }
 
-// numberedFields returns the first texts under one label. Only the first is sure to be shown, so it says how
-// many there are. For whole, see Field.Whole.
+// numberedFields returns a field for each of the first maxListed texts, under one label. A full
+// screen may show only the first, so each is numbered, as in "(1 of 3)". For whole, see
+// Field.Whole.
 func numberedFields(label string, texts []string, lines int, whole bool) (fields []Field) {
 	for i, text := range texts[:min(len(texts), maxListed)] {
 		if len(texts) > 1 {

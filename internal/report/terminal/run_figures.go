@@ -55,7 +55,8 @@ func withStatistic(m result.Measure, r *result.Result) string {
 	return m.Statistic + " " + m.Text(r)
 }
 
-// loadField is optional, unless it says that the load was not sent.
+// loadField describes the load. A full screen may leave it out, unless it says that part of the
+// load was not sent.
 func loadField(r *result.Result, p *profile.Profile) Field {
 	field := Field{Label: "Load", Text: loadText(r, p)}
 	if sentLess(r) {
@@ -64,8 +65,8 @@ func loadField(r *result.Result, p *profile.Profile) Field {
 	return field
 }
 
-// sentLess reports whether the offered rate alone would overstate what the broker got: it lacks
-// more than 1 % of the load, and more than is in flight at the end.
+// sentLess reports whether the broker confirmed clearly less than the offered load. The shortfall
+// must exceed 1 %, and also what may still have been in flight when the load ended.
 func sentLess(r *result.Result) bool {
 	const minShare, minSeconds = 0.01, 0.5
 	if r.Requests != nil || r.Rates.Confirmed == nil || result.OrZero(r.Rates.Offered) == 0 {
@@ -133,8 +134,8 @@ const (
 	keptUpShare   = 0.9
 )
 
-// throughputText returns the inbox throughput, and whether it matched the load. Between keeping up
-// and the warning fell-behind, it gives only the share.
+// throughputText returns the inbox throughput, and how it compares with the offered rate; see
+// keptUpText.
 func throughputText(r *result.Result, p *profile.Profile) string {
 	text := finishedText(r)
 	if text == result.NotMeasured || result.OrZero(r.Rates.Offered) == 0 || p.Load.Closed() || p.Load.Backlog > 0 && !r.FellBehind() {
@@ -143,7 +144,8 @@ func throughputText(r *result.Result, p *profile.Profile) string {
 	return text + "; " + keptUpText(r)
 }
 
-// keptUpText compares the rate of finished messages with the offered one.
+// keptUpText compares the rate of finished messages with the offered one. If a run neither kept up
+// nor has the warning fell-behind, it gives only the share.
 func keptUpText(r *result.Result) string {
 	rates := &r.Rates
 	done := max(result.OrZero(rates.Applied), result.OrZero(rates.Settled), result.OrZero(r.Inbox.ClaimsPerSecond)) + result.OrZero(rates.Parked)
@@ -199,7 +201,7 @@ func settledMore(r *result.Result) bool {
 	return r.Messages.Settled > 0 && result.OrZero(r.Rates.Settled) > result.OrZero(r.Rates.Applied)
 }
 
-// behindText describes the backlog of a run that finished this many messages per second too few.
+// behindText describes the backlog of a run that fell behind by short messages per second.
 func behindText(r *result.Result, short float64) string {
 	if m := &r.Messages; m.Lost+m.NotAudited+m.Offered-m.Confirmed > 0 || short <= 0 { // not all of them are a backlog
 		return "fell behind"

@@ -36,16 +36,19 @@ type Screen struct {
 type Field struct {
 	Label, Text string
 	Table       []string // lines below the text, such as those of alignTable; a cut drops the last ones
-	// Lines is the number of lines that the field deserves. If the screen is full, the fields that most
-	// exceed theirs are cut first. If that is not enough, fields with 0 are left out, from the end.
+	// Lines is the field's share of a full screen. The fields that exceed their share the most are
+	// cut first. If that is not enough, fields with a share of 0 are left out, starting with the
+	// last.
 	Lines int
-	// Whole marks an instruction or its evidence, which is never cut. The other fields give way, and then the screen grows.
-	// With 0 Lines, it may be left out.
+	// Whole marks an instruction or its evidence, which is never cut. To make room, the other
+	// fields are cut first, and then the screen grows. A whole field whose Lines is 0 may still be
+	// left out.
 	Whole bool
 }
 
-// Text formats the screen in ScreenLines lines or as many as its instructions need, for a terminal with this number of columns.
-// Pass 0 for a pipe: the headline then stays on one line, for scripts that read only the first.
+// Text formats the screen for a terminal with the given number of columns. It uses at most
+// ScreenLines lines, unless the Whole fields need more. Pass 0 for a pipe: the headline then stays
+// on one line, for scripts that read only the first.
 func (s Screen) Text(columns int) string {
 	width := min(cmp.Or(columns, screenColumns), maxColumns)
 	s.Fields = s.fittedFields(max(width, screenColumns))

@@ -18,9 +18,10 @@ const (
 // SweepOutcomeLabel labels the field that has the outcomes of a table without room for them.
 const SweepOutcomeLabel = "Outcome"
 
-// sweepTables returns the cells, best first, with their settings, the measures and the outcome. The
-// other objectives are shown as far as they fit the terminal's columns (0 for a pipe). Without room
-// for the outcomes, a line below has them. Without room for the measures, a second table follows.
+// sweepTables returns the table of cells, best first, with their settings, measures and outcomes.
+// It adds as many other objectives as fit the terminal's columns (0 for a pipe). If the outcomes do
+// not fit, they go on a line below the table. If the measures do not fit either, they continue in a
+// second table.
 func sweepTables(r *sweep.Report, columns int) []Field {
 	if len(r.Objectives) == 0 { // no run is valid
 		return nil

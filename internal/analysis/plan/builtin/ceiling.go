@@ -21,7 +21,8 @@ func (c *Calibration) findCeiling() {
 			c.Ceiling = max(c.Ceiling, t.Rate)
 		}
 	}
-	if c.MaxRate > (1+plan.MinMargin)*c.Ceiling { // no run saturated a server, or another run was clearly faster than those that did
+	// Either no run saturated a server, or another run was clearly faster than those that did.
+	if c.MaxRate > (1+plan.MinMargin)*c.Ceiling {
 		c.Ceiling = 0
 		return
 	}

@@ -28,7 +28,8 @@ func (c *Calibration) safetyMargin() float64 {
 		return singleRunMargin
 	}
 	spread := c.Spread
-	if c.measuredProfile != nil { // make the spread relative to database time plus work, since the work is the same in every run
+	// The work is the same in every run, so relate the spread to database time plus work.
+	if c.measuredProfile != nil {
 		database := (c.Database.Mean() - c.databaseDelay).Seconds()
 		spread *= database / (database + meanWorkTime(c.measuredProfile))
 	}

@@ -34,7 +34,8 @@ func (pl *planner) findMisses(f *Forecast) []string {
 	case overloaded:
 	case f.Result.Messages.QueuedAtEnd > 0:
 		misses = append(misses, fmt.Sprintf("messages are still queued %s after the load has ended", result.DurationText(pl.planned.Drain.Timeout.Seconds())))
-	case f.Result.RetryStorm.Outcome == result.StormMetastable && end.Ready+end.Unacked > int64(pl.handlerCount()): // require a backlog too: with few messages, low goodput may be noise
+	// With few messages, a low goodput may be noise, so there must be a backlog too.
+	case f.Result.RetryStorm.Outcome == result.StormMetastable && end.Ready+end.Unacked > int64(pl.handlerCount()):
 		misses = append(misses, "goodput does not recover after the outage while the load lasts")
 	}
 	return misses

@@ -25,13 +25,15 @@ import (
 type planner struct {
 	req             plan.Request
 	calibration     *Calibration
-	slowCalibration *Calibration     // calibration, slowed by the safety margin; see Calibration.margin
+	slowCalibration *Calibration     // calibration, slowed by its safetyMargin
 	original        *profile.Profile // the profile before the plan's changes
 	planned         *profile.Profile // the planned profile of one queue
 	plan            *plan.Plan
 
-	forecast         *Forecast // forecast for the chosen settings
-	prefetchHeadroom int       // prefetch beyond one message per handler, as a multiple of the messages that a worker finishes during an ack's round trip
+	forecast *Forecast // forecast for the chosen settings
+	// prefetchHeadroom is the prefetch beyond one message per handler. Its unit is the number of
+	// messages that a worker finishes during the round trip of an ack.
+	prefetchHeadroom int
 }
 
 // Build returns the plan for a request. p holds the initial settings, usually those of a measured
@@ -84,9 +86,11 @@ func (pl *planner) peakRate() float64 {
 	return pl.planned.Load.Rate * slices.Max(append([]float64{1}, pl.req.Day...))
 }
 
-// findSettings searches for settings within the calibration's server limit; without a limit the servers
-// keep up with any rate. It tries each of tierCounts until the objectives on the oldest message are met. If none
-// meets them, shorter tiers would only add retries, so the original ones stay.
+// findSettings searches for settings within the calibration's server limit. Without a limit, the
+// servers keep up with any rate.
+//
+// It tries each of tierCounts until the objectives on the oldest message are met. If no count meets
+// them, dropping tiers would only add retries, so it keeps all tiers.
 func findSettings(req plan.Request, p *profile.Profile, c *Calibration) (*planner, error) {
 	var unchanged *planner
 	counts := tierCounts(&req, p)
@@ -105,7 +109,7 @@ func findSettings(req plan.Request, p *profile.Profile, c *Calibration) (*planne
 	return unchanged, nil
 }
 
-// findSettingsOnce searches with the first so many retry tiers.
+// findSettingsOnce searches for settings that keep the given number of the profile's retry tiers.
 func findSettingsOnce(req plan.Request, p *profile.Profile, c *Calibration, tiers int) (*planner, error) {
 	copied := *p
 	pl := &planner{req: req, calibration: c, slowCalibration: c.slowedBy(1 + c.safetyMargin()), original: p, planned: &copied, plan: plan.New(req)}
@@ -173,7 +177,8 @@ func (pl *planner) planLoad() {
 		pl.planned.Drain.Timeout = plan.DrainTimeout
 	}
 	if !pl.req.SetByUser("seed") {
-		pl.planned.Seed = 0 // 0 gives each simulated run its own seed: a plan must hold for any messages, not only the measured ones
+		// A plan must hold for any messages, so each simulated run gets a seed of its own.
+		pl.planned.Seed = 0
 	}
 }
 

@@ -132,8 +132,9 @@ func maxAge(r *plan.Request) float64 {
 	return limit
 }
 
-// tierCounts returns every number of the profile's first retry tiers that a plan may keep, in the order in which to try them. It
-// starts with the most whose longest delay fits after the outage. That is only a guess, since a message can fail again.
+// tierCounts returns how many of the profile's retry tiers a plan may keep, in the order in which
+// to try them. First come the counts for which the outage plus the longest delay is within the age
+// objective, the largest first. The others follow, since that sum is only an estimate.
 func tierCounts(req *plan.Request, p *profile.Profile) (counts []int) {
 	topo := p.Topology
 	tierCount := len(p.Topology.Tiers)

@@ -31,7 +31,8 @@ func (c *Calibration) addStalls(r plan.Run, database sim.Times) error {
 	if err := waits.addLog(r.Result, "acceptance", seconds(r.Result.Latency.Confirm.P50)); err != nil {
 		return err
 	}
-	if !workVaries(r.Profile) && r.Profile.Workers.PoolSize == 0 { // otherwise the longest service time may be long work or a pool wait, not a stall
+	// With varying work or a connection pool, a long service time need not be a stall.
+	if !workVaries(r.Profile) && r.Profile.Workers.PoolSize == 0 {
 		if err := waits.addLog(r.Result, "service", seconds(meanWorkTime(r.Profile))+database[len(database)/2]); err != nil {
 			return err
 		}

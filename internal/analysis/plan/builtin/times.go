@@ -35,7 +35,9 @@ func databaseTimes(r plan.Run) (sim.Times, error) {
 		database = database + pool
 		pool = 0
 	}
-	if pool > plan.MinMargin*database || workVaries(r.Profile) { // service time minus work is then mostly noise, so use the measured mean
+	// With a long pool wait or varying work, the remainder is mostly noise, so use the measured
+	// mean.
+	if pool > plan.MinMargin*database || workVaries(r.Profile) {
 		return sim.Constant(seconds(database)), nil
 	}
 	return remainder, nil
@@ -106,7 +108,9 @@ func withoutWork(total sim.Times, r plan.Run) (sim.Times, error) {
 	for i := range remainder {
 		remainder[i] = max(plan.MinCallTime, total[i]-draws[(2*i+1)*len(draws)/(2*len(total))])
 	}
-	if workVaries(r.Profile) { // the histogram rounds long times by more than the database time, so only the median is reliable
+	// The histogram rounds long times by more than the database time, so only the median is
+	// reliable.
+	if workVaries(r.Profile) {
 		slices.Sort(remainder)
 		return sim.Constant(remainder[len(remainder)/2]), nil
 	}

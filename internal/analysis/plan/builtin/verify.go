@@ -65,7 +65,8 @@ func loadSets(check *plan.Check, planned *profile.Profile, length time.Duration)
 
 // Limits of a shortened verification run of the built-in workers.
 const (
-	// minWorkerOutage is long next to the restart of the database, which is not shortened.
+	// minWorkerOutage keeps the outage much longer than the restart of the database, which cannot
+	// be shortened.
 	minWorkerOutage = 30 * time.Second
 	// minWorkerDelay allows for the broker's timers, and for a failed attempt.
 	minWorkerDelay = 100 * time.Millisecond
@@ -94,14 +95,16 @@ func checkScale(req *plan.Request, planned *profile.Profile) float64 {
 	return plan.RoundedUp(scale)
 }
 
-// isRate reports whether the value of a shortened run stands for itself.
+// isRate reports whether a metric has the same value in a shortened run as at full length.
 func isRate(path string) bool {
 	return strings.HasPrefix(path, "rates.") || strings.HasPrefix(path, "latency_seconds.confirm.") || path == "retry_storm.outcome"
 }
 
-// shortenCheck sets the scale of the run, and returns the --set arguments for it and for the timers that
-// topology.time_scale leaves as they are. If the user has set a scale, the request is in that time
-// already, and so are the timers that the user or the plan has set.
+// shortenCheck sets check.TimeScale. It returns the --set arguments for that scale, and for the
+// timers that topology.time_scale does not shorten by itself.
+//
+// If the user has set topology.time_scale, the request is in shortened time already. So are the
+// timers that the user or the plan has set, which therefore stay as they are.
 func shortenCheck(check *plan.Check, planned *profile.Profile) (sets []string) {
 	check.TimeScale = checkScale(&check.Request, planned)
 	scale := check.TimeScale
@@ -127,8 +130,9 @@ func shortenCheck(check *plan.Check, planned *profile.Profile) (sets []string) {
 
 // outageTimers returns the timers that can matter in the outage.
 func outageTimers(check *plan.Check, planned *profile.Profile, scale float64) (timers []profile.Timer) {
-	oldest := (outageInRun(check) + 2*seconds(check.TimeScale*planned.Topology.LongestDelay().Seconds())).Seconds() / scale // at full length
-	if age := planned.Retry.MaxAge; age.Seconds() < oldest-1 {                                                              // the plan's own max_age is just long enough
+	oldest := (outageInRun(check) + 2*seconds(check.TimeScale*planned.Topology.LongestDelay().Seconds())).Seconds() / scale // the oldest age at full length
+	// The max_age that a plan recommends is just long enough, so it is not among these timers.
+	if age := planned.Retry.MaxAge; age.Seconds() < oldest-1 {
 		timers = append(timers, profile.Timer{Key: "retry.max_age", Value: age})
 	}
 	if planned.Order.Policy == profile.OrderWaitForGap {
@@ -148,8 +152,8 @@ func outageInRun(check *plan.Check) time.Duration {
 	return seconds(check.Request.Outage.Seconds() * check.TimeScale).Round(time.Millisecond)
 }
 
-// scaleText says that the check has shortened its run, or returns "". The restart of the database adds to
-// the outage, so the text has the length that was measured.
+// scaleText returns a clause that says how the outage was shortened, or "" if it was not. It gives
+// the measured length, since the restart of the database adds to the outage.
 func scaleText(check *plan.Check, r *result.Result) string {
 	if check.TimeScale == 1 {
 		return ""

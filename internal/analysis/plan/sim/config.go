@@ -66,15 +66,17 @@ type Config struct {
 	RateLimit float64 // total handler starts per second; 0 means no limit
 	Pool      int     // total database connections; 0 means one per handler
 
-	Work          service.Time   // handler work before the transaction
-	WorkSlots     int            // handlers that may do Work at the same time, as when it calls a shared dependency; 0 means no limit
-	Timeout       time.Duration  // limit for Work; 0 means none
-	Database      Times          // database time after Work
-	FailedAttempt Times          // time that a failed attempt takes after Work, until the broker confirms its retry copy
-	Capacity      float64        // total commits per second; 0 means no limit
-	Stalls        Stalls         // pauses of broker and database together
-	Fail          service.Shares // failure probabilities; handler crashes (Dies) are not simulated, since the broker's delivery limit, not the retry budget, ends their retries
-	Outages       []Outage       // sorted and non-overlapping
+	Work          service.Time  // handler work before the transaction
+	WorkSlots     int           // handlers that may do Work at the same time, as when it calls a shared dependency; 0 means no limit
+	Timeout       time.Duration // limit for Work; 0 means none
+	Database      Times         // database time after Work
+	FailedAttempt Times         // time that a failed attempt takes after Work, until the broker confirms its retry copy
+	Capacity      float64       // total commits per second; 0 means no limit
+	Stalls        Stalls        // pauses of broker and database together
+	// Fail holds the failure probabilities. Handler crashes (Dies) are not simulated, since the
+	// broker's delivery limit ends their retries, and not the retry budget.
+	Fail    service.Shares
+	Outages []Outage // sorted and non-overlapping
 
 	Budget        retry.Budget
 	Tokens        retry.TokenSettings
@@ -85,8 +87,9 @@ type Config struct {
 	// ReturnsAtDelivery counts a retry in Outcome.Returned when it is delivered, as a run does for a user's service.
 	ReturnsAtDelivery bool
 
-	// Speed, if set, is called at each sample with the messages in the work queue, unacked ones included. Until the next,
-	// attempts take their time divided by its result. It stands for an autoscaler.
+	// Speed, if set, models an autoscaler. It is called at each sample with the number of messages
+	// in the work queue, unacked ones included. Until the next sample, the time of each attempt is
+	// divided by its result.
 	Speed func(now time.Duration, queued int) float64
 
 	DrainTimeout time.Duration // how long the simulation may continue after the load

@@ -13,7 +13,7 @@ import (
 	"spillway/internal/profile"
 )
 
-// Answer is a plan, with what its probes and its verification need.
+// Answer is a plan for a user's service, together with the state that NextProbe and NewCheck need.
 type Answer struct {
 	*plan.Plan
 
@@ -21,18 +21,20 @@ type Answer struct {
 	model            *Model
 	chosenPrediction Prediction // for the recommended settings, in an outage or in varying traffic
 	plannedCount     int        // the recommended service.count; 0 if there is none
-	extrapolated     bool       // plannedCount is more than any run had
+	extrapolated     bool       // no run had as many instances as plannedCount
 	countToMeasure   int        // a service.count whose run would improve the plan; 0 if there is none
-	doubt            string     // why the plan is undecided, if nothing misses
-	lastingDoubt     string     // the same, for a reason that no verification can remove
+	doubt            string     // why the plan is undecided, unless it misses an objective
+	lastingDoubt     string     // like doubt, but a successful verification does not remove it
 }
 
 // maxInstances bounds the fleet that a plan considers.
 const maxInstances = 100_000
 
-// Build plans a service from its runs: the retry settings for an outage at a constant rate, if it
-// has delays, and otherwise service.count. If the runs show too little, the plan is undecided, and its
-// MissingRunSets describe a further run. Errors wrap plan.ErrRequest, ErrNoMetric or ErrNoRun.
+// Build plans a service from its runs. For an outage at a constant rate, it plans the retry
+// settings of a service that has retry delays. In all other cases it plans service.count.
+//
+// If the runs show too little, the plan is undecided, and its MissingRunSets describe a further
+// run. Errors wrap plan.ErrRequest, ErrNoMetric or ErrNoRun.
 func Build(req plan.Request, p *profile.Profile, runs []plan.Run) (*Answer, error) {
 	if err := CheckRequest(&req, p); err != nil {
 		return nil, err
@@ -76,7 +78,7 @@ func newAnswer(req plan.Request, m *Model) *Answer {
 	return a
 }
 
-// decideVerdict grades the plan, and makes it undecided where it exceeds the runs.
+// decideVerdict sets the verdict and the confidence. A plan with a doubt and no miss is undecided.
 func (a *Answer) decideVerdict() {
 	a.Met = len(a.Settings) > 0 && len(a.Misses) == 0
 	a.addQueueDoubts()
@@ -93,10 +95,11 @@ func (a *Answer) decideVerdict() {
 	}
 }
 
-// addLastingDoubt keeps the first such doubt.
+// addLastingDoubt records a doubt that no verification can remove. Only the first is kept.
 func (a *Answer) addLastingDoubt(why string) { a.lastingDoubt = cmp.Or(a.lastingDoubt, why) }
 
-// distrustModel makes the plan undecided even if it is missed, since the miss may be the model's.
+// distrustModel makes the plan undecided and drops its misses, since the model may be wrong about
+// them.
 func (a *Answer) distrustModel(why string) {
 	a.doubt = why
 	a.Misses = []string{}
@@ -118,7 +121,8 @@ func (a *Answer) recommendCount(n int, reason string) {
 	a.addSetting(countKey, strconv.Itoa(n), reason)
 }
 
-// noteExtrapolation records that n instances are more than the runs show, and the assumption behind them.
+// noteExtrapolation makes the plan undecided because it needs more throughput than any run reached.
+// If no run had n instances, it also records what the plan assumes about them.
 func (a *Answer) noteExtrapolation(n int) {
 	curve := &a.model.curve
 	a.doubt = curve.untestedReason()
@@ -132,7 +136,8 @@ func (a *Answer) noteExtrapolation(n int) {
 	}
 }
 
-// addCapacityCaveats says what the runs leave open about the capacity of a number of instances.
+// addCapacityCaveats adds a caveat if some count was never saturated, and one if no count was run
+// twice.
 func (a *Answer) addCapacityCaveats() {
 	if slices.ContainsFunc(a.Instances, func(r plan.InstanceRow) bool { return !r.Saturated }) {
 		a.Certainty.AddCaveat("not every count was saturated, so fewer instances may be enough")
@@ -142,7 +147,7 @@ func (a *Answer) addCapacityCaveats() {
 	}
 }
 
-// addRetryCaveats says what the model assumes about failed attempts.
+// addRetryCaveats states what the model assumes about failed attempts.
 func (a *Answer) addRetryCaveats() {
 	m := a.model
 	if r := &m.retries; r.delaysAreMeasured && len(r.current.Delays) > 0 && r.current.Attempts > r.maxRetriesSeen+1 {

@@ -59,15 +59,18 @@ func outageScenario(m *Model, req *plan.Request, n int, outage time.Duration) Sc
 	return s
 }
 
-// candidate is the range of some settings. The zero value has none.
+// candidate is the prediction for one choice of instances and retry settings, with its grade. The
+// zero value means that there is no such choice.
 type candidate struct {
 	Range
 
 	grade grade
 }
 
-// searchCountsAndRetries searches with the fewest instances that meet the objectives throughout. If none
-// do, it returns the best of the first count and the last, which is zero if none keeps up with the rate.
+// searchCountsAndRetries finds retry settings for the fewest instances that reach the best grade.
+// That grade is the better one of the smallest and the largest count. If both miss throughout, it
+// returns the closest miss of the largest count. It returns the zero candidate if no count keeps up
+// with the rate.
 func searchCountsAndRetries(m *Model, req *plan.Request) (best candidate, err error) {
 	counts := slices.DeleteFunc(countsToTry(m, req), func(n int) bool { return req.Rate > plan.MaxUtilisation*m.curve.capacityOf(n) })
 	if len(counts) == 0 {
@@ -120,7 +123,8 @@ func retriesToTry(m *Model, req *plan.Request) (settings []Retries) {
 	return slices.CompactFunc(settings, Retries.equal)
 }
 
-// searchRetries returns the first of retriesToTry with the best grade in a scenario, or the closest miss.
+// searchRetries tries each of retriesToTry in a scenario, and returns the first with the best
+// grade. If all miss throughout, it returns the closest miss.
 func searchRetries(m *Model, req *plan.Request, scenario Scenario) (best candidate, err error) {
 	for i, retries := range retriesToTry(m, req) {
 		scenario.Retries = retries
@@ -139,8 +143,9 @@ func searchRetries(m *Model, req *plan.Request, scenario Scenario) (best candida
 	return best, nil
 }
 
-// withEnoughAttempts returns settings whose attempts outlast the outage. They have spare attempts,
-// so that chance parks a message in fewer than one of a hundred outages.
+// withEnoughAttempts returns retry settings with the given delays, and enough attempts to outlast
+// the outage. It adds spare attempts for chance failures after the outage, until those would park a
+// message in fewer than 1 of 100 outages.
 func withEnoughAttempts(m *Model, req *plan.Request, delays []time.Duration) Retries {
 	const slack = 1.05 // an outage does not end on time
 	failShare := m.withBadLuck(Scenario{FailShare: m.attempts.failShare}).FailShare
@@ -153,8 +158,9 @@ func withEnoughAttempts(m *Model, req *plan.Request, delays []time.Duration) Ret
 	return r
 }
 
-// nearlyMeets reports whether a prediction would meet the objectives if it were a quarter better.
-// Another seed may then meet them.
+// nearlyMeets reports whether a prediction meets the objectives, or would if its figures were a
+// quarter lower. Only then is it worth predicting the whole range, since another seed may meet
+// them.
 func nearlyMeets(req *plan.Request, p Prediction) bool {
 	const share = 0.75
 	better := p
@@ -171,9 +177,12 @@ func isCloser(a, b *Prediction) bool {
 	return cmp.Or(cmp.Compare(*a.Parked, *b.Parked), cmp.Compare(*a.OldestAgeMaxSeconds, *b.OldestAgeMaxSeconds)) < 0
 }
 
-// addCurrentRow adds the current settings. They have no figures if the instances do not keep up, or if
-// the delays block each other. If no run saw the service give up, it is simulated as one that never
-// does, and what it parks is unknown.
+// addCurrentRow adds the row for the service's current retry settings. The row has no figures if
+// the instances do not keep up, or if the delays block each other.
+//
+// If no run saw the service give up on a message, the simulation assumes that it never does. The
+// number of parked messages is then unknown if the outage takes more attempts than any run has
+// shown.
 func (a *Answer) addCurrentRow() (err error) {
 	m := a.model
 	scenario := outageScenario(m, &a.req, m.profile.Service.Count, a.req.Outage)
@@ -207,7 +216,7 @@ func (a *Answer) addRetryRow(name string, s Scenario, r *Range) {
 	a.Retries = append(a.Retries, row)
 }
 
-// recommendRetries makes the settings of a range those of the plan.
+// recommendRetries recommends the instances and the retry settings of the best candidate.
 func (a *Answer) recommendRetries(best *Range) error {
 	m := a.model
 	scenario := best.Median.Scenario
@@ -245,7 +254,7 @@ func (a *Answer) recommendRetries(best *Range) error {
 	})
 }
 
-// noteStorm says so if the retries clearly outnumber the new messages.
+// noteStorm adds a note if the retries clearly outnumber the new messages.
 func (a *Answer) noteStorm(p *Prediction) {
 	const minRatio = 1.5
 	if storm := *p.PeakReturnsPerSecond; storm > minRatio*a.req.Rate {
@@ -254,8 +263,9 @@ func (a *Answer) noteStorm(p *Prediction) {
 	}
 }
 
-// explainMissedRetries says why no settings were found. If a faster service would have some, and no
-// run shows its capacity, it asks for that run instead.
+// explainMissedRetries says why no retry settings meet the objectives. If no run has saturated the
+// service, it may be faster than measured. If settings exist at that speed, the plan asks for a run
+// that measures the capacity instead.
 func (a *Answer) explainMissedRetries(closest *Prediction) error {
 	m := a.model
 	if !m.curve.anySaturated() {

@@ -11,8 +11,9 @@ import (
 	"spillway/internal/result"
 )
 
-// databaseConnections returns the database connections of n instances: for each, the most that one had in
-// any run. It is nil if no run counted them.
+// databaseConnections returns the database connections that n instances open, assuming that each
+// opens as many as the highest number per instance in any run. It returns nil if no run counted
+// them.
 func (m *Model) databaseConnections(n int) *int {
 	perInstance := 0.0
 	for _, t := range m.runs {
@@ -26,8 +27,8 @@ func (m *Model) databaseConnections(n int) *int {
 	return new(n * int(perInstance))
 }
 
-// addDemand adds what n instances ask of the shared servers at a rate. Connections above the user's
-// limit are a miss.
+// addDemand adds the load that n instances put on the broker and the database at a rate. The plan
+// is missed if they open more connections than the user's limit.
 func (a *Answer) addDemand(n int, rate float64) {
 	fastest := a.model.fastestRun().Result
 	demand := &plan.Demand{PerMessage: usageOf(fastest, 1), AtPeak: usageOf(fastest, rate), AtCapacity: usageOf(fastest, a.model.curve.capacityOf(n))}
@@ -70,7 +71,8 @@ func usageOf(r *result.Result, messages float64) plan.Usage {
 			usage.Messages = result.Number(1 + *w.PublishesPerMessage)
 		}
 	}
-	if c := r.Commits(); c != nil && r.AcksEarly() && r.Messages.Applied > 0 { // Work also counts the messages that it has only taken
+	// The service acks before it commits, so Work also counts messages that were never applied.
+	if c := r.Commits(); c != nil && r.AcksEarly() && r.Messages.Applied > 0 {
 		usage.Commits = result.Number(float64(c.Count) / float64(r.Messages.Applied))
 	}
 	for _, figure := range []**float64{&usage.Messages, &usage.Commits, &usage.WALBytes} {

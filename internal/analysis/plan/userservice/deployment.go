@@ -38,8 +38,9 @@ func (a *Answer) addDeployment(w *workload, size sizing) (err error) {
 	return err
 }
 
-// addScaler adds the rule, and its states in the timeline, whose moments are width seconds apart. The
-// rule has the margin of the fleet. Its oldest age and the timeline are those at the measured speed.
+// addScaler adds the autoscaling rule, and its states to the timeline, whose moments are width
+// seconds apart. The rule is chosen with the same safety margin as the fixed fleet. Its oldest age
+// and its timeline are predicted at the measured speed.
 func (a *Answer) addScaler(w *workload, size sizing, width float64) error {
 	m := a.model
 	speed := 1 - m.curve.noise
@@ -84,7 +85,8 @@ func timelineOf(p *Prediction, width float64) []plan.State {
 	return states
 }
 
-// addPrefetch keeps the measured prefetch, unless an instance would hold so much that new ones get nothing.
+// addPrefetch recommends a prefetch. It keeps the measured one, unless that lets the running
+// instances take so much of a backlog that new instances get nothing.
 func (a *Answer) addPrefetch(n int) {
 	m := a.model
 	consumer := m.workQueueConsumer()
@@ -109,7 +111,8 @@ func (a *Answer) addPrefetch(n int) {
 	a.Fleet.Prefetch = &prefetch
 }
 
-// queuesOf returns the queues that the profile and the runs name, and the retries that wait at a rate.
+// queuesOf returns the service's queues, and the mean number of messages in its retry queues at a
+// rate.
 func queuesOf(m *Model, rate float64) plan.Queues {
 	q := plan.Queues{Work: m.profile.Service.Queue, Retry: m.queues.retry, Parking: m.queues.parking, AutoAck: m.queues.autoAck}
 	r := m.outage.retries
@@ -119,7 +122,8 @@ func queuesOf(m *Model, rate float64) plan.Queues {
 	return q
 }
 
-// addAssumptions puts the general assumptions around those about the outage.
+// addAssumptions completes Fleet.Assumptions. The assumptions about the outage are there already,
+// and the general ones go before and after them.
 func (a *Answer) addAssumptions(size sizing) {
 	fleet := a.Fleet
 	aboutOutage := fleet.Assumptions

@@ -11,7 +11,7 @@
 //
 // Invariants:
 //   - A Model does not change after Calibrate.
-//   - Only Predict calls the simulator, and only misses judges a prediction.
+//   - Only Predict calls the simulator, and only findMisses judges a prediction.
 //   - A plan is met only if the bad end of its Range is.
 //   - A search returns its result. Only the methods of Answer write the plan.
 package userservice

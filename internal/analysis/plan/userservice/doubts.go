@@ -51,7 +51,8 @@ func (a *Answer) compareWithOutageRuns() (difference string, err error) {
 	return "", nil
 }
 
-// isPartlyShortened reports whether a run's delays stand neither for production times nor for themselves.
+// isPartlyShortened reports whether a run shortened some of the service's delays, but not all. No
+// single time scale describes such a run.
 func isPartlyShortened(r *result.Result) bool {
 	if r.Service == nil || r.Service.Shortened == nil {
 		return false
@@ -60,11 +61,13 @@ func isPartlyShortened(r *result.Result) bool {
 	return s.Incomplete != "" && (len(s.Queues) > 0 || s.Expirations > 0)
 }
 
-// outageSlackSeconds is how many seconds shorter or longer an outage may be for a service, whose
-// connections end and return at other times.
+// outageSlackSeconds is how much shorter or longer an outage may be from the service's point of
+// view. Its connections do not break and return at exactly the times of the fault.
 const outageSlackSeconds = 1.0
 
-// predictRealRun returns a range that also covers outageBlur, and bad luck with the failures.
+// predictRealRun returns the range within which a real run of a scenario should fall. It is wider
+// than that of PredictRange: it also covers outageSlackSeconds, and three times as many failed
+// attempts.
 func predictRealRun(m *Model, s Scenario) (Range, error) {
 	const moreFailures = 3
 	lucky := s
@@ -128,7 +131,8 @@ func (a *Answer) doubtUnseenDelays() {
 	}
 }
 
-// assessDelays returns why the delays and attempts may not describe a fleet's outage, or "".
+// assessDelays checks the model of a service with retry delays against the outage of a fleet plan.
+// It returns why the model may be wrong, or "".
 func (a *Answer) assessDelays() (doubt string, err error) {
 	m := a.model
 	retries := m.outage.retries
@@ -145,8 +149,9 @@ func (a *Answer) assessDelays() (doubt string, err error) {
 	return a.compareWithOutageRuns()
 }
 
-// assessOutageRun returns why the run of a service without delays at the broker may not describe a
-// fleet's outage, or "". If that run parked messages, the plan is missed.
+// assessOutageRun checks whether the run with the longest outage shows what a service without retry
+// delays does in the requested outage. It returns why it may not, or "". The plan is missed if that
+// run parked valid messages, unless its outage was clearly longer than the requested one.
 func (a *Answer) assessOutageRun() (doubt string) {
 	outage := &a.model.outage
 	id := outage.run.Result.Run.ID

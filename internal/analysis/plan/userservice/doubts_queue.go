@@ -13,9 +13,10 @@ import (
 	"spillway/internal/result"
 )
 
-// This file says where the broker would do more to a service's messages than the simulation does.
+// This file reports broker behaviour that the simulation omits, such as timeouts and delivery
+// limits.
 
-// addQueueDoubts adds what the runs show, or fail to show, about the queues.
+// addQueueDoubts adds the doubts and caveats that concern the service's queues on RabbitMQ.
 func (a *Answer) addQueueDoubts() {
 	m := a.model
 	if m.profile.Broker != profile.BrokerRabbitMQ || a.req.Outage == 0 && !a.req.HasTraffic() && a.req.Backlog == 0 {
@@ -36,8 +37,9 @@ func blockedDelaysText(delays []time.Duration) string {
 	return "the delays of " + plan.DelayNames(delays) + " wait in one queue, where a long one holds back the shorter ones"
 }
 
-// addWarningsOf passes on a run's warnings about the limits of its work queue. One about a timer decides,
-// unless the run stood for a longer outage and the plan knows that timer.
+// addWarningsOf adds a run's warnings about timers and the delivery limit to a plan with an outage.
+// A warning about the delivery limit is only a caveat. One about a timer makes the plan undecided,
+// unless the run stood for a longer outage than the requested one and the queue's limits are known.
 func (a *Answer) addWarningsOf(r plan.Run) {
 	scale, _ := r.Result.TimeScale()
 	for _, f := range r.Result.Findings {
@@ -54,8 +56,9 @@ func (a *Answer) addWarningsOf(r plan.Run) {
 	}
 }
 
-// assessHeldDeliveries judges an outage that is longer than the run's, for a service that holds or requeues its
-// deliveries.
+// assessHeldDeliveries checks a service that holds or requeues its deliveries, for an outage longer
+// than the measured one. The longer outage may reach the broker's consumer timeout or the queue's
+// delivery limit.
 func (a *Answer) assessHeldDeliveries() {
 	m := a.model
 	run := m.outage.run

@@ -12,8 +12,8 @@ import (
 )
 
 // This file plans the instances for varying traffic, with an outage at the worst moment. It keeps
-// the service's retry settings. A service without delays has none to plan, so its outage at a
-// constant rate is planned here too.
+// the service's retry settings. It also plans an outage at a constant rate for a service without
+// retry delays, since only the instances can be changed there.
 
 func (a *Answer) planFleet() (err error) {
 	m := a.model
@@ -146,7 +146,8 @@ func searchFleet(m *Model, w *workload, outage float64) (sizing, error) {
 	return sizing{shortfall: shortfall}, nil
 }
 
-// searchCapacity bisects for the lowest capacity above low that is enough, which high is.
+// searchCapacity bisects between low and high for the lowest capacity that is enough. high must be
+// enough.
 func searchCapacity(low, high float64, isEnough func(capacity float64) (bool, error)) (float64, error) {
 	const precision = 1.002
 	for high > precision*low {
@@ -164,7 +165,8 @@ func searchCapacity(low, high float64, isEnough func(capacity float64) (bool, er
 	return high, nil
 }
 
-// predictFleet returns the range for n instances. At each of its ends, the outage comes at the worst moment.
+// predictFleet returns the predicted range for n instances. The worst moment for the outage depends
+// on their speed, so it is found again for each end of the range.
 func predictFleet(m *Model, w *workload, n int, outage float64) (Range, error) {
 	capacity := m.curve.capacityOf(n)
 	worst, err := predictWorst(m, w.req, w.usualScenarios(m, capacity, outage))

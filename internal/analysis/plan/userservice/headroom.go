@@ -11,10 +11,12 @@ import (
 
 // This file says how far a recommendation is from missing an objective.
 
-// badEndPredictor predicts the bad end of a plan's scenario, for other instances or another outage, in seconds.
+// badEndPredictor predicts the plan's scenario at the bad end of its range, for a given number of
+// instances and an outage of a given length in seconds.
 type badEndPredictor func(instances int, outage float64) (Prediction, error)
 
-// addHeadroom adds what the loss of one of n instances does, and the longest outage that they survive.
+// addHeadroom adds the effect of losing one of n instances, and the longest outage in which the
+// objectives still hold.
 func (a *Answer) addHeadroom(n int, predict badEndPredictor) error {
 	if len(a.Misses) > 0 {
 		return nil
@@ -67,8 +69,8 @@ func lostInstanceText(p *Prediction, met bool) string {
 	return text + ", which misses"
 }
 
-// longestOutage bisects for the longest outage up to high that meets the objectives, in seconds. It
-// begins with the request's.
+// longestOutage bisects for the longest outage that meets the objectives, up to high. Both are in
+// seconds. The first length that it tries is the requested one.
 func longestOutage(req *plan.Request, high float64, predict func(outage float64) (Prediction, error)) (low float64, err error) {
 	const precision = 0.02
 	asked := req.Outage.Seconds()

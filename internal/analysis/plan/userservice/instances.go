@@ -47,7 +47,8 @@ func (a *Answer) planInstances() error {
 	})
 }
 
-// qualifySteadyVerdict says why a size misses, or what its runs leave open.
+// qualifySteadyVerdict explains a miss, or makes the plan undecided if the runs cannot support its
+// verdict.
 func (a *Answer) qualifySteadyVerdict(size sizing, r *Range) {
 	m := a.model
 	n := size.count
@@ -77,7 +78,8 @@ func predictSteady(m *Model, req *plan.Request, n int, speed float64) Prediction
 	return p
 }
 
-// steadyCapacity returns the capacity that keeps up with the rate, and drains the backlog in time and before it expires.
+// steadyCapacity returns the capacity that a constant rate needs. The instances must keep up with
+// the rate, and drain any backlog both within the objective and before the queue's TTL expires.
 func steadyCapacity(m *Model, req *plan.Request) float64 {
 	needed := req.Rate / plan.MaxUtilisation
 	if req.Within > 0 {

@@ -10,8 +10,8 @@ import (
 
 // This file judges predictions by the request's objectives, and by the limits of the service.
 
-// judgeObjectives judges a prediction by the request's objectives. It returns none for a steady state, of
-// which nothing that they limit is predicted.
+// judgeObjectives evaluates the request's objectives against a prediction. It returns no outcomes
+// for a constant rate without an outage, since ages and retries are not predicted there.
 func judgeObjectives(req *plan.Request, p *Prediction) []result.ThresholdOutcome {
 	if p.OldestAgeMaxSeconds == nil {
 		return []result.ThresholdOutcome{}
@@ -23,8 +23,9 @@ func judgeObjectives(req *plan.Request, p *Prediction) []result.ThresholdOutcome
 	return result.Evaluate(req.SLOs, plan.WithParkedOfADay(r, result.OrZero(p.ParkedPerDay)))
 }
 
-// findMisses returns why a prediction is not good enough. Without an objective on parked messages, the
-// outage must park none. Retry settings must also park none by chance.
+// findMisses returns the reasons why a prediction is not good enough. Unless an objective limits
+// the parked messages, the outage must park none. For an outage at a constant rate, chance failures
+// must not park any in a day either.
 func findMisses(req *plan.Request, p *Prediction) []string {
 	if p.fallsBehind() {
 		return []string{"the instances do not keep up with " + format.Rate(p.Scenario.Traffic.FinalRate())}
@@ -69,7 +70,8 @@ func gradeOf(req *plan.Request, r *Range) grade {
 	}
 }
 
-// adoptRange makes a range the plan's prediction. The plan is met only if the bad end is.
+// adoptRange makes a range the plan's prediction. The plan is missed if the whole range misses an
+// objective, and undecided if only a part does.
 func (a *Answer) adoptRange(r *Range) {
 	a.chosenPrediction = r.Median
 	a.Simulated = r.Median.Figures

@@ -13,8 +13,8 @@ import (
 
 // Model is what the runs, the profile and the user's statements show of a service.
 type Model struct {
-	profile    *profile.Profile  // that the plan starts from
-	runs       []plan.Throughput // of that service on one kind of machine
+	profile    *profile.Profile  // the profile that the plan starts from
+	runs       []plan.Throughput // the usable runs, all of that service on the same hardware
 	excluded   []string          // the other runs, with the reasons
 	unmeasured []string          // settings of the profile that no run had
 
@@ -138,8 +138,8 @@ func isConsumerGroup(p *profile.Profile) bool {
 	return p.Broker == profile.BrokerKafka && p.Kafka.Group != profile.GroupShare
 }
 
-// bestCapacity returns the highest capacity that n instances may have. Unless a run saturated the
-// service, only their prefetch bounds it.
+// bestCapacity returns an upper bound for the capacity of n instances. If no run saturated the
+// service, that is the rate at which they would work on all prefetched messages at once.
 func (m *Model) bestCapacity(n int) float64 {
 	if m.curve.anySaturated() {
 		return (1 + m.curve.noise) * m.curve.capacityOf(n)

@@ -13,13 +13,13 @@ import (
 
 // attemptModel says how long an attempt takes, and how often one fails outside an outage.
 type attemptModel struct {
-	successTime, failureTime time.Duration // the shortest in any run; 0 if no run timed them
-	latency                  float64       // seconds for which the service holds a message that has not waited
+	successTime, failureTime time.Duration // the shortest attempt of each kind; 0 if no run timed one
+	latency                  float64       // seconds from delivery to ack, for a message that does not wait
 
-	failShare           float64
-	failShareKnown      bool    // otherwise 0 is assumed
-	failShareIsMeasured bool    // the runs contradict the profile, and decide
-	failShareError      float64 // share by which a measured one may be too low
+	failShare           float64 // share of the attempts that fail
+	failShareKnown      bool    // if false, failShare is assumed to be 0
+	failShareIsMeasured bool    // failShare comes from the runs, which contradict the profile
+	failShareError      float64 // relative amount by which a measured failShare may be too low
 }
 
 func calibrateAttempts(req *plan.Request, p *profile.Profile, runs []plan.Throughput) attemptModel {
@@ -48,7 +48,8 @@ func calibrateAttempts(req *plan.Request, p *profile.Profile, runs []plan.Throug
 	return m
 }
 
-// shorterTime returns the shorter of a time, which may be 0 for none, and one that a run may have measured.
+// shorterTime returns the shorter of d and a measured time. A d of 0 and a nil measurement are
+// ignored.
 func shorterTime(d time.Duration, measuredSeconds *float64) time.Duration {
 	if measuredSeconds == nil {
 		return d
@@ -56,8 +57,8 @@ func shorterTime(d time.Duration, measuredSeconds *float64) time.Duration {
 	return min(cmp.Or(d, math.MaxInt64), max(plan.MinCallTime, seconds(*measuredSeconds)))
 }
 
-// failCost returns the time of a failed attempt as a multiple of a successful one's. Even the
-// quickest failure is delivered and published again.
+// failCost returns the time of a failed attempt as a multiple of the time of a successful one. It
+// has a lower bound, since even an immediate failure costs a delivery and a publish.
 func (m *attemptModel) failCost() float64 {
 	const minCost, maxCost = 0.05, 1000
 	if m.successTime == 0 {
@@ -87,11 +88,11 @@ func retriesOf(r plan.Run) (retries int64) {
 	return retries
 }
 
-// failureCounts are the first attempts that ended in the runs without faults.
+// failureCounts counts first attempts and their failures, over the runs without faults.
 type failureCounts struct {
 	messages, failed float64
-	expected         float64 // failures by the share that the dependency refused
-	mayBeMore        bool    // a run was cut off, and retries may have waited in its work queue
+	expected         float64 // failures that the profile's dependency should have caused
+	mayBeMore        bool    // a run ended with a backlog, which may hide further retries
 }
 
 func countFailures(runs []plan.Throughput) (counts failureCounts) {
@@ -107,7 +108,7 @@ func countFailures(runs []plan.Throughput) (counts failureCounts) {
 		counts.expected += messages * run.Profile.Service.Dependency.Refused()
 		counts.failed += float64(failed)
 		if seen := attemptsOf(run.Run).Retries; len(seen) > 0 {
-			counts.failed -= float64(returned - seen[0].Messages) // of later attempts
+			counts.failed -= float64(returned - seen[0].Messages) // leave out the failures of later attempts
 		}
 		var published int64
 		for _, p := range run.Result.Service.Publishes {
@@ -119,8 +120,8 @@ func countFailures(runs []plan.Throughput) (counts failureCounts) {
 	return counts
 }
 
-// failedAttempts returns the attempts of a run that led to a retry, whether or not that came back.
-// Each of its three counts may miss some.
+// failedAttempts returns the number of attempts in a run that led to a retry, whether or not the
+// retry was delivered. It takes the largest of three counts, since each may miss some.
 func failedAttempts(r plan.Run, c *result.ServiceConsumer) int64 {
 	m := &r.Result.Messages
 	returnedOrWaiting := retriesOf(r)
@@ -132,8 +133,9 @@ func failedAttempts(r plan.Run, c *result.ServiceConsumer) int64 {
 	return max(returnedOrWaiting, m.RetriesScheduled, c.Rejected+c.Requeued-m.Parked)
 }
 
-// contradictProfile reports whether the failures differ from the expected ones by more than chance.
-// A service may fail by itself, call twice, or repeat a call.
+// contradictProfile reports whether the failures differ from the expected number by more than
+// chance. That happens if a service fails for reasons of its own, calls its dependency twice, or
+// retries a call itself.
 func (c failureCounts) contradictProfile() bool {
 	const deviations = 4
 	chance := deviations * math.Sqrt(c.expected)

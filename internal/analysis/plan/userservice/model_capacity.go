@@ -15,18 +15,18 @@ import (
 // capacityCurve says how the throughput of a service grows with its instances.
 type capacityCurve struct {
 	measured []plan.InstanceRow // the highest throughput at each measured count, in ascending order of count
-	rows     []plan.InstanceRow // the same, without the instances that had no partition
+	rows     []plan.InstanceRow // like measured, but not counting instances without a partition
 
 	partitions int     // of a Kafka consumer group; 0 if they do not limit the instances
-	ceiling    ceiling // that all instances share
+	ceiling    ceiling // a limit that all instances share
 	cpuLimit   string  // see findCPULimit
 
 	noise  float64 // share by which the capacity differs between runs
 	margin float64 // share by which a recommended fleet may be slower than measured
 }
 
-// minNoise is how much the capacity of a service differs between two quiet runs. Near full
-// utilization, that moves an age or a drain time a lot.
+// minNoise is the share by which the capacity of a service differs between two runs on a quiet
+// machine. Near full utilization, even this changes an age or a drain time a lot.
 const minNoise = 0.04
 
 func calibrateCurve(p *profile.Profile, runs []plan.Throughput) capacityCurve {
@@ -59,8 +59,8 @@ func isSaturated(t plan.Throughput) bool {
 	return t.Backlogged || len(r.Faults) == 0 && (fellBehind || unfinished)
 }
 
-// spreadOf returns the largest share by which a run was slower than another with as many instances.
-// Only full measurements of the capacity count.
+// spreadOf returns the largest share by which one run was slower than another with the same number
+// of instances. It uses only saturated runs without faults that were long enough.
 func spreadOf(runs []plan.Throughput) (spread float64) {
 	const maxSpread = 0.5
 	full := slices.DeleteFunc(slices.Clone(runs), func(t plan.Throughput) bool {
@@ -76,8 +76,9 @@ func spreadOf(runs []plan.Throughput) (spread float64) {
 	return min(spread, maxSpread)
 }
 
-// withRow keeps the faster of two rows with one count. That counts as saturated if the slower one
-// was, and came within the margin.
+// withRow adds a row to rows that are sorted by count. Of two rows with the same count, it keeps
+// the faster. The faster one also counts as saturated if the slower one was saturated at nearly the
+// same rate.
 func withRow(rows []plan.InstanceRow, row plan.InstanceRow) []plan.InstanceRow {
 	i, found := slices.BinarySearchFunc(rows, row, func(a, b plan.InstanceRow) int { return a.Count - b.Count })
 	if !found {
@@ -93,7 +94,8 @@ func withRow(rows []plan.InstanceRow, row plan.InstanceRow) []plan.InstanceRow {
 	return rows
 }
 
-// capacityOf returns the messages per second that n instances can be given.
+// capacityOf returns the highest rate, in messages per second, at which none of n instances falls
+// behind.
 func (c *capacityCurve) capacityOf(n int) float64 {
 	busy := c.busyInstances(n)
 	return c.busyThroughput(busy) * c.effectiveInstances(n) / float64(busy)
@@ -102,8 +104,9 @@ func (c *capacityCurve) capacityOf(n int) float64 {
 // busyInstances returns how many of n instances have a partition.
 func (c *capacityCurve) busyInstances(n int) int { return min(n, cmp.Or(c.partitions, n)) }
 
-// effectiveInstances returns how many instances with equal shares take as much load as n. With
-// partitions, the instance that has the most of them falls behind first.
+// effectiveInstances returns the number of evenly loaded instances that n instances are worth. It
+// is below n if they do not divide the partitions evenly, because the instance with the most
+// partitions falls behind first. For example, 4 instances on 6 partitions are worth 3.
 func (c *capacityCurve) effectiveInstances(n int) float64 {
 	if c.partitions == 0 {
 		return float64(n)
@@ -155,8 +158,9 @@ func (c *capacityCurve) extrapolatedGain() float64 {
 	}
 }
 
-// hasFlattened reports whether the last instances added less than half as much as the first, although
-// they had CPUs. Such a curve may have ended anywhere between its last two points.
+// hasFlattened reports whether each of the last instances added less than half the throughput of
+// the first, although the machine had CPUs to spare. The throughput may then have stopped rising
+// anywhere between the last two measured counts.
 func (c *capacityCurve) hasFlattened() bool {
 	const minShare = 0.5
 	return c.largestRow().Saturated && c.cpuLimit == "" && c.slopeUpTo(len(c.rows)-1) < minShare*ratePerInstance(c.rows[0])
@@ -184,7 +188,8 @@ func (c *capacityCurve) showsScaling() bool {
 	return len(c.rows) > 1 || c.ceiling.count > 0 || c.largestRow().Count == c.partitions
 }
 
-// isUntested reports whether the capacity of n instances rests on more than the runs show.
+// isUntested reports whether n instances are more than any run had, not counting those without a
+// partition.
 func (c *capacityCurve) isUntested(n int) bool { return c.busyInstances(n) > c.largestRow().Count }
 
 func (c *capacityCurve) untestedReason() string {

@@ -15,10 +15,13 @@ import (
 // ceiling is a limit that all instances share. The zero value is none.
 type ceiling struct {
 	rate  float64
-	count int // the fewest instances that reached it in a run; 0 if it is calculated
+	count int // the fewest instances that reached rate in a run; 0 if no run did
 	text  string
 }
 
+// findCeiling returns the limit that the instances share: the dependency's slots if the fastest run
+// came close to filling them, or else a shared limit that a saturated run has reported. Without
+// either, it returns the dependency's calculated limit, if there is one.
 func (c *capacityCurve) findCeiling(runs []plan.Throughput) ceiling {
 	dependency := c.dependencyCeiling(runs)
 	if dependency.rate > 0 && (1+plan.MinMargin)*c.fastestRow().RatePerSecond >= dependency.rate {
@@ -36,9 +39,11 @@ func (c *capacityCurve) findCeiling(runs []plan.Throughput) ceiling {
 	return dependency
 }
 
-// dependencyCeiling returns the rate at which the service fills the slots of its dependency, if that
-// has any. Results of earlier releases do not show how full they were. There, they are a limit only
-// if a run came near it with one call per message.
+// dependencyCeiling returns the rate at which the service would fill all slots of its dependency,
+// or the zero ceiling if there are none.
+//
+// Results of earlier releases do not record how full the slots were. For them, it assumes one call
+// per message, and returns a ceiling only if the fastest run came near that rate.
 func (c *capacityCurve) dependencyCeiling(runs []plan.Throughput) ceiling {
 	const near = 0.8
 	service := &runs[0].Profile.Service
@@ -66,13 +71,14 @@ func (c *capacityCurve) dependencyCeiling(runs []plan.Throughput) ceiling {
 		result.NumberText(callsPerSecond), result.Plural(dependency.Slots, "slot"), result.DurationText(dependency.Time.Seconds()), format.Rate(rate))}
 }
 
-// findCPULimit returns the evidence that the instances of the largest run slowed each other because the
-// machine lacked CPUs, or "". In production, they share no CPUs with each other or with the servers.
+// findCPULimit checks whether the instances of the largest run slowed each other because the test
+// machine lacked CPUs. It returns the evidence, or "". Such a slowdown does not apply in
+// production, where they share no CPUs with each other or with the servers.
 func (c *capacityCurve) findCPULimit(runs []plan.Throughput) string {
 	const (
-		maxCPUShare  = 0.4  // of the machine, for the service
-		maxWaitRatio = 0.5  // of spillway's own threads
-		minCores     = 0.05 // that an instance uses or waits for; with less, a busy machine hardly slows it
+		maxCPUShare  = 0.4  // share of the machine's CPUs that the service may use
+		maxWaitRatio = 0.5  // for spillway's own threads; from here on, CPUs were short
+		minCores     = 0.05 // per instance; one that needs less is hardly slowed by a busy machine
 	)
 	last := c.largestRow()
 	slowed := (1+plan.MinMargin)*ratePerInstance(last) < ratePerInstance(c.rows[0])

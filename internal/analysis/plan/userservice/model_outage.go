@@ -24,7 +24,7 @@ const (
 // outageModel describes a service in an outage.
 type outageModel struct {
 	behaviour outageBehaviour
-	retries   Retries // with which messages return to the end of the queue; zero for keepsOrder
+	retries   Retries // how messages return to the end of the queue; zero for keepsOrder
 
 	// Without delays at the broker, the behaviour comes from the run with the longest outage.
 	run           *plan.Run // nil if there is none
@@ -32,7 +32,9 @@ type outageModel struct {
 	resumeSeconds float64   // how long after an outage the service continues
 }
 
-// calibrateOutage takes the rest of the model as a copy, with which it predicts a run.
+// calibrateOutage determines what the service does in an outage. m is a copy of the model so far.
+// It is used to predict the run with the longest outage: what that run's oldest age exceeds the
+// prediction by is the time that the service took to resume.
 func calibrateOutage(req *plan.Request, m Model) (outageModel, error) {
 	if current := m.retries.current; len(current.Delays) > 0 || current.Attempts == 1 {
 		return outageModel{behaviour: returnsAfterDelays, retries: current.withDefaults(Retries{Attempts: plan.MaxAttempts})}, nil
@@ -63,17 +65,19 @@ func calibrateOutage(req *plan.Request, m Model) (outageModel, error) {
 	return m.outage, err
 }
 
-// immediateRetries stands for retries without a delay, of which the simulation could not follow each.
+// immediateRetries returns the settings that model retries without a delay. They have a delay of
+// one second, since there would otherwise be too many retries to simulate.
 func immediateRetries() Retries { return Retries{[]time.Duration{time.Second}, plan.MaxAttempts} }
 
-// mayRepublish reports whether a service may have sent failed messages to the end of the queue. Behind a backlog, a
-// run cannot tell them from its events.
+// mayRepublish reports whether a service may have published failed messages to the end of its
+// queue. With a backlog, a run cannot tell such copies from the service's own events.
 func mayRepublish(t plan.Throughput) bool {
 	c := consumerOf(t.Run)
 	return c != nil && c.Requeued == 0 && len(t.Result.Service.Publishes) > 0
 }
 
-// hasNoDelays reports whether a run shows that the service goes through an outage without delays at the broker.
+// hasNoDelays reports whether a run with an outage shows that the service has no retry delays at
+// the broker.
 func (o *outageModel) hasNoDelays() bool { return o.run != nil && !retriesWaitedAtBroker(*o.run) }
 
 // outageOf returns what was down in a run with a steady load and one outage: plan.OfDatabase or

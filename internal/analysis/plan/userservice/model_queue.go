@@ -20,7 +20,9 @@ type queueModel struct {
 	parking string
 	autoAck bool
 
-	onlyRejects bool // every retry was dead-lettered by the work queue, which has one route for that
+	// onlyRejects is set if the service retries by rejecting messages. The work queue has one
+	// dead-letter route, so such a service can have only one delay.
+	onlyRejects bool
 	// expiringQueues is the number of queues for retries that carry their delay as an expiration; 0 if none do.
 	expiringQueues int
 }

@@ -12,10 +12,10 @@ import (
 
 // retryModel has the current retry settings of a service.
 type retryModel struct {
-	current           Retries // as the user states them, the profile passes them, or else the runs show them
-	observed          Retries // by the runs alone
-	maxRetriesSeen    int     // retries of one message in the runs
-	delaysAreMeasured bool    // only the runs give the delays
+	current           Retries // from --set, or else the profile, or else the runs
+	observed          Retries // from the runs alone
+	maxRetriesSeen    int     // the most retries that any message had in a run
+	delaysAreMeasured bool    // neither the user nor the profile states the delays
 }
 
 func calibrateRetries(req *plan.Request, p *profile.Profile, runs []plan.Throughput) (m retryModel, err error) {
@@ -27,8 +27,8 @@ func calibrateRetries(req *plan.Request, p *profile.Profile, runs []plan.Through
 	return m, err
 }
 
-// currentWithKnownAttempts returns the current settings. If no run saw the service give up, they have the attempts that a message
-// had, and the service may have any number more.
+// currentWithKnownAttempts returns the current settings. If the number of attempts is unknown, it
+// fills in the most that a message had in any run. That is a lower bound.
 func (m *retryModel) currentWithKnownAttempts() Retries {
 	return m.current.withDefaults(Retries{Attempts: m.maxRetriesSeen + 1})
 }
@@ -72,8 +72,9 @@ func (r Retries) setsPassedTo(p *profile.Profile) (sets []string) {
 	return sets
 }
 
-// observedRetries returns the settings that the runs show, and the most retries that any message had. The attempts are known once
-// a run has parked valid messages, and at least as many had its last retry.
+// observedRetries returns the retry settings that the runs show, and the most retries that any
+// message had. The number of attempts is known only from a run with a fault that parked valid
+// messages, and only if at least as many messages reached the last observed retry.
 func observedRetries(runs []plan.Throughput) (observed Retries, mostRetries int) {
 	var waits []retryWait
 	for _, t := range runs {
@@ -104,11 +105,12 @@ const returnTime = 25 * time.Millisecond
 // retryWait is the shortest time that a retry took to come back.
 type retryWait struct {
 	length  time.Duration
-	isDelay bool // it includes no wait in the work queue
+	isDelay bool // the work queue was empty, so length is the retry delay alone
 }
 
-// observedWaits returns the waits of a run's retries in production time. There are none if the service retries at once or waits in
-// its process, or if it is unknown which of the delays were shortened.
+// observedWaits returns the wait before each retry of a run, converted to production time. It
+// returns nil if the service retries at once or waits in its own process, or if it is unknown which
+// delays the run has shortened.
 func observedWaits(r plan.Run) (waits []retryWait) {
 	scale, _ := r.Result.TimeScale()
 	if scale != r.Profile.Topology.TimeScale {
@@ -134,11 +136,13 @@ func roundedDown(d, slack time.Duration) time.Duration {
 	return d.Truncate(time.Millisecond)
 }
 
-// plateauLength is the number of equal delays that are taken to be the last.
+// plateauLength is the number of equal delays in a row after which the delays are assumed to grow
+// no further.
 const plateauLength = 3
 
-// delaysOf returns the delays that waits show, without repeats of the last, or nil if the work queue hides one. Delays are taken
-// to grow, so a wait shows no more than the next one.
+// delaysOf derives the retry delays from the observed waits, without repeating the last delay. It
+// returns nil if a backlog in the work queue hides one of them. Delays are assumed never to shrink,
+// so each wait is first capped at the next.
 func delaysOf(waits []retryWait) (delays []time.Duration) {
 	for i := len(waits) - 2; i >= 0; i-- {
 		waits[i].length = min(waits[i].length, waits[i+1].length)
@@ -149,7 +153,8 @@ func delaysOf(waits []retryWait) (delays []time.Duration) {
 			delays = append(delays, delays[i-1])
 		case w.isDelay:
 			delays = append(delays, w.length)
-		case i >= plateauLength && delays[i-plateauLength] == delays[i-1]: // the last retries of an outage return behind its backlog
+		// The last retries of an outage wait behind its backlog, which hides their delay.
+		case i >= plateauLength && delays[i-plateauLength] == delays[i-1]:
 			delays = append(delays, delays[i-1])
 		default:
 			return nil

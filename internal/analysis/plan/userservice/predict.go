@@ -15,8 +15,8 @@ type Scenario struct {
 	Arrivals  string       // arrival.Poisson adds the waits that random arrivals cause
 	Backlog   int64        // messages that wait at the start, for a constant rate without an outage
 	Outage    Outage
-	FailShare float64 // of the attempts outside the outage
-	Unlucky   bool    // rare failures are as bad as in one of a hundred such scenarios
+	FailShare float64 // share of the attempts that fail outside the outage
+	Unlucky   bool    // count chance failures as in the worst of 100 such scenarios
 
 	Instances int
 	Capacity  float64 // messages per second that they handle together
@@ -24,7 +24,7 @@ type Scenario struct {
 	Scaler    *plan.Scaler // if not nil, it varies the instances up to Instances
 
 	Seed uint64
-	Step float64 // between two samples of the queue
+	Step float64 // seconds between two samples of the queue
 	// DrainedShare ends the drain time of varying traffic once the oldest age is down to this share
 	// of its peak. With 0, the drain lasts until no message waits.
 	DrainedShare float64
@@ -35,7 +35,8 @@ type Outage struct{ From, For float64 }
 
 func (o Outage) end() float64 { return o.From + o.For }
 
-// newScenario returns the scenario in which n instances, as they were measured, handle some traffic.
+// newScenario returns a scenario without an outage, in which n instances handle the traffic at
+// their measured speed.
 func (m *Model) newScenario(n int, traffic plan.Traffic, arrivals string) Scenario {
 	return Scenario{
 		Traffic: traffic, Peak: traffic.Mean(), Until: traffic.End(), Arrivals: arrivals, FailShare: m.attempts.failShare,
@@ -43,8 +44,8 @@ func (m *Model) newScenario(n int, traffic plan.Traffic, arrivals string) Scenar
 	}
 }
 
-// scenarioOfRun returns the scenario of a run for which outageOf is not "". retries are in
-// production time.
+// scenarioOfRun returns the scenario that reproduces a run with a steady load and one outage (see
+// outageOf). retries must be in production time, and are scaled as in the run.
 func (m *Model) scenarioOfRun(r plan.Run, retries Retries) Scenario {
 	load := &r.Profile.Load
 	fault := &r.Result.Faults[0]
@@ -61,14 +62,14 @@ type Prediction struct {
 
 	Scenario Scenario
 
-	finalUtilisation       *float64 // by the load after the peak
+	finalUtilisation       *float64 // utilisation at the final rate of the traffic
 	limits                 queueLimits
 	queueWait, queueLength *float64 // the longest wait in the work queue, and its most messages
 
 	// These come from simulateBatches.
 	samples   []sim.Step
 	batchSize float64 // messages that each simulated one stands for
-	replicas  []int   // in each period of Scenario.Scaler
+	replicas  []int   // number of instances in each period of Scenario.Scaler
 }
 
 // Predict returns the outcome of a scenario. The same arguments give the same prediction.
@@ -95,7 +96,8 @@ func Predict(m *Model, s Scenario) (p Prediction, err error) {
 // fallsBehind reports whether the instances do not keep up even with the load after the peak.
 func (p *Prediction) fallsBehind() bool { return result.OrZero(p.finalUtilisation) >= 1 }
 
-// measureQueue sets the longest wait in the work queue, and its most messages. Each simulated one stands for batchSize.
+// measureQueue sets queueWait and queueLength from the samples of a simulation, in which each
+// message stands for batchSize real ones.
 func (p *Prediction) measureQueue(samples []sim.Step, batchSize float64) {
 	var wait, length float64
 	for _, sample := range samples {

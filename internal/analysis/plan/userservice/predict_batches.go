@@ -11,8 +11,8 @@ import (
 	"spillway/loadgen/arrival"
 )
 
-// simulatedAttempts returns about the number of attempts in simulateBatches: several for each sample, and as
-// many as possible for short bursts.
+// simulatedAttempts returns roughly how many attempts simulateBatches should simulate: a few for
+// each sample, or the maximum if the traffic has short bursts.
 func simulatedAttempts(s Scenario) float64 {
 	const fewest, most, perSample = 20_000, 150_000, 3
 	if s.hasShortBursts() {
@@ -22,8 +22,8 @@ func simulatedAttempts(s Scenario) float64 {
 }
 
 // simulateBatches simulates any scenario at a cost that does not depend on its size. One handler
-// does the work of all instances, and each simulated message stands for a batch of real ones. What
-// chance adds is calculated.
+// does the work of all instances, and each simulated message stands for a batch of real ones. The
+// effects of chance failures and random arrivals are then added by formula.
 func simulateBatches(m *Model, s Scenario) (p Prediction, err error) {
 	outage := sim.Outage{From: seconds(s.Outage.From), For: seconds(s.Outage.For + m.outage.resumeSeconds), Blocks: s.Retries.Attempts == 0}
 	failCost := m.attempts.failCost()
@@ -59,7 +59,8 @@ func simulateBatches(m *Model, s Scenario) (p Prediction, err error) {
 	p.measureQueue(p.samples, p.batchSize)
 	ageByChance, parkedByChance := outcomeByChance(s, p.samples)
 	age := max(oldestAge(p.samples).Seconds(), ageByChance)
-	if age <= batchSeconds { // no message waits, and one takes less time than a batch
+	// An age up to the time of one batch is an artefact of batching: no real message waited.
+	if age <= batchSeconds {
 		age = 0
 	}
 	backlog := p.largestBacklog()
@@ -77,7 +78,8 @@ func simulateBatches(m *Model, s Scenario) (p Prediction, err error) {
 	p.OldestAgeMaxSeconds = result.Number(age + randomWait)
 	p.BacklogMessages = result.Number(math.Round(backlog))
 	if s.Outage.For > 0 {
-		const idleBatches = 3 // without a backlog, no batch is older than the work on so many
+		// Without a backlog, the oldest age stays below the time of this many batches.
+		const idleBatches = 3
 		p.DrainSeconds = drainTime(p.samples, s.Outage.end(), max(idleBatches*batchSeconds, s.DrainedShare*age))
 	}
 	if retriesInOutage {
@@ -86,8 +88,8 @@ func simulateBatches(m *Model, s Scenario) (p Prediction, err error) {
 	return p, nil
 }
 
-// burstWait returns the seconds that the last message of the largest backlog waits, with an outage
-// that begins before it is handled.
+// burstWait returns the seconds that the last message of the largest backlog waits. That includes
+// the outage, if it begins while this message is waiting.
 func burstWait(s Scenario, b plan.Backlog, outage sim.Outage) float64 {
 	wait := b.Largest / s.Capacity
 	if s.Outage.From >= b.LargestAt && s.Outage.From <= b.LargestAt+wait {

@@ -10,15 +10,16 @@ import (
 	"spillway/loadgen/arrival"
 )
 
-// This file calculates what chance adds to a simulation, which has too few messages to show it.
+// This file calculates the effects of chance failures and random arrivals. A simulation has too few
+// messages to show them.
 
-// badLuckThreshold is the expected number of messages from which an unlucky scenario counts a rare outcome. A
-// worse one then happens in fewer than one of a hundred such scenarios.
+// badLuckThreshold is the expected number of affected messages from which an unlucky scenario
+// counts a rare outcome. Anything worse then happens in fewer than 1 of 100 such scenarios.
 const badLuckThreshold = 0.01
 
-// outcomeByChance returns the age of the unluckiest message that fails repeatedly, and the number that
-// fail in the outage and are parked by a chance failure. Each retry waits again in the work queue, as
-// long as the samples show.
+// outcomeByChance returns the age of the oldest message among those that fail repeatedly. It also
+// returns how many messages use up attempts in the outage, and are then parked by a chance failure.
+// Each retry waits in the work queue again, for as long as the samples show.
 func outcomeByChance(s Scenario, samples []sim.Step) (age, parked float64) {
 	if s.FailShare == 0 || len(s.Retries.Delays) == 0 {
 		return 0, 0
@@ -49,13 +50,15 @@ func outcomeByChance(s Scenario, samples []sim.Step) (age, parked float64) {
 	return age, math.Ceil(parked)
 }
 
-// cohortOutcome is the age at which an expected number of messages is handled or parked.
+// cohortOutcome is one way in which messages that arrived together end. It has their age when they
+// are handled or parked, and the expected number of such messages.
 type cohortOutcome struct {
 	age, messages     float64
 	parkedAfterOutage bool
 }
 
-// cohortTimes divides the traffic into cohorts, and the time around the outage more finely.
+// cohortTimes returns the boundaries of the cohorts: the intervals whose messages are treated as
+// arriving together. The cohorts are shorter during the outage.
 func cohortTimes(s Scenario) (times []float64) {
 	const cohorts, cohortsInOutage = 400, 100
 	for i := range cohorts + 1 {
@@ -68,7 +71,8 @@ func cohortTimes(s Scenario) (times []float64) {
 	return slices.Compact(times)
 }
 
-// followCohort appends the fates of messages that arrive together.
+// followCohort follows a number of messages that are due together through their attempts, and
+// appends an outcome for each attempt at which some of them end.
 func followCohort(fates []cohortOutcome, s Scenario, samples []sim.Step, due, messages float64) []cohortOutcome {
 	const negligible = 1e-7
 	var failedInOutage, failedByChance bool
@@ -90,7 +94,8 @@ func followCohort(fates []cohortOutcome, s Scenario, samples []sim.Step, due, me
 	return fates
 }
 
-// deliveredAt returns the second at which a message that enters the work queue at a time leaves it.
+// deliveredAt returns when a message that enters the work queue at queuedAt is delivered, in
+// seconds.
 func deliveredAt(samples []sim.Step, queuedAt float64) float64 {
 	i := sort.Search(len(samples), func(i int) bool { return (samples[i].At - samples[i].WorkAge).Seconds() >= queuedAt })
 	if i == len(samples) {

@@ -22,7 +22,7 @@ func simulateMessages(m *Model, s Scenario) (p Prediction, err error) {
 	handlers := min(maxSimulatedPrefetch, max(1, int(math.Round(s.Capacity*attempts.successTime.Seconds()))))
 	prefetch := min(maxSimulatedPrefetch, max(handlers, cmp.Or(m.totalPrefetch(s.Instances), maxSimulatedPrefetch)))
 	success := seconds(float64(handlers) / s.Capacity)
-	overhead := success - attempts.successTime // such as the ack, which a failed attempt has too
+	overhead := success - attempts.successTime // time outside the handler, such as the ack; failures have it too
 	failures := s.Peak * s.Outage.For * float64(min(s.Retries.Attempts, s.Retries.failuresIn(outage.For)))
 	outcome, err := sim.RunSlice(sim.Config{
 		Seed: s.Seed + 1, Load: s.Traffic, Arrivals: s.Arrivals,
@@ -36,7 +36,8 @@ func simulateMessages(m *Model, s Scenario) (p Prediction, err error) {
 	}
 	samples := slices.DeleteFunc(outcome.Steps, func(sample sim.Step) bool { return sample.At == 0 })
 	var ageByChance, parkedByChance float64
-	if s.Unlucky { // the simulation has the usual luck
+	// The simulation shows only typical luck, so calculate the unlucky case.
+	if s.Unlucky {
 		ageByChance, parkedByChance = outcomeByChance(s, samples)
 	}
 	p.measureQueue(samples, 1)

@@ -36,8 +36,9 @@ func PredictRange(m *Model, s Scenario) (Range, error) {
 // atBadEnd returns a scenario with the lowest capacity that the runs allow, and with bad luck.
 func (m *Model) atBadEnd(s Scenario) Scenario { return m.withBadLuck(s.withSpeed(1 - m.curve.noise)) }
 
-// withBadLuck returns a scenario with the most failures that the runs allow, on the same few messages. A
-// retry that is due just as the outage ends fails too.
+// withBadLuck returns an unlucky version of a scenario. It has the highest failure share that the
+// runs allow, and counts rare sequences of failures. For a service with retry delays, the outage is
+// also slightly longer, so that a retry that is due just as it ends fails too.
 func (m *Model) withBadLuck(s Scenario) Scenario {
 	if s.Outage.For > 0 && m.outage.behaviour == returnsAfterDelays {
 		s.Outage.For += outageSlackSeconds
@@ -47,7 +48,8 @@ func (m *Model) withBadLuck(s Scenario) Scenario {
 	return s
 }
 
-// predictAll returns a prediction for each scenario, even with an error.
+// predictAll returns a prediction for each scenario. After an error the slice still has its full
+// length, with zero values for the rest.
 func predictAll(m *Model, scenarios ...Scenario) (all []Prediction, err error) {
 	all = make([]Prediction, len(scenarios))
 	for i := 0; i < len(all) && err == nil; i++ {
@@ -64,8 +66,9 @@ func (r *Range) widenTo(m *Model, scenarios ...Scenario) error {
 	return err
 }
 
-// figuresAtRank sorts each figure over the predictions, and takes the one at a rank. A null, such as a
-// drain that never ends, sorts last. All else is that of the first prediction.
+// figuresAtRank combines predictions figure by figure: it sorts the values of each figure, and
+// takes the one at index rank. Rank 0 therefore gives the minima. A null, such as a drain that
+// never ends, sorts last. The other fields are those of the first prediction.
 func figuresAtRank(all []Prediction, rank int) Prediction {
 	out := all[0]
 	never := new(math.Inf(1))

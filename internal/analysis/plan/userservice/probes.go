@@ -18,7 +18,7 @@ const (
 	probeLength    = 15 * time.Second
 	maxProbeLength = 90 * time.Second
 	probeOutage    = 20 * time.Second
-	probeMessages  = 100 // that a run should handle; it is longer for a slow service
+	probeMessages  = 100 // messages to handle; the probe of a slow service is lengthened for them
 	firstBacklog   = 20_000
 	maxBacklog     = 500_000
 	maxProbeCount  = 16
@@ -29,9 +29,9 @@ const (
 // MaxProbes bounds the runs of one plan. Most need three or four.
 const MaxProbes = 8
 
-// NextProbe returns the next run that a plan for a profile needs, or nil. runs are those made so
-// far, and a is their answer, or nil before the first. The caller must stop at a probe that it has
-// run already.
+// NextProbe returns the next run that the plan for a profile needs, or nil. runs are those made so
+// far, and answer is the plan built from them, or nil before the first run. The caller must stop if
+// it gets a probe that it has run already.
 func NextProbe(p *profile.Profile, runs []plan.Run, answer *Answer) *plan.Probe {
 	if len(runs) == 0 {
 		return overloadProbe(p, p.Service.Count, probeMessages, plan.Load{Backlog: firstBacklog, Duration: probeLength})
@@ -60,8 +60,11 @@ func NextProbe(p *profile.Profile, runs []plan.Run, answer *Answer) *plan.Probe 
 	return nil
 }
 
-// probedOutage returns the request with the outage that a probe stands for. If only runs can show the
-// delays of a service that fails by chance, that lasts as long as a message may wait.
+// probedOutage returns the request whose outage the outage probe must show. Usually that is the
+// user's request.
+//
+// The exception is a service that fails by chance, and whose retry delays only a run can reveal.
+// Its probe needs an outage as long as the age objective, to show every delay that matters.
 func (a *Answer) probedOutage() *plan.Request {
 	m := a.model
 	req := a.req
@@ -90,8 +93,9 @@ func runSets(n int, load plan.Load, more ...string) []string {
 	return slices.Concat([]string{countKey + "=" + strconv.Itoa(n)}, load.Sets(), more)
 }
 
-// nextCount returns the number of instances to measure next, or 0: a second count, one that the plan
-// asks for, or as many of the planned ones as fit.
+// nextCount returns the number of instances to measure next, or 0. That is the count that the plan
+// asks for, if this machine can run it. For an extrapolated plan, it is as many of the planned
+// instances as fit on this machine.
 func (a *Answer) nextCount() int {
 	const maxCounts = 4
 	curve := &a.model.curve
@@ -131,8 +135,9 @@ func maxCountOnThisMachine(m *Model) int {
 	return int(min(maxProbeCount, float64(run.Profile.Service.Count)*min(byCPU, byMemory)/2))
 }
 
-// capacityProbe overloads n instances. It uses a high rate instead of a backlog if their prefetch
-// would let the first to start take all of that.
+// capacityProbe returns a run that overloads n instances with a backlog. If their prefetch is
+// unlimited or very large, the first instance to start would take the whole backlog, so the run
+// uses a high rate instead.
 func capacityProbe(m *Model, n int) *plan.Probe {
 	first := m.runs[0]
 	rate := probeOverload * max(m.curve.capacityOf(n), first.Rate*float64(n)/float64(first.Profile.Service.Count))
@@ -145,8 +150,9 @@ func capacityProbe(m *Model, n int) *plan.Probe {
 	return overloadProbe(m.profile, n, handled, plan.Load{Rate: plan.RoundedUp(rate), Warmup: plan.CheckWarmup, Duration: length})
 }
 
-// overloadProbe returns a run that does not wait for its backlog, or for its retries. The messages that it
-// is expected to handle go through message.versions several times, since each type has a cost of its own.
+// overloadProbe returns a run that ends without waiting for its backlog or its retries. handled is
+// the number of messages that it is expected to handle. Each type in message.versions has a cost of
+// its own, so the probe keeps few enough orders open to go through all types several times.
 func overloadProbe(p *profile.Profile, n int, handled float64, load plan.Load) *plan.Probe {
 	const rounds = 4
 	load.DrainTimeout = time.Second
@@ -173,8 +179,9 @@ func outageProbeSets(m *Model, req *plan.Request) []string {
 	return sets
 }
 
-// shortenedOutage returns the outage of a probe, and the scale of delays that may wait at the broker. They
-// are shortened a little more than the outage, so that the run has every retry that it takes.
+// shortenedOutage returns the length of a probe's outage, and the time scale for the service's
+// retry delays. The delays are shortened a little more than the outage, so that the probe has at
+// least as many retries as the full outage.
 func shortenedOutage(m *Model, full time.Duration) (outage time.Duration, scale float64) {
 	const (
 		reserve   = 1.3
@@ -200,7 +207,8 @@ func (a *Answer) requestSecondCount() {
 	a.requestCount(curve.busyInstances(secondCount(only)), fmt.Sprintf("all runs have service.count=%d, so it is unknown how throughput grows with instances", only))
 }
 
-// requestPlateauRun asks for the run that shows whether a flattened curve reaches what the question takes.
+// requestPlateauRun asks for a run that shows whether a flattened curve still rises to the needed
+// capacity.
 func (a *Answer) requestPlateauRun(size sizing) {
 	curve := &a.model.curve
 	a.requestCount(size.countToMeasure, fmt.Sprintf("it takes %s, and the throughput has flattened at %s with %s; no run shows whether it still rises",

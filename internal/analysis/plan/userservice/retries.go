@@ -82,8 +82,12 @@ var roundDelays = []time.Duration{
 	time.Minute, 2 * time.Minute, 5 * time.Minute, 10 * time.Minute, 30 * time.Minute, time.Hour,
 }
 
-// alternativeDelays returns the lists of delays to try, the closest to the current ones first: those, those up to a shorter last
-// delay, those with a longer one added, and a single delay. A service that has one delay keeps one if it can. They do not depend on the question, so an easier one has no fewer.
+// alternativeDelays returns the lists of delays to try, those closest to the current ones first:
+// the current delays, then those cut off at a shorter last delay, then those with a longer delay
+// added, and last each single delay. For a service with one delay, the single delays come before
+// the longer lists.
+//
+// The lists do not depend on the request, so an easier request never has fewer options.
 func alternativeDelays(current []time.Duration) (lists [][]time.Duration) {
 	current = distinctDelays(current)
 	add := func(list ...time.Duration) {

@@ -26,7 +26,7 @@ const defaultStartTime = time.Minute
 type autoscaler struct {
 	rule             *plan.Scaler
 	outage           Outage
-	wanted, replicas []int // for each period so far
+	wanted, replicas []int // instances that the rule wanted and that it set, in each period so far
 }
 
 // readyInstances applies the rule up to now, and returns the instances that consume. One that is
@@ -59,9 +59,10 @@ func (a *autoscaler) readyInstances(now, queued float64) int {
 // everydayShare is the share of the objective that a message may wait on an ordinary day.
 const everydayShare = 0.1
 
-// searchScaler returns the cheapest rule with up to n instances that meets the objectives at a speed,
-// and keeps the everyday wait short. It prefers the lowest minimum, and then the largest target. The
-// last minimum that it tries is the fixed fleet.
+// searchScaler returns the cheapest autoscaling rule with up to n instances that meets the
+// objectives and keeps the everyday wait short. speed is a factor on the measured capacity. It
+// prefers the lowest minimum, and then the largest target. The last minimum that it tries is n,
+// which is a fixed fleet.
 func searchScaler(m *Model, w *workload, n int, speed float64) (plan.Scaler, error) {
 	fewest := fewestInstances(func(k int) bool {
 		return k == n || plan.MaxUtilisation*m.curve.capacityOf(k) >= (1+m.curve.margin)*w.lowestRate
@@ -102,7 +103,9 @@ func scalerScenarios(m *Model, w *workload, rule *plan.Scaler, fewest int, speed
 	scenarios := w.unluckyScenarios(m, capacity, 0)
 	if outage := w.req.Outage.Seconds(); outage > 0 {
 		worst := w.unluckyScenarios(m, capacity, outage)
-		beforeScaling := atWorstMoments(worst[0], max(m.curve.capacityOf(fewest), w.rateAfter)) // the most harm may now be done before the instances have followed the load
+		// With an autoscaler, an outage may do the most harm before the instances have followed the
+		// load.
+		beforeScaling := atWorstMoments(worst[0], max(m.curve.capacityOf(fewest), w.rateAfter))
 		scenarios = slices.CompactFunc(slices.Concat(scenarios, worst, beforeScaling), func(a, b Scenario) bool { return a.Outage == b.Outage })
 	}
 	for i := range scenarios {
@@ -117,13 +120,14 @@ type everydayWaitPredictor struct {
 	model *Model
 	speed float64
 	calm  Scenario // without an outage
-	// ordinary has the samples of a day or a recording at which the fixed fleet has no backlog to speak of. It is nil for
-	// a peak, which is no ordinary day.
+	// ordinary holds the indexes of the samples at which even the fixed fleet has hardly any
+	// backlog. It is set only for a daily curve or a recording, since a peak is not everyday
+	// traffic.
 	ordinary []int
 }
 
 func newEverydayWaitPredictor(m *Model, w *workload, calm Scenario, speed float64) (*everydayWaitPredictor, error) {
-	calm.FailShare = 0 // the wait of a retry is not the rule's
+	calm.FailShare = 0 // the rule has no influence on retry delays
 	calm.Scaler = nil
 	e := &everydayWaitPredictor{model: m, speed: speed, calm: calm}
 	if w.req.Day == nil && w.req.Traffic == nil {
@@ -138,9 +142,10 @@ func newEverydayWaitPredictor(m *Model, w *workload, calm Scenario, speed float6
 	return e, err
 }
 
-// predictFor returns the wait in seconds. A rule keeps Target messages for each instance, so above its minimum
-// a steady load waits for those. In ordinary traffic, the wait is also the oldest age that holds 99 % of
-// the time.
+// predictFor returns the everyday wait under a rule, in seconds. It is the larger of two waits,
+// plus the time to handle a message. First, a rule that scales keeps Target messages queued for
+// each instance, and a steady load waits behind those. Second, there is the p99 of the oldest age
+// in the ordinary samples.
 func (e *everydayWaitPredictor) predictFor(rule *plan.Scaler) (wait float64, err error) {
 	const quantile = 0.99
 	if rule.Min < rule.Max {

@@ -10,17 +10,17 @@ import (
 
 // This file turns a capacity into a number of instances.
 
-// sizing is a number of instances for a question.
+// sizing is the result of a search for the number of instances.
 type sizing struct {
 	count          int
-	neededCapacity float64 // the capacity that the question takes, without a margin; 0 if the count was not searched
-	hasMargin      bool    // they have that capacity even if they are slower by the margin
-	shortfall      string  // why they are not enough; "" if they may be
-	countToMeasure int     // a count whose run must come first; 0 if there is none
+	neededCapacity float64 // without a margin; 0 if the count was given and not searched for
+	hasMargin      bool    // count is enough even if the instances are slower by the margin
+	shortfall      string  // why count is not enough; "" if it may be
+	countToMeasure int     // a count that must be run before the search can decide, or 0
 }
 
-// sizeFor returns the fewest instances that have a capacity with the margin. If there are none, it
-// returns the fewest that have the most.
+// sizeFor returns the fewest instances that have the needed capacity plus the margin. If no number
+// has, it returns the fewest that reach the highest possible capacity.
 func (c *capacityCurve) sizeFor(needed float64) sizing {
 	size := sizing{neededCapacity: needed}
 	if size.count = c.fewestWith((1 + c.margin) * needed); size.count > 0 {
@@ -53,9 +53,13 @@ func fewestInstances(enough func(n int) bool) int {
 	return 0
 }
 
-// countToConfirmPlateau returns the count whose run would show whether a flattened curve still rises,
-// or 0 if twice the instances added next to nothing. That is a little above the count at which a long
-// last segment may have ended, or else twice the largest.
+// countToConfirmPlateau returns the number of instances whose run would show whether a flattened
+// curve still rises. It returns 0 if no run is needed, because doubling the instances added next to
+// nothing.
+//
+// If the last two measured counts are far apart, the curve may have levelled off between them, so
+// it returns a count a little above where that would be. Otherwise it returns twice the largest
+// count.
 func (c *capacityCurve) countToConfirmPlateau() int {
 	const reserve = 1.2
 	if !c.hasFlattened() || c.ceiling.count > 0 {
@@ -75,8 +79,9 @@ func (c *capacityCurve) countToConfirmPlateau() int {
 	return 0
 }
 
-// smallerCountToMeasure returns fewer instances than s that would be enough if the curve flattened only above
-// them, or 0.
+// smallerCountToMeasure returns a count below size.count that may be enough, or 0. Interpolation
+// underestimates a curve that rises linearly and then levels off between two measured counts. The
+// returned count would be enough on such a curve.
 func (c *capacityCurve) smallerCountToMeasure(size sizing) int {
 	i := c.rowAtOrAbove(c.busyInstances(size.count))
 	if i < 1 || !size.hasMargin || size.neededCapacity == 0 {
@@ -91,7 +96,7 @@ func (c *capacityCurve) smallerCountToMeasure(size sizing) int {
 	return 0
 }
 
-// whyNoneSuffice explains why no number of instances has a capacity.
+// whyNoneSuffice explains why no number of instances has the needed capacity.
 func (c *capacityCurve) whyNoneSuffice(needed float64) string {
 	switch {
 	case c.ceiling.rate > 0 && c.ceiling.rate < needed:
@@ -109,12 +114,13 @@ func (c *capacityCurve) whyNoneSuffice(needed float64) string {
 	}
 }
 
-// partitionsFor returns the partitions that have a capacity with the margin, with an instance for each.
+// partitionsFor returns how many partitions give the needed capacity plus the margin, with one
+// instance for each.
 func (c *capacityCurve) partitionsFor(needed float64) int {
 	return int(math.Ceil((1 + c.margin) * needed / c.busiestInstanceRate(c.partitions)))
 }
 
-// whyTooFew explains why n instances do not have a capacity.
+// whyTooFew explains why n instances do not have the needed capacity.
 func (c *capacityCurve) whyTooFew(n int, needed float64) string {
 	if c.capacityOf(n) >= c.capacityOf(maxInstances) && c.showsScaling() {
 		return c.whyNoneSuffice(max(needed, (1+c.noise)*c.capacityOf(n)))
@@ -122,7 +128,8 @@ func (c *capacityCurve) whyTooFew(n int, needed float64) string {
 	return fmt.Sprintf("service.count=%d handles %s, which is not enough", n, format.Rate(c.capacityOf(n)))
 }
 
-// recommendSize recommends a number of instances, and says what the curve leaves open about it.
+// recommendSize recommends a number of instances. It adds a caveat if fewer may be enough, and a
+// note on Kafka's partitions.
 func (a *Answer) recommendSize(size sizing, reason string) {
 	curve := &a.model.curve
 	a.recommendCount(size.count, reason)
@@ -149,7 +156,8 @@ func (c *capacityCurve) partitionsText(size sizing) string {
 	}
 }
 
-// sizingReason says why a searched count is recommended. goal is what it does.
+// sizingReason says why a count that was searched for is recommended. goal completes the phrase
+// "the minimum that".
 func (c *capacityCurve) sizingReason(size sizing, goal string) string {
 	if size.hasMargin {
 		return fmt.Sprintf("the minimum that %s, even if instances are %s slower", goal, format.Percent(c.margin))

@@ -51,7 +51,7 @@ func (a *Answer) WhyNotRun() string {
 }
 
 // NewCheck prepares the run that verifies the answer. length is how long its load lasts, or 0 for a
-// default. At a constant rate, it counts from the end of an outage.
+// default. For an outage at a constant rate, length counts from the end of the outage.
 func (a *Answer) NewCheck(length time.Duration) (*plan.Check, error) {
 	if why := a.WhyNotRun(); why != "" {
 		return nil, fmt.Errorf("%w: %s", plan.ErrRequest, why)
@@ -76,7 +76,8 @@ func (a *Answer) NewCheck(length time.Duration) (*plan.Check, error) {
 	return check, nil
 }
 
-// steadyRows predicts only the drain time of a backlog, or else that the service keeps up.
+// steadyRows returns the figures to compare for a constant rate. Only the first has a prediction:
+// the drain time of a backlog, or else a goodput equal to the offered rate.
 func (a *Answer) steadyRows(check *plan.Check, r *result.Result) []plan.Comparison {
 	rows := check.MeasuredRows(r)
 	if a.req.Backlog > 0 {
@@ -111,8 +112,8 @@ func (a *Answer) shortenOutage(check *plan.Check, after time.Duration) []string 
 	return runSets(scenario.Instances, load, append([]string{timeScaleSet(scale)}, scenario.Retries.setsPassedTo(m.profile)...)...)
 }
 
-// minTimeScale returns the lowest scale at which the delays are still long next to an attempt, and
-// to the broker's timers.
+// minTimeScale returns the lowest time scale at which the shortest delay is still much longer than
+// an attempt, and than the broker's lag in returning a retry.
 func minTimeScale(m *Model, r Retries) float64 {
 	const minDelay = 10 * returnTime
 	if len(r.Delays) == 0 {
@@ -121,8 +122,9 @@ func minTimeScale(m *Model, r Retries) float64 {
 	return max(minDelay, plan.MinDelayAttempts*m.attempts.successTime).Seconds() / slices.Min(r.Delays).Seconds()
 }
 
-// compareOutage predicts the shortened run itself, since it has fewer messages than production, and
-// so fewer that fail again by chance.
+// compareOutage compares the shortened run with a prediction made for that very run. The plan's own
+// prediction would not fit: a shorter outage has fewer messages, and so fewer that fail again by
+// chance.
 func (a *Answer) compareOutage(run plan.Run, scale float64) (description string, rows []plan.Comparison, err error) {
 	r := run.Result
 	if ranAt, _ := r.TimeScale(); outageOf(run) == "" || ranAt != scale {
@@ -164,8 +166,8 @@ func predictRows(m *Model, s Scenario, rows []plan.Comparison) error {
 	return err
 }
 
-// scaleDownFleet returns the settings of a run of the scenario's backlog with fewer instances and
-// less time, at the same utilization.
+// scaleDownFleet returns the settings of a run that replays the part of the scenario around its
+// oldest message. The run has fewer instances and less time, but the same utilization.
 func (a *Answer) scaleDownFleet(check *plan.Check, length time.Duration) []string {
 	const steps = 100 // the most that a profile may have
 	m := a.model
@@ -214,8 +216,8 @@ func verificationCount(m *Model) int {
 	return count
 }
 
-// backlogSpan returns the seconds around the oldest message of a prediction, from before its
-// backlog began until after it is gone.
+// backlogSpan returns the period, in seconds, of the backlog that holds a prediction's oldest
+// message. The period begins a little before that backlog and ends some time after it.
 func backlogSpan(p *Prediction) (from, to float64) {
 	scenario := p.Scenario
 	hasBacklog := func(i int) bool { return p.backlogAt(p.samples[i]) > p.batchSize }

@@ -77,8 +77,9 @@ const (
 	maxSamples          = 50_000 // each costs memory
 )
 
-// usualScenarios returns the traffic with an outage at each of its worst moments, followed by enough
-// normal load to drain. The scenarios have no number of instances.
+// usualScenarios returns one scenario for each of the worst moments of an outage, or a single one
+// without an outage. The traffic is followed by enough normal load to drain the backlog. The
+// scenarios have the given capacity, and leave Instances at 0.
 func (w *workload) usualScenarios(m *Model, capacity, outage float64) []Scenario {
 	const minSpareShare = 0.01 // with less, the drain is too long to simulate
 	spare := max(capacity-w.rateAfter, minSpareShare*w.rateAfter)
@@ -104,18 +105,20 @@ func (w *workload) unluckyScenarios(m *Model, capacity, outage float64) []Scenar
 	return all
 }
 
-// atWorstMoments returns the scenario with its outage at each moment at which it does the most harm
-// to a capacity.
+// atWorstMoments returns a copy of the scenario for each start time at which its outage may do the
+// most harm, given the capacity.
 func atWorstMoments(s Scenario, capacity float64) (all []Scenario) {
 	if s.Outage.For == 0 {
 		return []Scenario{s}
 	}
 	moments := s.Traffic.WorstMoments(capacity, s.Outage.For, s.Until)
 	backlog := s.Traffic.BacklogAt(capacity)
-	if s.hasShortBursts() { // that search is too coarse for them
+	// WorstMoments is too coarse for short bursts
+	if s.hasShortBursts() {
 		moments = append(moments, min(s.Until, backlog.LargestAt))
 	}
-	if len(s.Retries.Delays) > 0 && backlog.Largest > 0 { // a message may wait in it, fail, and wait in it again
+	// A message may wait in the backlog, fail in the outage, and then wait in the backlog again.
+	if len(s.Retries.Delays) > 0 && backlog.Largest > 0 {
 		const parts = 4
 		for i := 1.0; i <= parts; i++ {
 			moments = append(moments, max(0, backlog.Since+(backlog.LargestAt-backlog.Since)*i/parts-s.Outage.For/2))

@@ -74,7 +74,8 @@ func (a *Answer) HTML(w io.Writer, pageDir string) (headline string, err error) 
 		return "", fmt.Errorf("%s: %w", filepath.Join(a.dir, FileAnswer), err)
 	}
 	p.useNames()
-	p.Command, p.Style = a.Command, template.CSS(web.Report().Style) //nolint:gosec // our own
+	p.Command = a.Command
+	p.Style = template.CSS(web.Report().Style) //nolint:gosec // our own
 	return p.Verdict + "  " + p.Headline, renderPage(w, "answer.html", p)
 }
 

@@ -179,13 +179,15 @@ func (s *sides) runsSection(prefix string, rows []compare.RowSummary, links link
 	if !s.paired || pairs == 0 {
 		a := links.runLinksCell(s.a.Dirs...)
 		b := links.runLinksCell(s.b.Dirs...)
-		a.Class, b.Class = "prose", "prose"
+		a.Class = "prose"
+		b.Class = "prose"
 		return section{Title: prefix + "Runs", Table: &grid{Head: []string{"side", "runs"}, Rows: [][]cell{{{Text: s.nameA}, a}, {{Text: s.nameB}, b}}}}
 	}
 	g := &grid{Head: []string{"pair"}, Rows: [][]cell{textCells("run of " + s.nameA), textCells("run of " + s.nameB)}}
 	for i := range pairs {
 		g.Head = append(g.Head, strconv.Itoa(i+1))
-		g.Rows[0], g.Rows[1] = append(g.Rows[0], links.runLinksCell(s.a.Dirs[i])), append(g.Rows[1], links.runLinksCell(s.b.Dirs[i]))
+		g.Rows[0] = append(g.Rows[0], links.runLinksCell(s.a.Dirs[i]))
+		g.Rows[1] = append(g.Rows[1], links.runLinksCell(s.b.Dirs[i]))
 	}
 	for _, r := range rows {
 		if ratios := pairRatios(&r); len(ratios) == pairs {

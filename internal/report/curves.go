@@ -146,7 +146,8 @@ func percentileChart(title string, lines []line, histories []*History) (chart, b
 	c := chart{Title: title, Unit: "s", YTitle: "latency (log scale)", Log: true, Height: 280, Data: []column{xs}}
 	for i, h := range histories {
 		if h != nil {
-			c.Series, c.Data = append(c.Series, lines[i]), append(c.Data, h.percentileCurve(xs, quantiles))
+			c.Series = append(c.Series, lines[i])
+			c.Data = append(c.Data, h.percentileCurve(xs, quantiles))
 		}
 	}
 	return c, len(c.Series) > 0

@@ -93,7 +93,8 @@ func withTitles(a *drill.Answer) *drill.Answer {
 	titled.Drills = slices.Clone(a.Drills)
 	for i := range titled.Drills {
 		o := &titled.Drills[i]
-		o.Title, o.Summary = o.Name, cmp.Or(o.Line(), table.DrillEvidence(o))
+		o.Title = o.Name
+		o.Summary = cmp.Or(o.Line(), table.DrillEvidence(o))
 	}
 	return &titled
 }

@@ -165,7 +165,8 @@ func newPage(runs []*Run) (*page, error) {
 		Windows: charts.Windows, HasCurves: len(charts.Curves) > 0, HasMore: slices.ContainsFunc(charts.Charts, func(c chart) bool { return c.Place == placeMore })}
 	p.Figures, p.Unmeasured = figureRows(runs)
 	bundle := web.Report()
-	p.Style, p.Script = template.CSS(bundle.Style), template.JS(bundle.Script) //nolint:gosec // our own
+	p.Style = template.CSS(bundle.Style)  //nolint:gosec // our own
+	p.Script = template.JS(bundle.Script) //nolint:gosec // our own
 	hash := sha256.Sum256([]byte(bundle.Script))
 	p.Policy = "default-src 'none'; style-src 'unsafe-inline'; script-src 'sha256-" + base64.StdEncoding.EncodeToString(hash[:]) + "'"
 	if len(charts.Charts) == 0 {

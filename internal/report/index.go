@@ -95,7 +95,9 @@ func readEntry(dir string) Entry {
 		err = e.readAnswer()
 	}
 	if err != nil {
-		e.Verdict, e.Summary, e.class = verdictDamaged, err.Error(), "warn"
+		e.Verdict = verdictDamaged
+		e.Summary = err.Error()
+		e.class = "warn"
 	}
 	e.StartedAt = e.StartedAt.UTC()
 	e.Summary = result.Abridged(result.Plain(e.Summary), maxSummaryRunes)
@@ -114,7 +116,9 @@ func (e *Entry) readRun() error {
 	if err != nil {
 		return err
 	}
-	e.StartedAt, e.Verdict, e.class = res.Run.StartedAt, res.Verdict.Word(), verdictClass(res.Verdict)
+	e.StartedAt = res.Run.StartedAt
+	e.Verdict = res.Verdict.Word()
+	e.class = verdictClass(res.Verdict)
 	e.Summary = res.Run.Name + ": " + problemsLead(res, res.Problems()).Headline
 	e.Settings = settings.Text
 	e.Measures = measuresText(res)
@@ -149,7 +153,9 @@ func (e *Entry) readAnswer() error {
 	}
 	drills, err := ReadDrills(e.Dir)
 	if err == nil {
-		e.Command, e.Verdict, e.class = drill.Command, drills.Verdict().Word(), verdictClass(drills.Verdict())
+		e.Command = drill.Command
+		e.Verdict = drills.Verdict().Word()
+		e.class = verdictClass(drills.Verdict())
 		e.Summary = result.Joined("; ", drills.Name+": "+drills.Headline(), drills.Incomplete)
 		return nil
 	}
@@ -175,7 +181,9 @@ func (e *Entry) summariseAnswer(answer *Answer) error {
 		if err != nil {
 			return err
 		}
-		e.Verdict, e.Summary, e.class = r.Verdict(), inWords(r.Conclusion()), sweepClass(r)
+		e.Verdict = r.Verdict()
+		e.Summary = inWords(r.Conclusion())
+		e.class = sweepClass(r)
 		if r.Broken() {
 			e.Summary += "; a run BROKE A GUARANTEE"
 		}
@@ -221,7 +229,12 @@ type indexRow struct {
 // will be saved.
 func Index(w io.Writer, entries []Entry, dir, pageDir string) error {
 	shown := entries[:min(len(entries), maxIndexRows)]
-	p := indexPage{Style: template.CSS(web.Report().Style), Name: filepath.Clean(dir), Count: IndexCount(entries), Others: len(entries) - len(shown)} //nolint:gosec // our own
+	p := indexPage{
+		Style:  template.CSS(web.Report().Style), //nolint:gosec // our own
+		Name:   filepath.Clean(dir),
+		Count:  IndexCount(entries),
+		Others: len(entries) - len(shown),
+	}
 	for _, e := range shown {
 		row := indexRow{Entry: e, Name: filepath.Base(e.Dir), When: e.When(), Class: e.class}
 		if e.Page != "" {

@@ -91,7 +91,9 @@ func DrillsJUnit(w io.Writer, all []drill.Outcome) error {
 	s := junitSuite{Name: "spillway drill"}
 	for i := range all {
 		o := &all[i]
-		c := junitCase{Name: o.Name, Class: "spillway.drill", Seconds: o.Seconds, Output: table.OneLine(strings.Join(slices.Concat(table.EarlierAttempts(o), []string{cmp.Or(o.Summary, table.DrillEvidence(o))}, o.Notes, drillCommands(o)), "; "))}
+		summary := cmp.Or(o.Summary, table.DrillEvidence(o))
+		output := slices.Concat(table.EarlierAttempts(o), []string{summary}, o.Notes, drillCommands(o))
+		c := junitCase{Name: o.Name, Class: "spillway.drill", Seconds: o.Seconds, Output: table.OneLine(strings.Join(output, "; "))}
 		why := cmp.Or(table.OneLine(strings.Join(o.Reasons, "; ")), string(o.Status))
 		switch o.Status {
 		case drill.Skipped:

@@ -27,7 +27,9 @@ func measureTiles(r *result.Result) []tile {
 	for _, m := range result.Measures() {
 		t := tile{Name: m.Name, Anchor: definitionID(m.Name), Value: result.NotMeasured}
 		if x, ok := m.Value(r); ok {
-			t.Value, t.Unit, t.Statistic = result.ValueText(m.Path, x), m.Unit, m.Statistic+m.InProduction(r)
+			t.Value = result.ValueText(m.Path, x)
+			t.Unit = m.Unit
+			t.Statistic = m.Statistic + m.InProduction(r)
 		}
 		out = append(out, t)
 	}

@@ -179,7 +179,8 @@ func loadsPlot(loads []search.LoadReport) plot {
 		if l.Survived > 0 {
 			longest.y = &l.Survived
 		}
-		survived.points, failed.points = append(survived.points, longest), append(failed.points, point{l.Rate, l.Missed, true})
+		survived.points = append(survived.points, longest)
+		failed.points = append(failed.points, point{l.Rate, l.Missed, true})
 	}
 	return plot{
 		title: "Longest survived outage", lines: []plotLine{survived, failed},

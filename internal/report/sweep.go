@@ -71,7 +71,8 @@ func newSweepView(r *sweep.Report) *sweepView {
 		Reasons: append(r.FinalLines(), r.Reasons()...), Across: heat.Across, Down: heat.Down,
 		Fixed: heat.Fixed, Columns: heat.Columns, Head: rows[0], Legend: table.SweepLegend(r), Notes: r.Notes(),
 	}
-	v.Verdict, v.Title = r.Verdict(), inWords(r.Conclusion())
+	v.Verdict = r.Verdict()
+	v.Title = inWords(r.Conclusion())
 	v.Class = sweepClass(r)
 	for i, cells := range rows[1:] {
 		v.Table = append(v.Table, sweepRow{cells, cellRuns(r, i)})

@@ -207,7 +207,8 @@ func (c *Comparison) BrokeGuarantee(side Side) bool {
 func (c *Comparison) excludeInvalid() error {
 	a := c.A.Runs
 	b := c.B.Runs
-	c.A.Runs, c.B.Runs = nil, nil
+	c.A.Runs = nil
+	c.B.Runs = nil
 	for i, r := range a {
 		if r.Measured() && (!c.Paired || b[i].Measured()) {
 			c.A.Runs = append(c.A.Runs, r)

@@ -137,7 +137,9 @@ func environmentDifferences(a, b []*result.Result) []Difference {
 	}
 	// Two sides that both mix runs from several machines look equal, but must be reported too.
 	for _, path := range slices.Sorted(maps.Keys(envA)) {
-		if d := (Difference{Path: path, A: envA.textAt(path), B: envB.textAt(path)}); d.A == d.B && len(envA[path]) > 1 && d.OtherMachine() && !(path == pathMemory && similarMemory(a, b)) {
+		d := Difference{Path: path, A: envA.textAt(path), B: envB.textAt(path)}
+		bothAreMixed := d.A == d.B && len(envA[path]) > 1
+		if bothAreMixed && d.OtherMachine() && !(path == pathMemory && similarMemory(a, b)) {
 			out = append(out, d)
 		}
 	}

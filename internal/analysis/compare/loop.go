@@ -24,7 +24,8 @@ type Loop struct {
 // Go performs the pairs. It returns an equal number of runs for both sides, or the first error from
 // Run.
 func (l Loop) Go(ctx context.Context) (a, b Side, err error) {
-	a.Name, b.Name = A, B
+	a.Name = A
+	b.Name = B
 	sides := map[string]*Side{A: &a, B: &b}
 	start := time.Now()
 	longest := time.Duration(0)

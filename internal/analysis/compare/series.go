@@ -156,8 +156,11 @@ func shouldGiveUp(attempts int, r *result.Result) bool {
 // it while it is invalid, up to the limits above. A run that broke a guarantee is never repeated,
 // even if it is also invalid. A shortened run is reused only for its own objective.
 func ReadOrRun(ctx context.Context, dir, objective string, run func(ctx context.Context, dir string) (*result.Result, error)) (r *result.Result, err error) {
-	if r, err := stored.Read(dir); err == nil && (r.Measured() && (r.Run.Shortened == nil || r.Run.Shortened.Objective == objective) || r.BrokeGuarantee()) {
-		return r, nil
+	if r, err := stored.Read(dir); err == nil {
+		fitsObjective := r.Run.Shortened == nil || r.Run.Shortened.Objective == objective
+		if r.Measured() && fitsObjective || r.BrokeGuarantee() {
+			return r, nil
+		}
 	}
 	for attempt := 1; ; attempt++ {
 		if ctx.Err() != nil {

@@ -87,7 +87,9 @@ func BimodalText(p stats.Modes) string {
 // TooFewRunsText returns "" if there are enough runs for a difference to be significant. Otherwise it
 // returns a sentence with the number needed.
 func (c *Comparison) TooFewRunsText() string {
-	n, m, metrics := len(c.A.Runs), len(c.B.Runs), c.familySize() // the metrics that are tested together
+	n := len(c.A.Runs)
+	m := len(c.B.Runs)
+	metrics := c.familySize() // the metrics that are tested together
 	if c.Paired {
 		if needed := stats.MinPairs(metrics); n < needed {
 			return fmt.Sprintf("%s for statistical significance: at least %d are needed", TooFewPairs(n), needed)

@@ -96,7 +96,7 @@ func (r *Report) acceptedText() string {
 	all := slices.DeleteFunc(slices.Clone(r.Checks), func(c Check) bool { return c.Status != Accepted })
 	named := r.acceptedOutcomes()
 	if len(named) == 0 {
-		named = []string{all[max(0, slices.IndexFunc(all, func(c Check) bool { return c.Significant }))].text()}
+		named = []string{all[max(0, slices.IndexFunc(all, func(c Check) bool { return c.Significant }))].Text()}
 	}
 	text := strings.Join(named, "; ")
 	if len(all) == len(named) {

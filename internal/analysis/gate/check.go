@@ -41,21 +41,25 @@ func (p Policy) checkMetric(row *compare.Row, metricCount int) Check {
 	pairs := len(row.Ratios)
 	switch {
 	case tooMuch && c.Significant:
-		c.Status, c.Conclusive, c.Reason = Fail, low > 0, c.regressionText()
+		c.Status = Fail
+		c.Conclusive = low > 0
+		c.Reason = c.regressionText()
 	case high < minEffect:
 		c.Conclusive = true // the change is within the limit regardless of noise
 	case row.Noise > maxNoise:
 		c.Status = noisy
 		c.Reason = fmt.Sprintf("run-to-run noise is %s, above the %s of --max-noise", format.Magnitude(row.Noise), format.Magnitude(maxNoise))
 	case tooMuch:
-		c.Status, c.Reason = unproven, fmt.Sprintf("worse by %s, which is not significant", c.FormatShare(c.Worse))
+		c.Status = unproven
+		c.Reason = fmt.Sprintf("worse by %s, which is not significant", c.FormatShare(c.Worse))
 	case row.ModesB != nil && row.ModesA == nil && high > c.Allowed:
 		c.Status = noisy
 		c.Reason = "in the candidate, " + compare.BimodalText(*row.ModesB)
 	case high < c.Allowed:
 		c.Conclusive = true
 	case pairs > 0 && pairs < minRankPairs:
-		c.Status, c.Reason = unproven, fmt.Sprintf("%d pairs cannot show whether it is worse by more than %s", pairs, c.FormatShare(c.Allowed))
+		c.Status = unproven
+		c.Reason = fmt.Sprintf("%d pairs cannot show whether it is worse by more than %s", pairs, c.FormatShare(c.Allowed))
 	}
 	return c
 }

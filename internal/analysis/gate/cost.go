@@ -121,10 +121,11 @@ func (k *cost) explainFailure(check *Check, runs pairedRuns, limit float64) {
 			check.standsAlone = true
 			return
 		}
-		check.Status, check.Reason = Unknown, cmp.Or(k.counter.causeText(runs, runs.statementTexts()), check.Reason)+", which may be a timer or the size of batches"
+		check.Status = Unknown
+		check.Reason = cmp.Or(k.counter.causeText(runs, runs.statementTexts()), check.Reason) + ", which may be a timer or the size of batches"
 	case k.includesTimers && timersGrew(runs):
 		check.Status = Unknown
-		check.Reason = check.Reason + ", which may be the work of timers"
+		check.Reason += ", which may be the work of timers"
 	}
 }
 

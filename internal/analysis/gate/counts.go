@@ -89,12 +89,16 @@ func (p Policy) checkLowLatency(c *compare.Comparison) []Check {
 	check := Check{Name: metric.Path, Status: Pass, Row: &best, Worse: relativeRegression(&best), Allowed: limit, Conclusive: true}
 	atLeast := candidate[0]/baseline[1] - 1
 	atMost := candidate[1]/baseline[0] - 1
-	switch {
+	clearGap := candidate[0]-baseline[1] > minEarlyGap*max(baseline[1]-baseline[0], candidate[1]-candidate[0])
 	// Two runs of a side can be fast by luck, for example by being in phase with a poller. So the
 	// pairs must show the slowdown too, and most runs of the baseline, at least three, must beat
 	// every run of the candidate.
-	case atLeast > max(limit, minEarlyEffect) && paired.Worse > limit && candidate[0] > baseline[max(2, len(baseline)/2)] && candidate[0]-baseline[1] > minEarlyGap*max(baseline[1]-baseline[0], candidate[1]-candidate[0]):
-		check.Status, check.Significant, check.Reason = Fail, true, check.regressionText()
+	notByLuck := paired.Worse > limit && candidate[0] > baseline[max(2, len(baseline)/2)]
+	switch {
+	case atLeast > max(limit, minEarlyEffect) && clearGap && notByLuck:
+		check.Status = Fail
+		check.Significant = true
+		check.Reason = check.regressionText()
 	case paired.Status == Fail || check.Worse > limit || atMost > max(coarseEffect, coarseWaits*p.waitAllowance(&best)):
 		check = paired
 	case atMost > limit:

@@ -122,6 +122,9 @@ func (r *Report) HasDefect() bool { return slices.ContainsFunc(r.Checks, isProve
 // IsDrill reports whether the check is one of Gate.Drills.
 func (c *Check) IsDrill() bool { return strings.HasPrefix(c.Name, drillPrefix) }
 
+// DrillName returns the name of the drill, for a check for which IsDrill is true.
+func (c *Check) DrillName() string { return strings.TrimPrefix(c.Name, drillPrefix) }
+
 // Report is the result of a gate.
 type Report struct {
 	Name        string // name of the profile
@@ -245,7 +248,8 @@ func invalidRuns(runs []*result.Result) missCounts {
 	counts := missCounts{runs: len(runs)}
 	for _, r := range runs {
 		if !r.Measured() {
-			counts.missed, counts.example = counts.missed+1, cmp.Or(counts.example, r.FirstError())
+			counts.missed++
+			counts.example = cmp.Or(counts.example, r.FirstError())
 		}
 	}
 	return counts

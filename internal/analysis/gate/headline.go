@@ -121,7 +121,7 @@ func (r *Report) Reason() string {
 			return fmt.Sprintf("%s is worse by %s, within the %s allowed", c.Name, c.FormatShare(c.Worse), c.FormatShare(c.Allowed))
 		}
 		if i := slices.IndexFunc(r.Checks, func(c Check) bool { return c.Row == nil && !c.Conclusive }); i >= 0 {
-			return r.Checks[i].text()
+			return r.Checks[i].Text()
 		}
 		text := fmt.Sprintf("no worse than its baseline in %d metrics", r.judgedCount())
 		if c := r.worstMetric(func(c *Check) bool { return c.LimitIsMinWait && c.Status == Pass }); c != nil {
@@ -132,7 +132,7 @@ func (r *Report) Reason() string {
 	var why []string
 	for _, c := range WorstFirst(r.Checks) {
 		if r.isDecidedBy(&c) {
-			why = append(why, c.text())
+			why = append(why, c.Text())
 		}
 	}
 	return strings.Join(why, "; ")
@@ -143,8 +143,8 @@ func (r *Report) isDecidedBy(c *Check) bool {
 	return c.Status == r.Status && (c.Row == nil || r.Status != Fail || r.Comparable())
 }
 
-// text returns a check's reason, after its name unless the reason stands by itself.
-func (c *Check) text() string {
+// Text returns a check's reason, after its name unless the reason stands by itself.
+func (c *Check) Text() string {
 	switch {
 	case c.standsAlone, c.Name == checkGuarantees, c.Name == checkComparable, c.Name == checkLatency:
 		return c.Reason

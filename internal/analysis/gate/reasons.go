@@ -28,7 +28,7 @@ func (r *Report) Reasons() (texts []string, regressions int) {
 		case c.Status == Fail && c.Row != nil && len(texts) > 0:
 			regressions++
 		default:
-			texts = append(texts, format.Names(c.text()))
+			texts = append(texts, format.Names(c.Text()))
 		}
 	}
 	return slices.Compact(texts), regressions
@@ -94,7 +94,7 @@ func (r *Report) NewDiagnoses() (out []string) {
 	}
 	for _, c := range r.Checks {
 		if c.isDiagnosis && c.Status == Info {
-			out = append(out, c.text())
+			out = append(out, c.Text())
 		}
 	}
 	return out
@@ -153,8 +153,8 @@ func byReason(checks []Check) (out []string) {
 // covers.
 func (r *Report) Reservations() (out []string) {
 	for _, c := range r.Checks {
-		if c.Status == Pass && c.Reason != "" && !c.IsDrill() && (r.Status != Pass || c.text() != r.Reason()) {
-			out = append(out, c.text())
+		if c.Status == Pass && c.Reason != "" && !c.IsDrill() && (r.Status != Pass || c.Text() != r.Reason()) {
+			out = append(out, c.Text())
 		}
 	}
 	return format.AllNames(append(out, compare.MainWarnings(r.comparisonWarnings())...))

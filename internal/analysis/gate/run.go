@@ -118,7 +118,8 @@ func (g Gate) cannotSeeCompletions(r *Report) bool {
 // Judge compares the candidate's runs, of which there must be at least one, with the baseline's. It
 // returns the error of compare.Of if the runs cannot be compared and no guarantee was broken.
 func (g Gate) Judge(baseline, candidate compare.Side, paired bool) (*Report, error) {
-	baseline.Name, candidate.Name = nameBaseline, nameCandidate
+	baseline.Name = nameBaseline
+	candidate.Name = nameCandidate
 	policy := g.Policy
 	metrics := g.Metrics
 	if policy.MetricsChosen = len(metrics) > 0; !policy.MetricsChosen {

@@ -55,7 +55,7 @@ func (check *Check) worseThanPredicted(rows []Comparison) (out []string) {
 		}
 		slack := *check.productionValue(row.Path, new(1.0))
 		if *row.Measured-*row.Greatest > max(PredictionTolerance**row.Greatest, slack) {
-			out = append(out, fmt.Sprintf("its %s was %s, not at most %s", row.Name, row.Cells()[2], result.ValueText(row.Path, *row.Greatest)))
+			out = append(out, fmt.Sprintf("its %s was %s, not at most %s", row.Name, row.measuredText(), result.ValueText(row.Path, *row.Greatest)))
 		}
 	}
 	return out
@@ -118,7 +118,7 @@ func (check *Check) implicitMisses(r *result.Result, first Comparison, exhausted
 	case check.Request.Backlog > 0:
 		misses = append(misses, MissedDrain(check.fullDrain(r, first), check.Request.Within)...)
 	case first.Path == goodputPath && first.Predicted != nil && (first.Measured == nil || *first.Measured < minGoodputRatio**first.Predicted):
-		misses = append(misses, fmt.Sprintf("the run did not keep up: goodput was %s/s, not %s/s", first.Cells()[2], first.Cells()[1]))
+		misses = append(misses, fmt.Sprintf("the run did not keep up: goodput was %s/s, not %s/s", first.measuredText(), first.predictedText()))
 	}
 	for _, leftover := range []struct {
 		messages int64
@@ -159,8 +159,7 @@ func (p *Plan) adoptVerification(verification *Verification, outcomes []result.T
 	}
 	for _, row := range verification.Rows {
 		if share, ok := row.Deviation(); ok && math.Abs(share) > PredictionTolerance {
-			cells := row.Cells()
-			certainty.AddCaveat("%s was predicted as %s, but the run measured %s", row.Name, cells[1], cells[2])
+			certainty.AddCaveat("%s was predicted as %s, but the run measured %s", row.Name, row.predictedText(), row.measuredText())
 		}
 	}
 	switch {

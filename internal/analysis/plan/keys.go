@@ -84,7 +84,8 @@ func IgnoredKeys(p, measured *profile.Profile) (out []string) {
 	for _, path := range slices.Sorted(maps.Keys(values)) {
 		t := treatmentOf(path)
 		value := values[path]
-		if t != modelled && t != irrelevant && (value != measuredValues[path] || t != calibrated && value != defaults[path]) {
+		needsDefault := t != calibrated
+		if t != modelled && t != irrelevant && (value != measuredValues[path] || needsDefault && value != defaults[path]) {
 			out = append(out, path+"="+value)
 		}
 	}

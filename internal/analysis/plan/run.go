@@ -104,8 +104,8 @@ func backloggedRate(r Run) float64 {
 		if !backlogged || state == "open" || state == "half-open" || textAt(series, "fault", i) != "" || math.IsNaN(applied[i]) {
 			continue
 		}
-		steps = steps + 1
-		effects = effects + applied[i]
+		steps++
+		effects += applied[i]
 		duration = duration + elapsed[i] - elapsed[i-1]
 		if i < len(refused) && !math.IsNaN(refused[i]) { // unknown for a user's service
 			effects += refused[i]

@@ -93,7 +93,8 @@ func (t *Traffic) Add(rate, length float64) {
 		t.stepStarts = []float64{0}
 		t.messagesBefore = []float64{0}
 	}
-	t.stepStarts, t.messagesBefore = append(t.stepStarts, t.End()+length), append(t.messagesBefore, t.Messages()+rate*length)
+	t.stepStarts = append(t.stepStarts, t.End()+length)
+	t.messagesBefore = append(t.messagesBefore, t.Messages()+rate*length)
 }
 
 // Then returns a copy with one more step.

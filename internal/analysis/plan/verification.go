@@ -50,6 +50,10 @@ func (c Comparison) Cells() []string {
 	return cells
 }
 
+func (c Comparison) predictedText() string { return c.Cells()[1] }
+
+func (c Comparison) measuredText() string { return c.Cells()[2] }
+
 // Verifiable reports whether the plan recommends settings that a run can confirm.
 func (p *Plan) Verifiable() bool {
 	return len(p.Misses) == 0 && len(p.Settings) > 0 && (p.Asked.Backlog == 0 || p.Simulated.DrainSeconds != nil)

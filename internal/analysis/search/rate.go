@@ -39,7 +39,8 @@ const rateResolution = 1.05
 // there is no redrive.
 func (rt Rate) ProfileFor(rate float64) *profile.Profile {
 	p := rt.unlengthenedProfile(rate)
-	p.Load.Duration, p.Load.Warmup = rt.loadDuration(rate), max(p.Load.Warmup, rt.warmupDuration())
+	p.Load.Duration = rt.loadDuration(rate)
+	p.Load.Warmup = max(p.Load.Warmup, rt.warmupDuration())
 	p.Drain.Timeout = min(rt.Profile.Drain.Timeout, max(maxDrain, warmupHandlerTimes*rt.handlerTime()))
 	return p
 }

@@ -167,7 +167,8 @@ func (s *Search) Points() []RatePoint {
 			P99:     medianOfProbes(probes, func(p Probe) *float64 { return p.P99 }),
 		}
 		if !point.Holds {
-			point.OwnLimit, point.Because = s.HitOwnLimit(value), s.FailureReason(value)
+			point.OwnLimit = s.HitOwnLimit(value)
+			point.Because = s.FailureReason(value)
 		}
 		for _, p := range probes {
 			point.Dirs = append(point.Dirs, p.Dir)

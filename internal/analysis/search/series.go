@@ -102,8 +102,8 @@ func (s *Series) announceRun(remaining []*Search, value float64) {
 	timeLeft := time.Duration(0)
 	for _, search := range remaining {
 		for _, ahead := range search.Remaining() {
-			total = total + 1
-			timeLeft = timeLeft + s.estimateDuration(search.ProfileFor(ahead))
+			total++
+			timeLeft += s.estimateDuration(search.ProfileFor(ahead))
 		}
 	}
 	search := remaining[0]

@@ -156,7 +156,7 @@ func ratiosOutside(n, m int) (k int, level float64) {
 	}
 	k = -1
 	for below := ways[0]; 2*below/total <= Alpha; below += ways[k+1] {
-		k = k + 1
+		k++
 		level = 1 - 2*below/total
 	}
 	return k, level

@@ -48,7 +48,10 @@ func (r *Report) Decide(c *compare.Comparison) {
 	}
 	row, verdict := r.finalVerdict(c)
 	bounded := func(x float64) float64 { return min(max(x, 0), maxRegret) } // JSON has no infinity
-	final.Pairs, final.P, final.Verdict, final.equivalent = len(c.A.Runs), row.P, verdict, r.areFinalistsEquivalent(c)
+	final.Pairs = len(c.A.Runs)
+	final.P = row.P
+	final.Verdict = verdict
+	final.equivalent = r.areFinalistsEquivalent(c)
 	final.Tie = r.findTie(c, final)
 	if final.Verdict == compare.Undecided && final.Tie == nil && final.Pairs < stats.MinPairs(1) {
 		final.Warnings = append(final.Warnings, fmt.Sprintf("Too few pairs to detect a small difference or a tie: use --pairs %d or more.", stats.MinPairs(1)))
@@ -80,7 +83,8 @@ const earlyRisk = 0.01
 // difference, and the row that contributes most. If there is no such objective, it returns the
 // first row and Undecided.
 func (r *Report) finalVerdict(c *compare.Comparison) (compare.Row, compare.Change) {
-	sum, losses := 0.0, make([]float64, len(c.Rows)) // weighted losses of the runner-up against the best
+	sum := 0.0
+	losses := make([]float64, len(c.Rows)) // weighted losses of the runner-up against the best
 	for i, row := range c.Rows {
 		risk := earlyRisk / float64(2*len(c.Rows))
 		low, high := row.MeanBounds(risk, risk)

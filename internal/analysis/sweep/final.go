@@ -20,8 +20,8 @@ const finalPasses = 2
 func (s *Series) runFinal(ctx context.Context, report *Report) error {
 	choice := report.Choice
 	metrics := contestedMetrics(report) // must be read before Decide changes the choice
-	var best, runnerUp compare.Side
-	best.Name, runnerUp.Name = s.Cells[choice.Best].Name(s.Axes), s.Cells[*choice.RunnerUp].Name(s.Axes)
+	best := compare.Side{Name: s.Cells[choice.Best].Name(s.Axes)}
+	runnerUp := compare.Side{Name: s.Cells[*choice.RunnerUp].Name(s.Axes)}
 	for i := range finalPasses * s.Pairs {
 		pair := i % s.Pairs
 		if pair < len(best.Runs) && best.Runs[pair].Measured() && runnerUp.Runs[pair].Measured() {
@@ -34,7 +34,8 @@ func (s *Series) runFinal(ctx context.Context, report *Report) error {
 		if err != nil {
 			return err
 		}
-		best.Runs, runnerUp.Runs = setRun(best.Runs, pair, runs[compare.A]), setRun(runnerUp.Runs, pair, runs[compare.B])
+		best.Runs = setRun(best.Runs, pair, runs[compare.A])
+		runnerUp.Runs = setRun(runnerUp.Runs, pair, runs[compare.B])
 		comparison, err := compare.Of(best, runnerUp, compare.Options{Metrics: metrics, Paired: true})
 		if err != nil && !errors.Is(err, compare.ErrNoUsableRuns) { // not an error of the sweep: the final is then undecided
 			return err

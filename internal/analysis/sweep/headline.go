@@ -35,7 +35,8 @@ func (r *Report) conclusionText(outcome Outcome, cell int) string {
 	case outcome == Undecided:
 		return r.undecidedText(r.settingsText(r.Rows[cell].Cell) + " or " + r.settingsText(r.Rows[*r.Choice.RunnerUp].Cell))
 	case r.Choice.Final != nil && r.Choice.Final.Tie != nil:
-		return r.recommendationText(cell) + " (a tie with " + r.settingsText(r.Rows[r.Choice.Best+*r.Choice.RunnerUp-cell].Cell) + ")"
+		otherFinalist := r.Choice.Best + *r.Choice.RunnerUp - cell
+		return r.recommendationText(cell) + " (a tie with " + r.settingsText(r.Rows[otherFinalist].Cell) + ")"
 	default:
 		return r.recommendationText(cell)
 	}

@@ -37,7 +37,8 @@ func Read(data []byte) (*Report, error) {
 
 // isMalformedRow reports whether a row does not match the axes, the objectives or the first row.
 func (r *Report) isMalformedRow(row Row) bool {
-	if len(row.Cell) != len(r.Axes) || len(row.Medians) != len(r.Objectives) || len(row.Measures) != len(r.Measures) || row.Eligible && slices.Contains(row.Medians, nil) {
+	wrongLength := len(row.Cell) != len(r.Axes) || len(row.Medians) != len(r.Objectives) || len(row.Measures) != len(r.Measures)
+	if wrongLength || row.Eligible && slices.Contains(row.Medians, nil) {
 		return true
 	}
 	for axis, v := range row.Cell {

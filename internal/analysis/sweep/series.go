@@ -60,7 +60,9 @@ func (s *Series) Check() error {
 			return fmt.Errorf("topology.nodes: %w", ErrNodes)
 		}
 	}
-	if pace, first := NewPace(s.Profiles), Order(len(s.Cells), 1, s.Seed)[0]; !pace.Fits(first, 0, s.Budget, s.Pairs) {
+	pace := NewPace(s.Profiles)
+	first := Order(len(s.Cells), 1, s.Seed)[0]
+	if !pace.Fits(first, 0, s.Budget, s.Pairs) {
 		return fmt.Errorf("%w: --budget %v; a run takes about %v, and up to half of the budget is kept for the final", ErrBudget, s.Budget, pace.Estimate(first.Cell).Round(time.Second))
 	}
 	return nil
@@ -94,7 +96,8 @@ func (s *Series) runRoundsAndFinal(ctx context.Context) (*Report, error) {
 	}
 	report.Dir = s.Dir
 	report.Adjusted = adjustedKeys(s.Axes, s.Profiles)
-	for last := (*Choice)(nil); err == nil && report.Choice != last && report.Choice != nil && report.Choice.RunnerUp != nil; {
+	var last *Choice
+	for err == nil && report.Choice != last && report.Choice != nil && report.Choice.RunnerUp != nil {
 		// If a finalist gives up, the final withdraws it for good and makes a new choice, which
 		// needs another final.
 		last = report.Choice

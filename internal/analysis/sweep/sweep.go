@@ -52,7 +52,9 @@ func Cells(axes []profile.Axis, sample int, seed uint64) ([]Cell, error) {
 	}
 	var settings []Cell
 	var err error
-	switch settingCount, conditionCount := countCombinations(axes, settingAxes), countCombinations(axes, conditionAxes); {
+	settingCount := countCombinations(axes, settingAxes)
+	conditionCount := countCombinations(axes, conditionAxes)
+	switch {
 	case sample > 0 && sample < settingCount && sample*conditionCount <= MaxCells:
 		settings, err = latinHypercube(axes, settingAxes, sample, seed)
 	case settingCount*conditionCount <= MaxCells:

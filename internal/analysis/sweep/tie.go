@@ -68,7 +68,9 @@ func (r *Report) byResource(a, b *Row) (order int, why string) {
 
 func (r *Report) byMeasuredCost(a, b *Row) (order int, why string) {
 	for k, o := range r.Objectives {
-		if x, y := a.Regrets[k], b.Regrets[k]; o.cost && !o.WithinTolerance(max(x, y)/min(x, y)) {
+		x := a.Regrets[k]
+		y := b.Regrets[k]
+		if o.cost && !o.WithinTolerance(max(x, y)/min(x, y)) {
 			return cmp.Compare(x, y), "it measured lower in " + o.Name
 		}
 	}

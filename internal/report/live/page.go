@@ -95,7 +95,10 @@ func (p *Page) Finish(e End) {
 			measures[i].Statistic += m.InProduction(r)
 		}
 	}
-	p.updateState(func(s *state) { s.End, s.Measures = &e, measures })
+	p.updateState(func(s *state) {
+		s.End = &e
+		s.Measures = measures
+	})
 }
 
 // Fault records the start (if active) or the end of a fault. atSeconds counts from the start of the

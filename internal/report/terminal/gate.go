@@ -102,8 +102,12 @@ func gateReasons(r *gate.Report) (first string, fields []Field) {
 // on both sides, and spillway's own cost unless that is judged or would have failed.
 func gateTable(r *gate.Report) [][]string {
 	checks := slices.DeleteFunc(gate.WorstFirst(r.Checks), func(c gate.Check) bool {
-		return c.Row == nil || c.Row.NoData != "" || c.Status == gate.Noisy || c.Status == gate.Unknown ||
-			(c.Status == gate.Pass || c.Status == gate.Info) && c.Row.A == 0 && c.Row.B == 0 || c.Status == gate.Info && (!c.IsTailMetric || c.Superseded) && c.Reason == ""
+		if c.Row == nil || c.Row.NoData != "" || c.Status == gate.Noisy || c.Status == gate.Unknown {
+			return true
+		}
+		isZero := (c.Status == gate.Pass || c.Status == gate.Info) && c.Row.A == 0 && c.Row.B == 0
+		isUnremarkable := c.Status == gate.Info && (!c.IsTailMetric || c.Superseded) && c.Reason == ""
+		return isZero || isUnremarkable
 	})
 	rows := [][]string{{"metric", "baseline", "candidate", "worse by", "allowed", "outcome"}}
 	for _, c := range checks {

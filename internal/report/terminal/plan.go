@@ -27,7 +27,7 @@ func PlanScreen(p *plan.Plan, run *result.Result, columns int) Screen {
 		s.Fields = busyFields(compare.BusyOf(run), run.InvalidOnlyByHost())
 	}
 	if unusable {
-		s.Headline = s.Headline + "; " + plan.NotVerified(run)
+		s.Headline += "; " + plan.NotVerified(run)
 		notes = notes[:len(notes)-1]
 	}
 	if unusable && !run.InvalidOnlyByHost() {

@@ -151,7 +151,7 @@ func (w *planWriter) writeDrainTable(p *plan.Plan) {
 func drainTable(p *plan.Plan) [][]string {
 	rows := [][]string{{"Workers", "drain time", "msg/s", "limited by", ""}}
 	if len(p.Instances) > 0 {
-		rows[0][0], rows[0][3] = "Instances", ""
+		rows[0] = []string{"Instances", "drain time", "msg/s", "", ""}
 	}
 	for _, row := range p.Drain {
 		note := "untested rate"

@@ -79,7 +79,8 @@ func sentLess(r *result.Result) bool {
 // loadText describes what was offered, and to whom.
 func loadText(r *result.Result, p *profile.Profile) string {
 	load := ""
-	if seconds, offered := phaseSeconds(r, "load"), r.Rates.Offered; offered != nil && !p.Load.BacklogOnly() {
+	if offered := r.Rates.Offered; offered != nil && !p.Load.BacklogOnly() {
+		seconds := phaseSeconds(r, "load")
 		if planned := p.Load.Duration.Seconds(); math.Abs(planned-seconds) < 1 { // the phase ends with the last arrival
 			seconds = planned
 		}

@@ -113,8 +113,8 @@ func (s Screen) fittedFields(width int) []Field {
 		if fields[i].Whole {
 			lost = sizes[i]
 		}
-		sizes[i] = sizes[i] - lost
-		room = room + lost
+		sizes[i] -= lost
+		room += lost
 	}
 	for i := range fields {
 		fields[i] = fields[i].cutToLines(sizes[i], textWidth)

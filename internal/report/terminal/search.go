@@ -24,7 +24,8 @@ func SearchScreen(s *search.Series, columns int) Screen {
 	switch len(started) {
 	case 0:
 	case 1:
-		screen.Headline, screen.Fields = started[0].Headline(), searchFields(started[0], columns, s.TooBusy())
+		screen.Headline = started[0].Headline()
+		screen.Fields = searchFields(started[0], columns, s.TooBusy())
 	default:
 		screen.Headline = started[0].Headline()
 		screen.Fields = loadFields(started, columns)
@@ -71,7 +72,7 @@ func limitText(b *result.Bottleneck) string {
 func searchTable(s *search.Search) [][]string {
 	rows := [][]string{{"outage", "goodput/s", "recovery", "end-to-end p99", "outcome"}}
 	if s.IsRate() {
-		rows[0][0], rows[0][2] = "offered/s", "end-to-end p50"
+		rows[0] = []string{"offered/s", "goodput/s", "end-to-end p50", "end-to-end p99", "outcome"}
 	}
 	_, high := s.Answer()
 	points := s.Points()

@@ -53,7 +53,8 @@ func StormRuns(n int, s Storm, sigma float64, seed uint64) []*result.Result {
 	runs := resulttest.Runs(n, 40, seed)
 	for _, r := range runs {
 		noisy := func(x float64) float64 { return x * math.Exp(sigma*source.NormFloat64()) }
-		r.Latency.Sojourn.P99, r.OldestAge.Unsettled = noisy(s.P99), &result.Age{Max: noisy(s.Age)}
+		r.Latency.Sojourn.P99 = noisy(s.P99)
+		r.OldestAge.Unsettled = &result.Age{Max: noisy(s.Age)}
 		r.RetryStorm.SizePerSecond = result.Number(noisy(s.Size))
 		r.RetryStorm.Outcome = "metastable"
 		r.RetryStorm.SmoothedPerSecond = new(*r.RetryStorm.SizePerSecond)

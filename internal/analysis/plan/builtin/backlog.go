@@ -20,7 +20,9 @@ const (
 // fitBacklog sets the part of the backlog that is simulated, and a load that outlasts it.
 func (pl *planner) fitBacklog() {
 	load := &pl.planned.Load
-	simulated := math.Ceil(min(float64(pl.req.Backlog)/pl.totalQueues(), max(simulatedBacklogMessages, float64(simulatedBacklogBuffers*pl.planned.Workers.Count*pl.planned.Workers.Prefetch))))
+	totalPrefetch := pl.planned.Workers.Count * pl.planned.Workers.Prefetch
+	limit := max(simulatedBacklogMessages, float64(simulatedBacklogBuffers*totalPrefetch))
+	simulated := math.Ceil(min(float64(pl.req.Backlog)/pl.totalQueues(), limit))
 	load.Backlog = int64(simulated)
 	load.Warmup = 0
 	load.Duration = plan.ExtraLoadTime

@@ -178,8 +178,10 @@ func (c *Calibration) slowedBy(by float64) *Calibration {
 		out.Curve = &curve
 	}
 	networkCorrection := -scaleDuration(c.databaseDelay, by-1)
-	out.Database, out.unstalled = shiftTimes(c.Database.Scaled(by), networkCorrection), shiftTimes(c.unstalled.Scaled(by), networkCorrection)
-	out.Confirm, out.Stalls = scaleDuration(c.brokerLatency(), by)+c.brokerDelay, c.Stalls.Scaled(by)
+	out.Database = shiftTimes(c.Database.Scaled(by), networkCorrection)
+	out.unstalled = shiftTimes(c.unstalled.Scaled(by), networkCorrection)
+	out.Confirm = scaleDuration(c.brokerLatency(), by) + c.brokerDelay
+	out.Stalls = c.Stalls.Scaled(by)
 	return &out
 }
 

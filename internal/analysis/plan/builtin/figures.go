@@ -24,7 +24,8 @@ func (pl *planner) fillPlan() error {
 	answer.Simulated = pl.simulatedFigures(pl.forecast)
 	answer.Formulas = formulas
 	if f := pl.forecast; f.Min != nil {
-		answer.Least, answer.Greatest = pl.simulatedFigures(&Forecast{Result: f.Min, Outcome: f.Outcome}), pl.simulatedFigures(&Forecast{Result: f.Max, Outcome: f.Outcome})
+		answer.Least = pl.simulatedFigures(&Forecast{Result: f.Min, Outcome: f.Outcome})
+		answer.Greatest = pl.simulatedFigures(&Forecast{Result: f.Max, Outcome: f.Outcome})
 	}
 	answer.Differences = formulaDisagreements(answer)
 	if pl.planned.NeedsDatabase() {
@@ -70,7 +71,8 @@ func (pl *planner) simulatedFigures(f *Forecast) plan.Figures {
 	}
 	end := levelsAt(f.Outcome, pl.planned.Load.Warmup+plan.BeforeOutage+pl.req.Outage)
 	backlog := float64(end.Ready+end.Unacked+end.Waiting) * queues
-	figures.BacklogMessages, figures.DiskBytes = &backlog, pl.diskBytes(backlog)
+	figures.BacklogMessages = &backlog
+	figures.DiskBytes = pl.diskBytes(backlog)
 	if peak := r.RetryStorm.PeakReturnsPerSecond; peak != nil {
 		figures.PeakReturnsPerSecond = result.Number(*peak * queues)
 	}

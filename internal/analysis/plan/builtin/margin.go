@@ -47,7 +47,9 @@ func (pl *planner) addCertainty(f *Forecast) {
 	if c.Spread > maxMargin && c.Spread*c.Database.Mean().Seconds() > plan.MinMargin*meanWorkTime(pl.planned) {
 		certainty.AddCaveat("database time differs by %s between the runs: some ran near saturation or on a busy machine", format.Percent(c.Spread))
 	}
-	if requested, measured := float64(pl.req.Size), float64(c.Size); requested > 0 && max(requested, measured) > sizeTolerance*min(requested, measured) {
+	requested := float64(pl.req.Size)
+	measured := float64(c.Size)
+	if requested > 0 && max(requested, measured) > sizeTolerance*min(requested, measured) {
 		certainty.AddCaveat("the runs used bodies of %d bytes: the requested %d bytes affect only the disk estimate, not the speed of handlers and servers", c.Size, pl.req.Size)
 	}
 	if windowFills(pl.planned, c) {

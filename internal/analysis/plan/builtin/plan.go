@@ -114,7 +114,8 @@ func findSettingsOnce(req plan.Request, p *profile.Profile, c *Calibration, tier
 	copied := *p
 	pl := &planner{req: req, calibration: c, slowCalibration: c.slowedBy(1 + c.safetyMargin()), original: p, planned: &copied, plan: plan.New(req)}
 	pl.planStacks()
-	pl.calibration, pl.slowCalibration = pl.calibration.sharedBy(req.Queues), pl.slowCalibration.sharedBy(req.Queues)
+	pl.calibration = pl.calibration.sharedBy(req.Queues)
+	pl.slowCalibration = pl.slowCalibration.sharedBy(req.Queues)
 	pl.planLoad()
 	pl.keepTiers(tiers)
 	pl.planRetries()
@@ -162,7 +163,11 @@ func (pl *planner) planLoad() {
 		pl.addSetting("topology.time_scale", "1", "the measured run had shortened retry delays")
 	}
 	load := &pl.planned.Load
-	load.Mode, load.Shape, load.Backlog, load.Arrivals, load.Rate = "open", nil, 0, pl.plan.Asked.Arrivals, pl.req.Rate/pl.totalQueues()
+	load.Mode = "open"
+	load.Shape = nil
+	load.Backlog = 0
+	load.Arrivals = pl.plan.Asked.Arrivals
+	load.Rate = pl.req.Rate / pl.totalQueues()
 	pl.planned.Faults = nil
 	if pl.req.Outage > 0 {
 		pl.planned.Faults = []profile.Fault{{Kind: profile.FaultPostgresStop, From: plan.BeforeOutage, For: pl.req.Outage}}

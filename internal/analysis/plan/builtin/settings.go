@@ -147,7 +147,8 @@ func tierCounts(req *plan.Request, p *profile.Profile) (counts []int) {
 	}
 	var tooLong []int
 	for n := tierCount; n > 0; n-- {
-		if topo.Tiers = topo.Tiers[:n]; req.Outage > 0 && (req.Outage+topo.LongestDelay()).Seconds() >= maxAge(req) {
+		topo.Tiers = topo.Tiers[:n]
+		if req.Outage > 0 && (req.Outage+topo.LongestDelay()).Seconds() >= maxAge(req) {
 			tooLong = append(tooLong, n)
 		} else {
 			counts = append(counts, n)
@@ -183,7 +184,8 @@ func (pl *planner) planBatchSize() {
 	}
 	// Up to inbox.batch.lanes batches commit concurrently, so each takes only its share of the
 	// messages.
-	size := min(pl.handlerCount(), plan.MaximumOf("inbox.batch.size"), int(math.Ceil(pl.attemptCapacity()*pl.calibration.Database.Mean().Seconds()/float64(pl.planned.Inbox.Batch.Lanes))))
+	perLane := pl.attemptCapacity() * pl.calibration.Database.Mean().Seconds() / float64(pl.planned.Inbox.Batch.Lanes)
+	size := min(pl.handlerCount(), plan.MaximumOf("inbox.batch.size"), int(math.Ceil(perLane)))
 	if size > pl.planned.Inbox.Batch.Size { // a higher limit is harmless: a batch takes only what is waiting
 		pl.addSetting("inbox.batch.size", strconv.Itoa(size), "as many messages as arrive during one commit")
 	}
@@ -200,7 +202,8 @@ func (pl *planner) planTierShards() {
 		return
 	}
 	returns := min(pl.maxFailureRate(), pl.planned.Load.Rate*float64(retryPatternOf(pl.planned, pl.req.Outage).lastTierRetries))
-	if need := min(plan.MaximumOf("topology.shards"), int(math.Ceil(returns/(tierLoad*pl.maxDeadLetterRate()/float64(topo.Shards))))); need > topo.Shards {
+	perShard := tierLoad * pl.maxDeadLetterRate() / float64(topo.Shards)
+	if need := min(plan.MaximumOf("topology.shards"), int(math.Ceil(returns/perShard))); need > topo.Shards {
 		topo.Shards = need
 		pl.addSetting("topology.shards", strconv.Itoa(need), format.Rate(returns)+" return from the longest retry tier")
 	}

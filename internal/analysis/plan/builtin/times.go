@@ -32,7 +32,7 @@ func databaseTimes(r plan.Run) (sim.Times, error) {
 	database := *stages.Database
 	pool := *cmp.Or(stages.Pool, new(0.0))
 	if r.Profile.Inbox.Strategy == plan.InboxBatch { // the wait for a batch to start is not simulated, so it counts as database time
-		database = database + pool
+		database += pool
 		pool = 0
 	}
 	// With a long pool wait or varying work, the remainder is mostly noise, so use the measured
@@ -81,7 +81,7 @@ func fromQuantiles(l *result.Latency) sim.Times {
 		share := (q - quantiles[segment]) / (quantiles[segment+1] - quantiles[segment])
 		x := values[segment] + share*(values[segment+1]-values[segment])
 		times[i] = seconds(x)
-		sum = sum + x
+		sum += x
 	}
 	return times.Scaled(l.Mean * sim.TimesLevels / sum)
 }

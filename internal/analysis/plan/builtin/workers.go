@@ -124,7 +124,8 @@ func (pl *planner) headroomCandidates(concurrency int) []int {
 func (pl *planner) searchCount(scenario func(*planner) *planner, candidate sizing, limit int) (n int, err error) {
 	enough := func(workers int) bool {
 		var misses []string
-		if candidate.workers = workers; err == nil {
+		candidate.workers = workers
+		if err == nil {
 			pl.applySizing(candidate)
 			misses, err = scenario(pl).simulateMisses()
 		}
@@ -135,7 +136,8 @@ func (pl *planner) searchCount(scenario func(*planner) *planner, candidate sizin
 	limit = min(limit, pl.clampWorkers(maxWorkersFactor*start))
 	tooFew := start - 1
 	for n = start; n <= limit && !enough(n); n = min(2*n, limit) {
-		if tooFew = n; n == limit {
+		tooFew = n
+		if n == limit {
 			return 0, err
 		}
 	}

@@ -110,7 +110,7 @@ func fitParameters(points []Point, free [3]bool) USL {
 		done := residual >= minResidual*(1-minImprovement)
 		u = next
 		minResidual = residual
-		damp = damp / 10
+		damp /= 10
 		if done {
 			break
 		}

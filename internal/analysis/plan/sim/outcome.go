@@ -99,7 +99,10 @@ func (s *simulation) stepAt(at time.Duration) *Step {
 func (s *simulation) sampleUntil(until time.Duration) {
 	for s.sampleAt <= until {
 		step := s.stepAt(s.sampleAt - 1)
-		step.At, step.Ready, step.Unacked, step.Waiting = s.sampleAt, int64(s.ready.len()), int64(s.unacked), int64(s.inTiers)
+		step.At = s.sampleAt
+		step.Ready = int64(s.ready.len())
+		step.Unacked = int64(s.unacked)
+		step.Waiting = int64(s.inTiers)
 		if s.ready.len() > 0 {
 			step.WorkAge = s.sampleAt - s.ready.first().at
 		}

@@ -167,7 +167,8 @@ func (s *simulation) scheduleNextArrival() {
 		return
 	}
 	if due, ok := s.arrivals.Next(); ok {
-		s.nextDue, s.enqueueAt = due, s.servers.readyAt(s.now, max(s.now, due+s.config.PublishDelay)) // a message cannot overtake the previous one
+		s.nextDue = due
+		s.enqueueAt = s.servers.readyAt(s.now, max(s.now, due+s.config.PublishDelay)) // a message cannot overtake the previous one
 	}
 }
 
@@ -209,6 +210,7 @@ func (s *simulation) computeTotals() {
 	o.Left = o.Offered - o.Applied - o.Refused - o.TotalParked()
 	o.Busy = float64(s.busyTime) / (float64(len(s.slots)) * float64(max(s.now, 1)))
 	if b := s.gate.breaker; b != nil {
-		o.BreakerOpens, o.BreakerOpen = int64(b.Opens()), b.OpenFor(s.now)
+		o.BreakerOpens = int64(b.Opens())
+		o.BreakerOpen = b.OpenFor(s.now)
 	}
 }

@@ -35,7 +35,8 @@ func (a *Answer) addDemand(n int, rate float64) {
 	if limit, err := strconv.Atoi(fastest.Environment.Postgres.Settings["max_connections"]); err == nil {
 		demand.ConnectionLimit = &limit
 	}
-	if demand.LimitIsGiven = a.req.MaxConnections > 0; demand.LimitIsGiven {
+	if a.req.MaxConnections > 0 {
+		demand.LimitIsGiven = true
 		demand.ConnectionLimit = &a.req.MaxConnections
 	}
 	a.Demand = demand

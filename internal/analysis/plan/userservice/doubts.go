@@ -87,9 +87,12 @@ func predictRealRun(m *Model, s Scenario) (Range, error) {
 func (r *Range) differenceFrom(run *result.Result) string {
 	outside := func(x float64, least, greatest *float64, noise float64) bool {
 		isComplete := run.Messages.QueuedAtEnd == 0 // otherwise x may have grown further
-		return isComplete && x < (1-plan.PredictionTolerance)**least-noise || x > (1+plan.PredictionTolerance)**greatest+noise
+		tooLow := x < *least*(1-plan.PredictionTolerance)-noise
+		tooHigh := x > *greatest*(1+plan.PredictionTolerance)+noise
+		return isComplete && tooLow || tooHigh
 	}
-	if parked := plan.ParkedValid(run); outside(float64(parked), r.Least.Parked, r.Greatest.Parked, r.Median.Scenario.Peak*outageSlackSeconds/10+1) {
+	parkedNoise := r.Median.Scenario.Peak*outageSlackSeconds/10 + 1
+	if parked := plan.ParkedValid(run); outside(float64(parked), r.Least.Parked, r.Greatest.Parked, parkedNoise) {
 		return fmt.Sprintf("it parked %s messages, not %s", format.Count(parked), format.Count(*r.Median.Parked))
 	}
 	if age := plan.NumberAt(run, plan.OldestPath); age != nil && outside(*age, r.Least.OldestAgeMaxSeconds, r.Greatest.OldestAgeMaxSeconds, outageSlackSeconds) {

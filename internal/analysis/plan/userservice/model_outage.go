@@ -142,5 +142,7 @@ func (o *outageModel) backsOff() bool {
 	const growth, maxResumeRatio = 3, 3
 	seen := attemptsOf(*o.run).Retries
 	took := func(retry result.ServiceRetry) float64 { return retry.MinHeldSeconds + retry.MinWaitSeconds }
-	return len(seen) > 1 && took(seen[len(seen)/2]) > max(1, growth*took(seen[0])) || o.resumeSeconds > o.runSeconds/maxResumeRatio
+	slowedDown := len(seen) > 1 && took(seen[len(seen)/2]) > max(1, growth*took(seen[0]))
+	resumedLate := o.resumeSeconds > o.runSeconds/maxResumeRatio
+	return slowedDown || resumedLate
 }

@@ -85,7 +85,9 @@ func (a *Answer) probedOutage() *plan.Request {
 func wasTooShort(t plan.Throughput) bool {
 	load := &t.Profile.Load
 	const minBacklogSeconds = 5
-	return t.Rate*max(probeLength, load.Duration).Seconds() < probeMessages/2 || load.Backlog > 0 && load.Rate == 0 && float64(load.Backlog) < minBacklogSeconds*t.Rate
+	tooFewMessages := t.Rate*max(probeLength, load.Duration).Seconds() < probeMessages/2
+	drainedTooSoon := load.Backlog > 0 && load.Rate == 0 && float64(load.Backlog) < minBacklogSeconds*t.Rate
+	return tooFewMessages || drainedTooSoon
 }
 
 // runSets returns the --set arguments of a run of n instances.

@@ -56,7 +56,8 @@ func Final(t *testing.T, r *sweep.Report, times ...float64) {
 	var a, b compare.Side
 	for i, by := range times {
 		best := 20 + float64(i%3)
-		a.Runs, b.Runs = append(a.Runs, Measured(500, best, 1)), append(b.Runs, Measured(500, best*by, 1))
+		a.Runs = append(a.Runs, Measured(500, best, 1))
+		b.Runs = append(b.Runs, Measured(500, best*by, 1))
 	}
 	Decide(t, r, a, b, r.Objectives[r.Choice.By])
 }
@@ -89,7 +90,10 @@ func With(change func(r *result.Result, m *result.Messages)) *result.Result {
 
 // Parks returns a fast run that parked this number of valid messages.
 func Parks(valid int64) *result.Result {
-	return With(func(_ *result.Result, m *result.Messages) { m.Parked, m.ParkedValid = valid, &valid })
+	return With(func(_ *result.Result, m *result.Messages) {
+		m.Parked = valid
+		m.ParkedValid = &valid
+	})
 }
 
 // SeriesOf returns a sweep of one axis, and the directories of the runs that it requested.

@@ -10,14 +10,14 @@ import (
 	"spillway/internal/profile"
 )
 
-// option is a column of the coverage table for a setting that is either on or off.
-type option struct {
+// coverageOption is a column of the coverage table for a setting that is either on or off.
+type coverageOption struct {
 	name string
 	has  func(*profile.Profile) bool
 }
 
-func options() []option {
-	return []option{
+func coverageOptions() []coverageOption {
+	return []coverageOption{
 		{"few attempts", func(p *profile.Profile) bool { return p.Retry.Attempts < manyAttempts }},
 		{"retry budget", func(p *profile.Profile) bool { return p.Retry.Tokens.Ratio > 0 }},
 		{"early ack", func(p *profile.Profile) bool { return p.Workers.Ack != profile.AckAfterCommit }},
@@ -38,7 +38,7 @@ type Coverage struct {
 func coverageColumns() []string {
 	all := []string{"direct", "outbox", "db-first", "publish-first", "transaction", "statement", "batch", "in process", "processes", "ttl-tiers", "message-ttl",
 		"delayed-retry", "requeue", "sleep", anyOrder, "ignore-stale", "wait-for-gap", "sharded"}
-	for _, o := range options() {
+	for _, o := range coverageOptions() {
 		all = append(all, o.name)
 	}
 	return all
@@ -70,7 +70,7 @@ func (c *Coverage) Cover(p *profile.Profile) {
 		workers = "processes"
 	}
 	columns := []string{p.Publish.Mode, p.Inbox.Strategy, workers, p.Topology.Strategy, orderColumn(p)}
-	for _, o := range options() {
+	for _, o := range coverageOptions() {
 		if o.has(p) {
 			columns = append(columns, o.name)
 		}
@@ -94,7 +94,7 @@ func (c *Coverage) Table(w io.Writer) error {
 	fmt.Fprintf(t, "fault\t%s\t\n", strings.Join(columns, "\t"))
 	var kinds []string
 	for _, drawable := range candidatesOn(c.broker) {
-		if kind := drawable.kind(); !slices.Contains(kinds, kind) {
+		if kind := drawable.faultKind(); !slices.Contains(kinds, kind) {
 			kinds = append(kinds, kind)
 		}
 	}

@@ -68,10 +68,10 @@ type Outcome struct {
 	// RepeatedAlone means that the first attempt ran beside other drills, and was doubted.
 	RepeatedAlone bool `json:"-"`
 
-	counted    []string // see result.Result.CountedText and FollowUpsText
-	missed     bool     // the fault did not hit
-	cause      string   // what is wrong with the messages of steady-load, or ""
-	violations string   // the finding that most messages violate a constraint, or ""
+	counted              []string // see result.Result.CountedText and FollowUpsText
+	faultMissed          bool     // the fault did not hit
+	messageProblem       string   // what is wrong with the messages of steady-load, or ""
+	constraintViolations string   // the finding that most messages violate a constraint, or ""
 
 	summaryHasCause bool // Summary is a diagnosis, and so includes the Why of Problems[0]
 }
@@ -165,8 +165,8 @@ func (o *Outcome) fillFromResult(res *result.Result) {
 		o.Equal = c.Equal
 	}
 	o.counted = append(res.CountedText(), res.FollowUpsText()...)
-	o.violations, _ = res.FindingMessage(result.CodeConstraintViolations)
-	o.Checks, o.NotMeasured, o.missed = res.Checks, res.NotMeasured, res.HasFinding(result.CodeFaultWithoutEvidence, result.CodeFaultMissing)
+	o.constraintViolations, _ = res.FindingMessage(result.CodeConstraintViolations)
+	o.Checks, o.NotMeasured, o.faultMissed = res.Checks, res.NotMeasured, res.HasFinding(result.CodeFaultWithoutEvidence, result.CodeFaultMissing)
 	o.Evidence = res.Evidence()
 	o.Stimuli = res.Stimuli()
 	switch res.Verdict {

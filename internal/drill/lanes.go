@@ -22,14 +22,14 @@ type task struct {
 	unnamed bool    // its outcome is not reported
 	run     func()  // sets outcome, unless the drill is not reached
 
-	lane    Runner // nil unless it is running
-	done    bool
-	doubted bool // the outcome is from a run beside others, and awaits the repeat
-	outcome *Outcome
+	lane         Runner // nil unless it is running
+	done         bool
+	awaitsRepeat bool // the outcome is from a run beside others, and awaits the repeat
+	outcome      *Outcome
 }
 
-// schedule runs the tasks until all are done. They run with s.mu held.
-func (s *Series) schedule(ctx context.Context, tasks []*task) {
+// runTasks runs the tasks until all are done. They run with s.mu held.
+func (s *Series) runTasks(ctx context.Context, tasks []*task) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.changed.L = &s.mu
@@ -47,7 +47,7 @@ func (s *Series) schedule(ctx context.Context, tasks []*task) {
 		}
 		if t.alone {
 			t.lane = s.Runner
-			s.step(ctx, t)
+			s.runTask(ctx, t)
 			continue
 		}
 		t.lane = free[0]
@@ -55,7 +55,7 @@ func (s *Series) schedule(ctx context.Context, tasks []*task) {
 		go func(lane Runner) {
 			s.mu.Lock()
 			defer s.mu.Unlock()
-			s.step(ctx, t)
+			s.runTask(ctx, t)
 			free = append(free, lane)
 			s.changed.Broadcast()
 		}(t.lane)
@@ -85,24 +85,24 @@ func nextTask(tasks []*task, idle bool) *task {
 	}
 }
 
-// step runs a task once, and frees its lane.
-func (s *Series) step(ctx context.Context, t *task) {
-	if !t.doubted {
+// runTask runs a task once, and frees its lane.
+func (s *Series) runTask(ctx context.Context, t *task) {
+	if !t.awaitsRepeat {
 		s.started++
 	}
-	if !t.doubted || ctx.Err() == nil {
+	if !t.awaitsRepeat || ctx.Err() == nil {
 		t.run()
 	}
-	if t.doubted && ctx.Err() != nil {
-		t.doubted = false
-		t.outcome.withdraw()
+	if t.awaitsRepeat && ctx.Err() != nil {
+		t.awaitsRepeat = false
+		t.outcome.withdrawVerdict()
 	}
 	t.lane = nil
-	t.done = !t.doubted
+	t.done = !t.awaitsRepeat
 }
 
-// withdraw replaces the verdict of a run beside others that an interrupt has left without its repeat.
-func (o *Outcome) withdraw() {
+// withdrawVerdict replaces the verdict of a run beside others that an interrupt has left without its repeat.
+func (o *Outcome) withdrawVerdict() {
 	reason := "interrupted"
 	if o.Status == Fail {
 		reason += " before it could be repeated alone; beside other drills: " + o.Line()
@@ -117,17 +117,17 @@ func (o *Outcome) withdraw() {
 	o.Checks = result.Checks{}
 }
 
-// attempt runs the job of a task. It reports whether the outcome is final.
-func (s *Series) attempt(ctx context.Context, t *task, job Job) (final bool) {
+// attemptJob runs the job of a task. It reports whether the outcome is final.
+func (s *Series) attemptJob(ctx context.Context, t *task, job Job) (final bool) {
 	if t.alone {
 		var before *Outcome
-		if t.doubted {
+		if t.awaitsRepeat {
 			before = &Outcome{Status: t.outcome.Status, Attempts: 1, Reasons: []string{fmt.Sprintf("%s (%s)", RepeatedAlone, t.outcome.Line())}}
 		}
-		brokeGuarantee := t.doubted && t.outcome.Status == Fail && t.outcome.ExitCode == result.ExitBroken
+		brokeGuarantee := t.awaitsRepeat && t.outcome.Status == Fail && t.outcome.ExitCode == result.ExitBroken
 		t.outcome = new(s.untilConclusive(ctx, t.lane, job, before))
-		t.outcome.RepeatedAlone = t.doubted
-		t.doubted = false
+		t.outcome.RepeatedAlone = t.awaitsRepeat
+		t.awaitsRepeat = false
 		if o := t.outcome; brokeGuarantee && o.Status == Pass {
 			o.Status = Inconclusive
 			o.ExitCode = result.ExitInvalid
@@ -137,9 +137,9 @@ func (s *Series) attempt(ctx context.Context, t *task, job Job) (final bool) {
 		return true
 	}
 	t.outcome = new(s.runOnce(ctx, t.lane, job))
-	t.doubted = mayBeDisturbed(job, t.outcome)
-	t.alone = t.doubted
-	return !t.doubted
+	t.awaitsRepeat = mayBeDisturbed(job, t.outcome)
+	t.alone = t.awaitsRepeat
+	return !t.awaitsRepeat
 }
 
 // passedOnlyAlone is the reason why a later pass does not undo a lost or duplicated message.
@@ -162,8 +162,8 @@ func (s *Series) runOn(ctx context.Context, lane Runner, job Job, dir string) Ou
 	return lane.Run(ctx, job, dir)
 }
 
-// announce reports that a task starts. timeOf estimates the task with an index.
-func (s *Series) announce(tasks []*task, t *task, title string, timeOf func(i int) time.Duration) {
+// announceTask reports that a task starts. timeOf estimates the task with an index.
+func (s *Series) announceTask(tasks []*task, t *task, title string, timeOf func(i int) time.Duration) {
 	var done int
 	var alone, shared time.Duration
 	for i, other := range tasks {
@@ -177,7 +177,7 @@ func (s *Series) announce(tasks []*task, t *task, title string, timeOf func(i in
 		}
 	}
 	step := fmt.Sprintf("drill %d of %d: %s", s.started, len(tasks), title)
-	if t.doubted {
+	if t.awaitsRepeat {
 		step = "repeating alone: " + title
 	}
 	s.Announce(step, done, len(tasks), alone+shared/time.Duration(1+len(s.Lanes)))

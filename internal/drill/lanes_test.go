@@ -143,9 +143,9 @@ func TestServiceDrills_readOnlyWhatTheyWaitFor(t *testing.T) {
 		} {
 			all, awaited := newSuite(t, "seed=1"), newSuite(t, "seed=1")
 			for _, other := range ServiceDrills() {
-				all.learn(&Outcome{Name: other.Name}, resultOf(other.Name))
+				all.learnFromRun(&Outcome{Name: other.Name}, resultOf(other.Name))
 				if other.Name == trial.SteadyLoad || slices.Contains(d.reads, other.Name) {
-					awaited.learn(&Outcome{Name: other.Name}, resultOf(other.Name))
+					awaited.learnFromRun(&Outcome{Name: other.Name}, resultOf(other.Name))
 				}
 			}
 			if got, want := fmt.Sprint(awaited.Settings(&d)), fmt.Sprint(all.Settings(&d)); got != want {
@@ -278,7 +278,7 @@ func TestRunReference_refusesRunWithViolations(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
 			m := &machine{end: func(job Job, _ bool) Outcome {
 				job.Pairing.Record(&writes.Tally{Order: job.Pairing.Order})
-				return Outcome{Status: Pass, violations: violations}
+				return Outcome{Status: Pass, constraintViolations: violations}
 			}}
 			s := m.series(t, 1)
 			s.mu.Lock()

@@ -7,9 +7,9 @@ import (
 
 // This file decides which drills are left out once steady-load has changed more rows than can be compared.
 
-// cannotPass reports whether a drill would be inconclusive for a sound service. It has as much load as
+// cannotPassForOverflow reports whether a drill would be inconclusive for a sound service. It has as much load as
 // steady-load or more, and passes only if the listed effects were compared.
-func (s *Suite) cannotPass(d *ServiceDrill) bool {
+func (s *Suite) cannotPassForOverflow(d *ServiceDrill) bool {
 	steady := s.references.Steady
 	isCompared := d.Name != trial.SteadyLoad && d.Name != trial.Reordering
 	return steady != nil && steady.Overflow && len(s.Profile.Service.Writes.Effects) > 0 && isCompared && !s.SeeksFailures

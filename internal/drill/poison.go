@@ -32,14 +32,14 @@ func shareOfKind(share float64, kinds int) float64 {
 	return math.Round(1e4*max(share/float64(kinds), poisonShare/3)) / 1e4
 }
 
-// poison returns the setting for invalid messages.
-func (s *Suite) poison() profile.Set {
+// poisonSetting returns the setting for invalid messages.
+func (s *Suite) poisonSetting() profile.Set {
 	kinds := s.poisonKinds()
 	items := make([]string, len(kinds))
 	for i, bad := range kinds {
-		items[i] = fmt.Sprintf("{kind: %s, field: %q, share: %.4f}", bad.Kind, bad.Field, shareOfKind(s.share(poisonShare), len(kinds)))
+		items[i] = fmt.Sprintf("{kind: %s, field: %q, share: %.4f}", bad.Kind, bad.Field, shareOfKind(s.affectedShare(poisonShare), len(kinds)))
 	}
-	return set("load.bad", "["+strings.Join(items, ", ")+"]")
+	return drillSetting("load.bad", "["+strings.Join(items, ", ")+"]")
 }
 
 // seedWithEveryKind returns the first seed from start on with which poison-message sends each kind, at

@@ -67,12 +67,12 @@ faults:
 	for _, f := range d.drawFaults(s, broker) {
 		fmt.Fprintf(text, "  - {%s}\n", f)
 	}
-	fmt.Fprintf(text, "expect: {%s}\n", s.expect())
-	if s.keyless() { // expect.duplicate_effects alone would also allow duplicates in the database
+	fmt.Fprintf(text, "expect: {%s}\n", s.expectSection())
+	if s.callsWithoutKey() { // expect.duplicate_effects alone would also allow duplicates in the database
 		text.WriteString("thresholds: [messages.duplicate_effects==0]\n")
 	}
 	if broker == profile.BrokerKafka && !s.retriesByCopy() && s.order != profile.OrderSharded {
-		fmt.Fprintf(text, "kafka: {group: %s}\n", pick(d, profile.GroupConsumer, profile.GroupShare))
+		fmt.Fprintf(text, "kafka: {group: %s}\n", pickOne(d, profile.GroupConsumer, profile.GroupShare))
 	}
 	return profile.Source{Name: fmt.Sprintf("random drill, seed %d", seed), Data: []byte(text.String())}
 }
@@ -86,9 +86,9 @@ const (
 // randomLoadSeconds is the duration of a random drill's load, after one second of warm-up.
 const randomLoadSeconds = 7
 
-// setting holds everything about a random drill except its faults. The template in Random shows the
+// randomSettings holds everything about a random drill except its faults. The template in Random shows the
 // profile key of each field.
-type setting struct {
+type randomSettings struct {
 	rate                                                   int
 	arrivals, bad, publishMode, inboxStrategy, effect, ack string
 	killShare, replay, eventsKillShare                     float64
@@ -109,22 +109,22 @@ type setting struct {
 // seed.
 type draws struct{ *rand.Rand }
 
-func pick[T any](d *draws, choices ...T) T { return choices[d.IntN(len(choices))] }
+func pickOne[T any](d *draws, choices ...T) T { return choices[d.IntN(len(choices))] }
 
-func (d *draws) drawSetting() setting {
-	s := setting{
-		rate: 200 + d.IntN(200), arrivals: pick(d, "constant", "poisson"),
-		publishMode:   pick(d, "direct", "direct", "direct", "outbox", "outbox", "db-first", "publish-first"),
-		inboxStrategy: pick(d, "transaction", "statement", "batch"), workers: 2 + d.IntN(3), processes: pick(d, 0, 2),
+func (d *draws) drawSetting() randomSettings {
+	s := randomSettings{
+		rate: 200 + d.IntN(200), arrivals: pickOne(d, "constant", "poisson"),
+		publishMode:   pickOne(d, "direct", "direct", "direct", "outbox", "outbox", "db-first", "publish-first"),
+		inboxStrategy: pickOne(d, "transaction", "statement", "batch"), workers: 2 + d.IntN(3), processes: pickOne(d, 0, 2),
 		prefetch: 50 + d.IntN(150), concurrency: 8 + d.IntN(8), ackBatch: 2 + d.IntN(30), ack: profile.AckAfterCommit,
-		transient: pick(d, 0, 0.05, 0.1), permanent: pick(d, 0, 0.02), refused: pick(d, 0, 0.03),
-		breaker: pick(d, true, false), jitter: pick(d, true, false), replayAfter: pick(d, "500ms", "2s"), effect: "kind: none",
+		transient: pickOne(d, 0, 0.05, 0.1), permanent: pickOne(d, 0, 0.02), refused: pickOne(d, 0, 0.03),
+		breaker: pickOne(d, true, false), jitter: pickOne(d, true, false), replayAfter: pickOne(d, "500ms", "2s"), effect: "kind: none",
 		deliveryLimit: -1, deliveryLimitTo: "parking", deadLetters: "at-least-once", drain: fullDrain, tiers: "[5s, 30s, 5m]", timeScale: 0.01, heartbeat: "2s",
 	}
 	if s.publishMode == "direct" {
-		s.replay = pick(d, 0, 0.3)
+		s.replay = pickOne(d, 0, 0.3)
 	} else {
-		s.killShare = pick(d, 0, 0.02)
+		s.killShare = pickOne(d, 0, 0.02)
 	}
 	d.drawRetries(&s)
 	d.drawOrdering(&s)
@@ -138,7 +138,7 @@ func (d *draws) drawSetting() setting {
 		s.timeScale = 0.1
 	}
 	if s.refused > 0 {
-		s.eventsKillShare = pick(d, 0, 0.02)
+		s.eventsKillShare = pickOne(d, 0, 0.02)
 	}
 	if s.inboxStrategy == "batch" { // each handler waits for its batch, so few handlers would keep the batches small
 		s.concurrency = s.prefetch
@@ -147,7 +147,7 @@ func (d *draws) drawSetting() setting {
 }
 
 // withoutExchanges replaces RabbitMQ-only settings with the closest equivalents.
-func (s *setting) withoutExchanges() {
+func (s *randomSettings) withoutExchanges() {
 	if s.retryStrategy == profile.StrategyMessageTTL {
 		s.retryStrategy = profile.StrategyTTLTiers
 	}
@@ -158,7 +158,7 @@ func (s *setting) withoutExchanges() {
 
 // adaptToSQS uses delays that Amazon SQS supports, and a visibility timeout that outlasts the
 // handler.
-func (s *setting) adaptToSQS() {
+func (s *randomSettings) adaptToSQS() {
 	s.tiers = "[1s, 2s, 3s]"
 	s.timeScale = 1
 	s.jitter = false
@@ -169,22 +169,22 @@ func (s *setting) adaptToSQS() {
 }
 
 // drawRetries draws the retry strategy and its budget.
-func (d *draws) drawRetries(s *setting) {
+func (d *draws) drawRetries(s *randomSettings) {
 	s.returnBy = profile.ReturnByReject
 	s.overBudget = profile.OverPark
 	s.tierShards = 1
-	s.attempts = pick(d, manyAttempts, 20, 3) // few attempts are safe: a message that runs out of them is parked, not lost
-	s.retryStrategy = pick(d, profile.StrategyTTLTiers, profile.StrategyTTLTiers, profile.StrategyMessageTTL, profile.StrategyDelayedRetry, profile.StrategySleep,
+	s.attempts = pickOne(d, manyAttempts, 20, 3) // few attempts are safe: a message that runs out of them is parked, not lost
+	s.retryStrategy = pickOne(d, profile.StrategyTTLTiers, profile.StrategyTTLTiers, profile.StrategyMessageTTL, profile.StrategyDelayedRetry, profile.StrategySleep,
 		profile.StrategyRequeue)
 	switch s.retryStrategy {
 	case profile.StrategyTTLTiers:
-		s.tierShards = pick(d, 1, 3)
-		s.budgetRatio = pick(d, 0, 0.2)
+		s.tierShards = pickOne(d, 1, 3)
+		s.budgetRatio = pickOne(d, 0, 0.2)
 		if s.budgetRatio > 0 {
-			s.overBudget = pick(d, profile.OverPark, profile.OverDefer)
+			s.overBudget = pickOne(d, profile.OverPark, profile.OverDefer)
 		}
 	case profile.StrategyDelayedRetry:
-		s.returnBy = pick(d, profile.ReturnByReject, profile.ReturnByNack)
+		s.returnBy = pickOne(d, profile.ReturnByReject, profile.ReturnByNack)
 	case profile.StrategyRequeue: // a requeued message returns immediately, and would loop for as long as a fault lasts
 		s.attempts = min(s.attempts, 20)
 	}
@@ -192,7 +192,7 @@ func (d *draws) drawRetries(s *setting) {
 
 // drawOrdering draws whether events can overtake each other, and the order policy. The policy
 // overrides settings that conflict with it.
-func (d *draws) drawOrdering(s *setting) {
+func (d *draws) drawOrdering(s *randomSettings) {
 	s.versions = 1
 	s.order = profile.OrderNone
 	s.workShards = defaultWorkShards
@@ -200,7 +200,7 @@ func (d *draws) drawOrdering(s *setting) {
 		return
 	}
 	s.versions = 5
-	s.order = pick(d, profile.OrderNone, profile.OrderIgnoreStale, profile.OrderWaitForGap, profile.OrderSharded)
+	s.order = pickOne(d, profile.OrderNone, profile.OrderIgnoreStale, profile.OrderWaitForGap, profile.OrderSharded)
 	switch {
 	case s.order == profile.OrderWaitForGap && (!s.retriesByCopy() || s.publishMode != "direct"):
 		s.order = profile.OrderIgnoreStale
@@ -226,11 +226,11 @@ func (d *draws) drawOrdering(s *setting) {
 
 // drawLossySettings draws settings that inevitably lose messages when a worker dies: an early ack,
 // or a dead-letter cycle.
-func (d *draws) drawLossySettings(s *setting) {
+func (d *draws) drawLossySettings(s *randomSettings) {
 	if !s.retriesByCopy() {
 		return
 	}
-	s.ack = pick(d, profile.AckAfterCommit, profile.AckBeforeCommit, profile.AckOnDelivery, profile.AckAuto)
+	s.ack = pickOne(d, profile.AckAfterCommit, profile.AckBeforeCommit, profile.AckOnDelivery, profile.AckAuto)
 	if s.ack == profile.AckBeforeCommit {
 		s.inboxStrategy = "transaction"
 	}
@@ -243,26 +243,26 @@ func (d *draws) drawLossySettings(s *setting) {
 }
 
 // drawParking draws further causes of parking, and whether to redrive.
-func (d *draws) drawParking(s *setting) {
+func (d *draws) drawParking(s *randomSettings) {
 	if s.deliveryLimitTo == "parking" && s.ack == profile.AckAfterCommit && d.IntN(4) == 0 {
 		s.dies = 0.02
 		s.deliveryLimit = 5
 	}
 	if d.IntN(3) == 0 {
-		s.bad = fmt.Sprintf("{kind: %s, share: 0.02}", pick(d, "bad-json", "missing-field", "unknown-schema", "empty-id", "out-of-range"))
+		s.bad = fmt.Sprintf("{kind: %s, share: 0.02}", pickOne(d, "bad-json", "missing-field", "unknown-schema", "empty-id", "out-of-range"))
 	}
-	s.redrive = pick(d, 0, 500)
+	s.redrive = pickOne(d, 0, 500)
 }
 
 // drawEffect draws the external effect of the handlers.
 func (d *draws) drawEffect() string {
 	service := "service: {busy: 0.02, down: 0.02, unclear: 0.05}"
-	return pick(d, "kind: none", "kind: none", "kind: http, "+service, "kind: http, key: false, "+service, "kind: http, via: intent, "+service)
+	return pickOne(d, "kind: none", "kind: none", "kind: http, "+service, "kind: http, key: false, "+service, "kind: http, via: intent, "+service)
 }
 
-// expect returns the profile's expect section, which allows the losses and duplicates that the
+// expectSection returns the profile's expect section, which allows the losses and duplicates that the
 // settings cause. The run and the independent auditor must still agree on their number.
-func (s *setting) expect() string {
+func (s *randomSettings) expectSection() string {
 	offered := s.rate * (randomLoadSeconds + 1)
 	declared := []string{"busy_machine: true", "confirmed_shortage: any", "shed: any"} // not all are confirmed: a fault can make messages unroutable, and the broker returns those
 	if s.ack != profile.AckAfterCommit || s.deliveryLimitTo == "retry" {
@@ -271,14 +271,14 @@ func (s *setting) expect() string {
 	if s.drain != fullDrain || s.deliveryLimitTo == "retry" {
 		declared = append(declared, "queued: any")
 	}
-	if s.keyless() { // each delivery may repeat the effect
+	if s.callsWithoutKey() { // each delivery may repeat the effect
 		declared = append(declared, fmt.Sprintf("duplicate_effects: %d", offered*manyAttempts))
 	}
 	return strings.Join(declared, ", ")
 }
 
-// keyless reports whether handlers call a service without an idempotency key.
-func (s *setting) keyless() bool { return strings.Contains(s.effect, "key: false") }
+// callsWithoutKey reports whether handlers call a service without an idempotency key.
+func (s *randomSettings) callsWithoutKey() bool { return strings.Contains(s.effect, "key: false") }
 
 // manyAttempts is more retry attempts than any drill has time for.
 const manyAttempts = 1000
@@ -287,80 +287,80 @@ const manyAttempts = 1000
 const defaultWorkShards = 2
 
 // retriesByCopy reports whether a retry is a republished copy, which can be lost on its way to a queue.
-func (s *setting) retriesByCopy() bool {
+func (s *randomSettings) retriesByCopy() bool {
 	return s.retryStrategy == profile.StrategyTTLTiers || s.retryStrategy == profile.StrategyMessageTTL
 }
 
-// candidate is a fault, with the condition under which it is supported and certain to have an
+// faultCandidate is a fault, with the condition under which it is supported and certain to have an
 // effect.
-type candidate struct {
+type faultCandidate struct {
 	family string // two faults of one family would interfere
 	yaml   string // YAML keys other than from and for
-	fits   func(setting) bool
+	fits   func(randomSettings) bool
 	slow   bool // recovery takes seconds, during which other faults have no effect
 }
 
-func always(setting) bool { return true }
+func alwaysFits(randomSettings) bool { return true }
 
-// kind returns the kind of the fault.
-func (c *candidate) kind() string {
+// faultKind returns the kind of the fault.
+func (c *faultCandidate) faultKind() string {
 	kind, _, _ := strings.Cut(strings.TrimPrefix(c.yaml, "kind: "), ",")
 	return kind
 }
 
 // candidatesOn returns the candidates that a broker supports.
-func candidatesOn(broker string) []candidate {
+func candidatesOn(broker string) []faultCandidate {
 	on := profile.Profile{Broker: broker}
-	return slices.DeleteFunc(candidates(), func(c candidate) bool { return on.FaultKindUnsupported(c.kind()) != "" })
+	return slices.DeleteFunc(allCandidates(), func(c faultCandidate) bool { return on.FaultKindUnsupported(c.faultKind()) != "" })
 }
 
-func candidates() []candidate {
-	inProcess := func(s setting) bool { return s.processes == 0 }
-	multiProcess := func(s setting) bool { return s.processes > 0 }
-	return []candidate{
-		{family: "database", yaml: "kind: postgres.stop", fits: always, slow: true},
-		{family: "database", yaml: "kind: postgres.freeze", fits: always},
-		{family: "database", yaml: "kind: postgres.held-snapshot", fits: always},
-		{family: "database", yaml: "kind: postgres.row-lock", fits: always},
-		{family: "database", yaml: "kind: postgres.pool-squeeze, leave: 1", fits: func(s setting) bool {
+func allCandidates() []faultCandidate {
+	inProcess := func(s randomSettings) bool { return s.processes == 0 }
+	multiProcess := func(s randomSettings) bool { return s.processes > 0 }
+	return []faultCandidate{
+		{family: "database", yaml: "kind: postgres.stop", fits: alwaysFits, slow: true},
+		{family: "database", yaml: "kind: postgres.freeze", fits: alwaysFits},
+		{family: "database", yaml: "kind: postgres.held-snapshot", fits: alwaysFits},
+		{family: "database", yaml: "kind: postgres.row-lock", fits: alwaysFits},
+		{family: "database", yaml: "kind: postgres.pool-squeeze, leave: 1", fits: func(s randomSettings) bool {
 			return s.processes == 0 && s.inboxStrategy != "batch" && s.arrivals == "poisson" // evenly spaced arrivals would always find the pool idle
 		}},
 		{family: "database", yaml: "kind: network.delay, target: database, delay: 50ms", fits: inProcess},
 		{family: "database", yaml: "kind: network.reset, target: database", fits: inProcess},
-		{family: "broker", yaml: "kind: broker.restart", fits: always, slow: true},
-		{family: "broker", yaml: "kind: broker.kill", fits: always, slow: true},
-		{family: "broker", yaml: "kind: broker.freeze", fits: always},
-		{family: "broker", yaml: "kind: broker.memory-alarm", fits: always},
-		{family: "broker", yaml: "kind: broker.disk-alarm", fits: always},
-		{family: "broker", yaml: "kind: broker.close-connections", fits: always},
-		{family: "broker", yaml: "kind: topology.binding-removed", fits: func(s setting) bool { return s.publishMode == "direct" && s.order != profile.OrderWaitForGap }},
-		{family: "broker", yaml: "kind: topology.binding-removed, binding: retry", fits: func(s setting) bool { return s.transient > 0 && s.retriesByCopy() }},
-		{family: "broker", yaml: "kind: topology.parking-unavailable", fits: func(s setting) bool { return s.permanent > 0 }},
+		{family: "broker", yaml: "kind: broker.restart", fits: alwaysFits, slow: true},
+		{family: "broker", yaml: "kind: broker.kill", fits: alwaysFits, slow: true},
+		{family: "broker", yaml: "kind: broker.freeze", fits: alwaysFits},
+		{family: "broker", yaml: "kind: broker.memory-alarm", fits: alwaysFits},
+		{family: "broker", yaml: "kind: broker.disk-alarm", fits: alwaysFits},
+		{family: "broker", yaml: "kind: broker.close-connections", fits: alwaysFits},
+		{family: "broker", yaml: "kind: topology.binding-removed", fits: func(s randomSettings) bool { return s.publishMode == "direct" && s.order != profile.OrderWaitForGap }},
+		{family: "broker", yaml: "kind: topology.binding-removed, binding: retry", fits: func(s randomSettings) bool { return s.transient > 0 && s.retriesByCopy() }},
+		{family: "broker", yaml: "kind: topology.parking-unavailable", fits: func(s randomSettings) bool { return s.permanent > 0 }},
 		{family: "broker", yaml: "kind: network.jitter, target: broker, delay: 20ms", fits: inProcess},
 		{family: "broker", yaml: "kind: network.reset, target: broker", fits: inProcess},
 		{family: "broker", yaml: "kind: network.bandwidth, target: broker, bandwidth: 131072", fits: inProcess},
-		{family: "workers", yaml: "kind: workers.fail, fail: {transient: 0.5}", fits: always},
+		{family: "workers", yaml: "kind: workers.fail, fail: {transient: 0.5}", fits: alwaysFits},
 		{family: "workers", yaml: "kind: workers.kill, point: after-commit, times: 2", fits: multiProcess},
-		{family: "workers", yaml: "kind: workers.kill, point: before-commit, times: 2", fits: func(s setting) bool { return s.processes > 0 && s.inboxStrategy == "transaction" }},
-		{family: "workers", yaml: "kind: workers.kill, point: after-retry, times: 2", fits: func(s setting) bool { return s.processes > 0 && s.transient > 0 && s.retriesByCopy() }},
+		{family: "workers", yaml: "kind: workers.kill, point: before-commit, times: 2", fits: func(s randomSettings) bool { return s.processes > 0 && s.inboxStrategy == "transaction" }},
+		{family: "workers", yaml: "kind: workers.kill, point: after-retry, times: 2", fits: func(s randomSettings) bool { return s.processes > 0 && s.transient > 0 && s.retriesByCopy() }},
 		{family: "workers", yaml: "kind: workers.freeze", fits: multiProcess},
 	}
 }
 
 // drawFaults draws one or two faults of different families, the slow one last. The second starts during
 // the first and outlasts it by seconds, because it may have no effect until the first is healed.
-func (d *draws) drawFaults(s setting, broker string) []string {
-	fitting := slices.DeleteFunc(candidatesOn(broker), func(c candidate) bool { return !c.fits(s) })
+func (d *draws) drawFaults(s randomSettings, broker string) []string {
+	fitting := slices.DeleteFunc(candidatesOn(broker), func(c faultCandidate) bool { return !c.fits(s) })
 	d.Shuffle(len(fitting), func(i, k int) { fitting[i], fitting[k] = fitting[k], fitting[i] })
 	n := 1 + d.IntN(len(windows))
-	var drawn []candidate
+	var drawn []faultCandidate
 	for _, c := range fitting {
-		familyDrawn := slices.ContainsFunc(drawn, func(o candidate) bool { return o.family == c.family })
+		familyDrawn := slices.ContainsFunc(drawn, func(o faultCandidate) bool { return o.family == c.family })
 		if !familyDrawn && len(drawn) < n {
 			drawn = append(drawn, c)
 		}
 	}
-	slices.SortStableFunc(drawn, func(a, b candidate) int { return cmp.Compare(slowness(a), slowness(b)) })
+	slices.SortStableFunc(drawn, func(a, b faultCandidate) int { return cmp.Compare(slowRank(a), slowRank(b)) })
 	var all []string
 	for i, c := range drawn {
 		all = append(all, fmt.Sprintf("%s, from: %.1fs, for: %.1fs", c.yaml, windows[i].from+d.Float64()/4, windows[i].length))
@@ -372,7 +372,7 @@ func (d *draws) drawFaults(s setting, broker string) []string {
 // seconds, so the second window outlasts the first by more than that.
 var windows = []struct{ from, length float64 }{{0.5, 2.5}, {2.2, 4.5}}
 
-func slowness(c candidate) int {
+func slowRank(c faultCandidate) int {
 	if c.slow {
 		return 1
 	}

@@ -39,8 +39,8 @@ func (s *Suite) sustainedRate() float64 {
 	}
 }
 
-// rate returns the rate of a drill whose load lasts for the duration.
-func (s *Suite) rate(duration time.Duration) float64 {
+// drillRate returns the rate of a drill whose load lasts for the duration.
+func (s *Suite) drillRate(duration time.Duration) float64 {
 	return float64(int(100*max(s.sustainedRate(), s.lowestRate(duration)))) / 100
 }
 
@@ -58,9 +58,9 @@ func (s *Suite) endsWhenCaughtUp(d *ServiceDrill, p *profile.Profile) bool {
 	return len(p.Faults) > 0 && !d.UntilHealed && s.lengthIsFree() && p.Load.Duration == d.plan(s).duration
 }
 
-// share returns usual, or a larger share of the messages of a short drill that has few.
-func (s *Suite) share(usual float64) float64 {
-	return shareAmong(s.rate(steadyDuration)*steadyDuration.Seconds(), usual)
+// affectedShare returns usual, or a larger share of the messages of a short drill that has few.
+func (s *Suite) affectedShare(usual float64) float64 {
+	return shareAmong(s.drillRate(steadyDuration)*steadyDuration.Seconds(), usual)
 }
 
 func shareAmong(messages, usual float64) float64 { return max(usual, minAffected/messages) }

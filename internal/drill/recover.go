@@ -34,7 +34,7 @@ var (
 // RecoverSuite returns the answer of a service's drills from their page, and from their runs in dir. The runs
 // alone would not do: a skipped drill has none, and that of an inconclusive drill may have passed.
 func RecoverSuite(dir, page string) (*Answer, error) {
-	headline := submatches(pageHeadline, page)
+	headline := unescapedGroups(pageHeadline, page)
 	sections := pageSection.FindAllString(page, -1)
 	if headline[2] != strconv.Itoa(len(sections)) || !strings.Contains(page, "</html>") {
 		return nil, errors.New("it is not a complete page of drills")
@@ -52,8 +52,8 @@ func RecoverSuite(dir, page string) (*Answer, error) {
 
 // recoverOutcome returns the outcome in a section of the page, whose unescaped text is pageText.
 func recoverOutcome(dir, section, pageText string) (Outcome, error) {
-	title := submatches(pageTitle, section)
-	about := submatches(pageAbout, section)
+	title := unescapedGroups(pageTitle, section)
+	about := unescapedGroups(pageAbout, section)
 	o := Skip(strings.ReplaceAll(title[2], " ", "-"), "")
 	o.Status = Status(title[1])
 	if err := o.checkSaved(); err != nil {
@@ -71,12 +71,12 @@ func recoverOutcome(dir, section, pageText string) (Outcome, error) {
 	}
 	o.Title = title[2]
 	o.Description = about[1]
-	o.Summary = submatches(pageLine, section)[1]
+	o.Summary = unescapedGroups(pageLine, section)[1]
 	if len(o.Problems) > 0 && o.Problems[0].What == o.Summary { // the page has the cause apart
 		o.Summary = result.Joined(": ", o.Summary, o.Problems[0].Why)
 	}
-	o.Details = submatches(pageDetails, section)[1]
-	o.Reproduce = submatches(pageReproduce, section)[1]
+	o.Details = unescapedGroups(pageDetails, section)[1]
+	o.Reproduce = unescapedGroups(pageReproduce, section)[1]
 	o.recoverNotes(section)
 	if o.Status == Inconclusive {
 		o.ExitCode = result.ExitInvalid
@@ -113,8 +113,8 @@ func (o *Outcome) recoverNotes(section string) {
 	}
 }
 
-// submatches returns the unescaped groups of the first match. They are empty if there is none.
-func submatches(pattern *regexp.Regexp, text string) []string {
+// unescapedGroups returns the unescaped groups of the first match. They are empty if there is none.
+func unescapedGroups(pattern *regexp.Regexp, text string) []string {
 	groups := make([]string, 1+pattern.NumSubexp())
 	for i, group := range pattern.FindStringSubmatch(text) {
 		groups[i] = html.UnescapeString(group)

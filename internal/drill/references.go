@@ -31,14 +31,14 @@ type referenceRuns struct {
 // longestLoad is the load of the longest drill that does not end with its faults.
 const longestLoad = 10 * time.Second
 
-// pairing returns how the writes of a drill are compared, or nil if they are not. longerFollows is set if a later
+// pairingFor returns how the writes of a drill are compared, or nil if they are not. longerFollows is set if a later
 // drill may have more messages than steady-load.
-func (s *Series) pairing(ctx context.Context, t *task, suite *Suite, d *ServiceDrill, p *profile.Profile, longerFollows bool) *commits.Pairing {
+func (s *Series) pairingFor(ctx context.Context, t *task, suite *Suite, d *ServiceDrill, p *profile.Profile, longerFollows bool) *commits.Pairing {
 	if !p.ComparesWrites() || d.Name == trial.Reordering { // the order decides what its messages write
 		return nil
 	}
 	runs := &suite.references
-	runs.trim()
+	runs.trimToMemoryLimit()
 	steady := suite.results[trial.SteadyLoad]
 	pairing := &commits.Pairing{
 		References: &runs.References, Lock: &s.mu, IsSteady: d.Name == trial.SteadyLoad,
@@ -67,7 +67,7 @@ func (s *Series) pairing(ctx context.Context, t *task, suite *Suite, d *ServiceD
 
 // makeReference makes a reference run on the lane of a drill, and tells the other lanes of it.
 func (s *Series) makeReference(ctx context.Context, t *task, runs *referenceRuns, p *profile.Profile, r *writes.Request) (*writes.Tally, error) {
-	name := runs.name(r)
+	name := runs.newDirName(r)
 	s.Logf("drill %s: running %s to compare the writes", t.name, name)
 	runs.making = append(runs.making, r)
 	tally, err := s.runReference(ctx, t.lane, name, p, r)
@@ -102,7 +102,7 @@ func (r *referenceRuns) dropShared() {
 
 // mayBeLonger reports whether one of the drills may have more messages than steady-load.
 func (s *Suite) mayBeLonger(drills []ServiceDrill) bool {
-	return slices.ContainsFunc(drills, func(d ServiceDrill) bool { return s.warmup() > 0 || d.plan(s).duration > steadyDuration })
+	return slices.ContainsFunc(drills, func(d ServiceDrill) bool { return s.warmupDuration() > 0 || d.plan(s).duration > steadyDuration })
 }
 
 // addSteady keeps the last attempt of steady-load. With one instance, it is a reference run too.
@@ -113,8 +113,8 @@ func (r *referenceRuns) addSteady(t *writes.Tally, p *profile.Profile) {
 	}
 }
 
-// trim drops the newest runs while they take more memory than one run may.
-func (r *referenceRuns) trim() {
+// trimToMemoryLimit drops the newest runs while they take more memory than one run may.
+func (r *referenceRuns) trimToMemoryLimit() {
 	total := 0
 	r.Runs = slices.DeleteFunc(r.Runs, func(t *writes.Tally) bool {
 		total += t.Bytes
@@ -123,8 +123,8 @@ func (r *referenceRuns) trim() {
 	r.shared = slices.DeleteFunc(r.shared, func(t *writes.Tally) bool { return !slices.Contains(r.Runs, t) })
 }
 
-// name returns a new directory for a run: calm-N for N messages, with a number if there are several.
-func (r *referenceRuns) name(request *writes.Request) string {
+// newDirName returns a new directory for a run: calm-N for N messages, with a number if there are several.
+func (r *referenceRuns) newDirName(request *writes.Request) string {
 	name := fmt.Sprintf("calm-%d", len(request.Order))
 	if request.Reversed {
 		name += "-reversed"
@@ -144,8 +144,8 @@ func (r *referenceRuns) name(request *writes.Request) string {
 
 var errTooSlow = errors.New("the service is too slow with one message at a time")
 
-// durationOf returns the duration of a constant load with n messages.
-func durationOf(n int, rate float64) time.Duration {
+// loadDurationFor returns the duration of a constant load with n messages.
+func loadDurationFor(n int, rate float64) time.Duration {
 	return time.Duration((float64(n) + 0.25) / rate * float64(time.Second)).Round(time.Microsecond)
 }
 
@@ -158,7 +158,7 @@ func (s *Series) runReference(ctx context.Context, lane Runner, name string, dri
 	p.Thresholds = nil
 	p.Publish.Replay.Share = 0
 	p.Load.Warmup = 0
-	p.Load.Duration = durationOf(n, p.Load.Rate)
+	p.Load.Duration = loadDurationFor(n, p.Load.Rate)
 	p.Service.Count, p.Drain.Timeout = 1, p.Drain.Timeout+time.Duration(max(0, drill.Service.Count-1))*(p.Load.Duration+p.Drain.Timeout)
 	if !r.Invalid {
 		p.Load.Bad = nil
@@ -175,8 +175,8 @@ func (s *Series) runReference(ctx context.Context, lane Runner, name string, dri
 		return nil, errTooSlow
 	case tally == nil:
 		return nil, errors.New(cmp.Or(o.Line(), "not all of its messages and commits were seen"))
-	case o.violations != "":
-		return nil, errors.New(o.violations)
+	case o.constraintViolations != "":
+		return nil, errors.New(o.constraintViolations)
 	case len(tally.Order) != n:
 		return nil, fmt.Errorf("it has %d messages instead of %d; it needs a constant load.rate", len(tally.Order), n)
 	default:

@@ -15,7 +15,7 @@ func DrillsOf(p *profile.Profile) []ServiceDrill {
 		return ServiceDrills()
 	}
 	const unreachable = "{kind: network.reset, from: 1s, for: 2s}"
-	started := (*Suite).needsStarted
+	needsStarted := (*Suite).needsStarted
 	return []ServiceDrill{
 		{Name: trial.SteadyLoad, Doc: "Valid requests arrive, and nothing fails.", plan: func(*Suite) plan { return plan{duration: steadyDuration} }},
 		producerDrill(trial.FailedCommit, "One commit in ten fails.", (*Suite).needsCommits,
@@ -26,12 +26,12 @@ func DrillsOf(p *profile.Profile) []ServiceDrill {
 			"{kind: service.repeated-request, from: 500ms, for: 2500ms}", "{kind: postgres.commit-fails, from: 1s, for: 1500ms}"),
 		producerDrill("slow-commit", "Three commits take a second, so later ones overtake them.", (*Suite).needsCommits,
 			"{kind: postgres.commit-delay, from: 1s, for: 3s}"),
-		producerDrill("broker-unreachable", "Connections to the broker are reset for 2 s or more.", started, unreachable),
-		producerDrill("crash-before-publish", "The broker is unreachable, and then all processes are killed.", started,
+		producerDrill("broker-unreachable", "Connections to the broker are reset for 2 s or more.", needsStarted, unreachable),
+		producerDrill("crash-before-publish", "The broker is unreachable, and then all processes are killed.", needsStarted,
 			unreachable, "{kind: service.kill, process: all, from: 2500ms, for: 400ms}"),
 		producerDrill("lost-confirm", "An event arrives, but its confirm is lost with the connection.", (*Suite).needsConfirms,
 			"{kind: service.lost-confirm, from: 1s, for: 500ms}"),
-		producerDrill("queue-full", "The queue rejects events for 2 s or more.", started,
+		producerDrill("queue-full", "The queue rejects events for 2 s or more.", needsStarted,
 			"{kind: topology.queue-full, from: 1s, for: 2s}"),
 		producerDrill("unroutable", "The queue has no binding for 2 s or more.", (*Suite).needsMandatory,
 			"{kind: topology.binding-removed, binding: orders, from: 1s, for: 2s}"),
@@ -57,7 +57,7 @@ func producerDrill(name, doc string, skip func(*Suite) string, faults ...string)
 
 func (s *Suite) planBlocked() plan {
 	p := plan{duration: producerLoad, faults: []string{"{kind: broker.memory-alarm, from: 1s, for: 3s}"}}
-	p.sets = []profile.Set{set("request.timeout", min(s.Profile.Request.Timeout, 2*time.Second).String())}
+	p.sets = []profile.Set{drillSetting("request.timeout", min(s.Profile.Request.Timeout, 2*time.Second).String())}
 	if !s.OwnBroker {
 		p.skip = "an alarm affects the whole broker, so spillway raises one only on its own: omit --uri"
 	}

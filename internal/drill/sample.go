@@ -53,7 +53,7 @@ func (s *Series) explainSteady(ctx context.Context, t *task, suite *Suite, stead
 		cause, isUseless = steady.Result.Finding(result.CodeConstraintViolations)
 	}
 	if isUseless && t.outcome.Status == Inconclusive {
-		t.outcome.cause = cause.What
+		t.outcome.messageProblem = cause.What
 	}
 	if !isUseless && !steady.onlyFirstWorked() || !steady.mayProbe() || len(suite.TemplatePaths) != len(steady.Profile.Message.Types()) {
 		return
@@ -64,7 +64,7 @@ func (s *Series) explainSteady(ctx context.Context, t *task, suite *Suite, stead
 	}
 	if kept != nil {
 		search := sampleSearch{series: s, lane: t.lane, steady: steady, kept: kept}
-		search.explain(ctx, t.outcome)
+		search.explainFailure(ctx, t.outcome)
 	}
 }
 
@@ -88,20 +88,20 @@ func (t *Trial) mayProbe() bool {
 	return c != nil && (t.Profile.Unchecked() || c.Count == 0)
 }
 
-// explain replaces the explanation of steady-load, if it finds a better one. It sets a verdict aside only for a
+// explainFailure replaces the explanation of steady-load, if it finds a better one. It sets a verdict aside only for a
 // template that works.
-func (s *sampleSearch) explain(ctx context.Context, steady *Outcome) {
+func (s *sampleSearch) explainFailure(ctx context.Context, steady *Outcome) {
 	s.series.Logf("drill %s: sending %s unchanged", steady.Name, s.kept.Files())
 	p := *s.steady.Profile
 	p.Message.ID = "message_id" // the body has the sample's own id
 	p.Service.Done = profile.Done{}
-	unchanged := s.run(ctx, "sample", &p, s.kept.Unchanged(), 1)
+	unchanged := s.runBodies(ctx, "sample", &p, s.kept.Unchanged(), 1)
 	if unchanged.tally == nil || ctx.Err() != nil {
 		steady.Notes = append(steady.Notes, "the run with the unchanged sample showed nothing: "+unchanged.Line())
 		return
 	}
 	if len(unchanged.tally.Changes) == 0 {
-		if steady.cause != "" && s.steady.Result.Commits().Count == 0 {
+		if steady.messageProblem != "" && s.steady.Result.Commits().Count == 0 {
 			steady.setCause(s.withoutEffect(&unchanged), unchanged.result.LoggedErrors())
 		}
 		return
@@ -110,7 +110,7 @@ func (s *sampleSearch) explain(ctx context.Context, steady *Outcome) {
 	notes := slices.Concat([]string{probe.Stored()}, s.steady.Result.LoggedErrors())
 	if finding, found := s.tryCandidates(ctx, probe); found {
 		steady.setCause(finding, notes)
-	} else if steady.cause != "" && steady.violations == "" && ctx.Err() == nil {
+	} else if steady.messageProblem != "" && steady.constraintViolations == "" && ctx.Err() == nil {
 		steady.setCause(probe.Unproven(), notes)
 	}
 }
@@ -138,16 +138,16 @@ func (s *sampleSearch) tryCandidates(ctx context.Context, probe *sample.Probe) (
 		if !c.KeepsID(p.Message.ID) {
 			p.Message.ID = "message_id"
 		}
-		run := s.run(ctx, fmt.Sprintf("template-%d", i+1), &p, c.Bodies, candidateOrders)
-		if run.tally != nil && run.violations == "" && run.result.Messages.Applied == run.result.Messages.Offered && probe.IsWrittenIn(run.result.Commits().Tables) {
+		run := s.runBodies(ctx, fmt.Sprintf("template-%d", i+1), &p, c.Bodies, candidateOrders)
+		if run.tally != nil && run.constraintViolations == "" && run.result.Messages.Applied == run.result.Messages.Offered && probe.IsWrittenIn(run.result.Commits().Tables) {
 			return probe.Proven(&c, run.templates, s.steady.Profile.Message.ID), true
 		}
 	}
 	return result.Finding{}, false
 }
 
-// run offers some orders to one instance, each with one message of each body. It changes p.
-func (s *sampleSearch) run(ctx context.Context, name string, p *profile.Profile, bodies []string, orders int) (run sampleRun) {
+// runBodies offers some orders to one instance, each with one message of each body. It changes p.
+func (s *sampleSearch) runBodies(ctx context.Context, name string, p *profile.Profile, bodies []string, orders int) (run sampleRun) {
 	dir := filepath.Join(s.series.Dir, DirReferences, name)
 	templates, err := writeTemplates(dir, bodies)
 	if err != nil {
@@ -165,7 +165,7 @@ func (s *sampleSearch) run(ctx context.Context, name string, p *profile.Profile,
 	if len(bodies) > 1 {
 		p.Load.Rate = min(p.Load.Rate, inSequenceRate)
 	}
-	p.Load.Duration = durationOf(n, p.Load.Rate)
+	p.Load.Duration = loadDurationFor(n, p.Load.Rate)
 	p.Load.Publishers = 1 // so that the messages of an order arrive in sequence
 	p.Service.Count = 1
 	trial := &Trial{Drill: s.steady.Drill, Profile: p}
@@ -199,7 +199,7 @@ func writeTemplates(dir string, bodies []string) (paths []string, err error) {
 func (o *Outcome) setCause(f result.Finding, notes []string) {
 	o.Status = Inconclusive
 	o.ExitCode = result.ExitInvalid
-	o.cause = f.What
+	o.messageProblem = f.What
 	o.Summary = result.Joined(": ", f.What, f.Why)
 	o.Reasons = []string{o.Summary}
 	o.Remedies = []string{f.Fix}
@@ -217,7 +217,7 @@ func (s *Suite) notRunAfter(name string, steady *Outcome) Outcome {
 		return notRun(name, "not run: steady load did not pass", steady.ExitCode)
 	}
 	o := notRun(name, "not run: "+steady.Line(), steady.ExitCode)
-	o.cause = steady.cause
+	o.messageProblem = steady.messageProblem
 	o.Remedies = steady.Remedies
 	o.Notes = steady.Notes
 	return o

@@ -86,17 +86,17 @@ func (s *Series) Run(ctx context.Context, jobs []Job) (err error) {
 		t := &task{name: job.Name, alone: len(s.Lanes) == 0 || job.Profile.Topology.Nodes > 1} // a cluster for each lane would not fit
 		tasks[i] = t
 		t.run = func() {
-			if ctx.Err() != nil || stopped && !t.doubted {
+			if ctx.Err() != nil || stopped && !t.awaitsRepeat {
 				return
 			}
-			announce := func() { s.announce(tasks, t, job.Name, func(i int) time.Duration { return s.timeOf(jobs[i]) }) }
+			announce := func() { s.announceTask(tasks, t, job.Name, func(i int) time.Duration { return s.timeOf(jobs[i]) }) }
 			if startErr := s.runJob(ctx, t, job, announce); startErr != nil {
 				stopped = true
 				err = s.notStarted(tasks, t, startErr)
 			}
 		}
 	}
-	s.schedule(ctx, tasks)
+	s.runTasks(ctx, tasks)
 	for i, t := range tasks {
 		if t.outcome == nil {
 			continue
@@ -115,18 +115,18 @@ func (s *Series) runJob(ctx context.Context, t *task, job Job, announce func()) 
 		t.outcome = new(NewOutcome(job.Name, nil, job.Unsupported, 0))
 		return nil //nolint:nilerr // the drill is skipped
 	}
-	if before, ok := s.passedBefore(job); ok && !t.doubted {
+	if before, ok := s.passedBefore(job); ok && !t.awaitsRepeat {
 		t.outcome = &before
 		return nil
 	}
 	announce()
 	if s.persistent, err = t.lane.Prepare(ctx, job.Profile); errors.Is(err, fault.ErrUnavailable) {
 		t.outcome = new(NewOutcome(job.Name, nil, err, 0))
-		t.doubted = false
+		t.awaitsRepeat = false
 		return nil
 	}
 	if err == nil {
-		s.attempt(ctx, t, job)
+		s.attemptJob(ctx, t, job)
 	}
 	return err
 }
@@ -142,7 +142,7 @@ func (s *Series) timeOf(job Job) time.Duration {
 // If it is the first, it returns the error instead.
 func (s *Series) notStarted(tasks []*task, t *task, err error) error {
 	remaining := len(slices.DeleteFunc(slices.Clone(tasks), func(other *task) bool { return other == t || other.outcome != nil }))
-	if remaining == len(tasks)-1 && !t.doubted {
+	if remaining == len(tasks)-1 && !t.awaitsRepeat {
 		return err
 	}
 	o := NewOutcome(t.name, nil, err, 0)
@@ -155,7 +155,7 @@ func (s *Series) notStarted(tasks []*task, t *task, err error) error {
 		o.Reasons = append(o.Reasons, fmt.Sprintf("%d later drills were not run for the same reason", remaining))
 	}
 	t.outcome = &o
-	t.doubted = false
+	t.awaitsRepeat = false
 	return nil
 }
 
@@ -166,7 +166,7 @@ func (s *Series) untilConclusive(ctx context.Context, lane Runner, job Job, befo
 	if before != nil {
 		o.RecordPrevious(before)
 	}
-	for again := 0; o.Status == Inconclusive && !job.IsReference && (again < s.MaxRepeats || again == 0 && s.RepeatMissed && o.missed) && ctx.Err() == nil; again++ {
+	for repeats := 0; o.Status == Inconclusive && !job.IsReference && (repeats < s.MaxRepeats || repeats == 0 && s.RepeatMissed && o.faultMissed) && ctx.Err() == nil; repeats++ {
 		next := s.runOnce(ctx, lane, job)
 		next.RecordPrevious(&o)
 		o = next

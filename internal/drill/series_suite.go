@@ -26,15 +26,15 @@ func (s *Series) RunSuite(ctx context.Context, suite *Suite, drills []ServiceDri
 	for i, t := range tasks {
 		d := &drills[i]
 		t.run = func() {
-			p, instead := suite.profileOf(ctx, d, drills[i+1:], derive)
+			p, notRunOutcome := suite.profileOf(ctx, d, drills[i+1:], derive)
 			if p == nil {
-				t.outcome = &instead
-				t.doubted = false
+				t.outcome = &notRunOutcome
+				t.awaitsRepeat = false
 			} else {
 				if p.Load.Duration != d.plan(suite).duration {
 					setDuration = p.Load.Duration
 				}
-				s.announce(tasks, t, d.Title(), timeOf)
+				s.announceTask(tasks, t, d.Title(), timeOf)
 				s.runTrial(ctx, t, suite, d, p, suite.mayBeLonger(drills[i+1:]))
 			}
 			if ctx.Err() != nil && !d.unnamed {
@@ -42,7 +42,7 @@ func (s *Series) RunSuite(ctx context.Context, suite *Suite, drills []ServiceDri
 			}
 		}
 	}
-	s.schedule(ctx, tasks)
+	s.runTasks(ctx, tasks)
 	for i, t := range tasks {
 		if d := &drills[i]; !d.unnamed {
 			t.outcome.Title = d.Title()
@@ -71,7 +71,7 @@ func (s *Suite) profileOf(ctx context.Context, d *ServiceDrill, later []ServiceD
 		return nil, Skip(d.Name, skip)
 	case s.failedStart != nil:
 		return nil, s.notRunAfter(d.Name, s.failedStart)
-	case s.cannotPass(d):
+	case s.cannotPassForOverflow(d):
 		return nil, s.notRunForOverflow(d)
 	case err != nil:
 		return nil, notRun(d.Name, "the drill's profile is invalid: "+err.Error(), result.ExitInvalid)
@@ -88,19 +88,19 @@ func (s *Series) runTrial(ctx context.Context, t *task, suite *Suite, d *Service
 		suite.references.dropShared()
 	}
 	job := Job{Name: d.Name, Profile: p, IsReference: d.unnamed, Trial: &Trial{Drill: d, Profile: p, CatchUp: suite.endsWhenCaughtUp(d, p)}}
-	job.Pairing = s.pairing(ctx, t, suite, d, p, longerFollows)
+	job.Pairing = s.pairingFor(ctx, t, suite, d, p, longerFollows)
 	job.FollowUps = suite.followUpsOf(d, p)
 	job.Outputs = suite.outputsOf(d)
 	if p.SendsRequests() {
 		job.Reference = &suite.requests
 	}
-	final := s.attempt(ctx, t, job)
+	final := s.attemptJob(ctx, t, job)
 	if final && d.Name == trial.SteadyLoad {
 		s.explainSteady(ctx, t, suite, job.Trial)
 	}
 	switch {
 	case final && d.unnamed:
-		suite.learn(t.outcome, job.Trial.Result)
+		suite.learnFromRun(t.outcome, job.Trial.Result)
 	case final:
 		suite.Record(t.outcome, job.Trial.Result)
 	}
@@ -131,7 +131,7 @@ func (s *Series) timeOfTrial(suite *Suite, d *ServiceDrill, setDuration time.Dur
 		load = min(load, longestLoad) // it ends with its faults, or once the service has caught up
 	}
 	if hasFaults {
-		load += suite.warmup()
+		load += suite.warmupDuration()
 	}
 	return load + s.overheads.Median(series.DefaultOverhead)
 }

@@ -112,7 +112,7 @@ func ServiceDrills() []ServiceDrill {
 }
 
 func (s *Suite) planDuplicates() plan {
-	return plan{duration: 4 * time.Second, sets: []profile.Set{set("publish.replay", fmt.Sprintf("{share: %.4g, after: 500ms, immediate: 0.5}", s.duplicateShare()))}}
+	return plan{duration: 4 * time.Second, sets: []profile.Set{drillSetting("publish.replay", fmt.Sprintf("{share: %.4g, after: 500ms, immediate: 0.5}", s.duplicateShare()))}}
 }
 
 // planCrash kills the service, which exposes early acks. If the run's proxy observes the service's
@@ -158,7 +158,7 @@ func (s *Suite) slowDatabase(from string) []string {
 }
 
 func (s *Suite) planPoison() plan {
-	p := plan{duration: 4 * time.Second, sets: []profile.Set{s.poison()}}
+	p := plan{duration: 4 * time.Second, sets: []profile.Set{s.poisonSetting()}}
 	if len(s.Profile.Load.Bad) == 0 && s.Profile.ServiceAlreadyRunning() {
 		p.skip = "a service that is already running gets only the invalid messages that you choose: set load.bad"
 	}
@@ -181,7 +181,7 @@ func (s *Suite) planDependencyOutage() plan {
 func (s *Suite) outageLoad() time.Duration {
 	// The outage outlasts the pauses of a slow service. With more than this, an early end would miss the bar of recovery.
 	const maxExtension = 6 * time.Second
-	return longestLoad + min(s.warmup(), maxExtension)
+	return longestLoad + min(s.warmupDuration(), maxExtension)
 }
 
 func (s *Suite) planBrokerRestart() plan {
@@ -212,14 +212,14 @@ func (s *Suite) planRetryUnavailable() plan {
 		for i, name := range names {
 			names[i] = strconv.Quote(name)
 		}
-		p.sets = []profile.Set{set("service.retry", "["+strings.Join(names, ", ")+"]")}
+		p.sets = []profile.Set{drillSetting("service.retry", "["+strings.Join(names, ", ")+"]")}
 	}
 	return p
 }
 
 func (s *Suite) planParkingUnavailable() plan {
 	p := plan{
-		skip: cmp.Or(s.needsStarted(), s.needsWire()), duration: 5 * time.Second, sets: []profile.Set{s.poison()},
+		skip: cmp.Or(s.needsStarted(), s.needsWire()), duration: 5 * time.Second, sets: []profile.Set{s.poisonSetting()},
 		faults: []string{"{kind: topology.parking-unavailable, from: 0s, for: 4500ms}"},
 	}
 	poisoned := s.results[trial.PoisonMessage]
@@ -227,21 +227,21 @@ func (s *Suite) planParkingUnavailable() plan {
 		p.skip = cmp.Or(p.skip, "the service parked no poison message")
 	}
 	if names := trial.ParkingQueues(poisoned); s.Profile.Service.Parking == "" && len(names) > 0 {
-		p.sets = append(p.sets, set("service.parking", names[0]))
+		p.sets = append(p.sets, drillSetting("service.parking", names[0]))
 	}
 	return p
 }
 
-// perMessage returns the settings that hold a drill to the number of effects that every message had under
+// perMessageSettings returns the settings that hold a drill to the number of effects that every message had under
 // steady load, in the sources for which the profile has none.
-func (s *Suite) perMessage(d *ServiceDrill) (sets []profile.Set) {
+func (s *Suite) perMessageSettings(d *ServiceDrill) (sets []profile.Set) {
 	steady := s.results[trial.SteadyLoad]
 	if steady == nil || d.Name == trial.SteadyLoad || d.Name == trial.Reordering { // a service may skip an outdated event
 		return nil
 	}
 	for _, e := range steady.Counted() {
 		if e.Fewest == e.Most && e.Most <= profile.MaxPerMessage && s.Profile.Service.Done.PerMessage.Of(e.Source) == 0 {
-			sets = append(sets, set("service.done.per_message."+e.Source, strconv.Itoa(e.Most)))
+			sets = append(sets, drillSetting("service.done.per_message."+e.Source, strconv.Itoa(e.Most)))
 		}
 	}
 	return sets

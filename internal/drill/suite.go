@@ -62,26 +62,26 @@ func (s *Suite) Settings(d *ServiceDrill) (sets []profile.Set, skip string) {
 	}
 	var warmup time.Duration
 	if len(p.faults) > 0 {
-		warmup = s.warmup()
+		warmup = s.warmupDuration()
 	}
-	rate := s.rate(p.duration)
-	sets = append(s.resets(),
-		set("description", d.Doc), set("load.warmup", warmup.String()), set("load.rate", strconv.FormatFloat(rate, 'f', -1, 64)),
-		set("load.duration", p.duration.String()), set("faults", "["+strings.Join(p.faults, ", ")+"]"), set("expect", s.expect(d)))
+	rate := s.drillRate(p.duration)
+	sets = append(s.resetSettings(),
+		drillSetting("description", d.Doc), drillSetting("load.warmup", warmup.String()), drillSetting("load.rate", strconv.FormatFloat(rate, 'f', -1, 64)),
+		drillSetting("load.duration", p.duration.String()), drillSetting("faults", "["+strings.Join(p.faults, ", ")+"]"), drillSetting("expect", s.expectSection(d)))
 	if s.SharedSeed != 0 || s.Profile.ComparesWrites() || d.Name == trial.PoisonMessage {
 		if s.seed = cmp.Or(s.seed, s.Profile.Seed); s.seed == 0 {
 			s.seed = seedWithEveryKind(cmp.Or(s.SharedSeed, uint64(time.Now().UnixMicro())), len(s.poisonKinds()))
 		}
-		sets = append(sets, set("seed", strconv.FormatUint(s.seed, 10)))
+		sets = append(sets, drillSetting("seed", strconv.FormatUint(s.seed, 10)))
 	}
 	if s.DefaultDrain {
-		sets = append(sets, set("drain.timeout", s.drainTimeout(rate*(warmup+p.duration).Seconds()).String()))
+		sets = append(sets, drillSetting("drain.timeout", s.drainTimeout(rate*(warmup+p.duration).Seconds()).String()))
 	}
-	return slices.Concat(sets, s.openOrders(), s.perMessage(d), p.sets), ""
+	return slices.Concat(sets, s.openOrdersSetting(), s.perMessageSettings(d), p.sets), ""
 }
 
-// expect returns what a drill allows: of the profile's expectations, only those that describe the service.
-func (s *Suite) expect(d *ServiceDrill) string {
+// expectSection returns what a drill allows: of the profile's expectations, only those that describe the service.
+func (s *Suite) expectSection(d *ServiceDrill) string {
 	e := &s.Profile.Expect
 	pairs := []string{"busy_machine: true"}
 	if e.WithoutEffect != nil && !trial.Poisons(d.Name) { // a refused poison message has no effect
@@ -104,8 +104,8 @@ var inherited = []string{
 	"load.publishers", "load.confirm_window", "load.skus", "load.sku_draw", "load.aggregates",
 }
 
-// resets returns the settings that remove all other keys.
-func (s *Suite) resets() (sets []profile.Set) {
+// resetSettings returns the settings that remove all other keys.
+func (s *Suite) resetSettings() (sets []profile.Set) {
 	for _, f := range profile.Fields() {
 		key := strings.TrimPrefix(f.Path, "load.")
 		if key != "load" && !strings.ContainsAny(key, ".[") && !slices.Contains(inherited, f.Path) {
@@ -115,26 +115,26 @@ func (s *Suite) resets() (sets []profile.Set) {
 	return sets
 }
 
-func set(path, value string) profile.Set {
+func drillSetting(path, value string) profile.Set {
 	return profile.Set{Path: path, Value: value, Origin: "the drill"}
 }
 
 // Record stores the outcome of a drill that was run. res is nil if the run has no result.
 func (s *Suite) Record(o *Outcome, res *result.Result) {
-	s.learn(o, res)
+	s.learnFromRun(o, res)
 	s.reportsSteady = s.reportsSteady || o.Name == trial.SteadyLoad
-	if o.Name == trial.SteadyLoad && o.Status != Pass && (o.violations != "" || !s.onlyLossUnknown(o) && !onlyWritesUnknown(o, res)) {
+	if o.Name == trial.SteadyLoad && o.Status != Pass && (o.constraintViolations != "" || !s.onlyLossUnknown(o) && !onlyWritesUnknown(o, res)) {
 		s.failedStart = new(*o)
 	}
 }
 
-// learn keeps what later drills use of a run.
-func (s *Suite) learn(o *Outcome, res *result.Result) {
+// learnFromRun keeps what later drills use of a run.
+func (s *Suite) learnFromRun(o *Outcome, res *result.Result) {
 	if s.results == nil {
 		s.results = map[string]*result.Result{}
 	}
 	s.results[o.Name] = res
-	if o.cause != "" {
+	if o.messageProblem != "" {
 		s.failedStart = new(*o)
 	}
 	if o.Name == trial.SteadyLoad && res != nil && len(res.Phases) > 0 {
@@ -163,10 +163,10 @@ func onlyWritesUnknown(o *Outcome, res *result.Result) bool {
 // maxWarmup limits the time that a slow service adds to each drill.
 const maxWarmup = 10 * time.Second
 
-// warmup returns the duration of the load before the faults: the longest time that a message took
+// warmupDuration returns the duration of the load before the faults: the longest time that a message took
 // to be applied in the steady-load drill, rounded down to seconds. A service that is still warming
 // up would miss a short fault.
-func (s *Suite) warmup() time.Duration {
+func (s *Suite) warmupDuration() time.Duration {
 	steady := s.results[trial.SteadyLoad]
 	if steady == nil || steady.Latency.Sojourn == nil {
 		return 0

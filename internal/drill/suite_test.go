@@ -274,8 +274,8 @@ func TestRunSuite_whatDidNotHappenIsInconclusive(t *testing.T) {
 		byDefault       bool
 		attempts, exit  int
 	}{
-		"a missed fault is repeated once": {Outcome{Status: Pass}, Outcome{Status: Inconclusive, ExitCode: 5, missed: true}, nil, true, 2, 5},
-		"unless --again says otherwise":   {Outcome{Status: Pass}, Outcome{Status: Inconclusive, ExitCode: 5, missed: true}, nil, false, 1, 5},
+		"a missed fault is repeated once": {Outcome{Status: Pass}, Outcome{Status: Inconclusive, ExitCode: 5, faultMissed: true}, nil, true, 2, 5},
+		"unless --again says otherwise":   {Outcome{Status: Pass}, Outcome{Status: Inconclusive, ExitCode: 5, faultMissed: true}, nil, false, 1, 5},
 		"another reason is not":           {Outcome{Status: Pass}, Outcome{Status: Inconclusive, ExitCode: 5}, nil, true, 1, 5},
 		"the derived profile is invalid":  {Outcome{Status: Pass}, Outcome{}, errors.New("load.warmup"), true, 0, 5},
 		"steady load keeps its exit code": {Outcome{Status: Fail, ExitCode: 3}, Outcome{}, nil, true, 0, 3},

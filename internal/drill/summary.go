@@ -16,7 +16,7 @@ type Report struct {
 	Page   string // path of the HTML page; "" if there is none
 }
 
-func (r *Report) count(status Status) (n int64) {
+func (r *Report) countWithStatus(status Status) (n int64) {
 	for i := range r.Drills {
 		if r.Drills[i].Status == status {
 			n++
@@ -28,8 +28,8 @@ func (r *Report) count(status Status) (n int64) {
 // Headline counts the drills by their status, and names what those that passed could not check. If the
 // messages were of no use, it says why instead.
 func (r *Report) Headline() string {
-	if i := slices.IndexFunc(r.Drills, func(o Outcome) bool { return o.cause != "" }); i >= 0 {
-		return r.Drills[i].cause
+	if i := slices.IndexFunc(r.Drills, func(o Outcome) bool { return o.messageProblem != "" }); i >= 0 {
+		return r.Drills[i].messageProblem
 	}
 	ofTotal := " of " + result.Plural(len(r.Drills), "drill")
 	var parts []string
@@ -37,7 +37,7 @@ func (r *Report) Headline() string {
 		status Status
 		word   string
 	}{{Fail, "failed"}, {Inconclusive, "inconclusive"}, {Pass, "passed"}, {Skipped, "skipped"}} {
-		if n := r.count(row.status); n > 0 {
+		if n := r.countWithStatus(row.status); n > 0 {
 			parts = append(parts, result.CountText(n)+ofTotal+" "+row.word)
 			ofTotal = ""
 		}
@@ -75,7 +75,7 @@ func (r *Report) Covered() string {
 	slices.Sort(tables)
 	names := strings.Join(slices.Compact(tables), ", ")
 	writes := "the writes to " + names
-	if e := r.equal(); e != nil {
+	if e := r.comparisonLimits(); e != nil {
 		writes = "the final rows of " + names
 		if e.TimeToleranceSeconds > 0 {
 			writes += fmt.Sprintf(" (times within %.0f s)", e.TimeToleranceSeconds)
@@ -89,7 +89,7 @@ func (r *Report) Covered() string {
 
 // Omitted names what the passed drills have left out when they compared rows, or returns "".
 func (r *Report) Omitted() string {
-	e := r.equal()
+	e := r.comparisonLimits()
 	if e == nil {
 		return ""
 	}
@@ -104,8 +104,8 @@ func (r *Report) Omitted() string {
 	return strings.Join(parts, "; ")
 }
 
-// equal returns the widest limits of the passed drills that have compared rows, or nil.
-func (r *Report) equal() (all *result.EqualRows) {
+// comparisonLimits returns the widest limits of the passed drills that have compared rows, or nil.
+func (r *Report) comparisonLimits() (all *result.EqualRows) {
 	for i := range r.Drills {
 		if e := r.Drills[i].Equal; e != nil && r.Drills[i].Status == Pass {
 			all = cmp.Or(all, &result.EqualRows{})

@@ -68,7 +68,7 @@ func (j *Judgement) Apply(o *Outcome) {
 	o.counted = append(o.counted, j.counted...)
 	o.Warnings = j.Warnings
 	o.Checks = j.Checks
-	o.missed = j.Missed
+	o.faultMissed = j.Missed
 	o.Problems = j.Problems
 	switch {
 	case j.Status == Pass:

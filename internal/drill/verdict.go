@@ -11,7 +11,7 @@ import (
 
 // Verdict is Pass only if a drill passed, and none failed or was inconclusive.
 func (r *Report) Verdict() result.Verdict {
-	switch worst(r.Drills).Status {
+	switch worstOutcome(r.Drills).Status {
 	case Fail:
 		return result.Fail
 	case Pass:
@@ -23,7 +23,7 @@ func (r *Report) Verdict() result.Verdict {
 
 // ExitCode returns the exit code of the worst outcome. It is that of an invalid run if no drill has a verdict.
 func ExitCode(outcomes []Outcome) int {
-	switch o := worst(outcomes); o.Status {
+	switch o := worstOutcome(outcomes); o.Status {
 	case Pass, Fail:
 		return o.ExitCode
 	case Inconclusive:
@@ -33,8 +33,8 @@ func ExitCode(outcomes []Outcome) int {
 	}
 }
 
-// worst returns the outcome that decides a series, or the zero value if there is none.
-func worst(outcomes []Outcome) Outcome {
+// worstOutcome returns the outcome that decides a series, or the zero value if there is none.
+func worstOutcome(outcomes []Outcome) Outcome {
 	if len(outcomes) == 0 {
 		return Outcome{}
 	}

@@ -20,21 +20,21 @@ const (
 	usualMessages = 120
 )
 
-// openFor returns the number of open orders with which a round fits into the shortest drill.
-func openFor(versions int) int { return max(1, min(maxOpen, usualMessages/versions)) }
+// openOrdersFor returns the number of open orders with which a round fits into the shortest drill.
+func openOrdersFor(versions int) int { return max(1, min(maxOpen, usualMessages/versions)) }
 
-// open returns load.aggregates.open for a profile with message.versions. It is the same in all drills, since they
+// openOrderCount returns load.aggregates.open for a profile with message.versions. It is the same in all drills, since they
 // share reference runs.
-func (s *Suite) open() int {
-	return min(s.Profile.Load.Aggregates.Open, openFor(len(s.Profile.Message.Versions)))
+func (s *Suite) openOrderCount() int {
+	return min(s.Profile.Load.Aggregates.Open, openOrdersFor(len(s.Profile.Message.Versions)))
 }
 
-// openOrders returns the setting with which a drill gets to every type of message.
-func (s *Suite) openOrders() []profile.Set {
+// openOrdersSetting returns the setting with which a drill gets to every type of message.
+func (s *Suite) openOrdersSetting() []profile.Set {
 	if len(s.Profile.Message.Versions) == 0 {
 		return nil
 	}
-	return []profile.Set{set("load.aggregates.open", strconv.Itoa(s.open()))}
+	return []profile.Set{drillSetting("load.aggregates.open", strconv.Itoa(s.openOrderCount()))}
 }
 
 // lowestRate returns the rate at which a drill has minMessages, and every type of message in every kind of poison.
@@ -44,8 +44,8 @@ func (s *Suite) lowestRate(duration time.Duration) float64 {
 		return minMessages / duration.Seconds()
 	}
 	spoiledOrders := len(s.poisonKinds()) * types // see publish.Factory.SpoilsOrders
-	rounds := (spoiledOrders + s.open() - 1) / s.open()
-	messages := max(minMessages, rounds*s.open()*types)
+	rounds := (spoiledOrders + s.openOrderCount() - 1) / s.openOrderCount()
+	messages := max(minMessages, rounds*s.openOrderCount()*types)
 	return min(maxRate, math.Ceil(4*float64(messages)/duration.Seconds())/4) // a quarter needs no rounding later
 }
 
@@ -53,7 +53,7 @@ func (s *Suite) lowestRate(duration time.Duration) float64 {
 func (s *Suite) duplicateShare() float64 {
 	const usual = 0.2
 	types := float64(max(1, len(s.Profile.Message.Versions)))
-	return min(1, shareAmong(s.rate(steadyDuration)*steadyDuration.Seconds()/types, usual))
+	return min(1, shareAmong(s.drillRate(steadyDuration)*steadyDuration.Seconds()/types, usual))
 }
 
 // planReordering sends the last two events of each order in reverse. Without message.versions, an order has three. The
@@ -61,11 +61,11 @@ func (s *Suite) duplicateShare() float64 {
 func (s *Suite) planReordering() plan {
 	types := s.Profile.Message.Versions
 	versions := cmp.Or(len(types), 3)
-	open := openFor(versions)
+	open := openOrdersFor(versions)
 	messages := usualMessages - usualMessages%(open*versions)
 	p := plan{duration: steadyDuration, sets: []profile.Set{
-		set("load.rate", fmt.Sprint(float64(messages)/steadyDuration.Seconds())),
-		set("load.aggregates", fmt.Sprintf("{versions: %d, open: %d, reorder: true}", versions, open)),
+		drillSetting("load.rate", fmt.Sprint(float64(messages)/steadyDuration.Seconds())),
+		drillSetting("load.aggregates", fmt.Sprintf("{versions: %d, open: %d, reorder: true}", versions, open)),
 	}}
 	switch done := &s.Profile.Service.Done; {
 	case done.Versions == "":

@@ -18,44 +18,44 @@ type namedCount struct {
 	ids  []int64 // sequence numbers of the counted messages; nil if not applicable
 }
 
-// account computes the totals. A message counts under the first place that has it: effect log,
+// buildAccount computes the totals. A message counts under the first place that has it: effect log,
 // parking queue, other queues. A message in none of them is lost if the broker confirmed any
 // publish of it.
 //
 // The parameter held is the number of messages that the broker has but does not deliver. Up to that
 // many of the missing messages count as queued instead of lost.
-func (ev evidence) account(held int64) *Account {
+func (ev evidence) buildAccount(held int64) *Account {
 	a := &Account{}
-	missing := ev.missing()
+	missing := ev.missingMessages()
 	undelivered := min(held, int64(len(missing)))
-	a.count(ev, "offered", func(m *message) bool { return m.offered })
-	a.count(ev, "confirmed", func(m *message) bool { return m.confirmed })
-	a.count(ev, "applied", func(m *message) bool { return m.applied > 0 })
-	a.count(ev, "refused", func(m *message) bool { return m.applied == 0 && m.refused > 0 })
-	a.count(ev, "ignored", func(m *message) bool { return m.applied+m.refused == 0 && m.ignored > 0 })
-	a.count(ev, "parked", func(m *message) bool { return m.rows() == 0 && m.parked })
-	a.count(ev, "queued", func(m *message) bool { return m.rows() == 0 && !m.parked && m.queued })
+	a.countWhere(ev, "offered", func(m *message) bool { return m.offered })
+	a.countWhere(ev, "confirmed", func(m *message) bool { return m.confirmed })
+	a.countWhere(ev, "applied", func(m *message) bool { return m.applied > 0 })
+	a.countWhere(ev, "refused", func(m *message) bool { return m.applied == 0 && m.refused > 0 })
+	a.countWhere(ev, "ignored", func(m *message) bool { return m.applied+m.refused == 0 && m.ignored > 0 })
+	a.countWhere(ev, "parked", func(m *message) bool { return m.effectLogRows() == 0 && m.parked })
+	a.countWhere(ev, "queued", func(m *message) bool { return m.effectLogRows() == 0 && !m.parked && m.queued })
 	a.counts[len(a.counts)-1].n += undelivered
-	a.add("expired", 0, nil) // the auditor assumes a parking queue without a TTL
-	a.add("lost", int64(len(missing))-undelivered, missing)
-	a.sum(ev, "duplicate effects", func(m *message) int64 { return max(0, m.rows()-1) })
-	a.count(ev, "missing effects", func(m *message) bool { return m.claimed && m.rows() == 0 })
-	a.count(ev, "orders without an event", func(m *message) bool { return m.hasOrder && !m.confirmed && !m.unsent })
-	a.sum(ev, "duplicates at the service", func(m *message) int64 { return max(0, m.effects-1) })
-	a.count(ev, "missing at the service", func(m *message) bool { return m.applied > 0 && m.effects == 0 && !m.effectPending })
-	a.count(ev, "pending at the service", func(m *message) bool { return m.applied > 0 && m.effects == 0 && m.effectPending })
+	a.addCount("expired", 0, nil) // the auditor assumes a parking queue without a TTL
+	a.addCount("lost", int64(len(missing))-undelivered, missing)
+	a.sumOver(ev, "duplicate effects", func(m *message) int64 { return max(0, m.effectLogRows()-1) })
+	a.countWhere(ev, "missing effects", func(m *message) bool { return m.claimed && m.effectLogRows() == 0 })
+	a.countWhere(ev, "orders without an event", func(m *message) bool { return m.hasOrder && !m.confirmed && !m.unsent })
+	a.sumOver(ev, "duplicates at the service", func(m *message) int64 { return max(0, m.effects-1) })
+	a.countWhere(ev, "missing at the service", func(m *message) bool { return m.applied > 0 && m.effects == 0 && !m.effectPending })
+	a.countWhere(ev, "pending at the service", func(m *message) bool { return m.applied > 0 && m.effects == 0 && m.effectPending })
 	return a
 }
 
-// rows returns the number of the message's rows in the effect log.
-func (m *message) rows() int64 { return m.applied + m.refused + m.ignored }
+// effectLogRows returns the number of the message's rows in the effect log.
+func (m *message) effectLogRows() int64 { return m.applied + m.refused + m.ignored }
 
-// missing returns the confirmed messages that were not found.
-func (ev evidence) missing() []int64 {
-	return ev.filter(func(m *message) bool { return m.confirmed && m.rows() == 0 && !m.parked && !m.queued })
+// missingMessages returns the confirmed messages that were not found.
+func (ev evidence) missingMessages() []int64 {
+	return ev.messagesWhere(func(m *message) bool { return m.confirmed && m.effectLogRows() == 0 && !m.parked && !m.queued })
 }
 
-func (ev evidence) filter(match func(*message) bool) (ids []int64) {
+func (ev evidence) messagesWhere(match func(*message) bool) (ids []int64) {
 	for seq, m := range ev {
 		if match(m) {
 			ids = append(ids, seq)
@@ -65,21 +65,21 @@ func (ev evidence) filter(match func(*message) bool) (ids []int64) {
 	return ids
 }
 
-func (a *Account) add(name string, n int64, ids []int64) {
+func (a *Account) addCount(name string, n int64, ids []int64) {
 	a.counts = append(a.counts, namedCount{name, n, ids})
 }
 
-func (a *Account) count(ev evidence, name string, match func(*message) bool) {
-	ids := ev.filter(match)
-	a.add(name, int64(len(ids)), ids)
+func (a *Account) countWhere(ev evidence, name string, match func(*message) bool) {
+	ids := ev.messagesWhere(match)
+	a.addCount(name, int64(len(ids)), ids)
 }
 
-func (a *Account) sum(ev evidence, name string, valueOf func(*message) int64) {
+func (a *Account) sumOver(ev evidence, name string, valueOf func(*message) int64) {
 	n := int64(0)
 	for _, m := range ev {
 		n += valueOf(m)
 	}
-	a.add(name, n, ev.filter(func(m *message) bool { return valueOf(m) > 0 }))
+	a.addCount(name, n, ev.messagesWhere(func(m *message) bool { return valueOf(m) > 0 }))
 }
 
 // String formats the counts that every run has as one line.
@@ -102,7 +102,7 @@ func (a *Account) Diff(r *result.Result) string {
 	var parts []string
 	for _, c := range a.counts {
 		if n, has := reported[c.name]; has && n != c.n {
-			parts = append(parts, fmt.Sprintf("%s: %d and not %d%s", c.name, c.n, n, c.samples(n)))
+			parts = append(parts, fmt.Sprintf("%s: %d and not %d%s", c.name, c.n, n, c.samplesText(n)))
 		}
 	}
 	return strings.Join(parts, ", ")
@@ -121,8 +121,8 @@ func (a *Account) resolveUnaudited(reported map[string]int64, notAudited int64) 
 // maxSamples is the maximum number of messages that Diff lists for one count.
 const maxSamples = 5
 
-// samples lists some of the counted messages, or returns "" if the run reported a higher count.
-func (c *namedCount) samples(reported int64) string {
+// samplesText lists some of the counted messages, or returns "" if the run reported a higher count.
+func (c *namedCount) samplesText(reported int64) string {
 	if c.n < reported || len(c.ids) == 0 {
 		return ""
 	}

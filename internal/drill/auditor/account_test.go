@@ -33,11 +33,11 @@ func TestAccount_precedence(t *testing.T) {
 		11: {offered: true, hasOrder: true, unsent: true},
 	}
 	const want = "12 offered, 8 confirmed, 2 applied, 1 refused, 1 ignored, 1 parked, 2 queued, 0 expired, 2 lost, 1 duplicate effects, 1 missing effects"
-	a := b.account(1)
+	a := b.buildAccount(1)
 	if got := a.String(); got != want {
 		t.Errorf("got  %s\nwant %s", got, want)
 	}
-	if held := b.account(100).String(); !strings.Contains(held, "4 queued, 0 expired, 0 lost") {
+	if held := b.buildAccount(100).String(); !strings.Contains(held, "4 queued, 0 expired, 0 lost") {
 		t.Errorf("more are held than are missing: %s", held)
 	}
 	reported := result.Result{Messages: result.Messages{
@@ -69,7 +69,7 @@ func TestAccount_downstreamEffects(t *testing.T) {
 	}
 	const want = "duplicates at the service: 2 and not 0 (x-seq [3]), missing at the service: 1 and not 0 (x-seq [4]), " +
 		"pending at the service: 1 and not 0 (x-seq [5])"
-	if got := b.account(0).Diff(&reported); got != want {
+	if got := b.buildAccount(0).Diff(&reported); got != want {
 		t.Errorf("got  %s\nwant %s", got, want)
 	}
 }

@@ -62,7 +62,7 @@ func Audit(ctx context.Context, r Run) (*Account, error) {
 	if err != nil {
 		return nil, fmt.Errorf("auditor: %w", err)
 	}
-	return ev.account(held), nil
+	return ev.buildAccount(held), nil
 }
 
 // evidence holds what the auditor has found about each message, by sequence number.
@@ -81,13 +81,13 @@ type message struct {
 
 // foundIn records that a message was found in a queue.
 func (ev evidence) foundIn(r Run, queue string, seq int64) {
-	m := ev.at(seq)
+	m := ev.messageAt(seq)
 	m.parked = m.parked || queue == r.Parking
 	m.queued = m.queued || queue != r.Parking
 }
 
-// at returns the message with a sequence number, adding it if needed.
-func (ev evidence) at(seq int64) *message {
+// messageAt returns the message with a sequence number, adding it if needed.
+func (ev evidence) messageAt(seq int64) *message {
 	m := ev[seq]
 	if m == nil {
 		m = &message{}

@@ -31,12 +31,12 @@ func NewLog(path string) *Log { return &Log{path: path} }
 const offered = "offered"
 
 // Arrived logs that a message was offered.
-func (l *Log) Arrived(e event.Arrival) { l.write(e.Seq, offered) }
+func (l *Log) Arrived(e event.Arrival) { l.writeLine(e.Seq, offered) }
 
 // Settled logs the outcome of a publish.
-func (l *Log) Settled(e event.Settled) { l.write(e.Seq, e.Outcome.String()) }
+func (l *Log) Settled(e event.Settled) { l.writeLine(e.Seq, e.Outcome.String()) }
 
-func (l *Log) write(seq int64, word string) {
+func (l *Log) writeLine(seq int64, word string) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if l.file == nil && l.err == nil {
@@ -78,7 +78,7 @@ func (ev evidence) readLog(path string) error {
 		if err != nil {
 			return fmt.Errorf("%s: %w", path, err)
 		}
-		m := ev.at(seq)
+		m := ev.messageAt(seq)
 		m.offered = m.offered || word == offered
 		m.confirmed = m.confirmed || word == broker.Confirmed.String()
 	}

@@ -45,8 +45,8 @@ func (ev evidence) readRabbitMQ(ctx context.Context, r Run) (held int64, err err
 		}
 		readers = append(readers, rd)
 	}
-	n, err := ev.consume(ctx, r, readers, quietPolls)
-	if err == nil && len(ev.missing()) > 0 {
+	n, err := ev.consumeUntilQuiet(ctx, r, readers, quietPolls)
+	if err == nil && len(ev.missingMessages()) > 0 {
 		held, err = ev.waitForHeld(ctx, r, readers, n)
 	}
 	for _, rd := range readers { // requeue all deliveries; RabbitMQ 4.3 does not count a nack as a failed delivery
@@ -74,9 +74,9 @@ func openReader(conn *amqp.Connection, queue string) (rd reader, err error) {
 	return rd, err
 }
 
-// consume records deliveries until the given number of consecutive polls find nothing. It returns
+// consumeUntilQuiet records deliveries until the given number of consecutive polls find nothing. It returns
 // the number of deliveries.
-func (ev evidence) consume(ctx context.Context, r Run, readers []reader, emptyPolls int) (n int64, err error) {
+func (ev evidence) consumeUntilQuiet(ctx context.Context, r Run, readers []reader, emptyPolls int) (n int64, err error) {
 	ticker := time.Tick(pollInterval)
 	detail := ""
 	for empty := 0; empty < emptyPolls; empty++ {
@@ -86,7 +86,7 @@ func (ev evidence) consume(ctx context.Context, r Run, readers []reader, emptyPo
 			return n, fmt.Errorf("%w%s", ctx.Err(), detail)
 		}
 		for _, rd := range readers {
-			received := ev.drain(r, rd)
+			received := ev.recordDeliveries(r, rd)
 			state, err := rd.channel.QueueDeclarePassive(rd.queue, true, false, false, false, nil)
 			if err != nil {
 				return n, fmt.Errorf("queue %s: %w", rd.queue, err)
@@ -101,8 +101,8 @@ func (ev evidence) consume(ctx context.Context, r Run, readers []reader, emptyPo
 	return n, nil
 }
 
-// drain records the deliveries that a reader has received so far.
-func (ev evidence) drain(r Run, rd reader) (n int64) {
+// recordDeliveries records the deliveries that a reader has received so far.
+func (ev evidence) recordDeliveries(r Run, rd reader) (n int64) {
 	idle := time.NewTimer(deliveryTimeout)
 	defer idle.Stop()
 	for ; ; idle.Reset(deliveryTimeout) {
@@ -127,7 +127,7 @@ func (ev evidence) drain(r Run, rd reader) (n int64) {
 // all deliveries, including those received before the call. It first keeps consuming until the
 // broker's counts are fresh, because delayed messages may arrive meanwhile.
 func (ev evidence) waitForHeld(ctx context.Context, r Run, readers []reader, received int64) (int64, error) {
-	more, err := ev.consume(ctx, r, readers, int(statisticsLag/pollInterval))
+	more, err := ev.consumeUntilQuiet(ctx, r, readers, int(statisticsLag/pollInterval))
 	if err != nil {
 		return 0, err
 	}

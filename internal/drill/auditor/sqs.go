@@ -70,7 +70,7 @@ func (ev evidence) readAllSQS(ctx context.Context, r Run, client *sqs.Client) (h
 		}
 		held += undelivered
 	}
-	if len(ev.missing()) == 0 {
+	if len(ev.missingMessages()) == 0 {
 		return 0, nil
 	}
 	return held, nil

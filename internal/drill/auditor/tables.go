@@ -33,7 +33,7 @@ func (ev evidence) readTables(ctx context.Context, r Run) error {
 		{"effect_intent", `select distinct seq, 1 from effect_intent join effect_log using (message_id) where had_at is null`,
 			func(m *message) { m.effectPending = true }},
 	} {
-		if err := forEachRow(ctx, db, q.table, q.query, []any{&seq, &rows}, func() { q.note(ev.at(seq)) }); err != nil {
+		if err := forEachRow(ctx, db, q.table, q.query, []any{&seq, &rows}, func() { q.note(ev.messageAt(seq)) }); err != nil {
 			return fmt.Errorf("table %s: %w", q.table, err)
 		}
 	}
@@ -68,7 +68,7 @@ func (ev evidence) readDownstream(r Run) {
 	r.ForEachEffect(func(id string, effects int64) {
 		digits := strings.ReplaceAll(id, "-", "")
 		if seq, err := strconv.ParseInt(digits[max(0, len(digits)-10):], 16, 64); err == nil {
-			ev.at(seq).effects += effects
+			ev.messageAt(seq).effects += effects
 		}
 	})
 }

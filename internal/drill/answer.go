@@ -16,7 +16,8 @@ import (
 // Command is the value of the key "command" in a saved Answer.
 const Command = "drill"
 
-// answerSchema is also the schema of JSON, whose keys a saved Answer has too.
+// answerSchema is the schema of a saved Answer. The output of the function JSON has the same
+// schema, with a subset of the keys.
 const answerSchema = "spillway.drills/1"
 
 // Answer is what one drill command has found. Its JSON has all that a report needs, except for the rows
@@ -120,8 +121,8 @@ func ReadAnswer(data []byte) (*Answer, error) {
 	return &Answer{Report: Report{Name: saved.Name, Drills: saved.Drills}, BuiltIn: saved.BuiltIn, Incomplete: saved.Incomplete}, nil
 }
 
-// checkSaved rejects an outcome from a file that no verdict would count, or whose name is not that of a
-// directory next to the file.
+// checkSaved validates an outcome that was read from a file. Its status must be known, and its name
+// must be usable as a directory next to that file.
 func (o *Outcome) checkSaved() error {
 	switch {
 	case !filepath.IsLocal(o.Name) || o.Name != filepath.Base(o.Name):

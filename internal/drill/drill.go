@@ -65,7 +65,8 @@ type Outcome struct {
 	Diff        []string         `json:"-"` // rows that differ from a reference run; their values stay out of files
 	NotMeasured []string         `json:"-"` // see result.Result.NotMeasured
 	Stimuli     result.Stimuli   `json:"-"`
-	// RepeatedAlone means that the first attempt ran beside other drills, and was doubted.
+	// RepeatedAlone means that the first attempt ran beside other drills and did not pass, so the
+	// drill was run again alone.
 	RepeatedAlone bool `json:"-"`
 
 	counted              []string // see result.Result.CountedText and FollowUpsText
@@ -114,9 +115,11 @@ func NewOutcome(name string, res *result.Result, err error, seconds float64) Out
 	case res != nil:
 		o.fillFromResult(res)
 	case errors.Is(err, fault.ErrUnavailable):
-		o.Status, o.Reasons, o.Attempts = Skipped, []string{err.Error()}, 0
+		o.Status = Skipped
+		o.Reasons = []string{err.Error()}
+		o.Attempts = 0
 	case err != nil:
-		lines := strings.Split(err.Error(), "\n") // the further ones quote a log
+		lines := strings.Split(err.Error(), "\n") // the lines after the first quote a log
 		o.Status = Inconclusive
 		o.Reasons = lines[:1:1]
 		o.Notes = lines[1:]
@@ -126,7 +129,8 @@ func NewOutcome(name string, res *result.Result, err error, seconds float64) Out
 
 // Redact masks secrets in the texts, which may quote servers and the service, and go into files.
 func (o *Outcome) Redact(redact func(string) string) {
-	o.Summary, o.Reproduce = redact(o.Summary), redact(o.Reproduce)
+	o.Summary = redact(o.Summary)
+	o.Reproduce = redact(o.Reproduce)
 	for _, texts := range [][]string{o.Reasons, o.Notes, o.Remedies, o.Diff} {
 		for i := range texts {
 			texts[i] = redact(texts[i])
@@ -166,7 +170,9 @@ func (o *Outcome) fillFromResult(res *result.Result) {
 	}
 	o.counted = append(res.CountedText(), res.FollowUpsText()...)
 	o.constraintViolations, _ = res.FindingMessage(result.CodeConstraintViolations)
-	o.Checks, o.NotMeasured, o.faultMissed = res.Checks, res.NotMeasured, res.HasFinding(result.CodeFaultWithoutEvidence, result.CodeFaultMissing)
+	o.Checks = res.Checks
+	o.NotMeasured = res.NotMeasured
+	o.faultMissed = res.HasFinding(result.CodeFaultWithoutEvidence, result.CodeFaultMissing)
 	o.Evidence = res.Evidence()
 	o.Stimuli = res.Stimuli()
 	switch res.Verdict {
@@ -218,7 +224,7 @@ func tooWeak(name string, res *result.Result) bool {
 	return err == nil && trial.TooWeak(res, own)
 }
 
-// noteParked names the setting for which valid messages were parked, if there is one.
+// noteParked adds a note on why valid messages were parked, if a setting explains it.
 func (o *Outcome) noteParked(res *result.Result) {
 	if parked := res.ParkedProblem(); parked.Fix != "" {
 		o.Notes = append(o.Notes, "parked: "+parked.Text())

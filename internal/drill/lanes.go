@@ -9,7 +9,11 @@ import (
 	"spillway/internal/result"
 )
 
-// This file decides when and on which lane a drill runs. A lane is a Runner with servers of its own.
+// This file decides when and on which lane a drill runs. A lane is a Runner with servers of its
+// own.
+//
+// Lanes still share the machine, and a service may own a port or a file that spillway does not know
+// of. So a drill that does not pass beside other drills is repeated alone; see mayBeDisturbed.
 //
 // Lanes still share the machine, and a service may own a port or a file that spillway does not know
 // of. So only a pass counts beside other drills, and every other outcome is that of a repeat alone.
@@ -17,14 +21,14 @@ import (
 // task is a drill of a series. Series.mu guards it.
 type task struct {
 	name    string
-	after   []*task // it is derived from their final outcomes
+	after   []*task // the tasks whose final outcomes it is derived from
 	alone   bool    // no other drill may run beside it
 	unnamed bool    // its outcome is not reported
 	run     func()  // sets outcome, unless the drill is not reached
 
 	lane         Runner // nil unless it is running
 	done         bool
-	awaitsRepeat bool // the outcome is from a run beside others, and awaits the repeat
+	awaitsRepeat bool // the outcome is from a run beside other drills, and is not final
 	outcome      *Outcome
 }
 
@@ -62,9 +66,11 @@ func (s *Series) runTasks(ctx context.Context, tasks []*task) {
 	}
 }
 
-// nextTask returns the task to start, or nil. So that no lane is left without work, one that others wait
-// for goes first, and then the last, since the later drills of a suite take longer. Those that run alone
-// follow in order, when no lane is busy.
+// nextTask returns the task to start, or nil. idle means that no lane is busy.
+//
+// To keep all lanes busy, it prefers a task that others wait for, and then the last task, since the
+// later drills of a suite take longer. The tasks that must run alone come after those, in their
+// order, and only when idle.
 func nextTask(tasks []*task, idle bool) *task {
 	ready := slices.DeleteFunc(slices.Clone(tasks), func(t *task) bool {
 		return t.done || t.lane != nil || slices.ContainsFunc(t.after, func(earlier *task) bool { return !earlier.done })
@@ -101,7 +107,8 @@ func (s *Series) runTask(ctx context.Context, t *task) {
 	t.done = !t.awaitsRepeat
 }
 
-// withdrawVerdict replaces the verdict of a run beside others that an interrupt has left without its repeat.
+// withdrawVerdict makes an outcome inconclusive because an interrupt has prevented its repeat
+// alone.
 func (o *Outcome) withdrawVerdict() {
 	reason := "interrupted"
 	if o.Status == Fail {
@@ -145,7 +152,7 @@ func (s *Series) attemptJob(ctx context.Context, t *task, job Job) (final bool) 
 // passedOnlyAlone is the reason why a later pass does not undo a lost or duplicated message.
 const passedOnlyAlone = "it broke a guarantee beside other drills, but not alone: either the lanes share some state, or the defect depends on timing"
 
-// RepeatedAlone is in the entry of Outcome.Earlier for a run beside others.
+// RepeatedAlone is the reason that Outcome.Earlier gives for an attempt beside other drills.
 const RepeatedAlone = "it ran beside other drills, so it was repeated alone"
 
 // mayBeDisturbed reports whether another lane could have caused an outcome. The built-in workers share
@@ -155,14 +162,16 @@ func mayBeDisturbed(job Job, o *Outcome) bool {
 	return o.Status != Pass && o.Attempts > 0 && !isOwnDefect
 }
 
-// runOn makes one run on a lane. The caller holds s.mu, which the other lanes get meanwhile.
+// runOn makes one run on a lane. The caller holds s.mu, which is released for the length of the
+// run.
 func (s *Series) runOn(ctx context.Context, lane Runner, job Job, dir string) Outcome {
 	s.mu.Unlock()
 	defer s.mu.Lock()
 	return lane.Run(ctx, job, dir)
 }
 
-// announceTask reports that a task starts. timeOf estimates the task with an index.
+// announceTask reports that a task starts, and the time that is left. timeOf estimates the duration
+// of tasks[i].
 func (s *Series) announceTask(tasks []*task, t *task, title string, timeOf func(i int) time.Duration) {
 	var done int
 	var alone, shared time.Duration

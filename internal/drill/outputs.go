@@ -5,8 +5,9 @@ import (
 	"spillway/internal/validate/trial"
 )
 
-// outputsOf returns what a drill learns or knows about the topics that hold the service's output. Steady-load
-// shows them only if each of its messages took effect; otherwise they may hold those that did not.
+// outputsOf returns what a drill learns or knows about the topics that hold the service's output.
+// Later drills take the topics that steady-load has filled for output only if all its messages took
+// effect. Otherwise such a topic may hold the messages that failed.
 func (s *Suite) outputsOf(d *ServiceDrill) admin.Outputs {
 	if d.Name == trial.SteadyLoad {
 		s.fills = admin.Fills{}

@@ -7,8 +7,9 @@ import (
 
 // This file decides which drills are left out once steady-load has changed more rows than can be compared.
 
-// cannotPassForOverflow reports whether a drill would be inconclusive for a sound service. It has as much load as
-// steady-load or more, and passes only if the listed effects were compared.
+// cannotPassForOverflow reports whether a drill would be inconclusive even for a sound service. A
+// drill has at least the load of steady-load, so it would overflow too, and it passes only if the
+// listed effects were compared.
 func (s *Suite) cannotPassForOverflow(d *ServiceDrill) bool {
 	steady := s.references.Steady
 	isCompared := d.Name != trial.SteadyLoad && d.Name != trial.Reordering

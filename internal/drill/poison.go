@@ -27,7 +27,8 @@ func (s *Suite) poisonKinds() []profile.Bad {
 	return kinds
 }
 
-// shareOfKind divides a share among some kinds, but gives each at least a third of poisonShare.
+// shareOfKind divides a share among a number of kinds, but gives each at least a third of
+// poisonShare.
 func shareOfKind(share float64, kinds int) float64 {
 	return math.Round(1e4*max(share/float64(kinds), poisonShare/3)) / 1e4
 }

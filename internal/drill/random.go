@@ -61,9 +61,17 @@ topology: {strategy: %s, shards: %d, return_by: %s, tiers: %s, time_scale: %v, j
 drain: {timeout: %s}
 redrive: {rate: %d, stop_share: 0}
 faults:
-`, command, seed|1, broker, s.rate, randomLoadSeconds, s.arrivals, s.versions, s.bad, s.publishMode, s.killShare, s.replay, s.replayAfter, s.inboxStrategy, s.eventsKillShare, s.effect,
+`, command, seed|1, broker,
+		s.rate, randomLoadSeconds, s.arrivals, s.versions, s.bad,
+		s.publishMode, s.killShare, s.replay, s.replayAfter,
+		s.inboxStrategy, s.eventsKillShare,
+		s.effect,
 		s.workers, s.processes, s.ack, s.prefetch, s.concurrency, s.ackBatch, s.heartbeat, s.transient, s.permanent, s.refused, s.dies, s.breaker,
-		s.order, s.workShards, s.attempts, s.attempts, s.budgetRatio, s.overBudget, s.retryStrategy, s.tierShards, s.returnBy, s.tiers, s.timeScale, s.jitter, s.deliveryLimit, s.deliveryLimitTo, s.deadLetters, s.drain, s.redrive)
+		s.order, s.workShards,
+		s.attempts, s.attempts, s.budgetRatio, s.overBudget,
+		s.retryStrategy, s.tierShards, s.returnBy, s.tiers, s.timeScale, s.jitter, s.deliveryLimit, s.deliveryLimitTo, s.deadLetters,
+		s.drain,
+		s.redrive)
 	for _, f := range d.drawFaults(s, broker) {
 		fmt.Fprintf(text, "  - {%s}\n", f)
 	}
@@ -205,7 +213,10 @@ func (d *draws) drawOrdering(s *randomSettings) {
 	case s.order == profile.OrderWaitForGap && (!s.retriesByCopy() || s.publishMode != "direct"):
 		s.order = profile.OrderIgnoreStale
 	case s.order == profile.OrderWaitForGap:
-		s.permanent, s.attempts, s.overBudget = 0, manyAttempts, profile.OverDefer // avoid parking: a parked event blocks its successors for a minute
+		// Avoid parking: a parked event blocks its successors for a minute.
+		s.permanent = 0
+		s.attempts = manyAttempts
+		s.overBudget = profile.OverDefer
 	case s.order == profile.OrderSharded:
 		s.workShards = 4
 		s.workers = 5
@@ -264,7 +275,8 @@ func (d *draws) drawEffect() string {
 // settings cause. The run and the independent auditor must still agree on their number.
 func (s *randomSettings) expectSection() string {
 	offered := s.rate * (randomLoadSeconds + 1)
-	declared := []string{"busy_machine: true", "confirmed_shortage: any", "shed: any"} // not all are confirmed: a fault can make messages unroutable, and the broker returns those
+	// Not all messages are confirmed: a fault can make some unroutable, and the broker returns those.
+	declared := []string{"busy_machine: true", "confirmed_shortage: any", "shed: any"}
 	if s.ack != profile.AckAfterCommit || s.deliveryLimitTo == "retry" {
 		declared = append(declared, fmt.Sprintf("lost: %d", offered))
 	}

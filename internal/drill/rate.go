@@ -11,20 +11,24 @@ import (
 // This file decides how many messages a drill sends.
 
 const (
-	// maxRate, in messages per second, is one that most services sustain on a busy machine. usualRate gives
-	// the shortest drill about ten invalid messages, and a fault a dozen messages to hit.
-	usualRate, maxRate = 30.0, 50.0
-	// minMessages is what a drill sends to the slowest service, and minAffected how many of them are invalid
-	// or duplicated on average.
-	minMessages, minAffected = 20, 6
-	steadyDuration           = 4 * time.Second
+	// usualRate, in messages per second, gives the shortest drill about ten invalid messages, and a
+	// fault a dozen messages to hit.
+	usualRate = 30.0
+	// maxRate, in messages per second, is a rate that most services sustain on a busy machine.
+	maxRate = 50.0
+	// minMessages is the number of messages that a drill sends to the slowest service.
+	minMessages = 20
+	// minAffected is the lowest average number of invalid or duplicated messages in a drill that has any.
+	minAffected    = 6
+	steadyDuration = 4 * time.Second
 	// minDrain covers typical reconnect delays and the first retry tiers. A drain ends early when
 	// the queues are empty.
 	minDrain = 30 * time.Second
 )
 
-// sustainedRate returns the profile's rate up to maxRate, or what the steady load has shown instead: a lower
-// one if most messages waited for longer than the load lasted, and usualRate if they took no time.
+// sustainedRate returns a rate that the service can keep up with. That is the profile's rate, up to
+// maxRate, unless steady-load has shown otherwise. The rate is lowered if most messages waited for
+// longer than the load lasted, and raised to usualRate if they took almost no time.
 func (s *Suite) sustainedRate() float64 {
 	rate := min(cmp.Or(s.Profile.Load.Rate, maxRate), maxRate) // a closed-loop load or a replay has none
 	switch steady := s.results[trial.SteadyLoad]; {
@@ -58,7 +62,8 @@ func (s *Suite) endsWhenCaughtUp(d *ServiceDrill, p *profile.Profile) bool {
 	return len(p.Faults) > 0 && !d.UntilHealed && s.lengthIsFree() && p.Load.Duration == d.plan(s).duration
 }
 
-// affectedShare returns usual, or a larger share of the messages of a short drill that has few.
+// affectedShare returns the share of messages to make invalid: usual, or more if the shortest drill
+// would otherwise have fewer than minAffected of them.
 func (s *Suite) affectedShare(usual float64) float64 {
 	return shareAmong(s.drillRate(steadyDuration)*steadyDuration.Seconds(), usual)
 }

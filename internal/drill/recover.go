@@ -17,7 +17,8 @@ import (
 	"spillway/profiles"
 )
 
-// This file recovers the Answer of a directory in which none was saved, as by release 16933ef2.
+// This file recovers the Answer of a directory that has no saved one, such as a directory that
+// release 16933ef2 wrote.
 
 // The parts of that release's page, in which html/template has escaped every text.
 var (
@@ -31,8 +32,9 @@ var (
 	pageReproduce = regexp.MustCompile(`<dt>Reproduce</dt><dd><code>([^<]*)`)
 )
 
-// RecoverSuite returns the answer of a service's drills from their page, and from their runs in dir. The runs
-// alone would not do: a skipped drill has none, and that of an inconclusive drill may have passed.
+// RecoverSuite returns the answer of a service's drills from their page, and from their runs in
+// dir. The runs alone are not enough: a skipped drill has no run, and the run of an inconclusive
+// drill may have passed.
 func RecoverSuite(dir, page string) (*Answer, error) {
 	headline := unescapedGroups(pageHeadline, page)
 	sections := pageSection.FindAllString(page, -1)
@@ -72,7 +74,7 @@ func recoverOutcome(dir, section, pageText string) (Outcome, error) {
 	o.Title = title[2]
 	o.Description = about[1]
 	o.Summary = unescapedGroups(pageLine, section)[1]
-	if len(o.Problems) > 0 && o.Problems[0].What == o.Summary { // the page has the cause apart
+	if len(o.Problems) > 0 && o.Problems[0].What == o.Summary { // the page shows the cause separately
 		o.Summary = result.Joined(": ", o.Summary, o.Problems[0].Why)
 	}
 	o.Details = unescapedGroups(pageDetails, section)[1]

@@ -16,14 +16,15 @@ import (
 	"spillway/internal/validate/writes"
 )
 
-// DirReferences is the directory, next to those of the drills, of the reference runs that they are compared with.
+// DirReferences is the directory of the reference runs that drills are compared with. It is next to
+// the directories of the drills.
 const DirReferences = "twins"
 
 // referenceRuns keeps the reference runs of a suite.
 type referenceRuns struct {
 	writes.References
-	names    map[string]int // how many directories have each name
-	madeLong bool
+	names    map[string]int    // how many directories have each name
+	madeLong bool              // a run of longestLoad has been requested
 	making   []*writes.Request // what the lanes are making now
 	shared   []*writes.Tally   // those of Runs that were made beside other drills
 }
@@ -159,7 +160,9 @@ func (s *Series) runReference(ctx context.Context, lane Runner, name string, dri
 	p.Publish.Replay.Share = 0
 	p.Load.Warmup = 0
 	p.Load.Duration = loadDurationFor(n, p.Load.Rate)
-	p.Service.Count, p.Drain.Timeout = 1, p.Drain.Timeout+time.Duration(max(0, drill.Service.Count-1))*(p.Load.Duration+p.Drain.Timeout)
+	p.Service.Count = 1
+	// The one instance also gets the time that each of the others had.
+	p.Drain.Timeout += time.Duration(max(0, drill.Service.Count-1)) * (p.Load.Duration + p.Drain.Timeout)
 	if !r.Invalid {
 		p.Load.Bad = nil
 	}

@@ -38,7 +38,7 @@ func DrillsOf(p *profile.Profile) []ServiceDrill {
 		producerDrill("broker-restart", "The broker is stopped and started again.", (*Suite).needsBrokerRestart,
 			"{kind: broker.restart, from: 1s, for: 500ms}"),
 		{Name: trial.DatabaseOutage, Doc: "The database is down for 3 s or more.", UntilHealed: true,
-			plan: func(s *Suite) plan { p := s.planOutage(); p.duration = producerLoad; return p }},
+			plan: (*Suite).planProducerOutage},
 		{Name: "broker-blocked", Doc: "The broker blocks publishers for longer than a request may take.", UntilHealed: true,
 			plan: (*Suite).planBlocked},
 	}
@@ -53,6 +53,12 @@ func producerDrill(name, doc string, skip func(*Suite) string, faults ...string)
 		Name: name, Doc: doc, UntilHealed: true,
 		plan: func(s *Suite) plan { return plan{skip: skip(s), duration: producerLoad, faults: faults} },
 	}
+}
+
+func (s *Suite) planProducerOutage() plan {
+	p := s.planOutage()
+	p.duration = producerLoad
+	return p
 }
 
 func (s *Suite) planBlocked() plan {

@@ -27,7 +27,8 @@ const (
 	inSequenceRate = 5
 )
 
-// sampleSearch is that search. It runs on the lane of steady-load, before any other drill.
+// sampleSearch looks for a template whose messages take effect. It runs on the lane of steady-load,
+// before any other drill.
 type sampleSearch struct {
 	series *Series
 	lane   Runner
@@ -43,7 +44,8 @@ type sampleRun struct {
 	templates []string       // paths
 }
 
-// explainSteady sets the cause of a steady load whose messages were of no use, which stops the series.
+// explainSteady records the cause if the messages of steady-load took no effect or named no row,
+// which stops the series. If it can, it searches for a template that works.
 func (s *Series) explainSteady(ctx context.Context, t *task, suite *Suite, steady *Trial) {
 	if !steady.hasDelivered() {
 		return
@@ -81,15 +83,15 @@ func (t *Trial) onlyFirstWorked() bool {
 	return 0 < m.Applied && m.Applied <= types && m.Confirmed > candidateOrders*types
 }
 
-// mayProbe reports whether commits can show what is wrong with the template. With service.done, they
-// cannot unless there were none.
+// mayProbe reports whether the commits can show what is wrong with the template. If the profile has
+// service.done, they can only if the service committed nothing.
 func (t *Trial) mayProbe() bool {
 	c := t.Result.Commits()
 	return c != nil && (t.Profile.Unchecked() || c.Count == 0)
 }
 
-// explainFailure replaces the explanation of steady-load, if it finds a better one. It sets a verdict aside only for a
-// template that works.
+// explainFailure replaces the explanation of steady-load, if it finds a better one. It overrides a
+// pass or a failure only if it has found a template that works.
 func (s *sampleSearch) explainFailure(ctx context.Context, steady *Outcome) {
 	s.series.Logf("drill %s: sending %s unchanged", steady.Name, s.kept.Files())
 	p := *s.steady.Profile
@@ -210,8 +212,8 @@ func (o *Outcome) setCause(f result.Finding, notes []string) {
 	o.Reproduce = "" // it would use the old template
 }
 
-// notRunAfter returns the outcome of a drill that steady-load has made pointless. If that has no row of its
-// own, the drill states the cause.
+// notRunAfter returns the outcome of a drill that is not run because steady-load did not pass. If
+// steady-load is not reported itself, this outcome states the cause.
 func (s *Suite) notRunAfter(name string, steady *Outcome) Outcome {
 	if s.reportsSteady {
 		return notRun(name, "not run: steady load did not pass", steady.ExitCode)

@@ -72,7 +72,7 @@ type Series struct {
 
 	mu         sync.Mutex // guards the series, its tasks and its suite; a lane releases it only for a run
 	changed    sync.Cond  // a task or a reference run has ended
-	started    int        // tasks, without their repeats
+	started    int        // the number of tasks that have started, not counting repeats
 	persistent bool
 	overheads  series.Overheads
 }
@@ -166,7 +166,10 @@ func (s *Series) untilConclusive(ctx context.Context, lane Runner, job Job, befo
 	if before != nil {
 		o.RecordPrevious(before)
 	}
-	for repeats := 0; o.Status == Inconclusive && !job.IsReference && (repeats < s.MaxRepeats || repeats == 0 && s.RepeatMissed && o.faultMissed) && ctx.Err() == nil; repeats++ {
+	mayRepeat := func(repeats int) bool {
+		return repeats < s.MaxRepeats || repeats == 0 && s.RepeatMissed && o.faultMissed
+	}
+	for repeats := 0; o.Status == Inconclusive && !job.IsReference && mayRepeat(repeats) && ctx.Err() == nil; repeats++ {
 		next := s.runOnce(ctx, lane, job)
 		next.RecordPrevious(&o)
 		o = next
@@ -211,7 +214,8 @@ func (s *Series) runOnce(ctx context.Context, lane Runner, job Job) Outcome {
 }
 
 func (o *Outcome) failOnTimeout() {
-	o.Status, o.Reasons = Fail, append(o.Reasons, errTimeout.Error())
+	o.Status = Fail
+	o.Reasons = append(o.Reasons, errTimeout.Error())
 	if o.ExitCode != result.ExitBroken && o.ExitCode != result.ExitInternal {
 		o.ExitCode = result.ExitMissed
 	}

@@ -80,10 +80,13 @@ func (s *Suite) profileOf(ctx context.Context, d *ServiceDrill, later []ServiceD
 	}
 }
 
-// runTrial runs a drill of a service, and records what later ones learn from it. One that is not named counts as a
-// reference run, so its verdict stops no other, unless its messages were of no use.
+// runTrial runs a drill of a service, and records what later drills learn from it. A drill that the
+// user has not named counts as a reference run: its verdict stops no other drill, unless its
+// messages took no effect or named no row.
 func (s *Series) runTrial(ctx context.Context, t *task, suite *Suite, d *ServiceDrill, p *profile.Profile, longerFollows bool) {
-	p.Service.Dependency.Busy, p.Service.Dependency.Down = 0, 0 // even from --set: random failures would spoil the reference runs
+	// Random failures would spoil the reference runs, so they are off even if --set asks for them.
+	p.Service.Dependency.Busy = 0
+	p.Service.Dependency.Down = 0
 	if t.alone {
 		suite.references.dropShared()
 	}

@@ -21,14 +21,16 @@ type ServiceDrill struct {
 	UntilHealed bool
 
 	plan func(*Suite) plan
-	// needs returns the drills besides steady-load from which plan learns what the profile does not say; it may be nil.
+	// needs returns the drills, besides steady-load, that must run first because plan learns from
+	// them what the profile does not say. It may be nil.
 	needs   func(*profile.UserService) []string
 	reads   []string // the drills besides steady-load whose results plan reads, so that it must wait for them
-	unnamed bool     // it runs only since another needs it
+	unnamed bool     // the user has not named it; it runs only because another drill needs it
 }
 
-// Select returns the drills with some names, or all for none, in the order of the suite. It adds those that they
-// learn from, which have no outcome, so that no verdict depends on which other drills are named.
+// Select returns the named drills in the order of the suite, or all drills if names is empty. It
+// adds the drills that the named ones learn from, so that no verdict depends on which other drills
+// are named. The added drills have no outcome.
 func Select(p *profile.Profile, drills []ServiceDrill, names []string) (selected []ServiceDrill) {
 	needed := []string{trial.SteadyLoad}
 	for _, d := range drills {
@@ -37,7 +39,8 @@ func Select(p *profile.Profile, drills []ServiceDrill, names []string) (selected
 		}
 	}
 	for _, d := range drills {
-		if d.unnamed = len(names) > 0 && !slices.Contains(names, d.Name); !d.unnamed || slices.Contains(needed, d.Name) {
+		d.unnamed = len(names) > 0 && !slices.Contains(names, d.Name)
+		if !d.unnamed || slices.Contains(needed, d.Name) {
 			selected = append(selected, d)
 		}
 	}
@@ -179,7 +182,9 @@ func (s *Suite) planDependencyOutage() plan {
 
 // outageLoad returns the duration of a load that shows the recovery from an outage.
 func (s *Suite) outageLoad() time.Duration {
-	// The outage outlasts the pauses of a slow service. With more than this, an early end would miss the bar of recovery.
+	// The outage is extended to outlast the pauses of a slow service, and so is the load. With a
+	// longer extension, a load that ends early would have too few messages to pass the check of
+	// recovery.
 	const maxExtension = 6 * time.Second
 	return longestLoad + min(s.warmupDuration(), maxExtension)
 }

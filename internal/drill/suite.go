@@ -25,7 +25,8 @@ type Suite struct {
 	OwnBroker, OwnDatabase bool
 	// DefaultDrain means that the user has not set drain.timeout, so the drills choose it.
 	DefaultDrain bool
-	// HasJSONText means that every body is JSON with a text, which a NUL character can spoil.
+	// HasJSONText means that every body is JSON with a string value, into which a NUL character can
+	// be put.
 	HasJSONText bool
 	// SeeksFailures means that a drill runs even if it cannot pass, since the caller acts only on failures.
 	SeeksFailures bool
@@ -36,7 +37,7 @@ type Suite struct {
 
 	results     map[string]*result.Result // by drill name
 	startup     time.Duration             // time that the steady-load drill spent outside its phases; estimates the service's start-up time
-	failedStart *Outcome                  // the steady-load drill, if it makes the others pointless
+	failedStart *Outcome                  // the outcome of steady-load, if it makes the other drills pointless
 	references  referenceRuns
 	followUps   *publishes.Pairing // of steady-load
 	fills       admin.Fills        // of steady-load

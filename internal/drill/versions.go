@@ -29,7 +29,7 @@ func (s *Suite) openOrderCount() int {
 	return min(s.Profile.Load.Aggregates.Open, openOrdersFor(len(s.Profile.Message.Versions)))
 }
 
-// openOrdersSetting returns the setting with which a drill gets to every type of message.
+// openOrdersSetting returns the setting that lets even a short drill send every type of message.
 func (s *Suite) openOrdersSetting() []profile.Set {
 	if len(s.Profile.Message.Versions) == 0 {
 		return nil
@@ -37,7 +37,8 @@ func (s *Suite) openOrdersSetting() []profile.Set {
 	return []profile.Set{drillSetting("load.aggregates.open", strconv.Itoa(s.openOrderCount()))}
 }
 
-// lowestRate returns the rate at which a drill has minMessages, and every type of message in every kind of poison.
+// lowestRate returns the lowest rate at which a drill sends minMessages, and can make every type of
+// message invalid in every way.
 func (s *Suite) lowestRate(duration time.Duration) float64 {
 	types := len(s.Profile.Message.Versions)
 	if types == 0 {
@@ -46,7 +47,7 @@ func (s *Suite) lowestRate(duration time.Duration) float64 {
 	spoiledOrders := len(s.poisonKinds()) * types // see publish.Factory.SpoilsOrders
 	rounds := (spoiledOrders + s.openOrderCount() - 1) / s.openOrderCount()
 	messages := max(minMessages, rounds*s.openOrderCount()*types)
-	return min(maxRate, math.Ceil(4*float64(messages)/duration.Seconds())/4) // a quarter needs no rounding later
+	return min(maxRate, math.Ceil(4*float64(messages)/duration.Seconds())/4) // a multiple of 0.25, which drillRate does not round down
 }
 
 // duplicateShare returns the share of messages that are sent twice. A short drill has about minAffected of each type.

@@ -143,7 +143,9 @@ func countsOf(r *result.Result) map[string]int64 {
 	}
 	if r.Effect != nil && r.Effect.Service != nil {
 		s := r.Effect.Service
-		counts["duplicates at the service"], counts["missing at the service"], counts["pending at the service"] = s.Duplicates, s.Missing, s.Pending
+		counts["duplicates at the service"] = s.Duplicates
+		counts["missing at the service"] = s.Missing
+		counts["pending at the service"] = s.Pending
 	}
 	return counts
 }

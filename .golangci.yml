@@ -359,7 +359,7 @@ linters:
       - { linters: [forbidigo], path-except: ^internal/validate/, text: validate has no clock }
       - { linters: [forbidigo], path: '(^internal/validate/|_test\.go$)', text: only validate judges }
       # The judges of gates and drills search no text.
-      - { linters: [forbidigo], path-except: '^internal/(validate/trial/|cli/gate_drills|drill/(trial|lanes)|analysis/gate/(defects|drill|reasons|stimuli))', text: a judge reads values }
+      - { linters: [forbidigo], path-except: '^internal/(validate/trial/|experiment/gaterun/drills|drill/(trial|lanes)|analysis/gate/(defects|drill|reasons|stimuli))', text: a judge reads values }
       - { linters: [forbidigo], path: _test\.go$, text: a judge reads values }
       # Only a Close after a write needs its error checked.
       - { linters: [errcheck], source: "^\\s*defer .*\\.Close\\(" }

@@ -217,7 +217,7 @@ func TestGate_busyMachineAppliesToBothSides(t *testing.T) {
 		a := &app{stderr: io.Discard, getenv: func(string) string { return "" }}
 		cmd, f := a.newGate(), &gateFlags{baseline: g.baseline, sets: []string{"workers.count=7", compare.SetBusyMachine}, pairs: pairFlags{seriesFlags: seriesFlags{out: out}}}
 		f.pairs.servers.flags = cmd.Flags()
-		profiles := must.Get(a.gateProfiles(cmd, nil, f))(t)
+		profiles := must.Get(a.openBaselineGate(cmd, nil, f))(t).Profiles
 		if baseline := profiles[compare.A]; baseline.Expect.BusyMachine != want || baseline.Workers.Count == 7 || !profiles[compare.B].Expect.BusyMachine {
 			t.Errorf("-o %q: the baseline has busy_machine %t and %d workers", out, baseline.Expect.BusyMachine, baseline.Workers.Count)
 		}

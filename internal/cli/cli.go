@@ -13,6 +13,7 @@ import (
 	"github.com/spf13/pflag"
 
 	"spillway/internal/console"
+	"spillway/internal/experiment"
 	"spillway/internal/input/secret"
 	"spillway/internal/loader"
 	"spillway/internal/profile"
@@ -30,11 +31,11 @@ type app struct {
 	getenv func(string) string
 	status *console.StatusLine // nil unless stdout is a terminal
 
-	interrupted    <-chan struct{}        // closed when the command's context is done; may be nil
-	files          traffic.Files          // files that this command's profiles refer to
-	built          []*profile.UserService // the services that this command has built
-	printedNotices []string               // notices and warnings, so that each is printed once
-	machineLock    io.Closer              // nil until lockMachine
+	interrupted    <-chan struct{} // closed when the command's context is done; may be nil
+	files          traffic.Files   // files that this command's profiles refer to
+	builder        experiment.Builder
+	printedNotices []string // notices and warnings, so that each is printed once
+	machineLock    experiment.MachineLock
 }
 
 // Run executes one command line and returns the exit code. It prints errors to stderr and never
@@ -157,7 +158,7 @@ func (a *app) configureCommand(cmd *cobra.Command) {
 		if err := a.applyEnvironment(cmd); err != nil {
 			return err
 		}
-		defer a.unlockMachine()
+		defer a.machineLock.Release()
 		defer a.accountForWallTime(cmd)()
 		return mentionVariables(cmd, run(cmd, args))
 	}

@@ -12,6 +12,7 @@ import (
 
 	"spillway/internal/analysis/compare"
 	"spillway/internal/analysis/series"
+	"spillway/internal/experiment"
 	"spillway/internal/profile"
 	"spillway/internal/report/terminal"
 	"spillway/internal/result"
@@ -174,7 +175,7 @@ func (a *app) comparePairs(cmd *cobra.Command, args []string, f *compareFlags, m
 		a.warn("--pairs %d is too few for a significant result; use %d, or choose fewer metrics with --metric", f.pairs.pairs, need)
 	}
 	settingsLabels := map[string]string{compare.A: "a: " + args[0], compare.B: "b: " + args[1]}
-	err = a.runPairs(cmd.Context(), &f.pairs, "compare", profiles, settingsLabels, func(_ *runner, s *compare.Series) error {
+	err = a.runPairs(cmd.Context(), &f.pairs, "compare", profiles, settingsLabels, func(_ *experiment.Runner, s *compare.Series) error {
 		dirs = []string{s.SideDir(compare.A), s.SideDir(compare.B)}
 		return s.Go(cmd.Context())
 	})

@@ -12,6 +12,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"spillway/internal/drill"
+	"spillway/internal/experiment"
 	"spillway/internal/fault"
 	"spillway/internal/loader"
 	"spillway/internal/profile"
@@ -161,12 +162,12 @@ func (a *app) drillBuiltIn(cmd *cobra.Command, drills []drill.Job, f *drillFlags
 		return err
 	}
 	if lanes := min(f.parallel, len(shared)); lanes > 1 {
-		if _, err := runner.startLanes(cmd.Context(), lanes, shared[0].Profile); err != nil {
-			return errors.Join(runError(cmd.Context(), err), runner.close())
+		if _, err := runner.StartLanes(cmd.Context(), lanes, shared[0].Profile); err != nil {
+			return errors.Join(experiment.RunError(cmd.Context(), err), runner.Close())
 		}
 	}
-	series := runner.series(dir)
-	err = errors.Join(series.Run(cmd.Context(), drills), runner.close())
+	series := f.newSeries(runner, dir)
+	err = errors.Join(series.Run(cmd.Context(), drills), runner.Close())
 	if len(series.Outcomes) == 0 && err != nil {
 		return err // no outcomes to print
 	}

@@ -14,6 +14,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"spillway/internal/drill"
+	"spillway/internal/experiment"
+	"spillway/internal/experiment/drillrun"
 	"spillway/internal/loader"
 	"spillway/internal/profile"
 	"spillway/internal/report"
@@ -72,9 +74,9 @@ func (a *app) drillService(cmd *cobra.Command, args []string, f *drillFlags) err
 	if err != nil {
 		return err
 	}
-	runner.defaultDrain = r.suite.DefaultDrain
+	runner.DefaultDrain = r.suite.DefaultDrain
 	outcomes, err := r.runAll(ctx, runner, dir, drills)
-	err = errors.Join(err, runner.close())
+	err = errors.Join(err, runner.Close())
 	if len(outcomes) == 0 {
 		return err
 	}
@@ -165,20 +167,20 @@ func (r *suiteRun) parse(sets ...[]profile.Set) (*profile.Profile, error) {
 
 // runAll starts the servers, unless no drill can run, and returns an outcome for every drill. It
 // fails only if the build fails, or the servers do not start.
-func (r *suiteRun) runAll(ctx context.Context, runner *drillRunner, dir string, drills []drill.ServiceDrill) (_ []drill.Outcome, err error) {
+func (r *suiteRun) runAll(ctx context.Context, runner *drillrun.Runner, dir string, drills []drill.ServiceDrill) (_ []drill.Outcome, err error) {
 	var servers run.Servers
 	best := drill.Suite{Profile: r.suite.Profile, OwnBroker: true, OwnDatabase: true}
 	if slices.ContainsFunc(drills, func(d drill.ServiceDrill) bool { _, skip := best.Settings(&d); return d.IsNamed() && skip == "" }) {
-		if err := r.app.build(ctx, runner.panel, r.suite.Profile); err != nil {
+		if err := r.app.builder.Build(ctx, runner.Log(), r.suite.Profile); err != nil {
 			return nil, err
 		}
-		if servers, err = runner.startLanes(ctx, lanesFor(r.flags.parallel, r.suite.Profile, drills), r.suite.Profile); err != nil {
-			return nil, runError(ctx, err)
+		if servers, err = runner.StartLanes(ctx, drillrun.LanesFor(r.flags.parallel, r.suite.Profile, drills), r.suite.Profile); err != nil {
+			return nil, experiment.RunError(ctx, err)
 		}
 	}
-	r.suite.OwnBroker, r.suite.OwnDatabase = ownServers(servers, r.suite.Profile)
-	series := runner.series(dir)
-	derive := drillProfiles(&r.suite, func(sets []profile.Set) (*profile.Profile, error) { return r.parse(sets, r.sets) })
+	r.suite.OwnBroker, r.suite.OwnDatabase = drillrun.OwnServers(servers, r.suite.Profile)
+	series := r.flags.newSeries(runner, dir)
+	derive := drillrun.DeriveProfiles(&r.suite, func(sets []profile.Set) (*profile.Profile, error) { return r.parse(sets, r.sets) })
 	series.RunSuite(ctx, &r.suite, drills, servers.Persistent, derive)
 	return series.Outcomes, nil
 }

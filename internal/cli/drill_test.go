@@ -11,6 +11,8 @@ import (
 
 	"spillway/internal/broker/drivers"
 	"spillway/internal/drill"
+	"spillway/internal/experiment"
+	"spillway/internal/experiment/drillrun"
 	"spillway/internal/profile"
 	"spillway/internal/result"
 	"spillway/internal/result/exit"
@@ -48,13 +50,13 @@ func TestDrill_keepsOutcomesIfServersFailToStart(t *testing.T) {
 	t.Setenv("PATH", t.TempDir()) // no container engine either
 	t.Setenv("XDG_CACHE_HOME", t.TempDir())
 	a := &app{stdout: t.Output(), stderr: t.Output(), getenv: func(string) string { return "" }}
-	f := &drillFlags{quiet: true, servers: serverFlags{source: string(stack.SourceCompose)}}
-	runner := must.Get(a.newDrillRunner(t.Context(), f))(t)
-	t.Cleanup(runner.panel.Close)
+	panel := a.newPanel(true)
+	t.Cleanup(panel.Close)
+	access := a.serverAccess(serverFlags{source: string(stack.SourceCompose)})
 	at := closedAddress(t)
 	servers := run.Servers{Broker: drivers.Address{URIs: []string{"amqp://" + at + "/"}}, Postgres: "postgres://" + at + "/d"}
-	runner.servers.nodes, runner.servers.current = 1, servers
-	run := runner.series(t.TempDir())
+	runner := drillrun.NewOnServers(drillrun.Options{Panel: panel, Exporter: experiment.NewExporter(experiment.ExportOptions{}), Servers: access}, servers, 1)
+	run := runner.NewSeries(t.TempDir())
 	must.Do(t, run.Run(t.Context(), []drill.Job{drillNamed(t, "poison"), drillNamed(t, "leader-loss"), drillNamed(t, "partition")}))
 	if len(run.Outcomes) != 2 || run.Outcomes[0].Name != "poison" || run.Outcomes[0].Attempts != 1 {
 		t.Fatalf("outcomes %+v", run.Outcomes)
@@ -152,10 +154,10 @@ func TestDrillExit_accountMismatchOutranksBrokenGuarantee(t *testing.T) {
 func TestProgress_showsDrillFaults(t *testing.T) {
 	t.Parallel()
 	var out strings.Builder
-	p := must.Get((&app{stdout: &out}).newDrillRunner(t.Context(), &drillFlags{}))(t).panel
-	p.BeginStep("drill 1 of 1", 0, 1, -1)
-	fmt.Fprintln(p, "fault: postgres.stop begins at 1.0s")
-	p.Close()
+	runner := must.Get((&app{stdout: &out}).newDrillRunner(t.Context(), &drillFlags{}))(t)
+	runner.NewSeries(t.TempDir()).Progress("drill 1 of 1", 0, 1, -1)
+	fmt.Fprintln(runner.Log(), "fault: postgres.stop begins at 1.0s")
+	must.Do(t, runner.Close())
 	if want := "drill 1 of 1\nfault: postgres.stop begins at 1.0s\n"; out.String() != want {
 		t.Errorf("output = %q, want %q", out.String(), want)
 	}

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"path/filepath"
-	"slices"
 	"strconv"
 	"strings"
 
@@ -14,6 +13,7 @@ import (
 	"spillway/internal/analysis/compare"
 	"spillway/internal/analysis/gate"
 	"spillway/internal/analysis/series"
+	"spillway/internal/experiment/gaterun"
 	"spillway/internal/input/secret"
 	"spillway/internal/loader"
 	"spillway/internal/report"
@@ -249,7 +249,7 @@ func (a *app) judge(cmd *cobra.Command, args []string, f *gateFlags, g gate.Gate
 	case f.base != "":
 		return a.gateBase(cmd, args[0], f, g)
 	case f.results == "":
-		return a.gatePairs(cmd, args, f, g)
+		return a.gateBaseline(cmd, args, f, g)
 	default:
 		return interrupt.Call(a.interrupted, func() (*gate.Report, error) { return gateRecorded(args, f, g) })
 	}
@@ -267,7 +267,7 @@ func (f *gateFlags) next(cmd *cobra.Command, args []string, r *gate.Report) seri
 		return suggestBusyMachine(cmd, args)
 	case f.results == "" && (r.Status == gate.Undecided || r.LacksPairs() && len(r.Comparison.A.Runs) > 0):
 		return suggestMorePairs(cmd, args, f.pairs.out, len(r.Comparison.AllA)+extraPairs)
-	case r.Status == gate.Fail && f.baseline != "" && (f.results != "" || !onlyCommandsDiffer(r.Comparison.Settings)):
+	case r.Status == gate.Fail && f.baseline != "" && (f.results != "" || !gaterun.OnlyCommandsDiffer(r.Comparison.Settings)):
 		return f.suggestAccept(secret.From(cmd.Context()), args)
 	default:
 		return suggestInspection(r.Comparison)
@@ -286,7 +286,7 @@ func (f *gateFlags) suggestAccept(secrets *secret.Set, args []string) series.Nex
 	words = append(words, args...)
 	for _, set := range maskFlags(secrets, "set", f.sets) {
 		// With the candidate's command, both sides would start the same build.
-		if !slices.ContainsFunc(commandKeys, func(key string) bool { return loader.SetsKey(set, key) }) {
+		if !gaterun.SetsCommand(set) {
 			words = append(words, "--set", set)
 		}
 	}
@@ -310,7 +310,7 @@ func (f *gateFlags) hasUserService(args []string) bool {
 		p, err := loader.Read(args[0], f.sets) // the error is reported when the profile is used
 		return err == nil && p.Service.Configured()
 	}
-	return f.csv != "" && f.baseline != "" && baselineProfile(f.baseline).Service.Configured()
+	return f.csv != "" && f.baseline != "" && gaterun.BaselineProfile(f.baseline).Service.Configured()
 }
 
 func gatedMetrics(paths []string, userService bool) ([]compare.Metric, error) {

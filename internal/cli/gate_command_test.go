@@ -1,9 +1,6 @@
 package cli
 
 import (
-	"errors"
-	"io"
-	"os"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -13,9 +10,8 @@ import (
 
 	"spillway/internal/analysis/compare"
 	"spillway/internal/analysis/gate"
-	"spillway/internal/profile"
+	"spillway/internal/experiment/gaterun"
 	"spillway/internal/result"
-	"spillway/internal/testutil/must"
 )
 
 func TestAccept_keepsCommandUnlessSet(t *testing.T) {
@@ -36,7 +32,7 @@ func TestAccept_keepsCommandUnlessSet(t *testing.T) {
 			{key + "=[after]", "after", ""},
 		} {
 			code, out, errs := runCommand(t, "", "gate", "--baseline", baseline, "--accept", "why", file, "--set", step.set)
-			p := baselineProfile(baseline)
+			p := gaterun.BaselineProfile(baseline)
 			got := slices.Concat(p.Service.Command, p.Effect.Command)
 			if code != result.ExitPass || !slices.Equal(got, []string{step.want}) || !strings.Contains(out, step.says) {
 				t.Errorf("--set %s: exit %d, command %v, want %s and %q in\n%s%s", step.set, code, got, step.want, step.says, out, errs)
@@ -62,53 +58,13 @@ func TestGateNext_neverAcceptsCandidateCommand(t *testing.T) {
 	}
 }
 
-func TestPointToBase(t *testing.T) {
+func TestGate_refusesSmallLoadOfBaseline(t *testing.T) {
 	t.Parallel()
-	p := &profile.Profile{Service: profile.UserService{Command: []string{"service"}}}
-	for path, want := range map[string]int{"service.command": 1, "setup.sql": 1, "service.env.PREFETCH": 0} {
-		if got := pointToBase([]compare.Difference{{Path: path}}, p); len(got) != want {
-			t.Errorf("%s: %q, want %d", path, got, want)
-		}
-	}
-}
-
-func TestBuild_refusesToOverwrite(t *testing.T) {
-	t.Parallel()
-	built := func(flag string) *profile.Profile {
-		return &profile.Profile{Service: profile.UserService{Build: []string{"make", flag}, Command: []string{"./service"}}}
-	}
-	if err := new(app).build(t.Context(), io.Discard, built("FAST=1"), built("FAST=0")); !errors.Is(err, errTwoBuilds) {
-		t.Error(err)
-	}
-}
-
-func TestSameProgram(t *testing.T) {
-	t.Parallel()
-	dir := t.TempDir()
-	for _, name := range []string{"a", "b", "a b"} {
-		must.Do(t, os.WriteFile(filepath.Join(dir, name), nil, 0o700))
-	}
-	must.Do(t, errors.Join(os.Symlink("a", filepath.Join(dir, "link")), os.Symlink(".", filepath.Join(dir, "here"))))
-	starting := func(words string) *profile.Profile {
-		return &profile.Profile{Service: profile.UserService{Command: strings.Split(strings.ReplaceAll(words, "@", dir+"/"), ",")}}
-	}
-	for _, c := range []struct{ baseline, candidate, want string }{
-		{"@a", "@a", "both sides start the same file (@a)"},
-		{"@link", "@here/./a", "both sides start the same file (@here/./a)"},
-		{"@a", "@b", ""},
-		{"@a,--prefetch=1", "@a,--prefetch=2", "both sides start the same file (@a) with different arguments"},
-		{"sh,@a", "sh,@link", "both sides start the same file (sh @link)"},
-		{"sh,@a", "sh,@b", ""},
-		{"sh,@a", "sh,@a b", ""},
-		{"sh,-c,exec @a", "sh,-c,exec @b", ""},
-		{"sh,--path=@b:@a", "sh,--path=@b:@b", ""},
-		{"@missing", "@missing", ""},
-	} {
-		if got := strings.ReplaceAll(sameProgram(starting(c.baseline), starting(c.candidate)), dir+"/", "@"); got != c.want {
-			t.Errorf("%s and %s: %q, want %q", c.baseline, c.candidate, got, c.want)
-		}
-	}
-	if got := sameProgram(&profile.Profile{}, &profile.Profile{}); got != "" {
-		t.Errorf("the built-in workers: %q", got)
+	file, baseline := filepath.Join(t.TempDir(), "p.yaml"), filepath.Join(t.TempDir(), "ci")
+	writeTestFile(t, file, "name: mine\nload: {rate: 20, duration: 4s}\n")
+	runCommand(t, "", "gate", "--baseline", baseline, "--accept", "first", file)
+	const want = "at most 80 messages, and needs 100; accept a new baseline with load.duration=6s"
+	if code, out, errs := runCommand(t, "", "gate", "--baseline", baseline, "--uri", "invalid"); code != result.ExitInvalid || !strings.Contains(errs, want) {
+		t.Errorf("exit %d, want %q in\n%s%s", code, want, out, errs)
 	}
 }

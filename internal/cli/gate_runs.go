@@ -3,12 +3,11 @@ package cli
 import (
 	"cmp"
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
-	"os"
 	"path/filepath"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -16,14 +15,13 @@ import (
 	"spillway/internal/analysis/compare"
 	"spillway/internal/analysis/gate"
 	"spillway/internal/drill"
-	"spillway/internal/loader"
+	"spillway/internal/experiment"
+	"spillway/internal/experiment/gaterun"
 	"spillway/internal/profile"
 	"spillway/internal/result"
 	"spillway/internal/result/exit"
 	"spillway/internal/sys/buildinfo"
-	"spillway/internal/sys/fspath"
 	"spillway/internal/sys/interrupt"
-	"spillway/internal/traffic"
 )
 
 // gateRecorded judges existing runs.
@@ -51,7 +49,7 @@ func loadRecorded(args []string, f *gateFlags) (sides [2]compare.Side, err error
 	if f.against != "" {
 		sides[0], err = loadSide(f.against)
 	} else {
-		sides[0], err = runsOfBaseline(f.baseline)
+		sides[0], err = gaterun.RecordedRuns(f.baseline)
 	}
 	if err != nil {
 		return sides, err
@@ -60,22 +58,93 @@ func loadRecorded(args []string, f *gateFlags) (sides [2]compare.Side, err error
 	return sides, err
 }
 
-// gatePairs runs baseline and candidate in pairs, and judges them.
-func (a *app) gatePairs(cmd *cobra.Command, args []string, f *gateFlags, g gate.Gate) (report *gate.Report, err error) {
-	profiles, err := a.gateProfiles(cmd, args, f)
+// gateBaseline runs the gate of --baseline.
+func (a *app) gateBaseline(cmd *cobra.Command, args []string, f *gateFlags, g gate.Gate) (*gate.Report, error) {
+	sides, err := a.openBaselineGate(cmd, args, f)
 	if err != nil {
 		return nil, err
 	}
-	if err := checkLoadSize(&profiles[compare.A].Load, a.files, raiseBaselineLoad); err != nil {
+	if err := sides.CheckLoadSize(); err != nil {
 		return nil, err
 	}
-	report, err = a.judgePairs(cmd.Context(), f, g, profiles)
+	report, err := a.judgePairs(cmd.Context(), f, g, sides.Profiles)
 	if report != nil {
-		c := report.Comparison
-		report.Caveat = sameProgram(profiles[compare.A], profiles[compare.B])
-		c.Warnings = append(pointToBase(c.Settings, profiles[compare.B]), c.Warnings...)
+		sides.Annotate(report)
 	}
 	return report, err
+}
+
+// openBaselineGate reads the profiles of both sides. Without an argument, the candidate is the baseline's
+// profile with --set.
+func (a *app) openBaselineGate(cmd *cobra.Command, args []string, f *gateFlags) (*gaterun.BaselineGate, error) {
+	baseline, err := gaterun.OpenBaseline(f.baseline)
+	if err != nil {
+		return nil, err
+	}
+	candidate := baseline.Profile()
+	if len(args) > 0 {
+		candidate = args[0]
+	}
+	sides := &gaterun.BaselineGate{Input: a.gateInput(cmd, candidate, f), Baseline: baseline, Dir: f.baseline, Out: f.pairs.out, Log: a.stderr}
+	if err := sides.ReadProfiles(); err != nil {
+		return nil, err
+	}
+	return sides, checkDoneSignal(f, sides.Profiles)
+}
+
+func (a *app) gateInput(cmd *cobra.Command, candidate string, f *gateFlags) gaterun.Input {
+	return gaterun.Input{Loader: a.loader(), Profile: candidate, Stdin: cmd.InOrStdin(), Overrides: f.pairs.servers.overrides(f.sets)}
+}
+
+// gateBase runs the gate of --base.
+func (a *app) gateBase(cmd *cobra.Command, arg string, f *gateFlags, g gate.Gate) (*gate.Report, error) {
+	ctx := cmd.Context()
+	f.pairs.out = outputDir(f.pairs.out, "gate")
+	change, err := gaterun.OpenChange(ctx, gaterun.ChangeOptions{
+		Input: a.gateInput(cmd, arg, f), Ref: f.base, Getenv: a.getenv, Warn: a.warn,
+		Outputs: []string{"results", f.pairs.out, f.markdown, f.junit, f.bench, f.csv},
+	})
+	if err != nil {
+		return nil, err
+	}
+	defer change.Close()
+	if err := a.checkChange(ctx, change, f); err != nil {
+		return nil, err
+	}
+	if err := change.ClaimOutput(f.pairs.out); err != nil {
+		return nil, err
+	}
+	if err := a.buildChange(ctx, change, f); err != nil {
+		return nil, err
+	}
+	f.pairs.base = change.Base()
+	g.Counts = true
+	g.Allowances = change.Allowances
+	g.AcceptFor = change.AcceptFor
+	report, err := a.judgePairs(ctx, f, g, change.Profiles)
+	change.Annotate(ctx, report)
+	return report, change.ExplainRoute(err)
+}
+
+// checkChange refuses what would otherwise fail only after the builds, or the pairs.
+func (a *app) checkChange(ctx context.Context, change *gaterun.Change, f *gateFlags) error {
+	if err := checkDoneSignal(f, change.Profiles); err != nil {
+		return err
+	}
+	if err := change.CheckLoadSize(); err != nil {
+		return err
+	}
+	return a.checkParallel(ctx, f.parallel, f.pairs.servers, &f.pairs.export, change.Profiles[compare.B]) // the baseline runs one drill at a time
+}
+
+// buildChange builds both sides. It takes the machine's lock first, so that it disturbs no other comparison.
+func (a *app) buildChange(ctx context.Context, change *gaterun.Change, f *gateFlags) error {
+	panel := a.newPanel(f.pairs.hidesProgress())
+	defer panel.Close()
+	if err := a.machineLock.Acquire(ctx, panel, "gate"); err != nil {
+		return err
+	}
+	return change.Build(ctx, &a.builder, panel)
 }
 
 func (a *app) judgePairs(ctx context.Context, f *gateFlags, g gate.Gate, profiles map[string]*profile.Profile) (report *gate.Report, err error) {
@@ -83,47 +152,15 @@ func (a *app) judgePairs(ctx context.Context, f *gateFlags, g gate.Gate, profile
 		return nil, err
 	}
 	var notComparable error
-	err = a.runPairs(ctx, &f.pairs, "gate", profiles, gateSideNames, func(rn *runner, s *compare.Series) (err error) {
-		drills := &gateDrills{
-			app: a, flags: f, runner: rn, profiles: profiles, seed: uint64(time.Now().UnixMicro()),
-			suites: map[string]*drill.Suite{}, series: map[string]int{},
-		}
-		g.Drills.Run = drills.run
-		if f.base != "" {
-			blameFailedStarts(s)
-		}
-		if report, err = g.RunSeries(ctx, s); errors.Is(err, gate.ErrNotComparable) {
+	err = a.runPairs(ctx, &f.pairs, "gate", profiles, gaterun.SideNames, func(rn *experiment.Runner, s *compare.Series) (err error) {
+		drills := gaterun.DrillOptions{Profiles: profiles, Dir: f.pairs.out, MaxLanes: f.parallel, Servers: a.serverAccess(f.pairs.servers), Warn: a.warn}
+		if report, err = gaterun.RunSeries(ctx, g, rn, s, drills); errors.Is(err, gate.ErrNotComparable) {
 			notComparable = exit.Invalid(err)
 			err = nil
 		}
 		return err
 	})
 	return report, cmp.Or(err, notComparable)
-}
-
-// gateProfiles returns the profiles of baseline and candidate, if a gate can compare them.
-func (a *app) gateProfiles(cmd *cobra.Command, args []string, f *gateFlags) (map[string]*profile.Profile, error) {
-	b, err := openBaseline(f.baseline)
-	if err != nil {
-		return nil, err
-	}
-	profiles := map[string]*profile.Profile{}
-	if profiles[compare.A], err = a.loader().Load(b.Profile(), cmd.InOrStdin(), f.pairs.servers.overrides(f.baselineSets())); err != nil {
-		return nil, err
-	}
-	candidate := b.Profile()
-	if len(args) > 0 {
-		candidate = args[0]
-	}
-	if profiles[compare.B], err = a.loader().Load(candidate, cmd.InOrStdin(), f.pairs.servers.overrides(f.sets)); err != nil {
-		return nil, err
-	}
-	profiles[compare.A] = profiles[compare.A].WithSecretsOf(profiles[compare.B])
-	a.matchEarlierBuiltIn(profiles)
-	if d := a.loadDifference(profiles); d != nil {
-		return nil, exit.Invalid(fmt.Errorf("%w, %s; accept a new one with --accept REASON", errOtherSettings, d))
-	}
-	return profiles, checkDoneSignal(f, profiles)
 }
 
 // checkDoneSignal returns an error if the runs would have none of the default metrics.
@@ -135,67 +172,6 @@ func checkDoneSignal(f *gateFlags, profiles map[string]*profile.Profile) error {
 		return exit.Invalid(fmt.Errorf("%w, or choose the metrics to judge with --metric", gate.ErrNoDoneSignal))
 	}
 	return nil
-}
-
-// baselineSets returns the --set flags that apply to the baseline too: those of expect.busy_machine,
-// which describes the machine that both sides share. Earlier releases gave it only to the
-// candidate, and a directory that they began continues that way.
-func (f *gateFlags) baselineSets() []string {
-	if f.pairs.out != "" {
-		if stored, err := loader.Read(filepath.Join(f.pairs.out, compare.A, result.FileProfile), nil); err == nil &&
-			stored.Expect.BusyMachine == baselineProfile(f.baseline).Expect.BusyMachine {
-			return nil
-		}
-	}
-	return slices.DeleteFunc(slices.Clone(f.sets), func(set string) bool { return !loader.SetsKey(set, "expect.busy_machine") })
-}
-
-var errOtherSettings = errors.New("the baseline has different load settings")
-
-// loadDifference returns a difference in load that would make the profiles incomparable, or nil.
-func (a *app) loadDifference(profiles map[string]*profile.Profile) *compare.Difference {
-	return gate.WorkloadDifference(a.differences(profiles[compare.A], profiles[compare.B]))
-}
-
-func (a *app) differences(baseline, candidate *profile.Profile) []compare.Difference {
-	sides := make([][]*result.Result, 2)
-	for i, p := range []*profile.Profile{baseline, candidate} {
-		text, err := json.Marshal(p)
-		if err != nil {
-			return nil // the comparison of the results reports any difference
-		}
-		sides[i] = []*result.Result{{Profile: text, Run: result.Run{Replays: a.files.UsedBy(p)}}}
-	}
-	return compare.SettingDifferences(sides[0], sides[1])
-}
-
-// openBaseline opens a baseline. A missing one is a usage error; an expired or incompatible one is
-// an invalid measurement.
-func openBaseline(dir string) (*gate.Baseline, error) {
-	b, err := gate.Open(dir)
-	if err == nil {
-		err = b.Check(time.Now())
-	}
-	switch {
-	case err == nil:
-		return b, nil
-	case errors.Is(err, gate.ErrSchema), errors.Is(err, gate.ErrExpired):
-		return nil, exit.Invalid(err)
-	default:
-		return nil, exit.Usage(err)
-	}
-}
-
-func runsOfBaseline(dir string) (compare.Side, error) {
-	b, err := openBaseline(dir)
-	if err != nil {
-		return compare.Side{}, err
-	}
-	side, err := b.Runs()
-	if err != nil {
-		return side, exit.Invalid(err)
-	}
-	return side, nil
 }
 
 // acceptBaseline writes a new baseline from the named profile, or from the runs of --results.
@@ -217,20 +193,9 @@ func (a *app) acceptBaseline(cmd *cobra.Command, args []string, f *gateFlags) er
 	if err != nil {
 		return err
 	}
-	acceptance.Name = p.Name
-	previous := baselineProfile(f.baseline)
-	notes := keepCommands(p, previous, f.sets)
-	unlisted := unlistedCopies(previous)
-	switch err := gate.Accept(f.baseline, profile.Marshal(p), side.Runs, acceptance); {
-	case errors.Is(err, gate.ErrSchema):
-		return exit.Invalid(fmt.Errorf("%w; to start a new baseline without its history, remove that directory", err))
-	case errors.Is(err, gate.ErrInvalidBaseline), errors.Is(err, gate.ErrNotBaselineDir):
-		return exit.Usage(err)
-	case err != nil:
-		return exit.Environment(err)
-	}
-	if err := a.copyFiles(f.baseline, p, unlisted); err != nil {
-		return exit.Environment(err)
+	notes, err := gaterun.Accept(f.baseline, gaterun.NewBaseline{Profile: p, Files: a.files, Sets: f.sets, Runs: side.Runs, Acceptance: acceptance})
+	if err != nil {
+		return err
 	}
 	fmt.Fprintf(a.stdout, "wrote baseline %s: profile %q with %d recorded runs, valid until %s\n", f.baseline, p.Name, len(side.Runs), acceptance.Until.Format(time.DateOnly))
 	for _, line := range notes {
@@ -242,43 +207,34 @@ func (a *app) acceptBaseline(cmd *cobra.Command, args []string, f *gateFlags) er
 	return nil
 }
 
-// baselineProfile returns the profile of the baseline in dir, or an empty one if none is readable.
-func baselineProfile(dir string) *profile.Profile {
-	if b, err := gate.Open(dir); err == nil { // the error is reported when the baseline is used
-		if p, err := loader.Read(b.Profile(), nil); err == nil {
-			return p
+// Values of --drills besides the names of drills.
+const (
+	drillsNone = "none"
+	drillsAll  = "all"
+)
+
+// drillNames returns the drills that a gate with --base runs on the candidate p.
+func (f *gateFlags) drillNames(p *profile.Profile) ([]string, error) {
+	var known []string
+	for _, d := range drill.DrillsOf(p) {
+		known = append(known, d.Name)
+	}
+	switch {
+	case f.base == "", slices.Equal(f.drills, []string{drillsNone}):
+		return nil, nil
+	case !p.Service.Configured() && f.pairs.servers.onCommandLine("drills"):
+		return nil, exit.Usage(fmt.Errorf("%w: --drills needs a profile with a service", exit.ErrUsage))
+	case !p.Service.Configured():
+		return nil, nil
+	case len(f.drills) == 0:
+		return drill.Essential(p), nil
+	case slices.Equal(f.drills, []string{drillsAll}):
+		return known, nil
+	}
+	for _, name := range f.drills {
+		if !slices.Contains(known, name) {
+			return nil, exit.Usage(fmt.Errorf("%w: --drills %q: want %s, %s, or some of %s", exit.ErrUsage, name, drillsNone, drillsAll, strings.Join(known, ", ")))
 		}
 	}
-	return &profile.Profile{}
-}
-
-// unlistedCopies returns the files of a baseline's profile whose names show that spillway copied
-// them there. A baseline lists such copies so that obsolete ones can be removed, but those of
-// earlier releases have no list.
-func unlistedCopies(p *profile.Profile) []string {
-	return slices.DeleteFunc(traffic.FileNames(p), func(name string) bool { return !gate.IsCopyName(name) })
-}
-
-// copyFiles copies the files that a profile refers to into the baseline in dir, which needs them to
-// run, and removes obsolete copies. copies names the earlier copies that the baseline does not
-// list.
-func (a *app) copyFiles(dir string, p *profile.Profile, copies []string) error {
-	existing := slices.DeleteFunc(traffic.FileNames(p), func(name string) bool { return !fspath.Exists(filepath.Join(dir, name)) }) // these may be the user's own, so they are not listed as copies
-	kept, err := a.files.Keep(dir, p)
-	if err != nil {
-		return err
-	}
-	if err := os.WriteFile(filepath.Join(dir, result.FileProfile), profile.Marshal(kept), 0o644); err != nil {
-		return err
-	}
-	b, err := gate.Open(dir)
-	if err != nil {
-		return err
-	}
-	for _, name := range traffic.FileNames(kept) {
-		if !slices.Contains(existing, name) {
-			copies = append(copies, name)
-		}
-	}
-	return b.UpdateCopies(copies, traffic.FileNames(kept))
+	return f.drills, nil
 }

@@ -97,17 +97,6 @@ func (f *instanceFlags) sets(p *profile.Profile) (sets []profile.Set) {
 	return sets
 }
 
-// shareRuns makes all runs of a runner use the same instances, and releases them when the runner is
-// closed.
-func (rn *runner) shareRuns(c instances.Config) {
-	c.Series = &instances.Series{}
-	rn.instances = c
-	rn.release = append(rn.release, func() error {
-		c.Series.Close()
-		return nil
-	})
-}
-
 // profileForSeries loads a profile for a command whose runs may use other instances.
 func (a *app) profileForSeries(source profile.Source, o loader.Overrides, servers *serverFlags, f *instanceFlags) (*profile.Profile, error) {
 	p, err := a.loader().ToRun(source, o)

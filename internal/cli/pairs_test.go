@@ -10,24 +10,10 @@ import (
 
 	"spillway/internal/analysis/compare"
 	"spillway/internal/analysis/gate"
-	"spillway/internal/profile"
 	"spillway/internal/result"
+	"spillway/internal/stack"
 	"spillway/internal/testutil/must"
 )
-
-func TestMergeRequirements_returnsUnion(t *testing.T) {
-	t.Parallel()
-	cluster := &profile.Profile{Inbox: profile.Inbox{Strategy: profile.InboxNone}, Topology: profile.Topology{Nodes: 3, Management: "full"}}
-	database := &profile.Profile{Inbox: profile.Inbox{Strategy: "batch"}, Topology: profile.Topology{Nodes: 1, Management: "none"}}
-	for _, union := range []*profile.Profile{mergeRequirements(cluster, database), mergeRequirements(database, cluster)} {
-		if union.Topology.Nodes != 3 || !union.NeedsDatabase() || union.Topology.Management != "full" {
-			t.Errorf("%d nodes, database %v, management %s", union.Topology.Nodes, union.NeedsDatabase(), union.Topology.Management)
-		}
-	}
-	if cluster.NeedsDatabase() || database.Topology.Nodes != 1 {
-		t.Error("a profile was changed")
-	}
-}
 
 func TestGate_savesWhatJSONPrints(t *testing.T) {
 	t.Parallel()
@@ -108,4 +94,16 @@ func TestGate_namesBothFilesOfOneName(t *testing.T) {
 	if want := filepath.Join(baseline, "day.csv") + " and " + arrivals; code != result.ExitUsage || !strings.Contains(errs, want) || !strings.Contains(errs, "--accept REASON") {
 		t.Errorf("exit %d, want %q in\n%s", code, want, errs)
 	}
+}
+
+// It is not parallel, because it sets TMPDIR.
+func TestLockMachine_endsWithTheCommand(t *testing.T) {
+	dir := t.TempDir()
+	t.Setenv("TMPDIR", dir)
+	if code, _, errs := runCommand(t, "", "search", "steady", "--uri", "invalid", "-o", t.TempDir()); code != result.ExitUsage {
+		t.Fatalf("exit %d, want the error of the address: %s", code, errs)
+	}
+	must.Get(os.Stat(filepath.Join(dir, "spillway-machine.lock")))(t)
+	lock := must.Get(stack.LockMachine(canceled(t), "sweep", func(stack.MachineWait) {}))(t) // any wait would fail
+	must.Do(t, lock.Close())
 }

@@ -14,6 +14,7 @@ import (
 	"spillway/internal/analysis/plan"
 	"spillway/internal/analysis/plan/builtin"
 	"spillway/internal/analysis/plan/userservice"
+	"spillway/internal/experiment"
 	"spillway/internal/loader"
 	"spillway/internal/profile"
 	"spillway/internal/result"
@@ -40,7 +41,7 @@ type prober struct {
 	app    *app
 	flags  *planFlags
 	pl     *planning
-	runner *runner
+	runner *experiment.Runner
 	runs   []plan.Run
 	made   []string // the settings of each probe
 }
@@ -58,8 +59,8 @@ func (a *app) measureAndPlan(ctx context.Context, f *planFlags, pl *planning) (e
 	if pr.runner, err = a.newRunner(ctx, &f.seriesFlags, "plan", p); err != nil {
 		return err
 	}
-	pr.runner.panel.ExpectBacklog()
-	defer func() { err = exit.WithWriteError(err, pr.runner.close()) }()
+	pr.runner.Panel.ExpectBacklog()
+	defer func() { err = exit.WithWriteError(err, pr.runner.Close()) }()
 	for len(pr.made) < userservice.MaxProbes {
 		probe := pr.nextProbe(p)
 		if probe == nil || slices.Contains(pr.made, strings.Join(probe.Sets, " ")) {
@@ -146,8 +147,8 @@ func (pr *prober) measure(ctx context.Context, probe *plan.Probe) error {
 		const usual = 4
 		n := len(pr.runs)
 		left := time.Duration(max(1, usual-n)) * (p.Load.Warmup + p.Load.Duration + verifyOverhead)
-		pr.runner.panel.BeginStep(fmt.Sprintf("run %d: measuring %s", n+1, probe.Purpose), n, max(usual, n+1), left)
-		return pr.runner.run(ctx, p, probe.Purpose, dir, earlyEnd{})
+		pr.runner.Panel.BeginStep(fmt.Sprintf("run %d: measuring %s", n+1, probe.Purpose), n, max(usual, n+1), left)
+		return pr.runner.Run(ctx, p, probe.Purpose, dir, experiment.EarlyEnd{})
 	})
 	if full := probe.Unshortened(); full != nil && ctx.Err() == nil && errors.Is(err, run.ErrEnvironment) {
 		_ = os.RemoveAll(dir) // this command made it, and a later plan from its directory would only exclude it
@@ -155,7 +156,7 @@ func (pr *prober) measure(ctx context.Context, probe *plan.Probe) error {
 	}
 	switch {
 	case err != nil:
-		return runError(ctx, err)
+		return experiment.RunError(ctx, err)
 	case res.BrokeGuarantee():
 		return exit.New(result.ExitBroken, fmt.Errorf("no plan: the run of %s broke a guarantee: %s; see %s", probe.Purpose, result.Plain(res.FirstError()), dir))
 	case res.Crashed():

@@ -17,6 +17,7 @@ import (
 	"spillway/internal/analysis/plan/builtin"
 	"spillway/internal/analysis/plan/userservice"
 	"spillway/internal/analysis/series"
+	"spillway/internal/experiment"
 	"spillway/internal/input/secret"
 	"spillway/internal/loader"
 	"spillway/internal/result"
@@ -59,12 +60,12 @@ func (a *app) verify(ctx context.Context, f *planFlags, pl *planning) error {
 	name := freeRunName(pl.dir, "verify")
 	dir := filepath.Join(pl.dir, name)
 	res, err := compare.ReadOrRun(ctx, dir, "", func(ctx context.Context, dir string) (*result.Result, error) {
-		runner.panel.BeginStep("verifying the plan", 0, 1, check.Length()+verifyOverhead)
-		return runner.run(ctx, p, strings.Join(pl.Sets(), " "), dir, earlyEnd{})
+		runner.Panel.BeginStep("verifying the plan", 0, 1, check.Length()+verifyOverhead)
+		return runner.Run(ctx, p, strings.Join(pl.Sets(), " "), dir, experiment.EarlyEnd{})
 	})
-	closeErr := runner.close()
+	closeErr := runner.Close()
 	if err != nil {
-		return exit.WithWriteError(runError(ctx, err), closeErr)
+		return exit.WithWriteError(experiment.RunError(ctx, err), closeErr)
 	}
 	pl.run = res
 	switch {

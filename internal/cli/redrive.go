@@ -17,6 +17,7 @@ import (
 	"spillway/internal/broker"
 	"spillway/internal/broker/redrive"
 	"spillway/internal/envelope"
+	"spillway/internal/experiment"
 	"spillway/internal/loader"
 	"spillway/internal/profile"
 	"spillway/internal/result"
@@ -266,7 +267,7 @@ func (a *app) parking(ctx context.Context, args []string, f *redriveFlags) (p ru
 	var servers run.Servers
 	servers, stop, err = a.acquireServers(ctx, f.servers, &needs, io.Discard)
 	if err != nil {
-		return p, stop, runError(ctx, err)
+		return p, stop, experiment.RunError(ctx, err)
 	}
 	if !servers.Persistent {
 		return p, stop, exit.Usage(fmt.Errorf("%w: no broker to redrive on; give --uri, or start one with `spillway stack up --detach` before the run", exit.ErrUsage))

@@ -13,6 +13,8 @@ import (
 	"spillway/internal/analysis/compare"
 	"spillway/internal/analysis/search"
 	"spillway/internal/analysis/stored"
+	"spillway/internal/experiment"
+	"spillway/internal/experiment/gaterun"
 	"spillway/internal/loader"
 	"spillway/internal/profile"
 	"spillway/internal/result"
@@ -55,10 +57,9 @@ func metastable(t *testing.T, a *app, sets ...string) *profile.Profile {
 
 // claim returns the profile for further runs in dir, and whether the directory accepts it.
 func claim(a *app, dir string, variants ...*profile.Profile) (*profile.Profile, error) {
-	b := &runner{files: a.files, panel: a.newPanel(true)}
-	defer b.panel.Close()
-	p := b.profileForDir(dir, variants...)
-	return p, compare.ClaimDir(dir, b.storedProfile(dir, p))
+	rn := &experiment.Runner{Files: a.files, Panel: a.newPanel(true)}
+	defer rn.Panel.Close()
+	return rn.Claim(dir, variants...)
 }
 
 func TestSearch_resumesReleasedDirectory(t *testing.T) {
@@ -118,7 +119,7 @@ func TestGate_acceptsReleasedBaseline(t *testing.T) {
 			root := a.newRoot()
 			root.SetArgs([]string{"gate", "--baseline", filepath.Join(dir, "baseline"), "metastable", "--set", set, "--uri", "invalid"})
 			err := root.ExecuteContext(canceled(t)) // the invalid address ends it before any server is started
-			if errors.Is(err, errOtherSettings) != other || err == nil {
+			if errors.Is(err, gaterun.ErrOtherSettings) != other || err == nil {
 				t.Errorf("--set %s: %v, want other settings = %t", set, err, other)
 			}
 		}

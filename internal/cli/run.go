@@ -2,7 +2,6 @@ package cli
 
 import (
 	"cmp"
-	"context"
 	"errors"
 	"fmt"
 	"maps"
@@ -22,7 +21,6 @@ import (
 	"spillway/internal/result/exit"
 	"spillway/internal/run"
 	"spillway/internal/sys/buildinfo"
-	"spillway/internal/sys/interrupt"
 )
 
 type runFlags struct {
@@ -137,13 +135,12 @@ func (f *runFlags) labelOverrides(p *profile.Profile) map[string]string {
 	return labels
 }
 
-// keepPolicy returns which runs keep their resources on the servers. keepAll is the value of
-// --keep.
-func keepPolicy(keepAll bool, otherwise run.Keep) run.Keep {
-	if keepAll {
+// keepPolicy says whether the run leaves its resources on the servers.
+func (f *runFlags) keepPolicy() run.Keep {
+	if f.keep {
 		return run.KeepAll
 	}
-	return otherwise
+	return run.KeepFailed
 }
 
 // check validates the flags before anything is started.
@@ -183,7 +180,7 @@ func (a *app) run(cmd *cobra.Command, arg string, f *runFlags) error {
 	if err != nil {
 		return err
 	}
-	defer export.close()
+	defer export.Close()
 	traces, err := f.traces(a.getenv)
 	if err != nil {
 		return err
@@ -211,7 +208,7 @@ func (a *app) run(cmd *cobra.Command, arg string, f *runFlags) error {
 		panel.ShowEverySecond()
 	}
 	panel.Logf("run %s: %s", id, p.Name)
-	if err := a.build(cmd.Context(), panel, p); err != nil {
+	if err := a.builder.Build(cmd.Context(), panel, p); err != nil {
 		return err
 	}
 	ui, err := a.openUI(cmd.Context(), f.ui, out, panel)
@@ -220,7 +217,7 @@ func (a *app) run(cmd *cobra.Command, arg string, f *runFlags) error {
 	}
 	servers, stop, err := a.acquireServers(cmd.Context(), f.servers, p, panel)
 	if err != nil {
-		return ui.finish(nil, runError(cmd.Context(), err))
+		return ui.finish(nil, experiment.RunError(cmd.Context(), err))
 	}
 	stopProfile, err := profileCPU(f.cpuProfile)
 	if err != nil {
@@ -229,18 +226,18 @@ func (a *app) run(cmd *cobra.Command, arg string, f *runFlags) error {
 	defer stopProfile()
 	res, err := run.Run(cmd.Context(), run.Options{
 		Profile: p, Servers: servers, RunID: id, Dir: out, Labels: f.labelOverrides(p), Version: buildinfo.Version(), Revision: buildinfo.Revision(),
-		Keep: keepPolicy(f.keep, run.KeepFailed), AllowHosts: f.servers.allowHosts, Unobserved: f.observers == observersOff, Metrics: export.endpoint, Traces: traces, MaxTime: f.maxTime,
+		Keep: f.keepPolicy(), AllowHosts: f.servers.allowHosts, Unobserved: f.observers == observersOff, Metrics: export.Endpoint(), Traces: traces, MaxTime: f.maxTime,
 		Instances: f.instances.config(a.getenv), Strict: f.strict, DefaultDrain: !loader.SetsDrainTimeout(source, sets),
 		Files: a.files, Log: panel, Progress: panel.Show, Page: ui.livePage(),
 	})
-	export.stopServing()
+	export.StopServing()
 	panel.Close()
-	export.close()
-	err = errors.Join(ui.finish(res, runError(cmd.Context(), err)), stop())
+	export.Close()
+	err = errors.Join(ui.finish(res, experiment.RunError(cmd.Context(), err)), stop())
 	if res == nil {
 		return err
 	}
-	err = errors.Join(err, a.printRun(res, f, afterRun(cmd, arg, p, res), export.link([]string{id}, time.Now())))
+	err = errors.Join(err, a.printRun(res, f, afterRun(cmd, arg, p, res), export.Link([]string{id}, time.Now())))
 	return runExit(res, errors.Join(err, f.upload.send(cmd.Context(), res, a.besideAnswer(f.json))))
 }
 
@@ -255,24 +252,6 @@ func runExit(res *result.Result, err error) error {
 	}
 	return exit.WithWriteError(exit.Silent(res.Run.ExitCode), err)
 }
-
-// runError attaches an exit code to the error of a run without a result. A setup failure after
-// Ctrl-C is attributed to the interrupt.
-func runError(ctx context.Context, err error) error {
-	isEnvironmentErr := errors.Is(err, run.ErrEnvironment) || exit.Code(err) == result.ExitEnvironment
-	switch {
-	case err == nil:
-		return nil
-	case isEnvironmentErr && errors.Is(context.Cause(ctx), interrupt.ErrInterrupted):
-		return exit.New(result.ExitInterrupted, errInterruptedEarly)
-	case isEnvironmentErr, errors.Is(err, run.ErrUnsaved):
-		return exit.Environment(err)
-	default:
-		return err
-	}
-}
-
-var errInterruptedEarly = errors.New("interrupted before the load started; nothing was measured")
 
 // profileOfRun returns the profile of the command run, with its notices printed.
 func (a *app) profileOfRun(source profile.Source, settings loader.Overrides, f *runFlags) (*profile.Profile, error) {

@@ -2,6 +2,7 @@ package cli
 
 import (
 	"cmp"
+	"context"
 	"errors"
 	"fmt"
 	"strconv"
@@ -13,6 +14,7 @@ import (
 
 	"spillway/internal/analysis/search"
 	"spillway/internal/broker/topology"
+	"spillway/internal/experiment"
 	"spillway/internal/profile"
 	"spillway/internal/result"
 	"spillway/internal/result/exit"
@@ -144,9 +146,12 @@ func (a *app) search(cmd *cobra.Command, arg string, f *searchFlags) error {
 	if err != nil {
 		return err
 	}
-	rn.shareRuns(f.instances.config(a.getenv))
-	s.Run, s.Reporter = rn.runProbe, rn.panel.Reporter()
-	verdict := seriesError(cmd.Context(), searchError(s.Go(cmd.Context())), s.Dir)
+	rn.ShareRuns(f.instances.config(a.getenv))
+	s.Run = func(ctx context.Context, job search.Job) (*result.Result, *result.Series, error) {
+		return runProbe(ctx, rn, job)
+	}
+	s.Reporter = rn.Panel.Reporter()
+	verdict := experiment.SeriesError(cmd.Context(), searchError(s.Go(cmd.Context())), s.Dir)
 	next := afterSearch(s, newRerun(arg, cmd.Flags(), first), f, verdict == nil)
 	switch {
 	case verdict == nil && !s.Found():
@@ -154,7 +159,7 @@ func (a *app) search(cmd *cobra.Command, arg string, f *searchFlags) error {
 	case exit.Code(verdict) == result.ExitInvalid && s.TooBusy() && !f.json: // the answer has cause and remedy
 		verdict = exit.Silent(result.ExitInvalid)
 	}
-	return exit.WithWriteError(verdict, errors.Join(rn.close(), a.printSearch(cmd.Context(), s, next, f)))
+	return exit.WithWriteError(verdict, errors.Join(rn.Close(), a.printSearch(cmd.Context(), s, next, f)))
 }
 
 // fixedLengths reports whether --set fixes the duration or the warm-up.

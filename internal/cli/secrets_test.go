@@ -25,7 +25,7 @@ func TestRunner_warnsOfMaskedSecretEvenIfQuiet(t *testing.T) {
 	p := must.Get(profile.Parse(profile.Source{Data: []byte(text)}, nil))(t)
 	var out, errs strings.Builder
 	a := &app{stdout: &out, stderr: &errs, getenv: func(string) string { return "" }}
-	defer a.unlockMachine()
+	defer a.machineLock.Release()
 	if _, err := a.newRunner(canceled(t), &seriesFlags{servers: serverFlags{uris: []string{"invalid"}}, quiet: true}, "compare", p, p); err == nil {
 		t.Fatal("want an error before any server is used")
 	}

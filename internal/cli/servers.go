@@ -13,6 +13,8 @@ import (
 	"spillway/internal/broker/admin"
 	"spillway/internal/broker/drivers"
 	"spillway/internal/broker/topology"
+	"spillway/internal/experiment"
+	"spillway/internal/experiment/drillrun"
 	"spillway/internal/input/textfile"
 	"spillway/internal/profile"
 	"spillway/internal/result/exit"
@@ -101,6 +103,46 @@ func (a *app) acquireServers(ctx context.Context, f serverFlags, p *profile.Prof
 		return run.Servers{}, func() error { return nil }, err
 	}
 	return spec.Acquire(ctx, p, log)
+}
+
+// serversFrom returns acquireServers for one set of flags.
+func (a *app) serversFrom(f serverFlags) experiment.AcquireFunc {
+	return func(ctx context.Context, p *profile.Profile, log io.Writer) (run.Servers, func() error, error) {
+		return a.acquireServers(ctx, f, p, log)
+	}
+}
+
+// serverAccess returns how the drills of a command reach their servers.
+func (a *app) serverAccess(f serverFlags) drillrun.ServerAccess {
+	acquireSilently := func(ctx context.Context, p *profile.Profile, log io.Writer) (run.Servers, func() error, error) {
+		silent := &app{stderr: io.Discard, getenv: a.getenv} // one for each call, since lanes start concurrently
+		return silent.acquireServers(ctx, f, p, log)
+	}
+	return drillrun.ServerAccess{Acquire: a.serversFrom(f), AcquireSilently: acquireSilently, AllowHosts: f.allowHosts, Flags: f.explicitFlags()}
+}
+
+// explicitFlags returns the server flags of the command line, each after a space.
+func (f *serverFlags) explicitFlags() string {
+	var b strings.Builder
+	for _, flag := range []struct {
+		name   string
+		values []string
+	}{
+		{"uri", f.uris}, {"management", f.management}, {"postgres", []string{f.postgres}}, {"username", []string{f.username}},
+		{"password-file", []string{f.passwordFile}}, {"tls-ca", []string{f.tls.CAFile}}, {"tls-cert", []string{f.tls.CertFile}},
+		{"tls-key", []string{f.tls.KeyFile}}, {"tls-server-name", []string{f.tls.ServerName}}, {"allow-host", f.allowHosts},
+		{"credentials", []string{f.credentialsFile}}, {"source", []string{f.source}}, {"root", []string{f.root}},
+	} {
+		for _, value := range flag.values {
+			if f.onCommandLine(flag.name) {
+				b.WriteString(" --" + flag.name + " " + profile.ShellWord(value))
+			}
+		}
+	}
+	if f.onCommandLine("prefer-env-login") && f.preferEnvLogin {
+		b.WriteString(" --prefer-env-login")
+	}
+	return b.String()
 }
 
 // serverSpec returns what the flags and the environment say about the servers of a profile.

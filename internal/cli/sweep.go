@@ -16,6 +16,7 @@ import (
 
 	"spillway/internal/analysis/stats"
 	"spillway/internal/analysis/sweep"
+	"spillway/internal/experiment"
 	"spillway/internal/loader"
 	"spillway/internal/profile"
 	"spillway/internal/report"
@@ -116,9 +117,9 @@ func (a *app) sweep(cmd *cobra.Command, arg string, f *sweepFlags) error {
 	if err != nil {
 		return err
 	}
-	rn.shareRuns(f.instances.config(a.getenv))
-	r, err := rn.runSweep(cmd.Context(), s)
-	if err = errors.Join(seriesError(cmd.Context(), err, s.Dir), rn.close()); err != nil {
+	rn.ShareRuns(f.instances.config(a.getenv))
+	r, err := runSweep(cmd.Context(), rn, s)
+	if err = errors.Join(experiment.SeriesError(cmd.Context(), err, s.Dir), rn.Close()); err != nil {
 		return err
 	}
 	r.Next = afterSweep(s, r, newRerun(arg, cmd.Flags(), s.Profiles...))

@@ -9,22 +9,23 @@ import (
 	"spillway/internal/analysis/compare"
 	"spillway/internal/analysis/series"
 	"spillway/internal/analysis/sweep"
+	"spillway/internal/experiment"
 	"spillway/internal/loader"
 	"spillway/internal/result"
 )
 
 // runSweep executes a sweep. It first claims the directories of all cells, to detect a conflicting
 // profile before any run.
-func (rn *runner) runSweep(ctx context.Context, s *sweep.Series) (*sweep.Report, error) {
+func runSweep(ctx context.Context, rn *experiment.Runner, s *sweep.Series) (*sweep.Report, error) {
 	for i, p := range s.Profiles {
 		var err error
-		if s.Profiles[i], err = rn.claim(cellDir(s.Dir, i), p); err != nil {
+		if s.Profiles[i], err = rn.Claim(cellDir(s.Dir, i), p); err != nil {
 			return nil, err
 		}
 	}
-	s.Reporter = rn.panel.Reporter()
+	s.Reporter = rn.Panel.Reporter()
 	s.Run = func(ctx context.Context, job sweep.Job) (*result.Result, error) {
-		return rn.runOnce(ctx, job.Dir, s.Cells[job.Cell].Name(s.Axes), earlyEnd{objective: job.Objective}, job.Profile)
+		return rn.RunOnce(ctx, job.Dir, s.Cells[job.Cell].Name(s.Axes), experiment.EarlyEnd{Objective: job.Objective}, job.Profile)
 	}
 	return s.Go(ctx)
 }

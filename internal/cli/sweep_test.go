@@ -1,15 +1,12 @@
 package cli
 
 import (
-	"errors"
 	"os"
 	"path/filepath"
 	"strings"
 	"testing"
 
 	"spillway/internal/result"
-	"spillway/internal/result/exit"
-	"spillway/internal/result/resulttest"
 	"spillway/internal/testutil/must"
 )
 
@@ -49,17 +46,6 @@ func numbers(n int) string {
 		out = append(out, strings.Repeat("1", i/9)+string(rune('1'+i%9)))
 	}
 	return strings.Join(out, ",")
-}
-
-// The directory was moved to a larger machine.
-func TestCheckSameMachine_rejectsRunsOfAnotherHost(t *testing.T) {
-	t.Parallel()
-	runs, b := resulttest.Runs(3, 40, 1), &runner{}
-	runs[2].Environment.Host.CPUs = 8
-	must.Do(t, errors.Join(b.checkSameMachine(runs[0]), b.checkSameMachine(runs[1])))
-	if err := b.checkSameMachine(runs[2]); exit.Code(err) != result.ExitUsage || !strings.Contains(err.Error(), "choose another directory with -o: host.cpus: 2 vs 8") {
-		t.Errorf("%v", err)
-	}
 }
 
 func TestSweep_keepsForeignFiles(t *testing.T) {

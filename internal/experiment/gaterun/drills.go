@@ -1,67 +1,52 @@
-package cli
+package gaterun
 
 import (
 	"cmp"
 	"context"
 	"errors"
-	"fmt"
 	"path/filepath"
 	"slices"
 	"strconv"
-	"strings"
 	"time"
 
 	"spillway/internal/analysis/compare"
 	"spillway/internal/analysis/gate"
 	"spillway/internal/drill"
+	"spillway/internal/experiment"
+	"spillway/internal/experiment/drillrun"
 	"spillway/internal/input/secret"
 	"spillway/internal/loader"
 	"spillway/internal/profile"
 	"spillway/internal/result"
-	"spillway/internal/result/exit"
 	"spillway/internal/target/process"
 	"spillway/internal/validate/trial"
 )
 
-// Values of --drills besides the names of drills.
-const (
-	drillsNone = "none"
-	drillsAll  = "all"
-)
+// DrillOptions configure the drills of a gate.
+type DrillOptions struct {
+	Profiles map[string]*profile.Profile // by side
+	Dir      string                      // the gate's output directory
+	MaxLanes int                         // the value of --parallel
+	Servers  drillrun.ServerAccess
+	Warn     func(format string, args ...any)
+}
 
-// drillNames returns the drills that a gate with --base runs on the candidate p.
-func (f *gateFlags) drillNames(p *profile.Profile) ([]string, error) {
-	var known []string
-	for _, d := range drill.DrillsOf(p) {
-		known = append(known, d.Name)
+// RunSeries runs the pairs of s, and then the drills that g names, and returns the report of g. s must
+// come from rn.
+func RunSeries(ctx context.Context, g gate.Gate, rn *experiment.Runner, s *compare.Series, o DrillOptions) (*gate.Report, error) {
+	drills := &gateDrills{options: o, runner: rn, seed: uint64(time.Now().UnixMicro()), suites: map[string]*drill.Suite{}, series: map[string]int{}}
+	g.Drills.Run = drills.run
+	if rn.Base != nil {
+		blameFailedStarts(s)
 	}
-	switch {
-	case f.base == "", slices.Equal(f.drills, []string{drillsNone}):
-		return nil, nil
-	case !p.Service.Configured() && f.pairs.servers.onCommandLine("drills"):
-		return nil, exit.Usage(fmt.Errorf("%w: --drills needs a profile with a service", exit.ErrUsage))
-	case !p.Service.Configured():
-		return nil, nil
-	case len(f.drills) == 0:
-		return drill.Essential(p), nil
-	case slices.Equal(f.drills, []string{drillsAll}):
-		return known, nil
-	}
-	for _, name := range f.drills {
-		if !slices.Contains(known, name) {
-			return nil, exit.Usage(fmt.Errorf("%w: --drills %q: want %s, %s, or some of %s", exit.ErrUsage, name, drillsNone, drillsAll, strings.Join(known, ", ")))
-		}
-	}
-	return f.drills, nil
+	return g.RunSeries(ctx, s)
 }
 
 // gateDrills runs the drills of a gate on the servers of its pairs. The keys of its maps are the sides.
 type gateDrills struct {
-	app      *app
-	flags    *gateFlags
-	runner   *runner
-	profiles map[string]*profile.Profile
-	seed     uint64 // of both sides, so that their counts can be compared
+	options DrillOptions
+	runner  *experiment.Runner
+	seed    uint64 // of both sides, so that their counts can be compared
 
 	suites map[string]*drill.Suite // each keeps its reference runs for the repeats
 	series map[string]int          // how many a side has had
@@ -69,31 +54,31 @@ type gateDrills struct {
 
 // run implements gate.Drills.Run.
 func (g *gateDrills) run(ctx context.Context, side string, names []string) (outcomes []gate.DrillOutcome, _ error) {
-	rn := g.runner.forSide(side)
-	p := g.profiles[side]
+	rn := g.runner.ForSide(side)
+	p := g.options.Profiles[side]
 	if g.suites[side] == nil || slices.Contains(names, trial.SteadyLoad) {
 		g.suites[side] = newGateSuite(rn, p)
 		g.suites[side].SharedSeed = g.seed
 	}
 	g.series[side]++
-	runner := &drillRunner{
-		app: g.app, flags: &drillFlags{servers: g.flags.pairs.servers}, panel: rn.panel, export: rn.export, servers: &drillServers{current: rn.servers, nodes: p.Topology.Nodes},
-		files: rn.files, checkout: rn.checkout, defaultDrain: g.suites[side].DefaultDrain,
-	}
+	runner := drillrun.NewOnServers(drillrun.Options{
+		Panel: rn.Panel, Exporter: rn.Exporter, Files: rn.Files, Checkout: rn.Checkout, Servers: g.options.Servers, Warn: g.options.Warn,
+	}, rn.Servers, p.Topology.Nodes)
+	runner.DefaultDrain = g.suites[side].DefaultDrain
 	drills := g.suites[side].Select(names)
 	if len(names) > 1 { // the further lanes start only now, so that they disturb no pair
-		_, _ = runner.startLanes(ctx, lanesFor(g.flags.parallel, p, drills), p) // the first lane has its servers, so it cannot fail
+		_, _ = runner.StartLanes(ctx, drillrun.LanesFor(g.options.MaxLanes, p, drills), p) // the first lane has its servers, so it cannot fail
 	}
-	series := runner.series(filepath.Join(g.flags.pairs.out, "drills-"+side, strconv.Itoa(g.series[side])))
+	series := runner.NewSeries(filepath.Join(g.options.Dir, "drills-"+side, strconv.Itoa(g.series[side])))
 	series.Progress = func(step string, done, total int, left time.Duration) {
-		rn.panel.BeginStep(gateSideNames[side]+", "+step, done, total, left)
+		rn.Panel.BeginStep(SideNames[side]+", "+step, done, total, left)
 	}
-	source := profile.Source{Name: "the profile of the " + gateSideNames[side], Data: profile.MarshalWithSecrets(p)}
-	derive := drillProfiles(g.suites[side], func(sets []profile.Set) (*profile.Profile, error) {
-		return loader.Parse(source, loader.Overrides{Flags: sets}, process.Check(rn.checkout))
+	source := profile.Source{Name: "the profile of the " + SideNames[side], Data: profile.MarshalWithSecrets(p)}
+	derive := drillrun.DeriveProfiles(g.suites[side], func(sets []profile.Set) (*profile.Profile, error) {
+		return loader.Parse(source, loader.Overrides{Flags: sets}, process.Check(rn.Checkout))
 	})
-	series.RunSuite(ctx, g.suites[side], drills, rn.servers.Persistent, derive)
-	stopErr := runner.stopLanes()
+	series.RunSuite(ctx, g.suites[side], drills, rn.Servers.Persistent, derive)
+	stopErr := runner.StopLanes()
 	for _, name := range names { // a consumer has other drills than a producer
 		if !slices.ContainsFunc(series.Outcomes, func(o drill.Outcome) bool { return o.Name == name }) {
 			series.Outcomes = append(series.Outcomes, drill.NewOutcome(name, nil, errNoSuchDrill, 0))
@@ -118,13 +103,14 @@ func gateOutcome(o *drill.Outcome) gate.DrillOutcome {
 
 var errNoSuchDrill = errors.New("its kind of load has no such drill")
 
-var gateSideNames = map[string]string{compare.A: "baseline", compare.B: "candidate"}
+// SideNames has the names of the sides of a gate.
+var SideNames = map[string]string{compare.A: "baseline", compare.B: "candidate"}
 
-func newGateSuite(rn *runner, p *profile.Profile) *drill.Suite {
+func newGateSuite(rn *experiment.Runner, p *profile.Profile) *drill.Suite {
 	i := slices.IndexFunc(profile.Fields(), func(f profile.Field) bool { return f.Path == "drain.timeout" })
 	usualDrain, _ := profile.ParseDuration(profile.Fields()[i].Default)
-	s := &drill.Suite{Profile: p, DefaultDrain: p.Drain.Timeout == usualDrain, HasJSONText: rn.files.HasJSONText(p), SeeksFailures: true}
-	s.OwnBroker, s.OwnDatabase = ownServers(rn.servers, p)
+	s := &drill.Suite{Profile: p, DefaultDrain: p.Drain.Timeout == usualDrain, HasJSONText: rn.Files.HasJSONText(p), SeeksFailures: true}
+	s.OwnBroker, s.OwnDatabase = drillrun.OwnServers(rn.Servers, p)
 	return s
 }
 

@@ -1,4 +1,4 @@
-package cli
+package gaterun
 
 import (
 	"errors"
@@ -6,6 +6,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -16,11 +17,38 @@ import (
 	"spillway/internal/profile"
 	"spillway/internal/result"
 	"spillway/internal/result/exit"
+	"spillway/internal/sys/fspath"
 	"spillway/internal/sys/git"
 	"spillway/internal/target/process"
 	"spillway/internal/testutil/gittest"
 	"spillway/internal/testutil/must"
 )
+
+// It is not parallel, because it changes the working directory.
+func TestOpenChange_givesBothSidesTheLoadOfTheBase(t *testing.T) {
+	repo := gittest.New(t, t.TempDir(), map[string]string{"p.yaml": "name: mine\nload: {rate: 100, duration: 5s}\nworkers: {count: 2}\n"})
+	repo.Git(t, "checkout", "-b", "change")
+	repo.Commit(t, "change\n\nSpillway-Accept: on purpose", map[string]string{"p.yaml": "name: mine\nload: {rate: 1, duration: 5s}\nworkers: {count: 3}\n"})
+	t.Chdir(string(repo))
+	change := must.Get(OpenChange(t.Context(), ChangeOptions{Input: Input{Loader: newLoader(), Profile: "p.yaml"}, Ref: "main", Getenv: os.Getenv, Warn: t.Errorf}))(t)
+	base := change.Profiles[compare.A]
+	candidate := change.Profiles[compare.B]
+	if base.Workers.Count != 2 || candidate.Workers.Count != 3 || candidate.Load.Rate != 100 {
+		t.Errorf("%d and %d workers, and the candidate's rate is %v; want 2, 3 and 100", base.Workers.Count, candidate.Workers.Count, candidate.Load.Rate)
+	}
+	if len(change.AcceptFor) != 1 || !strings.Contains(change.AcceptFor[0], "on purpose") {
+		t.Errorf("accepted for %q", change.AcceptFor)
+	}
+	var report gate.Report
+	change.Annotate(t.Context(), &report)
+	if want := "edits of load apply only once merged"; report.Caveat != want || !strings.HasSuffix(report.Base, "the merge base with main") {
+		t.Errorf("the base is %q, and the caveat %q; want %q", report.Base, report.Caveat, want)
+	}
+	change.Close()
+	if root := change.Base().Checkout.Root; fspath.Exists(root) {
+		t.Errorf("%s is still there", root)
+	}
+}
 
 func TestEditedRequirements(t *testing.T) {
 	t.Parallel()
@@ -80,8 +108,8 @@ func TestEnvironmentCaveat(t *testing.T) {
 	}
 }
 
-func routedGate() *baseGate {
-	return &baseGate{name: "the base 1234", profiles: map[string]*profile.Profile{compare.A: {Message: profile.Message{Exchange: "shop", RoutingKey: "order.created"}}}}
+func routedGate() *Change {
+	return &Change{baseName: "the base 1234", Profiles: map[string]*profile.Profile{compare.A: {Message: profile.Message{Exchange: "shop", RoutingKey: "order.created"}}}}
 }
 
 func TestExplainRoute(t *testing.T) {
@@ -102,9 +130,9 @@ func TestExplainRoute(t *testing.T) {
 		b := routedGate()
 		b.rerouted = c.rerouted
 		if c.ofBase {
-			_, _ = b.base.watch(b.profiles[compare.A], func() (*result.Result, error) { return nil, c.err })
+			_, _ = b.base.watch(b.Profiles[compare.A], func() (*result.Result, error) { return nil, c.err })
 		}
-		if err := b.explainRoute(exit.Environment(c.err)); err.Error() != c.want || exit.Code(err) != result.ExitEnvironment {
+		if err := b.ExplainRoute(exit.Environment(c.err)); err.Error() != c.want || exit.Code(err) != result.ExitEnvironment {
 			t.Errorf("%s: exit %d, %v, want %s", name, exit.Code(err), err, c.want)
 		}
 	}

@@ -1,4 +1,4 @@
-package cli
+package gaterun
 
 import (
 	"errors"
@@ -8,7 +8,7 @@ import (
 	"testing"
 
 	"spillway/internal/loader"
-	"spillway/internal/result"
+	"spillway/internal/testutil/gittest"
 	"spillway/internal/testutil/must"
 	"spillway/internal/traffic"
 )
@@ -33,24 +33,19 @@ func TestCheckLoadSize(t *testing.T) {
 		"duration: 3s, rate: 1, shape: [{kind: replay, file: many.csv}]": "",
 	} {
 		dir := t.TempDir()
-		writeTestFile(t, filepath.Join(dir, "p.yaml"), "name: mine\nload: {"+load+"}\n")
-		writeTestFile(t, filepath.Join(dir, "two.csv"), "1\n2\n")
-		writeTestFile(t, filepath.Join(dir, "many.csv"), strings.Repeat("1\n", 99)+"2\n")
-		a := &app{stdout: t.Output(), stderr: t.Output(), getenv: func(string) string { return "" }, files: traffic.Files{}}
-		p := must.Get(a.loader().Load(filepath.Join(dir, "p.yaml"), nil, loader.Overrides{}))(t)
-		if err := checkLoadSize(&p.Load, a.files, "%s"); errors.Is(err, errSmallLoad) != (want != "") || !strings.Contains(fmt.Sprint(err), want) {
+		gittest.Repository(dir).Write(t, map[string]string{
+			"p.yaml":   "name: mine\nload: {" + load + "}\n",
+			"two.csv":  "1\n2\n",
+			"many.csv": strings.Repeat("1\n", 99) + "2\n",
+		})
+		profiles := newLoader()
+		p := must.Get(profiles.Load(filepath.Join(dir, "p.yaml"), nil, loader.Overrides{}))(t)
+		if err := checkLoadSize(&p.Load, profiles.Files, "%s"); errors.Is(err, errSmallLoad) != (want != "") || !strings.Contains(fmt.Sprint(err), want) {
 			t.Errorf("%s: %v, want %q", load, err, want)
 		}
 	}
 }
 
-func TestGate_refusesSmallLoadOfBaseline(t *testing.T) {
-	t.Parallel()
-	file, baseline := filepath.Join(t.TempDir(), "p.yaml"), filepath.Join(t.TempDir(), "ci")
-	writeTestFile(t, file, "name: mine\nload: {rate: 20, duration: 4s}\n")
-	runCommand(t, "", "gate", "--baseline", baseline, "--accept", "first", file)
-	const want = "at most 80 messages, and needs 100; accept a new baseline with load.duration=6s"
-	if code, out, errs := runCommand(t, "", "gate", "--baseline", baseline, "--uri", "invalid"); code != result.ExitInvalid || !strings.Contains(errs, want) {
-		t.Errorf("exit %d, want %q in\n%s%s", code, want, out, errs)
-	}
+func newLoader() *loader.Loader {
+	return &loader.Loader{Files: traffic.Files{}, Notify: func(string) {}}
 }

@@ -1,4 +1,4 @@
-package cli
+package gaterun
 
 import (
 	"cmp"

@@ -1,4 +1,4 @@
-package cli
+package gaterun
 
 import (
 	"errors"
@@ -9,8 +9,6 @@ import (
 	"reflect"
 	"slices"
 	"strings"
-
-	"github.com/spf13/cobra"
 
 	"spillway/internal/analysis/compare"
 	"spillway/internal/loader"
@@ -23,42 +21,43 @@ import (
 )
 
 // readProfiles reads the profile of each side from its own tree. --set applies to both.
-func (b *baseGate) readProfiles(cmd *cobra.Command, arg string) error {
+func (c *Change) readProfiles() error {
+	arg := c.options.Profile
 	path := filepath.Join(fspath.Real(filepath.Dir(arg)), filepath.Base(arg))
-	if !fspath.Exists(path) || !fspath.IsWithin(path, b.repo.Root) {
-		return exit.Usage(fmt.Errorf("%w: --base needs a profile that is a file of the repository %s, and %s is none", exit.ErrUsage, b.repo.Root, profile.Printable(arg)))
+	if !fspath.Exists(path) || !fspath.IsWithin(path, c.repo.Root) {
+		return exit.Usage(fmt.Errorf("%w: --base needs a profile that is a file of the repository %s, and %s is none", exit.ErrUsage, c.repo.Root, profile.Printable(arg)))
 	}
-	o := b.flags.pairs.servers.overrides(b.flags.sets)
-	candidate, err := b.app.loader().Load(arg, cmd.InOrStdin(), o)
+	o := c.options.Overrides
+	candidate, err := c.options.Loader.Load(arg, c.options.Stdin, o)
 	if err != nil {
 		return err
 	}
-	base, err := b.readBaseProfile(b.base.checkout.Path(path), arg, o)
+	base, err := c.readBaseProfile(c.base.checkout.Path(path), arg, o)
 	if err != nil {
-		return exit.Usage(fmt.Errorf("%s: %w", b.name, err))
+		return exit.Usage(fmt.Errorf("%s: %w", c.baseName, err))
 	}
 	for _, p := range []*profile.Profile{base, candidate} {
 		if p.ServiceAlreadyRunning() || len(p.Effect.Command) > 0 {
 			return exit.Usage(fmt.Errorf("%w: --base starts each side with service.command; for effect.command or a service that is already running, use --baseline or --against", exit.ErrUsage))
 		}
 	}
-	if b.needsCandidateBuild(base, candidate) {
+	if c.needsCandidateBuild(base, candidate) {
 		base.Service.Build = candidate.Service.Build
-		b.notes = append(b.notes, "it has no service.build, and was built with the candidate's")
+		c.notes = append(c.notes, "it has no service.build, and was built with the candidate's")
 	}
 	base.Expect.BusyMachine = base.Expect.BusyMachine || candidate.Expect.BusyMachine // it describes the machine
-	b.rerouted = base.Message.Exchange != candidate.Message.Exchange || !slices.Equal(base.Message.RoutingKeys(), candidate.Message.RoutingKeys())
-	if candidate, err = b.withWorkloadOf(base, candidate); err != nil {
+	c.rerouted = base.Message.Exchange != candidate.Message.Exchange || !slices.Equal(base.Message.RoutingKeys(), candidate.Message.RoutingKeys())
+	if candidate, err = c.withWorkloadOf(base, candidate); err != nil {
 		return err
 	}
-	b.profiles = map[string]*profile.Profile{compare.A: base, compare.B: candidate}
+	c.Profiles = map[string]*profile.Profile{compare.A: base, compare.B: candidate}
 	return nil
 }
 
 var errNoBaseProfile = errors.New("so there is nothing to compare with; merge the profile first")
 
 // readBaseProfile reads the profile at path. name is what the user calls it.
-func (b *baseGate) readBaseProfile(path, name string, o loader.Overrides) (*profile.Profile, error) {
+func (c *Change) readBaseProfile(path, name string, o loader.Overrides) (*profile.Profile, error) {
 	if _, err := os.Stat(path); errors.Is(err, fs.ErrNotExist) {
 		return nil, fmt.Errorf("it has no %s, %w", profile.Printable(name), errNoBaseProfile)
 	}
@@ -67,24 +66,24 @@ func (b *baseGate) readBaseProfile(path, name string, o loader.Overrides) (*prof
 		return nil, err
 	}
 	source.Name = name
-	b.base.files = traffic.Files{}
-	p, err := loader.Parse(source, o, b.base.files.Reader(filepath.Dir(path)), process.Check(b.base.checkout))
+	c.base.files = traffic.Files{}
+	p, err := loader.Parse(source, o, c.base.files.Reader(filepath.Dir(path)), process.Check(c.base.checkout))
 	if err != nil {
 		return nil, err
 	}
-	files := append(traffic.FileNames(p), path, b.base.checkout.Path(p.Service.Dir))
+	files := append(traffic.FileNames(p), path, c.base.checkout.Path(p.Service.Dir))
 	for _, template := range p.Service.Files {
-		files = append(files, b.base.checkout.Path(template))
+		files = append(files, c.base.checkout.Path(template))
 	}
 	for _, file := range files {
 		if !filepath.IsAbs(file) {
 			file = filepath.Join(filepath.Dir(path), file)
 		}
-		if err := b.base.checkOwn(file); err != nil {
+		if err := c.base.checkOwn(file); err != nil {
 			return nil, err
 		}
 		if info, err := os.Stat(file); err == nil && !info.IsDir() { // runs do not read a directory of migrations again
-			b.base.inputs = append(b.base.inputs, fspath.Real(file))
+			c.base.inputs = append(c.base.inputs, fspath.Real(file))
 		}
 	}
 	return p, nil
@@ -92,14 +91,14 @@ func (b *baseGate) readBaseProfile(path, name string, o loader.Overrides) (*prof
 
 // needsCandidateBuild reports whether the base's profile predates service.build, and the candidate's
 // is no script that only the candidate has.
-func (b *baseGate) needsCandidateBuild(base, candidate *profile.Profile) bool {
+func (c *Change) needsCandidateBuild(base, candidate *profile.Profile) bool {
 	build := candidate.Service.Build
-	return base.Service.Configured() && len(base.Service.Build) == 0 && len(build) > 0 && (!strings.Contains(build[0], "/") || fspath.Exists(b.base.checkout.In(base.Service.Dir).Path(build[0])))
+	return base.Service.Configured() && len(base.Service.Build) == 0 && len(build) > 0 && (!strings.Contains(build[0], "/") || fspath.Exists(c.base.checkout.In(base.Service.Dir).Path(build[0])))
 }
 
 // withWorkloadOf returns the candidate with the load and the criteria of the base, so that a change
 // cannot make its own test easier. Its edits of them take effect once it is merged.
-func (b *baseGate) withWorkloadOf(base, candidate *profile.Profile) (*profile.Profile, error) {
+func (c *Change) withWorkloadOf(base, candidate *profile.Profile) (*profile.Profile, error) {
 	p := *candidate
 	p.Expect.BusyMachine = base.Expect.BusyMachine
 	p.Seed = base.Seed
@@ -118,19 +117,19 @@ func (b *baseGate) withWorkloadOf(base, candidate *profile.Profile) (*profile.Pr
 		}
 	}
 	for _, name := range traffic.FileNames(&profile.Profile{Load: base.Load, Message: base.Message}) {
-		if own, found := b.app.files[name]; found && own.SHA256 != b.base.files[name].SHA256 {
+		if own, found := c.options.Loader.Files[name]; found && own.SHA256 != c.base.files[name].SHA256 {
 			edited = append(edited, profile.Printable(name))
 		}
-		b.app.files[name] = b.base.files[name]
+		c.options.Loader.Files[name] = c.base.files[name]
 	}
 	if len(edited) == 0 {
 		return &p, nil
 	}
 	keys := strings.Join(slices.Compact(edited), ", ")
-	b.caveats = append(b.caveats, "edits of "+keys+" apply only once merged")
+	c.caveats = append(c.caveats, "edits of "+keys+" apply only once merged")
 	merged, err := loader.Parse(profile.Source{Name: "the combined profile", Data: profile.MarshalWithSecrets(&p)}, loader.Overrides{}, process.Check(nil))
 	if err != nil {
-		return nil, exit.Usage(fmt.Errorf("the candidate cannot run with the %s of %s, so merge that edit by itself first: %w", keys, b.name, err))
+		return nil, exit.Usage(fmt.Errorf("the candidate cannot run with the %s of %s, so merge that edit by itself first: %w", keys, c.baseName, err))
 	}
 	return merged, nil
 }

@@ -1,4 +1,4 @@
-package cli
+package gaterun
 
 import (
 	"fmt"
@@ -25,9 +25,14 @@ func commandsOf(p *profile.Profile) []*[]string {
 	return []*[]string{&p.Service.Command, &p.Effect.Command}
 }
 
-// onlyCommandsDiffer reports whether the sides of a gate differ in their builds and nothing else.
+// SetsCommand reports whether the value of a --set flag changes a command that starts the user's code.
+func SetsCommand(set string) bool {
+	return slices.ContainsFunc(commandKeys, func(key string) bool { return loader.SetsKey(set, key) })
+}
+
+// OnlyCommandsDiffer reports whether the sides of a gate differ in their builds and nothing else.
 // Accepting the candidate's profile would then change nothing.
-func onlyCommandsDiffer(settings []compare.Difference) bool {
+func OnlyCommandsDiffer(settings []compare.Difference) bool {
 	return len(settings) > 0 && !slices.ContainsFunc(settings, func(d compare.Difference) bool { return !slices.Contains(commandKeys, d.Path) && d.Path != dirKey })
 }
 

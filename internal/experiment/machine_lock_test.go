@@ -1,14 +1,12 @@
-package cli
+package experiment
 
 import (
 	"context"
 	"io"
-	"os"
-	"path/filepath"
 	"testing"
 	"time"
 
-	"spillway/internal/result"
+	"spillway/internal/console"
 	"spillway/internal/stack"
 	"spillway/internal/testutil/must"
 )
@@ -28,35 +26,25 @@ func TestDescribeMachineWait(t *testing.T) {
 }
 
 // It is not parallel, because it sets TMPDIR.
-func TestLockMachine_keepsTheLockBetweenSteps(t *testing.T) {
+func TestMachineLock_keepsTheLockBetweenSteps(t *testing.T) {
 	t.Setenv("TMPDIR", t.TempDir())
-	a := &app{stdout: io.Discard, getenv: func(string) string { return "" }}
-	p := a.newPanel(true)
+	var lock MachineLock
+	p := console.NewPanel(console.PanelOptions{Out: io.Discard})
 	defer p.Close()
-	must.Do(t, a.lockMachine(t.Context(), p, "gate"))
-	must.Do(t, a.lockMachine(canceled(t), p, "gate")) // any wait would fail
+	canceled, cancelNow := context.WithCancel(t.Context())
+	cancelNow()
+	must.Do(t, lock.Acquire(t.Context(), p, "gate"))
+	must.Do(t, lock.Acquire(canceled, p, "gate")) // any wait would fail
 
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 	defer cancel()
 	var holder string
 	next := must.Get(stack.LockMachine(ctx, "sweep", func(wait stack.MachineWait) {
 		holder = wait.Holder.Command
-		a.unlockMachine()
+		lock.Release()
 	}))(t)
 	must.Do(t, next.Close())
 	if holder != "gate" {
 		t.Errorf("the next command waited for %q, want gate", holder)
 	}
-}
-
-// It is not parallel, because it sets TMPDIR.
-func TestLockMachine_endsWithTheCommand(t *testing.T) {
-	dir := t.TempDir()
-	t.Setenv("TMPDIR", dir)
-	if code, _, errs := runCommand(t, "", "search", "steady", "--uri", "invalid", "-o", t.TempDir()); code != result.ExitUsage {
-		t.Fatalf("exit %d, want the error of the address: %s", code, errs)
-	}
-	must.Get(os.Stat(filepath.Join(dir, "spillway-machine.lock")))(t)
-	lock := must.Get(stack.LockMachine(canceled(t), "sweep", func(stack.MachineWait) {}))(t) // any wait would fail
-	must.Do(t, lock.Close())
 }

@@ -1,8 +1,9 @@
-package cli
+package experiment
 
 import (
 	"context"
 	"fmt"
+	"io"
 	"time"
 
 	"spillway/internal/console"
@@ -11,24 +12,31 @@ import (
 	"spillway/internal/stack"
 )
 
-// lockMachine waits until no other comparison runs on this machine. The command keeps the lock until
-// it ends, so that it does not queue again between its steps, such as a gate's builds and its runs.
-func (a *app) lockMachine(ctx context.Context, p *console.Panel, command string) error {
-	if a.machineLock != nil {
+// MachineLock keeps other comparisons from running on this machine. A command keeps it until it ends,
+// so that it does not queue again between its steps, such as a gate's builds and its runs. The zero
+// value is not held.
+type MachineLock struct {
+	held io.Closer
+}
+
+// Acquire waits until no other comparison runs on this machine. It does nothing if l is held.
+func (l *MachineLock) Acquire(ctx context.Context, p *console.Panel, command string) error {
+	if l.held != nil {
 		return nil
 	}
 	lock, err := stack.LockMachine(ctx, command, func(wait stack.MachineWait) { p.Logf("%s", describeMachineWait(wait, time.Now())) })
 	if err != nil {
-		return runError(ctx, exit.Environment(err))
+		return RunError(ctx, exit.Environment(err))
 	}
-	a.machineLock = lock
+	l.held = lock
 	return nil
 }
 
-func (a *app) unlockMachine() {
-	if a.machineLock != nil {
-		_ = a.machineLock.Close() // the exit releases it in any case
-		a.machineLock = nil
+// Release releases the lock, if it is held.
+func (l *MachineLock) Release() {
+	if l.held != nil {
+		_ = l.held.Close() // the exit releases it in any case
+		l.held = nil
 	}
 }
 

@@ -1,4 +1,4 @@
-package cli
+package experiment
 
 import (
 	"context"
@@ -16,28 +16,32 @@ import (
 var errTwoBuilds = errors.New("the profiles have the same service.command, so one service.build would overwrite the other; " +
 	"let each build write a program of its own, or compare two revisions with spillway gate --base REF")
 
-// build runs the service.build of each profile, unless this command has done so already.
-func (a *app) build(ctx context.Context, log io.Writer, profiles ...*profile.Profile) error {
-	profiles = slices.DeleteFunc(slices.Clone(profiles), a.hasBuilt)
+// Builder builds each service of a command once. The zero value is ready for use.
+type Builder struct {
+	built []*profile.UserService
+}
+
+// Build runs the service.build of each profile, unless it has done so already.
+func (b *Builder) Build(ctx context.Context, log io.Writer, profiles ...*profile.Profile) error {
+	profiles = slices.DeleteFunc(slices.Clone(profiles), b.hasBuilt)
 	for i, p := range profiles {
 		if slices.ContainsFunc(profiles[:i], func(other *profile.Profile) bool { return overwrite(&p.Service, &other.Service) }) {
 			return exit.Usage(errTwoBuilds)
 		}
 	}
 	for _, p := range profiles {
-		if a.hasBuilt(p) {
+		if b.hasBuilt(p) {
 			continue
 		}
-		if err := runBuild(ctx, log, p, nil, "the service"); err != nil {
+		if err := b.BuildIn(ctx, log, p, nil, "the service"); err != nil {
 			return err
 		}
-		a.built = append(a.built, &p.Service)
 	}
 	return nil
 }
 
-func (a *app) hasBuilt(p *profile.Profile) bool {
-	return len(p.Service.Build) == 0 || slices.ContainsFunc(a.built, func(done *profile.UserService) bool {
+func (b *Builder) hasBuilt(p *profile.Profile) bool {
+	return len(p.Service.Build) == 0 || slices.ContainsFunc(b.built, func(done *profile.UserService) bool {
 		return done.Dir == p.Service.Dir && slices.Equal(done.Build, p.Service.Build)
 	})
 }
@@ -47,8 +51,9 @@ func overwrite(a, b *profile.UserService) bool {
 	return a.Dir == b.Dir && !slices.Equal(a.Build, b.Build) && slices.Equal(a.Command, b.Command)
 }
 
-// runBuild runs the service.build of a profile, if it has one. what names the code that it builds.
-func runBuild(ctx context.Context, log io.Writer, p *profile.Profile, in *process.Checkout, what string) error {
+// BuildIn runs the service.build of a profile, if it has one, in a checkout; nil is the working directory.
+// Build then skips that service. what names the code, for messages.
+func (b *Builder) BuildIn(ctx context.Context, log io.Writer, p *profile.Profile, in *process.Checkout, what string) error {
 	if len(p.Service.Build) == 0 {
 		return nil
 	}
@@ -57,10 +62,11 @@ func runBuild(ctx context.Context, log io.Writer, p *profile.Profile, in *proces
 	fmt.Fprintf(log, "service.build: building %s\n", what)
 	switch err := process.Build(ctx, p.Service.Build, in.In(p.Service.Dir)); {
 	case err == nil:
+		b.built = append(b.built, &p.Service)
 		return nil
 	case in != nil:
-		return runError(ctx, exit.Environment(fmt.Errorf("%s, in a checkout without ignored files: %w", what, err)))
+		return RunError(ctx, exit.Environment(fmt.Errorf("%s, in a checkout without ignored files: %w", what, err)))
 	default:
-		return runError(ctx, exit.Environment(err))
+		return RunError(ctx, exit.Environment(err))
 	}
 }

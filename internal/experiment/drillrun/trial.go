@@ -1,9 +1,8 @@
-package cli
+package drillrun
 
 import (
 	"context"
 	"path/filepath"
-	"strings"
 
 	"spillway/internal/drill"
 	"spillway/internal/input/secret"
@@ -16,8 +15,8 @@ import (
 // serviceTrial judges the run of a service drill before its result is saved.
 type serviceTrial struct {
 	*drill.Trial
-	servers   *serverFlags
-	judgement drill.Judgement
+	serverFlags string // see ServerAccess.Flags
+	judgement   drill.Judgement
 }
 
 // attach adds the settings and the callback of the trial to a run.
@@ -39,9 +38,9 @@ func (t *serviceTrial) finish(o *drill.Outcome, secrets *secret.Set) {
 	if t.Result != nil && (o.Status == drill.Fail || o.Status == drill.Inconclusive) {
 		o.Details = explainCommand(t.Result)
 		saved := profile.ShellWord(filepath.Join(o.Folder, result.FileProfile))
-		o.Reproduce = "spillway run " + saved + t.servers.explicitFlags()
+		o.Reproduce = "spillway run " + saved + t.serverFlags
 		if t.Profile.SendsRequests() || t.Profile.ComparesWrites() && t.Result.Commits() != nil { // a single run has no reference run
-			o.Reproduce = "spillway drill " + saved + " --only " + t.Drill.Name + t.servers.explicitFlags()
+			o.Reproduce = "spillway drill " + saved + " --only " + t.Drill.Name + t.serverFlags
 		}
 	}
 	o.Redact(secrets.Redact)
@@ -55,28 +54,4 @@ func explainCommand(res *result.Result) string {
 		return ""
 	}
 	return journal.Command(res.Dir) + " " + profile.ShellWord(summary.Problems[0].FirstIDs[0])
-}
-
-// explicitFlags returns the server flags of the command line, each after a space.
-func (f *serverFlags) explicitFlags() string {
-	var b strings.Builder
-	for _, flag := range []struct {
-		name   string
-		values []string
-	}{
-		{"uri", f.uris}, {"management", f.management}, {"postgres", []string{f.postgres}}, {"username", []string{f.username}},
-		{"password-file", []string{f.passwordFile}}, {"tls-ca", []string{f.tls.CAFile}}, {"tls-cert", []string{f.tls.CertFile}},
-		{"tls-key", []string{f.tls.KeyFile}}, {"tls-server-name", []string{f.tls.ServerName}}, {"allow-host", f.allowHosts},
-		{"credentials", []string{f.credentialsFile}}, {"source", []string{f.source}}, {"root", []string{f.root}},
-	} {
-		for _, value := range flag.values {
-			if f.onCommandLine(flag.name) {
-				b.WriteString(" --" + flag.name + " " + profile.ShellWord(value))
-			}
-		}
-	}
-	if f.onCommandLine("prefer-env-login") && f.preferEnvLogin {
-		b.WriteString(" --prefer-env-login")
-	}
-	return b.String()
 }

@@ -1,0 +1,110 @@
+package cli
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"path/filepath"
+	"strings"
+	"time"
+
+	"github.com/spf13/pflag"
+
+	"spillway/internal/analysis/compare"
+	"spillway/internal/experiment"
+	"spillway/internal/profile"
+	"spillway/internal/result"
+	"spillway/internal/result/exit"
+	"spillway/internal/run/serverset"
+)
+
+// seriesFlags are the flags that search, sweep, plan, compare and gate share.
+type seriesFlags struct {
+	servers serverFlags
+	export  exportFlags
+	out     string
+	json    bool
+	quiet   bool
+}
+
+func (f *seriesFlags) registerShared(flags *pflag.FlagSet, getenv func(string) string, outUsage string) {
+	flags.StringVarP(&f.out, "out", "o", "", outUsage)
+	flags.BoolVar(&f.json, "json", false, "print the result as JSON")
+	flags.BoolVar(&f.quiet, "quiet", false, "print only the result, without progress")
+	f.export.register(flags)
+	f.servers.register(flags, getenv)
+}
+
+func (f *seriesFlags) hidesProgress() bool { return f.quiet || f.json }
+
+// outputDir returns the value of --out, or else a new directory that is named after the command.
+func outputDir(out, command string) string {
+	return cmp.Or(out, filepath.Join("results", command+"-"+experiment.NewRunID(time.Now())))
+}
+
+// newRunner starts the runner of a command with several runs. The caller must close it.
+func (a *app) newRunner(ctx context.Context, f *seriesFlags, command string, profiles ...*profile.Profile) (*experiment.Runner, error) {
+	export, err := a.newExporter(ctx, &f.export, command)
+	if err != nil {
+		return nil, err
+	}
+	if f.servers.flags == nil || f.servers.flags.Lookup("load-instances") == nil {
+		a.warnIgnoredInstances()
+	}
+	for _, p := range profiles {
+		// Each profile is checked here, since the servers are acquired for their merged requirements.
+		if err := serverset.CheckRunningService(p, f.servers.uris, f.servers.postgres); err != nil {
+			export.Close()
+			return nil, err
+		}
+		if keys := p.MaskedKeys(); len(keys) > 0 { // a run reports this as a finding, but a series does not show the findings of its runs
+			a.warn("%s: a secret was masked when this profile was saved; pass your own profile, or the value with --set", result.Plain(strings.Join(keys, ", ")))
+		}
+	}
+	return experiment.Start(ctx, experiment.Options{
+		Command: command, Panel: a.newPanel(f.hidesProgress()), Exporter: export, Lock: &a.machineLock, Builder: &a.builder,
+		Acquire: a.serversFrom(f.servers), AllowHosts: f.servers.allowHosts, Files: a.files,
+	}, profiles...)
+}
+
+// pairFlags are the flags of commands that run two profiles in pairs.
+type pairFlags struct {
+	seriesFlags
+
+	pairs   int
+	maxTime time.Duration
+
+	base *experiment.Base // set by a gate with --base
+}
+
+func (f *pairFlags) register(flags *pflag.FlagSet, getenv func(string) string, defaultPairs int, pairsUsage string) {
+	flags.IntVar(&f.pairs, "pairs", defaultPairs, pairsUsage)
+	durationVar(flags, &f.maxTime, "max-time", 0, "time limit; a pair that would exceed it is not started")
+	f.registerShared(flags, getenv, "`directory` for the runs, answer.json and report.html; finished runs in it are reused (default results/<command>-<id>)")
+}
+
+func (f *pairFlags) check() error {
+	if f.pairs < 1 || f.maxTime < 0 {
+		return exit.Usage(fmt.Errorf("%w: --pairs %d, --max-time %v: want at least 1 pair and a time of 0 or more", exit.ErrUsage, f.pairs, f.maxTime))
+	}
+	return nil
+}
+
+// runPairs builds the series of both profiles and calls run with it, holding the machine lock. It
+// sets f.out to the output directory.
+func (a *app) runPairs(ctx context.Context, f *pairFlags, command string, profiles map[string]*profile.Profile, settingsLabels map[string]string, run func(*experiment.Runner, *compare.Series) error) (err error) {
+	if err := f.check(); err != nil {
+		return err
+	}
+	rn, err := a.newRunner(ctx, &f.seriesFlags, command, profiles[compare.A], profiles[compare.B])
+	if err != nil {
+		return err
+	}
+	defer func() { err = errors.Join(err, rn.Close()) }()
+	f.out = outputDir(f.out, command)
+	rn.Base = f.base
+	s := rn.Pairs(f.out, f.pairs, profiles, settingsLabels)
+	s.Budget = f.maxTime
+	return experiment.SeriesError(ctx, run(rn, s), f.out)
+}

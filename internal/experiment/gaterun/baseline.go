@@ -1,0 +1,137 @@
+package gaterun
+
+import (
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"path/filepath"
+	"slices"
+	"time"
+
+	"spillway/internal/analysis/compare"
+	"spillway/internal/analysis/gate"
+	"spillway/internal/experiment"
+	"spillway/internal/loader"
+	"spillway/internal/profile"
+	"spillway/internal/result"
+	"spillway/internal/result/exit"
+)
+
+// OpenBaseline opens a baseline. A missing one is a usage error; an expired or incompatible one is
+// an invalid measurement.
+func OpenBaseline(dir string) (*gate.Baseline, error) {
+	b, err := gate.Open(dir)
+	if err == nil {
+		err = b.Check(time.Now())
+	}
+	switch {
+	case err == nil:
+		return b, nil
+	case errors.Is(err, gate.ErrSchema), errors.Is(err, gate.ErrExpired):
+		return nil, exit.Invalid(err)
+	default:
+		return nil, exit.Usage(err)
+	}
+}
+
+// RecordedRuns returns the runs that the baseline in dir has recorded.
+func RecordedRuns(dir string) (compare.Side, error) {
+	b, err := OpenBaseline(dir)
+	if err != nil {
+		return compare.Side{}, err
+	}
+	side, err := b.Runs()
+	if err != nil {
+		return side, exit.Invalid(err)
+	}
+	return side, nil
+}
+
+// BaselineProfile returns the profile of the baseline in dir, or an empty one if none is readable.
+func BaselineProfile(dir string) *profile.Profile {
+	if b, err := gate.Open(dir); err == nil { // the error is reported when the baseline is used
+		if p, err := loader.Read(b.Profile(), nil); err == nil {
+			return p
+		}
+	}
+	return &profile.Profile{}
+}
+
+// BaselineGate is a gate whose side A is the profile of a stored baseline.
+type BaselineGate struct {
+	Input
+
+	Baseline *gate.Baseline
+	Dir      string    // of the baseline
+	Out      string    // the gate's output directory; "" for a new one
+	Log      io.Writer // receives remarks
+
+	Profiles map[string]*profile.Profile // by side; set by ReadProfiles
+}
+
+// ReadProfiles reads the profiles of baseline and candidate, and checks that a gate can compare them.
+func (g *BaselineGate) ReadProfiles() error {
+	baselineOverrides := g.Overrides
+	baselineOverrides.Sets = g.baselineSets()
+	baseline, err := g.Loader.Load(g.Baseline.Profile(), g.Stdin, baselineOverrides)
+	if err != nil {
+		return err
+	}
+	candidate, err := g.Loader.Load(g.Profile, g.Stdin, g.Overrides)
+	if err != nil {
+		return err
+	}
+	baseline = baseline.WithSecretsOf(candidate)
+	// The baseline may be from a release in which the built-in profile had a different duration.
+	if earlier := experiment.EarlierBuiltIn(candidate); earlier != nil && g.loadDifference(baseline, earlier) == nil {
+		candidate = earlier
+		fmt.Fprintf(g.Log, "the baseline is from an earlier release: both sides run with its load.duration, %v\n", earlier.Load.Duration)
+	}
+	if d := g.loadDifference(baseline, candidate); d != nil {
+		return exit.Invalid(fmt.Errorf("%w, %s; accept a new one with --accept REASON", ErrOtherSettings, d))
+	}
+	g.Profiles = map[string]*profile.Profile{compare.A: baseline, compare.B: candidate}
+	return nil
+}
+
+// CheckLoadSize returns an error if the load of the baseline's profile is too small to judge.
+func (g *BaselineGate) CheckLoadSize() error {
+	return checkLoadSize(&g.Profiles[compare.A].Load, g.Loader.Files, raiseBaselineLoad)
+}
+
+// Annotate adds to a report what a stored baseline cannot show about the code of the two sides.
+func (g *BaselineGate) Annotate(report *gate.Report) {
+	c := report.Comparison
+	report.Caveat = sameProgram(g.Profiles[compare.A], g.Profiles[compare.B])
+	c.Warnings = append(pointToBase(c.Settings, g.Profiles[compare.B]), c.Warnings...)
+}
+
+// baselineSets returns the --set flags that apply to the baseline too: those of expect.busy_machine,
+// which describes the machine that both sides share. Earlier releases gave it only to the
+// candidate, and a directory that they began continues that way.
+func (g *BaselineGate) baselineSets() []string {
+	if g.Out != "" {
+		if stored, err := loader.Read(filepath.Join(g.Out, compare.A, result.FileProfile), nil); err == nil &&
+			stored.Expect.BusyMachine == BaselineProfile(g.Dir).Expect.BusyMachine {
+			return nil
+		}
+	}
+	return slices.DeleteFunc(slices.Clone(g.Overrides.Sets), func(set string) bool { return !loader.SetsKey(set, "expect.busy_machine") })
+}
+
+// ErrOtherSettings is returned if the candidate has another load than the baseline.
+var ErrOtherSettings = errors.New("the baseline has different load settings")
+
+// loadDifference returns a difference in load that would make the profiles incomparable, or nil.
+func (g *BaselineGate) loadDifference(baseline, candidate *profile.Profile) *compare.Difference {
+	sides := make([][]*result.Result, 2)
+	for i, p := range []*profile.Profile{baseline, candidate} {
+		text, err := json.Marshal(p)
+		if err != nil {
+			return nil // the comparison of the results reports any difference
+		}
+		sides[i] = []*result.Result{{Profile: text, Run: result.Run{Replays: g.Loader.Files.UsedBy(p)}}}
+	}
+	return gate.WorkloadDifference(compare.SettingDifferences(sides[0], sides[1]))
+}

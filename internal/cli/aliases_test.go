@@ -61,6 +61,7 @@ func TestRate_precedence(t *testing.T) {
 		var sets []string
 		a := &app{getenv: func(name string) string { return map[string]string{tt.variable: "9"}[name] }}
 		cmd := &cobra.Command{Use: "sweep", RunE: func(*cobra.Command, []string) error { return nil }}
+		cmd.SetContext(t.Context())
 		addSetFlag(cmd, &sets)
 		addRateFlag(cmd, &sets, "")
 		a.configureCommand(cmd)

@@ -110,7 +110,10 @@ func notRun(name, reason string, exitCode int) Outcome {
 // NewOutcome builds the outcome of a drill from its run's result, or from the error that prevented
 // a result.
 func NewOutcome(name string, res *result.Result, err error, seconds float64) Outcome {
-	o := Outcome{Name: name, Seconds: seconds, Evidence: result.Evidence{}, Reasons: []string{}, Attempts: 1, Earlier: []string{}, Notes: []string{}, Checks: result.Checks{}}
+	o := Outcome{
+		Name: name, Seconds: seconds, Attempts: 1,
+		Evidence: result.Evidence{}, Reasons: []string{}, Earlier: []string{}, Notes: []string{}, Checks: result.Checks{},
+	}
 	switch {
 	case res != nil:
 		o.fillFromResult(res)

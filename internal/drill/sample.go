@@ -141,7 +141,8 @@ func (s *sampleSearch) tryCandidates(ctx context.Context, probe *sample.Probe) (
 			p.Message.ID = "message_id"
 		}
 		run := s.runBodies(ctx, fmt.Sprintf("template-%d", i+1), &p, c.Bodies, candidateOrders)
-		if run.tally != nil && run.constraintViolations == "" && run.result.Messages.Applied == run.result.Messages.Offered && probe.IsWrittenIn(run.result.Commits().Tables) {
+		if run.tally != nil && run.constraintViolations == "" &&
+			run.result.Messages.Applied == run.result.Messages.Offered && probe.IsWrittenIn(run.result.Commits().Tables) {
 			return probe.Proven(&c, run.templates, s.steady.Profile.Message.ID), true
 		}
 	}

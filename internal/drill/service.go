@@ -95,7 +95,8 @@ func ServiceDrills() []ServiceDrill {
 			plan: (*Suite).planCrash},
 		{Name: "crash-after-commit", Doc: "The service is killed after a commit and before its ack, once for each shape of transaction.", UntilHealed: true,
 			plan: (*Suite).planCrashAfterCommit},
-		{Name: "lost-commit-response", Doc: "A commit succeeds, but the service gets an error, once for each shape of transaction.", plan: (*Suite).planLostCommitResponse},
+		{Name: "lost-commit-response", Doc: "A commit succeeds, but the service gets an error, once for each shape of transaction.",
+			plan: (*Suite).planLostCommitResponse},
 		{Name: "serialization-failure", Doc: "Some commits fail with a serialization failure.", plan: (*Suite).planSerializationFailure},
 		{Name: "deadlock", Doc: "Some statements fail in the middle of their transaction, as in a deadlock.", plan: (*Suite).planDeadlock},
 		{Name: "lost-response", Doc: "An HTTP call takes effect, but gets no response until the SDK has given up.", plan: (*Suite).planLostResponse},
@@ -115,7 +116,8 @@ func ServiceDrills() []ServiceDrill {
 }
 
 func (s *Suite) planDuplicates() plan {
-	return plan{duration: 4 * time.Second, sets: []profile.Set{drillSetting("publish.replay", fmt.Sprintf("{share: %.4g, after: 500ms, immediate: 0.5}", s.duplicateShare()))}}
+	replay := fmt.Sprintf("{share: %.4g, after: 500ms, immediate: 0.5}", s.duplicateShare())
+	return plan{duration: 4 * time.Second, sets: []profile.Set{drillSetting("publish.replay", replay)}}
 }
 
 // planCrash kills the service, which exposes early acks. If the run's proxy observes the service's
@@ -190,7 +192,8 @@ func (s *Suite) outageLoad() time.Duration {
 }
 
 func (s *Suite) planBrokerRestart() plan {
-	return plan{skip: cmp.Or(s.needsStarted(), s.needsBrokerRestart()), duration: 4 * time.Second, faults: []string{"{kind: broker.restart, from: 1s, for: 500ms}"}}
+	skip := cmp.Or(s.needsStarted(), s.needsBrokerRestart())
+	return plan{skip: skip, duration: 4 * time.Second, faults: []string{"{kind: broker.restart, from: 1s, for: 500ms}"}}
 }
 
 func (s *Suite) planRollingRestart() plan {
@@ -253,7 +256,8 @@ func (s *Suite) perMessageSettings(d *ServiceDrill) (sets []profile.Set) {
 }
 
 func (s *Suite) planLostResponse() plan {
-	return plan{skip: cmp.Or(s.needsStarted(), s.needsDependency(), s.needsCalls()), duration: 4 * time.Second, faults: []string{"{kind: service.lost-response, from: 1s, for: 2s}"}}
+	skip := cmp.Or(s.needsStarted(), s.needsDependency(), s.needsCalls())
+	return plan{skip: skip, duration: 4 * time.Second, faults: []string{"{kind: service.lost-response, from: 1s, for: 2s}"}}
 }
 
 func (s *Suite) needsDependency() string {

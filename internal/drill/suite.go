@@ -68,7 +68,8 @@ func (s *Suite) Settings(d *ServiceDrill) (sets []profile.Set, skip string) {
 	rate := s.drillRate(p.duration)
 	sets = append(s.resetSettings(),
 		drillSetting("description", d.Doc), drillSetting("load.warmup", warmup.String()), drillSetting("load.rate", strconv.FormatFloat(rate, 'f', -1, 64)),
-		drillSetting("load.duration", p.duration.String()), drillSetting("faults", "["+strings.Join(p.faults, ", ")+"]"), drillSetting("expect", s.expectSection(d)))
+		drillSetting("load.duration", p.duration.String()),
+		drillSetting("faults", "["+strings.Join(p.faults, ", ")+"]"), drillSetting("expect", s.expectSection(d)))
 	if s.SharedSeed != 0 || s.Profile.ComparesWrites() || d.Name == trial.PoisonMessage {
 		if s.seed = cmp.Or(s.seed, s.Profile.Seed); s.seed == 0 {
 			s.seed = seedWithEveryKind(cmp.Or(s.SharedSeed, uint64(time.Now().UnixMicro())), len(s.poisonKinds()))

@@ -106,9 +106,11 @@ func (j checker) checkLoss() result.Check {
 	case disputed || !j.result.Known("messages.lost") || j.messages.NotAudited+j.messages.Settled > 0:
 		return c.With(result.CheckUnknown, "%s", j.whyUnknown(cmp.Or(silent, "the run was not audited")))
 	case j.profile.ServiceAlreadyRunning() && j.messages.QueuedAtEnd > 0:
-		return c.With(result.CheckUnknown, "%s messages count as queued, but the queues of a running service are not read", result.CountText(j.messages.QueuedAtEnd))
+		return c.With(result.CheckUnknown, "%s messages count as queued, but the queues of a running service are not read",
+			result.CountText(j.messages.QueuedAtEnd))
 	default:
-		return c.With(result.CheckPass, "%s of %s confirmed messages were not found, allowed %d", result.CountText(j.messages.Lost), result.CountText(j.messages.Confirmed), j.profile.Expect.Lost)
+		return c.With(result.CheckPass, "%s of %s confirmed messages were not found, allowed %d",
+			result.CountText(j.messages.Lost), result.CountText(j.messages.Confirmed), j.profile.Expect.Lost)
 	}
 }
 
@@ -129,7 +131,8 @@ func (j checker) checkDuplicates() result.Check {
 	case j.externalUnread():
 		return c.With(result.CheckUnknown, "the effects outside the database cannot be read")
 	case j.messages.DuplicateEffects > 0:
-		return c.With(result.CheckPass, "%s duplicate effects in %s, allowed %d", result.CountText(j.messages.DuplicateEffects), j.effectSource(), j.profile.Expect.DuplicateEffects)
+		return c.With(result.CheckPass, "%s duplicate effects in %s, allowed %d",
+			result.CountText(j.messages.DuplicateEffects), j.effectSource(), j.profile.Expect.DuplicateEffects)
 	default:
 		return c.With(result.CheckPass, "%s", j.noDifferenceText("no second effect in"))
 	}
@@ -206,6 +209,7 @@ func (j checker) checkEffects() result.Check {
 	}
 	without := j.messages.WithoutEffect
 	limit := j.profile.Expect.WithoutEffect
+	allHaveCountedEffects := len(j.result.Counted()) > 0 && without != nil && *without == 0 && j.messages.NotAudited == 0
 	switch {
 	case limit != nil && result.OrZero(without) > *limit:
 		return c.With(result.CheckFail, "%s messages were handled without an effect, allowed %d", result.CountText(*without), *limit)
@@ -213,7 +217,7 @@ func (j checker) checkEffects() result.Check {
 		return c.With(result.CheckUnknown, "%s", j.whyUnknown(j.whyUneven(j.mayLackEffects)))
 	case j.writesLeftOut() && limit == nil:
 		return c.With(result.CheckUnknown, "%s", j.whyNotCounted())
-	case j.messages.MissingEffects == 0 && (j.comparedTables() != "" || len(j.result.Counted()) > 0 && without != nil && *without == 0 && j.messages.NotAudited == 0):
+	case j.messages.MissingEffects == 0 && (j.comparedTables() != "" || allHaveCountedEffects):
 		return c.With(result.CheckPass, "%s", j.noDifferenceText("no effect is missing in"))
 	default:
 		return j.checkCountedEffects(c)
@@ -233,7 +237,8 @@ func (j checker) checkCountedEffects(c result.Check) result.Check {
 	case j.externalUnread():
 		return c.With(result.CheckUnknown, "the effects outside the database cannot be read")
 	case without == nil:
-		return c.With(result.CheckPass, "%s messages were claimed without an effect, allowed %d", result.CountText(j.messages.MissingEffects), j.profile.Expect.MissingEffects)
+		return c.With(result.CheckPass, "%s messages were claimed without an effect, allowed %d",
+			result.CountText(j.messages.MissingEffects), j.profile.Expect.MissingEffects)
 	case limit == nil && *without > 0:
 		return c.With(result.CheckNotApplicable, "%s messages were handled without an effect, and expect.without_effect allows any", result.CountText(*without))
 	default:

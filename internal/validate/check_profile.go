@@ -69,7 +69,8 @@ func (j checker) checkExpectations() (all result.Checks) {
 		{key: "shed", count: "shed", limit: expect.Shed, found: m.Shed}, queued, parked,
 		{key: "confirmed_shortage", count: "offered - confirmed", limit: expect.ConfirmedShortage, found: m.Offered - m.Confirmed}, without,
 	} {
-		if candidate.limit != nil && (j.result.Requests == nil || candidate.key != "shed" && candidate.key != "confirmed_shortage") { // CheckResponses replaces these
+		isReplaced := j.result.Requests != nil && (candidate.key == "shed" || candidate.key == "confirmed_shortage") // by checkResponses
+		if candidate.limit != nil && !isReplaced {
 			all = append(all, candidate.check())
 		}
 	}

@@ -19,7 +19,8 @@ func (j checker) withProducerChecks(consumer result.Checks) result.Checks {
 		consumer = nil
 	}
 	if requests.EndsAtQueue && requests.Delivered > 0 {
-		consumer = result.Checks{result.Check{Name: result.CheckLoss}.With(result.CheckUnknown, "the run follows an event only to the queue; set service.done to check its consumer")}
+		consumer = result.Checks{result.Check{Name: result.CheckLoss}.With(result.CheckUnknown,
+			"the run follows an event only to the queue; set service.done to check its consumer")}
 	}
 	return append(result.Checks{
 		j.checkEvents(),
@@ -48,9 +49,11 @@ func (j checker) checkEvents() result.Check {
 		why, _ := j.result.FindingMessage(result.CodeConnectionReused)
 		return c.With(result.CheckUnknown, "%s", why)
 	case requests.OrdersFrom == result.OrdersFromResponses && requests.Unknown > 0:
-		return c.With(result.CheckUnknown, "%s requests may have committed an order without a 2xx response; %s", result.CountText(requests.Unknown), setCommitted)
+		return c.With(result.CheckUnknown, "%s requests may have committed an order without a 2xx response; %s",
+			result.CountText(requests.Unknown), setCommitted)
 	default:
-		return c.With(result.CheckPass, "each of %s orders has its events%s", result.CountText(requests.Published), strings.TrimSuffix("; "+requests.UncheckedText(), "; "))
+		return c.With(result.CheckPass, "each of %s orders has its events%s",
+			result.CountText(requests.Published), strings.TrimSuffix("; "+requests.UncheckedText(), "; "))
 	}
 }
 
@@ -112,7 +115,8 @@ func (j checker) checkResponses() result.Check {
 	case len(j.profile.Faults) > 0 || limit == nil:
 		return c.With(result.CheckNotApplicable, "%s requests were not accepted, which a fault or expect.confirmed_shortage allows", result.CountText(failed))
 	case failed-requests.BrokenOnReuse > *limit:
-		return c.With(result.CheckFail, "%s of %s requests had no 2xx response (%s)", result.CountText(failed), result.CountText(j.messages.Offered), requests.StatusText()).
+		return c.With(result.CheckFail, "%s of %s requests had no 2xx response (%s)",
+			result.CountText(failed), result.CountText(j.messages.Offered), requests.StatusText()).
 			WithFix("see the service's log, list an ordinary status in request.refusal or request.success, or allow a number in expect.confirmed_shortage")
 	case failed > *limit:
 		why, _ := j.result.FindingMessage(result.CodeConnectionReused)

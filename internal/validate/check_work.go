@@ -35,7 +35,8 @@ func (j checker) checkAcks() result.Check {
 		why := cmp.Or(j.result.Drain.Shortfall().Message(), "they may be duplicates that the service had not reached")
 		return c.With(result.CheckUnknown, "%s applied messages are still queued: %s", result.CountText(*j.messages.Unacked), why)
 	default:
-		return c.With(result.CheckFail, "%s applied messages were never acked and returned to the work queue when the service stopped", result.CountText(*never)).
+		return c.With(result.CheckFail, "%s applied messages were never acked and returned to the work queue when the service stopped",
+			result.CountText(*never)).
 			WithFix("%s", j.ackRemedy())
 	}
 }
@@ -70,9 +71,11 @@ func (j checker) checkLoops() result.Check {
 		return c.With(result.CheckUnknown, "the service exited, and %s messages were still queued; if an invalid message crashes it, catch that error and park the message",
 			result.CountText(j.messages.QueuedAtEnd))
 	case j.messages.QueuedAtEnd > 0 && (len(j.profile.Load.Bad) > 0 || j.result.Observed.Lacks(result.SeeEachDelivery)):
-		return c.With(result.CheckUnknown, "%s messages were still queued, and the service may never give up on them; raise drain.timeout", result.CountText(j.messages.QueuedAtEnd))
+		return c.With(result.CheckUnknown, "%s messages were still queued, and the service may never give up on them; raise drain.timeout",
+			result.CountText(j.messages.QueuedAtEnd))
 	default:
-		return c.With(result.CheckPass, "no message was looping at the end, after %s deliveries of %s messages", result.CountText(j.messages.Delivered), result.CountText(j.messages.Confirmed))
+		return c.With(result.CheckPass, "no message was looping at the end, after %s deliveries of %s messages",
+			result.CountText(j.messages.Delivered), result.CountText(j.messages.Confirmed))
 	}
 }
 

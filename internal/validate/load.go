@@ -49,7 +49,8 @@ func (f *Findings) Progress(e Progress, res *result.Result, p *profile.Profile) 
 			"and only %s msg/s were processed", offered, confirmed, done).WithDetail("%s", bottleneck.Waits(res))
 	default:
 		f.Warn(result.CodeFellBehind, "%s msg/s were offered, but only %s msg/s were processed during the load, which left a backlog of %s messages: "+
-			"message ages and sojourn times grow for as long as this load lasts", offered, done, result.NumberText(float64(e.Offered-e.Returned-e.Done))).WithDetail("%s", bottleneck.Waits(res))
+			"message ages and sojourn times grow for as long as this load lasts", offered, done, result.NumberText(float64(e.Offered-e.Returned-e.Done))).
+			WithDetail("%s", bottleneck.Waits(res))
 	}
 }
 

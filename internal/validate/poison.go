@@ -79,7 +79,8 @@ func (f *Findings) Poison(kindOf func(seq int64) string, truth *account.Truth, a
 	case applied == 0:
 	case p.Service.Configured() && p.Service.Done.Effects == "" && res.Messages.WithoutEffect == nil:
 		res.Messages.InvalidApplied = nil
-		f.Warn(result.CodeBadNotJudged, "the service recorded %d of %d deliberately invalid messages as handled, starting with message %d", applied, invalid, first).
+		f.Warn(result.CodeBadNotJudged, "the service recorded %d of %d deliberately invalid messages as handled, starting with message %d",
+			applied, invalid, first).
 			WithFix("set %s to check whether it rejected them", EffectsKey(res, p))
 	default:
 		f.Missed(result.CodeExpectation, "%d of %d deliberately invalid messages took effect, starting with message %d (%s)",

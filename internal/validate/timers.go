@@ -58,7 +58,8 @@ func (s shortenedRun) atFullLength(d time.Duration) time.Duration {
 // warnOfTimer warns that a timer was not shortened, and advises its shortened value. consequence
 // completes the words "at full length would have".
 func (s shortenedRun) warnOfTimer(timer profile.Timer, consequence string) *result.Finding {
-	return s.findings.Warn(result.CodeUnscaledTimer, "%s was not shortened, and at full length would have %s", timer, consequence).WithFix("set %s", timer.Set(s.scale))
+	return s.findings.Warn(result.CodeUnscaledTimer, "%s was not shortened, and at full length would have %s", timer, consequence).
+		WithFix("set %s", timer.Set(s.scale))
 }
 
 // warnIfWouldExpire warns if a measured wait is shorter than a timer, but would have reached it at
@@ -112,7 +113,8 @@ func (s shortenedRun) checkParkingTimers() {
 	if s.hasProductionLength(p.Retry.MaxAge) && parked[string(retry.AgeExhausted)] == 0 {
 		s.warnIfWouldExpire(profile.Timer{Key: "retry.max_age", Value: p.Retry.MaxAge}, s.ageAtLastRetry(), "parked messages that failed at an age of")
 	}
-	if order := s.result.Order; order != nil && s.hasProductionLength(p.Order.Wait) && parked[string(retry.VersionMissing)] == 0 && s.result.Messages.MaxRetries() > 0 {
+	if order := s.result.Order; order != nil && s.hasProductionLength(p.Order.Wait) &&
+		parked[string(retry.VersionMissing)] == 0 && s.result.Messages.MaxRetries() > 0 {
 		s.warnIfWouldExpire(profile.Timer{Key: "order.wait", Value: p.Order.Wait}, fromSeconds(order.WaitedSecondsMax), "parked events that waited for")
 	}
 }
@@ -185,8 +187,10 @@ func (s shortenedRun) checkTimeouts() {
 		}
 	}
 	if latency := s.result.Latency.ScheduleLag; latency != nil && s.result.Messages.Shed == 0 && !s.profile.Load.Closed() {
-		blocked := s.longestFault(profile.FaultMemoryAlarm, profile.FaultDiskAlarm, profile.FaultBrokerFreeze, profile.FaultBrokerRestart, profile.FaultBrokerKill)
-		s.warnIfWouldExpire(profile.Timer{Key: "load.shed_after", Value: s.profile.Load.ShedAfter}, min(blocked, fromSeconds(latency.Max)), "shed the messages that waited for")
+		blocked := s.longestFault(profile.FaultMemoryAlarm, profile.FaultDiskAlarm,
+			profile.FaultBrokerFreeze, profile.FaultBrokerRestart, profile.FaultBrokerKill)
+		s.warnIfWouldExpire(profile.Timer{Key: "load.shed_after", Value: s.profile.Load.ShedAfter},
+			min(blocked, fromSeconds(latency.Max)), "shed the messages that waited for")
 	}
 }
 
@@ -216,12 +220,14 @@ func (s shortenedRun) checkLimits() {
 	tokens := &p.Retry.Tokens
 	storm := result.OrZero(s.result.RetryStorm.SmoothedPerSecond)
 	if tokens.Ratio > 0 && fault > 0 && float64(budgetWindow) > maxTimerShare*float64(fault) && storm > tokens.Ratio*p.Load.Rate+tokens.Floor {
-		s.findings.Warn(result.CodeUnscaledTimer, "the %v window of retry.tokens cannot be shortened, and at full length the budget would have run out earlier in the fault", budgetWindow).
+		s.findings.Warn(result.CodeUnscaledTimer,
+			"the %v window of retry.tokens cannot be shortened, and at full length the budget would have run out earlier in the fault", budgetWindow).
 			WithFix("raise topology.time_scale until the fault lasts %v", time.Duration(float64(budgetWindow)/maxTimerShare))
 	}
 	if work := s.result.OldestAge.Work; p.Topology.MaxLength > 0 && work != nil && s.result.Signals.Nacks == 0 {
 		if backlog := min(work.Max, fault.Seconds()) * p.Load.Rate / s.scale; backlog > float64(p.Topology.MaxLength) {
-			s.findings.Warn(result.CodeUnscaledTimer, "topology.max_length %d was not scaled, and at full length would have refused a backlog of %.0f messages", p.Topology.MaxLength, backlog).
+			s.findings.Warn(result.CodeUnscaledTimer, "topology.max_length %d was not scaled, and at full length would have refused a backlog of %.0f messages",
+				p.Topology.MaxLength, backlog).
 				WithFix("set topology.max_length=%.0f", max(1, float64(p.Topology.MaxLength)*s.scale))
 		}
 	}

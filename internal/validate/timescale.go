@@ -52,8 +52,9 @@ func (s *Shortening) Refusal() result.Finding {
 		return result.Finding{}
 	}
 	f := result.Finding{
-		What: fmt.Sprintf("topology.time_scale %v shortens %s from %s to %s, but %s", s.Scale, s.ShortestOf, durationText(s.Shortest), durationText(s.shortestAfterScaling()), why),
-		Fix:  "remove the key, since that delay is too short for any scale",
+		What: fmt.Sprintf("topology.time_scale %v shortens %s from %s to %s, but %s",
+			s.Scale, s.ShortestOf, durationText(s.Shortest), durationText(s.shortestAfterScaling()), why),
+		Fix: "remove the key, since that delay is too short for any scale",
 	}
 	if usable := roundUp(float64(least) / float64(s.Shortest)); usable < 1 {
 		f.Fix = fmt.Sprintf("the smallest usable value is %v", usable)
@@ -100,7 +101,8 @@ func (s *Shortening) Incomplete() result.Finding {
 	case slow > maxUnshortenedShare*float64(retries):
 		return result.Finding{What: ownTimers, Fix: fix, Detail: fmt.Sprintf("about %.0f of %d retries waited outside a delay queue", slow, retries)}
 	case s.Held > noticeable:
-		return result.Finding{What: ownTimers, Fix: fix, Detail: fmt.Sprintf("it held retried messages for at least %s, and the shortest delay was %s", durationText(s.Held), durationText(s.shortestAfterScaling()))}
+		return result.Finding{What: ownTimers, Fix: fix, Detail: fmt.Sprintf("it held retried messages for at least %s, and the shortest delay was %s",
+			durationText(s.Held), durationText(s.shortestAfterScaling()))}
 	default:
 		return result.Finding{}
 	}

@@ -63,7 +63,8 @@ func (f *Findings) Clock(drift, gap time.Duration) {
 		f.HostIssue(result.CodeClockStepped, "the wall clock drifted by up to %v from the monotonic clock during the run (limit %v)", drift, maxClockDrift)
 	}
 	if gap > maxProbeGap {
-		f.HostIssue(result.CodeProbeGap, "message ages were not sampled for %v (limit %v), so the oldest age in that interval is unknown", gap.Round(time.Millisecond), maxProbeGap)
+		f.HostIssue(result.CodeProbeGap, "message ages were not sampled for %v (limit %v), so the oldest age in that interval is unknown",
+			gap.Round(time.Millisecond), maxProbeGap)
 	}
 }
 

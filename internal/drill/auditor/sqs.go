@@ -96,7 +96,8 @@ func connectSQS(r Run) (*sqs.Client, error) {
 			o.MaxBackoff = time.Second
 			o.RateLimiter = ratelimit.None
 		}),
-		HTTPClient: &http.Client{Transport: &http.Transport{TLSClientConfig: r.TLS}, CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }},
+		HTTPClient: &http.Client{Transport: &http.Transport{TLSClientConfig: r.TLS},
+			CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }},
 	}
 	key, err := sqsKey(uri.User, r.CredentialsFile)
 	if key.AccessKeyID != "" {
@@ -156,7 +157,8 @@ func (ev evidence) readSQSQueue(ctx context.Context, r Run, client *sqs.Client, 
 			}
 		}
 	}
-	state, err := client.GetQueueAttributes(ctx, &sqs.GetQueueAttributesInput{QueueUrl: &queueURL, AttributeNames: []types.QueueAttributeName{types.QueueAttributeNameAll}})
+	state, err := client.GetQueueAttributes(ctx,
+		&sqs.GetQueueAttributesInput{QueueUrl: &queueURL, AttributeNames: []types.QueueAttributeName{types.QueueAttributeNameAll}})
 	if err != nil {
 		return 0, err
 	}

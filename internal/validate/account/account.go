@@ -57,7 +57,11 @@ type Account struct {
 func (l Log) Account(truth *Truth) Account {
 	a := Account{
 		Offered: l.Offered, Publishes: l.Publishes, Republished: l.Republished,
-		DuplicateEffects: max(truth.duplicateEffects, truth.unattributedRepeats), Foreign: truth.foreign, Unaudited: truth.unaudited, Queues: truth.queueCounts(), Hidden: truth.unreadable,
+		DuplicateEffects: max(truth.duplicateEffects, truth.unattributedRepeats),
+		Foreign:          truth.foreign,
+		Unaudited:        truth.unaudited,
+		Queues:           truth.queueCounts(),
+		Hidden:           truth.unreadable,
 	}
 	var waiting absentWaiting
 	for seq := range truth.span {

@@ -101,7 +101,8 @@ func (a *EventsAccount) Check() []result.Finding {
 	}
 	return []result.Finding{{
 		Severity: result.Error, Code: result.CodeEventsMismatch,
-		What: fmt.Sprintf("refused messages, their outbox rows and their events at the broker do not match: %d refused, %d rows, %d distinct events", a.Refused, a.Rows, a.Distinct),
+		What: fmt.Sprintf("refused messages, their outbox rows and their events at the broker do not match: %d refused, %d rows, %d distinct events",
+			a.Refused, a.Rows, a.Distinct),
 		Fix: fmt.Sprintf("%d refused without a row, %d rows of messages not refused, %d rows marked sent without an event, %d rows unsent, %d events without a row",
 			a.RefusedWithoutRow, a.RowsWithoutRefusal, a.SentWithoutEvent, a.Unsent, a.EventsWithoutRow),
 	}}

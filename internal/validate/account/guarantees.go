@@ -26,7 +26,8 @@ func (a *Account) Violations(allowed *profile.Expect) (all []result.Finding) {
 	}
 	add(result.CodeLost, "confirmed messages were found nowhere: lost", a.Lost, allowed.Lost, a.LostSamples)
 	add(result.CodeDuplicateEffects, "messages took effect more than once: duplicate effects", a.DuplicateEffects, allowed.DuplicateEffects, a.DuplicateSamples)
-	add(result.CodeMissingEffects, "messages were claimed in the inbox without an effect: missing effects", a.MissingEffects, allowed.MissingEffects, a.MissingSamples)
+	add(result.CodeMissingEffects, "messages were claimed in the inbox without an effect: missing effects",
+		a.MissingEffects, allowed.MissingEffects, a.MissingSamples)
 	return all
 }
 

@@ -77,7 +77,8 @@ func (r *run) serviceCores() float64 {
 }
 
 func (r *run) cpuEvidence() string {
-	text := fmt.Sprintf("The service uses %s of CPU time per message, %s CPUs in all", formatSeconds(r.serviceCores()/r.attemptRate), numberText(r.serviceCores()))
+	text := fmt.Sprintf("The service uses %s of CPU time per message, %s CPUs in all",
+		formatSeconds(r.serviceCores()/r.attemptRate), numberText(r.serviceCores()))
 	if others := orZero(r.result.Process.OthersShareOfMachine); others >= significant {
 		text += ", while other programs use " + percentText(others) + " of the machine"
 	}

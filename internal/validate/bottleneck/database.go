@@ -20,8 +20,10 @@ func rowLock(r *run) *finding {
 	demand := max(r.offeredRate, r.attemptRate)
 	lockSpansTrip := r.profile.Inbox.Strategy == strategyTransaction
 	f := &finding{
-		names: []string{result.BottleneckRowLock}, evidence: r.lockEvidence(), causedByProfile: lockSpansTrip && demand*r.injectedDelay(profile.TargetDatabase) >= dominant,
-		advice: advice{text: "More handlers or connections do not help. Spread the writes over more rows."},
+		names:           []string{result.BottleneckRowLock},
+		evidence:        r.lockEvidence(),
+		causedByProfile: lockSpansTrip && demand*r.injectedDelay(profile.TargetDatabase) >= dominant,
+		advice:          advice{text: "More handlers or connections do not help. Spread the writes over more rows."},
 	}
 	trip := r.databaseDistance()
 	switch {
@@ -60,7 +62,8 @@ func databaseServer(r *run) *finding {
 		f := &finding{
 			names: []string{result.BottleneckDatabase},
 			evidence: fmt.Sprintf("Handlers spend %s of their time in the database, with %s sessions active (%s). An attempt takes %s there, and the fastest took %s.",
-				percentText(*r.util.Database), numberText(r.sessions.Active), r.topWait(), formatSeconds(r.databaseTime()), formatSeconds(r.result.Latency.Service.Min)),
+				percentText(*r.util.Database), numberText(r.sessions.Active), r.topWait(),
+				formatSeconds(r.databaseTime()), formatSeconds(r.result.Latency.Service.Min)),
 			advice: advice{text: "More handlers do not help. Commit less often, or give the database more CPU and faster disks."},
 		}
 		if r.profile.Inbox.Strategy != strategyBatch {
@@ -152,7 +155,8 @@ func (r *run) doubtDatabase(f *finding) {
 	case r.sessions.Busy > 1 && r.databaseTime() >= queueingRatio*latencyOrNaN(r.result.Latency.Service).Min:
 		f.names = append(f.names, result.BottleneckDatabase)
 		f.advice.text = caveat
-		f.evidence += fmt.Sprintf(" An attempt takes %s in the database (%s), and the fastest took %s.", formatSeconds(r.databaseTime()), r.topWait(), formatSeconds(r.result.Latency.Service.Min))
+		f.evidence += fmt.Sprintf(" An attempt takes %s in the database (%s), and the fastest took %s.",
+			formatSeconds(r.databaseTime()), r.topWait(), formatSeconds(r.result.Latency.Service.Min))
 	}
 }
 

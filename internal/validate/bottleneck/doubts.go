@@ -38,7 +38,8 @@ func (r *run) doubtsAbout(f *finding) (doubts []string) {
 // distortingFaults returns the kinds of the faults that may have distorted the measurements. It omits a
 // fault that the finding names as the bottleneck, or that lasts for nearly the whole load.
 func (r *run) distortingFaults(f *finding) (kinds []string) {
-	if r.result.RetryStorm.Outcome == result.StormMetastable && slices.Equal(f.names, []string{result.BottleneckRetries}) { // a metastable storm is observed after the fault has ended
+	// A metastable storm is observed after the fault has ended.
+	if r.result.RetryStorm.Outcome == result.StormMetastable && slices.Equal(f.names, []string{result.BottleneckRetries}) {
 		return nil
 	}
 	for _, fault := range r.profile.Faults {

@@ -43,11 +43,13 @@ func serviceSlowFailures(r *run) *finding {
 		return nil
 	}
 	waiting := r.finishedRate * share / (1 - share) * held
-	f := &finding{evidence: fmt.Sprintf("%s of the attempts fail, each after %s or more, while the database runs next to no statement.", percentText(share), formatSeconds(held))}
+	f := &finding{evidence: fmt.Sprintf("%s of the attempts fail, each after %s or more, while the database runs next to no statement.",
+		percentText(share), formatSeconds(held))}
 	if r.sessionsCapped() && r.sessions.Idle >= saturated*r.sessions.Busy && saturated*waiting > r.sessions.Busy {
 		f.names = []string{result.BottleneckPool}
 		f.fastestWasSlow = true
-		f.evidence += fmt.Sprintf(" About %s wait at once, and its %s connections are idle in a transaction: the handlers time out on their pool.", countText(waiting), countText(r.sessions.Busy))
+		f.evidence += fmt.Sprintf(" About %s wait at once, and its %s connections are idle in a transaction: the handlers time out on their pool.",
+			countText(waiting), countText(r.sessions.Busy))
 		f.advice.text = "Take one connection per message, and release it soon. Otherwise make the pool larger than the prefetch; more prefetch makes it worse."
 		return f
 	}

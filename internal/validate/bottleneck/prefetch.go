@@ -67,8 +67,9 @@ func servicePrefetchTrip(r *run) *finding {
 	if r.prefetchMayLimit() && r.roundTrip >= inside {
 		return r.windowOrBroker(r.attemptRate*r.roundTrip, &finding{
 			names: []string{result.BottleneckPrefetch}, causedByProfile: r.injectedDelay(profile.TargetBroker) >= dominant*r.roundTrip,
-			evidence: fmt.Sprintf("The service acks a message after %s, and a round trip to the broker takes %s.", formatSeconds(inside), formatSeconds(r.roundTrip)),
-			advice:   advice{text: fmt.Sprintf("Try a prefetch of %.0f in the service.", r.neededPrefetch())},
+			evidence: fmt.Sprintf("The service acks a message after %s, and a round trip to the broker takes %s.",
+				formatSeconds(inside), formatSeconds(r.roundTrip)),
+			advice: advice{text: fmt.Sprintf("Try a prefetch of %.0f in the service.", r.neededPrefetch())},
 		})
 	}
 	return nil
@@ -112,7 +113,8 @@ func (r *run) acksItsWindow() bool {
 func serviceBatch(r *run) *finding {
 	batch := orNaN(r.util.AckBatchMean)
 	work := r.result.Work
-	if !r.prefetchMayLimit() || !r.acksItsWindow() || work == nil || !(orNaN(work.CommitsPerMessage) <= dominant && r.sessions.Busy < dominant*r.activeInstances()) {
+	if !r.prefetchMayLimit() || !r.acksItsWindow() || work == nil ||
+		!(orNaN(work.CommitsPerMessage) <= dominant && r.sessions.Busy < dominant*r.activeInstances()) {
 		return nil
 	}
 	return &finding{

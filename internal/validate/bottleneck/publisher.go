@@ -88,7 +88,8 @@ func (r *run) windowOrBroker(inFlight float64, window *finding) *finding {
 	if window.causedByProfile || inFlight <= smallWindow || fastest >= saturated*r.roundTrip {
 		return window
 	}
-	queueing := fmt.Sprintf("With %s messages in flight a round trip to the broker takes %s, and the fastest took %s.", numberText(inFlight), formatSeconds(r.roundTrip), formatSeconds(fastest))
+	queueing := fmt.Sprintf("With %s messages in flight a round trip to the broker takes %s, and the fastest took %s.",
+		numberText(inFlight), formatSeconds(r.roundTrip), formatSeconds(fastest))
 	if inFlight >= largeWindow && fastest <= dominant*r.roundTrip {
 		return r.brokerSaturated(queueing)
 	}
@@ -116,7 +117,8 @@ func outboxRelay(r *run) *finding {
 		batchTime := float64(o.Relays*o.Lanes) * rows / rate // Little's law
 		return &finding{
 			names: []string{result.BottleneckOutboxRelay}, advice: a,
-			causedByProfile: 2*r.injectedDelay(profile.TargetDatabase)+r.injectedDelay(profile.TargetBroker) >= dominant*batchTime, // a batch makes three round trips: claim the rows, publish, mark them sent
+			// A batch makes three round trips: claim the rows, publish, mark them sent.
+			causedByProfile: 2*r.injectedDelay(profile.TargetDatabase)+r.injectedDelay(profile.TargetBroker) >= dominant*batchTime,
 			evidence: fmt.Sprintf("Rows wait %s in the outbox. The relay publishes %s msg/s, in batches of at most %d rows that take %s each.",
 				formatSeconds(lag), numberText(rate), o.Batch, formatSeconds(batchTime)),
 		}
@@ -155,7 +157,8 @@ func lateProducer(r *run) *finding {
 	if !r.result.ProducerFellBehind() {
 		return nil
 	}
-	f := &finding{unsure: true, evidence: fmt.Sprintf("The producer sent only %s of %s msg/s", numberText(*r.result.Rates.Confirmed), numberText(r.offeredRate))}
+	f := &finding{unsure: true, evidence: fmt.Sprintf("The producer sent only %s of %s msg/s",
+		numberText(*r.result.Rates.Confirmed), numberText(r.offeredRate))}
 	if window := r.util.ConfirmWindow; window != nil {
 		f.evidence += ", with its confirm window " + percentText(*window) + " full"
 	}
@@ -173,7 +176,8 @@ func slowProducer(r *run) *finding {
 	if math.IsNaN(response) {
 		return &finding{unsure: true, evidence: fmt.Sprintf("No response was timed, and an event is published after %s.", formatSeconds(r.wait.publish))}
 	}
-	f := &finding{unsure: true, evidence: fmt.Sprintf("A response takes %s, and an event is published after %s.", formatSeconds(response), formatSeconds(r.wait.publish))}
+	f := &finding{unsure: true, evidence: fmt.Sprintf("A response takes %s, and an event is published after %s.",
+		formatSeconds(response), formatSeconds(r.wait.publish))}
 	f.advice.text = "Events wait for the relay: let it poll more often, or publish larger batches."
 	if response >= dominant*r.wait.publish {
 		f.advice.text = "Requests wait in the API: look at its workers, its pool and its statements."

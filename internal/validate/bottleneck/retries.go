@@ -58,7 +58,8 @@ func sleepingRetries(r *run) *finding {
 		a.addSetting("topology.strategy", "ttl-tiers")
 		return &finding{
 			names: []string{result.BottleneckRetries}, advice: a, causedByProfile: true,
-			evidence: fmt.Sprintf("Handlers spend %s of their time in failed attempts and sleeping between attempts%s.", percentText(*r.util.Retries), r.whileWaitingText()),
+			evidence: fmt.Sprintf("Handlers spend %s of their time in failed attempts and sleeping between attempts%s.",
+				percentText(*r.util.Retries), r.whileWaitingText()),
 		}
 	}
 	return nil

@@ -37,10 +37,14 @@ type run struct {
 }
 
 func newRun(res *result.Result, p *profile.Profile) *run {
-	measured := &run{result: res, util: res.Utilization, profile: p, loadSeconds: p.Load.Duration.Seconds(), offeredRate: orNaN(res.Rates.Offered), sessions: res.Utilization.Sessions()}
+	measured := &run{
+		result: res, util: res.Utilization, profile: p,
+		loadSeconds: p.Load.Duration.Seconds(), offeredRate: orNaN(res.Rates.Offered), sessions: res.Utilization.Sessions(),
+	}
 	measured.finishedRate = finishedRateOf(res)
 	if messages := &res.Messages; messages.RetriesScheduled > 0 {
-		measured.retriedShare = float64(messages.RetriesScheduled) / float64(messages.RetriesScheduled+max(1, messages.Applied+messages.Refused+messages.Ignored+messages.Settled+messages.Parked))
+		finished := messages.Applied + messages.Refused + messages.Ignored + messages.Settled + messages.Parked
+		measured.retriedShare = float64(messages.RetriesScheduled) / float64(messages.RetriesScheduled+max(1, finished))
 	}
 	measured.attemptRate = measured.finishedRate / (1 - measured.retriedShare)
 	measured.meanReady = orNaN(measured.util.ReadyMean)
@@ -111,7 +115,8 @@ func (r *run) splitTime() {
 	distance := max(finiteOrZero(latencyOrNaN(r.result.Latency.Confirm).Min), r.injectedDelay(profile.TargetBroker))
 	inBroker := max(0, orZero(s.Broker)-2*distance) // excluding the network round trip
 	blocked := orZero(r.util.BrokerBlocked)
-	r.wait.publish = max(orZero(s.BeforePublish)-producing+inBroker, blocked*blocked*r.loadSeconds/2) // the blocked share of the messages waits, on average, for half of the blocked time
+	// The blocked share of the messages waits, on average, for half of the blocked time.
+	r.wait.publish = max(orZero(s.BeforePublish)-producing+inBroker, blocked*blocked*r.loadSeconds/2)
 	if r.shedUnderLoad() {
 		r.wait.publish = max(r.wait.publish, minWait)
 	}

@@ -140,8 +140,9 @@ func serviceDatabase(r *run) *finding {
 	case r.result.DatabaseContended() && s.fastest > 0 && s.statements >= queueingRatio*s.fastest:
 		return &finding{
 			names: []string{result.BottleneckDatabase}, shared: true,
-			evidence: fmt.Sprintf("%s The fastest took %s; %s sessions are active (%s).", s, formatSeconds(s.fastest), numberText(r.sessions.Active), r.topWait()),
-			advice:   advice{text: "More instances, handlers or prefetch do not help. Commit less often, or give the database more CPU and faster disks."},
+			evidence: fmt.Sprintf("%s The fastest took %s; %s sessions are active (%s).",
+				s, formatSeconds(s.fastest), numberText(r.sessions.Active), r.topWait()),
+			advice: advice{text: "More instances, handlers or prefetch do not help. Commit less often, or give the database more CPU and faster disks."},
 		}
 	case s.isDominant(s.statements) && !r.statementsKnown():
 		return &finding{

@@ -73,7 +73,8 @@ func (s *timeSplit) String() string {
 		seconds float64
 		where   string
 	}
-	parts := []part{{s.locks, "waiting for locks"}, {s.statements, "in statements and commits"}, {s.transaction, "idle in a transaction"}, {s.outside, "outside the database"}}
+	parts := []part{{s.locks, "waiting for locks"}, {s.statements, "in statements and commits"},
+		{s.transaction, "idle in a transaction"}, {s.outside, "outside the database"}}
 	slices.SortStableFunc(parts, func(a, b part) int { return cmp.Compare(b.seconds, a.seconds) })
 	var texts []string
 	for _, p := range parts {

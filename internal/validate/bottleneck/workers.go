@@ -30,7 +30,8 @@ var workerRules = []rule{
 // rateLimit applies if attempts start as fast as the limit allows, and handlers wait for it.
 func rateLimit(r *run) *finding {
 	limit := r.profile.Workers.RateLimit
-	if limit > 0 && r.attemptRate >= saturated*limit && (orNaN(r.util.Admission) >= significant || orZero(r.result.Stages.Admission) >= dominant*r.wait.consume) {
+	if limit > 0 && r.attemptRate >= saturated*limit &&
+		(orNaN(r.util.Admission) >= significant || orZero(r.result.Stages.Admission) >= dominant*r.wait.consume) {
 		a := r.sizeWorkers(r.serviceTime)
 		a.text = "Raise the limit, unless a downstream needs it."
 		share := ""
@@ -57,7 +58,8 @@ func serviceSlots(r *run) *finding {
 	a.raiseSetting("workers.service.slots", slots, r.targetAttempts()*call)
 	return &finding{
 		names: []string{result.BottleneckConcurrency}, advice: a, causedByProfile: true,
-		evidence: fmt.Sprintf("The downstream that the handlers call serves %d calls concurrently, which is %s calls/s.", slots, numberText(float64(slots)/call)),
+		evidence: fmt.Sprintf("The downstream that the handlers call serves %d calls concurrently, which is %s calls/s.",
+			slots, numberText(float64(slots)/call)),
 	}
 }
 
@@ -100,7 +102,9 @@ func prefetchTooLow(r *run) *finding {
 	expected := r.roundTripMean + w.AckInterval.Seconds()
 	if w.Ack != profile.AckAuto && r.handlerBusyShare() < saturated && r.meanReady >= 1 && transit >= significant*cycle && transit <= 2*expected {
 		f := &finding{
-			names: []string{result.BottleneckPrefetch}, advice: r.sizeWorkersWith(r.serviceTime, transit), causedByProfile: r.injectedDelay(profile.TargetBroker) >= dominant*transit,
+			names:           []string{result.BottleneckPrefetch},
+			advice:          r.sizeWorkersWith(r.serviceTime, transit),
+			causedByProfile: r.injectedDelay(profile.TargetBroker) >= dominant*transit,
 			evidence: fmt.Sprintf("Handlers are idle %s of the time while %s messages are ready: the prefetch is %d, and the next delivery comes %s after a handler is done.",
 				percentText(1-r.handlerBusyShare()), numberText(math.Round(r.meanReady)), w.Prefetch, formatSeconds(transit)),
 		}
@@ -137,7 +141,8 @@ func prefetchTooHigh(r *run) *finding {
 	buffered := orZero(r.result.Stages.Prefetch)
 	uneven := w.Service.Distribution != "fixed" && len(r.profile.Load.Shape) == 0 && r.profile.Load.Backlog == 0
 	enough := max(w.Concurrency, int(math.Round(finiteOrZero(float64(w.Concurrency)*(r.serviceTime+r.roundTrip)/r.serviceTime))))
-	if uneven && r.activeWorkers() > 1 && r.handlerBusyShare() < saturated && buffered >= saturated*r.wait.consume && buffered >= dominant*r.work && w.Prefetch > enough {
+	if uneven && r.activeWorkers() > 1 && r.handlerBusyShare() < saturated &&
+		buffered >= saturated*r.wait.consume && buffered >= dominant*r.work && w.Prefetch > enough {
 		return &finding{
 			names: []string{result.BottleneckPrefetch}, advice: r.lowerPrefetch(enough), causedByProfile: simulatedWork(r.profile) >= dominant*r.serviceTime,
 			evidence: fmt.Sprintf("The prefetch is too high: messages wait %s in a worker's buffer behind slow ones, while handlers are idle %s of the time.",
@@ -187,7 +192,8 @@ func handlerConcurrency(r *run) *finding {
 // phase to fill up, which lowers their mean utilization. For those it compares the demand (attempt
 // rate x service time) with the number of handlers instead.
 func (r *run) handlersFull() bool {
-	return r.handlerBusyShare() >= saturated || r.handlerBusyShare() >= dominant && r.serviceTime >= significant*r.loadSeconds && r.offeredRate*r.serviceTime/(1-r.retriedShare) >= r.totalHandlers()
+	return r.handlerBusyShare() >= saturated ||
+		r.handlerBusyShare() >= dominant && r.serviceTime >= significant*r.loadSeconds && r.offeredRate*r.serviceTime/(1-r.retriedShare) >= r.totalHandlers()
 }
 
 // whileWaitingText returns a clause with the number of messages that wait for a handler, or "".

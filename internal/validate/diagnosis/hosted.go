@@ -24,7 +24,8 @@ var hostedTexts = map[string]struct{ removed, keep, limit string }{
 		"limit the attempts, and then publish the record to a dead-letter topic and commit its offset",
 	},
 	profile.BrokerJetStream: {
-		"the service acked or terminated them", "ack after the commit, nak with a delay after an error, and publish a message to a dead-letter subject before you terminate it",
+		"the service acked or terminated them",
+		"ack after the commit, nak with a delay after an error, and publish a message to a dead-letter subject before you terminate it",
 		"nak with a delay, and after a few deliveries publish the message to a dead-letter subject and terminate it",
 	},
 	profile.BrokerSQS: {

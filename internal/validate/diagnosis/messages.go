@@ -23,47 +23,139 @@ const (
 	deadLetterAtLeastOnce = "declare {queue} with x-queue-type: quorum, x-dead-letter-strategy: at-least-once and x-overflow: reject-publish"
 )
 
-// causeTexts has the finding of each cause. The method placeholders fills in the names in braces.
+// causeTexts has the finding of each cause. placeholderReplacer fills in the names in braces.
 var causeTexts = [numCauses]struct{ what, why, fix string }{
-	lostWithQueue:     {"{messages} lost, and the work queue is exclusive or auto-delete", "the broker deletes it with its messages when the service disconnects, and drops what arrives until there is a new one", "consume from a durable queue with a fixed name"},
-	lostByAutoAck:     {"{messages} lost from {queue} under auto-ack", "the broker forgets a message on delivery, so a failed one never comes back", ackAfterCommit},
-	lostByAck:         {"{messages} acked and lost from {queue}", "the service acks before its commit, or after an error", "ack after the commit, and retry or dead-letter a message that fails"},
-	lostAfterCommit:   {"{messages} acked and lost from {queue}", "a commit names each, but lacks what service.done reports, and the service did not finish them later", "commit id and effect in one transaction, and retry or dead-letter a message that fails"},
-	lostAsLate:        {"{messages} acked and lost from {queue}", "each came after a newer event of its order", "find duplicates by message id instead of the highest version, or, if it skips late events on purpose, let service.done report them too"},
-	lostEvent:         {"{messages} committed without the event of service.done.event", "nothing keeps the event from the commit until the broker has it", result.UseOutbox},
-	lostByReject:      {"{messages} rejected and lost from {queue}", "the queue has no dead-letter route", addDeadLetter},
-	lostAsDeadLetter:  {"{messages} rejected and lost from {queue}", "the dead-letter queue rejected or dropped them, and dead-lettering is at-most-once by default", "check the limits of the dead-letter queue, and " + deadLetterAtLeastOnce},
-	lostAfterRequeue:  {"{messages} requeued and lost from {queue}", "the queue has a delivery limit or TTL, and no dead-letter route", addDeadLetter},
-	lostInRequeueLoop: {"{messages} requeued {repeats} times and lost from {queue}", "the loop ran into a delivery limit or TTL without a dead-letter route", "retry after a delay, and " + addDeadLetter},
-	lostInCrashLoop:   {"{messages} lost from {queue} after up to {repeats} deliveries without an ack", "the service {crashes} until a delivery limit drops the message", findCrash},
+	lostWithQueue: {
+		"{messages} lost, and the work queue is exclusive or auto-delete",
+		"the broker deletes it with its messages when the service disconnects, and drops what arrives until there is a new one",
+		"consume from a durable queue with a fixed name",
+	},
+	lostByAutoAck: {
+		"{messages} lost from {queue} under auto-ack",
+		"the broker forgets a message on delivery, so a failed one never comes back",
+		ackAfterCommit,
+	},
+	lostByAck: {
+		"{messages} acked and lost from {queue}",
+		"the service acks before its commit, or after an error",
+		"ack after the commit, and retry or dead-letter a message that fails",
+	},
+	lostAfterCommit: {
+		"{messages} acked and lost from {queue}",
+		"a commit names each, but lacks what service.done reports, and the service did not finish them later",
+		"commit id and effect in one transaction, and retry or dead-letter a message that fails",
+	},
+	lostAsLate: {
+		"{messages} acked and lost from {queue}",
+		"each came after a newer event of its order",
+		"find duplicates by message id instead of the highest version, or, if it skips late events on purpose, let service.done report them too",
+	},
+	lostEvent: {
+		"{messages} committed without the event of service.done.event",
+		"nothing keeps the event from the commit until the broker has it",
+		result.UseOutbox,
+	},
+	lostByReject: {"{messages} rejected and lost from {queue}", "the queue has no dead-letter route", addDeadLetter},
+	lostAsDeadLetter: {
+		"{messages} rejected and lost from {queue}",
+		"the dead-letter queue rejected or dropped them, and dead-lettering is at-most-once by default",
+		"check the limits of the dead-letter queue, and " + deadLetterAtLeastOnce,
+	},
+	lostAfterRequeue: {"{messages} requeued and lost from {queue}", "the queue has a delivery limit or TTL, and no dead-letter route", addDeadLetter},
+	lostInRequeueLoop: {
+		"{messages} requeued {repeats} times and lost from {queue}",
+		"the loop ran into a delivery limit or TTL without a dead-letter route",
+		"retry after a delay, and " + addDeadLetter,
+	},
+	lostInCrashLoop: {
+		"{messages} lost from {queue} after up to {repeats} deliveries without an ack",
+		"the service {crashes} until a delivery limit drops the message",
+		findCrash,
+	},
 
-	copyWasReturned:   {"{messages} lost as a copy to {route}", "the broker returned it as unroutable, and the service acked the original", "bind a queue to that route, " + ackAfterConfirm},
-	copyWasNacked:     {"{messages} lost as a copy to {route}", "the broker nacked it, and the service acked the original", ackAfterConfirm},
-	copyClosedChannel: {"{messages} lost as a copy to {route}", "the broker closed the channel ({failure}), and the service acked the original", "fix that error, " + ackAfterConfirm},
-	copyWasDropped:    {"{messages} lost as a copy to {route}", "a queue took it, and dropped it by a TTL or length limit without a dead-letter route", addDeadLetter},
-	copyVanished:      {"{messages} lost as a copy to {route}", "no queue is bound to that route, or the queue dropped it", "check the route, " + ackAfterConfirm},
+	copyWasReturned: {
+		"{messages} lost as a copy to {route}",
+		"the broker returned it as unroutable, and the service acked the original",
+		"bind a queue to that route, " + ackAfterConfirm,
+	},
+	copyWasNacked: {"{messages} lost as a copy to {route}", "the broker nacked it, and the service acked the original", ackAfterConfirm},
+	copyClosedChannel: {
+		"{messages} lost as a copy to {route}",
+		"the broker closed the channel ({failure}), and the service acked the original",
+		"fix that error, " + ackAfterConfirm,
+	},
+	copyWasDropped: {
+		"{messages} lost as a copy to {route}",
+		"a queue took it, and dropped it by a TTL or length limit without a dead-letter route",
+		addDeadLetter,
+	},
+	copyVanished: {
+		"{messages} lost as a copy to {route}",
+		"no queue is bound to that route, or the queue dropped it",
+		"check the route, " + ackAfterConfirm,
+	},
 
-	duplicatedByPublish:     {"{messages} applied more than once after a duplicate publish", "the service is not idempotent", recordID},
-	duplicatedByRedelivery:  {"{messages} applied more than once after a redelivery", "the service is not idempotent", recordID},
-	duplicatedByRetry:       {"{messages} applied more than once after a retry", "the service is not idempotent", recordID},
-	duplicatedInOneDelivery: {"{messages} applied more than once in a single delivery", "a retry inside the service is not idempotent, or service.done counts one effect twice", recordID},
-	duplicated:              {"{messages} applied more than once", "the service is not idempotent", recordID},
+	duplicatedByPublish:    {"{messages} applied more than once after a duplicate publish", "the service is not idempotent", recordID},
+	duplicatedByRedelivery: {"{messages} applied more than once after a redelivery", "the service is not idempotent", recordID},
+	duplicatedByRetry:      {"{messages} applied more than once after a retry", "the service is not idempotent", recordID},
+	duplicatedInOneDelivery: {
+		"{messages} applied more than once in a single delivery",
+		"a retry inside the service is not idempotent, or service.done counts one effect twice",
+		recordID,
+	},
+	duplicated: {"{messages} applied more than once", "the service is not idempotent", recordID},
 
-	stuckInCrashLoop:   {"{messages} delivered up to {repeats} times from {queue} and never settled{behind}", "the service {crashes}", findCrash},
-	stuckInRequeueLoop: {"{messages} requeued {repeats} times to {queue} and never acked{behind}", "the service requeues a failing message without a limit", limitAttempts},
-	stuckAfterTimeout:  {"{messages} left in {queue} after a consumer timeout{behind}", "{timeout}", holdLess},
-	heldUnsettled:      {"{messages} held from {queue} for {idle} without an ack or reject{behind}", "{stall}", "settle every delivery, also after an error, and give the handler a timeout"},
-	withoutConsumer:    {"{messages} left in {queue} without a consumer for {abandoned}", "the service did not resubscribe after its consumer stopped{reason}", "reconnect and resubscribe, or exit so that a supervisor restarts it"},
-	withoutEffect:      {"{messages} recorded as handled without an effect{retried}", "the service commits the id before the effect, or refuses more than expect.without_effect allows", claimWithEffect},
+	stuckInCrashLoop: {"{messages} delivered up to {repeats} times from {queue} and never settled{behind}", "the service {crashes}", findCrash},
+	stuckInRequeueLoop: {
+		"{messages} requeued {repeats} times to {queue} and never acked{behind}",
+		"the service requeues a failing message without a limit",
+		limitAttempts,
+	},
+	stuckAfterTimeout: {"{messages} left in {queue} after a consumer timeout{behind}", "{timeout}", holdLess},
+	heldUnsettled: {
+		"{messages} held from {queue} for {idle} without an ack or reject{behind}",
+		"{stall}",
+		"settle every delivery, also after an error, and give the handler a timeout",
+	},
+	withoutConsumer: {
+		"{messages} left in {queue} without a consumer for {abandoned}",
+		"the service did not resubscribe after its consumer stopped{reason}",
+		"reconnect and resubscribe, or exit so that a supervisor restarts it",
+	},
+	withoutEffect: {
+		"{messages} recorded as handled without an effect{retried}",
+		"the service commits the id before the effect, or refuses more than expect.without_effect allows",
+		claimWithEffect,
+	},
 
-	withoutEffectAfterRetry: {"{messages} recorded as handled without an effect, each after a second delivery", "the service seems to commit the id before the effect", claimWithEffect + ", and set expect.without_effect to fail on this"},
-	parkedAfterCrashLoop:    {"{messages} parked after up to {repeats} deliveries from {queue} without an ack", "the service {crashes}", "find the crash in the service's log"},
-	heldUntilTimeout:        {"{messages} taken back to {queue} at a consumer timeout", "{timeout}", holdLess},
-	hotLoop:                 {"{messages} requeued {repeats} times to {queue} without a backoff", "each failure immediately puts more load on the broker and on the failing dependency", limitAttempts},
-	beyondDeliveryLimit:     {what: "{messages} requeued up to {repeats} times to the quorum queue {queue}"},
-	usesAutoAck:             {"{messages} delivered from {queue} under auto-ack", "a crash or an error loses what the service holds", ackAfterCommit},
-	ackedBeforeConfirm:      {"{messages} acked before the broker had confirmed the copy", "a nacked copy or a lost connection loses the message", ackAfterConfirm},
-	unlimitedPrefetch:       {"{messages} delivered from {queue} without a prefetch limit", "one consumer loads the entire backlog into memory", "set a prefetch count (basic.qos)"},
+	withoutEffectAfterRetry: {
+		"{messages} recorded as handled without an effect, each after a second delivery",
+		"the service seems to commit the id before the effect",
+		claimWithEffect + ", and set expect.without_effect to fail on this",
+	},
+	parkedAfterCrashLoop: {
+		"{messages} parked after up to {repeats} deliveries from {queue} without an ack",
+		"the service {crashes}",
+		"find the crash in the service's log",
+	},
+	heldUntilTimeout: {"{messages} taken back to {queue} at a consumer timeout", "{timeout}", holdLess},
+	hotLoop: {
+		"{messages} requeued {repeats} times to {queue} without a backoff",
+		"each failure immediately puts more load on the broker and on the failing dependency",
+		limitAttempts,
+	},
+	beyondDeliveryLimit: {what: "{messages} requeued up to {repeats} times to the quorum queue {queue}"},
+	usesAutoAck:         {"{messages} delivered from {queue} under auto-ack", "a crash or an error loses what the service holds", ackAfterCommit},
+	ackedBeforeConfirm: {
+		"{messages} acked before the broker had confirmed the copy",
+		"a nacked copy or a lost connection loses the message",
+		ackAfterConfirm,
+	},
+	unlimitedPrefetch: {
+		"{messages} delivered from {queue} without a prefetch limit",
+		"one consumer loads the entire backlog into memory",
+		"set a prefetch count (basic.qos)",
+	},
 }
 
 func (d *diagnoser) findingFor(c cause) result.Finding {

@@ -310,7 +310,8 @@ func (j *Judgement) Diagnoses(a *account.Account) (all []result.Finding) {
 		}
 		add(s.keyed, result.CodeKeyChangesOnRetry, ofRepeated, repeated, "the repeated call has a new idempotency key", remedies[s.Name])
 		add(s.keyTaken, result.CodeKeyShared, ofMissing, "lacked an effect in "+result.SourceText(s.Name),
-			"another message had used the idempotency key of its call, which therefore got the first response", "derive the idempotency key from the message id")
+			"another message had used the idempotency key of its call, which therefore got the first response",
+			"derive the idempotency key from the message id")
 		add(s.missing, result.CodeClaimedWithoutEffect, ofMissing, "lacked an effect in "+result.SourceText(s.Name),
 			fmt.Sprintf("the service finished without it, and each should have %d", s.PerMessage),
 			"ack and record a message only after its effects, or commit them to an outbox")

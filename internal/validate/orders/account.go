@@ -29,7 +29,10 @@ type Judgement struct {
 
 // Judge gives each request its final state, and flags its problems in truth, which must have the queues.
 func Judge(e *Evidence, truth *account.Truth) *Judgement {
-	j := &Judgement{Model: Learn(e), causes: map[cause]int64{}, stuck: map[cause]int64{}, doubts: map[doubt]int64{}, auditComplete: truth.Complete() && e.SawAll}
+	j := &Judgement{
+		Model: Learn(e), auditComplete: truth.Complete() && e.SawAll,
+		causes: map[cause]int64{}, stuck: map[cause]int64{}, doubts: map[doubt]int64{},
+	}
 	j.idsUnknown = e.NoID || len(j.batched) > 0
 	if !e.Unread {
 		j.counts.OrdersFrom = j.ordersFrom

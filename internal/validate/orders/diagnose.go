@@ -40,26 +40,82 @@ const (
 var (
 	publishesFirst = cause{result.CodePublishedBeforeCommit, noOrder, "the service publishes before its commit", useOutbox}
 	outboxFirst    = cause{result.CodeSeparateCommits, noOrder, "the order and its outbox row are separate commits", oneTransaction}
-	respondsFirst  = cause{result.CodeAcceptedWithoutCommit, only2xx, "the service responds before its commit, or hides the error", "respond with 2xx only after the commit"}
-	claimedFirst   = cause{result.CodeAcceptedWithoutCommit, only2xx, "the first attempt failed, and its repetition was taken for a duplicate", "commit the idempotency key in the transaction of the order"}
-	newID          = cause{result.CodeIDChangesOnRetry, symptom{"event", "came again under a new id"}, "an inbox cannot recognise the copy", "choose the id once, and store it with the event"}
+	respondsFirst  = cause{
+		result.CodeAcceptedWithoutCommit, only2xx,
+		"the service responds before its commit, or hides the error",
+		"respond with 2xx only after the commit",
+	}
+	claimedFirst = cause{
+		result.CodeAcceptedWithoutCommit, only2xx,
+		"the first attempt failed, and its repetition was taken for a duplicate",
+		"commit the idempotency key in the transaction of the order",
+	}
+	newID = cause{
+		result.CodeIDChangesOnRetry, symptom{"event", "came again under a new id"},
+		"an inbox cannot recognise the copy",
+		"choose the id once, and store it with the event",
+	}
 
-	orderFirst      = cause{result.CodeSeparateCommits, noEvent, "the order was committed without its outbox row", oneTransaction}
-	listedDraft     = cause{result.CodeSeparateCommits, noEvent, "service.committed returns the order before the commit that has its outbox row", "if it is a draft until then, leave it out of that query; otherwise " + oneTransaction}
-	changeFirst     = cause{result.CodeSeparateCommits, noEvent, "a later outbox row has a transaction of its own, and the order was committed without it", eachChange}
-	swallowed       = cause{result.CodeSeparateCommits, noEvent, "the insert of its outbox row failed, and the service swallowed the error and committed the order", rollBack}
-	onlyInMemory    = cause{result.CodeEventOnlyInMemory, noEvent, "no publish was seen on the wire, so after the commit the event was only in memory", useOutbox}
-	markedFirst     = cause{result.CodeMarkedBeforeConfirm, noEvent, "the relay took it out of the outbox before the broker had it", markLast}
-	gaveUp          = cause{result.CodeAttemptsUsedUp, noEvent, "the relay gave up after some attempts", "do not count an outage of the broker as an attempt, or retry for ever with a backoff"}
-	staleClaim      = cause{result.CodeStaleClaim, noEvent, "the relay claimed its row and never came back to it, while later events passed", "let a claim expire, or hold a row lock instead"}
-	noReconnect     = cause{result.CodeNoReconnect, noEvent, "the relay has stopped publishing, although the broker is reachable", "make it reconnect, or exit and be restarted"}
-	skippedByCursor = cause{result.CodeLateCommitSkipped, noEvent, "the relay passed over a commit that came after later ones", "select the unsent rows, not those after the last id or time"}
-	noConfirms      = cause{result.CodeNoConfirms, noEvent, "the service publishes without confirms, and did not notice the loss", useConfirms}
-	unconfirmed     = cause{result.CodeUnconfirmedNotRepeated, noEvent, "a publish had no confirm, and was not repeated", useOutbox}
-	nacked          = cause{result.CodeNackIgnored, noEvent, "the broker nacked the publish, and it was not repeated", "treat a nack as a failure, and publish again"}
-	returned        = cause{result.CodeReturnIgnored, noEvent, "the broker returned the publish as unroutable, and it was not repeated", "treat a return as a failure, although a confirm follows it"}
-	transient       = cause{result.CodeTransient, noEvent, "a transient message does not survive a restart of the broker", "publish with delivery mode 2 to a durable queue"}
-	notMandatory    = cause{result.CodeNotMandatory, noEvent, "the broker drops an unroutable publish silently", "set mandatory, and handle returns"}
+	orderFirst  = cause{result.CodeSeparateCommits, noEvent, "the order was committed without its outbox row", oneTransaction}
+	listedDraft = cause{
+		result.CodeSeparateCommits, noEvent,
+		"service.committed returns the order before the commit that has its outbox row",
+		"if it is a draft until then, leave it out of that query; otherwise " + oneTransaction,
+	}
+	changeFirst = cause{
+		result.CodeSeparateCommits, noEvent,
+		"a later outbox row has a transaction of its own, and the order was committed without it",
+		eachChange,
+	}
+	swallowed = cause{
+		result.CodeSeparateCommits, noEvent,
+		"the insert of its outbox row failed, and the service swallowed the error and committed the order",
+		rollBack,
+	}
+	onlyInMemory = cause{
+		result.CodeEventOnlyInMemory, noEvent,
+		"no publish was seen on the wire, so after the commit the event was only in memory",
+		useOutbox,
+	}
+	markedFirst = cause{result.CodeMarkedBeforeConfirm, noEvent, "the relay took it out of the outbox before the broker had it", markLast}
+	gaveUp      = cause{
+		result.CodeAttemptsUsedUp, noEvent,
+		"the relay gave up after some attempts",
+		"do not count an outage of the broker as an attempt, or retry for ever with a backoff",
+	}
+	staleClaim = cause{
+		result.CodeStaleClaim, noEvent,
+		"the relay claimed its row and never came back to it, while later events passed",
+		"let a claim expire, or hold a row lock instead",
+	}
+	noReconnect = cause{
+		result.CodeNoReconnect, noEvent,
+		"the relay has stopped publishing, although the broker is reachable",
+		"make it reconnect, or exit and be restarted",
+	}
+	skippedByCursor = cause{
+		result.CodeLateCommitSkipped, noEvent,
+		"the relay passed over a commit that came after later ones",
+		"select the unsent rows, not those after the last id or time",
+	}
+	noConfirms  = cause{result.CodeNoConfirms, noEvent, "the service publishes without confirms, and did not notice the loss", useConfirms}
+	unconfirmed = cause{result.CodeUnconfirmedNotRepeated, noEvent, "a publish had no confirm, and was not repeated", useOutbox}
+	nacked      = cause{
+		result.CodeNackIgnored, noEvent,
+		"the broker nacked the publish, and it was not repeated",
+		"treat a nack as a failure, and publish again",
+	}
+	returned = cause{
+		result.CodeReturnIgnored, noEvent,
+		"the broker returned the publish as unroutable, and it was not repeated",
+		"treat a return as a failure, although a confirm follows it",
+	}
+	transient = cause{
+		result.CodeTransient, noEvent,
+		"a transient message does not survive a restart of the broker",
+		"publish with delivery mode 2 to a durable queue",
+	}
+	notMandatory = cause{result.CodeNotMandatory, noEvent, "the broker drops an unroutable publish silently", "set mandatory, and handle returns"}
 )
 
 func (j *Judgement) hasOutbox() bool { return j.HasOutbox() || j.Profile.Service.Pending != "" }
@@ -209,11 +265,14 @@ func (j *Judgement) reportDiagnoses(f *validate.Findings) {
 	}
 	warn(j.NoConfirms, result.CodeNoConfirms, "the service publishes without confirms", "it cannot notice a lost event", useConfirms)
 	warn(j.NotPersistent, result.CodeTransient, "the service publishes transient messages", "a restart of the broker can lose them", "use delivery mode 2")
-	warn(j.NoID, result.CodeNoEventID, "events have no id at message.id", "an inbox cannot recognise a copy", "give each a stable id, or set message.id to where it is")
-	warn(j.NotMandatory, result.CodeNotMandatory, "the service publishes without mandatory", "the broker drops an unroutable event silently", "set it if the event must have a subscriber")
+	warn(j.NoID, result.CodeNoEventID, "events have no id at message.id",
+		"an inbox cannot recognise a copy", "give each a stable id, or set message.id to where it is")
+	warn(j.NotMandatory, result.CodeNotMandatory, "the service publishes without mandatory",
+		"the broker drops an unroutable event silently", "set it if the event must have a subscriber")
 	warn(j.Timeouts > 0 && j.hadFault(profile.FaultMemoryAlarm, profile.FaultDiskAlarm), result.CodeRequestsBlocked,
 		countText(j.Timeouts, "request")+" timed out while the broker blocked publishers", "the service publishes before it responds", useOutbox)
-	warn(j.BrokenOnReuse > 0 && len(j.Profile.Faults) == 0, result.CodeConnectionReused, countText(j.BrokenOnReuse, "request")+" broke on a reused connection before any response",
+	warn(j.BrokenOnReuse > 0 && len(j.Profile.Faults) == 0, result.CodeConnectionReused,
+		countText(j.BrokenOnReuse, "request")+" broke on a reused connection before any response",
 		"the server closes connections without announcing it, so the run stopped reusing them", "add Connection: close to request.headers")
 	f.Diagnosed(all)
 }

@@ -142,7 +142,11 @@ func (m *Model) addToKind(tally commitTally, events int) {
 		kind = &kindRange{fewestEvents: events}
 		m.kinds[tally.form] = kind
 	}
-	*kind = kindRange{min(kind.fewestEvents, events), max(kind.mostEvents, events), max(kind.commits, tally.commits), max(kind.updates, tally.updates), max(kind.separate, tally.separate)}
+	kind.fewestEvents = min(kind.fewestEvents, events)
+	kind.mostEvents = max(kind.mostEvents, events)
+	kind.commits = max(kind.commits, tally.commits)
+	kind.updates = max(kind.updates, tally.updates)
+	kind.separate = max(kind.separate, tally.separate)
 }
 
 func (m *Model) tallyOf(r *Request) commitTally {

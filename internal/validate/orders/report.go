@@ -67,7 +67,8 @@ func (j *Judgement) reportViolations(f *validate.Findings) {
 func (j *Judgement) reportPending(res *result.Result, f *validate.Findings) {
 	p := j.Profile
 	if reported := slices.ContainsFunc(f.All(), func(x result.Finding) bool { return x.Code == result.CodeAccount }); j.counts.NotAudited > 0 && !reported {
-		f.Invalid(result.CodeAccount, "%s could not be audited, since a queue or some of the service's traffic was not read", countText(j.counts.NotAudited, "request"))
+		f.Invalid(result.CodeAccount, "%s could not be audited, since a queue or some of the service's traffic was not read",
+			countText(j.counts.NotAudited, "request"))
 	}
 	record := f.Invalid
 	switch behind := j.Cut && len(p.Faults) == 0; {
@@ -132,9 +133,11 @@ func (j *Judgement) reportDoubts(f *validate.Findings) {
 		"let service.committed return only the orders that need an event, or send one kind of request")
 	report(doubtKey, "had no key in a response", "their events cannot be recognised",
 		"check request.key, or let service.committed return the request's id and the key")
-	report(doubtResponse, "had an accepted status and no order", "the response did not lead to the same page as those with an order, so it may have reported the failure",
+	report(doubtResponse, "had an accepted status and no order",
+		"the response did not lead to the same page as those with an order, so it may have reported the failure",
 		"let the service respond to a failure with a 4xx or 5xx")
-	report(doubtPhantom, "committed to the outbox more often than usual", "the order and its outbox row are separate commits, so an event may be that of a failed attempt",
+	report(doubtPhantom, "committed to the outbox more often than usual",
+		"the order and its outbox row are separate commits, so an event may be that of a failed attempt",
 		oneTransaction)
 	report(doubtDraft, "stopped after a commit that has no event", "that may be a draft, which needs none, or an order that has lost its event",
 		"set service.committed to a query that leaves out the drafts; if it is no draft, "+eachChange)
@@ -142,7 +145,8 @@ func (j *Judgement) reportDoubts(f *validate.Findings) {
 		"let the service retry that commit, or respond to its failure with a 4xx or 5xx")
 	report(doubtEventAhead, "had an outbox row without the commit that usually follows it", "the event may announce a change that was never committed",
 		eachChange)
-	report(doubtSwallowed, "may lack an event", "a transaction committed after its insert into the outbox had failed, and without faults, requests differ in their number of outbox rows",
+	report(doubtSwallowed, "may lack an event",
+		"a transaction committed after its insert into the outbox had failed, and without faults, requests differ in their number of outbox rows",
 		"if the service does not repeat that insert, "+rollBack+"; otherwise let service.committed return only the orders that need an event, or send one kind of request")
 }
 

@@ -66,7 +66,8 @@ func (t *Trial) checkLoops(c result.Check) result.Check {
 		return c
 	}
 	if each := 1 + (m.Delivered-m.Offered)/(m.QueuedAtEnd+m.Parked); each >= diagnosis.MaxPoisonDeliveries {
-		return c.With(result.CheckFail, "%s still retried after about %s deliveries each: the service does not give up on poison messages", countText(m.QueuedAtEnd, "message"), numberText(each)).
+		return c.With(result.CheckFail, "%s still retried after about %s deliveries each: the service does not give up on poison messages",
+			countText(m.QueuedAtEnd, "message"), numberText(each)).
 			WithFix("limit the attempts, and park the messages that fail")
 	}
 	return c
@@ -108,7 +109,8 @@ func (t *Trial) checkProgress() result.Check {
 // whyUnfinished explains the messages that are left of a service that has not stalled.
 func (t *Trial) whyUnfinished(stuck int64) string {
 	if t.poisons && t.Result.HasFinding(result.CodeServiceEnded) {
-		return "the service exited, and had " + countText(stuck, "message") + " left at the end: if an invalid message crashes it, catch that error and park the message"
+		return "the service exited, and had " + countText(stuck, "message") +
+			" left at the end: if an invalid message crashes it, catch that error and park the message"
 	}
 	return "the service was still working on " + countText(stuck, "message") + " at the end: lower load.rate or raise drain.timeout"
 }

@@ -91,5 +91,6 @@ func (t *Trial) allowPendingRetries(c result.Check) result.Check {
 
 func summaryDependency(t *Trial) string {
 	f := &t.Result.Faults[0]
-	return fmt.Sprintf("%s refused in %.1f s: %s", countText(t.Result.Evidence().Count(profile.CounterCallsRefused), "call"), f.EndSeconds-f.StartSeconds, summaryOutage(t))
+	return fmt.Sprintf("%s refused in %.1f s: %s",
+		countText(t.Result.Evidence().Count(profile.CounterCallsRefused), "call"), f.EndSeconds-f.StartSeconds, summaryOutage(t))
 }

@@ -49,8 +49,9 @@ func hitCrash(res *result.Result) result.Check {
 	case res.Evidence().Count(profile.CounterProcessesEnded) == 0:
 		return hitIf(res, 0, "", "the service was not killed")
 	case inHand == 0:
-		return faultCheck.With(result.CheckUnknown, "the kill did not hit a consumer at work: it needs messages in hand, on Kafka just after an offset commit, "+
-			"and a service.command whose processes include the consumer")
+		return faultCheck.With(result.CheckUnknown,
+			"the kill did not hit a consumer at work: it needs messages in hand, on Kafka just after an offset commit, "+
+				"and a service.command whose processes include the consumer")
 	case acks && res.Evidence().Count(profile.CounterAcksDropped) == 0:
 		return faultCheck.With(result.CheckUnknown, "no ack was dropped")
 	default:
@@ -128,7 +129,8 @@ func hitBlocked(res *result.Result, miss string) result.Check {
 	rejected := res.Evidence().Count(blockEvidence...)
 	taken := res.Evidence().Count(profile.CounterEnqueuedAnyway)
 	if rejected == 0 && taken > maxOvershoot {
-		return faultCheck.With(result.CheckNotApplicable, "the queue took %s beyond its limit: a quorum queue cannot be made to reject at-most-once dead letters",
+		return faultCheck.With(result.CheckNotApplicable,
+			"the queue took %s beyond its limit: a quorum queue cannot be made to reject at-most-once dead letters",
 			countText(taken, "message"))
 	}
 	return hitIf(res, rejected, "messages rejected", miss)

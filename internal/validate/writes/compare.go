@@ -86,7 +86,8 @@ func (c *comparison) compareInOwnOrder() (verdict, *Request, error) {
 // had a race.
 func (c *comparison) candidateRuns(ordered *Tally) []*Tally {
 	onlySerial := ordered != nil && ordered.Serial
-	return slices.DeleteFunc(slices.Clone(c.References.Runs), func(reference *Tally) bool { return !c.isCoveredBy(reference) || onlySerial && !reference.Serial })
+	return slices.DeleteFunc(slices.Clone(c.References.Runs),
+		func(reference *Tally) bool { return !c.isCoveredBy(reference) || onlySerial && !reference.Serial })
 }
 
 // explainDifferences takes steps 3 and 4, for a drill that differs from a reference run in the same

@@ -62,7 +62,8 @@ func (c *comparison) judgeLateEvents(own verdict) (verdict, *Request, error) {
 
 // hasPublishedEffects reports whether a run has handled the events as published, with the effects of the drill.
 func (c *comparison) hasPublishedEffects(reference *Tally) bool {
-	if !reference.isAsPublished() || !c.isCoveredBy(reference) || len(c.stateOfApplied(reference).Mixed) > 0 || !reference.keepsSequences(c.AggregateOf.asPublished(c.applied)) {
+	if !reference.isAsPublished() || !c.isCoveredBy(reference) || len(c.stateOfApplied(reference).Mixed) > 0 ||
+		!reference.keepsSequences(c.AggregateOf.asPublished(c.applied)) {
 		return false
 	}
 	varies := c.References.knownVariation((*Tally).isAsPublished) // any other run also differs from its reverse by its late events

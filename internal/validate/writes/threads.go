@@ -42,7 +42,8 @@ func (c *comparison) mayShareRace(equal *Tally, candidates []*Tally) bool {
 	}
 	varies := c.References.knownVariation(func(*Tally) bool { return true })
 	return slices.ContainsFunc(candidates, func(t *Tally) bool {
-		return t != equal && slices.ContainsFunc(c.compareWith(t, varies).Differences, func(d rows.Difference) bool { return d.IsEffect && d.InPlace || d.IsCounter })
+		return t != equal && slices.ContainsFunc(c.compareWith(t, varies).Differences,
+			func(d rows.Difference) bool { return d.IsEffect && d.InPlace || d.IsCounter })
 	})
 }
 

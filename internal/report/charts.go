@@ -134,9 +134,14 @@ func timeCharts() []timeChart {
 			{Label: "refused by the business", Colour: "sky", column: "refused"},
 			{Label: "duplicates skipped", Colour: "blue", column: "duplicates"},
 		}}, rate: true, omitZeroLines: true},
-		{chart: chart{Title: "Publishing blocked by the broker", Unit: "s", YTitle: "time blocked (s per second)", Series: []line{
-			{Label: "blocked", Colour: "purple", column: "blocked_seconds"},
-		}}, omitZeroLines: true},
+		{chart: chart{
+			Title:  "Publishing blocked by the broker",
+			Unit:   "s",
+			YTitle: "time blocked (s per second)",
+			Series: []line{
+				{Label: "blocked", Colour: "purple", column: "blocked_seconds"},
+			},
+		}, omitZeroLines: true},
 	}
 }
 

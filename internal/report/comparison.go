@@ -22,7 +22,11 @@ var outcomeClasses = map[string]string{
 
 // comparePage shows the first side, which is a set of runs, against each of the others.
 func comparePage(a *compare.Answer, links linker) *answerPage {
-	p := &answerPage{Verdict: "COMPARED", Headline: fmt.Sprintf("%d comparisons with the first side", len(a.Comparisons)), Next: nextOf(a.NextWhy, a.Next)}
+	p := &answerPage{
+		Verdict:  "COMPARED",
+		Headline: fmt.Sprintf("%d comparisons with the first side", len(a.Comparisons)),
+		Next:     nextOf(a.NextWhy, a.Next),
+	}
 	for i := range a.Comparisons {
 		c := &a.Comparisons[i]
 		prefix := ""
@@ -67,7 +71,12 @@ func (s *sides) changesSection(title string, rows []compare.RowSummary) section 
 		p := table.Or(noValue, r.P, func(p float64) string { return fmt.Sprintf("%.3f", p) })
 		metrics.Rows = append(metrics.Rows, append(metricCells(&r), textCells(noise, p)...))
 	}
-	return section{Title: title, Changes: changesOf(s.axisTitle(), s.legendText(changes), changes), Table: metrics, Hint: notMeasuredSentence(unmeasured)}
+	return section{
+		Title:   title,
+		Changes: changesOf(s.axisTitle(), s.legendText(changes), changes),
+		Table:   metrics,
+		Hint:    notMeasuredSentence(unmeasured),
+	}
 }
 
 func compareVerdict(c *compare.Summary) (word, class string) {
@@ -198,5 +207,9 @@ func (s *sides) runsSection(prefix string, rows []compare.RowSummary, links link
 			g.Rows = append(g.Rows, row)
 		}
 	}
-	return section{Title: prefix + "Pairs", Text: []string{"The change of each metric within each pair of runs."}, Table: g}
+	return section{
+		Title: prefix + "Pairs",
+		Text:  []string{"The change of each metric within each pair of runs."},
+		Table: g,
+	}
 }

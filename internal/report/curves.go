@@ -171,6 +171,10 @@ func latencyOverTime(title string, h *History) (chart, bool) {
 	}
 	return chart{
 		Title: title, Unit: "s", YTitle: "latency (log scale)", Log: true, Data: chartData(h.Ends, columns),
-		Series: []line{{Label: "p50", Colour: "teal"}, {Label: "p99", Colour: "orange"}, {Label: "max", Colour: "grey", Dash: true}},
+		Series: []line{{Label: "p50", Colour: "teal"}, {Label: "p99", Colour: "orange"}, {
+			Label:  "max",
+			Colour: "grey",
+			Dash:   true,
+		}},
 	}, true
 }

@@ -107,7 +107,12 @@ func limitsSection(a *gate.Answer, s *sides) section {
 		title += " against their limits"
 		legend += " The orange line is the limit: a metric fails if it is in the shaded area and the change is significant."
 	}
-	return section{Title: title, Changes: changesOf(s.axisTitle(), legend, changes), Table: table.withoutColumnsOf(noValue), Hint: notMeasuredSentence(unmeasured)}
+	return section{
+		Title:   title,
+		Changes: changesOf(s.axisTitle(), legend, changes),
+		Table:   table.withoutColumnsOf(noValue),
+		Hint:    notMeasuredSentence(unmeasured),
+	}
 }
 
 // checkComparable is the check on which the outcomes of all metrics depend.

@@ -161,8 +161,13 @@ func newPage(runs []*Run) (*page, error) {
 	if err != nil {
 		return nil, err
 	}
-	p := &page{Title: runs[0].Result.Run.Name, Data: template.JS(text), //nolint:gosec // see above
-		Windows: charts.Windows, HasCurves: len(charts.Curves) > 0, HasMore: slices.ContainsFunc(charts.Charts, func(c chart) bool { return c.Place == placeMore })}
+	p := &page{
+		Title:     runs[0].Result.Run.Name,
+		Data:      template.JS(text), //nolint:gosec // see above
+		Windows:   charts.Windows,
+		HasCurves: len(charts.Curves) > 0,
+		HasMore:   slices.ContainsFunc(charts.Charts, func(c chart) bool { return c.Place == placeMore }),
+	}
 	p.Figures, p.Unmeasured = figureRows(runs)
 	bundle := web.Report()
 	p.Style = template.CSS(bundle.Style)  //nolint:gosec // our own

@@ -27,7 +27,8 @@ func GateJUnit(w io.Writer, r *gate.Report) error {
 			testCase.Failure = &junitReason{Message: why}
 		}
 		if c.Row != nil && c.Row.NoData == "" {
-			testCase.Output = fmt.Sprintf("baseline %g, candidate %g, worse by %s, allowed %s", c.Row.A, c.Row.B, c.Change(), c.FormatShare(c.Allowed))
+			testCase.Output = fmt.Sprintf("baseline %g, candidate %g, worse by %s, allowed %s",
+				c.Row.A, c.Row.B, c.Change(), c.FormatShare(c.Allowed))
 		}
 		s.Cases = append(s.Cases, testCase)
 	}
@@ -93,7 +94,12 @@ func DrillsJUnit(w io.Writer, all []drill.Outcome) error {
 		o := &all[i]
 		summary := cmp.Or(o.Summary, table.DrillEvidence(o))
 		output := slices.Concat(table.EarlierAttempts(o), []string{summary}, o.Notes, drillCommands(o))
-		c := junitCase{Name: o.Name, Class: "spillway.drill", Seconds: o.Seconds, Output: table.OneLine(strings.Join(output, "; "))}
+		c := junitCase{
+			Name:    o.Name,
+			Class:   "spillway.drill",
+			Seconds: o.Seconds,
+			Output:  table.OneLine(strings.Join(output, "; ")),
+		}
 		why := cmp.Or(table.OneLine(strings.Join(o.Reasons, "; ")), string(o.Status))
 		switch o.Status {
 		case drill.Skipped:

@@ -53,7 +53,12 @@ func requestTiles(r *result.Result) []tile {
 	}
 	return []tile{
 		latencyTile(responseTimeName, "response", r.Latency.Response),
-		{Name: "Accepted requests", Value: format.Count(requests.Accepted), Unit: "of " + format.Count(r.Messages.Offered), Statistic: requests.StatusText()},
+		{
+			Name:      "Accepted requests",
+			Value:     format.Count(requests.Accepted),
+			Unit:      "of " + format.Count(r.Messages.Offered),
+			Statistic: requests.StatusText(),
+		},
 	}
 }
 
@@ -72,10 +77,17 @@ func requestCharts() []timeChart {
 }
 
 func latencyChart(place, title, p50Column, p99Column string) timeChart {
-	return timeChart{chart: chart{Place: place, Title: title, Unit: "s", YTitle: "latency (log scale)", Log: true, Series: []line{
-		{Label: "p99 of each second", Colour: "orange", column: p99Column},
-		{Label: "p50 of each second", Colour: "blue", column: p50Column},
-	}}, omitZeroLines: true}
+	return timeChart{chart: chart{
+		Place:  place,
+		Title:  title,
+		Unit:   "s",
+		YTitle: "latency (log scale)",
+		Log:    true,
+		Series: []line{
+			{Label: "p99 of each second", Colour: "orange", column: p99Column},
+			{Label: "p50 of each second", Colour: "blue", column: p50Column},
+		},
+	}, omitZeroLines: true}
 }
 
 // measureCharts returns a chart for each of measureTiles, in their order.

@@ -17,16 +17,30 @@ func planPage(a *plan.Plan, links linker) *answerPage {
 	if a.Fleet != nil {
 		return fleetPage(a)
 	}
-	p := &answerPage{Verdict: a.Verdict(), Class: planClass(a), Headline: a.Headline(), Details: planDetails(a), Next: a.Next}
+	p := &answerPage{
+		Verdict:  a.Verdict(),
+		Class:    planClass(a),
+		Headline: a.Headline(),
+		Details:  planDetails(a),
+		Next:     a.Next,
+	}
 	p.addSections(
-		section{Title: "Ignored by the model", Text: []string{"The plan does not account for these settings, so any of its figures may be wrong."}, List: a.Certainty.Ignored},
+		section{
+			Title: "Ignored by the model",
+			Text:  []string{"The plan does not account for these settings, so any of its figures may be wrong."},
+			List:  a.Certainty.Ignored,
+		},
 		settingsSection(a),
 		section{Title: "Objectives", Table: objectivesTable(a)},
 		section{Title: "Retries in the outage", Table: gridOf(table.Retries(a))},
 		verificationSection(a.Verification, links),
 		instancesSection(a.Instances),
 		drainSection(a),
-		section{Title: "What to expect", Table: gridOf(table.Expected(a)), List: prefixedSentences("Two estimates disagree: ", a.Differences)},
+		section{
+			Title: "What to expect",
+			Table: gridOf(table.Expected(a)),
+			List:  prefixedSentences("Two estimates disagree: ", a.Differences),
+		},
 		section{Title: "Demand on the shared servers", Table: gridOf(table.Demand(a))},
 		section{Title: "What breaks first", List: planLimits(a)},
 		daySection(a.Day),
@@ -74,7 +88,11 @@ func gridOf(rows [][]string) *grid {
 }
 
 func settingsSection(a *plan.Plan) section {
-	s := section{Title: "Recommended settings", Table: &grid{Head: []string{"setting", "value", "reason"}}, List: a.Notes}
+	s := section{
+		Title: "Recommended settings",
+		Table: &grid{Head: []string{"setting", "value", "reason"}},
+		List:  a.Notes,
+	}
 	if !a.Met {
 		s.Title = "Settings"
 	}
@@ -135,8 +153,15 @@ func instancesSection(rows []plan.InstanceRow) section {
 		line.points = append(line.points, point{float64(r.Count), &r.RatePerSecond, !r.Saturated})
 	}
 	return section{
-		Title: "Your service", Text: []string{"A hollow dot is a run that was not saturated: its capacity may be higher."}, Table: g,
-		Plots: plotViews(plot{title: "Throughput", x: countAxis("instances"), y: axis{title: "processed (msg/s)", format: result.NumberText}, lines: []plotLine{line}}),
+		Title: "Your service",
+		Text:  []string{"A hollow dot is a run that was not saturated: its capacity may be higher."},
+		Table: g,
+		Plots: plotViews(plot{
+			title: "Throughput",
+			x:     countAxis("instances"),
+			y:     axis{title: "processed (msg/s)", format: result.NumberText},
+			lines: []plotLine{line},
+		}),
 	}
 }
 
@@ -161,12 +186,20 @@ func drainSection(a *plan.Plan) section {
 		line.points = append(line.points, point{float64(r.Workers), r.Seconds, !r.Measured})
 		deadline.points = append(deadline.points, point{x: float64(r.Workers), y: &a.Asked.WithinSeconds})
 	}
-	p := plot{title: "Drain time", x: countAxis(unit), y: axis{title: "drain time (s)", format: result.NumberText}, lines: []plotLine{line}}
+	p := plot{
+		title: "Drain time",
+		x:     countAxis(unit),
+		y:     axis{title: "drain time (s)", format: result.NumberText},
+		lines: []plotLine{line},
+	}
 	if a.Asked.WithinSeconds > 0 {
 		p.lines = append(p.lines, deadline)
 	}
 	return section{
-		Title: "Draining " + format.Count(a.Asked.Backlog) + " messages", Text: []string{"A hollow dot needs a rate that no run has reached."}, Plots: plotViews(p), Table: g,
+		Title: "Draining " + format.Count(a.Asked.Backlog) + " messages",
+		Text:  []string{"A hollow dot needs a rate that no run has reached."},
+		Plots: plotViews(p),
+		Table: g,
 	}
 }
 

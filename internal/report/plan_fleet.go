@@ -17,7 +17,14 @@ import (
 // instances, one chart, and the assumptions. The settings for an engineer follow.
 func fleetPage(a *plan.Plan) *answerPage {
 	f := a.Fleet
-	p := &answerPage{Verdict: a.Verdict(), Class: planClass(a), Headline: asSentence(a.Headline()), Name: f.Name, Details: fleetDetails(a), Timeline: newTimeline(a)}
+	p := &answerPage{
+		Verdict:  a.Verdict(),
+		Class:    planClass(a),
+		Headline: asSentence(a.Headline()),
+		Name:     f.Name,
+		Details:  fleetDetails(a),
+		Timeline: newTimeline(a),
+	}
 	if len(a.MissingRunSets) > 0 {
 		p.Next = a.Next
 		p.NextFirst = true
@@ -26,7 +33,11 @@ func fleetPage(a *plan.Plan) *answerPage {
 		section{Title: "Assumptions", List: slices.Concat(f.Assumptions, asSentences(a.Caveats()))},
 		section{Title: "What to set", Table: gridOf(table.Fleet(a)), List: fleetSettings(a)},
 		section{Title: "What breaks first", List: asSentences(table.HeadroomTexts(a))},
-		section{Title: "Demand on the shared servers", Table: gridOf(table.Demand(a)), List: asSentences(table.DiskTexts(a))},
+		section{
+			Title: "Demand on the shared servers",
+			Table: gridOf(table.Demand(a)),
+			List:  asSentences(table.DiskTexts(a)),
+		},
 		section{Title: "Measured", List: slices.Concat([]string{measuredText(a.Instances) + " " + a.Certainty.Hardware + "."}, verificationSentences(a.Verification), prefixedSentences("Excluded: ", a.Certainty.Excluded))},
 	)
 	return p
@@ -49,7 +60,8 @@ func fleetDetails(a *plan.Plan) []string {
 		lines = append(lines, fmt.Sprintf("Without the outage, %s would be enough.", format.Count(f.Sizes[0].Instances)))
 	}
 	if s := f.Scaler; s != nil && s.Min < s.Max {
-		lines = append(lines, fmt.Sprintf("An autoscaler runs %s at quiet times, and %s on average over the chart.", format.Count(s.Min), result.NumberText(s.MeanInstances)))
+		lines = append(lines, fmt.Sprintf("An autoscaler runs %s at quiet times, and %s on average over the chart.",
+			format.Count(s.Min), result.NumberText(s.MeanInstances)))
 	}
 	return lines
 }

@@ -116,7 +116,13 @@ func (p *plot) layOut() (plotView, bool) {
 	}
 	x := newScale(xs, p.x.log)
 	y := newScale(ys, p.y.log)
-	v := plotView{Title: p.title, XTitle: p.x.title, YTitle: p.y.title, Height: plotHeight, Top: markHeight*len(p.marks) + markHeight/2}
+	v := plotView{
+		Title:  p.title,
+		XTitle: p.x.title,
+		YTitle: p.y.title,
+		Height: plotHeight,
+		Top:    markHeight*len(p.marks) + markHeight/2,
+	}
 	for _, at := range x.ticks {
 		if !p.x.integer || at == math.Trunc(at) {
 			v.XTicks = append(v.XTicks, tick{At: percentOf(x.position(at)), Text: p.x.format(at)})

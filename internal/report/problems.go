@@ -44,7 +44,12 @@ func followUpOf(r *Run) *followUp {
 	if r.Journal == nil {
 		return nil
 	}
-	f := &followUp{Command: journal.Command(r.Result.Dir), List: journal.FileMessages, Logs: strings.Join(r.Logs, ", "), Notes: r.Journal.Notes}
+	f := &followUp{
+		Command: journal.Command(r.Result.Dir),
+		List:    journal.FileMessages,
+		Logs:    strings.Join(r.Logs, ", "),
+		Notes:   r.Journal.Notes,
+	}
 	for _, p := range r.Journal.Problems {
 		f.When = append(f.When, p.Sentence()+".")
 		f.Problems = append(f.Problems, problemRow{Name: p.Name, Count: format.Count(p.Count), IDs: p.FirstIDs})
@@ -66,7 +71,12 @@ func dueChart(s *journal.Summary) (chart, bool) {
 	for i := range xs {
 		xs[i] = buckets.StartSeconds + float64(i)*buckets.StepSeconds
 	}
-	c := chart{Place: placeProblems, Title: dueChartTitle, Unit: "messages", YTitle: "messages due per " + result.NumberText(buckets.StepSeconds) + " s"}
+	c := chart{
+		Place:  placeProblems,
+		Title:  dueChartTitle,
+		Unit:   "messages",
+		YTitle: "messages due per " + result.NumberText(buckets.StepSeconds) + " s",
+	}
 	var columns [][]float64
 	for _, p := range s.Problems {
 		l, known := problemLines[p.Name]

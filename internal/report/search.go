@@ -41,7 +41,11 @@ func ratePage(r *search.RateReport, links linker) *answerPage {
 		section{Title: "Latency and goodput over the offered rate", Plots: ratePlots(r), Text: []string{
 			"End-to-end latency (sojourn) is the time from when a message was due until it was processed. A hollow dot is a rate that failed, and the shading begins at the lowest of them.",
 		}},
-		section{Title: "Tested rates", Table: rateTable(r.Rates, links), Text: []string{"Each value is the median of the runs at that rate."}},
+		section{
+			Title: "Tested rates",
+			Table: rateTable(r.Rates, links),
+			Text:  []string{"Each value is the median of the runs at that rate."},
+		},
 		section{Title: "Notes", List: r.Summary.Notes},
 	)
 	return p
@@ -163,9 +167,14 @@ func outagePage(r *search.OutageReport, links linker) *answerPage {
 			t.Statistic = result.DurationText(*l.Missed) + " failed"
 		}
 		p.Tiles = append(p.Tiles, t)
-		p.addSections(section{Title: r.Fault + " at " + format.Rate(l.Rate), Plots: plotViews(recoveryPlot(&l)), Table: outageTable(l.Probes, links), Text: []string{
-			"Recovery is the time from the end of the outage until the system was back to normal. A hollow dot is a run that failed, and a run without a recovery has no dot. The shading begins at the shortest outage that failed.",
-		}})
+		p.addSections(section{
+			Title: r.Fault + " at " + format.Rate(l.Rate),
+			Plots: plotViews(recoveryPlot(&l)),
+			Table: outageTable(l.Probes, links),
+			Text: []string{
+				"Recovery is the time from the end of the outage until the system was back to normal. A hollow dot is a run that failed, and a run without a recovery has no dot. The shading begins at the shortest outage that failed.",
+			},
+		})
 	}
 	p.addSections(section{Title: "Notes", List: r.Summary.Notes})
 	return p
@@ -183,8 +192,10 @@ func loadsPlot(loads []search.LoadReport) plot {
 		failed.points = append(failed.points, point{l.Rate, l.Missed, true})
 	}
 	return plot{
-		title: "Longest survived outage", lines: []plotLine{survived, failed},
-		x: axis{title: "offered rate (msg/s)", format: result.NumberText}, y: axis{title: "length of the outage (s)", format: result.NumberText},
+		title: "Longest survived outage",
+		lines: []plotLine{survived, failed},
+		x:     axis{title: "offered rate (msg/s)", format: result.NumberText},
+		y:     axis{title: "length of the outage (s)", format: result.NumberText},
 	}
 }
 
@@ -194,8 +205,11 @@ func recoveryPlot(l *search.LoadReport) plot {
 		recovery.points = append(recovery.points, point{probe.Outage, probe.RecoverySeconds, !probe.Holds})
 	}
 	p := plot{
-		title: "Recovery", lines: []plotLine{recovery}, shadedFrom: l.Missed,
-		x: axis{title: "length of the outage (s)", format: result.NumberText}, y: axis{title: "recovery (s)", format: result.NumberText},
+		title:      "Recovery",
+		lines:      []plotLine{recovery},
+		shadedFrom: l.Missed,
+		x:          axis{title: "length of the outage (s)", format: result.NumberText},
+		y:          axis{title: "recovery (s)", format: result.NumberText},
 	}
 	if l.Survived > 0 {
 		p.marks = []mark{{l.Survived, "survived: " + result.DurationText(l.Survived)}}

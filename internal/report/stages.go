@@ -25,7 +25,12 @@ func bottleneckOf(b *result.Bottleneck) *bottleneckView {
 	if b == nil {
 		return &bottleneckView{Name: "unknown", Text: noStagesText}
 	}
-	return &bottleneckView{Name: b.Label(), Text: strings.TrimSpace(b.Evidence + " " + b.Advice), Try: setFlags(b.Set), Identified: b.Identified()}
+	return &bottleneckView{
+		Name:       b.Label(),
+		Text:       strings.TrimSpace(b.Evidence + " " + b.Advice),
+		Try:        setFlags(b.Set),
+		Identified: b.Identified(),
+	}
 }
 
 // setFlags returns settings as flags for a shell.
@@ -70,7 +75,8 @@ func stagesOf(r *result.Result) *stagesView {
 	}
 	v := &stagesView{Sentence: "The stages were not measured: no message of the measured load is known to have been processed.", NoWaits: result.NotMeasured}
 	if s := r.Stages; s != nil && s.Total != nil {
-		v.Sentence = fmt.Sprintf("A message took %s from due to done, on average over %s processed messages.", result.DurationText(*s.Total), format.Count(s.Messages))
+		v.Sentence = fmt.Sprintf("A message took %s from due to done, on average over %s processed messages.",
+			result.DurationText(*s.Total), format.Count(s.Messages))
 		v.Stages = stageRows(s)
 	}
 	u := r.Utilization

@@ -29,10 +29,12 @@ func sojournSentence(r *result.Result) string {
 	never := m.Offered - m.Applied - m.Refused - m.Ignored - m.Settled - m.NotAudited
 	var missing []string
 	if never > 0 {
-		missing = append(missing, fmt.Sprintf("%s of %s messages (%s) were never processed.", format.Count(never), format.Count(m.Offered), format.Share(float64(never)/float64(m.Offered))))
+		missing = append(missing, fmt.Sprintf("%s of %s messages (%s) were never processed.",
+			format.Count(never), format.Count(m.Offered), format.Share(float64(never)/float64(m.Offered))))
 	}
 	if m.NotAudited > 0 {
-		missing = append(missing, fmt.Sprintf("For %s of %s messages it is unknown whether they were processed.", format.Count(m.NotAudited), format.Count(m.Offered)))
+		missing = append(missing, fmt.Sprintf("For %s of %s messages it is unknown whether they were processed.",
+			format.Count(m.NotAudited), format.Count(m.Offered)))
 	}
 	if len(missing) == 0 {
 		return "Half of the messages were processed " + within
@@ -72,7 +74,8 @@ func retryCostSentence(r *result.Result) string {
 		return text + "."
 	}
 	peak := *s.ShownPeak()
-	return text + fmt.Sprintf("; they peaked at %s/s, %s times the arrival rate before the fault.", result.NumberText(peak), result.NumberText(peak / *s.BaselinePerSecond))
+	return text + fmt.Sprintf("; they peaked at %s/s, %s times the arrival rate before the fault.",
+		result.NumberText(peak), result.NumberText(peak / *s.BaselinePerSecond))
 }
 
 // asSentence capitalises a clause and ends it with a full stop.

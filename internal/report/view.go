@@ -56,12 +56,28 @@ type tile struct {
 func newView(r *Run) view {
 	res := r.Result
 	v := view{
-		ID: res.Run.ID, Name: res.Run.Name, Lead: LeadOf(res), Summary: summarySentences(res), When: web.Date(res.Run.StartedAt),
-		Verdict: res.Verdict.Word(), Class: verdictClass(res.Verdict),
-		Facts: factRows(res), Thresholds: thresholdsTable(res), Flow: flowOf(res),
-		Latencies: latencyRows(&res.Latency), Storms: stormsOf(res), Traces: traceRows(res.Traces), Notes: r.Notes,
-		Bottleneck: bottleneckOf(res.Bottleneck), Stages: stagesOf(res),
-		Main: measureTiles(res), Errors: errorRows(res.Errors), FollowUp: followUpOf(r), Service: serviceOf(res.Service), Requests: requestRows(res), Queues: queueRows(res.Messages.Queues),
+		ID:         res.Run.ID,
+		Name:       res.Run.Name,
+		Lead:       LeadOf(res),
+		Summary:    summarySentences(res),
+		When:       web.Date(res.Run.StartedAt),
+		Verdict:    res.Verdict.Word(),
+		Class:      verdictClass(res.Verdict),
+		Facts:      factRows(res),
+		Thresholds: thresholdsTable(res),
+		Flow:       flowOf(res),
+		Latencies:  latencyRows(&res.Latency),
+		Storms:     stormsOf(res),
+		Traces:     traceRows(res.Traces),
+		Notes:      r.Notes,
+		Bottleneck: bottleneckOf(res.Bottleneck),
+		Stages:     stagesOf(res),
+		Main:       measureTiles(res),
+		Errors:     errorRows(res.Errors),
+		FollowUp:   followUpOf(r),
+		Service:    serviceOf(res.Service),
+		Requests:   requestRows(res),
+		Queues:     queueRows(res.Messages.Queues),
 	}
 	v.MainSettings = res.Settings().Text
 	v.HTTP = requestTiles(res)

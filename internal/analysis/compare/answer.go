@@ -61,10 +61,18 @@ type RowSummary struct {
 // it is empty.
 func (c *Comparison) Summary(dir string) Summary {
 	s := Summary{
-		Headline: c.headlineText(), Certainty: c.certaintyText(), Paired: c.Paired, Broken: len(c.Broken) > 0,
-		A: c.A.summarise(dir), B: c.B.summarise(dir), Interval: c.IntervalLabel(),
-		Rows: make([]RowSummary, len(c.Rows)), Settings: differenceTexts(c.Settings), Warnings: append([]string{}, c.Warnings...),
-		Measures: c.measureSummaries(), Absent: c.Absent,
+		Headline:  c.headlineText(),
+		Certainty: c.certaintyText(),
+		Paired:    c.Paired,
+		Broken:    len(c.Broken) > 0,
+		A:         c.A.summarise(dir),
+		B:         c.B.summarise(dir),
+		Interval:  c.IntervalLabel(),
+		Rows:      make([]RowSummary, len(c.Rows)),
+		Settings:  differenceTexts(c.Settings),
+		Warnings:  append([]string{}, c.Warnings...),
+		Measures:  c.measureSummaries(),
+		Absent:    c.Absent,
 	}
 	for i := range c.Rows {
 		s.Rows[i] = c.Rows[i].Summary()
@@ -95,7 +103,14 @@ const OutcomeUndecided = "undecided"
 
 // Summary returns the JSON form of the row.
 func (r Row) Summary() RowSummary {
-	s := RowSummary{Metric: r.Metric.Path, HigherIsBetter: r.Metric.HigherIsBetter(), Outcome: "unknown", Reason: r.NoData, ValuesA: []float64{}, ValuesB: []float64{}}
+	s := RowSummary{
+		Metric:         r.Metric.Path,
+		HigherIsBetter: r.Metric.HigherIsBetter(),
+		Outcome:        "unknown",
+		Reason:         r.NoData,
+		ValuesA:        []float64{},
+		ValuesB:        []float64{},
+	}
 	if r.NoData != "" {
 		return s
 	}

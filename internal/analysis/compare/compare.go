@@ -193,7 +193,8 @@ func (c *Comparison) recordBroken() {
 			}
 		}
 		if broken := len(c.Broken) - before; broken > 0 {
-			c.Warnings = append(c.Warnings, fmt.Sprintf("%d of %d runs of %s broke a guarantee: see the findings in their result.json", broken, len(s.Runs), s.Name))
+			c.Warnings = append(c.Warnings, fmt.Sprintf("%d of %d runs of %s broke a guarantee: see the findings in their result.json",
+				broken, len(s.Runs), s.Name))
 		}
 	}
 }
@@ -276,7 +277,15 @@ func (c *Comparison) compareMetric(m Metric) (row Row, present bool) {
 
 // RowOf compares the per-run values of both sides. Its P is not adjusted for multiple comparisons.
 func (c *Comparison) RowOf(m Metric, a, b []float64) Row {
-	row := Row{Metric: m, A: stats.Median(a), B: stats.Median(b), ValuesA: a, ValuesB: b, ModesA: stats.Split(a), ModesB: stats.Split(b)}
+	row := Row{
+		Metric:  m,
+		A:       stats.Median(a),
+		B:       stats.Median(b),
+		ValuesA: a,
+		ValuesB: b,
+		ModesA:  stats.Split(a),
+		ModesB:  stats.Split(b),
+	}
 	c.estimateChange(&row, a, b)
 	return row
 }

@@ -30,7 +30,8 @@ func (c *Comparison) addWarnings() {
 			c.Warnings = append(c.Warnings, fmt.Sprintf("%d of %d runs of %s %s", len(s.Runs)-len(strict), len(s.Runs), s.Name, allowedBusyWarning))
 		}
 		if behind := producerBehind(s.Runs); behind > 0 {
-			c.Warnings = append(c.Warnings, fmt.Sprintf("the producer fell behind in %d of %d runs of %s, so those do not show what the consumers can do", behind, len(s.Runs), s.Name))
+			c.Warnings = append(c.Warnings, fmt.Sprintf("the producer fell behind in %d of %d runs of %s, so those do not show what the consumers can do",
+				behind, len(s.Runs), s.Name))
 		}
 	}
 	c.Warnings = append(c.Warnings, c.bimodalWarnings()...)

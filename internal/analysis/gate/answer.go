@@ -49,8 +49,16 @@ type CheckAnswer struct {
 func (r *Report) Answer(dir string) *Answer {
 	c := r.Comparison.Summary(dir)
 	a := &Answer{
-		Command: "gate", Name: r.Name, Status: r.Status, Headline: r.Headline(), Paired: c.Paired,
-		Baseline: c.A, Candidate: c.B, Interval: c.Interval, Metrics: []MetricAnswer{}, Notes: append([]string{}, r.allNotes()...),
+		Command:   "gate",
+		Name:      r.Name,
+		Status:    r.Status,
+		Headline:  r.Headline(),
+		Paired:    c.Paired,
+		Baseline:  c.A,
+		Candidate: c.B,
+		Interval:  c.Interval,
+		Metrics:   []MetricAnswer{},
+		Notes:     append([]string{}, r.allNotes()...),
 	}
 	if certainty := r.Certainty(); certainty != "" {
 		a.Certainty = "Confidence: " + certainty

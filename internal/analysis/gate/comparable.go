@@ -31,7 +31,8 @@ func checkComparability(c *compare.Comparison) Check {
 		return reject("%s", why)
 	}
 	if pairs := len(c.A.Runs); c.Paired && pairs < minPairsToJudge {
-		return reject("%s: at least %d valid pairs are needed, and %d to find a small change", compare.TooFewPairs(pairs), minPairsToJudge, defaultPairs)
+		return reject("%s: at least %d valid pairs are needed, and %d to find a small change",
+			compare.TooFewPairs(pairs), minPairsToJudge, defaultPairs)
 	}
 	if tooFew := c.TooFewRunsText(); tooFew != "" && !c.Paired {
 		return reject("%s", tooFew)

@@ -37,14 +37,32 @@ const (
 // whole run.
 var costs = []cost{
 	{path: "work.statements_per_message", floor: 0.5, minPairs: 2, counter: &callCounter},
-	{path: "work.blocks_per_message", share: 0.2, floor: 10, minPairs: 3, counter: &blockCounter}, // allows for another index
+	{
+		path:     "work.blocks_per_message",
+		share:    0.2,
+		floor:    10,
+		minPairs: 3,
+		counter:  &blockCounter,
+	}, // allows for another index
 	{path: "work.rows_per_message", share: 0.1, floor: 0.5, minPairs: 3, counter: &rowCounter},
 	{path: "work.commits_per_message", floor: 0.5, minPairs: 2, includesTimers: true},
 	{path: pathPublishes, floor: 0.5, minPairs: 2},
 	{path: pathDeliveries, floor: 0.05, minPairs: 2},
-	{path: "service.memory_growth_bytes_per_message", share: 0.5, floor: 48 * mebibyte, minPairs: 3, perRun: true}, // heaps grow in large steps
+	{
+		path:     "service.memory_growth_bytes_per_message",
+		share:    0.5,
+		floor:    48 * mebibyte,
+		minPairs: 3,
+		perRun:   true,
+	}, // heaps grow in large steps
 	{path: "service.memory_peak_bytes", share: 0.25, floor: 64 * mebibyte, minPairs: 3},
-	{path: "service.cpu_seconds_per_message", share: 0.25, floor: 0.00025, minPairs: 3, includesTimers: true}, // shared cores and caches inflate it
+	{
+		path:           "service.cpu_seconds_per_message",
+		share:          0.25,
+		floor:          0.00025,
+		minPairs:       3,
+		includesTimers: true,
+	}, // shared cores and caches inflate it
 	{path: pathWAL, share: 0.25, floor: 256, minPairs: 3, includesTimers: true},
 }
 
@@ -70,7 +88,8 @@ func (p Policy) checkCost(c *compare.Comparison, judged *cost) Check {
 	check.Conclusive = check.Status != Unknown || check.Worse <= share
 	switch {
 	case check.Status == Fail:
-		check.Reason = fmt.Sprintf("%s, up from %s (limit +%s)", result.ValueText(judged.path, row.B), result.ValueText(judged.path, row.A), check.FormatShare(share))
+		check.Reason = fmt.Sprintf("%s, up from %s (limit +%s)",
+			result.ValueText(judged.path, row.B), result.ValueText(judged.path, row.A), check.FormatShare(share))
 		judged.explainFailure(&check, runs, limit)
 	case check.Status == Unknown && len(runs.baseline) < judged.minPairs:
 		check.Reason = tooFewPairs

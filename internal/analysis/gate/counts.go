@@ -45,7 +45,11 @@ func (p Policy) withCounts(c *compare.Comparison, checks []Check) []Check {
 	rest := slices.DeleteFunc(checks[2:], func(check Check) bool { return check.Name == pathDeliveries || check.Name == pathWAL })
 	checks = slices.Concat(checks[:2], added, low, rest)
 	if slices.ContainsFunc(slices.Concat(added, low), func(check Check) bool { return check.Status == Fail }) && whyIncomparable(c) == "" {
-		checks[1] = Check{Name: checkComparable, Status: Pass, Conclusive: true} // a failure that has repeated needs no more runs
+		checks[1] = Check{
+			Name:       checkComparable,
+			Status:     Pass,
+			Conclusive: true,
+		} // a failure that has repeated needs no more runs
 	}
 	for i := len(added) + 2; i < len(checks); i++ {
 		check := &checks[i]
@@ -86,7 +90,14 @@ func (p Policy) checkLowLatency(c *compare.Comparison) []Check {
 	best.B = candidate[0]
 	best.Ratio = stats.Interval{Low: math.Inf(-1), Mid: candidate[0] / baseline[0], High: math.Inf(1)}
 	limit := max(p.MinEffect, p.waitAllowance(&best))
-	check := Check{Name: metric.Path, Status: Pass, Row: &best, Worse: relativeRegression(&best), Allowed: limit, Conclusive: true}
+	check := Check{
+		Name:       metric.Path,
+		Status:     Pass,
+		Row:        &best,
+		Worse:      relativeRegression(&best),
+		Allowed:    limit,
+		Conclusive: true,
+	}
 	atLeast := candidate[0]/baseline[1] - 1
 	atMost := candidate[1]/baseline[0] - 1
 	clearGap := candidate[0]-baseline[1] > minEarlyGap*max(baseline[1]-baseline[0], candidate[1]-candidate[0])
@@ -103,7 +114,12 @@ func (p Policy) checkLowLatency(c *compare.Comparison) []Check {
 		check = paired
 	case atMost > limit:
 		check.Allowed = atMost
-		return []Check{check, {Name: "slowdowns below " + format.Magnitude(atMost), Status: Unknown, Reason: "the timings are too noisy", Conclusive: true}}
+		return []Check{check, {
+			Name:       "slowdowns below " + format.Magnitude(atMost),
+			Status:     Unknown,
+			Reason:     "the timings are too noisy",
+			Conclusive: true,
+		}}
 	}
 	return []Check{check}
 }

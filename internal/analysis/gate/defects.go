@@ -28,7 +28,13 @@ func newDiagnoses(c *compare.Comparison) (checks []Check) {
 				continue
 			}
 			runsWithIt := countRuns(c.AllB, has)
-			check := Check{Name: f.Code, Status: Info, Reason: f.Headline() + onlyInCandidate(runsWithIt, c), Conclusive: true, isDiagnosis: true}
+			check := Check{
+				Name:        f.Code,
+				Status:      Info,
+				Reason:      f.Headline() + onlyInCandidate(runsWithIt, c),
+				Conclusive:  true,
+				isDiagnosis: true,
+			}
 			check.novelty = diagnosisNovelty(c, f, runsWithIt)
 			if runsWithIt == len(c.AllB) && slices.Contains(unsafeDiagnoses, f.Code) && observedAlike(c) {
 				check.Status = Fail
@@ -135,10 +141,22 @@ func notStarted(baseline *result.Result, cause string) *Report {
 	runs := []*result.Result{baseline}
 	return &Report{
 		Name: baseline.Run.Name, At: baseline.Run.FinishedAt, Status: Fail,
-		Comparison: &compare.Comparison{A: compare.Side{Name: nameBaseline, Runs: runs}, B: compare.Side{Name: nameCandidate}, AllA: runs, Paired: true},
+		Comparison: &compare.Comparison{
+			A:      compare.Side{Name: nameBaseline, Runs: runs},
+			B:      compare.Side{Name: nameCandidate},
+			AllA:   runs,
+			Paired: true,
+		},
 		Checks: []Check{
 			{Name: checkComparable, Status: Invalid, Reason: "the candidate has no run"},
-			{Name: checkWorks, Status: Fail, Reason: "the candidate does not start: " + cause, Conclusive: true, standsAlone: true, proven: true},
+			{
+				Name:        checkWorks,
+				Status:      Fail,
+				Reason:      "the candidate does not start: " + cause,
+				Conclusive:  true,
+				standsAlone: true,
+				proven:      true,
+			},
 		},
 	}
 }

@@ -24,11 +24,33 @@ type drillCount struct {
 }
 
 var drillCounts = []drillCount{
-	{verb: "loses", check: result.CheckLoss, factor: 2, status: Broken, countIn: func(m *result.Messages) int64 { return m.Lost }},
-	{verb: "drops the effect of", check: result.CheckEffects, factor: 2, status: Broken, countIn: func(m *result.Messages) int64 { return m.MissingEffects }},
-	{verb: "doubles", check: result.CheckDuplicates, factor: 2, status: Broken, countIn: func(m *result.Messages) int64 { return m.DuplicateEffects }},
 	{
-		verb: "parks", check: result.CheckParking, factor: 1, status: Fail, fix: "retry a message after a transient error, as the baseline does",
+		verb:    "loses",
+		check:   result.CheckLoss,
+		factor:  2,
+		status:  Broken,
+		countIn: func(m *result.Messages) int64 { return m.Lost },
+	},
+	{
+		verb:    "drops the effect of",
+		check:   result.CheckEffects,
+		factor:  2,
+		status:  Broken,
+		countIn: func(m *result.Messages) int64 { return m.MissingEffects },
+	},
+	{
+		verb:    "doubles",
+		check:   result.CheckDuplicates,
+		factor:  2,
+		status:  Broken,
+		countIn: func(m *result.Messages) int64 { return m.DuplicateEffects },
+	},
+	{
+		verb:    "parks",
+		check:   result.CheckParking,
+		factor:  1,
+		status:  Fail,
+		fix:     "retry a message after a transient error, as the baseline does",
 		countIn: func(m *result.Messages) int64 { return result.OrZero(m.ParkedValid) + result.OrZero(m.ExpiredValid) },
 	},
 }
@@ -69,7 +91,8 @@ func (dc *drillCount) amendCheck(rounds *drillRounds, c *Check) bool {
 		c.Reason = fmt.Sprintf("the candidate %s %s, which was not compared with the baseline", dc.verb, dc.messagesText(harmful))
 	case len(baseline) == 0 && roundCount >= maxBlindRounds:
 		c.Status = Unknown
-		c.Reason = fmt.Sprintf("the candidate %s %s, but the baseline cannot be drilled: %s", dc.verb, dc.messagesText(harmful), rounds.baseline[0].Summary)
+		c.Reason = fmt.Sprintf("the candidate %s %s, but the baseline cannot be drilled: %s",
+			dc.verb, dc.messagesText(harmful), rounds.baseline[0].Summary)
 		return false
 	case len(blamed) >= roundsToBlame && len(baseline) >= roundsToBlame:
 		dc.blameChange(c, blamed, baseline)
@@ -77,7 +100,8 @@ func (dc *drillCount) amendCheck(rounds *drillRounds, c *Check) bool {
 	case len(blamed)+maxRounds-roundCount >= roundsToBlame && roundCount < maxRounds:
 		c.Conclusive = false
 	default:
-		c.Reason += fmt.Sprintf("; in %d of %d runs the candidate %s more messages than the baseline, which may be chance", len(blamed), roundCount, dc.verb)
+		c.Reason += fmt.Sprintf("; in %d of %d runs the candidate %s more messages than the baseline, which may be chance",
+			len(blamed), roundCount, dc.verb)
 		return false
 	}
 	return true

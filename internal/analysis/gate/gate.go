@@ -50,7 +50,13 @@ type Policy struct {
 // A relative limit is meaningless for a sojourn time of 1 or 2 ms. In 30 runs of one service on two
 // busy CPUs the median was 1.2 to 2.3 ms, and adjacent runs differed by up to 0.57 ms.
 func Default() Policy {
-	return Policy{MinEffect: 0.05, MinCountedEffect: 0.02, MinWaitEffect: 500 * time.Microsecond, MinTailEffect: 0.3, MaxNoise: 0.04}
+	return Policy{
+		MinEffect:        0.05,
+		MinCountedEffect: 0.02,
+		MinWaitEffect:    500 * time.Microsecond,
+		MinTailEffect:    0.3,
+		MaxNoise:         0.04,
+	}
 }
 
 // Status is the outcome of a check or of the whole gate.

@@ -73,7 +73,8 @@ func (counter *statementCounter) describeGrowth(runs pairedRuns, g growth) strin
 	case counter.unit == "":
 		return fmt.Sprintf("%s now runs %s times per message, was %s", quoted, roundedCountText(now), roundedCountText(was))
 	case callsWas > 0 && now/callsNow-was/callsWas > (now-was)/callsNow/2: // most of the growth is within each call
-		return fmt.Sprintf("%s now touches %s %s per call, was %s", quoted, roundedCountText(now/callsNow), counter.unit, roundedCountText(was/callsWas))
+		return fmt.Sprintf("%s now touches %s %s per call, was %s",
+			quoted, roundedCountText(now/callsNow), counter.unit, roundedCountText(was/callsWas))
 	default:
 		return fmt.Sprintf("%s now touches %s %s per message, was %s", quoted, roundedCountText(now), counter.unit, roundedCountText(was))
 	}

@@ -109,7 +109,11 @@ func outcomesOfTotals(r *result.Result) []result.Outcome {
 	}
 	all = append(all, result.Outcome{Kind: result.OutcomeVanished, Messages: m.Lost + m.Settled, Of: finished})
 	if m.WithoutEffect != nil {
-		all = append(all, result.Outcome{Kind: result.OutcomeEffect, Messages: m.Applied - *m.WithoutEffect, Of: finished})
+		all = append(all, result.Outcome{
+			Kind:     result.OutcomeEffect,
+			Messages: m.Applied - *m.WithoutEffect,
+			Of:       finished,
+		})
 	}
 	return all
 }

@@ -47,7 +47,12 @@ func outcomeChecks(c *compare.Comparison) []Check {
 		return checks
 	}
 	if label := firstUncompared(c, all); label != "" {
-		return append(checks, Check{Name: checkOutcomes, Status: Unknown, Reason: "only one side has counted " + label, Conclusive: true})
+		return append(checks, Check{
+			Name:       checkOutcomes,
+			Status:     Unknown,
+			Reason:     "only one side has counted " + label,
+			Conclusive: true,
+		})
 	}
 	return append(checks, Check{Name: checkOutcomes, Status: Pass, Conclusive: true})
 }
@@ -75,7 +80,13 @@ func joinRenamedEffect(all []*outcomeSamples) []*outcomeSamples {
 // judgeOutcome returns the check of an outcome, and whether the outcome has changed.
 func (s *outcomeSamples) judgeOutcome(c *compare.Comparison, all []*outcomeSamples) (check Check, changed bool) {
 	change := &outcomeChange{s, s.findWorsening()}
-	check = Check{Name: outcomePrefix + s.outcomeLabel(), Status: Info, Conclusive: true, standsAlone: true, outcome: change}
+	check = Check{
+		Name:        outcomePrefix + s.outcomeLabel(),
+		Status:      Info,
+		Conclusive:  true,
+		standsAlone: true,
+		outcome:     change,
+	}
 	switch improvement := s.withSidesSwapped().findWorsening(); {
 	case s.mayBeExempted(c):
 		change.share = 0
@@ -98,7 +109,8 @@ func (s *outcomeSamples) judgeOutcome(c *compare.Comparison, all []*outcomeSampl
 	case s.stoppedShare() > 0:
 		change.share = s.stoppedShare()
 		check.Status = Undecided
-		check.Reason = fmt.Sprintf("the last %s of the messages did not %s before the run ended, unlike in the base", percentText(change.share), s.verbPhrase())
+		check.Reason = fmt.Sprintf("the last %s of the messages did not %s before the run ended, unlike in the base",
+			percentText(change.share), s.verbPhrase())
 		check.problem.Fix = "check that the service does not stop doing so; if a timer is merely slow, shorten its interval in service.env"
 	case improvement.proven:
 		check.Reason = fmt.Sprintf("%s %s; in the base %s", messagesText(shareWith(s.candidate)), s.verbPhrase(), s.baseText())

@@ -126,7 +126,11 @@ func (g Gate) Judge(baseline, candidate compare.Side, paired bool) (*Report, err
 		metrics = GatedMetrics(IsUserService(candidate.Runs))
 		policy.judgesCosts = g.Counts && paired && IsUserService(candidate.Runs)
 	}
-	c, err := compare.Of(baseline, candidate, compare.Options{Metrics: metrics, OmitAbsent: !policy.MetricsChosen, Paired: paired})
+	c, err := compare.Of(baseline, candidate, compare.Options{
+		Metrics:    metrics,
+		OmitAbsent: !policy.MetricsChosen,
+		Paired:     paired,
+	})
 	if err != nil && !errors.Is(err, compare.ErrNoUsableRuns) && !c.BrokeGuarantee(candidate) { // otherwise the report describes the problem
 		return nil, err
 	}

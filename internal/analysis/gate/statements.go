@@ -20,8 +20,16 @@ type statementCounter struct {
 
 var (
 	callCounter  = statementCounter{valueIn: func(s result.Statement) int64 { return s.Calls }, minCalls: 0.8}
-	blockCounter = statementCounter{valueIn: func(s result.Statement) int64 { return s.Blocks }, minCalls: 0.2, unit: "blocks"}
-	rowCounter   = statementCounter{valueIn: func(s result.Statement) int64 { return s.Rows }, minCalls: 0.2, unit: "rows"}
+	blockCounter = statementCounter{
+		valueIn:  func(s result.Statement) int64 { return s.Blocks },
+		minCalls: 0.2,
+		unit:     "blocks",
+	}
+	rowCounter = statementCounter{
+		valueIn:  func(s result.Statement) int64 { return s.Rows },
+		minCalls: 0.2,
+		unit:     "rows",
+	}
 )
 
 // sawTimers reports whether a run also counted the statements that its service runs while idle,

@@ -186,7 +186,8 @@ func (t tailMetric) checkWithMissingValues(c *compare.Comparison, missingA, miss
 	case everywhere:
 		check.Reason = notMeasured
 	case missingA > 0:
-		check.Reason = fmt.Sprintf("not measured in %d of %d runs of the baseline; if an earlier release recorded them, accept new runs", missingA, len(c.A.Runs))
+		check.Reason = fmt.Sprintf("not measured in %d of %d runs of the baseline; if an earlier release recorded them, accept new runs",
+			missingA, len(c.A.Runs))
 	default:
 		check.Status = Invalid
 		check.Reason = fmt.Sprintf("no samples in %d of %d runs of the candidate", missingB, len(c.B.Runs))

@@ -38,7 +38,12 @@ func thresholdChecks(c *compare.Comparison) []Check {
 	for i := range counts {
 		out[i] = counts[i].judgeThreshold(pValues[i])
 		if counts[i].candidate.noSamples == 0 && thresholdLacksCommonEnd(c, counts[i].name) {
-			out[i] = Check{Name: counts[i].name, Status: Unknown, Reason: compare.NoCommonEnd + "; " + counts[i].summaryText("missed"), Conclusive: true}
+			out[i] = Check{
+				Name:       counts[i].name,
+				Status:     Unknown,
+				Reason:     compare.NoCommonEnd + "; " + counts[i].summaryText("missed"),
+				Conclusive: true,
+			}
 		}
 	}
 	return out
@@ -135,7 +140,8 @@ func (c thresholdCounts) missedMoreOften() bool {
 
 // summaryText describes both counts. what says what was counted, such as "missed".
 func (c thresholdCounts) summaryText(what string) string {
-	text := fmt.Sprintf("%s in %d of %d runs, and in %d of %d of the baseline", what, c.candidate.missed, c.candidate.runs, c.baseline.missed, c.baseline.runs)
+	text := fmt.Sprintf("%s in %d of %d runs, and in %d of %d of the baseline",
+		what, c.candidate.missed, c.candidate.runs, c.baseline.missed, c.baseline.runs)
 	if c.candidate.example != "" {
 		text += ": " + c.candidate.example
 	}
@@ -152,7 +158,8 @@ func (c thresholdCounts) judgeThreshold(p float64) Check {
 		check.Reason = fmt.Sprintf("no samples in %d of %d runs", c.candidate.noSamples, c.candidate.runs)
 	case c.baseline.noSamples > 0 && c.candidate.missed > 0:
 		check.Status = Invalid
-		check.Reason = fmt.Sprintf("missed in %d of %d runs, and %d of %d runs of the baseline have no samples to compare with", c.candidate.missed, c.candidate.runs, c.baseline.noSamples, c.baseline.runs)
+		check.Reason = fmt.Sprintf("missed in %d of %d runs, and %d of %d runs of the baseline have no samples to compare with",
+			c.candidate.missed, c.candidate.runs, c.baseline.noSamples, c.baseline.runs)
 	case missedMoreOften && p < stats.Alpha:
 		check.Status = Fail
 		check.Reason = summary

@@ -70,13 +70,31 @@ func New(req Request) *Plan {
 		req.OutageOf = ""
 	}
 	return &Plan{
-		Schema: Schema, Command: "plan",
+		Schema:  Schema,
+		Command: "plan",
 		Asked: Asked{
-			RatePerSecond: req.Rate, SizeBytes: req.Size, OutageSeconds: req.Outage.Seconds(), OutageOf: req.OutageOf, Arrivals: cmp.Or(req.Arrivals, "poisson"),
-			Stacks: req.Stacks, Queues: req.Queues, Backlog: req.Backlog, WithinSeconds: req.Within.Seconds(),
+			RatePerSecond: req.Rate,
+			SizeBytes:     req.Size,
+			OutageSeconds: req.Outage.Seconds(),
+			OutageOf:      req.OutageOf,
+			Arrivals:      cmp.Or(req.Arrivals, "poisson"),
+			Stacks:        req.Stacks,
+			Queues:        req.Queues,
+			Backlog:       req.Backlog,
+			WithinSeconds: req.Within.Seconds(),
 		},
-		Objectives: []result.ThresholdOutcome{}, Settings: []Setting{}, Notes: []string{}, Differences: []string{}, Limits: []Limit{},
-		Variants: []Variant{}, Day: []DayInterval{}, Misses: []string{}, Drain: []DrainRow{}, Instances: []InstanceRow{}, MissingRunSets: []string{}, Next: []series.Next{},
+		Objectives:     []result.ThresholdOutcome{},
+		Settings:       []Setting{},
+		Notes:          []string{},
+		Differences:    []string{},
+		Limits:         []Limit{},
+		Variants:       []Variant{},
+		Day:            []DayInterval{},
+		Misses:         []string{},
+		Drain:          []DrainRow{},
+		Instances:      []InstanceRow{},
+		MissingRunSets: []string{},
+		Next:           []series.Next{},
 	}
 }
 

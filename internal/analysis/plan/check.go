@@ -71,7 +71,10 @@ func (check *Check) SteadyLoad(p *profile.Profile, length, defaultLength time.Du
 	queues := float64(check.Plan.Asked.Stacks * check.Plan.Asked.Queues)
 	longestDelay := seconds(check.TimeScale * p.Topology.LongestDelay().Seconds())
 	load := Load{
-		Rate: check.Request.Rate / queues, Arrivals: check.Plan.Asked.Arrivals, Warmup: CheckWarmup, Thresholds: check.scaledObjectives(),
+		Rate:         check.Request.Rate / queues,
+		Arrivals:     check.Plan.Asked.Arrivals,
+		Warmup:       CheckWarmup,
+		Thresholds:   check.scaledObjectives(),
 		DrainTimeout: max(p.Drain.Timeout, longestDelay+defaultLength).Round(time.Second),
 	}
 	var enoughMessages time.Duration // only new messages have confirm latencies

@@ -24,7 +24,13 @@ func (check *Check) Judge(r *result.Result, directory string) {
 		rows[i].Greatest = check.productionValue(rows[i].Path, rows[i].Greatest)
 		rows[i].Measured = check.productionValue(rows[i].Path, rows[i].Measured)
 	}
-	verification := &Verification{Directory: directory, Run: description, Misses: []string{}, Rows: rows, Bottleneck: r.Bottleneck.String()}
+	verification := &Verification{
+		Directory:  directory,
+		Run:        description,
+		Misses:     []string{},
+		Rows:       rows,
+		Bottleneck: r.Bottleneck.String(),
+	}
 	check.Plan.Verification = verification
 	if check.OnlyRefutes {
 		check.judgeScaledDown(verification, r)

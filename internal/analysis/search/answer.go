@@ -23,7 +23,14 @@ func (s *Series) Started() []*Search {
 // loads go into the details.
 func (s *Series) buildSummary(next []series.Next) Summary {
 	first := s.Searches[0]
-	out := Summary{Name: first.ProfileFor(first.First).Name, Dir: s.Dir, Headline: NoRun, Details: []string{}, Notes: s.summaryNotes(), Next: append([]series.Next{}, next...)}
+	out := Summary{
+		Name:     first.ProfileFor(first.First).Name,
+		Dir:      s.Dir,
+		Headline: NoRun,
+		Details:  []string{},
+		Notes:    s.summaryNotes(),
+		Next:     append([]series.Next{}, next...),
+	}
 	for i, search := range s.Started() {
 		if i == 0 {
 			out.Headline = search.Headline()
@@ -59,7 +66,8 @@ func (s *Series) TimeScaleText() string {
 			scale, shortened := r.TimeScale()
 			if shortened && slices.ContainsFunc(search.Probes, func(p Probe) bool { return p.Run == r.Run.ID && p.Value == low && p.Holds }) {
 				timers = append(timers, r.UnscaledTimers()...)
-				survived = append(survived, fmt.Sprintf("%g: an outage of %s stands for %s", scale, search.ValueText(low), search.ValueText(low/scale)))
+				survived = append(survived, fmt.Sprintf("%g: an outage of %s stands for %s",
+					scale, search.ValueText(low), search.ValueText(low/scale)))
 				break
 			}
 		}
@@ -103,7 +111,8 @@ func (s *Search) detailLines() []string {
 		return lines
 	}
 	if knee := s.Knee(); knee != nil && *knee < low {
-		lines = append(lines, fmt.Sprintf("Knee: %s. Above it, the sojourn p99 is more than twice that at %s.", s.ValueText(*knee), s.ValueText(s.Values()[0])))
+		lines = append(lines, fmt.Sprintf("Knee: %s. Above it, the sojourn p99 is more than twice that at %s.",
+			s.ValueText(*knee), s.ValueText(s.Values()[0])))
 	}
 	if b, at := s.Bottleneck(); b != nil {
 		lines = append(lines, strings.Replace(b.String(), ":", " at "+s.ValueText(at)+":", 1))
@@ -121,12 +130,14 @@ func (s *Summary) DetailsWithoutBottleneck() []string {
 func (s *Search) Doubts() (lines []string) {
 	_, high := s.Answer()
 	if i := slices.IndexFunc(s.Probes, func(p Probe) bool { return p.Value == high && !p.Holds && !p.OwnLimit && p.CPUShortage != "" }); i >= 0 {
-		lines = append(lines, fmt.Sprintf("spillway was short of CPU at %s (%s), so the system's limit may be higher.", s.ValueText(high), s.Probes[i].CPUShortage))
+		lines = append(lines, fmt.Sprintf("spillway was short of CPU at %s (%s), so the system's limit may be higher.",
+			s.ValueText(high), s.Probes[i].CPUShortage))
 	} else if s.failedOnlyInNoise(high) && !s.HitOwnLimit(high) {
 		lines = append(lines, fmt.Sprintf("%s failed only in noisy runs, so the limit may be higher.", s.ValueText(high)))
 	}
 	if goal, ok := s.Goal.(Rate); ok && s.LongerRuns() > 0 {
-		lines = append(lines, fmt.Sprintf("The system's limit is unknown. spillway cannot test a lower rate in runs of %v, since a run needs %d messages.", goal.longestDuration(), minMessages))
+		lines = append(lines, fmt.Sprintf("The system's limit is unknown. spillway cannot test a lower rate in runs of %v, since a run needs %d messages.",
+			goal.longestDuration(), minMessages))
 	}
 	return lines
 }

@@ -119,13 +119,16 @@ func (rt Rate) lengthNotes(rates []float64) (notes []string) {
 		if rt.loadDuration(slices.Max(rates)) < longest {
 			to = "at most " + to
 		}
-		notes = append(notes, fmt.Sprintf("load.duration was raised from %v to %s: a run needs %s. --set load.duration=... overrides this.", configured.Duration, to, why))
+		notes = append(notes, fmt.Sprintf("load.duration was raised from %v to %s: a run needs %s. --set load.duration=... overrides this.",
+			configured.Duration, to, why))
 	}
 	if warmup := rt.ProfileFor(rates[0]).Load.Warmup; warmup > configured.Warmup {
-		notes = append(notes, fmt.Sprintf("load.warmup was raised from %v to %v, so that handlers and retry tiers are full before the measurement.", configured.Warmup, warmup))
+		notes = append(notes, fmt.Sprintf("load.warmup was raised from %v to %v, so that handlers and retry tiers are full before the measurement.",
+			configured.Warmup, warmup))
 	}
 	if want := loadHandlerTimes * handler; want > rt.longestDuration() {
-		notes = append(notes, fmt.Sprintf("Runs of %v are short for handlers of %v, so the limit may be inaccurate. Use --set load.duration=%v.", rt.longestDuration(), handler, want))
+		notes = append(notes, fmt.Sprintf("Runs of %v are short for handlers of %v, so the limit may be inaccurate. Use --set load.duration=%v.",
+			rt.longestDuration(), handler, want))
 	}
 	return notes
 }

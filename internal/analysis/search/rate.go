@@ -26,7 +26,13 @@ type Rate struct {
 func ForRate(p *profile.Profile, fixed Fixed) *Search {
 	goal := Rate{Profile: p, Fixed: fixed}
 	minRate := new(Search).Clamp(minMessages / goal.longestDuration().Seconds())
-	return &Search{Goal: goal, First: max(p.Load.Rate, minRate), Min: minRate, SlowBelow: minMessages / defaultLoadDuration.Seconds(), Resolution: rateResolution}
+	return &Search{
+		Goal:       goal,
+		First:      max(p.Load.Rate, minRate),
+		Min:        minRate,
+		SlowBelow:  minMessages / defaultLoadDuration.Seconds(),
+		Resolution: rateResolution,
+	}
 }
 
 // rateResolution is the typical ratio between the rates that two runs with the same settings reach,
@@ -107,7 +113,12 @@ const minTrendSeconds = 8
 // Judge decides from a run whether the rate is sustained; see Rate. Errors wrap ErrUndecided.
 func (rt Rate) Judge(r *result.Result, s *result.Series, slos []profile.Threshold, rate float64) (Probe, error) {
 	if r.InvalidOnlyByOwnLimit() {
-		return Probe{Value: rate, Run: r.Run.ID, OwnLimit: true, Because: "spillway's own limit: " + r.FirstError()}, nil
+		return Probe{
+			Value:    rate,
+			Run:      r.Run.ID,
+			OwnLimit: true,
+			Because:  "spillway's own limit: " + r.FirstError(),
+		}, nil
 	}
 	probe, err := judgeCommon(r, slos, rate)
 	if err != nil {
@@ -115,7 +126,8 @@ func (rt Rate) Judge(r *result.Result, s *result.Series, slos []profile.Threshol
 	}
 	trend, seconds := rt.steepestTrend(s, rate, 0)
 	if seconds < minTrendSeconds && r.Run.Shortened == nil {
-		return probe, fmt.Errorf("run %s %w: it has %d s of samples, and a trend needs %d s; use a longer --set load.duration", r.Run.ID, ErrUndecided, seconds, minTrendSeconds)
+		return probe, fmt.Errorf("run %s %w: it has %d s of samples, and a trend needs %d s; use a longer --set load.duration",
+			r.Run.ID, ErrUndecided, seconds, minTrendSeconds)
 	}
 	probe.judgeGrowth(r, trend)
 	if message, found := r.FindingMessage(result.CodeExpectation); found {
@@ -175,7 +187,8 @@ func (rt Rate) AnswerText(low, high float64, ownLimit bool) string {
 	case math.IsInf(high, 1):
 		return fmt.Sprintf("Maximum sustained rate: at least %s (no tested rate failed)", rt.ValueText(low))
 	case ownLimit:
-		return fmt.Sprintf("Maximum sustained rate: at least %s (spillway cannot offer %s on this machine; the system's limit is unknown)", rt.ValueText(low), rt.ValueText(high))
+		return fmt.Sprintf("Maximum sustained rate: at least %s (spillway cannot offer %s on this machine; the system's limit is unknown)",
+			rt.ValueText(low), rt.ValueText(high))
 	default:
 		return fmt.Sprintf("Maximum sustained rate: %s (%s failed)", rt.ValueText(low), rt.ValueText(high))
 	}

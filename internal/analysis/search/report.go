@@ -108,12 +108,25 @@ func (OutageReport) isReport() {}
 func (s *Series) Report(next []series.Next) Report {
 	first := s.Searches[0]
 	if goal, ok := first.Goal.(Outage); ok {
-		return OutageReport{Command: Command, For: ForOutages, Fault: goal.Fault.Kind, Summary: s.buildSummary(next), Loads: s.loadReports()}
+		return OutageReport{
+			Command: Command,
+			For:     ForOutages,
+			Fault:   goal.Fault.Kind,
+			Summary: s.buildSummary(next),
+			Loads:   s.loadReports(),
+		}
 	}
 	low, high := first.Answer()
 	out := RateReport{
-		Command: Command, For: ForRates, Sustained: low, Missed: result.Number(high), OwnLimit: first.HitOwnLimit(high),
-		Knee: first.Knee(), Summary: s.buildSummary(next), Rates: first.Points(), Probes: make([]RateProbe, len(first.Probes)),
+		Command:   Command,
+		For:       ForRates,
+		Sustained: low,
+		Missed:    result.Number(high),
+		OwnLimit:  first.HitOwnLimit(high),
+		Knee:      first.Knee(),
+		Summary:   s.buildSummary(next),
+		Rates:     first.Points(),
+		Probes:    make([]RateProbe, len(first.Probes)),
 	}
 	if b, at := first.Bottleneck(); b != nil {
 		out.Bottleneck = b

@@ -126,7 +126,12 @@ func (s *Series) estimateDuration(p *profile.Profile) time.Duration {
 // runProbe runs a value once more, and adds the outcome to the search.
 func (s *Series) runProbe(ctx context.Context, search *Search, value float64) error {
 	dir := s.runDir(search, value)
-	r, samples, err := s.Run(ctx, Job{Search: search, Value: value, Dir: filepath.Join(s.Dir, dir), Objective: s.earlyStopObjective(search)})
+	r, samples, err := s.Run(ctx, Job{
+		Search:    search,
+		Value:     value,
+		Dir:       filepath.Join(s.Dir, dir),
+		Objective: s.earlyStopObjective(search),
+	})
 	if err != nil {
 		return err
 	}

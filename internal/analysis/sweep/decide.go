@@ -32,7 +32,13 @@ type Final struct {
 // setting as side A. A comparison without a usable pair has no rows and decides nothing, but its
 // broken guarantees still count.
 func (r *Report) Decide(c *compare.Comparison) {
-	final := &Final{Ratio: stats.Exactly(1), P: 1, Broken: len(c.Broken) > 0, Missed: []int{}, Warnings: append([]string{}, c.Warnings...)}
+	final := &Final{
+		Ratio:    stats.Exactly(1),
+		P:        1,
+		Broken:   len(c.Broken) > 0,
+		Missed:   []int{},
+		Warnings: append([]string{}, c.Warnings...),
+	}
 	// The advice in the warning about too few runs applies only to the compare command.
 	final.Warnings = slices.DeleteFunc(final.Warnings, func(warning string) bool { return warning == c.TooFewRunsText() })
 	r.Choice.Final = final
@@ -56,7 +62,11 @@ func (r *Report) Decide(c *compare.Comparison) {
 	if final.Verdict == compare.Undecided && final.Tie == nil && final.Pairs < stats.MinPairs(1) {
 		final.Warnings = append(final.Warnings, fmt.Sprintf("Too few pairs to detect a small difference or a tie: use --pairs %d or more.", stats.MinPairs(1)))
 	}
-	final.Ratio = stats.Interval{Low: bounded(row.Ratio.Low), Mid: bounded(row.Ratio.Mid), High: bounded(row.Ratio.High)}
+	final.Ratio = stats.Interval{
+		Low:  bounded(row.Ratio.Low),
+		Mid:  bounded(row.Ratio.Mid),
+		High: bounded(row.Ratio.High),
+	}
 	r.Choice.By = r.objectiveIndex(row.Metric)
 	if row.NoData != "" {
 		final.Warnings = append(final.Warnings, row.Metric.Path+": "+row.NoData)

@@ -165,7 +165,8 @@ func (r *Report) FinalText(first, second, conditions string) string {
 	if final.Pairs == 1 {
 		pairs = "1 pair"
 	}
-	text := fmt.Sprintf("%s of runs: %s of %s was %s compared with %s", pairs, r.Objectives[r.Choice.By].Title(), second, format.Change(final.Ratio.Mid-1), first)
+	text := fmt.Sprintf("%s of runs: %s of %s was %s compared with %s",
+		pairs, r.Objectives[r.Choice.By].Title(), second, format.Change(final.Ratio.Mid-1), first)
 	if conditions != "" {
 		text += " at " + conditions
 	}

@@ -47,8 +47,22 @@ func Objectives() []Objective {
 		{Name: "deliveries/message", Path: "retry_storm.amplification", Tolerance: 0.05, Weight: 1. / 16, cost: true},
 		{Name: "commits/message", Path: "inbox.commits_per_message", Tolerance: 0.05, Weight: 1. / 32, cost: true},
 		{Name: "memory", Path: ownMemoryPath, Tolerance: 0.15, Weight: 1. / 64, cost: true},
-		{Name: "service memory", Path: "service.memory_peak_bytes", Tolerance: 0.15, Weight: 1. / 64, cost: true, Column: "peak memory"},
-		{Name: "service CPU/message", Path: "service.cpu_seconds_per_message", Tolerance: 0.25, Weight: 1. / 64, cost: true, Column: "CPU/msg"},
+		{
+			Name:      "service memory",
+			Path:      "service.memory_peak_bytes",
+			Tolerance: 0.15,
+			Weight:    1. / 64,
+			cost:      true,
+			Column:    "peak memory",
+		},
+		{
+			Name:      "service CPU/message",
+			Path:      "service.cpu_seconds_per_message",
+			Tolerance: 0.25,
+			Weight:    1. / 64,
+			cost:      true,
+			Column:    "CPU/msg",
+		},
 	}
 }
 

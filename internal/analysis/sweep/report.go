@@ -71,7 +71,15 @@ type Row struct {
 // NewReport builds a report from the runs of each cell. A cell without runs counts as skipped. behind
 // marks the cells that were deliberately not repeated (see Report.Behind), and may be nil.
 func NewReport(name string, axes []profile.Axis, repeat int, cells []Cell, runs [][]*result.Result, behind []bool) *Report {
-	r := &Report{Schema: Schema, Command: "sweep", Next: []series.Next{}, Name: name, Axes: profile.RedactedAxes(axes), Repeat: repeat, Results: slices.Concat(runs...)}
+	r := &Report{
+		Schema:  Schema,
+		Command: "sweep",
+		Next:    []series.Next{},
+		Name:    name,
+		Axes:    profile.RedactedAxes(axes),
+		Repeat:  repeat,
+		Results: slices.Concat(runs...),
+	}
 	r.Objectives = objectivesOf(runs)
 	r.Adjusted = []Adjusted{}
 	r.finalDirs = map[int][]string{}

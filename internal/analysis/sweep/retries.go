@@ -106,8 +106,11 @@ func retriesOf(runs []*result.Result) *Retries {
 		}
 	}
 	return &Retries{
-		Recovery: medianOf(recovery), PeakReturns: medianOf(peak), Parked: medianOf(parked), Production: productionOf(runs),
-		Smoothed: medianIfAll(runs, func(r *result.Result) *float64 { return r.RetryStorm.SmoothedPerSecond }),
+		Recovery:    medianOf(recovery),
+		PeakReturns: medianOf(peak),
+		Parked:      medianOf(parked),
+		Production:  productionOf(runs),
+		Smoothed:    medianIfAll(runs, func(r *result.Result) *float64 { return r.RetryStorm.SmoothedPerSecond }),
 		OldestAge: medianIfAll(runs, func(r *result.Result) *float64 {
 			if age := r.OldestAge.Unsettled; age != nil {
 				return &age.Max

@@ -63,7 +63,8 @@ func (s *Series) Check() error {
 	pace := NewPace(s.Profiles)
 	first := Order(len(s.Cells), 1, s.Seed)[0]
 	if !pace.Fits(first, 0, s.Budget, s.Pairs) {
-		return fmt.Errorf("%w: --budget %v; a run takes about %v, and up to half of the budget is kept for the final", ErrBudget, s.Budget, pace.Estimate(first.Cell).Round(time.Second))
+		return fmt.Errorf("%w: --budget %v; a run takes about %v, and up to half of the budget is kept for the final",
+			ErrBudget, s.Budget, pace.Estimate(first.Cell).Round(time.Second))
 	}
 	return nil
 }

@@ -164,7 +164,8 @@ func latinHypercube(axes []profile.Axis, axisIndices []int, n int, seed uint64) 
 	for _, axis := range axisIndices {
 		values := len(axes[axis].Values)
 		if n < values {
-			return nil, fmt.Errorf("--sample: %d combinations %w to try each of the %d values of %s; want %d or more", n, ErrTooFew, values, axes[axis].Key, values)
+			return nil, fmt.Errorf("--sample: %d combinations %w to try each of the %d values of %s; want %d or more",
+				n, ErrTooFew, values, axes[axis].Key, values)
 		}
 		first := source.IntN(values) // randomises which values get the extra occurrence
 		for i, place := range source.Perm(n) {

@@ -89,7 +89,13 @@ const (
 
 func newView(p *plan.Plan) *view {
 	f := p.Fleet
-	v := &view{Fleet: f, Object: objectName(f.Name), Undecided: !p.Met, Wait: math.Round(waitShare * f.ObjectiveSeconds), Retried: stormShare}
+	v := &view{
+		Fleet:     f,
+		Object:    objectName(f.Name),
+		Undecided: !p.Met,
+		Wait:      math.Round(waitShare * f.ObjectiveSeconds),
+		Retried:   stormShare,
+	}
 	v.CopyWeight = copyWeight
 	v.MinAttempts = minAttempts
 	v.Window = max(minWindow, min(maxWindow, time.Duration(f.ObjectiveSeconds/windowsInObjective)*time.Second).Round(time.Minute)).Seconds()

@@ -73,7 +73,12 @@ type Page struct {
 
 // NewPage returns the page of a run that has not started.
 func NewPage() *Page {
-	return &Page{writeTimeout: defaultWriteTimeout, state: state{Faults: []Fault{}, Log: []string{}, Measures: result.Measures()}, stateVersion: 1, changed: make(chan struct{})}
+	return &Page{
+		writeTimeout: defaultWriteTimeout,
+		state:        state{Faults: []Fault{}, Log: []string{}, Measures: result.Measures()},
+		stateVersion: 1,
+		changed:      make(chan struct{}),
+	}
 }
 
 // Begin records the start of the load.

@@ -24,7 +24,17 @@ func Measured(id string) *result.Result {
 	r.Environment.Host = result.Host{OS: "linux", CPUs: 8, MemoryBytes: 32 << 30}
 	r.Environment.Broker = result.Broker{Product: "RabbitMQ", Version: "4.3.6"}
 	r.Environment.Postgres.Version = "18.6"
-	r.Latency.Service = &result.Latency{Count: 36000, Min: 0.002, Mean: 0.005, P50: 0.0045, P90: 0.008, P95: 0.009, P99: 0.012, P999: 0.02, Max: 0.04}
+	r.Latency.Service = &result.Latency{
+		Count: 36000,
+		Min:   0.002,
+		Mean:  0.005,
+		P50:   0.0045,
+		P90:   0.008,
+		P95:   0.009,
+		P99:   0.012,
+		P999:  0.02,
+		Max:   0.04,
+	}
 	r.Latency.Confirm = &result.Latency{Count: 36000, P50: 0.002}
 	r.Rates.Applied = result.Number(1200)
 	r.Bottleneck = &result.Bottleneck{Name: result.BottleneckNone}

@@ -17,7 +17,8 @@ func DrillEvidence(o *drill.Outcome) string {
 	}
 	slices.Sort(parts)
 	if m := o.Messages; m != nil {
-		parts = append(parts, fmt.Sprintf("%d offered, %d applied, %d parked, %d duplicates absorbed", m.Offered, m.Applied, m.Parked, m.DuplicateDeliveries))
+		parts = append(parts, fmt.Sprintf("%d offered, %d applied, %d parked, %d duplicates absorbed",
+			m.Offered, m.Applied, m.Parked, m.DuplicateDeliveries))
 		if !slices.Contains(o.NotMeasured, "messages.lost") {
 			parts = append(parts, fmt.Sprintf("%d lost", m.Lost))
 		}

@@ -117,7 +117,11 @@ func writeTimeline(e *journal.Explanation, p *page) {
 	}
 	events = append(events, m.Events...)
 	for _, f := range e.Faults {
-		events = append(events, journal.Event{AtSeconds: f.StartSeconds, Name: "FAULT", Detail: f.Kind + " starts"}, journal.Event{AtSeconds: f.EndSeconds, Name: "FAULT", Detail: f.Kind + " ends"})
+		events = append(events, journal.Event{
+			AtSeconds: f.StartSeconds,
+			Name:      "FAULT",
+			Detail:    f.Kind + " starts",
+		}, journal.Event{AtSeconds: f.EndSeconds, Name: "FAULT", Detail: f.Kind + " ends"})
 	}
 	slices.SortStableFunc(events, func(a, b journal.Event) int { return cmp.Compare(a.AtSeconds, b.AtSeconds) })
 	p.line("")

@@ -161,7 +161,11 @@ func figuresField(p *plan.Plan) Field {
 				figures = append(figures, cells[0]+" "+cells[2])
 			}
 		}
-		return Field{Label: verificationWord(v), Text: "by a run: " + v.Run + ". " + strings.Join(figures, "; "), Lines: 3}
+		return Field{
+			Label: verificationWord(v),
+			Text:  "by a run: " + v.Run + ". " + strings.Join(figures, "; "),
+			Lines: 3,
+		}
 	}
 	for i, row := range table.Expected(p) {
 		if i > 0 && row[1] != "-" && row[1] != "0" {

@@ -80,7 +80,12 @@ func problemFields(r *result.Result, problems []result.Problem) (fields []Field)
 		}
 	}
 	if clip(first.What, maxHeadlinePart) != result.Plain(first.What) {
-		fields = append(fields, Field{Label: "What", Text: first.What, Lines: 4, Whole: first.Fix == ""}) // it may end with the fix
+		fields = append(fields, Field{
+			Label: "What",
+			Text:  first.What,
+			Lines: 4,
+			Whole: first.Fix == "",
+		}) // it may end with the fix
 	}
 	fields = append(fields, Field{Label: "Why", Text: first.Why, Lines: 3})
 	for _, quote := range r.ErrorsToShow() {
@@ -97,7 +102,12 @@ func problemFields(r *result.Result, problems []result.Problem) (fields []Field)
 // run has left as they are.
 func caveatFields(r *result.Result, problems []result.Problem) []Field {
 	bypassed, _ := r.FindingMessage(result.CodeRowSecurityBypassed)
-	fields := []Field{{Label: "Parked", Text: r.ParkedText(problems), Lines: 3, Whole: true}, {Label: "Policies", Text: bypassed, Lines: 3, Whole: true}}
+	fields := []Field{{
+		Label: "Parked",
+		Text:  r.ParkedText(problems),
+		Lines: 3,
+		Whole: true,
+	}, {Label: "Policies", Text: bypassed, Lines: 3, Whole: true}}
 	return append(fields, numberedFields("Time scale", r.UnscaledTimers(), 3, true)...)
 }
 
@@ -126,7 +136,11 @@ func limitFields(r *result.Result) []Field {
 	case len(b.Faults) > 0: // the figures of the fault matter more than this
 		return []Field{{Label: "Limit", Text: b.Evidence, Lines: 2}, {Label: "Advice", Text: b.Advice, Whole: true}}
 	default:
-		return []Field{{Label: "Limit", Text: b.Name + ". " + b.Evidence, Lines: 4}, {Label: "Advice", Text: b.Advice, Lines: 2, Whole: true}}
+		return []Field{{
+			Label: "Limit",
+			Text:  b.Name + ". " + b.Evidence,
+			Lines: 4,
+		}, {Label: "Advice", Text: b.Advice, Lines: 2, Whole: true}}
 	}
 }
 

@@ -396,5 +396,9 @@ func requestFields(r *result.Result, timing func(label, text string) Field) []Fi
 		response = "p50 " + result.DurationText(l.P50) + ", p99 " + result.DurationText(l.P99)
 	}
 	account := result.Joined("; ", strings.Join(states, ", "), r.Requests.UncheckedText())
-	return []Field{{Label: "Requests", Text: account, Lines: 3}, timing("Responses", result.Joined("; ", response, r.Requests.StatusText()))}
+	return []Field{{
+		Label: "Requests",
+		Text:  account,
+		Lines: 3,
+	}, timing("Responses", result.Joined("; ", response, r.Requests.StatusText()))}
 }

@@ -47,14 +47,19 @@ func searchFields(s *search.Search, columns int, tooBusy bool) []Field {
 	low, high := s.Answer()
 	rows := tableFields(searchTable(s), valuesBeside+1, columns, 2, 1)
 	if !math.IsInf(high, 1) && (!tooBusy || !s.HitOwnLimit(high)) {
-		rows = append(rows, Field{Label: "Failed", Text: "at " + s.ValueText(high) + ": " + s.FailureReason(high), Lines: 3})
+		rows = append(rows, Field{
+			Label: "Failed",
+			Text:  "at " + s.ValueText(high) + ": " + s.FailureReason(high),
+			Lines: 3,
+		})
 	}
 	if b, at := s.Bottleneck(); b.Identified() || b != nil && b.Label() == result.BottleneckUnclear {
 		rows = append(rows, wholeField("Limit", 3, fmt.Sprintf("%s, at %s. %s", b.Name, s.ValueText(at), limitText(b))))
 	}
 	rows = append(rows, listField("Confidence", 2, append([]string{s.Support(low, high)}, s.Doubts()...)...))
 	if knee := s.Knee(); knee != nil && *knee < low && s.IsRate() {
-		rows = append(rows, Field{Label: "Knee", Text: fmt.Sprintf("above %s, the p99 is more than twice that at %s", s.ValueText(*knee), s.ValueText(s.Values()[0]))})
+		rows = append(rows, Field{Label: "Knee", Text: fmt.Sprintf("above %s, the p99 is more than twice that at %s",
+			s.ValueText(*knee), s.ValueText(s.Values()[0]))})
 	}
 	return rows
 }

@@ -47,7 +47,12 @@ func outageSearch(w io.Writer, r search.OutageReport) error {
 	for _, load := range r.Loads {
 		for _, p := range slices.SortedStableFunc(slices.Values(load.Probes), func(a, b search.OutageProbe) int { return cmp.Compare(a.Outage, b.Outage) }) {
 			rows = append(rows, []string{format.Rate(load.Rate), result.DurationText(p.Outage), table.Bottleneck(p.Bottleneck)})
-			outcomes = append(outcomes, search.Outage{}.VerdictText(search.Probe{Holds: p.Holds, Because: p.Because, RecoverySeconds: p.RecoverySeconds, RemainingDrainSeconds: p.RemainingDrainSeconds}))
+			outcomes = append(outcomes, search.Outage{}.VerdictText(search.Probe{
+				Holds:                 p.Holds,
+				Because:               p.Because,
+				RecoverySeconds:       p.RecoverySeconds,
+				RemainingDrainSeconds: p.RemainingDrainSeconds,
+			}))
 		}
 		if len(load.Probes) > 0 {
 			loads = append(loads, loadCells(load))

@@ -69,7 +69,8 @@ func (s *summary) writeVerdict() {
 	if e.Postgres.Version == "" && r.Service != nil { // a service need not have one
 		database = ""
 	}
-	s.printf("      %s %s%s, %d CPUs%s\n", result.Plain(cmp.Or(e.Broker.Product, "broker")), result.Plain(cmp.Or(e.Broker.Version, "unknown")), database, e.Host.CPUs, where)
+	s.printf("      %s %s%s, %d CPUs%s\n",
+		result.Plain(cmp.Or(e.Broker.Product, "broker")), result.Plain(cmp.Or(e.Broker.Version, "unknown")), database, e.Host.CPUs, where)
 	if len(r.Run.Labels) > 0 {
 		s.printf("      %s\n", labelsText(r.Run.Labels))
 	}

@@ -69,7 +69,8 @@ func (s *summary) writeWorkerCounts() {
 			result.CountText(e.Refused), result.CountText(e.Rows), result.CountText(e.Distinct), result.CountText(e.Duplicates))
 	}
 	if f := s.r.Inbox.Retention; f != nil {
-		s.printf("  %s inbox claims removed in %s purges (longest %s)\n", result.CountText(f.Claims), result.CountText(f.Purges), result.DurationText(f.LongestSeconds))
+		s.printf("  %s inbox claims removed in %s purges (longest %s)\n",
+			result.CountText(f.Claims), result.CountText(f.Purges), result.DurationText(f.LongestSeconds))
 	}
 	if e := s.r.Effect; e != nil && e.Service != nil {
 		s.printf("  %s effects at the called service from %s calls: %s duplicated, %s missing\n",
@@ -149,7 +150,8 @@ func (s *summary) writeTraffic() {
 	case !s.r.Known("messages.delivered"):
 		s.printf("deliveries and retries %s\n", result.NotMeasured)
 	case !s.r.Known("messages.duplicate_deliveries"):
-		s.printf("%s deliveries (%s redelivered), %s retries through the broker\n", result.CountText(m.Delivered), result.CountText(m.Redelivered), result.CountText(m.RetriesScheduled))
+		s.printf("%s deliveries (%s redelivered), %s retries through the broker\n",
+			result.CountText(m.Delivered), result.CountText(m.Redelivered), result.CountText(m.RetriesScheduled))
 	default:
 		s.printf("%s deliveries (%s redelivered), %s duplicates absorbed, %s retries\n",
 			result.CountText(m.Delivered), result.CountText(m.Redelivered), result.CountText(m.DuplicateDeliveries), result.CountText(m.RetriesScheduled))

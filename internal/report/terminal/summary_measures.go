@@ -163,7 +163,8 @@ func (s *summary) writeFaults() {
 	}
 	s.section("Faults")
 	for _, f := range s.r.Faults {
-		s.printf("  %s from %s to %s: %s\n", result.Plain(f.Kind), result.DurationText(f.StartSeconds), result.DurationText(f.EndSeconds), evidenceText(f.Evidence))
+		s.printf("  %s from %s to %s: %s\n",
+			result.Plain(f.Kind), result.DurationText(f.StartSeconds), result.DurationText(f.EndSeconds), evidenceText(f.Evidence))
 		if f.Storm != nil && len(s.r.Faults) > 1 { // the storm of a single fault is already shown above
 			s.printf("    %s\n", result.Joined(", ", stormOutcome(s.r, f.Storm), stormSizeText(f.Storm)))
 		}
@@ -250,7 +251,8 @@ func (s *summary) writeBacklog() {
 		return
 	}
 	s.section("Backlog")
-	s.printf("  %s messages, published in %s before the consumers started\n", result.NumberText(float64(b.Messages)), result.DurationText(b.FillSeconds))
+	s.printf("  %s messages, published in %s before the consumers started\n",
+		result.NumberText(float64(b.Messages)), result.DurationText(b.FillSeconds))
 	if b.DrainSeconds == nil || b.DrainPerSecond == nil || b.ProcessedPerSecond == nil {
 		s.printf("  the backlog had not drained when the run ended; raise load.duration or drain.timeout, or add consumers\n")
 		return

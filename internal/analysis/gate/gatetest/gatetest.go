@@ -38,7 +38,11 @@ func JudgedBy(t *testing.T, p gate.Policy, was, now []*result.Result, paired boo
 func Loses(r *result.Result) {
 	r.Verdict = result.Fail
 	r.Run.ExitCode = 4
-	r.Findings = []result.Finding{{Severity: result.Warning, What: "busy"}, {Severity: result.Error, Code: "lost", What: "2 messages lost"}}
+	r.Findings = []result.Finding{{Severity: result.Warning, What: "busy"}, {
+		Severity: result.Error,
+		Code:     "lost",
+		What:     "2 messages lost",
+	}}
 }
 
 // Storm is the tail metrics of a run with one fault. A negative recovery means no recovery.

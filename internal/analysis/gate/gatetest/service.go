@@ -38,7 +38,11 @@ type Service struct {
 // Runs adds a statement with its calls and blocks per message, and its calls per second without messages.
 func (s *Service) Runs(text string, calls, blocks, idle float64) {
 	s.Statements = append(s.Statements, result.Statement{
-		Text: text, Calls: int64(calls * Messages), Rows: int64(min(calls, blocks) * Messages), Blocks: int64(blocks * Messages), IdleCallsPerSecond: &idle,
+		Text:               text,
+		Calls:              int64(calls * Messages),
+		Rows:               int64(min(calls, blocks) * Messages),
+		Blocks:             int64(blocks * Messages),
+		IdleCallsPerSecond: &idle,
 	})
 }
 
@@ -54,15 +58,33 @@ func (s *Service) Result(id string, source *rand.Rand) *result.Result {
 	if s.Busy && source.Float64() < 0.1 {
 		queue = 0.1 * source.Float64()
 	}
-	w := &result.Work{Messages: Messages, Seconds: 4, CommitsPerMessage: &s.Commits, PublishesPerMessage: &s.Publishes, IdlePublishesPerSecond: &s.Heartbeats}
+	w := &result.Work{
+		Messages:               Messages,
+		Seconds:                4,
+		CommitsPerMessage:      &s.Commits,
+		PublishesPerMessage:    &s.Publishes,
+		IdlePublishesPerSecond: &s.Heartbeats,
+	}
 	r := &result.Result{
-		Verdict: result.Pass, Run: result.Run{ID: id, Name: "shop"}, Profile: json.RawMessage(`{"service":{"queue":"orders"}}`), Work: w,
-		Messages: result.Messages{Offered: Messages, Applied: Messages}, Rates: result.Rates{Applied: noisy(50, 0.02)}, RetryStorm: result.Storm{Amplification: new(1.0)},
-		Latency: result.Latencies{Sojourn: &result.Latency{P1: new(*noisy(s.Handler+0.004, 0.025) + queue), P50: *noisy(s.Handler+0.01, 0.15) + 2*queue, P99: *noisy(0.1, 0.3) + 3*queue + s.Tail}},
+		Verdict:    result.Pass,
+		Run:        result.Run{ID: id, Name: "shop"},
+		Profile:    json.RawMessage(`{"service":{"queue":"orders"}}`),
+		Work:       w,
+		Messages:   result.Messages{Offered: Messages, Applied: Messages},
+		Rates:      result.Rates{Applied: noisy(50, 0.02)},
+		RetryStorm: result.Storm{Amplification: new(1.0)},
+		Latency: result.Latencies{Sojourn: &result.Latency{
+			P1:  new(*noisy(s.Handler+0.004, 0.025) + queue),
+			P50: *noisy(s.Handler+0.01, 0.15) + 2*queue,
+			P99: *noisy(0.1, 0.3) + 3*queue + s.Tail,
+		}},
 		Inbox:   result.Inbox{WALBytesPerMessage: noisy(700*s.Commits, 0.05)},
 		Process: result.Process{AllocationsPerMessage: new(100 * float64(s.Pair) * s.Handler)},
 		Service: &result.UserService{
-			LatencyEnd: result.EndCommit, CPUSecondsPerMessage: noisy(s.CPU, 0.05), MemoryPeakBytes: noisy(100e6+s.Leak*Messages, 0.02), MemoryGrowthBytesPerMessage: noisy(s.Leak, 0.05),
+			LatencyEnd:                  result.EndCommit,
+			CPUSecondsPerMessage:        noisy(s.CPU, 0.05),
+			MemoryPeakBytes:             noisy(100e6+s.Leak*Messages, 0.02),
+			MemoryGrowthBytesPerMessage: noisy(s.Leak, 0.05),
 		},
 	}
 	if s.Busy {
@@ -110,7 +132,11 @@ func Gated(t *testing.T, seed uint64, both, change func(*Service)) *gate.Report 
 		}
 		return s.Result(fmt.Sprint(step), source), nil
 	}
-	return must.Get(gate.Gate{Policy: gate.Default(), Counts: true, StopEarly: true}.Run(t.Context(), compare.Loop{Pairs: 15, Run: run}))(t)
+	return must.Get(gate.Gate{
+		Policy:    gate.Default(),
+		Counts:    true,
+		StopEarly: true,
+	}.Run(t.Context(), compare.Loop{Pairs: 15, Run: run}))(t)
 }
 
 // NPlusOne makes a service run SQLPrice eleven times per message.

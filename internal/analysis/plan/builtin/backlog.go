@@ -65,7 +65,12 @@ func (pl *planner) drainTime(f *Forecast) *float64 {
 // the backlog is simulated.
 func (pl *planner) backlogFigures(drain *float64) plan.Figures {
 	backlog := float64(pl.req.Backlog)
-	return plan.Figures{Utilisation: result.Number(pl.utilisationAt(pl.planned.Load.Rate)), DrainSeconds: drain, BacklogMessages: &backlog, DiskBytes: pl.diskBytes(backlog)}
+	return plan.Figures{
+		Utilisation:     result.Number(pl.utilisationAt(pl.planned.Load.Rate)),
+		DrainSeconds:    drain,
+		BacklogMessages: &backlog,
+		DiskBytes:       pl.diskBytes(backlog),
+	}
 }
 
 // addDrainTable adds the drain time for other worker counts, up to the first count at which the
@@ -85,8 +90,11 @@ func (pl *planner) addDrainTable() error {
 		tightest := other.tightestBound()
 		rate := tightest.rate / pl.attemptRate(1)
 		pl.plan.Drain = append(pl.plan.Drain, plan.DrainRow{
-			Workers: workers, Seconds: other.drainTime(f), RatePerSecond: rate * pl.totalQueues(), LimitedBy: tightest.name,
-			Measured: !pl.calibration.isUntestedRate(rate * float64(pl.req.Queues)),
+			Workers:       workers,
+			Seconds:       other.drainTime(f),
+			RatePerSecond: rate * pl.totalQueues(),
+			LimitedBy:     tightest.name,
+			Measured:      !pl.calibration.isUntestedRate(rate * float64(pl.req.Queues)),
 		})
 		if tightest != other.workerBound() && workers >= pl.planned.Workers.Count {
 			break

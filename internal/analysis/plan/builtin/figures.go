@@ -57,8 +57,10 @@ func (pl *planner) simulatedFigures(f *Forecast) plan.Figures {
 		return pl.backlogFigures(pl.drainTime(f))
 	}
 	figures := plan.Figures{
-		Utilisation: result.Number(pl.utilisationAt(pl.planned.Load.Rate)), OldestAgeMaxSeconds: &r.OldestAge.Unsettled.Max,
-		Parked: result.Number(float64(r.Messages.Parked) * queues), DrainSeconds: r.RetryStorm.RecoverySeconds,
+		Utilisation:         result.Number(pl.utilisationAt(pl.planned.Load.Rate)),
+		OldestAgeMaxSeconds: &r.OldestAge.Unsettled.Max,
+		Parked:              result.Number(float64(r.Messages.Parked) * queues),
+		DrainSeconds:        r.RetryStorm.RecoverySeconds,
 	}
 	if pl.planned.Workers.Fail.Transient > 0 {
 		figures.ParkedPerDay = result.Number(queues * pl.parkedPerDay())
@@ -91,7 +93,9 @@ func (pl *planner) formulaFigures() (plan.Figures, error) {
 		return plan.Figures{}, err
 	}
 	station := queueing.Station{
-		Arrivals: pl.attemptRate(rate), Service: pl.handlerSeconds(), Handlers: pl.planned.Workers.Count * pl.planned.Workers.Concurrency,
+		Arrivals:         pl.attemptRate(rate),
+		Service:          pl.handlerSeconds(),
+		Handlers:         pl.planned.Workers.Count * pl.planned.Workers.Concurrency,
 		ServiceVariation: times.Variation(),
 	}
 	if pl.planned.Load.Arrivals == "poisson" {
@@ -173,7 +177,8 @@ func formulaDisagreements(p *plan.Plan) []string {
 		}
 		from, to := plan.ReportedRange(*simulated, row.value(&p.Least), row.value(&p.Greatest))
 		if *formula > disagreementFactor*to || from > disagreementFactor**formula {
-			out = append(out, fmt.Sprintf("%s is %s in the simulation and %s by queueing formulas", row.what, plan.RangeText(from, to, row.show), row.show(*formula)))
+			out = append(out, fmt.Sprintf("%s is %s in the simulation and %s by queueing formulas",
+				row.what, plan.RangeText(from, to, row.show), row.show(*formula)))
 		}
 	}
 	return out

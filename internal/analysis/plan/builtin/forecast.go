@@ -170,8 +170,15 @@ func sojournOf(o *sim.Outcome) *result.Latency {
 	seconds := func(ns int64) float64 { return time.Duration(ns).Seconds() }
 	percentile := func(q float64) float64 { return seconds(h.ValueAtPercentile(q)) }
 	return &result.Latency{
-		Count: h.TotalCount(), Min: seconds(h.Min()), Mean: seconds(int64(h.Mean())), P50: percentile(50), P90: percentile(90), P95: percentile(95),
-		P99: percentile(99), P999: percentile(99.9), Max: seconds(h.Max()),
+		Count: h.TotalCount(),
+		Min:   seconds(h.Min()),
+		Mean:  seconds(int64(h.Mean())),
+		P50:   percentile(50),
+		P90:   percentile(90),
+		P95:   percentile(95),
+		P99:   percentile(99),
+		P999:  percentile(99.9),
+		Max:   seconds(h.Max()),
 	}
 }
 
@@ -195,14 +202,23 @@ func (s *system) worstStorm(o *sim.Outcome, loadEnd time.Duration) result.Storm 
 	var worst result.Storm
 	windows := make([]storm.Window, len(s.Outages))
 	for i, outage := range s.Outages {
-		windows[i] = storm.Window{Start: outage.From, End: outage.From + outage.For, LoadEnd: loadEnd, RunEnd: o.End, Drained: o.Left == 0}
+		windows[i] = storm.Window{
+			Start:   outage.From,
+			End:     outage.From + outage.For,
+			LoadEnd: loadEnd,
+			RunEnd:  o.End,
+			Drained: o.Left == 0,
+		}
 	}
 	for _, m := range storm.AnalyseAll(series, windows) {
 		found := result.Storm{
-			Amplification:     result.Number(float64(o.Deliveries) / float64(max(1, o.Offered))),
-			BaselinePerSecond: result.Number(m.BaselinePerSecond), PeakReturnsPerSecond: result.Number(m.PeakReturnsPerSecond),
-			Synchronisation: result.Number(m.Synchronisation), DebtMax: result.Number(float64(m.DebtMax)),
-			AreaMessages: result.Number(m.AreaMessages), Outcome: string(m.Outcome),
+			Amplification:        result.Number(float64(o.Deliveries) / float64(max(1, o.Offered))),
+			BaselinePerSecond:    result.Number(m.BaselinePerSecond),
+			PeakReturnsPerSecond: result.Number(m.PeakReturnsPerSecond),
+			Synchronisation:      result.Number(m.Synchronisation),
+			DebtMax:              result.Number(float64(m.DebtMax)),
+			AreaMessages:         result.Number(m.AreaMessages),
+			Outcome:              string(m.Outcome),
 		}
 		if m.HasRecovered() {
 			found.RecoverySeconds = result.Seconds(m.Recovery)
@@ -216,7 +232,12 @@ func (s *system) worstStorm(o *sim.Outcome, loadEnd time.Duration) result.Storm 
 
 // seriesOf converts an outcome to the bins and samples of a real run.
 func seriesOf(o *sim.Outcome) storm.Series {
-	out := storm.Series{Width: o.Bin, Arrivals: o.Arrived, Returns: o.Returned, Goodput: make([]int, len(o.Steps)*int(o.Step)/int(time.Second)+1)}
+	out := storm.Series{
+		Width:    o.Bin,
+		Arrivals: o.Arrived,
+		Returns:  o.Returned,
+		Goodput:  make([]int, len(o.Steps)*int(o.Step)/int(time.Second)+1),
+	}
 	for i := range o.Steps {
 		step := &o.Steps[i]
 		out.Goodput[time.Duration(i)*o.Step/time.Second] += int(step.Applied)

@@ -124,11 +124,17 @@ func (pl *planner) addVariant(name string, p *profile.Profile) error {
 	}
 	other := pl.copyWith(pl.calibration, p)
 	misses := other.findMisses(f)
-	variant := plan.Variant{Name: name, Met: len(misses) == 0, Figures: other.simulatedFigures(f), Outcome: "every objective is met"}
+	variant := plan.Variant{
+		Name:    name,
+		Met:     len(misses) == 0,
+		Figures: other.simulatedFigures(f),
+		Outcome: "every objective is met",
+	}
 	if !variant.Met {
 		variant.Outcome = misses[0]
 	} else if misses, err = other.pessimisticCase().simulateMisses(); len(misses) > 0 {
-		variant.Outcome = fmt.Sprintf("every objective is met at the measured speed, but if %s slower, %s", format.Percent(pl.calibration.safetyMargin()), misses[0])
+		variant.Outcome = fmt.Sprintf("every objective is met at the measured speed, but if %s slower, %s",
+			format.Percent(pl.calibration.safetyMargin()), misses[0])
 	}
 	pl.plan.Variants = append(pl.plan.Variants, variant)
 	return err
@@ -156,8 +162,11 @@ func (pl *planner) addDay() error {
 		}
 		rate := level * pl.planned.Load.Rate
 		pl.plan.Day = append(pl.plan.Day, plan.DayInterval{
-			FromSeconds: from.Seconds(), RatePerSecond: rate * pl.totalQueues(), Utilisation: pl.utilisationAt(rate), OldestSeconds: oldest.Seconds(),
-			Workers: pl.pessimisticCase().workersFor(rate),
+			FromSeconds:   from.Seconds(),
+			RatePerSecond: rate * pl.totalQueues(),
+			Utilisation:   pl.utilisationAt(rate),
+			OldestSeconds: oldest.Seconds(),
+			Workers:       pl.pessimisticCase().workersFor(rate),
 		})
 	}
 	return nil

@@ -40,8 +40,13 @@ func (c *Calibration) safetyMargin() float64 {
 func (pl *planner) addCertainty(f *Forecast) {
 	c := pl.calibration
 	certainty := plan.Certainty{
-		Margin: c.safetyMargin(), Reasons: append([]string{}, pl.plan.Certainty.Reasons...), Calibration: c.Used, Excluded: append([]string{}, c.Excluded...),
-		Hardware: c.Hardware, Bottlenecks: plan.Bottlenecks(c.throughputs), Ignored: append(append([]string{}, f.Missing...), plan.IgnoredKeys(pl.planned, c.measuredProfile)...),
+		Margin:      c.safetyMargin(),
+		Reasons:     append([]string{}, pl.plan.Certainty.Reasons...),
+		Calibration: c.Used,
+		Excluded:    append([]string{}, c.Excluded...),
+		Hardware:    c.Hardware,
+		Bottlenecks: plan.Bottlenecks(c.throughputs),
+		Ignored:     append(append([]string{}, f.Missing...), plan.IgnoredKeys(pl.planned, c.measuredProfile)...),
 	}
 	addRunCaveats(&certainty, c.throughputs)
 	if c.Spread > maxMargin && c.Spread*c.Database.Mean().Seconds() > plan.MinMargin*meanWorkTime(pl.planned) {

@@ -27,13 +27,15 @@ func (pl *planner) findMisses(f *Forecast) []string {
 		if timeout := pl.planned.Workers.HandlerTimeout; meanWorkTime(pl.planned) >= timeout.Seconds()/2 {
 			remedy = "handlers exceed workers.handler_timeout=" + timeout.String()
 		}
-		misses = append(misses, fmt.Sprintf("%s of the messages are parked after their last retry: %s", format.Share(float64(n)/float64(max(1, f.Result.Messages.Offered))), remedy))
+		misses = append(misses, fmt.Sprintf("%s of the messages are parked after their last retry: %s",
+			format.Share(float64(n)/float64(max(1, f.Result.Messages.Offered))), remedy))
 	}
 	end := levelsAt(f.Outcome, pl.planned.Load.Warmup+pl.planned.Load.Duration)
 	switch {
 	case overloaded:
 	case f.Result.Messages.QueuedAtEnd > 0:
-		misses = append(misses, fmt.Sprintf("messages are still queued %s after the load has ended", result.DurationText(pl.planned.Drain.Timeout.Seconds())))
+		misses = append(misses, fmt.Sprintf("messages are still queued %s after the load has ended",
+			result.DurationText(pl.planned.Drain.Timeout.Seconds())))
 	// With few messages, a low goodput may be noise, so there must be a backlog too.
 	case f.Result.RetryStorm.Outcome == result.StormMetastable && end.Ready+end.Unacked > int64(pl.handlerCount()):
 		misses = append(misses, "goodput does not recover after the outage while the load lasts")
@@ -55,7 +57,8 @@ func (pl *planner) parkedPerDay() float64 {
 func (pl *planner) missesByFormula() []string {
 	misses := []string{}
 	if b := pl.tightestBound(); pl.attemptRate(pl.planned.Load.Rate) >= b.rate {
-		misses = append(misses, fmt.Sprintf("the queue grows without bound: the limit of %s is %s", b.name, format.Rate(pl.totalQueues()*b.rate/pl.attemptRate(1))))
+		misses = append(misses, fmt.Sprintf("the queue grows without bound: the limit of %s is %s",
+			b.name, format.Rate(pl.totalQueues()*b.rate/pl.attemptRate(1))))
 	}
 	timeout := cmp.Or(pl.planned.Topology.ConsumerTimeout, defaultConsumerTimeout)
 	if held := pl.longestUnacked(); held >= timeout.Seconds() {
@@ -63,7 +66,8 @@ func (pl *planner) missesByFormula() []string {
 			result.DurationText(held), pl.planned.Workers.Prefetch, result.DurationText(timeout.Seconds())))
 	}
 	if free := pl.calibration.freeConnections(); pl.planned.NeedsDatabase() && free > 0 && pl.databaseConnections() > free {
-		misses = append(misses, fmt.Sprintf("handlers open %d database connections, too many for max_connections=%d: lower workers.pool_size", pl.databaseConnections(), pl.calibration.maxConnections))
+		misses = append(misses, fmt.Sprintf("handlers open %d database connections, too many for max_connections=%d: lower workers.pool_size",
+			pl.databaseConnections(), pl.calibration.maxConnections))
 	}
 	return misses
 }

@@ -112,7 +112,14 @@ func findSettings(req plan.Request, p *profile.Profile, c *Calibration) (*planne
 // findSettingsOnce searches for settings that keep the given number of the profile's retry tiers.
 func findSettingsOnce(req plan.Request, p *profile.Profile, c *Calibration, tiers int) (*planner, error) {
 	copied := *p
-	pl := &planner{req: req, calibration: c, slowCalibration: c.slowedBy(1 + c.safetyMargin()), original: p, planned: &copied, plan: plan.New(req)}
+	pl := &planner{
+		req:             req,
+		calibration:     c,
+		slowCalibration: c.slowedBy(1 + c.safetyMargin()),
+		original:        p,
+		planned:         &copied,
+		plan:            plan.New(req),
+	}
 	pl.planStacks()
 	pl.calibration = pl.calibration.sharedBy(req.Queues)
 	pl.slowCalibration = pl.slowCalibration.sharedBy(req.Queues)
@@ -170,7 +177,11 @@ func (pl *planner) planLoad() {
 	load.Rate = pl.req.Rate / pl.totalQueues()
 	pl.planned.Faults = nil
 	if pl.req.Outage > 0 {
-		pl.planned.Faults = []profile.Fault{{Kind: profile.FaultPostgresStop, From: plan.BeforeOutage, For: pl.req.Outage}}
+		pl.planned.Faults = []profile.Fault{{
+			Kind: profile.FaultPostgresStop,
+			From: plan.BeforeOutage,
+			For:  pl.req.Outage,
+		}}
 	}
 	if !pl.req.SetByUser("load.warmup") {
 		load.Warmup = 0

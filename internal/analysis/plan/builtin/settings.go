@@ -95,7 +95,8 @@ func (pl *planner) planRetries() {
 	attempts = max(attempts, plan.AttemptsFor(pl.req.Rate, pl.planned.Workers.Fail.Transient))
 	if attempts > pl.planned.Retry.Attempts && !pl.req.SetByUser("retry.attempts") {
 		pl.planned.Retry.Attempts = attempts
-		pl.addSetting("retry.attempts", strconv.Itoa(attempts), fmt.Sprintf("with fewer, messages are parked before an outage of %s is over", result.DurationText(pl.req.Outage.Seconds())))
+		pl.addSetting("retry.attempts", strconv.Itoa(attempts), fmt.Sprintf("with fewer, messages are parked before an outage of %s is over",
+			result.DurationText(pl.req.Outage.Seconds())))
 	}
 	if age := pl.req.Outage + 2*pl.planned.Topology.LongestDelay(); pl.planned.Retry.MaxAge < age && !pl.req.SetByUser("retry.max_age") {
 		pl.planned.Retry.MaxAge = age.Round(time.Minute) + time.Minute

@@ -41,15 +41,37 @@ func systemOf(p *profile.Profile, c *Calibration) (*system, error) {
 	workers := &p.Workers
 	s := &system{}
 	s.Config = sim.Config{
-		Seed: p.Seed, Load: load, Arrivals: p.Load.Arrivals, Warmup: p.Load.Warmup, Backlog: p.Load.Backlog, RateLimit: workers.RateLimit, Pool: poolSizeOf(p),
-		Workers: workers.Count, Prefetch: workers.Prefetch, Concurrency: workers.Concurrency, AckBatch: workers.AckBatch, AckInterval: workers.AckInterval,
+		Seed:        p.Seed,
+		Load:        load,
+		Arrivals:    p.Load.Arrivals,
+		Warmup:      p.Load.Warmup,
+		Backlog:     p.Load.Backlog,
+		RateLimit:   workers.RateLimit,
+		Pool:        poolSizeOf(p),
+		Workers:     workers.Count,
+		Prefetch:    workers.Prefetch,
+		Concurrency: workers.Concurrency,
+		AckBatch:    workers.AckBatch,
+		AckInterval: workers.AckInterval,
 		// The broker returns credit once the queue's nodes have replicated the ack, which takes as
 		// long as a confirm.
-		AckRoundTrip: c.Confirm, PublishDelay: c.Confirm, Stalls: c.Stalls,
-		Work: work, WorkSlots: workers.Service.Slots, Timeout: workers.HandlerTimeout, Database: c.commitTimes(), FailedAttempt: sim.Constant(max(plan.MinCallTime, c.Confirm)),
-		Capacity: c.rateBetweenStalls(p), Fail: settings.Shares(workers.Fail),
-		Budget: settings.Budget(&p.Retry, queues.Tiers), Tokens: settings.Tokens(p.Retry.Tokens), Breaker: settings.Breaker(workers.Breaker),
-		Return: returnModeOf(p.Topology.Strategy), DrainTimeout: p.Drain.Timeout, Step: plan.SamplingInterval, Bin: storm.BinWidth(queues.ShortestTierDelay()),
+		AckRoundTrip:  c.Confirm,
+		PublishDelay:  c.Confirm,
+		Stalls:        c.Stalls,
+		Work:          work,
+		WorkSlots:     workers.Service.Slots,
+		Timeout:       workers.HandlerTimeout,
+		Database:      c.commitTimes(),
+		FailedAttempt: sim.Constant(max(plan.MinCallTime, c.Confirm)),
+		Capacity:      c.rateBetweenStalls(p),
+		Fail:          settings.Shares(workers.Fail),
+		Budget:        settings.Budget(&p.Retry, queues.Tiers),
+		Tokens:        settings.Tokens(p.Retry.Tokens),
+		Breaker:       settings.Breaker(workers.Breaker),
+		Return:        returnModeOf(p.Topology.Strategy),
+		DrainTimeout:  p.Drain.Timeout,
+		Step:          plan.SamplingInterval,
+		Bin:           storm.BinWidth(queues.ShortestTierDelay()),
 	}
 	if p.Topology.DeadLetterStrategy == "at-least-once" {
 		s.DeadLetterGap = c.brokerLatency() / queueing.DeadLetterPrefetch

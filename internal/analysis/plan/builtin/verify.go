@@ -162,5 +162,6 @@ func scaleText(check *plan.Check, r *result.Result) string {
 	if len(r.Faults) > 0 {
 		length = r.Faults[0].EndSeconds - r.Faults[0].StartSeconds
 	}
-	return fmt.Sprintf(", with an outage of %s shortened to %s; in production time", result.DurationText(length/check.TimeScale), result.DurationText(length))
+	return fmt.Sprintf(", with an outage of %s shortened to %s; in production time",
+		result.DurationText(length/check.TimeScale), result.DurationText(length))
 }

@@ -20,13 +20,16 @@ type sizing struct {
 // the pessimistic case or, failing that, at the measured speed.
 func (pl *planner) planWorkers() error {
 	asMeasured := func(w *planner) *planner { return w }
-	reason := fmt.Sprintf("the minimum that meets every objective at no more than %s utilization, even if handlers and servers are %s slower", format.Percent(plan.MaxUtilisation), format.Percent(pl.calibration.safetyMargin()))
+	reason := fmt.Sprintf("the minimum that meets every objective at no more than %s utilization, even if handlers and servers are %s slower",
+		format.Percent(plan.MaxUtilisation), format.Percent(pl.calibration.safetyMargin()))
 	best, found, err := pl.searchSizing((*planner).pessimisticCase)
 	if err == nil && !found {
-		reason = fmt.Sprintf("the minimum that meets every objective at the measured speed and no more than %s utilization", format.Percent(plan.MaxUtilisation))
+		reason = fmt.Sprintf("the minimum that meets every objective at the measured speed and no more than %s utilization",
+			format.Percent(plan.MaxUtilisation))
 		best, found, err = pl.searchSizing(asMeasured)
 		if found {
-			pl.plan.Certainty.Reasons = []string{fmt.Sprintf("there is no margin: an objective is missed if handlers and servers are %s slower", format.Percent(pl.calibration.safetyMargin()))}
+			pl.plan.Certainty.Reasons = []string{fmt.Sprintf("there is no margin: an objective is missed if handlers and servers are %s slower",
+				format.Percent(pl.calibration.safetyMargin()))}
 		}
 	}
 	if err != nil {
@@ -263,7 +266,8 @@ func (pl *planner) addWorkerSettings(reason string) {
 	if workers.Concurrency == original.Concurrency {
 		add("workers.concurrency", workers.Concurrency, "handlers per worker, as in the input runs")
 	} else {
-		add("workers.concurrency", workers.Concurrency, fmt.Sprintf("raised from %d, since a profile has at most %d workers", original.Concurrency, plan.MaximumOf("workers.count")))
+		add("workers.concurrency", workers.Concurrency, fmt.Sprintf("raised from %d, since a profile has at most %d workers",
+			original.Concurrency, plan.MaximumOf("workers.count")))
 	}
 	if pl.prefetchHeadroom == 0 {
 		add("workers.prefetch", workers.Prefetch, "one message per handler, so that none waits behind a slow one")
@@ -274,7 +278,8 @@ func (pl *planner) addWorkerSettings(reason string) {
 		add("workers.ack_batch", workers.AckBatch, "must not exceed the prefetch")
 	}
 	if workers.PoolSize != original.PoolSize {
-		add("workers.pool_size", workers.PoolSize, fmt.Sprintf("one connection per handler would exceed max_connections=%d", pl.calibration.maxConnections))
+		add("workers.pool_size", workers.PoolSize, fmt.Sprintf("one connection per handler would exceed max_connections=%d",
+			pl.calibration.maxConnections))
 	}
 	if limit := original.Scale.Max; limit > 0 && limit < workers.Count && !pl.req.SetByUser("workers.scale.most") {
 		add("workers.scale.most", workers.Count, "must not be below workers.count")

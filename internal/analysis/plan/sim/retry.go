@@ -75,7 +75,11 @@ func (s *simulation) retryOrPark(slotIndex int32, handler *slot, class retry.Cla
 	seq := handler.seq()
 	attempt := handler.attempt()
 	decision := s.config.Budget.Decide(retry.Failure{
-		Class: class, Attempt: attempt, Born: s.unsettled.dueTime(handler.message), Now: s.now, Spread: retry.Spread("", seq, attempt, s.jitterSeed),
+		Class:   class,
+		Attempt: attempt,
+		Born:    s.unsettled.dueTime(handler.message),
+		Now:     s.now,
+		Spread:  retry.Spread("", seq, attempt, s.jitterSeed),
 	})
 	if !decision.Park && !s.tokens.Spend(s.now) {
 		decision = s.config.Budget.Over(decision, s.config.Tokens)

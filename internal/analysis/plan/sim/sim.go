@@ -89,8 +89,14 @@ func newSimulation(c *Config, arrivals arrival.Process) *simulation {
 		config: c, arrivals: arrivals, rng: rng,
 		servers: newServers(&c.Stalls, rng), jitterSeed: rng.Uint64(),
 		sampleAt: 1 + time.Duration(rng.Uint64()%uint64(c.Step)), // real sampling is not in phase with the load
-		out:      &Outcome{Slices: 1, Step: c.Step, Bin: cmp.Or(c.Bin, c.Step), Parked: make(map[retry.Reason]int64), Sojourn: hdrhistogram.New(1, int64(maxSojourn), sojournDigits)},
-		workers:  make([]worker, c.Workers), slots: make([]slot, c.Workers*c.Concurrency),
+		out: &Outcome{
+			Slices:  1,
+			Step:    c.Step,
+			Bin:     cmp.Or(c.Bin, c.Step),
+			Parked:  make(map[retry.Reason]int64),
+			Sojourn: hdrhistogram.New(1, int64(maxSojourn), sojournDigits),
+		},
+		workers: make([]worker, c.Workers), slots: make([]slot, c.Workers*c.Concurrency),
 		tokens: retry.NewTokens(c.Tokens), routes: make(map[route]int32),
 		workSlots: service.NewSharedCapacity(c.WorkSlots),
 	}

@@ -84,7 +84,13 @@ func (s *simulation) startHandler(workerIndex int32, m message, ticket breaker.T
 	slotIndex := s.freeSlots[len(s.freeSlots)-1]
 	s.freeSlots = s.freeSlots[:len(s.freeSlots)-1]
 	handler := &s.slots[slotIndex]
-	*handler = slot{message: m, worker: workerIndex, databaseDown: s.databaseDown(), ticket: ticket, result: service.Draw(s.failureShares(), s.config.Seed, m.seq(), m.attempt())}
+	*handler = slot{
+		message:      m,
+		worker:       workerIndex,
+		databaseDown: s.databaseDown(),
+		ticket:       ticket,
+		result:       service.Draw(s.failureShares(), s.config.Seed, m.seq(), m.attempt()),
+	}
 	end := s.simulateWork(handler, s.rateLimitedStart())
 	next := handlerEnds
 	switch {

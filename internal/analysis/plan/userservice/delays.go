@@ -207,8 +207,15 @@ func (a *Answer) addCurrentRow() (err error) {
 
 func (a *Answer) addRetryRow(name string, s Scenario, r *Range) {
 	row := plan.RetryRow{
-		Name: name, Instances: s.Instances, DelaysSeconds: []float64{}, Attempts: s.Retries.Attempts, SurvivesSeconds: s.Retries.longestSurvivedOutage().Seconds(),
-		OrMoreAttempts: a.model.retries.current.Attempts == 0, Simulated: r.Median.Figures, Least: r.Least.Figures, Greatest: r.Greatest.Figures,
+		Name:            name,
+		Instances:       s.Instances,
+		DelaysSeconds:   []float64{},
+		Attempts:        s.Retries.Attempts,
+		SurvivesSeconds: s.Retries.longestSurvivedOutage().Seconds(),
+		OrMoreAttempts:  a.model.retries.current.Attempts == 0,
+		Simulated:       r.Median.Figures,
+		Least:           r.Least.Figures,
+		Greatest:        r.Greatest.Figures,
 	}
 	for _, d := range s.Retries.Delays {
 		row.DelaysSeconds = append(row.DelaysSeconds, d.Seconds())

@@ -31,7 +31,11 @@ func (m *Model) databaseConnections(n int) *int {
 // is missed if they open more connections than the user's limit.
 func (a *Answer) addDemand(n int, rate float64) {
 	fastest := a.model.fastestRun().Result
-	demand := &plan.Demand{PerMessage: usageOf(fastest, 1), AtPeak: usageOf(fastest, rate), AtCapacity: usageOf(fastest, a.model.curve.capacityOf(n))}
+	demand := &plan.Demand{
+		PerMessage: usageOf(fastest, 1),
+		AtPeak:     usageOf(fastest, rate),
+		AtCapacity: usageOf(fastest, a.model.curve.capacityOf(n)),
+	}
 	if limit, err := strconv.Atoi(fastest.Environment.Postgres.Settings["max_connections"]); err == nil {
 		demand.ConnectionLimit = &limit
 	}

@@ -22,7 +22,11 @@ func (a *Answer) addDeployment(w *workload, size sizing) (err error) {
 	width := end / timelineMoments
 	for i, state := range timelineOf(&a.chosenPrediction, width) {
 		from := float64(i) * width
-		a.Fleet.Timeline = append(a.Fleet.Timeline, plan.Moment{Seconds: from, RatePerSecond: scenario.Traffic.Between(from, from+width), Fixed: state})
+		a.Fleet.Timeline = append(a.Fleet.Timeline, plan.Moment{
+			Seconds:       from,
+			RatePerSecond: scenario.Traffic.Between(from, from+width),
+			Fixed:         state,
+		})
 	}
 	if scenario.Outage.For > 0 {
 		a.Fleet.OutageFromSeconds = &scenario.Outage.From
@@ -114,7 +118,12 @@ func (a *Answer) addPrefetch(n int) {
 // queuesOf returns the service's queues, and the mean number of messages in its retry queues at a
 // rate.
 func queuesOf(m *Model, rate float64) plan.Queues {
-	q := plan.Queues{Work: m.profile.Service.Queue, Retry: m.queues.retry, Parking: m.queues.parking, AutoAck: m.queues.autoAck}
+	q := plan.Queues{
+		Work:    m.profile.Service.Queue,
+		Retry:   m.queues.retry,
+		Parking: m.queues.parking,
+		AutoAck: m.queues.autoAck,
+	}
 	r := m.outage.retries
 	for failures := 1; failures < min(r.Attempts, len(r.Delays)+1); failures++ {
 		q.Retrying += rate * math.Pow(m.attempts.failShare, float64(failures)) * r.delayAfter(failures).Seconds() // Little's law
@@ -132,7 +141,8 @@ func (a *Answer) addAssumptions(size sizing) {
 	if size.hasMargin {
 		margin = ", and the plan still holds if it is " + format.Percent(a.model.curve.margin) + " slower"
 	}
-	a.addAssumption("An instance handles %s in production, as on the test machine%s.", format.Rate(a.model.curve.busiestInstanceRate(size.count)), margin)
+	a.addAssumption("An instance handles %s in production, as on the test machine%s.",
+		format.Rate(a.model.curve.busiestInstanceRate(size.count)), margin)
 	a.addAssumption("The production broker and database can take the demand below, and the messages cost as much as those of the runs.")
 	if fleet.OutageFromSeconds != nil {
 		a.addAssumption("The outage comes at the worst moment, %s into the chart.", result.DurationText(*fleet.OutageFromSeconds))
@@ -145,7 +155,8 @@ func (a *Answer) addAssumptions(size sizing) {
 		a.addAssumption("Each instance is one consumer, and the keys are spread evenly over the partitions.")
 	}
 	if fleet.Scaler != nil {
-		a.addAssumption("A new instance consumes %s after the autoscaler adds it (--start-time), and none starts during an outage.", plan.RoundText(fleet.Scaler.StartSeconds))
+		a.addAssumption("A new instance consumes %s after the autoscaler adds it (--start-time), and none starts during an outage.",
+			plan.RoundText(fleet.Scaler.StartSeconds))
 	}
 }
 

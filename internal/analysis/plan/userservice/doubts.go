@@ -130,7 +130,8 @@ func (a *Answer) doubtUnseenDelays() {
 		retries++
 	}
 	if retries = min(retries, scenario.Retries.Attempts-1); retries > model.maxRetriesSeen {
-		a.addLastingDoubt(fmt.Sprintf("a message may have %d retries, and the runs show the delays of only %d; %s", retries, model.maxRetriesSeen, stateRetriesAdvice))
+		a.addLastingDoubt(fmt.Sprintf("a message may have %d retries, and the runs show the delays of only %d; %s",
+			retries, model.maxRetriesSeen, stateRetriesAdvice))
 	}
 }
 
@@ -163,7 +164,8 @@ func (a *Answer) assessOutageRun() (doubt string) {
 	case parked > 0 && outage.runSeconds > (1+plan.MinMargin)*a.req.Outage.Seconds()+outageSlackSeconds:
 		return fmt.Sprintf("run %s parked %s valid messages in an outage of %s, and no run shows a shorter one", id, format.Count(parked), length)
 	case parked > 0:
-		a.Misses = []string{fmt.Sprintf("an outage of only %s parked %s valid messages in run %s; give them more attempts, or longer delays", length, format.Count(parked), id)}
+		a.Misses = []string{fmt.Sprintf("an outage of only %s parked %s valid messages in run %s; give them more attempts, or longer delays",
+			length, format.Count(parked), id)}
 		return ""
 	case retriesWaitedAtBroker(*outage.run):
 		return "the runs do not show the service's retry delays; " + stateRetriesAdvice

@@ -68,8 +68,13 @@ func (a *Answer) sizeFleet(w *workload) error {
 			return err
 		}
 		a.Fleet.Sizes = append(a.Fleet.Sizes, plan.FleetSize{
-			Outage: outage > 0, Instances: size.count, Extrapolated: m.curve.isUntested(size.count), Connections: m.databaseConnections(size.count),
-			Simulated: predicted.Median.Figures, Least: predicted.Least.Figures, Greatest: predicted.Greatest.Figures,
+			Outage:       outage > 0,
+			Instances:    size.count,
+			Extrapolated: m.curve.isUntested(size.count),
+			Connections:  m.databaseConnections(size.count),
+			Simulated:    predicted.Median.Figures,
+			Least:        predicted.Least.Figures,
+			Greatest:     predicted.Greatest.Figures,
 		})
 	}
 	a.recommendFleet(size, &predicted)
@@ -141,7 +146,8 @@ func searchFleet(m *Model, w *workload, outage float64) (sizing, error) {
 	}
 	shortfall := "more instances do not help: even with plenty, " + format.Clauses(findMisses(w.req, &closest)...)
 	if r := m.outage.retries; len(r.Delays) > 0 && m.outage.behaviour == returnsAfterDelays {
-		shortfall += fmt.Sprintf(". The service has delays of %s; plan finds better ones for --rate %s and --outage alone", plan.DelayNames(r.Delays), format.Exact(math.Ceil(w.peakRate)))
+		shortfall += fmt.Sprintf(". The service has delays of %s; plan finds better ones for --rate %s and --outage alone",
+			plan.DelayNames(r.Delays), format.Exact(math.Ceil(w.peakRate)))
 	}
 	return sizing{shortfall: shortfall}, nil
 }

@@ -141,6 +141,11 @@ func (a *Answer) addDrainTable(planned int) {
 	curve := &a.model.curve
 	for _, n := range plan.DrainTableCounts(curve.rows[0].Count, planned, max(2*planned, MaxRunInstances())) {
 		drain := predictSteady(a.model, &a.req, n, 1).DrainSeconds
-		a.Drain = append(a.Drain, plan.DrainRow{Workers: n, Seconds: drain, RatePerSecond: curve.capacityOf(n), Measured: !curve.isUntested(n)})
+		a.Drain = append(a.Drain, plan.DrainRow{
+			Workers:       n,
+			Seconds:       drain,
+			RatePerSecond: curve.capacityOf(n),
+			Measured:      !curve.isUntested(n),
+		})
 	}
 }

@@ -36,7 +36,12 @@ func calibrateCurve(p *profile.Profile, runs []plan.Throughput) capacityCurve {
 		c.partitions = p.Kafka.Partitions
 	}
 	for _, t := range runs {
-		row := plan.InstanceRow{Count: t.Profile.Service.Count, RatePerSecond: t.Rate, Saturated: isSaturated(t), Run: t.Result.Run.ID}
+		row := plan.InstanceRow{
+			Count:         t.Profile.Service.Count,
+			RatePerSecond: t.Rate,
+			Saturated:     isSaturated(t),
+			Run:           t.Result.Run.ID,
+		}
 		c.measured = withRow(c.measured, row)
 		row.Count = c.busyInstances(row.Count)
 		c.rows = withRow(c.rows, row)
@@ -194,8 +199,10 @@ func (c *capacityCurve) isUntested(n int) bool { return c.busyInstances(n) > c.l
 
 func (c *capacityCurve) untestedReason() string {
 	if c.cpuLimit != "" {
-		return fmt.Sprintf("this machine's CPUs limited the run of %s to %s: %s", plan.InstancesText(c.largestRow().Count), format.Rate(c.largestRow().RatePerSecond), c.cpuLimit)
+		return fmt.Sprintf("this machine's CPUs limited the run of %s to %s: %s",
+			plan.InstancesText(c.largestRow().Count), format.Rate(c.largestRow().RatePerSecond), c.cpuLimit)
 	}
 	fastest := c.fastestRow()
-	return fmt.Sprintf("the plan needs more than %s, the highest rate that any run reached (service.count=%d)", format.Rate(fastest.RatePerSecond), fastest.Count)
+	return fmt.Sprintf("the plan needs more than %s, the highest rate that any run reached (service.count=%d)",
+		format.Rate(fastest.RatePerSecond), fastest.Count)
 }

@@ -32,7 +32,8 @@ func (c *capacityCurve) findCeiling(runs []plan.Throughput) ceiling {
 			limit := t.Result.SharedLimit()
 			isFastest := (1+plan.MinMargin)*t.Rate >= c.fastestRow().RatePerSecond // otherwise another run has passed that limit
 			if limit != "" && c.busyInstances(t.Profile.Service.Count) == row.Count && isSaturated(t) && isFastest {
-				return ceiling{row.RatePerSecond, row.Count, fmt.Sprintf("at %s with service.count=%d, %s", format.Rate(row.RatePerSecond), row.Count, limit)}
+				return ceiling{row.RatePerSecond, row.Count, fmt.Sprintf("at %s with service.count=%d, %s",
+					format.Rate(row.RatePerSecond), row.Count, limit)}
 			}
 		}
 	}

@@ -115,10 +115,12 @@ func distinctDelays(delays []time.Duration) []time.Duration {
 // exceededBy describes the limits of the work queue that a prediction exceeds.
 func (l queueLimits) exceededBy(p *Prediction) (out []string) {
 	if wait := result.OrZero(p.queueWait); l.ttl > 0 && wait > l.ttl {
-		out = append(out, fmt.Sprintf("messages expire at the work queue's TTL of %s, since they would wait there for %s", plan.RoundText(l.ttl), result.DurationText(wait)))
+		out = append(out, fmt.Sprintf("messages expire at the work queue's TTL of %s, since they would wait there for %s",
+			plan.RoundText(l.ttl), result.DurationText(wait)))
 	}
 	if length := result.OrZero(p.queueLength); l.length > 0 && length > l.length {
-		out = append(out, fmt.Sprintf("the work queue drops or refuses messages beyond its maximum length of %s, since it would have %s", format.Count(l.length), format.Count(length)))
+		out = append(out, fmt.Sprintf("the work queue drops or refuses messages beyond its maximum length of %s, since it would have %s",
+			format.Count(l.length), format.Count(length)))
 	}
 	return out
 }

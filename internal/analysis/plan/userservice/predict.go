@@ -39,8 +39,15 @@ func (o Outage) end() float64 { return o.From + o.For }
 // their measured speed.
 func (m *Model) newScenario(n int, traffic plan.Traffic, arrivals string) Scenario {
 	return Scenario{
-		Traffic: traffic, Peak: traffic.Mean(), Until: traffic.End(), Arrivals: arrivals, FailShare: m.attempts.failShare,
-		Instances: n, Capacity: m.curve.capacityOf(n), Retries: m.outage.retries, Step: plan.SamplingInterval.Seconds(),
+		Traffic:   traffic,
+		Peak:      traffic.Mean(),
+		Until:     traffic.End(),
+		Arrivals:  arrivals,
+		FailShare: m.attempts.failShare,
+		Instances: n,
+		Capacity:  m.curve.capacityOf(n),
+		Retries:   m.outage.retries,
+		Step:      plan.SamplingInterval.Seconds(),
 	}
 }
 

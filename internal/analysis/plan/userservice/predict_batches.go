@@ -25,7 +25,11 @@ func simulatedAttempts(s Scenario) float64 {
 // does the work of all instances, and each simulated message stands for a batch of real ones. The
 // effects of chance failures and random arrivals are then added by formula.
 func simulateBatches(m *Model, s Scenario) (p Prediction, err error) {
-	outage := sim.Outage{From: seconds(s.Outage.From), For: seconds(s.Outage.For + m.outage.resumeSeconds), Blocks: s.Retries.Attempts == 0}
+	outage := sim.Outage{
+		From:   seconds(s.Outage.From),
+		For:    seconds(s.Outage.For + m.outage.resumeSeconds),
+		Blocks: s.Retries.Attempts == 0,
+	}
 	failCost := m.attempts.failCost()
 	attempts := s.Traffic.Messages()
 	retriesInOutage := s.Outage.For > 0 && !outage.Blocks
@@ -36,10 +40,18 @@ func simulateBatches(m *Model, s Scenario) (p Prediction, err error) {
 	p.batchSize = attempts / simulatedAttempts(s)
 	batchSeconds := p.batchSize / s.Capacity
 	config := sim.Config{
-		Seed: s.Seed + 1, Load: s.Traffic.Times(1 / p.batchSize), Arrivals: arrival.Constant,
-		Workers: 1, Concurrency: 1, Prefetch: 1, AckBatch: 1,
-		Database: sim.Constant(max(1, seconds(batchSeconds))), FailedAttempt: sim.Constant(max(1, seconds(batchSeconds*failCost))),
-		Budget: s.Retries.asBudget(), DrainTimeout: plan.DrainTimeout, Step: seconds(s.Step),
+		Seed:          s.Seed + 1,
+		Load:          s.Traffic.Times(1 / p.batchSize),
+		Arrivals:      arrival.Constant,
+		Workers:       1,
+		Concurrency:   1,
+		Prefetch:      1,
+		AckBatch:      1,
+		Database:      sim.Constant(max(1, seconds(batchSeconds))),
+		FailedAttempt: sim.Constant(max(1, seconds(batchSeconds*failCost))),
+		Budget:        s.Retries.asBudget(),
+		DrainTimeout:  plan.DrainTimeout,
+		Step:          seconds(s.Step),
 	}
 	if s.Outage.For > 0 {
 		config.Outages = []sim.Outage{outage}

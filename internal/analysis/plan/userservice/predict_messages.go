@@ -25,11 +25,22 @@ func simulateMessages(m *Model, s Scenario) (p Prediction, err error) {
 	overhead := success - attempts.successTime // time outside the handler, such as the ack; failures have it too
 	failures := s.Peak * s.Outage.For * float64(min(s.Retries.Attempts, s.Retries.failuresIn(outage.For)))
 	outcome, err := sim.RunSlice(sim.Config{
-		Seed: s.Seed + 1, Load: s.Traffic, Arrivals: s.Arrivals,
-		Workers: 1, Concurrency: handlers, Prefetch: prefetch, AckBatch: 1,
-		Database: sim.Constant(success), FailedAttempt: sim.Constant(max(plan.MinCallTime, attempts.failureTime/2, attempts.failureTime+overhead)),
-		Fail: service.Shares{Transient: s.FailShare}, Outages: []sim.Outage{outage}, Budget: s.Retries.asBudget(), ReturnsAtDelivery: true,
-		DrainTimeout: plan.DrainTimeout, Step: max(seconds(s.Step), s.Traffic.Span()/plan.MaxSteps), Bin: time.Second,
+		Seed:              s.Seed + 1,
+		Load:              s.Traffic,
+		Arrivals:          s.Arrivals,
+		Workers:           1,
+		Concurrency:       handlers,
+		Prefetch:          prefetch,
+		AckBatch:          1,
+		Database:          sim.Constant(success),
+		FailedAttempt:     sim.Constant(max(plan.MinCallTime, attempts.failureTime/2, attempts.failureTime+overhead)),
+		Fail:              service.Shares{Transient: s.FailShare},
+		Outages:           []sim.Outage{outage},
+		Budget:            s.Retries.asBudget(),
+		ReturnsAtDelivery: true,
+		DrainTimeout:      plan.DrainTimeout,
+		Step:              max(seconds(s.Step), s.Traffic.Span()/plan.MaxSteps),
+		Bin:               time.Second,
 	}, plan.EventsPerMessage*(s.Traffic.Messages()+failures)/plan.SearchEvents)
 	if err != nil {
 		return p, err

@@ -54,7 +54,12 @@ func NextProbe(p *profile.Profile, runs []plan.Run, answer *Answer) *plan.Probe 
 		return &plan.Probe{Purpose: "what the runs do not show", Sets: slices.Concat(answer.MissingRunSets, []string{"thresholds=[]", "load.shape=[]", "expect.queued=any"})}
 	}
 	if n := answer.plannedCount; answer.Undecided == undecidedObjectives && n <= maxCountOnThisMachine(m) {
-		load := plan.Load{Rate: answer.req.Rate, Arrivals: answer.req.Arrivals, Warmup: plan.CheckWarmup, Duration: plan.CheckDuration}
+		load := plan.Load{
+			Rate:     answer.req.Rate,
+			Arrivals: answer.req.Arrivals,
+			Warmup:   plan.CheckWarmup,
+			Duration: plan.CheckDuration,
+		}
 		return &plan.Probe{Purpose: "the objectives with " + plan.InstancesText(n), Sets: runSets(n, load)}
 	}
 	return nil
@@ -149,7 +154,11 @@ func capacityProbe(m *Model, n int) *plan.Probe {
 		backlog := max(rate*(length+plan.CheckWarmup).Seconds(), probeMessages) + prefetch
 		return overloadProbe(m.profile, n, handled, plan.Load{Backlog: math.Ceil(min(maxBacklog, backlog)), Duration: length})
 	}
-	return overloadProbe(m.profile, n, handled, plan.Load{Rate: plan.RoundedUp(rate), Warmup: plan.CheckWarmup, Duration: length})
+	return overloadProbe(m.profile, n, handled, plan.Load{
+		Rate:     plan.RoundedUp(rate),
+		Warmup:   plan.CheckWarmup,
+		Duration: length,
+	})
 }
 
 // overloadProbe returns a run that ends without waiting for its backlog or its retries. handled is
@@ -171,7 +180,12 @@ func outageProbeSets(m *Model, req *plan.Request) []string {
 	const capacityShare, maxRate = 0.1, 50
 	smallest := m.curve.rows[0]
 	outage, scale := shortenedOutage(m, req.Outage)
-	load := plan.Load{Arrivals: arrival.Constant, Warmup: plan.CheckWarmup, Duration: max(probeOutage, outage) + probeLength, Fault: outageFault(req, plan.CheckWarmup, outage)}
+	load := plan.Load{
+		Arrivals: arrival.Constant,
+		Warmup:   plan.CheckWarmup,
+		Duration: max(probeOutage, outage) + probeLength,
+		Fault:    outageFault(req, plan.CheckWarmup, outage),
+	}
 	rate := max(plan.MinCheckMessages/load.Duration.Seconds(), min(maxRate, capacityShare*smallest.RatePerSecond))
 	load.Rate = plan.RoundedUp(min(rate, smallest.RatePerSecond/2))
 	sets := runSets(smallest.Count, load, "expect.queued=any")

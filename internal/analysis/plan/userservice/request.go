@@ -35,9 +35,11 @@ func checkFlags(r *plan.Request, p *profile.Profile) error {
 	case r.Stacks > 1 || r.Queues > 1 || r.Disk > 0 || r.Memory > 0:
 		return fmt.Errorf("%w: --brokers, --queues, --disk and --memory are for the built-in workers, not for your own service", plan.ErrRequest)
 	case r.StartTime < 0 || r.StartTime > plan.Day || r.MaxConnections < 0 || r.Instances > maxInstances:
-		return fmt.Errorf("%w: --start-time must be from 0 to 24 h, --max-connections 0 or more, and service.count at most %s", plan.ErrRequest, format.Count(maxInstances))
+		return fmt.Errorf("%w: --start-time must be from 0 to 24 h, --max-connections 0 or more, and service.count at most %s",
+			plan.ErrRequest, format.Count(maxInstances))
 	case r.Instances > 0 && r.Outage > 0 && !r.HasTraffic():
-		return fmt.Errorf("%w: retry delays are planned for a service.count of up to %d; lower it and --rate alike", plan.ErrRequest, MaxRunInstances())
+		return fmt.Errorf("%w: retry delays are planned for a service.count of up to %d; lower it and --rate alike",
+			plan.ErrRequest, MaxRunInstances())
 	case len(p.Service.Command) == 0:
 		return fmt.Errorf("%w: without service.command, spillway does not know how many instances ran; `spillway search` finds the rate that they sustain", plan.ErrNoRun)
 	default:

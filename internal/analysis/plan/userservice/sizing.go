@@ -150,7 +150,8 @@ func (c *capacityCurve) partitionsText(size sizing) string {
 	case size.count > c.partitions:
 		return fmt.Sprintf("with kafka.partitions=%d, %d of the instances are idle", c.partitions, size.count-c.partitions)
 	case size.neededCapacity > 0 && !size.hasMargin && size.count == c.partitions:
-		return fmt.Sprintf("kafka.partitions=%d allows no more instances; a margin needs %s", c.partitions, format.Count(c.partitionsFor(size.neededCapacity)))
+		return fmt.Sprintf("kafka.partitions=%d allows no more instances; a margin needs %s",
+			c.partitions, format.Count(c.partitionsFor(size.neededCapacity)))
 	default:
 		return fmt.Sprintf("the busiest instance has %d of the %d partitions, and decides", (c.partitions+size.count-1)/size.count, c.partitions)
 	}

@@ -101,7 +101,10 @@ func (a *Answer) shortenOutage(check *plan.Check, after time.Duration) []string 
 	}
 	outage := seconds(scale * scenario.Outage.For)
 	load := plan.Load{
-		Rate: a.req.Rate, Arrivals: scenario.Arrivals, Warmup: plan.CheckWarmup, Fault: outageFault(&a.req, plan.CheckWarmup, outage),
+		Rate:         a.req.Rate,
+		Arrivals:     scenario.Arrivals,
+		Warmup:       plan.CheckWarmup,
+		Fault:        outageFault(&a.req, plan.CheckWarmup, outage),
 		Duration:     (plan.CheckWarmup + outage + cmp.Or(after, seconds(scale*drain)+plan.CheckWarmup)).Round(time.Second),
 		DrainTimeout: max(m.profile.Drain.Timeout, seconds(scale*scenario.Retries.longestSurvivedOutage().Seconds())+plan.CheckDuration).Round(time.Second),
 	}
@@ -146,7 +149,8 @@ func (a *Answer) compareOutage(run plan.Run, scale float64) (description string,
 // predictRows fills in the predictions for a run's scenario, and flags those with a wide range.
 func predictRows(m *Model, s Scenario, rows []plan.Comparison) error {
 	predicted, err := PredictRange(m, s)
-	unsure := fmt.Sprintf("a change of %s in the capacity moves it by more than %s", format.Percent(m.curve.noise), format.Percent(plan.PredictionTolerance))
+	unsure := fmt.Sprintf("a change of %s in the capacity moves it by more than %s",
+		format.Percent(m.curve.noise), format.Percent(plan.PredictionTolerance))
 	if m.followsEachMessage(s) {
 		unsure = "it varies from run to run"
 	}
@@ -182,8 +186,11 @@ func (a *Answer) scaleDownFleet(check *plan.Check, length time.Duration) []strin
 		scale = min(1, max(scale, minFleetCheck/(to-from)))
 	}
 	load := plan.Load{
-		Rate: m.curve.capacityOf(n) / full.Capacity * full.Peak, Arrivals: arrival.Constant, Warmup: plan.CheckWarmup,
-		Duration: seconds(scale * (to - from)).Round(time.Millisecond), DrainTimeout: max(m.profile.Drain.Timeout, plan.CheckDuration),
+		Rate:         m.curve.capacityOf(n) / full.Capacity * full.Peak,
+		Arrivals:     arrival.Constant,
+		Warmup:       plan.CheckWarmup,
+		Duration:     seconds(scale * (to - from)).Round(time.Millisecond),
+		DrainTimeout: max(m.profile.Drain.Timeout, plan.CheckDuration),
 	}
 	width := (to - from) / steps
 	for i := range steps {
@@ -264,9 +271,14 @@ func compareFleet(m *Model, run plan.Run, load plan.Load) (description string, r
 	if len(r.Faults) == 1 {
 		scenario.Outage = Outage{From: run.Profile.Faults[0].From.Seconds(), For: r.Faults[0].EndSeconds - r.Faults[0].StartSeconds}
 		drainedAge := drainedShare*result.OrZero(oldest) + cmp.Or(m.attempts.successTime.Seconds(), m.attempts.latency)
-		rows = append(rows, plan.Comparison{Name: "drain time", Path: plan.DrainPath, Measured: measuredDrain(r, drainedAge)})
+		rows = append(rows, plan.Comparison{
+			Name:     "drain time",
+			Path:     plan.DrainPath,
+			Measured: measuredDrain(r, drainedAge),
+		})
 	}
-	description = fmt.Sprintf("the scenario scaled down to %s, %s and %s", plan.InstancesText(scenario.Instances), format.Rate(load.Rate), result.DurationText(load.Duration.Seconds()))
+	description = fmt.Sprintf("the scenario scaled down to %s, %s and %s",
+		plan.InstancesText(scenario.Instances), format.Rate(load.Rate), result.DurationText(load.Duration.Seconds()))
 	return description, rows, predictRows(m, scenario, rows)
 }
 

@@ -14,7 +14,14 @@ func Rates() []*search.Search {
 	s := search.ForRate(&profile.Profile{Name: "mine", Load: profile.Load{Rate: 1200, Duration: 10 * time.Second}}, search.Fixed{})
 	probe := func(at, goodput, p99 float64, dir, bottleneck string) search.Probe {
 		p := search.Probe{
-			Value: at, Holds: goodput == at, Run: "run-" + dir, Dir: dir, Goodput: &goodput, P50: result.Number(p99 / 4), P95: result.Number(p99 / 2), P99: &p99,
+			Value:      at,
+			Holds:      goodput == at,
+			Run:        "run-" + dir,
+			Dir:        dir,
+			Goodput:    &goodput,
+			P50:        result.Number(p99 / 4),
+			P95:        result.Number(p99 / 2),
+			P99:        &p99,
 			Bottleneck: &result.Bottleneck{Name: bottleneck},
 		}
 		if !p.Holds {
@@ -39,7 +46,12 @@ func Outages() []*search.Search {
 		p := &profile.Profile{Load: profile.Load{Rate: rate}}
 		all[i] = search.ForOutage(search.Outage{Profile: p, Fault: profile.Fault{Kind: profile.FaultPostgresStop}}, 30*time.Second)
 	}
-	all[0].Probes = []search.Probe{{Value: 5, Holds: true, RecoverySeconds: result.Number(7.25), Run: "a"}, {Value: 10, Because: "312 messages were parked", RecoverySeconds: result.Number(9), Run: "b"}}
+	all[0].Probes = []search.Probe{{
+		Value:           5,
+		Holds:           true,
+		RecoverySeconds: result.Number(7.25),
+		Run:             "a",
+	}, {Value: 10, Because: "312 messages were parked", RecoverySeconds: result.Number(9), Run: "b"}}
 	all[1].Probes = []search.Probe{{Value: 5, Because: "312 messages were parked", Run: "c"}}
 	return all
 }

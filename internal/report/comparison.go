@@ -17,7 +17,8 @@ import (
 // outcomes are not coloured.
 var outcomeClasses = map[string]string{
 	string(compare.Better): "good", string(compare.Worse): "bad",
-	string(gate.Pass): "good", string(gate.Fail): "bad", string(gate.Broken): "bad", string(gate.Invalid): "warn", string(gate.Accepted): "warn", string(gate.Known): "warn",
+	string(gate.Pass): "good", string(gate.Fail): "bad", string(gate.Broken): "bad",
+	string(gate.Invalid): "warn", string(gate.Accepted): "warn", string(gate.Known): "warn",
 }
 
 // comparePage shows the first side, which is a set of runs, against each of the others.
@@ -81,7 +82,9 @@ func (s *sides) changesSection(title string, rows []compare.RowSummary) section 
 
 func compareVerdict(c *compare.Summary) (word, class string) {
 	has := func(outcomes ...compare.Change) bool {
-		return slices.ContainsFunc(slices.Concat(c.Measures, c.Rows), func(r compare.RowSummary) bool { return slices.Contains(outcomes, compare.Change(r.Outcome)) })
+		return slices.ContainsFunc(slices.Concat(c.Measures, c.Rows), func(r compare.RowSummary) bool {
+			return slices.Contains(outcomes, compare.Change(r.Outcome))
+		})
 	}
 	switch {
 	case c.Broken:

@@ -29,5 +29,6 @@ func withContents(page []byte) []byte {
 		return page
 	}
 	const headerEnd = "</header>"
-	return bytes.Replace(anchored, []byte(headerEnd), fmt.Appendf(nil, "%s\n<nav class=\"contents\" aria-label=\"Contents\"><ul>%s</ul></nav>", headerEnd, links), 1)
+	endWithContents := fmt.Appendf(nil, "%s\n<nav class=\"contents\" aria-label=\"Contents\"><ul>%s</ul></nav>", headerEnd, links)
+	return bytes.Replace(anchored, []byte(headerEnd), endWithContents, 1)
 }

@@ -32,7 +32,8 @@ func SweepCSV(w io.Writer, r *sweep.Report) error {
 	for _, o := range r.Objectives {
 		head = append(head, o.Path)
 	}
-	head = append(head, "runs", "eligible", "unbeaten", "retry_storm.recovery_seconds", "retry_storm.peak_returns_per_second", "messages.parked", "bottleneck", "given_up")
+	head = append(head, "runs", "eligible", "unbeaten",
+		"retry_storm.recovery_seconds", "retry_storm.peak_returns_per_second", "messages.parked", "bottleneck", "given_up")
 	for _, m := range r.Measures {
 		head = append(head, m.Path)
 	}
@@ -48,7 +49,8 @@ func SweepCSV(w io.Writer, r *sweep.Report) error {
 		if row.GivenUp != nil {
 			givenUp = strconv.FormatInt(*row.GivenUp, 10)
 		}
-		line = slices.Concat(line, exactTexts([]*float64{retries.Recovery, retries.PeakReturns, retries.Parked}), []string{rowBottleneck(&row), givenUp}, exactTexts(row.Measures))
+		line = slices.Concat(line, exactTexts([]*float64{retries.Recovery, retries.PeakReturns, retries.Parked}),
+			[]string{rowBottleneck(&row), givenUp}, exactTexts(row.Measures))
 		for _, a := range r.Adjusted {
 			line = append(line, a.Values[cell])
 		}

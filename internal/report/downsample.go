@@ -78,9 +78,8 @@ func lttb(xs, ys []float64, known []int, n int) []int {
 		nextX := meanOfRows(xs, next)
 		nextY := meanOfRows(ys, next)
 		last := out[len(out)-1]
-		out = append(out, slices.MaxFunc(bucket(i), func(a, b int) int {
-			return cmp.Compare(doubledTriangleArea(xs[last], ys[last], xs[a], ys[a], nextX, nextY), doubledTriangleArea(xs[last], ys[last], xs[b], ys[b], nextX, nextY))
-		}))
+		areaAt := func(row int) float64 { return doubledTriangleArea(xs[last], ys[last], xs[row], ys[row], nextX, nextY) }
+		out = append(out, slices.MaxFunc(bucket(i), func(a, b int) int { return cmp.Compare(areaAt(a), areaAt(b)) }))
 	}
 	return append(out, known[len(known)-1])
 }

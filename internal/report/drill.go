@@ -48,7 +48,14 @@ func DrillsHTML(w io.Writer, a *drill.Answer, dir, pageDir string) error {
 
 // writeSuite writes the page. href returns the link to the report of a drill that was run, or "".
 func writeSuite(w io.Writer, a *drill.Answer, href func(*drill.Outcome) string) error {
-	classes := map[string]string{"": "warn", string(drill.Pass): "good", string(drill.Fail): "bad", string(drill.Inconclusive): "warn", string(result.Invalid): "warn", string(drill.Skipped): "skipped"}
+	classes := map[string]string{
+		"":                         "warn",
+		string(drill.Pass):         "good",
+		string(drill.Fail):         "bad",
+		string(drill.Inconclusive): "warn",
+		string(result.Invalid):     "warn",
+		string(drill.Skipped):      "skipped",
+	}
 	t, err := template.New(FileSuite).Funcs(template.FuncMap{
 		"style":  func() template.CSS { return template.CSS(web.Report().Style) },
 		"class":  func(status any) string { return classes[fmt.Sprint(status)] },

@@ -133,7 +133,8 @@ func (c *gateComment) addFolded() {
 	r := c.report
 	_, rest := gateMetrics(r)
 	list := labelledBullets("Metric", explainMetrics(r)...) + labelledBullets("Confidence", format.Names(r.Certainty())) + labelledBullets("Base", r.Base) +
-		labelledBullets("Not checked", notChecked(r)...) + labelledBullets("Changed", r.Comparison.Summary("").Settings...) + labelledBullets("Note", r.Reservations()...)
+		labelledBullets("Not checked", notChecked(r)...) + labelledBullets("Changed", r.Comparison.Summary("").Settings...) +
+		labelledBullets("Note", r.Reservations()...)
 	if busy := r.Comparison.Busy(); busy.Noisy > 0 && !r.LacksQuiet() {
 		list += labelledBullets("Machine", "timings are "+busy.Text())
 	}

@@ -101,7 +101,8 @@ func HTML(w io.Writer, runs ...*Run) error {
 
 // renderPage executes one of the pages.
 func renderPage(w io.Writer, name string, data any) error {
-	t, err := template.New(name).Funcs(template.FuncMap{"anchor": definitionID, "pathParts": pathParts, "proseParts": proseParts}).ParseFS(pages, name, "parts.html")
+	funcs := template.FuncMap{"anchor": definitionID, "pathParts": pathParts, "proseParts": proseParts}
+	t, err := template.New(name).Funcs(funcs).ParseFS(pages, name, "parts.html")
 	if err != nil {
 		return err
 	}

@@ -38,7 +38,11 @@ func fleetPage(a *plan.Plan) *answerPage {
 			Table: gridOf(table.Demand(a)),
 			List:  asSentences(table.DiskTexts(a)),
 		},
-		section{Title: "Measured", List: slices.Concat([]string{measuredText(a.Instances) + " " + a.Certainty.Hardware + "."}, verificationSentences(a.Verification), prefixedSentences("Excluded: ", a.Certainty.Excluded))},
+		section{Title: "Measured", List: slices.Concat(
+			[]string{measuredText(a.Instances) + " " + a.Certainty.Hardware + "."},
+			verificationSentences(a.Verification),
+			prefixedSentences("Excluded: ", a.Certainty.Excluded),
+		)},
 	)
 	return p
 }

@@ -39,7 +39,8 @@ func ratePage(r *search.RateReport, links linker) *answerPage {
 	p.Tiles = rateTiles(r)
 	p.addSections(
 		section{Title: "Latency and goodput over the offered rate", Plots: ratePlots(r), Text: []string{
-			"End-to-end latency (sojourn) is the time from when a message was due until it was processed. A hollow dot is a rate that failed, and the shading begins at the lowest of them.",
+			"End-to-end latency (sojourn) is the time from when a message was due until it was processed. " +
+				"A hollow dot is a rate that failed, and the shading begins at the lowest of them.",
 		}},
 		section{
 			Title: "Tested rates",
@@ -172,7 +173,9 @@ func outagePage(r *search.OutageReport, links linker) *answerPage {
 			Plots: plotViews(recoveryPlot(&l)),
 			Table: outageTable(l.Probes, links),
 			Text: []string{
-				"Recovery is the time from the end of the outage until the system was back to normal. A hollow dot is a run that failed, and a run without a recovery has no dot. The shading begins at the shortest outage that failed.",
+				"Recovery is the time from the end of the outage until the system was back to normal. " +
+					"A hollow dot is a run that failed, and a run without a recovery has no dot. " +
+					"The shading begins at the shortest outage that failed.",
 			},
 		})
 	}
@@ -222,7 +225,8 @@ func outageTable(probes []search.OutageProbe, links linker) *grid {
 	for _, p := range probes {
 		recovery := table.Or("not seen", p.RecoverySeconds, result.DurationText)
 		g.Rows = append(g.Rows, []cell{
-			{Text: result.DurationText(p.Outage)}, outcomeCell(p.Holds, "survived"), {Text: recovery}, {Text: bottleneckName(p.Bottleneck)}, links.runLinksCell(p.Dir), {Text: p.Because, Class: "prose"},
+			{Text: result.DurationText(p.Outage)}, outcomeCell(p.Holds, "survived"), {Text: recovery},
+			{Text: bottleneckName(p.Bottleneck)}, links.runLinksCell(p.Dir), {Text: p.Because, Class: "prose"},
 		})
 	}
 	return g

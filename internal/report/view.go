@@ -161,7 +161,10 @@ func latencyRows(l *result.Latencies) []row {
 		{"tier delay error", "delay_error", l.DelayError},
 	} {
 		if entry.l != nil {
-			out = append(out, row{entry.name, definitionID(entry.key), []string{result.DurationText(entry.l.P50), result.DurationText(entry.l.P90), result.DurationText(entry.l.P99), result.DurationText(entry.l.P999), result.DurationText(entry.l.Max), format.Count(entry.l.Count)}})
+			out = append(out, row{entry.name, definitionID(entry.key), []string{
+				result.DurationText(entry.l.P50), result.DurationText(entry.l.P90), result.DurationText(entry.l.P99),
+				result.DurationText(entry.l.P999), result.DurationText(entry.l.Max), format.Count(entry.l.Count),
+			}})
 		}
 	}
 	return out

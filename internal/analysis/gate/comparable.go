@@ -90,7 +90,9 @@ func setFlagHint(d *compare.Difference) string {
 // same workload to be comparable.
 func WorkloadDifference(settings []compare.Difference) *compare.Difference {
 	for i := range settings {
-		if path := settings[i].Path; strings.HasPrefix(path, "load.") || strings.HasPrefix(path, "message.") || path == "faults" || strings.HasPrefix(path, "faults.") {
+		path := settings[i].Path
+		isFault := path == "faults" || strings.HasPrefix(path, "faults.")
+		if strings.HasPrefix(path, "load.") || strings.HasPrefix(path, "message.") || isFault {
 			return &settings[i]
 		}
 	}

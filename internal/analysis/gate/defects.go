@@ -54,7 +54,8 @@ func newDiagnoses(c *compare.Comparison) (checks []Check) {
 func observedAlike(c *compare.Comparison) bool {
 	return len(c.AllA) > 0 && !slices.ContainsFunc(c.AllA, func(r *result.Result) bool {
 		candidate := c.AllB[0]
-		return r.Run.Version != candidate.Run.Version || r.Run.Revision != candidate.Run.Revision || r.Observed.Lacks(result.SeeEachDelivery) || r.Commits() == nil && candidate.Commits() != nil
+		otherRelease := r.Run.Version != candidate.Run.Version || r.Run.Revision != candidate.Run.Revision
+		return otherRelease || r.Observed.Lacks(result.SeeEachDelivery) || r.Commits() == nil && candidate.Commits() != nil
 	})
 }
 

@@ -274,7 +274,9 @@ func (r *Report) MayBeUnsafe() bool {
 
 // StaysUndecided reports whether the gate is undecided for a reason that more pairs would not change.
 func (r *Report) StaysUndecided() bool {
-	return r.Status == Undecided && slices.ContainsFunc(r.Checks, func(c Check) bool { return c.Status == Undecided && (c.IsDrill() || c.IsOutcome() && c.Conclusive) })
+	return r.Status == Undecided && slices.ContainsFunc(r.Checks, func(c Check) bool {
+		return c.Status == Undecided && (c.IsDrill() || c.IsOutcome() && c.Conclusive)
+	})
 }
 
 // LacksPairs reports whether the gate cannot judge because too few runs, or pairs of them, are

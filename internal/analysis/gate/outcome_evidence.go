@@ -143,7 +143,10 @@ const (
 func (s *outcomeSamples) compareShares() worsening {
 	baseline := s.harmOf(s.baseline)
 	candidate := s.harmOf(s.candidate)
-	w := worsening{share: max(0, candidate.harmedShare()-baseline.harmedShare()), messages: candidate.messages * float64(len(s.candidateSeeds())) / float64(len(s.candidate))}
+	w := worsening{
+		share:    max(0, candidate.harmedShare()-baseline.harmedShare()),
+		messages: candidate.messages * float64(len(s.candidateSeeds())) / float64(len(s.candidate)),
+	}
 	if w.share == 0 {
 		return w
 	}
@@ -197,7 +200,8 @@ func (s *outcomeSamples) stoppedShare() float64 {
 	stopped := func(x sample) bool {
 		return openShare(x) > 0.1 && math.Pow(1-shareWith([]sample{x}), float64(x.Open)) < unlikely
 	}
-	if len(s.candidate) < minSeparatedRuns || slices.ContainsFunc(s.baseline, stopped) || slices.ContainsFunc(s.candidate, func(x sample) bool { return !stopped(x) }) {
+	continued := func(x sample) bool { return !stopped(x) }
+	if len(s.candidate) < minSeparatedRuns || slices.ContainsFunc(s.baseline, stopped) || slices.ContainsFunc(s.candidate, continued) {
 		return 0
 	}
 	return openShare(s.candidate[0])

@@ -115,7 +115,9 @@ func (check *Check) MeasuredRows(r *result.Result) []Comparison {
 	rows := []Comparison{{Name: "goodput/s", Path: goodputPath}}
 	// The percentiles of a shortened run would mix shortened waits with handler times that are not.
 	if check.TimeScale == 1 {
-		rows = append(rows, Comparison{Name: "sojourn p50", Path: "latency_seconds.sojourn.p50"}, Comparison{Name: "sojourn p99", Path: "latency_seconds.sojourn.p99"})
+		rows = append(rows,
+			Comparison{Name: "sojourn p50", Path: "latency_seconds.sojourn.p50"},
+			Comparison{Name: "sojourn p99", Path: "latency_seconds.sojourn.p99"})
 	}
 	if check.Request.Outage > 0 {
 		rows = append(rows, Comparison{Name: "oldest message", Path: OldestPath}, Comparison{Name: "recovery", Path: "retry_storm.recovery_seconds"})

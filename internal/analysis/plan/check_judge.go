@@ -98,7 +98,8 @@ func (check *Check) judgeObjectives(verification *Verification, r *result.Result
 	}
 	outcomes := check.evaluateObjectives(&judged)
 	verification.Misses = append(check.implicitMisses(r, verification.Rows[0], exhausted), MissedObjectives(outcomes, "measured")...)
-	if verification.Met = len(verification.Misses) == 0; verification.Met && r.Bottleneck != nil { // the run's own advice would compete with the plan's settings
+	verification.Met = len(verification.Misses) == 0
+	if verification.Met && r.Bottleneck != nil { // the run's own advice would compete with the plan's settings
 		verification.Bottleneck = (&result.Bottleneck{Name: r.Bottleneck.Name, Evidence: r.Bottleneck.Evidence}).String()
 	}
 	undecided := check.Plan.Undecided

@@ -176,7 +176,9 @@ func (r *Report) Outcome() (Outcome, int) {
 		return None, 0
 	case choice.RunnerUp == nil && r.Unmeasured() == 0:
 		return Recommended, choice.Best
-	case choice.Final == nil || choice.Final.Broken || choice.Final.Verdict == compare.Undecided && choice.Final.Tie == nil || slices.Contains(choice.Final.Missed, choice.Winner()):
+	case choice.Final == nil || choice.Final.Broken,
+		choice.Final.Verdict == compare.Undecided && choice.Final.Tie == nil,
+		slices.Contains(choice.Final.Missed, choice.Winner()):
 		return Undecided, choice.Best
 	default:
 		return Recommended, choice.Winner()

@@ -127,7 +127,8 @@ const maxTieTolerances = 2
 // findTie returns the tie for a final without a winner, or nil if the final is too inconclusive to
 // count as one.
 func (r *Report) findTie(c *compare.Comparison, final *Final) *Tie {
-	if final.Verdict != compare.Undecided || final.Broken || len(final.Missed) > 0 || final.Pairs < compare.MinMeanPairs || !final.equivalent && final.Pairs < stats.MinPairs(1) {
+	tooFewPairs := final.Pairs < compare.MinMeanPairs || !final.equivalent && final.Pairs < stats.MinPairs(1)
+	if final.Verdict != compare.Undecided || final.Broken || len(final.Missed) > 0 || tooFewPairs {
 		return nil
 	}
 	tie := r.cheaperCell(r.Choice.Best, *r.Choice.RunnerUp)

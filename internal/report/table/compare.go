@@ -22,7 +22,10 @@ func MetricCells(r compare.RowSummary) []string {
 	if r.Low != nil {
 		bounds = compare.BoundsText(stats.Interval{Low: 1 + *r.Low, High: 1 + OrInfinite(r.High)})
 	}
-	return []string{name, result.ValueText(r.Metric, *r.A), result.ValueText(r.Metric, *r.B), format.Change(OrInfinite(r.Change)), bounds, format.Magnitude(OrInfinite(r.Noise))}
+	return []string{
+		name, result.ValueText(r.Metric, *r.A), result.ValueText(r.Metric, *r.B),
+		format.Change(OrInfinite(r.Change)), bounds, format.Magnitude(OrInfinite(r.Noise)),
+	}
 }
 
 // MetricValue formats a value of a metric, with the unit of a rate or a CPU time.

@@ -118,7 +118,9 @@ func DemandText(p *plan.Plan) string {
 	per := func(x *float64, show func(float64) string, unit string) string {
 		return Or("", x, func(x float64) string { return show(x) + unit })
 	}
-	return format.Clauses(per(u.Messages, result.NumberText, " deliveries and publishes/s"), per(u.Commits, result.NumberText, " commits/s"), per(u.WALBytes, format.Bytes, "/s WAL"),
+	return format.Clauses(per(u.Messages, result.NumberText, " deliveries and publishes/s"),
+		per(u.Commits, result.NumberText, " commits/s"),
+		per(u.WALBytes, format.Bytes, "/s WAL"),
 		per(p.Demand.BrokerDiskBytes, format.Bytes, " broker disk"))
 }
 

@@ -97,7 +97,8 @@ func SweepSettings(r *sweep.Report) (columns []SweepColumn) {
 // one in parentheses.
 func SweepMeasures(r *sweep.Report) (columns []SweepColumn) {
 	shortTitles := map[string]string{
-		result.OldestAgeName: "oldest age", result.ConfirmLatencyName: "confirm p99", result.RetryStormName: "retry storm/s", result.InboxThroughputName: "inbox msg/s",
+		result.OldestAgeName: "oldest age", result.ConfirmLatencyName: "confirm p99",
+		result.RetryStormName: "retry storm/s", result.InboxThroughputName: "inbox msg/s",
 	}
 	for k, m := range r.Measures {
 		columns = append(columns, SweepColumnOf(r, measureTitle(m), shortTitles[m.Name], func(cell int) string { return measureText(&r.Rows[cell], m, k) }))
@@ -109,7 +110,8 @@ func SweepMeasures(r *sweep.Report) (columns []SweepColumn) {
 		return SweepColumnOf(r, title, short, func(cell int) string { return text(r.Rows[cell].Retries) })
 	}
 	if r.Measures == nil { // earlier releases stored two of the measures with the retries
-		columns = append(columns, retries(result.OldestAgeName, "", (*sweep.Retries).OldestAgeText), retries(result.RetryStormName, "", (*sweep.Retries).PeakText))
+		columns = append(columns, retries(result.OldestAgeName, "", (*sweep.Retries).OldestAgeText),
+			retries(result.RetryStormName, "", (*sweep.Retries).PeakText))
 	}
 	return append(columns, retries("Recovery time", "recovery", (*sweep.Retries).RecoveryText), retries("Parked", "parked", (*sweep.Retries).ParkedText))
 }

@@ -33,7 +33,8 @@ func Comparison(w io.Writer, s compare.Summary) error {
 	fmt.Fprintf(&b, "A  %s, %s\nB  %s, %s\n", result.Plain(s.A.Name), result.RunsText(len(s.A.Dirs)), result.Plain(s.B.Name), result.RunsText(len(s.B.Dirs)))
 	if len(s.Measures)+len(s.Rows) > 0 {
 		fmt.Fprintf(&b, "\n%s\n", strings.Join(comparisonTable(s), "\n"))
-		fmt.Fprintf(&b, "\n  Values are medians, and the change is shown with its %s. p is from the %s, Holm-adjusted. ~ means not significant.\n", result.Plain(s.Interval), test)
+		fmt.Fprintf(&b, "\n  Values are medians, and the change is shown with its %s. p is from the %s, Holm-adjusted. ~ means not significant.\n",
+			result.Plain(s.Interval), test)
 	}
 	writeList(&b, "Settings that differ", s.Settings)
 	writeList(&b, "Warnings", format.AllNames(s.Warnings))

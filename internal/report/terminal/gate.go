@@ -47,7 +47,12 @@ func GateScreen(r *gate.Report, columns int) Screen {
 		unjudged = nil // the verdict says that nothing was judged
 	}
 	fields = append(fields, listField("Outcomes", 3, r.OutcomeNotes()...), listField("Drills", 3, r.DrillsText()...), listField("New", 3, r.NewDiagnoses()...))
-	revisions := []Field{listField("Accepted", 2, r.AcceptedFor...), listField("Ignored", 3, r.IgnoredTrailers()...), trailerField(r), listField("Base", 2, r.Base)}
+	revisions := []Field{
+		listField("Accepted", 2, r.AcceptedFor...),
+		listField("Ignored", 3, r.IgnoredTrailers()...),
+		trailerField(r),
+		listField("Base", 2, r.Base),
+	}
 	s.Fields = slices.Concat(s.Fields, fields, revisions, busyFields(r.Comparison.Busy(), r.LacksQuiet()), []Field{
 		listField("Confidence", 2, format.Names(r.Certainty())),
 		wholeField("Not checked", 2, unjudged...),

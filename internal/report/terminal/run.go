@@ -21,7 +21,8 @@ func RunScreen(r *result.Result) Screen {
 	p := profile.Recorded(r.Profile)
 	problems := r.Problems()
 	s := Screen{Verdict: r.Verdict.Word(), Headline: runHeadline(r, problems)}
-	s.Fields = slices.Concat(problemFields(r, problems), caveatFields(r, problems), uncheckedFields(r), figureFields(r, p), limitFields(r), warningFields(r), []Field{machineField(r)})
+	s.Fields = slices.Concat(problemFields(r, problems), caveatFields(r, problems), uncheckedFields(r),
+		figureFields(r, p), limitFields(r), warningFields(r), []Field{machineField(r)})
 	if r.Dir != "" {
 		s.Links = []Field{{Label: "Details", Text: "spillway report " + profile.ShellPath(r.Dir)}, {Label: "Report", Text: reportPath(r)}}
 	}
@@ -146,7 +147,10 @@ func limitFields(r *result.Result) []Field {
 
 // warningFields lists the warnings that no other field covers.
 func warningFields(r *result.Result) []Field {
-	covered := []string{result.CodeFellBehind, result.CodeInterrupted, result.CodeEffectsNotChecked, result.CodeMetastable, result.CodeUnscaledTimer, result.CodeLoggedError, result.CodeRowSecurityBypassed}
+	covered := []string{
+		result.CodeFellBehind, result.CodeInterrupted, result.CodeEffectsNotChecked, result.CodeMetastable,
+		result.CodeUnscaledTimer, result.CodeLoggedError, result.CodeRowSecurityBypassed,
+	}
 	first, _ := r.FirstMessages()
 	var texts []string
 	for _, f := range r.Findings {

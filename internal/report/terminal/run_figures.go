@@ -241,18 +241,32 @@ func accountText(r *result.Result) string {
 	if r.Effect != nil && r.Effect.Service != nil {
 		elsewhere = some(r.Effect.Service.Duplicates, "duplicate calls took effect")
 	}
-	unconfirmed := result.Joined(", ", some(m.Shed, "shed"), some(m.OutboxPending, "in the outbox"), some(m.Returned, "returned"), some(m.Nacked, "nacked"), some(m.Unknown, "unconfirmed"))
+	unconfirmed := result.Joined(", ", some(m.Shed, "shed"), some(m.OutboxPending, "in the outbox"),
+		some(m.Returned, "returned"), some(m.Nacked, "nacked"), some(m.Unknown, "unconfirmed"))
 	if r.Requests != nil { // requestFields has them
 		unconfirmed = ""
 	} else if unconfirmed != "" {
 		unconfirmed = "(" + unconfirmed + ")"
 	}
-	return result.Joined("; ",
-		result.Joined(", ", result.Joined(" ", result.CountText(m.Offered)+" offered", unconfirmed), known("applied", result.CheckLoss, m.Applied, "applied"), some(m.Settled, "left the queues"),
-			some(m.Refused, "refused"), some(m.Ignored, "ignored"), some(m.QueuedAtEnd, "still queued"), some(m.Expired, "expired")),
-		result.Joined(", ", lost, some(m.NotAudited, "not audited"), known("duplicate_effects", result.CheckDuplicates, m.DuplicateEffects, "duplicated"),
-			elsewhere, some(max(m.MissingEffects, result.OrZero(m.WithoutEffect)), "without effect"), some(result.OrZero(m.OrderViolations), "out of order"), known("parked", result.CheckParking, m.Parked, "parked")),
-		r.EffectsText())
+	states := result.Joined(", ",
+		result.Joined(" ", result.CountText(m.Offered)+" offered", unconfirmed),
+		known("applied", result.CheckLoss, m.Applied, "applied"),
+		some(m.Settled, "left the queues"),
+		some(m.Refused, "refused"),
+		some(m.Ignored, "ignored"),
+		some(m.QueuedAtEnd, "still queued"),
+		some(m.Expired, "expired"),
+	)
+	problems := result.Joined(", ",
+		lost,
+		some(m.NotAudited, "not audited"),
+		known("duplicate_effects", result.CheckDuplicates, m.DuplicateEffects, "duplicated"),
+		elsewhere,
+		some(max(m.MissingEffects, result.OrZero(m.WithoutEffect)), "without effect"),
+		some(result.OrZero(m.OrderViolations), "out of order"),
+		known("parked", result.CheckParking, m.Parked, "parked"),
+	)
+	return result.Joined("; ", states, problems, r.EffectsText())
 }
 
 // latencyText returns the end-to-end latency, and the stage that took most of it.
@@ -319,7 +333,8 @@ func perMessageText(r *result.Result) string {
 			growth = "growing by " + result.BytesText(x) + " per message"
 		}
 	}
-	costs := result.Joined(", ", count("retry_storm.amplification", "delivery", "deliveries"), count("work.statements_per_message", "statement", "statements"), cpu)
+	costs := result.Joined(", ", count("retry_storm.amplification", "delivery", "deliveries"),
+		count("work.statements_per_message", "statement", "statements"), cpu)
 	return result.Joined("; ", costs, result.Joined(", ", peak, growth))
 }
 
@@ -373,7 +388,8 @@ func backlogText(b *result.Backlog) string {
 	case b.DrainSeconds == nil || b.DrainPerSecond == nil:
 		return result.CountText(b.Messages) + " messages, not drained when the run ended"
 	}
-	text := result.CountText(b.Messages) + " messages, drained in " + result.DurationText(*b.DrainSeconds) + " at " + result.NumberText(*b.DrainPerSecond) + " msg/s"
+	text := result.CountText(b.Messages) + " messages, drained in " + result.DurationText(*b.DrainSeconds) +
+		" at " + result.NumberText(*b.DrainPerSecond) + " msg/s"
 	if b.OutlastedLoad {
 		text += ", partly after the load had ended"
 	}

@@ -89,7 +89,10 @@ func searchTable(s *search.Search) [][]string {
 			value = s.ValueText(p.Rate)
 			middle = s.RecoveryAt(p.Rate)
 		}
-		rows = append(rows, []string{value, table.OrDash(p.Goodput, result.NumberText), table.OrDash(middle, result.DurationText), table.OrDash(p.P99, result.DurationText), valueOutcome(s, p.Rate)})
+		rows = append(rows, []string{
+			value, table.OrDash(p.Goodput, result.NumberText), table.OrDash(middle, result.DurationText),
+			table.OrDash(p.P99, result.DurationText), valueOutcome(s, p.Rate),
+		})
 	}
 	return rows
 }

@@ -57,7 +57,8 @@ func (s *summary) writeVerdict() {
 		s.printf("      why: %s\n      what to do: %s\n", result.Plain(r.Noise()), advice)
 	}
 	s.printf("      run %s, %s, seed %d, spillway %s\n", result.Plain(cmp.Or(r.Run.ID, "unknown")),
-		result.DurationText(r.Run.FinishedAt.Sub(r.Run.StartedAt).Truncate(100*time.Millisecond).Seconds()), r.Run.Seed, result.Plain(cmp.Or(r.Run.Version, "unknown")))
+		result.DurationText(r.Run.FinishedAt.Sub(r.Run.StartedAt).Truncate(100*time.Millisecond).Seconds()),
+		r.Run.Seed, result.Plain(cmp.Or(r.Run.Version, "unknown")))
 	e := &r.Environment
 	where := ""
 	if others := r.Run.OtherInstances(); others != "" {

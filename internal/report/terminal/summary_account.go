@@ -61,8 +61,9 @@ func (s *summary) writeAccount() {
 // writeWorkerCounts prints the counts that only the built-in workers have.
 func (s *summary) writeWorkerCounts() {
 	if o := s.r.Order; o != nil {
-		s.printf("  order policy %s: %s version regressions, %s version gaps, %s overtaken; %s deferred for up to %s; shards blocked for %s\n", result.Plain(o.Policy),
-			result.CountText(o.WentBack), result.CountText(o.Skipped), result.CountText(o.Overtaken), result.CountText(o.Waiters), result.DurationText(o.WaitedSecondsMax), result.DurationText(o.BlockedSeconds))
+		s.printf("  order policy %s: %s version regressions, %s version gaps, %s overtaken; %s deferred for up to %s; shards blocked for %s\n",
+			result.Plain(o.Policy), result.CountText(o.WentBack), result.CountText(o.Skipped), result.CountText(o.Overtaken),
+			result.CountText(o.Waiters), result.DurationText(o.WaitedSecondsMax), result.DurationText(o.BlockedSeconds))
 	}
 	if e := s.r.Inbox.Events; e != nil && e.Refused+e.Rows+e.Distinct > 0 {
 		s.printf("  %s refusals: %s events in the outbox, %s at the broker (plus %s duplicates)\n",

@@ -51,7 +51,10 @@ func (s *summary) writeLatencies() {
 		{"tier delay error", l.DelayError},
 	} {
 		if row.latency != nil {
-			rows = append(rows, []string{row.name, result.DurationText(row.latency.P50), result.DurationText(row.latency.P99), result.DurationText(row.latency.P999), result.DurationText(row.latency.Max), result.CountText(row.latency.Count)})
+			rows = append(rows, []string{
+				row.name, result.DurationText(row.latency.P50), result.DurationText(row.latency.P99),
+				result.DurationText(row.latency.P999), result.DurationText(row.latency.Max), result.CountText(row.latency.Count),
+			})
 		}
 	}
 	s.table(rows)
@@ -98,7 +101,10 @@ func (s *summary) writeAges() {
 	rows := [][]string{{"Oldest-message age", "p50", "p99", "max", "end"}}
 	add := func(name string, age *result.Age) {
 		if age != nil {
-			rows = append(rows, []string{name, result.DurationText(age.P50), result.DurationText(age.P99), result.DurationText(age.Max), result.DurationText(age.End)})
+			rows = append(rows, []string{
+				name, result.DurationText(age.P50), result.DurationText(age.P99),
+				result.DurationText(age.Max), result.DurationText(age.End),
+			})
 		}
 	}
 	add("in the work queue", a.Work)
@@ -199,7 +205,8 @@ func (s *summary) writeSignals() {
 		what string
 	}{
 		{signals.Reconnects, "reconnects"}, {signals.ConsumerCancels, "consumer cancels"}, {signals.BreakerOpens, "breaker openings"},
-		{signals.Nacks, "publishes nacked"}, {signals.Unknowns, "publishes with unknown outcome"}, {signals.CatchUp.Late, "messages behind schedule at the publisher"}, {signals.CatchUp.Bursts, "bursts"},
+		{signals.Nacks, "publishes nacked"}, {signals.Unknowns, "publishes with unknown outcome"},
+		{signals.CatchUp.Late, "messages behind schedule at the publisher"}, {signals.CatchUp.Bursts, "bursts"},
 	} {
 		if c.n > 0 {
 			parts = append(parts, result.CountText(c.n)+" "+c.what)
@@ -208,7 +215,11 @@ func (s *summary) writeSignals() {
 	for _, d := range []struct {
 		x    *float64
 		what string
-	}{{signals.BlockedSeconds, "blocked"}, {signals.BreakerOpenSeconds, "with the breaker open"}, {signals.PoolWaitSeconds, "waiting for database connections"}} {
+	}{
+		{signals.BlockedSeconds, "blocked"},
+		{signals.BreakerOpenSeconds, "with the breaker open"},
+		{signals.PoolWaitSeconds, "waiting for database connections"},
+	} {
 		if d.x != nil && *d.x >= 0.001 {
 			parts = append(parts, result.DurationText(*d.x)+" "+d.what)
 		}

@@ -30,7 +30,11 @@ func SweepScreen(r *sweep.Report, columns int) Screen {
 	if r.LeftOut > 0 {
 		unchecked = append(unchecked, result.RunsText(r.LeftOut)+" beyond --budget")
 	}
-	s.Fields = append(s.Fields, wholeField("Not checked", 2, unchecked...), listField("Notes", 2, append(r.MainNotes(), compare.ShortenedNotes(r.Results)...)...), listField("Time scale", 2, r.RealTime))
+	s.Fields = append(s.Fields,
+		wholeField("Not checked", 2, unchecked...),
+		listField("Notes", 2, append(r.MainNotes(), compare.ShortenedNotes(r.Results)...)...),
+		listField("Time scale", 2, r.RealTime),
+	)
 	return s
 }
 

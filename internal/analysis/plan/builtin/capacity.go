@@ -21,13 +21,15 @@ func (pl *planner) throughputBounds() []bound {
 	workers := &pl.planned.Workers
 	bounds := []bound{pl.workerBound()}
 	if pool := poolSizeOf(pl.planned); pool > 0 {
-		bounds = append(bounds, bound{fmt.Sprintf("workers.pool_size=%d", workers.PoolSize), "all database connections are in use", float64(pool) / pl.calibration.Database.Mean().Seconds()})
+		rate := float64(pool) / pl.calibration.Database.Mean().Seconds()
+		bounds = append(bounds, bound{fmt.Sprintf("workers.pool_size=%d", workers.PoolSize), "all database connections are in use", rate})
 	}
 	if workers.RateLimit > 0 {
 		bounds = append(bounds, bound{fmt.Sprintf("workers.rate_limit=%g", workers.RateLimit), "workers.rate_limit is reached", workers.RateLimit})
 	}
 	if slots := workers.Service.Slots; slots > 0 && meanWorkTime(pl.planned) > 0 {
-		bounds = append(bounds, bound{fmt.Sprintf("workers.service.slots=%d", slots), "the dependency that handlers call is saturated", float64(slots) / meanWorkTime(pl.planned)})
+		rate := float64(slots) / meanWorkTime(pl.planned)
+		bounds = append(bounds, bound{fmt.Sprintf("workers.service.slots=%d", slots), "the dependency that handlers call is saturated", rate})
 	}
 	switch servers := pl.calibration.ceilingFor(pl.handlerCount(), meanWorkTime(pl.planned)); {
 	case pl.calibration.hasMeasuredCeiling():

@@ -141,7 +141,7 @@ func (pl *planner) handlerTimes() (sim.Times, error) {
 // maxFailureRate returns the maximum failed attempts per second of one queue while the database is
 // down.
 func (pl *planner) maxFailureRate() float64 {
-	return float64(pl.planned.Workers.Count*pl.planned.Workers.Concurrency) / (meanWorkTime(pl.planned) + max(plan.MinCallTime, pl.calibration.Confirm).Seconds())
+	return float64(pl.handlerCount()) / (meanWorkTime(pl.planned) + max(plan.MinCallTime, pl.calibration.Confirm).Seconds())
 }
 
 // maxDeadLetterRate returns the maximum messages per second that one retry tier can dead-letter.

@@ -55,7 +55,8 @@ func (pl *planner) addCertainty(f *Forecast) {
 	requested := float64(pl.req.Size)
 	measured := float64(c.Size)
 	if requested > 0 && max(requested, measured) > sizeTolerance*min(requested, measured) {
-		certainty.AddCaveat("the runs used bodies of %d bytes: the requested %d bytes affect only the disk estimate, not the speed of handlers and servers", c.Size, pl.req.Size)
+		certainty.AddCaveat("the runs used bodies of %d bytes: the requested %d bytes affect only the disk estimate, not the speed of handlers and servers",
+			c.Size, pl.req.Size)
 	}
 	if windowFills(pl.planned, c) {
 		certainty.AddCaveat("%s", windowCaveat)

@@ -16,7 +16,8 @@ func CheckRequest(r *plan.Request) error {
 	case r.OutageOf == plan.OfDependency:
 		return fmt.Errorf("%w: --outage-of dependency is for your own service; to simulate the fault workers.fail, use --predict", plan.ErrRequest)
 	case r.Peak > 0 || r.Traffic != nil || r.StartTime > 0 || r.MaxConnections > 0:
-		return fmt.Errorf("%w: --peak, --traffic, --start-time and --max-connections are for your own service; for the built-in workers, give the peak as --rate, or use --day", plan.ErrRequest)
+		return fmt.Errorf("%w: --peak, --traffic, --start-time and --max-connections are for your own service; "+
+			"for the built-in workers, give the peak as --rate, or use --day", plan.ErrRequest)
 	case r.Within > 0 && r.Backlog == 0:
 		return fmt.Errorf("%w: --within needs --backlog", plan.ErrRequest)
 	default:

@@ -231,7 +231,8 @@ func (pl *planner) applySizing(size sizing) {
 	}
 	workers.AckBatch = min(original.AckBatch, workers.Prefetch)
 	workers.PoolSize = original.PoolSize
-	if free := pl.calibration.freeConnections(); workers.PoolSize == 0 && free > 0 && pl.databaseConnections() > free && !pl.req.SetByUser("workers.pool_size") {
+	free := pl.calibration.freeConnections()
+	if workers.PoolSize == 0 && free > 0 && pl.databaseConnections() > free && !pl.req.SetByUser("workers.pool_size") {
 		workers.PoolSize = max(1, min(free/pl.req.Queues, pl.poolNeeded())/max(1, workers.Processes))
 	}
 	if pl.req.Backlog > 0 {

@@ -243,9 +243,11 @@ func (a *Answer) recommendRetries(best *Range) error {
 		return "unchanged"
 	}
 	if len(scenario.Retries.Delays) > 0 {
-		a.addSetting(tiersKey, scenario.Retries.tiersValue(), reason(!slices.Equal(scenario.Retries.Delays, current.Delays), "the closest to the current delays that meet every objective"))
+		a.addSetting(tiersKey, scenario.Retries.tiersValue(),
+			reason(!slices.Equal(scenario.Retries.Delays, current.Delays), "the closest to the current delays that meet every objective"))
 	}
-	a.addSetting(attemptsKey, strconv.Itoa(scenario.Retries.Attempts), reason(scenario.Retries.Attempts != current.Attempts, "with fewer, the outage or a chance failure after it parks messages"))
+	a.addSetting(attemptsKey, strconv.Itoa(scenario.Retries.Attempts),
+		reason(scenario.Retries.Attempts != current.Attempts, "with fewer, the outage or a chance failure after it parks messages"))
 	if moreInstances {
 		a.recommendCount(scenario.Instances, "no delays meet every objective with half as many instances")
 	}
@@ -290,6 +292,7 @@ func (a *Answer) explainMissedRetries(closest *Prediction) error {
 	}
 	a.Objectives = judgeObjectives(&a.req, closest)
 	a.Misses = []string{fmt.Sprintf("no delays from %s to %s help; at best, with %s and service.count=%d, %s",
-		plan.DelayNames(roundDelays[:1]), plan.DelayNames(roundDelays[len(roundDelays)-1:]), scenario.Retries, scenario.Instances, strings.Join(findMisses(&a.req, closest), ", and "))}
+		plan.DelayNames(roundDelays[:1]), plan.DelayNames(roundDelays[len(roundDelays)-1:]),
+		scenario.Retries, scenario.Instances, strings.Join(findMisses(&a.req, closest), ", and "))}
 	return nil
 }

@@ -20,7 +20,8 @@ func whyRetriesAreUnknown(m *Model) string {
 	case m.attempts.successTime == 0:
 		return "no run timed the service's attempts, which takes a run of this release with the wire observer, and its commits or service.done"
 	case r.maxRetriesSeen > 0:
-		return "the retries show no delays, since they waited in the service's process or behind a backlog; lower load.rate, or, if they wait at the broker, " + stateRetriesAdvice
+		return "the retries show no delays, since they waited in the service's process or behind a backlog; " +
+			"lower load.rate, or, if they wait at the broker, " + stateRetriesAdvice
 	default:
 		return "no run shows the service's retry delays; run an outage, or " + stateRetriesAdvice
 	}
@@ -95,7 +96,8 @@ func (r *Range) differenceFrom(run *result.Result) string {
 	if parked := plan.ParkedValid(run); outside(float64(parked), r.Least.Parked, r.Greatest.Parked, parkedNoise) {
 		return fmt.Sprintf("it parked %s messages, not %s", format.Count(parked), format.Count(*r.Median.Parked))
 	}
-	if age := plan.NumberAt(run, plan.OldestPath); age != nil && outside(*age, r.Least.OldestAgeMaxSeconds, r.Greatest.OldestAgeMaxSeconds, outageSlackSeconds) {
+	age := plan.NumberAt(run, plan.OldestPath)
+	if age != nil && outside(*age, r.Least.OldestAgeMaxSeconds, r.Greatest.OldestAgeMaxSeconds, outageSlackSeconds) {
 		return fmt.Sprintf("its oldest age was %s, not %s", result.DurationText(*age), result.DurationText(*r.Median.OldestAgeMaxSeconds))
 	}
 	return ""
@@ -126,8 +128,10 @@ func (a *Answer) doubtUnseenDelays() {
 	if scenario.Outage.For > 0 {
 		retries = scenario.Retries.failuresIn(seconds(scenario.Outage.For))
 	}
-	for unlucky := scenario.Traffic.Messages() * scenario.FailShare; unlucky >= badLuckThreshold && retries < scenario.Retries.Attempts; unlucky *= scenario.FailShare {
+	failing := scenario.Traffic.Messages() * scenario.FailShare // expected messages that need one more retry
+	for failing >= badLuckThreshold && retries < scenario.Retries.Attempts {
 		retries++
+		failing *= scenario.FailShare
 	}
 	if retries = min(retries, scenario.Retries.Attempts-1); retries > model.maxRetriesSeen {
 		a.addLastingDoubt(fmt.Sprintf("a message may have %d retries, and the runs show the delays of only %d; %s",
@@ -141,7 +145,8 @@ func (a *Answer) assessDelays() (doubt string, err error) {
 	m := a.model
 	retries := m.outage.retries
 	if failures := retries.failuresIn(a.req.Outage); m.retries.current.Attempts == 0 && failures > m.retries.maxRetriesSeen {
-		return fmt.Sprintf("the outage takes %d retries, and no message had more than %d in a run; state the attempts with --set %s=N, or %d if it never gives up",
+		return fmt.Sprintf("the outage takes %d retries, and no message had more than %d in a run; "+
+			"state the attempts with --set %s=N, or %d if it never gives up",
 			failures, m.retries.maxRetriesSeen, attemptsKey, plan.MaxAttempts), nil
 	}
 	if len(retries.Delays) > 0 {

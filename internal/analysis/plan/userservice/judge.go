@@ -83,6 +83,7 @@ func (a *Answer) adoptRange(r *Range) {
 		a.Misses = append(a.Misses, findMisses(&a.req, &r.Median)...)
 	case metThroughout:
 	default:
-		a.addLastingDoubt("it depends on luck and on the speed of the instances; at the bad end of the range, " + format.Clauses(findMisses(&a.req, &r.Greatest)...))
+		a.addLastingDoubt("it depends on luck and on the speed of the instances; at the bad end of the range, " +
+			format.Clauses(findMisses(&a.req, &r.Greatest)...))
 	}
 }

@@ -30,7 +30,10 @@ const openOrdersKey = "load.aggregates.open"
 // loadKeys are the profile keys in which the runs of one service may differ. For a plan that
 // simulates retries, they may also differ in failureKeys.
 var (
-	loadKeys    = []string{countKey, openOrdersKey, "seed", "faults", "drain", "load.rate", "load.duration", "load.warmup", "load.arrivals", "load.shape", "load.backlog"}
+	loadKeys = []string{
+		countKey, openOrdersKey, "seed", "faults", "drain",
+		"load.rate", "load.duration", "load.warmup", "load.arrivals", "load.shape", "load.backlog",
+	}
 	failureKeys = []string{tiersKey, "retry", "topology.time_scale", "service.dependency.down", "service.dependency.busy"}
 )
 

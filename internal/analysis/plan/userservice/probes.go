@@ -51,7 +51,8 @@ func NextProbe(p *profile.Profile, runs []plan.Run, answer *Answer) *plan.Probe 
 		return capacityProbe(m, count)
 	}
 	if len(answer.MissingRunSets) > 0 && answer.countToMeasure == 0 {
-		return &plan.Probe{Purpose: "what the runs do not show", Sets: slices.Concat(answer.MissingRunSets, []string{"thresholds=[]", "load.shape=[]", "expect.queued=any"})}
+		sets := slices.Concat(answer.MissingRunSets, []string{"thresholds=[]", "load.shape=[]", "expect.queued=any"})
+		return &plan.Probe{Purpose: "what the runs do not show", Sets: sets}
 	}
 	if n := answer.plannedCount; answer.Undecided == undecidedObjectives && n <= maxCountOnThisMachine(m) {
 		load := plan.Load{
@@ -220,7 +221,8 @@ func timeScaleSet(scale float64) string { return "topology.time_scale=" + format
 func (a *Answer) requestSecondCount() {
 	curve := &a.model.curve
 	only := curve.rows[0].Count
-	a.requestCount(curve.busyInstances(secondCount(only)), fmt.Sprintf("all runs have service.count=%d, so it is unknown how throughput grows with instances", only))
+	a.requestCount(curve.busyInstances(secondCount(only)),
+		fmt.Sprintf("all runs have service.count=%d, so it is unknown how throughput grows with instances", only))
 }
 
 // requestPlateauRun asks for a run that shows whether a flattened curve still rises to the needed
@@ -246,7 +248,10 @@ func (a *Answer) requestOutage(why string) {
 	}
 	scale := min(1, plan.RoundedUp(probeOutage.Seconds()/a.req.Outage.Seconds()))
 	fault := outageFault(&a.req, plan.CheckWarmup, seconds(scale*a.req.Outage.Seconds()))
-	a.requestRun(why, []string{timeScaleSet(scale), "faults=[" + fault + "]", "expect.parked=any", "load.backlog=0", "load.duration=" + (2 * probeOutage).String()})
+	a.requestRun(why, []string{
+		timeScaleSet(scale), "faults=[" + fault + "]", "expect.parked=any",
+		"load.backlog=0", "load.duration=" + (2 * probeOutage).String(),
+	})
 }
 
 // requestCapacityRun asks for a backlog, which shows how fast the service can work.

@@ -41,7 +41,8 @@ func checkFlags(r *plan.Request, p *profile.Profile) error {
 		return fmt.Errorf("%w: retry delays are planned for a service.count of up to %d; lower it and --rate alike",
 			plan.ErrRequest, MaxRunInstances())
 	case len(p.Service.Command) == 0:
-		return fmt.Errorf("%w: without service.command, spillway does not know how many instances ran; `spillway search` finds the rate that they sustain", plan.ErrNoRun)
+		return fmt.Errorf("%w: without service.command, spillway does not know how many instances ran; "+
+			"`spillway search` finds the rate that they sustain", plan.ErrNoRun)
 	default:
 		return nil
 	}

@@ -145,8 +145,8 @@ func timeCharts() []timeChart {
 	}
 }
 
-// chartsOverTime returns the charts of a run's series.csv: requestCharts, measureCharts, timeCharts, the
-// circuit breaker, and any columns that a later release added.
+// chartsOverTime returns the charts of a run's series.csv: requestCharts, measureCharts,
+// timeCharts, the circuit breaker, and any columns that a later release added.
 func chartsOverTime(s *result.Series) []chart {
 	var out []chart
 	drawn := []string{result.ElapsedColumn, stormColumn, unsmoothedStormColumn} // one of the two is the storm's chart
@@ -168,7 +168,8 @@ func chartsOverTime(s *result.Series) []chart {
 	return out
 }
 
-// fillFromSeries copies the chart's data from the series, and reports whether there is anything to draw.
+// fillFromSeries copies the chart's data from the series, and reports whether there is anything to
+// draw.
 func (c *timeChart) fillFromSeries(s *result.Series) bool {
 	xs := s.Numbers[result.ElapsedColumn]
 	var lines []line

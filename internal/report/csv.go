@@ -21,9 +21,10 @@ func rowBottleneck(r *sweep.Row) string {
 	return r.Bottleneck.Name
 }
 
-// SweepCSV writes one line per cell: its settings, its medians in the units of result.json, the number
-// of runs, whether it is eligible and Pareto-optimal, its retry metrics, its bottleneck, the
-// messages that it gave up on, the four measures and the adjusted keys. Values without samples are empty.
+// SweepCSV writes one line per cell: its settings, its medians in the units of result.json, the
+// number of runs, whether it is eligible and Pareto-optimal, its retry metrics, its bottleneck, the
+// messages that it gave up on, the four measures and the adjusted keys. Values without samples are
+// empty.
 func SweepCSV(w io.Writer, r *sweep.Report) error {
 	var head []string
 	for _, a := range r.Axes {

@@ -119,8 +119,8 @@ func (h *History) sampleCount() float64 {
 	return float64(s.Count)
 }
 
-// percentileCurve returns the latency in seconds at each quantile, or NaN if there are too few samples for
-// it.
+// percentileCurve returns the latency in seconds at each quantile, or NaN if there are too few
+// samples for it.
 func (h *History) percentileCurve(xs, quantiles []float64) []float64 {
 	samples := h.sampleCount()
 	out := make([]float64, len(xs))

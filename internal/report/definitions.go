@@ -72,8 +72,8 @@ func plainText(n ast.Node, source []byte) string {
 
 var notInIDs = regexp.MustCompile(`[^a-z0-9_]+`)
 
-// definitionID returns the HTML id for a heading of docs/reference/measurement.md, or the first cell of a
-// row.
+// definitionID returns the HTML id for a heading of docs/reference/measurement.md, or the first
+// cell of a row.
 func definitionID(label string) string {
 	return "def-" + strings.Trim(notInIDs.ReplaceAllString(strings.ToLower(label), "-"), "-")
 }

@@ -41,7 +41,8 @@ func Suite(w io.Writer, r *drill.Report) error {
 	return writeSuite(w, &drill.Answer{Report: *r}, func(o *drill.Outcome) string { return o.Name + "/" + result.FileReport })
 }
 
-// DrillsHTML writes the page of the drills in dir. Its links are relative to pageDir, where it will be saved.
+// DrillsHTML writes the page of the drills in dir. Its links are relative to pageDir, where it will
+// be saved.
 func DrillsHTML(w io.Writer, a *drill.Answer, dir, pageDir string) error {
 	return writeSuite(w, a, func(o *drill.Outcome) string { return linker{dir, pageDir}.reportURL(o.Name) })
 }

@@ -10,8 +10,9 @@ import (
 	"spillway/internal/report/table"
 )
 
-// DrillsMarkdown writes drills for a CI job summary or a pull request comment: the verdict, a row for each
-// drill, cause, fix and commands of those that did not pass, and the limits of those that did.
+// DrillsMarkdown writes drills for a CI job summary or a pull request comment: the verdict, a row
+// for each drill, cause, fix and commands of those that did not pass, and the limits of those that
+// did.
 func DrillsMarkdown(w io.Writer, a *drill.Answer) error {
 	var b strings.Builder
 	p := suitePageOf(a)

@@ -15,8 +15,9 @@ import (
 // ErrNoDrills is returned for a directory that is not the output of a drill command.
 var ErrNoDrills = errors.New("not a directory of drills")
 
-// ReadDrills reads the output directory of a drill command: its answer.json, or without one its page and its
-// runs. Errors wrap ErrNoDrills, or ErrNotAnswer for a damaged file, or come from the file system.
+// ReadDrills reads the output directory of a drill command: its answer.json, or without one its
+// page and its runs. Errors wrap ErrNoDrills, or ErrNotAnswer for a damaged file, or come from the
+// file system.
 func ReadDrills(dir string) (*drill.Answer, error) {
 	a, err := readSavedDrills(dir)
 	if errors.Is(err, fs.ErrNotExist) {

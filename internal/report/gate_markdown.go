@@ -112,7 +112,8 @@ func (c *gateComment) addMetrics() {
 	c.addBlock(metricsTable(open))
 }
 
-// addAcceptance adds why the change was accepted, the trailers without effect, and those that would accept it.
+// addAcceptance adds why the change was accepted, the trailers without effect, and those that would
+// accept it.
 func (c *gateComment) addAcceptance() {
 	var list string
 	for _, reason := range c.report.AcceptedFor {

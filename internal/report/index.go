@@ -225,8 +225,8 @@ type indexRow struct {
 	Name, When, Class, Href string
 }
 
-// Index renders the entries of dir as a page without scripts. Its links are relative to pageDir, where it
-// will be saved.
+// Index renders the entries of dir as a page without scripts. Its links are relative to pageDir,
+// where it will be saved.
 func Index(w io.Writer, entries []Entry, dir, pageDir string) error {
 	shown := entries[:min(len(entries), maxIndexRows)]
 	p := indexPage{

@@ -46,8 +46,8 @@ type junitSuite struct {
 	Cases    []junitCase `xml:"testcase"`
 }
 
-// junitCase is a JUnit test case. Failure and Skipped are nil for a pass. The caller must escape control
-// characters in untrusted text.
+// junitCase is a JUnit test case. Failure and Skipped are nil for a pass. The caller must escape
+// control characters in untrusted text.
 type junitCase struct {
 	Name    string       `xml:"name,attr"`
 	Class   string       `xml:"classname,attr"`

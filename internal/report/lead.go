@@ -56,7 +56,8 @@ func problemsLead(r *result.Result, problems []result.Problem) Lead {
 	return l
 }
 
-// leadOfProblems returns a lead without Notes for one or more problems, of which it lists at most limit.
+// leadOfProblems returns a lead without Notes for one or more problems, of which it lists at most
+// limit.
 func leadOfProblems(problems []result.Problem, limit int) Lead {
 	var notes noteList
 	for i, p := range problems {

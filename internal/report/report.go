@@ -96,7 +96,8 @@ func Open(path string) (*Run, error) {
 	return r, nil
 }
 
-// noteReadError records a read error. A missing file is not an error, since not every run writes every file.
+// noteReadError records a read error. A missing file is not an error, since not every run writes
+// every file.
 func (r *Run) noteReadError(err error) {
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		r.Notes = append(r.Notes, err.Error())

@@ -15,7 +15,8 @@ type stormTable struct {
 	Unmeasured string // names the columns that no fault has
 }
 
-// stormColumns are the columns of a stormTable. Each definition is a label in docs/reference/measurement.md.
+// stormColumns are the columns of a stormTable. Each definition is a label in
+// docs/reference/measurement.md.
 var stormColumns = []struct {
 	name, definition string
 	text             func(*result.Storm) string

@@ -8,8 +8,8 @@ import (
 	"spillway/internal/result"
 )
 
-// summarySentences describes the end-to-end latency and the cost of retries, below the charts of the four
-// measures.
+// summarySentences describes the end-to-end latency and the cost of retries, below the charts of
+// the four measures.
 func summarySentences(r *result.Result) []string {
 	var out []string
 	if r.Latency.Sojourn != nil {

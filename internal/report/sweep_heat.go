@@ -8,8 +8,8 @@ import (
 	"spillway/internal/analysis/sweep"
 )
 
-// heatLayout is the layout of a heat map over the first two axes. Further axes are fixed at the values of
-// the best cell.
+// heatLayout is the layout of a heat map over the first two axes. Further axes are fixed at the
+// values of the best cell.
 type heatLayout struct {
 	Across, Down  string   // profile keys of the two axes; Down is "" with a single axis
 	Columns, Rows []string // values of the two axes

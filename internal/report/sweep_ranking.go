@@ -60,8 +60,8 @@ func rankingOf(r *sweep.Report) *ranking {
 	return out
 }
 
-// distinguishingObjective returns the index of the most important objective in which eligible cells differ by
-// more than noise, or else 0.
+// distinguishingObjective returns the index of the most important objective in which eligible cells
+// differ by more than noise, or else 0.
 func distinguishingObjective(r *sweep.Report) int {
 	for k, o := range r.Scored() {
 		if slices.ContainsFunc(r.Rows, func(row sweep.Row) bool { return row.Eligible && !o.WithinTolerance(row.Regrets[k]) }) {

@@ -169,7 +169,8 @@ func Of(a, b Side, o Options) (*Comparison, error) {
 	return c, nil
 }
 
-// checkDistinctRuns returns an error if a run occurs twice, as happens with copied or linked directories.
+// checkDistinctRuns returns an error if a run occurs twice, as happens with copied or linked
+// directories.
 func checkDistinctRuns(a, b Side) error {
 	sides := map[string]string{}
 	for _, s := range []Side{a, b} {
@@ -384,8 +385,8 @@ func (c *Comparison) familySize() int {
 	return largestFamily(metrics)
 }
 
-// ConfidenceLevel returns the confidence level of the rows' intervals: at least 0.95, or 0 if there are too
-// few runs.
+// ConfidenceLevel returns the confidence level of the rows' intervals: at least 0.95, or 0 if there
+// are too few runs.
 func (c *Comparison) ConfidenceLevel() float64 {
 	if c.Paired {
 		return stats.MedianLevel(len(c.A.Runs))

@@ -33,8 +33,8 @@ func (d Difference) String() string {
 // absent is the value of a path that a side lacks.
 const absent = "nothing"
 
-// SettingDifferences returns the differences between the profiles of two sides, ignoring keys that only label
-// or judge a run.
+// SettingDifferences returns the differences between the profiles of two sides, ignoring keys that
+// only label or judge a run.
 //
 // The profiles may come from any version of spillway. A key that an older version lacked has its
 // default. A key that this build does not know is compared only if both sides have it, because its
@@ -123,9 +123,9 @@ const (
 	pathBrokerVersion = "broker.version"
 )
 
-// environmentDifferences returns the differences between the machines and servers of two sides. It ignores
-// values that each run measures again, and values that a side lacks. It includes GOMAXPROCS, which
-// may be lower than the machine's CPU count.
+// environmentDifferences returns the differences between the machines and servers of two sides. It
+// ignores values that each run measures again, and values that a side lacks. It includes
+// GOMAXPROCS, which may be lower than the machine's CPU count.
 func environmentDifferences(a, b []*result.Result) []Difference {
 	envA := environmentOf(a)
 	envB := environmentOf(b)

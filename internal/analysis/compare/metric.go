@@ -146,8 +146,8 @@ func serviceMetrics() []Metric {
 	}
 }
 
-// DefaultFor returns Default, unless all runs are of a user's service. Then the service's own costs replace
-// spillway's, as far as every run has them.
+// DefaultFor returns Default, unless all runs are of a user's service. Then the service's own costs
+// replace spillway's, as far as every run has them.
 func DefaultFor(runs []*result.Result) []Metric {
 	if slices.ContainsFunc(runs, func(r *result.Result) bool { return r.Service == nil }) {
 		return Default()
@@ -163,9 +163,9 @@ func DefaultFor(runs []*result.Result) []Metric {
 	return metrics
 }
 
-// testFamilyCount is the number of groups of metrics that are corrected for multiple comparisons separately: times,
-// counts, and a service's resources. Noisy neighbours affect them differently, and adding a count should not
-// weaken the test of a time.
+// testFamilyCount is the number of groups of metrics that are corrected for multiple comparisons
+// separately: times, counts, and a service's resources. Noisy neighbours affect them differently,
+// and adding a count should not weaken the test of a time.
 const testFamilyCount = 3
 
 func (m Metric) testFamily() int {

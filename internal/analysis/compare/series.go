@@ -110,7 +110,8 @@ func (s *Series) Loop() (Loop, error) {
 	return Loop{Pairs: s.Pairs, Budget: s.Budget, CanStop: s.CanStop, Run: run}, nil
 }
 
-// reportProgress calls Progress for the step that is starting. perRun is the expected duration of a run.
+// reportProgress calls Progress for the step that is starting. perRun is the expected duration of a
+// run.
 func (s *Series) reportProgress(step Step, done int, perRun, elapsed time.Duration) {
 	if s.Progress == nil {
 		return

@@ -12,8 +12,9 @@ import (
 	"spillway/internal/profile"
 )
 
-// readableSetting converts recorded settings of type t for display. Durations get their unit, and lists of
-// sections are keyed by index so that a difference names a single field. Empty lists are dropped.
+// readableSetting converts recorded settings of type t for display. Durations get their unit, and
+// lists of sections are keyed by index so that a difference names a single field. Empty lists are
+// dropped.
 func readableSetting(node any, t reflect.Type) any {
 	switch node := node.(type) {
 	case float64:

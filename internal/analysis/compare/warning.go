@@ -64,8 +64,8 @@ func MainWarnings(warnings []string) []string {
 	})
 }
 
-// bimodalWarnings describes the metrics whose values form two groups on a side. A median represents at most
-// one of the groups.
+// bimodalWarnings describes the metrics whose values form two groups on a side. A median represents
+// at most one of the groups.
 func (c *Comparison) bimodalWarnings() (out []string) {
 	for _, row := range c.Rows {
 		for _, side := range []struct {

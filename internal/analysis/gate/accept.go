@@ -114,8 +114,8 @@ func (r *Report) acceptedOutcomes() (reasons []string) {
 	return reasons
 }
 
-// HowToAccept returns the trailers that would make the gate pass, one a line, and a sentence that introduces them.
-// Without such trailers, both are empty.
+// HowToAccept returns the trailers that would make the gate pass, one a line, and a sentence that
+// introduces them. Without such trailers, both are empty.
 func (r *Report) HowToAccept() (introduction string, trailers []string) {
 	trailers = r.boundedTrailers()
 	switch {

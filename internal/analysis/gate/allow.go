@@ -12,7 +12,8 @@ import (
 	"spillway/internal/result"
 )
 
-// AllowTrailer is the key of the commit trailer that accepts the change of one cost or outcome, up to a bound.
+// AllowTrailer is the key of the commit trailer that accepts the change of one cost or outcome, up
+// to a bound.
 const AllowTrailer = "Spillway-Allow"
 
 // Trailer is the value of a commit trailer.

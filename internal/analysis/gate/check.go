@@ -106,8 +106,8 @@ func (p Policy) waitAllowance(row *compare.Row) float64 {
 	return p.MinWaitEffect.Seconds() / row.A
 }
 
-// FormatShare formats Worse or Allowed: in the metric's unit if the limit is absolute, and otherwise as a
-// percentage of the baseline's value.
+// FormatShare formats Worse or Allowed: in the metric's unit if the limit is absolute, and
+// otherwise as a percentage of the baseline's value.
 func (c *Check) FormatShare(share float64) string {
 	switch {
 	case c.scale > 0:
@@ -142,8 +142,8 @@ func (p Policy) inconclusiveStatus(m compare.Metric, unjudged Status) Status {
 // isSignificant reports whether the one-sided p-value is below Alpha. Row.P is two-sided.
 func isSignificant(row *compare.Row) bool { return row.P/2 < stats.Alpha }
 
-// regressionBounds returns confidence bounds for the mean regression over the pairs. failRisk is divided
-// among the metrics, since any one of them can fail the gate.
+// regressionBounds returns confidence bounds for the mean regression over the pairs. failRisk is
+// divided among the metrics, since any one of them can fail the gate.
 func regressionBounds(row *compare.Row, metricCount int) (low, high float64) {
 	failRiskPerMetric := failRisk / float64(metricCount)
 	if row.Metric.HigherIsBetter() {

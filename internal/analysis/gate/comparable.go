@@ -49,7 +49,8 @@ const (
 	AcceptBothRoutes = "first merge a change that accepts both routes and edits message, and then drop the old route"
 )
 
-// isUnreached reports whether the broker returned all messages of the candidate, and none of the baseline.
+// isUnreached reports whether the broker returned all messages of the candidate, and none of the
+// baseline.
 func isUnreached(c *compare.Comparison) bool {
 	someReturned := func(r *result.Result) bool { return r.Messages.Returned > 0 }
 	someRouted := func(r *result.Result) bool {
@@ -86,8 +87,8 @@ func setFlagHint(d *compare.Difference) string {
 	return fmt.Sprintf(", or run with --set %s=%s", d.Path, d.A)
 }
 
-// WorkloadDifference returns the first difference in load, messages or faults, or nil. Both sides need the
-// same workload to be comparable.
+// WorkloadDifference returns the first difference in load, messages or faults, or nil. Both sides
+// need the same workload to be comparable.
 func WorkloadDifference(settings []compare.Difference) *compare.Difference {
 	for i := range settings {
 		path := settings[i].Path

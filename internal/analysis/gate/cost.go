@@ -153,8 +153,8 @@ func (k *cost) explainFailure(check *Check, runs pairedRuns, limit float64) {
 // distributed noise, chance causes such a gap in at most 1 of 200 gates.
 var minGaps = map[int]float64{2: 5, 3: 1.5, 4: 0.5, 5: 0.1}
 
-// judgeRepeatedIncrease returns Pass if no pair increased by more than limit, Fail if a larger increase has repeated
-// in at least minPairs, and otherwise Unknown.
+// judgeRepeatedIncrease returns Pass if no pair increased by more than limit, Fail if a larger
+// increase has repeated in at least minPairs, and otherwise Unknown.
 func judgeRepeatedIncrease(row *compare.Row, limit float64, minPairs int) Status {
 	baseline := row.ValuesA
 	candidate := row.ValuesB

@@ -152,7 +152,8 @@ func (p Policy) allowForNoise(c *compare.Comparison, check *Check) {
 	}
 }
 
-// bestRunsAgree reports whether the candidate's best run is within the policy's limit of the baseline's.
+// bestRunsAgree reports whether the candidate's best run is within the policy's limit of the
+// baseline's.
 func (p Policy) bestRunsAgree(check *Check) bool {
 	baseline := check.Row.ValuesA
 	candidate := check.Row.ValuesB

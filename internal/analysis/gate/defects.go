@@ -72,7 +72,8 @@ func countRuns(runs []*result.Result, match func(*result.Result) bool) (n int) {
 	return n
 }
 
-// checkServiceWorks returns a check if the candidate completes nothing or crashes, where the baseline works.
+// checkServiceWorks returns a check if the candidate completes nothing or crashes, where the
+// baseline works.
 func (g Gate) checkServiceWorks(c *compare.Comparison) []Check {
 	if !IsUserService(c.AllB) || !allWork(c.AllA) {
 		return nil
@@ -121,7 +122,8 @@ func allWork(runs []*result.Result) bool {
 	return len(runs) > 0 && !slices.ContainsFunc(runs, func(r *result.Result) bool { return r.Messages.Applied == 0 || r.Crashed() })
 }
 
-// completedNothing reports whether a service got messages, and neither applied one nor made a commit that might be one.
+// completedNothing reports whether a service got messages, and neither applied one nor made a
+// commit that might be one.
 func completedNothing(r *result.Result) bool {
 	commits := r.Commits()
 	isSure := r.Known("messages.applied") || commits != nil && commits.Count == 0
@@ -137,7 +139,8 @@ type StartError struct {
 func (e *StartError) Error() string { return e.Err.Error() }
 func (e *StartError) Unwrap() error { return e.Err }
 
-// notStarted returns the report on a candidate that did not start, where the baseline has made one working run.
+// notStarted returns the report on a candidate that did not start, where the baseline has made one
+// working run.
 func notStarted(baseline *result.Result, cause string) *Report {
 	runs := []*result.Result{baseline}
 	return &Report{

@@ -55,8 +55,8 @@ var drillCounts = []drillCount{
 	},
 }
 
-// If the baseline harms messages too, the candidate must exceed its worst run by minExcess, and by spreadsApart times
-// the spread of its runs.
+// If the baseline harms messages too, the candidate must exceed its worst run by minExcess, and by
+// spreadsApart times the spread of its runs.
 const (
 	minExcess    = 3
 	spreadsApart = 1.5

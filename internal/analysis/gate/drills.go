@@ -16,7 +16,8 @@ import (
 // Drills are the drills that a gate adds to its pairs.
 type Drills struct {
 	Names []string
-	// Run runs some of them on one side, compare.A or compare.B. It returns an outcome for each, in any order.
+	// Run runs some of them on one side, compare.A or compare.B. It returns an outcome for each, in
+	// any order.
 	Run func(ctx context.Context, side string, names []string) ([]DrillOutcome, error)
 }
 
@@ -39,7 +40,8 @@ const (
 	// chance of that within maxRounds is at most 3 %.
 	roundsToBlame = 3
 	maxRounds     = 5
-	// maxBlindRounds is how often a side may be inconclusive before it counts as one that cannot be drilled.
+	// maxBlindRounds is how often a side may be inconclusive before it counts as one that cannot be
+	// drilled.
 	maxBlindRounds = 2
 )
 
@@ -205,7 +207,8 @@ func (d *drillRounds) judgeFailures(c *Check, failures []DrillOutcome) {
 	}
 }
 
-// newFailure returns the check that the candidate has failed most often and the baseline never, and those failures.
+// newFailure returns the check that the candidate has failed most often and the baseline never, and
+// those failures.
 func (d *drillRounds) newFailure(failures []DrillOutcome) (check string, blamed []DrillOutcome) {
 	for i := range failures {
 		for _, name := range failedChecks(&failures[i]) {
@@ -220,7 +223,8 @@ func (d *drillRounds) newFailure(failures []DrillOutcome) (check string, blamed 
 	return check, blamed
 }
 
-// failedChecks returns the names of the checks for which a drill has failed. A failure that no check states has the name "".
+// failedChecks returns the names of the checks for which a drill has failed. A failure that no
+// check states has the name "".
 func failedChecks(o *DrillOutcome) (names []string) {
 	if o.Status != trial.Fail {
 		return nil

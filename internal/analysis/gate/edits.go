@@ -28,8 +28,8 @@ func (p pairedRuns) withEdits() pairedRuns {
 	return out
 }
 
-// matchEditedStatements maps the text of a statement that vanished to that of the one that replaced it. The most
-// similar ones are paired first.
+// matchEditedStatements maps the text of a statement that vanished to that of the one that replaced
+// it. The most similar ones are paired first.
 func (p pairedRuns) matchEditedStatements() map[string]string {
 	type edit struct {
 		from, to string
@@ -56,7 +56,8 @@ func (p pairedRuns) matchEditedStatements() map[string]string {
 	return newText
 }
 
-// unmatchedStatements returns the statements that only the baseline's messages cause, and those of the candidate.
+// unmatchedStatements returns the statements that only the baseline's messages cause, and those of
+// the candidate.
 func (p pairedRuns) unmatchedStatements() (vanished, added []statementOutline) {
 	for _, text := range p.statementTexts() {
 		switch was, now := callCounter.mediansPerMessage(p, text); {

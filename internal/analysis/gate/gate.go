@@ -236,8 +236,8 @@ func guaranteesCheck(c *compare.Comparison) Check {
 	return Check{Name: checkGuarantees, Status: Broken, Reason: reason + ")"}
 }
 
-// validityChecks returns a check if runs of the candidate are invalid. The comparison excludes them, but
-// the change may be their cause, and the remaining runs would then flatter it.
+// validityChecks returns a check if runs of the candidate are invalid. The comparison excludes
+// them, but the change may be their cause, and the remaining runs would then flatter it.
 func validityChecks(c *compare.Comparison) []Check {
 	counts := thresholdCounts{checkValidity, invalidRuns(c.AllA), invalidRuns(c.AllB)}
 	if !counts.missedMoreOften() || len(c.B.Runs) == 0 {
@@ -267,7 +267,8 @@ func (r *Report) LacksData() bool {
 	return r.Status == Undecided && slices.ContainsFunc(r.Checks, func(c Check) bool { return c.Name == checkValidity && c.Status == Undecided })
 }
 
-// MayBeUnsafe reports whether the gate is undecided for a drill or an outcome, rather than for a time or a cost.
+// MayBeUnsafe reports whether the gate is undecided for a drill or an outcome, rather than for a
+// time or a cost.
 func (r *Report) MayBeUnsafe() bool {
 	return r.Status == Undecided && slices.ContainsFunc(r.Checks, func(c Check) bool { return (c.IsDrill() || c.IsOutcome()) && c.Status == Undecided })
 }

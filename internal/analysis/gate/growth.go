@@ -38,8 +38,8 @@ func (counter *statementCounter) grownStatements(runs pairedRuns, texts []string
 	return grown
 }
 
-// causeText describes the statement whose counter grew most, and lists the others that grew. It returns ""
-// if none did. An edited statement is compared with its earlier form.
+// causeText describes the statement whose counter grew most, and lists the others that grew. It
+// returns "" if none did. An edited statement is compared with its earlier form.
 func (counter *statementCounter) causeText(runs pairedRuns, texts []string) string {
 	runs = runs.withEdits()
 	grown := counter.grownStatements(runs, texts)

@@ -77,7 +77,8 @@ func (r *Report) knownDefectsClause() string {
 // values, since they name its tables.
 var drillRuleKeys = []string{"service.writes", "service.done", "service.discards_invalid", "service.late_events", "service.best_effort", "service.outputs"}
 
-// editedRulesClause returns a clause if the candidate was drilled by other rules than the baseline's, or "".
+// editedRulesClause returns a clause if the candidate was drilled by other rules than the
+// baseline's, or "".
 func (r *Report) editedRulesClause() string {
 	edited := slices.DeleteFunc(slices.Clone(drillRuleKeys), func(key string) bool {
 		return !slices.ContainsFunc(r.Comparison.Settings, func(d compare.Difference) bool { return strings.HasPrefix(d.Path, key) })

@@ -160,8 +160,8 @@ func (h *history) detectDecimalMark(cells []string) {
 	}
 }
 
-// containsRow reports whether the file has the measurements of row: the same numbers, at the same time or
-// later. Earlier releases wrote the time of the gate, which follows that of its last run.
+// containsRow reports whether the file has the measurements of row: the same numbers, at the same
+// time or later. Earlier releases wrote the time of the gate, which follows that of its last run.
 func (h *history) containsRow(head, row []string) bool {
 	want, err := h.inColumnOrder(head, row)
 	if err != nil {

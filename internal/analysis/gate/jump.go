@@ -13,12 +13,12 @@ import (
 // This file finds the SQL statement behind a failed latency. A statement that a timer runs cannot
 // fail a cost, but messages may still wait for it, as they do for the query of an outbox relay.
 
-// minJump is the factor by which the blocks of a statement must grow, both per call and per message. Larger
-// batches raise only the first, and more polls only the second.
+// minJump is the factor by which the blocks of a statement must grow, both per call and per
+// message. Larger batches raise only the first, and more polls only the second.
 const minJump = 2
 
-// explainLatencyByStatement puts the statement whose blocks have jumped into the reason of the first latency that failed. It
-// changes no verdict.
+// explainLatencyByStatement puts the statement whose blocks have jumped into the reason of the
+// first latency that failed. It changes no verdict.
 func explainLatencyByStatement(c *compare.Comparison, checks []Check) {
 	blockCost := &costs[slices.IndexFunc(costs, func(blockCost cost) bool { return blockCost.counter == &blockCounter })]
 	total := &checks[slices.IndexFunc(checks, func(c Check) bool { return c.Name == blockCost.path })]

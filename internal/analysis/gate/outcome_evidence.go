@@ -8,8 +8,8 @@ import (
 	"spillway/internal/result"
 )
 
-// This file decides whether an outcome is worse in the candidate, or differs by chance. A message is harmed if it is
-// parked or vanishes, or if it lacks a table, an effect or an event.
+// This file decides whether an outcome is worse in the candidate, or differs by chance. A message
+// is harmed if it is parked or vanishes, or if it lacks a table, an effect or an event.
 
 // worsening is the evidence that the candidate harms more messages than the baseline, or other ones.
 type worsening struct {

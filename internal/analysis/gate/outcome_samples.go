@@ -36,8 +36,8 @@ type countedRun struct {
 	outcomes []result.Outcome
 }
 
-// collectOutcomes returns the outcomes that both sides have counted, causes first. Noise does not change what
-// becomes of a message, so invalid runs count too.
+// collectOutcomes returns the outcomes that both sides have counted, causes first. Noise does not
+// change what becomes of a message, so invalid runs count too.
 func collectOutcomes(allA, allB []*result.Result) (all []*outcomeSamples) {
 	baseline := countedRuns(allA, recordedOutcomes)
 	candidate := countedRuns(allB, recordedOutcomes)
@@ -64,8 +64,8 @@ func collectOutcomes(allA, allB []*result.Result) (all []*outcomeSamples) {
 	})
 }
 
-// firstUncompared returns the label of a table or a route that a run has counted, but that is not among the compared
-// outcomes. It is "" if there is none.
+// firstUncompared returns the label of a table or a route that a run has counted, but that is not
+// among the compared outcomes. It is "" if there is none.
 func firstUncompared(c *compare.Comparison, compared []*outcomeSamples) string {
 	for _, run := range countedRuns(slices.Concat(c.AllA, c.AllB), recordedOutcomes) {
 		for _, o := range run.outcomes {
@@ -201,7 +201,8 @@ func unknownWhere(each, other string) string {
 	return string(marks)
 }
 
-// isOnlyInBaseline reports whether every run of the baseline has the outcome, and none of the candidate.
+// isOnlyInBaseline reports whether every run of the baseline has the outcome, and none of the
+// candidate.
 func (s *outcomeSamples) isOnlyInBaseline() bool {
 	return !s.isMishap() && s.kind != result.OutcomeEffect &&
 		!slices.ContainsFunc(s.baseline, func(x sample) bool { return x.Messages == 0 }) &&

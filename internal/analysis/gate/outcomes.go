@@ -10,8 +10,8 @@ import (
 	"spillway/internal/result"
 )
 
-// This file judges what became of the messages: how many write each table, have an effect, publish an event, are
-// parked or vanish.
+// This file judges what became of the messages: how many write each table, have an effect, publish
+// an event, are parked or vanish.
 
 const (
 	// checkOutcomes names the single check that is reported if no outcome is worse.
@@ -57,8 +57,8 @@ func outcomeChecks(c *compare.Comparison) []Check {
 	return append(checks, Check{Name: checkOutcomes, Status: Pass, Conclusive: true})
 }
 
-// joinRenamedEffect adds the comparison of a table with its successor, if the change replaces one listed table by
-// another.
+// joinRenamedEffect adds the comparison of a table with its successor, if the change replaces one
+// listed table by another.
 func joinRenamedEffect(all []*outcomeSamples) []*outcomeSamples {
 	var gone, added []*outcomeSamples
 	for _, s := range all {
@@ -273,7 +273,8 @@ func (r *Report) OutcomeNotes() (notes []string) {
 	return notes
 }
 
-// removedTablesClause returns a clause with the tables that are no longer written, and have no successor. It may be "".
+// removedTablesClause returns a clause with the tables that are no longer written, and have no
+// successor. It may be "".
 func (r *Report) removedTablesClause() string {
 	var names []string
 	for _, c := range r.Checks {

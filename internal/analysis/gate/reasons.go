@@ -48,7 +48,8 @@ func WorstFirst(checks []Check) []Check {
 	})
 }
 
-// Advice returns the cause and the fix of the check that has decided the gate, and a command that shows an affected message. Each may be "".
+// Advice returns the cause and the fix of the check that has decided the gate, and a command that
+// shows an affected message. Each may be "".
 func (r *Report) Advice() (why, fix, command string) {
 	for _, c := range WorstFirst(r.Checks) {
 		if r.Status != Pass && r.isDecidedBy(&c) && (c.problem != result.Problem{} || c.details != "") {
@@ -86,8 +87,8 @@ func (r *Report) DrillsText() (out []string) {
 	return out
 }
 
-// NewDiagnoses returns the diagnoses that only the candidate has, and that do not fail the gate. It returns none if a
-// run has broken a guarantee, whose cause they are.
+// NewDiagnoses returns the diagnoses that only the candidate has, and that do not fail the gate. It
+// returns none if a run has broken a guarantee, whose cause they are.
 func (r *Report) NewDiagnoses() (out []string) {
 	if r.Comparison.BrokeGuarantee(r.Comparison.B) {
 		return nil

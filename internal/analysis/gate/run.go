@@ -74,7 +74,8 @@ func (g Gate) Run(ctx context.Context, loop compare.Loop) (*Report, error) {
 	return r, nil
 }
 
-// needsDrills reports whether drills can add to the verdict. They cannot if it is the worst one already, or if a side does not work.
+// needsDrills reports whether drills can add to the verdict. They cannot if it is the worst one
+// already, or if a side does not work.
 func (r *Report) needsDrills() bool {
 	if r.Status == Broken || slices.ContainsFunc(r.Checks, func(c Check) bool { return c.Name == checkWorks && c.Status == Fail }) {
 		return false
@@ -109,8 +110,8 @@ func staysInvalid(runs []*result.Result) bool {
 	return len(runs) >= minPairsToJudge && !slices.ContainsFunc(runs, func(r *result.Result) bool { return r.Measured() || r.InvalidOnlyByHost() })
 }
 
-// cannotSeeCompletions reports whether the default metrics are missing because the commits of a service turned out
-// not to show which messages it has completed. More pairs would not change that.
+// cannotSeeCompletions reports whether the default metrics are missing because the commits of a
+// service turned out not to show which messages it has completed. More pairs would not change that.
 func (g Gate) cannotSeeCompletions(r *Report) bool {
 	return len(g.Metrics) == 0 && r.Status != Broken && !r.HasDefect() && lacksDoneSignal(r.Comparison)
 }

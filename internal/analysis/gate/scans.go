@@ -10,8 +10,8 @@ import (
 	"spillway/internal/result"
 )
 
-// This file finds the growing tables that only the candidate scans sequentially. Such a scan costs little
-// in a short run, and more with each message in production.
+// This file finds the growing tables that only the candidate scans sequentially. Such a scan costs
+// little in a short run, and more with each message in production.
 
 const (
 	minScanPairs = 2
@@ -24,8 +24,9 @@ const (
 	messagesPerRow = 20
 	// A scan is new if the candidate has newScanFactor times as many, so that a slow timer hides none.
 	newScanFactor = 10
-	// smallTableRows is about the size below which the planner prefers a scan to a unique index, with the
-	// default costs of PostgreSQL 18. It takes a table of unknown size for ten pages, and uses the index.
+	// smallTableRows is about the size below which the planner prefers a scan to a unique index,
+	// with the default costs of PostgreSQL 18. It takes a table of unknown size for ten pages, and
+	// uses the index.
 	smallTableRows = 500
 	maxTableName   = 40 // runes
 )
@@ -80,7 +81,8 @@ func scanCheck(was, now tableUses) Check {
 	return check
 }
 
-// vanishedTables returns the growing tables that only the baseline uses. The change may have renamed them.
+// vanishedTables returns the growing tables that only the baseline uses. The change may have
+// renamed them.
 func vanishedTables(runs pairedRuns) (vanished []tableUses) {
 	for _, t := range runs.baseline[0].Work.Tables {
 		if was := tableIn(runs.baseline, t.Name); was[0].growsWithMessages() && tableIn(runs.candidate, t.Name).isUnused() {

@@ -12,8 +12,9 @@ import (
 // statementCounter is one of the numbers that a result has for each statement.
 type statementCounter struct {
 	valueIn func(result.Statement) int64
-	// minCalls is the number of calls per message from which a statement can fail the gate. Fewer are
-	// those of a timer that was too slow to be seen, or of batches, whose size follows the machine's load.
+	// minCalls is the number of calls per message from which a statement can fail the gate. Fewer
+	// are those of a timer that was too slow to be seen, or of batches, whose size follows the
+	// machine's load.
 	minCalls float64
 	unit     string // "" for the calls themselves
 }
@@ -93,7 +94,8 @@ func (counter *statementCounter) messageDrivenStatements(runs pairedRuns) []stri
 	return slices.DeleteFunc(runs.statementTexts(), func(text string) bool { return !frequent[text] || timed[text] })
 }
 
-// mediansPerMessage returns the counter of one statement per message, in the baseline and the candidate.
+// mediansPerMessage returns the counter of one statement per message, in the baseline and the
+// candidate.
 func (counter *statementCounter) mediansPerMessage(runs pairedRuns, text string) (was, now float64) {
 	value := measure(func(r *result.Result) (float64, bool) { return counter.sumPerMessage(r.Work, []string{text}), true })
 	return stats.Median(value.valuesOf(runs.baseline)), stats.Median(value.valuesOf(runs.candidate))

@@ -173,8 +173,8 @@ const (
 	notMeasured = "not measured in any run"
 )
 
-// checkWithMissingValues returns the check for a tail that some runs lack. It affects the verdict only if every
-// run of the baseline has the tail.
+// checkWithMissingValues returns the check for a tail that some runs lack. It affects the verdict
+// only if every run of the baseline has the tail.
 func (t tailMetric) checkWithMissingValues(c *compare.Comparison, missingA, missingB int) Check {
 	check := Check{Name: t.path, Status: Unknown, IsTailMetric: true, Conclusive: true}
 	everywhere := missingA == len(c.A.Runs) && missingB == len(c.B.Runs)

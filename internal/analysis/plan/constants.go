@@ -20,8 +20,8 @@ const (
 // MaxAttempts is the maximum of retry.attempts.
 const MaxAttempts = 1000
 
-// MessageOverheadBytes estimates the per-message overhead on disk: properties, headers and the fields of
-// the queue's log entry.
+// MessageOverheadBytes estimates the per-message overhead on disk: properties, headers and the
+// fields of the queue's log entry.
 const MessageOverheadBytes = 400
 
 // BrokerLogBytes is the default maximum size of the write-ahead log that all quorum queues of a node

@@ -19,8 +19,8 @@ func (s *Series) Started() []*Search {
 	return slices.DeleteFunc(slices.Clone(s.Searches), func(search *Search) bool { return len(search.Probes) == 0 })
 }
 
-// buildSummary returns the text of the result, under the first search's headline. The headlines of other
-// loads go into the details.
+// buildSummary returns the text of the result, under the first search's headline. The headlines of
+// other loads go into the details.
 func (s *Series) buildSummary(next []series.Next) Summary {
 	first := s.Searches[0]
 	out := Summary{

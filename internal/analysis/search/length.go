@@ -62,7 +62,8 @@ func (rt Rate) loadDuration(rate float64) time.Duration {
 	return min(max(rt.Profile.Load.Duration, rt.neededDuration(rate)), rt.longestDuration())
 }
 
-// warmupDuration returns the warm-up that slow handlers need, in whole seconds, and at least the profile's.
+// warmupDuration returns the warm-up that slow handlers need, in whole seconds, and at least the
+// profile's.
 func (rt Rate) warmupDuration() time.Duration {
 	if rt.Fixed.Warmup {
 		return rt.Profile.Load.Warmup
@@ -70,10 +71,10 @@ func (rt Rate) warmupDuration() time.Duration {
 	return max(rt.Profile.Load.Warmup, min((warmupHandlerTimes*rt.handlerTime()).Truncate(time.Second), maxWarmup))
 }
 
-// lengthenForSlowHandlers measures the handler time in the first run of a rate search, because the profile does
-// not give it for a user's service, an external call or a distant database. It reports whether that
-// run was too short by more than a third. If so, later runs are longer and the caller must repeat
-// the first.
+// lengthenForSlowHandlers measures the handler time in the first run of a rate search, because the
+// profile does not give it for a user's service, an external call or a distant database. It reports
+// whether that run was too short by more than a third. If so, later runs are longer and the caller
+// must repeat the first.
 func (s *Search) lengthenForSlowHandlers(r *result.Result, rate float64) (handler time.Duration, longer bool) {
 	goal, ok := s.Goal.(Rate)
 	if !ok || len(s.Probes) > 0 || goal.firstRunHandlerTime > 0 || !r.Measured() {

@@ -51,9 +51,9 @@ const (
 	tierJitter      = 0.2             // maximum relative deviation from a tier's delay
 )
 
-// ProfileFor returns the profile that tests an outage of the given length. Afterwards the load continues
-// for three times the outage, and at least until the last message that failed in it can have
-// returned from its retry tier.
+// ProfileFor returns the profile that tests an outage of the given length. Afterwards the load
+// continues for three times the outage, and at least until the last message that failed in it can
+// have returned from its retry tier.
 func (o Outage) ProfileFor(seconds float64) *profile.Profile {
 	p := *o.Profile
 	fault := o.Fault

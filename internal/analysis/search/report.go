@@ -198,7 +198,8 @@ func (s *Search) probesAt(value float64) []Probe {
 	return slices.DeleteFunc(slices.Clone(s.Probes), func(p Probe) bool { return p.Value != value })
 }
 
-// RecoveryAt returns the median time to recover from an outage of this length, or nil if no run recovered.
+// RecoveryAt returns the median time to recover from an outage of this length, or nil if no run
+// recovered.
 func (s *Search) RecoveryAt(value float64) *float64 {
 	return medianOfProbes(s.probesAt(value), func(p Probe) *float64 { return p.RecoverySeconds })
 }

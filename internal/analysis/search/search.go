@@ -90,8 +90,9 @@ func (s *Search) Next() (value float64, more bool) {
 	return value, more
 }
 
-// narrowInterval returns the value that narrows or confirms an interval. Noise matters most at its ends, so
-// an end whose only run was not decisive is tested again, and a third time if the two runs disagree.
+// narrowInterval returns the value that narrows or confirms an interval. Noise matters most at its
+// ends, so an end whose only run was not decisive is tested again, and a third time if the two runs
+// disagree.
 func (s *Search) narrowInterval(low, high float64) (value float64, more bool) {
 	switch guess := s.nearGoodput(low, high); {
 	case len(s.Probes) >= s.maxProbes():
@@ -140,8 +141,9 @@ func (s *Search) nearGoodput(low, high float64) float64 {
 // backlog before lower values count as futile.
 const futileAfter = 3
 
-// isLowerValueFutile reports whether the next lower value would need a long run and still fail, because load is
-// not the cause of the failures. An example is a latency objective below the service time.
+// isLowerValueFutile reports whether the next lower value would need a long run and still fail,
+// because load is not the cause of the failures. An example is a latency objective below the
+// service time.
 func (s *Search) isLowerValueFutile(high float64) bool {
 	return high/stepFactor < s.SlowBelow && len(slices.DeleteFunc(s.Values(), s.fellBehind)) >= futileAfter
 }
@@ -161,7 +163,8 @@ func (s *Search) Clamp(value float64) float64 {
 	return value
 }
 
-// endToRetest returns an end of the interval whose only run was not decisive, or false if there is none.
+// endToRetest returns an end of the interval whose only run was not decisive, or false if there is
+// none.
 func (s *Search) endToRetest(low, high float64) (value float64, more bool) {
 	for _, end := range []float64{low, high} {
 		if s.RunsAt(end) == 1 && !s.isDecisive(end) {

@@ -30,9 +30,10 @@ func (t trend) String() string { return fmt.Sprintf("%s grows by %.2f s per seco
 // smallest growth between any two of them.
 const minOverloadSeconds = 5
 
-// Overload returns why a run that is under way cannot sustain the constant rate of p, or "" if that is not
-// certain yet. A third of the load must be over, and a wait must have grown decisively both throughout and in
-// the last seconds, so that a service that is recovering from a slow start gets its time.
+// Overload returns why a run that is under way cannot sustain the constant rate of p, or "" if that
+// is not certain yet. A third of the load must be over, and a wait must have grown decisively both
+// throughout and in the last seconds, so that a service that is recovering from a slow start gets
+// its time.
 func Overload(p *profile.Profile, s *result.Series) string {
 	times, _ := loadSamples(s, result.ElapsedColumn, 0)
 	if l := &p.Load; l.Closed() || l.Backlog > 0 || len(l.Shape)+len(p.Faults) > 0 || // with such a load, a backlog may still shrink

@@ -137,7 +137,8 @@ func Ratio(a, b float64) float64 {
 // maxPoints limits the points used by Slope, whose cost is quadratic.
 const maxPoints = 150
 
-// downsampleToMedians returns the values, reduced to the medians of maxPoints segments if there are more.
+// downsampleToMedians returns the values, reduced to the medians of maxPoints segments if there are
+// more.
 func downsampleToMedians(values []float64) []float64 {
 	if len(values) <= maxPoints {
 		return values

@@ -104,8 +104,8 @@ func SignTest(differences []float64) float64 {
 
 func fairBinomial(n int) moremath.BinomialDist { return moremath.BinomialDist{N: n, P: 0.5} }
 
-// medianOutside returns how many of n sorted values lie outside each bound of the median's interval, or -1
-// if n is too small.
+// medianOutside returns how many of n sorted values lie outside each bound of the median's
+// interval, or -1 if n is too small.
 func medianOutside(n int) int {
 	k := -1
 	for 2*fairBinomial(n).CDF(float64(k+1)) <= Alpha {
@@ -114,8 +114,8 @@ func medianOutside(n int) int {
 	return k
 }
 
-// trimmedInterval returns the interval around mid whose bounds omit the given number of sorted values on
-// each side. If that number is negative, the bounds are infinite.
+// trimmedInterval returns the interval around mid whose bounds omit the given number of sorted
+// values on each side. If that number is negative, the bounds are infinite.
 func trimmedInterval(sorted []float64, outside int, mid float64) Interval {
 	if outside < 0 {
 		return Interval{math.Inf(-1), mid, math.Inf(1)}

@@ -7,8 +7,8 @@ import (
 	"spillway/internal/validate"
 )
 
-// Read reads a result.json, given its path or its directory. It returns result.ErrSchema for a file that
-// is no result, or has another schema version.
+// Read reads a result.json, given its path or its directory. It returns result.ErrSchema for a file
+// that is no result, or has another schema version.
 func Read(path string) (*result.Result, error) { return result.ReadWith(path, validate.CheckRun) }
 
 // ReadWithoutProfile is like Read, for a list of thousands of runs.

@@ -100,8 +100,8 @@ func (r *Report) dominates(a, b []float64) (dominates bool) {
 	return dominates
 }
 
-// chooseFinalists selects the setting with the lowest weighted sum of worst-case regrets (Savage's minimax
-// regret, 1951). The first one wins a tie.
+// chooseFinalists selects the setting with the lowest weighted sum of worst-case regrets (Savage's
+// minimax regret, 1951). The first one wins a tie.
 func (r *Report) chooseFinalists() {
 	options := r.eligibleOptions()
 	if len(options) == 0 {

@@ -129,7 +129,8 @@ func (r *Report) tradeOffs(cell int) (clauses []string) {
 	return clauses
 }
 
-// bestUnderSameConditions returns the cell that is best in the k-th objective, under the conditions of an eligible cell.
+// bestUnderSameConditions returns the cell that is best in the k-th objective, under the conditions
+// of an eligible cell.
 func (r *Report) bestUnderSameConditions(cell, k int) int {
 	groups := r.groupRows(IsCondition)
 	best := cell

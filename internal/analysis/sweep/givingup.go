@@ -15,8 +15,8 @@ import (
 // Giving up on a message improves every objective: it has no latency, and costs nothing more. This
 // file therefore decides which cells may compete, before any objective counts.
 
-// messagesGivenUp returns how many valid messages a run lost or parked, even if its profile allows that.
-// known is false if it found none, but could not check for loss.
+// messagesGivenUp returns how many valid messages a run lost or parked, even if its profile allows
+// that. known is false if it found none, but could not check for loss.
 func messagesGivenUp(r *result.Result) (n int64, known bool) {
 	m := &r.Messages
 	parked := max(0, m.Parked+m.Expired-countPoisonMessages(r))
@@ -159,7 +159,8 @@ func (r *Report) GivingUpText() string {
 	return text
 }
 
-// WhyParked returns the cause and the fix for each cell that parked valid messages, the worst cell first.
+// WhyParked returns the cause and the fix for each cell that parked valid messages, the worst cell
+// first.
 func (r *Report) WhyParked() (texts []string) {
 	for _, i := range slices.Backward(r.Ranked()) {
 		if why := r.Rows[i].WhyParked; why != "" && !r.Rows[i].Outvoted {

@@ -21,7 +21,8 @@ func (r *Report) Verdict() string {
 	return cmp.Or(word, "NONE")
 }
 
-// Conclusion returns the rest of the headline: the profile's name, and the setting or why there is none.
+// Conclusion returns the rest of the headline: the profile's name, and the setting or why there is
+// none.
 func (r *Report) Conclusion() string { return r.Name + ": " + r.conclusionText(r.Outcome()) }
 
 func (r *Report) conclusionText(outcome Outcome, cell int) string {

@@ -151,8 +151,8 @@ func (o Objective) regretOf(x, best float64) float64 {
 	return min(maxRegret, max(1, ratio))
 }
 
-// inTolerances expresses a ratio in multiples of the tolerance, on a log scale: 1 + Tolerance gives 1. The
-// result is not rounded, so a tiny difference never has a large effect.
+// inTolerances expresses a ratio in multiples of the tolerance, on a log scale: 1 + Tolerance gives
+// 1. The result is not rounded, so a tiny difference never has a large effect.
 func (o Objective) inTolerances(ratio float64) float64 {
 	return math.Log(ratio) / math.Log1p(o.Tolerance)
 }

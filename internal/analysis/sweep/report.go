@@ -50,7 +50,8 @@ type Row struct {
 	// GivenUp is the most valid messages that one run lost or parked, the final included. It is null
 	// if none is known and loss was not checked, and in reports of earlier releases.
 	GivenUp *int64 `json:"given_up"`
-	// Outvoted means that only an outvoted run gave up, so that GivenUp does not count against the cell.
+	// Outvoted means that only an outvoted run gave up, so that GivenUp does not count against the
+	// cell.
 	Outvoted bool `json:"given_up_outvoted,omitempty"`
 	// WhyParked has the cause and the fix for the parked messages of that run, or is "".
 	WhyParked string   `json:"why_parked,omitempty"`
@@ -153,7 +154,8 @@ func (r *Report) lowestLoss() float64 {
 	return lowest
 }
 
-// judgeEligibility decides from a cell's runs and medians whether it is eligible, and notes its problems.
+// judgeEligibility decides from a cell's runs and medians whether it is eligible, and notes its
+// problems.
 func (r *Report) judgeEligibility(row *Row, runs []*result.Result) {
 	excused := findOutvotedRun(runs)
 	for _, run := range runs {

@@ -80,7 +80,8 @@ func aboutRetries(axes []profile.Axis, runs []*result.Result) bool {
 	})
 }
 
-// serviceRetried reports whether a user's service retried. Any key under service.env may hold its delays.
+// serviceRetried reports whether a user's service retried. Any key under service.env may hold its
+// delays.
 func serviceRetried(r *result.Result) bool {
 	return r.Service != nil && r.Messages.RetriesScheduled > 0
 }
@@ -157,8 +158,8 @@ func medianOf(values []float64) *float64 {
 	return result.Number(stats.Median(values))
 }
 
-// realTimeText says what the shortened runs of a sweep stand for, given the profile of its best cell. It
-// returns "" if none was shortened.
+// realTimeText says what the shortened runs of a sweep stand for, given the profile of its best
+// cell. It returns "" if none was shortened.
 func (r *Report) realTimeText(p *profile.Profile) string {
 	scale := p.Topology.TimeScale
 	if p.Name == "tune-retry-tiers" && scale == 1 { // this built-in profile has shortened delays instead of a time scale

@@ -85,7 +85,8 @@ func splitAxes(axes []profile.Axis) (settingAxes, conditionAxes []int) {
 	return settingAxes, conditionAxes
 }
 
-// countCombinations returns the number of combinations of the axes at axisIndices, capped at MaxCells+1.
+// countCombinations returns the number of combinations of the axes at axisIndices, capped at
+// MaxCells+1.
 func countCombinations(axes []profile.Axis, axisIndices []int) int {
 	n := 1
 	for _, axis := range axisIndices {
@@ -152,9 +153,9 @@ func Order(cells, rounds int, seed uint64) []Step {
 	return steps
 }
 
-// latinHypercube returns n distinct cells in which the values of each given axis occur equally often, give
-// or take one. This is a Latin hypercube (McKay, Beckman and Conover 1979) over discrete values.
-// The full grid must have more than n cells.
+// latinHypercube returns n distinct cells in which the values of each given axis occur equally
+// often, give or take one. This is a Latin hypercube (McKay, Beckman and Conover 1979) over
+// discrete values. The full grid must have more than n cells.
 func latinHypercube(axes []profile.Axis, axisIndices []int, n int, seed uint64) ([]Cell, error) {
 	source := rand.New(rand.NewPCG(seed, 1))
 	cells := make([]Cell, n)

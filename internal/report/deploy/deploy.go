@@ -79,8 +79,8 @@ const (
 	stormShare           = 0.2
 	stormFactor          = 3
 	stormSeconds         = 10 // of the quietest traffic
-	// copyWeight keeps the progress at or below 0 while every attempt fails. A scrape may fall between the
-	// publish of a copy and the ack, so their rates differ slightly.
+	// copyWeight keeps the progress at or below 0 while every attempt fails. A scrape may fall
+	// between the publish of a copy and the ack, so their rates differ slightly.
 	copyWeight = 1.02
 	// minAttempts is the number of attempts that a window needs to show whether attempts fail.
 	// Otherwise, in a window without traffic, a single failed retry would raise the alert.
@@ -142,8 +142,8 @@ func quoteYAML(parts ...string) string {
 	return strconv.Quote(text) // YAML has Go's escapes
 }
 
-// indentYAMLBlock indents all lines of an expression but the first, for a YAML block. A selector is always one line
-// of printable characters.
+// indentYAMLBlock indents all lines of an expression but the first, for a YAML block. A selector is
+// always one line of printable characters.
 func indentYAMLBlock(spaces int, expression string) string {
 	return strings.ReplaceAll(expression, "\n", "\n"+strings.Repeat(" ", spaces))
 }

@@ -9,8 +9,8 @@ import (
 	"spillway/internal/result"
 )
 
-// Fleet returns the instances of a plan for varying traffic, with a header row and a column for each size. It returns nil for
-// other plans.
+// Fleet returns the instances of a plan for varying traffic, with a header row and a column for
+// each size. It returns nil for other plans.
 func Fleet(p *plan.Plan) [][]string {
 	if p.Fleet == nil || len(p.Fleet.Sizes) == 0 {
 		return nil

@@ -110,8 +110,8 @@ func DayCells(h plan.DayInterval, percent func(float64) string) []string {
 	return []string{start, result.NumberText(h.RatePerSecond), percent(h.Utilisation), strconv.Itoa(h.Workers), result.DurationText(h.OldestSeconds)}
 }
 
-// Retries returns the figures of a user's service in an outage, with a header row and a column for each choice of settings. It
-// returns nil for other plans.
+// Retries returns the figures of a user's service in an outage, with a header row and a column for
+// each choice of settings. It returns nil for other plans.
 func Retries(p *plan.Plan) [][]string {
 	if len(p.Retries) == 0 {
 		return nil

@@ -45,7 +45,8 @@ func Comparison(w io.Writer, s compare.Summary) error {
 	return err
 }
 
-// comparisonTable returns the lines of the measures and, after an empty one, those of the other metrics.
+// comparisonTable returns the lines of the measures and, after an empty one, those of the other
+// metrics.
 func comparisonTable(s compare.Summary) []string {
 	all := slices.Concat(s.Measures, s.OtherRows())
 	rows := [][]string{{"metric", "A", "B", "change", s.Interval, "noise", "p"}}

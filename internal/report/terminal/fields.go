@@ -16,10 +16,10 @@ const (
 	maxClause    = 200 // of a headline, which a screen never cuts: three lines
 )
 
-// tableFields returns the fields of a screen for a table whose first row is its header, followed by a blank
-// line. It returns nil if there is only the header. The screen keeps up to minRows of the table if
-// it is full. If the table is too wide for the terminal's columns (0 for a pipe), the optional
-// columns are dropped in the given order, and then the longest cells are cut.
+// tableFields returns the fields of a screen for a table whose first row is its header, followed by
+// a blank line. It returns nil if there is only the header. The screen keeps up to minRows of the
+// table if it is full. If the table is too wide for the terminal's columns (0 for a pipe), the
+// optional columns are dropped in the given order, and then the longest cells are cut.
 func tableFields(rows [][]string, minRows, columns int, optional ...int) []Field {
 	if len(rows) < 2 {
 		return nil

@@ -16,9 +16,9 @@ import (
 // minDrainRows is the number of worker counts whose drain time a full screen keeps.
 const minDrainRows = 4
 
-// PlanScreen returns the answer that fits a screen, without its links. run is the one that was to verify
-// the plan, or nil; it was passed to Check.Judge or to NoteUnusable. columns is the width of the
-// terminal, or 0.
+// PlanScreen returns the answer that fits a screen, without its links. run is the one that was to
+// verify the plan, or nil; it was passed to Check.Judge or to NoteUnusable. columns is the width of
+// the terminal, or 0.
 func PlanScreen(p *plan.Plan, run *result.Result, columns int) Screen {
 	s := Screen{Verdict: p.Verdict(), Headline: p.Headline()}
 	notes := p.Notes

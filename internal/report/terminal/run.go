@@ -99,8 +99,8 @@ func problemFields(r *result.Result, problems []result.Problem) (fields []Field)
 	return append(append(fields, fixField(first.Fix)), numberedFields("Also", others, 2, false)...)
 }
 
-// caveatFields says why valid messages were parked, which policies did not apply, and which timers a shortened
-// run has left as they are.
+// caveatFields says why valid messages were parked, which policies did not apply, and which timers
+// a shortened run has left as they are.
 func caveatFields(r *result.Result, problems []result.Problem) []Field {
 	bypassed, _ := r.FindingMessage(result.CodeRowSecurityBypassed)
 	fields := []Field{{
@@ -161,8 +161,8 @@ func warningFields(r *result.Result) []Field {
 	return numberedFields("Warning", texts, 2, true)
 }
 
-// hasNoisyTimings reports whether a verdict stands although the timings are distorted. For an invalid run,
-// the noise is among the problems.
+// hasNoisyTimings reports whether a verdict stands although the timings are distorted. For an
+// invalid run, the noise is among the problems.
 func hasNoisyTimings(r *result.Result) bool { return r.Verdict != result.Invalid && r.Noise() != "" }
 
 func machineField(r *result.Result) Field {

@@ -42,7 +42,8 @@ func SearchScreen(s *search.Series, columns int) Screen {
 	return screen
 }
 
-// searchFields describes one search. If the machine was too busy, other fields explain spillway's own limit.
+// searchFields describes one search. If the machine was too busy, other fields explain spillway's
+// own limit.
 func searchFields(s *search.Search, columns int, tooBusy bool) []Field {
 	low, high := s.Answer()
 	rows := tableFields(searchTable(s), valuesBeside+1, columns, 2, 1)

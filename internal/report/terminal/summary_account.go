@@ -8,8 +8,8 @@ import (
 	"spillway/internal/result"
 )
 
-// writeAccount prints what happened to the messages. Rows with a zero count are omitted, unless the zero
-// itself is a result.
+// writeAccount prints what happened to the messages. Rows with a zero count are omitted, unless the
+// zero itself is a result.
 func (s *summary) writeAccount() {
 	m := &s.r.Messages
 	s.writeRequests()

@@ -35,7 +35,8 @@ type Service struct {
 	Busy, Invalid, Stuck bool
 }
 
-// Runs adds a statement with its calls and blocks per message, and its calls per second without messages.
+// Runs adds a statement with its calls and blocks per message, and its calls per second without
+// messages.
 func (s *Service) Runs(text string, calls, blocks, idle float64) {
 	s.Statements = append(s.Statements, result.Statement{
 		Text:               text,
@@ -46,7 +47,8 @@ func (s *Service) Runs(text string, calls, blocks, idle float64) {
 	})
 }
 
-// Result returns a run of 4 s. On a busy machine, the noise grows with the percentile, and some runs have a queue.
+// Result returns a run of 4 s. On a busy machine, the noise grows with the percentile, and some
+// runs have a queue.
 func (s *Service) Result(id string, source *rand.Rand) *result.Result {
 	noisy := func(x, noise float64) *float64 {
 		if !s.Busy {
@@ -116,7 +118,8 @@ func (s *Service) Result(id string, source *rand.Rand) *result.Result {
 	return r
 }
 
-// Gated runs a gate with counts on a busy machine. both and change may be nil; change is the candidate's.
+// Gated runs a gate with counts on a busy machine. both and change may be nil; change is the
+// candidate's.
 func Gated(t *testing.T, seed uint64, both, change func(*Service)) *gate.Report {
 	t.Helper()
 	source := rand.New(rand.NewPCG(seed, seed))

@@ -48,8 +48,8 @@ func (pl *planner) diskBytes(backlog float64) *float64 {
 	return result.Number(backlog*float64(pl.req.Size+plan.MessageOverheadBytes) + float64(pl.plan.Asked.Stacks)*plan.BrokerLogBytes)
 }
 
-// simulatedFigures extracts the plan's predictions from the forecast of one queue, and scales counts and
-// rates to all queues.
+// simulatedFigures extracts the plan's predictions from the forecast of one queue, and scales
+// counts and rates to all queues.
 func (pl *planner) simulatedFigures(f *Forecast) plan.Figures {
 	r := f.Result
 	queues := pl.totalQueues()
@@ -157,7 +157,8 @@ func (pl *planner) maxDeadLetterRate() float64 {
 // exceeds the expected error of either.
 const disagreementFactor = 1.3
 
-// formulaDisagreements lists the figures for which the formulas disagree with the whole simulated range.
+// formulaDisagreements lists the figures for which the formulas disagree with the whole simulated
+// range.
 func formulaDisagreements(p *plan.Plan) []string {
 	out := []string{}
 	for _, row := range []struct {

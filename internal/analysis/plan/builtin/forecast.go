@@ -26,8 +26,8 @@ type Forecast struct {
 	Min, Max *result.Result
 }
 
-// predictedPrefixes lists the path prefixes that a forecast fills in. All other counters are zero, and such
-// a zero must not satisfy a threshold.
+// predictedPrefixes lists the path prefixes that a forecast fills in. All other counters are zero,
+// and such a zero must not satisfy a threshold.
 var predictedPrefixes = []string{
 	"messages.offered", "messages.applied", "messages.refused", "messages.parked", "messages.delivered", "messages.retries_scheduled",
 	"messages.queued_at_end", "rates.offered_per_second", "rates.applied_per_second", "latency_seconds.sojourn.",
@@ -278,8 +278,8 @@ func (f *Forecast) Measures() []Measure {
 	return out
 }
 
-// evaluatePredicted evaluates thresholds against a predicted result. A threshold on a metric that is not
-// predicted has no samples and therefore fails.
+// evaluatePredicted evaluates thresholds against a predicted result. A threshold on a metric that
+// is not predicted has no samples and therefore fails.
 func evaluatePredicted(slos []profile.Threshold, r *result.Result) []result.ThresholdOutcome {
 	out := result.Evaluate(slos, r)
 	for i, t := range slos {

@@ -195,8 +195,8 @@ func (pl *planner) planBatchSize() {
 // tierLoad is the fraction of a tier's maximum dead-lettering rate that a plan may use.
 const tierLoad = 0.8
 
-// planTierShards raises topology.shards, which splits each retry tier into several queues, if a tier cannot
-// dead-letter messages as fast as handlers fail them.
+// planTierShards raises topology.shards, which splits each retry tier into several queues, if a
+// tier cannot dead-letter messages as fast as handlers fail them.
 func (pl *planner) planTierShards() {
 	topo := &pl.planned.Topology
 	if !pl.outageUsesTiers() || topo.Strategy != topology.TTLTiers || pl.req.SetByUser("topology.shards") {

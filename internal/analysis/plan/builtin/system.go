@@ -87,9 +87,9 @@ func systemOf(p *profile.Profile, c *Calibration) (*system, error) {
 	return s, nil
 }
 
-// rateBetweenStalls returns the servers' limit in commits per second while they are not stalled, or 0 for no
-// limit. It exceeds the measured ceiling, which includes stalls, because the simulation adds the
-// stalls itself.
+// rateBetweenStalls returns the servers' limit in commits per second while they are not stalled, or
+// 0 for no limit. It exceeds the measured ceiling, which includes stalls, because the simulation
+// adds the stalls itself.
 func (c *Calibration) rateBetweenStalls(p *profile.Profile) float64 {
 	return c.ceilingFor(p.Workers.Count*p.Workers.Concurrency, meanWorkTime(p)) / (1 - c.Stalls.Share())
 }
@@ -139,8 +139,8 @@ func (s *system) addFaults(p *profile.Profile) {
 	}
 }
 
-// estimateEvents estimates the number of events in a full simulation. Without a breaker, each message of an
-// outage is retried repeatedly.
+// estimateEvents estimates the number of events in a full simulation. Without a breaker, each
+// message of an outage is retried repeatedly.
 func (s *system) estimateEvents() float64 {
 	n := plan.EventsPerMessage * float64(s.Backlog)
 	if s.Load == nil {

@@ -74,8 +74,8 @@ const (
 	maxCheckScale = 0.2
 )
 
-// checkScale returns the factor by which the run of a plan for the built-in workers shortens its outage and
-// its retry delays, or 1. planned has the plan's settings.
+// checkScale returns the factor by which the run of a plan for the built-in workers shortens its
+// outage and its retry delays, or 1. planned has the plan's settings.
 func checkScale(req *plan.Request, planned *profile.Profile) float64 {
 	topo := &planned.Topology
 	switch {

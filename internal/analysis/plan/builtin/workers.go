@@ -107,9 +107,9 @@ func (pl *planner) searchPrefetch(scenario func(*planner) *planner, concurrency 
 	return best, found, nil
 }
 
-// headroomCandidates returns the values of planner.prefetchHeadroom to try, the preferred one first. A larger
-// prefetch keeps fast handlers busy. With slow handlers it only makes messages wait behind a slow
-// job while other workers are idle.
+// headroomCandidates returns the values of planner.prefetchHeadroom to try, the preferred one
+// first. A larger prefetch keeps fast handlers busy. With slow handlers it only makes messages wait
+// behind a slow job while other workers are idle.
 func (pl *planner) headroomCandidates(concurrency int) []int {
 	pl.applySizing(sizing{1, concurrency, 0})
 	switch {

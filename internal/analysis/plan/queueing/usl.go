@@ -127,8 +127,8 @@ func initialGuess(points []Point) float64 {
 	return single
 }
 
-// normalEquations returns the normal equations of one linearised step. A fixed parameter gets the equation
-// step = 0.
+// normalEquations returns the normal equations of one linearised step. A fixed parameter gets the
+// equation step = 0.
 func (u USL) normalEquations(points []Point, free [3]bool) (matrix [3][3]float64, gradient [3]float64) {
 	for _, p := range points {
 		n := p.Concurrency
@@ -155,7 +155,8 @@ func (u USL) normalEquations(points []Point, free [3]bool) (matrix [3][3]float64
 	return matrix, gradient
 }
 
-// solveLinearSystem solves three linear equations by Cramer's rule. It returns zeros if the matrix is singular.
+// solveLinearSystem solves three linear equations by Cramer's rule. It returns zeros if the matrix
+// is singular.
 func solveLinearSystem(m [3][3]float64, right [3]float64) (out [3]float64) {
 	det := determinant(m)
 	if det == 0 {

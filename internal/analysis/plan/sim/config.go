@@ -84,7 +84,8 @@ type Config struct {
 	Return        ReturnMode
 	DeadLetterGap time.Duration // minimum gap between dead letters of one tier queue; see queueing.DeadLetterCeiling
 
-	// ReturnsAtDelivery counts a retry in Outcome.Returned when it is delivered, as a run does for a user's service.
+	// ReturnsAtDelivery counts a retry in Outcome.Returned when it is delivered, as a run does for
+	// a user's service.
 	ReturnsAtDelivery bool
 
 	// Speed, if set, models an autoscaler. It is called at each sample with the number of messages

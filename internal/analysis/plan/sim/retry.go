@@ -34,9 +34,9 @@ func (s *simulation) askBreaker() (breaker.Ticket, bool) {
 	return ticket, false
 }
 
-// reportToBreaker passes a handler's result to the breaker, and then tries again to start any handlers that
-// the breaker denied. As in the real workers, a failure that the database did not cause cancels the
-// ticket, so the breaker does not count it.
+// reportToBreaker passes a handler's result to the breaker, and then tries again to start any
+// handlers that the breaker denied. As in the real workers, a failure that the database did not
+// cause cancels the ticket, so the breaker does not count it.
 func (s *simulation) reportToBreaker(t breaker.Ticket, class retry.Class) {
 	if s.gate.breaker == nil {
 		return
@@ -55,7 +55,8 @@ func (s *simulation) reportToBreaker(t breaker.Ticket, class retry.Class) {
 // noFailure is the class of a successful attempt.
 const noFailure retry.Class = 0
 
-// failureClass returns the failure class of the attempt. down specifies whether the database is down now.
+// failureClass returns the failure class of the attempt. down specifies whether the database is
+// down now.
 func (s *slot) failureClass(down bool) retry.Class {
 	switch {
 	case !s.databaseDown && !down && (s.result == service.None || s.result == service.Refused):

@@ -111,8 +111,8 @@ func (s *simulation) startHandler(workerIndex int32, m message, ticket breaker.T
 	s.events.add(event{end, tagOf(next, int(slotIndex), 0)})
 }
 
-// rateLimitedStart returns when the rate limit lets the next handler start. Like the workers' token bucket, it
-// allows a burst of 10 ms.
+// rateLimitedStart returns when the rate limit lets the next handler start. Like the workers' token
+// bucket, it allows a burst of 10 ms.
 func (s *simulation) rateLimitedStart() time.Duration {
 	if s.config.RateLimit == 0 {
 		return s.now

@@ -50,7 +50,8 @@ func (a *Answer) planRetries() error {
 	return err
 }
 
-// outageScenario returns an outage at the request's rate, for n instances with their current retry settings.
+// outageScenario returns an outage at the request's rate, for n instances with their current retry
+// settings.
 func outageScenario(m *Model, req *plan.Request, n int, outage time.Duration) Scenario {
 	length := plan.BeforeOutage + (1+plan.LoadAfterFactor)*outage + plan.ExtraLoadTime
 	s := m.newScenario(n, plan.ConstantTraffic(req.Rate, length), req.Arrivals)

@@ -117,7 +117,8 @@ func doubtWithoutOutage(m *Model, req *plan.Request) string {
 	}
 }
 
-// doubtUnseenDelays adds a doubt if a message of the chosen scenario may have a retry whose delay no run has shown.
+// doubtUnseenDelays adds a doubt if a message of the chosen scenario may have a retry whose delay
+// no run has shown.
 func (a *Answer) doubtUnseenDelays() {
 	model := &a.model.retries
 	scenario := a.model.withBadLuck(a.chosenPrediction.Scenario)

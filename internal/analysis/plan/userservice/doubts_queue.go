@@ -82,8 +82,8 @@ func (a *Answer) assessHeldDeliveries() {
 	}
 }
 
-// countsEveryRequeue reports whether a run's broker was RabbitMQ 4.0 to 4.2. Version 4.3 does not count a
-// basic.nack towards the delivery limit, and 3.x has no limit by default.
+// countsEveryRequeue reports whether a run's broker was RabbitMQ 4.0 to 4.2. Version 4.3 does not
+// count a basic.nack towards the delivery limit, and 3.x has no limit by default.
 func countsEveryRequeue(r *result.Result) bool {
 	version := r.Environment.Broker.Version
 	return strings.HasPrefix(version, "4.0.") || strings.HasPrefix(version, "4.1.") || strings.HasPrefix(version, "4.2.")

@@ -91,7 +91,8 @@ func steadyCapacity(m *Model, req *plan.Request) float64 {
 	return needed
 }
 
-// chooseCount returns the fewest instances that keep up even if they are slower by the margin, and the reason.
+// chooseCount returns the fewest instances that keep up even if they are slower by the margin, and
+// the reason.
 func chooseCount(m *Model, req *plan.Request) (size sizing, reason string) {
 	curve := &m.curve
 	needed := steadyCapacity(m, req)

@@ -134,7 +134,8 @@ func (m *Model) retriesAtBroker() bool {
 	return len(m.queues.retry) > 0 || slices.ContainsFunc(m.runs, func(t plan.Throughput) bool { return retriesWaitedAtBroker(t.Run) })
 }
 
-// hasPartitions reports whether the service is a Kafka consumer group, in which a partition has one consumer.
+// hasPartitions reports whether the service is a Kafka consumer group, in which a partition has one
+// consumer.
 func (m *Model) hasPartitions() bool { return isConsumerGroup(m.profile) }
 
 func isConsumerGroup(p *profile.Profile) bool {

@@ -127,7 +127,8 @@ func retriesWaitedAtBroker(r plan.Run) bool {
 		slices.ContainsFunc(r.Result.Messages.Queues, func(q result.QueueAtEnd) bool { return q.Role == result.RoleRetry })
 }
 
-// retriesByRepublishing reports whether most retries of a run were new copies, which go to the end of the queue.
+// retriesByRepublishing reports whether most retries of a run were new copies, which go to the end
+// of the queue.
 func retriesByRepublishing(r plan.Run) bool {
 	var putBack int64
 	if c := consumerOf(r); c != nil {

@@ -23,7 +23,8 @@ type queueModel struct {
 	// onlyRejects is set if the service retries by rejecting messages. The work queue has one
 	// dead-letter route, so such a service can have only one delay.
 	onlyRejects bool
-	// expiringQueues is the number of queues for retries that carry their delay as an expiration; 0 if none do.
+	// expiringQueues is the number of queues for retries that carry their delay as an expiration; 0
+	// if none do.
 	expiringQueues int
 }
 

@@ -99,7 +99,8 @@ func observedRetries(runs []plan.Throughput) (observed Retries, mostRetries int)
 	return observed, mostRetries
 }
 
-// returnTime is how long the broker may take to deliver a message after its delay. A shorter wait shows no delay.
+// returnTime is how long the broker may take to deliver a message after its delay. A shorter wait
+// shows no delay.
 const returnTime = 25 * time.Millisecond
 
 // retryWait is the shortest time that a retry took to come back.

@@ -128,8 +128,8 @@ func secondCount(first int) int {
 	return 2 * first
 }
 
-// maxCountOnThisMachine returns how many instances take at most half of the machine's CPUs and memory. It is
-// 0 if the runs do not show that.
+// maxCountOnThisMachine returns how many instances take at most half of the machine's CPUs and
+// memory. It is 0 if the runs do not show that.
 func maxCountOnThisMachine(m *Model) int {
 	run := m.fastestRun()
 	service := run.Result.Service

@@ -35,7 +35,8 @@ func (r Retries) delayAfter(failures int) time.Duration {
 	return r.Delays[min(failures, len(r.Delays))-1]
 }
 
-// longestSurvivedOutage returns the longest outage that leaves an attempt to a message that failed at its start.
+// longestSurvivedOutage returns the longest outage that leaves an attempt to a message that failed
+// at its start.
 func (r Retries) longestSurvivedOutage() (sum time.Duration) {
 	for failures := 1; failures < r.Attempts; failures++ {
 		sum += r.delayAfter(failures)

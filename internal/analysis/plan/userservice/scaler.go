@@ -19,7 +19,8 @@ const (
 	scalerMinStep   = 4
 )
 
-// defaultStartTime is how long a new instance needs until it consumes, with its scheduling and its image.
+// defaultStartTime is how long a new instance needs until it consumes, with its scheduling and its
+// image.
 const defaultStartTime = time.Minute
 
 // autoscaler simulates a rule.

@@ -56,8 +56,8 @@ func (c *Comparison) isIncidental(m Metric) bool {
 	return strings.HasPrefix(m.Path, OwnCostPrefix) && c.B.Runs[0].Service != nil
 }
 
-// MainWarnings returns the warnings for a screen: without those that Busy.Fields replaces, and those
-// about spillway's own cost.
+// MainWarnings returns the warnings for a screen. It omits those about a busy machine, for which a
+// screen has a field of its own, and those about spillway's own cost.
 func MainWarnings(warnings []string) []string {
 	return slices.DeleteFunc(slices.Clone(warnings), func(w string) bool {
 		return strings.HasPrefix(w, busyNote) || strings.HasSuffix(w, allowedBusyWarning) || strings.HasPrefix(w, OwnCostPrefix)

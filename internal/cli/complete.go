@@ -6,6 +6,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"spillway/internal/draft"
 	"spillway/internal/drill"
 	"spillway/internal/loader"
 	"spillway/internal/profile"
@@ -21,7 +22,7 @@ func completeFlags(cmd *cobra.Command) {
 	}
 	for name, complete := range map[string]cobra.CompletionFunc{
 		"set": completeSetting, "vary": completeSetting, "slo": completeObjective, "only": completeDrills(), "drills": completeDrills("all", "none"),
-		"broker": oneOf(choicesOf("broker")...), "framework": oneOf(frameworkNames()...),
+		"broker": oneOf(choicesOf("broker")...), "framework": oneOf(draft.FrameworkNames()...),
 		"source": oneOf(string(stack.SourceRoot), string(stack.SourceHost), string(stack.SourceCompose)),
 	} {
 		_ = cmd.RegisterFlagCompletionFunc(name, complete) // fails if the command lacks the flag

@@ -5,15 +5,16 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"path"
+	"path/filepath"
 	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
-	"spillway/internal/broker/admin"
-	"spillway/internal/broker/topology"
+	"spillway/internal/draft"
 	"spillway/internal/profile"
 	"spillway/internal/result/exit"
 	"spillway/internal/sys/interrupt"
@@ -69,7 +70,7 @@ Exit codes:
 		},
 	}
 	cmd.Flags().StringVar(&f.queue, "queue", "", "`name` of the queue that the service consumes; celery and dramatiq have a default")
-	cmd.Flags().StringVar(&f.framework, "framework", "", "`name` of the service's framework: "+strings.Join(frameworkNames(), ", "))
+	cmd.Flags().StringVar(&f.framework, "framework", "", "`name` of the service's framework: "+strings.Join(draft.FrameworkNames(), ", "))
 	cmd.Flags().StringVar(&f.broker, "broker", profile.BrokerRabbitMQ, "broker `name`: rabbitmq, jetstream, kafka or sqs")
 	cmd.Flags().StringArrayVar(&f.messages, "message", nil, "`file` with one JSON message, or the body of a request; repeatable")
 	keepVariableWhole(cmd.Flags(), "message")
@@ -88,32 +89,30 @@ Exit codes:
 }
 
 func (a *app) init(ctx context.Context, dir string, f *initFlags) error {
-	fw, err := frameworkOf(f.framework)
+	fw, err := draft.FrameworkOf(f.framework)
 	if err != nil {
 		return exit.Usage(err)
 	}
 	f.messages = slices.DeleteFunc(f.messages, func(name string) bool { return name == "" }) // it means no sample
-	queue := cmp.Or(f.queue, fw.queue)
+	queue := cmp.Or(f.queue, fw.DefaultQueue)
 	if err := cmp.Or(f.checkQueue(fw, queue), f.checkCombination(fw)); err != nil {
 		return exit.Usage(fmt.Errorf("%w: %w", exit.ErrUsage, err))
 	}
-	d := newDraft(fw, queue, f.running)
-	d.URL = f.request
-	d.useBroker(f.broker)
+	d := draft.New(draft.Options{Framework: fw, Queue: queue, Broker: f.broker, RequestURL: f.request, Running: f.running})
 	if len(f.messages) > 0 {
 		service := sample.Service{Subject: path.Base(cmp.Or(f.request, queue)), Running: f.running}
 		drafts, err := interrupt.Call(a.interrupted, func() ([]sample.Draft, error) { return sample.ReadAll(f.messages, service) })
 		if err != nil {
 			return exit.Usage(fmt.Errorf("--message %w", err))
 		}
-		d.useSamples(drafts)
+		d.UseSamples(drafts)
 	}
 	if f.uriSet && f.broker == profile.BrokerRabbitMQ {
-		plan, err := a.exportPlan(ctx, queue, f)
+		servers, err := a.serverSpec(f.servers, &profile.Profile{Broker: f.servers.broker()})
 		if err != nil {
 			return err
 		}
-		if err := d.usePlan(plan); err != nil {
+		if err := d.ReadTopology(ctx, servers); err != nil {
 			return err
 		}
 	}
@@ -121,7 +120,7 @@ func (a *app) init(ctx context.Context, dir string, f *initFlags) error {
 }
 
 // checkQueue says how to name the queue, if that is "".
-func (f *initFlags) checkQueue(fw framework, queue string) error {
+func (f *initFlags) checkQueue(fw draft.Framework, queue string) error {
 	switch {
 	case queue != "":
 		return nil
@@ -130,12 +129,12 @@ func (f *initFlags) checkQueue(fw framework, queue string) error {
 	case f.framework == "":
 		return errors.New("init needs --queue, with the queue that the service consumes, or --framework. For example:\n  spillway init --queue orders --message sample.json load")
 	default:
-		return fmt.Errorf("%s has no default queue; give --queue with %s", f.framework, fw.queueHint)
+		return fmt.Errorf("%s has no default queue; give --queue with %s", f.framework, fw.QueueHint)
 	}
 }
 
 // checkCombination rejects the flags from which no valid profile can be drafted.
-func (f *initFlags) checkCombination(fw framework) error {
+func (f *initFlags) checkCombination(fw draft.Framework) error {
 	rabbitConsumer := f.framework != "" || f.running
 	switch brokers := choicesOf("broker"); {
 	case !slices.Contains(brokers, f.broker):
@@ -144,7 +143,7 @@ func (f *initFlags) checkCombination(fw framework) error {
 		return fmt.Errorf("--framework, --request, --running and --uri need RabbitMQ; omit them for a consumer on %s", f.broker)
 	case f.request != "":
 		return f.checkRequest()
-	case len(f.messages) > 0 && f.framework != "" && !strings.Contains(fw.body, fillPayload):
+	case len(f.messages) > 0 && f.framework != "" && !fw.WrapsPayload():
 		return fmt.Errorf("a message of %s has the arguments of a call, not a payload; omit --message, and fill in message.json", f.framework)
 	default:
 		return nil
@@ -165,37 +164,35 @@ func (f *initFlags) checkRequest() error {
 	}
 }
 
-// exportPlan reads a queue's topology from the broker.
-func (a *app) exportPlan(ctx context.Context, queue string, f *initFlags) (*topology.Plan, error) {
-	servers, err := a.serverSpec(f.servers, &profile.Profile{Broker: f.servers.broker()})
+// writeDraft writes the files, and prints what the user has to do next.
+func (a *app) writeDraft(dir string, d *draft.Draft) error {
+	others, err := d.Write(dir)
 	if err != nil {
-		return nil, err
+		return err
 	}
-	broker, err := servers.OpenBroker(servers.External.Broker)
-	if err != nil {
-		return nil, err
+	path := filepath.Join(dir, draft.FileProfile)
+	fmt.Fprintf(a.stdout, "Wrote %s, with %s\n", path, strings.Join(others, ", "))
+	if unassigned := d.Unassigned(); unassigned != "" {
+		fmt.Fprintf(a.stdout, "Queues without a role: %s. List the service's retry and error queues in service.retry and service.parking\n", unassigned)
 	}
-	defer broker.Close()
-	source, ok := broker.(admin.Exporter)
-	if !ok {
-		return nil, exit.Usage(fmt.Errorf("%s: %w", f.servers.origin("uri"), errNotRabbitMQ))
+	todo := printSampleNotes(a.stdout, d)
+	next := "drill"
+	if d.Running {
+		next = "run --uri URI"
 	}
-	if err := servers.CheckExternal(); err != nil {
-		return nil, err
-	}
-	text, err := source.Definitions(ctx)
-	if err != nil {
-		return nil, exit.Environment(err)
-	}
-	path := topology.Path{Work: queue}
-	if path.Policies, err = admin.EffectivePolicies(ctx, broker, ""); err != nil && !errors.Is(err, errors.ErrUnsupported) {
-		return nil, exit.Environment(err)
-	}
-	plan, err := topology.FromDefinitions(text, path)
-	if err != nil {
-		return nil, exit.Usage(fmt.Errorf("--queue: %w; correct the name, or the virtual host at the end of %s, which is %q", err, f.servers.origin("uri"), broker.Attach("").Scope()))
-	}
-	return plan, nil
+	fmt.Fprintf(a.stdout, "%s and fill in the empty values of the profile. Then:\n  spillway profile validate %[2]s\n  spillway %[3]s %[2]s\n", todo, profile.ShellPath(path), next)
+	return nil
 }
 
-var errNotRabbitMQ = errors.New("init can read queue definitions from RabbitMQ only; give an amqp:// or amqps:// address")
+// printSampleNotes prints what was replaced in the samples, and returns what the user has to do about the bodies.
+func printSampleNotes(w io.Writer, d *draft.Draft) (todo string) {
+	if d.Bodies[0].Notes == nil {
+		return "Put a sample of your messages into " + draft.FileMessage
+	}
+	var names []string
+	for _, b := range d.Bodies {
+		names = append(names, b.Name)
+		fmt.Fprintf(w, "In %s:\n  %s\n", b.Name, strings.Join(b.Notes, "\n  "))
+	}
+	return "Check " + strings.Join(names, ", ")
+}

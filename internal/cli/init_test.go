@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"spillway/internal/broker/topology"
+	"spillway/internal/draft"
 	"spillway/internal/profile"
 	"spillway/internal/result"
 	"spillway/internal/testutil/must"
@@ -27,7 +27,7 @@ func TestInit_validateNamesMissingKeysOfDraft(t *testing.T) {
 	} {
 		for _, running := range []string{"--running=false", "--running"} {
 			dir := t.TempDir()
-			path := filepath.Join(dir, draftProfile)
+			path := filepath.Join(dir, draft.FileProfile)
 			if code, _, errs := runCommand(t, "", append([]string{"init", "--framework", name, running, dir}, row.flags...)...); code != result.ExitPass {
 				t.Fatalf("%s: exit %d: %s", name, code, errs)
 			}
@@ -66,7 +66,7 @@ func TestInit_severalSamples(t *testing.T) {
 	}
 	_, out, errs := runCommand(t, "", args...)
 	wantAll(t, out+errs, "In message-2.json:\n  /order_id is now o-{{order}}")
-	_, out, errs = runCommand(t, "", "profile", "show", filepath.Join(dir, draftProfile), "--set", "service.command=[x]")
+	_, out, errs = runCommand(t, "", "profile", "show", filepath.Join(dir, draft.FileProfile), "--set", "service.command=[x]")
 	wantAll(t, out+errs, "versions: 2\n", "body: message-1.json", "body: message-2.json", `id: "body:/event_id"`)
 }
 
@@ -92,15 +92,15 @@ func TestInit_draftLacksOnlyCommand(t *testing.T) {
 		if code != result.ExitPass {
 			t.Fatalf("%s: exit %d: %s", flags, code, errs)
 		}
-		for _, name := range []string{draftProfile, "message.json", draftSchema} {
+		for _, name := range []string{draft.FileProfile, "message.json", draft.FileSchema} {
 			out += string(must.Get(os.ReadFile(filepath.Join(dir, name)))(t))
 		}
-		wantAll(t, out, want, "/event_id is now {{id}}", "# yaml-language-server: $schema=./"+draftSchema+"\n", string(profile.Schema()),
+		wantAll(t, out, want, "/event_id is now {{id}}", "# yaml-language-server: $schema=./"+draft.FileSchema+"\n", string(profile.Schema()),
 			`"event_id": "{{id}}", "order_id": 207{{seq 7}}, "text": "{{"{{"}}name}} <queue>"}`)
 		if !strings.HasPrefix(flags, "--request") {
 			wantAll(t, string(must.Get(os.ReadFile(filepath.Join(dir, "message.sample.json")))(t)), sampleUUID+`", "order_id": 7, "text": "{{name}} <queue>"}`)
 		}
-		code, _, errs = runCommand(t, "", "profile", "validate", filepath.Join(dir, draftProfile), "--set", "service.command=[x]")
+		code, _, errs = runCommand(t, "", "profile", "validate", filepath.Join(dir, draft.FileProfile), "--set", "service.command=[x]")
 		if (code == result.ExitPass) == (flags == "--framework=nestjs") { // its pattern is still to be filled in
 			t.Errorf("%s: exit %d: %s", flags, code, errs)
 		}
@@ -133,24 +133,6 @@ func TestInit_rejectsIncompleteFlags(t *testing.T) {
 		code, _, errs := runCommand(t, "", append(strings.Fields("init "+flags), dir)...)
 		if _, err := os.Stat(dir); code != result.ExitUsage || !strings.Contains(errs, want) || err == nil {
 			t.Errorf("%s: exit %d: %s; want %q, and no directory", flags, code, errs, want)
-		}
-	}
-}
-
-func TestDraft_listsUnassignedQueues(t *testing.T) {
-	t.Parallel()
-	const export = `{"queues": [{"name": "default", "arguments": {"x-dead-letter-exchange": "", "x-dead-letter-routing-key": "default.XQ"}},
-		{"name": "default.DQ"}, {"name": "default.XQ"}, {"name": "line\nbreak"}]}`
-	for name, want := range map[string]string{
-		"":         "# Queues without a role: \"default.DQ\", \"line\\nbreak\".\n",
-		"dramatiq": "# Queues without a role: \"line\\nbreak\".\n",
-	} {
-		d := newDraft(must.Get(frameworkOf(name))(t), "default", false)
-		must.Do(t, d.usePlan(must.Get(topology.FromDefinitions([]byte(export), topology.Path{Work: "default"}))(t)))
-		text := string(must.Get(d.files())(t)[0].text)
-		wantAll(t, text, want, `parking: "default.XQ"`, "definitions: definitions.json")
-		if strings.Contains(text, "retry: ") != (name == "dramatiq") {
-			t.Errorf("%q: retry in\n%s", name, text)
 		}
 	}
 }

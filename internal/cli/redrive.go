@@ -18,6 +18,7 @@ import (
 	"spillway/internal/broker/redrive"
 	"spillway/internal/envelope"
 	"spillway/internal/experiment"
+	"spillway/internal/input/idfile"
 	"spillway/internal/loader"
 	"spillway/internal/profile"
 	"spillway/internal/result"
@@ -312,4 +313,29 @@ func newestKeptRun(dir string) (string, error) {
 		return "", exit.Usage(fmt.Errorf("nothing to redrive: no run in the directory %s has kept parked messages on its servers; name the parking queue with --from and the work queue with --to, or give the directory of a run made with --keep", dir))
 	}
 	return newest.Dir, nil
+}
+
+// readIDs parses --id-at, and collects the ids of --id and --ids into the filter.
+func (f *redriveFlags) readIDs() (err error) {
+	if f.idPlace, err = envelope.ParseIDPlace(f.idAt); err != nil {
+		return exit.Usage(fmt.Errorf("%w: --id-at %q: %w", exit.ErrUsage, f.idAt, err))
+	}
+	ids := f.ids
+	if f.idsFile != "" {
+		more, err := idfile.Read(f.idsFile)
+		if err != nil {
+			return exit.Usage(fmt.Errorf("--ids %s: %w", f.idsFile, err))
+		}
+		ids = append(ids, more...)
+		if len(more) == 0 {
+			return exit.Usage(fmt.Errorf("%w: --ids %s: the file has no ids, which would select every message", exit.ErrUsage, f.idsFile))
+		}
+	}
+	if len(ids) > 0 {
+		f.filter.IDs = make(map[string]struct{}, len(ids))
+	}
+	for _, id := range ids {
+		f.filter.IDs[id] = struct{}{}
+	}
+	return nil
 }

@@ -1,4 +1,6 @@
-package cli
+// Package draft writes the first profile of a user's service, for the command init. It starts from what
+// the service's framework expects, and adds samples of messages and the queues on a broker.
+package draft
 
 import (
 	"bytes"
@@ -6,7 +8,6 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"io"
 	"io/fs"
 	"os"
 	"path/filepath"
@@ -22,9 +23,9 @@ import (
 	"spillway/internal/traffic/sample"
 )
 
-// draft is what init knows about a service. The exported fields are for draftTemplate.
-type draft struct {
-	Framework      framework
+// Draft is what init knows about a service. The exported fields are for draftTemplate.
+type Draft struct {
+	Framework      Framework
 	Queue          string
 	Route          topology.Binding
 	Retry          []string
@@ -46,21 +47,32 @@ type draftBody struct {
 	Name string // of its file
 }
 
-// newDraft returns the draft of a service that declares its own queues.
-func newDraft(f framework, queue string, running bool) *draft {
-	d := &draft{Framework: f, Queue: queue, Route: topology.Binding{Key: queue}, Running: running} // via the default exchange
-	name, _ := asJSON(queue)                                                                       // a string has no error
-	d.Framework.body = strings.ReplaceAll(f.body, "<queue>", name)
-	d.Bodies = []draftBody{{Name: draftMessage, Draft: sample.Draft{Body: d.Framework.body}}}
-	if f.retrySuffix != "" {
-		d.Retry = []string{queue + f.retrySuffix}
-		d.Parking = queue + f.parkingSuffix
+// Options describe a service.
+type Options struct {
+	Framework  Framework // from FrameworkOf
+	Queue      string
+	Broker     string
+	RequestURL string // "" for a consumer
+	Running    bool   // the service is already running
+}
+
+// New returns the draft of a service that declares its own queues.
+func New(o Options) *Draft {
+	d := &Draft{Framework: o.Framework, Queue: o.Queue, Running: o.Running, URL: o.RequestURL}
+	d.Route = topology.Binding{Key: o.Queue} // via the default exchange
+	name, _ := asJSON(o.Queue)               // a string has no error
+	d.Framework.body = strings.ReplaceAll(o.Framework.body, "<queue>", name)
+	d.Bodies = []draftBody{{Name: FileMessage, Draft: sample.Draft{Body: d.Framework.body}}}
+	if o.Framework.retrySuffix != "" {
+		d.Retry = []string{o.Queue + o.Framework.retrySuffix}
+		d.Parking = o.Queue + o.Framework.parkingSuffix
 	}
+	d.useBroker(o.Broker)
 	return d
 }
 
 // useBroker adapts the draft of a plain consumer to a broker.
-func (d *draft) useBroker(name string) {
+func (d *Draft) useBroker(name string) {
 	if variables, ok := brokerVariables[name]; ok {
 		d.Broker = name
 		d.Framework.DoneHint = "the header message-id"
@@ -68,12 +80,12 @@ func (d *draft) useBroker(name string) {
 	}
 }
 
-// useSamples makes each sample a body, or the payload of the framework's envelope, which has the id.
-func (d *draft) useSamples(samples []sample.Draft) {
-	hasEnvelope := strings.Contains(d.Framework.body, fillPayload)
+// UseSamples makes each sample a body, or the payload of the framework's envelope, which has the id.
+func (d *Draft) UseSamples(samples []sample.Draft) {
+	hasEnvelope := d.Framework.WrapsPayload()
 	d.Bodies = nil
 	for i, s := range samples {
-		body := draftBody{Name: draftMessage, Draft: s}
+		body := draftBody{Name: FileMessage, Draft: s}
 		if len(samples) > 1 {
 			body.Name = fmt.Sprintf("message-%d.json", i+1)
 		}
@@ -90,7 +102,7 @@ func (d *draft) useSamples(samples []sample.Draft) {
 
 // usePlan adds the broker's topology. It keeps those of the framework's retry queues that exist,
 // and takes the parking queue from the broker.
-func (d *draft) usePlan(plan *topology.Plan) (err error) {
+func (d *Draft) usePlan(plan *topology.Plan) (err error) {
 	if d.allQueues, _, err = topology.NamesInExport(plan.Definitions); err != nil {
 		return err
 	}
@@ -113,17 +125,17 @@ func (d *draft) usePlan(plan *topology.Plan) (err error) {
 var invalidNameChars = regexp.MustCompile(`[^A-Za-z0-9]+`)
 
 // Name returns the name of the profile.
-func (d *draft) Name() string {
+func (d *Draft) Name() string {
 	return cmp.Or(strings.Trim(invalidNameChars.ReplaceAllString(d.Queue, "-"), "-"), "service")
 }
 
 // KeyIsPattern reports whether the routing key is that of a binding with wildcards.
-func (d *draft) KeyIsPattern() bool {
+func (d *Draft) KeyIsPattern() bool {
 	return d.Route.Exchange != "" && strings.ContainsAny(d.Route.Key, "*#")
 }
 
 // Unassigned lists the queues of the virtual host that have no role in the profile, or returns "".
-func (d *draft) Unassigned() string {
+func (d *Draft) Unassigned() string {
 	const maxListed = 40 // Celery has 28 delay queues
 	return topology.QuoteNames(slices.DeleteFunc(slices.Clone(d.allQueues), func(name string) bool {
 		return name == d.Queue || name == d.Parking || slices.Contains(d.Retry, name)
@@ -135,24 +147,25 @@ type draftFile struct {
 	text []byte
 }
 
+// Names of the files of a draft.
 const (
-	draftProfile = "spillway.yaml"
-	draftSchema  = "spillway.schema.json"
-	draftMessage = "message.json"
+	FileProfile = "spillway.yaml"
+	FileSchema  = "spillway.schema.json"
+	FileMessage = "message.json"
 )
 
 // files returns the profile and the files that it refers to.
-func (d *draft) files() ([]draftFile, error) {
+func (d *Draft) files() ([]draftFile, error) {
 	var text, definitions bytes.Buffer
 	if err := draftTemplate.Execute(&text, d); err != nil {
 		return nil, err
 	}
 	var err error
-	files := []draftFile{{draftProfile, text.Bytes()}}
+	files := []draftFile{{FileProfile, text.Bytes()}}
 	for _, b := range d.Bodies {
 		files = append(files, draftFile{b.Name, []byte(b.Body + "\n")})
 	}
-	files = append(files, draftFile{draftSchema, profile.Schema()})
+	files = append(files, draftFile{FileSchema, profile.Schema()})
 	for _, b := range d.Bodies {
 		if b.Sample != "" && d.URL == "" {
 			files = append(files, draftFile{sample.FileOf(b.Name), []byte(b.Sample + "\n")})
@@ -184,7 +197,7 @@ func asJSON(value any) (string, error) {
 
 // draftTemplate quotes names as JSON, which is valid YAML.
 var draftTemplate = template.Must(template.New("").Funcs(template.FuncMap{"json": asJSON}).Parse(
-	"# yaml-language-server: $schema=./" + draftSchema + "\n# Fill in the empty values. `spillway profile validate` lists the required ones." + `
+	"# yaml-language-server: $schema=./" + FileSchema + "\n# Fill in the empty values. `spillway profile validate` lists the required ones." + `
 name: {{json .Name}}
 {{- with .Broker}}
 broker: {{.}}
@@ -274,53 +287,29 @@ setup:
   sql: [] # SQL files or migration directories that create its tables
 {{end}}`))
 
-// writeDraft writes the files, unless any of them exists.
-func (a *app) writeDraft(dir string, d *draft) error {
+// Write writes the files into dir, unless any of them exists. It returns the names of those besides
+// FileProfile. Errors have an exit code.
+func (d *Draft) Write(dir string) (others []string, err error) {
 	files, err := d.files()
 	if err != nil {
-		return err
+		return nil, err
 	}
-	files = slices.DeleteFunc(files, func(f draftFile) bool { return f.name == draftSchema && fspath.Exists(filepath.Join(dir, f.name)) }) // of an earlier draft
+	files = slices.DeleteFunc(files, func(f draftFile) bool { return f.name == FileSchema && fspath.Exists(filepath.Join(dir, f.name)) }) // of an earlier draft
 	for _, f := range files {
 		if _, err := os.Lstat(filepath.Join(dir, f.name)); !errors.Is(err, fs.ErrNotExist) {
-			return exit.Usage(fmt.Errorf("%w: %s already exists; name another directory", exit.ErrUsage, filepath.Join(dir, f.name)))
+			return nil, exit.Usage(fmt.Errorf("%w: %s already exists; name another directory", exit.ErrUsage, filepath.Join(dir, f.name)))
 		}
 	}
 	if err := os.MkdirAll(dir, 0o755); err != nil {
-		return exit.Environment(err)
+		return nil, exit.Environment(err)
 	}
 	for _, f := range files {
 		if err := os.WriteFile(filepath.Join(dir, f.name), f.text, 0o644); err != nil {
-			return exit.Environment(err)
+			return nil, exit.Environment(err)
 		}
 	}
-	path := filepath.Join(dir, draftProfile)
-	others := []string{}
 	for _, f := range files[1:] {
 		others = append(others, f.name)
 	}
-	fmt.Fprintf(a.stdout, "Wrote %s, with %s\n", path, strings.Join(others, ", "))
-	if unassigned := d.Unassigned(); unassigned != "" {
-		fmt.Fprintf(a.stdout, "Queues without a role: %s. List the service's retry and error queues in service.retry and service.parking\n", unassigned)
-	}
-	todo := d.printNotes(a.stdout)
-	next := "drill"
-	if d.Running {
-		next = "run --uri URI"
-	}
-	fmt.Fprintf(a.stdout, "%s and fill in the empty values of the profile. Then:\n  spillway profile validate %[2]s\n  spillway %[3]s %[2]s\n", todo, profile.ShellPath(path), next)
-	return nil
-}
-
-// printNotes prints what was replaced in the samples, and returns what the user has to do about the bodies.
-func (d *draft) printNotes(w io.Writer) (todo string) {
-	if d.Bodies[0].Notes == nil {
-		return "Put a sample of your messages into " + draftMessage
-	}
-	var names []string
-	for _, b := range d.Bodies {
-		names = append(names, b.Name)
-		fmt.Fprintf(w, "In %s:\n  %s\n", b.Name, strings.Join(b.Notes, "\n  "))
-	}
-	return "Check " + strings.Join(names, ", ")
+	return others, nil
 }

@@ -1,4 +1,6 @@
-package cli
+// Package idfile reads a file of message ids: a list, a column of a table, or the output of a dry run
+// of redrive.
+package idfile
 
 import (
 	"errors"
@@ -10,37 +12,11 @@ import (
 	"strconv"
 	"strings"
 
-	"spillway/internal/envelope"
 	"spillway/internal/input/textfile"
-	"spillway/internal/result/exit"
 )
 
-// readIDs parses --id-at, and collects the ids of --id and --ids into the filter.
-func (f *redriveFlags) readIDs() (err error) {
-	if f.idPlace, err = envelope.ParseIDPlace(f.idAt); err != nil {
-		return exit.Usage(fmt.Errorf("%w: --id-at %q: %w", exit.ErrUsage, f.idAt, err))
-	}
-	ids := f.ids
-	if f.idsFile != "" {
-		more, err := readIDFile(f.idsFile)
-		if err != nil {
-			return exit.Usage(fmt.Errorf("--ids %s: %w", f.idsFile, err))
-		}
-		ids = append(ids, more...)
-		if len(more) == 0 {
-			return exit.Usage(fmt.Errorf("%w: --ids %s: the file has no ids, which would select every message", exit.ErrUsage, f.idsFile))
-		}
-	}
-	if len(ids) > 0 {
-		f.filter.IDs = make(map[string]struct{}, len(ids))
-	}
-	for _, id := range ids {
-		f.filter.IDs[id] = struct{}{}
-	}
-	return nil
-}
-
-func readIDFile(path string) ([]string, error) {
+// Read returns the ids in a file.
+func Read(path string) ([]string, error) {
 	file, err := os.Open(path)
 	if err != nil {
 		return nil, err

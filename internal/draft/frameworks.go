@@ -1,4 +1,4 @@
-package cli
+package draft
 
 import (
 	"fmt"
@@ -10,23 +10,26 @@ import (
 	"spillway/internal/result/exit"
 )
 
-// framework is what a consumer framework expects of a message, and how its services are usually
-// started. draftTemplate inserts the exported fields into the profile's YAML as they are.
-type framework struct {
-	queue      string // its default queue; "" if it has none
-	queueHint  string // where a service names its queue
-	Properties string
-	Headers    string // "" for none
-	ID         string // value of message.id; "" for the default
-	Build      string // an example; "" if there is nothing to build
-	Command    string // an example
-	Env        string
-	DoneHint   string // where a handler finds the message id
+// Framework is what a consumer framework expects of a message, and how its services are usually
+// started. draftTemplate inserts Properties to DoneHint into the profile's YAML as they are.
+type Framework struct {
+	DefaultQueue string // "" if it has none
+	QueueHint    string // where a service names its queue
+	Properties   string
+	Headers      string // "" for none
+	ID           string // value of message.id; "" for the default
+	Build        string // an example; "" if there is nothing to build
+	Command      string // an example
+	Env          string
+	DoneHint     string // where a handler finds the message id
 	// body is the template of a message. <queue> stands for the name of the queue, as a JSON string.
 	body string
 	// Suffixes of the extra queues that the framework declares; "" for none.
 	retrySuffix, parkingSuffix string
 }
+
+// WrapsPayload reports whether a message is a payload in an envelope, and not the arguments of a call.
+func (f *Framework) WrapsPayload() bool { return strings.Contains(f.body, fillPayload) }
 
 const (
 	jsonProperties = "{content_type: application/json}"
@@ -37,7 +40,7 @@ const (
 )
 
 // noFramework is the template for a plain consumer.
-var noFramework = framework{
+var noFramework = Framework{
 	Properties: jsonProperties, Build: goBuild, Command: "[./inventory]", DoneHint: "the property message_id",
 	Env: genericEnv, body: `{"id": "{{id}}", "order": {{order}}}`,
 }
@@ -61,18 +64,18 @@ var brokerVariables = map[string][]string{
 	},
 }
 
-var frameworks = map[string]framework{
+var frameworks = map[string]Framework{
 	// Spring AMQP's Jackson converter takes the type from the listener's parameter, so __TypeId__
 	// is needed only with @RabbitHandler.
 	"spring": {
-		queueHint: "the queue of its @RabbitListener", Properties: jsonProperties,
+		QueueHint: "the queue of its @RabbitListener", Properties: jsonProperties,
 		Headers: "{} # with @RabbitHandler, name the class: {__TypeId__: com.example.OrderCreated}",
 		Build:   "[mvn, --quiet, package]", Command: "[java, -jar, target/inventory.jar]", Env: `{SPRING_RABBITMQ_ADDRESSES: "{{amqp}}", SPRING_DATASOURCE_URL: "{{jdbc}}"}`,
 		DoneHint: "@Header(AmqpHeaders.MESSAGE_ID)", body: fillPayload,
 	},
 	// Version 2 of Celery's task protocol (celery.app.amqp.AMQP.as_task_v2).
 	"celery": {
-		queue: "celery", Properties: `{content_type: application/json, content_encoding: utf-8, correlation_id: "{{id}}"}`,
+		DefaultQueue: "celery", Properties: `{content_type: application/json, content_encoding: utf-8, correlation_id: "{{id}}"}`,
 		Headers: `{lang: py, task: '{{fill "the name of the task, such as tasks.reserve"}}'}`, ID: "header:id",
 		Command: "[celery, -A, tasks, worker]", Env: `{CELERY_BROKER_URL: "{{amqp}}", DATABASE_URL: "{{postgres}}"}`,
 		DoneHint: "self.request.id",
@@ -81,7 +84,7 @@ var frameworks = map[string]framework{
 	},
 	// The body is a dramatiq.Message. The queue suffixes are those of dramatiq.common.
 	"dramatiq": {
-		queue: "default", Properties: jsonProperties, ID: "body:/message_id", retrySuffix: ".DQ", parkingSuffix: ".XQ",
+		DefaultQueue: "default", Properties: jsonProperties, ID: "body:/message_id", retrySuffix: ".DQ", parkingSuffix: ".XQ",
 		Command: "[dramatiq, actors]", Env: genericEnv, DoneHint: "CurrentMessage.get_current_message().message_id",
 		body: `{
   "queue_name": <queue>,
@@ -96,7 +99,7 @@ var frameworks = map[string]framework{
 	// An event for NestJS's ServerRMQ. A field "id" beside "pattern" and "data" would make it a
 	// request that expects a reply. NestJS 11 has no default queue.
 	"nestjs": {
-		queueHint: "options.queue of its microservice", Properties: jsonProperties,
+		QueueHint: "options.queue of its microservice", Properties: jsonProperties,
 		Build: `[sh, -c, "npm ci && npm run build"]`, Command: "[node, dist/main.js]", Env: genericEnv, DoneHint: "context.getMessage().properties.messageId",
 		body: `{
   "pattern": "{{fill "the pattern of @EventPattern, such as order_created"}}",
@@ -105,21 +108,22 @@ var frameworks = map[string]framework{
 	},
 	// The message format of watermill-amqp's DefaultMarshaler.
 	"watermill": {
-		queueHint: "the topic of its handler, with NewDurableQueueConfig", Properties: jsonProperties, ID: "header:_watermill_message_uuid",
+		QueueHint: "the topic of its handler, with NewDurableQueueConfig", Properties: jsonProperties, ID: "header:_watermill_message_uuid",
 		Build: goBuild, Command: "[./inventory]", Env: genericEnv, DoneHint: "msg.UUID", body: fillPayload,
 	},
 }
 
-func frameworkNames() []string { return slices.Sorted(maps.Keys(frameworks)) }
+// FrameworkNames returns the values of --framework, sorted.
+func FrameworkNames() []string { return slices.Sorted(maps.Keys(frameworks)) }
 
-// frameworkOf returns the named framework, or noFramework for "".
-func frameworkOf(name string) (framework, error) {
+// FrameworkOf returns the named framework, or noFramework for "".
+func FrameworkOf(name string) (Framework, error) {
 	if name == "" {
 		return noFramework, nil
 	}
 	f, known := frameworks[strings.ToLower(name)]
 	if !known {
-		return f, fmt.Errorf("%w: --framework %q: want one of %s; for any other service, omit it", exit.ErrUsage, name, strings.Join(frameworkNames(), ", "))
+		return f, fmt.Errorf("%w: --framework %q: want one of %s; for any other service, omit it", exit.ErrUsage, name, strings.Join(FrameworkNames(), ", "))
 	}
 	return f, nil
 }

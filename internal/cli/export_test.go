@@ -4,8 +4,6 @@ import (
 	"strings"
 	"testing"
 
-	"spillway/internal/analysis/search"
-	"spillway/internal/profile"
 	"spillway/internal/result"
 )
 
@@ -19,17 +17,5 @@ func TestExportFlags_validatedBeforeAnyRun(t *testing.T) {
 				t.Errorf("%s %s: exit %d with %s", command[0], flag, code, errs.String())
 			}
 		}
-	}
-}
-
-func TestProbeSettings(t *testing.T) {
-	t.Parallel()
-	p := &profile.Profile{}
-	p.Load.Rate = 500
-	if got := probeSettings(&search.Search{Goal: search.Rate{}}, p, 500); got != "500 msg/s" {
-		t.Errorf("rate: %q", got)
-	}
-	if got := probeSettings(&search.Search{Goal: search.Outage{}}, p, 20); got != "20.0 s at 500 msg/s" {
-		t.Errorf("outage: %q", got)
 	}
 }

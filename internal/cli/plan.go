@@ -16,10 +16,9 @@ import (
 	"github.com/spf13/pflag"
 
 	"spillway/internal/analysis/plan"
-	"spillway/internal/analysis/plan/builtin"
-	"spillway/internal/analysis/plan/userservice"
+	"spillway/internal/experiment"
+	"spillway/internal/experiment/planrun"
 	"spillway/internal/input/secret"
-	"spillway/internal/loader"
 	"spillway/internal/profile"
 	"spillway/internal/report"
 	"spillway/internal/report/deploy"
@@ -164,28 +163,6 @@ func (f *planFlags) check(flags *pflag.FlagSet) error {
 	return nil
 }
 
-// planning is a plan together with its inputs.
-type planning struct {
-	*plan.Plan
-
-	req         plan.Request
-	source      profile.Source // the profile that the command has measured, if any
-	userSets    []string       // for source
-	base        *planBase
-	calibration *builtin.Calibration // nil for a user's service
-	service     *userservice.Answer  // nil for the built-in workers
-	dir         string               // output directory
-	run         *result.Result       // the --verify run, if it finished
-}
-
-// whyNotRun says why no run can verify the plan, or returns "".
-func (pl *planning) whyNotRun() string {
-	if pl.service != nil {
-		return pl.service.WhyNotRun()
-	}
-	return pl.WhyNotRun()
-}
-
 func (a *app) plan(ctx context.Context, f *planFlags) error {
 	req, err := interrupt.Call(a.interrupted, f.request)
 	if err != nil {
@@ -194,34 +171,49 @@ func (a *app) plan(ctx context.Context, f *planFlags) error {
 	if f.trafficRead != "" {
 		fmt.Fprintln(a.stderr, f.trafficRead)
 	}
-	pl := &planning{req: *req, dir: outputDir(f.out, "plan")}
-	if fspath.Exists(filepath.Join(pl.dir, result.FileResult)) || holdsOtherAnswer(pl.dir) {
-		return exit.Usage(fmt.Errorf("%w: -o %s holds a run or the result of another command; choose another directory", exit.ErrUsage, profile.Printable(pl.dir)))
+	pl := &planrun.Planner{Request: *req, Dir: outputDir(f.out, "plan")}
+	if fspath.Exists(filepath.Join(pl.Dir, result.FileResult)) || holdsOtherAnswer(pl.Dir) {
+		return exit.Usage(fmt.Errorf("%w: -o %s holds a run or the result of another command; choose another directory", exit.ErrUsage, profile.Printable(pl.Dir)))
 	}
 	if f.profile != "" {
 		err = a.measureAndPlan(ctx, f, pl)
 	} else {
-		err = interrupt.Do(a.interrupted, func() error { return f.planFromRuns(pl) })
+		err = interrupt.Do(a.interrupted, func() error { return pl.FromRuns(f.from, f.sets) })
 	}
 	if err != nil {
 		return err
 	}
 	var verdict error
-	switch why := pl.whyNotRun(); {
+	switch why := pl.WhyNotRun(); {
 	case f.verify && why == "":
-		verdict = a.verify(ctx, f, pl)
+		verdict = pl.Verify(ctx, planrun.VerifyOptions{RunOptions: a.planRunOptions(f), Length: f.verifyFor, ExplainsBusyMachine: !f.json})
 	case f.verify:
 		a.warn("--verify: %s, so nothing is run", why)
 	}
 	switch {
-	case verdict != nil, pl.Met:
-	case pl.Undecided != "":
+	case verdict != nil, pl.Plan.Met:
+	case pl.Plan.Undecided != "":
 		verdict = exit.Silent(result.ExitInvalid)
 	default:
 		verdict = exit.Silent(result.ExitMissed)
 	}
-	pl.Next = f.next(pl)
+	pl.Plan.Next = f.next(pl)
 	return exit.WithWriteError(verdict, a.printPlan(ctx, f, pl))
+}
+
+func (a *app) measureAndPlan(ctx context.Context, f *planFlags, pl *planrun.Planner) error {
+	source, err := a.loader().Source(f.profile, f.stdin)
+	if err != nil {
+		return err
+	}
+	return pl.Measure(ctx, source, f.sets, a.planRunOptions(f))
+}
+
+func (a *app) planRunOptions(f *planFlags) planrun.RunOptions {
+	startRunner := func(ctx context.Context, p *profile.Profile) (*experiment.Runner, error) {
+		return a.newRunner(ctx, &f.seriesFlags, "plan", p)
+	}
+	return planrun.RunOptions{Loader: a.loader(), URI: f.servers.brokerURI(), StartRunner: startRunner}
 }
 
 func holdsOtherAnswer(dir string) bool {
@@ -231,9 +223,9 @@ func holdsOtherAnswer(dir string) bool {
 
 // printPlan saves and prints the answer. Without -o, a directory that cannot be written is only a
 // warning.
-func (a *app) printPlan(ctx context.Context, f *planFlags, pl *planning) error {
+func (a *app) printPlan(ctx context.Context, f *planFlags, pl *planrun.Planner) error {
 	filesErr := saveDeployment(ctx, pl)
-	page, saveErr := saveAnswer(ctx, pl.dir, pl.Plan)
+	page, saveErr := saveAnswer(ctx, pl.Dir, pl.Plan)
 	saveErr = cmp.Or(saveErr, filesErr)
 	if saveErr != nil && f.out == "" {
 		a.warn("the plan was not saved: %v", saveErr)
@@ -242,20 +234,20 @@ func (a *app) printPlan(ctx context.Context, f *planFlags, pl *planning) error {
 	if f.json {
 		return errors.Join(saveErr, printJSON(a.stdout, pl.Plan))
 	}
-	text := planText(pl.Plan, pl.run)
+	text := planText(pl.Plan, pl.VerificationRun)
 	text.page = page
 	return errors.Join(saveErr, a.printAnswer(text, f.verbose))
 }
 
 // saveDeployment writes the files that deploy a plan, and lists them in it. It removes those of an earlier plan, and keeps a
 // user's own.
-func saveDeployment(ctx context.Context, pl *planning) error {
+func saveDeployment(ctx context.Context, pl *planrun.Planner) error {
 	files, err := deploy.Files(pl.Plan)
 	if err != nil {
 		return err
 	}
 	for _, name := range []string{deploy.FileScaler, deploy.FileAlerts} {
-		path := filepath.Join(pl.dir, name)
+		path := filepath.Join(pl.Dir, name)
 		old, _ := os.ReadFile(path) // if it cannot be read, neither can it be written
 		switch ours := bytes.HasPrefix(old, []byte(deploy.Header)); {
 		case files[name] == nil && ours:
@@ -264,10 +256,10 @@ func saveDeployment(ctx context.Context, pl *planning) error {
 		case len(old) > 0 && !ours:
 			return foreignFileError(path)
 		default:
-			if err = os.MkdirAll(pl.dir, 0o755); err == nil {
+			if err = os.MkdirAll(pl.Dir, 0o755); err == nil {
 				err = os.WriteFile(path, []byte(secret.From(ctx).Redact(string(files[name]))), 0o644)
 			}
-			pl.Fleet.Files = append(pl.Fleet.Files, name)
+			pl.Plan.Fleet.Files = append(pl.Plan.Fleet.Files, name)
 		}
 		if err != nil {
 			return exit.Environment(err)
@@ -285,32 +277,11 @@ func planText(p *plan.Plan, run *result.Result) answerText {
 	}
 }
 
-// planError attaches an exit code to an error. Missing measurements make the plan undecided;
-// anything else is a usage error.
-func planError(err error) error {
-	if errors.Is(err, plan.ErrNoMetric) || errors.Is(err, plan.ErrNoRun) {
-		return exit.New(result.ExitInvalid, err)
-	}
-	return exit.Usage(err)
-}
-
 // predict prints the measures that the model predicts for a run of a profile.
 func (a *app) predict(f *planFlags) error {
-	runs, _, err := f.readRuns()
+	forecast, err := planrun.Predict(f.from, f.predict, f.sets)
 	if err != nil {
 		return err
-	}
-	c, err := builtin.Calibrate(runs)
-	if err != nil {
-		return planError(err)
-	}
-	p, err := loader.Read(f.predict, f.sets)
-	if err != nil {
-		return err
-	}
-	forecast, err := builtin.Predict(p, c, plan.FinalEvents)
-	if err != nil {
-		return planError(err)
 	}
 	measures := forecast.Measures()
 	if f.json {

@@ -3,9 +3,13 @@ package cli
 import (
 	"fmt"
 	"math"
+	"os"
+	"path/filepath"
 
 	"spillway/internal/analysis/plan"
+	"spillway/internal/experiment/planrun"
 	"spillway/internal/profile"
+	"spillway/internal/result"
 	"spillway/internal/result/exit"
 )
 
@@ -74,4 +78,25 @@ func parseBytesFlag(flag, text string) (float64, error) {
 		return 0, fmt.Errorf("%w: %s %q: want bytes above 0, such as 512, 2KB or 50GB", exit.ErrUsage, flag, text)
 	}
 	return x, nil
+}
+
+// takeArguments treats a single argument as a profile, unless there is --from, or it is a stored result.
+func (f *planFlags) takeArguments(args []string) {
+	if len(f.from) == 0 && len(args) == 1 && f.predict == "" && filepath.Base(args[0]) != result.FileResult {
+		if info, err := os.Stat(args[0]); err != nil || !info.IsDir() {
+			f.profile = args[0]
+			return
+		}
+	}
+	f.from = append(f.from, args...)
+}
+
+// readTraffic reads the file of --traffic. A rate from the environment is meant for runs, and does not scale it.
+func (f *planFlags) readTraffic(req *plan.Request) (err error) {
+	mean := f.rate
+	if sourceVariable(f.servers.flags.Lookup("rate")) != "" {
+		mean = 0
+	}
+	f.trafficRead, err = planrun.ReadTraffic(req, f.traffic, mean)
+	return err
 }

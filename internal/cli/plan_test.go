@@ -9,6 +9,7 @@ import (
 	"strings"
 	"testing"
 
+	"spillway/internal/experiment/sweeprun"
 	"spillway/internal/loader"
 	"spillway/internal/profile"
 	"spillway/internal/result"
@@ -51,16 +52,16 @@ func TestPlan_startsFromSweepRecommendation(t *testing.T) {
 	dir := t.TempDir()
 	for cell, concurrency := range []string{"1", "8"} {
 		for _, round := range []string{"01", "02"} {
-			writeSteadyRunIn(t, filepath.Join(cellDir(dir, cell), round), func(r *result.Result) { r.Run.ID = "run-" + concurrency + "-" + round }, "workers.concurrency="+concurrency)
+			writeSteadyRunIn(t, filepath.Join(sweeprun.CellDir(dir, cell), round), func(r *result.Result) { r.Run.ID = "run-" + concurrency + "-" + round }, "workers.concurrency="+concurrency)
 		}
 	}
-	must.Do(t, os.WriteFile(filepath.Join(dir, fileSweep), []byte(`{"schema":"spillway.sweep/1","choice":{"best":0,"runner_up":1,"by":0,"final":{"verdict":"better"}},"outcome":"recommended"}`), 0o644))
+	must.Do(t, os.WriteFile(filepath.Join(dir, sweeprun.FileJSON), []byte(`{"schema":"spillway.sweep/1","choice":{"best":0,"runner_up":1,"by":0,"final":{"verdict":"better"}},"outcome":"recommended"}`), 0o644))
 	link := filepath.Join(t.TempDir(), "latest")
-	must.Do(t, os.Symlink(cellDir(dir, 0), link))
+	must.Do(t, os.Symlink(sweeprun.CellDir(dir, 0), link))
 	for from, says := range map[string][]string{
-		link:            {"workers.concurrency=1 ", "runs run-1-01, run-1-02"},
-		dir:             {"workers.concurrency=8 ", "runs run-8-01, run-8-02, run-1-01, run-1-02"},
-		cellDir(dir, 0): {"workers.concurrency=1 ", "runs run-1-01, run-1-02"},
+		link:                     {"workers.concurrency=1 ", "runs run-1-01, run-1-02"},
+		dir:                      {"workers.concurrency=8 ", "runs run-8-01, run-8-02, run-1-01, run-1-02"},
+		sweeprun.CellDir(dir, 0): {"workers.concurrency=1 ", "runs run-1-01, run-1-02"},
 	} {
 		var stdout, stderr bytes.Buffer
 		if code := Run(t.Context(), []string{"plan", "--from", from, "--rate", "50", "--verbose", "-o", t.TempDir()}, &stdout, &stderr); code != result.ExitPass {

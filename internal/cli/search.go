@@ -6,19 +6,18 @@ import (
 	"errors"
 	"fmt"
 	"strconv"
-	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
 	"spillway/internal/analysis/search"
-	"spillway/internal/broker/topology"
-	"spillway/internal/experiment"
+	"spillway/internal/analysis/series"
+	"spillway/internal/experiment/searchrun"
 	"spillway/internal/profile"
+	"spillway/internal/report/terminal"
 	"spillway/internal/result"
 	"spillway/internal/result/exit"
-	"spillway/internal/settings"
 )
 
 type searchFlags struct {
@@ -136,7 +135,11 @@ func (a *app) search(cmd *cobra.Command, arg string, f *searchFlags) error {
 	if f.servers.overriddenBySet("fault", f.sets, "faults") {
 		f.fault = ""
 	}
-	searches, err := a.searches(f, source)
+	request := searchrun.Request{Goal: f.goal, Fault: f.fault, Longest: f.longest, Rates: f.rates, Sets: f.sets, Files: a.files}
+	request.Load = func(sets ...profile.Set) (*profile.Profile, error) {
+		return a.profileForSeries(source, f.servers.overrides(f.sets).WithFlags(sets...), &f.servers, &f.instances)
+	}
+	searches, err := request.Searches()
 	if err != nil {
 		return err
 	}
@@ -147,11 +150,7 @@ func (a *app) search(cmd *cobra.Command, arg string, f *searchFlags) error {
 		return err
 	}
 	rn.ShareRuns(f.instances.config(a.getenv))
-	s.Run = func(ctx context.Context, job search.Job) (*result.Result, *result.Series, error) {
-		return runProbe(ctx, rn, job)
-	}
-	s.Reporter = rn.Panel.Reporter()
-	verdict := experiment.SeriesError(cmd.Context(), searchError(s.Go(cmd.Context())), s.Dir)
+	verdict := searchrun.Run(cmd.Context(), rn, s)
 	next := afterSearch(s, newRerun(arg, cmd.Flags(), first), f, verdict == nil)
 	switch {
 	case verdict == nil && !s.Found():
@@ -160,105 +159,6 @@ func (a *app) search(cmd *cobra.Command, arg string, f *searchFlags) error {
 		verdict = exit.Silent(result.ExitInvalid)
 	}
 	return exit.WithWriteError(verdict, errors.Join(rn.Close(), a.printSearch(cmd.Context(), s, next, f)))
-}
-
-// fixedLengths reports whether --set fixes the duration or the warm-up.
-func fixedLengths(sets []string) (fixed search.Fixed) {
-	for _, set := range sets {
-		key, value, _ := strings.Cut(set, "=")
-		fixed.Duration = fixed.Duration || key == "load.duration" || key == "load" && strings.Contains(value, "duration")
-		fixed.Warmup = fixed.Warmup || key == "load.warmup" || key == "load" && strings.Contains(value, "warmup")
-	}
-	return fixed
-}
-
-// searches returns the requested searches: one, or one per value of --rates.
-func (a *app) searches(f *searchFlags, source profile.Source) ([]*search.Search, error) {
-	if f.goal == forRate {
-		p, err := a.searchProfile(f, source)
-		if err != nil {
-			return nil, err
-		}
-		fixed := fixedLengths(f.sets)
-		if fixed.Duration && p.Load.Duration < search.MinDuration {
-			return nil, exit.Usage(fmt.Errorf("%w: --set load.duration=%v: a search needs %v or more to detect a growing backlog; omit it to let the search choose",
-				exit.ErrUsage, p.Load.Duration, search.MinDuration))
-		}
-		return []*search.Search{search.ForRate(p, fixed)}, nil
-	}
-	loads := [][]profile.Set{nil} // one search, at the profile's own rate
-	if len(f.rates) > 0 {
-		loads = nil
-	}
-	for _, rate := range f.rates {
-		text := plainNumber(rate)
-		loads = append(loads, []profile.Set{{Path: "load.rate", Value: text, Origin: "--rates " + text}})
-	}
-	var searches []*search.Search
-	for _, load := range loads {
-		p, err := a.searchProfile(f, source, load...)
-		if err != nil {
-			return nil, err
-		}
-		fault, err := a.outageFault(f, p, source)
-		if err != nil {
-			return nil, err
-		}
-		searches = append(searches, search.ForOutage(search.Outage{Profile: p, Fault: fault, Delays: a.retryDelays(p)}, f.longest))
-	}
-	return searches, nil
-}
-
-// searchProfile returns the profile to search with. Its thresholds are dropped, since --slo
-// replaces them.
-func (a *app) searchProfile(f *searchFlags, source profile.Source, sets ...profile.Set) (*profile.Profile, error) {
-	p, err := a.profileForSeries(source, f.servers.overrides(f.sets).WithFlags(sets...), &f.servers, &f.instances)
-	if err != nil {
-		return nil, err
-	}
-	if p.Load.Closed() || p.Load.ReplaysOnly() {
-		return nil, exit.Usage(fmt.Errorf("%w: profile %s has no rate to vary", exit.ErrUsage, p.Name))
-	}
-	p.Thresholds = nil
-	return p, nil
-}
-
-// outageFault returns the fault whose length is searched: the profile's own of that kind, or else a
-// default one.
-func (a *app) outageFault(f *searchFlags, p *profile.Profile, source profile.Source) (profile.Fault, error) {
-	for _, declared := range p.Faults {
-		if f.fault == "" || declared.Kind == f.fault {
-			return declared, nil
-		}
-	}
-	kind := cmp.Or(f.fault, profile.FaultPostgresStop)
-	failOption := ""
-	if kind == profile.FaultWorkersFail {
-		failOption = ", fail: {transient: 1}" // every attempt fails; a partial outage must be defined in the profile
-	}
-	value := "[{kind: " + strconv.Quote(kind) + ", from: 0s, for: 1ms" + failOption + "}]" // 1ms is a placeholder that fits into any load
-	withFault, err := a.searchProfile(f, source, profile.Set{Path: "faults", Value: value, Origin: "--fault " + kind})
-	if err != nil {
-		return profile.Fault{}, err
-	}
-	fault := withFault.Faults[0]
-	fault.For = 0
-	return fault, nil
-}
-
-// retryDelays returns the delays of the retry queues of a user's service.
-func (a *app) retryDelays(p *profile.Profile) (delays []time.Duration) {
-	if !p.Service.Configured() {
-		return nil
-	}
-	plan, err := topology.FromDefinitions(a.files.Text(p.Setup.Definitions), settings.Path(p))
-	if err != nil {
-		return nil // validated when the profile was read
-	}
-	for _, tier := range plan.Tiers {
-		delays = append(delays, tier.Nominal)
-	}
-	return delays
 }
 
 // parseSLOs reads objectives, which have the syntax of thresholds.
@@ -275,4 +175,21 @@ func parseSLOs(texts []string) ([]profile.Threshold, error) {
 		slos = append(slos, t)
 	}
 	return slos, nil
+}
+
+func plainNumber(x float64) string { return strconv.FormatFloat(x, 'f', -1, 64) }
+
+// printSearch prints the findings so far, also after an error, and saves them if there are any
+// runs.
+func (a *app) printSearch(ctx context.Context, s *search.Series, next []series.Next, f *searchFlags) error {
+	answer := s.Report(next)
+	dir := ""
+	text := answerText{screen: func(columns int) terminal.Screen { return terminal.SearchScreen(s, columns) }, full: bind(terminal.Search, answer)}
+	if len(s.Searches[0].Probes) > 0 {
+		dir = s.Dir
+	}
+	if dir != "" || s.TooBusy() || s.BrokenDir != "" {
+		text.next = next
+	}
+	return a.finishAnswer(ctx, dir, answer, text, f.json, f.verbose)
 }

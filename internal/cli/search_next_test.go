@@ -10,8 +10,6 @@ import (
 	"spillway/internal/profile"
 	"spillway/internal/result"
 	"spillway/internal/testutil/must"
-	"spillway/internal/traffic"
-	"spillway/profiles"
 )
 
 func TestRerun_quotesAndMasks(t *testing.T) {
@@ -88,19 +86,5 @@ func TestAfterSweep(t *testing.T) {
 		if got := afterSweep(s, report, typed)[0].Command; got != tt.want {
 			t.Errorf("%s: %s\nwant %s", name, got, tt.want)
 		}
-	}
-}
-
-func TestSearch_keepsExplicitDuration(t *testing.T) {
-	t.Parallel()
-	source := must.Get(profiles.Resolve("tune-prefetch"))(t)
-	for set, want := range map[string]time.Duration{"workers.count=4": 10 * time.Second, "load.duration=8s": 8 * time.Second} {
-		all := must.Get((&app{files: traffic.Files{}}).searches(&searchFlags{goal: forRate, sets: []string{set}}, source))(t)
-		if got := all[0].ProfileFor(280).Load.Duration; got != want {
-			t.Errorf("--set %s: load.duration = %v, want %v", set, got, want)
-		}
-	}
-	if code, _, errs := runCommand(t, "", "search", "tune-prefetch", "--set", "load.duration=5s"); code != result.ExitUsage || !strings.Contains(errs, "a search needs 8s or more") {
-		t.Errorf("exit %d with %q", code, errs)
 	}
 }

@@ -1,17 +1,10 @@
 package cli
 
 import (
-	"io"
 	"strings"
 	"testing"
-	"time"
 
-	"spillway/internal/analysis/search"
-	"spillway/internal/profile"
 	"spillway/internal/result"
-	"spillway/internal/testutil/must"
-	"spillway/internal/traffic"
-	"spillway/profiles"
 )
 
 func TestSearch_rejectsInvalidFlagsBeforeAnyRun(t *testing.T) {
@@ -36,41 +29,9 @@ func TestSearch_rejectsInvalidFlagsBeforeAnyRun(t *testing.T) {
 	}
 }
 
-func TestSearch_outageFaultFromProfileOrFlag(t *testing.T) {
+func TestSearch_rejectsShortDuration(t *testing.T) {
 	t.Parallel()
-	for name, row := range map[string]struct {
-		profile, fault string
-		kind           string
-		transient      float64
-		first          float64 // s
-	}{
-		"the profile's":                       {"metastable", "", profile.FaultWorkersFail, 1, 8},
-		"the database, without one":           {"steady", "", profile.FaultPostgresStop, 0, 5},
-		"another one, in the profile's place": {"metastable", profile.FaultBrokerKill, profile.FaultBrokerKill, 0, 5},
-		"all handlers fail":                   {"steady", profile.FaultWorkersFail, profile.FaultWorkersFail, 1, 5},
-	} {
-		source := must.Get(profiles.Resolve(row.profile))(t)
-		f := searchFlags{goal: forOutage, fault: row.fault, longest: 30 * time.Second, rates: []float64{20, 40}}
-		all, err := (&app{files: traffic.Files{}}).searches(&f, source)
-		if err != nil || len(all) != 2 {
-			t.Fatalf("%s: %d searches, %v", name, len(all), err)
-		}
-		fault, second := all[0].Goal.(search.Outage).Fault, all[1].ProfileFor(1)
-		if fault.Kind != row.kind || fault.Fail.Transient != row.transient || all[0].First != row.first || second.Load.Rate != 40 || len(second.Faults) != 1 {
-			t.Errorf("%s: %+v first for %v s, second load %v with %d faults", name, fault, all[0].First, second.Load.Rate, len(second.Faults))
-		}
-	}
-}
-
-// The delays of the retry queues come from the example's definitions.
-func TestSearch_outageWaitsForServiceRetries(t *testing.T) {
-	t.Parallel()
-	source := must.Get(profiles.Resolve(exampleService))(t)
-	f := searchFlags{goal: forOutage, longest: 30 * time.Second}
-	all := must.Get((&app{files: traffic.Files{}, stderr: io.Discard}).searches(&f, source))(t)
-	// A message that failed for 10 s waits for 2 s and 10 s, and then for a minute, up to a fifth
-	// longer.
-	if got, want := all[0].ProfileFor(10).Load.Duration, (5+10+2+72+5)*time.Second; got != want {
-		t.Errorf("load for %v, want %v", got, want)
+	if code, _, errs := runCommand(t, "", "search", "tune-prefetch", "--set", "load.duration=5s"); code != result.ExitUsage || !strings.Contains(errs, "a search needs 8s or more") {
+		t.Errorf("exit %d with %q", code, errs)
 	}
 }

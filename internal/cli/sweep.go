@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"os"
 	"path/filepath"
 	"slices"
 	"strconv"
@@ -17,6 +16,7 @@ import (
 	"spillway/internal/analysis/stats"
 	"spillway/internal/analysis/sweep"
 	"spillway/internal/experiment"
+	"spillway/internal/experiment/sweeprun"
 	"spillway/internal/loader"
 	"spillway/internal/profile"
 	"spillway/internal/report"
@@ -118,7 +118,7 @@ func (a *app) sweep(cmd *cobra.Command, arg string, f *sweepFlags) error {
 		return err
 	}
 	rn.ShareRuns(f.instances.config(a.getenv))
-	r, err := runSweep(cmd.Context(), rn, s)
+	r, err := sweeprun.Run(cmd.Context(), rn, s)
 	if err = errors.Join(experiment.SeriesError(cmd.Context(), err, s.Dir), rn.Close()); err != nil {
 		return err
 	}
@@ -145,7 +145,8 @@ func (a *app) planSweep(cmd *cobra.Command, arg string, f *sweepFlags) (*sweep.S
 	if err != nil {
 		return nil, exit.Usage(err)
 	}
-	base, err := a.loader().SweepBase(source, f.servers.overrides(f.sets).WithFlags(axes...))
+	shared := f.servers.overrides(f.sets).WithFlags(axes...)
+	base, err := a.loader().SweepBase(source, shared)
 	if err != nil {
 		return nil, err
 	}
@@ -153,7 +154,7 @@ func (a *app) planSweep(cmd *cobra.Command, arg string, f *sweepFlags) (*sweep.S
 		Name: base.Name, Axes: base.Sweep.Vary, Repeat: base.Sweep.Repeat, Pairs: f.pairs, Seed: f.seed, Budget: f.budget, StopEarly: f.stopEarly,
 		Dir: outputDir(f.out, "sweep"),
 	}
-	if err := checkSweepDir(s.Dir); err != nil {
+	if err := sweeprun.CheckDir(s.Dir); err != nil {
 		return nil, err
 	}
 	if len(s.Axes) == 0 {
@@ -165,25 +166,9 @@ func (a *app) planSweep(cmd *cobra.Command, arg string, f *sweepFlags) (*sweep.S
 	if s.Cells, err = sweep.Cells(s.Axes, f.sample, f.seed); err != nil {
 		return nil, exit.Usage(err)
 	}
-	return s, a.addCellProfiles(s, source, f, axes)
-}
-
-// addCellProfiles gives a series the profile of each cell (a combination of settings), and then
-// validates the series.
-func (a *app) addCellProfiles(s *sweep.Series, source profile.Source, f *sweepFlags, axes []profile.Set) error {
-	for _, c := range s.Cells {
-		p, err := a.profileForSeries(source, f.servers.overrides(f.sets).WithFlags(slices.Concat(axes, c.Sets(s.Axes))...), &f.servers, &f.instances)
-		if err != nil {
-			loader.FixAllCells(err, s, source, f.servers.overrides(f.sets).WithFlags(axes...))
-			return exit.Usage(fmt.Errorf("nothing was run, because the combination %s is invalid: %w", c.Name(s.Axes), err))
-		}
-		p.Sweep = profile.Sweep{Repeat: 1} // a cell's stored profile must not depend on the other cells
-		s.Profiles = append(s.Profiles, p)
-	}
-	if err := s.Check(); err != nil {
-		return exit.Usage(err)
-	}
-	return nil
+	return s, sweeprun.AddCellProfiles(s, source, shared, func(o loader.Overrides) (*profile.Profile, error) {
+		return a.profileForSeries(source, o, &f.servers, &f.instances)
+	})
 }
 
 var errNothingToVary = errors.New("nothing to vary: give --vary KEY=VALUE,VALUE, or a profile with a sweep section")
@@ -215,32 +200,12 @@ func (f *sweepFlags) settings() (sets []profile.Set, err error) {
 	return sets, nil
 }
 
-// Names of the machine-readable reports in a sweep's directory.
-const (
-	fileSweep = "sweep.json"
-	fileCells = "sweep.csv"
-)
-
-// checkSweepDir rejects a directory in which the reports would overwrite foreign files. A sweep's
-// own directory has a cells subdirectory.
-func checkSweepDir(dir string) error {
-	if _, err := os.Stat(filepath.Join(dir, "cells")); err == nil {
-		return nil
-	}
-	for _, name := range []string{report.FileAnswer, fileSweep, fileCells, result.FileReport} {
-		if _, err := os.Lstat(filepath.Join(dir, name)); err == nil {
-			return exit.Environment(fmt.Errorf("results directory %s: its %s is not from a sweep and was not replaced; choose another directory with -o", dir, name))
-		}
-	}
-	return nil
-}
-
 // printSweep prints the report and writes it to dir as JSON, CSV and HTML.
 func (a *app) printSweep(r *sweep.Report, dir string, f *sweepFlags) error {
 	writeErr := errors.Join(
 		writeFile(filepath.Join(dir, report.FileAnswer), r.JSON),
-		writeFile(filepath.Join(dir, fileSweep), r.JSON),
-		writeFile(filepath.Join(dir, fileCells), bind(report.SweepCSV, r)),
+		writeFile(filepath.Join(dir, sweeprun.FileJSON), r.JSON),
+		writeFile(filepath.Join(dir, sweeprun.FileCSV), bind(report.SweepCSV, r)),
 		writeFile(filepath.Join(dir, result.FileReport), func(w io.Writer) error { return report.Sweep(w, r) }))
 	if f.json {
 		return errors.Join(r.JSON(a.stdout), writeErr)

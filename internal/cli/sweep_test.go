@@ -6,6 +6,7 @@ import (
 	"strings"
 	"testing"
 
+	"spillway/internal/experiment/sweeprun"
 	"spillway/internal/result"
 	"spillway/internal/testutil/must"
 )
@@ -57,7 +58,7 @@ func TestSweep_keepsForeignFiles(t *testing.T) {
 		t.Errorf("exit %d with %q", code, errs)
 	}
 	must.Do(t, os.Mkdir(filepath.Join(dir, "cells"), 0o700))
-	if err := checkSweepDir(dir); err != nil {
+	if err := sweeprun.CheckDir(dir); err != nil {
 		t.Errorf("an earlier sweep's folder: %v", err)
 	}
 }

@@ -1,4 +1,4 @@
-package cli
+package planrun
 
 import (
 	"context"
@@ -23,40 +23,24 @@ import (
 	"spillway/internal/sys/interrupt"
 )
 
-// This file makes the runs of `plan PROFILE`.
-
-// takeArguments treats a single argument as a profile, unless there is --from, or it is a stored result.
-func (f *planFlags) takeArguments(args []string) {
-	if len(f.from) == 0 && len(args) == 1 && f.predict == "" && filepath.Base(args[0]) != result.FileResult {
-		if info, err := os.Stat(args[0]); err != nil || !info.IsDir() {
-			f.profile = args[0]
-			return
-		}
-	}
-	f.from = append(f.from, args...)
-}
-
 // prober makes the runs that a plan lacks.
 type prober struct {
-	app    *app
-	flags  *planFlags
-	pl     *planning
-	runner *experiment.Runner
-	runs   []plan.Run
-	made   []string // the settings of each probe
+	options RunOptions
+	pl      *Planner
+	runner  *experiment.Runner
+	runs    []plan.Run
+	made    []string // the settings of each probe
 }
 
-// measureAndPlan runs a profile until its runs give a plan.
-func (a *app) measureAndPlan(ctx context.Context, f *planFlags, pl *planning) (err error) {
-	if pl.source, err = a.loader().Source(f.profile, f.stdin); err != nil {
-		return err
-	}
-	pr := &prober{app: a, flags: f, pl: pl}
-	p, err := pr.start()
+// Measure runs a profile, with --set arguments, until its runs give a plan.
+func (pl *Planner) Measure(ctx context.Context, source profile.Source, sets []string, o RunOptions) (err error) {
+	pl.source = &source
+	pr := &prober{options: o, pl: pl}
+	p, err := pr.start(ctx, sets)
 	if err != nil {
 		return err
 	}
-	if pr.runner, err = a.newRunner(ctx, &f.seriesFlags, "plan", p); err != nil {
+	if pr.runner, err = o.StartRunner(ctx, p); err != nil {
 		return err
 	}
 	pr.runner.Panel.ExpectBacklog()
@@ -69,7 +53,7 @@ func (a *app) measureAndPlan(ctx context.Context, f *planFlags, pl *planning) (e
 		if err := pr.measure(ctx, probe); err != nil {
 			return err
 		}
-		if err := interrupt.Do(a.interrupted, func() error { return pl.build(pr.runs, pr.planSets()) }); err != nil {
+		if err := interrupt.Do(ctx.Done(), func() error { return pl.build(pr.runs, pr.planSets()) }); err != nil {
 			return err
 		}
 	}
@@ -84,31 +68,32 @@ func (pr *prober) nextProbe(p *profile.Profile) *plan.Probe {
 }
 
 // start reads the profile, and refuses a question that no run could answer.
-func (pr *prober) start() (*profile.Profile, error) {
+func (pr *prober) start(ctx context.Context, sets []string) (*profile.Profile, error) {
 	pl := pr.pl
-	f := pr.flags
-	p, err := interrupt.Call(pr.app.interrupted, func() (*profile.Profile, error) { return loader.Parse(pl.source, f.servers.overrides(nil)) })
+	p, err := interrupt.Call(ctx.Done(), func() (*profile.Profile, error) {
+		return loader.Parse(*pl.source, loader.Overrides{URI: pr.options.URI})
+	})
 	if err != nil {
 		p = &profile.Profile{} // it may be complete only with --set
 	}
-	pl.userSets = pl.statedBy(p, f.sets)
+	pl.userSets = pl.statedBy(p, sets)
 	if p, err = pr.profileOf(nil); err != nil {
 		return nil, err
 	}
-	if pl.req.Rate == 0 && pl.req.Backlog == 0 {
-		pl.req.Rate = p.Load.Rate
+	if pl.Request.Rate == 0 && pl.Request.Backlog == 0 {
+		pl.Request.Rate = p.Load.Rate
 	}
-	if pl.req.Rate == 0 && pl.req.Backlog == 0 {
+	if pl.Request.Rate == 0 && pl.Request.Backlog == 0 {
 		return nil, exit.Usage(fmt.Errorf("%w: the profile has no load.rate; give --rate, or the file of a replay as --traffic", exit.ErrUsage))
 	}
 	for _, set := range pl.userSets {
 		key, _, _ := strings.Cut(set, "=")
-		pl.req.KeysSetByUser = append(pl.req.KeysSetByUser, key)
+		pl.Request.KeysSetByUser = append(pl.Request.KeysSetByUser, key)
 	}
 	if p.Service.Configured() {
-		err = userservice.CheckRequest(&pl.req, p)
+		err = userservice.CheckRequest(&pl.Request, p)
 	} else {
-		err = builtin.CheckRequest(&pl.req)
+		err = builtin.CheckRequest(&pl.Request)
 	}
 	if err != nil {
 		return nil, planError(err)
@@ -121,7 +106,7 @@ func (pr *prober) start() (*profile.Profile, error) {
 
 // profileOf returns the user's profile with the settings of a probe.
 func (pr *prober) profileOf(sets []string) (*profile.Profile, error) {
-	return pr.app.loader().ToRun(pr.pl.source, pr.flags.servers.overrides(slices.Concat(pr.pl.userSets, sets)))
+	return pr.options.load(*pr.pl.source, pr.pl.userSets, sets)
 }
 
 // planSets returns those of the user's settings that a probe replaces. The runs have the others.
@@ -142,7 +127,7 @@ func (pr *prober) measure(ctx context.Context, probe *plan.Probe) error {
 	if err != nil {
 		return err
 	}
-	dir := filepath.Join(pr.pl.dir, freeRunName(pr.pl.dir, "run"))
+	dir := filepath.Join(pr.pl.Dir, freeRunName(pr.pl.Dir, "run"))
 	res, err := compare.ReadOrRun(ctx, dir, "", func(ctx context.Context, dir string) (*result.Result, error) {
 		const usual = 4
 		n := len(pr.runs)

@@ -1,4 +1,4 @@
-package cli
+package planrun
 
 import (
 	"fmt"
@@ -13,24 +13,20 @@ import (
 	"spillway/internal/profile"
 )
 
-// readTraffic reads the file of --traffic. A rate from the environment is meant for runs, and does not scale it.
-func (f *planFlags) readTraffic(req *plan.Request) error {
-	mean := f.rate
-	if sourceVariable(f.servers.flags.Lookup("rate")) != "" {
-		mean = 0
-	}
-	file, err := readTrafficFile(f.traffic, mean)
+// ReadTraffic gives a request the traffic of a file, and returns a description of how it was read. A mean
+// above 0 scales the traffic to that rate. The error has no exit code.
+func ReadTraffic(req *plan.Request, path string, mean float64) (description string, err error) {
+	file, err := readTrafficFile(path, mean)
 	if err == nil && file.traffic.Span() < req.Outage {
 		err = fmt.Errorf("the traffic lasts %s, which is shorter than the --outage of %s; use a longer recording (it has %s)",
 			spanText(file.traffic.Span()), spanText(req.Outage), profile.Printable(file.reading))
 	}
 	if err != nil {
-		return fmt.Errorf("--traffic %s: %w", profile.Printable(f.traffic), err)
+		return "", fmt.Errorf("--traffic %s: %w", profile.Printable(path), err)
 	}
 	req.Traffic = file.traffic
 	req.Rate = file.traffic.Mean()
-	f.trafficRead = file.describe(f.traffic, mean)
-	return nil
+	return file.describe(path, mean), nil
 }
 
 // trafficFile is the traffic of a file, and how it was read. Its figures are from before any scaling.

@@ -1,4 +1,4 @@
-package cli
+package planrun
 
 import (
 	"cmp"
@@ -18,6 +18,7 @@ import (
 	"spillway/internal/analysis/plan/userservice"
 	"spillway/internal/analysis/stored"
 	"spillway/internal/analysis/sweep"
+	"spillway/internal/experiment/sweeprun"
 	"spillway/internal/loader"
 	"spillway/internal/profile"
 	"spillway/internal/result"
@@ -25,22 +26,22 @@ import (
 	"spillway/internal/target/process"
 )
 
-// planFromRuns computes the plan from the runs of --from.
-func (f *planFlags) planFromRuns(pl *planning) error {
-	runs, shortened, err := f.readRuns()
+// FromRuns computes the plan from the runs below some directories, with --set arguments.
+func (pl *Planner) FromRuns(from, sets []string) error {
+	runs, shortened, err := readRuns(from)
 	if err == nil {
-		err = pl.build(runs, pl.statedBy(runs[0].Profile, f.sets))
+		err = pl.build(runs, pl.statedBy(runs[0].Profile, sets))
 	}
 	if err == nil && shortened > 0 {
-		pl.Notes = append(pl.Notes, result.RunsText(shortened)+" ended early, and did not count; repeat the search or the sweep with --stop-early=false to use overloads")
+		pl.Plan.Notes = append(pl.Plan.Notes, result.RunsText(shortened)+" ended early, and did not count; repeat the search or the sweep with --stop-early=false to use overloads")
 	}
 	return err
 }
 
 // statedBy moves to the request the --set arguments that a service's profile may have no use for: its retry settings, and
 // more instances than a run can start. It returns the others.
-func (pl *planning) statedBy(p *profile.Profile, sets []string) (others []string) {
-	req := &pl.req
+func (pl *Planner) statedBy(p *profile.Profile, sets []string) (others []string) {
+	req := &pl.Request
 	service := p.Service.Configured()
 	for _, set := range sets {
 		key, value, _ := strings.Cut(set, "=")
@@ -58,19 +59,19 @@ func (pl *planning) statedBy(p *profile.Profile, sets []string) (others []string
 }
 
 // build computes the plan from runs, with settings applied to the profile of the first.
-func (pl *planning) build(runs []plan.Run, sets []string) (err error) {
-	if pl.base, err = newPlanBase(runs[0], sets); err != nil {
+func (pl *Planner) build(runs []plan.Run, sets []string) (err error) {
+	if pl.Base, err = newPlanBase(runs[0], sets); err != nil {
 		return err
 	}
-	if err := pl.base.complete(&pl.req); err != nil {
+	if err := pl.Base.complete(&pl.Request); err != nil {
 		return exit.Usage(err)
 	}
-	if p := pl.base.profile; p.Service.Configured() {
-		if pl.service, err = userservice.Build(pl.req, p, runs); err == nil {
+	if p := pl.Base.Profile; p.Service.Configured() {
+		if pl.service, err = userservice.Build(pl.Request, p, runs); err == nil {
 			pl.Plan = pl.service.Plan
 		}
 	} else if pl.calibration, err = builtin.Calibrate(runs); err == nil {
-		pl.Plan, err = builtin.Build(pl.req, p, pl.calibration)
+		pl.Plan, err = builtin.Build(pl.Request, p, pl.calibration)
 	}
 	if errors.Is(err, plan.ErrNoRun) {
 		err = busyOf(runs).Explain(err)
@@ -90,8 +91,8 @@ func busyOf(runs []plan.Run) compare.Busy {
 }
 
 // readRuns reads the results with their profiles. It only counts those of shortened runs.
-func (f *planFlags) readRuns() (runs []plan.Run, shortened int, err error) {
-	for _, from := range f.from {
+func readRuns(paths []string) (runs []plan.Run, shortened int, err error) {
+	for _, from := range paths {
 		dirs, err := runsBelow(from)
 		if err != nil {
 			return nil, 0, exit.Usage(fmt.Errorf("--from %w", err))
@@ -120,29 +121,29 @@ func (f *planFlags) readRuns() (runs []plan.Run, shortened int, err error) {
 
 var errShortened = errors.New("every run was ended early, so none can calibrate a plan; repeat the search or the sweep with --stop-early=false")
 
-// planBase is the profile that a plan starts from: that of the first run, with --set applied.
-type planBase struct {
-	file    string
-	sets    []string // path=value: those of impliedSets, then the user's
+// Base is the profile that a plan starts from: that of the first run, with --set applied.
+type Base struct {
+	File    string
+	Sets    []string // path=value: those of impliedSets, then the user's
 	fixed   []string // paths that the user has set, which the plan must not change
-	profile *profile.Profile
+	Profile *profile.Profile
 }
 
-func newPlanBase(first plan.Run, userSets []string) (*planBase, error) {
+func newPlanBase(first plan.Run, userSets []string) (*Base, error) {
 	sets, err := loader.ParseSets(userSets)
 	if err != nil {
 		return nil, exit.Usage(err)
 	}
-	b := &planBase{file: filepath.Join(first.Result.Dir, result.FileProfile)}
+	b := &Base{File: filepath.Join(first.Result.Dir, result.FileProfile)}
 	for _, set := range sets {
 		b.fixed = append(b.fixed, set.Path)
-		b.sets = append(b.sets, impliedSets(&first.Profile.Workers, set)...)
+		b.Sets = append(b.Sets, impliedSets(&first.Profile.Workers, set)...)
 	}
-	b.sets = append(b.sets, userSets...)
-	if b.profile, err = loader.Read(b.file, b.sets); err != nil {
+	b.Sets = append(b.Sets, userSets...)
+	if b.Profile, err = loader.Read(b.File, b.Sets); err != nil {
 		return nil, err
 	}
-	process.Check(nil)(b.profile, func(_, _ string) {}) // a template of service.files may pass the retry settings, but a plan needs none
+	process.Check(nil)(b.Profile, func(_, _ string) {}) // a template of service.files may pass the retry settings, but a plan needs none
 	return b, nil
 }
 
@@ -157,8 +158,8 @@ func impliedSets(saved *profile.Workers, set profile.Set) []string {
 }
 
 // complete fills in the parts of the request that come from the profile.
-func (b *planBase) complete(req *plan.Request) error {
-	load := &b.profile.Load
+func (b *Base) complete(req *plan.Request) error {
+	load := &b.Profile.Load
 	if req.Size != 0 && req.Size != load.Size && slices.Contains(b.fixed, "load.size") {
 		return fmt.Errorf("%w: --size and --set load.size differ; give one of them", exit.ErrUsage)
 	}
@@ -205,7 +206,7 @@ func oneIfBelow(path, dir string) int {
 // recommends, or of its best cell if the final round was undecided. It returns "" if dir is not a
 // sweep or has no choice.
 func recommendedDir(dir string) string {
-	data, err := os.ReadFile(filepath.Join(dir, fileSweep))
+	data, err := os.ReadFile(filepath.Join(dir, sweeprun.FileJSON))
 	if err != nil {
 		return ""
 	}
@@ -217,7 +218,7 @@ func recommendedDir(dir string) string {
 		return ""
 	}
 	if report.Outcome != sweep.Recommended {
-		return cellDir(dir, report.Choice.Best)
+		return sweeprun.CellDir(dir, report.Choice.Best)
 	}
-	return cellDir(dir, report.Choice.Winner())
+	return sweeprun.CellDir(dir, report.Choice.Winner())
 }

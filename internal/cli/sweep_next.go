@@ -1,7 +1,6 @@
 package cli
 
 import (
-	"context"
 	"path/filepath"
 	"slices"
 	"strconv"
@@ -9,29 +8,10 @@ import (
 	"spillway/internal/analysis/compare"
 	"spillway/internal/analysis/series"
 	"spillway/internal/analysis/sweep"
-	"spillway/internal/experiment"
+	"spillway/internal/experiment/sweeprun"
 	"spillway/internal/loader"
 	"spillway/internal/result"
 )
-
-// runSweep executes a sweep. It first claims the directories of all cells, to detect a conflicting
-// profile before any run.
-func runSweep(ctx context.Context, rn *experiment.Runner, s *sweep.Series) (*sweep.Report, error) {
-	for i, p := range s.Profiles {
-		var err error
-		if s.Profiles[i], err = rn.Claim(cellDir(s.Dir, i), p); err != nil {
-			return nil, err
-		}
-	}
-	s.Reporter = rn.Panel.Reporter()
-	s.Run = func(ctx context.Context, job sweep.Job) (*result.Result, error) {
-		return rn.RunOnce(ctx, job.Dir, s.Cells[job.Cell].Name(s.Axes), experiment.EarlyEnd{Objective: job.Objective}, job.Profile)
-	}
-	return s.Go(ctx)
-}
-
-// cellDir returns the directory for the runs of a cell, which is one combination of settings.
-func cellDir(dir string, cell int) string { return filepath.Join(dir, sweep.CellDir(cell)) }
 
 // afterSweep returns the command that follows a sweep.
 func afterSweep(s *sweep.Series, report *sweep.Report, r rerun) []series.Next {
@@ -51,13 +31,13 @@ func afterSweep(s *sweep.Series, report *sweep.Report, r rerun) []series.Next {
 		return []series.Next{{Why: "Continue the final with more pairs", Command: again.with("pairs", strconv.Itoa(max(2*s.Pairs, defaultFinalPairs()))).command("sweep")}}
 	}
 	cell = max(0, slices.IndexFunc(report.Rows, func(row sweep.Row) bool { return row.Broken || !report.Broken() && !row.Eligible }))
-	return []series.Next{{Why: "Inspect a run of cell " + strconv.Itoa(cell+1), Command: shellCommand("report", filepath.Join(cellDir(s.Dir, cell), "01"))}}
+	return []series.Next{{Why: "Inspect a run of cell " + strconv.Itoa(cell+1), Command: shellCommand("report", filepath.Join(sweeprun.CellDir(s.Dir, cell), "01"))}}
 }
 
 // afterRecommendation returns the command that finds the limit of the recommended setting.
 func afterRecommendation(s *sweep.Series, report *sweep.Report, cell int, r rerun) series.Next {
 	if r.profile == loader.Stdin { // standard input cannot be read again, but each run has a copy of the profile
-		r.profile = filepath.Join(cellDir(s.Dir, cell), result.FileProfile)
+		r.profile = filepath.Join(sweeprun.CellDir(s.Dir, cell), result.FileProfile)
 	}
 	r = r.without("vary", "repeat", "sample", "pairs", "seed", "stop-early", "budget").set(report.Settings(cell)...)
 	switch p := s.Profiles[cell]; {

@@ -1,21 +1,29 @@
-package cli
+// Package searchrun derives the searches that a user asks for from a profile, and makes their runs.
+// Package analysis/search chooses the values to try. Errors have an exit code.
+package searchrun
 
 import (
 	"context"
 	"errors"
-	"strconv"
 
 	"spillway/internal/analysis/search"
-	"spillway/internal/analysis/series"
 	"spillway/internal/experiment"
 	"spillway/internal/profile"
-	"spillway/internal/report/terminal"
 	"spillway/internal/result"
 	"spillway/internal/result/exit"
 )
 
+// Run makes the runs of a series of searches with rn.
+func Run(ctx context.Context, rn *experiment.Runner, s *search.Series) error {
+	s.Run = func(ctx context.Context, job search.Job) (*result.Result, *result.Series, error) {
+		return runProbe(ctx, rn, job)
+	}
+	s.Reporter = rn.Panel.Reporter()
+	return experiment.SeriesError(ctx, searchError(s.Go(ctx)), s.Dir)
+}
+
 // runProbe performs one run of a search, or loads it if it is stored, and returns its result and
-// its time series. It is the Run function of a search.Series.
+// its time series.
 func runProbe(ctx context.Context, rn *experiment.Runner, job search.Job) (*result.Result, *result.Series, error) {
 	failsEarly := func(dir string) bool {
 		series, err := result.ReadSeries(dir)
@@ -42,8 +50,6 @@ func searchError(err error) error {
 	}
 }
 
-func plainNumber(x float64) string { return strconv.FormatFloat(x, 'f', -1, 64) }
-
 // probeSettings returns the "settings" label of a search's run: the rate that it tries, or the
 // length of the outage and the rate.
 func probeSettings(s *search.Search, p *profile.Profile, tried float64) string {
@@ -53,19 +59,4 @@ func probeSettings(s *search.Search, p *profile.Profile, tried float64) string {
 		return value
 	}
 	return value + " at " + rate
-}
-
-// printSearch prints the findings so far, also after an error, and saves them if there are any
-// runs.
-func (a *app) printSearch(ctx context.Context, s *search.Series, next []series.Next, f *searchFlags) error {
-	answer := s.Report(next)
-	dir := ""
-	text := answerText{screen: func(columns int) terminal.Screen { return terminal.SearchScreen(s, columns) }, full: bind(terminal.Search, answer)}
-	if len(s.Searches[0].Probes) > 0 {
-		dir = s.Dir
-	}
-	if dir != "" || s.TooBusy() || s.BrokenDir != "" {
-		text.next = next
-	}
-	return a.finishAnswer(ctx, dir, answer, text, f.json, f.verbose)
 }

@@ -1,0 +1,128 @@
+package searchrun
+
+import (
+	"cmp"
+	"fmt"
+	"strconv"
+	"strings"
+	"time"
+
+	"spillway/internal/analysis/search"
+	"spillway/internal/broker/topology"
+	"spillway/internal/profile"
+	"spillway/internal/result/exit"
+	"spillway/internal/settings"
+	"spillway/internal/traffic"
+)
+
+// Request is what a user asks of search.
+type Request struct {
+	Goal    string        // search.ForRates or search.ForOutages
+	Fault   string        // the kind of the outage; "" chooses one
+	Longest time.Duration // the longest outage to test
+	Rates   []float64     // at which to search for the outage; nil is the profile's own
+	Sets    []string      // the --set arguments, which may fix the length of the runs
+
+	// Load returns the user's profile with further settings, and adds its files to Files.
+	Load  func(sets ...profile.Set) (*profile.Profile, error)
+	Files traffic.Files
+}
+
+// Searches returns the requested searches: one, or one per value of --rates.
+func (r *Request) Searches() ([]*search.Search, error) {
+	if r.Goal == search.ForRates {
+		p, err := r.searchProfile()
+		if err != nil {
+			return nil, err
+		}
+		fixed := fixedLengths(r.Sets)
+		if fixed.Duration && p.Load.Duration < search.MinDuration {
+			return nil, exit.Usage(fmt.Errorf("%w: --set load.duration=%v: a search needs %v or more to detect a growing backlog; omit it to let the search choose",
+				exit.ErrUsage, p.Load.Duration, search.MinDuration))
+		}
+		return []*search.Search{search.ForRate(p, fixed)}, nil
+	}
+	loads := [][]profile.Set{nil} // one search, at the profile's own rate
+	if len(r.Rates) > 0 {
+		loads = nil
+	}
+	for _, rate := range r.Rates {
+		text := strconv.FormatFloat(rate, 'f', -1, 64)
+		loads = append(loads, []profile.Set{{Path: "load.rate", Value: text, Origin: "--rates " + text}})
+	}
+	var searches []*search.Search
+	for _, load := range loads {
+		p, err := r.searchProfile(load...)
+		if err != nil {
+			return nil, err
+		}
+		fault, err := r.outageFault(p)
+		if err != nil {
+			return nil, err
+		}
+		searches = append(searches, search.ForOutage(search.Outage{Profile: p, Fault: fault, Delays: r.retryDelays(p)}, r.Longest))
+	}
+	return searches, nil
+}
+
+// fixedLengths reports whether --set fixes the duration or the warm-up.
+func fixedLengths(sets []string) (fixed search.Fixed) {
+	for _, set := range sets {
+		key, value, _ := strings.Cut(set, "=")
+		fixed.Duration = fixed.Duration || key == "load.duration" || key == "load" && strings.Contains(value, "duration")
+		fixed.Warmup = fixed.Warmup || key == "load.warmup" || key == "load" && strings.Contains(value, "warmup")
+	}
+	return fixed
+}
+
+// searchProfile returns the profile to search with. Its thresholds are dropped, since --slo
+// replaces them.
+func (r *Request) searchProfile(sets ...profile.Set) (*profile.Profile, error) {
+	p, err := r.Load(sets...)
+	if err != nil {
+		return nil, err
+	}
+	if p.Load.Closed() || p.Load.ReplaysOnly() {
+		return nil, exit.Usage(fmt.Errorf("%w: profile %s has no rate to vary", exit.ErrUsage, p.Name))
+	}
+	p.Thresholds = nil
+	return p, nil
+}
+
+// outageFault returns the fault whose length is searched: the profile's own of that kind, or else a
+// default one.
+func (r *Request) outageFault(p *profile.Profile) (profile.Fault, error) {
+	for _, declared := range p.Faults {
+		if r.Fault == "" || declared.Kind == r.Fault {
+			return declared, nil
+		}
+	}
+	kind := cmp.Or(r.Fault, profile.FaultPostgresStop)
+	failOption := ""
+	if kind == profile.FaultWorkersFail {
+		failOption = ", fail: {transient: 1}" // every attempt fails; a partial outage must be defined in the profile
+	}
+	value := "[{kind: " + strconv.Quote(kind) + ", from: 0s, for: 1ms" + failOption + "}]" // 1ms is a placeholder that fits into any load
+	withFault, err := r.searchProfile(profile.Set{Path: "faults", Value: value, Origin: "--fault " + kind})
+	if err != nil {
+		return profile.Fault{}, err
+	}
+	fault := withFault.Faults[0]
+	fault.For = 0
+	return fault, nil
+}
+
+// retryDelays returns the delays of the retry queues of a user's service.
+func (r *Request) retryDelays(p *profile.Profile) (delays []time.Duration) {
+	if !p.Service.Configured() {
+		return nil
+	}
+	plan, err := topology.FromDefinitions(r.Files.Text(p.Setup.Definitions), settings.Path(p))
+	if err != nil {
+		return nil // validated when the profile was read
+	}
+	for _, tier := range plan.Tiers {
+		delays = append(delays, tier.Nominal)
+	}
+	return delays
+}

@@ -1,0 +1,79 @@
+package searchrun
+
+import (
+	"testing"
+	"time"
+
+	"spillway/internal/analysis/search"
+	"spillway/internal/loader"
+	"spillway/internal/profile"
+	"spillway/internal/testutil/must"
+	"spillway/internal/traffic"
+)
+
+// searchesOf returns the searches of a request for a profile.
+func searchesOf(name string, r Request) ([]*search.Search, error) {
+	r.Files = traffic.Files{}
+	profiles := loader.Loader{Files: r.Files, Notify: func(string) {}}
+	r.Load = func(sets ...profile.Set) (*profile.Profile, error) {
+		return profiles.Load(name, nil, loader.Overrides{Sets: r.Sets, Flags: sets})
+	}
+	return r.Searches()
+}
+
+func TestSearch_outageFaultFromProfileOrFlag(t *testing.T) {
+	t.Parallel()
+	for name, row := range map[string]struct {
+		profile, fault string
+		kind           string
+		transient      float64
+		first          float64 // s
+	}{
+		"the profile's":                       {"metastable", "", profile.FaultWorkersFail, 1, 8},
+		"the database, without one":           {"steady", "", profile.FaultPostgresStop, 0, 5},
+		"another one, in the profile's place": {"metastable", profile.FaultBrokerKill, profile.FaultBrokerKill, 0, 5},
+		"all handlers fail":                   {"steady", profile.FaultWorkersFail, profile.FaultWorkersFail, 1, 5},
+	} {
+		all, err := searchesOf(row.profile, Request{Goal: search.ForOutages, Fault: row.fault, Longest: 30 * time.Second, Rates: []float64{20, 40}})
+		if err != nil || len(all) != 2 {
+			t.Fatalf("%s: %d searches, %v", name, len(all), err)
+		}
+		fault, second := all[0].Goal.(search.Outage).Fault, all[1].ProfileFor(1)
+		if fault.Kind != row.kind || fault.Fail.Transient != row.transient || all[0].First != row.first || second.Load.Rate != 40 || len(second.Faults) != 1 {
+			t.Errorf("%s: %+v first for %v s, second load %v with %d faults", name, fault, all[0].First, second.Load.Rate, len(second.Faults))
+		}
+	}
+}
+
+// The delays of the retry queues come from the example's definitions.
+func TestSearch_outageWaitsForServiceRetries(t *testing.T) {
+	t.Parallel()
+	all := must.Get(searchesOf("../../../examples/inventory/spillway.yaml", Request{Goal: search.ForOutages, Longest: 30 * time.Second}))(t)
+	// A message that failed for 10 s waits for 2 s and 10 s, and then for a minute, up to a fifth
+	// longer.
+	if got, want := all[0].ProfileFor(10).Load.Duration, (5+10+2+72+5)*time.Second; got != want {
+		t.Errorf("load for %v, want %v", got, want)
+	}
+}
+
+func TestSearch_keepsExplicitDuration(t *testing.T) {
+	t.Parallel()
+	for set, want := range map[string]time.Duration{"workers.count=4": 10 * time.Second, "load.duration=8s": 8 * time.Second} {
+		all := must.Get(searchesOf("tune-prefetch", Request{Goal: search.ForRates, Sets: []string{set}}))(t)
+		if got := all[0].ProfileFor(280).Load.Duration; got != want {
+			t.Errorf("--set %s: load.duration = %v, want %v", set, got, want)
+		}
+	}
+}
+
+func TestProbeSettings(t *testing.T) {
+	t.Parallel()
+	p := &profile.Profile{}
+	p.Load.Rate = 500
+	if got := probeSettings(&search.Search{Goal: search.Rate{}}, p, 500); got != "500 msg/s" {
+		t.Errorf("rate: %q", got)
+	}
+	if got := probeSettings(&search.Search{Goal: search.Outage{}}, p, 20); got != "20.0 s at 500 msg/s" {
+		t.Errorf("outage: %q", got)
+	}
+}

@@ -1,0 +1,75 @@
+// Package sweeprun derives the profile of each cell of a sweep, and makes their runs. Package
+// analysis/sweep chooses the order and the winner. Errors have an exit code.
+package sweeprun
+
+import (
+	"context"
+	"fmt"
+	"os"
+	"path/filepath"
+
+	"spillway/internal/analysis/sweep"
+	"spillway/internal/experiment"
+	"spillway/internal/loader"
+	"spillway/internal/profile"
+	"spillway/internal/report"
+	"spillway/internal/result"
+	"spillway/internal/result/exit"
+)
+
+// Names of the machine-readable reports in a sweep's directory.
+const (
+	FileJSON = "sweep.json"
+	FileCSV  = "sweep.csv"
+)
+
+// CheckDir rejects a directory in which the reports would overwrite foreign files. A sweep's
+// own directory has a cells subdirectory.
+func CheckDir(dir string) error {
+	if _, err := os.Stat(filepath.Join(dir, "cells")); err == nil {
+		return nil
+	}
+	for _, name := range []string{report.FileAnswer, FileJSON, FileCSV, result.FileReport} {
+		if _, err := os.Lstat(filepath.Join(dir, name)); err == nil {
+			return exit.Environment(fmt.Errorf("results directory %s: its %s is not from a sweep and was not replaced; choose another directory with -o", dir, name))
+		}
+	}
+	return nil
+}
+
+// AddCellProfiles gives a series the profile of each cell (a combination of settings), and then
+// validates the series. o has the overrides that the cells share, and load applies overrides to source.
+func AddCellProfiles(s *sweep.Series, source profile.Source, o loader.Overrides, load func(loader.Overrides) (*profile.Profile, error)) error {
+	for _, c := range s.Cells {
+		p, err := load(o.WithFlags(c.Sets(s.Axes)...))
+		if err != nil {
+			loader.FixAllCells(err, s, source, o)
+			return exit.Usage(fmt.Errorf("nothing was run, because the combination %s is invalid: %w", c.Name(s.Axes), err))
+		}
+		p.Sweep = profile.Sweep{Repeat: 1} // a cell's stored profile must not depend on the other cells
+		s.Profiles = append(s.Profiles, p)
+	}
+	if err := s.Check(); err != nil {
+		return exit.Usage(err)
+	}
+	return nil
+}
+
+// Run executes a sweep. It first claims the directories of all cells, to detect a conflicting
+// profile before any run.
+func Run(ctx context.Context, rn *experiment.Runner, s *sweep.Series) (*sweep.Report, error) {
+	for i, p := range s.Profiles {
+		var err error
+		if s.Profiles[i], err = rn.Claim(CellDir(s.Dir, i), p); err != nil {
+			return nil, err
+		}
+	}
+	s.Reporter = rn.Panel.Reporter()
+	s.Run = func(ctx context.Context, job sweep.Job) (*result.Result, error) {
+		return rn.RunOnce(ctx, job.Dir, s.Cells[job.Cell].Name(s.Axes), experiment.EarlyEnd{Objective: job.Objective}, job.Profile)
+	}
+	return s.Go(ctx)
+}
+
+// CellDir returns the directory for the runs of a cell, which is one combination of settings.
+func CellDir(dir string, cell int) string { return filepath.Join(dir, sweep.CellDir(cell)) }

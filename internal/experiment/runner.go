@@ -13,6 +13,7 @@ import (
 
 	"spillway/internal/broker/topology"
 	"spillway/internal/console"
+	"spillway/internal/observe/completion"
 	"spillway/internal/profile"
 	"spillway/internal/result"
 	"spillway/internal/result/exit"
@@ -50,18 +51,19 @@ type Runner struct {
 	Execute  func(context.Context, run.Options) (*result.Result, error) // run.Run, except in tests
 
 	allowHosts          []string
-	release             []func() error   // in order of acquisition
-	instances           instances.Config // the zero value means this machine only
-	counts              bool             // see run.Options
-	pairSeed            uint64           // see run.Options
-	firstResult         *result.Result   // of the first run that was executed or loaded
-	notedEarlierRelease bool             // the user was told that a directory is from an earlier release
+	release             []func() error       // in order of acquisition
+	instances           instances.Config     // the zero value means this machine only
+	counts              bool                 // see run.Options
+	pairSeed            uint64               // see run.Options
+	ignoring            *completion.Ignoring // see run.Options
+	firstResult         *result.Result       // of the first run that was executed or loaded
+	notedEarlierRelease bool                 // the user was told that a directory is from an earlier release
 }
 
 // Start acquires the machine's lock, builds the service, and acquires servers that suit all profiles.
 // The caller must close the runner.
 func Start(ctx context.Context, o Options, profiles ...*profile.Profile) (*Runner, error) {
-	rn := &Runner{Files: o.Files, Panel: o.Panel, Exporter: o.Exporter, Execute: run.Run, allowHosts: o.AllowHosts}
+	rn := &Runner{Files: o.Files, Panel: o.Panel, Exporter: o.Exporter, Execute: run.Run, allowHosts: o.AllowHosts, ignoring: &completion.Ignoring{}}
 	rn.release = append(rn.release, func() error {
 		o.Panel.Close()
 		o.Exporter.Close()
@@ -137,7 +139,7 @@ func (rn *Runner) Run(ctx context.Context, p *profile.Profile, settingsLabel, di
 	options := run.Options{
 		Profile: p, Servers: rn.Servers, RunID: NewRunID(time.Now()), Dir: dir, Version: buildinfo.Version(), Revision: buildinfo.Revision(),
 		Keep: run.KeepNone, AllowHosts: rn.allowHosts, Files: rn.Files, Log: rn.Panel, Progress: rn.Panel.Show,
-		Instances: rn.instances, Counts: rn.counts, PairSeed: rn.pairSeed, Checkout: rn.Checkout,
+		Instances: rn.instances, Counts: rn.counts, PairSeed: rn.pairSeed, Ignoring: rn.ignoring, Checkout: rn.Checkout,
 	}
 	early.attach(&options)
 	rn.Exporter.Add(&options, settingsLabel)

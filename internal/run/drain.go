@@ -85,6 +85,7 @@ type drainer struct {
 	parked func(ctx context.Context) int
 
 	missing       func(ctx context.Context) int // see target.Consumers.Missing; may be nil
+	ignoresRest   func() bool                   // the same
 	watch         *drainWatch                   // nil for a drain that only ctx limits
 	workersExited *atomic.Bool                  // whether all workers have exited
 
@@ -102,7 +103,7 @@ func (r *run) newDrainer() *drainer {
 	}
 	return &drainer{
 		now: r.clock.Now, messageLog: r.ledger, progressAt: now, workersExited: &r.workersExited,
-		ready: r.system.Pending, parked: c.Parked, missing: c.Missing, watch: watch,
+		ready: r.system.Pending, parked: c.Parked, missing: c.Missing, ignoresRest: c.IgnoresRest, watch: watch,
 	}
 }
 
@@ -133,6 +134,8 @@ func (d *drainer) step(ctx context.Context) (ledger.DrainStatus, ledger.DrainSta
 	state := d.poll(ctx)
 	d.watch.observe(ctx, &state, d.messageLog.Counts())
 	switch status := state.Status(); {
+	case state.Ready == 0 && !state.HasWork() && d.ignoresRest != nil && d.ignoresRest():
+		return ledger.Settled, state
 	case status == ledger.Draining && d.restIsParked(ctx, &state) && !d.awaitsMissing(ctx):
 		return ledger.Settled, state
 	case status != ledger.Draining && d.awaitsMissing(ctx):

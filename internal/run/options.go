@@ -17,6 +17,7 @@ import (
 	"spillway/internal/broker/drivers"
 	"spillway/internal/event"
 	"spillway/internal/observe/commits"
+	"spillway/internal/observe/completion"
 	"spillway/internal/observe/monitor"
 	"spillway/internal/observe/publishes"
 	"spillway/internal/observe/trace"
@@ -83,8 +84,10 @@ type Options struct {
 	// is watched for the work of its timers, and a busy machine does not invalidate its run.
 	Counts bool
 	// PairSeed is the seed that a gate gives both runs of a pair, or 0. A seed in the profile takes precedence. Such a
-	// run records the outcomes of each message, and also those that follow its ack.
+	// run records the outcomes of each message, and also those that follow its ack. It starts without waiting for a whole second.
 	PairSeed uint64
+	// Ignoring is shared by the runs with a PairSeed, so that the later ones wait less for ignored messages. It may be nil.
+	Ignoring *completion.Ignoring
 	// Drill marks the run of a service's drill, which does not wait for a whole second to start, and whose faults
 	// last until they have hit.
 	Drill bool

@@ -15,6 +15,7 @@ import (
 	"spillway/internal/fault"
 	"spillway/internal/input/address"
 	"spillway/internal/observe/commits"
+	"spillway/internal/observe/completion"
 	"spillway/internal/observe/publishes"
 	"spillway/internal/postgres"
 	"spillway/internal/profile"
@@ -41,14 +42,15 @@ type Env struct {
 
 	BrokerAddress drivers.Address // as the user gave it
 	PostgresURI   string
-	OwnDatabase   bool               // spillway has started that server
-	Temporary     bool               // every server was started for this command
-	Pairing       *commits.Pairing   // see run.Options
-	Reference     *orders.Reference  // the same
-	FollowUps     *publishes.Pairing // the same
-	Outputs       admin.Outputs      // what a drill learns or knows of them
-	Counts        bool               // the same
-	PairSeed      uint64             // the same
+	OwnDatabase   bool                 // spillway has started that server
+	Temporary     bool                 // every server was started for this command
+	Pairing       *commits.Pairing     // see run.Options
+	Reference     *orders.Reference    // the same
+	FollowUps     *publishes.Pairing   // the same
+	Outputs       admin.Outputs        // what a drill learns or knows of them
+	Counts        bool                 // the same
+	PairSeed      uint64               // the same
+	Ignoring      *completion.Ignoring // the same
 
 	BrokerLink, DatabaseLink *fault.Link // proxies that inject network faults; nil unless a fault or network delay needs them
 

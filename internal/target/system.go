@@ -113,6 +113,9 @@ type Consumers struct {
 	// Missing returns how many confirmed messages are neither finished nor known to be parked. The
 	// drain waits for them although no queue holds them, since consumers may store work for later.
 	Missing func(ctx context.Context) int
+	// IgnoresRest reports whether the consumers are known to ignore the unfinished messages, so that a drain with
+	// empty queues need not wait for them.
+	IgnoresRest func() bool
 	// LastFinished returns when a message was last seen to be finished.
 	LastFinished func() time.Duration
 	// Timer returns what the broker withholds from the consumers, and for how long.

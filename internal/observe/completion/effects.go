@@ -41,9 +41,9 @@ type Counter interface {
 // The methods that a run always calls accept a nil receiver.
 type Effects struct {
 	cfg      EffectsConfig
-	failing  atomic.Bool // a leading source keeps failing
-	counted  atomic.Bool
-	doubtful atomic.Bool // the audit cannot tell whether an effect was repeated
+	failing  atomic.Bool  // a leading source keeps failing
+	changes  atomic.Int64 // polls of a source that found a new effect
+	doubtful atomic.Bool  // the audit cannot tell whether an effect was repeated
 
 	mu        sync.Mutex // guards all below, and the counters
 	sources   []*source
@@ -114,7 +114,7 @@ func (e *Effects) poll(ctx context.Context, last bool) {
 		rows, s.evidence.Err = s.Poll(ctx, last)
 		if len(rows) > 0 {
 			s.changedAt = time.Now()
-			e.counted.Store(true)
+			e.changes.Add(1)
 		}
 		s.failures++
 		if s.evidence.Err == nil {
@@ -125,6 +125,13 @@ func (e *Effects) poll(ctx context.Context, last bool) {
 			e.failing.Store(s.failing())
 		}
 	}
+}
+
+func (e *Effects) changeCount() int64 {
+	if e == nil {
+		return 0
+	}
+	return e.changes.Load()
 }
 
 // pause returns the least pause after a poll. Unlike a query, a slow command may have used a CPU all the
@@ -200,7 +207,7 @@ func (e *Effects) handledMessages() iter.Seq[int64] {
 }
 
 // Counted reports whether some source has shown an effect, so that it would show a second one too.
-func (e *Effects) Counted() bool { return e != nil && e.counted.Load() }
+func (e *Effects) Counted() bool { return e != nil && e.changes.Load() > 0 }
 
 // Doubtful reports whether the audit has found that a second effect may hide in some source.
 func (e *Effects) Doubtful() bool { return e != nil && e.doubtful.Load() }

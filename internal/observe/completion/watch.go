@@ -33,8 +33,9 @@ type Watcher struct {
 	unchecked     *Unchecked    // cfg.Done if the profile has no service.done, otherwise nil; see isUnchecked
 	manyGoneAt    time.Duration // see SetDepths, whose caller owns it
 	polling       lifecycle.Background
-	pollSucceeded bool  // a poll has succeeded; the polling goroutine owns it and firstErr
-	firstErr      error // first error of a poll
+	pollWanted    chan struct{} // see PollSoon; it holds one request
+	pollSucceeded bool          // a poll has succeeded; the polling goroutine owns it and firstErr
+	firstErr      error         // first error of a poll
 
 	mu           sync.Mutex             // guards all below; held while events are reported, to keep their order
 	unresolved   map[int64]*message     // messages by sequence, until they are added to history
@@ -46,6 +47,9 @@ type Watcher struct {
 	ends         map[string]int64 // messages by what ended their latency
 	earlyAcks    int64            // messages that were acked before their first commit
 	stored       validate.Stored
+	partial      []int64 // the handled messages that have only some of the usual writes
+	finished     int64   // the number of the others
+	finishesLate bool
 
 	endedBeforePoll, endedSincePoll time.Duration // see ledger.PollState.Ended
 }
@@ -83,7 +87,7 @@ func NewWatcher(cfg WatcherConfig) *Watcher {
 	unchecked, _ := cfg.Done.(*Unchecked)
 	return &Watcher{
 		cfg: cfg, unchecked: unchecked, unresolved: map[int64]*message{}, observations: map[int64]*observation{}, ends: map[string]int64{},
-		history: lifecycle.NewHistory(), wire: newWire(cfg.Plan),
+		history: lifecycle.NewHistory(), wire: newWire(cfg.Plan), pollWanted: make(chan struct{}, 1),
 	}
 }
 

@@ -31,12 +31,27 @@ func (w *Watcher) Start(hardStopCtx context.Context) error {
 		for {
 			start := time.Now()
 			w.poll(ctx, false)
-			if !broker.Wait(ctx, max(pollInterval, PauseAfter(time.Since(start)), w.cfg.Effects.pause())) {
+			leastPause := max(PauseAfter(time.Since(start)), w.cfg.Effects.pause())
+			if !broker.Wait(ctx, leastPause) {
+				return
+			}
+			select {
+			case <-time.After(pollInterval - leastPause):
+			case <-w.pollWanted:
+			case <-ctx.Done():
 				return
 			}
 		}
 	})
 	return nil
+}
+
+// PollSoon brings the next poll forward, as far as the pause after a slow one allows.
+func (w *Watcher) PollSoon() {
+	select {
+	case w.pollWanted <- struct{}{}:
+	default:
+	}
 }
 
 // Finish implements lifecycle.Part. The service has exited, so this poll sees its last results.
@@ -121,6 +136,7 @@ func (w *Watcher) handled(seq int64, last bool) {
 	}
 	at, end := w.timeOf(s, m)
 	w.addToStored(s, m, at)
+	w.addToIgnored(s, m, at)
 	w.forget(seq)
 	w.cfg.Commits.Forget(seq)
 	w.cfg.Effects.expect(seq)

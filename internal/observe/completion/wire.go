@@ -18,8 +18,9 @@ type wire struct {
 	routes   *routes
 	attempts attempts
 
-	connects, connected int    // total and current connections
-	whyIncomplete       string // why some traffic was not seen; "" if all was
+	connects, connected int       // total and current connections
+	whyIncomplete       string    // why some traffic was not seen; "" if all was
+	lastEvent           time.Time // when the last message was delivered, settled or published
 
 	unreported   map[int64]*message // messages settled with the broker, but neither done, parked nor in a retry queue with a known delay
 	agedAt       time.Duration      // start of the last poll that updateAges has seen
@@ -90,6 +91,9 @@ func (w *Watcher) Observe(e *wiretap.Event) {
 		w.wire.connected--
 	case wiretap.Blind:
 		w.wire.whyIncomplete = cmp.Or(w.wire.whyIncomplete, e.Text)
+	case wiretap.Delivered, wiretap.Acked, wiretap.Rejected, wiretap.Released, wiretap.Published:
+		w.wire.lastEvent = time.Now()
+		fallthrough
 	default:
 		if e.Seq >= 0 && w.seesDeliveries() {
 			w.translate(e)

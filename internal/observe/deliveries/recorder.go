@@ -30,6 +30,7 @@ type Recorder struct {
 	highestSeq atomic.Int64 // the highest sequence number that was due
 	loading    atomic.Bool  // a message was due
 	publishes  atomic.Int64 // since then, with any id
+	anonymous  atomic.Bool  // one of those had no id of the run
 
 	mu           sync.Mutex // guards all below
 	onWire       bool
@@ -153,6 +154,7 @@ func (r *Recorder) Publishes() int64 { return r.publishes.Load() }
 func (r *Recorder) published(e *wiretap.Event) {
 	if e.Kind == wiretap.Published && r.loading.Load() {
 		r.publishes.Add(1)
+		r.anonymous.CompareAndSwap(false, !r.inRun(e))
 	}
 	if !r.inRun(e) {
 		return
@@ -160,6 +162,15 @@ func (r *Recorder) published(e *wiretap.Event) {
 	t := r.histories.At(e.Seq)
 	publish(&t, e, r.routes.count(e).id)
 	r.histories.Set(e.Seq, t)
+}
+
+// AckedWithoutCopy reports whether a message was delivered once and acked, and no publish may be a copy of it.
+func (r *Recorder) AckedWithoutCopy(seq int64) bool {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	h := r.histories.At(seq)
+	isAcked := h.Flags == diagnosis.Delivered|diagnosis.Acked || h.Flags == diagnosis.Delivered|diagnosis.AutoAcked
+	return isAcked && h.Copy == diagnosis.NoCopy && !r.republished.At(seq) && !r.anonymous.Load()
 }
 
 // Busy reports whether the service holds deliveries that it may still settle. It is assumed not to

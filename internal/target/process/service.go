@@ -92,7 +92,7 @@ type Service struct {
 // machine takes a minute to start.
 const (
 	readyTimeout = 2 * time.Minute
-	readyPoll    = 100 * time.Millisecond
+	readyPoll    = 50 * time.Millisecond
 	probeTimeout = 5 * time.Second // a starting server may accept a probe and never respond to it
 )
 

@@ -107,7 +107,7 @@ func (u *System) startDeclaring(ctx context.Context, c process.Config) (*process
 const (
 	// exportInterval is the minimum interval between polls of the management API while a service
 	// starts.
-	exportInterval = 250 * time.Millisecond
+	exportInterval = 100 * time.Millisecond
 	// routeTimeout is how long a service has, once it is ready, to declare the exchange and binding
 	// that route the run's messages to its queue.
 	routeTimeout = 5 * time.Second

@@ -79,6 +79,9 @@ type System struct {
 	followUps atomic.Pointer[followUps]         // nil outside drills and gates, and without the wire observer
 	outcomes  *outcomeCounter                   // nil in drills
 
+	idle      *idleService // nil unless the drain has seen the service idle; see waits.go
+	drainedAt time.Time
+
 	sources
 	effects atomic.Pointer[completion.Effects] // nil without sources
 }
@@ -163,7 +166,9 @@ func (u *System) Assemble(w target.Wiring) (target.Consumers, error) {
 		c.Recovered = u.producer.AwaitRecovery
 	}
 	if (!u.Profile.Unchecked() || u.commits != nil || u.effects.Load() != nil) && !u.Unobserved {
-		c.Missing, c.LastFinished = u.missing, u.watcher.Load().LastHandled
+		c.Missing = u.missing
+		c.IgnoresRest = u.ignoresRest
+		c.LastFinished = u.watcher.Load().LastHandled
 	}
 	return c, nil
 }
@@ -278,6 +283,7 @@ func (u *System) Pending(ctx context.Context) (int, error) {
 	if u.Profile.EndsAtQueue() {
 		return 0, nil
 	}
+	u.watcher.Load().PollSoon() // the drain waits for the last results
 	if u.vhost != nil {
 		onPath, others, err := u.vhost.Pending(ctx)
 		return onPath + min(others, u.view().Unresolved()), err
@@ -294,6 +300,7 @@ func (u *System) view() *ledger.View { return new(u.wiring.Messages.View(u.wirin
 // Stopping implements target.System. It gives a drained service time to ack, and then records the
 // state of its consumers for the diagnosis.
 func (u *System) Stopping(ctx context.Context, o *lifecycle.Outcome) {
+	u.drainedAt = time.Now()
 	u.effects.Load().Await(ctx, o.Drained)
 	if u.Plan.InUse {
 		return
@@ -318,6 +325,7 @@ func (u *System) Stopping(ctx context.Context, o *lifecycle.Outcome) {
 	if u.resources != nil {
 		u.resources.Sample()
 	}
+	u.learnIgnoring(o)
 	u.followUps.Load().stopping()
 	u.recorder.Stopping(time.Now(), result.AckGrace)
 }
@@ -338,6 +346,7 @@ func (u *System) ReadQueues(ctx context.Context, o *lifecycle.Outcome, truth *ac
 	case u.Profile.EndsAtQueue():
 		u.readEvents(ctx, truth)
 	case u.vhost != nil:
+		u.markQuiescent(o)
 		u.readVhost(ctx, u.vhost, truth)
 	default:
 		u.setOutputs()

@@ -115,7 +115,9 @@ func (u *System) readVhost(ctx context.Context, vhost *queues.Vhost, truth *acco
 			reading.queues[q.Name] = q.Queue
 		}
 	}
-	contents, err := u.Namespace.Read(ctx, names, reading.anyMissing)
+	contents, err := u.Namespace.Read(ctx, names, func(found map[string][]admin.Stored) bool {
+		return reading.anyMissing(found) && u.brokerMayHideMissing(truth)
+	})
 	if err != nil {
 		truth.Unaudited(fmt.Sprintf("read the queues: %v", err))
 		return

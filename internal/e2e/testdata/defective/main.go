@@ -10,6 +10,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"sync"
 	"time"
 
 	"github.com/jackc/pgx/v5"
@@ -20,6 +21,7 @@ const queue = "orders"
 
 type consumer struct {
 	ch       *amqp.Channel
+	dbMu     sync.Mutex
 	db       *pgx.Conn
 	attempts map[int]int
 }
@@ -45,7 +47,10 @@ func (c *consumer) handle(d *amqp.Delivery) {
 	c.attempts[order.N]++
 	attempt := c.attempts[order.N]
 	switch defect := defectOf(order.N); {
-	case defect == "swallows":
+	case defect == "swallows", has("ignores-a-tenth") && order.N%10 == 3:
+	case has("delays-a-tenth") && order.N%10 == 3:
+		late := *d
+		time.AfterFunc(5*time.Second, func() { c.exec(apply, &late) })
 	case defect == "rejects":
 		_ = d.Reject(false)
 		return
@@ -90,6 +95,8 @@ const (
 )
 
 func (c *consumer) exec(sql string, d *amqp.Delivery) {
+	c.dbMu.Lock()
+	defer c.dbMu.Unlock()
 	must(c.db.Exec(context.Background(), sql, d.MessageId))
 }
 

@@ -19,12 +19,13 @@ var (
 	namedError = regexp.MustCompile(`\b(?:(?:[\w.$]*(?:Error|Exception|Violation)|[\w.]+\.(?:errors|exceptions)\.\w+)(?: \[\w+\])?|panic|fatal error): \S.*`)
 	// wrappedError matches a line of SQLAlchemy that starts with the name of its driver's error.
 	wrappedError = regexp.MustCompile(`^\((?:[\w.]+\.errors\.\w+|[\w.]+(?:Error|Exception))\) \S.*`)
-	// footer matches the rest of a line from where a library or a tool adds to the error above: SQLAlchemy 1.3 to 2.1,
-	// Pydantic, psycopg, Spring Boot, Maven, npm and Rust.
-	footer = regexp.MustCompile(`^(?:\[SQL: |Multiple connection attempts failed\.|Error starting ApplicationContext\.|` +
+	// footerLine matches a line that a library or a tool adds to the error above: SQLAlchemy 1.3 to 2.1, psycopg,
+	// Spring Boot, Maven, npm and Rust.
+	footerLine = regexp.MustCompile(`^(?:\[SQL: |Multiple connection attempts failed\.|Error starting ApplicationContext\.|` +
 		`\[ERROR\] (?:To see the full stack trace|Re-run Maven|For more information|\[Help \d)|` +
-		`npm (?:error|ERR!) A complete log|note: run with .RUST_BACKTRACE).*|` +
-		`\s*(?:\(Background on this error at: |For further information visit ).*`)
+		`npm (?:error|ERR!) A complete log|note: run with .RUST_BACKTRACE)`)
+	// footerLinks begin the footers of SQLAlchemy and Pydantic, which may also follow the error in its line.
+	footerLinks = []string{"(Background on this error at: ", "For further information visit "}
 	// errorWord matches what other lines call an error, but not a count or an empty field such as failed=0.
 	errorWord = regexp.MustCompile(`(?:[a-z](?:Error|Exception|Violation)|\b(?i:error|err|fatal|critical|failed))\b(?:$|[^=:"]|"?[=:] ?(?:[^\s\d"<nf]|"[^"]|n[^iu]|f[^a]|fa[^l]))`)
 	// routineLevel matches the level of a line that reports no error, whatever its words.
@@ -34,8 +35,8 @@ var (
 	textField  = regexp.MustCompile(`\b(msg|message|event|err|error|exception)(?:=|": ?)("(?:[^"\\]|\\.)+")`)
 	// leadingTime matches the date and the time at the start of a line.
 	leadingTime = regexp.MustCompile(`^(?:\[?\d[\d:/.,+TZ-]*[:/-][\d:/.,+TZ-]*\]?\s+)+`)
-	// stopError matches the errors that the end of the run causes.
-	stopError = regexp.MustCompile(`^\S*(?:Interrupted|Cancelled|Shutdown|KeyboardInterrupt|SystemExit|GeneratorExit)\w*(?::|$)|context canceled`)
+	// stopException matches the exceptions that the end of the run causes.
+	stopException = regexp.MustCompile(`^\S*(?:Interrupted|Cancelled|Shutdown|KeyboardInterrupt|SystemExit|GeneratorExit)\w*(?::|$)`)
 	// escapeSequence matches those with which a program colours its output or sets a terminal's title.
 	escapeSequence = regexp.MustCompile(`\x1b(?:\[[\d;:?]*[A-Za-z]|\][^\a\x1b]*(?:\a|\x1b\\))`)
 )
@@ -47,23 +48,45 @@ func errorIn(line string) (text string, named bool) {
 		return "", false
 	}
 	line = escapeSequence.ReplaceAllString(line, "")
-	if level := levelField.FindStringSubmatch(line); level != nil {
+	level := levelField.FindStringSubmatch(line)
+	if level != nil {
 		line = errorInFields(strings.ToLower(level[1]), line)
+	}
+	text = cmp.Or(namedError.FindString(line), wrappedError.FindString(line))
+	named = text != ""
+	switch {
+	case named:
+	case level != nil:
 		text = line
-	} else if errorWord.MatchString(withoutFooter(line)) && !routineLevel.MatchString(line) && strings.TrimLeft(line, " \t") == line { // a trace quotes code
+	case strings.TrimLeft(line, " \t") != line: // a trace quotes code
+	case errorWord.MatchString(withoutFooter(line)) && !routineLevel.MatchString(line):
 		text = leadingTime.ReplaceAllString(line, "")
 	}
-	if match := cmp.Or(namedError.FindString(line), wrappedError.FindString(line)); match != "" {
-		text = match
-		named = true
-	}
-	if stopError.MatchString(text) {
+	if causedByStop(text) {
 		return "", false
 	}
 	return withoutFooter(text), named
 }
 
-func withoutFooter(line string) string { return footer.ReplaceAllString(line, "") }
+// causedByStop reports whether an error is one that the end of the run causes.
+func causedByStop(text string) bool {
+	return stopException.MatchString(text) || strings.Contains(text, "context canceled")
+}
+
+// withoutFooter cuts a line where a library or a tool begins to add to the error above.
+func withoutFooter(line string) string {
+	if footerLine.MatchString(line) {
+		return ""
+	}
+	for _, link := range footerLinks {
+		if before, _, found := strings.Cut(line, link); found {
+			line = strings.TrimRight(before, " \t\n\f\r")
+		}
+	}
+	return line
+}
+
+func hasFooter(line string) bool { return withoutFooter(line) != line }
 
 // pythonException matches the line that ends a traceback.
 var pythonException = regexp.MustCompile(`^[A-Za-z_][\w.<>]*(?:: .*)?$`)
@@ -77,7 +100,7 @@ type errorFinder struct {
 func (f *errorFinder) find(line string) (text string, named bool) {
 	endsTraceback := f.inTraceback && !strings.HasPrefix(line, " ")
 	f.inTraceback = f.inTraceback && !endsTraceback || strings.HasSuffix(line, "Traceback (most recent call last):")
-	if endsTraceback && pythonException.MatchString(line) && !stopError.MatchString(line) {
+	if endsTraceback && pythonException.MatchString(line) && !causedByStop(line) {
 		return withoutFooter(line), true
 	}
 	return errorIn(line)

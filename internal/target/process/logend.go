@@ -29,7 +29,7 @@ func startsError(line string) bool {
 // last line.
 func (l *log) lastWords() string {
 	words := l.String()
-	belowError := footer.MatchString(words) // anything may stand between the two, such as a statement
+	belowError := hasFooter(words) // anything may stand between the two, such as a statement
 	for _, line := range slices.Backward(l.file.tail.Lines()) {
 		if startsError(line) && !strings.ContainsAny(line[:1], " \t") && withoutFooter(line) != "" {
 			words = cmp.Or(namedError.FindString(line), line)

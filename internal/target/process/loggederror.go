@@ -33,7 +33,7 @@ func (l Logged) Quote(who string) string {
 }
 
 const (
-	maxErrors     = 20_000 // take about a second to count
+	maxErrors     = 20_000 // take up to a second to count
 	maxErrorKinds = 1000
 	maxErrorBytes = 200
 	maxLineBytes  = 4096     // the rest of a longer line is skipped
@@ -123,6 +123,22 @@ type errorCounter struct {
 	// with its cause.
 	named, other *Logged
 	last         *Logged // the last error with a name
+
+	previous cleanedError // saves cleaning an error that is logged many times in a row
+}
+
+// cleanedError is an error as it is quoted and counted.
+type cleanedError struct {
+	original string
+	text     string // inert, and without the values of rows
+	key      string // the start of text, without its variable parts
+}
+
+func cleanError(original string) cleanedError {
+	text := inert(withoutRows(original[:min(len(original), 4*maxErrorBytes)]), 2*maxErrorBytes)
+	key := variablePart.ReplaceAllString(text, "0")
+	key = key[:min(len(key), maxErrorBytes/2)] // longer ids move the cut
+	return cleanedError{original: original, text: text, key: key}
 }
 
 // read counts the errors that find returns for the lines of a log.
@@ -147,9 +163,11 @@ func (c *errorCounter) add(text string, named bool) {
 		return
 	}
 	c.total++
-	text = inert(withoutRows(text[:min(len(text), 4*maxErrorBytes)]), 2*maxErrorBytes)
-	key := variablePart.ReplaceAllString(text, "0")
-	key = key[:min(len(key), maxErrorBytes/2)] // longer ids move the cut
+	if text != c.previous.original {
+		c.previous = cleanError(text)
+	}
+	text = c.previous.text
+	key := c.previous.key
 	kind := c.kinds[key]
 	switch {
 	case text == "":

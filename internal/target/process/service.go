@@ -295,7 +295,7 @@ func (s *Service) LastOutput() string {
 		return ""
 	}
 	last := s.logs[0].String()
-	if footer.MatchString(last) {
+	if hasFooter(last) {
 		return s.logs[0].lastWords()
 	}
 	return inert(withoutRows(last), maxQuotedLine)

@@ -197,13 +197,14 @@ type poissonProcess struct {
 	orderStatistics
 
 	shape     Shape
+	span      time.Duration
 	maxSample float64 // the largest float64 below the expected number of arrivals, at which Invert would return the end of the span
 	last      time.Duration
 }
 
 func newPoissonProcess(p part, seed uint64) *poissonProcess {
 	width, _ := p.expected().Float64()
-	return &poissonProcess{orderStatistics: newOrderStatistics(floor(p.expected()), width, seed), shape: p, maxSample: math.Nextafter(width, 0)}
+	return &poissonProcess{orderStatistics: newOrderStatistics(floor(p.expected()), width, seed), shape: p, span: p.Span(), maxSample: math.Nextafter(width, 0)}
 }
 
 // Next implements Process.
@@ -211,7 +212,7 @@ func (s *poissonProcess) Next() (time.Duration, bool) {
 	if s.drawn == s.total {
 		return 0, false
 	}
-	due := min(max(s.shape.Invert(min(s.next(), s.maxSample)), 0), s.shape.Span()-1)
+	due := min(max(s.shape.Invert(min(s.next(), s.maxSample)), 0), s.span-1)
 	s.last = max(s.last, due) // rounding can make a floating-point inverse decrease
 	return s.last, true
 }

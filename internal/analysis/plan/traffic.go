@@ -155,13 +155,17 @@ func (t Traffic) Integral(to time.Duration) float64 { return t.Before(to.Seconds
 // Span implements arrival.Shape.
 func (t Traffic) Span() time.Duration { return seconds(t.End()) }
 
-// Invert implements arrival.Shape.
+// Invert implements arrival.Shape. A simulation calls it for each message, so it avoids the other
+// methods, each of which copies t.
 func (t Traffic) Invert(n float64) time.Duration {
-	if n >= t.Messages() {
+	starts := t.stepStarts
+	before := t.messagesBefore
+	if n >= before[len(before)-1] {
 		return t.Span()
 	}
-	i := stepOf(t.messagesBefore, n)
-	return seconds(t.stepStarts[i] + (n-t.messagesBefore[i])/t.rateOf(i))
+	i := stepOf(before, n)
+	rate := (before[i+1] - before[i]) / (starts[i+1] - starts[i])
+	return seconds(starts[i] + (n-before[i])/rate)
 }
 
 // Extremes returns the rates of the quietest and of the busiest minute.
@@ -195,29 +199,49 @@ func (t Traffic) WorstMoments(capacity, outage, last float64) []float64 {
 	for i := range arrived {
 		arrived[i] = t.Before(float64(i) * step)
 	}
-	type harm struct{ from, age, waits float64 }
-	var harms []harm
+	var harms []outageHarm
 	for _, from := range t.candidateOutageStarts(outage, last) {
-		outcome := harm{from: from}
-		done := 0.0
-		oldest := 0
-		for i := 1; i <= fluidSteps; i++ {
-			now := float64(i) * step
-			down := max(0, min(now, from+outage)-max(now-step, from))
-			done = min(arrived[i], done+capacity*(step-down))
-			for oldest < i && arrived[oldest+1] <= done {
-				oldest++
-			}
-			outcome.age = max(outcome.age, float64(i-oldest)*step)
-			outcome.waits = outcome.waits + arrived[i] - done
-		}
-		harms = append(harms, outcome)
+		harms = append(harms, outageHarm{from: from})
 	}
-	longest := slices.MaxFunc(harms, func(a, b harm) int { return cmp.Compare(a.waits, b.waits) })
-	if oldest := slices.MaxFunc(harms, func(a, b harm) int { return cmp.Compare(a.age, b.age) }); oldest.age > longest.age+1.5*step { // one step is rounding
+	// All outages advance together, so that the CPU overlaps their calculations.
+	for i := 1; i <= fluidSteps; i++ {
+		now := float64(i) * step
+		for j := range harms {
+			h := &harms[j]
+			down := 0.0
+			if now > h.from && now-step < h.from+outage {
+				down = max(0, min(now, h.from+outage)-max(now-step, h.from))
+			}
+			h.advance(arrived[:i+1], capacity*(step-down))
+		}
+	}
+	longest := slices.MaxFunc(harms, func(a, b outageHarm) int { return cmp.Compare(a.waits, b.waits) })
+	oldest := slices.MaxFunc(harms, func(a, b outageHarm) int { return cmp.Compare(a.ageSteps, b.ageSteps) })
+	if oldest.ageSteps > longest.ageSteps+1 { // one step is rounding
 		return []float64{longest.from, oldest.from}
 	}
 	return []float64{longest.from}
+}
+
+// outageHarm is the state of the fluid queue for one start of the outage.
+type outageHarm struct {
+	from       float64 // start of the outage, in seconds
+	done       float64 // messages that have left the queue
+	oldestStep int     // step in which the oldest waiting message arrived
+	ageSteps   int     // largest age of a message so far
+	waits      float64 // sum of the waiting messages over all steps so far
+}
+
+// advance adds a step in which up to handled messages leave the queue. arrived has the number of
+// messages before each step, and ends with that after this one.
+func (h *outageHarm) advance(arrived []float64, handled float64) {
+	now := len(arrived) - 1
+	h.done = min(arrived[now], h.done+handled)
+	for h.oldestStep < now && arrived[h.oldestStep+1] <= h.done {
+		h.oldestStep++
+	}
+	h.ageSteps = max(h.ageSteps, now-h.oldestStep)
+	h.waits = h.waits + arrived[now] - h.done
 }
 
 // candidateOutageStarts returns the start times that WorstMoments tries: evenly spaced ones, the

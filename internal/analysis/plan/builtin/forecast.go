@@ -237,6 +237,7 @@ func seriesOf(o *sim.Outcome) storm.Series {
 		Arrivals: o.Arrived,
 		Returns:  o.Returned,
 		Goodput:  make([]int, len(o.Steps)*int(o.Step)/int(time.Second)+1),
+		Samples:  make([]storm.Sample, 0, len(o.Steps)),
 	}
 	for i := range o.Steps {
 		step := &o.Steps[i]
@@ -271,7 +272,10 @@ func (m Measure) Text() string {
 func (f *Forecast) Measures() []Measure {
 	out := []Measure{}
 	for _, path := range result.Paths() {
-		if x := plan.NumberAt(f.Result, path); x != nil && Predicts(path) {
+		if !Predicts(path) {
+			continue
+		}
+		if x := plan.NumberAt(f.Result, path); x != nil {
 			out = append(out, Measure{path, *x, plan.NumberAt(f.Min, path), plan.NumberAt(f.Max, path), f.uncertain[path]})
 		}
 	}

@@ -1,6 +1,9 @@
 package sim
 
-import "time"
+import (
+	"math/bits"
+	"time"
+)
 
 // event is a scheduled event. Its tag packs the kind and the arguments, so that it needs no pointer
 // and no allocation.
@@ -39,7 +42,15 @@ func (e event) target() int     { return int(e.tag >> targetShift & targetMask) 
 func (e event) amount() int     { return int(e.tag & amountMask) }
 
 // before orders events by time and then by tag, which makes simulations deterministic.
-func (e event) before(o event) bool { return e.at < o.at || e.at == o.at && e.tag < o.tag }
+func (e event) before(o event) bool { return e.beforeBit(o) == 1 }
+
+// beforeBit returns 1 if e is before o, and otherwise 0. It subtracts time and tag as one number of
+// 128 bits, so it has no branch for the CPU to mispredict. Times are never negative.
+func (e event) beforeBit(o event) int {
+	_, borrow := bits.Sub64(e.tag, o.tag, 0)
+	_, borrow = bits.Sub64(uint64(e.at), uint64(o.at), borrow)
+	return int(borrow)
+}
 
 // eventHeap is a 4-ary min-heap of pending events. It is half as deep as a binary heap, and a node's
 // children fit in one or two cache lines. It holds one event per busy handler and per tier, not per
@@ -80,9 +91,11 @@ func (c *eventHeap) pop() event {
 			break
 		}
 		earliest := child
-		for j := child + 1; j < min(child+heapArity, len(heap)); j++ {
-			if heap[j].before(heap[earliest]) {
-				earliest = j
+		if child+heapArity <= len(heap) {
+			earliest += earliestOfFour((*[heapArity]event)(heap[child:]))
+		} else {
+			for j := child + 1; j < len(heap); j++ {
+				earliest += (j - earliest) * heap[j].beforeBit(heap[earliest])
 			}
 		}
 		if !heap[earliest].before(last) {
@@ -93,4 +106,11 @@ func (c *eventHeap) pop() event {
 	}
 	heap[i] = last
 	return first
+}
+
+// earliestOfFour returns the index of the earliest event, without a branch.
+func earliestOfFour(events *[heapArity]event) int {
+	left := events[1].beforeBit(events[0])
+	right := 2 + events[3].beforeBit(events[2])
+	return left + (right-left)*events[right].beforeBit(events[left])
 }

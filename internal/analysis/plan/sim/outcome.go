@@ -45,8 +45,8 @@ type Outcome struct {
 type Bins []int
 
 func (b *Bins) increment(bin time.Duration) {
-	if missing := int(bin) + 1 - len(*b); missing > 0 {
-		*b = append(*b, make(Bins, missing)...)
+	if int(bin) >= len(*b) {
+		*b = extend(*b, int(bin)+1)
 	}
 	(*b)[bin]++
 }
@@ -89,10 +89,31 @@ const sojournDigits = 2
 // stepAt returns the step that contains at, extending the series if needed.
 func (s *simulation) stepAt(at time.Duration) *Step {
 	i := int(at / s.config.Step)
-	for i >= len(s.out.Steps) {
-		s.out.Steps = append(s.out.Steps, Step{})
+	if i >= len(s.out.Steps) {
+		s.out.Steps = extend(s.out.Steps, i+1)
 	}
 	return &s.out.Steps[i]
+}
+
+// maxReservedSteps limits the memory that is reserved before a simulation begins, to 64 MiB.
+const maxReservedSteps = 1 << 20
+
+// reserveSteps returns an empty series with room for the load and for a short drain.
+func reserveSteps(c *Config) []Step {
+	if c.Load == nil {
+		return nil
+	}
+	steps := int(min(c.Load.Span()/c.Step, maxReservedSteps))
+	return make([]Step, 0, steps+steps/16+2)
+}
+
+// extend lengthens a series with zero values. It doubles the capacity, since append would copy a
+// long series five times over.
+func extend[S ~[]E, E any](series S, length int) S {
+	if length > cap(series) {
+		series = append(make(S, 0, 2*length), series...)
+	}
+	return series[:length]
 }
 
 // sampleUntil records the levels at every sampling instant up to until.

@@ -21,7 +21,7 @@ type simulation struct {
 	out    *Outcome
 	now    time.Duration
 
-	arrivals   arrival.Process
+	arrivals   dueTimes
 	nextDue    time.Duration // due time of the next message; the constant never after the last message
 	enqueueAt  time.Duration // when that message reaches the work queue
 	servers    servers
@@ -41,6 +41,7 @@ type simulation struct {
 	workSlots  *service.SharedCapacity
 	gate       gate
 
+	hasWork           bool          // Config.Work is not zero
 	outageIndex       int           // index of the current or next outage
 	commitGap         time.Duration // minimum gap between commits, from Config.Capacity
 	nextCommitAt      time.Duration // earliest time of the next commit
@@ -86,7 +87,7 @@ func Run(c Config) (*Outcome, error) {
 func newSimulation(c *Config, arrivals arrival.Process) *simulation {
 	rng := rand.NewPCG(c.Seed, rngStream+c.Replicate)
 	s := &simulation{
-		config: c, arrivals: arrivals, rng: rng,
+		config: c, arrivals: dueTimes{process: arrivals}, rng: rng,
 		servers: newServers(&c.Stalls, rng), jitterSeed: rng.Uint64(),
 		sampleAt: 1 + time.Duration(rng.Uint64()%uint64(c.Step)), // real sampling is not in phase with the load
 		out: &Outcome{
@@ -100,6 +101,8 @@ func newSimulation(c *Config, arrivals arrival.Process) *simulation {
 		tokens: retry.NewTokens(c.Tokens), routes: make(map[route]int32),
 		workSlots: service.NewSharedCapacity(c.WorkSlots),
 	}
+	s.out.Steps = reserveSteps(c)
+	s.hasWork = !c.Work.IsZero()
 	if c.Breaker != nil {
 		s.gate.breaker = breaker.New(*c.Breaker)
 	}
@@ -150,6 +153,7 @@ func (s *simulation) handleEvent(e event) {
 	switch e.kind() {
 	case handlerEnds:
 		s.endHandler(int32(e.target()))
+		s.watchBacklog()
 	case creditBack:
 		s.giveCredit(int32(e.target()), int32(e.amount()))
 	case acksDue:
@@ -169,10 +173,7 @@ func (s *simulation) handleEvent(e event) {
 func (s *simulation) scheduleNextArrival() {
 	s.nextDue = never
 	s.enqueueAt = never
-	if s.arrivals == nil {
-		return
-	}
-	if due, ok := s.arrivals.Next(); ok {
+	if due, ok := s.arrivals.next(); ok {
 		s.nextDue = due
 		s.enqueueAt = s.servers.readyAt(s.now, max(s.now, due+s.config.PublishDelay)) // a message cannot overtake the previous one
 	}
@@ -205,7 +206,7 @@ func (s *simulation) activeOutage() *Outage {
 // databaseDown reports whether the database is down now.
 func (s *simulation) databaseDown() bool {
 	o := s.activeOutage()
-	return o != nil && o.Fail == service.Shares{} && !o.Blocks
+	return o != nil && !canFail(&o.Fail) && !o.Blocks
 }
 
 // computeTotals computes the totals of the outcome.

@@ -84,13 +84,13 @@ func (s *simulation) startHandler(workerIndex int32, m message, ticket breaker.T
 	slotIndex := s.freeSlots[len(s.freeSlots)-1]
 	s.freeSlots = s.freeSlots[:len(s.freeSlots)-1]
 	handler := &s.slots[slotIndex]
-	*handler = slot{
-		message:      m,
-		worker:       workerIndex,
-		databaseDown: s.databaseDown(),
-		ticket:       ticket,
-		result:       service.Draw(s.failureShares(), s.config.Seed, m.seq(), m.attempt()),
-	}
+	// Field by field, since copying a composite literal is much slower.
+	handler.message = m
+	handler.worker = workerIndex
+	handler.result = s.drawResult(m)
+	handler.databaseDown = s.databaseDown()
+	handler.pooled = false
+	handler.ticket = ticket
 	end := s.simulateWork(handler, s.rateLimitedStart())
 	next := handlerEnds
 	switch {
@@ -123,18 +123,27 @@ func (s *simulation) rateLimitedStart() time.Duration {
 	return max(s.now, s.bucketFullAt-time.Duration(burst)*interval)
 }
 
-// failureShares returns the failure rates of handlers at the current time.
-func (s *simulation) failureShares() service.Shares {
-	if o := s.activeOutage(); o != nil && o.Fail != (service.Shares{}) {
-		return o.Fail
+// drawResult draws the result of an attempt from the failure rates at the current time.
+func (s *simulation) drawResult(m message) service.SimulatedResult {
+	shares := &s.config.Fail
+	if o := s.activeOutage(); o != nil && canFail(&o.Fail) {
+		shares = &o.Fail
 	}
-	return s.config.Fail
+	if !canFail(shares) {
+		return service.None
+	}
+	return service.Draw(*shares, s.config.Seed, m.seq(), m.attempt())
+}
+
+// canFail reports whether any share is set. It is much faster than a comparison with the zero value.
+func canFail(s *service.Shares) bool {
+	return s.Transient != 0 || s.Permanent != 0 || s.Refused != 0 || s.Dies != 0 || s.Unknown != 0
 }
 
 // simulateWork returns when a handler's own work ends. A handler that times out has failed.
 func (s *simulation) simulateWork(handler *slot, start time.Duration) time.Duration {
 	d := time.Duration(0)
-	if !s.config.Work.IsZero() {
+	if s.hasWork {
 		d = s.workSlots.Call(start, s.config.Work.Draw(handler.seq(), handler.attempt()))
 	}
 	if s.config.Timeout > 0 && d > s.config.Timeout {
@@ -164,7 +173,6 @@ func (s *simulation) endHandler(slotIndex int32) {
 	}
 	class := handler.failureClass(s.databaseDown())
 	s.reportToBreaker(handler.ticket, class)
-	defer s.watchBacklog()
 	if class == noFailure {
 		s.settleApplied(handler)
 	} else if s.retryOrPark(slotIndex, handler, class) {

@@ -37,8 +37,8 @@ type answerText struct {
 	page   string // path of report.html, beside answer.json; "" if the answer was not saved
 }
 
-// bind returns a function that renders one value.
-func bind[T any](render func(io.Writer, T) error, value T) func(io.Writer) error {
+// bindRenderer returns a function that renders one value.
+func bindRenderer[T any](render func(io.Writer, T) error, value T) func(io.Writer) error {
 	return func(w io.Writer) error { return render(w, value) }
 }
 
@@ -58,7 +58,7 @@ func (a *app) printAnswer(t answerText, verbose bool) error {
 	if verbose || t.screen == nil {
 		return errors.Join(t.full(a.stdout), terminal.Links(a.stdout, t.next, t.page))
 	}
-	return a.printScreen(t.screen(a.columns()).WithLinks(t.next, t.page))
+	return a.printScreen(t.screen(a.terminalColumns()).WithLinks(t.next, t.page))
 }
 
 // savedText returns the full form of a saved answer. Errors wrap report.ErrNotAnswer.
@@ -67,11 +67,11 @@ func savedText(answer *report.Answer) (t answerText, err error) {
 	case "gate":
 		var g gate.Answer
 		err = textfile.JSON(answer.JSON, &g)
-		t = answerText{full: bind(terminal.Gate, &g), next: []series.Next{{Why: g.NextWhy, Command: g.Next}}}
+		t = answerText{full: bindRenderer(terminal.Gate, &g), next: []series.Next{{Why: g.NextWhy, Command: g.Next}}}
 	case "compare":
 		var c compare.Answer
 		err = textfile.JSON(answer.JSON, &c)
-		t = answerText{full: bind(terminal.Comparisons, &c), next: []series.Next{{Why: c.NextWhy, Command: c.Next}}}
+		t = answerText{full: bindRenderer(terminal.Comparisons, &c), next: []series.Next{{Why: c.NextWhy, Command: c.Next}}}
 	case "plan":
 		var p plan.Plan
 		err = textfile.JSON(answer.JSON, &p)
@@ -89,7 +89,7 @@ func savedText(answer *report.Answer) (t answerText, err error) {
 		if rates.For == search.ForOutages {
 			found = outages
 		}
-		t = answerText{full: bind(terminal.Search, found), next: rates.Summary.Next}
+		t = answerText{full: bindRenderer(terminal.Search, found), next: rates.Summary.Next}
 	default:
 		err = fmt.Errorf("unknown command %q", answer.Command)
 	}
@@ -119,7 +119,7 @@ func (a *app) printScreen(s terminal.Screen) error {
 			s.Links[i].Text = programName(os.Args[0]) + " " + args
 		}
 	}
-	_, err := io.WriteString(a.stdout, s.Text(a.columns()))
+	_, err := io.WriteString(a.stdout, s.Text(a.terminalColumns()))
 	return err
 }
 
@@ -130,8 +130,8 @@ func programName(invoked string) string {
 	return profile.ShellWord(invoked)
 }
 
-// columns returns the width of the terminal, or 0 if the output is not one.
-func (a *app) columns() int {
+// terminalColumns returns the width of the terminal, or 0 if the output is not one.
+func (a *app) terminalColumns() int {
 	if !console.IsTerminal(a.stdout) {
 		return 0
 	}

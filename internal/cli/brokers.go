@@ -19,16 +19,16 @@ func (f *serverFlags) uriBroker() string {
 }
 
 func (f *serverFlags) brokerURI() loader.BrokerURI {
-	return loader.BrokerURI{Broker: f.uriBroker(), Origin: f.origin("uri"), OnCommandLine: f.onCommandLine("uri")}
+	return loader.BrokerURI{Broker: f.uriBroker(), Origin: f.originOf("uri"), OnCommandLine: f.onCommandLine("uri")}
 }
 
-// overrides returns the overrides of a command with these server flags and these --set arguments.
-func (f *serverFlags) overrides(sets []string) loader.Overrides {
+// overridesWith returns the overrides of a command with these server flags and these --set arguments.
+func (f *serverFlags) overridesWith(sets []string) loader.Overrides {
 	return loader.Overrides{URI: f.brokerURI(), Sets: sets}
 }
 
-// broker is like uriBroker, but defaults to RabbitMQ.
-func (f *serverFlags) broker() string { return cmp.Or(f.uriBroker(), profile.BrokerRabbitMQ) }
+// brokerOrDefault is like uriBroker, but defaults to RabbitMQ.
+func (f *serverFlags) brokerOrDefault() string { return cmp.Or(f.uriBroker(), profile.BrokerRabbitMQ) }
 
 // resolveBroker returns the broker to set in a profile: brokerFlag (the value of --broker), or ""
 // if --set chooses the broker, or else the broker of --uri. If brokerFlag comes from
@@ -46,11 +46,11 @@ func (f *serverFlags) resolveBroker(brokerFlag string, sets []string) string {
 	}
 }
 
-// forBroker returns f with the addresses for the named broker. After `spillway stack env`, the
+// addressesForBroker returns f with the addresses for the named broker. After `spillway stack env`, the
 // environment has addresses of several brokers: $SPILLWAY_URI, and per-broker variables such as
 // $SPILLWAY_JETSTREAM. An address of another broker is therefore ignored in the environment, but is
 // an error on the command line.
-func (a *app) forBroker(f serverFlags, name string) (serverFlags, error) {
+func (a *app) addressesForBroker(f serverFlags, name string) (serverFlags, error) {
 	uriBroker := f.uriBroker()
 	if uriBroker == name || uriBroker == "" && len(f.uris) > 0 { // the driver rejects an unknown scheme later
 		return f, nil
@@ -71,7 +71,7 @@ func (a *app) forBroker(f serverFlags, name string) (serverFlags, error) {
 // specific login: one on the command line, or one in the URI of a per-broker variable such as
 // $SPILLWAY_KAFKA.
 func (a *app) loginByPrecedence(f *serverFlags) (username, password, credentialsFile string, err error) {
-	if password, err = a.password(f); err != nil {
+	if password, err = a.brokerPassword(f); err != nil {
 		return "", "", "", err
 	}
 	username = f.username
@@ -131,7 +131,7 @@ func (f *serverFlags) tlsOrigins() string {
 	var origins []string
 	for _, setting := range [][2]string{{"tls-ca", f.tls.CAFile}, {"tls-cert", f.tls.CertFile}, {"tls-key", f.tls.KeyFile}, {"tls-server-name", f.tls.ServerName}} {
 		if setting[1] != "" {
-			origins = append(origins, f.origin(setting[0]))
+			origins = append(origins, f.originOf(setting[0]))
 		}
 	}
 	return strings.Join(origins, ", ")
@@ -142,7 +142,7 @@ func (f *serverFlags) tlsOrigins() string {
 // --prefer-env-login the environment wins, as it did in release fa378d8.
 func (a *app) brokerLogin(f *serverFlags) (username, password, credentialsFile string, err error) {
 	if f.preferEnvLogin && f.uriVariable == "" {
-		password, err = a.password(f)
+		password, err = a.brokerPassword(f)
 		return f.username, password, f.credentialsFile, err
 	}
 	if username, password, credentialsFile, err = a.loginByPrecedence(f); err != nil {

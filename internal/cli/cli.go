@@ -64,8 +64,8 @@ func (a *app) newPanel(quiet bool) *console.Panel {
 	return console.NewPanel(console.PanelOptions{Out: a.stdout, Getenv: a.getenv, Status: a.status, Interrupted: a.interrupted, Quiet: quiet})
 }
 
-// loader returns the loader of the profiles that the command runs.
-func (a *app) loader() *loader.Loader {
+// profileLoader returns the loader of the profiles that the command runs.
+func (a *app) profileLoader() *loader.Loader {
 	return &loader.Loader{Files: a.files, Interrupted: a.interrupted, Notify: a.printOnce}
 }
 
@@ -117,17 +117,17 @@ Exit codes:
 	addCommandGroup(root, "Inspect and export results", a.newReport(), a.newExplain(), a.newPush(), a.newDashboards())
 	addCommandGroup(root, "Set up and operate", a.newProfile(), a.newStack(), a.newDoctor(), a.newRedrive())
 	root.AddCommand(a.newVersion(), a.newMan())
-	a.configure(root)
+	a.configureRoot(root)
 	return root
 }
 
 // errUnknownCommand is returned for an unknown subcommand.
 var errUnknownCommand = errors.New("unknown command")
 
-// configure applies the shared behaviour to all commands: command-line mistakes are usage errors
+// configureRoot applies the shared behaviour to all commands: command-line mistakes are usage errors
 // with a suggestion, flags can be set in the environment, and a parent command without arguments
 // prints its help.
-func (a *app) configure(root *cobra.Command) {
+func (a *app) configureRoot(root *cobra.Command) {
 	root.InitDefaultHelpCmd()
 	root.InitDefaultCompletionCmd()
 	root.SetFlagErrorFunc(flagError)

@@ -60,7 +60,7 @@ Exit codes:
   spillway compare --run steady mine.yaml --pairs 10 -o results/mine
   spillway compare --paired results/mine/a results/mine/b --metric latency_seconds.sojourn.p99`,
 		Args: cobra.MinimumNArgs(2),
-		RunE: func(cmd *cobra.Command, args []string) error { return a.compare(cmd, args, &f) },
+		RunE: func(cmd *cobra.Command, args []string) error { return a.runCompare(cmd, args, &f) },
 	}
 	flags := cmd.Flags()
 	flags.BoolVar(&f.run, "run", false, "treat the arguments as two profiles and run them in pairs")
@@ -68,11 +68,11 @@ Exit codes:
 	flags.StringArrayVar(&f.metrics, "metric", nil, "compare this `path` in result.json; repeatable (default: the main measures, latencies and costs)")
 	addSetFlag(cmd, &f.sets)
 	addRateFlag(cmd, &f.sets, "with --run, the total offered `rate`")
-	f.pairs.register(flags, a.getenv, 10, "number of pairs to run")
+	f.pairs.addFlags(flags, a.getenv, 10, "number of pairs to run")
 	return cmd
 }
 
-func (a *app) compare(cmd *cobra.Command, args []string, f *compareFlags) error {
+func (a *app) runCompare(cmd *cobra.Command, args []string, f *compareFlags) error {
 	o := compare.Options{Metrics: compare.Default(), OmitAbsent: len(f.metrics) == 0, Paired: f.paired || f.run, Measures: compare.TestMeasures}
 	if len(f.metrics) > 0 {
 		o.Measures = compare.ShowMeasures
@@ -143,7 +143,7 @@ func (a *app) printComparisons(ctx context.Context, comparisons []*compare.Compa
 	for _, c := range comparisons {
 		answer.Comparisons = append(answer.Comparisons, c.Summary(f.out))
 	}
-	return a.finishAnswer(ctx, f.out, answer, answerText{full: bind(terminal.Comparisons, answer), next: []series.Next{next}}, f.json, true)
+	return a.finishAnswer(ctx, f.out, answer, answerText{full: bindRenderer(terminal.Comparisons, answer), next: []series.Next{next}}, f.json, true)
 }
 
 // compareExit attaches the exit code to the error of a comparison. A broken guarantee takes
@@ -166,7 +166,7 @@ func (a *app) comparePairs(cmd *cobra.Command, args []string, f *compareFlags, m
 	}
 	profiles := map[string]*profile.Profile{}
 	for i, side := range []string{compare.A, compare.B} {
-		if profiles[side], err = a.loader().Load(args[i], cmd.InOrStdin(), f.pairs.servers.overrides(f.sets)); err != nil {
+		if profiles[side], err = a.profileLoader().Load(args[i], cmd.InOrStdin(), f.pairs.servers.overridesWith(f.sets)); err != nil {
 			return nil, err
 		}
 	}

@@ -115,15 +115,17 @@ func writeDashboards(dir, prometheus string, out io.Writer) error {
 	if err != nil {
 		return err
 	}
-	if err := write("provisioning/dashboards/spillway.yml", fmt.Appendf(nil, dashboardProvider, provisioned(absolute))); err != nil {
+	if err := write("provisioning/dashboards/spillway.yml", fmt.Appendf(nil, dashboardProvider, quoteForProvisioning(absolute))); err != nil {
 		return err
 	}
 	if u, err := url.Parse(prometheus); err == nil && u.User != nil { // the file is readable by all
 		u.User = nil
 		prometheus = u.String()
 	}
-	return write("provisioning/datasources/spillway.yml", fmt.Appendf(nil, dataSource, provisioned(prometheus)))
+	return write("provisioning/datasources/spillway.yml", fmt.Appendf(nil, dataSource, quoteForProvisioning(prometheus)))
 }
 
-// provisioned quotes a value of a provisioning file, in which Grafana would expand a single $.
-func provisioned(value string) string { return strconv.Quote(strings.ReplaceAll(value, "$", "$$")) }
+// quoteForProvisioning quotes a value of a provisioning file, in which Grafana would expand a single $.
+func quoteForProvisioning(value string) string {
+	return strconv.Quote(strings.ReplaceAll(value, "$", "$$"))
+}

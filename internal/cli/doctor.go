@@ -49,23 +49,23 @@ Exit codes:
   spillway doctor --uri amqp://user@localhost/ --postgres postgres://user@localhost/postgres
   spillway doctor --clean`,
 		Args: cobra.NoArgs,
-		RunE: func(cmd *cobra.Command, _ []string) error { return a.doctor(cmd.Context(), &f) },
+		RunE: func(cmd *cobra.Command, _ []string) error { return a.runDoctor(cmd.Context(), &f) },
 	}
 	flags := cmd.Flags()
 	flags.StringVar(&f.profile, "profile", doctorProfile, "check the requirements of this `profile`, a file or a built-in name")
 	flags.BoolVar(&f.clean, "clean", false, "remove what finished or killed runs left on the servers")
 	flags.BoolVar(&f.asJSON, "json", false, "print the checks as JSON")
-	f.servers.register(flags, a.getenv)
+	f.servers.addFlags(flags, a.getenv)
 	_ = cmd.RegisterFlagCompletionFunc("profile", completeProfiles) // fails only for an unknown flag
 	return cmd
 }
 
-func (a *app) doctor(ctx context.Context, f *doctorFlags) error {
+func (a *app) runDoctor(ctx context.Context, f *doctorFlags) error {
 	source, err := profiles.Resolve(f.profile)
 	if err != nil {
 		return exit.Usage(err)
 	}
-	p, err := loader.Parse(source, f.servers.overrides(nil))
+	p, err := loader.Parse(source, f.servers.overridesWith(nil))
 	if err != nil {
 		return err
 	}

@@ -26,25 +26,25 @@ import (
 )
 
 type drillFlags struct {
-	servers    serverFlags
-	export     exportFlags
-	sets       []string
-	only       []string
-	broker     string
-	all        bool
-	list       bool
-	random     int
-	seed       uint64
-	maxReruns  int
-	parallel   int
-	againGiven bool // --again was set
-	strict     bool
-	out        string
-	json       string
-	junit      string
-	markdown   string
-	keep       bool
-	quiet      bool
+	servers        serverFlags
+	export         exportFlags
+	sets           []string
+	only           []string
+	broker         string
+	all            bool
+	list           bool
+	random         int
+	seed           uint64
+	maxReruns      int
+	parallel       int
+	maxRerunsGiven bool // --again was set
+	strict         bool
+	out            string
+	json           string
+	junit          string
+	markdown       string
+	keep           bool
+	quiet          bool
 }
 
 func (a *app) newDrill() *cobra.Command {
@@ -94,7 +94,7 @@ Exit codes:
 		ValidArgsFunction: func(*cobra.Command, []string, string) ([]string, cobra.ShellCompDirective) {
 			return profiles.Drills(), cobra.ShellCompDirectiveDefault
 		},
-		RunE: func(cmd *cobra.Command, args []string) error { return a.drill(cmd, args, &f) },
+		RunE: func(cmd *cobra.Command, args []string) error { return a.runDrill(cmd, args, &f) },
 	}
 	flags := cmd.Flags()
 	flags.BoolVar(&f.all, "all", false, "run all built-in drills")
@@ -117,14 +117,14 @@ Exit codes:
 	flags.BoolVar(&f.keep, "keep", false, "leave each drill's queues and schema on the servers for inspection")
 	flags.BoolVar(&f.quiet, "quiet", false, "print only the table, without progress")
 	flags.Bool("verbose", false, "also print where the wall time went")
-	f.export.register(flags)
-	f.servers.register(flags, a.getenv)
+	f.export.addFlags(flags)
+	f.servers.addFlags(flags, a.getenv)
 	return cmd
 }
 
-func (a *app) drill(cmd *cobra.Command, names []string, f *drillFlags) error {
+func (a *app) runDrill(cmd *cobra.Command, names []string, f *drillFlags) error {
 	again := cmd.Flags().Lookup("again")
-	f.againGiven = again.Changed || sourceVariable(again) != ""
+	f.maxRerunsGiven = again.Changed || sourceVariable(again) != ""
 	if slices.ContainsFunc(names, isProfileFile) {
 		return a.drillService(cmd, names, f)
 	}
@@ -151,7 +151,7 @@ func (a *app) drillBuiltIn(cmd *cobra.Command, drills []drill.Job, f *drillFlags
 	if err := checkWritable(f.outputFiles()...); err != nil {
 		return err
 	}
-	dir := f.dir()
+	dir := f.outputDir()
 	lock, err := run.LockDir(dir)
 	if err != nil {
 		return exit.Environment(err)
@@ -176,7 +176,7 @@ func (a *app) drillBuiltIn(cmd *cobra.Command, drills []drill.Job, f *drillFlags
 		fmt.Fprintln(a.stdout)
 		err = errors.Join(err, series.Coverage.Table(a.stdout))
 	}
-	return exit.WithWriteError(f.exit(cmd.Context(), series.Outcomes), err)
+	return exit.WithWriteError(f.exitStatus(cmd.Context(), series.Outcomes), err)
 }
 
 // chosenDrills parses the selected drills and sorts them by cluster size, so that the shared
@@ -267,7 +267,7 @@ func (a *app) appendDrill(jobs []drill.Job, name string, source profile.Source, 
 	if f.broker != "" {
 		brokerSets = []profile.Set{{Path: "broker", Value: f.broker}}
 	}
-	p, err := a.loader().ToRun(source, loader.Overrides{Sets: f.sets, Flags: brokerSets})
+	p, err := a.profileLoader().ToRun(source, loader.Overrides{Sets: f.sets, Flags: brokerSets})
 	problems, invalid := errors.AsType[profile.Problems](err)
 	if brokerSets == nil || !invalid || problems[0].Path == "broker" {
 		return append(jobs, drill.Job{Name: name, Profile: p}), err
@@ -276,7 +276,7 @@ func (a *app) appendDrill(jobs []drill.Job, name string, source profile.Source, 
 	if slices.ContainsFunc(problems, func(p profile.Problem) bool { return isBrokerKey(p.Path) }) {
 		return nil, err
 	}
-	if p, err = a.loader().ToRun(source, loader.Overrides{Sets: slices.DeleteFunc(slices.Clone(f.sets), isBrokerKey)}); err != nil {
+	if p, err = a.profileLoader().ToRun(source, loader.Overrides{Sets: slices.DeleteFunc(slices.Clone(f.sets), isBrokerKey)}); err != nil {
 		return nil, err
 	}
 	return append(jobs, drill.Job{Name: name, Profile: p, Unsupported: fmt.Errorf("%w: %s: %s", fault.ErrUnavailable, problems[0].Path, problems[0].Message)}), nil
@@ -291,9 +291,9 @@ func (a *app) finishDrills(ctx context.Context, dir string, answer *drill.Answer
 		var text bytes.Buffer // whole lines, in which the verdicts can be found and coloured
 		err = errors.Join(err, terminal.DrillAnswer(&text, answer))
 		_, printErr := text.WriteTo(a.stdout)
-		err = errors.Join(err, printErr, writeFile(f.json, bind(drill.JSON, answer.Drills)))
+		err = errors.Join(err, printErr, writeFile(f.json, bindRenderer(drill.JSON, answer.Drills)))
 	}
-	return errors.Join(err, writeFile(f.junit, bind(report.DrillsJUnit, answer.Drills)), writeFile(f.markdown, bind(report.DrillsMarkdown, answer)))
+	return errors.Join(err, writeFile(f.junit, bindRenderer(report.DrillsJUnit, answer.Drills)), writeFile(f.markdown, bindRenderer(report.DrillsMarkdown, answer)))
 }
 
 // outputFiles returns the names of the files that are written at the end.
@@ -304,8 +304,8 @@ func (f *drillFlags) outputFiles() []string {
 	return []string{f.json, f.junit, f.markdown}
 }
 
-// exit is drillExit with --strict.
-func (f *drillFlags) exit(ctx context.Context, outcomes []drill.Outcome) error {
+// exitStatus is drillExit with --strict.
+func (f *drillFlags) exitStatus(ctx context.Context, outcomes []drill.Outcome) error {
 	if err := drillExit(ctx, outcomes); err != nil || !f.strict {
 		return err
 	}

@@ -30,7 +30,7 @@ func (a *app) newDrillRunner(ctx context.Context, f *drillFlags) (*drillrun.Runn
 func (f *drillFlags) newSeries(runner *drillrun.Runner, dir string) *drill.Series {
 	s := runner.NewSeries(dir)
 	s.MaxRepeats = f.maxReruns
-	s.RepeatMissed = !f.againGiven
+	s.RepeatMissed = !f.maxRerunsGiven
 	s.ReplayFlags = f.replayFlags()
 	if f.out != "" {
 		s.Resume = &drill.Build{Version: buildinfo.Version(), Revision: buildinfo.Revision()}
@@ -38,8 +38,8 @@ func (f *drillFlags) newSeries(runner *drillrun.Runner, dir string) *drill.Serie
 	return s
 }
 
-// dir returns the directory for the drills.
-func (f *drillFlags) dir() string {
+// outputDir returns the directory for the drills.
+func (f *drillFlags) outputDir() string {
 	return outputDir(f.out, "drill")
 }
 
@@ -65,7 +65,7 @@ func (a *app) checkParallel(ctx context.Context, n int, f serverFlags, export *e
 	if n == 1 {
 		return nil
 	}
-	f, err := a.forBroker(f, p.Broker)
+	f, err := a.addressesForBroker(f, p.Broker)
 	if err != nil {
 		return err
 	}
@@ -85,11 +85,11 @@ func laneClash(ctx context.Context, f *serverFlags, export *exportFlags, p *prof
 	case why != "":
 		return why
 	case len(f.uris) > 0:
-		return needsOwn + f.origin("uri") + " names a broker"
+		return needsOwn + f.originOf("uri") + " names a broker"
 	case f.postgres != "":
-		return needsOwn + f.origin("postgres") + " names a database"
+		return needsOwn + f.originOf("postgres") + " names a database"
 	case export.addr != "":
-		return "each lane serves its metrics on a port of its own, but " + f.origin("metrics-addr") + " names one"
+		return "each lane serves its metrics on a port of its own, but " + f.originOf("metrics-addr") + " names one"
 	case stack.Source(f.source) != stack.SourceAuto:
 		return ""
 	}

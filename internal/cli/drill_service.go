@@ -46,7 +46,7 @@ type suiteRun struct {
 func (a *app) drillService(cmd *cobra.Command, args []string, f *drillFlags) error {
 	ctx := cmd.Context()
 	r := &suiteRun{app: a, flags: f}
-	dir := f.dir()
+	dir := f.outputDir()
 	drills, err := r.chooseDrills(args, cmd.InOrStdin())
 	if err != nil {
 		return err
@@ -81,11 +81,11 @@ func (a *app) drillService(cmd *cobra.Command, args []string, f *drillFlags) err
 		return err
 	}
 	suite := &drill.Report{Name: r.suite.Profile.Name, Drills: outcomes}
-	pageErr := cmp.Or(checkWritable(page), writeFile(page, bind(report.Suite, suite)))
+	pageErr := cmp.Or(checkWritable(page), writeFile(page, bindRenderer(report.Suite, suite)))
 	if pageErr == nil {
 		suite.Page = page
 	}
-	return exit.WithWriteError(f.exit(ctx, outcomes), errors.Join(err, pageErr, a.finishDrills(ctx, dir, &drill.Answer{Report: *suite}, f)))
+	return exit.WithWriteError(f.exitStatus(ctx, outcomes), errors.Join(err, pageErr, a.finishDrills(ctx, dir, &drill.Answer{Report: *suite}, f)))
 }
 
 // chooseDrills reads the profile, and returns the drills of --only, or all, in the order of its suite.
@@ -119,16 +119,16 @@ func (r *suiteRun) chooseDrills(args []string, stdin io.Reader) ([]drill.Service
 }
 
 func (a *app) listServiceDrills(drills []drill.ServiceDrill, asJSON bool) error {
-	var list []listed
+	var list []listEntry
 	for i := range drills {
-		list = append(list, listed{drills[i].Name, drills[i].Doc})
+		list = append(list, listEntry{drills[i].Name, drills[i].Doc})
 	}
 	return a.printList(list, asJSON)
 }
 
 // readProfile reads the user's profile, without the faults and thresholds that the drills replace.
 func (r *suiteRun) readProfile(arg string, stdin io.Reader) (err error) {
-	if r.source, err = r.app.loader().Source(arg, stdin); err != nil {
+	if r.source, err = r.app.profileLoader().Source(arg, stdin); err != nil {
 		return err
 	}
 	sets, err := loader.ParseSets(r.flags.sets)
@@ -148,7 +148,7 @@ func (r *suiteRun) readProfile(arg string, stdin io.Reader) (err error) {
 	}
 	r.suite.DefaultDrain = !loader.SetsDrainTimeout(r.source, sets)
 	replaced := []profile.Set{{Path: "faults", Value: "[]"}, {Path: "thresholds", Value: "[]"}}
-	if r.suite.Profile, err = r.parse(replaced, sets); err != nil {
+	if r.suite.Profile, err = r.profileWith(replaced, sets); err != nil {
 		return err
 	}
 	r.suite.TemplatePaths = r.app.files.BodyPaths(r.suite.Profile)
@@ -160,9 +160,9 @@ func (r *suiteRun) readProfile(arg string, stdin io.Reader) (err error) {
 	return nil
 }
 
-// parse applies settings to the user's profile. Later settings override earlier ones.
-func (r *suiteRun) parse(sets ...[]profile.Set) (*profile.Profile, error) {
-	return r.app.loader().ToRun(r.source, r.flags.servers.overrides(nil).WithFlags(slices.Concat(sets...)...))
+// profileWith applies settings to the user's profile. Later settings override earlier ones.
+func (r *suiteRun) profileWith(sets ...[]profile.Set) (*profile.Profile, error) {
+	return r.app.profileLoader().ToRun(r.source, r.flags.servers.overridesWith(nil).WithFlags(slices.Concat(sets...)...))
 }
 
 // runAll starts the servers, unless no drill can run, and returns an outcome for every drill. It
@@ -180,7 +180,7 @@ func (r *suiteRun) runAll(ctx context.Context, runner *drillrun.Runner, dir stri
 	}
 	r.suite.OwnBroker, r.suite.OwnDatabase = drillrun.OwnServers(servers, r.suite.Profile)
 	series := r.flags.newSeries(runner, dir)
-	derive := drillrun.DeriveProfiles(&r.suite, func(sets []profile.Set) (*profile.Profile, error) { return r.parse(sets, r.sets) })
+	derive := drillrun.DeriveProfiles(&r.suite, func(sets []profile.Set) (*profile.Profile, error) { return r.profileWith(sets, r.sets) })
 	series.RunSuite(ctx, &r.suite, drills, servers.Persistent, derive)
 	return series.Outcomes, nil
 }

@@ -14,7 +14,7 @@ func TestExplicitFlags_repeatsEveryServerFlag(t *testing.T) {
 	t.Parallel()
 	var f serverFlags
 	flags := pflag.NewFlagSet("drill", pflag.ContinueOnError)
-	f.register(flags, func(string) string { return "" })
+	f.addFlags(flags, func(string) string { return "" })
 	if got := f.explicitFlags(); got != "" {
 		t.Errorf("without flags: got %q", got)
 	}

@@ -42,14 +42,14 @@ Exit codes:
 		Args:              cobra.RangeArgs(1, 2),
 		ValidArgsFunction: completeExplain,
 		RunE: func(_ *cobra.Command, args []string) error {
-			return interrupt.Do(a.interrupted, func() error { return a.explain(args, asJSON) })
+			return interrupt.Do(a.interrupted, func() error { return a.runExplain(args, asJSON) })
 		},
 	}
 	cmd.Flags().BoolVar(&asJSON, "json", false, "print the explanation as JSON")
 	return cmd
 }
 
-func (a *app) explain(args []string, asJSON bool) error {
+func (a *app) runExplain(args []string, asJSON bool) error {
 	run, err := openRun(args[0], report.Read)
 	if err != nil {
 		return err

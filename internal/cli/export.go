@@ -19,10 +19,10 @@ type exportFlags struct {
 	remote  remoteWriteFlag
 }
 
-func (f *exportFlags) register(flags *pflag.FlagSet) {
+func (f *exportFlags) addFlags(flags *pflag.FlagSet) {
 	flags.Var((*labelFlag)(&f.labels), "label", "add the label `key=value` to the result and its metrics; repeatable")
 	flags.StringVar(&f.addr, "metrics-addr", "", "listen `address` of /metrics, which has no authentication; :9464 listens on all interfaces (default 127.0.0.1:9464, or the next free port)")
-	f.remote.register(flags)
+	f.remote.addFlags(flags)
 	flags.StringVar(&f.grafana, "grafana", "", "`URL` of your Grafana; prints a link to the dashboard and time range")
 }
 
@@ -35,7 +35,7 @@ func (a *app) newExporter(ctx context.Context, f *exportFlags, command string) (
 	if err != nil {
 		return nil, err
 	}
-	remote, err := f.remote.open(ctx, a.getenv)
+	remote, err := f.remote.openClient(ctx, a.getenv)
 	if err != nil {
 		return nil, err
 	}

@@ -99,7 +99,7 @@ var errBadVariable = errors.New("invalid value")
 // secret: secrets go into string flags, which reject no value.
 func setFromVariable(flags *pflag.FlagSet, f *pflag.Flag, variable, text string) error {
 	values := []string{text}
-	if repeatable(f) && f.Annotations[wholeVariableAnnotation] == nil {
+	if isRepeatable(f) && f.Annotations[wholeVariableAnnotation] == nil {
 		values = splitList(text)
 	}
 	for _, value := range values {
@@ -123,7 +123,7 @@ func describeType(kind string) string {
 	}
 }
 
-func repeatable(f *pflag.Flag) bool {
+func isRepeatable(f *pflag.Flag) bool {
 	return slices.Contains([]string{"stringArray", "stringSlice", "stringToString"}, f.Value.Type())
 }
 

@@ -25,7 +25,7 @@ func executeWithEnv(t *testing.T, environment map[string]string, run func(*cobra
 	command := a.newRun()
 	command.RunE = func(cmd *cobra.Command, _ []string) error { run(cmd); return nil }
 	root.AddCommand(command)
-	a.configure(root)
+	a.configureRoot(root)
 	root.SetArgs(args)
 	root.SetOut(&out)
 	root.SetErr(&out)

@@ -25,20 +25,20 @@ import (
 )
 
 type gateFlags struct {
-	pairs     pairFlags
-	base      string
-	baseline  string
-	against   string
-	results   string
-	sets      []string
-	metrics   []string
-	drills    []string
-	parallel  int
-	policy    gate.Policy
-	undecided string
-	stopEarly bool
-	more      bool // --more-to-come
-	verbose   bool
+	pairs      pairFlags
+	base       string
+	baseline   string
+	against    string
+	results    string
+	sets       []string
+	metrics    []string
+	drills     []string
+	parallel   int
+	policy     gate.Policy
+	undecided  string
+	stopEarly  bool
+	moreToCome bool // --more-to-come
+	verbose    bool
 
 	acceptReason string
 	accepting    bool // --accept was given, even if empty
@@ -136,7 +136,7 @@ func (a *app) newGate() *cobra.Command {
   spillway gate --against results/builds/before --results results/builds/after --more-to-come`,
 		Args:              cobra.MaximumNArgs(1),
 		ValidArgsFunction: completeProfiles,
-		RunE:              func(cmd *cobra.Command, args []string) error { return a.gate(cmd, args, &f) },
+		RunE:              func(cmd *cobra.Command, args []string) error { return a.runGate(cmd, args, &f) },
 	}
 	a.addGateFlags(cmd, &f)
 	return cmd
@@ -161,7 +161,7 @@ func (a *app) addGateFlags(cmd *cobra.Command, f *gateFlags) {
 	flags.Var((*ratioFlag)(&f.policy.MaxNoise), "max-noise", "run-to-run noise above which a metric is undecided")
 	flags.StringVar(&f.undecided, "undecided", undecidedFails, "`outcome` of an undecided gate: fail (exit code 5) or pass")
 	flags.BoolVar(&f.stopEarly, "stop-early", true, "stop when more pairs are unlikely to change the result")
-	flags.BoolVar(&f.more, "more-to-come", false, "exit with code 5 while more pairs could change the result; for scripts that produce the runs of --against and --results")
+	flags.BoolVar(&f.moreToCome, "more-to-come", false, "exit with code 5 while more pairs could change the result; for scripts that produce the runs of --against and --results")
 	flags.StringVar(&f.acceptReason, "accept", "", "write a new baseline, recording this `reason`")
 	flags.IntVar(&f.validDays, "valid-days", defaultValidDays, "number of days until a new baseline expires")
 	flags.StringVar(&f.markdown, "markdown", "", "write the report as Markdown to this `file`")
@@ -169,7 +169,7 @@ func (a *app) addGateFlags(cmd *cobra.Command, f *gateFlags) {
 	flags.StringVar(&f.bench, "bench", "", "write all runs in Go benchmark format to this `file`, for \"benchstat -col side\"")
 	flags.StringVar(&f.csv, "csv", "", "append a row to this CSV history `file`")
 	addVerboseFlag(cmd, &f.verbose)
-	f.pairs.register(flags, a.getenv, defaultGatePairs, "maximum number of pairs to run")
+	f.pairs.addFlags(flags, a.getenv, defaultGatePairs, "maximum number of pairs to run")
 }
 
 func (f *gateFlags) check() error {
@@ -200,7 +200,7 @@ func (f *gateFlags) checkDirs() error {
 		return exit.Usage(fmt.Errorf("%w: --against requires --results and cannot be combined with --baseline", exit.ErrUsage))
 	case f.base == "" && f.pairs.servers.onCommandLine("drills"):
 		return exit.Usage(fmt.Errorf("%w: --drills requires --base; otherwise run spillway drill", exit.ErrUsage))
-	case f.more && f.against == "":
+	case f.moreToCome && f.against == "":
 		return exit.Usage(fmt.Errorf("%w: --more-to-come requires --against and --results", exit.ErrUsage))
 	case f.base+f.baseline+f.against == "":
 		return exit.Usage(fmt.Errorf("%w: --base REF or --baseline DIR is required; create a baseline with --accept REASON", exit.ErrUsage))
@@ -209,7 +209,7 @@ func (f *gateFlags) checkDirs() error {
 	}
 }
 
-func (a *app) gate(cmd *cobra.Command, args []string, f *gateFlags) error {
+func (a *app) runGate(cmd *cobra.Command, args []string, f *gateFlags) error {
 	f.accepting = cmd.Flags().Changed("accept")
 	if err := f.check(); err != nil {
 		return err
@@ -236,15 +236,15 @@ func (a *app) gate(cmd *cobra.Command, args []string, f *gateFlags) error {
 	if len(f.metrics) > 0 {
 		g.Metrics = metrics
 	}
-	report, err := a.judge(cmd, args, f, g)
+	report, err := a.judgeSides(cmd, args, f, g)
 	if err != nil {
 		return err
 	}
-	return exit.WithWriteError(gateExit(report, f.undecided), a.printGate(cmd.Context(), report, f.next(cmd, args, report), f))
+	return exit.WithWriteError(gateExit(report, f.undecided), a.printGate(cmd.Context(), report, f.suggestNext(cmd, args, report), f))
 }
 
-// judge compares the sides that the flags select.
-func (a *app) judge(cmd *cobra.Command, args []string, f *gateFlags, g gate.Gate) (*gate.Report, error) {
+// judgeSides compares the sides that the flags select.
+func (a *app) judgeSides(cmd *cobra.Command, args []string, f *gateFlags, g gate.Gate) (*gate.Report, error) {
 	switch {
 	case f.base != "":
 		return a.gateBase(cmd, args[0], f, g)
@@ -255,8 +255,8 @@ func (a *app) judge(cmd *cobra.Command, args []string, f *gateFlags, g gate.Gate
 	}
 }
 
-// next returns the follow-up command to suggest.
-func (f *gateFlags) next(cmd *cobra.Command, args []string, r *gate.Report) series.Next {
+// suggestNext returns the follow-up command to suggest.
+func (f *gateFlags) suggestNext(cmd *cobra.Command, args []string, r *gate.Report) series.Next {
 	const extraPairs = 10
 	switch _, _, explain := r.Advice(); {
 	case explain != "":
@@ -334,8 +334,8 @@ func (a *app) printGate(ctx context.Context, r *gate.Report, next series.Next, f
 	answer := r.Answer(f.pairs.out)
 	answer.Next = next.Command
 	answer.NextWhy = next.Why
-	text := answerText{screen: func(columns int) terminal.Screen { return terminal.GateScreen(r, columns) }, full: bind(terminal.Gate, answer), next: []series.Next{next}}
-	err := errors.Join(a.finishAnswer(ctx, f.pairs.out, answer, text, f.pairs.json, f.verbose), writeFile(f.markdown, bind(report.GateMarkdown, r)), writeFile(f.junit, bind(report.GateJUnit, r)), writeFile(f.bench, bind(report.GateBenchmarks, r)))
+	text := answerText{screen: func(columns int) terminal.Screen { return terminal.GateScreen(r, columns) }, full: bindRenderer(terminal.Gate, answer), next: []series.Next{next}}
+	err := errors.Join(a.finishAnswer(ctx, f.pairs.out, answer, text, f.pairs.json, f.verbose), writeFile(f.markdown, bindRenderer(report.GateMarkdown, r)), writeFile(f.junit, bindRenderer(report.GateJUnit, r)), writeFile(f.bench, bindRenderer(report.GateBenchmarks, r)))
 	if f.csv != "" {
 		switch csvErr := r.AppendHistory(f.csv); {
 		case errors.Is(csvErr, gate.ErrMissingData) && r.Comparison.OmitsTimes(): // the verdict stands

@@ -52,7 +52,7 @@ func TestGateNext_neverAcceptsCandidateCommand(t *testing.T) {
 		r := &gate.Report{Status: gate.Fail, Comparison: &compare.Comparison{Settings: settings}}
 		cmd := &cobra.Command{}
 		cmd.SetContext(t.Context())
-		if got := f.next(cmd, []string{"p.yaml"}, r).Command; got != want {
+		if got := f.suggestNext(cmd, []string{"p.yaml"}, r).Command; got != want {
 			t.Errorf("%v: %q, want %q", settings, got, want)
 		}
 	}

@@ -34,7 +34,7 @@ func gateRecorded(args []string, f *gateFlags, g gate.Gate) (*gate.Report, error
 	switch {
 	case err != nil:
 		return nil, exit.Invalid(err)
-	case f.more && !report.CanStop():
+	case f.moreToCome && !report.CanStop():
 		return nil, exit.Invalid(report.Comparison.Busy().Explain(fmt.Errorf("%w after %s: more pairs may change the result", errUndecided, result.Plural(len(sides[0].Runs), "pair"))))
 	default:
 		return report, nil
@@ -93,7 +93,7 @@ func (a *app) openBaselineGate(cmd *cobra.Command, args []string, f *gateFlags) 
 }
 
 func (a *app) gateInput(cmd *cobra.Command, candidate string, f *gateFlags) gaterun.Input {
-	return gaterun.Input{Loader: a.loader(), Profile: candidate, Stdin: cmd.InOrStdin(), Overrides: f.pairs.servers.overrides(f.sets)}
+	return gaterun.Input{Loader: a.profileLoader(), Profile: candidate, Stdin: cmd.InOrStdin(), Overrides: f.pairs.servers.overridesWith(f.sets)}
 }
 
 // gateBase runs the gate of --base.
@@ -189,7 +189,7 @@ func (a *app) acceptBaseline(cmd *cobra.Command, args []string, f *gateFlags) er
 	if len(args) == 0 {
 		return exit.Usage(fmt.Errorf("%w: --accept requires a profile, or runs with --results", exit.ErrUsage))
 	}
-	p, err := a.loader().Load(args[0], cmd.InOrStdin(), f.pairs.servers.overrides(f.sets))
+	p, err := a.profileLoader().Load(args[0], cmd.InOrStdin(), f.pairs.servers.overridesWith(f.sets))
 	if err != nil {
 		return err
 	}

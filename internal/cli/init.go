@@ -66,7 +66,7 @@ Exit codes:
 		Args: cobra.MaximumNArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			f.uriSet = cmd.Flags().Changed("uri")
-			return a.init(cmd.Context(), cmp.Or(strings.Join(args, ""), "."), &f)
+			return a.runInit(cmd.Context(), cmp.Or(strings.Join(args, ""), "."), &f)
 		},
 	}
 	cmd.Flags().StringVar(&f.queue, "queue", "", "`name` of the queue that the service consumes; celery and dramatiq have a default")
@@ -80,7 +80,7 @@ Exit codes:
 	}
 	cmd.Flags().BoolVar(&f.running, "running", false, "measure a service that is already running, instead of starting one")
 	allServerFlags := pflag.NewFlagSet("", pflag.ContinueOnError)
-	f.servers.register(allServerFlags, a.getenv)
+	f.servers.addFlags(allServerFlags, a.getenv)
 	for _, name := range brokerFlagNames {
 		cmd.Flags().AddFlag(allServerFlags.Lookup(name))
 	}
@@ -88,7 +88,7 @@ Exit codes:
 	return cmd
 }
 
-func (a *app) init(ctx context.Context, dir string, f *initFlags) error {
+func (a *app) runInit(ctx context.Context, dir string, f *initFlags) error {
 	fw, err := draft.FrameworkOf(f.framework)
 	if err != nil {
 		return exit.Usage(err)
@@ -108,7 +108,7 @@ func (a *app) init(ctx context.Context, dir string, f *initFlags) error {
 		d.UseSamples(drafts)
 	}
 	if f.uriSet && f.broker == profile.BrokerRabbitMQ {
-		servers, err := a.serverSpec(f.servers, &profile.Profile{Broker: f.servers.broker()})
+		servers, err := a.serverSpec(f.servers, &profile.Profile{Broker: f.servers.brokerOrDefault()})
 		if err != nil {
 			return err
 		}

@@ -37,7 +37,7 @@ type instanceFlags struct {
 	timeout    time.Duration
 }
 
-func (f *instanceFlags) register(flags *pflag.FlagSet) {
+func (f *instanceFlags) addFlags(flags *pflag.FlagSet) {
 	flags.IntVar(&f.load, "load-instances", 0, "number of other instances that publish (see \"spillway join\"); 0 publishes from this one")
 	flags.IntVar(&f.work, "work-instances", 0, "number of other instances that run workers; 0 runs them in this one")
 	flags.StringVar(&f.listen, "listen", "127.0.0.1:"+joinPort, "`address` on which to wait for other instances, which authenticate with $"+tokenVariable)
@@ -68,8 +68,8 @@ func checkToken(getenv func(string) string) error {
 	return nil
 }
 
-// config returns the instance configuration of a run.
-func (f *instanceFlags) config(getenv func(string) string) instances.Config {
+// runConfig returns the instance configuration of a run.
+func (f *instanceFlags) runConfig(getenv func(string) string) instances.Config {
 	if !f.enabled() {
 		return instances.Config{}
 	}
@@ -82,8 +82,8 @@ func buildID() string {
 	return buildinfo.Version() + " " + buildinfo.Revision() + " for " + runtime.GOARCH
 }
 
-// sets returns the settings that distribute a profile's publishers and workers over the instances.
-func (f *instanceFlags) sets(p *profile.Profile) (sets []profile.Set) {
+// distributionSets returns the settings that distribute a profile's publishers and workers over the instances.
+func (f *instanceFlags) distributionSets(p *profile.Profile) (sets []profile.Set) {
 	add := func(path string, n int, flag string) {
 		value := strconv.Itoa(n)
 		sets = append(sets, profile.Set{Path: path, Value: value, Origin: "--" + flag + " " + value})
@@ -99,7 +99,7 @@ func (f *instanceFlags) sets(p *profile.Profile) (sets []profile.Set) {
 
 // profileForSeries loads a profile for a command whose runs may use other instances.
 func (a *app) profileForSeries(source profile.Source, o loader.Overrides, servers *serverFlags, f *instanceFlags) (*profile.Profile, error) {
-	p, err := a.loader().ToRun(source, o)
+	p, err := a.profileLoader().ToRun(source, o)
 	if err != nil {
 		return nil, err
 	}
@@ -112,11 +112,11 @@ func (a *app) adaptToInstances(source profile.Source, o loader.Overrides, p *pro
 	if !f.enabled() {
 		return p, nil
 	}
-	p, err := a.loader().ToRun(source, o.WithFlags(f.sets(p)...), instances.Check(f.load, f.work))
+	p, err := a.profileLoader().ToRun(source, o.WithFlags(f.distributionSets(p)...), instances.Check(f.load, f.work))
 	if err != nil {
 		return nil, exit.Usage(fmt.Errorf("the profile cannot run on several instances: %w", err))
 	}
-	addresses, err := a.forBroker(*servers, p.Broker)
+	addresses, err := a.addressesForBroker(*servers, p.Broker)
 	if err == nil && (len(addresses.uris) == 0 || p.NeedsDatabase() && addresses.postgres == "") {
 		err = exit.Usage(errLocalServers)
 	}

@@ -46,17 +46,17 @@ Exit codes:
   130  interrupted`,
 		Example: `  spillway join lead.test:7070 --role load --uri amqp://user@broker.test/ --allow-host broker.test`,
 		Args:    cobra.ExactArgs(1),
-		RunE:    func(cmd *cobra.Command, args []string) error { return a.join(cmd.Context(), args[0], &f) },
+		RunE:    func(cmd *cobra.Command, args []string) error { return a.runJoin(cmd.Context(), args[0], &f) },
 	}
 	flags := cmd.Flags()
 	flags.StringVar(&f.role, "role", "", "`role` of this instance: load (publish) or work (consume); required")
 	flags.StringVar(&f.name, "name", "", "unique `name` of this instance in the result (default: the host name)")
 	durationVar(flags, &f.timeout, "join-timeout", joinTimeout, "how long to keep trying to connect to the lead")
-	f.servers.registerExternal(flags)
+	f.servers.addExternalFlags(flags)
 	return cmd
 }
 
-func (a *app) join(ctx context.Context, lead string, f *joinFlags) error {
+func (a *app) runJoin(ctx context.Context, lead string, f *joinFlags) error {
 	if f.role != instances.RoleLoad && f.role != instances.RoleWork {
 		return exit.Usage(fmt.Errorf("%w: --role %q: want %s or %s", exit.ErrUsage, f.role, instances.RoleLoad, instances.RoleWork))
 	}

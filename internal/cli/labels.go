@@ -38,7 +38,7 @@ func splitLabels(text string) []string {
 	return records[0]
 }
 
-// Type implements pflag.Value. It returns pflag's name for a map, so that the function repeatable
+// Type implements pflag.Value. It returns pflag's name for a map, so that the function isRepeatable
 // accepts the flag and $SPILLWAY_LABEL can hold several labels.
 func (*labelFlag) Type() string { return "stringToString" }
 

@@ -32,32 +32,32 @@ import (
 type planFlags struct {
 	seriesFlags
 
-	profile        string // to measure, instead of from
-	stdin          io.Reader
-	from           []string
-	predict        string
-	rate           float64
-	size           string
-	outage         time.Duration
-	outageOf       string
-	slos           []string
-	sets           []string
-	brokers        int
-	queues         int
-	disk           string
-	memory         string
-	day            []float64
-	backlog        int64
-	within         time.Duration
-	peak           float64
-	peakFor        time.Duration
-	traffic        string
-	trafficRead    string // how its file was read
-	startTime      time.Duration
-	maxConnections int
-	verify         bool
-	verifyFor      time.Duration
-	verbose        bool
+	profile            string // to measure, instead of from
+	stdin              io.Reader
+	from               []string
+	predict            string
+	rate               float64
+	size               string
+	outage             time.Duration
+	outageOf           string
+	slos               []string
+	sets               []string
+	brokers            int
+	queues             int
+	disk               string
+	memory             string
+	day                []float64
+	backlog            int64
+	within             time.Duration
+	peak               float64
+	peakFor            time.Duration
+	traffic            string
+	trafficDescription string // how its file was read
+	startTime          time.Duration
+	maxConnections     int
+	verify             bool
+	verifyFor          time.Duration
+	verbose            bool
 }
 
 func (a *app) newPlan() *cobra.Command {
@@ -110,16 +110,16 @@ Exit codes:
 				return exit.Usage(err)
 			}
 			if f.predict != "" {
-				return interrupt.Do(a.interrupted, func() error { return a.predict(&f) })
+				return interrupt.Do(a.interrupted, func() error { return a.printPrediction(&f) })
 			}
-			return a.plan(cmd.Context(), &f)
+			return a.runPlan(cmd.Context(), &f)
 		},
 	}
-	f.register(cmd, a.getenv)
+	f.addFlags(cmd, a.getenv)
 	return cmd
 }
 
-func (f *planFlags) register(cmd *cobra.Command, getenv func(string) string) {
+func (f *planFlags) addFlags(cmd *cobra.Command, getenv func(string) string) {
 	flags := cmd.Flags()
 	flags.StringArrayVar(&f.from, "from", nil, "`directory` of a run, several runs, a search or a sweep; further directories may follow as arguments")
 	useCommandVariable(flags, "plan", "from")
@@ -145,7 +145,7 @@ func (f *planFlags) register(cmd *cobra.Command, getenv func(string) string) {
 	durationVar(flags, &f.verifyFor, "verify-for", 0, "length of the --verify run, after any outage (default 30s, longer at low rates)")
 	addVerboseFlag(cmd, &f.verbose)
 	addSetFlag(cmd, &f.sets)
-	f.registerShared(flags, getenv, "`directory` for answer.json, report.html, the files to deploy and the runs (default results/plan-<id>)")
+	f.addSharedFlags(flags, getenv, "`directory` for answer.json, report.html, the files to deploy and the runs (default results/plan-<id>)")
 	useCommandVariable(flags, "plan", "out")
 }
 
@@ -163,13 +163,13 @@ func (f *planFlags) check(flags *pflag.FlagSet) error {
 	return nil
 }
 
-func (a *app) plan(ctx context.Context, f *planFlags) error {
-	req, err := interrupt.Call(a.interrupted, f.request)
+func (a *app) runPlan(ctx context.Context, f *planFlags) error {
+	req, err := interrupt.Call(a.interrupted, f.readRequest)
 	if err != nil {
 		return err
 	}
-	if f.trafficRead != "" {
-		fmt.Fprintln(a.stderr, f.trafficRead)
+	if f.trafficDescription != "" {
+		fmt.Fprintln(a.stderr, f.trafficDescription)
 	}
 	pl := &planrun.Planner{Request: *req, Dir: outputDir(f.out, "plan")}
 	if fspath.Exists(filepath.Join(pl.Dir, result.FileResult)) || holdsOtherAnswer(pl.Dir) {
@@ -197,12 +197,12 @@ func (a *app) plan(ctx context.Context, f *planFlags) error {
 	default:
 		verdict = exit.Silent(result.ExitMissed)
 	}
-	pl.Plan.Next = f.next(pl)
+	pl.Plan.Next = f.suggestNext(pl)
 	return exit.WithWriteError(verdict, a.printPlan(ctx, f, pl))
 }
 
 func (a *app) measureAndPlan(ctx context.Context, f *planFlags, pl *planrun.Planner) error {
-	source, err := a.loader().Source(f.profile, f.stdin)
+	source, err := a.profileLoader().Source(f.profile, f.stdin)
 	if err != nil {
 		return err
 	}
@@ -213,7 +213,7 @@ func (a *app) planRunOptions(f *planFlags) planrun.RunOptions {
 	startRunner := func(ctx context.Context, p *profile.Profile) (*experiment.Runner, error) {
 		return a.newRunner(ctx, &f.seriesFlags, "plan", p)
 	}
-	return planrun.RunOptions{Loader: a.loader(), URI: f.servers.brokerURI(), StartRunner: startRunner}
+	return planrun.RunOptions{Loader: a.profileLoader(), URI: f.servers.brokerURI(), StartRunner: startRunner}
 }
 
 func holdsOtherAnswer(dir string) bool {
@@ -277,8 +277,8 @@ func planText(p *plan.Plan, run *result.Result) answerText {
 	}
 }
 
-// predict prints the measures that the model predicts for a run of a profile.
-func (a *app) predict(f *planFlags) error {
+// printPrediction prints the measures that the model predicts for a run of a profile.
+func (a *app) printPrediction(f *planFlags) error {
 	forecast, err := planrun.Predict(f.from, f.predict, f.sets)
 	if err != nil {
 		return err

@@ -14,10 +14,10 @@ import (
 	"spillway/internal/result"
 )
 
-// reruns returns the given flags for another plan from the same runs, and those for a run or a search.
-func (f *planFlags) reruns(pl *planrun.Planner) (given, elsewhere rerun) {
-	given = newRerunWithExports(pl.Base.File, f.servers.flags, pl.Base.Profile).without("from", "verify")
-	elsewhere = given.without("rate", "size", "backlog", "within", "outage", "outage-of", "brokers", "queues", "disk", "memory", "day", "verify-for",
+// commandLines returns the given flags for another plan from the same runs, and those for a run or a search.
+func (f *planFlags) commandLines(pl *planrun.Planner) (given, elsewhere commandLine) {
+	given = captureWithExports(pl.Base.File, f.servers.flags, pl.Base.Profile).withoutFlags("from", "verify")
+	elsewhere = given.withoutFlags("rate", "size", "backlog", "within", "outage", "outage-of", "brokers", "queues", "disk", "memory", "day", "verify-for",
 		"peak", "peak-for", "traffic", "start-time", "max-connections")
 	if f.profile == "" {
 		return given, elsewhere
@@ -26,44 +26,44 @@ func (f *planFlags) reruns(pl *planrun.Planner) (given, elsewhere rerun) {
 		elsewhere.profile = f.profile
 	}
 	if f.rate == 0 && f.backlog == 0 && f.traffic == "" {
-		given = given.with("rate", plainNumber(pl.Request.Rate))
+		given = given.withFlag("rate", plainNumber(pl.Request.Rate))
 	}
-	return given.unset(pl.MeasuredKeys()...), elsewhere
+	return given.withoutSets(pl.MeasuredKeys()...), elsewhere
 }
 
-// next returns the commands to run after a plan. Each keeps the given flags that apply to it.
-func (f *planFlags) next(pl *planrun.Planner) []series.Next {
+// suggestNext returns the commands to run after a plan. Each keeps the given flags that apply to it.
+func (f *planFlags) suggestNext(pl *planrun.Planner) []series.Next {
 	if f.profile != "" { // its runs serve the next question
 		f.from = []string{pl.Dir}
 	}
-	given, elsewhere := f.reruns(pl)
+	given, elsewhere := f.commandLines(pl)
 	switch v := pl.Plan.Verification; {
 	case pl.VerificationRun != nil && pl.VerificationRun.InvalidOnlyByHost():
-		return []series.Next{{Why: acceptNoise, Command: planCommand(given.set(compare.SetBusyMachine), f.from, true)}}
+		return []series.Next{{Why: acceptNoise, Command: planCommand(given.withSets(compare.SetBusyMachine), f.from, true)}}
 	case pl.VerificationRun != nil && v == nil:
 		return []series.Next{{Why: "Inspect the run", Command: shellCommand("report", pl.VerificationRun.Dir)}}
 	case v != nil && v.Met && f.backlog == 0 && len(pl.Plan.Retries) == 0 && pl.Plan.Fleet == nil:
 		elsewhere.profile = filepath.Join(pl.Dir, v.Directory, result.FileProfile)
-		return []series.Next{{Why: "Find the highest rate that these settings sustain", Command: elsewhere.command("search")}}
+		return []series.Next{{Why: "Find the highest rate that these settings sustain", Command: elsewhere.formatAs("search")}}
 	case v != nil:
 		return []series.Next{{Why: "See where the time went in that run", Command: shellCommand("report", filepath.Join(pl.Dir, v.Directory))}}
 	default:
-		return f.nextWithoutRun(pl, given, elsewhere)
+		return f.suggestWithoutRun(pl, given, elsewhere)
 	}
 }
 
-// nextWithoutRun is next for a plan that no run has verified.
-func (f *planFlags) nextWithoutRun(pl *planrun.Planner, given, elsewhere rerun) []series.Next {
+// suggestWithoutRun is suggestNext for a plan that no run has verified.
+func (f *planFlags) suggestWithoutRun(pl *planrun.Planner, given, elsewhere commandLine) []series.Next {
 	switch {
 	case len(pl.Plan.MissingRunSets) > 0:
 		out := filepath.Join(pl.Dir, "run")
-		run := elsewhere.without("slo").unset(pl.UnmeasuredKeys()...).unset(userservice.RetryKeys...).set(pl.Plan.MissingRunSets...).with("out", out)
+		run := elsewhere.withoutFlags("slo").withoutSets(pl.UnmeasuredKeys()...).withoutSets(userservice.RetryKeys...).withSets(pl.Plan.MissingRunSets...).withFlag("out", out)
 		why := "Measure with a different number of instances"
 		if f.outage > 0 {
 			why = "Measure what the runs do not show"
 		}
 		return []series.Next{
-			{Why: why, Command: run.command("run")},
+			{Why: why, Command: run.formatAs("run")},
 			{Why: "Plan again", Command: planCommand(given, append(slices.Clone(f.from), out), f.verify)},
 		}
 	case pl.WhyNotRun() == "" && pl.Plan.Fleet != nil:
@@ -78,8 +78,8 @@ func (f *planFlags) nextWithoutRun(pl *planrun.Planner, given, elsewhere rerun) 
 }
 
 // planCommand formats a plan with the given flags.
-func planCommand(given rerun, from []string, verify bool) string {
-	words := slices.Concat([]string{"plan", "--from"}, from, given.words())
+func planCommand(given commandLine, from []string, verify bool) string {
+	words := slices.Concat([]string{"plan", "--from"}, from, given.flagWords())
 	if verify {
 		words = append(words, "--verify")
 	}
@@ -87,15 +87,15 @@ func planCommand(given rerun, from []string, verify bool) string {
 }
 
 // searchCommand formats a search with the plan's settings.
-func (f *planFlags) searchCommand(r rerun, pl *planrun.Planner) string {
+func (f *planFlags) searchCommand(r commandLine, pl *planrun.Planner) string {
 	var secrets secret.Set
 	pl.Base.Profile.AddSecrets(&secrets)
-	r = r.set(maskFlags(&secrets, "set", slices.Concat(pl.Base.Sets, pl.Plan.Sets()))...).set("faults=[]", "load.backlog=0")
+	r = r.withSets(maskFlags(&secrets, "set", slices.Concat(pl.Base.Sets, pl.Plan.Sets()))...).withSets("faults=[]", "load.backlog=0")
 	if f.rate > 0 {
-		r = r.set("load.rate=" + strconv.FormatFloat(f.rate/float64(pl.Plan.Asked.Stacks*pl.Plan.Asked.Queues), 'f', -1, 64))
+		r = r.withSets("load.rate=" + strconv.FormatFloat(f.rate/float64(pl.Plan.Asked.Stacks*pl.Plan.Asked.Queues), 'f', -1, 64))
 	}
 	if f.outage > 0 {
-		r = r.with("for", "outage").with("longest", f.outage.String())
+		r = r.withFlag("for", "outage").withFlag("longest", f.outage.String())
 	}
-	return r.command("search")
+	return r.formatAs("search")
 }

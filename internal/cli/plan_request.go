@@ -13,8 +13,8 @@ import (
 	"spillway/internal/result/exit"
 )
 
-// request returns the question that the flags ask. Its errors have an exit code.
-func (f *planFlags) request() (*plan.Request, error) {
+// readRequest returns the question that the flags ask. Its errors have an exit code.
+func (f *planFlags) readRequest() (*plan.Request, error) {
 	req, err := f.parseRequest()
 	if err == nil && f.traffic != "" {
 		err = f.readTraffic(req)
@@ -97,6 +97,6 @@ func (f *planFlags) readTraffic(req *plan.Request) (err error) {
 	if sourceVariable(f.servers.flags.Lookup("rate")) != "" {
 		mean = 0
 	}
-	f.trafficRead, err = planrun.ReadTraffic(req, f.traffic, mean)
+	f.trafficDescription, err = planrun.ReadTraffic(req, f.traffic, mean)
 	return err
 }

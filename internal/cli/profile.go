@@ -36,7 +36,7 @@ func (a *app) newProfileList() *cobra.Command {
 
 // listProfiles prints each profile's name and the first sentence of its description.
 func (a *app) listProfiles(names []string, get func(name string) (profile.Source, error), asJSON bool) error {
-	var list []listed
+	var list []listEntry
 	for _, name := range names {
 		source, err := get(name)
 		if err != nil {
@@ -46,18 +46,18 @@ func (a *app) listProfiles(names []string, get func(name string) (profile.Source
 		if err != nil {
 			return err
 		}
-		list = append(list, listed{name, firstSentence(p.Description)})
+		list = append(list, listEntry{name, firstSentence(p.Description)})
 	}
 	return a.printList(list, asJSON)
 }
 
-// listed is a profile or a drill in a list.
-type listed struct {
+// listEntry is a profile or a drill in a list.
+type listEntry struct {
 	Name        string `json:"name"`
 	Description string `json:"description"`
 }
 
-func (a *app) printList(list []listed, asJSON bool) error {
+func (a *app) printList(list []listEntry, asJSON bool) error {
 	if asJSON {
 		return printJSON(a.stdout, list)
 	}
@@ -93,7 +93,7 @@ Exit codes:
 
 		ValidArgsFunction: completeProfiles,
 		RunE: func(cmd *cobra.Command, args []string) error {
-			source, err := a.loader().Source(args[0], cmd.InOrStdin())
+			source, err := a.profileLoader().Source(args[0], cmd.InOrStdin())
 			if err != nil {
 				return err
 			}

@@ -29,14 +29,14 @@ func profilesOf(t *testing.T, environment map[string]string, line string) (ps []
 	if cmd.Name() == "sweep" {
 		f := &sweepFlags{sets: sets, vary: must.Get(cmd.Flags().GetStringArray("vary"))(t), pairs: defaultFinalPairs()}
 		f.out = t.TempDir()
-		s, err := a.planSweep(cmd, arg, f)
+		s, err := a.prepareSweep(cmd, arg, f)
 		if err != nil {
 			return nil, stderr.String(), err
 		}
 		return s.Profiles, stderr.String(), nil
 	}
 	o := overridesOf(cmd, sets)
-	p, err := a.loader().ToRun(must.Get(loader.Resolve(arg, nil))(t), o)
+	p, err := a.profileLoader().ToRun(must.Get(loader.Resolve(arg, nil))(t), o)
 	if err == nil {
 		a.warnIgnoredShortcuts(o, p)
 	}

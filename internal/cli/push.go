@@ -41,14 +41,14 @@ Exit codes:
   SPILLWAY_REMOTE_WRITE=https://mimir.example.com/api/v1/push spillway push results`,
 		Args:              cobra.MinimumNArgs(1),
 		ValidArgsFunction: completeRuns,
-		RunE:              func(cmd *cobra.Command, args []string) error { return a.push(cmd.Context(), args, &receiver) },
+		RunE:              func(cmd *cobra.Command, args []string) error { return a.runPush(cmd.Context(), args, &receiver) },
 	}
-	receiver.register(cmd.Flags())
+	receiver.addFlags(cmd.Flags())
 	return cmd
 }
 
-func (a *app) push(ctx context.Context, args []string, receiver *remoteWriteFlag) error {
-	client, err := receiver.open(ctx, a.getenv)
+func (a *app) runPush(ctx context.Context, args []string, receiver *remoteWriteFlag) error {
+	client, err := receiver.openClient(ctx, a.getenv)
 	if err != nil {
 		return err
 	}

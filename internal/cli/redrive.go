@@ -84,7 +84,7 @@ Exit codes:
   spillway redrive --from orders.parking --to orders --error-class transient --older-than 1h
   spillway redrive --remove --from orders.parking --run 20261201t101500-1a2b --id-at header:event-id`,
 		Args: cobra.MaximumNArgs(1),
-		RunE: func(cmd *cobra.Command, args []string) error { return a.redrive(cmd, args, &f) },
+		RunE: func(cmd *cobra.Command, args []string) error { return a.runRedrive(cmd, args, &f) },
 	}
 	flags := cmd.Flags()
 	flags.StringVar(&f.from, "from", "", "parking `queue` to read from")
@@ -108,11 +108,11 @@ Exit codes:
 	flags.BoolVar(&f.work, "work", false, "process the moved messages with the workers of the run's profile, and report the outcome")
 	flags.BoolVar(&f.showBody, "show-body", false, "print message bodies in a dry run; they may contain sensitive data")
 	addJSONFlag(cmd, "redrive", &f.json, "print the counts, and the messages of a dry run, as JSON")
-	f.servers.register(flags, a.getenv)
+	f.servers.addFlags(flags, a.getenv)
 	return cmd
 }
 
-func (a *app) redrive(cmd *cobra.Command, args []string, f *redriveFlags) error {
+func (a *app) runRedrive(cmd *cobra.Command, args []string, f *redriveFlags) error {
 	if len(args) == 0 && f.from == "" && f.to == "" {
 		dir, err := newestKeptRun("results")
 		if err != nil {
@@ -127,7 +127,7 @@ func (a *app) redrive(cmd *cobra.Command, args []string, f *redriveFlags) error 
 	if err := f.readIDs(); err != nil {
 		return err
 	}
-	parking, stop, err := a.parking(cmd.Context(), args, f)
+	parking, stop, err := a.findParking(cmd.Context(), args, f)
 	if err != nil {
 		return errors.Join(err, stop())
 	}
@@ -250,11 +250,11 @@ func (f *redriveFlags) checkRemove() error {
 	}
 }
 
-// parking finds the parking queue, the work queue and their servers. The caller must call stop,
+// findParking finds the parking queue, the work queue and their servers. The caller must call stop,
 // even after an error.
-func (a *app) parking(ctx context.Context, args []string, f *redriveFlags) (p run.Parking, stop func() error, err error) {
+func (a *app) findParking(ctx context.Context, args []string, f *redriveFlags) (p run.Parking, stop func() error, err error) {
 	stop = func() error { return nil }
-	effective := &profile.Profile{Broker: f.servers.broker()}
+	effective := &profile.Profile{Broker: f.servers.brokerOrDefault()}
 	var kept *result.Result
 	if len(args) == 1 {
 		if kept, effective, err = keptRun(args[0]); err != nil {

@@ -33,15 +33,15 @@ type remoteWriteFlag struct {
 	interval time.Duration
 }
 
-func (r *remoteWriteFlag) register(flags *pflag.FlagSet) {
+func (r *remoteWriteFlag) addFlags(flags *pflag.FlagSet) {
 	flags.StringVar(&r.url, "remote-write", "", "send samples to this Prometheus remote write `URL`; "+
 		"credentials come from $"+remoteWritePrefix+"USERNAME and _PASSWORD, or _TOKEN")
 	durationVar(flags, &r.interval, "remote-write-interval", remotewrite.MinInterval, "`time` between the samples of --remote-write, from 1s to 2m; hosted services bill by the sample")
 }
 
-// open returns a client, or nil without the flag. It does not contact the receiver. Errors carry
+// openClient returns a client, or nil without the flag. It does not contact the receiver. Errors carry
 // their exit code.
-func (r *remoteWriteFlag) open(ctx context.Context, getenv func(string) string) (*remotewrite.Client, error) {
+func (r *remoteWriteFlag) openClient(ctx context.Context, getenv func(string) string) (*remotewrite.Client, error) {
 	if r.url == "" {
 		return nil, nil
 	}

@@ -93,7 +93,7 @@ Exit codes:
   spillway report results/after --format hdr --latency acceptance -o acceptance.hgrm`,
 		Args:              cobra.MinimumNArgs(1),
 		ValidArgsFunction: completeRuns,
-		RunE:              func(_ *cobra.Command, args []string) error { return a.report(args, &f) },
+		RunE:              func(_ *cobra.Command, args []string) error { return a.runReport(args, &f) },
 	}
 	flags := cmd.Flags()
 	flags.StringVar(&f.format, "format", "text", "output `format`: "+strings.Join(formatNames(), ", "))
@@ -105,7 +105,7 @@ Exit codes:
 	return cmd
 }
 
-func (a *app) report(args []string, f *reportFlags) error {
+func (a *app) runReport(args []string, f *reportFlags) error {
 	if f.format == "openmetrics" {
 		return a.reportOpenMetrics(args, f.out)
 	}

@@ -52,7 +52,7 @@ func forEachRelease(t *testing.T, test func(t *testing.T, a *app, dir string, du
 
 func metastable(t *testing.T, a *app, sets ...string) *profile.Profile {
 	t.Helper()
-	return must.Get(a.loader().Load("metastable", nil, loader.Overrides{Sets: sets}))(t)
+	return must.Get(a.profileLoader().Load("metastable", nil, loader.Overrides{Sets: sets}))(t)
 }
 
 // claim returns the profile for further runs in dir, and whether the directory accepts it.
@@ -86,7 +86,7 @@ func TestSweep_resumesReleasedDirectory(t *testing.T) {
 	forEachRelease(t, func(t *testing.T, a *app, dir string, duration time.Duration) {
 		t.Helper()
 		cmd := a.newSweep()
-		s := must.Get(a.planSweep(cmd, "metastable", &sweepFlags{vary: []string{"workers.ack_batch=4,8"}, pairs: 1}))(t)
+		s := must.Get(a.prepareSweep(cmd, "metastable", &sweepFlags{vary: []string{"workers.ack_batch=4,8"}, pairs: 1}))(t)
 		if p, err := claim(a, filepath.Join(dir, "sweep"), s.Profiles[0]); err != nil || p.Load.Duration != duration {
 			t.Errorf("load.duration = %v, %v, want %v", p.Load.Duration, err, duration)
 		}
@@ -102,7 +102,7 @@ func TestSweep_resumesReleasedDirectoryWithBreaker(t *testing.T) {
 	a := &app{stdout: t.Output(), stderr: t.Output(), getenv: func(string) string { return "" }, files: traffic.Files{}}
 	dir := t.TempDir()
 	must.Do(t, os.CopyFS(dir, os.DirFS("testdata/releases/6a0c850c/breaker")))
-	s := must.Get(a.planSweep(a.newSweep(), "outage", &sweepFlags{vary: []string{"workers.breaker.enabled=true,false"}, pairs: 1}))(t)
+	s := must.Get(a.prepareSweep(a.newSweep(), "outage", &sweepFlags{vary: []string{"workers.breaker.enabled=true,false"}, pairs: 1}))(t)
 	if p, err := claim(a, dir, s.Profiles[0]); err != nil || len(p.Thresholds) != 4 {
 		t.Errorf("thresholds = %q, %v, want the four of the stored profile", p.Thresholds, err)
 	}

@@ -81,7 +81,7 @@ Exit codes:
   spillway run steady --uri nats://user@localhost:4222   # the scheme selects the broker`,
 		Args:              cobra.ExactArgs(1),
 		ValidArgsFunction: completeProfiles,
-		RunE:              func(cmd *cobra.Command, args []string) error { return a.run(cmd, args[0], &f) },
+		RunE:              func(cmd *cobra.Command, args []string) error { return a.runProfile(cmd, args[0], &f) },
 	}
 	flags := cmd.Flags()
 	addShortcutFlags(cmd)
@@ -99,15 +99,15 @@ Exit codes:
 	flags.Lookup("ui").NoOptDefVal = live.DefaultAddr
 	flags.StringVar(&f.otlp, "otlp", "", "export message traces to this OTLP/HTTP `URL`, such as http://127.0.0.1:4318; put credentials in $OTEL_EXPORTER_OTLP_HEADERS")
 	flags.Int64Var(&f.otlpEvery, "otlp-every", 100, "trace one in `N` messages, in addition to the slowest, parked and lost ones")
-	f.instances.register(flags)
-	f.upload.register(flags)
-	f.export.register(flags)
-	f.servers.register(flags, a.getenv)
+	f.instances.addFlags(flags)
+	f.upload.addFlags(flags)
+	f.export.addFlags(flags)
+	f.servers.addFlags(flags, a.getenv)
 	return cmd
 }
 
-// traces returns the trace configuration, or nil without --otlp.
-func (f *runFlags) traces(getenv func(string) string) (*run.Traces, error) {
+// traceConfig returns the trace configuration, or nil without --otlp.
+func (f *runFlags) traceConfig(getenv func(string) string) (*run.Traces, error) {
 	if f.otlp == "" {
 		return nil, nil //nolint:nilnil // without traces there is no exporter
 	}
@@ -169,10 +169,10 @@ func (f *runFlags) outputDir(id string, p *profile.Profile) (string, error) {
 	if err := run.CheckDir(out); err != nil {
 		return "", exit.Environment(err)
 	}
-	return out, f.upload.preflight(out, p, f.maxTime)
+	return out, f.upload.checkBeforeRun(out, p, f.maxTime)
 }
 
-func (a *app) run(cmd *cobra.Command, arg string, f *runFlags) error {
+func (a *app) runProfile(cmd *cobra.Command, arg string, f *runFlags) error {
 	if err := cmp.Or(f.check(), f.instances.check(a.getenv)); err != nil {
 		return err
 	}
@@ -181,11 +181,11 @@ func (a *app) run(cmd *cobra.Command, arg string, f *runFlags) error {
 		return err
 	}
 	defer export.Close()
-	traces, err := f.traces(a.getenv)
+	traces, err := f.traceConfig(a.getenv)
 	if err != nil {
 		return err
 	}
-	source, err := a.loader().Source(arg, cmd.InOrStdin())
+	source, err := a.profileLoader().Source(arg, cmd.InOrStdin())
 	if err != nil {
 		return err
 	}
@@ -227,7 +227,7 @@ func (a *app) run(cmd *cobra.Command, arg string, f *runFlags) error {
 	res, err := run.Run(cmd.Context(), run.Options{
 		Profile: p, Servers: servers, RunID: id, Dir: out, Labels: f.labelOverrides(p), Version: buildinfo.Version(), Revision: buildinfo.Revision(),
 		Keep: f.keepPolicy(), AllowHosts: f.servers.allowHosts, Unobserved: f.observers == observersOff, Metrics: export.Endpoint(), Traces: traces, MaxTime: f.maxTime,
-		Instances: f.instances.config(a.getenv), Strict: f.strict, DefaultDrain: !loader.SetsDrainTimeout(source, sets),
+		Instances: f.instances.runConfig(a.getenv), Strict: f.strict, DefaultDrain: !loader.SetsDrainTimeout(source, sets),
 		Files: a.files, Log: panel, Progress: panel.Show, Page: ui.livePage(),
 	})
 	export.StopServing()
@@ -237,8 +237,8 @@ func (a *app) run(cmd *cobra.Command, arg string, f *runFlags) error {
 	if res == nil {
 		return err
 	}
-	err = errors.Join(err, a.printRun(res, f, afterRun(cmd, arg, p, res), export.Link([]string{id}, time.Now())))
-	return runExit(res, errors.Join(err, f.upload.send(cmd.Context(), res, a.besideAnswer(f.json))))
+	err = errors.Join(err, a.printRun(res, f, suggestAfterRun(cmd, arg, p, res), export.Link([]string{id}, time.Now())))
+	return runExit(res, errors.Join(err, f.upload.sendRun(cmd.Context(), res, a.remarkWriter(f.json))))
 }
 
 // runExit returns the exit status of a run that has a result. An output error changes the exit code
@@ -255,7 +255,7 @@ func runExit(res *result.Result, err error) error {
 
 // profileOfRun returns the profile of the command run, with its notices printed.
 func (a *app) profileOfRun(source profile.Source, settings loader.Overrides, f *runFlags) (*profile.Profile, error) {
-	p, err := a.loader().ToRun(source, settings)
+	p, err := a.profileLoader().ToRun(source, settings)
 	if err != nil {
 		return nil, err
 	}

@@ -36,17 +36,17 @@ func (a *app) printRun(res *result.Result, f *runFlags, next, dashboard string) 
 	return a.printScreen(s)
 }
 
-// besideAnswer returns the stream for remarks, which must not follow JSON.
-func (a *app) besideAnswer(asJSON bool) io.Writer {
+// remarkWriter returns the stream for remarks, which must not follow JSON.
+func (a *app) remarkWriter(asJSON bool) io.Writer {
 	if asJSON {
 		return a.stderr
 	}
 	return a.stdout
 }
 
-// afterRun returns the command to suggest after the run that cmd made, or "" if there is none.
-func afterRun(cmd *cobra.Command, arg string, p *profile.Profile, res *result.Result) string {
-	again := newRerun(arg, cmd.Flags(), p).without("upload", "cpuprofile")
+// suggestAfterRun returns the command to suggest after the run that cmd made, or "" if there is none.
+func suggestAfterRun(cmd *cobra.Command, arg string, p *profile.Profile, res *result.Result) string {
+	again := captureCommandLine(arg, cmd.Flags(), p).withoutFlags("upload", "cpuprofile")
 	if again.profile == loader.Stdin { // standard input cannot be read again, but the run has a copy of the profile
 		again.profile = filepath.Join(res.Dir, result.FileProfile)
 	}
@@ -55,49 +55,49 @@ func afterRun(cmd *cobra.Command, arg string, p *profile.Profile, res *result.Re
 	case res.Verdict == result.Fail && slices.Contains(res.Files, journal.FileTimelines):
 		return journal.Command(res.Dir)
 	case res.InvalidOnlyByHost():
-		return again.set("expect.busy_machine=true").command("run")
+		return again.withSets("expect.busy_machine=true").formatAs("run")
 	case res.Verdict == result.Invalid || res.BrokeGuarantee() || res.Interrupted():
 		return "" // the answer has the fix, or the details do
 	case b != nil && len(b.Set) > 0:
-		return again.asSettings().set(b.Set...).command("run")
+		return again.asSettings().withSets(b.Set...).formatAs("run")
 	default:
-		return furtherCommand(cmd.Root(), again.asSettings(), p, res)
+		return suggestDrillOrSearch(cmd.Root(), again.asSettings(), p, res)
 	}
 }
 
-// furtherCommand suggests the drills for a service that kept up, and otherwise the search for the
+// suggestDrillOrSearch suggests the drills for a service that kept up, and otherwise the search for the
 // highest rate, with a missed threshold as its objective.
-func furtherCommand(root *cobra.Command, again rerun, p *profile.Profile, res *result.Result) string {
+func suggestDrillOrSearch(root *cobra.Command, again commandLine, p *profile.Profile, res *result.Result) string {
 	missed := slices.IndexFunc(res.Thresholds, func(t result.ThresholdOutcome) bool { return !t.OK && t.Observed != nil })
 	switch {
 	case p.Load.Closed() || p.Load.Backlog > 0: // such a run has measured the limit
 		return ""
 	case missed >= 0 && len(p.Faults) == 0:
-		return again.unset("thresholds").with("slo", res.Thresholds[missed].Expression).commandOf(root, "search")
+		return again.withoutSets("thresholds").withFlag("slo", res.Thresholds[missed].Expression).formatSupportedBy(root, "search")
 	case res.Verdict != result.Pass:
 		return ""
 	case len(p.Faults) > 0:
-		return again.set("faults=[]").commandOf(root, "search")
+		return again.withSets("faults=[]").formatSupportedBy(root, "search")
 	case p.Service.Configured() && !res.FellBehind():
-		return again.commandOf(root, "drill")
+		return again.formatSupportedBy(root, "drill")
 	default:
-		return again.commandOf(root, "search")
+		return again.formatSupportedBy(root, "search")
 	}
 }
 
-// commandOf is command for another subcommand, without the flags that it lacks.
-func (r rerun) commandOf(root *cobra.Command, name string) string {
+// formatSupportedBy is formatAs for another subcommand, without the flags that it lacks.
+func (r commandLine) formatSupportedBy(root *cobra.Command, name string) string {
 	cmd, _, _ := root.Find([]string{name}) // name is a constant
 	r.flags = slices.DeleteFunc(slices.Clone(r.flags), func(f [2]string) bool { return cmd.Flags().Lookup(f[0]) == nil })
-	return r.command(name)
+	return r.formatAs(name)
 }
 
 // asSettings replaces each shortcut flag by its --set, which other commands accept, and which a
 // later --set can override.
-func (r rerun) asSettings() rerun {
+func (r commandLine) asSettings() commandLine {
 	for _, s := range shortcuts {
 		if i := slices.IndexFunc(r.flags, func(f [2]string) bool { return f[0] == s.name }); i >= 0 {
-			r = r.without(s.name).set(s.path + "=" + r.flags[i][1])
+			r = r.withoutFlags(s.name).withSets(s.path + "=" + r.flags[i][1])
 		}
 	}
 	return r

@@ -16,7 +16,7 @@ import (
 	"spillway/internal/testutil/must"
 )
 
-func TestAfterRun(t *testing.T) {
+func TestSuggestAfterRun(t *testing.T) {
 	t.Parallel()
 	var service profile.Profile
 	service.Service.Command, service.Service.Queue = []string{"./shop"}, "orders"
@@ -42,7 +42,7 @@ func TestAfterRun(t *testing.T) {
 		cmd, _, err := (&app{stdout: io.Discard, stderr: io.Discard, getenv: func(string) string { return "" }}).newRoot().Find([]string{"run"})
 		must.Do(t, err)
 		must.Do(t, cmd.ParseFlags([]string{"-r", "50", "--keep", "-o", "out", "--upload", "https://bucket.test/?signature=x"}))
-		if got := afterRun(cmd, "my.yaml", &tt.p, &tt.res); got != want {
+		if got := suggestAfterRun(cmd, "my.yaml", &tt.p, &tt.res); got != want {
 			t.Errorf("got  %s\nwant %s", got, want)
 		}
 	}

@@ -81,7 +81,7 @@ Exit codes:
     --set topology.time_scale=0.02`,
 		Args:              cobra.ExactArgs(1),
 		ValidArgsFunction: completeProfiles,
-		RunE:              func(cmd *cobra.Command, args []string) error { return a.search(cmd, args[0], &f) },
+		RunE:              func(cmd *cobra.Command, args []string) error { return a.runSearch(cmd, args[0], &f) },
 	}
 	flags := cmd.Flags()
 	flags.StringVar(&f.goal, "for", forRate, "`quantity` to search for: rate or outage")
@@ -93,8 +93,8 @@ Exit codes:
 	addVerboseFlag(cmd, &f.verbose)
 	addSetFlag(cmd, &f.sets)
 	addRateFlag(cmd, &f.sets, "`rate` to start at, or that of an outage")
-	f.instances.register(flags)
-	f.registerShared(flags, a.getenv, "`directory` for the runs; finished runs in it are reused (default results/search-<id>)")
+	f.instances.addFlags(flags)
+	f.addSharedFlags(flags, a.getenv, "`directory` for the runs; finished runs in it are reused (default results/search-<id>)")
 	return cmd
 }
 
@@ -117,7 +117,7 @@ func (f *searchFlags) check(flags *pflag.FlagSet) error {
 	return nil
 }
 
-func (a *app) search(cmd *cobra.Command, arg string, f *searchFlags) error {
+func (a *app) runSearch(cmd *cobra.Command, arg string, f *searchFlags) error {
 	if err := cmp.Or(f.check(cmd.Flags()), f.instances.check(a.getenv)); err != nil {
 		return err
 	}
@@ -125,7 +125,7 @@ func (a *app) search(cmd *cobra.Command, arg string, f *searchFlags) error {
 	if err != nil {
 		return exit.Usage(err)
 	}
-	source, err := a.loader().Source(arg, cmd.InOrStdin())
+	source, err := a.profileLoader().Source(arg, cmd.InOrStdin())
 	if err != nil {
 		return err
 	}
@@ -137,7 +137,7 @@ func (a *app) search(cmd *cobra.Command, arg string, f *searchFlags) error {
 	}
 	request := searchrun.Request{Goal: f.goal, Fault: f.fault, Longest: f.longest, Rates: f.rates, Sets: f.sets, Files: a.files}
 	request.Load = func(sets ...profile.Set) (*profile.Profile, error) {
-		return a.profileForSeries(source, f.servers.overrides(f.sets).WithFlags(sets...), &f.servers, &f.instances)
+		return a.profileForSeries(source, f.servers.overridesWith(f.sets).WithFlags(sets...), &f.servers, &f.instances)
 	}
 	searches, err := request.Searches()
 	if err != nil {
@@ -149,9 +149,9 @@ func (a *app) search(cmd *cobra.Command, arg string, f *searchFlags) error {
 	if err != nil {
 		return err
 	}
-	rn.ShareRuns(f.instances.config(a.getenv))
+	rn.ShareRuns(f.instances.runConfig(a.getenv))
 	verdict := searchrun.Run(cmd.Context(), rn, s)
-	next := afterSearch(s, newRerun(arg, cmd.Flags(), first), f, verdict == nil)
+	next := suggestAfterSearch(s, captureCommandLine(arg, cmd.Flags(), first), f, verdict == nil)
 	switch {
 	case verdict == nil && !s.Found():
 		verdict = exit.Silent(result.ExitMissed)
@@ -184,7 +184,7 @@ func plainNumber(x float64) string { return strconv.FormatFloat(x, 'f', -1, 64) 
 func (a *app) printSearch(ctx context.Context, s *search.Series, next []series.Next, f *searchFlags) error {
 	answer := s.Report(next)
 	dir := ""
-	text := answerText{screen: func(columns int) terminal.Screen { return terminal.SearchScreen(s, columns) }, full: bind(terminal.Search, answer)}
+	text := answerText{screen: func(columns int) terminal.Screen { return terminal.SearchScreen(s, columns) }, full: bindRenderer(terminal.Search, answer)}
 	if len(s.Searches[0].Probes) > 0 {
 		dir = s.Dir
 	}

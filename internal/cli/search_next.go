@@ -17,28 +17,28 @@ import (
 	"spillway/internal/result"
 )
 
-// rerun is a command line that can be varied and printed. Flags from the environment are not part
+// commandLine is a command line that can be varied and printed. Flags from the environment are not part
 // of it, since they still apply to the next command.
-type rerun struct {
+type commandLine struct {
 	profile string
 	flags   [][2]string // name and value, with secrets masked
 }
 
-// newRerun captures the explicit flags, except the output flags. The profiles identify which values
+// captureCommandLine captures the explicit flags, except the output flags. The profiles identify which values
 // are secrets.
-func newRerun(arg string, flags *pflag.FlagSet, profiles ...*profile.Profile) rerun {
+func captureCommandLine(arg string, flags *pflag.FlagSet, profiles ...*profile.Profile) commandLine {
 	export := pflag.NewFlagSet("", pflag.ContinueOnError)
-	new(exportFlags).register(export)
-	return newRerunWithExports(arg, flags, profiles...).only(func(name string) bool { return export.Lookup(name) == nil })
+	new(exportFlags).addFlags(export)
+	return captureWithExports(arg, flags, profiles...).filterFlags(func(name string) bool { return export.Lookup(name) == nil })
 }
 
-// newRerunWithExports is newRerun, but keeps the flags that export metrics.
-func newRerunWithExports(arg string, flags *pflag.FlagSet, profiles ...*profile.Profile) rerun {
+// captureWithExports is captureCommandLine, but keeps the flags that export metrics.
+func captureWithExports(arg string, flags *pflag.FlagSet, profiles ...*profile.Profile) commandLine {
 	var secrets secret.Set
 	for _, p := range profiles {
 		p.AddSecrets(&secrets)
 	}
-	r := rerun{profile: arg}
+	r := commandLine{profile: arg}
 	var settings []string // of flags that stand for a --set, which a suggestion may then replace
 	flags.Visit(func(f *pflag.Flag) {
 		if sourceVariable(f) != "" || slices.Contains([]string{"out", "json", "quiet", "verbose"}, f.Name) {
@@ -62,7 +62,7 @@ func newRerunWithExports(arg string, flags *pflag.FlagSet, profiles ...*profile.
 			r.flags = append(r.flags, [2]string{f.Name, value})
 		}
 	})
-	return r.set(settings...)
+	return r.withSets(settings...)
 }
 
 // maskFlags returns the values of a flag with their secrets masked. It must precede the quoting for a
@@ -91,19 +91,19 @@ func maskFlag(name, value string) string {
 	return secret.Mask(name, value)
 }
 
-// without returns the command line without some flags.
-func (r rerun) without(names ...string) rerun {
-	return r.only(func(name string) bool { return !slices.Contains(names, name) })
+// withoutFlags returns the command line without some flags.
+func (r commandLine) withoutFlags(names ...string) commandLine {
+	return r.filterFlags(func(name string) bool { return !slices.Contains(names, name) })
 }
 
-// only returns the command line with the flags whose names pass a test.
-func (r rerun) only(keep func(name string) bool) rerun {
+// filterFlags returns the command line with the flags whose names pass a test.
+func (r commandLine) filterFlags(keep func(name string) bool) commandLine {
 	r.flags = slices.DeleteFunc(slices.Clone(r.flags), func(f [2]string) bool { return !keep(f[0]) })
 	return r
 }
 
-// unset returns the command line without the --set flags of some keys.
-func (r rerun) unset(keys ...string) rerun {
+// withoutSets returns the command line without the --set flags of some keys.
+func (r commandLine) withoutSets(keys ...string) commandLine {
 	r.flags = slices.DeleteFunc(slices.Clone(r.flags), func(f [2]string) bool {
 		key, _, _ := strings.Cut(f[1], "=")
 		return f[0] == "set" && slices.Contains(keys, key)
@@ -111,30 +111,30 @@ func (r rerun) unset(keys ...string) rerun {
 	return r
 }
 
-// with returns the command line with a flag set, replacing any earlier value.
-func (r rerun) with(name, value string) rerun {
-	r = r.without(name)
+// withFlag returns the command line with a flag set, replacing any earlier value.
+func (r commandLine) withFlag(name, value string) commandLine {
+	r = r.withoutFlags(name)
 	r.flags = append(r.flags, [2]string{name, value})
 	return r
 }
 
-// set returns the command line with key=value settings, replacing earlier ones of the same keys.
-func (r rerun) set(settings ...string) rerun {
+// withSets returns the command line with key=value settings, replacing earlier ones of the same keys.
+func (r commandLine) withSets(settings ...string) commandLine {
 	for _, setting := range settings {
 		key, _, _ := strings.Cut(setting, "=")
-		r = r.unset(key)
+		r = r.withoutSets(key)
 		r.flags = append(r.flags, [2]string{"set", setting})
 	}
 	return r
 }
 
-// command formats the command line for a subcommand, quoted for a shell.
-func (r rerun) command(subcommand string) string {
-	return shellCommand(append([]string{subcommand, r.profile}, r.words()...)...)
+// formatAs formats the command line for a subcommand, quoted for a shell.
+func (r commandLine) formatAs(subcommand string) string {
+	return shellCommand(append([]string{subcommand, r.profile}, r.flagWords()...)...)
 }
 
-// words returns the flags as arguments.
-func (r rerun) words() (words []string) {
+// flagWords returns the flags as arguments.
+func (r commandLine) flagWords() (words []string) {
 	for _, f := range r.flags {
 		if f[1] == "true" || f[1] == "false" { // a boolean takes no separate value
 			words = append(words, "--"+f[0]+"="+f[1])
@@ -153,21 +153,21 @@ func shellCommand(args ...string) string {
 	return line
 }
 
-// afterSearch returns the commands to suggest after a search. For an incomplete search, that is the
+// suggestAfterSearch returns the commands to suggest after a search. For an incomplete search, that is the
 // command to resume it.
-func afterSearch(s *search.Series, r rerun, f *searchFlags, complete bool) []series.Next {
+func suggestAfterSearch(s *search.Series, r commandLine, f *searchFlags, complete bool) []series.Next {
 	last := s.Searches[len(s.Searches)-1]
 	if s.BrokenDir != "" {
 		return []series.Next{{Why: "Inspect the run that broke a guarantee", Command: shellCommand("report", s.BrokenDir)}}
 	}
 	if s.TooBusy() {
 		return []series.Next{
-			{Why: acceptNoise, Command: r.set(compare.SetBusyMachine).command("search")},
-			{Why: "Or continue when the machine is less busy", Command: r.with("out", s.Dir).command("search")},
+			{Why: acceptNoise, Command: r.withSets(compare.SetBusyMachine).formatAs("search")},
+			{Why: "Or continue when the machine is less busy", Command: r.withFlag("out", s.Dir).formatAs("search")},
 		}
 	}
 	if !complete || len(last.Probes) == 0 {
-		return []series.Next{{Why: "Continue the search", Command: r.with("out", s.Dir).command("search")}}
+		return []series.Next{{Why: "Continue the search", Command: r.withFlag("out", s.Dir).formatAs("search")}}
 	}
 	if r.profile == loader.Stdin { // standard input cannot be read again, but each run has a copy of the profile
 		r.profile = filepath.Join(s.Dir, last.Probes[0].Dir, result.FileProfile)
@@ -190,28 +190,28 @@ func afterSearch(s *search.Series, r rerun, f *searchFlags, complete bool) []ser
 }
 
 // suggestFurtherSearch returns a search that may get further than this one, if there is any.
-func suggestFurtherSearch(finished *search.Search, r rerun, f *searchFlags) []series.Next {
+func suggestFurtherSearch(finished *search.Search, r commandLine, f *searchFlags) []series.Next {
 	low, high := finished.Answer()
 	b, _ := finished.Bottleneck()
 	var why string
 	switch unbounded := result.Number(high) == nil; {
 	case finished.LongerRuns() > 0:
 		why = "Test lower rates with longer runs"
-		r = r.set("load.duration=" + finished.LongerRuns().String())
+		r = r.withSets("load.duration=" + finished.LongerRuns().String())
 	case unbounded && f.goal == forOutage:
 		why = "Test longer outages"
-		r = r.with("longest", (2 * f.longest).String())
+		r = r.withFlag("longest", (2 * f.longest).String())
 	case unbounded:
 		why = "Test higher rates"
-		r = r.set("load.rate=" + plainNumber(finished.Clamp(2*low)))
+		r = r.withSets("load.rate=" + plainNumber(finished.Clamp(2*low)))
 	case b != nil && len(b.Set) > 0:
 		why = "Search again with the advised setting"
-		r = r.set(b.Set...)
+		r = r.withSets(b.Set...)
 		if f.goal == forRate {
-			r = r.set("load.rate=" + plainNumber(high))
+			r = r.withSets("load.rate=" + plainNumber(high))
 		}
 	default:
 		return nil
 	}
-	return []series.Next{{Why: why, Command: r.command("search")}}
+	return []series.Next{{Why: why, Command: r.formatAs("search")}}
 }

@@ -12,7 +12,7 @@ import (
 	"spillway/internal/testutil/must"
 )
 
-func TestRerun_quotesAndMasks(t *testing.T) {
+func TestCommandLine_quotesAndMasks(t *testing.T) {
 	t.Parallel()
 	a := &app{getenv: func(name string) string { return map[string]string{"SPILLWAY_FAULT": "broker.kill"}[name] }}
 	cmd := a.newSearch()
@@ -23,7 +23,7 @@ func TestRerun_quotesAndMasks(t *testing.T) {
 	must.Do(t, a.applyEnvironment(cmd))
 	p := &profile.Profile{}
 	p.Service.Env = map[string]string{"DB_PASSWORD": "battery-staple"}
-	got := newRerun("my profile.yaml", cmd.Flags(), p).set("workers.count=4").command("search")
+	got := captureCommandLine("my profile.yaml", cmd.Flags(), p).withSets("workers.count=4").formatAs("search")
 	for _, want := range []string{
 		"spillway search 'my profile.yaml' ", " --slo 'messages.parked<1'", ` --set 'description=it'\''s $HOME'`, " --rates 20 --rates 30.5",
 		" --prefer-env-login=true", " --uri amqp://app:xxxxx@broker.test/", " --set workers.count=4",
@@ -39,7 +39,7 @@ func TestRerun_quotesAndMasks(t *testing.T) {
 	}
 }
 
-func TestAfterSearch(t *testing.T) {
+func TestSuggestAfterSearch(t *testing.T) {
 	t.Parallel()
 	prefetch := &result.Bottleneck{Name: result.BottleneckPrefetch, Set: []string{"workers.prefetch=20"}}
 	for name, tt := range map[string]struct {
@@ -57,7 +57,7 @@ func TestAfterSearch(t *testing.T) {
 		one := search.ForRate(p, search.Fixed{Duration: true})
 		one.Probes = tt.probes
 		var got strings.Builder
-		for _, n := range afterSearch(&search.Series{Searches: []*search.Search{one}, Dir: "out"}, rerun{profile: "mine.yaml"}, &searchFlags{goal: forRate}, tt.complete) {
+		for _, n := range suggestAfterSearch(&search.Series{Searches: []*search.Search{one}, Dir: "out"}, commandLine{profile: "mine.yaml"}, &searchFlags{goal: forRate}, tt.complete) {
 			got.WriteString(n.Command + "\n")
 		}
 		if got.String() != tt.want {
@@ -66,7 +66,7 @@ func TestAfterSearch(t *testing.T) {
 	}
 }
 
-func TestAfterSweep(t *testing.T) {
+func TestSuggestAfterSweep(t *testing.T) {
 	t.Parallel()
 	second := 1
 	for name, tt := range map[string]struct {
@@ -82,8 +82,8 @@ func TestAfterSweep(t *testing.T) {
 			Rows:   []sweep.Row{{Cell: sweep.Cell{0}, Runs: 1}, {Cell: sweep.Cell{1}, Runs: 1}},
 			Choice: &sweep.Choice{RunnerUp: &second, Final: &tt.final},
 		}
-		typed := rerun{profile: "mine.yaml"}.with("pairs", "2").set("load.rate=90", "load.duration=4s")
-		if got := afterSweep(s, report, typed)[0].Command; got != tt.want {
+		typed := commandLine{profile: "mine.yaml"}.withFlag("pairs", "2").withSets("load.rate=90", "load.duration=4s")
+		if got := suggestAfterSweep(s, report, typed)[0].Command; got != tt.want {
 			t.Errorf("%s: %s\nwant %s", name, got, tt.want)
 		}
 	}

@@ -28,12 +28,12 @@ type seriesFlags struct {
 	quiet   bool
 }
 
-func (f *seriesFlags) registerShared(flags *pflag.FlagSet, getenv func(string) string, outUsage string) {
+func (f *seriesFlags) addSharedFlags(flags *pflag.FlagSet, getenv func(string) string, outUsage string) {
 	flags.StringVarP(&f.out, "out", "o", "", outUsage)
 	flags.BoolVar(&f.json, "json", false, "print the result as JSON")
 	flags.BoolVar(&f.quiet, "quiet", false, "print only the result, without progress")
-	f.export.register(flags)
-	f.servers.register(flags, getenv)
+	f.export.addFlags(flags)
+	f.servers.addFlags(flags, getenv)
 }
 
 func (f *seriesFlags) hidesProgress() bool { return f.quiet || f.json }
@@ -78,10 +78,10 @@ type pairFlags struct {
 	base *experiment.Base // set by a gate with --base
 }
 
-func (f *pairFlags) register(flags *pflag.FlagSet, getenv func(string) string, defaultPairs int, pairsUsage string) {
+func (f *pairFlags) addFlags(flags *pflag.FlagSet, getenv func(string) string, defaultPairs int, pairsUsage string) {
 	flags.IntVar(&f.pairs, "pairs", defaultPairs, pairsUsage)
 	durationVar(flags, &f.maxTime, "max-time", 0, "time limit; a pair that would exceed it is not started")
-	f.registerShared(flags, getenv, "`directory` for the runs, answer.json and report.html; finished runs in it are reused (default results/<command>-<id>)")
+	f.addSharedFlags(flags, getenv, "`directory` for the runs, answer.json and report.html; finished runs in it are reused (default results/<command>-<id>)")
 }
 
 func (f *pairFlags) check() error {

@@ -42,15 +42,15 @@ type serverFlags struct {
 	uriVariable string         // the per-broker variable that uris came from, or ""
 }
 
-func (f *serverFlags) register(flags *pflag.FlagSet, getenv func(string) string) {
-	f.registerExternal(flags)
+func (f *serverFlags) addFlags(flags *pflag.FlagSet, getenv func(string) string) {
+	f.addExternalFlags(flags)
 	flags.StringArrayVar(&f.management, "management", nil, "`URL` of RabbitMQ's management API; repeat for the nodes of a cluster (default: port 15672 on the broker's hosts)")
 	flags.StringVar(&f.source, "source", "", sourceUsage)
 	flags.StringVar(&f.root, "root", getenv("SPILLWAY_STACK_ROOT"), rootUsage)
 }
 
-// registerExternal registers the flags for existing servers only.
-func (f *serverFlags) registerExternal(flags *pflag.FlagSet) {
+// addExternalFlags registers the flags for existing servers only.
+func (f *serverFlags) addExternalFlags(flags *pflag.FlagSet) {
 	f.flags = flags
 	flags.StringArrayVar(&f.uris, "uri", nil, "broker `URI`: RabbitMQ (amqp://, amqps://), NATS (nats://, tls://), Kafka (kafka://, kafka+tls://) or Amazon SQS (sqs+https://, sqs+http://); repeat for the nodes of a cluster (default: a local broker)")
 	flags.StringVar(&f.postgres, "postgres", "", "PostgreSQL `URI`; the password may come from $PGPASSWORD or a password file (default: a local server)")
@@ -87,8 +87,8 @@ func (f *serverFlags) overriddenBySet(flag string, sets []string, path string) b
 	return f.sourceVariable(flag) != "" && f.onCommandLine("set") && slices.ContainsFunc(sets, func(set string) bool { return strings.HasPrefix(set, path) })
 }
 
-// origin names the flag or variable that a value came from, for error messages.
-func (f *serverFlags) origin(flag string) string {
+// originOf names the flag or variable that a value came from, for error messages.
+func (f *serverFlags) originOf(flag string) string {
 	if variable := f.sourceVariable(flag); variable != "" {
 		return "$" + variable
 	}
@@ -147,7 +147,7 @@ func (f *serverFlags) explicitFlags() string {
 
 // serverSpec returns what the flags and the environment say about the servers of a profile.
 func (a *app) serverSpec(f serverFlags, p *profile.Profile) (*serverset.Spec, error) {
-	f, err := a.forBroker(f, p.Broker)
+	f, err := a.addressesForBroker(f, p.Broker)
 	if err != nil {
 		return nil, err
 	}
@@ -156,7 +156,7 @@ func (a *app) serverSpec(f serverFlags, p *profile.Profile) (*serverset.Spec, er
 		return nil, err
 	}
 	return &serverset.Spec{
-		External: external, AllowHosts: f.allowHosts, Source: stack.Source(f.source), Root: f.root, Origin: f.origin, TLSOrigins: f.tlsOrigins(),
+		External: external, AllowHosts: f.allowHosts, Source: stack.Source(f.source), Root: f.root, Origin: f.originOf, TLSOrigins: f.tlsOrigins(),
 	}, nil
 }
 
@@ -185,8 +185,8 @@ func (a *app) externalServers(f serverFlags, p *profile.Profile) (run.Servers, e
 // maxPasswordBytes limits a password file. It allows for tokens such as JWTs.
 const maxPasswordBytes = 64 << 10
 
-// password returns the broker's password from --password-file, or else from the environment.
-func (a *app) password(f *serverFlags) (string, error) {
+// brokerPassword returns the broker's password from --password-file, or else from the environment.
+func (a *app) brokerPassword(f *serverFlags) (string, error) {
 	file := f.passwordFile
 	if file == "" {
 		return a.getenv("SPILLWAY_PASSWORD"), nil
@@ -196,11 +196,11 @@ func (a *app) password(f *serverFlags) (string, error) {
 		err = fmt.Errorf("%s %w; want only the password", file, err)
 	}
 	if err != nil {
-		return "", exit.Usage(fmt.Errorf("%s: %w", f.origin("password-file"), err))
+		return "", exit.Usage(fmt.Errorf("%s: %w", f.originOf("password-file"), err))
 	}
 	password, err := parsePassword(data)
 	if err != nil {
-		return "", exit.Usage(fmt.Errorf("%s: %s %w", f.origin("password-file"), file, err))
+		return "", exit.Usage(fmt.Errorf("%s: %s %w", f.originOf("password-file"), file, err))
 	}
 	return password, nil
 }

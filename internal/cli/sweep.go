@@ -87,7 +87,7 @@ Exit codes:
     --sample 8 --repeat 3 --budget 20m`,
 		Args:              cobra.ExactArgs(1),
 		ValidArgsFunction: completeProfiles,
-		RunE:              func(cmd *cobra.Command, args []string) error { return a.sweep(cmd, args[0], &f) },
+		RunE:              func(cmd *cobra.Command, args []string) error { return a.runSweep(cmd, args[0], &f) },
 	}
 	flags := cmd.Flags()
 	flags.StringArrayVar(&f.vary, "vary", nil, "vary a profile key, as `key=v1,v2`; repeatable (default: the profile's sweep section)")
@@ -100,16 +100,16 @@ Exit codes:
 	addVerboseFlag(cmd, &f.verbose)
 	addSetFlag(cmd, &f.sets)
 	addRateFlag(cmd, &f.sets, "total offered `rate`")
-	f.instances.register(flags)
-	f.registerShared(flags, a.getenv, "`directory` for the runs; finished runs in it are reused (default results/sweep-<id>)")
+	f.instances.addFlags(flags)
+	f.addSharedFlags(flags, a.getenv, "`directory` for the runs; finished runs in it are reused (default results/sweep-<id>)")
 	return cmd
 }
 
-func (a *app) sweep(cmd *cobra.Command, arg string, f *sweepFlags) error {
+func (a *app) runSweep(cmd *cobra.Command, arg string, f *sweepFlags) error {
 	if err := f.instances.check(a.getenv); err != nil {
 		return err
 	}
-	s, err := a.planSweep(cmd, arg, f)
+	s, err := a.prepareSweep(cmd, arg, f)
 	if err != nil {
 		return err
 	}
@@ -117,21 +117,21 @@ func (a *app) sweep(cmd *cobra.Command, arg string, f *sweepFlags) error {
 	if err != nil {
 		return err
 	}
-	rn.ShareRuns(f.instances.config(a.getenv))
+	rn.ShareRuns(f.instances.runConfig(a.getenv))
 	r, err := sweeprun.Run(cmd.Context(), rn, s)
 	if err = errors.Join(experiment.SeriesError(cmd.Context(), err, s.Dir), rn.Close()); err != nil {
 		return err
 	}
-	r.Next = afterSweep(s, r, newRerun(arg, cmd.Flags(), s.Profiles...))
+	r.Next = suggestAfterSweep(s, r, captureCommandLine(arg, cmd.Flags(), s.Profiles...))
 	return exit.WithWriteError(sweepExit(r), a.printSweep(r, s.Dir, f))
 }
 
-// planSweep builds the series and validates everything before the first run.
-func (a *app) planSweep(cmd *cobra.Command, arg string, f *sweepFlags) (*sweep.Series, error) {
+// prepareSweep builds the series and validates everything before the first run.
+func (a *app) prepareSweep(cmd *cobra.Command, arg string, f *sweepFlags) (*sweep.Series, error) {
 	if f.repeat < 0 || f.sample < 0 || f.pairs < 1 || f.budget < 0 {
 		return nil, exit.Usage(fmt.Errorf("%w: --repeat %d, --sample %d, --pairs %d, --budget %v: want at least 1 pair and no negative value", exit.ErrUsage, f.repeat, f.sample, f.pairs, f.budget))
 	}
-	source, err := a.loader().Source(arg, cmd.InOrStdin())
+	source, err := a.profileLoader().Source(arg, cmd.InOrStdin())
 	if err != nil {
 		return nil, err
 	}
@@ -141,12 +141,12 @@ func (a *app) planSweep(cmd *cobra.Command, arg string, f *sweepFlags) (*sweep.S
 	if f.servers.overriddenBySet("repeat", f.sets, "sweep.repeat=") {
 		f.repeat = 0
 	}
-	axes, err := f.settings()
+	axes, err := f.axisSettings()
 	if err != nil {
 		return nil, exit.Usage(err)
 	}
-	shared := f.servers.overrides(f.sets).WithFlags(axes...)
-	base, err := a.loader().SweepBase(source, shared)
+	shared := f.servers.overridesWith(f.sets).WithFlags(axes...)
+	base, err := a.profileLoader().SweepBase(source, shared)
 	if err != nil {
 		return nil, err
 	}
@@ -173,9 +173,9 @@ func (a *app) planSweep(cmd *cobra.Command, arg string, f *sweepFlags) (*sweep.S
 
 var errNothingToVary = errors.New("nothing to vary: give --vary KEY=VALUE,VALUE, or a profile with a sweep section")
 
-// settings converts --vary and --repeat to profile settings, so that they are validated like the
+// axisSettings converts --vary and --repeat to profile settings, so that they are validated like the
 // sweep section.
-func (f *sweepFlags) settings() (sets []profile.Set, err error) {
+func (f *sweepFlags) axisSettings() (sets []profile.Set, err error) {
 	if len(f.vary) > 0 {
 		sets = append(sets, profile.Set{Path: "sweep.vary", Value: "[]", Origin: "--vary"})
 	}
@@ -205,7 +205,7 @@ func (a *app) printSweep(r *sweep.Report, dir string, f *sweepFlags) error {
 	writeErr := errors.Join(
 		writeFile(filepath.Join(dir, report.FileAnswer), r.JSON),
 		writeFile(filepath.Join(dir, sweeprun.FileJSON), r.JSON),
-		writeFile(filepath.Join(dir, sweeprun.FileCSV), bind(report.SweepCSV, r)),
+		writeFile(filepath.Join(dir, sweeprun.FileCSV), bindRenderer(report.SweepCSV, r)),
 		writeFile(filepath.Join(dir, result.FileReport), func(w io.Writer) error { return report.Sweep(w, r) }))
 	if f.json {
 		return errors.Join(r.JSON(a.stdout), writeErr)
@@ -216,7 +216,7 @@ func (a *app) printSweep(r *sweep.Report, dir string, f *sweepFlags) error {
 }
 
 func sweepText(r *sweep.Report) answerText {
-	return answerText{screen: func(columns int) terminal.Screen { return terminal.SweepScreen(r, columns) }, full: bind(terminal.Sweep, r), next: r.Next}
+	return answerText{screen: func(columns int) terminal.Screen { return terminal.SweepScreen(r, columns) }, full: bindRenderer(terminal.Sweep, r), next: r.Next}
 }
 
 func sweepExit(r *sweep.Report) error {

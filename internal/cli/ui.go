@@ -45,7 +45,7 @@ func (a *app) openUI(ctx context.Context, addr, dir string, p *console.Panel) (*
 		return nil, exit.Environment(fmt.Errorf("--ui %s: %w", addr, err))
 	}
 	u.unregister = context.AfterFunc(ctx, u.page.SetStopping)
-	a.announce(u.server, p)
+	a.announcePage(u.server, p)
 	p.AttachPage(u.page, u.server.URL()) // after announce, to keep the URL out of the page's own log
 	return u, nil
 }
@@ -56,8 +56,8 @@ func inCI(value string) bool {
 	return value != "" && (on || err != nil)
 }
 
-// announce prints the page's URL, even with --quiet, since the page is unreachable without it.
-func (a *app) announce(s *live.Server, p *console.Panel) {
+// announcePage prints the page's URL, even with --quiet, since the page is unreachable without it.
+func (a *app) announcePage(s *live.Server, p *console.Panel) {
 	logf := p.Logf
 	if p.IsQuiet() {
 		logf = func(format string, args ...any) { fmt.Fprintf(a.stderr, format+"\n", args...) }

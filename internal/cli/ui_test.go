@@ -31,7 +31,7 @@ func TestUI_printsAddressEvenIfQuiet(t *testing.T) {
 			var out, errs strings.Builder
 			a := &app{stdout: &out, stderr: &errs}
 			p := a.newPanel(row.quiet)
-			a.announce(server, p)
+			a.announcePage(server, p)
 			p.Close()
 			output, other := out.String(), errs.String()
 			if row.quiet {

@@ -23,7 +23,7 @@ type uploadFlag struct {
 	to      *upload.Target
 }
 
-func (u *uploadFlag) register(flags *pflag.FlagSet) {
+func (u *uploadFlag) addFlags(flags *pflag.FlagSet) {
 	flags.StringVar(&u.address, "upload", "", "after the run, PUT its files as one .tar.gz archive to this presigned `URL`; "+
 		"set $SPILLWAY_UPLOAD instead to keep it out of the process list")
 }
@@ -42,9 +42,9 @@ func (u *uploadFlag) check(allowed []string) (err error) {
 	return nil
 }
 
-// preflight rejects what would fail after the run: a directory that already has other files, and a
+// checkBeforeRun rejects what would fail after the run: a directory that already has other files, and a
 // URL that expires before the load ends.
-func (u *uploadFlag) preflight(dir string, p *profile.Profile, maxTime time.Duration) error {
+func (u *uploadFlag) checkBeforeRun(dir string, p *profile.Profile, maxTime time.Duration) error {
 	if u.to == nil {
 		return nil
 	}
@@ -62,9 +62,9 @@ func (u *uploadFlag) preflight(dir string, p *profile.Profile, maxTime time.Dura
 	return nil
 }
 
-// send uploads the files of a run. Like other output errors, a failure changes the exit code only
+// sendRun uploads the files of a run. Like other output errors, a failure changes the exit code only
 // if the run passed.
-func (u *uploadFlag) send(ctx context.Context, res *result.Result, out io.Writer) error {
+func (u *uploadFlag) sendRun(ctx context.Context, res *result.Result, out io.Writer) error {
 	if u.to == nil {
 		return nil
 	}

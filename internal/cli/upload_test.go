@@ -56,7 +56,7 @@ func TestUpload_failureChangesExitCodeOnlyOfPass(t *testing.T) {
 		u := uploadFlag{address: storage.URL + "/secret"}
 		must.Do(t, u.check(nil))
 		res := &result.Result{Dir: t.TempDir(), Run: result.Run{ID: "run-1", ExitCode: row.of}}
-		err := runExit(res, u.send(interrupted, res, t.Output()))
+		err := runExit(res, u.sendRun(interrupted, res, t.Output()))
 		if exit.Code(err) != row.code || !strings.Contains(err.Error(), row.want) || strings.Contains(err.Error(), "secret") {
 			t.Errorf("after exit code %d: %d with %v, want %d with %q", row.of, exit.Code(err), err, row.code, row.want)
 		}

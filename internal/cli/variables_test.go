@@ -125,7 +125,7 @@ func TestPasswordFile_sizeLimit(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "password")
 	writeTestFile(t, path, "word")
 	must.Do(t, os.Truncate(path, 3<<30))
-	if _, err := new(app).password(&serverFlags{passwordFile: path}); !errors.Is(err, textfile.ErrTooLarge) {
+	if _, err := new(app).brokerPassword(&serverFlags{passwordFile: path}); !errors.Is(err, textfile.ErrTooLarge) {
 		t.Errorf("error = %v, want %v", err, textfile.ErrTooLarge)
 	}
 }

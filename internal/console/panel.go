@@ -99,7 +99,7 @@ func (p *Panel) AttachPage(page *live.Page, url string) {
 // Write implements io.Writer for log lines, which appear above the panel. It never blocks.
 func (p *Panel) Write(line []byte) (int, error) {
 	if text := string(line); !p.isNoise(text) {
-		p.enqueue(text)
+		p.enqueueLine(text)
 	}
 	return len(line), nil
 }
@@ -114,15 +114,15 @@ type prefixedLog struct {
 
 func (l prefixedLog) Write(line []byte) (int, error) {
 	if text := string(line); !l.panel.isNoise(text) {
-		l.panel.enqueue(l.prefix + text)
+		l.panel.enqueueLine(l.prefix + text)
 	}
 	return len(line), nil
 }
 
 // Logf prints a line above the panel. It never blocks.
-func (p *Panel) Logf(format string, args ...any) { p.enqueue(fmt.Sprintf(format+"\n", args...)) }
+func (p *Panel) Logf(format string, args ...any) { p.enqueueLine(fmt.Sprintf(format+"\n", args...)) }
 
-func (p *Panel) enqueue(line string) {
+func (p *Panel) enqueueLine(line string) {
 	_, _ = p.page.Write([]byte(line)) // it never fails
 	if p.quiet {
 		return
@@ -162,7 +162,7 @@ func (p *Panel) run() {
 	for {
 		select {
 		case text := <-p.logs:
-			p.write(text)
+			p.writeAbove(text)
 		case s := <-p.states:
 			p.drawState(s)
 		case <-p.stepChanged:
@@ -170,9 +170,9 @@ func (p *Panel) run() {
 		case <-ticker.C:
 			p.drawBar()
 		case <-p.interrupted:
-			p.interrupt()
+			p.showInterrupt()
 		case <-p.stop:
-			p.finish()
+			p.flushAndErase()
 			return
 		}
 	}
@@ -183,41 +183,41 @@ func (p *Panel) drawBar() {
 	if s == nil || p.status == nil || p.stopping {
 		return
 	}
-	p.erase() // a run's panel from before the first step
+	p.eraseLines() // a run's panel from before the first step
 	p.lines = nil
-	p.status.set(s.bar(time.Now(), Width(p.out)))
+	p.status.setText(s.barText(time.Now(), Width(p.out)))
 }
 
-// interrupt erases the progress bar at the first Ctrl-C, since the second one ends the process
+// showInterrupt erases the progress bar at the first Ctrl-C, since the second one ends the process
 // without cleanup.
-func (p *Panel) interrupt() {
+func (p *Panel) showInterrupt() {
 	p.interrupted = nil
 	p.stopping = true
 	if p.status != nil && p.step.Load() != nil {
-		p.status.set("")
-		p.write("stopping after the current run is saved; press Ctrl-C again to abort\n")
+		p.status.setText("")
+		p.writeAbove("stopping after the current run is saved; press Ctrl-C again to abort\n")
 	}
 }
 
-// finish erases the display and writes the buffered log lines.
-func (p *Panel) finish() {
+// flushAndErase erases the display and writes the buffered log lines.
+func (p *Panel) flushAndErase() {
 	if p.status != nil {
-		p.status.set("")
+		p.status.setText("")
 	}
-	p.erase()
+	p.eraseLines()
 	p.lines = nil
 	for len(p.logs) > 0 {
-		p.write(<-p.logs)
+		p.writeAbove(<-p.logs)
 	}
 	if n := p.dropped.Load(); n > 0 {
-		p.write(fmt.Sprintf("%d log lines were dropped because the output was blocked\n", n))
+		p.writeAbove(fmt.Sprintf("%d log lines were dropped because the output was blocked\n", n))
 	}
 }
 
-func (p *Panel) write(text string) {
-	p.erase()
+func (p *Panel) writeAbove(text string) {
+	p.eraseLines()
 	_, _ = io.WriteString(p.status.Above(p.out), text) // progress output is best effort
-	p.draw()
+	p.drawLines()
 }
 
 func (p *Panel) drawState(s run.Progress) {
@@ -226,35 +226,35 @@ func (p *Panel) drawState(s run.Progress) {
 	}
 	if !p.terminal {
 		if last := &p.lastPiped; p.everySecond.Load() || s.Phase != last.Phase || s.Elapsed/pipeInterval != last.Elapsed/pipeInterval {
-			p.write(pipeLine(s) + "\n")
+			p.writeAbove(pipeLine(s) + "\n")
 			*last = s
 		}
 		return
 	}
-	p.erase()
+	p.eraseLines()
 	p.lines = panelLines(s)
 	if p.pageURL != "" {
 		p.lines = append(p.lines, "  live page "+p.pageURL)
 	}
-	p.draw()
+	p.drawLines()
 }
 
-// erase removes the panel from the screen: cursor up, then clear to the end (ECMA-48 CUU and ED).
-func (p *Panel) erase() {
+// eraseLines removes the panel from the screen: cursor up, then clear to the end (ECMA-48 CUU and ED).
+func (p *Panel) eraseLines() {
 	if p.drawnLines > 0 {
 		fmt.Fprintf(p.out, "\x1b[%dA\x1b[J", p.drawnLines)
 		p.drawnLines = 0
 	}
 }
 
-func (p *Panel) draw() {
+func (p *Panel) drawLines() {
 	if len(p.lines) == 0 {
 		return
 	}
 	var b bytes.Buffer
 	width := Width(p.out)
 	for _, l := range p.lines {
-		b.WriteString(truncate(l, width) + "\n")
+		b.WriteString(truncateToColumns(l, width) + "\n")
 	}
 	_, _ = p.out.Write(b.Bytes()) // progress output is best effort
 	p.drawnLines = len(p.lines)

@@ -22,7 +22,7 @@ func TestPanel_fitsStandardTerminal(t *testing.T) {
 			t.Errorf("%d characters: %s", len(l), l)
 		}
 	}
-	if got := truncate("äöü", 2); got != "äö" {
+	if got := truncateToColumns("äöü", 2); got != "äö" {
 		t.Errorf("cut to %q", got)
 	}
 }

@@ -26,7 +26,7 @@ func (p *Panel) BeginStep(step string, done, total int, timeLeft time.Duration) 
 	s := &progressStep{text: result.Plain(step), done: done, total: total, timeLeft: timeLeft, started: time.Now()}
 	p.step.Store(s)
 	if p.status == nil {
-		p.Logf("%s", s.line())
+		p.Logf("%s", s.pipeText())
 		return
 	}
 	select {
@@ -59,8 +59,8 @@ func (p *Panel) isNoise(line string) bool {
 	return shown
 }
 
-// line formats the step for a pipe.
-func (s *progressStep) line() string {
+// pipeText formats the step for a pipe.
+func (s *progressStep) pipeText() string {
 	if s.timeLeft < 0 {
 		return s.text
 	}
@@ -73,11 +73,11 @@ const (
 	minStepBar = 8 // a narrower terminal gets the percentage alone
 )
 
-// bar formats the step for a terminal. The text comes last, since the line is truncated to the
+// barText formats the step for a terminal. The text comes last, since the line is truncated to the
 // terminal's width.
-func (s *progressStep) bar(now time.Time, columns int) string {
+func (s *progressStep) barText(now time.Time, columns int) string {
 	elapsed := now.Sub(s.started)
-	share := s.fraction(elapsed)
+	share := s.fractionDone(elapsed)
 	text := fmt.Sprintf("%2d%%", int(100*share))
 	if size := min(maxStepBar, columns/5); size >= minStepBar {
 		filled := int(float64(size) * share)
@@ -89,9 +89,9 @@ func (s *progressStep) bar(now time.Time, columns int) string {
 	return text + "  " + s.text
 }
 
-// fraction returns the part of the work that is done, from 0 to 0.99. It grows with time during a
+// fractionDone returns the part of the work that is done, from 0 to 0.99. It grows with time during a
 // step, but not beyond the step's end.
-func (s *progressStep) fraction(elapsed time.Duration) float64 {
+func (s *progressStep) fractionDone(elapsed time.Duration) float64 {
 	if s.total <= 0 {
 		return 0
 	}

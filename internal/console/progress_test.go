@@ -47,11 +47,11 @@ func TestProgressBar(t *testing.T) {
 		{0, 0, time.Second, 0, 20, " 0%  1s left  step"},
 	} {
 		s := progressStep{text: "step", done: c.done, total: c.total, timeLeft: c.left}
-		if got := s.bar(s.started.Add(c.elapsed), c.columns); got != c.want {
+		if got := s.barText(s.started.Add(c.elapsed), c.columns); got != c.want {
 			t.Errorf("%+v: got %q", c, got)
 		}
 	}
-	if got := truncate("注文a", 3); got != "注" {
+	if got := truncateToColumns("注文a", 3); got != "注" {
 		t.Errorf("wide characters are cut to %q", got)
 	}
 }

@@ -12,7 +12,7 @@ import (
 
 // pipeLine formats the state of a run for a pipe.
 func pipeLine(s run.Progress) string {
-	per := rates(s)
+	per := formatRates(s)
 	text := fmt.Sprintf("%6.1fs %-7s offered %s/s confirmed %s/s applied %s/s | oldest %s backlog %d retry %d | parked %d",
 		s.Elapsed.Seconds(), s.Phase, per.offered, per.confirmed, per.applied,
 		shortDuration(s.View.Unsettled), s.View.Backlog, s.View.RetryDebt, s.Counts.Parked)
@@ -27,7 +27,7 @@ func pipeLine(s run.Progress) string {
 
 // panelLines formats the state of a run for a terminal.
 func panelLines(s run.Progress) []string {
-	per := rates(s)
+	per := formatRates(s)
 	return []string{
 		loadBar(s),
 		fmt.Sprintf("  offered %6s/s  confirmed %6s/s  delivered %6s/s  applied %6s/s", per.offered, per.confirmed, per.delivered, per.applied),
@@ -52,17 +52,17 @@ func loadBar(s run.Progress) string {
 		shortDuration(s.Elapsed), shortDuration(s.Planned), left)
 }
 
-// perSecond holds formatted rates.
-type perSecond struct{ offered, confirmed, delivered, applied string }
+// formattedRates holds formatted rates.
+type formattedRates struct{ offered, confirmed, delivered, applied string }
 
-func rates(s run.Progress) perSecond {
+func formatRates(s run.Progress) formattedRates {
 	per := func(now, before int64) string {
 		if s.Interval <= 0 {
 			return "0"
 		}
 		return fmt.Sprintf("%.0f", float64(now-before)/s.Interval.Seconds())
 	}
-	formatted := perSecond{
+	formatted := formattedRates{
 		offered: per(s.Counts.Offered, s.PreviousCounts.Offered), confirmed: per(s.Counts.Confirmed, s.PreviousCounts.Confirmed),
 		delivered: per(s.Counts.Delivered, s.PreviousCounts.Delivered), applied: per(s.Counts.Applied, s.PreviousCounts.Applied),
 	}

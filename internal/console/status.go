@@ -34,20 +34,20 @@ func canRedraw(out io.Writer, getenv func(string) string) bool {
 	return IsTerminal(out) && getenv("TERM") != "dumb"
 }
 
-// set replaces the line; "" erases it.
-func (l *StatusLine) set(text string) {
+// setText replaces the line; "" erases it.
+func (l *StatusLine) setText(text string) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	text = l.redact(text) // before truncating, which could split a secret
 	if !l.midLine && (text != "" || l.text != "") {
-		l.draw(text)
+		l.drawText(text)
 	}
 	l.text = text
 }
 
-// draw leaves space for the "^C" that the terminal echoes, because a wrapped line cannot be erased.
-func (l *StatusLine) draw(text string) {
-	_, _ = io.WriteString(l.terminal, eraseLine+truncate(text, Width(l.terminal)-len("^C")-1)) // if the terminal has closed, SIGHUP ends the command
+// drawText leaves space for the "^C" that the terminal echoes, because a wrapped line cannot be erased.
+func (l *StatusLine) drawText(text string) {
+	_, _ = io.WriteString(l.terminal, eraseLine+truncateToColumns(text, Width(l.terminal)-len("^C")-1)) // if the terminal has closed, SIGHUP ends the command
 }
 
 // Above returns a writer to w that keeps the status line below what it writes.
@@ -71,18 +71,18 @@ func (a aboveStatus) Write(p []byte) (int, error) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if l.text != "" && !l.midLine {
-		l.draw("")
+		l.drawText("")
 	}
 	n, err := a.to.Write(p)
 	l.midLine = p[len(p)-1] != '\n'
 	if l.text != "" && !l.midLine {
-		l.draw(l.text)
+		l.drawText(l.text)
 	}
 	return n, err
 }
 
-// truncate shortens a line to a number of terminal columns.
-func truncate(line string, columns int) string {
+// truncateToColumns shortens a line to a number of terminal columns.
+func truncateToColumns(line string, columns int) string {
 	for i, r := range line {
 		columns--
 		if kind := width.LookupRune(r).Kind(); kind == width.EastAsianWide || kind == width.EastAsianFullwidth {

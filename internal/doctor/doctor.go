@@ -27,8 +27,8 @@ type Check struct {
 	Fix       string `json:"fix,omitempty"`
 }
 
-// required returns a check of something that a run needs.
-func required(area, name string, ok bool, detail, fix string) Check {
+// requiredCheck returns a check of something that a run needs.
+func requiredCheck(area, name string, ok bool, detail, fix string) Check {
 	if ok {
 		return Check{area, name, OK, detail, ""}
 	}
@@ -65,7 +65,7 @@ func Examine(ctx context.Context, o Options) ([]Check, error) {
 	if o.Clean {
 		err = found.remove(ctx, d)
 	}
-	d.add(found.asCheck(o.Clean && err == nil))
+	d.addChecks(found.asCheck(o.Clean && err == nil))
 	if err != nil {
 		return d.checks, exit.Environment(err)
 	}

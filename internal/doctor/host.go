@@ -26,13 +26,13 @@ const (
 
 func (d *diagnosis) checkHost(ctx context.Context) {
 	cpus := runtime.NumCPU()
-	d.add(required("machine", "processors", cpus >= wantedCPUs, fmt.Sprint(cpus), "use 2 CPUs or more; on one, latencies mostly measure the scheduler").requiredIf(false))
-	d.add(hostMemory())
-	d.add(freeDisk("results", "."))
+	d.addChecks(requiredCheck("machine", "processors", cpus >= wantedCPUs, fmt.Sprint(cpus), "use 2 CPUs or more; on one, latencies mostly measure the scheduler").requiredIf(false))
+	d.addChecks(hostMemory())
+	d.addChecks(freeDisk("results", "."))
 	if cache, err := stack.WorkDir(); err == nil && len(d.spec.Missing(d.profile)) > 0 {
-		d.add(freeDisk("servers' data", nearestExistingDir(cache)))
+		d.addChecks(freeDisk("servers' data", nearestExistingDir(cache)))
 	}
-	d.add(d.openFiles(), metricsPort(ctx))
+	d.addChecks(d.openFiles(), metricsPort(ctx))
 }
 
 func hostMemory() Check {
@@ -40,11 +40,11 @@ func hostMemory() Check {
 	if bytes == 0 {
 		return Check{"machine", "memory", Note, "unknown on this system", ""}
 	}
-	c := required("machine", "memory", bytes >= wantedMemory, gibibytes(uint64(bytes)), "provide 2 GiB or more for the servers and the load")
+	c := requiredCheck("machine", "memory", bytes >= wantedMemory, formatGiB(uint64(bytes)), "provide 2 GiB or more for the servers and the load")
 	return c.requiredIf(false)
 }
 
-func gibibytes(bytes uint64) string { return fmt.Sprintf("%.1f GiB", float64(bytes)/(1<<30)) }
+func formatGiB(bytes uint64) string { return fmt.Sprintf("%.1f GiB", float64(bytes)/(1<<30)) }
 
 // nearestExistingDir returns dir, or its nearest ancestor that exists.
 func nearestExistingDir(dir string) string {
@@ -63,7 +63,7 @@ func freeDisk(name, dir string) Check {
 		return Check{"machine", name, Note, err.Error(), ""}
 	}
 	free := fs.Bavail * uint64(fs.Bsize)
-	return required("machine", name, free >= wantedDisk, gibibytes(free)+" free", "free 1 GiB or more")
+	return requiredCheck("machine", name, free >= wantedDisk, formatGiB(free)+" free", "free 1 GiB or more")
 }
 
 // openFiles compares the limit with what the profile opens: a connection for each publisher, worker
@@ -74,7 +74,7 @@ func (d *diagnosis) openFiles() Check {
 		return Check{"machine", "open files", Note, err.Error(), ""}
 	}
 	need := uint64(baseOpenFiles + d.profile.Load.Publishers + d.profile.Workers.Count + builtin.DatabaseConnections(d.profile))
-	return required("machine", "open files", limit.Cur >= need, fmt.Sprintf("limit %d, needed about %d", limit.Cur, need), "raise it with ulimit -n")
+	return requiredCheck("machine", "open files", limit.Cur >= need, fmt.Sprintf("limit %d, needed about %d", limit.Cur, need), "raise it with ulimit -n")
 }
 
 // metricsPort checks the default address of /metrics. A port in use is fine, since a run takes the
@@ -86,7 +86,7 @@ func metricsPort(ctx context.Context) Check {
 	case errors.Is(err, syscall.EADDRINUSE):
 		return Check{"machine", "metrics port", OK, metrics.DefaultAddr + " is in use; a run takes the next free port", ""}
 	case err != nil:
-		return required("machine", "metrics port", false, err.Error(), "choose another address with --metrics-addr")
+		return requiredCheck("machine", "metrics port", false, err.Error(), "choose another address with --metrics-addr")
 	}
 	_ = l.Close() // only a probe
 	return Check{"machine", "metrics port", OK, metrics.DefaultAddr + " is free", ""}

@@ -32,7 +32,7 @@ type diagnosis struct {
 	db            *postgres.DB // nil if there is no database to check
 }
 
-func (d *diagnosis) add(checks ...Check) { d.checks = append(d.checks, checks...) }
+func (d *diagnosis) addChecks(checks ...Check) { d.checks = append(d.checks, checks...) }
 
 func (d *diagnosis) close() {
 	if d.db != nil {
@@ -56,7 +56,7 @@ func (d *diagnosis) runChecks(ctx context.Context) error {
 	var err error
 	if len(d.servers.Broker.URIs) > 0 {
 		if d.broker, err = d.spec.OpenBroker(d.servers.Broker.ForRun(d.profile, "", "")); err != nil {
-			d.add(required("broker", "address", false, err.Error(), ""))
+			d.addChecks(requiredCheck("broker", "address", false, err.Error(), ""))
 		}
 	}
 	if err == nil && d.hostsAllowed() {
@@ -80,14 +80,14 @@ func (d *diagnosis) hostsAllowed() bool {
 	if d.servers.Postgres != "" {
 		database, err := postgres.Hosts(d.servers.Postgres)
 		if err != nil {
-			d.add(required("database", "address", false, err.Error(), "correct "+d.spec.Origin("postgres")))
+			d.addChecks(requiredCheck("database", "address", false, err.Error(), "correct "+d.spec.Origin("postgres")))
 			return false
 		}
 		hosts = append(hosts, database...)
 	}
 	err := target.CheckHosts(hosts, d.spec.AllowHosts)
 	if err != nil {
-		d.add(required("servers", "hosts", false, err.Error(), ""))
+		d.addChecks(requiredCheck("servers", "hosts", false, err.Error(), ""))
 	}
 	return err == nil
 }
@@ -97,7 +97,7 @@ func (d *diagnosis) checkBroker(ctx context.Context) {
 		return
 	}
 	for _, c := range d.broker.Check(ctx) {
-		d.add(required("broker", c.Name, c.OK, c.Detail, c.Fix).requiredIf(!c.Optional))
+		d.addChecks(requiredCheck("broker", c.Name, c.OK, c.Detail, c.Fix).requiredIf(!c.Optional))
 	}
 }
 
@@ -110,11 +110,11 @@ func (d *diagnosis) checkDatabase(ctx context.Context) {
 		URI: d.servers.Postgres, MaxConns: builtin.DatabaseConnections(d.profile), ApplicationName: "spillway doctor",
 	})
 	if err != nil {
-		d.add(required("database", "answers", false, err.Error(), ""))
+		d.addChecks(requiredCheck("database", "answers", false, err.Error(), ""))
 		return
 	}
 	for _, c := range d.db.Doctor(ctx) {
-		d.add(required("database", c.Name, c.OK, c.Detail, c.Fix))
+		d.addChecks(requiredCheck("database", c.Name, c.OK, c.Detail, c.Fix))
 	}
 }
 
@@ -124,11 +124,11 @@ func (d *diagnosis) checkFaults() {
 		planned := slices.ContainsFunc(d.profile.Faults, func(f profile.Fault) bool { return f.Kind == kind.Name })
 		switch err := d.faultAvailable(kind); {
 		case err != nil:
-			d.add(required("faults", kind.Name, false, err.Error(), "").requiredIf(planned))
+			d.addChecks(requiredCheck("faults", kind.Name, false, err.Error(), "").requiredIf(planned))
 		case kind.Server != "" && d.servers.Control == nil:
-			d.add(Check{"faults", kind.Name, Note, "not checked, since no server was started", ""})
+			d.addChecks(Check{"faults", kind.Name, Note, "not checked, since no server was started", ""})
 		default:
-			d.add(required("faults", kind.Name, true, "can be injected, with this effect: "+kind.Doc, ""))
+			d.addChecks(requiredCheck("faults", kind.Name, true, "can be injected, with this effect: "+kind.Doc, ""))
 		}
 	}
 }

@@ -19,12 +19,12 @@ func (d *diagnosis) checkSources(ctx context.Context, needed []string) {
 	for _, c := range stack.Describe(ctx, d.stackOptions(needed)) {
 		switch {
 		case !c.Usable():
-			d.add(Check{"servers", string(c.Source), Note, c.Err.Error(), ""})
+			d.addChecks(Check{"servers", string(c.Source), Note, c.Err.Error(), ""})
 			continue
 		case c.NeedsInstall:
-			d.add(Check{"servers", string(c.Source), Note, c.Detail + ": not installed yet", ""})
+			d.addChecks(Check{"servers", string(c.Source), Note, c.Detail + ": not installed yet", ""})
 		default:
-			d.add(Check{"servers", string(c.Source), OK, c.Detail, ""})
+			d.addChecks(Check{"servers", string(c.Source), OK, c.Detail, ""})
 		}
 		if d.source == nil {
 			d.source = &c
@@ -43,12 +43,12 @@ func (d *diagnosis) provideLocalServers(ctx context.Context, needed []string) er
 	case err != nil:
 		return exit.Environment(err)
 	case up && o.Source == stack.SourceAuto:
-		d.add(Check{"servers", "stack", OK, "running: " + listVersions(remote), ""})
+		d.addChecks(Check{"servers", "stack", OK, "running: " + listVersions(remote), ""})
 		d.servers = d.spec.WithLocal(&stack.Selection{Control: remote, Attached: true})
 	case d.source == nil:
-		d.add(required("servers", "any source", false, "no source is usable on this machine, and no stack is running", stack.Remedy))
+		d.addChecks(requiredCheck("servers", "any source", false, "no source is usable on this machine, and no stack is running", stack.Remedy))
 	case d.source.Source == stack.SourceCompose:
-		d.add(Check{"servers", "stack", OK, "no stack is running; `run` starts containers and removes them afterwards", ""})
+		d.addChecks(Check{"servers", "stack", OK, "no stack is running; `run` starts containers and removes them afterwards", ""})
 	case d.source.NeedsInstall:
 		o.Source = d.source.Source
 		d.tryInstall(ctx, o)
@@ -61,10 +61,10 @@ func (d *diagnosis) provideLocalServers(ctx context.Context, needed []string) er
 
 func (d *diagnosis) tryInstall(ctx context.Context, o stack.Options) {
 	if err := stack.TryInstall(ctx, o); err != nil {
-		d.cannotStart("installed", err)
+		d.addStartFailure("installed", err)
 		return
 	}
-	d.add(Check{"servers", "installed", Note, "not yet; the first run installs them, and the cache directory and the mirror are ready", "spillway stack setup installs them now"})
+	d.addChecks(Check{"servers", "installed", Note, "not yet; the first run installs them, and the cache directory and the mirror are ready", "spillway stack setup installs them now"})
 }
 
 // tryServers starts the servers and tries each mechanism that faults use: signals, Erlang
@@ -72,12 +72,12 @@ func (d *diagnosis) tryInstall(ctx context.Context, o stack.Options) {
 func (d *diagnosis) tryServers(ctx context.Context, o stack.Options) {
 	var err error
 	if d.started, err = stack.Choose(ctx, o); err != nil {
-		d.cannotStart("stack", err)
+		d.addStartFailure("stack", err)
 		return
 	}
-	d.add(Check{"servers", "stack", OK, "started for this check: " + listVersions(d.started), ""})
+	d.addChecks(Check{"servers", "stack", OK, "started for this check: " + listVersions(d.started), ""})
 	for _, warning := range stack.Warnings(d.started.Versions()) {
-		d.add(Check{"servers", "warning", Note, warning, ""})
+		d.addChecks(Check{"servers", "warning", Note, warning, ""})
 	}
 	d.servers = d.spec.WithLocal(d.started)
 	for _, service := range o.Services {
@@ -97,9 +97,9 @@ func tryDisruption(ctx context.Context, c stack.Control, service string, disrupt
 	return release(ctx)
 }
 
-func (d *diagnosis) cannotStart(name string, err error) {
+func (d *diagnosis) addStartFailure(name string, err error) {
 	d.source = nil
-	d.add(Check{"servers", name, Missing, strings.ReplaceAll(err.Error(), "\n", "\n\t\t"), ""}) // continue in the table's last column
+	d.addChecks(Check{"servers", name, Missing, strings.ReplaceAll(err.Error(), "\n", "\n\t\t"), ""}) // continue in the table's last column
 }
 
 func listVersions(c stack.Control) string {

@@ -154,8 +154,8 @@ const (
 	FileMessage = "message.json"
 )
 
-// files returns the profile and the files that it refers to.
-func (d *Draft) files() ([]draftFile, error) {
+// renderFiles returns the profile and the files that it refers to.
+func (d *Draft) renderFiles() ([]draftFile, error) {
 	var text, definitions bytes.Buffer
 	if err := draftTemplate.Execute(&text, d); err != nil {
 		return nil, err
@@ -290,7 +290,7 @@ setup:
 // Write writes the files into dir, unless any of them exists. It returns the names of those besides
 // FileProfile. Errors have an exit code.
 func (d *Draft) Write(dir string) (others []string, err error) {
-	files, err := d.files()
+	files, err := d.renderFiles()
 	if err != nil {
 		return nil, err
 	}

@@ -24,7 +24,7 @@ func TestDraft_listsUnassignedQueues(t *testing.T) {
 	} {
 		d := New(Options{Framework: must.Get(FrameworkOf(name))(t), Queue: "default"})
 		must.Do(t, d.usePlan(must.Get(topology.FromDefinitions([]byte(export), topology.Path{Work: "default"}))(t)))
-		text := string(must.Get(d.files())(t)[0].text)
+		text := string(must.Get(d.renderFiles())(t)[0].text)
 		for _, part := range []string{want, `parking: "default.XQ"`, "definitions: definitions.json"} {
 			if !strings.Contains(text, part) {
 				t.Errorf("%q is missing in\n%s", part, text)

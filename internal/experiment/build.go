@@ -25,7 +25,7 @@ type Builder struct {
 func (b *Builder) Build(ctx context.Context, log io.Writer, profiles ...*profile.Profile) error {
 	profiles = slices.DeleteFunc(slices.Clone(profiles), b.hasBuilt)
 	for i, p := range profiles {
-		if slices.ContainsFunc(profiles[:i], func(other *profile.Profile) bool { return overwrite(&p.Service, &other.Service) }) {
+		if slices.ContainsFunc(profiles[:i], func(other *profile.Profile) bool { return buildSameProgram(&p.Service, &other.Service) }) {
 			return exit.Usage(errTwoBuilds)
 		}
 	}
@@ -46,8 +46,8 @@ func (b *Builder) hasBuilt(p *profile.Profile) bool {
 	})
 }
 
-// overwrite reports whether two different builds make the same program.
-func overwrite(a, b *profile.UserService) bool {
+// buildSameProgram reports whether two different builds make the same program.
+func buildSameProgram(a, b *profile.UserService) bool {
 	return a.Dir == b.Dir && !slices.Equal(a.Build, b.Build) && slices.Equal(a.Command, b.Command)
 }
 

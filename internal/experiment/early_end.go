@@ -12,7 +12,7 @@ type EarlyEnd struct {
 	Objective string                // what a clear overload misses, which then ends the load; "" if it must not
 }
 
-func (s EarlyEnd) attach(o *run.Options) {
+func (s EarlyEnd) applyTo(o *run.Options) {
 	o.SkipDrain = s.SkipDrain
 	if s.Objective == "" {
 		return

@@ -141,7 +141,7 @@ func (rn *Runner) Run(ctx context.Context, p *profile.Profile, settingsLabel, di
 		Keep: run.KeepNone, AllowHosts: rn.allowHosts, Files: rn.Files, Log: rn.Panel, Progress: rn.Panel.Show,
 		Instances: rn.instances, Counts: rn.counts, PairSeed: rn.pairSeed, Ignoring: rn.ignoring, Checkout: rn.Checkout,
 	}
-	early.attach(&options)
+	early.applyTo(&options)
 	rn.Exporter.Add(&options, settingsLabel)
 	res, err := rn.Execute(ctx, options)
 	if err == nil && context.Cause(ctx) != nil {

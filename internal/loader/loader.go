@@ -125,11 +125,11 @@ func Read(arg string, sets []string) (*profile.Profile, error) {
 
 // Notices returns what a user should know about a valid profile and its files.
 func Notices(files traffic.Files, source profile.Source, p *profile.Profile) []string {
-	return slices.Concat(files.Describe(p), profile.HeaderWarnings(source, p), process.Warnings(&p.Service), adaptations(p), p.LoweringNotes(), p.VersionWarnings())
+	return slices.Concat(files.Describe(p), profile.HeaderWarnings(source, p), process.Warnings(&p.Service), describeAdaptations(p), p.LoweringNotes(), p.VersionWarnings())
 }
 
-// adaptations returns a line for each change that adapted a built-in profile to its broker.
-func adaptations(p *profile.Profile) (lines []string) {
+// describeAdaptations returns a line for each change that adapted a built-in profile to its broker.
+func describeAdaptations(p *profile.Profile) (lines []string) {
 	for _, change := range p.Adapted {
 		lines = append(lines, fmt.Sprintf("%s %s: %s", p.Name, p.AdaptedTo(), result.Plain(change)))
 	}

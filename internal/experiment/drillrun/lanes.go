@@ -37,7 +37,7 @@ func checkLanesFit(n, cpus int, memory int64) error {
 	byMemory := max(1, int(memory/laneMemory))
 	switch {
 	case memory > 0 && byMemory < min(n, byCPUs):
-		return fmt.Errorf("each lane needs %s of memory, and %s are available; use --parallel %d", gibibytes(laneMemory), gibibytes(uint64(memory)), byMemory)
+		return fmt.Errorf("each lane needs %s of memory, and %s are available; use --parallel %d", formatGiB(laneMemory), formatGiB(uint64(memory)), byMemory)
 	case n > byCPUs:
 		return fmt.Errorf("more than %d lanes on %s would starve each other; use --parallel %[1]d", byCPUs, result.Plural(cpus, "CPU"))
 	default:
@@ -106,4 +106,4 @@ func (r *Runner) StopLanes() error {
 	return errors.Join(failures...)
 }
 
-func gibibytes(bytes uint64) string { return fmt.Sprintf("%.1f GiB", float64(bytes)/(1<<30)) }
+func formatGiB(bytes uint64) string { return fmt.Sprintf("%.1f GiB", float64(bytes)/(1<<30)) }

@@ -124,7 +124,7 @@ func (r *Runner) Run(ctx context.Context, job drill.Job, dir string) drill.Outco
 	}
 	trial := &serviceTrial{Trial: job.Trial, serverFlags: r.options.Servers.Flags}
 	if job.Trial != nil {
-		trial.attach(&options)
+		trial.applyTo(&options)
 	}
 	if job.Pairing != nil {
 		job.Pairing.Diff = nil // of an earlier attempt
@@ -141,7 +141,7 @@ func (r *Runner) Run(ctx context.Context, job drill.Job, dir string) drill.Outco
 		o.Diff = job.Pairing.Diff
 	}
 	if job.Trial != nil {
-		trial.finish(&o, secret.From(ctx))
+		trial.completeOutcome(&o, secret.From(ctx))
 	}
 	return o
 }

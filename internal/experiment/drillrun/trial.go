@@ -19,8 +19,8 @@ type serviceTrial struct {
 	judgement   drill.Judgement
 }
 
-// attach adds the settings and the callback of the trial to a run.
-func (t *serviceTrial) attach(o *run.Options) {
+// applyTo adds the settings and the callback of the trial to a run.
+func (t *serviceTrial) applyTo(o *run.Options) {
 	t.Result = nil // discard the result of an earlier attempt
 	o.Drill, o.UntilHealed, o.CatchUp = true, t.Drill.UntilHealed || t.CatchUp, t.CatchUp
 	o.Judged = func(_ context.Context, res *result.Result, _ run.Leftovers) {
@@ -30,8 +30,8 @@ func (t *serviceTrial) attach(o *run.Options) {
 	}
 }
 
-// finish completes the outcome of the run.
-func (t *serviceTrial) finish(o *drill.Outcome, secrets *secret.Set) {
+// completeOutcome completes the outcome of the run.
+func (t *serviceTrial) completeOutcome(o *drill.Outcome, secrets *secret.Set) {
 	if t.Result != nil {
 		t.judgement.Apply(o)
 	}

@@ -32,17 +32,17 @@ type baseSide struct {
 	failed     bool // its last run ended with an error
 }
 
-// checkOwn returns an error if a path of the base leads into the working tree.
-func (s *baseSide) checkOwn(path string) error {
+// checkNotInWorkingTree returns an error if a path of the base leads into the working tree.
+func (s *baseSide) checkNotInWorkingTree(path string) error {
 	if target := fspath.Real(path); fspath.IsWithin(target, s.workingTree) && !fspath.IsWithin(target, s.checkout.Root) {
 		return fmt.Errorf("it would use %s of the working tree; refer to that file by a relative path", profile.Printable(target))
 	}
 	return nil
 }
 
-// checkComplete returns an error if a command names a file of the working tree that the base lacks.
-func (s *baseSide) checkComplete(command []string, dir string) error {
-	for _, file := range filesOf(command, process.InDir(dir)) {
+// checkFilesExist returns an error if a command names a file of the working tree that the base lacks.
+func (s *baseSide) checkFilesExist(command []string, dir string) error {
+	for _, file := range commandFiles(command, process.InDir(dir)) {
 		if fspath.IsWithin(fspath.Real(filepath.Dir(file)), s.workingTree) && !fspath.Exists(s.checkout.Path(file)) {
 			return fmt.Errorf("its checkout has no %s, which Git does not track; let service.build create it", profile.Printable(file))
 		}
@@ -53,7 +53,7 @@ func (s *baseSide) checkComplete(command []string, dir string) error {
 // sharedFiles returns the modification times of the files outside the base that service.command names.
 func (s *baseSide) sharedFiles(of *profile.UserService) map[string]time.Time {
 	times := map[string]time.Time{}
-	for _, file := range filesOf(of.Command, s.checkout.In(of.Dir)) {
+	for _, file := range commandFiles(of.Command, s.checkout.In(of.Dir)) {
 		if info, err := os.Stat(file); err == nil && info.Mode().IsRegular() && !fspath.IsWithin(fspath.Real(file), s.checkout.Root) {
 			times[file] = info.ModTime()
 		}
@@ -69,11 +69,11 @@ func (s *baseSide) checkCommands(p *profile.Profile, before map[string]time.Time
 		}
 	}
 	for _, command := range [][]string{p.Service.Command, p.Setup.Command} {
-		if err := s.checkComplete(command[:min(1, len(command))], p.Service.Dir); err != nil { // an argument may name an output
+		if err := s.checkFilesExist(command[:min(1, len(command))], p.Service.Dir); err != nil { // an argument may name an output
 			return err
 		}
-		for _, file := range filesOf(command, s.checkout.In(p.Service.Dir)) {
-			if err := s.checkOwn(file); err != nil {
+		for _, file := range commandFiles(command, s.checkout.In(p.Service.Dir)) {
+			if err := s.checkNotInWorkingTree(file); err != nil {
 				return err
 			}
 		}
@@ -84,27 +84,27 @@ func (s *baseSide) checkCommands(p *profile.Profile, before map[string]time.Time
 var errOtherCode = errors.New("the base's service read no file of its checkout, so both sides would run the same code, such as an installed package " +
 	"or an image; let service.build write into the repository, and service.command start that")
 
-// watch performs a run of the base. The first must read a file of the checkout, as the access times
+// watchRun performs a run of the base. The first must read a file of the checkout, as the access times
 // show: a command may name none, and still find code elsewhere.
-func (s *baseSide) watch(p *profile.Profile, run func() (*result.Result, error)) (r *result.Result, err error) {
+func (s *baseSide) watchRun(p *profile.Profile, run func() (*result.Result, error)) (r *result.Result, err error) {
 	defer func() { s.failed = err != nil }()
 	if s.checked || !p.Service.Configured() {
 		return run()
 	}
 	s.checked = true
 	files := filesBelow(s.checkout.Root)
-	probe := s.probe()
+	probe := s.probeFile()
 	files = slices.DeleteFunc(files, func(path string) bool { return slices.Contains(s.inputs, path) || !markUnread(path) })
 	markUnread(probe)
 	_, _ = os.ReadFile(probe) // a failure leaves it unread
 	r, err = run()
 	switch {
 	case err != nil:
-		if missing := s.checkComplete(p.Service.Command, p.Service.Dir); missing != nil {
+		if missing := s.checkFilesExist(p.Service.Command, p.Service.Dir); missing != nil {
 			err = fmt.Errorf("%w; %w", err, missing)
 		}
 	case !wasRead(probe):
-		s.unverified = !slices.ContainsFunc(filesOf(p.Service.Command, s.checkout.In(p.Service.Dir)), func(path string) bool { return slices.Contains(files, path) })
+		s.unverified = !slices.ContainsFunc(commandFiles(p.Service.Command, s.checkout.In(p.Service.Dir)), func(path string) bool { return slices.Contains(files, path) })
 	case !slices.ContainsFunc(files, wasRead):
 		_ = os.Remove(filepath.Join(r.Dir, result.FileResult)) // so that it is not reused
 		return nil, exit.Usage(errOtherCode)
@@ -112,8 +112,8 @@ func (s *baseSide) watch(p *profile.Profile, run func() (*result.Result, error))
 	return r, err
 }
 
-// probe returns the file with which watch tests whether the file system records reads.
-func (s *baseSide) probe() string { return filepath.Join(s.checkout.Root, ".git", "HEAD") }
+// probeFile returns the file with which watchRun tests whether the file system records reads.
+func (s *baseSide) probeFile() string { return filepath.Join(s.checkout.Root, ".git", "HEAD") }
 
 // filesBelow returns the regular files of a checkout.
 func filesBelow(root string) (files []string) {

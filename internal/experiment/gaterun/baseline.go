@@ -104,7 +104,7 @@ func (g *BaselineGate) CheckLoadSize() error {
 func (g *BaselineGate) Annotate(report *gate.Report) {
 	c := report.Comparison
 	report.Caveat = sameProgram(g.Profiles[compare.A], g.Profiles[compare.B])
-	c.Warnings = append(pointToBase(c.Settings, g.Profiles[compare.B]), c.Warnings...)
+	c.Warnings = append(adviseBaseFlag(c.Settings, g.Profiles[compare.B]), c.Warnings...)
 }
 
 // baselineSets returns the --set flags that apply to the baseline too: those of expect.busy_machine,

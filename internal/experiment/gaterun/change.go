@@ -101,7 +101,7 @@ func (c *Change) CheckLoadSize() error {
 
 // Base returns what a runner needs to run side A.
 func (c *Change) Base() *experiment.Base {
-	return &experiment.Base{Files: c.base.files, Checkout: c.base.checkout, Watch: c.base.watch}
+	return &experiment.Base{Files: c.base.files, Checkout: c.base.checkout, Watch: c.base.watchRun}
 }
 
 // Annotate adds the description of the sides and the caveats to the report. Call it after the runs, also
@@ -112,14 +112,14 @@ func (c *Change) Annotate(ctx context.Context, report *gate.Report) {
 	case report != nil:
 		c.caveats = slices.Insert(c.caveats, 0, environment)
 		report.Base = strings.Join(append([]string{c.description}, c.notes...), "; ")
-		report.Caveat = c.caveat()
+		report.Caveat = c.joinCaveats()
 	case environment != "" && ctx.Err() == nil: // a side may have failed for lack of a package
 		c.options.Warn("%s", environment)
 	}
 }
 
-// caveat returns what limits the verdict, for the headline.
-func (c *Change) caveat() string {
+// joinCaveats returns what limits the verdict, for the headline.
+func (c *Change) joinCaveats() string {
 	caveats := slices.DeleteFunc(c.caveats, func(text string) bool { return text == "" })
 	if c.base.unverified {
 		caveats = append(caveats, "the base may have run other code ($TMPDIR has noatime)")

@@ -79,7 +79,7 @@ func (c *Change) readBaseProfile(path, name string, o loader.Overrides) (*profil
 		if !filepath.IsAbs(file) {
 			file = filepath.Join(filepath.Dir(path), file)
 		}
-		if err := c.base.checkOwn(file); err != nil {
+		if err := c.base.checkNotInWorkingTree(file); err != nil {
 			return nil, err
 		}
 		if info, err := os.Stat(file); err == nil && !info.IsDir() { // runs do not read a directory of migrations again

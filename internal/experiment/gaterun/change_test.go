@@ -130,7 +130,7 @@ func TestExplainRoute(t *testing.T) {
 		b := routedGate()
 		b.rerouted = c.rerouted
 		if c.ofBase {
-			_, _ = b.base.watch(b.Profiles[compare.A], func() (*result.Result, error) { return nil, c.err })
+			_, _ = b.base.watchRun(b.Profiles[compare.A], func() (*result.Result, error) { return nil, c.err })
 		}
 		if err := b.ExplainRoute(exit.Environment(c.err)); err.Error() != c.want || exit.Code(err) != result.ExitEnvironment {
 			t.Errorf("%s: exit %d, %v, want %s", name, exit.Code(err), err, c.want)

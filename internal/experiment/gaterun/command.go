@@ -60,9 +60,9 @@ func keepCommands(p, previous *profile.Profile, sets []string) (lines []string) 
 	return lines
 }
 
-// pointToBase returns a warning if the sides of a gate with --baseline differ in their build or schema, or
+// adviseBaseFlag returns a warning if the sides of a gate with --baseline differ in their build or schema, or
 // share a build. A baseline is stored, so it does not follow the target branch in these.
-func pointToBase(settings []compare.Difference, candidate *profile.Profile) []string {
+func adviseBaseFlag(settings []compare.Difference, candidate *profile.Profile) []string {
 	differs := slices.ContainsFunc(settings, func(d compare.Difference) bool {
 		return d.Path == "service.command" || d.Path == "service.build" || strings.HasPrefix(d.Path, "setup.")
 	})
@@ -78,8 +78,8 @@ func sameProgram(baseline, candidate *profile.Profile) string {
 	for i := range commandKeys {
 		a := *commandsOf(baseline)[i]
 		b := *commandsOf(candidate)[i]
-		filesA := filesOf(a, process.InDir(baseline.Service.Dir))
-		filesB := filesOf(b, process.InDir(candidate.Service.Dir))
+		filesA := commandFiles(a, process.InDir(baseline.Service.Dir))
+		filesB := commandFiles(b, process.InDir(candidate.Service.Dir))
 		if len(filesB) == 0 || !slices.EqualFunc(filesA, filesB, fspath.SameFile) {
 			continue
 		}
@@ -92,9 +92,9 @@ func sameProgram(baseline, candidate *profile.Profile) string {
 	return ""
 }
 
-// filesOf returns the program of a command, and the files and directories that its arguments name:
+// commandFiles returns the program of a command, and the files and directories that its arguments name:
 // the code may be the script of an interpreter, or be on a class path.
-func filesOf(command []string, in *process.Checkout) []string {
+func commandFiles(command []string, in *process.Checkout) []string {
 	if len(command) == 0 {
 		return nil
 	}

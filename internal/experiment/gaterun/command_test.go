@@ -12,11 +12,11 @@ import (
 	"spillway/internal/testutil/must"
 )
 
-func TestPointToBase(t *testing.T) {
+func TestAdviseBaseFlag(t *testing.T) {
 	t.Parallel()
 	p := &profile.Profile{Service: profile.UserService{Command: []string{"service"}}}
 	for path, want := range map[string]int{"service.command": 1, "setup.sql": 1, "service.env.PREFETCH": 0} {
-		if got := pointToBase([]compare.Difference{{Path: path}}, p); len(got) != want {
+		if got := adviseBaseFlag([]compare.Difference{{Path: path}}, p); len(got) != want {
 			t.Errorf("%s: %q, want %d", path, got, want)
 		}
 	}

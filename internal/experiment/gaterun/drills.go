@@ -34,8 +34,8 @@ type DrillOptions struct {
 // RunSeries runs the pairs of s, and then the drills that g names, and returns the report of g. s must
 // come from rn.
 func RunSeries(ctx context.Context, g gate.Gate, rn *experiment.Runner, s *compare.Series, o DrillOptions) (*gate.Report, error) {
-	drills := &gateDrills{options: o, runner: rn, seed: uint64(time.Now().UnixMicro()), suites: map[string]*drill.Suite{}, series: map[string]int{}}
-	g.Drills.Run = drills.run
+	drills := &gateDrills{options: o, runner: rn, seed: uint64(time.Now().UnixMicro()), suites: map[string]*drill.Suite{}, seriesCount: map[string]int{}}
+	g.Drills.Run = drills.runOnSide
 	if rn.Base != nil {
 		blameFailedStarts(s)
 	}
@@ -48,19 +48,19 @@ type gateDrills struct {
 	runner  *experiment.Runner
 	seed    uint64 // of both sides, so that their counts can be compared
 
-	suites map[string]*drill.Suite // each keeps its reference runs for the repeats
-	series map[string]int          // how many a side has had
+	suites      map[string]*drill.Suite // each keeps its reference runs for the repeats
+	seriesCount map[string]int          // how many a side has had
 }
 
-// run implements gate.Drills.Run.
-func (g *gateDrills) run(ctx context.Context, side string, names []string) (outcomes []gate.DrillOutcome, _ error) {
+// runOnSide implements gate.Drills.Run.
+func (g *gateDrills) runOnSide(ctx context.Context, side string, names []string) (outcomes []gate.DrillOutcome, _ error) {
 	rn := g.runner.ForSide(side)
 	p := g.options.Profiles[side]
 	if g.suites[side] == nil || slices.Contains(names, trial.SteadyLoad) {
 		g.suites[side] = newGateSuite(rn, p)
 		g.suites[side].SharedSeed = g.seed
 	}
-	g.series[side]++
+	g.seriesCount[side]++
 	runner := drillrun.NewOnServers(drillrun.Options{
 		Panel: rn.Panel, Exporter: rn.Exporter, Files: rn.Files, Checkout: rn.Checkout, Servers: g.options.Servers, Warn: g.options.Warn,
 	}, rn.Servers, p.Topology.Nodes)
@@ -69,7 +69,7 @@ func (g *gateDrills) run(ctx context.Context, side string, names []string) (outc
 	if len(names) > 1 { // the further lanes start only now, so that they disturb no pair
 		_, _ = runner.StartLanes(ctx, drillrun.LanesFor(g.options.MaxLanes, p, drills), p) // the first lane has its servers, so it cannot fail
 	}
-	series := runner.NewSeries(filepath.Join(g.options.Dir, "drills-"+side, strconv.Itoa(g.series[side])))
+	series := runner.NewSeries(filepath.Join(g.options.Dir, "drills-"+side, strconv.Itoa(g.seriesCount[side])))
 	series.Progress = func(step string, done, total int, left time.Duration) {
 		rn.Panel.BeginStep(SideNames[side]+", "+step, done, total, left)
 	}

@@ -66,7 +66,7 @@ func (s *baseSide) environmentCaveat(service *profile.UserService, edited []stri
 // Without them, every file counts as read.
 func (s *baseSide) usedOutsidePackages() bool {
 	files := filesBelow(s.checkout.Root)
-	recorded := wasRead(s.probe())
+	recorded := wasRead(s.probeFile())
 	sites := map[string]bool{} // directories with installed packages
 	for _, file := range files {
 		if dir := filepath.Dir(file); strings.HasSuffix(dir, ".dist-info") {

@@ -25,18 +25,18 @@ import (
 
 // prober makes the runs that a plan lacks.
 type prober struct {
-	options RunOptions
-	pl      *Planner
-	runner  *experiment.Runner
-	runs    []plan.Run
-	made    []string // the settings of each probe
+	options   RunOptions
+	planner   *Planner
+	runner    *experiment.Runner
+	runs      []plan.Run
+	triedSets []string // the settings of each probe
 }
 
 // Measure runs a profile, with --set arguments, until its runs give a plan.
 func (pl *Planner) Measure(ctx context.Context, source profile.Source, sets []string, o RunOptions) (err error) {
 	pl.source = &source
-	pr := &prober{options: o, pl: pl}
-	p, err := pr.start(ctx, sets)
+	pr := &prober{options: o, planner: pl}
+	p, err := pr.readProfile(ctx, sets)
 	if err != nil {
 		return err
 	}
@@ -45,15 +45,15 @@ func (pl *Planner) Measure(ctx context.Context, source profile.Source, sets []st
 	}
 	pr.runner.Panel.ExpectBacklog()
 	defer func() { err = exit.WithWriteError(err, pr.runner.Close()) }()
-	for len(pr.made) < userservice.MaxProbes {
+	for len(pr.triedSets) < userservice.MaxProbes {
 		probe := pr.nextProbe(p)
-		if probe == nil || slices.Contains(pr.made, strings.Join(probe.Sets, " ")) {
+		if probe == nil || slices.Contains(pr.triedSets, strings.Join(probe.Sets, " ")) {
 			break
 		}
-		if err := pr.measure(ctx, probe); err != nil {
+		if err := pr.runProbe(ctx, probe); err != nil {
 			return err
 		}
-		if err := interrupt.Do(ctx.Done(), func() error { return pl.build(pr.runs, pr.planSets()) }); err != nil {
+		if err := interrupt.Do(ctx.Done(), func() error { return pl.computePlan(pr.runs, pr.planSets()) }); err != nil {
 			return err
 		}
 	}
@@ -62,21 +62,21 @@ func (pl *Planner) Measure(ctx context.Context, source profile.Source, sets []st
 
 func (pr *prober) nextProbe(p *profile.Profile) *plan.Probe {
 	if p.Service.Configured() {
-		return userservice.NextProbe(p, pr.runs, pr.pl.service)
+		return userservice.NextProbe(p, pr.runs, pr.planner.service)
 	}
 	return builtin.NextProbe(pr.runs)
 }
 
-// start reads the profile, and refuses a question that no run could answer.
-func (pr *prober) start(ctx context.Context, sets []string) (*profile.Profile, error) {
-	pl := pr.pl
+// readProfile reads the profile, and refuses a question that no run could answer.
+func (pr *prober) readProfile(ctx context.Context, sets []string) (*profile.Profile, error) {
+	pl := pr.planner
 	p, err := interrupt.Call(ctx.Done(), func() (*profile.Profile, error) {
 		return loader.Parse(*pl.source, loader.Overrides{URI: pr.options.URI})
 	})
 	if err != nil {
 		p = &profile.Profile{} // it may be complete only with --set
 	}
-	pl.userSets = pl.statedBy(p, sets)
+	pl.userSets = pl.moveSetsToRequest(p, sets)
 	if p, err = pr.profileOf(nil); err != nil {
 		return nil, err
 	}
@@ -106,38 +106,38 @@ func (pr *prober) start(ctx context.Context, sets []string) (*profile.Profile, e
 
 // profileOf returns the user's profile with the settings of a probe.
 func (pr *prober) profileOf(sets []string) (*profile.Profile, error) {
-	return pr.options.load(*pr.pl.source, pr.pl.userSets, sets)
+	return pr.options.loadProfile(*pr.planner.source, pr.planner.userSets, sets)
 }
 
 // planSets returns those of the user's settings that a probe replaces. The runs have the others.
 func (pr *prober) planSets() []string {
 	if !pr.runs[0].Profile.Service.Configured() {
-		return pr.pl.userSets
+		return pr.planner.userSets
 	}
-	return slices.DeleteFunc(slices.Clone(pr.pl.userSets), func(set string) bool {
+	return slices.DeleteFunc(slices.Clone(pr.planner.userSets), func(set string) bool {
 		key, _, _ := strings.Cut(set, "=")
 		return !slices.Contains([]string{"service.count", "load.arrivals", "load.duration", "load.warmup", "drain.timeout", "topology.time_scale"}, key)
 	})
 }
 
-// measure runs a probe. If the service's delays cannot be shortened that much, it tries once more at their full length.
-func (pr *prober) measure(ctx context.Context, probe *plan.Probe) error {
-	pr.made = append(pr.made, strings.Join(probe.Sets, " "))
+// runProbe runs a probe. If the service's delays cannot be shortened that much, it tries once more at their full length.
+func (pr *prober) runProbe(ctx context.Context, probe *plan.Probe) error {
+	pr.triedSets = append(pr.triedSets, strings.Join(probe.Sets, " "))
 	p, err := pr.profileOf(probe.Sets)
 	if err != nil {
 		return err
 	}
-	dir := filepath.Join(pr.pl.Dir, freeRunName(pr.pl.Dir, "run"))
+	dir := filepath.Join(pr.planner.Dir, freeRunName(pr.planner.Dir, "run"))
 	res, err := compare.ReadOrRun(ctx, dir, "", func(ctx context.Context, dir string) (*result.Result, error) {
 		const usual = 4
 		n := len(pr.runs)
-		left := time.Duration(max(1, usual-n)) * (p.Load.Warmup + p.Load.Duration + verifyOverhead)
+		left := time.Duration(max(1, usual-n)) * (p.Load.Warmup + p.Load.Duration + runOverhead)
 		pr.runner.Panel.BeginStep(fmt.Sprintf("run %d: measuring %s", n+1, probe.Purpose), n, max(usual, n+1), left)
 		return pr.runner.Run(ctx, p, probe.Purpose, dir, experiment.EarlyEnd{})
 	})
 	if full := probe.Unshortened(); full != nil && ctx.Err() == nil && errors.Is(err, run.ErrEnvironment) {
 		_ = os.RemoveAll(dir) // this command made it, and a later plan from its directory would only exclude it
-		return pr.measure(ctx, full)
+		return pr.runProbe(ctx, full)
 	}
 	switch {
 	case err != nil:

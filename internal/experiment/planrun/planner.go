@@ -42,8 +42,8 @@ type RunOptions struct {
 	StartRunner func(context.Context, *profile.Profile) (*experiment.Runner, error)
 }
 
-// load returns a profile with --set arguments applied.
-func (o *RunOptions) load(source profile.Source, sets ...[]string) (*profile.Profile, error) {
+// loadProfile returns a profile with --set arguments applied.
+func (o *RunOptions) loadProfile(source profile.Source, sets ...[]string) (*profile.Profile, error) {
 	return o.Loader.ToRun(source, loader.Overrides{URI: o.URI, Sets: slices.Concat(sets...)})
 }
 
@@ -61,7 +61,7 @@ func (pl *Planner) ExceedsRun() bool { return pl.service != nil && pl.service.Ex
 // MeasuredKeys returns the keys of --set with which the command has made its runs, and which the plan does not need again.
 func (pl *Planner) MeasuredKeys() (keys []string) {
 	for _, set := range pl.userSets {
-		if key, _, _ := strings.Cut(set, "="); !slices.Contains(pl.Base.fixed, key) {
+		if key, _, _ := strings.Cut(set, "="); !slices.Contains(pl.Base.fixedKeys, key) {
 			keys = append(keys, key)
 		}
 	}
@@ -71,7 +71,7 @@ func (pl *Planner) MeasuredKeys() (keys []string) {
 // UnmeasuredKeys returns the keys of --set in which the plan differs from its runs. A further run with
 // them could not be compared with those, and would be excluded.
 func (pl *Planner) UnmeasuredKeys() []string {
-	return slices.DeleteFunc(slices.Clone(pl.Base.fixed), func(key string) bool {
+	return slices.DeleteFunc(slices.Clone(pl.Base.fixedKeys), func(key string) bool {
 		return !slices.ContainsFunc(pl.Plan.Certainty.Ignored, func(setting string) bool {
 			path, _, _ := strings.Cut(setting, "=")
 			return strings.HasPrefix(key+".", path+".") || strings.HasPrefix(path, key+".")

@@ -30,7 +30,7 @@ import (
 func (pl *Planner) FromRuns(from, sets []string) error {
 	runs, shortened, err := readRuns(from)
 	if err == nil {
-		err = pl.build(runs, pl.statedBy(runs[0].Profile, sets))
+		err = pl.computePlan(runs, pl.moveSetsToRequest(runs[0].Profile, sets))
 	}
 	if err == nil && shortened > 0 {
 		pl.Plan.Notes = append(pl.Plan.Notes, result.RunsText(shortened)+" ended early, and did not count; repeat the search or the sweep with --stop-early=false to use overloads")
@@ -38,9 +38,9 @@ func (pl *Planner) FromRuns(from, sets []string) error {
 	return err
 }
 
-// statedBy moves to the request the --set arguments that a service's profile may have no use for: its retry settings, and
+// moveSetsToRequest moves to the request the --set arguments that a service's profile may have no use for: its retry settings, and
 // more instances than a run can start. It returns the others.
-func (pl *Planner) statedBy(p *profile.Profile, sets []string) (others []string) {
+func (pl *Planner) moveSetsToRequest(p *profile.Profile, sets []string) (others []string) {
 	req := &pl.Request
 	service := p.Service.Configured()
 	for _, set := range sets {
@@ -58,12 +58,12 @@ func (pl *Planner) statedBy(p *profile.Profile, sets []string) (others []string)
 	return others
 }
 
-// build computes the plan from runs, with settings applied to the profile of the first.
-func (pl *Planner) build(runs []plan.Run, sets []string) (err error) {
-	if pl.Base, err = newPlanBase(runs[0], sets); err != nil {
+// computePlan computes the plan from runs, with settings applied to the profile of the first.
+func (pl *Planner) computePlan(runs []plan.Run, sets []string) (err error) {
+	if pl.Base, err = newBase(runs[0], sets); err != nil {
 		return err
 	}
-	if err := pl.Base.complete(&pl.Request); err != nil {
+	if err := pl.Base.completeRequest(&pl.Request); err != nil {
 		return exit.Usage(err)
 	}
 	if p := pl.Base.Profile; p.Service.Configured() {
@@ -123,20 +123,20 @@ var errShortened = errors.New("every run was ended early, so none can calibrate 
 
 // Base is the profile that a plan starts from: that of the first run, with --set applied.
 type Base struct {
-	File    string
-	Sets    []string // path=value: those of impliedSets, then the user's
-	fixed   []string // paths that the user has set, which the plan must not change
-	Profile *profile.Profile
+	File      string
+	Sets      []string // path=value: those of impliedSets, then the user's
+	fixedKeys []string // paths that the user has set, which the plan must not change
+	Profile   *profile.Profile
 }
 
-func newPlanBase(first plan.Run, userSets []string) (*Base, error) {
+func newBase(first plan.Run, userSets []string) (*Base, error) {
 	sets, err := loader.ParseSets(userSets)
 	if err != nil {
 		return nil, exit.Usage(err)
 	}
 	b := &Base{File: filepath.Join(first.Result.Dir, result.FileProfile)}
 	for _, set := range sets {
-		b.fixed = append(b.fixed, set.Path)
+		b.fixedKeys = append(b.fixedKeys, set.Path)
 		b.Sets = append(b.Sets, impliedSets(&first.Profile.Workers, set)...)
 	}
 	b.Sets = append(b.Sets, userSets...)
@@ -157,15 +157,15 @@ func impliedSets(saved *profile.Workers, set profile.Set) []string {
 	return nil
 }
 
-// complete fills in the parts of the request that come from the profile.
-func (b *Base) complete(req *plan.Request) error {
+// completeRequest fills in the parts of the request that come from the profile.
+func (b *Base) completeRequest(req *plan.Request) error {
 	load := &b.Profile.Load
-	if req.Size != 0 && req.Size != load.Size && slices.Contains(b.fixed, "load.size") {
+	if req.Size != 0 && req.Size != load.Size && slices.Contains(b.fixedKeys, "load.size") {
 		return fmt.Errorf("%w: --size and --set load.size differ; give one of them", exit.ErrUsage)
 	}
-	req.KeysSetByUser = b.fixed
+	req.KeysSetByUser = b.fixedKeys
 	req.Size = cmp.Or(req.Size, load.Size)
-	if slices.Contains(b.fixed, "load.arrivals") {
+	if slices.Contains(b.fixedKeys, "load.arrivals") {
 		req.Arrivals = load.Arrivals
 	}
 	return nil

@@ -20,9 +20,9 @@ import (
 	"spillway/internal/sys/interrupt"
 )
 
-// verifyOverhead is the estimated time that a run takes in addition to its load, for the progress
+// runOverhead is the estimated time that a run takes in addition to its load, for the progress
 // bar.
-const verifyOverhead = 5 * time.Second
+const runOverhead = 5 * time.Second
 
 // VerifyOptions configure the run that verifies a plan.
 type VerifyOptions struct {
@@ -56,7 +56,7 @@ func (pl *Planner) Verify(ctx context.Context, o VerifyOptions) error {
 	name := freeRunName(pl.Dir, "verify")
 	dir := filepath.Join(pl.Dir, name)
 	res, err := compare.ReadOrRun(ctx, dir, "", func(ctx context.Context, dir string) (*result.Result, error) {
-		runner.Panel.BeginStep("verifying the plan", 0, 1, check.Length()+verifyOverhead)
+		runner.Panel.BeginStep("verifying the plan", 0, 1, check.Length()+runOverhead)
 		return runner.Run(ctx, p, strings.Join(pl.Plan.Sets(), " "), dir, experiment.EarlyEnd{})
 	})
 	closeErr := runner.Close()
@@ -83,13 +83,13 @@ func (pl *Planner) Verify(ctx context.Context, o VerifyOptions) error {
 // profileToVerify returns the profile that the plan started from, with the settings of the check.
 func (pl *Planner) profileToVerify(o *RunOptions, check *plan.Check) (*profile.Profile, error) {
 	if pl.source != nil {
-		return o.load(*pl.source, pl.userSets, check.Sets)
+		return o.loadProfile(*pl.source, pl.userSets, check.Sets)
 	}
 	source, err := o.Loader.Source(pl.Base.File, nil)
 	if err != nil {
 		return nil, err
 	}
-	return o.load(source, pl.Base.Sets, check.Sets)
+	return o.loadProfile(source, pl.Base.Sets, check.Sets)
 }
 
 // freeRunName returns an unused directory name for a run. Existing runs may belong to

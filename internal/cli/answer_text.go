@@ -10,8 +10,6 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/spf13/cobra"
-
 	"spillway/internal/analysis/compare"
 	"spillway/internal/analysis/gate"
 	"spillway/internal/analysis/plan"
@@ -97,10 +95,6 @@ func savedText(answer *report.Answer) (t answerText, err error) {
 		return t, fmt.Errorf("%w: %w", report.ErrNotAnswer, err)
 	}
 	return t, nil
-}
-
-func addVerboseFlag(cmd *cobra.Command, verbose *bool) {
-	cmd.Flags().BoolVar(verbose, "verbose", false, "print all details, not only the answer that fits a screen, and where the wall time went")
 }
 
 // printScreen prints a command's answer. Its commands name the program as the user did, if that was

@@ -212,3 +212,7 @@ func (d *durationFlag) String() string {
 	}
 	return time.Duration(*d).String()
 }
+
+func addVerboseFlag(cmd *cobra.Command, verbose *bool) {
+	cmd.Flags().BoolVar(verbose, "verbose", false, "print all details, not only the answer that fits a screen, and where the wall time went")
+}

@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"encoding/json"
 	"errors"
 	"io"
 	"io/fs"
@@ -64,4 +65,11 @@ func strictExit(checks result.Checks) error {
 		return nil
 	}
 	return exit.New(result.ExitInvalid, errors.New("--strict: "+result.NotCheckedClause(names)))
+}
+
+func printJSON(w io.Writer, v any) error {
+	e := json.NewEncoder(w)
+	e.SetEscapeHTML(false)
+	e.SetIndent("", "  ")
+	return e.Encode(v)
 }

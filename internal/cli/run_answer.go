@@ -84,21 +84,3 @@ func suggestDrillOrSearch(root *cobra.Command, again commandLine, p *profile.Pro
 		return again.formatSupportedBy(root, "search")
 	}
 }
-
-// formatSupportedBy is formatAs for another subcommand, without the flags that it lacks.
-func (r commandLine) formatSupportedBy(root *cobra.Command, name string) string {
-	cmd, _, _ := root.Find([]string{name}) // name is a constant
-	r.flags = slices.DeleteFunc(slices.Clone(r.flags), func(f [2]string) bool { return cmd.Flags().Lookup(f[0]) == nil })
-	return r.formatAs(name)
-}
-
-// asSettings replaces each shortcut flag by its --set, which other commands accept, and which a
-// later --set can override.
-func (r commandLine) asSettings() commandLine {
-	for _, s := range shortcuts {
-		if i := slices.IndexFunc(r.flags, func(f [2]string) bool { return f[0] == s.name }); i >= 0 {
-			r = r.withoutFlags(s.name).withSets(s.path + "=" + r.flags[i][1])
-		}
-	}
-	return r
-}

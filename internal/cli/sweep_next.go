@@ -14,15 +14,15 @@ import (
 )
 
 // suggestAfterSweep returns the command that follows a sweep.
-func suggestAfterSweep(s *sweep.Series, report *sweep.Report, r commandLine) []series.Next {
+func suggestAfterSweep(s *sweep.Series, report *sweep.Report, typed commandLine) []series.Next {
 	outcome, cell := report.Outcome()
-	again := r.withFlag("out", s.Dir).withoutFlags("budget")
+	again := typed.withFlag("out", s.Dir).withoutFlags("budget")
 	switch c := report.Choice; {
 	case outcome == sweep.Recommended:
-		return []series.Next{suggestAfterRecommendation(s, report, cell, r)}
+		return []series.Next{suggestAfterRecommendation(s, report, cell, typed)}
 	case report.TooBusy():
 		return []series.Next{
-			{Why: acceptNoise, Command: r.withSets(compare.SetBusyMachine).formatAs("sweep")},
+			{Why: acceptNoise, Command: typed.withSets(compare.SetBusyMachine).formatAs("sweep")},
 			{Why: "Or repeat the invalid runs when the machine is less busy", Command: again.formatAs("sweep")},
 		}
 	case report.Unmeasured() > 0 || outcome == sweep.Undecided && (c.Final == nil || c.Final.Pairs == 0) && !report.Broken():
@@ -35,17 +35,17 @@ func suggestAfterSweep(s *sweep.Series, report *sweep.Report, r commandLine) []s
 }
 
 // suggestAfterRecommendation returns the command that finds the limit of the recommended setting.
-func suggestAfterRecommendation(s *sweep.Series, report *sweep.Report, cell int, r commandLine) series.Next {
-	if r.profile == loader.Stdin { // standard input cannot be read again, but each run has a copy of the profile
-		r.profile = filepath.Join(sweeprun.CellDir(s.Dir, cell), result.FileProfile)
+func suggestAfterRecommendation(s *sweep.Series, report *sweep.Report, cell int, typed commandLine) series.Next {
+	if typed.profile == loader.Stdin { // standard input cannot be read again, but each run has a copy of the profile
+		typed.profile = filepath.Join(sweeprun.CellDir(s.Dir, cell), result.FileProfile)
 	}
-	r = r.withoutFlags("vary", "repeat", "sample", "pairs", "seed", "stop-early", "budget").withSets(report.Settings(cell)...)
+	typed = typed.withoutFlags("vary", "repeat", "sample", "pairs", "seed", "stop-early", "budget").withSets(report.Settings(cell)...)
 	switch p := s.Profiles[cell]; {
 	case p.Load.Closed() || p.Load.ReplaysOnly():
-		return series.Next{Why: "Run the recommended setting", Command: r.formatAs("run")}
+		return series.Next{Why: "Run the recommended setting", Command: typed.formatAs("run")}
 	case len(p.Faults) > 0:
-		return series.Next{Why: "Find the longest outage that the recommended setting survives", Command: r.withFlag("for", forOutage).formatAs("search")}
+		return series.Next{Why: "Find the longest outage that the recommended setting survives", Command: typed.withFlag("for", forOutage).formatAs("search")}
 	default: // a search chooses the length of its runs
-		return series.Next{Why: "Find the highest rate that the recommended setting sustains", Command: r.withoutSets("load.duration").formatAs("search")}
+		return series.Next{Why: "Find the highest rate that the recommended setting sustains", Command: typed.withoutSets("load.duration").formatAs("search")}
 	}
 }

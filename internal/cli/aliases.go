@@ -1,7 +1,6 @@
 package cli
 
 import (
-	"fmt"
 	"slices"
 	"strings"
 
@@ -12,8 +11,8 @@ import (
 
 // This file has the spellings that make a flag mean the same in every command.
 
-// withJSONSwitch lets the --json of drill, which takes a file, also be the switch that it is elsewhere:
-// before a flag, or at the end, it means --json=-. pflag has no such flags.
+// withJSONSwitch rewrites the --json of drill to --json=- if no value follows it. That flag takes a file,
+// but should also work as a switch, as it does in other commands. pflag cannot express both.
 func withJSONSwitch(root *cobra.Command, args []string) []string {
 	if cmd, _, _ := root.Find(args); cmd.Name() != "drill" { // an unknown command is reported later
 		return args
@@ -63,7 +62,7 @@ func addJSONFormatFlag(cmd *cobra.Command, format *string) {
 		case *asJSON && !explicit:
 			*format = "json"
 		case *asJSON && *format != "json" && sourceVariable(flags.Lookup("json")) == "":
-			return exit.Usage(fmt.Errorf("%w: --json cannot be combined with --format %q", exit.ErrUsage, *format))
+			return exit.InvalidUsagef("--json cannot be combined with --format %q", *format)
 		}
 		return run(cmd, args)
 	}

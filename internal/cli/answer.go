@@ -24,8 +24,9 @@ import (
 // gate. It writes answer.json with its secrets masked, and renders report.html from that file. It
 // returns the path of report.html, or "" if none was written.
 func saveAnswer(ctx context.Context, dir string, answer any) (page string, err error) {
-	if _, err := report.ReadAnswer(dir); errors.Is(err, report.ErrNotAnswer) && !isEmptyFile(filepath.Join(dir, report.FileAnswer)) {
-		return "", foreignFileError(filepath.Join(dir, report.FileAnswer))
+	path := filepath.Join(dir, report.FileAnswer)
+	if _, err := report.ReadAnswer(dir); errors.Is(err, report.ErrNotAnswer) && !isEmptyFile(path) {
+		return "", foreignFileError(path)
 	}
 	if err := writeAnswerFile(ctx, dir, answer); err != nil {
 		return "", err
@@ -100,7 +101,8 @@ func isEmptyFile(path string) bool {
 }
 
 func foreignFileError(path string) error {
-	return exit.Environment(fmt.Errorf("%s is not from an earlier run of this command and was not replaced; remove it, or use -o to write elsewhere", profile.Printable(path)))
+	return exit.Environment(fmt.Errorf("%s is not from an earlier run of this command and was not replaced; remove it, or use -o to write elsewhere",
+		profile.Printable(path)))
 }
 
 // answerDir returns the directory that path refers to, and whether it holds a saved answer and not
@@ -141,8 +143,8 @@ func (a *app) writeAnswer(answer *report.Answer, dir string, f *reportFlags) err
 		_, err := answer.HTML(a.stdout, ".")
 		return err
 	case f.format != "html" && f.format != "text":
-		return exit.Usage(fmt.Errorf("%w: --format %s is for single runs, and %s holds the result of a %s; use html or json, or name one of its runs",
-			exit.ErrUsage, f.format, profile.Printable(dir), profile.Printable(answer.Command)))
+		return exit.InvalidUsagef("--format %s is for single runs, and %s holds the result of a %s; use html or json, or name one of its runs",
+			f.format, profile.Printable(dir), profile.Printable(answer.Command))
 	}
 	page := cmp.Or(f.out, filepath.Join(dir, result.FileReport))
 	err := savePage(answer, page, f.out != "")
@@ -176,7 +178,8 @@ func notARunError(path string) error {
 	case isAnswer || hasDrillRuns(path):
 		return fmt.Errorf("%s holds the result of several runs; pass it as the only argument", name)
 	case run == "":
-		return fmt.Errorf("%s is not a run directory: it has no %s; specify the directory that a run wrote, by default results/<run-id>", name, result.FileResult)
+		return fmt.Errorf("%s is not a run directory: it has no %s; specify the directory that a run wrote, by default results/<run-id>",
+			name, result.FileResult)
 	case fspath.Exists(page):
 		return fmt.Errorf("%s holds several runs; open %s, or name one run, such as %s", name, profile.Printable(page), profile.Printable(run))
 	default:

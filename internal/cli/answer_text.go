@@ -35,7 +35,7 @@ type answerText struct {
 	page   string // path of report.html, beside answer.json; "" if the answer was not saved
 }
 
-// bindRenderer returns a function that renders one value.
+// bindRenderer returns a function that calls render with value.
 func bindRenderer[T any](render func(io.Writer, T) error, value T) func(io.Writer) error {
 	return func(w io.Writer) error { return render(w, value) }
 }
@@ -97,10 +97,11 @@ func savedText(answer *report.Answer) (t answerText, err error) {
 	return t, nil
 }
 
-// printScreen prints a command's answer. Its commands name the program as the user did, if that was
-// a relative path such as bin/spillway.
+// printScreen prints a command's answer. If the user started the program by a relative path, such as
+// bin/spillway, the suggested commands use that path.
 func (a *app) printScreen(s terminal.Screen) error {
-	if masking, ok := a.stdout.(*secret.Writer); ok { // it would not find a secret that was wrapped or cut
+	// Secrets are masked before the layout, since the writer cannot find one that was wrapped or cut.
+	if masking, ok := a.stdout.(*secret.Writer); ok {
 		s.Headline = masking.Redact(s.Headline)
 		s.Fields = slices.Clone(s.Fields)
 		for i := range s.Fields {

@@ -40,7 +40,8 @@ func usageArgs(check cobra.PositionalArgs) cobra.PositionalArgs {
 			}
 		}
 		example, _, _ := strings.Cut(cmd.Example, "\n")
-		return exit.Usage(fmt.Errorf("%s needs %s. For example:\n%s", strings.TrimPrefix(cmd.CommandPath(), "spillway "), requiredArguments[cmd.CommandPath()], example))
+		name := strings.TrimPrefix(cmd.CommandPath(), "spillway ")
+		return exit.Usage(fmt.Errorf("%s needs %s. For example:\n%s", name, requiredArguments[cmd.CommandPath()], example))
 	}
 }
 

@@ -2,7 +2,6 @@ package cli
 
 import (
 	"cmp"
-	"fmt"
 	"net/url"
 	"slices"
 	"strings"
@@ -56,7 +55,7 @@ func (a *app) addressesForBroker(f serverFlags, name string) (serverFlags, error
 		return f, nil
 	}
 	if f.onCommandLine("uri") {
-		return f, exit.Usage(fmt.Errorf("%w: --uri is an address of %s, but the broker is %s; change one of them", exit.ErrUsage, uriBroker, name))
+		return f, exit.InvalidUsagef("--uri is an address of %s, but the broker is %s; change one of them", uriBroker, name)
 	}
 	f.uris = nil
 	if variable := variablePrefix + strings.ToUpper(name); a.getenv(variable) != "" {
@@ -129,9 +128,11 @@ func userIn(uris []string) *url.Userinfo {
 // tlsOrigins names the flags and variables that hold TLS settings, or returns "" if there are none.
 func (f *serverFlags) tlsOrigins() string {
 	var origins []string
-	for _, setting := range [][2]string{{"tls-ca", f.tls.CAFile}, {"tls-cert", f.tls.CertFile}, {"tls-key", f.tls.KeyFile}, {"tls-server-name", f.tls.ServerName}} {
-		if setting[1] != "" {
-			origins = append(origins, f.originOf(setting[0]))
+	for _, setting := range []struct{ flag, value string }{
+		{"tls-ca", f.tls.CAFile}, {"tls-cert", f.tls.CertFile}, {"tls-key", f.tls.KeyFile}, {"tls-server-name", f.tls.ServerName},
+	} {
+		if setting.value != "" {
+			origins = append(origins, f.originOf(setting.flag))
 		}
 	}
 	return strings.Join(origins, ", ")

@@ -1,5 +1,5 @@
-// Package cli implements the command line, with one file per command. It parses flags, wires up the
-// parts of a run and prints results. It contains no message-handling logic.
+// Package cli implements the command line. It parses flags, calls the packages that do the work, and
+// prints their results. The files of a command start with its name.
 package cli
 
 import (

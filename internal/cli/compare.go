@@ -162,7 +162,7 @@ func compareExit(err error, brokeGuarantee bool) error {
 // comparePairs runs two profiles in pairs and returns the directories of both sides.
 func (a *app) comparePairs(cmd *cobra.Command, args []string, f *compareFlags, metrics []compare.Metric) (dirs []string, err error) {
 	if len(args) != 2 {
-		return nil, exit.Usage(fmt.Errorf("%w: --run takes two profiles, not %d", exit.ErrUsage, len(args)))
+		return nil, exit.InvalidUsagef("--run takes two profiles, not %d", len(args))
 	}
 	profiles := map[string]*profile.Profile{}
 	for i, side := range []string{compare.A, compare.B} {

@@ -73,8 +73,8 @@ func completeObjective(_ *cobra.Command, _ []string, typed string) (words []stri
 	return words, cobra.ShellCompDirectiveNoFileComp | cobra.ShellCompDirectiveNoSpace
 }
 
-// completeDrills completes a comma-separated list of the drills of the profile that is the first
-// argument. Without a valid one, they are those of a consumer.
+// completeDrills completes a comma-separated list of drills: those of the profile in the first argument,
+// or a consumer's if there is no valid profile. It also offers the words in others.
 func completeDrills(others ...string) cobra.CompletionFunc {
 	return func(_ *cobra.Command, args []string, typed string) ([]string, cobra.ShellCompDirective) {
 		drills := drill.ServiceDrills()

@@ -21,8 +21,8 @@ import (
 
 const defaultPrometheus = "http://127.0.0.1:9090"
 
-// The provisioning files. Unlike that of docker-compose.yml, the data source has its own name and is
-// not the default, so that it replaces none in a Grafana that has others.
+// These are the provisioning files. Unlike in docker-compose.yml, the data source has its own name and
+// is not the default, so that it replaces no existing data source.
 const (
 	dashboardProvider = `apiVersion: 1
 providers:

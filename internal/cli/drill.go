@@ -129,7 +129,7 @@ func (a *app) runDrill(cmd *cobra.Command, names []string, f *drillFlags) error 
 		return a.drillService(cmd, names, f)
 	}
 	if len(f.only) > 0 && f.servers.onCommandLine("only") {
-		return exit.Usage(fmt.Errorf("%w: --only needs a profile with a service; give built-in drills by their names", exit.ErrUsage))
+		return exit.InvalidUsagef("--only needs a profile with a service; give built-in drills by their names")
 	}
 	if f.list {
 		return a.listProfiles(profiles.Drills(), profiles.Drill, f.json == "-")
@@ -144,8 +144,9 @@ func (a *app) runDrill(cmd *cobra.Command, names []string, f *drillFlags) error 
 }
 
 func (a *app) drillBuiltIn(cmd *cobra.Command, drills []drill.Job, f *drillFlags) error {
-	shared := slices.DeleteFunc(slices.Clone(drills), func(job drill.Job) bool { return job.Unsupported != nil || job.Profile.Topology.Nodes > 1 })
-	if err := a.checkParallel(cmd.Context(), f.parallel, f.servers, &f.export, slices.Concat(shared, drills)[0].Profile); err != nil {
+	// Only the drills that need a single node can run on lanes.
+	singleNode := slices.DeleteFunc(slices.Clone(drills), func(job drill.Job) bool { return job.Unsupported != nil || job.Profile.Topology.Nodes > 1 })
+	if err := a.checkParallel(cmd.Context(), f.parallel, f.servers, &f.export, slices.Concat(singleNode, drills)[0].Profile); err != nil {
 		return err
 	}
 	if err := checkWritable(f.outputFiles()...); err != nil {
@@ -161,8 +162,8 @@ func (a *app) drillBuiltIn(cmd *cobra.Command, drills []drill.Job, f *drillFlags
 	if err != nil {
 		return err
 	}
-	if lanes := min(f.parallel, len(shared)); lanes > 1 {
-		if _, err := runner.StartLanes(cmd.Context(), lanes, shared[0].Profile); err != nil {
+	if lanes := min(f.parallel, len(singleNode)); lanes > 1 {
+		if _, err := runner.StartLanes(cmd.Context(), lanes, singleNode[0].Profile); err != nil {
 			return errors.Join(experiment.RunError(cmd.Context(), err), runner.Close())
 		}
 	}
@@ -223,14 +224,14 @@ func (f *drillFlags) checkChoice(names []string) error {
 	}
 	switch {
 	case ways == 0 && f.json != "-" && isProfileFile(f.json):
-		return exit.Usage(fmt.Errorf("%w: --json took %s as the file to write; put --json after the profile", exit.ErrUsage, profile.Printable(f.json)))
+		return exit.InvalidUsagef("--json took %s as the file to write; put --json after the profile", profile.Printable(f.json))
 	case ways == 0:
-		return exit.Usage(fmt.Errorf("%w: no drill selected; give a profile with a service, drill names (see --list), --all or --random N. "+
-			"For example:\n  spillway drill load/spillway.yaml", exit.ErrUsage))
+		return exit.InvalidUsagef("no drill selected; give a profile with a service, drill names (see --list), --all or --random N. " +
+			"For example:\n  spillway drill load/spillway.yaml")
 	case ways > 1:
-		return exit.Usage(fmt.Errorf("%w: drill names, --all and --random are mutually exclusive", exit.ErrUsage))
+		return exit.InvalidUsagef("drill names, --all and --random are mutually exclusive")
 	case f.random < 0 || f.maxReruns < 0:
-		return exit.Usage(fmt.Errorf("%w: --random %d, --again %d: want 0 or more", exit.ErrUsage, f.random, f.maxReruns))
+		return exit.InvalidUsagef("--random %d, --again %d: want 0 or more", f.random, f.maxReruns)
 	default:
 		return nil
 	}
@@ -276,10 +277,12 @@ func (a *app) appendDrill(jobs []drill.Job, name string, source profile.Source, 
 	if slices.ContainsFunc(problems, func(p profile.Problem) bool { return isBrokerKey(p.Path) }) {
 		return nil, err
 	}
+	// The drill is unsupported if its profile is valid without the broker.
 	if p, err = a.profileLoader().ToRun(source, loader.Overrides{Sets: slices.DeleteFunc(slices.Clone(f.sets), isBrokerKey)}); err != nil {
 		return nil, err
 	}
-	return append(jobs, drill.Job{Name: name, Profile: p, Unsupported: fmt.Errorf("%w: %s: %s", fault.ErrUnavailable, problems[0].Path, problems[0].Message)}), nil
+	unsupported := fmt.Errorf("%w: %s: %s", fault.ErrUnavailable, problems[0].Path, problems[0].Message)
+	return append(jobs, drill.Job{Name: name, Profile: p, Unsupported: unsupported}), nil
 }
 
 // finishDrills saves the answer in dir, prints it, and writes the files that the flags name.
@@ -293,7 +296,9 @@ func (a *app) finishDrills(ctx context.Context, dir string, answer *drill.Answer
 		_, printErr := text.WriteTo(a.stdout)
 		err = errors.Join(err, printErr, writeFile(f.json, bindRenderer(drill.JSON, answer.Drills)))
 	}
-	return errors.Join(err, writeFile(f.junit, bindRenderer(report.DrillsJUnit, answer.Drills)), writeFile(f.markdown, bindRenderer(report.DrillsMarkdown, answer)))
+	return errors.Join(err,
+		writeFile(f.junit, bindRenderer(report.DrillsJUnit, answer.Drills)),
+		writeFile(f.markdown, bindRenderer(report.DrillsMarkdown, answer)))
 }
 
 // outputFiles returns the names of the files that are written at the end.

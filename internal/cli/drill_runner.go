@@ -60,7 +60,7 @@ const parallelUsage = "run up to `N` drills side by side, each on servers of its
 // checkParallel refuses --parallel n for the drills of a profile, if the lanes are known to clash or not to fit.
 func (a *app) checkParallel(ctx context.Context, n int, f serverFlags, export *exportFlags, p *profile.Profile) error {
 	if n < 1 {
-		return exit.Usage(fmt.Errorf("%w: --parallel %d: want 1 or more", exit.ErrUsage, n))
+		return exit.InvalidUsagef("--parallel %d: want 1 or more", n)
 	}
 	if n == 1 {
 		return nil
@@ -70,7 +70,7 @@ func (a *app) checkParallel(ctx context.Context, n int, f serverFlags, export *e
 		return err
 	}
 	if why := laneClash(ctx, &f, export, p); why != "" {
-		return exit.Usage(fmt.Errorf("%w: --parallel %d: %s; change that, or run one drill at a time", exit.ErrUsage, n, why))
+		return exit.InvalidUsagef("--parallel %d: %s; change that, or run one drill at a time", n, why)
 	}
 	if err := drillrun.CheckLanesFit(n); err != nil {
 		return exit.Environment(fmt.Errorf("--parallel %d: %w", n, err))

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"fmt"
 	"io"
 	"os"
 	"path/filepath"
@@ -93,9 +92,9 @@ func (r *suiteRun) chooseDrills(args []string, stdin io.Reader) ([]drill.Service
 	f := r.flags
 	switch {
 	case len(args) > 1 || f.all || f.random != 0:
-		return nil, exit.Usage(fmt.Errorf("%w: a profile cannot be combined with drill names, --all or --random; select its drills with --only", exit.ErrUsage))
+		return nil, exit.InvalidUsagef("a profile cannot be combined with drill names, --all or --random; select its drills with --only")
 	case f.maxReruns < 0:
-		return nil, exit.Usage(fmt.Errorf("%w: --again %d: want 0 or more", exit.ErrUsage, f.maxReruns))
+		return nil, exit.InvalidUsagef("--again %d: want 0 or more", f.maxReruns)
 	}
 	drills := drill.ServiceDrills()
 	if err := r.readProfile(args[0], stdin); err == nil {
@@ -109,7 +108,7 @@ func (r *suiteRun) chooseDrills(args []string, stdin io.Reader) ([]drill.Service
 	}
 	for _, name := range f.only {
 		if !slices.Contains(names, name) {
-			return nil, exit.Usage(fmt.Errorf("%w: --only %q: want one of %s", exit.ErrUsage, name, strings.Join(names, ", ")))
+			return nil, exit.InvalidUsagef("--only %q: want one of %s", name, strings.Join(names, ", "))
 		}
 	}
 	if f.list {
@@ -141,8 +140,9 @@ func (r *suiteRun) readProfile(arg string, stdin io.Reader) (err error) {
 	for _, s := range sets {
 		switch {
 		case loader.IsAtOrBelow(s.Path, "faults") && s.Value != "[]":
-			return exit.Usage(fmt.Errorf("%w: --set %s: each drill has its own faults; choose drills with --only, or use spillway run", exit.ErrUsage, s.Path))
-		case !loader.IsAtOrBelow(s.Path, "faults") && !loader.IsAtOrBelow(s.Path, "load.bad"): // the poison-message drills read load.bad from suite.Profile; the others must not get it
+			return exit.InvalidUsagef("--set %s: each drill has its own faults; choose drills with --only, or use spillway run", s.Path)
+		case !loader.IsAtOrBelow(s.Path, "faults") && !loader.IsAtOrBelow(s.Path, "load.bad"):
+			// Only the poison-message drills may get load.bad, and they read it from suite.Profile.
 			r.sets = append(r.sets, s)
 		}
 	}
@@ -154,8 +154,8 @@ func (r *suiteRun) readProfile(arg string, stdin io.Reader) (err error) {
 	r.suite.TemplatePaths = r.app.files.BodyPaths(r.suite.Profile)
 	r.suite.HasJSONText = r.app.files.HasJSONText(r.suite.Profile)
 	if !r.suite.Profile.Service.Configured() {
-		return exit.Usage(fmt.Errorf("%w: %s defines no service (service.queue); use spillway run, or a built-in drill (see --list)",
-			exit.ErrUsage, profile.Printable(r.source.Name)))
+		return exit.InvalidUsagef("%s defines no service (service.queue); use spillway run, or a built-in drill (see --list)",
+			profile.Printable(r.source.Name))
 	}
 	return nil
 }
@@ -169,8 +169,12 @@ func (r *suiteRun) profileWith(sets ...[]profile.Set) (*profile.Profile, error) 
 // fails only if the build fails, or the servers do not start.
 func (r *suiteRun) runAll(ctx context.Context, runner *drillrun.Runner, dir string, drills []drill.ServiceDrill) (_ []drill.Outcome, err error) {
 	var servers run.Servers
-	best := drill.Suite{Profile: r.suite.Profile, OwnBroker: true, OwnDatabase: true}
-	if slices.ContainsFunc(drills, func(d drill.ServiceDrill) bool { _, skip := best.Settings(&d); return d.IsNamed() && skip == "" }) {
+	ideal := drill.Suite{Profile: r.suite.Profile, OwnBroker: true, OwnDatabase: true} // no drill is skipped for its servers
+	canRun := func(d drill.ServiceDrill) bool {
+		_, skip := ideal.Settings(&d)
+		return d.IsNamed() && skip == ""
+	}
+	if slices.ContainsFunc(drills, canRun) {
 		if err := r.app.builder.Build(ctx, runner.Log(), r.suite.Profile); err != nil {
 			return nil, err
 		}

@@ -21,7 +21,8 @@ type exportFlags struct {
 
 func (f *exportFlags) addFlags(flags *pflag.FlagSet) {
 	flags.Var((*labelFlag)(&f.labels), "label", "add the label `key=value` to the result and its metrics; repeatable")
-	flags.StringVar(&f.addr, "metrics-addr", "", "listen `address` of /metrics, which has no authentication; :9464 listens on all interfaces (default 127.0.0.1:9464, or the next free port)")
+	flags.StringVar(&f.addr, "metrics-addr", "",
+		"listen `address` of /metrics, which has no authentication; :9464 listens on all interfaces (default 127.0.0.1:9464, or the next free port)")
 	f.remote.addFlags(flags)
 	flags.StringVar(&f.grafana, "grafana", "", "`URL` of your Grafana; prints a link to the dashboard and time range")
 }

@@ -37,7 +37,7 @@ type gateFlags struct {
 	policy     gate.Policy
 	undecided  string
 	stopEarly  bool
-	moreToCome bool // --more-to-come
+	moreToCome bool
 	verbose    bool
 
 	acceptReason string
@@ -145,23 +145,29 @@ func (a *app) newGate() *cobra.Command {
 func (a *app) addGateFlags(cmd *cobra.Command, f *gateFlags) {
 	flags := cmd.Flags()
 	flags.StringVar(&f.base, "base", "", "compare the working tree with its merge base with this Git `revision`")
-	flags.StringSliceVar(&f.drills, "drills", nil, "with --base, run the drills with these comma-separated `names`, or all, or none (default: the few that find most defects)")
+	flags.StringSliceVar(&f.drills, "drills", nil,
+		"with --base, run the drills with these comma-separated `names`, or all, or none (default: the few that find most defects)")
 	flags.IntVar(&f.parallel, "parallel", 1, "with --base, "+parallelUsage)
 	flags.StringVar(&f.baseline, "baseline", "", "`directory` of the baseline")
 	flags.StringVar(&f.results, "results", "", "judge the existing runs in this `directory` instead of running any")
-	flags.StringVar(&f.against, "against", "", "use the runs in this `directory` as the baseline; they must have alternated with those of --results, pair by pair")
+	flags.StringVar(&f.against, "against", "",
+		"use the runs in this `directory` as the baseline; they must have alternated with those of --results, pair by pair")
 	addSetFlag(cmd, &f.sets)
 	addRateFlag(cmd, &f.sets, "total offered `rate`")
-	flags.StringArrayVar(&f.metrics, "metric", nil, "judge this `path` in result.json; repeatable (default: goodput, service time, cost per message and the four tail metrics)")
+	flags.StringArrayVar(&f.metrics, "metric", nil,
+		"judge this `path` in result.json; repeatable (default: goodput, service time, cost per message and the four tail metrics)")
 	flags.Var((*ratioFlag)(&f.policy.MinEffect), "min-effect", "tolerated regression of a time or a rate")
-	flags.Var((*ratioFlag)(&f.policy.MinCountedEffect), "min-counted-effect", "tolerated regression of a per-message count: WAL bytes, commits, deliveries and, with --own-cost, CPU time and allocations")
+	flags.Var((*ratioFlag)(&f.policy.MinCountedEffect), "min-counted-effect",
+		"tolerated regression of a per-message count: WAL bytes, commits, deliveries and, with --own-cost, CPU time and allocations")
 	flags.Var((*ratioFlag)(&f.policy.MinTailEffect), "min-tail-effect", "tolerated regression of the tail metrics, on top of their fixed margins")
 	flags.BoolVar(&f.policy.OwnCost, "own-cost", false, "also judge spillway's own CPU time and allocations, to compare two builds of it")
-	durationVar(flags, &f.policy.MinWaitEffect, "min-wait-effect", f.policy.MinWaitEffect, "tolerated absolute increase of the median sojourn time, whatever the percentage")
+	durationVar(flags, &f.policy.MinWaitEffect, "min-wait-effect", f.policy.MinWaitEffect,
+		"tolerated absolute increase of the median sojourn time, whatever the percentage")
 	flags.Var((*ratioFlag)(&f.policy.MaxNoise), "max-noise", "run-to-run noise above which a metric is undecided")
 	flags.StringVar(&f.undecided, "undecided", undecidedFails, "`outcome` of an undecided gate: fail (exit code 5) or pass")
 	flags.BoolVar(&f.stopEarly, "stop-early", true, "stop when more pairs are unlikely to change the result")
-	flags.BoolVar(&f.moreToCome, "more-to-come", false, "exit with code 5 while more pairs could change the result; for scripts that produce the runs of --against and --results")
+	flags.BoolVar(&f.moreToCome, "more-to-come", false,
+		"exit with code 5 while more pairs could change the result; for scripts that produce the runs of --against and --results")
 	flags.StringVar(&f.acceptReason, "accept", "", "write a new baseline, recording this `reason`")
 	flags.IntVar(&f.validDays, "valid-days", defaultValidDays, "number of days until a new baseline expires")
 	flags.StringVar(&f.markdown, "markdown", "", "write the report as Markdown to this `file`")
@@ -175,17 +181,17 @@ func (a *app) addGateFlags(cmd *cobra.Command, f *gateFlags) {
 func (f *gateFlags) check() error {
 	switch {
 	case f.accepting && f.baseline == "":
-		return exit.Usage(fmt.Errorf("%w: --accept requires --baseline DIR; with --base, end a commit message with \"%s: REASON\"", exit.ErrUsage, gate.AcceptTrailer))
+		return exit.InvalidUsagef("--accept requires --baseline DIR; with --base, end a commit message with \"%s: REASON\"", gate.AcceptTrailer)
 	case f.accepting && strings.TrimSpace(f.acceptReason) == "":
-		return exit.Usage(fmt.Errorf("%w: --accept: %w; state why the baseline changes", exit.ErrUsage, gate.ErrNoReason))
+		return exit.InvalidUsagef("--accept: %w; state why the baseline changes", gate.ErrNoReason)
 	case f.undecided != undecidedFails && f.undecided != undecidedPasses:
-		return exit.Usage(fmt.Errorf("%w: --undecided %q: want %s or %s", exit.ErrUsage, f.undecided, undecidedFails, undecidedPasses))
+		return exit.InvalidUsagef("--undecided %q: want %s or %s", f.undecided, undecidedFails, undecidedPasses)
 	case f.policy.MinWaitEffect < 0:
-		return exit.Usage(fmt.Errorf("%w: --min-wait-effect %v: want 0 or more", exit.ErrUsage, f.policy.MinWaitEffect))
+		return exit.InvalidUsagef("--min-wait-effect %v: want 0 or more", f.policy.MinWaitEffect)
 	case f.base == "" && f.pairs.servers.onCommandLine("parallel"):
-		return exit.Usage(fmt.Errorf("%w: --parallel requires --base, since it applies only to drills", exit.ErrUsage))
+		return exit.InvalidUsagef("--parallel requires --base, since it applies only to drills")
 	case f.validDays < 1:
-		return exit.Usage(fmt.Errorf("%w: --valid-days %d: want 1 or more", exit.ErrUsage, f.validDays))
+		return exit.InvalidUsagef("--valid-days %d: want 1 or more", f.validDays)
 	default:
 		return errors.Join(f.checkDirs(), f.pairs.check())
 	}
@@ -195,15 +201,15 @@ func (f *gateFlags) check() error {
 func (f *gateFlags) checkDirs() error {
 	switch {
 	case f.base != "" && f.baseline+f.against+f.results != "":
-		return exit.Usage(fmt.Errorf("%w: --base cannot be combined with --baseline, --against or --results", exit.ErrUsage))
+		return exit.InvalidUsagef("--base cannot be combined with --baseline, --against or --results")
 	case f.against != "" && (f.baseline != "" || f.results == ""):
-		return exit.Usage(fmt.Errorf("%w: --against requires --results and cannot be combined with --baseline", exit.ErrUsage))
+		return exit.InvalidUsagef("--against requires --results and cannot be combined with --baseline")
 	case f.base == "" && f.pairs.servers.onCommandLine("drills"):
-		return exit.Usage(fmt.Errorf("%w: --drills requires --base; otherwise run spillway drill", exit.ErrUsage))
+		return exit.InvalidUsagef("--drills requires --base; otherwise run spillway drill")
 	case f.moreToCome && f.against == "":
-		return exit.Usage(fmt.Errorf("%w: --more-to-come requires --against and --results", exit.ErrUsage))
+		return exit.InvalidUsagef("--more-to-come requires --against and --results")
 	case f.base+f.baseline+f.against == "":
-		return exit.Usage(fmt.Errorf("%w: --base REF or --baseline DIR is required; create a baseline with --accept REASON", exit.ErrUsage))
+		return exit.InvalidUsagef("--base REF or --baseline DIR is required; create a baseline with --accept REASON")
 	default:
 		return nil
 	}
@@ -215,7 +221,7 @@ func (a *app) runGate(cmd *cobra.Command, args []string, f *gateFlags) error {
 		return err
 	}
 	if f.base != "" && len(args) == 0 {
-		return exit.Usage(fmt.Errorf("%w: --base requires a profile, such as load/spillway.yaml", exit.ErrUsage))
+		return exit.InvalidUsagef("--base requires a profile, such as load/spillway.yaml")
 	}
 	userService, err := interrupt.Call(a.interrupted, func() (bool, error) { return f.hasUserService(args), nil })
 	if err != nil {
@@ -323,7 +329,7 @@ func gatedMetrics(paths []string, userService bool) ([]compare.Metric, error) {
 	}
 	for _, m := range metrics {
 		if m.Direction() == compare.Neither {
-			return nil, exit.Usage(fmt.Errorf("%w: --metric %s: cannot tell whether higher or lower is better", exit.ErrUsage, m.Path))
+			return nil, exit.InvalidUsagef("--metric %s: cannot tell whether higher or lower is better", m.Path)
 		}
 	}
 	return metrics, nil
@@ -334,8 +340,17 @@ func (a *app) printGate(ctx context.Context, r *gate.Report, next series.Next, f
 	answer := r.Answer(f.pairs.out)
 	answer.Next = next.Command
 	answer.NextWhy = next.Why
-	text := answerText{screen: func(columns int) terminal.Screen { return terminal.GateScreen(r, columns) }, full: bindRenderer(terminal.Gate, answer), next: []series.Next{next}}
-	err := errors.Join(a.finishAnswer(ctx, f.pairs.out, answer, text, f.pairs.json, f.verbose), writeFile(f.markdown, bindRenderer(report.GateMarkdown, r)), writeFile(f.junit, bindRenderer(report.GateJUnit, r)), writeFile(f.bench, bindRenderer(report.GateBenchmarks, r)))
+	text := answerText{
+		screen: func(columns int) terminal.Screen { return terminal.GateScreen(r, columns) },
+		full:   bindRenderer(terminal.Gate, answer),
+		next:   []series.Next{next},
+	}
+	err := errors.Join(
+		a.finishAnswer(ctx, f.pairs.out, answer, text, f.pairs.json, f.verbose),
+		writeFile(f.markdown, bindRenderer(report.GateMarkdown, r)),
+		writeFile(f.junit, bindRenderer(report.GateJUnit, r)),
+		writeFile(f.bench, bindRenderer(report.GateBenchmarks, r)),
+	)
 	if f.csv != "" {
 		switch csvErr := r.AppendHistory(f.csv); {
 		case errors.Is(csvErr, gate.ErrMissingData) && r.Comparison.OmitsTimes(): // the verdict stands

@@ -35,7 +35,8 @@ func gateRecorded(args []string, f *gateFlags, g gate.Gate) (*gate.Report, error
 	case err != nil:
 		return nil, exit.Invalid(err)
 	case f.moreToCome && !report.CanStop():
-		return nil, exit.Invalid(report.Comparison.Busy().Explain(fmt.Errorf("%w after %s: more pairs may change the result", errUndecided, result.Plural(len(sides[0].Runs), "pair"))))
+		err := fmt.Errorf("%w after %s: more pairs may change the result", errUndecided, result.Plural(len(sides[0].Runs), "pair"))
+		return nil, exit.Invalid(report.Comparison.Busy().Explain(err))
 	default:
 		return report, nil
 	}
@@ -44,7 +45,7 @@ func gateRecorded(args []string, f *gateFlags, g gate.Gate) (*gate.Report, error
 // loadRecorded reads the runs of the baseline and of the candidate, in that order.
 func loadRecorded(args []string, f *gateFlags) (sides [2]compare.Side, err error) {
 	if len(args)+len(f.sets) > 0 {
-		return sides, exit.Usage(fmt.Errorf("%w: --results names finished runs, so it cannot be combined with a profile or --set", exit.ErrUsage))
+		return sides, exit.InvalidUsagef("--results names finished runs, so it cannot be combined with a profile or --set")
 	}
 	if f.against != "" {
 		sides[0], err = loadSide(f.against)
@@ -147,11 +148,12 @@ func (a *app) buildChange(ctx context.Context, change *gaterun.Change, f *gateFl
 	return change.Build(ctx, &a.builder, panel)
 }
 
+// judgePairs runs the pairs and the drills of both sides, and judges them.
 func (a *app) judgePairs(ctx context.Context, f *gateFlags, g gate.Gate, profiles map[string]*profile.Profile) (report *gate.Report, err error) {
 	if g.Drills.Names, err = f.drillNames(profiles[compare.B]); err != nil {
 		return nil, err
 	}
-	var notComparable error
+	var notComparable error // kept from runPairs, which would report it as an interrupt after Ctrl-C
 	err = a.runPairs(ctx, &f.pairs, "gate", profiles, gaterun.SideNames, func(rn *experiment.Runner, s *compare.Series) (err error) {
 		drills := gaterun.DrillOptions{Profiles: profiles, Dir: f.pairs.out, MaxLanes: f.parallel, Servers: a.serverAccess(f.pairs.servers), Warn: a.warn}
 		if report, err = gaterun.RunSeries(ctx, g, rn, s, drills); errors.Is(err, gate.ErrNotComparable) {
@@ -177,7 +179,9 @@ func checkDoneSignal(f *gateFlags, profiles map[string]*profile.Profile) error {
 // acceptBaseline writes a new baseline from the named profile, or from the runs of --results.
 func (a *app) acceptBaseline(cmd *cobra.Command, args []string, f *gateFlags) error {
 	now := time.Now().UTC()
-	acceptance := gate.Acceptance{At: now, Until: now.AddDate(0, 0, f.validDays), Reason: f.acceptReason, Version: buildinfo.Version(), Revision: buildinfo.Revision()}
+	acceptance := gate.Acceptance{
+		At: now, Until: now.AddDate(0, 0, f.validDays), Reason: f.acceptReason, Version: buildinfo.Version(), Revision: buildinfo.Revision(),
+	}
 	var side compare.Side
 	var err error
 	if f.results != "" {
@@ -187,7 +191,7 @@ func (a *app) acceptBaseline(cmd *cobra.Command, args []string, f *gateFlags) er
 		args = []string{filepath.Join(side.Runs[0].Dir, result.FileProfile)}
 	}
 	if len(args) == 0 {
-		return exit.Usage(fmt.Errorf("%w: --accept requires a profile, or runs with --results", exit.ErrUsage))
+		return exit.InvalidUsagef("--accept requires a profile, or runs with --results")
 	}
 	p, err := a.profileLoader().Load(args[0], cmd.InOrStdin(), f.pairs.servers.overridesWith(f.sets))
 	if err != nil {
@@ -197,7 +201,8 @@ func (a *app) acceptBaseline(cmd *cobra.Command, args []string, f *gateFlags) er
 	if err != nil {
 		return err
 	}
-	fmt.Fprintf(a.stdout, "wrote baseline %s: profile %q with %d recorded runs, valid until %s\n", f.baseline, p.Name, len(side.Runs), acceptance.Until.Format(time.DateOnly))
+	fmt.Fprintf(a.stdout, "wrote baseline %s: profile %q with %d recorded runs, valid until %s\n",
+		f.baseline, p.Name, len(side.Runs), acceptance.Until.Format(time.DateOnly))
 	for _, line := range notes {
 		fmt.Fprintln(a.stdout, result.Plain(line))
 	}
@@ -223,7 +228,7 @@ func (f *gateFlags) drillNames(p *profile.Profile) ([]string, error) {
 	case f.base == "", slices.Equal(f.drills, []string{drillsNone}):
 		return nil, nil
 	case !p.Service.Configured() && f.pairs.servers.onCommandLine("drills"):
-		return nil, exit.Usage(fmt.Errorf("%w: --drills needs a profile with a service", exit.ErrUsage))
+		return nil, exit.InvalidUsagef("--drills needs a profile with a service")
 	case !p.Service.Configured():
 		return nil, nil
 	case len(f.drills) == 0:
@@ -233,7 +238,7 @@ func (f *gateFlags) drillNames(p *profile.Profile) ([]string, error) {
 	}
 	for _, name := range f.drills {
 		if !slices.Contains(known, name) {
-			return nil, exit.Usage(fmt.Errorf("%w: --drills %q: want %s, %s, or some of %s", exit.ErrUsage, name, drillsNone, drillsAll, strings.Join(known, ", ")))
+			return nil, exit.InvalidUsagef("--drills %q: want %s, %s, or some of %s", name, drillsNone, drillsAll, strings.Join(known, ", "))
 		}
 	}
 	return f.drills, nil

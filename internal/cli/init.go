@@ -33,7 +33,9 @@ type initFlags struct {
 }
 
 // brokerFlagNames are the server flags that init uses.
-var brokerFlagNames = []string{"uri", "management", "username", "password-file", "prefer-env-login", "tls-ca", "tls-cert", "tls-key", "tls-server-name", "allow-host"}
+var brokerFlagNames = []string{
+	"uri", "management", "username", "password-file", "prefer-env-login", "tls-ca", "tls-cert", "tls-key", "tls-server-name", "allow-host",
+}
 
 func (a *app) newInit() *cobra.Command {
 	var f initFlags
@@ -93,10 +95,10 @@ func (a *app) runInit(ctx context.Context, dir string, f *initFlags) error {
 	if err != nil {
 		return exit.Usage(err)
 	}
-	f.messages = slices.DeleteFunc(f.messages, func(name string) bool { return name == "" }) // it means no sample
+	f.messages = slices.DeleteFunc(f.messages, func(name string) bool { return name == "" }) // an empty name means no sample
 	queue := cmp.Or(f.queue, fw.DefaultQueue)
 	if err := cmp.Or(f.checkQueue(fw, queue), f.checkCombination(fw)); err != nil {
-		return exit.Usage(fmt.Errorf("%w: %w", exit.ErrUsage, err))
+		return exit.InvalidUsagef("%w", err)
 	}
 	d := draft.New(draft.Options{Framework: fw, Queue: queue, Broker: f.broker, RequestURL: f.request, Running: f.running})
 	if len(f.messages) > 0 {
@@ -119,7 +121,7 @@ func (a *app) runInit(ctx context.Context, dir string, f *initFlags) error {
 	return a.writeDraft(dir, d)
 }
 
-// checkQueue says how to name the queue, if that is "".
+// checkQueue returns an error that says how to name the queue, if queue is "".
 func (f *initFlags) checkQueue(fw draft.Framework, queue string) error {
 	switch {
 	case queue != "":
@@ -127,7 +129,8 @@ func (f *initFlags) checkQueue(fw draft.Framework, queue string) error {
 	case f.request != "":
 		return errors.New("--request needs --queue, with the queue that the service's events must reach")
 	case f.framework == "":
-		return errors.New("init needs --queue, with the queue that the service consumes, or --framework. For example:\n  spillway init --queue orders --message sample.json load")
+		return errors.New("init needs --queue, with the queue that the service consumes, or --framework. For example:\n" +
+			"  spillway init --queue orders --message sample.json load")
 	default:
 		return fmt.Errorf("%s has no default queue; give --queue with %s", f.framework, fw.QueueHint)
 	}
@@ -180,7 +183,8 @@ func (a *app) writeDraft(dir string, d *draft.Draft) error {
 	if d.Running {
 		next = "run --uri URI"
 	}
-	fmt.Fprintf(a.stdout, "%s and fill in the empty values of the profile. Then:\n  spillway profile validate %[2]s\n  spillway %[3]s %[2]s\n", todo, profile.ShellPath(path), next)
+	fmt.Fprintf(a.stdout, "%s and fill in the empty values of the profile. Then:\n  spillway profile validate %[2]s\n  spillway %[3]s %[2]s\n",
+		todo, profile.ShellPath(path), next)
 	return nil
 }
 

@@ -49,14 +49,14 @@ func (f *instanceFlags) enabled() bool { return f.load > 0 || f.work > 0 }
 func (f *instanceFlags) check(getenv func(string) string) error {
 	switch {
 	case f.load < 0 || f.work < 0:
-		return exit.Usage(fmt.Errorf("%w: --load-instances %d and --work-instances %d: want 0 or more", exit.ErrUsage, f.load, f.work))
+		return exit.InvalidUsagef("--load-instances %d and --work-instances %d: want 0 or more", f.load, f.work)
 	case !f.enabled():
 		return nil
 	case f.timeout <= 0:
-		return exit.Usage(fmt.Errorf("%w: --join-timeout %v: want more than 0", exit.ErrUsage, f.timeout))
+		return exit.InvalidUsagef("--join-timeout %v: want more than 0", f.timeout)
 	}
 	if _, port, err := net.SplitHostPort(f.listen); err != nil || port == "" {
-		return exit.Usage(fmt.Errorf("%w: --listen %q: want host:port, or :%s for all interfaces", exit.ErrUsage, f.listen, joinPort))
+		return exit.InvalidUsagef("--listen %q: want host:port, or :%s for all interfaces", f.listen, joinPort)
 	}
 	return checkToken(getenv)
 }
@@ -108,7 +108,9 @@ func (a *app) profileForSeries(source profile.Source, o loader.Overrides, server
 
 // adaptToInstances adapts a profile to a run on several instances, or rejects it if that is unsupported.
 // Without other instances, it returns p.
-func (a *app) adaptToInstances(source profile.Source, o loader.Overrides, p *profile.Profile, servers *serverFlags, f *instanceFlags) (*profile.Profile, error) {
+func (a *app) adaptToInstances(
+	source profile.Source, o loader.Overrides, p *profile.Profile, servers *serverFlags, f *instanceFlags,
+) (*profile.Profile, error) {
 	if !f.enabled() {
 		return p, nil
 	}

@@ -58,10 +58,10 @@ Exit codes:
 
 func (a *app) runJoin(ctx context.Context, lead string, f *joinFlags) error {
 	if f.role != instances.RoleLoad && f.role != instances.RoleWork {
-		return exit.Usage(fmt.Errorf("%w: --role %q: want %s or %s", exit.ErrUsage, f.role, instances.RoleLoad, instances.RoleWork))
+		return exit.InvalidUsagef("--role %q: want %s or %s", f.role, instances.RoleLoad, instances.RoleWork)
 	}
 	if f.timeout <= 0 {
-		return exit.Usage(fmt.Errorf("%w: --join-timeout %v: want more than 0", exit.ErrUsage, f.timeout))
+		return exit.InvalidUsagef("--join-timeout %v: want more than 0", f.timeout)
 	}
 	if err := checkToken(a.getenv); err != nil {
 		return err

@@ -52,7 +52,8 @@ func suggestInspection(c *compare.Comparison) series.Next {
 	case len(c.Broken) > 0:
 		return newFollowUp("to see the affected messages", "explain", c.Broken[len(c.Broken)-1].Run.Dir)
 	case len(c.A.Runs) > 0 && len(c.B.Runs) > 0:
-		return newFollowUp("to write a page with two runs side by side", "report", c.A.Runs[0].Dir, c.B.Runs[0].Dir, "--format", "html", "-o", "side-by-side.html")
+		return newFollowUp("to write a page with two runs side by side",
+			"report", c.A.Runs[0].Dir, c.B.Runs[0].Dir, "--format", "html", "-o", "side-by-side.html")
 	default:
 		return series.Next{}
 	}

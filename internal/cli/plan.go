@@ -51,7 +51,7 @@ type planFlags struct {
 	peak               float64
 	peakFor            time.Duration
 	traffic            string
-	trafficDescription string // how its file was read
+	trafficDescription string // how the file of --traffic was read
 	startTime          time.Duration
 	maxConnections     int
 	verify             bool
@@ -131,7 +131,8 @@ func (f *planFlags) addFlags(cmd *cobra.Command, getenv func(string) string) {
 	flags.IntVar(&f.maxConnections, "max-connections", 0, "database connections that all instances of your service may open")
 	flags.StringVarP(&f.size, "size", "s", "", "body `size`, such as 2KB (default: that of the first run)")
 	durationVar(flags, &f.outage, "outage", 0, "length of an outage to plan for, such as 10m")
-	flags.StringVar(&f.outageOf, "outage-of", plan.OfDatabase, "`what` is down in the --outage: database, or dependency for the {{dependency}} of your own service")
+	flags.StringVar(&f.outageOf, "outage-of", plan.OfDatabase,
+		"`what` is down in the --outage: database, or dependency for the {{dependency}} of your own service")
 	flags.StringArrayVar(&f.slos, "slo", nil, "`objective` to meet, such as 'oldest_age_seconds.unsettled.max<15m'; repeatable")
 	flags.IntVar(&f.brokers, "brokers", 1, "number of brokers that share the load, each with its own database")
 	flags.IntVar(&f.queues, "queues", 1, "number of work queues per broker")
@@ -151,13 +152,18 @@ func (f *planFlags) addFlags(cmd *cobra.Command, getenv func(string) string) {
 // check requires --from, and rejects flags that --predict would ignore. Values from the environment
 // are tolerated, since they may be meant for other commands.
 func (f *planFlags) check(flags *pflag.FlagSet) error {
-	for _, name := range []string{"rate", "size", "outage", "outage-of", "slo", "brokers", "queues", "disk", "memory", "day", "backlog", "within", "verify", "verify-for", "out", "peak", "peak-for", "traffic", "start-time", "max-connections"} {
+	for _, name := range []string{
+		"rate", "size", "outage", "outage-of", "slo", "brokers", "queues", "disk", "memory", "day", "backlog", "within",
+		"verify", "verify-for", "out", "peak", "peak-for", "traffic", "start-time", "max-connections",
+	} {
 		if f.predict != "" && flags.Changed(name) && sourceVariable(flags.Lookup(name)) == "" {
-			return fmt.Errorf("%w: --%s cannot be combined with --predict, which simulates the profile as it is; change the profile with --set", exit.ErrUsage, name)
+			return fmt.Errorf("%w: --%s cannot be combined with --predict, which simulates the profile as it is; change the profile with --set",
+				exit.ErrUsage, name)
 		}
 	}
 	if len(f.from) == 0 && f.profile == "" {
-		return fmt.Errorf("%w: --from is missing: name the directories of runs to plan from, or set $SPILLWAY_PLAN_FROM; or name a profile to measure", exit.ErrUsage)
+		return fmt.Errorf("%w: --from is missing: name the directories of runs to plan from, or set $SPILLWAY_PLAN_FROM; or name a profile to measure",
+			exit.ErrUsage)
 	}
 	return nil
 }
@@ -172,7 +178,7 @@ func (a *app) runPlan(ctx context.Context, f *planFlags) error {
 	}
 	pl := &planrun.Planner{Request: *req, Dir: outputDir(f.out, "plan")}
 	if fspath.Exists(filepath.Join(pl.Dir, result.FileResult)) || holdsOtherAnswer(pl.Dir) {
-		return exit.Usage(fmt.Errorf("%w: -o %s holds a run or the result of another command; choose another directory", exit.ErrUsage, profile.Printable(pl.Dir)))
+		return exit.InvalidUsagef("-o %s holds a run or the result of another command; choose another directory", profile.Printable(pl.Dir))
 	}
 	if f.profile != "" {
 		err = a.measureAndPlan(ctx, f, pl)
@@ -238,8 +244,8 @@ func (a *app) printPlan(ctx context.Context, f *planFlags, pl *planrun.Planner) 
 	return errors.Join(saveErr, a.printAnswer(text, f.verbose))
 }
 
-// saveDeployment writes the files that deploy a plan, and lists them in it. It removes those of an earlier plan, and keeps a
-// user's own.
+// saveDeployment writes the files that deploy a plan, and lists them in the plan. It removes such files
+// of an earlier plan, but never replaces a file that the user wrote.
 func saveDeployment(ctx context.Context, pl *planrun.Planner) error {
 	files, err := deploy.Files(pl.Plan)
 	if err != nil {

@@ -14,21 +14,22 @@ import (
 	"spillway/internal/result"
 )
 
-// commandLines returns the given flags for another plan from the same runs, and those for a run or a search.
-func (f *planFlags) commandLines(pl *planrun.Planner) (given, elsewhere commandLine) {
-	given = captureWithExports(pl.Base.File, f.servers.flags, pl.Base.Profile).withoutFlags("from", "verify")
-	elsewhere = given.withoutFlags("rate", "size", "backlog", "within", "outage", "outage-of", "brokers", "queues", "disk", "memory", "day", "verify-for",
+// commandLines returns the flags that the user has typed in two forms: for another plan from the same
+// runs, and for a run or a search.
+func (f *planFlags) commandLines(pl *planrun.Planner) (forPlan, forRun commandLine) {
+	forPlan = captureWithExports(pl.Base.File, f.servers.flags, pl.Base.Profile).withoutFlags("from", "verify")
+	forRun = forPlan.withoutFlags("rate", "size", "backlog", "within", "outage", "outage-of", "brokers", "queues", "disk", "memory", "day", "verify-for",
 		"peak", "peak-for", "traffic", "start-time", "max-connections")
 	if f.profile == "" {
-		return given, elsewhere
+		return forPlan, forRun
 	}
 	if f.profile != loader.Stdin {
-		elsewhere.profile = f.profile
+		forRun.profile = f.profile
 	}
 	if f.rate == 0 && f.backlog == 0 && f.traffic == "" {
-		given = given.withFlag("rate", plainNumber(pl.Request.Rate))
+		forPlan = forPlan.withFlag("rate", plainNumber(pl.Request.Rate))
 	}
-	return given.withoutSets(pl.MeasuredKeys()...), elsewhere
+	return forPlan.withoutSets(pl.MeasuredKeys()...), forRun
 }
 
 // suggestNext returns the commands to run after a plan. Each keeps the given flags that apply to it.
@@ -36,50 +37,51 @@ func (f *planFlags) suggestNext(pl *planrun.Planner) []series.Next {
 	if f.profile != "" { // its runs serve the next question
 		f.from = []string{pl.Dir}
 	}
-	given, elsewhere := f.commandLines(pl)
-	switch v := pl.Plan.Verification; {
+	forPlan, forRun := f.commandLines(pl)
+	switch verification := pl.Plan.Verification; {
 	case pl.VerificationRun != nil && pl.VerificationRun.InvalidOnlyByHost():
-		return []series.Next{{Why: acceptNoise, Command: planCommand(given.withSets(compare.SetBusyMachine), f.from, true)}}
-	case pl.VerificationRun != nil && v == nil:
+		return []series.Next{{Why: acceptNoise, Command: planCommand(forPlan.withSets(compare.SetBusyMachine), f.from, true)}}
+	case pl.VerificationRun != nil && verification == nil:
 		return []series.Next{{Why: "Inspect the run", Command: shellCommand("report", pl.VerificationRun.Dir)}}
-	case v != nil && v.Met && f.backlog == 0 && len(pl.Plan.Retries) == 0 && pl.Plan.Fleet == nil:
-		elsewhere.profile = filepath.Join(pl.Dir, v.Directory, result.FileProfile)
-		return []series.Next{{Why: "Find the highest rate that these settings sustain", Command: elsewhere.formatAs("search")}}
-	case v != nil:
-		return []series.Next{{Why: "See where the time went in that run", Command: shellCommand("report", filepath.Join(pl.Dir, v.Directory))}}
+	case verification != nil && verification.Met && f.backlog == 0 && len(pl.Plan.Retries) == 0 && pl.Plan.Fleet == nil:
+		forRun.profile = filepath.Join(pl.Dir, verification.Directory, result.FileProfile)
+		return []series.Next{{Why: "Find the highest rate that these settings sustain", Command: forRun.formatAs("search")}}
+	case verification != nil:
+		return []series.Next{{Why: "See where the time went in that run", Command: shellCommand("report", filepath.Join(pl.Dir, verification.Directory))}}
 	default:
-		return f.suggestWithoutRun(pl, given, elsewhere)
+		return f.suggestWithoutRun(pl, forPlan, forRun)
 	}
 }
 
 // suggestWithoutRun is suggestNext for a plan that no run has verified.
-func (f *planFlags) suggestWithoutRun(pl *planrun.Planner, given, elsewhere commandLine) []series.Next {
+func (f *planFlags) suggestWithoutRun(pl *planrun.Planner, forPlan, forRun commandLine) []series.Next {
 	switch {
 	case len(pl.Plan.MissingRunSets) > 0:
 		out := filepath.Join(pl.Dir, "run")
-		run := elsewhere.withoutFlags("slo").withoutSets(pl.UnmeasuredKeys()...).withoutSets(userservice.RetryKeys...).withSets(pl.Plan.MissingRunSets...).withFlag("out", out)
+		run := forRun.withoutFlags("slo").withoutSets(pl.UnmeasuredKeys()...).withoutSets(userservice.RetryKeys...)
+		run = run.withSets(pl.Plan.MissingRunSets...).withFlag("out", out)
 		why := "Measure with a different number of instances"
 		if f.outage > 0 {
 			why = "Measure what the runs do not show"
 		}
 		return []series.Next{
 			{Why: why, Command: run.formatAs("run")},
-			{Why: "Plan again", Command: planCommand(given, append(slices.Clone(f.from), out), f.verify)},
+			{Why: "Plan again", Command: planCommand(forPlan, append(slices.Clone(f.from), out), f.verify)},
 		}
 	case pl.WhyNotRun() == "" && pl.Plan.Fleet != nil:
-		return []series.Next{{Why: "Run the scenario scaled down, and compare", Command: planCommand(given, f.from, true)}}
+		return []series.Next{{Why: "Run the scenario scaled down, and compare", Command: planCommand(forPlan, f.from, true)}}
 	case pl.WhyNotRun() == "":
-		return []series.Next{{Why: "Run these settings and compare", Command: planCommand(given, f.from, true)}}
+		return []series.Next{{Why: "Run these settings and compare", Command: planCommand(forPlan, f.from, true)}}
 	case len(pl.Plan.Retries) > 0, pl.Plan.Fleet != nil, pl.ExceedsRun():
 		return []series.Next{{Why: "See every figure and reason", Command: shellCommand("report", pl.Dir)}}
 	default:
-		return []series.Next{{Why: "Measure what these settings sustain", Command: f.searchCommand(elsewhere, pl)}}
+		return []series.Next{{Why: "Measure what these settings sustain", Command: f.searchCommand(forRun, pl)}}
 	}
 }
 
 // planCommand formats a plan with the given flags.
-func planCommand(given commandLine, from []string, verify bool) string {
-	words := slices.Concat([]string{"plan", "--from"}, from, given.flagWords())
+func planCommand(forPlan commandLine, from []string, verify bool) string {
+	words := slices.Concat([]string{"plan", "--from"}, from, forPlan.flagWords())
 	if verify {
 		words = append(words, "--verify")
 	}

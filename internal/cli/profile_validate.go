@@ -44,7 +44,7 @@ Exit codes:
 	return cmd
 }
 
-// validation is what validate says of one profile.
+// validation is the result of validating one profile.
 type validation struct {
 	Name     string   `json:"name"`
 	Valid    bool     `json:"valid"`
@@ -63,7 +63,8 @@ func (a *app) validateAll(args, sets []string, stdin io.Reader, asJSON bool) (er
 			v = validation{Name: arg, Problems: strings.Split(problems.Error(), "\n"), Notices: []string{}}
 			err = exit.Silent(result.ExitUsage)
 		}
-		if all = append(all, v); !asJSON {
+		all = append(all, v)
+		if !asJSON {
 			a.printValidation(&v)
 		}
 	}

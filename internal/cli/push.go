@@ -99,7 +99,8 @@ func (a *app) pushRun(ctx context.Context, client *remotewrite.Client, res *resu
 	fmt.Fprintf(a.stdout, "%s: pushed %d samples, %s to %s\n", id, sent.Accepted,
 		res.Run.StartedAt.UTC().Format(time.RFC3339), res.Run.FinishedAt.UTC().Format(time.RFC3339))
 	if sent.Skipped > 0 {
-		fmt.Fprintf(a.stdout, "%s: skipped %d samples: the receiver has later ones of this run from an earlier request, and does not say whether it has these\n", id, sent.Skipped)
+		fmt.Fprintf(a.stdout, "%s: skipped %d samples: the receiver has later ones of this run from an earlier request, and does not say whether it has these\n",
+			id, sent.Skipped)
 	}
 	return nil
 }

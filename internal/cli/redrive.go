@@ -91,10 +91,12 @@ Exit codes:
 	flags.StringVar(&f.to, "to", "", "work `queue` to move the messages to")
 	flags.StringVar(&f.vhost, "vhost", "", "virtual host `name`, overriding that of the address or the run")
 	flags.StringArrayVar(&f.filter.Types, "type", nil, "select messages of this `type`; repeatable")
-	flags.StringArrayVar(&f.filter.ErrorClasses, "error-class", nil, "select messages by the `class` of their last failure: transient, permanent or unknown; repeatable")
+	flags.StringArrayVar(&f.filter.ErrorClasses, "error-class", nil,
+		"select messages by the `class` of their last failure: transient, permanent or unknown; repeatable")
 	flags.StringArrayVar(&f.ids, "id", nil, "select the message with this `id`; repeatable")
 	flags.StringVar(&f.idsFile, "ids", "", "select the ids in this `file`: one per line, or CSV with an id column")
-	flags.StringVar(&f.idAt, "id-at", "", "`location` of the message id, as in a profile's message.id: correlation_id, header:NAME or body:/path/to/field (default message_id)")
+	flags.StringVar(&f.idAt, "id-at", "",
+		"`location` of the message id, as in a profile's message.id: correlation_id, header:NAME or body:/path/to/field (default message_id)")
 	durationVar(flags, &f.filter.OlderThan, "older-than", 0, "select messages that first failed longer ago than this")
 	durationVar(flags, &f.filter.YoungerThan, "younger-than", 0, "select messages that first failed more recently than this")
 	flags.StringVar(&f.routingKey, "routing-key", "", "publish with this routing `key` instead of the original one (RabbitMQ)")
@@ -138,7 +140,8 @@ func (a *app) runRedrive(cmd *cobra.Command, args []string, f *redriveFlags) err
 	var selected []parkedMessage
 	sum, processed, err := parking.Redrive(cmd.Context(), a.redriveOptions(f, &selected), f.work)
 	if (err == nil || sum.Parked > 0) && !errors.Is(err, broker.ErrUnsafeCopy) { // otherwise the redrive never started
-		if a.printUnmatched(sum, f); f.json {
+		a.printUnmatched(sum, f)
+		if f.json {
 			err = cmp.Or(err, a.printRedriveJSON(&sum, &processed, selected, f))
 		} else {
 			a.printRedrive(sum, processed, f)
@@ -185,24 +188,21 @@ func (a *app) redriveOptions(f *redriveFlags, selected *[]parkedMessage) redrive
 const maxRoutingKey = 255
 
 func (f *redriveFlags) check(args []string) error {
-	bad := func(format string, values ...any) error {
-		return exit.Usage(fmt.Errorf("%w: "+format, append([]any{exit.ErrUsage}, values...)...))
-	}
 	switch {
 	case len(args) == 0 && (f.from == "" || f.to == "" && !f.remove):
-		return bad("name the parking queue: give a run directory, or --from and --to")
+		return exit.InvalidUsagef("name the parking queue: give a run directory, or --from and --to")
 	case f.from != "" && f.from == f.to:
-		return bad("--from and --to are the same queue, %q", f.from)
+		return exit.InvalidUsagef("--from and --to are the same queue, %q", f.from)
 	case !(f.rate > 0): // negated to reject NaN, as below
-		return bad("--rate %g: want above 0", f.rate)
+		return exit.InvalidUsagef("--rate %g: want above 0", f.rate)
 	case len(f.routingKey) > maxRoutingKey:
-		return bad("--routing-key has %d bytes: want at most %d", len(f.routingKey), maxRoutingKey)
+		return exit.InvalidUsagef("--routing-key has %d bytes: want at most %d", len(f.routingKey), maxRoutingKey)
 	case f.limit < 0:
-		return bad("--limit %d: want 0 or more", f.limit)
+		return exit.InvalidUsagef("--limit %d: want 0 or more", f.limit)
 	case !(f.stopShare >= 0 && f.stopShare <= 1):
-		return bad("--stop-share %g: want 0 to 1", f.stopShare)
+		return exit.InvalidUsagef("--stop-share %g: want 0 to 1", f.stopShare)
 	case f.filter.OlderThan < 0 || f.filter.YoungerThan < 0:
-		return bad("--older-than and --younger-than: want 0 or more")
+		return exit.InvalidUsagef("--older-than and --younger-than: want 0 or more")
 	default:
 		return errors.Join(f.checkClasses(), f.checkRemove(), f.checkModes(len(args) == 1))
 	}
@@ -216,7 +216,7 @@ func (f *redriveFlags) checkClasses() error {
 	}
 	for _, class := range f.filter.ErrorClasses {
 		if !slices.Contains(classNames, class) {
-			return exit.Usage(fmt.Errorf("%w: --error-class %q: want %s", exit.ErrUsage, class, strings.Join(classNames, ", ")))
+			return exit.InvalidUsagef("--error-class %q: want %s", class, strings.Join(classNames, ", "))
 		}
 	}
 	return nil
@@ -225,11 +225,11 @@ func (f *redriveFlags) checkClasses() error {
 func (f *redriveFlags) checkModes(hasRunDir bool) error {
 	switch {
 	case f.work && !hasRunDir:
-		return exit.Usage(fmt.Errorf("%w: --work requires a run directory, whose profile defines the workers", exit.ErrUsage))
+		return exit.InvalidUsagef("--work requires a run directory, whose profile defines the workers")
 	case f.work && f.dryRun:
-		return exit.Usage(fmt.Errorf("%w: --work cannot be combined with --dry-run", exit.ErrUsage))
+		return exit.InvalidUsagef("--work cannot be combined with --dry-run")
 	case f.showBody && !f.dryRun:
-		return exit.Usage(fmt.Errorf("%w: --show-body requires --dry-run", exit.ErrUsage))
+		return exit.InvalidUsagef("--show-body requires --dry-run")
 	default:
 		return nil
 	}
@@ -240,11 +240,11 @@ func (f *redriveFlags) checkRemove() error {
 	case !f.remove:
 		return nil
 	case f.filter.Run == "" && len(f.ids) == 0 && f.idsFile == "":
-		return exit.Usage(fmt.Errorf("%w: --remove deletes permanently; select the messages with --run, --id or --ids", exit.ErrUsage))
+		return exit.InvalidUsagef("--remove deletes permanently; select the messages with --run, --id or --ids")
 	case f.work || f.to != "":
-		return exit.Usage(fmt.Errorf("%w: --remove cannot be combined with --to or --work", exit.ErrUsage))
+		return exit.InvalidUsagef("--remove cannot be combined with --to or --work")
 	case f.routingKey != "" || f.dropUserID:
-		return exit.Usage(fmt.Errorf("%w: --remove cannot be combined with --routing-key or --drop-user-id", exit.ErrUsage))
+		return exit.InvalidUsagef("--remove cannot be combined with --routing-key or --drop-user-id")
 	default:
 		return nil
 	}
@@ -271,7 +271,7 @@ func (a *app) findParking(ctx context.Context, args []string, f *redriveFlags) (
 		return p, stop, experiment.RunError(ctx, err)
 	}
 	if !servers.Persistent {
-		return p, stop, exit.Usage(fmt.Errorf("%w: no broker to redrive on; give --uri, or start one with `spillway stack up --detach` before the run", exit.ErrUsage))
+		return p, stop, exit.InvalidUsagef("no broker to redrive on; give --uri, or start one with `spillway stack up --detach` before the run")
 	}
 	p = run.Parking{Servers: servers}
 	if kept != nil {
@@ -310,7 +310,8 @@ func newestKeptRun(dir string) (string, error) {
 		}
 	}
 	if newest == nil {
-		return "", exit.Usage(fmt.Errorf("nothing to redrive: no run in the directory %s has kept parked messages on its servers; name the parking queue with --from and the work queue with --to, or give the directory of a run made with --keep", dir))
+		return "", exit.Usage(fmt.Errorf("nothing to redrive: no run in the directory %s has kept parked messages on its servers; "+
+			"name the parking queue with --from and the work queue with --to, or give the directory of a run made with --keep", dir))
 	}
 	return newest.Dir, nil
 }
@@ -318,7 +319,7 @@ func newestKeptRun(dir string) (string, error) {
 // readIDs parses --id-at, and collects the ids of --id and --ids into the filter.
 func (f *redriveFlags) readIDs() (err error) {
 	if f.idPlace, err = envelope.ParseIDPlace(f.idAt); err != nil {
-		return exit.Usage(fmt.Errorf("%w: --id-at %q: %w", exit.ErrUsage, f.idAt, err))
+		return exit.InvalidUsagef("--id-at %q: %w", f.idAt, err)
 	}
 	ids := f.ids
 	if f.idsFile != "" {
@@ -328,7 +329,7 @@ func (f *redriveFlags) readIDs() (err error) {
 		}
 		ids = append(ids, more...)
 		if len(more) == 0 {
-			return exit.Usage(fmt.Errorf("%w: --ids %s: the file has no ids, which would select every message", exit.ErrUsage, f.idsFile))
+			return exit.InvalidUsagef("--ids %s: the file has no ids, which would select every message", f.idsFile)
 		}
 	}
 	if len(ids) > 0 {

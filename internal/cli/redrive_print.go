@@ -51,7 +51,8 @@ func parkedMessageOf(d *broker.Delivery, id string, failedAt time.Time, withBody
 // printRedriveJSON prints the answer. selected is the list of a dry run.
 func (a *app) printRedriveJSON(s *redrive.Summary, processed *run.Processed, selected []parkedMessage, f *redriveFlags) error {
 	answer := redriveAnswer{
-		DryRun: f.dryRun, Remove: f.remove, Parked: s.Parked, Seen: s.Seen, Selected: s.Selected, Skipped: s.Skipped, Moved: s.Moved, NewlyParked: s.NewlyParked,
+		DryRun: f.dryRun, Remove: f.remove,
+		Parked: s.Parked, Seen: s.Seen, Selected: s.Selected, Skipped: s.Skipped, Moved: s.Moved, NewlyParked: s.NewlyParked,
 	}
 	if f.work {
 		answer.Processed = processed
@@ -84,13 +85,15 @@ func (a *app) printRedrive(s redrive.Summary, processed run.Processed, f *redriv
 		fmt.Fprintf(a.stdout, "dry run: %d of %d parked messages would be %s; nothing was changed\n", s.Selected-s.Skipped, s.Parked, verb)
 		return
 	case f.dryRun:
-		fmt.Fprintf(a.stdout, "dry run, ended after %d of %d parked messages: %d of these would be %s; nothing was changed\n", s.Seen, s.Parked, s.Selected-s.Skipped, verb)
+		fmt.Fprintf(a.stdout, "dry run, ended after %d of %d parked messages: %d of these would be %s; nothing was changed\n",
+			s.Seen, s.Parked, s.Selected-s.Skipped, verb)
 		return
 	case f.remove:
 		fmt.Fprintf(a.stdout, "%d of %d parked messages removed\n", s.Moved, s.Parked)
 		return
 	}
-	fmt.Fprintf(a.stdout, "%d of %d parked messages moved back (%d selected); %d were parked during the redrive\n", s.Moved, s.Parked, s.Selected, s.NewlyParked)
+	fmt.Fprintf(a.stdout, "%d of %d parked messages moved back (%d selected); %d were parked during the redrive\n",
+		s.Moved, s.Parked, s.Selected, s.NewlyParked)
 	if f.work {
 		fmt.Fprintf(a.stdout, "processed: %d applied, %d refused, %d duplicates absorbed, %d retries, %d parked again\n",
 			processed.Applied, processed.Refused, processed.Duplicates, processed.Retried, processed.Parked)

@@ -36,7 +36,8 @@ type remoteWriteFlag struct {
 func (r *remoteWriteFlag) addFlags(flags *pflag.FlagSet) {
 	flags.StringVar(&r.url, "remote-write", "", "send samples to this Prometheus remote write `URL`; "+
 		"credentials come from $"+remoteWritePrefix+"USERNAME and _PASSWORD, or _TOKEN")
-	durationVar(flags, &r.interval, "remote-write-interval", remotewrite.MinInterval, "`time` between the samples of --remote-write, from 1s to 2m; hosted services bill by the sample")
+	durationVar(flags, &r.interval, "remote-write-interval", remotewrite.MinInterval,
+		"`time` between the samples of --remote-write, from 1s to 2m; hosted services bill by the sample")
 }
 
 // openClient returns a client, or nil without the flag. It does not contact the receiver. Errors carry
@@ -46,7 +47,7 @@ func (r *remoteWriteFlag) openClient(ctx context.Context, getenv func(string) st
 		return nil, nil
 	}
 	if r.interval < remotewrite.MinInterval || r.interval > remotewrite.MaxInterval {
-		return nil, exit.Usage(fmt.Errorf("%w: --remote-write-interval %v: want 1s to 2m", exit.ErrUsage, r.interval))
+		return nil, exit.InvalidUsagef("--remote-write-interval %v: want 1s to 2m", r.interval)
 	}
 	o, err := remoteWriteCredentials(secret.From(ctx), getenv)
 	if err != nil {

@@ -115,7 +115,7 @@ func (a *app) runReport(args []string, f *reportFlags) error {
 		if near := profile.Suggest(f.format, formatNames()); near != "" {
 			advice = fmt.Sprintf("did you mean %q?", near)
 		}
-		return exit.Usage(fmt.Errorf("%w: --format %q: %s", exit.ErrUsage, f.format, advice))
+		return exit.InvalidUsagef("--format %q: %s", f.format, advice)
 	}
 	if len(args) == 1 {
 		if err := a.reportDrills(args[0], f); !errors.Is(err, report.ErrNoDrills) {
@@ -248,7 +248,7 @@ func writeJSON(w io.Writer, _ *reportFlags, runs []*report.Run) error {
 // requireOneRun rejects several runs, which the hdr format cannot hold.
 func requireOneRun(runs int) error {
 	if runs != 1 {
-		return exit.Usage(fmt.Errorf("%w: --format hdr writes one run, not %d", exit.ErrUsage, runs))
+		return exit.InvalidUsagef("--format hdr writes one run, not %d", runs)
 	}
 	return nil
 }

@@ -21,7 +21,7 @@ import (
 // errNoIndex is returned for a path that is not a directory of results.
 var errNoIndex = errors.New("not a directory of results")
 
-// maxListed is the number of results that the text shows. The page has the others.
+// maxListed is the maximum number of results that the text shows. The page has the others.
 const maxListed = 10
 
 // reportIndex lists the runs and answers in a directory.
@@ -45,8 +45,8 @@ func (a *app) reportIndex(dir string, f *reportFlags) error {
 	case "html":
 		err = report.Index(&out, entries, dir, filepath.Dir(f.out))
 	default:
-		err = exit.Usage(fmt.Errorf("%w: --format %s is for single runs, and %s is a directory of results; use text, html or json, or name a run, such as %s",
-			exit.ErrUsage, f.format, profile.Printable(dir), profile.Printable(cmp.Or(report.FirstRunBelow(dir), entries[0].Dir))))
+		err = exit.InvalidUsagef("--format %s is for single runs, and %s is a directory of results; use text, html or json, or name a run, such as %s",
+			f.format, profile.Printable(dir), profile.Printable(cmp.Or(report.FirstRunBelow(dir), entries[0].Dir)))
 	}
 	if err != nil {
 		return err

@@ -91,13 +91,15 @@ Exit codes:
 	flags.BoolVar(&f.strict, "strict", false, strictUsage)
 	durationVar(flags, &f.maxTime, "max-time", 0, "stop the load after this time; a run that is cut short is invalid")
 	flags.StringVar(&f.cpuProfile, "cpuprofile", "", "write a CPU profile of this process to this `file`, for go tool pprof")
-	flags.StringVar(&f.observers, "observers", observersOn, "`on|off`: off disables per-message accounting, histograms and metrics to measure their overhead, and makes the run invalid")
+	flags.StringVar(&f.observers, "observers", observersOn,
+		"`on|off`: off disables per-message accounting, histograms and metrics to measure their overhead, and makes the run invalid")
 	addJSONFlag(cmd, "run", &f.json, "print result.json instead of the progress and the answer")
 	flags.BoolVar(&f.quiet, "quiet", false, "print only the answer, without progress")
 	addVerboseFlag(cmd, &f.verbose)
 	flags.StringVar(&f.ui, "ui", "", "serve a live page on a free local port, or on `HOST:PORT`; disabled if $CI is set")
 	flags.Lookup("ui").NoOptDefVal = live.DefaultAddr
-	flags.StringVar(&f.otlp, "otlp", "", "export message traces to this OTLP/HTTP `URL`, such as http://127.0.0.1:4318; put credentials in $OTEL_EXPORTER_OTLP_HEADERS")
+	flags.StringVar(&f.otlp, "otlp", "",
+		"export message traces to this OTLP/HTTP `URL`, such as http://127.0.0.1:4318; put credentials in $OTEL_EXPORTER_OTLP_HEADERS")
 	flags.Int64Var(&f.otlpEvery, "otlp-every", 100, "trace one in `N` messages, in addition to the slowest, parked and lost ones")
 	f.instances.addFlags(flags)
 	f.upload.addFlags(flags)
@@ -112,10 +114,10 @@ func (f *runFlags) traceConfig(getenv func(string) string) (*run.Traces, error) 
 		return nil, nil //nolint:nilnil // without traces there is no exporter
 	}
 	if f.otlpEvery < 1 {
-		return nil, exit.Usage(fmt.Errorf("%w: --otlp-every %d: want 1 or more", exit.ErrUsage, f.otlpEvery))
+		return nil, exit.InvalidUsagef("--otlp-every %d: want 1 or more", f.otlpEvery)
 	}
 	if f.observers == observersOff {
-		return nil, exit.Usage(fmt.Errorf("%w: --otlp cannot be combined with --observers off, since tracing observes every message", exit.ErrUsage))
+		return nil, exit.InvalidUsagef("--otlp cannot be combined with --observers off, since tracing observes every message")
 	}
 	to, err := trace.ParseEndpoint(f.otlp, getenv)
 	if err != nil {
@@ -146,10 +148,10 @@ func (f *runFlags) keepPolicy() run.Keep {
 // check validates the flags before anything is started.
 func (f *runFlags) check() error {
 	if f.maxTime < 0 {
-		return exit.Usage(fmt.Errorf("%w: --max-time %v: want 0 or more", exit.ErrUsage, f.maxTime))
+		return exit.InvalidUsagef("--max-time %v: want 0 or more", f.maxTime)
 	}
 	if f.observers != observersOn && f.observers != observersOff {
-		return exit.Usage(fmt.Errorf("%w: --observers %q: want %s or %s", exit.ErrUsage, f.observers, observersOn, observersOff))
+		return exit.InvalidUsagef("--observers %q: want %s or %s", f.observers, observersOn, observersOff)
 	}
 	if err := f.upload.check(f.servers.allowHosts); err != nil {
 		return err
@@ -195,7 +197,7 @@ func (a *app) runProfile(cmd *cobra.Command, arg string, f *runFlags) error {
 	if err != nil {
 		return err
 	}
-	sets, _ := settings.Settings() // parsed with the profile
+	sets, _ := settings.Settings() // an error was reported with the profile
 	id := experiment.NewRunID(time.Now())
 	out, err := f.outputDir(id, p)
 	if err != nil {
@@ -226,8 +228,9 @@ func (a *app) runProfile(cmd *cobra.Command, arg string, f *runFlags) error {
 	defer stopProfile()
 	res, err := run.Run(cmd.Context(), run.Options{
 		Profile: p, Servers: servers, RunID: id, Dir: out, Labels: f.labelOverrides(p), Version: buildinfo.Version(), Revision: buildinfo.Revision(),
-		Keep: f.keepPolicy(), AllowHosts: f.servers.allowHosts, Unobserved: f.observers == observersOff, Metrics: export.Endpoint(), Traces: traces, MaxTime: f.maxTime,
-		Instances: f.instances.runConfig(a.getenv), Strict: f.strict, DefaultDrain: !loader.SetsDrainTimeout(source, sets),
+		Keep: f.keepPolicy(), AllowHosts: f.servers.allowHosts, Unobserved: f.observers == observersOff, MaxTime: f.maxTime,
+		Metrics: export.Endpoint(), Traces: traces, Instances: f.instances.runConfig(a.getenv),
+		Strict: f.strict, DefaultDrain: !loader.SetsDrainTimeout(source, sets),
 		Files: a.files, Log: panel, Progress: panel.Show, Page: ui.livePage(),
 	})
 	export.StopServing()

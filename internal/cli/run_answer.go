@@ -32,11 +32,12 @@ func (a *app) printRun(res *result.Result, f *runFlags, next, dashboard string) 
 		return err
 	}
 	s := terminal.RunScreen(res)
-	s.Links = append(slices.Insert(s.Links, min(1, len(s.Links)), terminal.Field{Label: "Next", Text: next}), terminal.Field{Label: "Grafana", Text: dashboard})
+	s.Links = slices.Insert(s.Links, min(1, len(s.Links)), terminal.Field{Label: "Next", Text: next})
+	s.Links = append(s.Links, terminal.Field{Label: "Grafana", Text: dashboard})
 	return a.printScreen(s)
 }
 
-// remarkWriter returns the stream for remarks, which must not follow JSON.
+// remarkWriter returns the stream for remarks after the answer. With --json, standard output must hold only JSON.
 func (a *app) remarkWriter(asJSON bool) io.Writer {
 	if asJSON {
 		return a.stderr
@@ -50,7 +51,7 @@ func suggestAfterRun(cmd *cobra.Command, arg string, p *profile.Profile, res *re
 	if again.profile == loader.Stdin { // standard input cannot be read again, but the run has a copy of the profile
 		again.profile = filepath.Join(res.Dir, result.FileProfile)
 	}
-	b := res.Bottleneck
+	bottleneck := res.Bottleneck
 	switch {
 	case res.Verdict == result.Fail && slices.Contains(res.Files, journal.FileTimelines):
 		return journal.Command(res.Dir)
@@ -58,8 +59,8 @@ func suggestAfterRun(cmd *cobra.Command, arg string, p *profile.Profile, res *re
 		return again.withSets("expect.busy_machine=true").formatAs("run")
 	case res.Verdict == result.Invalid || res.BrokeGuarantee() || res.Interrupted():
 		return "" // the answer has the fix, or the details do
-	case b != nil && len(b.Set) > 0:
-		return again.asSettings().withSets(b.Set...).formatAs("run")
+	case bottleneck != nil && len(bottleneck.Set) > 0:
+		return again.asSettings().withSets(bottleneck.Set...).formatAs("run")
 	default:
 		return suggestDrillOrSearch(cmd.Root(), again.asSettings(), p, res)
 	}

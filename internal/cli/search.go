@@ -104,15 +104,15 @@ func (f *searchFlags) check(flags *pflag.FlagSet) error {
 	case forRate:
 		for _, name := range []string{"fault", "longest", "rates"} {
 			if flags.Changed(name) {
-				return exit.Usage(fmt.Errorf("%w: --%s requires --for outage", exit.ErrUsage, name))
+				return exit.InvalidUsagef("--%s requires --for outage", name)
 			}
 		}
 	case forOutage:
 		if f.longest < search.ShortestOutage {
-			return exit.Usage(fmt.Errorf("%w: --longest %v: want %v or more", exit.ErrUsage, f.longest, search.ShortestOutage))
+			return exit.InvalidUsagef("--longest %v: want %v or more", f.longest, search.ShortestOutage)
 		}
 	default:
-		return exit.Usage(fmt.Errorf("%w: --for %q: want %s or %s", exit.ErrUsage, f.goal, forRate, forOutage))
+		return exit.InvalidUsagef("--for %q: want %s or %s", f.goal, forRate, forOutage)
 	}
 	return nil
 }

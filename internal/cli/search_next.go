@@ -45,13 +45,14 @@ func suggestAfterSearch(s *search.Series, typed commandLine, f *searchFlags, com
 	}
 	_, high := last.Answer()
 	failed := max(0, slices.IndexFunc(last.Probes, func(p search.Probe) bool { return p.Value == high && !p.Holds }))
-	return []series.Next{{Why: "Inspect the run at " + last.ValueText(last.Probes[failed].Value), Command: shellCommand("report", filepath.Join(s.Dir, last.Probes[failed].Dir))}}
+	probe := last.Probes[failed]
+	return []series.Next{{Why: "Inspect the run at " + last.ValueText(probe.Value), Command: shellCommand("report", filepath.Join(s.Dir, probe.Dir))}}
 }
 
 // suggestFurtherSearch returns a search that may get further than this one, if there is any.
 func suggestFurtherSearch(finished *search.Search, typed commandLine, f *searchFlags) []series.Next {
 	low, high := finished.Answer()
-	b, _ := finished.Bottleneck()
+	bottleneck, _ := finished.Bottleneck()
 	var why string
 	switch unbounded := result.Number(high) == nil; {
 	case finished.LongerRuns() > 0:
@@ -63,9 +64,9 @@ func suggestFurtherSearch(finished *search.Search, typed commandLine, f *searchF
 	case unbounded:
 		why = "Test higher rates"
 		typed = typed.withSets("load.rate=" + plainNumber(finished.Clamp(2*low)))
-	case b != nil && len(b.Set) > 0:
+	case bottleneck != nil && len(bottleneck.Set) > 0:
 		why = "Search again with the advised setting"
-		typed = typed.withSets(b.Set...)
+		typed = typed.withSets(bottleneck.Set...)
 		if f.goal == forRate {
 			typed = typed.withSets("load.rate=" + plainNumber(high))
 		}

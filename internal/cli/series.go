@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"fmt"
 	"path/filepath"
 	"strings"
 	"time"
@@ -59,7 +58,8 @@ func (a *app) newRunner(ctx context.Context, f *seriesFlags, command string, pro
 			return nil, err
 		}
 		if keys := p.MaskedKeys(); len(keys) > 0 { // a run reports this as a finding, but a series does not show the findings of its runs
-			a.warn("%s: a secret was masked when this profile was saved; pass your own profile, or the value with --set", result.Plain(strings.Join(keys, ", ")))
+			a.warn("%s: a secret was masked when this profile was saved; pass your own profile, or the value with --set",
+				result.Plain(strings.Join(keys, ", ")))
 		}
 	}
 	return experiment.Start(ctx, experiment.Options{
@@ -86,14 +86,17 @@ func (f *pairFlags) addFlags(flags *pflag.FlagSet, getenv func(string) string, d
 
 func (f *pairFlags) check() error {
 	if f.pairs < 1 || f.maxTime < 0 {
-		return exit.Usage(fmt.Errorf("%w: --pairs %d, --max-time %v: want at least 1 pair and a time of 0 or more", exit.ErrUsage, f.pairs, f.maxTime))
+		return exit.InvalidUsagef("--pairs %d, --max-time %v: want at least 1 pair and a time of 0 or more", f.pairs, f.maxTime)
 	}
 	return nil
 }
 
 // runPairs builds the series of both profiles and calls run with it, holding the machine lock. It
 // sets f.out to the output directory.
-func (a *app) runPairs(ctx context.Context, f *pairFlags, command string, profiles map[string]*profile.Profile, settingsLabels map[string]string, run func(*experiment.Runner, *compare.Series) error) (err error) {
+func (a *app) runPairs(
+	ctx context.Context, f *pairFlags, command string, profiles map[string]*profile.Profile, settingsLabels map[string]string,
+	run func(*experiment.Runner, *compare.Series) error,
+) (err error) {
 	if err := f.check(); err != nil {
 		return err
 	}

@@ -44,7 +44,8 @@ type serverFlags struct {
 
 func (f *serverFlags) addFlags(flags *pflag.FlagSet, getenv func(string) string) {
 	f.addExternalFlags(flags)
-	flags.StringArrayVar(&f.management, "management", nil, "`URL` of RabbitMQ's management API; repeat for the nodes of a cluster (default: port 15672 on the broker's hosts)")
+	flags.StringArrayVar(&f.management, "management", nil,
+		"`URL` of RabbitMQ's management API; repeat for the nodes of a cluster (default: port 15672 on the broker's hosts)")
 	flags.StringVar(&f.source, "source", "", sourceUsage)
 	flags.StringVar(&f.root, "root", getenv("SPILLWAY_STACK_ROOT"), rootUsage)
 }
@@ -52,12 +53,15 @@ func (f *serverFlags) addFlags(flags *pflag.FlagSet, getenv func(string) string)
 // addExternalFlags registers the flags for existing servers only.
 func (f *serverFlags) addExternalFlags(flags *pflag.FlagSet) {
 	f.flags = flags
-	flags.StringArrayVar(&f.uris, "uri", nil, "broker `URI`: RabbitMQ (amqp://, amqps://), NATS (nats://, tls://), Kafka (kafka://, kafka+tls://) or Amazon SQS (sqs+https://, sqs+http://); repeat for the nodes of a cluster (default: a local broker)")
+	flags.StringArrayVar(&f.uris, "uri", nil,
+		"broker `URI`: RabbitMQ (amqp://, amqps://), NATS (nats://, tls://), Kafka (kafka://, kafka+tls://) or Amazon SQS (sqs+https://, sqs+http://); "+
+			"repeat for the nodes of a cluster (default: a local broker)")
 	flags.StringVar(&f.postgres, "postgres", "", "PostgreSQL `URI`; the password may come from $PGPASSWORD or a password file (default: a local server)")
 	flags.StringVar(&f.username, "username", "", "broker user `name`, overriding the one in --uri")
 	flags.StringVar(&f.passwordFile, "password-file", "", "`file` with the broker password; alternatively set $SPILLWAY_PASSWORD")
 	flags.BoolVar(&f.preferEnvLogin, "prefer-env-login", false, "use $SPILLWAY_USERNAME and $SPILLWAY_PASSWORD even if --uri has a login")
-	flags.StringVar(&f.credentialsFile, "credentials", "", "`file` with NATS credentials (.creds or nkey seed), or an AWS key and session token as JSON; replaces user name and password")
+	flags.StringVar(&f.credentialsFile, "credentials", "",
+		"`file` with NATS credentials (.creds or nkey seed), or an AWS key and session token as JSON; replaces user name and password")
 	flags.StringVar(&f.tls.CAFile, "tls-ca", "", "PEM `file` with the broker's CA certificate")
 	flags.StringVar(&f.tls.CertFile, "tls-cert", "", "PEM `file` with the client certificate for the broker")
 	flags.StringVar(&f.tls.KeyFile, "tls-key", "", "PEM `file` with the key of the client certificate")
@@ -169,12 +173,14 @@ func (a *app) externalServers(f serverFlags, p *profile.Profile) (run.Servers, e
 	}
 	s := run.Servers{Broker: drivers.Address{Broker: p.Broker}, Postgres: f.postgres}
 	if len(f.uris) == 0 && slices.ContainsFunc([]string{"tls-ca", "tls-cert", "tls-key", "tls-server-name"}, f.onCommandLine) {
-		return s, exit.Usage(fmt.Errorf("%w: %s: local servers have no TLS; give your broker's address with --uri", exit.ErrUsage, f.tlsOrigins()))
+		return s, exit.InvalidUsagef("%s: local servers have no TLS; give your broker's address with --uri", f.tlsOrigins())
 	}
 	if len(f.uris) == 0 { // any login is for an external broker, not for the local one
 		return s, nil
 	}
-	s.Broker = drivers.Address{Broker: p.Broker, URIs: f.uris, Username: username, Password: password, Credentials: credentialsFile, TLS: f.tls, AllowHosts: f.allowHosts}
+	s.Broker = drivers.Address{
+		Broker: p.Broker, URIs: f.uris, Username: username, Password: password, Credentials: credentialsFile, TLS: f.tls, AllowHosts: f.allowHosts,
+	}
 	if p.Topology.Management != topology.ManagementNone {
 		s.Broker.Management = a.managementOf(&f)
 		s.Broker = s.Broker.WithManagement()

@@ -142,7 +142,8 @@ Exit codes:
 	flags.StringVar(&f.stack.Root, "root", a.getenv("SPILLWAY_STACK_ROOT"), rootUsage)
 	flags.IntVar(&f.stack.Nodes, "nodes", 1, fmt.Sprintf("number of RabbitMQ, JetStream or Kafka nodes, up to %d; compose supports only 1", stack.MaxNodes))
 	flags.BoolVar(&f.stack.Fsync, "fsync", false, "make JetStream and Kafka sync a message to disk before confirming it, as RabbitMQ does")
-	flags.StringSliceVar(&f.stack.Services, "services", nil, "comma-separated `servers` to start: rabbitmq, jetstream, kafka, sqs, postgres, prometheus (default: rabbitmq, postgres, prometheus)")
+	flags.StringSliceVar(&f.stack.Services, "services", nil,
+		"comma-separated `servers` to start: rabbitmq, jetstream, kafka, sqs, postgres, prometheus (default: rabbitmq, postgres, prometheus)")
 	flags.BoolVar(&f.asJSON, "json", false, "print the state as JSON, including credentials")
 	flags.BoolVar(&f.supervisor, "supervisor", false, "")
 	flags.BoolVar(&f.parentPipe, "lifeline", false, "")
@@ -182,7 +183,8 @@ func checkStackFlags(f stackFlags) error {
 		return err
 	}
 	if f.stack.Nodes > 1 && !stack.SupportsCluster(f.stack.Services) {
-		return fmt.Errorf("%w: --nodes %d: %s cannot be clustered; only rabbitmq, jetstream and kafka can", exit.ErrUsage, f.stack.Nodes, strings.Join(f.stack.Services, ", "))
+		return fmt.Errorf("%w: --nodes %d: %s cannot be clustered; only rabbitmq, jetstream and kafka can",
+			exit.ErrUsage, f.stack.Nodes, strings.Join(f.stack.Services, ", "))
 	}
 	return nil
 }

@@ -25,8 +25,8 @@ func printStateText(w io.Writer, s stack.State, now time.Time) error {
 		fmt.Fprintf(table, "problem\t%s\n", firstLine(s.Problem))
 	}
 	for _, line := range addressLines(s.Addresses) {
-		if line[1] != "" {
-			fmt.Fprintf(table, "%s\t%s\n", line[0], line[1])
+		if line.address != "" {
+			fmt.Fprintf(table, "%s\t%s\n", line.name, line.address)
 		}
 	}
 	if len(s.Addresses.Synced) > 0 {
@@ -69,9 +69,19 @@ func joinURIs(a stack.Addresses, broker, separator string) string {
 	return strings.Join(messages, separator)
 }
 
-func addressLines(a stack.Addresses) [][2]string {
-	return [][2]string{{"AMQP", joinURIs(a, stack.RabbitMQ, " ")}, {"management", a.Management}, {"JetStream", joinURIs(a, stack.JetStream, " ")}, {"Kafka", joinURIs(a, stack.Kafka, " ")}, {"SQS", a.SQS},
-		{"PostgreSQL", a.Postgres}, {"Prometheus", a.Prometheus}}
+// namedAddress is the address of a server of a stack; "" if the stack lacks that server.
+type namedAddress struct{ name, address string }
+
+func addressLines(a stack.Addresses) []namedAddress {
+	return []namedAddress{
+		{"AMQP", joinURIs(a, stack.RabbitMQ, " ")},
+		{"management", a.Management},
+		{"JetStream", joinURIs(a, stack.JetStream, " ")},
+		{"Kafka", joinURIs(a, stack.Kafka, " ")},
+		{"SQS", a.SQS},
+		{"PostgreSQL", a.Postgres},
+		{"Prometheus", a.Prometheus},
+	}
 }
 
 func (a *app) newStackLogs() *cobra.Command {
@@ -154,12 +164,17 @@ Exit codes:
 // printEnv prints the addresses as export commands for a POSIX shell. They need no escaping, since
 // local addresses never contain a single quote.
 func printEnv(w io.Writer, prefix string, a stack.Addresses) {
-	for _, v := range [][2]string{
-		{"URI", joinURIs(a, stack.RabbitMQ, ",")}, {"MANAGEMENT", a.Management},
-		{"JETSTREAM", joinURIs(a, stack.JetStream, ",")}, {"KAFKA", joinURIs(a, stack.Kafka, ",")}, {"SQS", a.SQS}, {"POSTGRES", a.Postgres}, {"PROMETHEUS", a.Prometheus},
+	for _, v := range []namedAddress{
+		{"URI", joinURIs(a, stack.RabbitMQ, ",")},
+		{"MANAGEMENT", a.Management},
+		{"JETSTREAM", joinURIs(a, stack.JetStream, ",")},
+		{"KAFKA", joinURIs(a, stack.Kafka, ",")},
+		{"SQS", a.SQS},
+		{"POSTGRES", a.Postgres},
+		{"PROMETHEUS", a.Prometheus},
 	} {
-		if v[1] != "" {
-			fmt.Fprintf(w, "export %s%s='%s'\n", prefix, v[0], v[1])
+		if v.address != "" {
+			fmt.Fprintf(w, "export %s%s='%s'\n", prefix, v.name, v.address)
 		}
 	}
 }

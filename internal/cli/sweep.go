@@ -129,7 +129,8 @@ func (a *app) runSweep(cmd *cobra.Command, arg string, f *sweepFlags) error {
 // prepareSweep builds the series and validates everything before the first run.
 func (a *app) prepareSweep(cmd *cobra.Command, arg string, f *sweepFlags) (*sweep.Series, error) {
 	if f.repeat < 0 || f.sample < 0 || f.pairs < 1 || f.budget < 0 {
-		return nil, exit.Usage(fmt.Errorf("%w: --repeat %d, --sample %d, --pairs %d, --budget %v: want at least 1 pair and no negative value", exit.ErrUsage, f.repeat, f.sample, f.pairs, f.budget))
+		return nil, exit.InvalidUsagef("--repeat %d, --sample %d, --pairs %d, --budget %v: want at least 1 pair and no negative value",
+			f.repeat, f.sample, f.pairs, f.budget)
 	}
 	source, err := a.profileLoader().Source(arg, cmd.InOrStdin())
 	if err != nil {
@@ -161,7 +162,7 @@ func (a *app) prepareSweep(cmd *cobra.Command, arg string, f *sweepFlags) (*swee
 		return nil, exit.Usage(errNothingToVary)
 	}
 	if f.instances.work > 0 && slices.ContainsFunc(s.Axes, func(a profile.Axis) bool { return a.Key == "workers.processes" }) {
-		return nil, exit.Usage(fmt.Errorf("%w: workers.processes cannot vary, since --work-instances sets it; run one sweep per value", exit.ErrUsage))
+		return nil, exit.InvalidUsagef("workers.processes cannot vary, since --work-instances sets it; run one sweep per value")
 	}
 	if s.Cells, err = sweep.Cells(s.Axes, f.sample, f.seed); err != nil {
 		return nil, exit.Usage(err)
@@ -216,7 +217,11 @@ func (a *app) printSweep(r *sweep.Report, dir string, f *sweepFlags) error {
 }
 
 func sweepText(r *sweep.Report) answerText {
-	return answerText{screen: func(columns int) terminal.Screen { return terminal.SweepScreen(r, columns) }, full: bindRenderer(terminal.Sweep, r), next: r.Next}
+	return answerText{
+		screen: func(columns int) terminal.Screen { return terminal.SweepScreen(r, columns) },
+		full:   bindRenderer(terminal.Sweep, r),
+		next:   r.Next,
+	}
 }
 
 func sweepExit(r *sweep.Report) error {

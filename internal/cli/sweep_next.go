@@ -28,10 +28,12 @@ func suggestAfterSweep(s *sweep.Series, report *sweep.Report, typed commandLine)
 	case report.Unmeasured() > 0 || outcome == sweep.Undecided && (c.Final == nil || c.Final.Pairs == 0) && !report.Broken():
 		return []series.Next{{Why: "Repeat the runs that are missing or invalid", Command: again.formatAs("sweep")}}
 	case outcome == sweep.Undecided && !report.Broken() && len(c.Final.Missed) == 0:
-		return []series.Next{{Why: "Continue the final with more pairs", Command: again.withFlag("pairs", strconv.Itoa(max(2*s.Pairs, defaultFinalPairs()))).formatAs("sweep")}}
+		morePairs := max(2*s.Pairs, defaultFinalPairs())
+		return []series.Next{{Why: "Continue the final with more pairs", Command: again.withFlag("pairs", strconv.Itoa(morePairs)).formatAs("sweep")}}
 	}
 	cell = max(0, slices.IndexFunc(report.Rows, func(row sweep.Row) bool { return row.Broken || !report.Broken() && !row.Eligible }))
-	return []series.Next{{Why: "Inspect a run of cell " + strconv.Itoa(cell+1), Command: shellCommand("report", filepath.Join(sweeprun.CellDir(s.Dir, cell), "01"))}}
+	firstRun := filepath.Join(sweeprun.CellDir(s.Dir, cell), "01")
+	return []series.Next{{Why: "Inspect a run of cell " + strconv.Itoa(cell+1), Command: shellCommand("report", firstRun)}}
 }
 
 // suggestAfterRecommendation returns the command that finds the limit of the recommended setting.

@@ -24,18 +24,21 @@ var verdictColours = func() map[string]string {
 	return colours
 }()
 
-// verdictPlace matches where a verdict can be: first in a headline, first in the row of a service's
-// drill, and before the seconds in that of a built-in one.
+// verdictPlace matches the three places of a verdict: the start of a headline, the start of the row of a
+// service's drill, and the column before the seconds in the row of a built-in drill.
 var verdictPlace = regexp.MustCompile(`(?m)^([A-Z]+)(?:  |$)|^  (pass|FAIL|\?{4})  |^[\w-]+  +([a-z]+)(?: \(attempt \d+\))?  +\d+\.\d  `)
 
-// colourVerdicts colours the verdicts of a text that starts a line. It comes after the layout, which
-// would count escape sequences as columns.
+// colourVerdicts colours the verdicts in a text, which must begin at the start of a line. Colours are
+// added after the layout, because the layout would count their escape sequences as columns.
 func colourVerdicts(text []byte) (coloured []byte) {
 	done := 0
-	for _, at := range verdictPlace.FindAllSubmatchIndex(text, -1) {
-		start, end := max(at[2], at[4], at[6]), max(at[3], at[5], at[7]) // the other groups have -1
+	for _, match := range verdictPlace.FindAllSubmatchIndex(text, -1) {
+		// Only one of the three groups has matched, and the others have the index -1.
+		start := max(match[2], match[4], match[6])
+		end := max(match[3], match[5], match[7])
 		if colour, ok := verdictColours[string(text[start:end])]; ok {
-			coloured = append(append(coloured, text[done:start]...), "\x1b["+colour+"m"+string(text[start:end])+"\x1b[0m"...)
+			coloured = append(coloured, text[done:start]...)
+			coloured = append(coloured, "\x1b["+colour+"m"+string(text[start:end])+"\x1b[0m"...)
 			done = end
 		}
 	}

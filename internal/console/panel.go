@@ -13,9 +13,9 @@ import (
 )
 
 // Panel displays a run's progress: on a terminal as a few lines redrawn each second, in a pipe as
-// one line per pipeInterval and phase. As an io.Writer it receives the run's log, one line per call. Commands with
-// several runs call BeginStep and get a progress bar instead. It is safe for concurrent
-// use.
+// one line per pipeInterval and phase. As an io.Writer it receives the run's log, one line per
+// call. Commands with several runs call BeginStep and get a progress bar instead. It is safe for
+// concurrent use.
 //
 // One goroutine does all output, so that a stalled reader (a full pipe, Ctrl-S) cannot block the
 // run's measurements or faults. Log lines that overflow the buffer are dropped and counted, and

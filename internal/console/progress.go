@@ -49,7 +49,9 @@ func (p *Panel) isNoise(line string) bool {
 	if p.step.Load() == nil {
 		return false
 	}
-	if routineLine.MatchString(line) || p.expectsBacklog.Load() && strings.HasPrefix(line, "drain: timed out") || !p.showFaults && strings.HasPrefix(line, "fault: ") {
+	isExpectedTimeout := p.expectsBacklog.Load() && strings.HasPrefix(line, "drain: timed out")
+	isHiddenFault := !p.showFaults && strings.HasPrefix(line, "fault: ")
+	if routineLine.MatchString(line) || isExpectedTimeout || isHiddenFault {
 		return true
 	}
 	if !strings.HasPrefix(line, "warning: ") && !strings.HasPrefix(line, "metrics: ") {

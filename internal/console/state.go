@@ -31,7 +31,8 @@ func panelLines(s run.Progress) []string {
 	return []string{
 		loadBar(s),
 		fmt.Sprintf("  offered %6s/s  confirmed %6s/s  delivered %6s/s  applied %6s/s", per.offered, per.confirmed, per.delivered, per.applied),
-		fmt.Sprintf("  oldest: unsettled %8s  in queue %8s  in tiers %8s", shortDuration(s.View.Unsettled), shortDuration(s.View.Work), shortDuration(s.View.Retry)),
+		fmt.Sprintf("  oldest: unsettled %8s  in queue %8s  in tiers %8s",
+			shortDuration(s.View.Unsettled), shortDuration(s.View.Work), shortDuration(s.View.Retry)),
 		fmt.Sprintf("  backlog %8d  unacked   %8d  retrying  %8d  parked  %8d", s.View.Backlog, s.View.Held, s.View.RetryDebt, s.Counts.Parked),
 		fmt.Sprintf("  breaker %8s  fault     %s", cmp.Or(s.Breaker, "-"), orNone(strings.Join(s.Faults, "+"))),
 	}

@@ -26,7 +26,9 @@ const (
 
 func (d *diagnosis) checkHost(ctx context.Context) {
 	cpus := runtime.NumCPU()
-	d.addChecks(requiredCheck("machine", "processors", cpus >= wantedCPUs, fmt.Sprint(cpus), "use 2 CPUs or more; on one, latencies mostly measure the scheduler").requiredIf(false))
+	processors := requiredCheck("machine", "processors", cpus >= wantedCPUs, fmt.Sprint(cpus),
+		"use 2 CPUs or more; on one, latencies mostly measure the scheduler")
+	d.addChecks(processors.requiredIf(false))
 	d.addChecks(hostMemory())
 	d.addChecks(freeDisk("results", "."))
 	if cache, err := stack.WorkDir(); err == nil && len(d.spec.Missing(d.profile)) > 0 {

@@ -91,14 +91,15 @@ func (l leftovers) remove(ctx context.Context, d *diagnosis) error {
 func (l leftovers) asCheck(removed bool) Check {
 	c := Check{Area: "servers", Name: "leftovers", Condition: OK, Detail: "none"}
 	names := map[string][]string{}
-	kinds := []string(nil)
+	var kinds []string
 	for _, leftover := range l.atBroker {
 		if len(names[leftover.Label]) == 0 {
 			kinds = append(kinds, leftover.Label)
 		}
 		names[leftover.Label] = append(names[leftover.Label], leftover.String())
 	}
-	names["schema"], names["database"] = l.schemas, l.databases
+	names["schema"] = l.schemas
+	names["database"] = l.databases
 	var lists []string
 	for _, kind := range append(kinds, "schema", "database") {
 		if n := len(names[kind]); n > 0 {

@@ -64,7 +64,8 @@ func (d *diagnosis) tryInstall(ctx context.Context, o stack.Options) {
 		d.addStartFailure("installed", err)
 		return
 	}
-	d.addChecks(Check{"servers", "installed", Note, "not yet; the first run installs them, and the cache directory and the mirror are ready", "spillway stack setup installs them now"})
+	const detail = "not yet; the first run installs them, and the cache directory and the mirror are ready"
+	d.addChecks(Check{"servers", "installed", Note, detail, "spillway stack setup installs them now"})
 }
 
 // tryServers starts the servers and tries each mechanism that faults use: signals, Erlang

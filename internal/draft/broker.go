@@ -44,7 +44,8 @@ func exportPlan(ctx context.Context, servers *serverset.Spec, queue string) (*to
 	}
 	plan, err := topology.FromDefinitions(text, path)
 	if err != nil {
-		return nil, exit.Usage(fmt.Errorf("--queue: %w; correct the name, or the virtual host at the end of %s, which is %q", err, servers.Origin("uri"), broker.Attach("").Scope()))
+		return nil, exit.Usage(fmt.Errorf("--queue: %w; correct the name, or the virtual host at the end of %s, which is %q",
+			err, servers.Origin("uri"), broker.Attach("").Scope()))
 	}
 	return plan, nil
 }

@@ -80,7 +80,8 @@ func (d *Draft) useBroker(name string) {
 	}
 }
 
-// UseSamples makes each sample a body, or the payload of the framework's envelope, which has the id.
+// UseSamples makes each sample the body of a message. If the framework has an envelope, the sample
+// becomes its payload, and the envelope carries the message id.
 func (d *Draft) UseSamples(samples []sample.Draft) {
 	hasEnvelope := d.Framework.WrapsPayload()
 	d.Bodies = nil
@@ -294,10 +295,11 @@ func (d *Draft) Write(dir string) (others []string, err error) {
 	if err != nil {
 		return nil, err
 	}
-	files = slices.DeleteFunc(files, func(f draftFile) bool { return f.name == FileSchema && fspath.Exists(filepath.Join(dir, f.name)) }) // of an earlier draft
+	// The schema of an earlier draft may stay.
+	files = slices.DeleteFunc(files, func(f draftFile) bool { return f.name == FileSchema && fspath.Exists(filepath.Join(dir, f.name)) })
 	for _, f := range files {
 		if _, err := os.Lstat(filepath.Join(dir, f.name)); !errors.Is(err, fs.ErrNotExist) {
-			return nil, exit.Usage(fmt.Errorf("%w: %s already exists; name another directory", exit.ErrUsage, filepath.Join(dir, f.name)))
+			return nil, exit.InvalidUsagef("%s already exists; name another directory", filepath.Join(dir, f.name))
 		}
 	}
 	if err := os.MkdirAll(dir, 0o755); err != nil {

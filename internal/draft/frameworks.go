@@ -11,7 +11,7 @@ import (
 )
 
 // Framework is what a consumer framework expects of a message, and how its services are usually
-// started. draftTemplate inserts Properties to DoneHint into the profile's YAML as they are.
+// started. draftTemplate inserts the fields from Properties to DoneHint into the profile's YAML as they are.
 type Framework struct {
 	DefaultQueue string // "" if it has none
 	QueueHint    string // where a service names its queue
@@ -59,7 +59,8 @@ var brokerVariables = map[string][]string{
 		`# KAFKA_USER: "{{broker_user}}"`, `# KAFKA_PASSWORD: "{{broker_password}}"`,
 	},
 	profile.BrokerSQS: {
-		`AWS_ENDPOINT_URL: "{{broker}}"`, `AWS_REGION: "{{region}}"`, `AWS_ACCESS_KEY_ID: "{{access_key_id}}"`, `AWS_SECRET_ACCESS_KEY: "{{secret_access_key}}"`,
+		`AWS_ENDPOINT_URL: "{{broker}}"`, `AWS_REGION: "{{region}}"`,
+		`AWS_ACCESS_KEY_ID: "{{access_key_id}}"`, `AWS_SECRET_ACCESS_KEY: "{{secret_access_key}}"`,
 		`AWS_SESSION_TOKEN: "{{session_token}}"`, `QUEUE_URL: "{{queue}}"`, `PARKING_URL: "{{parking}}"`,
 	},
 }
@@ -70,7 +71,8 @@ var frameworks = map[string]Framework{
 	"spring": {
 		QueueHint: "the queue of its @RabbitListener", Properties: jsonProperties,
 		Headers: "{} # with @RabbitHandler, name the class: {__TypeId__: com.example.OrderCreated}",
-		Build:   "[mvn, --quiet, package]", Command: "[java, -jar, target/inventory.jar]", Env: `{SPRING_RABBITMQ_ADDRESSES: "{{amqp}}", SPRING_DATASOURCE_URL: "{{jdbc}}"}`,
+		Build:   "[mvn, --quiet, package]", Command: "[java, -jar, target/inventory.jar]",
+		Env:      `{SPRING_RABBITMQ_ADDRESSES: "{{amqp}}", SPRING_DATASOURCE_URL: "{{jdbc}}"}`,
 		DoneHint: "@Header(AmqpHeaders.MESSAGE_ID)", body: fillPayload,
 	},
 	// Version 2 of Celery's task protocol (celery.app.amqp.AMQP.as_task_v2).

@@ -6,15 +6,15 @@ import (
 	"spillway/internal/run"
 )
 
-// EarlyEnd says how a run may end early. The zero value lets it take its time.
+// EarlyEnd says how a run may end early. With the zero value, it runs to its end.
 type EarlyEnd struct {
 	SkipDrain func(dir string) bool // see run.Options
-	Objective string                // what a clear overload misses, which then ends the load; "" if it must not
+	Objective string                // if not "", a clear overload ends the load, and is recorded as a miss of this objective
 }
 
-func (s EarlyEnd) applyTo(o *run.Options) {
-	o.SkipDrain = s.SkipDrain
-	if s.Objective == "" {
+func (e EarlyEnd) applyTo(o *run.Options) {
+	o.SkipDrain = e.SkipDrain
+	if e.Objective == "" {
 		return
 	}
 	o.Shorten = func(dir string) *result.Shortened {
@@ -23,7 +23,7 @@ func (s EarlyEnd) applyTo(o *run.Options) {
 			return nil
 		}
 		if why := search.Overload(o.Profile, series); why != "" {
-			return &result.Shortened{Objective: s.Objective, Reason: why}
+			return &result.Shortened{Objective: e.Objective, Reason: why}
 		}
 		return nil
 	}

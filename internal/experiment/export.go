@@ -81,7 +81,7 @@ func ParseGrafanaURL(text string) (*url.URL, error) {
 	}
 	u, err := url.Parse(text)
 	if err != nil || u.Host == "" || u.User != nil || u.Scheme != "http" && u.Scheme != "https" {
-		return nil, exit.Usage(fmt.Errorf("%w: --grafana: want a URL without a login, such as http://127.0.0.1:3000", exit.ErrUsage))
+		return nil, exit.InvalidUsagef("--grafana: want a URL without a login, such as http://127.0.0.1:3000")
 	}
 	root := &url.URL{Scheme: u.Scheme, Host: u.Host}
 	root.Path, _, _ = strings.Cut(u.Path, "/d/")

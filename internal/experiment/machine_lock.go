@@ -44,7 +44,8 @@ func describeMachineWait(wait stack.MachineWait, now time.Time) string {
 	holder := "an earlier version of spillway or a script holds this machine's lock"
 	if h := wait.Holder; h.PID != 0 {
 		since := h.HeldSince.In(now.Location()).Format(time.TimeOnly)
-		holder = fmt.Sprintf("spillway %s (pid %d, in %s) has held this machine's lock since %s (%s)", h.Command, h.PID, h.Dir, since, now.Sub(h.HeldSince).Round(time.Second))
+		holder = fmt.Sprintf("spillway %s (pid %d, in %s) has held this machine's lock since %s (%s)",
+			h.Command, h.PID, h.Dir, since, now.Sub(h.HeldSince).Round(time.Second))
 	}
 	return fmt.Sprintf("waiting: %s; this command is number %d in the queue", result.Plain(holder), wait.Place)
 }

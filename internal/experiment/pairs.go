@@ -53,7 +53,7 @@ func (rn *Runner) Pairs(dir string, n int, profiles map[string]*profile.Profile,
 	return s
 }
 
-// ForSide returns the runner for one side of a series.
+// ForSide returns the runner for one side of a series. That of a Base has the files and the checkout of its revision.
 func (rn *Runner) ForSide(side string) *Runner {
 	if rn.Base == nil || side != compare.A {
 		return rn

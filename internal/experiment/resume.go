@@ -43,7 +43,7 @@ func (rn *Runner) Claim(dir string, variants ...*profile.Profile) (*profile.Prof
 func (rn *Runner) profileForDir(dir string, variants ...*profile.Profile) *profile.Profile {
 	stored, err := os.ReadFile(filepath.Join(dir, result.FileProfile))
 	if err != nil {
-		return variants[0] // a new directory: compare.Claim writes the file, or reports the error
+		return variants[0] // a new directory: compare.ClaimDir writes the file, or reports the error
 	}
 	for _, variant := range variants {
 		for _, p := range []*profile.Profile{variant, EarlierBuiltIn(variant), variant.ExpectingStorm(stored)} {

@@ -34,7 +34,8 @@ const (
 	maxFixRounds = 20
 )
 
-// verifiedFixes returns alternative lists of overrides that solve all problems: try has accepted each.
+// verifiedFixes returns alternative lists of overrides, each of which solves all problems. try reports
+// whether the profile is valid with a list.
 func verifiedFixes(problems profile.Problems, try func([]profile.Set) error) (fixes [][]profile.Set) {
 	for alternative := range maxAlternatives {
 		fix := completeFix(problems, alternative, try)
@@ -70,7 +71,7 @@ func completeFix(problems profile.Problems, alternative int, try func([]profile.
 	return nil
 }
 
-// mergeSets returns sets with later, which replaces the overrides of the same keys.
+// mergeSets appends later to sets. An override in later replaces one of the same key in sets.
 func mergeSets(sets, later []profile.Set) []profile.Set {
 	sets = slices.DeleteFunc(slices.Clone(sets), func(s profile.Set) bool { return overridesKey(later, s.Path) })
 	return append(sets, later...)

@@ -24,12 +24,6 @@ type BrokerURI struct {
 	OnCommandLine bool
 }
 
-// WithSets returns the overrides with further --set arguments.
-func (o Overrides) WithSets(sets ...string) Overrides {
-	o.Sets = slices.Concat(o.Sets, sets)
-	return o
-}
-
 // WithFlags returns the overrides with further settings of the highest precedence.
 func (o Overrides) WithFlags(sets ...profile.Set) Overrides {
 	o.Flags = slices.Concat(o.Flags, sets)
@@ -65,7 +59,8 @@ func ParseSets(texts []string) ([]profile.Set, error) {
 
 // SetsDrainTimeout reports whether the user has set drain.timeout, which a run then never exceeds.
 func SetsDrainTimeout(source profile.Source, sets []profile.Set) bool {
-	return slices.Contains(profile.ExplicitKeys(source), "drain.timeout") || slices.ContainsFunc(sets, func(s profile.Set) bool { return IsAtOrBelow(s.Path, "drain") })
+	inProfile := slices.Contains(profile.ExplicitKeys(source), "drain.timeout")
+	return inProfile || slices.ContainsFunc(sets, func(s profile.Set) bool { return IsAtOrBelow(s.Path, "drain") })
 }
 
 // SetsKey reports whether the value of a --set flag sets a key, or an item of it.

@@ -19,7 +19,7 @@ import (
 
 // This file implements --parallel. Package drill decides what runs on which lane.
 
-// What a lane needs. A drill mostly waits for its load and its faults, so two can share a CPU. A lane with
+// These are the resources that a lane needs. A drill mostly waits for its load and its faults, so two can share a CPU. A lane with
 // RabbitMQ 4.3.6, PostgreSQL 18 and examples/inventory takes 270 MiB; the rest is for a JVM or Kafka.
 const (
 	lanesPerCPU = 2
@@ -47,9 +47,9 @@ func checkLanesFit(n, cpus int, memory int64) error {
 
 // LanesFor returns how many of n lanes the drills of a profile's service can keep busy.
 func LanesFor(n int, p *profile.Profile, drills []drill.ServiceDrill) int {
-	best := drill.Suite{Profile: p, OwnBroker: true, OwnDatabase: true}
+	ideal := drill.Suite{Profile: p, OwnBroker: true, OwnDatabase: true} // no drill is skipped for its servers
 	return min(n, len(slices.DeleteFunc(slices.Clone(drills), func(d drill.ServiceDrill) bool {
-		_, skip := best.Settings(&d)
+		_, skip := ideal.Settings(&d)
 		return skip != "" || d.Name == trial.SteadyLoad
 	})))
 }

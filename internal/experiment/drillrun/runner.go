@@ -101,9 +101,10 @@ func (r *Runner) Run(ctx context.Context, job drill.Job, dir string) drill.Outco
 		return drill.NewOutcome(job.Name, nil, err, 0)
 	}
 	options := run.Options{
-		Profile: job.Profile, Servers: r.servers.current, RunID: experiment.NewRunID(started), Dir: dir, Version: buildinfo.Version(), Revision: buildinfo.Revision(),
-		Keep: run.KeepNone, AllowHosts: r.options.Servers.AllowHosts, Files: files, Checkout: r.options.Checkout, Log: r.options.Panel, Progress: r.options.Panel.Show,
-		DefaultDrain: r.DefaultDrain, Pairing: job.Pairing, Reference: job.Reference, FollowUps: job.FollowUps, Outputs: job.Outputs, Drill: job.Nested,
+		Profile: job.Profile, Servers: r.servers.current, RunID: experiment.NewRunID(started), Dir: dir,
+		Version: buildinfo.Version(), Revision: buildinfo.Revision(), Keep: run.KeepNone, AllowHosts: r.options.Servers.AllowHosts,
+		Files: files, Checkout: r.options.Checkout, Log: r.options.Panel, Progress: r.options.Panel.Show, DefaultDrain: r.DefaultDrain,
+		Pairing: job.Pairing, Reference: job.Reference, FollowUps: job.FollowUps, Outputs: job.Outputs, Drill: job.Nested,
 	}
 	if r.options.Keep {
 		options.Keep = run.KeepAll
@@ -113,7 +114,8 @@ func (r *Runner) Run(ctx context.Context, job drill.Job, dir string) drill.Outco
 	}
 	switch {
 	case job.Nested:
-		options.Servers.Shared, options.Keep = nil, run.KeepNone // a second lease could wait for the first
+		options.Servers.Shared = nil // a second lease could wait for the first
+		options.Keep = run.KeepNone
 	case job.IsReference:
 		options.Keep = run.KeepNone
 	default:
@@ -146,8 +148,8 @@ func (r *Runner) Run(ctx context.Context, job drill.Job, dir string) drill.Outco
 	return o
 }
 
-// DeriveProfiles returns the function that derives the profile of each drill of a suite, or the reason to skip it. parse
-// applies settings to the suite's profile.
+// DeriveProfiles returns the function that derives the profile of each drill of a suite, or the
+// reason to skip it. parse applies settings to the suite's profile.
 func DeriveProfiles(suite *drill.Suite, parse func([]profile.Set) (*profile.Profile, error)) drill.Derive {
 	return func(d *drill.ServiceDrill) (p *profile.Profile, skip string, err error) {
 		sets, skip := suite.Settings(d)

@@ -22,7 +22,9 @@ type serviceTrial struct {
 // applyTo adds the settings and the callback of the trial to a run.
 func (t *serviceTrial) applyTo(o *run.Options) {
 	t.Result = nil // discard the result of an earlier attempt
-	o.Drill, o.UntilHealed, o.CatchUp = true, t.Drill.UntilHealed || t.CatchUp, t.CatchUp
+	o.Drill = true
+	o.UntilHealed = t.Drill.UntilHealed || t.CatchUp
+	o.CatchUp = t.CatchUp
 	o.Judged = func(_ context.Context, res *result.Result, _ run.Leftovers) {
 		t.Result = res
 		t.judgement = t.Judge()

@@ -57,7 +57,8 @@ func unlistedCopies(p *profile.Profile) []string {
 // run, and removes obsolete copies. copies names the earlier copies that the baseline does not
 // list.
 func copyFiles(files traffic.Files, dir string, p *profile.Profile, copies []string) error {
-	existing := slices.DeleteFunc(traffic.FileNames(p), func(name string) bool { return !fspath.Exists(filepath.Join(dir, name)) }) // these may be the user's own, so they are not listed as copies
+	// Files that are in dir already may be the user's own, so they are not listed as copies.
+	existing := slices.DeleteFunc(traffic.FileNames(p), func(name string) bool { return !fspath.Exists(filepath.Join(dir, name)) })
 	kept, err := files.Keep(dir, p)
 	if err != nil {
 		return err

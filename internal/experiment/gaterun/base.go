@@ -20,7 +20,7 @@ import (
 )
 
 // baseSide is the base of a gate with --base. Its checks keep it from running the candidate's code,
-// with which every change would pass.
+// because every change would then pass.
 type baseSide struct {
 	checkout    *process.Checkout
 	files       traffic.Files
@@ -51,9 +51,9 @@ func (s *baseSide) checkFilesExist(command []string, dir string) error {
 }
 
 // sharedFiles returns the modification times of the files outside the base that service.command names.
-func (s *baseSide) sharedFiles(of *profile.UserService) map[string]time.Time {
+func (s *baseSide) sharedFiles(service *profile.UserService) map[string]time.Time {
 	times := map[string]time.Time{}
-	for _, file := range commandFiles(of.Command, s.checkout.In(of.Dir)) {
+	for _, file := range commandFiles(service.Command, s.checkout.In(service.Dir)) {
 		if info, err := os.Stat(file); err == nil && info.Mode().IsRegular() && !fspath.IsWithin(fspath.Real(file), s.checkout.Root) {
 			times[file] = info.ModTime()
 		}
@@ -61,7 +61,8 @@ func (s *baseSide) sharedFiles(of *profile.UserService) map[string]time.Time {
 	return times
 }
 
-// checkCommands checks what the built base is about to start. before is sharedFiles before its build.
+// checkCommands checks what the built base is about to start. before is the result of
+// sharedFiles from before the build.
 func (s *baseSide) checkCommands(p *profile.Profile, before map[string]time.Time) error {
 	for file, modified := range s.sharedFiles(&p.Service) {
 		if earlier, existed := before[file]; existed && !modified.Equal(earlier) {
@@ -84,8 +85,8 @@ func (s *baseSide) checkCommands(p *profile.Profile, before map[string]time.Time
 var errOtherCode = errors.New("the base's service read no file of its checkout, so both sides would run the same code, such as an installed package " +
 	"or an image; let service.build write into the repository, and service.command start that")
 
-// watchRun performs a run of the base. The first must read a file of the checkout, as the access times
-// show: a command may name none, and still find code elsewhere.
+// watchRun performs a run of the base. The first run must read a file of the checkout, because the
+// command could find its code elsewhere, such as in an installed package. Access times show the reads.
 func (s *baseSide) watchRun(p *profile.Profile, run func() (*result.Result, error)) (r *result.Result, err error) {
 	defer func() { s.failed = err != nil }()
 	if s.checked || !p.Service.Configured() {
@@ -104,7 +105,9 @@ func (s *baseSide) watchRun(p *profile.Profile, run func() (*result.Result, erro
 			err = fmt.Errorf("%w; %w", err, missing)
 		}
 	case !wasRead(probe):
-		s.unverified = !slices.ContainsFunc(commandFiles(p.Service.Command, s.checkout.In(p.Service.Dir)), func(path string) bool { return slices.Contains(files, path) })
+		// The file system records no reads. The run is trusted only if its command names a file of the checkout.
+		named := commandFiles(p.Service.Command, s.checkout.In(p.Service.Dir))
+		s.unverified = !slices.ContainsFunc(named, func(path string) bool { return slices.Contains(files, path) })
 	case !slices.ContainsFunc(files, wasRead):
 		_ = os.Remove(filepath.Join(r.Dir, result.FileResult)) // so that it is not reused
 		return nil, exit.Usage(errOtherCode)

@@ -130,7 +130,8 @@ func (c *Change) joinCaveats() string {
 // gitError attaches an exit code to an error of the repository.
 func gitError(ctx context.Context, err error) error {
 	err = fmt.Errorf("--base: %w", err)
-	byUser := slices.ContainsFunc([]error{git.ErrNoRepository, git.ErrUnknownRevision, git.ErrShallow, git.ErrUnrelated}, func(e error) bool { return errors.Is(err, e) })
+	mistakes := []error{git.ErrNoRepository, git.ErrUnknownRevision, git.ErrShallow, git.ErrUnrelated}
+	byUser := slices.ContainsFunc(mistakes, func(e error) bool { return errors.Is(err, e) })
 	if byUser && ctx.Err() == nil {
 		return exit.Usage(err)
 	}
@@ -213,10 +214,11 @@ func (c *Change) checkOut(ctx context.Context, dir string) error {
 	for _, path := range missing { // the service may not need it
 		path = profile.Printable(path)
 		c.caveats = append(c.caveats, "the base ran without its submodule "+path)
-		c.options.Warn("%s lacks its submodule %s, which the change moves or removes; if the service needs it, first run git submodule update --init --recursive at that commit", c.baseName, path)
+		c.options.Warn("%s lacks its submodule %s, which the change moves or removes; "+
+			"if the service needs it, first run git submodule update --init --recursive at that commit", c.baseName, path)
 	}
 	originals := []string{c.repo.Root}
-	if wd, err := os.Getwd(); err == nil { // it is $PWD, which may lead through a link
+	if wd, err := os.Getwd(); err == nil { // this is $PWD, which may reach the repository through a link
 		if path := strings.TrimSuffix(wd, "/"+c.repo.Prefix); fspath.SameFile(path, c.repo.Root) {
 			originals = append(originals, path)
 		}
@@ -235,10 +237,11 @@ func (c *Change) ClaimOutput(dir string) error {
 	if _, err := compare.Load(filepath.Join(dir, compare.A)); err == nil {
 		var earlier git.State
 		if text, err := os.ReadFile(file); err == nil {
-			_ = json.Unmarshal(text, &earlier) // without it, the base is another one
+			_ = json.Unmarshal(text, &earlier) // a missing or damaged file counts as another base
 		}
 		if changed := c.state.ChangedSince(&earlier); changed != "" {
-			return exit.Usage(fmt.Errorf("%s holds runs of other code, since %s has changed; use another directory, or remove this one", dir, result.Plain(changed)))
+			return exit.Usage(fmt.Errorf("%s holds runs of other code, since %s has changed; use another directory, or remove this one",
+				dir, result.Plain(changed)))
 		}
 		return nil
 	}

@@ -25,7 +25,7 @@ func (c *Change) readProfiles() error {
 	arg := c.options.Profile
 	path := filepath.Join(fspath.Real(filepath.Dir(arg)), filepath.Base(arg))
 	if !fspath.Exists(path) || !fspath.IsWithin(path, c.repo.Root) {
-		return exit.Usage(fmt.Errorf("%w: --base needs a profile that is a file of the repository %s, and %s is none", exit.ErrUsage, c.repo.Root, profile.Printable(arg)))
+		return exit.InvalidUsagef("--base needs a profile that is a file of the repository %s, and %s is none", c.repo.Root, profile.Printable(arg))
 	}
 	o := c.options.Overrides
 	candidate, err := c.options.Loader.Load(arg, c.options.Stdin, o)
@@ -38,7 +38,7 @@ func (c *Change) readProfiles() error {
 	}
 	for _, p := range []*profile.Profile{base, candidate} {
 		if p.ServiceAlreadyRunning() || len(p.Effect.Command) > 0 {
-			return exit.Usage(fmt.Errorf("%w: --base starts each side with service.command; for effect.command or a service that is already running, use --baseline or --against", exit.ErrUsage))
+			return exit.InvalidUsagef("--base starts each side with service.command; for effect.command or a service that is already running, use --baseline or --against")
 		}
 	}
 	if c.needsCandidateBuild(base, candidate) {
@@ -89,15 +89,19 @@ func (c *Change) readBaseProfile(path, name string, o loader.Overrides) (*profil
 	return p, nil
 }
 
-// needsCandidateBuild reports whether the base's profile predates service.build, and the candidate's
-// is no script that only the candidate has.
+// needsCandidateBuild reports whether the base must be built with the candidate's service.build, because
+// its own profile has none. That is impossible if the build is a script that only the candidate has.
 func (c *Change) needsCandidateBuild(base, candidate *profile.Profile) bool {
 	build := candidate.Service.Build
-	return base.Service.Configured() && len(base.Service.Build) == 0 && len(build) > 0 && (!strings.Contains(build[0], "/") || fspath.Exists(c.base.checkout.In(base.Service.Dir).Path(build[0])))
+	if !base.Service.Configured() || len(base.Service.Build) > 0 || len(build) == 0 {
+		return false
+	}
+	isOnPath := !strings.Contains(build[0], "/")
+	return isOnPath || fspath.Exists(c.base.checkout.In(base.Service.Dir).Path(build[0]))
 }
 
 // withWorkloadOf returns the candidate with the load and the criteria of the base, so that a change
-// cannot make its own test easier. Its edits of them take effect once it is merged.
+// cannot make its own test easier. If the change edits them, that takes effect once it is merged.
 func (c *Change) withWorkloadOf(base, candidate *profile.Profile) (*profile.Profile, error) {
 	p := *candidate
 	p.Expect.BusyMachine = base.Expect.BusyMachine

@@ -17,7 +17,7 @@ import (
 // the target branch, and in the candidate's profile that of the change.
 var commandKeys = []string{"service.command", "effect.command"}
 
-// dirKey can select a build in the same way.
+// dirKey is the key of the service's directory, which can also select a build.
 const dirKey = "service.dir"
 
 // commandsOf returns the fields of commandKeys, in the same order.
@@ -33,17 +33,21 @@ func SetsCommand(set string) bool {
 // OnlyCommandsDiffer reports whether the sides of a gate differ in their builds and nothing else.
 // Accepting the candidate's profile would then change nothing.
 func OnlyCommandsDiffer(settings []compare.Difference) bool {
-	return len(settings) > 0 && !slices.ContainsFunc(settings, func(d compare.Difference) bool { return !slices.Contains(commandKeys, d.Path) && d.Path != dirKey })
+	isOtherKey := func(d compare.Difference) bool { return !slices.Contains(commandKeys, d.Path) && d.Path != dirKey }
+	return len(settings) > 0 && !slices.ContainsFunc(settings, isOtherKey)
 }
 
 // keepCommands gives p the commands of the previous baseline, except those that sets change. With
 // the candidate's commands, the baseline would start the candidate's build, and every change would
 // pass. It returns a line for each command that sets do not choose.
 func keepCommands(p, previous *profile.Profile, sets []string) (lines []string) {
+	isSet := func(key string) bool {
+		return slices.ContainsFunc(sets, func(set string) bool { return loader.SetsKey(set, key) })
+	}
 	for i, key := range commandKeys {
 		command := commandsOf(p)[i]
 		kept := *commandsOf(previous)[i]
-		if len(*command) == 0 || slices.ContainsFunc(sets, func(set string) bool { return loader.SetsKey(set, key) }) {
+		if len(*command) == 0 || isSet(key) {
 			continue
 		}
 		format := "The baseline has the profile's %[1]s, [%[2]s]. To compare two builds, name the earlier one with --set '%[1]s=[...]'."
@@ -53,7 +57,7 @@ func keepCommands(p, previous *profile.Profile, sets []string) (lines []string) 
 		}
 		lines = append(lines, fmt.Sprintf(format, key, strings.Join(*commandsOf(p.Redacted())[i], ", ")))
 	}
-	if kept := previous.Service.Dir; len(previous.Service.Command) > 0 && kept != p.Service.Dir && !slices.ContainsFunc(sets, func(set string) bool { return loader.SetsKey(set, dirKey) }) {
+	if kept := previous.Service.Dir; len(previous.Service.Command) > 0 && kept != p.Service.Dir && !isSet(dirKey) {
 		p.Service.Dir = kept
 		lines = append(lines, fmt.Sprintf("The baseline keeps its %[1]s, %[2]q. To change it, add --set %[1]s=DIR.", dirKey, kept))
 	}
@@ -72,7 +76,7 @@ func adviseBaseFlag(settings []compare.Difference, candidate *profile.Profile) [
 	return []string{"use --base REF to give each side the build and the schema of its own revision"}
 }
 
-// sameProgram says so if both sides start the same file, and returns "" otherwise. Such a gate
+// sameProgram returns a caveat if both sides start the same file, and "" otherwise. Such a gate
 // compares settings, but not code.
 func sameProgram(baseline, candidate *profile.Profile) string {
 	for i := range commandKeys {

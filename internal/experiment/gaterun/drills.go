@@ -48,8 +48,8 @@ type gateDrills struct {
 	runner  *experiment.Runner
 	seed    uint64 // of both sides, so that their counts can be compared
 
-	suites      map[string]*drill.Suite // each keeps its reference runs for the repeats
-	seriesCount map[string]int          // how many a side has had
+	suites      map[string]*drill.Suite // a suite keeps its reference runs for repeated drills
+	seriesCount map[string]int          // the number of series of drills that each side has run
 }
 
 // runOnSide implements gate.Drills.Run.

@@ -16,7 +16,7 @@ import (
 
 var errSmallLoad = errors.New("the load is too small to judge")
 
-// How to change the load of both sides. %s stands for the setting.
+// These remedies say how to change the load of both sides. %s stands for the setting.
 const (
 	raiseBaseLoad     = "both sides run the base's load, so until a larger one is merged, add --set %s"
 	raiseBaselineLoad = "accept a new baseline with %s"
@@ -27,46 +27,46 @@ const ampleMessages = validate.MinSamples * 6 / 5
 
 // checkLoadSize returns an error if every run would be invalid for too few samples, so that the gate
 // could not pass. remedy is one of the constants above.
-func checkLoadSize(l *profile.Load, files traffic.Files, remedy string) error {
+func checkLoadSize(load *profile.Load, files traffic.Files, remedy string) error {
 	setting := fmt.Sprintf("load.backlog=%d", ampleMessages)
-	most := l.Backlog
+	maxMessages := load.Backlog
 	switch {
-	case l.Closed(): // the broker's speed decides
+	case load.Closed(): // the broker's speed decides
 		return nil
-	case !l.BacklogOnly(): // a backlog then counts as warm-up
-		shape, err := files.Shape(l)
+	case !load.BacklogOnly(): // a backlog then counts as warm-up
+		shape, err := files.Shape(load)
 		if err != nil {
 			return nil //nolint:nilerr // the run reports it
 		}
-		most = maxMeasured(l, shape)
-		setting = largerLoad(l, shape)
+		maxMessages = maxMeasured(load, shape)
+		setting = largerLoad(load, shape)
 	}
-	if most >= validate.MinSamples {
+	if maxMessages >= validate.MinSamples {
 		return nil
 	}
 	return exit.Invalid(fmt.Errorf("%w: a run measures at most %s, and needs %d; %s",
-		errSmallLoad, result.Plural(int(most), "message"), validate.MinSamples, fmt.Sprintf(remedy, setting)))
+		errSmallLoad, result.Plural(int(maxMessages), "message"), validate.MinSamples, fmt.Sprintf(remedy, setting)))
 }
 
 // maxMeasured returns an upper bound for the arrivals after the warm-up.
-func maxMeasured(l *profile.Load, shape arrival.Shape) int64 {
-	schedule, err := arrival.FromShape(shape, l.Arrivals, 0)
+func maxMeasured(load *profile.Load, shape arrival.Shape) int64 {
+	schedule, err := arrival.FromShape(shape, load.Arrivals, 0)
 	if err != nil {
 		return math.MaxInt64 // the run reports it
 	}
-	if l.Arrivals == arrival.Poisson { // only their total is fixed
+	if load.Arrivals == arrival.Poisson { // only their total is fixed
 		return schedule.Total()
 	}
-	return schedule.Total() - int64(shape.Integral(l.Warmup))
+	return schedule.Total() - int64(shape.Integral(load.Warmup))
 }
 
 // largerLoad returns the setting that gives a load ampleMessages. It keeps the rate, which the service
 // may not be able to exceed.
-func largerLoad(l *profile.Load, shape arrival.Shape) string {
-	measured := shape.Integral(shape.Span()) - shape.Integral(l.Warmup)
-	if len(traffic.FileNames(&profile.Profile{Load: *l})) > 0 || measured <= 0 { // a replay does not grow with the duration
+func largerLoad(load *profile.Load, shape arrival.Shape) string {
+	measured := shape.Integral(shape.Span()) - shape.Integral(load.Warmup)
+	if len(traffic.FileNames(&profile.Profile{Load: *load})) > 0 || measured <= 0 { // a replay does not grow with the duration
 		return fmt.Sprintf("load.shape=SHAPE, for a shape with %d arrivals within load.duration", ampleMessages)
 	}
-	seconds := math.Ceil(l.Duration.Seconds() * ampleMessages / measured)
+	seconds := math.Ceil(load.Duration.Seconds() * ampleMessages / measured)
 	return fmt.Sprintf("load.duration=%v", time.Duration(seconds)*time.Second)
 }

@@ -44,8 +44,9 @@ func (s *baseSide) environmentCaveat(service *profile.UserService, edited []stri
 		return ""
 	}
 	active := cmp.Or(getenv("VIRTUAL_ENV"), getenv("CONDA_PREFIX"))
-	// Unless one is active, these keep an environment for each project directory, outside of it.
-	if managed := slices.Contains([]string{"poetry", "pipenv"}, filepath.Base(service.Command[0])); managed && active == "" || !s.usedOutsidePackages() {
+	// Unless an environment is active, Poetry and Pipenv keep a separate one for each project directory.
+	isManaged := slices.Contains([]string{"poetry", "pipenv"}, filepath.Base(service.Command[0]))
+	if isManaged && active == "" || !s.usedOutsidePackages() {
 		return ""
 	}
 	environment := "one Python environment"
@@ -63,7 +64,7 @@ func (s *baseSide) environmentCaveat(service *profile.UserService, edited []stri
 
 // usedOutsidePackages reports whether the base ran Python code of its checkout, but no package that is
 // installed there. The access times show that for any command, also for a script that starts Python.
-// Without them, every file counts as read.
+// If the file system records none, every file counts as read.
 func (s *baseSide) usedOutsidePackages() bool {
 	files := filesBelow(s.checkout.Root)
 	recorded := wasRead(s.probeFile())

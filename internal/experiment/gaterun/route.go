@@ -15,7 +15,8 @@ import (
 // This file explains why a candidate gets no messages. The advice of a single run, to edit the
 // profile's message, does not help: both sides get that of the base.
 
-// ExplainRoute returns the error of the pairs, with its cause if that is the route of the base's message.
+// ExplainRoute adds an explanation to the error of the pairs if the base's message cannot reach the
+// candidate. It returns any other error unchanged.
 func (c *Change) ExplainRoute(err error) error {
 	_, astray := errors.AsType[admin.AstrayError](err)
 	m := &c.Profiles[compare.A].Message
@@ -24,7 +25,8 @@ func (c *Change) ExplainRoute(err error) error {
 	case c.base.failed:
 		return err
 	case errors.Is(err, topology.ErrNoRoute):
-		return exit.New(exit.Code(err), fmt.Errorf("%s: both sides get the message of %s (%s), and the candidate has no queue for it; %s", gate.Unreached, c.baseName, route, gate.AcceptBothRoutes))
+		return exit.New(exit.Code(err), fmt.Errorf("%s: both sides get the message of %s (%s), and the candidate has no queue for it; %s",
+			gate.Unreached, c.baseName, route, gate.AcceptBothRoutes))
 	case astray && c.rerouted: // it has other causes too, so its own text stays
 		return fmt.Errorf("%w; both sides get the message of %s (%s), so %s", err, c.baseName, route, gate.AcceptBothRoutes)
 	default:

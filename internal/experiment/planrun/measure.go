@@ -29,7 +29,7 @@ type prober struct {
 	planner   *Planner
 	runner    *experiment.Runner
 	runs      []plan.Run
-	triedSets []string // the settings of each probe
+	triedSets []string // the settings of each probe so far
 }
 
 // Measure runs a profile, with --set arguments, until its runs give a plan.
@@ -84,7 +84,7 @@ func (pr *prober) readProfile(ctx context.Context, sets []string) (*profile.Prof
 		pl.Request.Rate = p.Load.Rate
 	}
 	if pl.Request.Rate == 0 && pl.Request.Backlog == 0 {
-		return nil, exit.Usage(fmt.Errorf("%w: the profile has no load.rate; give --rate, or the file of a replay as --traffic", exit.ErrUsage))
+		return nil, exit.InvalidUsagef("the profile has no load.rate; give --rate, or the file of a replay as --traffic")
 	}
 	for _, set := range pl.userSets {
 		key, _, _ := strings.Cut(set, "=")
@@ -99,7 +99,8 @@ func (pr *prober) readProfile(ctx context.Context, sets []string) (*profile.Prof
 		return nil, planError(err)
 	}
 	if p.SendsRequests() {
-		return nil, exit.Usage(fmt.Errorf("%w: a plan sizes consumers, and this profile sends requests; `spillway search` finds the rate that it sustains", plan.ErrRequest))
+		return nil, exit.Usage(fmt.Errorf("%w: a plan sizes consumers, and this profile sends requests; `spillway search` finds the rate that it sustains",
+			plan.ErrRequest))
 	}
 	return p, nil
 }
@@ -109,7 +110,8 @@ func (pr *prober) profileOf(sets []string) (*profile.Profile, error) {
 	return pr.options.loadProfile(*pr.planner.source, pr.planner.userSets, sets)
 }
 
-// planSets returns those of the user's settings that a probe replaces. The runs have the others.
+// planSets returns the user's settings that the plan must apply again, because a probe has replaced
+// them. The profiles of the runs already have the others.
 func (pr *prober) planSets() []string {
 	if !pr.runs[0].Profile.Service.Configured() {
 		return pr.planner.userSets
@@ -129,10 +131,10 @@ func (pr *prober) runProbe(ctx context.Context, probe *plan.Probe) error {
 	}
 	dir := filepath.Join(pr.planner.Dir, freeRunName(pr.planner.Dir, "run"))
 	res, err := compare.ReadOrRun(ctx, dir, "", func(ctx context.Context, dir string) (*result.Result, error) {
-		const usual = 4
+		const usualRuns = 4 // only for the progress bar
 		n := len(pr.runs)
-		left := time.Duration(max(1, usual-n)) * (p.Load.Warmup + p.Load.Duration + runOverhead)
-		pr.runner.Panel.BeginStep(fmt.Sprintf("run %d: measuring %s", n+1, probe.Purpose), n, max(usual, n+1), left)
+		left := time.Duration(max(1, usualRuns-n)) * (p.Load.Warmup + p.Load.Duration + runOverhead)
+		pr.runner.Panel.BeginStep(fmt.Sprintf("run %d: measuring %s", n+1, probe.Purpose), n, max(usualRuns, n+1), left)
 		return pr.runner.Run(ctx, p, probe.Purpose, dir, experiment.EarlyEnd{})
 	})
 	if full := probe.Unshortened(); full != nil && ctx.Err() == nil && errors.Is(err, run.ErrEnvironment) {
@@ -143,13 +145,15 @@ func (pr *prober) runProbe(ctx context.Context, probe *plan.Probe) error {
 	case err != nil:
 		return experiment.RunError(ctx, err)
 	case res.BrokeGuarantee():
-		return exit.New(result.ExitBroken, fmt.Errorf("no plan: the run of %s broke a guarantee: %s; see %s", probe.Purpose, result.Plain(res.FirstError()), dir))
+		return exit.New(result.ExitBroken, fmt.Errorf("no plan: the run of %s broke a guarantee: %s; see %s",
+			probe.Purpose, result.Plain(res.FirstError()), dir))
 	case res.Crashed():
 		crash := res.FirstCrash().Message()
 		return exit.Invalid(fmt.Errorf("no plan: in the run of %s, %s. If its instances clash, give each a name, port and files of its own in service.command; see %s",
 			probe.Purpose, result.Plain(crash), dir))
 	case !res.Measured():
-		return exit.Invalid(compare.BusyOf(res).Explain(fmt.Errorf("no plan: the run of %s is invalid: %s; see %s", probe.Purpose, result.Plain(res.FirstError()), dir)))
+		err := fmt.Errorf("no plan: the run of %s is invalid: %s; see %s", probe.Purpose, result.Plain(res.FirstError()), dir)
+		return exit.Invalid(compare.BusyOf(res).Explain(err))
 	}
 	saved, err := loader.Read(filepath.Join(dir, result.FileProfile), nil)
 	pr.runs = append(pr.runs, plan.Run{Result: res, Profile: saved})

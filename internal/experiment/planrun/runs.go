@@ -33,13 +33,14 @@ func (pl *Planner) FromRuns(from, sets []string) error {
 		err = pl.computePlan(runs, pl.moveSetsToRequest(runs[0].Profile, sets))
 	}
 	if err == nil && shortened > 0 {
-		pl.Plan.Notes = append(pl.Plan.Notes, result.RunsText(shortened)+" ended early, and did not count; repeat the search or the sweep with --stop-early=false to use overloads")
+		note := result.RunsText(shortened) + " ended early, and did not count; repeat the search or the sweep with --stop-early=false to use overloads"
+		pl.Plan.Notes = append(pl.Plan.Notes, note)
 	}
 	return err
 }
 
-// moveSetsToRequest moves to the request the --set arguments that a service's profile may have no use for: its retry settings, and
-// more instances than a run can start. It returns the others.
+// moveSetsToRequest moves some --set arguments from a service's profile into the request: the retry settings,
+// which the profile may reject, and a count of instances that no run can start. It returns the others.
 func (pl *Planner) moveSetsToRequest(p *profile.Profile, sets []string) (others []string) {
 	req := &pl.Request
 	service := p.Service.Configured()
@@ -90,7 +91,7 @@ func busyOf(runs []plan.Run) compare.Busy {
 	return compare.BusyOf(results...)
 }
 
-// readRuns reads the results with their profiles. It only counts those of shortened runs.
+// readRuns reads the results with their profiles. Runs that ended early are left out, and counted.
 func readRuns(paths []string) (runs []plan.Run, shortened int, err error) {
 	for _, from := range paths {
 		dirs, err := runsBelow(from)
@@ -143,7 +144,9 @@ func newBase(first plan.Run, userSets []string) (*Base, error) {
 	if b.Profile, err = loader.Read(b.File, b.Sets); err != nil {
 		return nil, err
 	}
-	process.Check(nil)(b.Profile, func(_, _ string) {}) // a template of service.files may pass the retry settings, but a plan needs none
+	// This reads the templates of service.files, which may pass the retry settings to the service. A plan
+	// works without them, so problems are ignored.
+	process.Check(nil)(b.Profile, func(_, _ string) {})
 	return b, nil
 }
 

@@ -80,7 +80,8 @@ func trafficOfIntervals(intervals *recording.Intervals, mean float64) (trafficFi
 	return file, nil
 }
 
-// trafficOfArrivals asks for the unit of whole numbers that are more than a second apart, since they may well be milliseconds.
+// trafficOfArrivals converts a file with one row for each message. If its times are whole numbers without
+// a unit, and would be more than a second apart, it asks for the unit, since they may be milliseconds.
 func trafficOfArrivals(arrivals *recording.Arrivals, mean float64) (trafficFile, error) {
 	times := arrivals.Times
 	if arrivals.Guessed && arrivals.Whole && times[len(times)-1] > time.Duration(len(times))*time.Second {
@@ -115,7 +116,8 @@ func mostWithin(times []time.Duration, window time.Duration) (most int) {
 
 // describe says how the file was read, so that a user notices a wrong column or unit.
 func (t *trafficFile) describe(path string, scaledMean float64) string {
-	figures := fmt.Sprintf("it lasts %s, with a mean of %s and a peak of %s over %s", spanText(t.traffic.Span()), format.Rate(t.mean), format.Rate(t.peak), spanText(t.peakWindow))
+	figures := fmt.Sprintf("it lasts %s, with a mean of %s and a peak of %s over %s",
+		spanText(t.traffic.Span()), format.Rate(t.mean), format.Rate(t.peak), spanText(t.peakWindow))
 	if scaledMean > 0 {
 		figures += fmt.Sprintf("; --rate scales these to %s and %s", format.Rate(scaledMean), format.Rate(t.peak*scaledMean/t.mean))
 	}

@@ -2,7 +2,6 @@ package searchrun
 
 import (
 	"cmp"
-	"fmt"
 	"strconv"
 	"strings"
 	"time"
@@ -37,8 +36,8 @@ func (r *Request) Searches() ([]*search.Search, error) {
 		}
 		fixed := fixedLengths(r.Sets)
 		if fixed.Duration && p.Load.Duration < search.MinDuration {
-			return nil, exit.Usage(fmt.Errorf("%w: --set load.duration=%v: a search needs %v or more to detect a growing backlog; omit it to let the search choose",
-				exit.ErrUsage, p.Load.Duration, search.MinDuration))
+			return nil, exit.InvalidUsagef("--set load.duration=%v: a search needs %v or more to detect a growing backlog; omit it to let the search choose",
+				p.Load.Duration, search.MinDuration)
 		}
 		return []*search.Search{search.ForRate(p, fixed)}, nil
 	}
@@ -83,7 +82,7 @@ func (r *Request) searchProfile(sets ...profile.Set) (*profile.Profile, error) {
 		return nil, err
 	}
 	if p.Load.Closed() || p.Load.ReplaysOnly() {
-		return nil, exit.Usage(fmt.Errorf("%w: profile %s has no rate to vary", exit.ErrUsage, p.Name))
+		return nil, exit.InvalidUsagef("profile %s has no rate to vary", p.Name)
 	}
 	p.Thresholds = nil
 	return p, nil

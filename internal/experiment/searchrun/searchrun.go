@@ -30,7 +30,8 @@ func runProbe(ctx context.Context, rn *experiment.Runner, job search.Job) (*resu
 		return err == nil && job.Search.FailsEarly(series, job.Value)
 	}
 	variants := job.Search.ProfileVariants(job.Value)
-	res, err := rn.RunOnce(ctx, job.Dir, probeSettings(job.Search, variants[0], job.Value), experiment.EarlyEnd{SkipDrain: failsEarly, Objective: job.Objective}, variants...)
+	early := experiment.EarlyEnd{SkipDrain: failsEarly, Objective: job.Objective}
+	res, err := rn.RunOnce(ctx, job.Dir, probeSettings(job.Search, variants[0], job.Value), early, variants...)
 	if err != nil || res.BrokeGuarantee() {
 		return res, nil, err
 	}

@@ -31,7 +31,8 @@ func CheckDir(dir string) error {
 	}
 	for _, name := range []string{report.FileAnswer, FileJSON, FileCSV, result.FileReport} {
 		if _, err := os.Lstat(filepath.Join(dir, name)); err == nil {
-			return exit.Environment(fmt.Errorf("results directory %s: its %s is not from a sweep and was not replaced; choose another directory with -o", dir, name))
+			return exit.Environment(fmt.Errorf("results directory %s: its %s is not from a sweep and was not replaced; choose another directory with -o",
+				dir, name))
 		}
 	}
 	return nil

@@ -33,6 +33,11 @@ func New(code int, err error) error { return &Error{Code: code, Err: err} }
 // Usage attaches the exit code for invalid flags or an invalid profile.
 func Usage(err error) error { return New(result.ExitUsage, err) }
 
+// InvalidUsagef returns a usage error whose message follows that of ErrUsage.
+func InvalidUsagef(format string, args ...any) error {
+	return Usage(fmt.Errorf("%w: %w", ErrUsage, fmt.Errorf(format, args...)))
+}
+
 // Environment attaches the exit code for a failure outside spillway, such as an unreachable server.
 func Environment(err error) error { return New(result.ExitEnvironment, err) }
 

@@ -79,9 +79,10 @@ func CheckRunningService(p *profile.Profile, brokerURIs []string, postgresURI st
 	case !p.ServiceAlreadyRunning():
 		return nil
 	case len(brokerURIs) == 0:
-		return exit.Usage(fmt.Errorf("%w: the profile measures a service that is already running; give the broker that has %s with --uri", exit.ErrUsage, profile.Printable(p.Service.Queue)))
+		return exit.InvalidUsagef("the profile measures a service that is already running; give the broker that has %s with --uri",
+			profile.Printable(p.Service.Queue))
 	case postgresURI == "" && p.NeedsDatabase():
-		return exit.Usage(fmt.Errorf("%w: service.done.sql queries the service's database; give its address with --postgres (read-only access is enough)", exit.ErrUsage))
+		return exit.InvalidUsagef("service.done.sql queries the service's database; give its address with --postgres (read-only access is enough)")
 	default:
 		return nil
 	}

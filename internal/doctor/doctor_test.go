@@ -5,7 +5,14 @@ import (
 	"testing"
 	"time"
 
+	"spillway/internal/broker/drivers"
 	"spillway/internal/experiment"
+	"spillway/internal/profile"
+	"spillway/internal/run"
+	"spillway/internal/run/serverset"
+	"spillway/internal/testutil/must"
+	"spillway/internal/testutil/porttest"
+	"spillway/profiles"
 )
 
 func TestLeftovers_onlyOldRuns(t *testing.T) {
@@ -38,5 +45,25 @@ func TestDoctor_checksDiskOfNearestExistingDir(t *testing.T) {
 	}
 	if got := nearestExistingDir("not/there"); got != "." {
 		t.Errorf("got %q, want the current folder", got)
+	}
+}
+
+func TestExamine_requiresOnlyTheFaultsOfTheProfile(t *testing.T) {
+	t.Parallel()
+	closed := porttest.Closed(t)
+	servers := &serverset.Spec{External: run.Servers{
+		Broker:   drivers.Address{Broker: profile.BrokerRabbitMQ, URIs: []string{"amqp://" + closed + "/"}, Management: []string{"http://" + closed}},
+		Postgres: "postgres://" + closed + "/d",
+	}}
+	for name, want := range map[string]string{"outage": Missing, "steady": Note} { // an external database cannot be stopped
+		p := must.Get(profile.Parse(must.Get(profiles.Resolve(name))(t), nil))(t)
+		checks := must.Get(Examine(t.Context(), Options{Profile: p, Servers: servers}))(t)
+		conditions := map[string]string{}
+		for _, c := range checks {
+			conditions[c.Area+": "+c.Name] = c.Condition
+		}
+		if conditions["faults: postgres.stop"] != want || conditions["database: answers"] != Missing || Ready(checks) {
+			t.Errorf("%s: want postgres.stop to be %s, and no database, in %v", name, want, conditions)
+		}
 	}
 }

@@ -31,11 +31,16 @@ const visibilityTimeout = 120
 // can lag by a minute, so readSQS reads the queues again and again until it is 0 or countsLag has
 // passed.
 func (ev evidence) readSQS(ctx context.Context, r Run) (held int64, err error) {
+	return ev.readSQSWithLag(ctx, r, countsLag)
+}
+
+// readSQSWithLag is readSQS for a server whose counts are at most lag old.
+func (ev evidence) readSQSWithLag(ctx context.Context, r Run, lag time.Duration) (held int64, err error) {
 	client, err := connectSQS(r)
 	if err != nil {
 		return 0, err
 	}
-	for countsFreshAt := time.Now().Add(countsLag); ; {
+	for countsFreshAt := time.Now().Add(lag); ; {
 		lastPass := time.Now().After(countsFreshAt)
 		if held, err = ev.readAllSQS(ctx, r, client); err != nil || held == 0 || lastPass {
 			return held, err

@@ -2,7 +2,9 @@ package auditor
 
 import (
 	"context"
+	"strings"
 	"testing"
+	"time"
 
 	"spillway/internal/broker/brokertest"
 	"spillway/internal/broker/sqs"
@@ -15,10 +17,14 @@ func TestReadSQS(t *testing.T) {
 	b := must.Get(sqs.Open(sqs.Config{URIs: []string{uri}}, sqs.Options{}))(t)
 	r := lay(t, b)
 	r.SQS = uri
+	lag := countsLag
+	if strings.HasPrefix(uri, "sqs+http://") { // an emulator, whose counts are exact
+		lag = time.Second // shorter than one pass, so that there are two
+	}
 	want := evidence{1: {queued: true}, 2: {confirmed: true}, 3: {parked: true}, 6: {queued: true, parked: true}}
 	foundTwice(t, want, r, func(found evidence, ctx context.Context, r Run) (int64, error) {
 		found[2] = &message{confirmed: true} // unreadable until its delay expires
-		held, err := found.readSQS(ctx, r)
+		held, err := found.readSQSWithLag(ctx, r, lag)
 		return held - 1, err
 	})
 }

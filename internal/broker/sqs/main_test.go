@@ -4,6 +4,7 @@ import (
 	"os"
 	"testing"
 
+	"spillway/internal/broker/brokertest"
 	"spillway/internal/stack"
 	"spillway/internal/sys/child"
 	"spillway/internal/testutil/leaktest"
@@ -13,5 +14,6 @@ func TestMain(m *testing.M) {
 	if child.IsSupervisor() { // helper process of a server that a test started
 		os.Exit(child.RunSupervisor(stack.FreeSharedMemory))
 	}
+	brokertest.RaiseParallel()
 	leaktest.Main(m)
 }

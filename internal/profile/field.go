@@ -69,14 +69,22 @@ func (r Range) contains(x float64) bool {
 func Fields() []Field { return append([]Field(nil), keyTable...) }
 
 // tableRow returns the key table's row for a path such as "faults.0.from", or nil.
-func tableRow(path string) *Field {
-	want := tablePath(path)
+func tableRow(path string) *Field { return rowsByPath[tablePath(path)] }
+
+// Indexes of the key table, which is consulted for every key of every profile.
+var rowsByPath, rowsByAlias = indexKeyTable()
+
+func indexKeyTable() (byPath map[string]*Field, byAlias map[string][]*Field) {
+	byPath = make(map[string]*Field, len(keyTable))
+	byAlias = map[string][]*Field{}
 	for i := range keyTable {
-		if keyTable[i].Path == want {
-			return &keyTable[i]
+		f := &keyTable[i]
+		byPath[f.Path] = f
+		if f.Alias != "" {
+			byAlias[f.Alias] = append(byAlias[f.Alias], f)
 		}
 	}
-	return nil
+	return byPath, byAlias
 }
 
 // defaultList returns the default of a list key as a tree located at the given position.
@@ -92,6 +100,9 @@ func (f *Field) defaultList(at position) *node {
 // tablePath converts a path with list indexes to the path of its row in the key table: "tiers.0"
 // becomes "tiers[]".
 func tablePath(path string) string {
+	if !strings.ContainsAny(path, "0123456789") {
+		return path
+	}
 	parts := strings.Split(path, ".")
 	out := parts[0]
 	for _, part := range parts[1:] {
@@ -155,11 +166,7 @@ func fieldIndex(t reflect.Type, name string) (int, bool) {
 // canonicalKey resolves an alias: if name is the alias of a key in section, it returns that key.
 // Otherwise it returns name.
 func canonicalKey(section, name string) string {
-	for i := range keyTable {
-		f := &keyTable[i]
-		if f.Alias == "" || f.Alias != name { // cheap test first: it excludes nearly all rows
-			continue
-		}
+	for _, f := range rowsByAlias[name] {
 		if key, below := strings.CutPrefix(f.Path, tablePath(section)+"."); below && !strings.Contains(key, ".") {
 			return key
 		}

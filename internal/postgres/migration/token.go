@@ -38,7 +38,12 @@ func (ts tokens) at(i int) token {
 // startsWith reports whether the tokens begin with one of the phrases, which are keywords separated
 // by spaces.
 func (ts tokens) startsWith(phrases ...string) bool {
+	const lowerCaseBit = 0x20
+	first := ts.at(0).text
 	return slices.ContainsFunc(phrases, func(phrase string) bool {
+		if first != "" && phrase != "" && first[0]|lowerCaseBit != phrase[0]|lowerCaseBit { // most phrases, cheaply
+			return false
+		}
 		for i := 0; phrase != ""; i++ {
 			var keyword string
 			if keyword, phrase, _ = strings.Cut(phrase, " "); !ts.at(i).is(keyword) {

@@ -111,8 +111,8 @@ concurrent_tests() {
 	if [ -z "${RACE:-}" ]; then
 		tests "$@"
 	else
-		# Most of the command line's tests wait for the simulation. It has one goroutine, as has the parser of migrations.
-		CGO_ENABLED=1 tests -race -gcflags=spillway/internal/{analysis/plan/sim,postgres/migration}=-race=false "$@"
+		# Most of the command line's tests wait for plans. They compute in one goroutine, as does the parser of migrations.
+		CGO_ENABLED=1 tests -race -gcflags=spillway/internal/{analysis/plan/...,postgres/migration}=-race=false "$@"
 	fi
 }
 
@@ -161,17 +161,19 @@ compute() {
 	tests -coverpkg="$floor_alone" -coverprofile="$work/alone.cover" "${covered_alone[@]}" || failed=1
 	concurrent_tests -coverpkg="$floor_concurrent" -coverprofile="$work/concurrent.cover" "${covered_concurrent[@]}" || failed=1
 	concurrent_tests "${others[@]}" || failed=1
-	[ "$tier" = short ] || step "servers on PATH" tools/test-host.sh || failed=1
+	[ "$tier" = short ] || step "servers on PATH" env -u GOGC tools/test-host.sh || failed=1
 	return "$failed"
 }
+# The compiler, the linker and many tests spend up to a third of their time collecting garbage. The whole program keeps its default.
+gc_percent=400
 # At the usual priority: at a lower one they would stand still while somebody else's program keeps the machine busy.
 set -m # a process group of its own, so that finish ends all of it
-step "tests without servers" compute >"$computed" 2>&1 &
+GOGC=$gc_percent step "tests without servers" compute >"$computed" 2>&1 &
 computing=$!
 set +m
 
 failed=0 # one failure does not hide another
-step "tests of servers" concurrent_tests -p=2 "${served[@]}" || failed=1
+GOGC=$gc_percent step "tests of servers" concurrent_tests -p=2 "${served[@]}" || failed=1
 wait "$computing" || failed=1
 computing=
 cat "$computed"

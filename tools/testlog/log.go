@@ -27,10 +27,32 @@ type event struct {
 // slotTime matches what a test of internal/e2e logs. Its elapsed time is mostly the wait for a slot.
 var slotTime = regexp.MustCompile(`held a slot for ([0-9.]+) s`)
 
+// slotTimes has the seconds for which the subtests of a test held slots, by package and test.
+type slotTimes map[[2]string]float64
+
+// elapsed returns the seconds of a test that has ended, without its waits for a slot and those of
+// its subtests.
+func (s slotTimes) elapsed(end event, output []string) float64 {
+	seconds, held := s[[2]string{end.Package, end.Test}]
+	switch m := slotTime.FindStringSubmatch(strings.Join(output, "")); {
+	case m != nil:
+		seconds, _ = strconv.ParseFloat(m[1], 64)
+	case held:
+		seconds = min(seconds, end.Elapsed) // subtests may run in parallel
+	default:
+		return end.Elapsed
+	}
+	if i := strings.LastIndexByte(end.Test, '/'); i >= 0 {
+		s[[2]string{end.Package, end.Test[:i]}] += seconds
+	}
+	return seconds
+}
+
 // printEvents prints the output of each test that fails or does not end, in one piece, and the
 // result of each package. If verbose, it prints the output of the other tests too.
 func printEvents(in io.Reader, out, log io.Writer, verbose bool) error {
 	running := map[string]map[string][]string{} // lines of output, by package and test
+	slots := slotTimes{}
 	return eachEvent(in, func(e event) error {
 		if running[e.Package] == nil {
 			running[e.Package] = map[string][]string{}
@@ -46,9 +68,7 @@ func printEvents(in io.Reader, out, log io.Writer, verbose bool) error {
 		case "pass", "fail", "skip":
 			lines := tests[e.Test]
 			delete(tests, e.Test)
-			if m := slotTime.FindStringSubmatch(strings.Join(lines, "")); m != nil {
-				e.Elapsed, _ = strconv.ParseFloat(m[1], 64) // only for the list of slow tests
-			}
+			e.Elapsed = slots.elapsed(e, lines) // only for the list of slow tests
 			fmt.Fprint(out, strings.Join(shown(e, lines, tests, verbose), ""))
 			return json.NewEncoder(log).Encode(e) // in one write, since several processes append
 		}

@@ -88,3 +88,21 @@ func TestPrintEvents_showsFailedAndUnfinishedTests(t *testing.T) {
 		t.Errorf("logged %v", got)
 	}
 }
+
+func TestSlotTimes_leaveOutTheWaitsOfSubtests(t *testing.T) {
+	t.Parallel()
+	slots := slotTimes{}
+	for _, row := range []struct {
+		test, output string
+		want         float64
+	}{
+		{"TestA/first", "held a slot for 2.0 s", 2},
+		{"TestA/second", "held a slot for 3.0 s", 3},
+		{"TestA", "", 5},
+		{"TestB", "", 70},
+	} {
+		if got := slots.elapsed(event{Package: "p", Test: row.test, Elapsed: 70}, []string{row.output}); got != row.want {
+			t.Errorf("%s took %v s, want %v", row.test, got, row.want)
+		}
+	}
+}

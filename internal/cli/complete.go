@@ -31,12 +31,11 @@ func completeFlags(cmd *cobra.Command) {
 
 // choicesOf returns the values of a profile key, or nil if it is no enumeration.
 func choicesOf(path string) []string {
-	for _, f := range profile.Fields() {
-		if settingPath(&f) == path {
-			return f.Choices
-		}
+	f, _ := profile.FieldAt(strings.ReplaceAll(path, ".0", "[]"))
+	if settingPath(&f) != path {
+		return nil
 	}
-	return nil
+	return f.Choices
 }
 
 // settingPath returns a key as --set writes it, with the first item of each list.

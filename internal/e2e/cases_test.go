@@ -116,7 +116,8 @@ func TestFieldCases_nameExistingTests(t *testing.T) {
 	}
 }
 
-var testFunc = regexp.MustCompile(`(?m)^func (Test[A-Za-z0-9_]+)\(`)
+// testFunc starts with a literal, which is searched much faster than the start of a line.
+var testFunc = regexp.MustCompile(`\nfunc (Test[A-Za-z0-9_]+)\(`)
 
 func testsOf(t *testing.T, root string) map[string]bool {
 	t.Helper()

@@ -68,6 +68,14 @@ func (r Range) contains(x float64) bool {
 // Fields returns a copy of the key table, in the field order of Profile.
 func Fields() []Field { return append([]Field(nil), keyTable...) }
 
+// FieldAt returns the row of the key table that has this Field.Path, without copying the table.
+func FieldAt(path string) (f Field, found bool) {
+	if row := rowsByPath[path]; row != nil {
+		return *row, true
+	}
+	return Field{}, false
+}
+
 // tableRow returns the key table's row for a path such as "faults.0.from", or nil.
 func tableRow(path string) *Field { return rowsByPath[tablePath(path)] }
 

@@ -4,7 +4,6 @@ import (
 	"math"
 	"reflect"
 	"regexp"
-	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -65,14 +64,13 @@ func withUnits(all []Difference) (out []Difference) {
 	if len(all) == 0 {
 		return nil
 	}
-	fields := profile.Fields()
 	for _, d := range all {
 		path := listIndex.ReplaceAllString(d.Path, "[]$1")
-		if i := slices.IndexFunc(fields, func(f profile.Field) bool { return f.Path == path }); i >= 0 {
-			if path != d.Path && !fields[i].Required && (d.A == absent || d.B == absent) {
+		if field, found := profile.FieldAt(path); found {
+			if path != d.Path && !field.Required && (d.A == absent || d.B == absent) {
 				continue
 			}
-			d.Unit = fields[i].Unit
+			d.Unit = field.Unit
 		}
 		out = append(out, d)
 	}

@@ -151,8 +151,8 @@ func valuesByPath(p *profile.Profile) map[string]string {
 
 // MaximumOf returns the highest value that a profile may have for a key.
 func MaximumOf(path string) int {
-	fields := profile.Fields()
-	return int(fields[slices.IndexFunc(fields, func(f profile.Field) bool { return f.Path == path })].Range.High)
+	field, _ := profile.FieldAt(path)
+	return int(field.Range.High)
 }
 
 // WithSets returns p with the --set arguments applied, validated as for a run.

@@ -107,8 +107,8 @@ var errNoSuchDrill = errors.New("its kind of load has no such drill")
 var SideNames = map[string]string{compare.A: "baseline", compare.B: "candidate"}
 
 func newGateSuite(rn *experiment.Runner, p *profile.Profile) *drill.Suite {
-	i := slices.IndexFunc(profile.Fields(), func(f profile.Field) bool { return f.Path == "drain.timeout" })
-	usualDrain, _ := profile.ParseDuration(profile.Fields()[i].Default)
+	drainTimeout, _ := profile.FieldAt("drain.timeout")
+	usualDrain, _ := profile.ParseDuration(drainTimeout.Default)
 	s := &drill.Suite{Profile: p, DefaultDrain: p.Drain.Timeout == usualDrain, HasJSONText: rn.Files.HasJSONText(p), SeeksFailures: true}
 	s.OwnBroker, s.OwnDatabase = drillrun.OwnServers(rn.Servers, p)
 	return s

@@ -3,7 +3,6 @@ package bottleneck
 import (
 	"fmt"
 	"math"
-	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -25,9 +24,8 @@ func (a *advice) addSetting(key string, value any) {
 // raiseSetting advises raising a profile key to the needed value, rounded up and capped at the key's
 // maximum, unless the current value is enough. It returns the resulting value.
 func (a *advice) raiseSetting(key string, current int, need float64) int {
-	fields := profile.Fields()
-	i := slices.IndexFunc(fields, func(f profile.Field) bool { return f.Path == key })
-	n := int(min(math.Ceil(finiteOrZero(need)), fields[i].Range.High))
+	field, _ := profile.FieldAt(key)
+	n := int(min(math.Ceil(finiteOrZero(need)), field.Range.High))
 	if n <= current {
 		return current
 	}

@@ -44,8 +44,9 @@ func DrillsOf(p *profile.Profile) []ServiceDrill {
 	}
 }
 
-// producerLoad is enough for a fault that waits for its hit, and for a client's backoff after it. The load ends
-// as soon as the service has recovered.
+// producerLoad is the longest load of a producer's drill. It leaves time for a fault that lasts
+// until it has hit the service, and for a client's backoff after that. The load ends as soon as the
+// service has recovered.
 const producerLoad = 75 * time.Second
 
 func producerDrill(name, doc string, skip func(*Suite) string, faults ...string) ServiceDrill {

@@ -41,7 +41,8 @@ type Series struct {
 	Progress func(step Step, done int, left time.Duration)
 	// Expected is the estimated duration of a run, used until one has been timed.
 	Expected time.Duration
-	// Counts tells Run that a gate judges what a service does for each message; see gate.Gate.Counts.
+	// Counts is true if the runs are for a gate that sets gate.Gate.Counts. The series does not use
+	// it; it is for the code that provides Run.
 	Counts bool
 	// Run performs one run in dir and returns its result.
 	Run func(ctx context.Context, step Step, dir string) (*result.Result, error)
@@ -153,9 +154,10 @@ func shouldGiveUp(attempts int, r *result.Result) bool {
 	return attempts >= maxAttemptsCPUSteal || attempts >= maxAttempts && !r.InvalidOnlyByCPUSteal()
 }
 
-// ReadOrRun returns the stored result in dir if it is valid. Otherwise it performs the run, and repeats
-// it while it is invalid, up to the limits above. A run that broke a guarantee is never repeated,
-// even if it is also invalid. A shortened run is reused only for its own objective.
+// ReadOrRun returns the stored result in dir if it is valid. Otherwise it performs the run, and
+// repeats it while it is invalid, up to the limits above. A run that broke a guarantee is never
+// repeated, even if it is also invalid. A stored run whose load was ended early (see
+// result.Shortened) is reused only if objective is the one that it was certain to miss.
 func ReadOrRun(ctx context.Context, dir, objective string, run func(ctx context.Context, dir string) (*result.Result, error)) (r *result.Result, err error) {
 	if r, err := stored.Read(dir); err == nil {
 		fitsObjective := r.Run.Shortened == nil || r.Run.Shortened.Objective == objective
@@ -192,7 +194,7 @@ type Side struct {
 
 // Load reads a result.json, a run directory, or a directory of run directories. Those are read in
 // name order, since run ids sort by time. It returns ErrNoRuns, or an error from the file system or
-// result.Read.
+// stored.Read.
 func Load(path string) (Side, error) {
 	side := Side{Name: path}
 	info, err := os.Stat(path)

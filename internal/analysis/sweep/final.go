@@ -15,8 +15,9 @@ import (
 // an invalid run, since the remaining ones may be too few to decide.
 const finalPasses = 2
 
-// runFinal runs the two finalists in pairs, and passes the comparison to the report. Without time for
-// one pair, the report stays undecided.
+// runFinal runs the two finalists in pairs, and passes the comparison to the report after each
+// pair. It stops when the budget has no time for another pair. If that happens before the first
+// one, the report stays undecided.
 func (s *Series) runFinal(ctx context.Context, report *Report) error {
 	choice := report.Choice
 	metrics := contestedMetrics(report) // must be read before Decide changes the choice
@@ -84,6 +85,7 @@ func (s *Series) runFinalPair(ctx context.Context, report *Report, n int) (map[s
 	cells := map[string]int{compare.A: choice.Best, compare.B: *choice.RunnerUp}
 	runs := map[string]*result.Result{}
 	dir := filepath.Join("final", fmt.Sprintf("%02d-%02d", choice.Best+1, *choice.RunnerUp+1))
+	// The last two steps in the order of n pairs are those of pair n.
 	for i, step := range compare.Order(n)[2*(n-1):] {
 		cell := cells[step.Side]
 		runsLeft := 2*(s.Pairs-n+1) - i
@@ -107,11 +109,12 @@ func (s *Series) runFinalist(ctx context.Context, report *Report, cell int, dir 
 	}
 	s.Logf("repeating a noisy run of the final: %s", s.Cells[cell].Name(s.Axes))
 	again, err := s.runInFinal(ctx, report, cell, dir+repeatSuffix)
+	// The repeat replaces r in the pair, so the row must record here what r held against the cell.
 	switch {
-	case err != nil || !rulesOut(r):
-	case rulesOut(again):
+	case err != nil || !rulesOut(r): // there is nothing to record
+	case rulesOut(again): // the repeat confirms r
 		report.Rows[cell].countGivenUp(r)
-	default:
+	default: // the repeat passed, so r is put down to noise
 		report.Rows[cell].addOutvoted(r)
 	}
 	return again, err

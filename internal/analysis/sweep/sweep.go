@@ -46,7 +46,7 @@ type Cell []int
 // under every condition. The same seed gives the same sample.
 func Cells(axes []profile.Axis, sample int, seed uint64) ([]Cell, error) {
 	settingAxes, conditionAxes := splitAxes(axes)
-	if len(settingAxes) == 0 {
+	if len(settingAxes) == 0 { // with only conditions, the sample is drawn from those
 		settingAxes = conditionAxes
 		conditionAxes = nil
 	}

@@ -40,8 +40,8 @@ func resourceKeys() []resource {
 }
 
 // cheaperCell returns the cheaper of two cells under the same conditions, and the reason. The first
-// difference decides: in a key that resources lists, in a measured cost, or in the number of retry
-// tiers. Otherwise the earlier cell wins, without a reason.
+// difference decides: in one of resourceKeys, in a measured cost, or in the number of retry tiers.
+// Otherwise the earlier cell wins, without a reason.
 func (r *Report) cheaperCell(a, b int) Tie {
 	for _, by := range []func(a, b *Row) (order int, why string){r.byResource, r.byMeasuredCost, r.byTiers} {
 		switch order, why := by(&r.Rows[a], &r.Rows[b]); {
@@ -127,6 +127,8 @@ const maxTieTolerances = 2
 // findTie returns the tie for a final without a winner, or nil if the final is too inconclusive to
 // count as one.
 func (r *Report) findTie(c *compare.Comparison, final *Final) *Tie {
+	// Unless the finalists are shown to be equivalent, a tie needs enough pairs that a difference
+	// could have been significant.
 	tooFewPairs := final.Pairs < compare.MinMeanPairs || !final.equivalent && final.Pairs < stats.MinPairs(1)
 	if final.Verdict != compare.Undecided || final.Broken || len(final.Missed) > 0 || tooFewPairs {
 		return nil
@@ -134,7 +136,10 @@ func (r *Report) findTie(c *compare.Comparison, final *Final) *Tie {
 	tie := r.cheaperCell(r.Choice.Best, *r.Choice.RunnerUp)
 	for _, row := range c.Rows {
 		o := r.Objectives[r.objectiveIndex(row.Metric)]
-		behind := o.inTolerances(row.Ratio.Mid) // with the sign set below, how far the cheaper finalist is behind
+		// behind is how far the cheaper finalist trails the other. The ratio is the runner-up's
+		// value divided by the best's, so it has the right sign if the best is cheaper and higher
+		// is better, or if the runner-up is cheaper and lower is better.
+		behind := o.inTolerances(row.Ratio.Mid)
 		if o.Metric().HigherIsBetter() != (tie.Cheaper == r.Choice.Best) {
 			behind = -behind
 		}

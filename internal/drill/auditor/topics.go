@@ -73,6 +73,7 @@ func finishedBy(ctx context.Context, admin *kadm.Client, r Run, ends map[string]
 			described := response[group]
 			return described.Offsets, cmp.Or(err, described.Err, described.Offsets.Error())
 		})
+		// A permanent error without any offsets is taken to mean that there is no share group.
 		if err != nil && (len(shared) > 0 || kerr.IsRetriable(err)) {
 			return nil, fmt.Errorf("share group of %s: %w", queue, err)
 		}

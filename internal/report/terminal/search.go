@@ -46,6 +46,7 @@ func SearchScreen(s *search.Series, columns int) Screen {
 // own limit.
 func searchFields(s *search.Search, columns int, tooBusy bool) []Field {
 	low, high := s.Answer()
+	// A narrow terminal drops column 2 (the p50 or the recovery) first, and then the goodput.
 	rows := tableFields(searchTable(s), valuesBeside+1, columns, 2, 1)
 	if !math.IsInf(high, 1) && (!tooBusy || !s.HitOwnLimit(high)) {
 		rows = append(rows, Field{
@@ -65,8 +66,9 @@ func searchFields(s *search.Search, columns int, tooBusy bool) []Field {
 	return rows
 }
 
-// limitText returns the advice. If that changes no setting, the evidence must say which lock or
-// statement it means.
+// limitText returns the advice for a bottleneck. It adds the evidence if there is no advice, or if
+// the advice changes no setting. Such advice refers to a lock or a statement that only the evidence
+// names.
 func limitText(b *result.Bottleneck) string {
 	if b.Advice == "" || b.Identified() && len(b.Set) == 0 {
 		return strings.TrimSpace(b.Advice + " " + b.Evidence)
@@ -85,13 +87,13 @@ func searchTable(s *search.Search) [][]string {
 	limit, _ := slices.BinarySearch(s.Values(), high)
 	for _, p := range points[max(0, limit-valuesBeside):min(len(points), limit+valuesBeside)] {
 		value := result.NumberText(p.Rate)
-		middle := p.P50
-		if !s.IsRate() {
+		p50OrRecovery := p.P50
+		if !s.IsRate() { // p.Rate then holds the length of the outage
 			value = s.ValueText(p.Rate)
-			middle = s.RecoveryAt(p.Rate)
+			p50OrRecovery = s.RecoveryAt(p.Rate)
 		}
 		rows = append(rows, []string{
-			value, table.OrDash(p.Goodput, result.NumberText), table.OrDash(middle, result.DurationText),
+			value, table.OrDash(p.Goodput, result.NumberText), table.OrDash(p50OrRecovery, result.DurationText),
 			table.OrDash(p.P99, result.DurationText), valueOutcome(s, p.Rate),
 		})
 	}
@@ -113,7 +115,8 @@ func valueOutcome(s *search.Search, value float64) string {
 	}
 }
 
-// loadFields returns the result at each load, and why each found no longer outage.
+// loadFields describes a search for the longest outage at several loads. It returns a table with a
+// row for each load, and the reason why the shortest outage that failed at each load did so.
 func loadFields(searches []*search.Search, columns int) []Field {
 	rows := [][]string{loadHeader}
 	reasons := []string{}

@@ -31,14 +31,18 @@ type Audit struct {
 	ParkingRefused bool
 	// DeliveryLimits has the limit of each quorum queue that has one on RabbitMQ 4.0 to 4.2.
 	DeliveryLimits map[string]int64
-	// QueueDeleted means that the work queue dies with the service's connection, and that this has ended in the run.
+	// QueueDeleted means that the broker deletes the work queue when the service's connection
+	// closes, and that the connection may have closed during the run.
 	QueueDeleted bool
-	// HasCommit and CameLate, if not nil, report whether a commit names a message, and whether a newer event of
-	// its order came before it.
-	HasCommit, CameLate func(seq int64) bool
-	// AwaitsEvent, if not nil, reports whether a commit names a message, which counts as handled only by its event.
+	// HasCommit, if not nil, reports whether a commit names a message.
+	HasCommit func(seq int64) bool
+	// CameLate, if not nil, reports whether a message came after a newer event of the same order.
+	CameLate func(seq int64) bool
+	// AwaitsEvent, if not nil, reports whether a message has a commit, but counts as handled only
+	// once the service publishes the event of service.done.event.
 	AwaitsEvent func(seq int64) bool
-	// ValidMessagesErr means that the run quotes a logged error, and has sent only valid messages.
+	// ValidMessagesErr means that the service has logged an error, although the run sent only valid
+	// messages.
 	ValidMessagesErr bool
 }
 
@@ -142,12 +146,14 @@ func (d *diagnoser) publishedCopy(history *History) bool {
 	return history.Copy == CopyNacked || history.Copy != NoCopy && d.healthyByRoute[history.Route] < outputThreshold
 }
 
+// addToGroup counts a message in the group of cause c, and returns the group. The group keeps the
+// queue of its first message, and also the route if the cause is a lost copy.
 func (d *diagnoser) addToGroup(c cause, seq int64, history *History) *group {
 	g := &d.groups[c]
 	q := d.queueAt(history.Queue)
 	var r *Route
 	if history.Route != 0 && c.isLostCopy() {
-		r = d.Routes[history.Route-1]
+		r = d.Routes[history.Route-1] // routes are numbered from 1
 	}
 	if g.messages == 0 {
 		g.queue = q
@@ -280,7 +286,7 @@ func Disruptions(faults []profile.Fault) (n int) {
 	for _, f := range faults {
 		switch {
 		case f.Kind == profile.FaultCrashAfterCommit:
-			n += profile.MaxCommitShapes
+			n += profile.MaxCommitShapes // the fault strikes once for each shape of transaction
 		case !strings.HasPrefix(f.Kind, "postgres.") && f.Target != profile.TargetDatabase:
 			n += max(1, f.Times)
 		}

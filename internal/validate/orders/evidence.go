@@ -10,12 +10,6 @@
 //
 // Invariant: a confirm is no proof. An event for service.queue exists only if it was delivered, or
 // found in a queue.
-//
-// A [Model] learns that from reference requests: layout.go tells the transactions of the order and its outbox
-// from the others, model.go what each kind of request publishes, and steps.go which commits come with an event.
-// [Judge] holds every request to it; progress.go decides what one with only some of its commits owes.
-//
-// Invariant: a confirm is no proof. An event for service.queue exists only if it was delivered, or found in a queue.
 package orders
 
 import (

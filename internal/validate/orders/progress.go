@@ -1,22 +1,31 @@
 package orders
 
+// This file judges a request that a fault may have stopped between two commits. Each commit for a
+// request is a step, and a sequence is the steps of an accepted request without faults (see
+// steps.go). A request owes the outbox rows that the sequence inserts with the steps that the
+// request has reached. A draft is an order that is stored but not yet confirmed, and so needs no
+// event.
+
 // progress is the result of comparing a request's steps with a reference sequence. A greater value
 // is stronger evidence of a defect.
 type progress uint8
 
 const (
-	// complete means that the steps add nothing to what the request's kind says.
+	// complete means that the steps give no reason to change the state that stateOfKind found.
 	complete progress = iota
-	// stopped means that each commit has its outbox rows, and that later ones with theirs are missing.
+	// stopped means that the request ended early. It has the outbox rows of the commits that it
+	// made, and lacks later commits together with their rows.
 	stopped
-	// unsettled means that the last commit has no outbox row. Either it is a draft, or it owes the event
-	// that comes with a later commit.
+	// unsettled means that the last commit has no outbox row. Either the order is still a draft, or
+	// it needs the event that a later commit would have added.
 	unsettled
-	// otherKind means that the request has no outbox row, although its first commit has one in the sequence.
+	// otherKind means that the request has no outbox row, although its first commit has one in the
+	// sequence. It is taken for a different kind of request.
 	otherKind
-	// rowAhead means that an outbox row was committed alone, and the change after it was not.
+	// rowAhead means that an outbox row was committed on its own, and the change that follows it in
+	// the sequence was not committed.
 	rowAhead
-	// lacksRow means that its commits have more outbox rows in the sequence.
+	// lacksRow means that the request has fewer outbox rows than it owes.
 	lacksRow
 )
 
@@ -30,6 +39,9 @@ type comparison struct {
 	mayLackRow bool // at least one of those sequences gives lacksRow
 }
 
+// compareWithSequences compares a request, which has the given number of events, with every
+// sequence. Only the sequences in which it reaches the most steps count. The result is complete if
+// it follows none.
 func (m *Model) compareWithSequences(r *Request, events int) (c comparison) {
 	if r.Class == Refused || len(m.Profile.Faults) == 0 && r.Class == Accepted { // without faults, an accepted request is its own reference
 		return c
@@ -45,6 +57,7 @@ func (m *Model) compareWithSequences(r *Request, events int) (c comparison) {
 		}
 		next := m.progressIn(usual, pos, outbox, events)
 		if pos.reached > furthest {
+			// Discard the earlier sequences, and start again from the least favourable value.
 			furthest = pos.reached
 			c = comparison{progress: lacksRow, hasRows: outbox.rows > 0}
 		}
@@ -57,7 +70,9 @@ func (m *Model) compareWithSequences(r *Request, events int) (c comparison) {
 	return c
 }
 
-// eventsOfRows returns the share of a sequence's events that some outbox rows have. Batches count once.
+// eventsOfRows returns how many events the given number of outbox rows should produce, at the
+// sequence's ratio of events to rows, and at least 1. If the service publishes batches, one event
+// may carry all the rows.
 func (m *Model) eventsOfRows(usual *sequence, rows int) int {
 	if len(m.batched) > 0 || usual.rows == 0 {
 		return 1
@@ -69,7 +84,10 @@ func (m *Model) eventsOfRows(usual *sequence, rows int) int {
 // commit with fewer outbox rows than usual is taken for another kind of request, such as an order
 // with fewer items.
 func (m *Model) progressIn(usual *sequence, pos position, outbox outboxCount, events int) progress {
-	hasOtherEvents := len(m.batched) == 0 && events-outbox.rows > usual.events-usual.rows // such as a direct publish, if the insert fails
+	// Extra events without an outbox row may come from a direct publish after a failed insert.
+	hasOtherEvents := len(m.batched) == 0 && events-outbox.rows > usual.events-usual.rows
+	// The request is short of rows if it lacks a commit that only writes to the outbox, and no
+	// other commit makes up for it. After a swallowed error, any missing row counts.
 	isShort := outbox.separate < pos.owed.separate && outbox.commits < pos.owed.commits || m.Swallowed > 0 && outbox.rows < pos.owed.rows
 	switch {
 	case isShort && !hasOtherEvents:
@@ -83,9 +101,12 @@ func (m *Model) progressIn(usual *sequence, pos position, outbox outboxCount, ev
 	}
 }
 
-// progressOfPart is progressIn for a request that owes no outbox row for certain.
+// progressOfPart decides the cases that progressIn leaves open, in which no outbox row is certain
+// to be missing.
 func (usual *sequence) progressOfPart(pos position, outbox outboxCount) progress {
-	recordsFailure := pos.reached > 1 && outbox.commits < pos.owed.commits // a commit may record a failure in place of the usual change
+	// A later commit without its usual outbox row may record a failure instead of the usual change.
+	recordsFailure := pos.reached > 1 && outbox.commits < pos.owed.commits
+	// The sequence has further outbox rows in steps that the request has not reached.
 	awaitsRow := usual.rows > pos.owed.rows
 	switch {
 	case outbox.rows == 0 && (recordsFailure || pos.awaitsStep && pos.owed.rows == 0):
@@ -101,7 +122,8 @@ func (usual *sequence) progressOfPart(pos position, outbox outboxCount) progress
 	}
 }
 
-// stateOf judges a request that has a number of events: by its kind, and then by its steps.
+// stateOf judges a request that has the given number of events. It first compares the request with
+// others of its kind. If the request has written to its order, its steps may correct that state.
 func (m *Model) stateOf(r *Request, tally commitTally, events int) state {
 	s := m.stateOfKind(r, tally, events)
 	if tally.transactions&m.orderBits == 0 {
@@ -109,6 +131,8 @@ func (m *Model) stateOf(r *Request, tally commitTally, events int) state {
 	}
 	c := m.compareWithSequences(r, events)
 	s = m.stateOfSteps(r, c, s, events)
+	// A request that looks sound is in doubt if the service has swallowed a failed outbox insert,
+	// since that insert may have been this request's.
 	mayLackRow := c.mayLackRow || s == withoutEvent && !m.HasOutbox()
 	if (s == published || s == withoutEvent) && mayLackRow && m.Swallowed > 0 && !m.isUnlisted(r) {
 		return mayBeSwallowed
@@ -119,10 +143,12 @@ func (m *Model) stateOf(r *Request, tally commitTally, events int) state {
 // isUnlisted reports whether service.committed leaves a request out.
 func (m *Model) isUnlisted(r *Request) bool { return m.HasQuery && !r.Listed }
 
-// stateOfSteps corrects the state s that a request has by its kind.
+// stateOfSteps corrects s, the result of stateOfKind, with the comparison of the request's steps.
 func (m *Model) stateOfSteps(r *Request, c comparison, s state, events int) state {
 	switch c.progress {
 	case lacksRow:
+		// A request needs no event if service.committed leaves it out, or if it has neither an
+		// outbox row nor a whole order.
 		if !m.isUnlisted(r) && (c.hasRows || s != lacksOrder && s != partOfOrder) {
 			return lacksEvent
 		}
@@ -142,7 +168,8 @@ func (m *Model) stateOfSteps(r *Request, c comparison, s state, events int) stat
 	return s
 }
 
-// stateOfPart judges a request that has some commits with their outbox rows, and lacks the later ones.
+// stateOfPart judges a request that has some commits with their outbox rows, and lacks the later
+// ones.
 func (m *Model) stateOfPart(r *Request, c comparison, events int) state {
 	switch {
 	case events < c.needed || m.missingEvent(r) != nil:
@@ -156,7 +183,8 @@ func (m *Model) stateOfPart(r *Request, c comparison, events int) state {
 	}
 }
 
-// mayBeDraft reports whether only its commits suggest that a request has an order: not its response, and no query.
+// mayBeDraft reports whether a request's commits are the only sign that it has an order. Neither
+// its response nor a query of the profile says so.
 func (m *Model) mayBeDraft(r *Request, s state) bool {
 	return (s == lacksEvent || s == partOfOrder) && r.Class != Accepted && !m.HasQuery && !r.Pending
 }

@@ -8,8 +8,8 @@ import (
 	"spillway/internal/result"
 )
 
-// The functions below make a drill's check that its fault hit. Unknown means that it missed, and not
-// applicable that it cannot hit this service.
+// Each function below checks that a drill's fault hit the service. The check is unknown if the
+// fault missed, and not applicable if the fault cannot hit this service.
 
 var faultCheck = result.Check{Name: result.CheckFault}
 

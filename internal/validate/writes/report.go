@@ -15,7 +15,7 @@ import (
 	"spillway/internal/validate/rows"
 )
 
-// Report adds the judgement to a result that has its service's commits.
+// Report adds the judgement to res, and its findings to f. res.Service.Commits must not be nil.
 func (j *Judgement) Report(a *account.Account, res *result.Result, f *validate.Findings) {
 	c := res.Service.Commits
 	c.Compared = j.Compared
@@ -82,6 +82,7 @@ func (j *Judgement) Diagnoses(a *account.Account) (all []result.Finding) {
 			Fix: "record the message id under a unique key in the transaction of the effect, and skip the effect if it is there",
 		})
 	}
+	// Among the missing effects, prefer one whose cause and messages are known.
 	i := slices.IndexFunc(j.proofs, func(d rows.Difference) bool { return d.Cause != 0 && len(d.Missing) > 0 })
 	if i < 0 {
 		i = slices.IndexFunc(j.proofs, func(d rows.Difference) bool { return d.HasMissing() })
@@ -93,6 +94,8 @@ func (j *Judgement) Diagnoses(a *account.Account) (all []result.Finding) {
 			What: messageCountText(d.Missing) + " did not take effect", Why: describeDifference(d, d.Missing),
 			Fix: "commit id and effect in one transaction, and ack only after it",
 		}
+		// A column that falls short without any fault, or although it was written as often as in
+		// the reference run, points to lost updates rather than to a missing commit.
 		if d.Column != "" && (j.evidence.IsSteady || d.Writes == d.ReferenceWrites && !d.HasRepeats()) {
 			missing.Fix = "if handlers read and then write that row, they lose updates: change it in one statement, lock it, or retry on a conflict"
 		}
@@ -121,7 +124,7 @@ func (j *Judgement) withCause(missing result.Finding, d *rows.Difference) result
 	return missing
 }
 
-// The two answers to what a service means to do with late events.
+// These fixes ask the user to state what the service is meant to do with late events.
 const (
 	skipLate  = "if only the newest event counts, put under service: late_events: skip"
 	applyLate = "if every event must take effect as in the published order, put under service: late_events: apply"
@@ -175,6 +178,8 @@ const (
 // fixesForDoubts returns two alternative fixes that would settle the doubts. Neither advises
 // ignoring a listed effect, and the first never advises ignoring a counter.
 func (j *Judgement) fixesForDoubts() (fix, orFix string) {
+	// unlisted names the differences that service.writes.effects does not list. provable names
+	// those among them that would prove a defect if it did.
 	var provable, unlisted []string
 	addsToUnlisted := false
 	for i := range j.doubts {
@@ -219,6 +224,7 @@ func writesLine(effects, ignore []string) string {
 		var items []string
 		for _, name := range names {
 			if !plainName.MatchString(name) || strings.EqualFold(name, "null") {
+				// Semicolons are escaped because a stored finding is split at "; " when it is read.
 				name = strings.ReplaceAll(strconv.Quote(name), ";", `\x3b`)
 			}
 			if !slices.Contains(items, name) {

@@ -68,10 +68,11 @@ type candidate struct {
 	grade grade
 }
 
-// searchCountsAndRetries finds retry settings for the fewest instances that reach the best grade.
-// That grade is the better one of the smallest and the largest count. If both miss throughout, it
-// returns the closest miss of the largest count. It returns the zero candidate if no count keeps up
-// with the rate.
+// searchCountsAndRetries finds the fewest instances, and their retry settings, that meet the
+// objectives as well as possible. It grades the smallest and the largest instance count first, and
+// then returns the first count that does at least as well as the largest. If both have the grade
+// missedThroughout, it returns the closest miss of the largest count. It returns the zero candidate
+// if no count keeps up with the rate.
 func searchCountsAndRetries(m *Model, req *plan.Request) (best candidate, err error) {
 	counts := slices.DeleteFunc(countsToTry(m, req), func(n int) bool { return req.Rate > plan.MaxUtilisation*m.curve.capacityOf(n) })
 	if len(counts) == 0 {
@@ -115,6 +116,7 @@ func retriesToTry(m *Model, req *plan.Request) (settings []Retries) {
 	} else {
 		settings = append(settings, current)
 	}
+	// A service that retries by rejecting has one dead-letter route, and so cannot add a delay.
 	oneDelay := m.queues.onlyRejects && len(distinctDelays(current.Delays)) == 1
 	for _, delays := range lists {
 		if len(delays) == 1 || !oneDelay && !m.queues.blocksDelays(delays) {
@@ -167,6 +169,7 @@ func nearlyMeets(req *plan.Request, p Prediction) bool {
 	better := p
 	better.OldestAgeMaxSeconds = result.Number(share * *p.OldestAgeMaxSeconds)
 	better.PeakReturnsPerSecond = result.Number(share * *p.PeakReturnsPerSecond)
+	// Parked gets one more message of slack, since no factor would bring a small count to 0.
 	better.Parked = result.Number(max(0, share**p.Parked-1))
 	better.queueWait = result.Number(share * *p.queueWait)
 	better.queueLength = result.Number(share * *p.queueLength)
@@ -187,6 +190,8 @@ func isCloser(a, b *Prediction) bool {
 func (a *Answer) addCurrentRow() (err error) {
 	m := a.model
 	scenario := outageScenario(m, &a.req, m.profile.Service.Count, a.req.Outage)
+	// If the number of attempts is unknown, the simulation assumes plan.MaxAttempts. The row shows
+	// knownRetries instead, which has the most attempts that a run has seen.
 	knownRetries := scenario.Retries
 	scenario.Retries = m.outage.retries
 	var predicted Range

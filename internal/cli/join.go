@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"net"
 	"os"
+	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -66,9 +67,6 @@ func (a *app) runJoin(ctx context.Context, lead string, f *joinFlags) error {
 	if err := checkToken(a.getenv); err != nil {
 		return err
 	}
-	if _, _, err := net.SplitHostPort(lead); err != nil {
-		lead = net.JoinHostPort(lead, joinPort)
-	}
 	if f.name == "" {
 		f.name, _ = os.Hostname() // CheckName reports an empty name
 	}
@@ -76,7 +74,7 @@ func (a *app) runJoin(ctx context.Context, lead string, f *joinFlags) error {
 		return exit.Usage(fmt.Errorf("--name (default: the host name): %w", err))
 	}
 	err := instances.Join(ctx, instances.Options{
-		Lead: lead, Role: f.role, Name: f.name, Token: a.getenv(tokenVariable), Build: buildID(), Timeout: f.timeout, AllowHosts: f.servers.allowHosts,
+		Lead: withJoinPort(lead), Role: f.role, Name: f.name, Token: a.getenv(tokenVariable), Build: buildID(), Timeout: f.timeout, AllowHosts: f.servers.allowHosts,
 		ServersFor: func(p *profile.Profile) (instances.Servers, error) { return a.instanceServers(f.servers, p) },
 		Logf:       func(format string, args ...any) { fmt.Fprintf(a.stderr, format+"\n", args...) },
 	})
@@ -97,4 +95,12 @@ func (a *app) instanceServers(f serverFlags, p *profile.Profile) (instances.Serv
 		return instances.Servers{}, err
 	}
 	return instances.Servers{Broker: spec.External.Broker, Postgres: spec.External.Postgres}, spec.CheckExternal()
+}
+
+// withJoinPort adds the default port to an address that has none.
+func withJoinPort(address string) string {
+	if _, _, err := net.SplitHostPort(address); err == nil {
+		return address
+	}
+	return net.JoinHostPort(strings.Trim(address, "[]"), joinPort)
 }

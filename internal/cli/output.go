@@ -32,13 +32,22 @@ func checkWritable(paths ...string) error {
 		}
 		err = file.Close()
 		if missing {
-			err = errors.Join(err, os.Remove(path))
+			err = errors.Join(err, removeCreated(path))
 		}
 		if err != nil {
 			return exit.Environment(err)
 		}
 	}
 	return nil
+}
+
+// removeCreated removes the file that opening path has created. If path is a symbolic link, the link stays.
+func removeCreated(path string) error {
+	target, err := filepath.EvalSymlinks(path)
+	if err != nil {
+		return err
+	}
+	return os.Remove(target)
 }
 
 // writeFile writes a file. It does nothing if path is "".

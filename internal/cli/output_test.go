@@ -69,3 +69,14 @@ func TestInterrupt_endsBlockedFileRead(t *testing.T) {
 		}
 	}
 }
+
+func TestCheckWritable_keepsALinkToAMissingFile(t *testing.T) {
+	t.Parallel()
+	dir := t.TempDir()
+	link := filepath.Join(dir, "link.md")
+	must.Do(t, os.Symlink("target.md", link))
+	must.Do(t, checkWritable(link))
+	if entries := must.Get(os.ReadDir(dir))(t); len(entries) != 1 || entries[0].Name() != "link.md" {
+		t.Errorf("the directory has %v, want only the link", entries)
+	}
+}

@@ -136,7 +136,7 @@ func (s *Service) publishCopy(ctx context.Context, m *broker.Message) (confirmed
 func (s *Service) countRetry(h *envelope.Headers, class retry.Class) {
 	switch {
 	case class != retry.NotYet:
-		h.Retries = h.Retries + 1
+		h.Retries++
 		h.WaitingSince = 0
 	case h.WaitingSince == 0:
 		h.WaitingSince = s.cfg.Base.Micros(s.cfg.Base.Now())

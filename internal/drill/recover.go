@@ -110,7 +110,7 @@ func (o *Outcome) recoverNotes(section string) {
 			o.Notes = append(o.Notes, text)
 		} else {
 			o.Earlier = append(o.Earlier, text)
-			o.Attempts = o.Attempts + 1
+			o.Attempts++
 		}
 	}
 }

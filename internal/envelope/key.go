@@ -80,10 +80,10 @@ func ParseKey(template string) (k Key, err error) {
 		switch name {
 		case "run":
 		case "id":
-			identifiers = identifiers + 1
+			identifiers++
 			k = Key{prefix: text[:loc[0]], suffix: text[loc[1]:]}
 		case KeySeq, KeyOrder:
-			identifiers = identifiers + 1
+			identifiers++
 			k = Key{Value: name, width: width, prefix: text[:loc[0]], suffix: text[loc[1]:]}
 		default:
 			return Key{}, fmt.Errorf("%q does not identify a message; %w", text[loc[0]:loc[1]], ErrBadKey)

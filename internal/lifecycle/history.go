@@ -112,8 +112,8 @@ func (h *History) LongestEnded(from, until time.Duration) (longest time.Duration
 // Count returns how many messages finished in [from, until), and how many of those were done.
 func (h *History) Count(from, until time.Duration) (ended, done int64) {
 	for _, s := range h.between(from, until) {
-		ended = ended + int64(s.ended)
-		done = done + int64(s.done)
+		ended += int64(s.ended)
+		done += int64(s.done)
 	}
 	return ended, done
 }

@@ -113,7 +113,7 @@ func (r *Result) workerParkCauses(p *profile.Profile, valid int64) []parkCause {
 	}
 	if n := min(valid, permanent); n > 0 {
 		causes = append(causes, parkCause{n, "failed permanently" + permanentSetting(p), ""})
-		valid = valid - n
+		valid -= n
 	}
 	if valid > 0 && r.Messages.ParkedByReason != nil { // as when the last delivery ends with a lost connection
 		causes = append(causes, parkCause{valid, "have no recorded reason, as when the broker parks them at topology.delivery_limit", ""})
@@ -177,7 +177,7 @@ func (r *Result) serviceParkCause(p *profile.Profile, valid int64) parkCause {
 	case retries > 0:
 		c.why += fmt.Sprintf(" after at most %d attempts", retries+1)
 	case OrZero(r.RetryStorm.Amplification) == 1 && len(r.Faults) > 0:
-		c.why = c.why + " at their first delivery"
+		c.why += " at their first delivery"
 		c.fix = "retry transient errors through the broker, or raise the service's own retry limit in service.env"
 	case len(r.Faults) == 0:
 		c.fix = "check the service's log for the error"

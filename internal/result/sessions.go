@@ -29,10 +29,10 @@ func (u *Utilization) Sessions() (s Sessions) {
 		s.Busy += w.Sessions
 		switch {
 		case w.Type == "Lock" && (w.Event == "transactionid" || w.Event == "tuple"):
-			s.AnyLock = s.AnyLock + w.Sessions
-			s.RowLock = s.RowLock + w.Sessions
+			s.AnyLock += w.Sessions
+			s.RowLock += w.Sessions
 		case w.Type == "Lock":
-			s.AnyLock = s.AnyLock + w.Sessions
+			s.AnyLock += w.Sessions
 			s.otherLock = cmp.Or(s.otherLock, w.Event)
 		case w.Event == "ClientRead":
 			s.Idle += w.Sessions

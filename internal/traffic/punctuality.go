@@ -53,8 +53,8 @@ func (ld *Load) reportPunctuality(offered int64, res *result.Result, f *validate
 	}
 	for _, p := range processes {
 		f.Punctuality(p.Instance, p.Lag, p.slowRatio(), publish.SlowAfter)
-		sum.Publishers = sum.Publishers + p.Publishers
-		sum.Slow = sum.Slow + p.Slow
+		sum.Publishers += p.Publishers
+		sum.Slow += p.Slow
 		res.Signals.CatchUp.Late += p.Late
 		res.Signals.CatchUp.Bursts += p.Bursts
 		if len(p.Lag) > 0 && !validate.Above(out.GeneratorLagP99Seconds, p.Lag[1].Seconds()) {

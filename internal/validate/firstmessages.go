@@ -64,10 +64,10 @@ func (e *FirstMessages) settlementText() string {
 		if c.AutoAck {
 			return "the service got " + result.Plural(int(c.Deliveries), "message") + " under auto-ack"
 		}
-		sum.Deliveries = sum.Deliveries + c.Deliveries
-		sum.Acked = sum.Acked + c.Acked
-		sum.Rejected = sum.Rejected + c.Rejected
-		sum.Requeued = sum.Requeued + c.Requeued
+		sum.Deliveries += c.Deliveries
+		sum.Acked += c.Acked
+		sum.Rejected += c.Rejected
+		sum.Requeued += c.Requeued
 	}
 	if sum.Deliveries == 0 {
 		return "the service got no delivery"

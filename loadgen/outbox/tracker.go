@@ -90,7 +90,7 @@ func (t *RelayTracker) settle(row id, o broker.Outcome) (alreadyConfirmed bool) 
 	defer t.mu.Unlock()
 	e := t.rows[row]
 	alreadyConfirmed = e.confirmed
-	e.inFlight = e.inFlight - 1
+	e.inFlight--
 	e.confirmed = alreadyConfirmed || o == broker.Confirmed
 	e.last = o
 	t.store(row, e)

@@ -97,8 +97,8 @@ func outOfRange(body []byte, f envelope.Field) ([]byte, error) {
 	begin := f.Value
 	end := f.End
 	if body[begin] == '"' {
-		begin = begin + 1
-		end = end - 1
+		begin++
+		end--
 	}
 	number := body[begin:end]
 	if len(number) == 0 || !strings.ContainsRune("-0123456789", rune(number[0])) || !json.Valid(number) {

@@ -132,9 +132,9 @@ func (s *study) account() string {
 				continue
 			}
 			for _, r := range c.runs {
-				n = n + 1
-				lostCount = lostCount + r.Messages.Lost
-				doubled = doubled + r.Messages.DuplicateEffects
+				n++
+				lostCount += r.Messages.Lost
+				doubled += r.Messages.DuplicateEffects
 				if c.profile.Expect.Queued != nil {
 					queued += r.Messages.QueuedAtEnd
 				}

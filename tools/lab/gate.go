@@ -102,7 +102,7 @@ func interleave(unchanged, slowed int) []bool {
 	for i := range order {
 		if placed*len(order) <= i*slowed && placed < slowed {
 			order[i] = true
-			placed = placed + 1
+			placed++
 		}
 	}
 	return order

@@ -100,30 +100,7 @@ func (r *Runner) Run(ctx context.Context, job drill.Job, dir string) drill.Outco
 	if err != nil {
 		return drill.NewOutcome(job.Name, nil, err, 0)
 	}
-	options := run.Options{
-		Profile: job.Profile, Servers: r.servers.current, RunID: experiment.NewRunID(started), Dir: dir,
-		Version: buildinfo.Version(), Revision: buildinfo.Revision(), Keep: run.KeepNone, AllowHosts: r.options.Servers.AllowHosts,
-		Files: files, Checkout: r.options.Checkout, Log: r.options.Panel, Progress: r.options.Panel.Show, DefaultDrain: r.DefaultDrain,
-		Pairing: job.Pairing, Reference: job.Reference, FollowUps: job.FollowUps, Outputs: job.Outputs, Drill: job.Nested,
-	}
-	if r.options.Keep {
-		options.Keep = run.KeepAll
-	}
-	if r.namesDrill {
-		options.Log = r.options.Panel.PrefixedLog("drill " + job.Name + ": ")
-	}
-	switch {
-	case job.Nested:
-		options.Servers.Shared = nil // a second lease could wait for the first
-		options.Keep = run.KeepNone
-	case job.IsReference:
-		options.Keep = run.KeepNone
-	default:
-		r.options.Exporter.Add(&options, job.Name)
-	}
-	if drill.IsRandom(job.Name) {
-		crosscheck.Attach(&options)
-	}
+	options := r.runOptions(job, dir, files)
 	trial := &serviceTrial{Trial: job.Trial, serverFlags: r.options.Servers.Flags}
 	if job.Trial != nil {
 		trial.applyTo(&options)
@@ -146,6 +123,35 @@ func (r *Runner) Run(ctx context.Context, job drill.Job, dir string) drill.Outco
 		trial.completeOutcome(&o, secret.From(ctx))
 	}
 	return o
+}
+
+// runOptions returns the options that do not depend on the drill's trial.
+func (r *Runner) runOptions(job drill.Job, dir string, files traffic.Files) run.Options {
+	options := run.Options{
+		Profile: job.Profile, Servers: r.servers.current, RunID: experiment.NewRunID(time.Now()), Dir: dir,
+		Version: buildinfo.Version(), Revision: buildinfo.Revision(), Keep: run.KeepNone, AllowHosts: r.options.Servers.AllowHosts,
+		Files: files, Checkout: r.options.Checkout, Log: r.options.Panel, Progress: r.options.Panel.Show, DefaultDrain: r.DefaultDrain,
+		Pairing: job.Pairing, Reference: job.Reference, FollowUps: job.FollowUps, Outputs: job.Outputs, Drill: job.Nested,
+	}
+	if r.options.Keep {
+		options.Keep = run.KeepAll
+	}
+	if r.namesDrill {
+		options.Log = r.options.Panel.PrefixedLog("drill " + job.Name + ": ")
+	}
+	switch {
+	case job.Nested:
+		options.Servers.Shared = nil // a second lease could wait for the first
+		options.Keep = run.KeepNone
+	case job.IsReference:
+		options.Keep = run.KeepNone
+	default:
+		r.options.Exporter.Add(&options, job.Name)
+	}
+	if drill.IsRandom(job.Name) {
+		crosscheck.Attach(&options)
+	}
+	return options
 }
 
 // DeriveProfiles returns the function that derives the profile of each drill of a suite, or the

@@ -54,7 +54,7 @@ func encodedSize(text, value string, next decoder) (size int) {
 			return 0
 		}
 		value = rest
-		size = size + n
+		size += n
 	}
 	return size
 }

@@ -105,7 +105,7 @@ func (l loops) add(seq int64, at time.Time) {
 		}
 		entry.First = at
 	}
-	entry.Requeues = entry.Requeues + 1
+	entry.Requeues++
 	entry.Last = at
 	l[seq] = entry
 }

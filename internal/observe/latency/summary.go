@@ -76,8 +76,8 @@ func (r *Recorder) Buckets(bounds []time.Duration) (cumulative []uint64, count u
 	total := 0.0
 	add := func(to int) {
 		n, sum := countAndSum(counts[from:to], from)
-		count = count + n
-		total = total + sum
+		count += n
+		total += sum
 		from = to
 	}
 	for _, bound := range bounds {
@@ -139,7 +139,7 @@ func (r *Recorder) PartMeans(n int) []time.Duration {
 			room -= taken
 			if room <= size*1e-9 { // the part is full, within rounding error
 				out[part] = time.Duration(sum / size)
-				part = part + 1
+				part++
 				room = size
 				sum = 0
 			}

@@ -240,7 +240,7 @@ func (s *pageSummary) merge(o pageSummary) {
 	s.held += o.held
 	for i, other := range o.tiers {
 		t := s.tier(i)
-		t.count = t.count + other.count
+		t.count += other.count
 		t.oldest = min(t.oldest, other.oldest)
 	}
 }

@@ -158,7 +158,7 @@ func (e *linkErrors) ConnChanged(link event.ConnState) {
 		l.outageStart = link.At
 	}
 	if l.everConnected && l.reason == "" && link.Why != "" {
-		l.drops = l.drops + 1
+		l.drops++
 		l.dropReason = cmp.Or(l.dropReason, link.Why)
 	}
 	l.everConnected = l.everConnected || link.Why == ""
@@ -256,7 +256,7 @@ func (e *linkErrors) warnDrops(f *validate.Findings) {
 		reason := ""
 		for _, name := range slices.Sorted(maps.Keys(e.links)) {
 			if l := e.links[name]; l.role == r.role {
-				drops = drops + l.drops
+				drops += l.drops
 				reason = cmp.Or(reason, l.dropReason)
 			}
 		}
@@ -284,7 +284,7 @@ func (e *linkErrors) eachRole(matches func(*linkState) bool, f func(n, total int
 			}
 			total++
 			if matches(l) {
-				n = n + 1
+				n++
 				reason = l.reason
 			}
 		}

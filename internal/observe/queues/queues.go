@@ -170,8 +170,8 @@ func (q *Queues) countVhostQueues(ctx context.Context) (depths ledger.QueueDepth
 		switch {
 		case c.Stream:
 		case c.Role == account.InWork:
-			depths.Ready = depths.Ready + c.Ready
-			depths.Held = depths.Held + c.Unacked
+			depths.Ready += c.Ready
+			depths.Held += c.Unacked
 		case c.Role == account.InTier:
 			depths.Tiers[cmp.Or(tierOf[c.Name], c.Name)] += c.Ready + c.Unacked
 		case c.Name == q.cfg.Plan.Parking && c.Unreadable == "" && !c.AutoDelete:

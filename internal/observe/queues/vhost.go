@@ -253,8 +253,8 @@ func (s Snapshot) pending() (onPath, others int) {
 		switch {
 		case q.Role == account.InParking, q.Stream:
 		case q.OnPath:
-			onPath = onPath + q.Ready
-			others = others + q.Unacked
+			onPath += q.Ready
+			others += q.Unacked
 		default:
 			others += q.Ready + q.Unacked
 		}

@@ -51,8 +51,8 @@ func (c *confirms) slot(seq int64) (s *slot, lap uint32) {
 // addConfirm records a message's confirm latency. It returns a transit to charge: the message's own
 // if that was waiting, one that the confirm displaced from its slot, or the zero transit.
 func (c *confirms) addConfirm(seq int64, latency time.Duration) transit {
-	c.sum = c.sum + latency
-	c.n = c.n + 1
+	c.sum += latency
+	c.n++
 	s, lap := c.slot(seq)
 	switch {
 	case s.lap > lap:

@@ -87,6 +87,6 @@ func (h *history) fit(first, end time.Duration) {
 	for stage, d := range h.spent {
 		cut := min(d, excess)
 		h.spent[stage] = d - cut
-		excess = excess - cut
+		excess -= cut
 	}
 }

@@ -65,7 +65,7 @@ func (l *losses) lose(r *http.Request, seq int64, now time.Time) bool {
 		return false
 	}
 	v.lost++
-	l.total = l.total + 1
+	l.total++
 	l.lastAt = now
 	return true
 }

@@ -69,7 +69,7 @@ func (e *exporter) export(batch []byte, spans int64) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	e.sent = e.sent + spans - rejected
-	e.unsent = e.unsent + rejected
+	e.unsent += rejected
 	e.failing = err != nil
 	if err != nil && (e.lastErr == nil || !errors.Is(err, errTimeout)) { // an earlier error is more informative than a timeout
 		e.lastErr = err

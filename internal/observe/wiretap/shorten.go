@@ -69,7 +69,7 @@ func (s *shortening) read(ctx context.Context, p []byte) (int, error) {
 	}
 	n := copy(p, s.buffer[:s.ready])
 	s.buffer = s.buffer[:copy(s.buffer, s.buffer[n:])]
-	s.ready = s.ready - n
+	s.ready -= n
 	return n, nil
 }
 

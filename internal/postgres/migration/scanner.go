@@ -187,8 +187,8 @@ func (s *scanner) skipComment() error {
 	for depth := 0; s.pos < len(s.text); { // block comments nest
 		switch {
 		case s.at("/*"):
-			depth = depth + 1
-			s.pos = s.pos + 2
+			depth++
+			s.pos += 2
 		case s.at("*/"):
 			if depth, s.pos = depth-1, s.pos+2; depth == 0 {
 				return nil

@@ -155,7 +155,7 @@ func (m *member) handle(r *report, now func() time.Duration) error {
 		m.peakEventDelay = max(m.peakEventDelay, m.eventDelay)
 	}
 	m.ready = m.ready || r.Ready
-	m.failureReason = m.failureReason + r.Failed
+	m.failureReason += r.Failed
 	if r.Status != nil {
 		m.status = *r.Status
 	}

@@ -221,13 +221,13 @@ func (c *Command) parse(output []byte) (p printed) {
 		case seq >= maxOfLoad: // the request before the load
 			p.keys++
 		case seq >= 0:
-			p.keys = p.keys + 1
+			p.keys++
 			p.firstKey = cmp.Or(p.firstKey, line)
 		case line == "":
 		case isKey:
 			p.keys++
 		default:
-			p.other = p.other + 1
+			p.other++
 			p.firstOther = cmp.Or(p.firstOther, line)
 		}
 		if seq >= 0 && seq < span {

@@ -77,8 +77,8 @@ func cpuPerMessage(all []steadyInterval) *float64 {
 	var seconds, total float64
 	for _, s := range all {
 		cpu, _, messages := s.progress().used()
-		seconds = seconds + cpu.Seconds()
-		total = total + float64(messages)
+		seconds += cpu.Seconds()
+		total += float64(messages)
 	}
 	return result.Number(seconds / total)
 }
@@ -88,8 +88,8 @@ func cpuCores(all []steadyInterval, loadEnd time.Duration) *float64 {
 	var busy, total time.Duration
 	for _, s := range all {
 		cpu, elapsed, _ := slices.DeleteFunc(slices.Clone(s), func(x sample) bool { return x.at > loadEnd }).used()
-		busy = busy + cpu
-		total = total + elapsed
+		busy += cpu
+		total += elapsed
 	}
 	return result.Number(busy.Seconds() / total.Seconds())
 }

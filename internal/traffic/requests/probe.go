@@ -114,7 +114,7 @@ func (t *Tracker) ProbeAgain(ctx context.Context, messages publish.Messages) {
 
 func (t *Tracker) sendProbe(ctx context.Context, messages publish.Messages) response {
 	seq := firstProbe - t.sent
-	t.sent = t.sent + 1
+	t.sent++
 	t.probedAt = time.Now()
 	r := t.client.do(ctx, t.render(messages, seq, 0))
 	t.mu.Lock()

@@ -151,7 +151,7 @@ func (t *Tracker) addPublish(r *request, e *wiretap.Event, at time.Duration, isM
 
 func (t *Tracker) publish(r *request, e *wiretap.Event, at time.Duration) {
 	t.observer.Sent(event.Sent{Seq: e.Seq, Scheduled: r.Due, At: at, Republish: r.publishes > 0, Relayed: true, Warmup: r.warmup})
-	r.publishes = r.publishes + 1
+	r.publishes++
 	r.sentAt = at
 	t.connection(e.Connection).produces = true
 	t.published++

@@ -7,23 +7,23 @@ import "slices"
 
 // Dropped records that the broker had a message last, since its consumer gave it back. Unless it is found, it
 // is lost, despite Unchecked and Inconclusive. Call it only if every queue was read.
-func (truth *Truth) Dropped(seq int64) { truth.dropped.Set(seq, true) }
+func (t *Truth) Dropped(seq int64) { t.dropped.Set(seq, true) }
 
 // WasDropped reports whether Dropped was called for a message.
-func (truth *Truth) WasDropped(seq int64) bool { return truth.dropped.At(seq) }
+func (t *Truth) WasDropped(seq int64) bool { return t.dropped.At(seq) }
 
 // Undecided records why a message need not be lost if it is not found. It then counts as not audited.
 // Unlike Inconclusive, that leaves the other missing messages lost.
-func (truth *Truth) Undecided(seq int64, reason string) {
-	truth.undecided.Set(seq, true)
-	if !slices.Contains(truth.whyUndecided, reason) {
-		truth.whyUndecided = append(truth.whyUndecided, reason)
+func (t *Truth) Undecided(seq int64, reason string) {
+	t.undecided.Set(seq, true)
+	if !slices.Contains(t.whyUndecided, reason) {
+		t.whyUndecided = append(t.whyUndecided, reason)
 	}
 }
 
 // provesDropped is WasDropped, unless a place that may have the message's effect could not be read.
-func (truth *Truth) provesDropped(seq int64) bool {
-	return truth.dropped.At(seq) && len(truth.unaudited) == 0
+func (t *Truth) provesDropped(seq int64) bool {
+	return t.dropped.At(seq) && len(t.unaudited) == 0
 }
 
 // knownAbsences counts the missing messages that have evidence of their own.

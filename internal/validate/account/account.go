@@ -117,8 +117,8 @@ func (a *Account) creditUnreadable(waiting *absentWaiting, truth *Truth) {
 	surplus := min(truth.unreadable-a.Unreadable, a.Lost-waiting.confirmed)
 	doubtful := maxLost - minLost + surplus
 	if truth.unreadable > a.Unreadable+surplus {
-		a.Unreadable = a.Unreadable - waiting.confirmed
-		doubtful = doubtful + waiting.confirmed
+		a.Unreadable -= waiting.confirmed
+		doubtful += waiting.confirmed
 	}
 	a.Queued += a.Unreadable
 	a.NeverSent += unmatched - maxLost - waiting.unconfirmed
@@ -144,8 +144,8 @@ func (a *Account) OnlyCounted() int64 { return a.Unreadable + a.UnreadParked + a
 func (a *Account) creditUnread(truth *Truth) {
 	a.UnreadParked = min(truth.unreadParked, a.Lost)
 	a.UnreadQueued = min(truth.unreadQueued, a.Lost-a.UnreadParked)
-	a.Parked = a.Parked + a.UnreadParked
-	a.Queued = a.Queued + a.UnreadQueued
+	a.Parked += a.UnreadParked
+	a.Queued += a.UnreadQueued
 	if taken := a.UnreadParked + a.UnreadQueued; taken > 0 {
 		a.Lost -= taken
 		a.LostSamples = nil // any sample could be an unread message

@@ -124,7 +124,7 @@ func (r *run) splitTime() {
 	r.wait.consume = ready + orZero(s.Prefetch) + orZero(s.Admission) + orZero(s.Pool) + hiddenWait
 	r.wait.retry = orZero(s.RetryDelay)
 	if p.Topology.MaxLength > 0 && r.result.Signals.Nacks > 0 { // a full queue passes the consumers' wait on to the publisher
-		r.wait.consume = r.wait.consume + r.wait.publish
+		r.wait.consume += r.wait.publish
 		r.wait.publish = 0
 	}
 }

@@ -25,7 +25,7 @@ func (s *Streak) Add(at time.Time, perMessage int) bool {
 	if at.Sub(s.last) >= LoopInterval {
 		s.calls = 0
 	}
-	s.calls = s.calls + 1
+	s.calls++
 	s.last = at
 	proves := !s.isHot && s.calls >= LoopCalls*max(1, perMessage)
 	s.isHot = s.isHot || proves

@@ -156,9 +156,9 @@ func (m *Model) tallyOf(r *Request) commitTally {
 		times := int(r.Commits[i].Times)
 		switch {
 		case role.bit != 0:
-			tally.transactions = tally.transactions | role.bit
-			tally.rows = tally.rows + role.rows*times
-			tally.commits = tally.commits + times
+			tally.transactions |= role.bit
+			tally.rows += role.rows*times
+			tally.commits += times
 			if role.rows > 0 && role.bit&m.orderBits == 0 {
 				tally.separate += times
 			} else if role.rows > 0 {

@@ -72,9 +72,9 @@ func (c change) generate(source *rand.Rand, candidate bool) *result.Result {
 	wal := 700.0
 	cpu := 310.0
 	if candidate {
-		handler = handler * (1 + c.handler)
-		wal = wal * (1 + c.wal)
-		cpu = cpu * (1 + c.cpu)
+		handler *= 1 + c.handler
+		wal *= 1 + c.wal
+		cpu *= 1 + c.cpu
 	}
 	if source.Float64() < c.disturbed {
 		handler *= neighbourSlowdown

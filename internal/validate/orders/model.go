@@ -157,7 +157,7 @@ func (m *Model) tallyOf(r *Request) commitTally {
 		switch {
 		case role.bit != 0:
 			tally.transactions |= role.bit
-			tally.rows += role.rows*times
+			tally.rows += role.rows * times
 			tally.commits += times
 			if role.rows > 0 && role.bit&m.orderBits == 0 {
 				tally.separate += times

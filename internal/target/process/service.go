@@ -92,9 +92,15 @@ type Service struct {
 // machine takes a minute to start.
 const (
 	readyTimeout = 2 * time.Minute
-	readyPoll    = 50 * time.Millisecond
 	probeTimeout = 5 * time.Second // a starting server may accept a probe and never respond to it
 )
+
+// readyPause returns the pause between two probes. It grows, so that a quick start is noticed at once, and a slow one
+// does not compete with the probes for a CPU.
+func readyPause(elapsed time.Duration) time.Duration {
+	const shortest, longest = 50 * time.Millisecond, 250 * time.Millisecond
+	return min(max(shortest, elapsed/10), longest)
+}
 
 // ErrExitedEarly is wrapped by Start if a process exits.
 var ErrExitedEarly = errors.New("the service exited before it was ready")
@@ -166,6 +172,7 @@ func (s *Service) awaitReady(ctx context.Context) error {
 	timeout := cmp.Or(s.cfg.StartTimeout, readyTimeout)
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
+	began := time.Now()
 	for {
 		missing := s.Ready(ctx)
 		select {
@@ -179,7 +186,7 @@ func (s *Service) awaitReady(ctx context.Context) error {
 		if i := slices.IndexFunc(s.logs, (*log).isHopeless); i >= 0 {
 			return fmt.Errorf("the service is not ready (%s)%s", s.logs[i].path, s.logs[i].hint())
 		}
-		if !broker.Wait(ctx, readyPoll) {
+		if !broker.Wait(ctx, readyPause(time.Since(began))) {
 			if errors.Is(ctx.Err(), context.DeadlineExceeded) && len(s.logs) == 0 {
 				return fmt.Errorf("the service was not ready within %v: %w", timeout, missing)
 			}

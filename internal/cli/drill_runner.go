@@ -23,7 +23,7 @@ func (a *app) newDrillRunner(ctx context.Context, f *drillFlags) (*drillrun.Runn
 	}
 	panel := a.newPanel(f.quiet || f.json == "-")
 	panel.ShowFaults()
-	return drillrun.New(drillrun.Options{Panel: panel, Exporter: export, Files: a.files, Servers: a.serverAccess(f.servers), Keep: f.keep, Warn: a.warn}), nil
+	return drillrun.New(drillrun.Options{Panel: panel, Exporter: export, Files: a.files, Servers: a.serverAccess(f.servers), Keep: f.keep, Warnf: a.warn}), nil
 }
 
 // newSeries returns a series of drills with the settings of the flags.

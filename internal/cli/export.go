@@ -41,6 +41,6 @@ func (a *app) newExporter(ctx context.Context, f *exportFlags, command string) (
 		return nil, err
 	}
 	return experiment.NewExporter(experiment.ExportOptions{
-		Command: command, Addr: f.addr, Remote: remote, Labels: f.labels, Grafana: grafana, Links: a.stderr, Warn: a.warn,
+		Command: command, Addr: f.addr, Remote: remote, Labels: f.labels, Grafana: grafana, Links: a.stderr, Warnf: a.warn,
 	}), nil
 }

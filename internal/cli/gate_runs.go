@@ -102,7 +102,7 @@ func (a *app) gateBase(cmd *cobra.Command, arg string, f *gateFlags, g gate.Gate
 	ctx := cmd.Context()
 	f.pairs.out = outputDir(f.pairs.out, "gate")
 	change, err := gaterun.OpenChange(ctx, gaterun.ChangeOptions{
-		Input: a.gateInput(cmd, arg, f), Ref: f.base, Getenv: a.getenv, Warn: a.warn,
+		Input: a.gateInput(cmd, arg, f), Ref: f.base, Getenv: a.getenv, Warnf: a.warn,
 		Outputs: []string{"results", f.pairs.out, f.markdown, f.junit, f.bench, f.csv},
 	})
 	if err != nil {
@@ -155,7 +155,7 @@ func (a *app) judgePairs(ctx context.Context, f *gateFlags, g gate.Gate, profile
 	}
 	var notComparable error // kept from runPairs, which would report it as an interrupt after Ctrl-C
 	err = a.runPairs(ctx, &f.pairs, "gate", profiles, gaterun.SideNames, func(rn *experiment.Runner, s *compare.Series) (err error) {
-		drills := gaterun.DrillOptions{Profiles: profiles, Dir: f.pairs.out, MaxLanes: f.parallel, Servers: a.serverAccess(f.pairs.servers), Warn: a.warn}
+		drills := gaterun.DrillOptions{Profiles: profiles, Dir: f.pairs.out, MaxLanes: f.parallel, Servers: a.serverAccess(f.pairs.servers), Warnf: a.warn}
 		if report, err = gaterun.RunSeries(ctx, g, rn, s, drills); errors.Is(err, gate.ErrNotComparable) {
 			notComparable = exit.Invalid(err)
 			err = nil

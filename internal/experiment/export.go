@@ -22,7 +22,7 @@ type ExportOptions struct {
 	Labels  map[string]string   // the user's
 	Grafana *url.URL            // from ParseGrafanaURL; nil prints no link
 	Links   io.Writer           // receives the link to Grafana
-	Warn    func(format string, args ...any)
+	Warnf   func(format string, args ...any)
 }
 
 // Exporter exports the metrics of all runs of one command.
@@ -69,7 +69,7 @@ func (e *Exporter) StopServing() { e.endpoint.Close() }
 func (e *Exporter) Close() {
 	e.StopServing()
 	if err := e.options.Remote.Close(); err != nil {
-		e.options.Warn("%v", err)
+		e.options.Warnf("%v", err)
 	}
 }
 

@@ -71,7 +71,7 @@ func (r *Runner) StartLanes(ctx context.Context, n int, p *profile.Profile) (run
 		if failures[i] == nil {
 			r.lanes = append(r.lanes, lane)
 		} else if err == nil && ctx.Err() == nil {
-			r.options.Warn("--parallel: going on without a lane whose servers did not start: %v", failures[i])
+			r.options.Warnf("--parallel: going on without a lane whose servers did not start: %v", failures[i])
 		}
 	}
 	if len(r.lanes) > 0 && err == nil {

@@ -30,7 +30,7 @@ type Options struct {
 	Checkout *process.Checkout // where the service runs; nil is the working directory
 	Servers  ServerAccess
 	Keep     bool // leave each drill's queues and schema on the servers
-	Warn     func(format string, args ...any)
+	Warnf    func(format string, args ...any)
 }
 
 // Runner runs the drills of a drill.Series, shows their progress and exports their metrics. It

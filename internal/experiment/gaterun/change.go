@@ -44,7 +44,7 @@ type ChangeOptions struct {
 	Ref     string   // the value of --base
 	Outputs []string // the paths that gates write to, which are no part of the change; "" is skipped
 	Getenv  func(string) string
-	Warn    func(format string, args ...any)
+	Warnf   func(format string, args ...any)
 }
 
 // Change is the working tree, the candidate, together with a copy of the commit at which HEAD left
@@ -114,7 +114,7 @@ func (c *Change) Annotate(ctx context.Context, report *gate.Report) {
 		report.Base = strings.Join(append([]string{c.description}, c.notes...), "; ")
 		report.Caveat = c.joinCaveats()
 	case environment != "" && ctx.Err() == nil: // a side may have failed for lack of a package
-		c.options.Warn("%s", environment)
+		c.options.Warnf("%s", environment)
 	}
 }
 
@@ -214,7 +214,7 @@ func (c *Change) checkOut(ctx context.Context, dir string) error {
 	for _, path := range missing { // the service may not need it
 		path = profile.Printable(path)
 		c.caveats = append(c.caveats, "the base ran without its submodule "+path)
-		c.options.Warn("%s lacks its submodule %s, which the change moves or removes; "+
+		c.options.Warnf("%s lacks its submodule %s, which the change moves or removes; "+
 			"if the service needs it, first run git submodule update --init --recursive at that commit", c.baseName, path)
 	}
 	originals := []string{c.repo.Root}

@@ -30,7 +30,7 @@ func TestOpenChange_givesBothSidesTheLoadOfTheBase(t *testing.T) {
 	repo.Git(t, "checkout", "-b", "change")
 	repo.Commit(t, "change\n\nSpillway-Accept: on purpose", map[string]string{"p.yaml": "name: mine\nload: {rate: 1, duration: 5s}\nworkers: {count: 3}\n"})
 	t.Chdir(string(repo))
-	change := must.Get(OpenChange(t.Context(), ChangeOptions{Input: Input{Loader: newLoader(), Profile: "p.yaml"}, Ref: "main", Getenv: os.Getenv, Warn: t.Errorf}))(t)
+	change := must.Get(OpenChange(t.Context(), ChangeOptions{Input: Input{Loader: newLoader(), Profile: "p.yaml"}, Ref: "main", Getenv: os.Getenv, Warnf: t.Errorf}))(t)
 	base := change.Profiles[compare.A]
 	candidate := change.Profiles[compare.B]
 	if base.Workers.Count != 2 || candidate.Workers.Count != 3 || candidate.Load.Rate != 100 {

@@ -28,7 +28,7 @@ type DrillOptions struct {
 	Dir      string                      // the gate's output directory
 	MaxLanes int                         // the value of --parallel
 	Servers  drillrun.ServerAccess
-	Warn     func(format string, args ...any)
+	Warnf    func(format string, args ...any)
 }
 
 // RunSeries runs the pairs of s, and then the drills that g names, and returns the report of g. s must
@@ -62,7 +62,7 @@ func (g *gateDrills) runOnSide(ctx context.Context, side string, names []string)
 	}
 	g.seriesCount[side]++
 	runner := drillrun.NewOnServers(drillrun.Options{
-		Panel: rn.Panel, Exporter: rn.Exporter, Files: rn.Files, Checkout: rn.Checkout, Servers: g.options.Servers, Warn: g.options.Warn,
+		Panel: rn.Panel, Exporter: rn.Exporter, Files: rn.Files, Checkout: rn.Checkout, Servers: g.options.Servers, Warnf: g.options.Warnf,
 	}, rn.Servers, p.Topology.Nodes)
 	runner.DefaultDrain = g.suites[side].DefaultDrain
 	drills := g.suites[side].Select(names)

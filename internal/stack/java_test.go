@@ -95,7 +95,7 @@ func freezeServer(t *testing.T, s *Stack, name string) {
 // leaveRecord writes a record to a new topic, and returns a function that checks for it.
 func leaveRecord(t *testing.T, s *Stack) (look func()) {
 	t.Helper()
-	client := joinKafka(t, s)
+	client := joinKafka(t, s, kgo.UnknownTopicRetries(-1), kgo.RecordDeliveryTimeout(patience)) // the controller replies before the broker knows the topic
 	defer client.Close()
 	request := kmsg.NewPtrCreateTopicsRequest()
 	topic := kmsg.NewCreateTopicsRequestTopic()

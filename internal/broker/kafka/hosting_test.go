@@ -47,6 +47,17 @@ func (s *hosted) client(options ...kgo.Opt) *kgo.Client {
 	return client
 }
 
+// createTopic creates a topic, and waits until it takes records. The controller replies before the broker knows it.
+func createTopic(t *testing.T, cluster *kadm.Client, topic string) {
+	t.Helper()
+	must.Get(cluster.CreateTopic(t.Context(), 1, -1, nil, topic))(t)
+	eventually(t, "the topic has a leader", func() bool {
+		ends, err := cluster.ListEndOffsets(t.Context(), topic)
+		_, listed := ends.Lookup(topic, 0)
+		return err == nil && listed && ends.Error() == nil
+	})
+}
+
 func TestHosting(t *testing.T) {
 	t.Parallel()
 	ns := host(t, topology.Path{Work: "orders", Retry: []string{"orders-retry"}})
@@ -76,7 +87,7 @@ func TestHosting(t *testing.T) {
 
 	missing := func(map[string][]admin.Stored) bool { return true }
 	must.Get(ns.Read(ctx, plan.QueueNames(), missing))(t)
-	must.Get(groups.CreateTopic(ctx, 1, -1, nil, names["queue"]+"-dlt"))(t)
+	createTopic(t, groups, names["queue"]+"-dlt")
 	must.Do(t, client.ProduceSync(ctx, &kgo.Record{Topic: names["queue"] + "-dlt"}).FirstErr())
 	if _, err := ns.Read(ctx, plan.QueueNames(), missing); !errors.Is(err, admin.ErrIncomplete) || !strings.Contains(err.Error(), "orders-dlt") {
 		t.Errorf("with records in an unnamed topic: %v, want an incomplete audit", err)

@@ -57,17 +57,10 @@ func TestRead_incompleteWithCopyWithoutID(t *testing.T) {
 func strays(t *testing.T, uri string) {
 	t.Helper()
 	ctx, cluster := t.Context(), adminOf(t, uri)
-	create := func(topic string) {
-		must.Get(cluster.CreateTopic(ctx, 1, -1, nil, topic))(t)
-		eventually(t, "the topic has a leader", func() bool {
-			ends, err := cluster.ListEndOffsets(ctx, topic)
-			return err == nil && ends.Error() == nil
-		})
-	}
 	hostAs := func(uri string) *hosted {
 		return hostOn(t, openWith(t, kafka.Config{URIs: []string{uri}}, kafka.Topics{Partitions: 1}), topology.Path{Work: "orders"})
 	}
-	create("older")
+	createTopic(t, cluster, "older")
 	must.Get(cluster.CreateACLs(ctx, kadm.NewACLs().Topics("older", "newer").Operations(kadm.OpDescribe).Allow("User:strays").
 		ResourcePatternType(kadm.ACLPatternLiteral)))(t)
 	topics, groups := documentedACLs()
@@ -79,7 +72,7 @@ func strays(t *testing.T, uri string) {
 
 	write("older", "from another user")
 	brokertest.CheckDoubt(t, denied, denied.plan, "")
-	create("newer")
+	createTopic(t, cluster, "newer")
 	write("newer", "an event about "+brokertest.MessageID(s, 1))
 	brokertest.CheckDoubt(t, s, s.plan, "")
 	brokertest.CheckDoubt(t, denied, denied.plan, "may have written to topic newer")

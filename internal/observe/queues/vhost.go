@@ -3,7 +3,6 @@ package queues
 import (
 	"context"
 	"errors"
-	"fmt"
 	"maps"
 	"slices"
 	"sync"
@@ -286,93 +285,6 @@ func (v *Vhost) Parked(ctx context.Context) map[int64]struct{} {
 		}
 	}
 	return parked
-}
-
-// Unreadable describes the queues and exchanges that may hold or have held messages but that the
-// audit cannot read, as of the last poll.
-func (v *Vhost) Unreadable() (places []string) {
-	v.mu.Lock()
-	defer v.mu.Unlock()
-	for _, q := range v.last {
-		if q.Unreadable != "" && !q.OtherSubscriber && q.Ready+q.Unacked > 0 {
-			places = append(places, fmt.Sprintf("queue %q, which %s", q.Name, q.Unreadable))
-		}
-	}
-	for _, name := range slices.Sorted(maps.Keys(v.deleted)) {
-		places = append(places, fmt.Sprintf("queue %q, which was deleted with its consumer (declare it without exclusive and auto-delete)", name))
-	}
-	for _, name := range v.layout.DelayedExchanges {
-		places = append(places, fmt.Sprintf("exchange %q, which holds delayed messages", name))
-	}
-	return places
-}
-
-// DeadLettering reports for each queue whether its dead letters have a route to a queue, as of the
-// last poll. It returns nil for a nil Vhost.
-func (v *Vhost) DeadLettering() map[string]bool {
-	if v == nil {
-		return nil
-	}
-	v.mu.Lock()
-	defer v.mu.Unlock()
-	routed := map[string]bool{}
-	for _, q := range v.layout.Queues {
-		routed[q.Name] = len(q.DeadLettersTo) > 0
-	}
-	return routed
-}
-
-// DeliveryLimits returns the limits of the queues that have one, as of the last poll. It returns nil for a nil
-// Vhost.
-func (v *Vhost) DeliveryLimits() map[string]int64 {
-	if v == nil {
-		return nil
-	}
-	v.mu.Lock()
-	defer v.mu.Unlock()
-	limits := map[string]int64{}
-	for _, q := range v.layout.Queues {
-		if q.DeliveryLimit != nil {
-			limits[q.Name] = *q.DeliveryLimit
-		}
-	}
-	return limits
-}
-
-// WorkQueue returns the work queue as of the last poll. It returns nil if that did not list it, and for a nil Vhost.
-func (v *Vhost) WorkQueue() *admin.Queue {
-	if v == nil {
-		return nil
-	}
-	v.mu.Lock()
-	defer v.mu.Unlock()
-	for _, q := range v.layout.Queues {
-		if q.Name == v.cfg.WorkQueue {
-			return &q
-		}
-	}
-	return nil
-}
-
-// BrokenDeadLettering says for each queue with a dead-letter exchange why that reaches no queue. It returns
-// nil for a nil Vhost.
-func (v *Vhost) BrokenDeadLettering() map[string]string {
-	if v == nil {
-		return nil
-	}
-	v.mu.Lock()
-	defer v.mu.Unlock()
-	broken := map[string]string{}
-	for _, q := range v.layout.Queues {
-		switch {
-		case q.DeadLetterExchange == "" || len(q.DeadLettersTo) > 0:
-		case q.DeadLetterExchangeMissing:
-			broken[q.Name] = fmt.Sprintf("its dead-letter exchange %q does not exist", q.DeadLetterExchange)
-		default:
-			broken[q.Name] = fmt.Sprintf("its dead-letter exchange %q routes them to no queue", q.DeadLetterExchange)
-		}
-	}
-	return broken
 }
 
 // Stopping records that the run is about to stop the service. Poll just before.

@@ -56,3 +56,12 @@ func TestWait_endsOnTimeoutOrCancel(t *testing.T) {
 		}
 	})
 }
+
+func TestPollPause_growsWithTheWait(t *testing.T) {
+	t.Parallel()
+	for elapsed, want := range map[time.Duration]time.Duration{0: 5 * time.Millisecond, 300 * time.Millisecond: 30 * time.Millisecond, time.Hour: time.Second} {
+		if got := broker.PollPause(elapsed, 5*time.Millisecond, time.Second); got != want {
+			t.Errorf("after %v: %v, want %v", elapsed, got, want)
+		}
+	}
+}

@@ -18,18 +18,11 @@ import (
 	"spillway/internal/validate"
 )
 
-// The interval between a drain's polls is a tenth of the time that the drain has taken so far,
-// within these bounds. A short drain is thus noticed promptly, and a long one is not slowed down by
-// polling.
+// Bounds of the pause between a drain's polls; see broker.PollPause.
 const (
-	drainPollShort   = 5 * time.Millisecond
-	drainPollLong    = 100 * time.Millisecond
-	drainPollDivisor = 10
+	drainPollShort = 5 * time.Millisecond
+	drainPollLong  = 100 * time.Millisecond
 )
-
-func drainPollInterval(elapsed time.Duration) time.Duration {
-	return min(max(drainPollShort, elapsed/drainPollDivisor), drainPollLong)
-}
 
 // drain waits up to drain.timeout for all offered messages to settle. It returns false if
 // Options.Shorten or SkipDrain skipped it.
@@ -122,7 +115,7 @@ func (d *drainer) settle(ctx context.Context) (ledger.DrainStatus, ledger.View) 
 		if status != ledger.Draining {
 			return status, state.View
 		}
-		pause := min(drainPollInterval(d.now()-start), d.watch.deadline()-d.now())
+		pause := min(broker.PollPause(d.now()-start, drainPollShort, drainPollLong), d.watch.deadline()-d.now())
 		if workersExited && state.HasWork() || !broker.Wait(ctx, pause) || d.now() >= d.watch.deadline() {
 			return atTimeout, state.View
 		}

@@ -93,14 +93,10 @@ type Service struct {
 const (
 	readyTimeout = 2 * time.Minute
 	probeTimeout = 5 * time.Second // a starting server may accept a probe and never respond to it
-)
 
-// readyPause returns the pause between two probes. It grows, so that a quick start is noticed at once, and a slow one
-// does not compete with the probes for a CPU.
-func readyPause(elapsed time.Duration) time.Duration {
-	const shortest, longest = 50 * time.Millisecond, 250 * time.Millisecond
-	return min(max(shortest, elapsed/10), longest)
-}
+	shortestProbePause = 50 * time.Millisecond // see broker.PollPause
+	longestProbePause  = 250 * time.Millisecond
+)
 
 // ErrExitedEarly is wrapped by Start if a process exits.
 var ErrExitedEarly = errors.New("the service exited before it was ready")
@@ -186,7 +182,7 @@ func (s *Service) awaitReady(ctx context.Context) error {
 		if i := slices.IndexFunc(s.logs, (*log).isHopeless); i >= 0 {
 			return fmt.Errorf("the service is not ready (%s)%s", s.logs[i].path, s.logs[i].hint())
 		}
-		if !broker.Wait(ctx, readyPause(time.Since(began))) {
+		if !broker.Wait(ctx, broker.PollPause(time.Since(began), shortestProbePause, longestProbePause)) {
 			if errors.Is(ctx.Err(), context.DeadlineExceeded) && len(s.logs) == 0 {
 				return fmt.Errorf("the service was not ready within %v: %w", timeout, missing)
 			}

@@ -63,6 +63,9 @@ func TestGateBase_sidesShareOnlyTheLoad(t *testing.T) {
 			t.Fatalf("exit %d, want 5 and %q in\n%s", end.code, want, end.output())
 		}
 	}
+	if !strings.Contains(end.stderr, "wall time of ") {
+		t.Errorf("--verbose lacks the account of wall time:\n%s", end.stderr)
+	}
 	for side, version := range map[string]string{"a": "old", "b": "new"} {
 		read := func(name string) string {
 			return string(must.Get(os.ReadFile(filepath.Join(c.dir, "out", side, "01", name)))(t))

@@ -63,6 +63,33 @@ func TestWatcher_pollsSoonAfterStall(t *testing.T) {
 	})
 }
 
+func TestWatcher_pollSoonKeepsThePauseAfterASlowPoll(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		const took = 10 * time.Millisecond
+		polled := make(chan time.Time, 10)
+		w := watcherWith(1, WatcherConfig{
+			Observer: &workTotals{},
+			Done: &fakeDone{poll: func(context.Context) ([]Row, error) {
+				polled <- time.Now()
+				time.Sleep(took)
+				return nil, nil
+			}},
+		})
+		must.Do(t, w.Start(t.Context()))
+		defer w.Close()
+		previous := <-polled
+		w.PollSoon()
+		for _, want := range []time.Duration{took + PauseAfter(took), took + pollInterval} {
+			next := <-polled
+			if got := next.Sub(previous); got != want {
+				t.Errorf("%v between two polls, want %v", got, want)
+			}
+			previous = next
+		}
+	})
+}
+
 func TestWatcher_awaitsRestOfStoredMessage(t *testing.T) {
 	t.Parallel()
 	clock := event.NewClock()

@@ -3,7 +3,8 @@
 // only when it first needs it. With ACK_FIRST=yes, it acks a message before it handles it. With
 // $API, it first posts the order there until it gets a response, each time with a new idempotency key.
 // With UNTIL_OK=yes, that response must have status 200. With REQUEUE=nack or reject, its queue is a
-// quorum queue, to which it returns the first message 25 times by that method.
+// quorum queue, to which it returns the first message 25 times by that method. With DEAD_LETTER=nowhere too, that
+// queue has at-least-once dead-lettering to an exchange that does not exist.
 package main
 
 import (
@@ -61,7 +62,13 @@ func queueArguments() amqp.Table {
 	if os.Getenv("REQUEUE") == "" {
 		return nil
 	}
-	return amqp.Table{"x-queue-type": "quorum"}
+	arguments := amqp.Table{"x-queue-type": "quorum"}
+	if exchange := os.Getenv("DEAD_LETTER"); exchange != "" {
+		arguments["x-dead-letter-exchange"] = exchange
+		arguments["x-dead-letter-strategy"] = "at-least-once"
+		arguments["x-overflow"] = "reject-publish"
+	}
+	return arguments
 }
 
 var (

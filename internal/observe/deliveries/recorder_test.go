@@ -58,6 +58,7 @@ func TestAckedWithoutCopy(t *testing.T) {
 		"rejected":                      {events: []wiretap.Event{delivered, {Kind: wiretap.Rejected}}},
 		"delivered twice":               {events: []wiretap.Event{delivered, delivered, acked}},
 		"copied before the ack":         {events: []wiretap.Event{delivered, copied, acked}},
+		"its copy was confirmed":        {events: []wiretap.Event{delivered, copied, {Kind: wiretap.Confirmed}, acked}},
 		"copied after the ack":          {events: []wiretap.Event{delivered, acked, copied}},
 		"a publish without an id":       {events: []wiretap.Event{delivered, acked, {Kind: wiretap.Published, Seq: -1}}},
 		"the producer published it too": {events: []wiretap.Event{delivered, acked}, republished: true},

@@ -3,6 +3,7 @@ package latency
 import (
 	"slices"
 	"sync"
+	"time"
 
 	"spillway/internal/broker"
 	"spillway/internal/event"
@@ -94,11 +95,21 @@ func (s *Set) Settled(e event.Settled) {
 	s.confirmMu.Unlock()
 }
 
-// Delivered records DelayError, for a message that comes back from a retry tier.
+// ttlRounding is how early a retry can return without any clock being wrong. A TTL is truncated to whole
+// milliseconds, and so is the time from which a quorum queue counts it (rabbit_fifo:expire_msgs).
+const ttlRounding = 2 * time.Millisecond
+
+// Delivered records DelayError, for a message that comes back from a retry tier. One that is early by
+// less than ttlRounding is on time.
 func (s *Set) Delivered(e event.Delivered) {
-	if e.HasDelayError {
-		s.DelayError.Record(e.DelayError)
+	if !e.HasDelayError {
+		return
 	}
+	late := e.DelayError
+	if late > -ttlRounding {
+		late = max(late, 0)
+	}
+	s.DelayError.Record(late)
 }
 
 // Handled records Service and both sojourn times. A message without a sequence number was not

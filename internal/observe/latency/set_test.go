@@ -73,6 +73,21 @@ func TestSet_durations(t *testing.T) {
 	}
 }
 
+func TestSet_aRetryThatIsEarlyByRoundingIsOnTime(t *testing.T) {
+	t.Parallel()
+	set := latency.NewSet()
+	for _, late := range []time.Duration{-1900 * time.Microsecond, -300 * time.Microsecond, 8 * ms, -5 * ms} {
+		set.Delivered(event.Delivered{DelayError: late, HasDelayError: true})
+	}
+	got, _ := set.DelayError.Summary()
+	if got.Count != 3 || got.P50 > 1e-6 {
+		t.Errorf("recorded %d samples with a median of %g s, want 3 and 0", got.Count, got.P50)
+	}
+	if n := set.DelayError.Negatives(); n != 1 {
+		t.Errorf("%d samples count as negative, want only the one that is 5 ms early", n)
+	}
+}
+
 // handled is a message due at 100 ms, sent at 120, handled from 185 to 190.
 func handled(r event.Result) event.Handled {
 	return event.Handled{

@@ -12,6 +12,7 @@ import (
 	"spillway/internal/profile"
 	"spillway/internal/result"
 	"spillway/internal/traffic/sample"
+	"spillway/internal/validate/rows"
 	"spillway/internal/validate/writes"
 )
 
@@ -54,7 +55,7 @@ func (s *Series) explainSteady(ctx context.Context, t *task, suite *Suite, stead
 	if !isUseless {
 		cause, isUseless = steady.Result.Finding(result.CodeConstraintViolations)
 	}
-	if isUseless && t.outcome.Status == Inconclusive {
+	if isUseless && t.outcome.Status == Inconclusive && !steady.wroteListedEffect() {
 		t.outcome.messageProblem = cause.What
 	}
 	if !isUseless && !steady.onlyFirstWorked() || !steady.mayProbe() || len(suite.TemplatePaths) != len(steady.Profile.Message.Types()) {
@@ -74,6 +75,14 @@ func (s *Series) explainSteady(ctx context.Context, t *task, suite *Suite, stead
 func (t *Trial) hasDelivered() bool {
 	res := t.Result
 	return res != nil && !res.Interrupted() && !t.Profile.SendsRequests() && res.Messages.Returned == 0 && !res.HasFinding(result.CodeBrokerRefused)
+}
+
+// wroteListedEffect reports whether a service without service.done wrote to a table of service.writes.effects.
+// Later drills can then prove a duplicate, even if no row names a message.
+func (t *Trial) wroteListedEffect() bool {
+	c := t.Result.Commits()
+	rules := rows.Rules{Effects: t.Profile.Service.Writes.Effects}
+	return c != nil && t.Profile.Unchecked() && slices.ContainsFunc(c.Tables, rules.HasEffectIn)
 }
 
 // onlyFirstWorked reports whether the service may have taken all later messages for duplicates.

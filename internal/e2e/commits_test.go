@@ -116,6 +116,19 @@ func TestCrashAfterCommit_findsCounterThatIsAddedToTwice(t *testing.T) {
 	}
 }
 
+// No row of this service names a message, so the series goes on only if the counter is listed as an effect.
+func TestDuplicateDelivery_findsListedCounterWithoutIDs(t *testing.T) {
+	t.Parallel()
+	long(t)
+	o, end := drillProcedure(t, "duplicate-delivery", reserveSQL, "{effects: [stock.reserved]}", 4)
+	if o.Checks.Named(result.CheckDuplicates).Status != result.CheckFail {
+		t.Errorf("%+v\n%s", o, end.output())
+	}
+	if _, end = drillProcedure(t, "duplicate-delivery", reserveSQL, "{}", 5); !strings.Contains(end.stdout, "not run: ") {
+		t.Errorf("the series did not stop\n%s", end.output())
+	}
+}
+
 func TestDrill_asksAboutRepeatedWrite(t *testing.T) {
 	t.Parallel()
 	long(t)

@@ -124,7 +124,12 @@ func TestDuplicateDelivery_findsListedCounterWithoutIDs(t *testing.T) {
 	if o.Checks.Named(result.CheckDuplicates).Status != result.CheckFail {
 		t.Errorf("%+v\n%s", o, end.output())
 	}
-	if _, end = drillProcedure(t, "duplicate-delivery", reserveSQL, "{}", 5); !strings.Contains(end.stdout, "not run: ") {
+}
+
+func TestDrill_stopsAtUnlistedCounterWithoutIDs(t *testing.T) {
+	t.Parallel()
+	long(t)
+	if _, end := drillProcedure(t, "duplicate-delivery", reserveSQL, "{}", 5); !strings.Contains(end.stdout, "not run: ") {
 		t.Errorf("the series did not stop\n%s", end.output())
 	}
 }

@@ -79,7 +79,7 @@ func TestARetriedMessageIsAppliedAndKeepsItsFirstFailure(t *testing.T) {
 	attempts := map[int]int{}
 	for _, d := range b.log.delivered {
 		attempts[d.Attempt]++
-		if d.Attempt > 1 != d.HasDelayError || d.DelayError < -2*time.Millisecond || d.DelayError > rabbittest.Timeout {
+		if d.Attempt > 1 != d.HasDelayError || d.DelayError < -time.Millisecond || d.DelayError > rabbittest.Timeout {
 			t.Errorf("attempt %d has a delay error of %v (%v)", d.Attempt, d.DelayError, d.HasDelayError)
 		}
 	}

@@ -65,13 +65,13 @@ func TestDoctor_reportsUnavailableFaults(t *testing.T) {
 	at := closedAddress(t)
 	doctor := []string{"doctor", "--uri", "amqp://" + at + "/", "--management", "http://" + at, "--postgres", "postgres://" + at + "/d"}
 	_, out, _ := runCommand(t, "", append(doctor, "--profile", "outage")...)
-	for _, want := range []string{"missing  faults: postgres.stop", "ok       faults: workers.fail", "missing  broker: broker", "missing  database: answers"} {
+	for _, want := range []string{"note     faults: postgres.stop", "replaces postgres.stop", "ok       faults: workers.fail", "missing  broker: broker", "missing  database: answers"} {
 		if !strings.Contains(out, want) {
 			t.Errorf("%q is not in\n%s", want, out)
 		}
 	}
 	_, out, _ = runCommand(t, "", doctor...)
-	if !strings.Contains(out, "note     faults: postgres.stop") {
+	if !strings.Contains(out, "note     faults: postgres.freeze") {
 		t.Errorf("a fault that the profile does not have is needed:\n%s", out)
 	}
 }

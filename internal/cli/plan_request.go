@@ -29,7 +29,6 @@ func (f *planFlags) parseRequest() (*plan.Request, error) {
 	req := &plan.Request{
 		Rate: f.rate, Outage: f.outage, OutageOf: f.outageOf, Stacks: f.brokers, Queues: f.queues, Day: f.day, Backlog: f.backlog, Within: f.within,
 		Peak: f.peak, PeakFor: f.peakFor, StartTime: f.startTime, MaxConnections: f.maxConnections,
-		ExternalDatabase: f.servers.postgres != "",
 	}
 	if err := f.checkValues(); err != nil {
 		return nil, err

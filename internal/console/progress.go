@@ -54,7 +54,7 @@ func (p *Panel) isNoise(line string) bool {
 	if routineLine.MatchString(line) || isExpectedTimeout || isHiddenFault {
 		return true
 	}
-	if !strings.HasPrefix(line, "warning: ") && !strings.HasPrefix(line, "metrics: ") {
+	if !strings.HasPrefix(line, "warning: ") && !strings.HasPrefix(line, "note: ") && !strings.HasPrefix(line, "metrics: ") {
 		return false
 	}
 	_, shown := p.shown.LoadOrStore(line, true)

@@ -20,13 +20,14 @@ func TestProgress_oneLinePerStepInPipe(t *testing.T) {
 		fmt.Fprintln(p, "backlog: 500 confirmed, starting the consumers")
 		fmt.Fprintln(p, "drain: skipped, because the load phase already decided the result")
 		fmt.Fprintln(p, "warning: the same in each run")
+		fmt.Fprintln(p, "note: so is this")
 		p.Show(run.Progress{Phase: "load"})
 	}
 	fmt.Fprintln(p, "backlog: the service is not ready again")
 	p.Close()
 	lines := strings.Split(out.String(), "\n")
-	if len(lines) != 5 || !strings.HasSuffix(lines[0], " (about 1m20s left in total)") || lines[1] != "warning: the same in each run" ||
-		!strings.HasSuffix(lines[2], " (about 40s left in total)") || lines[3] != "backlog: the service is not ready again" || strings.Contains(out.String(), "\x1b") {
+	if len(lines) != 6 || !strings.HasSuffix(lines[0], " (about 1m20s left in total)") || lines[1] != "warning: the same in each run" || lines[2] != "note: so is this" ||
+		!strings.HasSuffix(lines[3], " (about 40s left in total)") || lines[4] != "backlog: the service is not ready again" || strings.Contains(out.String(), "\x1b") {
 		t.Errorf("output:\n%q", lines)
 	}
 }

@@ -55,8 +55,9 @@ func TestExamine_requiresOnlyTheFaultsOfTheProfile(t *testing.T) {
 		Broker:   drivers.Address{Broker: profile.BrokerRabbitMQ, URIs: []string{"amqp://" + closed + "/"}, Management: []string{"http://" + closed}},
 		Postgres: "postgres://" + closed + "/d",
 	}}
-	for name, want := range map[string]string{"outage": Missing, "steady": Note} { // an external database cannot be stopped
-		p := must.Get(profile.Parse(must.Get(profiles.Resolve(name))(t), nil))(t)
+	processes := []profile.Set{{Path: "workers.processes", Value: "1"}} // they bypass the proxy, so nothing can replace postgres.stop
+	for name, want := range map[string]string{"outage": Missing, "steady": Note} {
+		p := must.Get(profile.Parse(must.Get(profiles.Resolve(name))(t), processes))(t)
 		checks := must.Get(Examine(t.Context(), Options{Profile: p, Servers: servers}))(t)
 		conditions := map[string]string{}
 		for _, c := range checks {

@@ -12,6 +12,7 @@ import (
 	"spillway/internal/postgres"
 	"spillway/internal/profile"
 	"spillway/internal/run"
+	"spillway/internal/run/instances"
 	"spillway/internal/run/serverset"
 	"spillway/internal/stack"
 	"spillway/internal/target"
@@ -125,6 +126,8 @@ func (d *diagnosis) checkFaults() {
 		switch err := d.faultAvailable(kind); {
 		case err != nil:
 			d.addChecks(requiredCheck("faults", kind.Name, false, err.Error(), "").requiredIf(planned))
+		case d.isReplaced(kind):
+			d.addChecks(Check{"faults", kind.Name, Note, profile.ResetNote, ""})
 		case kind.Server != "" && d.servers.Control == nil:
 			d.addChecks(Check{"faults", kind.Name, Note, "not checked, since no server was started", ""})
 		default:
@@ -149,6 +152,9 @@ func (d *diagnosis) faultAvailable(kind profile.FaultKind) error {
 		return fault.Unavailable(injector.CannotCloseConnections)
 	case kind.Server == "":
 		return nil
+	case d.isReplaced(kind):
+		_, err := d.spec.External.Adapt(d.profile, instances.Config{})
+		return err
 	case external:
 		return fault.Unavailable(injector.ExternalServerReason(d.serviceOf(kind)))
 	case d.servers.Control == nil && d.source == nil: // a run could not start servers either
@@ -158,6 +164,11 @@ func (d *diagnosis) faultAvailable(kind profile.FaultKind) error {
 	default:
 		return d.clusterAvailable(kind.MinNodes)
 	}
+}
+
+// isReplaced reports whether a run would inject another fault instead; see run.Servers.Adapt.
+func (d *diagnosis) isReplaced(kind profile.FaultKind) bool {
+	return kind.Name == profile.FaultPostgresStop && d.spec.HasDatabase()
 }
 
 // canCloseConnections reports whether a run could make the broker close its connections. A broker that is not

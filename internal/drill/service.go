@@ -171,11 +171,7 @@ func (s *Suite) planPoison() plan {
 }
 
 func (s *Suite) planOutage() plan {
-	outage := "{kind: postgres.stop, from: 1s, for: 3s}"
-	if !s.OwnDatabase {
-		outage = "{kind: network.reset, target: database, from: 1s, for: 3s}"
-	}
-	return plan{skip: cmp.Or(s.needsStarted(), s.needsDatabase()), duration: s.outageLoad(), faults: []string{outage}}
+	return plan{skip: cmp.Or(s.needsStarted(), s.needsDatabase()), duration: s.outageLoad(), faults: []string{"{kind: postgres.stop, from: 1s, for: 3s}"}}
 }
 
 func (s *Suite) planDependencyOutage() plan {

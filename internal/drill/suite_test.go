@@ -152,9 +152,6 @@ func TestSuite_doesNotStopGivenServers(t *testing.T) {
 	if got := s.skipped("--uri"); !slices.Equal(got, []string{"broker-restart"}) {
 		t.Errorf("skipped %v", got)
 	}
-	if p, _ := s.derive(t, trial.DatabaseOutage); p.Faults[0].Kind != profile.FaultReset {
-		t.Errorf("the outage is %s", p.Faults[0].Kind)
-	}
 }
 
 func TestSuite_poisonUsesProfileKinds(t *testing.T) {

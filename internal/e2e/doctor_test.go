@@ -65,8 +65,8 @@ func TestDoctor_passesOnHealthyServers(t *testing.T) {
 			t.Errorf("%s is %+v, want ok", name, c)
 		}
 	}
-	if c := all["faults: postgres.stop"]; c.Condition != "note" || !strings.Contains(c.Detail, "omit --postgres") {
-		t.Errorf("postgres.stop is %+v, want a note: no database of ours", c)
+	if c := all["faults: postgres.freeze"]; c.Condition != "note" || !strings.Contains(c.Detail, "omit --postgres") {
+		t.Errorf("postgres.freeze is %+v, want a note: no database of ours", c)
 	}
 }
 
@@ -80,7 +80,6 @@ func TestDoctor_reportsUnmetProfileRequirements(t *testing.T) {
 	for name, fix := range map[string]string{
 		"broker: user tags":        "administrator",
 		"database: create schemas": "GRANT CREATE ON DATABASE",
-		"faults: postgres.stop":    "",
 	} {
 		if c := all[name]; c.Condition != "missing" || !strings.Contains(c.Fix, fix) {
 			t.Errorf("%s is %+v, want it missing, with a fix", name, c)

@@ -88,9 +88,13 @@ func TestRun_reportsUnusableServers(t *testing.T) {
 		"a cluster that is too small": {
 			servers: s, args: []string{"--set", "topology.nodes=3"}, want: []string{"the broker has 1 of the 3 nodes that topology.nodes requires"},
 		},
-		"a stop of a database that is not ours": {
-			servers: s, args: []string{"--set", "faults=[{kind: postgres.stop, from: 100ms, for: 100ms}]"},
-			want: []string{"postgres.stop", "not available here", "omit --postgres"},
+		"a freeze of a database that is not ours": {
+			servers: s, args: []string{"--set", "faults=[{kind: postgres.freeze, from: 100ms, for: 100ms}]"},
+			want: []string{"postgres.freeze", "not available here", "omit --postgres"},
+		},
+		"a stop of such a database, for workers that bypass the proxy": {
+			servers: s, args: set("faults=[{kind: postgres.stop, from: 100ms, for: 100ms}]", "workers.processes=1"),
+			want: []string{"cannot replace postgres.stop", "not available here", "set workers.processes to 0"},
 		},
 	} {
 		t.Run(name, func(t *testing.T) {

@@ -72,8 +72,12 @@ func EarlierBuiltIn(p *profile.Profile) *profile.Profile {
 }
 
 // storedProfile copies the files that a profile refers to into dir, and returns the profile as it
-// is stored there.
+// is stored there. That has the faults that the runs inject, so a directory never mixes a stopped
+// database with reset connections.
 func (rn *Runner) storedProfile(dir string, p *profile.Profile) []byte {
+	if adapted, err := rn.Servers.Adapt(p, rn.instances); err == nil { // the first run reports an error
+		p = adapted
+	}
 	kept, err := rn.Files.Keep(dir, p)
 	if err != nil {
 		rn.Panel.Logf("%v", err) // the runs do not need the copies

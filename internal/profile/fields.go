@@ -10,7 +10,7 @@ var keyTable = []Field{
 	{Path: "labels", Doc: "Free-form name/value pairs that are copied to the result."},
 	{Path: "seed", Doc: "Seed of all random choices. With 0, the run derives a seed from the clock and records it.", Default: "0", Range: from(0, 1<<64)},
 	{Path: "broker", Doc: "Broker under test: RabbitMQ, NATS JetStream, Kafka or Amazon SQS. If the key is omitted, the address in --uri selects the broker.", Default: BrokerRabbitMQ, Choices: []string{BrokerRabbitMQ, BrokerJetStream, BrokerKafka, BrokerSQS}},
-	{Path: "adapted", Doc: "Changes that spillway made to a built-in profile to fit the broker or an enabled circuit breaker, with their reasons. spillway fills in this list; it has no effect on the run."},
+	{Path: "adapted", Doc: "Changes that spillway made to the profile to fit the broker, an enabled circuit breaker or a PostgreSQL that was given by address, with their reasons. spillway fills in this list; it has no effect on the run."},
 	{Path: "adapted[]", Doc: "The changed keys, their values and the reason."},
 
 	{Path: "load", Doc: "The offered load. In open mode, a run offers exactly rate x (warmup + duration) messages, rounded down, plus the backlog."},

@@ -23,7 +23,7 @@ type Profile struct {
 	Labels      map[string]string `yaml:"labels"`      // free text, copied to the result
 	Seed        uint64            `yaml:"seed"`        // seed of all random choices; 0 derives one from the clock
 	Broker      string            `yaml:"broker"`      // BrokerRabbitMQ, BrokerJetStream, BrokerKafka or BrokerSQS
-	Adapted     []string          `yaml:"adapted"`     // what ParseAdapted has changed for the broker, and why
+	Adapted     []string          `yaml:"adapted"`     // what ParseAdapted and ForExternalDatabase have changed, and why
 	Load        Load              `yaml:"load"`
 	Publish     Publish           `yaml:"publish"`
 	Request     Request           `yaml:"request"` // replaces the messages, if it has a URL

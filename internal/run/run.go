@@ -43,6 +43,9 @@ type run struct {
 // If it returns both a result and an error, the error wraps ErrUnsaved. An error without a result
 // wraps ErrEnvironment if the run could not start, and is an internal error otherwise.
 func Run(ctx context.Context, o Options) (*result.Result, error) {
+	if err := adaptProfile(&o); err != nil {
+		return nil, err
+	}
 	release, err := leaseServers(ctx, &o)
 	if err != nil {
 		return nil, err

@@ -60,10 +60,7 @@ func (srv *servers) close() {
 
 // controlOf returns the control of the named server if spillway started it, and nil otherwise.
 func (srv *servers) controlOf(service string) stack.Control {
-	if c := srv.opts.Servers.Control; c != nil && c.Versions()[service] != "" {
-		return c
-	}
-	return nil
+	return srv.opts.Servers.controlOf(service)
 }
 
 // cleanTimeout bounds the removal of a run's namespace and schema.

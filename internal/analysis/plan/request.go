@@ -47,9 +47,6 @@ type Request struct {
 	MaxConnections int           // to the database, of all instances; 0 if unknown
 	Instances      int           // the user's service.count, if it exceeds the maximum of a profile
 
-	// ExternalDatabase is set if further runs use a PostgreSQL server that spillway cannot stop.
-	ExternalDatabase bool
-
 	Backlog int64         // total messages queued at the start; with a backlog, Rate may be 0
 	Within  time.Duration // maximum drain time, of Backlog or of a service's outage in varying traffic; 0 means no objective
 

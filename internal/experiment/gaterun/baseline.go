@@ -16,6 +16,7 @@ import (
 	"spillway/internal/profile"
 	"spillway/internal/result"
 	"spillway/internal/result/exit"
+	"spillway/internal/target/process"
 )
 
 // OpenBaseline opens a baseline. A missing one is a usage error; an expired or incompatible one is
@@ -87,6 +88,11 @@ func (g *BaselineGate) ReadProfiles() error {
 	if earlier := experiment.EarlierBuiltIn(candidate); earlier != nil && g.loadDifference(baseline, earlier) == nil {
 		candidate = earlier
 		fmt.Fprintf(g.Log, "the baseline is from an earlier release: both sides run with its load.duration, %v\n", earlier.Load.Duration)
+	}
+	// It may also be from runs on a PostgreSQL that was given by address.
+	if reset, err := candidate.ForExternalDatabase(process.CheckTemplates); err == nil && reset != candidate && g.loadDifference(baseline, reset) == nil {
+		candidate = reset
+		fmt.Fprintf(g.Log, "the baseline has %s in place of %s: both sides run with it\n", profile.FaultReset, profile.FaultPostgresStop)
 	}
 	if d := g.loadDifference(baseline, candidate); d != nil {
 		return exit.Invalid(fmt.Errorf("%w, %s; accept a new one with --accept REASON", ErrOtherSettings, d))

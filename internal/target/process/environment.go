@@ -133,14 +133,14 @@ func Check(in *Checkout) profile.Check {
 			report("service.dir", err.Error())
 		}
 		if readTemplates(&p.Service, in, report) {
-			checkTemplates(p, report)
+			CheckTemplates(p, report)
 		}
 	}
 }
 
-// checkTemplates checks that every variable and configuration file is a valid template. If the
+// CheckTemplates checks that every variable and configuration file is a valid template. If the
 // profile disturbs the network, the service must connect through the run's proxy.
-func checkTemplates(p *profile.Profile, report func(path, message string)) {
+func CheckTemplates(p *profile.Profile, report func(path, message string)) {
 	servers := blankServers(p.Broker)
 	t := templates{values: servers.values(), env: func(string) (string, error) { return "", nil }, used: map[string]bool{}}
 	valid := true

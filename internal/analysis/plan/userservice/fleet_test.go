@@ -231,14 +231,11 @@ func TestProbe_isRepeatedUnshortenedOnlyOnce(t *testing.T) {
 	}
 }
 
-func TestNextProbe_resetsConnectionsToAnExternalDatabase(t *testing.T) {
+func TestPlan_takesResetConnectionsForAnOutage(t *testing.T) {
 	t.Parallel()
 	const reset = "faults=[{kind: network.reset, target: database, from: 2s, for: 20s}]"
 	runs := []plan.Run{fleetRun(t, 1, 100), fleetRun(t, 8, 800)}
-	req := blackFriday(t, func(r *plan.Request) { r.ExternalDatabase = true })
-	if probe := userservice.NextProbe(runs[0].Profile, runs, planFleet(t, req, runs...)); !slices.Contains(probe.Sets, reset) {
-		t.Fatalf("no %s in %q", reset, probe.Sets)
-	}
+	req := blackFriday(t, func(*plan.Request) {})
 	outage := blocked(t, 20)
 	outage.Profile = retrying(t, "reset", 5, 5, "load.duration=40s", reset).Profile
 	outage.Result.Faults[0].Kind = profile.FaultReset

@@ -90,7 +90,7 @@ func outageOf(r plan.Run) string {
 	switch f := r.Profile.Faults[0]; {
 	case f.Kind == profile.FaultDependencyDown:
 		return plan.OfDependency
-	case f.Kind == profile.FaultPostgresStop, f.Kind == profile.FaultReset && f.Target == profile.TargetDatabase:
+	case f.IsDatabaseOutage():
 		return plan.OfDatabase
 	default:
 		return ""
@@ -102,15 +102,11 @@ func hadOutage(req *plan.Request, r plan.Run) bool {
 	return outageOf(r) == cmp.Or(req.OutageOf, plan.OfDatabase)
 }
 
-// outageFault returns the request's kind of outage as an item of faults. As in the drill
-// database-outage, a database that spillway cannot stop has its connections reset instead.
+// outageFault returns the request's kind of outage as an item of faults.
 func outageFault(req *plan.Request, from, length time.Duration) string {
 	kind := profile.FaultPostgresStop
-	switch {
-	case req.OutageOf == plan.OfDependency:
+	if req.OutageOf == plan.OfDependency {
 		kind = profile.FaultDependencyDown
-	case req.ExternalDatabase:
-		kind = profile.FaultReset + ", target: " + profile.TargetDatabase
 	}
 	return fmt.Sprintf("{kind: %s, from: %s, for: %s}", kind, from.Round(time.Millisecond), length.Round(time.Millisecond))
 }

@@ -1,0 +1,47 @@
+package cli
+
+import (
+	"errors"
+	"io"
+	"testing"
+	"time"
+
+	"spillway/internal/analysis/compare"
+	"spillway/internal/analysis/gate"
+	"spillway/internal/experiment"
+	"spillway/internal/loader"
+	"spillway/internal/profile"
+	"spillway/internal/run"
+	"spillway/internal/testutil/must"
+)
+
+func TestClaim_keepsStopsApartFromResets(t *testing.T) {
+	t.Parallel()
+	a := &app{stdout: io.Discard, stderr: io.Discard, getenv: func(string) string { return "" }}
+	outage := must.Get(loader.Read("outage", nil))(t)
+	dir := t.TempDir()
+	rn := &experiment.Runner{Panel: a.newPanel(true), Servers: run.Servers{Postgres: "postgres://127.0.0.1/given"}}
+	defer rn.Panel.Close()
+	must.Get(rn.Claim(dir, outage))(t)
+	must.Get(rn.Claim(dir, outage))(t) // the same command continues
+	if _, err := claim(a, dir, outage); !errors.Is(err, compare.ErrOtherProfile) {
+		t.Errorf("runs that stop the database get the error %v", err)
+	}
+}
+
+func TestGate_baselineOfRunsOnAGivenDatabase(t *testing.T) {
+	t.Parallel()
+	recorded := must.Get(must.Get(loader.Read("outage", nil))(t).ForExternalDatabase())(t)
+	dir := t.TempDir()
+	now := time.Now()
+	must.Do(t, gate.Accept(dir, profile.Marshal(recorded), nil, gate.Acceptance{At: now, Until: now.AddDate(0, 0, 1), Reason: "first"}))
+	a := &app{stderr: io.Discard, getenv: func(string) string { return "" }}
+	cmd := a.newGate()
+	f := &gateFlags{baseline: dir}
+	f.pairs.servers.flags = cmd.Flags()
+	for side, p := range must.Get(a.openBaselineGate(cmd, []string{"outage"}, f))(t).Profiles {
+		if kind := p.Faults[0].Kind; kind != profile.FaultReset {
+			t.Errorf("side %s has the fault %s", side, kind)
+		}
+	}
+}

@@ -68,7 +68,12 @@ load.catch_up are not conditions: they are tuned like any other setting.
 
 In a final round, the best combination runs in pairs against the second best, or against the
 cheapest one with an equal score. A tie goes to the cheaper one: fewer workers, handlers or
-prefetched messages, or else fewer deliveries, fewer commits or less memory.
+prefetched messages, or else fewer deliveries, fewer commits or less memory. A tie in prefetch or
+concurrency is followed by a run of each finalist at 3 times the rate. The cheaper one wins only if
+its capacity is at least 1.5 times the rate.
+
+A key whose feature is off in every combination is refused. No value is recommended for a key that
+never acted in the runs, such as retry delays without a failure.
 
 To resume, repeat the command with the same --out.
 
@@ -77,7 +82,7 @@ Exit codes:
   2    invalid flags or profile
   3    each combination misses a threshold or an expectation, or gives up on valid messages
   4    a guarantee was broken
-  5    undecided, or nothing was measured
+  5    undecided, no varied key acted, or nothing was measured
   6    environment error
   130  interrupted`,
 		Example: `  spillway sweep tune-prefetch

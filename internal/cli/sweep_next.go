@@ -20,6 +20,7 @@ func suggestAfterSweep(s *sweep.Series, report *sweep.Report, typed commandLine)
 	switch c := report.Choice; {
 	case outcome == sweep.Recommended:
 		return []series.Next{suggestAfterRecommendation(s, report, cell, typed)}
+	case outcome == sweep.Undecided && (report.NothingActed() || report.BothLackHeadroom()): // more runs would not help
 	case report.TooBusy():
 		return []series.Next{
 			{Why: acceptNoise, Command: typed.withSets(compare.SetBusyMachine).formatAs("sweep")},

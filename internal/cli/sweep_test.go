@@ -28,6 +28,7 @@ func TestSweep_rejectsInvalidInputBeforeAnyRun(t *testing.T) {
 		"a grid without end":            {"steady --vary load.rate=" + numbers(40) + " --vary load.skus=" + numbers(40), "more than 1000 combinations"},
 		"a budget for less than a run":  {"steady --vary load.rate=100,200 --budget 20s", "the budget is too small for one run"},
 		"clusters of different sizes":   {"steady --vary topology.nodes=1,3", "run a separate sweep for each"},
+		"a breaker that is off":         {"steady --vary workers.breaker.open_for=1s,2s", "workers.breaker.open_for has no effect in any combination, because its feature is off; turn it on with --set workers.breaker.enabled=true"},
 		"no pair":                       {"tune-prefetch --pairs 0", "want at least 1 pair"},
 		"a sweep of the sweep":          {"steady --vary sweep.repeat=1,2", "cannot be varied: it configures the sweep itself"},
 		"repeats beyond what is needed": {"tune-prefetch --repeat 1000", "--repeat 1000: sweep.repeat: 1000 is out of range"},

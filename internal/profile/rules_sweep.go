@@ -9,6 +9,9 @@ import (
 	"spillway/internal/input/secret"
 )
 
+// CanonicalPath returns a dotted key with each alias replaced by the name that it stands for.
+func CanonicalPath(key string) string { return canonicalPath(key) }
+
 // checkSweep decodes each value of each axis separately, as --set would apply it. Combinations of
 // values (the sweep's cells) are validated later, when each is parsed.
 func checkSweep(v *validator) {

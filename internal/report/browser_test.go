@@ -85,6 +85,14 @@ func TestPagesInABrowser(t *testing.T) {
 		must.Do(t, report.Index(&page, must.Get(report.ReadIndex(dir))(t), dir, dir))
 		isForEverybody(t, browser.Open(t, file(t, page.String()), webtest.Display{Dark: true, Width: 360}), "index")
 	})
+	t.Run("the tables of a sweep fit 1,200 pixels", func(t *testing.T) {
+		t.Parallel()
+		p := browser.Open(t, file(t, wideSweepPage(t)), webtest.Display{Width: 1200})
+		p.Screenshot("sweep-wide")
+		if hidden := webtest.Eval[int](p, `Math.max(...Array.from(document.querySelectorAll('.wide'), e => e.scrollWidth - e.clientWidth))`); hidden > 0 {
+			t.Errorf("%d pixels of a table are cut off", hidden)
+		}
+	})
 	for name, look := range map[string]webtest.Display{"sweep": {}, "sweep-phone": {Width: 360, Dark: true}} {
 		t.Run("the heat map of a "+name, func(t *testing.T) {
 			t.Parallel()

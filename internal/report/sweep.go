@@ -21,18 +21,18 @@ type sweepView struct {
 	Title          string
 	Style          template.CSS
 	Measures       *grid        // the best cells with the four measures; nil if no run is valid
-	Others         int          // cells that Measures and Chart leave out
+	Others         int          // cells that Measures and Charts leave out
 	Curves         *sweepCurves // nil unless a number is varied
-	Chart          *ranking     // nil if no cell has a value
+	Charts         []*ranking   // the objective that distinguishes the cells, and the retry storm if there was one
+	Conditions     []Note       // the load and the faults
 	Lead           []Note       // what qualifies the recommendation
 	Reasons        []string     // the same in full
 	Across, Down   string       // profile keys of the heat maps' horizontal and vertical axes
 	Fixed          string       // values of the other varied keys, which all heat maps share
 	Columns        []string
 	Maps           []heatMap
-	Alike          string // the objectives without a heat map, since their cells do not differ
-	Head           []string
-	Table          []sweepRow
+	Alike          string       // the objectives without a heat map, since their cells do not differ
+	Tables         []sweepTable // all cells; one table with all columns would be wider than the page
 	Legend         []string
 	Notes          []string
 	Next           []series.Next
@@ -52,6 +52,12 @@ type heatRow struct {
 
 type heatCell struct{ Class, Text, Href string }
 
+type sweepTable struct {
+	Head    []string
+	Rows    []sweepRow
+	HasRuns bool // its rows end with links to the runs
+}
+
 type sweepRow struct {
 	Cells []string
 	Runs  []link
@@ -65,23 +71,21 @@ func Sweep(w io.Writer, r *sweep.Report) error {
 
 func newSweepView(r *sweep.Report) *sweepView {
 	heat := heatLayoutOf(r)
-	rows := table.Sweep(r)
 	v := &sweepView{
 		Style:   template.CSS(web.Report().Style), //nolint:gosec // our own
 		Reasons: append(r.FinalLines(), r.Reasons()...), Across: heat.Across, Down: heat.Down,
-		Fixed: heat.Fixed, Columns: heat.Columns, Head: rows[0], Legend: table.SweepLegend(r), Notes: r.Notes(),
+		Fixed: heat.Fixed, Columns: heat.Columns, Legend: table.SweepLegend(r), Notes: r.Notes(),
 	}
 	v.Verdict = r.Verdict()
 	v.Title = inWords(r.Conclusion())
 	v.Class = sweepClass(r)
-	for i, cells := range rows[1:] {
-		v.Table = append(v.Table, sweepRow{cells, cellRuns(r, i)})
-	}
+	v.Tables = allCellsTables(r)
+	v.Conditions = sweepConditions(r)
 	v.Next = r.Next
 	v.Measures = measuresGrid(r)
 	v.Others = max(0, len(r.Rows)-maxBars)
 	v.Curves = sweepCurvesOf(r)
-	v.Chart = rankingOf(r)
+	v.Charts = slices.DeleteFunc([]*ranking{rankingOf(r), stormRankingOf(r)}, func(chart *ranking) bool { return chart == nil })
 	var lead noteList
 	for _, f := range terminal.SweepScreen(r, 0).Fields {
 		if f.Label != terminal.SweepOutcomeLabel { // the page has a column for it
@@ -91,6 +95,21 @@ func newSweepView(r *sweep.Report) *sweepView {
 	v.Lead = lead
 	v.addHeatMaps(r, heat)
 	return v
+}
+
+// allCellsTables returns a table with the settings and measures of every cell, and one with its
+// scores and runs.
+func allCellsTables(r *sweep.Report) []sweepTable {
+	rows := table.Sweep(r)
+	split := 1 + len(table.SweepSettings(r)) + len(table.SweepMeasures(r))
+	scoreColumns := func(row []string) []string { return slices.Concat(row[:1], row[split:]) }
+	measures := sweepTable{Head: rows[0][:split]}
+	scores := sweepTable{Head: scoreColumns(rows[0]), HasRuns: true}
+	for cell, row := range rows[1:] {
+		measures.Rows = append(measures.Rows, sweepRow{Cells: row[:split]})
+		scores.Rows = append(scores.Rows, sweepRow{scoreColumns(row), cellRuns(r, cell)})
+	}
+	return []sweepTable{measures, scores}
 }
 
 // measuresGrid returns the table that leads the page.
@@ -123,11 +142,7 @@ func (v *sweepView) addHeatMaps(r *sweep.Report, heat heatLayout) {
 		for y, cells := range heat.Cells {
 			row := heatRow{Name: heat.Rows[y]}
 			for _, cell := range cells {
-				c := heatCellOf(r, cell, k)
-				if cell >= 0 && len(v.Table[cell].Runs) > 0 {
-					c.Href = v.Table[cell].Runs[0].Href
-				}
-				row.Cells = append(row.Cells, c)
+				row.Cells = append(row.Cells, heatCellOf(r, cell, k))
 			}
 			m.Rows = append(m.Rows, row)
 		}
@@ -157,6 +172,9 @@ func heatCellOf(r *sweep.Report, cell, objective int) heatCell {
 	out := heatCell{Class: "out", Text: "–"}
 	if cell < 0 {
 		return out
+	}
+	if runs := cellRuns(r, cell); len(runs) > 0 {
+		out.Href = runs[0].Href
 	}
 	if x := r.Shown(cell, objective); x != nil {
 		out.Text = r.Objectives[objective].Text(*x)

@@ -6,12 +6,13 @@ import (
 
 	"spillway/internal/analysis/sweep"
 	"spillway/internal/report/table"
+	"spillway/internal/result"
 )
 
 // maxBars is the number of cells in a ranking. With more, it would not fit the first screen.
 const maxBars = 8
 
-// ranking is a bar chart of one objective, for the best cells of a sweep.
+// ranking is a bar chart of one figure, for the best cells of a sweep.
 type ranking struct {
 	Title, Better string // the objective, and which direction is better
 	Bars          []bar
@@ -31,18 +32,39 @@ func rankingOf(r *sweep.Report) *ranking {
 	}
 	k := distinguishingObjective(r)
 	objective := r.Objectives[k]
-	order := bestCells(r)
 	out := &ranking{Title: objective.Title(), Better: "lower"}
 	if objective.Metric().HigherIsBetter() {
 		out.Better = "higher"
 	}
+	out.addBars(r, func(cell int) *float64 { return r.Shown(cell, k) }, objective.Text)
+	return out
+}
+
+// stormRankingOf returns nil unless one of the best cells had a retry storm.
+func stormRankingOf(r *sweep.Report) *ranking {
+	k := slices.IndexFunc(r.Measures, func(m result.Measure) bool { return m.Name == result.RetryStormName })
+	if k < 0 {
+		return nil
+	}
+	size := func(cell int) *float64 { return r.Rows[cell].Measures[k] }
+	if !slices.ContainsFunc(bestCells(r), func(cell int) bool { return result.OrZero(size(cell)) > 0 }) {
+		return nil
+	}
+	out := &ranking{Title: result.RetryStormName, Better: "lower"}
+	out.addBars(r, size, func(x float64) string { return result.NumberText(x) + "/s" })
+	return out
+}
+
+// addBars adds a bar for each of the best cells. value returns nil for a cell without one.
+func (chart *ranking) addBars(r *sweep.Report, value func(cell int) *float64, text func(float64) string) {
+	order := bestCells(r)
 	settings := table.SweepSettings(r)
 	values := make([]float64, len(order))
 	for i, cell := range order {
 		row := &r.Rows[cell]
 		b := bar{Cell: cell + 1, Values: settingsLabel(settings, cell), Text: noValue, Standing: r.Standing(cell)}
-		if x := r.Shown(cell, k); x != nil {
-			b.Text = objective.Text(*x)
+		if x := value(cell); x != nil {
+			b.Text = text(*x)
 			values[i] = *x
 		}
 		if r.IsRecommended(cell) {
@@ -50,14 +72,13 @@ func rankingOf(r *sweep.Report) *ranking {
 		} else if !row.Eligible {
 			b.Class = "ineligible"
 		}
-		out.Bars = append(out.Bars, b)
+		chart.Bars = append(chart.Bars, b)
 	}
 	if highest := slices.Max(values); highest > 0 {
 		for i, x := range values {
-			out.Bars[i].Percent = percentOf(x / highest)
+			chart.Bars[i].Percent = percentOf(x / highest)
 		}
 	}
-	return out
 }
 
 // distinguishingObjective returns the index of the most important objective in which eligible cells

@@ -51,3 +51,38 @@ func TestSweepPage_drawsCurvesOverNumber(t *testing.T) {
 	delay := profile.Axis{Key: "network.broker_delay", Values: []string{"0s", "10ms"}}
 	contains(t, pageOfAxes(t, delay), "Inbox throughput at 10.0 ms: 200<")
 }
+
+func TestSweepPage_showsLoadFaultAndStorm(t *testing.T) {
+	t.Parallel()
+	axes := []profile.Axis{{Key: "topology.tiers", Values: []string{"[100ms]", "[1s]"}}}
+	var runs []*result.Result
+	for _, storm := range []float64{700, 175} {
+		r := sweeptest.Measured(20, 900, 1)
+		r.Profile = []byte(`{"load": {"rate": 20, "duration": 6}, "faults": [{"kind": "workers.fail", "from": 0.5, "for": 3}]}`)
+		r.RetryStorm.SmoothedPerSecond = &storm
+		runs = append(runs, r)
+	}
+	chart := "<strong>" + result.RetryStormName + "</strong>"
+	contains(t, golden.Rendered(t, report.Sweep, sweeptest.Report(axes, runs...)),
+		"20 msg/s for 6.00 s.", "workers.fail for 3.00 s, 500 ms into the load.", chart, `width: 25%"></span></span><span class="value">175/s`)
+	if strings.Contains(pageOfAxes(t, axes...), chart) {
+		t.Error("a sweep without retries has a chart of the storm")
+	}
+}
+
+// wideSweepPage returns the page of a sweep with two long keys, and the columns of a fault.
+func wideSweepPage(t *testing.T) string {
+	t.Helper()
+	axes := []profile.Axis{
+		{Key: "workers.breaker.enabled", Values: []string{"false", "true"}},
+		{Key: "topology.tiers", Values: []string{"[500ms]", "[100ms, 500ms, 3s]"}},
+	}
+	var runs []*result.Result
+	for i := range 4 {
+		r := sweeptest.Measured(300, 3000, 1)
+		r.RetryStorm = result.Storm{Outcome: result.StormRecovered, RecoverySeconds: new(2.5), SmoothedPerSecond: new(900 / float64(1+i)), Amplification: new(1.5)}
+		r.Bottleneck = &result.Bottleneck{Name: result.BottleneckConcurrency}
+		runs = append(runs, r)
+	}
+	return golden.Rendered(t, report.Sweep, sweeptest.Report(axes, runs...))
+}

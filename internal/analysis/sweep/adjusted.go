@@ -63,7 +63,9 @@ func isNoInteger(text string) bool {
 // adjustedSettings returns a cell's values of the adjusted keys, as --set arguments.
 func (r *Report) adjustedSettings(cell int) (words []string) {
 	for _, a := range r.Adjusted {
-		words = append(words, a.Key+"="+a.Values[cell])
+		if !slices.Contains(r.Rows[cell].Unused, a.Key) {
+			words = append(words, a.Key+"="+a.Values[cell])
+		}
 	}
 	return words
 }

@@ -16,6 +16,9 @@ type Choice struct {
 	RunnerUp *int   `json:"runner_up"` // index of the challenger's cell; null if no other setting is eligible
 	By       int    `json:"by"`        // index of the objective that separates the two most
 	Final    *Final `json:"final"`     // null until the final has run
+	// Capacities has those of Best and RunnerUp, if they differ in prefetch or concurrency and the
+	// final found no difference.
+	Capacities []Capacity `json:"capacities,omitempty"`
 }
 
 // option is one combination of settings, across all conditions (see IsCondition).
@@ -111,10 +114,12 @@ func (r *Report) chooseFinalists() {
 	slices.SortStableFunc(options, func(a, b option) int { return cmp.Compare(a.loss, b.loss) })
 	first := options[0]
 	r.Choice = &Choice{Best: first.rows[0]}
-	if len(options) == 1 {
+	// An option that differs from the first only in unused keys is the same setting.
+	others := slices.DeleteFunc(options[1:], func(o option) bool { return r.settingsText(o.rows[0]) == r.settingsText(first.rows[0]) })
+	if len(others) == 0 {
 		return
 	}
-	second := r.pickChallenger(options)
+	second := r.pickChallenger(append([]option{first}, others...))
 	by := r.decisiveObjective(first, second)
 	condition := r.widestGap(first, second, by)
 	r.Choice = &Choice{Best: first.rows[condition], RunnerUp: &second.rows[condition], By: by}

@@ -25,7 +25,8 @@ type Final struct {
 	Warnings []string       `json:"warnings"`
 	Tie      *Tie           `json:"tie"` // null unless the final found no difference
 
-	equivalent bool // every difference is shown to be within tolerance
+	equivalent bool                // every difference is shown to be within tolerance
+	comparison *compare.Comparison // nil in a report that was read
 }
 
 // Decide records the result of the final. c compares the objectives of Contested, with the best
@@ -58,7 +59,10 @@ func (r *Report) Decide(c *compare.Comparison) {
 	final.P = row.P
 	final.Verdict = verdict
 	final.equivalent = r.areFinalistsEquivalent(c)
-	final.Tie = r.findTie(c, final)
+	final.comparison = c
+	if final.foundNoDifference() {
+		final.Tie = r.findTie(c)
+	}
 	if final.Verdict == compare.Undecided && final.Tie == nil && final.Pairs < stats.MinPairs(1) {
 		final.Warnings = append(final.Warnings, fmt.Sprintf("Too few pairs to detect a small difference or a tie: use --pairs %d or more.", stats.MinPairs(1)))
 	}
@@ -161,7 +165,7 @@ type Outcome string
 // Outcomes. The zero value is None, so that an unset report recommends nothing.
 const (
 	None           Outcome = ""            // no cell is eligible
-	Undecided      Outcome = "undecided"   // the final was too short or too noisy, or a finalist failed in it
+	Undecided      Outcome = "undecided"   // the final was too short or too noisy, a finalist failed in it, or no key acted
 	Recommended    Outcome = "recommended" // a clear winner, or the cheaper setting of a tie
 	ConditionsOnly Outcome = "mapped"      // every axis is a condition, so there was nothing to choose
 )
@@ -174,9 +178,11 @@ func (r *Report) Outcome() (Outcome, int) {
 		return ConditionsOnly, 0
 	case choice == nil:
 		return None, 0
+	case r.NothingActed():
+		return Undecided, choice.Best
 	case choice.RunnerUp == nil && r.Unmeasured() == 0:
 		return Recommended, choice.Best
-	case choice.Final == nil || choice.Final.Broken,
+	case choice.Final == nil || choice.Final.Broken || r.brokeUnderOverload(),
 		choice.Final.Verdict == compare.Undecided && choice.Final.Tie == nil,
 		slices.Contains(choice.Final.Missed, choice.Winner()):
 		return Undecided, choice.Best
@@ -203,10 +209,10 @@ func (r *Report) outcomeCell() int {
 	return cell
 }
 
-// Settings returns a cell's settings, with the adjusted ones and without its conditions, as --set
-// arguments with secrets masked.
+// Settings returns a cell's settings, with the adjusted ones and without its conditions and unused
+// keys, as --set arguments with secrets masked.
 func (r *Report) Settings(cell int) []string {
-	return append(r.axisAssignments(r.Rows[cell].Cell, isSetting), r.adjustedSettings(cell)...)
+	return append(r.usedSettings(cell), r.adjustedSettings(cell)...)
 }
 
 // Broken reports whether any run broke a guarantee.
@@ -229,14 +235,17 @@ func (r *Report) countRows(match func(Row) bool) (n int) {
 	return n
 }
 
-// settingsText formats a cell's settings, and conditionsText its conditions. Either may be empty.
-func (r *Report) settingsText(c Cell) string {
-	return r.assignmentsText(c, isSetting)
-}
-func (r *Report) conditionsText(c Cell) string { return r.assignmentsText(c, IsCondition) }
+// settingsText formats a cell's settings without its unused keys. It may be empty.
+func (r *Report) settingsText(cell int) string { return strings.Join(r.usedSettings(cell), " ") }
 
-func (r *Report) assignmentsText(c Cell, selected func(profile.Axis) bool) string {
-	return strings.Join(r.axisAssignments(c, selected), " ")
+// conditionsText formats a cell's conditions. It may be empty.
+func (r *Report) conditionsText(cell int) string {
+	return strings.Join(r.axisAssignments(r.Rows[cell].Cell, IsCondition), " ")
+}
+
+func (r *Report) usedSettings(cell int) []string {
+	row := &r.Rows[cell]
+	return r.axisAssignments(row.Cell, func(a profile.Axis) bool { return isSetting(a) && !slices.Contains(row.Unused, a.Key) })
 }
 
 func (r *Report) axisAssignments(c Cell, selected func(profile.Axis) bool) (words []string) {

@@ -1,5 +1,11 @@
 package sweep
 
+import (
+	"strings"
+
+	"spillway/internal/profile"
+)
+
 const (
 	Finalist  = finalist
 	KeyTiers  = keyTiers
@@ -8,3 +14,14 @@ const (
 )
 
 var Cheaper = (*Report).cheaperCell
+
+// TableKeys returns the keys that the features of p and the triggers name.
+func TableKeys(p *profile.Profile) (keys []string) {
+	for _, f := range featuresOf(p) {
+		keys = append(keys, strings.Fields(f.keys)...)
+	}
+	for _, t := range triggers() {
+		keys = append(keys, strings.Fields(t.keys)...)
+	}
+	return keys
+}

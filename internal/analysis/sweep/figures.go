@@ -17,6 +17,7 @@ func (r *Report) computeFigures() {
 		row := &r.Rows[cell]
 		runs := validRuns(r.runs[cell])
 		row.Runs = len(runs)
+		row.servicePrefetch = servicePrefetchOf(runs)
 		row.NoisyRuns = compare.BusyOf(runs...).Noisy
 		row.Medians = make([]*float64, len(r.Objectives))
 		for k, o := range r.Objectives {
@@ -62,6 +63,7 @@ func (r *Report) RunDirs(cell int) (dirs []string) {
 // final has decided it.
 func (r *Report) countFinal() {
 	r.computeFigures()
+	r.findUnusedKeys()
 	for _, group := range r.groupRows(IsCondition) {
 		r.computeRegrets(group)
 	}
@@ -121,7 +123,7 @@ func (r *Report) tradeOffs(cell int) (clauses []string) {
 		worst := chosen.rows[slices.IndexFunc(chosen.rows, func(i int) bool { return r.Rows[i].Regrets[k] == chosen.regrets[k] })]
 		best := r.bestUnderSameConditions(worst, k)
 		clause := fmt.Sprintf("%s is %s in cell %d", o.Title(), differenceText(*r.Rows[worst].Medians[k], *r.Rows[best].Medians[k]), best+1)
-		if conditions := r.conditionsText(r.Rows[worst].Cell); conditions != "" {
+		if conditions := r.conditionsText(worst); conditions != "" {
 			clause += ", at " + conditions
 		}
 		clauses = append(clauses, clause)

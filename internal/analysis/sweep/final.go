@@ -15,10 +15,26 @@ import (
 // an invalid run, since the remaining ones may be too few to decide.
 const finalPasses = 2
 
-// runFinal runs the two finalists in pairs, and passes the comparison to the report after each
+// runFinal compares the two finalists, and measures their capacities if a tie depends on them.
+func (s *Series) runFinal(ctx context.Context, report *Report) error {
+	choice := report.Choice
+	if err := s.runFinalPairs(ctx, report); err != nil {
+		return err
+	}
+	if report.Choice != choice || choice.Final == nil || !choice.Final.foundNoDifference() || !report.finalistsDifferInCapacity() {
+		return nil
+	}
+	if err := s.measureCapacities(ctx, report); err != nil {
+		return err
+	}
+	choice.Final.Tie = report.findTie(choice.Final.comparison)
+	return nil
+}
+
+// runFinalPairs runs the two finalists in pairs, and passes the comparison to the report after each
 // pair. It stops when the budget has no time for another pair. If that happens before the first
 // one, the report stays undecided.
-func (s *Series) runFinal(ctx context.Context, report *Report) error {
+func (s *Series) runFinalPairs(ctx context.Context, report *Report) error {
 	choice := report.Choice
 	metrics := contestedMetrics(report) // must be read before Decide changes the choice
 	best := compare.Side{Name: s.Cells[choice.Best].Name(s.Axes)}

@@ -31,13 +31,14 @@ func (r *Report) conclusionText(outcome Outcome, cell int) string {
 		return "only conditions were varied, so there is no setting to recommend"
 	case outcome == None:
 		return r.whyNone()
+	case r.NothingActed():
+		return r.NeverActedText()
 	case outcome == Undecided && r.Choice.RunnerUp == nil:
-		return r.settingsText(r.Rows[cell].Cell) + " is the only setting that was measured and passed"
+		return r.settingsText(cell) + " is the only setting that was measured and passed"
 	case outcome == Undecided:
-		return r.undecidedText(r.settingsText(r.Rows[cell].Cell) + " or " + r.settingsText(r.Rows[*r.Choice.RunnerUp].Cell))
+		return r.undecidedText(r.settingsText(cell) + " or " + r.settingsText(*r.Choice.RunnerUp))
 	case r.Choice.Final != nil && r.Choice.Final.Tie != nil:
-		otherFinalist := r.Choice.Best + *r.Choice.RunnerUp - cell
-		return r.recommendationText(cell) + " (a tie with " + r.settingsText(r.Rows[otherFinalist].Cell) + ")"
+		return r.recommendationText(cell) + " (a tie with " + r.settingsText(r.Choice.otherFinalist(cell)) + ")"
 	default:
 		return r.recommendationText(cell)
 	}
@@ -45,7 +46,7 @@ func (r *Report) conclusionText(outcome Outcome, cell int) string {
 
 // recommendationText formats a cell's settings, and those that were adjusted to them.
 func (r *Report) recommendationText(cell int) string {
-	return result.Joined(" with ", r.settingsText(r.Rows[cell].Cell), strings.Join(r.adjustedSettings(cell), " "))
+	return result.Joined(" with ", r.settingsText(cell), strings.Join(r.adjustedSettings(cell), " "))
 }
 
 // whyNone says why no setting is eligible.
@@ -69,10 +70,12 @@ func (r *Report) undecidedText(both string) string {
 	switch f := r.Choice.Final; {
 	case f == nil || f.Pairs == 0 && !f.Broken:
 		return both
-	case f.Broken:
+	case f.Broken || r.brokeUnderOverload():
 		return both + ", of which one broke a guarantee"
 	case len(f.Missed) > 0:
 		return both + ", of which one failed the profile's checks"
+	case r.BothLackHeadroom():
+		return both + ", which both lack headroom; add workers"
 	default:
 		return both + "; more --pairs may decide"
 	}
@@ -91,6 +94,9 @@ func (r *Report) commonFailure() string {
 
 // Reasons returns sentences on the cells that gave up, and on the chosen setting.
 func (r *Report) Reasons() (lines []string) {
+	if text := r.NeverActedText(); text != "" && (r.Choice == nil || !r.NothingActed()) { // otherwise it is the headline
+		lines = append(lines, text+".")
+	}
 	if text := r.AdjustedText(); text != "" {
 		lines = append(lines, text+".") // it starts with a key, which has no capital
 	}
@@ -112,11 +118,11 @@ func (r *Report) Reasons() (lines []string) {
 // objective, under the condition in which it is furthest behind.
 func (r *Report) comparisonLines() []string {
 	outcome, cell := r.Outcome()
-	if outcome != Recommended && outcome != Undecided {
+	if outcome != Recommended && outcome != Undecided || r.NothingActed() {
 		return nil
 	}
 	chosen := r.optionOf(cell)
-	name := r.settingsText(r.Rows[cell].Cell)
+	name := r.settingsText(cell)
 	everywhere := ""
 	if len(chosen.rows) > 1 {
 		everywhere = ", under every condition"
@@ -144,8 +150,8 @@ func (r *Report) FinalLines() []string {
 	if r.Choice == nil || r.Choice.RunnerUp == nil {
 		return nil
 	}
-	first := r.Rows[r.Choice.Best].Cell
-	second := r.Rows[*r.Choice.RunnerUp].Cell
+	first := r.Choice.Best
+	second := *r.Choice.RunnerUp
 	both := r.settingsText(first) + " and " + r.settingsText(second)
 	final := r.Choice.Final
 	if final == nil {
@@ -180,15 +186,21 @@ func (r *Report) FinalText(first, second, conditions string) string {
 	return text
 }
 
-func (r *Report) tieLines() []string {
+func (r *Report) tieLines() (lines []string) {
 	switch tie := r.Choice.Final.Tie; {
 	case tie == nil:
-		return nil
+	case tie.LacksHeadroom:
+		lines = append(lines, "Tie: the final found no significant difference. "+result.Capitalised(r.TieText())+".")
 	case tie.Because == "":
-		return []string{"Tie: the final found no significant difference, and neither setting is cheaper. The one listed first is recommended."}
+		lines = append(lines, "Tie: the final found no significant difference, and neither setting is cheaper. The one listed first is recommended.")
 	default:
-		return []string{"Tie: the final found no significant difference. The cheaper setting is recommended: " + tie.Because + "."}
+		lines = append(lines, "Tie: the final found no significant difference. The cheaper setting is recommended: "+tie.Because+".")
 	}
+	name := func(cell int) string { return result.Joined(" at ", r.settingsText(cell), r.conditionsText(cell)) }
+	if text := r.CapacityText(name); text != "" {
+		lines = append(lines, "Capacity of "+text+".")
+	}
+	return lines
 }
 
 // Notes returns the notes of all cells.

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"io"
 	"slices"
+	"strings"
 
 	"spillway/internal/input/textfile"
 )
@@ -53,10 +54,11 @@ func (r *Report) isMalformedRow(row Row) bool {
 func (r *Report) choiceFits() bool {
 	choice := r.Choice
 	switch {
-	case r.optionOf(choice.Best) == nil:
+	case r.optionOf(choice.Best) == nil,
+		slices.ContainsFunc(choice.Capacities, func(c Capacity) bool { return r.optionOf(c.Cell) == nil }):
 		return false
 	case choice.RunnerUp == nil:
-		return choice.Final == nil
+		return choice.Final == nil && choice.Capacities == nil
 	case choice.Final != nil && choice.Final.Tie != nil && choice.Final.Tie.Cheaper != choice.Best && choice.Final.Tie.Cheaper != *choice.RunnerUp:
 		return false
 	default:
@@ -78,13 +80,9 @@ func (r *Report) JSON(w io.Writer) error {
 	a.Outcome, cell = r.Outcome()
 	if a.Outcome == Recommended {
 		a.Recommended = map[string]string{}
-		for i, v := range r.Rows[cell].Cell {
-			if !IsCondition(r.Axes[i]) {
-				a.Recommended[r.Axes[i].Key] = r.Axes[i].Values[v]
-			}
-		}
-		for _, adjusted := range r.Adjusted {
-			a.Recommended[adjusted.Key] = adjusted.Values[cell]
+		for _, setting := range r.Settings(cell) {
+			key, value, _ := strings.Cut(setting, "=")
+			a.Recommended[key] = value
 		}
 	}
 	e := json.NewEncoder(w)

@@ -158,7 +158,7 @@ func (r *Report) skipRepeats(cells []int) {
 
 // hasChosenSetting reports whether a cell has the setting of the best cell or of its challenger.
 func (r *Report) hasChosenSetting(cell int) bool {
-	same := func(other int) bool { return r.settingsText(r.Rows[cell].Cell) == r.settingsText(r.Rows[other].Cell) }
+	same := func(other int) bool { return r.settingsText(cell) == r.settingsText(other) }
 	choice := r.Choice
 	return choice != nil && (same(choice.Best) || choice.RunnerUp != nil && same(*choice.RunnerUp))
 }

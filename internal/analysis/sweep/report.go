@@ -23,6 +23,7 @@ type Report struct {
 	Name       string           `json:"name"`      // name of the profile
 	Axes       []profile.Axis   `json:"axes"`
 	Adjusted   []Adjusted       `json:"adjusted"`
+	NeverActed []IdleKey        `json:"never_acted"` // null in reports of earlier releases
 	Repeat     int              `json:"repeat"`
 	Measures   []result.Measure `json:"measures"`   // the four measures; null in reports of earlier releases
 	Objectives []Objective      `json:"objectives"` // only those with samples in some run
@@ -56,6 +57,9 @@ type Row struct {
 	// WhyParked has the cause and the fix for the parked messages of that run, or is "".
 	WhyParked string   `json:"why_parked,omitempty"`
 	Notes     []string `json:"notes"` // problems in its runs
+	// Unused are the varied and adjusted keys that are no part of the cell's setting: they never
+	// acted, or the setting turns their feature off.
+	Unused []string `json:"unused_keys,omitempty"`
 	// ParetoOptimal is set if no other cell of the same condition is better in one objective
 	// without being worse in another.
 	ParetoOptimal bool               `json:"unbeaten"`
@@ -63,10 +67,11 @@ type Row struct {
 	Retries       *Retries           `json:"retries"`    // null unless the sweep varies retries, or has a fault
 	Bottleneck    *result.Bottleneck `json:"bottleneck"` // from the first run that names a bottleneck; null for runs of an earlier release
 
-	failed      bool      // a run failed the profile's checks or broke a guarantee
-	lossUnknown bool      // a run could not check for loss
-	tooBusy     bool      // the machine invalidated all its runs
-	Regrets     []float64 `json:"-"` // per objective, the factor by which the cell is worse than the best of the same condition
+	servicePrefetch int       // as a user's service set it; 0 if it is unknown or unlimited
+	failed          bool      // a run failed the profile's checks or broke a guarantee
+	lossUnknown     bool      // a run could not check for loss
+	tooBusy         bool      // the machine invalidated all its runs
+	Regrets         []float64 `json:"-"` // per objective, the factor by which the cell is worse than the best of the same condition
 }
 
 // NewReport builds a report from the runs of each cell. A cell without runs counts as skipped. behind
@@ -89,6 +94,7 @@ func NewReport(name string, axes []profile.Axis, repeat int, cells []Cell, runs 
 		r.runs = append(r.runs, slices.Clone(runs[i]))
 	}
 	r.computeFigures()
+	r.findUnusedKeys()
 	for i := range r.Rows {
 		row := &r.Rows[i]
 		r.judgeEligibility(row, runs[i])

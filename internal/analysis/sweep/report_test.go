@@ -145,8 +145,8 @@ func TestTheFinalDecides(t *testing.T) {
 	}{
 		"the best stays it":                      {[]float64{1.4, 1.5, 1.3, 1.6, 1.4, 1.5}, sweep.Recommended, 1},
 		"the sweep had it the wrong way":         {[]float64{0.7, 0.6, 0.8, 0.7, 0.9, 0.7}, sweep.Recommended, 2},
-		"a tie":                                  {[]float64{1.1, 0.9, 1.2, 0.8, 1.1, 1}, sweep.Recommended, 1},
-		"noise that may hide a large difference": {[]float64{0.3, 1.6, 0.4, 0.5, 1.5, 0.4}, sweep.Undecided, 1},
+		"a tie without a known capacity":         {[]float64{1.1, 0.9, 1.2, 0.8, 1.1, 1}, sweep.Recommended, 2},
+		"noise that may hide a large difference": {[]float64{3, 0.6, 2.5, 2, 0.7, 2.5}, sweep.Undecided, 1},
 		"so few pairs that chance may be all":    {[]float64{1.5, 1.5}, sweep.Undecided, 1},
 	} {
 		r := closeRace()

@@ -60,6 +60,9 @@ func (s *Series) Check() error {
 			return fmt.Errorf("topology.nodes: %w", ErrNodes)
 		}
 	}
+	if err := checkFeatures(s.Axes, s.Profiles); err != nil {
+		return err
+	}
 	pace := NewPace(s.Profiles)
 	first := Order(len(s.Cells), 1, s.Seed)[0]
 	if !pace.Fits(first, 0, s.Budget, s.Pairs) {

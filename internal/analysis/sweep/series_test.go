@@ -23,12 +23,17 @@ func TestTieTakesTheCheapestLevelSetting(t *testing.T) {
 		switch {
 		case job.Cell == 3:
 			return sweeptest.Measured(200, 900, 1)
+		case strings.Contains(job.Dir, "capacity"):
+			return sweeptest.Measured(1500, 20, 1)
 		case strings.Contains(job.Dir, "final"):
 			return sweeptest.Measured(500, 20, 1)
 		default:
 			return sweeptest.Measured(500, 20+float64(job.Cell), 1)
 		}
 	})
+	for _, p := range s.Profiles {
+		p.Load.Rate = 500
+	}
 	r := must.Get(s.Go(t.Context()))(t)
 	if got, want := r.Headline(), "RECOMMENDED  mine: workers.prefetch=8 (a tie with workers.prefetch=256)"; got != want {
 		t.Errorf("Headline = %q, want %q", got, want)
@@ -36,8 +41,8 @@ func TestTieTakesTheCheapestLevelSetting(t *testing.T) {
 	if got := r.FinalLines()[0]; !strings.Contains(got, "a lower workers.prefetch means fewer unacked messages") {
 		t.Errorf("Margin = %q, want the reason", got)
 	}
-	if len(*dirs) != 7+8 || slices.Contains(*dirs, "cells/04/02") || !slices.Equal((*dirs)[7:11], []string{"final/01-03/a/01", "final/01-03/b/01", "final/01-03/b/02", "final/01-03/a/02"}) {
-		t.Errorf("runs = %v, want two rounds without the second run of cell 4, and 4 pairs", *dirs)
+	if len(*dirs) != 7+8+2 || slices.Contains(*dirs, "cells/04/02") || !slices.Equal((*dirs)[7:11], []string{"final/01-03/a/01", "final/01-03/b/01", "final/01-03/b/02", "final/01-03/a/02"}) {
+		t.Errorf("runs = %v, want two rounds without the second run of cell 4, 4 pairs and 2 overloads", *dirs)
 	}
 }
 

@@ -69,7 +69,7 @@ func (r *Report) Standing(cell int) string {
 		return "no samples"
 	case !row.Eligible:
 		return "loss unknown"
-	case choice == nil:
+	case choice == nil || r.NothingActed():
 		return ""
 	case r.IsRecommended(cell):
 		return recommended
@@ -129,5 +129,5 @@ func (r *Report) MainNotes() (out []string) {
 // IsRecommended reports whether a cell has the recommended settings.
 func (r *Report) IsRecommended(cell int) bool {
 	outcome, best := r.Outcome()
-	return outcome == Recommended && r.settingsText(r.Rows[cell].Cell) == r.settingsText(r.Rows[best].Cell)
+	return outcome == Recommended && r.settingsText(cell) == r.settingsText(best)
 }

@@ -17,6 +17,8 @@
 //   - One noisy run rules out no cell, unless it lost a message or broke a guarantee. The cell runs
 //     again, and two runs that pass outvote it. This is the only exception to the rules above.
 //   - A difference that is not significant is a tie or undecided, never a win.
+//   - No value is recommended for a key that did not act.
+//   - A lower prefetch or concurrency wins a tie only with measured headroom.
 package sweep
 
 import (

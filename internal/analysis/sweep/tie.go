@@ -10,16 +10,22 @@ import (
 	"spillway/internal/analysis/compare"
 	"spillway/internal/analysis/stats"
 	"spillway/internal/profile"
+	"spillway/internal/result"
 )
 
 // Tie is a final (the paired comparison of the two finalists) that found no difference.
 type Tie struct {
 	Cheaper int    `json:"cheaper"` // index of the recommended cell
 	Because string `json:"because"` // why that cell counts as cheaper
+	// LacksHeadroom means that the recommended cell is the more expensive one, because the other has
+	// not shown enough capacity.
+	LacksHeadroom bool `json:"lacks_headroom,omitempty"`
 }
 
 // resource is a key for which a lower value saves resources.
 type resource struct{ key, saves string }
+
+const prefetchSaves = "fewer unacked messages to hold, and to redeliver after a crash"
 
 // resourceKeys returns the keys that decide which setting is cheaper, the most expensive first.
 func resourceKeys() []resource {
@@ -32,7 +38,7 @@ func resourceKeys() []resource {
 		{"inbox.batch.lanes", "fewer database connections"},
 		{"workers.concurrency", "fewer handlers"},
 		{"load.publishers", "fewer broker connections"},
-		{"workers.prefetch", "fewer unacked messages to hold, and to redeliver after a crash"},
+		{"workers.prefetch", prefetchSaves},
 		{"load.confirm_window", "fewer unconfirmed messages to hold"},
 		{"workers.ack_batch", "fewer messages to redeliver after a crash"},
 		{"inbox.batch.size", "smaller transactions"},
@@ -40,18 +46,18 @@ func resourceKeys() []resource {
 }
 
 // cheaperCell returns the cheaper of two cells under the same conditions, and the reason. The first
-// difference decides: in one of resourceKeys, in a measured cost, or in the number of retry tiers.
-// Otherwise the earlier cell wins, without a reason.
+// difference decides: in one of resourceKeys, in the prefetch of a user's service, in a measured
+// cost, or in the number of retry tiers. Otherwise the earlier cell wins, without a reason.
 func (r *Report) cheaperCell(a, b int) Tie {
-	for _, by := range []func(a, b *Row) (order int, why string){r.byResource, r.byMeasuredCost, r.byTiers} {
+	for _, by := range []func(a, b *Row) (order int, why string){r.byResource, byServicePrefetch, r.byMeasuredCost, r.byTiers} {
 		switch order, why := by(&r.Rows[a], &r.Rows[b]); {
 		case order < 0:
-			return Tie{a, why}
+			return Tie{Cheaper: a, Because: why}
 		case order > 0:
-			return Tie{b, why}
+			return Tie{Cheaper: b, Because: why}
 		}
 	}
-	return Tie{min(a, b), ""}
+	return Tie{Cheaper: min(a, b)}
 }
 
 func (r *Report) byResource(a, b *Row) (order int, why string) {
@@ -64,6 +70,27 @@ func (r *Report) byResource(a, b *Row) (order int, why string) {
 		return cmp.Compare(x, y), fmt.Sprintf("a lower %s means %s", res.key, res.saves)
 	}
 	return 0, ""
+}
+
+// byServicePrefetch compares what a user's service asked of the broker, since any key may set that.
+func byServicePrefetch(a, b *Row) (order int, why string) {
+	if a.servicePrefetch == 0 || b.servicePrefetch == 0 {
+		return 0, ""
+	}
+	return cmp.Compare(a.servicePrefetch, b.servicePrefetch), "a lower prefetch means " + prefetchSaves
+}
+
+func servicePrefetchOf(runs []*result.Result) int {
+	if len(runs) == 0 || runs[0].Service == nil {
+		return 0
+	}
+	queue := profile.Recorded(runs[0].Profile).Service.Queue
+	for _, c := range runs[0].Service.Consumers {
+		if c.Queue == queue && !c.AutoAck {
+			return c.Prefetch
+		}
+	}
+	return 0
 }
 
 func (r *Report) byMeasuredCost(a, b *Row) (order int, why string) {
@@ -84,9 +111,9 @@ func (r *Report) byTiers(a, b *Row) (order int, why string) {
 	return cmp.Compare(tiers(a), tiers(b)), "fewer retry tiers mean fewer queues"
 }
 
-// axisValue returns a cell's value of a key, or "" if the key is not varied.
+// axisValue returns a cell's value of a key, or "" if the key is not varied or is unused.
 func (r *Report) axisValue(row *Row, key string) string {
-	if i := slices.IndexFunc(r.Axes, func(a profile.Axis) bool { return a.Key == key }); i >= 0 {
+	if i := slices.IndexFunc(r.Axes, func(a profile.Axis) bool { return a.Key == key }); i >= 0 && !slices.Contains(row.Unused, key) {
 		return r.Axes[i].Values[row.Cell[i]]
 	}
 	return ""
@@ -119,26 +146,77 @@ func (r *Report) isTied(best, o option) bool {
 	return true
 }
 
-// maxTieTolerances is how far the cheaper finalist may be behind in a tie, in multiples of
+// maxTieTolerances is how far the winner of a tie may be behind, in multiples of
 // Objective.Tolerance. A larger gap that is not significant shows that the runs were too noisy to
 // tell.
 const maxTieTolerances = 2
 
-// findTie returns the tie for a final without a winner, or nil if the final is too inconclusive to
-// count as one.
-func (r *Report) findTie(c *compare.Comparison, final *Final) *Tie {
+// foundNoDifference reports whether a final without a winner was conclusive enough for a tie.
+func (f *Final) foundNoDifference() bool {
 	// Unless the finalists are shown to be equivalent, a tie needs enough pairs that a difference
 	// could have been significant.
-	tooFewPairs := final.Pairs < compare.MinMeanPairs || !final.equivalent && final.Pairs < stats.MinPairs(1)
-	if final.Verdict != compare.Undecided || final.Broken || len(final.Missed) > 0 || tooFewPairs {
+	tooFewPairs := f.Pairs < compare.MinMeanPairs || !f.equivalent && f.Pairs < stats.MinPairs(1)
+	return f.Verdict == compare.Undecided && !f.Broken && len(f.Missed) == 0 && !tooFewPairs
+}
+
+// breakTie returns the tie of the finalists. The cheaper one wins, unless it saves prefetch or
+// concurrency without the headroom for that. If the other then has even less capacity, neither wins.
+func (r *Report) breakTie() *Tie {
+	choice := r.Choice
+	tie := r.cheaperCell(choice.Best, *choice.RunnerUp)
+	cheaper := r.capacityOf(tie.Cheaper)
+	other := choice.otherFinalist(tie.Cheaper)
+	switch {
+	case !r.finalistsDifferInCapacity() || cheaper.headroom() >= minHeadroom:
+		return &tie
+	case r.capacityOf(other).isClearlyBelow(cheaper):
+		return nil
+	default:
+		return &Tie{Cheaper: other, LacksHeadroom: true}
+	}
+}
+
+// BothLackHeadroom reports whether a final has no winner, and both finalists are known to have too
+// little capacity.
+func (r *Report) BothLackHeadroom() bool {
+	if r.Choice == nil || len(r.Choice.Capacities) != 2 || r.Choice.Final == nil || r.Choice.Final.Tie != nil {
+		return false
+	}
+	return !slices.ContainsFunc(r.Choice.Capacities, func(c Capacity) bool { return c.PerSecond == nil || c.AtLeast || c.headroom() >= minHeadroom })
+}
+
+func (c *Choice) otherFinalist(cell int) int { return c.Best + *c.RunnerUp - cell }
+
+// TieText says why a tie went to the recommended setting, or returns "" if there is no tie.
+func (r *Report) TieText() string {
+	if r.Choice == nil || r.Choice.Final == nil || r.Choice.Final.Tie == nil {
+		return ""
+	}
+	need := fmt.Sprintf("a capacity of %v times the rate", minHeadroom)
+	switch tie := r.Choice.Final.Tie; {
+	case tie.LacksHeadroom && r.capacityOf(tie.Cheaper).headroom() < minHeadroom:
+		return "the larger setting wins, since neither has shown " + need
+	case tie.LacksHeadroom:
+		return "the larger setting wins, since the cheaper one has not shown " + need
+	case tie.Because == "":
+		return "neither is cheaper, so the one listed first wins"
+	default:
+		return "the cheaper one wins: " + tie.Because
+	}
+}
+
+// findTie returns the tie for a final that found no difference, or nil if its winner measured too
+// far behind.
+func (r *Report) findTie(c *compare.Comparison) *Tie {
+	tie := r.breakTie()
+	if tie == nil {
 		return nil
 	}
-	tie := r.cheaperCell(r.Choice.Best, *r.Choice.RunnerUp)
 	for _, row := range c.Rows {
 		o := r.Objectives[r.objectiveIndex(row.Metric)]
-		// behind is how far the cheaper finalist trails the other. The ratio is the runner-up's
-		// value divided by the best's, so it has the right sign if the best is cheaper and higher
-		// is better, or if the runner-up is cheaper and lower is better.
+		// behind is how far the winner of the tie trails the other. The ratio is the runner-up's
+		// value divided by the best's, so it has the right sign if the best wins and higher
+		// is better, or if the runner-up wins and lower is better.
 		behind := o.inTolerances(row.Ratio.Mid)
 		if o.Metric().HigherIsBetter() != (tie.Cheaper == r.Choice.Best) {
 			behind = -behind
@@ -147,5 +225,5 @@ func (r *Report) findTie(c *compare.Comparison, final *Final) *Tie {
 			return nil
 		}
 	}
-	return &tie
+	return tie
 }

@@ -4,9 +4,11 @@ package sweeprun
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
+	"slices"
 
 	"spillway/internal/analysis/sweep"
 	"spillway/internal/experiment"
@@ -42,7 +44,7 @@ func CheckDir(dir string) error {
 // validates the series. o has the overrides that the cells share, and load applies overrides to source.
 func AddCellProfiles(s *sweep.Series, source profile.Source, o loader.Overrides, load func(loader.Overrides) (*profile.Profile, error)) error {
 	for _, c := range s.Cells {
-		p, err := load(o.WithFlags(c.Sets(s.Axes)...))
+		p, err := loadCell(c.Sets(s.Axes), func(sets []profile.Set) (*profile.Profile, error) { return load(o.WithFlags(sets...)) })
 		if err != nil {
 			loader.FixAllCells(err, s, source, o)
 			return exit.Usage(fmt.Errorf("nothing was run, because the combination %s is invalid: %w", c.Name(s.Axes), err))
@@ -54,6 +56,26 @@ func AddCellProfiles(s *sweep.Series, source profile.Source, o loader.Overrides,
 		return exit.Usage(err)
 	}
 	return nil
+}
+
+// loadCell returns the profile of a cell. Validation rejects some keys while their feature is off.
+// The cell then goes without them, since another cell may turn the feature on.
+func loadCell(sets []profile.Set, load func([]profile.Set) (*profile.Profile, error)) (*profile.Profile, error) {
+	p, err := load(sets)
+	problems, invalid := errors.AsType[profile.Problems](err)
+	if !invalid {
+		return p, err
+	}
+	isRejected := func(s profile.Set) bool {
+		return slices.ContainsFunc(problems, func(problem profile.Problem) bool {
+			return loader.IsAtOrBelow(profile.CanonicalPath(s.Path), problem.Path)
+		})
+	}
+	p, withoutErr := load(slices.DeleteFunc(slices.Clone(sets), isRejected))
+	if withoutErr != nil || slices.ContainsFunc(sets, func(s profile.Set) bool { return isRejected(s) && sweep.SetsToEnable(p, s.Path) == nil }) {
+		return nil, err
+	}
+	return p, nil
 }
 
 // Run executes a sweep. It first claims the directories of all cells, to detect a conflicting

@@ -19,14 +19,17 @@ func SweepScreen(r *sweep.Report, columns int) Screen {
 	if r.Broken() {
 		s.Headline += "; a run BROKE A GUARANTEE"
 	}
+	if text := r.NeverActedText(); text != "" && (outcome == sweep.None || !r.NothingActed()) { // otherwise it is the headline
+		s.Fields = append(s.Fields, wholeField("No effect", 3, text))
+	}
 	s.Fields = append(s.Fields, listField("Adjusted", 2, r.AdjustedText()), listField("Gave up", 2, r.GivingUpText()))
 	if why := r.WhyParked(); len(why) > 0 {
 		s.Fields = append(s.Fields, Field{Label: "Parked", Text: why[0], Lines: 4})
 	}
 	s.Fields = append(s.Fields, finalFields(r)...)
 	s.Fields = append(s.Fields, listField("Trade-off", 2, r.TradeOffs()...))
-	s.Fields = append(s.Fields, busyFields(r.Busy(), outcome == sweep.Undecided || r.TooBusy())...)
-	unchecked := compare.Unchecked(r.Results...)
+	s.Fields = append(s.Fields, busyFields(r.Busy(), (outcome == sweep.Undecided || r.TooBusy()) && !r.NothingActed())...)
+	unchecked := append(compare.Unchecked(r.Results...), r.UncheckedKeys()...)
 	if r.LeftOut > 0 {
 		unchecked = append(unchecked, result.RunsText(r.LeftOut)+" beyond --budget")
 	}
@@ -49,16 +52,12 @@ func finalFields(r *sweep.Report) []Field {
 	case c.Final.Pairs == 0:
 		return []Field{listField("Final", 2, "no valid pair of runs, so the order of the finalists may be chance")}
 	}
-	text := r.FinalText(fmt.Sprintf("cell %d", c.Best+1), fmt.Sprintf("cell %d", *c.RunnerUp+1), "")
-	rows := []Field{listField("Final", 3, text)}
-	if tie := c.Final.Tie; tie != nil {
-		why := "neither is cheaper, so the one listed first wins"
-		if tie.Because != "" {
-			why = "the cheaper one wins: " + tie.Because
-		}
-		rows = append(rows, listField("Tie", 2, why))
+	name := func(cell int) string { return fmt.Sprintf("cell %d", cell+1) }
+	return []Field{
+		listField("Final", 3, r.FinalText(name(c.Best), name(*c.RunnerUp), "")),
+		listField("Tie", 2, r.TieText()),
+		wholeField("Capacity", 2, r.CapacityText(name)),
 	}
-	return rows
 }
 
 // Sweep writes the report as text.

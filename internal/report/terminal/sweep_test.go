@@ -27,8 +27,10 @@ func TestReportsForPeopleAndPrograms(t *testing.T) {
 	golden.Equal(t, "sweep/recommended.txt", golden.Rendered(t, terminal.Sweep, r))
 	golden.Equal(t, "sweep/recommended.json", golden.Written(t, r.JSON))
 	golden.Equal(t, "sweep/recommended.csv", golden.Rendered(t, report.SweepCSV, r))
+	r.Choice.Capacities = []sweep.Capacity{{Cell: 3, PerSecond: new(900.0), Rate: new(500.0)}, {Cell: 5, PerSecond: new(1500.0), AtLeast: true, Rate: new(500.0)}}
 	sweeptest.Final(t, r, 1.1, 0.9, 1.2, 0.8, 1.1, 1)
 	golden.Equal(t, "sweep/tie.txt", golden.Rendered(t, terminal.Sweep, r))
+	r.Choice.Capacities = nil
 	sweeptest.Final(t, r, 1.1, 0.9)
 	golden.Equal(t, "sweep/undecided.txt", golden.Rendered(t, terminal.Sweep, r))
 	golden.Equal(t, "sweep/undecided.screen.txt", terminal.SweepScreen(r, 0).Text(0))

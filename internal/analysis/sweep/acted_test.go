@@ -1,0 +1,126 @@
+package sweep_test
+
+import (
+	"bytes"
+	"encoding/json"
+	"maps"
+	"slices"
+	"strings"
+	"testing"
+
+	"spillway/internal/analysis/plan"
+	"spillway/internal/analysis/sweep"
+	"spillway/internal/analysis/sweep/sweeptest"
+	"spillway/internal/profile"
+	"spillway/internal/result"
+	"spillway/internal/testutil/must"
+)
+
+// uneventful returns a run of the built-in workers with all features on, in which nothing failed.
+func uneventful(goodput float64) *result.Result {
+	r := sweeptest.Measured(goodput, 20, 1)
+	r.Profile = []byte(`{"workers": {"breaker": {"enabled": true}, "scale": {"most": 4}}, "redrive": {"rate": 5}}`)
+	r.Errors = &result.Errors{}
+	r.Stages = &result.Stages{Admission: new(0.0)}
+	return r
+}
+
+func twoValues(key string) profile.Axis { return profile.Axis{Key: key, Values: []string{"1", "2"}} }
+
+func TestTables_nameProfileKeys(t *testing.T) {
+	t.Parallel()
+	for _, key := range sweep.TableKeys(plan.DefaultProfile()) {
+		if _, found := profile.FieldAt(key); !found {
+			t.Errorf("%s is no profile key", key)
+		}
+	}
+}
+
+func TestNeverActed(t *testing.T) {
+	t.Parallel()
+	for key, act := range map[string]func(*result.Result){
+		"workers.breaker.open_for":  func(r *result.Result) { r.Signals.BreakerOpens = 1 },
+		"topology.tiers":            func(r *result.Result) { r.Messages.RetriesScheduled = 1 },
+		"topology.jitter":           func(r *result.Result) { r.Order = &result.Order{Waits: 1} },
+		"retry.budget.ratio":        func(r *result.Result) { r.Messages.ParkedByReason = map[string]int64{"budget-exhausted": 1} },
+		"retry.attempts":            func(r *result.Result) { r.Messages.Parked = 1 },
+		"redrive.rate":              func(r *result.Result) { r.Redrive = &result.Redrive{Parked: 1} },
+		"topology.delivery_limit":   func(r *result.Result) { r.Messages.Redelivered = 1 },
+		"topology.consumer_timeout": func(r *result.Result) { r.Signals.ConsumerCancels = 1 },
+		"topology.max_length":       func(r *result.Result) { r.Signals.Nacks = 1 },
+		"workers.handler_timeout":   func(r *result.Result) { r.Errors.Handlers = []result.ErrorCount{{Count: 1}} },
+		"workers.rate_limit":        func(r *result.Result) { r.Stages.Admission = new(0.01) },
+		"workers.scale.depth":       func(r *result.Result) { r.Signals.WorkersMax = new(int64(3)) },
+	} {
+		axes := []profile.Axis{twoValues(key)}
+		r := sweeptest.Report(axes, uneventful(500), uneventful(400))
+		if outcome, _ := r.Outcome(); outcome != sweep.Undecided || !strings.Contains(r.Headline(), key+" never acted, since") {
+			t.Errorf("without the event: %s", r.Headline())
+		}
+		eventful := uneventful(400)
+		act(eventful)
+		if r := sweeptest.Report(axes, uneventful(500), eventful); !slices.Equal(r.Settings(0), []string{key + "=1"}) {
+			t.Errorf("%s with the event in another cell: %s", key, r.Headline())
+		}
+	}
+}
+
+func TestNeverActed_needsMeasurement(t *testing.T) {
+	t.Parallel()
+	for name, hide := range map[string]func(*result.Result){
+		"the count is null":  func(r *result.Result) { r.NotMeasured = []string{"messages.retries_scheduled"} },
+		"a user's service":   func(r *result.Result) { r.Service = &result.UserService{} },
+		"no handler is seen": func(r *result.Result) { r.Errors = nil },
+	} {
+		unknown := uneventful(400)
+		hide(unknown)
+		if r := sweeptest.Report([]profile.Axis{twoValues("topology.tiers")}, uneventful(500), unknown); len(r.NeverActed) > 0 {
+			t.Errorf("%s: %s", name, r.Headline())
+		}
+	}
+}
+
+// recommendedInJSON also requires that the saved report gives the same headline.
+func recommendedInJSON(t *testing.T, r *sweep.Report) map[string]string {
+	t.Helper()
+	var saved bytes.Buffer
+	must.Do(t, r.JSON(&saved))
+	if got := must.Get(sweep.Read(saved.Bytes()))(t).Headline(); got != r.Headline() {
+		t.Errorf("the saved report says %q, want %q", got, r.Headline())
+	}
+	var answer struct{ Recommended map[string]string }
+	must.Do(t, json.Unmarshal(saved.Bytes(), &answer))
+	return answer.Recommended
+}
+
+func TestNeverActed_otherKeyIsStillChosen(t *testing.T) {
+	t.Parallel()
+	axes := []profile.Axis{twoValues("workers.count"), twoValues("topology.tiers")}
+	r := sweeptest.Report(axes, uneventful(400), uneventful(400), uneventful(500), uneventful(500))
+	if *r.Choice.RunnerUp > 1 {
+		t.Fatalf("cells %d and %d meet in the final, but are the same setting", r.Choice.Best+1, *r.Choice.RunnerUp+1)
+	}
+	r.Choice.Final = &sweep.Final{Pairs: 6, Verdict: "worse"}
+	if got, want := r.Headline(), "RECOMMENDED  mine: workers.count=2"; got != want {
+		t.Errorf("Headline = %q, want %q", got, want)
+	}
+	if got := recommendedInJSON(t, r); !maps.Equal(got, map[string]string{"workers.count": "2"}) {
+		t.Errorf("recommended %v, want only workers.count", got)
+	}
+	if want := "topology.tiers never acted, since no message was retried; no value is recommended for it."; !slices.Contains(r.Reasons(), want) {
+		t.Errorf("Reasons = %q, want %q", r.Reasons(), want)
+	}
+}
+
+func TestSettings_omitKeyOfFeatureThatCellTurnsOff(t *testing.T) {
+	t.Parallel()
+	axes := []profile.Axis{{Key: "workers.breaker.enabled", Values: []string{"false", "true"}}, twoValues("workers.breaker.open_for")}
+	runs := []*result.Result{uneventful(500), uneventful(500), uneventful(400), uneventful(400)}
+	runs[0].Profile = []byte(`{}`)
+	runs[1].Profile = []byte(`{}`)
+	runs[3].Signals.BreakerOpens = 1
+	r := sweeptest.Report(axes, runs...)
+	if off, on := r.Settings(0), r.Settings(2); !slices.Equal(off, []string{"workers.breaker.enabled=false"}) || len(on) != 2 {
+		t.Errorf("settings %q and %q, want open_for only with the breaker", off, on)
+	}
+}

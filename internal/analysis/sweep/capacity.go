@@ -1,0 +1,186 @@
+package sweep
+
+import (
+	"context"
+	"fmt"
+	"math"
+	"path/filepath"
+	"slices"
+	"strings"
+	"time"
+
+	"spillway/internal/analysis/format"
+	"spillway/internal/analysis/plan"
+	"spillway/internal/profile"
+	"spillway/internal/result"
+)
+
+// Below their capacity, two values of prefetch or concurrency perform alike, so a tie says nothing
+// about the load that each could take. One overloaded run per finalist and condition measures that.
+// An estimate from the service time would miss the limits of the broker and the database, and
+// could not see into a user's service.
+
+const (
+	// minHeadroom is the capacity, as a multiple of the rate, that the cheaper finalist needs to win
+	// a tie.
+	minHeadroom = 1.5
+	// overloadFactor is the load of a run that measures capacity, as a multiple of the rate. A run
+	// that keeps up with it proves twice the headroom that is needed.
+	overloadFactor = 3
+	// capacityTolerance is the share by which two single runs of equal capacity may differ.
+	capacityTolerance = 0.1
+
+	minOverloadWarmup = time.Second      // fills the handlers and the prefetch buffers
+	maxOverloadDrain  = 10 * time.Second // the backlog that remains does not matter
+)
+
+// Capacity is the throughput of a finalist under overload, in the condition that leaves it the
+// least headroom.
+type Capacity struct {
+	Cell      int      `json:"cell"`       // index of the cell
+	PerSecond *float64 `json:"per_second"` // null if it was not measured
+	AtLeast   bool     `json:"at_least"`   // the run kept up or was noisy, so PerSecond is a lower bound
+	Rate      *float64 `json:"rate"`       // the cell's load; null if that has no rate, and takes all capacity
+}
+
+// headroom returns the capacity as a multiple of the rate, or 0 if it is unknown.
+func (c Capacity) headroom() float64 {
+	switch {
+	case c.PerSecond == nil:
+		return 0
+	case c.Rate == nil: // the final has compared the capacities themselves
+		return math.Inf(1)
+	default:
+		return *c.PerSecond / *c.Rate
+	}
+}
+
+// isClearlyBelow reports whether both capacities are known well enough to say that c is lower.
+func (c Capacity) isClearlyBelow(other Capacity) bool {
+	return c.PerSecond != nil && !c.AtLeast && c.headroom() < (1-capacityTolerance)*other.headroom()
+}
+
+// capacityOf returns the capacity of a finalist's setting, which may be unknown.
+func (r *Report) capacityOf(finalist int) Capacity {
+	for _, c := range r.Choice.Capacities {
+		if r.settingsText(c.Cell) == r.settingsText(finalist) {
+			return c
+		}
+	}
+	return Capacity{Cell: finalist}
+}
+
+// brokeUnderOverload reports whether a finalist broke a guarantee while its capacity was measured.
+func (r *Report) brokeUnderOverload() bool {
+	return slices.ContainsFunc(r.Rows, func(row Row) bool { return row.Eligible && row.Broken })
+}
+
+// finalistsDifferInCapacity reports whether the finalists differ in prefetch or concurrency.
+func (r *Report) finalistsDifferInCapacity() bool {
+	a := &r.Rows[r.Choice.Best]
+	b := &r.Rows[*r.Choice.RunnerUp]
+	differs := func(key string) bool { return r.axisValue(a, key) != r.axisValue(b, key) }
+	byPrefetch, _ := byServicePrefetch(a, b)
+	return differs("workers.prefetch") || differs("workers.concurrency") || byPrefetch != 0
+}
+
+// measureCapacities sets the capacities of the finalists.
+func (s *Series) measureCapacities(ctx context.Context, report *Report) error {
+	choice := report.Choice
+	for _, finalist := range []int{choice.Best, *choice.RunnerUp} {
+		var lowest Capacity
+		for i, cell := range report.optionOf(finalist).rows {
+			c, err := s.measureCapacity(ctx, report, cell)
+			if err != nil {
+				return err
+			}
+			if i == 0 || c.headroom() < lowest.headroom() {
+				lowest = c
+			}
+		}
+		choice.Capacities = append(choice.Capacities, lowest)
+	}
+	return nil
+}
+
+// measureCapacity overloads a cell, unless its own load does, or the budget has no time left.
+func (s *Series) measureCapacity(ctx context.Context, report *Report, cell int) (Capacity, error) {
+	p := s.Profiles[cell]
+	if p.Load.Closed() || p.Load.BacklogOnly() {
+		return Capacity{Cell: cell, PerSecond: report.Shown(cell, 0)}, nil
+	}
+	rate := p.Load.Rate
+	if len(p.Load.Shape) > 0 { // its levels may be above load.rate, and a replay has no such rate
+		rate = max(rate, math.Round(result.OrZero(report.runs[cell][0].Rates.Offered)))
+	}
+	c := Capacity{Cell: cell, Rate: &rate}
+	duration := s.pace.Estimate(cell) + maxOverloadDrain
+	if rate == 0 || !s.hasTime(duration) {
+		return c, nil
+	}
+	text := fmt.Sprintf("measuring the capacity at %s: %s", format.Rate(overloadFactor*rate), s.Cells[cell].Name(s.Axes))
+	s.Announce(text, s.runs, s.runs+1, duration)
+	job := Job{cell, overloadProfile(p, rate), filepath.Join(s.Dir, "capacity", fmt.Sprintf("%02d/01", cell+1)), ""}
+	run, err := s.runJob(ctx, job)
+	if err != nil {
+		return c, err
+	}
+	if run.BrokeGuarantee() {
+		report.Rows[cell].Broken = true
+		report.Rows[cell].addNote("broke a guarantee in the run that measured its capacity: %s", run.FirstError())
+	}
+	if throughput := plan.ThroughputOf(plan.Run{Result: run, Profile: job.Profile}); run.Measured() && throughput.Rate > 0 {
+		saturated := throughput.Backlogged || run.Signals.FellBehind == result.BehindConsumers
+		c.PerSecond = &throughput.Rate
+		c.AtLeast = !saturated || isNoisy(run)
+	}
+	return c, nil
+}
+
+// overloadProfile returns a cell's profile with a constant overload, and without what an overload
+// would fail.
+func overloadProfile(cell *profile.Profile, rate float64) *profile.Profile {
+	p := *cell
+	p.Load.Rate = min(overloadFactor*rate, float64(plan.MaximumOf("load.rate")))
+	p.Load.Shape = nil
+	p.Load.Backlog = 0
+	p.Load.Warmup = max(p.Load.Warmup, minOverloadWarmup)
+	// A fault that lasts for most of the load, such as a network delay, is part of the conditions.
+	p.Faults = slices.DeleteFunc(slices.Clone(p.Faults), func(f profile.Fault) bool { return f.For < p.Load.Duration*9/10 })
+	p.Drain.Timeout = min(p.Drain.Timeout, maxOverloadDrain)
+	p.Redrive.Rate = 0
+	p.Thresholds = nil
+	p.Expect.Shed = nil
+	p.Expect.Queued = nil
+	p.Expect.Parked = nil
+	p.Expect.ConfirmedShortage = nil
+	p.Expect.BusyMachine = true // what a busy machine achieves is still a lower bound
+	return &p
+}
+
+// CapacityText gives the capacity of each finalist, or returns "" if the final did not need them.
+// name names a cell.
+func (r *Report) CapacityText(name func(cell int) string) string {
+	if r.Choice == nil {
+		return ""
+	}
+	var clauses []string
+	for _, c := range r.Choice.Capacities {
+		clauses = append(clauses, name(c.Cell)+": "+c.text())
+	}
+	return strings.Join(clauses, "; ")
+}
+
+func (c Capacity) text() string {
+	if c.PerSecond == nil {
+		return "not measured"
+	}
+	text := format.Rate(*c.PerSecond)
+	if c.AtLeast {
+		text = "at least " + text
+	}
+	if c.Rate != nil { // rounded down, so that 1.499 does not read as enough
+		text += fmt.Sprintf(", %.2f times the rate", math.Floor(100*c.headroom())/100)
+	}
+	return text
+}

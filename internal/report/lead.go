@@ -85,13 +85,14 @@ func serviceNotes(r *result.Result) []Note {
 	return notes
 }
 
-// speedNotes says whether the system fell behind, what limited it, and whether the machine was too
-// busy to tell.
+// speedNotes says whether the system fell behind or pushed back, what limited it, and whether the
+// machine was too busy to tell.
 func speedNotes(r *result.Result, problems []result.Problem) []Note {
 	var notes noteList
 	if behind, found := r.Finding(result.CodeFellBehind); found {
 		notes.add("Fell behind", behind.Headline())
 	}
+	notes.add("Backpressure", r.BackpressureText())
 	if b := bottleneckOf(r.Bottleneck); b.Identified {
 		notes = append(notes, Note{"Bottleneck", asSentence(b.Name) + " " + b.Text, b.Try})
 	}

@@ -251,6 +251,10 @@ type Signals struct {
 	CatchUp            CatchUp  `json:"catch_up"`
 	FellBehind         string   `json:"fell_behind"` // a Behind* constant; "" without the finding fell-behind, and in older results
 
+	// These count messages by what they met when they were due. They are null in older results.
+	BlockedMessages *int64 `json:"blocked_messages"` // the broker was blocking a publisher
+	HeldBack        *int64 `json:"held_back"`        // their confirm window was full; null unless a schedule feeds the publishers directly
+
 	ConcurrencyLimit *ConcurrencyLimit `json:"concurrency_limit"` // null without an adaptive limit
 	WorkersMax       *int64            `json:"workers_max"`       // maximum number of concurrent workers; null if the worker count is fixed
 }

@@ -19,6 +19,7 @@ type Punctuality struct {
 	Lag        []time.Duration // p50 and p99 of the time from due to hand-over to a publisher; nil without a schedule
 	Publishers int             // number of publishers that a schedule feeds directly
 	Slow       int64           // messages that the publishers' own work made late
+	HeldBack   int64           // messages that were due while their publisher's confirm window was full
 	Late       int64           // late arrivals seen by the catch-up policy
 	Bursts     int64
 }
@@ -29,6 +30,7 @@ func (ld *Load) Punctuality(offered int64) Punctuality {
 	p := Punctuality{Offered: offered, Lag: ld.lag.Quantiles([]float64{0.50, 0.99}), Publishers: len(ld.publishers)}
 	for _, publisher := range ld.publishers {
 		p.Slow += publisher.Slow()
+		p.HeldBack += publisher.HeldBack()
 	}
 	for _, c := range ld.catchUps {
 		p.Late += c.Late()
@@ -55,6 +57,7 @@ func (ld *Load) reportPunctuality(offered int64, res *result.Result, f *validate
 		f.Punctuality(p.Instance, p.Lag, p.slowRatio(), publish.SlowAfter)
 		sum.Publishers += p.Publishers
 		sum.Slow += p.Slow
+		sum.HeldBack += p.HeldBack
 		res.Signals.CatchUp.Late += p.Late
 		res.Signals.CatchUp.Bursts += p.Bursts
 		if len(p.Lag) > 0 && !validate.Above(out.GeneratorLagP99Seconds, p.Lag[1].Seconds()) {
@@ -63,6 +66,9 @@ func (ld *Load) reportPunctuality(offered int64, res *result.Result, f *validate
 		}
 	}
 	out.PublisherSlowRatio = sum.slowRatio()
+	if sum.Publishers > 0 {
+		res.Signals.HeldBack = &sum.HeldBack
+	}
 }
 
 // slowRatio returns the share of messages that a publisher's own work made late, or nil if no

@@ -59,11 +59,19 @@ func (p *Publisher) sendAtOnce(arrivals []Arrival) (sent int) {
 
 // enqueue leaves an arrival to the publishing goroutine, or sheds it if too many wait.
 func (p *Publisher) enqueue(a Arrival) {
+	windowFull := !p.window.hasFreeSlot()
+	if windowFull {
+		p.heldBack.Add(1)
+	}
 	if p.backlog.add(a) {
 		return
 	}
 	p.shed(a)
-	if p.window.hasFreeSlot() {
+	if !windowFull {
 		p.selfDelay.slow.Add(1)
 	}
 }
+
+// HeldBack returns the number of arrivals that were offered while the window was full. It is safe for
+// concurrent use.
+func (p *Publisher) HeldBack() int64 { return p.heldBack.Load() }

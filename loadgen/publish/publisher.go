@@ -17,6 +17,7 @@ package publish
 import (
 	"context"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"golang.org/x/sync/errgroup"
@@ -66,6 +67,7 @@ type Publisher struct {
 	republishes *delayQueue[int]  // slots of the messages to republish
 	replays     *delayQueue[slot] // confirmed messages to replay; they hold no slot while they wait
 	selfDelay   selfDelay
+	heldBack    atomic.Int64
 
 	// turn is held by the publishing goroutine, except while it waits for work. Offer then takes its place.
 	turn sync.Mutex

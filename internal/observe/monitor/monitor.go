@@ -80,7 +80,8 @@ type Sources struct {
 
 // New returns a Monitor and starts exporting the run's metrics.
 func New(c Config) (*Monitor, error) {
-	m := &Monitor{cfg: c, signals: newSignals(), Latencies: latency.NewSet()}
+	offered := func() int64 { return c.Messages.Counts().Offered }
+	m := &Monitor{cfg: c, signals: newSignals(offered), Latencies: latency.NewSet()}
 	if c.Profile.SendsRequests() {
 		m.Latencies.WithResponses()
 	}

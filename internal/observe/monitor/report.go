@@ -28,6 +28,7 @@ func (m *Monitor) Report(o *lifecycle.Outcome, res *result.Result, f *validate.F
 	if !observed.Lacks(result.SeeInternals) {
 		s.BreakerOpens, s.BreakerOpenSeconds = m.breakerOpens.Load(), result.Seconds(m.breakerOpenFor(now))
 	}
+	s.BlockedMessages = new(m.dueWhileBlocked())
 	s.Nacks = counts.Nacked
 	s.Unknowns = counts.Unknown
 	res.Process.ProbeGapMaxSeconds = result.Seconds(m.probe.ages.longestGap)

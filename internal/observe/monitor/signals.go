@@ -24,25 +24,28 @@ type signals struct {
 	cancels      atomic.Int64
 	breakerOpens atomic.Int64
 
-	mu           sync.Mutex     // guards all below
-	blocked      stopwatch      // runs while any connection is blocked
-	blockedLinks map[string]int // number of blocked connections, by role
-	breaker      stopwatch      // runs while the breaker is open or half-open
-	breakerState string
+	offered func() int64 // returns the number of messages that were due so far
+
+	mu              sync.Mutex               // guards all below
+	blocked         stopwatch[time.Duration] // runs while any connection is blocked
+	blockedMessages stopwatch[int64]         // the same, on the count of offered messages
+	blockedLinks    map[string]int           // number of blocked connections, by role
+	breaker         stopwatch[time.Duration] // runs while the breaker is open or half-open
+	breakerState    string
 }
 
-func newSignals() *signals {
-	return &signals{linkErrors: newLinkErrors(), blockedLinks: map[string]int{}, breakerState: "closed"}
+func newSignals(offered func() int64) *signals {
+	return &signals{linkErrors: newLinkErrors(), offered: offered, blockedLinks: map[string]int{}, breakerState: "closed"}
 }
 
-// stopwatch sums the time during which a condition holds.
-type stopwatch struct {
+// stopwatch sums how far a clock or a counter advances while a condition holds.
+type stopwatch[T ~int64] struct {
 	running bool
-	since   time.Duration
-	total   time.Duration
+	since   T
+	total   T
 }
 
-func (s *stopwatch) set(on bool, at time.Duration) {
+func (s *stopwatch[T]) set(on bool, at T) {
 	if s.running && !on {
 		s.total += at - s.since
 	}
@@ -52,7 +55,7 @@ func (s *stopwatch) set(on bool, at time.Duration) {
 	s.running = on
 }
 
-func (s *stopwatch) sum(now time.Duration) time.Duration {
+func (s *stopwatch[T]) sum(now T) T {
 	if s.running {
 		return s.total + now - s.since
 	}
@@ -78,6 +81,7 @@ func (s *signals) Blocked(role string, blocked bool, at time.Duration) {
 		delete(s.blockedLinks, role)
 	}
 	s.blocked.set(len(s.blockedLinks) > 0, at)
+	s.blockedMessages.set(len(s.blockedLinks) > 0, s.offered())
 }
 
 // BreakerChanged implements event.BreakerObserver.
@@ -105,6 +109,13 @@ func (s *signals) BlockedFor(now time.Duration) time.Duration {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return s.blocked.sum(now)
+}
+
+// dueWhileBlocked returns the number of messages that were due while any publishing connection was blocked.
+func (s *signals) dueWhileBlocked() int64 {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.blockedMessages.sum(s.offered())
 }
 
 // breakerOpenFor returns the total time for which the breaker was open or half-open.

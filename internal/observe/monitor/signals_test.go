@@ -16,7 +16,7 @@ import (
 
 func TestSignals_countOverlappingBlocksOnce(t *testing.T) {
 	t.Parallel()
-	s := newSignals()
+	s := newSignals(noMessages)
 	s.Blocked("producer", true, 1*time.Second)
 	s.Blocked("producer", true, 2*time.Second)
 	s.Blocked("republisher", true, 3*time.Second)
@@ -31,9 +31,26 @@ func TestSignals_countOverlappingBlocksOnce(t *testing.T) {
 	}
 }
 
+func noMessages() int64 { return 0 }
+
+func TestSignals_countMessagesDueWhileBlocked(t *testing.T) {
+	t.Parallel()
+	offered := int64(100)
+	s := newSignals(func() int64 { return offered })
+	s.Blocked("producer", true, 1*time.Second)
+	offered += 30
+	s.Blocked("producer", false, 2*time.Second)
+	offered += 500
+	s.Blocked("producer", true, 9*time.Second)
+	offered += 4
+	if got := s.dueWhileBlocked(); got != 34 {
+		t.Errorf("%d messages were due while blocked, want 34", got)
+	}
+}
+
 func TestSignals_breakerOpenIncludesHalfOpen(t *testing.T) {
 	t.Parallel()
-	s := newSignals()
+	s := newSignals(noMessages)
 	for i, state := range []string{"open", "half-open", "open", "half-open", "closed"} {
 		s.BreakerChanged(state, time.Duration(i+1)*time.Second)
 	}

@@ -41,6 +41,7 @@ func figureFields(r *result.Result, p *profile.Profile) []Field {
 		latency,
 		timing("Oldest age", withStatistic(oldest, r)+oldest.InProduction(r)),
 		timing("Confirms", withStatistic(confirm, r)),
+		{Label: "Backpressure", Text: r.BackpressureText(), Lines: 3, Whole: true},
 		timing("Retry storm", retries),
 		timing("Backlog", backlogText(r.Backlog)),
 		{Label: "Per message", Text: perMessageText(r), Lines: 1},

@@ -206,6 +206,7 @@ func (s *summary) writeSignals() {
 	}{
 		{signals.Reconnects, "reconnects"}, {signals.ConsumerCancels, "consumer cancels"}, {signals.BreakerOpens, "breaker openings"},
 		{signals.Nacks, "publishes nacked"}, {signals.Unknowns, "publishes with unknown outcome"},
+		{result.OrZero(signals.BlockedMessages), "messages due while blocked"}, {result.OrZero(signals.HeldBack), "messages held back by the confirm window"},
 		{signals.CatchUp.Late, "messages behind schedule at the publisher"}, {signals.CatchUp.Bursts, "bursts"},
 	} {
 		if c.n > 0 {

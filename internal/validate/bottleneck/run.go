@@ -76,13 +76,7 @@ func finishedRateOf(r *result.Result) float64 {
 }
 
 // shedUnderLoad reports whether messages were shed, other than by the simulated crashes of a dual write.
-func (r *run) shedUnderLoad() bool {
-	var crashed int64
-	if r.profile.Publish.KillShare > 0 {
-		crashed = result.OrZero(r.result.Publish.OrdersWithoutEvent)
-	}
-	return r.result.Messages.Shed > crashed
-}
+func (r *run) shedUnderLoad() bool { return r.result.ShedUnderLoad(r.profile) > 0 }
 
 // splitTime divides a message's mean time into r.work and the three waits of r.wait. The stages
 // omit messages that never finished and so can understate a wait; each wait is therefore at least

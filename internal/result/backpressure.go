@@ -1,0 +1,117 @@
+package result
+
+import (
+	"fmt"
+	"slices"
+
+	"spillway/internal/profile"
+)
+
+// Backpressure is how the broker has slowed or refused the producer, over the whole run. The terminal,
+// the page and Grafana all show these figures. A message can count for several of them.
+type Backpressure struct {
+	Nacked         int64    // publishes, repeats included
+	Publishes      int64    // all publishes, repeats included
+	BlockedSeconds *float64 // time in which the broker blocked a publisher; nil if not measured
+	Blocked        *int64   // messages that were due in that time; nil if not measured
+	HeldBack       *int64   // messages that were due while their confirm window was full; nil if not measured
+	Shed           int64    // messages that could not be sent in time
+	Acceptance     *Latency // from due to confirmed, without the warm-up; nil without samples
+}
+
+// Backpressure returns the backpressure of a run.
+func (r *Result) Backpressure() Backpressure {
+	b := Backpressure{
+		Nacked:         r.Signals.Nacks,
+		Publishes:      r.Messages.Publishes,
+		BlockedSeconds: r.Signals.BlockedSeconds,
+		Blocked:        r.Signals.BlockedMessages,
+		HeldBack:       r.Signals.HeldBack,
+		Acceptance:     r.Latency.Acceptance,
+	}
+	if r.Requests == nil && !r.HasFinding(CodeOrdersRefused) { // neither a request nor a rejected order waited for the broker
+		b.Shed = r.ShedUnderLoad(profile.Recorded(r.Profile))
+	}
+	return b
+}
+
+// ShedUnderLoad returns the number of messages that were shed, other than by the simulated crashes of
+// a dual write.
+func (r *Result) ShedUnderLoad(p *profile.Profile) int64 {
+	if p.Publish.KillShare == 0 {
+		return r.Messages.Shed
+	}
+	return max(0, r.Messages.Shed-OrZero(r.Publish.OrdersWithoutEvent))
+}
+
+// BackpressureText says how many publishes were nacked, blocked, held back or shed, why, and how long
+// messages waited to be accepted. It is "" if none was.
+func (r *Result) BackpressureText() string {
+	b := r.Backpressure()
+	p := profile.Recorded(r.Profile)
+	causes := Joined("; ", r.nackedText(&b, p), r.blockedText(&b, p), b.heldBackText(p), b.shedText(p))
+	if causes == "" {
+		return ""
+	}
+	if b.Acceptance == nil {
+		return causes + "; the wait to be accepted was " + NotMeasured
+	}
+	return fmt.Sprintf("%s; messages waited up to %s to be accepted (p99 %s)", causes, DurationText(b.Acceptance.Max), DurationText(b.Acceptance.P99))
+}
+
+func (r *Result) nackedText(b *Backpressure, p *profile.Profile) string {
+	if b.Nacked == 0 {
+		return ""
+	}
+	text := CountText(b.Nacked) + " of " + CountText(max(b.Nacked, b.Publishes)) + " publishes nacked"
+	switch {
+	case r.hadFault(profile.FaultQueueFull):
+		return text + " by a full queue (" + profile.FaultQueueFull + ")"
+	case p.Topology.MaxLength > 0:
+		return fmt.Sprintf("%s by a full queue (topology.max_length %d)", text, p.Topology.MaxLength)
+	default:
+		return text + ", as when a queue is full or unavailable"
+	}
+}
+
+func (r *Result) blockedText(b *Backpressure, p *profile.Profile) string {
+	if OrZero(b.BlockedSeconds) == 0 {
+		return ""
+	}
+	who := "publishers"
+	if OrZero(b.Blocked) > 0 {
+		who = Plural(int(*b.Blocked), "message")
+	}
+	cause := "a memory or disk alarm"
+	switch memory, disk := r.hadFault(profile.FaultMemoryAlarm), r.hadFault(profile.FaultDiskAlarm); {
+	case p.Broker != profile.BrokerRabbitMQ:
+		cause = "the broker's quota"
+	case memory && !disk:
+		cause = "a memory alarm"
+	case disk && !memory:
+		cause = "a disk alarm"
+	}
+	return who + " blocked for " + DurationText(*b.BlockedSeconds) + " by " + cause
+}
+
+func (b *Backpressure) heldBackText(p *profile.Profile) string {
+	if OrZero(b.HeldBack) == 0 {
+		return ""
+	}
+	return fmt.Sprintf("%s held back by a full confirm window (load.confirm_window %d)", Plural(int(*b.HeldBack), "message"), p.Load.ConfirmWindow)
+}
+
+func (b *Backpressure) shedText(p *profile.Profile) string {
+	switch {
+	case b.Shed == 0:
+		return ""
+	case p.Load.CatchUp == "shed":
+		return Plural(int(b.Shed), "message") + " shed for being late (load.catch_up shed)"
+	default:
+		return fmt.Sprintf("%s shed, not sent in time (load.shed_after %v)", Plural(int(b.Shed), "message"), p.Load.ShedAfter)
+	}
+}
+
+func (r *Result) hadFault(kind string) bool {
+	return slices.ContainsFunc(r.Faults, func(f Fault) bool { return f.Kind == kind })
+}

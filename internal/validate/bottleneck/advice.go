@@ -71,7 +71,7 @@ func (r *run) sizeWorkersWith(service, transit float64) (a advice) {
 	rate := r.targetAttempts()
 	workers := r.activeWorkers()
 	if math.IsNaN(service) { // no attempt has finished
-		service = simulatedWork(r.profile)
+		service = r.profile.SimulatedWork()
 	}
 	if w.RateLimit > 0 {
 		a.raiseSetting("workers.rate_limit", int(w.RateLimit), rate)

@@ -183,6 +183,20 @@ func TestFind(t *testing.T) {
 			"workers.rate_limit=50", []change{queued(0.03, 0.01), func(r *result.Result) { r.Utilization.Admission = new(0.95) }},
 			"rate-limit", "workers.rate_limit=143", "",
 		},
+		"a rate limit that binds for part of the load": {
+			"workers.rate_limit=110", []change{queued(0.07, 0.01), func(r *result.Result) { r.Utilization.Admission = new(0.78) }},
+			"rate-limit", "workers.rate_limit=143", "handlers wait for it 78 % of the time",
+		},
+		"a wait for the breaker is neither work nor the rate limit": {
+			"workers.rate_limit=1000 workers.breaker.enabled=true", []change{queued(0.7, 0.2), func(r *result.Result) {
+				r.Utilization.Admission, r.Signals.BreakerOpenSeconds = new(0.15), new(1.5)
+			}},
+			"unclear", "", "Handlers are busy 70 % of the time, and wait 15 % of it for a limit or the breaker",
+		},
+		"busy handlers that also wait a little": {
+			"workers.rate_limit=1000", []change{queued(0.9, 0.32), func(r *result.Result) { r.Utilization.Admission = new(0.05) }},
+			"concurrency", "workers.concurrency=23", "Handlers are busy 90 % of the time",
+		},
 		"pool":                        {"workers.pool_size=2 network.database_delay=12ms", []change{slowHandlers, inDatabase(0.012, onWay), poolFull}, "pool", "workers.pool_size=6", ""},
 		"a row lock behind the pool":  {"workers.pool_size=14", []change{slowHandlers, inDatabase(0.0001, locked, onWay), poolFull}, "row-lock", "inbox.strategy=batch", ""},
 		"a lock held on a round trip": {"network.database_delay=20ms", []change{slowHandlers, inDatabase(0.02, locked, onWay)}, "row-lock", "inbox.strategy=statement", "13 of 16"},

@@ -53,7 +53,7 @@ func orRetries(resource rule) rule {
 
 // sleepingRetries applies if the handlers are full because they sleep through the retry delays.
 func sleepingRetries(r *run) *finding {
-	if r.profile.Topology.Strategy == "sleep" && r.handlerBusyShare() >= saturated && orNaN(r.util.Retries) >= dominant && r.wait.retry >= r.work {
+	if r.profile.Topology.Strategy == "sleep" && r.handlerOccupiedShare() >= saturated && orNaN(r.util.Retries) >= dominant && r.wait.retry >= r.work {
 		a := advice{text: "Fix the failures, or let messages wait for their retry in the broker."}
 		a.addSetting("topology.strategy", "ttl-tiers")
 		return &finding{

@@ -91,7 +91,7 @@ func (r *run) splitTime() {
 		hiddenWait = database * r.sessions.RowLock / r.sessions.Busy
 	}
 	if p.Workers.Service.Slots > 0 {
-		hiddenWait += max(0, handler-simulatedWork(p)/(1-r.retriedShare))
+		hiddenWait += max(0, handler-p.SimulatedWork()/(1-r.retriedShare))
 	}
 	if p.Service.Configured() {
 		handler = orZero(s.Unseen)
@@ -140,10 +140,19 @@ func (r *run) totalHandlers() float64 {
 	return r.activeWorkers() * float64(r.profile.Workers.Concurrency)
 }
 
-// handlerBusyShare returns the share of time in which the handlers held a message, over the workers that
-// received messages.
-func (r *run) handlerBusyShare() float64 {
-	return min(1, (orNaN(r.util.Handlers)+orZero(r.util.Admission))*max(1, float64(r.profile.Workers.Count)/r.activeWorkers()))
+// These are shares of the time of the handlers, over the workers that received messages. A handler
+// works, or holds a message while it waits for admission, or is idle.
+
+func (r *run) handlerBusyShare() float64 { return r.ofActiveHandlers(orNaN(r.util.Handlers)) }
+
+func (r *run) handlerAdmissionShare() float64 { return r.ofActiveHandlers(orNaN(r.util.Admission)) }
+
+func (r *run) handlerOccupiedShare() float64 {
+	return r.ofActiveHandlers(orNaN(r.util.Handlers) + orZero(r.util.Admission))
+}
+
+func (r *run) ofActiveHandlers(share float64) float64 {
+	return min(1, share*max(1, float64(r.profile.Workers.Count)/r.activeWorkers()))
 }
 
 // databaseTime returns the time that an attempt spends in the database.
@@ -163,20 +172,6 @@ const (
 	strategyStatement   = "statement"
 	strategyBatch       = "batch"
 )
-
-// simulatedWork returns the mean service time that the profile simulates before the handler's
-// transaction.
-func simulatedWork(p *profile.Profile) float64 {
-	s := &p.Workers.Service
-	t := s.Mean
-	if s.Distribution == "uniform" {
-		t = (s.Min + s.Max) / 2
-	}
-	if p.Effect.UsesBuiltinEndpoint() && p.Effect.Via == profile.ViaHandler {
-		t += p.Effect.Service.Time
-	}
-	return t.Seconds()
-}
 
 // injectedDelay returns the latency that the profile adds, throughout the load, to each round trip to the
 // target: the broker or the database.

@@ -41,7 +41,7 @@ func InProgress(r *result.Result, p *profile.Profile, rate float64) float64 {
 	inHandlers := rate * work
 	if !p.Service.Configured() {
 		w := &p.Workers
-		work = max(work, simulatedWork(p))
+		work = max(work, p.SimulatedWork())
 		if r.Stages != nil && w.Service.Slots == 0 {
 			work = max(work, orZero(r.Stages.Handler))
 		}

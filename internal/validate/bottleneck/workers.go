@@ -24,19 +24,24 @@ var workerRules = []rule{
 	orRetries(distantDatabase),
 	orRetries(adaptiveLimit),
 	orRetries(handlerConcurrency),
+	awaitingAdmission,
 	prefetchTooHigh,
 }
 
-// rateLimit applies if attempts start as fast as the limit allows, and handlers wait for it.
+// rateLimit applies if handlers wait for the rate limit. The breaker and the adaptive limit cause the
+// same kind of wait, so either they cannot explain it, or attempts start as fast as the limit allows.
 func rateLimit(r *run) *finding {
 	limit := r.profile.Workers.RateLimit
-	if limit > 0 && r.attemptRate >= saturated*limit &&
-		(orNaN(r.util.Admission) >= significant || orZero(r.result.Stages.Admission) >= dominant*r.wait.consume) {
+	handlersWait := r.handlerAdmissionShare() >= significant || orZero(r.result.Stages.Admission) >= dominant*r.wait.consume
+	atLimit := handlersWait && r.attemptRate >= saturated*limit
+	beyondBreaker := r.handlerAdmissionShare() - orZero(r.result.Signals.BreakerOpenSeconds)/r.loadSeconds
+	onlyCause := !r.profile.Workers.Adaptive.Enabled && beyondBreaker >= significant
+	if limit > 0 && (atLimit || onlyCause) {
 		a := r.sizeWorkers(r.serviceTime)
 		a.text = "Raise the limit, unless a downstream needs it."
 		share := ""
 		if r.util.Admission != nil {
-			share = " " + percentText(*r.util.Admission) + " of the time"
+			share = " " + percentText(r.handlerAdmissionShare()) + " of the time"
 		}
 		return &finding{
 			names: []string{result.BottleneckRateLimit}, advice: a, causedByProfile: true,
@@ -49,7 +54,7 @@ func rateLimit(r *run) *finding {
 // serviceSlots applies if the simulated downstream that the handlers call is at capacity.
 func serviceSlots(r *run) *finding {
 	slots := r.profile.Workers.Service.Slots
-	call := simulatedWork(r.profile)
+	call := r.profile.SimulatedWork()
 	if slots == 0 || r.attemptRate*call < saturated*float64(slots) {
 		return nil
 	}
@@ -100,13 +105,13 @@ func prefetchTooLow(r *run) *finding {
 	cycle := slots / r.attemptRate // Little's law: from one delivery of a prefetch slot to its next
 	transit := cycle - r.serviceTime - (orZero(s.Prefetch)+orZero(s.Admission))*(1-r.retriedShare)
 	expected := r.roundTripMean + w.AckInterval.Seconds()
-	if w.Ack != profile.AckAuto && r.handlerBusyShare() < saturated && r.meanReady >= 1 && transit >= significant*cycle && transit <= 2*expected {
+	if w.Ack != profile.AckAuto && r.handlerOccupiedShare() < saturated && r.meanReady >= 1 && transit >= significant*cycle && transit <= 2*expected {
 		f := &finding{
 			names:           []string{result.BottleneckPrefetch},
 			advice:          r.sizeWorkersWith(r.serviceTime, transit),
 			causedByProfile: r.injectedDelay(profile.TargetBroker) >= dominant*transit,
 			evidence: fmt.Sprintf("Handlers are idle %s of the time while %s messages are ready: the prefetch is %d, and the next delivery comes %s after a handler is done.",
-				percentText(1-r.handlerBusyShare()), numberText(math.Round(r.meanReady)), w.Prefetch, formatSeconds(transit)),
+				percentText(1-r.handlerOccupiedShare()), numberText(math.Round(r.meanReady)), w.Prefetch, formatSeconds(transit)),
 		}
 		return r.windowOrBroker(r.attemptRate*transit, f)
 	}
@@ -126,7 +131,7 @@ func prefetchHidesBacklog(r *run) *finding {
 			a.addSetting("workers.scale.depth", max(1, int((ready+buffered)/need)))
 		}
 		return &finding{
-			names: []string{result.BottleneckPrefetch}, advice: a, causedByProfile: simulatedWork(r.profile) >= dominant*r.serviceTime,
+			names: []string{result.BottleneckPrefetch}, advice: a, causedByProfile: r.profile.SimulatedWork() >= dominant*r.serviceTime,
 			evidence: fmt.Sprintf("Prefetch hides the backlog from the scaler, which ran %s of %d workers: it sees %s ready messages, and not the %s in prefetch buffers.",
 				numberText(r.activeWorkers()), w.Scale.Max, numberText(math.Round(ready)), numberText(math.Round(buffered))),
 		}
@@ -141,12 +146,12 @@ func prefetchTooHigh(r *run) *finding {
 	buffered := orZero(r.result.Stages.Prefetch)
 	uneven := w.Service.Distribution != "fixed" && len(r.profile.Load.Shape) == 0 && r.profile.Load.Backlog == 0
 	enough := max(w.Concurrency, int(math.Round(finiteOrZero(float64(w.Concurrency)*(r.serviceTime+r.roundTrip)/r.serviceTime))))
-	if uneven && r.activeWorkers() > 1 && r.handlerBusyShare() < saturated &&
+	if uneven && r.activeWorkers() > 1 && r.handlerOccupiedShare() < saturated &&
 		buffered >= saturated*r.wait.consume && buffered >= dominant*r.work && w.Prefetch > enough {
 		return &finding{
-			names: []string{result.BottleneckPrefetch}, advice: r.lowerPrefetch(enough), causedByProfile: simulatedWork(r.profile) >= dominant*r.serviceTime,
+			names: []string{result.BottleneckPrefetch}, advice: r.lowerPrefetch(enough), causedByProfile: r.profile.SimulatedWork() >= dominant*r.serviceTime,
 			evidence: fmt.Sprintf("The prefetch is too high: messages wait %s in a worker's buffer behind slow ones, while handlers are idle %s of the time.",
-				formatSeconds(buffered), percentText(1-r.handlerBusyShare())),
+				formatSeconds(buffered), percentText(1-r.handlerOccupiedShare())),
 		}
 	}
 	return nil
@@ -156,13 +161,13 @@ func prefetchTooHigh(r *run) *finding {
 // even without contention.
 func adaptiveLimit(r *run) *finding {
 	w := &r.profile.Workers
-	if w.Adaptive.Enabled && orNaN(r.util.Admission) >= significant && r.serviceTime >= dominant*w.Adaptive.Target.Seconds() {
+	if w.Adaptive.Enabled && r.handlerAdmissionShare() >= significant && r.serviceTime >= dominant*w.Adaptive.Target.Seconds() {
 		a := r.sizeWorkers(r.serviceTime)
 		a.addSetting("workers.adaptive.target", profileDuration(2*max(r.result.Latency.Service.P99, w.Adaptive.Target.Seconds())))
 		return &finding{
-			names: []string{result.BottleneckConcurrency}, advice: a, causedByProfile: simulatedWork(r.profile) >= dominant*r.serviceTime,
+			names: []string{result.BottleneckConcurrency}, advice: a, causedByProfile: r.profile.SimulatedWork() >= dominant*r.serviceTime,
 			evidence: fmt.Sprintf("The adaptive limit throttles handlers %s of the time: an attempt takes %s, and the target is %v.",
-				percentText(*r.util.Admission), formatSeconds(r.serviceTime), w.Adaptive.Target),
+				percentText(r.handlerAdmissionShare()), formatSeconds(r.serviceTime), w.Adaptive.Target),
 		}
 	}
 	return nil
@@ -175,7 +180,7 @@ func handlerConcurrency(r *run) *finding {
 	}
 	f := &finding{
 		names: []string{result.BottleneckConcurrency}, advice: r.sizeWorkers(r.serviceTime),
-		causedByProfile: simulatedWork(r.profile)+r.databaseTrips()*r.injectedDelay(profile.TargetDatabase) >= dominant*r.serviceTime,
+		causedByProfile: r.profile.SimulatedWork()+r.databaseTrips()*r.injectedDelay(profile.TargetDatabase) >= dominant*r.serviceTime,
 		evidence:        fmt.Sprintf("Handlers are busy %s of the time%s.", percentText(r.handlerBusyShare()), r.whileWaitingText()),
 	}
 	if r.serviceTime > 0 {
@@ -186,6 +191,16 @@ func handlerConcurrency(r *run) *finding {
 		r.doubtDatabase(f)
 	}
 	return f
+}
+
+// awaitingAdmission applies if the handlers are occupied, but partly by a wait that no other rule
+// explains. More handlers might only wait longer, so the finding names no bottleneck.
+func awaitingAdmission(r *run) *finding {
+	if r.handlerOccupiedShare() >= saturated {
+		return &finding{unsure: true, evidence: fmt.Sprintf("Handlers are busy %s of the time, and wait %s of it for a limit or the breaker%s.",
+			percentText(r.handlerBusyShare()), percentText(r.handlerAdmissionShare()), r.whileWaitingText())}
+	}
+	return nil
 }
 
 // handlersFull reports whether there are too few handlers. Very slow handlers take much of the load

@@ -1,0 +1,41 @@
+package profile
+
+import "math"
+
+// SimulatedWork returns the mean time, in seconds, that a built-in handler works before its
+// transaction.
+func (p *Profile) SimulatedWork() float64 {
+	s := &p.Workers.Service
+	t := s.Mean
+	if s.Distribution == "uniform" {
+		t = (s.Min + s.Max) / 2
+	}
+	if p.Effect.UsesBuiltinEndpoint() && p.Effect.Via == ViaHandler {
+		t += p.Effect.Service.Time
+	}
+	return t.Seconds()
+}
+
+// MaxAttemptRate returns the attempts per second that the built-in workers cannot exceed on any
+// machine, or 0 if the profile sets no such limit.
+func (p *Profile) MaxAttemptRate() float64 {
+	if p.Service.Configured() {
+		return 0
+	}
+	w := &p.Workers
+	handlers := max(w.Count, w.Scale.Max) * w.Concurrency
+	if w.Service.Slots > 0 {
+		handlers = min(handlers, w.Service.Slots)
+	}
+	rate := math.Inf(1)
+	if work := p.SimulatedWork(); work > 0 {
+		rate = float64(handlers) / work
+	}
+	if w.RateLimit > 0 {
+		rate = min(rate, w.RateLimit)
+	}
+	if math.IsInf(rate, 1) {
+		return 0
+	}
+	return rate
+}

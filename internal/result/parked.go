@@ -22,11 +22,16 @@ type parkCause struct {
 // recovered. Unlike Messages.ParkedByReason, it counts the copies of a message once.
 func (r *Result) ValidEverParked() int64 {
 	m := &r.Messages
-	valid := OrZero(m.ParkedValid) + OrZero(m.ExpiredValid)
-	if r.Redrive != nil {
-		valid += max(0, r.Redrive.Parked-r.Redrive.Duplicates-m.Parked)
+	return OrZero(m.ParkedValid) + OrZero(m.ExpiredValid) + r.unparkedByRedrive()
+}
+
+// unparkedByRedrive returns the number of messages that a redrive moved, and that were not parked again
+// by the end of the run. They were applied, or are still queued.
+func (r *Result) unparkedByRedrive() int64 {
+	if r.Redrive == nil {
+		return 0
 	}
-	return valid
+	return max(0, r.Redrive.Parked-r.Redrive.Duplicates-r.Messages.Parked)
 }
 
 // ParkedProblem says how many valid messages were parked, why, and which setting decides that. It is the
@@ -47,7 +52,11 @@ func (r *Result) ParkedProblem() Problem {
 	for _, c := range causes {
 		whys, fixes = append(whys, CountText(min(valid, c.messages))+" "+c.why), append(fixes, c.fix) // some may have been applied later
 	}
-	return Problem{What: strings.Replace(messagesWere(valid), " ", " valid ", 1) + " parked", Why: strings.Join(whys, ", "), Fix: Joined("; ", slices.Compact(fixes)...)}
+	why := strings.Join(whys, ", ")
+	if moved := r.unparkedByRedrive(); moved > 0 {
+		why += "; the redrive took " + CountText(moved) + " of them out of parking"
+	}
+	return Problem{What: strings.Replace(messagesWere(valid), " ", " valid ", 1) + " parked", Why: why, Fix: Joined("; ", slices.Compact(fixes)...)}
 }
 
 // ParkedText gives the cause and the fix of ParkedProblem, unless the first of the problems has them, and

@@ -92,3 +92,14 @@ func TestParkedProblem(t *testing.T) {
 		}
 	}
 }
+
+func TestParkedProblem_explainsWhatARedriveMoved(t *testing.T) {
+	t.Parallel()
+	r := shortenedOutage()
+	r.Profile = json.RawMessage(`{}`)
+	r.Messages.ParkedByReason = map[string]int64{"forbidden-transition": 91}
+	r.Redrive = &Redrive{Parked: 48, Moved: 48, Back: 43}
+	if got, want := r.ParkedProblem().Why, "48 failed permanently; the redrive took 5 of them out of parking"; got != want {
+		t.Errorf("got %q, want %q", got, want)
+	}
+}

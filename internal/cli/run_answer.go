@@ -57,6 +57,8 @@ func suggestAfterRun(cmd *cobra.Command, arg string, p *profile.Profile, res *re
 		return journal.Command(res.Dir)
 	case res.InvalidOnlyByHost():
 		return again.withSets("expect.busy_machine=true").formatAs("run")
+	case res.Measured() && !res.BrokeGuarantee() && res.DurationToRecover() != "":
+		return again.asSettings().withSets("load.duration=" + res.DurationToRecover()).formatAs("run")
 	case res.Verdict == result.Invalid || res.BrokeGuarantee() || res.Interrupted():
 		return "" // the answer has the fix, or the details do
 	case bottleneck != nil && len(bottleneck.Set) > 0:

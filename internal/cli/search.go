@@ -135,7 +135,7 @@ func (a *app) runSearch(cmd *cobra.Command, arg string, f *searchFlags) error {
 	if f.servers.overriddenBySet("fault", f.sets, "faults") {
 		f.fault = ""
 	}
-	request := searchrun.Request{Goal: f.goal, Fault: f.fault, Longest: f.longest, Rates: f.rates, Sets: f.sets, Files: a.files}
+	request := searchrun.Request{Goal: f.goal, Fault: f.fault, Longest: f.longest, Rates: f.rates, Sets: f.sets, SLOs: slos, Files: a.files}
 	request.Load = func(sets ...profile.Set) (*profile.Profile, error) {
 		return a.profileForSeries(source, f.servers.overridesWith(f.sets).WithFlags(sets...), &f.servers, &f.instances)
 	}

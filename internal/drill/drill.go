@@ -236,8 +236,10 @@ func (o *Outcome) noteParked(res *result.Result) {
 
 func missedThresholdText(t result.ThresholdOutcome) string {
 	switch {
-	case t.Word != "":
-		return t.Expression + ": observed " + t.Word
+	case t.Undecided:
+		return t.UndecidedText()
+	case t.Word != "" || t.AtLeast != nil:
+		return t.Expression + ": observed " + t.Text()
 	case t.Observed == nil:
 		return t.Expression + ": " + result.NotMeasured
 	default:

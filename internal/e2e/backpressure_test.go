@@ -1,6 +1,7 @@
 package e2e
 
 import (
+	"os"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -9,6 +10,7 @@ import (
 	"time"
 
 	"spillway/internal/result"
+	"spillway/internal/testutil/must"
 )
 
 // fullDatabase returns the arguments that run the full-database profile at a rate far above its
@@ -32,6 +34,32 @@ func TestBoundedQueue_appliesBackpressure(t *testing.T) {
 	// publishes were retried.
 	if r.Signals.Nacks <= 10 || m.Republished != r.Signals.Nacks || m.Shed == 0 || m.Applied != m.Confirmed || m.Confirmed != m.Offered-m.Shed {
 		t.Errorf("%d publishes refused; account %+v", r.Signals.Nacks, m)
+	}
+	if held := result.OrZero(r.Signals.HeldBack); held == 0 || held >= m.Offered {
+		t.Errorf("%d of %d messages were held back, want all but the first", held, m.Offered)
+	}
+	answer := strings.Join(strings.Fields(r.stdout), " ")
+	page := string(must.Get(os.ReadFile(filepath.Join(r.dir, result.FileReport)))(t))
+	for _, want := range []string{"Backpressure", "publishes nacked by a full queue (topology.max_length 20)", "held back", "shed", r.BackpressureText()} {
+		if !strings.Contains(answer, want) || !strings.Contains(page, want) {
+			t.Errorf("the answer or the page lacks %q:\n%s", want, r.stdout)
+		}
+	}
+}
+
+// The backlog of 100 messages needs 20 s under load, and 2 s without.
+func TestRecovery_afterTheLoadIsUndecided(t *testing.T) {
+	t.Parallel()
+	args := short("-r", "50", "-z", "2500ms")
+	args = append(args, set("load.warmup=0s", "workers.rate_limit=55", "retry.attempts=1000",
+		"faults=[{kind: workers.fail, from: 0s, for: 2s, fail: {transient: 1}}]",
+		"thresholds=[retry_storm.recovery_seconds>0, retry_storm.recovery_seconds<10m]")...)
+	r := runProfile(t, sharedServers(t).call(args...), result.ExitInvalid)
+	if s := r.RetryStorm; s.RecoverySeconds != nil || !s.LoadEndedFirst() || !r.Thresholds[0].OK || !r.Thresholds[1].Undecided {
+		t.Errorf("storm %+v, thresholds %+v", s, r.Thresholds)
+	}
+	if want := "--set load.duration=" + r.DurationToRecover(); !strings.Contains(r.stdout, want) || r.Messages.Applied != 125 {
+		t.Errorf("want %q, and 125 messages applied:\n%s", want, r.stdout)
 	}
 }
 

@@ -113,6 +113,9 @@ func TestFaults_alarmBlocksAndLosesNothing(t *testing.T) {
 			t.Errorf("%s: blocked for %v s of %v s, want about 3", kind, blocked, f.EndSeconds-f.StartSeconds)
 		}
 	}
+	if blocked := r.Signals.BlockedMessages; blocked == nil || *blocked == 0 || *blocked >= r.Messages.Offered || !strings.Contains(r.BackpressureText(), "messages blocked for") {
+		t.Errorf("of %d messages: %s", r.Messages.Offered, r.BackpressureText())
+	}
 }
 
 // The broker closes the connections several times. Messages whose confirm was lost are republished

@@ -42,7 +42,7 @@ func (l *noteList) add(label, clause string) {
 func LeadOf(r *result.Result) Lead {
 	problems := r.Problems()
 	l := problemsLead(r, problems)
-	l.Notes = slices.Concat(serviceNotes(r), speedNotes(r, problems), faultNotes(r), retryNotes(r, problems), checkNotes(r))
+	l.Notes = slices.Concat(serviceNotes(r), speedNotes(r, problems), faultNotes(r), recoveryNotes(r), retryNotes(r, problems), checkNotes(r))
 	return l
 }
 
@@ -110,6 +110,13 @@ func faultNotes(r *result.Result) (notes []Note) {
 		}
 		notes = append(notes, Note{Label: "Fault", Text: faultSentence(r, f)})
 	}
+	return notes
+}
+
+// recoveryNotes says how to measure a recovery that outlasted the load.
+func recoveryNotes(r *result.Result) []Note {
+	var notes noteList
+	notes.add("Recovery", r.RecoveryAdvice())
 	return notes
 }
 

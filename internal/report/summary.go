@@ -58,6 +58,9 @@ func faultSentence(r *result.Result, f result.Fault) string {
 	case result.StormMetastable:
 		return what + "; the system did not recover after it ended (a metastable failure)."
 	default:
+		if f.Storm.LoadEndedFirst() {
+			return what + "; " + r.UnknownRecoveryText(f.Storm) + "."
+		}
 		return what + "; it is unknown whether the system would have recovered."
 	}
 }

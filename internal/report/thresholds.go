@@ -19,7 +19,7 @@ func thresholdsTable(r *result.Result) *grid {
 		if t.OK {
 			met = append(met, []cell{name, {Text: "met", Class: "good"}, observed})
 		} else {
-			missed = append(missed, []cell{name, {Text: "missed", Class: "bad"}, observed})
+			missed = append(missed, []cell{name, {Text: t.Status(), Class: "bad"}, observed})
 		}
 	}
 	if len(r.Thresholds) == 0 {

@@ -9,10 +9,14 @@ import (
 )
 
 // Evaluate checks thresholds against a result, in order. A threshold whose path is unknown or has
-// no samples fails: missing data is never a pass.
+// no samples fails: missing data is never a pass. One on a recovery that outlasted the load may be undecided.
 func Evaluate(thresholds []profile.Threshold, r *Result) []ThresholdOutcome {
 	out := make([]ThresholdOutcome, len(thresholds))
 	for i, t := range thresholds {
+		if storm := r.unknownRecoveryAt(t.Path); storm != nil {
+			out[i] = judgeUnknownRecovery(t, storm)
+			continue
+		}
 		out[i].Expression = t.Text
 		if t.Word != "" {
 			out[i].Word, _ = r.Outcome(t.Path)

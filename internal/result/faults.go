@@ -25,7 +25,7 @@ func (f *Fault) disruptionSeconds() float64 {
 	if storm.Outcome == StormStable {
 		return 0
 	}
-	return f.EndSeconds - f.StartSeconds + OrZero(storm.RecoverySeconds)
+	return f.EndSeconds - f.StartSeconds + OrZero(cmp.Or(storm.RecoverySeconds, storm.RecoveryAtLeastSeconds))
 }
 
 // evidenceLabels has the keys of Fault.Evidence whose own words would not tell a reader what was counted.

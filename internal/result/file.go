@@ -229,6 +229,9 @@ func decode(from io.Reader, check Checker) (*Result, error) {
 	if _, measured := storm["size_per_second"]; !measured {
 		r.RetryStorm.SizePerSecond = r.RetryStorm.PeakReturnsPerSecond
 	}
+	if _, underLoadOnly := storm["recovery_at_least_seconds"]; !underLoadOnly {
+		r.discountLateRecoveries()
+	}
 	if head.Observed == nil {
 		r.upgrade(check)
 	}

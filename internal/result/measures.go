@@ -145,7 +145,7 @@ type Age struct {
 // Outcomes of a retry storm.
 const (
 	StormStable     = "stable"     // the system stayed in its steady state
-	StormRecovered  = "recovered"  // it left the steady state and returned
+	StormRecovered  = "recovered"  // it left the steady state, and returned under load or with only retry delays left
 	StormMetastable = "metastable" // the fault ended, but goodput did not recover
 	StormUndecided  = "undecided"  // the load ended before recovery could be judged
 )
@@ -162,8 +162,12 @@ type Storm struct {
 	Synchronisation      *float64 `json:"synchronisation"`         // returns in the busiest bin / the mean per bin; 1 means evenly spread
 	DebtMax              *float64 `json:"debt_max"`                // maximum number of messages in tiers
 	AreaMessages         *float64 `json:"area_messages"`           // new and returning messages in excess of the workers' capacity, summed over the bins
-	RecoverySeconds      *float64 `json:"recovery_seconds"`        // from the end of the fault; null without recovery
+	RecoverySeconds      *float64 `json:"recovery_seconds"`        // from the end of the fault; null without a recovery under load
 	Outcome              string   `json:"outcome"`                 // a Storm* constant; "" without a fault
+
+	// These are null unless the load ended before the recovery.
+	RecoveryAtLeastSeconds  *float64 `json:"recovery_at_least_seconds"` // the load after the end of the fault
+	RecoveryEstimateSeconds *float64 `json:"recovery_estimate_seconds"` // under further load; null if the backlog was not seen to shrink
 }
 
 // Inbox holds the database measures. The inbox is the table that deduplicates messages, and a claim

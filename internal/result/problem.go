@@ -118,8 +118,12 @@ func (r *Result) missedThresholds() (all []Problem) {
 	if _, decides := r.FindingMessage(CodeThreshold); !decides || r.Verdict == Pass {
 		return nil
 	}
+	undecided := 0
 	for _, t := range r.Thresholds {
-		if t.OK {
+		if t.Undecided {
+			undecided++
+		}
+		if t.OK || t.Undecided {
 			continue
 		}
 		var p Problem
@@ -129,7 +133,15 @@ func (r *Result) missedThresholds() (all []Problem) {
 		p.What = "threshold " + t.Expression + " was missed: " + cmp.Or(t.Text(), NotMeasured)
 		all = append(all, p)
 	}
+	if undecided > 0 { // the checks name them
+		all = append(all, Problem{What: "the load ended before the recovery, which leaves " + Plural(undecided, "threshold") + " undecided", Fix: r.RecoveryFix()})
+	}
 	return all
+}
+
+// UndecidedText says why a threshold is undecided.
+func (t ThresholdOutcome) UndecidedText() string {
+	return "threshold " + t.Expression + " is undecided: the load ended before the recovery"
 }
 
 func messagesWere(n int64) string {

@@ -1,6 +1,7 @@
 package result
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strconv"
@@ -68,26 +69,34 @@ func (r *Result) ageScales(age float64) bool {
 		for _, f := range r.Faults {
 			explained += f.EndSeconds - f.StartSeconds
 		}
-		explained += OrZero(r.RetryStorm.RecoverySeconds)
+		explained += OrZero(cmp.Or(r.RetryStorm.RecoverySeconds, r.RetryStorm.RecoveryEstimateSeconds, r.RetryStorm.RecoveryAtLeastSeconds))
 	}
 	return age-explained <= age/minScaledRatio
 }
 
-// productionRecovery returns nil for a recovery so short that the handler, the sampling or the circuit
-// breaker has decided it.
+// productionRecovery returns the production time of a measured recovery, or nil.
 func (r *Result) productionRecovery(s *Storm) *float64 {
+	if s.Outcome != StormRecovered || s.RecoverySeconds == nil {
+		return nil
+	}
+	return r.scaledRecovery(*s.RecoverySeconds)
+}
+
+// scaledRecovery returns nil for a recovery so short that the handler, the sampling or the circuit
+// breaker has decided it.
+func (r *Result) scaledRecovery(seconds float64) *float64 {
 	scale, shortened := r.TimeScale()
-	if !shortened || r.HasFinding(CodeUnscaledTimer) || s.Outcome != StormRecovered || s.RecoverySeconds == nil {
+	if !shortened || r.HasFinding(CodeUnscaledTimer) {
 		return nil
 	}
 	unscaled := max(r.fastest(), ageSampleSeconds)
 	if r.Signals.BreakerOpens > 0 {
 		unscaled = max(unscaled, profile.Recorded(r.Profile).Workers.Breaker.OpenFor.Seconds())
 	}
-	if *s.RecoverySeconds < minScaledRatio*unscaled {
+	if seconds < minScaledRatio*unscaled {
 		return nil
 	}
-	return Number(*s.RecoverySeconds / scale)
+	return Number(seconds / scale)
 }
 
 // parkedByFault reports whether the parked messages are all due to faults, so that their number grows

@@ -213,9 +213,10 @@ func (v Verdict) Word() string {
 	return cmp.Or(map[Verdict]string{Pass: "PASS", Fail: "FAIL", Invalid: "INVALID"}[v], "NO VERDICT")
 }
 
-// Measured reports whether the numbers of a run are usable: it was neither invalid nor interrupted.
+// Measured reports whether the numbers of a run are usable: it was not interrupted, and is invalid for
+// nothing but an undecided threshold.
 func (r *Result) Measured() bool {
-	return (r.Verdict == Pass || r.Verdict == Fail) && !r.Interrupted()
+	return (r.Verdict == Pass || r.Unmet()) && !r.Interrupted()
 }
 
 // Interrupted reports whether the run was interrupted. It checks the findings too, because other
@@ -282,10 +283,32 @@ type ThresholdOutcome struct {
 	Observed   *float64 `json:"observed"` // null without samples, which fails the threshold; also null if Word applies
 	OK         bool     `json:"ok"`
 	Word       string   `json:"observed_word"` // for a threshold on a retry storm's outcome, that outcome; "" without one, which fails the threshold
+
+	// These are set only for a recovery that outlasted the load.
+	AtLeast   *float64 `json:"at_least,omitempty"`  // the time under load; Observed is then null
+	Undecided bool     `json:"undecided,omitempty"` // neither met nor missed; OK is then false
 }
+
+// Status returns "met", "missed" or "undecided".
+func (t ThresholdOutcome) Status() string {
+	switch {
+	case t.OK:
+		return "met"
+	case t.Undecided:
+		return "undecided"
+	default:
+		return "missed"
+	}
+}
+
+// Decided reports whether what was observed decides the threshold.
+func (t ThresholdOutcome) Decided() bool { return t.Text() != "" && !t.Undecided }
 
 // Text returns what was observed, in the unit of the threshold; "" when there were no samples.
 func (t ThresholdOutcome) Text() string {
+	if t.AtLeast != nil {
+		return "more than " + DurationText(*t.AtLeast)
+	}
 	if t.Observed == nil {
 		return t.Word
 	}

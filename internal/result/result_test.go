@@ -187,14 +187,14 @@ func TestEvaluate_failsWithoutSamples(t *testing.T) {
 		thresholds = append(thresholds, th)
 	}
 	want := []ThresholdOutcome{
-		{"latency_seconds.confirm.p99<50ms", Number(0.0123), true, ""},
-		{"messages.parked==3", Number(2), false, ""},
-		{"latency_seconds.relay_lag.p99<1h", nil, false, ""},
-		{"messages.lots>=0", nil, false, ""},
-		{"messages.parked_by_reason.bad-json==0", nil, false, ""},
-		{"retry_storm.outcome==recovered", nil, true, "recovered"},
-		{"faults.0.storm.outcome==metastable", nil, false, "recovered"},
-		{"faults.7.storm.outcome==recovered", nil, false, ""},
+		{Expression: "latency_seconds.confirm.p99<50ms", Observed: Number(0.0123), OK: true},
+		{Expression: "messages.parked==3", Observed: Number(2)},
+		{Expression: "latency_seconds.relay_lag.p99<1h"},
+		{Expression: "messages.lots>=0"},
+		{Expression: "messages.parked_by_reason.bad-json==0"},
+		{Expression: "retry_storm.outcome==recovered", OK: true, Word: "recovered"},
+		{Expression: "faults.0.storm.outcome==metastable", Word: "recovered"},
+		{Expression: "faults.7.storm.outcome==recovered"},
 	}
 	if got := Evaluate(thresholds, sample()); !reflect.DeepEqual(got, want) {
 		t.Errorf("got %+v, want %+v", got, want)
@@ -231,7 +231,7 @@ func sample() *Result {
 			Storm: sampleStorm()}},
 		Verdict:    Pass,
 		Findings:   []Finding{{Severity: Info, Code: "host.steal.unknown", What: "the share of stolen CPU time is not known"}, {Severity: Warning, Code: "schedule.lag", What: "p99 of the schedule lag was 3 ms"}},
-		Thresholds: []ThresholdOutcome{{"latency_seconds.confirm.p99<50ms", Number(0.0123), true, ""}, {"retry_storm.amplification>1.2", Number(1.62), true, ""}},
+		Thresholds: []ThresholdOutcome{{Expression: "latency_seconds.confirm.p99<50ms", Observed: Number(0.0123), OK: true}, {Expression: "retry_storm.amplification>1.2", Observed: Number(1.62), OK: true}},
 		Messages: Messages{Offered: 16000, Confirmed: 16000, Publishes: 16003, Republished: 3, Delivered: 25980, Redelivered: 12,
 			Applied: 15988, Refused: 10, DuplicateDeliveries: 2, RetriesScheduled: 9970, OrderViolations: new(int64(1)), Parked: 2, ParkedByReason: map[string]int64{"attempts": 2, "age": 0},
 			RetriesPerMessage: map[string]int64{"0": 10000, "1": 6000}},

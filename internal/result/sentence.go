@@ -48,7 +48,7 @@ func (r *Result) AccountSentence() string {
 		return accounted
 	case r.Verdict == Pass && r.FellBehind():
 		return accounted + ", but " + r.behindClause()
-	case r.Verdict == Pass || r.Verdict == Fail:
+	case r.Verdict == Pass || r.Unmet():
 		return accounted
 	case r.InvalidOnlyByHost():
 		return accounted + ", but timings and rates cannot be trusted"

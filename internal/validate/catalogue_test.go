@@ -99,7 +99,7 @@ var catalogue = []section{
 		entries: []entry{
 			{
 				"threshold", "error",
-				"One of the profile's `thresholds` does not hold.",
+				"One of the profile's `thresholds` does not hold, or is undecided because the load ended before a recovery.",
 				"Compare it with the observed value under `thresholds` in `result.json`, and see the run's bottleneck.",
 			},
 			{

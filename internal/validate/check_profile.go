@@ -13,6 +13,8 @@ func (j checker) checkThresholds() (all result.Checks) {
 		switch c := (result.Check{Name: t.Expression}); {
 		case t.OK:
 			all = append(all, c.With(result.CheckPass, "observed %s", t.Text()))
+		case t.Undecided:
+			all = append(all, c.With(result.CheckUnknown, "the load ended before the recovery"))
 		case t.Text() == "":
 			all = append(all, c.With(result.CheckUnknown, "%s", result.NotMeasured))
 		default:

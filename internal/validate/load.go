@@ -48,10 +48,19 @@ func (f *Findings) Progress(e Progress, res *result.Result, p *profile.Profile) 
 		f.Warn(result.CodeFellBehind, "the producer and the consumers fell behind: of %s msg/s offered during the load, only %s msg/s were sent and confirmed, "+
 			"and only %s msg/s were processed", offered, confirmed, done).WithDetail("%s", bottleneck.Waits(res))
 	default:
-		f.Warn(result.CodeFellBehind, "%s msg/s were offered, but only %s msg/s were processed during the load, which left a backlog of %s messages: "+
-			"message ages and sojourn times grow for as long as this load lasts", offered, done, result.NumberText(float64(e.Offered-e.Returned-e.Done))).
+		f.Warn(result.CodeFellBehind, "%s msg/s were offered, but only %s msg/s were processed during the load, which left a backlog of %s messages: %s",
+			offered, done, result.NumberText(float64(e.Offered-e.Returned-e.Done)), backlogOutlook(res)).
 			WithDetail("%s", bottleneck.Waits(res))
 	}
+}
+
+// backlogOutlook says what a backlog at the end of the load means. After a fault, it does not show
+// that the consumers are too slow.
+func backlogOutlook(res *result.Result) string {
+	if len(res.Faults) > 0 && res.RetryStorm.Outcome != result.StormMetastable {
+		return "that includes what the injected faults have left, so the rate may still be sustainable"
+	}
+	return "message ages and sojourn times grow for as long as this load lasts"
 }
 
 func (e *Progress) rateText(messages int64) string {

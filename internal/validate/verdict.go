@@ -7,8 +7,8 @@
 // diagnosis names the defect behind a violation, and trial judges a run as a drill.
 //
 // The most severe kind of finding decides: a violated guarantee outranks an invalid measurement,
-// which outranks a missed threshold. In any other order, a slow load generator could hide a lost
-// message. An interrupted run without errors passes, but has its own exit code so that a script
+// which outranks a missed threshold, and that an undecided one. In any other order, a slow load
+// generator could hide a lost message. An interrupted run without errors passes, but has its own exit code so that a script
 // does not mistake it for a complete run.
 //
 // docs/reference/findings.md lists every finding code.
@@ -29,11 +29,12 @@ import (
 type weight int
 
 const (
-	broken  weight = iota // a violated guarantee
-	invalid               // the measurement cannot be trusted
-	missed                // a missed threshold or expectation
-	cause                 // the diagnosis of another error
-	remark                // a warning or a note
+	broken    weight = iota // a violated guarantee
+	invalid                 // the measurement cannot be trusted
+	missed                  // a missed threshold or expectation
+	undecided               // a threshold that a longer load would decide
+	cause                   // the diagnosis of another error
+	remark                  // a warning or a note
 	weightCount
 )
 
@@ -166,6 +167,9 @@ func (f *Findings) Decide(res *result.Result, interrupted bool) {
 	case len(f.byWeight[missed]) > 0:
 		res.Verdict = result.Fail
 		res.Run.ExitCode = result.ExitMissed
+	case len(f.byWeight[undecided]) > 0:
+		res.Verdict = result.Invalid
+		res.Run.ExitCode = result.ExitInvalid
 	case interrupted:
 		res.Verdict = result.Pass
 		res.Run.ExitCode = result.ExitInterrupted
@@ -186,6 +190,8 @@ func (f *Findings) Check(res *result.Result, p *profile.Profile) {
 		isExpectation := c.Name == result.CheckAcks || c.Name == result.CheckParking || c.Name == result.CheckResponses ||
 			strings.HasPrefix(c.Name, "expect.")
 		switch {
+		case isThreshold && res.Threshold(c.Name).Undecided:
+			f.record(undecided, result.Error, result.CodeThreshold, result.Finding{What: res.Threshold(c.Name).UndecidedText(), Fix: res.RecoveryFix()})
 		case isThreshold && c.Status != result.CheckPass: // what is unknown meets no threshold
 			f.Missed(result.CodeThreshold, "%s does not hold", c.Name)
 		case c.Status == result.CheckFail && isExpectation:

@@ -119,6 +119,10 @@ func (p Policy) checkTail(c *compare.Comparison, t tailMetric) Check {
 	check.Significant = check.Worse > 0 && (low > 1 || shifted.P/2 < tailSignRisk)
 	if check.Worse <= check.Allowed {
 		check.Conclusive = high-1 < check.Allowed
+		if t.path == pathRecovery && unrecoveredShare(c.B.Runs) > unrecoveredShare(c.A.Runs) { // their times are only lower bounds
+			check.Status = Undecided
+			check.Conclusive = false
+		}
 		return check
 	}
 	values := fmt.Sprintf("%s, up from %s", result.ValueText(t.path, row.B), result.ValueText(t.path, row.A))
@@ -149,6 +153,12 @@ func (t tailMetric) valuesBySide(c *compare.Comparison) (a, b []float64, note st
 	}
 	note = fmt.Sprintf("no recovery was seen in %d runs of the candidate and %d of the baseline; these count until the end of the run", missingB, missingA)
 	return recoveryTimes(c.A.Runs), recoveryTimes(c.B.Runs), note
+}
+
+// unrecoveredShare returns the share of the runs that have no recovery time.
+func unrecoveredShare(runs []*result.Result) float64 {
+	_, missing := compare.Metric{Path: pathRecovery}.Values(runs)
+	return float64(missing) / float64(len(runs))
 }
 
 func recoveryTimes(runs []*result.Result) (out []float64) {

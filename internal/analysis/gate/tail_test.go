@@ -29,6 +29,7 @@ func TestTails(t *testing.T) {
 		"twice the storm":             {gatetest.CalmStorm, gatetest.Storm{P99: 1.1, Age: 1.2, Size: 100, Recovery: 0.9}, gate.Fail, "retry_storm.smoothed_per_second: 100"},
 		"slow recovery":               {gatetest.CalmStorm, gatetest.Storm{P99: 1.1, Age: 1.2, Size: 50, Recovery: 5.4}, gate.Fail, "retry_storm.recovery_seconds: 5.40 s"},
 		"no recovery":                 {gatetest.CalmStorm, gatetest.Storm{P99: 1.1, Age: 1.2, Size: 50, Recovery: -1}, gate.Fail, "7.00 s, up from 900 ms"},
+		"no recovery in a short run":  {gatetest.Storm{P99: 1.1, Age: 1.2, Size: 50, Recovery: 7.5}, gatetest.Storm{P99: 1.1, Age: 1.2, Size: 50, Recovery: -1}, gate.Undecided, "no recovery was seen in 10 runs"},
 		"recovery where none was":     {gatetest.Storm{P99: 1.1, Age: 1.2, Size: 50, Recovery: -1}, gatetest.CalmStorm, gate.Pass, "no worse"},
 		"a storm where none was":      {gatetest.Storm{P99: 1.1, Age: 1.2, Size: 0, Recovery: 0.9}, gatetest.CalmStorm, gate.Fail, "up from 0 (limit +10)"},
 		"below the relative floor":    {gatetest.Storm{P99: 10, Age: 10, Size: 500, Recovery: 10}, gatetest.Storm{P99: 12.5, Age: 12.5, Size: 625, Recovery: 12.5}, gate.Pass, "within the"},

@@ -59,7 +59,7 @@ func countThresholdMisses(runs []*result.Result, expression string) missCounts {
 	counts := missCounts{runs: len(runs)}
 	for _, r := range runs {
 		switch t := r.Threshold(expression); {
-		case t.Observed == nil && t.Word == "":
+		case !t.Decided():
 			counts.noSamples++
 		case !t.OK:
 			counts.missed++

@@ -104,7 +104,12 @@ func (check *Check) judgeObjectives(verification *Verification, r *result.Result
 	}
 	undecided := check.Plan.Undecided
 	check.Plan.adoptVerification(verification, outcomes)
+	open := slices.IndexFunc(outcomes, func(o result.ThresholdOutcome) bool { return o.Undecided })
 	switch {
+	case verification.Met && open >= 0:
+		verification.Met = false
+		verification.Misses = []string{outcomes[open].UndecidedText()}
+		check.Plan.MarkUndecided("in the verification run, " + outcomes[open].UndecidedText())
 	case verification.Met && check.Request.Queues == 1:
 		check.markTested()
 	case verification.Met && undecided != "": // the run had only one queue, so the servers' total rate is still untested
@@ -229,6 +234,7 @@ func (check *Check) evaluateObjectives(r *result.Result) []result.ThresholdOutco
 	for i, t := range check.Request.SLOs {
 		outcomes[i].Expression = t.Text
 		outcomes[i].Observed = check.productionValue(t.Path, outcomes[i].Observed)
+		outcomes[i].AtLeast = check.productionValue(t.Path, outcomes[i].AtLeast)
 	}
 	return outcomes
 }

@@ -28,10 +28,10 @@ func AllMet(outcomes []result.ThresholdOutcome) bool {
 	return !slices.ContainsFunc(outcomes, func(o result.ThresholdOutcome) bool { return !o.OK })
 }
 
-// MissedObjectives describes the objectives that do not hold. source is "expected" or "measured".
+// MissedObjectives describes the objectives that are missed. source is "expected" or "measured".
 func MissedObjectives(outcomes []result.ThresholdOutcome, source string) (out []string) {
 	for _, o := range outcomes {
-		if !o.OK {
+		if !o.OK && !o.Undecided {
 			out = append(out, fmt.Sprintf("%s is missed: %s %s", o.Expression, source, cmp.Or(o.Text(), "no value")))
 		}
 	}

@@ -86,14 +86,20 @@ func TestAnOutageIsSurvivedWhenTheLoadGoesOnWithoutIt(t *testing.T) {
 		because       string
 		err           error
 	}{
-		"nothing is felt":                            {"stable", 0, 100, nil, "", nil},
-		"back under load":                            {"recovered", 12, 100, nil, "", nil},
-		"metastable":                                 {"metastable", -1, 3, nil, "metastable", nil},
-		"back only when the load was over":           {"recovered", 45, 95, nil, "did not shrink", nil},
-		"the same, while the backlog became smaller": {"recovered", 45, 105, nil, "", nil},
-		"not back, and the backlog became smaller":   {"undecided", -1, 105, nil, "", nil},
-		"not back, and the backlog stayed":           {"undecided", -1, 100, nil, "did not shrink", nil},
-		"messages whose attempts were used up":       {"recovered", 12, 100, func(r *result.Result) { r.Messages.Parked = 7 }, "7 messages were parked", nil},
+		"nothing is felt":                        {"stable", 0, 100, nil, "", nil},
+		"back under load":                        {"recovered", 12, 100, nil, "", nil},
+		"metastable":                             {"metastable", -1, 3, nil, "metastable", nil},
+		"back after the load, for a retry delay": {"recovered", 45, 100, nil, "", nil},
+		"not back, and the backlog grew":         {"undecided", -1, 95, nil, "did not shrink", nil},
+		"not back for longer than the objective": {"undecided", -1, 105, func(r *result.Result) {
+			r.RetryStorm.RecoveryAtLeastSeconds = result.Number(30)
+		}, "does not hold (observed more than 30.0 s)", nil},
+		"not back, and the load ended before the objective": {"undecided", -1, 105, func(r *result.Result) {
+			r.RetryStorm.RecoveryAtLeastSeconds = result.Number(19)
+		}, "", search.ErrUndecided},
+		"not back, and the backlog became smaller": {"undecided", -1, 105, nil, "", nil},
+		"not back, and the backlog stayed":         {"undecided", -1, 100, nil, "did not shrink", nil},
+		"messages whose attempts were used up":     {"recovered", 12, 100, func(r *result.Result) { r.Messages.Parked = 7 }, "7 messages were parked", nil},
 		"messages that were parked for what is in them": {"recovered", 12, 100, func(r *result.Result) {
 			r.Messages.Parked, r.Messages.ParkedByReason = 7, map[string]int64{"bad-json": 7}
 		}, "", nil},
@@ -367,5 +373,14 @@ func TestShortenedRunFailsItsRate(t *testing.T) {
 	r.Run.Shortened = &result.Shortened{Reason: "why"}
 	if p, err := (search.Rate{}).Judge(r, &result.Series{}, nil, 100); err != nil || p.Holds || !p.Decisive || p.Because != "why" {
 		t.Errorf("%+v, %v; want a decisive failure", p, err)
+	}
+}
+
+func TestOutage_loadOutlastsRecoveryObjective(t *testing.T) {
+	t.Parallel()
+	goal := search.Outage{Profile: &profile.Profile{}, SLOs: objective(t, "retry_storm.recovery_seconds<60s")}
+	p := goal.ProfileFor(1)
+	if after := p.Load.Duration - p.Faults[0].From - p.Faults[0].For; after.Seconds() <= 60 {
+		t.Errorf("%v of load follow the outage, which cannot decide the objective", after)
 	}
 }

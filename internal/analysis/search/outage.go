@@ -3,10 +3,11 @@ package search
 import (
 	"fmt"
 	"math"
-	"slices"
+	"strings"
 	"time"
 
 	"spillway/internal/analysis/stats"
+	"spillway/internal/observe/storm"
 	"spillway/internal/profile"
 	"spillway/internal/result"
 )
@@ -14,9 +15,10 @@ import (
 // Outage is the Goal of finding the longest survived outage. An outage is survived if the retries
 // it caused subside under continued load, and no message is parked because of it.
 type Outage struct {
-	Profile *profile.Profile // sets the load
-	Fault   profile.Fault    // the fault whose duration is varied
-	Delays  []time.Duration  // delays of the retry queues of a user's service; built-in tiers are in Profile
+	Profile *profile.Profile    // sets the load
+	Fault   profile.Fault       // the fault whose duration is varied
+	Delays  []time.Duration     // delays of the retry queues of a user's service; built-in tiers are in Profile
+	SLOs    []profile.Threshold // the objectives, of which those on the recovery time need load to be decided
 }
 
 // Outage durations.
@@ -53,15 +55,25 @@ const (
 
 // ProfileFor returns the profile that tests an outage of the given length. Afterwards the load
 // continues for three times the outage, and at least until the last message that failed in it can
-// have returned from its retry tier.
+// have returned from its retry tier, and until the objectives on the recovery time are decided.
 func (o Outage) ProfileFor(seconds float64) *profile.Profile {
 	p := *o.Profile
 	fault := o.Fault
 	fault.From = leadIn
 	fault.For = time.Duration(seconds * float64(time.Second))
 	p.Faults = []profile.Fault{fault}
-	p.Load.Duration = leadIn + fault.For + restartTime + max(loadAfterFactor*(fault.For+restartTime), o.longestWait(fault.For)) + recoveryHold
+	p.Load.Duration = leadIn + fault.For + restartTime + max(loadAfterFactor*(fault.For+restartTime), o.longestWait(fault.For), o.recoveryLimit()) + recoveryHold
 	return &p
+}
+
+// recoveryLimit returns the highest recovery time that an objective names, or 0.
+func (o Outage) recoveryLimit() (limit time.Duration) {
+	for _, slo := range o.SLOs {
+		if strings.HasSuffix(slo.Path, ".recovery_seconds") {
+			limit = max(limit, time.Duration(slo.Value*float64(time.Second)))
+		}
+	}
+	return limit
 }
 
 // longestWait returns how long a message can stay in its tier after the outage, if it failed
@@ -95,12 +107,11 @@ func (o Outage) Judge(r *result.Result, s *result.Series, slos []profile.Thresho
 		return probe, fmt.Errorf("run %s %w: no fault took effect", r.Run.ID, ErrUndecided)
 	}
 	probe.RecoverySeconds = r.RetryStorm.RecoverySeconds
-	outageEnd := r.Faults[0].EndSeconds
 	switch {
 	case r.RetryStorm.Outcome == result.StormMetastable:
 		probe.markFailed("metastable: retries kept goodput low after the outage")
-	case !recoveredUnderLoad(r, outageEnd):
-		probe.RemainingDrainSeconds = remainingDrain(s, outageEnd)
+	case probe.RecoverySeconds == nil:
+		probe.RemainingDrainSeconds = remainingDrain(s, r.Faults[0].EndSeconds)
 		if probe.RemainingDrainSeconds == nil {
 			probe.markFailed("the backlog did not shrink while the load continued")
 		}
@@ -111,31 +122,30 @@ func (o Outage) Judge(r *result.Result, s *result.Series, slos []profile.Thresho
 // FailsEarly returns false, because an outage can be judged only once its retries have returned.
 func (Outage) FailsEarly(*result.Series, float64) bool { return false }
 
-// recoveredUnderLoad reports whether the system recovered before the load ended. outageEnd is in
-// seconds.
-func recoveredUnderLoad(r *result.Result, outageEnd float64) bool {
-	recovery := r.RetryStorm.RecoverySeconds
-	return recovery != nil && slices.ContainsFunc(r.Phases, func(p result.Phase) bool { return p.Name == phaseLoad && outageEnd+*recovery <= p.EndSeconds })
-}
-
 // shrinkAlpha is the significance level of the test for a shrinking backlog.
 const shrinkAlpha = 0.05
 
 // remainingDrain returns the seconds that the backlog would need to drain after the end of the
 // load, or nil if it did not shrink significantly. This credits highly utilised workers, which may
-// need longer than the run lasts and still recover. The drain rate is that of the second half of
-// the time between the end of the outage and the end of the load.
+// need longer than the run lasts and still recover. The test is on the second half of the time
+// between the end of the outage and the end of the load.
 func remainingDrain(s *result.Series, outageEnd float64) *float64 {
 	after := netDrained(s, outageEnd)
 	lowerBound, _ := stats.MeanBounds(after[len(after)/2:], shrinkAlpha, shrinkAlpha)
 	if !(lowerBound > 0) {
 		return nil
 	}
+	var samples []storm.Sample
 	backlog := 0.0
-	for _, x := range netDrained(s, 0) {
-		backlog -= x
+	for second, drained := range netDrained(s, 0) {
+		backlog -= drained
+		samples = append(samples, storm.Sample{At: time.Duration(second) * time.Second, Queued: int(math.Round(backlog))})
 	}
-	return result.Number(max(0, backlog) / stats.Mean(after[len(after)/2:]))
+	remaining, ok := storm.RemainingDrain(samples[len(samples)-len(after):])
+	if !ok {
+		return nil
+	}
+	return result.Seconds(remaining.Round(time.Millisecond))
 }
 
 // netDrained returns, for each second of the load after the given time, the messages completed

@@ -309,7 +309,9 @@ func judgeCommon(r *result.Result, slos []profile.Threshold, value float64) (Pro
 	}
 	for _, o := range result.Evaluate(slos, r) {
 		switch {
-		case o.Observed == nil && o.Word == "":
+		case o.Undecided:
+			return probe, fmt.Errorf("run %s %w: %s", r.Run.ID, ErrUndecided, o.UndecidedText())
+		case !o.Decided():
 			return probe, fmt.Errorf("run %s %w: %s has no samples", r.Run.ID, ErrUndecided, o.Expression)
 		case !o.OK:
 			probe.markFailed("%s does not hold (observed %s)%s", o.Expression, o.Text(), whyParked(r, o.Expression))

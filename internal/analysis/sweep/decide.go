@@ -149,10 +149,10 @@ func (r *Report) areFinalistsEquivalent(c *compare.Comparison) bool {
 	})
 }
 
-// countFailed counts the runs that missed a threshold or an expectation.
+// countFailed counts the runs that missed a threshold or an expectation, or left one undecided.
 func countFailed(runs []*result.Result) (n int) {
 	for _, r := range runs {
-		if r.Verdict == result.Fail && !r.BrokeGuarantee() { // a broken guarantee is reported separately
+		if r.Unmet() && !r.BrokeGuarantee() { // a broken guarantee is reported separately
 			n++
 		}
 	}

@@ -23,7 +23,7 @@ func isNoisy(r *result.Result) bool { return compare.BusyOf(r).Noisy > 0 }
 // rulesOut reports whether a run makes its cell ineligible, unless it is outvoted.
 func rulesOut(r *result.Result) bool {
 	n, _ := messagesGivenUp(r)
-	return r.Verdict == result.Fail || n > 0
+	return r.Unmet() || n > 0
 }
 
 // noiseMayExplain reports whether noise may be why a run rules out its cell. The run must be noisy,

@@ -180,7 +180,7 @@ func (r *Report) judgeEligibility(row *Row, runs []*result.Result) {
 		}
 		row.countGivenUp(run)
 		row.Broken = row.Broken || run.BrokeGuarantee()
-		row.failed = row.failed || run.Verdict == result.Fail
+		row.failed = row.failed || run.Unmet()
 	}
 	row.tooBusy = len(runs) > 0 && compare.BusyOf(runs...).Invalid == len(runs)
 	for i, o := range r.Objectives {

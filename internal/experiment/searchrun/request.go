@@ -21,6 +21,7 @@ type Request struct {
 	Longest time.Duration // the longest outage to test
 	Rates   []float64     // at which to search for the outage; nil is the profile's own
 	Sets    []string      // the --set arguments, which may fix the length of the runs
+	SLOs    []profile.Threshold
 
 	// Load returns the user's profile with further settings, and adds its files to Files.
 	Load  func(sets ...profile.Set) (*profile.Profile, error)
@@ -59,7 +60,7 @@ func (r *Request) Searches() ([]*search.Search, error) {
 		if err != nil {
 			return nil, err
 		}
-		searches = append(searches, search.ForOutage(search.Outage{Profile: p, Fault: fault, Delays: r.retryDelays(p)}, r.Longest))
+		searches = append(searches, search.ForOutage(search.Outage{Profile: p, Fault: fault, Delays: r.retryDelays(p), SLOs: r.SLOs}, r.Longest))
 	}
 	return searches, nil
 }

@@ -217,7 +217,7 @@ func (r *Runner) Meter() *storm.Meter { return r.meter }
 func (r *Runner) ObserveView(v ledger.View) {
 	r.maxRetryDebt = max(r.maxRetryDebt, v.RetryDebt)
 	if len(r.Profile.Faults) > 0 {
-		r.storm.Sample(storm.Sample{At: v.At, Age: v.Unsettled, Debt: v.RetryDebt})
+		r.storm.Sample(storm.Sample{At: v.At, Age: v.Unsettled, Debt: v.RetryDebt, Queued: v.Pending + v.Backlog + v.Held})
 		r.reconnects.observe(v.At, r.Links.Reconnects())
 	}
 }

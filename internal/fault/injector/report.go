@@ -56,33 +56,24 @@ func evidenceText(evidence []fault.Evidence) string {
 	return " (" + strings.Join(pairs, ", ") + ")"
 }
 
-// faultsAndWorstStorm returns the result of each fault, with its retry storm, and the worst of these storms: the
-// one with the largest area (see storm.Storm), then the longest recovery. The worst storm's
-// amplification and size cover the whole run, and are set even without faults.
+// faultsAndWorstStorm returns the result of each fault, with its retry storm, and the worst of these
+// storms; see compareStorms. The worst storm's amplification and size cover the whole run, and are set even without faults.
 func (r *Runner) faultsAndWorstStorm(o *lifecycle.Outcome, res *result.Result) ([]result.Fault, result.Storm) {
 	amplification := r.amplification()
 	observed := r.Observed()
 	worst := result.Storm{Amplification: amplification}
-	var worstArea, worstRecovery float64 = -1, -1
 	windows := r.timeline.Windows()
 	faults := make([]result.Fault, len(windows))
 	spans := make([]storm.Window, len(windows))
 	for i, w := range windows {
-		spans[i] = storm.Window{Start: w.Start, End: w.End, LoadStart: lifecycle.LeadTime, LoadEnd: o.OfferedUntil, RunEnd: drainEnd(o, res), Drained: o.Drained}
+		spans[i] = r.stormWindow(w, o, res)
 	}
 	for i, measured := range r.analyseStorms(o, spans) {
 		s := stormOf(measured, observed)
 		s.Amplification = amplification
 		s.SizePerSecond = s.PeakReturnsPerSecond
 		faults[i] = faultResult(windows[i], &s)
-		area := measured.AreaMessages
-		recovery := orNoRecovery(s.RecoverySeconds)
-		if s.AreaMessages == nil {
-			area = 0
-		}
-		if area > worstArea || (area == worstArea && recovery > worstRecovery) {
-			worstArea = area
-			worstRecovery = recovery
+		if i == 0 || compareStorms(&s, &worst) > 0 {
 			worst = s
 		}
 	}
@@ -99,6 +90,38 @@ func (r *Runner) faultsAndWorstStorm(o *lifecycle.Outcome, res *result.Result) (
 	return faults, worst
 }
 
+func (r *Runner) stormWindow(w fault.Window, o *lifecycle.Outcome, res *result.Result) storm.Window {
+	span := storm.Window{
+		Start:     w.Start,
+		End:       w.End,
+		LoadStart: lifecycle.LeadTime,
+		LoadEnd:   o.OfferedUntil,
+		RunEnd:    drainEnd(o, res),
+		Drained:   o.Drained,
+		MaxRate:   r.Profile.MaxAttemptRate(),
+	}
+	if r.Profile.Load.BacklogOnly() { // nothing arrives, so the drain is like the load
+		span.LoadEnd = span.RunEnd
+	}
+	return span
+}
+
+// compareStorms orders storms from mild to severe. One without a recovery is worse than any with one,
+// so that a threshold on the run's recovery cannot pass while a fault has none. Then the larger area
+// is worse (see storm.Storm), and then the longer recovery.
+func compareStorms(a, b *result.Storm) int {
+	return cmp.Or(
+		cmp.Compare(severityOf(a), severityOf(b)),
+		cmp.Compare(result.OrZero(a.RecoveryAtLeastSeconds), result.OrZero(b.RecoveryAtLeastSeconds)),
+		cmp.Compare(result.OrZero(a.AreaMessages), result.OrZero(b.AreaMessages)),
+		cmp.Compare(result.OrZero(a.RecoverySeconds), result.OrZero(b.RecoverySeconds)),
+	)
+}
+
+func severityOf(s *result.Storm) int {
+	return slices.Index([]string{result.StormUndecided, result.StormMetastable}, s.Outcome)
+}
+
 // analyseStorms measures the storm of each window. For a user's service it takes the age of the oldest
 // message from o.History. That age also falls when messages are lost, so a run with losses never
 // counts as recovered.
@@ -112,21 +135,12 @@ func (r *Runner) analyseStorms(o *lifecycle.Outcome, windows []storm.Window) []s
 	}
 	all := storm.AnalyseAll(series, windows)
 	for i := range all {
-		if o.Account.Lost > 0 && all[i].Outcome == storm.Recovered {
+		if o.Account.Lost > 0 && all[i].Outcome != storm.Stable && all[i].Outcome != storm.Metastable {
 			all[i].Outcome = storm.Undecided
+			all[i].LoadEndedFirst = false // more load would not bring the messages back
 		}
 	}
 	return all
-}
-
-// noRecovery is the recovery time used in comparisons when there was no recovery.
-const noRecovery = 1e18
-
-func orNoRecovery(x *float64) float64 {
-	if x == nil {
-		return noRecovery
-	}
-	return *x
 }
 
 func stormOf(s storm.Storm, observed result.Observed) result.Storm {
@@ -142,6 +156,12 @@ func stormOf(s storm.Storm, observed result.Observed) result.Storm {
 	}
 	if s.HasRecovered() {
 		out.RecoverySeconds = result.Seconds(s.Recovery)
+	}
+	if s.LoadEndedFirst {
+		out.RecoveryAtLeastSeconds = result.Seconds(s.UnderLoad)
+	}
+	if s.LoadEndedFirst && s.Estimate > 0 {
+		out.RecoveryEstimateSeconds = result.Seconds(s.Estimate)
 	}
 	return out
 }

@@ -79,7 +79,7 @@ func (r *Recorder) Sample(s Sample) {
 
 // mergeMax merges two samples into their maximums, at the time of the later one.
 func mergeMax(a, b Sample) Sample {
-	return Sample{At: b.At, Age: max(a.Age, b.Age), Debt: max(a.Debt, b.Debt)}
+	return Sample{At: b.At, Age: max(a.Age, b.Age), Debt: max(a.Debt, b.Debt), Queued: max(a.Queued, b.Queued)}
 }
 
 // Series returns a copy of what was collected so far.

@@ -23,7 +23,8 @@ const (
 	// Stable: the oldest age and the retry debt (messages in retry tiers) stayed within their
 	// bounds, during and after the fault.
 	Stable Outcome = "stable"
-	// Recovered: age and debt returned to their bounds and stayed there.
+	// Recovered: age and debt returned to their bounds and stayed there. That happened under load, or
+	// only retry delays remained when the load ended.
 	Recovered Outcome = "recovered"
 	// Metastable: load continued for at least three times the fault's length after it ended, and
 	// goodput did not recover.
@@ -50,6 +51,9 @@ type Window struct {
 	RunEnd             time.Duration
 	Next               time.Duration // start of the next fault, or 0; a breach after it counts against that fault if this one was stable
 	Drained            bool          // nothing was unsettled at RunEnd, so a recovery just before it need not last for holdFor
+	MaxRate            float64       // attempts per second that the consumers cannot exceed; 0 if no such limit is known
+
+	lastFaultEnd time.Duration // when the last fault of the run ended
 }
 
 // Storm is the analysis of one fault window.
@@ -63,6 +67,11 @@ type Storm struct {
 	AreaMessages         float64       // excess over capacity: sum over bins of (arrivals + returns - capacity) where positive
 	Recovery             time.Duration // from the end of the fault until the bounds hold; see HasRecovered
 	Outcome              Outcome
+
+	// LoadEndedFirst is set if the outcome is Undecided and the bounds were exceeded, and so are the two times.
+	LoadEndedFirst bool
+	UnderLoad      time.Duration // from the end of the fault to the end of the load; the recovery takes longer
+	Estimate       time.Duration // the recovery time under further load; 0 without an estimate
 }
 
 // Series is the data of a Recorder: bins of equal width from offset 0, and samples in time order.
@@ -76,13 +85,14 @@ type Series struct {
 
 // Sample is the state of the system at an instant.
 type Sample struct {
-	At   time.Duration
-	Age  time.Duration // age of the oldest unsettled message
-	Debt int           // messages in retry tiers
+	At     time.Duration
+	Age    time.Duration // age of the oldest unsettled message
+	Debt   int           // messages in retry tiers
+	Queued int           // the other unsettled messages: in the producer, the work queue or a consumer
 }
 
 // Analyse measures the window of the only fault of a run.
-func Analyse(s Series, w Window) Storm { return s.analyse(w, calmBefore(w)) }
+func Analyse(s Series, w Window) Storm { return AnalyseAll(s, []Window{w})[0] }
 
 // interval is a time range of a run.
 type interval struct{ from, until time.Duration }
@@ -101,7 +111,10 @@ func AnalyseAll(s Series, windows []Window) []Storm {
 		if nth == 0 {
 			calm = calmBefore(w)
 		}
-		w.Next = nextAfter(w, windows)
+		w.Next = cmp.Or(nextAfter(w, windows), w.Next)
+		for _, other := range windows {
+			w.lastFaultEnd = max(w.lastFaultEnd, other.End)
+		}
 		out[i] = s.analyse(w, calm)
 		if calm.from == calm.until && out[i].HasRecovered() {
 			calm = interval{w.End + out[i].Recovery, w.Next}
@@ -137,9 +150,15 @@ func (s Storm) HasRecovered() bool { return s.Outcome == Stable || s.Outcome == 
 func (s Series) analyse(w Window, calm interval) Storm {
 	out := Storm{BaselinePerSecond: s.baseline(w)}
 	out.CapacityPerSecond = max(out.BaselinePerSecond, float64(slices.Max(append([]int{0}, s.Goodput...))))
-	recovered := s.findRecovery(w, s.boundsOf(calm))
+	b := s.boundsOf(calm, out.BaselinePerSecond)
+	recovered := s.findRecovery(w, b)
 	out.Recovery = max(0, recovered.at-w.End)
-	out.Outcome = s.outcome(w, recovered, out.BaselinePerSecond)
+	out.Outcome = s.outcome(w, b, recovered, out.BaselinePerSecond)
+	if exceeded, seen := s.lastExceeded(w, b); seen && out.Outcome == Undecided {
+		out.LoadEndedFirst = true
+		out.UnderLoad = max(0, min(w.LoadEnd, exceeded)-w.End)
+		out.Estimate = s.estimateRecovery(w, b, recovered, out.BaselinePerSecond)
+	}
 	until := recovered.at
 	if !recovered.found {
 		until = w.RunEnd
@@ -206,87 +225,26 @@ func synchronisation(bins []int, peak int) float64 {
 	return float64(peak) * float64(last-first+1) / float64(total)
 }
 
-// bounds are the levels to which the system has to return.
-type bounds struct {
-	age  time.Duration
-	debt int
-}
-
-func (b bounds) hold(s Sample) bool { return s.Age <= b.age && s.Debt <= b.debt }
-
-// boundsOf derives the bounds from the samples of the calm period.
-func (s Series) boundsOf(calm interval) bounds {
-	samples := s.between(calm.from, calm.until)
-	ages := make([]time.Duration, 0, len(samples))
-	b := bounds{age: ageFloor}
-	for _, sample := range samples {
-		ages = append(ages, sample.Age)
-		b.debt = max(b.debt, sample.Debt)
-	}
-	if len(ages) > 0 {
-		slices.Sort(ages)
-		b.age = max(ageFloor, ageFactor*ages[(len(ages)*99+99)/100-1]) // the nearest rank, as in the result's ages
-	}
-	return b
-}
-
-// recovery is the time at which the system was back within its bounds.
-type recovery struct {
-	at            time.Duration
-	found         bool
-	neverExceeded bool // the bounds held from this fault's start until the next fault
-}
-
-// findRecovery finds the earliest instant after the fault from which the bounds hold for at least
-// holdFor. If they were never exceeded, it keeps checking until the next fault starts, because some
-// effects are delayed.
-func (s Series) findRecovery(w Window, b bounds) recovery {
-	during := s.between(w.Start, w.End)
-	neverExceeded := !slices.ContainsFunc(during, func(x Sample) bool { return !b.hold(x) })
-	r := recovery{at: w.End, found: true, neverExceeded: neverExceeded}
-	after := s.between(w.End, w.RunEnd+1)
-	for _, sample := range after {
-		if r.neverExceeded && w.belongsToNext(sample.At) {
-			return r
-		}
-		switch {
-		case !b.hold(sample):
-			r = recovery{}
-		case !r.found:
-			r = recovery{at: sample.At, found: true}
-		}
-		if r.found && !r.neverExceeded && sample.At-r.at >= holdFor {
-			return r
-		}
-	}
-	switch {
-	case !r.found && w.Drained: // the last message was settled between two samples
-		return recovery{at: w.RunEnd, found: true}
-	case r.found && !w.Drained && w.RunEnd-r.at < holdFor:
-		return recovery{}
-	default:
-		return r
-	}
-}
-
-// belongsToNext reports whether an instant is attributed to the next fault.
-func (w Window) belongsToNext(at time.Duration) bool {
-	return w.Next > 0 && at >= max(w.Next, w.End+holdFor)
-}
-
-func (s Series) outcome(w Window, r recovery, baseline float64) Outcome {
+func (s Series) outcome(w Window, b bounds, r recovery, baseline float64) Outcome {
 	switch {
 	case r.found && r.neverExceeded:
 		return Stable
-	case r.found && r.at <= w.LoadEnd:
+	case r.found && s.metUnderLoad(w, b, r):
 		return Recovered
-	case w.LoadEnd-w.End >= loadFactor*(w.End-w.Start) && s.lastGoodput(w) < goodputShare*baseline:
+	case s.goodputStayedLow(w, baseline):
 		return Metastable // even if it recovered after the load ended
-	case r.found:
+	case r.found && s.onlyDelaysRemained(w, b, r, baseline):
 		return Recovered
 	default:
 		return Undecided
 	}
+}
+
+// goodputStayedLow reports whether messages arrived for long enough after the fault, and too few
+// took effect.
+func (s Series) goodputStayedLow(w Window, baseline float64) bool {
+	longEnough := w.LoadEnd-w.End >= loadFactor*(w.End-w.Start)
+	return longEnough && s.rate(w.End, w.LoadEnd) > 0 && s.lastGoodput(w) < goodputShare*baseline
 }
 
 // lastGoodput returns the effects per second over the second half of the load after the fault,
@@ -318,7 +276,7 @@ func (s Series) bins(counts []int, from, until time.Duration) []int {
 
 // between returns the samples taken in [from, until).
 func (s Series) between(from, until time.Duration) []Sample {
-	compareTime := func(x Sample, t time.Duration) int { return int(x.At - t) }
+	compareTime := func(x Sample, t time.Duration) int { return cmp.Compare(x.At, t) }
 	first, _ := slices.BinarySearchFunc(s.Samples, from, compareTime)
 	end, _ := slices.BinarySearchFunc(s.Samples, until, compareTime)
 	if first >= end {

@@ -167,17 +167,17 @@ func TestOutcomes(t *testing.T) {
 			p.series.Goodput = fill(fill(p.series.Goodput, 10, 39, 110), 39, 40, 0)
 		}, storm.Undecided, 0},
 		"back 5 s before the end of the run: held long enough": {func(p *path) {
-			p.level(10*sec, 45*sec, sec, 0)
+			p.level(10*sec, 45*sec, sec, 1)
 		}, storm.Recovered, 30 * sec},
 		"back 4 s before the end of the run: not held long enough": {func(p *path) {
-			p.level(10*sec, 46*sec, sec, 0)
+			p.level(10*sec, 46*sec, sec, 1)
 		}, storm.Undecided, 0},
 		"back 4 s before the end of a run that was drained: holds for ever": {func(p *path) {
-			p.level(10*sec, 46*sec, sec, 0)
+			p.level(10*sec, 46*sec, sec, 1)
 			p.window.Drained = true
 		}, storm.Recovered, 31 * sec},
 		"out of bounds at the last look, and drained then: back at the end": {func(p *path) {
-			p.level(10*sec, 50*sec, sec, 0)
+			p.level(10*sec, 50*sec, sec, 1)
 			p.window.Drained = true
 		}, storm.Recovered, 35 * sec},
 		"back only when nothing was offered any more, with goodput gone until then: metastable": {func(p *path) {

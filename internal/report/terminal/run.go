@@ -115,7 +115,9 @@ func caveatFields(r *result.Result, problems []result.Problem) []Field {
 // uncheckedFields says how to make the checks that the headline names. An unknown threshold is among
 // the problems.
 func uncheckedFields(r *result.Result) []Field {
-	unknown := slices.DeleteFunc(r.Checks.With(result.CheckUnknown), func(c result.Check) bool { return c.Evidence == result.NotMeasured })
+	unknown := slices.DeleteFunc(r.Checks.With(result.CheckUnknown), func(c result.Check) bool {
+		return c.Evidence == result.NotMeasured || r.Threshold(c.Name).Undecided
+	})
 	return numberedFields("Not checked", unknown.Reasons(), 2, true)
 }
 
@@ -163,7 +165,9 @@ func warningFields(r *result.Result) []Field {
 
 // hasNoisyTimings reports whether a verdict stands although the timings are distorted. For an
 // invalid run, the noise is among the problems.
-func hasNoisyTimings(r *result.Result) bool { return r.Verdict != result.Invalid && r.Noise() != "" }
+func hasNoisyTimings(r *result.Result) bool {
+	return (r.Verdict != result.Invalid || r.OnlyUndecided()) && r.Noise() != ""
+}
 
 func machineField(r *result.Result) Field {
 	switch {

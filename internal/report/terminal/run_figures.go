@@ -260,11 +260,13 @@ func faultFields(r *result.Result) []Field {
 	if _, shortened := r.TimeScale(); shortened || len(faults) > 1 {
 		worst.Lines = 2
 	}
+	worst.Whole = faults[0].Storm.LoadEndedFirst() // the estimate comes last
+	measure := Field{Label: "Recovery", Text: r.RecoveryAdvice(), Lines: 1, Whole: true}
 	if len(faults) == 1 {
-		return []Field{worst}
+		return []Field{worst, measure}
 	}
 	worst.Text = "(worst of " + result.CountText(int64(len(faults))) + ") " + worst.Text
-	return []Field{worst, {Text: "(next) " + faultText(r, &faults[1])}}
+	return []Field{worst, {Text: "(next) " + faultText(r, &faults[1])}, measure}
 }
 
 func faultText(r *result.Result, f *result.Fault) string {
@@ -278,8 +280,10 @@ func faultText(r *result.Result, f *result.Fault) string {
 		return text + "; did not recover (metastable)"
 	case storm.RecoverySeconds != nil:
 		return text + "; recovered in " + r.RecoveryText(storm)
+	case storm.LoadEndedFirst():
+		return text + "; " + r.UnknownRecoveryText(storm)
 	default:
-		return text + "; the load ended before recovery"
+		return text + "; no recovery was seen"
 	}
 }
 

@@ -25,6 +25,7 @@ func calmService(t *testing.T) *result.Result {
 	r.RetryStorm = result.Storm{Amplification: result.Number(1), SizePerSecond: result.Number(0)}
 	r.Stages = &result.Stages{Total: result.Number(4.2), Ready: result.Number(4), Unseen: result.Number(0.2)}
 	r.Bottleneck = &result.Bottleneck{Name: result.BottleneckNone}
+	r.Signals.BlockedSeconds = result.Number(0)
 	return r
 }
 

@@ -115,15 +115,11 @@ func (s *summary) writeThresholds() {
 	}
 	s.section("Thresholds")
 	for _, t := range s.r.Thresholds {
-		word := "missed"
 		observed := result.NotMeasured
-		if t.OK {
-			word = "met"
-		}
 		if text := t.Text(); text != "" {
 			observed = "observed " + result.Plain(text)
 		}
-		s.printf("  %-8s %s, %s\n", word, result.Plain(t.Expression), observed)
+		s.printf("  %-8s %s, %s\n", t.Status(), result.Plain(t.Expression), observed)
 	}
 }
 

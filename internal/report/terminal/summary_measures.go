@@ -160,6 +160,9 @@ func stormOutcome(r *result.Result, storm *result.Storm) string {
 	if storm.RecoverySeconds != nil {
 		text += " after " + r.RecoveryText(storm)
 	}
+	if storm.LoadEndedFirst() {
+		text += ": " + r.UnknownRecoveryText(storm)
+	}
 	return text
 }
 

@@ -136,7 +136,7 @@ func (s *system) resultOf(p *profile.Profile, o *sim.Outcome) *result.Result {
 		}
 	}
 	if len(s.Outages) > 0 {
-		r.RetryStorm = s.worstStorm(o, loadEnd)
+		r.RetryStorm = s.worstStorm(o, loadEnd, p.MaxAttemptRate())
 	}
 	return r
 }
@@ -197,7 +197,7 @@ func ageOf(o *sim.Outcome, age func(*sim.Step) time.Duration) *result.Age {
 
 // worstStorm analyses each outage as a real run does, and returns the one with the longest
 // recovery. See package storm.
-func (s *system) worstStorm(o *sim.Outcome, loadEnd time.Duration) result.Storm {
+func (s *system) worstStorm(o *sim.Outcome, loadEnd time.Duration, maxRate float64) result.Storm {
 	series := seriesOf(o)
 	var worst result.Storm
 	windows := make([]storm.Window, len(s.Outages))
@@ -208,6 +208,7 @@ func (s *system) worstStorm(o *sim.Outcome, loadEnd time.Duration) result.Storm 
 			LoadEnd: loadEnd,
 			RunEnd:  o.End,
 			Drained: o.Left == 0,
+			MaxRate: maxRate,
 		}
 	}
 	for _, m := range storm.AnalyseAll(series, windows) {
@@ -242,7 +243,7 @@ func seriesOf(o *sim.Outcome) storm.Series {
 	for i := range o.Steps {
 		step := &o.Steps[i]
 		out.Goodput[time.Duration(i)*o.Step/time.Second] += int(step.Applied)
-		out.Samples = append(out.Samples, storm.Sample{At: step.At, Age: step.Age, Debt: int(step.Waiting)})
+		out.Samples = append(out.Samples, storm.Sample{At: step.At, Age: step.Age, Debt: int(step.Waiting), Queued: int(step.Ready + step.Unacked)})
 	}
 	return out
 }

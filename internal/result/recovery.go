@@ -1,0 +1,142 @@
+package result
+
+import (
+	"fmt"
+	"math"
+	"reflect"
+	"slices"
+	"strings"
+
+	"spillway/internal/profile"
+)
+
+// This file has what follows from a recovery that was not measured, because the load ended first.
+
+// LoadEndedFirst reports whether the recovery time is unknown for lack of load. s may be nil.
+func (s *Storm) LoadEndedFirst() bool { return s != nil && s.RecoveryAtLeastSeconds != nil }
+
+// UnknownRecoveryText says what is known of such a recovery.
+func (r *Result) UnknownRecoveryText(s *Storm) string {
+	text := "not recovered when the load ended " + DurationText(*s.RecoveryAtLeastSeconds) + " later"
+	if *s.RecoveryAtLeastSeconds < ageSampleSeconds {
+		text = "recovery is unknown, since the load ended with the fault"
+	}
+	if estimate := s.RecoveryEstimateSeconds; estimate != nil {
+		return text + "; estimated under load: " + DurationText(*estimate) + InProduction(r.scaledRecovery(*estimate))
+	}
+	return text + "; no drain rate was seen to estimate it from"
+}
+
+const (
+	// estimateMargin lengthens an estimated recovery, whose drain rate may rest on few samples.
+	estimateMargin = 1.5
+	// recoveryHoldSeconds is how long a recovery must last, and metastableLoads for how many lengths of
+	// a fault the load must go on to show that there is none. See package storm.
+	recoveryHoldSeconds = 5
+	metastableLoads     = 3
+)
+
+// DurationToRecover returns the load.duration that would measure every recovery of the run, such as
+// "103s", or "" if all were measured.
+func (r *Result) DurationToRecover() string {
+	i := slices.IndexFunc(r.Phases, func(p Phase) bool { return p.Name == "load" })
+	needed := 0.0
+	for _, f := range r.Faults {
+		if i < 0 || !f.Storm.LoadEndedFirst() {
+			continue
+		}
+		after := estimateMargin * OrZero(f.Storm.RecoveryEstimateSeconds)
+		if after == 0 {
+			drained := r.Phases[len(r.Phases)-1].EndSeconds - f.EndSeconds
+			after = max(metastableLoads*(f.EndSeconds-f.StartSeconds), 2*drained)
+		}
+		needed = max(needed, f.EndSeconds-r.Phases[i].StartSeconds+after+recoveryHoldSeconds)
+	}
+	if needed == 0 {
+		return ""
+	}
+	return fmt.Sprintf("%.0fs", math.Ceil(needed))
+}
+
+// RecoveryFix says how to measure the recoveries of the run, or is "" if all were measured.
+func (r *Result) RecoveryFix() string {
+	if duration := r.DurationToRecover(); duration != "" {
+		return "set load.duration=" + duration + " to measure the recovery"
+	}
+	return ""
+}
+
+// RecoveryAdvice is RecoveryFix, unless that is the fix of the run's first problem.
+func (r *Result) RecoveryAdvice() string {
+	if problems := r.Problems(); len(problems) > 0 && problems[0].Fix == r.RecoveryFix() {
+		return ""
+	}
+	return r.RecoveryFix()
+}
+
+// unknownRecoveryAt returns the storm whose recovery time or outcome is at a path, if its load ended
+// first. Otherwise it returns nil.
+func (r *Result) unknownRecoveryAt(path string) *Storm {
+	owner := strings.TrimSuffix(strings.TrimSuffix(path, ".recovery_seconds"), ".outcome")
+	if typeAt(owner) != reflect.TypeFor[Storm]() {
+		return nil
+	}
+	v := reflect.Indirect(r.find(owner))
+	if !v.IsValid() {
+		return nil
+	}
+	if s, _ := v.Interface().(Storm); s.LoadEndedFirst() {
+		return &s
+	}
+	return nil
+}
+
+// judgeUnknownRecovery evaluates a threshold on a storm whose load ended first. The recovery takes
+// longer than the time under load, which decides some thresholds. The others are undecided.
+func judgeUnknownRecovery(t profile.Threshold, s *Storm) ThresholdOutcome {
+	out := ThresholdOutcome{Expression: t.Text}
+	if t.Word != "" {
+		out.Word = s.Outcome
+		out.OK = t.Word == s.Outcome
+		out.Undecided = t.Word == StormRecovered || t.Word == StormMetastable
+		return out
+	}
+	out.AtLeast = s.RecoveryAtLeastSeconds
+	out.Undecided = *out.AtLeast < t.Value
+	out.OK = !out.Undecided && strings.HasPrefix(t.Op, ">")
+	return out
+}
+
+// OnlyUndecided reports whether the run is invalid for nothing but an undecided threshold. Its other
+// figures are then as good as those of any run.
+func (r *Result) OnlyUndecided() bool {
+	return r.invalidOnlyBy(func(f Finding) bool { return f.Code == CodeThreshold })
+}
+
+// Unmet reports whether the run failed, or left a threshold undecided. Such a run must not rank above
+// one that was long enough to fail.
+func (r *Result) Unmet() bool { return r.Verdict == Fail || r.OnlyUndecided() }
+
+// discountLateRecoveries corrects a result of 17cc3199 or earlier, which counted a recovery after the
+// load. It does not say whether only retry delays remained, so every such time becomes unknown. The
+// stored verdict and thresholds stay.
+func (r *Result) discountLateRecoveries() {
+	i := slices.IndexFunc(r.Phases, func(p Phase) bool { return p.Name == "load" })
+	if i < 0 || OrZero(r.Rates.Offered) == 0 {
+		return
+	}
+	loadEnd := r.Phases[i].EndSeconds
+	for _, f := range r.Faults {
+		s := f.Storm
+		if s == nil || s.Outcome != StormRecovered || f.EndSeconds+OrZero(s.RecoverySeconds) <= loadEnd {
+			continue
+		}
+		for _, late := range []*Storm{s, &r.RetryStorm} {
+			if late.Outcome != StormMetastable {
+				late.Outcome = StormUndecided
+				late.RecoverySeconds = nil
+				late.RecoveryAtLeastSeconds = Number(max(0, loadEnd-f.EndSeconds, OrZero(late.RecoveryAtLeastSeconds)))
+			}
+		}
+	}
+}

@@ -6,6 +6,7 @@ import (
 	"math"
 	"os"
 
+	"spillway/internal/profile"
 	"spillway/internal/result"
 	"spillway/tools/lab/evidence"
 	"spillway/tools/lab/runs"
@@ -18,6 +19,8 @@ type tappedLoad struct {
 	changes []string // overrides for profiles/calibrate.yaml
 	backlog bool     // retries may wait behind other messages in the work queue, so deliveries do not show when they came back
 	narrow  bool     // the bins hold a few returns each, so a millisecond decides the unsmoothed size
+	// recovery marks a load whose recovery time is compared with arithmetic, in place of the observer.
+	recovery bool
 }
 
 func tappedLoads() []tappedLoad {
@@ -34,6 +37,8 @@ func tappedLoads() []tappedLoad {
 			"load={mode: closed, duration: 8s, publishers: 1, size: 512, confirm_window: 200}",
 			"faults=[{kind: workers.fail, from: 1s, for: 2s, fail: {transient: 1}}]",
 		}},
+		recoveryLoad("recovery-50", 100, "8s", "25s"),
+		recoveryLoad("recovery-90", 180, "4s", "55s"),
 	}
 }
 
@@ -55,18 +60,34 @@ func calibrateMeasures(ctx context.Context, o options) (table string, complete b
 			return "", false, err
 		}
 		fmt.Fprintf(os.Stderr, "measuring %s\n", c.name)
-		r, seen, err := observeRun(ctx, p)
+		r, measured, err := calibrateLoad(ctx, p, c)
 		if err != nil {
 			return "", false, fmt.Errorf("%s: %w", c.name, err)
 		}
 		if r.Verdict != result.Pass {
 			fmt.Fprintf(os.Stderr, "warning: the verdict of %s is %s; is the machine idle?\n", c.name, r.Verdict)
 		}
-		for _, pair := range readings(r, seen, c) {
+		for _, pair := range measured {
 			lines = append(lines, append([]string{c.name}, pair.cells()...))
 		}
 	}
 	return evidence.Table(current.Measured, lines), false, nil
+}
+
+// calibrateLoad makes the run of a load, and returns its result and readings.
+func calibrateLoad(ctx context.Context, p *profile.Profile, load tappedLoad) (*result.Result, []reading, error) {
+	if load.recovery {
+		r, _, err := runOnce(ctx, p, nil)
+		if err != nil {
+			return nil, nil, err
+		}
+		return r, []reading{recoveryReading(r, p)}, nil
+	}
+	r, seen, err := observeRun(ctx, p)
+	if err != nil {
+		return nil, nil, err
+	}
+	return r, readings(r, seen, load), nil
 }
 
 // reading is one measure according to spillway and to the observer.

@@ -16,6 +16,13 @@ func TestCalibrationProfilesSuitTheObserver(t *testing.T) {
 	t.Parallel()
 	for _, c := range tappedLoads() {
 		p := must.Get(runs.Profile("profiles/calibrate.yaml", c.changes...))(t)
+		if c.recovery {
+			after := p.Load.Duration - p.Faults[0].From - p.Faults[0].For
+			if got := recoveryReading(&result.Result{}, p); got.theirs+got.bound > after.Seconds() {
+				t.Errorf("%s: the load ends %v after the fault, before a recovery of %v s", c.name, after, got.theirs)
+			}
+			continue
+		}
 		if p.Load.Warmup != 0 || len(p.Topology.Tiers) != 1 || (p.Topology.Tiers[0] < 5*time.Second) != c.narrow || p.Load.Closed() != (c.name == "closed") {
 			t.Errorf("%s: load %+v, tiers %v", c.name, p.Load, p.Topology.Tiers)
 		}

@@ -75,7 +75,7 @@ func EarlierBuiltIn(p *profile.Profile) *profile.Profile {
 // is stored there. That has the faults that the runs inject, so a directory never mixes a stopped
 // database with reset connections.
 func (rn *Runner) storedProfile(dir string, p *profile.Profile) []byte {
-	if adapted, err := rn.Servers.Adapt(p, rn.instances); err == nil { // the first run reports an error
+	if adapted, err := rn.Adapt(p); err == nil { // the first run reports an error
 		p = adapted
 	}
 	kept, err := rn.Files.Keep(dir, p)

@@ -133,6 +133,11 @@ func (rn *Runner) Close() (err error) {
 	return err
 }
 
+// Adapt returns the profile that Run would execute for p; see run.Servers.Adapt.
+func (rn *Runner) Adapt(p *profile.Profile) (*profile.Profile, error) {
+	return rn.Servers.Adapt(p, rn.instances)
+}
+
 // Run executes one run and leaves nothing on the servers. An interrupted run returns both a result
 // and an error. settingsLabel distinguishes the run from the others.
 func (rn *Runner) Run(ctx context.Context, p *profile.Profile, settingsLabel, dir string, early EarlyEnd) (*result.Result, error) {

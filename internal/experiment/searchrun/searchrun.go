@@ -5,6 +5,7 @@ package searchrun
 import (
 	"context"
 	"errors"
+	"fmt"
 
 	"spillway/internal/analysis/search"
 	"spillway/internal/experiment"
@@ -15,11 +16,33 @@ import (
 
 // Run makes the runs of a series of searches with rn.
 func Run(ctx context.Context, rn *experiment.Runner, s *search.Series) error {
+	for _, one := range s.Searches {
+		adaptOutage(rn, one)
+	}
 	s.Run = func(ctx context.Context, job search.Job) (*result.Result, *result.Series, error) {
 		return runProbe(ctx, rn, job)
 	}
 	s.Reporter = rn.Panel.Reporter()
 	return experiment.SeriesError(ctx, searchError(s.Go(ctx)), s.Dir)
+}
+
+// adaptOutage gives a search for an outage the fault that its runs inject, so that its answer names that.
+func adaptOutage(rn *experiment.Runner, s *search.Search) {
+	goal, isOutage := s.Goal.(search.Outage)
+	if !isOutage {
+		return
+	}
+	first := goal.ProfileFor(s.First)
+	adapted, err := rn.Adapt(first)
+	if err != nil || adapted == first { // the first run reports an error
+		return
+	}
+	fmt.Fprintln(rn.Panel, "note:", profile.ResetNote)
+	noted := *goal.Profile
+	noted.Adapted = adapted.Adapted
+	goal.Profile = &noted
+	goal.Fault = adapted.Faults[0] // ProfileFor sets its window
+	s.Goal = goal
 }
 
 // runProbe performs one run of a search, or loads it if it is stored, and returns its result and

@@ -2,7 +2,7 @@
 #
 #   docker compose up --detach --wait       # then open http://127.0.0.1:3000, which shows the dashboard "Run overview"
 #   export SPILLWAY_USER=$(id -u):$(id -g)  # who owns the results
-#   docker compose run --rm spillway run steady
+#   docker compose run --rm spillway run outage
 #
 # or, with a spillway of your own on this machine, instead of the last two lines:
 #
@@ -61,6 +61,7 @@ services:
     network_mode: host
     user: ${SPILLWAY_USER:-1000:1000}
     read_only: true
+    tmpfs: [/tmp] # for the lock of sweep, search, plan, compare and gate
     cap_drop: [ALL]
     security_opt: ["no-new-privileges:true"]
     environment:

@@ -62,8 +62,12 @@ images() {
 	tools=$(podman create localhost/tools true)
 	podman cp "$tools:/usr/bin/docker-compose" "$folder/bin/"
 	podman rm "$tools" >/dev/null
-	printf '#!/bin/sh\n[ "$1" = compose ] || exec podman "$@"\nshift\nexec docker-compose "$@"\n' >"$folder/bin/docker"
-	chmod +x "$folder/bin/docker"
+	install tools/podman/docker "$folder/bin/"
+}
+
+# not_yet_healthy lists the containers to check. Further checks of healthy ones would take CPU time from a run.
+not_yet_healthy() {
+	comm -23 <(podman ps --quiet | sort) <(podman ps --quiet --filter health=healthy | sort)
 }
 
 # inside is what happens in the namespaces. Without systemd nobody asks for the containers' health, so a loop does.
@@ -74,7 +78,7 @@ inside() {
 	podman rm --all --force --volumes >/dev/null # what a killed one left
 	podman system service --time=0 "$DOCKER_HOST" &
 	until [ -S "${DOCKER_HOST#unix://}" ]; do sleep 0.1; done
-	while sleep 1; do podman ps --quiet | xargs --no-run-if-empty -P4 -n1 podman healthcheck run || true; done >/dev/null 2>&1 &
+	while sleep 1; do not_yet_healthy | xargs --no-run-if-empty -P4 -n1 podman healthcheck run || true; done >/dev/null 2>&1 &
 	PATH=$folder/bin:$PATH "$@"
 }
 

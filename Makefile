@@ -232,8 +232,8 @@ compose-nightly: setup ## bring the compose file up ten times, each time with a 
 workflows-nightly: setup ## run the example workflows as GitHub and GitLab do: ten minutes
 	NIGHTLY=1 go test ./docs -count=1 -timeout 1h -run TestAWorkflow -v
 
-readme-nightly: ## run the commands of the README, except Grafana's, and compare their verdicts; needs Python with venv: 15 minutes
-	NIGHTLY=1 go test ./docs -count=1 -timeout 1h -run TestREADME_commands -v
+readme-nightly: ## run the commands of the README and the first three guides; needs Python with venv, Node.js, and Docker or root (ONLY=plan.md)
+	NIGHTLY=1 go test ./docs -count=1 -timeout 4h -run 'TestREADME_commands/$(ONLY)' -v
 
 machines-nightly: setup ## test a run on machines whose clocks are days apart, as root: a minute
 	@tools/test-machines.sh

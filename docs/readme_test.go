@@ -1,61 +1,176 @@
 package docs_test
 
 import (
+	"errors"
 	"os"
 	"os/exec"
+	"path"
+	"path/filepath"
 	"regexp"
+	"slices"
+	"strconv"
 	"strings"
 	"testing"
 
+	"spillway/internal/result"
 	"spillway/internal/testutil/must"
 )
+
+const readme = "../README.md"
 
 // example is a block of commands in a page, with the answer that follows it.
 type example struct{ commands, answer string }
 
-var examplePattern = regexp.MustCompile("(?s)```sh\n(.*?)```\n(?:\n```text\n(.*?)```\n)?")
+var (
+	examplePattern = regexp.MustCompile("(?s)```sh\n(.*?)```\n(?:\n```text\n(.*?)```\n)?")
+	// indentedBlock matches a code block of a guide, which may have empty lines.
+	indentedBlock = regexp.MustCompile(`\n\n((?: {4}.*\n+)+)`)
+	commandStart  = regexp.MustCompile(`^ {4}(spillway|make|export|cp|docker) `)
+	// otherBlock matches the start of an answer, or of YAML.
+	otherBlock = regexp.MustCompile(`^ {4}([A-Z]+  |Maximum |\w+:\n)`)
+	// shellCommand matches one command, with its continuation lines.
+	shellCommand = regexp.MustCompile(`(?:.*\\\n)*.*\S.*\n`)
+)
 
-func readmeExamples(t *testing.T) (examples []example) {
+// testedPages returns the README and the first three guides.
+func testedPages(t *testing.T) []string {
 	t.Helper()
-	for _, found := range examplePattern.FindAllStringSubmatch(string(must.Get(os.ReadFile("../README.md"))(t)), -1) {
+	pages := []string{readme}
+	for _, found := range regexp.MustCompile(`(?m)^[123]\. \[.*?\]\((.*?)\)`).FindAllStringSubmatch(string(must.Get(os.ReadFile("README.md"))(t)), -1) {
+		pages = append(pages, found[1])
+	}
+	if len(pages) != 4 {
+		t.Fatalf("the pages are %v", pages)
+	}
+	return pages
+}
+
+// examplesOf returns the examples of a page, and fails for a code block that would escape TestREADME_commands.
+// The answers in a guide are those of another machine or service, so they are omitted.
+func examplesOf(t *testing.T, page string) (examples []example) {
+	t.Helper()
+	text := string(must.Get(os.ReadFile(page))(t))
+	for _, found := range examplePattern.FindAllStringSubmatch(text, -1) {
 		examples = append(examples, example{commands: found[1], answer: found[2]})
+	}
+	rest := examplePattern.ReplaceAllString(text, "")
+	if strings.Contains(rest, "```") {
+		t.Errorf("%s has a code block that is neither commands (```sh) nor the answer right below them (```text)", page)
+	}
+	for _, found := range indentedBlock.FindAllStringSubmatch(rest, -1) {
+		switch block := found[1]; {
+		case page != readme && commandStart.MatchString(block):
+			commands, _, _ := strings.Cut(block, "\n\n") // an answer may follow
+			examples = append(examples, example{commands: strings.TrimRight(commands, "\n") + "\n"})
+		case page == readme || !otherBlock.MatchString(block):
+			t.Errorf("%s has a code block that no test runs:\n%s", page, block)
+		}
 	}
 	return examples
 }
 
-// A command or an answer outside the pattern would escape TestREADME_commands.
 func TestREADME_hasOnlyExamplesThatAreRun(t *testing.T) {
 	t.Parallel()
-	text := string(must.Get(os.ReadFile("../README.md"))(t))
-	if rest := examplePattern.ReplaceAllString(text, ""); strings.Contains(rest, "```") || strings.Contains(rest, "\n\n    ") {
-		t.Error("README.md has a code block that is neither commands (```sh) nor the answer right below them (```text)")
-	}
-	if n := len(readmeExamples(t)); n < 7 {
-		t.Errorf("%d examples were found", n)
+	for _, page := range testedPages(t) {
+		if n := len(examplesOf(t, page)); n < 3 {
+			t.Errorf("%s: %d examples were found", page, n)
+		}
 	}
 }
 
-// TestREADME_commands runs the commands as a reader would, in the root of a fresh clone. Figures
-// depend on the machine, so it compares only the first word of an answer, which is the verdict.
+// TestREADME_commands runs the commands of each page as a reader would, in the root of a fresh clone.
 func TestREADME_commands(t *testing.T) { //nolint:paralleltest // each command needs the machine to itself
 	if os.Getenv("NIGHTLY") == "" {
-		t.Skip("takes 15 minutes: run make readme-nightly")
+		t.Skip("takes over an hour: run make readme-nightly")
 	}
-	for _, e := range readmeExamples(t) {
-		if strings.Contains(e.commands, "docker compose") { // make compose-nightly has those, without Grafana
-			continue
+	for _, page := range testedPages(t) { //nolint:paralleltest // see above
+		t.Run(path.Base(page), func(t *testing.T) {
+			sh := newShell(t)
+			examples := examplesOf(t, page)
+			if !strings.Contains(examples[0].commands, "make demo") { // the reader comes from the first guide
+				sh.checkExample(t, example{commands: "make setup\nexport PATH=$PWD/bin:$PATH\n"})
+			}
+			for i, e := range examples {
+				switch name := strconv.Itoa(i + 1); {
+				case strings.Contains(e.commands, "docker compose"):
+					t.Run("compose", func(t *testing.T) { sh.checkCompose(t, e.commands) })
+				case page == readme:
+					t.Run(name, func(t *testing.T) { sh.checkExample(t, e) })
+				default:
+					t.Run(name, func(t *testing.T) { sh.checkGuideExample(t, e) })
+				}
+			}
+		})
+	}
+}
+
+// shell is a reader's terminal: a clone, and the variables that earlier commands have exported.
+type shell struct{ clone, variables string }
+
+// newShell clones the repository, with the changes that are not committed.
+func newShell(t *testing.T) *shell {
+	t.Helper()
+	dir := t.TempDir()
+	sh := &shell{clone: filepath.Join(dir, "spillway"), variables: filepath.Join(dir, "variables")}
+	// make test must not come back here. With -trimpath, the build cache serves every clone.
+	must.Do(t, os.WriteFile(sh.variables, []byte(`export NIGHTLY= GOFLAGS="$GOFLAGS -trimpath"`), 0o600))
+	const script = `git clone --quiet . "$0" && git ls-files -z --modified --others --exclude-standard | tar --null --ignore-failed-read -T - -c | tar -x -C "$0"`
+	clone := exec.CommandContext(t.Context(), "bash", "-c", script, sh.clone)
+	clone.Dir = ".."
+	if output, err := clone.CombinedOutput(); err != nil {
+		t.Fatalf("clone: %v\n%s", err, output)
+	}
+	return sh
+}
+
+// run runs commands until one fails, and returns their output and exit code. args are $1 and so on.
+func (sh *shell) run(t *testing.T, commands string, args ...string) (output string, code int) {
+	t.Helper()
+	script := `. "$0"; trap 'export -p >"$0"' EXIT` + "\n" + commands
+	cmd := exec.Command("bash", slices.Concat([]string{"-e", "-c", script, sh.variables}, args)...) //nolint:noctx // a cleanup runs after the test's context has ended
+	cmd.Dir = sh.clone
+	text, err := cmd.CombinedOutput()
+	if _, exited := errors.AsType[*exec.ExitError](err); err != nil && !exited {
+		t.Fatal(err)
+	}
+	t.Logf("%s\n%s", commands, text)
+	return "\n" + string(text), cmd.ProcessState.ExitCode()
+}
+
+// checkExample compares only the first word of an answer, which is the verdict, since figures depend on the machine.
+func (sh *shell) checkExample(t *testing.T, e example) {
+	t.Helper()
+	output, code := sh.run(t, e.commands)
+	verdict, _, _ := strings.Cut(e.answer, " ")
+	if wantFailure := verdict == "FAIL"; (code != 0) != wantFailure {
+		t.Errorf("%s: exit code %d, but the page's answer is %q", e.commands, code, verdict)
+	}
+	if verdict != "" && !strings.Contains(output, "\n"+verdict+" ") {
+		t.Errorf("%s: no line starts with %s", e.commands, verdict)
+	}
+}
+
+// undecidedAnswer matches the first line of an answer with exit code 5. An error has no such line.
+var undecidedAnswer = regexp.MustCompile(`(?i)\n(undecided|invalid|inconclusive)\b`)
+
+// checkGuideExample wants each command to succeed, or to answer that its runs decide nothing, which depends on the machine.
+func (sh *shell) checkGuideExample(t *testing.T, e example) {
+	t.Helper()
+	for _, command := range shellCommand.FindAllString(e.commands, -1) {
+		output, code := sh.run(t, command)
+		if code != result.ExitPass && (code != result.ExitInvalid || !undecidedAnswer.MatchString(output)) {
+			t.Errorf("%s: exit code %d", command, code)
 		}
-		cmd := exec.CommandContext(t.Context(), "bash", "-e", "-c", e.commands)
-		cmd.Dir = ".."
-		cmd.Env = append(os.Environ(), "NIGHTLY=") // make test must not come back here
-		output, err := cmd.CombinedOutput()
-		t.Logf("%s\n%s", e.commands, output)
-		verdict, _, _ := strings.Cut(e.answer, " ")
-		if wantFailure := verdict == "FAIL"; (err != nil) != wantFailure {
-			t.Errorf("%s: error %v, but the README's answer is %q", e.commands, err, verdict)
+		if code == result.ExitPass && strings.Contains(command, "spillway stack up") {
+			t.Cleanup(func() { sh.run(t, "spillway stack down") })
 		}
-		if verdict != "" && !strings.Contains("\n"+string(output), "\n"+verdict+" ") {
-			t.Errorf("%s: no line starts with %s", e.commands, verdict)
-		}
+	}
+}
+
+// checkCompose has tools/compose.sh provide a container engine, and ask Prometheus for the four measures.
+func (sh *shell) checkCompose(t *testing.T, commands string) {
+	t.Helper()
+	if _, code := sh.run(t, `tools/compose.sh -c "$1"`, commands); code != 0 {
+		t.Errorf("%s: exit code %d", commands, code)
 	}
 }

@@ -8,6 +8,7 @@ import (
 	"net"
 	"strings"
 	"sync"
+	"syscall"
 	"time"
 
 	"spillway/internal/sys/rawio"
@@ -50,15 +51,32 @@ type Degradation struct {
 	Jitter    time.Duration // the delay varies uniformly by up to this much
 	Bandwidth int64         // bytes per second, per connection and direction; 0 is unlimited
 	Reset     bool          // close connections as soon as they carry data
+	// Refuse makes Dial fail. The proxy would connect to the server before it resets a connection. PostgreSQL
+	// starts a process for each, so a retry storm would load the server, and delay the end of the fault.
+	Refuse bool
 }
 
 // Dial connects to an address through its proxy.
 func (l *Link) Dial(ctx context.Context, network, address string) (net.Conn, error) {
+	if l.refuses() {
+		return nil, &net.OpError{Op: "dial", Net: network, Err: syscall.ECONNREFUSED}
+	}
 	proxy, err := l.proxyFor(address)
 	if err != nil {
 		return nil, err
 	}
 	return rawio.Dial(ctx, network, proxy.Listen)
+}
+
+func (l *Link) refuses() bool {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	for _, d := range l.degradations {
+		if d.Refuse {
+			return true
+		}
+	}
+	return false
 }
 
 // proxyFor returns the proxy of an address, and starts it on first use.

@@ -2,8 +2,10 @@ package fault_test
 
 import (
 	"bufio"
+	"errors"
 	"net"
 	"sync"
+	"syscall"
 	"testing"
 	"time"
 
@@ -141,6 +143,19 @@ func TestLink_resetsWhileHeld(t *testing.T) {
 		if _, err := c.ask(10); err == nil {
 			t.Errorf("%s was answered", what)
 		}
+	}
+	release()
+	if _, err := call(t, l, address).ask(10); err != nil {
+		t.Errorf("after the release: %v", err)
+	}
+}
+
+func TestLink_refusesNewConnections(t *testing.T) {
+	t.Parallel()
+	l, address := newLink(t)
+	release := hold(t, l, fault.Degradation{Refuse: true})
+	if _, err := l.Dial(t.Context(), "tcp", address); !errors.Is(err, syscall.ECONNREFUSED) {
+		t.Errorf("error %v, want a refused connection", err)
 	}
 	release()
 	if _, err := call(t, l, address).ask(10); err != nil {

@@ -49,6 +49,7 @@ func (r *Runner) networkFault(f profile.Fault) fault.Fault {
 		degradation.Reset = true
 		h.Counters = r.brokerEvidence
 		if f.Target == profile.TargetDatabase {
+			degradation.Refuse = true
 			h.Counters = r.databaseEvidence
 		}
 	}

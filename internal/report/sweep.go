@@ -117,7 +117,11 @@ func measuresGrid(r *sweep.Report) *grid {
 	if len(r.Objectives) == 0 {
 		return nil
 	}
-	columns := slices.Concat(table.SweepSettings(r), table.SweepMeasures(r), []table.SweepColumn{table.SweepOutcomes(r)})
+	settings := table.SweepSettings(r)
+	for i := range settings { // whole keys would push the outcomes off the page
+		settings[i].Title = settings[i].Short
+	}
+	columns := slices.Concat(settings, table.SweepMeasures(r), []table.SweepColumn{table.SweepOutcomes(r)})
 	best := bestCells(r)
 	rows := table.SweepRows(columns, best)
 	g := &grid{Head: rows[0]}

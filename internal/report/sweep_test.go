@@ -70,15 +70,16 @@ func TestSweepPage_showsLoadFaultAndStorm(t *testing.T) {
 	}
 }
 
-// wideSweepPage returns the page of a sweep with two long keys, and the columns of a fault.
+// wideSweepPage returns the page of a sweep with three long keys, and the columns of a fault.
 func wideSweepPage(t *testing.T) string {
 	t.Helper()
 	axes := []profile.Axis{
 		{Key: "workers.breaker.enabled", Values: []string{"false", "true"}},
+		{Key: "workers.breaker.open_for", Values: []string{"500ms", "2s"}},
 		{Key: "topology.tiers", Values: []string{"[500ms]", "[100ms, 500ms, 3s]"}},
 	}
 	var runs []*result.Result
-	for i := range 4 {
+	for i := range 8 {
 		r := sweeptest.Measured(300, 3000, 1)
 		r.RetryStorm = result.Storm{Outcome: result.StormRecovered, RecoverySeconds: new(2.5), SmoothedPerSecond: new(900 / float64(1+i)), Amplification: new(1.5)}
 		r.Bottleneck = &result.Bottleneck{Name: result.BottleneckConcurrency}

@@ -30,7 +30,7 @@ const (
 	// capacityTolerance is the share by which two single runs of equal capacity may differ.
 	capacityTolerance = 0.1
 
-	minOverloadWarmup = time.Second      // fills the handlers and the prefetch buffers
+	minOverloadWarmup = 2 * time.Second
 	maxOverloadDrain  = 10 * time.Second // the backlog that remains does not matter
 )
 
@@ -109,19 +109,22 @@ func (s *Series) measureCapacity(ctx context.Context, report *Report, cell int) 
 	if p.Load.Closed() || p.Load.BacklogOnly() {
 		return Capacity{Cell: cell, PerSecond: report.Shown(cell, 0)}, nil
 	}
+	earlier := validRuns(report.runs[cell])[0] // an eligible cell has one
 	rate := p.Load.Rate
 	if len(p.Load.Shape) > 0 { // its levels may be above load.rate, and a replay has no such rate
-		rate = max(rate, math.Round(result.OrZero(report.runs[cell][0].Rates.Offered)))
+		rate = max(rate, math.Round(result.OrZero(earlier.Rates.Offered)))
 	}
 	c := Capacity{Cell: cell, Rate: &rate}
-	duration := s.pace.Estimate(cell) + maxOverloadDrain
+	overloaded := overloadProfile(p, rate, overloadWarmup(p, earlier))
+	duration := s.pace.Estimate(cell) + overloaded.Load.Warmup - p.Load.Warmup + overloaded.Drain.Timeout
 	if rate == 0 || !s.hasTime(duration) {
 		return c, nil
 	}
-	text := fmt.Sprintf("measuring the capacity at %s: %s", format.Rate(overloadFactor*rate), s.Cells[cell].Name(s.Axes))
+	text := fmt.Sprintf("measuring the capacity at %s: %s", format.Rate(overloaded.Load.Rate), s.Cells[cell].Name(s.Axes))
 	s.Announce(text, s.runs, s.runs+1, duration)
-	job := Job{cell, overloadProfile(p, rate), filepath.Join(s.Dir, "capacity", fmt.Sprintf("%02d/01", cell+1)), ""}
-	run, err := s.runJob(ctx, job)
+	// A directory holds one profile, and a resumed sweep may derive another from its earlier run.
+	dir := fmt.Sprintf("%02d-rate-%v-warmup-%v", cell+1, overloaded.Load.Rate, overloaded.Load.Warmup)
+	run, err := s.runJob(ctx, Job{cell, overloaded, filepath.Join(s.Dir, "capacity", dir, "01"), ""})
 	if err != nil {
 		return c, err
 	}
@@ -129,7 +132,7 @@ func (s *Series) measureCapacity(ctx context.Context, report *Report, cell int) 
 		report.Rows[cell].Broken = true
 		report.Rows[cell].addNote("broke a guarantee in the run that measured its capacity: %s", run.FirstError())
 	}
-	if throughput := plan.ThroughputOf(plan.Run{Result: run, Profile: job.Profile}); run.Measured() && throughput.Rate > 0 {
+	if throughput := plan.ThroughputOf(plan.Run{Result: run, Profile: overloaded}); run.Measured() && throughput.Rate > 0 {
 		saturated := throughput.Backlogged || run.Signals.FellBehind == result.BehindConsumers
 		c.PerSecond = &throughput.Rate
 		c.AtLeast = !saturated || isNoisy(run)
@@ -137,14 +140,22 @@ func (s *Series) measureCapacity(ctx context.Context, report *Report, cell int) 
 	return c, nil
 }
 
+// overloadWarmup returns the time after which messages finish at the full rate: twice what one took
+// in an earlier run, but no more than the load lasts.
+func overloadWarmup(p *profile.Profile, earlier *result.Result) time.Duration {
+	sojourn, _, _ := earlier.Lookup("latency_seconds.sojourn.p50")
+	filled := time.Duration(math.Ceil(2*sojourn)) * time.Second
+	return max(p.Load.Warmup, minOverloadWarmup, min(filled, p.Load.Duration))
+}
+
 // overloadProfile returns a cell's profile with a constant overload, and without what an overload
 // would fail.
-func overloadProfile(cell *profile.Profile, rate float64) *profile.Profile {
+func overloadProfile(cell *profile.Profile, rate float64, warmup time.Duration) *profile.Profile {
 	p := *cell
 	p.Load.Rate = min(overloadFactor*rate, float64(plan.MaximumOf("load.rate")))
 	p.Load.Shape = nil
 	p.Load.Backlog = 0
-	p.Load.Warmup = max(p.Load.Warmup, minOverloadWarmup)
+	p.Load.Warmup = warmup
 	// A fault that lasts for most of the load, such as a network delay, is part of the conditions.
 	p.Faults = slices.DeleteFunc(slices.Clone(p.Faults), func(f profile.Fault) bool { return f.For < p.Load.Duration*9/10 })
 	p.Drain.Timeout = min(p.Drain.Timeout, maxOverloadDrain)

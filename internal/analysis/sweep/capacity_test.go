@@ -124,3 +124,20 @@ func changeRuns(s *sweep.Series, change func(sweep.Job, *result.Result)) {
 		return r, err
 	}
 }
+
+func TestOverload_warmsUpForSlowHandlersAndDropsOutage(t *testing.T) {
+	t.Parallel()
+	s := tiedSeries(t, []profile.Axis{twoValues("workers.prefetch")}, 40, 40)
+	for _, p := range s.Profiles {
+		p.Faults = []profile.Fault{{Kind: profile.FaultWorkersFail, For: time.Second}, {Kind: profile.FaultDelay, For: p.Load.Duration}}
+	}
+	var last *profile.Profile
+	changeRuns(s, func(job sweep.Job, r *result.Result) {
+		r.Latency.Sojourn.P50 = 1.8
+		last = job.Profile
+	})
+	must.Get(s.Go(t.Context()))(t)
+	if last.Load.Rate != 60 || last.Load.Warmup != 4*time.Second || len(last.Faults) != 1 || last.Faults[0].Kind != profile.FaultDelay {
+		t.Errorf("load %+v with faults %+v, want 60 msg/s after 4 s, with only the delay", last.Load, last.Faults)
+	}
+}

@@ -235,7 +235,7 @@ func sweepExit(r *sweep.Report) error {
 		return exit.Silent(result.ExitBroken)
 	case outcome == sweep.Recommended:
 		return nil
-	case outcome == sweep.Undecided || r.Unmeasured() > 0:
+	case outcome == sweep.Undecided || r.Unmeasured() > 0 || r.UndecidedCells() > 0:
 		return exit.Silent(result.ExitInvalid)
 	case r.Ineligible() > 0:
 		return exit.Silent(result.ExitMissed)

@@ -223,6 +223,11 @@ func (r *Report) Broken() bool {
 // Unmeasured returns the number of cells without a valid run.
 func (r *Report) Unmeasured() int { return r.countRows(func(row Row) bool { return row.Runs == 0 }) }
 
+// UndecidedCells returns the number of cells that missed no threshold, but left one undecided.
+func (r *Report) UndecidedCells() int {
+	return r.countRows(func(row Row) bool { return row.undecided && !row.gaveUp() })
+}
+
 // Ineligible returns the number of cells that cannot be recommended, for any reason.
 func (r *Report) Ineligible() int { return r.countRows(func(row Row) bool { return !row.Eligible }) }
 

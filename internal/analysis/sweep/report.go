@@ -69,6 +69,7 @@ type Row struct {
 
 	servicePrefetch int       // as a user's service set it; 0 if it is unknown or unlimited
 	failed          bool      // a run failed the profile's checks or broke a guarantee
+	undecided       bool      // it counts as failed only because a threshold is undecided
 	lossUnknown     bool      // a run could not check for loss
 	tooBusy         bool      // the machine invalidated all its runs
 	Regrets         []float64 `json:"-"` // per objective, the factor by which the cell is worse than the best of the same condition
@@ -182,6 +183,7 @@ func (r *Report) judgeEligibility(row *Row, runs []*result.Result) {
 		row.Broken = row.Broken || run.BrokeGuarantee()
 		row.failed = row.failed || run.Unmet()
 	}
+	row.undecided = row.failed && !slices.ContainsFunc(runs, func(run *result.Result) bool { return run != excused && run.Verdict == result.Fail })
 	row.tooBusy = len(runs) > 0 && compare.BusyOf(runs...).Invalid == len(runs)
 	for i, o := range r.Objectives {
 		if row.Medians[i] == nil && row.Runs > 0 {

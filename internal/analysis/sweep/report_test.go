@@ -244,3 +244,13 @@ func TestWhatIsLeftToDoIsSaid(t *testing.T) {
 		}
 	}
 }
+
+func TestUndecidedThreshold_neitherWinsNorFails(t *testing.T) {
+	t.Parallel()
+	undecided := sweeptest.Fails(result.Invalid, result.ExitInvalid, "the load ended before the recovery")
+	undecided.Findings[1].Code = result.CodeThreshold
+	r := sweeptest.Report([]profile.Axis{prefetch}, undecided, sweeptest.Fails(result.Fail, 3, "late"), sweeptest.Measured(400, 90, 1))
+	if got := r.StandingTexts(); !slices.Equal(got, []string{"recommended: cell 3", "undecided: cell 1", "failed: cell 2"}) || r.UndecidedCells() != 1 {
+		t.Errorf("standings %q, and %d undecided cells", got, r.UndecidedCells())
+	}
+}

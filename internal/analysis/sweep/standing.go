@@ -61,6 +61,8 @@ func (r *Report) Standing(cell int) string {
 		return brokeGuarantee
 	case row.gaveUp():
 		return "gave up"
+	case row.undecided:
+		return "undecided"
 	case row.failed:
 		return "failed"
 	case row.Runs == 0:

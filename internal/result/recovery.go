@@ -24,7 +24,7 @@ func (r *Result) UnknownRecoveryText(s *Storm) string {
 	if estimate := s.RecoveryEstimateSeconds; estimate != nil {
 		return text + "; estimated under load: " + DurationText(*estimate) + InProduction(r.scaledRecovery(*estimate))
 	}
-	return text + "; no drain rate was seen to estimate it from"
+	return text + "; there is no estimate, since no drain under load was recorded"
 }
 
 const (
@@ -74,10 +74,18 @@ func (r *Result) RecoveryAdvice() string {
 	return r.RecoveryFix()
 }
 
+// IsRecoveryPath reports whether a path names the recovery time or the outcome of a storm.
+func IsRecoveryPath(path string) bool {
+	return strings.HasSuffix(path, "storm.recovery_seconds") || strings.HasSuffix(path, "storm.outcome")
+}
+
 // unknownRecoveryAt returns the storm whose recovery time or outcome is at a path, if its load ended
 // first. Otherwise it returns nil.
 func (r *Result) unknownRecoveryAt(path string) *Storm {
-	owner := strings.TrimSuffix(strings.TrimSuffix(path, ".recovery_seconds"), ".outcome")
+	if !IsRecoveryPath(path) {
+		return nil
+	}
+	owner := path[:strings.LastIndex(path, ".")]
 	if typeAt(owner) != reflect.TypeFor[Storm]() {
 		return nil
 	}

@@ -3,7 +3,6 @@ package search
 import (
 	"fmt"
 	"math"
-	"strings"
 	"time"
 
 	"spillway/internal/analysis/stats"
@@ -69,7 +68,7 @@ func (o Outage) ProfileFor(seconds float64) *profile.Profile {
 // recoveryLimit returns the highest recovery time that an objective names, or 0.
 func (o Outage) recoveryLimit() (limit time.Duration) {
 	for _, slo := range o.SLOs {
-		if strings.HasSuffix(slo.Path, ".recovery_seconds") {
+		if result.IsRecoveryPath(slo.Path) {
 			limit = max(limit, time.Duration(slo.Value*float64(time.Second)))
 		}
 	}

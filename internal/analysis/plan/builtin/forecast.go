@@ -136,7 +136,7 @@ func (s *system) resultOf(p *profile.Profile, o *sim.Outcome) *result.Result {
 		}
 	}
 	if len(s.Outages) > 0 {
-		r.RetryStorm = s.worstStorm(o, loadEnd, p.MaxAttemptRate())
+		r.RetryStorm = s.worstStorm(o, loadEnd, s.maxAttemptRate(p))
 	}
 	return r
 }
@@ -195,8 +195,20 @@ func ageOf(o *sim.Outcome, age func(*sim.Step) time.Duration) *result.Age {
 	return &result.Age{P50: rank(50), P99: rank(99), Max: ages[n-1].Seconds(), End: end.Seconds()}
 }
 
+// maxAttemptRate returns the attempts per second that the simulated system cannot exceed.
+func (s *system) maxAttemptRate(p *profile.Profile) float64 {
+	rate := float64(s.Workers*s.Concurrency) / (meanWorkTime(p) + s.Database.Mean().Seconds())
+	for _, limit := range []float64{p.MaxAttemptRate(), s.Capacity} {
+		if limit > 0 {
+			rate = min(rate, limit)
+		}
+	}
+	return rate
+}
+
 // worstStorm analyses each outage as a real run does, and returns the one with the longest
-// recovery. See package storm.
+// recovery. See package storm. If the simulated load ended first, the prediction is the estimate under
+// further load, since a production load does not end.
 func (s *system) worstStorm(o *sim.Outcome, loadEnd time.Duration, maxRate float64) result.Storm {
 	series := seriesOf(o)
 	var worst result.Storm
@@ -223,6 +235,10 @@ func (s *system) worstStorm(o *sim.Outcome, loadEnd time.Duration, maxRate float
 		}
 		if m.HasRecovered() {
 			found.RecoverySeconds = result.Seconds(m.Recovery)
+		}
+		if m.Estimate > 0 {
+			found.RecoverySeconds = result.Seconds(m.Estimate)
+			found.Outcome = result.StormRecovered
 		}
 		if worst.Outcome == "" || worst.RecoverySeconds != nil && (found.RecoverySeconds == nil || *found.RecoverySeconds > *worst.RecoverySeconds) {
 			worst = found

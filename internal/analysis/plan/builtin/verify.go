@@ -54,13 +54,23 @@ func loadSets(check *plan.Check, planned *profile.Profile, length time.Duration)
 	load := check.SteadyLoad(planned, length, defaultLength)
 	if outage := outageInRun(check); check.Request.Outage > 0 {
 		load.Fault = fmt.Sprintf("{kind: %s, from: %s, for: %s}", profile.FaultPostgresStop, checkBeforeOutage, outage)
-		load.Duration = (checkBeforeOutage + outage + cmp.Or(length, plan.LoadAfterFactor*outage+defaultLength)).Round(time.Second)
+		after := max(plan.LoadAfterFactor*outage, timeToJudgeRecovery(check)) + defaultLength
+		load.Duration = (checkBeforeOutage + outage + cmp.Or(length, after)).Round(time.Second)
 	}
 	sets := append(load.Sets(), "seed=1") // a fixed seed gives the prediction the same messages as the run
 	if size := check.Request.Size; size > 0 && size != planned.Load.Size {
 		sets = append(sets, "load.size="+strconv.Itoa(size))
 	}
 	return check.Request.WithoutUserKeys(sets)
+}
+
+// timeToJudgeRecovery returns the predicted recovery time of the run if an objective is about the
+// recovery, which only a load of that length decides. Otherwise it returns 0.
+func timeToJudgeRecovery(check *plan.Check) time.Duration {
+	if !slices.ContainsFunc(check.Request.SLOs, func(slo profile.Threshold) bool { return result.IsRecoveryPath(slo.Path) }) {
+		return 0
+	}
+	return seconds(check.TimeScale * result.OrZero(check.Plan.Simulated.DrainSeconds))
 }
 
 // Limits of a shortened verification run of the built-in workers.

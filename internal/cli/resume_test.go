@@ -3,6 +3,7 @@ package cli
 import (
 	"encoding/json"
 	"errors"
+	"math"
 	"os"
 	"path/filepath"
 	"slices"
@@ -39,6 +40,7 @@ func forEachRelease(t *testing.T, test func(t *testing.T, a *app, dir string, du
 		"fac2fe9b": 48 * time.Second,
 		"16933ef2": 48 * time.Second,
 		"6a0c850c": 48 * time.Second,
+		"17cc3199": 48 * time.Second,
 	}
 	for release, duration := range durations {
 		t.Run(release, func(t *testing.T) {
@@ -162,6 +164,8 @@ func TestRead_checksOfReleasedResults(t *testing.T) {
 		"16933ef2/service": {result.CheckEffects, result.CheckDuplicates},
 		"6a0c850c/run":     nil,
 		"6a0c850c/service": {result.CheckEffects, result.CheckDuplicates},
+		"17cc3199/run":     nil,
+		"17cc3199/service": {result.CheckEffects, result.CheckDuplicates},
 	} {
 		dir = filepath.Join("testdata", "releases", dir)
 		r := must.Get(stored.Read(dir))(t)
@@ -172,5 +176,19 @@ func TestRead_checksOfReleasedResults(t *testing.T) {
 		if code, out, errs := runCommand(t, "", "report", dir, "--format", "text"); code != result.ExitPass || !strings.Contains(out, want) {
 			t.Errorf("%s: exit %d, want %q in\n%s%s", dir, code, want, out, errs)
 		}
+	}
+}
+
+// drained/ is a run whose backlog needed 60 s under load. Its load ended 3 s after the fault.
+func TestRead_releasedRecoveryAfterTheLoadIsUnknown(t *testing.T) {
+	t.Parallel()
+	r := must.Get(stored.Read("testdata/releases/17cc3199/drained"))(t)
+	for _, s := range []*result.Storm{&r.RetryStorm, r.Faults[0].Storm} {
+		if s.RecoverySeconds != nil || s.Outcome != result.StormUndecided || math.Round(result.OrZero(s.RecoveryAtLeastSeconds)) != 3 {
+			t.Errorf("storm %+v, want no recovery in 3 s", s)
+		}
+	}
+	if r.Verdict != result.Pass || r.Production().Recovery != nil {
+		t.Errorf("verdict %s, production %+v; want the stored verdict, and no recovery time", r.Verdict, r.Production())
 	}
 }

@@ -7,7 +7,6 @@ import (
 	"os"
 
 	"spillway/internal/cli"
-	"spillway/internal/observe/metrics/lastscrape"
 	"spillway/internal/stack"
 	"spillway/internal/sys/child"
 	"spillway/internal/sys/interrupt"
@@ -30,9 +29,6 @@ func main() {
 	}
 	if workload.IsChild() { // makes the external calls that the parent's workers have recorded
 		os.Exit(workload.RunChild())
-	}
-	if lastscrape.IsChild() { // serves Prometheus's last scrape after the run
-		os.Exit(lastscrape.RunChild())
 	}
 	child.CloseInheritedOnExec()
 	ctx, stop := interrupt.Signals(context.Background())

@@ -26,7 +26,7 @@ func startServices(t *testing.T, env []string) (wait func() []run) {
 		dir := filepath.Join(t.TempDir(), "out")
 		p := start(t, call{env: env, args: slices.Concat(
 			[]string{"run", filepath.Join(suite.repository, defectiveService, "spillway.yaml"), "-o", dir, "--label", "commit=" + commit}, busy,
-			[]string{"--metrics-addr", "127.0.0.2:0", "--remote-write-interval", "5s"}, // no other test's Prometheus reads the peaks from there
+			[]string{"--remote-write-interval", "5s"},
 			set("service.command=["+must.Get(defectiveBinary())(t)+", "+defects+"]", awaitLoss), set(sets...))})
 		return func() run { return readRun(t, p.wait(), dir, 4) }
 	}

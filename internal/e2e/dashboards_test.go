@@ -4,9 +4,6 @@ import (
 	"encoding/json"
 	"fmt"
 	"maps"
-	"net"
-	"net/http"
-	"net/http/httptest"
 	"net/url"
 	"os"
 	"os/exec"
@@ -76,15 +73,14 @@ expect: {busy_machine: true}
 `
 
 // runProducers returns a run with events that have no order, and one with orders that have no event.
-func runProducers(t *testing.T, env []string, address string) (runs []run) {
+func runProducers(t *testing.T, env []string) (runs []run) {
 	t.Helper()
 	dir, shop := filepath.Join(suite.repository, "examples", "shop"), filepath.Join(t.TempDir(), "shop")
 	if output, err := exec.CommandContext(t.Context(), "go", "build", "-C", dir, "-buildvcs=false", "-o", shop, ".").CombinedOutput(); err != nil {
 		t.Fatalf("%v: %s", err, output)
 	}
 	for defect, fault := range map[string]string{"publish-before-commit": "postgres.commit-fails", "no-confirms": "topology.queue-full"} {
-		awaitFreeAddress(t, address)
-		runs = append(runs, runProfile(t, call{args: []string{"run", "-", "--metrics-addr", address}, env: env, stdin: fmt.Sprintf(producer, dir, shop, defect, fault)}, 4))
+		runs = append(runs, runProfile(t, call{args: []string{"run", "-"}, env: env, stdin: fmt.Sprintf(producer, dir, shop, defect, fault)}, 4))
 		if rows := series(t, runs[len(runs)-1]); columnMax(rows, "status_2xx") == 0 || columnMax(rows, "response_p99_seconds") == 0 {
 			t.Errorf("%s: series.csv has no statuses or no response times", defect)
 		}
@@ -93,47 +89,11 @@ func runProducers(t *testing.T, env []string, address string) (runs []run) {
 }
 
 // startInstances starts a run with two instances. Like them, it is given the stack's addresses, so
-// it does not register with Prometheus.
-func (o *ownStack) startInstances(t *testing.T, metricsAddr string) *instanceRun {
+// it must be told where Prometheus is.
+func (o *ownStack) startInstances(t *testing.T, p prometheus) *instanceRun {
 	t.Helper()
-	args := []string{"run", "steady", "-r", "100", "-z", endless, "--metrics-addr", metricsAddr}
+	args := []string{"run", "steady", "-r", "100", "-z", endless, "--remote-write", p.address}
 	return startWithInstances(t, stackServers(t, o.env()), 1, 1, slices.Concat(args, set("thresholds=[]"), fewQueues, busy)...)
-}
-
-// addTarget has the stack's Prometheus scrape an address until the test ends.
-func (o *ownStack) addTarget(t *testing.T, name, address string) {
-	t.Helper()
-	file := filepath.Join(o.targets, name+".json")
-	must.Do(t, os.WriteFile(file+".new", []byte(`[{"targets": ["`+address+`"]}]`), 0o644))
-	must.Do(t, os.Chmod(file+".new", 0o644)) // Prometheus may run as another user, whatever the umask is
-	must.Do(t, os.Rename(file+".new", file))
-	t.Cleanup(func() { os.Remove(file) })
-}
-
-// discoveredAddress returns a free address that the stack's Prometheus is already polling, so that
-// a run there is scraped from its start however long discovery takes. Its host is a loopback
-// address that no other test binds, so the port stays free.
-func (o *ownStack) discoveredAddress(t *testing.T, p prometheus) string {
-	t.Helper()
-	server := httptest.NewUnstartedServer(http.NotFoundHandler())
-	must.Do(t, server.Listener.Close())
-	server.Listener = must.Get(new(net.ListenConfig).Listen(t.Context(), "tcp", "127.0.0.2:0"))(t)
-	server.Start()
-	defer server.Close()
-	address := server.Listener.Addr().String()
-	o.addTarget(t, "discovered", address)
-	eventually(t, "the first scrape", func() bool { return len(p.now(t, fmt.Sprintf(`up{instance=%q}`, address))) == 1 })
-	return address
-}
-
-// awaitFreeAddress waits for the process that serves a run's last scrape to end. Until then, the
-// next run would take another port.
-func awaitFreeAddress(t *testing.T, address string) {
-	t.Helper()
-	eventually(t, address+" to be free", func() bool {
-		listener, err := net.Listen("tcp", address)
-		return err == nil && listener.Close() == nil
-	})
 }
 
 // TestDashboardsAndAlerts runs eight loads against a real Prometheus, then sends every query that
@@ -145,23 +105,20 @@ func TestDashboardsAndAlerts(t *testing.T) {
 	s := screen{prometheus: prometheus{stackValues(t, servers.env())("SPILLWAY_PROMETHEUS")}}
 	receiver := startReceiver(t, "", t.TempDir(), receiverFlag)
 	env := append(servers.env(), "SPILLWAY_REMOTE_WRITE="+receiver.address)
-	address := servers.discoveredAddress(t, s.prometheus)
-	s.runs = append(s.runs, runProfile(t, call{args: []string{"run", "-", "--metrics-addr", address, "--label", "commit=abc", "--label", "settings=workers.count=4"}, env: env, stdin: disturbed}, 0))
-	awaitFreeAddress(t, address)
-	together, dir := servers.startInstances(t, address), filepath.Join(t.TempDir(), "out") // concurrently with the next
+	s.runs = append(s.runs, runProfile(t, call{args: []string{"run", "-", "--label", "commit=abc", "--label", "settings=workers.count=4"}, env: env, stdin: disturbed}, 0))
+	together, dir := servers.startInstances(t, s.prometheus), filepath.Join(t.TempDir(), "out") // concurrently with the next
 	relaying := start(t, call{args: append([]string{"run", "-", "-o", dir}, busy...), env: servers.env(), stdin: relayed})
 	s.runs = append(s.runs,
-		s.interruptWhenScraped(relaying, dir, "spillway_inbox_forgotten_total", "spillway_relay_lag_seconds_count"),
-		s.interruptWhenScraped(together.lead, together.dir, "spillway_instance_messages_total"),
+		s.interruptWhenSampled(relaying, dir, "spillway_inbox_forgotten_total", "spillway_relay_lag_seconds_count"),
+		s.interruptWhenSampled(together.lead, together.dir, "spillway_instance_messages_total"),
 	)
-	awaitFreeAddress(t, address)
 	awaitServices := startServices(t, env)
-	failed := runProfile(t, call{args: []string{"run", "-", "--metrics-addr", address, "--label", "commit=def"}, env: env, stdin: lossy}, 4)
+	failed := runProfile(t, call{args: []string{"run", "-", "--label", "commit=def"}, env: env, stdin: lossy}, 4)
 	if s.runs = append(s.runs, failed); failed.Messages.Lost == 0 {
 		t.Fatal("the run that should fail lost no message")
 	}
 	services := awaitServices()
-	s.runs = append(s.runs, runProducers(t, servers.env(), address)...)
+	s.runs = append(s.runs, runProducers(t, servers.env())...)
 	compared := slices.SortedFunc(slices.Values(append(services, s.runs[0], failed)), func(a, b run) int { return a.Run.FinishedAt.Compare(b.Run.FinishedAt) })
 	for _, r := range slices.Concat(s.runs, services) {
 		eventually(t, "the last values", func() bool { return len(s.show(t, `spillway_verdict{run_id="$run"} == 1`, r)) == 1 })
@@ -211,9 +168,9 @@ type screen struct {
 	runs []run
 }
 
-// interruptWhenScraped ends a run once Prometheus has seen each series of the counters increase
+// interruptWhenSampled ends a run once Prometheus has seen each series of the counters increase
 // three times, which is enough for a rate.
-func (s screen) interruptWhenScraped(p *process, dir string, counters ...string) run {
+func (s screen) interruptWhenSampled(p *process, dir string, counters ...string) run {
 	p.t.Helper()
 	p.awaitValidSample()
 	for _, name := range counters {

@@ -105,8 +105,6 @@ type ownStack struct {
 	cmd   *exec.Cmd
 	end   io.Closer // its stdin; the stack stops on EOF, even if this process is killed
 	cache string    // private cache directory in which it is registered
-
-	targets string // Prometheus file discovery directory; "" without Prometheus
 }
 
 // stackPool holds one idle stack, which is nil until a test first needs it.
@@ -185,7 +183,6 @@ func startOwnStack(services string) (*ownStack, error) {
 	if err != nil || report.State == nil {
 		return nil, errors.Join(fmt.Errorf("no stack (run make test): %w %s", err, line), s.stop())
 	}
-	s.targets = report.State.Addresses.TargetsDir
 	return s, nil
 }
 

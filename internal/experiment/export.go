@@ -36,7 +36,7 @@ type Exporter struct {
 // NewExporter returns an exporter. Call StopServing before the servers stop, and Close after the
 // progress panel is closed.
 func NewExporter(o ExportOptions) *Exporter {
-	return &Exporter{options: o, endpoint: &run.Endpoint{Addr: o.Addr, Push: o.Remote.Watch}, started: time.Now()}
+	return &Exporter{options: o, endpoint: &run.Endpoint{Addr: o.Addr, Remote: o.Remote}, started: time.Now()}
 }
 
 // Endpoint returns the endpoint, for a single run that needs none of the labels of Add.
@@ -45,7 +45,7 @@ func (e *Exporter) Endpoint() *run.Endpoint { return e.endpoint }
 // Fork returns an exporter for runs that overlap with those of e, since an endpoint serves one run at a
 // time. End it with Join, not with Close.
 func (e *Exporter) Fork() *Exporter {
-	return &Exporter{options: e.options, endpoint: &run.Endpoint{Push: e.endpoint.Push}, started: e.started}
+	return &Exporter{options: e.options, endpoint: &run.Endpoint{Remote: e.options.Remote}, started: e.started}
 }
 
 // Join adds the runs of a fork to the link of e. The fork must stop serving by itself.

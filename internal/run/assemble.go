@@ -103,7 +103,7 @@ func reportOrder(p lifecycle.Part) int {
 func (r *run) addMonitor() (err error) {
 	c := monitor.Config{
 		Run: r.id, Profile: r.Profile, Plan: r.Plan, Base: r.clock, Messages: r.ledger, Observed: r.observed, ReviseSeries: r.traits.Polled,
-		Endpoint: r.opts.Metrics, TargetsDir: r.opts.Servers.TargetsDir, Persistent: r.opts.Servers.Persistent, Progress: r.opts.Progress,
+		Endpoint: r.opts.Metrics, Prometheus: r.opts.Servers.Prometheus, Persistent: r.opts.Servers.Persistent, Progress: r.opts.Progress,
 		Logf: (&target.Env{Log: r.Log}).Logf, // the endpoint keeps it, and r.Logf would keep the whole run
 	}
 	if r.opts.Page != nil { // a nil pointer would make a non-nil interface

@@ -44,7 +44,7 @@ type Servers struct {
 	Postgres   string        // connection URI
 	Control    stack.Control // controls servers that spillway started; nil for external servers
 	Shared     *stack.Remote // the running stack, which other commands may use too; nil for other servers
-	TargetsDir string        // where Prometheus, if spillway started it, discovers scrape targets; otherwise ""
+	Prometheus string        // URL of the Prometheus that spillway started, to which runs are sent; otherwise ""
 	Persistent bool          // the servers outlive the run
 }
 

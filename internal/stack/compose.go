@@ -105,7 +105,7 @@ func newCompose(ctx context.Context, cache string, o Options) (*Compose, error) 
 
 // writeFiles fills the project's directory.
 func (c *Compose) writeFiles() error {
-	if err := os.MkdirAll(filepath.Join(c.dir, "targets"), 0o755); err != nil {
+	if err := os.MkdirAll(c.dir, 0o755); err != nil {
 		return fmt.Errorf("create the compose directory: %w", err)
 	}
 	reserved, err := reservePorts(composePortCount)
@@ -150,14 +150,10 @@ func (c *Compose) writeEnvironment(ports []int, password string) error {
 	for i, name := range names {
 		fmt.Fprintf(&text, "%s=%d\n", name, ports[i])
 	}
-	targets := filepath.Join(c.dir, "targets")
-	fmt.Fprintf(&text, "SPILLWAY_PASSWORD=%s\nSPILLWAY_TARGETS_DIR=%s\n", password, targets)
+	fmt.Fprintf(&text, "SPILLWAY_PASSWORD=%s\n", password)
 	portsOf := map[string][]int{RabbitMQ: ports[:2], PostgreSQL: ports[2:3], Prometheus: ports[3:4], JetStream: ports[5:6], Kafka: ports[6:7], SQS: ports[7:]}
 	for _, service := range c.services {
 		c.addresses.add(service, password, portsOf[service]...)
-	}
-	if c.addresses.Prometheus != "" {
-		c.addresses.TargetsDir = targets
 	}
 	c.addresses.Synced = c.synced
 	return os.WriteFile(c.environmentFile(), []byte(text.String()), 0o600)

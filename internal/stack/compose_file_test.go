@@ -164,9 +164,11 @@ func TestComposeFile_consistentPortsAndPaths(t *testing.T) {
 			t.Errorf("%s is %v, %v; want %s", variable, u, err, want)
 		}
 	}
-	for config, want := range map[string]string{"servers": published(project, "rabbitmq", 15692), "runs": metrics.DefaultAddr} {
-		if content := project.Configs[config].Content; !strings.Contains(content, `"`+want+`"`) {
-			t.Errorf("prometheus looks for %s at %s, want %s", config, content, want)
+	for text, want := range map[string]string{
+		project.Configs["servers"].Content: published(project, "rabbitmq", 15692), read(t, "internal/stack/compose/prometheus.yml"): metrics.DefaultAddr,
+	} {
+		if !strings.Contains(text, `"`+want+`"`) {
+			t.Errorf("prometheus does not scrape %s:\n%s", want, text)
 		}
 	}
 	_, port, _ := net.SplitHostPort(strings.TrimPrefix(prometheus.Command[1], "--web.listen-address="))
@@ -220,7 +222,7 @@ func TestComposeFile_prometheusMounts(t *testing.T) {
 			t.Errorf("nothing is at %s", word)
 		}
 	}
-	if folders < 4 {
+	if folders < 3 {
 		t.Errorf("%d paths were found", folders)
 	}
 }
@@ -239,5 +241,14 @@ func TestPrometheus_acceptsPushedRuns(t *testing.T) {
 		if strings.Contains(config, "out_of_order_time_window: 15d") != want || strings.Contains(config, "storage:") != want || !strings.Contains(config, "rule_files:") {
 			t.Errorf("Prometheus %q should accept past runs: %v\n%s", version, want, config)
 		}
+	}
+}
+
+// A run on a stack sends its samples. Scraping it too would double its rates.
+func TestPrometheus_ofStackScrapesOnlyServers(t *testing.T) {
+	t.Parallel()
+	config := must.Get(embeddedConfig(prometheusConfigFile, false))(t)
+	if strings.Contains(config, metrics.DefaultAddr) || strings.Count(config, "job_name") != 2 || !strings.Contains(config, "scrape_configs:\n  - job_name: servers") {
+		t.Errorf("want only the two jobs for RabbitMQ:\n%s", config)
 	}
 }

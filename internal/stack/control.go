@@ -102,15 +102,14 @@ const (
 // Addresses holds where a stack's servers listen, all on loopback. The URIs contain credentials, so
 // show them only through Redacted. A service that was not requested has an empty address.
 type Addresses struct {
-	AMQP       string `json:"amqp,omitempty"`        // amqp://user:password@127.0.0.1:port/
-	Management string `json:"management,omitempty"`  // http://user:password@127.0.0.1:port
-	JetStream  string `json:"jetstream,omitempty"`   // nats://user:password@127.0.0.1:port
-	Kafka      string `json:"kafka,omitempty"`       // kafka://user:password@127.0.0.1:port, SASL/PLAIN without TLS
-	SQS        string `json:"sqs,omitempty"`         // sqs+http://127.0.0.1:port; accepts any key
-	Postgres   string `json:"postgres,omitempty"`    // postgres://user:password@127.0.0.1:port/postgres
-	Prometheus string `json:"prometheus,omitempty"`  // http://127.0.0.1:port
-	TargetsDir string `json:"targets_dir,omitempty"` // directory that Prometheus reads targets from (file_sd JSON)
-	Nodes      []Node `json:"nodes,omitempty"`       // cluster nodes; the fields above address the first one. Empty for single servers
+	AMQP       string `json:"amqp,omitempty"`       // amqp://user:password@127.0.0.1:port/
+	Management string `json:"management,omitempty"` // http://user:password@127.0.0.1:port
+	JetStream  string `json:"jetstream,omitempty"`  // nats://user:password@127.0.0.1:port
+	Kafka      string `json:"kafka,omitempty"`      // kafka://user:password@127.0.0.1:port, SASL/PLAIN without TLS
+	SQS        string `json:"sqs,omitempty"`        // sqs+http://127.0.0.1:port; accepts any key
+	Postgres   string `json:"postgres,omitempty"`   // postgres://user:password@127.0.0.1:port/postgres
+	Prometheus string `json:"prometheus,omitempty"` // http://127.0.0.1:port
+	Nodes      []Node `json:"nodes,omitempty"`      // cluster nodes; the fields above address the first one. Empty for single servers
 
 	Synced []string `json:"synced,omitempty"` // services configured to fsync a message before they confirm it
 }

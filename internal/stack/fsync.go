@@ -19,8 +19,8 @@ func (o Options) fsyncServices() []string {
 }
 
 // embeddedConfig returns an embedded file from the compose directory. With fsync, it makes JetStream
-// or Kafka fsync every message. Containers use the result unchanged; child processes add their own
-// settings.
+// or Kafka fsync every message. Prometheus gets no job for runs. Containers use the result unchanged;
+// child processes add their own settings.
 func embeddedConfig(file string, fsync bool) (string, error) {
 	content, err := composeFiles.ReadFile("compose/" + file)
 	if err != nil {
@@ -28,6 +28,8 @@ func embeddedConfig(file string, fsync bool) (string, error) {
 	}
 	text := string(content)
 	switch {
+	case file == prometheusConfigFile:
+		text = runsJob.ReplaceAllString(text, "")
 	case !fsync:
 	case file == "nats.conf":
 		text = strings.Replace(text, `sync_interval: "2m"`, `sync_interval: "always"`, 1)

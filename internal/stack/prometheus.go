@@ -19,10 +19,6 @@ type prometheus struct {
 	version string // set by readVersion
 }
 
-// targetsDir is the stack's subdirectory to which runs write their scrape targets. The user who
-// started spillway owns it.
-const targetsDir = "targets"
-
 // readVersion runs the program with --version, since flags and configuration depend on the version.
 func (p *prometheus) readVersion(ctx context.Context, s *service) error {
 	if err := s.runToEnd(ctx, p.command(nil, p.programs["prometheus"], "--version"), ErrNotReady); err != nil {
@@ -35,7 +31,7 @@ func (p *prometheus) readVersion(ctx context.Context, s *service) error {
 
 func (p *prometheus) prepare(ports []int) error {
 	p.ports = ports
-	config, err := composeFiles.ReadFile("compose/prometheus.yml")
+	config, err := embeddedConfig(prometheusConfigFile, false)
 	if err != nil {
 		return fmt.Errorf("configure prometheus: %w", err)
 	}
@@ -43,57 +39,41 @@ func (p *prometheus) prepare(ports []int) error {
 	if err != nil {
 		return fmt.Errorf("configure prometheus: %w", err)
 	}
-	return errors.Join(p.write("prometheus.yml", p.config(string(config))), p.write(alertRulesFile, string(alerts)))
+	return errors.Join(p.write(prometheusConfigFile, p.config(config)), p.write(alertRulesFile, string(alerts)))
 }
 
-const alertRulesFile = "alerts.yml"
+const (
+	prometheusConfigFile = "prometheus.yml"
+	alertRulesFile       = "alerts.yml"
+)
 
-// config replaces the container's directories with this stack's. There are two for targets: one for
-// runs, which the caller may write to, and one for the stack's servers.
+// runsJob matches the job of prometheus.yml that scrapes runs. A stack has none, since its runs send
+// their samples.
+var runsJob = regexp.MustCompile(`(?m)^  - job_name: spillway\b.*\n(?:    .*\n)+`)
+
+// config replaces the container's directories with this stack's.
 func (p *prometheus) config(text string) string {
 	if !atLeast(p.version, 2, 39) {
 		text = outOfOrder.ReplaceAllString(text, "")
 	}
-	return strings.NewReplacer(
-		"/etc/prometheus/", "", "/targets/", "../"+targetsDir+"/", "/servers/", "", `, "/runs/*.json"`, "",
-		bothHistograms, p.histograms()).Replace(text)
+	return strings.NewReplacer("/etc/prometheus/", "", "/servers/", "").Replace(text)
 }
 
 // outOfOrder matches the section of prometheus.yml that lets it accept past samples. Versions before 2.39 refuse it.
 var outOfOrder = regexp.MustCompile(`(?m)^storage:\n(?: .*\n)+`)
 
-// bothHistograms is the line of prometheus.yml that makes Prometheus 3.0 to 3.8 scrape classic
-// histograms in addition to native ones. A command-line flag enables the native ones.
-const bothHistograms = "always_scrape_classic_histograms: true"
-
-// histograms returns the equivalent of bothHistograms for this version. From 3.9 on, a
-// configuration key enables native histograms instead of the flag; before 3.0 there are only
-// classic ones (prometheus.io/docs/specs/native_histograms).
-func (p *prometheus) histograms() string {
-	switch {
-	case atLeast(p.version, 3, 9):
-		return bothHistograms + "\n    scrape_native_histograms: true"
-	case atLeast(p.version, 3, 0):
-		return bothHistograms
-	default:
-		return ""
-	}
-}
-
 func (p *prometheus) spec() child.Program {
 	argv := []string{
 		p.programs["prometheus"],
-		"--config.file=prometheus.yml",
+		"--config.file=" + prometheusConfigFile,
 		"--storage.tsdb.path=" + p.data.path(Prometheus, "data"),
 		"--web.listen-address=" + p.listen(),
-		"--web.enable-remote-write-receiver", // for spillway push
+		"--web.enable-remote-write-receiver",
+		"--enable-feature=native-histograms", // needed from 2.40 to 3.8; other versions only log a warning
 		"--log.level=info",
 	}
 	if atLeast(p.version, 3, 0) {
-		// By default, discovering a target takes up to 10 s, longer than a short run. With this
-		// reload interval it takes up to 6 s: Prometheus batches changes for 5 s, and no setting
-		// changes that.
-		argv = append(argv, "--enable-feature=native-histograms", "--scrape.discovery-reload-interval=1s")
+		argv = append(argv, "--scrape.discovery-reload-interval=1s") // by default, discovering RabbitMQ takes up to 10 s
 	}
 	return p.command(nil, argv...)
 }
@@ -114,11 +94,6 @@ func (p *prometheus) verify(ctx context.Context) error {
 		return errAnotherServer
 	}
 	return nil
-}
-
-func (p *prometheus) addresses(a *Addresses) {
-	p.base.addresses(a)
-	a.TargetsDir = p.data.path(targetsDir)
 }
 
 // addTarget adds one of the stack's servers to the targets. The file is renamed into place, because

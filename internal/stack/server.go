@@ -46,7 +46,7 @@ func (s *Stack) newServer(service string, o Options) (server, error) {
 	case PostgreSQL:
 		return &postgres{b, !o.NoDecoding}, nil
 	default: // locate has rejected unknown names
-		return &prometheus{base: b}, s.data.mkdir(callerAccount(), 0o755, targetsDir)
+		return &prometheus{base: b}, nil
 	}
 }
 

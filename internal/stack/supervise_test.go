@@ -113,7 +113,7 @@ func TestSupervisor_cleansUpAfterKill(t *testing.T) {
 	if len(pids) < 10 { // four supervisors, four servers, and PostgreSQL's and Erlang's children
 		t.Fatalf("the stack has processes %v only", pids)
 	}
-	data := filepath.Dir(state.Addresses.TargetsDir)
+	data := dataDirOf(t, state)
 	segment := sharedMemoryOf(t, data)
 	for _, service := range state.Services {
 		must.Do(t, child.FreezeDescendants(service.PID))
@@ -299,6 +299,7 @@ func TestSupervise_parentPipeAndTTL(t *testing.T) {
 	must.Do(t, err)
 	cmd, state := s.hold(read, "--services", "prometheus", "--lifeline")
 	read.Close()
+	data := dataDirOf(t, state)
 	if _, code := s.run("up", "--services", "prometheus"); code != 6 {
 		t.Errorf("a second stack in the foreground: exit %d, want 6", code)
 	}
@@ -306,11 +307,19 @@ func TestSupervise_parentPipeAndTTL(t *testing.T) {
 	if err := cmd.Wait(); err != nil {
 		t.Errorf("after its parent pipe ended the stack ends with %v, want success", err)
 	}
-	if exists(filepath.Dir(state.Addresses.TargetsDir)) {
+	if exists(data) {
 		t.Error("its data is still there")
 	}
 	cmd, _ = s.hold(nil, "--services", "prometheus", "--ttl", "100ms")
 	if err := cmd.Wait(); err != nil {
 		t.Errorf("after its time the stack ends with %v, want success", err)
 	}
+}
+
+// dataDirOf returns the directory of a running stack, by the flags of its Prometheus.
+func dataDirOf(t *testing.T, state State) string {
+	t.Helper()
+	var flags struct{ Data map[string]string }
+	must.Do(t, getJSON(t.Context(), state.Addresses.Prometheus+"/api/v1/status/flags", &flags))
+	return filepath.Dir(filepath.Dir(flags.Data["storage.tsdb.path"]))
 }

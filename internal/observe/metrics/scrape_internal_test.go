@@ -18,7 +18,7 @@ func TestWaitScrape_ignoresEarlierScrapes(t *testing.T) {
 		var answered error
 		waited := make(chan struct{})
 		early := s.beginScrape()
-		go func() { answered = s.WaitScrape(t.Context(), false); close(waited) }()
+		go func() { answered = s.WaitScrape(t.Context()); close(waited) }()
 		synctest.Wait()
 		s.finishScrape(early, r)
 		synctest.Wait()
@@ -40,7 +40,7 @@ func TestWaitScrape_contextDone(t *testing.T) {
 	cause := errors.New("bound reached")
 	ctx, cancel := context.WithCancelCause(t.Context())
 	cancel(cause)
-	if err := (&Server{changed: make(chan struct{})}).WaitScrape(ctx, false); !errors.Is(err, cause) {
+	if err := (&Server{changed: make(chan struct{})}).WaitScrape(ctx); !errors.Is(err, cause) {
 		t.Errorf("error %v, want %v", err, cause)
 	}
 }
@@ -57,7 +57,7 @@ func TestWaitScrape_waitsForPrometheus(t *testing.T) {
 		s.finishScrape(s.beginScrape(), r)
 	}
 	scrape("curl", false)
-	if !s.scrapedAfter(0, false) || s.scrapedAfter(0, true) {
+	if !s.scrapedAfter(0) || s.ScrapedByPrometheus() {
 		t.Error("a person is somebody, but not the Prometheus that is expected")
 	}
 	scrape("Prometheus/3.5", true)
@@ -69,7 +69,7 @@ func TestWaitScrape_waitsForPrometheus(t *testing.T) {
 		want       bool
 	}{{"curl", false, false}, {"Prometheus/3.5", true, false}, {"Prometheus/2.55", true, true}} {
 		scrape(step.who, step.prometheus)
-		if got := s.scrapedAfter(before, false); got != step.want {
+		if got := s.scrapedAfter(before); got != step.want {
 			t.Errorf("after %s: %v, want %v", step.who, got, step.want)
 		}
 	}

@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"net"
 	"net/http"
-	"os"
 	"strconv"
 	"sync"
 	"syscall"
@@ -14,7 +13,6 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/prometheus/client_golang/prometheus/promhttp"
-	"golang.org/x/sys/unix"
 )
 
 // DefaultAddr is the default listen address for metrics.
@@ -58,61 +56,14 @@ func Serve(ctx context.Context, g prometheus.Gatherer, addr string) (*Server, er
 	if err != nil {
 		return nil, fmt.Errorf("serve metrics on %s: %w", addr, err)
 	}
-	return ServeListener(listener, g, nil), nil
-}
-
-// ServeListener serves g on an open listener. scraperIDs names Prometheus servers that WaitScrape
-// must wait for even before their first scrape here; Handoff returns them.
-func ServeListener(listener net.Listener, g prometheus.Gatherer, scraperIDs []string) *Server {
-	s := &Server{listener: listener, stopped: make(chan struct{}), changed: make(chan struct{}), scrapers: make(map[string]scraper, len(scraperIDs))}
-	for _, id := range scraperIDs {
-		s.scrapers[id] = scraper{isPrometheus: true}
-	}
+	s := &Server{listener: listener, stopped: make(chan struct{}), changed: make(chan struct{})}
 	mux := http.NewServeMux()
 	mux.Handle("GET /metrics", s.countScrapes(promhttp.HandlerFor(g, promhttp.HandlerOpts{
 		MaxRequestsInFlight: maxConcurrentScrapes, EnableOpenMetrics: true, DisableCompression: true, // during a run, CPU is scarcer than bandwidth
 	})))
 	s.http = &http.Server{Handler: mux, ReadHeaderTimeout: headerTimeout, WriteTimeout: writeTimeout}
 	go s.accept()
-	return s
-}
-
-// Handoff returns a duplicate of the listener for another process, and the ids of the Prometheus
-// servers that have scraped. The caller must close the file.
-func (s *Server) Handoff() (port *os.File, scraperIDs []string, err error) {
-	if port, err = duplicate(s.listener.(*net.TCPListener)); err != nil {
-		return nil, nil, fmt.Errorf("hand off the metrics port: %w", err)
-	}
-	return port, s.Scrapers(), nil
-}
-
-// duplicate is listener.File, except that the socket stays non-blocking when os/exec passes the
-// file on. That matters because the duplicate shares its blocking mode with the listener, whose
-// Close would hang on a blocking accept.
-func duplicate(listener *net.TCPListener) (*os.File, error) {
-	raw, err := listener.SyscallConn()
-	if err != nil {
-		return nil, err
-	}
-	var copied int
-	var copyErr error
-	err = raw.Control(func(fd uintptr) { copied, copyErr = unix.FcntlInt(fd, unix.F_DUPFD_CLOEXEC, 0) })
-	if err = errors.Join(err, copyErr); err != nil {
-		return nil, err
-	}
-	return os.NewFile(uintptr(copied), "metrics"), nil
-}
-
-// Scrapers returns the id (host and user agent) of every Prometheus server that has scraped.
-func (s *Server) Scrapers() (ids []string) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	for id, client := range s.scrapers {
-		if client.isPrometheus {
-			ids = append(ids, id)
-		}
-	}
-	return ids
+	return s, nil
 }
 
 func (s *Server) accept() {
@@ -180,6 +131,18 @@ func (s *Server) Scrapes() int64 {
 	return s.finished
 }
 
+// ScrapedByPrometheus reports whether a Prometheus has completed a scrape.
+func (s *Server) ScrapedByPrometheus() bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for _, client := range s.scrapers {
+		if client.isPrometheus {
+			return true
+		}
+	}
+	return false
+}
+
 // scraper is a client of /metrics.
 type scraper struct {
 	isPrometheus bool  // it sends timeoutHeader, as compatible scrapers also do
@@ -191,25 +154,15 @@ const timeoutHeader = "X-Prometheus-Scrape-Timeout-Seconds"
 
 // WaitScrape waits until every known Prometheus has completed a scrape that started after the call,
 // and so has the run's final values. A scrape in progress does not count: it may have gathered
-// earlier values. If no Prometheus is known, it waits for the first one if expectPrometheus is set,
-// and otherwise for any client. It returns the context's error if ctx is done first.
-func (s *Server) WaitScrape(ctx context.Context, expectPrometheus bool) error {
+// earlier values. If no Prometheus is known, it waits for any client. It returns the context's error
+// if ctx is done first.
+func (s *Server) WaitScrape(ctx context.Context) error {
 	s.mu.Lock()
 	lastStale := s.started
 	s.mu.Unlock()
-	return s.waitScrapeAfter(ctx, lastStale, expectPrometheus)
-}
-
-// WaitFirstScrape is WaitScrape for a server whose values never change, so earlier scrapes count
-// too. It expects a Prometheus.
-func (s *Server) WaitFirstScrape(ctx context.Context) error {
-	return s.waitScrapeAfter(ctx, 0, true)
-}
-
-func (s *Server) waitScrapeAfter(ctx context.Context, lastStale int64, expectPrometheus bool) error {
 	for {
 		s.mu.Lock()
-		seen := s.scrapedAfter(lastStale, expectPrometheus)
+		seen := s.scrapedAfter(lastStale)
 		changed := s.changed
 		s.mu.Unlock()
 		if seen {
@@ -225,7 +178,7 @@ func (s *Server) waitScrapeAfter(ctx context.Context, lastStale int64, expectPro
 
 // scrapedAfter reports whether the scrapers that WaitScrape waits for have each completed a scrape
 // with a number above lastStale. The caller holds the lock.
-func (s *Server) scrapedAfter(lastStale int64, expectPrometheus bool) bool {
+func (s *Server) scrapedAfter(lastStale int64) bool {
 	anyFresh := false
 	anyPrometheus := false
 	allFresh := true
@@ -237,8 +190,8 @@ func (s *Server) scrapedAfter(lastStale int64, expectPrometheus bool) bool {
 			allFresh = allFresh && fresh
 		}
 	}
-	if anyPrometheus || expectPrometheus {
-		return anyPrometheus && allFresh
+	if anyPrometheus {
+		return allFresh
 	}
 	return anyFresh
 }

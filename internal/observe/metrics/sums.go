@@ -1,6 +1,8 @@
 package metrics
 
 import (
+	"time"
+
 	"github.com/prometheus/client_golang/prometheus"
 
 	"spillway/internal/broker"
@@ -16,6 +18,7 @@ type ledgerCounters struct {
 	tiers    []string
 	counters []ledgerCounter
 	retries  *prometheus.Desc
+	created  time.Time // lets Prometheus add a sample of 0 before its first scrape
 }
 
 // ledgerCounter is one counter, with a series for each value of its label.
@@ -26,7 +29,7 @@ type ledgerCounter struct {
 
 func (b *builder) registerLedgerCounters(read func() ledger.Counts, tiers []string) {
 	s := &ledgerCounters{
-		read: read, tiers: tiers,
+		read: read, tiers: tiers, created: time.Now(),
 		retries: describe("message_retries", "Retries per message until it was first applied, refused, ignored or parked."),
 	}
 	s.addLoadCounters()
@@ -124,7 +127,7 @@ func (s *ledgerCounters) Collect(to chan<- prometheus.Metric) {
 	c := s.read()
 	for _, counter := range s.counters {
 		counter.collect(&c, func(n int64, label ...string) {
-			to <- prometheus.MustNewConstMetric(counter.desc, prometheus.CounterValue, float64(n), label...)
+			to <- prometheus.MustNewConstMetricWithCreatedTimestamp(counter.desc, prometheus.CounterValue, float64(n), s.created, label...)
 		})
 	}
 	to <- retriesHistogram(s.retries, c.RetriesPerMessage)

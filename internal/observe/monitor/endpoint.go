@@ -11,6 +11,7 @@ import (
 	dto "github.com/prometheus/client_model/go"
 
 	"spillway/internal/observe/metrics"
+	"spillway/internal/observe/metrics/remotewrite"
 	"spillway/internal/result"
 )
 
@@ -25,13 +26,14 @@ const closeTimeout = 5 * time.Second
 // latest run and the results of recent ones. It listens from the first run until Close. A nil
 // Endpoint exports nothing.
 type Endpoint struct {
-	Addr string                                  // host:port; "" is metrics.DefaultAddr
-	Push func(prometheus.Gatherer) (stop func()) // starts pushing a run's metrics elsewhere; may be nil
+	Addr   string              // host:port; "" is metrics.DefaultAddr
+	Remote *remotewrite.Client // the client of --remote-write, which the caller closes; may be nil
 
-	// The goroutine that starts the runs owns the next four fields.
+	// The goroutine that starts the runs owns the next five fields.
 	server     *metrics.Server
-	target     string // file that announces the server to the Prometheus that spillway started; "" if none
-	persistent bool   // the servers of the latest run outlive the command
+	stackURL   string              // of the Prometheus that spillway started; "" if none
+	stack      *remotewrite.Client // sends to stackURL; nil if that is "", or if Remote already does
+	persistent bool                // the servers of the latest run outlive the command
 	logf       func(format string, args ...any)
 
 	mu      sync.Mutex // guards all below
@@ -62,15 +64,14 @@ func (e *Endpoint) export(c *Config, newReader func() prometheus.Gatherer) (end 
 	}
 	e.persistent = c.Persistent
 	e.logf = c.Logf
-	if err := e.announce(c.TargetsDir, c.Run.ID); err != nil {
+	if err := e.connectToStack(c.Prometheus); err != nil {
 		return nil, err
 	}
-	stopPush := func() {}
-	if e.Push != nil {
-		stopPush = e.Push(newReader())
-	}
+	stopRemote := e.Remote.Watch(newReader())
+	stopStack := e.stack.Watch(newReader())
 	return func(res *result.Result) {
-		stopPush()
+		stopRemote()
+		stopStack()
 		e.freeze(run, res, time.Now())
 	}, nil
 }
@@ -119,16 +120,16 @@ func (e *Endpoint) Gather() ([]*dto.MetricFamily, error) {
 	return all.Gather()
 }
 
-// Close lets Prometheus scrape the last values and stops serving. Call it after the last run,
-// before its servers stop.
+// Close gets the last values to Prometheus and stops serving. Call it after the last run, before its
+// servers stop.
 func (e *Endpoint) Close() {
 	if e == nil || e.server == nil {
 		return
 	}
-	if (e.result != nil || len(e.earlier) > 0) && (e.persistent || e.watchedByOthers()) { // otherwise nobody could query the final values
-		e.serveFinalScrape()
-	}
-	e.withdraw()
+	var flush sync.WaitGroup
+	flush.Go(e.disconnectFromStack) // concurrently, so that the two timeouts do not add up
+	e.awaitFinalScrape()
+	flush.Wait()
 	ctx, cancel := context.WithTimeout(context.Background(), closeTimeout)
 	defer cancel()
 	_ = e.server.Close(ctx) // force-closes connections after the timeout

@@ -50,7 +50,7 @@ type Config struct {
 	Observed     func() result.Observed // returns what the run can see so far; nil for everything
 	ReviseSeries bool                   // rewrite series.csv after the audit, for a service whose completions are learnt late
 	Endpoint     *Endpoint              // exports the metrics; nil for none
-	TargetsDir   string                 // Prometheus file discovery directory, or ""
+	Prometheus   string                 // URL of the stack's Prometheus, or ""
 	Persistent   bool                   // the servers outlive the run
 
 	Instances func() []metrics.Instance // nil in a single-instance run

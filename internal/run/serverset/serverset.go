@@ -165,7 +165,7 @@ func (s *Spec) WithLocal(chosen *stack.Selection) run.Servers {
 	local := chosen.Addresses()
 	servers := s.External
 	servers.Control = s.hideUnusedServers(chosen.Control)
-	servers.TargetsDir = local.TargetsDir
+	servers.Prometheus = local.Prometheus
 	servers.Shared, _ = chosen.Control.(*stack.Remote)
 	servers.Persistent = chosen.Attached || s.HasBroker() || s.HasDatabase()
 	if !s.HasBroker() {

@@ -103,17 +103,15 @@ services:
     command:
       - --config.file=/etc/prometheus/prometheus.yml
       - --web.listen-address=127.0.0.1:${SPILLWAY_PROMETHEUS_PORT:-9090}
-      - --web.enable-remote-write-receiver # for spillway push
+      - --web.enable-remote-write-receiver # for the runs of a stack, and spillway push
       - --enable-feature=native-histograms
+      - --enable-feature=created-timestamp-zero-ingestion # rates include the time before a run's first scrape
       - --scrape.discovery-reload-interval=1s
     volumes:
       - ./prometheus.yml:/etc/prometheus/prometheus.yml:ro
       - ./alerts.yml:/etc/prometheus/alerts.yml:ro
-      # Runs write their scrape targets here. Runs with explicit addresses do not, and are scraped at the default port.
-      - ${SPILLWAY_TARGETS_DIR:-../../../results}:/targets:ro
     configs:
       - { source: servers, target: /servers/rabbitmq.json }
-      - { source: runs, target: /runs/usual.json }
     healthcheck:
       test: ["CMD", "wget", "-q", "-O", "/dev/null", "http://127.0.0.1:${SPILLWAY_PROMETHEUS_PORT:-9090}/-/ready"]
       start_period: 2m
@@ -123,5 +121,3 @@ services:
 configs:
   servers:
     content: '[{"targets": ["127.0.0.1:${SPILLWAY_RABBITMQ_METRICS_PORT:-15692}"], "labels": {"service": "rabbitmq"}}]'
-  runs:
-    content: '[{"targets": ["127.0.0.1:9464"]}]'

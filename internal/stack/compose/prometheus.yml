@@ -1,4 +1,4 @@
-# Prometheus. The container uses this file unchanged; a child process gets its own directories.
+# Prometheus. docker-compose.yml uses this file unchanged. A stack omits the job "spillway", since its runs send their samples.
 global:
   scrape_interval: 1s
   scrape_timeout: 1s
@@ -8,12 +8,10 @@ storage:
     out_of_order_time_window: 15d # the default retention, so that spillway push can send past runs
 rule_files: [/etc/prometheus/alerts.yml]
 scrape_configs:
-  - job_name: spillway # each active run writes a target file
+  - job_name: spillway # runs on the default port
     always_scrape_classic_histograms: true # in addition to native ones
     honor_labels: true # keep the instance label of multi-instance runs
-    file_sd_configs:
-      - files: ["/targets/*.json", "/runs/*.json"]
-        refresh_interval: 1s
+    static_configs: [{targets: ["127.0.0.1:9464"]}]
   - job_name: servers # RabbitMQ as a whole
     file_sd_configs:
       - files: ["/servers/*.json"]

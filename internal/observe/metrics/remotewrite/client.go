@@ -13,6 +13,7 @@ import (
 	"fmt"
 	"net/http"
 	"net/url"
+	"strings"
 	"sync"
 	"time"
 
@@ -29,7 +30,7 @@ type limits struct {
 }
 
 var defaultLimits = limits{
-	queueSize:      500_000, // 12 MB, and over 15 minutes of a run with 500 series
+	queueSize:      500_000, // 16 MB, and over 15 minutes of a run with 500 series
 	batchSize:      2000,    // the default of Prometheus, so receivers are sized for it
 	requestTimeout: 10 * time.Second,
 	retryTimeout:   15 * time.Second,
@@ -48,6 +49,9 @@ type Options struct {
 	URL       string // without a path, /api/v1/write is used
 	UserAgent string
 	Interval  time.Duration // between the samples of a series; 0 means MinInterval
+
+	// NativeHistograms adds them to the classic ones of live runs. A receiver without them fails the request.
+	NativeHistograms bool
 
 	Username, Password string // basic authentication
 	Token              string // bearer token, instead of basic authentication
@@ -107,6 +111,12 @@ func newClient(o Options, l limits) (*Client, error) {
 
 // Host returns the receiver's host and port.
 func (c *Client) Host() string { return c.host }
+
+// SameReceiver reports whether both clients send to the same host and port. other may be nil.
+func (c *Client) SameReceiver(other *Client) bool {
+	numeric := strings.NewReplacer("localhost:", "127.0.0.1:")
+	return other != nil && numeric.Replace(c.host) == numeric.Replace(other.host)
+}
 
 // write sends one request. It retries network errors, 5xx and 429 until ctx ends. The error's text
 // gives the cause and its remedy.

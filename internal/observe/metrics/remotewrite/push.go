@@ -59,7 +59,7 @@ func (r *Run) samples() iter.Seq[Sample] {
 	return func(yield func(Sample) bool) {
 		for i, at := range append(slices.Clone(r.times), r.times[len(r.times)-1]+1) {
 			for _, t := range r.tracks {
-				s := Sample{t.series, at, math.Float64frombits(staleBits)}
+				s := Sample{series: t.series, at: at, value: math.Float64frombits(staleBits)}
 				if t.has(i) {
 					s.value = t.values[i]
 				} else if !t.has(i - 1) {

@@ -13,6 +13,7 @@ type Sample struct {
 	series *series
 	at     int64 // Unix milliseconds
 	value  float64
+	native *dto.Histogram // if set, the sample is this native histogram, and not value
 }
 
 type label struct{ name, value string }
@@ -65,7 +66,7 @@ func (ix index) flatten(families []*dto.MetricFamily, at int64) (samples []Sampl
 	for _, f := range families {
 		for _, m := range f.GetMetric() {
 			add := func(suffix string, value float64, more ...label) {
-				samples = append(samples, Sample{ix.get(f.GetName()+suffix, m.GetLabel(), more...), at, value})
+				samples = append(samples, Sample{series: ix.get(f.GetName()+suffix, m.GetLabel(), more...), at: at, value: value})
 			}
 			switch {
 			case m.Counter != nil:
@@ -76,6 +77,19 @@ func (ix index) flatten(families []*dto.MetricFamily, at int64) (samples []Sampl
 				add("", m.GetUntyped().GetValue())
 			case m.Histogram != nil:
 				flattenHistogram(f.GetName(), m.GetHistogram(), add)
+			}
+		}
+	}
+	return samples
+}
+
+// nativeHistograms returns the samples that a scrape with native histograms would store besides those
+// of flatten.
+func (ix index) nativeHistograms(families []*dto.MetricFamily, at int64) (samples []Sample) {
+	for _, f := range families {
+		for _, m := range f.GetMetric() {
+			if h := m.GetHistogram(); h != nil && h.Schema != nil {
+				samples = append(samples, Sample{series: ix.get(f.GetName(), m.GetLabel()), at: at, native: h})
 			}
 		}
 	}

@@ -56,6 +56,9 @@ func (w *watcher) sample() {
 	at := w.client.timestamp()
 	families, _ := w.gatherer.Gather() // on an error, Gather still returns the valid families
 	samples := w.index.flatten(families, at)
+	if w.client.transport.options.NativeHistograms {
+		samples = append(samples, w.index.nativeHistograms(families, at)...)
+	}
 	w.client.enqueue(append(staleMarkers(w.previous, samples, at), samples...))
 	w.previous = samples
 }
@@ -80,7 +83,7 @@ func staleMarkers(previous, current []Sample, at int64) (markers []Sample) {
 	}
 	for _, s := range previous {
 		if !present[s.series] {
-			markers = append(markers, Sample{s.series, at, math.Float64frombits(staleBits)})
+			markers = append(markers, Sample{series: s.series, at: at, value: math.Float64frombits(staleBits)})
 		}
 	}
 	return markers

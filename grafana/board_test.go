@@ -239,3 +239,30 @@ func TestPastRunsAreListedByDefault(t *testing.T) {
 		}
 	}
 }
+
+func TestOnlyAPassWithoutCaveatsIsGreen(t *testing.T) {
+	t.Parallel()
+	var d struct {
+		Panels []struct {
+			FieldConfig struct {
+				Defaults struct {
+					Mappings []struct {
+						Options map[string]struct{ Text, Color string }
+					}
+				}
+			}
+		}
+	}
+	must.Do(t, json.Unmarshal(files(t)["run-overview.json"], &d))
+	names := d.Panels[1].FieldConfig.Defaults.Mappings[0].Options
+	for value, want := range map[string]string{"1": "pass", "4": "running", "22": "fail, noisy", "31": "pass, fell behind, noisy", "81": "pass, not all checked"} {
+		if names[value].Text != want {
+			t.Errorf("%s is shown as %q, want %q", value, names[value].Text, want)
+		}
+	}
+	for _, name := range names {
+		if (name.Color == "green") != (name.Text == "pass") {
+			t.Errorf("%q is %s", name.Text, name.Color)
+		}
+	}
+}

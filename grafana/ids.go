@@ -82,6 +82,7 @@ var panelIDs = map[string]map[string]uint32{
 		"Concurrency":                            47,
 		"Breaker":                                48,
 		"Built-in workers: errors and circuit breaker": 49,
+		"Time scale": 50,
 	},
 	"retry-storm": {
 		"Size":                                       1,
@@ -154,5 +155,6 @@ var panelIDs = map[string]map[string]uint32{
 		"Oldest unsettled message":     15,
 		"Retry returns":                16,
 		"Amplification":                17,
+		"Settings that differ":         18,
 	},
 }

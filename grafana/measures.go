@@ -15,6 +15,8 @@ const (
 	finalAcceptance      = "spillway_result_acceptance_latency_seconds"
 	finalSojourn         = "spillway_result_sojourn_seconds"
 	finalAmplification   = "spillway_result_amplification_ratio"
+	finalProductionAge   = "spillway_result_production_oldest_age_seconds"
+	finalTimeScale       = "spillway_result_time_scale_ratio"
 	finishedAt           = "spillway_result_finished_timestamp_seconds"
 )
 
@@ -104,17 +106,6 @@ func violations() []violation {
 		{"Duplicate effects", "duplicate_effects", "Effects beyond the first of each message."},
 		{"Missing effects", "missing_effects", "Messages that were claimed in the inbox without an effect."},
 	}
-}
-
-// verdictNames names the numbers that verdictOf's query returns.
-func verdictNames() []valueName {
-	return []valueName{{unknown, "text"}, {"pass", "green"}, {"fail", "red"}, {"invalid", "orange"}}
-}
-
-// verdictOf returns a query that encodes the verdict as a number: an index into verdictNames. runs
-// is a selector without its closing brace, and aggregate is as for encodeOneHot.
-func verdictOf(aggregate, runs string) string {
-	return encodeOneHot(aggregate, "spillway_verdict"+runs, "verdict", "pass", "fail", "invalid")
 }
 
 // zeroIsGood colours a count of messages that should be 0.

@@ -97,6 +97,7 @@ type statPanel struct {
 	unit        string // as in graph; "" is an unabbreviated count
 	width       uint32 // in grid cells; 0 means statWidth
 	expr        string
+	beside      series      // optional: a second number in the same unit, shown only if it has a value
 	thresholds  []threshold // colour thresholds; nil for a single colour
 	valueNames  []valueName // shown instead of the values 0, 1, 2, ...
 }
@@ -108,7 +109,7 @@ type threshold struct {
 }
 
 // valueName is the text and colour that a panel shows instead of a number. In a list, the i-th one
-// stands for the value i.
+// stands for the value i, unless it is the zero value.
 type valueName struct{ text, colour string }
 
 func (n statPanel) build(source common.DataSourceRef) cog.Builder[dashboard.Panel] {
@@ -118,6 +119,9 @@ func (n statPanel) build(source common.DataSourceRef) cog.Builder[dashboard.Pane
 		GraphMode(common.BigValueGraphModeNone).ColorMode(common.BigValueColorModeValue).Orientation(common.VizOrientationAuto).
 		WithTarget(query(source, 0, series{n.title, n.expr}).Instant()).
 		Thresholds(neutralBelow(n.thresholds))
+	if n.beside.expr != "" {
+		p.WithTarget(query(source, 1, n.beside).Instant())
+	}
 	if len(n.valueNames) > 0 {
 		p.Mappings([]dashboard.ValueMapping{mapping(n.valueNames)})
 	}
@@ -138,7 +142,9 @@ func neutralBelow(levels []threshold) cog.Builder[dashboard.ThresholdsConfig] {
 func mapping(names []valueName) dashboard.ValueMapping {
 	m := dashboard.NewValueMap()
 	for i, n := range names {
-		m.Options[strconv.Itoa(i)] = dashboard.ValueMappingResult{Text: new(n.text), Color: new(n.colour), Index: new(int32(i))}
+		if n.text != "" {
+			m.Options[strconv.Itoa(i)] = dashboard.ValueMappingResult{Text: new(n.text), Color: new(n.colour), Index: new(int32(len(m.Options)))}
+		}
 	}
 	return dashboard.ValueMapping{ValueMap: m}
 }

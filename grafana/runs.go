@@ -17,7 +17,7 @@ func sideBySide() board {
 		file: "runs", title: "Runs side by side", timeRange: pastRuns, refresh: "30s", multiRun: true,
 		description: "The runs in the time range: a row for each, the trend over commits, and a line for each. In a long range, a point is the peak of its step.",
 		rows: []row{
-			{"Results", []panel{results()}},
+			{"Results", []panel{results(), differingSettings()}},
 			{"Trend over commits", trend()},
 			{"Speed", []panel{
 				perRunGraph("Goodput", "messages per second", units.Short,
@@ -54,7 +54,7 @@ func stormPerRun() panel {
 // maxPerRun is an aggregation that keeps a run's own labels, whatever they are. It drops those that
 // the scrape adds and those that only some metrics have, so that all of a run's values have equal
 // labels, and a table merges them into one row.
-const maxPerRun = "max without (job, instance, verdict, entry, version, revision, goversion) "
+const maxPerRun = "max without (job, instance, verdict, caveat, entry, version, revision, goversion) "
 
 // finalPerRun is the final value of a gauge for each run. matchers is empty or begins with a comma.
 func finalPerRun(metric, matchers string) string {
@@ -69,6 +69,9 @@ func results() panel {
 	}}
 	for _, m := range measures() {
 		columns = append(columns, column{title: m.title, unit: m.unit, expr: finalPerRun(m.metric, "")})
+		if m.metric == finalAge {
+			columns = append(columns, column{title: "Age in production", unit: m.unit, expr: finalPerRun(finalProductionAge, "")})
+		}
 	}
 	for _, v := range violations() {
 		columns = append(columns, column{
@@ -96,6 +99,25 @@ func results() panel {
 	}
 }
 
+// differingSettings has a row for each run and key, unless all selected runs have the same value.
+func differingSettings() panel {
+	changed := "max by (broker, run_id, profile, key, value, default) (" + lastInRange("spillway_changed_setting_info"+selectedRuns+"}") + ")"
+	runs := "scalar(count(count by (run_id) (" + changed + ")))" // every run has a series, since load.duration has no default
+	return table{
+		title: "Settings that differ", width: gridWidth, sortBy: "Setting",
+		description: "The keys of the profile in which the selected runs differ. A run without a row for a key has its default. " +
+			"Keys with free text, such as commands and URLs, are left out; spillway compare shows them.",
+		labels: []labelColumn{
+			{label: "key", title: "Setting"}, {label: "value", title: "Value in the run"}, {label: "default", title: "Default"},
+			{label: "run_id", title: "Run"}, {label: "profile", title: "Profile"}, {label: "broker", title: "Broker"},
+		},
+		columns: []column{{
+			title: "Runs with this value", unit: allDigits,
+			expr: fmt.Sprintf("%[1]s * on (key, value) group_left () (count by (key, value) (%[1]s) < %[2]s)", changed, runs),
+		}},
+	}
+}
+
 // trend has a chart for each measure. Runs share a bar only if commit, profile, broker and settings
 // are equal.
 func trend() []panel {
@@ -106,7 +128,7 @@ func trend() []panel {
 	for _, m := range measures() {
 		panels = append(panels, barChart{
 			title: m.title + " by commit", unit: m.unit, label: "commit", noDataText: "No run has --label commit=...",
-			description: m.description + " Median of the runs with the same commit, profile, broker and settings, in the order of their first runs.",
+			description: m.description + " Median of the runs with the same commit, profile, broker and column Settings, in the order of their first runs.",
 			height:      "quantile by (commit) (0.5, " + byCommit(m.metric) + ")",
 			order:       "min by (commit) (" + byCommit(finishedAt) + ")",
 		})

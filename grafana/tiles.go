@@ -1,8 +1,12 @@
 package grafana
 
-import "github.com/grafana/grafana-foundation-sdk/go/units"
+import (
+	"fmt"
 
-// narrowWidth is the width of the first stat panel in a line of five.
+	"github.com/grafana/grafana-foundation-sdk/go/units"
+)
+
+// narrowWidth is the width of the first stat panel in a line of five, and of each in a line of six.
 const narrowWidth = gridWidth - 4*statWidth
 
 // audited is a query that returns 1 once the run has a verdict. Older versions of spillway export
@@ -16,33 +20,40 @@ var running = "(max(last_over_time(spillway_build_info{@}[130s])) unless on () "
 // headline returns the stat panels of the verdict and the four measures.
 func headline() []panel {
 	panels := []panel{statPanel{
-		title: "Verdict", width: narrowWidth, expr: "4 * " + running + " or " + verdictOf("max", "{@"),
-		valueNames:  append(verdictNames(), valueName{"running", "blue"}),
-		description: "Invalid means that the measurement cannot be trusted. A run that was killed turns from running to unknown after two minutes.",
+		title: "Verdict", width: narrowWidth, expr: fmt.Sprintf("%d * %s or %s", runningValue, running, verdictOf("max", "{@")),
+		valueNames: verdictNames(),
+		description: "A yellow pass has the caveats that it names, and spillway report explains them. Invalid means that the measurement cannot be trusted, or that a threshold is undecided. " +
+			"A run that was killed turns from running to unknown after two minutes.",
 	}}
 	for _, m := range measures() {
-		panels = append(panels, statPanel{
-			title: m.title, unit: m.unit, expr: finalStat(m) + " or (" + soFar(m) + ") and on () " + running,
+		tile := statPanel{
+			title: m.title, unit: m.unit, expr: finalGauge(m.metric) + " or (" + soFar(m) + ") and on () " + running,
 			description: m.description + " While running, an estimate of the run so far; then as in result.json, or unknown if the run did not measure it.",
-		})
+		}
+		if m.metric == finalAge {
+			tile.beside = series{"in production", finalGauge(finalProductionAge)}
+			tile.description += " If it follows from shortened retry delays and faults, its production time is beside it."
+		}
+		panels = append(panels, tile)
 	}
 	return panels
 }
 
-func finalStat(m measure) string { return "max(" + lastOfRun(m.metric+"{@}") + ")" }
+// finalGauge is the value of a gauge of the result.
+func finalGauge(metric string) string { return "max(" + lastOfRun(metric+"{@}") + ")" }
 
 // resourceStats returns a stat panel for each figure of a user's service.
 func resourceStats() (panels []panel) {
 	for _, m := range resources() {
 		panels = append(panels, statPanel{
-			title: m.title, unit: m.unit, width: gridWidth / 4, expr: finalStat(m),
+			title: m.title, unit: m.unit, width: gridWidth / 4, expr: finalGauge(m.metric),
 			description: m.description + " As in result.json; unknown before the audit, and if the run did not measure it.",
 		})
 	}
 	return panels
 }
 
-// settings returns a stat panel for the rate and for each main setting of the built-in workers.
+// settings returns a stat panel for the rate, the time scale and each main setting of the built-in workers.
 func settings() []panel {
 	value := func(key string) string { return "max(" + lastOfRun(`spillway_setting{@,key="`+key+`"}`) + ")" }
 	const builtIn = " Unknown for your own service."
@@ -51,11 +62,16 @@ func settings() []panel {
 			title: "Rate", width: narrowWidth, unit: "suffix: msg/s", expr: value("load.rate"),
 			description: "load.rate, which load.shape may scale. Unknown for a load without a rate, such as a closed loop.",
 		},
-		statPanel{title: "Workers", expr: value("workers.count"), description: "workers.count, before any autoscaling." + builtIn},
-		statPanel{title: "Prefetch", expr: value("workers.prefetch"), description: "Unacked deliveries per worker." + builtIn},
-		statPanel{title: "Concurrency", expr: value("workers.concurrency"), description: "Concurrent handlers per worker." + builtIn},
 		statPanel{
-			title: "Breaker", expr: value("workers.breaker.enabled"), valueNames: []valueName{{"off", "text"}, {"on", "text"}},
+			title: "Time scale", width: narrowWidth, unit: units.Number, expr: finalGauge(finalTimeScale),
+			description: "The factor by which the run shortened its retry delays: at 0.01, they and the faults stand for 100 times their length. " +
+				"All charts show the run's own time. Unknown before the audit.",
+		},
+		statPanel{title: "Workers", width: narrowWidth, expr: value("workers.count"), description: "workers.count, before any autoscaling." + builtIn},
+		statPanel{title: "Prefetch", width: narrowWidth, expr: value("workers.prefetch"), description: "Unacked deliveries per worker." + builtIn},
+		statPanel{title: "Concurrency", width: narrowWidth, expr: value("workers.concurrency"), description: "Concurrent handlers per worker." + builtIn},
+		statPanel{
+			title: "Breaker", width: narrowWidth, expr: value("workers.breaker.enabled"), valueNames: []valueName{{"off", "text"}, {"on", "text"}},
 			description: "Whether the workers have a circuit breaker." + builtIn,
 		},
 	}

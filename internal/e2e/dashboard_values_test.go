@@ -146,17 +146,26 @@ func (b runOnBoards) query(on board, title string, i int) []line {
 func (b runOnBoards) checkTilesAndTable() {
 	t, table := b.t, b.sideBySide.panel(b.t, "Runs")
 	row, column := b.query(b.sideBySide, "Runs", 0), 0
-	tileAndCell := func(title string, want []float64) {
+	nextCell := func(title string, want []float64) {
 		// Grafana merges cells into one row only if their labels are equal.
 		cell := slices.DeleteFunc(b.queryPanel(t, table, column, b.in, b.all...), func(l line) bool { return len(row) != 1 || !maps.Equal(l.labels, row[0].labels) })
-		b.check("the tile "+title, b.query(b.overview, title, 0), line.last, want)
 		b.check("the table's "+title, cell, line.last, want)
 		column++
 	}
-	tileAndCell("Verdict", []float64{float64(1 + slices.Index([]result.Verdict{result.Pass, result.Fail}, b.run.Verdict))})
+	tileAndCell := func(title string, want []float64) {
+		b.check("the tile "+title, b.query(b.overview, title, 0), line.last, want)
+		nextCell(title, want)
+	}
+	scale, _ := b.run.TimeScale()
+	b.check("the tile Time scale", b.query(b.overview, "Time scale", 0), line.last, []float64{scale})
+	tileAndCell("Verdict", []float64{verdictValue(b.run.Result)})
 	for _, m := range result.Measures() {
 		want := knownValue(t, b.run, m.Path)
 		tileAndCell(m.Name, want)
+		if m.Name == result.OldestAgeName {
+			b.check("the tile's production time", b.query(b.overview, m.Name, 1), line.last, valueIfKnown(b.run.Production().OldestAge))
+			nextCell("production time", valueIfKnown(b.run.Production().OldestAge))
+		}
 		bars := b.queryPanel(t, b.sideBySide.panel(t, m.Name+" by commit"), 0, b.in, b.all...)
 		b.check("the trend of "+m.Name, slices.DeleteFunc(bars, func(l line) bool {
 			return !strings.HasPrefix(l.labels["commit"], b.run.Run.Labels["commit"]+" ")
@@ -173,6 +182,24 @@ func (b runOnBoards) checkTilesAndTable() {
 	} {
 		b.check("the tile "+title, b.query(b.overview, title, 0), line.last, knownValue(t, b.run, path))
 	}
+}
+
+// verdictValue returns the number by which the dashboards choose the text of a verdict.
+func verdictValue(r *result.Result) float64 {
+	value := 1 + slices.Index([]result.Verdict{result.Pass, result.Fail, result.Invalid}, r.Verdict)
+	for bit, applies := range []bool{r.FellBehind(), r.Noise() != "", r.Interrupted(), len(r.Unchecked()) > 0} {
+		if applies {
+			value += 10 << bit
+		}
+	}
+	return float64(value)
+}
+
+func valueIfKnown[T int64 | float64](value *T) []float64 {
+	if value == nil {
+		return nil
+	}
+	return []float64{float64(*value)}
 }
 
 func (b runOnBoards) checkCharts() {

@@ -92,7 +92,7 @@ func labels(f *dto.MetricFamily) string {
 	}
 	for i, name := range order {
 		order[i] = "`" + name + "`"
-		if !slices.Contains(unlisted, name) {
+		if !slices.Contains(unlisted, name) && !strings.HasSuffix(f.GetName(), "_info") {
 			order[i] += " (" + strings.Join(values[name], ", ") + ")"
 		}
 	}

@@ -1,13 +1,13 @@
 package metrics
 
 import (
-	"encoding/json"
 	"fmt"
 	"strings"
 	"sync/atomic"
 
 	"github.com/prometheus/client_golang/prometheus"
 
+	"spillway/internal/profile"
 	"spillway/internal/result"
 )
 
@@ -32,6 +32,7 @@ type resultCollector struct {
 
 	verdict, account, finishedAt *prometheus.Desc
 	measures                     map[string]*prometheus.Desc // by path into result.json
+	derived                      []derivedGauge
 }
 
 func (b *builder) registerResult() *resultCollector {
@@ -40,6 +41,7 @@ func (b *builder) registerResult() *resultCollector {
 		account:    describe("account_messages", "Messages by outcome and final state, named as in result.json. Absent until the audit is done.", "entry"),
 		finishedAt: describe("result_finished_timestamp_seconds", "When the run ended, in Unix time. Absent until the audit is done."),
 		measures:   map[string]*prometheus.Desc{},
+		derived:    derivedGauges(),
 	}
 	add := func(metric, name, path string) {
 		f.measures[path] = describe("result_"+metric, name+" of the run: "+path+" in result.json. Absent until the audit is done.")
@@ -76,6 +78,9 @@ func (f *resultCollector) Describe(to chan<- *prometheus.Desc) {
 	for _, desc := range f.measures {
 		to <- desc
 	}
+	for _, d := range f.derived {
+		to <- d.desc
+	}
 }
 
 // Collect implements prometheus.Collector.
@@ -103,6 +108,9 @@ func (f *resultCollector) Collect(to chan<- prometheus.Metric) {
 	for path, desc := range f.measures {
 		lookup(desc, path)
 	}
+	for _, d := range f.derived {
+		d.collect(res, func(value float64, label ...string) { gauge(d.desc, value, label...) })
+	}
 	gauge(f.finishedAt, float64(res.Run.FinishedAt.UnixMilli())/1000)
 }
 
@@ -122,13 +130,10 @@ func OfResult(res *result.Result) (prometheus.Gatherer, error) {
 }
 
 func optionsOf(res *result.Result) Options {
-	profile := struct {
-		Broker string `json:"broker"`
-	}{"rabbitmq"} // releases whose profiles lack that key supported only RabbitMQ
-	_ = json.Unmarshal(res.Profile, &profile) // a result without a profile keeps the default
+	recorded := profile.Recorded(res.Profile)
 	run := &res.Run
 	return Options{
-		RunID: run.ID, Profile: run.Name, Broker: profile.Broker, Version: run.Version, Revision: run.Revision, Labels: run.Labels,
-		Settings: res.Settings().Values,
+		RunID: run.ID, Profile: run.Name, Broker: recorded.Broker, Version: run.Version, Revision: run.Revision, Labels: run.Labels,
+		Settings: res.Settings(), Changes: recorded.Changes(),
 	}
 }

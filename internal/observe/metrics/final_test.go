@@ -2,6 +2,7 @@ package metrics_test
 
 import (
 	"maps"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -14,9 +15,11 @@ import (
 )
 
 func failedRun() *result.Result {
-	res := &result.Result{Verdict: result.Fail, Profile: []byte(`{"broker": "jetstream"}`)}
+	res := &result.Result{Verdict: result.Fail, Profile: []byte(`{"broker": "jetstream", "topology": {"time_scale": 0.5}}`)}
+	res.Faults = []result.Fault{{EndSeconds: 26, Storm: &result.Storm{Outcome: result.StormRecovered}}}
 	res.Run = result.Run{ID: "run-1", Name: "steady", Labels: map[string]string{"team": "blue"}, FinishedAt: time.UnixMilli(1_700_000_000_500)}
 	res.Messages.Lost = 18
+	res.Process.OthersShareOfMachine = new(0.9)
 	res.OldestAge.Unsettled = &result.Age{P99: 25, Max: 26.4}
 	res.Latency.Confirm = &result.Latency{P50: 0.002, P99: 0.31}
 	res.Latency.Acceptance, res.Latency.Sojourn = &result.Latency{P99: 0.42}, &result.Latency{P99: 25.1}
@@ -25,10 +28,11 @@ func failedRun() *result.Result {
 	res.Inbox.AppliedPerSecond = new(201.0)
 	res.Latency.Response, res.Publish.OrdersWithoutEvent, res.Publish.EventsWithoutOrder = &result.Latency{P99: 0.08}, new(int64(3)), new(int64(2))
 	res.Service = &result.UserService{CPUSecondsPerMessage: new(0.0004), CPUCores: new(0.08), MemoryPeakBytes: new(18e6), MemoryGrowthBytesPerMessage: new(512.0)}
+	res.Service.Shortened = &result.ShortenedDelays{}
 	return res
 }
 
-// finalValues returns the result's series, keyed by name and by the entry or verdict label.
+// finalValues returns the result's series, keyed by name and by the label that only its metric has.
 func finalValues(t *testing.T, g prometheus.Gatherer) map[string]float64 {
 	t.Helper()
 	values := map[string]float64{}
@@ -40,7 +44,7 @@ func finalValues(t *testing.T, g prometheus.Gatherer) map[string]float64 {
 		for _, series := range family.GetMetric() {
 			key := name
 			for _, label := range series.GetLabel() {
-				if label.GetName() == "entry" || label.GetName() == "verdict" {
+				if slices.Contains([]string{"entry", "verdict", "caveat", "cause"}, label.GetName()) {
 					key += " " + label.GetValue()
 				}
 			}
@@ -70,7 +74,7 @@ func TestLiveAndStoredRunsExportTheResult(t *testing.T) {
 		"result_acceptance_latency_seconds":      0.42, "result_sojourn_seconds": 25.1, "result_amplification_ratio": 1.6,
 		"result_service_cpu_seconds_per_message": 0.0004, "result_service_cpu_cores": 0.08,
 		"result_service_memory_peak_bytes": 18e6, "result_service_memory_growth_bytes_per_message": 512,
-		"result_finished_timestamp_seconds": 1_700_000_000.5,
+		"result_finished_timestamp_seconds": 1_700_000_000.5, "result_time_scale_ratio": 0.5, "result_production_oldest_age_seconds": 52.8,
 	} {
 		if got, found := live[name]; !found || got != want {
 			t.Errorf("%s = %v (found %v), want %v", name, got, found, want)
@@ -84,7 +88,7 @@ func TestLiveAndStoredRunsExportTheResult(t *testing.T) {
 func TestNullIsNotExported(t *testing.T) {
 	t.Parallel()
 	got := finalValues(t, must.Get(metrics.OfResult(&result.Result{Verdict: result.Invalid}))(t))
-	for _, name := range []string{"account_messages order_violations", "result_oldest_age_seconds", "result_retry_storm_per_second"} {
+	for _, name := range []string{"account_messages order_violations", "result_oldest_age_seconds", "result_retry_storm_per_second", "result_production_oldest_age_seconds"} {
 		if value, found := got[name]; found {
 			t.Errorf("%s = %v, want no series", name, value)
 		}
@@ -94,9 +98,13 @@ func TestNullIsNotExported(t *testing.T) {
 func TestLabelsOfAStoredRun(t *testing.T) {
 	t.Parallel()
 	res := failedRun()
-	want := prometheus.Labels{"run_id": "run-1", "profile": "steady", "broker": "jetstream", "label_team": "blue"}
+	want := prometheus.Labels{"run_id": "run-1", "profile": "steady", "broker": "jetstream", "label_team": "blue", "label_settings": res.Settings().Text}
 	if got := metrics.Labels(res); !maps.Equal(got, want) {
 		t.Errorf("labels %v, want %v", got, want)
+	}
+	res.Run.Labels["settings"] = "mine"
+	if got := metrics.Labels(res)["label_settings"]; got != "mine" {
+		t.Errorf("settings %q, want those of the run's own label", got)
 	}
 	res.Profile = []byte(`{}`)
 	if got := metrics.Labels(res)["broker"]; got != "rabbitmq" {
@@ -143,6 +151,24 @@ func TestStormRateIsAbsentUntilMeasured(t *testing.T) {
 	for _, family := range gather(t, reg) {
 		if family.GetName() == "spillway_retry_storm_per_second" {
 			t.Errorf("exported before it was set: %v", family)
+		}
+	}
+}
+
+func TestCaveats(t *testing.T) {
+	t.Parallel()
+	for want, res := range map[string]*result.Result{
+		"":            {Process: result.Process{OthersShareOfMachine: new(0.1)}, Checks: result.Checks{{Name: "acks", Status: result.CheckPass}}},
+		"noisy":       {Process: result.Process{OthersShareOfMachine: new(0.9)}},
+		"fell_behind": {Findings: []result.Finding{{Code: result.CodeFellBehind}}},
+		"interrupted": {Run: result.Run{ExitCode: result.ExitInterrupted}},
+		"unchecked":   {Checks: result.Checks{{Name: "acks", Status: result.CheckUnknown}}},
+	} {
+		values := finalValues(t, must.Get(metrics.OfResult(res))(t))
+		for _, caveat := range []string{"noisy", "fell_behind", "interrupted", "unchecked"} {
+			if got, found := values["result_caveat "+caveat]; !found || (got == 1) != (caveat == want) {
+				t.Errorf("a run with the caveat %q: %s is %v (found %v)", want, caveat, got, found)
+			}
 		}
 	}
 }

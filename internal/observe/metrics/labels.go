@@ -18,14 +18,21 @@ const maxLabelBytes = 2048
 // built-in ones.
 const labelPrefix = "label_"
 
+// settingsLabel tells runs apart in the legends of the dashboards.
+const settingsLabel = labelPrefix + "settings"
+
 // runLabels returns the run's labels: its id, profile and broker, and the user's labels. The latter are
 // sanitised: an invalid character in a name becomes "_", and invalid UTF-8 in a value becomes
-// U+FFFD. Names that then collide get a numeric suffix, in sorted order.
+// U+FFFD. Names that then collide get a numeric suffix, in sorted order. Without a label "settings", the
+// run's main settings take its place.
 func runLabels(o Options) prometheus.Labels {
 	labels := prometheus.Labels{"run_id": o.RunID, "profile": o.Profile, "broker": o.Broker}
 	for _, name := range slices.Sorted(maps.Keys(o.Labels)) {
 		labelName := labelPrefix + strings.Map(labelRune, name)
 		labels[uniqueName(labelName, labels)] = strings.ToValidUTF8(o.Labels[name], "\uFFFD")
+	}
+	if _, given := labels[settingsLabel]; !given && o.Settings.Text != "" {
+		labels[settingsLabel] = o.Settings.Text
 	}
 	return labels
 }

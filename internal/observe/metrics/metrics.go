@@ -24,19 +24,22 @@ import (
 	"spillway/internal/event"
 	"spillway/internal/observe/latency"
 	"spillway/internal/observe/ledger"
+	"spillway/internal/profile"
+	"spillway/internal/result"
 )
 
 // Options configures a run's metrics.
 type Options struct {
-	RunID    string             // constant label of every series
-	Profile  string             // constant label of every series
-	Broker   string             // constant label of every series, as named in profiles
-	Version  string             // version of this build
-	Revision string             // revision of this build
-	Tiers    []string           // the retry tiers, named after their configured delays ("30s"); a closed set
-	Faults   []string           // kinds of faults, a closed set
-	Labels   map[string]string  // the user's labels; on every series unless too long, see seriesLabels
-	Settings map[string]float64 // see result.Settings
+	RunID    string            // constant label of every series
+	Profile  string            // constant label of every series
+	Broker   string            // constant label of every series, as named in profiles
+	Version  string            // version of this build
+	Revision string            // revision of this build
+	Tiers    []string          // the retry tiers, named after their configured delays ("30s"); a closed set
+	Faults   []string          // kinds of faults, a closed set
+	Labels   map[string]string // the user's labels; on every series unless too long, see seriesLabels
+	Settings result.Settings
+	Changes  []profile.Change // the settings that are not at their defaults
 
 	Latencies *latency.Set              // exported as histograms
 	Counts    func() ledger.Counts      // the ledger's totals; its counts by tier are in the order of Tiers
@@ -90,7 +93,8 @@ func newBuilder(reg prometheus.Registerer, o Options, goVersion string) *builder
 	b := &builder{reg: prometheus.WrapRegistererWith(seriesLabels(allLabels), reg)}
 	b.runInfo(prometheus.WrapRegistererWith(allLabels, reg))
 	b.buildInfo(o, goVersion)
-	b.settings(o.Settings)
+	b.settings(o.Settings.Values)
+	b.changedSettings(o.Changes)
 	return b
 }
 
@@ -125,4 +129,17 @@ func (b *builder) settings(values map[string]float64) {
 		gauges.WithLabelValues(key).Set(value)
 	}
 	b.register(gauges)
+}
+
+// changedSettings registers a series for each setting that is not at its default.
+func (b *builder) changedSettings(changes []profile.Change) {
+	info := prometheus.NewGaugeVec(prometheus.GaugeOpts{
+		Namespace: namespace,
+		Name:      "changed_setting_info",
+		Help:      "Always 1. A key of the profile that is not at its default. Keys with free text, such as commands and URLs, have no series.",
+	}, []string{"key", "value", "default"})
+	for _, c := range changes {
+		info.WithLabelValues(c.Path, c.Value, c.Default).Set(1)
+	}
+	b.register(info)
 }

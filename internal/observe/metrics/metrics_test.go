@@ -18,6 +18,7 @@ import (
 	"spillway/internal/observe/metrics"
 	"spillway/internal/observe/stages"
 	"spillway/internal/observe/storm"
+	"spillway/internal/profile"
 	"spillway/internal/result"
 	"spillway/internal/testutil/leaktest"
 	"spillway/internal/testutil/must"
@@ -33,7 +34,8 @@ func options(counts func() ledger.Counts) metrics.Options {
 		RunID: "run-1", Profile: "steady", Broker: "jetstream", Version: "1.2.3", Revision: "abc",
 		Tiers: []string{"5s", "30s", "5m"}, Faults: []string{"postgres.stop", "workers.fail"}, Latencies: latency.NewSet().WithResponses(),
 		Labels: map[string]string{"team": "blue"}, Counts: counts,
-		Settings: (&result.Result{Profile: []byte(`{"load": {"rate": 100}, "workers": {"prefetch": 20}}`)}).Settings().Values,
+		Settings: result.Settings{Values: (&result.Result{Profile: []byte(`{"load": {"rate": 100}, "workers": {"prefetch": 20}}`)}).Settings().Values},
+		Changes:  []profile.Change{{Path: "workers.prefetch", Value: "20", Default: "32"}},
 		Stages: func() map[string]float64 {
 			var totals stages.Totals
 			totals.Seconds[stages.Ready] = 22

@@ -94,7 +94,7 @@ func New(c Config) (*Monitor, error) {
 	m.Metrics, err = metrics.New(registry, metrics.Options{
 		RunID: c.Run.ID, Profile: c.Run.Name, Broker: c.Profile.Broker, Version: c.Run.Version, Revision: c.Run.Revision,
 		Tiers: c.Plan.TierNames(), Faults: kinds, Labels: c.Run.Labels, Latencies: m.Latencies, Counts: c.Messages.Counts,
-		Instances: c.Instances, Stages: c.Stages, Settings: result.SettingsOf(c.Profile).Values,
+		Instances: c.Instances, Stages: c.Stages, Settings: result.SettingsOf(c.Profile), Changes: c.Profile.Changes(),
 	})
 	if err != nil {
 		return nil, fmt.Errorf("metrics: %w", err)

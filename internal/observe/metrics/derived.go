@@ -1,0 +1,49 @@
+package metrics
+
+import (
+	"github.com/prometheus/client_golang/prometheus"
+
+	"spillway/internal/result"
+)
+
+// derivedGauge is a gauge of the result that is no key of result.json. It comes from the methods of
+// result.Result that the terminal and the page use too.
+type derivedGauge struct {
+	desc    *prometheus.Desc
+	collect func(r *result.Result, series seriesFunc)
+}
+
+// seriesFunc exports one series of a gauge.
+type seriesFunc func(value float64, label ...string)
+
+func derivedGauges() []derivedGauge {
+	const absent = " Absent until the audit is done."
+	return []derivedGauge{
+		{
+			describe("result_caveat", "1 for each caveat of the verdict, 0 for the others. unchecked means that a check could not be made."+absent, "caveat"),
+			func(r *result.Result, series seriesFunc) {
+				series(boolValue(r.FellBehind()), "fell_behind")
+				series(boolValue(r.Noise() != ""), "noisy")
+				series(boolValue(r.Interrupted()), "interrupted")
+				series(boolValue(len(r.Unchecked()) > 0), "unchecked")
+			},
+		},
+		{
+			describe("result_time_scale_ratio", "Factor by which the run shortened its retry delays; 1 if it did not."+absent),
+			func(r *result.Result, series seriesFunc) {
+				scale, _ := r.TimeScale()
+				series(scale)
+			},
+		},
+		{
+			describe("result_production_oldest_age_seconds", "Oldest-message age in production time. Only if it follows from shortened delays and faults."+absent),
+			func(r *result.Result, series seriesFunc) { exportIfKnown(series, r.Production().OldestAge) },
+		},
+	}
+}
+
+func exportIfKnown[T int64 | float64](series seriesFunc, value *T, label ...string) {
+	if value != nil {
+		series(float64(*value), label...)
+	}
+}

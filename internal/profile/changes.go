@@ -1,0 +1,72 @@
+package profile
+
+import (
+	"reflect"
+	"slices"
+	"strconv"
+	"strings"
+)
+
+// Change is a key whose value is not its default. Both are in YAML syntax.
+type Change struct {
+	Path    string // dotted, as for --set: "faults.0.for"
+	Value   string
+	Default string
+}
+
+// notSettings are the top-level keys that only vary or judge a run.
+var notSettings = []string{"seed", "fault_order", "thresholds", "expect", "sweep"}
+
+// Changes returns the settings that are not at their defaults, in the order of the keys. It covers
+// numbers, durations, booleans and enumerations. Free text is left out, since it can hold a secret that
+// no rule recognises.
+func (p *Profile) Changes() []Change {
+	return changesBelow("", reflect.ValueOf(p).Elem(), reflect.ValueOf(Recorded([]byte("{}"))).Elem())
+}
+
+func changesBelow(path string, v, base reflect.Value) (changes []Change) {
+	switch {
+	case slices.Contains(notSettings, path):
+	case v.Kind() == reflect.Struct:
+		for i := range keyCount(v.Type()) {
+			key := strings.TrimPrefix(path+"."+yamlKey(v.Type().Field(i)), ".")
+			changes = append(changes, changesBelow(key, v.Field(i), base.Field(i))...)
+		}
+	case v.Kind() == reflect.Slice && v.Type().Elem().Kind() == reflect.Struct:
+		for i := range v.Len() {
+			item := path + "." + strconv.Itoa(i)
+			defaults := reflect.New(v.Type().Elem()).Elem()
+			newDecoder(&node{}).value(&node{kind: mapping}, defaults, item)
+			changes = append(changes, changesBelow(item, v.Index(i), defaults)...)
+		}
+	default:
+		value := changeText(path, v)
+		if byDefault := changeText(path, base); value != "" && value != byDefault {
+			changes = append(changes, Change{Path: path, Value: value, Default: byDefault})
+		}
+	}
+	return changes
+}
+
+// changeText formats a scalar or a list of scalars. It returns "" for free text.
+func changeText(path string, v reflect.Value) string {
+	switch v.Kind() {
+	case reflect.Map:
+		return ""
+	case reflect.String:
+		if row := tableRow(path); row == nil || !slices.Contains(row.Choices, v.String()) {
+			return ""
+		}
+		return v.String()
+	case reflect.Slice:
+		items := make([]string, v.Len())
+		for i := range items {
+			if items[i] = changeText(path+".0", v.Index(i)); items[i] == "" {
+				return ""
+			}
+		}
+		return "[" + strings.Join(items, ", ") + "]"
+	default:
+		return scalarText(v)
+	}
+}

@@ -63,25 +63,32 @@ func timeToDrain(messages int, perSecond float64) time.Duration {
 	return time.Duration(min(float64(max(0, messages))/perSecond, maxEstimate.Seconds()) * float64(time.Second))
 }
 
+// offeredRate returns the arrivals per second that further load would have. With random arrivals, the
+// few seconds of the baseline would be off by as much as a small spare rate.
+func (s Series) offeredRate(w Window) float64 {
+	return s.rate(max(w.LoadStart, w.Start-baselineSpan), w.LoadEnd)
+}
+
 // estimateRecovery returns the recovery time that further load would have given, or 0 if nothing shows
 // that the system would have recovered. r is the recovery without that load, which is a lower bound.
-func (s Series) estimateRecovery(w Window, b bounds, r recovery, baseline float64) time.Duration {
+func (s Series) estimateRecovery(w Window, b bounds, r recovery) time.Duration {
+	offered := s.offeredRate(w)
 	sinceLoad := s.sinceLoadEnd(w, w.RunEnd+1)
 	steady := steadyPart(s.between(w.lastFaultEnd, w.LoadEnd+1))
 	spare := drainRate(steady)
 	wasIdle := len(steady) < minDrainSamples || slices.ContainsFunc(steady, func(x Sample) bool { return x.Queued <= b.queued })
 	if w.MaxRate > 0 {
-		spare = min(spare, w.MaxRate-baseline)
+		spare = min(spare, w.MaxRate-offered)
 	}
 	if w.MaxRate > 0 && wasIdle { // the rate was that of the retry delays, and not the capacity
-		spare = w.MaxRate - baseline
+		spare = w.MaxRate - offered
 	}
 	if !(spare > 0) || len(sinceLoad) == 0 {
 		return 0
 	}
 	finish := finishUnderLoad(sinceLoad, b, spare)
 	if outlasted := w.lastFaultEnd - w.LoadEnd; outlasted > 0 { // more would have arrived before the fault's end
-		finish += outlasted + timeToDrain(int(baseline*outlasted.Seconds()), spare)
+		finish += outlasted + timeToDrain(int(offered*outlasted.Seconds()), spare)
 	}
 	if estimate := max(finish, r.at) - w.End; estimate < maxEstimate {
 		return estimate

@@ -108,7 +108,7 @@ const delayTolerance = 0.1
 
 // onlyDelaysRemained reports whether a recovery after the load would have come as soon under further
 // load. The fault was over, messages waited only in retry tiers, and there was capacity for them.
-func (s Series) onlyDelaysRemained(w Window, b bounds, r recovery, baseline float64) bool {
+func (s Series) onlyDelaysRemained(w Window, b bounds, r recovery) bool {
 	sinceLoad := s.sinceLoadEnd(w, r.at)
 	hasBacklog := func(x Sample) bool { return x.Queued > b.queued }
 	if w.lastFaultEnd > w.LoadEnd || len(sinceLoad) == 0 || sinceLoad[0].Debt == 0 || slices.ContainsFunc(sinceLoad, hasBacklog) {
@@ -118,7 +118,8 @@ func (s Series) onlyDelaysRemained(w Window, b bounds, r recovery, baseline floa
 		return true
 	}
 	tolerance := max(b.age, time.Duration(delayTolerance*float64(r.at-w.End)))
-	return w.MaxRate > baseline && finishUnderLoad(sinceLoad, b, w.MaxRate-baseline) <= r.at+tolerance
+	spare := w.MaxRate - s.offeredRate(w)
+	return spare > 0 && finishUnderLoad(sinceLoad, b, spare) <= r.at+tolerance
 }
 
 // sinceLoadEnd returns the last sample under load, and those that follow it before until.

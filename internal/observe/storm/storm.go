@@ -157,7 +157,7 @@ func (s Series) analyse(w Window, calm interval) Storm {
 	if exceeded, seen := s.lastExceeded(w, b); seen && out.Outcome == Undecided {
 		out.LoadEndedFirst = true
 		out.UnderLoad = max(0, min(w.LoadEnd, exceeded)-w.End)
-		out.Estimate = s.estimateRecovery(w, b, recovered, out.BaselinePerSecond)
+		out.Estimate = s.estimateRecovery(w, b, recovered)
 	}
 	until := recovered.at
 	if !recovered.found {
@@ -233,7 +233,7 @@ func (s Series) outcome(w Window, b bounds, r recovery, baseline float64) Outcom
 		return Recovered
 	case s.goodputStayedLow(w, baseline):
 		return Metastable // even if it recovered after the load ended
-	case r.found && s.onlyDelaysRemained(w, b, r, baseline):
+	case r.found && s.onlyDelaysRemained(w, b, r):
 		return Recovered
 	default:
 		return Undecided

@@ -301,9 +301,6 @@ func (t ThresholdOutcome) Status() string {
 	}
 }
 
-// Decided reports whether what was observed decides the threshold.
-func (t ThresholdOutcome) Decided() bool { return t.Text() != "" && !t.Undecided }
-
 // Text returns what was observed, in the unit of the threshold; "" when there were no samples.
 func (t ThresholdOutcome) Text() string {
 	if t.AtLeast != nil {

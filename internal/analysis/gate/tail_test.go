@@ -204,3 +204,16 @@ func TestTails_onePairIsNoPass(t *testing.T) {
 		}
 	}
 }
+
+func TestThreshold_undecidedRecoveryIsNoPass(t *testing.T) {
+	t.Parallel()
+	const expression = "retry_storm.recovery_seconds<20s"
+	was := gatetest.StormRuns(10, gatetest.CalmStorm, 0, 1)
+	now := gatetest.StormRuns(10, gatetest.CalmStorm, 0, 2)
+	for _, r := range now {
+		r.Thresholds = []result.ThresholdOutcome{{Expression: expression, AtLeast: new(0.5), Undecided: true}}
+	}
+	if r := gatetest.Judged(t, was, now, true); r.Status != gate.Invalid || !strings.Contains(r.Headline(), "the load ended before the recovery in 10 of 10 runs") {
+		t.Error(r.Headline())
+	}
+}

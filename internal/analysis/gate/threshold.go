@@ -52,6 +52,7 @@ func thresholdChecks(c *compare.Comparison) []Check {
 // missCounts counts how many of a side's runs missed a threshold, and how many had no samples for it.
 type missCounts struct {
 	missed, noSamples, runs int
+	undecided               int    // of noSamples, those whose load ended before the recovery
 	example                 string // message of one miss, if the check's name does not describe it
 }
 
@@ -59,7 +60,10 @@ func countThresholdMisses(runs []*result.Result, expression string) missCounts {
 	counts := missCounts{runs: len(runs)}
 	for _, r := range runs {
 		switch t := r.Threshold(expression); {
-		case !t.Decided():
+		case t.Undecided:
+			counts.undecided++
+			counts.noSamples++
+		case t.Text() == "":
 			counts.noSamples++
 		case !t.OK:
 			counts.missed++
@@ -153,6 +157,9 @@ func (c thresholdCounts) judgeThreshold(p float64) Check {
 	missedMoreOften := c.missedMoreOften()
 	check := Check{Name: c.name, Status: Pass, Conclusive: !missedMoreOften}
 	switch {
+	case c.candidate.undecided > 0:
+		check.Status = Invalid
+		check.Reason = fmt.Sprintf("the load ended before the recovery in %d of %d runs; raise load.duration", c.candidate.undecided, c.candidate.runs)
 	case c.candidate.noSamples > 0:
 		check.Status = Invalid
 		check.Reason = fmt.Sprintf("no samples in %d of %d runs", c.candidate.noSamples, c.candidate.runs)

@@ -10,6 +10,7 @@ func overview() board {
 		hasInstances: true,
 		rows: []row{
 			{"Result", append(headline(), detailStats()...)},
+			{"Backpressure", backpressure()},
 			{"Settings", settings()},
 			{"The four measures over time", []panel{ages(), latencies(), stormSize(), inboxThroughput()}},
 			{"Load", []panel{

@@ -7,11 +7,12 @@ import (
 	"testing"
 )
 
-// overloaded offers three times what its workers take, so it falls behind on any machine.
+// overloaded offers three times what its workers take, so it falls behind on any machine, and its full
+// queue nacks publishes.
 const overloaded = `name: overloaded
 load: {rate: 30, duration: 4s}
 workers: {count: 1, concurrency: 2, prefetch: 2, rate_limit: 10}
-topology: {time_scale: 0.01, jitter: false}
+topology: {time_scale: 0.01, jitter: false, max_length: 20}
 faults: [{kind: workers.fail, from: 1s, for: 2s, fail: {transient: 1}}]
 retry: {attempts: 100}
 expect: {busy_machine: true}
@@ -29,8 +30,8 @@ func TestDashboardsShowCaveatsAndSettings(t *testing.T) {
 	}
 	plain := runWith("plain")
 	other := runWith("other", "--breaker", "--set", "load.arrivals=poisson")
-	if !plain.FellBehind() {
-		t.Fatalf("the run did not fall behind: %s", plain.stdout)
+	if !plain.FellBehind() || plain.Backpressure().Nacked == 0 {
+		t.Fatalf("the run did not fall behind, or met no nack: %s", plain.stdout)
 	}
 	pushed := startReceiver(t, "", t.TempDir(), receiverFlag)
 	wantExit(t, spillway(t, call{args: []string{"push", plain.dir, other.dir, "--remote-write", pushed.address}}), 0, "pushed")

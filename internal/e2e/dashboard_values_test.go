@@ -117,6 +117,7 @@ func (p prometheus) checkFinalValues(t *testing.T, runs ...run) {
 		for _, r := range runs {
 			b := runOnBoards{p, t, all["Run overview"], all["Runs side by side"], in, r, runs}
 			b.checkTilesAndTable()
+			b.checkBackpressure()
 			b.checkCharts()
 		}
 	}
@@ -181,6 +182,21 @@ func (b runOnBoards) checkTilesAndTable() {
 		"Parked": "messages.parked", "Acceptance p99, entire run": "latency_seconds.acceptance.p99", "Amplification": "retry_storm.amplification",
 	} {
 		b.check("the tile "+title, b.query(b.overview, title, 0), line.last, knownValue(t, b.run, path))
+	}
+}
+
+// checkBackpressure compares the tiles with the figures of the terminal's line.
+func (b runOnBoards) checkBackpressure() {
+	want := b.run.Backpressure()
+	for title, values := range map[string][]float64{
+		"Nacked": {float64(want.Nacked)}, "Blocked": valueIfKnown(want.Blocked), "Blocked for": valueIfKnown(want.BlockedSeconds),
+		"Held back": valueIfKnown(want.HeldBack), "Shed": {float64(want.Shed)},
+		"Longest wait to be accepted": knownValue(b.t, b.run, "latency_seconds.acceptance.max"),
+	} {
+		b.check("the tile "+title, b.query(b.overview, title, 0), line.last, values)
+	}
+	if want.Nacked > 0 {
+		b.check("the publishes beside the nacks", b.query(b.overview, "Nacked", 1), line.last, []float64{float64(want.Publishes)})
 	}
 }
 

@@ -141,10 +141,10 @@ func TestDashboardsAndAlerts(t *testing.T) {
 	t.Run("while the run is in progress", func(t *testing.T) { s.checkWhileRunning(t, s.runs[0]) })
 	t.Run("zoom to the run", func(t *testing.T) { s.checkRunBounds(t, s.runs[0]) })
 	t.Run("open panels have data", func(t *testing.T) {
-		s.checkOpenPanels(t, s.runs[0])
+		s.checkOpenPanels(t, s.runs[0], "Settings that differ")
 		// This service retries nothing, its workers' settings are its own, and its run may have only one sample of the database.
 		receiver.checkOpenPanels(t, services[0], "Retries per message", "Parked, by reason", "Workers", "Prefetch", "Concurrency", "Breaker",
-			"Rows per commit", "Write-ahead log", "Commits", "Sessions waiting for a lock", "Dead tuples")
+			"Rows per commit", "Write-ahead log", "Commits", "Sessions waiting for a lock", "Dead tuples", "Settings that differ")
 	})
 	t.Run("a run of an earlier release", checkEarlierRelease)
 	t.Run("sent by remote write", func(t *testing.T) {
@@ -232,9 +232,9 @@ type boardPanel struct {
 	}
 }
 
-// serviceGauges begins the names of the gauges that none of screen.runs has. checkFinalValues compares
-// them with the results of the services.
-const serviceGauges = "spillway_result_service_"
+// checkedElsewhere matches the gauges and queries that none of screen.runs must have. checkFinalValues
+// compares those of services, and TestDashboardsShowCaveatsAndSettings the others.
+var checkedElsewhere = regexp.MustCompile(`spillway_result_(service|production)_|spillway_changed_setting_info\{|spillway_publishes_total.*cause="nacked"`)
 
 // unsmoothedStorm matches the queries that have a result only for a run of an earlier release; see
 // checkEarlierRelease.
@@ -250,7 +250,7 @@ func (s screen) everyQuery(t *testing.T) {
 		for _, r := range s.runs {
 			found = append(found, s.show(t, expr, r)...)
 		}
-		if len(found) == 0 && !strings.Contains(expr, serviceGauges) && !unsmoothedStorm.MatchString(expr) {
+		if len(found) == 0 && !checkedElsewhere.MatchString(expr) && !unsmoothedStorm.MatchString(expr) {
 			t.Errorf("%s shows nothing: %s", where, expr)
 		}
 		for _, name := range placeholder.FindAllStringSubmatch(legend, -1) {
@@ -325,7 +325,7 @@ func (s screen) everyMetric(t *testing.T) {
 		if row[2] == "histogram" {
 			name += "_count"
 		}
-		if !strings.HasPrefix(name, serviceGauges) && !slices.ContainsFunc(s.runs, func(r run) bool {
+		if !checkedElsewhere.MatchString(name) && !slices.ContainsFunc(s.runs, func(r run) bool {
 			shown := s.show(t, "max("+name+`{run_id="$run"})`, r)
 			return len(shown) == 1 && slices.Max(shown[0].values) > 0
 		}) {

@@ -39,6 +39,28 @@ func derivedGauges() []derivedGauge {
 			describe("result_production_oldest_age_seconds", "Oldest-message age in production time. Only if it follows from shortened delays and faults."+absent),
 			func(r *result.Result, series seriesFunc) { exportIfKnown(series, r.Production().OldestAge) },
 		},
+		{
+			describe("result_backpressure_messages", "Publishes that were nacked, and messages that were blocked, held back by a full confirm window, or shed."+absent, "cause"),
+			func(r *result.Result, series seriesFunc) {
+				b := r.Backpressure()
+				series(float64(b.Nacked), "nacked")
+				exportIfKnown(series, b.Blocked, "blocked")
+				exportIfKnown(series, b.HeldBack, "held_back")
+				series(float64(b.Shed), "shed")
+			},
+		},
+		{
+			describe("result_blocked_seconds", "Time in which the broker blocked a publisher."+absent),
+			func(r *result.Result, series seriesFunc) { exportIfKnown(series, r.Backpressure().BlockedSeconds) },
+		},
+		{
+			describe("result_acceptance_latency_max_seconds", "Longest time from when a message was due to its confirm."+absent),
+			func(r *result.Result, series seriesFunc) {
+				if wait := r.Backpressure().Acceptance; wait != nil {
+					series(wait.Max)
+				}
+			},
+		},
 	}
 }
 

@@ -19,10 +19,12 @@ func failedRun() *result.Result {
 	res.Faults = []result.Fault{{EndSeconds: 26, Storm: &result.Storm{Outcome: result.StormRecovered}}}
 	res.Run = result.Run{ID: "run-1", Name: "steady", Labels: map[string]string{"team": "blue"}, FinishedAt: time.UnixMilli(1_700_000_000_500)}
 	res.Messages.Lost = 18
+	res.Messages.Shed = 4
+	res.Signals = result.Signals{Nacks: 1610, BlockedMessages: new(int64(7)), HeldBack: new(int64(9)), BlockedSeconds: new(2.5)}
 	res.Process.OthersShareOfMachine = new(0.9)
 	res.OldestAge.Unsettled = &result.Age{P99: 25, Max: 26.4}
 	res.Latency.Confirm = &result.Latency{P50: 0.002, P99: 0.31}
-	res.Latency.Acceptance, res.Latency.Sojourn = &result.Latency{P99: 0.42}, &result.Latency{P99: 25.1}
+	res.Latency.Acceptance, res.Latency.Sojourn = &result.Latency{P99: 0.42, Max: 0.9}, &result.Latency{P99: 25.1}
 	res.RetryStorm.SizePerSecond, res.RetryStorm.Amplification = new(813.0), new(1.6)
 	res.RetryStorm.SmoothedPerSecond = new(402.0)
 	res.Inbox.AppliedPerSecond = new(201.0)
@@ -75,6 +77,8 @@ func TestLiveAndStoredRunsExportTheResult(t *testing.T) {
 		"result_service_cpu_seconds_per_message": 0.0004, "result_service_cpu_cores": 0.08,
 		"result_service_memory_peak_bytes": 18e6, "result_service_memory_growth_bytes_per_message": 512,
 		"result_finished_timestamp_seconds": 1_700_000_000.5, "result_time_scale_ratio": 0.5, "result_production_oldest_age_seconds": 52.8,
+		"result_backpressure_messages nacked": 1610, "result_backpressure_messages blocked": 7, "result_backpressure_messages held_back": 9,
+		"result_backpressure_messages shed": 4, "result_blocked_seconds": 2.5, "result_acceptance_latency_max_seconds": 0.9,
 	} {
 		if got, found := live[name]; !found || got != want {
 			t.Errorf("%s = %v (found %v), want %v", name, got, found, want)
@@ -88,7 +92,10 @@ func TestLiveAndStoredRunsExportTheResult(t *testing.T) {
 func TestNullIsNotExported(t *testing.T) {
 	t.Parallel()
 	got := finalValues(t, must.Get(metrics.OfResult(&result.Result{Verdict: result.Invalid}))(t))
-	for _, name := range []string{"account_messages order_violations", "result_oldest_age_seconds", "result_retry_storm_per_second", "result_production_oldest_age_seconds"} {
+	for _, name := range []string{
+		"account_messages order_violations", "result_oldest_age_seconds", "result_retry_storm_per_second", "result_production_oldest_age_seconds",
+		"result_backpressure_messages held_back", "result_blocked_seconds", "result_acceptance_latency_max_seconds",
+	} {
 		if value, found := got[name]; found {
 			t.Errorf("%s = %v, want no series", name, value)
 		}

@@ -170,14 +170,13 @@ func overloadProfile(cell *profile.Profile, rate float64, warmup time.Duration) 
 }
 
 // CapacityText gives the capacity of each finalist, or returns "" if the final did not need them.
-// name names a cell.
-func (r *Report) CapacityText(name func(cell int) string) string {
+func (r *Report) CapacityText() string {
 	if r.Choice == nil {
 		return ""
 	}
 	var clauses []string
 	for _, c := range r.Choice.Capacities {
-		clauses = append(clauses, name(c.Cell)+": "+c.text())
+		clauses = append(clauses, result.Joined(" at ", r.settingsText(c.Cell), r.conditionsText(c.Cell))+": "+c.text())
 	}
 	return strings.Join(clauses, "; ")
 }

@@ -52,11 +52,11 @@ func TestTie_needsHeadroom(t *testing.T) {
 		want           string // the recommended value
 		says           string
 	}{
-		"just enough":        {"workers.prefetch", 30, 40, "1", "Capacity cell 1: 30 msg/s, 1.50 times the rate; cell 2: 40 msg/s, 2.00 times the rate"},
+		"just enough":        {"workers.prefetch", 30, 40, "1", "Capacity workers.prefetch=1: 30 msg/s, 1.50 times the rate; workers.prefetch=2: 40 msg/s, 2.00 times the rate"},
 		"just too little":    {"workers.prefetch", 29.9, 40, "2", "the cheaper one has not shown a capacity of 1.5 times the rate"},
 		"concurrency":        {"workers.concurrency", 25, 40, "2", "1.25 times the rate"},
-		"ample":              {"workers.prefetch", 900, 900, "1", "cell 1: at least 60 msg/s, 3.00 times the rate"},
-		"unknown":            {"workers.prefetch", 0, 40, "2", "cell 1: not measured"},
+		"ample":              {"workers.prefetch", 900, 900, "1", "workers.prefetch=1: at least 60 msg/s, 3.00 times the rate"},
+		"unknown":            {"workers.prefetch", 0, 40, "2", "workers.prefetch=1: not measured"},
 		"neither":            {"workers.prefetch", 27, 28, "2", "neither has shown"},
 		"the other has less": {"workers.prefetch", 28, 22, "", "which both lack headroom"},
 		"another key":        {"workers.ack_batch", 21, 40, "1", "the cheaper one wins"},
@@ -72,7 +72,7 @@ func TestTie_needsHeadroomUnderEveryCondition(t *testing.T) {
 	t.Parallel()
 	axes := []profile.Axis{twoValues("workers.prefetch"), twoValues("network.broker_delay")}
 	r := must.Get(tiedSeries(t, axes, 40, 25, 40, 40).Go(t.Context()))(t)
-	if !r.IsRecommended(2) || !strings.Contains(screenText(r), "cell 2: 25 msg/s") {
+	if !r.IsRecommended(2) || !strings.Contains(screenText(r), "workers.prefetch=1 at network.broker_delay=2: 25 msg/s") {
 		t.Error(screenText(r))
 	}
 }
@@ -83,7 +83,7 @@ func TestTie_closedLoopNeedsNoOverload(t *testing.T) {
 	for _, p := range s.Profiles {
 		p.Load = profile.Load{Mode: "closed"}
 	}
-	if r := must.Get(s.Go(t.Context()))(t); !r.IsRecommended(0) || !strings.Contains(screenText(r), "cell 1: 20 msg/s; cell 2: 20 msg/s") {
+	if r := must.Get(s.Go(t.Context()))(t); !r.IsRecommended(0) || !strings.Contains(screenText(r), "workers.prefetch=1: 20 msg/s; workers.prefetch=2: 20 msg/s") {
 		t.Error(screenText(r))
 	}
 }

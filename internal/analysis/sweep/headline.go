@@ -196,8 +196,7 @@ func (r *Report) tieLines() (lines []string) {
 	default:
 		lines = append(lines, "Tie: the final found no significant difference. The cheaper setting is recommended: "+tie.Because+".")
 	}
-	name := func(cell int) string { return result.Joined(" at ", r.settingsText(cell), r.conditionsText(cell)) }
-	if text := r.CapacityText(name); text != "" {
+	if text := r.CapacityText(); text != "" {
 		lines = append(lines, "Capacity of "+text+".")
 	}
 	return lines

@@ -52,11 +52,10 @@ func finalFields(r *sweep.Report) []Field {
 	case c.Final.Pairs == 0:
 		return []Field{listField("Final", 2, "no valid pair of runs, so the order of the finalists may be chance")}
 	}
-	name := func(cell int) string { return fmt.Sprintf("cell %d", cell+1) }
 	return []Field{
-		listField("Final", 3, r.FinalText(name(c.Best), name(*c.RunnerUp), "")),
+		listField("Final", 3, r.FinalText(fmt.Sprintf("cell %d", c.Best+1), fmt.Sprintf("cell %d", *c.RunnerUp+1), "")),
 		listField("Tie", 2, r.TieText()),
-		wholeField("Capacity", 2, r.CapacityText(name)),
+		wholeField("Capacity", 3, r.CapacityText()),
 	}
 }
 

@@ -121,7 +121,7 @@ func TestDashboardsAndAlerts(t *testing.T) {
 	s.runs = append(s.runs, runProducers(t, servers.env())...)
 	compared := slices.SortedFunc(slices.Values(append(services, s.runs[0], failed)), func(a, b run) int { return a.Run.FinishedAt.Compare(b.Run.FinishedAt) })
 	for _, r := range slices.Concat(s.runs, services) {
-		eventually(t, "the last values", func() bool { return len(s.show(t, `spillway_verdict{run_id="$run"} == 1`, r)) == 1 })
+		eventually(t, "the last values", func() bool { return len(s.show(t, `last_over_time(spillway_verdict{run_id="$run"}[2s]) == 1`, r)) == 1 })
 	}
 	t.Run("every query of every panel has data", s.everyQuery)
 	t.Run("the account", s.checkAccount)
@@ -326,7 +326,7 @@ func (s screen) everyMetric(t *testing.T) {
 			name += "_count"
 		}
 		if !checkedElsewhere.MatchString(name) && !slices.ContainsFunc(s.runs, func(r run) bool {
-			shown := s.show(t, "max("+name+`{run_id="$run"})`, r)
+			shown := s.show(t, "max(max_over_time("+name+`{run_id="$run"}[2s]))`, r)
 			return len(shown) == 1 && slices.Max(shown[0].values) > 0
 		}) {
 			t.Errorf("%s never moved", row[1])

@@ -83,7 +83,7 @@ func TestREADME_commands(t *testing.T) { //nolint:paralleltest // each command n
 	if os.Getenv("NIGHTLY") == "" {
 		t.Skip("takes over an hour: run make readme-nightly")
 	}
-	for _, page := range testedPages(t) { //nolint:paralleltest // see above
+	for _, page := range testedPages(t) {
 		t.Run(path.Base(page), func(t *testing.T) {
 			sh := newShell(t)
 			examples := examplesOf(t, page)
@@ -127,7 +127,7 @@ func newShell(t *testing.T) *shell {
 func (sh *shell) run(t *testing.T, commands string, args ...string) (output string, code int) {
 	t.Helper()
 	script := `. "$0"; trap 'export -p >"$0"' EXIT` + "\n" + commands
-	cmd := exec.Command("bash", slices.Concat([]string{"-e", "-c", script, sh.variables}, args)...) //nolint:noctx // a cleanup runs after the test's context has ended
+	cmd := exec.Command("bash", slices.Concat([]string{"-e", "-c", script, sh.variables}, args)...) // no context, since a cleanup runs after the test's has ended
 	cmd.Dir = sh.clone
 	text, err := cmd.CombinedOutput()
 	if _, exited := errors.AsType[*exec.ExitError](err); err != nil && !exited {

@@ -669,7 +669,7 @@ var catalogue = []section{
 		entries: []entry{
 			{
 				"adapted", "info",
-				"The profile was adapted to the features of the broker, or to a circuit breaker that the command enables.",
+				"The profile was adapted to the features of the broker, to a circuit breaker that the command enables, or to a PostgreSQL that was given by address.",
 				"Consider the listed changes when you compare brokers.",
 			},
 			{

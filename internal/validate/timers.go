@@ -198,6 +198,9 @@ func (s shortenedRun) checkTimeouts() {
 // shortened fault.
 func (s shortenedRun) checkBreakerTimers() {
 	fault := s.longestFault(profile.FaultPostgresStop, profile.FaultPostgresFreeze, profile.FaultWorkersFail)
+	if slices.ContainsFunc(s.profile.Faults, profile.Fault.IsDatabaseOutage) { // the result does not name the target of a reset
+		fault = max(fault, s.longestFault(profile.FaultReset))
+	}
 	breaker := &s.profile.Workers.Breaker
 	if !breaker.Enabled || fault == 0 || s.result.Messages.RetriesScheduled == 0 {
 		return

@@ -127,9 +127,9 @@ func noReplay(file string, _ time.Duration) (arrival.Shape, error) {
 func (s *system) addFaults(p *profile.Profile) {
 	for _, f := range p.Faults {
 		o := sim.Outage{From: p.Load.Warmup + f.From, For: f.For}
-		switch f.Kind {
-		case profile.FaultPostgresStop:
-		case profile.FaultWorkersFail:
+		switch {
+		case f.IsDatabaseOutage():
+		case f.Kind == profile.FaultWorkersFail:
 			o.Fail = settings.Shares(f.Fail)
 		default:
 			s.ignoredFaults = append(s.ignoredFaults, "the fault "+f.Kind)

@@ -23,6 +23,7 @@ func recoveryLoad(name string, rate int, outage, duration string) tappedLoad {
 		fmt.Sprintf("workers.rate_limit=%d", recoveryCapacity),
 		"topology.tiers=[200ms]",
 		"retry.attempts=1000",
+		"expect.busy_machine=true", // the rate limit decides the time, and noise shows as a difference
 		"faults=[{kind: workers.fail, from: 3s, for: " + outage + ", fail: {transient: 1}}]",
 	}}
 }

@@ -170,20 +170,9 @@ func (r *Report) judgeEligibility(row *Row, runs []*result.Result) {
 			row.addOutvoted(run)
 			continue
 		}
-		if run.Measured() && !row.Bottleneck.Identified() {
-			row.Bottleneck = cmp.Or(run.Bottleneck, row.Bottleneck)
-		}
-		if run.Verdict != result.Pass {
-			row.addNote("%s: %s", run.Verdict, cmp.Or(run.FirstError(), run.Sentence()))
-		}
-		if why := run.Run.Shortened; why != nil {
-			row.addNote("ended early, since another setting kept up: %s", why.Reason)
-		}
-		row.countGivenUp(run)
-		row.Broken = row.Broken || run.BrokeGuarantee()
-		row.failed = row.failed || run.Unmet()
+		row.addRun(run)
 	}
-	row.undecided = row.failed && !slices.ContainsFunc(runs, func(run *result.Result) bool { return run != excused && run.Verdict == result.Fail })
+	row.undecided = row.failed && !anyFailed(runs, excused)
 	row.tooBusy = len(runs) > 0 && compare.BusyOf(runs...).Invalid == len(runs)
 	for i, o := range r.Objectives {
 		if row.Medians[i] == nil && row.Runs > 0 {
@@ -191,6 +180,27 @@ func (r *Report) judgeEligibility(row *Row, runs []*result.Result) {
 		}
 	}
 	row.Eligible = !row.failed && !slices.Contains(row.Medians, nil) && row.Runs > 0
+}
+
+// addRun records the bottleneck and the problems of a run.
+func (r *Row) addRun(run *result.Result) {
+	if run.Measured() && !r.Bottleneck.Identified() {
+		r.Bottleneck = cmp.Or(run.Bottleneck, r.Bottleneck)
+	}
+	if run.Verdict != result.Pass {
+		r.addNote("%s: %s", run.Verdict, cmp.Or(run.FirstError(), run.Sentence()))
+	}
+	if why := run.Run.Shortened; why != nil {
+		r.addNote("ended early, since another setting kept up: %s", why.Reason)
+	}
+	r.countGivenUp(run)
+	r.Broken = r.Broken || run.BrokeGuarantee()
+	r.failed = r.failed || run.Unmet()
+}
+
+// anyFailed reports whether a run other than the excused one has failed.
+func anyFailed(runs []*result.Result, excused *result.Result) bool {
+	return slices.ContainsFunc(runs, func(run *result.Result) bool { return run != excused && run.Verdict == result.Fail })
 }
 
 // addOutvoted counts and notes a run that does not rule out its cell.

@@ -54,7 +54,9 @@ func TestRecovery_afterTheLoadIsUndecided(t *testing.T) {
 	args = append(args, set("load.warmup=0s", "workers.rate_limit=55", "retry.attempts=1000",
 		"faults=[{kind: workers.fail, from: 0s, for: 2s, fail: {transient: 1}}]",
 		"thresholds=[retry_storm.recovery_seconds>0, retry_storm.recovery_seconds<10m]")...)
-	r := runProfile(t, sharedServers(t).call(args...), result.ExitInvalid)
+	c := sharedServers(t).call(args...)
+	c.brief = true
+	r := runProfile(t, c, result.ExitInvalid)
 	if s := r.RetryStorm; s.RecoverySeconds != nil || !s.LoadEndedFirst() || !r.Thresholds[0].OK || !r.Thresholds[1].Undecided {
 		t.Errorf("storm %+v, thresholds %+v", s, r.Thresholds)
 	}

@@ -191,7 +191,7 @@ func (f *Findings) Check(res *result.Result, p *profile.Profile) {
 			strings.HasPrefix(c.Name, "expect.")
 		switch {
 		case isThreshold && res.Threshold(c.Name).Undecided:
-			f.record(undecided, result.Error, result.CodeThreshold, result.Finding{What: res.Threshold(c.Name).UndecidedText(), Fix: res.RecoveryFix()})
+			f.record(undecided, result.Error, result.CodeThreshold, result.Finding{What: c.Name + " is undecided: " + c.Evidence, Fix: res.RecoveryFix()})
 		case isThreshold && c.Status != result.CheckPass: // what is unknown meets no threshold
 			f.Missed(result.CodeThreshold, "%s does not hold", c.Name)
 		case c.Status == result.CheckFail && isExpectation:

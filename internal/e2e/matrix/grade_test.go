@@ -139,14 +139,32 @@ func grade(s scenario, r report, found truth) (mark, why string) {
 }
 
 // contradiction returns how a report with fewer observations differs from a fuller one, other than
-// by being unknown, or "".
-func contradiction(fuller, fewer report) string {
-	for _, c := range fuller.Checks {
-		if now := fewer.status(c.Name); (c.Status == "pass" || c.Status == "fail") && now != c.Status && now != "unknown" && !c.ofProfile() {
+// by being unknown, or "". They are of two runs, and a fault may have hit only one. So a check is
+// compared only if both runs have violated it, or neither.
+func contradiction(fuller, fewer *outcome) string {
+	for _, c := range fuller.report.Checks {
+		if c.ofProfile() || (fuller.found[c.Name] > 0) != (fewer.found[c.Name] > 0) {
+			continue
+		}
+		if now := fewer.report.status(c.Name); (c.Status == "pass" || c.Status == "fail") && now != c.Status && now != "unknown" {
 			return fmt.Sprintf("%s turned from %s to %s", c.Name, c.Status, now)
 		}
 	}
 	return ""
+}
+
+func TestContradiction_needsTheSameTruth(t *testing.T) {
+	t.Parallel()
+	run := func(loss string, found truth) *outcome {
+		return &outcome{report: report{Checks: []check{{Name: "loss", Status: loss}}}, found: found}
+	}
+	hit := run("fail", truth{"loss": 3})
+	if why := contradiction(hit, run("pass", truth{"loss": 1})); why != "loss turned from fail to pass" {
+		t.Errorf("both runs have lost messages: %q", why)
+	}
+	if why := contradiction(hit, run("pass", truth{})); why != "" {
+		t.Errorf("the fault has missed the second run: %q", why)
+	}
 }
 
 func TestReadRecord_findsEachViolation(t *testing.T) {

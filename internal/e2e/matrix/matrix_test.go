@@ -97,7 +97,7 @@ func TestMatrix_verdictsAreTrue(t *testing.T) {
 	for i := range outcomes {
 		o := &outcomes[i]
 		for _, fuller := range outcomes {
-			why := contradiction(fuller.report, o.report)
+			why := contradiction(&fuller, o)
 			if why != "" && o.mark != wrong && fuller.mark != wrong && o.group() == fuller.group() && o.way.within(fuller.way) {
 				o.mark, o.why, keep[fuller.dir] = wrong, fmt.Sprintf("%s, compared with %s", why, fuller.way), true
 			}

@@ -24,7 +24,7 @@ func DrillsOf(p *profile.Profile) []ServiceDrill {
 			"{kind: service.deadlock, from: 1s, for: 2s}"),
 		producerDrill(trial.RepeatedRequest, "The client repeats requests that got no response, while some commits fail.", (*Suite).needsCommits,
 			"{kind: service.repeated-request, from: 500ms, for: 2500ms}", "{kind: postgres.commit-fails, from: 1s, for: 1500ms}"),
-		producerDrill("slow-commit", "Three commits take a second, so later ones overtake them.", (*Suite).needsCommits,
+		producerDrill("slow-commit", "Three commits or more take a second, so later ones overtake them.", (*Suite).needsCommits,
 			"{kind: postgres.commit-delay, from: 1s, for: 3s}"),
 		producerDrill("broker-unreachable", "Connections to the broker are reset for 2 s or more.", needsStarted, unreachable),
 		producerDrill("crash-before-publish", "The broker is unreachable, and then all processes are killed.", needsStarted,

@@ -51,8 +51,8 @@ var builders = map[string]func(*Runner, profile.Fault) fault.Fault{
 	profile.FaultLostResponse:         (*Runner).lostResponse,
 	profile.FaultDependencyDown:       (*Runner).dependencyDown,
 
-	profile.FaultCommitFails:     (*Runner).orderCommitFault,
-	profile.FaultCommitDelay:     (*Runner).orderCommitFault,
+	profile.FaultCommitFails:     (*Runner).failOrders,
+	profile.FaultCommitDelay:     (*Runner).delayOrders,
 	profile.FaultLostConfirm:     (*Runner).lostConfirm,
 	profile.FaultRepeatedRequest: (*Runner).repeatedRequest,
 	profile.FaultQueueFull:       func(r *Runner, f profile.Fault) fault.Fault { return r.blockQueues(f, admin.WorkQueues) },

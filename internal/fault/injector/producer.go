@@ -21,6 +21,8 @@ type Producer interface {
 	// Disturb starts a fault of the inserts into a table, or of their commits.
 	Disturb(ctx context.Context, kind, table string) (*decoding.Failures, error)
 	Overtaken() int64
+	// RelayMetSlowCommit reports whether the relay has shown what it does while a commit is overtaken.
+	RelayMetSlowCommit() bool
 	Traffic() (published, delivered int64)
 	// Period returns the longest time for which the relay may sleep, or 0 if that is unknown.
 	Period() time.Duration
@@ -30,16 +32,40 @@ type Producer interface {
 
 var errNoOrderTable = errors.New("no commit could be recognised as that of an order; set service.committed to a query of the orders' table")
 
-// orderCommitFault makes some commits of orders fail, or delays them.
-func (r *Runner) orderCommitFault(f profile.Fault) fault.Fault {
+// failOrders makes some commits of orders fail.
+func (r *Runner) failOrders(f profile.Fault) fault.Fault {
 	h, hit := r.triggerFault(f, func(ctx context.Context) ([]*decoding.Failures, error) {
 		return r.disturbInserts(ctx, f.Kind, r.Producer.OrderTables)
 	})
 	h.Counters = func() []fault.Evidence {
-		if f.Kind == profile.FaultCommitFails {
-			return []fault.Evidence{{Name: profile.CounterCommitsFailed, Value: float64(hit.Load())}}
+		return []fault.Evidence{{Name: profile.CounterCommitsFailed, Value: float64(hit.Load())}}
+	}
+	return h
+}
+
+// delayOrders delays some commits of orders. A relay that sleeps or is behind meanwhile finds them in order, so a
+// drill delays further ones until the relay has met one.
+func (r *Runner) delayOrders(f profile.Fault) fault.Fault {
+	var armed []*decoding.Failures // the timeline calls Hold and HasHit on one goroutine
+	h, hit := r.triggerFault(f, func(ctx context.Context) (_ []*decoding.Failures, err error) {
+		armed, err = r.disturbInserts(ctx, f.Kind, r.Producer.OrderTables)
+		return armed, err
+	})
+	h.Counters = func() []fault.Evidence {
+		return []fault.Evidence{
+			{Name: profile.CounterCommitsDelayed, Value: float64(hit.Load())},
+			{Name: profile.CounterCommitsOvertaken, Value: float64(r.Producer.Overtaken()), Informative: true},
 		}
-		return []fault.Evidence{{Name: profile.CounterCommitsDelayed, Value: float64(hit.Load())}, {Name: profile.CounterCommitsOvertaken, Value: float64(r.Producer.Overtaken()), Informative: true}}
+	}
+	hasDelayed := h.HasHit
+	h.HasHit = func(ctx context.Context) bool {
+		if hasDelayed(ctx) && (r.Producer.Overtaken() == 0 || r.Producer.RelayMetSlowCommit()) {
+			return true
+		}
+		for _, delays := range armed {
+			_ = delays.DelayMore(ctx) // the next poll tries again
+		}
+		return false
 	}
 	return h
 }

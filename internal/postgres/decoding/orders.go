@@ -69,6 +69,12 @@ func DelayOrders(ctx context.Context, pool *pgxpool.Pool, id int, table string) 
 	return disturb(ctx, pool, id, table, orderFault{at: AtCommit, condition: "n in (1, 21, 41)", statement: "perform pg_sleep(1)"})
 }
 
+// DelayMore makes DelayOrders delay three further commits, if it is past its last.
+func (f *Failures) DelayMore(ctx context.Context) error {
+	_, err := f.pool.Exec(ctx, fmt.Sprintf("select setval('%[1]s.inserted', 1, false) from %[1]s.inserted where last_value >= 60", f.schema))
+	return err
+}
+
 // FailInserts is like FailOrders, but fails the statement of one row in ten, up to maxFailedInserts. Each
 // failure leaves the id of its top-level transaction in a sequence of its own, for Swallowed.
 func FailInserts(ctx context.Context, pool *pgxpool.Pool, id int, table string) (*Failures, error) {

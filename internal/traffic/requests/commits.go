@@ -1,6 +1,7 @@
 package requests
 
 import (
+	"cmp"
 	"fmt"
 	"math"
 	"slices"
@@ -118,8 +119,7 @@ func (t *Tracker) Overtaken() (n int64) {
 			if !seen {
 				later = math.MaxInt64
 			}
-			isConsumers := r.DeliveredAt > 0 && c.At > r.DeliveredAt
-			r.Overtaken = r.Overtaken || len(c.Inserts) > 0 && !isConsumers && c.At-overtakenBy > later
+			r.Overtaken = r.Overtaken || r.isProducersInsert(c) && c.At-overtakenBy > later
 			earliest[c.Shape] = min(later, c.At)
 		}
 		if r.Overtaken {
@@ -127,4 +127,54 @@ func (t *Tracker) Overtaken() (n int64) {
 		}
 	}
 	return n
+}
+
+// waitsForProof is for how many slow commits a relay must have waited, with nothing older left to publish, to
+// count as one that does so on purpose. Once may be a pause of a busy machine.
+const waitsForProof = 4
+
+// RelayMetSlowCommit reports whether the relay has shown what it does while a commit is overtaken: it has
+// published a later order first, or it waits for such commits. It reads the marks of the last call of Overtaken.
+// It is also true if no event names its request, since waiting would show nothing.
+func (t *Tracker) RelayMetSlowCommit() bool {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	const never = time.Duration(math.MaxInt64)
+	waits := 0
+	laterPublishedAt := never
+	var slowCommitAt time.Duration // of the next request, if that was overtaken
+	for i := range slices.Backward(t.requests) {
+		r := &t.requests[i]
+		if len(r.Commits) == 0 {
+			continue
+		}
+		publishedAt := cmp.Or(r.PublishedAt, never)
+		if publishedAt < slowCommitAt-overtakenBy {
+			waits++
+		}
+		slowCommitAt = 0
+		if r.Overtaken {
+			slowCommitAt = r.lastInsertAt()
+		}
+		if laterPublishedAt < slowCommitAt {
+			return true
+		}
+		laterPublishedAt = min(laterPublishedAt, publishedAt)
+	}
+	return waits >= waitsForProof || laterPublishedAt == never
+}
+
+// lastInsertAt returns when the producer last inserted a row for the request, or 0.
+func (r *request) lastInsertAt() (at time.Duration) {
+	for _, c := range r.Commits {
+		if r.isProducersInsert(c) {
+			at = max(at, c.At)
+		}
+	}
+	return at
+}
+
+func (r *request) isProducersInsert(c orders.Commit) bool {
+	isConsumers := r.DeliveredAt > 0 && c.At > r.DeliveredAt
+	return len(c.Inserts) > 0 && !isConsumers
 }

@@ -42,6 +42,44 @@ func TestOrderTables_fromQueriesIfNoCommitNamesARequest(t *testing.T) {
 	}
 }
 
+func TestRelayMetSlowCommit(t *testing.T) {
+	t.Parallel()
+	const apart, delay, lag = 33 * time.Millisecond, time.Second, 10 * time.Millisecond
+	poll := func(period time.Duration) func(_, _ time.Duration) time.Duration {
+		return func(commit, _ time.Duration) time.Duration { return commit.Truncate(period) + period }
+	}
+	inOrder := func(_, allUpToIt time.Duration) time.Duration { return allUpToIt + lag }
+	for name, c := range map[string]struct {
+		slowCommits int
+		publishedAt func(commit, allUpToIt time.Duration) time.Duration
+		want        bool
+	}{
+		"it passes the slow commit":       {1, poll(50 * time.Millisecond), true},
+		"it sleeps through them":          {3, poll(5 * time.Second), false},
+		"it wakes during a further one":   {9, poll(5 * time.Second), true},
+		"it is behind":                    {9, func(commit, _ time.Duration) time.Duration { return commit + 2*time.Second }, false},
+		"it has waited for three":         {3, inOrder, false},
+		"it waits for every older commit": {6, inOrder, true},
+		"no event names its request":      {3, func(_, _ time.Duration) time.Duration { return 0 }, true},
+	} {
+		tr := trackerOf(20*c.slowCommits+10, profile.UserService{})
+		insert := &orders.Transaction{Shape: "orders (insert)", Inserts: map[string]int{"orders": 1}}
+		var allUpToIt time.Duration
+		for seq := range tr.requests {
+			at := time.Duration(seq+1) * apart
+			if seq%20 == 10 {
+				at += delay
+			}
+			allUpToIt = max(allUpToIt, at)
+			tr.Committed(int64(seq), at, insert)
+			tr.requests[seq].PublishedAt = c.publishedAt(at, allUpToIt)
+		}
+		if overtaken, met := tr.Overtaken(), tr.RelayMetSlowCommit(); overtaken != int64(c.slowCommits) || met != c.want {
+			t.Errorf("%s: %d overtaken, met: %v", name, overtaken, met)
+		}
+	}
+}
+
 func zipped(t *testing.T, data []byte) []byte {
 	t.Helper()
 	var b bytes.Buffer

@@ -16,6 +16,7 @@ type Backpressure struct {
 	Blocked        *int64   // messages that were due in that time; nil if not measured
 	HeldBack       *int64   // messages that were due while their confirm window was full; nil if not measured
 	Shed           int64    // messages that could not be sent in time
+	NotAccepted    int64    // messages that were shed, or had no confirm at the end; Acceptance lacks their wait
 	Acceptance     *Latency // from due to confirmed, without the warm-up; nil without samples
 }
 
@@ -32,6 +33,7 @@ func (r *Result) Backpressure() Backpressure {
 	if r.Requests == nil && !r.HasFinding(CodeOrdersRefused) { // neither a request nor a rejected order waited for the broker
 		b.Shed = r.ShedUnderLoad(profile.Recorded(r.Profile))
 	}
+	b.NotAccepted = b.Shed + r.Messages.Nacked + r.Messages.Unknown
 	return b
 }
 
@@ -56,7 +58,11 @@ func (r *Result) BackpressureText() string {
 	if b.Acceptance == nil {
 		return causes + "; the wait to be accepted was " + NotMeasured
 	}
-	return fmt.Sprintf("%s; messages waited up to %s to be accepted (p99 %s)", causes, DurationText(b.Acceptance.Max), DurationText(b.Acceptance.P99))
+	wait := fmt.Sprintf("waited up to %s to be accepted (p99 %s)", DurationText(b.Acceptance.Max), DurationText(b.Acceptance.P99))
+	if b.NotAccepted > 0 {
+		return fmt.Sprintf("%s; %s never confirmed, and the others %s", causes, Plural(int(b.NotAccepted), "message"), wait)
+	}
+	return causes + "; messages " + wait
 }
 
 func (r *Result) nackedText(b *Backpressure, p *profile.Profile) string {

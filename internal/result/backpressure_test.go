@@ -34,6 +34,13 @@ func TestBackpressureText(t *testing.T) {
 			r.Messages.Shed = 7
 			r.Latency.Acceptance = nil
 		}, "7 messages shed, not sent in time (load.shed_after 30s); the wait to be accepted was not measured"},
+		"the wait of the accepted ones is not that of all": {`{}`, func(r *result.Result) {
+			r.Signals.Nacks = 90
+			r.Messages.Shed = 7
+			r.Messages.Nacked = 2
+			r.Messages.Unknown = 1
+		}, "90 of 1,850 publishes nacked, as when a queue is full or unavailable; 7 messages shed, not sent in time (load.shed_after 30s); " +
+			"10 messages never confirmed, and the others waited up to 17.0 s to be accepted (p99 16.3 s)"},
 		"simulated crashes are none": {`{"publish": {"mode": "db-first", "kill_share": 0.1}}`, func(r *result.Result) {
 			r.Messages.Shed = 7
 			r.Publish.OrdersWithoutEvent = new(int64(7))

@@ -6,6 +6,7 @@ import (
 	"reflect"
 	"slices"
 	"strings"
+	"time"
 
 	"spillway/internal/profile"
 )
@@ -28,12 +29,12 @@ func (r *Result) UnknownRecoveryText(s *Storm) string {
 }
 
 const (
+	// RecoveryHold is how long a system must stay within its bounds to count as recovered.
+	RecoveryHold = 5 * time.Second
+	// MetastableLoads is for how many lengths of a fault the load must go on to show that there is no recovery.
+	MetastableLoads = 3
 	// estimateMargin lengthens an estimated recovery, whose drain rate may rest on few samples.
 	estimateMargin = 1.5
-	// recoveryHoldSeconds is how long a recovery must last, and metastableLoads for how many lengths of
-	// a fault the load must go on to show that there is none. See package storm.
-	recoveryHoldSeconds = 5
-	metastableLoads     = 3
 )
 
 // DurationToRecover returns the load.duration that would measure every recovery of the run, such as
@@ -48,9 +49,9 @@ func (r *Result) DurationToRecover() string {
 		after := estimateMargin * OrZero(f.Storm.RecoveryEstimateSeconds)
 		if after == 0 {
 			drained := r.Phases[len(r.Phases)-1].EndSeconds - f.EndSeconds
-			after = max(metastableLoads*(f.EndSeconds-f.StartSeconds), 2*drained)
+			after = max(MetastableLoads*(f.EndSeconds-f.StartSeconds), 2*drained)
 		}
-		needed = max(needed, f.EndSeconds-r.Phases[i].StartSeconds+after+recoveryHoldSeconds)
+		needed = max(needed, f.EndSeconds-r.Phases[i].StartSeconds+after+RecoveryHold.Seconds())
 	}
 	if needed == 0 {
 		return ""

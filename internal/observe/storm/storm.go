@@ -13,6 +13,8 @@ import (
 	"math"
 	"slices"
 	"time"
+
+	"spillway/internal/result"
 )
 
 // Outcome is how the system under test responded to a fault window.
@@ -37,8 +39,8 @@ const (
 const (
 	ageFactor    = 3                      // the age bound is this multiple of the pre-fault p99 of the oldest age
 	ageFloor     = 250 * time.Millisecond // minimum age bound
-	holdFor      = 5 * time.Second        // time within bounds that counts as recovered
-	loadFactor   = 3                      // the load must outlast the fault by this multiple of its length to call it metastable
+	holdFor      = result.RecoveryHold    // time within bounds that counts as recovered
+	loadFactor   = result.MetastableLoads // the load must outlast the fault by this multiple of its length to call it metastable
 	goodputShare = 0.9                    // share of the baseline at which goodput counts as recovered
 	baselineSpan = 10 * time.Second       // period before the fault over which the arrival rate is measured
 )

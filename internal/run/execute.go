@@ -75,7 +75,7 @@ func (r *run) execute(ctx context.Context) error {
 	r.backlog.stopWatching(hardStopCtx)
 	r.system.Stopping(hardStopCtx, &r.Outcome)
 	r.Interrupted = ctx.Err() != nil // checked this late because an interrupt may also arrive during the drain
-	r.stopWorkers(hardStop, &workersGroup)
+	r.stopWorkers(hardStopCtx, hardStop, &workersGroup)
 	finishParts()
 	stopWatching()
 	err = background.Wait()
@@ -183,10 +183,19 @@ func (r *run) loadPhases(loadStart, end time.Duration) []result.Phase {
 	}
 }
 
-// stopWorkers stops the workers gracefully, and aborts them after stopTimeout.
-func (r *run) stopWorkers(hardStop context.CancelFunc, workersGroup *errgroup.Group) {
+// stopWorkers stops the workers gracefully, and aborts them after their grace period, by default stopTimeout.
+func (r *run) stopWorkers(hardStopCtx context.Context, hardStop context.CancelFunc, workersGroup *errgroup.Group) {
 	r.consumers.Workers.Stop()
-	timer := time.AfterFunc(stopTimeout, hardStop)
+	awaitGrace := r.consumers.AwaitGrace
+	if awaitGrace == nil {
+		awaitGrace = func(ctx context.Context) bool { return broker.Wait(ctx, stopTimeout) }
+	}
+	var timer lifecycle.Background
+	timer.Start(hardStopCtx, func(ctx context.Context) {
+		if awaitGrace(ctx) {
+			hardStop()
+		}
+	})
 	defer timer.Stop()
 	if err := workersGroup.Wait(); err != nil {
 		r.Logf("workers: %v", err)

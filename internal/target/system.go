@@ -122,6 +122,8 @@ type Consumers struct {
 	Timer func(ctx context.Context) (admin.Progress, error)
 	// Pause stops consumers that are already running. resume returns when they are ready again.
 	Pause func(ctx context.Context) (resume func(context.Context) error, err error)
+	// AwaitGrace waits for as long as consumers that were stopped just now have to exit. It returns false if ctx is done first.
+	AwaitGrace func(ctx context.Context) bool
 	// Recovered returns when the system has shown that it works after its faults, or when ctx is done.
 	Recovered func(ctx context.Context)
 	// Refusal returns an error as soon as the load shows that the profile does not fit the system, or nil when ctx

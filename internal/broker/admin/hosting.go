@@ -45,6 +45,20 @@ type Counter interface {
 	Close()
 }
 
+// Polled is a Counter that also sees a service's requests for messages. These methods are safe for concurrent use.
+type Polled interface {
+	// Polls describes the requests for the work queue so far.
+	Polls() Polls
+	// AwaitOpenPolls returns when the requests that are open now, for any queue, have ended, or when ctx is done.
+	AwaitOpenPolls(ctx context.Context)
+}
+
+// Polls are a service's requests for messages.
+type Polls struct {
+	Count int64
+	Last  time.Time // when the last one began, or now if one is open
+}
+
 // Deliveries are lower bounds while messages move, and exact when none does.
 type Deliveries struct{ First, Repeated int64 }
 
@@ -76,6 +90,8 @@ type Progress struct {
 	Hold time.Duration
 
 	Hidden int // messages that wait for that timer, or for a delay that the service has set
+
+	Moves int64 // changes when a consumer takes or settles a message; always 0 if the broker does not count that
 
 	// Paused means that the broker withholds messages for a reason of its own: a Kafka group
 	// rebalances, or waits for the session timeout of a dead member. A dead member is noticed only

@@ -47,7 +47,10 @@ func (ns *namespace) Progress(ctx context.Context, name string) (admin.Progress,
 	if err != nil {
 		return admin.Progress{}, err
 	}
-	return admin.Progress{Timer: "the ack wait", Hold: slices.Max(append(info.Config.BackOff, info.Config.AckWait)), Hidden: info.NumAckPending}, nil
+	taken := int64(info.Delivered.Consumer)
+	settled := taken - int64(info.NumAckPending)
+	hold := slices.Max(append(info.Config.BackOff, info.Config.AckWait))
+	return admin.Progress{Timer: "the ack wait", Hold: hold, Hidden: info.NumAckPending, Moves: taken + settled}, nil
 }
 
 // Peek implements admin.Peeker. It uses Read, whose direct gets do not count as deliveries.

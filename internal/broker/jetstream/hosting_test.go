@@ -104,3 +104,19 @@ func TestCountDeliveries_countsRedeliveries(t *testing.T) {
 		t.Errorf("%+v, want %+v", got, want)
 	}
 }
+
+// A client that works on a batch has no waiting pull, so the broker lists no consumer.
+func TestProgress_movesWithEachDeliveryAndAck(t *testing.T) {
+	t.Parallel()
+	ns, names, api := host(t, server(t))
+	consumer := must.Get(api.Consumer(t.Context(), names["stream"], names["consumer"]))(t)
+	must.Get(api.Publish(t.Context(), strings.Replace(names["queue"], ">", "key", 1), nil))(t)
+	moves := func() int64 { return must.Get(ns.(admin.Timed).Progress(t.Context(), "orders"))(t).Moves }
+	published := moves()
+	m := must.Get(consumer.Next())(t)
+	taken := moves()
+	must.Do(t, m.DoubleAck(t.Context()))
+	if settled := moves(); published != 0 || taken != 1 || settled != 2 {
+		t.Errorf("%d, %d and %d moves, want 0, 1 and 2", published, taken, settled)
+	}
+}

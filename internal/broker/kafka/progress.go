@@ -26,6 +26,7 @@ func (ns *namespace) Progress(ctx context.Context, name string) (admin.Progress,
 	p := admin.Progress{Timer: "the group's rebalance", Commits: !q.shareGroup, Committed: map[int32]int64{}}
 	for _, b := range partitions {
 		p.Committed[b.partition] = b.from
+		p.Moves += b.from
 	}
 	err = ns.client.retry(ctx, func(c *adminConn) error {
 		groups, err := c.groupsOf(ctx, q)

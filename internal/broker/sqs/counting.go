@@ -22,7 +22,10 @@ import (
 	"spillway/internal/broker/admin"
 )
 
-var _ admin.Counting = (*namespace)(nil)
+var (
+	_ admin.Counting = (*namespace)(nil)
+	_ admin.Polled   = (*counter)(nil)
+)
 
 // CountDeliveries implements admin.Counting. SQS deletes a message's receive count with the message,
 // so a proxy counts the messages in the responses. It cannot look into TLS.
@@ -36,6 +39,7 @@ func (ns *namespace) CountDeliveries(address *url.URL) (admin.Counter, error) {
 	}
 	l, upstream := ns.driver.scope.layout, address.Host
 	c := &counter{queue: l.queues[l.plan.Work].sqsName, seed: maphash.MakeSeed(), seen: map[uint64]struct{}{}}
+	c.open = map[chan struct{}]bool{}
 	c.transport = &http.Transport{DisableCompression: true, MaxIdleConnsPerHost: 256}
 	c.proxy = &httputil.ReverseProxy{
 		Rewrite:   func(r *httputil.ProxyRequest) { r.Out.URL.Scheme, r.Out.URL.Host = "http", upstream }, // the Host header is signed, and stays
@@ -50,6 +54,8 @@ func (ns *namespace) CountDeliveries(address *url.URL) (admin.Counter, error) {
 
 // counter is a reverse proxy that counts the messages which a service receives from the work queue.
 type counter struct {
+	seenPolls
+
 	queue     string
 	server    *http.Server
 	proxy     *httputil.ReverseProxy
@@ -68,12 +74,15 @@ const maxInspected = 64 << 20
 
 // RoundTrip implements http.RoundTripper.
 func (c *counter) RoundTrip(request *http.Request) (*http.Response, error) {
-	sent := inspect(&request.Body)
+	queue, isJSON := receivedFrom(request, inspect(&request.Body))
+	if queue != "" {
+		defer c.begin(queue == c.queue)()
+	}
 	response, err := c.transport.RoundTrip(request)
 	if err != nil || response.StatusCode != http.StatusOK {
 		return response, err
 	}
-	if queue, isJSON := receivedFrom(request, sent); queue == c.queue {
+	if queue == c.queue {
 		c.count(inspect(&response.Body), isJSON)
 	}
 	return response, nil
@@ -99,7 +108,7 @@ func receivedFrom(request *http.Request, body []byte) (queue string, isJSON bool
 		var input struct {
 			URL string `json:"QueueUrl"`
 		}
-		_ = json.Unmarshal(body, &input) // the server has accepted it
+		_ = json.Unmarshal(body, &input) // the server refuses invalid input
 		return path.Base(input.URL), true
 	}
 	form, _ := url.ParseQuery(cmp.Or(request.URL.RawQuery, string(body))) // a JSON body has no Action

@@ -78,7 +78,11 @@ func (c *channel) serviceMethod(m *frame.Method) error {
 			c.cancel(m.ConsumerTag)
 		}
 	case frame.BasicGet:
-		c.gets = append(c.gets, get{queue: c.tracker.intern(m.Queue), autoAck: m.NoAck})
+		queue := c.tracker.intern(m.Queue)
+		c.gets = append(c.gets, get{queue: queue, autoAck: m.NoAck})
+		if queue == c.tracker.work {
+			c.tracker.gets.Add(1)
+		}
 	case frame.BasicRecover:
 		c.release()
 	case frame.BasicRecoverAsync:

@@ -28,6 +28,7 @@ type Config struct {
 	Run      string           // the id of the run whose messages are identified
 	ID       envelope.IDPlace // where messages have their id
 	Vhost    string           // connections to any other virtual host are refused; "" allows all
+	Work     string           // the queue whose basic.get requests are counted
 	Port     int              // 0 is a free one
 	Opaque   bool             // only forward, whatever the protocol
 	// Identify, if not nil, replaces ID. It is called like Observer.Observe, for each message.
@@ -68,6 +69,7 @@ func Listen(c Config) (*Proxy, error) {
 	ctx, stop := context.WithCancel(context.Background())
 	p := &Proxy{tracker: newTracker(c.Run, c.ID), upstream: c.Upstream, opaque: c.Opaque, shortener: c.Shortener, port: port, stop: stop, stopped: ctx.Done()}
 	p.tracker.vhost = c.Vhost
+	p.tracker.work = c.Work
 	p.tracker.identify = c.Identify
 	p.tracker.trace = c.Trace
 	p.start = func(l *net.TCPListener) { p.running.Go(func() { p.accept(ctx, l) }) }
@@ -136,6 +138,9 @@ func (p *Proxy) Resume() error {
 // Accepted returns the number of connections that the service has tried to open. It lacks those between
 // Refuse and Resume, which only the kernel sees.
 func (p *Proxy) Accepted() int64 { return p.accepted.Load() }
+
+// Gets returns the number of basic.get requests for the queue Config.Work.
+func (p *Proxy) Gets() int64 { return p.tracker.gets.Load() }
 
 // Port returns the port that the proxy listens on.
 func (p *Proxy) Port() string { return strconv.Itoa(p.port.address.Port) }

@@ -31,7 +31,7 @@ type tapped struct {
 
 func listen(t *testing.T, upstream string) *tapped {
 	t.Helper()
-	p := &tapped{Proxy: must.Get(Listen(Config{Upstream: upstream, Run: testRun}))(t)}
+	p := &tapped{Proxy: must.Get(Listen(Config{Upstream: upstream, Run: testRun, Work: "q"}))(t)}
 	t.Cleanup(p.Close)
 	p.Attach(&p.recorder)
 	return p

@@ -152,6 +152,9 @@ func testAutoAckAndGet(l *live) {
 	if _, ok, err := l.channel.Get("q", false); ok || err != nil {
 		t.Fatalf("get from an empty queue: %v, %v", ok, err)
 	}
+	if n := l.Gets(); n != 1 {
+		t.Errorf("%d requests for messages, want 1", n)
+	}
 	l.load(4)
 	l.get(l.channel, true)
 	l.get(l.channel, false)

@@ -14,6 +14,7 @@ import (
 type tracker struct {
 	run         string
 	vhost       string // see Config.Vhost
+	work        string // see Config.Work
 	idPlace     envelope.IDPlace
 	identify    func(*envelope.Content) (int64, Origin) // see Config.Identify
 	trace       func(*envelope.Content) Origin          // see Config.Trace
@@ -27,6 +28,7 @@ type tracker struct {
 	left        atomic.Pointer[string] // see Proxy.Left
 	turnedAway  atomic.Bool            // the broker has refused a connection, and accepted none since
 	connections atomic.Int64           // that are open
+	gets        atomic.Int64           // see Proxy.Gets
 	unacked     queueCounts
 
 	mu          sync.Mutex // guards all below, and every session

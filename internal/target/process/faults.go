@@ -171,13 +171,27 @@ func (s Selection) countHalt(n int) {
 
 // killAfterGrace returns when process i is gone.
 func (s *Service) killAfterGrace(i int, p *process) {
-	grace := cmp.Or(s.cfg.HaltGrace, haltGrace)
-	if await(time.After(grace), p.ended) {
+	ctx, cancel := context.WithCancel(context.Background())
+	go func() { <-p.ended; cancel() }()
+	if s.AwaitGrace(ctx) {
 		label := s.slots[i].label
-		s.recordExit(label, nil, fmt.Sprintf("process %s of the service did not exit within %v of SIGTERM, and was killed", label, grace))
+		s.recordExit(label, nil, fmt.Sprintf("process %s of the service did not exit within %v of SIGTERM, and was killed", label, s.grace()))
 		p.Kill()
-		<-p.ended
 	}
+	<-ctx.Done()
+}
+
+func (s *Service) grace() time.Duration { return cmp.Or(s.cfg.HaltGrace, haltGrace) }
+
+// AwaitGrace waits for as long as a process has to exit after a SIGTERM that was sent just now. It returns
+// false if ctx is done first. A sound consumer finishes a long poll that is open, so the grace period lasts at
+// least until then, and for a fifth of its length more.
+func (s *Service) AwaitGrace(ctx context.Context) bool {
+	began := time.Now()
+	if s.cfg.AwaitOpenPolls != nil {
+		s.cfg.AwaitOpenPolls(ctx)
+	}
+	return broker.Wait(ctx, max(s.grace()-time.Since(began), s.grace()/5))
 }
 
 const pausePoll = 10 * time.Millisecond

@@ -41,8 +41,12 @@ type Config struct {
 	// Ready is the readiness probe. Its error describes what is still missing.
 	Ready func(ctx context.Context) error
 	Logf  func(format string, args ...any)
+	// Started, unless it is nil, is called before a process starts.
+	Started func()
 	// Exited, unless it is nil, is called when a process has exited, before it is restarted.
 	Exited func()
+	// AwaitOpenPolls, unless it is nil, returns when the long polls that are open now have ended, or when ctx is done.
+	AwaitOpenPolls func(ctx context.Context)
 	// StartTimeout bounds the wait for readiness; 0 means readyTimeout.
 	StartTimeout time.Duration
 	// HaltGrace is how long a halted process has to exit; 0 means haltGrace.
@@ -206,6 +210,9 @@ func (s *Service) start(i int) (*process, error) {
 	}
 	if s.isStopping() {
 		return nil, nil
+	}
+	if s.cfg.Started != nil {
+		s.cfg.Started()
 	}
 	p, err := start(&s.cfg, s.slots[i], s.logs[i])
 	s.processes[i] = p

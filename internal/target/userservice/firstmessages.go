@@ -49,7 +49,7 @@ func (u *System) watchFirstMessages(ctx context.Context) {
 			return
 		}
 	}
-	if !broker.Wait(ctx, firstMessagesWait) || u.watcher.Load().LastHandled() > 0 {
+	if !u.awaitFirstPoll(ctx) || !broker.Wait(ctx, firstMessagesWait) || u.watcher.Load().LastHandled() > 0 {
 		return
 	}
 	e := u.firstEvidence()
@@ -59,6 +59,20 @@ func (u *System) watchFirstMessages(ctx context.Context) {
 		u.Logf("first messages: %s", l.Quote)
 	}
 	u.Logf("first messages: %s", e.Fix(len(logged) > 0))
+}
+
+// awaitFirstPoll waits until the service has asked for messages, if the run can see that. Until then, the
+// messages are not to blame. It returns false if ctx is done first.
+func (u *System) awaitFirstPoll(ctx context.Context) bool {
+	if u.hasNotAsked() {
+		u.Logf("first messages: the service has not been seen to ask for any; if it starts slowly, set service.ready to an HTTP URL")
+	}
+	for u.hasNotAsked() {
+		if !broker.Wait(ctx, scalePoll) {
+			return false
+		}
+	}
+	return true
 }
 
 // firstEvidence collects what the service has done with the messages so far.

@@ -9,7 +9,10 @@ import (
 	"net/url"
 	"path/filepath"
 	"slices"
+	"sync"
+	"time"
 
+	"spillway/internal/broker/admin"
 	"spillway/internal/profile"
 	"spillway/internal/stack"
 	"spillway/internal/sys/walltime"
@@ -42,9 +45,14 @@ func (u *System) start(ctx context.Context, dir string) (err error) {
 	for name, command := range p.Also {
 		c.Also[name] = u.withPort(command)
 	}
-	if c.Ready, err = u.readiness(); err != nil {
+	alive := &liveness{activity: u.activity, now: time.Now, mustPass: p.Ready != profile.ReadyConsumers}
+	if alive.check, err = u.readiness(alive); err != nil {
 		return err
 	}
+	c.Ready = alive.ready
+	c.Started = alive.started
+	c.Exited = alive.exited
+	c.AwaitOpenPolls = u.awaitOpenPolls
 	if u.Plan.InUse {
 		u.Logf("service: already running, consuming %s", profile.Printable(p.Queue))
 	} else if err := u.prepareStart(ctx, &c); err != nil {
@@ -136,12 +144,20 @@ var (
 	errNotHealthy = errors.New("health check failed")
 )
 
-// readiness returns the readiness check of the service.
-func (u *System) readiness() (func(ctx context.Context) error, error) {
+// readiness returns the check of service.ready.
+func (u *System) readiness(alive *liveness) (func(ctx context.Context) error, error) {
 	p := &u.Profile.Service
 	if p.Ready == profile.ReadyConsumers && u.Profile.Broker == profile.BrokerSQS {
-		u.Logf("service: SQS does not report consumers, so the load starts immediately; set service.ready to an HTTP URL to wait for the service")
-		return func(context.Context) error { return nil }, nil
+		warn := sync.OnceFunc(func() {
+			u.Logf("service: SQS does not report consumers, so the load starts immediately; set service.ready to an HTTP URL to wait for the service")
+		})
+		return func(context.Context) error {
+			if polled, ok := u.counter.(admin.Polled); ok {
+				return alive.hasAsked(polled.Polls().Last)
+			}
+			warn()
+			return nil
+		}, nil
 	}
 	if p.Ready == profile.ReadyConsumers && u.Profile.EndsAtQueue() {
 		return func(context.Context) error { return nil }, nil

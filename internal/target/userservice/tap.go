@@ -29,7 +29,7 @@ func (u *System) startTap(address *url.URL) error {
 		return cmp.Or(err, u.startCounting(address))
 	}
 	id, _ := envelope.ParseIDPlace(u.Profile.Message.ID) // validated with the profile
-	c := wiretap.Config{Host: proxyHost, Upstream: address.Host, Run: u.RunID, ID: id, Shortener: shortener}
+	c := wiretap.Config{Host: proxyHost, Upstream: address.Host, Run: u.RunID, ID: id, Work: u.Profile.Service.Queue, Shortener: shortener}
 	if !u.BrokerAddress.Dedicated {
 		c.Vhost = strings.TrimPrefix(address.Path, "/")
 	}

@@ -27,10 +27,26 @@ type referenceRuns struct {
 	madeLong bool              // a run of longestLoad has been requested
 	making   []*writes.Request // what the lanes are making now
 	shared   []*writes.Tally   // those of Runs that were made beside other drills
+	slowRate float64           // messages per second in steady-load, if later drills are slowed down to that; else 0
 }
 
 // longestLoad is the load of the longest drill that does not end with its faults.
 const longestLoad = 10 * time.Second
+
+// measureRate sets slowRate from the commits of steady-load, whose audit may need a reference run before there
+// is a result. It applies the rule of Suite.sustainedRate: most messages wait for longer than the load lasted
+// if they take three times that.
+func (r *referenceRuns) measureRate(steady *writes.Tally) {
+	r.slowRate = 0
+	if took := steady.Duration(); took > 3*steadyDuration {
+		r.slowRate = float64(len(steady.Named)) / took.Seconds()
+	}
+}
+
+// longestDrill returns how many messages a drill is expected to have at most, if the profile has that rate.
+func (r *referenceRuns) longestDrill(rate float64) int64 {
+	return int64(longestLoad.Seconds() * cmp.Or(r.slowRate, max(rate, usualRate)))
+}
 
 // pairingFor returns how the writes of a drill are compared, or nil if they are not. longerFollows is set if a later
 // drill may have more messages than steady-load.
@@ -52,7 +68,7 @@ func (s *Series) pairingFor(ctx context.Context, t *task, suite *Suite, d *Servi
 			}
 			if r.MayBeLonger && longerFollows && !runs.madeLong { // so that it serves the later drills too
 				runs.madeLong = true
-				r = &writes.Request{Order: writes.FirstMessages(max(int64(len(r.Order)), int64(longestLoad.Seconds()*max(p.Load.Rate, usualRate))))}
+				r = &writes.Request{Order: writes.FirstMessages(max(int64(len(r.Order)), runs.longestDrill(p.Load.Rate)))}
 			}
 			return s.makeReference(ctx, t, runs, p, r)
 		},
@@ -62,6 +78,7 @@ func (s *Series) pairingFor(ctx context.Context, t *task, suite *Suite, d *Servi
 	}
 	if pairing.IsSteady {
 		pairing.Record = func(t *writes.Tally) { runs.addSteady(t, p) }
+		pairing.Inspect = runs.measureRate
 	}
 	return pairing
 }

@@ -49,6 +49,8 @@ type Runner struct {
 	Panel    *console.Panel
 	Exporter *Exporter
 	Execute  func(context.Context, run.Options) (*result.Result, error) // run.Run, except in tests
+	// AwaitsProgress gives run.Options.AwaitProgress for a profile. If it is nil, that is false.
+	AwaitsProgress func(p *profile.Profile) bool
 
 	allowHosts          []string
 	release             []func() error       // in order of acquisition
@@ -146,6 +148,7 @@ func (rn *Runner) Run(ctx context.Context, p *profile.Profile, settingsLabel, di
 		Keep: run.KeepNone, AllowHosts: rn.allowHosts, Files: rn.Files, Log: rn.Panel, Progress: rn.Panel.Show,
 		Instances: rn.instances, Counts: rn.counts, PairSeed: rn.pairSeed, Ignoring: rn.ignoring, Checkout: rn.Checkout,
 	}
+	options.AwaitProgress = rn.AwaitsProgress != nil && rn.AwaitsProgress(p)
 	early.applyTo(&options)
 	rn.Exporter.Add(&options, settingsLabel)
 	res, err := rn.Execute(ctx, options)

@@ -91,6 +91,7 @@ func (r *run) newDrainer() *drainer {
 	c := &r.consumers
 	now := r.clock.Now()
 	watch := &drainWatch{start: now, timeout: r.Profile.Drain.Timeout, mayExtend: r.opts.DefaultDrain, timer: c.Timer, finishedAt: now}
+	watch.awaitsProgress = r.opts.AwaitProgress && r.Profile.Expect.Queued != nil // a run that allows any backlog need not finish it
 	if c.LastFinished != nil {
 		watch.finishedAt = cmp.Or(c.LastFinished(), now)
 	}

@@ -18,7 +18,9 @@ const (
 	// afterTimer is how long an extended drain goes on after the timer, for the consumers to catch up
 	// and for an offset commit, which clients send every 5 s by default.
 	afterTimer = 15 * time.Second
-	// maxExtension bounds the wait for timers, since a visibility timeout can be 12 hours.
+	// afterProgress is how long an extended drain goes on after the last message that was finished.
+	afterProgress = 2 * result.StallTime
+	// maxExtension bounds the wait for timers and for progress, since a visibility timeout can be 12 hours.
 	maxExtension = 5 * time.Minute
 	// usualPause is assumed for a pause of unknown length. It is the default session timeout of
 	// librdkafka and the Java client.
@@ -33,6 +35,7 @@ const (
 type drainWatch struct {
 	start, timeout time.Duration
 	mayExtend      bool                                              // see Options.DefaultDrain
+	awaitsProgress bool                                              // see Options.AwaitProgress
 	timer          func(ctx context.Context) (admin.Progress, error) // may be nil
 
 	progress   admin.Progress // as of polledAt
@@ -41,6 +44,7 @@ type drainWatch struct {
 	pausedAt   time.Duration // when the broker was last seen paused; 0 if never
 	pausedBy   string        // the Timer of that pause
 	finishedAt time.Duration // when a message was last finished, plus the time that is excused
+	movedAt    time.Duration // when the drain last saw a message finished, plus the slow polls since; 0 if never
 	observedAt time.Duration // the latest poll
 
 	sampled           bool
@@ -90,6 +94,7 @@ func (w *drainWatch) observe(ctx context.Context, s *ledger.DrainState, c ledger
 	waiting := max(0, s.View.Backlog+s.View.Held-w.progress.Hidden)
 	if progressed := readyFell || unresolvedFell || completed(&c) != w.finished; progressed && w.sampled {
 		w.finishedAt = now
+		w.movedAt = now
 		w.waiting = waiting
 	} else if !w.sampled || waiting < w.waiting {
 		w.waiting = waiting
@@ -102,6 +107,9 @@ func (w *drainWatch) observe(ctx context.Context, s *ledger.DrainState, c ledger
 func (w *drainWatch) excuseSlowPoll(now time.Duration) {
 	if excess := now - max(w.start, w.observedAt) - slowPoll; excess > 0 {
 		w.finishedAt = max(w.finishedAt, w.pausedAt) + excess
+		if w.movedAt > 0 {
+			w.movedAt += excess
+		}
 	}
 	w.observedAt = now
 }
@@ -112,10 +120,14 @@ func (w *drainWatch) deadline() time.Duration {
 		return math.MaxInt64
 	}
 	end := w.start + w.timeout
+	extended := end
 	if timer := max(w.heldUntil, w.pausedAt); w.mayExtend && timer > 0 && w.heldUntil <= end+maxExtension {
-		return min(max(end, timer+afterTimer), end+maxExtension)
+		extended = max(extended, timer+afterTimer)
 	}
-	return end
+	if w.awaitsProgress && w.movedAt > 0 {
+		extended = max(extended, w.movedAt+afterProgress)
+	}
+	return min(extended, end+maxExtension)
 }
 
 // result returns the state of a drain that has ended.

@@ -72,6 +72,33 @@ func TestDrain_waitsOutBrokerTimers(t *testing.T) {
 	}
 }
 
+func TestDrain_goesOnWhileDistinctMessagesAreFinished(t *testing.T) {
+	t.Parallel()
+	const timeout = 30 * time.Second
+	for name, row := range map[string]struct {
+		awaitsProgress bool
+		stallsAt, took time.Duration
+	}{
+		"the user's timeout is kept":         {false, time.Hour, timeout},
+		"an early stall costs nothing":       {true, 5 * time.Second, timeout},
+		"a stall at the timeout costs 10 s":  {true, timeout, 40 * time.Second},
+		"a slow service gets the time":       {true, 100 * time.Second, 110 * time.Second},
+		"but not for ever":                   {true, time.Hour, 330 * time.Second},
+		"a service that only loops does not": {true, 0, timeout},
+	} {
+		w := &drainWatch{timeout: timeout, awaitsProgress: row.awaitsProgress}
+		var at time.Duration
+		for ; at < w.deadline(); at += timerPoll {
+			applied := int64(min(at, row.stallsAt) / time.Second)
+			state := &ledger.DrainState{View: ledger.View{At: at, Backlog: int(1000 - applied)}, Ready: int(1000 - applied)}
+			w.observe(t.Context(), state, ledger.Counts{Applied: applied, Delivered: int64(at), Retried: int64(at)})
+		}
+		if at != row.took {
+			t.Errorf("%s: the drain took %v, want %v", name, at, row.took)
+		}
+	}
+}
+
 // A busy database can show the last commits only when the drain ends.
 func TestDrain_lateCommitsDoNotHideARetryDelay(t *testing.T) {
 	t.Parallel()

@@ -79,7 +79,10 @@ type Options struct {
 	// DefaultDrain means that the user has not set drain.timeout, so the drain may exceed it to
 	// outlast the broker's own timers.
 	DefaultDrain bool
-	Strict       bool // a check that could not be made gives a run that passes the exit code of an invalid one
+	// AwaitProgress lets the drain exceed drain.timeout, too, while distinct messages are finished. It is for
+	// runs whose timeout spillway has chosen, and whose question is not how fast they drain.
+	AwaitProgress bool
+	Strict        bool // a check that could not be made gives a run that passes the exit code of an invalid one
 	// Counts is for the runs of a gate that judges what a service does for each message. The drained service
 	// is watched for the work of its timers, and a busy machine does not invalidate its run.
 	Counts bool

@@ -131,7 +131,8 @@ func (r *Runner) runOptions(job drill.Job, dir string, files traffic.Files) run.
 		Profile: job.Profile, Servers: r.servers.current, RunID: experiment.NewRunID(time.Now()), Dir: dir,
 		Version: buildinfo.Version(), Revision: buildinfo.Revision(), Keep: run.KeepNone, AllowHosts: r.options.Servers.AllowHosts,
 		Files: files, Checkout: r.options.Checkout, Log: r.options.Panel, Progress: r.options.Panel.Show, DefaultDrain: r.DefaultDrain,
-		Pairing: job.Pairing, Reference: job.Reference, FollowUps: job.FollowUps, Outputs: job.Outputs, Drill: job.Nested,
+		AwaitProgress: r.DefaultDrain,
+		Pairing:       job.Pairing, Reference: job.Reference, FollowUps: job.FollowUps, Outputs: job.Outputs, Drill: job.Nested,
 	}
 	if r.options.Keep {
 		options.Keep = run.KeepAll

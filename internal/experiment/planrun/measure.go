@@ -44,6 +44,7 @@ func (pl *Planner) Measure(ctx context.Context, source profile.Source, sets []st
 		return err
 	}
 	pr.runner.Panel.ExpectBacklog()
+	pr.runner.AwaitsProgress = pl.choosesDrain
 	defer func() { err = exit.WithWriteError(err, pr.runner.Close()) }()
 	for len(pr.triedSets) < userservice.MaxProbes {
 		probe := pr.nextProbe(p)

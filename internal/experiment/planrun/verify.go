@@ -14,6 +14,7 @@ import (
 	"spillway/internal/analysis/plan"
 	"spillway/internal/analysis/plan/builtin"
 	"spillway/internal/experiment"
+	"spillway/internal/loader"
 	"spillway/internal/profile"
 	"spillway/internal/result"
 	"spillway/internal/result/exit"
@@ -53,6 +54,7 @@ func (pl *Planner) Verify(ctx context.Context, o VerifyOptions) error {
 	if err != nil {
 		return err
 	}
+	runner.AwaitsProgress = pl.choosesDrain
 	name := freeRunName(pl.Dir, "verify")
 	dir := filepath.Join(pl.Dir, name)
 	res, err := compare.ReadOrRun(ctx, dir, "", func(ctx context.Context, dir string) (*result.Result, error) {
@@ -78,6 +80,12 @@ func (pl *Planner) Verify(ctx context.Context, o VerifyOptions) error {
 		pl.Plan.NoteUnusable(res)
 	}
 	return exit.WithWriteError(err, closeErr)
+}
+
+// choosesDrain reports whether the user has left the drain.timeout of the plan's runs to the planner.
+func (pl *Planner) choosesDrain(*profile.Profile) bool {
+	inProfile := pl.source != nil && loader.SetsDrainTimeout(*pl.source, nil)
+	return !inProfile && !pl.Request.SetByUser("drain.timeout")
 }
 
 // profileToVerify returns the profile that the plan started from, with the settings of the check.

@@ -56,6 +56,20 @@ func NewTally(rules *rows.Rules, order Order) *Tally {
 	return &Tally{Rules: rules, Order: order, Blind: map[string]bool{}, Named: map[int64]*Span{}}
 }
 
+// Duration returns the time from the first commit that names a message until every such message had one.
+func (t *Tally) Duration() time.Duration {
+	var first, last time.Time
+	for _, s := range t.Named {
+		if first.IsZero() || s.First.Before(first) {
+			first = s.First
+		}
+		if s.First.After(last) {
+			last = s.First
+		}
+	}
+	return last.Sub(first)
+}
+
 // minQuiet is how long a service must have written nothing to count as finished. It exceeds the delay
 // of a commit with synchronous_commit off, which is three times wal_writer_delay.
 const minQuiet = time.Second

@@ -10,6 +10,8 @@ jobs:
   gate:
     runs-on: ubuntu-24.04
     timeout-minutes: 45 # the installation, 15 minutes of pairs, and the drills
+    env:
+      SPILLWAY_UNDECIDED: pass # a time that a shared runner leaves undecided is named, and blocks no merge
     steps:
       - uses: actions/checkout@v7
         with: {persist-credentials: false}

@@ -25,6 +25,7 @@ type gitHubWorkflow struct {
 	Jobs struct {
 		Gate struct {
 			Timeout int `yaml:"timeout-minutes"`
+			Env     map[string]string
 			Steps   []struct{ With struct{ Command string } }
 		}
 	}
@@ -129,6 +130,15 @@ func TestWorkflows_endLongAndSupersededJobs(t *testing.T) {
 	gitLab := readWorkflow[gitLabWorkflow](t, "gate-workflow-gitlab.yml")
 	if gitLab.Gate.Timeout != "45m" || !gitLab.Gate.Interruptible || gitLab.Workflow.AutoCancel["on_new_commit"] != "interruptible" {
 		t.Errorf("GitLab: %+v", gitLab)
+	}
+}
+
+func TestWorkflows_passAnUndecidedTime(t *testing.T) {
+	t.Parallel()
+	gitHub := readWorkflow[gitHubWorkflow](t, "gate-workflow.yml").Jobs.Gate.Env
+	gitLab := readWorkflow[gitLabWorkflow](t, "gate-workflow-gitlab.yml").Gate.Variables
+	if gitHub["SPILLWAY_UNDECIDED"] != "pass" || gitLab["SPILLWAY_UNDECIDED"] != "pass" {
+		t.Errorf("GitHub: %v, GitLab: %v", gitHub, gitLab)
 	}
 }
 

@@ -246,11 +246,15 @@ func (a *app) runGate(cmd *cobra.Command, args []string, f *gateFlags) error {
 	if err != nil {
 		return err
 	}
-	return exit.WithWriteError(gateExit(report, f.undecided), a.printGate(cmd.Context(), report, f.suggestNext(cmd, args, report), f))
+	report.UndecidedPasses = f.undecided == undecidedPasses
+	return exit.WithWriteError(gateExit(report), a.printGate(cmd.Context(), report, f.suggestNext(cmd, args, report), f))
 }
 
 // judgeSides compares the sides that the flags select.
 func (a *app) judgeSides(cmd *cobra.Command, args []string, f *gateFlags, g gate.Gate) (*gate.Report, error) {
+	if f.results == "" && f.pairs.pairs < compare.MinMeanPairs {
+		a.warn("--pairs %d allows no pass, which needs %d pairs or more; this gate can only fail or be invalid", f.pairs.pairs, compare.MinMeanPairs)
+	}
 	switch {
 	case f.base != "":
 		return a.gateBase(cmd, args[0], f, g)
@@ -362,11 +366,10 @@ func (a *app) printGate(ctx context.Context, r *gate.Report, next series.Next, f
 	return err
 }
 
-// gateExit returns the exit code for a report. --undecided pass applies only to a valid measurement
-// with an unclear result.
-func gateExit(r *gate.Report, undecided string) error {
+// gateExit returns the exit code for a report.
+func gateExit(r *gate.Report) error {
 	switch s := r.Status; {
-	case s == gate.Pass, s == gate.Undecided && undecided == undecidedPasses && !r.LacksData() && !r.MayBeUnsafe():
+	case r.AllowsMerge():
 		return nil
 	case s == gate.Fail:
 		return exit.Silent(result.ExitMissed)

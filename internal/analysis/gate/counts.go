@@ -42,6 +42,9 @@ func (p Policy) withCounts(c *compare.Comparison, checks []Check) []Check {
 		added = append(added, p.checkCost(c, &costs[i]))
 	}
 	low := p.checkLowLatency(c)
+	if len(low) > 0 && c.Busy().Noisy > 0 {
+		p.confirmFailure(c, &low[0])
+	}
 	rest := slices.DeleteFunc(checks[2:], func(check Check) bool { return check.Name == pathDeliveries || check.Name == pathWAL })
 	checks = slices.Concat(checks[:2], added, low, rest)
 	if slices.ContainsFunc(slices.Concat(added, low), func(check Check) bool { return check.Status == Fail }) && whyIncomparable(c) == "" {
@@ -105,6 +108,9 @@ func (p Policy) checkLowLatency(c *compare.Comparison) []Check {
 	// pairs must show the slowdown too, and most runs of the baseline, at least three, must beat
 	// every run of the candidate.
 	notByLuck := paired.Worse > limit && candidate[0] > baseline[max(2, len(baseline)/2)]
+	if c.Busy().Noisy > 0 && len(baseline) >= minBusyPairs { // with fewer, confirmFailure asks for more pairs
+		notByLuck = notByLuck && paired.Significant
+	}
 	switch {
 	case atLeast > max(limit, minEarlyEffect) && clearGap && notByLuck:
 		check.Status = Fail
@@ -124,32 +130,45 @@ func (p Policy) checkLowLatency(c *compare.Comparison) []Check {
 	return []Check{check}
 }
 
-// minBusyPairs is the number of pairs that a time other than the low percentile needs to fail on a
-// busy machine. With fewer, all disturbances may have hit the same side by chance.
+// minBusyPairs is the number of pairs that a time needs to fail on a busy machine. With fewer, all
+// disturbances may have hit the same side by chance.
 const minBusyPairs = 6
 
-// allowForNoise marks a time as Noisy if noise keeps it undecided, or may explain its change. On a
-// busy machine, it also turns a failure with fewer than minBusyPairs into Undecided.
-func (p Policy) allowForNoise(c *compare.Comparison, check *Check) {
-	busy := c.Busy().Noisy > 0
-	pairs := len(c.A.Runs)
-	noisy := fmt.Sprintf("too noisy in %d pairs", pairs)
-	switch {
-	case check.Status == Pass && check.Conclusive:
-	case busy && p.bestRunsAgree(check):
-		check.Status = Noisy
-		check.Reason = noisy
-		check.Conclusive = true
-	case busy && check.Status == Fail && pairs < minBusyPairs:
+// confirmFailure decides whether the failure of a time stands on a busy machine. It is Noisy if the
+// candidate's best run is as good as the baseline's, and Undecided with fewer than minBusyPairs.
+func (p Policy) confirmFailure(c *compare.Comparison, check *Check) {
+	switch pairs := len(c.A.Runs); {
+	case check.Status != Fail:
+	case p.bestRunsAgree(check):
+		check.markNoisy(pairs, true)
+	case pairs < minBusyPairs:
 		check.Status = Undecided
 		check.Conclusive = false
 		check.Reason += fmt.Sprintf(", but %d pairs are too few on a busy machine", pairs)
+	}
+}
+
+// allowForNoise marks a time other than the low percentile as Noisy if noise keeps it undecided, or may
+// explain its change.
+func (p Policy) allowForNoise(c *compare.Comparison, check *Check) {
+	busy := c.Busy().Noisy > 0
+	pairs := len(c.A.Runs)
+	switch {
+	case check.Status == Pass && check.Conclusive:
+	case busy && check.Status == Fail:
+		p.confirmFailure(c, check)
+	case busy && p.bestRunsAgree(check):
+		check.markNoisy(pairs, true)
 	case check.Worse > check.Allowed: // it has failed, or needs more pairs
 	case busy || !check.IsTailMetric && check.Row.Noise > p.MaxNoise:
-		check.Status = Noisy
-		check.Reason = noisy
-		check.Conclusive = check.IsTailMetric || check.Worse <= coarseEffect
+		check.markNoisy(pairs, check.IsTailMetric || check.Worse <= coarseEffect)
 	}
+}
+
+func (c *Check) markNoisy(pairs int, conclusive bool) {
+	c.Status = Noisy
+	c.Reason = fmt.Sprintf("too noisy in %d pairs", pairs)
+	c.Conclusive = conclusive
 }
 
 // bestRunsAgree reports whether the candidate's best run is within the policy's limit of the

@@ -18,6 +18,9 @@ import (
 	"spillway/internal/testutil/must"
 )
 
+func quietMachine(s *gatetest.Service)  { s.Busy = false }
+func slowerHandler(s *gatetest.Service) { s.Handler *= 1.3 }
+
 func TestCounts_failAndNameTheCause(t *testing.T) {
 	t.Parallel()
 	poller := func(s *gatetest.Service) { s.Runs(gatetest.SQLOutbox, 0.4, 1, 20) }
@@ -36,7 +39,8 @@ func TestCounts_failAndNameTheCause(t *testing.T) {
 		"leak":                  {nil, func(s *gatetest.Service) { s.Leak = 1e6 }, 3, "Service memory growth per message: "},
 		"CPU time":              {nil, func(s *gatetest.Service) { s.CPU *= 2 }, 3, "Service CPU time per message: "},
 		"slow tail":             {nil, func(s *gatetest.Service) { s.Tail = 5 }, 6, "End-to-end latency p99: "},
-		"slower handler":        {nil, func(s *gatetest.Service) { s.Handler *= 1.3 }, 3, "End-to-end latency p1: worse by 19.2 %"},
+		"slower handler":        {nil, slowerHandler, 6, "End-to-end latency p1: worse by "},
+		"on a quiet machine":    {quietMachine, slowerHandler, 3, "End-to-end latency p1: worse by 2"},
 	} {
 		r := gatetest.Gated(t, 1, c.both, c.change)
 		if headline := terminal.GateScreen(r, 0).Headline; r.Status != gate.Fail || len(r.Comparison.AllA) != c.pairs || !strings.Contains(headline, c.says) {
@@ -95,13 +99,34 @@ func TestCounts_onABusyMachine(t *testing.T) {
 		r := gatetest.Gated(t, seed, nil, nil)
 		unchanged[r.Status]++
 		pairs += len(r.Comparison.AllA)
-		if r = gatetest.Gated(t, seed, nil, func(s *gatetest.Service) { s.Handler *= 1.3 }); len(r.Comparison.AllA) <= 5 {
-			slower[r.Status]++
+		slower[gatetest.Gated(t, seed, nil, slowerHandler).Status]++
+	}
+	t.Logf("unchanged: %v in %.1f pairs; slower: %v", unchanged, float64(pairs)/gates, slower)
+	if unchanged[gate.Fail] > gates/100 || unchanged[gate.Undecided] > gates/20 || slower[gate.Fail] < gates*95/100 || slower[gate.Pass] > 0 {
+		t.Error("want at most 1 % of the unchanged to fail and 5 % undecided, and 95 % of the slower to fail")
+	}
+}
+
+func TestCounts_aSlowdownFailsWithinFourPairsOnAQuietMachine(t *testing.T) {
+	t.Parallel()
+	for seed := range uint64(50) {
+		if r := gatetest.Gated(t, seed, quietMachine, slowerHandler); r.Status != gate.Fail || len(r.Comparison.AllA) > 4 {
+			t.Errorf("seed %d: %s after %d pairs", seed, r.Status, len(r.Comparison.AllA))
 		}
 	}
-	t.Logf("unchanged: %v in %.1f pairs; slower, within 5 pairs: %v", unchanged, float64(pairs)/gates, slower)
-	if unchanged[gate.Fail] > gates/50 || unchanged[gate.Undecided] > gates/20 || slower[gate.Fail] < gates*95/100 || slower[gate.Pass] > 0 {
-		t.Error("want at most 2 % of the unchanged to fail and 5 % undecided, and 95 % of the slower to fail")
+}
+
+func TestCounts_undecidedPassNamesTheTimes(t *testing.T) {
+	t.Parallel()
+	r := gatedWithLows(t, refactoring)
+	if r.Status != gate.Undecided || r.AllowsMerge() {
+		t.Fatalf("%s", r.Headline())
+	}
+	r.UndecidedPasses = true
+	headline := terminal.GateScreen(r, 0).Headline
+	_, limits, _ := strings.Cut(headline, "busy machine")
+	if !r.AllowsMerge() || !strings.Contains(headline, "OK to merge") || !strings.Contains(limits, "End-to-end latency p1") || !strings.Contains(limits, "not checked") {
+		t.Errorf("the first line is %q", headline)
 	}
 }
 
@@ -127,18 +152,28 @@ func TestCounts_luckyRunsFailNoCandidate(t *testing.T) {
 			compare.A: {6.07, 7.04, 6.21, 7.46, 7.29, 7.44, 6.92, 6.73, 7.71, 7.04, 6.18},
 			compare.B: {6.83, 7.14, 8.11, 7.0, 6.92, 8.49, 7.03, 7.41, 7.09, 7.05, 7.15},
 		},
+		"a refactoring":         refactoring,
 		"an overloaded machine": {compare.A: {7.43, 4.40, 7.66, 6.23, 7.15, 4.37}, compare.B: {7.0, 8.14, 5.83, 9.5, 5.76, 8.43}},
 	} {
-		source := rand.New(rand.NewPCG(1, 1))
-		run := func(_ context.Context, step compare.Step) (*result.Result, error) {
-			r := (&gatetest.Service{Pair: step.Pair, Handler: 0.02, CPU: 0.002, Commits: 1, Busy: true}).Result(fmt.Sprint(step), source)
-			r.Latency.Sojourn.P1 = new(lows[step.Side][step.Pair-1] / 1000)
-			return r, nil
-		}
-		report := must.Get(gate.Gate{Policy: gate.Default(), Counts: true}.Run(t.Context(), compare.Loop{Pairs: len(lows[compare.A]), Run: run}))(t)
+		report := gatedWithLows(t, lows)
 		i := slices.IndexFunc(report.Checks, func(c gate.Check) bool { return c.Name == gate.PathLowLatency })
 		if check := report.Checks[i]; check.Status == gate.Fail {
 			t.Errorf("%s: the gate fails: %s", name, check.Reason)
 		}
 	}
+}
+
+// refactoring has the first percentiles of a service whose functions were moved, at a load average of 25 or more.
+var refactoring = map[string][]float64{compare.A: {10.6, 6.0, 6.8, 7.6}, compare.B: {11.9, 9.2, 9.1, 12.3}}
+
+// gatedWithLows runs a gate on a busy machine, whose runs have these first percentiles, in ms.
+func gatedWithLows(t *testing.T, lows map[string][]float64) *gate.Report {
+	t.Helper()
+	source := rand.New(rand.NewPCG(1, 1))
+	run := func(_ context.Context, step compare.Step) (*result.Result, error) {
+		r := (&gatetest.Service{Pair: step.Pair, Handler: 0.02, CPU: 0.002, Commits: 1, Busy: true}).Result(fmt.Sprint(step), source)
+		r.Latency.Sojourn.P1 = new(lows[step.Side][step.Pair-1] / 1000)
+		return r, nil
+	}
+	return must.Get(gate.Gate{Policy: gate.Default(), Counts: true}.Run(t.Context(), compare.Loop{Pairs: len(lows[compare.A]), Run: run}))(t)
 }

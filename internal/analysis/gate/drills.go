@@ -19,6 +19,8 @@ type Drills struct {
 	// Run runs some of them on one side, compare.A or compare.B. It returns an outcome for each, in
 	// any order.
 	Run func(ctx context.Context, side string, names []string) ([]DrillOutcome, error)
+	// Logf reports a verdict that is certain before the drills. It may be nil.
+	Logf func(format string, args ...any)
 }
 
 // DrillOutcome is what one run of a drill has shown.
@@ -50,6 +52,9 @@ const drillPrefix = "drill "
 
 // addTo runs the drills, and adds their checks to a report.
 func (d Drills) addTo(ctx context.Context, r *Report) error {
+	if r.Status == Fail && d.Logf != nil {
+		d.Logf("the pairs have failed the gate: %s; the drills can only add to that, and --drills none skips them", result.Plain(r.Reason()))
+	}
 	first, err := d.Run(ctx, compare.B, d.Names)
 	if err != nil {
 		return err

@@ -196,3 +196,24 @@ func TestGate_namesWhatNothingHasProvoked(t *testing.T) {
 		t.Errorf("with faults: %s", r.Headline())
 	}
 }
+
+func TestDrills_followTheNewsOfAFailure(t *testing.T) {
+	t.Parallel()
+	for commits, want := range map[float64]string{1: "drilled", 2: "the pairs have failed the gate: work.commits_per_message"} {
+		var log []string
+		drills := gate.Drills{Names: []string{"a"}, Logf: func(format string, args ...any) { log = append(log, fmt.Sprintf(format, args...)) }}
+		drills.Run = func(context.Context, string, []string) ([]gate.DrillOutcome, error) {
+			log = append(log, "drilled")
+			return []gate.DrillOutcome{outcomeOf("a", 'p')}, nil
+		}
+		must.Get(gated(t, gate.Gate{Drills: drills}, func(step compare.Step, r *result.Result) error {
+			if step.Side == compare.B {
+				r.Work.CommitsPerMessage = &commits
+			}
+			return nil
+		}))(t)
+		if !strings.HasPrefix(log[0], want) || log[len(log)-1] != "drilled" {
+			t.Errorf("with %v commits: %q", commits, log)
+		}
+	}
+}

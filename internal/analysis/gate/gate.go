@@ -141,6 +141,8 @@ type Report struct {
 	Caveat      string              // set by the caller: what limits the verdict, for the end of the headline
 	Base        string              // set by the caller: describes the revision that is the baseline; "" if it is none
 	AcceptedFor []string            // why the checks with the status Accepted were accepted
+	// UndecidedPasses is set by the caller if a valid measurement with an unclear result may be merged.
+	UndecidedPasses bool
 
 	judgesCosts     bool     // see Gate.Counts
 	ignoredTrailers []string // why some trailers have no effect
@@ -259,6 +261,13 @@ func invalidRuns(runs []*result.Result) missCounts {
 		}
 	}
 	return counts
+}
+
+// AllowsMerge reports whether the change may be merged.
+func (r *Report) AllowsMerge() bool { return r.Status == Pass || r.passesUndecided() }
+
+func (r *Report) passesUndecided() bool {
+	return r.Status == Undecided && r.UndecidedPasses && !r.LacksData() && !r.MayBeUnsafe()
 }
 
 // LacksData reports whether the gate is undecided for lack of data, rather than because valid

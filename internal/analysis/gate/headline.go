@@ -28,6 +28,8 @@ func (r *Report) Verdict() (word, outcome string) {
 		return "UNDECIDED", "too many runs of the candidate are invalid"
 	case r.MayBeUnsafe():
 		return "UNDECIDED", "the change may be unsafe"
+	case r.passesUndecided():
+		return "UNDECIDED", "OK to merge with --undecided pass"
 	case r.Status == Undecided:
 		return "UNDECIDED", "rerun with more pairs, longer runs or a quieter machine"
 	case r.Status == Pass && len(r.acceptedOutcomes()) > 0:
@@ -50,7 +52,7 @@ func (r *Report) Verdict() (word, outcome string) {
 // Limits returns the end of the headline, which says what the verdict does not cover. It may be "".
 func (r *Report) Limits() (text string) {
 	if r.Status == Pass || r.Status == Undecided { // only with these may a change be merged
-		text = result.NotChecked(slices.Concat(r.Unchecked(), r.undecidedMetrics()))
+		text = result.NotChecked(slices.Concat(r.passedUndecided(), r.Unchecked(), r.undecidedMetrics()))
 		text = r.removedTablesClause() + r.knownDefectsClause() + text + r.editedRulesClause()
 	}
 	if r.Caveat != "" {
@@ -94,6 +96,16 @@ func (r *Report) Unchecked() (names []string) {
 	for _, c := range r.Checks {
 		if c.Status == Unknown && c.Row == nil {
 			names = append(names, c.Name)
+		}
+	}
+	return names
+}
+
+// passedUndecided returns the names of the checks that only UndecidedPasses lets through.
+func (r *Report) passedUndecided() (names []string) {
+	for _, c := range r.Checks {
+		if c.Status == Undecided && r.passesUndecided() {
+			names = append(names, result.NameOf(c.Name))
 		}
 	}
 	return names

@@ -36,6 +36,8 @@ type DrillOptions struct {
 func RunSeries(ctx context.Context, g gate.Gate, rn *experiment.Runner, s *compare.Series, o DrillOptions) (*gate.Report, error) {
 	drills := &gateDrills{options: o, runner: rn, seed: uint64(time.Now().UnixMicro()), suites: map[string]*drill.Suite{}, seriesCount: map[string]int{}}
 	g.Drills.Run = drills.runOnSide
+	g.Drills.Logf = rn.Panel.Logf
+	rn.AwaitsProgress = hasDefaultDrain
 	if rn.Base != nil {
 		blameFailedStarts(s)
 	}
@@ -106,10 +108,15 @@ var errNoSuchDrill = errors.New("its kind of load has no such drill")
 // SideNames has the names of the sides of a gate.
 var SideNames = map[string]string{compare.A: "baseline", compare.B: "candidate"}
 
-func newGateSuite(rn *experiment.Runner, p *profile.Profile) *drill.Suite {
+// hasDefaultDrain goes by the value, since a stored baseline has every key.
+func hasDefaultDrain(p *profile.Profile) bool {
 	drainTimeout, _ := profile.FieldAt("drain.timeout")
 	usualDrain, _ := profile.ParseDuration(drainTimeout.Default)
-	s := &drill.Suite{Profile: p, DefaultDrain: p.Drain.Timeout == usualDrain, HasJSONText: rn.Files.HasJSONText(p), SeeksFailures: true}
+	return p.Drain.Timeout == usualDrain
+}
+
+func newGateSuite(rn *experiment.Runner, p *profile.Profile) *drill.Suite {
+	s := &drill.Suite{Profile: p, DefaultDrain: hasDefaultDrain(p), HasJSONText: rn.Files.HasJSONText(p), SeeksFailures: true}
 	s.OwnBroker, s.OwnDatabase = drillrun.OwnServers(rn.Servers, p)
 	return s
 }

@@ -53,10 +53,14 @@ func logTry(d *amqp.Delivery) {
 	}
 }
 
-// ackFirst acks a delivery before anything is done, and once only.
+// ackFirst acks a delivery before anything is done, and once only. The handler that creates the
+// directory HOLD_ONCE then keeps its message until the process is killed.
 func ackFirst(d *amqp.Delivery) {
 	_ = d.Ack(false)
 	d.Acknowledger = quiet{}
+	if os.Mkdir(os.Getenv("HOLD_ONCE"), 0o700) == nil {
+		select {}
+	}
 }
 
 // ackLate acks after a delay, as a service does that batches its acks. SIGTERM does not wait for it.

@@ -97,14 +97,13 @@ func TestService_detectsDefects(t *testing.T) {
 		variant string
 		changes []change
 		args    []string
-		breaks  bool // injects server faults
 		exit    int
 		finding string
 	}{
-		"it acks before the commit": { // each of the kills that finds the database frozen loses what the handlers hold
-			variant: "acks-early", breaks: true,
-			args: set("faults=[{kind: postgres.freeze, from: 1s, for: 4s}, {kind: service.kill, from: 2s, for: 3s, times: 3}]", awaitLoss),
-			exit: 4, finding: "lost",
+		"it acks before the commit": { // its first handler stays between the ack and the commit until the kill
+			variant: "acks-early",
+			args:    set("faults=[{kind: service.kill, from: 2s, for: 3s}]", "service.env.HOLD_ONCE="+filepath.Join(t.TempDir(), "held"), awaitLoss),
+			exit:    4, finding: "lost",
 		},
 		"its inbox has no unique key": {
 			changes: []change{{"schema.sql", "text PRIMARY KEY,\n    processed_at", "text NOT NULL,\n    processed_at"}},
@@ -121,13 +120,8 @@ func TestService_detectsDefects(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			s := sharedServers(t)
-			env := s.env()
-			if row.breaks {
-				env = takeStack(t).env()
-				s = stackServers(t, env)
-			}
 			args := append(inventoryExample(t, row.changes...), row.args...)
-			r := runProfile(t, call{args: withVariant(row.variant, args), env: env}, row.exit)
+			r := runProfile(t, call{args: withVariant(row.variant, args), env: s.env()}, row.exit)
 			t.Log(r.finding(t, row.finding))
 			s.discard(t, r.Run.ID)
 		})

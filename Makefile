@@ -75,7 +75,7 @@ test-all: test-needs setup $(WEB) ## run every test: also race detector, browser
 test-java: setup ## run only the Kafka and SQS tests, whose servers need Java: 0.3 GB more
 	@tools/test-java.sh
 
-test-again: $(if $(SHORT),setup,test-needs setup $(WEB)) ## run every test ten times in a row, half of them on a busy machine, until one fails (N=10 BUSY=5; SHORT=1 for those of make test)
+test-again: $(if $(SHORT),setup,test-needs setup $(WEB)) ## run every test ten times in a row, half of them disturbed, until one fails (N=10 BUSY=5 DISTURB='-loops 2'; SHORT=1 for those of make test)
 	@N=$(N) BUSY=$(BUSY) SHORT=$(SHORT) tools/test-again.sh
 
 gate-builds: setup ## gate this tree against another revision, in pairs on the same servers: 2 to 6 minutes (FROM=revision PAIRS=15)

@@ -1,9 +1,10 @@
 #!/usr/bin/env bash
 # Runs a command of tools/lab; arguments go to it. The servers are those of SPILLWAY_URI, SPILLWAY_MANAGEMENT and SPILLWAY_POSTGRES, else a stack that is
-# up, else one of its own.
+# up, else one of its own. DISTURB has flags of tools/disturb, under which the command then runs.
 set -euo pipefail
 cd "$(dirname "$0")/.."
 . tools/stack.sh
+. tools/disturb.sh
 stack_life=4h
 go build -o bin/lab ./tools/lab
 
@@ -24,4 +25,4 @@ else
 	stack_up --services "$services"
 	eval "$(bin/spillway stack env --prefix SPILLWAY_TEST_)"
 fi
-bin/lab "$@"
+disturbed bin/lab "$@"

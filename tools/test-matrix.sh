@@ -4,9 +4,11 @@
 # With Requests, it drills a producer: DEFECT/DRILL/queue, path or key.
 # With Generated, it judges $N generated services from the seed $SEED on, by default 2,000 new ones.
 # With Producers, it drills that many generated producers, by default 100.
+# DISTURB has flags of tools/disturb, under which the drills then run.
 set -euo pipefail
 cd "$(dirname "$0")/.."
 . tools/stack.sh
+. tools/disturb.sh
 trap stack_down EXIT
 
 stack_life=2h # for a busy machine
@@ -27,4 +29,4 @@ if [ "$part" = Generated ]; then
 	exit
 fi
 # Without a package argument, go test also prints the counts of a test that passes.
-go test -C internal/e2e/matrix -vet=off -count=1 -timeout 2h -run "Test$part/${ONLY:-}" -whole -producers "${N:-100}" -first "${SEED:-$(date +%s)}"
+go test -C internal/e2e/matrix -exec "${disturb[*]}" -vet=off -count=1 -timeout 2h -run "Test$part/${ONLY:-}" -whole -producers "${N:-100}" -first "${SEED:-$(date +%s)}"

@@ -81,7 +81,7 @@ func TestREADME_hasOnlyExamplesThatAreRun(t *testing.T) {
 // TestREADME_commands runs the commands of each page as a reader would, in the root of a fresh clone.
 func TestREADME_commands(t *testing.T) { //nolint:paralleltest // each command needs the machine to itself
 	if os.Getenv("NIGHTLY") == "" {
-		t.Skip("takes over an hour: run make readme-nightly")
+		t.Skip("takes about an hour: run make readme-nightly")
 	}
 	for _, page := range testedPages(t) {
 		t.Run(path.Base(page), func(t *testing.T) {

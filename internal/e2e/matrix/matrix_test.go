@@ -47,6 +47,8 @@ const (
 	// A defect is proved only after drain.timeout, so shortDrain is little more than the consumer's
 	// broker timers. longDrain is for cells that end earlier, unless the machine is busy.
 	shortDrain, longDrain = "6s", "30s"
+	// defaultDrain leaves the drain to spillway, which waits for as long as messages are finished.
+	defaultDrain = ""
 	// cellTimeout ends a drill that hangs.
 	cellTimeout = 4 * time.Minute
 )
@@ -190,16 +192,17 @@ func build(t *testing.T, program string) string {
 }
 
 // decide runs a cell. A busy machine can rightly leave a result unknown, or keep a server from
-// responding, so such a cell is repeated once with the long drain. A wrong result is never repeated.
+// responding, so such a cell is repeated once, with a longer drain if it had the short one.
+// A wrong result is never repeated.
 func (b *bench) decide(t *testing.T, c cell) outcome {
 	t.Helper()
-	drain := shortDrain
+	first, second := shortDrain, longDrain
 	if c.sound() {
-		drain = longDrain
+		first, second = defaultDrain, defaultDrain
 	}
-	o := b.drill(t, c, drain)
+	o := b.drill(t, c, first)
 	if o.mark == "" || o.mark == unknown && c.mustDecide() {
-		o = b.drill(t, c, longDrain)
+		o = b.drill(t, c, second)
 	}
 	if o.mark == "" {
 		t.Fatalf("no verdict: %s\nfiles: %s", o.why, o.dir)
@@ -237,7 +240,7 @@ func (b *bench) drill(t *testing.T, c cell, drain string) outcome {
 	if o.mark, o.why = grade(c.scenario, o.report, o.found); left {
 		o.mark, o.why = wrong, "a process of the consumer outlived the drill"
 	}
-	t.Logf("%s with drain.timeout=%s: %s, %s; truth: %v", o.mark, drain, o.report.Status, o.report.Summary, o.found)
+	t.Logf("%s with drain.timeout=%q: %s, %s; truth: %v", o.mark, drain, o.report.Status, o.report.Summary, o.found)
 	return o
 }
 
@@ -314,8 +317,12 @@ func (b *bench) profile(c cell, record, drain string) object {
 	if c.way.done == "commits" {
 		service["writes"] = object{"effects": []string{"effects"}}
 	}
-	return object{
+	profile := object{
 		"name": "matrix", "seed": 1, "broker": c.broker, "message": message, "setup": setup, "expect": expect,
-		"load": object{"rate": 30, "duration": "4s"}, "drain": object{"timeout": drain}, "service": service,
+		"load": object{"rate": 30, "duration": "4s"}, "service": service,
 	}
+	if drain != defaultDrain {
+		profile["drain"] = object{"timeout": drain}
+	}
+	return profile
 }

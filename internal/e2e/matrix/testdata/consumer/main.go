@@ -12,6 +12,7 @@ import (
 	"os"
 	"os/signal"
 	"strconv"
+	"sync"
 	"syscall"
 	"time"
 
@@ -47,6 +48,7 @@ type consumer struct {
 	stopping   context.Context
 	db         *pgxpool.Pool
 	record     *os.File
+	recording  sync.Mutex // guards record
 	events     publisher
 	background chan func()
 }
@@ -227,22 +229,30 @@ func (c *consumer) wait() bool {
 
 // note is one unbuffered write, so that a kill takes nothing from the record.
 func (c *consumer) note(what, id string) {
+	c.recording.Lock()
+	defer c.recording.Unlock()
+	c.write(what, id)
+}
+
+func (c *consumer) write(what, id string) {
 	if _, err := fmt.Fprintln(c.record, what, id); err != nil {
 		log.Fatal(err)
 	}
 }
 
-// noteTables copies the tables to the record, since the run drops its database.
+// noteTables copies the tables to the record, since the run drops its database. A handler that still
+// runs stops at its next step, so that it acks nothing that the copy lacks.
 func (c *consumer) noteTables() error {
-	c.db.Reset() // a fault may have broken idle connections
+	c.recording.Lock() // until the process exits
+	c.db.Reset()       // a fault may have broken idle connections
 	var what, id string
 	rows, _ := c.db.Query(context.Background(), tablesSQL) // ForEachRow has the error
 	_, err := pgx.ForEachRow(rows, []any{&what, &id}, func() error {
-		c.note(what, id)
+		c.write(what, id)
 		return nil
 	})
 	if err == nil {
-		c.note("ended", strconv.Itoa(os.Getpid()))
+		c.write("ended", strconv.Itoa(os.Getpid()))
 	}
 	return err
 }

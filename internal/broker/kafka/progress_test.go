@@ -33,6 +33,7 @@ func TestProgress_pausedWhileDeadMemberHoldsPartition(t *testing.T) {
 			first := join(alive)
 			must.Do(t, first.CommitRecords(alive, first.PollRecords(alive, 1).Records()...))
 			want.Committed[0] = 1
+			want.Moves = 1
 			eventually(t, "the group is stable", func() bool { return reflect.DeepEqual(progress(), want) })
 			if got, want := must.Get(s.Depth(t.Context(), "orders"))(t), (admin.Depth{Ready: 2, Consumers: 1}); got != want {
 				t.Errorf("depth %+v, want %+v", got, want)

@@ -107,10 +107,7 @@ func (p Policy) checkLowLatency(c *compare.Comparison) []Check {
 	// Two runs of a side can be fast by luck, for example by being in phase with a poller. So the
 	// pairs must show the slowdown too, and most runs of the baseline, at least three, must beat
 	// every run of the candidate.
-	notByLuck := paired.Worse > limit && candidate[0] > baseline[max(2, len(baseline)/2)]
-	if c.Busy().Noisy > 0 && len(baseline) >= minBusyPairs { // with fewer, confirmFailure asks for more pairs
-		notByLuck = notByLuck && paired.Significant
-	}
+	notByLuck := pairsShowSlowdown(c, &paired, limit) && candidate[0] > baseline[max(2, len(baseline)/2)]
 	switch {
 	case atLeast > max(limit, minEarlyEffect) && clearGap && notByLuck:
 		check.Status = Fail
@@ -128,6 +125,13 @@ func (p Policy) checkLowLatency(c *compare.Comparison) []Check {
 		}}
 	}
 	return []Check{check}
+}
+
+// pairsShowSlowdown reports whether the pairs are worse by more than limit. On a busy machine that must be
+// significant too, once there are enough pairs to fail; with fewer, confirmFailure asks for more.
+func pairsShowSlowdown(c *compare.Comparison, paired *Check, limit float64) bool {
+	needsTest := c.Busy().Noisy > 0 && len(paired.Row.ValuesA) >= minBusyPairs
+	return paired.Worse > limit && (paired.Significant || !needsTest)
 }
 
 // minBusyPairs is the number of pairs that a time needs to fail on a busy machine. With fewer, all

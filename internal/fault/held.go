@@ -120,3 +120,14 @@ func ping(ctx context.Context, check func(context.Context) error) error {
 	defer cancel()
 	return check(ctx)
 }
+
+// WatchEffect sets HasHit to whether the evidence shows an effect since the injection.
+func (h *HeldFault) WatchEffect() {
+	var before []Evidence
+	hold := h.Hold
+	h.Hold = func(ctx context.Context) (func(context.Context) error, error) {
+		before = h.Evidence()
+		return hold(ctx)
+	}
+	h.HasHit = func(context.Context) bool { return Window{Evidence: evidenceDelta(before, h.Evidence())}.HadEffect() }
+}

@@ -10,7 +10,7 @@ import (
 	"spillway/internal/profile"
 )
 
-// This file confines evidence to the time of a fault, and makes the faults of a drill last until they have hit.
+// This file confines evidence to the time of a fault, and makes faults last until they have hit.
 
 // span is the growth of a counter between two moments. It is safe for concurrent use.
 type span struct {
@@ -149,5 +149,28 @@ func (r *Runner) prolong(entries []fault.Entry) {
 			kill.Due = hasHit
 			outer.HasHit = func(ctx context.Context) bool { ended, _ := r.service.FaultCounts(); return hasHit(ctx) && ended > 0 }
 		}
+	}
+}
+
+// liveKinds are the faults that a stalled load or consumer can miss, and whose evidence grows while they last.
+// That of the others is read at their end, or needs no traffic.
+var liveKinds = []string{
+	profile.FaultWorkersFail, profile.FaultPoolSqueeze, profile.FaultBindingRemoved,
+	profile.FaultDelay, profile.FaultJitter, profile.FaultBandwidth,
+	profile.FaultDependencyDown, profile.FaultLostResponse,
+}
+
+// awaitEffects makes the faults of liveKinds outlast their window until they have had an effect, since the run
+// would otherwise be invalid.
+func awaitEffects(entries []fault.Entry) {
+	for i := range entries {
+		h, isHeld := entries[i].Fault.(*fault.HeldFault)
+		if !isHeld || !slices.Contains(liveKinds, h.Kind()) {
+			continue
+		}
+		if h.HasHit == nil {
+			h.WatchEffect()
+		}
+		entries[i].HasHit = h.HasHit
 	}
 }

@@ -72,3 +72,55 @@ func TestProlong_outageOutlastsRestart(t *testing.T) {
 		})
 	}
 }
+
+// The machine stalls the consumers for the first 5 s, and a fault's window has 3 s.
+func TestAwaitEffects_faultOutlastsAStall(t *testing.T) {
+	t.Parallel()
+	for _, row := range []struct {
+		kind        string
+		stall, want time.Duration
+	}{
+		{profile.FaultWorkersFail, 0, 3 * time.Second},
+		{profile.FaultWorkersFail, 5 * time.Second, 5500 * time.Millisecond},
+		{profile.FaultRowLock, 5 * time.Second, 3 * time.Second}, // it is counted at its end
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			began := time.Now()
+			entries := []fault.Entry{{For: 3 * time.Second, Fault: &fault.HeldFault{
+				Name: row.kind,
+				Counters: func() []fault.Evidence {
+					const earlier = 7 // from a fault before this one
+					return []fault.Evidence{{Value: earlier + max(0, (time.Since(began)+time.Millisecond-row.stall).Seconds())}}
+				},
+				Hold: func(context.Context) (func(context.Context) error, error) { return nil, nil }, //nolint:nilnil // nothing to release
+			}}}
+			awaitEffects(entries)
+			timeline := fault.NewTimeline(event.NewClock(), time.Minute, entries, func(string, bool, time.Duration) {})
+			timeline.Run(t.Context())
+			if w := timeline.Windows()[0]; w.End-w.Start != row.want || !w.HadEffect() {
+				t.Errorf("%s after a stall of %v: %+v, want an effect after %v", row.kind, row.stall, w, row.want)
+			}
+		})
+	}
+}
+
+// scriptedRelay is a producer whose overtaken commits the relay may have met.
+type scriptedRelay struct {
+	Producer
+	overtaken int64
+	met       bool
+}
+
+func (r scriptedRelay) Overtaken() int64         { return r.overtaken }
+func (r scriptedRelay) RelayMetSlowCommit() bool { return r.met }
+
+// A commit can be overtaken after the fault's last poll. If the relay has not met it, it proves nothing.
+func TestDelayOrders_countsOnlyWhatTheRelayMet(t *testing.T) {
+	t.Parallel()
+	for relay, proves := range map[scriptedRelay]bool{{overtaken: 1, met: true}: true, {overtaken: 1}: false, {}: true} {
+		r := &Runner{Config: Config{Producer: relay, Database: struct{ Database }{}}}
+		if delayed := r.delayOrders(profile.Fault{Kind: profile.FaultCommitDelay}).Evidence()[0]; delayed.Informative == proves {
+			t.Errorf("%+v: %+v", relay, delayed)
+		}
+	}
+}

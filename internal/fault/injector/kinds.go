@@ -79,6 +79,8 @@ func (r *Runner) timelineEntries() []fault.Entry {
 	}
 	if r.UntilHit {
 		r.prolong(entries)
+	} else if r.Profile.Expect.BusyMachine {
+		awaitEffects(entries)
 	}
 	return entries
 }

@@ -51,15 +51,17 @@ func (r *Runner) delayOrders(f profile.Fault) fault.Fault {
 		armed, err = r.disturbInserts(ctx, f.Kind, r.Producer.OrderTables)
 		return armed, err
 	})
+	// The evidence asks too, since a commit that waits at the end of the fault is overtaken only after it.
+	isUnmet := func() bool { return r.Producer.Overtaken() > 0 && !r.Producer.RelayMetSlowCommit() }
 	h.Counters = func() []fault.Evidence {
 		return []fault.Evidence{
-			{Name: profile.CounterCommitsDelayed, Value: float64(hit.Load())},
+			{Name: profile.CounterCommitsDelayed, Value: float64(hit.Load()), Informative: isUnmet()},
 			{Name: profile.CounterCommitsOvertaken, Value: float64(r.Producer.Overtaken()), Informative: true},
 		}
 	}
 	hasDelayed := h.HasHit
 	h.HasHit = func(ctx context.Context) bool {
-		if hasDelayed(ctx) && (r.Producer.Overtaken() == 0 || r.Producer.RelayMetSlowCommit()) {
+		if hasDelayed(ctx) && !isUnmet() {
 			return true
 		}
 		for _, delays := range armed {

@@ -80,6 +80,12 @@ type Timed interface {
 	Progress(ctx context.Context, queue string) (Progress, error)
 }
 
+// Pulled is a Timed namespace whose broker keeps no trace of a request for messages that does not wait.
+type Pulled interface {
+	// SeesPull listens for a moment, and reports whether a client has asked the queue for messages.
+	SeesPull(ctx context.Context, queue string) bool
+}
+
 // Progress is what a broker reports about the delivery of a queue's messages.
 type Progress struct {
 	Timer string // what Hold or Paused waits for, for users, such as "the ack wait"

@@ -5,6 +5,7 @@ import (
 	"net"
 	"net/url"
 	"slices"
+	"time"
 
 	"spillway/internal/broker/admin"
 )
@@ -12,6 +13,7 @@ import (
 var (
 	_ admin.Hosting = (*namespace)(nil)
 	_ admin.Peeker  = (*namespace)(nil)
+	_ admin.Pulled  = (*namespace)(nil)
 	_ admin.Timed   = (*namespace)(nil)
 )
 
@@ -51,6 +53,31 @@ func (ns *namespace) Progress(ctx context.Context, name string) (admin.Progress,
 	settled := taken - int64(info.NumAckPending)
 	hold := slices.Max(append(info.Config.BackOff, info.Config.AckWait))
 	return admin.Progress{Timer: "the ack wait", Hold: hold, Hidden: info.NumAckPending, Moves: taken + settled}, nil
+}
+
+// pullWait is how long SeesPull listens. Its callers poll, so they also catch a client that pauses for longer.
+const pullWait = 250 * time.Millisecond
+
+// SeesPull implements admin.Pulled. A pull is an ordinary publish, which any subscriber of its subject gets
+// (NATS documentation, "JetStream wire API reference").
+func (ns *namespace) SeesPull(ctx context.Context, name string) bool {
+	_, info, err := ns.consumerInfo(ctx, name)
+	if err != nil {
+		return false
+	}
+	c, _, err := ns.client.open(ctx)
+	if err != nil {
+		return false
+	}
+	pulls, err := c.SubscribeSync("$JS.API.CONSUMER.MSG.NEXT." + info.Stream + "." + info.Name)
+	if err != nil {
+		return false
+	}
+	defer pulls.Unsubscribe() //nolint:errcheck // it fails only if the connection, and so the subscription, has ended
+	ctx, cancel := context.WithTimeout(ctx, pullWait)
+	defer cancel()
+	_, err = pulls.NextMsgWithContext(ctx)
+	return err == nil
 }
 
 // Peek implements admin.Peeker. It uses Read, whose direct gets do not count as deliveries.

@@ -1,14 +1,17 @@
 package jetstream_test
 
 import (
+	"context"
 	"reflect"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
 	"github.com/nats-io/nats.go"
 	natsjs "github.com/nats-io/nats.go/jetstream"
 
+	"spillway/internal/broker"
 	"spillway/internal/broker/admin"
 	"spillway/internal/broker/brokertest"
 	"spillway/internal/broker/jetstream/jetstreamtest"
@@ -118,5 +121,26 @@ func TestProgress_movesWithEachDeliveryAndAck(t *testing.T) {
 	must.Do(t, m.DoubleAck(t.Context()))
 	if settled := moves(); published != 0 || taken != 1 || settled != 2 {
 		t.Errorf("%d, %d and %d moves, want 0, 1 and 2", published, taken, settled)
+	}
+}
+
+func TestSeesPull_ofAClientThatDoesNotWait(t *testing.T) {
+	t.Parallel()
+	ns, names, api := host(t, server(t))
+	consumer := must.Get(api.Consumer(t.Context(), names["stream"], names["consumer"]))(t)
+	if ns.(admin.Pulled).SeesPull(t.Context(), "orders") {
+		t.Error("a pull was seen before the client's first")
+	}
+	ctx, cancel := context.WithTimeout(t.Context(), brokertest.Timeout)
+	var fetching sync.WaitGroup
+	defer fetching.Wait()
+	defer cancel()
+	fetching.Go(func() {
+		for broker.Wait(ctx, 10*time.Millisecond) {
+			_, _ = consumer.FetchNoWait(1) // the queue is empty
+		}
+	})
+	for !ns.(admin.Pulled).SeesPull(ctx, "orders") {
+		must.Do(t, ctx.Err())
 	}
 }

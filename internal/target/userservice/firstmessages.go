@@ -49,7 +49,7 @@ func (u *System) watchFirstMessages(ctx context.Context) {
 			return
 		}
 	}
-	if !u.awaitFirstPoll(ctx) || !broker.Wait(ctx, firstMessagesWait) || u.watcher.Load().LastHandled() > 0 {
+	if !u.awaitFirstPoll(ctx) || !u.awaitFirstEffect(ctx) || u.watcher.Load().LastHandled() > 0 {
 		return
 	}
 	e := u.firstEvidence()
@@ -70,6 +70,20 @@ func (u *System) awaitFirstPoll(ctx context.Context) bool {
 	for u.hasNotAsked() {
 		if !broker.Wait(ctx, scalePoll) {
 			return false
+		}
+	}
+	return true
+}
+
+// awaitFirstEffect waits for firstMessagesWait. The service's first write starts that time again, so that
+// service.done is not blamed for a slow start. It returns false if ctx is done first.
+func (u *System) awaitFirstEffect(ctx context.Context) bool {
+	for deadline := time.Now().Add(firstMessagesWait); time.Now().Before(deadline); {
+		if !broker.Wait(ctx, scalePoll) {
+			return false
+		}
+		if written, _ := u.commits.FirstWrites(); len(written) > 0 {
+			return broker.Wait(ctx, firstMessagesWait)
 		}
 	}
 	return true

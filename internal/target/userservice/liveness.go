@@ -95,9 +95,12 @@ func (u *System) activity(ctx context.Context) (int64, error) {
 	if polled, ok := u.counter.(admin.Polled); ok {
 		return polled.Polls().Count, nil
 	}
+	if namespace, ok := u.Namespace.(admin.Pulled); ok && namespace.SeesPull(ctx, u.Plan.Work) {
+		u.pullsSeen.Add(1)
+	}
 	if namespace, ok := u.Namespace.(admin.Timed); ok {
 		p, err := namespace.Progress(ctx, u.Plan.Work)
-		return p.Moves, err
+		return p.Moves + u.pullsSeen.Load(), err
 	}
 	return 0, nil
 }

@@ -54,6 +54,7 @@ type System struct {
 	producer     *producer         // nil unless the load is HTTP requests
 	ports        []int             // at which a service that the run starts reaches the servers
 	counter      admin.Counter     // of deliveries on other brokers; nil if there is none
+	pullsSeen    atomic.Int64      // see admin.Pulled
 	tap          *wiretap.Proxy    // nil if the service is observed from outside
 	delays       *delays.Shortener // nil without topology.time_scale
 	forwarders   []*wiretap.Proxy  // at the standard ports, and in front of the fault proxies

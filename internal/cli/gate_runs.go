@@ -68,7 +68,7 @@ func (a *app) gateBaseline(cmd *cobra.Command, args []string, f *gateFlags, g ga
 	if err := sides.CheckLoadSize(); err != nil {
 		return nil, err
 	}
-	report, err := a.judgePairs(cmd.Context(), f, g, sides.Profiles)
+	report, err := a.judgePairs(cmd.Context(), f, g, sides.Sides)
 	if report != nil {
 		sides.Annotate(report)
 	}
@@ -122,7 +122,7 @@ func (a *app) gateBase(cmd *cobra.Command, arg string, f *gateFlags, g gate.Gate
 	g.Counts = true
 	g.Allowances = change.Allowances
 	g.AcceptFor = change.AcceptFor
-	report, err := a.judgePairs(ctx, f, g, change.Profiles)
+	report, err := a.judgePairs(ctx, f, g, change.Sides)
 	change.Annotate(ctx, report)
 	return report, change.ExplainRoute(err)
 }
@@ -149,13 +149,13 @@ func (a *app) buildChange(ctx context.Context, change *gaterun.Change, f *gateFl
 }
 
 // judgePairs runs the pairs and the drills of both sides, and judges them.
-func (a *app) judgePairs(ctx context.Context, f *gateFlags, g gate.Gate, profiles map[string]*profile.Profile) (report *gate.Report, err error) {
-	if g.Drills.Names, err = f.drillNames(profiles[compare.B]); err != nil {
+func (a *app) judgePairs(ctx context.Context, f *gateFlags, g gate.Gate, sides gaterun.Sides) (report *gate.Report, err error) {
+	if g.Drills.Names, err = f.drillNames(sides.Profiles[compare.B]); err != nil {
 		return nil, err
 	}
 	var notComparable error // kept from runPairs, which would report it as an interrupt after Ctrl-C
-	err = a.runPairs(ctx, &f.pairs, "gate", profiles, gaterun.SideNames, func(rn *experiment.Runner, s *compare.Series) (err error) {
-		drills := gaterun.DrillOptions{Profiles: profiles, Dir: f.pairs.out, MaxLanes: f.parallel, Servers: a.serverAccess(f.pairs.servers), Warnf: a.warn}
+	err = a.runPairs(ctx, &f.pairs, "gate", sides.Profiles, gaterun.SideNames, func(rn *experiment.Runner, s *compare.Series) (err error) {
+		drills := gaterun.DrillOptions{Sides: sides, Dir: f.pairs.out, MaxLanes: f.parallel, Servers: a.serverAccess(f.pairs.servers), Warnf: a.warn}
 		if report, err = gaterun.RunSeries(ctx, g, rn, s, drills); errors.Is(err, gate.ErrNotComparable) {
 			notComparable = exit.Invalid(err)
 			err = nil

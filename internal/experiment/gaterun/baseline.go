@@ -62,13 +62,12 @@ func BaselineProfile(dir string) *profile.Profile {
 // BaselineGate is a gate whose side A is the profile of a stored baseline.
 type BaselineGate struct {
 	Input
+	Sides // set by ReadProfiles
 
 	Baseline *gate.Baseline
 	Dir      string    // of the baseline
 	Out      string    // the gate's output directory; "" for a new one
 	Log      io.Writer // receives remarks
-
-	Profiles map[string]*profile.Profile // by side; set by ReadProfiles
 }
 
 // ReadProfiles reads the profiles of baseline and candidate, and checks that a gate can compare them.
@@ -79,7 +78,7 @@ func (g *BaselineGate) ReadProfiles() error {
 	if err != nil {
 		return err
 	}
-	candidate, err := g.Loader.Load(g.Profile, g.Stdin, g.Overrides)
+	candidate, setsDrain, err := g.loadCandidate(g.Profile == g.Baseline.Profile())
 	if err != nil {
 		return err
 	}
@@ -97,7 +96,7 @@ func (g *BaselineGate) ReadProfiles() error {
 	if d := g.loadDifference(baseline, candidate); d != nil {
 		return exit.Invalid(fmt.Errorf("%w, %s; accept a new one with --accept REASON", ErrOtherSettings, d))
 	}
-	g.Profiles = map[string]*profile.Profile{compare.A: baseline, compare.B: candidate}
+	g.Sides = Sides{Profiles: map[string]*profile.Profile{compare.A: baseline, compare.B: candidate}, setsDrain: setsDrain}
 	return nil
 }
 

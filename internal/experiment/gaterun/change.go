@@ -19,7 +19,6 @@ import (
 	"spillway/internal/analysis/gate"
 	"spillway/internal/experiment"
 	"spillway/internal/input/secret"
-	"spillway/internal/loader"
 	"spillway/internal/profile"
 	"spillway/internal/result"
 	"spillway/internal/result/exit"
@@ -28,14 +27,6 @@ import (
 	"spillway/internal/sys/git"
 	"spillway/internal/target/process"
 )
-
-// Input says where the candidate's profile comes from.
-type Input struct {
-	Loader    *loader.Loader
-	Profile   string // as the user has named it
-	Stdin     io.Reader
-	Overrides loader.Overrides
-}
 
 // ChangeOptions say what OpenChange compares.
 type ChangeOptions struct {
@@ -50,9 +41,10 @@ type ChangeOptions struct {
 // Change is the working tree, the candidate, together with a copy of the commit at which HEAD left
 // --base. Later commits of that branch are not part of the change, so they count for neither side.
 type Change struct {
-	Profiles   map[string]*profile.Profile // by side: compare.A is the base
-	Allowances []gate.Trailer              // see gate.Gate
-	AcceptFor  []string                    // see gate.Gate
+	Sides
+
+	Allowances []gate.Trailer // see gate.Gate
+	AcceptFor  []string       // see gate.Gate
 
 	options        ChangeOptions
 	removeCheckout func()

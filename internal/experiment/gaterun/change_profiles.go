@@ -28,7 +28,7 @@ func (c *Change) readProfiles() error {
 		return exit.InvalidUsagef("--base needs a profile that is a file of the repository %s, and %s is none", c.repo.Root, profile.Printable(arg))
 	}
 	o := c.options.Overrides
-	candidate, err := c.options.Loader.Load(arg, c.options.Stdin, o)
+	candidate, setsDrain, err := c.options.loadCandidate(false)
 	if err != nil {
 		return err
 	}
@@ -50,7 +50,7 @@ func (c *Change) readProfiles() error {
 	if candidate, err = c.withWorkloadOf(base, candidate); err != nil {
 		return err
 	}
-	c.Profiles = map[string]*profile.Profile{compare.A: base, compare.B: candidate}
+	c.Sides = Sides{Profiles: map[string]*profile.Profile{compare.A: base, compare.B: candidate}, setsDrain: setsDrain}
 	return nil
 }
 

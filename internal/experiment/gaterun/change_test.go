@@ -109,7 +109,7 @@ func TestEnvironmentCaveat(t *testing.T) {
 }
 
 func routedGate() *Change {
-	return &Change{baseName: "the base 1234", Profiles: map[string]*profile.Profile{compare.A: {Message: profile.Message{Exchange: "shop", RoutingKey: "order.created"}}}}
+	return &Change{baseName: "the base 1234", Sides: Sides{Profiles: map[string]*profile.Profile{compare.A: {Message: profile.Message{Exchange: "shop", RoutingKey: "order.created"}}}}}
 }
 
 func TestExplainRoute(t *testing.T) {

@@ -24,9 +24,10 @@ import (
 
 // DrillOptions configure the drills of a gate.
 type DrillOptions struct {
-	Profiles map[string]*profile.Profile // by side
-	Dir      string                      // the gate's output directory
-	MaxLanes int                         // the value of --parallel
+	Sides
+
+	Dir      string // the gate's output directory
+	MaxLanes int    // the value of --parallel
 	Servers  drillrun.ServerAccess
 	Warnf    func(format string, args ...any)
 }
@@ -37,7 +38,7 @@ func RunSeries(ctx context.Context, g gate.Gate, rn *experiment.Runner, s *compa
 	drills := &gateDrills{options: o, runner: rn, seed: uint64(time.Now().UnixMicro()), suites: map[string]*drill.Suite{}, seriesCount: map[string]int{}}
 	g.Drills.Run = drills.runOnSide
 	g.Drills.Logf = rn.Panel.Logf
-	rn.AwaitsProgress = hasDefaultDrain
+	rn.AwaitsProgress = o.hasDefaultDrain
 	if rn.Base != nil {
 		blameFailedStarts(s)
 	}
@@ -59,7 +60,7 @@ func (g *gateDrills) runOnSide(ctx context.Context, side string, names []string)
 	rn := g.runner.ForSide(side)
 	p := g.options.Profiles[side]
 	if g.suites[side] == nil || slices.Contains(names, trial.SteadyLoad) {
-		g.suites[side] = newGateSuite(rn, p)
+		g.suites[side] = g.newSuite(p)
 		g.suites[side].SharedSeed = g.seed
 	}
 	g.seriesCount[side]++
@@ -108,15 +109,9 @@ var errNoSuchDrill = errors.New("its kind of load has no such drill")
 // SideNames has the names of the sides of a gate.
 var SideNames = map[string]string{compare.A: "baseline", compare.B: "candidate"}
 
-// hasDefaultDrain goes by the value, since a stored baseline has every key.
-func hasDefaultDrain(p *profile.Profile) bool {
-	drainTimeout, _ := profile.FieldAt("drain.timeout")
-	usualDrain, _ := profile.ParseDuration(drainTimeout.Default)
-	return p.Drain.Timeout == usualDrain
-}
-
-func newGateSuite(rn *experiment.Runner, p *profile.Profile) *drill.Suite {
-	s := &drill.Suite{Profile: p, DefaultDrain: hasDefaultDrain(p), HasJSONText: rn.Files.HasJSONText(p), SeeksFailures: true}
+func (g *gateDrills) newSuite(p *profile.Profile) *drill.Suite {
+	rn := g.runner
+	s := &drill.Suite{Profile: p, DefaultDrain: g.options.hasDefaultDrain(p), HasJSONText: rn.Files.HasJSONText(p), SeeksFailures: true}
 	s.OwnBroker, s.OwnDatabase = drillrun.OwnServers(rn.Servers, p)
 	return s
 }

@@ -28,8 +28,7 @@ func TestDrill_dependencyOutage(t *testing.T) {
 		code int
 		says string
 	}{"no": {4, "finished without it"}, "yes": {3, "retried without a backoff"}} {
-		c := declaringService(t, idAndTime, arrayBody, "service.env.API={{dependency}}", "service.env.UNTIL_OK="+untilOK,
-			"drain.timeout=5s", withoutBacklog, "service.dependency.down=0.5")
+		c := declaringService(t, idAndTime, arrayBody, "service.env.API={{dependency}}", "service.env.UNTIL_OK="+untilOK, "service.dependency.down=0.5")
 		c.args = slices.Concat([]string{"drill"}, c.args[1:], []string{"--only", "dependency-outage", "-o", t.TempDir()})
 		if end := spillway(t, c); end.code != row.code || !strings.Contains(end.stdout, "FAIL  dependency outage") || !strings.Contains(end.stdout, row.says) {
 			t.Errorf("UNTIL_OK=%s: exit %d, want %d and %q\n%s", untilOK, end.code, row.code, row.says, end.output())

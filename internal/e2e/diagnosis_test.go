@@ -62,11 +62,11 @@ func TestDiagnoses(t *testing.T) {
 			want: []string{`error requeue-loop 2 messages were requeued [\d,]+ times to orders and never acked`},
 		},
 		"full prefetch": {
-			defects: "forgets=2", sets: []string{"drain.timeout=4s"}, exit: 3,
+			defects: "forgets=2", sets: []string{awaitStall}, exit: 3,
 			want: []string{"error prefetch-stalled 2 messages were held from orders .* with 116 more waiting: the prefetch of 2 is full"},
 		},
 		"no reconnect": {
-			defects: "acks-twice=2", sets: []string{"drain.timeout=4s"}, exit: 3,
+			defects: "acks-twice=2", sets: []string{awaitStall}, exit: 3,
 			want: []string{`error no-reconnect \d+ messages? \w+ left in orders without a consumer .*PRECONDITION_FAILED`},
 		},
 		"crash loop": {

@@ -152,5 +152,8 @@ var badOrders = change{"order.json", "{{int 1 5}}", "{{int 0 3}}"}
 // someParked lets a run with badOrders pass without a fault.
 const someParked = "thresholds=[messages.parked<=150]"
 
-// awaitLoss shortens the wait for messages that a service has lost. It only has to outlast the backlog.
-const awaitLoss = "drain.timeout=10s"
+// These shorten the wait for messages that never come; see runUntilIdle.
+const (
+	awaitLoss  = "drain.timeout=10s"
+	awaitStall = "drain.timeout=7s" // its idle time exceeds result.StallTime
+)

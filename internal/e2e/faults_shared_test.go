@@ -14,13 +14,13 @@ import (
 	"spillway/internal/testutil/must"
 )
 
-// runWithSharedFaults runs a profile whose faults are safe on the shared servers, and checks that
-// each fault reports only the evidence that its kind declares.
-func runWithSharedFaults(t *testing.T, text string) run {
+// runWithSharedFaults runs a profile whose faults are safe on the shared servers, until that many are
+// healed. It checks that each fault reports only the evidence that its kind declares.
+func runWithSharedFaults(t *testing.T, faults int, text string) run {
 	t.Helper()
 	s := sharedServers(t)
 	stdin := "name: harassed\ntopology: {time_scale: 0.02, jitter: false}\n" + text
-	r := runProfile(t, call{args: []string{"run", "-"}, env: s.env(), stdin: stdin}, 0)
+	r := runUntil(t, call{args: []string{"run", "-"}, env: s.env(), stdin: stdin}, func(p *process) { p.awaitHealed(faults) })
 	r.noErrors(t)
 	s.checkCleanedUp(t, r.Run.ID)
 	if r.Messages.DuplicateEffects+r.Messages.MissingEffects != 0 {
@@ -45,7 +45,7 @@ func runWithSharedFaults(t *testing.T, text string) run {
 func TestFaults_databaseContentionLosesNothing(t *testing.T) {
 	t.Parallel()
 	long(t)
-	r := runWithSharedFaults(t, `load: {rate: 300, duration: 9s, warmup: 0s, arrivals: poisson, sku_draw: {hot_share: 0.2}}
+	r := runWithSharedFaults(t, 3, `load: {rate: 300, warmup: 0s, arrivals: poisson, sku_draw: {hot_share: 0.2}}
 faults:
   - {kind: postgres.pool-squeeze, from: 500ms, for: 1500ms}
   - {kind: postgres.held-snapshot, from: 3s, for: 1500ms}
@@ -67,7 +67,7 @@ faults:
 func TestFaults_brokenTopologyLosesNothing(t *testing.T) {
 	t.Parallel()
 	long(t)
-	r := runWithSharedFaults(t, `load: {rate: 60, duration: 16s, warmup: 0s, bad: [{kind: bad-json, share: 0.2}]}
+	r := runWithSharedFaults(t, 3, `load: {rate: 60, warmup: 0s, bad: [{kind: bad-json, share: 0.2}]}
 faults:
   - {kind: topology.binding-removed, from: 500ms, for: 3s}
   - {kind: topology.parking-unavailable, from: 5s, for: 4s}
@@ -92,7 +92,7 @@ expect: {confirmed_shortage: any}
 func TestFaults_removedPolicyLosesRetries(t *testing.T) {
 	t.Parallel()
 	long(t)
-	r := runWithSharedFaults(t, `load: {rate: 60, duration: 8s, warmup: 0s}
+	r := runWithSharedFaults(t, 1, `load: {rate: 60, warmup: 0s}
 workers: {fail: {transient: 0.5}} # there are always some in the tiers
 drain: {timeout: 8s}
 faults: [{kind: topology.policy-removed, from: 2s, for: 4s}]
@@ -111,7 +111,7 @@ expect: {lost: 500, queued: any, confirmed_shortage: any} # on a busy machine th
 func TestFaults_badNetworkLosesNothing(t *testing.T) {
 	t.Parallel()
 	long(t)
-	r := runWithSharedFaults(t, `load: {rate: 100, duration: 14s, warmup: 0s}
+	r := runWithSharedFaults(t, 8, `load: {rate: 100, warmup: 0s}
 workers: {fail: {refused: 0.3}}
 inbox: {events: {batch: 16}}
 faults:

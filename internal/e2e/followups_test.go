@@ -31,7 +31,7 @@ func TestCrashAfterCommit_judgesFollowUpEvents(t *testing.T) {
 			[]string{"1 message lacked a follow-up event on shop/stored", "write the event to an outbox", "best_effort: [shop/stored]"},
 		},
 		"and that of service.done.event": {
-			[]string{"service.done.event={exchange: shop, routing_key: stored}", withoutBacklog, "drain.timeout=6s"}, 4,
+			[]string{"service.done.event={exchange: shop, routing_key: stored}"}, 4,
 			[]string{"1 message was committed without the event of service.done.event", "write the event to an outbox"},
 		},
 	} {

@@ -40,7 +40,7 @@ func TestHostedService_jetStreamParksPoison(t *testing.T) {
 
 func TestHostedService_jetStreamTerminatesOnError(t *testing.T) {
 	t.Parallel()
-	if o := drillHosted(t, "jetstream", "SPILLWAY_TEST_JETSTREAM", "database-outage", 4, "service.env.DEFECT=term-on-error", awaitLoss); !strings.Contains(o.Summary, "lost") {
+	if o := drillHosted(t, "jetstream", "SPILLWAY_TEST_JETSTREAM", "database-outage", 4, "service.env.DEFECT=term-on-error"); !strings.Contains(o.Summary, "lost") {
 		t.Errorf("summary %q, want lost messages", o.Summary)
 	}
 }

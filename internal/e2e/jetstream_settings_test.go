@@ -106,7 +106,7 @@ func onSharedNATS(t *testing.T, sets ...string) call {
 // A stream with retry tiers cannot refuse publishes when it is full.
 func TestJetStream_fullStreamIsNoLoss(t *testing.T) {
 	t.Parallel()
-	r := runProfile(t, onSharedNATS(t, "jetstream.max_bytes=10000", "workers.rate_limit=5", "workers.prefetch=1", "workers.ack_batch=1", "workers.concurrency=1", "drain.timeout=200ms"), 5)
+	r := runProfile(t, onSharedNATS(t, "jetstream.max_bytes=10000", "workers.rate_limit=5", "workers.prefetch=1", "workers.ack_batch=1", "workers.concurrency=1", "drain.timeout=200ms", "expect.queued=any"), 5)
 	if !strings.Contains(r.finding(t, "account"), "discards its oldest messages above 10000 bytes") || r.Messages.Lost != 0 {
 		t.Errorf("%d lost\n%s", r.Messages.Lost, r.output())
 	}

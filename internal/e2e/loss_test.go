@@ -10,7 +10,7 @@ func TestLoss_ofMessageAtTheDeliveryLimit(t *testing.T) {
 	t.Parallel()
 	long(t)
 	for _, block := range []string{claimSQL, reserveSQL} { // commits name the messages, or do not
-		r := runProfile(t, procedureService(t, block, "service.env.REQUEUE=reject", "drain.timeout=3s", withoutBacklog), 4)
+		r := runProfile(t, procedureService(t, block, "service.env.REQUEUE=reject", "drain.timeout=3s"), 4)
 		if !r.Known("messages.lost") || r.Messages.Lost != 1 || !r.HasFinding(result.CodeRequeueLoop) || r.HasFinding(result.CodeDeliveryLimit) {
 			t.Errorf("%s: account %+v, findings %+v; want 1 lost in a requeue loop", block, r.Messages, r.Findings)
 		}
@@ -22,7 +22,7 @@ func TestLoss_ofMessageAtTheDeliveryLimit(t *testing.T) {
 func TestLoss_isNotClaimedIfTheBrokerHidesTheMessage(t *testing.T) {
 	t.Parallel()
 	long(t)
-	r := runProfile(t, procedureService(t, claimSQL, "service.env.REQUEUE=reject", "service.env.DEAD_LETTER=nowhere", "drain.timeout=3s", withoutBacklog), 3)
+	r := runProfile(t, procedureService(t, claimSQL, "service.env.REQUEUE=reject", "service.env.DEAD_LETTER=nowhere", "drain.timeout=3s"), 3)
 	if m := r.Messages; m.Lost != 0 || m.QueuedAtEnd != 1 || !r.HasFinding(result.CodeHeldByBroker) {
 		t.Errorf("account %+v, findings %+v; want 1 message held by the broker", m, r.Findings)
 	}
@@ -47,7 +47,7 @@ func TestLoss_isUnknownIfAJobMayFinishTheMessage(t *testing.T) {
 		lost, notAudited int64
 	}{"0s": {code: 4, lost: 1}, "1s": {code: 5, notAudited: 1}} {
 		done := `service.done={sql: "select id from orders where id not like '%000000000a' and at <= clock_timestamp() - interval '` + delay + `'"}`
-		r := runProfile(t, procedureService(t, claimSQL, done, "drain.timeout=5s", withoutBacklog), want.code)
+		r := runProfile(t, procedureService(t, claimSQL, done, "drain.timeout=5s"), want.code)
 		if m := r.Messages; m.Lost != want.lost || m.NotAudited != want.notAudited {
 			t.Errorf("a delay of %s: account %+v, want %+v", delay, m, want)
 		}

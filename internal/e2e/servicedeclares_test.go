@@ -41,10 +41,6 @@ func declaringService(t *testing.T, columns, body string, settings ...string) ca
 const (
 	idAndTime = "id text, at timestamptz default clock_timestamp()"
 	arrayBody = `[["{{id}}", {{int 1 5}}], {}, {}]`
-
-	// withoutBacklog is a load that this service, with its one handler, keeps up with on a busy machine. A test
-	// needs it if its drain is short, and is only meant to end the wait for a message that never comes.
-	withoutBacklog = "load={rate: 20, duration: 5s}"
 )
 
 // TestService_declaresOwnQueues names a parking queue that is declared with the first bad message,

@@ -140,11 +140,16 @@ func (p *process) await(pattern *regexp.Regexp) {
 	})
 }
 
-// interruptWhenHealed waits until the given number of faults are healed, however long the machine
-// needs, and then sends SIGINT.
-func (p *process) interruptWhenHealed(faults int) {
+// awaitHealed waits until the given number of faults are healed, however long the machine needs.
+func (p *process) awaitHealed(faults int) {
 	p.t.Helper()
 	p.await(regexp.MustCompile(fmt.Sprintf(`(?s)(fault: \S+ healed.*){%d}`, faults)))
+}
+
+// interruptWhenHealed is awaitHealed, followed by SIGINT.
+func (p *process) interruptWhenHealed(faults int) {
+	p.t.Helper()
+	p.awaitHealed(faults)
 	p.signal(syscall.SIGINT)
 }
 
@@ -186,7 +191,7 @@ func runProfile(t *testing.T, c call, want int) run {
 	t.Helper()
 	dir := filepath.Join(t.TempDir(), "out")
 	c.args = slices.Concat(c.args, []string{"-o", dir}, busy)
-	return readRun(t, spillway(t, c), dir, want)
+	return readRun(t, runUntilIdle(t, c, dir), dir, want)
 }
 
 // runUntil runs a profile whose load is endless, interrupts it when await returns, and reads its

@@ -102,7 +102,7 @@ func TestService_detectsDefects(t *testing.T) {
 	}{
 		"it acks before the commit": { // its first handler stays between the ack and the commit until the kill
 			variant: "acks-early",
-			args:    set("faults=[{kind: service.kill, from: 2s, for: 3s}]", "service.env.HOLD_ONCE="+filepath.Join(t.TempDir(), "held"), awaitLoss),
+			args:    set("faults=[{kind: service.kill, from: 2s, for: 3s}]", "service.env.HOLD_ONCE="+filepath.Join(t.TempDir(), "{{vhost}}"), awaitLoss),
 			exit:    4, finding: "lost",
 		},
 		"its inbox has no unique key": {

@@ -138,6 +138,7 @@ func TestMake_advisesOnlyWhatRuns(t *testing.T) {
 
 func TestMake_missedHasAReason(t *testing.T) {
 	t.Parallel()
+	plantest.Long(t)
 	slow := []string{"workers.service.mean=3m", "workers.handler_timeout=10m"}
 	for want, row := range map[string]struct {
 		rate float64
@@ -158,6 +159,7 @@ func TestMake_missedHasAReason(t *testing.T) {
 
 func TestMake_backlog(t *testing.T) {
 	t.Parallel()
+	plantest.Long(t)
 	const work = "workers.service.mean=195ms" // five messages per second per worker
 	now := planSingle(t, plan.Request{Backlog: 180_000}, work)
 	if len(now.Drain) != 5 || now.Drain[0].Workers != 4 || number(t, now, "workers.count") != 4 {
@@ -235,6 +237,7 @@ func TestCheck_smallBacklog(t *testing.T) {
 
 func TestCheck_shortensLongOutageWithItsTimers(t *testing.T) {
 	t.Parallel()
+	plantest.Long(t)
 	p := single(t, "workers.service.mean=5ms", "topology.tiers=[30s, 2m]", "workers.breaker.enabled=true", "workers.breaker.open_for=10s", "retry.max_age=12m")
 	c := calibrated(t, plan.Run{Result: plantest.Measured("fast"), Profile: p})
 	req := plan.Request{Rate: 20, Outage: 10 * time.Minute, SLOs: plantest.SLO(t, "oldest_age_seconds.unsettled.max<20m"), Stacks: 1, Queues: 1}
@@ -258,6 +261,7 @@ func TestCheck_shortensLongOutageWithItsTimers(t *testing.T) {
 
 func TestPlan_countsTheParkedMessagesOfADay(t *testing.T) {
 	t.Parallel()
+	plantest.Long(t)
 	p := settings(t, "workers.fail.transient=0.01", "retry.attempts=3")
 	req := plan.Request{Rate: 45, SLOs: plantest.SLO(t, "messages.parked==0")}
 	plantest.WantText(t, planned(t, req, p, from(t, p, "one")), "MET", "retry.attempts=5", "4 messages a day would fail all of their attempts")

@@ -39,6 +39,9 @@ func TestPlan_anEasierQuestionIsMetToo(t *testing.T) {
 	for seed := range uint64(4) {
 		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {
 			t.Parallel()
+			if seed > 0 {
+				plantest.Long(t)
+			}
 			source := rand.New(rand.NewPCG(seed, 76))
 			times := func(d time.Duration, low, high float64) time.Duration {
 				return time.Duration(float64(d) * (low + (high-low)*source.Float64())).Round(time.Second)

@@ -59,6 +59,7 @@ func planned(t *testing.T, req plan.Request, p *profile.Profile, c *builtin.Cali
 // This is the plan that the documentation shows. Package terminal renders its golden file.
 func TestAPlanForAnOutage(t *testing.T) {
 	t.Parallel()
+	plantest.Long(t)
 	p := settings(t, "workers.concurrency=8", "workers.prefetch=50", "workers.ack_batch=16")
 	c := from(t, p, "one", "two")
 	c.Ceiling = 25_000
@@ -81,6 +82,7 @@ func TestAPlanForAnOutage(t *testing.T) {
 
 func TestABreakerNeedsNoTiers(t *testing.T) {
 	t.Parallel()
+	plantest.Long(t)
 	p := settings(t, "workers.concurrency=8", "workers.breaker.enabled=true")
 	c := from(t, p, "one")
 	c.Ceiling = 25_000
@@ -112,6 +114,7 @@ func number(t *testing.T, p *plan.Plan, path string) float64 {
 
 func TestAnObjectiveThatNothingMeetsIsMissed(t *testing.T) {
 	t.Parallel()
+	plantest.Long(t)
 	p := settings(t)
 	made := planned(t, plan.Request{Rate: 50, Outage: time.Minute, SLOs: plantest.SLO(t, "oldest_age_seconds.unsettled.max<30s")}, p, from(t, p, "one"))
 	if made.Met || made.Objectives[0].OK {
@@ -158,6 +161,7 @@ func TestTheFormulasCountTheHandlersOwnWork(t *testing.T) {
 // retry tiers.
 func TestTheFormulasCountTheWaitForRetries(t *testing.T) {
 	t.Parallel()
+	plantest.Long(t)
 	c := calibrated(t, plan.Run{Result: plantest.Measured("one"), Profile: settings(t, "workers.concurrency=8")})
 	c.Ceiling = 25_000
 	for _, sets := range [][]string{
@@ -175,6 +179,7 @@ func TestTheFormulasCountTheWaitForRetries(t *testing.T) {
 
 func TestAMillionMessagesASecondNeedAFleet(t *testing.T) {
 	t.Parallel()
+	plantest.Long(t)
 	p := settings(t)
 	c := from(t, p, "one")
 	c.Ceiling = 2000
@@ -187,6 +192,7 @@ func TestAMillionMessagesASecondNeedAFleet(t *testing.T) {
 // After the outage the servers would need nearly twice the highest measured throughput.
 func TestWhatWasNotMeasuredDecidesNothing(t *testing.T) {
 	t.Parallel()
+	plantest.Long(t)
 	p := settings(t, "workers.breaker.enabled=true")
 	calm := plantest.Measured("calm")
 	calm.Rates.Applied = result.Number(120)
@@ -250,6 +256,7 @@ func TestACeilingComesFromABacklog(t *testing.T) {
 // Two queues on one broker share its throughput; two brokers do not.
 func TestQueuesShareTheirServers(t *testing.T) {
 	t.Parallel()
+	plantest.Long(t)
 	p := settings(t)
 	c := from(t, p, "one")
 	c.Ceiling = 3000
@@ -339,6 +346,7 @@ func TestMessagesArriveAtRandomUnlessToldOtherwise(t *testing.T) {
 // of the outage, and slightly more than that with servers that take a minute to catch up.
 func TestNothingIsMadeWorseForWhatNothingMeets(t *testing.T) {
 	t.Parallel()
+	plantest.Long(t)
 	p := settings(t)
 	for bound, ceiling := range map[string]float64{"30.0 s": 0, "45.0 s": 60} {
 		c := from(t, p, "one")
@@ -418,6 +426,7 @@ func backlogs(t *testing.T, rates map[int]float64) (runs []plan.Run) {
 // with less work than the measured ones.
 func TestACurveIsThatOfAllHandlersOnTheSameServers(t *testing.T) {
 	t.Parallel()
+	plantest.Long(t)
 	c := calibrated(t, backlogs(t, map[int]float64{8: 145, 16: 290, 32: 570, 64: 1130, 128: 2200})...)
 	if c.Curve == nil {
 		t.Fatal("no curve")

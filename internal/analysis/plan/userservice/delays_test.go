@@ -175,6 +175,7 @@ func TestServiceOutage_verifiesShortened(t *testing.T) {
 
 func TestServiceOutage_anEasierQuestionIsNotMissed(t *testing.T) {
 	t.Parallel()
+	plantest.Long(t)
 	source, met := rand.New(rand.NewPCG(1, 2)), 0
 	between := func(low, high float64) float64 { return low + (high-low)*source.Float64() }
 	ask := func(rate, outage, age float64) *userservice.Answer {

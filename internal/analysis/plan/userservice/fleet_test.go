@@ -87,6 +87,7 @@ func TestFleet_agreesWithArithmetic(t *testing.T) {
 
 func TestFleet_verdicts(t *testing.T) {
 	t.Parallel()
+	plantest.Long(t)
 	usual := func(outage ...plan.Run) []plan.Run {
 		return append([]plan.Run{fleetRun(t, 1, 100), fleetRun(t, 8, 800)}, outage...)
 	}
@@ -183,6 +184,7 @@ func TestFleet_refusesWhatNoRunCanAnswer(t *testing.T) {
 
 func TestFleet_easierQuestionNeedsNoMoreInstances(t *testing.T) {
 	t.Parallel()
+	plantest.Long(t)
 	rng := rand.New(rand.NewPCG(7, 7))
 	runs := []plan.Run{fleetRun(t, 1, 20), fleetRun(t, 2, 40), blocked(t, 20)}
 	for range 3 {
@@ -273,6 +275,7 @@ func TestFleetCheck_refutesButDoesNotConfirm(t *testing.T) {
 // quiet rest of the recording is. An outage at the burst adds its length.
 func TestFleet_longRecordingKeepsItsBurst(t *testing.T) {
 	t.Parallel()
+	plantest.Long(t)
 	var arrivals []time.Duration
 	for at := time.Duration(0); at < 7*plan.Day; at += 10 * time.Second {
 		arrivals = append(arrivals, at)

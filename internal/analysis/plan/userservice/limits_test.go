@@ -235,6 +235,7 @@ func TestScaler_keepsTheEverydayWaitShort(t *testing.T) {
 
 func TestRetryStyles(t *testing.T) {
 	t.Parallel()
+	plantest.Long(t)
 	ask := func(outage time.Duration, age string, stated ...string) plan.Request {
 		return plan.Request{Rate: 20, Outage: outage, OutageOf: plan.OfDependency, SLOs: plantest.SLO(t, plan.OldestPath+"<"+age), StatedRetries: stated}
 	}

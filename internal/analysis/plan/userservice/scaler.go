@@ -78,9 +78,13 @@ func searchScaler(m *Model, w *workload, n int, speed float64) (plan.Scaler, err
 	instanceRate := m.curve.busiestInstanceRate(n)
 	objective := ageObjective(w.req)
 	longestTarget := min((objective-w.req.Outage.Seconds())/4, everydayShare*objective/2)
+	var targets []int
+	for _, divisor := range []float64{1, 3, 9} {
+		targets = append(targets, int(math.Ceil(plan.RoundedUp(instanceRate*max(inProgress*m.attempts.latency, longestTarget/divisor)))))
+	}
+	targets = slices.Compact(targets)
 	for _, rule.Min = range slices.Compact([]int{fewest, (3*fewest + n) / 4, (fewest + n) / 2, (fewest + 3*n) / 4, n}) {
-		for _, divisor := range []float64{1, 3, 9} {
-			rule.Target = int(math.Ceil(plan.RoundedUp(instanceRate * max(inProgress*m.attempts.latency, longestTarget/divisor))))
+		for _, rule.Target = range targets {
 			rule.TargetSeconds = float64(rule.Target) / instanceRate
 			wait, err := everyday.predictFor(&rule)
 			rule.EverydaySeconds = &wait

@@ -19,11 +19,13 @@ case $tier in
 short)
 	services=rabbitmq,postgres
 	flags=(-short)
+	left_out='\#^spillway/tools/lab#d' # a script for sed; the lab measures spillway, and is no part of it
 	;;
 all)
 	services=rabbitmq,jetstream,kafka,sqs,postgres
 	variables+=(SPILLWAY_TEST_{JETSTREAM,KAFKA,SQS})
 	flags=()
+	left_out=
 	RACE=1
 	stack_life=1h # a busy machine with a cold build cache takes more than the default
 	;;
@@ -97,7 +99,7 @@ tests() {
 		own+=("$1")
 		shift
 	done
-	packages=$(go list "$@" | xargs "$testlog" left "$log") || return
+	packages=$(go list "$@" | sed "$left_out" | xargs -r "$testlog" left "$log") || return
 	[ -n "$packages" ] || return 0
 	# shellcheck disable=SC2086 # import paths have no spaces
 	go test -json -vet=off -ldflags='-s -w' -shuffle=on -count=1 -timeout 20m "${flags[@]}" "${own[@]}" $packages |
@@ -193,6 +195,7 @@ if [ "$tier" = short ]; then
 		  services and effects in Python; the Spring and Celery examples
 		  other brokers: NATS JetStream, Kafka, SQS
 		  long scenarios: most faults and defects, clusters, dashboards, example workflows
+		  long simulations of plans, the installation of servers, and the tools that measure spillway
 		  servers on PATH, from conda-forge
 	END
 fi

@@ -23,6 +23,9 @@ func withoutStack(t *testing.T) []string {
 }
 
 func TestDoctor_startsReportedServers(t *testing.T) { //nolint:paralleltest // withoutStack sets a variable
+	if testing.Short() {
+		t.Skip("it starts servers of its own: run make test-all")
+	}
 	code, out, _ := runCommand(t, "", append([]string{"doctor"}, withoutStack(t)...)...)
 	output := strings.Join(strings.Fields(out), " ")
 	for _, want := range []string{"ok servers: stack started for this check", "ok broker: alarms", "ok database: version", "ok faults: broker.kill"} {

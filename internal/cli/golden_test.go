@@ -168,6 +168,9 @@ func TestGolden(t *testing.T) {
 	for _, c := range goldenCases {
 		t.Run(c.name, func(t *testing.T) {
 			t.Parallel()
+			if strings.HasPrefix(c.args, storedRetries) && testing.Short() {
+				t.Skip("long simulation: run make test-all")
+			}
 			output := c.run(t, server.Listener.Addr().String())
 			equalGolden(t, c.name, withoutBundles(output))
 		})

@@ -231,6 +231,9 @@ func TestPlan_argumentIsAProfileUnlessItIsAResult(t *testing.T) {
 
 func TestPlan_fleetWritesItsFilesAndKeepsOthers(t *testing.T) {
 	t.Parallel()
+	if testing.Short() {
+		t.Skip("long simulation: run make test-all")
+	}
 	from, out := t.TempDir(), t.TempDir()
 	for _, count := range []string{"1", "2"} {
 		writeRun(t, filepath.Join(from, count), exampleService, func(r *result.Result) { r.Run.ID = count }, "service.count="+count)

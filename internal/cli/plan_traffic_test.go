@@ -11,6 +11,9 @@ import (
 
 func TestPlan_traffic(t *testing.T) {
 	t.Parallel()
+	if testing.Short() {
+		t.Skip("long simulation: run make test-all")
+	}
 	from := t.TempDir()
 	for _, count := range []string{"1", "2"} {
 		writeRun(t, filepath.Join(from, count), exampleService, func(r *result.Result) { r.Run.ID = count }, "service.count="+count)

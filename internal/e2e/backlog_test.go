@@ -49,6 +49,7 @@ func TestBacklog_aloneEndsWhenDrained(t *testing.T) {
 
 func TestBacklog_loadAndFaultsStartWithTheConsumers(t *testing.T) {
 	t.Parallel()
+	long(t)
 	// A window of 1 makes publishing the backlog take a while.
 	args := fourHandlers("load.backlog=200", "load.rate=25", "load.duration=4s", "load.confirm_window=1", "network.broker_delay=5ms", "topology.tiers=[100ms]",
 		"load.shed_after=3m", "drain.timeout=3m", "retry.attempts=50", "faults=[{kind: workers.fail, from: 500ms, for: 3s, fail: {transient: 0.3}}]")
@@ -125,6 +126,7 @@ func TestPoolSize_handlersWait(t *testing.T) {
 
 func TestPoolSqueeze_handlersWait(t *testing.T) {
 	t.Parallel()
+	long(t)
 	c := poolBacklog(t, "workers.pool_size=4", "faults=[{kind: postgres.pool-squeeze, from: 0s, for: "+endless+"}]")
 	r := runUntil(t, c, func(p *process) { p.awaitMetric("spillway_handled_total", `result="applied"`, 400) })
 	r.checkPoolWait(t)

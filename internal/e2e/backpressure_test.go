@@ -50,6 +50,7 @@ func TestBoundedQueue_appliesBackpressure(t *testing.T) {
 // The backlog of 100 messages needs 20 s under load, and 2 s without.
 func TestRecovery_afterTheLoadIsUndecided(t *testing.T) {
 	t.Parallel()
+	long(t)
 	args := short("-r", "50", "-z", "2500ms")
 	args = append(args, set("load.warmup=0s", "workers.rate_limit=55", "retry.attempts=1000",
 		"faults=[{kind: workers.fail, from: 0s, for: 2s, fail: {transient: 1}}]",

@@ -37,6 +37,7 @@ func wantExplanation(t *testing.T, args []string, wants ...string) {
 
 func TestExplain_messageLostByWorkerProcess(t *testing.T) {
 	t.Parallel()
+	long(t)
 	s := sharedServers(t)
 	args := inProcesses("-r", "80", "-z", "2s", "--set", "workers.ack=auto", "--set", "faults=[{kind: workers.kill, point: before-commit, from: 0s, for: 2s}]")
 	r := runProfile(t, s.call(args...), result.ExitBroken)

@@ -195,6 +195,7 @@ func TestDrill_passesAndCleansUp(t *testing.T) {
 // resources for inspection, but a killed drill does not.
 func TestDrill_cleansUpWhenKilled(t *testing.T) {
 	t.Parallel()
+	long(t)
 	env := takeStack(t).env()
 	s := stackServers(t, env)
 	held := set("load.duration="+endless, "faults.0.from=0s", "faults.0.for="+endless)

@@ -17,6 +17,7 @@ import (
 
 func TestPasswords_absentFromAllOutputs(t *testing.T) {
 	t.Parallel()
+	long(t)
 	admin := sharedServers(t)
 	s, brokerPassword := admin.brokerUser(t, "administrator", allPermissions)
 	role, databasePassword := admin.role(t)

@@ -111,6 +111,7 @@ func TestStages_userService(t *testing.T) {
 
 func TestStages_acrossInstances(t *testing.T) {
 	t.Parallel()
+	long(t)
 	x := startWithInstances(t, sharedServers(t), 1, 1, slices.Concat(stageArgs("workers.concurrency=1", "workers.prefetch=1", "workers.service.mean=25ms"), busy)...)
 	r := readRun(t, x.lead.wait(), x.dir, 0)
 	r.checkStagesAddUp(t)
@@ -122,6 +123,7 @@ func TestStages_acrossInstances(t *testing.T) {
 
 func TestStages_roleWithoutStatistics(t *testing.T) {
 	t.Parallel()
+	long(t)
 	s := sharedServers(t)
 	role, _ := s.role(t)
 	name := must.Get(url.Parse(role.postgres))(t).User.Username()

@@ -45,6 +45,7 @@ func shortTempDir(t *testing.T) string {
 // The workers run in separate processes, which must also exit.
 func TestStop_killLeavesNoServers(t *testing.T) {
 	t.Parallel()
+	long(t)
 	env, flags := withoutStack(t)
 	p := start(t, call{args: slices.Concat([]string{"run", "steady", "-r", "100", "-z", "5m", "--set", "workers.processes=2"}, fewQueues, flags), env: env})
 	p.awaitOutput("s load ")
@@ -98,6 +99,7 @@ func abort(t *testing.T, env, flags []string) {
 // The workers run in separate processes, which must shut down gracefully.
 func TestStop_hangupDrainsAuditsAndSaves(t *testing.T) {
 	t.Parallel()
+	long(t)
 	if signal.Ignored(syscall.SIGHUP) { // under nohup; a child inherits an ignored signal, but not a handler
 		signal.Notify(make(chan os.Signal, 1), syscall.SIGHUP)
 	}
@@ -154,6 +156,7 @@ func TestSearch_endsAnOverloadEarly(t *testing.T) {
 
 func TestStop_interruptHealsFaultAndDrains(t *testing.T) {
 	t.Parallel()
+	long(t)
 	env := takeStack(t).env()
 	dir := t.TempDir()
 	p := start(t, call{args: append(outage("outage"), "-z", "5m", "--set", "faults.0.for=4m", "-o", dir), env: env})

@@ -75,6 +75,7 @@ func TestVerdict_passRequiresCompletedWork(t *testing.T) {
 
 func TestLead_rejectsMemberOnOtherServers(t *testing.T) {
 	t.Parallel()
+	long(t)
 	s := sharedServers(t)
 	refused := func(t *testing.T, role, variable, want string, args ...string) {
 		workers := map[string]int{"work": 1}[role]

@@ -63,6 +63,9 @@ type machine struct {
 
 func newMachine(t *testing.T) *machine {
 	t.Helper()
+	if testing.Short() {
+		t.Skip("it installs packages: run make test-all")
+	}
 	m := &machine{t: t, mirror: debiantest.NewMirror(t), cache: filepath.Join(openTempDir(t), "a b's"), shared: filepath.Join(openTempDir(t), "spillway")}
 	m.offer("3.5.3")
 	return m

@@ -64,10 +64,10 @@ func connect(t *testing.T, uri string) *pgx.Conn {
 // start. Checks that stop servers come last.
 func TestStack_allServers(t *testing.T) {
 	t.Parallel()
-	services := DefaultServices()
-	if !testing.Short() {
-		services = append(services, JetStream)
+	if testing.Short() {
+		t.Skip("it starts servers of its own: run make test-all")
 	}
+	services := append(DefaultServices(), JetStream)
 	s := start(t, Options{Services: services})
 	t.Run("is up when Start returns, on loopback alone", func(t *testing.T) { checkListeners(t, s) })
 	t.Run("has neither root rights nor secrets in arguments", func(t *testing.T) { checkProcesses(t, s) })

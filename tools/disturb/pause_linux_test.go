@@ -33,6 +33,7 @@ func await(t *testing.T, what string, condition func() bool) {
 func TestDelayStarts_pausesOnlyServicesAndResumesThem(t *testing.T) { //nolint:paralleltest // it looks at all children of the test
 	other := exec.CommandContext(t.Context(), "sleep", "600")
 	must.Do(t, other.Start())
+	t.Cleanup(func() { _ = other.Wait() }) // until the end of the context has killed it
 	service := must.Get(child.StartTree(child.Program{Args: []string{"sleep", "600"}}, os.Stderr))(t)
 	defer func() { service.Kill(); <-service.Done() }()
 	pids := child.Descendants(service.PID())

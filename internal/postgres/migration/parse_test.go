@@ -145,6 +145,9 @@ func TestRead_directoryProblems(t *testing.T) {
 
 func TestRead_sizeLimit(t *testing.T) {
 	t.Parallel()
+	if testing.Short() {
+		t.Skip("it reads the largest migration: run make test-all")
+	}
 	dir := writeFiles(t, map[string]string{"a.sql": "", "b.sql": "a;"})
 	file := filepath.Join(dir, "a.sql")
 	must.Do(t, os.Truncate(file, 3<<30))

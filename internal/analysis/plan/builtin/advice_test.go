@@ -33,6 +33,7 @@ func planSingle(t *testing.T, req plan.Request, sets ...string) *plan.Plan {
 
 func TestMake_onlyASaturatedServerIsALimit(t *testing.T) {
 	t.Parallel()
+	plantest.Long(t)
 	for name, row := range map[string]struct {
 		bottleneck *result.Bottleneck
 		stacks     int
@@ -126,6 +127,7 @@ func TestMake_badDaySlowsTheHandlersWork(t *testing.T) {
 
 func TestMake_advisesOnlyWhatRuns(t *testing.T) {
 	t.Parallel()
+	plantest.Long(t)
 	r := plantest.Measured("one")
 	r.Environment.Postgres.Settings = map[string]string{"max_connections": "100"}
 	p := single(t, "workers.service.mean=8s")

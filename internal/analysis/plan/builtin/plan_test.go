@@ -150,6 +150,7 @@ func TestAQuietEndIsNothingLeft(t *testing.T) {
 
 func TestTheFormulasCountTheHandlersOwnWork(t *testing.T) {
 	t.Parallel()
+	plantest.Long(t)
 	p := settings(t, "workers.concurrency=8", "workers.service.mean=40ms")
 	c := calibrated(t, plan.Run{Result: plantest.Measured("one"), Profile: settings(t, "workers.concurrency=8")})
 	c.Ceiling = 25_000
@@ -213,6 +214,7 @@ func TestWhatWasNotMeasuredDecidesNothing(t *testing.T) {
 // offered. A run with a backlog had a lower throughput than the calm one, for an unrelated reason.
 func TestWhatWasNeverPressedToItsLimitBoundsNothing(t *testing.T) {
 	t.Parallel()
+	plantest.Long(t)
 	p := settings(t)
 	held := plantest.Measured("held back")
 	held.Rates.Offered, held.Rates.Confirmed, held.Rates.Applied = result.Number(900), result.Number(700), result.Number(700)
@@ -241,6 +243,7 @@ func TestBodiesOfAnotherSizeAreADoubt(t *testing.T) {
 
 func TestACeilingComesFromABacklog(t *testing.T) {
 	t.Parallel()
+	plantest.Long(t)
 	p := settings(t) // 128 handlers of 5 ms would process 25,600/s
 	full := plantest.Measured("full")
 	full.Bottleneck.Name = result.BottleneckDatabase

@@ -147,6 +147,7 @@ func TestServiceOutage_refusesWhatItDoesNotPredict(t *testing.T) {
 
 func TestServiceOutage_verifiesShortened(t *testing.T) {
 	t.Parallel()
+	plantest.Long(t)
 	req := plan.Request{Rate: 20, Outage: 200 * time.Second, SLOs: plantest.SLO(t, "oldest_age_seconds.unsettled.max<5m")}
 	if why := planOutage(t, req, saturated(t), shortOutage(t)).WhyNotRun(); !strings.Contains(why, "{{retry_attempts}}") {
 		t.Errorf("a profile that cannot pass more attempts: %q", why)

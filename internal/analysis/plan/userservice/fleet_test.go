@@ -202,6 +202,7 @@ func TestFleet_easierQuestionNeedsNoMoreInstances(t *testing.T) {
 
 func TestNextProbe_measuresWhatThePlanLacks(t *testing.T) {
 	t.Parallel()
+	plantest.Long(t)
 	req, p := blackFriday(t, nil), fleetRun(t, 1, 10).Profile
 	var runs []plan.Run
 	var made *userservice.Answer
@@ -248,6 +249,7 @@ func TestPlan_takesResetConnectionsForAnOutage(t *testing.T) {
 
 func TestFleetCheck_refutesButDoesNotConfirm(t *testing.T) {
 	t.Parallel()
+	plantest.Long(t)
 	for name, row := range map[string]struct {
 		oldest float64
 		why    string

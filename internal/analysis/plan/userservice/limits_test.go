@@ -217,6 +217,7 @@ func TestFleet_namesTheOutageThatBreaksIt(t *testing.T) {
 
 func TestScaler_keepsTheEverydayWaitShort(t *testing.T) {
 	t.Parallel()
+	plantest.Long(t)
 	req := plan.Request{Rate: 100, Day: []float64{0.3, 0.2, 0.5, 1, 0.9, 0.6}, SLOs: plantest.SLO(t, plan.OldestPath+"<15m"), Stacks: 1, Queues: 1}
 	f := planFleet(t, req, fleetRun(t, 1, 10), fleetRun(t, 12, 120)).Fleet
 	if s := f.Scaler; s.Min >= s.Max || *s.EverydaySeconds >= 90 {
@@ -276,6 +277,7 @@ func TestRetryStyles(t *testing.T) {
 
 func TestVerification_refutesBeyondTheRange(t *testing.T) {
 	t.Parallel()
+	plantest.Long(t)
 	runs := []plan.Run{fleetRun(t, 1, 100), fleetRun(t, 8, 800)}
 	for oldest, want := range map[float64]string{0.5: "MET", 15.3: "UNDECIDED"} {
 		made := planFleet(t, peak(t, 500, "15m"), runs...)

@@ -41,7 +41,7 @@ var whole = flag.Bool("whole", false, "run every cell of the matrix instead of a
 
 // parallel is the number of cells at a time on each broker. A cell mostly waits, so together they
 // just keep two CPUs busy.
-var parallel = map[string]int{"rabbitmq": 7, "jetstream": 3, "kafka": 3, "sqs": 4}
+var parallel = map[string]int{"rabbitmq": 5, "jetstream": 2, "kafka": 2, "sqs": 3}
 
 const (
 	// A defect is proved only after drain.timeout, so shortDrain is little more than the consumer's
@@ -49,8 +49,8 @@ const (
 	shortDrain, longDrain = "6s", "30s"
 	// defaultDrain leaves the drain to spillway, which waits for as long as messages are finished.
 	defaultDrain = ""
-	// cellTimeout ends a drill that hangs.
-	cellTimeout = 4 * time.Minute
+	// cellTimeout ends a drill that hangs. On a busy machine, a drain alone may take over five minutes.
+	cellTimeout = 10 * time.Minute
 )
 
 type object = map[string]any

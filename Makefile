@@ -211,7 +211,7 @@ drills-jetstream: setup ## run steady, outage and fifty random drills on NATS Je
 	bin/spillway drill --random $(or $(N),50) --seed $(or $(SEED),1) --broker jetstream --quiet --again 1 --junit results/drills-jetstream.xml \
 		--set workers.ack=after-commit --set 'thresholds=[messages.lost==0, messages.duplicate_effects==0]'
 
-matrix: setup ## drill sound and defective consumers on four brokers, and producers, and count right, unknown and wrong verdicts: 20 minutes (ONLY=auto-ack/./kafka)
+matrix: setup ## drill sound and defective consumers on four brokers, and producers, and count right, unknown and wrong verdicts: 45 minutes (ONLY=auto-ack/./kafka)
 	@ONLY='$(ONLY)' tools/test-matrix.sh
 	@$(if $(ONLY),true,tools/test-matrix.sh Requests)
 

@@ -60,6 +60,14 @@ func TestJudge_generatedServices(t *testing.T) {
 	limitShare(t, "unknown at first", marks[unknown]+marks[asked], maxUnknownAtFirst)
 }
 
+// The threads of this sound service commit in order in the one reference run that has the drill's order.
+func TestJudge_threadsShowInAnyReferenceRun(t *testing.T) {
+	t.Parallel()
+	if _, v, _ := newBench(t).grade(1798833463448, messages); v.word != unknown {
+		t.Errorf("the verdict is %s, want unknown: %s", v.word, v.text)
+	}
+}
+
 // limitShare fails the test if n verdicts exceed a share of the cases.
 func limitShare(t *testing.T, what string, n int, share float64) {
 	t.Helper()

@@ -105,12 +105,16 @@ func (c *comparison) proveLostUpdate(d *rows.Difference, reference, repeated *Ta
 	return true
 }
 
-// wasConcurrent reports whether the service has handled messages side by side, in the drill or in a run in its order.
+// wasConcurrent reports whether the service has handled messages side by side, in the drill or in a reference run.
 func (c *comparison) wasConcurrent() bool {
 	if c.Turns != nil && c.Turns.Concurrent || c.Turns == nil && c.Profile.Service.Count > 1 {
 		return true
 	}
-	return slices.ContainsFunc(c.References.runsInOrder(c.applied, c.Tally.isInvalid), func(t *Tally) bool { return !t.committedInOrder(c.applied) })
+	runs := c.References.runsInOrder(c.applied, c.Tally.isInvalid)
+	if c.Turns == nil { // commits are then the only sign, and threads can keep the order of one run by chance
+		runs = c.References.Runs
+	}
+	return slices.ContainsFunc(runs, func(t *Tally) bool { return !t.committedInOrder(t.Order) })
 }
 
 const doubtConcurrent = "concurrent handlers may have decided in another order than they committed"

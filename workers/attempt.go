@@ -3,7 +3,6 @@ package workers
 import (
 	"context"
 	"errors"
-	"sync/atomic"
 	"time"
 
 	"spillway/internal/broker"
@@ -107,6 +106,7 @@ func (h *handled) databaseTime(finished time.Duration) time.Duration {
 // database effect or a classified failure. It does not settle the delivery.
 func (s *Service) handle(ctx context.Context, d *broker.Delivery) handled {
 	order, err := envelope.Decode(d.Body)
+	shares := s.cfg.Failing.current()
 	var out handled
 	switch {
 	case d.MessageID == "":
@@ -115,12 +115,12 @@ func (s *Service) handle(ctx context.Context, d *broker.Delivery) handled {
 		out = s.apply(ctx, d, &order, inbox.Claim{Ignore: true})
 	case err != nil:
 		out = permanent(decodeReason(err), err)
-	case s.cfg.HandlerTimeout == 0:
-		out = s.work(ctx, d, &order)
+	case !s.canTimeOut(shares):
+		out = s.work(ctx, d, &order, shares)
 	default:
 		handlerCtx, cancel := context.WithTimeoutCause(ctx, s.cfg.HandlerTimeout, errHandlerTimeout)
 		defer cancel()
-		out = s.work(handlerCtx, d, &order)
+		out = s.work(handlerCtx, d, &order, shares)
 	}
 	if out.class != 0 {
 		out.order = new(order) // copied so that order stays on the stack on the success path
@@ -128,15 +128,19 @@ func (s *Service) handle(ctx context.Context, d *broker.Delivery) handled {
 	return out
 }
 
-// work waits for the service time, applies the failure model (see Failing), and then applies the
-// message.
-func (s *Service) work(ctx context.Context, d *broker.Delivery, o *envelope.Order) handled {
-	seq := d.Headers.Seq
+// canTimeOut is false for a handler that never blocks, whose cost the timer would dominate.
+func (s *Service) canTimeOut(shares *service.Shares) bool {
+	canBlock := s.hasWork || shares.Time > 0 || shares.Delay > 0
+	return canBlock && s.cfg.HandlerTimeout != 0
+}
+
+// work calls the simulated dependency (see Failing), and then applies the message.
+func (s *Service) work(ctx context.Context, d *broker.Delivery, o *envelope.Order, shares *service.Shares) handled {
 	attempt := d.Headers.Attempt()
-	if t := s.cfg.ServiceTime.Draw(seq, attempt); t > 0 && !broker.Wait(ctx, s.capacity.Call(s.cfg.Base.Now(), t)) {
-		return failed(retry.Transient, context.Cause(ctx))
+	result, err := s.callDependency(ctx, shares, d.Headers.Seq, attempt)
+	if err != nil {
+		return failed(retry.Transient, err)
 	}
-	result := s.cfg.Failing.draw(seq, attempt)
 	switch result {
 	case service.Transient:
 		return simulated(failed(retry.Transient, errSimulatedTransient))
@@ -243,49 +247,4 @@ func failed(class retry.Class, err error) handled {
 		result = event.UnknownError
 	}
 	return handled{result: result, class: class, err: err}
-}
-
-// Errors of the failure model, which stand in for those of a real handler.
-var (
-	errSimulatedTransient = errors.New("simulated: a downstream service timed out")
-	errSimulatedPermanent = errors.New("simulated: the order is in a state that forbids this transition")
-	errSimulatedUnknown   = errors.New("simulated: an error of no known class")
-)
-
-// Failing is the failure model, which makes handlers fail with given probabilities (shares). A
-// fault can override the default shares for a time, from Open until Close. It is safe for
-// concurrent use.
-type Failing struct {
-	defaults  service.Shares
-	seed      uint64
-	override  atomic.Pointer[service.Shares]
-	simulated atomic.Int64
-}
-
-// NewFailing returns a failure model with the given default shares.
-func NewFailing(defaults service.Shares, seed uint64) *Failing {
-	return &Failing{defaults: defaults, seed: seed}
-}
-
-// Open overrides the default shares until Close is called.
-func (f *Failing) Open(s service.Shares) { f.override.Store(&s) }
-
-// Close restores the default shares.
-func (f *Failing) Close() { f.override.Store(nil) }
-
-// Simulated returns the number of attempts that the model has failed or refused so far. A run uses
-// it to check that a fault had an effect.
-func (f *Failing) Simulated() int64 { return f.simulated.Load() }
-
-// draw returns the simulated result of one attempt.
-func (f *Failing) draw(seq int64, attempt int) service.SimulatedResult {
-	shares := f.defaults
-	if w := f.override.Load(); w != nil {
-		shares = *w
-	}
-	result := service.Draw(shares, f.seed, seq, attempt)
-	if result != service.None {
-		f.simulated.Add(1)
-	}
-	return result
 }

@@ -95,6 +95,7 @@ type Pool = Service
 // Service is the worker pool of one process. Prefer its alias, [Pool].
 type Service struct {
 	cfg         Config
+	hasWork     bool // a handler can block even without a fault
 	admission   *admission
 	capacity    *service.SharedCapacity // capacity of the simulated service; nil for no limit
 	republisher *republisher
@@ -106,12 +107,11 @@ type Service struct {
 
 // New returns a worker pool. It does not connect until Run is called.
 func New(cfg Config) *Service {
-	if _, none := cfg.Inbox.(inbox.None); none && cfg.ServiceTime.IsZero() && cfg.Effect == nil {
-		cfg.HandlerTimeout = 0 // the handler never blocks, and the timer would dominate its cost
-	}
+	_, withoutInbox := cfg.Inbox.(inbox.None)
 	s := &Service{
 		cfg: cfg, admission: newAdmission(&cfg), capacity: service.NewSharedCapacity(cfg.Slots), republisher: newRepublisher(&cfg),
 		tokens: retry.NewTokens(cfg.Tokens), targetSize: make(chan int, 1),
+		hasWork: !withoutInbox || !cfg.ServiceTime.IsZero() || cfg.Effect != nil,
 	}
 	s.stopping, s.stop = context.WithCancel(context.Background())
 	return s

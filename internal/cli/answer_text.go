@@ -74,6 +74,10 @@ func savedText(answer *report.Answer) (t answerText, err error) {
 		var p plan.Plan
 		err = textfile.JSON(answer.JSON, &p)
 		t = planText(&p, nil)
+	case plan.PredictCommand:
+		var p plan.Prediction
+		err = textfile.JSON(answer.JSON, &p)
+		t = predictionText(&p)
 	case "sweep":
 		var r *sweep.Report
 		if r, err = sweep.Read(answer.JSON); err == nil {

@@ -119,11 +119,12 @@ var goldenCases = []goldenCase{
 	{"sweep-json", storedSweep + " --json", ""},
 	{"sweep-report", "report tuning", ""},
 
-	{"plan-screen", storedPlan, ""},
+	{"plan-screen", storedPlan, "out/report.html"},
 	{"plan-verbose", storedPlan + " --verbose", ""},
 	{"plan-json", storedPlan + " --json", ""},
 	{"plan-backlog", "plan --from limit --backlog 10000 --rate 10 --within 15m -o out", ""},
-	{"plan-predict", "plan --from run --predict steady", ""},
+	{"plan-predict", "plan --from run --predict steady --verbose", ""},
+	{"plan-predict-screen", "plan --from run --predict slow-dependency -o out", "out/report.html"},
 	{"plan-report", "report plan", "plan/report.html"},
 
 	{"fleet-screen", storedFleet, "out/scaledobject.yaml out/alerts.yaml"},
@@ -201,7 +202,7 @@ func (c goldenCase) run(t *testing.T, serverAddress string) string {
 
 	var output strings.Builder
 	fmt.Fprintf(&output, "$ spillway %s\nexit code %d\n", c.args, cmd.ProcessState.ExitCode())
-	fmt.Fprintf(&output, "-- stdout --\n%s-- stderr --\n%s", &stdout, &stderr)
+	fmt.Fprintf(&output, "-- stdout --\n%s-- stderr --\n%s", &stdout, withoutProgress(stderr.String()))
 	for name := range strings.FieldsSeq(c.files) {
 		text, err := os.ReadFile(filepath.Join(dir, name))
 		if err != nil {
@@ -210,6 +211,11 @@ func (c goldenCase) run(t *testing.T, serverAddress string) string {
 		fmt.Fprintf(&output, "-- %s --\n%s", name, text)
 	}
 	return output.String()
+}
+
+// withoutProgress removes the lines that a simulation prints on a slow machine.
+func withoutProgress(stderr string) string {
+	return regexp.MustCompile(`(?m)^simulating .* so far\)\n`).ReplaceAllString(stderr, "")
 }
 
 // copyGoldenInputs returns a new directory with the stored directories that a command's arguments name.
@@ -228,12 +234,13 @@ func copyGoldenInputs(t *testing.T, args []string) string {
 	return dir
 }
 
-// bundles matches what a report embeds: the style sheet, the script and a page of the manual. The
-// groups are the tags, which are kept.
+// bundles matches what a report embeds: the style sheet, the script and a page of the manual. It also
+// matches the timeline of the workers' plan after its first moment. The groups are kept.
 var bundles = []*regexp.Regexp{
 	regexp.MustCompile(`(?s)(<style>).*?(</style>)`),
 	regexp.MustCompile(`(?s)(<script>).*?(</script>)`),
 	regexp.MustCompile(`(?s)(<details id="definitions">).*?(</details>)`),
+	regexp.MustCompile(`(?s)("capacity_per_second".*?"timeline": \[.*?\n      },).*?(\n    \])`),
 }
 
 func withoutBundles(output string) string {

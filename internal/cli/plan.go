@@ -73,6 +73,9 @@ moment, and writes a rule for KEDA and alert rules for Prometheus. With --outage
 it finds the service's retry delays and attempts instead, if it has delays. It takes the current
 ones from the runs, or from --set topology.tiers and --set retry.attempts.
 
+For the built-in workers, it also chooses retry delays, attempts and the breaker. With --outage-of
+dependency, calls behave as in the fault workers.fail or workers.slow of the profile or of a run.
+
 RESULT is the directory of a run, several runs, a search or a sweep. The plan starts from the
 settings of the first run, or from those that a sweep recommends. --set overrides them, and the plan
 keeps what you set. It lists the settings that the model ignores.
@@ -109,7 +112,7 @@ Exit codes:
 				return exit.Usage(err)
 			}
 			if f.predict != "" {
-				return interrupt.Do(a.interrupted, func() error { return a.printPrediction(&f) })
+				return a.runPrediction(cmd.Context(), &f)
 			}
 			return a.runPlan(cmd.Context(), &f)
 		},
@@ -132,7 +135,7 @@ func (f *planFlags) addFlags(cmd *cobra.Command, getenv func(string) string) {
 	flags.StringVarP(&f.size, "size", "s", "", "body `size`, such as 2KB (default: that of the first run)")
 	durationVar(flags, &f.outage, "outage", 0, "length of an outage to plan for, such as 10m")
 	flags.StringVar(&f.outageOf, "outage-of", plan.OfDatabase,
-		"`what` is down in the --outage: database, or dependency for the {{dependency}} of your own service")
+		"`what` is down in the --outage: database, or dependency for the API that the handlers call")
 	flags.StringArrayVar(&f.slos, "slo", nil, "`objective` to meet, such as 'oldest_age_seconds.unsettled.max<15m'; repeatable")
 	flags.IntVar(&f.brokers, "brokers", 1, "number of brokers that share the load, each with its own database")
 	flags.IntVar(&f.queues, "queues", 1, "number of work queues per broker")
@@ -154,7 +157,7 @@ func (f *planFlags) addFlags(cmd *cobra.Command, getenv func(string) string) {
 func (f *planFlags) check(flags *pflag.FlagSet) error {
 	for _, name := range []string{
 		"rate", "size", "outage", "outage-of", "slo", "brokers", "queues", "disk", "memory", "day", "backlog", "within",
-		"verify", "verify-for", "out", "peak", "peak-for", "traffic", "start-time", "max-connections",
+		"verify", "verify-for", "peak", "peak-for", "traffic", "start-time", "max-connections",
 	} {
 		if f.predict != "" && flags.Changed(name) && sourceVariable(flags.Lookup(name)) == "" {
 			return fmt.Errorf("%w: --%s cannot be combined with --predict, which simulates the profile as it is; change the profile with --set",
@@ -176,9 +179,9 @@ func (a *app) runPlan(ctx context.Context, f *planFlags) error {
 	if f.trafficDescription != "" {
 		fmt.Fprintln(a.stderr, f.trafficDescription)
 	}
-	pl := &planrun.Planner{Request: *req, Dir: outputDir(f.out, "plan")}
-	if fspath.Exists(filepath.Join(pl.Dir, result.FileResult)) || holdsOtherAnswer(pl.Dir) {
-		return exit.InvalidUsagef("-o %s holds a run or the result of another command; choose another directory", profile.Printable(pl.Dir))
+	pl := &planrun.Planner{Request: *req, Dir: outputDir(f.out, "plan"), Progress: a.simulationProgress(f)}
+	if err := checkAnswerDir(pl.Dir, "plan"); err != nil {
+		return err
 	}
 	if f.profile != "" {
 		err = a.measureAndPlan(ctx, f, pl)
@@ -221,9 +224,23 @@ func (a *app) planRunOptions(f *planFlags) planrun.RunOptions {
 	return planrun.RunOptions{Loader: a.profileLoader(), URI: f.servers.brokerURI(), StartRunner: startRunner}
 }
 
-func holdsOtherAnswer(dir string) bool {
+// checkAnswerDir refuses a directory in which a command would replace the results of another.
+func checkAnswerDir(dir, command string) error {
 	answer, err := report.ReadAnswer(dir)
-	return err == nil && answer.Command != "plan"
+	holdsOtherAnswer := err == nil && answer.Command != command
+	if holdsOtherAnswer || fspath.Exists(filepath.Join(dir, result.FileResult)) {
+		return exit.InvalidUsagef("-o %s holds a run or the result of another command; choose another directory", profile.Printable(dir))
+	}
+	return nil
+}
+
+// simulationProgress returns where a long simulation reports, or nil. Scripts read the verdict in the first line of
+// standard output.
+func (a *app) simulationProgress(f *planFlags) io.Writer {
+	if f.hidesProgress() {
+		return nil
+	}
+	return a.stderr
 }
 
 // printPlan saves and prints the answer. Without -o, a directory that cannot be written is only a
@@ -280,27 +297,4 @@ func planText(p *plan.Plan, run *result.Result) answerText {
 		full:   func(w io.Writer) error { return terminal.Plan(w, p) },
 		next:   p.Next,
 	}
-}
-
-// printPrediction prints the measures that the model predicts for a run of a profile.
-func (a *app) printPrediction(f *planFlags) error {
-	forecast, err := planrun.Predict(f.from, f.predict, f.sets)
-	if err != nil {
-		return err
-	}
-	measures := forecast.Measures()
-	if f.json {
-		return printJSON(a.stdout, measures)
-	}
-	for _, m := range measures {
-		unsure := ""
-		if m.Unsure != "" && len(forecast.Missing) == 0 {
-			unsure = "  (uncertain: " + m.Unsure + ")"
-		}
-		fmt.Fprintf(a.stdout, "%-44s %s%s\n", m.Path, m.Text(), unsure)
-	}
-	for _, ignored := range forecast.Missing {
-		fmt.Fprintf(a.stdout, "the model ignores %s\n", result.Plain(ignored))
-	}
-	return nil
 }

@@ -4,8 +4,10 @@ import (
 	"path/filepath"
 	"slices"
 	"strconv"
+	"time"
 
 	"spillway/internal/analysis/compare"
+	"spillway/internal/analysis/plan/builtin"
 	"spillway/internal/analysis/plan/userservice"
 	"spillway/internal/analysis/series"
 	"spillway/internal/experiment/planrun"
@@ -29,7 +31,11 @@ func (f *planFlags) commandLines(pl *planrun.Planner) (forPlan, forRun commandLi
 	if f.rate == 0 && f.backlog == 0 && f.traffic == "" {
 		forPlan = forPlan.withFlag("rate", plainNumber(pl.Request.Rate))
 	}
-	return forPlan.withoutSets(pl.MeasuredKeys()...), forRun
+	forPlan = forPlan.withoutSets(pl.MeasuredKeys()...)
+	if pl.Request.Dependency != nil { // the plan's own run had no fault
+		forPlan = forPlan.withSets("faults=[" + builtin.FaultItem(&pl.Request, 0, min(time.Second, pl.Base.Profile.Load.Duration)) + "]")
+	}
+	return forPlan, forRun
 }
 
 // suggestNext returns the commands to run after a plan. Each keeps the given flags that apply to it.
@@ -43,7 +49,7 @@ func (f *planFlags) suggestNext(pl *planrun.Planner) []series.Next {
 		return []series.Next{{Why: acceptNoise, Command: planCommand(forPlan.withSets(compare.SetBusyMachine), f.from, true)}}
 	case pl.VerificationRun != nil && verification == nil:
 		return []series.Next{{Why: "Inspect the run", Command: shellCommand("report", pl.VerificationRun.Dir)}}
-	case verification != nil && verification.Met && f.backlog == 0 && len(pl.Plan.Retries) == 0 && pl.Plan.Fleet == nil:
+	case verification != nil && verification.Met && f.backlog == 0 && len(pl.Plan.Retries) == 0 && pl.Plan.Fleet == nil && f.peak == 0 && f.traffic == "":
 		forRun.profile = filepath.Join(pl.Dir, verification.Directory, result.FileProfile)
 		return []series.Next{{Why: "Find the highest rate that these settings sustain", Command: forRun.formatAs("search")}}
 	case verification != nil:

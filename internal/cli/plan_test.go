@@ -3,6 +3,7 @@ package cli
 import (
 	"bytes"
 	"encoding/json"
+	"fmt"
 	"os"
 	"path/filepath"
 	"slices"
@@ -131,7 +132,7 @@ func TestPlan_exitCodes(t *testing.T) {
 			if code != row.code || !strings.Contains(stderr.String(), row.says) {
 				t.Errorf("exit %d, want %d, saying %q:\n%s%s", code, row.code, row.says, &stdout, &stderr)
 			}
-			if lines := strings.Count(stderr.String(), "\n"); lines > 1 {
+			if lines := strings.Count(withoutProgress(stderr.String()), "\n"); lines > 1 {
 				t.Errorf("%d lines for one mistake:\n%s", lines, &stderr)
 			}
 		})
@@ -206,6 +207,37 @@ func TestPlan_predictsRun(t *testing.T) {
 	}
 	if !strings.Contains(stdout.String(), `"path": "retry_storm.recovery_seconds"`) {
 		t.Errorf("no recovery in %s", &stdout)
+	}
+}
+
+func TestPlan_savesPrediction(t *testing.T) {
+	t.Parallel()
+	from := writeSteadyRun(t, func(*result.Result) {})
+	out := t.TempDir()
+	_, verbose, _ := runCommand(t, "", "plan", "--from", from, "--predict", "slow-dependency", "--verbose", "-o", out)
+	if code, saved, stderr := runCommand(t, "", "report", out); code != result.ExitPass || saved != verbose || !strings.Contains(saved, "messages.parked ") {
+		t.Errorf("exit %d with\n%s%s\nwant\n%s", code, saved, stderr, verbose)
+	}
+	if code, _, stderr := runCommand(t, "", "plan", "--from", from, "--predict", "steady", "-o", from); code != result.ExitUsage {
+		t.Errorf("exit %d for the directory of a run: %s", code, stderr)
+	}
+}
+
+func TestPlan_takesTheOutageFromAFault(t *testing.T) {
+	t.Parallel()
+	const slowdown = "faults=[{kind: workers.slow, from: 0s, for: 1s, delay: %s}]"
+	calm := writeSteadyRun(t, func(*result.Result) {})
+	hung := t.TempDir()
+	writeSteadyRunIn(t, hung, func(r *result.Result) { r.Run.ID = "hung" }, fmt.Sprintf(slowdown, "1m"))
+	for want, from := range map[string][]string{
+		"every call fails at once (assumed": {calm},
+		"hangs until its timeout of 10 s":   {calm, hung},
+		"every call takes 2 s longer":       {calm, hung, "--set", fmt.Sprintf(slowdown, "2s")},
+	} {
+		args := []string{"plan", "--rate", "5", "--outage", "20s", "--outage-of", "dependency", "-o", t.TempDir(), "--from"}
+		if _, stdout, stderr := runCommand(t, "", append(args, from...)...); !strings.Contains(stdout, want) {
+			t.Errorf("no %q in\n%s%s", want, stdout, stderr)
+		}
 	}
 }
 

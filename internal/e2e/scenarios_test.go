@@ -35,6 +35,8 @@ func runSteady(t *testing.T, s shared, want int) run {
 func runWithFailures(t *testing.T, s shared, want int) run {
 	t.Helper()
 	args := short(append(shortDrain(want), set("topology.jitter=true", "workers.fail.transient=0.2", "inbox.strategy=statement")...)...)
+	// A server that stalls must add no retry and no redelivery to those that the test counts.
+	args = append(args, set("workers.handler_timeout="+endless, "workers.retry_publish_timeout="+endless, "workers.heartbeat="+endless)...)
 	return runProfile(t, s.call(args...), want)
 }
 

@@ -5,11 +5,7 @@ import "math"
 // SimulatedWork returns the mean time, in seconds, that a built-in handler works before its
 // transaction.
 func (p *Profile) SimulatedWork() float64 {
-	s := &p.Workers.Service
-	t := s.Mean
-	if s.Distribution == "uniform" {
-		t = (s.Min + s.Max) / 2
-	}
+	t := p.Workers.Service.MeanTime()
 	if p.Effect.UsesBuiltinEndpoint() && p.Effect.Via == ViaHandler {
 		t += p.Effect.Service.Time
 	}

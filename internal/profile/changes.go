@@ -24,6 +24,9 @@ func (p *Profile) Changes() []Change {
 	return changesBelow("", reflect.ValueOf(p).Elem(), reflect.ValueOf(Recorded([]byte("{}"))).Elem())
 }
 
+// ValueText returns the value of a key outside lists, like Change.Value. The key must exist.
+func (p *Profile) ValueText(path string) string { return changeText(path, structFieldAt(p, path)) }
+
 func changesBelow(path string, v, base reflect.Value) (changes []Change) {
 	switch {
 	case slices.Contains(notSettings, path):

@@ -9,6 +9,7 @@ const (
 	CounterBlockedSeconds       Counter = "blocked_seconds"
 	CounterCallsLooping         Counter = "calls_looping"
 	CounterCallsRefused         Counter = "calls_refused"
+	CounterCallsSlowed          Counter = "calls_slowed"
 	CounterCallsUnnamed         Counter = "calls_unnamed"
 	CounterCommitsDelayed       Counter = "commits_delayed"
 	CounterCommitsFailed        Counter = "commits_failed"

@@ -46,9 +46,21 @@ const (
 	FaultLostConfirm          = "service.lost-confirm"
 	FaultDependencyDown       = "dependency.down"
 	FaultWorkersFail          = "workers.fail"
+	FaultWorkersSlow          = "workers.slow"
 	FaultWorkersKill          = "workers.kill"
 	FaultWorkersFreeze        = "workers.freeze"
 )
+
+// HitsHandlers reports whether the fault is one of the dependency that the built-in handlers call.
+func (f Fault) HitsHandlers() bool { return f.Kind == FaultWorkersFail || f.Kind == FaultWorkersSlow }
+
+// CallTime returns the time that the fault itself gives to a handler call, or 0.
+func (f Fault) CallTime() time.Duration {
+	if f.Kind == FaultWorkersSlow {
+		return f.Delay
+	}
+	return f.Fail.Time
+}
 
 // Values of faults[].side, for broker.close-connections.
 const (
@@ -146,8 +158,10 @@ func FaultKinds() []FaultKind {
 
 func workersFaultKinds() []FaultKind {
 	return []FaultKind{
-		{Name: FaultWorkersFail, Doc: "Handler calls fail with the probabilities in `fail`.", Keys: []string{"fail"}, NeedsFail: true,
+		{Name: FaultWorkersFail, Doc: "Handler calls fail with the probabilities in `fail`, after `fail.time` if that is set.", Keys: []string{"fail"}, NeedsFail: true,
 			Evidence: []Evidence{{Name: CounterSimulatedFailures, Doc: "handler calls that the fault made fail"}}},
+		{Name: FaultWorkersSlow, Keys: []string{"delay"}, Doc: "Handler calls take `delay` longer. Beyond `workers.handler_timeout`, they hang until they time out.",
+			Evidence: []Evidence{{Name: CounterCallsSlowed, Doc: "handler calls that began during `workers.slow`"}}},
 		{Name: FaultWorkersKill, Keys: []string{"times", "point"}, Doc: "A worker process is killed when a delivery reaches `point`, and is replaced. `times` is the number of kills.",
 			Evidence: []Evidence{evidenceRedelivered, evidenceReconnect, evidenceRounds}},
 		{Name: FaultWorkersFreeze, Doc: "A worker process is frozen.",

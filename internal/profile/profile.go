@@ -110,16 +110,6 @@ type Scale struct {
 	Hold  time.Duration `yaml:"hold"`  // scale-down delay
 }
 
-// ServiceTime configures the simulated work that a handler does before its transaction.
-type ServiceTime struct {
-	Distribution string        `yaml:"distribution"` // "fixed", "uniform", "exponential" or "lognormal"
-	Mean         time.Duration `yaml:"mean"`         // for fixed, exponential and lognormal
-	Min          time.Duration `yaml:"min"`          // for uniform
-	Max          time.Duration `yaml:"max"`          // for uniform
-	Sigma        float64       `yaml:"sigma"`        // for lognormal: standard deviation of the logarithm
-	Slots        int           `yaml:"slots"`        // calls that the simulated dependency serves at once, across all workers; 0 is no limit
-}
-
 // Fail holds the fractions of simulated handler failures, which add up to at most 1. Permanent,
 // Refused and Dies are properties of a message and repeat on every attempt. Transient and Unknown
 // are sampled per attempt for the remaining messages.
@@ -129,6 +119,8 @@ type Fail struct {
 	Refused   float64 `yaml:"refused"` // a business refusal, which is a valid outcome
 	Dies      float64 `yaml:"dies"`    // the handler crashes every time, until the delivery limit
 	Unknown   float64 `yaml:"unknown"` // an unclassified error
+
+	Time time.Duration `yaml:"time"` // of a failed call; 0 is the service time
 }
 
 // Breaker configures the circuit breaker that all workers share. While it is open, no message is
@@ -302,7 +294,7 @@ type Fault struct {
 	By        string        `yaml:"by"`        // for topology.parking-unavailable: "binding" or "length"
 	Minority  string        `yaml:"minority"`  // for broker.partition: the node to isolate, "leader" or "follower"
 	Target    string        `yaml:"target"`    // for network.*: "broker" or "database"
-	Delay     time.Duration `yaml:"delay"`     // for network.delay and network.jitter
+	Delay     time.Duration `yaml:"delay"`     // for network.delay, network.jitter and workers.slow
 	Bandwidth int64         `yaml:"bandwidth"` // for network.bandwidth: bytes/s per connection
 }
 

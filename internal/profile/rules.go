@@ -148,6 +148,7 @@ func (d *decoder) adjustDefaults(p *Profile) {
 		p.Topology.Declare = "none"
 	}
 	d.followVersions(p)
+	p.Workers.Service.followPercentiles()
 	d.fitBounds(p)
 }
 
@@ -240,23 +241,6 @@ func (v *validator) checkShareSum(path string, sum float64) {
 func checkFailShares(v *validator) { v.checkShareSum("workers.fail", v.Workers.Fail.sum()) }
 
 func (f Fail) sum() float64 { return f.Transient + f.Permanent + f.Refused + f.Dies + f.Unknown }
-
-func checkServiceTime(v *validator) {
-	s := v.Workers.Service
-	uniform := s.Distribution == "uniform"
-	switch {
-	case uniform && s.Max == 0:
-		v.report("workers.service.max", "is required for the distribution uniform")
-	case uniform && s.Mean != 0:
-		v.report("workers.service.mean", "does not apply to the distribution uniform; set min and max")
-	case !uniform && (s.Min != 0 || s.Max != 0):
-		v.report("workers.service", "min and max do not apply to the distribution %s; set mean", s.Distribution)
-	case s.Distribution != "fixed" && !uniform && s.Mean == 0:
-		v.report("workers.service.mean", "is required for the distribution %s", s.Distribution)
-	case s.Slots > 0 && !uniform && s.Mean == 0:
-		v.report("workers.service.slots", "has no effect with a service time of 0; set workers.service.mean")
-	}
-}
 
 func checkThresholds(v *validator) {
 	for i, text := range v.Thresholds {

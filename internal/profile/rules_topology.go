@@ -107,6 +107,9 @@ func (v *validator) checkFault(f *Fault, path string) {
 	if kind.NeedsFail && f.Fail.sum() == 0 {
 		v.report(path+".fail", "%s needs the fractions of calls that fail, such as fail: {transient: 0.5}", f.Kind)
 	}
+	if (f.Kind == FaultDelay || f.Kind == FaultJitter) && f.Delay > time.Minute {
+		v.report(path+".delay", "%s is out of range; want at most 1m for %s", durationText(f.Delay), f.Kind)
+	}
 	v.checkShareSum(path+".fail", f.Fail.sum())
 }
 
@@ -137,8 +140,11 @@ func checkFaultOverlap(v *validator) {
 			if !v.valid(fmt.Sprintf("faults.%d", i)) || !v.valid(fmt.Sprintf("faults.%d", k)) {
 				continue
 			}
-			if a.Kind == b.Kind && a.Target == b.Target && a.Process == b.Process && a.From < b.From+b.For && b.From < a.From+a.For {
+			switch overlaps := a.From < b.From+b.For && b.From < a.From+a.For; {
+			case overlaps && a.Kind == b.Kind && a.Target == b.Target && a.Process == b.Process:
 				v.report(fmt.Sprintf("faults.%d.from", i), "overlaps with item %d, which is also a %s", k, a.Kind)
+			case overlaps && a.HitsHandlers() && b.HitsHandlers():
+				v.report(fmt.Sprintf("faults.%d.from", i), "overlaps with item %d, a %s of the same handlers; for slow failures, set fail.time", k, b.Kind)
 			}
 		}
 	}

@@ -93,7 +93,7 @@ func TestTheFaultKindsAreKnownByName(t *testing.T) {
 		"broker.restart", "broker.kill", "broker.freeze", "broker.memory-alarm", "broker.disk-alarm", "broker.close-connections",
 		"broker.offset-rewind", "broker.node-kill", "broker.leader-loss", "broker.partition",
 		"topology.binding-removed", "topology.parking-unavailable", "topology.policy-removed",
-		"network.delay", "network.jitter", "network.reset", "network.bandwidth", "workers.fail", "workers.kill", "workers.freeze", "service.kill", "service.freeze", "service.stop", "service.lost-ack",
+		"network.delay", "network.jitter", "network.reset", "network.bandwidth", "workers.fail", "workers.slow", "workers.kill", "workers.freeze", "service.kill", "service.freeze", "service.stop", "service.lost-ack",
 		"service.crash-after-commit", "service.lost-commit-response", "service.serialization-failure", "service.deadlock", "service.lost-response", "dependency.down",
 		"postgres.commit-fails", "postgres.commit-delay", "service.lost-confirm", "topology.queue-full", "service.repeated-request",
 	}; !slices.Equal(got, want) {

@@ -13,6 +13,7 @@ import (
 	"slices"
 
 	"spillway/internal/analysis/format"
+	"spillway/internal/analysis/plan"
 	"spillway/internal/analysis/search"
 	"spillway/internal/analysis/series"
 	"spillway/internal/input/textfile"
@@ -88,6 +89,8 @@ func (a *Answer) buildPage(links linker) (*answerPage, error) {
 		return decodePage(a.JSON, links, ratePage)
 	case "plan":
 		return decodePage(a.JSON, links, planPage)
+	case plan.PredictCommand:
+		return decodePage(a.JSON, links, predictionPage)
 	case "compare":
 		return decodePage(a.JSON, links, comparePage)
 	case "gate":

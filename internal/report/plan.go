@@ -24,6 +24,16 @@ func planPage(a *plan.Plan, links linker) *answerPage {
 		Details:  planDetails(a),
 		Next:     a.Next,
 	}
+	if s := a.Scenario; s != nil {
+		p.Name = s.Name
+		p.Timeline = newTimeline(chartInput{
+			moments:    s.Timeline,
+			name:       "planned settings",
+			objective:  s.ObjectiveSeconds,
+			outageFrom: s.OutageFromSeconds,
+			outage:     a.Asked.OutageSeconds,
+		})
+	}
 	p.addSections(
 		section{
 			Title: "Ignored by the model",
@@ -36,11 +46,7 @@ func planPage(a *plan.Plan, links linker) *answerPage {
 		verificationSection(a.Verification, links),
 		instancesSection(a.Instances),
 		drainSection(a),
-		section{
-			Title: "What to expect",
-			Table: gridOf(table.Expected(a)),
-			List:  prefixedSentences("Two estimates disagree: ", a.Differences),
-		},
+		section{Title: "What to expect", Table: gridOf(oneEstimate(a))},
 		section{Title: "Demand on the shared servers", Table: gridOf(table.Demand(a))},
 		section{Title: "What breaks first", List: planLimits(a)},
 		daySection(a.Day),
@@ -49,12 +55,59 @@ func planPage(a *plan.Plan, links linker) *answerPage {
 	return p
 }
 
+// predictionPage shows what a run of a profile would measure.
+func predictionPage(a *plan.Prediction, _ linker) *answerPage {
+	p := &answerPage{
+		Verdict:  "PREDICTED",
+		Class:    "warn",
+		Headline: a.Headline,
+		Timeline: newTimeline(chartInput{moments: a.Timeline, name: "one simulated run"}),
+	}
+	g := &grid{Head: []string{"figure", "predicted"}}
+	for _, row := range table.Prediction(a) {
+		g.Rows = append(g.Rows, []cell{{Text: row[0]}, {Text: row[1], Class: "prose"}})
+	}
+	p.addSections(section{Title: "What to expect", Table: g})
+	return p
+}
+
+// oneEstimate returns the predictions that the table of retries lacks, without those of the formulas.
+func oneEstimate(a *plan.Plan) [][]string {
+	rows := table.Expected(a)
+	if len(a.Instances) > 0 {
+		return rows
+	}
+	for i := range rows {
+		rows[i] = rows[i][:2]
+	}
+	retries := table.Retries(a)
+	return slices.DeleteFunc(rows, func(row []string) bool {
+		return slices.ContainsFunc(retries, func(other []string) bool { return strings.HasPrefix(other[0], row[0]) })
+	})
+}
+
+// scenarioSentences completes the question of a plan for the built-in workers.
+func scenarioSentences(a *plan.Plan) []string {
+	s := a.Scenario
+	if s == nil {
+		return nil
+	}
+	lines := []string{"The handler: " + s.Handler + "."}
+	if s.Outage != "" {
+		lines = append(lines, "In the outage, "+s.Outage+".")
+	}
+	for _, o := range a.Objectives {
+		lines = append(lines, "Objective: "+o.Expression)
+	}
+	return lines
+}
+
 func planClass(a *plan.Plan) string {
 	return cmp.Or(map[string]string{"MET": "good", "MISSED": "bad"}[a.Verdict()], "warn")
 }
 
 func planDetails(a *plan.Plan) []string {
-	lines := slices.Clone(a.Misses)
+	lines := append(scenarioSentences(a), a.Misses...)
 	switch v := a.Verification; {
 	case v != nil && v.Met:
 		lines = append(lines, "Verified by a run: "+v.Run+".")
@@ -101,6 +154,16 @@ func settingsSection(a *plan.Plan) section {
 	}
 	if a.Connections != nil {
 		s.Table.Rows = append(s.Table.Rows, textCells("database connections", a.ConnectionsText(), "opened by the handlers, per database"))
+	}
+	if a.Scenario != nil {
+		s.Table.Head = []string{"setting", "current", "planned", "reason"}
+		for i, row := range s.Table.Rows {
+			current := cell{}
+			if i < len(a.Settings) {
+				current.Text = a.Settings[i].Current
+			}
+			s.Table.Rows[i] = slices.Insert(row, 1, current)
+		}
 	}
 	s.Code = setFlags(a.Sets())
 	return s

@@ -138,10 +138,23 @@ func Breaker(b profile.Breaker) *breaker.Settings {
 
 // Shares returns the fraction of each kind of simulated handler failure.
 func Shares(f profile.Fail) service.Shares {
-	return service.Shares{Transient: f.Transient, Permanent: f.Permanent, Refused: f.Refused, Dies: f.Dies, Unknown: f.Unknown}
+	return service.Shares{Transient: f.Transient, Permanent: f.Permanent, Refused: f.Refused, Dies: f.Dies, Unknown: f.Unknown, Time: f.Time}
+}
+
+// SharesDuring returns the failure model during a fault that hits the handlers.
+func SharesDuring(f *profile.Fault, w *profile.Workers) service.Shares {
+	if f.Kind == profile.FaultWorkersFail {
+		return Shares(f.Fail)
+	}
+	shares := Shares(w.Fail)
+	shares.Delay = f.Delay
+	return shares
 }
 
 // ServiceTime returns the distribution of a handler's simulated service time.
 func ServiceTime(s profile.ServiceTime, seed uint64) (service.Time, error) {
+	if s.Distribution == profile.ByPercentiles {
+		return service.NewQuantileTime(new(s.Percentiles()), seed), nil
+	}
 	return service.NewTime(s.Distribution, s.Mean, s.Min, s.Max, s.Sigma, seed)
 }

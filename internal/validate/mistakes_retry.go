@@ -197,7 +197,7 @@ func sharedRetryQueue(res *result.Result, p *profile.Profile) *mistake {
 // includes a backlog in the work queue, and the time for which the broker or its routes were down.
 func lateBeforeWorkQueue(res *result.Result, p *profile.Profile) bool {
 	hitsBroker := slices.ContainsFunc(p.Faults, func(f profile.Fault) bool {
-		return f.Kind != profile.FaultWorkersFail && !strings.HasPrefix(f.Kind, "postgres.") && !f.IsDatabaseOutage()
+		return !f.HitsHandlers() && !strings.HasPrefix(f.Kind, "postgres.") && !f.IsDatabaseOutage()
 	})
 	if hitsBroker || res.FellBehind() || res.Utilization == nil || res.Utilization.ReadyMean == nil {
 		return false

@@ -46,6 +46,7 @@ func (f *Findings) UnscaledTimers(res *result.Result, p *profile.Profile) {
 	s.checkParkingTimers()
 	s.checkRetentions()
 	s.checkTimeouts()
+	s.checkSlowCalls()
 	s.checkBreakerTimers()
 	s.checkLimits()
 }
@@ -194,10 +195,23 @@ func (s shortenedRun) checkTimeouts() {
 	}
 }
 
+// checkSlowCalls warns if a fault holds each call for longer than the shortened first retry delay,
+// or for much of the fault.
+func (s shortenedRun) checkSlowCalls() {
+	for _, f := range s.profile.Faults {
+		held := min(f.CallTime(), s.profile.Workers.HandlerTimeout)
+		if held > s.profile.Topology.Delays(0)[0] || float64(held) > maxTimerShare*float64(f.For) {
+			s.findings.Warn(result.CodeUnscaledTimer, "%s holds each call for %s, which was not shortened, and so stands for %s at full length",
+				f.Kind, result.DurationText(held.Seconds()), result.DurationText(s.atFullLength(held).Seconds())).
+				WithFix("run the whole fault with topology.time_scale=1, or simulate it with spillway plan --outage-of dependency")
+		}
+	}
+}
+
 // checkBreakerTimers warns of the circuit breaker's timers that are long compared with the
 // shortened fault.
 func (s shortenedRun) checkBreakerTimers() {
-	fault := s.longestFault(profile.FaultPostgresStop, profile.FaultPostgresFreeze, profile.FaultWorkersFail)
+	fault := s.longestFault(profile.FaultPostgresStop, profile.FaultPostgresFreeze, profile.FaultWorkersFail, profile.FaultWorkersSlow)
 	if slices.ContainsFunc(s.profile.Faults, profile.Fault.IsDatabaseOutage) { // the result does not name the target of a reset
 		fault = max(fault, s.longestFault(profile.FaultReset))
 	}

@@ -109,7 +109,7 @@ func predict(all []setting, c *builtin.Calibration) error {
 		if len(f.Missing) > 0 {
 			return fmt.Errorf("%s: the model leaves out %s", all[i].name, strings.Join(f.Missing, ", "))
 		}
-		all[i].predicted = make(map[string]builtin.Measure)
+		all[i].predicted = make(map[string]plan.Measure)
 		for _, m := range f.Measures() {
 			all[i].predicted[m.Path] = m
 		}

@@ -31,9 +31,9 @@ func TestEverySettingIsAProfileThatCanBePredicted(t *testing.T) {
 
 // compared returns a setting with a predicted and a measured number; 0 is none.
 func compared(name, path string, predicted float64, measured ...float64) setting {
-	s := setting{name: name, description: "a", changes: []string{databaseOutage}, predicted: map[string]builtin.Measure{}}
+	s := setting{name: name, description: "a", changes: []string{databaseOutage}, predicted: map[string]plan.Measure{}}
 	if predicted != 0 {
-		s.predicted[path] = builtin.Measure{Path: path, Value: predicted}
+		s.predicted[path] = plan.Measure{Path: path, Value: predicted}
 	}
 	for _, x := range measured {
 		s.rounds = append(s.rounds, round{})

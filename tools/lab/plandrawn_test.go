@@ -4,7 +4,7 @@ import (
 	"strings"
 	"testing"
 
-	"spillway/internal/analysis/plan/builtin"
+	"spillway/internal/analysis/plan"
 	"spillway/internal/result"
 )
 
@@ -30,13 +30,13 @@ func TestDrawnTable_countsEachOutcome(t *testing.T) {
 	t.Parallel()
 	r := &result.Result{}
 	r.Rates.Applied, r.Latency.Sojourn = result.Number(100), &result.Latency{Count: 1000, P50: 1, P95: 2}
-	predicting := func(p50 float64, p95 builtin.Measure) setting {
-		return setting{predicted: map[string]builtin.Measure{
+	predicting := func(p50 float64, p95 plan.Measure) setting {
+		return setting{predicted: map[string]plan.Measure{
 			"rates.applied_per_second": {Value: 100}, "latency_seconds.sojourn.p50": {Value: p50}, "latency_seconds.sojourn.p95": p95,
 		}}
 	}
-	unsure := builtin.Measure{Value: 9, Unsure: "chance"}
-	all := []setting{predicting(1.14, builtin.Measure{Value: 2}), predicting(1, unsure), predicting(1.16, unsure), {}}
+	unsure := plan.Measure{Value: 9, Unsure: "chance"}
+	all := []setting{predicting(1.14, plan.Measure{Value: 2}), predicting(1, unsure), predicting(1.16, unsure), {}}
 	const want = "Within 15 %: 1. Flagged as uncertain: 1. Neither: 2."
 	if table := drawnTable("", all, []*result.Result{r, r, r, r}); !strings.Contains(table, want) || !strings.Contains(table, missed) {
 		t.Errorf("no %q in\n%s", want, table)

@@ -4,7 +4,7 @@ import (
 	"slices"
 	"strings"
 
-	"spillway/internal/analysis/plan/builtin"
+	"spillway/internal/analysis/plan"
 	"spillway/internal/profile"
 	"spillway/tools/lab/runs"
 )
@@ -27,7 +27,7 @@ type setting struct {
 	description string // describes the setting in tables
 	changes     []string
 
-	predicted map[string]builtin.Measure // by the figure's path in result.json
+	predicted map[string]plan.Measure // by the figure's path in result.json
 	rounds    []round
 }
 

@@ -5,15 +5,21 @@ import (
 	"time"
 )
 
-// Shares holds the probabilities of simulated handler failures. Each is in [0, 1], and their sum is
-// at most 1. The zero value never fails.
+// Shares holds the probabilities of simulated handler failures, and their timing. Each probability is
+// in [0, 1], and their sum is at most 1. The zero value never fails.
 type Shares struct {
 	Transient float64 // per attempt, for messages that are not Permanent, Refused or Dies
 	Permanent float64 // per message
 	Refused   float64 // per message
 	Dies      float64 // per message: it crashes its handler on every attempt
 	Unknown   float64 // per attempt, like Transient
+
+	Time  time.Duration // that a failure takes, in place of the service time; 0 keeps the service time
+	Delay time.Duration // added to every attempt
 }
+
+// HasOwnTime reports whether an attempt with this result takes Time. A refusal is no failure.
+func (s *Shares) HasOwnTime(r SimulatedResult) bool { return s.Time > 0 && r != None && r != Refused }
 
 // SimulatedResult is the simulated outcome of one attempt. The zero value is None: the handler runs
 // normally.

@@ -45,10 +45,20 @@ var (
 // by exp(-sigma^2 / 2).
 type Time struct {
 	distribution    string
-	mean, low, high float64 // nanoseconds
-	sigma           float64 // standard deviation of the logarithm, no unit
+	mean, low, high float64   // nanoseconds
+	sigma           float64   // standard deviation of the logarithm, no unit
+	quantiles       Quantiles // if not nil, it replaces the fields above
 	seed            uint64
 }
+
+// Quantiles describes any distribution of times. It must be safe for concurrent use.
+type Quantiles interface {
+	// Quantile returns the time, not negative, that a share of the calls does not exceed.
+	Quantile(share float64) time.Duration
+}
+
+// NewQuantileTime returns the distribution with the given quantiles.
+func NewQuantileTime(q Quantiles, seed uint64) Time { return Time{quantiles: q, seed: seed} }
 
 // NewTime returns a distribution. Fixed, Exponential and Lognormal use mean; Uniform uses low and
 // high; Lognormal also uses sigma. Unused parameters are ignored. Errors wrap
@@ -97,7 +107,7 @@ func (t Time) IsZero() bool {
 	if t.distribution == Uniform {
 		return t.high == 0
 	}
-	return t.mean == 0
+	return t.mean == 0 && t.quantiles == nil
 }
 
 // MaxTime caps a sampled service time. Exponential and lognormal distributions are unbounded, and
@@ -105,6 +115,9 @@ func (t Time) IsZero() bool {
 const MaxTime = 24 * time.Hour
 
 func (t Time) nanoseconds(u float64) float64 {
+	if t.quantiles != nil {
+		return float64(t.quantiles.Quantile(u))
+	}
 	switch t.distribution {
 	case Uniform:
 		return t.low + u*(t.high-t.low)

@@ -53,7 +53,8 @@ type Plan struct {
 	Verification   *Verification `json:"verification"`         // null if no run has verified the plan
 	Next           []series.Next `json:"next"`
 
-	Retries []RetryRow `json:"retries,omitempty"` // a user's service in an outage: its current settings, and the recommended ones if they differ
+	Retries  []RetryRow `json:"retries,omitempty"`  // in an outage: the current settings, and the recommended ones if they differ
+	Scenario *Scenario  `json:"scenario,omitempty"` // for the built-in workers
 
 	// The remaining fields are set only for a user's service.
 	Assumption string  `json:"assumption,omitempty"` // what an extrapolated number of instances assumes
@@ -120,6 +121,9 @@ func (p *Plan) Sets() (sets []string) {
 	return sets
 }
 
+// ChoosesServiceRetries reports whether the plan is one for the retry settings of a user's service.
+func (p *Plan) ChoosesServiceRetries() bool { return len(p.Retries) > 0 && p.Scenario == nil }
+
 // MarkUndecided makes the plan undecided, with no objective passing.
 func (p *Plan) MarkUndecided(why string) {
 	p.Met = false
@@ -146,9 +150,10 @@ type Asked struct {
 
 // Setting is a profile key with its recommended value and the reason for it.
 type Setting struct {
-	Path   string `json:"path"`
-	Value  string `json:"value"`
-	Reason string `json:"reason"`
+	Path    string `json:"path"`
+	Value   string `json:"value"`
+	Reason  string `json:"reason"`
+	Current string `json:"current,omitempty"` // the value before the plan, for the built-in workers
 }
 
 // Figures are the numbers that a plan predicts. A null is unknown or does not apply.
@@ -172,14 +177,15 @@ func (f *Figures) Fields() []**float64 {
 	}
 }
 
-// RetryRow has the figures of a user's service in an outage, for one choice of retry settings. The
-// figures are null if the instances do not keep up with the load. The drain time lasts until every
+// RetryRow has the figures of a consumer in an outage, for one choice of retry settings. The
+// figures are null if the instances do not keep up with the load. A service's drain time lasts until every
 // message from before the end of the outage is handled or parked.
 type RetryRow struct {
 	Name            string    `json:"name"` // current or recommended
 	Instances       int       `json:"instances"`
 	DelaysSeconds   []float64 `json:"delays_seconds"` // further retries use the last
 	Attempts        int       `json:"attempts"`
+	Breaker         bool      `json:"breaker,omitempty"`
 	OrMoreAttempts  bool      `json:"or_more_attempts,omitempty"` // no run saw the service give up, so Attempts and SurvivesSeconds are lower bounds
 	SurvivesSeconds float64   `json:"survives_seconds"`           // the longest outage after which every message has an attempt left
 	Simulated       Figures   `json:"simulated"`

@@ -97,6 +97,9 @@ func (check *Check) SteadyLoad(p *profile.Profile, length, defaultLength time.Du
 func (check *Check) DescribeLoad() string {
 	load := &check.Profile.Load
 	text := fmt.Sprintf("%s for %s", format.Rate(load.Rate), result.DurationText(load.Duration.Seconds()))
+	if len(load.Shape) > 0 {
+		text = "the hardest part of the traffic, with up to " + text
+	}
 	if load.Backlog > 0 {
 		text = fmt.Sprintf("a backlog of %s messages, and %s", format.Count(load.Backlog), text)
 	}
@@ -120,7 +123,10 @@ func (check *Check) MeasuredRows(r *result.Result) []Comparison {
 			Comparison{Name: "sojourn p99", Path: "latency_seconds.sojourn.p99"})
 	}
 	if check.Request.Outage > 0 {
-		rows = append(rows, Comparison{Name: "oldest message", Path: OldestPath}, Comparison{Name: "recovery", Path: "retry_storm.recovery_seconds"})
+		rows = append(rows,
+			Comparison{Name: "oldest message", Path: OldestPath},
+			Comparison{Name: "recovery", Path: RecoveryPath},
+			Comparison{Name: "parked", Path: ParkedPath})
 	}
 	for _, t := range check.Request.SLOs {
 		if !slices.ContainsFunc(rows, func(row Comparison) bool { return row.Path == t.Path }) && t.Word == "" {

@@ -89,12 +89,12 @@ func (check *Check) judgeScaledDown(verification *Verification, r *result.Result
 func (check *Check) judgeObjectives(verification *Verification, r *result.Result) {
 	judged := *r
 	exhausted := Exhausted(r)
-	if len(check.Plan.Retries) > 0 { // a user's service gives no reasons for parking
+	if check.Plan.ChoosesServiceRetries() { // a user's service gives no reasons for parking
 		judged.Messages.Parked = ParkedValid(r)
+		exhausted = ParkedValid(r)
+	}
+	if check.Request.AllowsParkedInOutage() {
 		exhausted = 0
-		if !check.Request.LimitsParked() {
-			exhausted = ParkedValid(r)
-		}
 	}
 	outcomes := check.evaluateObjectives(&judged)
 	verification.Misses = append(check.implicitMisses(r, verification.Rows[0], exhausted), MissedObjectives(outcomes, "measured")...)
@@ -186,7 +186,7 @@ func (p *Plan) adoptVerification(verification *Verification, outcomes []result.T
 
 // markTested removes the warnings about rates that the run has reached.
 func (check *Check) markTested() {
-	reached := check.Request.Rate
+	reached := max(check.Request.Rate, check.Profile.Load.Rate)
 	workers := check.Profile.Workers.Count
 	if check.Profile.Service.Configured() {
 		workers = check.Profile.Service.Count

@@ -17,6 +17,12 @@ const (
 	DrainTimeout    = 12 * time.Hour
 )
 
+// DrainTimeoutFor returns for how long a simulation goes on after its load, so that even the longest retry delay
+// passes a few times.
+func DrainTimeoutFor(longestDelay time.Duration) time.Duration {
+	return max(DrainTimeout, 3*longestDelay)
+}
+
 // MaxAttempts is the maximum of retry.attempts.
 const MaxAttempts = 1000
 
@@ -51,6 +57,9 @@ const (
 	SearchEvents = 2e6
 	FinalEvents  = 12e6
 )
+
+// LongOutage is the length from which the backlog of an outage is so large that fewer events resolve it.
+const LongOutage = time.Hour
 
 // InboxBatch is the inbox.strategy that commits messages in batches.
 const InboxBatch = "batch"

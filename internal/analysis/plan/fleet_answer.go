@@ -45,21 +45,6 @@ func (f *Fleet) Size() *FleetSize {
 	return &f.Sizes[len(f.Sizes)-1]
 }
 
-// Moment is one interval of the scenario.
-type Moment struct {
-	Seconds       float64 `json:"seconds"`
-	RatePerSecond float64 `json:"rate_per_second"`
-	Fixed         State   `json:"fixed"`
-	Scaled        *State  `json:"scaled"` // with Fleet.Scaler
-}
-
-// State has the highest values of an interval.
-type State struct {
-	Instances     int     `json:"instances"`
-	Backlog       float64 `json:"backlog_messages"`
-	OldestSeconds float64 `json:"oldest_age_seconds"`
-}
-
 // Scaler is an autoscaling rule: one instance for every Target messages in the work queue, unacked
 // ones included.
 type Scaler struct {

@@ -22,6 +22,8 @@ func (p *Plan) Headline() string {
 		question += " of " + format.Count(asked.SizeBytes) + " bytes"
 	}
 	switch {
+	case p.Scenario != nil && p.Scenario.Traffic != "":
+		question = p.Scenario.Traffic
 	case asked.Backlog > 0 && asked.RatePerSecond == 0:
 		question = fmt.Sprintf("a backlog of %s messages, and no new ones", format.Count(asked.Backlog))
 	case asked.Backlog > 0:
@@ -34,7 +36,7 @@ func (p *Plan) Headline() string {
 	if asked.OutageSeconds > 0 {
 		question += ", with a " + cmp.Or(asked.OutageOf, OfDatabase) + " outage of " + result.DurationText(asked.OutageSeconds)
 	}
-	if len(p.Retries) > 0 && len(p.Settings) > 0 {
+	if p.ChoosesServiceRetries() && len(p.Settings) > 0 {
 		return question + ": " + p.retryAdvice()
 	}
 	return question + ": " + p.settingsAdvice()
@@ -50,14 +52,30 @@ func (p *Plan) countText() (advice string) {
 	if drain := p.Simulated.DrainSeconds; p.Asked.Backlog > 0 && drain != nil {
 		advice = "drained in " + result.DurationText(*drain) + " with " + advice
 	}
-	return advice
+	return advice + p.retryChanges()
+}
+
+// retryChanges returns what the plan changes in the retries of the built-in workers, with a leading comma, or "".
+func (p *Plan) retryChanges() (text string) {
+	if len(p.Retries) < 2 {
+		return ""
+	}
+	current := &p.Retries[0]
+	planned := &p.Retries[1]
+	if planned.Attempts != current.Attempts || planned.DelaysText() != current.DelaysText() {
+		text = ", " + RetriesText(planned.delayDurations(), planned.Attempts)
+	}
+	if planned.Breaker && !current.Breaker {
+		text += ", and the breaker"
+	}
+	return text
 }
 
 func (p *Plan) settingsAdvice() string {
 	switch advice := p.countText(); {
 	case p.Met && p.Asked.Backlog > 0:
 		return advice
-	case p.Met && len(p.Settings) == 1:
+	case p.Met && len(p.Settings) == 1, p.Met && p.retryChanges() != "":
 		return "use " + advice
 	case p.Met:
 		return "use " + advice + " and " + result.Plural(len(p.Settings)-1, "other setting")

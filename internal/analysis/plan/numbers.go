@@ -51,7 +51,7 @@ func DelayNames(delays []time.Duration) string {
 	return strings.Join(names, ", ")
 }
 
-// RetriesText describes the retry settings of a user's service.
+// RetriesText describes retry settings.
 func RetriesText(delays []time.Duration, attempts int) string {
 	if attempts == 1 {
 		return "no retries"

@@ -19,8 +19,9 @@ const (
 
 // The paths of the figures that show whether a run kept up.
 const (
-	DrainPath   = "backlog.drain_seconds"
-	goodputPath = "rates.applied_per_second"
+	DrainPath    = "backlog.drain_seconds"
+	RecoveryPath = "retry_storm.recovery_seconds"
+	goodputPath  = "rates.applied_per_second"
 )
 
 // AllMet reports whether every objective holds.

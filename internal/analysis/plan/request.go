@@ -28,7 +28,9 @@ type Request struct {
 	Size     int     // body size in bytes
 	Outage   time.Duration
 	OutageOf string // OfDatabase, which is the default, or OfDependency
-	SLOs     []profile.Threshold
+	// Dependency is the fault that says how the dependency of the built-in workers is down, or nil. Its window is ignored.
+	Dependency *profile.Fault
+	SLOs       []profile.Threshold
 	// Arrivals is the arrival process, as in a profile. The default is poisson, because evenly
 	// spaced arrivals hide queueing delay.
 	Arrivals string
@@ -39,19 +41,21 @@ type Request struct {
 	Memory float64   // bytes of memory before a broker's alarm; 0 if unknown
 	Day    []float64 // daily load curve in equal intervals, as fractions of Rate; may be nil
 
-	// For a user's service. Without Day, Peak or Traffic, the rate is constant.
+	// Without Day, Peak or Traffic, the rate is constant.
 	Peak           float64 // rate for PeakFor; Rate comes before and after it
 	PeakFor        time.Duration
 	Traffic        *Traffic
-	StartTime      time.Duration // until a new instance consumes; 0 is a minute
+	StartTime      time.Duration // until a new instance of a user's service consumes; 0 is a minute
 	MaxConnections int           // to the database, of all instances; 0 if unknown
 	Instances      int           // the user's service.count, if it exceeds the maximum of a profile
 
 	Backlog int64         // total messages queued at the start; with a backlog, Rate may be 0
-	Within  time.Duration // maximum drain time, of Backlog or of a service's outage in varying traffic; 0 means no objective
+	Within  time.Duration // maximum drain time, of Backlog or of an outage in varying traffic; 0 means no objective
 
 	KeysSetByUser []string // profile keys, such as "workers.count", that the plan must not change
 	StatedRetries []string // --set arguments for topology.tiers and retry.attempts: the current settings of a user's service, which the plan may replace
+
+	OnStep func(step string) // for progress; may be nil
 }
 
 // SetByUser reports whether the user has set the key, one of its parents, or one of its children.
@@ -70,7 +74,7 @@ func (r *Request) WithoutUserKeys(sets []string) []string {
 // isWithin reports whether path is key or one of its children.
 func isWithin(path, key string) bool { return path == key || strings.HasPrefix(path, key+".") }
 
-// maxOutage bounds a simulation's memory: it keeps ten steps per second for four times the outage.
+// maxOutage is the longest outage that a plan simulates.
 const maxOutage = 24 * time.Hour
 
 // Check returns an error that wraps ErrRequest if no profile could be planned for the request.
@@ -92,7 +96,7 @@ func (r *Request) checkBacklog() error {
 	case r.Backlog < 0 || r.Within < 0:
 		return fmt.Errorf("%w: --backlog and --within must not be negative", ErrRequest)
 	case r.Within > 0 && r.Backlog == 0 && (r.Outage == 0 || !r.HasTraffic()):
-		return fmt.Errorf("%w: --within needs --backlog, or an --outage in the varying traffic of your own service", ErrRequest)
+		return fmt.Errorf("%w: --within needs --backlog, or an --outage in varying traffic", ErrRequest)
 	case r.Backlog > 0 && (r.Outage > 0 || r.HasTraffic() || len(r.SLOs) > 0):
 		return fmt.Errorf("%w: --backlog cannot be combined with --outage, --slo or varying traffic; use --within as its objective", ErrRequest)
 	default:
@@ -104,7 +108,7 @@ func (r *Request) checkBacklog() error {
 func (r *Request) checkKeysSetByUser() error {
 	for _, key := range [][2]string{
 		{"load.rate", "--rate"}, {"load.backlog", "--backlog"}, {"load.mode", "--rate"},
-		{"load.shape", "--day or, for a service, --traffic"}, {"faults", "--outage"}, {"thresholds", "--slo"},
+		{"load.shape", "--peak, --day or --traffic"}, {"faults", "--outage"}, {"thresholds", "--slo"},
 	} {
 		if r.SetByUser(key[0]) {
 			return fmt.Errorf("%w: the plan sets %s itself; use %s, or --predict for a whole profile", ErrRequest, key[0], key[1])
@@ -142,3 +146,33 @@ func (r *Request) HasTraffic() bool { return r.Peak > 0 || r.Day != nil || r.Tra
 func (r *Request) LimitsParked() bool {
 	return slices.ContainsFunc(r.SLOs, func(t profile.Threshold) bool { return t.Path == ParkedPath })
 }
+
+// AgeObjective returns the lowest limit on the oldest age, in seconds, or 0.
+func (r *Request) AgeObjective() (limit float64) {
+	for _, t := range r.SLOs {
+		if t.Path == OldestPath && (t.Op == "<" || t.Op == "<=") {
+			limit = min(cmp.Or(limit, t.Value), t.Value)
+		}
+	}
+	return limit
+}
+
+// CheckTrafficObjectives rejects the objectives that would depend on how much quiet traffic is simulated.
+func (r *Request) CheckTrafficObjectives() error {
+	for _, t := range r.SLOs {
+		if t.Path != OldestPath && t.Path != ParkedPath {
+			return fmt.Errorf("%w: for varying traffic, --slo takes %s and %s, not %s", ErrRequest, OldestPath, ParkedPath, t.Path)
+		}
+	}
+	return nil
+}
+
+// ReportStep passes what is simulated next to OnStep, if that is set.
+func (r *Request) ReportStep(step string) {
+	if r.OnStep != nil {
+		r.OnStep(step)
+	}
+}
+
+// AllowsParkedInOutage reports whether an objective decides how many messages may run out of retries.
+func (r *Request) AllowsParkedInOutage() bool { return r.Outage > 0 && r.LimitsParked() }

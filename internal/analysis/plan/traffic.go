@@ -1,7 +1,6 @@
 package plan
 
 import (
-	"cmp"
 	"fmt"
 	"math"
 	"slices"
@@ -182,108 +181,6 @@ func (t Traffic) Extremes() (lowest, highest float64) {
 	return lowest, highest
 }
 
-// Resolution of the search for the worst moment.
-const (
-	fluidSteps   = 2000
-	fluidMoments = 250
-)
-
-// WorstMoments returns the start times, no later than last, at which an outage does the most harm.
-// The first gives the largest total wait. A second is added if another start gives a clearly older
-// message. All times are in seconds.
-//
-// It treats the messages as a fluid that leaves a FIFO queue at the given capacity.
-func (t Traffic) WorstMoments(capacity, outage, last float64) []float64 {
-	step := t.End() / fluidSteps
-	arrived := make([]float64, fluidSteps+1)
-	for i := range arrived {
-		arrived[i] = t.Before(float64(i) * step)
-	}
-	var harms []outageHarm
-	for _, from := range t.candidateOutageStarts(outage, last) {
-		harms = append(harms, outageHarm{from: from})
-	}
-	// All outages advance together, so that the CPU overlaps their calculations.
-	for i := 1; i <= fluidSteps; i++ {
-		now := float64(i) * step
-		for j := range harms {
-			h := &harms[j]
-			down := 0.0
-			if now > h.from && now-step < h.from+outage {
-				down = max(0, min(now, h.from+outage)-max(now-step, h.from))
-			}
-			h.advance(arrived[:i+1], capacity*(step-down))
-		}
-	}
-	longest := slices.MaxFunc(harms, func(a, b outageHarm) int { return cmp.Compare(a.waits, b.waits) })
-	oldest := slices.MaxFunc(harms, func(a, b outageHarm) int { return cmp.Compare(a.ageSteps, b.ageSteps) })
-	if oldest.ageSteps > longest.ageSteps+1 { // one step is rounding
-		return []float64{longest.from, oldest.from}
-	}
-	return []float64{longest.from}
-}
-
-// outageHarm is the state of the fluid queue for one start of the outage.
-type outageHarm struct {
-	from       float64 // start of the outage, in seconds
-	done       float64 // messages that have left the queue
-	oldestStep int     // step in which the oldest waiting message arrived
-	ageSteps   int     // largest age of a message so far
-	waits      float64 // sum of the waiting messages over all steps so far
-}
-
-// advance adds a step in which up to handled messages leave the queue. arrived has the number of
-// messages before each step, and ends with that after this one.
-func (h *outageHarm) advance(arrived []float64, handled float64) {
-	now := len(arrived) - 1
-	h.done = min(arrived[now], h.done+handled)
-	for h.oldestStep < now && arrived[h.oldestStep+1] <= h.done {
-		h.oldestStep++
-	}
-	h.ageSteps = max(h.ageSteps, now-h.oldestStep)
-	h.waits = h.waits + arrived[now] - h.done
-}
-
-// candidateOutageStarts returns the start times that WorstMoments tries: evenly spaced ones, the
-// start of each step if there are few steps, and the step at which the most messages would arrive
-// during the outage.
-func (t Traffic) candidateOutageStarts(outage, last float64) (times []float64) {
-	for i := range fluidMoments {
-		times = append(times, last*float64(i)/fluidMoments)
-	}
-	starts := t.stepStarts[:stepOf(t.stepStarts, last)+1]
-	if len(starts) <= fluidMoments {
-		times = append(times, starts...)
-	}
-	return append(times, slices.MaxFunc(starts, func(a, b float64) int { return cmp.Compare(t.Between(a, a+outage), t.Between(b, b+outage)) }))
-}
-
-// Backlog describes the queue that builds up if traffic is handled in order at a fixed capacity.
-type Backlog struct {
-	Largest   float64 // messages, including an allowance for the smoothing of a recording
-	LargestAt float64 // time of the largest backlog, in seconds
-	Since     float64 // time at which that backlog began to build up
-	AtEnd     float64 // messages left when the traffic ends
-}
-
-// BacklogAt calculates the backlog step by step, so that it misses no burst.
-func (t Traffic) BacklogAt(capacity float64) (b Backlog) {
-	emptyAt := 0.0
-	for i := range len(t.stepStarts) - 1 {
-		if b.AtEnd == 0 {
-			emptyAt = t.stepStarts[i]
-		}
-		b.AtEnd = max(0, b.AtEnd+(t.rateOf(i)-capacity)*(t.stepStarts[i+1]-t.stepStarts[i]))
-		if b.AtEnd > b.Largest {
-			b.Largest = b.AtEnd
-			b.LargestAt = t.stepStarts[i+1]
-			b.Since = emptyAt
-		}
-	}
-	b.Largest += 2 * t.smoothingError // the steps may have too many messages before a burst, and too few after it
-	return b
-}
-
 // ShortestStep returns the seconds of the shortest step.
 func (t Traffic) ShortestStep() float64 {
 	shortest := t.End()
@@ -291,4 +188,23 @@ func (t Traffic) ShortestStep() float64 {
 		shortest = min(shortest, t.stepStarts[i+1]-t.stepStarts[i])
 	}
 	return shortest
+}
+
+// Cut returns the traffic between two times, given in seconds.
+func (t Traffic) Cut(from, to float64) (part Traffic) {
+	for i := stepOf(t.stepStarts, from); i < len(t.stepStarts)-1 && t.stepStarts[i] < to; i++ {
+		part.Add(t.rateOf(i), min(to, t.stepStarts[i+1])-max(from, t.stepStarts[i]))
+	}
+	return part
+}
+
+// Levels returns the traffic between two times as Load.Levels, in shares of a rate.
+func (t Traffic) Levels(from, to, rate float64) (levels []float64) {
+	const steps = 100 // the most that a profile may have
+	width := (to - from) / steps
+	for i := range steps {
+		mean := t.Between(from+float64(i)*width, from+float64(i+1)*width)
+		levels = append(levels, math.Round(1e4*mean/rate)/1e4)
+	}
+	return levels
 }

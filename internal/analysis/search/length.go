@@ -36,11 +36,7 @@ type Fixed struct{ Duration, Warmup bool }
 
 // handlerTime returns the mean service time, from the profile or the first run. It is 0 if unknown.
 func (rt Rate) handlerTime() time.Duration {
-	s := rt.Profile.Workers.Service
-	if s.Distribution == "uniform" {
-		return max(rt.firstRunHandlerTime, (s.Min+s.Max)/2)
-	}
-	return max(rt.firstRunHandlerTime, s.Mean)
+	return max(rt.firstRunHandlerTime, rt.Profile.Workers.Service.MeanTime())
 }
 
 // neededDuration returns the load duration that a rate needs, without any upper limit.

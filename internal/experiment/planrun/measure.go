@@ -65,7 +65,7 @@ func (pr *prober) nextProbe(p *profile.Profile) *plan.Probe {
 	if p.Service.Configured() {
 		return userservice.NextProbe(p, pr.runs, pr.planner.service)
 	}
-	return builtin.NextProbe(pr.runs)
+	return builtin.NextProbe(&pr.planner.Request, p, pr.runs)
 }
 
 // readProfile reads the profile, and refuses a question that no run could answer.
@@ -91,6 +91,7 @@ func (pr *prober) readProfile(ctx context.Context, sets []string) (*profile.Prof
 		key, _, _ := strings.Cut(set, "=")
 		pl.Request.KeysSetByUser = append(pl.Request.KeysSetByUser, key)
 	}
+	pl.takeDependency(p)
 	if p.Service.Configured() {
 		err = userservice.CheckRequest(&pl.Request, p)
 	} else {
@@ -115,7 +116,7 @@ func (pr *prober) profileOf(sets []string) (*profile.Profile, error) {
 // them. The profiles of the runs already have the others.
 func (pr *prober) planSets() []string {
 	if !pr.runs[0].Profile.Service.Configured() {
-		return pr.planner.userSets
+		return slices.DeleteFunc(slices.Clone(pr.planner.userSets), isAboutFaults)
 	}
 	return slices.DeleteFunc(slices.Clone(pr.planner.userSets), func(set string) bool {
 		key, _, _ := strings.Cut(set, "=")
@@ -132,7 +133,10 @@ func (pr *prober) runProbe(ctx context.Context, probe *plan.Probe) error {
 	}
 	dir := filepath.Join(pr.planner.Dir, freeRunName(pr.planner.Dir, "run"))
 	res, err := compare.ReadOrRun(ctx, dir, "", func(ctx context.Context, dir string) (*result.Result, error) {
-		const usualRuns = 4 // only for the progress bar
+		usualRuns := 1 // only for the progress bar
+		if p.Service.Configured() {
+			usualRuns = 4
+		}
 		n := len(pr.runs)
 		left := time.Duration(max(1, usualRuns-n)) * (p.Load.Warmup + p.Load.Duration + runOverhead)
 		pr.runner.Panel.BeginStep(fmt.Sprintf("run %d: measuring %s", n+1, probe.Purpose), n, max(usualRuns, n+1), left)

@@ -6,6 +6,7 @@ package planrun
 import (
 	"context"
 	"errors"
+	"io"
 	"slices"
 	"strings"
 
@@ -21,8 +22,9 @@ import (
 
 // Planner makes one plan. Set Request and Dir, and call FromRuns or Measure, which set Plan and Base.
 type Planner struct {
-	Request plan.Request
-	Dir     string // output directory
+	Request  plan.Request
+	Dir      string    // output directory
+	Progress io.Writer // gets a line now and then while a simulation takes long
 
 	Plan            *plan.Plan
 	Base            *Base
@@ -81,7 +83,7 @@ func (pl *Planner) UnmeasuredKeys() []string {
 
 // Predict returns what the model, calibrated by the runs below the directories of from, predicts for a
 // profile with --set arguments.
-func Predict(from []string, name string, sets []string) (*builtin.Forecast, error) {
+func Predict(from []string, name string, sets []string, progress io.Writer) (*plan.Prediction, error) {
 	runs, _, err := readRuns(from)
 	if err != nil {
 		return nil, err
@@ -94,11 +96,12 @@ func Predict(from []string, name string, sets []string) (*builtin.Forecast, erro
 	if err != nil {
 		return nil, err
 	}
+	defer startProgress(progress).stop()
 	forecast, err := builtin.Predict(p, calibration, plan.FinalEvents)
 	if err != nil {
 		return nil, planError(err)
 	}
-	return forecast, nil
+	return forecast.Prediction(p), nil
 }
 
 // planError attaches an exit code to an error. Missing measurements make the plan undecided;

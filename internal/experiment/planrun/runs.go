@@ -67,6 +67,13 @@ func (pl *Planner) computePlan(runs []plan.Run, sets []string) (err error) {
 	if err := pl.Base.completeRequest(&pl.Request); err != nil {
 		return exit.Usage(err)
 	}
+	pl.takeDependency(pl.Base.Profile)
+	for _, r := range runs {
+		pl.takeDependency(r.Profile)
+	}
+	progress := startProgress(pl.Progress)
+	defer progress.stop()
+	pl.Request.OnStep = progress.setStep
 	if p := pl.Base.Profile; p.Service.Configured() {
 		if pl.service, err = userservice.Build(pl.Request, p, runs); err == nil {
 			pl.Plan = pl.service.Plan
@@ -82,6 +89,22 @@ func (pl *Planner) computePlan(runs []plan.Run, sets []string) (err error) {
 	}
 	return nil
 }
+
+// takeDependency takes from a profile how the dependency of the built-in workers is down, unless that is known. So
+// for such an outage, --set may describe a fault.
+func (pl *Planner) takeDependency(p *profile.Profile) {
+	req := &pl.Request
+	if req.OutageOf != plan.OfDependency || p.Service.Configured() {
+		return
+	}
+	req.KeysSetByUser = slices.DeleteFunc(slices.Clone(req.KeysSetByUser), isAboutFaults)
+	if i := slices.IndexFunc(p.Faults, profile.Fault.HitsHandlers); i >= 0 && req.Dependency == nil {
+		req.Dependency = &p.Faults[i]
+	}
+}
+
+// isAboutFaults takes a key, or an argument of --set.
+func isAboutFaults(set string) bool { return strings.HasPrefix(set, "faults") }
 
 func busyOf(runs []plan.Run) compare.Busy {
 	results := make([]*result.Result, len(runs))

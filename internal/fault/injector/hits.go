@@ -155,7 +155,7 @@ func (r *Runner) prolong(entries []fault.Entry) {
 // liveKinds are the faults that a stalled load or consumer can miss, and whose evidence grows while they last.
 // That of the others is read at their end, or needs no traffic.
 var liveKinds = []string{
-	profile.FaultWorkersFail, profile.FaultPoolSqueeze, profile.FaultBindingRemoved,
+	profile.FaultWorkersFail, profile.FaultWorkersSlow, profile.FaultPoolSqueeze, profile.FaultBindingRemoved,
 	profile.FaultDelay, profile.FaultJitter, profile.FaultBandwidth,
 	profile.FaultDependencyDown, profile.FaultLostResponse,
 }

@@ -58,6 +58,7 @@ var builders = map[string]func(*Runner, profile.Fault) fault.Fault{
 	profile.FaultQueueFull:       func(r *Runner, f profile.Fault) fault.Fault { return r.blockQueues(f, admin.WorkQueues) },
 
 	profile.FaultWorkersFail:   (*Runner).workersFail,
+	profile.FaultWorkersSlow:   (*Runner).workersSlow,
 	profile.FaultWorkersKill:   (*Runner).workersKill,
 	profile.FaultWorkersFreeze: (*Runner).workersFreeze,
 }

@@ -8,19 +8,29 @@ import (
 	"spillway/internal/profile"
 	"spillway/internal/settings"
 	"spillway/workers"
+	"spillway/workers/service"
 )
 
 // workersFail makes handlers simulate failures during the fault.
 func (r *Runner) workersFail(f profile.Fault) fault.Fault {
-	fractions := settings.Shares(f.Fail)
+	return r.overrideShares(f.Kind, settings.Shares(f.Fail), profile.CounterSimulatedFailures)
+}
+
+// workersSlow makes handlers take longer during the fault.
+func (r *Runner) workersSlow(f profile.Fault) fault.Fault {
+	return r.overrideShares(f.Kind, settings.SharesDuring(&f, &r.Profile.Workers), profile.CounterCallsSlowed)
+}
+
+// overrideShares returns a fault that replaces the handlers' failure model.
+func (r *Runner) overrideShares(kind string, fractions service.Shares, counter profile.Counter) fault.Fault {
 	return &fault.HeldFault{
-		Name: f.Kind,
+		Name: kind,
 		Hold: func(context.Context) (func(context.Context) error, error) {
 			r.workers.Fail(fractions)
 			return func(context.Context) error { r.workers.Heal(); return nil }, nil
 		},
 		Counters: func() []fault.Evidence {
-			return []fault.Evidence{{Name: profile.CounterSimulatedFailures, Value: float64(r.workers.SimulatedFailures())}}
+			return []fault.Evidence{{Name: counter, Value: float64(r.workers.SimulatedFailures())}}
 		},
 	}
 }

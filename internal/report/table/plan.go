@@ -13,7 +13,7 @@ import (
 
 // Expected returns the table of predictions with its header row, or nil if there are none.
 func Expected(p *plan.Plan) [][]string {
-	if len(p.Retries) > 0 || p.Fleet != nil {
+	if p.ChoosesServiceRetries() || p.Fleet != nil {
 		return nil // see Retries and Fleet
 	}
 	rows := [][]string{{"Expected", "simulated", "analytical", "if " + format.Percent(p.Certainty.Margin) + " slower"}}
@@ -110,7 +110,7 @@ func DayCells(h plan.DayInterval, percent func(float64) string) []string {
 	return []string{start, result.NumberText(h.RatePerSecond), percent(h.Utilisation), strconv.Itoa(h.Workers), result.DurationText(h.OldestSeconds)}
 }
 
-// Retries returns the figures of a user's service in an outage, with a header row and a column for
+// Retries returns the figures of an outage, with a header row and a column for
 // each choice of settings. It returns nil for other plans.
 func Retries(p *plan.Plan) [][]string {
 	if len(p.Retries) == 0 {
@@ -130,19 +130,32 @@ func Retries(p *plan.Plan) [][]string {
 		})
 	}
 	add("Retries", func(r *plan.RetryRow) string {
-		if r.Instances != p.Retries[0].Instances {
+		switch {
+		case p.Scenario != nil:
+			return r.Name + ", " + result.Plural(r.Instances, "worker")
+		case r.Instances != p.Retries[0].Instances:
 			return r.Name + ", " + result.Plural(r.Instances, "instance")
+		default:
+			return r.Name
 		}
-		return r.Name
 	})
 	add("delays", func(r *plan.RetryRow) string { return cmp.Or(r.DelaysText(), "none") })
 	add("attempts", (*plan.RetryRow).AttemptsText)
-	add("outage survived", (*plan.RetryRow).SurvivesText)
+	switch {
+	case p.Scenario == nil:
+		add("outage survived", (*plan.RetryRow).SurvivesText)
+	case p.Retries[len(p.Retries)-1].Breaker:
+		add("breaker", func(r *plan.RetryRow) string { return map[bool]string{true: "on", false: "off"}[r.Breaker] })
+	default: // jitter and slow calls change which outage that survives
+		add("sum of the delays", (*plan.RetryRow).SurvivesText)
+	}
 	figure(oldestRow, result.DurationText, func(f *plan.Figures) *float64 { return f.OldestAgeMaxSeconds })
 	figure(stormRow, format.Count[float64], func(f *plan.Figures) *float64 { return f.PeakReturnsPerSecond })
-	figure("drain time", result.DurationText, func(f *plan.Figures) *float64 { return f.DrainSeconds })
+	figure(drainRow, result.DurationText, func(f *plan.Figures) *float64 { return f.DrainSeconds })
 	figure(parkedRow, format.Count[float64], func(f *plan.Figures) *float64 { return f.Parked })
-	figure("parked per day", perDayText, func(f *plan.Figures) *float64 { return f.ParkedPerDay })
+	if p.Scenario == nil || p.Simulated.ParkedPerDay != nil {
+		figure("parked per day", perDayText, func(f *plan.Figures) *float64 { return f.ParkedPerDay })
+	}
 	return withMeasured(rows, p.Verification)
 }
 
@@ -150,6 +163,7 @@ func Retries(p *plan.Plan) [][]string {
 const (
 	oldestRow = "oldest-message age"
 	stormRow  = "peak retries/s"
+	drainRow  = "drain time"
 	parkedRow = "parked by outage"
 )
 
@@ -165,6 +179,8 @@ func withMeasured(rows [][]string, v *plan.Verification) [][]string {
 			cells[oldestRow] = Or("-", c.Measured, result.DurationText)
 		case plan.StormPath:
 			cells[stormRow] = Or("-", c.Measured, format.Count[float64])
+		case plan.RecoveryPath:
+			cells[drainRow] = Or("-", c.Measured, result.DurationText)
 		case plan.ParkedPath:
 			cells[parkedRow] = Or("-", c.Measured, format.Count[float64])
 		}

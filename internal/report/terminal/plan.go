@@ -39,16 +39,17 @@ func PlanScreen(p *plan.Plan, run *result.Result, columns int) Screen {
 	}
 	retries := table.Retries(p)
 	s.Fields = slices.Concat(tableFields(drainTable(p), minDrainRows, columns, 3, 2), wholeTable(retries, columns), s.Fields, []Field{
+		wholeField("Outage", 2, outageText(p)),
 		wholeField("Why", 3, append(p.OtherMisses(), p.Undecided)...),
 		listField("Objectives", 2, objectiveTexts(p)...),
-		listField("Settings", 5, settingsText(p)),
+		{Label: "Settings", Text: settingsText(p), Lines: 5, Whole: len(p.Retries) > 0},
 		listField("Instances", 0, instanceTexts(p)...),
 		figuresField(p),
 		wholeField("Headroom", 2, table.HeadroomTexts(p)...),
 		listField("Demand", 0, table.DemandText(p)),
 		listField("Day", 0, dayText(p)),
 		listField("Limit", 0, limitTexts(p)...),
-		listField("Confidence", 2, confidenceText(p)),
+		confidenceField(p),
 		wholeField("Not checked", 2, planUnchecked(p, unusable)...),
 		notesField(p, notes),
 	})
@@ -64,9 +65,9 @@ func wholeTable(rows [][]string, columns int) []Field {
 	return fields
 }
 
-// notesField does not cut the notes on a user's service, which qualify the advice.
+// notesField does not cut the notes on a user's service or on an outage, which qualify the advice.
 func notesField(p *plan.Plan, notes []string) Field {
-	if len(p.Instances) > 0 {
+	if len(p.Instances) > 0 || len(p.Retries) > 0 {
 		return wholeField("Notes", 2, notes...)
 	}
 	return listField("Notes", 1, notes...)
@@ -122,18 +123,21 @@ func objectiveTexts(p *plan.Plan) []string {
 }
 
 func settingsText(p *plan.Plan) string {
-	if len(p.Retries) > 0 {
+	if p.ChoosesServiceRetries() {
 		return "" // their table has them
 	}
 	var words []string
 	for _, s := range p.Settings {
-		if s.Path == "" {
+		inTable := slices.Contains([]string{"workers.count", "topology.tiers", "retry.attempts", "workers.breaker.enabled"}, s.Path)
+		switch isShown := inTable || s.Value == s.Current; {
+		case s.Path == "":
 			words = append(words, s.Value+";")
-		} else {
+		case len(p.Retries) > 0 && isShown:
+		default:
 			words = append(words, profile.ShellWord(s.Path+"="+s.Value))
 		}
 	}
-	if p.Connections != nil {
+	if p.Connections != nil && len(p.Retries) == 0 {
 		words = append(words, "(database connections: "+p.ConnectionsText()+")")
 	}
 	return strings.Join(words, " ")
@@ -168,7 +172,7 @@ func figuresField(p *plan.Plan) Field {
 		}
 	}
 	for i, row := range table.Expected(p) {
-		if i > 0 && row[1] != "-" && row[1] != "0" {
+		if i > 0 && len(p.Retries) == 0 && row[1] != "-" && row[1] != "0" {
 			figures = append(figures, row[0]+" "+row[1])
 		}
 	}
@@ -189,6 +193,19 @@ func limitTexts(p *plan.Plan) []string {
 		return table.Alarms(p.Alarms)
 	}
 	return append([]string{"above " + format.Rate(p.Limits[0].RatePerSecond) + ", " + p.Limits[0].What}, table.Alarms(p.Alarms)...)
+}
+
+// confidenceField is never cut if two estimates disagree.
+func confidenceField(p *plan.Plan) Field {
+	disagrees := slices.ContainsFunc(p.Differences, func(text string) bool { return slices.Contains(p.Certainty.Reasons, text) })
+	return Field{Label: "Confidence", Text: confidenceText(p), Lines: 2, Whole: disagrees}
+}
+
+func outageText(p *plan.Plan) string {
+	if p.Scenario == nil {
+		return ""
+	}
+	return p.Scenario.Outage
 }
 
 func confidenceText(p *plan.Plan) string {

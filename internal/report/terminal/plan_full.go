@@ -76,6 +76,9 @@ func (w *planWriter) writeVerdict(p *plan.Plan) {
 	if p.Met && len(p.Objectives) == 0 && p.Asked.Backlog == 0 {
 		w.line("  The objective is to keep up with the load; add a latency objective with --slo.")
 	}
+	if outage := outageText(p); outage != "" {
+		w.line("In the outage, %s.", outage)
+	}
 	w.line("Confidence: %s", p.Certainty.Level)
 	for _, reason := range p.Certainty.Reasons {
 		w.line("  - %s", format.Names(reason))

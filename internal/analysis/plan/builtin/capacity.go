@@ -89,9 +89,15 @@ func (pl *planner) handlerCount() int {
 	return pl.planned.Workers.Count * pl.planned.Workers.Concurrency
 }
 
-// handlerSeconds returns the mean service time: handler work plus database time.
+// handlerSeconds returns the mean service time: handler work plus database time, or the time of a failure.
 func (pl *planner) handlerSeconds() float64 {
-	return meanWorkTime(pl.planned) + pl.calibration.Database.Mean().Seconds()
+	usual := meanWorkTime(pl.planned) + pl.calibration.Database.Mean().Seconds()
+	fail := &pl.planned.Workers.Fail
+	if fail.Time == 0 {
+		return usual
+	}
+	share := fail.Transient + fail.Unknown + fail.Permanent
+	return (1-share)*usual + share*min(fail.Time, pl.planned.Workers.HandlerTimeout).Seconds()
 }
 
 // databaseConnections returns how many connections the handlers of all queues open to one database.

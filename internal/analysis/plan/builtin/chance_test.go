@@ -36,7 +36,7 @@ func TestAPlanSaysWhatARunShows(t *testing.T) {
 			c := from(t, settings(t), "one")
 			c.Stalls = sim.Stalls{Lengths: sim.Times{30 * time.Millisecond, 90 * time.Millisecond}, Between: 8 * time.Second}
 			f := must.Get(builtin.Predict(p, c, plan.FinalEvents))(t)
-			told := map[string]builtin.Measure{}
+			told := map[string]plan.Measure{}
 			for _, m := range f.Measures() {
 				told[m.Path] = m
 			}
@@ -68,7 +68,7 @@ func otherRuns(t *testing.T, p *profile.Profile, c *builtin.Calibration) (runs [
 
 // unlike counts the runs that miss the prediction: more than 15 % from a number, or outside a
 // range.
-func unlike(runs []*result.Result, path string, m builtin.Measure, known bool) (wrong int) {
+func unlike(runs []*result.Result, path string, m plan.Measure, known bool) (wrong int) {
 	from, to := m.Range()
 	if from == to {
 		from, to = 0.85*from, 1.15*to
@@ -84,7 +84,7 @@ func unlike(runs []*result.Result, path string, m builtin.Measure, known bool) (
 func TestAMeasureIsToldAsOneNumberOrTwoEnds(t *testing.T) {
 	t.Parallel()
 	end := func(x float64) *float64 { return &x }
-	for want, m := range map[string]builtin.Measure{
+	for want, m := range map[string]plan.Measure{
 		"20.0 s":           {Value: 20},
 		"10.0 s":           {Value: 10, Least: end(9), Greatest: end(11)},
 		"8.00 s to 11.0 s": {Value: 10, Least: end(8), Greatest: end(11)},

@@ -15,37 +15,80 @@ import (
 
 // fillPlan fills in the predictions for the chosen settings.
 func (pl *planner) fillPlan() error {
+	pl.req.ReportStep("the limits of the chosen settings")
 	answer := pl.plan
 	answer.Objectives = pl.judgeObjectives(pl.forecast)
+	if !answer.Met && len(answer.OtherMisses()) == 0 {
+		answer.Misses = append(answer.Misses, pl.whyMissed())
+	}
 	formulas, err := pl.formulaFigures()
 	if err != nil {
 		return err
 	}
-	answer.Simulated = pl.simulatedFigures(pl.forecast)
+	answer.Simulated, answer.Least, answer.Greatest = pl.figureRange(pl.forecast)
 	answer.Formulas = formulas
-	if f := pl.forecast; f.Min != nil {
-		answer.Least = pl.simulatedFigures(&Forecast{Result: f.Min, Outcome: f.Outcome})
-		answer.Greatest = pl.simulatedFigures(&Forecast{Result: f.Max, Outcome: f.Outcome})
-	}
-	answer.Differences = formulaDisagreements(answer)
+	doubts := addDisagreements(answer)
 	if pl.planned.NeedsDatabase() {
 		answer.Connections = new(pl.databaseConnections())
 	}
 	slow := pl.pessimisticCase()
-	worse, err := simulateRuns(slow.planned, slow.calibration, plan.SearchEvents, minRuns) // a few runs suffice for the median
+	worse, err := slow.simulate(plan.SearchEvents, minRuns) // a few runs suffice for the median
 	if err != nil {
 		return err
 	}
 	answer.Pessimistic = slow.simulatedFigures(worse)
-	pl.addCertainty(pl.forecast)
+	pl.addCertainty(pl.forecast, doubts)
 	pl.addAlarms()
-	return errors.Join(pl.addLimits(), pl.addVariants(), pl.addDay(), pl.addDrainTable())
+	return errors.Join(pl.addScenario(), pl.addLimits(), pl.addVariants(), pl.addDay(), pl.addDrainTable())
 }
 
 // diskBytes returns the bytes that a backlog occupies on one node, summed over all stacks (broker and
 // database pairs).
 func (pl *planner) diskBytes(backlog float64) *float64 {
 	return result.Number(backlog*float64(pl.req.Size+plan.MessageOverheadBytes) + float64(pl.plan.Asked.Stacks)*plan.BrokerLogBytes)
+}
+
+// figureRange returns the median figures, and their range if several runs were simulated.
+func (pl *planner) figureRange(f *Forecast) (median, least, greatest plan.Figures) {
+	figuresOf := func(r *result.Result) plan.Figures {
+		if r == nil {
+			return plan.Figures{}
+		}
+		other := *f
+		other.Result = r
+		return pl.simulatedFigures(&other)
+	}
+	return figuresOf(f.Result), figuresOf(f.Min), figuresOf(f.Max)
+}
+
+// parkedByOutage returns the parked messages of all queues, less those that the load would park anyway.
+func (pl *planner) parkedByOutage(f *Forecast) float64 {
+	if pl.req.Outage == 0 {
+		return 0
+	}
+	fail := &pl.planned.Workers.Fail
+	messages := &f.Result.Messages
+	parked := messages.Parked
+	if fail.Permanent+fail.Unknown > 0 {
+		parked = plan.Exhausted(f.Result)
+	}
+	byChance := float64(messages.Offered-parked) * math.Pow(fail.Transient, float64(pl.planned.Retry.Attempts))
+	return max(0, math.Round(pl.totalQueues()*(float64(parked)-byChance)))
+}
+
+// outageDrain returns the seconds that the workers take to recover from the outage, or nil. In varying traffic,
+// the time before it is no baseline, so they have recovered once its messages are finished and none is ready.
+func (pl *planner) outageDrain(f *Forecast) *float64 {
+	if !varies(&pl.req) {
+		return f.Result.RetryStorm.RecoverySeconds
+	}
+	end := f.outageEnd()
+	for _, step := range f.Outcome.Steps {
+		if step.At-step.Age > end && step.Ready == 0 {
+			return result.Seconds(step.At - end)
+		}
+	}
+	return nil
 }
 
 // simulatedFigures extracts the plan's predictions from the forecast of one queue, and scales
@@ -57,21 +100,22 @@ func (pl *planner) simulatedFigures(f *Forecast) plan.Figures {
 		return pl.backlogFigures(pl.drainTime(f))
 	}
 	figures := plan.Figures{
-		Utilisation:         result.Number(pl.utilisationAt(pl.planned.Load.Rate)),
+		Utilisation:         result.Number(pl.utilisationAt(pl.highestRate() / queues)),
 		OldestAgeMaxSeconds: &r.OldestAge.Unsettled.Max,
 		Parked:              result.Number(float64(r.Messages.Parked) * queues),
-		DrainSeconds:        r.RetryStorm.RecoverySeconds,
 	}
 	if pl.planned.Workers.Fail.Transient > 0 {
 		figures.ParkedPerDay = result.Number(queues * pl.parkedPerDay())
 	}
-	if r.Latency.Sojourn != nil {
+	if r.Latency.Sojourn != nil && !varies(&pl.req) {
 		figures.SojournP99Seconds = &r.Latency.Sojourn.P99
 	}
 	if pl.req.Outage == 0 {
 		return figures
 	}
-	end := levelsAt(f.Outcome, pl.planned.Load.Warmup+plan.BeforeOutage+pl.req.Outage)
+	figures.Parked = result.Number(pl.parkedByOutage(f))
+	figures.DrainSeconds = pl.outageDrain(f)
+	end := levelsAt(f.Outcome, f.outageEnd())
 	backlog := float64(end.Ready+end.Unacked+end.Waiting) * queues
 	figures.BacklogMessages = &backlog
 	figures.DiskBytes = pl.diskBytes(backlog)
@@ -85,6 +129,9 @@ func (pl *planner) simulatedFigures(f *Forecast) plan.Figures {
 func (pl *planner) formulaFigures() (plan.Figures, error) {
 	if pl.req.Backlog > 0 {
 		return pl.backlogFigures(result.Number(pl.fluidDrain(float64(pl.req.Backlog) / pl.totalQueues()))), nil
+	}
+	if !pl.formulasApply() {
+		return plan.Figures{}, nil
 	}
 	rate := pl.planned.Load.Rate
 	outage := pl.req.Outage.Seconds()
@@ -126,6 +173,15 @@ func (pl *planner) formulaFigures() (plan.Figures, error) {
 	return figures, nil
 }
 
+// formulasApply reports whether the rate is constant, and an outage delays every message, without holding
+// its handler or parking it.
+func (pl *planner) formulasApply() bool {
+	if varies(&pl.req) || pl.req.Outage == 0 {
+		return !varies(&pl.req)
+	}
+	return pl.outageFailsEveryCall() && !holdsCalls(&pl.req) && pl.parkedByOutage(pl.forecast) == 0
+}
+
 // handlerTimes returns the distribution of service times: handler work plus database time.
 func (pl *planner) handlerTimes() (sim.Times, error) {
 	times, err := workSamples(pl.planned, sim.TimesLevels)
@@ -138,10 +194,9 @@ func (pl *planner) handlerTimes() (sim.Times, error) {
 	return times, nil
 }
 
-// maxFailureRate returns the maximum failed attempts per second of one queue while the database is
-// down.
+// maxFailureRate returns the maximum failed attempts per second of one queue in the outage.
 func (pl *planner) maxFailureRate() float64 {
-	return float64(pl.handlerCount()) / (meanWorkTime(pl.planned) + max(plan.MinCallTime, pl.calibration.Confirm).Seconds())
+	return float64(pl.handlerCount()) / (pl.callSecondsInOutage() + max(plan.MinCallTime, pl.calibration.Confirm).Seconds())
 }
 
 // maxDeadLetterRate returns the maximum messages per second that one retry tier can dead-letter.
@@ -157,10 +212,9 @@ func (pl *planner) maxDeadLetterRate() float64 {
 // exceeds the expected error of either.
 const disagreementFactor = 1.3
 
-// formulaDisagreements lists the figures for which the formulas disagree with the whole simulated
-// range.
-func formulaDisagreements(p *plan.Plan) []string {
-	out := []string{}
+// addDisagreements lists the figures for which the formulas disagree with the whole simulated
+// range. It returns those in which the formulas are the worse, since the plan rests on the simulation.
+func addDisagreements(p *plan.Plan) (doubts []string) {
 	for _, row := range []struct {
 		what  string
 		value func(*plan.Figures) *float64
@@ -177,10 +231,14 @@ func formulaDisagreements(p *plan.Plan) []string {
 			continue
 		}
 		from, to := plan.ReportedRange(*simulated, row.value(&p.Least), row.value(&p.Greatest))
-		if *formula > disagreementFactor*to || from > disagreementFactor**formula {
-			out = append(out, fmt.Sprintf("%s is %s in the simulation and %s by queueing formulas",
-				row.what, plan.RangeText(from, to, row.show), row.show(*formula)))
+		text := fmt.Sprintf("%s is %s in the simulation and %s by queueing formulas", row.what, plan.RangeText(from, to, row.show), row.show(*formula))
+		isWorse := *formula > disagreementFactor*to
+		if isWorse || from > disagreementFactor**formula {
+			p.Differences = append(p.Differences, text)
+		}
+		if isWorse {
+			doubts = append(doubts, text)
 		}
 	}
-	return out
+	return doubts
 }

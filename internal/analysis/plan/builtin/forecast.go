@@ -11,6 +11,7 @@ import (
 	"spillway/internal/observe/storm"
 	"spillway/internal/profile"
 	"spillway/internal/result"
+	"spillway/loadgen/arrival"
 )
 
 // Forecast is the predicted result of running a profile. Predicts reports which metrics are filled
@@ -20,6 +21,8 @@ type Forecast struct {
 	Outcome   *sim.Outcome      // outcome of the first simulated run
 	Missing   []string          // settings and faults of the profile that the model ignores
 	uncertain map[string]string // why a prediction is uncertain, by metric path
+	system    *system           // as simulated in the first run
+	start     float64           // see simulator.start
 
 	// Min and Max hold the range of each metric over the simulated runs. They are nil if only one
 	// run was simulated.
@@ -54,7 +57,7 @@ const (
 // each metric. A system with too many events is simulated once, since large systems vary little
 // between runs. events limits the size of each simulation, as in Simulate.
 func Predict(p *profile.Profile, c *Calibration, events float64) (*Forecast, error) {
-	f, err := simulateRuns(p, c, events, maxRuns)
+	f, err := simulator{}.repeat(p, c, events, maxRuns)
 	if err != nil {
 		return nil, err
 	}
@@ -63,8 +66,15 @@ func Predict(p *profile.Profile, c *Calibration, events float64) (*Forecast, err
 	return f, err
 }
 
-func simulateRuns(p *profile.Profile, c *Calibration, events, runs float64) (*Forecast, error) {
-	first, err := Simulate(p, c, 0, events)
+// simulator says how a profile is simulated. With the zero value, it is simulated as it is.
+type simulator struct {
+	coarse  bool          // percentiles are not needed; see sim.RunCoarse
+	traffic arrival.Shape // if not nil, it replaces the profile's load
+	start   float64       // the second of the request's traffic at which this part begins
+}
+
+func (how simulator) repeat(p *profile.Profile, c *Calibration, events, runs float64) (*Forecast, error) {
+	first, err := how.once(p, c, 0, events)
 	if err != nil {
 		return nil, err
 	}
@@ -74,7 +84,7 @@ func simulateRuns(p *profile.Profile, c *Calibration, events, runs float64) (*Fo
 	}
 	results := []*result.Result{first.Result}
 	for replicate := 1; replicate < n; replicate++ {
-		f, err := Simulate(p, c, replicate, events)
+		f, err := how.once(p, c, replicate, events)
 		if err != nil {
 			return nil, err
 		}
@@ -88,6 +98,10 @@ func simulateRuns(p *profile.Profile, c *Calibration, events, runs float64) (*Fo
 // run. If the profile has a seed, all replicates have the same messages, as real runs do. A system
 // that needs more than events simulation events is scaled down; see sim.RunSlice.
 func Simulate(p *profile.Profile, c *Calibration, replicate int, events float64) (*Forecast, error) {
+	return simulator{}.once(p, c, replicate, events)
+}
+
+func (how simulator) once(p *profile.Profile, c *Calibration, replicate int, events float64) (*Forecast, error) {
 	if p.Seed == 0 {
 		seeded := *p
 		seeded.Seed = uint64(replicate) + 1
@@ -104,11 +118,18 @@ func Simulate(p *profile.Profile, c *Calibration, replicate int, events float64)
 		return nil, err
 	}
 	s.Replicate = uint64(replicate)
-	o, err := sim.RunSlice(s.Config, s.estimateEvents()/events) // only a slice, if the system is too large
+	if how.traffic != nil {
+		s.Load = how.traffic
+	}
+	run := sim.RunSlice
+	if how.coarse {
+		run = sim.RunCoarse
+	}
+	o, err := run(s.Config, s.estimateEvents(p)/events) // only a slice, if the system is too large
 	if err != nil {
 		return nil, err
 	}
-	return &Forecast{Result: s.resultOf(p, o), Outcome: o, Missing: s.ignoredFaults}, nil
+	return &Forecast{Result: s.resultOf(p, o), Outcome: o, Missing: s.ignoredFaults, system: s, start: how.start}, nil
 }
 
 // resultOf converts a simulation outcome to a result, using the same definitions as a real run.
@@ -127,6 +148,9 @@ func (s *system) resultOf(p *profile.Profile, o *sim.Outcome) *result.Result {
 	r.Latency.Sojourn = sojournOf(o)
 	r.OldestAge.Work = ageOf(o, func(x *sim.Step) time.Duration { return x.WorkAge })
 	r.OldestAge.Unsettled = ageOf(o, func(x *sim.Step) time.Duration { return x.Age })
+	if o.Step > plan.SamplingInterval { // such samples miss what those of a run would see
+		r.OldestAge.Unsettled.Max = max(r.OldestAge.Unsettled.Max, (o.LongestSojourn - plan.SamplingInterval/2).Seconds())
+	}
 	r.Signals.BreakerOpens = o.BreakerOpens
 	r.Signals.BreakerOpenSeconds = result.Seconds(o.BreakerOpen)
 	if s.Backlog > 0 {
@@ -144,7 +168,7 @@ func (s *system) resultOf(p *profile.Profile, o *sim.Outcome) *result.Result {
 // levelsAt returns the step that ends at the given time, for its queue depths and ages. After the
 // last event all queues are empty, and it returns the zero Step.
 func levelsAt(o *sim.Outcome, at time.Duration) sim.Step {
-	if i := int(at/o.Step) - 1; i < len(o.Steps) {
+	if i := max(0, int(at/o.Step)-1); i < len(o.Steps) {
 		return o.Steps[i]
 	}
 	return sim.Step{}
@@ -228,6 +252,7 @@ func (s *system) worstStorm(o *sim.Outcome, loadEnd time.Duration, maxRate float
 			Amplification:        result.Number(float64(o.Deliveries) / float64(max(1, o.Offered))),
 			BaselinePerSecond:    result.Number(m.BaselinePerSecond),
 			PeakReturnsPerSecond: result.Number(m.PeakReturnsPerSecond),
+			SmoothedPerSecond:    result.Number(m.SmoothedPerSecond),
 			Synchronisation:      result.Number(m.Synchronisation),
 			DebtMax:              result.Number(float64(m.DebtMax)),
 			AreaMessages:         result.Number(m.AreaMessages),
@@ -264,36 +289,21 @@ func seriesOf(o *sim.Outcome) storm.Series {
 	return out
 }
 
-// Measure is one predicted metric. Least and Greatest are its range over the simulated runs. Both
-// are null if only one run was simulated, and Greatest is null if the metric is the time to an
-// event that may never happen, such as a recovery.
-type Measure struct {
-	Path     string   `json:"path"` // path in result.json
-	Value    float64  `json:"value"`
-	Least    *float64 `json:"least"`
-	Greatest *float64 `json:"greatest"`
-	Unsure   string   `json:"unsure"` // why a run may differ from Value by more than 15 %; "" if no reason is known
-}
-
-// Range returns the range to report. Both ends equal Value unless the runs vary by more than 15 %.
-// The upper end is infinite for an event that may never happen.
-func (m Measure) Range() (from, to float64) { return plan.ReportedRange(m.Value, m.Least, m.Greatest) }
-
-// Text formats the range with its unit.
-func (m Measure) Text() string {
-	from, to := m.Range()
-	return plan.RangeText(from, to, func(x float64) string { return result.ValueText(m.Path, x) })
-}
-
 // Measures returns the predicted metrics that have a value, in the order of result.json.
-func (f *Forecast) Measures() []Measure {
-	out := []Measure{}
+func (f *Forecast) Measures() []plan.Measure {
+	out := []plan.Measure{}
 	for _, path := range result.Paths() {
 		if !Predicts(path) {
 			continue
 		}
 		if x := plan.NumberAt(f.Result, path); x != nil {
-			out = append(out, Measure{path, *x, plan.NumberAt(f.Min, path), plan.NumberAt(f.Max, path), f.uncertain[path]})
+			out = append(out, plan.Measure{
+				Path:     path,
+				Value:    *x,
+				Least:    plan.NumberAt(f.Min, path),
+				Greatest: plan.NumberAt(f.Max, path),
+				Unsure:   f.uncertain[path],
+			})
 		}
 	}
 	return out

@@ -32,7 +32,7 @@ func (pl *planner) addLimits() error {
 		returns := retryPatternOf(pl.planned, pl.req.Outage).lastTierRetries
 		add("a retry tier dead-letters messages more slowly than they expire", queues*pl.maxDeadLetterRate()/float64(returns))
 	}
-	if pl.plan.Met && len(pl.req.SLOs) > 0 {
+	if pl.plan.Met && len(pl.req.SLOs) > 0 && !varies(&pl.req) {
 		rate, err := pl.lowestMissedRate()
 		if err != nil {
 			return err
@@ -59,7 +59,7 @@ func (pl *planner) lowestMissedRate() (float64, error) {
 	for range bisections {
 		other := *pl.planned
 		other.Load.Rate = (good + bad) / 2
-		f, err := Simulate(&other, pl.calibration, 0, plan.SearchEvents)
+		f, err := pl.copyWith(pl.calibration, &other).simulate(plan.SearchEvents, 1)
 		if err != nil {
 			return 0, err
 		}
@@ -79,7 +79,7 @@ const metadataBytes = 32
 // addAlarms computes when a growing backlog triggers the broker's disk and memory alarms. The load is
 // divided evenly among the stacks (broker and database pairs).
 func (pl *planner) addAlarms() {
-	rate := pl.req.Rate / float64(pl.plan.Asked.Stacks)
+	rate := pl.highestRate() / float64(pl.plan.Asked.Stacks)
 	if pl.req.Disk > 0 {
 		pl.plan.Alarms.DiskSeconds = result.Number(max(0, pl.req.Disk-plan.BrokerLogBytes) / (rate * float64(pl.req.Size+plan.MessageOverheadBytes)))
 	}
@@ -108,7 +108,7 @@ func (pl *planner) addVariants() error {
 			return err
 		}
 	}
-	if n := pl.plan.Asked.Stacks; n > 1 && pl.calibration.hasMeasuredCeiling() { // otherwise the broker's limit is unknown
+	if n := pl.plan.Asked.Stacks; n > 1 && !varies(&pl.req) && pl.calibration.hasMeasuredCeiling() { // otherwise the broker's limit is unknown
 		higherRate := *pl.planned
 		higherRate.Load.Rate *= float64(n) / float64(n-1)
 		return pl.addVariant("with one broker fewer", &higherRate)
@@ -118,11 +118,11 @@ func (pl *planner) addVariants() error {
 
 // addVariant simulates the plan with other settings, using the same criteria as the worker search.
 func (pl *planner) addVariant(name string, p *profile.Profile) error {
-	f, err := simulateRuns(p, pl.calibration, plan.SearchEvents, minRuns)
+	other := pl.copyWith(pl.calibration, p)
+	f, err := other.simulate(plan.SearchEvents, minRuns)
 	if err != nil {
 		return err
 	}
-	other := pl.copyWith(pl.calibration, p)
 	misses := other.findMisses(f)
 	variant := plan.Variant{
 		Name:    name,
@@ -132,7 +132,7 @@ func (pl *planner) addVariant(name string, p *profile.Profile) error {
 	}
 	if !variant.Met {
 		variant.Outcome = misses[0]
-	} else if misses, err = other.pessimisticCase().simulateMisses(); len(misses) > 0 {
+	} else if misses, err = other.pessimisticCase().simulateMisses(plan.SearchEvents); len(misses) > 0 {
 		variant.Outcome = fmt.Sprintf("every objective is met at the measured speed, but if %s slower, %s",
 			format.Percent(pl.calibration.safetyMargin()), misses[0])
 	}

@@ -36,8 +36,8 @@ func (c *Calibration) safetyMargin() float64 {
 	return math.Min(maxMargin, math.Max(plan.MinMargin, spread/2))
 }
 
-// addCertainty collects the plan's caveats and grades it.
-func (pl *planner) addCertainty(f *Forecast) {
+// addCertainty collects the plan's caveats and grades it. doubts are those that the formulas raise.
+func (pl *planner) addCertainty(f *Forecast, doubts []string) {
 	c := pl.calibration
 	certainty := plan.Certainty{
 		Margin:      c.safetyMargin(),
@@ -48,6 +48,7 @@ func (pl *planner) addCertainty(f *Forecast) {
 		Bottlenecks: plan.Bottlenecks(c.throughputs),
 		Ignored:     append(append([]string{}, f.Missing...), plan.IgnoredKeys(pl.planned, c.measuredProfile)...),
 	}
+	certainty.Reasons = append(certainty.Reasons, doubts...)
 	addRunCaveats(&certainty, c.throughputs)
 	if c.Spread > maxMargin && c.Spread*c.Database.Mean().Seconds() > plan.MinMargin*meanWorkTime(pl.planned) {
 		certainty.AddCaveat("database time differs by %s between the runs: some ran near saturation or on a busy machine", format.Percent(c.Spread))
@@ -115,7 +116,7 @@ func (f *Forecast) findUncertain(p *profile.Profile, c *Calibration, events floa
 		varied.Database = shiftTimes(varied.Database, late)
 		varied.unstalled = shiftTimes(varied.unstalled, late)
 	}
-	slow, err := simulateRuns(slowerWork(p, workDrift), varied, events, minRuns)
+	slow, err := simulator{}.repeat(slowerWork(p, workDrift), varied, events, minRuns)
 	if err != nil {
 		return err
 	}

@@ -22,15 +22,13 @@ func (pl *planner) findMisses(f *Forecast) []string {
 	if pl.req.Backlog > 0 && !overloaded {
 		misses = append(misses, plan.MissedDrain(pl.drainTime(f), pl.req.Within)...)
 	}
-	if n := plan.Exhausted(f.Result); n > 0 {
-		remedy := "raise retry.attempts, retry.max_age or retry.tokens"
-		if timeout := pl.planned.Workers.HandlerTimeout; meanWorkTime(pl.planned) >= timeout.Seconds()/2 {
-			remedy = "handlers exceed workers.handler_timeout=" + timeout.String()
-		}
-		misses = append(misses, fmt.Sprintf("%s of the messages are parked after their last retry: %s",
-			format.Share(float64(n)/float64(max(1, f.Result.Messages.Offered))), remedy))
+	if pl.req.Within > 0 && pl.req.Outage > 0 {
+		misses = append(misses, plan.MissedDrain(pl.outageDrain(f), pl.req.Within)...)
 	}
-	end := levelsAt(f.Outcome, pl.planned.Load.Warmup+pl.planned.Load.Duration)
+	if plan.Exhausted(f.Result) > 0 && !pl.req.AllowsParkedInOutage() {
+		misses = append(misses, pl.parkedText(f))
+	}
+	end := levelsAt(f.Outcome, f.loadEnd())
 	switch {
 	case overloaded:
 	case f.Result.Messages.QueuedAtEnd > 0:
@@ -50,15 +48,19 @@ func (pl *planner) judgeObjectives(f *Forecast) []result.ThresholdOutcome {
 
 // parkedPerDay returns how many messages of one queue fail every attempt by chance in a day.
 func (pl *planner) parkedPerDay() float64 {
-	return plan.ParkedIn(plan.Day, pl.planned.Load.Rate, pl.planned.Workers.Fail.Transient, pl.planned.Retry.Attempts)
+	return plan.ParkedIn(plan.Day, pl.req.Rate/pl.totalQueues(), pl.planned.Workers.Fail.Transient, pl.planned.Retry.Attempts)
 }
 
 // missesByFormula returns the misses that need no simulation.
 func (pl *planner) missesByFormula() []string {
 	misses := []string{}
 	if b := pl.tightestBound(); pl.attemptRate(pl.planned.Load.Rate) >= b.rate {
-		misses = append(misses, fmt.Sprintf("the queue grows without bound: the limit of %s is %s",
-			b.name, format.Rate(pl.totalQueues()*b.rate/pl.attemptRate(1))))
+		how := "without bound"
+		if varies(&pl.req) {
+			how = "too fast in the peak"
+		}
+		misses = append(misses, fmt.Sprintf("the queue grows %s: the limit of %s is %s",
+			how, b.name, format.Rate(pl.totalQueues()*b.rate/pl.attemptRate(1))))
 	}
 	timeout := cmp.Or(pl.planned.Topology.ConsumerTimeout, defaultConsumerTimeout)
 	if held := pl.longestUnacked(); held >= timeout.Seconds() {

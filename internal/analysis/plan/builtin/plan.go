@@ -10,6 +10,7 @@
 package builtin
 
 import (
+	"cmp"
 	"fmt"
 	"math"
 	"slices"
@@ -24,9 +25,11 @@ import (
 // planner holds the state for building one plan.
 type planner struct {
 	req             plan.Request
+	workload        *plan.Workload
 	calibration     *Calibration
 	slowCalibration *Calibration     // calibration, slowed by its safetyMargin
 	original        *profile.Profile // the profile before the plan's changes
+	current         *profile.Profile // original under the planned load
 	planned         *profile.Profile // the planned profile of one queue
 	plan            *plan.Plan
 
@@ -63,18 +66,27 @@ func Build(req plan.Request, p *profile.Profile, c *Calibration) (*plan.Plan, er
 // throughput that those settings need.
 //
 // The backlog of an outage drains as fast as the servers allow. If no run showed their limit, an
-// outage is therefore planned with the highest measured rate as the limit, and with no limit only
-// if that plan misses an objective.
+// outage of the database at a constant rate is therefore planned with the highest measured rate as the
+// limit, and with no limit only if that plan misses an objective. Other outages are planned without a
+// limit, since their workers are often far faster than any run was, and are then tried with it.
 func chooseSettings(req plan.Request, p *profile.Profile, c *Calibration) (pl *planner, throughputProven bool, err error) {
-	if req.Outage > 0 && !c.hasMeasuredCeiling() {
+	cappedFirst := req.Outage > 0 && req.OutageOf != plan.OfDependency && !varies(&req)
+	if cappedFirst && !c.hasMeasuredCeiling() {
 		if pl, err = findSettings(req, p, c.cappedAtMaxRate()); err != nil || pl.plan.Met {
 			return pl, true, err
 		}
 	}
-	if pl, err = findSettings(req, p, c); err != nil {
-		return nil, false, err
+	pl, err = findSettings(req, p, c)
+	switch {
+	case err != nil, c.hasMeasuredCeiling():
+		return pl, true, err
+	case cappedFirst, c.isUntestedRate(pl.peakRate() * float64(req.Queues)):
+		return pl, false, nil
+	case req.Outage == 0:
+		return pl, true, nil
 	}
-	return pl, c.hasMeasuredCeiling() || req.Outage == 0 && !c.isUntestedRate(pl.peakRate()*float64(req.Queues)), nil
+	misses, err := pl.copyWith(c.cappedAtMaxRate().sharedBy(req.Queues), pl.planned).simulateMisses(plan.SearchEvents)
+	return pl, len(misses) == 0, err
 }
 
 // peakRate returns the highest rate, in messages per second, that the plan needs from one queue. A
@@ -83,55 +95,80 @@ func (pl *planner) peakRate() float64 {
 	if pl.req.Backlog > 0 {
 		return pl.attemptCapacity() / pl.attemptRate(1)
 	}
+	if varies(&pl.req) {
+		return min(pl.highestRate(), pl.capacity()) / pl.totalQueues()
+	}
 	return pl.planned.Load.Rate * slices.Max(append([]float64{1}, pl.req.Day...))
 }
 
 // findSettings searches for settings within the calibration's server limit. Without a limit, the
 // servers keep up with any rate.
 //
-// It tries each of tierCounts until the objectives on the oldest message are met. If no count meets
-// them, dropping tiers would only add retries, so it keeps all tiers.
+// It returns the first of retryChoices that meets every objective. If none does, other delays would
+// only add retries, so it keeps the current ones.
 func findSettings(req plan.Request, p *profile.Profile, c *Calibration) (*planner, error) {
-	var unchanged *planner
-	counts := tierCounts(&req, p)
-	for _, tiers := range counts {
-		pl, err := findSettingsOnce(req, p, c, tiers)
-		if err != nil || plan.AllMet(evaluatePredicted(ageObjectives(req.SLOs), pl.forecast.Result)) {
+	const maxSearches = 4 // without the breaker, and with it; a promising choice that fails is rare and costly
+	searches := map[bool]int{}
+	base := newPlanner(req, p, c)
+	plain := base.withRetries(retryChoice{})
+	for _, choice := range retryChoices(&req, p) {
+		pl := plain
+		if !choice.isPlain() {
+			pl = base.withRetries(choice)
+		}
+		req.ReportStep(retriesOf(pl.planned).String())
+		promising, err := pl.isPromising(choice)
+		if promising && searches[choice.addsBreaker] < maxSearches {
+			searches[choice.addsBreaker]++
+			err = pl.search()
+		}
+		if err != nil || pl.plan.Met {
 			return pl, err
 		}
-		if tiers == len(p.Topology.Tiers) {
-			unchanged = pl
-		}
 	}
-	if len(counts) > 1 {
-		unchanged.noteNoTierHelps()
+	if plain.forecast == nil {
+		return plain, plain.search()
 	}
-	return unchanged, nil
+	return plain, nil
 }
 
-// findSettingsOnce searches for settings that keep the given number of the profile's retry tiers.
-func findSettingsOnce(req plan.Request, p *profile.Profile, c *Calibration, tiers int) (*planner, error) {
-	copied := *p
+// newPlanner returns a planner for the request's load, with the current workers and retries.
+func newPlanner(req plan.Request, p *profile.Profile, c *Calibration) *planner {
 	pl := &planner{
 		req:             req,
+		workload:        plan.WorkloadOf(&req),
 		calibration:     c,
 		slowCalibration: c.slowedBy(1 + c.safetyMargin()),
 		original:        p,
-		planned:         &copied,
+		planned:         new(*p),
 		plan:            plan.New(req),
 	}
-	pl.planStacks()
+	rate := neededRate(&req, pl.workload)
+	pl.planStacks(rate)
 	pl.calibration = pl.calibration.sharedBy(req.Queues)
 	pl.slowCalibration = pl.slowCalibration.sharedBy(req.Queues)
-	pl.planLoad()
-	pl.keepTiers(tiers)
-	pl.planRetries()
+	pl.planLoad(rate)
+	pl.current = pl.planned
+	return pl
+}
+
+// withRetries returns a planner with a profile and a plan of its own.
+func (pl *planner) withRetries(choice retryChoice) *planner {
+	other := pl.copyWith(pl.calibration, new(*pl.planned))
+	other.plan = new(*pl.plan)
+	other.plan.Settings = slices.Clone(pl.plan.Settings)
+	other.planRetries(choice)
+	return other
+}
+
+// search chooses the workers, and judges the settings.
+func (pl *planner) search() error {
 	if err := pl.planWorkers(); err != nil {
-		return nil, err
+		return err
 	}
-	pl.plan.Misses = append(pl.findMisses(pl.forecast), validationErrors(p, pl.plan)...)
+	pl.plan.Misses = append(pl.findMisses(pl.forecast), validationErrors(pl.original, pl.plan)...)
 	pl.plan.Met = len(pl.plan.Misses) == 0
-	return pl, nil
+	return nil
 }
 
 // copyWith returns a planner for the same request with another calibration or other settings.
@@ -149,11 +186,11 @@ func (pl *planner) pessimisticCase() *planner {
 
 // planStacks determines how many broker and database pairs the load needs. It adds stacks only if a run
 // saturated a server.
-func (pl *planner) planStacks() {
+func (pl *planner) planStacks(rate float64) {
 	if !pl.calibration.hasMeasuredCeiling() {
 		return
 	}
-	need := int(math.Ceil(pl.attemptRate(pl.req.Rate) / (plan.MaxUtilisation * pl.slowCalibration.Ceiling)))
+	need := int(math.Ceil(pl.attemptRate(rate) / (plan.MaxUtilisation * pl.slowCalibration.Ceiling)))
 	if need > pl.req.Stacks && pl.req.Backlog == 0 { // a backlog stays on the broker that has it
 		pl.plan.Asked.Stacks = need
 		pl.addSetting("", strconv.Itoa(need)+" brokers, each with a database", "one was saturated at "+format.Rate(pl.calibration.Ceiling))
@@ -164,7 +201,7 @@ func (pl *planner) planStacks() {
 func (pl *planner) totalQueues() float64 { return float64(pl.plan.Asked.Stacks * pl.plan.Asked.Queues) }
 
 // planLoad sets the profile to one queue's share of the load, including the outage.
-func (pl *planner) planLoad() {
+func (pl *planner) planLoad(rate float64) {
 	if pl.planned.Topology.TimeScale != 1 && !pl.req.SetByUser("topology.time_scale") {
 		pl.planned.Topology.TimeScale = 1
 		pl.addSetting("topology.time_scale", "1", "the measured run had shortened retry delays")
@@ -173,15 +210,12 @@ func (pl *planner) planLoad() {
 	load.Mode = "open"
 	load.Shape = nil
 	load.Backlog = 0
+	pl.plan.Asked.Arrivals = cmp.Or(pl.workload.Arrivals, pl.plan.Asked.Arrivals)
 	load.Arrivals = pl.plan.Asked.Arrivals
-	load.Rate = pl.req.Rate / pl.totalQueues()
+	load.Rate = rate / pl.totalQueues()
 	pl.planned.Faults = nil
 	if pl.req.Outage > 0 {
-		pl.planned.Faults = []profile.Fault{{
-			Kind: profile.FaultPostgresStop,
-			From: plan.BeforeOutage,
-			For:  pl.req.Outage,
-		}}
+		pl.planned.Faults = []profile.Fault{outageFault(&pl.req)}
 	}
 	if !pl.req.SetByUser("load.warmup") {
 		load.Warmup = 0
@@ -190,7 +224,7 @@ func (pl *planner) planLoad() {
 		load.Duration = pl.loadDuration()
 	}
 	if !pl.req.SetByUser("drain.timeout") {
-		pl.planned.Drain.Timeout = plan.DrainTimeout
+		pl.planned.Drain.Timeout = plan.DrainTimeoutFor(pl.planned.Topology.LongestDelay())
 	}
 	if !pl.req.SetByUser("seed") {
 		// A plan must hold for any messages, so each simulated run gets a seed of its own.
@@ -207,7 +241,7 @@ const (
 )
 
 func (pl *planner) loadDuration() time.Duration {
-	aroundOutage := plan.BeforeOutage + (1+plan.LoadAfterFactor)*pl.req.Outage + plan.ExtraLoadTime
+	aroundOutage := outageFault(&pl.req).From + (1+plan.LoadAfterFactor)*pl.req.Outage + plan.ExtraLoadTime
 	if pl.req.Outage > 0 || pl.req.Backlog > 0 {
 		return aroundOutage
 	}
@@ -215,5 +249,9 @@ func (pl *planner) loadDuration() time.Duration {
 }
 
 func (pl *planner) addSetting(path, value, reason string) {
-	pl.plan.Settings = append(pl.plan.Settings, plan.Setting{Path: path, Value: value, Reason: reason})
+	setting := plan.Setting{Path: path, Value: value, Reason: reason}
+	if path != "" {
+		setting.Current = pl.original.ValueText(path)
+	}
+	pl.plan.Settings = append(pl.plan.Settings, setting)
 }

@@ -66,6 +66,7 @@ func TestAPlanForAnOutage(t *testing.T) {
 	made := planned(t, plan.Request{
 		Rate: 8000, Size: 2000, Outage: 10 * time.Minute, SLOs: plantest.SLO(t, "oldest_age_seconds.unsettled.max<15m"), Disk: 50e9,
 	}, p, c)
+	made.Scenario.Timeline = nil   // TestPlan_peak has one
 	if runtime.GOARCH == "amd64" { // the same seed gives the same result on one architecture
 		golden.Equal(t, "outage.json", golden.Written(t, func(w io.Writer) error {
 			e := json.NewEncoder(w)
@@ -351,6 +352,7 @@ func TestNothingIsMadeWorseForWhatNothingMeets(t *testing.T) {
 	t.Parallel()
 	plantest.Long(t)
 	p := settings(t)
+	why := map[string]string{"30.0 s": "waits 30 s with any settings", "45.0 s": "tried in vain: more workers, delays from 1s to 1h, the breaker"}
 	for bound, ceiling := range map[string]float64{"30.0 s": 0, "45.0 s": 60} {
 		c := from(t, p, "one")
 		c.Ceiling = ceiling
@@ -360,8 +362,8 @@ func TestNothingIsMadeWorseForWhatNothingMeets(t *testing.T) {
 				t.Errorf("%s: tiers are changed in vain: %+v", bound, s)
 			}
 		}
-		if made.Met || len(made.Notes) != 1 || !strings.Contains(made.Notes[0], "no retry tier keeps the oldest message below "+bound) {
-			t.Errorf("%s: met %v, notes %q", bound, made.Met, made.Notes)
+		if made.Met || len(made.OtherMisses()) != 1 || !strings.Contains(made.OtherMisses()[0], why[bound]) {
+			t.Errorf("%s: met %v, misses %q", bound, made.Met, made.Misses)
 		}
 		if got, said := number(t, made, "workers.count"), plantest.Text(t, made); got < float64(p.Workers.Count) || !strings.Contains(said, "more workers do not help") || !strings.Contains(said, ": no settings were found") {
 			t.Errorf("%s: %v workers in place of %d, in\n%s", bound, got, p.Workers.Count, said)

@@ -3,8 +3,10 @@ package builtin
 import (
 	"fmt"
 	"strings"
+	"time"
 
 	"spillway/internal/analysis/plan"
+	"spillway/internal/profile"
 )
 
 // CheckRequest returns an error if a request cannot be planned for the built-in workers, whatever
@@ -13,13 +15,13 @@ func CheckRequest(r *plan.Request) error {
 	switch err := r.Check(); {
 	case err != nil:
 		return err
-	case r.OutageOf == plan.OfDependency:
-		return fmt.Errorf("%w: --outage-of dependency is for your own service; to simulate the fault workers.fail, use --predict", plan.ErrRequest)
-	case r.Peak > 0 || r.Traffic != nil || r.StartTime > 0 || r.MaxConnections > 0:
-		return fmt.Errorf("%w: --peak, --traffic, --start-time and --max-connections are for your own service; "+
-			"for the built-in workers, give the peak as --rate, or use --day", plan.ErrRequest)
+	case r.StartTime > 0 || r.MaxConnections > 0:
+		return fmt.Errorf("%w: --start-time and --max-connections are for your own service; the built-in workers have workers.pool_size",
+			plan.ErrRequest)
+	case varies(r):
+		return r.CheckTrafficObjectives()
 	case r.Within > 0 && r.Backlog == 0:
-		return fmt.Errorf("%w: --within needs --backlog", plan.ErrRequest)
+		return fmt.Errorf("%w: --within needs --backlog, or an --outage with --peak or --traffic", plan.ErrRequest)
 	default:
 		return checkObjectives(r)
 	}
@@ -41,9 +43,14 @@ func checkObjectives(r *plan.Request) error {
 }
 
 // NextProbe returns the one run that a plan needs, or nil once there is a run.
-func NextProbe(runs []plan.Run) *plan.Probe {
+func NextProbe(req *plan.Request, p *profile.Profile, runs []plan.Run) *plan.Probe {
 	if len(runs) > 0 {
 		return nil
 	}
-	return &plan.Probe{Purpose: "the built-in workers", Sets: []string{"faults=[]", "thresholds=[]"}}
+	sets := []string{"faults=[]", "thresholds=[]"}
+	if len(p.Faults) > 0 && p.Load.Rate > 0 && !req.SetByUser("load.duration") { // the load is as long as its faults need
+		enough := max(plan.CheckDuration, seconds(max(plan.MinCheckMessages/p.Load.Rate, checkHandlerTimes*meanWorkTime(p))))
+		sets = append(sets, "load.duration="+min(p.Load.Duration, enough.Round(time.Second)).String())
+	}
+	return &plan.Probe{Purpose: "the built-in workers", Sets: sets}
 }

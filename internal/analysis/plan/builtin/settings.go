@@ -1,11 +1,9 @@
 package builtin
 
 import (
-	"fmt"
 	"math"
 	"slices"
 	"strconv"
-	"strings"
 	"time"
 
 	"spillway/internal/analysis/format"
@@ -13,13 +11,12 @@ import (
 	"spillway/internal/analysis/plan/queueing"
 	"spillway/internal/broker/topology"
 	"spillway/internal/profile"
-	"spillway/internal/result"
 )
 
 // outageUsesTiers reports whether an outage sends messages through the retry tiers. With a breaker they
 // stay in the work queue.
 func (pl *planner) outageUsesTiers() bool {
-	return pl.req.Outage > 0 && !pl.planned.Workers.Breaker.Enabled
+	return pl.outageFailsEveryCall() && !pl.planned.Workers.Breaker.Enabled
 }
 
 // retryPattern describes how the messages of an outage return from the tiers if there is no
@@ -79,105 +76,6 @@ func longestRetryWait(p *profile.Profile) time.Duration {
 	return wait
 }
 
-// planRetries adjusts the retry budget to outlast the outage.
-func (pl *planner) planRetries() {
-	if !pl.outageUsesTiers() {
-		pl.planAttemptsForChance()
-		return
-	}
-	topo := &pl.planned.Topology
-	covered := time.Duration(0)
-	attempts := 1
-	for covered < pl.req.Outage+pl.planned.Topology.LongestDelay() && attempts < plan.MaxAttempts {
-		covered += topo.Delays(attempts - 1)[0]
-		attempts++
-	}
-	attempts = max(attempts, plan.AttemptsFor(pl.req.Rate, pl.planned.Workers.Fail.Transient))
-	if attempts > pl.planned.Retry.Attempts && !pl.req.SetByUser("retry.attempts") {
-		pl.planned.Retry.Attempts = attempts
-		pl.addSetting("retry.attempts", strconv.Itoa(attempts), fmt.Sprintf("with fewer, messages are parked before an outage of %s is over",
-			result.DurationText(pl.req.Outage.Seconds())))
-	}
-	if age := pl.req.Outage + 2*pl.planned.Topology.LongestDelay(); pl.planned.Retry.MaxAge < age && !pl.req.SetByUser("retry.max_age") {
-		pl.planned.Retry.MaxAge = age.Round(time.Minute) + time.Minute
-		pl.addSetting("retry.max_age", pl.planned.Retry.MaxAge.String(), "a message from the start of the outage must still be retried at its end")
-	}
-}
-
-// planAttemptsForChance raises retry.attempts if chance failures would park messages every day.
-func (pl *planner) planAttemptsForChance() {
-	perDay := pl.totalQueues() * pl.parkedPerDay()
-	if math.Round(perDay) == 0 || pl.req.SetByUser("retry.attempts") {
-		return
-	}
-	pl.planned.Retry.Attempts = plan.AttemptsFor(pl.req.Rate, pl.planned.Workers.Fail.Transient)
-	pl.addSetting("retry.attempts", strconv.Itoa(pl.planned.Retry.Attempts), format.Count(perDay)+" messages a day would fail all of their attempts by chance")
-}
-
-// ageObjectives returns the objectives that limit the age of the oldest message.
-func ageObjectives(slos []profile.Threshold) (ages []profile.Threshold) {
-	for _, t := range slos {
-		if strings.HasPrefix(t.Path, "oldest_age_seconds.unsettled.") && strings.HasPrefix(t.Op, "<") {
-			ages = append(ages, t)
-		}
-	}
-	return ages
-}
-
-// maxAge returns the strictest of the ageObjectives in seconds, or infinity.
-func maxAge(r *plan.Request) float64 {
-	limit := math.Inf(1)
-	for _, t := range ageObjectives(r.SLOs) {
-		limit = min(limit, t.Value)
-	}
-	return limit
-}
-
-// tierCounts returns how many of the profile's retry tiers a plan may keep, in the order in which
-// to try them. First come the counts for which the outage plus the longest delay is within the age
-// objective, the largest first. The others follow, since that sum is only an estimate.
-func tierCounts(req *plan.Request, p *profile.Profile) (counts []int) {
-	topo := p.Topology
-	tierCount := len(p.Topology.Tiers)
-	retries := req.Outage > 0 && !p.Workers.Breaker.Enabled || p.Workers.Fail.Transient > 0
-	if !retries || tierCount < 2 || req.SetByUser("topology.tiers") || math.IsInf(maxAge(req), 1) {
-		return []int{tierCount}
-	}
-	if !req.SetByUser("topology.time_scale") {
-		topo.TimeScale = 1
-	}
-	var tooLong []int
-	for n := tierCount; n > 0; n-- {
-		topo.Tiers = topo.Tiers[:n]
-		if req.Outage > 0 && (req.Outage+topo.LongestDelay()).Seconds() >= maxAge(req) {
-			tooLong = append(tooLong, n)
-		} else {
-			counts = append(counts, n)
-		}
-	}
-	return append(counts, tooLong...)
-}
-
-// keepTiers drops all but the first n retry tiers.
-func (pl *planner) keepTiers(n int) {
-	tiers := pl.planned.Topology.Tiers
-	if n == len(tiers) {
-		return
-	}
-	pl.planned.Topology.Tiers = tiers[:n]
-	pl.addSetting("topology.tiers", "["+plan.DelayNames(tiers[:n])+"]", fmt.Sprintf("a retry delay of %s makes messages older than the objective allows",
-		topology.TierName(tiers[len(tiers)-1])))
-}
-
-func (pl *planner) noteNoTierHelps() {
-	when := ""
-	if pl.req.Outage > 0 {
-		when = " through an outage of " + result.DurationText(pl.req.Outage.Seconds())
-	}
-	note := fmt.Sprintf("no retry tier keeps the oldest message below %s%s, so the tiers are unchanged", result.DurationText(maxAge(&pl.req)), when)
-	pl.plan.Notes = append(pl.plan.Notes, note)
-}
-
 // planBatchSize raises the batch size to the number of messages that arrive during one commit.
 func (pl *planner) planBatchSize() {
 	if pl.planned.Inbox.Strategy != plan.InboxBatch || pl.req.SetByUser("inbox.batch.size") {
@@ -202,7 +100,7 @@ func (pl *planner) planTierShards() {
 	if !pl.outageUsesTiers() || topo.Strategy != topology.TTLTiers || pl.req.SetByUser("topology.shards") {
 		return
 	}
-	returns := min(pl.maxFailureRate(), pl.planned.Load.Rate*float64(retryPatternOf(pl.planned, pl.req.Outage).lastTierRetries))
+	returns := min(pl.maxFailureRate(), pl.highestRate()/pl.totalQueues()*float64(retryPatternOf(pl.planned, pl.req.Outage).lastTierRetries))
 	perShard := tierLoad * pl.maxDeadLetterRate() / float64(topo.Shards)
 	if need := min(plan.MaximumOf("topology.shards"), int(math.Ceil(returns/perShard))); need > topo.Shards {
 		topo.Shards = need

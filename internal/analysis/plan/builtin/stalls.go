@@ -32,7 +32,7 @@ func (c *Calibration) addStalls(r plan.Run, database sim.Times) error {
 		return err
 	}
 	// With varying work or a connection pool, a long service time need not be a stall.
-	if !workVaries(r.Profile) && r.Profile.Workers.PoolSize == 0 {
+	if !workVaries(r.Profile) && !hasOtherCallTimes(r.Profile) && r.Profile.Workers.PoolSize == 0 {
 		if err := waits.addLog(r.Result, "service", seconds(meanWorkTime(r.Profile))+database[len(database)/2]); err != nil {
 			return err
 		}

@@ -1,8 +1,9 @@
 package builtin
 
 import (
+	"cmp"
 	"fmt"
-	"math"
+	"slices"
 	"time"
 
 	"spillway/internal/analysis/plan"
@@ -84,6 +85,10 @@ func systemOf(p *profile.Profile, c *Calibration) (*system, error) {
 		s.Bin = step
 	}
 	s.addFaults(p)
+	if len(s.Outages) > 0 || workers.Fail.Transient > 0 {
+		const maxSteps = 50_000 // 83 minutes at the usual interval
+		s.Step = max(s.Step, (p.Load.Duration+min(p.Drain.Timeout, p.Topology.LongestDelay()))/maxSteps)
+	}
 	return s, nil
 }
 
@@ -129,19 +134,20 @@ func (s *system) addFaults(p *profile.Profile) {
 		o := sim.Outage{From: p.Load.Warmup + f.From, For: f.For}
 		switch {
 		case f.IsDatabaseOutage():
-		case f.Kind == profile.FaultWorkersFail:
-			o.Fail = settings.Shares(f.Fail)
+		case f.HitsHandlers():
+			o.Fail = settings.SharesDuring(&f, &p.Workers)
 		default:
 			s.ignoredFaults = append(s.ignoredFaults, "the fault "+f.Kind)
 			continue
 		}
 		s.Outages = append(s.Outages, o)
 	}
+	slices.SortStableFunc(s.Outages, func(a, b sim.Outage) int { return cmp.Compare(a.From, b.From) })
 }
 
 // estimateEvents estimates the number of events in a full simulation. Without a breaker, each
 // message of an outage is retried repeatedly.
-func (s *system) estimateEvents() float64 {
+func (s *system) estimateEvents(p *profile.Profile) float64 {
 	n := plan.EventsPerMessage * float64(s.Backlog)
 	if s.Load == nil {
 		return n
@@ -151,11 +157,15 @@ func (s *system) estimateEvents() float64 {
 		return n
 	}
 	for _, o := range s.Outages {
-		n += plan.EventsPerMessage * (s.Load.Integral(o.From+o.For) - s.Load.Integral(o.From)) * math.Min(float64(s.Budget.Attempts), retriesPerOutage)
+		messages := s.Load.Integral(o.From+o.For) - s.Load.Integral(o.From)
+		perMessage := min(s.Budget.Attempts, max(minRetriesPerOutage, shortestRetries(p).FailuresIn(o.For/2)))
+		attempt := min(s.Timeout, o.Fail.Delay+cmp.Or(o.Fail.Time, p.Workers.Service.MeanTime())) + s.FailedAttempt.Mean()
+		possible := float64(s.Workers*s.Concurrency) * o.For.Seconds() / attempt.Seconds()
+		n += plan.EventsPerMessage * min(possible, messages*float64(perMessage))
 	}
 	return n
 }
 
-// retriesPerOutage estimates how often a message is retried during an outage with the default
+// minRetriesPerOutage is about how often a message is retried during an outage with the default
 // tiers. It is used only to size the simulation.
-const retriesPerOutage = 5
+const minRetriesPerOutage = 5

@@ -35,9 +35,9 @@ func databaseTimes(r plan.Run) (sim.Times, error) {
 		database += pool
 		pool = 0
 	}
-	// With a long pool wait or varying work, the remainder is mostly noise, so use the measured
-	// mean.
-	if pool > plan.MinMargin*database || workVaries(r.Profile) {
+	// With a long pool wait, varying work or calls with times of their own, the remainder is mostly
+	// noise, so use the measured mean.
+	if pool > plan.MinMargin*database || workVaries(r.Profile) || hasOtherCallTimes(r.Profile) {
 		return sim.Constant(seconds(database)), nil
 	}
 	return remainder, nil
@@ -131,25 +131,21 @@ func workSamples(p *profile.Profile, n int) (sim.Times, error) {
 }
 
 // meanWorkTime returns the mean work time of a handler, excluding the database, in seconds.
-func meanWorkTime(p *profile.Profile) float64 {
-	s := &p.Workers.Service
-	if s.Distribution == service.Uniform {
-		return (s.Min + s.Max).Seconds() / 2
-	}
-	return s.Mean.Seconds()
-}
+func meanWorkTime(p *profile.Profile) float64 { return p.Workers.Service.MeanTime().Seconds() }
 
 func workVaries(p *profile.Profile) bool {
 	return p.Workers.Service.Distribution != service.Fixed && meanWorkTime(p) > 0
 }
 
+// hasOtherCallTimes reports whether some calls do not take the time of workers.service.
+func hasOtherCallTimes(p *profile.Profile) bool {
+	return p.Workers.Fail.Time > 0 || slices.ContainsFunc(p.Faults, func(f profile.Fault) bool { return f.CallTime() > 0 })
+}
+
 // slowerWork returns the profile with the handlers' work slowed by a factor.
 func slowerWork(p *profile.Profile, by float64) *profile.Profile {
 	out := *p
-	s := &out.Workers.Service
-	s.Mean = scaleDuration(s.Mean, by)
-	s.Min = scaleDuration(s.Min, by)
-	s.Max = scaleDuration(s.Max, by)
+	out.Workers.Service.Scale(by)
 	return &out
 }
 

@@ -32,7 +32,8 @@ func NewCheck(answer *plan.Plan, req plan.Request, p *profile.Profile, c *Calibr
 	if err := check.Prepare(p, answer.Sets()); err != nil {
 		return nil, err
 	}
-	shortening := shortenCheck(check, check.Profile)
+	check.TimeScale = checkScale(check, check.Profile)
+	shortening := shorteningSets(check, check.Profile)
 	if err := check.Prepare(p, slices.Concat(answer.Sets(), shortening, loadSets(check, check.Profile, length))); err != nil {
 		return nil, err
 	}
@@ -52,9 +53,12 @@ func NewCheck(answer *plan.Plan, req plan.Request, p *profile.Profile, c *Calibr
 func loadSets(check *plan.Check, planned *profile.Profile, length time.Duration) []string {
 	defaultLength := max(plan.CheckDuration, seconds(checkHandlerTimes*meanWorkTime(planned)))
 	load := check.SteadyLoad(planned, length, defaultLength)
-	if outage := outageInRun(check); check.Request.Outage > 0 {
-		load.Fault = fmt.Sprintf("{kind: %s, from: %s, for: %s}", profile.FaultPostgresStop, checkBeforeOutage, outage)
-		after := max(plan.LoadAfterFactor*outage, timeToJudgeRecovery(check)) + defaultLength
+	switch outage := outageInRun(check); {
+	case varies(&check.Request):
+		replayHardestPart(check, planned, &load, length)
+	case check.Request.Outage > 0:
+		load.Fault = FaultItem(&check.Request, checkBeforeOutage, outage)
+		after := max(loadAfterOutage(check), timeToJudgeRecovery(check)) + defaultLength
 		load.Duration = (checkBeforeOutage + outage + cmp.Or(length, after)).Round(time.Second)
 	}
 	sets := append(load.Sets(), "seed=1") // a fixed seed gives the prediction the same messages as the run
@@ -62,6 +66,36 @@ func loadSets(check *plan.Check, planned *profile.Profile, length time.Duration)
 		sets = append(sets, "load.size="+strconv.Itoa(size))
 	}
 	return check.Request.WithoutUserKeys(sets)
+}
+
+// loadAfterOutage returns for how long the load goes on. A run at full length ends soon after its predicted recovery.
+func loadAfterOutage(check *plan.Check) time.Duration {
+	const reserve = 1.3
+	after := plan.LoadAfterFactor * outageInRun(check)
+	if drain := check.Plan.Simulated.DrainSeconds; drain != nil && check.TimeScale == 1 {
+		return min(after, seconds(reserve**drain))
+	}
+	return after
+}
+
+// replayHardestPart changes a steady load to the hardest part of varying traffic, at its full rate. length, if not 0,
+// is how long that goes on after an outage.
+func replayHardestPart(check *plan.Check, planned *profile.Profile, load *plan.Load, length time.Duration) {
+	scenario := check.Plan.Scenario
+	start := scenario.OutageFromSeconds
+	c := newCourse(&check.Request, plan.WorkloadOf(&check.Request), planned, scenario.CapacityPerSecond)
+	from, to := c.periodAround(*cmp.Or(start, &c.hardestMoments()[0]), load.Duration.Seconds())
+	if start != nil {
+		load.Fault = FaultItem(&check.Request, seconds(check.TimeScale*(*start-from)).Round(time.Millisecond), outageInRun(check))
+		if length > 0 {
+			to = min(to, *start+c.outage+length.Seconds()/check.TimeScale)
+		}
+	}
+	load.Rate = c.workload.PeakRate / float64(check.Plan.Asked.Stacks*check.Plan.Asked.Queues)
+	load.Levels = c.Levels(from, to, c.workload.PeakRate)
+	load.Warmup = 0
+	load.Duration = seconds(check.TimeScale * (to - from)).Round(time.Millisecond)
+	load.DrainTimeout += seconds(check.TimeScale * *check.Plan.Simulated.OldestAgeMaxSeconds).Round(time.Second)
 }
 
 // timeToJudgeRecovery returns the predicted recovery time of the run if an objective is about the
@@ -85,24 +119,34 @@ const (
 )
 
 // checkScale returns the factor by which the run of a plan for the built-in workers shortens its
-// outage and its retry delays, or 1. planned has the plan's settings.
-func checkScale(req *plan.Request, planned *profile.Profile) float64 {
+// outage, its varying traffic and its retry delays, or 1. planned has the plan's settings.
+func checkScale(check *plan.Check, planned *profile.Profile) float64 {
+	req := &check.Request
 	topo := &planned.Topology
 	switch {
-	case req.Outage == 0, req.Backlog > 0, len(topo.Tiers) == 0,
+	case req.Outage == 0 && !varies(req), req.Backlog > 0, holdsCalls(req), len(topo.Tiers) == 0,
 		slices.ContainsFunc([]string{"topology.time_scale", "faults", "load.duration"}, req.SetByUser),
 		planned.Broker == profile.BrokerSQS,                  // its delays are whole seconds
 		planned.Retry.Tokens.Ratio > 0 || topo.MaxLength > 0, // a shorter outage would not exhaust these limits
 		topo.Strategy == profile.StrategySleep,               // nor reach the consumer timeout
-		slices.ContainsFunc(req.SLOs, func(slo profile.Threshold) bool { return !plan.GrowsWithOutage(slo.Path) && !isRate(slo.Path) }):
+		slices.ContainsFunc(req.SLOs, needsFullLength):
 		return 1
 	}
 	delay := max(minWorkerDelay.Seconds(), plan.MinDelayAttempts*meanWorkTime(planned))
-	scale := max(minWorkerOutage.Seconds()/req.Outage.Seconds(), delay/topo.Tiers[0].Seconds())
+	wait := cmp.Or(req.Outage.Seconds(), *check.Plan.Simulated.OldestAgeMaxSeconds) // in the outage, or behind the backlog of a peak
+	scale := minWorkerOutage.Seconds() / wait
+	if req.Outage > 0 || planned.Workers.Fail.Transient > 0 {
+		scale = max(scale, delay/topo.Tiers[0].Seconds())
+	}
 	if scale > maxCheckScale {
 		return 1
 	}
 	return plan.RoundedUp(scale)
+}
+
+// needsFullLength reports whether an objective cannot be judged in shortened time, as one on a percentile.
+func needsFullLength(slo profile.Threshold) bool {
+	return !plan.GrowsWithOutage(slo.Path) && !isRate(slo.Path)
 }
 
 // isRate reports whether a metric has the same value in a shortened run as at full length.
@@ -110,17 +154,16 @@ func isRate(path string) bool {
 	return strings.HasPrefix(path, "rates.") || strings.HasPrefix(path, "latency_seconds.confirm.") || path == "retry_storm.outcome"
 }
 
-// shortenCheck sets check.TimeScale. It returns the --set arguments for that scale, and for the
+// shorteningSets returns the --set arguments for check.TimeScale, and for the
 // timers that topology.time_scale does not shorten by itself.
 //
 // If the user has set topology.time_scale, the request is in shortened time already. So are the
 // timers that the user or the plan has set, which therefore stay as they are.
-func shortenCheck(check *plan.Check, planned *profile.Profile) (sets []string) {
-	check.TimeScale = checkScale(&check.Request, planned)
+func shorteningSets(check *plan.Check, planned *profile.Profile) (sets []string) {
 	scale := check.TimeScale
 	userSetScale := planned.Topology.TimeScale < 1
 	switch {
-	case check.Request.Outage == 0:
+	case check.Request.Outage == 0 && scale == 1:
 		return nil
 	case userSetScale:
 		scale = planned.Topology.TimeScale
@@ -167,6 +210,9 @@ func outageInRun(check *plan.Check) time.Duration {
 func scaleText(check *plan.Check, r *result.Result) string {
 	if check.TimeScale == 1 {
 		return ""
+	}
+	if check.Request.Outage == 0 {
+		return ", shortened by a factor of " + format.Exact(check.TimeScale) + "; in production time"
 	}
 	length := outageInRun(check).Seconds()
 	if len(r.Faults) > 0 {

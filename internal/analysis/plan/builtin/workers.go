@@ -40,9 +40,12 @@ func (pl *planner) planWorkers() error {
 	}
 	pl.applySizing(best)
 	pl.addWorkerSettings(reason)
+	if window := pl.planned.Workers.Breaker.Window; window != pl.original.Workers.Breaker.Window {
+		pl.addSetting("workers.breaker.window", window.String(), "a shorter one may see fewer failures than workers.breaker.min_samples")
+	}
 	pl.planBatchSize()
 	pl.planTierShards()
-	pl.forecast, err = simulateRuns(pl.planned, pl.calibration, plan.FinalEvents, maxRuns)
+	pl.forecast, err = pl.simulate(plan.FinalEvents, maxRuns)
 	return err
 }
 
@@ -50,21 +53,44 @@ func (pl *planner) planWorkers() error {
 // objective. If that many miss an objective, more workers are not the fix.
 const maxWorkersFactor = 16
 
+// workersFactor returns maxWorkersFactor, or more if a peak, slow calls or a short drain need more handlers than that.
+func (pl *planner) workersFactor() int {
+	const spare = 2
+	factor := 1.0
+	if varies(&pl.req) {
+		factor = pl.highestRate() / pl.totalQueues() / pl.planned.Load.Rate
+	}
+	if !pl.outageFailsEveryCall() {
+		factor *= max(1, pl.callSecondsInOutage()/pl.handlerSeconds())
+	} else if toDrain := pl.req.AgeObjective() - pl.req.Outage.Seconds(); toDrain > 0 {
+		factor *= max(1, pl.req.Outage.Seconds()/max(1, toDrain))
+	}
+	return max(maxWorkersFactor, int(spare*factor))
+}
+
+// initialSizing returns one worker with the concurrency at which the search starts.
+func (pl *planner) initialSizing(scenario func(*planner) *planner) sizing {
+	size := sizing{1, pl.original.Workers.Concurrency, 1}
+	pl.applySizing(size)
+	limit := plan.MaximumOf("workers.count")
+	neededHandlers := scenario(pl).initialWorkers() * size.concurrency
+	size.concurrency = max(size.concurrency, min(pl.maxConcurrency(), (neededHandlers+limit-1)/limit))
+	return size
+}
+
 // searchSizing returns the sizing with the fewest workers that meets every objective. scenario selects
 // the speed of handlers and servers: pessimistic or as measured. If no sizing meets them, found is
 // false and best keeps up with the load, if possible. Concurrency is raised only when the maximum
 // of workers.count is not enough.
 func (pl *planner) searchSizing(scenario func(*planner) *planner) (best sizing, found bool, err error) {
-	best = sizing{1, pl.original.Workers.Concurrency, 1}
-	pl.applySizing(best)
+	best = pl.initialSizing(scenario)
 	limit := plan.MaximumOf("workers.count")
-	neededHandlers := scenario(pl).initialWorkers() * best.concurrency
-	best.concurrency = max(best.concurrency, min(pl.maxConcurrency(), (neededHandlers+limit-1)/limit))
+	mostHandlers := pl.workersFactor() * scenario(pl).initialWorkers() * pl.original.Workers.Concurrency
 	for concurrency := best.concurrency; concurrency <= pl.maxConcurrency(); concurrency *= 2 {
 		if s, ok, err := pl.searchPrefetch(scenario, concurrency); ok || err != nil {
 			return s, ok, err
 		}
-		if concurrency*limit >= maxWorkersFactor*neededHandlers {
+		if concurrency*limit >= mostHandlers {
 			break
 		}
 	}
@@ -130,13 +156,13 @@ func (pl *planner) searchCount(scenario func(*planner) *planner, candidate sizin
 		candidate.workers = workers
 		if err == nil {
 			pl.applySizing(candidate)
-			misses, err = scenario(pl).simulateMisses()
+			misses, err = scenario(pl).simulateMisses(plan.SearchEvents)
 		}
 		return err == nil && len(misses) == 0
 	}
 	pl.applySizing(candidate)
 	start := pl.clampWorkers(scenario(pl).initialWorkers())
-	limit = min(limit, pl.clampWorkers(maxWorkersFactor*start))
+	limit = min(limit, pl.clampWorkers(pl.workersFactor()*start))
 	tooFew := start - 1
 	for n = start; n <= limit && !enough(n); n = min(2*n, limit) {
 		tooFew = n
@@ -159,14 +185,23 @@ func (pl *planner) searchCount(scenario func(*planner) *planner, candidate sizin
 
 // initialWorkers returns the number of workers at which the search starts.
 func (pl *planner) initialWorkers() int {
-	if pl.req.Within > 0 {
+	if pl.req.Within > 0 && pl.req.Backlog > 0 {
 		draining := float64(pl.req.Backlog) / pl.totalQueues() / pl.req.Within.Seconds()
 		return max(pl.workersFor(pl.planned.Load.Rate), pl.workersFor(plan.MaxUtilisation*(pl.planned.Load.Rate+draining)))
 	}
-	if pl.req.Backlog > 0 { // without an objective, the question is how long the present workers take
+	if pl.keepsWorkers() {
 		return max(pl.workersFor(pl.planned.Load.Rate), pl.original.Workers.Count)
 	}
 	return pl.workersFor(pl.planned.Load.Rate)
+}
+
+// keepsWorkers reports whether the question is about the present workers, so that the plan removes none: how long
+// they take for a backlog, or which retries they need when their dependency is down.
+func (pl *planner) keepsWorkers() bool {
+	if pl.req.Backlog > 0 {
+		return pl.req.Within == 0
+	}
+	return pl.req.OutageOf == plan.OfDependency && !varies(&pl.req)
 }
 
 // workersFor returns the number of workers that a rate needs at MaxUtilisation.
@@ -196,16 +231,16 @@ func (pl *planner) clampWorkers(workers int) int {
 const fewEvents = 30_000
 
 // simulateMisses simulates the settings and returns the reasons why they are insufficient.
-func (pl *planner) simulateMisses() ([]string, error) {
+func (pl *planner) simulateMisses(events float64) ([]string, error) {
 	if u := pl.attemptRate(pl.planned.Load.Rate) / pl.workerBound().rate; u > plan.MaxUtilisation {
 		return []string{fmt.Sprintf("utilization is %s, above %s", format.Percent(u), format.Percent(plan.MaxUtilisation))}, nil
 	}
 	if misses := pl.missesByFormula(); len(misses) > 0 {
 		return misses, nil
 	}
-	f, err := Simulate(pl.planned, pl.calibration, 0, plan.SearchEvents)
+	f, err := pl.simulate(events, 1)
 	if err == nil && f.Outcome.Events < fewEvents && len(pl.req.SLOs) > 0 {
-		f, err = simulateRuns(pl.planned, pl.calibration, plan.SearchEvents, minRuns)
+		f, err = pl.simulate(events, minRuns)
 	}
 	if err != nil {
 		return nil, err
@@ -238,6 +273,7 @@ func (pl *planner) applySizing(size sizing) {
 	if pl.req.Backlog > 0 {
 		pl.fitBacklog()
 	}
+	pl.fitBreaker()
 }
 
 // poolNeeded returns a pool size at which handlers rarely wait: twice the mean use when all are
@@ -257,8 +293,11 @@ func (pl *planner) addWorkerSettings(reason string) {
 		}
 		pl.addSetting(path, strconv.Itoa(value), reason)
 	}
-	if pl.req.Backlog > 0 && pl.req.Within == 0 && workers.Count == original.Count {
-		reason = "as measured; use --within to size the workers for a drain time"
+	if pl.keepsWorkers() && workers.Count == original.Count {
+		reason = "as measured"
+		if pl.req.Backlog > 0 {
+			reason += "; use --within to size the workers for a drain time"
+		}
 	}
 	if pl.totalQueues() > 1 {
 		reason = "for each work queue: " + reason

@@ -96,10 +96,12 @@ type Config struct {
 	DrainTimeout time.Duration // how long the simulation may continue after the load
 	Step         time.Duration // sampling interval of the outcome's series, above 0
 	Bin          time.Duration // bin width for arrivals and returns; 0 means Step
+
+	stretch float64 // factor on the time of a handler's work, set by RunCoarse; 0 means none
 }
 
 // Outage is a period in which the database refuses all connections. If Fail is set, handlers fail
-// at those rates instead.
+// or slow down as it says instead.
 type Outage struct {
 	From, For time.Duration
 	Fail      service.Shares

@@ -20,6 +20,7 @@ type Outcome struct {
 	Left       int64 // still unsettled at the end
 	Deliveries int64
 	Retries    int64
+	Timeouts   int64 // attempts that reached Config.Timeout
 
 	BreakerOpens int64
 	BreakerOpen  time.Duration
@@ -31,6 +32,7 @@ type Outcome struct {
 	Drained time.Duration // the backlog's retries were also done and the queue had caught up; the drain time of a real run
 
 	LongestSojourn time.Duration // exact, unlike the maximum of Sojourn
+	LongestAttempt time.Duration
 
 	Sojourn *hdrhistogram.Histogram // from due to effect or refusal, in nanoseconds
 	Step    time.Duration
@@ -77,6 +79,14 @@ func (o *Outcome) TotalParked() int64 {
 		sum += n
 	}
 	return sum
+}
+
+// OldestAge returns the highest age in the samples.
+func OldestAge(samples []Step) (age time.Duration) {
+	for i := range samples {
+		age = max(age, samples[i].Age)
+	}
+	return age
 }
 
 // maxSojourn is the histogram's upper bound, sized for the longest load and drain that a plan

@@ -206,7 +206,7 @@ func (s *simulation) activeOutage() *Outage {
 // databaseDown reports whether the database is down now.
 func (s *simulation) databaseDown() bool {
 	o := s.activeOutage()
-	return o != nil && !canFail(&o.Fail) && !o.Blocks
+	return o != nil && !isSet(&o.Fail) && !o.Blocks
 }
 
 // computeTotals computes the totals of the outcome.

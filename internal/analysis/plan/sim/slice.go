@@ -47,26 +47,31 @@ func (c *Config) scaleDown(n float64) (parts float64) {
 		c.Prefetch = max(c.Concurrency, int(math.Round(float64(c.Prefetch)*share)))
 		c.AckBatch = max(1, int(float64(c.AckBatch)*share))
 	}
-	if c.Load != nil {
-		c.Load = scaledShape{c.Load, parts}
-	}
-	c.Backlog = int64(math.Ceil(float64(c.Backlog) / parts))
-	c.Capacity /= parts
-	c.RateLimit /= parts
+	c.divideRates(parts)
 	if c.Pool > 0 {
 		c.Pool = int(math.Ceil(float64(c.Pool) / parts))
 	}
 	if c.WorkSlots > 0 {
 		c.WorkSlots = max(1, int(math.Round(float64(c.WorkSlots)/parts)))
 	}
-	c.DeadLetterGap = time.Duration(float64(c.DeadLetterGap) * parts)
-	c.Tokens.Floor /= parts
 	if c.Breaker != nil {
 		scaled := *c.Breaker
 		scaled.MinSamples = int(math.Ceil(float64(scaled.MinSamples) / parts))
 		c.Breaker = &scaled
 	}
 	return parts
+}
+
+// divideRates divides the load, and every limit on a rate.
+func (c *Config) divideRates(parts float64) {
+	if c.Load != nil {
+		c.Load = scaledShape{c.Load, parts}
+	}
+	c.Backlog = int64(math.Ceil(float64(c.Backlog) / parts))
+	c.Capacity /= parts
+	c.RateLimit /= parts
+	c.DeadLetterGap = time.Duration(float64(c.DeadLetterGap) * parts)
+	c.Tokens.Floor /= parts
 }
 
 // scaledShape is a shape whose rate is divided by a factor.
@@ -89,7 +94,7 @@ func (o *Outcome) scaleUp(parts float64) {
 			*n = int64(math.Round(float64(*n) * parts))
 		}
 	}
-	scale(&o.Offered, &o.Applied, &o.Refused, &o.Left, &o.Deliveries, &o.Retries)
+	scale(&o.Offered, &o.Applied, &o.Refused, &o.Left, &o.Deliveries, &o.Retries, &o.Timeouts)
 	for reason, n := range o.Parked {
 		scale(&n)
 		o.Parked[reason] = n

@@ -87,7 +87,6 @@ func (s *simulation) startHandler(workerIndex int32, m message, ticket breaker.T
 	// Field by field, since copying a composite literal is much slower.
 	handler.message = m
 	handler.worker = workerIndex
-	handler.result = s.drawResult(m)
 	handler.databaseDown = s.databaseDown()
 	handler.pooled = false
 	handler.ticket = ticket
@@ -108,6 +107,7 @@ func (s *simulation) startHandler(workerIndex int32, m message, ticket breaker.T
 		end += o.From + o.For - s.now
 	}
 	s.busyTime += end - s.now
+	s.out.LongestAttempt = max(s.out.LongestAttempt, end-s.now)
 	s.events.add(event{end, tagOf(next, int(slotIndex), 0)})
 }
 
@@ -123,32 +123,37 @@ func (s *simulation) rateLimitedStart() time.Duration {
 	return max(s.now, s.bucketFullAt-time.Duration(burst)*interval)
 }
 
-// drawResult draws the result of an attempt from the failure rates at the current time.
-func (s *simulation) drawResult(m message) service.SimulatedResult {
-	shares := &s.config.Fail
-	if o := s.activeOutage(); o != nil && canFail(&o.Fail) {
-		shares = &o.Fail
+// currentShares returns the failure model at the current time.
+func (s *simulation) currentShares() *service.Shares {
+	if o := s.activeOutage(); o != nil && isSet(&o.Fail) {
+		return &o.Fail
 	}
-	if !canFail(shares) {
-		return service.None
-	}
-	return service.Draw(*shares, s.config.Seed, m.seq(), m.attempt())
+	return &s.config.Fail
 }
 
-// canFail reports whether any share is set. It is much faster than a comparison with the zero value.
-func canFail(s *service.Shares) bool {
-	return s.Transient != 0 || s.Permanent != 0 || s.Refused != 0 || s.Dies != 0 || s.Unknown != 0
+// isSet reports whether the shares change any attempt. It is much faster than a comparison with the zero value.
+func isSet(s *service.Shares) bool {
+	return s.Transient != 0 || s.Permanent != 0 || s.Refused != 0 || s.Dies != 0 || s.Unknown != 0 || s.Delay != 0
 }
 
-// simulateWork returns when a handler's own work ends. A handler that times out has failed.
+// simulateWork draws a handler's result, and returns when its own work ends. A handler that times out has failed.
 func (s *simulation) simulateWork(handler *slot, start time.Duration) time.Duration {
-	d := time.Duration(0)
-	if s.hasWork {
-		d = s.workSlots.Call(start, s.config.Work.Draw(handler.seq(), handler.attempt()))
+	c := s.config
+	shares := s.currentShares()
+	handler.result = service.None
+	if isSet(shares) {
+		handler.result = service.Draw(*shares, c.Seed, handler.seq(), handler.attempt())
 	}
-	if s.config.Timeout > 0 && d > s.config.Timeout {
-		d = s.config.Timeout
+	d := c.stretched(shares.Delay)
+	if shares.HasOwnTime(handler.result) {
+		d += c.stretched(shares.Time)
+	} else if s.hasWork {
+		d += s.workSlots.Call(start, c.stretched(c.Work.Draw(handler.seq(), handler.attempt())))
+	}
+	if c.Timeout > 0 && d > c.Timeout {
+		d = c.Timeout
 		handler.result = service.Transient
+		s.out.Timeouts++
 	}
 	return start + d
 }

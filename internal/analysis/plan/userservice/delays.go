@@ -108,28 +108,29 @@ func countsToTry(m *Model, req *plan.Request) []int {
 
 // retriesToTry returns the current settings, and then every alternative that the service can have. If
 // the current delays block each other, it returns single delays, the longest first.
-func retriesToTry(m *Model, req *plan.Request) (settings []Retries) {
+func retriesToTry(m *Model, req *plan.Request) (settings []plan.Retries) {
 	current := m.retries.currentWithKnownAttempts()
-	lists := alternativeDelays(current.Delays)
+	lists := plan.AlternativeDelays(current.Delays)
 	if m.queues.blocksDelays(current.Delays) {
 		slices.SortStableFunc(lists, func(a, b []time.Duration) int { return cmp.Compare(b[0], a[0]) })
 	} else {
 		settings = append(settings, current)
 	}
 	// A service that retries by rejecting has one dead-letter route, and so cannot add a delay.
-	oneDelay := m.queues.onlyRejects && len(distinctDelays(current.Delays)) == 1
+	oneDelay := m.queues.onlyRejects && len(plan.DistinctDelays(current.Delays)) == 1
 	for _, delays := range lists {
 		if len(delays) == 1 || !oneDelay && !m.queues.blocksDelays(delays) {
 			settings = append(settings, withEnoughAttempts(m, req, delays))
 		}
 	}
-	return slices.CompactFunc(settings, Retries.equal)
+	return slices.CompactFunc(settings, plan.Retries.Equal)
 }
 
 // searchRetries tries each of retriesToTry in a scenario, and returns the first with the best
 // grade. If all miss throughout, it returns the closest miss.
 func searchRetries(m *Model, req *plan.Request, scenario Scenario) (best candidate, err error) {
 	for i, retries := range retriesToTry(m, req) {
+		req.ReportStep(retries.String())
 		scenario.Retries = retries
 		var tried candidate
 		if tried.Median, err = Predict(m, scenario); err == nil && nearlyMeets(req, tried.Median) {
@@ -147,18 +148,11 @@ func searchRetries(m *Model, req *plan.Request, scenario Scenario) (best candida
 }
 
 // withEnoughAttempts returns retry settings with the given delays, and enough attempts to outlast
-// the outage. It adds spare attempts for chance failures after the outage, until those would park a
-// message in fewer than 1 of 100 outages.
-func withEnoughAttempts(m *Model, req *plan.Request, delays []time.Duration) Retries {
-	const slack = 1.05 // an outage does not end on time
+// the outage.
+func withEnoughAttempts(m *Model, req *plan.Request, delays []time.Duration) plan.Retries {
 	failShare := m.withBadLuck(Scenario{FailShare: m.attempts.failShare}).FailShare
-	r := Retries{Delays: delays}
-	r.Attempts = r.failuresIn(seconds(slack*req.Outage.Seconds())) + 1
-	for spare := 1; r.Attempts < plan.MaxAttempts && plan.ParkedIn(req.Outage, req.Rate, failShare, spare) >= badLuckThreshold; spare++ {
-		r.Attempts++
-	}
-	r.Attempts = min(plan.MaxAttempts, max(r.Attempts, m.retries.currentWithKnownAttempts().Attempts, plan.AttemptsFor(req.Rate, failShare)))
-	return r
+	current := min(plan.MaxAttempts, m.retries.currentWithKnownAttempts().Attempts)
+	return plan.Retries{Delays: delays, Attempts: max(current, plan.EnoughAttempts(delays, req.Outage, req.Rate, failShare))}
 }
 
 // nearlyMeets reports whether a prediction meets the objectives, or would if its figures were a
@@ -198,7 +192,7 @@ func (a *Answer) addCurrentRow() (err error) {
 	if a.req.Rate < scenario.Capacity && !m.queues.blocksDelays(knownRetries.Delays) {
 		predicted, err = PredictRange(m, scenario)
 	}
-	if knownRetries.Attempts < scenario.Retries.Attempts && knownRetries.failuresIn(a.req.Outage) >= knownRetries.Attempts {
+	if knownRetries.Attempts < scenario.Retries.Attempts && knownRetries.FailuresIn(a.req.Outage) >= knownRetries.Attempts {
 		for _, p := range []*Prediction{&predicted.Median, &predicted.Least, &predicted.Greatest} {
 			p.Parked = nil
 		}
@@ -212,20 +206,11 @@ func (a *Answer) addCurrentRow() (err error) {
 }
 
 func (a *Answer) addRetryRow(name string, s Scenario, r *Range) {
-	row := plan.RetryRow{
-		Name:            name,
-		Instances:       s.Instances,
-		DelaysSeconds:   []float64{},
-		Attempts:        s.Retries.Attempts,
-		SurvivesSeconds: s.Retries.longestSurvivedOutage().Seconds(),
-		OrMoreAttempts:  a.model.retries.current.Attempts == 0,
-		Simulated:       r.Median.Figures,
-		Least:           r.Least.Figures,
-		Greatest:        r.Greatest.Figures,
-	}
-	for _, d := range s.Retries.Delays {
-		row.DelaysSeconds = append(row.DelaysSeconds, d.Seconds())
-	}
+	row := s.Retries.Row(name, s.Instances)
+	row.OrMoreAttempts = a.model.retries.current.Attempts == 0
+	row.Simulated = r.Median.Figures
+	row.Least = r.Least.Figures
+	row.Greatest = r.Greatest.Figures
 	a.Retries = append(a.Retries, row)
 }
 
@@ -236,10 +221,10 @@ func (a *Answer) recommendRetries(best *Range) error {
 	current := m.retries.currentWithKnownAttempts()
 	moreInstances := scenario.Instances != m.profile.Service.Count
 	a.adoptRange(best)
-	if scenario.Retries.equal(current) {
+	if scenario.Retries.Equal(current) {
 		a.doubtUnseenDelays()
 	}
-	if moreInstances || !scenario.Retries.equal(current) {
+	if moreInstances || !scenario.Retries.Equal(current) {
 		a.addRetryRow("recommended", scenario, best)
 	}
 	reason := func(changed bool, why string) string {
@@ -249,7 +234,7 @@ func (a *Answer) recommendRetries(best *Range) error {
 		return "unchanged"
 	}
 	if len(scenario.Retries.Delays) > 0 {
-		a.addSetting(tiersKey, scenario.Retries.tiersValue(),
+		a.addSetting(tiersKey, scenario.Retries.TiersValue(),
 			reason(!slices.Equal(scenario.Retries.Delays, current.Delays), "the closest to the current delays that meet every objective"))
 	}
 	a.addSetting(attemptsKey, strconv.Itoa(scenario.Retries.Attempts),
@@ -297,8 +282,7 @@ func (a *Answer) explainMissedRetries(closest *Prediction) error {
 		return nil
 	}
 	a.Objectives = judgeObjectives(&a.req, closest)
-	a.Misses = []string{fmt.Sprintf("no delays from %s to %s help; at best, with %s and service.count=%d, %s",
-		plan.DelayNames(roundDelays[:1]), plan.DelayNames(roundDelays[len(roundDelays)-1:]),
-		scenario.Retries, scenario.Instances, strings.Join(findMisses(&a.req, closest), ", and "))}
+	a.Misses = []string{fmt.Sprintf("no %s help; at best, with %s and service.count=%d, %s",
+		plan.TriedDelaysText(), scenario.Retries, scenario.Instances, strings.Join(findMisses(&a.req, closest), ", and "))}
 	return nil
 }

@@ -3,10 +3,10 @@ package userservice
 import (
 	"fmt"
 	"math"
-	"time"
 
 	"spillway/internal/analysis/format"
 	"spillway/internal/analysis/plan"
+	"spillway/internal/analysis/plan/sim"
 	"spillway/internal/profile"
 	"spillway/internal/result"
 )
@@ -19,7 +19,7 @@ func (a *Answer) addDeployment(w *workload, size sizing) (err error) {
 	if a.req.Peak > 0 { // show some of the normal load after it
 		end = min(scenario.Traffic.End(), end+scenario.Until/8)
 	}
-	width := end / timelineMoments
+	width := end / plan.TimelineMoments
 	for i, state := range timelineOf(&a.chosenPrediction, width) {
 		from := float64(i) * width
 		a.Fleet.Timeline = append(a.Fleet.Timeline, plan.Moment{
@@ -60,33 +60,22 @@ func (a *Answer) addScaler(w *workload, size sizing, width float64) error {
 	predictions, err := predictAll(m, append([]Scenario{scenario}, scalerScenarios(m, w, &rule, rule.Min, 1)...)...)
 	for i, state := range timelineOf(&predictions[0], width) {
 		a.Fleet.Timeline[i].Scaled = &state
-		rule.MeanInstances += float64(state.Instances) / timelineMoments
+		rule.MeanInstances += float64(state.Instances) / plan.TimelineMoments
 	}
 	rule.OldestSeconds = max(*rule.EverydaySeconds, result.OrZero(figuresAtRank(predictions, len(predictions)-1).OldestAgeMaxSeconds))
 	a.Fleet.Scaler = &rule
 	return err
 }
 
-// timelineMoments is the resolution of Fleet.Timeline.
-const timelineMoments = 240
-
 // timelineOf returns the highest values of a prediction in intervals of width seconds.
 func timelineOf(p *Prediction, width float64) []plan.State {
-	states := make([]plan.State, timelineMoments)
-	for _, sample := range p.samples {
-		at := sample.At.Seconds()
-		instances := p.Scenario.Instances
+	return plan.HighestStates(p.samples, p.Scenario.Step, width, func(sample sim.Step) (instances int, backlog float64) {
+		instances = p.Scenario.Instances
 		if p.replicas != nil {
-			instances = p.replicas[min(len(p.replicas)-1, int(at/scalerPeriod))]
+			instances = p.replicas[min(len(p.replicas)-1, int(sample.At.Seconds()/scalerPeriod))]
 		}
-		for i := max(0, int((at-p.Scenario.Step)/width)); i <= min(timelineMoments-1, int(at/width)); i++ {
-			state := &states[i]
-			state.Instances = instances
-			state.Backlog = max(state.Backlog, math.Round(p.backlogAt(sample)))
-			state.OldestSeconds = max(state.OldestSeconds, sample.Age.Round(time.Millisecond).Seconds())
-		}
-	}
-	return states
+		return instances, p.backlogAt(sample)
+	})
 }
 
 // addPrefetch recommends a prefetch. It keeps the measured one, unless that lets the running
@@ -126,7 +115,7 @@ func queuesOf(m *Model, rate float64) plan.Queues {
 	}
 	r := m.outage.retries
 	for failures := 1; failures < min(r.Attempts, len(r.Delays)+1); failures++ {
-		q.Retrying += rate * math.Pow(m.attempts.failShare, float64(failures)) * r.delayAfter(failures).Seconds() // Little's law
+		q.Retrying += rate * math.Pow(m.attempts.failShare, float64(failures)) * r.DelayAfter(failures).Seconds() // Little's law
 	}
 	return q
 }

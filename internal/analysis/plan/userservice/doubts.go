@@ -36,7 +36,7 @@ func (a *Answer) compareWithOutageRuns() (difference string, err error) {
 		a.Certainty.AddCaveat("no run had an outage, so the plan assumes that the service retries each failed message through the broker")
 	}
 	for _, run := range outages {
-		retries := passedRetries(run.Profile).withDefaults(m.retries.observed).withDefaults(m.outage.retries)
+		retries := passedRetries(run.Profile).WithDefaults(m.retries.observed).WithDefaults(m.outage.retries)
 		scenario := m.scenarioOfRun(run.Run, retries)
 		if refused := run.Profile.Service.Dependency.Refused(); refused != m.profile.Service.Dependency.Refused() {
 			scenario.FailShare = refused
@@ -127,10 +127,10 @@ func (a *Answer) doubtUnseenDelays() {
 	}
 	retries := 0
 	if scenario.Outage.For > 0 {
-		retries = scenario.Retries.failuresIn(seconds(scenario.Outage.For))
+		retries = scenario.Retries.FailuresIn(seconds(scenario.Outage.For))
 	}
 	failing := scenario.Traffic.Messages() * scenario.FailShare // expected messages that need one more retry
-	for failing >= badLuckThreshold && retries < scenario.Retries.Attempts {
+	for failing >= plan.BadLuck && retries < scenario.Retries.Attempts {
 		retries++
 		failing *= scenario.FailShare
 	}
@@ -145,7 +145,7 @@ func (a *Answer) doubtUnseenDelays() {
 func (a *Answer) assessDelays() (doubt string, err error) {
 	m := a.model
 	retries := m.outage.retries
-	if failures := retries.failuresIn(a.req.Outage); m.retries.current.Attempts == 0 && failures > m.retries.maxRetriesSeen {
+	if failures := retries.FailuresIn(a.req.Outage); m.retries.current.Attempts == 0 && failures > m.retries.maxRetriesSeen {
 		return fmt.Sprintf("the outage takes %d retries, and no message had more than %d in a run; "+
 			"state the attempts with --set %s=N, or %d if it never gives up",
 			failures, m.retries.maxRetriesSeen, attemptsKey, plan.MaxAttempts), nil

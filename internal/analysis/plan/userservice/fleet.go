@@ -17,9 +17,9 @@ import (
 
 func (a *Answer) planFleet() (err error) {
 	m := a.model
-	w := workloadOf(&a.req)
+	w := &workload{plan.WorkloadOf(&a.req), &a.req}
 	a.Fleet = &plan.Fleet{
-		Name: m.profile.Name, Traffic: w.description, PeakPerSecond: w.peakRate, ObjectiveSeconds: ageObjective(&a.req),
+		Name: m.profile.Name, Traffic: w.Description, PeakPerSecond: w.PeakRate, ObjectiveSeconds: a.req.AgeObjective(),
 		Sizes: []plan.FleetSize{}, Timeline: []plan.Moment{}, Assumptions: []string{}, Files: []string{},
 	}
 	a.addRetryCaveats()
@@ -118,14 +118,14 @@ func (a *Answer) recommendFleet(size sizing, r *Range) {
 func searchFleet(m *Model, w *workload, outage float64) (sizing, error) {
 	curve := &m.curve
 	if n := givenCount(w.req, m.profile); n > 0 {
-		if (1+curve.noise)*curve.capacityOf(n) <= w.rateAfter {
-			return sizing{shortfall: curve.whyTooFew(n, w.rateAfter)}, nil
+		if (1+curve.noise)*curve.capacityOf(n) <= w.RateAfter {
+			return sizing{shortfall: curve.whyTooFew(n, w.RateAfter)}, nil
 		}
 		hasMargin, err := allMeet(m, w.req, w.unluckyScenarios(m, curve.capacityOf(n)/(1+curve.margin), outage))
 		return sizing{count: n, hasMargin: hasMargin}, err
 	}
 	const plenty = 100 // times the peak
-	highest := plenty * max(w.peakRate, 1)
+	highest := plenty * max(w.PeakRate, 1)
 	var closest Prediction
 	for _, scenarios := range []func(*Model, float64, float64) []Scenario{w.unluckyScenarios, w.usualScenarios} {
 		var err error
@@ -135,7 +135,7 @@ func searchFleet(m *Model, w *workload, outage float64) (sizing, error) {
 		if !meetsObjectives(w.req, &closest) {
 			continue
 		}
-		needed, err := searchCapacity(w.rateAfter/plan.MaxUtilisation, highest, func(capacity float64) (bool, error) {
+		needed, err := plan.SearchCapacity(w.RateAfter/plan.MaxUtilisation, highest, func(capacity float64) (bool, error) {
 			return allMeet(m, w.req, scenarios(m, capacity, outage))
 		})
 		size := curve.sizeFor(needed)
@@ -147,28 +147,9 @@ func searchFleet(m *Model, w *workload, outage float64) (sizing, error) {
 	shortfall := "more instances do not help: even with plenty, " + format.Clauses(findMisses(w.req, &closest)...)
 	if r := m.outage.retries; len(r.Delays) > 0 && m.outage.behaviour == returnsAfterDelays {
 		shortfall += fmt.Sprintf(". The service has delays of %s; plan finds better ones for --rate %s and --outage alone",
-			plan.DelayNames(r.Delays), format.Exact(math.Ceil(w.peakRate)))
+			plan.DelayNames(r.Delays), format.Exact(math.Ceil(w.PeakRate)))
 	}
 	return sizing{shortfall: shortfall}, nil
-}
-
-// searchCapacity bisects between low and high for the lowest capacity that is enough. high must be
-// enough.
-func searchCapacity(low, high float64, isEnough func(capacity float64) (bool, error)) (float64, error) {
-	const precision = 1.002
-	for high > precision*low {
-		middle := math.Sqrt(low * high)
-		enough, err := isEnough(middle)
-		if err != nil {
-			return 0, err
-		}
-		if enough {
-			high = middle
-		} else {
-			low = middle
-		}
-	}
-	return high, nil
 }
 
 // predictFleet returns the predicted range for n instances. The worst moment for the outage depends

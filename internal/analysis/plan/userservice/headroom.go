@@ -24,9 +24,9 @@ func (a *Answer) addHeadroom(n int, predict badEndPredictor) error {
 	if err := a.addLostInstance(n, predict); err != nil {
 		return err
 	}
-	limit := ageObjective(&a.req)
+	limit := a.req.AgeObjective()
 	if r := a.chosenPrediction.Scenario.Retries; limit == 0 && r.Attempts < plan.MaxAttempts {
-		limit = r.longestSurvivedOutage().Seconds()
+		limit = r.LongestSurvivedOutage().Seconds()
 	}
 	if limit == 0 || a.req.Outage == 0 && a.Fleet == nil {
 		return nil

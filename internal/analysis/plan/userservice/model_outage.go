@@ -24,7 +24,7 @@ const (
 // outageModel describes a service in an outage.
 type outageModel struct {
 	behaviour outageBehaviour
-	retries   Retries // how messages return to the end of the queue; zero for keepsOrder
+	retries   plan.Retries // how messages return to the end of the queue; zero for keepsOrder
 
 	// Without delays at the broker, the behaviour comes from the run with the longest outage.
 	run           *plan.Run // nil if there is none
@@ -37,7 +37,7 @@ type outageModel struct {
 // prediction by is the time that the service took to resume.
 func calibrateOutage(req *plan.Request, m Model) (outageModel, error) {
 	if current := m.retries.current; len(current.Delays) > 0 || current.Attempts == 1 {
-		return outageModel{behaviour: returnsAfterDelays, retries: current.withDefaults(Retries{Attempts: plan.MaxAttempts})}, nil
+		return outageModel{behaviour: returnsAfterDelays, retries: current.WithDefaults(plan.Retries{Attempts: plan.MaxAttempts})}, nil
 	}
 	outages := slices.DeleteFunc(slices.Clone(m.runs), func(t plan.Throughput) bool { return !hadOutage(req, t.Run) })
 	switch {
@@ -48,7 +48,7 @@ func calibrateOutage(req *plan.Request, m Model) (outageModel, error) {
 		return outageModel{}, nil
 	}
 	longestRun := slices.MaxFunc(outages, func(a, b plan.Throughput) int { return cmp.Compare(a.Profile.Faults[0].For, b.Profile.Faults[0].For) }).Run
-	scenario := m.scenarioOfRun(longestRun, Retries{})
+	scenario := m.scenarioOfRun(longestRun, plan.Retries{})
 	m.outage = outageModel{run: &longestRun, runSeconds: scenario.Outage.For}
 	if plan.ParkedValid(longestRun.Result) > 0 || retriesWaitedAtBroker(longestRun) || !recoveredFromOutage(longestRun) {
 		return m.outage, nil
@@ -67,7 +67,9 @@ func calibrateOutage(req *plan.Request, m Model) (outageModel, error) {
 
 // immediateRetries returns the settings that model retries without a delay. They have a delay of
 // one second, since there would otherwise be too many retries to simulate.
-func immediateRetries() Retries { return Retries{[]time.Duration{time.Second}, plan.MaxAttempts} }
+func immediateRetries() plan.Retries {
+	return plan.Retries{[]time.Duration{time.Second}, plan.MaxAttempts}
+}
 
 // mayRepublish reports whether a service may have published failed messages to the end of its
 // queue. With a backlog, a run cannot tell such copies from the service's own events.

@@ -106,11 +106,7 @@ func expiringRoutes(s *result.UserService) (routes int) {
 // blocksDelays reports whether different delays would wait in one queue. RabbitMQ expires only the
 // message at its head, so a long delay holds back the shorter ones behind it.
 func (q *queueModel) blocksDelays(delays []time.Duration) bool {
-	return q.expiringQueues > 0 && len(distinctDelays(delays)) > q.expiringQueues
-}
-
-func distinctDelays(delays []time.Duration) []time.Duration {
-	return slices.Compact(slices.Sorted(slices.Values(delays)))
+	return q.expiringQueues > 0 && len(plan.DistinctDelays(delays)) > q.expiringQueues
 }
 
 // exceededBy describes the limits of the work queue that a prediction exceeds.

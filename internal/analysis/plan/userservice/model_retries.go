@@ -12,29 +12,29 @@ import (
 
 // retryModel has the current retry settings of a service.
 type retryModel struct {
-	current           Retries // from --set, or else the profile, or else the runs
-	observed          Retries // from the runs alone
-	maxRetriesSeen    int     // the most retries that any message had in a run
-	delaysAreMeasured bool    // neither the user nor the profile states the delays
+	current           plan.Retries // from --set, or else the profile, or else the runs
+	observed          plan.Retries // from the runs alone
+	maxRetriesSeen    int          // the most retries that any message had in a run
+	delaysAreMeasured bool         // neither the user nor the profile states the delays
 }
 
 func calibrateRetries(req *plan.Request, p *profile.Profile, runs []plan.Throughput) (m retryModel, err error) {
 	stated, err := statedRetries(req.StatedRetries)
-	declared := stated.withDefaults(passedRetries(p))
+	declared := stated.WithDefaults(passedRetries(p))
 	m.observed, m.maxRetriesSeen = observedRetries(runs)
-	m.current = declared.withDefaults(m.observed)
+	m.current = declared.WithDefaults(m.observed)
 	m.delaysAreMeasured = len(declared.Delays) == 0
 	return m, err
 }
 
 // currentWithKnownAttempts returns the current settings. If the number of attempts is unknown, it
 // fills in the most that a message had in any run. That is a lower bound.
-func (m *retryModel) currentWithKnownAttempts() Retries {
-	return m.current.withDefaults(Retries{Attempts: m.maxRetriesSeen + 1})
+func (m *retryModel) currentWithKnownAttempts() plan.Retries {
+	return m.current.WithDefaults(plan.Retries{Attempts: m.maxRetriesSeen + 1})
 }
 
 // statedRetries returns the settings that --set arguments for RetryKeys state.
-func statedRetries(sets []string) (r Retries, err error) {
+func statedRetries(sets []string) (r plan.Retries, err error) {
 	p, err := plan.WithSets(plan.DefaultProfile(), sets)
 	if err != nil {
 		return r, fmt.Errorf("%w: %w", plan.ErrRequest, err)
@@ -50,7 +50,7 @@ func statedRetries(sets []string) (r Retries, err error) {
 }
 
 // passedRetries returns the settings that a profile passes to its service through placeholders.
-func passedRetries(p *profile.Profile) (r Retries) {
+func passedRetries(p *profile.Profile) (r plan.Retries) {
 	if p.Service.KnownToUse(profile.PlaceholderDelays) {
 		r.Delays = p.Topology.Tiers
 	}
@@ -60,11 +60,11 @@ func passedRetries(p *profile.Profile) (r Retries) {
 	return r
 }
 
-// setsPassedTo returns the --set arguments for those settings that a profile passes to its service.
-func (r Retries) setsPassedTo(p *profile.Profile) (sets []string) {
+// retrySets returns the --set arguments for those settings that a profile passes to its service.
+func retrySets(r plan.Retries, p *profile.Profile) (sets []string) {
 	passed := passedRetries(p)
 	if passed.Delays != nil && len(r.Delays) > 0 {
-		sets = append(sets, tiersKey+"="+r.tiersValue())
+		sets = append(sets, tiersKey+"="+r.TiersValue())
 	}
 	if passed.Attempts > 0 {
 		sets = append(sets, attemptsKey+"="+strconv.Itoa(r.Attempts), "retry.unknown_attempts=1")
@@ -75,7 +75,7 @@ func (r Retries) setsPassedTo(p *profile.Profile) (sets []string) {
 // observedRetries returns the retry settings that the runs show, and the most retries that any
 // message had. The number of attempts is known only from a run with a fault that parked valid
 // messages, and only if at least as many messages reached the last observed retry.
-func observedRetries(runs []plan.Throughput) (observed Retries, mostRetries int) {
+func observedRetries(runs []plan.Throughput) (observed plan.Retries, mostRetries int) {
 	var waits []retryWait
 	for _, t := range runs {
 		seen := attemptsOf(t.Run)

@@ -20,7 +20,7 @@ type Scenario struct {
 
 	Instances int
 	Capacity  float64 // messages per second that they handle together
-	Retries   Retries
+	Retries   plan.Retries
 	Scaler    *plan.Scaler // if not nil, it varies the instances up to Instances
 
 	Seed uint64
@@ -53,13 +53,13 @@ func (m *Model) newScenario(n int, traffic plan.Traffic, arrivals string) Scenar
 
 // scenarioOfRun returns the scenario that reproduces a run with a steady load and one outage (see
 // outageOf). retries must be in production time, and are scaled as in the run.
-func (m *Model) scenarioOfRun(r plan.Run, retries Retries) Scenario {
+func (m *Model) scenarioOfRun(r plan.Run, retries plan.Retries) Scenario {
 	load := &r.Profile.Load
 	fault := &r.Result.Faults[0]
 	scale, _ := r.Result.TimeScale()
 	s := m.newScenario(r.Profile.Service.Count, plan.ConstantTraffic(load.Rate, load.Warmup+load.Duration), load.Arrivals)
 	s.Outage = Outage{From: (load.Warmup + r.Profile.Faults[0].From).Seconds(), For: fault.EndSeconds - fault.StartSeconds}
-	s.Retries = retries.scaledBy(scale)
+	s.Retries = retries.ScaledBy(scale)
 	return s
 }
 

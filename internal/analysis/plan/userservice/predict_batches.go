@@ -34,7 +34,7 @@ func simulateBatches(m *Model, s Scenario) (p Prediction, err error) {
 	attempts := s.Traffic.Messages()
 	retriesInOutage := s.Outage.For > 0 && !outage.Blocks
 	if retriesInOutage {
-		failures := s.Traffic.Between(s.Outage.From, s.Outage.end()) * s.Outage.For * float64(min(s.Retries.Attempts, s.Retries.failuresIn(outage.For)))
+		failures := s.Traffic.Between(s.Outage.From, s.Outage.end()) * s.Outage.For * float64(min(s.Retries.Attempts, s.Retries.FailuresIn(outage.For)))
 		attempts += min(failures, s.Capacity*s.Outage.For/failCost)
 	}
 	p.batchSize = attempts / simulatedAttempts(s)
@@ -49,7 +49,7 @@ func simulateBatches(m *Model, s Scenario) (p Prediction, err error) {
 		AckBatch:      1,
 		Database:      sim.Constant(max(1, seconds(batchSeconds))),
 		FailedAttempt: sim.Constant(max(1, seconds(batchSeconds*failCost))),
-		Budget:        s.Retries.asBudget(),
+		Budget:        s.Retries.AsBudget(),
 		DrainTimeout:  plan.DrainTimeout,
 		Step:          seconds(s.Step),
 	}
@@ -70,7 +70,7 @@ func simulateBatches(m *Model, s Scenario) (p Prediction, err error) {
 	p.replicas = scaler.replicas
 	p.measureQueue(p.samples, p.batchSize)
 	ageByChance, parkedByChance := outcomeByChance(s, p.samples)
-	age := max(oldestAge(p.samples).Seconds(), ageByChance)
+	age := max(sim.OldestAge(p.samples).Seconds(), ageByChance)
 	// An age up to the time of one batch is an artefact of batching: no real message waited.
 	if age <= batchSeconds {
 		age = 0

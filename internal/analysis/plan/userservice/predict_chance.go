@@ -6,16 +6,13 @@ import (
 	"slices"
 	"sort"
 
+	"spillway/internal/analysis/plan"
 	"spillway/internal/analysis/plan/sim"
 	"spillway/loadgen/arrival"
 )
 
 // This file calculates the effects of chance failures and random arrivals. A simulation has too few
 // messages to show them.
-
-// badLuckThreshold is the expected number of affected messages from which an unlucky scenario
-// counts a rare outcome. Anything worse then happens in fewer than 1 of 100 such scenarios.
-const badLuckThreshold = 0.01
 
 // outcomeByChance returns the age of the oldest message among those that fail repeatedly. It also
 // returns how many messages use up attempts in the outage, and are then parked by a chance failure.
@@ -31,7 +28,7 @@ func outcomeByChance(s Scenario, samples []sim.Step) (age, parked float64) {
 	}
 	threshold := 1.0
 	if s.Unlucky {
-		threshold = badLuckThreshold
+		threshold = plan.BadLuck
 	}
 	slices.SortFunc(fates, func(a, b cohortOutcome) int { return cmp.Compare(b.age, a.age) })
 	older := 0.0
@@ -89,7 +86,7 @@ func followCohort(fates []cohortOutcome, s Scenario, samples []sim.Step, due, me
 		if attempt >= s.Retries.Attempts {
 			return append(fates, cohortOutcome{at - due, messages, failedInOutage && failedByChance})
 		}
-		at += s.Retries.delayAfter(attempt).Seconds()
+		at += s.Retries.DelayAfter(attempt).Seconds()
 	}
 	return fates
 }

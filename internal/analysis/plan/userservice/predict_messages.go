@@ -23,8 +23,15 @@ func simulateMessages(m *Model, s Scenario) (p Prediction, err error) {
 	prefetch := min(maxSimulatedPrefetch, max(handlers, cmp.Or(m.totalPrefetch(s.Instances), maxSimulatedPrefetch)))
 	success := seconds(float64(handlers) / s.Capacity)
 	overhead := success - attempts.successTime // time outside the handler, such as the ack; failures have it too
-	failures := s.Peak * s.Outage.For * float64(min(s.Retries.Attempts, s.Retries.failuresIn(outage.For)))
-	outcome, err := sim.RunSlice(sim.Config{
+	failures := s.Peak * s.Outage.For * float64(min(s.Retries.Attempts, s.Retries.FailuresIn(outage.For)))
+	run := sim.RunSlice
+	events := plan.SearchEvents
+	if outage.For >= plan.LongOutage {
+		run = sim.RunCoarse
+		events /= 8 // all attempts take equally long, so batches lose little
+	}
+	longestDelay := slices.Max(append([]time.Duration{0}, s.Retries.Delays...))
+	outcome, err := run(sim.Config{
 		Seed:              s.Seed + 1,
 		Load:              s.Traffic,
 		Arrivals:          s.Arrivals,
@@ -36,12 +43,12 @@ func simulateMessages(m *Model, s Scenario) (p Prediction, err error) {
 		FailedAttempt:     sim.Constant(max(plan.MinCallTime, attempts.failureTime/2, attempts.failureTime+overhead)),
 		Fail:              service.Shares{Transient: s.FailShare},
 		Outages:           []sim.Outage{outage},
-		Budget:            s.Retries.asBudget(),
+		Budget:            s.Retries.AsBudget(),
 		ReturnsAtDelivery: true,
-		DrainTimeout:      plan.DrainTimeout,
-		Step:              max(seconds(s.Step), s.Traffic.Span()/plan.MaxSteps),
+		DrainTimeout:      plan.DrainTimeoutFor(longestDelay),
+		Step:              max(seconds(s.Step), max(s.Traffic.Span(), longestDelay/2)/plan.MaxSteps),
 		Bin:               time.Second,
-	}, plan.EventsPerMessage*(s.Traffic.Messages()+failures)/plan.SearchEvents)
+	}, plan.EventsPerMessage*(s.Traffic.Messages()+failures)/events)
 	if err != nil {
 		return p, err
 	}
@@ -53,18 +60,11 @@ func simulateMessages(m *Model, s Scenario) (p Prediction, err error) {
 	}
 	p.measureQueue(samples, 1)
 	p.Parked = result.Number(max(float64(outcome.TotalParked()), parkedByChance))
-	p.OldestAgeMaxSeconds = result.Number(max(oldestAge(samples).Seconds(), ageByChance))
+	p.OldestAgeMaxSeconds = result.Number(max(sim.OldestAge(samples).Seconds(), ageByChance))
 	p.PeakReturnsPerSecond = result.Number(float64(slices.Max(append(outcome.Returned, 0))) / outcome.Bin.Seconds())
 	end := outage.From + outage.For
 	if i := slices.IndexFunc(samples, func(x sim.Step) bool { return x.At-x.Age > end }); i >= 0 {
 		p.DrainSeconds = result.Seconds(samples[i].At - end)
 	}
 	return p, nil
-}
-
-func oldestAge(samples []sim.Step) (age time.Duration) {
-	for _, sample := range samples {
-		age = max(age, sample.Age)
-	}
-	return age
 }

@@ -81,7 +81,7 @@ func (a *Answer) probedOutage() *plan.Request {
 		req.OutageOf = plan.OfDependency
 	}
 	if req.OutageOf == plan.OfDependency || m.profile.Service.UsesDatabase() {
-		req.Outage = max(req.Outage, seconds(ageObjective(&req)))
+		req.Outage = max(req.Outage, seconds(req.AgeObjective()))
 	}
 	return &req
 }

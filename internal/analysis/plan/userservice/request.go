@@ -52,12 +52,10 @@ func checkFleetRequest(r *plan.Request) error {
 	if !r.HasTraffic() {
 		return nil
 	}
-	for _, t := range r.SLOs {
-		if t.Path != plan.OldestPath && t.Path != plan.ParkedPath {
-			return fmt.Errorf("%w: for varying traffic, --slo takes %s and %s, not %s", plan.ErrRequest, plan.OldestPath, plan.ParkedPath, t.Path)
-		}
+	if err := r.CheckTrafficObjectives(); err != nil {
+		return err
 	}
-	switch objective := ageObjective(r); {
+	switch objective := r.AgeObjective(); {
 	case objective <= 0:
 		return fmt.Errorf("%w: say how long a message may wait, as in --slo '%s<15m'", plan.ErrRequest, plan.OldestPath)
 	case objective <= r.Outage.Seconds():
@@ -100,14 +98,4 @@ func givenCount(r *plan.Request, p *profile.Profile) int {
 		return cmp.Or(r.Instances, p.Service.Count)
 	}
 	return r.Instances
-}
-
-// ageObjective returns the lowest limit on the oldest age, in seconds, or 0.
-func ageObjective(r *plan.Request) (limit float64) {
-	for _, t := range r.SLOs {
-		if t.Path == plan.OldestPath && (t.Op == "<" || t.Op == "<=") {
-			limit = min(cmp.Or(limit, t.Value), t.Value)
-		}
-	}
-	return limit
 }

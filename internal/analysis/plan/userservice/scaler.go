@@ -66,7 +66,7 @@ const everydayShare = 0.1
 // which is a fixed fleet.
 func searchScaler(m *Model, w *workload, n int, speed float64) (plan.Scaler, error) {
 	fewest := fewestInstances(func(k int) bool {
-		return k == n || plan.MaxUtilisation*m.curve.capacityOf(k) >= (1+m.curve.margin)*w.lowestRate
+		return k == n || plan.MaxUtilisation*m.curve.capacityOf(k) >= (1+m.curve.margin)*w.LowestRate
 	})
 	rule := plan.Scaler{Max: n, StartSeconds: cmp.Or(w.req.StartTime, defaultStartTime).Seconds()}
 	scenarios := scalerScenarios(m, w, &rule, fewest, speed)
@@ -76,7 +76,7 @@ func searchScaler(m *Model, w *workload, n int, speed float64) (plan.Scaler, err
 	}
 	const inProgress = 4 // the target must exceed what a busy instance holds, or the fleet never shrinks
 	instanceRate := m.curve.busiestInstanceRate(n)
-	objective := ageObjective(w.req)
+	objective := w.req.AgeObjective()
 	longestTarget := min((objective-w.req.Outage.Seconds())/4, everydayShare*objective/2)
 	var targets []int
 	for _, divisor := range []float64{1, 3, 9} {
@@ -110,7 +110,7 @@ func scalerScenarios(m *Model, w *workload, rule *plan.Scaler, fewest int, speed
 		worst := w.unluckyScenarios(m, capacity, outage)
 		// With an autoscaler, an outage may do the most harm before the instances have followed the
 		// load.
-		beforeScaling := atWorstMoments(worst[0], max(m.curve.capacityOf(fewest), w.rateAfter))
+		beforeScaling := atWorstMoments(worst[0], max(m.curve.capacityOf(fewest), w.RateAfter))
 		scenarios = slices.CompactFunc(slices.Concat(scenarios, worst, beforeScaling), func(a, b Scenario) bool { return a.Outage == b.Outage })
 	}
 	for i := range scenarios {
@@ -140,7 +140,7 @@ func newEverydayWaitPredictor(m *Model, w *workload, calm Scenario, speed float6
 	}
 	fixed, err := Predict(m, calm)
 	for i, sample := range fixed.samples {
-		if sample.At.Seconds() <= w.traffic.End() && sample.Age.Seconds() < everydayShare*ageObjective(w.req)/2 {
+		if sample.At.Seconds() <= w.Traffic.End() && sample.Age.Seconds() < everydayShare*w.req.AgeObjective()/2 {
 			e.ordinary = append(e.ordinary, i)
 		}
 	}

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
-	"math"
 	"slices"
 	"time"
 
@@ -106,18 +105,18 @@ func (a *Answer) shortenOutage(check *plan.Check, after time.Duration) []string 
 		Warmup:       plan.CheckWarmup,
 		Fault:        outageFault(&a.req, plan.CheckWarmup, outage),
 		Duration:     (plan.CheckWarmup + outage + cmp.Or(after, seconds(scale*drain)+plan.CheckWarmup)).Round(time.Second),
-		DrainTimeout: max(m.profile.Drain.Timeout, seconds(scale*scenario.Retries.longestSurvivedOutage().Seconds())+plan.CheckDuration).Round(time.Second),
+		DrainTimeout: max(m.profile.Drain.Timeout, seconds(scale*scenario.Retries.LongestSurvivedOutage().Seconds())+plan.CheckDuration).Round(time.Second),
 	}
 	check.TimeScale = scale
 	check.Compare = func(r *result.Result) (string, []plan.Comparison, error) {
 		return a.compareOutage(plan.Run{Result: r, Profile: check.Profile}, scale)
 	}
-	return runSets(scenario.Instances, load, append([]string{timeScaleSet(scale)}, scenario.Retries.setsPassedTo(m.profile)...)...)
+	return runSets(scenario.Instances, load, append([]string{timeScaleSet(scale)}, retrySets(scenario.Retries, m.profile)...)...)
 }
 
 // minTimeScale returns the lowest time scale at which the shortest delay is still much longer than
 // an attempt, and than the broker's lag in returning a retry.
-func minTimeScale(m *Model, r Retries) float64 {
+func minTimeScale(m *Model, r plan.Retries) float64 {
 	const minDelay = 10 * returnTime
 	if len(r.Delays) == 0 {
 		return 0
@@ -173,7 +172,6 @@ func predictRows(m *Model, s Scenario, rows []plan.Comparison) error {
 // scaleDownFleet returns the settings of a run that replays the part of the scenario around its
 // oldest message. The run has fewer instances and less time, but the same utilization.
 func (a *Answer) scaleDownFleet(check *plan.Check, length time.Duration) []string {
-	const steps = 100 // the most that a profile may have
 	m := a.model
 	full := a.chosenPrediction.Scenario
 	n := min(full.Instances, verificationCount(m))
@@ -192,11 +190,7 @@ func (a *Answer) scaleDownFleet(check *plan.Check, length time.Duration) []strin
 		Duration:     seconds(scale * (to - from)).Round(time.Millisecond),
 		DrainTimeout: max(m.profile.Drain.Timeout, plan.CheckDuration),
 	}
-	width := (to - from) / steps
-	for i := range steps {
-		rate := full.Traffic.Between(from+float64(i)*width, from+float64(i+1)*width)
-		load.Levels = append(load.Levels, math.Round(1e4*rate/full.Peak)/1e4)
-	}
+	load.Levels = full.Traffic.Levels(from, to, full.Peak)
 	if full.Outage.For > 0 {
 		load.Fault = outageFault(&a.req, seconds(scale*(full.Outage.From-from)), seconds(scale*full.Outage.For))
 	}
@@ -208,7 +202,7 @@ func (a *Answer) scaleDownFleet(check *plan.Check, length time.Duration) []strin
 	check.Compare = func(r *result.Result) (string, []plan.Comparison, error) {
 		return compareFleet(m, plan.Run{Result: r, Profile: check.Profile}, load)
 	}
-	return append(sets, m.retries.current.setsPassedTo(m.profile)...)
+	return append(sets, retrySets(m.retries.current, m.profile)...)
 }
 
 // verificationCount returns the instances of a scaled-down run: the largest measured count that leaves
@@ -228,7 +222,7 @@ func verificationCount(m *Model) int {
 func backlogSpan(p *Prediction) (from, to float64) {
 	scenario := p.Scenario
 	hasBacklog := func(i int) bool { return p.backlogAt(p.samples[i]) > p.batchSize }
-	oldest := oldestAge(p.samples)
+	oldest := sim.OldestAge(p.samples)
 	first := slices.IndexFunc(p.samples, func(sample sim.Step) bool { return sample.Age == oldest })
 	if !hasBacklog(first) {
 		return 0, scenario.Until
@@ -264,7 +258,7 @@ func compareFleet(m *Model, run plan.Run, load plan.Load) (description string, r
 	scenario := m.newScenario(run.Profile.Service.Count, traffic, load.Arrivals)
 	scenario.DrainedShare = drainedShare
 	if scale, _ := r.TimeScale(); m.outage.behaviour == returnsAfterDelays {
-		scenario.Retries = scenario.Retries.scaledBy(scale)
+		scenario.Retries = scenario.Retries.ScaledBy(scale)
 	}
 	oldest := plan.NumberAt(r, plan.OldestPath)
 	rows = []plan.Comparison{{Name: "oldest age", Path: plan.OldestPath, Measured: oldest}}

@@ -1,0 +1,82 @@
+package builtin
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"spillway/internal/analysis/format"
+	"spillway/internal/analysis/plan"
+	"spillway/internal/result"
+)
+
+// This file says why a plan is missed.
+
+// parkedText says how many messages run out of retries, and why.
+func (pl *planner) parkedText(f *Forecast) string {
+	p := pl.planned
+	cause := "raise retry.attempts, retry.max_age or retry.tokens"
+	switch timeout := p.Workers.HandlerTimeout; {
+	case meanWorkTime(p) >= timeout.Seconds()/2:
+		cause = "handlers exceed workers.handler_timeout=" + timeout.String()
+	case pl.req.Outage > 0 && f.Result.Messages.ParkedByReason["attempts-exhausted"] > 0:
+		cause = retriesOf(p).String() + " add up to " + result.DurationText(retriesOf(p).LongestSurvivedOutage().Seconds())
+	}
+	if parked := pl.parkedByOutage(f); parked > 0 {
+		return fmt.Sprintf("the outage parks %s messages after their last retry: %s", format.Count(parked), cause)
+	}
+	share := float64(plan.Exhausted(f.Result)) / float64(max(1, f.Result.Messages.Offered))
+	return fmt.Sprintf("%s of the messages are parked after their last retry: %s", format.Share(share), cause)
+}
+
+// whyMissed returns the cause of missed objectives that no other miss explains.
+func (pl *planner) whyMissed() string {
+	f := pl.forecast
+	p := pl.planned
+	age := pl.req.AgeObjective()
+	misses := func(path string) bool {
+		return slices.ContainsFunc(pl.plan.Objectives, func(o result.ThresholdOutcome) bool { return !o.OK && strings.HasPrefix(o.Expression, path) })
+	}
+	switch longest := f.Outcome.LongestAttempt.Seconds(); {
+	case misses(plan.OldestPath) && pl.outageFailsEveryCall() && age <= pl.req.Outage.Seconds():
+		return "a message that arrives as the outage begins waits " + plan.RoundText(pl.req.Outage.Seconds()) + " with any settings"
+	case misses(plan.ParkedPath) && plan.Exhausted(f.Result) > 0:
+		return pl.parkedText(f)
+	case f.Outcome.Timeouts > 0 && pl.req.Outage == 0:
+		return fmt.Sprintf("1 call in %s exceeds workers.handler_timeout=%s, and is retried; if yours never take so long, describe them by percentiles and a max",
+			format.Count(f.Outcome.Deliveries/f.Outcome.Timeouts), p.Workers.HandlerTimeout)
+	case misses(plan.OldestPath) && age <= longest:
+		return "a single call takes up to " + result.DurationText(longest) + ", which more workers do not shorten"
+	default:
+		return pl.triedText()
+	}
+}
+
+// triedText says what did not help, and what the plan was not free to change.
+func (pl *planner) triedText() string {
+	var tried, fixed []string
+	choices := retryChoices(&pl.req, pl.original)
+	if !pl.req.SetByUser("workers.count") {
+		tried = append(tried, "more workers")
+	}
+	if slices.ContainsFunc(choices, func(c retryChoice) bool { return c.delays != nil }) {
+		tried = append(tried, plan.TriedDelaysText())
+	}
+	if choices[len(choices)-1].addsBreaker {
+		tried = append(tried, "the breaker")
+	}
+	for _, key := range []string{"workers.count", "workers.prefetch", "topology.tiers", "retry.attempts", "workers.breaker.enabled"} {
+		if pl.req.SetByUser(key) {
+			fixed = append(fixed, key)
+		}
+	}
+	text := fmt.Sprintf("a call takes %s on average, and the limit of %s is %s",
+		result.DurationText(pl.handlerSeconds()), pl.tightestBound().name, format.Rate(pl.capacity()))
+	if len(fixed) > 0 {
+		text += "; --set fixes " + strings.Join(fixed, ", ")
+	}
+	if len(tried) > 0 {
+		text += "; tried in vain: " + strings.Join(tried, ", ")
+	}
+	return text
+}

@@ -1,0 +1,95 @@
+package builtin
+
+import (
+	"fmt"
+	"time"
+
+	"spillway/internal/analysis/format"
+	"spillway/internal/analysis/plan"
+	"spillway/internal/profile"
+	"spillway/internal/result"
+)
+
+// This file says what the outage of a request does to a call.
+
+// outageFault returns the outage of a request as a fault. A dependency of which nothing is known refuses
+// every call at once, which uses up attempts the fastest.
+func outageFault(req *plan.Request) profile.Fault {
+	fault := profile.Fault{Kind: profile.FaultPostgresStop}
+	switch {
+	case req.OutageOf != plan.OfDependency:
+	case req.Dependency != nil:
+		fault = *req.Dependency
+	default:
+		fault = profile.Fault{Kind: profile.FaultWorkersFail, Fail: profile.Fail{Transient: 1, Time: time.Millisecond}}
+	}
+	const outagesPerLead = 20 // a long outage has few samples before it otherwise
+	fault.From = max(plan.BeforeOutage, req.Outage/outagesPerLead)
+	fault.For = req.Outage
+	return fault
+}
+
+// FaultItem returns the outage of a request as an item of faults, for --set.
+func FaultItem(req *plan.Request, from, length time.Duration) string {
+	fault := outageFault(req)
+	keys := ""
+	switch fail := fault.Fail; fault.Kind {
+	case profile.FaultWorkersSlow:
+		keys = fmt.Sprintf(", delay: %s", fault.Delay)
+	case profile.FaultWorkersFail:
+		keys = fmt.Sprintf(", fail: {transient: %g, permanent: %g, refused: %g, dies: %g, unknown: %g, time: %s}",
+			fail.Transient, fail.Permanent, fail.Refused, fail.Dies, fail.Unknown, fail.Time)
+	}
+	return fmt.Sprintf("{kind: %s, from: %s, for: %s%s}", fault.Kind, from, length, keys)
+}
+
+// outageFailsEveryCall reports whether no attempt succeeds in the outage.
+func (pl *planner) outageFailsEveryCall() bool {
+	switch fault := outageFault(&pl.req); fault.Kind {
+	case profile.FaultWorkersSlow:
+		return fault.Delay >= pl.planned.Workers.HandlerTimeout
+	case profile.FaultWorkersFail:
+		return fault.Fail.Transient+fault.Fail.Unknown >= 1
+	default:
+		return pl.req.Outage > 0
+	}
+}
+
+// holdsCalls reports whether the calls in the outage take a time that matters, and that no time scale shortens.
+func holdsCalls(req *plan.Request) bool {
+	return outageFault(req).CallTime() > minWorkerDelay/plan.MinDelayAttempts
+}
+
+// callSecondsInOutage returns the mean time of a call that the outage hits.
+func (pl *planner) callSecondsInOutage() float64 {
+	fault := outageFault(&pl.req)
+	call := fault.CallTime().Seconds()
+	if fault.Fail.Time == 0 {
+		call += meanWorkTime(pl.planned)
+	}
+	return min(call, pl.planned.Workers.HandlerTimeout.Seconds())
+}
+
+// outageText describes the outage, or returns "".
+func (pl *planner) outageText() string {
+	fault := outageFault(&pl.req)
+	calls := "every call fails"
+	if fail := fault.Fail; !pl.outageFailsEveryCall() {
+		calls = format.Percent(fail.Transient+fail.Unknown+fail.Permanent) + " of the calls fail"
+	}
+	source := " (" + fault.Kind + ")"
+	switch {
+	case pl.req.Outage == 0:
+		return ""
+	case fault.HitsHandlers() && pl.req.Dependency == nil:
+		return "every call fails at once (assumed; the fault workers.slow describes a hang or a slowdown)"
+	case fault.Kind == profile.FaultWorkersSlow && pl.outageFailsEveryCall():
+		return "every call hangs until its timeout of " + plan.RoundText(pl.planned.Workers.HandlerTimeout.Seconds()) + source
+	case fault.Kind == profile.FaultWorkersSlow:
+		return "every call takes " + plan.RoundText(fault.Delay.Seconds()) + " longer" + source
+	case fault.Fail.Time > 0:
+		return calls + " after " + result.DurationText(pl.callSecondsInOutage()) + source
+	default:
+		return calls + " after its usual work" + source
+	}
+}

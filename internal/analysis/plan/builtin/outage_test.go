@@ -1,0 +1,123 @@
+package builtin_test
+
+import (
+	"slices"
+	"testing"
+	"time"
+
+	"spillway/internal/analysis/plan"
+	"spillway/internal/analysis/plan/builtin"
+	"spillway/internal/profile"
+	"spillway/internal/report/plantest"
+	"spillway/internal/testutil/must"
+)
+
+// fourHandlers take 100 ms with their commit, so 40 msg/s in all. Their retries last for 35 s.
+var fourHandlers = []string{"workers.service.mean=95ms", "topology.tiers=[5s, 30s]", "topology.jitter=false", "retry.attempts=3"}
+
+// planFour plans for fourHandlers. Only the further settings count as the user's.
+func planFour(t *testing.T, req *plan.Request, sets ...string) *plan.Plan {
+	t.Helper()
+	req.Stacks = 1
+	req.Queues = 1
+	for _, set := range sets {
+		req.KeysSetByUser = append(req.KeysSetByUser, must.Get(profile.ParseSet(set))(t).Path)
+	}
+	return planned(t, *req, single(t, slices.Concat(fourHandlers, sets)...), from(t, single(t), "one", "two"))
+}
+
+// dependencyDown is an outage of two minutes at 10 msg/s. With a delay of 0, nothing says how it behaves.
+func dependencyDown(delay time.Duration) *plan.Request {
+	req := &plan.Request{Rate: 10, Arrivals: "constant", Outage: 2 * time.Minute, OutageOf: plan.OfDependency}
+	if delay > 0 {
+		req.Dependency = &profile.Fault{Kind: profile.FaultWorkersSlow, Delay: delay}
+	}
+	return req
+}
+
+func TestPlan_refusingDependencyNeedsMoreAttempts(t *testing.T) {
+	t.Parallel()
+	made := planFour(t, dependencyDown(0))
+	plantest.Near(t, "parked today", *made.Retries[0].Simulated.Parked, 10*(120-35), 0.01)
+	plantest.Near(t, "parked as planned", *made.Retries[1].Simulated.Parked, 0, 0)
+	plantest.WantText(t, made, "MET", "use workers.count=4, delays of 5s, 30s with 8 attempts", "every call fails at once")
+}
+
+func TestPlan_hangingDependencyParksNothing(t *testing.T) {
+	t.Parallel()
+	made := planFour(t, dependencyDown(time.Minute))
+	if last := made.Retries[len(made.Retries)-1]; !made.Met || *made.Retries[0].Simulated.Parked != 0 || last.Attempts != 3 {
+		t.Errorf("want the current attempts, and nothing parked:\n%s", plantest.Text(t, made))
+	}
+	plantest.Near(t, "backlog", *made.Simulated.BacklogMessages, 10*120, 0.01)
+	plantest.WantText(t, planFour(t, dependencyDown(time.Minute), "workers.breaker.enabled=true"), "the breaker never opens", "window=1m41s")
+}
+
+func TestPlan_slowDependencyNeedsMoreHandlers(t *testing.T) {
+	t.Parallel()
+	req := dependencyDown(7900 * time.Millisecond)
+	req.SLOs = plantest.SLO(t, plan.OldestPath+"<10s")
+	made := planFour(t, req)
+	plantest.Near(t, "workers", number(t, made, "workers.count"), 10*8, 0.02) // Little's law
+	plantest.Near(t, "backlog today", *made.Retries[0].Simulated.BacklogMessages, (10-4.0/8)*120, 0.01)
+}
+
+func TestPlan_recommendsBreakerIfNoRetriesHelp(t *testing.T) {
+	t.Parallel()
+	made := planFour(t, dependencyDown(0), "retry.attempts=3", "topology.tiers=[5s, 30s]", "workers.breaker.open_for=5s")
+	plantest.WantText(t, made, "MET", "and the breaker", "--set workers.breaker.enabled=true")
+}
+
+func TestPlan_missedSaysWhy(t *testing.T) {
+	t.Parallel()
+	fixed := []string{"retry.attempts=3", "topology.tiers=[5s, 30s]", "workers.breaker.enabled=false"}
+	plantest.WantText(t, planFour(t, dependencyDown(0), fixed...), "MISSED", "because the outage parks 850 messages", "add up to 35.0 s")
+	allowed := dependencyDown(0)
+	allowed.SLOs = plantest.SLO(t, "messages.parked<900")
+	plantest.WantText(t, planFour(t, allowed, fixed...), "MET")
+	slow := &plan.Request{Rate: 10, SLOs: plantest.SLO(t, plan.OldestPath+"<50ms")}
+	plantest.WantText(t, planFour(t, slow), "MISSED", "because a single call takes up to")
+}
+
+func TestPlan_peak(t *testing.T) {
+	t.Parallel()
+	req := &plan.Request{Rate: 10, Peak: 100, PeakFor: 2 * time.Minute, Arrivals: "constant", SLOs: plantest.SLO(t, plan.OldestPath+"<3m")}
+	made := planFour(t, req)
+	// The peak's 12,000 messages must be done within 5 minutes, by workers that may handle only 9 a second.
+	plantest.Near(t, "workers", number(t, made, "workers.count"), 5, 0)
+	oldest := 12_000/made.Scenario.CapacityPerSecond - 120
+	plantest.Near(t, "oldest age", *made.Simulated.OldestAgeMaxSeconds, oldest, 0.03)
+	charted := 0.0
+	for _, moment := range made.Scenario.Timeline {
+		charted = max(charted, moment.Fixed.OldestSeconds)
+	}
+	plantest.Near(t, "oldest age in the chart", charted, oldest, 0.03)
+	c := from(t, single(t), "one")
+	check := must.Get(builtin.NewCheck(made, *req, single(t, fourHandlers...), c, 0))(t)
+	run := must.Get(builtin.Simulate(check.Profile, c, 0, plan.FinalEvents))(t)
+	plantest.Near(t, "oldest age in the verification", run.Result.OldestAge.Unsettled.Max/check.TimeScale, oldest, 0.05)
+}
+
+func TestPlan_findsTheBurstOfAMonth(t *testing.T) {
+	t.Parallel()
+	plantest.Long(t)
+	rates := slices.Repeat([]float64{10}, 30*24*60)
+	rates[20_000] = 200
+	req := dependencyDown(0)
+	req.Traffic = must.Get(plan.IntervalTraffic(rates, time.Minute, 0))(t)
+	req.SLOs = plantest.SLO(t, plan.OldestPath+"<10m")
+	made := planFour(t, req)
+	plantest.Near(t, "parked today", *made.Retries[0].Simulated.Parked, 200*60+10*25, 0.03)
+	plantest.Near(t, "start of the outage", *made.Scenario.OutageFromSeconds, 20_000*60, 0.001)
+}
+
+func TestPlan_outageOfADay(t *testing.T) {
+	t.Parallel()
+	plantest.Long(t)
+	req := dependencyDown(0)
+	req.Outage = plan.Day
+	made := planFour(t, req)
+	plantest.Near(t, "parked today", *made.Retries[0].Simulated.Parked, 10*(86_400-35), 0.01)
+	plantest.Near(t, "backlog", *made.Simulated.BacklogMessages, 10*86_400, 0.01)
+	plantest.WantText(t, made, "MET")
+}

@@ -1,0 +1,171 @@
+package builtin
+
+import (
+	"fmt"
+	"strings"
+	"time"
+
+	"spillway/internal/analysis/format"
+	"spillway/internal/analysis/plan"
+	"spillway/internal/analysis/plan/sim"
+	"spillway/internal/profile"
+	"spillway/internal/result"
+)
+
+// addScenario says what was simulated, and sets the current settings beside the planned ones.
+func (pl *planner) addScenario() error {
+	f := pl.forecast
+	s := &plan.Scenario{
+		Name:              pl.original.Name,
+		Handler:           handlerText(pl.original),
+		Outage:            pl.outageText(),
+		ObjectiveSeconds:  pl.req.AgeObjective(),
+		CapacityPerSecond: pl.capacity(),
+		Timeline:          []plan.Moment{},
+	}
+	pl.plan.Scenario = s
+	if varies(&pl.req) {
+		s.Traffic = pl.workload.Description
+	}
+	switch {
+	case pl.req.Backlog > 0 || pl.req.Day != nil: // they have tables of their own
+		return nil
+	case pl.req.Outage == 0:
+		s.Timeline = f.timeline(f.loadEnd().Seconds(), pl.totalQueues(), nil)
+		return nil
+	}
+	s.OutageFromSeconds = new(f.start + f.system.Outages[0].From.Seconds())
+	current, err := pl.addRetryRows()
+	if current != nil && (current.start != f.start || current.outageEnd() != f.outageEnd()) {
+		current = nil // its worst moment is another
+	}
+	s.Timeline = f.timeline(pl.chartSeconds(), pl.totalQueues(), current)
+	pl.noteIdleBreaker()
+	return err
+}
+
+// addRetryRows adds the table of retries. It returns the forecast of the current settings, or nil if the plan keeps
+// them, or if they do not keep up.
+func (pl *planner) addRetryRows() (current *Forecast, err error) {
+	if len(plan.DifferingKeys(pl.planned, pl.current)) == 0 {
+		pl.addRetryRow("current", pl.forecast)
+		return nil, nil
+	}
+	before := pl.copyWith(pl.calibration, pl.current)
+	if before.capacity() > pl.workload.RateAfter {
+		current, err = before.simulate(plan.FinalEvents, maxRuns)
+	}
+	before.addRetryRow("current", current)
+	if pl.plan.Met {
+		pl.addRetryRow("recommended", pl.forecast)
+	} else {
+		pl.addRetryRow("tried", pl.forecast)
+	}
+	return current, err
+}
+
+// addRetryRow adds the planner's settings to the table, without figures if f is nil.
+func (pl *planner) addRetryRow(name string, f *Forecast) {
+	row := retriesOf(pl.planned).Row(name, pl.planned.Workers.Count)
+	row.Breaker = pl.planned.Workers.Breaker.Enabled
+	if f != nil {
+		row.Simulated, row.Least, row.Greatest = pl.figureRange(f)
+	}
+	pl.plan.Retries = append(pl.plan.Retries, row)
+}
+
+// chartSeconds returns the length of the chart of an outage, which ends a little after the last recovery.
+func (pl *planner) chartSeconds() float64 {
+	const margin = 1.15
+	f := pl.forecast
+	end := 0.0
+	for _, row := range pl.plan.Retries {
+		end = max(end, margin*(f.outageEnd().Seconds()+result.OrZero(row.Simulated.DrainSeconds)))
+	}
+	if varies(&pl.req) || pl.plan.Simulated.DrainSeconds == nil {
+		return f.loadEnd().Seconds()
+	}
+	return min(end, max(f.loadEnd(), f.Outcome.End).Seconds())
+}
+
+// noteIdleBreaker says so if the breaker stays closed although every call fails.
+func (pl *planner) noteIdleBreaker() {
+	b := &pl.planned.Workers.Breaker
+	if b.Enabled && pl.outageFailsEveryCall() && pl.forecast.Result.Signals.BreakerOpens == 0 && pl.breakerWindow() > b.Window {
+		note := fmt.Sprintf("the breaker never opens: fewer than %d calls end within %s; set workers.breaker.window=%s", b.MinSamples, b.Window, pl.breakerWindow())
+		pl.plan.Notes = append(pl.plan.Notes, note)
+	}
+}
+
+// handlerText describes a handler by the keys that its profile has set.
+func handlerText(p *profile.Profile) string {
+	var parts []string
+	for _, change := range p.Changes() {
+		if key, found := strings.CutPrefix(change.Path, "workers.service."); found && change.Value != profile.ByPercentiles {
+			parts = append(parts, key+" "+change.Value)
+		}
+	}
+	parts = append(parts, "timeout "+p.ValueText("workers.handler_timeout"))
+	if share := p.Workers.Fail.Transient; share > 0 {
+		parts = append(parts, format.Share(share)+" of the calls fail by chance")
+	}
+	return strings.Join(parts, ", ")
+}
+
+func (f *Forecast) loadEnd() time.Duration {
+	if f.system.Load == nil {
+		return f.Outcome.End
+	}
+	return f.system.Load.Span()
+}
+
+func (f *Forecast) outageEnd() time.Duration {
+	return f.system.Outages[0].From + f.system.Outages[0].For
+}
+
+// timeline returns the first seconds of the forecast, for a number of such queues. current may be nil.
+func (f *Forecast) timeline(length, queues float64, current *Forecast) []plan.Moment {
+	width := length / plan.TimelineMoments
+	moments := make([]plan.Moment, plan.TimelineMoments)
+	for i, state := range f.states(width, queues) {
+		from := float64(i) * width
+		moments[i] = plan.Moment{Seconds: f.start + from, Fixed: state}
+		if load := f.system.Load; load != nil {
+			moments[i].RatePerSecond = queues * (load.Integral(seconds(from+width)) - load.Integral(seconds(from))) / width
+		}
+	}
+	if current != nil {
+		for i, state := range current.states(width, queues) {
+			moments[i].Current = &state
+		}
+	}
+	return moments
+}
+
+func (f *Forecast) states(width, queues float64) []plan.State {
+	return plan.HighestStates(f.Outcome.Steps, f.Outcome.Step.Seconds(), width, func(s sim.Step) (workers int, backlog float64) {
+		return f.system.Workers, queues * float64(s.Ready+s.Unacked+s.Waiting)
+	})
+}
+
+// Prediction returns the forecast of a profile as an answer.
+func (f *Forecast) Prediction(p *profile.Profile) *plan.Prediction {
+	headline := fmt.Sprintf("%s: %s for %s", p.Name, format.Rate(result.OrZero(f.Result.Rates.Offered)), plan.RoundText(p.Load.Duration.Seconds()))
+	if p.Load.Backlog > 0 {
+		headline += ", after a backlog of " + format.Count(p.Load.Backlog)
+	}
+	for _, fault := range p.Faults {
+		headline += ", " + fault.Kind + " for " + plan.RoundText(fault.For.Seconds())
+	}
+	if scale := p.Topology.TimeScale; scale != 1 {
+		headline += "; times are those of the run, with topology.time_scale=" + format.Exact(scale)
+	}
+	return &plan.Prediction{
+		Command:        plan.PredictCommand,
+		Headline:       headline,
+		Measures:       f.Measures(),
+		ConfirmSeconds: f.system.PublishDelay.Seconds(),
+		Ignored:        append([]string{}, f.Missing...),
+		Timeline:       f.timeline(max(f.loadEnd(), f.Outcome.End).Seconds(), 1, nil),
+	}
+}

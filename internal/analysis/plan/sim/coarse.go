@@ -1,0 +1,63 @@
+package sim
+
+import (
+	"cmp"
+	"time"
+)
+
+const (
+	// minAgeInAttempts is how many of the longest attempts the oldest age must be, for their stretch not to show.
+	minAgeInAttempts = 30
+	// refinement is how many times the events RunCoarse spends if it does show.
+	refinement = 8
+)
+
+// RunCoarse is like RunSlice, but goes on where one handler is still too much, as for an outage of a
+// day. Each message then stands for a batch, whose attempts take that many times as long. That keeps
+// the utilisation, the backlog and its age. Short latencies are overestimated, so percentiles mean nothing.
+func RunCoarse(c Config, n float64) (*Outcome, error) {
+	batch := n / float64(c.Workers*c.Concurrency)
+	if batch <= 1 {
+		return RunSlice(c, n)
+	}
+	o, err := runBatches(c, batch)
+	if err != nil || OldestAge(o.Steps) >= minAgeInAttempts*o.LongestAttempt {
+		return o, err
+	}
+	return runBatches(c, max(1, batch/refinement))
+}
+
+// runBatches simulates one handler, for which each message stands for a batch of real ones.
+func runBatches(c Config, batch float64) (*Outcome, error) {
+	if err := c.validate(); err != nil {
+		return nil, err
+	}
+	parts := c.scaleDown(float64(c.Workers * c.Concurrency))
+	c.divideRates(batch)
+	c.stretch = batch
+	c.Timeout = c.stretched(c.Timeout)
+	c.AckInterval = c.stretched(c.AckInterval)
+	c.AckRoundTrip = c.stretched(c.AckRoundTrip)
+	c.Bin = c.stretched(cmp.Or(c.Bin, c.Step))
+	c.Database = c.Database.Scaled(batch)
+	c.FailedAttempt = c.FailedAttempt.Scaled(batch)
+	c.Stalls = Stalls{c.Stalls.Lengths.Scaled(batch), c.stretched(c.Stalls.Between)}
+	if c.Breaker != nil {
+		c.Breaker = new(*c.Breaker)
+		c.Breaker.Window = c.stretched(c.Breaker.Window)
+		c.Breaker.OpenFor = c.stretched(c.Breaker.OpenFor)
+	}
+	o, err := Run(c)
+	if err != nil {
+		return nil, err
+	}
+	o.scaleUp(parts * batch)
+	return o, nil
+}
+
+func (c *Config) stretched(d time.Duration) time.Duration {
+	if c.stretch == 0 {
+		return d
+	}
+	return time.Duration(float64(d) * c.stretch)
+}

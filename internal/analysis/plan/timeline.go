@@ -1,0 +1,55 @@
+package plan
+
+import (
+	"math"
+	"time"
+
+	"spillway/internal/analysis/plan/sim"
+)
+
+// Scenario is what a plan for the built-in workers has simulated.
+type Scenario struct {
+	Name              string   `json:"name"`                // of the profile
+	Traffic           string   `json:"traffic"`             // "" for a constant rate
+	Handler           string   `json:"handler"`             // its times and failures
+	Outage            string   `json:"outage"`              // what happens to a call in the outage; "" without one
+	ObjectiveSeconds  float64  `json:"objective_seconds"`   // limit on the oldest age; 0 if there is none
+	CapacityPerSecond float64  `json:"capacity_per_second"` // of the planned workers of all queues
+	OutageFromSeconds *float64 `json:"outage_from_seconds"`
+	Timeline          []Moment `json:"timeline"` // of long traffic, only the hardest part
+}
+
+// Moment is one interval of the scenario.
+type Moment struct {
+	Seconds       float64 `json:"seconds"`
+	RatePerSecond float64 `json:"rate_per_second"`
+	Fixed         State   `json:"fixed"`
+	Scaled        *State  `json:"scaled"`            // with Fleet.Scaler
+	Current       *State  `json:"current,omitempty"` // with the built-in workers as they are, if the plan changes them
+}
+
+// State has the highest values of an interval.
+type State struct {
+	Instances     int     `json:"instances"`
+	Backlog       float64 `json:"backlog_messages"`
+	OldestSeconds float64 `json:"oldest_age_seconds"`
+}
+
+// TimelineMoments is the resolution of a timeline.
+const TimelineMoments = 240
+
+// HighestStates returns the highest values of samples, which are step seconds apart, in intervals of width seconds.
+func HighestStates(samples []sim.Step, step, width float64, read func(sim.Step) (instances int, backlog float64)) []State {
+	states := make([]State, TimelineMoments)
+	for _, sample := range samples {
+		at := sample.At.Seconds()
+		instances, backlog := read(sample)
+		for i := max(0, int((at-step)/width)); i <= min(TimelineMoments-1, int(at/width)); i++ {
+			state := &states[i]
+			state.Instances = instances
+			state.Backlog = max(state.Backlog, math.Round(backlog))
+			state.OldestSeconds = max(state.OldestSeconds, sample.Age.Round(time.Millisecond).Seconds())
+		}
+	}
+	return states
+}

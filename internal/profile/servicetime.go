@@ -1,0 +1,121 @@
+package profile
+
+import (
+	"time"
+)
+
+// ServiceTime configures the simulated work that a handler does before its transaction.
+type ServiceTime struct {
+	Distribution string        `yaml:"distribution"` // "fixed", "uniform", "exponential", "lognormal" or ByPercentiles
+	Mean         time.Duration `yaml:"mean"`         // not for uniform; with percentiles, it stands in for P50
+	Min          time.Duration `yaml:"min"`          // for uniform and percentiles
+	Max          time.Duration `yaml:"max"`          // for uniform and percentiles
+	Sigma        float64       `yaml:"sigma"`        // for lognormal: standard deviation of the logarithm
+	Slots        int           `yaml:"slots"`        // calls that the simulated dependency serves at once, across all workers; 0 is no limit
+
+	// A percentile of 0 is not stated.
+	P50  time.Duration `yaml:"p50"`
+	P75  time.Duration `yaml:"p75"`
+	P90  time.Duration `yaml:"p90"`
+	P95  time.Duration `yaml:"p95"`
+	P99  time.Duration `yaml:"p99"`
+	P999 time.Duration `yaml:"p999"`
+}
+
+// ByPercentiles is the distribution of a service time that states percentiles.
+const ByPercentiles = "percentiles"
+
+// MeanTime returns the mean of the distribution.
+func (s *ServiceTime) MeanTime() time.Duration {
+	switch {
+	case s.Distribution == "uniform":
+		return (s.Min + s.Max) / 2
+	case s.Distribution == ByPercentiles && s.P50 > 0:
+		return s.Percentiles().mean()
+	default:
+		return s.Mean
+	}
+}
+
+// Scale multiplies every time by a factor.
+func (s *ServiceTime) Scale(by float64) {
+	for _, t := range []*time.Duration{&s.Mean, &s.Min, &s.Max, &s.P50, &s.P75, &s.P90, &s.P95, &s.P99, &s.P999} {
+		*t = time.Duration(float64(*t) * by)
+	}
+}
+
+// highestPercentile returns 0 if none is stated.
+func (s *ServiceTime) highestPercentile() time.Duration {
+	return max(s.P50, s.P75, s.P90, s.P95, s.P99, s.P999)
+}
+
+// followPercentiles sets the defaults that stated percentiles imply.
+func (s *ServiceTime) followPercentiles() {
+	if s.highestPercentile() == 0 {
+		return
+	}
+	if s.Distribution == "fixed" {
+		s.Distribution = ByPercentiles
+	}
+	if s.Max == 0 {
+		s.Max = min(2*s.highestPercentile(), maxSeconds*time.Second)
+	}
+}
+
+func checkServiceTime(v *validator) {
+	s := v.Workers.Service
+	uniform := s.Distribution == "uniform"
+	switch {
+	case s.highestPercentile() > 0 || s.Distribution == ByPercentiles:
+		v.checkPercentiles()
+	case uniform && s.Max == 0:
+		v.report("workers.service.max", "is required for the distribution uniform")
+	case uniform && s.Mean != 0:
+		v.report("workers.service.mean", "does not apply to the distribution uniform; set min and max")
+	case !uniform && (s.Min != 0 || s.Max != 0):
+		v.report("workers.service", "min and max do not apply to the distribution %s; set mean alone, or percentiles such as p50 and p99", s.Distribution)
+	case s.Distribution != "fixed" && !uniform && s.Mean == 0:
+		v.report("workers.service.mean", "is required for the distribution %s", s.Distribution)
+	case s.Slots > 0 && !uniform && s.Mean == 0:
+		v.report("workers.service.slots", "has no effect with a service time of 0; set workers.service.mean")
+	}
+}
+
+func (v *validator) checkPercentiles() {
+	const path = "workers.service"
+	s := &v.Workers.Service
+	var defaults ServiceTime
+	setDefaults(&defaults, path)
+	switch {
+	case s.Sigma != defaults.Sigma:
+		v.report(path+".sigma", "does not apply to percentiles, which describe the whole distribution; remove it")
+	case s.Distribution != ByPercentiles:
+		v.report(path+".distribution", "%s takes no percentiles; remove it, or set it to %s", s.Distribution, ByPercentiles)
+	case s.highestPercentile() == 0, s.P50 == 0 && s.Mean == 0:
+		v.report(path, "needs p50 or the mean beside a higher percentile, such as {p50: 40ms, p99: 900ms}")
+	case s.P50 > 0 && s.Mean > 0:
+		v.report(path+".mean", "follows from p50 and the other percentiles; remove one of the two, or set it to 0s")
+	default:
+		v.checkPercentileValues()
+	}
+}
+
+func (v *validator) checkPercentileValues() {
+	s := &v.Workers.Service
+	stated := s.withMedian(s.P50)
+	for i, p := range stated[1:] {
+		if lower := stated[i]; p.time < lower.time {
+			v.report("workers.service."+p.key, "%s is below %s, which is %s; percentiles must not decrease",
+				durationText(p.time), lower.key, durationText(lower.time))
+			return
+		}
+	}
+	if s.Mean == 0 {
+		return
+	}
+	const onePercent = 100
+	if closest := s.Percentiles().mean(); (closest - s.Mean).Abs() > s.Mean/onePercent {
+		v.report("workers.service.mean", "%s does not fit the percentiles, whose closest mean is %s; state p50 instead",
+			durationText(s.Mean), durationText(closest.Round(time.Microsecond)))
+	}
+}

@@ -1,0 +1,49 @@
+package table
+
+import (
+	"cmp"
+	"slices"
+
+	"spillway/internal/analysis/plan"
+	"spillway/internal/result"
+)
+
+// Prediction returns the main figures of a prediction as labels and texts, the four measures first.
+func Prediction(p *plan.Prediction) [][]string {
+	var doubts []string
+	figure := func(before, path, after string) string {
+		m, has := p.Measure(path)
+		if !has {
+			return ""
+		}
+		if from, to := m.Range(); from == to && m.Unsure != "" && !slices.Contains(doubts, m.Unsure) { // a range says so itself
+			doubts = append(doubts, m.Unsure)
+		}
+		return before + m.Text() + after
+	}
+	unlessZero := func(before, path, after string) string {
+		if m, _ := p.Measure(path); m.Value == 0 {
+			return ""
+		}
+		return figure(before, path, after)
+	}
+	storm := result.Joined("; ", figure("peak ", result.StormPath, " returns/s"), figure("", "retry_storm.amplification", " deliveries per message"))
+	recovery := figure("", plan.RecoveryPath, " after the fault")
+	if storm != "" {
+		recovery = cmp.Or(recovery, "none while the load lasts")
+	}
+	rows := [][]string{
+		{"Oldest age", figure("maximum ", plan.OldestPath, "")},
+		{"Confirms", "p50 " + result.DurationText(p.ConfirmSeconds) + ", from the runs; not simulated"},
+		{"Retry storm", cmp.Or(storm, figure("no outage; ", "messages.retries_scheduled", " retries"))},
+		{"Throughput", figure("", "rates.applied_per_second", " msg/s")},
+		{"Messages", result.Joined(", ", figure("", "messages.offered", " offered"), figure("", "messages.applied", " applied"),
+			unlessZero("", "messages.refused", " refused"), figure("", plan.ParkedPath, " parked"), unlessZero("", "messages.queued_at_end", " still queued"))},
+		{"Latency", result.Joined(", ", figure("p50 ", "latency_seconds.sojourn.p50", ""), figure("p99 ", "latency_seconds.sojourn.p99", ""))},
+		{"Recovery", recovery},
+		{"Backlog", figure("drained in ", plan.DrainPath, "")},
+		{"Breaker", unlessZero("open for ", "signals.breaker_open_seconds", "")},
+	}
+	rows = append(rows, []string{"Uncertain", result.Joined("; ", doubts...)})
+	return slices.DeleteFunc(rows, func(row []string) bool { return row[1] == "" })
+}

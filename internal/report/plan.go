@@ -46,7 +46,7 @@ func planPage(a *plan.Plan, links linker) *answerPage {
 		verificationSection(a.Verification, links),
 		instancesSection(a.Instances),
 		drainSection(a),
-		section{Title: "What to expect", Table: gridOf(oneEstimate(a))},
+		expectedSection(a),
 		section{Title: "Demand on the shared servers", Table: gridOf(table.Demand(a))},
 		section{Title: "What breaks first", List: planLimits(a)},
 		daySection(a.Day),
@@ -71,19 +71,22 @@ func predictionPage(a *plan.Prediction, _ linker) *answerPage {
 	return p
 }
 
-// oneEstimate returns the predictions that the table of retries lacks, without those of the formulas.
-func oneEstimate(a *plan.Plan) [][]string {
+// expectedSection has the simulated figures that the table of retries lacks. The confidence of a plan without a
+// Scenario does not cover the formulas, so that shows every estimate.
+func expectedSection(a *plan.Plan) section {
+	const title = "What to expect"
 	rows := table.Expected(a)
-	if len(a.Instances) > 0 {
-		return rows
+	if a.Scenario == nil {
+		return section{Title: title, Table: gridOf(rows), List: prefixedSentences("Two estimates disagree: ", a.Differences)}
 	}
 	for i := range rows {
 		rows[i] = rows[i][:2]
 	}
 	retries := table.Retries(a)
-	return slices.DeleteFunc(rows, func(row []string) bool {
+	rows = slices.DeleteFunc(rows, func(row []string) bool {
 		return slices.ContainsFunc(retries, func(other []string) bool { return strings.HasPrefix(other[0], row[0]) })
 	})
+	return section{Title: title, Table: gridOf(rows)}
 }
 
 // scenarioSentences completes the question of a plan for the built-in workers.

@@ -77,6 +77,8 @@ func (p *Plan) settingsAdvice() string {
 		return advice
 	case p.Met && len(p.Settings) == 1, p.Met && p.retryChanges() != "":
 		return "use " + advice
+	case p.Met && len(p.Retries) > 0:
+		return "use " + advice + ", with the current delays and attempts"
 	case p.Met:
 		return "use " + advice + " and " + result.Plural(len(p.Settings)-1, "other setting")
 	case len(p.MissingRunSets) > 0:

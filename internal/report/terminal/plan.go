@@ -48,7 +48,7 @@ func PlanScreen(p *plan.Plan, run *result.Result, columns int) Screen {
 		wholeField("Headroom", 2, table.HeadroomTexts(p)...),
 		listField("Demand", 0, table.DemandText(p)),
 		listField("Day", 0, dayText(p)),
-		listField("Limit", 0, limitTexts(p)...),
+		limitField(p),
 		confidenceField(p),
 		wholeField("Not checked", 2, planUnchecked(p, unusable)...),
 		notesField(p, notes),
@@ -185,6 +185,14 @@ func dayText(p *plan.Plan) string {
 	}
 	byWorkers := func(a, b plan.DayInterval) int { return a.Workers - b.Workers }
 	return fmt.Sprintf("%d to %d workers are needed", slices.MinFunc(p.Day, byWorkers).Workers, slices.MaxFunc(p.Day, byWorkers).Workers)
+}
+
+// limitField keeps the alarms, which the user has asked for, beside the table of retries.
+func limitField(p *plan.Plan) Field {
+	if alarms := table.Alarms(p.Alarms); len(alarms) > 0 && len(p.Retries) > 0 {
+		return wholeField("Limit", 2, alarms...)
+	}
+	return listField("Limit", 0, limitTexts(p)...)
 }
 
 // limitTexts returns the limit that is reached first, and the broker's alarms.

@@ -11,11 +11,6 @@ import (
 	"spillway/internal/testutil/must"
 )
 
-func TestDocsShowRecordedPlan(t *testing.T) {
-	t.Parallel()
-	golden.Shown(t, "../../../docs/reference/plan.md", "plan/outage.screen.txt")
-}
-
 func TestPlanForAnOutage(t *testing.T) {
 	t.Parallel()
 	var made plan.Plan

@@ -114,7 +114,7 @@ func TestMake_keepsWhatIsSet(t *testing.T) {
 			t.Errorf("%s overrides --set", set)
 		}
 	}
-	plantest.WantText(t, made, "MISSED", "are parked after their last retry")
+	plantest.WantText(t, made, "MISSED", "messages after their last retry")
 }
 
 func TestMake_badDaySlowsTheHandlersWork(t *testing.T) {

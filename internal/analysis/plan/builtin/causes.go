@@ -20,7 +20,7 @@ func (pl *planner) parkedText(f *Forecast) string {
 	case meanWorkTime(p) >= timeout.Seconds()/2:
 		cause = "handlers exceed workers.handler_timeout=" + timeout.String()
 	case pl.req.Outage > 0 && f.Result.Messages.ParkedByReason["attempts-exhausted"] > 0:
-		cause = retriesOf(p).String() + " add up to " + result.DurationText(retriesOf(p).LongestSurvivedOutage().Seconds())
+		cause = retriesOf(p).String() + " add up to " + result.DurationText(sumOfDelays(p))
 	}
 	if parked := pl.parkedByOutage(f); parked > 0 {
 		return fmt.Sprintf("the outage parks %s messages after their last retry: %s", format.Count(parked), cause)

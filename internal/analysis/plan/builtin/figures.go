@@ -236,7 +236,7 @@ func addDisagreements(p *plan.Plan) (doubts []string) {
 		if isWorse || from > disagreementFactor**formula {
 			p.Differences = append(p.Differences, text)
 		}
-		if isWorse {
+		if isWorse && *formula-to > 1 { // less than a second or a message is no reason for doubt
 			doubts = append(doubts, text)
 		}
 	}

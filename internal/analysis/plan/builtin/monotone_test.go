@@ -29,7 +29,7 @@ func (q question) plan(t *testing.T) *plan.Plan {
 func TestPlan_triesShorterTiersAfterItsFirstGuess(t *testing.T) {
 	t.Parallel()
 	made := question{rate: 20, outage: time.Minute, maxAge: 102 * time.Second}.plan(t)
-	if !made.Met || !slices.Contains(made.Sets(), "topology.tiers=[3s]") {
+	if !made.Met || !slices.Contains(made.Sets(), "topology.tiers=[3s, 10s]") {
 		t.Errorf("met: %t, with %v\n%s", made.Met, made.Sets(), plantest.Text(t, made))
 	}
 }

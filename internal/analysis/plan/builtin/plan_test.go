@@ -56,7 +56,7 @@ func planned(t *testing.T, req plan.Request, p *profile.Profile, c *builtin.Cali
 	return must.Get(builtin.Build(req, p, c))(t)
 }
 
-// This is the plan that the documentation shows. Package terminal renders its golden file.
+// Package terminal renders the golden file of this plan.
 func TestAPlanForAnOutage(t *testing.T) {
 	t.Parallel()
 	plantest.Long(t)

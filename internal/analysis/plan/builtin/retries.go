@@ -54,6 +54,14 @@ func retriesOf(p *profile.Profile) plan.Retries {
 	return plan.Retries{Delays: p.Topology.Tiers, Attempts: p.Retry.Attempts}
 }
 
+// sumOfDelays returns the seconds that a message waits for all its retries, without jitter.
+func sumOfDelays(p *profile.Profile) float64 {
+	if p.Topology.Strategy == profile.StrategyRequeue {
+		return 0
+	}
+	return p.Topology.TimeScale * retriesOf(p).LongestSurvivedOutage().Seconds()
+}
+
 // shortestRetries returns the retries of a message that gets the shortest jittered delay in every tier.
 func shortestRetries(p *profile.Profile) plan.Retries {
 	r := plan.Retries{Attempts: p.Retry.Attempts}

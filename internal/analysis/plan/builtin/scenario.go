@@ -67,6 +67,7 @@ func (pl *planner) addRetryRows() (current *Forecast, err error) {
 // addRetryRow adds the planner's settings to the table, without figures if f is nil.
 func (pl *planner) addRetryRow(name string, f *Forecast) {
 	row := retriesOf(pl.planned).Row(name, pl.planned.Workers.Count)
+	row.SurvivesSeconds = sumOfDelays(pl.planned)
 	row.Breaker = pl.planned.Workers.Breaker.Enabled
 	if f != nil {
 		row.Simulated, row.Least, row.Greatest = pl.figureRange(f)

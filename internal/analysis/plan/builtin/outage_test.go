@@ -121,3 +121,28 @@ func TestPlan_outageOfADay(t *testing.T) {
 	plantest.Near(t, "backlog", *made.Simulated.BacklogMessages, 10*86_400, 0.01)
 	plantest.WantText(t, made, "MET")
 }
+
+// The workers handle 40 msg/s, and the only run had 15. At that rate, the backlog takes 80 s.
+func TestPlan_untestedDrainIsUndecidedOnlyIfItMatters(t *testing.T) {
+	t.Parallel()
+	calm := plantest.Measured("calm")
+	calm.Rates.Applied = new(15.0)
+	c := calibrated(t, plan.Run{Result: calm, Profile: single(t)})
+	for age, want := range map[string]string{"170s": "UNDECIDED", "5m": "MET"} {
+		req := dependencyDown(time.Minute)
+		req.SLOs = plantest.SLO(t, plan.OldestPath+"<"+age)
+		made := planned(t, *req, single(t, fourHandlers...), c)
+		if made.Verdict() != want {
+			t.Errorf("want %s:\n%s", want, plantest.Text(t, made))
+		}
+		plantest.Near(t, "oldest age", *made.Simulated.OldestAgeMaxSeconds, 120+30, 0.1)
+	}
+}
+
+func TestNextProbe_leavesOutTheTimeOfFaults(t *testing.T) {
+	t.Parallel()
+	p := single(t, "load.duration=40m", "faults=[{kind: workers.slow, from: 1m, for: 10m}]")
+	if sets := builtin.NextProbe(&plan.Request{}, p, nil).Sets; !slices.Contains(sets, "load.duration=30s") {
+		t.Errorf("got %q, want a load of 30 s", sets)
+	}
+}

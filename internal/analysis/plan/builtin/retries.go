@@ -31,7 +31,7 @@ func retryChoices(req *plan.Request, p *profile.Profile) (choices []retryChoice)
 		lists = append(lists, plan.AlternativeDelays(p.Topology.Tiers)[1:]...)
 	}
 	// Calls that are held back or slow use few attempts.
-	sparesAttempts := p.Workers.Breaker.Enabled || outageFault(req).Kind == profile.FaultWorkersSlow
+	sparesAttempts := p.Workers.Breaker.Enabled || holdsCalls(req)
 	if maySuffice := sparesAttempts || allowsSomeParked(req); req.Outage > 0 && maySuffice {
 		choices = append(choices, retryChoice{keepsAttempts: true})
 	}

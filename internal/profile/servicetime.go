@@ -63,11 +63,17 @@ func (s *ServiceTime) followPercentiles() {
 }
 
 func checkServiceTime(v *validator) {
+	if s := &v.Workers.Service; s.highestPercentile() > 0 || s.Distribution == ByPercentiles {
+		v.checkPercentiles()
+	} else {
+		v.checkDistribution()
+	}
+}
+
+func (v *validator) checkDistribution() {
 	s := v.Workers.Service
 	uniform := s.Distribution == "uniform"
 	switch {
-	case s.highestPercentile() > 0 || s.Distribution == ByPercentiles:
-		v.checkPercentiles()
 	case uniform && s.Max == 0:
 		v.report("workers.service.max", "is required for the distribution uniform")
 	case uniform && s.Mean != 0:

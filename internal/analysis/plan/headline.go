@@ -73,14 +73,8 @@ func (p *Plan) retryChanges() (text string) {
 
 func (p *Plan) settingsAdvice() string {
 	switch advice := p.countText(); {
-	case p.Met && p.Asked.Backlog > 0:
-		return advice
-	case p.Met && len(p.Settings) == 1, p.Met && p.retryChanges() != "":
-		return "use " + advice
-	case p.Met && len(p.Retries) > 0:
-		return "use " + advice + ", with the current delays and attempts"
 	case p.Met:
-		return "use " + advice + " and " + result.Plural(len(p.Settings)-1, "other setting")
+		return p.metAdvice()
 	case len(p.MissingRunSets) > 0:
 		return "another run is needed"
 	case p.Undecided != "" && p.Assumption != "":
@@ -93,6 +87,19 @@ func (p *Plan) settingsAdvice() string {
 		return "the verification run failed"
 	default:
 		return "no settings were found that meet every objective"
+	}
+}
+
+func (p *Plan) metAdvice() string {
+	switch advice := p.countText(); {
+	case p.Asked.Backlog > 0:
+		return advice
+	case len(p.Settings) == 1, p.retryChanges() != "":
+		return "use " + advice
+	case len(p.Retries) > 0:
+		return "use " + advice + ", with the current delays and attempts"
+	default:
+		return "use " + advice + " and " + result.Plural(len(p.Settings)-1, "other setting")
 	}
 }
 

@@ -126,10 +126,11 @@ func findSettings(req plan.Request, p *profile.Profile, c *Calibration) (*planne
 			return pl, err
 		}
 	}
-	if plain.forecast == nil {
-		return plain, plain.search()
+	if plain.forecast != nil {
+		return plain, nil
 	}
-	return plain, nil
+	err := plain.search()
+	return plain, err
 }
 
 // newPlanner returns a planner for the request's load, with the current workers and retries.

@@ -68,7 +68,7 @@ func calibrateOutage(req *plan.Request, m Model) (outageModel, error) {
 // immediateRetries returns the settings that model retries without a delay. They have a delay of
 // one second, since there would otherwise be too many retries to simulate.
 func immediateRetries() plan.Retries {
-	return plan.Retries{[]time.Duration{time.Second}, plan.MaxAttempts}
+	return plan.Retries{Delays: []time.Duration{time.Second}, Attempts: plan.MaxAttempts}
 }
 
 // mayRepublish reports whether a service may have published failed messages to the end of its

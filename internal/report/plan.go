@@ -99,6 +99,9 @@ func scenarioSentences(a *plan.Plan) []string {
 	if s.Outage != "" {
 		lines = append(lines, "In the outage, "+s.Outage+".")
 	}
+	if len(a.Retries) > 0 && result.OrZero(a.Retries[0].Simulated.Parked) > 0 { // or they would look better in the chart
+		lines = append(lines, "The current settings park "+format.Count(*a.Retries[0].Simulated.Parked)+" messages, which then leave the backlog.")
+	}
 	for _, o := range a.Objectives {
 		lines = append(lines, "Objective: "+o.Expression)
 	}

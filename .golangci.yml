@@ -3,7 +3,7 @@
 version: "2"
 
 run:
-  timeout: 30m # a cold build with the CPU time that the tests of .ci/run leave
+  timeout: 1h # a cold build with the CPU time that the tests of .ci/run leave
   tests: true
   modules-download-mode: readonly # linting never changes go.mod
 

@@ -112,7 +112,7 @@ tidy-check: ## fail when go.mod or go.sum is not tidy
 	go mod tidy -C tools/api -diff
 
 api: ## fail when the public Go packages break a release: apidiff, and a program of another module
-	go test -C tools/api -count=1 .
+	go test -C tools/api -count=1 -timeout 1h .
 
 verify: $(WEB) ## fail when a generated file is out of date, and name the command that updates it
 	go test -count=1 -run 'IsTheCommittedOne$$|^TestThePageOfMetrics|^TestTheDashboardsAre|^TestReleasedNames' ./grafana ./internal/cli ./internal/observe/metrics ./internal/profile ./internal/validate ./internal/report/web ./profiles

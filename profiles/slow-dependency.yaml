@@ -14,11 +14,13 @@ workers:
   count: 4
   prefetch: 40
   concurrency: 40
-  pool_size: 16
   handler_timeout: 1s
   service: {p50: 40ms, p99: 300ms, max: 500ms}
   breaker:        # off until --breaker
     window: 1s
+
+inbox:
+  strategy: none  # a slow database would also exceed the timeout, and park messages
 
 retry:
   attempts: 3

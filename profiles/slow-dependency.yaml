@@ -20,7 +20,7 @@ workers:
     window: 1s
 
 inbox:
-  strategy: none  # a slow database would also exceed the timeout, and park messages
+  strategy: batch  # with a commit each, 160 handlers would time out at a slow database, too
 
 retry:
   attempts: 3

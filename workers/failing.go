@@ -62,6 +62,9 @@ func (f *Failing) draw(seq int64, attempt int) service.SimulatedResult {
 // begin starts an attempt. It returns the failure that takes shares.Time, or None if the attempt
 // takes its service time.
 func (f *Failing) begin(shares *service.Shares, seq int64, attempt int) service.SimulatedResult {
+	if shares.Time == 0 && shares.Delay == 0 {
+		return service.None
+	}
 	result := service.Draw(*shares, f.seed, seq, attempt)
 	if !shares.HasOwnTime(result) {
 		result = service.None

@@ -37,8 +37,7 @@ func FaultItem(req *plan.Request, from, length time.Duration) string {
 	case profile.FaultWorkersSlow:
 		keys = fmt.Sprintf(", delay: %s", fault.Delay)
 	case profile.FaultWorkersFail:
-		keys = fmt.Sprintf(", fail: {transient: %g, permanent: %g, refused: %g, dies: %g, unknown: %g, time: %s}",
-			fail.Transient, fail.Permanent, fail.Refused, fail.Dies, fail.Unknown, fail.Time)
+		keys = fmt.Sprintf(", fail: {transient: %g, time: %s}", fail.Transient, fail.Time)
 	}
 	return fmt.Sprintf("{kind: %s, from: %s, for: %s%s}", fault.Kind, from, length, keys)
 }
@@ -49,7 +48,7 @@ func (pl *planner) outageFailsEveryCall() bool {
 	case profile.FaultWorkersSlow:
 		return fault.Delay >= pl.planned.Workers.HandlerTimeout
 	case profile.FaultWorkersFail:
-		return fault.Fail.Transient+fault.Fail.Unknown >= 1
+		return fault.Fail.Transient >= 1
 	default:
 		return pl.req.Outage > 0
 	}
@@ -74,8 +73,8 @@ func (pl *planner) callSecondsInOutage() float64 {
 func (pl *planner) outageText() string {
 	fault := outageFault(&pl.req)
 	calls := "every call fails"
-	if fail := fault.Fail; !pl.outageFailsEveryCall() {
-		calls = format.Percent(fail.Transient+fail.Unknown+fail.Permanent) + " of the calls fail"
+	if !pl.outageFailsEveryCall() {
+		calls = "with a chance of " + format.Percent(fault.Fail.Transient) + ", a call fails"
 	}
 	source := " (" + fault.Kind + ")"
 	switch {

@@ -1,7 +1,9 @@
 package builtin_test
 
 import (
+	"errors"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -144,5 +146,39 @@ func TestNextProbe_leavesOutTheTimeOfFaults(t *testing.T) {
 	p := single(t, "load.duration=40m", "faults=[{kind: workers.slow, from: 1m, for: 10m}]")
 	if sets := builtin.NextProbe(&plan.Request{}, p, nil).Sets; !slices.Contains(sets, "load.duration=30s") {
 		t.Errorf("got %q, want a load of 30 s", sets)
+	}
+}
+
+func TestCheckRequest_outageMustBeTransient(t *testing.T) {
+	t.Parallel()
+	for fail, want := range map[profile.Fail]error{
+		{Transient: 0.5, Time: time.Second}: nil,
+		{Unknown: 1}:                        plan.ErrRequest,
+		{Transient: 0.5, Permanent: 0.5}:    plan.ErrRequest,
+		{Dies: 1}:                           plan.ErrRequest,
+	} {
+		req := dependencyDown(0)
+		req.Stacks = 1
+		req.Queues = 1
+		req.Dependency = &profile.Fault{Kind: profile.FaultWorkersFail, Fail: fail}
+		if err := builtin.CheckRequest(req); !errors.Is(err, want) {
+			t.Errorf("%+v: got %v, want %v", fail, err, want)
+		}
+	}
+}
+
+func TestCheck_doesNotConfirmWithinOfAnOutage(t *testing.T) {
+	t.Parallel()
+	req := dependencyDown(0)
+	req.Peak = 20
+	req.PeakFor = time.Minute
+	req.Within = 5 * time.Minute
+	made := planFour(t, req)
+	made.MarkUndecided("the rate is untested")
+	c := from(t, single(t), "one")
+	check := must.Get(builtin.NewCheck(made, *req, single(t, fourHandlers...), c, 0))(t)
+	check.Judge(must.Get(builtin.Simulate(check.Profile, c, 0, plan.FinalEvents))(t).Result, "verify-01")
+	if made.Met || !strings.Contains(made.Undecided, "does not judge --within") {
+		t.Errorf("want it undecided:\n%s", plantest.Text(t, made))
 	}
 }

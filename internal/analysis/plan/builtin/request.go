@@ -18,6 +18,9 @@ func CheckRequest(r *plan.Request) error {
 	case r.StartTime > 0 || r.MaxConnections > 0:
 		return fmt.Errorf("%w: --start-time and --max-connections are for your own service; the built-in workers have workers.pool_size",
 			plan.ErrRequest)
+	case r.Dependency != nil && !isTransient(r.Dependency.Fail):
+		return fmt.Errorf("%w: in an outage of the dependency, workers.fail takes only fail.transient and fail.time; "+
+			"give such a fault with --set faults, or run the profile", plan.ErrRequest)
 	case varies(r):
 		return r.CheckTrafficObjectives()
 	case r.Within > 0 && r.Backlog == 0:
@@ -26,6 +29,9 @@ func CheckRequest(r *plan.Request) error {
 		return checkObjectives(r)
 	}
 }
+
+// isTransient reports whether all failures are of the kind that retry.attempts and the breaker act on.
+func isTransient(f profile.Fail) bool { return f == profile.Fail{Transient: f.Transient, Time: f.Time} }
 
 func checkObjectives(r *plan.Request) error {
 	for _, t := range r.SLOs {

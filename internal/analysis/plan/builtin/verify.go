@@ -29,6 +29,9 @@ func NewCheck(answer *plan.Plan, req plan.Request, p *profile.Profile, c *Calibr
 		return nil, fmt.Errorf("%w: there are no settings to verify", plan.ErrRequest)
 	}
 	check := &plan.Check{Plan: answer, Request: req}
+	if req.Within > 0 && req.Outage > 0 && answer.Undecided != "" {
+		check.StaysUndecided = "the verification run does not judge --within, and " + answer.Undecided
+	}
 	if err := check.Prepare(p, answer.Sets()); err != nil {
 		return nil, err
 	}

@@ -8,6 +8,7 @@ import (
 	"maps"
 	"slices"
 	"strconv"
+	"strings"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
@@ -135,7 +136,7 @@ type topicRequest = kmsg.CreateTopicsRequestTopic
 func (c *adminConn) createTopics(ctx context.Context, topics []topicRequest, settings *Topics) (created []string, err error) {
 	request := kmsg.NewPtrCreateTopicsRequest()
 	request.Topics = topics
-	resp, err := request.RequestWith(ctx, c.Client)
+	resp, err := createOnceUnfenced(ctx, c.Client, request)
 	if err != nil {
 		return topicsIn(request), apiError("create topics", err) // the request may have taken effect
 	}
@@ -152,6 +153,29 @@ func (c *adminConn) createTopics(ctx context.Context, topics []topicRequest, set
 		return created, problems[0] // the others have the same cause
 	}
 	return created, apiError("wait for new topics", awaitPropagation(ctx, func() error { return checkTopicsOnAllBrokers(ctx, c.Client, created...) }))
+}
+
+// createOnceUnfenced repeats a request while no broker can take its topics, for up to retryTimeout. The controller
+// fences a broker that misses its heartbeats, as on a stalled machine, and unfences it at the next one.
+func createOnceUnfenced(ctx context.Context, client kmsg.Requestor, request *kmsg.CreateTopicsRequest) (*kmsg.CreateTopicsResponse, error) {
+	deadline := time.Now().Add(retryTimeout)
+	for {
+		resp, err := request.RequestWith(ctx, client)
+		if err != nil || !allFenced(resp) || time.Now().After(deadline) || !broker.Wait(ctx, retryPause) {
+			return resp, err
+		}
+	}
+}
+
+// allFenced reports whether every topic was refused for lack of a broker. Kafka gives that the code of an invalid
+// replication factor, so only the text tells (StripedReplicaPlacer, ReplicationControlManager).
+func allFenced(resp *kmsg.CreateTopicsResponse) bool {
+	for _, t := range resp.Topics {
+		if t.ErrorMessage == nil || !strings.Contains(*t.ErrorMessage, "All brokers are currently fenced") {
+			return false
+		}
+	}
+	return len(resp.Topics) > 0
 }
 
 // createError returns an error if a topic was not created or is unusable.

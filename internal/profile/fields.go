@@ -197,7 +197,7 @@ var keyTable = []Field{
 	{Path: "workers.rate_limit", Doc: "Maximum rate of handler calls across all workers. 0 means no limit.", Unit: "calls/s", Default: "0", Range: from(0, 10_000_000)},
 	{Path: "workers.service", Doc: "Service time: simulated work that a handler does before its transaction. It is unrelated to the top-level service key."},
 	{Path: "workers.service.distribution", Doc: "Distribution of the service time. A key such as p50 changes fixed to percentiles.", Default: "fixed", Choices: []string{"fixed", "uniform", "exponential", "lognormal", ByPercentiles}},
-	{Path: "workers.service.mean", Doc: "For fixed, exponential and lognormal: the mean service time. With percentiles, it can replace p50.", Default: "0s", Range: from(0, maxSeconds)},
+	{Path: "workers.service.mean", Doc: "For fixed, exponential and lognormal: the mean service time. With percentiles, it can replace p50. Beside p50, it sets the share of long calls: {p50: 20ms, p95: 20ms, p99: 2s, max: 2s, mean: 79ms} has about 3% of 2s.", Default: "0s", Range: from(0, maxSeconds)},
 	{Path: "workers.service.min", Doc: "For uniform and percentiles: the minimum service time.", Default: "0s", Range: from(0, maxSeconds)},
 	{Path: "workers.service.max", Doc: "For uniform and percentiles: the maximum service time. With percentiles, one call in 10,000 takes that long, and 0 means twice the highest percentile.", Default: "0s", Range: from(0, maxSeconds), AtLeast: "workers.service.min"},
 	{Path: "workers.service.sigma", Doc: "For lognormal: the standard deviation of the logarithm.", Default: "0.5", Range: from(0, 5)},

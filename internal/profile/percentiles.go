@@ -25,10 +25,13 @@ const extremeShare = 1e-4
 func normalScore(share float64) float64 { return math.Sqrt2 * math.Erfinv(2*share-1) }
 
 // Percentiles returns the distribution ByPercentiles of a valid profile. If that states the mean,
-// the median is the one that comes closest to it.
+// the median or else the widest gap is chosen to come closest to it.
 func (s *ServiceTime) Percentiles() Percentiles {
-	if s.P50 > 0 {
+	if s.Mean == 0 {
 		return s.withMedian(s.P50)
+	}
+	if s.P50 > 0 {
+		return s.withMedian(s.P50).fittedTo(s.Mean)
 	}
 	stated := s.withMedian(0)
 	lowest := max(s.Min, 1)
@@ -52,6 +55,37 @@ func (s *ServiceTime) withMedian(median time.Duration) Percentiles {
 		{"max", normalScore(1 - extremeShare), s.Max},
 	}
 	return slices.DeleteFunc(all, func(p percentile) bool { return p.time == 0 })
+}
+
+// fittedTo adds a point in the widest gap, so that the times rise early or late enough for a mean. In a mix of
+// short and long tasks, that sets the share of the long ones.
+func (ps Percentiles) fittedTo(mean time.Duration) Percentiles {
+	const steps = 1 << 16
+	i := ps.widestGap()
+	level := ps[i-1].time
+	if mean > ps.mean() {
+		level = ps[i].time
+	}
+	risingEarlier := func(step int) Percentiles {
+		score := ps[i].score - float64(step)/steps*(ps[i].score-ps[i-1].score)
+		return slices.Insert(slices.Clone(ps), i, percentile{score: score, time: level})
+	}
+	const margin = steps / 100 // keeps the rise away from the stated points
+	return risingEarlier(margin + sort.Search(steps-2*margin, func(step int) bool { return risingEarlier(margin+step).mean() >= mean }))
+}
+
+// widestGap returns the upper end of the piece that can move the mean the most.
+func (ps Percentiles) widestGap() int {
+	area := func(i int) float64 {
+		return float64(ps[i].time-ps[i-1].time) * (math.Erf(ps[i].score/math.Sqrt2) - math.Erf(ps[i-1].score/math.Sqrt2))
+	}
+	widest := 1
+	for i := 2; i < len(ps); i++ {
+		if area(i) > area(widest) {
+			widest = i
+		}
+	}
+	return widest
 }
 
 // Quantile returns the time that a share of the calls, from 0 to 1, does not exceed.

@@ -7,7 +7,7 @@ import (
 // ServiceTime configures the simulated work that a handler does before its transaction.
 type ServiceTime struct {
 	Distribution string        `yaml:"distribution"` // "fixed", "uniform", "exponential", "lognormal" or ByPercentiles
-	Mean         time.Duration `yaml:"mean"`         // not for uniform; with percentiles, it stands in for P50
+	Mean         time.Duration `yaml:"mean"`         // not for uniform
 	Min          time.Duration `yaml:"min"`          // for uniform and percentiles
 	Max          time.Duration `yaml:"max"`          // for uniform and percentiles
 	Sigma        float64       `yaml:"sigma"`        // for lognormal: standard deviation of the logarithm
@@ -30,7 +30,7 @@ func (s *ServiceTime) MeanTime() time.Duration {
 	switch {
 	case s.Distribution == "uniform":
 		return (s.Min + s.Max) / 2
-	case s.Distribution == ByPercentiles && s.P50 > 0:
+	case s.Distribution == ByPercentiles && s.Mean == 0 && s.P50 > 0:
 		return s.Percentiles().mean()
 	default:
 		return s.Mean
@@ -99,8 +99,6 @@ func (v *validator) checkPercentiles() {
 		v.report(path+".distribution", "%s takes no percentiles; remove it, or set it to %s", s.Distribution, ByPercentiles)
 	case s.highestPercentile() == 0, s.P50 == 0 && s.Mean == 0:
 		v.report(path, "needs p50 or the mean beside a higher percentile, such as {p50: 40ms, p99: 900ms}")
-	case s.P50 > 0 && s.Mean > 0:
-		v.report(path+".mean", "follows from p50 and the other percentiles; remove one of the two, or set it to 0s")
 	default:
 		v.checkPercentileValues()
 	}
@@ -121,7 +119,7 @@ func (v *validator) checkPercentileValues() {
 	}
 	const onePercent = 100
 	if closest := s.Percentiles().mean(); (closest - s.Mean).Abs() > s.Mean/onePercent {
-		v.report("workers.service.mean", "%s does not fit the percentiles, whose closest mean is %s; state p50 instead",
+		v.report("workers.service.mean", "%s does not fit the percentiles, whose closest mean is %s; state p50, and set the mean to 0s",
 			durationText(s.Mean), durationText(closest.Round(time.Microsecond)))
 	}
 }

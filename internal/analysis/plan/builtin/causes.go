@@ -59,7 +59,9 @@ func (pl *planner) triedText() string {
 	if !pl.req.SetByUser("workers.count") {
 		tried = append(tried, "more workers")
 	}
-	if slices.ContainsFunc(choices, func(c retryChoice) bool { return c.delays != nil }) {
+	if pl.skippedDelays {
+		tried = append(tried, "the delays closest to the current ones (name others with --set topology.tiers)")
+	} else if slices.ContainsFunc(choices, func(c retryChoice) bool { return c.delays != nil }) {
 		tried = append(tried, plan.TriedDelaysText())
 	}
 	if choices[len(choices)-1].addsBreaker {

@@ -37,6 +37,7 @@ type planner struct {
 	// prefetchHeadroom is the prefetch beyond one message per handler. Its unit is the number of
 	// messages that a worker finishes during the round trip of an ack.
 	prefetchHeadroom int
+	skippedDelays    bool // the search gave up before it had tried all that were promising
 }
 
 // Build returns the plan for a request. p holds the initial settings, usually those of a measured
@@ -109,6 +110,7 @@ func (pl *planner) peakRate() float64 {
 func findSettings(req plan.Request, p *profile.Profile, c *Calibration) (*planner, error) {
 	const maxSearches = 4 // without the breaker, and with it; a promising choice that fails is rare and costly
 	searches := map[bool]int{}
+	skipped := false
 	base := newPlanner(req, p, c)
 	plain := base.withRetries(retryChoice{})
 	for _, choice := range retryChoices(&req, p) {
@@ -118,7 +120,9 @@ func findSettings(req plan.Request, p *profile.Profile, c *Calibration) (*planne
 		}
 		req.ReportStep(retriesOf(pl.planned).String())
 		promising, err := pl.isPromising(choice)
-		if promising && searches[choice.addsBreaker] < maxSearches {
+		if promising && searches[choice.addsBreaker] == maxSearches {
+			skipped = true
+		} else if promising {
 			searches[choice.addsBreaker]++
 			err = pl.search()
 		}
@@ -126,6 +130,7 @@ func findSettings(req plan.Request, p *profile.Profile, c *Calibration) (*planne
 			return pl, err
 		}
 	}
+	plain.skippedDelays = skipped
 	if plain.forecast != nil {
 		return plain, nil
 	}

@@ -147,6 +147,7 @@ func (r *suiteRun) readProfile(arg string, stdin io.Reader) (err error) {
 		}
 	}
 	r.suite.DefaultDrain = !loader.SetsDrainTimeout(r.source, sets)
+	r.suite.DefaultCount = !loader.SetsServiceCount(r.source, sets)
 	replaced := []profile.Set{{Path: "faults", Value: "[]"}, {Path: "thresholds", Value: "[]"}}
 	if r.suite.Profile, err = r.profileWith(replaced, sets); err != nil {
 		return err

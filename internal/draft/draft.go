@@ -247,6 +247,7 @@ service:
   # With an outbox, the id or key of each request whose event waits, so that a late event is not taken for a lost one:
   # pending: select payload->>'order_id' from outbox where not sent
 {{- else}}
+  # count: 2 # if it runs more than once in production, so that a race between instances fails a drill
   env: {{.Framework.Env}}
 {{- end}}
 {{- end}}

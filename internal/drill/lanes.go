@@ -14,9 +14,6 @@ import (
 //
 // Lanes still share the machine, and a service may own a port or a file that spillway does not know
 // of. So a drill that does not pass beside other drills is repeated alone; see mayBeDisturbed.
-//
-// Lanes still share the machine, and a service may own a port or a file that spillway does not know
-// of. So only a pass counts beside other drills, and every other outcome is that of a repeat alone.
 
 // task is a drill of a series. Series.mu guards it.
 type task struct {

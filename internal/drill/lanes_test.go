@@ -283,7 +283,7 @@ func TestRunReference_refusesRunWithViolations(t *testing.T) {
 			s := m.series(t, 1)
 			s.mu.Lock()
 			defer s.mu.Unlock()
-			tally, err := s.runReference(t.Context(), s.Runner, "calm-9", newSuite(t).Profile, &writes.Request{Order: writes.FirstMessages(9)})
+			tally, err := s.runReference(t.Context(), s.Runner, &referenceRuns{}, "calm-9", newSuite(t).Profile, &writes.Request{Order: writes.FirstMessages(9)})
 			if fmt.Sprint(err) != want || (tally == nil) != (err != nil) {
 				t.Errorf("got %v and %v, want the error %s", tally, err, want)
 			}

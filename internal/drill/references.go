@@ -12,6 +12,7 @@ import (
 	"spillway/internal/observe/commits"
 	"spillway/internal/profile"
 	"spillway/internal/sys/walltime"
+	"spillway/internal/validate/effects"
 	"spillway/internal/validate/trial"
 	"spillway/internal/validate/writes"
 )
@@ -23,6 +24,7 @@ const DirReferences = "twins"
 // referenceRuns keeps the reference runs of a suite.
 type referenceRuns struct {
 	writes.References
+	effects  *effects.Reference
 	names    map[string]int    // how many directories have each name
 	madeLong bool              // a run of longestLoad has been requested
 	making   []*writes.Request // what the lanes are making now
@@ -73,6 +75,11 @@ func (s *Series) pairingFor(ctx context.Context, t *task, suite *Suite, d *Servi
 			return s.makeReference(ctx, t, runs, p, r)
 		},
 	}
+	pairing.DrainIsLimit = !suite.DefaultDrain
+	if runs.Steady != nil {
+		pairing.JobEndings = runs.Steady.JobEndings()
+		pairing.UnnamedTypes = runs.Steady.UnnamedTypes
+	}
 	if d.unnamed { // its own writes need no verdict
 		pairing.References = nil
 	}
@@ -88,7 +95,7 @@ func (s *Series) makeReference(ctx context.Context, t *task, runs *referenceRuns
 	name := runs.newDirName(r)
 	s.Logf("drill %s: running %s to compare the writes", t.name, name)
 	runs.making = append(runs.making, r)
-	tally, err := s.runReference(ctx, t.lane, name, p, r)
+	tally, err := s.runReference(ctx, t.lane, runs, name, p, r)
 	runs.making = slices.DeleteFunc(runs.making, func(other *writes.Request) bool { return other == r })
 	if errors.Is(err, errTooSlow) {
 		runs.TooSlowForSerial = true
@@ -168,7 +175,7 @@ func loadDurationFor(n int, rate float64) time.Duration {
 }
 
 // runReference offers some messages of a drill to one instance, without the drill's faults and duplicates.
-func (s *Series) runReference(ctx context.Context, lane Runner, name string, drill *profile.Profile, r *writes.Request) (tally *writes.Tally, err error) {
+func (s *Series) runReference(ctx context.Context, lane Runner, runs *referenceRuns, name string, drill *profile.Profile, r *writes.Request) (tally *writes.Tally, err error) {
 	p := *drill
 	n := len(r.Order)
 	p.Description = "A reference run, whose writes a drill is compared with."
@@ -184,11 +191,14 @@ func (s *Series) runReference(ctx context.Context, lane Runner, name string, dri
 		p.Load.Bad = nil
 	}
 	pairing := &commits.Pairing{Order: r.Order, Record: func(t *writes.Tally) { tally = t }}
+	if runs.Steady != nil {
+		pairing.UnnamedTypes = runs.Steady.UnnamedTypes
+	}
 	if r.Serial {
 		p.Load.Publishers = 1
 		pairing.Serial = &commits.Serial{Committed: r.Committed}
 	}
-	job := Job{Name: name, Profile: &p, Nested: true, Pairing: pairing}
+	job := Job{Name: name, Profile: &p, Nested: true, Pairing: pairing, Effects: s.recordingEffects(runs, r.Reversed)}
 	o := s.runOn(ctx, lane, job, filepath.Join(s.Dir, DirReferences, name))
 	switch {
 	case r.Serial && pairing.Serial.GaveUp:

@@ -14,6 +14,7 @@ import (
 	"spillway/internal/broker/admin"
 	"spillway/internal/fault"
 	"spillway/internal/observe/commits"
+	"spillway/internal/observe/completion"
 	"spillway/internal/observe/publishes"
 	"spillway/internal/profile"
 	"spillway/internal/result"
@@ -32,6 +33,8 @@ type Job struct {
 	Reference *orders.Reference
 	// FollowUps is nil unless the events of a consumer are compared with those of other runs.
 	FollowUps *publishes.Pairing
+	// Effects is nil unless effects outside PostgreSQL are compared with those of other runs.
+	Effects *completion.Pairing
 	// Outputs is what the run learns or knows about the output topics of a user's service.
 	Outputs admin.Outputs
 	// Nested marks a reference run that a drill has asked for. That drill is still in its audit, and has the servers.

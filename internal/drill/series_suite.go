@@ -93,6 +93,7 @@ func (s *Series) runTrial(ctx context.Context, t *task, suite *Suite, d *Service
 	job := Job{Name: d.Name, Profile: p, IsReference: d.unnamed, Trial: &Trial{Drill: d, Profile: p, CatchUp: suite.endsWhenCaughtUp(d, p)}}
 	job.Pairing = s.pairingFor(ctx, t, suite, d, p, longerFollows)
 	job.FollowUps = suite.followUpsOf(d, p)
+	job.Effects = s.effectsPairingFor(ctx, t, suite, d, p, longerFollows)
 	job.Outputs = suite.outputsOf(d)
 	if p.SendsRequests() {
 		job.Reference = &suite.requests
@@ -100,6 +101,9 @@ func (s *Series) runTrial(ctx context.Context, t *task, suite *Suite, d *Service
 	final := s.attemptJob(ctx, t, job)
 	if final && d.Name == trial.SteadyLoad {
 		s.explainSteady(ctx, t, suite, job.Trial)
+	}
+	if d.Name == trial.DuplicateDelivery && t.outcome.Status == Pass && suite.DefaultCount && !p.ServiceAlreadyRunning() {
+		s.checkRaces(ctx, t, job)
 	}
 	switch {
 	case final && d.unnamed:

@@ -60,9 +60,9 @@ func Essential(p *profile.Profile) []string {
 	case p.SendsRequests():
 		return []string{trial.FailedCommit, trial.Deadlock, "broker-unreachable", "crash-before-publish", "lost-confirm"}
 	case p.Service.UsesDatabase():
-		return []string{"duplicate-delivery", "crash-before-ack", "serialization-failure"}
+		return []string{trial.DuplicateDelivery, "crash-before-ack", "serialization-failure"}
 	default:
-		return []string{"duplicate-delivery", "crash-before-ack"}
+		return []string{trial.DuplicateDelivery, "crash-before-ack"}
 	}
 }
 
@@ -90,7 +90,7 @@ func (d *ServiceDrill) Title() string { return strings.ReplaceAll(d.Name, "-", "
 func ServiceDrills() []ServiceDrill {
 	return []ServiceDrill{
 		{Name: trial.SteadyLoad, Doc: "Valid messages arrive, and nothing fails.", plan: func(*Suite) plan { return plan{duration: steadyDuration} }},
-		{Name: "duplicate-delivery", Doc: "One message in five is published again with the same id, half of them at once.", plan: (*Suite).planDuplicates},
+		{Name: trial.DuplicateDelivery, Doc: "One message in five is published again with the same id, half of them at once.", plan: (*Suite).planDuplicates},
 		{Name: "crash-before-ack", Doc: "Acks are lost with their connection, and then the service is killed while it works.", UntilHealed: true,
 			plan: (*Suite).planCrash},
 		{Name: "crash-after-commit", Doc: "The service is killed after a commit and before its ack, once for each shape of transaction.", UntilHealed: true,
@@ -234,21 +234,6 @@ func (s *Suite) planParkingUnavailable() plan {
 		p.sets = append(p.sets, drillSetting("service.parking", names[0]))
 	}
 	return p
-}
-
-// perMessageSettings returns the settings that hold a drill to the number of effects that every message had under
-// steady load, in the sources for which the profile has none.
-func (s *Suite) perMessageSettings(d *ServiceDrill) (sets []profile.Set) {
-	steady := s.results[trial.SteadyLoad]
-	if steady == nil || d.Name == trial.SteadyLoad || d.Name == trial.Reordering { // a service may skip an outdated event
-		return nil
-	}
-	for _, e := range steady.Counted() {
-		if e.Fewest == e.Most && e.Most <= profile.MaxPerMessage && s.Profile.Service.Done.PerMessage.Of(e.Source) == 0 {
-			sets = append(sets, drillSetting("service.done.per_message."+e.Source, strconv.Itoa(e.Most)))
-		}
-	}
-	return sets
 }
 
 func (s *Suite) planLostResponse() plan {

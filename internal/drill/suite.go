@@ -25,6 +25,8 @@ type Suite struct {
 	OwnBroker, OwnDatabase bool
 	// DefaultDrain means that the user has not set drain.timeout, so the drills choose it.
 	DefaultDrain bool
+	// DefaultCount means that the user has not set service.count, so duplicate-delivery also tries two instances.
+	DefaultCount bool
 	// HasJSONText means that every body is JSON with a string value, into which a NUL character can
 	// be put.
 	HasJSONText bool
@@ -70,7 +72,7 @@ func (s *Suite) Settings(d *ServiceDrill) (sets []profile.Set, skip string) {
 		drillSetting("description", d.Doc), drillSetting("load.warmup", warmup.String()), drillSetting("load.rate", strconv.FormatFloat(rate, 'f', -1, 64)),
 		drillSetting("load.duration", p.duration.String()),
 		drillSetting("faults", "["+strings.Join(p.faults, ", ")+"]"), drillSetting("expect", s.expectSection(d)))
-	if s.SharedSeed != 0 || s.Profile.ComparesWrites() || d.Name == trial.PoisonMessage {
+	if s.SharedSeed != 0 || s.Profile.ComparesWrites() || s.Profile.ComparesEffects() || d.Name == trial.PoisonMessage {
 		if s.seed = cmp.Or(s.seed, s.Profile.Seed); s.seed == 0 {
 			s.seed = seedWithEveryKind(cmp.Or(s.SharedSeed, uint64(time.Now().UnixMicro())), len(s.poisonKinds()))
 		}
@@ -79,7 +81,7 @@ func (s *Suite) Settings(d *ServiceDrill) (sets []profile.Set, skip string) {
 	if s.DefaultDrain {
 		sets = append(sets, drillSetting("drain.timeout", s.drainTimeout(rate*(warmup+p.duration).Seconds()).String()))
 	}
-	return slices.Concat(sets, s.openOrdersSetting(), s.perMessageSettings(d), p.sets), ""
+	return slices.Concat(sets, s.openOrdersSetting(), p.sets), ""
 }
 
 // expectSection returns what a drill allows: of the profile's expectations, only those that describe the service.

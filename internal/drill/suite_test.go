@@ -295,16 +295,10 @@ func TestRunSuite_whatDidNotHappenIsInconclusive(t *testing.T) {
 	}
 }
 
-func TestSuite_holdsDrillsToTheEffectsOfSteadyLoad(t *testing.T) {
+func TestSuite_skipsLostResponseWithoutCalls(t *testing.T) {
 	t.Parallel()
-	s := newSuite(t, "service.env.SMTP={{smtp_port}}", "service.done.command=[c]", "service.done.per_message.command=3")
-	s.Record(&Outcome{Name: trial.SteadyLoad, Status: Pass}, &result.Result{Service: &result.UserService{Effects: []result.Effects{
-		{Source: "command", Total: 9, Fewest: 1, Most: 1}, {Source: "http", Total: 9, Most: 1}, {Source: "mail", Total: 9, Fewest: 2, Most: 2},
-	}}})
-	if p, _ := s.derive(t, "duplicate-delivery"); p.Service.Done.PerMessage != (profile.PerMessage{Command: 3, Mail: 2}) {
-		t.Errorf("per message: %+v", p.Service.Done.PerMessage)
-	}
-	s.results[trial.SteadyLoad].Service.Effects[1].Total = 0
+	s := newSuite(t)
+	s.Record(&Outcome{Name: trial.SteadyLoad, Status: Pass}, &result.Result{Service: &result.UserService{Effects: []result.Effects{{Source: "http"}}}})
 	if got := s.skipped("no call to {{dependency}}"); !slices.Equal(got, []string{"lost-response"}) {
 		t.Errorf("without calls, skipped %v", got)
 	}

@@ -42,15 +42,20 @@ func (r *Report) Headline() string {
 			ofTotal = ""
 		}
 	}
-	return strings.Join(parts, ", ") + result.NotChecked(Unchecked(r.Drills).Unchecked())
+	return strings.Join(parts, ", ") + r.raceClause() + result.NotChecked(Unchecked(r.Drills).Unchecked())
 }
 
-// Unchecked returns the checks that passed drills could not make, the first of each name.
+// Unchecked returns the checks that passed drills could not make, the first of each name. Each fault has its
+// own other paths, so their evidence is joined.
 func Unchecked(drills []Outcome) (all result.Checks) {
 	for i := range drills {
 		for _, c := range drills[i].Checks.With(result.CheckUnknown) {
-			if drills[i].Status == Pass && all.Named(c.Name).Name == "" {
+			switch first := slices.IndexFunc(all, func(other result.Check) bool { return other.Name == c.Name }); {
+			case drills[i].Status != Pass:
+			case first < 0:
 				all = append(all, c)
+			case c.Name == result.CheckOtherPaths:
+				all[first].Evidence += "; " + c.Evidence
 			}
 		}
 	}

@@ -27,7 +27,7 @@ func TestDrill_dependencyOutage(t *testing.T) {
 	for untilOK, row := range map[string]struct {
 		code int
 		says string
-	}{"no": {4, "finished without it"}, "yes": {3, "retried without a backoff"}} {
+	}{"no": {4, "had 0, and 1 without a fault"}, "yes": {3, "retried without a backoff"}} {
 		c := declaringService(t, idAndTime, arrayBody, "service.env.API={{dependency}}", "service.env.UNTIL_OK="+untilOK, "service.dependency.down=0.5")
 		c.args = slices.Concat([]string{"drill"}, c.args[1:], []string{"--only", "dependency-outage", "-o", t.TempDir()})
 		if end := spillway(t, c); end.code != row.code || !strings.Contains(end.stdout, "FAIL  dependency outage") || !strings.Contains(end.stdout, row.says) {

@@ -56,6 +56,8 @@ type Entry struct {
 	// These may be nil. Each is polled for up to MaxWait.
 	Due    func(ctx context.Context) bool // the fault starts only once this is true
 	HasHit func(ctx context.Context) bool // the fault outlasts For until this is true
+	// IsSpent prolongs a fault that has hit, until it can meet nothing new. It need not become true.
+	IsSpent func(ctx context.Context) bool
 }
 
 // MaxWait is how long a fault waits for Entry.Due, and for Entry.HasHit.
@@ -76,6 +78,7 @@ type Window struct {
 	Truncated bool  // the run was stopped before the fault's end
 	Missed    bool  // it waited in vain for Entry.HasHit
 	Err       error // error from Inject or Heal
+	Fault     Fault
 }
 
 // HadEffect reports whether any evidence proves an effect.

@@ -26,6 +26,9 @@ type HeldFault struct {
 	Counters func() []Evidence
 	// HasHit is for Entry.HasHit; nil if the fault cannot miss.
 	HasHit func(ctx context.Context) bool
+	// IsSpent is for Entry.IsSpent. Unmet names the paths of a service that the fault has not met. Both may be nil.
+	IsSpent func(ctx context.Context) bool
+	Unmet   func() []string
 
 	release func(ctx context.Context) error // nil while nothing is held
 }

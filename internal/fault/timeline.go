@@ -142,13 +142,16 @@ func (t *Timeline) TooLate() []string {
 
 // execute injects a fault, waits, and heals it. The caller adds the evidence.
 func (t *Timeline) execute(ctx context.Context, e Entry) Window {
-	w := Window{Kind: e.Fault.Kind(), Start: t.clock.Now()}
+	w := Window{Kind: e.Fault.Kind(), Start: t.clock.Now(), Fault: e.Fault}
 	t.started.Add(1)
 	t.onChange(w.Kind, true, w.Start)
 	w.Err = e.Fault.Inject(ctx)
 	if w.Err == nil {
 		broker.Wait(ctx, e.For) // counted from the end of Inject, which can be slow
 		w.Missed = !t.awaitHit(ctx, e)
+		if !w.Missed {
+			t.await(ctx, e.IsSpent)
+		}
 	}
 	w.Truncated = ctx.Err() != nil
 	if w.Truncated {

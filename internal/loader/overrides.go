@@ -63,6 +63,12 @@ func SetsDrainTimeout(source profile.Source, sets []profile.Set) bool {
 	return inProfile || slices.ContainsFunc(sets, func(s profile.Set) bool { return IsAtOrBelow(s.Path, "drain") })
 }
 
+// SetsServiceCount reports whether a profile or its overrides set service.count.
+func SetsServiceCount(source profile.Source, sets []profile.Set) bool {
+	const key = "service.count"
+	return slices.Contains(profile.ExplicitKeys(source), key) || slices.ContainsFunc(sets, func(s profile.Set) bool { return IsAtOrBelow(key, s.Path) })
+}
+
 // SetsKey reports whether the value of a --set flag sets a key, or an item of it.
 func SetsKey(set, key string) bool {
 	return strings.HasPrefix(set, key+"=") || strings.HasPrefix(set, key+".")

@@ -172,8 +172,11 @@ func workersFaultKinds() []FaultKind {
 // serviceFaultPrefix is the name prefix of faults of the user's service.
 const serviceFaultPrefix = "service."
 
-// MaxCommitShapes is the number of shapes of transaction at which a fault strikes.
-const MaxCommitShapes = 4
+// MaxCommitShapes returns the number of shapes of transaction at which a fault strikes. Each type of message has its own.
+func (p *Profile) MaxCommitShapes() int {
+	const perType, most = 4, 12
+	return min(most, perType*max(1, len(p.Message.Versions)))
+}
 
 func serviceFaultKinds() []FaultKind {
 	held := []Evidence{
@@ -196,9 +199,9 @@ func serviceFaultKinds() []FaultKind {
 			Doc: "Your own service is killed after a commit and before its response, [once for each shape of transaction](commits.md#faults-at-a-commit). The window starts after that."},
 		{Name: FaultLostCommitResponse, Server: "postgres", Evidence: held,
 			Doc: "A commit of your own service succeeds, but its connection ends before the response, once for each shape of transaction. The window starts after that."},
-		{Name: FaultSerializationFailure, Doc: "For each table that your own service writes, two commits fail with SQLSTATE 40001.",
+		{Name: FaultSerializationFailure, Doc: "For each table that your own service writes, two or more commits fail with SQLSTATE 40001.",
 			Evidence: []Evidence{evidenceCommitsFailed}},
-		{Name: FaultDeadlock, Doc: "For each table that your own service writes, two statements fail with SQLSTATE 40P01. In a producer, so do up to ten inserts into the outbox.",
+		{Name: FaultDeadlock, Doc: "For each table that your own service writes, two or more statements fail with SQLSTATE 40P01. In a producer, so do up to ten inserts into the outbox.",
 			Evidence: []Evidence{{Name: CounterStatementsFailed, Doc: "statements of your own service that were made to fail"}}},
 		{Name: FaultLostResponse, Doc: "Calls to `{{dependency}}` take effect, but [get no response](other-effects.md#lost-responses) until the SDK has given up.",
 			Evidence: []Evidence{{Name: CounterResponsesLost, Doc: "calls of your own service that took effect, and whose connection was closed instead of a response"}}},

@@ -150,7 +150,7 @@ var keyTable = []Field{
 	{Path: "service.done.event.id", Doc: "Location of the handled message's id in an event: message_id, correlation_id, header:NAME, or body:/path/to/field for a JSON body.", Default: "correlation_id"},
 	{Path: "service.done.command", Doc: "Program and arguments that print a line with the message id (or service.done.key) for each effect so far. It runs without a shell, in the service's directory and environment, up to 4 times per second. It has 10 seconds, and may print 64 MiB. The argument {{log}} stands for the files with the service's output."},
 	{Path: "service.done.command[]", Doc: "The program or one argument.", Required: true},
-	{Path: "service.done.per_message", Doc: "How many effects each handled message has, by source. More are duplicates, and fewer are missing effects. With 0, only identical effects are duplicates, and drills take the number from steady-load if all its messages have the same."},
+	{Path: "service.done.per_message", Doc: "How many effects each handled message has, by source. More are duplicates, and fewer are missing effects. With 0, only identical effects are duplicates, and drills compare each message with a reference run."},
 	{Path: "service.done.per_message.event", Doc: "Events of service.done.event, if sql is set too.", Unit: "effects", Default: "0", Range: from(0, MaxPerMessage)},
 	{Path: "service.done.per_message.command", Doc: "Lines of service.done.command.", Unit: "effects", Default: "0", Range: from(0, MaxPerMessage)},
 	{Path: "service.done.per_message.http", Doc: "Calls to {{dependency}} that have an effect.", Unit: "effects", Default: "0", Range: from(0, MaxPerMessage)},

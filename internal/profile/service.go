@@ -61,6 +61,9 @@ func (p *Profile) ComparesWrites() bool {
 	return p.ReadsCommits() && !p.SendsRequests() && (p.Service.Unchecked() || p.Service.Writes.Configured())
 }
 
+// ComparesEffects reports whether drills compare effects outside PostgreSQL with those of a reference run.
+func (p *Profile) ComparesEffects() bool { return slices.ContainsFunc(Sources, p.Service.Has) }
+
 // Values of service.late_events.
 const (
 	LateEventsUnknown = "unknown"

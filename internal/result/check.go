@@ -32,7 +32,7 @@ const (
 	CheckNotApplicable CheckStatus = "not_applicable" // there is nothing to check, or the profile allows any outcome
 )
 
-// Names of checks. The last three are made only by the drills of a user's service.
+// Names of checks. The last five are made only by the drills of a user's service.
 const (
 	CheckLoss       = "loss"       // every confirmed message was found
 	CheckEffects    = "effects"    // every message that is recorded as handled had its effect
@@ -47,6 +47,9 @@ const (
 	CheckProgress = "progress" // no message is stuck
 	CheckRecovery = "recovery" // the service works again after the fault
 	CheckFault    = "fault"    // the drill's fault hit
+
+	CheckOtherPaths = "other-paths" // it met every type of message, and every table that the type writes
+	CheckRaces      = "races"       // two instances have handled duplicates side by side
 )
 
 // Checks is the list of checks behind a verdict.

@@ -47,7 +47,7 @@ var Codes = map[Kind][]string{
 		CodeRejectedWithoutDeadLetter, CodeRequestsBlocked, CodeRequeueLoop, CodeRetryUnroutable, CodeReturnIgnored, CodeTransient,
 		CodeTransientQueue, CodeUnconfirmedNotRepeated, CodeUnlimitedPrefetch,
 		CodeAttemptsUsedUp, CodeConnectionReused, CodeKeyShared, CodeMarkedBeforeConfirm, CodeSeparateCommits, CodeStaleClaim,
-		CodeHeadOfLineBlocking, CodeDeliveryLimit,
+		CodeHeadOfLineBlocking, CodeDeliveryLimit, CodeChannelClosed, CodeInstancesRace,
 	},
 	KindObservation: {
 		CodeBadNotJudged, CodeCommitsUnread, CodeDefinitionsOmitted, CodeEffectsNotChecked, CodeEffectsUnread, CodeEventKinds,
@@ -102,6 +102,8 @@ const (
 	CodeConnectionReused          = "connection-reused"
 	CodeConsumerTimeout           = "consumer-timeout"
 	CodeCrashLoop                 = "crash-loop"
+	CodeChannelClosed             = "channel-closed"
+	CodeInstancesRace             = "instances-race"
 	CodeDefinitionsOmitted        = "definitions-omitted"
 	CodeDisconnected              = "disconnected"
 	CodeDrainTooShort             = "drain-too-short"

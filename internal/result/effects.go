@@ -16,11 +16,23 @@ type Effects struct {
 	// count once, unless service.done.per_message has a number.
 	Fewest int `json:"per_message_min"`
 	Most   int `json:"per_message_max"`
+
+	// Compared means that a drill knew the number of each message from reference runs. NotCompared is why it did not.
+	Compared    bool   `json:"compared,omitempty"`
+	NotCompared string `json:"not_compared,omitempty"`
 }
+
+// Texts about the effects of a job, whether those are rows, events, calls or mails.
+const (
+	ButAwaited = ", but the service has stored such messages, and a job may yet apply them"
+	FixAwaited = "set drain.timeout to the longest time that the job may take, such as its lease"
+)
 
 // Uneven reports whether a repeated effect that differs in a detail, such as a time, could pass as one of
 // several. perMessage is the number of service.done.per_message.
-func (e *Effects) Uneven(perMessage int) bool { return perMessage == 0 && e.Most > max(1, e.Fewest) }
+func (e *Effects) Uneven(perMessage int) bool {
+	return perMessage == 0 && !e.Compared && e.Most > max(1, e.Fewest)
+}
 
 // SourceText names the effects of a source, such as "the mails".
 func SourceText(source string) string {
@@ -43,6 +55,9 @@ func (r *Result) CountedText() (texts []string) {
 		text := SourceText(e.Source)
 		if e.Unnamed > 0 {
 			text += " that name a message"
+		}
+		if e.NotCompared != "" {
+			text += " (only identical repeats)"
 		}
 		if e.Source == profile.SourceMail && e.Absorbed > 0 { // the recipient may still see them
 			text += " (" + CountText(e.Absorbed) + " sent again with the same Message-ID)"

@@ -160,6 +160,9 @@ type Fault struct {
 	Evidence     Evidence `json:"evidence"` // observations in the window, such as errors or blocked_seconds
 	Storm        *Storm   `json:"storm"`    // null if the fault caused no retries
 
+	// NotMet names the types of message, and their writes, that a fault of the database was not seen to meet.
+	NotMet []string `json:"not_met,omitempty" result:"nullable"`
+
 	// OldestAgeSeconds is the highest age of a message that waited for this fault, more than for
 	// any other. It is null if ages were not measured, and in older results.
 	OldestAgeSeconds *float64 `json:"oldest_age_seconds"`

@@ -46,6 +46,8 @@ type UserService struct {
 	// DeliveriesWithoutID counts the deliveries from the queues of Consumers that had no id of the run, such as
 	// retries that the service published without it. No other count has them.
 	DeliveriesWithoutID int64 `json:"deliveries_without_id,omitempty"`
+	// SharedWork means that several connections were seen to get messages in turn. It is not saved.
+	SharedWork bool `json:"-"`
 }
 
 // MessagePath is the size of the load's messages, and the queues besides the work queue that they may reach.

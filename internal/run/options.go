@@ -112,6 +112,8 @@ type Options struct {
 	Reference *orders.Reference
 	// FollowUps has the events of a consumer compared with those of steady-load. It is nil outside drills.
 	FollowUps *publishes.Pairing
+	// Effects does the same for calls, mails and the lines of a command. It may make further runs, like Pairing.
+	Effects *completion.Pairing
 	// Outputs is what a drill learns or knows about the output topics of a user's service.
 	Outputs admin.Outputs
 

@@ -344,8 +344,18 @@ var catalogue = []section{
 			},
 			{
 				"crash-loop", "error, warning",
-				"The service's channel closed repeatedly with the same message unacked.",
+				"The service's channel closed repeatedly with the same message unacked, or the service crashed repeatedly and left only invalid messages.",
 				"Fix the crash. Let a delivery limit dead-letter the message.",
+			},
+			{
+				"channel-closed", "warning",
+				"The broker closed a channel for an ack or nack with an unknown delivery tag, and took back its other deliveries.",
+				"Settle each delivery once, on the channel that delivered it.",
+			},
+			{
+				"instances-race", "warning",
+				"`duplicate-delivery` passed with one instance, and failed with two.",
+				"Set `service.count` to 2 if the service runs more than once, or to 1 if it does not.",
 			},
 			{
 				"no-reconnect", "error, warning",

@@ -269,7 +269,9 @@ func (j checker) checkOrder() result.Check {
 func (j checker) whyUneven(matters func(e *result.Effects, perMessage int) bool) string {
 	for _, e := range j.result.Counted() {
 		switch perMessage := j.profile.Service.Done.PerMessage.Of(e.Source); {
-		case !matters(&e, perMessage):
+		case e.NotCompared != "":
+			return "the effects in " + result.SourceText(e.Source) + " were not compared, since " + e.NotCompared
+		case e.Compared, !matters(&e, perMessage):
 		case perMessage > 0:
 			return "some effects in " + result.SourceText(e.Source) + " were not found, but the broker may still hold their messages"
 		default:

@@ -80,9 +80,16 @@ func limitShare(t *testing.T, what string, n int, share float64) {
 	}
 }
 
-// check judges the case of a seed. If the verdict is wrong, it reports the smallest case with a wrong one.
+// check judges the case of a seed. If the verdict is wrong, it reports the smallest case with a wrong one. It
+// judges a failed case again with a second defect.
 func (b *bench) check(seed uint64) string {
 	d, v, mark := b.grade(seed, messages)
+	if v.word == "fail" && mark != wrong {
+		r := rand.New(rand.NewPCG(seed, 1))
+		if d.addDefect(r); b.judge(&d, r).word == "pass" {
+			b.t.Errorf("-first %d -cases 1: a second defect has turned a failure into a pass\n%s", seed, d.String())
+		}
+	}
 	switch mark {
 	case unknown:
 		b.t.Logf("seed %d is unknown: %+v: %s", seed, d.service, v.text)

@@ -105,6 +105,9 @@ func (s service) effects() []string {
 	if slices.Contains([]string{"append", "anonymous", "child", "outbox", "running balance", "sold out"}, s.Pattern) {
 		return []string{"t", "t.v"}
 	}
+	if (s.Pattern == "upsert" || s.Pattern == "own row") && slices.Contains([]string{"int", "numeric", "domain", "float8"}, s.Type) {
+		return []string{"t"} // a table covers its sums
+	}
 	return []string{"t.v"}
 }
 
@@ -262,6 +265,17 @@ func (d *drill) spoil(victim, other int64) *effect {
 		e.sku, e.order = (e.sku+1)%5, int(other)
 	}
 	return &e
+}
+
+// addDefect gives one more delivery a wrong amount.
+func (d *drill) addDefect(r *rand.Rand) {
+	for _, i := range r.Perm(len(d.deliveries)) {
+		if x := &d.deliveries[i]; x.effect != nil && !x.rolledBack {
+			x.effect = new(*x.effect)
+			x.effect.amount += 7
+			return
+		}
+	}
 }
 
 // redeliver adds deliveries that the service knows for duplicates, and one that a defect applies again.

@@ -222,6 +222,15 @@ func (d design) run(t *testing.T, spillway, producer string) (mark string) {
 	return mark
 }
 
+func TestProducers_directEventBesideBatches(t *testing.T) {
+	t.Parallel()
+	if testing.Short() {
+		t.Skip("it drills a producer")
+	}
+	d := design{transactions: "claim", events: "batch", relay: "leasing", api: "token", defect: "second-direct", drill: "broker-unreachable"}
+	d.run(t, executable(t), build(t, "./testdata/producer"))
+}
+
 // At a low rate, a killed API is back before the next request, so no connection breaks. Nor does
 // a response show that the session has ended, since it leads to a page that the profile lacks.
 func TestProducers_logInAfterAnUnnoticedRestart(t *testing.T) {

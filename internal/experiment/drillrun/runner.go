@@ -132,7 +132,7 @@ func (r *Runner) runOptions(job drill.Job, dir string, files traffic.Files) run.
 		Version: buildinfo.Version(), Revision: buildinfo.Revision(), Keep: run.KeepNone, AllowHosts: r.options.Servers.AllowHosts,
 		Files: files, Checkout: r.options.Checkout, Log: r.options.Panel, Progress: r.options.Panel.Show, DefaultDrain: r.DefaultDrain,
 		AwaitProgress: r.DefaultDrain,
-		Pairing:       job.Pairing, Reference: job.Reference, FollowUps: job.FollowUps, Outputs: job.Outputs, Drill: job.Nested,
+		Pairing:       job.Pairing, Reference: job.Reference, FollowUps: job.FollowUps, Effects: job.Effects, Outputs: job.Outputs, Drill: job.Nested,
 	}
 	if r.options.Keep {
 		options.Keep = run.KeepAll

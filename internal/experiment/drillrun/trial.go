@@ -41,7 +41,7 @@ func (t *serviceTrial) completeOutcome(o *drill.Outcome, secrets *secret.Set) {
 		o.Details = explainCommand(t.Result)
 		saved := profile.ShellWord(filepath.Join(o.Folder, result.FileProfile))
 		o.Reproduce = "spillway run " + saved + t.serverFlags
-		if t.Profile.SendsRequests() || t.Profile.ComparesWrites() && t.Result.Commits() != nil { // a single run has no reference run
+		if t.Profile.SendsRequests() || t.Profile.ComparesEffects() || t.Profile.ComparesWrites() && t.Result.Commits() != nil { // a single run has no reference run
 			o.Reproduce = "spillway drill " + saved + " --only " + t.Drill.Name + t.serverFlags
 		}
 	}

@@ -9,6 +9,7 @@ import (
 
 	"spillway/internal/fault"
 	"spillway/internal/lifecycle"
+	"spillway/internal/observe/attribution"
 	"spillway/internal/postgres/decoding"
 	"spillway/internal/profile"
 	"spillway/internal/stack"
@@ -17,8 +18,11 @@ import (
 // Commits is what faults do at the commits of the user's service; see commits.Observer.
 type Commits interface {
 	Shapes() (shapes []string, commits int64)
-	Hold(ctx context.Context, shape string, act func(terminate func() bool)) (seen bool, err error)
+	Hold(ctx context.Context, shapes []attribution.Path, act func(terminate func() bool)) (seen attribution.Path, err error)
 	FailWrites(ctx context.Context, at decoding.Moment) (*decoding.Failures, error)
+	UnmetShapes(met []attribution.Path) []attribution.Path
+	UnmetTables(failed []decoding.Failure) []attribution.Path
+	UnmetTypes() []attribution.Path
 }
 
 const (
@@ -42,6 +46,7 @@ type heldCommits struct {
 	strike func(ctx context.Context, terminate func() bool) (hit bool)
 
 	shapes, held, passed atomic.Int64
+	tried, met           []attribution.Path
 }
 
 func (r *Runner) crashAfterCommit(f profile.Fault) fault.Fault {
@@ -63,6 +68,7 @@ func (r *Runner) atHeldCommits(f profile.Fault, strike func(context.Context, fun
 	synchronise := h.Hold
 	h.Ping = r.service.Ready
 	h.Counters = c.counts
+	h.Unmet = func() []string { return pathNames(r.Commits.UnmetShapes(c.met)) }
 	h.Hold = func(ctx context.Context) (func(context.Context) error, error) {
 		r.awaitSample(ctx)
 		release, err := synchronise(ctx)
@@ -89,31 +95,53 @@ func (c *heldCommits) strikeEachShape(ctx context.Context) error {
 	l := &c.Profile.Load
 	ctx, cancel := context.WithTimeout(ctx, max(0, lifecycle.LeadTime+l.Warmup+l.Duration-c.Base.Now())+afterLoad)
 	defer cancel()
-	shapes, _ := c.Commits.Shapes()
-	c.shapes.Add(int64(len(shapes)))
-	for _, shape := range shapes[:min(len(shapes), profile.MaxCommitShapes)] {
-		if err := c.strikeShape(ctx, shape); err != nil && ctx.Err() == nil {
+	defer func() { c.shapes.Store(int64(len(c.tried) + len(c.untried()))) }()
+	for len(c.tried) < c.Profile.MaxCommitShapes() && len(c.untried()) > 0 {
+		seen, err := c.strikeNext(ctx)
+		if err != nil && ctx.Err() == nil {
 			return err
+		}
+		if !seen {
+			break
 		}
 	}
 	return nil
 }
 
-func (c *heldCommits) strikeShape(ctx context.Context, shape string) error {
+// untried returns the shapes that are left. A type of message may show its own only after the first strike.
+func (c *heldCommits) untried() []attribution.Path {
+	return slices.DeleteFunc(c.Commits.UnmetShapes(c.tried), func(p attribution.Path) bool { return p.Writes == "" })
+}
+
+// strikeNext strikes at the next commit of an untried shape, and reports whether one came.
+func (c *heldCommits) strikeNext(ctx context.Context) (seen bool, err error) {
 	ctx, cancel := context.WithTimeout(ctx, shapeTimeout)
 	defer cancel()
-	for range holdTries {
-		hit := false
-		seen, err := c.Commits.Hold(ctx, shape, func(terminate func() bool) { hit = c.strike(ctx, terminate) })
-		if hit {
-			c.held.Add(1)
+	shapes := c.untried()
+	hit := false
+	for try := 0; try < holdTries && !hit; try++ {
+		shape, err := c.Commits.Hold(ctx, shapes, func(terminate func() bool) { hit = c.strike(ctx, terminate) })
+		if !hit && (shape.Writes == "" || err != nil) {
+			return false, err
 		}
-		if hit || !seen || err != nil {
-			return err
-		}
+		shapes = []attribution.Path{shape}
 	}
-	c.passed.Add(1)
-	return nil
+	c.tried = append(c.tried, shapes...)
+	if hit {
+		c.met = append(c.met, shapes...)
+		c.held.Add(1)
+	} else {
+		c.passed.Add(1)
+	}
+	return true, nil
+}
+
+func pathNames(paths []attribution.Path) (names []string) {
+	for _, p := range paths {
+		names = append(names, p.String())
+	}
+	slices.Sort(names)
+	return names
 }
 
 func (c *heldCommits) counts() []fault.Evidence {
@@ -135,6 +163,7 @@ func (r *Runner) deadlock(f profile.Fault) fault.Fault {
 
 // failWrites returns a fault that fails some writes to each table, and counts them under a name.
 func (r *Runner) failWrites(f profile.Fault, at decoding.Moment, counter profile.Counter) fault.Fault {
+	var failures *decoding.Failures // the timeline calls a fault on one goroutine
 	h, failed := r.triggerFault(f, func(ctx context.Context) (armed []*decoding.Failures, err error) {
 		r.awaitSample(ctx)
 		if r.Producer != nil && f.Kind == profile.FaultDeadlock { // the two failures in its outbox may both be the relay's
@@ -142,14 +171,36 @@ func (r *Runner) failWrites(f profile.Fault, at decoding.Moment, counter profile
 				return armed, err
 			}
 		}
-		failures, err := r.Commits.FailWrites(ctx, at)
+		failures, err = r.Commits.FailWrites(ctx, at)
 		if err != nil {
 			return armed, err
 		}
 		return append(armed, failures), nil
 	})
 	h.Counters = func() []fault.Evidence { return []fault.Evidence{{Name: counter, Value: float64(failed.Load())}} }
+	if r.Producer == nil {
+		r.meetEachTable(h, func(ctx context.Context) ([]decoding.Failure, []string, error) { return failures.List(ctx) })
+	}
 	return h
+}
+
+// meetEachTable keeps a fault armed while it may still meet a further table or type of message, and names the rest.
+// list is decoding.Failures.List.
+func (r *Runner) meetEachTable(h *fault.HeldFault, list func(context.Context) ([]decoding.Failure, []string, error)) {
+	var known []decoding.Failure
+	h.IsSpent = func(ctx context.Context) bool {
+		failed, armed, err := list(ctx)
+		if err != nil {
+			return false
+		}
+		known = failed
+		mayMeet := func(p attribution.Path) bool {
+			return p.Writes == "" && len(armed) > 0 || slices.Contains(armed, p.Writes)
+		}
+		return !slices.ContainsFunc(r.Commits.UnmetTables(failed), mayMeet)
+	}
+	h.Hold = beforeRelease(h.Hold, func(ctx context.Context) { h.IsSpent(ctx) })
+	h.Unmet = func() []string { return pathNames(r.Commits.UnmetTables(known)) }
 }
 
 // triggerFault returns a fault of triggers without its counters, and how many writes it has hit once it is healed.

@@ -126,6 +126,13 @@ func (r *Runner) outlastRestart(h *fault.HeldFault) {
 	h.HasHit = func(ctx context.Context) bool { return (hasHit == nil || hasHit(ctx)) && !r.service.Restarting(began) }
 }
 
+// nameUnmetTypes makes an outage of the database name the types of message that it may have missed.
+func (r *Runner) nameUnmetTypes(h *fault.HeldFault) {
+	if h.Kind() == profile.FaultPostgresStop && r.Commits != nil {
+		h.Unmet = func() []string { return pathNames(r.Commits.UnmetTypes()) }
+	}
+}
+
 // prolong makes the faults last until they have hit. A kill within an outage of a producer waits for the outage to hit,
 // which in turn lasts until the kill.
 func (r *Runner) prolong(entries []fault.Entry) {
@@ -133,8 +140,13 @@ func (r *Runner) prolong(entries []fault.Entry) {
 		switch f := entries[i].Fault.(type) {
 		case *fault.HeldFault:
 			r.outlastRestart(f)
+			r.nameUnmetTypes(f)
+			entries[i].IsSpent = f.IsSpent
 			entries[i].HasHit = f.HasHit
 		case *fault.Repeated:
+			entries[i].HasHit = f.HasHit
+			f.Prolonged = true
+		case *kills:
 			entries[i].HasHit = f.HasHit
 			f.Prolonged = true
 		case *lostAcks:

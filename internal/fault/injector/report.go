@@ -190,6 +190,9 @@ func faultResult(w fault.Window, s *result.Storm) result.Fault {
 	out := result.Fault{
 		Kind: w.Kind, StartSeconds: w.Start.Seconds(), EndSeconds: w.End.Seconds(), Evidence: result.Evidence{}, Storm: s,
 	}
+	if h, isHeld := w.Fault.(*fault.HeldFault); isHeld && h.Unmet != nil {
+		out.NotMet = h.Unmet()
+	}
 	for _, m := range w.Evidence {
 		out.Evidence[m.Name] = m.Value
 	}

@@ -1,11 +1,9 @@
 package attribution
 
 import (
-	"cmp"
 	"iter"
 	"maps"
 	"slices"
-	"strings"
 	"time"
 
 	"spillway/internal/sys/sparse"
@@ -36,7 +34,6 @@ type Log struct {
 
 	commits    int64
 	tables     map[string]footprint // without the ignored ones
-	shapes     map[string]int64     // number of commits
 	footprints sparse.Table[footprint]
 	messages   map[typedFootprint]int64 // number of messages
 	open       map[int64]*history       // messages that were not closed yet
@@ -56,7 +53,7 @@ const maxHistory = 16
 
 // NewLog returns an empty log.
 func NewLog(rules *rows.Rules) *Log {
-	return &Log{rules: rules, tables: map[string]footprint{}, shapes: map[string]int64{}, messages: map[typedFootprint]int64{}, open: map[int64]*history{}}
+	return &Log{rules: rules, tables: map[string]footprint{}, messages: map[typedFootprint]int64{}, open: map[int64]*history{}}
 }
 
 // Add records a commit, and reports whether it wrote more than bookkeeping.
@@ -70,9 +67,6 @@ func (l *Log) Add(t *Transaction, at time.Time) bool {
 	}
 	if wrote == 0 {
 		return false
-	}
-	if shape := t.Shape(); l.shapes[shape] > 0 || len(l.shapes) < writes.MaxTables {
-		l.shapes[shape]++
 	}
 	l.sharedEffects = l.sharedEffects || wrote&hasEffect != 0 && len(t.named()) != 1
 	for seq := range t.named() {
@@ -145,16 +139,6 @@ func (l *Log) NamesAny() bool { return len(l.messages) > 0 }
 
 // Tables returns the tables that were written, without the ignored ones.
 func (l *Log) Tables() []string { return slices.Sorted(maps.Keys(l.tables)) }
-
-// Shapes returns the regular shapes of transactions (see Transaction.Shape), the most frequent first.
-// Those with less than a tenth of its number may never come again.
-func (l *Log) Shapes() []string {
-	all := slices.SortedFunc(maps.Keys(l.shapes), func(a, b string) int { return cmp.Or(cmp.Compare(l.shapes[b], l.shapes[a]), strings.Compare(a, b)) })
-	if i := slices.IndexFunc(all, func(shape string) bool { return 10*l.shapes[shape] < l.shapes[all[0]] }); i >= 0 {
-		return all[:i]
-	}
-	return all
-}
 
 // usual returns the footprint that most messages have, by their type.
 func (l *Log) usual() map[int]footprint {

@@ -51,7 +51,7 @@ const maxWorkPause = 500 * time.Millisecond
 
 // Add adds a commit. counts is the result of Log.Add.
 func (t *Tally) Add(tx *Transaction, at time.Time, counts bool) {
-	named := tx.named()
+	named := tx.namedByRows()
 	for seq := range named {
 		if content := t.Order.Content(seq); counts {
 			if t.Named[content] == nil {
@@ -72,7 +72,7 @@ func (t *Tally) Add(tx *Transaction, at time.Time, counts bool) {
 	}
 	owner := int64(rows.Unowned)
 	if len(named) == 1 {
-		owner = tx.Messages()[0]
+		owner = slices.Collect(maps.Keys(named))[0]
 	}
 	t.commits++
 	for _, c := range tx.rows.changes {
@@ -85,6 +85,15 @@ func (t *Tally) Add(tx *Transaction, at time.Time, counts bool) {
 		t.add(&c, at)
 	}
 	maps.Copy(t.Blind, tx.rows.blind)
+}
+
+// AddInHand records which messages the service held at a commit that names only their order.
+func (t *Tally) AddInHand(held []int64) {
+	t.Unheld = t.Unheld || len(held) == 0
+	for _, seq := range held {
+		content := t.Order.Content(seq)
+		t.InHand[content] = t.InHand[content] || len(held) == 1
+	}
 }
 
 // largestTable returns the table whose changes take the most memory, including those of tx.

@@ -30,8 +30,9 @@ type Transaction struct {
 	writes map[write]bool
 	// fresh are the messages whose names were written, and kept those whose rows were changed.
 	fresh, kept map[int64]bool
-	ofOrders    []int64   // the first messages of the orders whose rows were changed
-	rows        *keptRows // nil unless it is for a Tally
+	ofOrders    []int64        // the first messages of the orders whose rows were changed
+	inHand      map[int64]bool // see AttributeTo
+	rows        *keptRows      // nil unless it is for a Tally
 	inserts     map[newRow]int
 	overflow    bool // it wrote more than writes.MaxTables
 }
@@ -50,6 +51,7 @@ func (t *Transaction) Reset() {
 	t.kept = map[int64]bool{}
 	t.overflow = false
 	t.ofOrders = nil
+	t.inHand = nil
 	clear(t.inserts)
 	if t.rows != nil {
 		t.rows.reset()
@@ -173,9 +175,25 @@ func changed(from, to *decoding.Column) bool {
 	return !to.Unchanged && (to.Null || from.Value != to.Value)
 }
 
-// named returns the messages that the transaction is about. Names that it wrote take precedence, and
-// the key of an order comes last.
+// NamesOnlyOrders reports whether the first messages of some orders stand in for those of the transaction.
+func (t *Transaction) NamesOnlyOrders() bool {
+	return len(t.fresh)+len(t.kept) == 0 && len(t.ofOrders) > 0
+}
+
+// AttributeTo makes the transaction one of a message that its rows do not name. A Tally goes by the rows alone, so
+// that no timing changes what is compared.
+func (t *Transaction) AttributeTo(seq int64) { t.inHand = map[int64]bool{seq: true} }
+
+// named returns the messages that the transaction is about.
 func (t *Transaction) named() map[int64]bool {
+	if t.inHand != nil {
+		return t.inHand
+	}
+	return t.namedByRows()
+}
+
+// namedByRows gives precedence to the names that the transaction wrote. The key of an order comes last.
+func (t *Transaction) namedByRows() map[int64]bool {
 	if len(t.fresh) > 0 {
 		return t.fresh
 	}

@@ -2,7 +2,6 @@ package commits
 
 import (
 	"slices"
-	"strconv"
 	"sync"
 	"time"
 
@@ -11,6 +10,7 @@ import (
 	"spillway/internal/result"
 	"spillway/internal/validate"
 	"spillway/internal/validate/account"
+	"spillway/internal/validate/rows"
 	"spillway/internal/validate/writes"
 )
 
@@ -18,7 +18,7 @@ import (
 // queues; see Reconcile.
 func (o *Observer) MarkHandled(truth *account.Truth) {
 	for p := range o.log.Named() {
-		if !p.Partial {
+		if !p.Partial && !o.wasOnlyInHand(p.Seq) {
 			truth.Effects(p.Seq, 1, 0)
 		}
 	}
@@ -31,6 +31,9 @@ func (o *Observer) Reconcile(outcome *lifecycle.Outcome, truth *account.Truth) {
 		return
 	}
 	e := o.evidence(outcome)
+	if e.Named != nil {
+		o.markInHand(truth)
+	}
 	pairing := o.cfg.Pairing
 	if pairing != nil && pairing.Lock != nil {
 		pairing.Lock.Lock()
@@ -58,20 +61,26 @@ func (o *Observer) Reconcile(outcome *lifecycle.Outcome, truth *account.Truth) {
 	}
 }
 
-// unnamedType returns the first item of message.versions of which no commit names a message, or "".
-func (o *Observer) unnamedType() string {
-	types := len(o.cfg.Profile.Message.Versions)
-	if types == 0 {
-		return ""
+// unnamedTypes returns the items of message.versions of which no row names a message.
+func (o *Observer) unnamedTypes() (unnamed []int) {
+	isNamed := map[int]bool{}
+	for seq := range o.wiring.Messages.Span() {
+		if o.wiring.TypeOf != nil && o.tally.Named[o.tally.Order.Content(seq)] != nil {
+			isNamed[o.wiring.TypeOf(seq)] = true
+		}
 	}
-	isNamed := make([]bool, types)
-	for p := range o.log.Named() {
-		isNamed[o.wiring.TypeOf(p.Seq)] = true
+	for i := range o.cfg.Profile.Message.Versions {
+		if !isNamed[i] {
+			unnamed = append(unnamed, i)
+		}
 	}
-	if i := slices.Index(isNamed, false); i >= 0 {
-		return "message.versions." + strconv.Itoa(i)
-	}
-	return ""
+	return unnamed
+}
+
+// HasUnnamedType reports whether a drill goes by commits that do not name every type of message. Call it after
+// Reconcile. The observer may be nil.
+func (o *Observer) HasUnnamedType() bool {
+	return o.Names() && o.cfg.Profile.Unchecked() && o.tally != nil && len(o.tally.UnnamedTypes) > 0
 }
 
 func (o *Observer) evidence(outcome *lifecycle.Outcome) writes.Evidence {
@@ -85,7 +94,7 @@ func (o *Observer) evidence(outcome *lifecycle.Outcome) writes.Evidence {
 	}
 	if o.tally != nil {
 		e.Tally = o.tally.Tally
-		e.Tally.UnnamedType = o.unnamedType()
+		e.Tally.UnnamedTypes = o.unnamedTypes()
 		e.AggregateOf = o.wiring.AggregateOf
 	}
 	if o.wiring.Turns != nil {
@@ -94,6 +103,8 @@ func (o *Observer) evidence(outcome *lifecycle.Outcome) writes.Evidence {
 	if p := o.cfg.Pairing; p != nil {
 		e.References = p.References
 		e.IsSteady = p.IsSteady
+		e.JobEndings = p.JobEndings
+		e.TimeIsUp = p.DrainIsLimit && o.waited >= o.cfg.Profile.Drain.Timeout
 	}
 	return e
 }
@@ -175,6 +186,10 @@ type Pairing struct {
 	IsSteady   bool                                         // see writes.Evidence
 	Refuses    bool                                         // under steady load, the service left some messages without an effect
 	Diff       []string                                     // set by Reconcile; see writes.Judgement.Diff
+
+	JobEndings   rows.Endings // of steady-load
+	UnnamedTypes []int        // the same
+	DrainIsLimit bool         // the user has set drain.timeout
 }
 
 // Serial describes a serial reference run.

@@ -2,14 +2,17 @@ package commits
 
 import (
 	"context"
+	"slices"
 	"time"
 
+	"spillway/internal/observe/attribution"
 	"spillway/internal/postgres/decoding"
 )
 
-// holdRequest waits for a commit of one shape.
+// holdRequest waits for a commit on one of some paths.
 type holdRequest struct {
-	shape     string
+	shapes    []attribution.Path
+	path      attribution.Path     // that of the matched commit
 	skipsLeft int                  // commits of other shapes that may still pass; belongs to the reader's goroutine
 	matched   chan decoding.Commit // closed if too many were skipped
 	released  chan struct{}
@@ -20,19 +23,21 @@ type holdRequest struct {
 const maxSkipped = 200
 
 // holdIfRequested passes a commit to the request that waits for it, and returns when that has released it.
-func (h handler) holdIfRequested(shape string, c decoding.Commit) {
+func (h handler) holdIfRequested(path attribution.Path, c decoding.Commit) {
 	t := h.hold.Load()
-	if t == nil || shape == "" {
+	if t == nil || path.Writes == "" {
 		return
 	}
 	t.skipsLeft--
-	if shape != t.shape && t.skipsLeft > 0 || !h.hold.CompareAndSwap(t, nil) {
+	matches := slices.Contains(t.shapes, path)
+	if !matches && t.skipsLeft > 0 || !h.hold.CompareAndSwap(t, nil) {
 		return
 	}
-	if shape != t.shape {
+	if !matches {
 		close(t.matched)
 		return
 	}
+	t.path = path
 	t.matched <- c
 	select {
 	case <-t.released:
@@ -45,17 +50,20 @@ func (h handler) holdIfRequested(shape string, c decoding.Commit) {
 func (o *Observer) Shapes() (shapes []string, commits int64) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
-	return o.log.Shapes(), o.log.Commits()
+	for _, path := range o.paths.Shapes() {
+		shapes = append(shapes, path.Writes)
+	}
+	return shapes, o.log.Commits()
 }
 
 // gapPoll is how often Hold checks that the reader still runs.
 const gapPoll = 100 * time.Millisecond
 
-// Hold waits for the next commit of a shape. If its session waits for the response, Hold calls act with a
-// function that ends that session. The reader must be the synchronous standby. seen is false if no such
-// commit came.
-func (o *Observer) Hold(ctx context.Context, shape string, act func(terminate func() bool)) (seen bool, err error) {
-	t := &holdRequest{shape: shape, skipsLeft: maxSkipped, matched: make(chan decoding.Commit, 1), released: make(chan struct{})}
+// Hold waits for the next commit of one of the shapes. If its session waits for the response, Hold calls act with a
+// function that ends that session. The reader must be the synchronous standby. It returns the shape, or
+// the zero value if no such commit came.
+func (o *Observer) Hold(ctx context.Context, shapes []attribution.Path, act func(terminate func() bool)) (seen attribution.Path, err error) {
+	t := &holdRequest{shapes: shapes, skipsLeft: maxSkipped, matched: make(chan decoding.Commit, 1), released: make(chan struct{})}
 	o.hold.Store(t)
 	defer close(t.released)
 	defer o.hold.CompareAndSwap(t, nil)
@@ -63,15 +71,15 @@ func (o *Observer) Hold(ctx context.Context, shape string, act func(terminate fu
 		select {
 		case c, caught := <-t.matched:
 			if !caught {
-				return false, nil
+				return seen, nil
 			}
-			return true, o.actOn(ctx, c, act)
+			return t.path, o.actOn(ctx, c, act)
 		case <-ctx.Done():
-			return false, nil
+			return seen, nil
 		case <-tick:
 		}
 	}
-	return false, *o.gap.Load()
+	return seen, *o.gap.Load()
 }
 
 func (o *Observer) actOn(ctx context.Context, c decoding.Commit, act func(terminate func() bool)) error {
@@ -83,12 +91,4 @@ func (o *Observer) actOn(ctx context.Context, c decoding.Commit, act func(termin
 		})
 	}
 	return err
-}
-
-// FailWrites makes two writes fail for each table that the service has written.
-func (o *Observer) FailWrites(ctx context.Context, at decoding.Moment) (*decoding.Failures, error) {
-	o.mu.Lock()
-	tables := o.log.Tables()
-	o.mu.Unlock()
-	return decoding.FailWrites(ctx, o.cfg.Reader.Pool, int(o.failures.Add(1)), tables, at)
 }

@@ -48,6 +48,9 @@ type Wiring struct {
 	Text        func(seq int64, due time.Duration) string // renders a message
 	Turns       func() *writes.Turns                      // may be nil
 	AggregateOf writes.AggregateOf
+	// InHand returns the messages that the service held of the order that has a first message. It may be nil.
+	InHand func(first int64, at time.Time) []int64
+	Failed func(seq int64) bool // whether an attempt at a message was seen to fail
 	// Committed receives each commit that names a message, with the tables that it changed.
 	Committed func(seq int64, at time.Duration, shape string, tx *attribution.Transaction)
 	// Transaction, if not nil, receives every commit.
@@ -81,13 +84,15 @@ type Observer struct {
 	exposedUntil                             time.Duration
 	failures                                 atomic.Int64 // calls of FailWrites
 
-	mu      sync.Mutex // guards log, tally, sample and written
+	mu      sync.Mutex // guards log, paths, tally, sample and written
 	rules   rows.Rules
 	log     *attribution.Log
 	tally   *attribution.Tally // nil without a pairing
+	paths   *attribution.Paths
 	sample  attribution.Sample
 	written map[string]bool // up to writes.MaxTables, including ignored ones
 
+	waited    time.Duration // for the job; see AwaitsJob
 	unlogged  []string
 	judgement writes.Judgement // set by Reconcile
 	compared  atomic.Bool      // judgement.Compared, which a scrape reads
@@ -113,6 +118,7 @@ func (o *Observer) Wire(w Wiring) {
 	o.wiring = w
 	o.log = attribution.NewLog(&o.rules)
 	o.log.TypeOf = w.TypeOf
+	o.paths = attribution.NewPaths(&o.rules)
 	o.written = map[string]bool{}
 	o.names = attribution.NewNames(o.cfg.Run, o.cfg.Keys, w.Messages.Span, o.cfg.Pairing.Contents())
 	o.names.AddOrderKeys(o.cfg.Run, o.cfg.OrderKeys, w.FirstOfOrder)
@@ -162,8 +168,12 @@ func (h handler) Change(c *decoding.Change) {
 }
 
 func (h handler) Commit(c decoding.Commit) {
+	messageType := h.attribute(c.At)
 	h.mu.Lock()
 	counts := h.log.Add(h.tx, c.At)
+	if counts {
+		h.paths.Add(h.tx, messageType, c.XID)
+	}
 	if h.tally != nil {
 		h.tally.Add(h.tx, c.At, counts)
 	}
@@ -185,7 +195,7 @@ func (h handler) Commit(c decoding.Commit) {
 	if h.wiring.Transaction != nil {
 		h.wiring.Transaction(h.tx)
 	}
-	h.holdIfRequested(shape, c)
+	h.holdIfRequested(attribution.Path{Type: messageType, Writes: shape}, c)
 }
 
 // Names reports whether the commits tell which messages were handled: some have named a message, and
@@ -255,6 +265,14 @@ func (o *Observer) Quiet(drained time.Time) bool {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	return o.tally == nil || o.gap.Load() != nil || o.tally.Settled(drained, o.wiring.Messages.Span())
+}
+
+// AwaitsJob reports whether rows of a drill still await the service's job, so long after the end of the load.
+func (o *Observer) AwaitsJob(waited time.Duration) bool {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	o.waited = waited
+	return o.tally != nil && o.gap.Load() == nil && len(o.tally.Unfinished(o.cfg.Pairing.JobEndings, o.wiring.IsBad)) > 0
 }
 
 // finishTimeout bounds the wait for the last commits. The server decodes a million rows in some seconds.

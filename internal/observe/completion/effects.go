@@ -63,6 +63,8 @@ type EffectsConfig struct {
 	TypeOf   func(seq int64) int  // see effects.Evidence
 	// RowsCount reports whether the audit has marked the messages whose rows show no effect.
 	RowsCount func() bool
+	Pairing   *Pairing              // nil outside drills
+	ContentOf func(seq int64) int64 // see writes.Order
 }
 
 // source is a counter, and what the run knows of it.
@@ -158,13 +160,12 @@ func (e *Effects) expect(seq int64) {
 	e.handled.Set(seq, true)
 }
 
-// Await waits for the effects that follow an ack, as from an outbox. Call it before the service is stopped.
+// Await waits for the effects that follow an ack, as from an outbox. Call it before the service is
+// stopped, with a ctx that ends.
 func (e *Effects) Await(ctx context.Context, drained bool) {
 	if e == nil {
 		return
 	}
-	ctx, cancel := context.WithTimeout(ctx, e.cfg.Profile.Drain.Timeout)
-	defer cancel()
 	for start := time.Now(); drained && e.awaits(start) && broker.Wait(ctx, pollInterval); {
 	}
 	e.mu.Lock()
@@ -172,26 +173,29 @@ func (e *Effects) Await(ctx context.Context, drained bool) {
 	e.stoppedAt = time.Now()
 }
 
-// awaits reports whether a handled message still lacks an effect. Unless the profile says that it must
-// have one, the wait ends when the source has stalled.
+// awaits reports whether a handled message still lacks an effect. If it only has fewer than others, the wait ends when
+// the source has stalled.
 func (e *Effects) awaits(start time.Time) bool {
 	e.mu.Lock()
 	defer e.mu.Unlock()
+	known := effects.Evidence{TypeOf: e.cfg.TypeOf, Reference: e.cfg.Pairing.Known()}
 	return slices.ContainsFunc(e.sources, func(s *source) bool {
-		fewest := math.MaxInt
+		fewest := math.MaxInt // among the messages whose number is not known
 		most := 1
+		isDue := false
 		isExempt := s.evidence.ExemptTypes(e.cfg.TypeOf, e.handledMessages())
+		expect := known.Expectations(&s.evidence, isExempt)
 		for seq := range e.handledMessages() {
-			if isExempt(seq) {
-				continue
-			}
 			n := s.evidence.Number(s.Count(seq))
-			fewest = min(fewest, n)
+			want := expect(seq)
+			isDue = isDue || n < want.Effects
 			most = max(most, n)
+			if want.Certainty < effects.Likely && !isExempt(seq) {
+				fewest = min(fewest, n)
+			}
 		}
-		due := s.evidence.PerMessage > 0 && e.cfg.Profile.Expect.WithoutEffect == nil
 		stalled := min(time.Since(start), time.Since(s.changedAt)) >= result.StallTime
-		return !s.failing() && fewest < cmp.Or(s.evidence.PerMessage, most) && (due || !stalled)
+		return !s.failing() && (isDue && e.cfg.Profile.Expect.WithoutEffect == nil || (isDue || fewest < most) && !stalled)
 	})
 }
 
@@ -223,6 +227,7 @@ func (e *Effects) reconcile(truth *account.Truth, leading bool) {
 		s.evidence.Doubt, s.evidence.Quiet = s.Doubt().Message(), e.stoppedAt.Sub(s.changedAt)
 		evidence.Sources = append(evidence.Sources, s.evidence)
 	}
+	e.cfg.Pairing.exchange(&evidence, truth, e.cfg.ContentOf)
 	e.judgement = effects.Judge(evidence, truth)
 	e.doubtful.Store(e.judgement.Doubtful)
 }
@@ -239,6 +244,9 @@ func (e *Effects) Judgement() *effects.Judgement {
 func (e *Effects) report(o *lifecycle.Outcome, res *result.Result, f *validate.Findings) {
 	if e == nil {
 		return
+	}
+	for _, doubt := range e.judgement.Doubts() {
+		f.WarnOf(result.CodeEffectNotCompared, doubt)
 	}
 	for i, s := range e.sources {
 		s.Report(o, res, f)

@@ -226,6 +226,18 @@ func (w *Watcher) LastHandled() time.Duration {
 	return w.handledAt
 }
 
+// CountUnresolved counts the matching messages that are neither handled nor parked.
+func (w *Watcher) CountUnresolved(matches func(seq int64) bool) (n int) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	for seq, m := range w.unresolved {
+		if m.parked == 0 && matches(seq) {
+			n++
+		}
+	}
+	return n
+}
+
 // Audit implements lifecycle.Part.
 func (w *Watcher) Audit(ctx context.Context, truth *account.Truth) error {
 	return w.done().Audit(ctx, truth)

@@ -43,6 +43,9 @@ type Recorder struct {
 	queues       queues
 	routes       routes
 	refused      diagnosis.Refusals
+	wrongAcks    diagnosis.Refusals
+	lastReceiver int  // the connection of the last delivery
+	sharedWork   bool // see result.UserService
 	stopping     bool // the run has started to stop the service
 }
 
@@ -82,8 +85,11 @@ func (r *Recorder) Observe(e *wiretap.Event) {
 	case wiretap.Disconnected, wiretap.ChannelFailed:
 		r.queues.closed(e)
 		r.routes.closed(e)
+		if e.Code != 0 {
+			r.wrongAcks.Add(e.Code, e.Text, e.At)
+		}
 	case wiretap.Refused:
-		r.addRefusal(e)
+		r.refused.Add(e.Code, e.Text, e.At)
 	case wiretap.Revoked:
 		r.revoked(e)
 	case wiretap.Consuming, wiretap.PrefetchChanged, wiretap.Cancelled:
@@ -97,16 +103,6 @@ func (r *Recorder) Observe(e *wiretap.Event) {
 	}
 }
 
-func (r *Recorder) addRefusal(e *wiretap.Event) {
-	if r.refused.Count == 0 {
-		r.refused.Code = e.Code
-		r.refused.Text = e.Text
-	}
-	r.refused.Count++
-	r.refused.Several = r.refused.Several || e.Text != r.refused.Text
-	r.refused.Last = e.At
-}
-
 func (r *Recorder) inRun(e *wiretap.Event) bool {
 	return e.Seq >= 0 && e.Seq <= r.highestSeq.Load()+maxAhead
 }
@@ -118,6 +114,8 @@ func (r *Recorder) delivered(e *wiretap.Event) {
 		}
 		return
 	}
+	r.sharedWork = r.sharedWork || e.Connection < r.lastReceiver // a reconnect only raises the number
+	r.lastReceiver = e.Connection
 	q := r.queues.delivered(e)
 	t := r.histories.At(e.Seq)
 	r.loops.deliver(e, q.ID, &t)
@@ -215,6 +213,7 @@ func (r *Recorder) Summary() *result.UserService {
 	if !r.sawAllTraffic() {
 		return s
 	}
+	s.SharedWork = r.sharedWork
 	s.Connections = countIf(true, r.connections)
 	s.Consumers = []result.ServiceConsumer{}
 	s.Publishes = []result.ServicePublishes{}
@@ -247,7 +246,7 @@ func (r *Recorder) Read(judge func(*diagnosis.Wire)) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	w := &diagnosis.Wire{
-		Complete: r.sawAllTraffic(), Histories: &r.histories, Republished: &r.republished, Loops: r.loops, Refused: r.refused,
+		Complete: r.sawAllTraffic(), Histories: &r.histories, Republished: &r.republished, Loops: r.loops, Refused: r.refused, WrongAcks: r.wrongAcks,
 		QueuesByName: map[string]*diagnosis.Queue{},
 	}
 	for name, q := range r.queues.byName {

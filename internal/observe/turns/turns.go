@@ -27,7 +27,9 @@ type Log struct {
 	position      int
 	turns         writes.Turns
 	messages      map[int64]progress
-	lastDelivered time.Time // of the delivery that was settled last
+	lastDelivered time.Time             // of the delivery that was settled last
+	orderOf       func(seq int64) int64 // nil unless holds are kept
+	holds         map[int64][]hold      // by order
 }
 
 // progress is how far the service is with a message.
@@ -36,6 +38,7 @@ type progress struct {
 	acked     bool // for good
 	autoAcked bool
 	committed bool
+	failed    bool // the service has rejected it, or has got it again as a retry
 }
 
 // A serial run gives up once its waits exceed initialBudget plus budgetPerMessage for each message so far.
@@ -63,6 +66,10 @@ func (l *Log) Observe(e *wiretap.Event) {
 	if e.Seq < 0 {
 		return
 	}
+	l.trackHold(e)
+	if e.Kind == wiretap.Rejected {
+		l.update(e.Seq, func(p *progress) { p.failed = true })
+	}
 	switch {
 	case e.Kind == wiretap.Delivered:
 		l.delivered(e)
@@ -79,6 +86,7 @@ func (l *Log) delivered(e *wiretap.Event) {
 		l.turns.Of[e.Seq] = writes.Turn{Delivered: l.position}
 	}
 	l.update(e.Seq, func(p *progress) {
+		p.failed = p.failed || p.copied && !e.Redelivered
 		p.copied = false
 		p.autoAcked = p.autoAcked || e.AutoAck
 	})
@@ -93,6 +101,7 @@ func (l *Log) settled(e *wiretap.Event) {
 	}
 	turn := l.turns.Of[e.Seq]
 	turn.Settled = l.position
+	turn.SettledAt = e.At
 	l.turns.Of[e.Seq] = turn
 	l.update(e.Seq, func(p *progress) { p.acked = e.Kind == wiretap.Acked && !p.copied })
 }
@@ -128,6 +137,16 @@ func (l *Log) Turns() *writes.Turns {
 		return nil
 	}
 	return &writes.Turns{Of: maps.Clone(l.turns.Of), Concurrent: l.turns.Concurrent}
+}
+
+// Failed reports whether an attempt at a message was seen to fail. The log may be nil.
+func (l *Log) Failed(seq int64) bool {
+	if l == nil {
+		return false
+	}
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return l.messages[seq].failed
 }
 
 // Await waits until the service has settled a message, and has committed it if that is expected. It returns

@@ -24,7 +24,8 @@ const (
 	// Disconnected: a connection that was Connected has ended. The Released events of its unacked
 	// deliveries come first. Text is the broker's reason, if it gave one.
 	Disconnected
-	// ChannelFailed: the broker has closed a channel. Text is its reason.
+	// ChannelFailed: the broker has closed a channel. Text is its reason. Code is set if that was a wrong ack,
+	// nack or reject.
 	ChannelFailed
 	// Refused: the broker has refused a login, or a declare, bind, consume or publish, and closes the
 	// channel or connection. A passive declare does not count. Code and Text are its error.

@@ -59,7 +59,11 @@ func (c *channel) failed(m *frame.Method) {
 	case !c.answersProbe(m):
 		c.session.noteRefusal(c.number, m)
 	}
-	c.emit(&Event{Kind: ChannelFailed, Seq: envelope.NoSeq, Text: text})
+	closed := &Event{Kind: ChannelFailed, Seq: envelope.NoSeq, Text: text}
+	if m.Failed == frame.BasicAck || m.Failed == frame.BasicNack || m.Failed == frame.BasicReject {
+		closed.Code = m.Code
+	}
+	c.emit(closed)
 	c.end()
 }
 

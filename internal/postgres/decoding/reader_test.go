@@ -146,7 +146,7 @@ func TestOpen_namesTheMissingRight(t *testing.T) {
 func TestFailWrites_failsTwoForEachTable(t *testing.T) {
 	t.Parallel()
 	c := database(t, "create table t (n int); create table other (n int)")
-	failures := must.Get(decoding.FailWrites(t.Context(), c.Pool, 1, []string{"t"}, decoding.AtCommit))(t)
+	failures := must.Get(decoding.FailWrites(t.Context(), c.Pool, 1, []string{"t"}, decoding.AtCommit, decoding.TwoRows))(t)
 	var failed []int
 	for i := range 30 {
 		if _, err := c.Pool.Exec(t.Context(), "insert into other values (1); insert into t values (1)"); err != nil && strings.Contains(err.Error(), "SQLSTATE 40001") {
@@ -162,7 +162,7 @@ func TestFailWrites_errorLeavesNothingArmed(t *testing.T) {
 	t.Parallel()
 	c := database(t, `create table a (n int); create table b (n int);
 		create trigger spillway_fault_1 before update on b for each row execute function suppress_redundant_updates_trigger()`)
-	if _, err := decoding.FailWrites(t.Context(), c.Pool, 1, []string{"a", "b"}, decoding.AtCommit); err == nil {
+	if _, err := decoding.FailWrites(t.Context(), c.Pool, 1, []string{"a", "b"}, decoding.AtCommit, decoding.TwoRows); err == nil {
 		t.Fatal("the name of the second table's trigger is taken, but there was no error")
 	}
 	exec(t, c.Pool, "insert into a select generate_series(1, 30)")
@@ -225,7 +225,7 @@ func TestFailInserts_countsThoseThatWereSwallowed(t *testing.T) {
 func TestFailWrites_atStatementCanBeCaught(t *testing.T) {
 	t.Parallel()
 	c := database(t, "create table t (n int); create table other (n int)")
-	failures := must.Get(decoding.FailWrites(t.Context(), c.Pool, 1, []string{"t"}, decoding.AtStatement))(t)
+	failures := must.Get(decoding.FailWrites(t.Context(), c.Pool, 1, []string{"t"}, decoding.AtStatement, decoding.TwoRows))(t)
 	exec(t, c.Pool, "do $$ begin insert into t values (1); exception when deadlock_detected then insert into other values (1); end $$")
 	var inT, inOther int
 	must.Do(t, c.Pool.QueryRow(t.Context(), "select (select count(*) from t), count(*) from other").Scan(&inT, &inOther))

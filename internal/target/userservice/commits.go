@@ -76,6 +76,17 @@ func (u *System) aggregateOf() writes.AggregateOf {
 	}
 }
 
+// inHandOfOrder implements commits.Wiring.InHand.
+func (u *System) inHandOfOrder() func(first int64, at time.Time) []int64 {
+	aggregateOf := u.aggregateOf()
+	if u.turns == nil || aggregateOf == nil {
+		return nil
+	}
+	orderOf := func(seq int64) int64 { return aggregateOf(u.Pairing.Order.Content(seq)) }
+	u.turns.GroupBy(orderOf)
+	return func(first int64, at time.Time) []int64 { return u.turns.InHand(orderOf(first), at) }
+}
+
 // slotName replaces what the name of a replication slot cannot have.
 func slotName(database string) string {
 	return strings.Map(func(r rune) rune {
@@ -112,7 +123,8 @@ func (u *System) addCommits() {
 		FirstOfOrder: func(order int64) int64 { return w.Load().FirstOfOrder(order) },
 		HasJob:       func() bool { return u.watcher.Load().Stored().HasJob() },
 		Text:         func(seq int64, due time.Duration) string { return w.Load().Text(seq, due) },
-		Turns:        u.turns.Turns, AggregateOf: u.aggregateOf(),
+		InHand:       u.inHandOfOrder(), Failed: u.turns.Failed,
+		Turns: u.turns.Turns, AggregateOf: u.aggregateOf(),
 	})
 	w.Add(u.commits)
 	if u.turns != nil {
@@ -147,8 +159,22 @@ func (u *System) mayIgnoreRest() bool {
 	if !p.Service.MayIgnore() || p.SendsRequests() || len(p.Faults)+len(p.Load.Bad) > 0 || p.Service.Dependency.Refused() > 0 || p.Expect.WithoutEffect != nil {
 		return false
 	}
+	if u.watcher.Load().CountUnresolved(u.Effects.Known().HasEffects) > 0 {
+		return false
+	}
 	last := u.watcher.Load().LastHandled()
 	return last > 0 && u.wiring.Clock.Now()-last >= result.StallTime
+}
+
+// awaitLateWork waits, up to drain.timeout, for what a job or a relay does after the acks.
+func (u *System) awaitLateWork(ctx context.Context, o *lifecycle.Outcome) {
+	const jobPoll = 250 * time.Millisecond
+	ctx, cancel := context.WithTimeout(ctx, u.Profile.Drain.Timeout)
+	defer cancel()
+	for u.commits != nil && u.commits.AwaitsJob(u.wiring.Clock.Now()-o.OfferedUntil) && o.Drained && ctx.Err() == nil {
+		broker.Wait(ctx, jobPoll)
+	}
+	u.effects.Load().Await(ctx, o.Drained)
 }
 
 // awaitQuiet waits for the writes that follow the acks, if they are to be compared.

@@ -32,12 +32,14 @@ func (d *diagnoser) Report(o *lifecycle.Outcome, res *result.Result, f *validate
 	u.reportDelays(res.Service, f)
 	audit := diagnosis.Audit{
 		Exceptions: u.effects.Load().Judgement().Unexplained(o.Exceptions), Bad: u.wiring.Load().IsBad, Failing: diagnosis.Exceeded(&u.Profile.Expect, &o.Account, o.Drain), MaxWithoutEffect: u.Profile.Expect.WithoutEffect,
-		Disruptions: diagnosis.Disruptions(u.Profile.Faults), HealedAt: d.lastHealedAt(res.Faults), Exits: len(u.service.Exits()), DeadLettering: u.vhost.DeadLettering(),
+		Disruptions: diagnosis.Disruptions(u.Profile), HealedAt: d.lastHealedAt(res.Faults), Exits: len(u.service.Exits()), DeadLettering: u.vhost.DeadLettering(),
 	}
 	events := u.followUps.Load().judged()
 	audit.Exceptions = events.Unexplained(audit.Exceptions)
 	audit.AwaitsEvent = u.awaitsEvent
 	audit.HasCommit = u.commits.HasCommit
+	audit.Crashes = u.crashesWithoutFault()
+	audit.LossIsLowerBound = u.commits.HasUnnamedType()
 	audit.CameLate = u.cameLate()
 	logged := u.loggedErrors()
 	audit.ValidMessagesErr = len(logged) > 0 && len(u.Profile.Load.Bad) == 0
@@ -157,6 +159,16 @@ func (u *System) countAcks(o *lifecycle.Outcome, m *result.Messages) {
 		}
 	})
 	acks.Count(u.Profile, m)
+}
+
+// crashesWithoutFault counts the exits that were not clean. To exit is a sound response to a fault.
+func (u *System) crashesWithoutFault() (n int) {
+	for _, exit := range u.service.Exits() {
+		if len(u.Profile.Faults) == 0 && !exit.IsClean() {
+			n++
+		}
+	}
+	return n
 }
 
 // reportExits records each exit of a process that no fault caused.

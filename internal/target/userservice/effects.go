@@ -94,7 +94,8 @@ func (u *System) newEffects() *completion.Effects {
 	}
 	return completion.NewEffects(completion.EffectsConfig{
 		Profile: u.Profile, Counters: counters, Messages: w.Messages, IsBad: func(seq int64) bool { return w.Load().IsBad(seq) },
-		TypeOf:    func(seq int64) int { return w.Load().TypeOf(seq) },
+		TypeOf:  func(seq int64) int { return w.Load().TypeOf(seq) },
+		Pairing: u.Effects, ContentOf: u.Pairing.Contents().Content,
 		RowsCount: func() bool { return u.Profile.Service.Done.Effects != "" || u.commits.KnowsEffects() },
 	})
 }

@@ -2,6 +2,7 @@ package userservice
 
 import (
 	"context"
+	"slices"
 
 	"spillway/internal/broker/admin"
 	"spillway/internal/lifecycle"
@@ -23,7 +24,7 @@ func (u *System) missing(ctx context.Context) int {
 	if u.unchecked() || u.mayIgnoreRest() || u.effects.Load().Failing() {
 		return 0
 	}
-	n := u.unfinished()
+	n := u.unfinished() - u.withoutResult()
 	if n > 0 && u.vhost != nil {
 		n -= u.parkedInVhost(ctx)
 	}
@@ -31,6 +32,14 @@ func (u *System) missing(ctx context.Context) int {
 		return 0
 	}
 	return n
+}
+
+// withoutResult counts the open messages that a drill need not wait for, since no row names their type.
+func (u *System) withoutResult() int {
+	if u.Pairing == nil || len(u.Pairing.UnnamedTypes) == 0 || !u.Profile.Unchecked() || !u.commits.Names() {
+		return 0
+	}
+	return u.watcher.Load().CountUnresolved(func(seq int64) bool { return slices.Contains(u.Pairing.UnnamedTypes, u.wiring.Load().TypeOf(seq)) })
 }
 
 // mayHaveDiscarded reports whether a drain need not wait for n messages, since they may be invalid ones that

@@ -303,7 +303,7 @@ func (u *System) view() *ledger.View { return new(u.wiring.Messages.View(u.wirin
 // state of its consumers for the diagnosis.
 func (u *System) Stopping(ctx context.Context, o *lifecycle.Outcome) {
 	u.drainedAt = time.Now()
-	u.effects.Load().Await(ctx, o.Drained)
+	u.awaitLateWork(ctx, o)
 	if u.Plan.InUse {
 		return
 	}

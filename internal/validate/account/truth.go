@@ -9,6 +9,8 @@ import "spillway/internal/sys/sparse"
 //
 // The zero value is not usable; call NewTruth.
 type Truth struct {
+	Job Job // set before any effect is judged
+
 	marks                                    sparse.Table[mark]
 	span                                     int64 // exclusive upper bound of the run's sequence numbers
 	duplicateEffects                         int64 // effects beyond the first, over all ids

@@ -23,6 +23,10 @@ type Audit struct {
 	HealedAt time.Time
 	// Exits is the number of times that a process of the service exited by itself.
 	Exits int
+	// Crashes is the number of those exits that were not clean, in a run without faults.
+	Crashes int
+	// LossIsLowerBound means that some messages can be lost without being counted.
+	LossIsLowerBound bool
 	// DeadLettering names the queues whose dead letters have a route to a queue.
 	DeadLettering map[string]bool
 	// BrokenDeadLettering says for each queue with a dead-letter exchange why that reaches no queue.
@@ -237,6 +241,10 @@ func (d *diagnoser) sortedFindings() []result.Finding {
 		}
 		all = append(all, d.findingFor(c))
 	}
+	all = append(all, d.WrongAcks.asClosedChannels()...)
+	if d.groups[stuckInCrashLoop].messages == 0 {
+		all = append(all, d.audit.crashLoop()...)
+	}
 	slices.SortStableFunc(all, func(a, b result.Finding) int { return severityRank(a) - severityRank(b) })
 	return all
 }
@@ -282,11 +290,11 @@ func Exceeded(e *profile.Expect, a *account.Account, d *result.Drain) (problems 
 }
 
 // Disruptions returns how many times the faults may close a service's connections to the broker.
-func Disruptions(faults []profile.Fault) (n int) {
-	for _, f := range faults {
+func Disruptions(p *profile.Profile) (n int) {
+	for _, f := range p.Faults {
 		switch {
 		case f.Kind == profile.FaultCrashAfterCommit:
-			n += profile.MaxCommitShapes // the fault strikes once for each shape of transaction
+			n += p.MaxCommitShapes() // the fault strikes once for each shape of transaction
 		case !strings.HasPrefix(f.Kind, "postgres.") && f.Target != profile.TargetDatabase:
 			n += max(1, f.Times)
 		}

@@ -60,7 +60,7 @@ func (h *Hosted) Diagnose(audit *Audit) (all []result.Finding) {
 		all = append(all, result.Finding{Severity: result.ErrorIf(audit.Failing&problem != 0), Code: code, What: what, Why: why, Fix: fix})
 	}
 	if lost.messages > 0 && !h.BrokerFault {
-		what := lost.subjectText(true) + " lost from " + h.Queue
+		what := textIf(audit.LossIsLowerBound, "at least ") + lost.subjectText(true) + " lost from " + h.Queue
 		add(result.CodeAckedWithoutEffect, account.Lost, what, texts.removed+" before the effect, or after an error", texts.keep+lost.discardAdvice())
 	}
 	switch {

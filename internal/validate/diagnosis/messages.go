@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"spillway/internal/result"
+	"spillway/internal/validate/account"
 )
 
 // Remedies that several causes share.
@@ -206,7 +207,7 @@ func (d *diagnoser) placeholderReplacer(g *group, c cause) *strings.Replacer {
 		crashes = "crashes each time it holds such a message"
 	}
 	return strings.NewReplacer(
-		"{messages}", g.subjectText(causeKinds[c].problem != 0),
+		"{messages}", textIf(d.audit.LossIsLowerBound && causeKinds[c].problem == account.Lost, "at least ")+g.subjectText(causeKinds[c].problem != 0),
 		"{queue}", g.queue.Counts.Queue+textIf(g.several, " and other queues"),
 		"{route}", route,
 		"{failure}", failure,

@@ -17,6 +17,31 @@ type Refusals struct {
 	Last    time.Time
 }
 
+// Add counts a refusal.
+func (r *Refusals) Add(code int, text string, at time.Time) {
+	if r.Count == 0 {
+		r.Code = code
+		r.Text = text
+	}
+	r.Count++
+	r.Several = r.Several || text != r.Text
+	r.Last = at
+}
+
+// asClosedChannels returns the finding about wrong acks, if any. No fault excuses those.
+func (r *Refusals) asClosedChannels() []result.Finding {
+	if r.Count == 0 {
+		return nil
+	}
+	return []result.Finding{{
+		Severity: result.Warning,
+		Code:     result.CodeChannelClosed,
+		What:     "the broker closed " + result.Plural(int(r.Count), "channel") + " of the service for a wrong ack or nack",
+		Why:      r.Text,
+		Fix:      "settle each delivery once, on the channel that delivered it",
+	}}
+}
+
 // asFindings returns the finding about the refusals, if any. Refusals that ended with the faults may
 // be their effect: a node that restarts has no queues yet, and a lost connection still holds its
 // exclusive ones.

@@ -24,6 +24,7 @@ type Wire struct {
 	QueuesByName map[string]*Queue   // also those that only had a consumer
 	Routes       []*Route            // indexed by PlaceID - 1
 	Refused      Refusals
+	WrongAcks    Refusals // acks, nacks and rejects for which the broker closed a channel
 }
 
 // queueAt returns the queue of a history, or an empty queue for a message that was never delivered.

@@ -5,7 +5,6 @@ package effects
 
 import (
 	"fmt"
-	"iter"
 	"math"
 	"slices"
 	"time"
@@ -17,11 +16,12 @@ import (
 
 // Evidence is what the sources have counted, after the service has exited.
 type Evidence struct {
-	Profile  *profile.Profile
-	Sources  []Source
-	Messages account.Messages
-	IsBad    func(seq int64) bool // whether load.bad made a message invalid
-	TypeOf   func(seq int64) int  // a message's place in message.versions; nil if all have one type
+	Profile   *profile.Profile
+	Sources   []Source
+	Messages  account.Messages
+	IsBad     func(seq int64) bool // whether load.bad made a message invalid
+	TypeOf    func(seq int64) int  // a message's place in message.versions; nil if all have one type
+	Reference *Reference           // nil unless the run is a drill that is compared
 	// Leading means that only the sources with Leads show which messages were handled.
 	Leading bool
 	// RowsCount means that the audit has marked the messages whose rows show no effect.
@@ -53,6 +53,7 @@ type Judgement struct {
 	Doubtful bool // a second effect may hide in some source
 
 	evidence  Evidence
+	job       account.Job
 	sources   []*source
 	explained map[int64]account.Problem // the problems of each message that Diagnoses explains
 }
@@ -62,26 +63,31 @@ type source struct {
 	Source
 	totals   result.Effects
 	isExempt func(seq int64) bool // see ExemptTypes
+	expect   func(seq int64) Expectation
 
 	usualRepeats    int     // identical effects that every message has by design
 	repeated, keyed []int64 // messages with a second effect; keyed has those whose repeat had a new idempotency key
 	missing         []int64
+	awaited         []int64 // messages that lack an effect, which a job may yet bring
+	unconfirmed     []int64 // messages that differ from a number which no further run has confirmed
 	keyTaken        []int64 // messages that lack an effect because of Count.KeyTaken
 }
 
 // Judge completes truth, which must have the handled messages and the queues.
 func Judge(e Evidence, truth *account.Truth) Judgement {
-	j := Judgement{evidence: e, explained: map[int64]account.Problem{}}
+	j := Judgement{evidence: e, job: truth.Job, explained: map[int64]account.Problem{}}
 	var counted []*source
 	for _, from := range e.Sources {
 		s := &source{Source: from, totals: result.Effects{Source: from.Name}}
 		j.sources = append(j.sources, s)
 		s.isExempt = s.ExemptTypes(e.TypeOf, e.validMessages(truth))
+		s.expect = e.Expectations(&s.Source, s.isExempt)
 		s.countTotals(truth, e.IsBad)
+		s.noteCompared(&e, truth)
 		switch {
 		case s.Err != nil && !(e.Leading && s.Leads): // the audit has reported the others
 			truth.Unaudited(s.Err.Error())
-		case s.Err == nil && s.totals.Total > 0:
+		case s.Err == nil && (s.totals.Total > 0 || e.Reference.hasEffectsIn(s.Name)):
 			counted = append(counted, s)
 		}
 		if s.Err != nil || s.totals.Uneven(s.PerMessage) {
@@ -151,10 +157,10 @@ func (j *Judgement) judgeMessage(seq int64, counted []*source, truth *account.Tr
 	sourcesWithout := 0
 	for _, s := range counted {
 		c := s.Count(seq)
-		if s.hasSecondEffect(c) {
+		if s.hasSecondEffect(seq, c) {
 			j.markRepeated(s, seq, c, truth)
 		}
-		if !bad && s.isExempt(seq) {
+		if !bad && s.needsNone(seq) {
 			continue
 		}
 		if c.Effects == 0 {
@@ -167,19 +173,23 @@ func (j *Judgement) judgeMessage(seq int64, counted []*source, truth *account.Tr
 	switch {
 	case bad && sourcesWithout < len(counted):
 		truth.HadEffect(seq)
-	case bad && truth.TookEffect(seq) && !j.evidence.RowsCount, !bad && finished && sourcesWithout > 0:
+	case bad && truth.TookEffect(seq) && !j.evidence.RowsCount, !bad && finished && sourcesWithout > 0 && !truth.Job.Awaits(seq):
 		truth.NoEffect(seq)
 	}
 }
 
-func (s *source) hasSecondEffect(c Count) bool {
-	return c.Repeats > s.usualRepeats || s.PerMessage > 0 && c.Effects > s.PerMessage
+// needsNone reports whether a message is of a type without effects in the source.
+func (s *source) needsNone(seq int64) bool { return s.isExempt(seq) && s.expect(seq).Effects == 0 }
+
+func (s *source) hasSecondEffect(seq int64, c Count) bool {
+	want := s.expect(seq)
+	return c.Repeats > s.usualRepeats || want.Certainty == Certain && want.Effects > 0 && c.Effects > want.Effects
 }
 
-// lacksEffect reports whether an effect is missing. A message without any is left to expect.without_effect, if
+// lacksEffect reports whether an effect seems to be missing. A message without any is left to expect.without_effect, if
 // that is set.
-func (s *source) lacksEffect(c Count, expect *profile.Expect) bool {
-	return c.Effects < s.PerMessage && (c.Effects > 0 || expect.WithoutEffect == nil)
+func (s *source) lacksEffect(seq int64, c Count, expect *profile.Expect) bool {
+	return c.Effects < s.expect(seq).Effects && (c.Effects > 0 || expect.WithoutEffect == nil)
 }
 
 func (j *Judgement) markRepeated(s *source, seq int64, c Count, truth *account.Truth) {
@@ -197,7 +207,11 @@ func (j *Judgement) markRepeated(s *source, seq int64, c Count, truth *account.T
 // the message was handled.
 func (j *Judgement) findMissing(s *source, seq int64, c Count, finished bool, truth *account.Truth) {
 	if !c.KeyTaken || c.Effects >= max(s.PerMessage, s.totals.Most) {
-		if finished && s.lacksEffect(c, &j.evidence.Profile.Expect) {
+		switch {
+		case !finished || !s.lacksEffect(seq, c, &j.evidence.Profile.Expect):
+		case truth.Job.Awaits(seq):
+			s.awaited = append(s.awaited, seq)
+		case s.expect(seq).Certainty == Certain:
 			s.missing = append(s.missing, seq)
 		}
 		return
@@ -256,6 +270,7 @@ func (j *Judgement) judgeAbsent(truth *account.Truth) {
 		}
 	}
 	valid := slices.DeleteFunc(absent, j.evidence.IsBad)
+	valid = slices.DeleteFunc(valid, j.mustHaveEffect)
 	if j.doubtSilentType(valid, truth) {
 		return
 	}
@@ -265,56 +280,10 @@ func (j *Judgement) judgeAbsent(truth *account.Truth) {
 	}
 }
 
-// Unexplained removes from the exceptions the problems that Diagnoses explains.
-func (j *Judgement) Unexplained(all iter.Seq[account.Exception]) iter.Seq[account.Exception] {
-	if len(j.sources) == 0 {
-		return all
-	}
-	return func(yield func(account.Exception) bool) {
-		for x := range all {
-			x.Problems &^= j.explained[x.Seq]
-			if !yield(x) {
-				return
-			}
-		}
-	}
-}
-
-// remedies has the fix for a repeated effect, by source.
-var remedies = map[string]string{
-	profile.SourceEvent:   "derive the event's message_id from the id of its message",
-	profile.SourceCommand: "store the message id under a unique key together with the effect, and skip the effect if it is there",
-	profile.SourceHTTP:    "derive the idempotency key from the message id, and send it with every attempt where service.dependency.key says",
-	profile.SourceMail:    "skip a message that was handled before, and derive the Message-ID of the mail from the message id",
-}
-
-// Diagnoses describes the repeated and the missing effects.
-func (j *Judgement) Diagnoses(a *account.Account) (all []result.Finding) {
-	if len(j.sources) == 0 {
-		return nil
-	}
-	expect := &j.evidence.Profile.Expect
-	add := func(seqs []int64, code string, severity result.Severity, what, why, fix string) {
-		if len(seqs) > 0 {
-			all = append(all, result.Finding{Severity: severity, Code: code, What: result.MessagesText(len(seqs)) + " " + what, Why: why, Fix: fix})
-		}
-	}
-	ofRepeated := result.ErrorIf(a.DuplicateEffects > expect.DuplicateEffects)
-	ofMissing := result.ErrorIf(a.MissingEffects > expect.MissingEffects)
-	for _, s := range j.sources {
-		repeated := "had a second effect in " + result.SourceText(s.Name)
-		if s.Name == profile.SourceHTTP {
-			add(s.repeated, result.CodeNoIdempotencyKey, ofRepeated, repeated, "the repeated call has no idempotency key", remedies[s.Name])
-		} else {
-			add(s.repeated, result.CodeNotIdempotent, ofRepeated, repeated, "the service is not idempotent", remedies[s.Name])
-		}
-		add(s.keyed, result.CodeKeyChangesOnRetry, ofRepeated, repeated, "the repeated call has a new idempotency key", remedies[s.Name])
-		add(s.keyTaken, result.CodeKeyShared, ofMissing, "lacked an effect in "+result.SourceText(s.Name),
-			"another message had used the idempotency key of its call, which therefore got the first response",
-			"derive the idempotency key from the message id")
-		add(s.missing, result.CodeClaimedWithoutEffect, ofMissing, "lacked an effect in "+result.SourceText(s.Name),
-			fmt.Sprintf("the service finished without it, and each should have %d", s.PerMessage),
-			"ack and record a message only after its effects, or commit them to an outbox")
-	}
-	return all
+// mustHaveEffect reports whether the reference runs prove that a message has an effect.
+func (j *Judgement) mustHaveEffect(seq int64) bool {
+	return slices.ContainsFunc(j.sources, func(s *source) bool {
+		want := s.expect(seq)
+		return s.Leads && s.PerMessage == 0 && want.Certainty == Certain && want.Effects > 0
+	})
 }

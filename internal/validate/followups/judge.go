@@ -24,13 +24,13 @@ type Evidence struct {
 
 // Judge adds the messages whose event is lost to truth, which must be complete otherwise.
 func Judge(e Evidence, truth *account.Truth) Judgement {
-	j := &judge{Evidence: e, Baseline: NewBaseline(e.Calm), isComplete: truth.Complete(), outOfOrder: e.findOutOfOrder()}
+	j := &judge{Evidence: e, Baseline: NewBaseline(e.Calm), isComplete: truth.Complete(), job: truth.Job, outOfOrder: e.findOutOfOrder()}
 	for _, calm := range e.Calm {
 		if calm.hasRows && e.Drill.hasRows {
 			j.pairs = append(j.pairs, newRunPair(e.Drill, calm))
 		}
 	}
-	var all Judgement
+	all := Judgement{job: truth.Job}
 	for _, name := range slices.Sorted(maps.Keys(j.routes)) {
 		all.routes = append(all.routes, j.judgeRoute(j.routes[name]))
 	}
@@ -48,6 +48,7 @@ type judge struct {
 	Evidence
 	*Baseline
 	isComplete bool // the audit has read every place
+	job        account.Job
 	pairs      []*runPair
 	outOfOrder map[int64]bool
 }
@@ -165,7 +166,9 @@ func (j *routeJudge) judgeMissing(seq int64, m *Message, p *runPair) outcome {
 	switch {
 	case j.outOfOrder[seq], !isDue && (!j.isStable || !foundSameNumbers(m, twin)):
 		return varying
-	case slices.ContainsFunc(m.outboxTables(j.revisited), func(table string) bool { return !p.wasRelayed(table, m, twin) }):
+	case j.job.IsOverdue(seq) && j.isComplete:
+		return lost
+	case j.job.Awaits(seq), slices.ContainsFunc(m.outboxTables(j.revisited), func(table string) bool { return !p.wasRelayed(table, m, twin) }):
 		return pending
 	case m.Retried, twin.Events[j.name].Shared, j.Drill.Untraced[j.name] > 0, j.hasSubstituteEvent(j.route, seq, m):
 		return doubtful

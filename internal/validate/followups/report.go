@@ -16,6 +16,7 @@ import (
 type Judgement struct {
 	routes []routeJudgement
 	missed string // see Evidence
+	job    account.Job
 }
 
 // lostMessages returns the messages that have lost an event.
@@ -51,7 +52,7 @@ func (j *Judgement) Diagnoses() []result.Finding {
 			return []result.Finding{{
 				Severity: result.Error, Code: result.CodeEventOnlyInMemory, What: r.shortageText(seqs),
 				Why: "the service committed as without a fault, and the event never came",
-				Fix: result.UseOutbox, OrFix: r.exemptionAdvice(),
+				Fix: j.job.FixFor(seqs, result.UseOutbox), OrFix: r.exemptionAdvice(),
 			}}
 		}
 	}

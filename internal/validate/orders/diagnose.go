@@ -172,7 +172,11 @@ func (j *Judgement) lacksOutboxEvent(r *Request, tally commitTally) bool {
 	if !j.HasOutbox() {
 		return j.hasOutbox() && len(j.shapes) == 0
 	}
-	return j.countEvents(r, (*Event).existsAtAudit) < tally.rows
+	c := j.counter
+	if kind := j.kinds[tally.form]; kind != nil && kind.mostEvents > tally.rows {
+		c.mentioning = nil // beside a direct event on its route, a batch of the relay looks like a mere mention
+	}
+	return c.countEvents(r, (*Event).existsAtAudit) < tally.rows
 }
 
 func (j *Judgement) causeAfterPublish(e *Event) cause {

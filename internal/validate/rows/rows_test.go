@@ -215,3 +215,19 @@ func FuzzSplit(f *testing.F) {
 		}
 	})
 }
+
+func TestCompare_listedTableCoversTheSumsOfAnUpsert(t *testing.T) {
+	t.Parallel()
+	for _, row := range []struct {
+		column   string
+		amount   int
+		isEffect bool
+	}{{"months", 12, true}, {"stock", -3, true}, {"seen", 1, false}, {"left", -1, false}, {"last_offset", 7, false}} {
+		value := func(updates int) string { return fmt.Sprintf("id=order-1 %s=%d", row.column, 50+updates*row.amount) }
+		commits := []string{"1 t > " + value(0), "2 t " + value(0) + " > " + value(1), "2 t " + value(1) + " > " + value(2)}
+		c := Compare(play(0, nil, commits...), play(9, nil, commits[:2]...), &Rules{Effects: []string{"t"}}, nil)
+		if len(c.Differences) != 1 || c.Differences[0].IsEffect != row.isEffect {
+			t.Errorf("%+v: %s", row, describe(&c))
+		}
+	}
+}

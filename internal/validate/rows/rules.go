@@ -1,6 +1,7 @@
 package rows
 
 import (
+	"regexp"
 	"slices"
 	"strings"
 )
@@ -17,6 +18,11 @@ func Name(table, column string) string {
 	}
 	return table + "." + column
 }
+
+var bookkeepingColumn = regexp.MustCompile(`(?i)(?:^|_)(?:version|offset|seq|sequence|attempts?|retries|tries|deliveries|(?:attempt|retry|(?:re)?delivery)_count)$`)
+
+// IsBookkeeping reports whether a column has the usual name of a number that a duplicate may change without harm.
+func IsBookkeeping(column string) bool { return bookkeepingColumn.MatchString(column) }
 
 func isListed(names []string, name string) bool {
 	return slices.ContainsFunc(names, func(entry string) bool {

@@ -10,13 +10,6 @@
 //
 // Invariants: no value is reduced to a sum or a hash, and whatever is left out of a comparison is
 // named in its result. Only Difference.Lines has the values of rows.
-//
-// A [Run] has every changed row of a run, and its [State] is what those changes add up to. [Compare] splits
-// the rows of two states into fields, and compares them as multisets. [Learn] finds the fields that differ
-// even between two reference runs, such as generated keys.
-//
-// Invariants: no value is reduced to a sum or a hash, and whatever is left out of a comparison is named in
-// its result. Only Difference.Lines has the values of rows.
 package rows
 
 import (

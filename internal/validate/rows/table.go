@@ -3,6 +3,7 @@ package rows
 import (
 	"cmp"
 	"maps"
+	"math"
 	"slices"
 	"strconv"
 	"strings"
@@ -208,9 +209,8 @@ func (t *table) identifiesRow(f *field) bool {
 // isEffect reports whether the user has listed a column as an effect. The column "" stands for the
 // rows.
 //
-// A listed table also covers its columns, but only if the reference run neither inserts nor deletes
-// a row: where rows are the effect, a column may merely count attempts. A listed table never covers
-// a version number.
+// A listed table covers the numbers that updates change by amounts other than one. A counter of ones may be a
+// version, or count attempts. It covers its other columns only if the reference run neither inserts nor deletes a row.
 func (t *table) isEffect(column string) bool {
 	if column == "" {
 		return t.rules.HasEffectIn(t.name)
@@ -218,27 +218,31 @@ func (t *table) isEffect(column string) bool {
 	if t.rules.Lists(t.name, column) || !t.rules.Lists(t.name, "") {
 		return t.rules.Lists(t.name, column)
 	}
-	isWritten := false
-	countsWrites := true
+	onlyUpdated := !slices.ContainsFunc(t.want.tables[t.name], func(r *row) bool { return !r.isSeeded() || r.after == nil })
+	mayBeSum := !IsBookkeeping(column) && t.schema.Columns[column].Parent == ""
 	for _, r := range t.want.tables[t.name] {
-		if !r.isSeeded() || r.after == nil {
-			return false
-		}
-		for _, c := range r.changes {
-			if c.writesColumn(column) {
-				isWritten = true
-				countsWrites = countsWrites && c.addsOne(column)
-			}
+		if slices.ContainsFunc(r.changes, func(c *Change) bool {
+			return slices.Contains(c.Updated, column) && (onlyUpdated && c.amountAdded(column) != 1 || mayBeSum && c.addsToSum(column))
+		}) {
+			return true
 		}
 	}
-	return isWritten && !countsWrites
+	return false
 }
 
-func (c *Change) addsOne(column string) bool {
+// amountAdded returns what an update has added to a column, or NaN if that is no number.
+func (c *Change) amountAdded(column string) float64 {
 	from, _ := c.Old.columnText(column)
 	to, _ := c.New.columnText(column)
-	n, err := strconv.ParseInt(cmp.Or(from, "0"), 10, 64)
-	return err == nil && to == strconv.FormatInt(n+1, 10)
+	return parseNumber(to) - parseNumber(from)
+}
+
+// addsToSum reports whether an update has changed one number to another, and not by one.
+func (c *Change) addsToSum(column string) bool {
+	_, wasSet := c.Old.columnText(column)
+	_, isSet := c.New.columnText(column)
+	amount := math.Abs(c.amountAdded(column))
+	return wasSet && isSet && amount > 0 && amount != 1
 }
 
 // comparisonRank returns the place of a field in the order of comparison. If two fields each have

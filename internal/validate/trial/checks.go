@@ -27,7 +27,8 @@ func (t *Trial) makeChecks() (all result.Checks) {
 			all = append(all, c)
 		}
 	}
-	return append(all, t.allowPendingRetries(t.checkProgress()), t.checkRecovery(), t.hit(t.Result))
+	all = append(all, t.allowPendingRetries(t.checkProgress()), t.checkRecovery(), t.hit(t.Result))
+	return append(all, checkOtherPaths(t.Result)...)
 }
 
 // isReferenceRun reports whether the trial is the one whose writes the others are compared with.
@@ -38,7 +39,8 @@ func (t *Trial) isReferenceRun() bool {
 // unlessReference replaces a check that is unknown because the run has no reference run. It stays unknown if the
 // run differs from one.
 func (t *Trial) unlessReference(c result.Check) result.Check {
-	if c.Status == result.CheckUnknown && t.isReferenceRun() && t.Result.Messages.NotAudited == 0 && !t.Result.HasFinding(result.CodeWritesDiffer) {
+	isUneven := t.Name == SteadyLoad && slices.ContainsFunc(t.Result.Counted(), func(e result.Effects) bool { return e.Fewest < e.Most })
+	if c.Status == result.CheckUnknown && (t.isReferenceRun() || isUneven && t.Profile.ComparesEffects()) && t.Result.Messages.NotAudited == 0 && !t.Result.HasFinding(result.CodeWritesDiffer) {
 		return c.With(result.CheckNotApplicable, "this is the reference run, whose writes the other drills are compared with")
 	}
 	return c

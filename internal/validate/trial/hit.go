@@ -3,6 +3,7 @@ package trial
 import (
 	"cmp"
 	"slices"
+	"strings"
 
 	"spillway/internal/profile"
 	"spillway/internal/result"
@@ -12,6 +13,22 @@ import (
 // fault missed, and not applicable if the fault cannot hit this service.
 
 var faultCheck = result.Check{Name: result.CheckFault}
+
+// checkOtherPaths returns an unknown check if a fault has met only a part of the service.
+func checkOtherPaths(res *result.Result) result.Checks {
+	const maxNamed = 4
+	for _, f := range res.Faults {
+		if len(f.NotMet) == 0 {
+			continue
+		}
+		names := strings.Join(f.NotMet[:min(len(f.NotMet), maxNamed)], ", nor ")
+		if len(f.NotMet) > maxNamed {
+			names += ", nor " + numberText(int64(len(f.NotMet)-maxNamed)) + " more"
+		}
+		return result.Checks{result.Check{Name: result.CheckOtherPaths}.With(result.CheckUnknown, "%s was not seen to meet %s", f.Kind, names)}
+	}
+	return nil
+}
 
 func noFault(*result.Result) result.Check {
 	return faultCheck.With(result.CheckNotApplicable, "the drill has no fault")

@@ -21,21 +21,22 @@ type rules struct {
 
 // Names of the drills that other code refers to.
 const (
-	SteadyLoad       = "steady-load"
-	PoisonMessage    = "poison-message"
-	DatabaseOutage   = "database-outage"
-	DependencyOutage = "dependency-outage"
-	Reordering       = "reordering"
-	LostRetryAck     = "lost-ack-after-retry"
-	FailedCommit     = "failed-commit"
-	Deadlock         = "deadlock"
-	RepeatedRequest  = "repeated-request"
+	SteadyLoad        = "steady-load"
+	DuplicateDelivery = "duplicate-delivery"
+	PoisonMessage     = "poison-message"
+	DatabaseOutage    = "database-outage"
+	DependencyOutage  = "dependency-outage"
+	Reordering        = "reordering"
+	LostRetryAck      = "lost-ack-after-retry"
+	FailedCommit      = "failed-commit"
+	Deadlock          = "deadlock"
+	RepeatedRequest   = "repeated-request"
 )
 
 // consumerRules has the rules for each drill of a consumer.
 var consumerRules = map[string]rules{
 	SteadyLoad:              {hit: noFault, summary: summaryApplied},
-	"duplicate-delivery":    {hit: hitDuplicates, summary: summaryDuplicates},
+	DuplicateDelivery:       {hit: hitDuplicates, summary: summaryDuplicates},
 	"crash-before-ack":      {hit: hitCrash, summary: summaryCrash},
 	"crash-after-commit":    {hit: hitHeldCommit, summary: summaryHeld("SIGKILL after")},
 	"lost-commit-response":  {hit: hitHeldCommit, summary: summaryHeld("no response to")},

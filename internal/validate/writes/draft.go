@@ -9,11 +9,8 @@ import (
 	"spillway/internal/validate/rows"
 )
 
-// The usual names of bookkeeping, which a duplicate may write again without harm.
-var (
-	bookkeepingTable  = regexp.MustCompile(`(?i)inbox|processed|dedup|idempoten|heartbeat|(?:^|[._])(?:seen|locks?|offsets?)$`)
-	bookkeepingColumn = regexp.MustCompile(`(?i)(?:^|_)(?:version|attempts|retries|tries|deliveries|(?:attempt|retry|(?:re)?delivery)_count)$`)
-)
+// bookkeepingTable matches the usual names of the tables that a duplicate may write again without harm.
+var bookkeepingTable = regexp.MustCompile(`(?i)inbox|processed|dedup|idempoten|heartbeat|(?:^|[._])(?:seen|locks?|offsets?)$`)
 
 // counterType matches the types of the columns that an upsert adds to.
 var counterType = regexp.MustCompile(`^(?:smallint|integer|bigint|numeric|real|double precision|money|interval)\b`)
@@ -35,7 +32,7 @@ func (t *Tally) draftWrites() string {
 		for _, name := range c.Updated {
 			column := t.Tables[c.Table].Columns[name]
 			isCounter := counterType.MatchString(column.Type) && column.Parent == ""
-			if !strings.HasPrefix(column.Type, "timestamp") && !bookkeepingColumn.MatchString(name) && (isCounter || !entries[c.Table]) {
+			if !strings.HasPrefix(column.Type, "timestamp") && !rows.IsBookkeeping(name) && (isCounter || !entries[c.Table]) {
 				entries[rows.Name(c.Table, name)] = true
 			}
 		}

@@ -57,12 +57,12 @@ func (t *Tally) OverflowFinding() result.Finding {
 // next message of its order overwrites what it would have written. Only the number of changes shows that.
 func (c *comparison) gapOfUnnamedType(v *verdict) gap {
 	missing := v.reference.changedRows() - c.Tally.changedRows()
-	if v.reference.UnnamedType == "" || len(v.Differences) > 0 || missing <= 0 {
+	if len(v.reference.UnnamedTypes) == 0 || len(v.Differences) > 0 || missing <= 0 {
 		return gap{}
 	}
 	return gap{
-		why: fmt.Sprintf("the service made %s fewer than in a reference run, and no row names the messages of %s, so they may be lost or overtaken",
-			result.Plural(missing, "change"), v.reference.UnnamedType),
+		why: fmt.Sprintf("the service made %s fewer than in a reference run, and no row names the messages of message.versions.%d, so they may be lost or overtaken",
+			result.Plural(missing, "change"), v.reference.UnnamedTypes[0]),
 		fix:         "have the service store the id of each message, or set service.done.sql to tell which were handled",
 		hidesEffect: true,
 	}

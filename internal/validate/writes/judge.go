@@ -32,8 +32,10 @@ type Evidence struct {
 	LastExposed  int64    // the last message that a fault may have reached
 	Unlogged     []string // tables whose writes the commits do not show
 	Interrupted  bool
-	HasJob       bool // the service was seen to store messages, and to finish them later
-	Asynchronous bool // a commit of a message did not wait for the disk
+	HasJob       bool         // the service was seen to store messages, and to finish them later
+	JobEndings   rows.Endings // of steady-load; nil in other runs than the later drills
+	TimeIsUp     bool         // see account.Job
+	Asynchronous bool         // a commit of a message did not wait for the disk
 
 	Tally        *Tally // nil unless the run is a drill or a reference run
 	Turns        *Turns // nil unless there is a tally, and a proxy has seen every delivery
@@ -58,6 +60,7 @@ type Judgement struct {
 	proofs, doubts   []rows.Difference
 	gap              gap // why Compared is false, if not for doubts
 	referenceFailed  bool
+	job              account.Job
 	mayBeOverwritten bool    // see gapOfUnnamedType
 	silent           []int64 // the messages that left the queues without a commit, if loss is unknown
 }
@@ -66,6 +69,7 @@ type Judgement struct {
 // that to e.References and calls Judge again.
 func Judge(e Evidence, truth *account.Truth) Judgement {
 	j := Judgement{evidence: e}
+	j.markUnfinished(truth)
 	if e.Named != nil {
 		j.markPartial(truth)
 	}
@@ -122,6 +126,7 @@ func (j *Judgement) judgeTally(absent []int64, truth *account.Truth) (lossKnown 
 			judged.ignored = append(judged.ignored, judged.undecided...)
 			judged.undecided = nil
 		}
+		judged.ignored = slices.DeleteFunc(judged.ignored, c.lostInHand(reference, j.doubts))
 	}
 	if j.Needs != nil || e.IsSteady && len(judged.lost) == 0 || j.mayBeOverwritten {
 		return false
@@ -172,7 +177,7 @@ func (j *Judgement) recordDifference(d *rows.Difference, truth *account.Truth) {
 	if d.Doubt == "" && d.HasMissing() && !truth.Complete() {
 		d.Doubt = doubtHeld
 	}
-	if j.evidence.mayAwaitJob(d) {
+	if j.awaitsJob(d) {
 		j.gap = gapOfJob(d)
 		return
 	}

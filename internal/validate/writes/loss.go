@@ -3,6 +3,8 @@ package writes
 import (
 	"maps"
 	"slices"
+
+	"spillway/internal/validate/rows"
 )
 
 // absences is what became of the messages that neither a commit names nor a queue holds.
@@ -26,7 +28,7 @@ func (c *comparison) judgeAbsent(absent []int64) (judged absences, needs *Reques
 		switch {
 		case c.Rejected(seq) && c.anyRun(func(t *Tally) bool { return t.Named[seq] != nil }):
 			judged.lost = append(judged.lost, seq)
-		case reference.ignoresMessage(seq):
+		case reference.ignoresMessage(seq), c.Tally.Named[seq] != nil: // it stands for its order, whose rows are compared
 			judged.ignored = append(judged.ignored, seq)
 		default:
 			judged.undecided = append(judged.undecided, seq)
@@ -48,6 +50,25 @@ func (c *comparison) judgeAbsent(absent []int64) (judged absences, needs *Reques
 	}
 	c.decideRest(&judged, unsure)
 	return judged, nil
+}
+
+// lostInHand returns a test for the lost among the messages that no row names. Such a message had a commit in the
+// reference run, none while the drill's service held it, and the rows of its order differ.
+func (c *comparison) lostInHand(reference *Tally, differences []rows.Difference) func(seq int64) bool {
+	if reference == nil || c.AggregateOf == nil || c.Tally.Unheld || reference.Unheld {
+		return func(int64) bool { return false }
+	}
+	disturbed := c.disturbedAggregates()
+	differs := map[int64]bool{}
+	for i := range differences {
+		for _, seq := range slices.Concat(differences[i].Missing, differences[i].Repeated) {
+			differs[c.AggregateOf(seq)] = differs[c.AggregateOf(seq)] || differences[i].Doubt == ""
+		}
+	}
+	return func(seq int64) bool {
+		_, mayHaveCommitted := c.Tally.InHand[seq]
+		return reference.InHand[seq] && !mayHaveCommitted && differs[c.AggregateOf(seq)] && !disturbed[c.AggregateOf(seq)]
+	}
 }
 
 // runWith returns a reference run that has sent all of the given messages in their published

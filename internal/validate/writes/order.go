@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"maps"
 	"slices"
+	"time"
 )
 
 // This file finds the order in which a run has handled its messages. The events of one customer order
@@ -95,6 +96,7 @@ type Turns struct {
 type Turn struct {
 	Delivered int // the first delivery
 	Settled   int // the ack or reject that finished the message; 0 if there was none, as with auto-ack
+	SettledAt time.Time
 }
 
 // commitOrder sorts messages by their first commit with a listed effect, or else by their first

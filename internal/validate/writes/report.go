@@ -2,6 +2,7 @@ package writes
 
 import (
 	"fmt"
+	"maps"
 	"math"
 	"regexp"
 	"slices"
@@ -78,7 +79,7 @@ func (j *Judgement) Diagnoses(a *account.Account) (all []result.Finding) {
 		d := &j.proofs[i]
 		all = append(all, result.Finding{
 			Severity: result.ErrorIf(a.DuplicateEffects > j.evidence.Profile.Expect.DuplicateEffects), Code: result.CodeNotIdempotent,
-			What: messageCountText(d.Repeated) + " took effect more than once", Why: describeDifference(d, d.Repeated),
+			What: j.blamedText(d.Repeated) + " took effect more than once", Why: describeDifference(d, d.Repeated),
 			Fix: "record the message id under a unique key in the transaction of the effect, and skip the effect if it is there",
 		})
 	}
@@ -91,8 +92,8 @@ func (j *Judgement) Diagnoses(a *account.Account) (all []result.Finding) {
 		d := &j.proofs[i]
 		missing := result.Finding{
 			Severity: result.ErrorIf(a.MissingEffects > j.evidence.Profile.Expect.MissingEffects), Code: result.CodeClaimedWithoutEffect,
-			What: messageCountText(d.Missing) + " did not take effect", Why: describeDifference(d, d.Missing),
-			Fix: "commit id and effect in one transaction, and ack only after it",
+			What: j.blamedText(d.Missing) + " did not take effect", Why: describeDifference(d, d.Missing),
+			Fix: j.job.FixFor(d.Missing, j.fixOfMissing(d)),
 		}
 		// A column that falls short without any fault, or although it was written as often as in
 		// the reference run, points to lost updates rather than to a missing commit.
@@ -102,6 +103,28 @@ func (j *Judgement) Diagnoses(a *account.Account) (all []result.Finding) {
 		all = append(all, j.withCause(missing, d))
 	}
 	return all
+}
+
+// blamedText counts the messages of a difference. If rows name only an order, its first message stands for all.
+func (j *Judgement) blamedText(messages []int64) string {
+	if len(messages) > 0 && len(j.evidence.Tally.UnnamedTypes) > 0 {
+		return "at least " + messageCountText(messages)
+	}
+	return messageCountText(messages)
+}
+
+// fixOfMissing returns the fix for a missing write. It advises one transaction only to a service that uses several.
+func (j *Judgement) fixOfMissing(d *rows.Difference) string {
+	t := j.evidence.Tally
+	hasSeveralCommits := func(s *Span) bool { return s.Last.After(s.First) }
+	switch {
+	case len(t.UnnamedTypes) > 0:
+		return "in the handler of each type of message, ack only after the commit, and retry after an error"
+	case len(d.Missing) == 0, slices.ContainsFunc(slices.Collect(maps.Values(t.Named)), hasSeveralCommits):
+		return "commit id and effect in one transaction, and ack only after it"
+	default:
+		return "the transaction was committed without that write: after an error, roll back all of it, including the id"
+	}
 }
 
 // withCause rewrites the diagnosis of a missing effect, if further runs have shown its cause.

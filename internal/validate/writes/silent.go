@@ -5,7 +5,6 @@ import (
 	"slices"
 
 	"spillway/internal/validate/account"
-	"spillway/internal/validate/rows"
 )
 
 // judgeSilent decides about messages that left the queues without a commit, if no reference run
@@ -38,29 +37,6 @@ func (j *Judgement) judgePartial(seq int64, truth *account.Truth) {
 		return
 	}
 	truth.Effects(seq, 1, 0)
-}
-
-// mayAwaitJob reports whether the messages that lack a write may await the service's job: they have
-// commits, but not yet all that most messages have. A job may be slow, or may wait for a lease to expire.
-func (e *Evidence) mayAwaitJob(d *rows.Difference) bool {
-	if !e.HasJob || e.Named == nil || !d.HasMissing() || d.HasRepeats() {
-		return false
-	}
-	partial := map[int64]bool{}
-	for p := range e.Named {
-		if p.Partial {
-			partial[p.Seq] = true
-		}
-	}
-	return len(partial) > 0 && !slices.ContainsFunc(d.Missing, func(seq int64) bool { return !partial[seq] })
-}
-
-func gapOfJob(d *rows.Difference) gap {
-	return gap{
-		why:         describeDifference(d, d.Missing) + ", but the service has stored such messages, and a job may yet apply them",
-		fix:         "raise drain.timeout, and if they stay missing, check that job",
-		hidesEffect: true,
-	}
 }
 
 // isBurst reports whether the given messages, out of n, lie too close together for a service that

@@ -117,7 +117,7 @@ func (s *simulation) record(t *Tally, truth *account.Truth, m, seq int64, before
 	}
 	commit(t, m%carts, before, after)
 	t.Changes = t.Changes[:len(t.Changes)-1]
-	t.UnnamedType = "message.versions.1"
+	t.UnnamedTypes = []int{1}
 	if m < carts {
 		truth.Effects(seq, 1, 0)
 	}

@@ -21,9 +21,13 @@ type Tally struct {
 	Overflow bool            // the changes exceeded MaxBytes or MaxTables, and were dropped
 	Largest  string          // the table with the most bytes when they exceeded MaxBytes, or ""
 	Named    map[int64]*Span // the messages that a commit names
-	// UnnamedType is an item of message.versions whose messages no commit names, or "". The writes
+	// UnnamedTypes are the items of message.versions whose messages no row names. The writes
 	// of those messages are credited to an earlier message of their order.
-	UnnamedType string
+	UnnamedTypes []int
+	// InHand has the messages that the service held at a commit which names only their order: true if it held no other
+	// of that order. Unheld means that it held none at some such commit, as far as the proxy saw.
+	InHand map[int64]bool
+	Unheld bool
 
 	Quiet time.Duration // how long the service had written nothing when it was stopped
 	Busy  []string      // the tables and columns that it was still writing
@@ -53,7 +57,7 @@ type Span struct{ First, Last time.Time }
 
 // NewTally returns an empty tally. order is nil unless the run is a reference run.
 func NewTally(rules *rows.Rules, order Order) *Tally {
-	return &Tally{Rules: rules, Order: order, Blind: map[string]bool{}, Named: map[int64]*Span{}}
+	return &Tally{Rules: rules, Order: order, Blind: map[string]bool{}, Named: map[int64]*Span{}, InHand: map[int64]bool{}}
 }
 
 // Duration returns the time from the first commit that names a message until every such message had one.
@@ -113,7 +117,7 @@ func (t *Tally) finalState() *rows.State {
 // AllOwned reports whether every write belongs to one message. The tally can then be the reference run of a
 // run with fewer messages.
 func (t *Tally) AllOwned() bool {
-	return t.UnnamedType == "" && !slices.ContainsFunc(t.Changes, func(c rows.Change) bool { return c.Owner == rows.Unowned && !c.Bookkeeping })
+	return len(t.UnnamedTypes) == 0 && !slices.ContainsFunc(t.Changes, func(c rows.Change) bool { return c.Owner == rows.Unowned && !c.Bookkeeping })
 }
 
 // changedRows counts the changes that have altered a row, apart from bookkeeping.

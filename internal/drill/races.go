@@ -1,0 +1,36 @@
+package drill
+
+import (
+	"context"
+	"path/filepath"
+
+	"spillway/internal/result"
+	"spillway/internal/validate/trial"
+)
+
+// checkRaces repeats a passed drill with two instances, and adds what that shows to its outcome.
+func (s *Series) checkRaces(ctx context.Context, t *task, job Job) {
+	job.Name += "-2-instances"
+	job.IsReference = true
+	job.Profile = new(*job.Profile)
+	job.Profile.Service.Count = 2
+	job.Trial = &Trial{Drill: job.Trial.Drill, Profile: job.Profile}
+	s.Logf("drill %s: running two instances", t.name)
+	pair := s.runOn(ctx, t.lane, job, filepath.Join(s.Dir, DirReferences, job.Name))
+
+	check, warnings := trial.JudgeRaces(pair.Status, pair.Line(), job.Trial.Result)
+	o := t.outcome
+	o.Seconds += pair.Seconds
+	o.Checks = append(o.Checks, check)
+	o.Warnings = append(warnings, o.Warnings...)
+}
+
+// raceClause returns the end of a headline if only two instances have shown a defect, or "".
+func (r *Report) raceClause() string {
+	for i := range r.Drills {
+		if warnings := r.Drills[i].Warnings; len(warnings) > 0 && warnings[0].Code == result.CodeInstancesRace {
+			return "; warning: " + r.Drills[i].Title + " fails with service.count: 2"
+		}
+	}
+	return ""
+}

@@ -1,0 +1,102 @@
+package attribution
+
+import (
+	"cmp"
+	"maps"
+	"slices"
+	"strconv"
+	"strings"
+
+	"spillway/internal/validate/rows"
+	"spillway/internal/validate/writes"
+)
+
+// Path is a part of a service that a fault can meet: what one type of message writes.
+type Path struct {
+	Type   int    // an item of message.versions, or AnyType
+	Writes string // a table, the shape of a transaction, or "" for all
+}
+
+// AnyType stands for the type of a commit if all messages have one type, or if it is unknown.
+const AnyType = -1
+
+func (p Path) String() string {
+	if p.Type == AnyType {
+		return p.Writes
+	}
+	return strings.TrimPrefix(p.Writes+" of message.versions."+strconv.Itoa(p.Type), " of ")
+}
+
+// Paths counts the commits on each path.
+type Paths struct {
+	rules          *rows.Rules
+	shapes, tables map[Path]int64
+	writers        map[string][]writer // by table, since Watch; those of a known type
+}
+
+// writer is a commit. A transaction gets its id at its first write, so ids follow the order of the deliveries.
+type writer struct {
+	xid         uint32
+	messageType int
+}
+
+// maxWriters is the number of commits that are kept for a table.
+const maxWriters = 4096
+
+// NewPaths returns a count without commits.
+func NewPaths(rules *rows.Rules) *Paths {
+	return &Paths{rules: rules, shapes: map[Path]int64{}, tables: map[Path]int64{}}
+}
+
+// Watch starts to keep what TypeOfFailure needs.
+func (p *Paths) Watch() { p.writers = map[string][]writer{} }
+
+// Add counts a commit that wrote more than bookkeeping.
+func (p *Paths) Add(t *Transaction, messageType int, xid uint32) {
+	countUpToLimit(p.shapes, Path{messageType, t.Shape()})
+	for _, table := range slices.DeleteFunc(t.Tables(), p.rules.IgnoresTable) {
+		countUpToLimit(p.tables, Path{messageType, table})
+		if p.writers != nil && messageType != AnyType && len(p.writers[table]) < maxWriters {
+			p.writers[table] = append(p.writers[table], writer{xid, messageType})
+		}
+	}
+}
+
+func countUpToLimit(commits map[Path]int64, path Path) {
+	if commits[path] > 0 || len(commits) < writes.MaxTables {
+		commits[path]++
+	}
+}
+
+// Shapes returns the regular shapes of transactions (see Transaction.Shape), the most frequent first.
+func (p *Paths) Shapes() []Path { return regular(p.shapes) }
+
+// Tables returns the tables that are written regularly, the most frequent first.
+func (p *Paths) Tables() []Path { return regular(p.tables) }
+
+// regular leaves out the paths with less than a tenth of the commits of the first, which may never come again. It
+// also leaves out one of an unknown type if known types write the same.
+func regular(commits map[Path]int64) []Path {
+	var most int64
+	hasType := map[string]bool{}
+	for path, n := range commits {
+		most = max(most, n)
+		hasType[path.Writes] = hasType[path.Writes] || path.Type != AnyType
+	}
+	all := slices.SortedFunc(maps.Keys(commits), func(a, b Path) int {
+		return cmp.Or(cmp.Compare(commits[b], commits[a]), strings.Compare(a.Writes, b.Writes), a.Type-b.Type)
+	})
+	return slices.DeleteFunc(all, func(path Path) bool { return 10*commits[path] < most || path.Type == AnyType && hasType[path.Writes] })
+}
+
+// TypeOfFailure returns the type of message whose transaction failed at a table, or AnyType. No commit shows that
+// transaction. But types arrive in blocks, so it has the type of the table's writers before and after it, if they agree.
+func (p *Paths) TypeOfFailure(table string, xid uint32) int {
+	distance := func(w writer) int32 { return int32(w.xid - xid) } //nolint:gosec // ids wrap around
+	writers := slices.SortedFunc(slices.Values(p.writers[table]), func(a, b writer) int { return cmp.Compare(distance(a), distance(b)) })
+	next := slices.IndexFunc(writers, func(w writer) bool { return distance(w) >= 0 })
+	if next < 1 || writers[next-1].messageType != writers[next].messageType {
+		return AnyType
+	}
+	return writers[next].messageType
+}

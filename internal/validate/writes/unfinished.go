@@ -1,0 +1,75 @@
+package writes
+
+import (
+	"maps"
+	"slices"
+	"time"
+
+	"spillway/internal/result"
+	"spillway/internal/validate"
+	"spillway/internal/validate/account"
+	"spillway/internal/validate/rows"
+)
+
+// This file decides which messages the service has stored, but not finished. The judges of rows, events, calls and
+// mails all read that from the truth.
+
+// JobEndings returns how the service's job leaves a finished row in this run, or nil without such a job. The
+// tally may be nil.
+func (t *Tally) JobEndings() rows.Endings {
+	const clockError = 5 * time.Millisecond  // between PostgreSQL and the proxy
+	if t == nil || len(t.UnnamedTypes) > 0 { // later events of an order would look like a job
+		return nil
+	}
+	var stored validate.Stored
+	for content, commits := range t.Named {
+		f := validate.Finish{FirstCommit: commits.First.Sub(t.Start), StillOpen: commits.Last.Sub(t.Start) - clockError}
+		if ack := t.turns[content].SettledAt; !ack.IsZero() {
+			f.AcksSeen = true
+			f.Ack = ack.Sub(t.Start)
+		}
+		stored.Add(f)
+	}
+	if !stored.HasJob() {
+		return nil
+	}
+	return t.finalState().Endings()
+}
+
+// Unfinished returns the valid messages of a drill whose rows still await a job.
+func (t *Tally) Unfinished(endings rows.Endings, isBad func(seq int64) bool) map[int64]bool {
+	if len(endings) == 0 {
+		return map[int64]bool{}
+	}
+	unfinished := t.State().Unfinished(endings)
+	maps.DeleteFunc(unfinished, func(seq int64, _ bool) bool { return isBad(seq) })
+	return unfinished
+}
+
+// markUnfinished marks the messages that a job may yet finish: a row of theirs awaits it, or they lack a table that
+// most messages wrote. A job may be slow, or may wait for a lease to expire.
+func (j *Judgement) markUnfinished(truth *account.Truth) {
+	e := &j.evidence
+	j.job = account.Job{Exists: e.HasJob || len(e.JobEndings) > 0, Unfinished: e.Tally.Unfinished(e.JobEndings, e.IsBad), TimeIsUp: e.TimeIsUp}
+	if e.HasJob && e.Named != nil {
+		for p := range e.Named {
+			if p.Partial {
+				j.job.Unfinished[p.Seq] = true
+			}
+		}
+	}
+	truth.Job = j.job
+}
+
+// awaitsJob reports whether a difference may vanish once the job has finished.
+func (j *Judgement) awaitsJob(d *rows.Difference) bool {
+	isFinal := func(seq int64) bool { return !j.job.Awaits(seq) }
+	if len(j.job.Unfinished) == 0 || j.job.TimeIsUp || slices.ContainsFunc(d.Missing, isFinal) {
+		return false
+	}
+	return d.HasMissing() && !d.HasRepeats()
+}
+
+func gapOfJob(d *rows.Difference) gap {
+	return gap{why: describeDifference(d, d.Missing) + result.ButAwaited, fix: result.FixAwaited, hidesEffect: true}
+}

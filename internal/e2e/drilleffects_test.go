@@ -45,6 +45,7 @@ func TestDrill_judgesAllEffectsAlike(t *testing.T) {
 				columns = "id text"
 			}
 			settings := []string{"service.command=[" + must.Get(notifyingBinary())(t) + "]", "service.done={}", "load.rate=30", "service.env.STYLE=" + test.style}
+			settings = append(settings, "message.properties.content_type=text/plain")
 			c := declaringService(t, columns, `order-{{order}} {{pick "a" "ab" "abc"}}`, append(settings, test.settings...)...)
 			for _, word := range []string{"created", "paid", "shipped"} {
 				must.Do(t, os.WriteFile(filepath.Join(filepath.Dir(c.args[1]), word), []byte("order-{{order}} "+word), 0o600))

@@ -27,7 +27,26 @@ func (p Path) String() string {
 	return strings.TrimPrefix(p.Writes+" of message.versions."+strconv.Itoa(p.Type), " of ")
 }
 
-// Paths counts the commits on each path.
+// Path returns the path of the transaction's shape. If it only updates rows, a drill adds the columns, which tell a
+// job's claim of a row from its last step.
+func (t *Transaction) Path(messageType int) Path {
+	path := Path{messageType, t.Shape()}
+	if t.rows == nil || slices.ContainsFunc(t.rows.changes, func(c keptChange) bool { return c.Old == nil || c.New == nil }) {
+		return path
+	}
+	columns := map[string]bool{}
+	for i := range t.rows.changes {
+		for _, name := range t.rows.changes[i].Updated {
+			columns[name] = true
+		}
+	}
+	if len(columns) > 0 {
+		path.Writes += " setting " + strings.Join(slices.Sorted(maps.Keys(columns)), " and ")
+	}
+	return path
+}
+
+// Paths counts the commits on each path. A batch counts once for each of its messages.
 type Paths struct {
 	rules          *rows.Rules
 	shapes, tables map[Path]int64
@@ -53,18 +72,19 @@ func (p *Paths) Watch() { p.writers = map[string][]writer{} }
 
 // Add counts a commit that wrote more than bookkeeping.
 func (p *Paths) Add(t *Transaction, messageType int, xid uint32) {
-	countUpToLimit(p.shapes, Path{messageType, t.Shape()})
+	messages := int64(max(1, len(t.named())))
+	countUpToLimit(p.shapes, t.Path(messageType), messages)
 	for _, table := range slices.DeleteFunc(t.Tables(), p.rules.IgnoresTable) {
-		countUpToLimit(p.tables, Path{messageType, table})
+		countUpToLimit(p.tables, Path{messageType, table}, messages)
 		if p.writers != nil && messageType != AnyType && len(p.writers[table]) < maxWriters {
 			p.writers[table] = append(p.writers[table], writer{xid, messageType})
 		}
 	}
 }
 
-func countUpToLimit(commits map[Path]int64, path Path) {
+func countUpToLimit(commits map[Path]int64, path Path, n int64) {
 	if commits[path] > 0 || len(commits) < writes.MaxTables {
-		commits[path]++
+		commits[path] += n
 	}
 }
 

@@ -23,11 +23,12 @@ type holdRequest struct {
 const maxSkipped = 200
 
 // holdIfRequested passes a commit to the request that waits for it, and returns when that has released it.
-func (h handler) holdIfRequested(path attribution.Path, c decoding.Commit) {
+func (h handler) holdIfRequested(messageType int, c decoding.Commit) {
 	t := h.hold.Load()
-	if t == nil || path.Writes == "" {
+	if t == nil || h.tx.Shape() == "" {
 		return
 	}
+	path := h.tx.Path(messageType)
 	t.skipsLeft--
 	matches := slices.Contains(t.shapes, path)
 	if !matches && t.skipsLeft > 0 || !h.hold.CompareAndSwap(t, nil) {

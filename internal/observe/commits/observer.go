@@ -195,7 +195,7 @@ func (h handler) Commit(c decoding.Commit) {
 	if h.wiring.Transaction != nil {
 		h.wiring.Transaction(h.tx)
 	}
-	h.holdIfRequested(attribution.Path{Type: messageType, Writes: shape}, c)
+	h.holdIfRequested(messageType, c)
 }
 
 // Names reports whether the commits tell which messages were handled: some have named a message, and

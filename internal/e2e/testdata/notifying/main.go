@@ -43,10 +43,10 @@ func consume(ch *amqp.Channel) {
 	must(ch.QueueDeclare("orders", true, false, false, false, nil))
 	check(ch.QueueBind("orders", "created", "shop", false, nil))
 	for d := range must(ch.Consume("orders", "", false, false, false, false, nil)) {
-		order, word, _ := strings.Cut(string(d.Body), " ")
+		order, word, _ := strings.Cut(strings.ReplaceAll(string(d.Body), `"`, ""), " ")
 		retries := handle(order, word) != nil && word != os.Getenv("DROP")
 		if retries {
-			time.Sleep(200 * time.Millisecond)
+			time.Sleep(time.Second)
 			_ = d.Nack(false, true)
 		}
 		if !retries || os.Getenv("ACK_AFTER_NACK") == "yes" {

@@ -75,7 +75,7 @@ func (s *Series) pairingFor(ctx context.Context, t *task, suite *Suite, d *Servi
 			return s.makeReference(ctx, t, runs, p, r)
 		},
 	}
-	pairing.DrainIsLimit = !suite.DefaultDrain
+	pairing.DrainIsLimit = !suite.DefaultDrain && suite.Profile.Description != d.Doc // the saved profile of a drill has the drain that it chose
 	if runs.Steady != nil {
 		pairing.JobEndings = runs.Steady.JobEndings()
 		pairing.UnnamedTypes = runs.Steady.UnnamedTypes

@@ -17,7 +17,12 @@ type keptRows struct {
 	changes []keptChange
 	bytes   int             // beyond writes.MaxBytes, no more changes are kept
 	blind   map[string]bool // tables that were changed without their old rows
+
+	ignored      []keptChange // those of ignored tables
+	ignoredBytes int          // over all transactions; beyond maxIgnoredBytes, no more are kept
 }
+
+const maxIgnoredBytes = 8 << 20
 
 // keptChange is a change whose Owner is still the sequence number that its own row names.
 type keptChange struct {
@@ -42,19 +47,30 @@ func bytesOf(c *rows.Change) int {
 
 func (k *keptRows) reset() {
 	k.changes = nil
+	k.ignored = nil
 	k.bytes = 0
 	clear(k.blind)
 }
 
 // add keeps a change whose row names the given messages.
 func (k *keptRows) add(c *decoding.Change, named []int64) {
-	if k.bytes > writes.MaxBytes || k.rules.IgnoresTable(c.Table) {
-		return
-	}
-	if (c.Op == decoding.Update || c.Op == decoding.Delete) && !c.WholeOld {
+	isBlind := (c.Op == decoding.Update || c.Op == decoding.Delete) && !c.WholeOld
+	switch isIgnored := k.rules.IgnoresTable(c.Table); {
+	case k.bytes > writes.MaxBytes, isIgnored && (isBlind || k.ignoredBytes > maxIgnoredBytes):
+	case isIgnored:
+		kept := k.convert(c, named)
+		k.ignored = append(k.ignored, kept)
+		k.ignoredBytes += bytesOf(&kept.Change)
+	case isBlind:
 		k.blind[c.Table] = true
-		return
+	default:
+		kept := k.convert(c, named)
+		k.changes = append(k.changes, kept)
+		k.bytes += bytesOf(&kept.Change)
 	}
+}
+
+func (k *keptRows) convert(c *decoding.Change, named []int64) keptChange {
 	kept := keptChange{Change: rows.Change{Table: c.Table, Owner: rows.Unowned}}
 	if len(named) == 1 {
 		kept.Owner = named[0]
@@ -70,8 +86,7 @@ func (k *keptRows) add(c *decoding.Change, named []int64) {
 	} else {
 		kept.written = []string{c.Table}
 	}
-	k.changes = append(k.changes, kept)
-	k.bytes += bytesOf(&kept.Change)
+	return kept
 }
 
 func (k *keptRows) noteUpdated(c *decoding.Change, kept *keptChange) {

@@ -53,6 +53,7 @@ const maxWorkPause = 500 * time.Millisecond
 func (t *Tally) Add(tx *Transaction, at time.Time, counts bool) {
 	named := tx.namedByRows()
 	for seq := range named {
+		t.LastCommit[t.Order.Content(seq)] = at
 		if content := t.Order.Content(seq); counts {
 			if t.Named[content] == nil {
 				t.Named[content] = &writes.Span{First: at}
@@ -70,19 +71,32 @@ func (t *Tally) Add(tx *Transaction, at time.Time, counts bool) {
 		t.Bytes = 0
 		return
 	}
+	t.addChanges(tx, at)
+}
+
+// addChanges gives each change its owner, and keeps it.
+func (t *Tally) addChanges(tx *Transaction, at time.Time) {
+	named := tx.namedByRows()
 	owner := int64(rows.Unowned)
 	if len(named) == 1 {
 		owner = slices.Collect(maps.Keys(named))[0]
 	}
 	t.commits++
-	for _, c := range tx.rows.changes {
+	for i, c := range slices.Concat(tx.rows.changes, tx.rows.ignored) {
 		if !named[c.Owner] {
 			c.Owner = owner
 		}
 		c.Owner = t.Order.Content(c.Owner)
 		c.Commit = t.commits
 		c.InBatch = len(named) > 1
-		t.add(&c, at)
+		if i < len(tx.rows.changes) {
+			t.add(&c, at)
+		} else {
+			t.Ignored = append(t.Ignored, c.Change)
+		}
+	}
+	if tx.rows.ignoredBytes > maxIgnoredBytes {
+		t.Ignored = nil
 	}
 	maps.Copy(t.Blind, tx.rows.blind)
 }

@@ -174,6 +174,7 @@ func (j *Judgement) compareRows(c *comparison, truth *account.Truth) *Tally {
 
 // recordDifference marks the messages that a difference blames.
 func (j *Judgement) recordDifference(d *rows.Difference, truth *account.Truth) {
+	j.blameUnfinished(d)
 	if d.Doubt == "" && d.HasMissing() && !truth.Complete() {
 		d.Doubt = doubtHeld
 	}

@@ -29,6 +29,10 @@ type Tally struct {
 	InHand map[int64]bool
 	Unheld bool
 
+	// An outbox is often ignored, and still shows whether a job has finished.
+	Ignored    []rows.Change       // those of ignored tables; nil if there were too many
+	LastCommit map[int64]time.Time // by message, including those of ignored tables
+
 	Quiet time.Duration // how long the service had written nothing when it was stopped
 	Busy  []string      // the tables and columns that it was still writing
 
@@ -57,7 +61,7 @@ type Span struct{ First, Last time.Time }
 
 // NewTally returns an empty tally. order is nil unless the run is a reference run.
 func NewTally(rules *rows.Rules, order Order) *Tally {
-	return &Tally{Rules: rules, Order: order, Blind: map[string]bool{}, Named: map[int64]*Span{}, InHand: map[int64]bool{}}
+	return &Tally{Rules: rules, Order: order, Blind: map[string]bool{}, Named: map[int64]*Span{}, InHand: map[int64]bool{}, LastCommit: map[int64]time.Time{}}
 }
 
 // Duration returns the time from the first commit that names a message until every such message had one.

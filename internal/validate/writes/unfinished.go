@@ -23,7 +23,7 @@ func (t *Tally) JobEndings() rows.Endings {
 	}
 	var stored validate.Stored
 	for content, commits := range t.Named {
-		f := validate.Finish{FirstCommit: commits.First.Sub(t.Start), StillOpen: commits.Last.Sub(t.Start) - clockError}
+		f := validate.Finish{FirstCommit: commits.First.Sub(t.Start), StillOpen: t.LastCommit[content].Sub(t.Start) - clockError}
 		if ack := t.turns[content].SettledAt; !ack.IsZero() {
 			f.AcksSeen = true
 			f.Ack = ack.Sub(t.Start)
@@ -33,7 +33,11 @@ func (t *Tally) JobEndings() rows.Endings {
 	if !stored.HasJob() {
 		return nil
 	}
-	return t.finalState().Endings()
+	return t.stateWithIgnored().Endings()
+}
+
+func (t *Tally) stateWithIgnored() *rows.State {
+	return (&rows.Run{Changes: slices.Concat(t.Changes, t.Ignored)}).State()
 }
 
 // Unfinished returns the valid messages of a drill whose rows still await a job.
@@ -41,7 +45,7 @@ func (t *Tally) Unfinished(endings rows.Endings, isBad func(seq int64) bool) map
 	if len(endings) == 0 {
 		return map[int64]bool{}
 	}
-	unfinished := t.State().Unfinished(endings)
+	unfinished := t.stateWithIgnored().Unfinished(endings)
 	maps.DeleteFunc(unfinished, func(seq int64, _ bool) bool { return isBad(seq) })
 	return unfinished
 }
@@ -59,6 +63,15 @@ func (j *Judgement) markUnfinished(truth *account.Truth) {
 		}
 	}
 	truth.Job = j.job
+}
+
+// blameUnfinished counts the state of an unfinished row as a missing effect, even if it sorts after the final one.
+func (j *Judgement) blameUnfinished(d *rows.Difference) {
+	isFinished := func(seq int64) bool { return !j.job.Unfinished[seq] }
+	if d.Column != "" && !d.IsCounter && !slices.ContainsFunc(d.Repeated, isFinished) {
+		d.Missing = slices.Concat(d.Missing, d.Repeated)
+		d.Repeated = nil
+	}
 }
 
 // awaitsJob reports whether a difference may vanish once the job has finished.

@@ -29,7 +29,7 @@ func (s *Series) effectsPairingFor(ctx context.Context, t *task, suite *Suite, d
 		defer s.mu.Unlock()
 		n := r.Messages
 		if longerFollows && !p.ServiceAlreadyRunning() { // so that it serves the later drills too
-			n = max(n, runs.longestDrill(p.Load.Rate))
+			n = max(n, int64(longestLoad.Seconds()*p.Load.Rate))
 		}
 		request := &writes.Request{Order: writes.FirstMessages(n), Reversed: r.Reversed}
 		if r.Reversed {

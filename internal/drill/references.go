@@ -11,6 +11,7 @@ import (
 
 	"spillway/internal/observe/commits"
 	"spillway/internal/profile"
+	"spillway/internal/result"
 	"spillway/internal/sys/walltime"
 	"spillway/internal/validate/effects"
 	"spillway/internal/validate/trial"
@@ -50,44 +51,51 @@ func (r *referenceRuns) longestDrill(rate float64) int64 {
 	return int64(longestLoad.Seconds() * cmp.Or(r.slowRate, max(rate, usualRate)))
 }
 
-// pairingFor returns how the writes of a drill are compared, or nil if they are not. longerFollows is set if a later
-// drill may have more messages than steady-load.
+// pairingFor returns what a drill does with its rows, or nil if it needs none. Rows that are not compared still show
+// which calls and mails await a job. longerFollows is set if a later drill may have more messages than steady-load.
 func (s *Series) pairingFor(ctx context.Context, t *task, suite *Suite, d *ServiceDrill, p *profile.Profile, longerFollows bool) *commits.Pairing {
-	if !p.ComparesWrites() || d.Name == trial.Reordering { // the order decides what its messages write
+	mayHaveJob := p.ComparesEffects() && p.ReadsCommits() && !p.SendsRequests()
+	if !p.ComparesWrites() && !mayHaveJob || d.Name == trial.Reordering { // the order decides what its messages write
 		return nil
 	}
 	runs := &suite.references
 	runs.trimToMemoryLimit()
 	steady := suite.results[trial.SteadyLoad]
 	pairing := &commits.Pairing{
-		References: &runs.References, Lock: &s.mu, IsSteady: d.Name == trial.SteadyLoad,
-		Refuses: steady != nil && steady.Messages.WithoutEffect != nil && *steady.Messages.WithoutEffect > 0,
-		Make: func(r *writes.Request) (*writes.Tally, error) {
-			defer walltime.Suspend(ctx, walltime.Audit)()
-			if runs.isMaking(r) {
-				s.changed.Wait()
-				return nil, nil //nolint:nilnil // see commits.Pairing
-			}
-			if r.MayBeLonger && longerFollows && !runs.madeLong { // so that it serves the later drills too
-				runs.madeLong = true
-				r = &writes.Request{Order: writes.FirstMessages(max(int64(len(r.Order)), runs.longestDrill(p.Load.Rate)))}
-			}
-			return s.makeReference(ctx, t, runs, p, r)
-		},
+		Lock:         &s.mu,
+		Make:         s.referenceMaker(ctx, t, runs, p, longerFollows),
+		Refuses:      steady != nil && result.OrZero(steady.Messages.WithoutEffect) > 0,
+		DrainIsLimit: !suite.DefaultDrain && suite.Profile.Description != d.Doc, // the saved profile of a drill has the drain that it chose
 	}
-	pairing.DrainIsLimit = !suite.DefaultDrain && suite.Profile.Description != d.Doc // the saved profile of a drill has the drain that it chose
 	if runs.Steady != nil {
 		pairing.JobEndings = runs.Steady.JobEndings()
 		pairing.UnnamedTypes = runs.Steady.UnnamedTypes
 	}
-	if d.unnamed { // its own writes need no verdict
-		pairing.References = nil
+	if p.ComparesWrites() && !d.unnamed { // otherwise its own writes need no verdict
+		pairing.References = &runs.References
 	}
-	if pairing.IsSteady {
+	if d.Name == trial.SteadyLoad {
+		pairing.IsSteady = p.ComparesWrites()
 		pairing.Record = func(t *writes.Tally) { runs.addSteady(t, p) }
 		pairing.Inspect = runs.measureRate
 	}
 	return pairing
+}
+
+// referenceMaker returns commits.Pairing.Make.
+func (s *Series) referenceMaker(ctx context.Context, t *task, runs *referenceRuns, p *profile.Profile, longerFollows bool) func(*writes.Request) (*writes.Tally, error) {
+	return func(r *writes.Request) (*writes.Tally, error) {
+		defer walltime.Suspend(ctx, walltime.Audit)()
+		if runs.isMaking(r) {
+			s.changed.Wait()
+			return nil, nil //nolint:nilnil // see commits.Pairing
+		}
+		if r.MayBeLonger && longerFollows && !runs.madeLong { // so that it serves the later drills too
+			runs.madeLong = true
+			r = &writes.Request{Order: writes.FirstMessages(max(int64(len(r.Order)), runs.longestDrill(p.Load.Rate)))}
+		}
+		return s.makeReference(ctx, t, runs, p, r)
+	}
 }
 
 // makeReference makes a reference run on the lane of a drill, and tells the other lanes of it.

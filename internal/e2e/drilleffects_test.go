@@ -23,6 +23,7 @@ func TestDrill_judgesAllEffectsAlike(t *testing.T) {
 		table  = "id text primary key, claimed timestamptz, sent timestamptz, created bool, paid bool, shipped bool"
 		listed = "service.writes.effects=[orders]"
 		api    = "service.env.API={{dependency}}"
+		query  = "service.done={sql: 'select id from orders where $1::timestamptz is not null', key: 'order-{{order}}'}"
 		types  = "message.versions=[{body: created}, {body: paid}, {body: shipped}]"
 	)
 	for name, test := range map[string]struct {
@@ -33,7 +34,7 @@ func TestDrill_judgesAllEffectsAlike(t *testing.T) {
 	}{
 		"a sound fan-out":                 {"fan-out", "dependency-outage", []string{api, "service.env.DATABASE_URL=host=127.0.0.1"}, 0, "1 of 1 drill passed\n"},
 		"a lease":                         {"lease", "dependency-outage", []string{api, listed}, 5, "set drain.timeout"},
-		"a lease beyond the user's limit": {"lease", "dependency-outage", []string{api, listed, "drain.timeout=20s"}, 4, "outlasted drain.timeout"},
+		"a lease beyond the user's limit": {"lease", "dependency-outage", []string{api, query, "drain.timeout=20s"}, 4, "outlasted drain.timeout"},
 		"the last type is dropped":        {"columns", "deadlock", []string{types, listed, "service.env.DROP=shipped"}, 4, "at least"},
 		"an ack after a nack":             {"columns", "deadlock", []string{types, listed, "service.env.ACK_AFTER_NACK=yes"}, 0, "unknown delivery tag"},
 		"a check before the insert":       {"check", "duplicate-delivery", []string{listed}, 0, "fails with service.count: 2"},

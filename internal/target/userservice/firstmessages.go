@@ -37,7 +37,7 @@ func (p *firstMessages) Close() { p.watching.Stop() }
 // addFirstMessages adds that part, if the run expects to see messages take effect at once.
 func (u *System) addFirstMessages() {
 	p := u.Profile
-	isReference := u.Pairing != nil && u.Pairing.References == nil
+	isReference := u.Pairing != nil && u.Pairing.References == nil && (u.Profile.ComparesWrites() || u.Pairing.Order != nil)
 	if !u.Unobserved && !isReference && !p.SendsRequests() && p.Load.Backlog == 0 && validate.IsCalm(p) && (!p.Unchecked() || u.commits != nil) {
 		u.wiring.Add(&firstMessages{system: u})
 	}

@@ -32,12 +32,13 @@ func TestDrill_judgesAllEffectsAlike(t *testing.T) {
 		code         int
 		want         string
 	}{
-		"a sound fan-out":                 {"fan-out", "dependency-outage", []string{api, "service.env.DATABASE_URL=host=127.0.0.1"}, 0, "1 of 1 drill passed\n"},
-		"a lease":                         {"lease", "dependency-outage", []string{api, listed}, 5, "set drain.timeout"},
-		"a lease beyond the user's limit": {"lease", "dependency-outage", []string{api, query, "drain.timeout=20s"}, 4, "outlasted drain.timeout"},
-		"the last type is dropped":        {"columns", "deadlock", []string{types, listed, "service.env.DROP=shipped"}, 4, "at least"},
-		"an ack after a nack":             {"columns", "deadlock", []string{types, listed, "service.env.ACK_AFTER_NACK=yes"}, 0, "unknown delivery tag"},
-		"a check before the insert":       {"check", "duplicate-delivery", []string{listed}, 0, "fails with service.count: 2"},
+		"a sound fan-out":                       {"fan-out", "dependency-outage", []string{api, "service.env.DATABASE_URL=host=127.0.0.1"}, 0, "1 of 1 drill passed\n"},
+		"a lease":                               {"lease", "dependency-outage", []string{api, listed}, 5, "set drain.timeout"},
+		"a lease beyond the user's limit":       {"lease", "dependency-outage", []string{api, query, "drain.timeout=20s"}, 4, "outlasted drain.timeout"},
+		"the last type is dropped":              {"columns", "deadlock", []string{types, listed, "service.env.DROP=shipped"}, 4, "at least"},
+		"an ack after a nack":                   {"columns", "deadlock", []string{types, listed, "service.env.ACK_AFTER_NACK=yes"}, 0, "unknown delivery tag"},
+		"an upsert by whichever event is first": {"inbox", "deadlock", []string{types, listed, "service.late_events=apply"}, 0, "PASS"},
+		"a check before the insert":             {"check", "duplicate-delivery", []string{listed}, 0, "fails with service.count: 2"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -45,6 +46,7 @@ func TestDrill_judgesAllEffectsAlike(t *testing.T) {
 			if test.style == "check" {
 				columns = "id text"
 			}
+			columns += "); create table inbox (id text primary key"
 			settings := []string{"service.command=[" + must.Get(notifyingBinary())(t) + "]", "service.done={}", "load.rate=30", "service.env.STYLE=" + test.style}
 			settings = append(settings, "message.properties.content_type=text/plain")
 			c := declaringService(t, columns, `order-{{order}} {{pick "a" "ab" "abc"}}`, append(settings, test.settings...)...)

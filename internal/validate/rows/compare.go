@@ -24,6 +24,7 @@ type Difference struct {
 	IsEffect      bool   // Rules.Effects lists it
 	InPlace       bool   // the service updates that column
 	IsLayout      bool   // only the order of the items in a list differs
+	OnlyWriters   bool   // the rows are equal, but other messages wrote them
 	IsCounter     bool   // it is updated, and has only numbers
 	Stability     Stability
 	Cause         Cause

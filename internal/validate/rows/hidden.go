@@ -31,7 +31,7 @@ func (t *table) effectColumns() (columns []string) {
 func (t *table) findCancelledEffects(variation *Variation) (found []Difference) {
 	got, want := t.itemsBySide()
 	for _, column := range t.effectColumns() {
-		d := Difference{Column: column}
+		d := Difference{Column: column, OnlyWriters: true}
 		wrote := t.countCommits(got, column)
 		d.blameCommits(wrote, t.countCommits(want, column), t.isCountable(column, variation))
 		d.Missing = slices.DeleteFunc(d.Missing, func(message int64) bool { return wrote.byOwner[message] > 0 })

@@ -71,12 +71,12 @@ func (c *comparison) hasPublishedEffects(reference *Tally) bool {
 }
 
 // stableEffects keeps the differences in effects that do not depend on the order among aggregates.
-// It drops differences in the order of a list's items, which may be the order of arrival. If the
-// profile lists no effect, any row or updated column may be one.
+// It drops differences in the order of a list's items, which may be the order of arrival, and in
+// the event that created a row. If the profile lists no effect, any row or updated column may be one.
 func (c *comparison) stableEffects(differences []rows.Difference) []rows.Difference {
 	return slices.DeleteFunc(differences, func(d rows.Difference) bool {
 		mayBeEffect := d.IsEffect || len(c.Rules.Effects) == 0 && (d.Column == "" || d.InPlace)
-		return !mayBeEffect || d.IsLayout || d.Stability != rows.Stable
+		return !mayBeEffect || d.IsLayout || d.OnlyWriters || d.Stability != rows.Stable
 	})
 }
 

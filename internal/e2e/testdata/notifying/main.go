@@ -3,6 +3,7 @@
 //	fan-out   calls an API once for each letter of the word
 //	lease     stores the order for a job, which claims it for an hour and calls the API
 //	columns   sets the column that the word names, in the row of the order
+//	inbox     also records the message id, and prefetches, so that a retry comes after later events
 //	check     inserts the order unless it finds it, which only one instance can do safely
 //
 // It acks a message despite an error if its word is that of DROP. With ACK_AFTER_NACK=yes, it acks what it has nacked.
@@ -38,13 +39,17 @@ func main() {
 }
 
 func consume(ch *amqp.Channel) {
-	check(ch.Qos(1, 0, false))
+	prefetch := 1
+	if style == "inbox" {
+		prefetch = 30
+	}
+	check(ch.Qos(prefetch, 0, false))
 	check(ch.ExchangeDeclare("shop", "direct", true, false, false, false, nil))
 	must(ch.QueueDeclare("orders", true, false, false, false, nil))
 	check(ch.QueueBind("orders", "created", "shop", false, nil))
 	for d := range must(ch.Consume("orders", "", false, false, false, false, nil)) {
 		order, word, _ := strings.Cut(strings.ReplaceAll(string(d.Body), `"`, ""), " ")
-		retries := handle(order, word) != nil && word != os.Getenv("DROP")
+		retries := handle(d.MessageId, order, word) != nil && word != os.Getenv("DROP")
 		if retries {
 			time.Sleep(time.Second)
 			_ = d.Nack(false, true)
@@ -55,7 +60,7 @@ func consume(ch *amqp.Channel) {
 	}
 }
 
-func handle(order, word string) (err error) {
+func handle(id, order, word string) (err error) {
 	switch style {
 	case "fan-out":
 		for _, letter := range word {
@@ -63,9 +68,10 @@ func handle(order, word string) (err error) {
 		}
 	case "lease":
 		_, err = db.Exec(ctx, "insert into orders (id) values ($1) on conflict do nothing", order)
-	case "columns":
-		const upsert = "insert into orders (id, %[1]s) values ($1, true) on conflict (id) do update set %[1]s = true"
-		_, err = db.Exec(ctx, fmt.Sprintf(upsert, pgx.Identifier{word}.Sanitize()), order)
+	case "columns", "inbox":
+		const upsert = `with seen as (insert into inbox select $2 where $3 on conflict do nothing)
+			insert into orders (id, %[1]s) values ($1, true) on conflict (id) do update set %[1]s = true`
+		_, err = db.Exec(ctx, fmt.Sprintf(upsert, pgx.Identifier{word}.Sanitize()), order, id, style == "inbox")
 	case "check":
 		_, err = db.Exec(ctx, "insert into orders select $1 from pg_sleep(0.02) where not exists (select from orders where id = $1)", order)
 	}

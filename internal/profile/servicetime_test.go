@@ -38,8 +38,8 @@ func TestServiceTime_savedPercentilesReadTheSame(t *testing.T) {
 func TestServiceTime_meanSetsTheShareOfLongCalls(t *testing.T) {
 	t.Parallel()
 	const short, long, draws = 20 * time.Millisecond, 2 * time.Second, 100_000
-	for _, perMille := range []time.Duration{12, 20, 30, 45} {
-		want := short + (long-short)*perMille/1000
+	for _, perMille := range []int{12, 20, 30, 45} {
+		want := short + (long-short)*time.Duration(perMille)/1000
 		times := parseText(t, sound+"workers: {service: {p50: 20ms, p95: 20ms, p99: 2s, max: 2s, mean: "+want.String()+"}}\n").Workers.Service.Percentiles()
 		var sum time.Duration
 		for i := range draws {

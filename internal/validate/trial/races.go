@@ -7,7 +7,7 @@ import "spillway/internal/result"
 func JudgeRaces(status Status, summary string, res *result.Result) (c result.Check, warnings []result.Finding) {
 	const setCount = "if it runs more than once, set service.count: 2, or else service.count: 1"
 	c.Name = result.CheckRaces
-	why := ""
+	var why string
 	switch {
 	case res == nil, res.Crashed():
 		why = "a second instance did not start, or did not keep running"

@@ -344,7 +344,7 @@ var catalogue = []section{
 			},
 			{
 				"crash-loop", "error, warning",
-				"The service's channel closed repeatedly with the same message unacked, or the service crashed repeatedly and left only invalid messages.",
+				"The service's channel closed repeatedly with the same message unacked, or the service crashed repeatedly at an invalid message.",
 				"Fix the crash. Let a delivery limit dead-letter the message.",
 			},
 			{

@@ -5,19 +5,22 @@ import (
 	"spillway/internal/validate/account"
 )
 
-// crashLoop diagnoses a crash loop by what every broker shows: the service has crashed repeatedly, and only
-// invalid messages are left.
+// crashLoop diagnoses a crash loop by what every broker shows: the service has crashed repeatedly, and the
+// oldest message that is left is invalid. Valid ones may wait behind it.
 func (a *Audit) crashLoop() []result.Finding {
 	if a.Crashes < crashThreshold {
 		return nil
 	}
 	var left group
 	for e := range a.Exceptions {
-		if e.Problems&account.Stuck != 0 {
-			left.addMessage(a.Bad(e.Seq))
+		if e.Problems&account.Stuck == 0 {
+			continue
+		}
+		if left.addMessage(a.Bad(e.Seq)); left.bad == 0 {
+			break
 		}
 	}
-	if left.bad == 0 || left.bad < left.messages {
+	if left.bad == 0 {
 		return nil
 	}
 	return []result.Finding{{

@@ -186,12 +186,6 @@ func (s *source) hasSecondEffect(seq int64, c Count) bool {
 	return c.Repeats > s.usualRepeats || want.Certainty == Certain && want.Effects > 0 && c.Effects > want.Effects
 }
 
-// lacksEffect reports whether an effect seems to be missing. A message without any is left to expect.without_effect, if
-// that is set.
-func (s *source) lacksEffect(seq int64, c Count, expect *profile.Expect) bool {
-	return c.Effects < s.expect(seq).Effects && (c.Effects > 0 || expect.WithoutEffect == nil)
-}
-
 func (j *Judgement) markRepeated(s *source, seq int64, c Count, truth *account.Truth) {
 	truth.Repeated(seq)
 	j.explained[seq] |= account.Duplicated
@@ -208,9 +202,10 @@ func (j *Judgement) markRepeated(s *source, seq int64, c Count, truth *account.T
 func (j *Judgement) findMissing(s *source, seq int64, c Count, finished bool, truth *account.Truth) {
 	if !c.KeyTaken || c.Effects >= max(s.PerMessage, s.totals.Most) {
 		switch {
-		case !finished || !s.lacksEffect(seq, c, &j.evidence.Profile.Expect):
+		case !finished || c.Effects >= s.expect(seq).Effects:
 		case truth.Job.Awaits(seq):
 			s.awaited = append(s.awaited, seq)
+		case c.Effects == 0 && j.evidence.Profile.Expect.WithoutEffect != nil: // that limit decides
 		case s.expect(seq).Certainty == Certain:
 			s.missing = append(s.missing, seq)
 		}

@@ -38,6 +38,7 @@ type caller struct {
 	leads   bool          // only its calls show which messages it has handled
 	defects map[int64]int // calls more or fewer, by message
 	job     account.Job
+	expect  profile.Expect
 }
 
 // run handles the messages in an order.
@@ -52,7 +53,7 @@ func (c *caller) run(order []int64, defects map[int64]int, r *rand.Rand) (Eviden
 	}
 	source := Source{Name: profile.SourceHTTP, Count: func(seq int64) Count { return Count{Effects: calls[seq]} }, Leads: c.leads, Quiet: time.Minute}
 	return Evidence{
-		Profile:  &profile.Profile{Service: profile.UserService{Queue: "work"}},
+		Profile:  &profile.Profile{Service: profile.UserService{Queue: "work"}, Expect: c.expect},
 		Sources:  []Source{source},
 		Leading:  c.leads,
 		Messages: account.Log{Offered: truth.Span(), Entry: func(int64) account.Entry { return account.Entry{Offered: true, Outcome: broker.Confirmed} }},
@@ -158,6 +159,9 @@ func TestJudge_generatedLeases(t *testing.T) {
 		expect("fail", "outlasted drain.timeout")
 		c.job.TimeIsUp = false
 		expect("unknown", "set drain.timeout")
+		c.expect.WithoutEffect = new(int64(0))
+		expect("unknown", "set drain.timeout")
+		c.expect.WithoutEffect = nil
 		c.defects[other] = -1
 		expect("fail", "mark it as done only")
 	}

@@ -55,7 +55,7 @@ func (t *Tally) Unfinished(endings rows.Endings, isBad func(seq int64) bool) map
 func (j *Judgement) markUnfinished(truth *account.Truth) {
 	e := &j.evidence
 	j.job = account.Job{Exists: e.HasJob || len(e.JobEndings) > 0, Unfinished: e.Tally.Unfinished(e.JobEndings, e.IsBad), TimeIsUp: e.TimeIsUp}
-	if e.HasJob && e.Named != nil {
+	if e.HasJob && e.Named != nil && e.Tally != nil { // only a drill can be inconclusive for them
 		for p := range e.Named {
 			if p.Partial {
 				j.job.Unfinished[p.Seq] = true

@@ -67,7 +67,7 @@ func TestDiagnoses(t *testing.T) {
 		},
 		"no reconnect": {
 			defects: "acks-twice=2", sets: []string{awaitStall}, exit: 3,
-			want: []string{`error no-reconnect \d+ messages? \w+ left in orders without a consumer .*PRECONDITION_FAILED`},
+			want: []string{`error no-reconnect \d+ messages? \w+ left in orders without a consumer .*PRECONDITION_FAILED`, "warning channel-closed .* unknown delivery tag"},
 		},
 		"crash loop": {
 			defects: "crashes=2", sets: []string{"drain.timeout=4s"}, exit: 3,

@@ -104,7 +104,8 @@ func (o *Observer) evidence(outcome *lifecycle.Outcome) writes.Evidence {
 		e.References = p.References
 		e.IsSteady = p.IsSteady
 		e.JobEndings = p.JobEndings
-		e.TimeIsUp = p.DrainIsLimit && o.waited >= o.cfg.Profile.Drain.Timeout
+		// If the drain was cut off, a row may have been stored only just now.
+		e.TimeIsUp = p.DrainIsLimit && outcome.Drained && o.waited >= o.cfg.Profile.Drain.Timeout
 	}
 	return e
 }

@@ -242,3 +242,15 @@ func TestReconcile_incompleteRunIsNoReference(t *testing.T) {
 	s := scenario{words: "ie ie", change: func(_ *Observer, truth *account.Truth) { truth.Unaudited("the queues") }}
 	s.play(&Pairing{Record: func(*writes.Tally) { t.Error("its tally was recorded") }})
 }
+
+func TestEvidence_jobIsOverdueOnlyAfterACompleteDrain(t *testing.T) {
+	t.Parallel()
+	o, _ := (&scenario{words: "ie"}).play(&Pairing{DrainIsLimit: true})
+	o.cfg.Profile.Drain.Timeout = time.Minute
+	o.AwaitsJob(time.Minute)
+	for _, drained := range []bool{false, true} {
+		if got := o.evidence(&lifecycle.Outcome{Drained: drained}).TimeIsUp; got != drained {
+			t.Errorf("drained = %v: TimeIsUp = %v", drained, got)
+		}
+	}
+}

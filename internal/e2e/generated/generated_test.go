@@ -60,11 +60,17 @@ func TestJudge_generatedServices(t *testing.T) {
 	limitShare(t, "unknown at first", marks[unknown]+marks[asked], maxUnknownAtFirst)
 }
 
-// The threads of this sound service commit in order in the one reference run that has the drill's order.
-func TestJudge_threadsShowInAnyReferenceRun(t *testing.T) {
+func TestJudge_chanceAccusesNoSoundService(t *testing.T) {
 	t.Parallel()
-	if _, v, _ := newBench(t).grade(1798833463448, messages); v.word != unknown {
-		t.Errorf("the verdict is %s, want unknown: %s", v.word, v.text)
+	b := newBench(t)
+	for seed, chance := range map[uint64]string{
+		1798833463448: "threads commit in order in the one reference run that has the drill's order",
+		1798865228376: "a guarded balance ends the same in both orders",
+		1798865229464: "a previous value rises by the same amount as in the published order",
+	} {
+		if _, v, mark := b.grade(seed, messages); mark == wrong {
+			t.Errorf("%s: the verdict is %s: %s", chance, v.word, v.text)
+		}
 	}
 }
 

@@ -26,6 +26,7 @@ type Difference struct {
 	IsLayout      bool   // only the order of the items in a list differs
 	OnlyWriters   bool   // the rows are equal, but other messages wrote them
 	IsCounter     bool   // it is updated, and has only numbers
+	WritersVary   bool   // without a fault, the order of the messages decides which of them change that counter
 	Stability     Stability
 	Cause         Cause
 	Doubt         string // how a sound service could have caused it, or ""
@@ -224,6 +225,7 @@ func (t *table) compareField(f *field, variation *Variation) (d Difference, diff
 	d.InPlace = t.updated[f.column]
 	d.IsLayout = f.part == layout
 	d.IsCounter = d.InPlace && f.part == content && f.allAtoms(func(a atom) bool { return a.isNumber })
+	d.WritersVary = d.IsCounter && !t.isCountable(f.column, variation)
 	groups := t.itemsByGroup()
 	var bySize Blame // a fallback if the commits blame nobody: one wrong value can shift all later ones
 	for i := range mismatches {

@@ -148,7 +148,16 @@ func (r *Run) AddsAmounts(other *Run, table, column string) bool {
 		amounts[float32(ours.amount)] = true
 		foundOtherValue = foundOtherValue || ours.found != their.found
 	}
-	return column != "" && foundOtherValue && len(amounts) > 1
+	return column != "" && foundOtherValue && len(amounts) > 1 && !r.keepsPrevious(table, column)
+}
+
+// keepsPrevious reports whether each update of a column stores what another column had before. The steps of such a
+// column can be equal by chance.
+func (r *Run) keepsPrevious(table, column string) bool {
+	return !slices.ContainsFunc(r.Changes, func(c Change) bool {
+		value, _ := c.New.columnText(column)
+		return c.Table == table && slices.Contains(c.Updated, column) && !slices.ContainsFunc(c.Old, func(old Value) bool { return old.Text == value })
+	})
 }
 
 // RepeatsMessage reports whether one of the messages wrote a table in more commits than any message

@@ -128,15 +128,22 @@ func (c *comparison) doubtOfOrder(d *rows.Difference, reference, repeated *Tally
 		return "its commits name no message, and the service may have skipped events that came late"
 	case !reference.keepsSequences(c.applied):
 		return "the reference run handled the events of an order in another sequence"
+	case d.WritersVary && c.mayHaveDecidedEarly(d, reference): // two orders may have left equal values by chance
+		return doubtConcurrent
 	case d.Stability != rows.Ordered, c.isUnnamedRepeat(d, reference):
 		return ""
 	case !c.isOrderRepeated(d.Table, reference, repeated):
 		return "that depends on the order of the commits, which could not be repeated"
-	case c.wasConcurrent() && !c.Tally.RepeatsMessage(&reference.Run, d.Table, d.Repeated):
+	case c.mayHaveDecidedEarly(d, reference):
 		return doubtConcurrent
 	default:
 		return ""
 	}
+}
+
+// mayHaveDecidedEarly reports whether handlers that read before their neighbours committed could explain a difference.
+func (c *comparison) mayHaveDecidedEarly(d *rows.Difference, reference *Tally) bool {
+	return c.wasConcurrent() && !c.Tally.RepeatsMessage(&reference.Run, d.Table, d.Repeated) && !c.isUnnamedRepeat(d, reference)
 }
 
 // isOrderRepeated reports whether the order of the drill's writes to a table is known, and the reference has it.

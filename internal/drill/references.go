@@ -62,10 +62,9 @@ func (s *Series) pairingFor(ctx context.Context, t *task, suite *Suite, d *Servi
 	runs.trimToMemoryLimit()
 	steady := suite.results[trial.SteadyLoad]
 	pairing := &commits.Pairing{
-		Lock:         &s.mu,
-		Make:         s.referenceMaker(ctx, t, runs, p, longerFollows),
-		Refuses:      steady != nil && result.OrZero(steady.Messages.WithoutEffect) > 0,
-		DrainIsLimit: !suite.DefaultDrain && suite.Profile.Description != d.Doc, // the saved profile of a drill has the drain that it chose
+		Lock:    &s.mu,
+		Make:    s.referenceMaker(ctx, t, runs, p, longerFollows),
+		Refuses: steady != nil && result.OrZero(steady.Messages.WithoutEffect) > 0,
 	}
 	if runs.Steady != nil {
 		pairing.JobEndings = runs.Steady.JobEndings()

@@ -35,6 +35,8 @@ type Job struct {
 	FollowUps *publishes.Pairing
 	// Effects is nil unless effects outside PostgreSQL are compared with those of other runs.
 	Effects *completion.Pairing
+	// JobLimit is how long the service may take for work that it has stored, or 0 if the user has not said.
+	JobLimit time.Duration
 	// Outputs is what the run learns or knows about the output topics of a user's service.
 	Outputs admin.Outputs
 	// Nested marks a reference run that a drill has asked for. That drill is still in its audit, and has the servers.

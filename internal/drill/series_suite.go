@@ -94,6 +94,9 @@ func (s *Series) runTrial(ctx context.Context, t *task, suite *Suite, d *Service
 	job.Pairing = s.pairingFor(ctx, t, suite, d, p, longerFollows)
 	job.FollowUps = suite.followUpsOf(d, p)
 	job.Effects = s.effectsPairingFor(ctx, t, suite, d, p, longerFollows)
+	if !suite.DefaultDrain && suite.Profile.Description != d.Doc { // the saved profile of a drill has the drain that it chose
+		job.JobLimit = p.Drain.Timeout
+	}
 	job.Outputs = suite.outputsOf(d)
 	if p.SendsRequests() {
 		job.Reference = &suite.requests

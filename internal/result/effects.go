@@ -88,3 +88,10 @@ func MessagesText(n int) string {
 	}
 	return CountText(int64(n)) + " messages"
 }
+
+// The question about late events, and its two answers.
+const (
+	DoubtSkipped = "the service may mean to skip events that come after a newer one of their order"
+	FixSkipLate  = "if only the newest event counts, put under service: late_events: skip"
+	FixApplyLate = "if every event must take effect as in the published order, put under service: late_events: apply"
+)

@@ -114,6 +114,8 @@ type Options struct {
 	FollowUps *publishes.Pairing
 	// Effects does the same for calls, mails and the lines of a command. It may make further runs, like Pairing.
 	Effects *completion.Pairing
+	// JobLimit is how long a service may take for work that it has stored. With 0, such work never fails the run.
+	JobLimit time.Duration
 	// Outputs is what a drill learns or knows about the output topics of a user's service.
 	Outputs admin.Outputs
 

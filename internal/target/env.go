@@ -46,6 +46,7 @@ type Env struct {
 	Temporary     bool                 // every server was started for this command
 	Pairing       *commits.Pairing     // see run.Options
 	Reference     *orders.Reference    // the same
+	JobLimit      time.Duration        // the same
 	Effects       *completion.Pairing  // the same
 	FollowUps     *publishes.Pairing   // the same
 	Outputs       admin.Outputs        // what a drill learns or knows of them

@@ -12,7 +12,8 @@ import (
 // stored it for its job, and the other has committed its claim and then lost its effect. The messages that they did
 // finish tell them apart. Only the first service finishes messages after it has let go of them.
 type Stored struct {
-	Unfinished []int64 // the messages that a commit names, and that service.done has not reported
+	// Unfinished has the messages that service.done has not reported, with the time from their first commit to the end of the drain.
+	Unfinished map[int64]time.Duration
 
 	finished int64
 	afterAck int64 // subset of finished: a poll that began after the ack did not find them
@@ -56,12 +57,19 @@ func (s *Stored) HasJob() bool {
 	return s.afterAck > 0 || s.delayed > 0 && s.delayed*delayedOneIn >= s.finished
 }
 
-// Doubt records that the unfinished messages need not be lost, if they may await a job.
-func (s *Stored) Doubt(truth *account.Truth) {
+// Doubt records that the unfinished messages need not be lost, if they may await a job. It returns those that have
+// awaited it beyond a limit, unless that is 0.
+func (s *Stored) Doubt(truth *account.Truth, limit time.Duration) (overdue map[int64]bool) {
 	if !s.HasJob() && s.finished > 0 { // otherwise the job may not have run yet
-		return
+		return nil
 	}
-	for _, seq := range s.Unfinished {
-		truth.Undecided(seq, "the service has stored the missing messages, and a job may yet apply them; raise drain.timeout, and if they stay missing, check that job")
+	overdue = map[int64]bool{}
+	for seq, waited := range s.Unfinished {
+		if limit > 0 && waited >= limit && s.HasJob() {
+			overdue[seq] = true
+		} else {
+			truth.Undecided(seq, "the service has stored the missing messages, and a job may yet apply them; raise drain.timeout, and if they stay missing, check that job")
+		}
 	}
+	return overdue
 }

@@ -19,21 +19,24 @@ func TestStored_doubtsOnlyWhatMayAwaitAJob(t *testing.T) {
 	slowFromOutside := Finish{FirstCommit: 1000 * ms, At: 2000 * ms}
 	for name, row := range map[string]struct {
 		usual, rare []Finish
+		limit       time.Duration
 		doubted     bool
 	}{
 		"the claim and the effect precede the ack": {usual: []Finish{inHandler}},
 		"the ack precedes the claim":               {usual: []Finish{ackedFirst}},
 		"a job finishes one message":               {usual: []Finish{inHandler}, rare: []Finish{byQuickJob}, doubted: true},
 		"a job, from outside":                      {usual: []Finish{slowFromOutside}, doubted: true},
+		"a job within the limit":                   {usual: []Finish{slowFromOutside}, limit: time.Hour, doubted: true},
+		"a job beyond the limit":                   {usual: []Finish{slowFromOutside}, limit: time.Minute},
 		"a stall, from outside":                    {usual: []Finish{quickFromOutside}, rare: []Finish{slowFromOutside}},
 		"nothing was finished":                     {doubted: true},
 	} {
-		stored := Stored{Unfinished: []int64{0}}
+		stored := Stored{Unfinished: map[int64]time.Duration{0: time.Minute}}
 		for _, f := range slices.Concat(slices.Repeat(row.usual, 20), row.rare) {
 			stored.Add(f)
 		}
 		truth := account.NewTruth(2) // no commit names message 1
-		stored.Doubt(truth)
+		stored.Doubt(truth, row.limit)
 		log := account.Log{Offered: 2, Publishes: 2, Entry: func(int64) account.Entry { return account.Entry{Offered: true, Outcome: broker.Confirmed} }}
 		a := log.Account(truth)
 		want := []account.Problem{account.Lost, account.Lost}

@@ -133,6 +133,7 @@ func (r *Runner) runOptions(job drill.Job, dir string, files traffic.Files) run.
 		Files: files, Checkout: r.options.Checkout, Log: r.options.Panel, Progress: r.options.Panel.Show, DefaultDrain: r.DefaultDrain,
 		AwaitProgress: r.DefaultDrain,
 		Pairing:       job.Pairing, Reference: job.Reference, FollowUps: job.FollowUps, Effects: job.Effects, Outputs: job.Outputs, Drill: job.Nested,
+		JobLimit: job.JobLimit,
 	}
 	if r.options.Keep {
 		options.Keep = run.KeepAll

@@ -21,7 +21,7 @@ type Commits interface {
 	Hold(ctx context.Context, shapes []attribution.Path, act func(terminate func() bool)) (seen attribution.Path, err error)
 	FailWrites(ctx context.Context, at decoding.Moment) (*decoding.Failures, error)
 	UnmetShapes(met []attribution.Path) []attribution.Path
-	UnmetTables(failed []decoding.Failure) []attribution.Path
+	UnmetTables(failed []decoding.Failure) (regular, rare []attribution.Path)
 	UnmetTypes() []attribution.Path
 }
 
@@ -197,10 +197,11 @@ func (r *Runner) meetEachTable(h *fault.HeldFault, list func(context.Context) ([
 		mayMeet := func(p attribution.Path) bool {
 			return p.Writes == "" && len(armed) > 0 || slices.Contains(armed, p.Writes)
 		}
-		return !slices.ContainsFunc(r.Commits.UnmetTables(failed), mayMeet)
+		regular, _ := r.Commits.UnmetTables(failed)
+		return !slices.ContainsFunc(regular, mayMeet)
 	}
 	h.Hold = beforeRelease(h.Hold, func(ctx context.Context) { h.IsSpent(ctx) })
-	h.Unmet = func() []string { return pathNames(r.Commits.UnmetTables(known)) }
+	h.Unmet = func() []string { return pathNames(slices.Concat(r.Commits.UnmetTables(known))) }
 }
 
 // triggerFault returns a fault of triggers without its counters, and how many writes it has hit once it is healed.

@@ -50,6 +50,7 @@ func (t *Transaction) Path(messageType int) Path {
 type Paths struct {
 	rules          *rows.Rules
 	shapes, tables map[Path]int64
+	ofMessages     map[string]bool     // the tables that a commit for a message has written
 	writers        map[string][]writer // by table, since Watch; those of a known type
 }
 
@@ -64,11 +65,15 @@ const maxWriters = 4096
 
 // NewPaths returns a count without commits.
 func NewPaths(rules *rows.Rules) *Paths {
-	return &Paths{rules: rules, shapes: map[Path]int64{}, tables: map[Path]int64{}}
+	return &Paths{rules: rules, shapes: map[Path]int64{}, tables: map[Path]int64{}, ofMessages: map[string]bool{}}
 }
 
 // Watch starts to keep what TypeOfFailure needs.
-func (p *Paths) Watch() { p.writers = map[string][]writer{} }
+func (p *Paths) Watch() {
+	if p.writers == nil {
+		p.writers = map[string][]writer{}
+	}
+}
 
 // Add counts a commit that wrote more than bookkeeping.
 func (p *Paths) Add(t *Transaction, messageType int, xid uint32) {
@@ -76,6 +81,9 @@ func (p *Paths) Add(t *Transaction, messageType int, xid uint32) {
 	countUpToLimit(p.shapes, t.Path(messageType), messages)
 	for _, table := range slices.DeleteFunc(t.Tables(), p.rules.IgnoresTable) {
 		countUpToLimit(p.tables, Path{messageType, table}, messages)
+		if len(t.named()) > 0 && len(p.ofMessages) < writes.MaxTables {
+			p.ofMessages[table] = true
+		}
 		if p.writers != nil && messageType != AnyType && len(p.writers[table]) < maxWriters {
 			p.writers[table] = append(p.writers[table], writer{xid, messageType})
 		}
@@ -93,6 +101,17 @@ func (p *Paths) Shapes() []Path { return regular(p.shapes) }
 
 // Tables returns the tables that are written regularly, the most frequent first.
 func (p *Paths) Tables() []Path { return regular(p.tables) }
+
+// RareTables returns the other tables that messages write.
+func (p *Paths) RareTables() (rare []Path) {
+	regular := p.Tables()
+	for _, table := range slices.Sorted(maps.Keys(p.ofMessages)) {
+		if !slices.ContainsFunc(regular, func(path Path) bool { return path.Writes == table }) {
+			rare = append(rare, Path{AnyType, table})
+		}
+	}
+	return rare
+}
 
 // regular leaves out the paths with less than a tenth of the commits of the first, which may never come again. It
 // also leaves out one of an unknown type if known types write the same.

@@ -105,7 +105,7 @@ func (o *Observer) evidence(outcome *lifecycle.Outcome) writes.Evidence {
 		e.IsSteady = p.IsSteady
 		e.JobEndings = p.JobEndings
 		// If the drain was cut off, a row may have been stored only just now.
-		e.TimeIsUp = p.DrainIsLimit && outcome.Drained && o.waited >= o.cfg.Profile.Drain.Timeout
+		e.TimeIsUp = o.cfg.JobLimit > 0 && outcome.Drained && o.waited >= o.cfg.JobLimit
 	}
 	return e
 }
@@ -190,7 +190,6 @@ type Pairing struct {
 
 	JobEndings   rows.Endings // of steady-load
 	UnnamedTypes []int        // the same
-	DrainIsLimit bool         // the user has set drain.timeout
 }
 
 // Serial describes a serial reference run.

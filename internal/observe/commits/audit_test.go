@@ -245,8 +245,8 @@ func TestReconcile_incompleteRunIsNoReference(t *testing.T) {
 
 func TestEvidence_jobIsOverdueOnlyAfterACompleteDrain(t *testing.T) {
 	t.Parallel()
-	o, _ := (&scenario{words: "ie"}).play(&Pairing{DrainIsLimit: true})
-	o.cfg.Profile.Drain.Timeout = time.Minute
+	o, _ := (&scenario{words: "ie"}).play(&Pairing{})
+	o.cfg.JobLimit = time.Minute
 	o.AwaitsJob(time.Minute)
 	for _, drained := range []bool{false, true} {
 		if got := o.evidence(&lifecycle.Outcome{Drained: drained}).TimeIsUp; got != drained {

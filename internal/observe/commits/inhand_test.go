@@ -109,11 +109,34 @@ func TestUnmetTables(t *testing.T) {
 		for _, xid := range row.failed {
 			failed = append(failed, decoding.Failure{Table: "orders", XID: xid})
 		}
-		if got := fmt.Sprint(o.UnmetTables(failed)); got != row.want {
+		unmet, _ := o.UnmetTables(failed)
+		if got := fmt.Sprint(unmet); got != row.want {
 			t.Errorf("%+v: %s", row, got)
 		}
 		if got := fmt.Sprint(o.UnmetTypes()); got != "[message.versions.1]" {
 			t.Errorf("types without a failed attempt: %s", got)
 		}
+	}
+}
+
+func TestUnmetTables_namesARareTableOfMessages(t *testing.T) {
+	t.Parallel()
+	o, _ := playOrders(t, allAlone, &Pairing{})
+	h := handler{Observer: o}
+	insert := func(table, id string) {
+		h.Begin()
+		h.Change(&decoding.Change{Table: table, New: []decoding.Column{{Name: "id", Type: "text", Value: id}}})
+		h.Commit(decoding.Commit{})
+	}
+	for range 20 {
+		insert("orders", "order-1")
+	}
+	insert("alerts", "order-1")
+	insert("migrations", "1")
+	if _, rare := o.UnmetTables(nil); fmt.Sprint(rare) != "[alerts]" {
+		t.Errorf("rare tables: %v", rare)
+	}
+	if _, rare := o.UnmetTables([]decoding.Failure{{Table: "alerts"}}); len(rare) > 0 {
+		t.Errorf("rare tables after a failure: %v", rare)
 	}
 }

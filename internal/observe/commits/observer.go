@@ -32,6 +32,7 @@ type Config struct {
 	Keys              []envelope.Key
 	OrderKeys         []envelope.Key                  // see attribution.Names.AddOrderKeys
 	Pairing           *Pairing                        // nil unless the run's writes are compared with another's
+	JobLimit          time.Duration                   // see run.Options
 	AwaitTransactions func(ctx context.Context) error // waits for the open transactions that have written
 }
 

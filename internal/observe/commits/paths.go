@@ -17,8 +17,9 @@ func (o *Observer) UnmetShapes(met []attribution.Path) []attribution.Path {
 	return o.unmet(o.paths.Shapes(), met)
 }
 
-// UnmetTables is like UnmetShapes, for the tables at which writes have failed.
-func (o *Observer) UnmetTables(failed []decoding.Failure) []attribution.Path {
+// UnmetTables is like UnmetShapes, for the tables at which writes have failed. A fault names the rare ones, but
+// does not wait for them.
+func (o *Observer) UnmetTables(failed []decoding.Failure) (regular, rare []attribution.Path) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	var met []attribution.Path
@@ -27,7 +28,8 @@ func (o *Observer) UnmetTables(failed []decoding.Failure) []attribution.Path {
 			attribution.Path{Type: attribution.AnyType, Writes: f.Table},
 			attribution.Path{Type: o.paths.TypeOfFailure(f.Table, f.XID), Writes: f.Table})
 	}
-	return o.unmet(o.paths.Tables(), met)
+	rare = slices.DeleteFunc(o.paths.RareTables(), func(p attribution.Path) bool { return slices.Contains(met, p) })
+	return o.unmet(o.paths.Tables(), met), rare
 }
 
 // UnmetTypes returns the types of which no message was seen to fail.

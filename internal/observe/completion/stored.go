@@ -30,14 +30,15 @@ func (w *Watcher) addToStored(s *observation, m *message, at time.Duration) {
 	w.stored.Add(f)
 }
 
-// Stored returns the evidence. Call it after Finish.
-func (w *Watcher) Stored() *validate.Stored {
+// Stored returns the evidence about a service that ran until a time. Call it after Finish.
+func (w *Watcher) Stored(stoppedAt time.Duration) *validate.Stored {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	stored := w.stored
+	stored.Unfinished = map[int64]time.Duration{}
 	for seq, m := range w.unresolved {
 		if m.firstCommit > 0 {
-			stored.Unfinished = append(stored.Unfinished, seq)
+			stored.Unfinished[seq] = stoppedAt - m.firstCommit
 		}
 	}
 	return &stored

@@ -42,7 +42,7 @@ func (u *System) openCommits(ctx context.Context) {
 	var err error
 	u.commits, err = commits.Open(ctx, commits.Config{
 		Run: u.RunID, SetUpAt: u.setUpAt, Profile: p, Reader: reader, Keys: u.Files.BusinessKeys(p), OrderKeys: u.Files.OrderKeys(p),
-		Pairing: u.Pairing, AwaitTransactions: u.db.AwaitTransactions,
+		Pairing: u.Pairing, JobLimit: u.JobLimit, AwaitTransactions: u.db.AwaitTransactions,
 	})
 	if err != nil {
 		u.commitsUnread = "the service's commits cannot be read: " + err.Error()
@@ -121,7 +121,7 @@ func (u *System) addCommits() {
 		IsBad:        func(seq int64) bool { return w.Load().IsBad(seq) },
 		TypeOf:       func(seq int64) int { return w.Load().TypeOf(seq) },
 		FirstOfOrder: func(order int64) int64 { return w.Load().FirstOfOrder(order) },
-		HasJob:       func() bool { return u.watcher.Load().Stored().HasJob() },
+		HasJob:       func() bool { return u.watcher.Load().Stored(u.stoppedAt).HasJob() },
 		Text:         func(seq int64, due time.Duration) string { return w.Load().Text(seq, due) },
 		InHand:       u.inHandOfOrder(), Failed: u.turns.Failed,
 		Turns: u.turns.Turns, AggregateOf: u.aggregateOf(),

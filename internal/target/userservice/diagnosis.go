@@ -40,7 +40,9 @@ func (d *diagnoser) Report(o *lifecycle.Outcome, res *result.Result, f *validate
 	audit.HasCommit = u.commits.HasCommit
 	audit.Crashes = u.crashesWithoutFault()
 	audit.LossIsLowerBound = u.commits.HasUnnamedType()
+	audit.Overdue = u.overdue
 	audit.CameLate = u.cameLate()
+	audit.LossAllowsForLate = u.Profile.Unchecked()
 	logged := u.loggedErrors()
 	audit.ValidMessagesErr = len(logged) > 0 && len(u.Profile.Load.Bad) == 0
 	audit.BrokenDeadLettering = u.vhost.BrokenDeadLettering()
@@ -89,10 +91,9 @@ func (u *System) diagnoseHosted(o *lifecycle.Outcome, audit *diagnosis.Audit, ti
 }
 
 // cameLate returns a test for the events that came after a newer one of their order, or nil if each order has one.
-// Only a drill that compares writes knows the order of the acks; other runs go by that of the publishes. If the
-// commits tell which messages are lost, their judgement has allowed for late events.
+// Only a drill that compares writes knows the order of the acks; other runs go by that of the publishes.
 func (u *System) cameLate() func(seq int64) bool {
-	if !u.Profile.ChecksOrder() || u.Profile.Unchecked() {
+	if !u.Profile.ChecksOrder() {
 		return nil
 	}
 	aggregates := u.Profile.Load.Aggregates

@@ -133,7 +133,20 @@ func (u *System) doubtUnreported(o *lifecycle.Outcome, isSuspect bool, truth *ac
 		u.suspicion = result.CodeSetupSuspect
 		truth.Inconclusive(validate.NoEffect)
 	case !u.Profile.Unchecked() && u.producer == nil:
-		u.watcher.Load().Stored().Doubt(truth)
+		u.overdue = u.watcher.Load().Stored(u.stoppedAt).Doubt(truth, u.JobLimit)
+	}
+}
+
+// markLate records the events of a drill that the service may have skipped as outdated.
+func (u *System) markLate(truth *account.Truth) {
+	cameLate := u.cameLate()
+	if cameLate == nil || u.Effects == nil {
+		return
+	}
+	for seq := range truth.Span() {
+		if cameLate(seq) {
+			truth.Late[seq] = true
+		}
 	}
 }
 

@@ -76,6 +76,8 @@ type System struct {
 	recorder  *deliveries.Recorder
 	hold      time.Duration                     // the ack wait or the visibility timeout when the service was stopped, or 0
 	suspicion string                            // the code of the finding that no message was seen to take effect, or ""; set by the audit
+	stoppedAt time.Duration                     // when the drain ended
+	overdue   map[int64]bool                    // see validate.Stored.Doubt
 	events    atomic.Pointer[completion.Events] // nil without service.done.event
 	followUps atomic.Pointer[followUps]         // nil outside drills and gates, and without the wire observer
 	outcomes  *outcomeCounter                   // nil in drills
@@ -302,6 +304,7 @@ func (u *System) view() *ledger.View { return new(u.wiring.Messages.View(u.wirin
 // Stopping implements target.System. It gives a drained service time to ack, and then records the
 // state of its consumers for the diagnosis.
 func (u *System) Stopping(ctx context.Context, o *lifecycle.Outcome) {
+	u.stoppedAt = u.wiring.Clock.Now()
 	u.drainedAt = time.Now()
 	u.awaitLateWork(ctx, o)
 	if u.Plan.InUse {
@@ -358,6 +361,7 @@ func (u *System) ReadQueues(ctx context.Context, o *lifecycle.Outcome, truth *ac
 		u.producer.Reconcile(o, truth, u.seesWire())
 	}
 	u.doubtLosses(o, truth)
+	u.markLate(truth)
 	u.release() // Reconcile may start a nested run
 	if u.commits != nil {
 		u.commits.Reconcile(o, truth)

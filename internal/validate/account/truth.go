@@ -10,6 +10,8 @@ import "spillway/internal/sys/sparse"
 // The zero value is not usable; call NewTruth.
 type Truth struct {
 	Job Job // set before any effect is judged
+	// Late has the messages of a drill that were acked or committed after a newer event of their order.
+	Late map[int64]bool
 
 	marks                                    sparse.Table[mark]
 	span                                     int64 // exclusive upper bound of the run's sequence numbers
@@ -72,7 +74,9 @@ const (
 )
 
 // NewTruth returns an empty Truth for the sequence numbers 0 to span-1; see Ledger.Span.
-func NewTruth(span int64) *Truth { return &Truth{span: span, queues: map[string]*foundQueue{}} }
+func NewTruth(span int64) *Truth {
+	return &Truth{Late: map[int64]bool{}, span: span, queues: map[string]*foundQueue{}}
+}
 
 // Effects records a message's applied and refused rows in the effect log.
 func (t *Truth) Effects(seq int64, applied, refused int64) {

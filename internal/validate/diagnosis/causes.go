@@ -16,6 +16,7 @@ const (
 	lostByAutoAck
 	lostByAck
 	lostAfterCommit // a commit names the message, and service.done does not report it
+	lostByJob
 	lostAsLate
 	lostEvent // the message is committed, and the event of service.done.event never came
 	lostByReject
@@ -66,6 +67,7 @@ var causeKinds = [numCauses]struct {
 	lostByAutoAck:           {result.CodeAutoAck, account.Lost},
 	lostByAck:               {result.CodeAckedWithoutEffect, account.Lost},
 	lostAfterCommit:         {result.CodeAckedWithoutEffect, account.Lost},
+	lostByJob:               {result.CodeAckedWithoutEffect, account.Lost},
 	lostAsLate:              {result.CodeAckedWithoutEffect, account.Lost},
 	lostEvent:               {result.CodeEventOnlyInMemory, account.Lost},
 	lostByReject:            {result.CodeRejectedWithoutDeadLetter, account.Lost},

@@ -51,12 +51,14 @@ func (d *diagnoser) whyDuplicated(seq int64, history *History) cause {
 // addWithoutEffect distinguishes a likely refusal from a message whose first attempt failed.
 func (d *diagnoser) addWithoutEffect(seq int64, history *History) {
 	d.addToGroup(withoutEffect, seq, history)
-	if history.Has(Redelivered | Retried) {
+	if history.Has(Redelivered|Retried) && !d.cameLate(seq) {
 		d.addToGroup(withoutEffectAfterRetry, seq, history)
 	} else {
 		d.refusals++
 	}
 }
+
+func (d *diagnoser) cameLate(seq int64) bool { return d.audit.CameLate != nil && d.audit.CameLate(seq) }
 
 // whyLost derives the cause from how the last delivery ended.
 func (d *diagnoser) whyLost(seq int64, history *History) cause {
@@ -86,7 +88,9 @@ func (d *diagnoser) whyAckedAndLost(seq int64) cause {
 	switch a := &d.audit; {
 	case a.Bad(seq):
 		return lostByAck
-	case a.CameLate != nil && a.CameLate(seq):
+	case a.Overdue[seq]:
+		return lostByJob
+	case d.cameLate(seq) && !a.LossAllowsForLate:
 		return lostAsLate
 	case a.HasCommit != nil && a.HasCommit(seq):
 		return lostAfterCommit

@@ -40,8 +40,12 @@ type Audit struct {
 	QueueDeleted bool
 	// HasCommit, if not nil, reports whether a commit names a message.
 	HasCommit func(seq int64) bool
+	// Overdue has the messages that the service has stored for a job, and not finished in time.
+	Overdue map[int64]bool
 	// CameLate, if not nil, reports whether a message came after a newer event of the same order.
 	CameLate func(seq int64) bool
+	// LossAllowsForLate means that the commits tell which messages are lost, so none is a skipped late event.
+	LossAllowsForLate bool
 	// AwaitsEvent, if not nil, reports whether a message has a commit, but counts as handled only
 	// once the service publishes the event of service.done.event.
 	AwaitsEvent func(seq int64) bool

@@ -46,6 +46,11 @@ var causeTexts = [numCauses]struct{ what, why, fix string }{
 		"a commit names each, but lacks what service.done reports, and the service did not finish them later",
 		"commit id and effect in one transaction, and retry or dead-letter a message that fails",
 	},
+	lostByJob: {
+		"{messages} acked and lost from {queue}",
+		"the service stored each for a job, which did not finish it",
+		account.FixOverdue,
+	},
 	lostAsLate: {
 		"{messages} acked and lost from {queue}",
 		"each came after a newer event of its order",

@@ -54,6 +54,7 @@ type Judgement struct {
 
 	evidence  Evidence
 	job       account.Job
+	late      map[int64]bool
 	sources   []*source
 	explained map[int64]account.Problem // the problems of each message that Diagnoses explains
 }
@@ -69,13 +70,14 @@ type source struct {
 	repeated, keyed []int64 // messages with a second effect; keyed has those whose repeat had a new idempotency key
 	missing         []int64
 	awaited         []int64 // messages that lack an effect, which a job may yet bring
+	skipped         []int64 // late events without an effect
 	unconfirmed     []int64 // messages that differ from a number which no further run has confirmed
 	keyTaken        []int64 // messages that lack an effect because of Count.KeyTaken
 }
 
 // Judge completes truth, which must have the handled messages and the queues.
 func Judge(e Evidence, truth *account.Truth) Judgement {
-	j := Judgement{evidence: e, job: truth.Job, explained: map[int64]account.Problem{}}
+	j := Judgement{evidence: e, job: truth.Job, late: truth.Late, explained: map[int64]account.Problem{}}
 	var counted []*source
 	for _, from := range e.Sources {
 		s := &source{Source: from, totals: result.Effects{Source: from.Name}}
@@ -160,7 +162,7 @@ func (j *Judgement) judgeMessage(seq int64, counted []*source, truth *account.Tr
 		if s.hasSecondEffect(seq, c) {
 			j.markRepeated(s, seq, c, truth)
 		}
-		if !bad && s.needsNone(seq) {
+		if !bad && (s.needsNone(seq) || j.noteSkipped(s, seq, truth)) {
 			continue
 		}
 		if c.Effects == 0 {
@@ -180,6 +182,22 @@ func (j *Judgement) judgeMessage(seq int64, counted []*source, truth *account.Tr
 
 // needsNone reports whether a message is of a type without effects in the source.
 func (s *source) needsNone(seq int64) bool { return s.isExempt(seq) && s.expect(seq).Effects == 0 }
+
+// noteSkipped reports whether the service may have skipped a message on purpose, since it came late.
+func (j *Judgement) noteSkipped(s *source, seq int64, truth *account.Truth) bool {
+	c := s.Count(seq)
+	if !j.maySkip(seq) || !isFinished(truth, seq) || truth.Job.Unfinished[seq] || s.PerMessage > 0 || c.Effects > 0 || c.KeyTaken {
+		return false
+	}
+	if s.expect(seq).Effects > 0 {
+		s.skipped = append(s.skipped, seq)
+	}
+	return true
+}
+
+func (j *Judgement) maySkip(seq int64) bool {
+	return j.late[seq] && j.evidence.Reference != nil && j.evidence.Profile.Service.LateEvents != profile.LateEventsApply
+}
 
 func (s *source) hasSecondEffect(seq int64, c Count) bool {
 	want := s.expect(seq)
@@ -277,7 +295,7 @@ func (j *Judgement) judgeAbsent(truth *account.Truth) {
 
 // mustHaveEffect reports whether the reference runs prove that a message has an effect.
 func (j *Judgement) mustHaveEffect(seq int64) bool {
-	return slices.ContainsFunc(j.sources, func(s *source) bool {
+	return !j.maySkip(seq) && slices.ContainsFunc(j.sources, func(s *source) bool {
 		want := s.expect(seq)
 		return s.Leads && s.PerMessage == 0 && want.Certainty == Certain && want.Effects > 0
 	})

@@ -39,6 +39,8 @@ type caller struct {
 	defects map[int64]int // calls more or fewer, by message
 	job     account.Job
 	expect  profile.Expect
+	late    map[int64]bool
+	policy  string // service.late_events
 }
 
 // run handles the messages in an order.
@@ -53,7 +55,7 @@ func (c *caller) run(order []int64, defects map[int64]int, r *rand.Rand) (Eviden
 	}
 	source := Source{Name: profile.SourceHTTP, Count: func(seq int64) Count { return Count{Effects: calls[seq]} }, Leads: c.leads, Quiet: time.Minute}
 	return Evidence{
-		Profile:  &profile.Profile{Service: profile.UserService{Queue: "work"}, Expect: c.expect},
+		Profile:  &profile.Profile{Service: profile.UserService{Queue: "work", LateEvents: c.policy}, Expect: c.expect},
 		Sources:  []Source{source},
 		Leading:  c.leads,
 		Messages: account.Log{Offered: truth.Span(), Entry: func(int64) account.Entry { return account.Entry{Offered: true, Outcome: broker.Confirmed} }},
@@ -87,6 +89,7 @@ func (c *caller) drill(referencesFail bool) (verdict, text string) {
 	r.Shuffle(len(order), func(a, b int) { order[a], order[b] = order[b], order[a] })
 	e, truth := c.run(order, c.defects, r)
 	truth.Job = c.job
+	truth.Late = c.late
 	e.Reference = e.Reference.With(c.reference(&Request{Messages: steadyMessages}, r))
 	for needs := e.Needs(truth); needs != nil; needs = e.Needs(truth) {
 		run := c.reference(needs, r)
@@ -172,5 +175,20 @@ func TestJudge_differenceWithoutReferenceRunIsUnknown(t *testing.T) {
 	c := caller{defects: map[int64]int{drillMessages - 1: -1}}
 	if got, text := c.drill(true); got != "unknown" || !strings.Contains(text, "per_message.http") {
 		t.Errorf("%s (%s), want unknown", got, text)
+	}
+}
+
+func TestJudge_lateEventWithoutCall(t *testing.T) {
+	t.Parallel()
+	const late, punctual = 3, 4
+	for policy, want := range map[string]string{"": "unknown", profile.LateEventsSkip: "pass", profile.LateEventsApply: "fail"} {
+		c := caller{defects: map[int64]int{late: -1}, late: map[int64]bool{late: true}, policy: policy}
+		if got, text := c.drill(false); got != want {
+			t.Errorf("late_events %q: %s (%s), want %s", policy, got, text, want)
+		}
+		c.defects[punctual] = -1
+		if got, _ := c.drill(false); got != "fail" {
+			t.Errorf("late_events %q, and a lost call: %s", policy, got)
+		}
 	}
 }

@@ -81,6 +81,10 @@ func (j *Judgement) Doubts() (all []result.Finding) {
 			what := result.MessagesText(n) + " lacked an effect in " + result.SourceText(s.Name) + result.ButAwaited
 			all = append(all, result.Finding{What: what, Fix: result.FixAwaited})
 		}
+		if n := len(s.skipped); n > 0 && j.evidence.Profile.Service.LateEvents != profile.LateEventsSkip {
+			what := result.MessagesText(n) + " had no effect in " + result.SourceText(s.Name) + ", but " + result.DoubtSkipped
+			all = append(all, result.Finding{What: what, Fix: result.FixSkipLate, OrFix: result.FixApplyLate})
+		}
 		if n := len(s.unconfirmed); n > 0 {
 			what := result.MessagesText(n) + " had an unusual number of effects in " + result.SourceText(s.Name) + ", but a reference run did not finish them"
 			all = append(all, result.Finding{What: what, Fix: "if the number is fixed, set service.done.per_message." + s.Name})

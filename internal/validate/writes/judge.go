@@ -10,6 +10,7 @@ package writes
 
 import (
 	"iter"
+	"maps"
 	"slices"
 	"time"
 
@@ -78,6 +79,8 @@ func Judge(e Evidence, truth *account.Truth) Judgement {
 	lossKnown := false
 	if e.Tally != nil && a.Confirmed == a.Offered && !e.Interrupted {
 		e.endTally(a.Offered, unfinished)
+		handled, _ := e.Tally.handledOrder(e.Tally.Order)
+		maps.Copy(truth.Late, e.AggregateOf.lateEvents(handled))
 		j.IsReference = truth.Complete() && (e.References == nil || e.IsSteady)
 		lossKnown = e.References != nil && j.judgeTally(absent, truth)
 	}

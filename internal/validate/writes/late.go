@@ -14,11 +14,7 @@ import (
 // run in the drill's order suffers the same harm from them as the drill, so the effects are also
 // compared with those of a run in the published order.
 
-// Why a difference from the published order is no proof.
-const (
-	doubtSkipped   = "the service may mean to skip events that come after a newer one of their order"
-	doubtReordered = "that may rightly depend on which event of an order comes first"
-)
+const doubtReordered = "that may rightly depend on which event of an order comes first"
 
 // judgeLateEvents adds the differences from the published order to the verdict of the drill's own order.
 func (c *comparison) judgeLateEvents(own verdict) (verdict, *Request, error) {
@@ -107,7 +103,7 @@ func (c *comparison) doubtOfLate(d *rows.Difference, published *Tally) string {
 	case policy == profile.LateEventsApply, policy == profile.LateEventsSkip:
 		return ""
 	case d.Cause == rows.SkippedLate && !c.Tally.AddsAmounts(&published.Run, d.Table, d.Column): // a sum needs every event
-		return doubtSkipped
+		return result.DoubtSkipped
 	case d.Cause == rows.AppliedLate && !d.InPlace: // the service may number the events as they come
 		return doubtReordered
 	default:

@@ -138,7 +138,7 @@ func (j *Judgement) withCause(missing result.Finding, d *rows.Difference) result
 		missing.What = messageCountText(d.Missing) + " came after a newer event of the same order, and did not take effect"
 		missing.Fix = "find duplicates by message id instead of the highest version, or retry an event that comes too early"
 		if j.evidence.Profile.Service.LateEvents != profile.LateEventsApply {
-			missing.OrFix = skipLate
+			missing.OrFix = result.FixSkipLate
 		}
 	case rows.AppliedLate:
 		missing.What = "events that came out of sequence left another state than in the published order"
@@ -146,12 +146,6 @@ func (j *Judgement) withCause(missing result.Finding, d *rows.Difference) result
 	}
 	return missing
 }
-
-// These fixes ask the user to state what the service is meant to do with late events.
-const (
-	skipLate  = "if only the newest event counts, put under service: late_events: skip"
-	applyLate = "if every event must take effect as in the published order, put under service: late_events: apply"
-)
 
 func messageCountText(messages []int64) string {
 	if len(messages) == 0 {
@@ -228,10 +222,10 @@ func (j *Judgement) fixesForDoubts() (fix, orFix string) {
 		return "if its values are not random, " + lookForRaces, "if they are, " + countEffects
 	case j.doubts[0].Doubt == doubtConcurrent:
 		return "to decide it, lock the row before the handler decides, or drill the service with one handler", "otherwise, " + countEffects
-	case j.doubts[0].Doubt == doubtSkipped:
-		return applyLate, skipLate
+	case j.doubts[0].Doubt == result.DoubtSkipped:
+		return result.FixApplyLate, result.FixSkipLate
 	case j.doubts[0].Doubt == doubtReordered:
-		return applyLate, "if it may differ, take " + j.doubts[0].Name() + " out of service.writes.effects"
+		return result.FixApplyLate, "if it may differ, take " + j.doubts[0].Name() + " out of service.writes.effects"
 	default:
 		return countEffects, "if the service had not finished, raise drain.timeout and repeat the drill"
 	}

@@ -266,7 +266,9 @@ linters:
             - spillway/internal/result$
             - spillway/internal/settings$
             - spillway/internal/validate$ # stored repeats the checks that early releases did not save
+            - spillway/internal/validate/rows$
             - spillway/internal/validate/trial$
+            - spillway/internal/validate/values$
             - spillway/loadgen/arrival$
             - spillway/workers/
         observe-only-records:

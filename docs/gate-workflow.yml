@@ -1,6 +1,7 @@
 # For GitHub Actions; see docs/guides/gate.md of spillway. Copy it to .github/workflows/gate.yml, and name spillway's repository and commit.
 on:
   pull_request:
+  merge_group: # a merge queue needs the check too
   push: {branches: [main]} # your default branch; it only fills the cache that pull requests read
 permissions: {contents: read, pull-requests: write} # the second only for a comment
 concurrency:

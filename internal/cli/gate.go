@@ -70,7 +70,8 @@ trailers that accept it, such as "Spillway-Allow: work.rows_per_message by 1.5; 
 "Spillway-Accept: REASON" accepts every slowdown.
 
 Both runs of a pair get the same messages. The gate fails if more of them are parked or vanish, or
-if some no longer write a table, have an effect or publish an event.
+if some no longer write a table, have an effect or publish an event. With --base, it also fails if a
+value in a row or an event changes, or if a backlog drains a third slower.
 
 A service is then drilled: with duplicates, a crash and failed commits, and a producer also with an
 unreachable broker. A drill that the candidate does not pass is repeated on both sides. It fails the
@@ -318,6 +319,10 @@ func (f *gateFlags) hasUserService(args []string) bool {
 	if f.csv != "" && f.base != "" {
 		p, err := loader.Read(args[0], f.sets) // the error is reported when the profile is used
 		return err == nil && p.Service.Configured()
+	}
+	if f.csv != "" && f.against != "" {
+		side, err := compare.Load(f.against) // the error is reported when the runs are judged
+		return err == nil && gate.IsUserService(side.Runs)
 	}
 	return f.csv != "" && f.baseline != "" && gaterun.BaselineProfile(f.baseline).Service.Configured()
 }

@@ -60,11 +60,12 @@ type Outcome struct {
 	Reproduce   string            `json:"reproduce,omitempty"` // command that runs the drill alone
 
 	// Not part of the JSON.
-	StartedAt   time.Time        `json:"-"` // start of the run
-	Problems    []result.Problem `json:"-"` // why a service failed the drill
-	Diff        []string         `json:"-"` // rows that differ from a reference run; their values stay out of files
-	NotMeasured []string         `json:"-"` // see result.Result.NotMeasured
-	Stimuli     result.Stimuli   `json:"-"`
+	StartedAt     time.Time        `json:"-"` // start of the run
+	Problems      []result.Problem `json:"-"` // why a service failed the drill
+	Diff          []string         `json:"-"` // rows that differ from a reference run; their values stay out of files
+	NotMeasured   []string         `json:"-"` // see result.Result.NotMeasured
+	Stimuli       result.Stimuli   `json:"-"`
+	ChannelErrors *int64           `json:"-"` // see result.UserService
 	// RepeatedAlone means that the first attempt ran beside other drills and did not pass, so the
 	// drill was run again alone.
 	RepeatedAlone bool `json:"-"`
@@ -178,6 +179,7 @@ func (o *Outcome) fillFromResult(res *result.Result) {
 	o.faultMissed = res.HasFinding(result.CodeFaultWithoutEvidence, result.CodeFaultMissing)
 	o.Evidence = res.Evidence()
 	o.Stimuli = res.Stimuli()
+	o.ChannelErrors = res.ChannelErrors()
 	switch res.Verdict {
 	case result.Pass:
 		o.Status = Pass

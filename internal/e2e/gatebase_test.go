@@ -190,3 +190,34 @@ func TestBuild_failureStopsEveryCommand(t *testing.T) {
 		}
 	}
 }
+
+func TestGateBase_failsForAChangedValueUntilItIsAccepted(t *testing.T) {
+	t.Parallel()
+	repository, c := inventoryRepository(t, "gate", "load/p.yaml", "--base", "main", "--pairs", "4", "--drills", "none", "-o", "out", "--markdown", "out/gate.md")
+	read := func(name string) string { return string(must.Get(os.ReadFile(filepath.Join(c.dir, name)))(t)) }
+	const column = "ALTER TABLE reservations ADD unit text"
+	schema := read("load/schema.sql")
+	repository.Git(t, "switch", "--quiet", "main")
+	repository.Commit(t, "store the unit", map[string]string{"svc/load/schema.sql": schema + column + " DEFAULT 'pieces';"})
+	repository.Git(t, "switch", "--quiet", "--force-create", "change")
+	repository.Commit(t, "forget it", map[string]string{"svc/load/schema.sql": schema + column + ";"})
+	for _, isResumed := range []bool{false, true} {
+		end := spillway(t, c)
+		if end.code != 3 || !strings.Contains(read("out/gate.md"), "changed values; reservations.unit is no longer set") || strings.Contains(end.stdout, "pieces") == isResumed {
+			t.Fatalf("resumed: %v; exit %d\n%s", isResumed, end.code, end.output())
+		}
+		if files := read("out/gate.md") + read("out/answer.json") + read("out/b/03/values.json"); strings.Contains(files, "pieces") {
+			t.Errorf("a file has a row:\n%s", files)
+		}
+	}
+	repository.Commit(t, "accept it\nSpillway-Allow: value reservations.unit; nobody reads it\nCloses #12", nil)
+	end := spillway(t, c) // noise may leave its times undecided
+	var answer gate.Answer
+	must.Do(t, json.Unmarshal([]byte(read("out/answer.json")), &answer))
+	if !slices.ContainsFunc(answer.Checks, func(c gate.CheckAnswer) bool { return c.Name == "value reservations.unit" && c.Status == gate.Accepted }) {
+		t.Errorf("the trailer has not accepted it:\n%s", end.output())
+	}
+	if answer.Status != gate.Invalid && !strings.Contains(read("out/backlog-b/01/profile.yaml"), " rate: 0\n") {
+		t.Errorf("the candidate drained no backlog:\n%s", end.output())
+	}
+}

@@ -22,6 +22,7 @@ import (
 	"spillway/internal/sys/buildinfo"
 	"spillway/internal/target/process"
 	"spillway/internal/traffic"
+	"spillway/internal/validate/values"
 )
 
 // AcquireFunc returns the servers for a profile, and a function that stops those that it has started.
@@ -51,6 +52,7 @@ type Runner struct {
 	Execute  func(context.Context, run.Options) (*result.Result, error) // run.Run, except in tests
 	// AwaitsProgress gives run.Options.AwaitProgress for a profile. If it is nil, that is false.
 	AwaitsProgress func(p *profile.Profile) bool
+	KeepValues     func(runID string, run *values.Run) // see run.Options
 
 	allowHosts          []string
 	release             []func() error       // in order of acquisition
@@ -146,7 +148,7 @@ func (rn *Runner) Run(ctx context.Context, p *profile.Profile, settingsLabel, di
 	options := run.Options{
 		Profile: p, Servers: rn.Servers, RunID: NewRunID(time.Now()), Dir: dir, Version: buildinfo.Version(), Revision: buildinfo.Revision(),
 		Keep: run.KeepNone, AllowHosts: rn.allowHosts, Files: rn.Files, Log: rn.Panel, Progress: rn.Panel.Show,
-		Instances: rn.instances, Counts: rn.counts, PairSeed: rn.pairSeed, Ignoring: rn.ignoring, Checkout: rn.Checkout,
+		Instances: rn.instances, Counts: rn.counts, PairSeed: rn.pairSeed, Ignoring: rn.ignoring, Checkout: rn.Checkout, KeepValues: rn.KeepValues,
 	}
 	options.AwaitProgress = rn.AwaitsProgress != nil && rn.AwaitsProgress(p)
 	early.applyTo(&options)

@@ -109,6 +109,35 @@ func (h *History) LongestEnded(from, until time.Duration) (longest time.Duration
 	return longest.Truncate(time.Millisecond)
 }
 
+// LevelRate returns how many messages of a backlog finished per second, from the time at which all instances were
+// ready. If it has drained, the first and the last fifth are left out, and otherwise what follows the end of the load.
+// It returns nil if too little remains to be timed.
+func (h *History) LevelRate(ready, end time.Duration, drained bool) *float64 {
+	shortest := 10 * h.width
+	if h.Undated {
+		shortest = 2 * time.Second
+	}
+	total, _ := h.Count(0, never)
+	if drained {
+		ready = max(ready, h.timeOf(total/5))
+		end = h.timeOf(total - total/5)
+	}
+	ended, _ := h.Count(ready, end)
+	if end-ready < shortest || drained && ended < total/5 {
+		return nil
+	}
+	return new(float64(ended) / (end - ready).Seconds())
+}
+
+// timeOf returns the end of the slot in which the n-th message finished.
+func (h *History) timeOf(n int64) (at time.Duration) {
+	for i := 0; i < len(h.slots) && n > 0; i++ {
+		n -= int64(h.slots[i].ended)
+		at += h.width
+	}
+	return at
+}
+
 // Count returns how many messages finished in [from, until), and how many of those were done.
 func (h *History) Count(from, until time.Duration) (ended, done int64) {
 	for _, s := range h.between(from, until) {

@@ -29,3 +29,24 @@ func TestHistory(t *testing.T) {
 		}
 	}
 }
+
+func TestHistory_levelRate(t *testing.T) {
+	t.Parallel()
+	h := NewHistory()
+	for i := range time.Duration(100) { // one instance works alone for the first 10 s
+		h.Done(0, i*100*time.Millisecond)
+	}
+	for i := range time.Duration(200) {
+		h.Done(0, 10*time.Second+i*10*time.Millisecond)
+	}
+	h.Done(0, time.Minute) // after a retry
+	if got := h.LevelRate(10*time.Second, time.Minute, true); got == nil || *got < 99 || *got > 101 {
+		t.Errorf("with all instances: %v, want 100", got)
+	}
+	if got := h.LevelRate(12*time.Second, time.Minute, true); got != nil {
+		t.Errorf("a backlog that drained before all were ready has the rate %v", *got)
+	}
+	if got := h.LevelRate(20*time.Second, 40*time.Second, false); got == nil || *got != 0 {
+		t.Errorf("a stall: %v, want 0", got)
+	}
+}

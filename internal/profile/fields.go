@@ -167,7 +167,7 @@ var keyTable = []Field{
 	{Path: "service.writes.effects", Doc: "Business effects: a drill fails if one is repeated or missing. A table stands for its inserted and deleted rows, or for its columns if the service only updates it."},
 	{Path: "service.writes.effects[]", Doc: "A table, or a column as table.column. Outside the schema public, the table is schema.table.", Required: true},
 	{Path: "service.writes.ignore", Doc: "Bookkeeping, which may differ: an audit log, a count of attempts, a heartbeat. A table stands for all writes to it."},
-	{Path: "service.writes.ignore[]", Doc: "A table, or a column as table.column.", Required: true},
+	{Path: "service.writes.ignore[]", Doc: "A table, or a column as table.column. For a gate, also a JSON path as table.column/path, or the field of an event as exchange/key.body/path.", Required: true},
 	{Path: "service.best_effort", Doc: "Events that the service may lose, such as metrics. A drill fails if a message lacks any other event that it has without a fault."},
 	{Path: "service.best_effort[]", Doc: "An exchange, or EXCHANGE/ROUTING_KEY, in which * stands for any text. For the default exchange, it is /QUEUE.", Required: true},
 	{Path: "service.discards_invalid", Doc: "If true, the service may drop the messages that load.bad or a drill has made invalid. They then count as ignored, not lost. It never allows the loss of a valid message.", Default: "false"},

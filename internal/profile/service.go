@@ -51,7 +51,10 @@ type Writes struct {
 }
 
 // Configured reports whether any write is listed.
-func (w *Writes) Configured() bool { return len(w.Effects)+len(w.Ignore) > 0 }
+func (w *Writes) Configured() bool {
+	isForDrills := func(name string) bool { return !strings.Contains(name, "/") } // a path is only for gates
+	return len(w.Effects) > 0 || slices.ContainsFunc(w.Ignore, isForDrills)
+}
 
 // ReadsCommits reports whether a run reads the commits of its service, if the server allows it.
 func (p *Profile) ReadsCommits() bool { return !p.ServiceAlreadyRunning() && p.Service.UsesDatabase() }

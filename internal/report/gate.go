@@ -39,8 +39,8 @@ func gatePage(a *gate.Answer, links linker) *answerPage {
 		rows = append(rows, m.RowSummary)
 	}
 	p.addSections(
+		section{Title: "Behaviour and other checks", Table: checksTable(a)},
 		limitsSection(a, &s),
-		section{Title: "Other checks", Table: checksTable(a)},
 		section{Title: "Notes", List: a.Notes},
 		s.runsSection("", rows, links),
 	)

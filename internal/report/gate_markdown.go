@@ -135,7 +135,7 @@ func (c *gateComment) addFolded() {
 	_, rest := gateMetrics(r)
 	list := labelledBullets("Metric", explainMetrics(r)...) + labelledBullets("Confidence", format.Names(r.Certainty())) + labelledBullets("Base", r.Base) +
 		labelledBullets("Not checked", notChecked(r)...) + labelledBullets("Changed", r.Comparison.Summary("").Settings...) +
-		labelledBullets("Note", r.Reservations()...)
+		labelledBullets("Covered", r.Covered()...) + labelledBullets("Note", r.Reservations()...)
 	if busy := r.Comparison.Busy(); busy.Noisy > 0 && !r.LacksQuiet() {
 		list += labelledBullets("Machine", "timings are "+busy.Text())
 	}
@@ -162,7 +162,10 @@ func notChecked(r *gate.Report) (texts []string) {
 		return append(texts, "performance")
 	}
 	unchecked := r.Unchecked()
-	return append(texts, slices.DeleteFunc(r.NotJudged(), func(text string) bool { return slices.Contains(unchecked, text) })...)
+	return append(texts, slices.DeleteFunc(r.NotJudged(), func(text string) bool {
+		name, _, _ := strings.Cut(text, " (")
+		return slices.Contains(unchecked, name) && !strings.HasPrefix(name, "drill ")
+	})...)
 }
 
 // openStatuses are those of the metrics that a reviewer must see.

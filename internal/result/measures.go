@@ -359,12 +359,13 @@ type ErrorCount struct {
 // caught up with the ongoing load. Times count from the start of the consumers. DrainSeconds and
 // the two rates are null if it did not drain.
 type Backlog struct {
-	Messages           int64    `json:"messages"`             // messages confirmed when the consumers started
-	FillSeconds        float64  `json:"fill_seconds"`         // time to publish them
-	DrainSeconds       *float64 `json:"drain_seconds"`        // time to drain
-	DrainPerSecond     *float64 `json:"drain_per_second"`     // Messages / DrainSeconds: how fast the queue shrank
-	ProcessedPerSecond *float64 `json:"processed_per_second"` // consumer throughput, including new arrivals
-	OutlastedLoad      bool     `json:"outlasted_load"`       // the load ended first, so DrainSeconds is optimistic
+	Messages           int64    `json:"messages"`                   // messages confirmed when the consumers started
+	FillSeconds        float64  `json:"fill_seconds"`               // time to publish them
+	DrainSeconds       *float64 `json:"drain_seconds"`              // time to drain
+	DrainPerSecond     *float64 `json:"drain_per_second"`           // Messages / DrainSeconds: how fast the queue shrank
+	ProcessedPerSecond *float64 `json:"processed_per_second"`       // consumer throughput, including new arrivals
+	LevelPerSecond     *float64 `json:"level_per_second,omitempty"` // the same, without the start and the end of the drain
+	OutlastedLoad      bool     `json:"outlasted_load"`             // the load ended first, so DrainSeconds is optimistic
 }
 
 // maxQueuesNamed limits the number of queues named in one sentence.

@@ -86,6 +86,7 @@ var pathNames = map[string]string{
 
 	"backlog.drain_seconds":        "Backlog drain time",
 	"backlog.drain_per_second":     "Backlog drain rate",
+	"backlog.level_per_second":     "Capacity",
 	"backlog.processed_per_second": "Throughput under the backlog",
 
 	"stages_seconds":          "Mean time in stage",

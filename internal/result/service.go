@@ -43,6 +43,8 @@ type UserService struct {
 	Consumers   []ServiceConsumer  `json:"consumers" result:"nullable"`
 	Publishes   []ServicePublishes `json:"publishes" result:"nullable"`
 	Attempts    *ServiceAttempts   `json:"attempts,omitempty"`
+	// ChannelErrors counts the channels that the broker closed while they had unsettled deliveries, or for a wrong ack.
+	ChannelErrors *int64 `json:"channel_errors,omitempty"`
 	// DeliveriesWithoutID counts the deliveries from the queues of Consumers that had no id of the run, such as
 	// retries that the service published without it. No other count has them.
 	DeliveriesWithoutID int64 `json:"deliveries_without_id,omitempty"`
@@ -86,6 +88,22 @@ type Commits struct {
 	Draft       string   `json:"draft,omitempty"` // a proposal for service.writes, from the steady load of drills without it
 	// Equal is nil unless the final rows equal those of a reference run.
 	Equal *EqualRows `json:"equal,omitempty"`
+	// Schema has all tables, also unchanged ones. It is nil except in the pairs of gate --base.
+	Schema []TableSchema `json:"schema,omitempty"`
+}
+
+// TableSchema is a table of a service. It has its columns only if the run has changed it.
+type TableSchema struct {
+	Name    string   `json:"name"`
+	Columns []string `json:"columns,omitempty"`
+}
+
+// ChannelErrors returns UserService.ChannelErrors, or nil without a service.
+func (r *Result) ChannelErrors() *int64 {
+	if r.Service == nil {
+		return nil
+	}
+	return r.Service.ChannelErrors
 }
 
 // OmittedLateEvents is the entry of EqualRows.Omitted for the events that service.late_events allows to be skipped.

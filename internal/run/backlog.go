@@ -174,6 +174,13 @@ func (b *backlog) Report(o *lifecycle.Outcome, res *result.Result, f *validate.F
 		res.Backlog.ProcessedPerSecond = result.Number(float64(b.confirmed+b.loadConfirmed) / took)
 		res.Backlog.OutlastedLoad = !l.BacklogOnly() && b.drainedAt > o.OfferedUntil
 	}
+	switch {
+	case !l.BacklogOnly():
+	case o.History != nil:
+		res.Backlog.LevelPerSecond = o.History.LevelRate(time.Duration(b.start.Load()), o.OfferedUntil, o.Drained)
+	case !b.run.Profile.Service.Configured(): // the built-in workers start at once
+		res.Backlog.LevelPerSecond = res.Backlog.ProcessedPerSecond
+	}
 	if !o.Interrupted && !o.OutOfTime {
 		f.Backlog(b.confirmed, l)
 	}

@@ -30,6 +30,7 @@ import (
 	"spillway/internal/target/process"
 	"spillway/internal/traffic"
 	"spillway/internal/validate/orders"
+	"spillway/internal/validate/values"
 )
 
 // ErrEnvironment is wrapped by the errors that prevent a run with a valid profile from starting.
@@ -89,6 +90,8 @@ type Options struct {
 	// PairSeed is the seed that a gate gives both runs of a pair, or 0. A seed in the profile takes precedence. Such a
 	// run records the outcomes of each message, and also those that follow its ack. It starts without waiting for a whole second.
 	PairSeed uint64
+	// KeepValues receives what a service has stored and published in such a run. It may be nil.
+	KeepValues func(runID string, run *values.Run)
 	// Ignoring is shared by the runs with a PairSeed, so that the later ones wait less for ignored messages. It may be nil.
 	Ignoring *completion.Ignoring
 	// Drill marks the run of a service's drill, which does not wait for a whole second to start, and whose faults

@@ -23,6 +23,7 @@ import (
 	"spillway/internal/target/process"
 	"spillway/internal/traffic"
 	"spillway/internal/validate/orders"
+	"spillway/internal/validate/values"
 )
 
 // Env is what a run provides to its system: the settings and the servers. The run fills in the
@@ -42,17 +43,18 @@ type Env struct {
 
 	BrokerAddress drivers.Address // as the user gave it
 	PostgresURI   string
-	OwnDatabase   bool                 // spillway has started that server
-	Temporary     bool                 // every server was started for this command
-	Pairing       *commits.Pairing     // see run.Options
-	Reference     *orders.Reference    // the same
-	JobLimit      time.Duration        // the same
-	Effects       *completion.Pairing  // the same
-	FollowUps     *publishes.Pairing   // the same
-	Outputs       admin.Outputs        // what a drill learns or knows of them
-	Counts        bool                 // the same
-	PairSeed      uint64               // the same
-	Ignoring      *completion.Ignoring // the same
+	OwnDatabase   bool                                // spillway has started that server
+	Temporary     bool                                // every server was started for this command
+	Pairing       *commits.Pairing                    // see run.Options
+	Reference     *orders.Reference                   // the same
+	JobLimit      time.Duration                       // the same
+	Effects       *completion.Pairing                 // the same
+	FollowUps     *publishes.Pairing                  // the same
+	Outputs       admin.Outputs                       // what a drill learns or knows of them
+	Counts        bool                                // the same
+	KeepValues    func(runID string, run *values.Run) // the same
+	PairSeed      uint64                              // the same
+	Ignoring      *completion.Ignoring                // the same
 
 	BrokerLink, DatabaseLink *fault.Link // proxies that inject network faults; nil unless a fault or network delay needs them
 

@@ -37,6 +37,7 @@ var directions = map[string]Direction{
 	"utilization.":                    LessIsBetter,
 	"backlog.drain_seconds":           LessIsBetter,
 	"backlog.drain_per_second":        MoreIsBetter,
+	"backlog.level_per_second":        MoreIsBetter,
 	"backlog.processed_per_second":    MoreIsBetter,
 	"retry_storm.":                    LessIsBetter,
 	"retry_storm.baseline_per_second": Neither,

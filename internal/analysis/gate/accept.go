@@ -10,52 +10,7 @@ import (
 	"spillway/internal/profile"
 )
 
-// AcceptTrailer is the key of the commit trailer that accepts the slowdown of a change.
-const AcceptTrailer = "Spillway-Accept"
-
-// applyTrailers accepts what the trailers of a change cover.
-func (r *Report) applyTrailers(reasons []string, allowances []Trailer) {
-	r.acceptSlowdowns(reasons)
-	r.applyAllowances(allowances)
-	if len(r.AcceptedFor) == 0 {
-		return
-	}
-	r.excuseSkipped()
-	metricFails := slices.ContainsFunc(r.Checks, func(c Check) bool { return c.Row != nil && c.Status == Fail })
-	if i := slices.IndexFunc(r.Checks, func(c Check) bool { return c.Name == checkComparable }); !metricFails {
-		// A failure may have passed this check with fewer runs than a pass needs, so repeat it.
-		r.Checks[i] = checkComparability(r.Comparison)
-	}
-	r.Status = worstStatus(r.Checks)
-}
-
-// acceptSlowdowns marks each failed slowdown as accepted, if the change gives a reason. Once one is
-// accepted, more pairs could not change the verdict on any other time or cost, so those become
-// conclusive, and undecided ones are accepted too. Every other check keeps its status.
-func (r *Report) acceptSlowdowns(reasons []string) {
-	if len(reasons) == 0 {
-		return
-	}
-	for i := range r.Checks {
-		if c := &r.Checks[i]; c.Status == Fail && c.isSlowdown() {
-			c.Status = Accepted
-			r.AcceptedFor = slices.Clone(reasons)
-		}
-	}
-	if len(r.AcceptedFor) == 0 {
-		return
-	}
-	for i := range r.Checks {
-		c := &r.Checks[i]
-		if c.Row == nil || !c.isSlowdown() {
-			continue
-		}
-		c.Conclusive = true
-		if c.Status == Undecided {
-			c.Status = Accepted
-		}
-	}
-}
+// This file says which differences are slowdowns, and puts into words what the trailers have accepted.
 
 // isSlowdown reports whether a check is about time or cost, rather than about what became of the
 // messages.
@@ -86,7 +41,7 @@ var (
 
 // canAccept reports whether the gate failed for slowdowns alone.
 func (r *Report) canAccept() bool {
-	return r.Status == Fail && !slices.ContainsFunc(r.Checks, func(c Check) bool { return c.Status == Fail && !c.isSlowdown() })
+	return r.Status == Fail && !slices.ContainsFunc(r.Checks, func(c Check) bool { return c.Status == Fail && c.difference.harm != slowdown })
 }
 
 // acceptedText describes the accepted outcomes or, if there are none, the first accepted slowdown.
@@ -107,7 +62,7 @@ func (r *Report) acceptedText() string {
 
 func (r *Report) acceptedOutcomes() (reasons []string) {
 	for _, c := range r.Checks {
-		if c.IsOutcome() && c.Status == Accepted {
+		if c.Status == Accepted && c.difference.harm == behaviour {
 			reasons = append(reasons, c.Reason)
 		}
 	}
@@ -131,7 +86,44 @@ func (r *Report) HowToAccept() (introduction string, trailers []string) {
 }
 
 // IgnoredTrailers returns why some trailers of the change have no effect.
-func (r *Report) IgnoredTrailers() []string { return r.ignoredTrailers }
+func (r *Report) IgnoredTrailers() []string {
+	ignored := slices.Clone(r.trailers.unreadable)
+	for _, a := range r.trailers.allowances {
+		switch i := slices.IndexFunc(r.Checks, func(c Check) bool { return a.names(c.trailerName()) }); {
+		case i < 0 && a.name == checkCapacity: // the gate has ended before that
+		case i < 0:
+			ignored = append(ignored, a.withoutEffect("it names no cost, and no outcome or value that has changed"))
+		case r.Checks[i].Row == nil && !a.isRelative:
+			ignored = append(ignored, a.withoutEffect("the bound of an outcome or of the capacity is a percentage"))
+		}
+	}
+	return ignored
+}
+
+// noteTrailers records which trailers have accepted a check, or says that its trailer falls short.
+func (r *Report) noteTrailers(c *Check) {
+	d := c.difference
+	if d == nil || c.Status == Info {
+		return
+	}
+	reasons := r.trailers.reasons
+	switch a := r.trailers.allowanceFor(d); {
+	case c.Status == Accepted:
+		if a.covers(d) {
+			reasons = []string{a.String()}
+		}
+		if !slices.Contains(r.AcceptedFor, reasons[0]) {
+			r.AcceptedFor = append(r.AcceptedFor, reasons...)
+		}
+	case a != nil:
+		c.Reason += ", which is more than the trailer's " + boundText(a.bound, a.isRelative)
+		const standardErrors = 2
+		// The excess is within chance, so further pairs with other messages may come within the bound.
+		if c.outcome != nil && c.Status == Fail && c.outcome.shareBound(-standardErrors) <= a.bound {
+			c.Conclusive = false
+		}
+	}
+}
 
 // changeNotes returns the notes about the revisions that were compared.
 func (r *Report) changeNotes() (out []string) {
@@ -144,5 +136,5 @@ func (r *Report) changeNotes() (out []string) {
 	if r.Base != "" {
 		out = append(out, "base: "+format.Clauses(r.Base))
 	}
-	return append(out, r.ignoredTrailers...)
+	return append(out, r.IgnoredTrailers()...)
 }

@@ -95,8 +95,7 @@ func TestAccept_metricsOfTimeAndCost(t *testing.T) {
 	}
 	for path, acceptable := range want {
 		must.Do(t, result.CheckPath(path))
-		r := gate.Report{Base: "main", Status: gate.Fail, Checks: []gate.Check{{Name: path, Status: gate.Fail, Row: &compare.Row{}}}}
-		if got := len(printedTrailers(&r)) > 0; got != acceptable {
+		if got := gate.IsSlowdown(&gate.Check{Name: path, Row: &compare.Row{}}); got != acceptable {
 			t.Errorf("a trailer accepts %s: %t, want %t", path, got, acceptable)
 		}
 	}

@@ -25,6 +25,7 @@ type Answer struct {
 	Notes     []string            `json:"notes"`
 	Next      string              `json:"next"`     // suggested command; may be empty
 	NextWhy   string              `json:"next_why"` // when or why to run Next
+	Examples  []string            `json:"-"`        // see Report.ChangedRows
 }
 
 // MetricAnswer is one metric: A is the baseline, B the candidate, and Outcome a Status.
@@ -57,6 +58,7 @@ func (r *Report) Answer(dir string) *Answer {
 		Baseline:  c.A,
 		Candidate: c.B,
 		Interval:  c.Interval,
+		Examples:  r.ChangedRows(),
 		Metrics:   []MetricAnswer{},
 		Notes:     append([]string{}, r.allNotes()...),
 	}

@@ -3,6 +3,7 @@ package gate
 import (
 	"fmt"
 	"math"
+	"slices"
 	"strings"
 
 	"spillway/internal/analysis/compare"
@@ -176,13 +177,14 @@ func (r *Report) CanStop() bool {
 	case pairs >= defaultPairs:
 		return true
 	}
-	for _, c := range r.Checks {
-		if c.Conclusive && c.Status == Fail {
-			return true
-		}
-		if !c.Conclusive && r.Status == Pass {
-			return false
-		}
+	if r.Status == Fail { // a value needs one pair more than an outcome, and the answer should have its trailer too
+		awaitsValue := slices.ContainsFunc(r.Checks, func(c Check) bool { return c.isValue() && !c.Conclusive })
+		return !awaitsValue && slices.ContainsFunc(r.Checks, func(c Check) bool { return c.Conclusive && c.Status == Fail })
 	}
-	return r.Status == Pass
+	return !slices.ContainsFunc(r.Checks, r.mayYetFail)
+}
+
+func (r *Report) mayYetFail(c Check) bool {
+	wouldBeAccepted := len(r.trailers.reasons) > 0 && c.isSlowdown()
+	return !c.Conclusive && !wouldBeAccepted
 }

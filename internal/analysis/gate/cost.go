@@ -158,6 +158,7 @@ var minGaps = map[int]float64{2: 5, 3: 1.5, 4: 0.5, 5: 0.1}
 func judgeRepeatedIncrease(row *compare.Row, limit float64, minPairs int) Status {
 	baseline := row.ValuesA
 	candidate := row.ValuesB
+	limit *= 1 + 1e-9 // an exact count may be right at the limit
 	pairs := len(row.ValuesA)
 	increases := pairIncreases(row)
 	gap := slices.Min(candidate) - slices.Max(baseline)

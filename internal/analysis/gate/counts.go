@@ -35,7 +35,7 @@ const (
 const tooFewPairs = "too few pairs"
 
 // withCounts adds the checks of the costs and the low percentile, and relaxes those of the other
-// times. checks must begin with the check of the guarantees and that of comparability.
+// times.
 func (p Policy) withCounts(c *compare.Comparison, checks []Check) []Check {
 	var added []Check
 	for i := range costs {
@@ -45,16 +45,9 @@ func (p Policy) withCounts(c *compare.Comparison, checks []Check) []Check {
 	if len(low) > 0 && c.Busy().Noisy > 0 {
 		p.confirmFailure(c, &low[0])
 	}
-	rest := slices.DeleteFunc(checks[2:], func(check Check) bool { return check.Name == pathDeliveries || check.Name == pathWAL })
-	checks = slices.Concat(checks[:2], added, low, rest)
-	if slices.ContainsFunc(slices.Concat(added, low), func(check Check) bool { return check.Status == Fail }) && whyIncomparable(c) == "" {
-		checks[1] = Check{
-			Name:       checkComparable,
-			Status:     Pass,
-			Conclusive: true,
-		} // a failure that has repeated needs no more runs
-	}
-	for i := len(added) + 2; i < len(checks); i++ {
+	rest := slices.DeleteFunc(checks, func(check Check) bool { return check.Name == pathDeliveries || check.Name == pathWAL })
+	checks = slices.Concat(added, low, rest)
+	for i := len(added); i < len(checks); i++ {
 		check := &checks[i]
 		switch {
 		case check.Row == nil || !slices.Contains([]Status{Pass, Undecided, Fail}, check.Status):
@@ -68,6 +61,18 @@ func (p Policy) withCounts(c *compare.Comparison, checks []Check) []Check {
 	}
 	explainLatencyByStatement(c, checks)
 	return checks
+}
+
+// comparabilityFor is checkComparability, except that a cost or the low percentile needs no more runs once it has failed.
+func (p Policy) comparabilityFor(c *compare.Comparison, metrics []Check) Check {
+	hasRepeated := func(m Check) bool {
+		isCost := slices.ContainsFunc(costs, func(k cost) bool { return k.path == m.Name })
+		return m.Status == Fail && (isCost || m.Name == pathLowLatency)
+	}
+	if p.judgesCosts && slices.ContainsFunc(metrics, hasRepeated) && whyIncomparable(c) == "" {
+		return Check{Name: checkComparable, Status: Pass, Conclusive: true}
+	}
+	return checkComparability(c)
 }
 
 // checkLowLatency judges the low percentile. Other programs can only raise it, sometimes for a
@@ -117,12 +122,7 @@ func (p Policy) checkLowLatency(c *compare.Comparison) []Check {
 		check = paired
 	case atMost > limit:
 		check.Allowed = atMost
-		return []Check{check, {
-			Name:       "slowdowns below " + format.Magnitude(atMost),
-			Status:     Unknown,
-			Reason:     "the timings are too noisy",
-			Conclusive: true,
-		}}
+		return []Check{check, notChecked("slowdowns below "+format.Magnitude(atMost), "the timings are too noisy")}
 	}
 	return []Check{check}
 }

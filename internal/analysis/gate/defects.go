@@ -30,15 +30,13 @@ func newDiagnoses(c *compare.Comparison) (checks []Check) {
 			runsWithIt := countRuns(c.AllB, has)
 			check := Check{
 				Name:        f.Code,
-				Status:      Info,
+				difference:  &difference{harm: harmless},
 				Reason:      f.Headline() + onlyInCandidate(runsWithIt, c),
-				Conclusive:  true,
 				isDiagnosis: true,
 			}
 			check.novelty = diagnosisNovelty(c, f, runsWithIt)
 			if runsWithIt == len(c.AllB) && slices.Contains(unsafeDiagnoses, f.Code) && observedAlike(c) {
-				check.Status = Fail
-				check.proven = true
+				check.difference = provenDefect()
 				check.Conclusive = runsWithIt >= minPairsToJudge
 				check.problem = result.Problem{Fix: f.Remedy()}
 			}
@@ -46,6 +44,26 @@ func newDiagnoses(c *compare.Comparison) (checks []Check) {
 		}
 	}
 	return checks
+}
+
+func provenDefect() *difference { return &difference{harm: behaviour, evidence: proven} }
+
+const fixChannelErrors = "settle each delivery once, and use only exchanges and queues that exist; the service's log may have the broker's error"
+
+// checkChannels returns a check if an error has closed a channel only in runs of the candidate.
+func checkChannels(c *compare.Comparison) []Check {
+	failed := countRuns(c.AllB, func(r *result.Result) bool { return result.OrZero(r.ChannelErrors()) > 0 })
+	mayHaveFailed := func(r *result.Result) bool { return r.ChannelErrors() == nil || *r.ChannelErrors() > 0 }
+	if failed == 0 || slices.ContainsFunc(c.AllA, mayHaveFailed) {
+		return nil
+	}
+	check := Check{Name: "channel errors", difference: provenDefect(), Conclusive: failed >= roundsToBlame, standsAlone: true}
+	check.Reason = "an error closed a channel with unsettled deliveries" + onlyInCandidate(failed, c)
+	check.problem.Fix = fixChannelErrors
+	if !check.Conclusive {
+		check.difference.evidence = unrepeated
+	}
+	return []Check{check}
 }
 
 // observedAlike reports whether the baseline was observed as closely as the candidate. A run of
@@ -78,7 +96,7 @@ func (g Gate) checkServiceWorks(c *compare.Comparison) []Check {
 	if !IsUserService(c.AllB) || !allWork(c.AllA) {
 		return nil
 	}
-	check := Check{Name: checkWorks, Status: Fail, standsAlone: true, proven: true}
+	check := Check{Name: checkWorks, difference: provenDefect(), standsAlone: true}
 	runs := c.AllB
 	var example *result.Result
 	switch crashes := countRuns(runs, (*result.Result).Crashed); {
@@ -92,7 +110,7 @@ func (g Gate) checkServiceWorks(c *compare.Comparison) []Check {
 		check.Reason = "the candidate crashed" + onlyInCandidate(crashes, c)
 		if 2*crashes <= len(runs) {
 			check.Status = Pass
-			check.proven = false
+			check.difference = nil
 			check.Conclusive = false
 		}
 	default:
@@ -159,7 +177,7 @@ func notStarted(baseline *result.Result, cause string) *Report {
 				Reason:      "the candidate does not start: " + cause,
 				Conclusive:  true,
 				standsAlone: true,
-				proven:      true,
+				difference:  provenDefect(),
 			},
 		},
 	}

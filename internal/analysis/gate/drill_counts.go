@@ -3,6 +3,7 @@ package gate
 import (
 	"cmp"
 	"fmt"
+	"math"
 	"slices"
 
 	"spillway/internal/result"
@@ -13,45 +14,42 @@ import (
 // That finds regressions which the drill's status does not show, such as a candidate that parks
 // where the baseline retries, or one that makes a known defect worse.
 
-// drillCount describes one way in which a drill can harm messages, and how to compare its count.
+// drillCount describes one way in which a drill can do harm, and how to compare its count.
 type drillCount struct {
-	verb    string
-	check   string  // the check that a run must have made for the count to be known
-	factor  float64 // by which the candidate's number must exceed the baseline's
-	status  Status  // the status if the change is to blame
-	fix     string  // advice that replaces the drill's own; may be ""
-	countIn func(*result.Messages) int64
+	verb, noun string
+	check      string  // the check that a run must have made for the count to be known
+	factor     float64 // by which the candidate's number must exceed the baseline's
+	harm       harm
+	fix        string // advice that replaces the drill's own; may be ""
+	countIn    func(*DrillOutcome) *int64
 }
+
+const validMessage = "valid message"
 
 var drillCounts = []drillCount{
 	{
-		verb:    "loses",
-		check:   result.CheckLoss,
-		factor:  2,
-		status:  Broken,
-		countIn: func(m *result.Messages) int64 { return m.Lost },
+		verb: "loses", noun: validMessage, check: result.CheckLoss, factor: 2, harm: brokenGuarantee,
+		countIn: func(o *DrillOutcome) *int64 { return &o.Messages.Lost },
 	},
 	{
-		verb:    "drops the effect of",
-		check:   result.CheckEffects,
-		factor:  2,
-		status:  Broken,
-		countIn: func(m *result.Messages) int64 { return m.MissingEffects },
+		verb: "drops the effect of", noun: validMessage, check: result.CheckEffects, factor: 2, harm: brokenGuarantee,
+		countIn: func(o *DrillOutcome) *int64 { return &o.Messages.MissingEffects },
 	},
 	{
-		verb:    "doubles",
-		check:   result.CheckDuplicates,
-		factor:  2,
-		status:  Broken,
-		countIn: func(m *result.Messages) int64 { return m.DuplicateEffects },
+		verb: "doubles", noun: validMessage, check: result.CheckDuplicates, factor: 2, harm: brokenGuarantee,
+		countIn: func(o *DrillOutcome) *int64 { return &o.Messages.DuplicateEffects },
 	},
 	{
-		verb:    "parks",
-		check:   result.CheckParking,
-		factor:  1,
-		status:  Fail,
-		fix:     "retry a message after a transient error, as the baseline does",
-		countIn: func(m *result.Messages) int64 { return result.OrZero(m.ParkedValid) + result.OrZero(m.ExpiredValid) },
+		verb: "parks", noun: validMessage, check: result.CheckParking, factor: 1, harm: behaviour,
+		fix: "retry a message after a transient error, as the baseline does",
+		countIn: func(o *DrillOutcome) *int64 {
+			return new(result.OrZero(o.Messages.ParkedValid) + result.OrZero(o.Messages.ExpiredValid))
+		},
+	},
+	{
+		verb: "makes the broker close", noun: "busy channel", check: result.CheckFault, factor: math.Inf(1), harm: behaviour,
+		fix:     fixChannelErrors,
+		countIn: func(o *DrillOutcome) *int64 { return o.ChannelErrors },
 	},
 }
 
@@ -62,63 +60,39 @@ const (
 	spreadsApart = 1.5
 )
 
-// judgeCounts compares the counts of a drill whose statuses alone do not blame the change, and
-// updates its check.
-func (d *drillRounds) judgeCounts(c *Check) {
-	for i := range drillCounts {
-		if count := &drillCounts[i]; count.amendCheck(d, c) {
-			return
-		}
-	}
-}
-
-// amendCheck updates the check if the candidate's count is clearly above the baseline's. It reports
-// whether the check has now failed, or needs another round.
-func (dc *drillCount) amendCheck(rounds *drillRounds, c *Check) bool {
-	harmful := dc.excessiveRuns(rounds, nil)
-	if len(harmful) == 0 {
-		return false
-	}
+// compareCounts returns a difference if the candidate's count is clearly above the baseline's.
+func (dc *drillCount) compareCounts(rounds *drillRounds) []Check {
 	baseline := slices.DeleteFunc(slices.Clone(rounds.baseline), func(o DrillOutcome) bool { return !dc.isKnownIn(&o) })
 	blamed := dc.excessiveRuns(rounds, baseline)
+	if len(blamed) == 0 {
+		return nil
+	}
 	roundCount := len(rounds.candidate)
+	c := Check{difference: &difference{harm: dc.harm, evidence: incomparable}, Conclusive: true, problem: blamed[0].Problem, details: blamed[0].Details}
+	c.problem.Fix = cmp.Or(dc.fix, c.problem.Fix)
+	c.Reason = "the candidate " + dc.verb + " " + dc.countsText(blamed)
 	switch {
-	case len(blamed) == 0:
-		return false
 	case len(rounds.baseline) < roundCount:
-		c.Status = Unknown
 		c.Conclusive = false
-		c.Reason = fmt.Sprintf("the candidate %s %s, which was not compared with the baseline", dc.verb, dc.messagesText(harmful))
+		c.Reason += ", which was not compared with the baseline"
 	case len(baseline) == 0 && roundCount >= maxBlindRounds:
-		c.Status = Unknown
-		c.Reason = fmt.Sprintf("the candidate %s %s, but the baseline cannot be drilled: %s",
-			dc.verb, dc.messagesText(harmful), rounds.baseline[0].Summary)
-		return false
+		c.Reason += ", but the baseline cannot be drilled: " + rounds.baseline[0].Summary
 	case len(blamed) >= roundsToBlame && len(baseline) >= roundsToBlame:
-		dc.blameChange(c, blamed, baseline)
-		c.Reason += fmt.Sprintf(" (in %d of %d runs)", len(blamed), roundCount)
+		c.difference.evidence = proven
+		c.Reason += fmt.Sprintf(", and the baseline %s (in %d of %d runs)", dc.rangeIn(baseline), len(blamed), roundCount)
 	case len(blamed)+maxRounds-roundCount >= roundsToBlame && roundCount < maxRounds:
+		c.difference.evidence = unrepeated
 		c.Conclusive = false
 	default:
-		c.Reason += fmt.Sprintf("; in %d of %d runs the candidate %s more messages than the baseline, which may be chance",
-			len(blamed), roundCount, dc.verb)
-		return false
+		c.difference.harm = harmless
+		c.Reason = fmt.Sprintf("in %d of %d runs the candidate %s more %ss than the baseline, which may be chance", len(blamed), roundCount, dc.verb, dc.noun)
 	}
-	return true
-}
-
-func (dc *drillCount) blameChange(c *Check, blamed, baseline []DrillOutcome) {
-	c.Status = dc.status
-	c.proven = true
-	c.Reason = fmt.Sprintf("the candidate %s %s, and the baseline %s", dc.verb, dc.messagesText(blamed), dc.rangeIn(baseline))
-	c.problem = blamed[0].Problem
-	c.problem.Fix = cmp.Or(dc.fix, c.problem.Fix)
-	c.details = blamed[0].Details
+	return []Check{c}
 }
 
 // isKnownIn reports whether a run was hit by its fault, and has the count.
 func (dc *drillCount) isKnownIn(o *DrillOutcome) bool {
-	return o.Messages != nil && o.Status != trial.Skipped &&
+	return o.Messages != nil && dc.countIn(o) != nil && o.Status != trial.Skipped &&
 		o.Checks.Named(result.CheckFault).Status != result.CheckUnknown && o.Checks.Named(dc.check).Status != result.CheckUnknown
 }
 
@@ -129,7 +103,7 @@ func (dc *drillCount) excessiveRuns(rounds *drillRounds, baseline []DrillOutcome
 		if o.Messages == nil {
 			return true
 		}
-		count := float64(dc.countIn(o.Messages))
+		count := float64(result.OrZero(dc.countIn(&o)))
 		if dc.check == result.CheckParking {
 			count -= rounds.parkedOnPurpose * float64(o.Messages.Offered)
 		}
@@ -143,7 +117,7 @@ func (dc *drillCount) highestTolerated(baseline []DrillOutcome, offered int64) f
 	var counts []float64
 	for _, o := range baseline {
 		longer := max(1, float64(offered)/float64(max(1, o.Messages.Offered)))
-		counts = append(counts, longer*float64(dc.countIn(o.Messages)))
+		counts = append(counts, longer*float64(*dc.countIn(&o)))
 	}
 	if len(counts) == 0 || slices.Max(counts) == 0 {
 		return 0
@@ -152,19 +126,19 @@ func (dc *drillCount) highestTolerated(baseline []DrillOutcome, offered int64) f
 	return max(dc.factor*most, most+minExcess+spreadsApart*(most-slices.Min(counts)))
 }
 
-// messagesText returns the counts of some runs, as "5 to 6 valid messages".
-func (dc *drillCount) messagesText(runs []DrillOutcome) string {
+// countsText returns the counts of some runs, as "5 to 6 valid messages".
+func (dc *drillCount) countsText(runs []DrillOutcome) string {
 	counts := dc.rangeIn(runs)
 	if counts == "1" {
-		return "1 valid message"
+		return "1 " + dc.noun
 	}
-	return counts + " valid messages"
+	return counts + " " + dc.noun + "s"
 }
 
 func (dc *drillCount) rangeIn(runs []DrillOutcome) string {
 	var counts []int64
 	for _, o := range runs {
-		counts = append(counts, dc.countIn(o.Messages))
+		counts = append(counts, *dc.countIn(&o))
 	}
 	switch low, high := slices.Min(counts), slices.Max(counts); high {
 	case 0:

@@ -34,6 +34,8 @@ type DrillOutcome struct {
 	Checks   result.Checks
 	Stimuli  result.Stimuli
 	Messages *result.Messages // nil without a result
+
+	ChannelErrors *int64 // see result.UserService
 }
 
 const (
@@ -71,11 +73,10 @@ func (d Drills) addTo(ctx context.Context, r *Report) error {
 	}
 	var all []DrillOutcome
 	for _, rounds := range drills {
-		r.Checks = append(r.Checks, rounds.judgeRounds())
+		r.add(rounds.judgeRounds())
 		all = append(all, rounds.candidate...)
 	}
 	r.Checks = withDrillCoverage(r.Checks, all)
-	r.Status = worstStatus(r.Checks)
 	return nil
 }
 
@@ -97,7 +98,7 @@ func nextToRepeat(drills []*drillRounds) (next *drillRounds) {
 	misses := func(d *drillRounds) int { return len(d.candidate) - len(withOutcome(d.candidate, trial.Fail)) }
 	for _, d := range drills {
 		switch check := d.judgeRounds(); {
-		case check.proven:
+		case isDefect(check):
 			return nil
 		case !check.Conclusive && (next == nil || misses(d) < misses(next)):
 			next = d
@@ -127,105 +128,100 @@ type drillRounds struct {
 	parkedOnPurpose     float64 // the share of the messages that a trailer accepts as parked without a fault
 }
 
-// judgeRounds returns the drill's check. The check is not Conclusive if another round should be
-// run.
+// drillOrder lists the statuses of a drill's differences, by increasing severity.
+var drillOrder = []Status{Pass, Known, Unknown, Undecided, Fail, Broken}
+
+// judgeRounds judges each failed check and each count by itself, so that none hides another, and returns the worst.
+// That is not Conclusive if another round should be run.
 func (d *drillRounds) judgeRounds() Check {
-	c := d.checkStatuses()
-	if c.Conclusive && !c.proven {
-		d.judgeCounts(&c)
+	all := d.checkStatuses()
+	for i := range drillCounts {
+		all = append(all, drillCounts[i].compareCounts(d)...)
 	}
-	return c
+	all = judged(&trailers{}, all...)
+	worst := slices.MaxFunc(all, func(a, b Check) int { return slices.Index(drillOrder, a.Status) - slices.Index(drillOrder, b.Status) })
+	worst.Name = drillPrefix + d.candidate[0].Name
+	worst.Conclusive = isDefect(worst) || !slices.ContainsFunc(all, func(c Check) bool { return !c.Conclusive })
+	for _, c := range all {
+		if c.Status == Info {
+			worst.Reason += "; " + c.Reason
+		}
+	}
+	return worst
 }
 
-// checkStatuses judges which checks the sides have passed and failed.
-func (d *drillRounds) checkStatuses() Check {
+// checkStatuses returns a difference for each check that the candidate has failed, or else one check for the drill.
+func (d *drillRounds) checkStatuses() (all []Check) {
 	last := &d.candidate[len(d.candidate)-1]
-	c := Check{Name: drillPrefix + last.Name, Status: Unknown, Reason: last.Summary, Conclusive: true}
-	failures := withOutcome(d.candidate, trial.Fail)
+	c := notChecked("", last.Summary)
+	var failed []string
+	for i := range d.candidate {
+		failed = append(failed, failedChecks(&d.candidate[i])...)
+	}
 	switch {
-	case len(failures) == 0 && last.Status == trial.Pass:
+	case len(failed) == 0 && last.Status == trial.Pass:
 		c.Status = Pass
 		if d.candidate[0].Status != trial.Pass {
 			c.Reason += "; at first it was inconclusive: " + d.candidate[0].Summary
 		}
-	case len(failures) == 0 && last.Status == trial.Skipped:
+	case len(failed) == 0 && last.Status == trial.Skipped:
 	case len(d.baseline) < len(d.candidate):
-		c.Reason = d.unrepeatedText()
+		c.Reason = fmt.Sprintf("%s, and not compared with the baseline: %s", d.candidate[0].Status, d.candidate[0].Summary)
 		c.Conclusive = false
-	case len(failures) > 0:
-		d.judgeFailures(&c, failures)
+	case len(failed) > 0:
+		for _, name := range slices.Compact(slices.Sorted(slices.Values(failed))) {
+			all = append(all, d.compareCheck(name))
+		}
+		return all
 	case !slices.ContainsFunc(d.baseline, isClean):
-		c.Reason = fmt.Sprintf("inconclusive, and the baseline did not pass either: %s", last.Summary)
+		c.Reason = "inconclusive, and the baseline did not pass either: " + last.Summary
 	default:
-		c.Status = Undecided
+		c.difference = &difference{harm: behaviour, evidence: suspected}
 		c.Conclusive = len(d.candidate) > maxBlindRounds
 		c.Reason = fmt.Sprintf("inconclusive in %d of %d runs, although the baseline passes: %s", len(d.candidate), len(d.candidate), last.Summary)
 		c.problem = last.Problem
 		c.details = last.Details
 	}
-	return c
+	return []Check{c}
 }
 
-// unrepeatedText describes a drill whose repeats were left out, since another one has decided the gate.
-func (d *drillRounds) unrepeatedText() string {
-	return fmt.Sprintf("%s, and not compared with the baseline: %s", d.candidate[0].Status, d.candidate[0].Summary)
-}
-
-// judgeFailures compares the sides check by check, so that a known defect does not hide another.
-func (d *drillRounds) judgeFailures(c *Check, failures []DrillOutcome) {
-	name, blamed := d.newFailure(failures)
-	if len(blamed) == 0 {
-		c.Status = Known
-		c.Reason = "the baseline fails it too: " + failures[0].Summary
-		return
-	}
-	survived := 0
+// compareCheck compares the sides in a check that the candidate has failed.
+func (d *drillRounds) compareCheck(name string) Check {
+	failsIt := func(o DrillOutcome) bool { return slices.Contains(failedChecks(&o), name) }
+	blamed := slices.DeleteFunc(slices.Clone(d.candidate), func(o DrillOutcome) bool { return !failsIt(o) })
+	survived := len(slices.DeleteFunc(slices.Clone(d.baseline), func(o DrillOutcome) bool { return !survivesFault(&o, name) }))
 	rounds := len(d.candidate)
-	for i := range d.baseline {
-		if survivesFault(&d.baseline[i], name) {
-			survived++
-		}
+	worst := slices.MaxFunc(blamed, func(a, b DrillOutcome) int { return cmp.Compare(failureSeverity(&a), failureSeverity(&b)) })
+	c := Check{difference: &difference{harm: behaviour}, Conclusive: true, problem: worst.Problem, details: worst.Details}
+	if worst.ExitCode == result.ExitBroken {
+		c.difference.harm = brokenGuarantee
 	}
-	mostSevere := slices.MaxFunc(blamed, func(a, b DrillOutcome) int { return cmp.Compare(failureSeverity(&a), failureSeverity(&b)) })
 	counts := fmt.Sprintf("in %d of %d runs, and in none of the baseline", len(blamed), rounds)
-	c.Reason = mostSevere.Summary + " (" + counts + ")"
-	c.problem = mostSevere.Problem
-	c.details = mostSevere.Details
+	if len(failedChecks(&worst)) > 1 { // the summary may be about another one
+		counts = "the check of " + name + " fails " + counts
+	}
+	c.Reason = worst.Summary + " (" + counts + ")"
 	switch {
+	case slices.ContainsFunc(d.baseline, failsIt):
+		c.difference.evidence = inBaseToo
+		c.Reason = "the baseline fails it too: " + blamed[0].Summary
 	case len(blamed) >= roundsToBlame && survived >= roundsToBlame:
-		c.Status = Fail
-		c.proven = true
-		if mostSevere.ExitCode == result.ExitBroken {
-			c.Status = Broken
-		}
+		c.difference.evidence = proven
 	case survived == 0 && rounds >= maxBlindRounds:
 		why := d.baseline[0].Summary
 		if d.baseline[0].Status == trial.Pass {
 			why = name + " not checked"
 		}
-		c.Reason = fmt.Sprintf("the candidate fails it (%s), but the baseline cannot be drilled: %s", mostSevere.Summary, why)
+		c.difference.evidence = incomparable
+		c.Reason = fmt.Sprintf("the candidate fails it (%s), but the baseline cannot be drilled: %s", worst.Summary, why)
 	case rounds < maxRounds:
+		c.difference.evidence = unrepeated
 		c.Conclusive = false
 	default:
-		c.Status = Undecided
-		c.Reason = mostSevere.Summary + " (" + counts + ", which may be chance)"
+		c.difference.evidence = suspected
+		c.Reason = worst.Summary + " (" + counts + ", which may be chance)"
 	}
-}
-
-// newFailure returns the check that the candidate has failed most often and the baseline never, and
-// those failures.
-func (d *drillRounds) newFailure(failures []DrillOutcome) (check string, blamed []DrillOutcome) {
-	for i := range failures {
-		for _, name := range failedChecks(&failures[i]) {
-			failsIt := func(o DrillOutcome) bool { return slices.Contains(failedChecks(&o), name) }
-			same := slices.DeleteFunc(slices.Clone(failures), func(o DrillOutcome) bool { return !failsIt(o) })
-			if len(same) > len(blamed) && !slices.ContainsFunc(d.baseline, failsIt) {
-				check = name
-				blamed = same
-			}
-		}
-	}
-	return check, blamed
+	return c
 }
 
 // failedChecks returns the names of the checks for which a drill has failed. A failure that no

@@ -17,8 +17,8 @@ import (
 	"spillway/internal/validate/trial"
 )
 
-// outcomeOf reads a letter: pass, lost, duplicated, stuck, inconclusive, inconclusive with loss checked, pass with duplicates
-// unchecked, or not applicable.
+// outcomeOf reads a letter: pass, lost, duplicated, stuck, both of these, pass with closed or open channels,
+// inconclusive, inconclusive with loss checked, pass with duplicates unchecked, or not applicable.
 func outcomeOf(name string, letter byte) gate.DrillOutcome {
 	o := gate.DrillOutcome{Name: name, Status: trial.Pass, Summary: "outcome " + string(letter), Stimuli: result.Stimuli{Duplicate: true, Crash: strings.HasPrefix(name, "crash-")}}
 	status := map[string]result.CheckStatus{result.CheckLoss: result.CheckPass, result.CheckDuplicates: result.CheckPass, result.CheckProgress: result.CheckPass}
@@ -30,6 +30,12 @@ func outcomeOf(name string, letter byte) gate.DrillOutcome {
 		o.Status, o.ExitCode, status[result.CheckDuplicates] = trial.Fail, result.ExitBroken, result.CheckFail
 	case 's':
 		o.Status, o.ExitCode, status[result.CheckProgress] = trial.Fail, result.ExitMissed, result.CheckFail
+	case 'b':
+		o.Status, o.ExitCode, status[result.CheckProgress], status[result.CheckDuplicates] = trial.Fail, result.ExitBroken, result.CheckFail, result.CheckFail
+	case 'c':
+		o.Messages, o.ChannelErrors = &result.Messages{}, new(int64(2))
+	case 'o':
+		o.Messages, o.ChannelErrors = &result.Messages{}, new(int64(0))
 	case 'i':
 		o.Status, status[result.CheckFault] = trial.Inconclusive, result.CheckUnknown
 	case 'w':
@@ -91,23 +97,26 @@ func TestDrills_blameOnlyWhatTheChangeDoes(t *testing.T) {
 		status              gate.Status
 		headline            string
 	}{
-		"safe":                              {"p", "", gate.Pass, "OK to merge"},
-		"a new loss":                        {"lll", "ppp", gate.Broken, "drill crash-before-ack: outcome l (in 3 of 3 runs, and in none of the baseline)"},
-		"a new stall":                       {"sss", "ppp", gate.Fail, "outcome s"},
-		"a new race":                        {"lplpl", "ppppp", gate.Broken, "in 3 of 5 runs"},
-		"a rare race":                       {"lpppp", "ppppp", gate.Undecided, "which may be chance"},
-		"a known loss":                      {"l", "l", gate.Pass, "known: like the baseline, it fails crash-before-ack"},
-		"the baseline survives by chance":   {"lll", "ppl", gate.Pass, "known"},
-		"a loss beside known duplicates":    {"lll", "ddd", gate.Broken, "outcome l"},
-		"a rare loss beside them":           {"ldldd", "ddddd", gate.Undecided, "outcome l (in 2 of 5 runs, and in none of the baseline, which may be chance)"},
-		"the baseline is in doubt of rows":  {"lll", "www", gate.Broken, "outcome l"},
-		"it does not apply to the baseline": {"lll", "nnn", gate.Broken, "outcome l"},
-		"the baseline does not check it":    {"dd", "uu", gate.Pass, "drill crash-before-ack not checked"},
-		"the baseline cannot be drilled":    {"ll", "ii", gate.Pass, "drill crash-before-ack not checked"},
-		"inconclusive on both sides":        {"i", "i", gate.Pass, "duplicates, crashes and drill crash-before-ack not checked"},
-		"inconclusive after the change":     {"www", "ppp", gate.Undecided, "the change may be unsafe"},
-		"inconclusive once":                 {"ip", "p", gate.Pass, "OK to merge"},
-		"the servers cannot run it":         {"n", "", gate.Pass, "drill crash-before-ack not checked"},
+		"safe":                                {"p", "", gate.Pass, "OK to merge"},
+		"a new loss":                          {"lll", "ppp", gate.Broken, "drill crash-before-ack: outcome l (in 3 of 3 runs, and in none of the baseline)"},
+		"a new stall":                         {"sss", "ppp", gate.Fail, "outcome s"},
+		"a stall beside unchecked duplicates": {"bbb", "uuu", gate.Broken, "the check of progress fails in 3 of 3 runs"},
+		"closed channels":                     {"ccc", "ooo", gate.Fail, "makes the broker close 2 busy channels, and the baseline none"},
+		"the baseline closes them too":        {"cc", "oc", gate.Pass, "OK to merge"},
+		"a new race":                          {"lplpl", "ppppp", gate.Broken, "in 3 of 5 runs"},
+		"a rare race":                         {"lpppp", "ppppp", gate.Undecided, "which may be chance"},
+		"a known loss":                        {"l", "l", gate.Pass, "known: like the baseline, it fails crash-before-ack"},
+		"the baseline survives by chance":     {"lll", "ppl", gate.Pass, "known"},
+		"a loss beside known duplicates":      {"lll", "ddd", gate.Broken, "outcome l"},
+		"a rare loss beside them":             {"ldldd", "ddddd", gate.Undecided, "outcome l (in 2 of 5 runs, and in none of the baseline, which may be chance)"},
+		"the baseline is in doubt of rows":    {"lll", "www", gate.Broken, "outcome l"},
+		"it does not apply to the baseline":   {"lll", "nnn", gate.Broken, "outcome l"},
+		"the baseline does not check it":      {"dd", "uu", gate.Pass, "drill crash-before-ack not checked"},
+		"the baseline cannot be drilled":      {"ll", "ii", gate.Pass, "drill crash-before-ack not checked"},
+		"inconclusive on both sides":          {"i", "i", gate.Pass, "duplicates, crashes and drill crash-before-ack not checked"},
+		"inconclusive after the change":       {"www", "ppp", gate.Undecided, "the change may be unsafe"},
+		"inconclusive once":                   {"ip", "p", gate.Pass, "OK to merge"},
+		"the servers cannot run it":           {"n", "", gate.Pass, "drill crash-before-ack not checked"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()

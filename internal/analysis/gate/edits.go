@@ -107,8 +107,7 @@ const minSharedWords = 0.5
 // their similarity. An edit either keeps the verb and the table, or keeps the number of calls and
 // most words, as when a table is renamed.
 func (o statementOutline) similarityTo(other statementOutline) float64 {
-	both := len(slices.DeleteFunc(slices.Clone(o.words), func(word string) bool { return !slices.Contains(other.words, word) }))
-	shared := float64(both) / float64(max(1, len(o.words)+len(other.words)-both))
+	shared := sharedShare(o.words, other.words)
 	sameCalls := math.Abs(o.calls-other.calls) <= 0.1*o.calls // messages in progress blur the count
 	sameTarget := o.table != "" && o.table == other.table && o.verb == other.verb
 	switch {

@@ -9,8 +9,9 @@ const (
 )
 
 var (
-	CanStop = Gate.canStop
-	IsBlind = Gate.cannotSeeCompletions
+	IsSlowdown = (*Check).isSlowdown
+	CanStop    = Gate.canStop
+	IsBlind    = Gate.cannotSeeCompletions
 )
 
 // CheckTails returns the check of each tail metric.

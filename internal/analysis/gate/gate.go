@@ -105,25 +105,21 @@ type Check struct {
 	IsTailMetric   bool         // the metric is a worst case, such as a p99 or a maximum
 	Superseded     bool         // the metric is the unsmoothed storm size, beside the smoothed one; see checkUnsmoothedStorm
 
+	difference *difference    // nil unless the sides differ; statusOf then gives the Status
+	outcome    *outcomeChange // nil unless the check is that of an outcome
+
 	scale       float64 // if above 0, Worse and Allowed are fractions of it, and are shown in the metric's unit
-	bound       float64 // the bound of the AllowTrailer that accepted the check
 	standsAlone bool    // Reason needs no name before it
-	proven      bool    // a failure that holds even if the runs cannot be compared
 	isDiagnosis bool
 	novelty     string // how the headline names it among what is new; see Report.Novelties
-	isRemoval   bool   // a table is no longer written, and has no successor
-	isUnchecked bool   // the candidate's runs could not make this check
-
-	outcome *outcomeChange // nil unless the check is that of an outcome
 
 	problem result.Problem // the cause and the fix of a failure, if known
+	row     string         // an example of a changed value
 	details string         // the command that shows an affected message, or ""
 }
 
-func isProven(c Check) bool { return c.proven }
-
-// HasDefect reports whether a drill, an outcome, a diagnosis or a crash has failed the gate.
-func (r *Report) HasDefect() bool { return slices.ContainsFunc(r.Checks, isProven) }
+// HasDefect reports whether anything but a metric or a threshold has failed the gate.
+func (r *Report) HasDefect() bool { return slices.ContainsFunc(r.Checks, isDefect) }
 
 // IsDrill reports whether the check is one of Gate.Drills.
 func (c *Check) IsDrill() bool { return strings.HasPrefix(c.Name, drillPrefix) }
@@ -140,12 +136,13 @@ type Report struct {
 	Comparison  *compare.Comparison // A is the baseline, B the candidate
 	Caveat      string              // set by the caller: what limits the verdict, for the end of the headline
 	Base        string              // set by the caller: describes the revision that is the baseline; "" if it is none
+	Revision    string              // set by the caller: the commit of the candidate, if it is one of a service
 	AcceptedFor []string            // why the checks with the status Accepted were accepted
 	// UndecidedPasses is set by the caller if a valid measurement with an unclear result may be merged.
 	UndecidedPasses bool
 
-	judgesCosts     bool     // see Gate.Counts
-	ignoredTrailers []string // why some trailers have no effect
+	judgesCosts bool // see Gate.Counts
+	trailers    trailers
 }
 
 const pathGoodput = "rates.applied_per_second"
@@ -183,44 +180,56 @@ func IsUserService(runs []*result.Result) bool {
 // Judge builds the report for a comparison of the baseline (A) with the candidate (B). Without
 // usable runs its status is Invalid or Broken. name is the profile's name.
 func Judge(name string, c *compare.Comparison, p Policy, at time.Time) *Report {
-	r := &Report{Comparison: c, At: at, Name: name, judgesCosts: p.judgesCosts}
-	r.Checks = append(r.Checks, guaranteesCheck(c), checkComparability(c))
-	r.Checks = slices.Concat(r.Checks, validityChecks(c), missingMetrics(c), p.latencyEnds(c))
-	var ownCostChecks []Check // checks of spillway's own cost, which are shown last
+	return Gate{Policy: p}.report(name, c, at)
+}
+
+// report collects the differences, and judges them. The outcomes come first, since messages that are skipped on
+// purpose explain some of the others.
+func (g Gate) report(name string, c *compare.Comparison, at time.Time) *Report {
+	p := g.Policy
+	r := &Report{Comparison: c, At: at, Name: name, judgesCosts: p.judgesCosts, trailers: readTrailers(g.AcceptFor, g.Allowances)}
+	outcomes := judged(&r.trailers, outcomeChecks(c)...)
+	parked := skippedOnPurpose(outcomes, result.OutcomeParked)
+	vanished := skippedOnPurpose(outcomes, result.OutcomeVanished)
+	thresholds := slices.DeleteFunc(thresholdChecks(c), func(t Check) bool { return t.Name == result.CheckParking && decidesParking(outcomes) })
+	measured := judged(&r.trailers, withDifferences(slices.Concat(p.metricChecks(c), thresholds), parked+vanished)...)
+	r.add(slices.Concat(
+		[]Check{guaranteesCheck(c), p.comparabilityFor(c, measured)}, validityChecks(c), missingMetrics(c), p.latencyEnds(c), measured,
+		unknownChecks(c, vanished > 0), unprovokedChecks(c), newDiagnoses(c), newScans(c),
+		outcomes, valueChecks(g.values), checkChannels(c), g.checkServiceWorks(c),
+	)...)
+	return r
+}
+
+// add judges further checks, and updates the verdict.
+func (r *Report) add(checks ...Check) {
+	for _, c := range judged(&r.trailers, checks...) {
+		r.noteTrailers(&c)
+		r.Checks = append(r.Checks, c)
+	}
+	r.Status = worstStatus(r.Checks)
+}
+
+// metricChecks makes the statistical test of each metric.
+func (p Policy) metricChecks(c *compare.Comparison) (checks []Check) {
+	var ownCosts []Check // which are shown last
 	for i := range c.Rows {
-		check := p.checkMetric(&c.Rows[i], len(c.Rows))
-		p.excuseWAL(c, &check)
+		check := p.checkRow(c, &c.Rows[i])
 		if !strings.HasPrefix(check.Name, compare.OwnCostPrefix) || p.MetricsChosen || p.OwnCost {
-			r.Checks = append(r.Checks, check)
+			checks = append(checks, check)
 			continue
 		}
 		check.markInfo("this is spillway's own cost, and affects the verdict only with --own-cost")
 		if IsUserService(c.B.Runs) { // a change of the service is not to blame
 			check.Reason = ""
 		}
-		ownCostChecks = append(ownCostChecks, check)
+		ownCosts = append(ownCosts, check)
 	}
-	r.Checks = slices.Concat(r.Checks, p.checkTails(c), ownCostChecks, thresholdChecks(c), unknownChecks(c), unprovokedChecks(c), newDiagnoses(c), newScans(c))
+	checks = slices.Concat(checks, p.checkTails(c), ownCosts)
 	if p.judgesCosts {
-		r.Checks = p.withCounts(c, r.Checks)
+		return p.withCounts(c, checks)
 	}
-	r.Checks = append(r.Checks, outcomeChecks(c)...)
-	r.excuseSkipped()
-	r.Status = worstStatus(r.Checks)
-	return r
-}
-
-// worstStatus returns the most severe status of the checks. A proven defect fails the gate even if
-// the runs are invalid.
-func worstStatus(checks []Check) Status {
-	weight := 0
-	for _, c := range checks {
-		weight = max(weight, slices.Index(statusOrder, c.Status))
-	}
-	if statusOrder[weight] == Invalid && slices.ContainsFunc(checks, isProven) {
-		return Fail
-	}
-	return statusOrder[weight]
+	return checks
 }
 
 // guaranteesCheck fails if the candidate broke a guarantee. One that only the baseline broke appears in
@@ -276,16 +285,16 @@ func (r *Report) LacksData() bool {
 	return r.Status == Undecided && slices.ContainsFunc(r.Checks, func(c Check) bool { return c.Name == checkValidity && c.Status == Undecided })
 }
 
-// MayBeUnsafe reports whether the gate is undecided for a drill or an outcome, rather than for a
+// MayBeUnsafe reports whether the gate is undecided for the behaviour of the change, rather than for a
 // time or a cost.
 func (r *Report) MayBeUnsafe() bool {
-	return r.Status == Undecided && slices.ContainsFunc(r.Checks, func(c Check) bool { return (c.IsDrill() || c.IsOutcome()) && c.Status == Undecided })
+	return r.Status == Undecided && slices.ContainsFunc(r.Checks, func(c Check) bool { return c.isBehaviour() && c.Status == Undecided })
 }
 
 // StaysUndecided reports whether the gate is undecided for a reason that more pairs would not change.
 func (r *Report) StaysUndecided() bool {
 	return r.Status == Undecided && slices.ContainsFunc(r.Checks, func(c Check) bool {
-		return c.Status == Undecided && (c.IsDrill() || c.IsOutcome() && c.Conclusive)
+		return c.Status == Undecided && c.isBehaviour() && c.Conclusive
 	})
 }
 
@@ -368,17 +377,17 @@ func thresholdLacksCommonEnd(c *compare.Comparison, expression string) bool {
 	return err == nil && c.LacksCommonEnd(t.Path)
 }
 
-// excuseWAL stops the WAL volume from being judged if the sides differ in wal_level. A run raises
-// that level in order to read a service's commits.
-func (p Policy) excuseWAL(c *compare.Comparison, check *Check) {
+// checkRow tests a metric, unless it is the WAL volume and the sides differ in wal_level. A run raises that level in
+// order to read a service's commits.
+func (p Policy) checkRow(c *compare.Comparison, row *compare.Row) Check {
 	i := slices.IndexFunc(c.Environments, func(d compare.Difference) bool { return d.Path == "postgres.settings.wal_level" })
-	if i < 0 || !strings.HasPrefix(check.Name, "inbox.wal_bytes") || check.Row.NoData != "" {
-		return
+	if i < 0 || !strings.HasPrefix(row.Metric.Path, "inbox.wal_bytes") || row.NoData != "" {
+		return p.checkMetric(row, len(c.Rows))
 	}
-	check.Status = Unknown
-	check.Conclusive = true
+	check := Check{Name: row.Metric.Path, Row: row, Status: Unknown, Worse: relativeRegression(row), Allowed: p.MinCountedEffect, Conclusive: true}
 	check.Reason = "wal_level differs: " + c.Environments[i].A + " vs " + c.Environments[i].B
 	if p.MetricsChosen {
 		check.Status = Invalid
 	}
+	return check
 }

@@ -38,6 +38,8 @@ func (r *Report) Verdict() (word, outcome string) {
 		return "PASS", "OK to merge, with an accepted slowdown"
 	case r.Status == Pass:
 		return "PASS", "OK to merge"
+	case r.Status == Fail && WorstFirst(r.Checks)[0].isValue(): // the gate cannot know which value is right
+		return "FAIL", "changed values"
 	case r.Status == Fail:
 		return "FAIL", "regression"
 	case r.Status == Broken:

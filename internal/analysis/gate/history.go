@@ -2,6 +2,7 @@ package gate
 
 import (
 	"bytes"
+	"cmp"
 	"errors"
 	"fmt"
 	"io"
@@ -26,7 +27,7 @@ var (
 
 // AppendHistory appends one row to a CSV file, with a header if the file is new. The row has time,
 // revision, status, and for each metric the candidate's median and its ratio to the baseline's. The
-// ratio stays comparable when machines change. Time and revision are those of the candidate's last
+// ratio stays comparable when machines change. The time is that of the candidate's last
 // run, and measurements that the file already has are not appended again.
 //
 // Apache Otava can find change points in such a file. It needs a number in every cell, so if one is
@@ -64,7 +65,7 @@ func (r *Report) historyRow() (head, row []string, err error) {
 		}
 	}
 	head = []string{"time", "revision", "status"}
-	row = []string{last.FinishedAt.UTC().Format(time.RFC3339), last.Revision, string(r.Status)}
+	row = []string{last.FinishedAt.UTC().Format(time.RFC3339), cmp.Or(r.Revision, last.Revision), string(r.Status)}
 	rowIndex := func(c Check) int {
 		return slices.IndexFunc(r.Comparison.Rows, func(row compare.Row) bool { return row.Metric.Path == c.Name })
 	}

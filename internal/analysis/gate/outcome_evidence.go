@@ -159,16 +159,16 @@ func (s *outcomeSamples) compareShares() worsening {
 	return w
 }
 
-// harm counts the harmed messages of a side.
-type harm struct {
+// harmCounts counts the harmed messages of a side.
+type harmCounts struct {
 	harmed, messages float64
 	harmedRuns       int
 	runShares        []float64
 }
 
-func (h *harm) harmedShare() float64 { return h.harmed / max(1, h.messages) }
+func (h *harmCounts) harmedShare() float64 { return h.harmed / max(1, h.messages) }
 
-func (s *outcomeSamples) harmOf(samples []sample) (h harm) {
+func (s *outcomeSamples) harmOf(samples []sample) (h harmCounts) {
 	for _, x := range samples {
 		harmed := max(0, x.Of-x.Messages)
 		if s.isMishap() {

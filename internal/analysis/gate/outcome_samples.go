@@ -7,7 +7,9 @@ import (
 	"strings"
 
 	"spillway/internal/analysis/compare"
+	"spillway/internal/profile"
 	"spillway/internal/result"
+	"spillway/internal/validate/rows"
 )
 
 // This file collects what became of the messages on both sides.
@@ -16,7 +18,8 @@ import (
 type outcomeSamples struct {
 	kind                result.OutcomeKind
 	name                string
-	listed              bool // a side's profile lists the table as an effect
+	listed              bool   // a side's profile lists the table as an effect
+	successor           string // the new name of a renamed table
 	baseline, candidate []sample
 }
 
@@ -59,9 +62,11 @@ func collectOutcomes(allA, allB []*result.Result) (all []*outcomeSamples) {
 		s.baseline = s.samplesOf(baseline)
 		s.candidate = s.samplesOf(candidate)
 	}
-	return slices.DeleteFunc(all, func(s *outcomeSamples) bool {
+	all = slices.DeleteFunc(all, func(s *outcomeSamples) bool {
 		return len(s.baseline) == 0 || len(s.candidate) == 0 || !s.followsMessages()
 	})
+	joinRenamed(all, allA, allB)
+	return all
 }
 
 // firstUncompared returns the label of a table or a route that a run has counted, but that is not
@@ -126,8 +131,9 @@ func (s *outcomeSamples) samplesOf(runs []countedRun) (samples []sample) {
 		switch {
 		case i >= 0:
 			next.Outcome = run.outcomes[i]
-		case run.wouldHaveSeen(s.kind):
+		case run.wouldHaveSeen(s.kind, s.name):
 			next.Of = run.outcomes[0].Of
+			next.Each = strings.ReplaceAll(run.outcomes[0].Each, string(result.OutcomeHas), string(result.OutcomeLacks))
 		default:
 			continue
 		}
@@ -138,11 +144,12 @@ func (s *outcomeSamples) samplesOf(runs []countedRun) (samples []sample) {
 
 // wouldHaveSeen reports whether a run recorded all outcomes of a kind. Only then does a table or a
 // route that the run does not list count as reached by no message.
-func (r countedRun) wouldHaveSeen(kind result.OutcomeKind) bool {
+func (r countedRun) wouldHaveSeen(kind result.OutcomeKind, name string) bool {
 	if kind == result.OutcomeEvent {
 		return r.Service.EventsCounted
 	}
-	return kind == result.OutcomeTable && slices.ContainsFunc(r.outcomes, func(o result.Outcome) bool { return o.Kind == kind })
+	isUnwritten := r.Commits() != nil && !slices.Contains(r.Commits().Tables, name)
+	return kind == result.OutcomeTable && (isUnwritten || slices.ContainsFunc(r.outcomes, func(o result.Outcome) bool { return o.Kind == kind }))
 }
 
 // followsMessages reports whether the outcome can be attributed to the messages. Events that name
@@ -204,9 +211,12 @@ func unknownWhere(each, other string) string {
 // isOnlyInBaseline reports whether every run of the baseline has the outcome, and none of the
 // candidate.
 func (s *outcomeSamples) isOnlyInBaseline() bool {
-	return !s.isMishap() && s.kind != result.OutcomeEffect &&
-		!slices.ContainsFunc(s.baseline, func(x sample) bool { return x.Messages == 0 }) &&
-		!slices.ContainsFunc(s.candidate, func(x sample) bool { return x.Messages > 0 })
+	return s.isGone() && !slices.ContainsFunc(s.baseline, func(x sample) bool { return x.Messages == 0 })
+}
+
+// isGone reports whether no run of the candidate has a table or a route.
+func (s *outcomeSamples) isGone() bool {
+	return s.name != "" && shareWith(s.candidate) == 0 && shareWith(s.baseline) > 0
 }
 
 // shareWith returns the share of a side's messages that have an outcome.
@@ -219,18 +229,31 @@ func shareWith(samples []sample) float64 {
 	return float64(with) / float64(max(1, of))
 }
 
-// listsEffectIn reports whether the candidate's profile lists a table, or a column of it, as an effect.
-func listsEffectIn(c *compare.Comparison, table string) bool {
+// serviceRules are the keys of a profile that say which tables and routes count.
+type serviceRules struct {
+	Writes     rows.Rules `json:"writes"`
+	BestEffort []string   `json:"best_effort"`
+}
+
+func rulesOf(r *result.Result) *serviceRules {
 	var p struct {
-		Service struct {
-			Writes struct {
-				Effects []string `json:"effects"`
-			} `json:"writes"`
-		} `json:"service"`
+		Service serviceRules `json:"service"`
 	}
-	_ = json.Unmarshal(c.AllB[0].Profile, &p) // an unreadable profile is rejected elsewhere
-	return slices.ContainsFunc(p.Service.Writes.Effects, func(entry string) bool {
-		name := strings.TrimPrefix(strings.ToLower(entry), "public.")
-		return strings.HasPrefix(name+".", strings.ToLower(table)+".")
-	})
+	_ = json.Unmarshal(r.Profile, &p) // an unreadable profile is rejected elsewhere
+	return &p.Service
+}
+
+// isExempted reports whether the profile of a side is why that side lacks a table or a route.
+func (s *outcomeSamples) isExempted(c *compare.Comparison) bool {
+	rules := rulesOf(c.AllB[0])
+	if s.withSidesSwapped().isGone() {
+		rules = rulesOf(c.AllA[0])
+	} else if !s.isGone() {
+		return false
+	}
+	if s.kind == result.OutcomeTable {
+		return rules.Writes.IgnoresTable(s.name)
+	}
+	exchange, key, _ := strings.Cut(s.name, "/")
+	return (&profile.UserService{BestEffort: rules.BestEffort}).ExemptEvents()(exchange, key)
 }

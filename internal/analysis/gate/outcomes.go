@@ -1,16 +1,11 @@
 package gate
 
 import (
-	"fmt"
-	"math"
-	"slices"
-	"strings"
-
 	"spillway/internal/analysis/compare"
 	"spillway/internal/result"
 )
 
-// This file judges what became of the messages: how many write each table, have an effect, publish
+// This file finds the differences in what became of the messages: how many write each table, have an effect, publish
 // an event, are parked or vanish.
 
 const (
@@ -20,270 +15,168 @@ const (
 	outcomePrefix = "outcome "
 )
 
-// outcomeChange is an outcome whose check is shown.
+// outcomeChange is an outcome in which the sides differ.
 type outcomeChange struct {
 	*outcomeSamples
 	worsening
+	how outcomeShift
 }
 
-// IsOutcome reports whether the check describes a change in what becomes of the messages.
-func (c *Check) IsOutcome() bool { return c.outcome != nil }
+// outcomeShift is how an outcome has changed.
+type outcomeShift uint8
+
+const (
+	unchanged outcomeShift = iota
+	added
+	improved
+	renamed        // its successor is compared with it
+	dropped        // a table is gone from the schema, and no profile lists it
+	ignoredEarlier // messages that had no effect now have no commit either
+	exempted       // the profile of one side leaves it out
+	stillListed    // a renamed table is listed by its old name
+	stopped        // the last messages of every run lack it
+	worsened
+)
+
+func (o *outcomeChange) asDifference() *difference {
+	d := &difference{harm: behaviour, evidence: suspected}
+	switch o.how {
+	case exempted:
+		d.evidence = incomparable
+	case stillListed: // the remedy is to edit the profile
+	case stopped, worsened:
+		d.label = o.outcomeLabel()
+		d.share = o.share
+		if o.proven {
+			d.evidence = proven
+		}
+	default:
+		d.harm = harmless
+	}
+	return d
+}
 
 // outcomeChecks returns a check for each outcome that has changed, and that no earlier one explains.
-func outcomeChecks(c *compare.Comparison) []Check {
-	all := joinRenamedEffect(collectOutcomes(c.AllA, c.AllB))
+func outcomeChecks(c *compare.Comparison) (checks []Check) {
+	all := collectOutcomes(c.AllA, c.AllB)
 	if len(all) == 0 || whyIncomparable(c) != "" { // outcomes of different workloads cannot be compared
 		return nil
 	}
-	var checks []Check
+	var changes []*outcomeChange
 	for _, s := range all {
-		if check, changed := s.judgeOutcome(c, all); changed {
-			checks = append(checks, check)
+		changes = append(changes, s.findChange(c, all))
+	}
+	for _, o := range changes {
+		if o.how != unchanged && !o.followsFrom(changes, all) {
+			checks = append(checks, o.asCheck())
 		}
 	}
-	excuseVanished(checks, all)
-	checks = withoutConsequences(checks, all)
-	if worstStatus(checks) != Pass {
+	if worstStatus(judged(&trailers{}, checks...)) != Pass {
 		return checks
 	}
 	if label := firstUncompared(c, all); label != "" {
-		return append(checks, Check{
-			Name:       checkOutcomes,
-			Status:     Unknown,
-			Reason:     "only one side has counted " + label,
-			Conclusive: true,
-		})
+		return append(checks, notChecked(checkOutcomes, "only one side has counted "+label))
 	}
 	return append(checks, Check{Name: checkOutcomes, Status: Pass, Conclusive: true})
 }
 
-// joinRenamedEffect adds the comparison of a table with its successor, if the change replaces one
-// listed table by another.
-func joinRenamedEffect(all []*outcomeSamples) []*outcomeSamples {
-	var gone, added []*outcomeSamples
-	for _, s := range all {
-		switch {
-		case s.listed && s.isOnlyInBaseline():
-			gone = append(gone, s)
-		case s.listed && s.withSidesSwapped().isOnlyInBaseline():
-			added = append(added, s)
-		}
-	}
-	if len(gone) != 1 || len(added) != 1 {
-		return all
-	}
-	renamed := *added[0]
-	renamed.baseline = gone[0].baseline
-	return append(all, &renamed)
+func notChecked(name, why string) Check {
+	return Check{Name: name, Status: Unknown, Reason: why, Conclusive: true}
 }
 
-// judgeOutcome returns the check of an outcome, and whether the outcome has changed.
-func (s *outcomeSamples) judgeOutcome(c *compare.Comparison, all []*outcomeSamples) (check Check, changed bool) {
-	change := &outcomeChange{s, s.findWorsening()}
-	check = Check{
-		Name:        outcomePrefix + s.outcomeLabel(),
-		Status:      Info,
-		Conclusive:  true,
-		standsAlone: true,
-		outcome:     change,
-	}
-	switch improvement := s.withSidesSwapped().findWorsening(); {
-	case s.mayBeExempted(c):
-		change.share = 0
-		check.Status = Unknown
-		check.Reason = fmt.Sprintf("only one side has counted %s, and the change edits %s", s.name, exemptingKeys[s.kind])
-	case s.isOnlyInBaseline():
-		change.share = shareWith(s.baseline)
-		s.judgeRemoval(&check, c, all)
-	case s.withSidesSwapped().isOnlyInBaseline():
-		check.Reason = fmt.Sprintf("%s now %s; in the base none did", messagesText(shareWith(s.candidate)), s.verbPhrase())
-	case change.proven:
-		check.Status = Fail
-		check.proven = true
-		check.Reason = change.worseningText()
-		check.problem.Fix = s.fixAdvice()
-	case change.suspected:
-		check.Status = Undecided
-		check.Conclusive = false
-		check.Reason = change.worseningText() + ", which may be chance"
-	case s.stoppedShare() > 0:
-		change.share = s.stoppedShare()
-		check.Status = Undecided
-		check.Reason = fmt.Sprintf("the last %s of the messages did not %s before the run ended, unlike in the base",
-			percentText(change.share), s.verbPhrase())
-		check.problem.Fix = "check that the service does not stop doing so; if a timer is merely slow, shorten its interval in service.env"
-	case improvement.proven:
-		check.Reason = fmt.Sprintf("%s %s; in the base %s", messagesText(shareWith(s.candidate)), s.verbPhrase(), s.baseText())
-		check.outcome.share = 0
-	default:
-		return check, false
-	}
-	return check, true
-}
-
-// exemptingKeys are the profile keys that keep a run from counting a table or a route.
-var exemptingKeys = map[result.OutcomeKind]string{result.OutcomeTable: "service.writes.ignore", result.OutcomeEvent: "service.best_effort"}
-
-// mayBeExempted reports whether an edit of the profile may be why only one side has a table or a route.
-func (s *outcomeSamples) mayBeExempted(c *compare.Comparison) bool {
-	key, canBeExempted := exemptingKeys[s.kind]
-	isEdited := slices.ContainsFunc(c.Settings, func(d compare.Difference) bool { return strings.HasPrefix(d.Path, key) })
-	return canBeExempted && isEdited && (s.isOnlyInBaseline() || s.withSidesSwapped().isOnlyInBaseline()) && !listsEffectIn(c, s.name)
-}
-
-// judgeRemoval judges a table or a route that no message reaches any more. A removed table is only
-// a note, unless the candidate's profile still lists it as an effect. A removed route is undecided
-// unless a new route replaces it, since a consumer may need its events.
-func (s *outcomeSamples) judgeRemoval(check *Check, c *compare.Comparison, all []*outcomeSamples) {
-	check.Reason = fmt.Sprintf("the messages no longer %s at all; in the base %s", s.verbPhrase(), s.baseText())
-	hasSuccessor := slices.ContainsFunc(all, func(other *outcomeSamples) bool {
-		return other.kind == s.kind && other.withSidesSwapped().isOnlyInBaseline()
-	})
+func (s *outcomeSamples) findChange(c *compare.Comparison, all []*outcomeSamples) *outcomeChange {
+	o := &outcomeChange{outcomeSamples: s, worsening: s.findWorsening()}
 	switch {
-	case s.kind == result.OutcomeTable && listsEffectIn(c, s.name):
-		check.Status = Undecided
-		check.Reason = fmt.Sprintf("no message writes %s any more, but service.writes.effects still lists it", s.name)
-		check.problem.Fix = "if the table is renamed or dropped, edit service.writes.effects"
-		check.outcome.share = 0 // suggest no trailer, since the remedy is to edit the profile
-	case s.kind == result.OutcomeEvent && !hasSuccessor:
-		check.Status = Undecided
-		check.problem.Fix = "check that no consumer needs these events"
-	case !hasSuccessor:
-		check.isRemoval = true
+	case s.isExempted(c):
+		o.how = exempted
+	case s.successor != "" && rulesOf(c.AllB[0]).Writes.HasEffectIn(s.name):
+		o.how = stillListed
+	case s.successor != "":
+		o.how = renamed
+	case s.isDroppedFrom(c.AllB) && !s.listed:
+		o.how = dropped
+	case s.withSidesSwapped().isOnlyInBaseline():
+		o.how = added
+	case o.proven && s.kind == result.OutcomeVanished && keepsAllEffects(all):
+		o.how = ignoredEarlier
+	case o.proven, o.suspected, s.isOnlyInBaseline():
+		o.how = worsened
+	case s.stoppedShare() > 0:
+		o.how = stopped
+		o.share = s.stoppedShare()
+	case s.withSidesSwapped().findWorsening().proven:
+		o.how = improved
 	}
+	return o
 }
 
-// excuseVanished turns the failure for messages that now leave the queue without a commit into a
-// note, if those messages had no effect in the base either.
-func excuseVanished(checks []Check, all []*outcomeSamples) {
-	knowsEffects := slices.ContainsFunc(all, func(s *outcomeSamples) bool { return s.kind == result.OutcomeEffect })
-	wereParked := slices.ContainsFunc(all, func(s *outcomeSamples) bool {
-		return s.kind == result.OutcomeParked && shareWith(s.candidate) < shareWith(s.baseline)
-	})
-	loseMore := slices.ContainsFunc(checks, func(c Check) bool {
-		return c.Status != Info && (c.outcome.listed || c.outcome.kind == result.OutcomeEffect || c.outcome.kind == result.OutcomeEvent)
-	})
-	for i := range checks {
-		if c := &checks[i]; c.outcome.kind == result.OutcomeVanished && c.Status == Fail && knowsEffects && !wereParked && !loseMore {
-			c.Status = Info
-			c.proven = false
-			c.problem = result.Problem{}
-			c.Reason = messagesText(c.outcome.share) + " now leave the queue without a commit; they had no effect in the base either"
+// keepsAllEffects reports whether the effects are known, no message has lost one or an event, and as many are parked.
+func keepsAllEffects(all []*outcomeSamples) bool {
+	knowsEffects := false
+	for _, s := range all {
+		knowsEffects = knowsEffects || s.kind == result.OutcomeEffect
+		isEffect := s.listed || s.kind == result.OutcomeEffect || s.kind == result.OutcomeEvent
+		if w := s.findWorsening(); isEffect && s.successor == "" && (w.proven || w.suspected) {
+			return false
+		}
+		if s.kind == result.OutcomeParked && shareWith(s.candidate) < shareWith(s.baseline) {
+			return false
 		}
 	}
+	return knowsEffects
 }
 
-// withoutConsequences drops the checks that another check explains. A message that is parked or
-// vanishes also writes nothing, and a message that no longer writes a listed table may also lack
-// its effect.
-func withoutConsequences(checks []Check, all []*outcomeSamples) []Check {
+// followsFrom reports whether other changes explain a loss. A message that is parked or vanishes also writes
+// nothing, and a message that no longer writes a listed table may also lack its effect.
+func (o *outcomeChange) followsFrom(changes []*outcomeChange, all []*outcomeSamples) bool {
 	var skipped, lostTables float64
-	for _, c := range checks {
+	for _, other := range changes {
 		switch {
-		case c.outcome.isMishap():
-			skipped += c.outcome.share
-		case c.outcome.listed && c.Status != Info:
-			lostTables = max(lostTables, c.outcome.share)
+		case other.isMishap() && other.how >= ignoredEarlier:
+			skipped += other.share
+		case other.listed && other.how >= stopped:
+			lostTables = max(lostTables, other.share)
 		}
 	}
 	const tolerance = 1.1 // the shares may be of slightly different messages
-	return slices.DeleteFunc(checks, func(c Check) bool {
-		switch o := c.outcome; {
-		case o.isMishap() || c.Status == Info || o.share == 0:
-			return false
-		case o.kind == result.OutcomeEffect && o.share <= tolerance*lostTables:
-			return true
-		default:
-			return o.share <= tolerance*skipped && !o.withoutMishaps(all).addMessageEvidence(worsening{}).proven
-		}
-	})
-}
-
-// worseningText describes a worsening.
-func (c *outcomeChange) worseningText() string {
-	verb := "no longer " + c.verbPhrase()
-	if c.isMishap() {
-		verb = "now " + c.verbPhrase()
-	}
-	return fmt.Sprintf("%s %s; in the base %s", messagesText(c.share), verb, c.baseText())
-}
-
-// verbPhrase says what the messages with the outcome do.
-func (s *outcomeSamples) verbPhrase() string {
-	switch s.kind {
-	case result.OutcomeParked:
-		return "get parked"
-	case result.OutcomeVanished:
-		return "leave the queue without a trace"
-	case result.OutcomeEffect:
-		return "have an effect"
-	case result.OutcomeTable:
-		return "write " + s.name
-	default:
-		return "publish to " + s.name
-	}
-}
-
-func (s *outcomeSamples) baseText() string {
-	switch share := shareWith(s.baseline); share {
-	case 0:
-		return "none did"
-	case 1:
-		return "all did"
-	default:
-		return percentText(share) + " did"
-	}
-}
-
-// fixAdvice returns what to do about a worsening that is not intended.
-func (s *outcomeSamples) fixAdvice() string {
 	switch {
-	case s.kind == result.OutcomeParked:
-		return "look for a new check or error that rejects valid messages"
-	case s.kind == result.OutcomeTable && !s.listed:
-		return "look for a new condition or a swallowed error; if the table is only bookkeeping, list it in service.writes.ignore"
+	case o.isMishap() || o.how < stopped || o.share == 0:
+		return false
+	case o.kind == result.OutcomeEffect && o.share <= tolerance*lostTables:
+		return true
 	default:
-		return "look for a new condition or a swallowed error"
+		return o.share <= tolerance*skipped && !o.withoutMishaps(all).addMessageEvidence(worsening{}).proven
 	}
 }
 
-func messagesText(share float64) string {
-	if share >= 1 {
-		return "all messages"
-	}
-	return percentText(share) + " of the messages"
-}
-
-// percentText formats a share with enough decimals, up to four, not to be rounded to 0 % or 100 %.
-func percentText(share float64) string {
-	digits := 0
-	for digits < 4 && 100*min(share, 1-share)*math.Pow10(digits) < 1 && share > 0 && share < 1 {
-		digits++
-	}
-	return fmt.Sprintf("%.*f %%", digits, 100*share)
-}
-
-// OutcomeNotes returns the changes of outcomes that do not affect the verdict.
-func (r *Report) OutcomeNotes() (notes []string) {
-	for _, c := range r.Checks {
-		if c.IsOutcome() && c.Status == Info {
-			notes = append(notes, c.Reason)
+// outcomeCheck returns the check of parked or vanished messages, or the zero value if those are no more than before.
+func outcomeCheck(checks []Check, kind result.OutcomeKind) Check {
+	for _, c := range checks {
+		if c.outcome != nil && c.outcome.kind == kind && c.outcome.how != improved {
+			return c
 		}
 	}
-	return notes
+	return Check{}
 }
 
-// removedTablesClause returns a clause with the tables that are no longer written, and have no
-// successor. It may be "".
-func (r *Report) removedTablesClause() string {
-	var names []string
-	for _, c := range r.Checks {
-		if c.isRemoval {
-			names = append(names, c.outcome.name)
-		}
+// skippedOnPurpose returns the share of the messages that are newly parked or vanish, if the gate lets that pass.
+func skippedOnPurpose(checks []Check, kind result.OutcomeKind) float64 {
+	if c := outcomeCheck(checks, kind); c.Status == Accepted || c.Status == Info {
+		return c.outcome.share
 	}
-	if len(names) == 0 {
-		return ""
+	return 0
+}
+
+// decidesParking reports whether the runs' own check of parked messages would only repeat an outcome.
+func decidesParking(checks []Check) bool {
+	status := outcomeCheck(checks, result.OutcomeParked).Status
+	return status == Accepted || status == Fail
+}
+
+// parkedOnPurpose returns the share of the messages that a trailer allows the candidate to park.
+func (r *Report) parkedOnPurpose() float64 {
+	if c := outcomeCheck(r.Checks, result.OutcomeParked); c.Status == Accepted {
+		return r.trailers.allowanceFor(c.difference).bound
 	}
-	return "; no longer written: " + strings.Join(names, ", ")
+	return 0
 }

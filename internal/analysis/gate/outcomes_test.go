@@ -64,6 +64,7 @@ func handled(h handler, id string, seed uint64, source *rand.Rand) *result.Resul
 	r.Observed = result.SeeAll
 	r.Checks = result.Checks{{Name: result.CheckLoss, Status: result.CheckPass}}
 	r.Profile = json.RawMessage(`{"service":{"queue":"orders","writes":{"effects":["invoices.total"]}}}`)
+	r.Service.Commits = &result.Commits{Count: gatetest.Messages}
 	contents := rand.New(rand.NewPCG(seed, 0))
 	labels := []string{"parked", "vanished", "effect"}
 	var each [][]string
@@ -87,6 +88,9 @@ func handled(h handler, id string, seed uint64, source *rand.Rand) *result.Resul
 			o.Each += string(mark)
 		}
 		r.Service.Outcomes = append(r.Service.Outcomes, o)
+		if o.Kind == result.OutcomeTable {
+			r.Commits().Schema = append(r.Commits().Schema, result.TableSchema{Name: name, Columns: []string{"id", strings.TrimSuffix(name, "_v2")}})
+		}
 	}
 	r.Service.EventsCounted = true
 	return r
@@ -97,8 +101,8 @@ func gatedHandlers(t *testing.T, testSeed uint64, was, now handler, edit func(*r
 	t.Helper()
 	source := rand.New(rand.NewPCG(testSeed, 1))
 	g := gate.Gate{Policy: gate.Default(), Counts: true, StopEarly: true, AcceptFor: []string{"never an outcome"}}
-	for _, value := range trailers {
-		g.Allowances = append(g.Allowances, gate.Trailer{Value: value, Commit: "c0ffee"})
+	for i, value := range trailers {
+		g.Allowances = append(g.Allowances, gate.Trailer{Value: value, Commit: fmt.Sprint("c0ffee", i)})
 	}
 	seeds := map[uint64]uint64{} // the gate draws its own, so the test replaces each by one that it can repeat
 	r := must.Get(g.Run(t.Context(), compare.Loop{Pairs: 15, Run: func(_ context.Context, step compare.Step) (*result.Result, error) {
@@ -121,6 +125,10 @@ func gatedHandlers(t *testing.T, testSeed uint64, was, now handler, edit func(*r
 
 func listsBills(r *result.Result) {
 	r.Profile = json.RawMessage(`{"service":{"queue":"orders","writes":{"effects":["bills"]}}}`)
+}
+
+func keepsInbox(r *result.Result) {
+	r.Commits().Schema = append(r.Commits().Schema, result.TableSchema{Name: "inbox"})
 }
 
 func ignoresInbox(r *result.Result) {
@@ -155,11 +163,15 @@ func TestOutcomes(t *testing.T) {
 		"adds a table":            {base, base.unless(always, inbox, invoices, "effect", billed, "table audit"), nil, gate.Pass, 4, "all messages now write audit; in the base none did"},
 		"drops a table":           {base, base.unless(always, invoices, "effect", billed), nil, gate.Pass, 4, "; no longer written: inbox"},
 		"ignores a table":         {base, base.unless(always, invoices, "effect", billed), ignoresInbox, gate.Pass, 4, "outcome table inbox not checked"},
-		"renames a table":         {base, renamed, listsBills, gate.Pass, 4, "the messages no longer write invoices at all"},
+		"renames a table":         {base, renamed, listsBills, gate.Pass, 4, "invoices is compared with its successor bills"},
 		"lists the old name":      {base, renamed, nil, gate.Undecided, 4, "no message writes invoices any more, but service.writes.effects still lists it"},
 		"renames and drops":       {base, renamed.unless(everyTwentieth, inbox, "effect", billed), listsBills, gate.Fail, 2, "5 % of the messages no longer write bills"},
-		"renames a route":         {base, base.unless(always, inbox, invoices, "effect", "event shop/invoiced"), nil, gate.Pass, 4, "now publish to shop/invoiced"},
-		"stops publishing":        {base, base.unless(always, inbox, invoices, "effect"), nil, gate.Undecided, 4, "no longer publish to shop/billed at all"},
+		"renames a route":         {base, base.unless(always, inbox, invoices, "effect", "event shop/invoiced"), nil, gate.Fail, 2, "no longer publish to shop/billed at all"},
+		"stops publishing":        {base, base.unless(always, inbox, invoices, "effect"), nil, gate.Fail, 2, "no longer publish to shop/billed at all"},
+		"leaves a table empty":    {base, base.unless(always, invoices, "effect", billed), keepsInbox, gate.Fail, 2, "no longer write inbox at all"},
+		"drops a listed table":    {base, base.unless(always, inbox, "effect", billed), listsBills, gate.Fail, 2, "no longer write invoices at all"},
+		"ignores another table":   {base, base.unless(always, "effect", billed), ignoresInbox, gate.Fail, 2, "no longer write invoices at all"},
+		"ignores them and others": {ignoresSome, base.unless(everyTwentieth, "vanished").unless(func(m message) bool { return m.seq == 3 }, "vanished"), nil, gate.Fail, 2, "without a trace"},
 	} {
 		r := gatedHandlers(t, 1, row.was, row.now, row.edit)
 		text := r.Headline() + "\n" + strings.Join(r.OutcomeNotes(), "\n")

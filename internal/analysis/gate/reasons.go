@@ -38,7 +38,7 @@ func (r *Report) Reasons() (texts []string, regressions int) {
 func WorstFirst(checks []Check) []Check {
 	order := slices.Insert(slices.Clone(statusOrder), 1, Accepted) // after Pass
 	rank := func(c *Check) int {
-		if c.proven && c.Status == Fail { // between Invalid and Broken
+		if isDefect(*c) && c.Status == Fail { // between Invalid and Broken
 			return 2*slices.Index(order, Broken) - 1
 		}
 		return 2 * slices.Index(order, c.Status)
@@ -107,7 +107,7 @@ func (r *Report) NotJudged() (out []string) {
 		out = r.Unchecked()
 	}
 	for _, c := range r.Checks {
-		if c.IsDrill() && c.Status == Unknown {
+		if c.Status == Unknown && (c.IsDrill() || c.isValue() || c.Name == checkCapacity) {
 			out = append(slices.DeleteFunc(out, func(name string) bool { return name == c.Name }), c.Name+" ("+c.Reason+")")
 		}
 	}
@@ -150,11 +150,25 @@ func byReason(checks []Check) (out []string) {
 	return out
 }
 
+func (c *Check) isCoverage() bool {
+	return c.Status == Pass && (c.Name == checkValues || c.Name == checkCapacity)
+}
+
+// Covered says which values were compared, and how fast a backlog drained.
+func (r *Report) Covered() (out []string) {
+	for _, c := range r.Checks {
+		if c.isCoverage() {
+			out = append(out, c.Text())
+		}
+	}
+	return out
+}
+
 // Reservations returns the reservations about checks that passed, and the warnings that no other field
 // covers.
 func (r *Report) Reservations() (out []string) {
 	for _, c := range r.Checks {
-		if c.Status == Pass && c.Reason != "" && !c.IsDrill() && (r.Status != Pass || c.Text() != r.Reason()) {
+		if c.Status == Pass && c.Reason != "" && !c.IsDrill() && !c.isCoverage() && (r.Status != Pass || c.Text() != r.Reason()) {
 			out = append(out, c.Text())
 		}
 	}

@@ -9,6 +9,7 @@ import (
 
 	"spillway/internal/analysis/compare"
 	"spillway/internal/result"
+	"spillway/internal/validate/values"
 )
 
 // Gate configures a regression gate.
@@ -24,6 +25,13 @@ type Gate struct {
 	Drills     Drills    // Run adds them to the pairs; the zero value has none
 	// LoggedError returns the error that the service has logged in a run, or "". It may be nil.
 	LoggedError func(*result.Result) string
+	// CompareValues compares the rows and events of a further pair, and returns what all pairs so far have shown.
+	// successors has the new names of renamed tables. It may be nil.
+	CompareValues func(baseline, candidate *result.Result, successors map[string]string) (values.Findings, error)
+	// Drain makes a run that drains a backlog of so many messages. If it is nil, the gate says nothing of the capacity.
+	Drain func(ctx context.Context, step compare.Step, messages int64) (*result.Result, error)
+
+	values *values.Findings // the last result of CompareValues
 }
 
 // What a report calls the sides.
@@ -38,19 +46,14 @@ var ErrNotComparable = errors.New("the runs cannot be compared")
 // Run performs the pairs, with A as the baseline, and judges them. It returns the error of a run,
 // or one that wraps ErrNotComparable.
 func (g Gate) Run(ctx context.Context, loop compare.Loop) (*Report, error) {
+	if g.CompareValues != nil {
+		g.values = &values.Findings{}
+	}
 	if g.StopEarly {
 		loop.CanStop = g.canStop
 	}
 	runs := map[string][]*result.Result{} // by side
-	run := loop.Run
-	loop.Run = func(ctx context.Context, step compare.Step) (*result.Result, error) {
-		step.Seed = nextSeed(runs[compare.A], runs[compare.B])
-		r, err := run(ctx, step)
-		if err == nil {
-			runs[step.Side] = append(runs[step.Side], r)
-		}
-		return r, err
-	}
+	loop.Run = g.pairing(loop.Run, runs)
 	baseline, candidate, err := loop.Go(ctx)
 	if failed, ok := errors.AsType[*StartError](err); ok && len(runs[compare.B]) == 0 && allWork(runs[compare.A]) { // the baseline runs first
 		return notStarted(runs[compare.A][0], failed.Cause), nil
@@ -65,13 +68,43 @@ func (g Gate) Run(ctx context.Context, loop compare.Loop) (*Report, error) {
 	if err != nil {
 		return nil, fmt.Errorf("%w: %w", ErrNotComparable, err)
 	}
-	if len(g.Drills.Names) > 0 && r.needsDrills() {
-		err = g.Drills.addTo(ctx, r)
-	}
-	if err != nil {
+	if err := g.addFurtherRuns(ctx, r); err != nil {
 		return nil, err
 	}
 	return r, nil
+}
+
+type runFunc = func(ctx context.Context, step compare.Step) (*result.Result, error)
+
+// pairing returns a run that has the seed of its pair, adds itself to runs, and compares the values of a complete pair.
+func (g Gate) pairing(run runFunc, runs map[string][]*result.Result) runFunc {
+	return func(ctx context.Context, step compare.Step) (*result.Result, error) {
+		step.Seed = nextSeed(runs[compare.A], runs[compare.B], g.values != nil && g.values.NeedsRepeat())
+		r, err := run(ctx, step)
+		if err != nil {
+			return r, err
+		}
+		runs[step.Side] = append(runs[step.Side], r)
+		if a, b := runs[compare.A], runs[compare.B]; g.values != nil && len(a) == len(b) {
+			*g.values, err = g.CompareValues(a[len(a)-1], b[len(b)-1], successors(a, b))
+		}
+		return r, err
+	}
+}
+
+// addFurtherRuns measures the capacity, and runs the drills.
+func (g Gate) addFurtherRuns(ctx context.Context, r *Report) error {
+	if g.Drain != nil && r.Comparable() && r.Status != Broken && !r.HasDefect() {
+		checks, err := g.compareCapacity(ctx, r.Comparison)
+		if err != nil {
+			return err
+		}
+		r.add(checks...)
+	}
+	if len(g.Drills.Names) > 0 && r.needsDrills() {
+		return g.Drills.addTo(ctx, r)
+	}
+	return nil
 }
 
 // needsDrills reports whether drills can add to the verdict. They cannot if it is the worst one
@@ -140,9 +173,6 @@ func (g Gate) Judge(baseline, candidate compare.Side, paired bool) (*Report, err
 			return slices.Contains([]string{"inbox.commits_per_message", pathDeliveries, pathWAL}, path)
 		})
 	}
-	r := Judge(candidate.Runs[0].Run.Name, c, policy, time.Now())
-	r.Checks = append(r.Checks, g.checkServiceWorks(c)...)
-	r.Status = worstStatus(r.Checks)
-	r.applyTrailers(g.AcceptFor, g.Allowances)
-	return r, nil
+	g.Policy = policy
+	return g.report(candidate.Runs[0].Run.Name, c, time.Now()), nil
 }

@@ -11,15 +11,15 @@ const maxSeed = 1 << 53
 
 // nextSeed returns the seed of the next run, given the runs so far. Both runs of a pair get the
 // same seed, and so the same messages. Each pair gets a new seed, unless an earlier pair differed
-// in an outcome. Repeating that pair's seed then tells a change from chance.
-func nextSeed(baseline, candidate []*result.Result) uint64 {
+// in an outcome. Repeating that pair's seed then tells a change from chance. valuesDiffer is for the last pair.
+func nextSeed(baseline, candidate []*result.Result, valuesDiffer bool) uint64 {
 	switch {
 	case len(baseline) > len(candidate):
 		return baseline[len(baseline)-1].Run.Seed
-	case len(candidate) > len(baseline):
+	case len(candidate) > len(baseline), valuesDiffer:
 		return candidate[len(candidate)-1].Run.Seed
 	}
-	for _, s := range joinRenamedEffect(collectOutcomes(baseline, candidate)) {
+	for _, s := range collectOutcomes(baseline, candidate) {
 		if w := s.findWorsening(); w.repeatSeed != 0 && !w.proven {
 			return w.repeatSeed
 		}

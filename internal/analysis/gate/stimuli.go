@@ -20,20 +20,10 @@ func unprovokedChecks(c *compare.Comparison) (checks []Check) {
 	runs := c.B.Runs
 	passed := withStatus(runs, result.CheckDuplicates, result.CheckPass)
 	if len(runs) > 0 && len(passed) == len(runs) && !slices.ContainsFunc(runs, func(r *result.Result) bool { return r.Stimuli().Duplicate }) {
-		checks = append(checks, Check{
-			Name:       result.CheckDuplicates,
-			Status:     Unknown,
-			Reason:     "no applied message was delivered again",
-			Conclusive: true,
-		})
+		checks = append(checks, notChecked(result.CheckDuplicates, "no applied message was delivered again"))
 	}
 	if IsUserService(runs) && len(runs[0].Checks) > 0 && !slices.ContainsFunc(runs, func(r *result.Result) bool { return r.Stimuli().Crash }) {
-		checks = append(checks, Check{
-			Name:       checkCrashes,
-			Status:     Unknown,
-			Reason:     "the service was never killed at work",
-			Conclusive: true,
-		})
+		checks = append(checks, notChecked(checkCrashes, "the service was never killed at work"))
 	}
 	return checks
 }
@@ -48,12 +38,7 @@ func withDrillCoverage(checks []Check, outcomes []DrillOutcome) []Check {
 	for _, passed := range withOutcome(outcomes, trial.Pass) {
 		for _, open := range passed.Checks.With(result.CheckUnknown) {
 			if !made(open.Name) && !slices.ContainsFunc(checks, func(c Check) bool { return c.Name == open.Name }) {
-				checks = append(checks, Check{
-					Name:       open.Name,
-					Status:     Unknown,
-					Reason:     open.Evidence,
-					Conclusive: true,
-				})
+				checks = append(checks, notChecked(open.Name, open.Evidence))
 			}
 		}
 	}

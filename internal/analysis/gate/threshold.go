@@ -38,12 +38,7 @@ func thresholdChecks(c *compare.Comparison) []Check {
 	for i := range counts {
 		out[i] = counts[i].judgeThreshold(pValues[i])
 		if counts[i].candidate.noSamples == 0 && thresholdLacksCommonEnd(c, counts[i].name) {
-			out[i] = Check{
-				Name:       counts[i].name,
-				Status:     Unknown,
-				Reason:     compare.NoCommonEnd + "; " + counts[i].summaryText("missed"),
-				Conclusive: true,
-			}
+			out[i] = notChecked(counts[i].name, compare.NoCommonEnd+"; "+counts[i].summaryText("missed"))
 		}
 	}
 	return out
@@ -110,13 +105,15 @@ func countChecks(runs []*result.Result, name string) missCounts {
 }
 
 // unknownChecks returns a check for each one that a run of the candidate could not make. It is
-// invalid if the baseline made it: the change may have removed what would have exposed it.
-func unknownChecks(c *compare.Comparison) (checks []Check) {
+// invalid if the baseline made it: the change may have removed what would have exposed it. ignoresSome means
+// that the change leaves messages without a commit on purpose, which no run can check.
+func unknownChecks(c *compare.Comparison, ignoresSome bool) (checks []Check) {
 	for _, name := range checkNames(c.B.Runs, result.CheckUnknown) {
 		unknown := withStatus(c.B.Runs, name, result.CheckUnknown)
 		known := len(withStatus(c.A.Runs, name, result.CheckPass, result.CheckFail))
-		check := Check{Name: name, Status: Unknown, Conclusive: true, isUnchecked: true}
-		if known == len(c.A.Runs) || 2*known > len(c.A.Runs) && 2*len(unknown) > len(c.B.Runs) {
+		check := Check{Name: name, Status: Unknown, Conclusive: true}
+		isMostlyLost := 2*known > len(c.A.Runs) && 2*len(unknown) > len(c.B.Runs)
+		if (known == len(c.A.Runs) || isMostlyLost) && !ignoresSome {
 			check.Status = Invalid
 		}
 		check.Reason = fmt.Sprintf("not checked in %d of %d runs, and checked in %d of %d of the baseline: %s",

@@ -51,6 +51,7 @@ type Change struct {
 	repo           *git.Repository
 	state          *git.State // of the working tree, relative to the base
 	base           baseSide
+	revision       string   // of the candidate
 	baseName       string   // for messages
 	description    string   // of the two sides
 	notes          []string // these follow the description
@@ -104,6 +105,7 @@ func (c *Change) Annotate(ctx context.Context, report *gate.Report) {
 	case report != nil:
 		c.caveats = slices.Insert(c.caveats, 0, environment)
 		report.Base = strings.Join(append([]string{c.description}, c.notes...), "; ")
+		report.Revision = c.revision
 		report.Caveat = c.joinCaveats()
 	case environment != "" && ctx.Err() == nil: // a side may have failed for lack of a package
 		c.options.Warnf("%s", environment)
@@ -151,10 +153,14 @@ func (c *Change) readRepository(ctx context.Context) (description string, err er
 	if c.requirements, err = editedRequirements(ctx, c.repo, c.state); err != nil {
 		return "", err
 	}
+	if c.revision, err = c.repo.Head(ctx); err != nil {
+		return "", err
+	}
 	description = git.Short(commit) + ", the merge base with " + ref
 	modified, err := c.repo.Modified(ctx)
 	switch {
 	case modified:
+		c.revision += "+dirty"
 		description += "; the candidate has uncommitted changes"
 	case c.state.Patch == "":
 		c.caveats = append(c.caveats, "no tracked file differs from the base")
@@ -172,8 +178,8 @@ func (c *Change) readTrailers(ctx context.Context) error {
 			return err
 		}
 		for _, t := range found {
-			trailer := gate.Trailer{Value: secret.From(ctx).Redact(t.Value), Commit: git.Short(t.Commit)}
-			if key == gate.AllowTrailer {
+			trailer := gate.Trailer{Value: secret.From(ctx).Redact(t.Value), Commit: git.Short(t.Commit), Malformed: t.Malformed}
+			if key == gate.AllowTrailer || t.Malformed {
 				c.Allowances = append(c.Allowances, trailer)
 			} else {
 				c.AcceptFor = append(c.AcceptFor, trailer.String())

@@ -1,9 +1,7 @@
 package gaterun
 
 import (
-	"errors"
 	"fmt"
-	"io/fs"
 	"os"
 	"path/filepath"
 	"reflect"
@@ -32,6 +30,9 @@ func (c *Change) readProfiles() error {
 	if err != nil {
 		return err
 	}
+	if err := c.lendProfile(path, candidate); err != nil {
+		return exit.Environment(fmt.Errorf("copy the profile to %s: %w", c.baseName, err))
+	}
 	base, err := c.readBaseProfile(c.base.checkout.Path(path), arg, o)
 	if err != nil {
 		return exit.Usage(fmt.Errorf("%s: %w", c.baseName, err))
@@ -54,13 +55,8 @@ func (c *Change) readProfiles() error {
 	return nil
 }
 
-var errNoBaseProfile = errors.New("so there is nothing to compare with; merge the profile first")
-
 // readBaseProfile reads the profile at path. name is what the user calls it.
 func (c *Change) readBaseProfile(path, name string, o loader.Overrides) (*profile.Profile, error) {
-	if _, err := os.Stat(path); errors.Is(err, fs.ErrNotExist) {
-		return nil, fmt.Errorf("it has no %s, %w", profile.Printable(name), errNoBaseProfile)
-	}
 	source, err := profiles.Resolve(path)
 	if err != nil {
 		return nil, err

@@ -137,3 +137,27 @@ func TestExplainRoute(t *testing.T) {
 		}
 	}
 }
+
+// It is not parallel, because it changes the working directory.
+func TestOpenChange_lendsItsProfileToABaseWithoutOne(t *testing.T) {
+	const text = `name: mine
+load: {rate: 100, duration: 5s}
+message: {exchange: x, routing_key: k, body: m.json}
+service: {command: [sh, app], queue: q, env: {DB: "{{postgres}}", URL: "{{amqp}}"}}
+setup: {sql: [../migrations]}
+`
+	repo := gittest.New(t, t.TempDir(), map[string]string{"app": "", "migrations/1.sql": "select 1;"})
+	repo.Git(t, "checkout", "-b", "change")
+	head := repo.Commit(t, "adopt the gate", map[string]string{"load/p.yaml": text, "load/m.json": "{}", "migrations/2.sql": "select 2;"})
+	t.Chdir(string(repo))
+	change := must.Get(OpenChange(t.Context(), ChangeOptions{Input: Input{Loader: newLoader(), Profile: "load/p.yaml"}, Ref: "main", Getenv: os.Getenv, Warnf: t.Errorf}))(t)
+	defer change.Close()
+	var report gate.Report
+	change.Annotate(t.Context(), &report)
+	if report.Caveat != "the base has no profile, so both sides use that of the change" || report.Revision != head {
+		t.Errorf("the caveat is %q, and the revision %q", report.Caveat, report.Revision)
+	}
+	if fspath.Exists(change.Base().Checkout.Path("migrations/2.sql")) {
+		t.Error("the base has got a migration of the change")
+	}
+}

@@ -20,6 +20,7 @@ import (
 	"spillway/internal/result"
 	"spillway/internal/target/process"
 	"spillway/internal/validate/trial"
+	"spillway/internal/validate/values"
 )
 
 // DrillOptions configure the drills of a gate.
@@ -41,6 +42,12 @@ func RunSeries(ctx context.Context, g gate.Gate, rn *experiment.Runner, s *compa
 	rn.AwaitsProgress = o.hasDefaultDrain
 	if rn.Base != nil {
 		blameFailedStarts(s)
+		g.Drain = (&backlogs{runner: rn, options: o}).drain
+	}
+	if rn.Base != nil && o.Profiles[compare.B].Service.Configured() {
+		kept := &keptValues{runs: map[string]*values.Run{}, redact: secret.From(ctx).Redact}
+		rn.KeepValues = kept.keep
+		g.CompareValues = kept.comparePair
 	}
 	return g.RunSeries(ctx, s)
 }
@@ -96,7 +103,7 @@ func (g *gateDrills) runOnSide(ctx context.Context, side string, names []string)
 func gateOutcome(o *drill.Outcome) gate.DrillOutcome {
 	out := gate.DrillOutcome{
 		Name: o.Name, Status: o.Status, ExitCode: o.ExitCode, Summary: o.Line(), Problem: o.Advice(), Details: o.Details,
-		Checks: o.Checks, Stimuli: o.Stimuli, Messages: o.Messages,
+		Checks: o.Checks, Stimuli: o.Stimuli, Messages: o.Messages, ChannelErrors: o.ChannelErrors,
 	}
 	if o.Status == drill.Pass && o.RepeatedAlone {
 		out.Summary += "; attempt 1 " + o.Earlier[0]

@@ -3,7 +3,7 @@
 // A Log attributes each commit to the messages that its rows name. In a drill, a Tally also keeps the changed
 // rows, which package writes judges.
 //
-// Invariant: without a Tally, the memory for a transaction does not grow with its rows. Only Names is safe for
+// Invariant: without a Tally, the memory for a transaction does not grow with its rows. Only Names and Bodies are safe for
 // concurrent use.
 package attribution
 

@@ -120,7 +120,7 @@ func (o *Observer) Report(outcome *lifecycle.Outcome, res *result.Result, f *val
 		report(result.CodeCommitsUnread, "not all commits of the service were read, so none counts as evidence: %v", *err)
 		return
 	}
-	res.Service.Commits = &result.Commits{Count: o.log.Commits(), Tables: append([]string{}, o.log.Tables()...)}
+	res.Service.Commits = &result.Commits{Count: o.log.Commits(), Tables: append([]string{}, o.log.Tables()...), Schema: o.schema}
 	o.judgement.Report(&outcome.Account, res, f)
 }
 

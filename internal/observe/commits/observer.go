@@ -18,6 +18,7 @@ import (
 	"spillway/internal/observe/attribution"
 	"spillway/internal/postgres/decoding"
 	"spillway/internal/profile"
+	"spillway/internal/result"
 	"spillway/internal/validate/account"
 	"spillway/internal/validate/rows"
 	"spillway/internal/validate/writes"
@@ -32,6 +33,7 @@ type Config struct {
 	Keys              []envelope.Key
 	OrderKeys         []envelope.Key                  // see attribution.Names.AddOrderKeys
 	Pairing           *Pairing                        // nil unless the run's writes are compared with another's
+	KeepsValues       bool                            // for Observer.AddRows, in a run without a Pairing
 	JobLimit          time.Duration                   // see run.Options
 	AwaitTransactions func(ctx context.Context) error // waits for the open transactions that have written
 }
@@ -85,23 +87,25 @@ type Observer struct {
 	exposedUntil                             time.Duration
 	failures                                 atomic.Int64 // calls of FailWrites
 
-	mu      sync.Mutex // guards log, paths, tally, sample and written
+	mu      sync.Mutex // guards log, paths, kept, tally, sample and written
 	rules   rows.Rules
 	log     *attribution.Log
-	tally   *attribution.Tally // nil without a pairing
+	kept    *attribution.Tally // nil unless the rows are kept
+	tally   *attribution.Tally // the same as kept, but nil without a pairing
 	paths   *attribution.Paths
 	sample  attribution.Sample
 	written map[string]bool // up to writes.MaxTables, including ignored ones
 
 	waited    time.Duration // for the job; see AwaitsJob
 	unlogged  []string
+	schema    []result.TableSchema
 	judgement writes.Judgement // set by Reconcile
 	compared  atomic.Bool      // judgement.Compared, which a scrape reads
 }
 
 // Open starts to keep the commits of a service that is ready. The error says why they cannot be read.
 func Open(ctx context.Context, c Config) (*Observer, error) {
-	if c.Pairing != nil {
+	if c.Pairing != nil || c.KeepsValues {
 		if err := decoding.LogOldRows(ctx, c.Reader.Pool); err != nil {
 			return nil, err
 		}
@@ -124,9 +128,12 @@ func (o *Observer) Wire(w Wiring) {
 	o.names = attribution.NewNames(o.cfg.Run, o.cfg.Keys, w.Messages.Span, o.cfg.Pairing.Contents())
 	o.names.AddOrderKeys(o.cfg.Run, o.cfg.OrderKeys, w.FirstOfOrder)
 	o.tx = attribution.NewTransaction(o.names)
+	if o.cfg.Pairing != nil || o.cfg.KeepsValues {
+		o.kept = attribution.NewTally(&o.rules, o.names, o.cfg.SetUpAt)
+		o.tx = o.kept.NewTransaction()
+	}
 	if o.cfg.Pairing != nil {
-		o.tally = attribution.NewTally(&o.rules, o.names, o.cfg.SetUpAt)
-		o.tx = o.tally.NewTransaction()
+		o.tally = o.kept
 	}
 }
 
@@ -175,8 +182,8 @@ func (h handler) Commit(c decoding.Commit) {
 	if counts {
 		h.paths.Add(h.tx, messageType, c.XID)
 	}
-	if h.tally != nil {
-		h.tally.Add(h.tx, c.At, counts)
+	if h.kept != nil {
+		h.kept.Add(h.tx, c.At, counts)
 	}
 	h.named.Store(h.log.NamesAny())
 	for _, table := range h.tx.Tables() {
@@ -299,7 +306,7 @@ func (o *Observer) readRest(ctx context.Context) (err error) {
 	if o.unlogged, err = decoding.Unlogged(ctx, o.cfg.Reader.Pool); err != nil {
 		return fmt.Errorf("list the unlogged tables: %w", err)
 	}
-	if err := o.reader.Sync(ctx); err != nil || o.tally == nil {
+	if err := o.reader.Sync(ctx); err != nil || o.kept == nil {
 		return err
 	}
 	o.mu.Lock()
@@ -308,8 +315,8 @@ func (o *Observer) readRest(ctx context.Context) (err error) {
 	if err != nil {
 		return fmt.Errorf("read the keys of the tables: %w", err)
 	}
-	o.tally.Describe(tables)
-	return nil
+	o.kept.Describe(tables)
+	return o.readSchema(ctx)
 }
 
 // Close implements lifecycle.Part. It removes the slot, which would make the server keep its WAL.

@@ -32,21 +32,22 @@ type Recorder struct {
 	publishes  atomic.Int64 // since then, with any id
 	anonymous  atomic.Bool  // one of those had no id of the run
 
-	mu           sync.Mutex // guards all below
-	onWire       bool
-	missedReason string // why some traffic was not observed; "" if all was
-	connections  int64
-	withoutID    int64 // see result.UserService.DeliveriesWithoutID
-	histories    sparse.Table[diagnosis.History]
-	republished  sparse.Table[bool] // whether the producer published the message more than once
-	loops        loops
-	queues       queues
-	routes       routes
-	refused      diagnosis.Refusals
-	wrongAcks    diagnosis.Refusals
-	lastReceiver int  // the connection of the last delivery
-	sharedWork   bool // see result.UserService
-	stopping     bool // the run has started to stop the service
+	mu            sync.Mutex // guards all below
+	onWire        bool
+	missedReason  string // why some traffic was not observed; "" if all was
+	connections   int64
+	withoutID     int64 // see result.UserService.DeliveriesWithoutID
+	histories     sparse.Table[diagnosis.History]
+	republished   sparse.Table[bool] // whether the producer published the message more than once
+	loops         loops
+	queues        queues
+	routes        routes
+	refused       diagnosis.Refusals
+	channelErrors int64
+	wrongAcks     diagnosis.Refusals
+	lastReceiver  int  // the connection of the last delivery
+	sharedWork    bool // see result.UserService
+	stopping      bool // the run has started to stop the service
 }
 
 // NewRecorder returns a recorder. onWire is set if the service's broker connections pass through
@@ -73,6 +74,17 @@ func (r *Recorder) Sent(e event.Sent) {
 	r.republished.Set(e.Seq, true)
 }
 
+func (r *Recorder) closed(e *wiretap.Event) {
+	r.queues.closed(e)
+	r.routes.closed(e)
+	if e.Code != 0 {
+		r.wrongAcks.Add(e.Code, e.Text, e.At)
+	}
+	if e.Code != 0 || e.Unsettled {
+		r.channelErrors++
+	}
+}
+
 // Observe records an event on one of the service's broker connections.
 func (r *Recorder) Observe(e *wiretap.Event) {
 	r.mu.Lock()
@@ -83,11 +95,7 @@ func (r *Recorder) Observe(e *wiretap.Event) {
 	case wiretap.Blind:
 		r.missedReason = cmp.Or(r.missedReason, e.Text)
 	case wiretap.Disconnected, wiretap.ChannelFailed:
-		r.queues.closed(e)
-		r.routes.closed(e)
-		if e.Code != 0 {
-			r.wrongAcks.Add(e.Code, e.Text, e.At)
-		}
+		r.closed(e)
 	case wiretap.Refused:
 		r.refused.Add(e.Code, e.Text, e.At)
 	case wiretap.Revoked:
@@ -215,6 +223,7 @@ func (r *Recorder) Summary() *result.UserService {
 	}
 	s.SharedWork = r.sharedWork
 	s.Connections = countIf(true, r.connections)
+	s.ChannelErrors = new(r.channelErrors)
 	s.Consumers = []result.ServiceConsumer{}
 	s.Publishes = []result.ServicePublishes{}
 	s.DeliveriesWithoutID = r.withoutID

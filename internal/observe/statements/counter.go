@@ -2,7 +2,8 @@
 // statements, with their rows and blocks, its commits and its publishes.
 //
 // Messages in progress blur a reading, so both readings are taken in the same state: under load if the run
-// has a warm-up, and otherwise before the first message and after the last.
+// has a warm-up, and otherwise before the first message and after the last. A gate always takes the latter, so that both of its sides
+// count the same messages.
 //
 // Invariants: no statement is kept before it is normalised; if a reading fails, no statement is reported.
 package statements
@@ -125,7 +126,9 @@ func (c *Counter) normalised(text string) string {
 }
 
 // underLoad reports whether the work is counted from the start of the measured load to its end.
-func (c *Counter) underLoad() bool { return c.cfg.Load.Warmup > 0 && c.cfg.Load.Backlog == 0 }
+func (c *Counter) underLoad() bool {
+	return c.cfg.Load.Warmup > 0 && c.cfg.Load.Backlog == 0 && !c.cfg.Idle
+}
 
 // Measure implements lifecycle.Part. It reads in the background, so that the other parts are not late.
 func (c *Counter) Measure(ctx context.Context, _ time.Duration) {

@@ -95,6 +95,7 @@ type Event struct {
 	Mandatory   bool
 	Confirming  bool // the channel has publisher confirms, so Confirmed, Nacked or Returned follows unless the channel ends first
 	Transacted  bool // the publish is part of a transaction
+	Unsettled   bool // of ChannelFailed: the channel had unacked deliveries
 	Persistent  bool // of a publish: it has delivery mode 2
 }
 

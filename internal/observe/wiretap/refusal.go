@@ -59,7 +59,7 @@ func (c *channel) failed(m *frame.Method) {
 	case !c.answersProbe(m):
 		c.session.noteRefusal(c.number, m)
 	}
-	closed := &Event{Kind: ChannelFailed, Seq: envelope.NoSeq, Text: text}
+	closed := &Event{Kind: ChannelFailed, Seq: envelope.NoSeq, Text: text, Unsettled: c.unacked.live > 0}
 	if m.Failed == frame.BasicAck || m.Failed == frame.BasicNack || m.Failed == frame.BasicReject {
 		closed.Code = m.Code
 	}

@@ -90,6 +90,11 @@ func alter(ctx context.Context, pool *pgxpool.Pool, statement string) error {
 	return err
 }
 
+// Tables returns all tables of the service, named as in Change.
+func Tables(ctx context.Context, pool *pgxpool.Pool) ([]string, error) {
+	return queryNames(ctx, pool, "select distinct name"+sqlTables+" order by 1")
+}
+
 // Unlogged returns the unlogged tables that have had rows. Decoding does not show their changes.
 func Unlogged(ctx context.Context, pool *pgxpool.Pool) ([]string, error) {
 	return queryNames(ctx, pool, "select distinct name"+sqlTables+" and c.relpersistence = 'u' and pg_relation_size(c.oid) > 0 order by 1")

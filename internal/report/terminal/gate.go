@@ -31,29 +31,37 @@ func GateScreen(r *gate.Report, columns int) Screen {
 	if reason == "" {
 		reason, fields = gateReasons(r)
 		why, fix, _ := r.Advice()
-		fields = append([]Field{listField("Cause", 3, why), fixField(fix)}, fields...)
+		fields = append([]Field{listField("Example", 3, r.ChangedRows()...), listField("Cause", 3, why), fixField(fix)}, fields...)
 	}
 	if reason != "" {
 		outcome += "; " + reason
 	}
 	s := Screen{Verdict: verdict, Headline: clip(r.Name, maxName) + ": " + outcome + r.Novelties() + clip(r.Limits(), maxClause)}
 	unjudged := r.NotJudged()
+	var metrics []Field
 	switch {
 	case r.Comparable():
-		s.Fields = tableFields(gateTable(r), minMetricsShown, columns, 4, 1, 2, 3)
+		metrics = tableFields(gateTable(r), minMetricsShown, columns, 4, 1, 2, 3)
 	case r.Status == gate.Broken, r.Status == gate.Fail:
 		unjudged = append(r.Unchecked(), "performance")
 	default:
 		unjudged = nil // the verdict says that nothing was judged
 	}
-	fields = append(fields, listField("Outcomes", 3, r.OutcomeNotes()...), listField("Drills", 3, r.DrillsText()...), listField("New", 3, r.NewDiagnoses()...))
+	fields = append(fields, listField("Drills", 3, r.DrillsText()...), listField("New", 3, r.NewDiagnoses()...))
 	revisions := []Field{
 		listField("Accepted", 2, r.AcceptedFor...),
 		listField("Ignored", 3, r.IgnoredTrailers()...),
 		trailerField(r),
+		listField("Covered", 3, r.Covered()...),
 		listField("Base", 2, r.Base),
 	}
-	s.Fields = slices.Concat(s.Fields, fields, revisions, busyFields(r.Comparison.Busy(), r.LacksQuiet()), []Field{
+	outcomes := []Field{listField("Outcomes", 3, r.OutcomeNotes()...)}
+	if r.HasDefect() || r.MayBeUnsafe() { // behaviour comes first
+		s.Fields = slices.Concat(fields, outcomes, metrics)
+	} else {
+		s.Fields = slices.Concat(outcomes, metrics, fields)
+	}
+	s.Fields = slices.Concat(s.Fields, revisions, busyFields(r.Comparison.Busy(), r.LacksQuiet()), []Field{
 		listField("Confidence", 2, format.Names(r.Certainty())),
 		wholeField("Not checked", 2, unjudged...),
 		listField("Changed", 1, longChecksum.ReplaceAllString(strings.Join(r.Comparison.Summary("").Settings, "; "), "$1")),
@@ -129,6 +137,7 @@ func Gate(w io.Writer, a *gate.Answer) error {
 	if a.Certainty != "" {
 		fmt.Fprintf(&b, "%s\n", result.Plain(format.Names(a.Certainty)))
 	}
+	writeList(&b, "Examples", a.Examples)
 	if rows := table.Gate(a); rows != nil {
 		fmt.Fprintf(&b, "\n%s\n", strings.Join(alignTable(rows), "\n"))
 	}

@@ -164,7 +164,7 @@ func (f Field) textLines(width int) int {
 // cutToLines shortens the field to a number of lines, and marks where.
 func (f Field) cutToLines(lines, width int) Field {
 	text := f.textLines(width)
-	if shown := lines - text; shown <= 0 {
+	if shown := lines - text; shown <= 0 || shown == 1 && text == 0 && len(f.Table) > 1 { // a count of rows says nothing alone
 		f.Table = nil
 	} else if shown < len(f.Table) {
 		f.Table = append(slices.Clone(f.Table[:shown-1]), "  … and "+result.CountText(int64(len(f.Table)-shown+1))+" more rows")

@@ -73,21 +73,9 @@ func (r *Repository) MergeBase(ctx context.Context, ref string) (string, error) 
 	return base, nil
 }
 
-// Trailer is the value of a trailer in a commit message.
-type Trailer struct{ Commit, Value string }
-
-// Trailers returns the non-empty trailers with a key in the commits of ref..HEAD, newest first.
-func (r *Repository) Trailers(ctx context.Context, ref, key string) (found []Trailer, err error) {
-	out, err := r.run(ctx, "log", "-z", "--no-show-signature", "--format=%H%n%(trailers:key="+key+",valueonly,unfold)", "--end-of-options", "HEAD", "^"+ref, "--")
-	for entry := range strings.SplitSeq(out, "\x00") {
-		commit, values, _ := strings.Cut(entry, "\n")
-		for line := range strings.Lines(values) {
-			if value := strings.TrimSpace(line); value != "" {
-				found = append(found, Trailer{commit, value})
-			}
-		}
-	}
-	return found, err
+// Head returns the current commit.
+func (r *Repository) Head(ctx context.Context) (string, error) {
+	return r.run(ctx, "rev-parse", "HEAD")
 }
 
 // Short abbreviates the id of a commit.

@@ -28,7 +28,7 @@ func TestMergeBase_andTrailersOfTheChange(t *testing.T) {
 	check := func(want string) {
 		t.Helper()
 		got, trailers := must.Get(r.MergeBase(t.Context(), "main"))(t), must.Get(r.Trailers(t.Context(), "main", "Spillway-Accept"))(t)
-		if got != want || !slices.Equal(trailers, []Trailer{{accepting, "two lines"}}) {
+		if got != want || !slices.Equal(trailers, []Trailer{{accepting, "in the text", false}, {accepting, "two lines", false}, {accepting, "Spillway-Accept:", true}}) {
 			t.Errorf("base %s, want %s; trailers %v", got, want, trailers)
 		}
 	}
@@ -117,5 +117,29 @@ func TestEdited_leavesOutTouchedFiles(t *testing.T) {
 	got := must.Get(r.Edited(t.Context(), base, func(path string) bool { return path != "other" }))(t)
 	if want := []string{"committed", "dir/uncommitted", "removed"}; !slices.Equal(got, want) {
 		t.Errorf("%q, want %q", got, want)
+	}
+}
+
+func TestTrailers_onAnyLine(t *testing.T) {
+	t.Parallel()
+	origin := gittest.New(t, t.TempDir(), nil)
+	r := &Repository{Root: string(origin)}
+	const line = "Spillway-Allow: parked by 5%; why"
+	for message, isRead := range map[string]bool{
+		line:                                true,
+		"Subject\n" + line + "\nCloses #12": true,
+		"Subject\r\n\r\n" + line + "\r\n":   true,
+		"Squashed:\n\ncommit 1\n\n    One\n\n    " + line + "\n    Closes #12\n\ncommit 2": true,
+		"Subject (#7)\n\n* " + line + "\n\n* Two":                                          true,
+		"Subject\n\n`" + line + "`":                                                        true,
+		"Subject\n\nSpillway-Allow: parked\n  by 5%; why":                                  true,
+		"Subject\n\nIt needs no " + line:                                                   false,
+		"Subject\n\nSpillway-Allow parked by 5%":                                           false,
+	} {
+		origin.Commit(t, message, nil)
+		found := must.Get(r.Trailers(t.Context(), "HEAD^", "Spillway-Allow"))(t)
+		if len(found) != 1 || found[0].Malformed == isRead || isRead && found[0].Value != "parked by 5%; why" {
+			t.Errorf("%q: %+v", message, found)
+		}
 	}
 }

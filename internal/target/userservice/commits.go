@@ -42,7 +42,7 @@ func (u *System) openCommits(ctx context.Context) {
 	var err error
 	u.commits, err = commits.Open(ctx, commits.Config{
 		Run: u.RunID, SetUpAt: u.setUpAt, Profile: p, Reader: reader, Keys: u.Files.BusinessKeys(p), OrderKeys: u.Files.OrderKeys(p),
-		Pairing: u.Pairing, JobLimit: u.JobLimit, AwaitTransactions: u.db.AwaitTransactions,
+		Pairing: u.Pairing, JobLimit: u.JobLimit, KeepsValues: u.KeepValues != nil, AwaitTransactions: u.db.AwaitTransactions,
 	})
 	if err != nil {
 		u.commitsUnread = "the service's commits cannot be read: " + err.Error()

@@ -43,6 +43,7 @@ func (u *System) tracesFollowUps() bool {
 
 // trace implements wiretap.Config.Trace. The proxy starts before the parts are assembled.
 func (u *System) trace(c *envelope.Content) wiretap.Origin {
+	u.values.Load().observe(c)
 	if f := u.followUps.Load(); f != nil {
 		return f.Trace(c)
 	}

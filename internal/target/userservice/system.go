@@ -76,6 +76,7 @@ type System struct {
 	recorder  *deliveries.Recorder
 	hold      time.Duration                     // the ack wait or the visibility timeout when the service was stopped, or 0
 	suspicion string                            // the code of the finding that no message was seen to take effect, or ""; set by the audit
+	values    atomic.Pointer[valueKeeper]       // nil unless a gate compares them
 	stoppedAt time.Duration                     // when the drain ended
 	overdue   map[int64]bool                    // see validate.Stored.Doubt
 	events    atomic.Pointer[completion.Events] // nil without service.done.event
@@ -144,6 +145,7 @@ func (u *System) Assemble(w target.Wiring) (target.Consumers, error) {
 	}
 	w.Add(&diagnoser{Recorder: u.recorder, system: u})
 	u.addFollowUps()
+	u.addValues()
 	u.addCommits()
 	if u.producer != nil {
 		u.addProducer()

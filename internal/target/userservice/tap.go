@@ -34,7 +34,10 @@ func (u *System) startTap(address *url.URL) error {
 		c.Vhost = strings.TrimPrefix(address.Path, "/")
 	}
 	if u.producer != nil {
-		c.Identify = u.producer.Identify
+		c.Identify = func(m *envelope.Content) (int64, wiretap.Origin) {
+			u.values.Load().observe(m)
+			return u.producer.Identify(m)
+		}
 	} else if u.tracesFollowUps() {
 		c.Trace = u.trace
 	}

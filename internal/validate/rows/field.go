@@ -166,7 +166,8 @@ func (t *table) divideGroups(f *field, eq equality) {
 			ids[s] = t.lastGroup
 		}
 		c.group = ids[s]
-		if f.part != layout && !eq.masksUUIDs && (len(c.label) == 0 || f.identifies && len(c.label) < maxLabel) {
+		isShown := len(c.label) > 0 && strings.HasPrefix(c.label[0], f.column+f.path+"=") // a key, and then the row that it refers to
+		if f.part != layout && !eq.masksUUIDs && !isShown && (len(c.label) == 0 || f.identifies && len(c.label) < maxLabel) {
 			c.label = append(c.label, f.column+f.path+"="+cellsText([]cell{c}))
 		}
 	}

@@ -39,6 +39,14 @@ func (r *Rules) Ignores(table, column string) bool {
 	return isListed(r.Ignore, Name(table, column)) || isListed(r.Ignore, table) && !r.Lists(table, column)
 }
 
+// IgnoresPath reports whether a path in a document, such as /lines/*/price, is ignored or lies within one that is.
+func (r *Rules) IgnoresPath(table, column, path string) bool {
+	if path == "" {
+		return r.Ignores(table, column)
+	}
+	return isListed(r.Ignore, Name(table, column)+path) || r.IgnoresPath(table, column, path[:strings.LastIndex(path, "/")])
+}
+
 // IgnoresTable reports whether all writes to a table are bookkeeping.
 func (r *Rules) IgnoresTable(table string) bool {
 	return isListed(r.Ignore, table) && !r.HasEffectIn(table)

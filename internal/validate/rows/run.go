@@ -9,7 +9,7 @@
 // it.
 //
 // Invariants: no value is reduced to a sum or a hash, and whatever is left out of a comparison is
-// named in its result. Only Difference.Lines has the values of rows.
+// named in its result. Only Difference.Lines and Loss.Example have the values of rows.
 package rows
 
 import (

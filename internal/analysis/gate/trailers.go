@@ -1,0 +1,120 @@
+package gate
+
+import (
+	"fmt"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+)
+
+// The keys of the commit trailers.
+const (
+	AcceptTrailer = "Spillway-Accept" // accepts every slowdown
+	AllowTrailer  = "Spillway-Allow"  // accepts one difference, up to a bound
+)
+
+// Trailer is the value of a commit trailer.
+type Trailer struct {
+	Value, Commit string
+	// Malformed means that Value is a whole line, which mentions a key but does not read "KEY: VALUE".
+	Malformed bool
+}
+
+func (t Trailer) String() string { return fmt.Sprintf("%s (commit %s)", t.Value, t.Commit) }
+
+func (t Trailer) withoutEffect(why string) string {
+	return fmt.Sprintf("%s: %s has no effect: %s", AllowTrailer, t, why)
+}
+
+// trailers are those of a change. The zero value accepts nothing.
+type trailers struct {
+	reasons    []string // of AcceptTrailer
+	allowances []allowance
+	unreadable []string // why each of the others has no effect
+}
+
+// allowance is a parsed AllowTrailer.
+type allowance struct {
+	Trailer
+
+	name       string  // see difference.label
+	bound      float64 // the largest change
+	isRelative bool    // bound is a share
+}
+
+// readTrailers takes the allowances newest first. Of several commits that name a difference, only the newest counts.
+func readTrailers(reasons []string, allowances []Trailer) trailers {
+	all := trailers{reasons: reasons}
+	for _, t := range allowances {
+		switch a, ok := parseAllowance(t); {
+		case t.Malformed:
+			all.unreadable = append(all.unreadable, t.String()+` has no effect: a trailer starts its line, and reads "KEY: VALUE"`)
+		case !ok:
+			all.unreadable = append(all.unreadable, t.withoutEffect(`it must read "NAME by BOUND; REASON" or "value NAME; REASON"`))
+		case !slices.ContainsFunc(all.allowances, func(newer allowance) bool { return newer.name == a.name && newer.Commit != a.Commit }):
+			all.allowances = append(all.allowances, a)
+		}
+	}
+	return all
+}
+
+// A reason may follow either form.
+var (
+	boundSyntax = regexp.MustCompile(`^(\S.*?)\s+by\s+\+?(\d+(?:\.\d+)?)\s*(%?)(?:\s*[;:]|,\s|\s*$)`)
+	valueSyntax = regexp.MustCompile(`^value\s+([^;]+?)\s*(?:;|$)`)
+)
+
+func parseAllowance(t Trailer) (allowance, bool) {
+	if match := valueSyntax.FindStringSubmatch(t.Value); match != nil {
+		return allowance{Trailer: t, name: valuePrefix + match[1], bound: 1, isRelative: true}, true
+	}
+	match := boundSyntax.FindStringSubmatch(t.Value)
+	if match == nil {
+		return allowance{}, false
+	}
+	bound, err := strconv.ParseFloat(match[2], 64)
+	a := allowance{Trailer: t, name: match[1], bound: bound, isRelative: match[3] != ""}
+	if a.isRelative {
+		a.bound /= 100
+	}
+	return a, err == nil
+}
+
+func (t *trailers) accept(d *difference) bool {
+	if d.harm == slowdown && d.evidence > unrepeated && len(t.reasons) > 0 {
+		return true
+	}
+	return t.allowanceFor(d).covers(d)
+}
+
+// allowanceFor returns the allowance that covers a difference, or else one that names it, or nil. A squashed commit
+// may have several.
+func (t *trailers) allowanceFor(d *difference) (found *allowance) {
+	for i := range t.allowances {
+		a := &t.allowances[i]
+		hasUnit := a.isRelative || d.isMeasured
+		if a.names(d.label) && hasUnit && !found.covers(d) {
+			found = a
+		}
+	}
+	return found
+}
+
+// names reports whether the allowance has a label. That of a document also has those of the paths within it.
+func (a *allowance) names(label string) bool {
+	isColumn := strings.HasPrefix(a.name, valuePrefix) && strings.Contains(a.name, ".")
+	return label == a.name || isColumn && strings.HasPrefix(label, a.name+"/")
+}
+
+// covers reports whether a difference is within the bound. The allowance may be nil.
+func (a *allowance) covers(d *difference) bool {
+	switch {
+	case a == nil:
+		return false
+	case a.isRelative:
+		return d.share <= a.bound
+	default:
+		return d.amount <= a.bound
+	}
+}

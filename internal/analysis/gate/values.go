@@ -1,0 +1,97 @@
+package gate
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"spillway/internal/result"
+	"spillway/internal/validate/values"
+)
+
+// This file has the differences in what the sides store and publish. Package values finds them.
+
+const (
+	checkValues    = "values"
+	checkNewValues = "new values"
+	valuePrefix    = "value " // starts the name of the check of a column or path
+)
+
+func (c *Check) isValue() bool { return strings.HasPrefix(c.Name, valuePrefix) }
+
+// valueProofs has the evidence that each proof gives, and what limits it.
+var valueProofs = map[values.Proof]struct {
+	evidence evidence
+	doubt    string
+}{
+	values.Suspected:  {suspected, ", which may be chance"},
+	values.Unrepeated: {unrepeated, ", which has not repeated in the same rows"},
+	values.Reordered:  {unrepeated, ", which the order of the commits may explain"},
+	values.Proven:     {proven, ""},
+}
+
+// valueChecks returns a check for each value that has changed, one for those that are new, and one that says what was
+// compared. found is nil if the gate compares no values.
+func valueChecks(found *values.Findings) (checks []Check) {
+	if found == nil {
+		return nil
+	}
+	for _, v := range found.Changed {
+		name := valuePrefix + v.Name
+		proof := valueProofs[v.Proof]
+		check := Check{Name: name, Reason: valueText(&v) + proof.doubt, Conclusive: v.Proof != values.Suspected, standsAlone: true}
+		check.difference = &difference{harm: behaviour, evidence: proof.evidence, label: name}
+		check.row = v.Example
+		check.problem.Fix = "if it may differ between any two builds, add " + v.Name + " to service.writes.ignore"
+		checks = append(checks, check)
+	}
+	if len(found.Added) > 0 {
+		checks = append(checks, Check{Name: checkNewValues, Reason: "new values: " + namesText(found.Added), difference: &difference{harm: harmless}, standsAlone: true})
+	}
+	all := Check{Name: checkValues, Status: Pass, Reason: "compared " + namesText(found.Compared), Conclusive: true}
+	if len(found.Compared) == 0 {
+		all = notChecked(checkValues, "no pair had rows or JSON events to compare")
+	}
+	if slices.Contains(found.Omitted, values.AllRows) {
+		all.Status = Unknown
+	}
+	if len(found.Omitted) > 0 {
+		all.Reason += "; left out " + namesText(found.Omitted)
+	}
+	return append(checks, all)
+}
+
+func valueText(v *values.Change) string {
+	unit := "row"
+	if v.InEvents {
+		unit = "event"
+	}
+	where := result.CountText(int64(v.Rows)) + " of " + result.Plural(v.Of, unit)
+	switch {
+	case v.IsWholeRow:
+		return fmt.Sprintf("%s differs by %s", v.Name, where)
+	case v.IsGone:
+		return fmt.Sprintf("%s is no longer set in %s", v.Name, where)
+	default:
+		return fmt.Sprintf("%s has changed in %s", v.Name, where)
+	}
+}
+
+func namesText(names []string) string {
+	const most = 30
+	if len(names) > most {
+		return fmt.Sprintf("%s and %d more", strings.Join(names[:most], ", "), len(names)-most)
+	}
+	return strings.Join(names, ", ")
+}
+
+// ChangedRows returns a row for each value that has failed the gate, unless an earlier command made its pairs. Rows
+// may hold private data, so they are only for the terminal.
+func (r *Report) ChangedRows() (lines []string) {
+	for _, c := range r.Checks {
+		if c.Status == Fail && c.row != "" {
+			lines = append(lines, c.row)
+		}
+	}
+	return lines
+}

@@ -1,0 +1,56 @@
+package attribution
+
+import (
+	"bytes"
+	"encoding/json"
+	"maps"
+	"slices"
+	"strconv"
+	"sync"
+
+	"spillway/internal/envelope"
+	"spillway/internal/validate/rows"
+	"spillway/internal/validate/writes"
+)
+
+// Bodies keeps the JSON bodies of a service's events as rows, for a gate. It is safe for concurrent use.
+type Bodies struct {
+	names *Names
+
+	mu     sync.Mutex // guards all below
+	events []rows.Change
+	bytes  int
+	unseen map[string]bool // the routes with an event that is no JSON, or that came after writes.MaxBytes
+}
+
+// NewBodies returns an empty list.
+func NewBodies(names *Names) *Bodies { return &Bodies{names: names, unseen: map[string]bool{}} }
+
+// Add keeps an event.
+func (b *Bodies) Add(c *envelope.Content) {
+	plain := *c
+	plain.Body, _ = Decompress(c.Body, MaxExpanded) // a part is no JSON
+	body := bytes.TrimSpace(bytes.TrimPrefix(plain.Body, []byte("\uFEFF")))
+	event := rows.Change{Table: RouteName(c.Exchange, c.RoutingKey), Owner: rows.Unowned}
+	event.New = rows.Row{{Column: "body", Text: b.names.neutralText(string(body))}}
+	if named, _ := b.names.FindEncoded(plain.Text()); len(named) == 1 {
+		event.Owner = named[0]
+		event.New = append(event.New, rows.Value{Column: "message", Text: strconv.FormatInt(named[0], 10), Names: true})
+	}
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	if json.Valid(body) && b.bytes <= writes.MaxBytes {
+		b.bytes += bytesOf(&event)
+		event.Commit = len(b.events)
+		b.events = append(b.events, event)
+	} else if len(b.unseen) < writes.MaxTables {
+		b.unseen[event.Table] = true
+	}
+}
+
+// Events returns the events so far, and the routes of which some are missing.
+func (b *Bodies) Events() (events []rows.Change, unseen []string) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	return slices.Clone(b.events), slices.Collect(maps.Keys(b.unseen))
+}

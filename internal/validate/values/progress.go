@@ -1,0 +1,102 @@
+package values
+
+import (
+	"slices"
+
+	"spillway/internal/validate/rows"
+)
+
+// progress is which messages have written what, and when, without the values.
+type progress struct {
+	writers map[string]map[int64]bool // by table; they include rows.Unowned
+	updated map[string]bool           // the tables in which a row was updated or deleted
+	commits map[int64][]int           // by message
+	order   []int64                   // the messages, by their first commit
+}
+
+func progressOf(run *rows.Run) *progress {
+	p := &progress{writers: map[string]map[int64]bool{}, updated: map[string]bool{}, commits: map[int64][]int{}}
+	for i := range run.Changes {
+		c := &run.Changes[i]
+		if p.writers[c.Table] == nil {
+			p.writers[c.Table] = map[int64]bool{}
+		}
+		p.writers[c.Table][c.Owner] = true
+		p.updated[c.Table] = p.updated[c.Table] || c.Old != nil
+		if c.Owner == rows.Unowned {
+			continue
+		}
+		commits := p.commits[c.Owner]
+		if commits == nil {
+			p.order = append(p.order, c.Owner)
+		}
+		if commits == nil || commits[len(commits)-1] != c.Commit {
+			p.commits[c.Owner] = append(commits, c.Commit)
+		}
+	}
+	return p
+}
+
+// isOfTimer reports whether only commits of no message update a table, although others name theirs.
+func (p *progress) isOfTimer(table string) bool {
+	return len(p.order) > 0 && p.updated[table] && len(p.writers[table]) == 1 && p.writers[table][rows.Unowned]
+}
+
+// unlike returns the messages that the runs have not applied alike: those that no longer write a table, those that
+// wrote none before, and those that a job had yet to finish.
+func (p *progress) unlike(base *progress) (messages []int64) {
+	for table, theirs := range base.writers {
+		ours := p.writers[table]
+		if ours == nil || ours[rows.Unowned] || theirs[rows.Unowned] {
+			continue
+		}
+		for message := range theirs {
+			if !ours[message] {
+				messages = append(messages, message)
+			}
+		}
+		for message := range ours {
+			if base.commits[message] == nil {
+				messages = append(messages, message)
+			}
+		}
+	}
+	return slices.Concat(messages, p.unfinished(base), base.unfinished(p))
+}
+
+// unfinished returns the last messages, if they have fewer later commits than in the other run, unlike earlier ones.
+func (p *progress) unfinished(other *progress) (last []int64) {
+	for _, message := range slices.Backward(p.order) {
+		switch theirs := len(other.commits[message]); {
+		case len(p.commits[message]) < theirs:
+			last = append(last, message)
+		case theirs > 1:
+			return last
+		}
+	}
+	return nil
+}
+
+// reorderedFrom returns the kept messages that have other predecessors than in the other run, or follow such a
+// message. It returns nil if the order is unknown.
+func (p *progress) reorderedFrom(other *progress, isKept func(message int64) bool) map[int64]bool {
+	isLeftOut := func(m int64) bool { return !isKept(m) || p.commits[m] == nil || other.commits[m] == nil }
+	ours := slices.DeleteFunc(slices.Clone(p.order), isLeftOut)
+	theirs := slices.DeleteFunc(slices.Clone(other.order), isLeftOut)
+	if len(ours) == 0 {
+		return nil
+	}
+	place := map[int64]int{}
+	for i, message := range theirs {
+		place[message] = i
+	}
+	reordered := map[int64]bool{}
+	furthest := 0
+	for i, message := range ours {
+		furthest = max(furthest, place[message])
+		if previous := max(0, i-1); furthest > i || theirs[i] != message || theirs[previous] != ours[previous] {
+			reordered[message] = true
+		}
+	}
+	return reordered
+}

@@ -1,0 +1,177 @@
+// Package values finds what a change of a service stores or publishes differently. A [Series] compares the runs of
+// each pair of a gate, which had the same messages. Package rows says which values are equal.
+//
+// Invariants: a change is proven only if three pairs with one seed have it in the same rows, the runs of the base
+// agree, and the order of the commits does not explain it. What was left out is named. Only Change.Example has
+// the values of a row, and it is not saved.
+package values
+
+import (
+	"cmp"
+	"maps"
+	"slices"
+	"strings"
+
+	"spillway/internal/validate/rows"
+)
+
+// Findings are what the pairs so far have shown.
+type Findings struct {
+	Compared []string `json:"compared"` // tables and routes
+	Omitted  []string `json:"omitted"`
+	Added    []string `json:"added"`
+	Changed  []Change `json:"changed"`
+}
+
+// Change is a column, a path or a set of rows that the change does not leave as the base does.
+type Change struct {
+	Name       string `json:"name"`
+	Proof      Proof  `json:"proof"`
+	Rows       int    `json:"rows"`
+	Of         int    `json:"of"`
+	IsWholeRow bool   `json:"whole_row"` // see rows.Field
+	IsGone     bool   `json:"gone"`
+	InEvents   bool   `json:"in_events"`
+	Example    string `json:"-"`
+}
+
+// Proof is how well a change is established.
+type Proof string
+
+// The proofs.
+const (
+	Unrepeated Proof = "unrepeated"
+	Reordered  Proof = "reordered" // it has repeated, but only where the sides committed in different orders
+	Suspected  Proof = "suspected" // a further pair with the same seed will tell
+	Proven     Proof = "proven"
+)
+
+func (p Proof) strength() int {
+	return slices.Index([]Proof{Unrepeated, Reordered, Suspected, Proven}, p)
+}
+
+// NeedsRepeat reports whether the next pair should have the seed of the last.
+func (f *Findings) NeedsRepeat() bool {
+	return slices.ContainsFunc(f.Changed, func(c Change) bool { return c.Proof == Suspected })
+}
+
+const (
+	pairsToProve = 3
+	// If so many rows keep their value although the base's runs differ in order, that order is not what decides it.
+	minRowsDespiteOrder = 5
+	// After so many suspicions of a field have proven nothing, a further one gets no repeat.
+	maxSuspicions = 2
+)
+
+// Series compares pairs. The zero value has had none. To resume one, set Findings.
+type Series struct {
+	Findings
+
+	seed       uint64
+	base       *Run // of the last pair
+	suspects   map[rows.Field]*suspect
+	varying    map[rows.Field]bool // between runs of the base
+	suspicions map[rows.Field]int
+}
+
+// suspect is a loss that every pair with the current seed has had. Its Rows are those that all of them have.
+type suspect struct {
+	loss
+	pairs int
+	// inOrder has the rows whose messages both sides of some pair committed at the same place. despiteOrder has those
+	// whose messages two runs of the base did not.
+	inOrder, despiteOrder map[string]bool
+}
+
+// Add compares a pair. successors has the new name of each table that the change renames.
+func (s *Series) Add(seed uint64, base, change *Run, successors map[string]string) {
+	if s.varying == nil {
+		s.varying = map[rows.Field]bool{}
+		s.suspicions = map[rows.Field]int{}
+	}
+	base = base.withNames(successors)
+	among := &comparison{}
+	if s.base != nil && seed == s.seed {
+		among = compare(base, s.base)
+		for _, l := range slices.Concat(among.losses, compare(s.base, base).losses) {
+			s.varying[l.Field] = true
+			s.Omitted = append(s.Omitted, l.Name)
+		}
+	} else {
+		s.suspects = map[rows.Field]*suspect{}
+	}
+	s.seed = seed
+	s.base = base
+	pair := compare(change, base)
+	s.Compared = union(s.Compared, pair.compared)
+	s.Added = union(s.Added, pair.added)
+	s.Omitted = union(s.Omitted, pair.omitted)
+	s.judgeLosses(pair, among)
+}
+
+func (s *Series) judgeLosses(pair, among *comparison) {
+	s.Changed = slices.DeleteFunc(slices.Clone(s.Changed), func(c Change) bool { return c.Proof == Suspected })
+	lostRows := map[rows.Field]map[string][]int64{}
+	for _, l := range pair.losses {
+		lostRows[l.Field] = l.Rows
+		if s.suspects[l.Field] == nil && s.suspicions[l.Field] < maxSuspicions {
+			s.suspicions[l.Field]++
+			s.suspects[l.Field] = &suspect{loss: l, inOrder: map[string]bool{}, despiteOrder: map[string]bool{}}
+		}
+	}
+	maps.DeleteFunc(s.suspects, func(f rows.Field, _ *suspect) bool { return s.varying[f] })
+	for field, x := range s.suspects {
+		proof := x.addPair(lostRows[field], pair, among)
+		s.Changed = append(s.Changed, Change{plainName(x.Name), proof, x.Count, x.Of, x.IsWholeRow, x.IsGone, x.inEvents, x.Example})
+		if proof != Suspected {
+			delete(s.suspects, field)
+		}
+	}
+	slices.SortStableFunc(s.Changed, func(a, b Change) int {
+		return cmp.Or(strings.Compare(a.Name, b.Name), b.Proof.strength()-a.Proof.strength(), b.Rows-a.Rows)
+	})
+	s.Changed = slices.CompactFunc(s.Changed, func(a, b Change) bool { return a.Name == b.Name })
+}
+
+// addPair adds the rows in which a further pair differs.
+func (x *suspect) addPair(lost map[string][]int64, pair, among *comparison) Proof {
+	x.pairs++
+	inOrder := 0
+	despiteOrder := 0
+	for id, writers := range x.Rows {
+		if _, repeats := lost[id]; !repeats {
+			delete(x.Rows, id)
+			continue
+		}
+		if x.inOrder[id] = x.inOrder[id] || !pair.isReordered(writers); x.inOrder[id] {
+			inOrder++
+		}
+		if x.despiteOrder[id] = x.despiteOrder[id] || among.isReordered(writers); x.despiteOrder[id] {
+			despiteOrder++
+		}
+	}
+	switch {
+	case len(x.Rows) == 0:
+		return Unrepeated
+	case x.pairs < pairsToProve:
+		return Suspected
+	case x.IsGone, inOrder > 0, despiteOrder >= minRowsDespiteOrder:
+		return Proven
+	default:
+		return Reordered
+	}
+}
+
+func union(a, b []string) []string {
+	return slices.Compact(slices.Sorted(slices.Values(slices.Concat(a, b))))
+}
+
+// plainName returns a name that fits into a commit trailer.
+func plainName(name string) string {
+	return strings.TrimSpace(strings.Map(func(r rune) rune {
+		if r == ';' || r < ' ' {
+			return '?'
+		}
+		return r
+	}, name))
+}

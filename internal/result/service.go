@@ -92,7 +92,7 @@ type Commits struct {
 	Schema []TableSchema `json:"schema,omitempty"`
 }
 
-// TableSchema is a table of a service. It has its columns only if the run has changed it.
+// TableSchema is a table of a service.
 type TableSchema struct {
 	Name    string   `json:"name"`
 	Columns []string `json:"columns,omitempty"`

@@ -19,7 +19,7 @@ func (c *Check) isSlowdown() bool {
 		return isSpeed(c.Name) || costPaths.MatchString(c.Name)
 	}
 	t, err := profile.ParseThreshold(c.Name)
-	return err == nil && isSpeed(t.Path)
+	return c.Name == checkCapacity || err == nil && isSpeed(t.Path)
 }
 
 // isSpeed reports whether a metric is a time, a rate or a service's cost. The rate of parked
@@ -41,7 +41,7 @@ var (
 
 // canAccept reports whether the gate failed for slowdowns alone.
 func (r *Report) canAccept() bool {
-	return r.Status == Fail && !slices.ContainsFunc(r.Checks, func(c Check) bool { return c.Status == Fail && c.difference.harm != slowdown })
+	return r.Status == Fail && !slices.ContainsFunc(r.Checks, func(c Check) bool { return c.Status == Fail && !c.isSlowdown() })
 }
 
 // acceptedText describes the accepted outcomes or, if there are none, the first accepted slowdown.
@@ -62,7 +62,7 @@ func (r *Report) acceptedText() string {
 
 func (r *Report) acceptedOutcomes() (reasons []string) {
 	for _, c := range r.Checks {
-		if c.Status == Accepted && c.difference.harm == behaviour {
+		if c.Status == Accepted && !c.isSlowdown() {
 			reasons = append(reasons, c.Reason)
 		}
 	}

@@ -29,7 +29,9 @@ func (g Gate) compareCapacity(ctx context.Context, c *compare.Comparison) ([]Che
 		return []Check{notChecked(checkCapacity, "--metric chooses what is judged")}, nil
 	}
 	loop := compare.Loop{Pairs: capacityPairs}
+	var lastSide string
 	loop.Run = func(ctx context.Context, step compare.Step) (*result.Result, error) {
+		lastSide = step.Side
 		return g.Drain(ctx, step, backlogFor(c.A.Runs))
 	}
 	loop.CanStop = func(a, b compare.Side) bool {
@@ -37,6 +39,10 @@ func (g Gate) compareCapacity(ctx context.Context, c *compare.Comparison) ([]Che
 	}
 	a, b, err := loop.Go(ctx)
 	switch {
+	case errors.Is(err, ErrNoBacklog) && lastSide == compare.B: // the baseline runs first
+		check := Check{Name: checkCapacity, Reason: "unlike in the base, " + errors.Unwrap(err).Error(), Conclusive: true}
+		check.difference = &difference{harm: slowdown, evidence: suspected, label: checkCapacity, share: 1}
+		return []Check{check}, nil
 	case errors.Is(err, ErrNoBacklog):
 		return []Check{notChecked(checkCapacity, errors.Unwrap(err).Error())}, nil
 	case err != nil:
@@ -46,7 +52,7 @@ func (g Gate) compareCapacity(ctx context.Context, c *compare.Comparison) ([]Che
 	}
 }
 
-// backlogFor returns what one handler of the baseline finishes in 3 s. It keeps that between 4 and 20 s of the load,
+// backlogFor returns what one handler of the baseline finishes in a second. It keeps that between 4 and 60 s of the load,
 // whose rate both sides sustain.
 func backlogFor(baseline []*result.Result) int64 {
 	const fewest, usual, most = 100, 400, 20_000
@@ -54,11 +60,11 @@ func backlogFor(baseline []*result.Result) int64 {
 		return usual
 	}
 	rate, _, _ := baseline[0].Lookup(pathGoodput)
-	n := max(usual, 4*rate)
+	n := max(min(usual, 20*rate), 4*rate)
 	if latency, _, _ := baseline[0].Lookup(pathLowLatency); latency > 0 {
-		n = max(n, 3/latency)
+		n = max(n, 1/latency)
 	}
-	return int64(max(fewest, min(n, 20*rate, most)))
+	return int64(max(fewest, min(n, 60*rate, most)))
 }
 
 // backlogChecks judges the rates, and a guarantee that only the candidate breaks under a backlog.

@@ -33,6 +33,7 @@ func TestCapacity(t *testing.T) {
 		"far beyond that":       {thrice(-300), thrice(-50), gate.Gate{}, gate.Fail, "capacity by 88%"},
 		"a disturbed base":      {[]float64{-150}, []float64{150}, gate.Gate{}, gate.Pass, "capacity not checked"},
 		"no backlog":            {nil, nil, gate.Gate{}, gate.Pass, "capacity not checked"},
+		"none for the change":   {[]float64{300}, nil, gate.Gate{}, gate.Undecided, "capacity by 100%"},
 		"a trailer":             {thrice(300), thrice(150), allows("capacity by 60%"), gate.Pass, "accepted slowdown"},
 		"beyond it":             {thrice(300), thrice(100), allows("capacity by 60%"), gate.Fail, "more than the trailer's"},
 		"the other trailer":     {thrice(300), thrice(100), gate.Gate{AcceptFor: []string{"why"}}, gate.Pass, "accepted slowdown"},
@@ -41,7 +42,7 @@ func TestCapacity(t *testing.T) {
 		rates := map[string][]float64{compare.A: row.was, compare.B: row.now}
 		runs := 0
 		row.g.Drain = func(_ context.Context, step compare.Step, _ int64) (*result.Result, error) {
-			if row.was == nil {
+			if rates[step.Side] == nil {
 				return nil, fmt.Errorf("%w for a producer", gate.ErrNoBacklog)
 			}
 			runs++
@@ -56,7 +57,7 @@ func TestCapacity(t *testing.T) {
 		}
 		r := must.Get(gated(t, row.g, nil))(t)
 		r.Base = "main"
-		if text := fmt.Sprint(r.Headline(), printedTrailers(r)); r.Status != row.status || runs != 2*len(row.was) || !strings.Contains(text, row.says) {
+		if text := fmt.Sprint(r.Headline(), printedTrailers(r)); r.Status != row.status || runs != len(row.was)+len(row.now) || !strings.Contains(text, row.says) {
 			t.Errorf("%s, after %d runs: %s", name, runs, text)
 		}
 	}

@@ -20,6 +20,7 @@ type outcomeSamples struct {
 	name                string
 	listed              bool   // a side's profile lists the table as an effect
 	successor           string // the new name of a renamed table
+	isDropped           bool   // see joinRenamed
 	baseline, candidate []sample
 }
 

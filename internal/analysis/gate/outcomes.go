@@ -93,7 +93,7 @@ func (s *outcomeSamples) findChange(c *compare.Comparison, all []*outcomeSamples
 		o.how = stillListed
 	case s.successor != "":
 		o.how = renamed
-	case s.isDroppedFrom(c.AllB) && !s.listed:
+	case s.isDropped && !s.listed:
 		o.how = dropped
 	case s.withSidesSwapped().isOnlyInBaseline():
 		o.how = added

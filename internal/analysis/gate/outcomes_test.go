@@ -169,6 +169,9 @@ func TestOutcomes(t *testing.T) {
 		"renames a route":         {base, base.unless(always, inbox, invoices, "effect", "event shop/invoiced"), nil, gate.Fail, 2, "no longer publish to shop/billed at all"},
 		"stops publishing":        {base, base.unless(always, inbox, invoices, "effect"), nil, gate.Fail, 2, "no longer publish to shop/billed at all"},
 		"leaves a table empty":    {base, base.unless(always, invoices, "effect", billed), keepsInbox, gate.Fail, 2, "no longer write inbox at all"},
+		"renames it too": {base, base.unless(always, invoices, "effect", billed), func(r *result.Result) {
+			r.Commits().Schema = append(r.Commits().Schema, result.TableSchema{Name: "seen", Columns: []string{"a", "b", "c", "id", "inbox"}})
+		}, gate.Fail, 2, "no longer write inbox at all"},
 		"drops a listed table":    {base, base.unless(always, inbox, "effect", billed), listsBills, gate.Fail, 2, "no longer write invoices at all"},
 		"ignores another table":   {base, base.unless(always, "effect", billed), ignoresInbox, gate.Fail, 2, "no longer write invoices at all"},
 		"ignores them and others": {ignoresSome, base.unless(everyTwentieth, "vanished").unless(func(m message) bool { return m.seq == 3 }, "vanished"), nil, gate.Fail, 2, "without a trace"},

@@ -2,6 +2,8 @@ package gate
 
 import (
 	"cmp"
+	"maps"
+	"math"
 	"slices"
 
 	"spillway/internal/result"
@@ -9,42 +11,57 @@ import (
 
 // This file finds the tables that a change has dropped or renamed.
 
-// schemaOf returns a table in the schema of a side, or the zero value. Only the runs of --base have a schema.
-func schemaOf(runs []*result.Result, table string) (found result.TableSchema) {
+// schemaOf returns the columns of each table of a side. Only the runs of --base have them.
+func schemaOf(runs []*result.Result) map[string][]string {
+	tables := map[string][]string{}
 	for _, r := range runs {
 		for _, t := range cmp.Or(r.Commits(), &result.Commits{}).Schema {
-			if t.Name == table && found.Columns == nil {
-				found = t
-			}
+			tables[t.Name] = t.Columns
 		}
 	}
-	return found
+	return tables
 }
 
-// isDroppedFrom reports whether the outcome is a table that the candidate neither writes nor is known to have.
-func (s *outcomeSamples) isDroppedFrom(candidate []*result.Result) bool {
-	return s.kind == result.OutcomeTable && s.isGone() && schemaOf(candidate, s.name).Name == ""
+// isMissingFrom reports whether the outcome is a table that the candidate neither writes nor is known to have.
+func (s *outcomeSamples) isMissingFrom(schema map[string][]string) bool {
+	_, exists := schema[s.name]
+	return s.kind == result.OutcomeTable && s.isGone() && !exists
 }
 
-// joinRenamed gives each dropped table the new one as its successor that has most of its columns, and at least half
-// of all. A listed table that is the only one to replace another needs none. The successor gets its baseline.
+// likeness compares the columns of a table with those of a new one. From minLikeness on, that is its successor.
+func likeness(was, now []string) float64 {
+	if keepsAll := len(was) > 0 && !slices.ContainsFunc(was, func(column string) bool { return !slices.Contains(now, column) }); keepsAll {
+		return minLikeness + sharedShare(was, now)
+	}
+	return sharedShare(was, now)
+}
+
+const minLikeness = 0.5
+
+// joinRenamed finds the successor of each missing table, which gets its baseline. A listed table that is the only one
+// to replace another needs no likeness. A table is dropped only if no new one is like it, written or not.
 func joinRenamed(all []*outcomeSamples, allA, allB []*result.Result) {
-	gone := slices.DeleteFunc(slices.Clone(all), func(s *outcomeSamples) bool { return !s.isDroppedFrom(allB) })
-	fresh := slices.DeleteFunc(slices.Clone(all), func(s *outcomeSamples) bool { return !s.withSidesSwapped().isDroppedFrom(allA) })
+	was := schemaOf(allA)
+	now := schemaOf(allB)
+	gone := slices.DeleteFunc(slices.Clone(all), func(s *outcomeSamples) bool { return !s.isMissingFrom(now) })
+	fresh := slices.DeleteFunc(slices.Clone(all), func(s *outcomeSamples) bool { return !s.withSidesSwapped().isMissingFrom(was) })
 	replacesOne := countListed(gone) == 1 && countListed(fresh) == 1
 	for _, old := range gone {
-		likeness := func(s *outcomeSamples) float64 {
+		score := func(s *outcomeSamples) float64 {
 			if replacesOne && old.listed && s.listed {
-				return 1
+				return math.Inf(1)
 			}
-			return sharedShare(schemaOf(allA, old.name).Columns, schemaOf(allB, s.name).Columns)
+			return likeness(was[old.name], now[s.name])
 		}
-		slices.SortStableFunc(fresh, func(a, b *outcomeSamples) int { return cmp.Compare(likeness(b), likeness(a)) })
-		if len(fresh) > 0 && likeness(fresh[0]) >= 0.5 {
+		slices.SortStableFunc(fresh, func(a, b *outcomeSamples) int { return cmp.Compare(score(b), score(a)) })
+		if len(fresh) > 0 && score(fresh[0]) >= minLikeness {
 			old.successor = fresh[0].name
 			fresh[0].baseline = old.baseline
 			fresh = fresh[1:]
 		}
+		old.isDropped = !slices.ContainsFunc(slices.Collect(maps.Keys(now)), func(name string) bool {
+			return was[name] == nil && likeness(was[old.name], now[name]) >= minLikeness
+		})
 	}
 }
 

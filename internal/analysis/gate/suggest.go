@@ -59,7 +59,7 @@ func (c *Check) suggestedBound() (bound float64, relative bool) {
 	switch {
 	case c.outcome != nil:
 		return c.outcome.shareBound(outcomeMargin), true
-	case c.Row == nil: // the capacity
+	case c.Name == checkCapacity:
 		return c.difference.share + timeMargin*(1-c.difference.share), true
 	}
 	isCount := strings.HasPrefix(c.Name, "work.") && !strings.Contains(c.Name, "seconds") || c.Name == pathDeliveries

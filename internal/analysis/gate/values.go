@@ -2,7 +2,6 @@ package gate
 
 import (
 	"fmt"
-	"slices"
 	"strings"
 
 	"spillway/internal/result"
@@ -52,7 +51,7 @@ func valueChecks(found *values.Findings) (checks []Check) {
 	if len(found.Compared) == 0 {
 		all = notChecked(checkValues, "no pair had rows or JSON events to compare")
 	}
-	if slices.Contains(found.Omitted, values.AllRows) {
+	if found.IsIncomplete() {
 		all.Status = Unknown
 	}
 	if len(found.Omitted) > 0 {

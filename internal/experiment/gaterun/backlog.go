@@ -17,7 +17,7 @@ import (
 	"spillway/internal/target/process"
 )
 
-// maxDrain is how long the largest backlog takes at the rate of the load.
+// maxDrain is the duration of the load. What is left then gets drain.timeout.
 const maxDrain = 20 * time.Second
 
 // backlogs makes the runs that measure the capacity of each side.

@@ -47,7 +47,7 @@ func (k *keptValues) comparePair(baseline, candidate *result.Result, successors 
 // redacted returns the findings without secrets. The name of a path has the keys of a document.
 func (k *keptValues) redacted() values.Findings {
 	found := k.series.Findings
-	for _, names := range []*[]string{&found.Compared, &found.Omitted, &found.Added} {
+	for _, names := range []*[]string{&found.Compared, &found.Omitted, &found.Entangled, &found.Added} {
 		*names = slices.Clone(*names)
 		for i, name := range *names {
 			(*names)[i] = k.redact(name)

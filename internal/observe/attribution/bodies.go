@@ -20,7 +20,7 @@ type Bodies struct {
 	mu     sync.Mutex // guards all below
 	events []rows.Change
 	bytes  int
-	unseen map[string]bool // the routes with an event that is no JSON, or that came after writes.MaxBytes
+	unseen map[string]bool // see Omit
 }
 
 // NewBodies returns an empty list.
@@ -32,23 +32,42 @@ func (b *Bodies) Add(c *envelope.Content) {
 	plain.Body, _ = Decompress(c.Body, MaxExpanded) // a part is no JSON
 	body := bytes.TrimSpace(bytes.TrimPrefix(plain.Body, []byte("\uFEFF")))
 	event := rows.Change{Table: RouteName(c.Exchange, c.RoutingKey), Owner: rows.Unowned}
-	event.New = rows.Row{{Column: "body", Text: b.names.neutralText(string(body))}}
+	event.New = rows.Row{}
+	if json.Valid(body) {
+		event.New = rows.Row{{Column: "body", Text: b.names.neutralText(string(body))}}
+	} else {
+		b.Omit(rows.Name(event.Table, "body"))
+	}
 	if named, _ := b.names.FindEncoded(plain.Text()); len(named) == 1 {
 		event.Owner = named[0]
 		event.New = append(event.New, rows.Value{Column: "message", Text: strconv.FormatInt(named[0], 10), Names: true})
 	}
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	if json.Valid(body) && b.bytes <= writes.MaxBytes {
-		b.bytes += bytesOf(&event)
-		event.Commit = len(b.events)
-		b.events = append(b.events, event)
-	} else if len(b.unseen) < writes.MaxTables {
-		b.unseen[event.Table] = true
+	if !b.keep(event) {
+		b.Omit(event.Table)
 	}
 }
 
-// Events returns the events so far, and the routes of which some are missing.
+func (b *Bodies) keep(event rows.Change) (hasRoom bool) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	if b.bytes += bytesOf(&event); b.bytes > writes.MaxBytes {
+		return false
+	}
+	event.Commit = len(b.events)
+	b.events = append(b.events, event)
+	return true
+}
+
+// Omit names a route of which some events are not kept, or a body that is no JSON.
+func (b *Bodies) Omit(name string) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	if len(b.unseen) < writes.MaxTables {
+		b.unseen[name] = true
+	}
+}
+
+// Events returns the events so far, and what was omitted.
 func (b *Bodies) Events() (events []rows.Change, unseen []string) {
 	b.mu.Lock()
 	defer b.mu.Unlock()

@@ -309,13 +309,6 @@ func (o *Observer) readRest(ctx context.Context) (err error) {
 	if err := o.reader.Sync(ctx); err != nil || o.kept == nil {
 		return err
 	}
-	o.mu.Lock()
-	defer o.mu.Unlock()
-	tables, err := decoding.Schema(ctx, o.cfg.Reader.Pool, o.log.Tables())
-	if err != nil {
-		return fmt.Errorf("read the keys of the tables: %w", err)
-	}
-	o.kept.Describe(tables)
 	return o.readSchema(ctx)
 }
 

@@ -13,16 +13,23 @@ import (
 
 // This file has what a gate needs to compare the tables of two builds.
 
-func (o *Observer) readSchema(ctx context.Context) error {
-	if !o.cfg.KeepsValues {
-		return nil
+// readSchema describes the tables that were written or, for a gate, all.
+func (o *Observer) readSchema(ctx context.Context) (err error) {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	names := o.log.Tables()
+	if o.cfg.KeepsValues {
+		if names, err = decoding.Tables(ctx, o.cfg.Reader.Pool); err != nil {
+			return fmt.Errorf("list the tables: %w", err)
+		}
 	}
-	names, err := decoding.Tables(ctx, o.cfg.Reader.Pool)
+	tables, err := decoding.Schema(ctx, o.cfg.Reader.Pool, names)
 	if err != nil {
-		return fmt.Errorf("list the tables: %w", err)
+		return fmt.Errorf("read the keys of the tables: %w", err)
 	}
-	for _, name := range names {
-		o.schema = append(o.schema, result.TableSchema{Name: name, Columns: slices.Sorted(maps.Keys(o.kept.Tables[name].Columns))})
+	o.kept.Describe(tables)
+	for i := 0; i < len(names) && o.cfg.KeepsValues; i++ {
+		o.schema = append(o.schema, result.TableSchema{Name: names[i], Columns: slices.Sorted(maps.Keys(tables[names[i]].Columns))})
 	}
 	return nil
 }

@@ -55,7 +55,10 @@ func GateScreen(r *gate.Report, columns int) Screen {
 		listField("Covered", 3, r.Covered()...),
 		listField("Base", 2, r.Base),
 	}
-	outcomes := []Field{listField("Outcomes", 3, r.OutcomeNotes()...)}
+	var outcomes []Field
+	if notes := r.OutcomeNotes(); len(notes) > 0 {
+		outcomes = []Field{listField("Outcomes", 3, notes...)}
+	}
 	if r.HasDefect() || r.MayBeUnsafe() { // behaviour comes first
 		s.Fields = slices.Concat(fields, outcomes, metrics)
 	} else {

@@ -33,7 +33,11 @@ func (u *System) addValues() {
 
 // observe keeps a message on the wire if it is an event. The keeper may be nil.
 func (k *valueKeeper) observe(c *envelope.Content) {
-	if k != nil && c.Published && !k.isExempt(c.Exchange, c.RoutingKey) {
+	switch {
+	case k == nil || !c.Published:
+	case k.isExempt(c.Exchange, c.RoutingKey):
+		k.bodies.Omit(attribution.RouteName(c.Exchange, c.RoutingKey))
+	default:
 		k.bodies.Add(c)
 	}
 }
@@ -50,7 +54,7 @@ func (k *valueKeeper) Report(o *lifecycle.Outcome, _ *result.Result, _ *validate
 		run.Events = rows.Run{Start: time.Now().Add(-u.wiring.Clock.Now()), End: time.Now()}
 		run.Events.Changes, run.Unseen = k.bodies.Events()
 	} else {
-		run.Unseen = []string{"all events"}
+		run.Unseen = []string{values.AllEvents}
 	}
 	if u.Profile.ReadsCommits() {
 		u.commits.AddRows(run)

@@ -14,17 +14,19 @@ import (
 // Loss is a column, a path or a set of rows that got does not have as want does.
 type Loss struct {
 	Field
-	Rows    map[string][]int64 // the messages that wrote each such row, by a text that identifies it in every run
-	Count   int                // of those rows
-	Of      int                // the rows that want has in the table
-	Example string             // shows the values of one row
+	Rows         map[string][]int64 // the messages that wrote each such row, by a text that identifies it in every run
+	Count        int                // of those rows
+	Of           int                // the rows that want has in the table
+	Column       string
+	IsEverywhere bool   // no row of got has the field
+	Example      string // shows the values of one row
 }
 
 // Field identifies what a Loss is about.
 type Field struct {
 	Name       string // as table.column/path
 	IsWholeRow bool   // Name is the table
-	IsGone     bool   // no row of got has it
+	IsGone     bool   // the rows have no value there
 	part       part
 }
 
@@ -50,6 +52,9 @@ func CompareBuilds(name string, got, want *State, ignores func(column, path stri
 		c.inGot[t.nameOf(f)] = c.inGot[t.nameOf(f)] || len(gotTexts) > 0
 		c.inWant[t.nameOf(f)] = c.inWant[t.nameOf(f)] || len(wantTexts) > 0
 	}
+	_, wanted := t.itemsBySide()
+	c.wantRows = len(wanted)
+	c.groups = t.itemsByGroup()
 	c.compareFields(ignores)
 	c.findMissingRows()
 	return &c.TableChanges
@@ -59,7 +64,9 @@ type buildComparison struct {
 	*table
 	TableChanges
 	inGot, inWant map[string]bool // whether a side has a value, by the name of a column or path
-	deletedOf     map[int64]bool  // the messages that inserted a row which want has deleted
+	groups        map[int][]*item // the same as itemsByGroup
+	wantRows      int
+	deletedOf     map[int64]bool // the messages that inserted a row which want has deleted
 }
 
 func (t *table) nameOf(f *field) string { return Name(t.name, f.column) + f.path }
@@ -70,6 +77,7 @@ func (c *buildComparison) compareFields(ignores func(column, path string) bool) 
 	var others []*field
 	for _, f := range c.fields {
 		_, isSerial := serial[f.fieldID]
+		c.pruneLayout(f)
 		switch name := c.nameOf(f); {
 		case !c.inWant[name]:
 			c.Added = append(c.Added, name)
@@ -77,17 +85,41 @@ func (c *buildComparison) compareFields(ignores func(column, path string) bool) 
 			c.Omitted = append(c.Omitted, name)
 		case f.part == content && c.refersToSurrogate(f): // the row that it refers to is compared instead
 		case c.buildEquality(f).isExact() && c.findLoss(f, true).Count == 0:
-			c.divideGroups(f, c.buildEquality(f))
+			c.divideBy(f)
 		default:
 			others = append(others, f)
 		}
 	}
 	for _, f := range others {
-		// A path that only some rows of want lack is new in those. A column that was null has changed.
-		if loss := c.findLoss(f, f.path == "" && f.part == content); loss.Count > 0 && !c.isExplained(f) {
-			c.Losses = append(c.Losses, loss)
-		}
+		c.addLosses(f)
 	}
+}
+
+// divideBy divides the groups, unless the rows that have a field are matched already.
+func (c *buildComparison) divideBy(f *field) {
+	if slices.ContainsFunc(f.cells, func(x cell) bool { return len(c.groups[x.group]) > 2 || len(x.label) == 0 }) {
+		c.divideGroups(f, c.buildEquality(f))
+		c.groups = c.itemsByGroup()
+	}
+}
+
+// addLosses adds the rows with another value, and apart from them those without any, which count even if the
+// values vary. A path that only some rows of want lack is new in those, but a column that was null has changed.
+func (c *buildComparison) addLosses(f *field) {
+	changed := c.findLoss(f, f.path == "" && f.part == content)
+	if changed.Count == 0 || c.isExplained(f) {
+		return
+	}
+	presence := &field{fieldID: f.fieldID}
+	for _, x := range f.cells {
+		presence.cells = append(presence.cells, cell{x.item, []atom{{}}})
+	}
+	if gone := c.findLoss(presence, false); gone.Count > 0 && f.part != layout {
+		gone.IsGone = true
+		gone.Example = changed.Example
+		c.Losses = append(c.Losses, gone)
+	}
+	c.Losses = append(c.Losses, changed)
 }
 
 func (c *buildComparison) isSurrogateKey(f *field) bool {
@@ -100,35 +132,31 @@ func (c *buildComparison) refersToSurrogate(f *field) bool {
 }
 
 // isExplained reports whether a field differs only because of another: the layout of a list because of its items,
-// and the parent of a row because of its key or its schema.
+// the parent of a row because of its key, and an empty object because it has got members.
 func (c *buildComparison) isExplained(f *field) bool {
 	if f.part == parent {
 		key := c.byID[fieldID{column: f.column}]
 		return key != nil && !key.hasUUID() && !c.refersToSurrogate(key)
 	}
 	isWithin := func(name string) bool { return strings.HasPrefix(name+"/", c.nameOf(f)+"/") }
-	isLost := slices.ContainsFunc(c.Losses, func(l Loss) bool { return isWithin(l.Name) })
-	return f.part == layout && (isLost || slices.ContainsFunc(c.Added, isWithin) || slices.ContainsFunc(c.Omitted, isWithin))
-}
-
-// buildEquality allows for times and UUIDs without a run that shows them to vary.
-func (t *table) buildEquality(f *field) equality {
-	eq := t.usualEquality(f)
-	if scale := t.epochScale(f); f.part == content && scale != 0 && !f.namesMessage && !maps.Equal(f.distinctTexts()) {
-		return equality{unitsPerSecond: scale}
+	if f.part == layout {
+		return slices.ContainsFunc(c.Losses, func(l Loss) bool { return isWithin(l.Name) })
 	}
-	eq.masksUUIDs = f.hasUUID()
-	return eq
+	return f.allAtoms(func(a atom) bool { return a.text == "{}" }) && slices.ContainsFunc(c.Added, isWithin)
 }
 
 // findLoss finds the rows of want whose value no row of got in their group has, beyond the rows that got lacks
 // altogether. nullCounts means that the absence of a value is one too.
 func (c *buildComparison) findLoss(f *field, nullCounts bool) Loss {
-	loss := c.newLoss(Field{Name: c.nameOf(f), IsGone: !c.inGot[c.nameOf(f)], part: f.part})
+	loss := c.newLoss(Field{Name: c.nameOf(f), part: f.part})
+	loss.Column = f.column
+	loss.IsEverywhere = !c.inGot[loss.Name]
 	eq := c.buildEquality(f)
 	atoms := map[*item][]atom{}
+	groups := map[int]bool{}
 	for _, cell := range f.cells {
 		atoms[cell.item] = cell.atoms
+		groups[cell.group] = true
 	}
 	cellsOf := func(items []*item) (cells []cell) {
 		for _, it := range items {
@@ -138,9 +166,8 @@ func (c *buildComparison) findLoss(f *field, nullCounts bool) Loss {
 		}
 		return cells
 	}
-	groups := c.itemsByGroup()
 	for _, id := range slices.Sorted(maps.Keys(groups)) {
-		got, want := sidesOf(groups[id])
+		got, want := sidesOf(c.groups[id])
 		lost, spare := c.unmatchedCells(cellsOf(want), cellsOf(got), eq)
 		for _, cell := range lost[min(len(lost), max(0, len(want)-len(got))):] {
 			if loss.add(cell.item); loss.Count == 1 {
@@ -150,48 +177,6 @@ func (c *buildComparison) findLoss(f *field, nullCounts bool) Loss {
 		}
 	}
 	return loss
-}
-
-// unmatchedCells returns the cells of each side that have no equal one on the other.
-func (t *table) unmatchedCells(want, got []cell, eq equality) (lost, spare []cell) {
-	type sortable struct {
-		cell
-		text  string
-		value float64
-	}
-	compare := func(a, b sortable) int { return cmp.Or(strings.Compare(a.text, b.text), cmp.Compare(a.value, b.value)) }
-	sorted := func(cells []cell) (all []sortable) {
-		for _, c := range cells {
-			s := sortable{cell: c, text: strconv.Itoa(len(c.atoms)) + " "}
-			if eq.isExact() {
-				s.text += t.canonicalText(c, eq)
-			} else if len(c.atoms) > 0 {
-				s.value = pointsOf([]cell{c}, eq)[0].value
-			}
-			all = append(all, s)
-		}
-		slices.SortStableFunc(all, compare)
-		return all
-	}
-	others := sorted(got)
-	for _, w := range sorted(want) {
-		isEqual := func(g sortable) bool {
-			return g.text == w.text && (eq.isExact() || t.sidesAgree(&mismatch{got: []cell{g.cell}, want: []cell{w.cell}}, eq))
-		}
-		for len(others) > 0 && compare(others[0], w) < 0 && !isEqual(others[0]) {
-			spare = append(spare, others[0].cell)
-			others = others[1:]
-		}
-		if len(others) > 0 && isEqual(others[0]) {
-			others = others[1:]
-		} else {
-			lost = append(lost, w.cell)
-		}
-	}
-	for _, g := range others {
-		spare = append(spare, g.cell)
-	}
-	return lost, spare
 }
 
 // findMissingRows compares the number of rows in each group. It leaves out those of no message, as of a timer.
@@ -210,6 +195,12 @@ func (c *buildComparison) findMissingRows() {
 				loss.add(it)
 				loss.Example = cmp.Or(loss.Example, c.labelOf(it)+": "+rowsText(len(got))+", base "+rowsText(len(want)))
 			}
+		}
+	}
+	for _, it := range c.items {
+		if c.emptied && it.isGot && !it.isSeeded() && it.after != nil && len(it.writers()) > 0 {
+			loss.add(it)
+			loss.Example = cmp.Or(loss.Example, c.labelOf(it)+": left, base deleted")
 		}
 	}
 	if loss.Of = max(loss.Of, loss.Count); loss.Count > 0 {
@@ -231,8 +222,7 @@ func (c *buildComparison) wasDeleted(it *item) bool {
 }
 
 func (c *buildComparison) newLoss(f Field) Loss {
-	_, want := c.itemsBySide()
-	return Loss{Field: f, Rows: map[string][]int64{}, Of: len(want)}
+	return Loss{Field: f, Rows: map[string][]int64{}, Of: c.wantRows}
 }
 
 func (l *Loss) add(it *item) {

@@ -118,7 +118,8 @@ func (s *splitter) addArray(path, key string, items []any, depth int) {
 // isMapKey reports whether a name in a JSON object is the key of a map, such as an id, and not the
 // name of a member. All keys share one path, since each would otherwise make a field of its own.
 func isMapKey(name string) bool {
-	return strings.ContainsAny(name, "0123456789") && !memberName.MatchString(name)
+	isData := strings.LastIndexAny(name, "@ /") > 0 // such as an address
+	return isData || strings.ContainsAny(name, "0123456789") && !memberName.MatchString(name)
 }
 
 var memberName = regexp.MustCompile(`^[A-Za-z_]+\d[A-Za-z_]*$`) // such as line2 or utf8Name

@@ -191,7 +191,7 @@ func parentLabel(r *row, key parentKey, s *State) string {
 			parts = append(parts, v.Column+"="+layoutText(v.Text))
 		}
 	}
-	if parts == nil {
+	if slices.Sort(parts); parts == nil {
 		parts = []string{"message " + strconv.FormatInt(first.Owner, 10)}
 	}
 	return key.table + "[" + strings.Join(parts, ", ") + "]"

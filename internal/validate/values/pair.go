@@ -18,8 +18,11 @@ type Run struct {
 	Unseen  []string // the tables and routes whose values are not all there
 }
 
-// AllRows is the entry of Run.Unseen for commits that were not read, or were too large to keep.
-const AllRows = "all rows"
+// The entries of Run.Unseen for commits that were not read or were too large, and for a run without the wire observer.
+const (
+	AllRows   = "all rows"
+	AllEvents = "all events"
+)
 
 // withNames returns the run as if its tables had other names.
 func (r *Run) withNames(successors map[string]string) *Run {
@@ -53,11 +56,13 @@ type comparison struct {
 
 	losses                   []loss
 	compared, added, omitted []string
+	entangled                []string       // the tables that are omitted with the orders that only one side applied
 	reordered                map[int64]bool // the messages before which the runs committed different ones
 }
 
 type loss struct {
 	rows.Loss
+	table    string
 	inEvents bool
 }
 
@@ -66,58 +71,118 @@ const omittedOrders = "the orders that only one side applied"
 
 func compare(got, want *Run) *comparison {
 	c := &comparison{got: got, want: want, omitted: slices.Concat(got.Unseen, want.Unseen)}
-	// A new foreign key or index must not change how the rows of one side are matched.
-	stored := got.Rows
-	stored.Tables = want.Rows.Tables
-	c.compareTables(&stored, &want.Rows, false)
-	c.compareTables(&got.Events, &want.Events, true)
+	if !slices.Contains(c.omitted, AllRows) {
+		c.compareTables(c.inSchemaOfWant(), &want.Rows, false)
+	}
+	if !slices.Contains(c.omitted, AllEvents) {
+		c.compareTables(&got.Events, &want.Events, true)
+	}
 	return c
+}
+
+// inSchemaOfWant returns the rows of got without its new columns and keys, which must not change how rows are matched.
+func (c *comparison) inSchemaOfWant() *rows.Run {
+	run := c.got.Rows
+	run.Tables = c.want.Rows.Tables
+	run.Changes = slices.Clone(run.Changes)
+	added := map[string]bool{}
+	for i := range run.Changes {
+		change := &run.Changes[i]
+		columns := run.Tables[change.Table].Columns
+		isNew := func(v rows.Value) bool {
+			if _, known := columns[v.Column]; known || columns == nil {
+				return false
+			}
+			added[rows.Name(change.Table, v.Column)] = true
+			return true
+		}
+		change.Old = slices.DeleteFunc(slices.Clone(change.Old), isNew)
+		change.New = slices.DeleteFunc(slices.Clone(change.New), isNew)
+	}
+	c.added = slices.AppendSeq(c.added, maps.Keys(added))
+	return &run
+}
+
+// without returns a test for the messages whose order has none of the given ones.
+func (c *comparison) without(messages []int64) (isKept func(message int64) bool) {
+	leftOut := map[int64]bool{}
+	for _, message := range messages {
+		leftOut[c.want.orderOf(message)] = true
+	}
+	if len(leftOut) > 0 {
+		c.omitted = append(c.omitted, omittedOrders)
+	}
+	return func(message int64) bool { return !leftOut[c.want.orderOf(message)] }
 }
 
 func (c *comparison) compareTables(got, want *rows.Run, inEvents bool) {
 	ours := progressOf(got)
 	theirs := progressOf(want)
-	leftOut := map[int64]bool{}
-	for _, message := range ours.unlike(theirs) {
-		leftOut[c.want.orderOf(message)] = true
-		c.omitted = append(c.omitted, omittedOrders)
-	}
-	isKept := func(message int64) bool { return !leftOut[c.want.orderOf(message)] }
+	unlike := ours.unlike(theirs)
 	if c.reordered == nil { // the events tell the order only if no commit does
-		c.reordered = ours.reorderedFrom(theirs, isKept)
+		c.reordered = ours.reorderedFrom(theirs, c.without(unlike))
 	}
-	gotState := got.State().Only(isKept)
-	wantState := want.State().Only(isKept)
+	gotState := got.State()
+	wantState := want.State()
 	for table := range theirs.writers {
-		if ours.writers[table] == nil { // that is an outcome too
-			continue
-		}
-		hasUnowned := gotState.HasUnowned(table) || wantState.HasUnowned(table)
-		isMixed := gotState.Mixed[table] || wantState.Mixed[table] || len(leftOut) > 0 && hasUnowned
-		if isMixed || theirs.isOfTimer(table) || !c.compareTable(table, gotState, wantState, inEvents) {
+		leftOut := slices.Concat(unlike, ours.lostWriters(theirs, table))
+		switch {
+		case c.isExempt(table), theirs.isOfTimer(table):
 			c.omitted = append(c.omitted, table)
+		case ours.writers[table] == nil:
+			c.noteUnwritten(table, theirs, inEvents)
+		case len(leftOut) == 0:
+			c.compareTable(table, gotState, wantState, inEvents)
+		default:
+			isKept := c.without(leftOut)
+			c.compareRest(table, gotState.Only(isKept), wantState.Only(isKept), inEvents)
 		}
 	}
 }
 
-// compareTable reports whether the table could be compared.
-func (c *comparison) compareTable(table string, got, want *rows.State, inEvents bool) bool {
-	if slices.Contains(c.got.Unseen, table) || slices.Contains(c.want.Unseen, table) || !slices.Contains(want.Tables(), table) {
-		return false
+func (c *comparison) isExempt(table string) bool {
+	return slices.Contains(c.got.Unseen, table) || slices.Contains(c.want.Unseen, table) || c.got.Rules.IgnoresTable(table)
+}
+
+// noteUnwritten adds the loss of a route, or of a table that is still there, if it names no message. Any other is
+// an outcome.
+func (c *comparison) noteUnwritten(table string, theirs *progress, inEvents bool) {
+	if _, exists := c.got.Rows.Tables[table]; theirs.namesNone(table) && (exists || inEvents) {
+		all := rows.Loss{Field: rows.Field{Name: table, IsWholeRow: true}, Rows: map[string][]int64{"": nil}, IsEverywhere: true}
+		all.Count = theirs.changes[table]
+		all.Of = all.Count
+		c.losses = append(c.losses, loss{all, table, inEvents})
 	}
+}
+
+// compareRest compares a table without some orders, if their writes can be told from the others.
+func (c *comparison) compareRest(table string, got, want *rows.State, inEvents bool) {
+	if got.Mixed[table] || want.Mixed[table] || got.HasUnowned(table) || want.HasUnowned(table) || !slices.Contains(want.Tables(), table) {
+		c.entangled = append(c.entangled, table)
+		return
+	}
+	c.compareTable(table, got, want, inEvents)
+}
+
+func (c *comparison) compareTable(table string, got, want *rows.State, inEvents bool) {
 	found := rows.CompareBuilds(table, got, want, func(column, path string) bool {
 		return c.got.Rules.IgnoresPath(table, column, path) || c.want.Rules.IgnoresPath(table, column, path)
 	})
 	if found == nil {
-		return false
+		c.omitted = append(c.omitted, table)
+		return
 	}
 	c.compared = append(c.compared, table)
 	c.added = append(c.added, found.Added...)
 	c.omitted = append(c.omitted, found.Omitted...)
 	for _, l := range found.Losses {
-		c.losses = append(c.losses, loss{l, inEvents})
+		c.losses = append(c.losses, loss{l, table, inEvents})
 	}
-	return true
+}
+
+// isSum reports whether each message adds the same to a column in both runs, whatever it finds there.
+func (c *comparison) isSum(l *loss) bool {
+	return c.got != nil && c.got.Rows.AddsAmounts(&c.want.Rows, l.table, l.Column)
 }
 
 // isReordered reports whether the order of the commits may have decided a row with these writers. If they are

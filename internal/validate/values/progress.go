@@ -10,18 +10,20 @@ import (
 type progress struct {
 	writers map[string]map[int64]bool // by table; they include rows.Unowned
 	updated map[string]bool           // the tables in which a row was updated or deleted
+	changes map[string]int            // by table
 	commits map[int64][]int           // by message
 	order   []int64                   // the messages, by their first commit
 }
 
 func progressOf(run *rows.Run) *progress {
-	p := &progress{writers: map[string]map[int64]bool{}, updated: map[string]bool{}, commits: map[int64][]int{}}
+	p := &progress{writers: map[string]map[int64]bool{}, updated: map[string]bool{}, changes: map[string]int{}, commits: map[int64][]int{}}
 	for i := range run.Changes {
 		c := &run.Changes[i]
 		if p.writers[c.Table] == nil {
 			p.writers[c.Table] = map[int64]bool{}
 		}
 		p.writers[c.Table][c.Owner] = true
+		p.changes[c.Table]++
 		p.updated[c.Table] = p.updated[c.Table] || c.Old != nil
 		if c.Owner == rows.Unowned {
 			continue
@@ -39,28 +41,34 @@ func progressOf(run *rows.Run) *progress {
 
 // isOfTimer reports whether only commits of no message update a table, although others name theirs.
 func (p *progress) isOfTimer(table string) bool {
-	return len(p.order) > 0 && p.updated[table] && len(p.writers[table]) == 1 && p.writers[table][rows.Unowned]
+	return len(p.order) > 0 && p.updated[table] && p.namesNone(table)
 }
 
-// unlike returns the messages that the runs have not applied alike: those that no longer write a table, those that
-// wrote none before, and those that a job had yet to finish.
-func (p *progress) unlike(base *progress) (messages []int64) {
-	for table, theirs := range base.writers {
-		ours := p.writers[table]
-		if ours == nil || ours[rows.Unowned] || theirs[rows.Unowned] {
-			continue
-		}
-		for message := range theirs {
-			if !ours[message] {
-				messages = append(messages, message)
-			}
-		}
-		for message := range ours {
-			if base.commits[message] == nil {
-				messages = append(messages, message)
-			}
+func (p *progress) namesNone(table string) bool {
+	return len(p.writers[table]) == 1 && p.writers[table][rows.Unowned]
+}
+
+// lostWriters returns the messages that write a table only in the other run, if all its writers are known.
+func (p *progress) lostWriters(other *progress, table string) (messages []int64) {
+	ours := p.writers[table]
+	theirs := other.writers[table]
+	if ours == nil || ours[rows.Unowned] || theirs[rows.Unowned] {
+		return nil
+	}
+	for message := range theirs {
+		if !ours[message] {
+			messages = append(messages, message)
 		}
 	}
+	return messages
+}
+
+// unlike returns the messages that only one run has applied, and those that a job had yet to finish.
+func (p *progress) unlike(base *progress) (messages []int64) {
+	for table := range base.writers {
+		messages = slices.Concat(messages, p.lostWriters(base, table), base.lostWriters(p, table))
+	}
+	messages = slices.DeleteFunc(messages, func(m int64) bool { return p.commits[m] != nil && base.commits[m] != nil })
 	return slices.Concat(messages, p.unfinished(base), base.unfinished(p))
 }
 

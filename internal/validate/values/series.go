@@ -17,10 +17,11 @@ import (
 
 // Findings are what the pairs so far have shown.
 type Findings struct {
-	Compared []string `json:"compared"` // tables and routes
-	Omitted  []string `json:"omitted"`
-	Added    []string `json:"added"`
-	Changed  []Change `json:"changed"`
+	Compared  []string `json:"compared"` // tables and routes
+	Omitted   []string `json:"omitted"`
+	Entangled []string `json:"entangled"` // the tables that some pair left out with the orders that only one side applied
+	Added     []string `json:"added"`
+	Changed   []Change `json:"changed"`
 }
 
 // Change is a column, a path or a set of rows that the change does not leave as the base does.
@@ -33,6 +34,14 @@ type Change struct {
 	IsGone     bool   `json:"gone"`
 	InEvents   bool   `json:"in_events"`
 	Example    string `json:"-"`
+}
+
+// weight ranks the changes with one name: by their rows, and then a missing value before another one.
+func (c *Change) weight() int {
+	if c.IsGone {
+		return 2*c.Rows + 1
+	}
+	return 2 * c.Rows
 }
 
 // Proof is how well a change is established.
@@ -53,6 +62,11 @@ func (p Proof) strength() int {
 // NeedsRepeat reports whether the next pair should have the seed of the last.
 func (f *Findings) NeedsRepeat() bool {
 	return slices.ContainsFunc(f.Changed, func(c Change) bool { return c.Proof == Suspected })
+}
+
+// IsIncomplete reports whether the rows, or those of a table that messages write, could not be compared.
+func (f *Findings) IsIncomplete() bool {
+	return slices.Contains(f.Omitted, AllRows) || slices.ContainsFunc(f.Entangled, func(table string) bool { return !slices.Contains(f.Compared, table) })
 }
 
 const (
@@ -105,7 +119,8 @@ func (s *Series) Add(seed uint64, base, change *Run, successors map[string]strin
 	pair := compare(change, base)
 	s.Compared = union(s.Compared, pair.compared)
 	s.Added = union(s.Added, pair.added)
-	s.Omitted = union(s.Omitted, pair.omitted)
+	s.Entangled = union(s.Entangled, pair.entangled)
+	s.Omitted = union(s.Omitted, slices.Concat(pair.omitted, pair.entangled))
 	s.judgeLosses(pair, among)
 }
 
@@ -121,14 +136,17 @@ func (s *Series) judgeLosses(pair, among *comparison) {
 	}
 	maps.DeleteFunc(s.suspects, func(f rows.Field, _ *suspect) bool { return s.varying[f] })
 	for field, x := range s.suspects {
-		proof := x.addPair(lostRows[field], pair, among)
+		proof := Suspected
+		if !slices.Contains(pair.entangled, x.table) { // otherwise the pair says nothing
+			proof = x.addPair(lostRows[field], pair, among)
+		}
 		s.Changed = append(s.Changed, Change{plainName(x.Name), proof, x.Count, x.Of, x.IsWholeRow, x.IsGone, x.inEvents, x.Example})
 		if proof != Suspected {
 			delete(s.suspects, field)
 		}
 	}
 	slices.SortStableFunc(s.Changed, func(a, b Change) int {
-		return cmp.Or(strings.Compare(a.Name, b.Name), b.Proof.strength()-a.Proof.strength(), b.Rows-a.Rows)
+		return cmp.Or(strings.Compare(a.Name, b.Name), b.Proof.strength()-a.Proof.strength(), b.weight()-a.weight())
 	})
 	s.Changed = slices.CompactFunc(s.Changed, func(a, b Change) bool { return a.Name == b.Name })
 }
@@ -155,7 +173,7 @@ func (x *suspect) addPair(lost map[string][]int64, pair, among *comparison) Proo
 		return Unrepeated
 	case x.pairs < pairsToProve:
 		return Suspected
-	case x.IsGone, inOrder > 0, despiteOrder >= minRowsDespiteOrder:
+	case x.IsEverywhere, inOrder > 0, despiteOrder >= minRowsDespiteOrder, among.isSum(&x.loss):
 		return Proven
 	default:
 		return Reordered

@@ -1,0 +1,108 @@
+package rows
+
+import (
+	"cmp"
+	"encoding/json"
+	"maps"
+	"slices"
+	"strconv"
+	"strings"
+)
+
+// This file says which values of two builds are equal.
+
+// buildEquality allows for times and UUIDs without a run that shows them to vary.
+func (t *table) buildEquality(f *field) equality {
+	eq := t.usualEquality(f)
+	if scale := t.epochScale(f); f.part == content && scale != 0 && !f.namesMessage && !maps.Equal(f.distinctTexts()) {
+		return equality{unitsPerSecond: scale}
+	}
+	eq.masksUUIDs = f.hasUUID()
+	return eq
+}
+
+// unmatchedCells returns the cells of each side that have no equal one on the other.
+func (t *table) unmatchedCells(want, got []cell, eq equality) (lost, spare []cell) {
+	type sortable struct {
+		cell
+		text  string
+		value float64
+	}
+	compare := func(a, b sortable) int { return cmp.Or(strings.Compare(a.text, b.text), cmp.Compare(a.value, b.value)) }
+	sorted := func(cells []cell) (all []sortable) {
+		for _, c := range cells {
+			s := sortable{cell: c, text: strconv.Itoa(len(c.atoms)) + " "}
+			if eq.isExact() {
+				s.text += t.canonicalText(c, eq)
+			} else if len(c.atoms) > 0 {
+				s.value = pointsOf([]cell{c}, eq)[0].value
+			}
+			all = append(all, s)
+		}
+		slices.SortStableFunc(all, compare)
+		return all
+	}
+	others := sorted(got)
+	for _, w := range sorted(want) {
+		isEqual := func(g sortable) bool {
+			return g.text == w.text && (eq.isExact() || t.sidesAgree(&mismatch{got: []cell{g.cell}, want: []cell{w.cell}}, eq))
+		}
+		for len(others) > 0 && compare(others[0], w) < 0 && !isEqual(others[0]) {
+			spare = append(spare, others[0].cell)
+			others = others[1:]
+		}
+		if len(others) > 0 && isEqual(others[0]) {
+			others = others[1:]
+		} else {
+			lost = append(lost, w.cell)
+		}
+	}
+	for _, g := range others {
+		spare = append(spare, g.cell)
+	}
+	return lost, spare
+}
+
+// pruneLayout removes the new and the ignored paths from the items of a list, so that the rest is still compared.
+func (c *buildComparison) pruneLayout(f *field) {
+	if f.part != layout {
+		return
+	}
+	leftOut := slices.Concat(c.Added, c.Omitted)
+	for _, x := range f.cells {
+		for i, a := range x.atoms {
+			x.atoms[i].text = encodeJSON(withoutPaths(a.text, c.nameOf(f), leftOut))
+		}
+	}
+}
+
+// withoutPaths returns the value at a path without some paths within it, or nil if nothing is left.
+func withoutPaths(value any, path string, leftOut []string) any {
+	switch v := value.(type) {
+	case string:
+		if document, ok := parseDocument(v); ok {
+			return withoutPaths(document, path, leftOut)
+		}
+	case []any:
+		for i := range v {
+			v[i] = withoutPaths(v[i], path+"/*", leftOut)
+		}
+	case map[string]any:
+		for name, member := range v {
+			step := name
+			if isMapKey(name) {
+				step = "*"
+			}
+			v[name] = withoutPaths(member, path+"/"+step, leftOut)
+		}
+		if maps.DeleteFunc(v, func(_ string, member any) bool { return member == nil }); len(v) == 0 {
+			return nil
+		}
+	case json.Number:
+		value, _ = plainNumber(v.String())
+	}
+	if slices.Contains(leftOut, path) {
+		return nil
+	}
+	return value
+}

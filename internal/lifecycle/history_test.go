@@ -33,11 +33,11 @@ func TestHistory(t *testing.T) {
 func TestHistory_levelRate(t *testing.T) {
 	t.Parallel()
 	h := NewHistory()
-	for i := range time.Duration(100) { // one instance works alone for the first 10 s
-		h.Done(0, i*100*time.Millisecond)
+	for i := range 100 { // one instance works alone for the first 10 s
+		h.Done(0, time.Duration(100*i)*time.Millisecond)
 	}
-	for i := range time.Duration(200) {
-		h.Done(0, 10*time.Second+i*10*time.Millisecond)
+	for i := range 200 {
+		h.Done(0, 10*time.Second+time.Duration(10*i)*time.Millisecond)
 	}
 	h.Done(0, time.Minute) // after a retry
 	if got := h.LevelRate(10*time.Second, time.Minute, true); got == nil || *got < 99 || *got > 101 {

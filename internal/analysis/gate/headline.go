@@ -32,12 +32,8 @@ func (r *Report) Verdict() (word, outcome string) {
 		return "UNDECIDED", "OK to merge with --undecided pass"
 	case r.Status == Undecided:
 		return "UNDECIDED", "rerun with more pairs, longer runs or a quieter machine"
-	case r.Status == Pass && len(r.acceptedOutcomes()) > 0:
-		return "PASS", "OK to merge, with an accepted outcome"
-	case r.Status == Pass && len(r.AcceptedFor) > 0:
-		return "PASS", "OK to merge, with an accepted slowdown"
 	case r.Status == Pass:
-		return "PASS", "OK to merge"
+		return "PASS", "OK to merge" + r.acceptedClause()
 	case r.Status == Fail && WorstFirst(r.Checks)[0].isValue(): // the gate cannot know which value is right
 		return "FAIL", "changed values"
 	case r.Status == Fail:
@@ -48,6 +44,17 @@ func (r *Report) Verdict() (word, outcome string) {
 		return "INVALID", "cannot be judged"
 	default:
 		return noVerdict, ""
+	}
+}
+
+func (r *Report) acceptedClause() string {
+	switch {
+	case len(r.acceptedOutcomes()) > 0:
+		return ", with an accepted outcome"
+	case len(r.AcceptedFor) > 0:
+		return ", with an accepted slowdown"
+	default:
+		return ""
 	}
 }
 

@@ -111,6 +111,10 @@ func (r *Report) NotJudged() (out []string) {
 			out = append(slices.DeleteFunc(out, func(name string) bool { return name == c.Name }), c.Name+" ("+c.Reason+")")
 		}
 	}
+	return append(out, r.metricsNotJudged()...)
+}
+
+func (r *Report) metricsNotJudged() (out []string) {
 	var unmeasured []string
 	var open []Check
 	for _, c := range r.Checks {

@@ -162,7 +162,7 @@ func (j *Judgement) judgeMessage(seq int64, counted []*source, truth *account.Tr
 		if s.hasSecondEffect(seq, c) {
 			j.markRepeated(s, seq, c, truth)
 		}
-		if !bad && (s.needsNone(seq) || j.noteSkipped(s, seq, truth)) {
+		if !bad && j.mayHaveNone(s, seq, truth) {
 			continue
 		}
 		if c.Effects == 0 {
@@ -183,8 +183,12 @@ func (j *Judgement) judgeMessage(seq int64, counted []*source, truth *account.Tr
 // needsNone reports whether a message is of a type without effects in the source.
 func (s *source) needsNone(seq int64) bool { return s.isExempt(seq) && s.expect(seq).Effects == 0 }
 
-// noteSkipped reports whether the service may have skipped a message on purpose, since it came late.
-func (j *Judgement) noteSkipped(s *source, seq int64, truth *account.Truth) bool {
+// mayHaveNone reports whether a message needs no effect in a source, or came late and may have been skipped on purpose.
+// It notes the latter.
+func (j *Judgement) mayHaveNone(s *source, seq int64, truth *account.Truth) bool {
+	if s.needsNone(seq) {
+		return true
+	}
 	c := s.Count(seq)
 	if !j.maySkip(seq) || !isFinished(truth, seq) || truth.Job.Unfinished[seq] || s.PerMessage > 0 || c.Effects > 0 || c.KeyTaken {
 		return false

@@ -32,7 +32,7 @@ func progressOf(run *rows.Run) *progress {
 		if commits == nil {
 			p.order = append(p.order, c.Owner)
 		}
-		if commits == nil || commits[len(commits)-1] != c.Commit {
+		if len(commits) == 0 || commits[len(commits)-1] != c.Commit {
 			p.commits[c.Owner] = append(commits, c.Commit)
 		}
 	}

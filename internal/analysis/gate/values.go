@@ -55,7 +55,7 @@ func valueChecks(found *values.Findings) (checks []Check) {
 		all.Status = Unknown
 	}
 	if len(found.Omitted) > 0 {
-		all.Reason += "; left out " + namesText(found.Omitted)
+		all.Reason = "left out " + namesText(found.Omitted) + "; " + all.Reason // a full screen cuts the end
 	}
 	return append(checks, all)
 }

@@ -150,7 +150,7 @@ func TestGateBase_refuses(t *testing.T) {
 		{set("service.command=[" + outside + "/link]"), 2, "start of the working tree"},
 		{set("service.build=[cp, build, "+outside+"/shared]", "service.command=["+outside+"/shared]"), 2, "shared for both sides"},
 		{set("service.command=[" + must.Get(exampleBinary())(t) + "]"), 2, "read no file of its checkout"},
-		{[]string{"load/new.yaml"}, 2, "it has no load/new.yaml"},
+		{[]string{"load/new.yaml"}, 5, "the base has no profile, so both sides use that of the change"}, // one pair is too few
 	} {
 		try := c
 		try.args, try.env = slices.Concat(c.args, row.args, []string{"--pairs", "1"}), slices.Concat(c.env, []string{"DB_PASSWORD=correct-horse"})
@@ -210,7 +210,7 @@ func TestGateBase_failsForAChangedValueUntilItIsAccepted(t *testing.T) {
 			t.Errorf("a file has a row:\n%s", files)
 		}
 	}
-	repository.Commit(t, "accept it\nSpillway-Allow: value reservations.unit; nobody reads it\nCloses #12", nil)
+	repository.Git(t, "commit", "--allow-empty", "--message", "accept it\nSpillway-Allow: value reservations.unit; nobody reads it\nCloses #12")
 	end := spillway(t, c) // noise may leave its times undecided
 	var answer gate.Answer
 	must.Do(t, json.Unmarshal([]byte(read("out/answer.json")), &answer))

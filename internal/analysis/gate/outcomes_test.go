@@ -406,3 +406,57 @@ func TestAllow_aLaterLoopStillFails(t *testing.T) {
 		t.Errorf("with a loop: %s", r.Headline())
 	}
 }
+
+func TestAllow_skippedMessagesExplainOnlyTheGoodput(t *testing.T) {
+	t.Parallel()
+	skips := handler(bills).unless(func(m message) bool { return m.seq%2 == 0 }, "vanished")
+	for commits, want := range map[float64]int{1: 0, 1.8: 1} {
+		r := gatedHandlers(t, 1, bills, skips, func(r *result.Result) {
+			*r.Rates.Applied /= 2
+			r.Work.CommitsPerMessage = &commits
+		}, "vanished by 50%")
+		if slowdowns := slices.DeleteFunc(r.Checks, func(c gate.Check) bool { return c.Row == nil || c.Status != gate.Accepted }); len(slowdowns) != want {
+			t.Errorf("with %v commits, %d slowdowns need a trailer, want %d", commits, len(slowdowns), want)
+		}
+	}
+}
+
+func TestAllow_anyTrailerOfASquashedCommitCounts(t *testing.T) {
+	t.Parallel()
+	g := gate.Gate{Allowances: []gate.Trailer{{Value: "work.commits_per_message by 0.7"}, {Value: "work.commits_per_message by 1.5"}}}
+	r := must.Get(gated(t, g, func(s compare.Step, r *result.Result) error {
+		if s.Side == compare.B {
+			r.Work.CommitsPerMessage = new(2.0)
+		}
+		return nil
+	}))(t)
+	if r.Status != gate.Pass {
+		t.Error(r.Headline())
+	}
+}
+
+func TestOutcomes_vanishingFailsIfTheEffectsAreUnknown(t *testing.T) {
+	t.Parallel()
+	r := gatedHandlers(t, 1, handler(bills).unless(everyTwentieth, inbox), handler(bills).unless(everyTwentieth, "vanished"), func(r *result.Result) {
+		r.Service.Outcomes = slices.DeleteFunc(r.Service.Outcomes, func(o result.Outcome) bool { return o.Kind == result.OutcomeEffect })
+	})
+	if r.Status != gate.Fail {
+		t.Error(r.Headline())
+	}
+}
+
+func TestOutcomes_needFivePairsWithAFault(t *testing.T) {
+	t.Parallel()
+	source := rand.New(rand.NewPCG(4, 4))
+	var sides [2]compare.Side
+	for pairs := 1; pairs <= 5; pairs++ {
+		for i, h := range []handler{bills, handler(bills).unless(byChance(0.2), "parked")} {
+			r := handled(h, fmt.Sprint(pairs, i), uint64(pairs), source)
+			r.Faults = []result.Fault{{}}
+			sides[i].Runs = append(sides[i].Runs, r)
+		}
+		if r := must.Get(gate.Gate{Policy: gate.Default()}.Judge(sides[0], sides[1], true))(t); r.HasDefect() != (pairs == 5) {
+			t.Errorf("after %d pairs: %s", pairs, r.Headline())
+		}
+	}
+}

@@ -82,3 +82,22 @@ func TestValues_withoutProof(t *testing.T) {
 		t.Error(r.Headline())
 	}
 }
+
+func TestValues_anEarlyFailureWaitsForThem(t *testing.T) {
+	t.Parallel()
+	proofs := []values.Proof{values.Suspected, values.Suspected, values.Proven}
+	g := gate.Gate{CompareValues: func(_, _ *result.Result, _ map[string]string) (values.Findings, error) {
+		found := values.Findings{Changed: []values.Change{{Name: "scans.depot", Proof: proofs[0]}}}
+		proofs = proofs[1:]
+		return found, nil
+	}}
+	r := must.Get(gated(t, g, func(s compare.Step, r *result.Result) error {
+		if s.Side == compare.B {
+			r.Work.CommitsPerMessage = new(2.0)
+		}
+		return nil
+	}))(t)
+	if r.Base = "main"; len(printedTrailers(r)) != 2 {
+		t.Errorf("the trailers are %q, want those of the cost and the value", printedTrailers(r))
+	}
+}

@@ -328,7 +328,7 @@ func TestSummary(t *testing.T) {
 		`{"observed":"outside",` + others + `,"incomplete":"","connections":null,"consumers":null,"publishes":null}`: play(t, false, ""),
 		`{"observed":"wire",` + others + `,"incomplete":"TLS","connections":null,"consumers":null,"publishes":null}`: play(t, true, "consume deliver blind"),
 		`{"observed":"wire",` + others + `,"incomplete":"","connections":0,"consumers":[{"queue":"orders","prefetch":2,"auto_ack":false,"deliveries":4,"acked":1,` +
-			`"requeued":1,"rejected":1,"released":1}],"publishes":[{"exchange":"","routing_key":"retry","published":1,"confirmed":null,"nacked":null,"returned":null}]}`: play(
+			`"requeued":1,"rejected":1,"released":1}],"publishes":[{"exchange":"","routing_key":"retry","published":1,"confirmed":null,"nacked":null,"returned":null}],"channel_errors":0}`: play(
 			t, true, "consume deliver requeue redeliver release redeliver publish ack deliver reject"),
 	} {
 		if got := string(must.Get(json.Marshal(r.Summary()))(t)); got != want {

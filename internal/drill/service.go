@@ -60,7 +60,7 @@ func Essential(p *profile.Profile) []string {
 	case p.SendsRequests():
 		return []string{trial.FailedCommit, trial.Deadlock, "broker-unreachable", "crash-before-publish", "lost-confirm"}
 	case p.Service.UsesDatabase():
-		return []string{trial.DuplicateDelivery, "crash-before-ack", "serialization-failure"}
+		return []string{trial.DuplicateDelivery, "crash-before-ack", "crash-after-commit", "serialization-failure"}
 	default:
 		return []string{trial.DuplicateDelivery, "crash-before-ack"}
 	}

@@ -15,7 +15,7 @@ import (
 // GateMarkdown writes the report for a CI job summary or a pull request comment. It starts with the
 // verdict, its cause and the drills, and folds what passed.
 func GateMarkdown(w io.Writer, r *gate.Report) error {
-	c := &gateComment{report: r}
+	c := &gateComment{report: r, cause: r.Cause()}
 	c.addVerdict()
 	c.addDrills()
 	c.addMetrics()
@@ -27,6 +27,7 @@ func GateMarkdown(w io.Writer, r *gate.Report) error {
 
 type gateComment struct {
 	report *gate.Report
+	cause  gate.Cause
 	blocks []string // each ends with a newline
 }
 
@@ -41,34 +42,14 @@ func (c *gateComment) addBlock(block string) {
 func (c *gateComment) addVerdict() {
 	r := c.report
 	word, outcome := r.Verdict()
-	problem, others := gateCause(r)
-	headline := result.Joined(": ", r.Name, result.Joined("; ", outcome, problem.What)) + r.Novelties() + format.Names(r.Limits())
+	headline := result.Joined(": ", r.Name, result.Joined("; ", outcome, c.cause.What)) + r.Novelties() + format.Names(r.Limits())
 	c.addBlock("**" + word + "** " + markdownSentence(headline) + "\n")
 	notes := slices.DeleteFunc(gateNotes(r), func(note string) bool { return strings.Contains(headline, note) })
-	list := labelledBullets("Cause", problem.Why) + labelledBullets("Fix", problem.Fix) + labelledBullets("Also", others...) + labelledBullets("Note", notes...)
+	list := labelledBullets("Cause", c.cause.Why) + labelledBullets("Fix", c.cause.Fix) + labelledBullets("Also", c.cause.Others...) + labelledBullets("Note", notes...)
 	if busy := r.Comparison.Busy(); busy.Noisy > 0 && r.LacksQuiet() {
 		list += labelledBullets("Machine", "timings are "+busy.Text()+"; "+busy.Remedy())
 	}
 	c.addBlock(list)
-}
-
-// gateCause returns what decided the gate, and the other reasons that neither the drills nor the
-// metrics show.
-func gateCause(r *gate.Report) (problem result.Problem, others []string) {
-	if r.Status == gate.Pass {
-		return result.Problem{What: format.Names(r.Reason())}, nil
-	}
-	problem.Why, problem.Fix, _ = r.Advice()
-	if reasons, _ := r.Reasons(); len(reasons) > 0 {
-		problem.What = reasons[0]
-		others = reasons[1:]
-	}
-	for _, b := range r.Comparison.Broken {
-		if problems := b.Run.Problems(); b.Side == r.Comparison.B.Name && len(problems) > 0 {
-			return problems[0], nil // the gate has stopped, which explains the other reasons
-		}
-	}
-	return problem, others
 }
 
 // gateNotes returns the texts of the checks that did not fail but have something to report, apart
@@ -99,8 +80,7 @@ func (c *gateComment) addDrills() {
 // drillReason returns the text that follows a drill's status in the list. It is "" if the verdict
 // gives that reason already.
 func (c *gateComment) drillReason(check *gate.Check) string {
-	reasons, _ := c.report.Reasons()
-	if check.Reason == "" || slices.Contains(reasons, format.Names(check.Text())) {
+	if check.Reason == "" || c.cause.Includes(check) {
 		return ""
 	}
 	return " – " + markdownSentence(format.Names(check.Reason))
@@ -133,7 +113,7 @@ func (c *gateComment) addAcceptance() {
 func (c *gateComment) addFolded() {
 	r := c.report
 	_, rest := gateMetrics(r)
-	list := labelledBullets("Metric", explainMetrics(r)...) + labelledBullets("Confidence", format.Names(r.Certainty())) + labelledBullets("Base", r.Base) +
+	list := labelledBullets("Metric", c.explainMetrics()...) + labelledBullets("Confidence", format.Names(r.Certainty())) + labelledBullets("Base", r.Base) +
 		labelledBullets("Not checked", notChecked(r)...) + labelledBullets("Changed", r.Comparison.Summary("").Settings...) +
 		labelledBullets("Covered", r.Covered()...) + labelledBullets("Note", r.Reservations()...)
 	if busy := r.Comparison.Busy(); busy.Noisy > 0 && !r.LacksQuiet() {
@@ -197,12 +177,12 @@ func isUnjudgedOwnCost(path string, status gate.Status) bool {
 
 // explainMetrics explains the metrics that failed, were accepted, or would fail if they were judged.
 // The verdict has the first reason already.
-func explainMetrics(r *gate.Report) (texts []string) {
-	first, _ := gateCause(r)
+func (c *gateComment) explainMetrics() (texts []string) {
+	r := c.report
 	for _, check := range r.Checks {
 		text := format.Names(check.Text())
 		isExplained := slices.Contains([]gate.Status{gate.Fail, gate.Accepted, gate.Info}, check.Status) && check.Reason != ""
-		if r.Comparable() && check.Row != nil && isExplained && !isUnjudgedOwnCost(check.Name, check.Status) && !strings.Contains(first.What, text) {
+		if r.Comparable() && check.Row != nil && isExplained && !isUnjudgedOwnCost(check.Name, check.Status) && !strings.Contains(c.cause.What, text) {
 			texts = append(texts, text)
 		}
 	}

@@ -15,9 +15,27 @@ func (r *Report) Comparable() bool {
 	return !slices.ContainsFunc(r.Checks, func(c Check) bool { return c.Name == checkComparable && c.Status != Pass })
 }
 
-// Reasons returns why the gate did not pass, most severe first. After the first reason, metrics that
-// regressed are only counted.
-func (r *Report) Reasons() (texts []string, regressions int) {
+// Cause is what has decided a gate, in the words of every format.
+type Cause struct {
+	result.Problem
+
+	Others      []string // the further reasons, most severe first
+	Regressions int      // the further metrics that have failed, which are only counted
+}
+
+// Cause returns the first reason of the verdict, with its cause and fix if they are known.
+func (r *Report) Cause() (cause Cause) {
+	if r.Status == Pass {
+		cause.What = format.Names(r.Reason())
+		return cause
+	}
+	for _, b := range r.Comparison.Broken {
+		if problems := b.Run.Problems(); b.Side == r.Comparison.B.Name && len(problems) > 0 {
+			return Cause{Problem: problems[0]} // the gate has stopped, which explains the other reasons
+		}
+	}
+	cause.Why, cause.Fix, _ = r.Advice()
+	var texts []string
 	for _, c := range WorstFirst(r.Checks) {
 		switch {
 		case slices.Index(statusOrder, c.Status) <= 0: // it passed, or does not count
@@ -26,12 +44,22 @@ func (r *Report) Reasons() (texts []string, regressions int) {
 		case r.TooBusy() && (c.Name == checkComparable || c.Name == checkValidity):
 			texts = append(texts, "the machine was too busy")
 		case c.Status == Fail && c.Row != nil && len(texts) > 0:
-			regressions++
+			cause.Regressions++
 		default:
 			texts = append(texts, format.Names(c.Text()))
 		}
 	}
-	return slices.Compact(texts), regressions
+	if len(texts) > 0 {
+		cause.What = texts[0]
+		cause.Others = slices.Compact(texts)[1:]
+	}
+	return cause
+}
+
+// Includes reports whether the cause gives the reason of a check.
+func (c *Cause) Includes(check *Check) bool {
+	text := format.Names(check.Text())
+	return c.What == text || slices.Contains(c.Others, text)
 }
 
 // WorstFirst returns the checks by decreasing severity.

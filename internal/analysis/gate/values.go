@@ -26,6 +26,7 @@ var valueProofs = map[values.Proof]struct {
 	values.Suspected:  {suspected, ", which may be chance"},
 	values.Unrepeated: {unrepeated, ", which has not repeated in the same rows"},
 	values.Reordered:  {unrepeated, ", which the order of the commits may explain"},
+	values.Erratic:    {suspected, ", and in other rows in each further pair, although the runs of the base agree"},
 	values.Proven:     {proven, ""},
 }
 

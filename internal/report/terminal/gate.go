@@ -27,12 +27,7 @@ var longChecksum = regexp.MustCompile(`(sha256:[0-9a-f]{8})[0-9a-f]{56}`)
 // terminal, or 0.
 func GateScreen(r *gate.Report, columns int) Screen {
 	verdict, outcome := r.Verdict()
-	reason, fields := gateProblem(r)
-	if reason == "" {
-		reason, fields = gateReasons(r)
-		why, fix, _ := r.Advice()
-		fields = append([]Field{listField("Example", 3, r.ChangedRows()...), listField("Cause", 3, why), fixField(fix)}, fields...)
-	}
+	reason, fields := gateCause(r)
 	if reason != "" {
 		outcome += "; " + reason
 	}
@@ -83,35 +78,20 @@ func trailerField(r *gate.Report) Field {
 	return field
 }
 
-// gateProblem returns what broke a guarantee in the candidate, and fields with cause and fix. what
-// is "" if nothing did, or if the run does not tell.
-func gateProblem(r *gate.Report) (what string, fields []Field) {
-	for _, b := range r.Comparison.Broken {
-		if problems := b.Run.Problems(); b.Side == r.Comparison.B.Name && len(problems) > 0 {
-			p := problems[0]
-			return clip(p.What, maxClause), []Field{listField("Why", 3, p.Why), fixField(p.Fix)}
-		}
+// gateCause returns the reason for the headline, and fields with the rest of the cause. A long reason that is no defect
+// gets a field instead.
+func gateCause(r *gate.Report) (reason string, fields []Field) {
+	cause := r.Cause()
+	fields = []Field{listField("Example", 3, r.ChangedRows()...), listField("Cause", 3, cause.Why), fixField(cause.Fix)}
+	isCertain := r.Status == gate.Pass || r.Status == gate.Broken || r.HasDefect()
+	if !isCertain && utf8.RuneCountInString(result.Plain(cause.What)) > maxClause {
+		return "", append(fields, listField("Why", 3, append([]string{cause.What}, cause.Others...)...))
 	}
-	return "", nil
-}
-
-// gateReasons returns the reason for the headline, and the others that the table does not show.
-func gateReasons(r *gate.Report) (first string, fields []Field) {
-	if r.Status == gate.Pass {
-		return clip(format.Names(r.Reason()), maxClause), nil
+	reason = clip(cause.What, maxClause)
+	if cause.Regressions > 0 && !isCertain {
+		reason += fmt.Sprintf(" (and %d more)", cause.Regressions)
 	}
-	reasons, regressions := r.Reasons()
-	if len(reasons) > 0 && r.HasDefect() {
-		return clip(reasons[0], maxClause), []Field{listField("Also", 3, reasons[1:]...)}
-	}
-	if len(reasons) == 0 || utf8.RuneCountInString(result.Plain(reasons[0])) > maxClause {
-		return "", []Field{listField("Why", 3, reasons...)}
-	}
-	first = reasons[0]
-	if regressions > 0 && r.Status == gate.Fail {
-		first += fmt.Sprintf(" (and %d more)", regressions)
-	}
-	return first, []Field{listField("Also", 3, reasons[1:]...)}
+	return reason, append(fields, listField("Also", 3, cause.Others...))
 }
 
 // gateTable returns the judged metrics and the tails, worst first. It leaves out those that are 0

@@ -52,11 +52,12 @@ const (
 	Unrepeated Proof = "unrepeated"
 	Reordered  Proof = "reordered" // it has repeated, but only where the sides committed in different orders
 	Suspected  Proof = "suspected" // a further pair with the same seed will tell
+	Erratic    Proof = "erratic"   // every pair has it, but in other rows, while the runs of the base agree
 	Proven     Proof = "proven"
 )
 
 func (p Proof) strength() int {
-	return slices.Index([]Proof{Unrepeated, Reordered, Suspected, Proven}, p)
+	return slices.Index([]Proof{Unrepeated, Reordered, Suspected, Erratic, Proven}, p)
 }
 
 // NeedsRepeat reports whether the next pair should have the seed of the last.
@@ -71,6 +72,8 @@ func (f *Findings) IsIncomplete() bool {
 
 const (
 	pairsToProve = 3
+	// If both sides deviate by chance, at most 0.4 % of the series see that in so many runs of the change and in none of the base.
+	pairsToDoubt = 4
 	// If so many rows keep their value although the base's runs differ in order, that order is not what decides it.
 	minRowsDespiteOrder = 5
 	// After so many suspicions of a field have proven nothing, a further one gets no repeat.
@@ -92,6 +95,8 @@ type Series struct {
 type suspect struct {
 	loss
 	pairs int
+	// unexplained counts the pairs that differed in some row whose messages both sides committed at the same place.
+	unexplained int
 	// inOrder has the rows whose messages both sides of some pair committed at the same place. despiteOrder has those
 	// whose messages two runs of the base did not.
 	inOrder, despiteOrder map[string]bool
@@ -154,6 +159,9 @@ func (s *Series) judgeLosses(pair, among *comparison) {
 // addPair adds the rows in which a further pair differs.
 func (x *suspect) addPair(lost map[string][]int64, pair, among *comparison) Proof {
 	x.pairs++
+	if slices.ContainsFunc(slices.Collect(maps.Values(lost)), func(writers []int64) bool { return !pair.isReordered(writers) }) {
+		x.unexplained++
+	}
 	inOrder := 0
 	despiteOrder := 0
 	for id, writers := range x.Rows {
@@ -169,9 +177,11 @@ func (x *suspect) addPair(lost map[string][]int64, pair, among *comparison) Proo
 		}
 	}
 	switch {
-	case len(x.Rows) == 0:
+	case len(x.Rows) == 0 && x.unexplained < x.pairs:
 		return Unrepeated
-	case x.pairs < pairsToProve:
+	case len(x.Rows) == 0 && x.pairs >= pairsToDoubt:
+		return Erratic
+	case len(x.Rows) == 0, x.pairs < pairsToProve:
 		return Suspected
 	case x.IsEverywhere, inOrder > 0, despiteOrder >= minRowsDespiteOrder, among.isSum(&x.loss):
 		return Proven

@@ -198,7 +198,9 @@ func TestSeries_proofs(t *testing.T) {
 	numbered := sets("number", func(h *handling) any { return fmt.Sprint("no ", h.position) })
 	dated := sets("day", func(h *handling) any { return h.now.Format("Monday") })
 	version := func(v string) func(*handling) { return sets("build", func(*handling) any { return v }) }
-	flaky := sets("build", func(h *handling) any { return 1 + h.luck.IntN(20)/19 })
+	flaky := sets("build", func(h *handling) any { return 1 + h.luck.IntN(80)/79 })
+	corrupt := sets("build", func(h *handling) any { return 1 + h.luck.IntN(8)/7 })
+	last := sets("build", func(h *handling) any { return h.position - h.seq })
 	adds := func(unit int64) build {
 		return build{edits: with(func(h *handling) { h.amount = unit * (1 + h.seq%7) }).edits, jitter: true}
 	}
@@ -218,7 +220,10 @@ func TestSeries_proofs(t *testing.T) {
 		"a build's version":            {with(version("1")), with(version("2")), noon, "parcels.build proven"},
 		"an ignored one":               {with(version("1")), build{edits: with(version("2")).edits, ignore: []string{"parcels.build"}}, noon, ""},
 		"an ignored list":              {build{}, build{edits: with(defects["x/new.body/items/*/n"]).edits, ignore: []string{"x/new.body/items"}}, noon, ""},
-		"other rows each time":         {with(version("1")), with(flaky), noon, "parcels.build unrepeated"},
+		"other rows in some pairs":     {with(version("1")), with(flaky), noon, "parcels.build unrepeated"},
+		"other rows in every pair":     {with(version("1")), with(corrupt), noon, "parcels.build erratic"},
+		"other rows on both sides":     {with(corrupt), with(corrupt), noon, ""},
+		"other rows for their order":   {with(last), build{edits: with(last).edits, jitter: true}, noon, "parcels.build reordered"},
 		"new threads":                  {with(numbered), build{edits: with(numbered).edits, threads: true}, noon, "parcels.number reordered"},
 		"threads and a lost value":     {build{}, build{edits: with(defects["parcels.token"]).edits, threads: true}, noon, "parcels.token proven"},
 		"a new day":                    {with(dated), with(dated), noon.Add(12*time.Hour - 7*time.Second), ""},

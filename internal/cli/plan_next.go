@@ -61,24 +61,20 @@ func (f *planFlags) suggestNext(pl *planrun.Planner) []series.Next {
 
 // suggestWithoutRun is suggestNext for a plan that no run has verified.
 func (f *planFlags) suggestWithoutRun(pl *planrun.Planner, forPlan, forRun commandLine) []series.Next {
-	switch {
+	switch isConfirmed := pl.Plan.Met && pl.Plan.RunOfSettings != ""; {
 	case len(pl.Plan.MissingRunSets) > 0:
 		out := filepath.Join(pl.Dir, "run")
 		run := forRun.withoutFlags("slo").withoutSets(pl.UnmeasuredKeys()...).withoutSets(userservice.RetryKeys...)
 		run = run.withSets(pl.Plan.MissingRunSets...).withFlag("out", out)
-		why := "Measure with a different number of instances"
-		if f.outage > 0 {
-			why = "Measure what the runs do not show"
-		}
 		return []series.Next{
-			{Why: why, Command: run.formatAs("run")},
+			{Why: "Measure what the runs do not show", Command: run.formatAs("run")},
 			{Why: "Plan again", Command: planCommand(forPlan, append(slices.Clone(f.from), out), f.verify)},
 		}
 	case pl.WhyNotRun() == "" && pl.Plan.Fleet != nil:
 		return []series.Next{{Why: "Run the scenario scaled down, and compare", Command: planCommand(forPlan, f.from, true)}}
-	case pl.WhyNotRun() == "":
+	case pl.WhyNotRun() == "" && !isConfirmed:
 		return []series.Next{{Why: "Run these settings and compare", Command: planCommand(forPlan, f.from, true)}}
-	case len(pl.Plan.Retries) > 0, pl.Plan.Fleet != nil, pl.ExceedsRun():
+	case len(pl.Plan.Retries) > 0, pl.Plan.Fleet != nil, pl.ExceedsRun(), isConfirmed:
 		return []series.Next{{Why: "See every figure and reason", Command: shellCommand("report", pl.Dir)}}
 	default:
 		return []series.Next{{Why: "Measure what these settings sustain", Command: f.searchCommand(forRun, pl)}}

@@ -9,11 +9,13 @@ import (
 // EarlyEnd says how a run may end early. With the zero value, it runs to its end.
 type EarlyEnd struct {
 	SkipDrain func(dir string) bool // see run.Options
+	WhenLevel bool                  // see run.Options.Saturate
 	Objective string                // if not "", a clear overload ends the load, and is recorded as a miss of this objective
 }
 
 func (e EarlyEnd) applyTo(o *run.Options) {
 	o.SkipDrain = e.SkipDrain
+	o.Saturate = e.WhenLevel
 	if e.Objective == "" {
 		return
 	}

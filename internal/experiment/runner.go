@@ -52,6 +52,7 @@ type Runner struct {
 	Execute  func(context.Context, run.Options) (*result.Result, error) // run.Run, except in tests
 	// AwaitsProgress gives run.Options.AwaitProgress for a profile. If it is nil, that is false.
 	AwaitsProgress func(p *profile.Profile) bool
+	AwaitInstances bool                                // see run.Options
 	KeepValues     func(runID string, run *values.Run) // see run.Options
 
 	allowHosts          []string
@@ -151,6 +152,7 @@ func (rn *Runner) Run(ctx context.Context, p *profile.Profile, settingsLabel, di
 		Instances: rn.instances, Counts: rn.counts, PairSeed: rn.pairSeed, Ignoring: rn.ignoring, Checkout: rn.Checkout, KeepValues: rn.KeepValues,
 	}
 	options.AwaitProgress = rn.AwaitsProgress != nil && rn.AwaitsProgress(p)
+	options.AwaitInstances = rn.AwaitInstances
 	early.applyTo(&options)
 	rn.Exporter.Add(&options, settingsLabel)
 	res, err := rn.Execute(ctx, options)

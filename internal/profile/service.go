@@ -161,3 +161,8 @@ type Setup struct {
 
 // Scripts returns the entries of setup.sql and setup.seed, in the order in which they run.
 func (s *Setup) Scripts() []string { return slices.Concat(s.SQL, s.Seed) }
+
+// IsConsumerGroup reports whether the consumers are a Kafka consumer group, in which a partition has one consumer.
+func (p *Profile) IsConsumerGroup() bool {
+	return p.Broker == BrokerKafka && p.Kafka.Group != GroupShare
+}

@@ -119,7 +119,7 @@ func planDetails(a *plan.Plan) []string {
 		lines = append(lines, "Verified by a run: "+v.Run+".")
 	case v != nil:
 		lines = append(lines, "A run did not confirm it: "+v.Run+".")
-	case a.Verifiable():
+	case a.IsUntried():
 		lines = append(lines, "Not verified: these settings have not been run.")
 	}
 	lines = append(lines, "Confidence: "+a.Certainty.Level+".")

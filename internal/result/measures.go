@@ -365,6 +365,7 @@ type Backlog struct {
 	DrainPerSecond     *float64 `json:"drain_per_second"`           // Messages / DrainSeconds: how fast the queue shrank
 	ProcessedPerSecond *float64 `json:"processed_per_second"`       // consumer throughput, including new arrivals
 	LevelPerSecond     *float64 `json:"level_per_second,omitempty"` // the same, without the start and the end of the drain
+	ToppedUp           bool     `json:"topped_up,omitempty"`        // a plan published it while the consumers ran; Messages then counts all, and it has no times
 	OutlastedLoad      bool     `json:"outlasted_load"`             // the load ended first, so DrainSeconds is optimistic
 }
 

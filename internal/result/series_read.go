@@ -36,6 +36,14 @@ type Series struct {
 // Len returns the number of rows.
 func (s *Series) Len() int { return len(s.Numbers[ElapsedColumn]) }
 
+// TextAt returns a cell of a text column, or "" if the column is empty.
+func (s *Series) TextAt(column string, row int) string {
+	if cells := s.Texts[column]; cells != nil {
+		return cells[row]
+	}
+	return ""
+}
+
 // ReadSeries reads the series.csv in a directory. It drops a truncated last line, as left by a
 // crash. Errors wrap ErrSeries or come from the file system.
 func ReadSeries(dir string) (*Series, error) {

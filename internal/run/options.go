@@ -94,6 +94,11 @@ type Options struct {
 	KeepValues func(runID string, run *values.Run)
 	// Ignoring is shared by the runs with a PairSeed, so that the later ones wait less for ignored messages. It may be nil.
 	Ignoring *completion.Ignoring
+	// AwaitInstances starts the load only when all instances of a service consume, and not when the first does.
+	AwaitInstances bool
+	// Saturate publishes load.backlog while the consumers run, keeps at least that many messages waiting, and ends the
+	// load once the consumers' rate is level. It needs a load.rate of 0.
+	Saturate bool
 	// Drill marks the run of a service's drill, which does not wait for a whole second to start, and whose faults
 	// last until they have hit.
 	Drill bool

@@ -36,7 +36,7 @@ func envOf(o *Options) target.Env {
 		Profile: o.Profile, RunID: o.RunID, Version: o.Version, Files: o.Files, AllowHosts: o.AllowHosts, Unobserved: o.Unobserved, Log: o.Log,
 		BrokerAddress: address, PostgresURI: o.Servers.Postgres, Temporary: !o.Servers.Persistent, Pairing: o.Pairing, Reference: o.Reference, FollowUps: o.FollowUps,
 		Effects: o.Effects, JobLimit: o.JobLimit, Outputs: o.Outputs, Counts: o.Counts, PairSeed: o.PairSeed, Ignoring: o.Ignoring, Checkout: o.Checkout,
-		KeepValues: o.KeepValues,
+		KeepValues: o.KeepValues, AwaitInstances: o.AwaitInstances,
 	}
 }
 

@@ -20,6 +20,11 @@ import (
 // nothing is confirmed for load.shed_after. In-flight publishes then continue until sendCtx is
 // done, and Run waits for them. Call it once, before Begin.
 func (ld *Load) Fill(offerCtx, sendCtx context.Context) (offered, confirmed int64) {
+	return ld.publishBacklog(offerCtx, sendCtx, func(_ context.Context, seq int64) bool { return seq < ld.cfg.Profile.Load.Backlog })
+}
+
+// publishBacklog is Fill, for as many messages as isNeeded asks for.
+func (ld *Load) publishBacklog(offerCtx, sendCtx context.Context, isNeeded func(ctx context.Context, seq int64) bool) (offered, confirmed int64) {
 	l := &ld.cfg.Profile.Load
 	window := &fillWindow{LoadObserver: ld.cfg.Observers(), slots: make(chan struct{}, l.Publishers*l.ConfirmWindow), timeout: l.ShedAfter, warmup: !l.BacklogOnly()}
 	publishers := make([]*publish.Publisher, l.Publishers)
@@ -37,7 +42,7 @@ func (ld *Load) Fill(offerCtx, sendCtx context.Context) (offered, confirmed int6
 		}
 	}()
 	broker.Wait(offerCtx, lifecycle.LeadTime-ld.cfg.Base.Now())
-	for ; offered < l.Backlog; offered++ {
+	for ; isNeeded(offerCtx, offered); offered++ {
 		if offerCtx.Err() != nil || !window.acquire(offerCtx) {
 			return offered, window.confirmed.Load()
 		}
@@ -151,11 +156,12 @@ func (p *postponedShape) Invert(n float64) time.Duration { return p.start() + p.
 // Span implements arrival.Shape.
 func (p *postponedShape) Span() time.Duration { return p.start() + p.shape.Span() }
 
-// idleGenerator is the generator after a backlog if load.rate is 0. It offers nothing, and lasts for
-// load.duration or until Stop.
+// idleGenerator is the generator after a backlog if load.rate is 0. It offers nothing but what
+// tops the backlog up, and lasts for load.duration or until Stop.
 type idleGenerator struct {
 	begin    <-chan struct{}
 	duration time.Duration
+	topUp    func(offerCtx, sendCtx context.Context) // nil without Config.AwaitRoom
 	endedCtx context.Context
 	end      context.CancelFunc
 }
@@ -163,6 +169,9 @@ type idleGenerator struct {
 func (ld *Load) newIdle() (*idleGenerator, error) {
 	g := &idleGenerator{begin: ld.begin, duration: ld.cfg.Profile.Load.Duration}
 	g.endedCtx, g.end = context.WithCancel(context.Background())
+	if ld.cfg.AwaitRoom != nil {
+		g.topUp = func(offerCtx, sendCtx context.Context) { ld.publishBacklog(offerCtx, sendCtx, ld.cfg.AwaitRoom) }
+	}
 	_, err := ld.buildMessages() // the backlog needs the messages
 	return g, err
 }
@@ -173,7 +182,12 @@ func (i *idleGenerator) Run(ctx context.Context) error {
 	defer context.AfterFunc(ctx, i.end)()
 	select {
 	case <-i.begin:
-		broker.Wait(i.endedCtx, i.duration)
+		defer time.AfterFunc(i.duration, i.end).Stop()
+		if i.topUp != nil {
+			i.topUp(i.endedCtx, ctx)
+			return ctx.Err()
+		}
+		<-i.endedCtx.Done()
 	case <-i.endedCtx.Done():
 	}
 	return ctx.Err()

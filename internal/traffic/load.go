@@ -76,6 +76,9 @@ type Config struct {
 	// AwaitFinished makes the load serial, and needs one publisher. It returns once the service has finished a
 	// message, and reports whether the load goes on. It may be nil.
 	AwaitFinished func(ctx context.Context, seq int64) bool
+	// AwaitRoom makes a backlog be published during the load, instead of by Fill. It returns once a message is
+	// needed, and reports whether the load goes on. It may be nil.
+	AwaitRoom func(ctx context.Context, seq int64) bool
 }
 
 // generator is a load with or without a schedule; see loadgen.Generator and publish.Closed.

@@ -57,9 +57,11 @@ type Plan struct {
 	Scenario *Scenario  `json:"scenario,omitempty"` // for the built-in workers
 
 	// The remaining fields are set only for a user's service.
-	Assumption string  `json:"assumption,omitempty"` // what an extrapolated number of instances assumes
-	Demand     *Demand `json:"demand,omitempty"`
-	Fleet      *Fleet  `json:"fleet,omitempty"` // with varying traffic, and for the outage of a service without retry delays
+	Assumption string `json:"assumption,omitempty"` // what an extrapolated number of instances assumes
+	// RunOfSettings is the id of a run that had the recommended instances at the requested constant rate.
+	RunOfSettings string  `json:"run_of_settings,omitempty"`
+	Demand        *Demand `json:"demand,omitempty"`
+	Fleet         *Fleet  `json:"fleet,omitempty"` // with varying traffic, and for the outage of a service without retry delays
 	// LongestOutageSeconds is the longest outage in which the objectives still hold, even at the
 	// bad end of the predicted range.
 	LongestOutageSeconds *float64 `json:"longest_outage_seconds,omitempty"`

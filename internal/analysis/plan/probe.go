@@ -9,7 +9,12 @@ import (
 type Probe struct {
 	Purpose string
 	Sets    []string
+	// Saturates tops its backlog up, and ends its load once the rate is level.
+	Saturates bool
 }
+
+// Key is equal for two probes only if the second would add nothing to the first.
+func (p *Probe) Key() string { return p.Purpose + ": " + strings.Join(p.Sets, " ") }
 
 // Unshortened returns the probe at full length, for a service whose delays are too short to be
 // scaled down. It returns nil if the probe is not shortened.
@@ -19,5 +24,5 @@ func (p *Probe) Unshortened() *Probe {
 	if !slices.ContainsFunc(p.Sets, isScale) || slices.Contains(p.Sets, fullLength) {
 		return nil
 	}
-	return &Probe{p.Purpose + ", with the service's own delays", append(slices.Clone(p.Sets), fullLength)}
+	return &Probe{Purpose: p.Purpose + ", with the service's own delays", Sets: append(slices.Clone(p.Sets), fullLength)}
 }

@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"spillway/internal/analysis/format"
+	"spillway/internal/analysis/stats"
 	"spillway/internal/profile"
 	"spillway/internal/result"
 )
@@ -28,6 +29,19 @@ var (
 type Run struct {
 	Result  *result.Result
 	Profile *profile.Profile
+	Series  *result.Series // nil for the one in the result's directory
+}
+
+// ReadSeries returns the run's series. It is empty if there is none, since the result is still usable.
+func (r Run) ReadSeries() *result.Series {
+	if r.Series != nil {
+		return r.Series
+	}
+	series, err := result.ReadSeries(r.Result.Dir)
+	if err != nil {
+		return &result.Series{}
+	}
+	return series
 }
 
 // memoryStep is the granularity at which memory sizes are compared, since the amount that the
@@ -61,12 +75,17 @@ type Throughput struct {
 	// while the backlog lasted, and otherwise over the entire load.
 	Rate       float64
 	Backlogged bool
+
+	// These are set only for a user's service.
+	Level stats.Level // of the seconds that gave Rate; zero if the series did not
+	// FollowsSlowest is set if Rate is one at which no partition falls behind, and not the sum of all partitions' rates.
+	FollowsSlowest bool
 }
 
-// ThroughputOf returns the rate that a run reached.
+// ThroughputOf returns the rate that a run of the built-in workers reached.
 func ThroughputOf(r Run) Throughput {
 	t := Throughput{Run: r, Rate: backloggedRate(r)}
-	if b := r.Result.Backlog; b != nil && b.ProcessedPerSecond != nil && t.Rate == 0 && !r.Result.AcksEarly() {
+	if b := r.Result.Backlog; b != nil && b.ProcessedPerSecond != nil && t.Rate == 0 {
 		t.Rate = *b.ProcessedPerSecond
 	}
 	t.Backlogged = t.Rate > 0
@@ -83,10 +102,7 @@ const minBackloggedSeconds = 3
 // messages than there are handlers, no fault was active and no breaker was open. It returns 0 if
 // that lasted less than minBackloggedSeconds.
 func backloggedRate(r Run) float64 {
-	series, err := result.ReadSeries(r.Result.Dir)
-	if err != nil {
-		return 0 // the result is still usable without its series
-	}
+	series := r.ReadSeries()
 	handlers := float64(r.Profile.Workers.Count * r.Profile.Workers.Concurrency)
 	elapsed := series.Numbers[result.ElapsedColumn]
 	ready := series.Numbers["ready"]
@@ -100,14 +116,14 @@ func backloggedRate(r Run) float64 {
 	duration := 0.0
 	for i := 1; i < series.Len(); i++ {
 		backlogged := ready[i-1] > handlers && ready[i] > handlers // false for NaN, which is unknown
-		state := textAt(series, "breaker_state", i)
-		if !backlogged || state == "open" || state == "half-open" || textAt(series, "fault", i) != "" || math.IsNaN(applied[i]) {
+		state := series.TextAt("breaker_state", i)
+		if !backlogged || state == "open" || state == "half-open" || series.TextAt("fault", i) != "" || math.IsNaN(applied[i]) {
 			continue
 		}
 		steps++
 		effects += applied[i]
 		duration = duration + elapsed[i] - elapsed[i-1]
-		if i < len(refused) && !math.IsNaN(refused[i]) { // unknown for a user's service
+		if i < len(refused) && !math.IsNaN(refused[i]) {
 			effects += refused[i]
 		}
 	}
@@ -115,14 +131,6 @@ func backloggedRate(r Run) float64 {
 		return 0
 	}
 	return effects / duration
-}
-
-// textAt returns a cell of a text column, or "" if the column is empty.
-func textAt(s *result.Series, column string, row int) string {
-	if cells := s.Texts[column]; cells != nil {
-		return cells[row]
-	}
-	return ""
 }
 
 // RateTolerance is the factor by which a rate may exceed the highest measured one and still count

@@ -59,6 +59,11 @@ func (p *Plan) Verifiable() bool {
 	return len(p.Misses) == 0 && len(p.Settings) > 0 && (p.Asked.Backlog == 0 || p.Simulated.DrainSeconds != nil)
 }
 
+// IsUntried reports whether the plan recommends settings that no run had under its load.
+func (p *Plan) IsUntried() bool {
+	return p.Verification == nil && p.RunOfSettings == "" && p.Verifiable()
+}
+
 // WhyNotRun says why no run can verify the plan, or returns "".
 func (p *Plan) WhyNotRun() string {
 	if !p.Verifiable() {

@@ -25,11 +25,11 @@ import (
 
 // prober makes the runs that a plan lacks.
 type prober struct {
-	options   RunOptions
-	planner   *Planner
-	runner    *experiment.Runner
-	runs      []plan.Run
-	triedSets []string // the settings of each probe so far
+	options RunOptions
+	planner *Planner
+	runner  *experiment.Runner
+	runs    []plan.Run
+	made    []string // the key of each probe so far
 }
 
 // Measure runs a profile, with --set arguments, until its runs give a plan.
@@ -45,10 +45,13 @@ func (pl *Planner) Measure(ctx context.Context, source profile.Source, sets []st
 	}
 	pr.runner.Panel.ExpectBacklog()
 	pr.runner.AwaitsProgress = pl.choosesDrain
+	pr.runner.AwaitInstances = true
 	defer func() { err = exit.WithWriteError(err, pr.runner.Close()) }()
-	for len(pr.triedSets) < userservice.MaxProbes {
-		probe := pr.nextProbe(p)
-		if probe == nil || slices.Contains(pr.triedSets, strings.Join(probe.Sets, " ")) {
+	for probe := pr.nextProbe(p); probe != nil; probe = pr.nextProbe(p) {
+		if len(pr.made) >= userservice.MaxProbes || slices.Contains(pr.made, probe.Key()) {
+			if pl.service != nil {
+				pl.service.MarkUnfinished(probe)
+			}
 			break
 		}
 		if err := pr.runProbe(ctx, probe); err != nil {
@@ -126,7 +129,7 @@ func (pr *prober) planSets() []string {
 
 // runProbe runs a probe. If the service's delays cannot be shortened that much, it tries once more at their full length.
 func (pr *prober) runProbe(ctx context.Context, probe *plan.Probe) error {
-	pr.triedSets = append(pr.triedSets, strings.Join(probe.Sets, " "))
+	pr.made = append(pr.made, probe.Key())
 	p, err := pr.profileOf(probe.Sets)
 	if err != nil {
 		return err
@@ -138,9 +141,13 @@ func (pr *prober) runProbe(ctx context.Context, probe *plan.Probe) error {
 			usualRuns = 4
 		}
 		n := len(pr.runs)
-		left := time.Duration(max(1, usualRuns-n)) * (p.Load.Warmup + p.Load.Duration + runOverhead)
+		length := p.Load.Warmup + p.Load.Duration
+		if probe.Saturates { // it ends when the rate is level
+			length = plan.CheckDuration
+		}
+		left := time.Duration(max(1, usualRuns-n)) * (length + runOverhead)
 		pr.runner.Panel.BeginStep(fmt.Sprintf("run %d: measuring %s", n+1, probe.Purpose), n, max(usualRuns, n+1), left)
-		return pr.runner.Run(ctx, p, probe.Purpose, dir, experiment.EarlyEnd{})
+		return pr.runner.Run(ctx, p, probe.Purpose, dir, experiment.EarlyEnd{WhenLevel: probe.Saturates})
 	})
 	if full := probe.Unshortened(); full != nil && ctx.Err() == nil && errors.Is(err, run.ErrEnvironment) {
 		_ = os.RemoveAll(dir) // this command made it, and a later plan from its directory would only exclude it

@@ -55,6 +55,7 @@ func (pl *Planner) Verify(ctx context.Context, o VerifyOptions) error {
 		return err
 	}
 	runner.AwaitsProgress = pl.choosesDrain
+	runner.AwaitInstances = true
 	name := freeRunName(pl.Dir, "verify")
 	dir := filepath.Join(pl.Dir, name)
 	res, err := compare.ReadOrRun(ctx, dir, "", func(ctx context.Context, dir string) (*result.Result, error) {

@@ -225,7 +225,7 @@ func confidenceText(p *plan.Plan) string {
 }
 
 func planUnchecked(p *plan.Plan, runFailed bool) (out []string) {
-	if p.Verification == nil && p.Verifiable() && !runFailed {
+	if p.IsUntried() && !runFailed {
 		out = append(out, "these settings have not been run")
 	}
 	if p.Met && len(p.Objectives) == 0 && p.Asked.Backlog == 0 {

@@ -83,7 +83,7 @@ func (w *planWriter) writeVerdict(p *plan.Plan) {
 	for _, reason := range p.Certainty.Reasons {
 		w.line("  - %s", format.Names(reason))
 	}
-	if p.Verification == nil && p.Verifiable() {
+	if p.IsUntried() {
 		w.line("Not verified: these settings have not been run.")
 	}
 }

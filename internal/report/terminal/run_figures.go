@@ -301,6 +301,8 @@ func backlogText(b *result.Backlog) string {
 	switch {
 	case b == nil:
 		return ""
+	case b.ToppedUp:
+		return "topped up to " + result.CountText(b.Messages) + " messages in all, while the consumers ran"
 	case b.DrainSeconds == nil || b.DrainPerSecond == nil:
 		return result.CountText(b.Messages) + " messages, not drained when the run ended"
 	}

@@ -266,6 +266,10 @@ func (s *summary) writeBacklog() {
 		return
 	}
 	s.section("Backlog")
+	if b.ToppedUp {
+		s.printf("  %s\n", backlogText(b))
+		return
+	}
 	s.printf("  %s messages, published in %s before the consumers started\n",
 		result.NumberText(float64(b.Messages)), result.DurationText(b.FillSeconds))
 	if b.DrainSeconds == nil || b.DrainPerSecond == nil || b.ProcessedPerSecond == nil {

@@ -9,6 +9,7 @@ import (
 	"net/url"
 	"path/filepath"
 	"slices"
+	"strconv"
 	"sync"
 	"time"
 
@@ -127,6 +128,7 @@ func (u *System) configureProcesses(c *process.Config) error {
 		return target.Errorf("%w", err)
 	}
 	c.Count, c.Variables, u.ports = p.Count, slices.Sorted(maps.Keys(p.Env)), servers.Ports()
+	u.brokerPort, _ = strconv.Atoi(servers.Broker.Port())
 	return u.openStandardPorts(servers)
 }
 

@@ -50,6 +50,7 @@ type System struct {
 	port         string            // the value of {{port}}
 	producer     *producer         // nil unless the load is HTTP requests
 	ports        []int             // at which a service that the run starts reaches the servers
+	brokerPort   int               // one of them; 0 if it is unknown
 	counter      admin.Counter     // of deliveries on other brokers; nil if there is none
 	pullsSeen    atomic.Int64      // see admin.Pulled
 	tap          *wiretap.Proxy    // nil if the service is observed from outside
@@ -117,6 +118,9 @@ func (u *System) Start(ctx context.Context, dir string) (target.Traits, error) {
 	u.secrets = secret.From(ctx)
 	if err := u.start(ctx, dir); err != nil {
 		return target.Traits{}, u.explainStart(err)
+	}
+	if u.AwaitInstances {
+		u.awaitInstances(ctx)
 	}
 	u.openWork(ctx) // first, so that the commit of its extension is not read
 	u.openCommits(ctx)

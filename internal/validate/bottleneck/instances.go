@@ -3,8 +3,6 @@ package bottleneck
 import (
 	"fmt"
 	"math"
-
-	"spillway/internal/profile"
 )
 
 // This file sizes the instances of a user's service. A Kafka consumer group assigns each partition to one
@@ -19,13 +17,9 @@ func (r *run) activeInstances() float64 {
 	return float64(n)
 }
 
-func (r *run) inConsumerGroup() bool {
-	return r.profile.Broker == profile.BrokerKafka && r.profile.Kafka.Group != profile.GroupShare
-}
-
 // partitionLimit returns the number of partitions that caps the consumers, or 0 if the profile sets none.
 func (r *run) partitionLimit() int {
-	if !r.inConsumerGroup() {
+	if !r.profile.IsConsumerGroup() {
 		return 0
 	}
 	return r.profile.Kafka.Partitions
@@ -47,11 +41,11 @@ func (r *run) adviseInstances(f *finding) {
 	fix := &f.advice
 	switch {
 	case r.profile.ServiceAlreadyRunning():
-		if r.inConsumerGroup() {
+		if r.profile.IsConsumerGroup() {
 			fix.text = joinSentences(fix.text, "Instances beyond the topic's partitions are idle.")
 		}
 		return
-	case needed == 0 || !r.inConsumerGroup():
+	case needed == 0 || !r.profile.IsConsumerGroup():
 	case needed <= partitions:
 		needed = evenInstances(needed, partitions)
 	case partitions == 0: // the run creates one for each instance

@@ -11,6 +11,7 @@ import (
 	"spillway/internal/analysis/format"
 	"spillway/internal/analysis/plan"
 	"spillway/internal/profile"
+	"spillway/internal/result"
 )
 
 // Answer is a plan for a user's service, together with the state that NextProbe and NewCheck need.
@@ -23,6 +24,8 @@ type Answer struct {
 	plannedCount     int        // the recommended service.count; 0 if there is none
 	extrapolated     bool       // no run had as many instances as plannedCount
 	countToMeasure   int        // a service.count whose run would improve the plan; 0 if there is none
+	trials           trials     // at a constant rate without an outage
+	fewestToTry      int        // the instances that have the capacity for that rate
 	doubt            string     // why the plan is undecided, unless it misses an objective
 	lastingDoubt     string     // like doubt, but a successful verification does not remove it
 }
@@ -34,11 +37,34 @@ const maxInstances = 100_000
 // settings of a service that has retry delays. In all other cases it plans service.count.
 //
 // If the runs show too little, the plan is undecided, and its MissingRunSets describe a further
-// run. Errors wrap plan.ErrRequest, ErrNoMetric or ErrNoRun.
+// run. So is a plan that only one run has missed. Errors wrap plan.ErrRequest, ErrNoMetric or ErrNoRun.
 func Build(req plan.Request, p *profile.Profile, runs []plan.Run) (*Answer, error) {
 	if err := CheckRequest(&req, p); err != nil {
 		return nil, err
 	}
+	a, err := build(req, p, runs)
+	if err != nil || len(a.Misses) == 0 {
+		return a, err
+	}
+	single, why := a.model.singleRun()
+	if why == "" {
+		return a, nil
+	}
+	others := slices.DeleteFunc(slices.Clone(runs), func(r plan.Run) bool { return r.Result.Run.ID == single.Run })
+	if without, err := build(req, p, others); err == nil && len(without.Misses) > 0 {
+		return a, nil
+	}
+	open := newAnswer(req, a.model)
+	if a.Fleet != nil {
+		open.addFleet()
+	}
+	open.requestCount(single.Count, why+"; one run may have been disturbed")
+	open.decideVerdict()
+	return open, nil
+}
+
+// build is Build, but believes every run.
+func build(req plan.Request, p *profile.Profile, runs []plan.Run) (*Answer, error) {
 	m, err := Calibrate(&req, p, runs)
 	if err != nil {
 		return nil, err
@@ -82,6 +108,7 @@ func newAnswer(req plan.Request, m *Model) *Answer {
 func (a *Answer) decideVerdict() {
 	a.Met = len(a.Settings) > 0 && len(a.Misses) == 0
 	a.addQueueDoubts()
+	a.addCapacityDoubts()
 	a.Certainty.AddCPUCaveat(a.model.runs)
 	a.Certainty.Grade()
 	if ignored := a.Certainty.Ignored; len(ignored) > 0 && len(a.MissingRunSets) == 0 {
@@ -129,21 +156,43 @@ func (a *Answer) noteExtrapolation(n int) {
 	a.extrapolated = curve.isUntested(n)
 	switch {
 	case !a.extrapolated:
-	case curve.cpuLimit != "":
+	case curve.outOfCPU.Count > 0:
 		a.Assumption = fmt.Sprintf("each has CPUs of its own and handles %s, and the servers keep up", format.Rate(curve.busiestInstanceRate(n)))
 	default:
 		a.Assumption = fmt.Sprintf("each beyond the %d that ran adds %s", curve.largestRow().Count, format.Rate(curve.extrapolatedGain()))
 	}
 }
 
-// addCapacityCaveats adds a caveat if some count was never saturated, and one if no count was run
-// twice.
+// addCapacityDoubts makes the plan undecided if one message may miss the objective by itself, or if a point of the curve
+// may be above the capacity.
+func (a *Answer) addCapacityDoubts() {
+	if a.Fleet != nil && a.plannedCount > 0 && a.req.AgeObjective() > 0 {
+		if slowest := a.model.slowestOf(a.chosenPrediction.Scenario.Traffic.Messages()); slowest > a.req.AgeObjective() {
+			a.addLastingDoubt("the service's rate varies as if a single message could take " + result.DurationText(slowest) + ", which is not simulated")
+		}
+	}
+	for _, row := range a.model.curve.rows {
+		run := runOf(a.model.runs, row)
+		switch subject := "the run of " + plan.InstancesText(row.Count); {
+		case run.Level.Change <= -plan.MinMargin:
+			a.addLastingDoubt(subject + " did not reach a level rate, and was still getting slower at " + format.Rate(run.Rate))
+		case a.model.hasPartitions() && a.model.profile.Message.Key != "" && !run.FollowsSlowest && a.trials.passing() == nil:
+			a.doubt = cmp.Or(a.doubt, subject+" does not show whether message.key makes one partition fall behind first")
+		}
+	}
+}
+
+// addCapacityCaveats adds a caveat for each reason why the curve may be off at the planned count.
 func (a *Answer) addCapacityCaveats() {
-	if slices.ContainsFunc(a.Instances, func(r plan.InstanceRow) bool { return !r.Saturated }) {
+	if slices.ContainsFunc(a.model.curve.rows, func(r plan.InstanceRow) bool { return !r.Saturated }) {
 		a.Certainty.AddCaveat("not every count was saturated, so fewer instances may be enough")
 	}
-	if len(a.model.runs) == len(a.Instances) {
-		a.Certainty.AddCaveat("there is only one run at each count, so the variation between runs is unknown")
+	hasRun := slices.ContainsFunc(a.Instances, func(r plan.InstanceRow) bool { return r.Count == a.plannedCount })
+	if a.plannedCount > 0 && !hasRun && !a.model.curve.isUntested(a.plannedCount) {
+		a.Certainty.AddCaveat("the capacity of %s is interpolated", plan.InstancesText(a.plannedCount))
+	}
+	for _, row := range a.model.curve.surprises {
+		a.Certainty.AddCaveat("%s, so fewer instances may be enough", surpriseText(row))
 	}
 }
 

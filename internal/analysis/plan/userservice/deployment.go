@@ -94,7 +94,7 @@ func (a *Answer) addPrefetch(n int) {
 		a.Fleet.PrefetchReason = "with manual acks: under auto-ack, neither an autoscaler nor an alert sees the backlog"
 	case consumer.Prefetch == 0 || consumer.Prefetch > prefetch:
 		a.Fleet.PrefetchReason = "less than now, so that a few instances cannot hold the whole backlog"
-	case bottleneck.Identified() && bottleneck.Name == result.BottleneckPrefetch && isSaturated(m.runs[0]):
+	case bottleneck.Identified() && bottleneck.Name == result.BottleneckPrefetch && m.runs[0].Backlogged:
 		prefetch = consumer.Prefetch
 		a.Fleet.PrefetchReason = "as measured, and the limit of each instance: with more, fewer instances may be enough"
 	default:

@@ -17,11 +17,7 @@ import (
 
 func (a *Answer) planFleet() (err error) {
 	m := a.model
-	w := &workload{plan.WorkloadOf(&a.req), &a.req}
-	a.Fleet = &plan.Fleet{
-		Name: m.profile.Name, Traffic: w.Description, PeakPerSecond: w.PeakRate, ObjectiveSeconds: a.req.AgeObjective(),
-		Sizes: []plan.FleetSize{}, Timeline: []plan.Moment{}, Assumptions: []string{}, Files: []string{},
-	}
+	w := a.addFleet()
 	a.addRetryCaveats()
 	var doubt string
 	switch {
@@ -48,6 +44,16 @@ func (a *Answer) planFleet() (err error) {
 	}
 	a.addCapacityCaveats()
 	return err
+}
+
+// addFleet describes the question as one for a fleet, and returns its workload.
+func (a *Answer) addFleet() *workload {
+	w := &workload{plan.WorkloadOf(&a.req), &a.req}
+	a.Fleet = &plan.Fleet{
+		Name: a.model.profile.Name, Traffic: w.Description, PeakPerSecond: w.PeakRate, ObjectiveSeconds: a.req.AgeObjective(),
+		Sizes: []plan.FleetSize{}, Timeline: []plan.Moment{}, Assumptions: []string{}, Files: []string{},
+	}
+	return w
 }
 
 // sizeFleet finds the instances without the outage, and then with it.

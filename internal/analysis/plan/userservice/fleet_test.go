@@ -95,6 +95,9 @@ func TestFleet_verdicts(t *testing.T) {
 		change(r.Result)
 		return r
 	}
+	locked := func(count int, handled float64) plan.Run {
+		return waitingFor(fleetRun(t, count, handled), result.BottleneckLock, "Lock", "advisory")
+	}
 	republished := with(blocked(t, 21), func(r *result.Result) { r.Service.Attempts.Retries = []result.ServiceRetry{{Messages: 100}} })
 	recorded := must.Get(plan.RecordedTraffic([]time.Duration{0, time.Minute, 61 * time.Second, 62 * time.Second, 119 * time.Second}, 100))(t)
 	for name, row := range map[string]struct {
@@ -128,10 +131,10 @@ func TestFleet_verdicts(t *testing.T) {
 			[]string{"UNDECIDED", "do not show the service's retry delays"}},
 		"too few attempts":      {func(r *plan.Request) { r.StatedRetries = []string{"topology.tiers=[1m]", "retry.attempts=5"} }, usual(), []string{"MISSED", "more instances do not help", "are parked"}},
 		"a long delay":          {func(r *plan.Request) { r.StatedRetries = []string{"topology.tiers=[5m, 30m]", "retry.attempts=5"} }, usual(), []string{"MISSED", "expected 35 min"}},
-		"a lock":                {nil, []plan.Run{waitingFor(fleetRun(t, 1, 300), result.BottleneckLock, "Lock", "advisory"), blocked(t, 20)}, []string{"MISSED", "would share the same limit"}},
-		"a lock above the peak": {nil, []plan.Run{waitingFor(fleetRun(t, 1, 700), result.BottleneckLock, "Lock", "advisory"), blocked(t, 20)}, []string{"MET", "run 1 instance,"}},
-		"servers that take its CPUs": {nil, []plan.Run{fleetRun(t, 1, 100), with(fleetRun(t, 2, 112), func(r *result.Result) {
-			r.Process.ThreadWaitRatio = new(1.2)
+		"a lock":                {nil, []plan.Run{locked(1, 300), locked(2, 300), blocked(t, 20)}, []string{"MISSED", "would share the same limit"}},
+		"a lock above the peak": {nil, []plan.Run{locked(1, 700), blocked(t, 20)}, []string{"MET", "run 1 instance,"}},
+		"other programs that take its CPUs": {nil, []plan.Run{fleetRun(t, 1, 100), with(fleetRun(t, 2, 112), func(r *result.Result) {
+			r.Process.OthersShareOfMachine = new(0.6)
 			r.Service.CPUCores = new(0.5)
 		}), blocked(t, 20)},
 			[]string{"UNDECIDED", "6 instances may", "and the servers keep up", "this machine's CPUs limited the run of 2 instances"}},

@@ -52,12 +52,14 @@ func steadyCases(t *testing.T) map[string]goldenCase {
 	quick := plantest.SLO(t, "latency_seconds.sojourn.p99<1s")
 	keptUp := func(r *result.Result) { r.Rates.Offered = new(200.0) }
 	drained := func(r *result.Result) { r.Backlog = &result.Backlog{DrainSeconds: new(32.0)} }
-	locked := waitingFor(fleetRun(t, 1, 33), result.BottleneckLock, "Lock", "advisory")
+	locked := func(count int) plan.Run {
+		return waitingFor(fleetRun(t, count, 33), result.BottleneckLock, "Lock", "advisory")
+	}
 	return map[string]goldenCase{
 		"steady":              {plan.Request{Rate: 200, SLOs: quick}, runs, keptUp},
 		"steady-extrapolated": {plan.Request{Rate: 800}, runs, keptUp},
 		"steady-backlog":      {plan.Request{Rate: 20, Backlog: 180_000, Within: 15 * time.Minute}, runs, drained},
-		"steady-lock":         {plan.Request{Rate: 100}, []plan.Run{locked}, nil},
+		"steady-lock":         {plan.Request{Rate: 100}, []plan.Run{locked(1), locked(2), again(locked(2))}, nil},
 		"steady-one-count":    {plan.Request{Rate: 50}, runs[:1], nil},
 	}
 }

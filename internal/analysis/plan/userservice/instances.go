@@ -7,12 +7,9 @@ import (
 	"spillway/internal/analysis/format"
 	"spillway/internal/analysis/plan"
 	"spillway/internal/result"
-	"spillway/loadgen/arrival"
 )
 
 // This file plans the instances for a constant rate, with or without a backlog.
-
-const undecidedObjectives = "objectives cannot be predicted for your own service, and no run at this rate and arrival pattern has met them"
 
 func (a *Answer) planInstances() error {
 	m := a.model
@@ -20,10 +17,16 @@ func (a *Answer) planInstances() error {
 		a.requestSecondCount()
 		return nil
 	}
+	a.trials = trialsOf(m, &a.req)
 	size, reason := chooseCount(m, &a.req)
+	a.fewestToTry = size.count
 	if size.countToMeasure > 0 {
 		a.requestPlateauRun(size)
 		return nil
+	}
+	if passing := a.trials.passing(); passing != nil && size.hasMargin && passing.count > size.count && a.needsTrial(size.count) {
+		size = sizing{count: passing.count}
+		reason = "the minimum with which a run met every objective at this rate"
 	}
 	n := size.count
 	a.recommendSize(size, reason)
@@ -33,9 +36,11 @@ func (a *Answer) planInstances() error {
 	}
 	a.adoptRange(&predicted)
 	a.Pessimistic = predictSteady(m, &a.req, n, 1/(1+m.curve.margin)).Figures
-	a.Objectives = measuredOutcomes(m, &a.req, n)
+	a.Objectives = a.measuredOutcomes(n)
 	if a.req.Backlog > 0 {
 		a.addDrainTable(n)
+	} else if tried := a.trials.between(n, n); len(tried) > 0 {
+		a.RunOfSettings = cmp.Or(tried.passing(), &tried[0]).Result.Run.ID
 	}
 	a.qualifySteadyVerdict(size, &predicted)
 	if len(a.Misses) == 0 {
@@ -52,17 +57,28 @@ func (a *Answer) planInstances() error {
 func (a *Answer) qualifySteadyVerdict(size sizing, r *Range) {
 	m := a.model
 	n := size.count
+	passing := a.trials.passing()
+	hasPassed := passing != nil && passing.count <= n
+	fastest := m.curve.capacityOf(m.curve.fastestRow().Count)
 	switch missed := len(a.Misses) > 0; {
 	case missed && !m.curve.largestRow().Saturated && m.curve.ceiling.count == 0:
 		a.distrustModel(m.curve.untestedReason())
 	case missed && len(r.Median.limits.exceededBy(&r.Median)) == 0:
 		a.Misses = []string{cmp.Or(size.shortfall, m.curve.whyTooFew(n, steadyCapacity(m, &a.req)))}
 	case missed:
-	case m.curve.isUntested(n) && (a.req.Backlog > 0 || a.req.Rate > (1-m.curve.noise)*m.curve.capacityOf(m.curve.fastestRow().Count)):
+	case !hasPassed && objectiveBelow(&a.req, m.attempts.latency) != "":
+		a.judgeTrials(n)
+	case m.curve.isUntested(n) && a.req.Backlog > 0, m.curve.isUntested(n) && !hasPassed && a.req.Rate > (1-m.curve.noise)*fastest:
 		a.noteExtrapolation(n)
-	case !plan.AllMet(a.Objectives):
-		a.doubt = undecidedObjectives
+	case !hasPassed && a.needsTrial(n):
+		a.judgeTrials(n)
 	}
+}
+
+// needsTrial reports whether the capacity of n instances is not enough evidence: there are objectives, or they have
+// not kept up with the rate.
+func (a *Answer) needsTrial(n int) bool {
+	return len(a.req.SLOs) > 0 || len(a.trials.between(n, n)) > 0
 }
 
 // steadyScenario returns the request's rate and backlog for n instances.
@@ -103,32 +119,14 @@ func chooseCount(m *Model, req *plan.Request) (size sizing, reason string) {
 		return sizing{count: n}, "as measured; use --within to size the instances for a drain time"
 	}
 	size = curve.sizeFor(needed)
-	if passing := smallestPassingRun(m, req); size.hasMargin && passing != nil && passing.Profile.Service.Count > size.count {
-		return sizing{count: passing.Profile.Service.Count}, "the minimum with which a run met every objective at this rate"
-	}
 	return size, curve.sizingReason(size, "keeps up at no more than "+format.Percent(plan.MaxUtilisation)+" utilization")
-}
-
-// smallestPassingRun returns the run with the fewest instances that met every objective at the
-// requested rate or above, with comparable arrivals. It returns nil if there is none.
-func smallestPassingRun(m *Model, req *plan.Request) (best *plan.Throughput) {
-	for _, t := range m.runs {
-		comparableArrivals := t.Profile.Load.Arrivals == arrival.Poisson || req.Arrivals != arrival.Poisson
-		keptUp := !isSaturated(t) && plan.RateTolerance*t.Rate >= req.Rate
-		if len(req.SLOs) == 0 || !comparableArrivals || !keptUp || !plan.AllMet(result.Evaluate(req.SLOs, t.Result)) {
-			continue
-		}
-		if best == nil || t.Profile.Service.Count < best.Profile.Service.Count {
-			best = &t
-		}
-	}
-	return best
 }
 
 // measuredOutcomes returns the outcomes of a passing run with at most n instances, or outcomes
 // without values if there is no such run.
-func measuredOutcomes(m *Model, req *plan.Request, n int) []result.ThresholdOutcome {
-	if passing := smallestPassingRun(m, req); passing != nil && passing.Profile.Service.Count <= n {
+func (a *Answer) measuredOutcomes(n int) []result.ThresholdOutcome {
+	req := &a.req
+	if passing := a.trials.passing(); passing != nil && passing.count <= n {
 		return result.Evaluate(req.SLOs, passing.Result)
 	}
 	out := make([]result.ThresholdOutcome, len(req.SLOs))

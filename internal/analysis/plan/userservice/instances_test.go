@@ -21,7 +21,7 @@ func serviceRun(t *testing.T, count int, offered, handled float64, sets ...profi
   service: {command: [mine], queue: orders, count: %d}}`, offered, count)
 	r := plantest.Measured(fmt.Sprint(count, "-", offered))
 	r.Rates = result.Rates{Confirmed: &offered, Applied: &handled}
-	r.Latency.Sojourn = &result.Latency{Count: 1000, P99: 0.1}
+	r.Latency.Sojourn = &result.Latency{Count: 10_000, P99: 0.1}
 	return plan.Run{Result: r, Profile: must.Get(profile.Parse(profile.Source{Name: "mine", Data: []byte(text)}, sets))(t)}
 }
 
@@ -36,8 +36,8 @@ func TestMakeInstances(t *testing.T) {
 	t.Parallel()
 	one, four := serviceRun(t, 1, 500, 100), serviceRun(t, 4, 500, 400)
 	other := serviceRun(t, 4, 500, 400, profile.Set{Path: "service.env", Value: "{PREFETCH: '1'}"})
-	drained := serviceRun(t, 1, 50, 50) // the series of a service has no refusals and no breaker
-	drained.Result.Dir = plantest.SeriesDir(t, "1,80,,900,,", "2,70,,800,,", "3,90,,700,,", "4,80,,600,,")
+	drained := serviceRun(t, 1, 50, 50, profile.Set{Path: "load.backlog", Value: "1000"}) // the series of a service has no refusals and no breaker
+	drained.Result.Dir = plantest.SeriesDir(t, "1,80,,900,,", "2,70,,800,,", "3,90,,700,,", "4,70,,600,,")
 	locked := func(count int, handled float64) plan.Run { // an earlier release named an advisory lock "prefetch"
 		return waitingFor(serviceRun(t, count, 70, handled), result.BottleneckPrefetch, "Lock", "advisory")
 	}
@@ -55,25 +55,28 @@ func TestMakeInstances(t *testing.T) {
 		runs []plan.Run
 		says []string
 	}{
-		"between the counts":           {plan.Request{Rate: 200}, []plan.Run{one, four}, []string{"MET", "service.count=3 ", "Confidence: fair", "only one run at each count"}},
-		"a rate from the series":       {plan.Request{Rate: 60}, []plan.Run{drained, four}, []string{"MET", "80   saturated"}},
-		"beyond them":                  {plan.Request{Rate: 800}, []plan.Run{one, four}, []string{"UNDECIDED", "service.count=10 ", "more than 400 msg/s"}},
-		"more than a run can start":    {plan.Request{Rate: 25_000}, []plan.Run{one, four}, []string{"UNDECIDED", "service.count=290 may be enough, if each beyond the 4 that ran adds 100 msg/s"}},
-		"under auto-ack":               {plan.Request{Rate: 200}, []plan.Run{early(1, 100), early(4, 400)}, []string{"MET", "service.count=3 "}},
-		"no gain":                      {plan.Request{Rate: 200}, []plan.Run{one, serviceRun(t, 4, 500, 103)}, []string{"MISSED", "more instances do not help"}},
-		"a lock, and a gain by chance": {plan.Request{Rate: 100}, []plan.Run{locked(1, 33), locked(2, 36)}, []string{"MISSED", "service.count=1 ", "the same limit: at 33 msg/s with service.count=1, 15 of 15 busy database sessions wait for an advisory lock"}},
-		"a lock at one count":          {plan.Request{Rate: 100}, []plan.Run{locked(1, 33)}, []string{"MISSED", "an advisory lock"}},
-		"a lock at the second count":   {plan.Request{Rate: 100}, []plan.Run{serviceRun(t, 1, 70, 20), locked(2, 34)}, []string{"MISSED", "service.count=2 ", "an advisory lock"}},
-		"a rate below a lock's":        {plan.Request{Rate: 20}, []plan.Run{locked(1, 33)}, []string{"MET", "service.count=1 "}},
-		"a lock that was no limit":     {plan.Request{Rate: 200}, []plan.Run{locked(1, 33), four}, []string{"MET", "service.count=3 "}},
-		"a statement that saturates":   {plan.Request{Rate: 200}, []plan.Run{slow(1, 100, "CPU"), slow(2, 108, "CPU")}, []string{"MISSED", "a slow statement saturates the database"}},
-		"a statement that only waits":  {plan.Request{Rate: 200}, []plan.Run{slow(1, 100, "Timeout")}, []string{"UNDECIDED", "all runs have service.count=1"}},
-		"one count":                    {plan.Request{Rate: 50}, []plan.Run{one}, []string{"UNDECIDED", "all runs have service.count=1"}},
-		"another configuration":        {plan.Request{Rate: 50}, []plan.Run{one, other}, []string{"UNDECIDED", "differs from the first run in service.env"}},
-		"never saturated":              {plan.Request{Rate: 60}, []plan.Run{serviceRun(t, 1, 50, 50), serviceRun(t, 2, 100, 100)}, []string{"MET", "fewer instances may be enough"}},
-		"an unmeasured objective":      {plan.Request{Rate: 200, SLOs: quick}, []plan.Run{one, four}, []string{"UNDECIDED", "open    latency"}},
-		"an objective a run meets":     {plan.Request{Rate: 200, SLOs: quick}, []plan.Run{one, four, serviceRun(t, 4, 200, 200)}, []string{"MET", "service.count=4 "}},
-		"a backlog":                    {plan.Request{Backlog: 180_000, Within: 15 * time.Minute}, []plan.Run{one, four}, []string{"MET", "drained in 10 min 0 s with service.count=3"}},
+		"between the counts":                 {plan.Request{Rate: 200}, []plan.Run{one, four}, []string{"MET", "service.count=3 ", "Confidence: fair", "the capacity of 3 instances is interpolated"}},
+		"a rate from the series":             {plan.Request{Rate: 60}, []plan.Run{drained, four}, []string{"MET", "76.7   saturated"}},
+		"beyond them":                        {plan.Request{Rate: 800}, []plan.Run{one, four}, []string{"UNDECIDED", "service.count=10 ", "more than 400 msg/s"}},
+		"more than a run can start":          {plan.Request{Rate: 25_000}, []plan.Run{one, four}, []string{"UNDECIDED", "service.count=290 may be enough, if each beyond the 4 that ran adds 100 msg/s"}},
+		"under auto-ack":                     {plan.Request{Rate: 200}, []plan.Run{early(1, 100), early(4, 400)}, []string{"MET", "service.count=3 "}},
+		"no gain":                            {plan.Request{Rate: 200}, []plan.Run{one, serviceRun(t, 4, 500, 103), serviceRun(t, 4, 600, 101)}, []string{"MISSED", "more instances do not help"}},
+		"no gain in one run":                 {plan.Request{Rate: 200}, []plan.Run{one, serviceRun(t, 4, 500, 103)}, []string{"UNDECIDED", "only one run had 4 instances"}},
+		"a disturbed run and its repetition": {plan.Request{Rate: 200}, []plan.Run{one, serviceRun(t, 4, 600, 103), four}, []string{"MET", "service.count=3 "}},
+		"a run that kept up":                 {plan.Request{Rate: 200}, []plan.Run{one, four, serviceRun(t, 3, 200, 200)}, []string{"MET", "service.count=3 "}},
+		"a lock, and a gain by chance":       {plan.Request{Rate: 100}, []plan.Run{locked(1, 33), locked(2, 36)}, []string{"MISSED", "service.count=1 ", "the same limit: at 33 msg/s with service.count=1, 15 of 15 busy database sessions wait for an advisory lock"}},
+		"a lock at one count":                {plan.Request{Rate: 100}, []plan.Run{locked(1, 33)}, []string{"UNDECIDED", "an advisory lock; one run may have been disturbed"}},
+		"a lock at the second count":         {plan.Request{Rate: 100}, []plan.Run{serviceRun(t, 1, 70, 20), locked(2, 34), locked(4, 34)}, []string{"MISSED", "service.count=2 ", "an advisory lock"}},
+		"a rate below a lock's":              {plan.Request{Rate: 20}, []plan.Run{locked(1, 33)}, []string{"MET", "service.count=1 "}},
+		"a lock that was no limit":           {plan.Request{Rate: 200}, []plan.Run{locked(1, 33), four}, []string{"MET", "service.count=3 "}},
+		"a statement that saturates":         {plan.Request{Rate: 200}, []plan.Run{slow(1, 100, "CPU"), slow(2, 108, "CPU")}, []string{"MISSED", "a slow statement saturates the database"}},
+		"a statement that only waits":        {plan.Request{Rate: 200}, []plan.Run{slow(1, 100, "Timeout")}, []string{"UNDECIDED", "all runs have service.count=1"}},
+		"one count":                          {plan.Request{Rate: 50}, []plan.Run{one}, []string{"UNDECIDED", "all runs have service.count=1"}},
+		"another configuration":              {plan.Request{Rate: 50}, []plan.Run{one, other}, []string{"UNDECIDED", "differs from the first run in service.env"}},
+		"never saturated":                    {plan.Request{Rate: 60}, []plan.Run{serviceRun(t, 1, 50, 50), serviceRun(t, 2, 100, 100)}, []string{"MET", "fewer instances may be enough"}},
+		"an unmeasured objective":            {plan.Request{Rate: 200, SLOs: quick}, []plan.Run{one, four}, []string{"UNDECIDED", "open    latency"}},
+		"an objective a run meets":           {plan.Request{Rate: 200, SLOs: quick}, []plan.Run{one, four, serviceRun(t, 4, 200, 200)}, []string{"MET", "service.count=4 "}},
+		"a backlog":                          {plan.Request{Backlog: 180_000, Within: 15 * time.Minute}, []plan.Run{one, four}, []string{"MET", "drained in 10 min 0 s with service.count=3"}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()

@@ -46,7 +46,7 @@ func Calibrate(req *plan.Request, p *profile.Profile, runs []plan.Run) (*Model, 
 	}
 	m := &Model{profile: p}
 	for _, r := range runs {
-		throughput := plan.ThroughputOf(r)
+		throughput := throughputOf(r)
 		if why := cmp.Or(whyUnusable(throughput), whyIncomparable(throughput, m.runs, mayDiffer)); why != "" {
 			m.excluded = append(m.excluded, r.Result.Run.ID+": "+why)
 			continue
@@ -57,7 +57,7 @@ func Calibrate(req *plan.Request, p *profile.Profile, runs []plan.Run) (*Model, 
 		return nil, fmt.Errorf("%w: %s", plan.ErrNoRun, format.TruncatedList(m.excluded))
 	}
 	m.unmeasured = plan.DifferingKeys(p, m.runs[0].Profile, mayDiffer...)
-	m.curve = calibrateCurve(p, m.runs)
+	m.curve = calibrateCurve(p, m.runs, max(req.Rate, req.Peak))
 	m.queues = calibrateQueues(m.runs)
 	m.attempts = calibrateAttempts(req, p, m.runs)
 	var err error
@@ -136,11 +136,7 @@ func (m *Model) retriesAtBroker() bool {
 
 // hasPartitions reports whether the service is a Kafka consumer group, in which a partition has one
 // consumer.
-func (m *Model) hasPartitions() bool { return isConsumerGroup(m.profile) }
-
-func isConsumerGroup(p *profile.Profile) bool {
-	return p.Broker == profile.BrokerKafka && p.Kafka.Group != profile.GroupShare
-}
+func (m *Model) hasPartitions() bool { return m.profile.IsConsumerGroup() }
 
 // bestCapacity returns an upper bound for the capacity of n instances. If no run saturated the
 // service, that is the rate at which they would work on all prefetched messages at once.

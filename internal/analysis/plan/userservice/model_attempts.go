@@ -14,7 +14,7 @@ import (
 // attemptModel says how long an attempt takes, and how often one fails outside an outage.
 type attemptModel struct {
 	successTime, failureTime time.Duration // the shortest attempt of each kind; 0 if no run timed one
-	latency                  float64       // seconds from delivery to ack, for a message that does not wait
+	latency                  float64       // seconds that a message takes if it does not wait, and succeeds
 
 	failShare           float64 // share of the attempts that fail
 	failShareKnown      bool    // if false, failShare is assumed to be 0
@@ -24,19 +24,16 @@ type attemptModel struct {
 
 func calibrateAttempts(req *plan.Request, p *profile.Profile, runs []plan.Throughput) attemptModel {
 	var m attemptModel
-	var latencies []float64
 	for _, t := range runs {
 		m.successTime = shorterTime(m.successTime, attemptsOf(t.Run).SuccessSeconds)
 		m.failureTime = shorterTime(m.failureTime, attemptsOf(t.Run).FailureSeconds)
-		if u := t.Result.Utilization; u != nil && u.FastestAckSeconds != nil {
-			latencies = append(latencies, *u.FastestAckSeconds)
-		}
 	}
 	m.failureTime = cmp.Or(m.failureTime, m.successTime)
-	m.latency = m.successTime.Seconds()
-	if len(latencies) > 0 {
-		m.latency = slices.Min(latencies)
+	fastest := m.successTime
+	for _, t := range runs {
+		fastest = shorterTime(fastest, fastestSuccess(t.Run))
 	}
+	m.latency = fastest.Seconds()
 	m.failShare = p.Service.Dependency.Refused()
 	m.failShareKnown = m.failShare > 0 || slices.ContainsFunc(runs, showsFailShare)
 	if counts := countFailures(runs); counts.contradictProfile() && !req.SetByUser("service.dependency") {
@@ -46,6 +43,21 @@ func calibrateAttempts(req *plan.Request, p *profile.Profile, runs []plan.Throug
 		m.failShareError = deviations / math.Sqrt(max(1, counts.failed))
 	}
 	return m
+}
+
+// fastestSuccess returns the time of a run's fastest message, or nil. The fastest ack is that only if no attempt failed.
+func fastestSuccess(r plan.Run) *float64 {
+	res := r.Result
+	if c := consumerOf(r); c != nil && res.Utilization != nil && res.Utilization.FastestAckSeconds != nil {
+		if len(res.Faults) == 0 && !res.AcksEarly() && failedAttempts(r, c)+res.Messages.Parked == 0 {
+			return res.Utilization.FastestAckSeconds
+		}
+	}
+	isPaused := res.Backlog != nil && !res.Backlog.ToppedUp // each message has waited for the service to start
+	if res.Latency.Sojourn == nil || res.Latency.Sojourn.Min == 0 || isPaused {
+		return nil
+	}
+	return &res.Latency.Sojourn.Min
 }
 
 // shorterTime returns the shorter of d and a measured time. A d of 0 and a nil measurement are

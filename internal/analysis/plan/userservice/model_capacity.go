@@ -9,76 +9,108 @@ import (
 	"spillway/internal/analysis/format"
 	"spillway/internal/analysis/plan"
 	"spillway/internal/profile"
-	"spillway/internal/result"
 )
 
 // capacityCurve says how the throughput of a service grows with its instances.
 type capacityCurve struct {
 	measured []plan.InstanceRow // the highest throughput at each measured count, in ascending order of count
-	rows     []plan.InstanceRow // like measured, but not counting instances without a partition
+	// rows has the points of the curve: the rates while each instance has work, not counting instances without a
+	// partition. A lower bound is among them only if it raises the curve.
+	rows []plan.InstanceRow
 
 	partitions int     // of a Kafka consumer group; 0 if they do not limit the instances
 	ceiling    ceiling // a limit that all instances share
-	cpuLimit   string  // see findCPULimit
+	// outOfCPU is the run of the fewest instances that this machine has slowed down, or has the count 0. In production,
+	// they share no CPUs with each other or with the servers, so its rate is only a lower bound.
+	outOfCPU plan.InstanceRow
+	// surprises have lowered the rate per instance in a single run, which may have been disturbed.
+	surprises []plan.InstanceRow
 
-	noise  float64 // share by which the capacity differs between runs
+	noise  float64 // share by which the capacity may differ from the measured one
 	margin float64 // share by which a recommended fleet may be slower than measured
 }
 
-// minNoise is the share by which the capacity of a service differs between two runs on a quiet
-// machine. Near full utilization, even this changes an age or a drain time a lot.
-const minNoise = 0.04
+const (
+	// minNoise is the share by which the capacity of a service differs between two runs on a quiet
+	// machine. Near full utilization, even this changes an age or a drain time a lot.
+	minNoise = 0.04
+	maxNoise = 0.5
+	// A rate per instance below this share of a neighbour's is a surprise.
+	surpriseShare = 0.8
+)
 
-func calibrateCurve(p *profile.Profile, runs []plan.Throughput) capacityCurve {
-	c := capacityCurve{noise: max(minNoise, spreadOf(runs))}
-	c.margin = max(plan.MinMargin, c.noise/(1-c.noise))
-	if isConsumerGroup(p) {
+// calibrateCurve takes the noise from the runs near the wanted rate.
+func calibrateCurve(p *profile.Profile, runs []plan.Throughput, wanted float64) (c capacityCurve) {
+	if p.IsConsumerGroup() {
 		c.partitions = p.Kafka.Partitions
 	}
 	for _, t := range runs {
-		row := plan.InstanceRow{
-			Count:         t.Profile.Service.Count,
-			RatePerSecond: t.Rate,
-			Saturated:     isSaturated(t),
-			Run:           t.Result.Run.ID,
-		}
+		row := plan.InstanceRow{Count: t.Profile.Service.Count, RatePerSecond: t.Rate, Saturated: t.Backlogged, Run: t.Result.Run.ID}
 		c.measured = withRow(c.measured, row)
+		if t.FollowsSlowest {
+			row.RatePerSecond *= float64(c.busyInstances(row.Count)) / c.effectiveInstances(row.Count)
+		}
 		row.Count = c.busyInstances(row.Count)
 		c.rows = withRow(c.rows, row)
 	}
 	c.ceiling = c.findCeiling(runs)
-	c.cpuLimit = c.findCPULimit(runs)
+	c.rows = c.withLowerBounds(c.findSurprises(runs))
+	nearest := c.largestRow()
+	if i := slices.IndexFunc(c.rows, func(r plan.InstanceRow) bool { return r.RatePerSecond >= wanted }); i >= 0 {
+		nearest = c.rows[i]
+	}
+	c.noise = min(maxNoise, max(minNoise, 2*runOf(runs, nearest).Level.Error))
+	c.margin = max(plan.MinMargin, c.noise/(1-c.noise))
 	return c
 }
 
-// keptUpRatio is the fraction of the confirmed publish rate that consumers must reach to count as
-// keeping up.
-const keptUpRatio = 0.9
-
-// isSaturated reports whether the consumers fell behind without a fault, or did not finish a backlog.
-func isSaturated(t plan.Throughput) bool {
-	r := t.Result
-	fellBehind := r.Rates.Confirmed != nil && t.Rate < keptUpRatio**r.Rates.Confirmed
-	unfinished := r.Backlog != nil && slices.ContainsFunc(r.Messages.Queues, func(q result.QueueAtEnd) bool { return q.Role == result.RoleWork })
-	unfinished = unfinished || r.AcksEarly() && r.HasFinding(result.CodeNotDrained)
-	return t.Backlogged || len(r.Faults) == 0 && (fellBehind || unfinished)
+func runOf(runs []plan.Throughput, row plan.InstanceRow) *plan.Throughput {
+	return &runs[slices.IndexFunc(runs, func(t plan.Throughput) bool { return t.Result.Run.ID == row.Run })]
 }
 
-// spreadOf returns the largest share by which one run was slower than another with the same number
-// of instances. It uses only saturated runs without faults that were long enough.
-func spreadOf(runs []plan.Throughput) (spread float64) {
-	const maxSpread = 0.5
-	full := slices.DeleteFunc(slices.Clone(runs), func(t plan.Throughput) bool {
-		return !isSaturated(t) || len(t.Result.Faults) > 0 || wasTooShort(t)
-	})
-	for _, a := range full {
-		for _, b := range full {
-			if a.Profile.Service.Count == b.Profile.Service.Count {
-				spread = max(spread, 1-a.Rate/b.Rate)
-			}
+// findSurprises sets surprises and outOfCPU. It returns the rows that are capacities, and those that are lower bounds.
+func (c *capacityCurve) findSurprises(runs []plan.Throughput) (capacities, bounds []plan.InstanceRow) {
+	for i, row := range c.rows {
+		isSlowerThan := func(other plan.InstanceRow) bool { return ratePerInstance(row) < surpriseShare*ratePerInstance(other) }
+		hasSlowed := row.Saturated && len(capacities) > 0 && isSlowerThan(capacities[len(capacities)-1])
+		isOutrun := row.Saturated && slices.ContainsFunc(c.rows[i+1:], isSlowerThan)
+		if cmp.Or(hasSlowed, isOutrun) && c.saturatedRuns(runs, row.Count, row.Count) < 2 {
+			c.surprises = append(c.surprises, row)
+		}
+		if hasSlowed && !c.ceiling.isReachedBy(row) && wasOutOfCPU(runOf(runs, row).Result) {
+			c.outOfCPU = cmp.Or(c.outOfCPU, row)
+			row.Saturated = false
+		}
+		if row.Saturated {
+			capacities = append(capacities, row)
+		} else {
+			bounds = append(bounds, row)
 		}
 	}
-	return min(spread, maxSpread)
+	return capacities, bounds
+}
+
+// saturatedRuns counts those that had from low to high busy instances.
+func (c *capacityCurve) saturatedRuns(runs []plan.Throughput, low, high int) (n int) {
+	for _, t := range runs {
+		if count := c.busyInstances(t.Profile.Service.Count); t.Backlogged && count >= low && count <= high {
+			n++
+		}
+	}
+	return n
+}
+
+// withLowerBounds returns the capacities, and the bounds that are not below their curve.
+func (c *capacityCurve) withLowerBounds(capacities, bounds []plan.InstanceRow) []plan.InstanceRow {
+	curve := *c
+	curve.rows = capacities
+	slices.SortStableFunc(bounds, func(a, b plan.InstanceRow) int { return cmp.Compare(ratePerInstance(b), ratePerInstance(a)) })
+	for _, row := range bounds {
+		if len(curve.rows) == 0 || row.RatePerSecond >= curve.busyThroughput(row.Count) {
+			curve.rows = withRow(curve.rows, row)
+		}
+	}
+	return curve.rows
 }
 
 // withRow adds a row to rows that are sorted by count. Of two rows with the same count, it keeps
@@ -128,8 +160,6 @@ func (c *capacityCurve) busyThroughput(n int) (rate float64) {
 	case n <= last.Count:
 		i := c.rowAtOrAbove(n)
 		return c.rows[i].RatePerSecond + c.slopeUpTo(i)*float64(n-c.rows[i].Count)
-	case c.cpuLimit != "": // with CPUs of its own, each instance is as fast as the first
-		rate = float64(n) * ratePerInstance(c.rows[0])
 	default:
 		rate = last.RatePerSecond + c.extrapolatedGain()*float64(n-last.Count)
 	}
@@ -164,11 +194,10 @@ func (c *capacityCurve) extrapolatedGain() float64 {
 }
 
 // hasFlattened reports whether each of the last instances added less than half the throughput of
-// the first, although the machine had CPUs to spare. The throughput may then have stopped rising
-// anywhere between the last two measured counts.
+// the first. The throughput may then have stopped rising anywhere between the last two measured counts.
 func (c *capacityCurve) hasFlattened() bool {
 	const minShare = 0.5
-	return c.largestRow().Saturated && c.cpuLimit == "" && c.slopeUpTo(len(c.rows)-1) < minShare*ratePerInstance(c.rows[0])
+	return c.largestRow().Saturated && c.slopeUpTo(len(c.rows)-1) < minShare*ratePerInstance(c.rows[0])
 }
 
 func ratePerInstance(r plan.InstanceRow) float64 { return r.RatePerSecond / float64(r.Count) }
@@ -190,17 +219,22 @@ func (c *capacityCurve) anySaturated() bool {
 
 // showsScaling reports whether the runs show what a further instance adds.
 func (c *capacityCurve) showsScaling() bool {
-	return len(c.rows) > 1 || c.ceiling.count > 0 || c.largestRow().Count == c.partitions
+	hasTwoCounts := c.busyInstances(c.measured[0].Count) < c.largestCount()
+	return hasTwoCounts || c.ceiling.count > 0 || c.largestRow().Count == c.partitions
 }
 
-// isUntested reports whether n instances are more than any run had, not counting those without a
+// largestCount returns the most busy instances that any run had.
+func (c *capacityCurve) largestCount() int {
+	return c.busyInstances(c.measured[len(c.measured)-1].Count)
+}
+
+// isUntested reports whether n instances are more than any point of the curve has, not counting those without a
 // partition.
 func (c *capacityCurve) isUntested(n int) bool { return c.busyInstances(n) > c.largestRow().Count }
 
 func (c *capacityCurve) untestedReason() string {
-	if c.cpuLimit != "" {
-		return fmt.Sprintf("this machine's CPUs limited the run of %s to %s: %s",
-			plan.InstancesText(c.largestRow().Count), format.Rate(c.largestRow().RatePerSecond), c.cpuLimit)
+	if c.outOfCPU.Count > 0 {
+		return fmt.Sprintf("this machine's CPUs limited the run of %s to %s", plan.InstancesText(c.outOfCPU.Count), format.Rate(c.outOfCPU.RatePerSecond))
 	}
 	fastest := c.fastestRow()
 	return fmt.Sprintf("the plan needs more than %s, the highest rate that any run reached (service.count=%d)",

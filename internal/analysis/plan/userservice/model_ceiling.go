@@ -2,7 +2,6 @@ package userservice
 
 import (
 	"fmt"
-	"slices"
 
 	"spillway/internal/analysis/format"
 	"spillway/internal/analysis/plan"
@@ -24,14 +23,14 @@ type ceiling struct {
 // either, it returns the dependency's calculated limit, if there is one.
 func (c *capacityCurve) findCeiling(runs []plan.Throughput) ceiling {
 	dependency := c.dependencyCeiling(runs)
-	if dependency.rate > 0 && (1+plan.MinMargin)*c.fastestRow().RatePerSecond >= dependency.rate {
+	if dependency.isReachedBy(c.fastestRow()) {
 		return dependency
 	}
 	for _, row := range c.rows {
 		for _, t := range runs {
 			limit := t.Result.SharedLimit()
 			isFastest := (1+plan.MinMargin)*t.Rate >= c.fastestRow().RatePerSecond // otherwise another run has passed that limit
-			if limit != "" && c.busyInstances(t.Profile.Service.Count) == row.Count && isSaturated(t) && isFastest {
+			if limit != "" && c.busyInstances(t.Profile.Service.Count) == row.Count && t.Backlogged && isFastest {
 				return ceiling{row.RatePerSecond, row.Count, fmt.Sprintf("at %s with service.count=%d, %s",
 					format.Rate(row.RatePerSecond), row.Count, limit)}
 			}
@@ -72,33 +71,19 @@ func (c *capacityCurve) dependencyCeiling(runs []plan.Throughput) ceiling {
 		result.NumberText(callsPerSecond), result.Plural(dependency.Slots, "slot"), result.DurationText(dependency.Time.Seconds()), format.Rate(rate))}
 }
 
-// findCPULimit checks whether the instances of the largest run slowed each other because the test
-// machine lacked CPUs. It returns the evidence, or "". Such a slowdown does not apply in
-// production, where they share no CPUs with each other or with the servers.
-func (c *capacityCurve) findCPULimit(runs []plan.Throughput) string {
-	const (
-		maxCPUShare  = 0.4  // share of the machine's CPUs that the service may use
-		maxWaitRatio = 0.5  // for spillway's own threads; from here on, CPUs were short
-		minCores     = 0.05 // per instance; one that needs less is hardly slowed by a busy machine
-	)
-	last := c.largestRow()
-	slowed := (1+plan.MinMargin)*ratePerInstance(last) < ratePerInstance(c.rows[0])
-	if !slowed || c.ceiling.rate > 0 && (1+plan.MinMargin)*last.RatePerSecond >= c.ceiling.rate {
-		return ""
+func (c ceiling) isReachedBy(row plan.InstanceRow) bool {
+	return c.rate > 0 && (1+plan.MinMargin)*row.RatePerSecond >= c.rate
+}
+
+// withServers is the CPU time of a service and its servers, as a multiple of its own.
+const withServers = 2
+
+// wasOutOfCPU reports whether a run was noisy, or used most of the machine with the other programs.
+func wasOutOfCPU(r *result.Result) bool {
+	const most = 0.7
+	busy := result.OrZero(r.Process.CPUShareOfMachine) + result.OrZero(r.Process.OthersShareOfMachine)
+	if r.Service != nil {
+		busy += withServers * result.OrZero(r.Service.CPUCores) / float64(r.Environment.Host.CPUs)
 	}
-	largestRun := runs[slices.IndexFunc(runs, func(t plan.Throughput) bool { return t.Result.Run.ID == last.Run })].Result
-	var cores *float64
-	if largestRun.Service != nil {
-		cores = largestRun.Service.CPUCores
-	}
-	switch waitRatio := result.OrZero(largestRun.Process.ThreadWaitRatio); {
-	case result.OrZero(cores) > maxCPUShare*float64(largestRun.Environment.Host.CPUs):
-		return fmt.Sprintf("the service used %s of its %d", result.NumberText(*cores), largestRun.Environment.Host.CPUs)
-	case cores != nil && *cores*(1+waitRatio) < minCores*float64(last.Count):
-		return ""
-	case waitRatio >= maxWaitRatio:
-		return "threads had to wait for one"
-	default:
-		return largestRun.Noise()
-	}
+	return busy > most || r.Noise() != ""
 }

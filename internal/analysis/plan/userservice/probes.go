@@ -1,6 +1,7 @@
 package userservice
 
 import (
+	"cmp"
 	"fmt"
 	"math"
 	"slices"
@@ -16,29 +17,33 @@ import (
 // Sizes of the probes.
 const (
 	probeLength    = 15 * time.Second
-	maxProbeLength = 90 * time.Second
+	maxProbeLength = 2 * time.Minute // for a rate that does not level
 	probeOutage    = 20 * time.Second
-	probeMessages  = 100 // messages to handle; the probe of a slow service is lengthened for them
-	firstBacklog   = 20_000
-	maxBacklog     = 500_000
-	maxProbeCount  = 16
-	probeOverload  = 1.5
-	maxOpenOrders  = 100 // the default of openOrdersKey
+	probeMessages  = 100 // the fewest that a probe is expected to handle
+	// A saturated run keeps so many messages waiting, and more if they go fast. With fewer, a partition would often be
+	// empty by chance. With more, they would take longer to gather at the slowest.
+	minBacklog         = 40
+	backlogPerInstance = 15
+	maxProbeCount      = 16
+	probeOverload      = 1.5
+	maxOpenOrders      = 100 // the default of openOrdersKey
 )
 
-// MaxProbes bounds the runs of one plan. Most need three or four.
-const MaxProbes = 8
+// MaxProbes bounds the runs of one plan. Most need three to five.
+const MaxProbes = 14
 
 // NextProbe returns the next run that the plan for a profile needs, or nil. runs are those made so
 // far, and answer is the plan built from them, or nil before the first run. The caller must stop if
-// it gets a probe that it has run already.
+// it gets a probe that it has run already, and then call Answer.MarkUnfinished.
 func NextProbe(p *profile.Profile, runs []plan.Run, answer *Answer) *plan.Probe {
 	if len(runs) == 0 {
-		return overloadProbe(p, p.Service.Count, probeMessages, plan.Load{Backlog: firstBacklog, Duration: probeLength})
+		return saturatingProbe(p, p.Service.Count, probeMessages)
 	}
 	m := answer.model
-	if len(runs) == 1 && wasTooShort(m.runs[0]) {
-		return capacityProbe(m, p.Service.Count)
+	if surprises := m.curve.surprises; len(surprises) > 0 {
+		probe := capacityProbe(m, surprises[0].Count)
+		probe.Purpose += " again"
+		return probe
 	}
 	count := answer.nextCount()
 	if count > 0 && !m.curve.showsScaling() && answer.Fleet != nil {
@@ -54,16 +59,42 @@ func NextProbe(p *profile.Profile, runs []plan.Run, answer *Answer) *plan.Probe 
 		sets := slices.Concat(answer.MissingRunSets, []string{"thresholds=[]", "load.shape=[]", "expect.queued=any"})
 		return &plan.Probe{Purpose: "what the runs do not show", Sets: sets}
 	}
-	if n := answer.plannedCount; answer.Undecided == undecidedObjectives && n <= maxCountOnThisMachine(m) {
-		load := plan.Load{
-			Rate:     answer.req.Rate,
-			Arrivals: answer.req.Arrivals,
-			Warmup:   plan.CheckWarmup,
-			Duration: plan.CheckDuration,
-		}
-		return &plan.Probe{Purpose: "the objectives with " + plan.InstancesText(n), Sets: runSets(n, load)}
+	return answer.nextTrial()
+}
+
+// MarkUnfinished withdraws a MET that lacks the run of a probe.
+func (a *Answer) MarkUnfinished(probe *plan.Probe) {
+	if a.Met {
+		a.MarkUndecided("no run has shown " + probe.Purpose)
 	}
-	return nil
+}
+
+// nextTrial returns a run at the requested constant rate, or nil.
+func (a *Answer) nextTrial() *plan.Probe {
+	most := a.mostToRun()
+	if a.fewestToTry == 0 || a.plannedCount == 0 || a.plannedCount > most || len(a.Misses) > 0 || a.req.Backlog > 0 {
+		return nil
+	}
+	isGiven := givenCount(&a.req, a.model.profile) > 0
+	if isGiven {
+		most = a.plannedCount
+	}
+	n, length := a.trials.next(a.fewestToTry, a.model.curve.busyInstances(min(most, maxOversize*a.fewestToTry)))
+	purpose := " at " + format.Rate(a.req.Rate)
+	switch tried := a.trials.between(a.plannedCount, a.plannedCount); {
+	case n > 0:
+	case len(tried) == 0:
+		n = a.plannedCount
+	case isGiven && len(tried) == 1 && tried[0].Fails:
+		n = a.plannedCount
+		purpose += " again"
+	default:
+		return nil
+	}
+	enough := min(maxTrialLength, seconds(plan.MinCheckMessages/a.req.Rate)).Round(time.Second)
+	load := plan.Load{Rate: a.req.Rate, Arrivals: a.req.Arrivals, Warmup: plan.CheckWarmup, Duration: max(length, enough, plan.CheckDuration)}
+	load.DrainTimeout = probeLength
+	return &plan.Probe{Purpose: plan.InstancesText(n) + purpose, Sets: runSets(n, load, "expect.queued=any")}
 }
 
 // probedOutage returns the request whose outage the outage probe must show. Usually that is the
@@ -86,38 +117,41 @@ func (a *Answer) probedOutage() *plan.Request {
 	return &req
 }
 
-// wasTooShort reports whether a run handled too few messages to show a slow service's capacity, or
-// drained its backlog too soon for a fast one's.
-func wasTooShort(t plan.Throughput) bool {
-	load := &t.Profile.Load
-	const minBacklogSeconds = 5
-	tooFewMessages := t.Rate*max(probeLength, load.Duration).Seconds() < probeMessages/2
-	drainedTooSoon := load.Backlog > 0 && load.Rate == 0 && float64(load.Backlog) < minBacklogSeconds*t.Rate
-	return tooFewMessages || drainedTooSoon
-}
-
 // runSets returns the --set arguments of a run of n instances.
 func runSets(n int, load plan.Load, more ...string) []string {
 	return slices.Concat([]string{countKey + "=" + strconv.Itoa(n)}, load.Sets(), more)
 }
 
-// nextCount returns the number of instances to measure next, or 0. That is the count that the plan
-// asks for, if this machine can run it. For an extrapolated plan, it is as many of the planned
-// instances as fit on this machine.
+// nextCount returns the number of instances whose capacity is to be measured next, or 0. That is the count that the
+// plan asks for, or else the planned one, or as many of those as fit on this machine. At a constant rate, a trial
+// replaces the run of a count between two measured ones.
 func (a *Answer) nextCount() int {
-	const maxCounts = 4
 	curve := &a.model.curve
-	fitting := maxCountOnThisMachine(a.model)
-	switch n := min(a.plannedCount, fitting); {
-	case a.countToMeasure > 0 && a.countToMeasure <= max(fitting, 2*curve.rows[0].Count, curve.largestRow().Count):
+	n := curve.busyInstances(min(a.plannedCount, a.mostToRun()))
+	isMeasured := slices.ContainsFunc(a.model.runs, func(t plan.Throughput) bool {
+		isFull := t.Backlogged || t.Result.Backlog != nil
+		return isFull && curve.busyInstances(t.Profile.Service.Count) == n
+	})
+	hasTrial := a.fewestToTry > 0 && a.req.Backlog == 0
+	switch {
+	case a.countToMeasure > 0 && a.countToMeasure <= max(a.mostToRun(), 2*curve.rows[0].Count):
 		return a.countToMeasure
-	case curve.ceiling.count > 0, curve.cpuLimit != "":
+	case isMeasured, len(a.Misses) > 0:
 		return 0
-	case a.extrapolated && n > curve.largestRow().Count && len(curve.rows) < maxCounts:
-		return n
+	case hasTrial && !a.extrapolated, hasTrial && n != curve.busyInstances(min(a.fewestToTry, a.mostToRun())):
+		return 0
 	default:
-		return 0
+		return n
 	}
+}
+
+// mostToRun returns the most instances that a probe may have: those that fit on this machine, or that have run.
+func (a *Answer) mostToRun() int {
+	curve := &a.model.curve
+	if curve.outOfCPU.Count > 0 {
+		return curve.largestCount()
+	}
+	return max(maxCountOnThisMachine(a.model), a.Instances[len(a.Instances)-1].Count)
 }
 
 // secondCount returns the number of instances to measure after runs at only one count.
@@ -136,44 +170,29 @@ func maxCountOnThisMachine(m *Model) int {
 	if service == nil || service.CPUCores == nil || service.MemoryPeakBytes == nil {
 		return 0
 	}
-	const withServers = 2 // the broker and the database need about as much CPU again
 	host := &run.Result.Environment.Host
 	byCPU := float64(host.CPUs) / (withServers * *service.CPUCores)
 	byMemory := float64(host.MemoryBytes) / *service.MemoryPeakBytes
 	return int(min(maxProbeCount, float64(run.Profile.Service.Count)*min(byCPU, byMemory)/2))
 }
 
-// capacityProbe returns a run that overloads n instances with a backlog. If their prefetch is
-// unlimited or very large, the first instance to start would take the whole backlog, so the run
-// uses a high rate instead.
+// capacityProbe returns a run that saturates n instances.
 func capacityProbe(m *Model, n int) *plan.Probe {
-	first := m.runs[0]
-	rate := probeOverload * max(m.curve.capacityOf(n), first.Rate*float64(n)/float64(first.Profile.Service.Count))
-	length := min(maxProbeLength, max(probeLength, seconds(probeMessages/first.Rate))).Round(time.Second)
-	handled := m.curve.capacityOf(n) * length.Seconds()
-	if prefetch := float64(m.totalPrefetch(n)); prefetch > 0 && prefetch < firstBacklog {
-		backlog := max(rate*(length+plan.CheckWarmup).Seconds(), probeMessages) + prefetch
-		return overloadProbe(m.profile, n, handled, plan.Load{Backlog: math.Ceil(min(maxBacklog, backlog)), Duration: length})
-	}
-	return overloadProbe(m.profile, n, handled, plan.Load{
-		Rate:     plan.RoundedUp(rate),
-		Warmup:   plan.CheckWarmup,
-		Duration: length,
-	})
+	return saturatingProbe(m.profile, n, m.curve.capacityOf(n)*probeLength.Seconds())
 }
 
-// overloadProbe returns a run that ends without waiting for its backlog or its retries. handled is
+// saturatingProbe returns a run that ends without waiting for its backlog or its retries. handled is
 // the number of messages that it is expected to handle. Each type in message.versions has a cost of
 // its own, so the probe keeps few enough orders open to go through all types several times.
-func overloadProbe(p *profile.Profile, n int, handled float64, load plan.Load) *plan.Probe {
+func saturatingProbe(p *profile.Profile, n int, handled float64) *plan.Probe {
 	const rounds = 4
-	load.DrainTimeout = time.Second
+	load := plan.Load{Backlog: float64(minBacklog + backlogPerInstance*n), Duration: maxProbeLength, DrainTimeout: time.Second}
 	sets := runSets(n, load, "expect.queued=any", timeScaleSet(1))
 	if types := len(p.Message.Versions); types > 0 {
 		open := max(1, min(maxOpenOrders, int(handled)/(rounds*types)))
 		sets = append(sets, openOrdersKey+"="+strconv.Itoa(open))
 	}
-	return &plan.Probe{Purpose: "the capacity of " + plan.InstancesText(n), Sets: sets}
+	return &plan.Probe{Purpose: "the capacity of " + plan.InstancesText(n), Sets: sets, Saturates: true}
 }
 
 // outageProbeSets returns a short outage at a low rate, at which no backlog hides the retry delays.
@@ -235,9 +254,10 @@ func (a *Answer) requestPlateauRun(size sizing) {
 
 // requestCount asks for a run of n instances, with enough load to saturate them.
 func (a *Answer) requestCount(n int, why string) {
-	rate := math.Ceil(probeOverload * ratePerInstance(a.model.curve.rows[0]) * float64(n))
+	fastest := slices.MaxFunc(a.model.curve.rows, func(a, b plan.InstanceRow) int { return cmp.Compare(ratePerInstance(a), ratePerInstance(b)) })
+	load := plan.Load{Rate: math.Ceil(probeOverload * ratePerInstance(fastest) * float64(n)), Duration: plan.CheckDuration, DrainTimeout: time.Second}
 	a.countToMeasure = n
-	a.requestRun(why, []string{countKey + "=" + strconv.Itoa(n), "load.rate=" + format.Exact(rate), "faults=[]"})
+	a.requestRun(why, runSets(n, load, "expect.queued=any"))
 }
 
 // requestOutage asks for a shortened outage at the profile's rate.

@@ -1,6 +1,7 @@
 package userservice
 
 import (
+	"cmp"
 	"fmt"
 	"math"
 
@@ -62,7 +63,7 @@ func fewestInstances(enough func(n int) bool) int {
 // count.
 func (c *capacityCurve) countToConfirmPlateau() int {
 	const reserve = 1.2
-	if !c.hasFlattened() || c.ceiling.count > 0 {
+	if !c.hasFlattened() || c.ceiling.count > 0 || c.largestRow().Count == c.partitions {
 		return 0
 	}
 	last := c.largestRow()
@@ -96,11 +97,39 @@ func (c *capacityCurve) smallerCountToMeasure(size sizing) int {
 	return 0
 }
 
+// singleRun returns a run on which a miss may rest, with the count whose run would check it, and why it needs that.
+// why is "" if there is none.
+func (m *Model) singleRun() (row plan.InstanceRow, why string) {
+	c := &m.curve
+	if len(c.surprises) > 0 {
+		row = c.surprises[len(c.surprises)-1]
+		return row, surpriseText(row)
+	}
+	if c.saturatedRuns(m.runs, c.ceiling.count, maxInstances) != 1 {
+		return row, ""
+	}
+	for _, t := range m.runs {
+		if count := c.busyInstances(t.Profile.Service.Count); t.Backlogged && count >= c.ceiling.count {
+			row = plan.InstanceRow{Count: count, Run: t.Result.Run.ID}
+			why = cmp.Or(c.ceiling.text, "the service reached "+format.Rate(t.Rate)+" with "+plan.InstancesText(count))
+		}
+	}
+	row.Count = c.busyInstances(secondCount(row.Count))
+	return row, why
+}
+
+func surpriseText(row plan.InstanceRow) string {
+	return fmt.Sprintf("only one run had %s, and each was clearly slower than in another run", plan.InstancesText(row.Count))
+}
+
 // whyNoneSuffice explains why no number of instances has the needed capacity.
 func (c *capacityCurve) whyNoneSuffice(needed float64) string {
 	switch {
 	case c.ceiling.rate > 0 && c.ceiling.rate < needed:
 		return "more instances would share the same limit: " + c.ceiling.text
+	case c.largestRow().Count == c.partitions && c.hasFlattened():
+		return fmt.Sprintf("each of the %d partitions has an instance, and the busiest falls behind at %s in all; spread the keys more evenly, "+
+			"or find a limit that the instances share", c.partitions, format.Rate(c.capacityOf(c.partitions)))
 	case c.hasFlattened():
 		last := c.largestRow()
 		half := c.rows[max(0, c.rowAtOrAbove(last.Count/2+1)-1)]
@@ -152,6 +181,8 @@ func (c *capacityCurve) partitionsText(size sizing) string {
 	case size.neededCapacity > 0 && !size.hasMargin && size.count == c.partitions:
 		return fmt.Sprintf("kafka.partitions=%d allows no more instances; a margin needs %s",
 			c.partitions, format.Count(c.partitionsFor(size.neededCapacity)))
+	case size.count == c.partitions:
+		return fmt.Sprintf("each of the %d partitions has an instance, so more instances cannot help", c.partitions)
 	default:
 		return fmt.Sprintf("the busiest instance has %d of the %d partitions, and decides", (c.partitions+size.count-1)/size.count, c.partitions)
 	}

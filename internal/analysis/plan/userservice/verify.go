@@ -66,6 +66,9 @@ func (a *Answer) NewCheck(length time.Duration) (*plan.Check, error) {
 		load := check.SteadyLoad(a.model.profile, length, plan.CheckDuration)
 		sets = append(a.Sets(), a.req.WithoutUserKeys(load.Sets())...)
 		check.Compare = func(r *result.Result) (string, []plan.Comparison, error) {
+			if needed := sampleAll(a.model, &a.req, plan.Run{Result: r, Profile: check.Profile}).Needs; needed > 0 && !plan.AllMet(a.Objectives) {
+				check.StaysUndecided = cmp.Or(check.StaysUndecided, "in the verification run, "+tooShortText(needed))
+			}
 			return check.DescribeLoad(), a.steadyRows(check, r), nil
 		}
 	}
@@ -210,7 +213,7 @@ func (a *Answer) scaleDownFleet(check *plan.Check, length time.Duration) []strin
 func verificationCount(m *Model) int {
 	count := m.curve.rows[0].Count
 	for _, row := range m.curve.rows {
-		if row.Count <= max(2, maxCountOnThisMachine(m)) && m.curve.cpuLimit == "" {
+		if row.Count <= max(2, maxCountOnThisMachine(m)) {
 			count = row.Count
 		}
 	}

@@ -1,0 +1,86 @@
+package plan
+
+import (
+	"math"
+	"strings"
+	"time"
+
+	"spillway/internal/profile"
+	"spillway/internal/result"
+)
+
+// Sampled is what a run shows of an objective. For a percentile of a latency, it allows for chance.
+type Sampled struct {
+	Holds, Fails bool // neither is set if the confidence interval includes the limit
+	// Needs is how long a load with the same latencies would have to be for the objective to hold. It is 0 unless
+	// only its interval misses the objective.
+	Needs time.Duration
+}
+
+// percentiles are those of a result.Latency, each with the share of the messages that take longer.
+var percentiles = []struct {
+	name   string
+	beyond float64
+}{{"min", 1}, {"p50", 0.5}, {"p90", 0.1}, {"p95", 0.05}, {"p99", 0.01}, {"p999", 0.001}, {"max", 0}}
+
+// confidenceZ gives an interval of 95 %.
+const confidenceZ = 1.96
+
+// Sample judges an objective by a run at a constant rate, in which so many instances worked.
+//
+// A percentile holds if Wilson's interval for the share of slower messages does. Slow messages come in groups, since
+// each delays those that reach its instance meanwhile. So a group counts as one sample.
+func Sample(t profile.Threshold, r Run, instances int) Sampled {
+	holds := AllMet(result.Evaluate([]profile.Threshold{t}, r.Result))
+	prefix, allowed := percentileOf(t)
+	count, known, _ := r.Result.Lookup(prefix + "count")
+	if allowed == 0 || !known {
+		return Sampled{Holds: holds, Fails: !holds}
+	}
+	valueOf := func(name string) float64 { return result.OrZero(NumberAt(r.Result, prefix+name)) }
+	load := &r.Profile.Load
+	group := 1 + load.Rate/float64(instances)*(max(valueOf("p90"), result.OrZero(NumberAt(r.Result, t.Path)))-valueOf("p50"))
+	samples := count / group
+	distance := shareBeyond(t.Value, count, valueOf) - allowed
+	needed := confidenceZ * confidenceZ * allowed * (1 - allowed) / (distance * distance)
+	switch {
+	case samples >= needed:
+		return Sampled{Holds: holds, Fails: !holds}
+	case !holds:
+		return Sampled{}
+	default:
+		const reserve = 1.3 // the next run has other latencies
+		return Sampled{Needs: seconds(min(Day.Seconds(), reserve*load.Duration.Seconds()*needed/samples)).Round(time.Second)}
+	}
+}
+
+// percentileOf returns the path of the latency whose percentile an objective limits, with a final dot, and the share
+// of the messages that may take longer. That is 0 for any other objective.
+func percentileOf(t profile.Threshold) (prefix string, allowed float64) {
+	if !strings.HasPrefix(t.Path, "latency_seconds.") || !strings.HasPrefix(t.Op, "<") {
+		return "", 0
+	}
+	for _, p := range percentiles[1:] {
+		if prefix, found := strings.CutSuffix(t.Path, p.name); found {
+			return prefix, p.beyond
+		}
+	}
+	return "", 0
+}
+
+// shareBeyond estimates the share of the messages that took longer than a limit. Between two percentiles, it
+// falls exponentially.
+func shareBeyond(limit, count float64, valueOf func(percentile string) float64) float64 {
+	if limit < valueOf("min") {
+		return 1
+	}
+	for i, upper := range percentiles[1:] {
+		lower := percentiles[i]
+		if from, to := valueOf(lower.name), valueOf(upper.name); limit < to {
+			fromShare := max(lower.beyond, 1/count)
+			toShare := max(upper.beyond, 1/count)
+			return fromShare * math.Pow(toShare/fromShare, (limit-from)/(to-from))
+		}
+	}
+	return 0
+}

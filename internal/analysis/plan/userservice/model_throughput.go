@@ -1,0 +1,149 @@
+package userservice
+
+import (
+	"math"
+	"slices"
+
+	"spillway/internal/analysis/plan"
+	"spillway/internal/analysis/stats"
+	"spillway/internal/result"
+)
+
+// This file finds the rate that one run shows. A saturated run shows a capacity, and any other only a lower bound.
+
+const (
+	// keptUpRatio is the share of the confirmed rate that consumers must reach to count as keeping up.
+	keptUpRatio = 0.9
+	// minSaturatedSeconds is the fewest that give a rate.
+	minSaturatedSeconds = 3
+)
+
+// throughputOf returns the level rate of a run while messages waited, or else its rate under the whole load.
+// Backlogged is set if that is the service's capacity.
+func throughputOf(r plan.Run) plan.Throughput {
+	series := r.ReadSeries()
+	t := plan.Throughput{Run: r, Rate: result.OrZero(r.Result.Handled())}
+	waits := waitsUnderLoad(series)
+	fellBehind := isBehind(t)
+	if isConstantLoad(r) && stats.Growth(waits, len(waits)) > 0 {
+		fellBehind = true
+	}
+	if !fellBehind && isConstantLoad(r) {
+		t.FollowsSlowest = true
+		return t
+	}
+	t.Backlogged = fellBehind
+	drained := drainedRate(r.Result)
+	switch rates := saturatedRates(r, series, fellBehind); {
+	case drained > 0 && r.Profile.IsConsumerGroup(), drained > 0 && len(rates) < minSaturatedSeconds:
+		t.Rate = drained
+		t.Backlogged = true
+		t.FollowsSlowest = true
+	case len(rates) >= minSaturatedSeconds:
+		t.Level = stats.LevelOf(rates)
+		t.Rate = t.Level.Rate * handledPerApplied(r.Result)
+		t.Backlogged = t.Level.Change < plan.MinMargin // a rate that still rises is a lower bound
+		if r.Profile.IsConsumerGroup() {
+			followSlowest(&t, stats.Growth(waits, t.Level.Seconds))
+		}
+	}
+	return t
+}
+
+// followSlowest lowers a rate to that at which the partition with the oldest message keeps up. If that message's wait
+// grows by a tenth of a second each second, this partition handles nine tenths of its share of what is published. A
+// backlog that was published at once does not show that.
+func followSlowest(t *plan.Throughput, growth float64) {
+	const stuck = 0.9 // such a growth may be that of a single message
+	isToppedUp := t.Result.Backlog != nil && t.Result.Backlog.ToppedUp
+	switch confirmed := t.Result.Rates.Confirmed; {
+	case growth >= stuck:
+	case isToppedUp:
+		t.Rate *= 1 - growth
+		t.FollowsSlowest = true
+	case isConstantLoad(t.Run) && confirmed != nil:
+		t.Rate = min(t.Rate, (1-growth)**confirmed)
+		t.FollowsSlowest = true
+	}
+}
+
+func isConstantLoad(r plan.Run) bool {
+	load := &r.Profile.Load
+	return len(r.Result.Faults) == 0 && len(load.Shape) == 0 && load.Backlog == 0 && !load.Closed()
+}
+
+// isBehind reports whether the consumers fell behind without a fault, or did not finish a backlog.
+func isBehind(t plan.Throughput) bool {
+	r := t.Result
+	isSlower := r.Rates.Confirmed != nil && t.Rate < keptUpRatio**r.Rates.Confirmed
+	leftBacklog := r.Backlog != nil && slices.ContainsFunc(r.Messages.Queues, func(q result.QueueAtEnd) bool { return q.Role == result.RoleWork })
+	leftWork := r.AcksEarly() && r.HasFinding(result.CodeNotDrained)
+	return len(r.Faults) == 0 && slices.Contains([]bool{isSlower, leftBacklog, leftWork}, true)
+}
+
+// waitsUnderLoad returns the age of the oldest message in the work queue, in each second of the load.
+func waitsUnderLoad(series *result.Series) (waits []float64) {
+	for i, age := range series.Numbers["oldest_work_seconds"] {
+		if series.TextAt("phase", i) == phaseLoad && !math.IsNaN(age) {
+			waits = append(waits, age)
+		}
+	}
+	return waits
+}
+
+const phaseLoad = "load"
+
+// saturatedRates returns the messages applied in each second in which messages waited, and no fault was active. If
+// the prefetch hid them from the queue of a run that fell behind, those are the seconds of its load.
+func saturatedRates(r plan.Run, series *result.Series, fellBehind bool) []float64 {
+	elapsed := series.Numbers[result.ElapsedColumn]
+	ready := series.Numbers["ready"]
+	applied := series.Numbers["applied"]
+	var queued, underLoad []float64
+	for i := 1; i < len(applied); i++ {
+		length := elapsed[i] - elapsed[i-1]
+		isUsable := !math.IsNaN(applied[i]) && length > 0 && series.TextAt("fault", i) == ""
+		isLoad := series.TextAt("phase", i) == phaseLoad
+		if isUsable && isLoad {
+			underLoad = append(underLoad, applied[i]/length)
+		}
+		isStopping := fellBehind && series.TextAt("phase", i) == "drain" && i >= len(applied)-minSaturatedSeconds
+		if isUsable && !isStopping && ready != nil && min(ready[i-1], ready[i]) > float64(r.Profile.Service.Count) { // false for NaN
+			queued = append(queued, applied[i]/length)
+		}
+	}
+	if fellBehind && 2*len(queued) < len(underLoad) {
+		return underLoad
+	}
+	return queued
+}
+
+// drainedRate returns the rate at which a backlog was drained, or 0.
+func drainedRate(r *result.Result) float64 {
+	if r.Backlog == nil || r.AcksEarly() {
+		return 0
+	}
+	return result.OrZero(r.Backlog.ProcessedPerSecond)
+}
+
+// slowestOf estimates the seconds that the slowest of so many messages takes. The runs do not time a handler, but the
+// variance of their rate is that of its time (Cox 1962, for renewal processes). It takes that time to be lognormal.
+func (m *Model) slowestOf(messages float64) float64 {
+	var variance float64 // as a share of the squared mean
+	for _, row := range m.curve.rows {
+		level := runOf(m.runs, row).Level
+		variance += level.Error * level.Error * level.Rate * float64(level.Seconds) / float64(len(m.curve.rows))
+	}
+	sigma := math.Sqrt(math.Log1p(variance))
+	deviations := math.Sqrt(2 * math.Log(max(1, messages)/plan.BadLuck))
+	mean := max(m.attempts.latency, 1/ratePerInstance(m.curve.rows[0]))
+	return mean * math.Exp(sigma*deviations-sigma*sigma/2)
+}
+
+// handledPerApplied is above 1 for a service that acks some messages without an effect.
+func handledPerApplied(r *result.Result) float64 {
+	if applied := result.OrZero(r.Rates.Applied); applied > 0 {
+		return max(1, *r.Handled()/applied)
+	}
+	return 1
+}

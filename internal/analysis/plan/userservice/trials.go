@@ -1,0 +1,169 @@
+package userservice
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"spillway/internal/analysis/format"
+	"spillway/internal/analysis/plan"
+	"spillway/internal/result"
+	"spillway/loadgen/arrival"
+)
+
+// This file searches service.count by runs at the requested constant rate, since latencies are not predicted.
+
+const (
+	// maxTrialLength is the longest load that a plan runs by itself. Beyond it, it tries more instances.
+	maxTrialLength = 3 * time.Minute
+	// With maxOversize times the instances that keep up, hardly a message waits, so more are not tried.
+	maxOversize = 4
+)
+
+// trial is what a run shows of the requested rate and objectives.
+type trial struct {
+	plan.Throughput
+	plan.Sampled // of all objectives, and of keeping up
+
+	count int
+}
+
+// trials are in ascending order of count.
+type trials []trial
+
+// trialsOf returns the runs that have met the request at its rate or above, and those that have not at that very rate.
+func trialsOf(m *Model, req *plan.Request) (all trials) {
+	for _, t := range m.runs {
+		load := &t.Profile.Load
+		isRandomEnough := load.Arrivals == arrival.Poisson || req.Arrivals != arrival.Poisson
+		isAsAsked := isConstantLoad(t.Run) && load.Rate == req.Rate && t.Result.Messages.Shed == 0
+		next := trial{Throughput: t, Sampled: sampleAll(m, req, t.Run), count: t.Profile.Service.Count}
+		if t.Backlogged {
+			next.Sampled = plan.Sampled{Fails: true}
+		}
+		hasMetMore := next.Holds && plan.RateTolerance*t.Rate >= req.Rate
+		if isRandomEnough && cmp.Or(isAsAsked, hasMetMore) {
+			all = append(all, next)
+		}
+	}
+	slices.SortStableFunc(all, func(a, b trial) int { return a.count - b.count })
+	return all
+}
+
+// sampleAll judges all objectives by a run.
+func sampleAll(m *Model, req *plan.Request, r plan.Run) plan.Sampled {
+	all := plan.Sampled{Holds: true}
+	for _, objective := range req.SLOs {
+		one := plan.Sample(objective, r, m.curve.busyInstances(r.Profile.Service.Count))
+		all.Holds = all.Holds && one.Holds
+		all.Fails = all.Fails || one.Fails
+		all.Needs = max(all.Needs, one.Needs)
+	}
+	if !plan.AllMet(result.Evaluate(req.SLOs, r.Result)) {
+		all.Needs = 0
+	}
+	return all
+}
+
+// passing returns the trial with the fewest instances that has met everything, or nil.
+func (all trials) passing() *trial {
+	if i := slices.IndexFunc(all, func(t trial) bool { return t.Holds }); i >= 0 {
+		return &all[i]
+	}
+	return nil
+}
+
+func (all trials) between(low, high int) trials {
+	return slices.DeleteFunc(slices.Clone(all), func(t trial) bool { return t.count < low || t.count > high })
+}
+
+// next returns the count to try, from fewest to most, and the length of its load. It returns 0 if the search is over.
+// One failure may be a disturbance, so it does not rule out the counts below it.
+func (all trials) next(fewest, most int) (count int, length time.Duration) {
+	passing := all.passing()
+	if passing != nil {
+		most = passing.count - 1
+	}
+	failed := all.between(fewest, most)
+	for _, t := range slices.Backward(failed) {
+		wasProlonged := slices.ContainsFunc(all.between(t.count, t.count), func(other trial) bool { return other.Profile.Load.Duration >= t.Needs })
+		if t.Needs > 0 && t.Needs <= maxTrialLength && !wasProlonged {
+			return t.count, t.Needs
+		}
+	}
+	switch {
+	case passing != nil:
+		return failed.middleOfUntried(fewest, most), 0
+	case len(failed) == 0:
+		return fewest, 0
+	}
+	if last := failed[len(failed)-1].count; last < most {
+		return min(most, last+max(1, last-fewest)), 0
+	}
+	return 0, 0
+}
+
+// middleOfUntried returns a count that has no trial, and lies above the second highest failure, or 0.
+func (all trials) middleOfUntried(low, high int) int {
+	if len(all) > 1 {
+		low = all[len(all)-2].count
+	}
+	var untried []int
+	for n := low; n <= high; n++ {
+		if len(all.between(n, n)) == 0 {
+			untried = append(untried, n)
+		}
+	}
+	if len(untried) == 0 {
+		return 0
+	}
+	return untried[len(untried)/2]
+}
+
+// judgeTrials says why no run supports a plan of n instances. It misses the plan only for an objective that no
+// message can meet, or if two runs of the given instances have failed.
+func (a *Answer) judgeTrials(n int) {
+	tried := a.trials.between(n, maxInstances)
+	failures := slices.DeleteFunc(slices.Clone(tried), func(t trial) bool { return !t.Fails })
+	isGiven := givenCount(&a.req, a.model.profile) > 0
+	switch impossible := objectiveBelow(&a.req, a.model.attempts.latency); {
+	case impossible != "":
+		a.Misses = []string{fmt.Sprintf("the fastest message took %s, which misses %s", result.DurationText(a.model.attempts.latency), impossible)}
+	case isGiven && len(failures) > 1:
+		a.Misses = []string{failures[0].describe(&a.req) + ", as in a second run"}
+	case len(tried) > 0:
+		a.doubt = tried[len(tried)-1].describe(&a.req)
+	case len(a.req.SLOs) > 0:
+		a.doubt = "objectives cannot be predicted for your own service, and no run at this rate and arrival pattern has met them"
+	}
+}
+
+// objectiveBelow returns an objective on the end-to-end latency or the oldest age that is below a time, or "".
+func objectiveBelow(req *plan.Request, seconds float64) string {
+	for _, t := range req.SLOs {
+		isOfMessages := t.Path == plan.OldestPath || strings.HasPrefix(t.Path, "latency_seconds.sojourn.")
+		if isOfMessages && strings.HasPrefix(t.Op, "<") && t.Value < seconds {
+			return t.Text
+		}
+	}
+	return ""
+}
+
+// describe says why a trial has not met the request.
+func (t *trial) describe(req *plan.Request) string {
+	subject := "in a run of " + plan.InstancesText(t.count) + ", "
+	switch {
+	case t.Backlogged:
+		return subject + "they fell behind at " + format.Rate(t.Rate)
+	case t.Needs > 0:
+		return subject + tooShortText(t.Needs)
+	default:
+		return subject + format.Clauses(plan.MissedObjectives(result.Evaluate(req.SLOs, t.Result), "measured")...)
+	}
+}
+
+func tooShortText(needed time.Duration) string {
+	return fmt.Sprintf("a percentile was met, but not its confidence interval; that takes a longer run: --verify --verify-for %v", needed)
+}

@@ -1,0 +1,185 @@
+package userservice_test
+
+import (
+	"fmt"
+	"math"
+	"math/rand/v2"
+	"slices"
+	"strconv"
+	"strings"
+	"testing"
+	"time"
+
+	"spillway/internal/analysis/plan"
+	"spillway/internal/analysis/plan/userservice"
+	"spillway/internal/profile"
+	"spillway/internal/report/plantest"
+	"spillway/internal/result"
+	"spillway/internal/testutil/must"
+)
+
+// withSeries gives a run a load with so many messages applied in each second, and a wait that grows.
+func withSeries(r plan.Run, growth float64, applied ...float64) plan.Run {
+	r.Series = &result.Series{Numbers: map[string][]float64{}, Texts: map[string][]string{"phase": slices.Repeat([]string{"load"}, len(applied))}}
+	r.Series.Numbers["applied"] = applied
+	for i := range applied {
+		r.Series.Numbers[result.ElapsedColumn] = append(r.Series.Numbers[result.ElapsedColumn], float64(i+1))
+		r.Series.Numbers["oldest_work_seconds"] = append(r.Series.Numbers["oldest_work_seconds"], growth*float64(i))
+	}
+	return r
+}
+
+func level(rate float64) []float64 { return slices.Repeat([]float64{rate}, 20) }
+
+func TestThroughput(t *testing.T) {
+	t.Parallel()
+	one := fleetRun(t, 1, 5)
+	thirteen := func(applied ...float64) []plan.Run {
+		return []plan.Run{one, withSeries(fleetRun(t, 13, 26), 0.5, applied...)}
+	}
+	skewed := func(count int, handled, growth float64, sets ...profile.Set) plan.Run {
+		sets = append(sets, profile.Set{Path: "broker", Value: "kafka"}, profile.Set{Path: "kafka.partitions", Value: "6"},
+			profile.Set{Path: "message", Value: "{body: order.json, key: a}"})
+		return withSeries(serviceRun(t, count, 68, handled, sets...), growth, level(handled)...)
+	}
+	backlog := profile.Set{Path: "load.backlog", Value: "20000"}
+	hot := []plan.Run{skewed(3, 22.6, 1-14.0/68), skewed(6, 36.5, 1-19.0/68), again(skewed(6, 36.5, 1-19.0/68))}
+	falling := make([]float64, 60)
+	for i := range falling {
+		falling[i] = 400 / math.Sqrt(float64(i+1))
+	}
+	uneven := slices.Repeat([]float64{10, 0, 2, 12, 9, 0, 0, 7}, 5)
+	checkCases(t, map[string]planCase{
+		"a slow start":            {plan.Request{Rate: 30}, thirteen(append([]float64{0, 3, 4, 5, 11, 20, 31}, level(65)...)...), []string{"MET", "service.count=7 ", "65   saturated"}},
+		"a rate that still rises": {plan.Request{Rate: 90}, thirteen(0, 3, 4, 5, 11, 15, 20, 26, 31, 35, 40, 44, 48), []string{"UNDECIDED", "service.count=21 may"}},
+		"a rate that still falls": {plan.Request{Rate: 30}, thirteen(falling...), []string{"UNDECIDED", "did not reach a level rate"}},
+		"a hot partition":         {plan.Request{Rate: 25}, hot, []string{"MISSED", "each of the 6 partitions has an instance, and the busiest falls behind at 19 msg/s"}},
+		"below its rate":          {plan.Request{Rate: 10}, hot, []string{"MET", "service.count=3 "}},
+		"partitions that a backlog hides": {plan.Request{Rate: 25}, []plan.Run{skewed(3, 22.6, 1, backlog), skewed(6, 40, 1, backlog)},
+			[]string{"UNDECIDED", "whether message.key makes one partition fall behind first"}},
+		"a slow message": {peak(t, 1, "5s"), []plan.Run{withSeries(one, 0.5, uneven...), withSeries(fleetRun(t, 2, 10), 0.5, level(10)...)},
+			[]string{"UNDECIDED", "a single message could take"}},
+		"no slow message": {peak(t, 1, "5s"), []plan.Run{withSeries(one, 0.5, level(5)...), withSeries(fleetRun(t, 2, 10), 0.5, level(10)...)}, []string{"MET"}},
+	})
+}
+
+func TestLatency_isThatOfASuccess(t *testing.T) {
+	t.Parallel()
+	failing := blocked(t, 20)
+	failing.Result.Utilization = &result.Utilization{FastestAckSeconds: new(0.001)}
+	runs := []plan.Run{fleetRun(t, 1, 100), fleetRun(t, 2, 200), failing}
+	checkCases(t, map[string]planCase{
+		"an age":       {peak(t, 1, "10ms"), runs, []string{"MISSED"}},
+		"a percentile": {plan.Request{Rate: 1, SLOs: plantest.SLO(t, "latency_seconds.sojourn.p99<10ms")}, runs, []string{"MISSED", "the fastest message took 20.0 ms"}},
+	})
+}
+
+// search makes the probes of a service with 10 msg/s for each instance, whose p99 meets the objective from so many
+// instances on. The trial with the number disturbed misses it anyway.
+func search(t *testing.T, req plan.Request, enough, disturbed int) (made *userservice.Answer, tried []string) {
+	t.Helper()
+	base := fleetRun(t, 1, 10).Profile
+	var runs []plan.Run
+	for probe := userservice.NextProbe(base, nil, nil); probe != nil; probe = userservice.NextProbe(base, runs, made) {
+		if len(runs) == userservice.MaxProbes {
+			t.Fatalf("it still runs after %q", tried)
+		}
+		p := must.Get(plan.WithSets(base, probe.Sets))(t)
+		run := fleetRun(t, p.Service.Count, 10*float64(p.Service.Count))
+		if !probe.Saturates {
+			tried = append(tried, strconv.Itoa(p.Service.Count)+" for "+p.Load.Duration.String())
+			run.Profile = p
+			run.Result.Rates = result.Rates{Confirmed: &req.Rate, Applied: &req.Rate}
+			run.Result.Latency.Sojourn = &result.Latency{Count: int64(req.Rate * p.Load.Duration.Seconds()), Min: 0.1, P50: 0.1, P90: 0.2, P95: 0.3, P99: 0.5, P999: 0.7, Max: 0.8}
+			if p.Service.Count < enough || len(tried) == disturbed {
+				*run.Result.Latency.Sojourn = result.Latency{Count: 1200, Min: 0.1, P50: 1, P90: 3, P95: 3, P99: 3, P999: 3, Max: 3}
+			}
+		}
+		run.Result.Run.ID = fmt.Sprint("run-", len(runs))
+		runs = append(runs, run)
+		made = planFleet(t, req, runs...)
+	}
+	return made, tried
+}
+
+func TestTrials(t *testing.T) {
+	t.Parallel()
+	steady := plan.Request{Rate: 40, Stacks: 1, Queues: 1}
+	quick := steady
+	quick.SLOs = plantest.SLO(t, "latency_seconds.sojourn.p99<2s")
+	given := quick
+	given.Instances = 6
+	for name, row := range map[string]struct {
+		req               plan.Request
+		enough, disturbed int
+		want              string
+	}{
+		"no objective":      {steady, 0, 0, "MET service.count=5: 5 for 30s"},
+		"a longer run":      {quick, 0, 0, "MET service.count=5: 5 for 30s, 5 for 52s"},
+		"more instances":    {quick, 8, 0, "MET service.count=8: 5 for 30s, 6 for 30s, 7 for 30s, 9 for 30s, 8 for 30s"},
+		"a disturbed trial": {quick, 8, 4, "MET service.count=8: 5 for 30s, 6 for 30s, 7 for 30s, 9 for 30s, 13 for 30s, 11 for 30s, 10 for 30s, 8 for 30s"},
+		"none that fit":     {quick, 17, 0, "UNDECIDED service.count=5: 5 for 30s, 6 for 30s, 7 for 30s, 9 for 30s, 13 for 30s, 16 for 30s"},
+		"too few as given":  {given, 8, 0, "MISSED service.count=6: 6 for 30s, 6 for 30s"},
+		"enough as given":   {given, 6, 1, "MET service.count=6: 6 for 30s, 6 for 30s, 6 for 45s"},
+	} {
+		made, tried := search(t, row.req, row.enough, row.disturbed)
+		if text := plantest.Text(t, made.Plan); strings.Contains(text, "have not been run") {
+			t.Errorf("%s: it denies its runs:\n%s", name, text)
+		}
+		if got := made.Verdict() + " " + made.Sets()[0] + ": " + strings.Join(tried, ", "); got != row.want {
+			t.Errorf("%s:\n got %s\nwant %s", name, got, row.want)
+		}
+	}
+}
+
+func TestMarkUnfinished(t *testing.T) {
+	t.Parallel()
+	runs := []plan.Run{fleetRun(t, 1, 100), fleetRun(t, 8, 800)}
+	for want, req := range map[string]plan.Request{"3 instances at 200 msg/s": {Rate: 200, Stacks: 1, Queues: 1}, "the capacity of 5 instances": peak(t, 500, "15m")} {
+		made := planFleet(t, req, runs...)
+		if made.MarkUnfinished(userservice.NextProbe(runs[0].Profile, runs, made)); made.Met || made.Undecided != "no run has shown "+want {
+			t.Errorf("%s: %s", made.Verdict(), made.Undecided)
+		}
+	}
+}
+
+func TestVerification_needsTheIntervalOfAPercentile(t *testing.T) {
+	t.Parallel()
+	runs := []plan.Run{fleetRun(t, 1, 100), fleetRun(t, 4, 400)}
+	req := plan.Request{Rate: 200, SLOs: plantest.SLO(t, "latency_seconds.sojourn.p99<1s"), Stacks: 1, Queues: 1}
+	for count, want := range map[int64]string{6000: "", 1000: "--verify-for 1m54s"} {
+		made := planFleet(t, req, runs...)
+		check := must.Get(made.NewCheck(30 * time.Second))(t)
+		r := verificationRun(t, runs[0].Profile, check.Sets)
+		r.Rates.Offered = new(200.0)
+		r.Latency.Sojourn.Count = count
+		if check.Judge(r, "verify-01"); made.Met != (want == "") || !strings.HasSuffix(made.Undecided, want) {
+			t.Errorf("%d messages: %s %s", count, made.Verdict(), made.Undecided)
+		}
+	}
+}
+
+func TestInstances_aTrueRunNeverRaisesTheCount(t *testing.T) {
+	t.Parallel()
+	for seed := range uint64(40) {
+		source := rand.New(rand.NewPCG(seed, 0))
+		contention := 0.1 * source.Float64()
+		capacity := func(n int) float64 { return 10 * float64(n) / (1 + contention*float64(n-1)) }
+		runs := []plan.Run{serviceRun(t, 1, 500, capacity(1)), serviceRun(t, 12, 500, capacity(12))}
+		req := plan.Request{Rate: 0.8 * capacity(12) * (0.1 + 0.9*source.Float64()), Stacks: 1, Queues: 1}
+		before := userservice.MaxRunInstances()
+		for i := range 5 {
+			made := planFleet(t, req, runs...)
+			count := must.Get(strconv.Atoi(made.Settings[0].Value))(t)
+			if !made.Met || count > before || capacity(count) < req.Rate {
+				t.Fatalf("seed %d: %s with %d instances after %d, from %+v", seed, made.Verdict(), count, before, made.Instances)
+			}
+			before = count
+			n := 1 + source.IntN(16)
+			offered := capacity(n) * []float64{0.3, 0.9, 2}[source.IntN(3)]
+			further := serviceRun(t, n, offered, min(offered, capacity(n)))
+			further.Result.Run.ID = fmt.Sprint("further-", i)
+			runs = append(runs, further)
+		}
+	}
+}

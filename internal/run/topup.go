@@ -1,0 +1,106 @@
+package run
+
+import (
+	"cmp"
+	"context"
+	"time"
+
+	"spillway/internal/analysis/stats"
+	"spillway/internal/broker"
+	"spillway/internal/lifecycle"
+	"spillway/internal/result"
+	"spillway/internal/validate"
+)
+
+const (
+	topUpPoll = 100 * time.Millisecond
+	// maxUnfinished bounds a backlog that never shows in the queue, as with an unlimited prefetch. Each finished
+	// message allows unfinishedPerFinished more, since a service may ignore some messages.
+	maxUnfinished         = 20_000
+	unfinishedPerFinished = 2
+)
+
+// topUp is the part for Options.Saturate. It keeps messages waiting for consumers that are running, and ends the
+// load once their rate is level.
+//
+// The backlog is bounded, so it gathers at the partition that falls behind first, and that sets the rate.
+type topUp struct {
+	lifecycle.None
+
+	run      *run
+	watching lifecycle.Background
+
+	// The publishing goroutine owns these.
+	target  int64 // messages that should wait
+	allowed int64 // the first sequence number that needs another poll
+}
+
+// awaitRoom implements traffic.Config.AwaitRoom.
+func (t *topUp) awaitRoom(ctx context.Context, seq int64) bool {
+	if seq == 0 {
+		t.target = t.run.Profile.Load.Backlog
+		t.allowed = t.target
+	}
+	for seq >= t.allowed {
+		if !broker.Wait(ctx, topUpPoll) {
+			return false
+		}
+		t.allowed = seq + t.missing(ctx, seq)
+	}
+	return true
+}
+
+// missing returns how many messages the backlog lacks. It doubles the target if half of it has gone since the last poll.
+func (t *topUp) missing(ctx context.Context, offered int64) int64 {
+	depth, err := t.run.Namespace.Depth(ctx, t.run.Plan.Work)
+	if err != nil {
+		return 0 // the next poll tries again
+	}
+	finished := t.finished()
+	waiting := min(int64(depth.Ready), offered-finished) // Kafka counts a record until its offset is committed
+	if waiting < t.target/2 {
+		t.target = min(2*t.target, maxUnfinished)
+	}
+	return min(t.target-waiting, maxUnfinished+unfinishedPerFinished*finished-(offered-finished))
+}
+
+// finished returns the messages that were seen to end, or else those that were acked.
+func (t *topUp) finished() int64 {
+	counts := t.run.ledger.Counts()
+	return cmp.Or(completed(&counts), counts.Acked)
+}
+
+// Start implements lifecycle.Part.
+func (t *topUp) Start(hardStopCtx context.Context) error {
+	t.watching.Start(hardStopCtx, t.stopWhenLevel)
+	return nil
+}
+
+func (t *topUp) stopWhenLevel(ctx context.Context) {
+	var rates, waits []float64
+	var before int64
+	for !stats.LevelOf(rates).IsMeasured(waits) {
+		from := time.Now()
+		if !broker.Wait(ctx, time.Second) {
+			return
+		}
+		finished := t.finished()
+		rates = append(rates, float64(max(0, finished-before))/time.Since(from).Seconds())
+		before = finished
+		if t.run.Profile.IsConsumerGroup() { // until the backlog has gathered, the other partitions add to the rate
+			waits = append(waits, t.run.ledger.View(t.run.clock.Now()).Work.Seconds())
+		}
+	}
+	t.run.load.Stop()
+}
+
+// Finish implements lifecycle.Part.
+func (t *topUp) Finish(context.Context) { t.watching.Stop() }
+
+// Report implements lifecycle.Part.
+func (t *topUp) Report(o *lifecycle.Outcome, res *result.Result, _ *validate.Findings) {
+	res.Backlog = &result.Backlog{Messages: o.Account.Confirmed, ToppedUp: true}
+}
+
+// Close implements lifecycle.Part.
+func (t *topUp) Close() { t.watching.Stop() }

@@ -47,12 +47,12 @@ func GateScreen(r *gate.Report, columns int) Screen {
 		listField("Accepted", 2, r.AcceptedFor...),
 		listField("Ignored", 3, r.IgnoredTrailers()...),
 		trailerField(r),
-		listField("Covered", 3, r.Covered()...),
+		wholeField("Covered", 3, r.Covered()...),
 		listField("Base", 2, r.Base),
 	}
 	var outcomes []Field
 	if notes := r.OutcomeNotes(); len(notes) > 0 {
-		outcomes = []Field{listField("Outcomes", 3, notes...)}
+		outcomes = []Field{wholeField("Outcomes", 3, notes...)}
 	}
 	if r.HasDefect() || r.MayBeUnsafe() { // behaviour comes first
 		s.Fields = slices.Concat(fields, outcomes, metrics)

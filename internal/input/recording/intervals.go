@@ -113,7 +113,7 @@ func errManyIntervals(limit int) error {
 // parseTimes parses the times. If dates such as 01/02/2026 leave their order open, it takes the one in
 // which the days follow each other; in the other, they are a month apart.
 func (f *intervalsFile) parseTimes() error {
-	if f.clock.unitGuessed && f.clock.scale == 0 && isInstant(f.samples[0].timeText) {
+	if f.clock.unitGuessed && f.clock.scale == 0 && isNumber(f.samples[0].timeText) {
 		return fmt.Errorf("what is the unit of the times in %s? name the column time_s, time_ms, minute or hour", f.describeColumn(f.column))
 	}
 	if f.clock.parser.order != unknownOrder || !isLocalDate(f.samples[0].timeText) {

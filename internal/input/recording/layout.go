@@ -118,7 +118,7 @@ func cloudWatchHeader(head []textfile.Row) int {
 }
 
 // isHeader reports whether a row starts with a word and contains no time. Markers for a missing
-// value do not count as words.
+// value do not count as words. Tools mark their own fields with a prefix, as in _time and @timestamp.
 func isHeader(cells []string) bool {
 	first := ""
 	for _, c := range cells {
@@ -126,7 +126,7 @@ func isHeader(cells []string) bool {
 			break
 		}
 	}
-	letter, _ := utf8.DecodeRuneInString(first)
+	letter, _ := utf8.DecodeRuneInString(strings.TrimLeft(first, "_@$"))
 	missing := slices.Contains(missingWords, strings.ToLower(first))
 	return (unicode.IsLetter(letter) || first == "#") && !missing && !slices.ContainsFunc(cells, isInstant)
 }

@@ -23,9 +23,9 @@ const (
 )
 
 var (
-	localDate = regexp.MustCompile(`^(\d\d?)([/.-])(\d\d?)[/.-]\d\d(\d\d)?,? +\d\d?:\d\d`)
-	timeOfDay = regexp.MustCompile(`^\d\d?:\d\d(:\d\d)?( [AP]M)?$`)
-	dateAlone = regexp.MustCompile(`^(\d{4}[/-]\d\d[/-]\d\d|\d\d?[/.-]\d\d?[/.-]\d\d(\d\d)?)$`)
+	localDate = regexp.MustCompile(`^(\d\d?)([/.-])(\d\d?)[/.-]\d\d(\d\d)?,?\pZ+\d\d?:\d\d`)
+	timeOfDay = regexp.MustCompile(`^\d\d?:\d\d(:\d\d)?(\pZ?[AaPp]\.?[Mm]\.?)?$`)
+	dateAlone = regexp.MustCompile(`^(\d{4}[/.-]\d\d?[/.-]\d\d?|\d\d?[/.-]\d\d?[/.-]\d\d(\d\d)?|\d\d?[ -]\pL{3,9}[ -]\d\d(\d\d)?|\pL{3,9} \d\d?,? \d{4})$`)
 )
 
 // isLocalDate reports whether text is a date that ends with its year, and a time of day.
@@ -54,22 +54,6 @@ func dateOrderOf(texts []string) dateOrder {
 	return unknownOrder
 }
 
-// layouts returns the formats in which spreadsheets write dates of this order.
-func (o dateOrder) layouts() (all []string) {
-	days := []string{"1/2/", "1-2-"}
-	if o == dayFirst {
-		days = []string{"2/1/", "2-1-", "2.1."}
-	}
-	for _, day := range days {
-		for _, year := range []string{"2006 ", "06 ", "2006, "} {
-			for _, clock := range []string{"15:04:05", "15:04", "3:04:05 PM", "3:04 PM"} {
-				all = append(all, day+year+clock)
-			}
-		}
-	}
-	return all
-}
-
 // mayChangeClocks reports whether a local time is in the first hours of a Sunday in spring or autumn,
 // when Europe, North America, Australia and New Zealand begin and end daylight saving time.
 func mayChangeClocks(at instant) bool {
@@ -85,11 +69,6 @@ func withDate(clock string, cells []string) string {
 	date := "2000-01-01"
 	if i := slices.IndexFunc(cells, dateAlone.MatchString); i >= 0 {
 		date = cells[i]
-	}
-	for _, layout := range []string{"3:04:05 PM", "3:04 PM"} {
-		if t, err := time.Parse(layout, clock); err == nil {
-			clock = t.Format(time.TimeOnly)
-		}
 	}
 	return date + " " + clock
 }

@@ -128,7 +128,7 @@ func (n *notation) parseInstant(text string) (instant, error) {
 	if n.dates {
 		t, ok := n.parser.parse(text)
 		switch {
-		case !ok && isInstant(text), ok && n.parser.zoned() != n.zoned:
+		case !ok && isNumber(text), ok && n.parser.zoned() != n.zoned:
 			return instant{}, fmt.Errorf("%w: %q", ErrMixedTimes, text)
 		case !ok:
 			return instant{}, fmt.Errorf("%w: %.40q", ErrBadTime, text)
@@ -144,7 +144,7 @@ func (n *notation) parseInstant(text string) (instant, error) {
 	case err == nil:
 		n.hasDecimalPoint = n.hasDecimalPoint || strings.Contains(number, ".")
 		return at, nil
-	case errors.Is(err, ErrBadTime) && isInstant(text):
+	case errors.Is(err, ErrBadTime) && isDate(text):
 		return at, fmt.Errorf("%w: %q", ErrMixedTimes, text)
 	default:
 		return at, fmt.Errorf("%w: %.40q", err, text)
@@ -152,58 +152,11 @@ func (n *notation) parseInstant(text string) (instant, error) {
 }
 
 // isInstant reports whether a text is a time in any notation.
-func isInstant(text string) bool {
-	if _, ok := new(dateParser).parse(text); ok || isLocalDate(text) {
-		return true
-	}
+func isInstant(text string) bool { return isNumber(text) || isDate(text) }
+
+func isNumber(text string) bool {
 	_, err := parseSeconds(text, 0)
 	return err == nil
-}
-
-// dateParser parses dates with a time of day. It caches the last layout, which the next date
-// probably shares.
-type dateParser struct {
-	layout string
-	order  dateOrder
-}
-
-// dateLayouts are the formats of RFC 3339, PostgreSQL, spreadsheets and access logs. Dates that end
-// with the year, such as 01/02/2026, match none of them.
-var dateLayouts = func() (all []string) {
-	for _, zone := range []string{"Z07:00", "Z0700", "Z07", " Z07:00", " Z0700", " UTC", ""} {
-		for _, day := range []string{"2006-01-02T", "2006-01-02 ", "2006/01/02 ", "02/Jan/2006:"} {
-			all = append(all, day+"15:04:05"+zone, day+"15:04"+zone)
-		}
-	}
-	return all
-}()
-
-func (p *dateParser) parse(text string) (time.Time, bool) {
-	if !strings.Contains(text, ":") {
-		return time.Time{}, false
-	}
-	text = strings.Trim(text, "[]") // as in access logs
-	if p.layout != "" {
-		if t, err := time.Parse(p.layout, text); err == nil {
-			return t, true
-		}
-	}
-	layouts := dateLayouts
-	if isLocalDate(text) {
-		layouts = p.order.layouts()
-	}
-	for _, layout := range layouts {
-		if t, err := time.Parse(layout, text); err == nil {
-			p.layout = layout
-			return t, true
-		}
-	}
-	return time.Time{}, false
-}
-
-// zoned reports whether the last date had a time zone.
-func (p *dateParser) zoned() bool {
-	return strings.Contains(p.layout, "Z07") || strings.HasSuffix(p.layout, "UTC")
 }
 
 // parseSeconds parses a number exactly, because a float64 has too few digits for nanoseconds since

@@ -154,6 +154,9 @@ func (f *intervalsFile) parseValues() error {
 			continue
 		}
 		value, unit, err := parseValue(s.valueText, &numbers)
+		if errors.Is(err, textfile.ErrAmbiguousNumber) {
+			return s.errorf("%s", questionOnMark(s.valueText))
+		}
 		if err != nil {
 			return s.errorf("%w", err)
 		}
@@ -165,48 +168,3 @@ func (f *intervalsFile) parseValues() error {
 	return nil
 }
 
-// decimalMarkOfValues learns the decimal mark from all values. If they are all like 1.500, that has a
-// decimal point, unless semicolons suggest a country with decimal commas. In a count, any other mark
-// separates thousands.
-func (f *intervalsFile) decimalMarkOfValues() (numbers textfile.Numbers) {
-	for i := 0; i < len(f.samples) && numbers.Mark == 0; i++ {
-		if text := f.samples[i].valueText; strings.ContainsAny(text, ".,") {
-			number, _ := splitValue(text)
-			numbers.Learn(number)
-		}
-	}
-	has := func(mark string) bool {
-		return slices.ContainsFunc(f.samples, func(s sample) bool { return strings.Contains(s.valueText, mark) })
-	}
-	semicolons := f.table.Separator() == ';'
-	isCount := isCountName(f.name(f.valueColumn))
-	switch {
-	case numbers.Mark != 0:
-	case !semicolons && has("."), isCount && !has("."):
-		numbers.Mark = '.'
-	case isCount && !has(","):
-		numbers.Mark = ','
-	}
-	return numbers
-}
-
-// period returns the time for which each value counts messages, or the question that the file leaves
-// open.
-func (f *intervalsFile) period(values []float64) (time.Duration, error) {
-	name := f.name(f.valueColumn)
-	column := f.describeColumn(f.valueColumn)
-	if slices.Max(values) == 0 {
-		return 0, fmt.Errorf("%s has no traffic: all its values are 0", column)
-	}
-	if period := cmp.Or(periodOf(f.valueUnit), periodOf(name)); period > 0 {
-		return period, nil
-	}
-	if isCounter(values) {
-		return 0, fmt.Errorf("%s only grows, like the total of a counter; export its rate, or name the column %q if it has the messages of each interval", column, "per "+stepText(f.step))
-	}
-	whole := !slices.ContainsFunc(values, func(value float64) bool { return value != math.Trunc(value) })
-	if period := impliedPeriod(name, f.name(f.column), f.step, whole); period > 0 {
-		return period, nil
-	}
-	return 0, fmt.Errorf("is %s a rate, or a count for each %s? name it msg/s, msg/min or count in a header line", column, stepText(f.step))
-}

@@ -52,6 +52,9 @@ func Read(r io.Reader) (Traffic, error) {
 	if arrivals.Guessed && f.hasSerialDates(f.head) && arrivals.Times[len(arrivals.Times)-1] < time.Minute {
 		return Traffic{}, fmt.Errorf("are the times in %s a spreadsheet's serial dates? format them as dates if they are, or name the column time_s", arrivals.Column)
 	}
+	if err := f.checkAttributes(f.head); err != nil {
+		return Traffic{}, err
+	}
 	return Traffic{Arrivals: &arrivals}, nil
 }
 

@@ -1,6 +1,7 @@
 package recording
 
 import (
+	"fmt"
 	"slices"
 	"strings"
 	"time"
@@ -19,7 +20,8 @@ func (l *layout) findSeries(data []textfile.Row) []int {
 	for i := range l.width {
 		if i != l.column && l.holdsValues(data, i) {
 			numeric = append(numeric, i)
-			if !isAttribute(l.name(i)) && !isRowNumber(data, i) || hasKeyword(l.name(i), countWords) {
+			describesRow := isAttribute(l.name(i)) || isRowNumber(data, i)
+			if !describesRow || hasRateCells(data, i) || hasKeyword(l.name(i), countWords) {
 				series = append(series, i)
 			}
 		}
@@ -53,6 +55,14 @@ func (l *layout) holdsValues(data []textfile.Row, column int) bool {
 	return numbers > others || others == 0 && l.name(column) != ""
 }
 
+// hasRateCells reports whether a cell of a column has a unit such as msg/s.
+func hasRateCells(data []textfile.Row, column int) bool {
+	return slices.ContainsFunc(data, func(row textfile.Row) bool {
+		_, unit := splitValue(cell(row.Cells, column))
+		return unit != "" && periodOf(unit) > 0
+	})
+}
+
 // isAttribute reports whether a name such as "user_id" describes one message. The labels of a metric,
 // as in {code="200"}, do not.
 func isAttribute(name string) bool {
@@ -76,12 +86,12 @@ func isRowNumber(data []textfile.Row, column int) bool {
 // unit counts only beside times on a grid.
 func (l *layout) isSeries(data []textfile.Row, column int, gaps []time.Duration) bool {
 	name := l.name(column)
-	_, unit := splitValue(cell(data[0].Cells, column))
+	isExportedValue := strings.EqualFold(name, "value") && commonStep(gaps) >= time.Minute
 	switch {
 	case hasKeyword(name, countWords) || answerName.MatchString(name):
 		return true
-	case periodOf(name) > 0 || periodOf(unit) > 0 || strings.EqualFold(name, "value") && commonStep(gaps) >= time.Minute:
-		return isRegular(gaps) || isOnGrid(gaps)
+	case periodOf(name) > 0 || hasRateCells(data, column) || isExportedValue:
+		return isRegular(gaps) || isOnGrid(gaps) || areDistinctSteps(gaps, commonStep(gaps))
 	default:
 		return l.hasTimesOfExport(data, gaps)
 	}
@@ -91,13 +101,31 @@ func (l *layout) isSeries(data []textfile.Row, column int, gaps []time.Duration)
 // regular too, so short steps count only in dates, in enough rows, and without ids.
 func (l *layout) hasTimesOfExport(data []textfile.Row, gaps []time.Duration) bool {
 	const minRows = 10
-	if commonStep(gaps) >= time.Minute {
-		return isRegular(gaps) || len(data) >= minRows && areDistinctMinutes(gaps)
+	step := commonStep(gaps)
+	isSparse := len(data) >= minRows && step > time.Second && areDistinctSteps(gaps, min(step, time.Minute))
+	if step >= time.Minute {
+		return isRegular(gaps) || isSparse
 	}
 	isEpoch := !l.unitGuessed && unitOf(l.name(l.column)) == nil
 	absolute := l.dates || isEpoch || isTimeOfDay(cell(data[0].Cells, l.column))
 	hasIDs := slices.ContainsFunc(l.names, func(name string) bool { return hasKeyword(name, []string{"id", "uuid"}) && isAttribute(name) })
-	return absolute && !hasIDs && len(data) >= minRows && isRegular(gaps)
+	return absolute && !hasIDs && len(data) >= minRows && (isRegular(gaps) || isSparse)
+}
+
+// checkAttributes asks about a file that was taken for arrivals only because of the name of a column:
+// its numbers vary, and its times are those of an export. One message in each second is plausible.
+func (l *layout) checkAttributes(data []textfile.Row) error {
+	gaps := l.gaps(data)
+	if commonStep(gaps) <= time.Second || !l.hasTimesOfExport(data, gaps) {
+		return nil
+	}
+	for i := range l.width {
+		varies := slices.ContainsFunc(data, func(row textfile.Row) bool { return cell(row.Cells, i) != cell(data[0].Cells, i) })
+		if i != l.column && varies && l.holdsValues(data, i) && !isIncreasing(data, i) {
+			return fmt.Errorf("is %s the traffic of each %s? name it msg/s, msg/min or count, or, %s", l.describeColumn(i), stepText(commonStep(gaps)), adviceOnArrivals)
+		}
+	}
+	return nil
 }
 
 // countsEvenIntervals reports whether a column, whatever its name, has varying integers next to times
@@ -151,9 +179,10 @@ func isOnGrid(gaps []time.Duration) bool {
 	return step > time.Second && 4*multiples >= 3*len(gaps)
 }
 
-// areDistinctMinutes reports whether all gaps are whole minutes, as in a series with many rows missing.
-func areDistinctMinutes(gaps []time.Duration) bool {
-	return !slices.ContainsFunc(gaps, func(gap time.Duration) bool { return gap == 0 || gap%time.Minute != 0 })
+// areDistinctSteps reports whether all gaps are one or more whole steps, as in a series with many rows
+// missing.
+func areDistinctSteps(gaps []time.Duration, step time.Duration) bool {
+	return step > 0 && !slices.ContainsFunc(gaps, func(gap time.Duration) bool { return gap == 0 || gap%step != 0 })
 }
 
 // commonStep returns the most frequent gap other than 0, in whole seconds and in either direction. It

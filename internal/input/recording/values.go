@@ -27,8 +27,10 @@ var (
 
 	// perPeriod matches the period of a unit such as "msg/s", "orders per minute" or "per_5_min".
 	perPeriod = regexp.MustCompile(`(?:/|\bper ) *([0-9]{1,4})? *(s|secs?|seconds?|m|mins?|minutes?|h|hrs?|hours?)(?:$|[ )\]])`)
-	// promFunction matches PromQL's functions of a counter, and their range.
-	promFunction = regexp.MustCompile(`\b(i?rate|increase)\(.*\[(\w+)\]`)
+	// promFunction matches the functions of PromQL and LogQL that count events, and their range.
+	promFunction = regexp.MustCompile(`\b(i?rate|increase|count_over_time)\(.*\[([\w${}]+)\]`)
+	// stepRange matches Grafana's variables for a range that is one step long.
+	stepRange = regexp.MustCompile(`^\$\{?__(interval|auto)\}?$`)
 	// arithmetic matches a factor or divisor after a call, which changes the unit.
 	arithmetic = regexp.MustCompile(`\) *[*/]|[0-9] *\*`)
 	// answerName matches the names that the questions of this package suggest.
@@ -91,12 +93,12 @@ func periodOf(name string) time.Duration {
 }
 
 // promPeriod is periodOf for a query, which Grafana uses as the name of a series without labels.
-// PromQL's rate is per second, and its increase is per range, whatever the step.
+// PromQL's rate is per second, and the other functions count per range, whatever the step.
 func promPeriod(query, function, window string) time.Duration {
 	if arithmetic.MatchString(query) {
 		return 0
 	}
-	if function != "increase" {
+	if strings.HasSuffix(function, "rate") {
 		return time.Second
 	}
 	period, _ := time.ParseDuration(window) // 0 for a variable
@@ -115,24 +117,7 @@ func namedInterval(name string) time.Duration {
 	}
 }
 
-// impliedPeriod returns the period of a series whose name and cells have no unit, or 0 if it cannot be
-// told. A name such as "messages" does not tell, since the legend of a rate says the same. Whole says
-// whether all values are whole numbers: a count with fractions is probably an average.
-func impliedPeriod(name, timeName string, step time.Duration, whole bool) time.Duration {
-	lower := strings.Join(words(name), " ")
-	switch {
-	case lower == "rate":
-		return time.Second
-	case lower == "count" || step == time.Second:
-		return step
-	case whole && !hasKeyword(name, []string{"rate"}) && (isCountName(name) || name != "" && namedInterval(timeName) == step):
-		return step
-	default:
-		return 0
-	}
-}
-
-// isCountName reports whether a name such as "RequestCount" or "NumberOfMessagesSent" promises counts.
+// isCountName reports whether a name such as "RequestCount" or "NumberOfMessagesSent" suggests counts.
 func isCountName(name string) bool {
 	return hasKeyword(name, []string{"count", "counts", "cnt"}) || strings.HasPrefix(strings.Join(words(name), " "), "number of")
 }

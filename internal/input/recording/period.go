@@ -1,0 +1,72 @@
+package recording
+
+import (
+	"cmp"
+	"fmt"
+	"math"
+	"slices"
+	"strings"
+	"time"
+)
+
+// period returns the time for which each value counts messages, or the question that the file leaves
+// open.
+func (f *intervalsFile) period(values []float64) (time.Duration, error) {
+	column := f.describeColumn(f.valueColumn)
+	ofCells := periodOf(f.valueUnit)
+	ofName := periodOf(f.name(f.valueColumn))
+	switch {
+	case slices.Max(values) == 0:
+		return 0, fmt.Errorf("%s has no traffic: all its values are 0", column)
+	case ofCells > 0 && ofName > 0 && ofCells != ofName:
+		return 0, fmt.Errorf("is %s per %s, as its name says, or in %s, as its cells say? remove the wrong unit", column, stepText(ofName), f.valueUnit)
+	case ofCells > 0 || ofName > 0:
+		return cmp.Or(ofCells, ofName), nil
+	case isCounter(values):
+		return 0, fmt.Errorf("%s only grows, like the total of a counter; export its rate, or name the column %q if it has the messages of each interval", column, "per "+stepText(f.step))
+	}
+	if period := f.impliedPeriod(areWhole(values)); period > 0 {
+		return period, nil
+	}
+	return 0, fmt.Errorf("is %s a rate, or a count for each %s? name it msg/s, msg/min or count in a header line", column, stepText(f.step))
+}
+
+func areWhole(values []float64) bool {
+	return !slices.ContainsFunc(values, func(value float64) bool { return value != math.Trunc(value) })
+}
+
+// impliedPeriod returns the period of a series whose name and cells have no unit, or 0 if it cannot be
+// told. Whole says whether all values are whole numbers: a count with fractions is probably an average.
+func (f *intervalsFile) impliedPeriod(whole bool) time.Duration {
+	name := f.name(f.valueColumn)
+	lower := strings.Join(words(name), " ")
+	call := promFunction.FindStringSubmatch(name)
+	switch {
+	case lower == "rate":
+		return time.Second
+	case lower == "count" || f.step == time.Second:
+		return f.step
+	case call != nil:
+		if stepRange.MatchString(call[2]) && !arithmetic.MatchString(name) {
+			return f.step
+		}
+	case whole && name != "" && !hasKeyword(name, []string{"rate"}) && f.namesPromiseCounts():
+		return f.step
+	}
+	return 0
+}
+
+// namesPromiseCounts reports whether the header says that the values are counts for each step. A legend
+// such as "Request count" does not, since people give the same legend to a rate.
+func (f *intervalsFile) namesPromiseCounts() bool {
+	name := f.name(f.valueColumn)
+	timeName := f.name(f.column)
+	if bucket := periodOf(timeName); bucket > 0 && f.clock.dates { // Kibana's "@timestamp per 5 minutes"
+		return bucket == f.step && isCountName(name)
+	}
+	isAggregate := strings.HasPrefix(strings.ToLower(name), "count") || strings.HasPrefix(name, "NumberOf") // of SQL, and of CloudWatch
+	isLegend := timeName == "Time" || strings.Contains(name, " ")                                           // Grafana's header, or typed text
+	isField := isAggregate || !isLegend
+	countsByName := isField && isCountName(name)
+	return countsByName || namedInterval(timeName) == f.step
+}

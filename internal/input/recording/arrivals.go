@@ -19,7 +19,7 @@ var (
 	ErrOrder = errors.New("arrival times are out of order")
 	// ErrLongReplay is returned for more than MaxArrivals arrivals, or more bytes than MaxBytes.
 	ErrLongReplay = errors.New("the replay is too long")
-	// ErrLongSpan is returned for a span above maxSpan.
+	// ErrLongSpan is returned for a span above maxReplaySpan.
 	ErrLongSpan = errors.New("the span is above 104 days")
 )
 
@@ -35,11 +35,11 @@ type Arrivals struct {
 
 // ReadArrivals implements arrival.ReadReplay, which describes the format and the errors.
 func ReadArrivals(r io.Reader) (Arrivals, error) {
-	return openFile(r, MaxBytes).readArrivals(MaxArrivals)
+	return openFile(r, MaxBytes).readArrivals(MaxArrivals, maxReplaySpan)
 }
 
-func (f *file) readArrivals(maxTimes int) (Arrivals, error) {
-	a := arrivalsFile{file: f, maxTimes: maxTimes}
+func (f *file) readArrivals(maxTimes int, maxSpan time.Duration) (Arrivals, error) {
+	a := arrivalsFile{file: f, maxTimes: maxTimes, maxSpan: maxSpan}
 	a.read()
 	if err := f.checkSize(); err != nil {
 		a.problems = append(a.problems, err)
@@ -74,6 +74,7 @@ type arrivalsFile struct {
 	*file
 
 	maxTimes      int
+	maxSpan       time.Duration // MaxSpan or maxReplaySpan
 	newestFirst   bool
 	first         instant
 	hasFirst      bool            // whether first is set
@@ -181,8 +182,8 @@ func (f *arrivalsFile) addArrival(text string) error {
 	if due < f.last {
 		return f.orderError(text, at, f.last-due)
 	}
-	if due >= maxSpan {
-		return fmt.Errorf("%w: %q", ErrLongSpan, text)
+	if due >= f.maxSpan {
+		return f.spanError(text)
 	}
 	if len(f.times) == f.maxTimes {
 		f.done = true
@@ -199,9 +200,21 @@ func (f *arrivalsFile) addArrival(text string) error {
 	return nil
 }
 
+// spanError reports a time that is too long after the first.
+func (f *arrivalsFile) spanError(text string) error {
+	switch {
+	case f.maxSpan == maxReplaySpan:
+		return fmt.Errorf("%w: %q", ErrLongSpan, text)
+	case f.unitGuessed:
+		return fmt.Errorf("%w up to %q; if its times are not seconds, name the column time_ms, time_us or time_ns", errLongTraffic, text)
+	default:
+		return fmt.Errorf("%w up to %q; export a year or less", errLongTraffic, text)
+	}
+}
+
 // orderError reports a time that is out of order by a distance.
 func (f *arrivalsFile) orderError(text string, at instant, distance time.Duration) error {
-	if f.dates && !f.zoned && distance <= time.Hour && distance > time.Hour/2 && mayChangeClocks(at) {
+	if f.dates && !f.zoned && distance <= time.Hour && distance > time.Hour/2 && mayChangeClocks(at, 0) {
 		return fmt.Errorf("%w: %q; %s", ErrOrder, text, adviceOnClockChange)
 	}
 	return fmt.Errorf("%w: %q", ErrOrder, text)

@@ -23,7 +23,7 @@ func TestAReplayIsReadWithinItsBounds(t *testing.T) {
 		{"comments count as bytes", strings.Repeat("#\n", 100), 9, 50, ErrLongReplay},
 		{"a line without end", "1\n" + strings.Repeat("2", 1<<17), 9, 1 << 20, textfile.ErrLongLine},
 	} {
-		found, err := openFile(strings.NewReader(row.text), row.bytes).readArrivals(row.times)
+		found, err := openFile(strings.NewReader(row.text), row.bytes).readArrivals(row.times, maxReplaySpan)
 		if !errors.Is(err, row.want) || (err == nil) != (len(found.Times) == 3) {
 			t.Errorf("%s: %d times, error %v, want %v", row.name, len(found.Times), err, row.want)
 		}

@@ -103,6 +103,12 @@ func (c *clock) between(earlier, later instant) time.Duration {
 	return gap
 }
 
+// hasLocalTimes reports whether the times are dates without a zone.
+func (c *clock) hasLocalTimes() bool {
+	isLocal := c.dates && !c.zoned && !c.undated
+	return c.serial || isLocal
+}
+
 // describe names the notation for the user.
 func (c *clock) describe() string {
 	switch {

@@ -12,6 +12,8 @@ import (
 	"spillway/internal/input/textfile"
 )
 
+var errManyIntervals = fmt.Errorf("it has more than %d intervals; export a shorter time, or longer intervals", MaxIntervals)
+
 // Intervals is a file with a rate or count for each interval.
 type Intervals struct {
 	Step  time.Duration // length of an interval, in whole seconds
@@ -22,54 +24,50 @@ type Intervals struct {
 	Notes   []string // what was filled in or corrected
 }
 
-// sample is one row of a series.
-type sample struct {
-	line      int
-	timeText  string
-	valueText string
-	local     instant       // the time as written
-	at        time.Duration // from the first row
-	value     float64       // NaN if it is missing
-}
-
-func (s *sample) errorf(format string, args ...any) error {
-	return &textfile.PositionError{Line: s.line, Err: fmt.Errorf(format, args...)}
-}
-
-// intervalsFile holds the state of reading a series.
+// intervalsFile holds the state of reading a series from a table.
 type intervalsFile struct {
 	*file
+	timeline
 
 	clock       clock
 	valueColumn int
 	valueUnit   string // the unit in the cells, if any
-	samples     []sample
-	step        time.Duration
-	notes       []string
 }
 
-func (f *file) readIntervals(maxIntervals int) (*Intervals, error) {
+func (f *file) readIntervals() (*Intervals, error) {
 	s := intervalsFile{file: f, clock: f.clockOf(f.head)}
-	collect := func() error { return s.collect(maxIntervals) }
-	for _, stage := range []func() error{s.chooseSeries, collect, s.parseTimes, s.parseValues, s.findStep, s.sortByTime} {
+	s.rowName = "line"
+	s.localTimes = s.clock.hasLocalTimes()
+	for _, stage := range []func() error{s.chooseSeries, s.collect, s.parseTimes, s.parseValues, s.arrange} {
 		if err := stage(); err != nil {
 			return nil, err
 		}
 	}
-	values, err := s.evenValues(maxIntervals)
+	known, err := s.knownValues()
 	if err != nil {
 		return nil, err
 	}
-	period, err := s.period(values)
-	if err != nil {
+	period, question := s.period(known)
+	isCount := period == s.step && s.statedPeriod() == 0
+	omitsZeros := isCount && areWhole(known) && isBucketName(f.name(f.column))
+	values, err := s.evenValues(omitsZeros)
+	dependsOnStep := isCount && !omitsZeros
+	if err != nil || dependsOnStep {
+		err = cmp.Or(s.checkStepChange(), err)
+	}
+	if err = cmp.Or(err, question); err != nil {
 		return nil, err
 	}
+	return s.intervalsOf(values, period, f.describeColumn(f.column)+" as "+s.clock.describe()), nil
+}
+
+// intervalsOf turns values, each of which counts messages for a period, into rates.
+func (t *timeline) intervalsOf(values []float64, period time.Duration, readingOfTimes string) *Intervals {
 	for i := range values {
 		values[i] /= period.Seconds()
 	}
-	per := strings.TrimPrefix(stepText(period), "1 ")
-	reading := fmt.Sprintf("%s as messages per %s, and %s as %s", f.describeColumn(s.valueColumn), per, f.describeColumn(f.column), s.clock.describe())
-	return &Intervals{Step: s.step, Rates: values, Reading: reading, Notes: s.notes}, nil
+	reading := fmt.Sprintf("%s as messages per %s, and %s", t.seriesName, strings.TrimPrefix(stepText(period), "1 "), readingOfTimes)
+	return &Intervals{Step: t.step, Rates: values, Reading: reading, Notes: t.notes}
 }
 
 // chooseSeries takes the only series, or the one that the user has named. A sum would be a guess: the
@@ -84,20 +82,21 @@ func (f *intervalsFile) chooseSeries() error {
 			len(f.series), f.describeColumn(f.series[0]), f.describeColumn(f.series[1]))
 	}
 	f.valueColumn = series[0]
+	f.seriesName = f.describeColumn(f.valueColumn)
 	return nil
 }
 
 // collect keeps the time and the value of each row as text, since a later row may decide how to read
 // them.
-func (f *intervalsFile) collect(maxIntervals int) error {
+func (f *intervalsFile) collect() error {
 	const maxCell = 64 // longer than any time or number; bounds the memory
 	keep := func(text string) string { return strings.Clone(text[:min(len(text), maxCell)]) }
 	for row, err := range f.rows {
 		switch {
 		case err != nil:
 			return err
-		case len(f.samples) == maxIntervals:
-			return errManyIntervals(maxIntervals)
+		case len(f.samples) == MaxIntervals:
+			return errManyIntervals
 		case cell(row.Cells, f.width) != "":
 			return row.At(f.width, errors.New("more cells than earlier lines have; put a number with a comma in quotes"))
 		}
@@ -106,22 +105,22 @@ func (f *intervalsFile) collect(maxIntervals int) error {
 	return cmp.Or(f.checkSize(), f.table.CheckTotals())
 }
 
-func errManyIntervals(limit int) error {
-	return fmt.Errorf("it has more than %d intervals; export a shorter time, or longer intervals", limit)
-}
-
 // parseTimes parses the times. If dates such as 01/02/2026 leave their order open, it takes the one in
 // which the days follow each other; in the other, they are a month apart.
 func (f *intervalsFile) parseTimes() error {
 	if f.clock.unitGuessed && f.clock.scale == 0 && isNumber(f.samples[0].timeText) {
 		return fmt.Errorf("what is the unit of the times in %s? name the column time_s, time_ms, minute or hour", f.describeColumn(f.column))
 	}
-	if f.clock.parser.order != unknownOrder || !isLocalDate(f.samples[0].timeText) {
-		return f.parseTimesAs(f.clock.parser.order)
+	order := f.clock.parser.order
+	for i := 0; i < len(f.samples) && order == unknownOrder && isLocalDate(f.samples[i].timeText); i++ {
+		order = dateOrderOf([]string{f.samples[i].timeText})
+	}
+	if order != unknownOrder || !isLocalDate(f.samples[0].timeText) {
+		return f.parseTimesAs(order)
 	}
 	span := func() time.Duration { return f.samples[len(f.samples)-1].at.Abs() }
-	if f.parseTimesAs(monthFirst) != nil {
-		return f.parseTimesAs(dayFirst)
+	if err := f.parseTimesAs(monthFirst); err != nil {
+		return err
 	}
 	monthFirstSpan := span()
 	if f.parseTimesAs(dayFirst) == nil && span() < monthFirstSpan {
@@ -135,11 +134,11 @@ func (f *intervalsFile) parseTimesAs(order dateOrder) (err error) {
 	for i := range f.samples {
 		s := &f.samples[i]
 		if s.local, err = f.clock.parse(s.timeText); err != nil {
-			return s.errorf("%w", err)
+			return f.errorAt(s, "%w", err)
 		}
 		if i > 0 {
 			previous := &f.samples[i-1]
-			s.at = max(-maxSpan, min(previous.at+f.clock.between(previous.local, s.local), maxSpan))
+			s.at = max(-maxDistance, min(previous.at+f.clock.between(previous.local, s.local), maxDistance))
 		}
 	}
 	return nil
@@ -155,16 +154,15 @@ func (f *intervalsFile) parseValues() error {
 		}
 		value, unit, err := parseValue(s.valueText, &numbers)
 		if errors.Is(err, textfile.ErrAmbiguousNumber) {
-			return s.errorf("%s", questionOnMark(s.valueText))
+			return f.errorAt(s, "%s", questionOnMark(s.valueText))
 		}
 		if err != nil {
-			return s.errorf("%w", err)
+			return f.errorAt(s, "%w", err)
 		}
 		if f.valueUnit = cmp.Or(f.valueUnit, unit); unit != "" && unit != f.valueUnit {
-			return s.errorf("%q has another unit than the %s above it; use one unit", s.valueText, f.valueUnit)
+			return f.errorAt(s, "%q has another unit than the %s above it; use one unit", s.valueText, f.valueUnit)
 		}
 		s.value = value
 	}
 	return nil
 }
-

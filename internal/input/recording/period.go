@@ -12,16 +12,14 @@ import (
 // period returns the time for which each value counts messages, or the question that the file leaves
 // open.
 func (f *intervalsFile) period(values []float64) (time.Duration, error) {
-	column := f.describeColumn(f.valueColumn)
+	column := f.seriesName
 	ofCells := periodOf(f.valueUnit)
 	ofName := periodOf(f.name(f.valueColumn))
 	switch {
-	case slices.Max(values) == 0:
-		return 0, fmt.Errorf("%s has no traffic: all its values are 0", column)
 	case ofCells > 0 && ofName > 0 && ofCells != ofName:
 		return 0, fmt.Errorf("is %s per %s, as its name says, or in %s, as its cells say? remove the wrong unit", column, stepText(ofName), f.valueUnit)
-	case ofCells > 0 || ofName > 0:
-		return cmp.Or(ofCells, ofName), nil
+	case f.statedPeriod() > 0:
+		return f.statedPeriod(), nil
 	case isCounter(values):
 		return 0, fmt.Errorf("%s only grows, like the total of a counter; export its rate, or name the column %q if it has the messages of each interval", column, "per "+stepText(f.step))
 	}
@@ -29,6 +27,11 @@ func (f *intervalsFile) period(values []float64) (time.Duration, error) {
 		return period, nil
 	}
 	return 0, fmt.Errorf("is %s a rate, or a count for each %s? name it msg/s, msg/min or count in a header line", column, stepText(f.step))
+}
+
+// statedPeriod returns the period of the unit in the cells or the name; 0 if they have none.
+func (f *intervalsFile) statedPeriod() time.Duration {
+	return cmp.Or(periodOf(f.valueUnit), periodOf(f.name(f.valueColumn)))
 }
 
 func areWhole(values []float64) bool {
@@ -69,4 +72,10 @@ func (f *intervalsFile) namesPromiseCounts() bool {
 	isField := isAggregate || !isLegend
 	countsByName := isField && isCountName(name)
 	return countsByName || namedInterval(timeName) == f.step
+}
+
+// isBucketName reports whether a time column is named like the groups of a query, as in SQL's GROUP BY
+// minute, CloudWatch's bin(1m) and Kibana's "@timestamp per 5 minutes".
+func isBucketName(name string) bool {
+	return namedInterval(name) > 0 || hasKeyword(name, []string{"bucket", "bin", "trunc", "per"})
 }

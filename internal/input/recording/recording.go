@@ -1,11 +1,13 @@
 // Package recording reads recorded traffic from a table, in two layouts: one row for each message,
 // or a rate or count for each interval, as monitoring exports it. The first rows decide which it is.
+// The second layout may also be a response of Prometheus in JSON.
 //
 // What a file leaves open, such as whether its numbers are rates or counts, is an error that says how
 // to answer in the header.
 package recording
 
 import (
+	"bufio"
 	"errors"
 	"fmt"
 	"io"
@@ -19,18 +21,22 @@ const (
 	// MaxArrivals limits the arrivals, which take 8 bytes each.
 	MaxArrivals = 10_000_000
 	// MaxIntervals limits the intervals, which take about 200 bytes each while they are read. It is
-	// enough for a month in steps of 5 s.
+	// enough for a month in steps of 5 s, and for MaxSpan in steps of a minute.
 	MaxIntervals = 600_000
+	// MaxSpan limits the time that Read takes: a year, with room for an export of 13 months.
+	MaxSpan = 400 * day
 	// MaxBytes allows MaxArrivals lines of about 100 bytes.
 	MaxBytes = 1 << 30
 	// MaxProblems limits the problems that ReadArrivals returns, since a file in the wrong format has
 	// one on every line.
 	MaxProblems = 20
-	// maxSpan is arrival.MaxSpan.
-	maxSpan time.Duration = 1 << 53
+	// maxReplaySpan is arrival.MaxSpan.
+	maxReplaySpan time.Duration = 1 << 53
 	// headRows is the number of rows used to detect the layout.
 	headRows = 1000
 )
+
+var errLongTraffic = fmt.Errorf("it lasts more than %d days", MaxSpan/day)
 
 // Traffic is a file in either layout. Exactly one field is set.
 type Traffic struct {
@@ -41,11 +47,15 @@ type Traffic struct {
 // Read reads a file in either layout, in one pass. The error describes only the first problem.
 func Read(r io.Reader) (Traffic, error) {
 	f := openFile(r, MaxBytes)
-	if len(f.series) > 0 {
-		intervals, err := f.readIntervals(MaxIntervals)
+	if f.json != nil {
+		intervals, err := readPrometheus(f.json)
 		return Traffic{Intervals: intervals}, err
 	}
-	arrivals, err := f.readArrivals(MaxArrivals)
+	if len(f.series) > 0 {
+		intervals, err := f.readIntervals()
+		return Traffic{Intervals: intervals}, err
+	}
+	arrivals, err := f.readArrivals(MaxArrivals, MaxSpan)
 	if err != nil {
 		return Traffic{}, FirstProblem(err)
 	}
@@ -75,6 +85,7 @@ func FirstProblem(err error) error {
 type file struct {
 	layout
 
+	json      io.Reader // the text if it is JSON, which has no table
 	table     *textfile.Table
 	limited   *io.LimitedReader
 	maxBytes  int64
@@ -88,7 +99,13 @@ type file struct {
 // openFile reads the first rows, and detects the layout from them.
 func openFile(r io.Reader, maxBytes int64) *file {
 	f := &file{limited: &io.LimitedReader{R: r, N: maxBytes + 1}, maxBytes: maxBytes}
-	f.table = textfile.NewTable(textfile.WithoutComments(f.limited))
+	text := bufio.NewReader(textfile.Text(f.limited))
+	if beginsJSON(text) {
+		f.json = text
+		f.layoutErr = errJSONReplay
+		return f
+	}
+	f.table = textfile.NewTable(textfile.WithoutComments(text))
 	for len(f.head) < headRows && f.headErr == nil {
 		var row textfile.Row
 		if row, f.headErr = f.next(); f.headErr == nil {

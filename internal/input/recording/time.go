@@ -28,12 +28,15 @@ type instant struct {
 	seconds, nanos int64
 }
 
-// since returns the time from earlier to i, or maxSpan in either direction if it is longer. The
-// difference cannot overflow: years have four digits, so both times are within +-2^38 seconds.
+// maxDistance is far above the span of any file that is read, and the sum of two cannot overflow.
+const maxDistance = 100 * 365 * day
+
+// since returns the time from earlier to i, or about maxDistance in either direction if it is longer.
+// The difference cannot overflow: years have four digits, so both times are within +-2^38 seconds.
 func (i instant) since(earlier instant) time.Duration {
-	const limit = int64(maxSpan/time.Second) + 2
+	const limit = int64(maxDistance / time.Second)
 	seconds := max(-limit, min(i.seconds-earlier.seconds, limit))
-	return max(-maxSpan, min(time.Duration(seconds)*time.Second+time.Duration(i.nanos-earlier.nanos), maxSpan))
+	return time.Duration(seconds)*time.Second + time.Duration(i.nanos-earlier.nanos)
 }
 
 // notation is how the times of a file are written. The zero value reads seconds with a decimal point.

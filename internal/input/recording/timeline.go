@@ -4,131 +4,160 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
-	"math"
 	"slices"
 	"time"
 )
 
-// maxMissingShare limits the intervals that are filled in, since a plan for more would rest on guesses.
-const maxMissingShare = 0.1
-
-// findStep finds the length of an interval.
-func (f *intervalsFile) findStep() error {
-	times := make([]time.Duration, len(f.samples))
-	for i := range f.samples {
-		times[i] = f.samples[i].at
-	}
-	slices.Sort(times)
-	for i := range len(times) - 1 {
-		times[i] = times[i+1] - times[i]
-	}
-	switch f.step = commonStep(times[:len(times)-1]); {
-	case f.step == 0:
-		return fmt.Errorf("%s appears to hold a rate or count, which needs two or more times that are at least 1 s apart; %s", f.describeColumn(f.valueColumn), adviceOnArrivals)
-	case f.step >= day:
-		return errors.New("intervals of a day or more hide the peaks; export minutes or hours")
-	default:
-		return nil
-	}
+// sample is one row of a series.
+type sample struct {
+	line      int // or the number of a point in JSON
+	timeText  string
+	valueText string
+	local     instant       // the time as written
+	at        time.Duration // from the first row
+	value     float64       // NaN if it is missing
 }
 
-const adviceOnArrivals = "if each row is one message, remove that column"
+// timeline puts the samples of a series in order, whatever the format of their file.
+type timeline struct {
+	samples    []sample
+	rowName    string // what sample.line counts: "line" or "point"
+	seriesName string // such as: column 2, "count"
+	localTimes bool   // the times are dates without a zone
+	step       time.Duration
+	notes      []string
+}
 
-// sortByTime puts the oldest sample first. Any order is accepted, since a missing or repeated interval
-// is noticed afterwards.
-func (f *intervalsFile) sortByTime() error {
-	back := 0
-	for i := 1; i < len(f.samples); i++ {
-		if f.samples[i].at < f.samples[i-1].at {
-			back++
-		}
-	}
-	if 2*back >= len(f.samples) {
-		slices.Reverse(f.samples)
-		back = len(f.samples) - 1 - back
-	}
-	if f.hasLocalTimes() && back <= 1 {
-		f.undoClockChange()
-	}
-	slices.SortStableFunc(f.samples, func(a, b sample) int { return cmp.Compare(a.at, b.at) })
-	for i := 1; i < len(f.samples); i++ {
-		if err := f.checkGap(&f.samples[i-1], &f.samples[i]); err != nil {
+const (
+	adviceOnArrivals = "if each row is one message, remove that column"
+	// maxClockChanges is the most ends of daylight saving time within MaxSpan.
+	maxClockChanges = 2
+)
+
+// place says where a sample is in its file.
+func (t *timeline) place(s *sample) string { return fmt.Sprintf("%s %d", t.rowName, s.line) }
+
+func (t *timeline) errorAt(s *sample, format string, args ...any) error {
+	return fmt.Errorf("%s: %w", t.place(s), fmt.Errorf(format, args...))
+}
+
+// arrange finds the step, and sorts the samples. It checks the span first, since one wrong date would
+// otherwise be reported as a gap or an uneven step.
+func (t *timeline) arrange() error {
+	for _, stage := range []func() error{t.checkSpan, t.findStep, t.sortByTime} {
+		if err := stage(); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-// hasLocalTimes reports whether the times are dates without a zone.
-func (f *intervalsFile) hasLocalTimes() bool {
-	return f.clock.serial || f.clock.dates && !f.clock.zoned && !f.clock.undated
-}
+func compareTimes(a, b sample) int { return cmp.Compare(a.at, b.at) }
 
-// undoClockChange closes the hour that local times skip when daylight saving time begins, and opens
-// the one that they repeat when it ends.
-func (f *intervalsFile) undoClockChange() {
-	for i := 1; i < len(f.samples); i++ {
-		jump := (f.samples[i].at - f.samples[i-1].at - f.step).Round(f.step / 5)
-		if jump.Abs() != time.Hour || !mayChangeClocks(f.samples[i].local) {
-			continue
-		}
-		f.notes = append(f.notes, fmt.Sprintf("the jump of an hour at line %d is read as a change of daylight saving time", f.samples[i].line))
-		for later := i; later < len(f.samples); later++ {
-			f.samples[later].at -= jump
-		}
-		return
+func (t *timeline) checkSpan() error {
+	first := slices.MinFunc(t.samples, compareTimes)
+	last := slices.MaxFunc(t.samples, compareTimes)
+	if last.at-first.at <= MaxSpan {
+		return nil
 	}
+	return fmt.Errorf("%w, from %q in %s to %q in %s; export a year or less", errLongTraffic, first.timeText, t.place(&first), last.timeText, t.place(&last))
 }
 
-// checkGap requires a whole number of intervals from one sample to the next.
-func (f *intervalsFile) checkGap(earlier, later *sample) error {
-	gap := later.at - earlier.at
-	steps, even := stepsIn(gap, f.step)
-	switch {
-	case gap == 0 && f.hasLocalTimes() && mayChangeClocks(later.local) && later.at != f.samples[0].at:
-		return later.errorf("has the same time as line %d; %s", earlier.line, adviceOnClockChange)
-	case gap == 0:
-		return later.errorf("has the same time as line %d; keep one row for each interval, and of several series only one or their sum", earlier.line)
-	case !even || steps == 0:
-		return later.errorf("is %v after line %d, although %s appears to hold a rate or count for each %s; export even intervals, or, %s",
-			gap, earlier.line, f.describeColumn(f.valueColumn), stepText(f.step), adviceOnArrivals)
+// findStep finds the length of an interval.
+func (t *timeline) findStep() error {
+	times := make([]time.Duration, len(t.samples))
+	for i := range t.samples {
+		times[i] = t.samples[i].at
+	}
+	slices.Sort(times)
+	for i := range len(times) - 1 {
+		times[i] = times[i+1] - times[i]
+	}
+	switch t.step = commonStep(times[:len(times)-1]); {
+	case t.step == 0:
+		return fmt.Errorf("%s appears to hold a rate or count, which needs two or more times that are at least 1 s apart%s", t.seriesName, t.inTable("; "+adviceOnArrivals))
+	case t.step >= day:
+		return errors.New("intervals of a day or more hide the peaks; export minutes or hours")
 	default:
 		return nil
 	}
 }
 
-// evenValues returns one value for each interval, from the first value to the last. A missing one is
-// unknown, not 0, so it gets the higher of the values around it.
-func (f *intervalsFile) evenValues(maxIntervals int) ([]float64, error) {
-	known := slices.DeleteFunc(f.samples, func(s sample) bool { return math.IsNaN(s.value) })
-	if len(known) < 2 {
-		return nil, fmt.Errorf("%s has fewer than two values", f.describeColumn(f.valueColumn))
+// inTable returns advice about columns, or "" for JSON.
+func (t *timeline) inTable(advice string) string {
+	if t.rowName == jsonRowName {
+		return ""
 	}
-	values := []float64{known[0].value}
-	longestGap := 0
-	var afterLongestGap *sample
-	for i := 1; i < len(known); i++ {
-		steps, _ := stepsIn(known[i].at-known[i-1].at, f.step)
-		if len(values)+steps > maxIntervals {
-			return nil, known[i].errorf("up to this time, %w", errManyIntervals(maxIntervals))
+	return advice
+}
+
+// sortByTime puts the oldest sample first. Any order is accepted, since a missing or repeated interval
+// is noticed afterwards.
+func (t *timeline) sortByTime() error {
+	back := 0
+	for i := 1; i < len(t.samples); i++ {
+		if t.samples[i].at < t.samples[i-1].at {
+			back++
 		}
-		if steps-1 > longestGap {
-			longestGap = steps - 1
-			afterLongestGap = &known[i]
+	}
+	if 2*back >= len(t.samples) {
+		slices.Reverse(t.samples)
+		back = len(t.samples) - 1 - back
+	}
+	if t.localTimes && back <= maxClockChanges {
+		t.undoClockChanges()
+	}
+	slices.SortStableFunc(t.samples, compareTimes)
+	for i := 1; i < len(t.samples); i++ {
+		if err := t.checkGap(&t.samples[i-1], &t.samples[i]); err != nil {
+			return err
 		}
-		for range steps - 1 {
-			values = append(values, max(known[i-1].value, known[i].value))
+	}
+	return nil
+}
+
+// undoClockChanges closes the hour that local times skip when daylight saving time begins, and opens
+// the one that they repeat when it ends. The two alternate, so a second skipped hour stays a gap.
+func (t *timeline) undoClockChanges() {
+	var shift, lastJump time.Duration
+	for i := 1; i < len(t.samples); i++ {
+		s := &t.samples[i]
+		s.at -= shift
+		jump := t.jumpOfAnHour(s.at - t.samples[i-1].at)
+		if jump == 0 || jump == lastJump || !mayChangeClocks(s.local, t.step) {
+			continue
 		}
-		values = append(values, known[i].value)
+		t.notes = append(t.notes, fmt.Sprintf("the jump of an hour at %s is read as a change of daylight saving time", t.place(s)))
+		s.at -= jump
+		shift += jump
+		lastJump = jump
 	}
-	missing := len(values) - len(known)
-	if missing == 0 {
-		return values, nil
+}
+
+// jumpOfAnHour returns the hour by which a gap is longer than a step, negative if it is shorter; or else 0.
+func (t *timeline) jumpOfAnHour(gap time.Duration) time.Duration {
+	jump := (gap - t.step).Round(time.Hour)
+	if jump.Abs() != time.Hour || (gap-t.step-jump).Abs() > min(t.step, time.Hour)/10 {
+		return 0
 	}
-	gaps := fmt.Sprintf("no value for %d of %d intervals (the longest gap is %s, next to line %d)", missing, len(values), stepText(time.Duration(longestGap)*f.step), afterLongestGap.line)
-	if float64(missing) > maxMissingShare*float64(len(values)) {
-		return nil, fmt.Errorf("it has %s; write 0 where there was no traffic, or export a time without gaps", gaps)
+	return jump
+}
+
+// checkGap requires a whole number of intervals from one sample to the next.
+func (t *timeline) checkGap(earlier, later *sample) error {
+	gap := later.at - earlier.at
+	steps, even := stepsIn(gap, t.step)
+	switch {
+	case even && steps > 0:
+		return nil
+	case gap == 0 && t.localTimes && mayChangeClocks(later.local, 0) && later.at != t.samples[0].at:
+		return t.errorAt(later, "has the same time as %s; %s", t.place(earlier), adviceOnClockChange)
+	case gap == 0:
+		return t.errorAt(later, "has the same time as %s; keep one row for each interval, and of several series only one or their sum", t.place(earlier))
+	case t.step > time.Hour && t.jumpOfAnHour(gap) != 0:
+		return t.errorAt(later, "is %v after %s, but the step is %s; if daylight saving time began or ended here, export intervals of 1 h or less", gap, t.place(earlier), stepText(t.step))
+	default:
+		return t.errorAt(later, "is %v after %s, although %s appears to hold a rate or count for each %s; export even intervals%s",
+			gap, t.place(earlier), t.seriesName, stepText(t.step), t.inTable(", or, "+adviceOnArrivals))
 	}
-	f.notes = append(f.notes, "it has "+gaps+", so each gap gets the higher of the values around it")
-	return values, nil
 }

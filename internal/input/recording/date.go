@@ -17,7 +17,7 @@ type dateParser struct {
 // dateLayouts holds the formats of normalised dates for each order. Those of unknownOrder are
 // unambiguous: they begin with the year, or name the month.
 var dateLayouts = map[dateOrder][]string{
-	unknownOrder: layoutsOfDays("2006-1-2T", "2006-1-2 ", "2006/1/2 ", "2006.1.2 ", "2/Jan/2006:",
+	unknownOrder: layoutsOfDays("2006-01-02T", "2006-1-2 ", "2006/1/2 ", "2006.1.2 ", "2/Jan/2006:",
 		"2 Jan 2006 ", "2 January 2006 ", "2-Jan-2006 ", "2-Jan-06 ", "Jan 2 2006 ", "January 2 2006 ", "Mon 2 Jan 2006 ", "Mon Jan 2 2006 "),
 	monthFirst: layoutsOfDays("1/2/2006 ", "1/2/06 ", "1-2-2006 ", "1-2-06 "),
 	dayFirst:   layoutsOfDays("2/1/2006 ", "2/1/06 ", "2-1-2006 ", "2-1-06 ", "2.1.2006 ", "2.1.06 "),
@@ -38,8 +38,8 @@ func layoutsOfDays(days ...string) (all []string) {
 var (
 	// datePattern matches a day followed by a time of day. It spares other cells the search through the layouts.
 	datePattern = regexp.MustCompile(`^[\w ./-]{6,20}[ T:]\d\d?:\d\d`)
-	// datePunctuation replaces what browsers, Kibana and access logs put around the parts of a date.
-	datePunctuation = strings.NewReplacer("[", "", "]", "", ", ", " ", "@", " ", "A.M.", " AM", "P.M.", " PM", "AM", " AM", "PM", " PM", "GMT", "UTC")
+	// datePunctuation replaces what browsers and Kibana put around the parts of a date.
+	datePunctuation = strings.NewReplacer(", ", " ", "@", " ", "A.M.", " AM", "P.M.", " PM", "AM", " AM", "PM", " PM", "GMT", "UTC")
 )
 
 // normaliseDate returns a date in upper case, with one plain space between its parts.
@@ -58,6 +58,7 @@ func (p *dateParser) parse(text string) (time.Time, bool) {
 	if !strings.Contains(text, ":") {
 		return time.Time{}, false
 	}
+	text = strings.Trim(text, "[]") // as in access logs
 	if t, err := time.Parse(p.layout, text); err == nil {
 		return t, true
 	}

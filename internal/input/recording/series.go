@@ -113,7 +113,7 @@ func (l *layout) hasTimesOfExport(data []textfile.Row, gaps []time.Duration) boo
 }
 
 // checkAttributes asks about a file that was taken for arrivals only because of the name of a column:
-// its numbers vary, and its times are those of an export. One message in each second is plausible.
+// its numbers vary or are missing, and its times are those of an export. One message in each second is plausible.
 func (l *layout) checkAttributes(data []textfile.Row) error {
 	gaps := l.gaps(data)
 	if commonStep(gaps) <= time.Second || !l.hasTimesOfExport(data, gaps) {
@@ -121,7 +121,8 @@ func (l *layout) checkAttributes(data []textfile.Row) error {
 	}
 	for i := range l.width {
 		varies := slices.ContainsFunc(data, func(row textfile.Row) bool { return cell(row.Cells, i) != cell(data[0].Cells, i) })
-		if i != l.column && varies && l.holdsValues(data, i) && !isIncreasing(data, i) {
+		mayBeSeries := varies || isMissing(cell(data[0].Cells, i))
+		if i != l.column && mayBeSeries && l.holdsValues(data, i) && !isIncreasing(data, i) {
 			return fmt.Errorf("is %s the traffic of each %s? name it msg/s, msg/min or count, or, %s", l.describeColumn(i), stepText(commonStep(gaps)), adviceOnArrivals)
 		}
 	}

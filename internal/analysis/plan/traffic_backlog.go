@@ -10,6 +10,9 @@ import (
 // OutageStarts returns each start time at which an outage may do the most harm. See worstMoments.
 func (t Traffic) OutageStarts(capacity, outage, last float64, hasShortBursts, hasRetries bool) []float64 {
 	moments := t.worstMoments(capacity, outage, last)
+	if t.End()/fluidSteps > outage/minStepsInOutage {
+		moments = append(moments, t.worstMomentsNearby(t.largestOutageStart(capacity, outage, last), capacity, outage, last)...)
+	}
 	backlog := t.BacklogAt(capacity)
 	if hasShortBursts { // worstMoments is too coarse for them
 		moments = append(moments, min(last, backlog.LargestAt))
@@ -29,7 +32,35 @@ func (t Traffic) OutageStarts(capacity, outage, last float64, hasShortBursts, ha
 const (
 	fluidSteps   = 2000
 	fluidMoments = 250
+	// With fewer steps in the outage, the spare capacity in the rest of a step hides its backlog.
+	minStepsInOutage = 4
 )
+
+// largestOutageStart returns the start of a step, no later than last, at which an outage leaves the
+// largest backlog.
+func (t Traffic) largestOutageStart(capacity, outage, last float64) (moment float64) {
+	var backlog, largest float64
+	for i, from := range t.stepStarts[:stepOf(t.stepStarts, last)+1] {
+		if left := backlog + t.Before(from+outage) - t.messagesBefore[i]; left > largest {
+			largest = left
+			moment = from
+		}
+		backlog = max(0, backlog+(t.rateOf(i)-capacity)*(t.stepStarts[i+1]-from))
+	}
+	return moment
+}
+
+// worstMomentsNearby is worstMoments for only the time around the backlog of an outage at a moment.
+func (t Traffic) worstMomentsNearby(moment, capacity, outage, last float64) []float64 {
+	from, to := t.BacklogAround(capacity, moment, outage)
+	margin := to - from
+	from = max(0, from-margin)
+	moments := t.Cut(from, to+margin).worstMoments(capacity, outage, min(last, to)-from)
+	for i := range moments {
+		moments[i] += from
+	}
+	return moments
+}
 
 // worstMoments returns the start times, no later than last, at which an outage does the most harm.
 // The first gives the largest total wait. A second is added if another start gives a clearly older

@@ -19,9 +19,13 @@ func TestPlan_traffic(t *testing.T) {
 		writeRun(t, filepath.Join(from, count), exampleService, func(r *result.Result) { r.Run.ID = count }, "service.count="+count)
 	}
 	const hourly = "hour,messages\n0,144000\n1,720000\n2,216000\n"
-	fortyDays := "hour,count\n"
-	for hour := range 40 * 24 {
-		fortyDays += strconv.Itoa(hour) + ",5\n"
+	hours := func(days int) string {
+		var text strings.Builder
+		text.WriteString("hour,count\n0,180000\n")
+		for hour := 1; hour < days*24; hour++ {
+			text.WriteString(strconv.Itoa(hour) + ",18000\n")
+		}
+		return text.String()
 	}
 	for name, row := range map[string]struct {
 		text  string
@@ -40,7 +44,11 @@ func TestPlan_traffic(t *testing.T) {
 		}},
 		"intervals shorter than the outage": {hourly, []string{"--outage", "4h"}, result.ExitUsage, []string{"lasts 3 h, which is shorter than the --outage of 4 h"}},
 		"arrivals shorter than the outage":  {"0.5\n23.6\n", []string{"--outage", "10m"}, result.ExitUsage, []string{"lasts 24 s, which is shorter than the --outage of 10 min"}},
-		"more than a month":                 {fortyDays, nil, result.ExitUsage, []string{"a plan takes at most 32"}},
+		"a year": {hours(365), nil, result.ExitPass, []string{
+			"it lasts 365 d, with a mean of 5.01 msg/s", "counted from its start: 1, 2, 3", "d of recorded traffic with up to 50 msg/s",
+		}},
+		"two years":             {hours(730), nil, result.ExitUsage, []string{"it lasts more than 400 days"}},
+		"months without a unit": {"0.5\n3000000.5\n", nil, result.ExitUsage, []string{"are the times in column 1 seconds?"}},
 	} {
 		file := filepath.Join(t.TempDir(), "traffic.csv")
 		writeTestFile(t, file, row.text)

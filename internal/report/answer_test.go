@@ -139,6 +139,19 @@ func TestAnswerPagesKeepTextAsText(t *testing.T) {
 	}
 }
 
+func TestPlanPage_saysHowTrafficWasRead(t *testing.T) {
+	t.Parallel()
+	file := &plan.TrafficFile{Name: "<b>.csv", Reading: "3 intervals of <i>", Notes: []string{"it lasts <u>"}}
+	for name, fleet := range map[string]*plan.Fleet{"built-in workers": nil, "fleet": {}} {
+		answer := plan.New(plan.Request{TrafficFile: file})
+		answer.Fleet = fleet
+		page := pageOf(t, answer)
+		if !strings.Contains(page, "&lt;b&gt;.csv: 3 intervals of &lt;i&gt;.") || !strings.Contains(page, "It lasts &lt;u&gt;.") {
+			t.Errorf("%s: %s", name, page)
+		}
+	}
+}
+
 func TestEmptyAnswersHaveAPage(t *testing.T) {
 	t.Parallel()
 	for _, text := range []string{

@@ -40,6 +40,7 @@ func planPage(a *plan.Plan, links linker) *answerPage {
 			Text:  []string{"The plan does not account for these settings, so any of its figures may be wrong."},
 			List:  a.Certainty.Ignored,
 		},
+		trafficSection(a.Asked.TrafficFile),
 		settingsSection(a),
 		section{Title: "Objectives", Table: objectivesTable(a)},
 		section{Title: "Retries in the outage", Table: gridOf(table.Retries(a))},
@@ -53,6 +54,14 @@ func planPage(a *plan.Plan, links linker) *answerPage {
 		section{Title: "Based on", List: planBasis(&a.Certainty)},
 	)
 	return p
+}
+
+// trafficSection says how a file of traffic was read, so that a reader notices a wrong column or unit.
+func trafficSection(file *plan.TrafficFile) section {
+	if file == nil {
+		return section{}
+	}
+	return section{Title: "Recorded traffic", List: append([]string{file.Name + ": " + file.Reading + "."}, asSentences(file.Notes)...)}
 }
 
 // predictionPage shows what a run of a profile would measure.

@@ -36,6 +36,7 @@ func fleetPage(a *plan.Plan) *answerPage {
 	}
 	p.addSections(
 		section{Title: "Assumptions", List: slices.Concat(f.Assumptions, asSentences(a.Caveats()))},
+		trafficSection(a.Asked.TrafficFile),
 		section{Title: "What to set", Table: gridOf(table.Fleet(a)), List: fleetSettings(a)},
 		section{Title: "What breaks first", List: asSentences(table.HeadroomTexts(a))},
 		section{

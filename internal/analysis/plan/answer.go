@@ -85,6 +85,7 @@ func New(req Request) *Plan {
 			Queues:        req.Queues,
 			Backlog:       req.Backlog,
 			WithinSeconds: req.Within.Seconds(),
+			TrafficFile:   req.TrafficFile,
 		},
 		Objectives:     []result.ThresholdOutcome{},
 		Settings:       []Setting{},
@@ -148,6 +149,15 @@ type Asked struct {
 	Queues        int     `json:"queues"`
 	Backlog       int64   `json:"backlog_messages"`
 	WithinSeconds float64 `json:"within_seconds"` // maximum drain time; 0 means no objective
+
+	TrafficFile *TrafficFile `json:"traffic_file,omitempty"` // null without --traffic, and in plans of earlier releases
+}
+
+// TrafficFile says which file of traffic was read, and how.
+type TrafficFile struct {
+	Name    string   `json:"name"`    // without its directory
+	Reading string   `json:"reading"` // its rows, columns and units
+	Notes   []string `json:"notes"`   // its length, mean and peak, and then what was filled in, corrected or left out
 }
 
 // Setting is a profile key with its recommended value and the reason for it.

@@ -45,6 +45,7 @@ type Request struct {
 	Peak           float64 // rate for PeakFor; Rate comes before and after it
 	PeakFor        time.Duration
 	Traffic        *Traffic
+	TrafficFile    *TrafficFile  // where Traffic is from; may be nil
 	StartTime      time.Duration // until a new instance of a user's service consumes; 0 is a minute
 	MaxConnections int           // to the database, of all instances; 0 if unknown
 	Instances      int           // the user's service.count, if it exceeds the maximum of a profile
@@ -118,7 +119,7 @@ func (r *Request) checkKeysSetByUser() error {
 }
 
 // maxPeakFor bounds the length of a peak.
-const maxPeakFor = maxTrafficSpan
+const maxPeakFor = 32 * Day
 
 // maxPlannedRate is the highest rate of a peak, as of a profile's load.
 const maxPlannedRate = 10_000_000

@@ -1,13 +1,10 @@
 package plan
 
 import (
-	"fmt"
 	"math"
 	"slices"
 	"sort"
 	"time"
-
-	"spillway/internal/result"
 )
 
 // Traffic is a rate that changes in steps. It implements arrival.Shape.
@@ -17,24 +14,19 @@ type Traffic struct {
 
 	// smoothingError is the largest difference, in messages, between the steps and the recording.
 	smoothingError float64
+	// hardDays is the number of days that HardestDays has kept; 0 for whole traffic.
+	hardDays int
 	// Averaged is true if the steps are the means of intervals, which do not show how messages arrive.
 	Averaged bool
 }
 
-// Limits of recorded traffic. Its steps last a second or more.
-const (
-	maxTrafficSpan  = 32 * Day
-	maxTrafficSteps = 50_000
-)
+// maxTrafficSteps limits the steps of recorded arrivals, which last a second or more.
+const maxTrafficSteps = 50_000
 
 // RecordedTraffic converts recorded arrivals to traffic. arrivals must be sorted offsets from the
 // first arrival. If mean is above 0, the traffic is scaled to that mean rate.
 func RecordedTraffic(arrivals []time.Duration, mean float64) (*Traffic, error) {
 	span := arrivals[len(arrivals)-1].Truncate(time.Second) + time.Second
-	if span > maxTrafficSpan {
-		return nil, fmt.Errorf("it lasts %s, and a plan takes at most %d days; if its times are not seconds, name the column time_ms, time_us or time_ns",
-			result.DurationText(span.Seconds()), maxTrafficSpan/Day)
-	}
 	t := countArrivals(arrivals, span, 0)
 	for tolerance := 1.0; len(t.stepStarts) > maxTrafficSteps+1; tolerance *= math.Sqrt2 {
 		t = countArrivals(arrivals, span, tolerance)
@@ -192,10 +184,16 @@ func (t Traffic) ShortestStep() float64 {
 
 // Cut returns the traffic between two times, given in seconds.
 func (t Traffic) Cut(from, to float64) (part Traffic) {
-	for i := stepOf(t.stepStarts, from); i < len(t.stepStarts)-1 && t.stepStarts[i] < to; i++ {
-		part.Add(t.rateOf(i), min(to, t.stepStarts[i+1])-max(from, t.stepStarts[i]))
-	}
+	part.addPart(t, from, to)
 	return part
+}
+
+// addPart appends the steps of other traffic between two times.
+func (t *Traffic) addPart(other Traffic, from, to float64) {
+	starts := other.stepStarts
+	for i := stepOf(starts, from); i < len(starts)-1 && starts[i] < to; i++ {
+		t.Add(other.rateOf(i), min(to, starts[i+1])-max(from, starts[i]))
+	}
 }
 
 // Levels returns the traffic between two times as Load.Levels, in shares of a rate.

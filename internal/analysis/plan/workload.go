@@ -43,6 +43,8 @@ func WorkloadOf(req *Request) *Workload {
 	w.RateAfter = w.Traffic.Mean()
 	w.LowestRate, w.PeakRate = w.Traffic.Extremes()
 	switch {
+	case req.Traffic != nil && req.Traffic.hardDays > 0:
+		w.Description = fmt.Sprintf("the hardest %d d of recorded traffic with up to %s", req.Traffic.hardDays, format.Rate(w.PeakRate))
 	case req.Traffic != nil:
 		w.Description = fmt.Sprintf("recorded traffic of %s with up to %s", recordingLength(w.LatestOutageStart), format.Rate(w.PeakRate))
 	case req.Day != nil:

@@ -3,7 +3,9 @@ package planrun
 import (
 	"fmt"
 	"os"
+	"path/filepath"
 	"slices"
+	"strconv"
 	"strings"
 	"time"
 
@@ -21,12 +23,17 @@ func ReadTraffic(req *plan.Request, path string, mean float64) (description stri
 		err = fmt.Errorf("the traffic lasts %s, which is shorter than the --outage of %s; use a longer recording (it has %s)",
 			spanText(file.traffic.Span()), spanText(req.Outage), profile.Printable(file.reading))
 	}
+	if err == nil {
+		req.Traffic, file.hardDays, err = file.traffic.HardestDays()
+	}
 	if err != nil {
 		return "", fmt.Errorf("--traffic %s: %w", profile.Printable(path), err)
 	}
-	req.Traffic = file.traffic
 	req.Rate = file.traffic.Mean()
-	return file.describe(path, mean), nil
+	reading := profile.Printable(file.reading)
+	notes := file.describe(mean)
+	req.TrafficFile = &plan.TrafficFile{Name: profile.Printable(filepath.Base(path)), Reading: reading, Notes: notes}
+	return profile.Printable(path) + ": " + reading + "\n  " + strings.Join(notes, "\n  "), nil
 }
 
 // trafficFile is the traffic of a file, and how it was read. Its figures are from before any scaling.
@@ -34,6 +41,7 @@ type trafficFile struct {
 	traffic    *plan.Traffic
 	reading    string
 	notes      []string
+	hardDays   []int // the days that are planned for, from 1; nil for all
 	mean       float64
 	peak       float64
 	peakWindow time.Duration // the time over which peak is the mean
@@ -80,11 +88,15 @@ func trafficOfIntervals(intervals *recording.Intervals, mean float64) (trafficFi
 	return file, nil
 }
 
-// trafficOfArrivals converts a file with one row for each message. If its times are whole numbers without
-// a unit, and would be more than a second apart, it asks for the unit, since they may be milliseconds.
+// trafficOfArrivals converts a file with one row for each message. It asks for the unit of times without
+// one that may be milliseconds: they would last for months, or are whole numbers more than a second apart.
 func trafficOfArrivals(arrivals *recording.Arrivals, mean float64) (trafficFile, error) {
+	const maxGuessedSpan = 32 * plan.Day
 	times := arrivals.Times
-	if arrivals.Guessed && arrivals.Whole && times[len(times)-1] > time.Duration(len(times))*time.Second {
+	span := times[len(times)-1]
+	isSparse := arrivals.Whole && span > time.Duration(len(times))*time.Second
+	mayBeMilliseconds := isSparse || span > maxGuessedSpan
+	if arrivals.Guessed && mayBeMilliseconds {
 		return trafficFile{}, fmt.Errorf("are the times in %s seconds? name the column time_s if they are, or time_ms, time_us or time_ns", arrivals.Column)
 	}
 	traffic, err := plan.RecordedTraffic(times, mean)
@@ -114,18 +126,25 @@ func mostWithin(times []time.Duration, window time.Duration) (most int) {
 	return most
 }
 
-// describe says how the file was read, so that a user notices a wrong column or unit.
-func (t *trafficFile) describe(path string, scaledMean float64) string {
+// describe returns the figures and the notes of the file, so that a user notices a wrong column or unit.
+func (t *trafficFile) describe(scaledMean float64) []string {
 	figures := fmt.Sprintf("it lasts %s, with a mean of %s and a peak of %s over %s",
 		spanText(t.traffic.Span()), format.Rate(t.mean), format.Rate(t.peak), spanText(t.peakWindow))
 	if scaledMean > 0 {
 		figures += fmt.Sprintf("; --rate scales these to %s and %s", format.Rate(scaledMean), format.Rate(t.peak*scaledMean/t.mean))
 	}
-	lines := slices.Concat([]string{path + ": " + t.reading, figures}, t.notes)
+	lines := append([]string{figures}, t.notes...)
+	if len(t.hardDays) > 0 {
+		days := make([]string, len(t.hardDays))
+		for i, day := range t.hardDays {
+			days[i] = strconv.Itoa(day)
+		}
+		lines = append(lines, "the plan joins the days with its busiest minutes, hours and week, counted from its start: "+strings.Join(days, ", "))
+	}
 	for i, line := range lines {
 		lines[i] = profile.Printable(line)
 	}
-	return strings.Join(lines, "\n  ")
+	return lines
 }
 
 // spanText formats whole seconds, such as "30 d 2 h 5 s".

@@ -109,7 +109,8 @@ func (l *layout) hasTimesOfExport(data []textfile.Row, gaps []time.Duration) boo
 	isEpoch := !l.unitGuessed && unitOf(l.name(l.column)) == nil
 	absolute := l.dates || isEpoch || isTimeOfDay(cell(data[0].Cells, l.column))
 	hasIDs := slices.ContainsFunc(l.names, func(name string) bool { return hasKeyword(name, []string{"id", "uuid"}) && isAttribute(name) })
-	return absolute && !hasIDs && len(data) >= minRows && (isRegular(gaps) || isSparse)
+	followsClock := isRegular(gaps) || isSparse
+	return absolute && !hasIDs && len(data) >= minRows && followsClock
 }
 
 // checkAttributes asks about a file that was taken for arrivals only because of the name of a column:

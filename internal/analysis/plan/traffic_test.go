@@ -1,0 +1,97 @@
+package plan_test
+
+import (
+	"math"
+	"math/rand/v2"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"spillway/internal/analysis/plan"
+	"spillway/internal/testutil/must"
+)
+
+const quartersPerDay = 96
+
+// hardYear has 10 msg/s in steps of 15 min, a spike on day 41, and six busy hours from day 300 into 301.
+func hardYear() []float64 {
+	rates := slices.Repeat([]float64{10}, 365*quartersPerDay)
+	rates[40*quartersPerDay+50] = 200
+	for i := range 24 {
+		rates[300*quartersPerDay-12+i] = 60
+	}
+	return rates
+}
+
+func TestHardestDays_keepTheBacklogAtEachCapacity(t *testing.T) {
+	t.Parallel()
+	year := must.Get(plan.IntervalTraffic(hardYear(), 15*time.Minute, 0))(t)
+	hardest, days, err := year.HardestDays()
+	if err != nil || len(days) > 10 || !slices.Contains(days, 41) || !slices.Contains(days, 300) || !slices.Contains(days, 301) || !hardest.Averaged {
+		t.Fatalf("days %v, error %v", days, err)
+	}
+	for _, capacity := range []float64{15, 30, 55, 100, 199} {
+		if got, want := hardest.BacklogAt(capacity).Largest, year.BacklogAt(capacity).Largest; math.Abs(got-want) > 1e-6*want {
+			t.Errorf("at %v msg/s: a backlog of %v, want %v", capacity, got, want)
+		}
+	}
+	if got := plan.WorkloadOf(&plan.Request{Traffic: hardest}).Description; !strings.HasPrefix(got, "the hardest ") || !strings.HasSuffix(got, "up to 200 msg/s") {
+		t.Errorf("described as %q", got)
+	}
+}
+
+func TestHardestDays_lengths(t *testing.T) {
+	t.Parallel()
+	for days, want := range map[float64]float64{32: 32, 33: 7, 400: 7} {
+		hardest, _, err := plan.ConstantTraffic(5, time.Duration(days)*plan.Day).HardestDays()
+		if err != nil || math.Abs(hardest.End()/plan.Day.Seconds()-want) > 1 || hardest.Mean() != 5 {
+			t.Errorf("%v days: %v at %v msg/s, error %v", days, hardest.Span(), hardest.Mean(), err)
+		}
+	}
+}
+
+func TestHardestDays_refusesTooMany(t *testing.T) {
+	t.Parallel()
+	var rates []float64
+	for length := 1.0; length < 24*60; length = math.Ceil(1.05 * length) { // each burst is lower and longer than the one before
+		day := make([]float64, 24*60)
+		for i := range int(length) {
+			day[i] = 1 / math.Sqrt(length)
+		}
+		rates = append(rates, day...)
+	}
+	_, _, err := must.Get(plan.IntervalTraffic(rates, time.Minute, 0))(t).HardestDays()
+	if err == nil || !strings.Contains(err.Error(), "a plan simulates at most 64") {
+		t.Errorf("error %v", err)
+	}
+}
+
+func TestOutageStarts_findThePeakOfAMonth(t *testing.T) {
+	t.Parallel()
+	const peakMinute = 30_010
+	rates := slices.Repeat([]float64{10}, 30*24*60)
+	for i := range 20 {
+		rates[peakMinute+i] = 50
+	}
+	month := must.Get(plan.IntervalTraffic(rates, time.Minute, 0))(t)
+	starts := month.OutageStarts(100, 300, month.End(), false, false)
+	if !slices.ContainsFunc(starts, func(from float64) bool { return month.Between(from, from+300) > 49 }) {
+		t.Errorf("no outage of %v is in the peak at %d s", starts, 60*peakMinute)
+	}
+}
+
+func TestHardestDays_ofRandomArrivals(t *testing.T) {
+	t.Parallel()
+	random := rand.New(rand.NewPCG(1, 2))
+	var arrivals []time.Duration
+	for at := time.Duration(0); at < 100*plan.Day; at += time.Duration(30e9 * random.ExpFloat64()) {
+		arrivals = append(arrivals, at)
+	}
+	arrivals = append(arrivals, slices.Repeat([]time.Duration{70*plan.Day + time.Hour}, 500)...)
+	slices.Sort(arrivals)
+	hardest, days, err := must.Get(plan.RecordedTraffic(arrivals, 0))(t).HardestDays()
+	if err != nil || len(days) > 32 || !slices.Contains(days, 71) || hardest.BacklogAt(1).Largest < 499 {
+		t.Errorf("days %v, error %v", days, err)
+	}
+}

@@ -59,8 +59,8 @@ func (f *intervalsFile) impliedPeriod(whole bool) time.Duration {
 	return 0
 }
 
-// namesPromiseCounts reports whether the header says that the values are counts for each step. A legend
-// such as "Request count" does not, since people give the same legend to a rate.
+// namesPromiseCounts reports whether the header says that the values are counts for each step. A dashboard's
+// legend such as "Request count" does not, since people give the same legend to a rate.
 func (f *intervalsFile) namesPromiseCounts() bool {
 	name := f.name(f.valueColumn)
 	timeName := f.name(f.column)
@@ -68,7 +68,8 @@ func (f *intervalsFile) namesPromiseCounts() bool {
 		return bucket == f.step && isCountName(name)
 	}
 	isAggregate := strings.HasPrefix(strings.ToLower(name), "count") || strings.HasPrefix(name, "NumberOf") // of SQL, and of CloudWatch
-	isLegend := timeName == "Time" || strings.Contains(name, " ")                                           // Grafana's header, or typed text
+	isTypedText := strings.EqualFold(timeName, "time") && strings.Contains(name, " ")
+	isLegend := timeName == "Time" || isTypedText // Grafana's header, or that of another dashboard
 	isField := isAggregate || !isLegend
 	countsByName := isField && isCountName(name)
 	return countsByName || namedInterval(timeName) == f.step

@@ -10,18 +10,19 @@ import (
 )
 
 // keptDefinitions is the copy of a RabbitMQ definitions export that is stored with a run. It omits
-// users, permissions, parameters and other virtual hosts, which hold credentials. Unless it is
-// edited, it counts as having the checksum of the original, so stored results and baselines still
-// match.
+// users, permissions, other virtual hosts and all parameters but operator policies, since those hold
+// credentials. Unless it is edited, it counts as having the checksum of the original, so stored
+// results and baselines still match.
 type keptDefinitions struct {
 	Origin *origin `json:"spillway,omitempty"`
 
 	// These fields are in the order in which topology.UsedParts writes them, because origin.Parts
 	// is a checksum of that text.
-	Bindings  json.RawMessage `json:"bindings"`
-	Exchanges json.RawMessage `json:"exchanges"`
-	Policies  json.RawMessage `json:"policies"`
-	Queues    json.RawMessage `json:"queues"`
+	Bindings   json.RawMessage `json:"bindings"`
+	Exchanges  json.RawMessage `json:"exchanges"`
+	Parameters json.RawMessage `json:"parameters,omitempty"`
+	Policies   json.RawMessage `json:"policies"`
+	Queues     json.RawMessage `json:"queues"`
 }
 
 type origin struct {

@@ -13,7 +13,8 @@ import (
 func TestKeep_definitions(t *testing.T) {
 	t.Parallel()
 	const export = `{"users": [{"name": "app", "password": "hunter2"}], "permissions": [{"user": "hunter2"}],
- "parameters": [{"component": "shovel", "value": {"src-uri": "amqp://app:hunter2@old"}}], "global_parameters": [{"name": "hunter2"}],
+ "parameters": [{"component": "shovel", "value": {"src-uri": "amqp://app:hunter2@old"}},
+  {"component": "operator_policy", "vhost": "a", "name": "guardrail", "value": {"pattern": ".*", "definition": {"max-length": 200}}}], "global_parameters": [{"name": "hunter2"}],
  "queues": [{"name": "work", "vhost": "a", "arguments": {"x-max-length": 1e3, "note": "<&>"}}, {"name": "hunter2", "vhost": "b"}]}`
 	all, dir := Files{}, t.TempDir()
 	p := must.Get(readService(all, serviceFiles(t, map[string]string{"definitions.json": export}), ""))(t)
@@ -22,7 +23,7 @@ func TestKeep_definitions(t *testing.T) {
 			t.Errorf("kept as %s", name)
 		}
 	}
-	if text := allText(t, dir); strings.Contains(text, "hunter2") {
+	if text := allText(t, dir); strings.Contains(text, "hunter2") || !strings.Contains(text, "guardrail") {
 		t.Errorf("kept %s", text)
 	}
 	path := filepath.Join(dir, "definitions.json")

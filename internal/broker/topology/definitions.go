@@ -54,6 +54,7 @@ func FromDefinitions(text []byte, path Path) (*Plan, error) {
 			return nil, err
 		}
 	}
+	d.exemptEventQueue(path.Events)
 	p.Definitions, err = json.Marshal(d.items)
 	return p, err
 }
@@ -159,13 +160,19 @@ func (d *definitions) checkExchanges(names ...string) error {
 	return nil
 }
 
-// delay returns a queue's message TTL, or 0 if it has none.
+// delay returns a queue's message TTL, or 0 if it has none. Of an argument and a policy, the lower
+// one applies (rabbitmq.com/docs/ttl).
 func (d *definitions) delay(name string) time.Duration {
-	ms, err := strconv.ParseFloat(fmt.Sprint(d.settings(name)[keyMessageTTL]), 64)
-	if err != nil {
+	var ttls []time.Duration
+	for _, value := range []any{d.settings(name)[keyMessageTTL], d.policies[name][keyMessageTTL]} {
+		if ms, err := strconv.ParseFloat(fmt.Sprint(value), 64); err == nil {
+			ttls = append(ttls, time.Duration(ms*float64(time.Millisecond)))
+		}
+	}
+	if len(ttls) == 0 {
 		return 0
 	}
-	return time.Duration(ms * float64(time.Millisecond))
+	return slices.Min(ttls)
 }
 
 // addTier adds a retry queue to the tier of its delay. A queue without a TTL is its own tier, named

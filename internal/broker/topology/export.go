@@ -56,9 +56,9 @@ type definedPolicy struct {
 // builtInExchanges lists the exchanges that every virtual host has. Exports omit them.
 var builtInExchanges = []definedExchange{{"amq.direct", "direct"}, {"amq.fanout", "fanout"}, {"amq.topic", "topic"}, {"amq.headers", "headers"}, {"amq.match", "headers"}}
 
-// importedKinds lists the sections of an export that a run imports. Users, permissions and
-// parameters (such as shovels to other brokers) are left out.
-var importedKinds = []string{"exchanges", "queues", "bindings", "policies"}
+// importedKinds lists the sections of an export that a run imports. Users and permissions are left
+// out, and so are all parameters but operator policies (such as shovels to other brokers).
+var importedKinds = []string{"exchanges", "queues", "bindings", "policies", kindParameters}
 
 // Size limits of an export. They bound the memory needed to parse one, and allow about 50,000
 // queues with one binding each.
@@ -67,8 +67,8 @@ const (
 	maxValues  = 1_000_000
 )
 
-// UsedParts reduces an export to what a run imports: the exchanges, queues, bindings and policies
-// of the virtual host that contains queue. It returns compact JSON with sorted keys.
+// UsedParts reduces an export to what a run imports: the exchanges, queues, bindings, policies and
+// operator policies of the virtual host that contains queue. It returns compact JSON with sorted keys.
 func UsedParts(text []byte, queue string) ([]byte, error) {
 	d, err := readDefinitions(text, queue)
 	if err != nil {
@@ -100,6 +100,7 @@ func readDefinitions(text []byte, work string) (*definitions, error) {
 		}
 		d.items[kind] = items
 	}
+	d.items[kindParameters] = operatorPoliciesAmong(d.items[kindParameters])
 	vhost, err := d.vhostOf(work)
 	if err != nil {
 		return nil, err
@@ -108,6 +109,9 @@ func readDefinitions(text []byte, work string) (*definitions, error) {
 		return nil, invalidJSON(text, errors.New("unexpected value for queues.vhost"))
 	}
 	d.keepVhost(vhost)
+	if len(d.items[kindParameters]) == 0 { // the checksums of stored copies cover no such section
+		delete(d.items, kindParameters)
+	}
 	d.dropDanglingBindings()
 	filtered, err := json.Marshal(d.items)
 	if err == nil {

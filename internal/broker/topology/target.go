@@ -45,9 +45,9 @@ func (d *definitions) dropUnsupportedExchanges(t Target, queues, exchanges []str
 }
 
 // dropUnsupportedPolicies removes unsupported mirroring, placement and federation keys, and any
-// policy that is left empty.
+// policy or operator policy that is left empty.
 func (d *definitions) dropUnsupportedPolicies(t Target) (omitted []string) {
-	d.items["policies"] = slices.DeleteFunc(d.items["policies"], func(policy map[string]any) bool {
+	isLeftEmpty := func(policy map[string]any, description string) bool {
 		definition, _ := policy["definition"].(map[string]any)
 		keys := slices.DeleteFunc(slices.Sorted(maps.Keys(definition)), t.supports)
 		if len(keys) == 0 {
@@ -59,9 +59,17 @@ func (d *definitions) dropUnsupportedPolicies(t Target) (omitted []string) {
 		for _, key := range keys {
 			delete(definition, key)
 		}
-		omitted = append(omitted, fmt.Sprintf("%s of policy %q, which a run on this broker does not use", strings.Join(keys, ", "), policy["name"]))
+		omitted = append(omitted, fmt.Sprintf("%s of %s, which a run on this broker does not use", strings.Join(keys, ", "), description))
 		return len(definition) == 0
+	}
+	d.items["policies"] = slices.DeleteFunc(d.items["policies"], func(policy map[string]any) bool {
+		return isLeftEmpty(policy, fmt.Sprintf("policy %q", policy["name"]))
 	})
+	if parameters, exist := d.items[kindParameters]; exist {
+		d.items[kindParameters] = slices.DeleteFunc(parameters, func(parameter map[string]any) bool {
+			return isLeftEmpty(operatorPolicyOf(parameter), fmt.Sprintf("operator policy %q", parameter["name"]))
+		})
+	}
 	return omitted
 }
 

@@ -18,6 +18,7 @@ const DefaultConsumerTimeout = 30 * time.Minute
 // WorkTimers are the timers of a service's work queue, which are never shortened. 0 is none of its own.
 type WorkTimers struct {
 	TTL, ConsumerTimeout time.Duration
+	NoConsumerTimeout    bool          // the queue does not have the broker's either
 	LongestHold          time.Duration // of a delivery by the service
 }
 

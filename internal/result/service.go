@@ -65,9 +65,26 @@ type MessagePath struct {
 type QueueLimits struct {
 	TTLSeconds             float64 `json:"ttl_seconds,omitempty"`
 	ConsumerTimeoutSeconds float64 `json:"consumer_timeout_seconds,omitempty"`
+	NoConsumerTimeout      bool    `json:"no_consumer_timeout,omitempty"` // not even the broker's, as for a classic queue since RabbitMQ 4.3
 	MaxLength              *int64  `json:"max_length,omitempty"`
 	MaxLengthBytes         *int64  `json:"max_length_bytes,omitempty"`
-	DeliveryLimit          *int64  `json:"delivery_limit,omitempty"` // of a quorum queue, as RabbitMQ 4.x applies it
+	DeliveryLimit          *int64  `json:"delivery_limit,omitempty"` // of a quorum queue; earlier releases took 20 as the default of RabbitMQ 3.x too
+}
+
+// MaxMessages returns how many ready messages with a body of that size the queue takes, at least 1.
+// It returns 0 if the queue has no limit, and for nil limits.
+func (l *QueueLimits) MaxMessages(bodyBytes int) (messages float64) {
+	if l == nil {
+		return 0
+	}
+	if l.MaxLength != nil {
+		messages = max(1, float64(*l.MaxLength))
+	}
+	if l.MaxLengthBytes != nil {
+		fitting := max(1, float64(*l.MaxLengthBytes/int64(max(1, bodyBytes))))
+		messages = min(fitting, cmp.Or(messages, fitting))
+	}
+	return messages
 }
 
 // Values of UserService.LatencyEnd.

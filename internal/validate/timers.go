@@ -95,7 +95,7 @@ func (s shortenedRun) checkWorkQueueTimers(timers result.WorkTimers) {
 			WithFix("set its x-message-ttl to %d for this run", ttl.Shortened(s.scale).Milliseconds())
 	}
 	timeout := profile.Timer{Key: "consumer timeout", Value: cmp.Or(timers.ConsumerTimeout, result.DefaultConsumerTimeout)}
-	if wouldReach(timeout.Value, timers.LongestHold) {
+	if !timers.NoConsumerTimeout && wouldReach(timeout.Value, timers.LongestHold) {
 		warn(timeout, timers.LongestHold, "taken back deliveries that the service held").
 			WithFix("set its x-consumer-timeout to %d for this run", timeout.Shortened(s.scale).Milliseconds())
 	}

@@ -74,6 +74,7 @@ func TestUnscaledTimers_ofAServicesWorkQueue(t *testing.T) {
 		"a wait without fault": {timers: result.WorkTimers{TTL: time.Minute}, waited: 1},
 		"a short timeout":      {result.WorkTimers{ConsumerTimeout: 5 * time.Minute, LongestHold: 6 * time.Second}, 0, "set its x-consumer-timeout to 3000 for this run"},
 		"the default timeout":  {result.WorkTimers{LongestHold: 20 * time.Second}, 0, "set its x-consumer-timeout to 18000 for this run"},
+		"a queue without one":  {timers: result.WorkTimers{NoConsumerTimeout: true, LongestHold: 20 * time.Second}},
 		"a hold within it":     {timers: result.WorkTimers{LongestHold: 6 * time.Second}},
 	} {
 		r := &result.Result{Profile: json.RawMessage(`{"service": {"queue": "work"}, "topology": {"time_scale": 0.01}}`)}

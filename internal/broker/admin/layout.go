@@ -54,10 +54,11 @@ type Queue struct {
 	DeadLetters   bool          // it has a dead-letter exchange
 	DeadLetterKey *string       // nil if a dead letter keeps its routing key
 
-	ConsumerTimeout time.Duration // 0 if the queue has the broker's
-	DeliveryLimit   *int64        // of a quorum queue, as RabbitMQ 4.x applies it; nil without one
-	MaxLength       *int64        // of the ready messages; nil without a limit
-	MaxLengthBytes  *int64        // of their bodies; nil without a limit
+	ConsumerTimeout   time.Duration // 0 if the queue has the broker's
+	NoConsumerTimeout bool          // the broker has none for this type of queue
+	DeliveryLimit     *int64        // of a quorum queue; nil without one
+	MaxLength         *int64        // of the ready messages; nil without a limit
+	MaxLengthBytes    *int64        // of their bodies; nil without a limit
 
 	DeadLetterExchange        string // "" for none, or the default exchange
 	DeadLetterExchangeMissing bool

@@ -24,6 +24,8 @@ type listedQueue struct {
 	Name       string `json:"name"`
 	Exclusive  bool   `json:"exclusive"`
 	AutoDelete bool   `json:"auto_delete"`
+
+	brokerVersion string // decides the defaults; "" if it is unknown
 }
 
 // delayedExchange is the exchange type of the plugin rabbitmq_delayed_message_exchange.
@@ -42,8 +44,13 @@ func (ns *namespace) Layout(ctx context.Context) (admin.Layout, error) {
 	if err != nil {
 		return admin.Layout{}, err
 	}
+	version, err := ns.brokerVersion(ctx)
+	if err != nil {
+		return admin.Layout{}, err
+	}
 	layout := admin.Layout{Route: routes.certainQueues, MayRoute: routes.possibleQueues}
 	for _, q := range queues {
+		q.brokerVersion = version
 		layout.Queues = append(layout.Queues, routes.describe(&q))
 	}
 	for _, name := range slices.Sorted(maps.Keys(routes)) {
@@ -52,6 +59,18 @@ func (ns *namespace) Layout(ctx context.Context) (admin.Layout, error) {
 		}
 	}
 	return layout, nil
+}
+
+// brokerVersion returns the version of the broker, for which it asks only once.
+func (ns *namespace) brokerVersion(ctx context.Context) (string, error) {
+	if known := ns.version.Load(); known != nil {
+		return *known, nil
+	}
+	overview, err := ns.Overview(ctx)
+	if err == nil {
+		ns.version.Store(&overview.Version)
+	}
+	return overview.Version, err
 }
 
 // A request for a queue's total is retried, because RabbitMQ 4.3 responds with status 500 while it
@@ -170,6 +189,7 @@ func (t routeTable) describe(q *listedQueue) admin.Queue {
 	if ms, err := strconv.ParseInt(merged["consumer-timeout"], 10, 64); err == nil {
 		out.ConsumerTimeout = time.Duration(ms) * time.Millisecond
 	}
+	out.NoConsumerTimeout = q.lacksConsumerTimeout()
 	out.DeliveryLimit = q.deliveryLimit()
 	out.MaxLength = lowestLimit(q.numbers("max-length"))
 	out.MaxLengthBytes = lowestLimit(q.numbers("max-length-bytes"))
@@ -190,7 +210,15 @@ func (t routeTable) describe(q *listedQueue) admin.Queue {
 	return out
 }
 
-// defaultDeliveryLimit is the limit of a quorum queue that sets none, since RabbitMQ 4.0.
+// lacksConsumerTimeout reports whether the broker never takes back a delivery of this queue. See
+// quorumOnlyTimeoutSince.
+func (q *listedQueue) lacksConsumerTimeout() bool {
+	major, minor, _ := MajorMinor(q.brokerVersion)
+	return q.Type != "quorum" && slices.Compare([]int{major, minor, 0}, quorumOnlyTimeoutSince[:]) >= 0
+}
+
+// defaultDeliveryLimit is the limit of a quorum queue that sets none, since RabbitMQ 4.0. Earlier
+// versions have no default (rabbitmq.com/docs/quorum-queues).
 const defaultDeliveryLimit = 20
 
 // deliveryLimit returns the limit of a quorum queue, or nil. A negative value sets none. Of a policy and an
@@ -201,6 +229,9 @@ func (q *listedQueue) deliveryLimit() *int64 {
 	}
 	if values := q.numbers("delivery-limit"); len(values) > 0 {
 		return lowestLimit(values)
+	}
+	if major, _, known := MajorMinor(q.brokerVersion); known && major < 4 {
+		return nil
 	}
 	return new(int64(defaultDeliveryLimit))
 }

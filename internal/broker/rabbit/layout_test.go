@@ -104,3 +104,24 @@ func TestListedQueue_deliveryLimit(t *testing.T) {
 		}
 	}
 }
+
+func TestRouteTable_defaultsDependOnVersion(t *testing.T) {
+	t.Parallel()
+	for _, row := range []struct {
+		version, kind        string
+		hasLimit, hasTimeout bool
+	}{
+		{"3.13.7", "quorum", false, true},
+		{"4.0.0", "quorum", true, true},
+		{"4.3.6", "quorum", true, true},
+		{"4.2.5", "classic", false, true},
+		{"4.3.0", "classic", false, false},
+		{"5.0.0", "classic", false, false},
+		{"", "classic", false, true},
+	} {
+		q := testRoutes.describe(&listedQueue{effective: effective{Type: row.kind}, brokerVersion: row.version})
+		if hasLimit := q.DeliveryLimit != nil; hasLimit != row.hasLimit || q.NoConsumerTimeout == row.hasTimeout {
+			t.Errorf("%+v: got %+v", row, q)
+		}
+	}
+}

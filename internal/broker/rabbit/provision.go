@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"spillway/internal/broker"
@@ -29,10 +30,11 @@ type namespace struct {
 	plan           *topology.Plan
 	driver         *Driver // connects to the run's virtual host, as does admin
 	admin          *Admin
-	created        topology.Plan // resources that the run created; Remove deletes them
-	ownVhost       bool          // the run created the virtual host
-	quiescentSince time.Time     // see MarkQuiescent; owned by the caller of Read
-	exclusive      sync.Map      // has the names of the exclusive queues that Export has seen
+	created        topology.Plan          // resources that the run created; Remove deletes them
+	ownVhost       bool                   // the run created the virtual host
+	quiescentSince time.Time              // see MarkQuiescent; owned by the caller of Read
+	exclusive      sync.Map               // has the names of the exclusive queues that Export has seen
+	version        atomic.Pointer[string] // see brokerVersion
 
 	missing          topology.Plan // the queues and exchanges that survey did not find
 	existingPolicies []string      // names of the policies that survey found

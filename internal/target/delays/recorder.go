@@ -98,6 +98,7 @@ func (r *Recorder) setWork(q *admin.Queue, delaying map[string]bool) {
 	if r.delaying = delaying; q != nil {
 		r.timers.TTL = q.TTL
 		r.timers.ConsumerTimeout = q.ConsumerTimeout
+		r.timers.NoConsumerTimeout = q.NoConsumerTimeout
 	}
 }
 

@@ -58,7 +58,7 @@ func (u *System) messagePath() *result.MessagePath {
 	}
 	if q := u.vhost.WorkQueue(); q != nil {
 		path.Limits = &result.QueueLimits{
-			TTLSeconds: q.TTL.Seconds(), ConsumerTimeoutSeconds: q.ConsumerTimeout.Seconds(),
+			TTLSeconds: q.TTL.Seconds(), ConsumerTimeoutSeconds: q.ConsumerTimeout.Seconds(), NoConsumerTimeout: q.NoConsumerTimeout,
 			MaxLength: q.MaxLength, MaxLengthBytes: q.MaxLengthBytes, DeliveryLimit: q.DeliveryLimit,
 		}
 	}

@@ -1,7 +1,6 @@
 package userservice
 
 import (
-	"cmp"
 	"fmt"
 	"math"
 	"strings"
@@ -27,6 +26,9 @@ func (a *Answer) addQueueDoubts() {
 	}
 	if !m.queues.limitsKnown {
 		a.Certainty.AddCaveat("no run recorded the work queue's TTL, length and delivery limit")
+	}
+	if m.queues.limits.consumerTimeout == 0 && a.req.Outage >= result.DefaultConsumerTimeout {
+		a.Certainty.AddCaveat("the work queue has no consumer timeout, but would have one before RabbitMQ 4.3")
 	}
 	for _, t := range m.runs {
 		a.addWarningsOf(t.Run)
@@ -61,20 +63,17 @@ func (a *Answer) addWarningsOf(r plan.Run) {
 // delivery limit.
 func (a *Answer) assessHeldDeliveries() {
 	m := a.model
-	run := m.outage.run
 	limits := m.queues.limits
-	requeues := int64(len(attemptsOf(*run).Retries))
-	expected := int64(math.Round(float64(requeues) * a.req.Outage.Seconds() / m.outage.runSeconds))
-	timeout := cmp.Or(limits.consumerTimeout, result.DefaultConsumerTimeout)
-	switch {
-	case m.outage.behaviour != keepsOrder:
-	case requeues == 0 && a.req.Outage >= timeout && m.outage.runSeconds < timeout.Seconds():
+	requeues := len(attemptsOf(*m.outage.run).Retries)
+	switch outage := a.req.Outage.Seconds(); {
+	case outage < m.longestHeldOutage():
+	case requeues == 0:
 		a.addLastingDoubt(fmt.Sprintf("the service holds its deliveries in an outage, and no run shows what it does when the broker takes them back after %s; "+
-			"raise the queue's x-consumer-timeout", plan.RoundText(timeout.Seconds())))
-	case limits.deliveries > 0 && requeues <= limits.deliveries && expected > limits.deliveries:
+			"raise the queue's x-consumer-timeout", plan.RoundText(limits.consumerTimeout)))
+	default:
 		why := fmt.Sprintf("the service would requeue a message about %s times in the outage, and the work queue gives it up at its delivery limit of %s",
-			format.Count(expected), format.Count(limits.deliveries))
-		if countsEveryRequeue(run.Result) {
+			format.Count(math.Round(float64(requeues)*outage/m.outage.runSeconds)), format.Count(limits.deliveries))
+		if countsEveryRequeue(m.outage.run.Result) {
 			a.Misses = append(a.Misses, why)
 		} else {
 			a.addLastingDoubt(why + " if the broker counts its requeues; run a longer outage, or raise x-delivery-limit")
@@ -82,8 +81,26 @@ func (a *Answer) assessHeldDeliveries() {
 	}
 }
 
+// longestHeldOutage returns the seconds of an outage after which the deliveries reach the consumer
+// timeout, or exceed the delivery limit. It is infinite if they do not, or if a run went beyond that.
+func (m *Model) longestHeldOutage() float64 {
+	if m.outage.run == nil || m.outage.behaviour != keepsOrder {
+		return math.Inf(1)
+	}
+	limits := m.queues.limits
+	switch requeues := int64(len(attemptsOf(*m.outage.run).Retries)); {
+	case requeues == 0 && m.outage.runSeconds < limits.consumerTimeout:
+		return limits.consumerTimeout
+	case requeues > 0 && requeues <= limits.deliveries:
+		return m.outage.runSeconds * float64(limits.deliveries+1) / float64(requeues)
+	default:
+		return math.Inf(1)
+	}
+}
+
 // countsEveryRequeue reports whether a run's broker was RabbitMQ 4.0 to 4.2. Version 4.3 does not
-// count a basic.nack towards the delivery limit, and 3.x has no limit by default.
+// count a basic.nack towards the delivery limit. A run on 3.x may have recorded a limit that its queue
+// did not have (see result.QueueLimits).
 func countsEveryRequeue(r *result.Result) bool {
 	version := r.Environment.Broker.Version
 	return strings.HasPrefix(version, "4.0.") || strings.HasPrefix(version, "4.1.") || strings.HasPrefix(version, "4.2.")

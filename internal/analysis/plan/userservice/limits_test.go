@@ -128,6 +128,7 @@ func TestQueueLimits(t *testing.T) {
 		"requeues that did not":     {blackFriday(t, nil), onVersion("4.3.6", limited(quorum, requeued(40))), []string{"MET"}},
 		"a consumer timeout":        {longOutage, limited(result.QueueLimits{}, blocked(t, 20)), []string{"UNDECIDED", "takes them back after 30 min"}},
 		"a longer one":              {longOutage, limited(result.QueueLimits{ConsumerTimeoutSeconds: 7200}, blocked(t, 20)), []string{"MET"}},
+		"a queue without one":       {longOutage, limited(result.QueueLimits{NoConsumerTimeout: true}, blocked(t, 20)), []string{"MET", "would have one before RabbitMQ 4.3"}},
 		"a run's warning":           {blackFriday(t, nil), limited(result.QueueLimits{}, warned), []string{"UNDECIDED", "run blocked warns: the TTL of queue"}},
 	})
 }

@@ -33,12 +33,13 @@ type queueLimits struct {
 	ttl             float64 // seconds
 	length          float64 // ready messages
 	deliveries      int64
-	consumerTimeout time.Duration
+	consumerTimeout float64 // seconds
 }
 
 func calibrateQueues(runs []plan.Throughput) queueModel {
 	service := &runs[0].Profile.Service
 	q := queueModel{retry: append([]string{}, service.Retry...), parking: service.Parking}
+	q.limits.consumerTimeout = result.DefaultConsumerTimeout.Seconds()
 	var rejected, retried int64
 	for _, t := range runs {
 		observed := t.Result.Service
@@ -77,16 +78,12 @@ func (q *queueModel) addPath(path *result.MessagePath) {
 		return
 	}
 	q.limitsKnown = true
-	q.limits = queueLimits{ttl: limits.TTLSeconds, consumerTimeout: seconds(limits.ConsumerTimeoutSeconds)}
+	q.limits = queueLimits{ttl: limits.TTLSeconds, length: limits.MaxMessages(path.BodyBytes)}
+	if !limits.NoConsumerTimeout {
+		q.limits.consumerTimeout = cmp.Or(limits.ConsumerTimeoutSeconds, result.DefaultConsumerTimeout.Seconds())
+	}
 	if limits.DeliveryLimit != nil {
 		q.limits.deliveries = max(1, *limits.DeliveryLimit)
-	}
-	if limits.MaxLength != nil {
-		q.limits.length = max(1, float64(*limits.MaxLength))
-	}
-	if limits.MaxLengthBytes != nil {
-		fitting := max(1, float64(*limits.MaxLengthBytes/int64(max(1, path.BodyBytes))))
-		q.limits.length = min(fitting, cmp.Or(q.limits.length, fitting))
 	}
 }
 

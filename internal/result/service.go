@@ -59,6 +59,18 @@ type MessagePath struct {
 	Parking   string   `json:"parking"`    // the same; "" if there is none
 
 	Limits *QueueLimits `json:"limits,omitempty"` // of the work queue; nil except on RabbitMQ, and in results of earlier releases
+	// RetryQueues has the retry queues at the end of the run, also those that the service declared during it.
+	// Like ParkingLimits, it is nil except on RabbitMQ, and in results of earlier releases.
+	RetryQueues   []RetryQueue `json:"retry_queues,omitempty" result:"nullable"`
+	ParkingLimits *QueueLimits `json:"parking_limits,omitempty"`
+}
+
+// RetryQueue is a queue in which messages wait for their next attempt.
+type RetryQueue struct {
+	Name   string      `json:"name"`
+	Limits QueueLimits `json:"limits"` // with the TTL of production, also if the run has shortened it
+	// DeclaredTTLSeconds is its x-message-ttl, which a policy may have lowered.
+	DeclaredTTLSeconds float64 `json:"declared_ttl_seconds,omitempty"`
 }
 
 // QueueLimits are the limits that a queue's arguments and policies set. A limit that is not set is left out.

@@ -51,6 +51,7 @@ type Queue struct {
 	DeadLettersByKey bool
 
 	TTL           time.Duration // of its messages; 0 without one
+	DeclaredTTL   time.Duration // its x-message-ttl, which a policy may have lowered to TTL; 0 without one
 	DeadLetters   bool          // it has a dead-letter exchange
 	DeadLetterKey *string       // nil if a dead letter keeps its routing key
 

@@ -8,8 +8,10 @@ import (
 	"sync/atomic"
 	"testing"
 
+	"spillway/internal/broker/admin"
 	"spillway/internal/broker/rabbit"
 	"spillway/internal/broker/rabbit/rabbittest"
+	"spillway/internal/broker/topology"
 	"spillway/internal/testutil/must"
 )
 
@@ -64,5 +66,23 @@ func TestEffectivePolicies_waitsForStatistics(t *testing.T) {
 	defer m.Close()
 	if got := must.Get(m.EffectivePolicies(t.Context(), "/"))(t); got["q"]["max-length"] != "1" {
 		t.Errorf("got %v", got)
+	}
+}
+
+func TestProvision_appliesOperatorPolicies(t *testing.T) {
+	t.Parallel()
+	b, ctx := rabbittest.Empty(t), rabbittest.Context(t)
+	const export = `{"queues": [{"name": "work", "durable": true, "arguments": {"x-queue-type": "quorum", "x-message-ttl": 60000}}],
+ "parameters": [{"component": "operator_policy", "name": "limits",
+  "value": {"pattern": ".*", "apply-to": "queues", "priority": 3, "definition": [["max-length", 200], ["message-ttl", 30000]]}}]}`
+	path := topology.Path{Work: "work", Events: topology.Binding{Exchange: "amq.topic", Queue: "events", Key: "#"}}
+	namespace := must.Get(provision(t, b, "", must.Get(topology.FromDefinitions([]byte(export), path))(t), shared))(t)
+	t.Cleanup(namespace.Close)
+	limits := map[string]string{}
+	for _, q := range must.Get(namespace.(admin.Lister).Layout(ctx))(t).Queues {
+		limits[q.Name] = fmt.Sprint(q.TTL, " ", q.MaxLength != nil)
+	}
+	if limits["work"] != "30s true" || limits["events"] != "0s false" {
+		t.Errorf("the TTLs, and whether the length is limited: %q", limits)
 	}
 }

@@ -186,6 +186,7 @@ func (t routeTable) describe(q *listedQueue) admin.Queue {
 	exchange, hasExchange := merged["dead-letter-exchange"]
 	key, hasKey := merged["dead-letter-routing-key"]
 	out.TTL, out.DeadLetters = q.ttl(), hasExchange
+	out.DeclaredTTL = (&effective{Arguments: q.Arguments}).ttl()
 	if ms, err := strconv.ParseInt(merged["consumer-timeout"], 10, 64); err == nil {
 		out.ConsumerTimeout = time.Duration(ms) * time.Millisecond
 	}

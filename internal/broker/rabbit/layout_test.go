@@ -7,6 +7,7 @@ import (
 	"slices"
 	"sync/atomic"
 	"testing"
+	"time"
 
 	"spillway/internal/broker/admin"
 	"spillway/internal/testutil/must"
@@ -123,5 +124,13 @@ func TestRouteTable_defaultsDependOnVersion(t *testing.T) {
 		if hasLimit := q.DeliveryLimit != nil; hasLimit != row.hasLimit || q.NoConsumerTimeout == row.hasTimeout {
 			t.Errorf("%+v: got %+v", row, q)
 		}
+	}
+}
+
+func TestRouteTable_policyLowersDeclaredTTL(t *testing.T) {
+	t.Parallel()
+	q := testRoutes.describe(&listedQueue{effective: effective{Policy: settings{"message-ttl": "30000"}, Arguments: settings{"x-message-ttl": "300000"}}})
+	if q.TTL != 30*time.Second || q.DeclaredTTL != 5*time.Minute {
+		t.Errorf("%+v, want a TTL of 30 s instead of 5 min", q)
 	}
 }

@@ -76,6 +76,22 @@ func (v *Vhost) WorkQueue() *admin.Queue {
 	return nil
 }
 
+// QueuesOnPath returns the queues on the path of the load's messages (see Queue.OnPath), as of the last
+// poll. It returns nil for a nil Vhost.
+func (v *Vhost) QueuesOnPath() (queues []Queue) {
+	if v == nil {
+		return nil
+	}
+	v.mu.Lock()
+	defer v.mu.Unlock()
+	for _, q := range v.last {
+		if q.OnPath {
+			queues = append(queues, q.Queue)
+		}
+	}
+	return queues
+}
+
 // BrokenDeadLettering says for each queue with a dead-letter exchange why that reaches no queue. It returns
 // nil for a nil Vhost.
 func (v *Vhost) BrokenDeadLettering() map[string]string {

@@ -14,7 +14,6 @@ import (
 	"spillway/internal/envelope"
 	"spillway/internal/observe/completion"
 	"spillway/internal/observe/queues"
-	"spillway/internal/result"
 	"spillway/internal/validate/account"
 )
 
@@ -45,24 +44,6 @@ func (u *System) namedQueues() map[string]account.Place {
 	}
 	named[u.Plan.Work] = account.InWork
 	return named
-}
-
-// messagePath returns what a plan needs to know of the load's messages, or nil if the service publishes them.
-func (u *System) messagePath() *result.MessagePath {
-	if u.producer != nil {
-		return nil
-	}
-	path := &result.MessagePath{BodyBytes: u.Files.BodyBytes(u.Profile), Retry: []string{}, Parking: u.Plan.Parking}
-	for _, q := range u.Plan.TierQueues() {
-		path.Retry = append(path.Retry, q.Queue)
-	}
-	if q := u.vhost.WorkQueue(); q != nil {
-		path.Limits = &result.QueueLimits{
-			TTLSeconds: q.TTL.Seconds(), ConsumerTimeoutSeconds: q.ConsumerTimeout.Seconds(), NoConsumerTimeout: q.NoConsumerTimeout,
-			MaxLength: q.MaxLength, MaxLengthBytes: q.MaxLengthBytes, DeliveryLimit: q.DeliveryLimit,
-		}
-	}
-	return path
 }
 
 // routeSample is the number of messages sampled to find the routes of the load.

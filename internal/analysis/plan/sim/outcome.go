@@ -22,6 +22,10 @@ type Outcome struct {
 	Retries    int64
 	Timeouts   int64 // attempts that reached Config.Timeout
 
+	// MostWaiting has the most messages that waited in a tier at once, by its delay. The delay of the
+	// queue of BySharedQueue is 0.
+	MostWaiting map[time.Duration]int64
+
 	BreakerOpens int64
 	BreakerOpen  time.Duration
 	Busy         float64       // mean fraction of busy handlers

@@ -125,8 +125,9 @@ type route struct {
 // As in RabbitMQ, only the head can expire, which causes head-of-line blocking when delays differ
 // within a queue.
 type tier struct {
-	messages ring[queued]
-	freeAt   time.Duration // earliest time of the next dead letter
+	messages    ring[queued]
+	freeAt      time.Duration // earliest time of the next dead letter
+	mostWaiting int
 }
 
 // enqueueRetry puts a message into its tier.
@@ -143,6 +144,7 @@ func (s *simulation) enqueueRetry(m message, decision retry.Decision) {
 	}
 	t := &s.tiers[tierIndex]
 	t.messages.push(queued{s.now + decision.Delay, m})
+	t.mostWaiting = max(t.mostWaiting, t.messages.len())
 	s.inTiers++
 	if t.messages.len() == 1 {
 		s.scheduleExpiry(tierIndex)

@@ -216,6 +216,10 @@ func (s *simulation) computeTotals() {
 	o.End = s.now
 	o.Left = o.Offered - o.Applied - o.Refused - o.TotalParked()
 	o.Busy = float64(s.busyTime) / (float64(len(s.slots)) * float64(max(s.now, 1)))
+	o.MostWaiting = map[time.Duration]int64{}
+	for to, i := range s.routes {
+		o.MostWaiting[to.delay] += int64(s.tiers[i].mostWaiting)
+	}
 	if b := s.gate.breaker; b != nil {
 		o.BreakerOpens = int64(b.Opens())
 		o.BreakerOpen = b.OpenFor(s.now)

@@ -99,6 +99,10 @@ func (o *Outcome) scaleUp(parts float64) {
 		scale(&n)
 		o.Parked[reason] = n
 	}
+	for delay, n := range o.MostWaiting {
+		scale(&n)
+		o.MostWaiting[delay] = n
+	}
 	for i := range o.Steps {
 		s := &o.Steps[i]
 		scale(&s.Arrived, &s.Applied, &s.Ready, &s.Unacked, &s.Waiting)

@@ -197,8 +197,10 @@ func (a *Answer) addCurrentRow() (err error) {
 			p.Parked = nil
 		}
 	}
-	for _, limit := range predicted.Median.limits.exceededBy(&predicted.Median) {
-		a.Notes = append(a.Notes, "with the current settings, "+limit)
+	for _, limit := range append(predicted.Median.limits.exceededBy(&predicted.Median), predicted.Greatest.unsimulatedLimit) {
+		if limit != "" {
+			a.Notes = append(a.Notes, "with the current settings, "+limit)
+		}
 	}
 	scenario.Retries = knownRetries
 	a.addRetryRow("current", scenario, &predicted)

@@ -31,7 +31,7 @@ func (a *Answer) addDeployment(w *workload, size sizing) (err error) {
 	if scenario.Outage.For > 0 {
 		a.Fleet.OutageFromSeconds = &scenario.Outage.From
 	}
-	a.Fleet.Queues = queuesOf(a.model, scenario.Peak)
+	a.Fleet.Queues = queuesOf(a.model, &scenario)
 	if a.Fleet.ObjectiveSeconds > 0 {
 		a.addPrefetch(scenario.Instances)
 		if a.model.profile.Broker == profile.BrokerRabbitMQ && len(a.Misses) == 0 {
@@ -104,18 +104,17 @@ func (a *Answer) addPrefetch(n int) {
 	a.Fleet.Prefetch = &prefetch
 }
 
-// queuesOf returns the service's queues, and the mean number of messages in its retry queues at a
-// rate.
-func queuesOf(m *Model, rate float64) plan.Queues {
+// queuesOf returns the service's queues, and the mean number of messages in its retry queues at the
+// peak of a scenario.
+func queuesOf(m *Model, s *Scenario) plan.Queues {
 	q := plan.Queues{
 		Work:    m.profile.Service.Queue,
 		Retry:   m.queues.retry,
 		Parking: m.queues.parking,
 		AutoAck: m.queues.autoAck,
 	}
-	r := m.outage.retries
-	for failures := 1; failures < min(r.Attempts, len(r.Delays)+1); failures++ {
-		q.Retrying += rate * math.Pow(m.attempts.failShare, float64(failures)) * r.DelayAfter(failures).Seconds() // Little's law
+	for i := range s.Retries.Delays {
+		q.Retrying += s.retryingAfter(i + 1)
 	}
 	return q
 }

@@ -79,7 +79,7 @@ func longestOutage(req *plan.Request, high float64, predict func(outage float64)
 		if err != nil {
 			return 0, err
 		}
-		if meetsObjectives(req, &p) {
+		if meetsObjectives(req, &p) && p.unsimulatedLimit == "" {
 			low = next
 		} else {
 			high = next

@@ -71,13 +71,16 @@ func gradeOf(req *plan.Request, r *Range) grade {
 }
 
 // adoptRange makes a range the plan's prediction. The plan is missed if the whole range misses an
-// objective, and undecided if only a part does.
+// objective, and undecided if only a part does, or if it reaches a limit that is not simulated.
 func (a *Answer) adoptRange(r *Range) {
 	a.chosenPrediction = r.Median
 	a.Simulated = r.Median.Figures
 	a.Least = r.Least.Figures
 	a.Greatest = r.Greatest.Figures
 	a.Objectives = judgeObjectives(&a.req, &r.Median)
+	if limit := r.Greatest.unsimulatedLimit; limit != "" {
+		a.addLastingDoubt(limit + ", which the plan does not simulate; raise that limit")
+	}
 	switch gradeOf(&a.req, r) {
 	case missedThroughout:
 		a.Misses = append(a.Misses, findMisses(&a.req, &r.Median)...)

@@ -3,6 +3,7 @@ package userservice
 import (
 	"cmp"
 	"fmt"
+	"math"
 	"slices"
 	"time"
 
@@ -15,6 +16,9 @@ import (
 type queueModel struct {
 	limits      queueLimits
 	limitsKnown bool // a run has listed the work queue
+
+	retryLimits   []retryQueue // of all runs, so a queue may occur several times
+	parkingLength float64      // 0 is no limit
 
 	retry   []string // the queues in which retries wait, sorted
 	parking string
@@ -36,6 +40,14 @@ type queueLimits struct {
 	consumerTimeout float64 // seconds
 }
 
+// retryQueue has the limits of a queue in which retries wait. A zero field is no limit.
+type retryQueue struct {
+	name   string
+	length float64
+	delay  time.Duration // its TTL, unless the messages carry their own delay
+	cutsAt time.Duration // its TTL, if that may be below the delay that the service intends
+}
+
 func calibrateQueues(runs []plan.Throughput) queueModel {
 	service := &runs[0].Profile.Service
 	q := queueModel{retry: append([]string{}, service.Retry...), parking: service.Parking}
@@ -47,7 +59,7 @@ func calibrateQueues(runs []plan.Throughput) queueModel {
 			continue
 		}
 		if observed.Path != nil {
-			q.addPath(observed.Path)
+			q.addPath(observed.Path, expiringRoutes(observed) > 0)
 		}
 		if observed.Shortened != nil { // these include the queues that a service declares on its first retry
 			for _, delay := range observed.Shortened.Queues {
@@ -70,9 +82,20 @@ func calibrateQueues(runs []plan.Throughput) queueModel {
 	return q
 }
 
-func (q *queueModel) addPath(path *result.MessagePath) {
+func (q *queueModel) addPath(path *result.MessagePath, expiring bool) {
 	q.retry = append(q.retry, path.Retry...)
 	q.parking = cmp.Or(q.parking, path.Parking)
+	q.parkingLength = cmp.Or(q.parkingLength, path.ParkingLimits.MaxMessages(path.BodyBytes))
+	for _, listed := range path.RetryQueues {
+		queue := retryQueue{name: listed.Name, length: listed.Limits.MaxMessages(path.BodyBytes)}
+		if !expiring {
+			queue.delay = seconds(listed.Limits.TTLSeconds)
+		}
+		if expiring || listed.Limits.TTLSeconds < listed.DeclaredTTLSeconds {
+			queue.cutsAt = seconds(listed.Limits.TTLSeconds)
+		}
+		q.retryLimits = append(q.retryLimits, queue)
+	}
 	limits := path.Limits
 	if limits == nil {
 		return
@@ -118,3 +141,34 @@ func (l queueLimits) exceededBy(p *Prediction) (out []string) {
 	}
 	return out
 }
+
+// findUnsimulatedLimit describes a limit of a retry or parking queue that a prediction reaches, or
+// returns "". A full retry queue returns its oldest message early, or refuses the newest, and the
+// simulation has neither. A delay without a queue of its own may be in any queue that no delay uses.
+func (q *queueModel) findUnsimulatedLimit(p *Prediction) string {
+	delays := plan.DistinctDelays(p.Scenario.Retries.Delays)
+	for _, queue := range q.retryLimits {
+		isUnused := !slices.ContainsFunc(delays, queue.hasDelay)
+		var messages float64
+		for _, delay := range delays {
+			hasNoQueue := !slices.ContainsFunc(q.retryLimits, func(other retryQueue) bool { return other.hasDelay(delay) })
+			waiting := p.mostRetrying(delay)
+			if isCut := queue.cutsAt > 0 && delay > queue.cutsAt; isCut && hasNoQueue && waiting >= plan.BadLuck {
+				return fmt.Sprintf("the TTL of queue %q ends a delay of %s after %s", queue.name, plan.RoundText(delay.Seconds()), plan.RoundText(queue.cutsAt.Seconds()))
+			}
+			if mayHold := isUnused && hasNoQueue; mayHold || queue.hasDelay(delay) {
+				messages += waiting
+			}
+		}
+		if queue.length > 0 && messages > queue.length {
+			return fmt.Sprintf("%s retries would wait in queue %q, whose maximum length is %s", format.Count(math.Ceil(messages)), queue.name, format.Count(queue.length))
+		}
+	}
+	if parked := result.OrZero(p.Parked); q.parkingLength > 0 && parked > q.parkingLength {
+		return fmt.Sprintf("%s messages would be parked in queue %q, whose maximum length is %s", format.Count(parked), q.parking, format.Count(q.parkingLength))
+	}
+	return ""
+}
+
+// hasDelay allows a tenth of difference, as a measured delay has.
+func (q retryQueue) hasDelay(delay time.Duration) bool { return (delay - q.delay).Abs() <= delay/10 }

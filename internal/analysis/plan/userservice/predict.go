@@ -1,6 +1,8 @@
 package userservice
 
 import (
+	"time"
+
 	"spillway/internal/analysis/plan"
 	"spillway/internal/analysis/plan/sim"
 	"spillway/internal/result"
@@ -71,12 +73,15 @@ type Prediction struct {
 
 	finalUtilisation       *float64 // utilisation at the final rate of the traffic
 	limits                 queueLimits
-	queueWait, queueLength *float64 // the longest wait in the work queue, and its most messages
+	queueWait, queueLength *float64                // the longest wait in the work queue, and its most messages
+	retrying               map[time.Duration]int64 // the most simulated messages in each retry delay
+	unsimulatedLimit       string                  // see findUnsimulatedLimit
+
+	batchSize float64 // messages that each simulated one stands for
 
 	// These come from simulateBatches.
-	samples   []sim.Step
-	batchSize float64 // messages that each simulated one stands for
-	replicas  []int   // number of instances in each period of Scenario.Scaler
+	samples  []sim.Step
+	replicas []int // number of instances in each period of Scenario.Scaler
 }
 
 // Predict returns the outcome of a scenario. The same arguments give the same prediction.
@@ -93,6 +98,9 @@ func Predict(m *Model, s Scenario) (p Prediction, err error) {
 	p.Utilisation = result.Number(s.Peak / s.Capacity)
 	p.finalUtilisation = result.Number(s.Traffic.FinalRate() / s.Capacity)
 	p.limits = m.queues.limits
+	if m.outage.behaviour == returnsAfterDelays {
+		p.unsimulatedLimit = m.queues.findUnsimulatedLimit(&p)
+	}
 	givesUp := s.Retries.Attempts < plan.MaxAttempts || m.retries.current.Attempts > 0
 	if m.attempts.failShareKnown && givesUp && s.Retries.Attempts > 0 {
 		p.ParkedPerDay = result.Number(plan.ParkedIn(plan.Day, s.Traffic.FinalRate(), s.FailShare, s.Retries.Attempts))
@@ -103,13 +111,12 @@ func Predict(m *Model, s Scenario) (p Prediction, err error) {
 // fallsBehind reports whether the instances do not keep up even with the load after the peak.
 func (p *Prediction) fallsBehind() bool { return result.OrZero(p.finalUtilisation) >= 1 }
 
-// measureQueue sets queueWait and queueLength from the samples of a simulation, in which each
-// message stands for batchSize real ones.
-func (p *Prediction) measureQueue(samples []sim.Step, batchSize float64) {
+// measureQueue sets queueWait and queueLength from the samples of a simulation.
+func (p *Prediction) measureQueue(samples []sim.Step) {
 	var wait, length float64
 	for _, sample := range samples {
 		wait = max(wait, sample.WorkAge.Seconds())
-		length = max(length, float64(sample.Ready)*batchSize)
+		length = max(length, float64(sample.Ready)*p.batchSize)
 	}
 	p.queueWait = &wait
 	p.queueLength = &length

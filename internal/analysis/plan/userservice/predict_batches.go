@@ -68,7 +68,8 @@ func simulateBatches(m *Model, s Scenario) (p Prediction, err error) {
 	}
 	p.samples = slices.DeleteFunc(outcome.Steps, func(sample sim.Step) bool { return sample.At == 0 })
 	p.replicas = scaler.replicas
-	p.measureQueue(p.samples, p.batchSize)
+	p.retrying = outcome.MostWaiting
+	p.measureQueue(p.samples)
 	ageByChance, parkedByChance := outcomeByChance(s, p.samples)
 	age := max(sim.OldestAge(p.samples).Seconds(), ageByChance)
 	// An age up to the time of one batch is an artefact of batching: no real message waited.

@@ -5,6 +5,7 @@ import (
 	"math"
 	"slices"
 	"sort"
+	"time"
 
 	"spillway/internal/analysis/plan"
 	"spillway/internal/analysis/plan/sim"
@@ -99,6 +100,27 @@ func deliveredAt(samples []sim.Step, queuedAt float64) float64 {
 		return queuedAt
 	}
 	return queuedAt + samples[i].WorkAge.Seconds()
+}
+
+// retryingAfter returns the mean number of messages that wait at the peak after that many chance
+// failures (Little's law).
+func (s *Scenario) retryingAfter(failures int) float64 {
+	if failures >= s.Retries.Attempts {
+		return 0
+	}
+	return s.Peak * math.Pow(s.FailShare, float64(failures)) * s.Retries.DelayAfter(failures).Seconds()
+}
+
+// mostRetrying returns the most messages that wait in a delay, in an outage or by chance.
+func (p *Prediction) mostRetrying(delay time.Duration) float64 {
+	const deviations = 3
+	var mean float64
+	for i, other := range p.Scenario.Retries.Delays {
+		if other == delay {
+			mean += p.Scenario.retryingAfter(i + 1)
+		}
+	}
+	return max(float64(p.retrying[delay])*p.batchSize, mean+deviations*math.Sqrt(mean))
 }
 
 // waitByRandomArrivals returns the longest wait that random arrivals add at the peak. Well below

@@ -58,7 +58,9 @@ func simulateMessages(m *Model, s Scenario) (p Prediction, err error) {
 	if s.Unlucky {
 		ageByChance, parkedByChance = outcomeByChance(s, samples)
 	}
-	p.measureQueue(samples, 1)
+	p.batchSize = 1
+	p.retrying = outcome.MostWaiting
+	p.measureQueue(samples)
 	p.Parked = result.Number(max(float64(outcome.TotalParked()), parkedByChance))
 	p.OldestAgeMaxSeconds = result.Number(max(sim.OldestAge(samples).Seconds(), ageByChance))
 	p.PeakReturnsPerSecond = result.Number(float64(slices.Max(append(outcome.Returned, 0))) / outcome.Bin.Seconds())

@@ -68,9 +68,12 @@ func (r *Range) widenTo(m *Model, scenarios ...Scenario) error {
 
 // figuresAtRank combines predictions figure by figure: it sorts the values of each figure, and
 // takes the one at index rank. Rank 0 therefore gives the minima. A null, such as a drain that
-// never ends, sorts last. The other fields are those of the first prediction.
+// never ends, sorts last. It keeps a limit that any of them reaches, and the other fields of the first.
 func figuresAtRank(all []Prediction, rank int) Prediction {
 	out := all[0]
+	for i := range all {
+		out.unsimulatedLimit = cmp.Or(out.unsimulatedLimit, all[i].unsimulatedLimit)
+	}
 	never := new(math.Inf(1))
 	for field, target := range out.judgedFields() {
 		values := make([]*float64, len(all))

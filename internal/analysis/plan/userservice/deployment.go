@@ -136,9 +136,6 @@ func (a *Answer) addAssumptions(size sizing) {
 		a.addAssumption("The outage comes at the worst moment, %s into the chart.", result.DurationText(*fleet.OutageFromSeconds))
 	}
 	fleet.Assumptions = append(fleet.Assumptions, aboutOutage...)
-	if a.LongestOutageSeconds != nil && fleet.OutageFromSeconds == nil && a.model.outage.behaviour == keepsOrder {
-		a.addAssumption("For the longest outage, the service waits it out and keeps its messages in order. A plan with --outage measures that.")
-	}
 	if a.model.hasPartitions() {
 		a.addAssumption("Each instance is one consumer, and the keys are spread evenly over the partitions.")
 	}

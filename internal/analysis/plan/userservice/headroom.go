@@ -1,8 +1,8 @@
 package userservice
 
 import (
-	"cmp"
 	"math"
+	"slices"
 
 	"spillway/internal/analysis/format"
 	"spillway/internal/analysis/plan"
@@ -15,8 +15,8 @@ import (
 // instances and an outage of a given length in seconds.
 type badEndPredictor func(instances int, outage float64) (Prediction, error)
 
-// addHeadroom adds the effect of losing one of n instances, and the longest outage in which the
-// objectives still hold.
+// addHeadroom adds the effect of losing one of n instances. If the plan is for an outage, and a run
+// had one of that kind, it also adds the longest in which the objectives still hold.
 func (a *Answer) addHeadroom(n int, predict badEndPredictor) error {
 	if len(a.Misses) > 0 {
 		return nil
@@ -28,7 +28,9 @@ func (a *Answer) addHeadroom(n int, predict badEndPredictor) error {
 	if r := a.chosenPrediction.Scenario.Retries; limit == 0 && r.Attempts < plan.MaxAttempts {
 		limit = r.LongestSurvivedOutage().Seconds()
 	}
-	if limit == 0 || a.req.Outage == 0 && a.Fleet == nil {
+	limit = min(limit, a.model.longestHeldOutage())
+	wasRun := slices.ContainsFunc(a.model.runs, func(t plan.Throughput) bool { return hadOutage(&a.req, t.Run) })
+	if a.req.Outage == 0 || !wasRun || limit <= a.req.Outage.Seconds() {
 		return nil
 	}
 	longest, err := longestOutage(&a.req, min(limit, plan.Day.Seconds()), func(outage float64) (Prediction, error) { return predict(n, outage) })
@@ -74,7 +76,7 @@ func lostInstanceText(p *Prediction, met bool) string {
 func longestOutage(req *plan.Request, high float64, predict func(outage float64) (Prediction, error)) (low float64, err error) {
 	const precision = 0.02
 	asked := req.Outage.Seconds()
-	for next := cmp.Or(asked, high/2); high > (1+precision)*max(1, low); next = math.Sqrt(max(1, low) * high) {
+	for next := asked; high > (1+precision)*max(1, low); next = math.Sqrt(max(1, low) * high) {
 		p, err := predict(next)
 		if err != nil {
 			return 0, err

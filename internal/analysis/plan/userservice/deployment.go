@@ -136,6 +136,9 @@ func (a *Answer) addAssumptions(size sizing) {
 		a.addAssumption("The outage comes at the worst moment, %s into the chart.", result.DurationText(*fleet.OutageFromSeconds))
 	}
 	fleet.Assumptions = append(fleet.Assumptions, aboutOutage...)
+	if margin := a.chosenPrediction.Scenario.AgeMargin; margin > 0 {
+		a.addAssumption("The arrivals are counted per second, so the oldest age includes %s for shorter bursts.", plan.RoundText(margin))
+	}
 	if a.model.hasPartitions() {
 		a.addAssumption("Each instance is one consumer, and the keys are spread evenly over the partitions.")
 	}

@@ -133,7 +133,7 @@ func searchFleet(m *Model, w *workload, outage float64) (sizing, error) {
 	const plenty = 100 // times the peak
 	highest := plenty * max(w.PeakRate, 1)
 	var closest Prediction
-	for _, scenarios := range []func(*Model, float64, float64) []Scenario{w.unluckyScenarios, w.usualScenarios} {
+	for _, scenarios := range []func(*Model, float64, float64) []Scenario{w.unluckyScenarios, w.usualScenarios, w.luckyScenarios} {
 		var err error
 		if closest, err = predictWorst(m, w.req, scenarios(m, highest, outage)); err != nil {
 			return sizing{}, err
@@ -166,7 +166,7 @@ func predictFleet(m *Model, w *workload, n int, outage float64) (Range, error) {
 	if err != nil {
 		return Range{}, err
 	}
-	best, err := predictWorst(m, w.req, w.usualScenarios(m, (1+m.curve.noise)*capacity, outage))
+	best, err := predictWorst(m, w.req, w.luckyScenarios(m, (1+m.curve.noise)*capacity, outage))
 	if err != nil {
 		return Range{}, err
 	}

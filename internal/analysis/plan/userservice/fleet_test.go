@@ -276,8 +276,8 @@ func TestFleetCheck_refutesButDoesNotConfirm(t *testing.T) {
 	}
 }
 
-// A burst of 3,000 messages within a second needs 600 msg/s to finish in 5 s, however long the
-// quiet rest of the recording is. An outage at the burst adds its length.
+// A burst of 3,000 messages at once needs 600 msg/s to finish in 5 s, however long the quiet rest
+// of the recording is. An outage at the burst adds its length.
 func TestFleet_longRecordingKeepsItsBurst(t *testing.T) {
 	t.Parallel()
 	plantest.Long(t)
@@ -293,9 +293,9 @@ func TestFleet_longRecordingKeepsItsBurst(t *testing.T) {
 	for outage, objective := range map[time.Duration]string{0: "<5s", 20 * time.Second: "<25s"} {
 		req := plan.Request{Rate: traffic.Mean(), Traffic: traffic, Outage: outage, SLOs: plantest.SLO(t, plan.OldestPath+objective), Stacks: 1, Queues: 1}
 		made := planFleet(t, req, fleetRun(t, 1, 100), fleetRun(t, 8, 800), blocked(t, 20))
-		if !made.Met || made.Fleet.Size().Instances != 6 || made.Fleet.Scaler.Min != 6 {
-			t.Errorf("want 6 instances, since no scaler is that quick: %s, with %+v", made.Headline(), made.Fleet.Scaler)
+		if !made.Met || made.Fleet.Size().Instances != 7 || made.Fleet.Scaler.Min != 7 {
+			t.Errorf("want 7 instances, since no scaler is that quick: %s, with %+v", made.Headline(), made.Fleet.Scaler)
 		}
-		plantest.Near(t, "oldest age", *made.Simulated.OldestAgeMaxSeconds, outage.Seconds()+(3000.0-600)/600, 0.02)
+		plantest.Near(t, "oldest age", *made.Simulated.OldestAgeMaxSeconds, outage.Seconds()+3000.0/700, 0.02)
 	}
 }

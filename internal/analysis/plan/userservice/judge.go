@@ -86,7 +86,11 @@ func (a *Answer) adoptRange(r *Range) {
 		a.Misses = append(a.Misses, findMisses(&a.req, &r.Median)...)
 	case metThroughout:
 	default:
-		a.addLastingDoubt("it depends on luck and on the speed of the instances; at the bad end of the range, " +
+		cause := "luck"
+		if r.Median.Scenario.AgeMargin > 0 {
+			cause = "bursts within a second"
+		}
+		a.addLastingDoubt("it depends on " + cause + " and on the speed of the instances; at the bad end of the range, " +
 			format.Clauses(findMisses(&a.req, &r.Greatest)...))
 	}
 }

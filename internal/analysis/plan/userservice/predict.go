@@ -11,11 +11,13 @@ import (
 // Scenario is a load, with at most one outage, and the instances that handle it. Its times are in
 // seconds from the start of the load.
 type Scenario struct {
-	Traffic   plan.Traffic // a constant rate has one step
-	Peak      float64      // rate of the busiest minute
-	Until     float64      // end of the traffic in question; the rest only lets a backlog drain
-	Arrivals  string       // arrival.Poisson adds the waits that random arrivals cause
-	Backlog   int64        // messages that wait at the start, for a constant rate without an outage
+	Traffic  plan.Traffic // a constant rate has one step
+	Peak     float64      // rate of the busiest minute
+	Until    float64      // end of the traffic in question; the rest only lets a backlog drain
+	Arrivals string       // arrival.Poisson adds the waits that random arrivals cause
+	// AgeMargin is added to each wait, for bursts that are shorter than the steps of Traffic.
+	AgeMargin float64
+	Backlog   int64 // messages that wait at the start, for a constant rate without an outage
 	Outage    Outage
 	FailShare float64 // share of the attempts that fail outside the outage
 	Unlucky   bool    // count chance failures as in the worst of 100 such scenarios

@@ -86,9 +86,9 @@ func simulateBatches(m *Model, s Scenario) (p Prediction, err error) {
 	}
 	age += m.attempts.latency
 	randomWait := waitByRandomArrivals(m, s)
-	*p.queueWait += randomWait
+	*p.queueWait += randomWait + s.AgeMargin
 	*p.queueLength += randomWait * s.Capacity
-	p.OldestAgeMaxSeconds = result.Number(age + randomWait)
+	p.OldestAgeMaxSeconds = result.Number(age + randomWait + s.AgeMargin)
 	p.BacklogMessages = result.Number(math.Round(backlog))
 	if s.Outage.For > 0 {
 		// Without a backlog, the oldest age stays below the time of this many batches.

@@ -34,8 +34,20 @@ func (w *workload) usualScenarios(m *Model, capacity, outage float64) []Scenario
 	s.Peak = w.PeakRate
 	s.Until = w.LatestOutageStart
 	s.Outage.For = outage
+	if recorded := w.req.Traffic; recorded != nil && !recorded.Averaged {
+		s.AgeMargin = 1 // arrivals are counted per second, and those of a second may all come at its start
+	}
 	s.Step = max(s.Traffic.End()/maxSamples, min(maxSampleSeconds, cmp.Or(w.req.AgeObjective(), outage)/samplesPerObjective))
 	return atWorstMoments(s, capacity)
+}
+
+// luckyScenarios returns the scenarios without their AgeMargin. A plan is missed only if these are.
+func (w *workload) luckyScenarios(m *Model, capacity, outage float64) []Scenario {
+	all := w.usualScenarios(m, capacity, outage)
+	for i := range all {
+		all[i].AgeMargin = 0
+	}
+	return all
 }
 
 // unluckyScenarios returns the scenarios with bad luck.

@@ -2,12 +2,14 @@ package userservice
 
 import (
 	"fmt"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
 
 	"spillway/internal/analysis/plan"
 	"spillway/internal/profile"
+	"spillway/internal/result"
 )
 
 // retryModel has the current retry settings of a service.
@@ -106,25 +108,50 @@ const returnTime = 25 * time.Millisecond
 // retryWait is the shortest time that a retry took to come back.
 type retryWait struct {
 	length  time.Duration
-	isDelay bool // the work queue was empty, so length is the retry delay alone
+	isDelay bool // length is the retry delay alone, without a wait in the work queue
 }
 
-// observedWaits returns the wait before each retry of a run, converted to production time. It
-// returns nil if the service retries at once or waits in its own process, or if it is unknown which
-// delays the run has shortened.
+// observedWaits returns the wait before each retry of a run, converted to production time. Where the
+// run cannot measure a delay, it takes the one that the broker declares. It returns nil if the
+// service retries at once or waits in its own process, or if it is unknown which delays the run has
+// shortened.
 func observedWaits(r plan.Run) (waits []retryWait) {
 	scale, _ := r.Result.TimeScale()
-	if scale != r.Profile.Topology.TimeScale {
-		return nil
-	}
+	var declared float64
 	for _, retry := range attemptsOf(r).Retries {
-		if retry.MinWaitSeconds < returnTime.Seconds() {
+		isTimed := scale == r.Profile.Topology.TimeScale && retry.MinWaitSeconds >= returnTime.Seconds()
+		isMeasured := isTimed && retry.QueueEmpty
+		switch declared = declaredDelay(r.Result.Service, retry, declared); {
+		case declared > 0 && !isMeasured:
+			waits = append(waits, retryWait{seconds(declared), true})
+		case isTimed:
+			d := seconds(retry.MinWaitSeconds / scale)
+			waits = append(waits, retryWait{roundedDown(d, min(d/5, d/100+seconds(returnTime.Seconds()/scale))), retry.QueueEmpty})
+		default:
 			return nil
 		}
-		d := seconds(retry.MinWaitSeconds / scale)
-		waits = append(waits, retryWait{roundedDown(d, min(d/5, d/100+seconds(returnTime.Seconds()/scale))), retry.QueueEmpty})
 	}
 	return waits
+}
+
+// declaredDelay returns the production TTL, in seconds, of the retry queue that a retry has passed,
+// or 0. That is the longest that fits into its wait and is not below the previous delay. Behind a
+// backlog, any shorter one may have been the delay, and a wait in the process would add to it.
+func declaredDelay(s *result.UserService, retry result.ServiceRetry, previous float64) float64 {
+	const tolerance = 0.1
+	fitting := slices.DeleteFunc(s.RetryTTLs(), func(q result.ShortenedQueue) bool {
+		return (1-tolerance)*q.TTLSeconds > retry.MinWaitSeconds || q.ProductionTTLSeconds < previous
+	})
+	if len(fitting) == 0 {
+		return 0
+	}
+	longest := fitting[len(fitting)-1]
+	isOnlyChoice := !retry.QueueEmpty && fitting[0].TTLSeconds == longest.TTLSeconds
+	isPassed := isOnlyChoice || retry.MinWaitSeconds <= (1+tolerance)*longest.TTLSeconds+returnTime.Seconds()
+	if !isPassed || retry.MinHeldSeconds > tolerance*longest.ProductionTTLSeconds {
+		return 0
+	}
+	return longest.ProductionTTLSeconds
 }
 
 // roundedDown returns the roundest duration that is at most slack below d.

@@ -1,6 +1,7 @@
 package userservice
 
 import (
+	"slices"
 	"time"
 
 	"spillway/internal/analysis/plan"
@@ -29,21 +30,28 @@ func outageProbeSets(m *Model, req *plan.Request) []string {
 
 // shortenedOutage returns the length of a probe's outage, and the time scale for the service's
 // retry delays. The delays are shortened a little more than the outage, so that the probe has at
-// least as many retries as the full outage.
+// least as many retries as the full outage. No known delay gets too short for a run to show it.
 func shortenedOutage(m *Model, full time.Duration) (outage time.Duration, scale float64) {
 	const (
 		reserve   = 1.3
 		minScale  = 0.02 // with less, a delay of 30 s is hardly longer than an attempt
 		maxOutage = time.Minute
 	)
-	if full <= probeOutage || m.workQueueConsumer() == nil {
+	known := plan.Retries{Delays: slices.Clone(m.retries.current.Delays)}
+	for _, queue := range m.queues.retryLimits {
+		if queue.delay > 0 {
+			known.Delays = append(known.Delays, queue.delay)
+		}
+	}
+	lowest := plan.RoundedUp(max(minScale, minTimeScale(m, known)))
+	if full <= probeOutage || m.workQueueConsumer() == nil || lowest >= 1 {
 		return min(full, probeOutage), 1
 	}
 	scale = plan.RoundedUp(probeOutage.Seconds() / (reserve * full.Seconds()))
-	if scale >= minScale || !m.retriesAtBroker() {
+	if mayHaveDelays := len(known.Delays) > 0 || m.retriesAtBroker(); scale >= lowest || !mayHaveDelays {
 		return probeOutage, scale
 	}
-	return min(maxOutage, seconds(minScale*reserve*full.Seconds()).Round(time.Second)), minScale
+	return min(full, maxOutage, seconds(lowest*reserve*full.Seconds()).Round(time.Second)), lowest
 }
 
 // requestOutage asks for a shortened outage at the profile's rate.
@@ -52,10 +60,10 @@ func (a *Answer) requestOutage(why string) {
 		a.requestRun(why, outageProbeSets(a.model, &a.req))
 		return
 	}
-	scale := min(1, plan.RoundedUp(probeOutage.Seconds()/a.req.Outage.Seconds()))
-	fault := outageFault(&a.req, plan.CheckWarmup, seconds(scale*a.req.Outage.Seconds()))
+	outage, scale := shortenedOutage(a.model, a.req.Outage)
+	fault := outageFault(&a.req, plan.CheckWarmup, outage)
 	a.requestRun(why, []string{
 		timeScaleSet(scale), "faults=[" + fault + "]", "expect.parked=any",
-		"load.backlog=0", "load.duration=" + (2 * probeOutage).String(),
+		"load.backlog=0", "load.duration=" + (max(probeOutage, outage) + probeOutage).String(),
 	})
 }

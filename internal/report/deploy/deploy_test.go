@@ -1,6 +1,8 @@
 package deploy_test
 
 import (
+	"bytes"
+	"fmt"
 	"regexp"
 	"strconv"
 	"strings"
@@ -18,7 +20,23 @@ type scaledObject struct {
 	Spec     struct {
 		Min      int `yaml:"minReplicaCount"`
 		Max      int `yaml:"maxReplicaCount"`
-		Triggers []struct{ Metadata map[string]string }
+		Fallback struct {
+			FailureThreshold int `yaml:"failureThreshold"`
+			Replicas         int
+		}
+		Triggers []struct {
+			Metadata          map[string]string
+			MetricType        string                `yaml:"metricType"`
+			AuthenticationRef struct{ Name string } `yaml:"authenticationRef"`
+		}
+	}
+}
+
+type triggerAuthentication struct {
+	Kind     string
+	Metadata struct{ Name string }
+	Spec     struct {
+		Secrets []struct{ Parameter, Name, Key string } `yaml:"secretTargetRef"`
 	}
 }
 
@@ -71,5 +89,27 @@ func TestFiles_leaveOutQueuesThatAreUnknown(t *testing.T) {
 	}
 	if none := must.Get(deploy.Files(&plan.Plan{Fleet: &plan.Fleet{}}))(t); len(none) > 0 {
 		t.Errorf("a plan without a scaler has %d files", len(none))
+	}
+}
+
+// KEDA 2.15 ignores the fallback of a trigger with another metric type (its ScaledObject specification).
+func TestFiles_scalerHasAuthenticationAndFallback(t *testing.T) {
+	t.Parallel()
+	fleet := &plan.Fleet{Name: "Orders", Queues: plan.Queues{Work: "orders"}, Scaler: &plan.Scaler{Min: 7, Max: 29, Target: 1400}}
+	documents := yaml.NewDecoder(bytes.NewReader(must.Get(deploy.Files(&plan.Plan{Fleet: fleet}))(t)[deploy.FileScaler]))
+	var scaler scaledObject
+	var authentication triggerAuthentication
+	must.Do(t, documents.Decode(&scaler))
+	must.Do(t, documents.Decode(&authentication))
+	trigger := scaler.Spec.Triggers[0]
+	if fallback := scaler.Spec.Fallback; fallback.Replicas != 29 || fallback.FailureThreshold != 3 || trigger.MetricType != "AverageValue" {
+		t.Errorf("fallback %+v for the type %q", fallback, trigger.MetricType)
+	}
+	if trigger.AuthenticationRef.Name != "orders" || trigger.Metadata["hostFromEnv"] != "" {
+		t.Errorf("trigger %+v", trigger)
+	}
+	const want = "{TriggerAuthentication {orders} {[{host orders-rabbitmq RABBITMQ_MANAGEMENT_URL}]}}"
+	if got := fmt.Sprint(authentication); got != want {
+		t.Errorf("got %s", got)
 	}
 }

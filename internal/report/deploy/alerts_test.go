@@ -119,8 +119,14 @@ func TestAlerts_withoutMetrics(t *testing.T) {
 func testRules(t *testing.T, queues plan.Queues, cases map[string]alertCase) {
 	t.Helper()
 	fleet := &plan.Fleet{ObjectiveSeconds: 900, PeakPerSecond: 30, Queues: queues, Scaler: &plan.Scaler{}}
+	runPromtool(t, fleet, promtoolTest(cases))
+}
+
+// runPromtool runs one test in promtool's format on the rules of a fleet.
+func runPromtool(t *testing.T, fleet *plan.Fleet, test map[string]any) {
+	t.Helper()
 	rules := must.Get(deploy.Files(&plan.Plan{Fleet: fleet}))(t)[deploy.FileAlerts]
-	document := map[string]any{"rule_files": []string{deploy.FileAlerts}, "evaluation_interval": "15s", "tests": []any{promtoolTest(cases)}}
+	document := map[string]any{"rule_files": []string{deploy.FileAlerts}, "evaluation_interval": "15s", "tests": []any{test}}
 	cmd := exec.Command(promtool(t), "test", "rules", "test.json")
 	cmd.Dir = t.TempDir()
 	must.Do(t, os.WriteFile(filepath.Join(cmd.Dir, deploy.FileAlerts), rules, 0o644))

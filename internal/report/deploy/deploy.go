@@ -61,6 +61,8 @@ type view struct {
 	Window      float64
 	Wait        float64 // expected wait above which a backlog is too large
 	Stall       float64 // how long a condition must hold before an alert fires
+	CatchUp     float64 // how long the progress may stay below that of the whole fleet
+	FleetLimit  float64 // messages that the whole fleet handles within Wait; 0 if that is unknown
 	Accumulate  float64 // time for which the retry queues may grow
 	Retrying    float64 // messages that may wait for a retry
 	Retried     float64 // the share of failed attempts that is a storm
@@ -76,6 +78,8 @@ const (
 	minWindow, maxWindow = time.Minute, 5 * time.Minute // a rate needs four scrapes, which are usually 15 s apart
 	windowsInObjective   = 8
 	waitShare            = 0.8
+	plannedWaitFactor    = 1.1 // instances may be a little slower than measured
+	scrapeSeconds        = 15
 	stormShare           = 0.2
 	stormFactor          = 3
 	stormSeconds         = 10 // of the quietest traffic
@@ -93,13 +97,14 @@ func newView(p *plan.Plan) *view {
 		Fleet:     f,
 		Object:    objectName(f.Name),
 		Undecided: !p.Met,
-		Wait:      math.Round(waitShare * f.ObjectiveSeconds),
+		Wait:      waitThreshold(f),
 		Retried:   stormShare,
 	}
 	v.CopyWeight = copyWeight
 	v.MinAttempts = minAttempts
 	v.Window = max(minWindow, min(maxWindow, time.Duration(f.ObjectiveSeconds/windowsInObjective)*time.Second).Round(time.Minute)).Seconds()
-	v.Wait = max(1, v.Wait)
+	v.CatchUp = math.Ceil(f.Scaler.ScaleUpSeconds() + v.Window + scrapeSeconds)
+	v.FleetLimit = math.Ceil(v.Wait * f.Scaler.Capacity())
 	v.Stall = v.Window / 2
 	v.Accumulate = max(v.Window, math.Round(f.ObjectiveSeconds/2))
 	quietest := f.PeakPerSecond
@@ -116,6 +121,13 @@ func newView(p *plan.Plan) *view {
 	}
 	v.Copies = queueSelector(copies...)
 	return v
+}
+
+// waitThreshold returns the expected wait that raises an alert, in seconds. It leaves time to react,
+// unless the plan itself expects a wait near the objective.
+func waitThreshold(f *plan.Fleet) float64 {
+	wait := max(waitShare*f.ObjectiveSeconds, plannedWaitFactor*f.Scaler.OldestSeconds)
+	return max(1, min(f.ObjectiveSeconds, math.Round(wait)))
 }
 
 // queueSelector returns the PromQL matcher for queues, or "" without one.

@@ -51,7 +51,7 @@ type ruleFile struct {
 
 func files(t *testing.T, name string, queues plan.Queues) (scaler scaledObject, alerts ruleFile) {
 	t.Helper()
-	fleet := &plan.Fleet{Name: name, ObjectiveSeconds: 900, PeakPerSecond: 500, Queues: queues, Scaler: &plan.Scaler{Min: 7, Max: 29, Target: 1400}}
+	fleet := &plan.Fleet{Name: name, ObjectiveSeconds: 900, PeakPerSecond: 500, Queues: queues, Scaler: &plan.Scaler{Min: 7, Max: 29, Target: 1400, TargetSeconds: 45}}
 	written := must.Get(deploy.Files(&plan.Plan{Fleet: fleet}))(t)
 	must.Do(t, yaml.Unmarshal(written[deploy.FileScaler], &scaler))
 	must.Do(t, yaml.Unmarshal(written[deploy.FileAlerts], &alerts))
@@ -70,7 +70,7 @@ func TestFiles_keepNamesAsText(t *testing.T) {
 			t.Errorf("%q is no name for Kubernetes", name)
 		}
 		rules := alerts.Groups[0].Rules
-		if len(rules) != 8 || !strings.Contains(rules[2].Expr, strconv.Quote(regexp.QuoteMeta(queue)+`|a\.b`)) {
+		if len(rules) != 9 || !strings.Contains(rules[3].Expr, strconv.Quote(regexp.QuoteMeta(queue)+`|a\.b`)) {
 			t.Fatalf("%q: %+v", queue, rules)
 		}
 		for _, r := range rules {
@@ -84,7 +84,7 @@ func TestFiles_keepNamesAsText(t *testing.T) {
 func TestFiles_leaveOutQueuesThatAreUnknown(t *testing.T) {
 	t.Parallel()
 	_, alerts := files(t, "orders", plan.Queues{Work: "orders"})
-	if rules := alerts.Groups[0].Rules; len(rules) != 5 || strings.Contains(rules[2].Expr, "\nor ") || !strings.HasSuffix(rules[0].Expr, "[120s])) > 0) > 720") {
+	if rules := alerts.Groups[0].Rules; len(rules) != 6 || strings.Contains(rules[3].Expr, "\nor ") || !strings.HasSuffix(rules[0].Expr, "[120s])) > 0) > 720") {
 		t.Errorf("%+v", rules)
 	}
 	if none := must.Get(deploy.Files(&plan.Plan{Fleet: &plan.Fleet{}}))(t); len(none) > 0 {

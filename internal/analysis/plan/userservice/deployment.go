@@ -72,7 +72,7 @@ func timelineOf(p *Prediction, width float64) []plan.State {
 	return plan.HighestStates(p.samples, p.Scenario.Step, width, func(sample sim.Step) (instances int, backlog float64) {
 		instances = p.Scenario.Instances
 		if p.replicas != nil {
-			instances = p.replicas[min(len(p.replicas)-1, int(sample.At.Seconds()/scalerPeriod))]
+			instances = p.replicas[min(len(p.replicas)-1, int(sample.At.Seconds()/plan.ScalerPeriod))]
 		}
 		return instances, p.backlogAt(sample)
 	})

@@ -9,16 +9,6 @@ import (
 	"spillway/internal/analysis/plan"
 )
 
-// The defaults of Kubernetes' autoscaler, which KEDA drives (its manual, "Horizontal Pod
-// Autoscaling"). In each period it may double the instances or add scalerMinStep, and it keeps the
-// highest number that it wanted within scalerWindow.
-const (
-	scalerPeriod    = 15.0 // seconds
-	scalerWindow    = 300.0
-	scalerTolerance = 0.1
-	scalerMinStep   = 4
-)
-
 // defaultStartTime is how long a new instance needs until it consumes, with its scheduling and its
 // image.
 const defaultStartTime = time.Minute
@@ -34,18 +24,18 @@ type autoscaler struct {
 // added during the outage starts only after it.
 func (a *autoscaler) readyInstances(now, queued float64) int {
 	rule := a.rule
-	for len(a.replicas) <= int(now/scalerPeriod) {
+	for len(a.replicas) <= int(now/plan.ScalerPeriod) {
 		current := rule.Min
 		if n := len(a.replicas); n > 0 {
 			current = a.replicas[n-1]
 		}
 		wanted := int(min(float64(rule.Max), math.Ceil(queued/float64(rule.Target))))
-		if math.Abs(queued/float64(rule.Target*current)-1) <= scalerTolerance {
+		if math.Abs(queued/float64(rule.Target*current)-1) <= plan.ScalerTolerance {
 			wanted = current
 		}
 		a.wanted = append(a.wanted, max(rule.Min, wanted))
-		kept := slices.Max(a.wanted[max(0, len(a.wanted)-int(scalerWindow/scalerPeriod)):])
-		a.replicas = append(a.replicas, max(min(current, kept), min(wanted, max(2*current, current+scalerMinStep))))
+		kept := slices.Max(a.wanted[max(0, len(a.wanted)-int(plan.ScalerWindow/plan.ScalerPeriod)):])
+		a.replicas = append(a.replicas, max(min(current, kept), min(wanted, plan.MostInstancesAfter(current))))
 	}
 	addedBy := now - rule.StartSeconds
 	if a.outage.For > 0 && now >= a.outage.From && addedBy <= a.outage.end() {
@@ -54,7 +44,7 @@ func (a *autoscaler) readyInstances(now, queued float64) int {
 	if addedBy < 0 {
 		return rule.Min
 	}
-	return slices.Min(a.replicas[int(addedBy/scalerPeriod):])
+	return slices.Min(a.replicas[int(addedBy/plan.ScalerPeriod):])
 }
 
 // everydayShare is the share of the objective that a message may wait on an ordinary day.
@@ -154,7 +144,7 @@ func newEverydayWaitPredictor(m *Model, w *workload, calm Scenario, speed float6
 func (e *everydayWaitPredictor) predictFor(rule *plan.Scaler) (wait float64, err error) {
 	const quantile = 0.99
 	if rule.Min < rule.Max {
-		wait = (1 + scalerTolerance) * rule.TargetSeconds / e.speed
+		wait = (1 + plan.ScalerTolerance) * rule.TargetSeconds / e.speed
 	}
 	if len(e.ordinary) > 0 {
 		s := e.calm

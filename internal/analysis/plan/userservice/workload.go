@@ -17,7 +17,7 @@ type workload struct {
 // Bounds of the samples of a scenario.
 const (
 	samplesPerObjective = 500
-	maxSampleSeconds    = 5      // scalerPeriod needs several
+	maxSampleSeconds    = 5      // plan.ScalerPeriod needs several
 	maxSamples          = 50_000 // each costs memory
 )
 

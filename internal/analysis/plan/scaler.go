@@ -1,0 +1,35 @@
+package plan
+
+// The defaults of Kubernetes' autoscaler, which KEDA drives (its manual, "Horizontal Pod
+// Autoscaling"). In each period it may double the instances or add scalerMinStep, and it keeps the
+// highest number that it wanted within ScalerWindow.
+const (
+	ScalerPeriod    = 15.0 // seconds
+	ScalerWindow    = 300.0
+	ScalerTolerance = 0.1
+	scalerMinStep   = 4
+)
+
+// MostInstancesAfter returns the most instances that the autoscaler sets one period later.
+func MostInstancesAfter(current int) int { return max(2*current, current+scalerMinStep) }
+
+// ScaleUpSeconds returns how long a large backlog may wait until all instances consume. It is 0 for
+// a fixed fleet.
+func (s *Scaler) ScaleUpSeconds() float64 {
+	if s.Min >= s.Max {
+		return 0
+	}
+	total := s.StartSeconds
+	for n := s.Min; n < s.Max; n = MostInstancesAfter(n) {
+		total += ScalerPeriod
+	}
+	return total
+}
+
+// Capacity returns the messages per second that Max instances handle, or 0 if that is unknown.
+func (s *Scaler) Capacity() float64 {
+	if s.TargetSeconds == 0 {
+		return 0
+	}
+	return float64(s.Max*s.Target) / s.TargetSeconds
+}

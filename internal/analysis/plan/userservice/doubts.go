@@ -31,9 +31,14 @@ func whyRetriesAreUnknown(m *Model) string {
 // model does not explain, or returns "".
 func (a *Answer) compareWithOutageRuns() (difference string, err error) {
 	m := a.model
-	outages := slices.DeleteFunc(slices.Clone(m.runs), func(run plan.Throughput) bool { return outageOf(run.Run) == "" || isPartlyShortened(run.Result) })
+	outages := slices.DeleteFunc(slices.Clone(m.runs), func(run plan.Throughput) bool { return outageOf(run.Run) == "" })
+	lacking := "an outage"
+	if len(outages) > 0 {
+		lacking = "an outage in production time"
+	}
+	outages = slices.DeleteFunc(outages, func(run plan.Throughput) bool { return isPartlyShortened(run.Result) })
 	if len(outages) == 0 {
-		a.Certainty.AddCaveat("no run had an outage, so the plan assumes that the service retries each failed message through the broker")
+		a.Certainty.AddCaveat("no run had %s, so the plan assumes that the service retries each failed message through the broker", lacking)
 	}
 	for _, run := range outages {
 		retries := passedRetries(run.Profile).WithDefaults(m.retries.observed).WithDefaults(m.outage.retries)

@@ -29,7 +29,8 @@ func (a *Answer) addHeadroom(n int, predict badEndPredictor) error {
 		limit = r.LongestSurvivedOutage().Seconds()
 	}
 	limit = min(limit, a.model.longestHeldOutage())
-	wasRun := slices.ContainsFunc(a.model.runs, func(t plan.Throughput) bool { return hadOutage(&a.req, t.Run) })
+	showsOutage := func(t plan.Throughput) bool { return hadOutage(&a.req, t.Run) && !isPartlyShortened(t.Result) }
+	wasRun := a.model.outage.run != nil || slices.ContainsFunc(a.model.runs, showsOutage)
 	if a.req.Outage == 0 || !wasRun || limit <= a.req.Outage.Seconds() {
 		return nil
 	}

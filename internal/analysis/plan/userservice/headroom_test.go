@@ -14,9 +14,14 @@ func TestLongestOutage_needsARunWithAnOutage(t *testing.T) {
 	runs := []plan.Run{fleetRun(t, 1, 100), fleetRun(t, 8, 800)}
 	parking := blocked(t, 5)
 	parking.Result.Messages.Parked = 70
+	partly := shortOutage(t)
+	partly.Result.Service.Shortened = &result.ShortenedDelays{Expirations: 1, Incomplete: "the scale is too small"}
+	oneDelay := statedOutage(t)
+	oneDelay.StatedRetries = []string{"topology.tiers=[5m]", "retry.attempts=11"}
 	for name, made := range map[string]*plan.Plan{
 		"a peak":                       planFleet(t, peak(t, 500, "15m"), runs...).Plan,
 		"a peak, and a run that parks": planFleet(t, peak(t, 500, "15m"), append(runs, parking)...).Plan,
+		"a partly shortened run":       planOutage(t, oneDelay, saturated(t), partly).Plan,
 		"stated delays":                planOutage(t, statedOutage(t), saturated(t)).Plan,
 	} {
 		if !made.Met || made.LongestOutageSeconds != nil {

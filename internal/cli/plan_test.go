@@ -168,7 +168,7 @@ func TestPlan_namesTheRunThatAServiceLacks(t *testing.T) {
 	if strings.Contains(masked, "LeakMe") || !strings.Contains(masked, "--password") {
 		t.Errorf("the next command has the password, or lacks its --set:\n%s", masked)
 	}
-	for _, want := range []string{"profile.yaml --set service.count=2 --set load.rate=3600", "--from " + from + " " + filepath.Join(out, "run") + " --rate 20 --verify\n"} {
+	for _, want := range []string{"profile.yaml --set service.count=2 ", " --set load.rate=3600 ", "--from " + from + " " + filepath.Join(out, "run") + " --rate 20 --verify\n"} {
 		if !strings.Contains(stdout.String(), want) {
 			t.Errorf("no %q in\n%s%s", want, &stdout, &stderr)
 		}

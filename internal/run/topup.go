@@ -31,14 +31,16 @@ type topUp struct {
 	watching lifecycle.Background
 
 	// The publishing goroutine owns these.
-	target  int64 // messages that should wait
-	allowed int64 // the first sequence number that needs another poll
+	target    int64 // messages that should wait
+	maxTarget int64
+	allowed   int64 // the first sequence number that needs another poll
 }
 
 // awaitRoom implements traffic.Config.AwaitRoom.
 func (t *topUp) awaitRoom(ctx context.Context, seq int64) bool {
 	if seq == 0 {
-		t.target = t.run.Profile.Load.Backlog
+		t.maxTarget = t.mostWaiting(ctx)
+		t.target = min(t.run.Profile.Load.Backlog, t.maxTarget)
 		t.allowed = t.target
 	}
 	for seq >= t.allowed {
@@ -50,6 +52,17 @@ func (t *topUp) awaitRoom(ctx context.Context, seq int64) bool {
 	return true
 }
 
+// mostWaiting leaves half of a queue's maximum length for retries, and for what a poll has not counted yet.
+func (t *topUp) mostWaiting(ctx context.Context) int64 {
+	if t.run.consumers.MaxQueued == nil {
+		return maxUnfinished
+	}
+	if limit := t.run.consumers.MaxQueued(ctx); limit > 0 {
+		return min(maxUnfinished, (limit+1)/2)
+	}
+	return maxUnfinished
+}
+
 // missing returns how many messages the backlog lacks. It doubles the target if half of it has gone since the last poll.
 func (t *topUp) missing(ctx context.Context, offered int64) int64 {
 	depth, err := t.run.Namespace.Depth(ctx, t.run.Plan.Work)
@@ -59,7 +72,7 @@ func (t *topUp) missing(ctx context.Context, offered int64) int64 {
 	finished := t.finished()
 	waiting := min(int64(depth.Ready), offered-finished) // Kafka counts a record until its offset is committed
 	if waiting < t.target/2 {
-		t.target = min(2*t.target, maxUnfinished)
+		t.target = min(2*t.target, t.maxTarget)
 	}
 	return min(t.target-waiting, maxUnfinished+unfinishedPerFinished*finished-(offered-finished))
 }

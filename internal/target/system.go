@@ -120,6 +120,8 @@ type Consumers struct {
 	LastFinished func() time.Duration
 	// Timer returns what the broker withholds from the consumers, and for how long.
 	Timer func(ctx context.Context) (admin.Progress, error)
+	// MaxQueued returns how many ready messages the work queue takes, or 0 if it has no known limit.
+	MaxQueued func(ctx context.Context) int64
 	// Pause stops consumers that are already running. resume returns when they are ready again.
 	Pause func(ctx context.Context) (resume func(context.Context) error, err error)
 	// AwaitGrace waits for as long as consumers that were stopped just now have to exit. It returns false if ctx is done first.

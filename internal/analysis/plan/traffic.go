@@ -25,7 +25,7 @@ const maxTrafficSteps = 50_000
 
 // RecordedTraffic converts recorded arrivals to traffic. arrivals must be sorted offsets from the
 // first arrival. If mean is above 0, the traffic is scaled to that mean rate.
-func RecordedTraffic(arrivals []time.Duration, mean float64) (*Traffic, error) {
+func RecordedTraffic(arrivals []time.Duration, mean float64) *Traffic {
 	span := arrivals[len(arrivals)-1].Truncate(time.Second) + time.Second
 	t := countArrivals(arrivals, span, 0)
 	for tolerance := 1.0; len(t.stepStarts) > maxTrafficSteps+1; tolerance *= math.Sqrt2 {
@@ -34,7 +34,7 @@ func RecordedTraffic(arrivals []time.Duration, mean float64) (*Traffic, error) {
 	if mean > 0 {
 		t = t.Times(mean / t.Mean())
 	}
-	return &t, nil
+	return &t
 }
 
 // countArrivals counts the arrivals of each second. It joins seconds to one step as long as a

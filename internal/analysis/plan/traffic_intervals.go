@@ -6,7 +6,7 @@ import (
 
 // IntervalTraffic returns traffic in which each of the rates lasts for step. If mean is above 0,
 // the traffic is scaled to that mean rate.
-func IntervalTraffic(rates []float64, step time.Duration, mean float64) (*Traffic, error) {
+func IntervalTraffic(rates []float64, step time.Duration, mean float64) *Traffic {
 	t := Traffic{Averaged: true}
 	for _, rate := range rates {
 		t.Add(rate, step.Seconds())
@@ -14,5 +14,5 @@ func IntervalTraffic(rates []float64, step time.Duration, mean float64) (*Traffi
 	if mean > 0 {
 		t = t.Times(mean / t.Mean())
 	}
-	return &t, nil
+	return &t
 }

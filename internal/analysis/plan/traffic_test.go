@@ -9,7 +9,6 @@ import (
 	"time"
 
 	"spillway/internal/analysis/plan"
-	"spillway/internal/testutil/must"
 )
 
 const quartersPerDay = 96
@@ -26,7 +25,7 @@ func hardYear() []float64 {
 
 func TestHardestDays_keepTheBacklogAtEachCapacity(t *testing.T) {
 	t.Parallel()
-	year := must.Get(plan.IntervalTraffic(hardYear(), 15*time.Minute, 0))(t)
+	year := plan.IntervalTraffic(hardYear(), 15*time.Minute, 0)
 	hardest, days, err := year.HardestDays()
 	if err != nil || len(days) > 10 || !slices.Contains(days, 41) || !slices.Contains(days, 300) || !slices.Contains(days, 301) || !hardest.Averaged {
 		t.Fatalf("days %v, error %v", days, err)
@@ -61,7 +60,7 @@ func TestHardestDays_refusesTooMany(t *testing.T) {
 		}
 		rates = append(rates, day...)
 	}
-	_, _, err := must.Get(plan.IntervalTraffic(rates, time.Minute, 0))(t).HardestDays()
+	_, _, err := plan.IntervalTraffic(rates, time.Minute, 0).HardestDays()
 	if err == nil || !strings.Contains(err.Error(), "a plan simulates at most 64") {
 		t.Errorf("error %v", err)
 	}
@@ -74,7 +73,7 @@ func TestOutageStarts_findThePeakOfAMonth(t *testing.T) {
 	for i := range 20 {
 		rates[peakMinute+i] = 50
 	}
-	month := must.Get(plan.IntervalTraffic(rates, time.Minute, 0))(t)
+	month := plan.IntervalTraffic(rates, time.Minute, 0)
 	starts := month.OutageStarts(100, 300, month.End(), false, false)
 	if !slices.ContainsFunc(starts, func(from float64) bool { return month.Between(from, from+300) > 49 }) {
 		t.Errorf("no outage of %v is in the peak at %d s", starts, 60*peakMinute)
@@ -90,7 +89,7 @@ func TestHardestDays_ofRandomArrivals(t *testing.T) {
 	}
 	arrivals = append(arrivals, slices.Repeat([]time.Duration{70*plan.Day + time.Hour}, 500)...)
 	slices.Sort(arrivals)
-	hardest, days, err := must.Get(plan.RecordedTraffic(arrivals, 0))(t).HardestDays()
+	hardest, days, err := plan.RecordedTraffic(arrivals, 0).HardestDays()
 	if err != nil || len(days) > 32 || !slices.Contains(days, 71) || hardest.BacklogAt(1).Largest < 499 {
 		t.Errorf("days %v, error %v", days, err)
 	}

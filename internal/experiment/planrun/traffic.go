@@ -59,17 +59,14 @@ func readTrafficFile(path string, mean float64) (trafficFile, error) {
 	case err != nil:
 		return trafficFile{}, err
 	case recorded.Intervals != nil:
-		return trafficOfIntervals(recorded.Intervals, mean)
+		return trafficOfIntervals(recorded.Intervals, mean), nil
 	default:
 		return trafficOfArrivals(recorded.Arrivals, mean)
 	}
 }
 
-func trafficOfIntervals(intervals *recording.Intervals, mean float64) (trafficFile, error) {
-	traffic, err := plan.IntervalTraffic(intervals.Rates, intervals.Step, mean)
-	if err != nil {
-		return trafficFile{}, err
-	}
+func trafficOfIntervals(intervals *recording.Intervals, mean float64) trafficFile {
+	traffic := plan.IntervalTraffic(intervals.Rates, intervals.Step, mean)
 	sum := 0.0
 	for _, rate := range intervals.Rates {
 		sum += rate
@@ -85,7 +82,7 @@ func trafficOfIntervals(intervals *recording.Intervals, mean float64) (trafficFi
 	if intervals.Step > time.Minute {
 		file.notes = append(file.notes, "the plan cannot see bursts within "+spanText(intervals.Step)+"; export shorter intervals if there are any")
 	}
-	return file, nil
+	return file
 }
 
 // trafficOfArrivals converts a file with one row for each message. It asks for the unit of times without
@@ -99,10 +96,7 @@ func trafficOfArrivals(arrivals *recording.Arrivals, mean float64) (trafficFile,
 	if arrivals.Guessed && mayBeMilliseconds {
 		return trafficFile{}, fmt.Errorf("are the times in %s seconds? name the column time_s if they are, or time_ms, time_us or time_ns", arrivals.Column)
 	}
-	traffic, err := plan.RecordedTraffic(times, mean)
-	if err != nil {
-		return trafficFile{}, err
-	}
+	traffic := plan.RecordedTraffic(times, mean)
 	window := min(time.Minute, traffic.Span())
 	return trafficFile{
 		traffic:    traffic,

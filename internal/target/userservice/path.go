@@ -1,6 +1,8 @@
 package userservice
 
 import (
+	"context"
+
 	"spillway/internal/broker/admin"
 	"spillway/internal/observe/queues"
 	"spillway/internal/result"
@@ -25,6 +27,17 @@ func (u *System) messagePath() *result.MessagePath {
 	}
 	addQueuesOnPath(path, u.vhost.QueuesOnPath(), shortened)
 	return path
+}
+
+// maxQueued implements target.Consumers.MaxQueued.
+func (u *System) maxQueued(ctx context.Context) int64 {
+	if u.vhost != nil {
+		_, _ = u.vhost.Poll(ctx, 0) // the audit reports an unresponsive broker
+	}
+	if q := u.vhost.WorkQueue(); q != nil {
+		return int64(limitsOf(q).MaxMessages(u.Files.BodyBytes(u.Profile)))
+	}
+	return 0
 }
 
 // addQueuesOnPath adds the limits of the retry queues and of the parking queue.

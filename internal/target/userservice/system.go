@@ -160,6 +160,7 @@ func (u *System) Assemble(w target.Wiring) (target.Consumers, error) {
 	u.addFirstMessages()
 	c := target.Consumers{Workers: workergroup.GroupOf(u.service), Meter: u.configureMeter, Attach: u.attachTap, Pause: u.pause, Timer: u.timer}
 	c.AwaitGrace = u.service.AwaitGrace
+	c.MaxQueued = u.maxQueued
 	w.Add(c.Workers)
 	if u.delays != nil {
 		w.Add(wirePart{Observer: u.delays})

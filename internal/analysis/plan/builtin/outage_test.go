@@ -106,7 +106,7 @@ func TestPlan_findsTheBurstOfAMonth(t *testing.T) {
 	rates := slices.Repeat([]float64{10}, 30*24*60)
 	rates[20_000] = 200
 	req := dependencyDown(0)
-	req.Traffic = must.Get(plan.IntervalTraffic(rates, time.Minute, 0))(t)
+	req.Traffic = plan.IntervalTraffic(rates, time.Minute, 0)
 	req.SLOs = plantest.SLO(t, plan.OldestPath+"<10m")
 	made := planFour(t, req)
 	plantest.Near(t, "parked today", *made.Retries[0].Simulated.Parked, 200*60+10*25, 0.03)

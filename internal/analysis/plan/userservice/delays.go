@@ -95,11 +95,16 @@ func searchCountsAndRetries(m *Model, req *plan.Request) (best candidate, err er
 	return best, err
 }
 
-// countsToTry returns the profile's service.count, and doubles it as long as that adds capacity.
+// countsToTry returns the profile's service.count, or the fewest that keep up if it does not. It doubles that as long
+// as that adds capacity.
 func countsToTry(m *Model, req *plan.Request) []int {
 	n := m.profile.Service.Count
+	mayAdd := m.curve.anySaturated() && !req.SetByUser(countKey)
+	if needed := req.Rate / plan.MaxUtilisation; mayAdd && m.curve.capacityOf(n) < needed {
+		n = max(n, m.curve.sizeFor(needed).count)
+	}
 	counts := []int{n}
-	for m.curve.anySaturated() && !req.SetByUser(countKey) && m.curve.capacityOf(min(maxInstances, 2*n)) > m.curve.capacityOf(n) {
+	for mayAdd && m.curve.capacityOf(min(maxInstances, 2*n)) > m.curve.capacityOf(n) {
 		n = min(maxInstances, 2*n)
 		counts = append(counts, n)
 	}
@@ -242,7 +247,7 @@ func (a *Answer) recommendRetries(best *Range) error {
 	a.addSetting(attemptsKey, strconv.Itoa(scenario.Retries.Attempts),
 		reason(scenario.Retries.Attempts != current.Attempts, "with fewer, the outage or a chance failure after it parks messages"))
 	if moreInstances {
-		a.recommendCount(scenario.Instances, "no delays meet every objective with half as many instances")
+		a.recommendCount(scenario.Instances, "the minimum that keeps up, doubled until some delays meet every objective")
 	}
 	a.addDemand(scenario.Instances, a.req.Rate)
 	a.noteStorm(&best.Median)

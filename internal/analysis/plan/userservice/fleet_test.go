@@ -99,7 +99,7 @@ func TestFleet_verdicts(t *testing.T) {
 		return waitingFor(fleetRun(t, count, handled), result.BottleneckLock, "Lock", "advisory")
 	}
 	republished := with(blocked(t, 21), func(r *result.Result) { r.Service.Attempts.Retries = []result.ServiceRetry{{Messages: 100}} })
-	recorded := must.Get(plan.RecordedTraffic([]time.Duration{0, time.Minute, 61 * time.Second, 62 * time.Second, 119 * time.Second}, 100))(t)
+	recorded := plan.RecordedTraffic([]time.Duration{0, time.Minute, 61 * time.Second, 62 * time.Second, 119 * time.Second}, 100)
 	for name, row := range map[string]struct {
 		change func(*plan.Request)
 		runs   []plan.Run
@@ -289,7 +289,7 @@ func TestFleet_longRecordingKeepsItsBurst(t *testing.T) {
 		arrivals = append(arrivals, 1821*time.Second+time.Duration(i)*300*time.Microsecond)
 	}
 	slices.Sort(arrivals)
-	traffic := must.Get(plan.RecordedTraffic(arrivals, 0))(t)
+	traffic := plan.RecordedTraffic(arrivals, 0)
 	for outage, objective := range map[time.Duration]string{0: "<5s", 20 * time.Second: "<25s"} {
 		req := plan.Request{Rate: traffic.Mean(), Traffic: traffic, Outage: outage, SLOs: plantest.SLO(t, plan.OldestPath+objective), Stacks: 1, Queues: 1}
 		made := planFleet(t, req, fleetRun(t, 1, 100), fleetRun(t, 8, 800), blocked(t, 20))

@@ -42,12 +42,19 @@ func throughputOf(r plan.Run) plan.Throughput {
 	case len(rates) >= minSaturatedSeconds:
 		t.Level = stats.LevelOf(rates)
 		t.Rate = t.Level.Rate * handledPerApplied(r.Result)
-		t.Backlogged = t.Level.Change < plan.MinMargin // a rate that still rises is a lower bound
+		t.Backlogged = !isStillRising(t.Level, rates)
 		if r.Profile.IsConsumerGroup() {
 			followSlowest(&t, stats.Growth(waits, t.Level.Seconds))
 		}
 	}
 	return t
+}
+
+// isStillRising reports whether a rate has risen until the end of its run, which makes it a lower bound.
+func isStillRising(level stats.Level, rates []float64) bool {
+	const minSeconds = 5
+	hasLevelEnd := level.Seconds >= minSeconds && stats.LevelOf(rates[len(rates)-level.Seconds:]).Change <= 0
+	return level.Change >= plan.MinMargin && !hasLevelEnd
 }
 
 // followSlowest lowers a rate to that at which the partition with the oldest message keeps up. If that message's wait

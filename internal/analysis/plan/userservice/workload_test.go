@@ -6,7 +6,6 @@ import (
 
 	"spillway/internal/analysis/plan"
 	"spillway/internal/report/plantest"
-	"spillway/internal/testutil/must"
 )
 
 // 80 messages arrive at once, every 10 s. With one instance of 100 msg/s, the last takes 0.8 s.
@@ -19,8 +18,8 @@ func TestRecordedArrivals_haveAMarginOfOneSecond(t *testing.T) {
 	ask := func(traffic *plan.Traffic, age string) plan.Request {
 		return plan.Request{Rate: traffic.Mean(), Traffic: traffic, Arrivals: "constant", SLOs: plantest.SLO(t, plan.OldestPath+"<"+age)}
 	}
-	bursts := must.Get(plan.RecordedTraffic(arrivals, 0))(t)
-	averaged := must.Get(plan.IntervalTraffic([]float64{8, 9}, time.Minute, 0))(t)
+	bursts := plan.RecordedTraffic(arrivals, 0)
+	averaged := plan.IntervalTraffic([]float64{8, 9}, time.Minute, 0)
 	runs := []plan.Run{fleetRun(t, 1, 100), fleetRun(t, 2, 200)}
 	checkCases(t, map[string]planCase{
 		"above the margin":   {ask(bursts, "2s"), runs, []string{"MET", "expected 1.02 s", "includes 1 s for shorter bursts"}},

@@ -1,6 +1,8 @@
 package experiment
 
 import (
+	"time"
+
 	"spillway/internal/analysis/search"
 	"spillway/internal/result"
 	"spillway/internal/run"
@@ -8,14 +10,14 @@ import (
 
 // EarlyEnd says how a run may end early. With the zero value, it runs to its end.
 type EarlyEnd struct {
-	SkipDrain func(dir string) bool // see run.Options
-	WhenLevel bool                  // see run.Options.Saturate
-	Objective string                // if not "", a clear overload ends the load, and is recorded as a miss of this objective
+	SkipDrain  func(dir string) bool // see run.Options
+	LevelAfter time.Duration         // see run.Options
+	Objective  string                // if not "", a clear overload ends the load, and is recorded as a miss of this objective
 }
 
 func (e EarlyEnd) applyTo(o *run.Options) {
 	o.SkipDrain = e.SkipDrain
-	o.Saturate = e.WhenLevel
+	o.LevelAfter = e.LevelAfter
 	if e.Objective == "" {
 		return
 	}

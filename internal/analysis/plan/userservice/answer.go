@@ -42,33 +42,31 @@ func Build(req plan.Request, p *profile.Profile, runs []plan.Run) (*Answer, erro
 	if err := CheckRequest(&req, p); err != nil {
 		return nil, err
 	}
-	a, err := build(req, p, runs)
-	if err != nil || len(a.Misses) == 0 {
-		return a, err
-	}
-	single, why := a.model.singleRun()
-	if why == "" {
-		return a, nil
-	}
-	others := slices.DeleteFunc(slices.Clone(runs), func(r plan.Run) bool { return r.Result.Run.ID == single.Run })
-	if without, err := build(req, p, others); err == nil && len(without.Misses) > 0 {
-		return a, nil
-	}
-	open := newAnswer(req, a.model)
-	if a.Fleet != nil {
-		open.addFleet()
-	}
-	open.requestCount(single.Count, why+"; one run may have been disturbed")
-	open.decideVerdict()
-	return open, nil
-}
-
-// build is Build, but believes every run.
-func build(req plan.Request, p *profile.Profile, runs []plan.Run) (*Answer, error) {
 	m, err := Calibrate(&req, p, runs)
 	if err != nil {
 		return nil, err
 	}
+	a, err := planWith(req, m)
+	single, why := m.singleRun()
+	if err != nil || len(a.Misses) == 0 || why == "" {
+		return a, err
+	}
+	if others := m.withoutRateOf(single); others != nil {
+		if b, err := planWith(req, others); err != nil || len(b.Misses) > 0 {
+			return a, err
+		}
+	}
+	open := newAnswer(req, m)
+	if a.Fleet != nil {
+		open.addFleet()
+	}
+	open.requestCount(single.Count, why+"; a single run may have been disturbed")
+	open.decideVerdict()
+	return open, nil
+}
+
+// planWith is Build, but believes every run.
+func planWith(req plan.Request, m *Model) (_ *Answer, err error) {
 	a := newAnswer(req, m)
 	switch {
 	case req.HasTraffic() || m.outage.hasNoDelays():

@@ -140,7 +140,7 @@ func (a *Answer) addAssumptions(size sizing) {
 		a.addAssumption("The arrivals are counted per second, so the oldest age includes %s for shorter bursts.", plan.RoundText(margin))
 	}
 	if a.model.hasPartitions() {
-		a.addAssumption("Each instance is one consumer, and the keys are spread evenly over the partitions.")
+		a.addAssumption("Each instance is one consumer, and the keys are spread over the partitions as in the runs.")
 	}
 	if fleet.Scaler != nil {
 		a.addAssumption("A new instance consumes %s after the autoscaler adds it (--start-time), and none starts during an outage.",

@@ -5,7 +5,7 @@
 //	                            ├──Predict──► Prediction ──searches──► Answer ──NewCheck──► a run
 //	request ─────────► Scenario ┘
 //
-// The searches are in instances.go (a constant rate), delays.go (an outage at a constant rate),
+// The searches are in instances.go and trials.go (a constant rate), delays.go (an outage at a constant rate),
 // fleet.go and scaler.go (varying traffic). sizing.go turns a capacity into instances, and judge.go a
 // range into a verdict. NextProbe says which run an answer lacks.
 //
@@ -13,5 +13,7 @@
 //   - A Model does not change after Calibrate.
 //   - Only Predict calls the simulator, and only findMisses judges a prediction.
 //   - A plan is met only if the bad end of its Range is.
+//   - A disturbance only slows a run down. So the fastest run at a count gives its capacity, a run that kept up
+//     gives a lower bound, and no miss rests on the rate of a single run.
 //   - A search returns its result. Only the methods of Answer write the plan.
 package userservice

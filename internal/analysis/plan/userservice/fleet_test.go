@@ -138,6 +138,8 @@ func TestFleet_verdicts(t *testing.T) {
 			r.Service.CPUCores = new(0.5)
 		}), blocked(t, 20)},
 			[]string{"UNDECIDED", "6 instances may", "and the servers keep up", "this machine's CPUs limited the run of 2 instances"}},
+		"a repetition with CPUs to spare": {nil, []plan.Run{fleetRun(t, 1, 100), with(fleetRun(t, 2, 105), func(r *result.Result) { r.Process.OthersShareOfMachine = new(0.9) }),
+			again(fleetRun(t, 2, 104)), blocked(t, 20)}, []string{"MISSED", "more instances do not help"}},
 		"a machine without more CPUs": {nil, []plan.Run{fleetRun(t, 1, 100), with(fleetRun(t, 2, 105), func(r *result.Result) { r.Service.CPUCores = new(7.0) }), blocked(t, 20)},
 			[]string{"UNDECIDED", "6 instances may", " to 6, one per", "if each has CPUs of its own"}},
 	} {

@@ -24,9 +24,9 @@ func (a *Answer) planInstances() error {
 		a.requestPlateauRun(size)
 		return nil
 	}
-	if passing := a.trials.passing(); passing != nil && size.hasMargin && passing.count > size.count && a.needsTrial(size.count) {
-		size = sizing{count: passing.count}
-		reason = "the minimum with which a run met every objective at this rate"
+	if tried, why := a.trials.bestFrom(size.count); size.hasMargin && tried > size.count && a.needsTrial(size.count) {
+		size = sizing{count: m.curve.busyInstances(tried)}
+		reason = why
 	}
 	n := size.count
 	a.recommendSize(size, reason)
@@ -67,11 +67,11 @@ func (a *Answer) qualifySteadyVerdict(size sizing, r *Range) {
 		a.Misses = []string{cmp.Or(size.shortfall, m.curve.whyTooFew(n, steadyCapacity(m, &a.req)))}
 	case missed:
 	case !hasPassed && objectiveBelow(&a.req, m.attempts.latency) != "":
-		a.judgeTrials(n)
+		a.judgeTrials()
 	case m.curve.isUntested(n) && a.req.Backlog > 0, m.curve.isUntested(n) && !hasPassed && a.req.Rate > (1-m.curve.noise)*fastest:
 		a.noteExtrapolation(n)
 	case !hasPassed && a.needsTrial(n):
-		a.judgeTrials(n)
+		a.judgeTrials()
 	}
 }
 

@@ -74,10 +74,14 @@ func (c *capacityCurve) findSurprises(runs []plan.Throughput) (capacities, bound
 		isSlowerThan := func(other plan.InstanceRow) bool { return ratePerInstance(row) < surpriseShare*ratePerInstance(other) }
 		hasSlowed := row.Saturated && len(capacities) > 0 && isSlowerThan(capacities[len(capacities)-1])
 		isOutrun := row.Saturated && slices.ContainsFunc(c.rows[i+1:], isSlowerThan)
-		if cmp.Or(hasSlowed, isOutrun) && c.saturatedRuns(runs, row.Count, row.Count) < 2 {
+		repeated := c.saturatedRuns(runs, row.Count, row.Count)
+		if cmp.Or(hasSlowed, isOutrun) && len(repeated) < 2 {
 			c.surprises = append(c.surprises, row)
 		}
-		if hasSlowed && !c.ceiling.isReachedBy(row) && wasOutOfCPU(runOf(runs, row).Result) {
+		hadCPU := slices.ContainsFunc(repeated, func(t plan.Throughput) bool {
+			return !wasOutOfCPU(t.Result) && t.Rate > surpriseShare*runOf(runs, row).Rate
+		})
+		if hasSlowed && !hadCPU && !c.ceiling.isReachedBy(row) {
 			c.outOfCPU = cmp.Or(c.outOfCPU, row)
 			row.Saturated = false
 		}
@@ -90,14 +94,12 @@ func (c *capacityCurve) findSurprises(runs []plan.Throughput) (capacities, bound
 	return capacities, bounds
 }
 
-// saturatedRuns counts those that had from low to high busy instances.
-func (c *capacityCurve) saturatedRuns(runs []plan.Throughput, low, high int) (n int) {
-	for _, t := range runs {
-		if count := c.busyInstances(t.Profile.Service.Count); t.Backlogged && count >= low && count <= high {
-			n++
-		}
-	}
-	return n
+// saturatedRuns returns those that had from low to high busy instances.
+func (c *capacityCurve) saturatedRuns(runs []plan.Throughput, low, high int) []plan.Throughput {
+	return slices.DeleteFunc(slices.Clone(runs), func(t plan.Throughput) bool {
+		count := c.busyInstances(t.Profile.Service.Count)
+		return !t.Backlogged || count < low || count > high
+	})
 }
 
 // withLowerBounds returns the capacities, and the bounds that are not below their curve.

@@ -139,7 +139,9 @@ func (m *Model) slowestOf(messages float64) float64 {
 	var variance float64 // as a share of the squared mean
 	for _, row := range m.curve.rows {
 		level := runOf(m.runs, row).Level
-		variance += level.Error * level.Error * level.Rate * float64(level.Seconds) / float64(len(m.curve.rows))
+		perSecond := level.Error * level.Error * float64(level.Seconds)
+		beyondMachine := max(0, perSecond-plan.MinMargin*plan.MinMargin) // any rate varies by that much from second to second
+		variance += beyondMachine * level.Rate / float64(len(m.curve.rows))
 	}
 	sigma := math.Sqrt(math.Log1p(variance))
 	deviations := math.Sqrt(2 * math.Log(max(1, messages)/plan.BadLuck))

@@ -15,10 +15,12 @@ import (
 
 // Sizes of the probes.
 const (
-	probeLength    = 15 * time.Second
-	maxProbeLength = 2 * time.Minute // for a rate that does not level
-	probeOutage    = 20 * time.Second
-	probeMessages  = 100 // the fewest that a probe is expected to handle
+	probeLength      = 15 * time.Second
+	minLevelLength   = 10 * time.Second
+	maxProbeLength   = 2 * time.Minute  // for a rate that does not level
+	repetitionLength = 40 * time.Second // at least, since some instances may have been slow to warm up
+	probeOutage      = 20 * time.Second
+	probeMessages    = 100 // the fewest that a probe is expected to handle
 	// A saturated run keeps so many messages waiting, and more if they go fast. With fewer, a partition would often be
 	// empty by chance. With more, they would take longer to gather at the slowest.
 	minBacklog         = 40
@@ -42,6 +44,7 @@ func NextProbe(p *profile.Profile, runs []plan.Run, answer *Answer) *plan.Probe 
 	if surprises := m.curve.surprises; len(surprises) > 0 {
 		probe := capacityProbe(m, surprises[0].Count)
 		probe.Purpose += " again"
+		probe.LevelAfter = repetitionLength
 		return probe
 	}
 	count := answer.nextCount()
@@ -61,17 +64,32 @@ func NextProbe(p *profile.Profile, runs []plan.Run, answer *Answer) *plan.Probe 
 	return answer.nextTrial()
 }
 
-// MarkUnfinished withdraws a MET that lacks the run of a probe.
+// MarkUnfinished withdraws a MET whose instances have not been run, for lack of a probe.
 func (a *Answer) MarkUnfinished(probe *plan.Probe) {
-	if a.Met {
+	wasRun := a.plannedCount == 0 || a.model.wasSaturated(a.plannedCount)
+	if a.hasTrials() {
+		wasRun = a.RunOfSettings != ""
+	}
+	if a.Met && !wasRun {
 		a.MarkUndecided("no run has shown " + probe.Purpose)
 	}
+}
+
+// hasTrials reports whether the plan is one for a constant rate alone, which a run can have.
+func (a *Answer) hasTrials() bool { return a.fewestToTry > 0 && a.req.Backlog == 0 }
+
+// wasSaturated reports whether a run has tried to saturate n instances.
+func (m *Model) wasSaturated(n int) bool {
+	return slices.ContainsFunc(m.runs, func(t plan.Throughput) bool {
+		isFull := t.Backlogged || t.Result.Backlog != nil
+		return isFull && m.curve.busyInstances(t.Profile.Service.Count) == m.curve.busyInstances(n)
+	})
 }
 
 // nextTrial returns a run at the requested constant rate, or nil.
 func (a *Answer) nextTrial() *plan.Probe {
 	most := a.mostToRun()
-	if a.fewestToTry == 0 || a.plannedCount == 0 || a.plannedCount > most || len(a.Misses) > 0 || a.req.Backlog > 0 {
+	if !a.hasTrials() || a.plannedCount == 0 || a.fewestToTry > most || len(a.Misses) > 0 {
 		return nil
 	}
 	isGiven := givenCount(&a.req, a.model.profile) > 0
@@ -82,7 +100,7 @@ func (a *Answer) nextTrial() *plan.Probe {
 	purpose := " at " + format.Rate(a.req.Rate)
 	switch tried := a.trials.between(a.plannedCount, a.plannedCount); {
 	case n > 0:
-	case len(tried) == 0:
+	case a.Met && len(tried) == 0:
 		n = a.plannedCount
 	case isGiven && len(tried) == 1 && tried[0].Fails:
 		n = a.plannedCount
@@ -127,17 +145,12 @@ func runSets(n int, load plan.Load, more ...string) []string {
 func (a *Answer) nextCount() int {
 	curve := &a.model.curve
 	n := curve.busyInstances(min(a.plannedCount, a.mostToRun()))
-	isMeasured := slices.ContainsFunc(a.model.runs, func(t plan.Throughput) bool {
-		isFull := t.Backlogged || t.Result.Backlog != nil
-		return isFull && curve.busyInstances(t.Profile.Service.Count) == n
-	})
-	hasTrial := a.fewestToTry > 0 && a.req.Backlog == 0
 	switch {
 	case a.countToMeasure > 0 && a.countToMeasure <= max(a.mostToRun(), 2*curve.rows[0].Count):
 		return a.countToMeasure
-	case isMeasured, len(a.Misses) > 0:
+	case a.model.wasSaturated(n), len(a.Misses) > 0:
 		return 0
-	case hasTrial && !a.extrapolated, hasTrial && n != curve.busyInstances(min(a.fewestToTry, a.mostToRun())):
+	case a.hasTrials() && !a.extrapolated, a.hasTrials() && a.plannedCount != a.fewestToTry:
 		return 0
 	default:
 		return n
@@ -191,7 +204,7 @@ func saturatingProbe(p *profile.Profile, n int, handled float64) *plan.Probe {
 		open := max(1, min(maxOpenOrders, int(handled)/(rounds*types)))
 		sets = append(sets, openOrdersKey+"="+strconv.Itoa(open))
 	}
-	return &plan.Probe{Purpose: "the capacity of " + plan.InstancesText(n), Sets: sets, Saturates: true}
+	return &plan.Probe{Purpose: "the capacity of " + plan.InstancesText(n), Sets: sets, LevelAfter: minLevelLength}
 }
 
 func timeScaleSet(scale float64) string { return "topology.time_scale=" + format.Exact(scale) }

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"math"
+	"slices"
 
 	"spillway/internal/analysis/format"
 	"spillway/internal/analysis/plan"
@@ -105,21 +106,29 @@ func (m *Model) singleRun() (row plan.InstanceRow, why string) {
 		row = c.surprises[len(c.surprises)-1]
 		return row, surpriseText(row)
 	}
-	if c.saturatedRuns(m.runs, c.ceiling.count, maxInstances) != 1 {
+	atLimit := c.saturatedRuns(m.runs, c.ceiling.count, maxInstances)
+	if len(atLimit) != 1 {
 		return row, ""
 	}
-	for _, t := range m.runs {
-		if count := c.busyInstances(t.Profile.Service.Count); t.Backlogged && count >= c.ceiling.count {
-			row = plan.InstanceRow{Count: count, Run: t.Result.Run.ID}
-			why = cmp.Or(c.ceiling.text, "the service reached "+format.Rate(t.Rate)+" with "+plan.InstancesText(count))
-		}
+	only := &atLimit[0]
+	row = plan.InstanceRow{Count: c.busyInstances(secondCount(only.Profile.Service.Count)), RatePerSecond: only.Rate, Run: only.Result.Run.ID}
+	return row, cmp.Or(c.ceiling.text, "the service reached "+format.Rate(only.Rate)+" with "+plan.InstancesText(only.Profile.Service.Count))
+}
+
+// withoutRateOf returns the model with a curve that ignores the run of a row, or nil if there is no other run.
+func (m *Model) withoutRateOf(row plan.InstanceRow) *Model {
+	others := slices.DeleteFunc(slices.Clone(m.runs), func(t plan.Throughput) bool { return t.Result.Run.ID == row.Run })
+	if len(others) == 0 {
+		return nil
 	}
-	row.Count = c.busyInstances(secondCount(row.Count))
-	return row, why
+	without := *m
+	without.curve = calibrateCurve(m.profile, others, row.RatePerSecond)
+	without.curve.measured = m.curve.measured
+	return &without
 }
 
 func surpriseText(row plan.InstanceRow) string {
-	return fmt.Sprintf("only one run had %s, and each was clearly slower than in another run", plan.InstancesText(row.Count))
+	return fmt.Sprintf("the only run of %s was clearly slower per instance than another", plan.InstancesText(row.Count))
 }
 
 // whyNoneSuffice explains why no number of instances has the needed capacity.

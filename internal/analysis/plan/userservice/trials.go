@@ -75,6 +75,21 @@ func (all trials) passing() *trial {
 	return nil
 }
 
+// bestFrom returns the count that the trials support best, with the reason. Unless one has passed, it is not below fewest.
+func (all trials) bestFrom(fewest int) (count int, reason string) {
+	if passing := all.passing(); passing != nil {
+		return passing.count, "the minimum with which a run met every objective at this rate"
+	}
+	count = fewest
+	for _, t := range all.between(fewest, maxInstances) {
+		if t.Needs > 0 {
+			return t.count, "the minimum with which a run came within every objective at this rate"
+		}
+		count = t.count + 1
+	}
+	return count, "one more than in the runs that missed an objective at this rate"
+}
+
 func (all trials) between(low, high int) trials {
 	return slices.DeleteFunc(slices.Clone(all), func(t trial) bool { return t.count < low || t.count > high })
 }
@@ -122,10 +137,10 @@ func (all trials) middleOfUntried(low, high int) int {
 	return untried[len(untried)/2]
 }
 
-// judgeTrials says why no run supports a plan of n instances. It misses the plan only for an objective that no
+// judgeTrials says why no run supports the plan. It misses the plan only for an objective that no
 // message can meet, or if two runs of the given instances have failed.
-func (a *Answer) judgeTrials(n int) {
-	tried := a.trials.between(n, maxInstances)
+func (a *Answer) judgeTrials() {
+	tried := a.trials.between(a.fewestToTry, maxInstances)
 	failures := slices.DeleteFunc(slices.Clone(tried), func(t trial) bool { return !t.Fails })
 	isGiven := givenCount(&a.req, a.model.profile) > 0
 	switch impossible := objectiveBelow(&a.req, a.model.attempts.latency); {
@@ -134,7 +149,8 @@ func (a *Answer) judgeTrials(n int) {
 	case isGiven && len(failures) > 1:
 		a.Misses = []string{failures[0].describe(&a.req) + ", as in a second run"}
 	case len(tried) > 0:
-		a.doubt = tried[len(tried)-1].describe(&a.req)
+		nearest := tried[max(0, len(tried.between(0, a.plannedCount))-1)]
+		a.doubt = nearest.describe(&a.req)
 	case len(a.req.SLOs) > 0:
 		a.doubt = "objectives cannot be predicted for your own service, and no run at this rate and arrival pattern has met them"
 	}

@@ -59,6 +59,8 @@ func TestThroughput(t *testing.T) {
 			[]string{"UNDECIDED", "whether message.key makes one partition fall behind first"}},
 		"a slow message": {peak(t, 1, "5s"), []plan.Run{withSeries(one, 0.5, uneven...), withSeries(fleetRun(t, 2, 10), 0.5, level(10)...)},
 			[]string{"UNDECIDED", "a single message could take"}},
+		"a fast service on an uneven machine": {peak(t, 1, "1s"), []plan.Run{withSeries(fleetRun(t, 1, 2000), 0.5, slices.Repeat([]float64{2150, 1850}, 10)...),
+			withSeries(fleetRun(t, 2, 4000), 0.5, level(4000)...)}, []string{"MET"}},
 		"no slow message": {peak(t, 1, "5s"), []plan.Run{withSeries(one, 0.5, level(5)...), withSeries(fleetRun(t, 2, 10), 0.5, level(10)...)}, []string{"MET"}},
 	})
 }
@@ -86,7 +88,7 @@ func search(t *testing.T, req plan.Request, enough, disturbed int) (made *userse
 		}
 		p := must.Get(plan.WithSets(base, probe.Sets))(t)
 		run := fleetRun(t, p.Service.Count, 10*float64(p.Service.Count))
-		if !probe.Saturates {
+		if probe.LevelAfter == 0 {
 			tried = append(tried, strconv.Itoa(p.Service.Count)+" for "+p.Load.Duration.String())
 			run.Profile = p
 			run.Result.Rates = result.Rates{Confirmed: &req.Rate, Applied: &req.Rate}
@@ -118,12 +120,12 @@ func TestTrials(t *testing.T) {
 		"a longer run":      {quick, 0, 0, "MET service.count=5: 5 for 30s, 5 for 52s"},
 		"more instances":    {quick, 8, 0, "MET service.count=8: 5 for 30s, 6 for 30s, 7 for 30s, 9 for 30s, 8 for 30s"},
 		"a disturbed trial": {quick, 8, 4, "MET service.count=8: 5 for 30s, 6 for 30s, 7 for 30s, 9 for 30s, 13 for 30s, 11 for 30s, 10 for 30s, 8 for 30s"},
-		"none that fit":     {quick, 17, 0, "UNDECIDED service.count=5: 5 for 30s, 6 for 30s, 7 for 30s, 9 for 30s, 13 for 30s, 16 for 30s"},
+		"none that fit":     {quick, 17, 0, "UNDECIDED service.count=17: 5 for 30s, 6 for 30s, 7 for 30s, 9 for 30s, 13 for 30s, 16 for 30s"},
 		"too few as given":  {given, 8, 0, "MISSED service.count=6: 6 for 30s, 6 for 30s"},
 		"enough as given":   {given, 6, 1, "MET service.count=6: 6 for 30s, 6 for 30s, 6 for 45s"},
 	} {
 		made, tried := search(t, row.req, row.enough, row.disturbed)
-		if text := plantest.Text(t, made.Plan); strings.Contains(text, "have not been run") {
+		if text := plantest.Text(t, made.Plan); made.Met && strings.Contains(text, "have not been run") {
 			t.Errorf("%s: it denies its runs:\n%s", name, text)
 		}
 		if got := made.Verdict() + " " + made.Sets()[0] + ": " + strings.Join(tried, ", "); got != row.want {

@@ -1,8 +1,6 @@
 package experiment
 
 import (
-	"time"
-
 	"spillway/internal/analysis/search"
 	"spillway/internal/result"
 	"spillway/internal/run"
@@ -10,14 +8,16 @@ import (
 
 // EarlyEnd says how a run may end early. With the zero value, it runs to its end.
 type EarlyEnd struct {
-	SkipDrain  func(dir string) bool // see run.Options
-	LevelAfter time.Duration         // see run.Options
-	Objective  string                // if not "", a clear overload ends the load, and is recorded as a miss of this objective
+	SkipDrain    func(dir string) bool // see run.Options
+	Saturate     bool                  // the same
+	ExpectedRate float64               // the same
+	Objective    string                // if not "", a clear overload ends the load, and is recorded as a miss of this objective
 }
 
 func (e EarlyEnd) applyTo(o *run.Options) {
 	o.SkipDrain = e.SkipDrain
-	o.LevelAfter = e.LevelAfter
+	o.Saturate = e.Saturate
+	o.ExpectedRate = e.ExpectedRate
 	if e.Objective == "" {
 		return
 	}

@@ -164,7 +164,7 @@ func (r *run) addLoad() (err error) {
 		TraceEvery: r.opts.Traces.sampleInterval(), Requests: r.traits.Requests, Contents: r.Pairing.Contents(),
 		AwaitFinished: r.traits.AwaitFinished,
 	}
-	if r.opts.LevelAfter > 0 {
+	if r.opts.Saturate {
 		part := &topUp{run: r}
 		r.parts = append(r.parts, part)
 		c.AwaitRoom = part.awaitRoom

@@ -50,7 +50,7 @@ type backlog struct {
 
 // prepareBacklog adds the backlog part. It stops consumers that are already running.
 func (r *run) prepareBacklog(ctx context.Context) (err error) {
-	if r.Profile.Load.Backlog == 0 || r.opts.LevelAfter > 0 {
+	if r.Profile.Load.Backlog == 0 || r.opts.Saturate {
 		return nil
 	}
 	r.backlog = &backlog{run: r, released: make(chan struct{})}

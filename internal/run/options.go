@@ -96,9 +96,10 @@ type Options struct {
 	Ignoring *completion.Ignoring
 	// AwaitInstances starts the load only when all instances of a service consume, and not when the first does.
 	AwaitInstances bool
-	// LevelAfter, unless it is 0, publishes load.backlog while the consumers run, and keeps at least that many messages
-	// waiting. The load ends once the consumers' rate is level, but not before this time. It needs a load.rate of 0.
-	LevelAfter time.Duration
+	// Saturate publishes load.backlog while the consumers run, and keeps at least that many messages waiting. The load
+	// ends once the consumers' rate is level, which takes longer below ExpectedRate. It needs a load.rate of 0.
+	Saturate     bool
+	ExpectedRate float64
 	// Drill marks the run of a service's drill, which does not wait for a whole second to start, and whose faults
 	// last until they have hit.
 	Drill bool

@@ -20,7 +20,7 @@ const (
 	unfinishedPerFinished = 2
 )
 
-// topUp is the part for Options.LevelAfter. It keeps messages waiting for consumers that are running, and ends the
+// topUp is the part for Options.Saturate. It keeps messages waiting for consumers that are running, and ends the
 // load once their rate is level.
 //
 // The backlog is bounded, so it gathers at the partition that falls behind first, and that sets the rate.
@@ -92,7 +92,7 @@ func (t *topUp) Start(hardStopCtx context.Context) error {
 func (t *topUp) stopWhenLevel(ctx context.Context) {
 	var rates, waits []float64
 	var before int64
-	for t.run.clock.Now() < t.run.opts.LevelAfter || !stats.LevelOf(rates).IsMeasured(waits) {
+	for !stats.HasLevelled(rates, waits, t.run.opts.ExpectedRate) {
 		from := time.Now()
 		if !broker.Wait(ctx, time.Second) {
 			return

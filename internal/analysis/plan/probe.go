@@ -3,15 +3,15 @@ package plan
 import (
 	"slices"
 	"strings"
-	"time"
 )
 
 // Probe is a run that must be made before a plan can be built.
 type Probe struct {
 	Purpose string
 	Sets    []string
-	// LevelAfter, unless it is 0, has the backlog topped up. The load ends once the rate is level, but not before this time.
-	LevelAfter time.Duration
+	// Saturates has the backlog topped up until the rate is level. A rate below ExpectedRate would be a surprise.
+	Saturates    bool
+	ExpectedRate float64
 }
 
 // Key is equal for two probes only if the second would add nothing to the first.

@@ -68,15 +68,20 @@ func Growth(waits []float64, seconds int) float64 {
 	return 0
 }
 
-// IsMeasured reports whether the rate is level, and either precise or measured for long enough. waits has the
-// age of the oldest message in each second, which must not grow; it may be nil.
-func (l Level) IsMeasured(waits []float64) bool {
+// HasLevelled reports whether a saturated run may end: its rate is level, and either precise or measured for long
+// enough. waits has the age of the oldest message in each second, which must not grow; it may be nil. A rate below
+// expected gets more time, since some instances may still be warming up.
+func HasLevelled(rates, waits []float64, expected float64) bool {
 	const (
 		minSeconds, enoughSeconds = 10, 30
 		enoughPrecision           = 0.02
+		warmUpSeconds             = 40
 	)
-	isPrecise := l.Error <= enoughPrecision || l.Seconds >= enoughSeconds
-	return l.Change == 0 && l.Seconds >= minSeconds && l.batches >= minBatches && isPrecise && Growth(waits, l.Seconds) == 0
+	level := LevelOf(rates)
+	isLevel := level.Change == 0 && level.Seconds >= minSeconds && level.batches >= minBatches
+	isPrecise := level.Error <= enoughPrecision || level.Seconds >= enoughSeconds
+	isWarm := level.Rate >= expected || len(rates) >= warmUpSeconds
+	return isLevel && isPrecise && isWarm && Growth(waits, level.Seconds) == 0
 }
 
 // describeLevel estimates the error from the differences of successive batches (von Neumann 1941), which a trend

@@ -12,11 +12,10 @@ import (
 // measure returns the level at which a run with these messages in each second would end, or that after two minutes.
 func measure(messagesIn func(second float64) float64) (level stats.Level, seconds int) {
 	var rates []float64
-	for len(rates) < 120 && !level.IsMeasured(nil) {
+	for len(rates) < 120 && !stats.HasLevelled(rates, nil, 0) {
 		rates = append(rates, messagesIn(float64(len(rates))))
-		level = stats.LevelOf(rates)
 	}
-	return level, len(rates)
+	return stats.LevelOf(rates), len(rates)
 }
 
 func TestLevelOf(t *testing.T) {
@@ -36,7 +35,7 @@ func TestLevelOf(t *testing.T) {
 		"a partition that lags": {func(s float64) float64 { return 19 + 20*math.Exp(-s/2) }, 19, 20},
 	} {
 		level, seconds := measure(row.messagesIn)
-		if !level.IsMeasured(nil) || math.Abs(level.Rate/row.rate-1) > 0.04 || seconds > row.maxSeconds {
+		if math.Abs(level.Rate/row.rate-1) > 0.04 || seconds > row.maxSeconds {
 			t.Errorf("%s: %+v after %d s, want %v within %d s", name, level, seconds, row.rate, row.maxSeconds)
 		}
 	}
@@ -45,13 +44,13 @@ func TestLevelOf(t *testing.T) {
 func TestLevelOf_findsNoLevelInATrend(t *testing.T) {
 	t.Parallel()
 	falling, _ := measure(func(s float64) float64 { return 400 / math.Sqrt(s+1) })
-	if falling.IsMeasured(nil) || falling.Change > -0.1 || math.Abs(falling.Rate-39) > 1 {
+	if falling.Change > -0.1 || math.Abs(falling.Rate-39) > 1 {
 		t.Errorf("a falling rate: %+v", falling)
 	}
-	if rising, _ := measure(func(s float64) float64 { return 10 + s }); rising.IsMeasured(nil) || rising.Change < 0.1 {
+	if rising, _ := measure(func(s float64) float64 { return 10 + s }); rising.Change < 0.1 {
 		t.Errorf("a rising rate: %+v", rising)
 	}
-	if stopped := stats.LevelOf(append([]float64{5}, slices.Repeat([]float64{0}, 30)...)); stopped.IsMeasured(nil) || stopped.Rate != 0 {
+	if stopped := stats.LevelOf(append([]float64{5}, slices.Repeat([]float64{0}, 30)...)); stopped.Change == 0 || stopped.Rate != 0 {
 		t.Errorf("a service that has stopped: %+v", stopped)
 	}
 }
@@ -71,14 +70,17 @@ func TestLevelOf_errorCoversTheRate(t *testing.T) {
 	}
 }
 
-func TestLevel_isNotMeasuredWhileAWaitGrows(t *testing.T) {
+func TestHasLevelled(t *testing.T) {
 	t.Parallel()
-	level := stats.LevelOf(slices.Repeat([]float64{20}, 20))
+	rates := slices.Repeat([]float64{20}, 40)
 	var waits []float64
-	for second := range 40 {
+	for second := range 60 {
 		waits = append(waits, 0.2*float64(min(second, 20)))
 	}
-	if growth := stats.Growth(waits[:20], level.Seconds); level.IsMeasured(waits[:20]) || math.Abs(growth-0.2) > 1e-9 || !level.IsMeasured(waits) {
-		t.Errorf("%+v, with a growth of %v", level, growth)
+	if growth := stats.Growth(waits[:20], 16); stats.HasLevelled(rates[:20], waits[:20], 0) || math.Abs(growth-0.2) > 1e-9 || !stats.HasLevelled(rates, waits, 0) {
+		t.Errorf("a wait that grows by %v must delay the end, and only while it grows", growth)
+	}
+	if !stats.HasLevelled(rates[:20], nil, 20) || stats.HasLevelled(rates[:39], nil, 21) || !stats.HasLevelled(rates, nil, 21) {
+		t.Error("a rate must be measured for 40 s if it is lower than expected, and only then")
 	}
 }

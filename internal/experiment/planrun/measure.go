@@ -142,12 +142,12 @@ func (pr *prober) runProbe(ctx context.Context, probe *plan.Probe) error {
 		}
 		n := len(pr.runs)
 		length := p.Load.Warmup + p.Load.Duration
-		if probe.LevelAfter > 0 { // it ends when the rate is level
-			length = max(probe.LevelAfter, plan.CheckDuration)
+		if probe.Saturates { // it ends when the rate is level
+			length = plan.CheckDuration
 		}
 		left := time.Duration(max(1, usualRuns-n)) * (length + runOverhead)
 		pr.runner.Panel.BeginStep(fmt.Sprintf("run %d: measuring %s", n+1, probe.Purpose), n, max(usualRuns, n+1), left)
-		return pr.runner.Run(ctx, p, probe.Purpose, dir, experiment.EarlyEnd{LevelAfter: probe.LevelAfter})
+		return pr.runner.Run(ctx, p, probe.Purpose, dir, experiment.EarlyEnd{Saturate: probe.Saturates, ExpectedRate: probe.ExpectedRate})
 	})
 	if full := probe.Unshortened(); full != nil && ctx.Err() == nil && errors.Is(err, run.ErrEnvironment) {
 		_ = os.RemoveAll(dir) // this command made it, and a later plan from its directory would only exclude it

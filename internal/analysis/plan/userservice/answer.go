@@ -11,7 +11,6 @@ import (
 	"spillway/internal/analysis/format"
 	"spillway/internal/analysis/plan"
 	"spillway/internal/profile"
-	"spillway/internal/result"
 )
 
 // Answer is a plan for a user's service, together with the state that NextProbe and NewCheck need.
@@ -161,14 +160,8 @@ func (a *Answer) noteExtrapolation(n int) {
 	}
 }
 
-// addCapacityDoubts makes the plan undecided if one message may miss the objective by itself, or if a point of the curve
-// may be above the capacity.
+// addCapacityDoubts makes the plan undecided if a point of the curve may be above the capacity.
 func (a *Answer) addCapacityDoubts() {
-	if a.Fleet != nil && a.plannedCount > 0 && a.req.AgeObjective() > 0 {
-		if slowest := a.model.slowestOf(a.chosenPrediction.Scenario.Traffic.Messages()); slowest > a.req.AgeObjective() {
-			a.addLastingDoubt("the service's rate varies as if a single message could take " + result.DurationText(slowest) + ", which is not simulated")
-		}
-	}
 	for _, row := range a.model.curve.rows {
 		run := runOf(a.model.runs, row)
 		switch subject := "the run of " + plan.InstancesText(row.Count); {

@@ -26,6 +26,8 @@ type capacityCurve struct {
 	// surprises have lowered the rate per instance in a single run, which may have been disturbed.
 	surprises []plan.InstanceRow
 
+	timeVariance float64 // see the function
+
 	noise  float64 // share by which the capacity may differ from the measured one
 	margin float64 // share by which a recommended fleet may be slower than measured
 }
@@ -55,6 +57,7 @@ func calibrateCurve(p *profile.Profile, runs []plan.Throughput, wanted float64) 
 	}
 	c.ceiling = c.findCeiling(runs)
 	c.rows = c.withLowerBounds(c.findSurprises(runs))
+	c.timeVariance = timeVariance(runs, c.rows)
 	nearest := c.largestRow()
 	if i := slices.IndexFunc(c.rows, func(r plan.InstanceRow) bool { return r.RatePerSecond >= wanted }); i >= 0 {
 		nearest = c.rows[i]
@@ -203,6 +206,13 @@ func (c *capacityCurve) hasFlattened() bool {
 }
 
 func ratePerInstance(r plan.InstanceRow) float64 { return r.RatePerSecond / float64(r.Count) }
+
+func (c *capacityCurve) bestRatePerInstance() (best float64) {
+	for _, row := range c.rows {
+		best = max(best, ratePerInstance(row))
+	}
+	return best
+}
 
 // busiestInstanceRate returns the rate of the busiest of n instances, at their capacity.
 func (c *capacityCurve) busiestInstanceRate(n int) float64 {

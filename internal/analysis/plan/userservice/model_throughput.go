@@ -133,20 +133,21 @@ func drainedRate(r *result.Result) float64 {
 	return result.OrZero(r.Backlog.ProcessedPerSecond)
 }
 
-// slowestOf estimates the seconds that the slowest of so many messages takes. The runs do not time a handler, but the
-// variance of their rate is that of its time (Cox 1962, for renewal processes). It takes that time to be lognormal.
-func (m *Model) slowestOf(messages float64) float64 {
-	var variance float64 // as a share of the squared mean
-	for _, row := range m.curve.rows {
-		level := runOf(m.runs, row).Level
-		perSecond := level.Error * level.Error * float64(level.Seconds)
-		beyondMachine := max(0, perSecond-plan.MinMargin*plan.MinMargin) // any rate varies by that much from second to second
-		variance += beyondMachine * level.Rate / float64(len(m.curve.rows))
+// timeVariance returns the variance of a handler's time, as a share of its squared mean. The runs do not time a
+// handler, but the variance of a saturated rate is that of its time (Cox 1962, for renewal processes).
+func timeVariance(runs []plan.Throughput, rows []plan.InstanceRow) float64 {
+	var variances []float64
+	for _, row := range rows {
+		if level := runOf(runs, row).Level; level.Seconds > 0 {
+			perSecond := level.Error * level.Error * float64(level.Seconds)
+			beyondMachine := max(0, perSecond-plan.MinMargin*plan.MinMargin) // any rate varies by that much from second to second
+			variances = append(variances, beyondMachine*level.Rate)
+		}
 	}
-	sigma := math.Sqrt(math.Log1p(variance))
-	deviations := math.Sqrt(2 * math.Log(max(1, messages)/plan.BadLuck))
-	mean := max(m.attempts.latency, 1/ratePerInstance(m.curve.rows[0]))
-	return mean * math.Exp(sigma*deviations-sigma*sigma/2)
+	if len(variances) == 0 {
+		return 0
+	}
+	return stats.Mean(variances)
 }
 
 // handledPerApplied is above 1 for a service that acks some messages without an effect.

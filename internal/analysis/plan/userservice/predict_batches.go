@@ -84,7 +84,7 @@ func simulateBatches(m *Model, s Scenario) (p Prediction, err error) {
 		age = max(age, outcome.LongestSojourn.Seconds()-batchSeconds, *p.queueWait)
 		backlog = max(backlog, calculated.Largest)
 	}
-	age += m.attempts.latency
+	age += m.attempts.latency + waitBySlowMessages(m, s, backlog)
 	randomWait := waitByRandomArrivals(m, s)
 	*p.queueWait += randomWait + s.AgeMargin
 	*p.queueLength += randomWait * s.Capacity

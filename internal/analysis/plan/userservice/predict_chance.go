@@ -123,6 +123,20 @@ func (p *Prediction) mostRetrying(delay time.Duration) float64 {
 	return max(float64(p.retrying[delay])*p.batchSize, mean+deviations*math.Sqrt(mean))
 }
 
+// waitBySlowMessages returns what handlers of varying speed add to the oldest age, with bad luck. That is the time of the
+// slowest message, if times are lognormal, or else that by which the largest backlog takes longer than on average.
+func waitBySlowMessages(m *Model, s Scenario, backlog float64) float64 {
+	const deviations = 3
+	if !s.Unlucky || m.curve.timeVariance == 0 {
+		return 0
+	}
+	sigma := math.Sqrt(math.Log1p(m.curve.timeVariance))
+	rarest := math.Sqrt(2 * math.Log(max(1, s.Traffic.Messages())/plan.BadLuck)) // in standard deviations
+	mean := max(m.attempts.latency, 1/ratePerInstance(m.curve.rows[0]))
+	slowest := mean * math.Exp(sigma*rarest-sigma*sigma/2)
+	return max(slowest-m.attempts.latency, deviations*math.Sqrt(m.curve.timeVariance*backlog)/s.Capacity)
+}
+
 // waitByRandomArrivals returns the longest wait that random arrivals add at the peak. Well below
 // the capacity, waits have an exponential tail (Kingman's heavy-traffic approximation). Near it,
 // the backlog is a random walk.

@@ -1,7 +1,6 @@
 package userservice
 
 import (
-	"cmp"
 	"fmt"
 	"math"
 	"slices"
@@ -15,12 +14,10 @@ import (
 
 // Sizes of the probes.
 const (
-	probeLength      = 15 * time.Second
-	minLevelLength   = 10 * time.Second
-	maxProbeLength   = 2 * time.Minute  // for a rate that does not level
-	repetitionLength = 40 * time.Second // at least, since some instances may have been slow to warm up
-	probeOutage      = 20 * time.Second
-	probeMessages    = 100 // the fewest that a probe is expected to handle
+	probeLength    = 15 * time.Second
+	maxProbeLength = 2 * time.Minute // for a rate that does not level
+	probeOutage    = 20 * time.Second
+	probeMessages  = 100 // the fewest that a probe is expected to handle
 	// A saturated run keeps so many messages waiting, and more if they go fast. With fewer, a partition would often be
 	// empty by chance. With more, they would take longer to gather at the slowest.
 	minBacklog         = 40
@@ -44,7 +41,6 @@ func NextProbe(p *profile.Profile, runs []plan.Run, answer *Answer) *plan.Probe 
 	if surprises := m.curve.surprises; len(surprises) > 0 {
 		probe := capacityProbe(m, surprises[0].Count)
 		probe.Purpose += " again"
-		probe.LevelAfter = repetitionLength
 		return probe
 	}
 	count := answer.nextCount()
@@ -190,7 +186,9 @@ func maxCountOnThisMachine(m *Model) int {
 
 // capacityProbe returns a run that saturates n instances.
 func capacityProbe(m *Model, n int) *plan.Probe {
-	return saturatingProbe(m.profile, n, m.curve.capacityOf(n)*probeLength.Seconds())
+	probe := saturatingProbe(m.profile, n, m.curve.capacityOf(n)*probeLength.Seconds())
+	probe.ExpectedRate = surpriseShare * m.curve.bestRatePerInstance() * m.curve.effectiveInstances(n)
+	return probe
 }
 
 // saturatingProbe returns a run that ends without waiting for its backlog or its retries. handled is
@@ -204,7 +202,7 @@ func saturatingProbe(p *profile.Profile, n int, handled float64) *plan.Probe {
 		open := max(1, min(maxOpenOrders, int(handled)/(rounds*types)))
 		sets = append(sets, openOrdersKey+"="+strconv.Itoa(open))
 	}
-	return &plan.Probe{Purpose: "the capacity of " + plan.InstancesText(n), Sets: sets, LevelAfter: minLevelLength}
+	return &plan.Probe{Purpose: "the capacity of " + plan.InstancesText(n), Sets: sets, Saturates: true}
 }
 
 func timeScaleSet(scale float64) string { return "topology.time_scale=" + format.Exact(scale) }
@@ -227,8 +225,7 @@ func (a *Answer) requestPlateauRun(size sizing) {
 
 // requestCount asks for a run of n instances, with enough load to saturate them.
 func (a *Answer) requestCount(n int, why string) {
-	fastest := slices.MaxFunc(a.model.curve.rows, func(a, b plan.InstanceRow) int { return cmp.Compare(ratePerInstance(a), ratePerInstance(b)) })
-	load := plan.Load{Rate: math.Ceil(probeOverload * ratePerInstance(fastest) * float64(n)), Duration: plan.CheckDuration, DrainTimeout: time.Second}
+	load := plan.Load{Rate: math.Ceil(probeOverload * a.model.curve.bestRatePerInstance() * float64(n)), Duration: plan.CheckDuration, DrainTimeout: time.Second}
 	a.countToMeasure = n
 	a.requestRun(why, runSets(n, load, "expect.queued=any"))
 }

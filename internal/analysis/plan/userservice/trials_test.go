@@ -58,8 +58,8 @@ func TestThroughput(t *testing.T) {
 		"partitions that a backlog hides": {plan.Request{Rate: 25}, []plan.Run{skewed(3, 22.6, 1, backlog), skewed(6, 40, 1, backlog)},
 			[]string{"UNDECIDED", "whether message.key makes one partition fall behind first"}},
 		"a slow message": {peak(t, 1, "5s"), []plan.Run{withSeries(one, 0.5, uneven...), withSeries(fleetRun(t, 2, 10), 0.5, level(10)...)},
-			[]string{"UNDECIDED", "a single message could take"}},
-		"a fast service on an uneven machine": {peak(t, 1, "1s"), []plan.Run{withSeries(fleetRun(t, 1, 2000), 0.5, slices.Repeat([]float64{2150, 1850}, 10)...),
+			[]string{"UNDECIDED", "at the bad end of the range"}},
+		"a fast service on an uneven machine": {peak(t, 1, "1s"), []plan.Run{withSeries(fleetRun(t, 1, 2000), 0.5, slices.Repeat([]float64{2100, 1900}, 10)...),
 			withSeries(fleetRun(t, 2, 4000), 0.5, level(4000)...)}, []string{"MET"}},
 		"no slow message": {peak(t, 1, "5s"), []plan.Run{withSeries(one, 0.5, level(5)...), withSeries(fleetRun(t, 2, 10), 0.5, level(10)...)}, []string{"MET"}},
 	})
@@ -88,7 +88,7 @@ func search(t *testing.T, req plan.Request, enough, disturbed int) (made *userse
 		}
 		p := must.Get(plan.WithSets(base, probe.Sets))(t)
 		run := fleetRun(t, p.Service.Count, 10*float64(p.Service.Count))
-		if probe.LevelAfter == 0 {
+		if !probe.Saturates {
 			tried = append(tried, strconv.Itoa(p.Service.Count)+" for "+p.Load.Duration.String())
 			run.Profile = p
 			run.Result.Rates = result.Rates{Confirmed: &req.Rate, Applied: &req.Rate}

@@ -31,7 +31,7 @@ func checkServicePlans(context.Context, options) (table string, complete bool, e
 	if err != nil {
 		return "", false, err
 	}
-	rows := [][]string{{"the service", "plans", "MET", "false MET", "feasible, but not MET", "median error of the oldest age"}}
+	rows := [][]string{{"the service", "plans", "MET", "wrong", "feasible, but UNDECIDED", "median error of the oldest age"}}
 	for _, kind := range serviceplans.Kinds {
 		rows = append(rows, serviceRow(kind, slices.DeleteFunc(slices.Clone(all), func(t *serviceplans.Trial) bool { return t.Kind != kind })))
 	}
@@ -44,13 +44,13 @@ func serviceRow(name string, trials []*serviceplans.Trial) []string {
 	const minAge = 30 // seconds; a shorter age is mostly chance
 	var ageErrors []float64
 	for _, t := range trials {
-		if t.Plan.Met && t.Oldest >= minAge {
+		if t.Plan.Met && t.Oldest >= minAge && t.Plan.Simulated.OldestAgeMaxSeconds != nil {
 			ageErrors = append(ageErrors, math.Abs(*t.Plan.Simulated.OldestAgeMaxSeconds/t.Oldest-1))
 		}
 	}
 	n := serviceplans.Count(trials)
 	return []string{
-		name, fmt.Sprint(len(trials)), fmt.Sprint(n[serviceplans.Right] + n[serviceplans.Wrong]), fmt.Sprint(n[serviceplans.Wrong]),
+		name, fmt.Sprint(len(trials)), fmt.Sprint(n[serviceplans.Right]), fmt.Sprint(n[serviceplans.Wrong]),
 		percent(n.WithheldShare()), percent(stats.Median(ageErrors)),
 	}
 }

@@ -8,9 +8,11 @@ import (
 	"math"
 	"math/rand/v2"
 	"slices"
+	"strconv"
 	"time"
 
 	"spillway/internal/analysis/plan"
+	"spillway/internal/analysis/plan/userservice"
 	"spillway/internal/profile"
 )
 
@@ -23,6 +25,8 @@ type Trial struct {
 	Feasible bool    // some settings truly meet the objectives
 	Holds    bool    // the recommended ones do
 	Oldest   float64 // their true oldest age in seconds; 0 without a recommendation
+	// BrokenLaw says what else is wrong with the plan, or is "".
+	BrokenLaw string
 }
 
 // Verdict grades a trial.
@@ -31,19 +35,19 @@ type Verdict int
 // The verdicts.
 const (
 	Right    Verdict = iota // MET, and it holds
-	Withheld                // not MET, although some settings hold
-	Wrong                   // MET, and it does not hold
+	Withheld                // UNDECIDED, although some settings hold
+	Wrong                   // MET, and it does not hold; MISSED, although some settings do; or it has a BrokenLaw
 	Excused
 )
 
-// Verdict grades the plan. Only a false MET is wrong. Withholding it is excused if no settings meet the
+// Verdict grades the plan. Withholding a MET is excused if no settings meet the
 // objectives, or if the plan needs more instances than a run had.
 func (p *Trial) Verdict() Verdict {
 	switch {
-	case p.Plan.Met && p.Holds:
-		return Right
-	case p.Plan.Met:
+	case p.BrokenLaw != "", p.Plan.Met && !p.Holds, p.Plan.Verdict() == "MISSED" && p.Feasible:
 		return Wrong
+	case p.Plan.Met:
+		return Right
 	case !p.Feasible && !p.Holds, p.Plan.Assumption != "":
 		return Excused
 	default:
@@ -65,7 +69,7 @@ func Count(trials []*Trial) (counts Counts) {
 // WithheldShare returns the share of the plans that could have been MET, and were not.
 func (c Counts) WithheldShare() float64 { return float64(c[Withheld]) / float64(c[Withheld]+c[Right]) }
 
-// MeetsTargets reports whether no MET was false, and at most a tenth were withheld.
+// MeetsTargets reports whether no plan was wrong, and at most a tenth were withheld.
 func (c Counts) MeetsTargets() bool { return c[Wrong] == 0 && c.WithheldShare() <= 0.1 }
 
 // The kinds of service that Run draws.
@@ -75,10 +79,12 @@ const (
 	kindCapped     = "shares a limit"
 	kindKafka      = "reads Kafka partitions"
 	kindDelays     = "needs its delays planned"
+	kindLatency    = "has an objective on its p99"
+	kindBursts     = "gets recorded bursts"
 )
 
 // Kinds lists them.
-var Kinds = []string{kindWaits, kindRetryQueue, kindCapped, kindKafka, kindDelays}
+var Kinds = []string{kindWaits, kindRetryQueue, kindCapped, kindKafka, kindDelays, kindLatency, kindBursts}
 
 // Run draws service and question number n, and plans them from runs. The same n gives the same result.
 func Run(n int) (*Trial, error) {
@@ -93,20 +99,59 @@ func Run(n int) (*Trial, error) {
 	if err != nil {
 		return nil, err
 	}
-	answer, runs, err := s.measureAndPlan(q.Request, p, source)
+	answer, runs, err := s.measureAndPlan(q.Request, p, pick(source, 0, 0, 0, 1, 2, 3, 4), source)
 	if err != nil {
 		return nil, fmt.Errorf("service %d: %w", n, err)
 	}
 	out.Plan = answer.Plan
 	out.Runs = len(runs)
 	out.Feasible = q.isFeasible(*s, source)
-	if size, rows := out.Plan.Fleet, out.Plan.Retries; size != nil && size.Size() != nil {
-		out.Oldest, out.Holds = q.truth(s, size.Size().Instances, source)
-	} else if len(out.Plan.Settings) > 0 && len(rows) > 0 {
+	if rows := out.Plan.Retries; len(out.Plan.Settings) > 0 && len(rows) > 0 {
 		row := rows[len(rows)-1]
 		out.Oldest, out.Holds = q.truth(s.withRetries(row.DelaysSeconds, row.Attempts), row.Instances, source)
+	} else if n := countOf(out.Plan); n > 0 {
+		out.Oldest, out.Holds = q.truth(s, n, source)
 	}
-	return out, nil
+	out.BrokenLaw, err = s.brokenLaw(q, p, out.Plan, runs, source)
+	return out, err
+}
+
+// countOf returns the recommended instances, or 0.
+func countOf(made *plan.Plan) (count int) {
+	for _, setting := range made.Settings {
+		if setting.Path == "service.count" {
+			count, _ = strconv.Atoi(setting.Value) // a plan writes a number
+		}
+	}
+	return count
+}
+
+// brokenLaw checks that no predicted age is below the fastest message, and that a further run at the true speed,
+// which keeps up, leaves a plan met with no more instances.
+func (s *service) brokenLaw(q *question, p *profile.Profile, made *plan.Plan, runs []plan.Run, source *rand.Rand) (string, error) {
+	fastest := s.fastest()
+	for _, run := range runs {
+		fastest = min(fastest, run.Result.Latency.Sojourn.Min)
+	}
+	if age := made.Simulated.OldestAgeMaxSeconds; age != nil && *age < 0.99*fastest {
+		return fmt.Sprintf("it predicts an age of %.3f s, and no message takes less than %.3f s", *age, fastest), nil
+	}
+	count := countOf(made)
+	if !made.Met || count == 0 {
+		return "", nil
+	}
+	n := 1 + source.IntN(min(2*count, userservice.MaxRunInstances()))
+	load := plan.Load{Rate: s.capacity(n) * between(source, 0.2, 0.7), Arrivals: "constant", Duration: plan.CheckDuration}
+	further, err := s.run(p, &plan.Probe{Sets: append(load.Sets(), fmt.Sprint("service.count=", n), "topology.time_scale=1")}, 1, source)
+	if err != nil || s.failShare > 0 { // it may show other failures by chance
+		return "", err
+	}
+	further.Result.Run.ID = "further"
+	again, err := userservice.Build(q.Request, p, append(runs, further))
+	if err == nil && (!again.Met || countOf(again.Plan) > count) {
+		return fmt.Sprintf("after a good run of %d instances, it is %s %s", n, again.Verdict(), again.Headline()), nil
+	}
+	return "", err
 }
 
 func (s service) withRetries(delays []float64, attempts int) *service {
@@ -127,9 +172,17 @@ func pick[T any](source *rand.Rand, choices ...T) T { return choices[source.IntN
 
 func drawService(kind string, source *rand.Rand) *service {
 	s := &service{each: between(source, 5, 25), contention: pick(source, 0, 0, 0.01, 0.03), attempts: 1}
+	s.start = pick(source, 0, 0, between(source, 3, 30))
+	s.sigma = pick(source, 0, 0, 0, 0.6, 1.2)
 	switch kind {
 	case kindKafka:
 		s.partitions = pick(source, 3, 6, 8, 12)
+		s.hotShare = pick(source, 0, between(source, 0.05, 0.5))
+		return s
+	case kindLatency:
+		s.prefetches = source.IntN(2) == 0
+		return s
+	case kindBursts:
 		return s
 	case kindCapped:
 		if source.IntN(2) == 0 {
@@ -152,12 +205,21 @@ func drawService(kind string, source *rand.Rand) *service {
 type question struct {
 	plan.Request
 
-	age, storm float64 // 0 is no objective
+	age, storm, p99 float64 // 0 is no objective
+	recorded        []float64
 }
 
 func drawQuestion(kind string, s *service, source *rand.Rand) (*question, error) {
 	seconds := func(low, high float64) time.Duration { return time.Duration(between(source, low, high)) * time.Second }
 	q := &question{Request: plan.Request{Stacks: 1, Queues: 1, OutageOf: plan.OfDependency}}
+	if kind == kindLatency {
+		q.Rate = math.Ceil(s.each * between(source, 0.8, 5))
+		q.p99 = math.Exp(2*s.sigma) / s.each * between(source, 1.5, 20)
+		return q, q.addObjectives(fmt.Sprintf("latency_seconds.sojourn.p99<%.6fs", q.p99))
+	}
+	if kind == kindBursts {
+		return q, q.drawBursts(s, source)
+	}
 	if kind == kindDelays {
 		q.Rate = s.each * between(source, 0.2, 1.5)
 		q.Outage = seconds(30, 300)
@@ -177,14 +239,36 @@ func drawQuestion(kind string, s *service, source *rand.Rand) (*question, error)
 	if q.storm > 0 {
 		texts = append(texts, fmt.Sprintf("%s<%.0f", plan.StormPath, q.storm))
 	}
+	return q, q.addObjectives(texts...)
+}
+
+func (q *question) addObjectives(texts ...string) error {
 	for _, text := range texts {
 		objective, err := profile.ParseThreshold(text)
 		if err != nil {
-			return nil, err
+			return err
 		}
 		q.SLOs = append(q.SLOs, objective)
 	}
-	return q, nil
+	return nil
+}
+
+// drawBursts asks for two minutes of messages that arrive within a few milliseconds, several seconds apart.
+func (q *question) drawBursts(s *service, source *rand.Rand) error {
+	const length = 120
+	gap := math.Round(between(source, 5, 30))
+	size := int(s.each * between(source, 0.5, 10))
+	var arrivals []time.Duration
+	for at := 0.0; at < length; at += gap {
+		for i := range size {
+			q.recorded = append(q.recorded, at+float64(i)/1e5)
+			arrivals = append(arrivals, time.Duration(q.recorded[len(q.recorded)-1]*float64(time.Second)))
+		}
+	}
+	q.Traffic = plan.RecordedTraffic(arrivals, 0)
+	q.Rate = q.Traffic.Mean()
+	q.age = between(source, 0.5, 20)
+	return q.addObjectives(fmt.Sprintf("%s<%.6fs", plan.OldestPath, q.age))
 }
 
 // truth returns the oldest age of some instances, and whether they meet the objectives and the queue's
@@ -195,7 +279,11 @@ func (q *question) truth(s *service, instances int, source *rand.Rand) (oldest f
 	peak := q.PeakFor.Seconds()
 	e := episode{
 		steps: []step{{q.Rate, before}, {q.Peak, peak}, {q.Rate, 4*outage + before}}, outageFor: outage, instances: instances,
-		speed: 1, timeScale: 1, cutOff: math.Inf(1),
+		speed: 1, timeScale: 1, cutOff: math.Inf(1), recorded: q.recorded,
+	}
+	if q.p99 > 0 {
+		const messages = 200_000
+		e.steps = []step{{q.Rate, messages / q.Rate}}
 	}
 	holds = q.Rate < s.capacity(instances) // the load goes on for longer than the episode
 	for _, from := range slices.Compact([]float64{0, max(0, peak-outage) / 2, max(0, peak-outage), peak}) {
@@ -212,6 +300,9 @@ func (q *question) truth(s *service, instances int, source *rand.Rand) (oldest f
 
 func (q *question) allows(s *service, o *observed) bool {
 	within := func(x, limit float64) bool { return limit == 0 || x < limit }
+	if q.p99 > 0 {
+		return latencyOf(o.sojourns).P99 < q.p99
+	}
 	return within(o.oldest, q.age) && within(float64(o.storm), q.storm) && (o.parked == 0 || q.Outage == 0) &&
 		within(o.longestWait, s.ttl) && within(float64(o.longestQueue), float64(s.maxLength))
 }
@@ -226,7 +317,7 @@ func (q *question) isFeasible(s service, source *rand.Rand) bool {
 	}
 	_, holds := q.truth(&s, instances, source)
 	for _, delay := range []float64{5, 30, 120, 600} {
-		if !holds && q.Peak == 0 {
+		if !holds && q.Peak == 0 && q.Outage > 0 {
 			_, holds = q.truth(s.withRetries([]float64{delay}, plan.MaxAttempts), instances, source)
 		}
 	}

@@ -20,6 +20,10 @@ type service struct {
 	contention float64 // share by which each further instance slows all others
 	ceiling    float64 // messages per second that its dependency takes; 0 for any
 	partitions int     // on Kafka; 0 on RabbitMQ
+	hotShare   float64 // of the messages that have one key, and so the first partition
+	sigma      float64 // of the logarithm of an attempt's time; 0 if that varies little
+	prefetches bool    // the instances get the messages in turn, also while they are busy
+	start      float64 // seconds within which its instances begin to work in a run, after they have subscribed
 
 	failShare float64
 	delays    []time.Duration // nil if it waits for the end of an outage
@@ -33,6 +37,9 @@ type service struct {
 type episode struct {
 	steps      []step
 	backlog    int
+	topUp      bool      // during the load, a new message follows each first attempt
+	recorded   []float64 // arrivals that replace those of the steps
+	startsLate bool
 	even       bool // arrivals are evenly spaced
 	outageFrom float64
 	outageFor  float64
@@ -53,6 +60,14 @@ type observed struct {
 	longestQueue                     int
 	storm                            int // most retries delivered in a second
 	retries                          []result.ServiceRetry
+	sojourns                         []float64
+	seconds                          []second
+}
+
+// second is a row of a run's series.
+type second struct {
+	handled int
+	wait    float64 // of the oldest message that was waiting at its end
 }
 
 // attemptSeconds returns how long an attempt takes when n instances are busy.
@@ -71,7 +86,7 @@ func (s *service) attemptSeconds(n int) float64 {
 func (s *service) capacity(n int) float64 {
 	share := 1 / float64(n)
 	if s.partitions > 0 {
-		share = float64((s.partitions+n-1)/n) / float64(s.partitions)
+		share = s.hotShare + (1-s.hotShare)*float64((s.partitions+n-1)/n)/float64(s.partitions)
 	}
 	return 1 / (share * s.attemptSeconds(n))
 }
@@ -97,6 +112,12 @@ func (s *service) simulate(e episode, source *rand.Rand) observed {
 	w := &world{service: s, episode: e, source: source, freeAt: make([]float64, e.instances), storms: map[int]int{}}
 	arrivals := w.arrivals()
 	w.offered = len(arrivals)
+	w.seconds = make([]second, int(w.loadEnd))
+	for i := range w.freeAt {
+		if e.startsLate {
+			w.freeAt[i] = s.start * source.Float64()
+		}
+	}
 	for len(arrivals) > 0 || len(w.pending) > 0 {
 		if len(w.pending) == 0 || len(arrivals) > 0 && arrivals[0] <= w.pending[0].queuedAt {
 			w.attempt(message{due: arrivals[0], queuedAt: arrivals[0]})
@@ -113,7 +134,7 @@ func (w *world) arrivals() []float64 {
 	for _, s := range w.steps {
 		at := w.loadEnd
 		w.loadEnd += s.seconds
-		for s.rate > 0 {
+		for s.rate > 0 && w.recorded == nil {
 			gap := 1.0
 			if !w.even {
 				gap = w.source.ExpFloat64()
@@ -124,20 +145,41 @@ func (w *world) arrivals() []float64 {
 			times = append(times, at)
 		}
 	}
-	return times
+	return append(times, w.recorded...)
 }
 
-// attempt gives a message to the first free instance, or on Kafka to that of its partition.
-func (w *world) attempt(m message) {
-	instance := slices.Index(w.freeAt, slices.Min(w.freeAt))
-	if w.partitions > 0 {
-		instance = w.source.IntN(w.partitions) % w.instances
+// instanceFor chooses the first free instance, the next in turn, or on Kafka that of a partition.
+func (w *world) instanceFor() int {
+	switch {
+	case w.partitions > 0 && w.source.Float64() < w.hotShare:
+		return 0
+	case w.partitions > 0:
+		return w.source.IntN(w.partitions) % w.instances
+	case w.prefetches && !w.topUp:
+		return len(w.starts) % w.instances
+	default:
+		return slices.Index(w.freeAt, slices.Min(w.freeAt))
 	}
+}
+
+// spread returns the time of an attempt as a multiple of the mean.
+func (w *world) spread() float64 {
+	if w.sigma > 0 {
+		return math.Exp(w.sigma*w.source.NormFloat64() - w.sigma*w.sigma/2)
+	}
+	return 0.7 + 0.6*w.source.Float64()
+}
+
+func (w *world) attempt(m message) {
+	instance := w.instanceFor()
 	start := max(m.queuedAt, w.freeAt[instance])
 	inOutage := start >= w.outageFrom && start < w.outageFrom+w.outageFor
 	if inOutage && w.delays == nil {
 		start = w.outageFrom + w.outageFor
 		inOutage = false
+	}
+	for i := int(m.queuedAt); i < min(int(start), len(w.seconds)) && !math.IsInf(w.cutOff, 1); i++ { // only a run has a series
+		w.seconds[i].wait = max(w.seconds[i].wait, float64(i+1)-m.queuedAt)
 	}
 	if start > w.cutOff {
 		if m.queuedAt > w.cutOff {
@@ -146,18 +188,24 @@ func (w *world) attempt(m message) {
 		return
 	}
 	w.recordDelivery(m, start)
-	length := w.attemptSeconds(w.instances) * (0.7 + 0.6*w.source.Float64()) / w.speed
+	length := w.attemptSeconds(w.instances) * w.spread() / w.speed
 	if inOutage {
 		length = refusalShare / w.each
 	}
 	end := start + length
 	w.freeAt[instance] = end
 	w.oldest = max(w.oldest, end-m.due)
+	if w.topUp && m.failures == 0 && end < w.loadEnd {
+		w.offered++
+		heap.Push(&w.pending, message{due: end, queuedAt: end})
+	}
 	switch {
 	case !inOutage && w.source.Float64() >= w.failShare:
 		w.handled++
-		if end <= w.loadEnd {
+		w.sojourns = append(w.sojourns, end-m.due)
+		if int(end) < len(w.seconds) {
 			w.handledInLoad++
+			w.seconds[int(end)].handled++
 		}
 	case m.failures+1 >= w.attempts:
 		w.parked++
@@ -193,7 +241,7 @@ type message struct {
 	failures                int
 }
 
-// messageHeap has the retries in the order in which they return.
+// messageHeap has the retries and top-ups in the order in which they are queued.
 type messageHeap []message
 
 func (h *messageHeap) Len() int           { return len(*h) }

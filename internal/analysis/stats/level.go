@@ -1,7 +1,6 @@
 package stats
 
 import (
-	"cmp"
 	"math"
 	"slices"
 )
@@ -41,7 +40,7 @@ func LevelOf(rates []float64) Level {
 		share := 0.2 + 0.3*float64(i)/starts
 		level = describeLevel(rates[int(share*float64(len(rates))):])
 		isBetter := level.batches >= minBatches && level.Error < best.Error
-		if level.Change == 0 && cmp.Or(best.Seconds == 0, isBetter) {
+		if isBest := best.Seconds == 0 || isBetter; isBest && level.Change == 0 {
 			best = level
 		}
 	}

@@ -156,6 +156,8 @@ func TestCeilings(t *testing.T) {
 	given.Instances = 4
 	checkCases(t, map[string]planCase{
 		"a dependency":               {peak(t, 200, "15m"), []plan.Run{capped(1, 9, 0.225), capped(2, 18, 0.45)}, []string{"MISSED", "the dependency takes 40 calls/s (4 slots of 100 ms), which allows 40 msg/s"}},
+		"a disturbed dependency":     {peak(t, 30, "15m"), []plan.Run{capped(1, 9, 0.225), capped(2, 10, 0.46), again(capped(2, 18, 0.45))}, []string{"UNDECIDED", "4 instances may be enough"}},
+		"noise between two counts":   {peak(t, 100, "15m"), []plan.Run{fleetRun(t, 1, 9), fleetRun(t, 5, 47), fleetRun(t, 6, 50)}, []string{"UNDECIDED", "beyond the 6 that ran adds 8.20 msg/s"}},
 		"two calls for each message": {peak(t, 30, "15m"), []plan.Run{capped(1, 4.5, 0.225), capped(2, 9, 0.45)}, []string{"MISSED", "which allows 20 msg/s"}},
 		"in an earlier release":      {peak(t, 200, "15m"), []plan.Run{capped(1, 8, 0), capped(2, 16, 0), capped(16, 36, 0), again(capped(16, 36, 0))}, []string{"MISSED", "the dependency takes 40 calls/s"}},
 		"a limit without a name":     {peak(t, 200, "15m"), flat, []string{"UNDECIDED", "another run is needed", "has flattened at 36 msg/s with 16 instances"}},

@@ -78,7 +78,7 @@ func (c *capacityCurve) findSurprises(runs []plan.Throughput) (capacities, bound
 		hasSlowed := row.Saturated && len(capacities) > 0 && isSlowerThan(capacities[len(capacities)-1])
 		isOutrun := row.Saturated && slices.ContainsFunc(c.rows[i+1:], isSlowerThan)
 		repeated := c.saturatedRuns(runs, row.Count, row.Count)
-		if cmp.Or(hasSlowed, isOutrun) && len(repeated) < 2 {
+		if isSurprise := hasSlowed || isOutrun; isSurprise && len(repeated) < 2 {
 			c.surprises = append(c.surprises, row)
 		}
 		hadCPU := slices.ContainsFunc(repeated, func(t plan.Throughput) bool {
@@ -185,6 +185,20 @@ func (c *capacityCurve) slopeUpTo(i int) float64 {
 	return (c.rows[i].RatePerSecond - before.RatePerSecond) / float64(c.rows[i].Count-before.Count)
 }
 
+// lastSlope returns the gain per instance at the end of the curve. It skips the rows that are so close to the last that
+// noise would decide.
+func (c *capacityCurve) lastSlope() float64 {
+	const maxShare = 0.75
+	last := c.largestRow()
+	var before plan.InstanceRow
+	for _, row := range c.rows {
+		if float64(row.Count) <= maxShare*float64(last.Count) {
+			before = row
+		}
+	}
+	return (last.RatePerSecond - before.RatePerSecond) / float64(last.Count-before.Count)
+}
+
 // extrapolatedGain returns what each instance beyond the largest run adds.
 func (c *capacityCurve) extrapolatedGain() float64 {
 	instanceRate := ratePerInstance(c.largestRow())
@@ -194,7 +208,7 @@ func (c *capacityCurve) extrapolatedGain() float64 {
 	case c.hasFlattened():
 		return 0
 	default:
-		return min(instanceRate, c.slopeUpTo(len(c.rows)-1))
+		return min(instanceRate, c.lastSlope())
 	}
 }
 
@@ -202,7 +216,7 @@ func (c *capacityCurve) extrapolatedGain() float64 {
 // the first. The throughput may then have stopped rising anywhere between the last two measured counts.
 func (c *capacityCurve) hasFlattened() bool {
 	const minShare = 0.5
-	return c.largestRow().Saturated && c.slopeUpTo(len(c.rows)-1) < minShare*ratePerInstance(c.rows[0])
+	return c.largestRow().Saturated && c.lastSlope() < minShare*ratePerInstance(c.rows[0])
 }
 
 func ratePerInstance(r plan.InstanceRow) float64 { return r.RatePerSecond / float64(r.Count) }

@@ -53,14 +53,14 @@ func (c *capacityCurve) dependencyCeiling(runs []plan.Throughput) ceiling {
 	}
 	callsPerSecond := float64(dependency.Slots) / dependency.Time.Seconds()
 	fastest := c.fastestRow().RatePerSecond
-	var rate, fullest float64
+	var rate, measured float64
 	if fastest > near*callsPerSecond && near*fastest < callsPerSecond {
 		rate = callsPerSecond * (1 - dependency.Refused())
 	}
 	for _, t := range runs {
-		if u := t.Result.Utilization; u != nil && len(t.Result.Faults) == 0 && result.OrZero(u.DependencySlots) > fullest {
-			fullest = *u.DependencySlots
-			rate = result.OrZero(t.Result.Handled()) / fullest
+		if u := t.Result.Utilization; u != nil && len(t.Result.Faults) == 0 && result.OrZero(u.DependencySlots) > 0 {
+			measured = max(measured, result.OrZero(t.Result.Handled()) / *u.DependencySlots) // a disturbed run holds the slots longer
+			rate = measured
 		}
 	}
 	if rate == 0 {

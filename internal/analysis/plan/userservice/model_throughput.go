@@ -82,10 +82,13 @@ func isConstantLoad(r plan.Run) bool {
 // isBehind reports whether the consumers fell behind without a fault, or did not finish a backlog.
 func isBehind(t plan.Throughput) bool {
 	r := t.Result
+	if len(r.Faults) > 0 {
+		return false
+	}
 	isSlower := r.Rates.Confirmed != nil && t.Rate < keptUpRatio**r.Rates.Confirmed
 	leftBacklog := r.Backlog != nil && slices.ContainsFunc(r.Messages.Queues, func(q result.QueueAtEnd) bool { return q.Role == result.RoleWork })
 	leftWork := r.AcksEarly() && r.HasFinding(result.CodeNotDrained)
-	return len(r.Faults) == 0 && slices.Contains([]bool{isSlower, leftBacklog, leftWork}, true)
+	return isSlower || leftBacklog || leftWork
 }
 
 // waitsUnderLoad returns the age of the oldest message in the work queue, in each second of the load.

@@ -1,7 +1,6 @@
 package userservice
 
 import (
-	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -44,7 +43,7 @@ func trialsOf(m *Model, req *plan.Request) (all trials) {
 			next.Sampled = plan.Sampled{Fails: true}
 		}
 		hasMetMore := next.Holds && plan.RateTolerance*t.Rate >= req.Rate
-		if isRandomEnough && cmp.Or(isAsAsked, hasMetMore) {
+		if isEvidence := isAsAsked || hasMetMore; isEvidence && isRandomEnough {
 			all = append(all, next)
 		}
 	}

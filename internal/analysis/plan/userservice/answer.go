@@ -36,7 +36,7 @@ const maxInstances = 100_000
 // settings of a service that has retry delays. In all other cases it plans service.count.
 //
 // If the runs show too little, the plan is undecided, and its MissingRunSets describe a further
-// run. So is a plan that only one run has missed. Errors wrap plan.ErrRequest, ErrNoMetric or ErrNoRun.
+// run. So is a plan whose miss rests on a weakPoint. Errors wrap plan.ErrRequest, ErrNoMetric or ErrNoRun.
 func Build(req plan.Request, p *profile.Profile, runs []plan.Run) (*Answer, error) {
 	if err := CheckRequest(&req, p); err != nil {
 		return nil, err
@@ -46,22 +46,22 @@ func Build(req plan.Request, p *profile.Profile, runs []plan.Run) (*Answer, erro
 		return nil, err
 	}
 	a, err := planWith(req, m)
-	single, why := m.singleRun()
-	if err != nil || len(a.Misses) == 0 || why == "" {
+	if err != nil || len(a.Misses) == 0 {
 		return a, err
 	}
-	if others := m.withoutRateOf(single); others != nil {
-		if b, err := planWith(req, others); err != nil || len(b.Misses) > 0 {
-			return a, err
+	for _, weak := range m.weakPoints(givenCount(&req, p)) {
+		if weak.isBeside(req) {
+			continue
 		}
+		open := newAnswer(req, m)
+		if a.Fleet != nil {
+			open.addFleet()
+		}
+		open.requestCount(weak.countToRun, weak.why)
+		open.decideVerdict()
+		return open, nil
 	}
-	open := newAnswer(req, m)
-	if a.Fleet != nil {
-		open.addFleet()
-	}
-	open.requestCount(single.Count, why+"; a single run may have been disturbed")
-	open.decideVerdict()
-	return open, nil
+	return a, nil
 }
 
 // planWith is Build, but believes every run.

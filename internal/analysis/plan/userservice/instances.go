@@ -24,7 +24,7 @@ func (a *Answer) planInstances() error {
 		a.requestPlateauRun(size)
 		return nil
 	}
-	if tried, why := a.trials.bestFrom(size.count); size.hasMargin && tried > size.count && a.needsTrial(size.count) {
+	if tried, why := a.trials.bestFrom(size.count); size.hasMargin && tried > size.count && a.needsTrial() {
 		size = sizing{count: m.curve.busyInstances(tried)}
 		reason = why
 	}
@@ -70,15 +70,15 @@ func (a *Answer) qualifySteadyVerdict(size sizing, r *Range) {
 		a.judgeTrials()
 	case m.curve.isUntested(n) && a.req.Backlog > 0, m.curve.isUntested(n) && !hasPassed && a.req.Rate > (1-m.curve.noise)*fastest:
 		a.noteExtrapolation(n)
-	case !hasPassed && a.needsTrial(n):
+	case !hasPassed && a.needsTrial():
 		a.judgeTrials()
 	}
 }
 
-// needsTrial reports whether the capacity of n instances is not enough evidence: there are objectives, or they have
-// not kept up with the rate.
-func (a *Answer) needsTrial(n int) bool {
-	return len(a.req.SLOs) > 0 || len(a.trials.between(n, n)) > 0
+// needsTrial reports whether the capacity is not enough evidence: there are objectives, or the instances that have
+// it were tried at the rate.
+func (a *Answer) needsTrial() bool {
+	return len(a.req.SLOs) > 0 || len(a.trials.between(a.fewestToTry, a.fewestToTry)) > 0
 }
 
 // steadyScenario returns the request's rate and backlog for n instances.

@@ -155,21 +155,22 @@ func TestCeilings(t *testing.T) {
 	given := peak(t, 35, "15m")
 	given.Instances = 4
 	checkCases(t, map[string]planCase{
-		"a dependency":               {peak(t, 200, "15m"), []plan.Run{capped(1, 9, 0.225), capped(2, 18, 0.45)}, []string{"MISSED", "the dependency takes 40 calls/s (4 slots of 100 ms), which allows 40 msg/s"}},
-		"a disturbed dependency":     {peak(t, 30, "15m"), []plan.Run{capped(1, 9, 0.225), capped(2, 10, 0.46), again(capped(2, 18, 0.45))}, []string{"UNDECIDED", "4 instances may be enough"}},
-		"noise between two counts":   {peak(t, 100, "15m"), []plan.Run{fleetRun(t, 1, 9), fleetRun(t, 5, 47), fleetRun(t, 6, 50)}, []string{"UNDECIDED", "beyond the 6 that ran adds 8.20 msg/s"}},
-		"two calls for each message": {peak(t, 30, "15m"), []plan.Run{capped(1, 4.5, 0.225), capped(2, 9, 0.45)}, []string{"MISSED", "which allows 20 msg/s"}},
-		"in an earlier release":      {peak(t, 200, "15m"), []plan.Run{capped(1, 8, 0), capped(2, 16, 0), capped(16, 36, 0), again(capped(16, 36, 0))}, []string{"MISSED", "the dependency takes 40 calls/s"}},
-		"a limit without a name":     {peak(t, 200, "15m"), flat, []string{"UNDECIDED", "another run is needed", "has flattened at 36 msg/s with 16 instances"}},
-		"and a run between":          {peak(t, 200, "15m"), append(slices.Clone(flat), fleetRun(t, 6, 35.5), again(fleetRun(t, 6, 35))), []string{"MISSED", "6 handled 35.5 msg/s, and 16 handled 36 msg/s"}},
-		"below it":                   {peak(t, 30, "15m"), flat, []string{"MET", "12, interpolated", "a run with service.count=4 may show that to be enough"}},
-		"the busiest consumer":       {peak(t, 35, "15m"), kafka(6, 1, 2, 6), []string{"MET", "run 6 instances", "each of the 6 partitions has an instance"}},
-		"four for six partitions":    {given, kafka(6, 1, 2, 6), []string{"MISSED", "4 instances would miss"}},
-		"too few partitions":         {peak(t, 1000, "15m"), kafka(6, 1, 2, 12), []string{"MISSED", "kafka.partitions=6", "needs 110 partitions and instances"}},
-		"idle consumers":             {plan.Request{Rate: 45}, kafka(6, 1, 2, 12), []string{"MET", "service.count=6 ", "83 %"}},
-		"a partition for each":       {peak(t, 35, "15m"), kafka(0, 1, 2, 5), []string{"MET", "a multiple of 4 partitions"}},
-		"runs that differ":           {plan.Request{Rate: 250}, []plan.Run{serviceRun(t, 1, 500, 100), serviceRun(t, 4, 500, 400), serviceRun(t, 4, 600, 300)}, []string{"MET", "service.count=3 ", "10 % slower"}},
-		"a rate within the noise":    {plan.Request{Rate: 32.5}, []plan.Run{waitingFor(fleetRun(t, 1, 33), result.BottleneckLock, "Lock", "advisory")}, []string{"UNDECIDED", "do not keep up with 32.5 msg/s"}},
+		"a dependency":                        {peak(t, 200, "15m"), []plan.Run{capped(1, 9, 0.225), capped(2, 18, 0.45)}, []string{"MISSED", "the dependency takes 40 calls/s (4 slots of 100 ms), which allows 40 msg/s"}},
+		"a given count that may scale better": {given, []plan.Run{fleetRun(t, 1, 12), fleetRun(t, 2, 19.5), fleetRun(t, 3, 24)}, []string{"UNDECIDED", "no run shows the capacity of 4 instances"}},
+		"a disturbed dependency":              {peak(t, 30, "15m"), []plan.Run{capped(1, 9, 0.225), capped(2, 10, 0.46), again(capped(2, 18, 0.45))}, []string{"UNDECIDED", "4 instances may be enough"}},
+		"noise between two counts":            {peak(t, 100, "15m"), []plan.Run{fleetRun(t, 1, 9), fleetRun(t, 5, 47), fleetRun(t, 6, 50)}, []string{"UNDECIDED", "beyond the 6 that ran adds 8.20 msg/s"}},
+		"two calls for each message":          {peak(t, 30, "15m"), []plan.Run{capped(1, 4.5, 0.225), capped(2, 9, 0.45)}, []string{"MISSED", "which allows 20 msg/s"}},
+		"in an earlier release":               {peak(t, 200, "15m"), []plan.Run{capped(1, 8, 0), capped(2, 16, 0), capped(16, 36, 0), again(capped(16, 36, 0))}, []string{"MISSED", "the dependency takes 40 calls/s"}},
+		"a limit without a name":              {peak(t, 200, "15m"), flat, []string{"UNDECIDED", "another run is needed", "has flattened at 36 msg/s with 16 instances"}},
+		"and a run between":                   {peak(t, 200, "15m"), append(slices.Clone(flat), fleetRun(t, 6, 35.5), again(fleetRun(t, 6, 35))), []string{"MISSED", "6 handled 35.5 msg/s, and 16 handled 36 msg/s"}},
+		"below it":                            {peak(t, 30, "15m"), flat, []string{"MET", "12, interpolated", "a run with service.count=4 may show that to be enough"}},
+		"the busiest consumer":                {peak(t, 35, "15m"), kafka(6, 1, 2, 6), []string{"MET", "run 6 instances", "each of the 6 partitions has an instance"}},
+		"four for six partitions":             {given, kafka(6, 1, 2, 6), []string{"MISSED", "4 instances would miss"}},
+		"too few partitions":                  {peak(t, 1000, "15m"), kafka(6, 1, 2, 12), []string{"MISSED", "kafka.partitions=6", "needs 110 partitions and instances"}},
+		"idle consumers":                      {plan.Request{Rate: 45}, kafka(6, 1, 2, 12), []string{"MET", "service.count=6 ", "83 %"}},
+		"a partition for each":                {peak(t, 35, "15m"), kafka(0, 1, 2, 5), []string{"MET", "a multiple of 4 partitions"}},
+		"runs that differ":                    {plan.Request{Rate: 250}, []plan.Run{serviceRun(t, 1, 500, 100), serviceRun(t, 4, 500, 400), serviceRun(t, 4, 600, 300)}, []string{"MET", "service.count=3 ", "10 % slower"}},
+		"a rate within the noise":             {plan.Request{Rate: 32.5}, []plan.Run{waitingFor(fleetRun(t, 1, 33), result.BottleneckLock, "Lock", "advisory")}, []string{"UNDECIDED", "do not keep up with 32.5 msg/s"}},
 	})
 }
 

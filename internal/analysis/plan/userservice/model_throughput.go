@@ -6,6 +6,7 @@ import (
 
 	"spillway/internal/analysis/plan"
 	"spillway/internal/analysis/stats"
+	"spillway/internal/profile"
 	"spillway/internal/result"
 )
 
@@ -23,11 +24,9 @@ const (
 func throughputOf(r plan.Run) plan.Throughput {
 	series := r.ReadSeries()
 	t := plan.Throughput{Run: r, Rate: result.OrZero(r.Result.Handled())}
-	waits := waitsUnderLoad(series)
-	fellBehind := isBehind(t)
-	if isConstantLoad(r) && stats.Growth(waits, len(waits)) > 0 {
-		fellBehind = true
-	}
+	waits := waitsUnderLoad(r, series)
+	hasGrowingWait := isConstantLoad(r) && stats.Growth(waits, len(waits)) > 0
+	fellBehind := isBehind(t) || hasGrowingWait
 	if !fellBehind && isConstantLoad(r) {
 		t.FollowsSlowest = true
 		return t
@@ -91,8 +90,12 @@ func isBehind(t plan.Throughput) bool {
 	return isSlower || leftBacklog || leftWork
 }
 
-// waitsUnderLoad returns the age of the oldest message in the work queue, in each second of the load.
-func waitsUnderLoad(series *result.Series) (waits []float64) {
+// waitsUnderLoad returns the age of the oldest message in the work queue, in each second of the load. It returns nil
+// for a broker that keeps a delayed retry in that queue, where it gets older although the consumers keep up.
+func waitsUnderLoad(r plan.Run, series *result.Series) (waits []float64) {
+	if b := r.Profile.Broker; b == profile.BrokerJetStream || b == profile.BrokerSQS {
+		return nil
+	}
 	for i, age := range series.Numbers["oldest_work_seconds"] {
 		if series.TextAt("phase", i) == phaseLoad && !math.IsNaN(age) {
 			waits = append(waits, age)

@@ -4,6 +4,8 @@ import (
 	"cmp"
 	"math"
 	"slices"
+
+	"spillway/loadgen/arrival"
 )
 
 // Range has the predictions for a scenario in the usual, the best and the worst case.
@@ -29,8 +31,18 @@ func PredictRange(m *Model, s Scenario) (Range, error) {
 		return Range{}, err
 	}
 	r := Range{figuresAtRank(all, len(all)/2), figuresAtRank(all, 0), figuresAtRank(all, len(all)-1)}
+	if usual := r.Median.PeakReturnsPerSecond; usual != nil && s.Arrivals == arrival.Poisson {
+		r.Greatest.PeakReturnsPerSecond = new(max(*r.Greatest.PeakReturnsPerSecond, unluckyPeak(*usual)))
+	}
 	err = r.widenTo(m, goodEnd, m.atBadEnd(s))
 	return r, err
+}
+
+// unluckyPeak returns the count of the busiest second in about the worst of 100 outages, given the usual one. A few
+// seeds miss that. The highest of many Poisson counts has a Gumbel distribution, whose scale grows with their root.
+func unluckyPeak(usual float64) float64 {
+	const roots = 1.25
+	return math.Round(usual + roots*math.Sqrt(usual))
 }
 
 // atBadEnd returns a scenario with the lowest capacity that the runs allow, and with bad luck.

@@ -1,10 +1,8 @@
 package userservice
 
 import (
-	"cmp"
 	"fmt"
 	"math"
-	"slices"
 
 	"spillway/internal/analysis/format"
 	"spillway/internal/analysis/plan"
@@ -96,39 +94,6 @@ func (c *capacityCurve) smallerCountToMeasure(size sizing) int {
 		}
 	}
 	return 0
-}
-
-// singleRun returns a run on which a miss may rest, with the count whose run would check it, and why it needs that.
-// why is "" if there is none.
-func (m *Model) singleRun() (row plan.InstanceRow, why string) {
-	c := &m.curve
-	if len(c.surprises) > 0 {
-		row = c.surprises[len(c.surprises)-1]
-		return row, surpriseText(row)
-	}
-	atLimit := c.saturatedRuns(m.runs, c.ceiling.count, maxInstances)
-	if len(atLimit) != 1 {
-		return row, ""
-	}
-	only := &atLimit[0]
-	row = plan.InstanceRow{Count: c.busyInstances(secondCount(only.Profile.Service.Count)), RatePerSecond: only.Rate, Run: only.Result.Run.ID}
-	return row, cmp.Or(c.ceiling.text, "the service reached "+format.Rate(only.Rate)+" with "+plan.InstancesText(only.Profile.Service.Count))
-}
-
-// withoutRateOf returns the model with a curve that ignores the run of a row, or nil if there is no other run.
-func (m *Model) withoutRateOf(row plan.InstanceRow) *Model {
-	others := slices.DeleteFunc(slices.Clone(m.runs), func(t plan.Throughput) bool { return t.Result.Run.ID == row.Run })
-	if len(others) == 0 {
-		return nil
-	}
-	without := *m
-	without.curve = calibrateCurve(m.profile, others, row.RatePerSecond)
-	without.curve.measured = m.curve.measured
-	return &without
-}
-
-func surpriseText(row plan.InstanceRow) string {
-	return fmt.Sprintf("the only run of %s was clearly slower per instance than another", plan.InstancesText(row.Count))
 }
 
 // whyNoneSuffice explains why no number of instances has the needed capacity.

@@ -49,12 +49,18 @@ func TestThroughput(t *testing.T) {
 		falling[i] = 400 / math.Sqrt(float64(i+1))
 	}
 	uneven := slices.Repeat([]float64{10, 0, 2, 12, 9, 0, 0, 7}, 5)
+	aging := func(broker string) []plan.Run {
+		sets := []profile.Set{{Path: "broker", Value: broker}, {Path: "message", Value: "{body: order.json}"}}
+		return []plan.Run{serviceRun(t, 1, 50, 10, sets...), serviceRun(t, 2, 50, 20, sets...), withSeries(serviceRun(t, 2, 17, 16.5, sets...), 0.3, level(16.5)...)}
+	}
 	checkCases(t, map[string]planCase{
-		"a slow start":            {plan.Request{Rate: 30}, thirteen(append([]float64{0, 3, 4, 5, 11, 20, 31}, level(65)...)...), []string{"MET", "service.count=7 ", "65   saturated"}},
-		"a rate that still rises": {plan.Request{Rate: 90}, thirteen(0, 3, 4, 5, 11, 15, 20, 26, 31, 35, 40, 44, 48), []string{"UNDECIDED", "service.count=21 may"}},
-		"a rate that still falls": {plan.Request{Rate: 30}, thirteen(falling...), []string{"UNDECIDED", "did not reach a level rate"}},
-		"a hot partition":         {plan.Request{Rate: 25}, hot, []string{"MISSED", "each of the 6 partitions has an instance, and the busiest falls behind at 19 msg/s"}},
-		"below its rate":          {plan.Request{Rate: 10}, hot, []string{"MET", "service.count=3 "}},
+		"a partition that lags a little":  {plan.Request{Rate: 17}, aging("kafka"), []string{"UNDECIDED", "they fell behind"}},
+		"a retry that waits in its queue": {plan.Request{Rate: 17}, aging("jetstream"), []string{"MET", "service.count=2 "}},
+		"a slow start":                    {plan.Request{Rate: 30}, thirteen(append([]float64{0, 3, 4, 5, 11, 20, 31}, level(65)...)...), []string{"MET", "service.count=7 ", "65   saturated"}},
+		"a rate that still rises":         {plan.Request{Rate: 90}, thirteen(0, 3, 4, 5, 11, 15, 20, 26, 31, 35, 40, 44, 48), []string{"UNDECIDED", "service.count=21 may"}},
+		"a rate that still falls":         {plan.Request{Rate: 30}, thirteen(falling...), []string{"UNDECIDED", "did not reach a level rate"}},
+		"a hot partition":                 {plan.Request{Rate: 25}, hot, []string{"MISSED", "each of the 6 partitions has an instance, and the busiest falls behind at 19 msg/s"}},
+		"below its rate":                  {plan.Request{Rate: 10}, hot, []string{"MET", "service.count=3 "}},
 		"partitions that a backlog hides": {plan.Request{Rate: 25}, []plan.Run{skewed(3, 22.6, 1, backlog), skewed(6, 40, 1, backlog)},
 			[]string{"UNDECIDED", "whether message.key makes one partition fall behind first"}},
 		"a slow message": {peak(t, 1, "5s"), []plan.Run{withSeries(one, 0.5, uneven...), withSeries(fleetRun(t, 2, 10), 0.5, level(10)...)},

@@ -1,0 +1,82 @@
+package userservice
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+
+	"spillway/internal/analysis/format"
+	"spillway/internal/analysis/plan"
+)
+
+// This file finds where the capacity curve may be too low, so that no miss rests on that.
+
+// weakPoint is a part of the curve that a further run may raise.
+type weakPoint struct {
+	why        string
+	countToRun int
+	raised     *Model // with the curve that such a run may give; nil if nothing bounds that
+}
+
+// isBeside reports whether a request is missed whatever a further run shows.
+func (w *weakPoint) isBeside(req plan.Request) bool {
+	if w.raised == nil {
+		return false
+	}
+	a, err := planWith(req, w.raised)
+	return err == nil && len(a.Misses) > 0
+}
+
+// weakPoints returns the last surprise, the only run that has reached a limit, and a given count that no run had. That
+// count is 0 if there is none.
+func (m *Model) weakPoints(given int) (all []weakPoint) {
+	const disturbed = "; a single run may have been disturbed"
+	c := &m.curve
+	if len(c.surprises) > 0 {
+		last := c.surprises[len(c.surprises)-1]
+		all = append(all, weakPoint{surpriseText(last) + disturbed, last.Count, m.withoutRateOf(runOf(m.runs, last))})
+	}
+	if atLimit := c.saturatedRuns(m.runs, c.ceiling.count, maxInstances); len(atLimit) == 1 {
+		count := atLimit[0].Profile.Service.Count
+		why := cmp.Or(c.ceiling.text, "the service reached "+format.Rate(atLimit[0].Rate)+" with "+plan.InstancesText(count))
+		all = append(all, weakPoint{why + disturbed, c.busyInstances(secondCount(count)), m.withoutRateOf(&atLimit[0])})
+	}
+	if given > 0 && given <= MaxRunInstances() && !m.wasSaturated(given) {
+		all = append(all, weakPoint{"no run shows the capacity of " + plan.InstancesText(given), c.busyInstances(given), m.withLinearGainUpTo(given)})
+	}
+	return all
+}
+
+// withoutRateOf returns the model with a curve that ignores a run, or nil if there is no other.
+func (m *Model) withoutRateOf(run *plan.Throughput) *Model {
+	others := slices.DeleteFunc(slices.Clone(m.runs), func(t plan.Throughput) bool { return t.Result == run.Result })
+	if len(others) == 0 {
+		return nil
+	}
+	without := *m
+	without.curve = calibrateCurve(m.profile, others, run.Rate)
+	without.curve.measured = m.curve.measured
+	return &without
+}
+
+// withLinearGainUpTo returns the model in which each of n instances is as fast as in the next smaller run, below the
+// ceiling.
+func (m *Model) withLinearGainUpTo(n int) *Model {
+	c := m.curve
+	row := c.rows[0]
+	for _, smaller := range c.rows {
+		if smaller.Count < c.busyInstances(n) {
+			row = smaller
+		}
+	}
+	row.RatePerSecond = ratePerInstance(row) * float64(c.busyInstances(n))
+	row.RatePerSecond = min(row.RatePerSecond, cmp.Or(c.ceiling.rate, row.RatePerSecond))
+	row.Count = c.busyInstances(n)
+	raised := *m
+	raised.curve.rows = withRow(slices.Clone(c.rows), row)
+	return &raised
+}
+
+func surpriseText(row plan.InstanceRow) string {
+	return fmt.Sprintf("the only run of %s was clearly slower per instance than another", plan.InstancesText(row.Count))
+}

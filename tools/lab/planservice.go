@@ -48,10 +48,14 @@ func serviceRow(name string, trials []*serviceplans.Trial) []string {
 			ageErrors = append(ageErrors, math.Abs(*t.Plan.Simulated.OldestAgeMaxSeconds/t.Oldest-1))
 		}
 	}
+	ageError := "-"
+	if len(ageErrors) > 0 {
+		ageError = percent(stats.Median(ageErrors))
+	}
 	n := serviceplans.Count(trials)
 	return []string{
 		name, fmt.Sprint(len(trials)), fmt.Sprint(n[serviceplans.Right]), fmt.Sprint(n[serviceplans.Wrong]),
-		percent(n.WithheldShare()), percent(stats.Median(ageErrors)),
+		percent(n.WithheldShare()), ageError,
 	}
 }
 

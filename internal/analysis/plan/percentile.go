@@ -23,14 +23,15 @@ var percentiles = []struct {
 	beyond float64
 }{{"min", 1}, {"p50", 0.5}, {"p90", 0.1}, {"p95", 0.05}, {"p99", 0.01}, {"p999", 0.001}, {"max", 0}}
 
-// confidenceZ gives an interval of 95 %.
-const confidenceZ = 1.96
+// confidenceZ gives an interval of 99 %, since a search tries several counts, and chance may favour any of them.
+const confidenceZ = 2.576
 
-// Sample judges an objective by a run at a constant rate, in which so many instances worked.
+// Sample judges an objective by a run at a constant rate, in which so many instances worked. noise is the share by
+// which all times may differ in another run.
 //
 // A percentile holds if Wilson's interval for the share of slower messages does. Slow messages come in groups, since
 // each delays those that reach its instance meanwhile. So a group counts as one sample.
-func Sample(t profile.Threshold, r Run, instances int) Sampled {
+func Sample(t profile.Threshold, r Run, instances int, noise float64) Sampled {
 	holds := AllMet(result.Evaluate([]profile.Threshold{t}, r.Result))
 	prefix, allowed := percentileOf(t)
 	count, known, _ := r.Result.Lookup(prefix + "count")
@@ -40,9 +41,16 @@ func Sample(t profile.Threshold, r Run, instances int) Sampled {
 	valueOf := func(name string) float64 { return result.OrZero(NumberAt(r.Result, prefix+name)) }
 	load := &r.Profile.Load
 	group := 1 + load.Rate/float64(instances)*(max(valueOf("p90"), result.OrZero(NumberAt(r.Result, t.Path)))-valueOf("p50"))
+	limit := (1 + noise) * t.Value
+	if holds {
+		limit = t.Value / (1 + noise)
+	}
+	share := shareBeyond(limit, count, valueOf)
+	if isWithinNoise := holds != (share < allowed); isWithinNoise {
+		return Sampled{}
+	}
 	samples := count / group
-	distance := shareBeyond(t.Value, count, valueOf) - allowed
-	needed := confidenceZ * confidenceZ * allowed * (1 - allowed) / (distance * distance)
+	needed := confidenceZ * confidenceZ * allowed * (1 - allowed) / ((share - allowed) * (share - allowed))
 	switch {
 	case samples >= needed:
 		return Sampled{Holds: holds, Fails: !holds}

@@ -55,7 +55,7 @@ func trialsOf(m *Model, req *plan.Request) (all trials) {
 func sampleAll(m *Model, req *plan.Request, r plan.Run) plan.Sampled {
 	all := plan.Sampled{Holds: true}
 	for _, objective := range req.SLOs {
-		one := plan.Sample(objective, r, m.curve.busyInstances(r.Profile.Service.Count))
+		one := plan.Sample(objective, r, m.curve.busyInstances(r.Profile.Service.Count), minNoise)
 		all.Holds = all.Holds && one.Holds
 		all.Fails = all.Fails || one.Fails
 		all.Needs = max(all.Needs, one.Needs)
@@ -109,7 +109,7 @@ func (all trials) next(fewest, most int) (count int, length time.Duration) {
 	}
 	switch {
 	case passing != nil:
-		return failed.middleOfUntried(fewest, most), 0
+		return failed.middleOfUntried(fewest, most), passing.Profile.Load.Duration // fewer instances need no less
 	case len(failed) == 0:
 		return fewest, 0
 	}
@@ -172,13 +172,17 @@ func (t *trial) describe(req *plan.Request) string {
 	switch {
 	case t.Backlogged:
 		return subject + "they fell behind at " + format.Rate(t.Rate)
-	case t.Needs > 0:
-		return subject + tooShortText(t.Needs)
+	case plan.AllMet(result.Evaluate(req.SLOs, t.Result)):
+		return subject + tooCloseText(t.Needs)
 	default:
 		return subject + format.Clauses(plan.MissedObjectives(result.Evaluate(req.SLOs, t.Result), "measured")...)
 	}
 }
 
-func tooShortText(needed time.Duration) string {
+// tooCloseText says why a percentile that a run has met is not proven. needed is plan.Sampled.Needs.
+func tooCloseText(needed time.Duration) string {
+	if needed == 0 {
+		return "a percentile was met, but not if the times are " + format.Percent(minNoise) + " longer"
+	}
 	return fmt.Sprintf("a percentile was met, but not its confidence interval; that takes a longer run: --verify --verify-for %v", needed)
 }

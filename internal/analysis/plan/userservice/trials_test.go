@@ -76,8 +76,12 @@ func TestLatency_isThatOfASuccess(t *testing.T) {
 	failing := blocked(t, 20)
 	failing.Result.Utilization = &result.Utilization{FastestAckSeconds: new(0.001)}
 	runs := []plan.Run{fleetRun(t, 1, 100), fleetRun(t, 2, 200), failing}
+	barely := retrying(t, "barely", 50, 50)
+	barely.Result.Latency.Sojourn = &result.Latency{Count: 1e6, Min: 0.02, P50: 0.05, P90: 0.09, P95: 0.095, P99: 0.1, P999: 0.101, Max: 0.101}
 	checkCases(t, map[string]planCase{
-		"an age":       {peak(t, 1, "10ms"), runs, []string{"MISSED"}},
+		"an age": {peak(t, 1, "10ms"), runs, []string{"MISSED"}},
+		"one within the noise": {plan.Request{Rate: 50, SLOs: plantest.SLO(t, "latency_seconds.sojourn.p99<102ms")}, append(runs[:2:2], barely),
+			[]string{"UNDECIDED", "not if the times are 4 % longer"}},
 		"a percentile": {plan.Request{Rate: 1, SLOs: plantest.SLO(t, "latency_seconds.sojourn.p99<10ms")}, runs, []string{"MISSED", "the fastest message took 20.0 ms"}},
 	})
 }
@@ -123,12 +127,12 @@ func TestTrials(t *testing.T) {
 		want              string
 	}{
 		"no objective":      {steady, 0, 0, "MET service.count=5: 5 for 30s"},
-		"a longer run":      {quick, 0, 0, "MET service.count=5: 5 for 30s, 5 for 52s"},
-		"more instances":    {quick, 8, 0, "MET service.count=8: 5 for 30s, 6 for 30s, 7 for 30s, 9 for 30s, 8 for 30s"},
-		"a disturbed trial": {quick, 8, 4, "MET service.count=8: 5 for 30s, 6 for 30s, 7 for 30s, 9 for 30s, 13 for 30s, 11 for 30s, 10 for 30s, 8 for 30s"},
+		"a longer run":      {quick, 0, 0, "MET service.count=5: 5 for 30s, 5 for 1m30s"},
+		"more instances":    {quick, 8, 0, "MET service.count=8: 5 for 30s, 6 for 30s, 7 for 30s, 9 for 30s, 9 for 59s, 8 for 59s"},
+		"a disturbed trial": {quick, 8, 4, "MET service.count=8: 5 for 30s, 6 for 30s, 7 for 30s, 9 for 30s, 13 for 30s, 13 for 48s, 11 for 48s, 10 for 48s, 8 for 48s, 8 for 1m4s"},
 		"none that fit":     {quick, 17, 0, "UNDECIDED service.count=17: 5 for 30s, 6 for 30s, 7 for 30s, 9 for 30s, 13 for 30s, 16 for 30s"},
 		"too few as given":  {given, 8, 0, "MISSED service.count=6: 6 for 30s, 6 for 30s"},
-		"enough as given":   {given, 6, 1, "MET service.count=6: 6 for 30s, 6 for 30s, 6 for 45s"},
+		"enough as given":   {given, 6, 1, "MET service.count=6: 6 for 30s, 6 for 30s, 6 for 1m18s"},
 	} {
 		made, tried := search(t, row.req, row.enough, row.disturbed)
 		if text := plantest.Text(t, made.Plan); made.Met && strings.Contains(text, "have not been run") {
@@ -155,7 +159,7 @@ func TestVerification_needsTheIntervalOfAPercentile(t *testing.T) {
 	t.Parallel()
 	runs := []plan.Run{fleetRun(t, 1, 100), fleetRun(t, 4, 400)}
 	req := plan.Request{Rate: 200, SLOs: plantest.SLO(t, "latency_seconds.sojourn.p99<1s"), Stacks: 1, Queues: 1}
-	for count, want := range map[int64]string{6000: "", 1000: "--verify-for 1m54s"} {
+	for count, want := range map[int64]string{6000: "", 1000: "--verify-for 3m16s"} {
 		made := planFleet(t, req, runs...)
 		check := must.Get(made.NewCheck(30 * time.Second))(t)
 		r := verificationRun(t, runs[0].Profile, check.Sets)

@@ -66,8 +66,8 @@ func (a *Answer) NewCheck(length time.Duration) (*plan.Check, error) {
 		load := check.SteadyLoad(a.model.profile, length, plan.CheckDuration)
 		sets = append(a.Sets(), a.req.WithoutUserKeys(load.Sets())...)
 		check.Compare = func(r *result.Result) (string, []plan.Comparison, error) {
-			if needed := sampleAll(a.model, &a.req, plan.Run{Result: r, Profile: check.Profile}).Needs; needed > 0 && !plan.AllMet(a.Objectives) {
-				check.StaysUndecided = cmp.Or(check.StaysUndecided, "in the verification run, "+tooShortText(needed))
+			if sampled := sampleAll(a.model, &a.req, plan.Run{Result: r, Profile: check.Profile}); !sampled.Holds && !plan.AllMet(a.Objectives) {
+				check.StaysUndecided = cmp.Or(check.StaysUndecided, "in the verification run, "+tooCloseText(sampled.Needs))
 			}
 			return check.DescribeLoad(), a.steadyRows(check, r), nil
 		}

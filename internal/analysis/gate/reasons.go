@@ -36,6 +36,16 @@ func (r *Report) Cause() (cause Cause) {
 	}
 	cause.Why, cause.Fix, _ = r.Advice()
 	var texts []string
+	if texts, cause.Regressions = r.reasons(); len(texts) > 0 {
+		cause.What = texts[0]
+		cause.Others = texts[1:]
+	}
+	return cause
+}
+
+// reasons returns why the gate did not pass, most severe first. After the first reason, metrics that regressed are
+// only counted.
+func (r *Report) reasons() (texts []string, regressions int) {
 	for _, c := range WorstFirst(r.Checks) {
 		switch {
 		case slices.Index(statusOrder, c.Status) <= 0: // it passed, or does not count
@@ -44,16 +54,12 @@ func (r *Report) Cause() (cause Cause) {
 		case r.TooBusy() && (c.Name == checkComparable || c.Name == checkValidity):
 			texts = append(texts, "the machine was too busy")
 		case c.Status == Fail && c.Row != nil && len(texts) > 0:
-			cause.Regressions++
+			regressions++
 		default:
 			texts = append(texts, format.Names(c.Text()))
 		}
 	}
-	if len(texts) > 0 {
-		cause.What = texts[0]
-		cause.Others = slices.Compact(texts)[1:]
-	}
-	return cause
+	return slices.Compact(texts), regressions
 }
 
 // Includes reports whether the cause gives the reason of a check.

@@ -50,7 +50,7 @@ func (f *intervalsFile) decimalMarkOfValues() (numbers textfile.Numbers) {
 func (f *intervalsFile) suggestsDecimalComma() bool {
 	separator := f.table.Separator()
 	date := localDate.FindStringSubmatch(f.samples[0].timeText)
-	datesSuggestIt := date != nil && date[2] == "." && separator != ','
+	datesSuggestIt := len(date) > 2 && date[2] == "." && separator != ','
 	return separator == ';' || datesSuggestIt
 }
 

@@ -58,11 +58,11 @@ func dateOrderOf(texts []string) dateOrder {
 // when Europe, North America, Australia and New Zealand begin and end daylight saving time, or at most
 // a step later.
 func mayChangeClocks(at instant, step time.Duration) bool {
-	const firstHours = 5 * time.Hour
+	const night = 5 * time.Hour
 	local := time.Unix(at.seconds, 0).UTC()
 	sinceSunday := time.Duration(local.Weekday())*day + local.Sub(local.Truncate(day))
 	months := []time.Month{time.March, time.April, time.September, time.October, time.November}
-	return sinceSunday < firstHours+step && slices.Contains(months, local.Month())
+	return sinceSunday < night+step && slices.Contains(months, local.Month())
 }
 
 // withDate completes a time of day with the date in another cell of its row, or else with an arbitrary

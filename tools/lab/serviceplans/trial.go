@@ -215,10 +215,12 @@ func drawQuestion(kind string, s *service, source *rand.Rand) (*question, error)
 	if kind == kindLatency {
 		q.Rate = math.Ceil(s.each * between(source, 0.8, 5))
 		q.p99 = math.Exp(2*s.sigma) / s.each * between(source, 1.5, 20)
-		return q, q.addObjectives(fmt.Sprintf("latency_seconds.sojourn.p99<%.6fs", q.p99))
+		err := q.addObjectives(fmt.Sprintf("latency_seconds.sojourn.p99<%.6fs", q.p99))
+		return q, err
 	}
 	if kind == kindBursts {
-		return q, q.drawBursts(s, source)
+		err := q.drawBursts(s, source)
+		return q, err
 	}
 	if kind == kindDelays {
 		q.Rate = s.each * between(source, 0.2, 1.5)
@@ -239,7 +241,8 @@ func drawQuestion(kind string, s *service, source *rand.Rand) (*question, error)
 	if q.storm > 0 {
 		texts = append(texts, fmt.Sprintf("%s<%.0f", plan.StormPath, q.storm))
 	}
-	return q, q.addObjectives(texts...)
+	err := q.addObjectives(texts...)
+	return q, err
 }
 
 func (q *question) addObjectives(texts ...string) error {

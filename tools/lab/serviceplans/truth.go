@@ -178,9 +178,7 @@ func (w *world) attempt(m message) {
 		start = w.outageFrom + w.outageFor
 		inOutage = false
 	}
-	for i := int(m.queuedAt); i < min(int(start), len(w.seconds)) && !math.IsInf(w.cutOff, 1); i++ { // only a run has a series
-		w.seconds[i].wait = max(w.seconds[i].wait, float64(i+1)-m.queuedAt)
-	}
+	w.recordWait(m, start)
 	if start > w.cutOff {
 		if m.queuedAt > w.cutOff {
 			w.waitingRetries++
@@ -213,6 +211,12 @@ func (w *world) attempt(m message) {
 		w.failed++
 		delay := w.timeScale * w.delays[min(m.failures, len(w.delays)-1)].Seconds()
 		heap.Push(&w.pending, message{due: m.due, failedAt: end, queuedAt: end + delay, failures: m.failures + 1})
+	}
+}
+
+func (w *world) recordWait(m message, start float64) {
+	for i := int(m.queuedAt); i < min(int(start), len(w.seconds)) && !math.IsInf(w.cutOff, 1); i++ { // only a run has a series
+		w.seconds[i].wait = max(w.seconds[i].wait, float64(i+1)-m.queuedAt)
 	}
 }
 

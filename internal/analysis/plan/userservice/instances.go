@@ -59,7 +59,6 @@ func (a *Answer) qualifySteadyVerdict(size sizing, r *Range) {
 	n := size.count
 	passing := a.trials.passing()
 	hasPassed := passing != nil && passing.count <= n
-	fastest := m.curve.capacityOf(m.curve.fastestRow().Count)
 	switch missed := len(a.Misses) > 0; {
 	case missed && !m.curve.largestRow().Saturated && m.curve.ceiling.count == 0:
 		a.distrustModel(m.curve.untestedReason())
@@ -68,11 +67,18 @@ func (a *Answer) qualifySteadyVerdict(size sizing, r *Range) {
 	case missed:
 	case !hasPassed && objectiveBelow(&a.req, m.attempts.latency) != "":
 		a.judgeTrials()
-	case m.curve.isUntested(n) && a.req.Backlog > 0, m.curve.isUntested(n) && !hasPassed && a.req.Rate > (1-m.curve.noise)*fastest:
+	case m.curve.isUntested(n) && a.needsUnmeasuredRate(hasPassed):
 		a.noteExtrapolation(n)
 	case !hasPassed && a.needsTrial():
 		a.judgeTrials()
 	}
+}
+
+// needsUnmeasuredRate reports whether the plan drains a backlog, or has a rate that no run has reached.
+func (a *Answer) needsUnmeasuredRate(hasPassed bool) bool {
+	curve := &a.model.curve
+	isAboveRuns := !hasPassed && a.req.Rate > (1-curve.noise)*curve.capacityOf(curve.fastestRow().Count)
+	return a.req.Backlog > 0 || isAboveRuns
 }
 
 // needsTrial reports whether the capacity is not enough evidence: there are objectives, or the instances that have

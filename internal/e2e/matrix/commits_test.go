@@ -68,12 +68,23 @@ func TestCommits_verdictsAreTrue(t *testing.T) {
 
 // TestCommits_serialRunProvesALostUpdate drills a service whose neighbouring messages race in every run, so that
 // only a serial reference run differs from the drill.
-func TestCommits_serialRunProvesALostUpdate(t *testing.T) {
-	t.Parallel()
+//
+// A serial run gives up on a busy machine, and the drill is then rightly inconclusive. So this test runs before the
+// parallel ones, and repeats a drill that has this reason.
+func TestCommits_serialRunProvesALostUpdate(t *testing.T) { //nolint:paralleltest // see above
+	const attempts = 4
 	b := newCommitBench(t)
 	b.build(t, lostUpdate.program)
 	b.results = filepath.Join(b.results, "serial")
-	v, err := b.drill(t, suite{service: lostUpdate, drills: []string{duplicate}}, longDrain)
+	var v verdict
+	var err error
+	for range attempts {
+		v, err = b.drill(t, suite{service: lostUpdate, drills: []string{duplicate}}, longDrain)
+		if v.word() != unknown || !strings.Contains(v.details(), "too slow for a run with one message at a time") {
+			break
+		}
+		t.Logf("the serial run gave up: %s", v.details())
+	}
 	serialRuns := must.Get(filepath.Glob(filepath.Join(v.dir, "*", "twins", "calm-*-serial")))(t)
 	if err != nil || v.word() != "fail" || !strings.Contains(v.details(), "lose updates of stock.reserved") || len(serialRuns) == 0 {
 		t.Fatalf("%s\nserial runs: %v; error: %v", v.details(), serialRuns, err)

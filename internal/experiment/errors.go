@@ -21,6 +21,8 @@ func RunError(ctx context.Context, err error) error {
 		return nil
 	case isEnvironmentErr && errors.Is(context.Cause(ctx), interrupt.ErrInterrupted):
 		return exit.New(result.ExitInterrupted, errInterruptedEarly)
+	case errors.Is(err, interrupt.ErrInterrupted):
+		return exit.New(result.ExitInterrupted, err)
 	case isEnvironmentErr, errors.Is(err, run.ErrUnsaved):
 		return exit.Environment(err)
 	default:

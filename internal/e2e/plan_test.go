@@ -60,9 +60,7 @@ func TestPlan_measuresAProfile(t *testing.T) {
 	c.env = append(c.env, "TMPDIR="+t.TempDir()) // for a machine lock of its own
 	end := spillway(t, c)
 	var answer plan.Plan
-	err := json.Unmarshal([]byte(end.stdout), &answer)
-	disturbed := end.code == 5 && strings.Contains(answer.Undecided, "did not reach a level rate") // other load on the machine
-	if err != nil || (end.code != 0 && !disturbed) || answer.Fleet.Size().Instances != 1 {
+	if err := json.Unmarshal([]byte(end.stdout), &answer); err != nil || end.code != 0 || answer.Fleet.Size().Instances != 1 {
 		t.Fatalf("exit %d, %v; want one instance:\n%s", end.code, err, end.output())
 	}
 	if q := answer.Fleet.Queues; q.Work != "inventory.orders" || q.Parking == "" || *answer.Fleet.Prefetch != 16 || answer.Connections == nil || answer.Demand.PerMessage.Commits == nil {

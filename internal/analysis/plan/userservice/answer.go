@@ -166,11 +166,25 @@ func (a *Answer) addCapacityDoubts() {
 		run := runOf(a.model.runs, row)
 		switch subject := "the run of " + plan.InstancesText(row.Count); {
 		case run.Level.Change <= -plan.MinMargin:
-			a.addLastingDoubt(subject + " did not reach a level rate, and was still getting slower at " + format.Rate(run.Rate))
+			a.doubtFallingRate(subject + " did not reach a level rate, and was still getting slower at " + format.Rate(run.Rate))
 		case a.model.hasPartitions() && a.model.profile.Message.Key != "" && !run.FollowsSlowest && a.trials.passing() == nil:
 			a.doubt = cmp.Or(a.doubt, subject+" does not show whether message.key makes one partition fall behind first")
 		}
 	}
+}
+
+// doubtFallingRate makes the plan undecided, unless it holds with a tenth of the capacity. Then it adds a caveat. The time
+// to drain a backlog depends on the capacity in any case.
+func (a *Answer) doubtFallingRate(why string) {
+	const speed = 0.1
+	if a.Met && a.req.Backlog == 0 {
+		holds, err := allMeet(a.model, &a.req, []Scenario{a.chosenPrediction.Scenario.withSpeed(speed)})
+		if holds && err == nil {
+			a.Certainty.AddCaveat("%s, but %s of the capacity is enough", why, format.Percent(speed))
+			return
+		}
+	}
+	a.addLastingDoubt(why)
 }
 
 // addCapacityCaveats adds a caveat for each reason why the curve may be off at the planned count.

@@ -29,6 +29,7 @@ func TestDeclaredDelay_isKnown(t *testing.T) {
 	expiring.Result.Service.Publishes = []result.ServicePublishes{{Expiring: true}}
 	unshortened := withRetryQueues([]plan.Run{saturated(t)}, retryQueue("wait", 2*time.Second, 0))[0]
 	unshortened.Result.Run.ID = "unshortened"
+	unshortened.Result.Service.Consumers[0].Acked = 10_000 // so that few attempts fail
 	unshortened.Result.Service.Attempts.Retries = []result.ServiceRetry{waited(9)}
 	for name, row := range map[string]struct {
 		run  plan.Run

@@ -24,7 +24,8 @@ func (a *Answer) planInstances() error {
 		a.requestPlateauRun(size)
 		return nil
 	}
-	if tried, why := a.trials.bestFrom(size.count); size.hasMargin && tried > size.count && a.needsTrial() {
+	isFound := size.neededCapacity > 0 && size.shortfall == ""
+	if tried, why := a.trials.bestFrom(size.count); isFound && tried > size.count && a.needsTrial() {
 		size = sizing{count: m.curve.busyInstances(tried)}
 		reason = why
 	}

@@ -88,6 +88,9 @@ func (a *Answer) nextTrial() *plan.Probe {
 	if !a.hasTrials() || a.plannedCount == 0 || a.fewestToTry > most || len(a.Misses) > 0 {
 		return nil
 	}
+	if a.lastingDoubt != "" { // no trial would remove it
+		return nil
+	}
 	isGiven := givenCount(&a.req, a.model.profile) > 0
 	if isGiven {
 		most = a.plannedCount

@@ -59,6 +59,9 @@ func TestThroughput(t *testing.T) {
 		"a slow start":                    {plan.Request{Rate: 30}, thirteen(append([]float64{0, 3, 4, 5, 11, 20, 31}, level(65)...)...), []string{"MET", "service.count=7 ", "65   saturated"}},
 		"a rate that still rises":         {plan.Request{Rate: 90}, thirteen(0, 3, 4, 5, 11, 15, 20, 26, 31, 35, 40, 44, 48), []string{"UNDECIDED", "service.count=21 may"}},
 		"a rate that still falls":         {plan.Request{Rate: 30}, thirteen(falling...), []string{"UNDECIDED", "did not reach a level rate"}},
+		"but far above the rate":          {plan.Request{Rate: 0.2}, thirteen(falling...), []string{"MET", "service.count=1 ", "did not reach a level rate"}},
+		"but far above the peak":          {peak(t, 0.2, "15m"), thirteen(falling...), []string{"MET", "did not reach a level rate"}},
+		"but with a backlog":              {plan.Request{Rate: 0.2, Backlog: 1000}, thirteen(falling...), []string{"UNDECIDED", "did not reach a level rate"}},
 		"a hot partition":                 {plan.Request{Rate: 25}, hot, []string{"MISSED", "each of the 6 partitions has an instance, and the busiest falls behind at 19 msg/s"}},
 		"below its rate":                  {plan.Request{Rate: 10}, hot, []string{"MET", "service.count=3 "}},
 		"partitions that a backlog hides": {plan.Request{Rate: 25}, []plan.Run{skewed(3, 22.6, 1, backlog), skewed(6, 40, 1, backlog)},
@@ -86,9 +89,9 @@ func TestLatency_isThatOfASuccess(t *testing.T) {
 	})
 }
 
-// search makes the probes of a service with 10 msg/s for each instance, whose p99 meets the objective from so many
-// instances on. The trial with the number disturbed misses it anyway.
-func search(t *testing.T, req plan.Request, enough, disturbed int) (made *userservice.Answer, tried []string) {
+// search makes the probes of a service with 10 msg/s for each instance up to a ceiling, whose p99 meets the objective
+// from so many instances on. The trial with the number disturbed misses it anyway.
+func search(t *testing.T, req plan.Request, ceiling float64, enough, disturbed int) (made *userservice.Answer, tried []string) {
 	t.Helper()
 	base := fleetRun(t, 1, 10).Profile
 	var runs []plan.Run
@@ -97,7 +100,7 @@ func search(t *testing.T, req plan.Request, enough, disturbed int) (made *userse
 			t.Fatalf("it still runs after %q", tried)
 		}
 		p := must.Get(plan.WithSets(base, probe.Sets))(t)
-		run := fleetRun(t, p.Service.Count, 10*float64(p.Service.Count))
+		run := fleetRun(t, p.Service.Count, min(ceiling, 10*float64(p.Service.Count)))
 		if !probe.Saturates {
 			tried = append(tried, strconv.Itoa(p.Service.Count)+" for "+p.Load.Duration.String())
 			run.Profile = p
@@ -134,12 +137,27 @@ func TestTrials(t *testing.T) {
 		"too few as given":  {given, 8, 0, "MISSED service.count=6: 6 for 30s, 6 for 30s"},
 		"enough as given":   {given, 6, 1, "MET service.count=6: 6 for 30s, 6 for 30s, 6 for 1m18s"},
 	} {
-		made, tried := search(t, row.req, row.enough, row.disturbed)
+		made, tried := search(t, row.req, math.Inf(1), row.enough, row.disturbed)
 		if text := plantest.Text(t, made.Plan); made.Met && strings.Contains(text, "have not been run") {
 			t.Errorf("%s: it denies its runs:\n%s", name, text)
 		}
 		if got := made.Verdict() + " " + made.Sets()[0] + ": " + strings.Join(tried, ", "); got != row.want {
 			t.Errorf("%s:\n got %s\nwant %s", name, got, row.want)
+		}
+	}
+}
+
+// A rate of 40 msg/s has its margin only from a capacity of 46 msg/s on.
+func TestTrials_belowACeiling(t *testing.T) {
+	t.Parallel()
+	req := plan.Request{Rate: 40, SLOs: plantest.SLO(t, "latency_seconds.sojourn.p99<2s"), Stacks: 1, Queues: 1}
+	for ceiling, want := range map[float64]string{
+		44: "MET service.count=7: 6 for 30s, 7 for 30s, 7 for 1m10s",
+		41: "UNDECIDED service.count=5: ", // no trial could tell
+	} {
+		made, tried := search(t, req, ceiling, 7, 0)
+		if got := made.Verdict() + " " + made.Sets()[0] + ": " + strings.Join(tried, ", "); got != want {
+			t.Errorf("ceiling %v:\n got %s\nwant %s", ceiling, got, want)
 		}
 	}
 }

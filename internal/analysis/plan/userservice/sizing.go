@@ -3,6 +3,7 @@ package userservice
 import (
 	"fmt"
 	"math"
+	"slices"
 
 	"spillway/internal/analysis/format"
 	"spillway/internal/analysis/plan"
@@ -58,8 +59,8 @@ func fewestInstances(enough func(n int) bool) int {
 // nothing.
 //
 // If the last two measured counts are far apart, the curve may have levelled off between them, so
-// it returns a count a little above where that would be. Otherwise it returns twice the largest
-// count.
+// it returns a count a little above where that would be. Otherwise it returns half the largest count, if that may be
+// nearly as fast, or else twice the first count on the plateau.
 func (c *capacityCurve) countToConfirmPlateau() int {
 	const reserve = 1.2
 	if !c.hasFlattened() || c.ceiling.count > 0 || c.largestRow().Count == c.partitions {
@@ -73,7 +74,13 @@ func (c *capacityCurve) countToConfirmPlateau() int {
 	if n := int(math.Ceil(reserve * last.RatePerSecond / ratePerInstance(before))); n < last.Count && 2*before.Count < last.Count {
 		return n
 	}
-	if n := c.busyInstances(min(2*last.Count, MaxRunInstances())); n > last.Count {
+	isOnPlateau := func(rate float64) bool { return (1+plan.MinMargin)*rate >= last.RatePerSecond }
+	half := last.Count / 2
+	if i := c.rowAtOrAbove(half); i > 0 && c.rows[i].Count > half && isOnPlateau(ratePerInstance(c.rows[i-1])*float64(half)) {
+		return half
+	}
+	first := c.rows[slices.IndexFunc(c.rows, func(r plan.InstanceRow) bool { return isOnPlateau(r.RatePerSecond) })]
+	if n := c.busyInstances(min(2*first.Count, MaxRunInstances())); n > last.Count {
 		return n
 	}
 	return 0

@@ -162,6 +162,32 @@ func TestTrials_belowACeiling(t *testing.T) {
 	}
 }
 
+func TestPlateau_isConfirmedByTheSmallestRun(t *testing.T) {
+	t.Parallel()
+	upTo := func(ceiling float64, counts ...int) []plan.Run {
+		runs := []plan.Run{fleetRun(t, 1, 9.5), fleetRun(t, 2, 19)}
+		for _, n := range counts {
+			rate := min(ceiling, 9.5*float64(n))
+			runs = append(runs, fleetRun(t, n, rate), again(fleetRun(t, n, rate)))
+		}
+		return runs
+	}
+	for name, row := range map[string]struct {
+		runs []plan.Run
+		want string
+	}{
+		"half may be as fast": {upTo(40, 6, 8), "UNDECIDED [service.count=4]"},
+		"and it is":           {upTo(40, 4, 6, 8), "MISSED []"},
+		"half is slower":      {upTo(45, 6, 8), "UNDECIDED [service.count=12]"},
+		"twice adds nothing":  {upTo(45, 6, 8, 12), "MISSED []"},
+	} {
+		made := planFleet(t, plan.Request{Rate: 60, Stacks: 1, Queues: 1}, row.runs...)
+		if got := fmt.Sprint(made.Verdict(), " ", made.MissingRunSets[:min(1, len(made.MissingRunSets))]); got != row.want {
+			t.Errorf("%s: %s, want %s", name, got, row.want)
+		}
+	}
+}
+
 func TestMarkUnfinished(t *testing.T) {
 	t.Parallel()
 	runs := []plan.Run{fleetRun(t, 1, 100), fleetRun(t, 8, 800)}

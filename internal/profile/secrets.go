@@ -118,6 +118,9 @@ func (p *Profile) mapTexts(f textMapper) *Profile {
 func (m textMapper) apply(v reflect.Value, path, name string) {
 	switch v.Kind() {
 	case reflect.String:
+		if secret.IsLocation(path) {
+			name = path
+		}
 		v.SetString(m(path, name, v.String()))
 	case reflect.Struct:
 		if axis, isAxis := v.Addr().Interface().(*Axis); isAxis {

@@ -82,6 +82,9 @@ func Find(name, text string) (values []string) {
 }
 
 func replace(name, text string, with func(value string) string) string {
+	if IsLocation(name) {
+		return text
+	}
 	if isCookie(name) && strings.Contains(text, "=") { // a service may log one cookie, and another may be a template
 		return cookies.replace(text, with)
 	}

@@ -87,7 +87,7 @@ func likelihoodOf(name string) (l likelihood) {
 		return never
 	case isSecretHeader(name):
 		return certain
-	case strings.ContainsFunc(name, isNotInName), slices.Contains(locations, name):
+	case strings.ContainsFunc(name, isNotInName):
 		return never
 	case HasSecretSuffix(name):
 		return certain
@@ -151,5 +151,7 @@ func hasSecretName(text string) bool {
 	return false
 }
 
-// locations are the profile keys that say where a key or a token is. They hold none, unlike REQUEST_KEY.
-var locations = []string{"message.request_key", "request.key", "request.login.token"}
+// IsLocation reports whether a profile key says where a key or a token is. It holds none, unlike REQUEST_KEY.
+func IsLocation(key string) bool {
+	return key == "message.request_key" || key == "request.key" || key == "request.login.token"
+}

@@ -1,6 +1,7 @@
 package requests
 
 import (
+	"cmp"
 	"net/http"
 	"net/url"
 	"slices"
@@ -13,51 +14,107 @@ import (
 // otherwise grow until the server refuses the header.
 const maxCookieGrowth = 4096
 
-// cookies are those of one host, in the order in which it first set them. Unlike net/http/cookiejar, they
-// ignore Path and Secure, since a run reaches the service without the gateway that those are meant for.
-// A value is never modified.
-type cookies []http.Cookie
+// cookie is one as a response has set it. Unlike net/http, spillway keeps every byte of its value, as a browser does
+// (RFC 6265, section 5.2).
+type cookie struct {
+	name, value, path string
+	isDeletion        bool // it is empty, or has expired
+}
 
-// with returns the cookies after a response that has set or deleted some.
-func (c cookies) with(set []*http.Cookie, now time.Time) cookies {
+// cookiesOf returns the cookies that a response to a request sets.
+func cookiesOf(response http.Header, request *url.URL) (set []cookie) {
+	for _, line := range response.Values("Set-Cookie") {
+		if c, ok := parseCookie(line, request.Path, time.Now()); ok {
+			set = append(set, c)
+		}
+	}
+	return set
+}
+
+func parseCookie(line, requestPath string, now time.Time) (c cookie, ok bool) {
+	const space = " \t"
+	pair, rest, _ := strings.Cut(line, ";")
+	name, value, hasValue := strings.Cut(pair, "=")
+	attributes, err := http.ParseSetCookie("name=value;" + rest)
+	c.name = strings.Trim(name, space)
+	c.value = strings.Trim(value, space)
+	if err != nil || !hasValue || c.name == "" {
+		return c, false
+	}
+	c.path = attributes.Path
+	if !strings.HasPrefix(c.path, "/") {
+		c.path = defaultPath(requestPath)
+	}
+	c.isDeletion = c.unquoted() == "" || hasExpired(attributes, now)
+	return c, true
+}
+
+// defaultPath returns the directory of a request's path (RFC 6265, section 5.1.4).
+func defaultPath(requestPath string) string {
+	if i := strings.LastIndex(requestPath, "/"); i > 0 {
+		return requestPath[:i]
+	}
+	return "/"
+}
+
+// hasExpired lets Max-Age override Expires (RFC 6265, section 5.3).
+func hasExpired(attributes *http.Cookie, now time.Time) bool {
+	if attributes.MaxAge != 0 {
+		return attributes.MaxAge < 0
+	}
+	return !attributes.Expires.IsZero() && attributes.Expires.Before(now)
+}
+
+func (c cookie) unquoted() string { return strings.Trim(c.value, `"`) }
+
+// isFor reports whether a browser would send the cookie to a path (RFC 6265, section 5.1.4).
+func (c cookie) isFor(path string) bool {
+	return path == c.path || strings.HasPrefix(cmp.Or(path, "/"), strings.TrimSuffix(c.path, "/")+"/")
+}
+
+// cookies are those of one host, in the order in which it first set them. A value is never modified.
+type cookies []cookie
+
+// with returns the cookies after a response that has set or deleted some. Each replaces the one with its name and path.
+func (c cookies) with(set []cookie) cookies {
 	next := slices.Clone(c)
-	for _, cookie := range set {
-		kept := http.Cookie{Name: cookie.Name, Value: cookie.Value, Quoted: cookie.Quoted}
-		switch i := next.index(cookie.Name); {
-		case isDeletion(cookie, now):
-			next = slices.DeleteFunc(next, func(old http.Cookie) bool { return old.Name == cookie.Name })
+	for _, fresh := range set {
+		isReplaced := func(old cookie) bool { return old.name == fresh.name && old.path == fresh.path }
+		switch i := slices.IndexFunc(next, isReplaced); {
+		case fresh.isDeletion:
+			next = slices.DeleteFunc(next, isReplaced)
 		case i >= 0:
-			next[i] = kept
+			next[i] = fresh
 		default:
-			next = append(next, kept)
+			next = append(next, fresh)
 		}
 	}
 	return next
 }
 
-// isDeletion reports whether a cookie is empty or has expired. Max-Age overrides Expires (RFC 6265, section 5.3).
-func isDeletion(cookie *http.Cookie, now time.Time) bool {
-	expired := cookie.MaxAge == 0 && !cookie.Expires.IsZero() && cookie.Expires.Before(now)
-	return cookie.Value == "" || cookie.MaxAge < 0 || expired
-}
-
-func (c cookies) index(name string) int {
-	return slices.IndexFunc(c, func(cookie http.Cookie) bool { return cookie.Name == name })
+// forPath returns the cookies of a request, those with longer paths first (RFC 6265, section 5.4). A run reaches the
+// service without the gateway that Path and Secure are meant for. So a path only chooses among cookies with one name.
+func (c cookies) forPath(path string) cookies {
+	sent := slices.DeleteFunc(slices.Clone(c), func(one cookie) bool {
+		return !one.isFor(path) && slices.ContainsFunc(c, func(other cookie) bool { return other.name == one.name && other.isFor(path) })
+	})
+	slices.SortStableFunc(sent, func(a, b cookie) int { return len(b.path) - len(a.path) })
+	return sent
 }
 
 // header returns the value of the Cookie header.
 func (c cookies) header() string {
 	pairs := make([]string, len(c))
 	for i := range c {
-		pairs[i] = c[i].String()
+		pairs[i] = c[i].name + "=" + c[i].value
 	}
 	return strings.Join(pairs, "; ")
 }
 
-// value returns the decoded value of a cookie, or "".
+// value returns the decoded value of the first cookie with a name, or "".
 func (c cookies) value(name string) string {
-	if i := c.index(name); i >= 0 {
-		return decodeCookie(c[i].Value)
+	if i := slices.IndexFunc(c, func(one cookie) bool { return one.name == name }); i >= 0 {
+		return decodeCookie(c[i].unquoted())
 	}
 	return ""
 }

@@ -34,6 +34,10 @@ func (c *client) logIn(ctx context.Context) (fresh *credentials, denied bool, er
 		}
 	}
 	status, err := c.sendLogin(ctx, http.MethodPost, login.Body, fresh)
+	lacksTokenCookie := fresh.tokenCookie != "" && fresh.current.token == ""
+	if err == nil && status < http.StatusBadRequest && lacksTokenCookie { // Spring Security clears it, and sets it with the next page
+		_, err = c.sendLogin(ctx, http.MethodGet, "", fresh)
+	}
 	switch {
 	case err != nil:
 		return nil, errors.Is(err, errBadLoginURL), err
@@ -78,8 +82,9 @@ func (c *client) sendLogin(ctx context.Context, method, body string, fresh *cred
 	}
 	defer func() { _ = r.Body.Close() }() // it was read
 	content, _ := io.ReadAll(io.LimitReader(r.Body, maxBody))
-	c.mask(r.Cookies())
-	fresh.store(r.Cookies())
+	set := cookiesOf(r.Header, request.URL)
+	c.mask(set)
+	fresh.store(set)
 	if login.Token != "" && fresh.tokenCookie == "" {
 		place, _ := envelope.ParseIDPlace(login.Token) // validated with the profile
 		token := valueAt(&place, r.Header, content)

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
+	"net/url"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -11,7 +12,6 @@ import (
 
 	"spillway/internal/broker"
 	"spillway/internal/profile"
-	"spillway/internal/testutil/must"
 	"spillway/internal/validate/orders"
 )
 
@@ -106,7 +106,7 @@ func TestLogin_repeatsOnlyWhatItsCredentialsSpoiled(t *testing.T) {
 		})
 		c.session.login.URL = server.URL + "/login"
 		old := &credentials{host: "127.0.0.1", at: time.Now().Add(-row.age)}
-		old.store([]*http.Cookie{{Name: "s", Value: "old"}})
+		old.store([]cookie{{name: "s", value: "old", path: "/"}})
 		c.session.valid.Store(old)
 		got := send(t, c, server.URL+"/orders", "")
 		if got.class != row.class || got.status != row.status || logins.Load() != row.logins || taken.Load() > 1 || got.class == orders.Accepted && got.renewal <= 0 {
@@ -141,13 +141,57 @@ func TestCredentials_store(t *testing.T) {
 	for line, want := range map[string]string{
 		"a=3": "a=3; b=2", "c=3": "a=1; b=2; c=3", "a=": "b=2", "a=3; Max-Age=0": "b=2", "a=deleted" + past: "b=2",
 		"a=3; Max-Age=9" + past: "a=3; b=2", "c=" + strings.Repeat("x", 20): "a=1; b=2",
+		`a={"b":"\054"}`: `a={"b":"\054"}; b=2`, "a = 3,4 5 ; Secure": "a=3,4 5; b=2", `a=""`: "b=2", "a": "a=1; b=2", "=3": "a=1; b=2",
+		"a=; Max-Age=0; Path=/old": "a=1; b=2", "a=3; Path=/new": "a=1; b=2; a=3", "a=3; Path=relative": "a=3; b=2",
 	} {
 		c := &credentials{maxBytes: 20}
-		c.store([]*http.Cookie{{Name: "a", Value: "1"}, {Name: "b", Value: "2"}})
-		c.store([]*http.Cookie{must.Get(http.ParseSetCookie(line))(t)})
+		c.store(cookiesOf(http.Header{"Set-Cookie": {"a=1", "b=2"}}, &url.URL{Path: "/login"}))
+		c.store(cookiesOf(http.Header{"Set-Cookie": {line}}, &url.URL{Path: "/orders"}))
 		if c.current.cookies != want {
 			t.Errorf("after %q: %q, want %q", line, c.current.cookies, want)
 		}
+	}
+}
+
+func TestCookies_forPath(t *testing.T) {
+	t.Parallel()
+	set := cookiesOf(http.Header{"Set-Cookie": {"s=root; Path=/", "s=auth", "gateway=1; Path=/g"}}, &url.URL{Path: "/auth/login"})
+	for path, want := range map[string]string{
+		"": "gateway=1; s=root", "/authors": "gateway=1; s=root", "/auth": "s=auth; gateway=1; s=root", "/auth/me": "s=auth; gateway=1; s=root",
+	} {
+		if got := cookies(nil).with(set).forPath(path).header(); got != want {
+			t.Errorf("%q gets %q, want %q", path, got, want)
+		}
+	}
+}
+
+func FuzzParseCookie(f *testing.F) {
+	f.Add(`a="b\054"; Path=/c; Max-Age=0`, "/d/e")
+	f.Fuzz(func(t *testing.T, line, path string) {
+		c, ok := parseCookie(line, path, time.Time{})
+		if ok && (c.name == "" || c.path == "" || !strings.Contains(line, c.value) || strings.Contains(c.name+c.value, ";")) {
+			t.Errorf("%+v", c)
+		}
+	})
+}
+
+func TestLogin_fetchesAClearedTokenAgain(t *testing.T) {
+	t.Parallel()
+	var issued atomic.Int64
+	c, server := serve(t, "POST", time.Minute, func(w http.ResponseWriter, r *http.Request) {
+		switch {
+		case r.Method == http.MethodGet:
+			w.Header().Set("Set-Cookie", fmt.Sprint("csrf=token-", issued.Add(1)))
+		case r.Header.Get("X-Csrf") != fmt.Sprint("token-", issued.Load()):
+			w.WriteHeader(http.StatusForbidden)
+		case r.URL.Path == "/login":
+			w.Header()["Set-Cookie"] = []string{"s=1", "csrf=; Max-Age=0"}
+		}
+	})
+	c.session.login = profile.Login{URL: server.URL + "/login", Token: "cookie:csrf", Headers: map[string]string{"X-Csrf": "{{token}}"}}
+	got := send(t, c, server.URL+"/orders", "", broker.Header{Key: "X-Csrf", Value: profile.TokenMark})
+	if got.class != orders.Accepted || issued.Load() != 2 {
+		t.Errorf("%+v after %d tokens", got, issued.Load())
 	}
 }
 

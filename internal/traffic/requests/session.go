@@ -1,9 +1,11 @@
 package requests
 
 import (
+	"cmp"
 	"context"
 	"net/http"
 	"net/url"
+	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -130,27 +132,27 @@ const maxMasked = 1000
 
 // keepCookies stores the cookies of a response to the load in the credentials of its request.
 func (c *client) keepCookies(used *credentials, request *http.Request, r *http.Response) {
-	set := r.Cookies()
+	set := cookiesOf(r.Header, request.URL)
 	if len(set) > 0 && used.host == request.URL.Hostname() && used.store(set) && c.session.masked.Add(int64(len(set))) <= maxMasked {
 		c.mask(set)
 	}
 }
 
-func (c *client) mask(set []*http.Cookie) {
-	for _, cookie := range set {
-		if !isDeletion(cookie, time.Now()) {
-			c.secrets.Add(cookie.Value, decodeCookie(cookie.Value))
+func (c *client) mask(set []cookie) {
+	for _, one := range set {
+		if !one.isDeletion {
+			c.secrets.Add(one.unquoted(), decodeCookie(one.unquoted()))
 		}
 	}
 }
 
 // store applies the cookies of a response, and reports whether they have changed any.
-func (c *credentials) store(set []*http.Cookie) (changed bool) {
+func (c *credentials) store(set []cookie) (changed bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	next := c.cookies.with(set, time.Now())
+	next := c.cookies.with(set)
 	header := next.header()
-	if header == c.current.cookies || c.maxBytes > 0 && len(header) > c.maxBytes {
+	if slices.Equal(next, c.cookies) || c.maxBytes > 0 && len(header) > c.maxBytes {
 		return false
 	}
 	c.cookies = next
@@ -165,7 +167,10 @@ func (c *credentials) store(set []*http.Cookie) (changed bool) {
 func (c *credentials) addTo(r *http.Request) proof {
 	c.mu.Lock()
 	shown := c.current
+	sent := c.cookies.forPath(r.URL.Path)
 	c.mu.Unlock()
+	shown.cookies = sent.header()
+	shown.token = cmp.Or(sent.value(c.tokenCookie), shown.token)
 	for _, values := range r.Header {
 		values[0] = strings.ReplaceAll(values[0], profile.TokenMark, shown.token)
 	}

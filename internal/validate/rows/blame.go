@@ -4,11 +4,9 @@ import (
 	"maps"
 	"math"
 	"slices"
-	"strconv"
-	"strings"
 )
 
-// This file explains a difference: which messages caused it, and how its rows look.
+// This file finds the messages that caused a difference.
 
 // Blame says whether a difference has too much of an effect or too little, and of which messages.
 type Blame struct {
@@ -175,80 +173,4 @@ func (t *table) distanceMoved(f *field, cells []cell) (size float64) {
 		size += math.Abs(sum(c.atoms) - sum(before))
 	}
 	return size
-}
-
-// maxLines is the number of rows that a difference shows.
-const maxLines = 3
-
-func (d *Difference) addLine(where, got, want string) {
-	if len(d.Lines) < maxLines {
-		d.Lines = append(d.Lines, where+": "+got+", reference "+want)
-	}
-}
-
-func (t *table) labelOf(it *item) string {
-	if len(it.label) == 0 {
-		return t.name
-	}
-	return t.name + "[" + strings.Join(it.label, ", ") + "]"
-}
-
-func rowsText(n int) string {
-	if n == 1 {
-		return "1 row"
-	}
-	return strconv.Itoa(n) + " rows"
-}
-
-// cellsText returns the value of some cells, or the number of their values.
-func cellsText(cells []cell) string {
-	switch texts := textsOf(cells); len(texts) {
-	case 0:
-		return "null"
-	case 1:
-		return shortenValue(texts[0])
-	default:
-		return strconv.Itoa(len(texts)) + " values"
-	}
-}
-
-// mismatchTexts returns the cellsText of both sides. If a side has several values, its text also
-// names one that the other side lacks.
-func mismatchTexts(m *mismatch) (got, want string) {
-	describe := func(cells, others []cell) string {
-		texts := textsOf(cells)
-		left := map[string]int{}
-		for _, text := range textsOf(others) {
-			left[text]++
-		}
-		for _, text := range texts {
-			left[text]--
-			if left[text] < 0 && len(texts) > 1 {
-				return cellsText(cells) + " (with an extra " + shortenValue(text) + ")"
-			}
-		}
-		return cellsText(cells)
-	}
-	return describe(m.got, m.want), describe(m.want, m.got)
-}
-
-func textsOf(cells []cell) (texts []string) {
-	for _, c := range cells {
-		for _, a := range c.atoms {
-			texts = append(texts, a.key+a.text)
-		}
-	}
-	return texts
-}
-
-// shortenValue returns a value that fits on a line, without control characters.
-func shortenValue(text string) string {
-	const maxBytes = 48
-	if len(text) > maxBytes {
-		text = strings.ToValidUTF8(text[:maxBytes], "") + "…"
-	}
-	if quoted := strconv.Quote(text); text == "" || strings.ContainsFunc(text, func(r rune) bool { return !strconv.IsPrint(r) || r == '\uFFFD' }) {
-		return quoted
-	}
-	return text
 }

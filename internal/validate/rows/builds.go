@@ -2,6 +2,7 @@ package rows
 
 import (
 	"cmp"
+	"fmt"
 	"maps"
 	"slices"
 	"strconv"
@@ -227,7 +228,7 @@ func (c *buildComparison) newLoss(f Field) Loss {
 
 func (l *Loss) add(it *item) {
 	writers := it.writers()
-	id := strings.Join(it.label, ", ")
+	id := fmt.Sprint(it.label)
 	if len(writers) > 0 {
 		id = strconv.FormatInt(slices.Min(writers), 10)
 	}

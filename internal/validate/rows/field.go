@@ -166,9 +166,9 @@ func (t *table) divideGroups(f *field, eq equality) {
 			ids[s] = t.lastGroup
 		}
 		c.group = ids[s]
-		isShown := len(c.label) > 0 && strings.HasPrefix(c.label[0], f.column+f.path+"=") // a key, and then the row that it refers to
+		isShown := len(c.label) > 0 && c.label[0].name == f.column+f.path // a key, and then the row that it refers to
 		if f.part != layout && !eq.masksUUIDs && !isShown && (len(c.label) == 0 || f.identifies && len(c.label) < maxLabel) {
-			c.label = append(c.label, f.column+f.path+"="+cellsText([]cell{c}))
+			c.label = append(c.label, labelPart{f.column + f.path, cellsText([]cell{c})})
 		}
 	}
 }

@@ -33,7 +33,7 @@ type item struct {
 	// group is the same for the items that agree in all fields compared so far. label shows some of
 	// those fields, to identify the row for the user.
 	group    int
-	label    []string
+	label    []labelPart
 	reported bool // its difference is reported, so further fields leave it out
 }
 

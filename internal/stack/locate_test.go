@@ -202,11 +202,12 @@ func TestWarningsAboutVersions(t *testing.T) {
 	const newer = "%s %s is newer than %d, the last major version that this spillway was tested with; " +
 		"if a run fails for no clear reason, update spillway, or use %[1]s %[3]d with --source host"
 	for want, versions := range map[string]map[string]string{
-		"": {RabbitMQ: "4.10.0", PostgreSQL: "18.6", Prometheus: "2.34.0", JetStream: "2.15.1"},
-		fmt.Sprintf(newer, "PostgreSQL", "19beta1", 18):                      {PostgreSQL: "19beta1", Prometheus: "3.5.3+ds1"},
-		fmt.Sprintf(newer, "RabbitMQ", "5.0.0", 4):                           {RabbitMQ: "5.0.0"},
-		"RabbitMQ 4.2.5 is older than 4.3 and has no delayed-retry strategy": {RabbitMQ: "4.2.5", PostgreSQL: "18.6"},
-		"PostgreSQL 15.18 is older than 18":                                  {PostgreSQL: "15.18"},
+		"": {RabbitMQ: "4.3.10", PostgreSQL: "18.60", Prometheus: "2.34.0", JetStream: "2.15.1"},
+		"RabbitMQ 4.10.0 is newer than 4.3, the last version that this spillway was tested with": {RabbitMQ: "4.10.0"},
+		fmt.Sprintf(newer, "PostgreSQL", "19beta1", 18):                                          {PostgreSQL: "19beta1", Prometheus: "3.5.3+ds1"},
+		fmt.Sprintf(newer, "RabbitMQ", "5.0.0", 4):                                               {RabbitMQ: "5.0.0"},
+		"RabbitMQ 4.2.5 is older than 4.3 and has no delayed-retry strategy":                     {RabbitMQ: "4.2.5", PostgreSQL: "18.6"},
+		"PostgreSQL 15.18 is older than 18":                                                      {PostgreSQL: "15.18"},
 	} {
 		warnings := slices.DeleteFunc(Warnings(versions), func(w string) bool { return strings.HasPrefix(w, zoneinfo) }) // this machine's
 		if got := strings.Join(warnings, "; "); got != want {

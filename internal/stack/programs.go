@@ -3,6 +3,7 @@ package stack
 import (
 	"cmp"
 	"fmt"
+	"math"
 	"os"
 	"path/filepath"
 	"slices"
@@ -32,17 +33,20 @@ var requirements = map[string]requirement{
 	SQS:        java,
 }
 
-// newestTested holds the newest major version of each server that the tests have run on. Kafka and
+// newestTested holds the newest version of each server that the tests have run on. Kafka and
 // ElasticMQ are absent, because their versions are pinned.
 var newestTested = []struct {
 	service, product string
-	major            int
+	major, minor     int
 }{
-	{RabbitMQ, "RabbitMQ", 4},
-	{PostgreSQL, "PostgreSQL", 18},
-	{Prometheus, "Prometheus", 3},
-	{JetStream, "NATS", 2},
+	{RabbitMQ, "RabbitMQ", 4, 3},
+	{PostgreSQL, "PostgreSQL", 18, anyMinor},
+	{Prometheus, "Prometheus", 3, 5},
+	{JetStream, "NATS", 2, 15},
 }
+
+// anyMinor is for a server whose minor releases only fix bugs.
+const anyMinor = math.MaxInt - 1
 
 // Warnings reports servers that are older than required or newer than those tested, and missing host
 // time zone data, which Debian's PostgreSQL reads.
@@ -54,9 +58,13 @@ func Warnings(versions map[string]string) (warnings []string) {
 		warnings = append(warnings, "PostgreSQL "+v+" is older than 18")
 	}
 	for _, tested := range newestTested {
-		if v := versions[tested.service]; atLeast(v, tested.major+1, 0) {
+		switch v := versions[tested.service]; {
+		case atLeast(v, tested.major+1, 0):
 			warnings = append(warnings, fmt.Sprintf("%s %s is newer than %d, the last major version that this spillway was tested with; "+
 				"if a run fails for no clear reason, update spillway, or use %[1]s %[3]d with --source host", tested.product, v, tested.major))
+		case atLeast(v, tested.major, tested.minor+1):
+			warnings = append(warnings, fmt.Sprintf("%s %s is newer than %d.%d, the last version that this spillway was tested with",
+				tested.product, v, tested.major, tested.minor))
 		}
 	}
 	if versions[PostgreSQL] != "" && !exists(zoneinfo) {

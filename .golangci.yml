@@ -259,6 +259,7 @@ linters:
             - github.com/aclements/go-moremath/stats$
             - spillway/internal/analysis
             - spillway/internal/broker/topology$
+            - spillway/internal/sys/wholefile$
             - spillway/internal/input
             - spillway/internal/observe/latency$
             - spillway/internal/observe/storm$

@@ -18,6 +18,7 @@ import (
 	"spillway/internal/result/exit"
 	"spillway/internal/sys/fspath"
 	"spillway/internal/sys/interrupt"
+	"spillway/internal/sys/wholefile"
 )
 
 // saveAnswer saves an answer, which is the result of a command with several runs, such as search or
@@ -71,7 +72,7 @@ func writeAnswerFile(ctx context.Context, dir string, answer any) error {
 	if err := os.MkdirAll(dir, 0o755); err != nil {
 		return exit.Environment(err)
 	}
-	if err := os.WriteFile(filepath.Join(dir, report.FileAnswer), text.Bytes(), 0o644); err != nil {
+	if err := wholefile.Write(filepath.Join(dir, report.FileAnswer), text.Bytes()); err != nil {
 		return exit.Environment(err)
 	}
 	return nil
@@ -93,7 +94,7 @@ func savePage(answer *report.Answer, path string, overwrite bool) error {
 	})
 }
 
-// isEmptyFile reports whether path is an empty file. A write to a full disk leaves one, and it is
+// isEmptyFile reports whether path is an empty file. A killed command may leave one, and it is
 // safe to replace.
 func isEmptyFile(path string) bool {
 	info, err := os.Stat(path)

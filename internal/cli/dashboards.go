@@ -17,6 +17,7 @@ import (
 	"spillway/grafana/dashboards"
 	"spillway/internal/result/exit"
 	"spillway/internal/stack"
+	"spillway/internal/sys/wholefile"
 )
 
 const defaultPrometheus = "http://127.0.0.1:9090"
@@ -89,7 +90,7 @@ func writeDashboards(dir, prometheus string, out io.Writer) error {
 		if err := os.MkdirAll(filepath.Dir(path), 0o755); err != nil {
 			return err
 		}
-		if err := os.WriteFile(path, content, 0o644); err != nil {
+		if err := wholefile.Write(path, content); err != nil {
 			return err
 		}
 		fmt.Fprintln(out, path)

@@ -10,6 +10,7 @@ import (
 
 	"spillway/internal/result"
 	"spillway/internal/result/exit"
+	"spillway/internal/sys/wholefile"
 )
 
 // checkWritable verifies that the files can be written, and creates their directories. It does not
@@ -55,11 +56,7 @@ func writeFile(path string, write func(w io.Writer) error) error {
 	if path == "" {
 		return nil
 	}
-	file, err := os.Create(path)
-	if err != nil {
-		return exit.Environment(err)
-	}
-	if err := errors.Join(write(file), file.Close()); err != nil {
+	if err := wholefile.Stream(path, write); err != nil {
 		return exit.Environment(err)
 	}
 	return nil

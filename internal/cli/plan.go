@@ -26,6 +26,7 @@ import (
 	"spillway/internal/result/exit"
 	"spillway/internal/sys/fspath"
 	"spillway/internal/sys/interrupt"
+	"spillway/internal/sys/wholefile"
 )
 
 type planFlags struct {
@@ -279,7 +280,7 @@ func saveDeployment(ctx context.Context, pl *planrun.Planner) error {
 			return foreignFileError(path)
 		default:
 			if err = os.MkdirAll(pl.Dir, 0o755); err == nil {
-				err = os.WriteFile(path, []byte(secret.From(ctx).Redact(string(files[name]))), 0o644)
+				err = wholefile.Write(path, []byte(secret.From(ctx).Redact(string(files[name]))))
 			}
 			pl.Plan.Fleet.Files = append(pl.Plan.Fleet.Files, name)
 		}

@@ -22,6 +22,7 @@ import (
 	"spillway/internal/result"
 	"spillway/internal/result/exit"
 	"spillway/internal/sys/interrupt"
+	"spillway/internal/sys/wholefile"
 )
 
 type reportFlags struct {
@@ -141,7 +142,7 @@ func (a *app) writeReport(text []byte, out string) error {
 		_, err := a.stdout.Write(text)
 		return err
 	}
-	if err := os.WriteFile(out, text, 0o644); err != nil {
+	if err := wholefile.Write(out, text); err != nil {
 		return exit.Environment(fmt.Errorf("--out: %w", err))
 	}
 	return nil
@@ -164,10 +165,7 @@ func (a *app) reportOpenMetrics(args []string, path string) error {
 		return remotewrite.WriteOpenMetrics(a.stdout, runs...)
 	}
 	return interrupt.Do(a.interrupted, func() error {
-		file, err := os.Create(path)
-		if err == nil {
-			err = errors.Join(remotewrite.WriteOpenMetrics(file, runs...), file.Close())
-		}
+		err := wholefile.Stream(path, func(w io.Writer) error { return remotewrite.WriteOpenMetrics(w, runs...) })
 		if err != nil {
 			return exit.Environment(fmt.Errorf("--out: %w", err))
 		}

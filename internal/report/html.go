@@ -11,7 +11,6 @@ import (
 	"html/template"
 	"io"
 	"maps"
-	"os"
 	"path/filepath"
 	"regexp"
 	"slices"
@@ -19,6 +18,7 @@ import (
 
 	"spillway/internal/report/web"
 	"spillway/internal/result"
+	"spillway/internal/sys/wholefile"
 )
 
 //go:embed *.html
@@ -153,7 +153,7 @@ func Save(dir string) error {
 	if err := HTML(&out, r); err != nil {
 		return err
 	}
-	return os.WriteFile(filepath.Join(dir, result.FileReport), out.Bytes(), 0o644)
+	return wholefile.Write(filepath.Join(dir, result.FileReport), out.Bytes())
 }
 
 func newPage(runs []*Run) (*page, error) {

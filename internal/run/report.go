@@ -181,7 +181,6 @@ func (r *run) save(res *result.Result) error {
 	}
 	var err error
 	if pageErr := report.Save(r.dir); pageErr != nil {
-		_ = os.Remove(filepath.Join(r.dir, result.FileReport)) // a partial page is useless
 		err = fmt.Errorf("%s was %w in %s (`spillway report` regenerates it): %w", result.FileReport, ErrUnsaved, r.opts.Dir, pageErr)
 	}
 	if filesErr := r.monitor.FilesErr(); filesErr != nil {

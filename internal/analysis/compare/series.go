@@ -14,6 +14,7 @@ import (
 	"spillway/internal/analysis/stored"
 	"spillway/internal/profile"
 	"spillway/internal/result"
+	"spillway/internal/sys/wholefile"
 )
 
 // Names of the sides, which are also their directory names.
@@ -140,7 +141,7 @@ func ClaimDir(dir string, text []byte) error {
 	if err := os.MkdirAll(dir, 0o755); err != nil {
 		return err
 	}
-	return os.WriteFile(file, text, 0o644)
+	return wholefile.Write(file, text)
 }
 
 // Maximum attempts at a run that turns out invalid. Most causes persist, but CPU steal gets more

@@ -15,6 +15,7 @@ import (
 	"spillway/internal/analysis/compare"
 	"spillway/internal/input/textfile"
 	"spillway/internal/result"
+	"spillway/internal/sys/wholefile"
 )
 
 var (
@@ -49,12 +50,7 @@ func (r *Report) AppendHistory(path string) error {
 	if err != nil {
 		return fmt.Errorf("%s %w", path, err)
 	}
-	file, err := os.OpenFile(path, os.O_WRONLY|os.O_CREATE|os.O_APPEND, 0o644)
-	if err != nil {
-		return err
-	}
-	_, err = file.WriteString(text)
-	return errors.Join(err, file.Close())
+	return wholefile.Append(path, []byte(text))
 }
 
 func (r *Report) historyRow() (head, row []string, err error) {

@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"spillway/internal/result"
+	"spillway/internal/sys/wholefile"
 	"spillway/internal/validate/values"
 )
 
@@ -41,7 +42,7 @@ func (k *keptValues) comparePair(baseline, candidate *result.Result, successors 
 	if err != nil {
 		return found, err
 	}
-	return found, os.WriteFile(file, text, 0o644)
+	return found, wholefile.Write(file, text)
 }
 
 // redacted returns the findings without secrets. The name of a path has the keys of a document.

@@ -28,6 +28,7 @@ func TestRequest_problems(t *testing.T) {
 		"message.body=a.json":                 "does not apply with request",
 		"message.request_key=body:/id":        "needs request.key, or service.committed",
 		"service.observe=outside":             "only the proxy sees",
+		"service.companions=[redis]":          "is not a name in service.also",
 		"service.also.all=[x]":                "other than main, all",
 		"service.also.relay=x":                "want a list of a program",
 		"request.key=id":                      "want body:/path/to/field or header:NAME",

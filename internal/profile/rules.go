@@ -59,7 +59,7 @@ func rules() []rule {
 		{[]string{"message", "service", "setup"}, checkService},
 		{[]string{"message.versions", "load.aggregates"}, checkVersions},
 		{[]string{"request", "message", "service", "load", "publish", "broker", "faults"}, checkRequest},
-		{[]string{"service.also", "faults"}, checkProcesses},
+		{[]string{"service.also", "service.companions", "faults"}, checkProcesses},
 		{[]string{"service"}, checkBuiltinOnlyKeys},
 		{[]string{"service", "setup", "topology"}, checkRunningService},
 		{[]string{"service.observe", "service.command", "topology.isolation"}, checkObserveWire},

@@ -113,7 +113,7 @@ func checkWithoutRequest(v *validator) {
 // processName is a part of the name of a log file.
 var processName = regexp.MustCompile(`^[a-z][a-z0-9_-]{0,31}$`)
 
-// checkProcesses checks service.also, and the faults that name a process.
+// checkProcesses checks service.also, service.companions, and the faults that name a process.
 func checkProcesses(v *validator) {
 	names := slices.Sorted(maps.Keys(v.Service.Also))
 	for _, name := range names {
@@ -121,10 +121,18 @@ func checkProcesses(v *validator) {
 			v.report(join("service.also", name), "want a name of up to 32 lower-case letters, digits and dashes, other than main, all, setup and build")
 		}
 	}
+	for i, name := range v.Service.Companions {
+		if !slices.Contains(names, name) {
+			v.report(fmt.Sprintf("service.companions.%d", i), "%s is not a name in service.also; give its command there", quoteShort(name))
+		}
+	}
 	names = append(names, ProcessMain, ProcessAll)
 	for i, f := range v.Faults {
-		if f.Process != "" && !slices.Contains(names, f.Process) {
-			v.report(fmt.Sprintf("faults.%d.process", i), "%s", choiceMessage(f.Process, names))
+		switch path := fmt.Sprintf("faults.%d.process", i); {
+		case slices.Contains(v.Service.Companions, f.Process):
+			v.report(path, "%s is in service.companions, which get no fault", quoteShort(f.Process))
+		case f.Process != "" && !slices.Contains(names, f.Process):
+			v.report(path, "%s", choiceMessage(f.Process, names))
 		}
 	}
 }

@@ -11,18 +11,19 @@ import (
 // UserService is the user's service, which consumes instead of spillway's workers. The zero value
 // means that there is none.
 type UserService struct {
-	Dir     string              `yaml:"dir"`     // working directory, relative to spillway's; "" is that one
-	Build   []string            `yaml:"build"`   // program and arguments that build it; may be empty
-	Command []string            `yaml:"command"` // program and arguments; empty for an already running service
-	Also    map[string][]string `yaml:"also"`    // further commands by name; each runs once
-	Count   int                 `yaml:"count"`   // processes
-	Env     map[string]string   `yaml:"env"`     // environment variables; the values are templates, see internal/target/process
-	Files   map[string]string   `yaml:"files"`   // configuration files: the file with the template, by the path that the service reads
-	Ready   string              `yaml:"ready"`   // readiness check: "consumers", or a URL that must respond with 2xx
-	Queue   string              `yaml:"queue"`   // the work queue; required
-	Retry   []string            `yaml:"retry"`   // retry queues; if empty, discovered from dead-letter settings
-	Parking string              `yaml:"parking"` // parking queue; if empty, discovered from dead-letter settings
-	Outputs []string            `yaml:"outputs"` // topics, streams or SQS queues that hold only its output
+	Dir        string              `yaml:"dir"`        // working directory, relative to spillway's; "" is that one
+	Build      []string            `yaml:"build"`      // program and arguments that build it; may be empty
+	Command    []string            `yaml:"command"`    // program and arguments; empty for an already running service
+	Also       map[string][]string `yaml:"also"`       // further commands by name; each runs once
+	Companions []string            `yaml:"companions"` // names in Also that are servers beside the service
+	Count      int                 `yaml:"count"`      // processes
+	Env        map[string]string   `yaml:"env"`        // environment variables; the values are templates, see internal/target/process
+	Files      map[string]string   `yaml:"files"`      // configuration files: the file with the template, by the path that the service reads
+	Ready      string              `yaml:"ready"`      // readiness check: "consumers", or a URL that must respond with 2xx
+	Queue      string              `yaml:"queue"`      // the work queue; required
+	Retry      []string            `yaml:"retry"`      // retry queues; if empty, discovered from dead-letter settings
+	Parking    string              `yaml:"parking"`    // parking queue; if empty, discovered from dead-letter settings
+	Outputs    []string            `yaml:"outputs"`    // topics, streams or SQS queues that hold only its output
 
 	Committed      string        `yaml:"committed"`       // with a request: query for the requests whose order is committed
 	Pending        string        `yaml:"pending"`         // with a request: query for those whose event is still in the outbox
@@ -165,4 +166,15 @@ func (s *Setup) Scripts() []string { return slices.Concat(s.SQL, s.Seed) }
 // IsConsumerGroup reports whether the consumers are a Kafka consumer group, in which a partition has one consumer.
 func (p *Profile) IsConsumerGroup() bool {
 	return p.Broker == BrokerKafka && p.Kafka.Group != GroupShare
+}
+
+// Processes returns the number of the service's own processes, without its companions.
+func (s *UserService) Processes() int {
+	n := s.Count
+	for name := range s.Also {
+		if !slices.Contains(s.Companions, name) {
+			n++
+		}
+	}
+	return n
 }

@@ -79,7 +79,7 @@ func (p *postgres) spec() child.Program {
 		"-c", "password_encryption=scram-sha-256",
 		"-c", "cluster_name=spillway-" + p.data.id,
 		"-c", "logging_collector=off",
-		"-c", "log_line_prefix=%m [%p] %q%u@%d ", // as in Debian, so that a run finds the errors of its own database
+		"-c", "log_line_prefix=%m [%p] %q[%a] %u@%d ", // so that a run finds the errors of its own service
 	}, p.serviceSettings()...)...)
 }
 

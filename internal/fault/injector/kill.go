@@ -147,7 +147,7 @@ func (k *kills) awaitClosed(ctx context.Context, gate *fault.Gate, held, disconn
 	if r.Producer != nil { // it may have no connection at the moment
 		return true
 	}
-	single := r.Profile.Service.Count+len(r.Profile.Service.Also) == 1 // otherwise the statements may be another process's
+	single := r.Profile.Service.Processes() == 1 // otherwise the statements may be another process's
 	timeout := proofTimeout
 	if !single {
 		timeout = statementTimeout

@@ -53,6 +53,9 @@ func (t *Tree) ConnectedTo(ports []int) bool {
 	return slices.ContainsFunc(Descendants(t.supervisor.Pid), func(pid int) bool { return connectedTo(pid, ports) })
 }
 
+// Listens reports whether one of the processes accepts connections on a TCP port or a Unix socket. Only Linux reports that.
+func (t *Tree) Listens() bool { return slices.ContainsFunc(Descendants(t.supervisor.Pid), listens) }
+
 // MainThreads returns, by process id, for how long the main thread of the program and of each
 // descendant has run or waited for a CPU (Documentation/scheduler/sched-stats.rst). Only Linux reports
 // that; elsewhere the map is empty.

@@ -68,6 +68,22 @@ func connectedTo(pid int, ports []int) bool {
 	return false
 }
 
+// listens reports whether a process has a socket in the state TCP_LISTEN, or a Unix socket with the flag __SO_ACCEPTCON
+// (proc_pid_net(5)).
+func listens(pid int) bool {
+	const stateField, tcpInodeField, unixInodeField = 3, 9, 6
+	sockets := socketsOf(pid)
+	hasSocket := func(table, state string, inodeField int) bool {
+		for line := range strings.Lines(procFile(pid, table)) {
+			if fields := strings.Fields(line); len(fields) > inodeField && fields[stateField] == state && sockets["socket:["+fields[inodeField]+"]"] {
+				return true
+			}
+		}
+		return false
+	}
+	return hasSocket("net/tcp", "0A", tcpInodeField) || hasSocket("net/tcp6", "0A", tcpInodeField) || hasSocket("net/unix", "00010000", unixInodeField)
+}
+
 // socketsOf returns the open sockets of a process, in the form "socket:[INODE]".
 func socketsOf(pid int) map[string]bool {
 	dir := fmt.Sprintf("/proc/%d/fd/", pid)

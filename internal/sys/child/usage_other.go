@@ -14,3 +14,5 @@ func isFork(int) bool { return false }
 func memoryOf(int, bool) Usage { return Usage{} }
 
 func connectedTo(int, []int) bool { return false }
+
+func listens(int) bool { return false }

@@ -20,10 +20,10 @@ var (
 	// wrappedError matches a line of SQLAlchemy that starts with the name of its driver's error.
 	wrappedError = regexp.MustCompile(`^\((?:[\w.]+\.errors\.\w+|[\w.]+(?:Error|Exception))\) \S.*`)
 	// footerLine matches a line that a library or a tool adds to the error above: SQLAlchemy 1.3 to 2.1, psycopg,
-	// Spring Boot, Maven, npm and Rust.
+	// Spring Boot, Maven, Node.js, npm and Rust.
 	footerLine = regexp.MustCompile(`^(?:\[SQL: |Multiple connection attempts failed\.|Error starting ApplicationContext\.|` +
 		`\[ERROR\] (?:To see the full stack trace|Re-run Maven|For more information|\[Help \d)|` +
-		`npm (?:error|ERR!) A complete log|note: run with .RUST_BACKTRACE)`)
+		`Node\.js v\d[\d.]*$|npm (?:error|ERR!) A complete log|note: run with .RUST_BACKTRACE)`)
 	// footerLinks begin the footers of SQLAlchemy and Pydantic, which may also follow the error in its line.
 	footerLinks = []string{"(Background on this error at: ", "For further information visit "}
 	// errorWord matches what other lines call an error, but not a count or an empty field such as failed=0.

@@ -35,6 +35,7 @@ type logFile struct {
 	file    *os.File
 	size    int64
 	omitted int64
+	start   int64 // the size when the last process started
 
 	extension   string    // see migration.MissingExtension
 	extensionAt time.Time // when that was logged
@@ -104,6 +105,23 @@ func (l *logFile) Write(p []byte) (int, error) {
 	l.size += int64(len(kept))
 	l.omitted += int64(len(p) - n)
 	return len(p), nil
+}
+
+// beginProcess marks the start of the output of a process. A restarted one shares the log of its predecessors.
+func (l *logFile) beginProcess() {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.start = l.size
+}
+
+// endOfProcess returns the last lines since beginProcess.
+func (l *logFile) endOfProcess() []string {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if l.omitted > 0 {
+		return l.tail.Lines()
+	}
+	return readEnd(l.file.Name(), l.start)
 }
 
 func (l *logFile) close() {

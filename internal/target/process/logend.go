@@ -7,6 +7,8 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+
+	"spillway/internal/result"
 )
 
 // This file quotes the end of a log.
@@ -25,22 +27,59 @@ func startsError(line string) bool {
 	return errorLine.MatchString(line) || namedError.MatchString(line) || wrappedError.MatchString(line)
 }
 
-// lastWords returns the error above a stack trace or a library's footer at the end of the output, or else the
-// last line.
+// lastWords returns the error above a stack trace or a library's footer at the end of a process's output. Without one,
+// it returns the last line, after the last error that the process has logged, if any.
 func (l *log) lastWords() string {
 	words := l.String()
-	belowError := hasFooter(words) // anything may stand between the two, such as a statement
-	for _, line := range slices.Backward(l.file.tail.Lines()) {
-		if startsError(line) && !strings.ContainsAny(line[:1], " \t") && withoutFooter(line) != "" {
-			words = cmp.Or(namedError.FindString(line), line)
-			break
+	lines := l.file.endOfProcess()
+	if ending := endingError(lines, words); ending != "" {
+		return quoteLine(ending)
+	}
+	var finder errorFinder
+	var logged string
+	for _, line := range lines {
+		text, _ := finder.find(line)
+		logged = cmp.Or(text, logged)
+		if line == words && text != "" {
+			logged = ""
 		}
-		if !belowError && line != words && !traceLine.MatchString(line) {
+	}
+	return result.Joined(" "+omitted+" ", quoteLine(logged), quoteLine(words))
+}
+
+// endingError returns the error that only a trace or a footer follows, or "".
+func endingError(lines []string, last string) string {
+	belowError := hasFooter(last) // anything may stand between the two, such as a statement
+	for _, line := range slices.Backward(lines) {
+		if startsError(line) && !strings.ContainsAny(line[:1], " \t") && withoutFooter(line) != "" {
+			return cmp.Or(namedError.FindString(line), line)
+		}
+		if !belowError && line != last && !traceLine.MatchString(line) {
 			break
 		}
 	}
-	words, _, _ = strings.Cut(words, `\n `) // a trace in a JSON string
-	return inert(withoutRows(cmp.Or(withoutFooter(words), words)), maxQuotedLine)
+	return ""
+}
+
+func quoteLine(line string) string {
+	line, _, _ = strings.Cut(line, `\n `) // a trace in a JSON string
+	return inert(withoutRows(cmp.Or(withoutFooter(line), line)), maxQuotedLine)
+}
+
+// readEnd returns the last lines of a log that lie after an offset, or nil.
+func readEnd(path string, offset int64) []string {
+	file, err := os.Open(path)
+	if err != nil {
+		return nil
+	}
+	defer file.Close()
+	size, _ := file.Seek(0, io.SeekEnd)                                                          // 0 after an error
+	data, _ := io.ReadAll(io.NewSectionReader(file, max(offset, size-logEndBytes), logEndBytes)) // a partial read is still useful
+	text := strings.TrimSpace(strings.ToValidUTF8(string(data), ""))
+	if text == "" {
+		return nil
+	}
+	return strings.Split(text, "\n")
 }
 
 // LogEnd returns the end of the log of a service's process, indented and without the values of rows.
@@ -58,19 +97,8 @@ func quotable(line string) string {
 // lastLines returns the end of a log, indented, with filter applied to each line. If a stack trace has pushed the
 // error out of it, it returns that and fewer lines.
 func lastLines(path string, filter func(line string) string) string {
-	const maxLines, afterError, maxBytes = 15, 2, 64 << 10
-	file, err := os.Open(path)
-	if err != nil {
-		return ""
-	}
-	defer file.Close()
-	_, _ = file.Seek(-maxBytes, io.SeekEnd)               // fails for a shorter file, which is then read in full
-	data, _ := io.ReadAll(io.LimitReader(file, maxBytes)) // a partial read is still useful
-	text := strings.TrimSpace(strings.ToValidUTF8(string(data), ""))
-	if text == "" {
-		return ""
-	}
-	lines := strings.Split(text, "\n")
+	const maxLines, afterError = 15, 2
+	lines := readEnd(path, 0)
 	before := lines[:max(0, len(lines)-maxLines)]
 	shown := lines[max(0, len(lines)-maxLines):]
 	if i := slices.IndexFunc(before, startsError); i >= 0 && !slices.ContainsFunc(shown, startsError) {

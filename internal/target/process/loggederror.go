@@ -83,7 +83,8 @@ func countLastErrors(dir string) *errorCounter {
 func eachLog(dir string, read func(log *os.File)) {
 	entries, _ := os.ReadDir(dir) // without logs, there is nothing to quote
 	for _, e := range entries {
-		if isLog, _ := filepath.Match(Logs, e.Name()); !isLog || e.Name() == "service-setup.log" {
+		isOthers := e.Name() == "service-setup.log" || strings.HasPrefix(e.Name(), "service-"+companionPrefix)
+		if isLog, _ := filepath.Match(Logs, e.Name()); !isLog || isOthers {
 			continue
 		}
 		if file, err := os.Open(filepath.Join(dir, e.Name())); err == nil {
@@ -96,14 +97,16 @@ func eachLog(dir string, read func(log *os.File)) {
 // consequence matches the errors of PostgreSQL that follow from another one, or from a stop.
 var consequence = regexp.MustCompile(`^(?:current transaction is aborted|terminating connection due to|the database system is|connection to client lost|canceling statement due to user)`)
 
-// DatabaseError returns the most frequent error about a database in the log of the stack's PostgreSQL, whose lines name user
-// and database. mask masks the secrets of a line.
+// DatabaseError returns the most frequent error about a database in the log of the stack's PostgreSQL, whose lines name
+// application, user and database. It leaves out spillway's own sessions. mask masks the secrets of a line.
 func DatabaseError(log io.Reader, database string, mask func(string) string) Logged {
 	var c errorCounter
 	c.read(log, func(line string) (string, bool) {
-		_, rest, _ := strings.Cut(line, "@"+database+" ")
+		session, rest, _ := strings.Cut(line, "@"+database+" ")
 		level, text, _ := strings.Cut(rest, ":  ")
-		if database == "" || level != "ERROR" && level != "FATAL" || consequence.MatchString(text) {
+		isError := level == "ERROR" || level == "FATAL"
+		isOwn := strings.Contains(session, "] [spillway")
+		if database == "" || !isError || isOwn || consequence.MatchString(text) {
 			return "", false
 		}
 		return mask(text), true

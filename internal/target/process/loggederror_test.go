@@ -83,12 +83,15 @@ func TestDatabaseError(t *testing.T) {
 03:04:05 UTC [3] app@a DETAIL:  Failing row contains (ann).
 03:04:05 UTC [3] app@a ERROR:  current transaction is aborted, commands ignored
 03:04:05 UTC [3] app@a FATAL:  terminating connection due to administrator command
+03:04:05 UTC [4] [spillway] spillway@a ERROR:  canceling statement due to lock timeout
+03:04:05 UTC [5] [shop] spillway@d ERROR:  deadlock detected
 `
 	quote := func(log io.Reader, database string) string {
 		return DatabaseError(log, database, strings.NewReplacer("hunter2", "xxxxx").Replace).Quote("it")
 	}
 	for database, want := range map[string]string{
 		"a": `it logged once: column "xxxxx" does not exist`, "b": "it logged once: invalid input syntax for type integer: ...", "c": "", "": "",
+		"d": "it logged once: deadlock detected",
 	} {
 		if got := quote(strings.NewReader(log), database); got != want {
 			t.Errorf("%q: %q, want %q", database, got, want)
@@ -107,7 +110,8 @@ func TestStart_errorHasCauseOfCrash(t *testing.T) {
 		"panic: no rate\n\ngoroutine 1 [running]:\nmain.main()\n\t/a.go:3 +0x1\nexit status 2":                                                         "panic: no rate",
 		`{"level":30,"msg":"up"}` + "\n" + `{"level":50,"err":{"message":"no end","stack":"SyntaxError: no end\n    at parse (a.js:1)"},"user":"ann"}`: "SyntaxError: no end",
 		"a.ProgrammingError: no table\n[SQL: SELECT a\nFROM b]\n(Background on this error at: https://sqlalche.me/e/21/f405)":                          "a.ProgrammingError: no table",
-		"KeyError: handled\nconnected\n\x1b[2Jbye": "bye",
+		"Error: ended\n    at a.js\nEmitted 'error' event at:\n" + strings.Repeat("  client: [Object],\n", 500) + "}\n\nNode.js v20.20.2":              "Error: ended",
+		"connected\n\x1b[2Jbye": "bye",
 	} {
 		cfg := program(t, `printf '%s\n' "$OUTPUT"; exit 1`)
 		cfg.Env = append(cfg.Env, "OUTPUT="+output)

@@ -51,6 +51,8 @@ type Config struct {
 	StartTimeout time.Duration
 	// HaltGrace is how long a halted process has to exit; 0 means haltGrace.
 	HaltGrace time.Duration
+
+	labelPrefix string // of the processes of Also
 }
 
 // slot is the place of one process, which is refilled when that exits.
@@ -65,7 +67,7 @@ func (c *Config) slots() (all []slot) {
 		all = append(all, slot{profile.ProcessMain, strconv.Itoa(i + 1), c.Command})
 	}
 	for _, name := range slices.Sorted(maps.Keys(c.Also)) {
-		all = append(all, slot{name, name, c.Also[name]})
+		all = append(all, slot{name, c.labelPrefix + name, c.Also[name]})
 	}
 	return all
 }

@@ -252,7 +252,7 @@ func TestStart_namesCauseOfExit(t *testing.T) {
 	for script, want := range map[string]string{
 		`echo '{"error": "extension \"vector\" is not available"}'; echo stopped`: "stopped; this PostgreSQL lacks the extension vector; give a server",
 		`printf 'Error: no module\n    at main.js\n}\n\nNode.js v20\n'`:           "exit status 1: Error: no module (",
-		`printf 'Error: earlier\nrecovered\nbye\n'`:                               "exit status 1: bye (",
+		`printf 'Error: earlier\nrecovered\nbye\n'`:                               "exit status 1: Error: earlier ... bye (",
 	} {
 		if _, err := Start(t.Context(), program(t, script+"; exit 1")); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%s: %v, want %q", script, err, want)

@@ -44,7 +44,9 @@ func (u *System) start(ctx context.Context, dir string) (err error) {
 	}
 	c := process.Config{Command: u.withPort(p.Command), Also: map[string][]string{}, Dir: dir, Checkout: u.Checkout.In(p.Dir), Logf: u.Logf}
 	for name, command := range p.Also {
-		c.Also[name] = u.withPort(command)
+		if !slices.Contains(p.Companions, name) {
+			c.Also[name] = u.withPort(command)
+		}
 	}
 	alive := &liveness{activity: u.activity, now: time.Now, mustPass: p.Ready != profile.ReadyConsumers}
 	if alive.check, err = u.readiness(alive); err != nil {
@@ -81,6 +83,9 @@ func (u *System) prepareStart(ctx context.Context, c *process.Config) error {
 	if err := u.configureProcesses(c); err != nil {
 		return err
 	}
+	if err := u.startCompanions(ctx, c); err != nil {
+		return err
+	}
 	if err := u.runSetupCommand(ctx, c); err != nil {
 		return err
 	}
@@ -90,6 +95,17 @@ func (u *System) prepareStart(ctx context.Context, c *process.Config) error {
 		}
 	}
 	u.Logf("service: starting %d of %s", c.Count, filepath.Base(c.Command[0]))
+	return nil
+}
+
+func (u *System) startCompanions(ctx context.Context, c *process.Config) (err error) {
+	commands := map[string][]string{}
+	for _, name := range u.Profile.Service.Companions {
+		commands[name] = u.withPort(u.Profile.Service.Also[name])
+	}
+	if u.companions, err = process.StartCompanions(ctx, c, commands); err != nil {
+		return target.Errorf("service.companions: %w", err)
+	}
 	return nil
 }
 

@@ -43,6 +43,7 @@ type System struct {
 	setUpAt      time.Time        // when that was created
 	initialReady map[string]int   // for a running service: ready messages by queue at the start
 	service      *process.Service
+	companions   *process.Companions
 	logDir       string
 	setUpLogged  int64 // bytes of PostgreSQL's log that belong to the set-up
 	secrets      *secret.Set
@@ -342,6 +343,7 @@ func (u *System) Close() {
 	if u.service != nil {
 		u.service.Close()
 	}
+	u.companions.Close()
 	u.redactLogs()
 	u.sources.close()
 	u.release()

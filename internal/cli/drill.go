@@ -317,16 +317,17 @@ func (f *drillFlags) exitStatus(ctx context.Context, outcomes []drill.Outcome) e
 	return strictExit(drill.Unchecked(outcomes))
 }
 
-// drillExit returns the exit code of the worst outcome, or that of an interrupt if no outcome is worse.
+// drillExit returns the exit code of the worst outcome, or that of an interrupt unless a drill has failed.
 func drillExit(ctx context.Context, outcomes []drill.Outcome) error {
 	allSkipped := !slices.ContainsFunc(outcomes, func(o drill.Outcome) bool { return o.Status != drill.Skipped })
+	hasFailed := slices.ContainsFunc(outcomes, func(o drill.Outcome) bool { return o.Status == drill.Fail })
 	switch code := drill.ExitCode(outcomes); {
-	case code != result.ExitPass && !allSkipped:
-		return exit.Silent(code)
-	case errors.Is(context.Cause(ctx), interrupt.ErrInterrupted):
+	case !hasFailed && errors.Is(context.Cause(ctx), interrupt.ErrInterrupted):
 		return exit.Silent(result.ExitInterrupted)
 	case allSkipped:
 		return exit.New(code, errAllSkipped)
+	case code != result.ExitPass:
+		return exit.Silent(code)
 	default:
 		return nil
 	}

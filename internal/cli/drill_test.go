@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"os"
@@ -18,6 +19,7 @@ import (
 	"spillway/internal/result/exit"
 	"spillway/internal/run"
 	"spillway/internal/stack"
+	"spillway/internal/sys/interrupt"
 	"spillway/internal/testutil/must"
 	"spillway/profiles"
 )
@@ -136,6 +138,20 @@ func TestDrillExit_agreesWithTheHeadline(t *testing.T) {
 		verdict := (&drill.Report{Drills: row.outcomes}).Verdict()
 		if code := exit.Code(drillExit(t.Context(), row.outcomes)); code != row.code || verdict != row.verdict {
 			t.Errorf("%s: %s with exit code %d, want %s with %d", name, verdict, code, row.verdict, row.code)
+		}
+	}
+}
+
+func TestDrillExit_afterAnInterrupt(t *testing.T) {
+	t.Parallel()
+	ctx, cancel := context.WithCancelCause(t.Context())
+	cancel(interrupt.ErrInterrupted)
+	for want, o := range map[int]drill.Outcome{
+		result.ExitInterrupted: {Status: drill.Inconclusive, ExitCode: result.ExitInvalid},
+		result.ExitBroken:      {Status: drill.Fail, ExitCode: result.ExitBroken},
+	} {
+		if code := exit.Code(drillExit(ctx, []drill.Outcome{o})); code != want {
+			t.Errorf("%s: exit %d, want %d", o.Status, code, want)
 		}
 	}
 }

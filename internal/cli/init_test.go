@@ -70,6 +70,19 @@ func TestInit_severalSamples(t *testing.T) {
 	wantAll(t, out+errs, "versions: 2\n", "body: message-1.json", "body: message-2.json", `id: "body:/event_id"`)
 }
 
+func TestInit_keepsASamplePrivate(t *testing.T) {
+	t.Parallel()
+	dir := t.TempDir()
+	path := filepath.Join(dir, "order.json")
+	must.Do(t, os.WriteFile(path, []byte(`{"order_id": "o-1", "password": "hunter2"}`), 0o600))
+	runCommand(t, "", "init", "--queue", "orders", "--message", path, dir)
+	for _, name := range []string{"message.json", "message.sample.json"} {
+		if mode := must.Get(os.Stat(filepath.Join(dir, name)))(t).Mode(); mode != 0o600 {
+			t.Errorf("%s has the mode %v", name, mode)
+		}
+	}
+}
+
 func TestInit_variableNamesOneFile(t *testing.T) {
 	t.Parallel()
 	flags := (&app{getenv: func(string) string { return "" }}).newInit().Flags()

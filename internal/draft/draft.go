@@ -144,8 +144,9 @@ func (d *Draft) Unassigned() string {
 }
 
 type draftFile struct {
-	name string
-	text []byte
+	name     string
+	text     []byte
+	withheld fs.FileMode // see sample.Draft
 }
 
 // Names of the files of a draft.
@@ -162,23 +163,23 @@ func (d *Draft) renderFiles() ([]draftFile, error) {
 		return nil, err
 	}
 	var err error
-	files := []draftFile{{FileProfile, text.Bytes()}}
+	files := []draftFile{{name: FileProfile, text: text.Bytes()}}
 	for _, b := range d.Bodies {
-		files = append(files, draftFile{b.Name, []byte(b.Body + "\n")})
+		files = append(files, draftFile{b.Name, []byte(b.Body + "\n"), b.Withheld})
 	}
-	files = append(files, draftFile{FileSchema, profile.Schema()})
+	files = append(files, draftFile{name: FileSchema, text: profile.Schema()})
 	for _, b := range d.Bodies {
 		if b.Sample != "" && d.URL == "" {
-			files = append(files, draftFile{sample.FileOf(b.Name), []byte(b.Sample + "\n")})
+			files = append(files, draftFile{sample.FileOf(b.Name), []byte(b.Sample + "\n"), b.Withheld})
 		}
 	}
 	if d.FromBroker && !d.Running {
 		err = json.Indent(&definitions, d.definitions, "", "  ")
-		files = append(files, draftFile{"definitions.json", append(definitions.Bytes(), '\n')})
+		files = append(files, draftFile{name: "definitions.json", text: append(definitions.Bytes(), '\n')})
 	}
 	if !d.FromBroker && d.URL != "" {
 		name, _ := asJSON(d.Queue) // a string has no error
-		files = append(files, draftFile{"definitions.json", fmt.Appendf(nil, subscriberDefinitions, name)})
+		files = append(files, draftFile{name: "definitions.json", text: fmt.Appendf(nil, subscriberDefinitions, name)})
 	}
 	return files, err
 }
@@ -307,7 +308,7 @@ func (d *Draft) Write(dir string) (others []string, err error) {
 		return nil, exit.Environment(err)
 	}
 	for _, f := range files {
-		if err := os.WriteFile(filepath.Join(dir, f.name), f.text, 0o644); err != nil {
+		if err := os.WriteFile(filepath.Join(dir, f.name), f.text, 0o644&^f.withheld); err != nil {
 			return nil, exit.Environment(err)
 		}
 	}

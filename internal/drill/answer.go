@@ -1,6 +1,7 @@
 package drill
 
 import (
+	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -68,6 +69,7 @@ type savedContext struct {
 	Problems    []savedProblem `json:"problems,omitempty"`
 	NotMeasured []string       `json:"not_measured,omitempty"`
 	Counted     []string       `json:"counted,omitempty"`
+	StopReason  string         `json:"stop_reason,omitempty"`
 }
 
 type savedProblem struct {
@@ -81,7 +83,7 @@ func (a *Answer) MarshalJSON() ([]byte, error) {
 	saved := savedAnswer{answerSchema, Command, a.Name, a.BuiltIn, a.Incomplete, a.Drills, map[string]savedContext{}}
 	for i := range a.Drills {
 		o := &a.Drills[i]
-		c := savedContext{StartedAt: o.StartedAt, NotMeasured: o.NotMeasured, Counted: o.counted}
+		c := savedContext{StartedAt: o.StartedAt, NotMeasured: o.NotMeasured, Counted: o.counted, StopReason: cmp.Or(o.messageProblem, o.stopReason)}
 		for _, p := range o.Problems {
 			c.Problems = append(c.Problems, savedProblem(p))
 		}
@@ -114,6 +116,7 @@ func ReadAnswer(data []byte) (*Answer, error) {
 		o.StartedAt = c.StartedAt
 		o.NotMeasured = c.NotMeasured
 		o.counted = c.Counted
+		o.stopReason = c.StopReason
 		for _, p := range c.Problems {
 			o.Problems = append(o.Problems, result.Problem(p))
 		}

@@ -73,6 +73,7 @@ type Outcome struct {
 	counted              []string // see result.Result.CountedText and FollowUpsText
 	faultMissed          bool     // the fault did not hit
 	messageProblem       string   // what is wrong with the messages of steady-load, or ""
+	stopReason           string   // of a drill that was not run: why the series stopped before it, or ""
 	constraintViolations string   // the finding that most messages violate a constraint, or ""
 
 	summaryHasCause bool // Summary is a diagnosis, and so includes the Why of Problems[0]

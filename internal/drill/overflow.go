@@ -19,11 +19,12 @@ func (s *Suite) cannotPassForOverflow(d *ServiceDrill) bool {
 // notRunForOverflow returns the outcome of a drill that cannot pass. It has the cause and the fix, unless the
 // outcome of steady-load does.
 func (s *Suite) notRunForOverflow(d *ServiceDrill) Outcome {
-	if s.reportsSteady {
-		return notRun(d.Name, "not run: steady load changed too many rows", result.ExitInvalid)
-	}
 	overflow := s.references.Steady.OverflowFinding()
-	o := notRun(d.Name, "not run: under steady load, "+overflow.What, result.ExitInvalid)
-	o.Remedies = []string{overflow.Fix}
+	o := notRun(d.Name, "not run: steady load changed too many rows", result.ExitInvalid)
+	o.stopReason = "under steady load, " + overflow.What
+	if !s.reportsSteady {
+		o.Reasons = []string{"not run: " + o.stopReason}
+		o.Remedies = []string{overflow.Fix}
+	}
 	return o
 }

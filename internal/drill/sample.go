@@ -16,8 +16,8 @@ import (
 	"spillway/internal/validate/writes"
 )
 
-// This file finds out why the messages of steady-load took no effect, or named no row. It sends the
-// user's unchanged sample, and then tries the templates that its rows suggest.
+// This file finds out whether a template's messages take effect and name a row, before steady-load and after one that
+// has failed. It sends the user's unchanged sample, and then tries the templates that its rows suggest.
 
 const (
 	// candidateOrders is enough to show that a field must differ between messages.
@@ -35,6 +35,8 @@ type sampleSearch struct {
 	lane   Runner
 	steady *Trial
 	kept   *sample.Kept
+
+	unchanged *sampleRun // the run of the sample before steady-load, if it has written rows
 }
 
 // sampleRun is one of its runs.
@@ -45,30 +47,82 @@ type sampleRun struct {
 	templates []string       // paths
 }
 
-// explainSteady records the cause if the messages of steady-load took no effect or named no row,
-// which stops the series. If it can, it searches for a template that works.
-func (s *Series) explainSteady(ctx context.Context, t *task, suite *Suite, steady *Trial) {
-	if !steady.hasDelivered() {
-		return
-	}
-	cause, isUseless := steady.Result.FirstMessages()
-	if !isUseless {
-		cause, isUseless = steady.Result.Finding(result.CodeConstraintViolations)
-	}
-	if isUseless && t.outcome.Status == Inconclusive && !steady.wroteListedEffect() {
-		t.outcome.messageProblem = cause.What
-	}
-	if !isUseless && !steady.onlyFirstWorked() || !steady.mayProbe() || len(suite.TemplatePaths) != len(steady.Profile.Message.Types()) {
-		return
+// newSampleSearch returns nil unless each template has a sample. If one cannot be read, the error is for a note.
+func (s *Series) newSampleSearch(t *task, suite *Suite, steady *Trial) (*sampleSearch, error) {
+	if steady.Profile.SendsRequests() || len(suite.TemplatePaths) != len(steady.Profile.Message.Types()) {
+		return nil, nil
 	}
 	kept, err := sample.Open(suite.TemplatePaths)
-	if err != nil {
-		t.outcome.Notes = append(t.outcome.Notes, "the sample was not sent: "+err.Error())
+	if kept == nil {
+		return nil, err
 	}
-	if kept != nil {
-		search := sampleSearch{series: s, lane: t.lane, steady: steady, kept: kept}
-		search.explainFailure(ctx, t.outcome)
+	return &sampleSearch{series: s, lane: t.lane, steady: steady, kept: kept}, nil
+}
+
+// checkTemplate sends the sample before the first load, and returns the outcome of steady-load if the template is
+// proven wrong, or else nil. That takes rows that speak against it, a short run in which it fails, and either a template that
+// works or a row that each message needs. So a sample whose effect is late or missing stops nothing.
+func (s *sampleSearch) checkTemplate(ctx context.Context) *Outcome {
+	p := *s.steady.Profile
+	if !p.Unchecked() || !p.Service.UsesDatabase() || p.ServiceAlreadyRunning() {
+		return nil
 	}
+	p.Drain.Timeout = min(p.Drain.Timeout, candidateDrain)
+	unchanged := s.sendSample(ctx, p)
+	if !unchanged.hasRows() {
+		return nil
+	}
+	s.unchanged = &unchanged
+	if !sample.NewProbe(s.kept, &unchanged.tally.Run, nil).DoubtsTemplate() || ctx.Err() != nil {
+		return nil
+	}
+	s.series.Logf("drill %s: trying the template", s.steady.Drill.Name)
+	own := s.runBodies(ctx, "template", &p, s.kept.Templates(), candidateOrders+1)
+	short := &Trial{Drill: s.steady.Drill, Profile: &p, Result: own.result}
+	if own.tally == nil || !short.provesMessagesUseless() {
+		return nil
+	}
+	probe := sample.NewProbe(s.kept, &unchanged.tally.Run, own.result.Commits().Tables)
+	finding, found := s.tryCandidates(ctx, probe)
+	if !found && probe.NeedsSeed() && own.constraintViolations != "" && ctx.Err() == nil {
+		finding = probe.Unproven()
+		found = true
+	}
+	if !found {
+		return nil
+	}
+	o := notRun(s.steady.Drill.Name, "", result.ExitInvalid)
+	o.setCause(finding, slices.Concat([]string{probe.Stored()}, own.result.LoggedErrors()))
+	return &o
+}
+
+// explainSteady records the cause if the messages of steady-load took no effect or named no row,
+// which stops the series. It reports whether the sample may show a template that works.
+func explainSteady(o *Outcome, steady *Trial) (mayBeTemplate bool) {
+	cause, isUseless := steady.uselessMessages()
+	if isUseless && o.Status == Inconclusive && !steady.wroteListedEffect() {
+		o.messageProblem = cause.What
+	}
+	return steady.hasDelivered() && (isUseless || steady.onlyFirstWorked()) && steady.mayProbe()
+}
+
+// uselessMessages returns the finding that the delivered messages took no effect, named no row or violated a constraint.
+func (t *Trial) uselessMessages() (cause result.Finding, found bool) {
+	if !t.hasDelivered() {
+		return cause, false
+	}
+	if cause, found = t.Result.FirstMessages(); found {
+		return cause, true
+	}
+	return t.Result.Finding(result.CodeConstraintViolations)
+}
+
+// provesMessagesUseless reports whether a short run has failed for its messages. Without a commit or an error, their
+// effects may just be late.
+func (t *Trial) provesMessagesUseless() bool {
+	_, isUseless := t.uselessMessages()
+	hasResponded := t.Result.Commits().Count > 0 || len(t.Result.LoggedErrors()) > 0
+	return hasResponded && (isUseless || t.onlyFirstWorked())
 }
 
 // hasDelivered reports whether nothing kept the messages of a run from the service.
@@ -102,18 +156,17 @@ func (t *Trial) mayProbe() bool {
 // explainFailure replaces the explanation of steady-load, if it finds a better one. It overrides a
 // pass or a failure only if it has found a template that works.
 func (s *sampleSearch) explainFailure(ctx context.Context, steady *Outcome) {
-	s.series.Logf("drill %s: sending %s unchanged", steady.Name, s.kept.Files())
-	p := *s.steady.Profile
-	p.Message.ID = "message_id" // the body has the sample's own id
-	p.Service.Done = profile.Done{}
-	unchanged := s.runBodies(ctx, "sample", &p, s.kept.Unchanged(), 1)
+	unchanged := s.unchanged
+	if unchanged == nil {
+		unchanged = new(s.sendSample(ctx, *s.steady.Profile))
+	}
 	if unchanged.tally == nil || ctx.Err() != nil {
 		steady.Notes = append(steady.Notes, "the run with the unchanged sample showed nothing: "+unchanged.Line())
 		return
 	}
-	if len(unchanged.tally.Changes) == 0 {
+	if !unchanged.hasRows() {
 		if steady.messageProblem != "" && s.steady.Result.Commits().Count == 0 {
-			steady.setCause(s.withoutEffect(&unchanged), unchanged.result.LoggedErrors())
+			steady.setCause(s.withoutEffect(unchanged), unchanged.result.LoggedErrors())
 		}
 		return
 	}
@@ -125,6 +178,16 @@ func (s *sampleSearch) explainFailure(ctx context.Context, steady *Outcome) {
 		steady.setCause(probe.Unproven(), notes)
 	}
 }
+
+// sendSample runs a profile with the unchanged sample as its only order.
+func (s *sampleSearch) sendSample(ctx context.Context, p profile.Profile) sampleRun {
+	s.series.Logf("drill %s: sending %s unchanged", s.steady.Drill.Name, s.kept.Files())
+	p.Message.ID = "message_id" // the body has the sample's own id
+	p.Service.Done = profile.Done{}
+	return s.runBodies(ctx, "sample", &p, s.kept.Unchanged(), 1)
+}
+
+func (r *sampleRun) hasRows() bool { return r.tally != nil && len(r.tally.Changes) > 0 }
 
 // withoutEffect is the finding for a sample that has no effect either.
 func (s *sampleSearch) withoutEffect(run *sampleRun) result.Finding {
@@ -189,7 +252,7 @@ func (s *sampleSearch) runBodies(ctx context.Context, name string, p *profile.Pr
 	return run
 }
 
-// writeTemplates writes the bodies of a run beside its directory, and returns their paths.
+// writeTemplates writes the bodies of a run beside its directory, and returns their paths. A sample may be private.
 func writeTemplates(dir string, bodies []string) (paths []string, err error) {
 	if err := os.MkdirAll(filepath.Dir(dir), 0o755); err != nil {
 		return nil, err
@@ -199,7 +262,7 @@ func writeTemplates(dir string, bodies []string) (paths []string, err error) {
 		if len(bodies) > 1 {
 			path = fmt.Sprintf("%s-%d.json", dir, i+1)
 		}
-		if err := os.WriteFile(path, []byte(body), 0o644); err != nil {
+		if err := os.WriteFile(path, []byte(body), 0o600); err != nil {
 			return nil, err
 		}
 		paths = append(paths, path)
@@ -220,17 +283,4 @@ func (o *Outcome) setCause(f result.Finding, notes []string) {
 	o.Warnings = slices.DeleteFunc(o.Warnings, func(w result.Finding) bool { return w.Code == result.CodeNoKnownID })
 	o.Details = ""
 	o.Reproduce = "" // it would use the old template
-}
-
-// notRunAfter returns the outcome of a drill that is not run because steady-load did not pass. If
-// steady-load is not reported itself, this outcome states the cause.
-func (s *Suite) notRunAfter(name string, steady *Outcome) Outcome {
-	if s.reportsSteady {
-		return notRun(name, "not run: steady load did not pass", steady.ExitCode)
-	}
-	o := notRun(name, "not run: "+steady.Line(), steady.ExitCode)
-	o.messageProblem = steady.messageProblem
-	o.Remedies = steady.Remedies
-	o.Notes = steady.Notes
-	return o
 }

@@ -64,7 +64,7 @@ func (s *Series) tasksOf(drills []ServiceDrill) (tasks []*task) {
 // profileOf returns the profile of a drill, or nil and the outcome of one that is not run.
 func (s *Suite) profileOf(ctx context.Context, d *ServiceDrill, later []ServiceDrill, derive Derive) (*profile.Profile, Outcome) {
 	if ctx.Err() != nil {
-		return nil, Skip(d.Name, "interrupted")
+		return nil, Skip(d.Name, interrupted)
 	}
 	switch p, skip, err := derive(d); {
 	case skip != "", d.unnamed && !s.mayRunAny(later):
@@ -101,9 +101,11 @@ func (s *Series) runTrial(ctx context.Context, t *task, suite *Suite, d *Service
 	if p.SendsRequests() {
 		job.Reference = &suite.requests
 	}
-	final := s.attemptJob(ctx, t, job)
-	if final && d.Name == trial.SteadyLoad {
-		s.explainSteady(ctx, t, suite, job.Trial)
+	final := true
+	if d.Name == trial.SteadyLoad {
+		s.runSteady(ctx, t, suite, job)
+	} else {
+		final = s.attemptJob(ctx, t, job)
 	}
 	if d.Name == trial.DuplicateDelivery && t.outcome.Status == Pass && suite.DefaultCount && !p.ServiceAlreadyRunning() {
 		s.checkRaces(ctx, t, job)
@@ -116,20 +118,25 @@ func (s *Series) runTrial(ctx context.Context, t *task, suite *Suite, d *Service
 	}
 }
 
-// markInterrupted makes the first named drill that an interrupt leaves without a verdict inconclusive, so that
-// the suite does not pass.
-func markInterrupted(t *task, tasks []*task) {
-	isMarked := func(other *task) bool {
-		return other.done && !other.unnamed && other.outcome.ExitCode == result.ExitInterrupted
+// runSteady runs steady-load, which is alone, unless the sample proves its template wrong.
+func (s *Series) runSteady(ctx context.Context, t *task, suite *Suite, job Job) {
+	search, err := s.newSampleSearch(t, suite, job.Trial)
+	if search != nil {
+		if t.outcome = search.checkTemplate(ctx); t.outcome != nil {
+			return
+		}
 	}
-	if o := t.outcome; o.Status != Pass && o.Status != Fail && !slices.ContainsFunc(tasks, isMarked) {
-		o.Status = Inconclusive
-		o.ExitCode = result.ExitInterrupted
+	s.attemptJob(ctx, t, job)
+	switch mayBeTemplate := explainSteady(t.outcome, job.Trial); {
+	case mayBeTemplate && err != nil:
+		t.outcome.Notes = append(t.outcome.Notes, "the sample was not sent: "+err.Error())
+	case mayBeTemplate && search != nil:
+		search.explainFailure(ctx, t.outcome)
 	}
 }
 
 // timeOfTrial estimates the time of a service's drill from its plan, since its profile is derived only
-// when it starts. The median overhead keeps one slow drill from being charged to all the others.
+// when it starts. One slow drill is not charged to all the others.
 func (s *Series) timeOfTrial(suite *Suite, d *ServiceDrill, setDuration time.Duration) time.Duration {
 	planned := d.plan(suite)
 	if planned.skip != "" {
@@ -143,5 +150,5 @@ func (s *Series) timeOfTrial(suite *Suite, d *ServiceDrill, setDuration time.Dur
 	if hasFaults {
 		load += suite.warmupDuration()
 	}
-	return load + s.overheads.Median(series.DefaultOverhead)
+	return load + s.overheads.Damped(series.DefaultOverhead)
 }

@@ -16,33 +16,38 @@ type Report struct {
 	Page   string // path of the HTML page; "" if there is none
 }
 
-func (r *Report) countWithStatus(status Status) (n int64) {
-	for i := range r.Drills {
-		if r.Drills[i].Status == status {
-			n++
+// Headline counts the drills by their status, and names what those that passed could not check. If the series stopped
+// early, it starts with the reason, and counts only the drills that ran.
+func (r *Report) Headline() string {
+	reason := r.StopReason()
+	counted := r.Drills
+	if reason != "" {
+		counted = slices.DeleteFunc(slices.Clone(r.Drills), func(o Outcome) bool { return o.Attempts == 0 })
+		if len(counted) <= 1 && reason != interrupted {
+			return reason
 		}
 	}
-	return n
+	return result.Joined("; ", reason, countsText(counted, len(r.Drills))) + r.raceClause() + result.NotChecked(Unchecked(r.Drills).Unchecked())
 }
 
-// Headline counts the drills by their status, and names what those that passed could not check. If the
-// messages were of no use, it says why instead.
-func (r *Report) Headline() string {
-	if i := slices.IndexFunc(r.Drills, func(o Outcome) bool { return o.messageProblem != "" }); i >= 0 {
-		return r.Drills[i].messageProblem
+// countsText counts some drills by their status, out of a total.
+func countsText(drills []Outcome, total int) string {
+	counts := map[Status]int64{}
+	for i := range drills {
+		counts[drills[i].Status]++
 	}
-	ofTotal := " of " + result.Plural(len(r.Drills), "drill")
+	ofTotal := " of " + result.Plural(total, "drill")
 	var parts []string
 	for _, row := range []struct {
 		status Status
 		word   string
 	}{{Fail, "failed"}, {Inconclusive, "inconclusive"}, {Pass, "passed"}, {Skipped, "skipped"}} {
-		if n := r.countWithStatus(row.status); n > 0 {
+		if n := counts[row.status]; n > 0 {
 			parts = append(parts, result.CountText(n)+ofTotal+" "+row.word)
 			ofTotal = ""
 		}
 	}
-	return strings.Join(parts, ", ") + r.raceClause() + result.NotChecked(Unchecked(r.Drills).Unchecked())
+	return strings.Join(parts, ", ")
 }
 
 // Unchecked returns the checks that passed drills could not make, the first of each name. Each fault has its

@@ -73,8 +73,9 @@ func suitePageOf(a *drill.Answer) *suitePage {
 	r := withTitles(a)
 	p := &suitePage{Answer: r, Unchecked: drill.Unchecked(r.Drills).Reasons()}
 	var inconclusive []failedDrill
-	for i := range r.Drills {
-		o := &r.Drills[i]
+	rows := r.Rows()
+	for i := range rows {
+		o := &rows[i]
 		if p.FirstRun == "" && o.RunID != "" {
 			p.Started = web.Date(o.StartedAt)
 			p.FirstRun = o.RunID

@@ -21,8 +21,9 @@ func DrillsMarkdown(w io.Writer, a *drill.Answer) error {
 		fmt.Fprintf(&b, "\n**Incomplete:** %s\n", markdownLine(asSentence(p.Incomplete)))
 	}
 	b.WriteString("\n| drill | outcome | what it showed |\n|---|---|---|\n")
-	for i := range p.Drills {
-		o := &p.Drills[i]
+	rows := p.Rows()
+	for i := range rows {
+		o := &rows[i]
 		status := string(o.Status)
 		if o.Status == drill.Fail || o.Status == drill.Inconclusive {
 			status = "**" + status + "**"

@@ -73,6 +73,15 @@ func (o Overheads) Median(assumed time.Duration) time.Duration {
 	return slices.Sorted(slices.Values(o))[(len(o)-1)/2]
 }
 
+// Damped follows the Median from assumed on, by at most a factor of 1.5 for each run, so that an estimate does not jump.
+func (o Overheads) Damped(assumed time.Duration) time.Duration {
+	damped := assumed
+	for i := range o {
+		damped = min(max(o[:i+1].Median(assumed), damped*2/3), damped*3/2)
+	}
+	return damped
+}
+
 // Max returns the longest overhead, or assumed before the first run.
 func (o Overheads) Max(assumed time.Duration) time.Duration {
 	if len(o) == 0 {

@@ -31,13 +31,14 @@ func DrillAnswer(w io.Writer, a *drill.Answer) error {
 // Suite writes the report for a terminal.
 func Suite(w io.Writer, r *drill.Report) error {
 	var b strings.Builder
-	fmt.Fprintf(&b, "%s  %s: %s\n\n", r.Verdict().Word(), table.OneLine(r.Name), r.Headline())
+	fmt.Fprintf(&b, "%s  %s: %s\n\n", r.Verdict().Word(), table.OneLine(r.Name), table.OneLine(r.Headline()))
+	rows := r.Rows()
 	width := 0
-	for i := range r.Drills {
-		width = max(width, len(r.Drills[i].Title))
+	for i := range rows {
+		width = max(width, len(rows[i].Title))
 	}
-	for i := range r.Drills {
-		o := &r.Drills[i]
+	for i := range rows {
+		o := &rows[i]
 		fmt.Fprintf(&b, "  %s  %-*s  %s\n", statusWord(o.Status), width, table.OneLine(o.Title), table.OneLine(o.Line()))
 		for _, note := range slices.Concat(o.FurtherDefects(), o.Diff, table.EarlierAttempts(o), o.Notes) {
 			fmt.Fprintf(&b, "        %-*s  %s\n", width, "", table.OneLine(note))

@@ -142,6 +142,11 @@ func (p *Probe) Unproven() result.Finding {
 	}
 }
 
+// NeedsSeed reports whether the template changes a field that refers to an earlier row.
+func (p *Probe) NeedsSeed() bool {
+	return slices.ContainsFunc(p.changedFields(), func(f keptField) bool { return p.parentOf(f) != "" })
+}
+
 // isOnlyKeyOfOldRow reports whether a field refers to an earlier row, and no stored field could name a message instead.
 func (p *Probe) isOnlyKeyOfOldRow(f keptField) bool {
 	return p.parentOf(f) != "" && !slices.ContainsFunc(p.fields, p.mayVary)

@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"io/fs"
 	"path/filepath"
 	"regexp"
 	"slices"
@@ -23,6 +24,8 @@ type Draft struct {
 	Body    string
 	IDPlace string   // value of message.id; "" if the body has no id
 	Notes   []string // what was replaced and what was not, for the user to check
+	// Withheld has the permissions that the sample's file denies to group and others. Its copies deny them too.
+	Withheld fs.FileMode
 }
 
 // FileOf returns the name under which the sample of a template is kept: message.sample.json for message.json.

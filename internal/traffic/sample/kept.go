@@ -26,6 +26,7 @@ type Kept struct {
 // document is one sample.
 type document struct {
 	templatePath  string
+	template      string
 	text          string
 	before, after string // the template's text around the sample: the envelope of a framework
 }
@@ -65,7 +66,7 @@ func Open(templatePaths []string) (*Kept, error) {
 		if err != nil {
 			return nil, fmt.Errorf("%s cannot be compared with its sample: %w", profile.Printable(path), err)
 		}
-		k.add(document{templatePath: path, text: string(text)}, string(body))
+		k.add(document{templatePath: path, template: string(body), text: string(text)}, string(body))
 	}
 	return k, nil
 }
@@ -133,6 +134,14 @@ func (k *Kept) templatesWith(fields []keptField) string {
 
 // Unchanged returns templates that render the samples.
 func (k *Kept) Unchanged() []string { return k.bodies(nil) }
+
+// Templates returns the texts of the templates.
+func (k *Kept) Templates() (bodies []string) {
+	for _, d := range k.documents {
+		bodies = append(bodies, d.template)
+	}
+	return bodies
+}
 
 // bodies returns a template of each sample, with those of some fields.
 func (k *Kept) bodies(values map[fieldID]string) (bodies []string) {

@@ -41,6 +41,16 @@ func (p *Probe) IsWrittenIn(tables []string) bool {
 	return true
 }
 
+// DoubtsTemplate reports whether the rows of the sample speak against the template. They do if it changes a field that
+// refers to a row or would not fit, or varies no stored field, or none of a unique index. Only a run can tell.
+func (p *Probe) DoubtsTemplate() bool {
+	template := Candidate{values: p.changed}
+	isRefused := func(f keptField) bool { return p.parentOf(f) != "" || p.overflows(f) != nil }
+	isStoredKey := func(f keptField) bool { return p.places[f.id()] != nil && template.varies(f) }
+	isConstant := func(set []keptField) bool { return len(set) > 0 && !slices.ContainsFunc(set, template.varies) }
+	return slices.ContainsFunc(p.changedFields(), isRefused) || !slices.ContainsFunc(p.fields, isStoredKey) || slices.ContainsFunc(p.uniqueSets(), isConstant)
+}
+
 // Candidate is a template that may work. Only a run can tell.
 type Candidate struct {
 	Bodies []string // one for each type of message

@@ -89,6 +89,27 @@ func TestProbe_firstCandidate(t *testing.T) {
 	}
 }
 
+func TestProbe_doubtsTemplate(t *testing.T) {
+	t.Parallel()
+	const text = `{"event": "e-1", "order": "o-1", "email": "a@b.org", "list": 7}`
+	usual := inserted("order text o-1 unique", "email text a@b.org", "list integer 7 lists")
+	for name, row := range map[string]struct {
+		edits []string
+		run   *rows.Run
+		want  bool
+	}{
+		"a stored key":             {[]string{"o-1", "o-{{seq}}"}, usual, false},
+		"a key that is not stored": {[]string{"e-1", "e-{{seq}}"}, inserted("order text o-1"), true},
+		"a foreign key":            {[]string{"o-1", "o-{{seq}}", "7", "{{seq}}"}, usual, true},
+		"a constant unique column": {[]string{"o-1", "o-{{seq}}"}, inserted("order text o-1", "email text a@b.org unique"), true},
+	} {
+		k := keep(text, strings.NewReplacer(row.edits...).Replace(text))
+		if got := NewProbe(k, row.run, nil).DoubtsTemplate(); got != row.want {
+			t.Errorf("%s: %v", name, got)
+		}
+	}
+}
+
 func TestProbe_triesEachChangedFieldAlone(t *testing.T) {
 	t.Parallel()
 	k := keep(`{"id": "`+sampleUUID+`", "sku": "blue", "note": "a b"}`, `{"id": "{{id}}", "sku": "blue{{seq}}", "note": "a b"}`)

@@ -3,6 +3,7 @@ package sample
 import (
 	"errors"
 	"fmt"
+	"os"
 	"slices"
 	"strings"
 
@@ -13,6 +14,16 @@ import (
 
 // ReadAll is Read for the messages that one order gets, in sequence. Its errors name their file.
 func ReadAll(paths []string, service Service) ([]Draft, error) {
+	drafts, err := draftAll(paths, service)
+	for i := range drafts {
+		if info, err := os.Stat(paths[i]); err == nil && info.Mode().IsRegular() {
+			drafts[i].Withheld = 0o077 &^ info.Mode().Perm()
+		}
+	}
+	return drafts, err
+}
+
+func draftAll(paths []string, service Service) ([]Draft, error) {
 	var drafts []Draft
 	for _, path := range paths {
 		d, err := Read(path, service)

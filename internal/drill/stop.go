@@ -1,0 +1,88 @@
+package drill
+
+import (
+	"cmp"
+	"slices"
+
+	"spillway/internal/result"
+	"spillway/internal/validate/trial"
+)
+
+// This file says why a series stopped early, and shows the drills that did not run as one.
+
+const interrupted = "interrupted"
+
+// StopReason returns why the series has left out its later drills, or "".
+func (r *Report) StopReason() (reason string) {
+	for i := range r.Drills {
+		o := &r.Drills[i]
+		reason = cmp.Or(reason, o.messageProblem, o.stopReason)
+		if o.ExitCode == result.ExitInterrupted {
+			reason = cmp.Or(reason, interrupted)
+		}
+	}
+	return reason
+}
+
+// Rows returns the drills as a reader gets them. If the series stopped early, those that did not run share the last row,
+// and no row repeats the reason, which is in the Headline.
+func (r *Report) Rows() (rows []Outcome) {
+	reason := r.StopReason()
+	if reason == "" {
+		return r.Drills
+	}
+	var left []Outcome
+	for _, o := range r.Drills {
+		if o.Line() == reason && o.Name == trial.SteadyLoad {
+			o.Summary = "stopped the series"
+		}
+		if o.wasLeftOut() {
+			left = append(left, o)
+		} else {
+			rows = append(rows, o)
+		}
+	}
+	if len(left) == 0 {
+		return rows
+	}
+	return append(rows, joinLeftOut(left))
+}
+
+// wasLeftOut reports whether a drill has neither run, nor found that the messages are of no use.
+func (o *Outcome) wasLeftOut() bool { return o.Attempts == 0 && o.Summary == "" }
+
+// joinLeftOut returns the row of drills that did not run. Their advice is the same, so it has that of the worst.
+func joinLeftOut(left []Outcome) Outcome {
+	row := worstOutcome(left)
+	row.Summary = "not run"
+	if len(left) > 1 {
+		row.Title = result.Plural(len(left), "drill")
+		row.Description = ""
+	}
+	return row
+}
+
+// notRunAfter returns the outcome of a drill that is not run because steady-load did not pass. If
+// steady-load is not reported itself, this outcome states the cause.
+func (s *Suite) notRunAfter(name string, steady *Outcome) Outcome {
+	o := notRun(name, "not run: steady load did not pass", steady.ExitCode)
+	o.stopReason = cmp.Or(steady.messageProblem, steady.Line())
+	if !s.reportsSteady {
+		o.Reasons = []string{"not run: " + steady.Line()}
+		o.Remedies = steady.Remedies
+		o.Notes = steady.Notes
+	}
+	return o
+}
+
+// markInterrupted makes the first named drill that an interrupt leaves without a verdict inconclusive, so that
+// the suite does not pass.
+func markInterrupted(t *task, tasks []*task) {
+	isMarked := func(other *task) bool {
+		return other.done && !other.unnamed && other.outcome.ExitCode == result.ExitInterrupted
+	}
+	if o := t.outcome; o.Status != Pass && o.Status != Fail && !slices.ContainsFunc(tasks, isMarked) {
+		o.Status = Inconclusive
+		o.ExitCode = result.ExitInterrupted
+	}
+}

@@ -129,7 +129,7 @@ func TestDuplicateDelivery_findsListedCounterWithoutIDs(t *testing.T) {
 func TestDrill_stopsAtUnlistedCounterWithoutIDs(t *testing.T) {
 	t.Parallel()
 	long(t)
-	if _, end := drillProcedure(t, "duplicate-delivery", reserveSQL, "{}", 5); !strings.Contains(end.stdout, "not run: ") {
+	if _, end := drillProcedure(t, "duplicate-delivery", reserveSQL, "{}", 5); !strings.Contains(end.stdout, "duplicate delivery  not run") {
 		t.Errorf("the series did not stop\n%s", end.output())
 	}
 }

@@ -18,7 +18,7 @@ func Write(path string, data []byte) error {
 
 // Stream is Write for content that a function produces.
 func Stream(path string, write func(io.Writer) error) error {
-	file, err := os.Create(path)
+	file, err := os.OpenFile(path, os.O_WRONLY|os.O_CREATE|os.O_TRUNC, 0o644)
 	if err != nil {
 		return err
 	}

@@ -45,6 +45,9 @@ func (c *Companions) awaitListening(ctx context.Context) error {
 	waiting, cancel := context.WithTimeout(ctx, listenTimeout)
 	defer cancel()
 	for {
+		if len(c.processes.earlyExits) > 0 { // just as Start returned
+			return <-c.processes.earlyExits
+		}
 		if exits := c.processes.Exits(); len(exits) > 0 {
 			return fmt.Errorf("%w: %s", errCompanionExited, exits[0].Description)
 		}

@@ -12,6 +12,8 @@ type Level struct {
 	Seconds int
 	// Change is the share by which the rate still rises, or falls if it is negative. It is 0 if the rate is level.
 	Change float64
+	// Lost is the work that the start lacked, in seconds at Rate. It is 0 unless the rate is level.
+	Lost float64
 
 	batches int
 }
@@ -44,7 +46,10 @@ func LevelOf(rates []float64) Level {
 			best = level
 		}
 	}
-	if best.Seconds > 0 {
+	if start := rates[:len(rates)-best.Seconds]; best.Seconds > 0 {
+		if len(start) > 0 && best.Rate > 0 {
+			best.Lost = float64(len(start)) * max(0, 1-Mean(start)/best.Rate)
+		}
 		return best
 	}
 	level.Seconds -= level.Seconds / 2

@@ -108,9 +108,26 @@ func (a *Answer) nextTrial() *plan.Probe {
 		return nil
 	}
 	enough := min(maxTrialLength, seconds(plan.MinCheckMessages/a.req.Rate)).Round(time.Second)
-	load := plan.Load{Rate: a.req.Rate, Arrivals: a.req.Arrivals, Warmup: plan.CheckWarmup, Duration: max(length, enough, plan.CheckDuration)}
+	load := plan.Load{Rate: a.req.Rate, Arrivals: a.req.Arrivals, Warmup: a.model.warmupOf(n, a.req.Rate), Duration: max(length, enough, plan.CheckDuration)}
 	load.DrainTimeout = probeLength
 	return &plan.Probe{Purpose: plan.InstancesText(n) + purpose, Sets: runSets(n, load, "expect.queued=any")}
+}
+
+// warmupOf returns how long n instances need at a rate to make up for a slow start, with their spare capacity. Such a
+// start shows in every saturated run, so the least loss counts. Less than a second may be the first, partial one.
+func (m *Model) warmupOf(n int, rate float64) time.Duration {
+	const reserve, maxWarmup = 1.5, time.Minute
+	var losses []float64
+	for _, run := range m.runs {
+		if run.Level.Seconds > 0 {
+			losses = append(losses, run.Level.Lost)
+		}
+	}
+	if len(losses) == 0 || slices.Min(losses) < 1 {
+		return plan.CheckWarmup
+	}
+	spare := 1 - min(plan.MaxUtilisation, rate/m.curve.capacityOf(n))
+	return min(maxWarmup, plan.CheckWarmup+seconds(reserve*slices.Min(losses)/spare).Round(time.Second))
 }
 
 // probedOutage returns the request whose outage the outage probe must show. Usually that is the

@@ -188,6 +188,26 @@ func TestPlateau_isConfirmedByTheSmallestRun(t *testing.T) {
 	}
 }
 
+// With 3 instances, a fifth of the capacity is spare, so 4 s of lost work take 20 s to make up.
+func TestTrial_outwaitsASlowStart(t *testing.T) {
+	t.Parallel()
+	for want, starts := range map[string][2]int{"load.warmup=32s": {5, 5}, "load.warmup=2s": {0, 5}} {
+		var runs []plan.Run
+		for i, n := range []int{1, 3} {
+			rate := 10 * float64(n)
+			applied := slices.Concat(slices.Repeat([]float64{rate / 5}, 1+starts[i]), level(rate))
+			runs = append(runs, withSeries(fleetRun(t, n, rate), 0.5, applied...))
+		}
+		made := planFleet(t, plan.Request{Rate: 24, Stacks: 1, Queues: 1}, runs...)
+		if probe := userservice.NextProbe(runs[0].Profile, runs, made); !slices.Contains(probe.Sets, want) {
+			t.Errorf("it runs %q, want %s", probe.Sets, want)
+		}
+		if check := must.Get(made.NewCheck(0))(t); !slices.Contains(check.Sets, want) {
+			t.Errorf("it verifies with %q, want %s", check.Sets, want)
+		}
+	}
+}
+
 func TestMarkUnfinished(t *testing.T) {
 	t.Parallel()
 	runs := []plan.Run{fleetRun(t, 1, 100), fleetRun(t, 8, 800)}

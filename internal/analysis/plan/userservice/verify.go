@@ -64,6 +64,9 @@ func (a *Answer) NewCheck(length time.Duration) (*plan.Check, error) {
 		sets = a.shortenOutage(check, length)
 	default:
 		load := check.SteadyLoad(a.model.profile, length, plan.CheckDuration)
+		if load.Backlog == 0 && a.plannedCount > 0 {
+			load.Warmup = a.model.warmupOf(a.plannedCount, a.req.Rate)
+		}
 		sets = append(a.Sets(), a.req.WithoutUserKeys(load.Sets())...)
 		check.Compare = func(r *result.Result) (string, []plan.Comparison, error) {
 			if sampled := sampleAll(a.model, &a.req, plan.Run{Result: r, Profile: check.Profile}); !sampled.Holds && !plan.AllMet(a.Objectives) {

@@ -65,3 +65,14 @@ func TestReport_ofASeriesThatStopsEarly(t *testing.T) {
 		})
 	}
 }
+
+func TestHeadline_countsTheOnlyDrillThatRanDespiteAStop(t *testing.T) {
+	t.Parallel()
+	r := Report{Drills: []Outcome{
+		{Name: trial.DuplicateDelivery, Status: Inconclusive, stopReason: "too many rows"},
+		{Name: trial.Reordering, Status: Fail, Attempts: 1},
+	}}
+	if got, want := r.Headline(), "too many rows; 1 of 2 drills failed"; got != want {
+		t.Errorf("%q, want %q", got, want)
+	}
+}

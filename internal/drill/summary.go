@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"spillway/internal/result"
+	"spillway/internal/validate/trial"
 )
 
 // Report is the outcome of a service's suite.
@@ -23,7 +24,8 @@ func (r *Report) Headline() string {
 	counted := r.Drills
 	if reason != "" {
 		counted = slices.DeleteFunc(slices.Clone(r.Drills), func(o Outcome) bool { return o.Attempts == 0 })
-		if len(counted) <= 1 && reason != interrupted {
+		hasRunOthers := slices.ContainsFunc(counted, func(o Outcome) bool { return o.Name != trial.SteadyLoad })
+		if !hasRunOthers && reason != interrupted {
 			return reason
 		}
 	}

@@ -87,7 +87,7 @@ func likelihoodOf(name string) (l likelihood) {
 		return never
 	case isSecretHeader(name):
 		return certain
-	case strings.ContainsFunc(name, isNotInName):
+	case strings.ContainsFunc(name, isNotInName), IsLocation(name):
 		return never
 	case HasSecretSuffix(name):
 		return certain

@@ -184,22 +184,22 @@ linters:
       rules:
         # The order of imports: a directory may be imported only by itself and by those after it, which its rule lists.
         # A new directory needs a rule, and its name in each rule above that one.
-        order-sys: { deny: [{ pkg: spillway/internal/sys }], files: [&internal "**/internal/**", "!$test", "!**/internal/{sys,stack,input,envelope,profile,broker,event,postgres,result,settings,validate,lifecycle,observe,fault,traffic,target,analysis,drill,report,run,console,loader,draft,doctor,experiment,cli}/**"] }
-        order-stack: { deny: [{ pkg: spillway/internal/stack }], files: [*internal, "!$test", "!**/internal/{stack,input,envelope,profile,broker,event,postgres,result,settings,validate,lifecycle,observe,fault,traffic,target,analysis,drill,report,run,console,loader,draft,doctor,experiment,cli}/**"] }
-        order-input: { deny: [{ pkg: spillway/internal/input }], files: [*internal, "!$test", "!**/internal/{input,envelope,profile,broker,event,postgres,result,settings,validate,lifecycle,observe,fault,traffic,target,analysis,drill,report,run,console,loader,draft,doctor,experiment,cli}/**"] }
-        order-envelope: { deny: [{ pkg: spillway/internal/envelope }], files: [*internal, "!$test", "!**/internal/{envelope,profile,broker,event,postgres,result,settings,validate,lifecycle,observe,fault,traffic,target,analysis,drill,report,run,console,loader,draft,doctor,experiment,cli}/**"] }
-        order-profile: { deny: [{ pkg: spillway/internal/profile }], files: [*internal, "!$test", "!**/internal/{profile,broker,event,postgres,result,settings,validate,lifecycle,observe,fault,traffic,target,analysis,drill,report,run,console,loader,draft,doctor,experiment,cli}/**"] }
-        order-broker: { deny: [{ pkg: spillway/internal/broker }], files: [*internal, "!$test", "!**/internal/{broker,event,postgres,result,settings,validate,lifecycle,observe,fault,traffic,target,analysis,drill,report,run,console,loader,draft,doctor,experiment,cli}/**"] }
-        order-event: { deny: [{ pkg: spillway/internal/event }], files: [*internal, "!$test", "!**/internal/{event,postgres,result,settings,validate,lifecycle,observe,fault,traffic,target,analysis,drill,report,run,console,loader,draft,doctor,experiment,cli}/**"] }
-        order-postgres: { deny: [{ pkg: spillway/internal/postgres }], files: [*internal, "!$test", "!**/internal/{postgres,result,settings,validate,lifecycle,observe,fault,traffic,target,analysis,drill,report,run,console,loader,draft,doctor,experiment,cli}/**"] }
-        order-result: { deny: [{ pkg: spillway/internal/result }], files: [*internal, "!$test", "!**/internal/{result,settings,validate,lifecycle,observe,fault,traffic,target,analysis,drill,report,run,console,loader,draft,doctor,experiment,cli}/**"] }
-        order-settings: { deny: [{ pkg: spillway/internal/settings }], files: [*internal, "!$test", "!**/internal/{settings,validate,lifecycle,observe,fault,traffic,target,analysis,drill,report,run,console,loader,draft,doctor,experiment,cli}/**"] }
-        order-validate: { deny: [{ pkg: spillway/internal/validate }], files: [*internal, "!$test", "!**/internal/{validate,lifecycle,observe,fault,traffic,target,analysis,drill,report,run,console,loader,draft,doctor,experiment,cli}/**"] }
-        order-lifecycle: { deny: [{ pkg: spillway/internal/lifecycle }], files: [*internal, "!$test", "!**/internal/{lifecycle,observe,fault,traffic,target,analysis,drill,report,run,console,loader,draft,doctor,experiment,cli}/**"] }
-        order-observe: { deny: [{ pkg: spillway/internal/observe }], files: [*internal, "!$test", "!**/internal/{observe,fault,traffic,target,analysis,drill,report,run,console,loader,draft,doctor,experiment,cli}/**"] }
-        order-fault: { deny: [{ pkg: spillway/internal/fault }], files: [*internal, "!$test", "!**/internal/{fault,traffic,target,analysis,drill,report,run,console,loader,draft,doctor,experiment,cli}/**"] }
-        order-traffic: { deny: [{ pkg: spillway/internal/traffic }], files: [*internal, "!$test", "!**/internal/{traffic,target,analysis,drill,report,run,console,loader,draft,doctor,experiment,cli}/**"] }
-        order-target: { deny: [{ pkg: spillway/internal/target }], files: [*internal, "!$test", "!**/internal/{target,analysis,drill,report,run,console,loader,draft,doctor,experiment,cli}/**"] }
+        order-sys: { deny: [{ pkg: spillway/internal/sys }], files: [&internal "**/internal/**", "!$test", "!**/internal/{sys,stack,input,envelope,profile,broker,event,postgres,result,settings,validate,lifecycle,observe,fault,traffic,sut,analysis,drill,report,run,console,loader,draft,doctor,experiment,cli}/**"] }
+        order-stack: { deny: [{ pkg: spillway/internal/stack }], files: [*internal, "!$test", "!**/internal/{stack,input,envelope,profile,broker,event,postgres,result,settings,validate,lifecycle,observe,fault,traffic,sut,analysis,drill,report,run,console,loader,draft,doctor,experiment,cli}/**"] }
+        order-input: { deny: [{ pkg: spillway/internal/input }], files: [*internal, "!$test", "!**/internal/{input,envelope,profile,broker,event,postgres,result,settings,validate,lifecycle,observe,fault,traffic,sut,analysis,drill,report,run,console,loader,draft,doctor,experiment,cli}/**"] }
+        order-envelope: { deny: [{ pkg: spillway/internal/envelope }], files: [*internal, "!$test", "!**/internal/{envelope,profile,broker,event,postgres,result,settings,validate,lifecycle,observe,fault,traffic,sut,analysis,drill,report,run,console,loader,draft,doctor,experiment,cli}/**"] }
+        order-profile: { deny: [{ pkg: spillway/internal/profile }], files: [*internal, "!$test", "!**/internal/{profile,broker,event,postgres,result,settings,validate,lifecycle,observe,fault,traffic,sut,analysis,drill,report,run,console,loader,draft,doctor,experiment,cli}/**"] }
+        order-broker: { deny: [{ pkg: spillway/internal/broker }], files: [*internal, "!$test", "!**/internal/{broker,event,postgres,result,settings,validate,lifecycle,observe,fault,traffic,sut,analysis,drill,report,run,console,loader,draft,doctor,experiment,cli}/**"] }
+        order-event: { deny: [{ pkg: spillway/internal/event }], files: [*internal, "!$test", "!**/internal/{event,postgres,result,settings,validate,lifecycle,observe,fault,traffic,sut,analysis,drill,report,run,console,loader,draft,doctor,experiment,cli}/**"] }
+        order-postgres: { deny: [{ pkg: spillway/internal/postgres }], files: [*internal, "!$test", "!**/internal/{postgres,result,settings,validate,lifecycle,observe,fault,traffic,sut,analysis,drill,report,run,console,loader,draft,doctor,experiment,cli}/**"] }
+        order-result: { deny: [{ pkg: spillway/internal/result }], files: [*internal, "!$test", "!**/internal/{result,settings,validate,lifecycle,observe,fault,traffic,sut,analysis,drill,report,run,console,loader,draft,doctor,experiment,cli}/**"] }
+        order-settings: { deny: [{ pkg: spillway/internal/settings }], files: [*internal, "!$test", "!**/internal/{settings,validate,lifecycle,observe,fault,traffic,sut,analysis,drill,report,run,console,loader,draft,doctor,experiment,cli}/**"] }
+        order-validate: { deny: [{ pkg: spillway/internal/validate }], files: [*internal, "!$test", "!**/internal/{validate,lifecycle,observe,fault,traffic,sut,analysis,drill,report,run,console,loader,draft,doctor,experiment,cli}/**"] }
+        order-lifecycle: { deny: [{ pkg: spillway/internal/lifecycle }], files: [*internal, "!$test", "!**/internal/{lifecycle,observe,fault,traffic,sut,analysis,drill,report,run,console,loader,draft,doctor,experiment,cli}/**"] }
+        order-observe: { deny: [{ pkg: spillway/internal/observe }], files: [*internal, "!$test", "!**/internal/{observe,fault,traffic,sut,analysis,drill,report,run,console,loader,draft,doctor,experiment,cli}/**"] }
+        order-fault: { deny: [{ pkg: spillway/internal/fault }], files: [*internal, "!$test", "!**/internal/{fault,traffic,sut,analysis,drill,report,run,console,loader,draft,doctor,experiment,cli}/**"] }
+        order-traffic: { deny: [{ pkg: spillway/internal/traffic }], files: [*internal, "!$test", "!**/internal/{traffic,sut,analysis,drill,report,run,console,loader,draft,doctor,experiment,cli}/**"] }
+        order-sut: { deny: [{ pkg: spillway/internal/sut }], files: [*internal, "!$test", "!**/internal/{sut,analysis,drill,report,run,console,loader,draft,doctor,experiment,cli}/**"] }
         order-analysis: { deny: [{ pkg: spillway/internal/analysis }], files: [*internal, "!$test", "!**/internal/{analysis,drill,report,run,console,loader,draft,doctor,experiment,cli}/**"] }
         order-drill: { deny: [{ pkg: spillway/internal/drill }], files: [*internal, "!$test", "!**/internal/{drill,report,run,console,loader,draft,doctor,experiment,cli}/**"] }
         order-report: { deny: [{ pkg: spillway/internal/report }], files: [*internal, "!$test", "!**/internal/{report,run,console,loader,draft,doctor,experiment,cli}/**"] }
@@ -218,12 +218,12 @@ linters:
           files:
             - "**/*.go"
             - "!**/cmd/**"
-            - "!**/internal/{cli,doctor,experiment,fault/injector,loader,run,stack,target}/**"
+            - "!**/internal/{cli,doctor,experiment,fault/injector,loader,run,stack,sut}/**"
             - "!**/{brokertest,jetstreamtest}/**"
             - "!**/tools/{debiankeys,lab}/**"
             - "!$test"
           deny:
-            - { pkg: spillway/internal/target, desc: take what is needed as a parameter }
+            - { pkg: spillway/internal/sut, desc: take what is needed as a parameter }
             - { pkg: spillway/internal/stack, desc: take server addresses }
         validate-is-pure: # no socket, file, lock or context; forbidigo keeps the clock out
           list-mode: strict

@@ -227,7 +227,7 @@ frameworks-nightly: setup ## run the framework examples in four scenarios and co
 
 compose-nightly: setup ## bring the compose file up ten times, each time with a run, and kill a service in a container, on Docker or Podman: ten minutes
 	@tools/compose.sh 10
-	@tools/podman/run.sh env SPILLWAY_TEST_IMAGE=localhost/tools go test -count=1 -run Container ./internal/target/process
+	@tools/podman/run.sh env SPILLWAY_TEST_IMAGE=localhost/tools go test -count=1 -run Container ./internal/sut/process
 
 workflows-nightly: setup ## run the example workflows as GitHub and GitLab do: ten minutes
 	NIGHTLY=1 go test ./docs -count=1 -timeout 1h -run TestAWorkflow -v

@@ -10,9 +10,9 @@ import (
 	"spillway/internal/stack"
 	"spillway/internal/sys/child"
 	"spillway/internal/sys/interrupt"
-	"spillway/internal/target/builtin/workload"
-	"spillway/internal/target/cleanup"
-	"spillway/internal/target/workergroup"
+	"spillway/internal/sut/builtin/workload"
+	"spillway/internal/sut/cleanup"
+	"spillway/internal/sut/workergroup"
 )
 
 func main() {

@@ -10,8 +10,8 @@ import (
 	"spillway/internal/profile"
 	"spillway/internal/result/exit"
 	"spillway/internal/stack"
+	"spillway/internal/sut/process"
 	"spillway/internal/sys/buildinfo"
-	"spillway/internal/target/process"
 )
 
 // newDrillRunner sets up the export of metrics, and opens the progress panel. The caller must close

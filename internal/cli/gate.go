@@ -19,8 +19,8 @@ import (
 	"spillway/internal/report/terminal"
 	"spillway/internal/result"
 	"spillway/internal/result/exit"
+	"spillway/internal/sut/process"
 	"spillway/internal/sys/interrupt"
-	"spillway/internal/target/process"
 )
 
 type gateFlags struct {

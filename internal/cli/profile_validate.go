@@ -13,8 +13,8 @@ import (
 	"spillway/internal/profile"
 	"spillway/internal/result"
 	"spillway/internal/result/exit"
+	"spillway/internal/sut/process"
 	"spillway/internal/sys/interrupt"
-	"spillway/internal/target/process"
 	"spillway/internal/traffic"
 	"spillway/profiles"
 )

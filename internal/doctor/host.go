@@ -13,7 +13,7 @@ import (
 	"spillway/internal/observe/host"
 	"spillway/internal/observe/metrics"
 	"spillway/internal/stack"
-	"spillway/internal/target/builtin"
+	"spillway/internal/sut/builtin"
 )
 
 // Recommended resources for a run with local servers. Too little CPU or memory is only a note.

@@ -15,8 +15,8 @@ import (
 	"spillway/internal/run/instances"
 	"spillway/internal/run/serverset"
 	"spillway/internal/stack"
-	"spillway/internal/target"
-	"spillway/internal/target/builtin"
+	"spillway/internal/sut"
+	"spillway/internal/sut/builtin"
 )
 
 // diagnosis collects the doctor's checks. It is not safe for concurrent use.
@@ -86,7 +86,7 @@ func (d *diagnosis) hostsAllowed() bool {
 		}
 		hosts = append(hosts, database...)
 	}
-	err := target.CheckHosts(hosts, d.spec.AllowHosts)
+	err := sut.CheckHosts(hosts, d.spec.AllowHosts)
 	if err != nil {
 		d.addChecks(requiredCheck("servers", "hosts", false, err.Error(), ""))
 	}

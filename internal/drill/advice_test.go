@@ -42,7 +42,7 @@ func advisedKeys(t *testing.T) map[string]string {
 		})
 		return nil
 	}
-	for _, dir := range []string{".", "../validate", "../observe", "../fault", "../target/userservice", "../target/process", "../traffic/requests"} {
+	for _, dir := range []string{".", "../validate", "../observe", "../fault", "../sut/userservice", "../sut/process", "../traffic/requests"} {
 		must.Do(t, filepath.WalkDir(dir, visit))
 	}
 	maps.DeleteFunc(keys, func(key, _ string) bool {

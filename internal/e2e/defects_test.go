@@ -50,11 +50,11 @@ var defects = []defect{
 		"shard-left", "workers/settle.go", "	if s.cfg.InPlace {\n", "	if !defect.Is(\"shard-left\") && s.cfg.InPlace {\n",
 	},
 	{ // leaves the parking lot out of the audit
-		"parking-not-read", "internal/target/audit.go", "		if queue == a.Plan.EventsQueue {\n",
+		"parking-not-read", "internal/sut/audit.go", "		if queue == a.Plan.EventsQueue {\n",
 		"		if defect.Is(\"parking-not-read\") && queue == a.Plan.Parking || queue == a.Plan.EventsQueue {\n",
 	},
 	{ // leaves the effects out of the audit
-		"effects-not-read", "internal/target/builtin/audit.go", "			truth.Effects(e.Seq, int64(e.Applied), int64(e.Refused))\n",
+		"effects-not-read", "internal/sut/builtin/audit.go", "			truth.Effects(e.Seq, int64(e.Applied), int64(e.Refused))\n",
 		"			if !defect.Is(\"effects-not-read\") {\n				truth.Effects(e.Seq, int64(e.Applied), int64(e.Refused))\n			}\n",
 	},
 	{ // marks one in three of the inventory's outbox rows as confirmed without publishing
@@ -69,7 +69,7 @@ var defects = []defect{
 			"\"where not exists (select from reserve) and $2::bigint % 3 > 0\"), ",
 	},
 	{ // leaves the queue of the events out of the audit
-		"events-not-read", "internal/target/builtin/audit.go", "	for _, m := range stored[s.Plan.EventsQueue] {\n",
+		"events-not-read", "internal/sut/builtin/audit.go", "	for _, m := range stored[s.Plan.EventsQueue] {\n",
 		"	for _, m := range stored[s.Plan.EventsQueue] {\n		if defect.Is(\"events-not-read\") {\n			break\n		}\n",
 	},
 }

@@ -10,7 +10,7 @@ import (
 	"spillway/internal/input/secret"
 	"spillway/internal/profile"
 	"spillway/internal/result/exit"
-	"spillway/internal/target/process"
+	"spillway/internal/sut/process"
 )
 
 var errTwoBuilds = errors.New("the profiles have the same service.command, so one service.build would overwrite the other; " +

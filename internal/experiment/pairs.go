@@ -10,7 +10,7 @@ import (
 	"spillway/internal/analysis/series"
 	"spillway/internal/profile"
 	"spillway/internal/result"
-	"spillway/internal/target/process"
+	"spillway/internal/sut/process"
 	"spillway/internal/traffic"
 )
 

@@ -19,8 +19,8 @@ import (
 	"spillway/internal/result/exit"
 	"spillway/internal/run"
 	"spillway/internal/run/instances"
+	"spillway/internal/sut/process"
 	"spillway/internal/sys/buildinfo"
-	"spillway/internal/target/process"
 	"spillway/internal/traffic"
 	"spillway/internal/validate/values"
 )

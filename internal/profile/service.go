@@ -17,7 +17,7 @@ type UserService struct {
 	Also       map[string][]string `yaml:"also"`       // further commands by name; each runs once
 	Companions []string            `yaml:"companions"` // names in Also that are servers beside the service
 	Count      int                 `yaml:"count"`      // processes
-	Env        map[string]string   `yaml:"env"`        // environment variables; the values are templates, see internal/target/process
+	Env        map[string]string   `yaml:"env"`        // environment variables; the values are templates, see internal/sut/process
 	Files      map[string]string   `yaml:"files"`      // configuration files: the file with the template, by the path that the service reads
 	Ready      string              `yaml:"ready"`      // readiness check: "consumers", or a URL that must respond with 2xx
 	Queue      string              `yaml:"queue"`      // the work queue; required

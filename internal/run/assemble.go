@@ -24,7 +24,7 @@ import (
 	"spillway/internal/postgres"
 	"spillway/internal/result"
 	"spillway/internal/run/instances"
-	"spillway/internal/target"
+	"spillway/internal/sut"
 	"spillway/internal/traffic"
 )
 
@@ -33,7 +33,7 @@ type assembly struct {
 	parts     []lifecycle.Part // in reporting order; includes the parts that also have a field below
 	usage     *host.Usage
 	load      *traffic.Load
-	consumers target.Consumers
+	consumers sut.Consumers
 	monitor   *monitor.Monitor
 	faults    *injector.Runner
 	leader    *instances.Lead // coordinates the other instances; nil in a single-instance run
@@ -42,7 +42,7 @@ type assembly struct {
 	recorder  *recorder.Recorder
 
 	workersExited atomic.Bool                      // all workers have exited, so the queues cannot drain
-	refused       atomic.Bool                      // see target.Consumers.Refusal
+	refused       atomic.Bool                      // see sut.Consumers.Refusal
 	shortened     atomic.Pointer[result.Shortened] // see Options.Shorten
 }
 
@@ -61,7 +61,7 @@ func (r *run) assemble() error {
 	r.parts = append(r.parts, r.usage) // last: its findings about a busy machine explain less than those of other parts
 	slices.SortStableFunc(r.parts, func(a, b lifecycle.Part) int { return reportOrder(a) - reportOrder(b) })
 	if err := r.faults.Prepare(r.consumers.Workers); err != nil {
-		return target.Errorf("%w", err)
+		return sut.Errorf("%w", err)
 	}
 	if r.consumers.Attach != nil {
 		r.consumers.Attach(r.parts)
@@ -104,7 +104,7 @@ func (r *run) addMonitor() (err error) {
 	c := monitor.Config{
 		Run: r.id, Profile: r.Profile, Plan: r.Plan, Base: r.clock, Messages: r.ledger, Observed: r.observed, ReviseSeries: r.traits.Polled,
 		Endpoint: r.opts.Metrics, Prometheus: r.opts.Servers.Prometheus, Persistent: r.opts.Servers.Persistent, Progress: r.opts.Progress,
-		Logf: (&target.Env{Log: r.Log}).Logf, // the endpoint keeps it, and r.Logf would keep the whole run
+		Logf: (&sut.Env{Log: r.Log}).Logf, // the endpoint keeps it, and r.Logf would keep the whole run
 	}
 	if r.opts.Page != nil { // a nil pointer would make a non-nil interface
 		c.Page = r.opts.Page
@@ -119,7 +119,7 @@ func (r *run) addMonitor() (err error) {
 	var address *net.OpError
 	var file *fs.PathError
 	if errors.As(err, &address) || errors.As(err, &file) {
-		return target.Errorf("%w", err)
+		return sut.Errorf("%w", err)
 	}
 	if err != nil {
 		return err
@@ -143,7 +143,7 @@ func (r *run) addFaults() error {
 
 // addSystem adds the parts of the system under test.
 func (r *run) addSystem() (err error) {
-	w := target.Wiring{
+	w := sut.Wiring{
 		Clock: r.clock, Seed: r.id.Seed, Messages: r.ledger, Monitor: r.monitor, Traced: r.opts.Traces != nil, Usage: r.usage, Outcome: &r.Outcome,
 		Add: func(parts ...lifecycle.Part) { r.parts = append(r.parts, parts...) }, Observer: r.workObserver,
 		Load: func() *traffic.Load { return r.load }, ServerDied: r.serverExits.anyExited, Committed: r.recorder.Committed, Timeline: r.recorder,
@@ -174,7 +174,7 @@ func (r *run) addLoad() (err error) {
 	}
 	r.load, err = traffic.New(c)
 	if errors.Is(err, traffic.ErrDatabase) {
-		return target.Errorf("%w", err)
+		return sut.Errorf("%w", err)
 	}
 	if err != nil {
 		return err
@@ -184,7 +184,7 @@ func (r *run) addLoad() (err error) {
 }
 
 // newMessageLog returns the ledger, or plain counters with Options.Unobserved.
-func (r *run) newMessageLog() target.MessageLog {
+func (r *run) newMessageLog() sut.MessageLog {
 	if r.Unobserved {
 		return &countsOnly{}
 	}

@@ -6,7 +6,7 @@ import (
 
 	"spillway/internal/lifecycle"
 	"spillway/internal/result"
-	"spillway/internal/target/builtin"
+	"spillway/internal/sut/builtin"
 	"spillway/internal/validate/account"
 )
 

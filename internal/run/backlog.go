@@ -8,7 +8,7 @@ import (
 	"spillway/internal/broker"
 	"spillway/internal/lifecycle"
 	"spillway/internal/result"
-	"spillway/internal/target"
+	"spillway/internal/sut"
 	"spillway/internal/validate"
 )
 
@@ -155,7 +155,7 @@ func (b *backlog) stopWatching(ctx context.Context) {
 	if !b.run.Drained {
 		return
 	}
-	ctx, cancel := context.WithTimeout(ctx, target.StepTimeout)
+	ctx, cancel := context.WithTimeout(ctx, sut.StepTimeout)
 	defer cancel()
 	if b.drainedAt == 0 {
 		b.poll(ctx, 0)

@@ -13,8 +13,8 @@ import (
 	"spillway/internal/lifecycle"
 	"spillway/internal/observe/ledger"
 	"spillway/internal/result"
+	"spillway/internal/sut"
 	"spillway/internal/sys/sparse"
-	"spillway/internal/target"
 	"spillway/internal/validate"
 )
 
@@ -70,14 +70,14 @@ func (r *run) settle(ctx context.Context, step string) bool {
 // drainer polls the queues and the ledger until a drain is complete.
 type drainer struct {
 	now        func() time.Duration
-	messageLog target.MessageLog
+	messageLog sut.MessageLog
 	ready      func(ctx context.Context) (int, error) // ready messages in work queues and retry tiers
 
 	// parked returns how many unresolved messages are in parking queues that only a peek can
 	// reveal, because no event reports them. It is nil if there are no such queues.
 	parked func(ctx context.Context) int
 
-	missing       func(ctx context.Context) int // see target.Consumers.Missing; may be nil
+	missing       func(ctx context.Context) int // see sut.Consumers.Missing; may be nil
 	ignoresRest   func() bool                   // the same
 	watch         *drainWatch                   // nil for a drain that only ctx limits
 	workersExited *atomic.Bool                  // whether all workers have exited
@@ -206,7 +206,7 @@ func (r *run) redriveParked(ctx, hardStopCtx context.Context) {
 	var duplicates int64
 	sum, err := redrive.Run(ctx, redrive.Options{
 		Driver: r.Namespace.Driver(0), From: r.Plan.Parking, To: r.Plan.Work, Rate: cfg.Rate, StopShare: cfg.StopShare,
-		Ready: target.ReadyIn(r.Namespace, r.Plan.Parking), CountByReceiving: countIn(r.Namespace, r.Plan.Parking),
+		Ready: sut.ReadyIn(r.Namespace, r.Plan.Parking), CountByReceiving: countIn(r.Namespace, r.Plan.Parking),
 		BeforeMove: func(d *broker.Delivery) {
 			seq := envelope.Sequence(r.RunID, &d.Headers, d.MessageID)
 			r.ledger.Redriven(seq, r.clock.Now())

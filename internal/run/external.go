@@ -7,8 +7,8 @@ import (
 	"spillway/internal/profile"
 	"spillway/internal/run/instances"
 	"spillway/internal/stack"
-	"spillway/internal/target"
-	"spillway/internal/target/process"
+	"spillway/internal/sut"
+	"spillway/internal/sut/process"
 )
 
 // controlOf returns the control of the named server if spillway started it, and nil otherwise.
@@ -40,7 +40,7 @@ func (s *Servers) Adapt(p *profile.Profile, others instances.Config) (*profile.P
 func adaptProfile(o *Options) error {
 	adapted, err := o.Servers.Adapt(o.Profile, o.Instances)
 	if err != nil {
-		return target.Errorf("%w", err)
+		return sut.Errorf("%w", err)
 	}
 	if adapted != o.Profile {
 		fmt.Fprintln(o.Log, "note:", profile.ResetNote)

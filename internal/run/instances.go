@@ -6,8 +6,8 @@ import (
 
 	"spillway/internal/postgres"
 	"spillway/internal/run/instances"
-	"spillway/internal/target"
-	"spillway/internal/target/workergroup"
+	"spillway/internal/sut"
+	"spillway/internal/sut/workergroup"
 )
 
 // awaitInstances waits for the other instances of a distributed run to join.
@@ -20,17 +20,17 @@ func (r *run) awaitInstances(ctx context.Context) error {
 	c.Logf = r.Logf
 	profile, files, err := instances.Pack(r.Profile, r.Files)
 	if err != nil {
-		return target.Errorf("pack the profile for other instances: %w", err)
+		return sut.Errorf("pack the profile for other instances: %w", err)
 	}
 	if r.leader, err = instances.Listen(ctx, c); err != nil {
-		return target.Errorf("%w", err)
+		return sut.Errorf("%w", err)
 	}
 	r.parts = append(r.parts, r.leader)
 	err = r.leader.AwaitMembers(ctx, instances.Task{
 		Run: r.RunID, Profile: profile, Files: files, Seed: r.id.Seed, Prefix: r.Prefix(), TraceEvery: r.opts.Traces.sampleInterval(),
 	})
 	if err != nil {
-		return target.Errorf("%w", err)
+		return sut.Errorf("%w", err)
 	}
 	return nil
 }
@@ -42,7 +42,7 @@ func (r *run) verifyInstances(ctx context.Context) error {
 		return nil
 	}
 	if err := r.leader.Verify(ctx, instances.Resources{Scope: r.Namespace.Scope(), Queue: r.Plan.WorkQueues()[0], Schema: r.databaseResource.Schema}); err != nil {
-		return target.Errorf("%w", err)
+		return sut.Errorf("%w", err)
 	}
 	return nil
 }

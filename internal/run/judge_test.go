@@ -13,8 +13,8 @@ import (
 	"spillway/internal/profile"
 	"spillway/internal/result"
 	"spillway/internal/stack"
-	"spillway/internal/target"
-	"spillway/internal/target/userservice"
+	"spillway/internal/sut"
+	"spillway/internal/sut/userservice"
 	"spillway/internal/validate"
 	"spillway/internal/validate/account"
 )
@@ -61,7 +61,7 @@ func (small) Emulates(product string) string {
 func TestWarnStandIn(t *testing.T) {
 	t.Parallel()
 	for product, want := range map[string]string{"small": "small stood in for large: all rates and latencies are those of small", "large": ""} {
-		r, f := &run{servers: servers{Env: target.Env{Broker: small{}, Product: product}}}, &validate.Findings{}
+		r, f := &run{servers: servers{Env: sut.Env{Broker: small{}, Product: product}}}, &validate.Findings{}
 		r.warnEmulator(f)
 		said := ""
 		for _, found := range f.All() {

@@ -10,7 +10,7 @@ import (
 
 	"spillway/internal/profile"
 	"spillway/internal/stack"
-	"spillway/internal/target"
+	"spillway/internal/sut"
 )
 
 // leaseServers waits until the run neither disturbs other runs on a shared stack nor is disturbed
@@ -28,7 +28,7 @@ func leaseServers(ctx context.Context, o *Options) (release func(), err error) {
 		fmt.Fprintf(o.Log, "warning: %v, so this run's faults also hit its other users; restart the stack\n", err)
 		return func() {}, nil
 	case err != nil:
-		return nil, target.Errorf("wait for the running stack: %w", err)
+		return nil, sut.Errorf("wait for the running stack: %w", err)
 	default:
 		return release, nil
 	}

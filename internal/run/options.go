@@ -26,15 +26,15 @@ import (
 	"spillway/internal/result"
 	"spillway/internal/run/instances"
 	"spillway/internal/stack"
-	"spillway/internal/target"
-	"spillway/internal/target/process"
+	"spillway/internal/sut"
+	"spillway/internal/sut/process"
 	"spillway/internal/traffic"
 	"spillway/internal/validate/orders"
 	"spillway/internal/validate/values"
 )
 
 // ErrEnvironment is wrapped by the errors that prevent a run with a valid profile from starting.
-var ErrEnvironment = target.ErrEnvironment
+var ErrEnvironment = sut.ErrEnvironment
 
 // ErrUnsaved marks a failure to write some files of a completed run, for example on a full disk.
 var ErrUnsaved = errors.New("not saved")

@@ -20,8 +20,8 @@ import (
 	"spillway/internal/result"
 	"spillway/internal/result/journal"
 	"spillway/internal/stack"
-	"spillway/internal/target"
-	"spillway/internal/target/process"
+	"spillway/internal/sut"
+	"spillway/internal/sut/process"
 	"spillway/internal/traffic"
 )
 
@@ -45,10 +45,10 @@ func (r *run) makeDir() (err error) {
 	}
 	r.createdDir = r.lock.created
 	if err := checkWritable(r.opts.Dir); err != nil {
-		return target.Errorf("cannot write to results directory %s: %w; %s", r.opts.Dir, err, remedy(r.opts.Dir, err))
+		return sut.Errorf("cannot write to results directory %s: %w; %s", r.opts.Dir, err, remedy(r.opts.Dir, err))
 	}
 	if name := foreignFile(r.opts.Dir, profile.Marshal(r.opts.Profile)); name != "" {
-		return target.Errorf("results directory %s: %s was not written by a run, or was edited since, and will not be overwritten; choose another directory with -o", r.opts.Dir, name)
+		return sut.Errorf("results directory %s: %s was not written by a run, or was edited since, and will not be overwritten; choose another directory with -o", r.opts.Dir, name)
 	}
 	r.dir = r.opts.Dir
 	if isResult(filepath.Join(r.opts.Dir, result.FileResult)) {
@@ -72,12 +72,12 @@ func LockDir(dir string) (*DirLock, error) {
 		lock.dir, err = os.Open(dir)
 	}
 	if err != nil {
-		return nil, target.Errorf("cannot create results directory %s: %w; %s", dir, err, remedy(dir, err))
+		return nil, sut.Errorf("cannot create results directory %s: %w; %s", dir, err, remedy(dir, err))
 	}
 	// Other errors come from file systems that cannot lock a directory, such as NFS.
 	if errors.Is(syscall.Flock(int(lock.dir.Fd()), syscall.LOCK_EX|syscall.LOCK_NB), syscall.EWOULDBLOCK) {
 		_ = lock.dir.Close() // read-only
-		return nil, target.Errorf("results directory %s is in use by another spillway command; wait for it, or choose another directory with -o", dir)
+		return nil, sut.Errorf("results directory %s is in use by another spillway command; wait for it, or choose another directory with -o", dir)
 	}
 	return lock, nil
 }
@@ -100,7 +100,7 @@ func (l *DirLock) Unlock() {
 // starts servers. It creates nothing. The error wraps ErrEnvironment.
 func CheckDir(dir string) error {
 	if err := checkWritable(existingAncestor(dir)); err != nil {
-		return target.Errorf("cannot write to results directory %s: %w; %s", dir, err, remedy(dir, err))
+		return sut.Errorf("cannot write to results directory %s: %w; %s", dir, err, remedy(dir, err))
 	}
 	return nil
 }

@@ -22,9 +22,9 @@ import (
 	"spillway/internal/postgres"
 	"spillway/internal/profile"
 	"spillway/internal/result"
-	"spillway/internal/target"
-	"spillway/internal/target/builtin"
-	"spillway/internal/target/workergroup"
+	"spillway/internal/sut"
+	"spillway/internal/sut/builtin"
+	"spillway/internal/sut/workergroup"
 )
 
 // Parking describes a parking queue (a dead-letter queue) whose messages are to be redriven: moved
@@ -93,7 +93,7 @@ func (p *Parking) attach(ctx context.Context) (admin.Namespace, admin.Broker, er
 	}
 	if _, _, err := b.ServerInfo(ctx); err != nil {
 		b.Close()
-		return nil, nil, target.Errorf("broker: %w", err)
+		return nil, nil, sut.Errorf("broker: %w", err)
 	}
 	return b.Attach(""), b, nil
 }
@@ -122,12 +122,12 @@ func (p *Parking) Redrive(ctx context.Context, o redrive.Options, withWorkers bo
 	}
 	defer b.Close()
 	defer namespace.Close()
-	o.Driver, o.From, o.To, o.DiedAt, o.Ready = namespace.Driver(0), p.From, p.To, namespace.DiedAt, target.ReadyIn(namespace, p.From)
+	o.Driver, o.From, o.To, o.DiedAt, o.Ready = namespace.Driver(0), p.From, p.To, namespace.DiedAt, sut.ReadyIn(namespace, p.From)
 	o.Header = namespace.Header
 	o.CountByReceiving = countIn(namespace, p.From)
 	parking, err := namespace.Depth(ctx, p.From)
 	if err != nil {
-		return redrive.Summary{}, Processed{}, target.Errorf("broker: %w", err)
+		return redrive.Summary{}, Processed{}, sut.Errorf("broker: %w", err)
 	}
 	defer func() {
 		sum.OtherConsumers = parking.Consumers
@@ -138,7 +138,7 @@ func (p *Parking) Redrive(ctx context.Context, o redrive.Options, withWorkers bo
 	}()
 	if o.DryRun && !o.Remove {
 		if _, err := namespace.Depth(ctx, p.To); errors.Is(err, admin.ErrNotFound) {
-			return redrive.Summary{}, Processed{}, target.Errorf("broker: a redrive would move nothing: %w", err)
+			return redrive.Summary{}, Processed{}, sut.Errorf("broker: a redrive would move nothing: %w", err)
 		}
 	}
 	closeRoute, err := p.route(ctx, &o, namespace)
@@ -170,7 +170,7 @@ func countIn(namespace admin.Namespace, queue string) func(context.Context) (int
 func (p *Parking) checkEffect() error {
 	for _, key := range p.Profile.MaskedKeys() {
 		if strings.HasPrefix(key, "effect.") {
-			return target.Errorf("--work: %s has %s in place of a secret, so nothing was moved; write the value into the run's %s, or omit --work",
+			return sut.Errorf("--work: %s has %s in place of a secret, so nothing was moved; write the value into the run's %s, or omit --work",
 				key, secret.Placeholder, result.FileProfile)
 		}
 	}
@@ -185,7 +185,7 @@ const routeCloseTimeout = 10 * time.Second
 func (p *Parking) route(ctx context.Context, o *redrive.Options, namespace admin.Namespace) (closeRoute func() error, err error) {
 	redriver, ok := namespace.(admin.Redriver)
 	if !ok && (p.RoutingKey != "" || p.DropUserID) {
-		return nil, target.Errorf("--routing-key and --drop-user-id are only supported for RabbitMQ; omit them")
+		return nil, sut.Errorf("--routing-key and --drop-user-id are only supported for RabbitMQ; omit them")
 	}
 	if !ok || o.Remove {
 		return func() error { return nil }, nil
@@ -209,15 +209,15 @@ func (p *Parking) route(ctx context.Context, o *redrive.Options, namespace admin
 
 func (p *Parking) redriveAndWork(ctx context.Context, o redrive.Options, namespace admin.Namespace) (sum redrive.Summary, done Processed, err error) {
 	db, err := postgres.Open(ctx, postgres.Config{
-		URI: p.Servers.Postgres, Schema: target.SchemaPrefix + p.RunID, MaxConns: builtin.HandlerConnections(p.Profile) + 1, ApplicationName: "spillway-redrive",
+		URI: p.Servers.Postgres, Schema: sut.SchemaPrefix + p.RunID, MaxConns: builtin.HandlerConnections(p.Profile) + 1, ApplicationName: "spillway-redrive",
 	})
 	if err != nil {
-		return sum, done, target.Errorf("database: %w", err)
+		return sum, done, sut.Errorf("database: %w", err)
 	}
 	defer db.Close()
 	clock := event.NewClock()
 	messageLog := ledger.New(p.plan.TierNames(), 0, p.plan.MaxRedeliveryDelay())
-	env := &target.Env{Profile: p.Profile, RunID: p.RunID, Version: p.Version, Plan: p.plan, Namespace: namespace}
+	env := &sut.Env{Profile: p.Profile, RunID: p.RunID, Version: p.Version, Plan: p.plan, Namespace: namespace}
 	spec := builtin.WorkerConfig(env, p.Seed, nil)
 	service, err := workergroup.NewService(&spec, workergroup.Deps{
 		Base: clock, Driver: o.Driver, Pool: db.Pool(), Observer: messageLog, Links: event.NopConnObserver{}, Breakers: event.Breakers{},

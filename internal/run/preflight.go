@@ -12,18 +12,18 @@ import (
 	"spillway/internal/postgres"
 	"spillway/internal/profile"
 	"spillway/internal/stack"
-	"spillway/internal/target"
-	"spillway/internal/target/builtin"
-	"spillway/internal/target/userservice"
+	"spillway/internal/sut"
+	"spillway/internal/sut/builtin"
+	"spillway/internal/sut/userservice"
 )
 
 // preflight checks everything that could prevent the run, before anything is created on a server.
 func (r *run) preflight(ctx context.Context) error {
 	if r.Profile.Load.Backlog > 0 && r.opts.Instances.Load+r.opts.Instances.Work > 0 {
-		return target.Errorf("load.backlog is not supported with load or work instances; run it in one instance")
+		return sut.Errorf("load.backlog is not supported with load or work instances; run it in one instance")
 	}
 	if r.Profile.SendsRequests() && r.opts.Instances.Load+r.opts.Instances.Work > 0 {
-		return target.Errorf("request is not supported with load or work instances; run it in one instance")
+		return sut.Errorf("request is not supported with load or work instances; run it in one instance")
 	}
 	if err := r.makeDir(); err != nil {
 		return err
@@ -42,7 +42,7 @@ func (r *run) preflight(ctx context.Context) error {
 }
 
 // newSystem returns the system under test of a profile.
-func newSystem(env *target.Env) (target.System, error) {
+func newSystem(env *sut.Env) (sut.System, error) {
 	if env.Profile.Service.Configured() {
 		return userservice.New(env), nil
 	}
@@ -66,7 +66,7 @@ func (srv *servers) connect(ctx context.Context) error {
 		return err
 	}
 	if srv.Product, srv.BrokerVersion, err = srv.Broker.ServerInfo(ctx); err != nil {
-		return target.Errorf("broker: %w", err)
+		return sut.Errorf("broker: %w", err)
 	}
 	if err := srv.checkNodes(ctx); err != nil {
 		return err
@@ -99,10 +99,10 @@ func (srv *servers) checkNodes(ctx context.Context) error {
 	}
 	nodes, err := srv.Broker.Nodes(ctx)
 	if err != nil {
-		return target.Errorf("count the broker's nodes: %w", err)
+		return sut.Errorf("count the broker's nodes: %w", err)
 	}
 	if nodes < need {
-		return target.Errorf("%w: the broker has %d of the %d nodes that topology.nodes requires; omit its address, or start a cluster with `%s`",
+		return sut.Errorf("%w: the broker has %d of the %d nodes that topology.nodes requires; omit its address, or start a cluster with `%s`",
 			fault.ErrUnavailable, nodes, need, stack.ClusterCommand(cmp.Or(srv.Profile.Broker, stack.RabbitMQ), need))
 	}
 	return nil
@@ -111,7 +111,7 @@ func (srv *servers) checkNodes(ctx context.Context) error {
 func (srv *servers) openBroker() (admin.Broker, error) {
 	b, err := drivers.Broker(srv.RunAddress())
 	if err != nil {
-		return nil, target.Errorf("broker: %w", err)
+		return nil, sut.Errorf("broker: %w", err)
 	}
 	return b, nil
 }
@@ -123,12 +123,12 @@ func (srv *servers) checkHosts() error {
 	if srv.Profile.NeedsDatabase() {
 		database, err := postgres.Hosts(srv.PostgresURI)
 		if err != nil {
-			return target.Errorf("database: %w", err)
+			return sut.Errorf("database: %w", err)
 		}
 		if len(database) == 0 && srv.DatabaseLink != nil {
-			return target.Errorf("network delays and faults at the database: %w: its address is a Unix socket; specify a TCP host", fault.ErrUnavailable)
+			return sut.Errorf("network delays and faults at the database: %w: its address is a Unix socket; specify a TCP host", fault.ErrUnavailable)
 		}
 		hosts = append(hosts, database...)
 	}
-	return target.CheckHosts(hosts, srv.AllowHosts)
+	return sut.CheckHosts(hosts, srv.AllowHosts)
 }

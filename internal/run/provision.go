@@ -9,8 +9,8 @@ import (
 	"spillway/internal/broker/admin"
 	"spillway/internal/postgres"
 	"spillway/internal/profile"
-	"spillway/internal/target"
-	"spillway/internal/target/cleanup"
+	"spillway/internal/sut"
+	"spillway/internal/sut/cleanup"
 	"spillway/workers/inbox"
 )
 
@@ -44,7 +44,7 @@ func (srv *servers) provision(ctx context.Context) error {
 // createQueues creates the run's resources on the broker.
 func (srv *servers) createQueues(ctx context.Context) (err error) {
 	if srv.Namespace, err = srv.Broker.Provision(ctx, srv.RunID, srv.Plan); err != nil {
-		return target.Errorf("broker: %w", err)
+		return sut.Errorf("broker: %w", err)
 	}
 	srv.DeclaredAt = time.Now()
 	if err := srv.trackCreated(); err != nil {
@@ -63,7 +63,7 @@ func (srv *servers) createSchema(ctx context.Context) error {
 		Intents: srv.Profile.Effect.Via == profile.ViaIntent,
 	})
 	if err != nil {
-		return target.Errorf("database: %w", err)
+		return sut.Errorf("database: %w", err)
 	}
 	if srv.Profile.Workers.Processes == 0 { // worker processes open their own pools
 		srv.DB.OpenAll(ctx)
@@ -91,7 +91,7 @@ func (srv *servers) startWatchdog() error {
 	access := cleanup.Access{Postgres: srv.PostgresURI, Broker: srv.opts.Servers.Broker}
 	var err error
 	if srv.watchdog, err = cleanup.Start(access); err != nil {
-		return target.Errorf("%w", err)
+		return sut.Errorf("%w", err)
 	}
 	resources := brokerResources(srv.Broker.Planned(srv.RunID))
 	if srv.databaseResource != (cleanup.Resource{}) {

@@ -16,7 +16,7 @@ import (
 	"spillway/internal/profile"
 	"spillway/internal/report"
 	"spillway/internal/result"
-	"spillway/internal/target"
+	"spillway/internal/sut"
 	"spillway/workers/retry"
 )
 
@@ -221,7 +221,7 @@ func (r *run) observed() result.Observed {
 func (r *run) omitUnmeasured(res *result.Result) {
 	res.Observed = r.observed()
 	res.OmitUnobserved()
-	if in := &res.Inbox; !target.UsesDatabase(r.Profile) {
+	if in := &res.Inbox; !sut.UsesDatabase(r.Profile) {
 		in.CommitsPerSecond = nil
 		in.RowsPerCommit = nil
 		in.WALBytes = nil

@@ -12,8 +12,8 @@ import (
 	"spillway/internal/observe/host"
 	"spillway/internal/result"
 	"spillway/internal/stack"
+	"spillway/internal/sut"
 	"spillway/internal/sys/walltime"
-	"spillway/internal/target"
 )
 
 // run is one experiment in progress. A single goroutine fills in its fields as the steps proceed.
@@ -25,10 +25,10 @@ type run struct {
 
 	secrets  *secret.Set
 	id       result.Run
-	system   target.System // nil until the preflight
-	traits   target.Traits
+	system   sut.System // nil until the preflight
+	traits   sut.Traits
 	clock    *event.Clock
-	ledger   target.MessageLog
+	ledger   sut.MessageLog
 	phases   []result.Phase
 	measured measured
 	backlog  *backlog           // nil without load.backlog
@@ -115,7 +115,7 @@ func (r *run) measure(ctx context.Context) (*result.Result, error) {
 		return nil, err
 	}
 	if r.Interrupted && r.nothingOffered() {
-		return nil, target.Errorf("interrupted before the first message")
+		return nil, sut.Errorf("interrupted before the first message")
 	}
 	r.steps.Next(ctx, walltime.Audit)
 	r.audit()

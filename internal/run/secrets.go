@@ -14,7 +14,7 @@ import (
 	"spillway/internal/postgres"
 	"spillway/internal/result"
 	"spillway/internal/stack"
-	"spillway/internal/target/process"
+	"spillway/internal/sut/process"
 )
 
 // collectSecrets adds the secrets in o to the command's set, and redacts the run's labels and log.
@@ -53,7 +53,7 @@ func (r *run) redactFindings(res *result.Result) {
 	}
 }
 
-// databaseLog implements target.Env.DatabaseLog.
+// databaseLog implements sut.Env.DatabaseLog.
 func (r *run) databaseLog() (io.ReadCloser, error) {
 	control := r.controlOf(stack.PostgreSQL)
 	if control == nil {

@@ -9,14 +9,14 @@ import (
 
 	"spillway/internal/fault"
 	"spillway/internal/stack"
-	"spillway/internal/target"
-	"spillway/internal/target/cleanup"
+	"spillway/internal/sut"
+	"spillway/internal/sut/cleanup"
 )
 
 // servers owns a run's connections to the broker and the database, and the resources that it
 // created there.
 type servers struct {
-	target.Env
+	sut.Env
 	opts *Options
 
 	databaseResource cleanup.Resource  // the run's own schema or database; zero if it has neither
@@ -28,11 +28,11 @@ type servers struct {
 // serversOf returns the servers of a run, not yet connected.
 func serversOf(o *Options) servers { return servers{Env: envOf(o), opts: o} }
 
-// envOf returns the settings of a target.Env.
-func envOf(o *Options) target.Env {
+// envOf returns the settings of a sut.Env.
+func envOf(o *Options) sut.Env {
 	address := o.Servers.Broker
 	address.Dedicated = address.Dedicated && o.Profile.Service.Configured()
-	return target.Env{
+	return sut.Env{
 		Profile: o.Profile, RunID: o.RunID, Version: o.Version, Files: o.Files, AllowHosts: o.AllowHosts, Unobserved: o.Unobserved, Log: o.Log,
 		BrokerAddress: address, PostgresURI: o.Servers.Postgres, Temporary: !o.Servers.Persistent, Pairing: o.Pairing, Reference: o.Reference, FollowUps: o.FollowUps,
 		Effects: o.Effects, JobLimit: o.JobLimit, Outputs: o.Outputs, Counts: o.Counts, PairSeed: o.PairSeed, Ignoring: o.Ignoring, Checkout: o.Checkout,
@@ -147,8 +147,8 @@ func (e *serverExits) seen() []stack.Exit {
 func (e *serverExits) anyExited() bool { return len(e.seen()) > 0 }
 
 // openDatabase connects to the run's database, if the profile needs one.
-func (srv *servers) openDatabase(ctx context.Context, sys target.System) (err error) {
-	srv.DB, srv.OwnDatabase = target.NoDatabase(), srv.controlOf(stack.PostgreSQL) != nil
+func (srv *servers) openDatabase(ctx context.Context, sys sut.System) (err error) {
+	srv.DB, srv.OwnDatabase = sut.NoDatabase(), srv.controlOf(stack.PostgreSQL) != nil
 	if srv.Profile.NeedsDatabase() {
 		srv.DB, srv.databaseResource, err = sys.OpenDatabase(ctx)
 	}

@@ -17,8 +17,8 @@ import (
 	"spillway/internal/result/exit"
 	"spillway/internal/run"
 	"spillway/internal/run/crosscheck"
+	"spillway/internal/sut/process"
 	"spillway/internal/sys/buildinfo"
-	"spillway/internal/target/process"
 	"spillway/internal/traffic"
 )
 

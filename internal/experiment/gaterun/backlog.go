@@ -14,7 +14,7 @@ import (
 	"spillway/internal/loader"
 	"spillway/internal/profile"
 	"spillway/internal/result"
-	"spillway/internal/target/process"
+	"spillway/internal/sut/process"
 )
 
 // maxDrain is the duration of the load. What is left then gets drain.timeout.

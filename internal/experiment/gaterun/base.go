@@ -14,8 +14,8 @@ import (
 	"spillway/internal/profile"
 	"spillway/internal/result"
 	"spillway/internal/result/exit"
+	"spillway/internal/sut/process"
 	"spillway/internal/sys/fspath"
-	"spillway/internal/target/process"
 	"spillway/internal/traffic"
 )
 

@@ -16,7 +16,7 @@ import (
 	"spillway/internal/profile"
 	"spillway/internal/result"
 	"spillway/internal/result/exit"
-	"spillway/internal/target/process"
+	"spillway/internal/sut/process"
 )
 
 // OpenBaseline opens a baseline. A missing one is a usage error; an expired or incompatible one is

@@ -22,10 +22,10 @@ import (
 	"spillway/internal/profile"
 	"spillway/internal/result"
 	"spillway/internal/result/exit"
+	"spillway/internal/sut/process"
 	"spillway/internal/sys/child"
 	"spillway/internal/sys/fspath"
 	"spillway/internal/sys/git"
-	"spillway/internal/target/process"
 )
 
 // ChangeOptions say what OpenChange compares.

@@ -12,8 +12,8 @@ import (
 	"spillway/internal/loader"
 	"spillway/internal/profile"
 	"spillway/internal/result/exit"
+	"spillway/internal/sut/process"
 	"spillway/internal/sys/fspath"
-	"spillway/internal/target/process"
 	"spillway/internal/traffic"
 	"spillway/profiles"
 )

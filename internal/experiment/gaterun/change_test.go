@@ -17,9 +17,9 @@ import (
 	"spillway/internal/profile"
 	"spillway/internal/result"
 	"spillway/internal/result/exit"
+	"spillway/internal/sut/process"
 	"spillway/internal/sys/fspath"
 	"spillway/internal/sys/git"
-	"spillway/internal/target/process"
 	"spillway/internal/testutil/gittest"
 	"spillway/internal/testutil/must"
 )

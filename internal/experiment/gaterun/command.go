@@ -9,8 +9,8 @@ import (
 	"spillway/internal/analysis/compare"
 	"spillway/internal/loader"
 	"spillway/internal/profile"
+	"spillway/internal/sut/process"
 	"spillway/internal/sys/fspath"
-	"spillway/internal/target/process"
 )
 
 // commandKeys are the profile keys that start the user's code. In a baseline they name the build of

@@ -18,7 +18,7 @@ import (
 	"spillway/internal/loader"
 	"spillway/internal/profile"
 	"spillway/internal/result"
-	"spillway/internal/target/process"
+	"spillway/internal/sut/process"
 	"spillway/internal/validate/trial"
 	"spillway/internal/validate/values"
 )

@@ -23,7 +23,7 @@ import (
 	"spillway/internal/profile"
 	"spillway/internal/result"
 	"spillway/internal/result/exit"
-	"spillway/internal/target/process"
+	"spillway/internal/sut/process"
 )
 
 // FromRuns computes the plan from the runs below some directories, with --set arguments.

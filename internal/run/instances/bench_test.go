@@ -18,7 +18,7 @@ import (
 	"spillway/internal/observe/monitor"
 	"spillway/internal/profile"
 	"spillway/internal/settings"
-	"spillway/internal/target/workergroup"
+	"spillway/internal/sut/workergroup"
 	"spillway/internal/testutil/must"
 	"spillway/internal/traffic"
 	"spillway/internal/validate/account"

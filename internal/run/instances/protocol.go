@@ -6,7 +6,7 @@ import (
 	"spillway/internal/broker/topology"
 	"spillway/internal/postgres"
 	"spillway/internal/result"
-	"spillway/internal/target/workergroup"
+	"spillway/internal/sut/workergroup"
 	"spillway/internal/traffic"
 	"spillway/workers/service"
 )

@@ -14,7 +14,7 @@ import (
 	"spillway/internal/broker/topology"
 	"spillway/internal/event"
 	"spillway/internal/profile"
-	"spillway/internal/target/workergroup"
+	"spillway/internal/sut/workergroup"
 	"spillway/internal/testutil/must"
 	"spillway/internal/traffic"
 	"spillway/workers/service"

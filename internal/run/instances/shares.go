@@ -6,7 +6,7 @@ import (
 
 	"spillway/internal/broker/drivers"
 	"spillway/internal/event"
-	"spillway/internal/target/workergroup"
+	"spillway/internal/sut/workergroup"
 	"spillway/internal/traffic"
 	"spillway/workers/service"
 )

@@ -9,7 +9,7 @@ import (
 	"spillway/internal/event"
 	"spillway/internal/event/codec"
 	"spillway/internal/postgres"
-	"spillway/internal/target/workergroup"
+	"spillway/internal/sut/workergroup"
 	"spillway/internal/traffic"
 	"spillway/workers/service"
 )

@@ -11,7 +11,7 @@ import (
 
 	"spillway/internal/postgres"
 	"spillway/internal/profile"
-	"spillway/internal/target/workergroup"
+	"spillway/internal/sut/workergroup"
 	"spillway/internal/testutil/must"
 )
 

@@ -21,8 +21,8 @@ import (
 	"spillway/internal/result/exit"
 	"spillway/internal/run"
 	"spillway/internal/stack"
-	"spillway/internal/target"
-	"spillway/internal/target/userservice"
+	"spillway/internal/sut"
+	"spillway/internal/sut/userservice"
 )
 
 // Spec is what the user has said about the servers for one broker.
@@ -110,7 +110,7 @@ func (s *Spec) CheckExternal() error {
 		}
 		hosts = append(hosts, database...)
 	}
-	if err := target.CheckHosts(hosts, s.AllowHosts); err != nil {
+	if err := sut.CheckHosts(hosts, s.AllowHosts); err != nil {
 		return exit.Environment(err)
 	}
 	return nil

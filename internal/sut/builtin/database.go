@@ -1,0 +1,120 @@
+package builtin
+
+import (
+	"context"
+
+	"github.com/jackc/pgx/v5/pgxpool"
+
+	"spillway/internal/lifecycle"
+	"spillway/internal/postgres"
+	"spillway/internal/profile"
+	"spillway/internal/result"
+	"spillway/internal/sut"
+	"spillway/internal/validate"
+	"spillway/workers/inbox"
+)
+
+// twoPools is the database of a run with workers.pool_size. The handlers have a pool of exactly
+// that size. Statistics, pings and the audit use the embedded pool, so neither side waits for the
+// other.
+type twoPools struct {
+	*postgres.DB
+	handlers *postgres.DB
+}
+
+func (s *System) openTwoPools(ctx context.Context, schema string) (sut.Database, error) {
+	overhead, err := postgres.Open(ctx, s.DatabaseConfig(schema, overheadConnections, "spillway"))
+	if err != nil {
+		return nil, sut.Errorf("database: %w", err)
+	}
+	handlers, err := postgres.Open(ctx, s.DatabaseConfig(schema, HandlerConnections(s.Profile), "spillway"))
+	if err != nil {
+		overhead.Close()
+		return nil, sut.Errorf("database: %w", err)
+	}
+	return twoPools{DB: overhead, handlers: handlers}, nil
+}
+
+// Pool returns the handlers' pool.
+func (p twoPools) Pool() *pgxpool.Pool { return p.handlers.Pool() }
+
+// PoolStats returns the statistics of the handlers' pool.
+func (p twoPools) PoolStats() postgres.PoolStats { return p.handlers.PoolStats() }
+
+// OpenAll opens the handlers' connections.
+func (p twoPools) OpenAll(ctx context.Context) { p.handlers.OpenAll(ctx) }
+
+// HoldConnections occupies connections of the handlers' pool, so that only the given number remain.
+func (p twoPools) HoldConnections(ctx context.Context, leave int) (release func(), err error) {
+	return p.handlers.HoldConnections(ctx, leave)
+}
+
+// Close closes both pools.
+func (p twoPools) Close() {
+	p.handlers.Close()
+	p.DB.Close()
+}
+
+// overheadConnections are the pool's connections beyond one per handler: for statistics, the audit
+// and fault pings.
+const overheadConnections = 3
+
+// DatabaseConnections returns the maximum number of database connections that a run of the profile
+// opens.
+func DatabaseConnections(p *profile.Profile) int {
+	if !p.NeedsDatabase() {
+		return 0
+	}
+	const sampler = 1 // the connection that samples wait events, outside any pool
+	return pooledConnections(p) + sampler
+}
+
+// pooledConnections returns the total size of the run's connection pools.
+func pooledConnections(p *profile.Profile) int {
+	if n := p.Workers.Processes; n > 0 {
+		return n*HandlerConnections(p) + overheadConnections
+	}
+	return HandlerConnections(p) + overheadConnections
+}
+
+// HandlerConnections returns the maximum number of connections that the handlers of one process
+// use.
+func HandlerConnections(p *profile.Profile) int {
+	if p.Workers.PoolSize > 0 {
+		return p.Workers.PoolSize
+	}
+	if p.Inbox.Strategy == inbox.StrategyBatch { // only the batch writers (lanes) use the database
+		return p.Inbox.Batch.Lanes
+	}
+	n := max(1, p.Workers.Processes)
+	return (max(p.Workers.Count, p.Workers.Scale.Max) + n - 1) / n * p.Workers.Concurrency
+}
+
+// conflicts is the part that reports serialisation failures, along with the isolation level that
+// causes them.
+type conflicts struct {
+	lifecycle.None
+	system *System
+}
+
+// Report implements lifecycle.Part.
+func (c *conflicts) Report(_ *lifecycle.Outcome, _ *result.Result, f *validate.Findings) {
+	n := c.system.wiring.Messages.Counts().Conflicts
+	if n == 0 {
+		return
+	}
+	ctx, cancel := context.WithTimeout(context.Background(), sut.StepTimeout)
+	defer cancel()
+	level, err := postgres.Isolation(ctx, c.system.DB.Pool())
+	if err != nil {
+		level = "above " + postgres.ReadCommitted
+	}
+	warnConflicts(f, n, level)
+}
+
+func warnConflicts(f *validate.Findings, n int64, level string) {
+	f.Warn(result.CodeSerializationFailures, "the database rolled back %d attempts because of concurrent updates (SQLSTATE 40001), and they were "+
+		"retried: its default_transaction_isolation is %s",
+		n, level).
+		WithFix("the handlers need only %s, and a higher load.skus makes conflicts rarer", postgres.ReadCommitted)
+}

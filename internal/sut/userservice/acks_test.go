@@ -1,0 +1,39 @@
+package userservice
+
+import (
+	"slices"
+	"testing"
+
+	"spillway/internal/lifecycle"
+	"spillway/internal/observe/deliveries"
+	"spillway/internal/observe/wiretap"
+	"spillway/internal/profile"
+	"spillway/internal/result"
+	"spillway/internal/sut"
+	"spillway/internal/validate/account"
+)
+
+func TestCountAcks_unknownAfterConsumerTimeout(t *testing.T) {
+	t.Parallel()
+	u := New(&sut.Env{Profile: &profile.Profile{Service: profile.UserService{Queue: "work", Done: profile.Done{SQL: "select"}}}})
+	u.recorder = deliveries.NewRecorder(true)
+	u.recorder.Observe(&wiretap.Event{Kind: wiretap.Revoked, Queue: "work"})
+	var m result.Messages
+	u.countAcks(&lifecycle.Outcome{Account: account.Account{Unacked: 1}, Exceptions: slices.Values([]account.Exception{{Problems: account.Unacked}})}, &m)
+	if m.NeverAcked != nil {
+		t.Errorf("%d never acked, want unknown", *m.NeverAcked)
+	}
+}
+
+func TestCountAcks_unackedIsNullAfterIncompleteAudit(t *testing.T) {
+	t.Parallel()
+	u := New(&sut.Env{Profile: &profile.Profile{Service: profile.UserService{Queue: "work", Done: profile.Done{SQL: "select"}}}})
+	u.recorder = deliveries.NewRecorder(false)
+	for _, unaudited := range [][]string{nil, {"the queues"}} {
+		var res result.Result
+		u.countAcks(&lifecycle.Outcome{Account: account.Account{Unaudited: unaudited}, Exceptions: slices.Values([]account.Exception{})}, &res.Messages)
+		if known := res.Messages.Unacked != nil; known != (unaudited == nil) {
+			t.Errorf("unaudited %q: unacked is known: %v", unaudited, known)
+		}
+	}
+}

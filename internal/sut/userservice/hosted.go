@@ -1,0 +1,212 @@
+package userservice
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"net/url"
+	"slices"
+	"sync/atomic"
+	"time"
+
+	"spillway/internal/broker/admin"
+	"spillway/internal/broker/topology"
+	"spillway/internal/observe/completion"
+	"spillway/internal/profile"
+	"spillway/internal/sut"
+	"spillway/internal/sut/process"
+)
+
+// This file starts a service on a broker other than RabbitMQ.
+
+// planHosted plans the service's queues from their names.
+func (u *System) planHosted(path topology.Path) error {
+	p := u.Profile
+	u.Plan = topology.Hosted(path)
+	if p.Broker == profile.BrokerSQS {
+		u.Plan = topology.HostedOnSQS(path, p.Topology.DeliveryLimit)
+	}
+	used := slices.DeleteFunc([]string{"queue", "parking", "retry", "group", "stream", "consumer"}, func(name string) bool { return !p.Service.Uses(name + `\b`) })
+	switch {
+	case u.BrokerAddress.Dedicated:
+		u.Plan.Literal = &topology.Literal{Placeholders: used, Keys: u.Files.RoutingKeys(p)}
+		u.Plan.Literal.Provided = provisions(p, u.Plan.Literal)[0]
+	case len(used) == 0:
+		return sut.Errorf("service.env has no {{queue}}, so the service would not find the run's messages; %s", sharedRemedy(p.Broker))
+	}
+	return nil
+}
+
+func sharedRemedy(broker string) string {
+	names := map[string]string{
+		profile.BrokerKafka:     "read the topic {{queue}} in the group {{group}}",
+		profile.BrokerJetStream: "use the pull consumer {{consumer}} of the stream {{stream}}, and declare no stream",
+		profile.BrokerSQS:       "use the queue at {{queue}}",
+	}
+	return "on a broker that others use, the service must " + names[broker] +
+		"; to let it choose its own, run without --uri and after `spillway stack down`"
+}
+
+// provisions returns what to create before the service starts, the most promising first. Some services
+// need their queue to exist, others fail if it does, and the profile only hints at which.
+func provisions(p *profile.Profile, l *topology.Literal) []topology.Provided {
+	const all, streams, nothing = topology.ProvideAll, topology.ProvideStreams, topology.ProvideNothing
+	jetStream := p.Broker == profile.BrokerJetStream
+	switch {
+	case jetStream && l.Uses("consumer"):
+		return []topology.Provided{all, streams, nothing}
+	case jetStream && (l.Uses("stream") || l.Uses("queue")):
+		return []topology.Provided{streams, all, nothing}
+	case jetStream:
+		return []topology.Provided{nothing, streams}
+	case p.Broker == profile.BrokerKafka:
+		return []topology.Provided{all, nothing}
+	case len(l.Placeholders) > 0 || p.SQS.RedrivePolicy:
+		return []topology.Provided{all}
+	default:
+		return []topology.Provided{nothing, all}
+	}
+}
+
+var providedText = map[topology.Provided]string{
+	topology.ProvideAll: "with queues that the run creates", topology.ProvideStreams: "with a stream that has no consumer", topology.ProvideNothing: "on an empty broker",
+}
+
+// startHosted starts the service. On a broker of its own, a service that fails at once is started again
+// with the next of the provisions.
+func (u *System) startHosted(ctx context.Context, c process.Config) (*process.Service, error) {
+	hosting := u.Namespace.(admin.Hosting)
+	if u.Plan.Literal == nil {
+		return u.startShared(ctx, c, hosting)
+	}
+	s, first := startAdopted(ctx, c, hosting)
+	err := first
+	last := ""
+	for _, what := range provisions(u.Profile, u.Plan.Literal)[1:] {
+		if !mayNotFit(err) {
+			break
+		}
+		last = providedText[what]
+		u.Logf("service: %v; starting it again %s", err, last)
+		if err := hosting.Provide(ctx, what); err != nil {
+			return nil, fmt.Errorf("%w; broker: %w", first, err)
+		}
+		s, err = startAdopted(ctx, c, hosting)
+	}
+	if err != nil && err.Error() != first.Error() {
+		err = fmt.Errorf("%w; started again %s: %w", first, last, err)
+	}
+	return s, err
+}
+
+const missingKafkaLogin = "this Kafka needs a login, but the profile gives the service none; " +
+	"add {{security_protocol}}, {{sasl_mechanism}}, {{broker_user}} and {{broker_password}} to service.env, or run without --uri and after `spillway stack down`"
+
+// startShared starts the service on a broker that others use. One without the run's login is still started,
+// since it may have a login of its own.
+func (u *System) startShared(ctx context.Context, c process.Config, hosting admin.Hosting) (*process.Service, error) {
+	address, _ := hosting.Address()
+	lacksLogin := u.Profile.Broker == profile.BrokerKafka && address.User != nil && !u.Profile.Service.UsesBrokerLogin()
+	if lacksLogin {
+		u.Logf("warning: %s", missingKafkaLogin)
+	}
+	s, err := startAdopted(ctx, c, hosting)
+	_, astray := errors.AsType[admin.AstrayError](err)
+	switch {
+	case astray, u.Profile.Broker == profile.BrokerJetStream && mayNotFit(err) && !crashedByItself(err, c.Dir):
+		return nil, fmt.Errorf("%w; %s", err, sharedRemedy(u.Profile.Broker))
+	case err != nil && lacksLogin && ctx.Err() == nil:
+		return nil, fmt.Errorf("%s; %w", missingKafkaLogin, err)
+	default:
+		return s, err
+	}
+}
+
+// mayNotFit reports whether a start may have failed because of what the service found on the broker.
+func mayNotFit(err error) bool {
+	_, astray := errors.AsType[admin.AstrayError](err)
+	return astray || errors.Is(err, process.ErrExitedEarly)
+}
+
+func startAdopted(ctx context.Context, c process.Config, hosting admin.Hosting) (*process.Service, error) {
+	starting, abort := context.WithCancelCause(ctx)
+	defer abort(nil)
+	a := &adoption{adopt: hosting.Adopt, ready: c.Ready, abort: abort, now: time.Now}
+	c.Ready = a.poll
+	return process.Start(starting, c)
+}
+
+// astrayTimeout is how long a service may be astray. It may have several consumers, of which the
+// expected one starts last.
+const astrayTimeout = 5 * time.Second
+
+// adoption is the readiness check of a hosted service. One goroutine uses it until done is set.
+type adoption struct {
+	adopt, ready func(ctx context.Context) error
+	abort        context.CancelCauseFunc // aborts the start before its timeout
+	now          func() time.Time
+
+	done        atomic.Bool
+	polledAt    time.Time
+	lastErr     error     // of adopt
+	astraySince time.Time // zero unless lastErr is an admin.AstrayError
+}
+
+func (a *adoption) poll(ctx context.Context) error {
+	if a.done.Load() { // this call checks the recovery from a fault
+		return a.ready(ctx)
+	}
+	if a.now().Sub(a.polledAt) >= exportInterval {
+		a.lastErr, a.polledAt = a.adopt(ctx), a.now()
+	}
+	if _, astray := errors.AsType[admin.AstrayError](a.lastErr); !astray {
+		a.astraySince = time.Time{}
+	} else {
+		a.astraySince = cmp.Or(a.astraySince, a.now())
+		if a.now().Sub(a.astraySince) >= astrayTimeout {
+			a.abort(a.lastErr)
+		}
+	}
+	if a.lastErr != nil {
+		return a.lastErr
+	}
+	err := a.ready(ctx)
+	a.done.Store(err == nil)
+	return err
+}
+
+// setOutputs tells the audit which places hold the service's output.
+func (u *System) setOutputs() {
+	if namespace, searches := u.Namespace.(admin.Searching); searches {
+		outputs := u.Outputs
+		outputs.Declared = u.Profile.Service.Outputs
+		outputs.BodyBytes = u.Files.BodyBytes(u.Profile)
+		namespace.SetOutputs(outputs)
+	}
+}
+
+// startCounting starts to count deliveries on a broker without a wire observer. It may point address at a proxy.
+func (u *System) startCounting(address *url.URL) (err error) {
+	if u.Profile.Service.Observe == profile.ObserveOutside {
+		address = nil
+	}
+	if namespace, can := u.Namespace.(admin.Counting); can && !u.Unobserved {
+		u.counter, err = namespace.CountDeliveries(address)
+	}
+	return err
+}
+
+// addCounted adds the part that reports those deliveries.
+func (u *System) addCounted() {
+	if w := &u.wiring; u.counter != nil {
+		u.counted.Store(completion.NewCounted(completion.CountedConfig{Counter: u.counter, Base: w.Clock, Counts: w.Messages.Counts, Observer: w.Observer()}))
+		w.Add(u.counted.Load())
+	}
+}
+
+// countsDeliveries reports whether the broker's count of deliveries is complete so far.
+func (u *System) countsDeliveries() bool {
+	counted := u.counted.Load()
+	return u.counter != nil && (counted == nil || counted.Complete())
+}

@@ -1,0 +1,220 @@
+package userservice
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"math"
+	"net/url"
+	"strings"
+
+	"spillway/internal/broker"
+	"spillway/internal/broker/admin"
+	"spillway/internal/broker/topology"
+	"spillway/internal/envelope"
+	"spillway/internal/lifecycle"
+	"spillway/internal/profile"
+	"spillway/internal/result"
+	"spillway/internal/sut"
+	"spillway/internal/validate"
+	"spillway/internal/validate/account"
+)
+
+// planInUse finds the queues of a service that is already running, and records their initial
+// depths. It rejects queues that cannot be measured.
+func (u *System) planInUse(ctx context.Context, path topology.Path) (*topology.Plan, error) {
+	namespace := u.Broker.Attach("")
+	defer namespace.Close()
+	work, err := lookupDepth(ctx, namespace, "service.queue", path.Work)
+	if err != nil {
+		return nil, err
+	}
+	if work.Consumers == 0 {
+		return nil, sut.Errorf("service.queue: queue %q has no consumer; start the service first, or set service.command so that the run starts it", path.Work)
+	}
+	for _, name := range path.Retry {
+		if _, err := lookupDepth(ctx, namespace, "service.retry", name); err != nil {
+			return nil, err
+		}
+	}
+	if path.Parking != "" {
+		if _, err := lookupDepth(ctx, namespace, "service.parking", path.Parking); err != nil {
+			return nil, err
+		}
+	}
+	plan, err := u.existingPlan(ctx, path)
+	if err != nil {
+		return nil, err
+	}
+	u.initialReady = map[string]int{}
+	for _, name := range plan.QueueNames() {
+		depth, err := namespace.Depth(ctx, name)
+		if err != nil {
+			return nil, sut.Errorf("broker: %w", err)
+		}
+		u.initialReady[name] = depth.Ready
+	}
+	return plan, nil
+}
+
+// lookupDepth returns the depth of a queue. key is the profile key that names the queue, for
+// errors.
+func lookupDepth(ctx context.Context, namespace admin.Namespace, key, queue string) (admin.Depth, error) {
+	depth, err := namespace.Depth(ctx, queue)
+	switch {
+	case errors.Is(err, admin.ErrNotFound):
+		return depth, sut.Errorf("%s: there is no queue %q in virtual host %q; correct the name, or the virtual host at the end of the broker address", key, queue, namespace.Scope())
+	case errors.Is(err, admin.ErrExclusive):
+		return depth, sut.Errorf("%s: queue %q is exclusive, so only the connection that declared it can read it; make the service declare it as non-exclusive", key, queue)
+	case err != nil:
+		return depth, sut.Errorf("broker: %w", err)
+	default:
+		return depth, nil
+	}
+}
+
+// existingPlan builds the plan from the broker's definitions. If they cannot be exported, it uses the
+// queue names in the profile.
+func (u *System) existingPlan(ctx context.Context, path topology.Path) (*topology.Plan, error) {
+	exporter, can := u.Broker.(admin.Exporter)
+	if !can {
+		return topology.FromNames(path), nil
+	}
+	text, err := exporter.Definitions(ctx)
+	switch {
+	case errors.Is(err, errors.ErrUnsupported), errors.Is(err, broker.ErrPermissionDenied), errors.Is(err, broker.ErrLoginRefused):
+		u.Logf("using service.retry and service.parking as given, because the broker's definitions cannot be read: %v", err)
+		return topology.FromNames(path), nil
+	case err != nil:
+		return nil, sut.Errorf("broker: %w", err)
+	}
+	if path.Policies, err = u.effectivePolicies(ctx, ""); err != nil {
+		return nil, err
+	}
+	plan, err := topology.Existing(text, path)
+	if err != nil {
+		return nil, sut.Errorf("broker: %w", err)
+	}
+	return plan, nil
+}
+
+// maxPeekDepth is the maximum initial depth of the parking queue at which peeking into it is still
+// fast.
+const maxPeekDepth = 10_000
+
+// peekFunc returns a function that peeks into the parking queue, or nil if that is unsupported or too
+// slow.
+func (u *System) peekFunc() func(ctx context.Context, queue string) ([]admin.Stored, error) {
+	if namespace, can := u.Namespace.(admin.Peeker); can && u.initialReady[u.Plan.Parking] <= maxPeekDepth {
+		return namespace.Peek
+	}
+	return nil
+}
+
+// readInUse audits the queues of a running service. It peeks only into the parking queue, and
+// compares depths for the others.
+func (u *System) readInUse(ctx context.Context, o *lifecycle.Outcome, truth *account.Truth) {
+	parked, err := u.readParking(ctx, truth)
+	if err != nil {
+		truth.Unaudited(fmt.Sprintf("read the parking queue: %v", err))
+		return
+	}
+	truth.Unread(parked, u.inProgress(ctx, o.Drained))
+}
+
+// readParking records the run's messages in the parking queue, and returns how many more the queue
+// may hold whose ids were not read.
+func (u *System) readParking(ctx context.Context, truth *account.Truth) (unread int64, err error) {
+	queue := u.Plan.Parking
+	if queue == "" {
+		return 0, nil
+	}
+	depth, err := u.Namespace.Depth(ctx, queue)
+	if err != nil {
+		return 0, err
+	}
+	added := depth.Ready - u.initialReady[queue]
+	peek := u.peekFunc()
+	if peek == nil {
+		return int64(max(0, added)), nil
+	}
+	found, err := peek(ctx, queue)
+	if errors.Is(err, errors.ErrUnsupported) {
+		return int64(max(0, added)), nil
+	}
+	for _, m := range found {
+		if seq := m.Sequence(u.RunID); seq != envelope.NoSeq {
+			truth.StoredIn(queue, seq, account.InParking)
+			added--
+		}
+	}
+	if len(found) >= depth.Ready {
+		return 0, err
+	}
+	return int64(max(0, added)), err
+}
+
+// inProgress returns how many messages the service, which keeps running, may still be processing.
+// With service.done, that is 0 if the drain saw all of them complete, and otherwise math.MaxInt64,
+// for any number. Without service.done, it is the growth of the queues plus the unacked messages.
+func (u *System) inProgress(ctx context.Context, drained bool) (n int64) {
+	t := &u.Profile.Topology
+	if u.Profile.Service.Done.Configured() {
+		if drained && t.Management != topology.ManagementNone { // without the management API, unacked messages are unknown
+			return 0
+		}
+		return math.MaxInt64
+	}
+	for _, name := range u.Plan.QueueNames() {
+		if depth, err := u.Namespace.Depth(ctx, name); err == nil && name != u.Plan.Parking {
+			n += int64(max(0, depth.Ready-u.initialReady[name]))
+		}
+	}
+	work, _ := u.Namespace.Traffic(ctx, u.Plan.Work)
+	return n + int64(work.Unacked)
+}
+
+// warnInUse warns of messages that the run left, or could not read, in the queues of a running
+// service.
+func (u *System) warnInUse(a *account.Account, f *validate.Findings) {
+	if a.UnreadParked > 0 {
+		f.Warn(result.CodeNotRead, "%d messages count as parked because queue %q grew by that many during the run", a.UnreadParked, u.Plan.Parking).
+			WithDetail("their ids were not read, because peeking counts as a failed delivery before RabbitMQ 4.3, and is slow with more than %d messages in the queue", maxPeekDepth)
+	}
+	if a.UnreadQueued > 0 {
+		f.Warn(result.CodeNotRead, "%d messages count as queued because the service was still busy when the drain ended", a.UnreadQueued).
+			WithDetail("it is unknown whether any of them was lost")
+	}
+	if a.Parked > 0 {
+		f.Warn(result.CodeLeftBehind, "%d messages of this run remain in queue %q, which the run does not own", a.Parked, u.Plan.Parking).
+			WithFix("to remove them: %s", u.removeCommand())
+	}
+}
+
+// removeCommand returns the command line that removes the run's messages from the parking queue.
+func (u *System) removeCommand() string {
+	words := []string{"spillway", "redrive", "--remove", "--run", u.RunID, "--from", u.Plan.Parking}
+	if at := u.Profile.Message.ID; at != "message_id" { // the default needs no flag
+		words = append(words, "--id-at", at)
+	}
+	if namespace, can := u.Namespace.(admin.Addressable); can {
+		at, tlsSettings := namespace.Address()
+		at.User = url.User(at.User.Username())
+		words = append(words, "--uri", at.String())
+		if tlsSettings.ServerName == at.Hostname() {
+			tlsSettings.ServerName = ""
+		}
+		for _, flag := range [][2]string{{"--tls-ca", tlsSettings.CAFile}, {"--tls-cert", tlsSettings.CertFile}, {"--tls-key", tlsSettings.KeyFile}, {"--tls-server-name", tlsSettings.ServerName}} {
+			if flag[1] != "" {
+				words = append(words, flag[:]...)
+			}
+		}
+	}
+	for _, host := range u.AllowHosts {
+		words = append(words, "--allow-host", host)
+	}
+	for i, word := range words {
+		words[i] = profile.ShellWord(word)
+	}
+	return strings.Join(words, " ")
+}

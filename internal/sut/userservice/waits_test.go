@@ -1,0 +1,59 @@
+package userservice
+
+import (
+	"testing"
+	"time"
+
+	"spillway/internal/broker/admin"
+	"spillway/internal/broker/topology"
+	"spillway/internal/event"
+	"spillway/internal/lifecycle"
+	"spillway/internal/observe/completion"
+	"spillway/internal/observe/queues"
+	"spillway/internal/observe/wiretap"
+	"spillway/internal/profile"
+	"spillway/internal/sut"
+	"spillway/internal/testutil/must"
+)
+
+// quiescer records whether it was marked as quiescent.
+type quiescer struct {
+	admin.Namespace
+
+	marked bool
+}
+
+func (q *quiescer) MarkQuiescent(time.Time) { q.marked = true }
+
+func TestMarkQuiescent_needsEvidence(t *testing.T) {
+	t.Parallel()
+	const quiet = "nothing since the drain"
+	for name, change := range map[string]func(*System, *lifecycle.Outcome){
+		quiet:                 func(*System, *lifecycle.Outcome) {},
+		"the drain timed out": func(_ *System, o *lifecycle.Outcome) { o.Drained = false },
+		"a fault":             func(u *System, _ *lifecycle.Outcome) { u.Profile.Faults = make([]profile.Fault, 1) },
+		"no wire observer":    func(u *System, _ *lifecycle.Outcome) { u.tap = nil },
+		"the observer missed traffic": func(u *System, _ *lifecycle.Outcome) {
+			u.watcher.Load().Observe(&wiretap.Event{Kind: wiretap.Blind, Text: "TLS"})
+		},
+		"a publish after the drain": func(u *System, _ *lifecycle.Outcome) {
+			u.watcher.Load().Observe(&wiretap.Event{Kind: wiretap.Published, Seq: -1})
+		},
+	} {
+		namespace := &quiescer{}
+		u := New(&sut.Env{Profile: &profile.Profile{}, Namespace: namespace})
+		u.vhost = &queues.Vhost{}
+		u.tap = must.Get(wiretap.Listen(wiretap.Config{Upstream: "127.0.0.1:1"}))(t)
+		t.Cleanup(u.tap.Close)
+		u.watcher.Store(completion.NewWatcher(completion.WatcherConfig{
+			Base: event.NewClock(), Plan: &topology.Plan{Work: "work"}, SettledByService: func(int64, bool) {},
+		}))
+		u.drainedAt = time.Now()
+		outcome := &lifecycle.Outcome{Drained: true}
+		change(u, outcome)
+		u.markQuiescent(outcome)
+		if namespace.marked != (name == quiet) {
+			t.Errorf("%q: marked is %v", name, namespace.marked)
+		}
+	}
+}

@@ -169,15 +169,15 @@ func (a *app) drillBuiltIn(cmd *cobra.Command, drills []drill.Job, f *drillFlags
 	}
 	series := f.newSeries(runner, dir)
 	err = errors.Join(series.Run(cmd.Context(), drills), runner.Close())
-	if len(series.Outcomes) == 0 && err != nil {
+	if len(series.Results) == 0 && err != nil {
 		return err // no outcomes to print
 	}
-	err = errors.Join(err, a.finishDrills(cmd.Context(), dir, drill.BuiltInAnswer(series.Outcomes, drills), f))
+	err = errors.Join(err, a.finishDrills(cmd.Context(), dir, drill.BuiltInAnswer(series.Results, drills), f))
 	if f.random > 0 && f.json != "-" {
 		fmt.Fprintln(a.stdout)
 		err = errors.Join(err, series.Coverage.Table(a.stdout))
 	}
-	return exit.WithWriteError(f.exitStatus(cmd.Context(), series.Outcomes), err)
+	return exit.WithWriteError(f.exitStatus(cmd.Context(), series.Results), err)
 }
 
 // chosenDrills parses the selected drills and sorts them by cluster size, so that the shared
@@ -310,7 +310,7 @@ func (f *drillFlags) outputFiles() []string {
 }
 
 // exitStatus is drillExit with --strict.
-func (f *drillFlags) exitStatus(ctx context.Context, outcomes []drill.Outcome) error {
+func (f *drillFlags) exitStatus(ctx context.Context, outcomes []drill.Result) error {
 	if err := drillExit(ctx, outcomes); err != nil || !f.strict {
 		return err
 	}
@@ -318,9 +318,9 @@ func (f *drillFlags) exitStatus(ctx context.Context, outcomes []drill.Outcome) e
 }
 
 // drillExit returns the exit code of the worst outcome, or that of an interrupt unless a drill has failed.
-func drillExit(ctx context.Context, outcomes []drill.Outcome) error {
-	allSkipped := !slices.ContainsFunc(outcomes, func(o drill.Outcome) bool { return o.Status != drill.Skipped })
-	hasFailed := slices.ContainsFunc(outcomes, func(o drill.Outcome) bool { return o.Status == drill.Fail })
+func drillExit(ctx context.Context, outcomes []drill.Result) error {
+	allSkipped := !slices.ContainsFunc(outcomes, func(o drill.Result) bool { return o.Status != drill.Skipped })
+	hasFailed := slices.ContainsFunc(outcomes, func(o drill.Result) bool { return o.Status == drill.Fail })
 	switch code := drill.ExitCode(outcomes); {
 	case !hasFailed && errors.Is(context.Cause(ctx), interrupt.ErrInterrupted):
 		return exit.Silent(result.ExitInterrupted)

@@ -168,7 +168,7 @@ func (r *suiteRun) profileWith(sets ...[]profile.Set) (*profile.Profile, error) 
 
 // runAll starts the servers, unless no drill can run, and returns an outcome for every drill. It
 // fails only if the build fails, or the servers do not start.
-func (r *suiteRun) runAll(ctx context.Context, runner *drillrun.Runner, dir string, drills []drill.ServiceDrill) (_ []drill.Outcome, err error) {
+func (r *suiteRun) runAll(ctx context.Context, runner *drillrun.Runner, dir string, drills []drill.ServiceDrill) (_ []drill.Result, err error) {
 	var servers run.Servers
 	ideal := drill.Suite{Profile: r.suite.Profile, OwnBroker: true, OwnDatabase: true} // no drill is skipped for its servers
 	canRun := func(d drill.ServiceDrill) bool {
@@ -187,5 +187,5 @@ func (r *suiteRun) runAll(ctx context.Context, runner *drillrun.Runner, dir stri
 	series := r.flags.newSeries(runner, dir)
 	derive := drillrun.DeriveProfiles(&r.suite, func(sets []profile.Set) (*profile.Profile, error) { return r.profileWith(sets, r.sets) })
 	series.RunSuite(ctx, &r.suite, drills, servers.Persistent, derive)
-	return series.Outcomes, nil
+	return series.Results, nil
 }

@@ -60,14 +60,14 @@ func TestDrill_keepsOutcomesIfServersFailToStart(t *testing.T) {
 	runner := drillrun.NewOnServers(drillrun.Options{Panel: panel, Exporter: experiment.NewExporter(experiment.ExportOptions{}), Servers: access}, servers, 1)
 	run := runner.NewSeries(t.TempDir())
 	must.Do(t, run.Run(t.Context(), []drill.Job{drillNamed(t, "poison"), drillNamed(t, "leader-loss"), drillNamed(t, "partition")}))
-	if len(run.Outcomes) != 2 || run.Outcomes[0].Name != "poison" || run.Outcomes[0].Attempts != 1 {
-		t.Fatalf("outcomes %+v", run.Outcomes)
+	if len(run.Results) != 2 || run.Results[0].Name != "poison" || run.Results[0].Attempts != 1 {
+		t.Fatalf("outcomes %+v", run.Results)
 	}
-	o := run.Outcomes[1]
+	o := run.Results[1]
 	if o.Status != drill.Inconclusive || o.ExitCode != result.ExitEnvironment || o.Attempts != 0 || !strings.Contains(strings.Join(o.Reasons, "\n"), "1 later drill was not run") {
 		t.Errorf("the one without servers: %+v", o)
 	}
-	if code := exit.Code(drillExit(t.Context(), run.Outcomes)); code != result.ExitEnvironment {
+	if code := exit.Code(drillExit(t.Context(), run.Results)); code != result.ExitEnvironment {
 		t.Errorf("exit %d, want %d", code, result.ExitEnvironment)
 	}
 	var covered strings.Builder
@@ -117,23 +117,23 @@ func TestNewestKept_picksRunWithParkedMessages(t *testing.T) {
 
 func TestDrillExit_agreesWithTheHeadline(t *testing.T) {
 	t.Parallel()
-	passed := drill.Outcome{Status: drill.Pass}
-	skipped := drill.Outcome{Status: drill.Skipped, ExitCode: result.ExitInvalid}
-	failed := drill.Outcome{Status: drill.Fail, ExitCode: result.ExitMissed}
-	inconclusive := func(code int) drill.Outcome { return drill.Outcome{Status: drill.Inconclusive, ExitCode: code} }
+	passed := drill.Result{Status: drill.Pass}
+	skipped := drill.Result{Status: drill.Skipped, ExitCode: result.ExitInvalid}
+	failed := drill.Result{Status: drill.Fail, ExitCode: result.ExitMissed}
+	inconclusive := func(code int) drill.Result { return drill.Result{Status: drill.Inconclusive, ExitCode: code} }
 	for name, row := range map[string]struct {
-		outcomes []drill.Outcome
+		outcomes []drill.Result
 		verdict  result.Verdict
 		code     int
 	}{
-		"failed and inconclusive":    {[]drill.Outcome{inconclusive(result.ExitInvalid), failed, passed}, result.Fail, result.ExitMissed},
-		"failed and not started":     {[]drill.Outcome{failed, inconclusive(result.ExitEnvironment)}, result.Fail, result.ExitMissed},
-		"failed and broken":          {[]drill.Outcome{failed, {Status: drill.Fail, ExitCode: result.ExitBroken}}, result.Fail, result.ExitBroken},
-		"inconclusive twice":         {[]drill.Outcome{inconclusive(result.ExitEnvironment), inconclusive(result.ExitInvalid)}, result.Invalid, result.ExitInvalid},
-		"inconclusive, without code": {[]drill.Outcome{passed, inconclusive(result.ExitPass)}, result.Invalid, result.ExitInvalid},
-		"refused settings":           {[]drill.Outcome{passed, inconclusive(result.ExitUsage)}, result.Invalid, result.ExitUsage},
-		"passed and skipped":         {[]drill.Outcome{skipped, passed}, result.Pass, result.ExitPass},
-		"all skipped":                {[]drill.Outcome{skipped}, result.Invalid, result.ExitInvalid},
+		"failed and inconclusive":    {[]drill.Result{inconclusive(result.ExitInvalid), failed, passed}, result.Fail, result.ExitMissed},
+		"failed and not started":     {[]drill.Result{failed, inconclusive(result.ExitEnvironment)}, result.Fail, result.ExitMissed},
+		"failed and broken":          {[]drill.Result{failed, {Status: drill.Fail, ExitCode: result.ExitBroken}}, result.Fail, result.ExitBroken},
+		"inconclusive twice":         {[]drill.Result{inconclusive(result.ExitEnvironment), inconclusive(result.ExitInvalid)}, result.Invalid, result.ExitInvalid},
+		"inconclusive, without code": {[]drill.Result{passed, inconclusive(result.ExitPass)}, result.Invalid, result.ExitInvalid},
+		"refused settings":           {[]drill.Result{passed, inconclusive(result.ExitUsage)}, result.Invalid, result.ExitUsage},
+		"passed and skipped":         {[]drill.Result{skipped, passed}, result.Pass, result.ExitPass},
+		"all skipped":                {[]drill.Result{skipped}, result.Invalid, result.ExitInvalid},
 	} {
 		verdict := (&drill.Report{Drills: row.outcomes}).Verdict()
 		if code := exit.Code(drillExit(t.Context(), row.outcomes)); code != row.code || verdict != row.verdict {
@@ -146,11 +146,11 @@ func TestDrillExit_afterAnInterrupt(t *testing.T) {
 	t.Parallel()
 	ctx, cancel := context.WithCancelCause(t.Context())
 	cancel(interrupt.ErrInterrupted)
-	for want, o := range map[int]drill.Outcome{
+	for want, o := range map[int]drill.Result{
 		result.ExitInterrupted: {Status: drill.Inconclusive, ExitCode: result.ExitInvalid},
 		result.ExitBroken:      {Status: drill.Fail, ExitCode: result.ExitBroken},
 	} {
-		if code := exit.Code(drillExit(ctx, []drill.Outcome{o})); code != want {
+		if code := exit.Code(drillExit(ctx, []drill.Result{o})); code != want {
 			t.Errorf("%s: exit %d, want %d", o.Status, code, want)
 		}
 	}
@@ -158,11 +158,11 @@ func TestDrillExit_afterAnInterrupt(t *testing.T) {
 
 func TestDrillExit_accountMismatchOutranksBrokenGuarantee(t *testing.T) {
 	t.Parallel()
-	outcomes := []drill.Outcome{{Status: drill.Fail, ExitCode: result.ExitBroken}, {Status: drill.Inconclusive, ExitCode: result.ExitInvalid}}
+	outcomes := []drill.Result{{Status: drill.Fail, ExitCode: result.ExitBroken}, {Status: drill.Inconclusive, ExitCode: result.ExitInvalid}}
 	if code := exit.Code(drillExit(t.Context(), outcomes)); code != result.ExitBroken {
 		t.Errorf("exit %d, want %d", code, result.ExitBroken)
 	}
-	if code := exit.Code(drillExit(t.Context(), append(outcomes, drill.Outcome{Status: drill.Fail, ExitCode: result.ExitInternal}))); code != result.ExitInternal {
+	if code := exit.Code(drillExit(t.Context(), append(outcomes, drill.Result{Status: drill.Fail, ExitCode: result.ExitInternal}))); code != result.ExitInternal {
 		t.Errorf("exit %d, want %d", code, result.ExitInternal)
 	}
 }

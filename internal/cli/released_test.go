@@ -156,7 +156,7 @@ func resultLines() (lines []string) {
 	for name, document := range map[string]reflect.Type{
 		"baseline":  reflect.TypeFor[gate.Baseline](),
 		"doctor":    reflect.TypeFor[doctor.Check](),
-		"drills":    reflect.TypeFor[drill.Outcome](),
+		"drills":    reflect.TypeFor[drill.Result](),
 		"explain":   reflect.TypeFor[journal.Explanation](),
 		"timelines": reflect.TypeFor[journal.Summary](),
 		"outages":   reflect.TypeFor[search.OutageReport](),

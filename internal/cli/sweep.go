@@ -230,7 +230,7 @@ func sweepText(r *sweep.Report) answerText {
 }
 
 func sweepExit(r *sweep.Report) error {
-	switch outcome, _ := r.Outcome(); {
+	switch outcome, _ := r.Decision(); {
 	case r.Broken():
 		return exit.Silent(result.ExitBroken)
 	case outcome == sweep.Recommended:

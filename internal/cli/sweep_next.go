@@ -15,7 +15,7 @@ import (
 
 // suggestAfterSweep returns the command that follows a sweep.
 func suggestAfterSweep(s *sweep.Series, report *sweep.Report, typed commandLine) []series.Next {
-	outcome, cell := report.Outcome()
+	outcome, cell := report.Decision()
 	again := typed.withFlag("out", s.Dir).withoutFlags("budget")
 	switch c := report.Choice; {
 	case outcome == sweep.Recommended:

@@ -22,7 +22,7 @@ const Command = "drill"
 const answerSchema = "spillway.drills/1"
 
 // Answer is what one drill command has found. Its JSON has all that a report needs, except for the rows
-// in Outcome.Diff.
+// in Result.Diff.
 type Answer struct {
 	Report
 	BuiltIn    bool   // the drills are those of the built-in workers
@@ -30,11 +30,11 @@ type Answer struct {
 }
 
 // BuiltInAnswer returns the answer of built-in drills. The jobs without an outcome were not reached.
-func BuiltInAnswer(outcomes []Outcome, jobs []Job) *Answer {
+func BuiltInAnswer(outcomes []Result, jobs []Job) *Answer {
 	a := &Answer{Report: Report{Name: "built-in workers", Drills: outcomes}, BuiltIn: true}
 	var missing []string
 	for _, job := range jobs {
-		if !slices.ContainsFunc(outcomes, func(o Outcome) bool { return o.Name == job.Name }) {
+		if !slices.ContainsFunc(outcomes, func(o Result) bool { return o.Name == job.Name }) {
 			missing = append(missing, job.Name)
 		}
 	}
@@ -59,11 +59,11 @@ type savedAnswer struct {
 	Name       string                  `json:"name"`
 	BuiltIn    bool                    `json:"built_in"`
 	Incomplete string                  `json:"incomplete,omitempty"`
-	Drills     []Outcome               `json:"drills"`
+	Drills     []Result                `json:"drills"`
 	Context    map[string]savedContext `json:"context"` // by the name of the drill
 }
 
-// savedContext has the fields of an Outcome that its own JSON omits.
+// savedContext has the fields of a Result that its own JSON omits.
 type savedContext struct {
 	StartedAt   time.Time      `json:"started_at,omitzero"`
 	Problems    []savedProblem `json:"problems,omitempty"`
@@ -126,7 +126,7 @@ func ReadAnswer(data []byte) (*Answer, error) {
 
 // checkSaved validates an outcome that was read from a file. Its status must be known, and its name
 // must be usable as a directory next to that file.
-func (o *Outcome) checkSaved() error {
+func (o *Result) checkSaved() error {
 	switch {
 	case !filepath.IsLocal(o.Name) || o.Name != filepath.Base(o.Name):
 		return fmt.Errorf("%q is not the name of a drill", o.Name)

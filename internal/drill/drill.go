@@ -32,8 +32,8 @@ const (
 	Skipped      = trial.Skipped
 )
 
-// Outcome is the report of one drill.
-type Outcome struct {
+// Result is the report of one drill.
+type Result struct {
 	Name     string           `json:"name"`
 	Status   Status           `json:"status"`
 	ExitCode int              `json:"exit_code"` // exit code of this drill's run alone
@@ -80,8 +80,8 @@ type Outcome struct {
 }
 
 // MarshalJSON writes the message counts as result.json has them: null if they were not measured.
-func (o Outcome) MarshalJSON() ([]byte, error) {
-	type plain Outcome // the same fields without this method, to avoid recursion
+func (o Result) MarshalJSON() ([]byte, error) {
+	type plain Result // the same fields without this method, to avoid recursion
 	var messages json.RawMessage
 	if o.Messages != nil {
 		messages = (&result.Result{Messages: *o.Messages, NotMeasured: o.NotMeasured}).MessagesJSON()
@@ -93,7 +93,7 @@ func (o Outcome) MarshalJSON() ([]byte, error) {
 }
 
 // Skip returns the outcome of a drill that was not run.
-func Skip(name, reason string) Outcome {
+func Skip(name, reason string) Result {
 	o := NewOutcome(name, nil, nil, 0)
 	o.Status = Skipped
 	o.Reasons = []string{reason}
@@ -102,7 +102,7 @@ func Skip(name, reason string) Outcome {
 }
 
 // notRun returns the outcome of a drill that applies to the service, but could not be run.
-func notRun(name, reason string, exitCode int) Outcome {
+func notRun(name, reason string, exitCode int) Result {
 	o := Skip(name, reason)
 	o.Status = Inconclusive
 	o.ExitCode = exitCode
@@ -111,8 +111,8 @@ func notRun(name, reason string, exitCode int) Outcome {
 
 // NewOutcome builds the outcome of a drill from its run's result, or from the error that prevented
 // a result.
-func NewOutcome(name string, res *result.Result, err error, seconds float64) Outcome {
-	o := Outcome{
+func NewOutcome(name string, res *result.Result, err error, seconds float64) Result {
+	o := Result{
 		Name: name, Seconds: seconds, Attempts: 1,
 		Evidence: result.Evidence{}, Reasons: []string{}, Earlier: []string{}, Notes: []string{}, Checks: result.Checks{},
 	}
@@ -133,7 +133,7 @@ func NewOutcome(name string, res *result.Result, err error, seconds float64) Out
 }
 
 // Redact masks secrets in the texts, which may quote servers and the service, and go into files.
-func (o *Outcome) Redact(redact func(string) string) {
+func (o *Result) Redact(redact func(string) string) {
 	o.Summary = redact(o.Summary)
 	o.Reproduce = redact(o.Reproduce)
 	for _, texts := range [][]string{o.Reasons, o.Notes, o.Remedies, o.Diff} {
@@ -154,7 +154,7 @@ func (o *Outcome) Redact(redact func(string) string) {
 }
 
 // RecordPrevious records the previous attempt of a drill that was repeated.
-func (o *Outcome) RecordPrevious(before *Outcome) {
+func (o *Result) RecordPrevious(before *Result) {
 	summary := string(before.Status)
 	if len(before.Reasons) > 0 {
 		summary += ": " + strings.Join(before.Reasons, "; ")
@@ -163,7 +163,7 @@ func (o *Outcome) RecordPrevious(before *Outcome) {
 	o.Earlier = append(slices.Clone(before.Earlier), summary)
 }
 
-func (o *Outcome) fillFromResult(res *result.Result) {
+func (o *Result) fillFromResult(res *result.Result) {
 	o.RunID = res.Run.ID
 	o.Folder = res.Dir
 	o.ExitCode = res.Run.ExitCode
@@ -207,7 +207,7 @@ func (o *Outcome) fillFromResult(res *result.Result) {
 }
 
 // excuseWeakStimulus makes a built-in drill inconclusive if it failed only because too little happened.
-func (o *Outcome) excuseWeakStimulus(res *result.Result) {
+func (o *Result) excuseWeakStimulus(res *result.Result) {
 	if tooWeak(o.Name, res) {
 		o.Status = Inconclusive
 		o.ExitCode = result.ExitInvalid
@@ -231,7 +231,7 @@ func tooWeak(name string, res *result.Result) bool {
 }
 
 // noteParked adds a note on why valid messages were parked, if a setting explains it.
-func (o *Outcome) noteParked(res *result.Result) {
+func (o *Result) noteParked(res *result.Result) {
 	if parked := res.ParkedProblem(); parked.Fix != "" {
 		o.Notes = append(o.Notes, "parked: "+parked.Text())
 	}
@@ -260,11 +260,11 @@ func ValueText(x float64) string {
 }
 
 // JSON writes the outcomes as JSON.
-func JSON(w io.Writer, all []Outcome) error {
+func JSON(w io.Writer, all []Result) error {
 	e := json.NewEncoder(w)
 	e.SetIndent("", "  ")
 	return e.Encode(struct {
-		Schema string    `json:"schema"`
-		Drills []Outcome `json:"drills"`
+		Schema string   `json:"schema"`
+		Drills []Result `json:"drills"`
 	}{"spillway.drills/1", all})
 }

@@ -9,7 +9,7 @@ import (
 	"spillway/internal/result"
 )
 
-func outcomes() []Outcome {
+func outcomes() []Result {
 	observed := 3.0
 	failed := &result.Result{
 		Run: result.Run{ID: "r", ExitCode: 3}, Verdict: result.Fail, Dir: "results/x",
@@ -21,7 +21,7 @@ func outcomes() []Outcome {
 		Run: result.Run{ExitCode: 5}, Verdict: result.Invalid,
 		Findings: []result.Finding{{Severity: result.Info, What: "no reason"}, {Severity: result.Error, What: "no mark\x1b[31m"}},
 	}
-	return []Outcome{
+	return []Result{
 		NewOutcome("passes", &result.Result{Verdict: result.Pass}, nil, 1),
 		NewOutcome("fails", failed, nil, 2),
 		NewOutcome("proves nothing", invalid, nil, 3),

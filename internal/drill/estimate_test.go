@@ -17,7 +17,7 @@ type timedRunner struct {
 	slow string // the drill that takes a minute longer
 }
 
-func (r timedRunner) Run(_ context.Context, job Job, _ string) Outcome {
+func (r timedRunner) Run(_ context.Context, job Job, _ string) Result {
 	took := job.Profile.Load.Duration
 	if job.Trial.Drill.UntilHealed {
 		took = 8 * time.Second
@@ -25,7 +25,7 @@ func (r timedRunner) Run(_ context.Context, job Job, _ string) Outcome {
 	if job.Name == r.slow {
 		took += time.Minute
 	}
-	return Outcome{Name: job.Name, Status: Pass, Seconds: took.Seconds() + 4}
+	return Result{Name: job.Name, Status: Pass, Seconds: took.Seconds() + 4}
 }
 
 func TestRunSuite_estimateIsSteady(t *testing.T) {
@@ -53,7 +53,7 @@ func TestRunSuite_estimateIsSteady(t *testing.T) {
 			t.Fatalf("%s: estimates = %v, want one for each drill, and none that rises", name, estimates)
 		}
 		var total float64
-		for _, o := range s.Outcomes {
+		for _, o := range s.Results {
 			total += o.Seconds
 		}
 		if ratio := estimates[0].Seconds() / total; c.slow == "" && (ratio < 0.8 || ratio > 1.2) {

@@ -217,7 +217,7 @@ func TestJudge_notesHaveLoggedErrorOrDraft(t *testing.T) {
 		if verdict == result.Fail {
 			res.Findings = append(res.Findings, result.Finding{Severity: result.Warning, Code: result.CodeRequeueLoop, What: "a loop"})
 		}
-		j, o := (&Trial{Drill: &ServiceDrill{Name: trial.SteadyLoad}, Profile: &profile.Profile{}, Result: res}).Judge(), Outcome{}
+		j, o := (&Trial{Drill: &ServiceDrill{Name: trial.SteadyLoad}, Profile: &profile.Profile{}, Result: res}).Judge(), Result{}
 		if j.Apply(&o); len(o.Notes) != 1 || !strings.HasSuffix(o.Notes[0], want) {
 			t.Errorf("%s (%s): notes %q, want %s", o.Status, o.Summary, o.Notes, want)
 		}

@@ -26,7 +26,7 @@ type task struct {
 	lane         Runner // nil unless it is running
 	done         bool
 	awaitsRepeat bool // the outcome is from a run beside other drills, and is not final
-	outcome      *Outcome
+	outcome      *Result
 }
 
 // runTasks runs the tasks until all are done. They run with s.mu held.
@@ -106,7 +106,7 @@ func (s *Series) runTask(ctx context.Context, t *task) {
 
 // withdrawVerdict makes an outcome inconclusive because an interrupt has prevented its repeat
 // alone.
-func (o *Outcome) withdrawVerdict() {
+func (o *Result) withdrawVerdict() {
 	reason := "interrupted"
 	if o.Status == Fail {
 		reason += " before it could be repeated alone; beside other drills: " + o.Line()
@@ -124,9 +124,9 @@ func (o *Outcome) withdrawVerdict() {
 // attemptJob runs the job of a task. It reports whether the outcome is final.
 func (s *Series) attemptJob(ctx context.Context, t *task, job Job) (final bool) {
 	if t.alone {
-		var before *Outcome
+		var before *Result
 		if t.awaitsRepeat {
-			before = &Outcome{Status: t.outcome.Status, Attempts: 1, Reasons: []string{fmt.Sprintf("%s (%s)", RepeatedAlone, t.outcome.Line())}}
+			before = &Result{Status: t.outcome.Status, Attempts: 1, Reasons: []string{fmt.Sprintf("%s (%s)", RepeatedAlone, t.outcome.Line())}}
 		}
 		brokeGuarantee := t.awaitsRepeat && t.outcome.Status == Fail && t.outcome.ExitCode == result.ExitBroken
 		t.outcome = new(s.untilConclusive(ctx, t.lane, job, before))
@@ -149,19 +149,19 @@ func (s *Series) attemptJob(ctx context.Context, t *task, job Job) (final bool) 
 // passedOnlyAlone is the reason why a later pass does not undo a lost or duplicated message.
 const passedOnlyAlone = "it broke a guarantee beside other drills, but not alone: either the lanes share some state, or the defect depends on timing"
 
-// RepeatedAlone is the reason that Outcome.Earlier gives for an attempt beside other drills.
+// RepeatedAlone is the reason that Result.Earlier gives for an attempt beside other drills.
 const RepeatedAlone = "it ran beside other drills, so it was repeated alone"
 
 // mayBeDisturbed reports whether another lane could have caused an outcome. The built-in workers share
 // only the CPUs with other lanes, which excuses neither a broken guarantee nor a wrong count.
-func mayBeDisturbed(job Job, o *Outcome) bool {
+func mayBeDisturbed(job Job, o *Result) bool {
 	isOwnDefect := job.Trial == nil && o.Status == Fail && (o.ExitCode == result.ExitBroken || o.ExitCode == result.ExitInternal)
 	return o.Status != Pass && o.Attempts > 0 && !isOwnDefect
 }
 
 // runOn makes one run on a lane. The caller holds s.mu, which is released for the length of the
 // run.
-func (s *Series) runOn(ctx context.Context, lane Runner, job Job, dir string) Outcome {
+func (s *Series) runOn(ctx context.Context, lane Runner, job Job, dir string) Result {
 	s.mu.Unlock()
 	defer s.mu.Lock()
 	return lane.Run(ctx, job, dir)

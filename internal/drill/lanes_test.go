@@ -19,7 +19,7 @@ import (
 // machine has the lanes of a test. Each run takes a second of the fake clock.
 type machine struct {
 	t   *testing.T
-	end func(job Job, crowded bool) Outcome // called at the end of a run; nil passes
+	end func(job Job, crowded bool) Result // called at the end of a run; nil passes
 
 	mu       sync.Mutex
 	running  map[*fakeLane]*bool // whether the run of a lane has had a neighbour
@@ -35,7 +35,7 @@ type fakeLane struct {
 
 func (*fakeLane) Prepare(context.Context, *profile.Profile) (bool, error) { return false, nil }
 
-func (l *fakeLane) Run(_ context.Context, job Job, _ string) Outcome {
+func (l *fakeLane) Run(_ context.Context, job Job, _ string) Result {
 	crowded := new(false)
 	if !job.Nested {
 		crowded = l.enter(job)
@@ -44,7 +44,7 @@ func (l *fakeLane) Run(_ context.Context, job Job, _ string) Outcome {
 	l.mu.Lock()
 	wasCrowded := *crowded
 	l.mu.Unlock()
-	o := Outcome{Status: Pass}
+	o := Result{Status: Pass}
 	if l.end != nil {
 		o = l.end(job, wasCrowded)
 	}
@@ -82,17 +82,17 @@ func (m *machine) series(t *testing.T, lanes int) *Series {
 }
 
 // drill runs some drills of a suite, or all.
-func (m *machine) drill(ctx context.Context, t *testing.T, lanes int, suite testSuite, names ...string) []Outcome {
+func (m *machine) drill(ctx context.Context, t *testing.T, lanes int, suite testSuite, names ...string) []Result {
 	t.Helper()
 	s := m.series(t, lanes)
 	s.RunSuite(ctx, suite.Suite, suite.Select(names), false, func(d *ServiceDrill) (*profile.Profile, string, error) {
 		p, skip := suite.derive(t, d.Name)
 		return p, skip, nil
 	})
-	return s.Outcomes
+	return s.Results
 }
 
-func verdicts(all []Outcome) (lines []string) {
+func verdicts(all []Result) (lines []string) {
 	for _, o := range all {
 		lines = append(lines, fmt.Sprint(o.Name, " ", o.Status, " ", o.Attempts))
 	}
@@ -100,7 +100,7 @@ func verdicts(all []Outcome) (lines []string) {
 }
 
 // teach gives each run the result from which later drills learn the retry and the parking queue.
-func teach(job Job, _ bool) Outcome {
+func teach(job Job, _ bool) Result {
 	job.Trial.Result = published()
 	switch job.Name {
 	case trial.PoisonMessage:
@@ -108,7 +108,7 @@ func teach(job Job, _ bool) Outcome {
 	case trial.DatabaseOutage:
 		job.Trial.Result = published(result.ServicePublishes{RoutingKey: "work.DQ", Published: 9}, result.ServicePublishes{RoutingKey: "dead", Published: 1})
 	}
-	return Outcome{Status: Pass}
+	return Result{Status: Pass}
 }
 
 func TestLanes_changeNeitherSettingsNorOrder(t *testing.T) {
@@ -143,9 +143,9 @@ func TestServiceDrills_readOnlyWhatTheyWaitFor(t *testing.T) {
 		} {
 			all, awaited := newSuite(t, "seed=1"), newSuite(t, "seed=1")
 			for _, other := range ServiceDrills() {
-				all.learnFromRun(&Outcome{Name: other.Name}, resultOf(other.Name))
+				all.learnFromRun(&Result{Name: other.Name}, resultOf(other.Name))
 				if other.Name == trial.SteadyLoad || slices.Contains(d.reads, other.Name) {
-					awaited.learnFromRun(&Outcome{Name: other.Name}, resultOf(other.Name))
+					awaited.learnFromRun(&Result{Name: other.Name}, resultOf(other.Name))
 				}
 			}
 			if got, want := fmt.Sprint(awaited.Settings(&d)), fmt.Sprint(all.Settings(&d)); got != want {
@@ -158,13 +158,13 @@ func TestServiceDrills_readOnlyWhatTheyWaitFor(t *testing.T) {
 func TestLanes_repeatAloneWhatDidNotPass(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		m := &machine{end: func(job Job, crowded bool) Outcome {
+		m := &machine{end: func(job Job, crowded bool) Result {
 			switch {
 			case job.Name == "duplicate-delivery", crowded && job.Name == trial.PoisonMessage:
 				job.Trial.Result = published() // with this result, parking-unavailable is skipped
-				return Outcome{Status: Fail, ExitCode: result.ExitBroken, Summary: "lost"}
+				return Result{Status: Fail, ExitCode: result.ExitBroken, Summary: "lost"}
 			case crowded && job.Name == "rolling-restart":
-				return Outcome{Status: Inconclusive}
+				return Result{Status: Inconclusive}
 			default:
 				return teach(job, crowded)
 			}
@@ -184,14 +184,14 @@ func TestLanes_repeatAloneWhatDidNotPass(t *testing.T) {
 func TestLanes_passAloneUndoesNoLoss(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		m := &machine{end: func(job Job, crowded bool) Outcome {
+		m := &machine{end: func(job Job, crowded bool) Result {
 			switch {
 			case !crowded:
-				return Outcome{Status: Pass}
+				return Result{Status: Pass}
 			case job.Name == "crash-before-ack":
-				return Outcome{Status: Fail, ExitCode: result.ExitBroken, Summary: "lost"}
+				return Result{Status: Fail, ExitCode: result.ExitBroken, Summary: "lost"}
 			default:
-				return Outcome{Status: Fail, ExitCode: result.ExitMissed, Summary: "stalled"}
+				return Result{Status: Fail, ExitCode: result.ExitMissed, Summary: "stalled"}
 			}
 		}}
 		all := m.drill(t.Context(), t, 2, newSuite(t), "crash-before-ack", "rolling-restart")
@@ -206,11 +206,11 @@ func TestLanes_interruptLeavesNoUnconfirmedFailure(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		ctx, cancel := context.WithTimeout(t.Context(), 2500*time.Millisecond) // during the third drill after steady-load
 		defer cancel()
-		m := &machine{end: func(job Job, _ bool) Outcome {
+		m := &machine{end: func(job Job, _ bool) Result {
 			if job.Name == "duplicate-delivery" {
-				return Outcome{Status: Fail, ExitCode: result.ExitBroken, Summary: "lost"}
+				return Result{Status: Fail, ExitCode: result.ExitBroken, Summary: "lost"}
 			}
-			return Outcome{Status: Pass}
+			return Result{Status: Pass}
 		}}
 		o := m.drill(ctx, t, 2, newSuite(t), "duplicate-delivery", "crash-before-ack", "rolling-restart")[0]
 		if o.Status != Inconclusive || o.ExitCode != result.ExitInterrupted || !strings.HasSuffix(o.Line(), "beside other drills: lost") || len(m.runs) != 4 {
@@ -224,11 +224,11 @@ func TestLanes_shareReferenceRuns_butNotWithRepeats(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		order := writes.FirstMessages(5)
 		m := &machine{}
-		m.end = func(job Job, crowded bool) Outcome {
+		m.end = func(job Job, crowded bool) Result {
 			p := job.Pairing
 			if job.Nested {
 				p.Record(&writes.Tally{Order: p.Order})
-				return Outcome{}
+				return Result{}
 			}
 			p.Lock.Lock()
 			defer p.Lock.Unlock()
@@ -238,9 +238,9 @@ func TestLanes_shareReferenceRuns_butNotWithRepeats(t *testing.T) {
 				}
 			}
 			if crowded && job.Name == "rolling-restart" {
-				return Outcome{Status: Fail}
+				return Result{Status: Fail}
 			}
-			return Outcome{Status: Pass}
+			return Result{Status: Pass}
 		}
 		m.drill(t.Context(), t, 3, newSuite(t, "service.writes.effects=[t]"), "duplicate-delivery", "crash-before-ack", "rolling-restart")
 		if len(m.runs) != 7 || m.runs[1] != "calm-5" || m.runs[5] != "calm-5-2" {
@@ -252,21 +252,21 @@ func TestLanes_shareReferenceRuns_butNotWithRepeats(t *testing.T) {
 func TestLanes_builtInDrills(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		m := &machine{end: func(job Job, crowded bool) Outcome {
+		m := &machine{end: func(job Job, crowded bool) Result {
 			switch {
 			case job.Name == "broken":
-				return Outcome{Status: Fail, ExitCode: result.ExitBroken}
+				return Result{Status: Fail, ExitCode: result.ExitBroken}
 			case crowded:
-				return Outcome{Status: Fail, ExitCode: result.ExitMissed}
+				return Result{Status: Fail, ExitCode: result.ExitMissed}
 			default:
-				return Outcome{Status: Pass}
+				return Result{Status: Pass}
 			}
 		}}
 		single, cluster := &profile.Profile{}, &profile.Profile{}
 		cluster.Topology.Nodes = 3
 		s := m.series(t, 3)
 		err := s.Run(t.Context(), []Job{{Name: "slow", Profile: single}, {Name: "broken", Profile: single}, {Name: "cluster", Profile: cluster}})
-		if got, want := verdicts(s.Outcomes), []string{"slow pass 2", "broken fail 1", "cluster pass 1"}; err != nil || !slices.Equal(got, want) {
+		if got, want := verdicts(s.Results), []string{"slow pass 2", "broken fail 1", "cluster pass 1"}; err != nil || !slices.Equal(got, want) {
 			t.Errorf("outcomes %q, want %q: %v", got, want, err)
 		}
 	})
@@ -276,9 +276,9 @@ func TestRunReference_refusesRunWithViolations(t *testing.T) {
 	t.Parallel()
 	for violations, want := range map[string]string{"": "<nil>", "PostgreSQL refused 9 writes": "PostgreSQL refused 9 writes"} {
 		synctest.Test(t, func(t *testing.T) {
-			m := &machine{end: func(job Job, _ bool) Outcome {
+			m := &machine{end: func(job Job, _ bool) Result {
 				job.Pairing.Record(&writes.Tally{Order: job.Pairing.Order})
-				return Outcome{Status: Pass, constraintViolations: violations}
+				return Result{Status: Pass, constraintViolations: violations}
 			}}
 			s := m.series(t, 1)
 			s.mu.Lock()

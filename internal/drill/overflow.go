@@ -18,7 +18,7 @@ func (s *Suite) cannotPassForOverflow(d *ServiceDrill) bool {
 
 // notRunForOverflow returns the outcome of a drill that cannot pass. It has the cause and the fix, unless the
 // outcome of steady-load does.
-func (s *Suite) notRunForOverflow(d *ServiceDrill) Outcome {
+func (s *Suite) notRunForOverflow(d *ServiceDrill) Result {
 	overflow := s.references.Steady.OverflowFinding()
 	o := notRun(d.Name, "not run: steady load changed too many rows", result.ExitInvalid)
 	o.stopReason = "under steady load, " + overflow.What

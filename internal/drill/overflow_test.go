@@ -31,11 +31,11 @@ func TestRunSuite_afterTooManyRows(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
 			suite := newSuite(t, row.writes, "service.done.versions=v")
 			suite.SeeksFailures = row.seeksFailures
-			m := &machine{end: func(job Job, _ bool) Outcome {
+			m := &machine{end: func(job Job, _ bool) Result {
 				if job.Name == trial.SteadyLoad {
 					job.Pairing.Record(&writes.Tally{Rules: &rows.Rules{}, Overflow: true, Largest: "lines"})
 				}
-				return Outcome{Status: Pass}
+				return Result{Status: Pass}
 			}}
 			outcomes := m.drill(t.Context(), t, 1, suite, row.names...)
 			o := outcomes[len(outcomes)-2]
@@ -57,7 +57,7 @@ func TestApply_namesEachDoubtThatHasAFix(t *testing.T) {
 	unseen := result.Finding{Code: result.CodeEffectNotCompared, What: "cache is unlogged", Fix: "log it"}
 	differs := result.Finding{Code: result.CodeWritesDiffer, What: "audit differs", Fix: "list it", OrFix: "ignore it"}
 	j := Judgement{Judgement: trial.Judgement{Status: Inconclusive, Summary: unseen.Headline(), Failures: []result.Finding{unseen, differs}, SummaryIsFirstFailure: true}}
-	var o Outcome
+	var o Result
 	j.Apply(&o)
 	if !slices.Equal(o.Notes, []string{differs.What}) || len(o.Remedies) != 3 {
 		t.Errorf("notes %q, remedies %q", o.Notes, o.Remedies)

@@ -26,7 +26,7 @@ func TestReportHTML_leadsWithFailures(t *testing.T) {
 	failed.Redact(strings.NewReplacer("hunter2", "***").Replace)
 	unchecked := result.Checks{{Name: result.CheckAcks, Status: result.CheckUnknown, Evidence: "not observed"}}
 	var page strings.Builder
-	must.Do(t, report.Suite(&page, &drill.Report{Drills: []drill.Outcome{{Status: drill.Pass, Summary: "all applied", Checks: unchecked}, drill.NotRun("restart", "no server", 5), failed}}))
+	must.Do(t, report.Suite(&page, &drill.Report{Drills: []drill.Result{{Status: drill.Pass, Summary: "all applied", Checks: unchecked}, drill.NotRun("restart", "no server", 5), failed}}))
 	_, rest, _ := strings.Cut(page.String(), "<body>")
 	if strings.Contains(rest, "x-seq") || strings.Count(rest, "acked and lost") != 1 {
 		t.Errorf("want the loss once, without ids:\n%s", rest)

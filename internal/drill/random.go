@@ -318,18 +318,18 @@ type Build struct{ Version, Revision string }
 
 // passedBefore returns the earlier outcome of a random drill if s.Dir holds a pass by the build
 // s.Resume, with the same profile.
-func (s *Series) passedBefore(job Job) (Outcome, bool) {
+func (s *Series) passedBefore(job Job) (Result, bool) {
 	if s.Resume == nil || !IsRandom(job.Name) {
-		return Outcome{}, false
+		return Result{}, false
 	}
 	res, err := stored.Read(filepath.Join(s.Dir, job.Name))
 	if err != nil || res.Verdict != result.Pass || res.Run.ExitCode != result.ExitPass || *s.Resume != (Build{res.Run.Version, res.Run.Revision}) {
-		return Outcome{}, false
+		return Result{}, false
 	}
 	var earlierProfile bytes.Buffer
 	currentProfile, err := json.Marshal(job.Profile)
 	if err != nil || json.Compact(&earlierProfile, res.Profile) != nil || !bytes.Equal(earlierProfile.Bytes(), currentProfile) {
-		return Outcome{}, false
+		return Result{}, false
 	}
 	o := NewOutcome(job.Name, res, nil, res.Run.FinishedAt.Sub(res.Run.StartedAt).Seconds())
 	o.Notes = append(o.Notes, "not repeated: it already passed with the same build and settings")

@@ -53,7 +53,7 @@ func RecoverSuite(dir, page string) (*Answer, error) {
 }
 
 // recoverOutcome returns the outcome in a section of the page, whose unescaped text is pageText.
-func recoverOutcome(dir, section, pageText string) (Outcome, error) {
+func recoverOutcome(dir, section, pageText string) (Result, error) {
 	title := unescapedGroups(pageTitle, section)
 	about := unescapedGroups(pageAbout, section)
 	o := Skip(strings.ReplaceAll(title[2], " ", "-"), "")
@@ -90,7 +90,7 @@ func recoverOutcome(dir, section, pageText string) (Outcome, error) {
 }
 
 // recoverFindings adds why the drill failed, and those warnings of its run that the page lists.
-func (o *Outcome) recoverFindings(res *result.Result, title, pageText string) {
+func (o *Result) recoverFindings(res *result.Result, title, pageText string) {
 	if o.Status == Fail {
 		o.Problems = res.Problems()
 	}
@@ -104,7 +104,7 @@ func (o *Outcome) recoverFindings(res *result.Result, title, pageText string) {
 	}
 }
 
-func (o *Outcome) recoverNotes(section string) {
+func (o *Result) recoverNotes(section string) {
 	for _, note := range pageNote.FindAllStringSubmatch(section, -1) {
 		if text := html.UnescapeString(note[2]); note[1] == "" {
 			o.Notes = append(o.Notes, text)
@@ -134,7 +134,7 @@ func RecoverBuiltIn(dir string) (*Answer, error) {
 	if len(files) == 0 || slices.ContainsFunc(files, isOther) {
 		return nil, nil
 	}
-	var outcomes []Outcome
+	var outcomes []Result
 	for _, file := range files {
 		res, err := stored.Read(filepath.Join(dir, file))
 		if err != nil {
@@ -150,6 +150,6 @@ func RecoverBuiltIn(dir string) (*Answer, error) {
 	return a, nil
 }
 
-func outcomeOfRun(name string, res *result.Result) Outcome {
+func outcomeOfRun(name string, res *result.Result) Result {
 	return NewOutcome(name, res, nil, res.Run.FinishedAt.Sub(res.Run.StartedAt).Seconds())
 }

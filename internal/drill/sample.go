@@ -41,7 +41,7 @@ type sampleSearch struct {
 
 // sampleRun is one of its runs.
 type sampleRun struct {
-	Outcome
+	Result
 	result    *result.Result // nil if the run failed
 	tally     *writes.Tally  // nil unless all commits were read
 	templates []string       // paths
@@ -62,7 +62,7 @@ func (s *Series) newSampleSearch(t *task, suite *Suite, steady *Trial) (*sampleS
 // checkTemplate sends the sample before the first load, and returns the outcome of steady-load if the template is
 // proven wrong, or else nil. That takes rows that speak against it, a short run in which it fails, and either a template that
 // works or a row that each message needs. So a sample whose effect is late or missing stops nothing.
-func (s *sampleSearch) checkTemplate(ctx context.Context) *Outcome {
+func (s *sampleSearch) checkTemplate(ctx context.Context) *Result {
 	p := *s.steady.Profile
 	if !p.Unchecked() || !p.Service.UsesDatabase() || p.ServiceAlreadyRunning() {
 		return nil
@@ -98,7 +98,7 @@ func (s *sampleSearch) checkTemplate(ctx context.Context) *Outcome {
 
 // explainSteady records the cause if the messages of steady-load took no effect or named no row,
 // which stops the series. It reports whether the sample may show a template that works.
-func explainSteady(o *Outcome, steady *Trial) (mayBeTemplate bool) {
+func explainSteady(o *Result, steady *Trial) (mayBeTemplate bool) {
 	cause, isUseless := steady.uselessMessages()
 	if isUseless && o.Status == Inconclusive && !steady.wroteListedEffect() {
 		o.messageProblem = cause.What
@@ -155,7 +155,7 @@ func (t *Trial) mayProbe() bool {
 
 // explainFailure replaces the explanation of steady-load, if it finds a better one. It overrides a
 // pass or a failure only if it has found a template that works.
-func (s *sampleSearch) explainFailure(ctx context.Context, steady *Outcome) {
+func (s *sampleSearch) explainFailure(ctx context.Context, steady *Result) {
 	unchanged := s.unchanged
 	if unchanged == nil {
 		unchanged = new(s.sendSample(ctx, *s.steady.Profile))
@@ -226,7 +226,7 @@ func (s *sampleSearch) runBodies(ctx context.Context, name string, p *profile.Pr
 	dir := filepath.Join(s.series.Dir, DirReferences, name)
 	templates, err := writeTemplates(dir, bodies)
 	if err != nil {
-		return sampleRun{Outcome: NewOutcome(name, nil, err, 0)}
+		return sampleRun{Result: NewOutcome(name, nil, err, 0)}
 	}
 	run.templates = templates
 	p.Description = "A run that looks for a template whose messages take effect."
@@ -245,7 +245,7 @@ func (s *sampleSearch) runBodies(ctx context.Context, name string, p *profile.Pr
 	p.Service.Count = 1
 	trial := &Trial{Drill: s.steady.Drill, Profile: p}
 	pairing := &commits.Pairing{Order: writes.FirstMessages(int64(n)), Inspect: func(t *writes.Tally) { run.tally = t }}
-	run.Outcome = s.series.runOn(ctx, s.lane, Job{Name: name, Profile: p, Trial: trial, Pairing: pairing, IsReference: true, Templates: templates}, dir)
+	run.Result = s.series.runOn(ctx, s.lane, Job{Name: name, Profile: p, Trial: trial, Pairing: pairing, IsReference: true, Templates: templates}, dir)
 	if run.result = trial.Result; run.result == nil || run.result.Commits() == nil {
 		run.tally = nil
 	}
@@ -271,7 +271,7 @@ func writeTemplates(dir string, bodies []string) (paths []string, err error) {
 }
 
 // setCause makes a drill inconclusive because of its messages.
-func (o *Outcome) setCause(f result.Finding, notes []string) {
+func (o *Result) setCause(f result.Finding, notes []string) {
 	o.Status = Inconclusive
 	o.ExitCode = result.ExitInvalid
 	o.messageProblem = f.What

@@ -53,12 +53,12 @@ type Runner interface {
 	// error wraps fault.ErrUnavailable if this machine cannot provide them.
 	Prepare(ctx context.Context, p *profile.Profile) (persistent bool, err error)
 	// Run executes one run on the servers of the last Prepare, and writes its files to dir.
-	Run(ctx context.Context, job Job, dir string) Outcome
+	Run(ctx context.Context, job Job, dir string) Result
 	// ExitCode returns the exit code for an error of Prepare.
 	ExitCode(err error) int
 }
 
-// Series runs drills, in sequence unless it has Lanes. Outcomes holds the finished ones in the order
+// Series runs drills, in sequence unless it has Lanes. Results holds the finished ones in the order
 // of the drills, even if a later one fails to start.
 type Series struct {
 	Runner       Runner
@@ -72,7 +72,7 @@ type Series struct {
 
 	series.Reporter
 
-	Outcomes []Outcome
+	Results  []Result
 	Coverage Coverage // covers the drills that passed or failed
 
 	mu         sync.Mutex // guards the series, its tasks and its suite; a lane releases it only for a run
@@ -106,7 +106,7 @@ func (s *Series) Run(ctx context.Context, jobs []Job) (err error) {
 		if t.outcome == nil {
 			continue
 		}
-		s.Outcomes = append(s.Outcomes, *t.outcome)
+		s.Results = append(s.Results, *t.outcome)
 		if t.outcome.Status == Pass || t.outcome.Status == Fail {
 			s.Coverage.Cover(jobs[i].Profile)
 		}
@@ -166,7 +166,7 @@ func (s *Series) notStarted(tasks []*task, t *task, err error) error {
 
 // untilConclusive runs a drill, and repeats it up to MaxRepeats times while it is inconclusive. before is
 // its attempt beside other drills, or nil.
-func (s *Series) untilConclusive(ctx context.Context, lane Runner, job Job, before *Outcome) Outcome {
+func (s *Series) untilConclusive(ctx context.Context, lane Runner, job Job, before *Result) Result {
 	o := s.runOnce(ctx, lane, job)
 	if before != nil {
 		o.RecordPrevious(before)
@@ -188,7 +188,7 @@ const drillTimeout = 4 * time.Minute
 
 var errTimeout = fmt.Errorf("the drill timed out after %v", drillTimeout)
 
-func (s *Series) runOnce(ctx context.Context, lane Runner, job Job) Outcome {
+func (s *Series) runOnce(ctx context.Context, lane Runner, job Job) Result {
 	if job.IsReference {
 		return s.runOn(ctx, lane, job, filepath.Join(s.Dir, DirReferences, job.Name))
 	}
@@ -218,7 +218,7 @@ func (s *Series) runOnce(ctx context.Context, lane Runner, job Job) Outcome {
 	return o
 }
 
-func (o *Outcome) failOnTimeout() {
+func (o *Result) failOnTimeout() {
 	o.Status = Fail
 	o.Reasons = append(o.Reasons, errTimeout.Error())
 	if o.ExitCode != result.ExitBroken && o.ExitCode != result.ExitInternal {
@@ -248,7 +248,7 @@ func withoutRedrive(p *profile.Profile) (kept *profile.Profile, dropped []string
 
 // noteKept adds notes on the thresholds that --keep removed from a drill, and on how to redrive the
 // parked messages.
-func (o *Outcome) noteKept(persistent bool, dropped []string) {
+func (o *Result) noteKept(persistent bool, dropped []string) {
 	switch {
 	case !persistent:
 		o.Notes = append(o.Notes, "--keep has no effect, since these servers stop with the drill: start persistent ones with `spillway stack up --detach`, or give server addresses")

@@ -47,7 +47,7 @@ func (s *Series) RunSuite(ctx context.Context, suite *Suite, drills []ServiceDri
 		if d := &drills[i]; !d.unnamed {
 			t.outcome.Title = d.Title()
 			t.outcome.Description = d.Doc
-			s.Outcomes = append(s.Outcomes, *t.outcome)
+			s.Results = append(s.Results, *t.outcome)
 		}
 	}
 }
@@ -62,7 +62,7 @@ func (s *Series) tasksOf(drills []ServiceDrill) (tasks []*task) {
 }
 
 // profileOf returns the profile of a drill, or nil and the outcome of one that is not run.
-func (s *Suite) profileOf(ctx context.Context, d *ServiceDrill, later []ServiceDrill, derive Derive) (*profile.Profile, Outcome) {
+func (s *Suite) profileOf(ctx context.Context, d *ServiceDrill, later []ServiceDrill, derive Derive) (*profile.Profile, Result) {
 	if ctx.Err() != nil {
 		return nil, Skip(d.Name, interrupted)
 	}
@@ -76,7 +76,7 @@ func (s *Suite) profileOf(ctx context.Context, d *ServiceDrill, later []ServiceD
 	case err != nil:
 		return nil, notRun(d.Name, "the drill's profile is invalid: "+err.Error(), result.ExitInvalid)
 	default:
-		return p, Outcome{}
+		return p, Result{}
 	}
 }
 

@@ -32,11 +32,11 @@ func (*fakeRunner) Prepare(context.Context, *profile.Profile) (bool, error) { re
 
 func (*fakeRunner) ExitCode(error) int { return result.ExitEnvironment }
 
-func (r *fakeRunner) Run(ctx context.Context, job drill.Job, dir string) drill.Outcome {
+func (r *fakeRunner) Run(ctx context.Context, job drill.Job, dir string) drill.Result {
 	if r.hangs {
 		<-ctx.Done()
 	}
-	o := drill.Outcome{Name: job.Name, Status: drill.Pass, Attempts: 1, Folder: dir, Seconds: 12}
+	o := drill.Result{Name: job.Name, Status: drill.Pass, Attempts: 1, Folder: dir, Seconds: 12}
 	if len(r.jobs) < len(r.statuses) {
 		o.Status = r.statuses[len(r.jobs)]
 	}
@@ -67,9 +67,9 @@ func TestSeries_reportsProgressAndRepeatsInconclusive(t *testing.T) {
 	if want := []string{"drill 1 of 2: poison, 0/2, 30s", "drill 2 of 2: random-12, 1/2, 12s"}; !slices.Equal(runner.steps, want) {
 		t.Errorf("steps = %q, want %q", runner.steps, want)
 	}
-	if first, second := s.Outcomes[0], s.Outcomes[1]; first.Attempts != 2 || second.Attempts != 1 ||
+	if first, second := s.Results[0], s.Results[1]; first.Attempts != 2 || second.Attempts != 1 ||
 		!slices.Equal(second.Reasons, []string{"to reproduce: spillway drill --random 1 --seed 12 --broker jetstream"}) {
-		t.Errorf("outcomes = %+v", s.Outcomes)
+		t.Errorf("outcomes = %+v", s.Results)
 	}
 }
 
@@ -78,7 +78,7 @@ func TestSeries_timeout(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := (&fakeRunner{hangs: true}).series()
 		must.Do(t, s.Run(t.Context(), []drill.Job{builtInJob(t, "poison")}))
-		if o := s.Outcomes[0]; o.Status != drill.Fail || o.ExitCode != result.ExitMissed {
+		if o := s.Results[0]; o.Status != drill.Fail || o.ExitCode != result.ExitMissed {
 			t.Errorf("outcome = %+v", o)
 		}
 	})
@@ -93,11 +93,11 @@ func TestSeries_keepSkipsRedrive(t *testing.T) {
 	if kept := runner.jobs[0].Profile; kept.Redrive.Rate != 0 || whole.Profile.Redrive.Rate == 0 || len(kept.Thresholds)+2 != len(whole.Profile.Thresholds) {
 		t.Errorf("redriven at %v/s, with thresholds %q", kept.Redrive.Rate, kept.Thresholds)
 	}
-	if notes := strings.Join(s.Outcomes[0].Notes, "\n"); !strings.Contains(notes, "spillway redrive out/db-outage-long --dry-run") {
+	if notes := strings.Join(s.Results[0].Notes, "\n"); !strings.Contains(notes, "spillway redrive out/db-outage-long --dry-run") {
 		t.Errorf("notes = %q", notes)
 	}
-	if runner.jobs[1].Profile != other.Profile || len(s.Outcomes[1].Notes) > 0 {
-		t.Errorf("a drill without a redrive was changed: %+v", s.Outcomes[1])
+	if runner.jobs[1].Profile != other.Profile || len(s.Results[1].Notes) > 0 {
+		t.Errorf("a drill without a redrive was changed: %+v", s.Results[1])
 	}
 }
 
@@ -141,7 +141,7 @@ func TestRunSuite_learnsFromDrillsThatAreNotNamed(t *testing.T) {
 	for _, job := range runner.jobs {
 		ran = append(ran, fmt.Sprint(job.Name, " ", job.IsReference))
 	}
-	if !slices.Equal(ran, []string{"steady-load true", "poison-message true", "parking-unavailable false"}) || len(s.Outcomes) != 1 || s.Outcomes[0].Status != drill.Pass {
-		t.Errorf("ran %q, with the outcomes %+v", ran, s.Outcomes)
+	if !slices.Equal(ran, []string{"steady-load true", "poison-message true", "parking-unavailable false"}) || len(s.Results) != 1 || s.Results[0].Status != drill.Pass {
+		t.Errorf("ran %q, with the outcomes %+v", ran, s.Results)
 	}
 }

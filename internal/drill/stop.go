@@ -26,12 +26,12 @@ func (r *Report) StopReason() (reason string) {
 
 // Rows returns the drills as a reader gets them. If the series stopped early, those that did not run share the last row,
 // and no row repeats the reason, which is in the Headline.
-func (r *Report) Rows() (rows []Outcome) {
+func (r *Report) Rows() (rows []Result) {
 	reason := r.StopReason()
 	if reason == "" {
 		return r.Drills
 	}
-	var left []Outcome
+	var left []Result
 	for _, o := range r.Drills {
 		if o.Line() == reason && o.Name == trial.SteadyLoad {
 			o.Summary = "stopped the series"
@@ -49,10 +49,10 @@ func (r *Report) Rows() (rows []Outcome) {
 }
 
 // wasLeftOut reports whether a drill has neither run, nor found that the messages are of no use.
-func (o *Outcome) wasLeftOut() bool { return o.Attempts == 0 && o.Summary == "" }
+func (o *Result) wasLeftOut() bool { return o.Attempts == 0 && o.Summary == "" }
 
 // joinLeftOut returns the row of drills that did not run. Their advice is the same, so it has that of the worst.
-func joinLeftOut(left []Outcome) Outcome {
+func joinLeftOut(left []Result) Result {
 	row := worstOutcome(left)
 	row.Summary = "not run"
 	if len(left) > 1 {
@@ -64,7 +64,7 @@ func joinLeftOut(left []Outcome) Outcome {
 
 // notRunAfter returns the outcome of a drill that is not run because steady-load did not pass. If
 // steady-load is not reported itself, this outcome states the cause.
-func (s *Suite) notRunAfter(name string, steady *Outcome) Outcome {
+func (s *Suite) notRunAfter(name string, steady *Result) Result {
 	o := notRun(name, "not run: steady load did not pass", steady.ExitCode)
 	o.stopReason = cmp.Or(steady.messageProblem, steady.Line())
 	if !s.reportsSteady {

@@ -16,40 +16,40 @@ import (
 func TestReport_ofASeriesThatStopsEarly(t *testing.T) {
 	t.Parallel()
 	names := []string{trial.SteadyLoad, trial.DuplicateDelivery, trial.PoisonMessage, trial.DatabaseOutage}
-	broken := Outcome{Status: Inconclusive, ExitCode: result.ExitEnvironment, Reasons: []string{"setup.sql: syntax error"}}
-	lost := Outcome{Status: Fail, ExitCode: result.ExitBroken, Summary: "3 were lost"}
+	broken := Result{Status: Inconclusive, ExitCode: result.ExitEnvironment, Reasons: []string{"setup.sql: syntax error"}}
+	lost := Result{Status: Fail, ExitCode: result.ExitBroken, Summary: "3 were lost"}
 	for name, row := range map[string]struct {
-		ends      map[string]Outcome // the others pass
-		interrupt string             // the drill at whose end Ctrl-C comes
+		ends      map[string]Result // the others pass
+		interrupt string            // the drill at whose end Ctrl-C comes
 		want      string
 	}{
 		"no stop": {
 			want: "4 of 4 drills passed | pass steady load:  | pass duplicate delivery:  | pass poison message:  | pass database outage: ",
 		},
 		"an error in the set-up": {
-			ends: map[string]Outcome{trial.SteadyLoad: broken},
+			ends: map[string]Result{trial.SteadyLoad: broken},
 			want: "setup.sql: syntax error | inconclusive steady load: stopped the series | inconclusive 3 drills: not run",
 		},
 		"a loss under steady load": {
-			ends: map[string]Outcome{trial.SteadyLoad: lost},
+			ends: map[string]Result{trial.SteadyLoad: lost},
 			want: "3 were lost | fail steady load: stopped the series | inconclusive 3 drills: not run",
 		},
 		"an interrupt after a failure": {
-			ends: map[string]Outcome{trial.DuplicateDelivery: lost}, interrupt: trial.DuplicateDelivery,
+			ends: map[string]Result{trial.DuplicateDelivery: lost}, interrupt: trial.DuplicateDelivery,
 			want: "interrupted; 1 of 4 drills failed, 1 passed | pass steady load:  | fail duplicate delivery: 3 were lost | inconclusive 2 drills: not run",
 		},
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			ctx, cancel := context.WithCancel(t.Context())
 			defer cancel()
-			m := &machine{end: func(job Job, _ bool) Outcome {
+			m := &machine{end: func(job Job, _ bool) Result {
 				if job.Name == row.interrupt {
 					cancel()
 				}
 				if o, found := row.ends[job.Name]; found {
 					return o
 				}
-				return Outcome{Status: Pass}
+				return Result{Status: Pass}
 			}}
 			answer := &Answer{Report: Report{Drills: m.drill(ctx, t, 1, newSuite(t), names...)}}
 			saved := must.Get(ReadAnswer(must.Get(json.Marshal(answer))(t)))(t)
@@ -68,7 +68,7 @@ func TestReport_ofASeriesThatStopsEarly(t *testing.T) {
 
 func TestHeadline_countsTheOnlyDrillThatRanDespiteAStop(t *testing.T) {
 	t.Parallel()
-	r := Report{Drills: []Outcome{
+	r := Report{Drills: []Result{
 		{Name: trial.DuplicateDelivery, Status: Inconclusive, stopReason: "too many rows"},
 		{Name: trial.Reordering, Status: Fail, Attempts: 1},
 	}}

@@ -39,7 +39,7 @@ type Suite struct {
 
 	results     map[string]*result.Result // by drill name
 	startup     time.Duration             // time that the steady-load drill spent outside its phases; estimates the service's start-up time
-	failedStart *Outcome                  // the outcome of steady-load, if it makes the other drills pointless
+	failedStart *Result                   // the outcome of steady-load, if it makes the other drills pointless
 	references  referenceRuns
 	followUps   *publishes.Pairing // of steady-load
 	fills       admin.Fills        // of steady-load
@@ -124,7 +124,7 @@ func drillSetting(path, value string) profile.Set {
 }
 
 // Record stores the outcome of a drill that was run. res is nil if the run has no result.
-func (s *Suite) Record(o *Outcome, res *result.Result) {
+func (s *Suite) Record(o *Result, res *result.Result) {
 	s.learnFromRun(o, res)
 	s.reportsSteady = s.reportsSteady || o.Name == trial.SteadyLoad
 	if o.Name == trial.SteadyLoad && o.Status != Pass && (o.constraintViolations != "" || !s.onlyLossUnknown(o) && !onlyWritesUnknown(o, res)) {
@@ -133,7 +133,7 @@ func (s *Suite) Record(o *Outcome, res *result.Result) {
 }
 
 // learnFromRun keeps what later drills use of a run.
-func (s *Suite) learnFromRun(o *Outcome, res *result.Result) {
+func (s *Suite) learnFromRun(o *Result, res *result.Result) {
 	if s.results == nil {
 		s.results = map[string]*result.Result{}
 	}
@@ -153,13 +153,13 @@ func (s *Suite) mayRunAny(drills []ServiceDrill) bool {
 
 // onlyLossUnknown reports whether a drill was inconclusive just because the profile has no service.done.
 // Later drills can still find loops and stalls.
-func (s *Suite) onlyLossUnknown(o *Outcome) bool {
+func (s *Suite) onlyLossUnknown(o *Result) bool {
 	return s.Profile.Unchecked() && o.Status == Inconclusive && o.Checks.Named(result.CheckProgress).Status == result.CheckPass
 }
 
 // onlyWritesUnknown reports whether a drill was inconclusive because of the comparison of its writes. Later
 // drills can still find losses.
-func onlyWritesUnknown(o *Outcome, res *result.Result) bool {
+func onlyWritesUnknown(o *Result, res *result.Result) bool {
 	return o.Status == Inconclusive && res != nil && o.Checks.Named(result.CheckProgress).Status == result.CheckPass &&
 		res.HasFinding(result.CodeWritesDiffer, result.CodeEffectNotCompared, result.CodeReferenceFailed)
 }

@@ -172,19 +172,19 @@ func TestSuite_usesEarlierResults(t *testing.T) {
 	events := result.ServicePublishes{Exchange: "events", RoutingKey: "done", Published: 200}
 	steady := published(events)
 	steady.Phases = []result.Phase{{EndSeconds: 5}}
-	s.Record(&Outcome{Name: trial.SteadyLoad, Status: Pass, Seconds: 25}, steady)
-	s.Record(&Outcome{Name: trial.PoisonMessage}, published())
+	s.Record(&Result{Name: trial.SteadyLoad, Status: Pass, Seconds: 25}, steady)
+	s.Record(&Result{Name: trial.PoisonMessage}, published())
 	parkedOnly := published(events, result.ServicePublishes{Exchange: "errors", Published: 7})
 	parkedOnly.Messages.Parked = 7
-	s.Record(&Outcome{Name: trial.DatabaseOutage}, parkedOnly)
+	s.Record(&Result{Name: trial.DatabaseOutage}, parkedOnly)
 	if retries, parking := s.skipped("no retries"), s.skipped("parked no"); len(retries) != 2 || len(parking) != 1 {
 		t.Errorf("skipped %v and %v", retries, parking)
 	}
 
 	poisoned := published()
 	poisoned.Messages = result.Messages{Parked: 9, Queues: []result.QueueAtEnd{{Name: "dead", Role: result.RoleParking, Messages: 9}}}
-	s.Record(&Outcome{Name: trial.PoisonMessage}, poisoned)
-	s.Record(&Outcome{Name: trial.DatabaseOutage}, published(events, result.ServicePublishes{RoutingKey: "work.DQ", Published: 9},
+	s.Record(&Result{Name: trial.PoisonMessage}, poisoned)
+	s.Record(&Result{Name: trial.DatabaseOutage}, published(events, result.ServicePublishes{RoutingKey: "work.DQ", Published: 9},
 		result.ServicePublishes{RoutingKey: "work", Published: 9}, result.ServicePublishes{RoutingKey: "dead", Published: 1}))
 	if p, _ := s.derive(t, "retry-queue-unavailable"); !slices.Equal(p.Service.Retry, []string{"work.DQ"}) {
 		t.Errorf("service.retry is %v", p.Service.Retry)
@@ -198,7 +198,7 @@ func TestSuite_warmsUpBeforeFaults(t *testing.T) {
 	t.Parallel()
 	s := newSuite(t)
 	for slowest, want := range map[float64]time.Duration{0.9: 0, 4.2: 4 * time.Second, 60: maxWarmup} {
-		s.Record(&Outcome{Name: trial.SteadyLoad, Status: Pass}, &result.Result{Latency: result.Latencies{Sojourn: &result.Latency{Max: slowest}}})
+		s.Record(&Result{Name: trial.SteadyLoad, Status: Pass}, &result.Result{Latency: result.Latencies{Sojourn: &result.Latency{Max: slowest}}})
 		outage, _ := s.derive(t, trial.DatabaseOutage)
 		poison, _ := s.derive(t, trial.PoisonMessage)
 		if outage.Load.Warmup != want || poison.Load.Warmup != 0 {
@@ -221,7 +221,7 @@ func TestSuite_sendsSlowServiceFewerMessages(t *testing.T) {
 		"fast, and little used": {"1", &result.Latency{P50: 0.002, Max: 0.1}, 30, 30, poisonShare},
 	} {
 		s := newSuite(t, "load.rate="+row.rate)
-		s.Record(&Outcome{Name: trial.SteadyLoad, Status: Pass}, &result.Result{Messages: result.Messages{Offered: 120}, Latency: result.Latencies{Sojourn: row.steady}})
+		s.Record(&Result{Name: trial.SteadyLoad, Status: Pass}, &result.Result{Messages: result.Messages{Offered: 120}, Latency: result.Latencies{Sojourn: row.steady}})
 		poison, _ := s.derive(t, trial.PoisonMessage)
 		crash, _ := s.derive(t, "crash-before-ack")
 		if poison.Load.Rate != row.poison || crash.Load.Rate != row.crash || poison.Load.Bad[0].Share != row.invalid {
@@ -234,7 +234,7 @@ func TestSuite_dropsBacklogAndKeepsDrainTimeout(t *testing.T) {
 	t.Parallel()
 	s := newSuite(t, "load={rate: 50, duration: 1m, backlog: 200}", "faults=[]", "drain.timeout=7s")
 	s.DefaultDrain = false
-	s.Record(&Outcome{Name: trial.SteadyLoad, Status: Pass}, &result.Result{Latency: result.Latencies{Sojourn: &result.Latency{Max: 2}}})
+	s.Record(&Result{Name: trial.SteadyLoad, Status: Pass}, &result.Result{Latency: result.Latencies{Sojourn: &result.Latency{Max: 2}}})
 	if p, _ := s.derive(t, "broker-restart"); p.Load.Backlog != 0 || p.Load.Warmup == 0 || p.Drain.Timeout != 7*time.Second {
 		t.Errorf("load %+v, drain %+v", p.Load, p.Drain)
 	}
@@ -257,29 +257,29 @@ func TestSuite_endsWhenCaughtUp(t *testing.T) {
 // scripted is a Runner whose drills end as its function says.
 type scripted struct {
 	Runner
-	outcome func(name string) Outcome
+	outcome func(name string) Result
 }
 
-func (r scripted) Run(_ context.Context, job Job, _ string) Outcome { return r.outcome(job.Name) }
+func (r scripted) Run(_ context.Context, job Job, _ string) Result { return r.outcome(job.Name) }
 
 func TestRunSuite_whatDidNotHappenIsInconclusive(t *testing.T) {
 	t.Parallel()
 	drills := []ServiceDrill{*serviceDrill(trial.SteadyLoad), *serviceDrill("rolling-restart")}
 	for name, row := range map[string]struct {
-		steady, restart Outcome
+		steady, restart Result
 		invalid         error
 		byDefault       bool
 		attempts, exit  int
 	}{
-		"a missed fault is repeated once": {Outcome{Status: Pass}, Outcome{Status: Inconclusive, ExitCode: 5, faultMissed: true}, nil, true, 2, 5},
-		"unless --again says otherwise":   {Outcome{Status: Pass}, Outcome{Status: Inconclusive, ExitCode: 5, faultMissed: true}, nil, false, 1, 5},
-		"another reason is not":           {Outcome{Status: Pass}, Outcome{Status: Inconclusive, ExitCode: 5}, nil, true, 1, 5},
-		"the derived profile is invalid":  {Outcome{Status: Pass}, Outcome{}, errors.New("load.warmup"), true, 0, 5},
-		"steady load keeps its exit code": {Outcome{Status: Fail, ExitCode: 3}, Outcome{}, nil, true, 0, 3},
+		"a missed fault is repeated once": {Result{Status: Pass}, Result{Status: Inconclusive, ExitCode: 5, faultMissed: true}, nil, true, 2, 5},
+		"unless --again says otherwise":   {Result{Status: Pass}, Result{Status: Inconclusive, ExitCode: 5, faultMissed: true}, nil, false, 1, 5},
+		"another reason is not":           {Result{Status: Pass}, Result{Status: Inconclusive, ExitCode: 5}, nil, true, 1, 5},
+		"the derived profile is invalid":  {Result{Status: Pass}, Result{}, errors.New("load.warmup"), true, 0, 5},
+		"steady load keeps its exit code": {Result{Status: Fail, ExitCode: 3}, Result{}, nil, true, 0, 3},
 	} {
 		suite := newSuite(t)
-		s := &Series{RepeatMissed: row.byDefault, Runner: scripted{outcome: func(name string) Outcome {
-			o := map[bool]Outcome{true: row.steady, false: row.restart}[name == trial.SteadyLoad]
+		s := &Series{RepeatMissed: row.byDefault, Runner: scripted{outcome: func(name string) Result {
+			o := map[bool]Result{true: row.steady, false: row.restart}[name == trial.SteadyLoad]
 			o.Name, o.Attempts = name, 1
 			return o
 		}}}
@@ -289,7 +289,7 @@ func TestRunSuite_whatDidNotHappenIsInconclusive(t *testing.T) {
 			}
 			return suite.Profile, "", row.invalid
 		})
-		if o := s.Outcomes[1]; o.Status != Inconclusive || o.Attempts != row.attempts || o.ExitCode != row.exit {
+		if o := s.Results[1]; o.Status != Inconclusive || o.Attempts != row.attempts || o.ExitCode != row.exit {
 			t.Errorf("%s: %+v", name, o)
 		}
 	}
@@ -298,7 +298,7 @@ func TestRunSuite_whatDidNotHappenIsInconclusive(t *testing.T) {
 func TestSuite_skipsLostResponseWithoutCalls(t *testing.T) {
 	t.Parallel()
 	s := newSuite(t)
-	s.Record(&Outcome{Name: trial.SteadyLoad, Status: Pass}, &result.Result{Service: &result.UserService{Effects: []result.Effects{{Source: "http"}}}})
+	s.Record(&Result{Name: trial.SteadyLoad, Status: Pass}, &result.Result{Service: &result.UserService{Effects: []result.Effects{{Source: "http"}}}})
 	if got := s.skipped("no call to {{dependency}}"); !slices.Equal(got, []string{"lost-response"}) {
 		t.Errorf("without calls, skipped %v", got)
 	}

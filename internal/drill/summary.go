@@ -13,7 +13,7 @@ import (
 // Report is the outcome of a service's suite.
 type Report struct {
 	Name   string // name of the profile
-	Drills []Outcome
+	Drills []Result
 	Page   string // path of the HTML page; "" if there is none
 }
 
@@ -23,8 +23,8 @@ func (r *Report) Headline() string {
 	reason := r.StopReason()
 	counted := r.Drills
 	if reason != "" {
-		counted = slices.DeleteFunc(slices.Clone(r.Drills), func(o Outcome) bool { return o.Attempts == 0 })
-		hasRunOthers := slices.ContainsFunc(counted, func(o Outcome) bool { return o.Name != trial.SteadyLoad })
+		counted = slices.DeleteFunc(slices.Clone(r.Drills), func(o Result) bool { return o.Attempts == 0 })
+		hasRunOthers := slices.ContainsFunc(counted, func(o Result) bool { return o.Name != trial.SteadyLoad })
 		if !hasRunOthers && reason != interrupted {
 			return reason
 		}
@@ -33,7 +33,7 @@ func (r *Report) Headline() string {
 }
 
 // countsText counts some drills by their status, out of a total.
-func countsText(drills []Outcome, total int) string {
+func countsText(drills []Result, total int) string {
 	counts := map[Status]int64{}
 	for i := range drills {
 		counts[drills[i].Status]++
@@ -54,7 +54,7 @@ func countsText(drills []Outcome, total int) string {
 
 // Unchecked returns the checks that passed drills could not make, the first of each name. Each fault has its
 // own other paths, so their evidence is joined.
-func Unchecked(drills []Outcome) (all result.Checks) {
+func Unchecked(drills []Result) (all result.Checks) {
 	for i := range drills {
 		for _, c := range drills[i].Checks.With(result.CheckUnknown) {
 			switch first := slices.IndexFunc(all, func(other result.Check) bool { return other.Name == c.Name }); {
@@ -143,10 +143,10 @@ func (r *Report) Warnings() (messages []string) {
 }
 
 // Line returns what the drill showed, or why it did not pass.
-func (o *Outcome) Line() string { return cmp.Or(o.Summary, strings.Join(o.Reasons, "; ")) }
+func (o *Result) Line() string { return cmp.Or(o.Summary, strings.Join(o.Reasons, "; ")) }
 
 // FurtherDefects returns the problems that Line leaves out, and for which Remedies has a fix.
-func (o *Outcome) FurtherDefects() (lines []string) {
+func (o *Result) FurtherDefects() (lines []string) {
 	for i, p := range o.Problems {
 		if i > 0 && p.Fix != "" && slices.Contains(o.Remedies, p.Fix) {
 			lines = append(lines, result.Joined(": ", p.What, p.Why))

@@ -8,10 +8,10 @@ import (
 
 func TestReport_saysWhatWasEqual(t *testing.T) {
 	t.Parallel()
-	outcome := func(status Status, seconds float64, omitted string) Outcome {
-		return Outcome{Status: status, Tables: []string{"orders", "stock"}, Equal: &result.EqualRows{Omitted: []string{omitted}, TimeToleranceSeconds: seconds}}
+	outcome := func(status Status, seconds float64, omitted string) Result {
+		return Result{Status: status, Tables: []string{"orders", "stock"}, Equal: &result.EqualRows{Omitted: []string{omitted}, TimeToleranceSeconds: seconds}}
 	}
-	r := &Report{Drills: []Outcome{outcome(Pass, 19, "stock.etag"), outcome(Pass, 12, "orders.id"), outcome(Fail, 99, "other")}}
+	r := &Report{Drills: []Result{outcome(Pass, 19, "stock.etag"), outcome(Pass, 12, "orders.id"), outcome(Fail, 99, "other")}}
 	if got, want := r.Covered(), "the final rows of orders, stock (times within 19 s); effects outside PostgreSQL are not seen"; got != want {
 		t.Errorf("%s, want %s", got, want)
 	}

@@ -18,7 +18,7 @@ type Trial struct {
 // Judgement is the verdict on a trial.
 type Judgement struct {
 	trial.Judgement
-	counted []string // the effects that the run has seen besides those of Outcome.counted
+	counted []string // the effects that the run has seen besides those of Result.counted
 }
 
 // Judge has package trial decide the run.
@@ -31,7 +31,7 @@ func (t *Trial) Judge() Judgement {
 }
 
 // Advice returns the cause and the fix of a drill that did not pass, as far as its Line leaves them out.
-func (o *Outcome) Advice() (advice result.Problem) {
+func (o *Result) Advice() (advice result.Problem) {
 	if len(o.Problems) > 0 {
 		advice = o.Problems[0]
 	} else if len(o.Remedies) > 0 {
@@ -47,7 +47,7 @@ func (o *Outcome) Advice() (advice result.Problem) {
 }
 
 // Apply writes the judgement into the outcome of the run.
-func (j *Judgement) Apply(o *Outcome) {
+func (j *Judgement) Apply(o *Result) {
 	o.Status = j.Status
 	o.Summary = j.Summary
 	o.Reasons = []string{}

@@ -22,7 +22,7 @@ func (r *Report) Verdict() result.Verdict {
 }
 
 // ExitCode returns the exit code of the worst outcome. It is that of an invalid run if no drill has a verdict.
-func ExitCode(outcomes []Outcome) int {
+func ExitCode(outcomes []Result) int {
 	switch o := worstOutcome(outcomes); o.Status {
 	case Pass, Fail:
 		return o.ExitCode
@@ -34,11 +34,11 @@ func ExitCode(outcomes []Outcome) int {
 }
 
 // worstOutcome returns the outcome that decides a series, or the zero value if there is none.
-func worstOutcome(outcomes []Outcome) Outcome {
+func worstOutcome(outcomes []Result) Result {
 	if len(outcomes) == 0 {
-		return Outcome{}
+		return Result{}
 	}
-	return slices.MaxFunc(outcomes, func(a, b Outcome) int {
+	return slices.MaxFunc(outcomes, func(a, b Result) int {
 		return cmp.Or(cmp.Compare(statusRank(a.Status), statusRank(b.Status)), cmp.Compare(exitCodeRank(&a), exitCodeRank(&b)))
 	})
 }
@@ -49,7 +49,7 @@ func statusRank(s Status) int { return slices.Index([]Status{Skipped, Pass, Inco
 
 // exitCodeRank orders the outcomes of one status. A failure has ExitInternal only if the auditor disagrees
 // with the run, which discredits every other count.
-func exitCodeRank(o *Outcome) int {
+func exitCodeRank(o *Result) int {
 	if o.Status == Fail {
 		return slices.Index([]int{result.ExitMissed, result.ExitBroken, result.ExitInternal}, o.ExitCode)
 	}

@@ -83,13 +83,13 @@ func TestCommits_surviveRestartOfTheDatabase(t *testing.T) {
 }
 
 // drillProcedure runs one drill of a procedureService on servers of spillway's own.
-func drillProcedure(t *testing.T, name, block, writes string, want int) (drill.Outcome, exitResult) {
+func drillProcedure(t *testing.T, name, block, writes string, want int) (drill.Result, exitResult) {
 	t.Helper()
 	c, dir := procedureService(t, block, "service.writes="+writes, "load.rate=30"), t.TempDir()
 	c.args[0], c.env = "drill", takeStack(t).env()
 	c.args = append(c.args, "--only", name, "-o", filepath.Join(dir, "out"), "--json", filepath.Join(dir, "drills.json"))
 	end := spillway(t, c)
-	var document struct{ Drills []drill.Outcome }
+	var document struct{ Drills []drill.Result }
 	if end.code != want || json.Unmarshal(must.Get(os.ReadFile(filepath.Join(dir, "drills.json")))(t), &document) != nil {
 		t.Fatalf("exit %d, want %d\n%s", end.code, want, end.output())
 	}

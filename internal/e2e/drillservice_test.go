@@ -14,7 +14,7 @@ import (
 )
 
 // drillExample runs drills on the example service, and returns their outcomes and directory.
-func drillExample(t *testing.T, env []string, want int, changes []change, flags ...string) (outcomes []drill.Outcome, dir string) {
+func drillExample(t *testing.T, env []string, want int, changes []change, flags ...string) (outcomes []drill.Result, dir string) {
 	t.Helper()
 	example, dir := inventoryExample(t, changes...)[1], t.TempDir()
 	file := filepath.Join(dir, "drills.json")
@@ -26,7 +26,7 @@ func drillExample(t *testing.T, env []string, want int, changes []change, flags 
 	if end.code != want {
 		t.Fatalf("exit %d, want %d\n%s", end.code, want, end.output())
 	}
-	var document struct{ Drills []drill.Outcome }
+	var document struct{ Drills []drill.Result }
 	must.Do(t, json.Unmarshal(must.Get(os.ReadFile(file))(t), &document))
 	return document.Drills, dir
 }

@@ -15,7 +15,7 @@ import (
 
 // drillHosted runs one drill on an example for another broker, whose address is in a variable of
 // the tests.
-func drillHosted(t *testing.T, example, variable, name string, want int, settings ...string) drill.Outcome {
+func drillHosted(t *testing.T, example, variable, name string, want int, settings ...string) drill.Result {
 	t.Helper()
 	uri, dir := brokertest.SharedServerURI(t, variable), t.TempDir()
 	file := filepath.Join(dir, "drills.json")
@@ -25,7 +25,7 @@ func drillHosted(t *testing.T, example, variable, name string, want int, setting
 	if end := spillway(t, c); end.code != want {
 		t.Fatalf("exit %d, want %d\n%s", end.code, want, end.output())
 	}
-	var document struct{ Drills []drill.Outcome }
+	var document struct{ Drills []drill.Result }
 	must.Do(t, json.Unmarshal(must.Get(os.ReadFile(file))(t), &document))
 	return document.Drills[len(document.Drills)-1]
 }

@@ -33,7 +33,7 @@ type Part interface {
 	// ledger's record of each message. An error marks the audit as incomplete.
 	Audit(ctx context.Context, truth *account.Truth) error
 	// Report fills in the part's keys of the result and records its findings.
-	Report(o *Outcome, res *result.Result, f *validate.Findings)
+	Report(facts *Facts, res *result.Result, f *validate.Findings)
 	// Close releases the part's resources in this process. It may be called at any time.
 	Close()
 }
@@ -52,8 +52,8 @@ const (
 	PhaseAudit   = "audit"
 )
 
-// Outcome is what is known about a run when its parts report.
-type Outcome struct {
+// Facts holds what is known about a run when its parts report.
+type Facts struct {
 	Account       account.Account
 	Exceptions    iter.Seq[account.Exception] // the messages with a problem, in sequence order; can be iterated repeatedly
 	History       *History                    // completion times for a user's service; nil if events report them promptly
@@ -83,7 +83,7 @@ func (None) Finish(context.Context) {}
 func (None) Audit(context.Context, *account.Truth) error { return nil }
 
 // Report does nothing.
-func (None) Report(*Outcome, *result.Result, *validate.Findings) {}
+func (None) Report(*Facts, *result.Result, *validate.Findings) {}
 
 // Close does nothing.
 func (None) Close() {}

@@ -25,30 +25,30 @@ type suitePage struct {
 	*drill.Answer
 	Started, FirstRun string        // date and id of the first run; "" if no drill ran
 	Failed            []failedDrill // the failed drills, then the inconclusive ones
-	Others            []*drill.Outcome
+	Others            []*drill.Result
 	Unchecked         []string
 }
 
 // failedDrill is a drill with what happened, why, and the fix.
 type failedDrill struct {
-	*drill.Outcome
+	*drill.Result
 	Lead Lead
 }
 
 // Suite writes the report as one page without scripts. Its links to the reports of the runs are
 // relative, so the directory can be moved.
 func Suite(w io.Writer, r *drill.Report) error {
-	return writeSuite(w, &drill.Answer{Report: *r}, func(o *drill.Outcome) string { return o.Name + "/" + result.FileReport })
+	return writeSuite(w, &drill.Answer{Report: *r}, func(o *drill.Result) string { return o.Name + "/" + result.FileReport })
 }
 
 // DrillsHTML writes the page of the drills in dir. Its links are relative to pageDir, where it will
 // be saved.
 func DrillsHTML(w io.Writer, a *drill.Answer, dir, pageDir string) error {
-	return writeSuite(w, a, func(o *drill.Outcome) string { return linker{dir, pageDir}.reportURL(o.Name) })
+	return writeSuite(w, a, func(o *drill.Result) string { return linker{dir, pageDir}.reportURL(o.Name) })
 }
 
 // writeSuite writes the page. href returns the link to the report of a drill that was run, or "".
-func writeSuite(w io.Writer, a *drill.Answer, href func(*drill.Outcome) string) error {
+func writeSuite(w io.Writer, a *drill.Answer, href func(*drill.Result) string) error {
 	classes := map[string]string{
 		"":                         "warn",
 		string(drill.Pass):         "good",
@@ -61,7 +61,7 @@ func writeSuite(w io.Writer, a *drill.Answer, href func(*drill.Outcome) string) 
 		"style":  func() template.CSS { return template.CSS(web.Report().Style) },
 		"class":  func(status any) string { return classes[fmt.Sprint(status)] },
 		"report": href,
-		"notes":  func(o *drill.Outcome) []string { return slices.Concat(table.EarlierAttempts(o), o.Notes) },
+		"notes":  func(o *drill.Result) []string { return slices.Concat(table.EarlierAttempts(o), o.Notes) },
 	}).Parse(suiteTemplate)
 	if err != nil {
 		return err
@@ -110,7 +110,7 @@ func withTitles(a *drill.Answer) *drill.Answer {
 
 // drillLead returns the problems of a drill that did not pass. If the drill lists none, its summary
 // line is the headline.
-func drillLead(o *drill.Outcome) Lead {
+func drillLead(o *drill.Result) Lead {
 	if len(o.Problems) == 0 {
 		return Lead{Headline: o.Line()}
 	}

@@ -29,7 +29,7 @@ func DrillsCSV(w io.Writer, a *drill.Answer) error {
 	return textfile.NewTableWriter(w).WriteAll(lines)
 }
 
-func measuredCounts(o *drill.Outcome) []string {
+func measuredCounts(o *drill.Result) []string {
 	counts := make([]string, len(drillCounts))
 	if o.Messages == nil {
 		return counts

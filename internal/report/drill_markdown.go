@@ -48,7 +48,7 @@ func markdownFailedDrill(b *strings.Builder, d failedDrill) {
 		}
 	}
 	markdownNotes(b, d.Title, notes)
-	if commands := drillCommands(d.Outcome); len(commands) > 0 {
+	if commands := drillCommands(d.Result); len(commands) > 0 {
 		fmt.Fprintf(b, "\nTo examine %s:\n\n", markdownLine(d.Title))
 		for _, command := range commands {
 			fmt.Fprintf(b, "    %s\n", table.OneLine(command)) // unlike a fence, no text can end an indented block

@@ -56,7 +56,7 @@ func TestGolden_serviceSuites(t *testing.T) {
 func TestGolden_builtInDrills(t *testing.T) {
 	t.Parallel()
 	const dir = "builtin"
-	var outcomes []drill.Outcome
+	var outcomes []drill.Result
 	for _, d := range recordedDrills(t, dir) {
 		outcomes = append(outcomes, drill.NewOutcome(d.Name, recordedResult(t, dir, d.Name), nil, d.Seconds))
 	}
@@ -76,7 +76,7 @@ func equalAfterSaving(t *testing.T, answer *drill.Answer) {
 	}
 }
 
-func equalGoldenOutcomes(t *testing.T, dir string, outcomes []drill.Outcome, text func(io.Writer) error) {
+func equalGoldenOutcomes(t *testing.T, dir string, outcomes []drill.Result, text func(io.Writer) error) {
 	t.Helper()
 	for extension, write := range map[string]func(io.Writer) error{
 		".txt":  text,
@@ -88,7 +88,7 @@ func equalGoldenOutcomes(t *testing.T, dir string, outcomes []drill.Outcome, tex
 }
 
 // judge returns the outcome of a service's drill.
-func (d recordedDrill) judge(t *testing.T, dir string) drill.Outcome {
+func (d recordedDrill) judge(t *testing.T, dir string) drill.Result {
 	t.Helper()
 	drills := drill.DrillsOf(profile.Recorded(recordedResult(t, dir, "steady-load").Profile))
 	definition := &drills[slices.IndexFunc(drills, func(s drill.ServiceDrill) bool { return s.Name == d.Name })]
@@ -123,7 +123,7 @@ func recordedResult(t *testing.T, dir, name string) *result.Result {
 func TestReportHTML(t *testing.T) {
 	t.Parallel()
 	const markup = "<script>alert(1)</script>"
-	r := &drill.Report{Name: markup, Drills: []drill.Outcome{
+	r := &drill.Report{Name: markup, Drills: []drill.Result{
 		{Name: "poison-message", Status: drill.Fail, Folder: "/tmp/out/poison-message", Summary: markup, Reasons: []string{markup}, Details: markup, Reproduce: markup,
 			Warnings: []result.Finding{{What: markup}}},
 		drill.Skip("reordering", markup),
@@ -138,7 +138,7 @@ func TestReportHTML(t *testing.T) {
 func TestDrills_keepTextsLiteral(t *testing.T) {
 	t.Parallel()
 	const text = "=1|<b>@me\n```\x1b"
-	a := &drill.Answer{Incomplete: text, Report: drill.Report{Name: text, Drills: []drill.Outcome{
+	a := &drill.Answer{Incomplete: text, Report: drill.Report{Name: text, Drills: []drill.Result{
 		{Name: "a", Title: text, Status: drill.Fail, Summary: text, Reasons: []string{text}, Notes: []string{text}, Remedies: []string{text}, Reproduce: text},
 		{Name: "b", Status: drill.Pass, Tables: []string{text}, Warnings: []result.Finding{{What: text}}},
 	}}}
@@ -162,7 +162,7 @@ func TestReadDrills_takesStatusesFromThePage(t *testing.T) {
 	missed.Title, missed.Status, missed.Summary = "steady load", drill.Inconclusive, "the fault missed"
 	missed.Earlier, missed.Notes = []string{"inconclusive: 'once'"}, []string{"a note"}
 	notRun.Title, notRun.Status = "deadlock", drill.Inconclusive
-	want := &drill.Answer{Report: drill.Report{Name: "a & b", Drills: []drill.Outcome{missed, notRun}, Page: filepath.Join(dir, report.FileSuite)}}
+	want := &drill.Answer{Report: drill.Report{Name: "a & b", Drills: []drill.Result{missed, notRun}, Page: filepath.Join(dir, report.FileSuite)}}
 	run := must.Get(os.ReadFile(filepath.Join("testdata", "16933ef2", "drills", "steady-load.json")))(t)
 	must.Do(t, os.Mkdir(filepath.Join(dir, "steady-load"), 0o755))
 	must.Do(t, os.WriteFile(filepath.Join(dir, "steady-load", result.FileResult), run, 0o644))
@@ -176,7 +176,7 @@ func TestReadDrills_takesStatusesFromThePage(t *testing.T) {
 
 func TestDrillsMarkdown_doesNotPassDrillsThatEndedEarly(t *testing.T) {
 	t.Parallel()
-	outcomes := []drill.Outcome{{Name: "poison", Status: drill.Pass}}
+	outcomes := []drill.Result{{Name: "poison", Status: drill.Pass}}
 	for want, jobs := range map[string][]drill.Job{
 		"**PASS** built-in workers&#58; 1 of 1 drill passed\n\n|":                                                              {{Name: "poison"}},
 		"**NO VERDICT** built-in workers&#58; 1 of 1 drill passed\n\n**Incomplete:** The command ended before it ran reorder.": {{Name: "poison"}, {Name: "reorder"}},

@@ -83,12 +83,12 @@ func writeJUnit(w io.Writer, s junitSuite) error {
 }
 
 // drillCommands returns the follow-up commands of a drill.
-func drillCommands(o *drill.Outcome) []string {
+func drillCommands(o *drill.Result) []string {
 	return slices.DeleteFunc([]string{o.Details, o.Reproduce}, func(command string) bool { return command == "" })
 }
 
 // DrillsJUnit writes the outcomes as JUnit XML.
-func DrillsJUnit(w io.Writer, all []drill.Outcome) error {
+func DrillsJUnit(w io.Writer, all []drill.Result) error {
 	s := junitSuite{Name: "spillway drill"}
 	for i := range all {
 		o := &all[i]

@@ -144,7 +144,7 @@ func (r *run) addFaults() error {
 // addSystem adds the parts of the system under test.
 func (r *run) addSystem() (err error) {
 	w := sut.Wiring{
-		Clock: r.clock, Seed: r.id.Seed, Messages: r.ledger, Monitor: r.monitor, Traced: r.opts.Traces != nil, Usage: r.usage, Outcome: &r.Outcome,
+		Clock: r.clock, Seed: r.id.Seed, Messages: r.ledger, Monitor: r.monitor, Traced: r.opts.Traces != nil, Usage: r.usage, Facts: &r.Facts,
 		Add: func(parts ...lifecycle.Part) { r.parts = append(r.parts, parts...) }, Observer: r.workObserver,
 		Load: func() *traffic.Load { return r.load }, ServerDied: r.serverExits.anyExited, Committed: r.recorder.Committed, Timeline: r.recorder,
 	}

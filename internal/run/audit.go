@@ -26,7 +26,7 @@ func (r *run) audit() {
 	ctx, cancel := context.WithTimeout(context.Background(), auditTimeout(r.ledger.Span()))
 	defer cancel()
 	truth := account.NewTruth(r.ledger.Span())
-	r.system.ReadDatabase(ctx, &r.Outcome, truth)
+	r.system.ReadDatabase(ctx, &r.Facts, truth)
 	for _, p := range r.parts {
 		if err := p.Audit(ctx, truth); err != nil {
 			truth.Unaudited(err.Error())
@@ -36,7 +36,7 @@ func (r *run) audit() {
 		truth.Unaudited(what)
 	}
 	r.env = r.environment() // between the two reads, so that messages moving between queues have more time to arrive
-	r.system.ReadQueues(ctx, &r.Outcome, truth)
+	r.system.ReadQueues(ctx, &r.Facts, truth)
 	r.Account = r.ledger.Account(truth)
 	r.parts = append(r.parts, &brokerReport{broker: r.Broker, profile: r.Profile})
 	r.Exceptions = r.ledger.Exceptions(truth, r.Account)

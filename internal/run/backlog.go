@@ -165,23 +165,23 @@ func (b *backlog) stopWatching(ctx context.Context) {
 
 // Report adds how long the backlog took to publish and to drain. A backlog that was not published
 // in full invalidates the run.
-func (b *backlog) Report(o *lifecycle.Outcome, res *result.Result, f *validate.Findings) {
+func (b *backlog) Report(facts *lifecycle.Facts, res *result.Result, f *validate.Findings) {
 	l := &b.run.Profile.Load
 	res.Backlog = &result.Backlog{Messages: b.confirmed, FillSeconds: max(0, b.filledAt-lifecycle.LeadTime).Seconds()}
 	if took := (b.drainedAt - time.Duration(b.start.Load())).Seconds(); took > 0 {
 		res.Backlog.DrainSeconds = result.Number(took)
 		res.Backlog.DrainPerSecond = result.Number(float64(b.confirmed) / took)
 		res.Backlog.ProcessedPerSecond = result.Number(float64(b.confirmed+b.loadConfirmed) / took)
-		res.Backlog.OutlastedLoad = !l.BacklogOnly() && b.drainedAt > o.OfferedUntil
+		res.Backlog.OutlastedLoad = !l.BacklogOnly() && b.drainedAt > facts.OfferedUntil
 	}
 	switch {
 	case !l.BacklogOnly():
-	case o.History != nil:
-		res.Backlog.LevelPerSecond = o.History.LevelRate(time.Duration(b.start.Load()), o.OfferedUntil, o.Drained)
+	case facts.History != nil:
+		res.Backlog.LevelPerSecond = facts.History.LevelRate(time.Duration(b.start.Load()), facts.OfferedUntil, facts.Drained)
 	case !b.run.Profile.Service.Configured(): // the built-in workers start at once
 		res.Backlog.LevelPerSecond = res.Backlog.ProcessedPerSecond
 	}
-	if !o.Interrupted && !o.OutOfTime {
+	if !facts.Interrupted && !facts.OutOfTime {
 		f.Backlog(b.confirmed, l)
 	}
 }

@@ -22,8 +22,8 @@ type brokerReport struct {
 }
 
 // Report implements lifecycle.Part.
-func (b *brokerReport) Report(o *lifecycle.Outcome, res *result.Result, f *validate.Findings) {
-	res.Messages.OnlyCounted = new(o.Account.OnlyCounted())
+func (b *brokerReport) Report(facts *lifecycle.Facts, res *result.Result, f *validate.Findings) {
+	res.Messages.OnlyCounted = new(facts.Account.OnlyCounted())
 	if len(b.profile.Adapted) > 0 {
 		f.Info(result.CodeAdapted, "the profile was %s: %s", b.profile.AdaptedTo(), result.Plain(strings.Join(b.profile.Adapted, "; ")))
 	}
@@ -76,7 +76,7 @@ func (r *run) addQuotas() {
 }
 
 // Report warns if a quota throttled the publishers or the consumers.
-func (q *quotas) Report(_ *lifecycle.Outcome, _ *result.Result, f *validate.Findings) {
+func (q *quotas) Report(_ *lifecycle.Facts, _ *result.Result, f *validate.Findings) {
 	const effect = "latencies and rates reflect the quota, not the broker's capacity"
 	const fix = "raise %s or request_percentage for this user or client id"
 	if d := q.blocked().Round(time.Millisecond); d > 0 {

@@ -232,9 +232,9 @@ type redriveReport struct {
 }
 
 // Report adds the redrive's counts. A redrive that stopped early invalidates the run.
-func (r *redriveReport) Report(o *lifecycle.Outcome, res *result.Result, f *validate.Findings) {
+func (r *redriveReport) Report(facts *lifecycle.Facts, res *result.Result, f *validate.Findings) {
 	res.Redrive = &r.moved
-	if r.err != nil && !o.Interrupted { // an interrupt explains the error
+	if r.err != nil && !facts.Interrupted { // an interrupt explains the error
 		f.Invalid(result.CodeRedriveEnded, "%v", r.err)
 	}
 }

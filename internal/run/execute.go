@@ -73,7 +73,7 @@ func (r *run) execute(ctx context.Context) error {
 		r.redriveParked(aliveCtx, hardStopCtx)
 	}
 	r.backlog.stopWatching(hardStopCtx)
-	r.system.Stopping(hardStopCtx, &r.Outcome)
+	r.system.Stopping(hardStopCtx, &r.Facts)
 	r.Interrupted = ctx.Err() != nil // checked this late because an interrupt may also arrive during the drain
 	r.stopWorkers(hardStopCtx, hardStop, &workersGroup)
 	finishParts()

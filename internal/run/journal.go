@@ -49,9 +49,9 @@ func (j *journalPart) Close() { j.Recorder.Close() }
 
 // Report saves the timelines, and adds the first affected message ids to the findings. A failure to
 // write the files does not change the verdict.
-func (j *journalPart) Report(o *lifecycle.Outcome, res *result.Result, f *validate.Findings) {
+func (j *journalPart) Report(facts *lifecycle.Facts, res *result.Result, f *validate.Findings) {
 	defer j.Close()
-	summary, messages := j.Extract(recorder.Audit{Exceptions: o.Exceptions, Messages: &res.Messages, Faults: res.Faults, OfferedUntil: o.OfferedUntil})
+	summary, messages := j.Extract(recorder.Audit{Exceptions: facts.Exceptions, Messages: &res.Messages, Faults: res.Faults, OfferedUntil: facts.OfferedUntil})
 	if summary == nil {
 		return
 	}

@@ -25,7 +25,7 @@ func TestJournal_warnsOfUnsavedTimelines(t *testing.T) {
 	j.Arrived(event.Arrival{Seq: 7})
 	var f validate.Findings
 	f.Broken("lost", "lost")
-	j.Report(&lifecycle.Outcome{Exceptions: slices.Values([]account.Exception{{Seq: 7, Problems: account.Lost}})}, &result.Result{Dir: dir}, &f)
+	j.Report(&lifecycle.Facts{Exceptions: slices.Values([]account.Exception{{Seq: 7, Problems: account.Lost}})}, &result.Result{Dir: dir}, &f)
 	all := f.All()
 	if len(all) != 2 || !strings.HasSuffix(all[0].Message(), journal.IDSuffix("id", 7)) || all[1].Severity != result.Warning || all[1].Code != result.CodeTimelinesUnsaved {
 		t.Errorf("findings %+v, want the id without a command, and a warning", all)

@@ -15,7 +15,7 @@ func (r *run) judge(res *result.Result) {
 	r.findErrors(f)
 	r.ClosedLoad, r.MeasuredUntil = r.Profile.Load.Closed(), r.measured.endedAt()
 	for _, p := range r.parts {
-		p.Report(&r.Outcome, res, f)
+		p.Report(&r.Facts, res, f)
 	}
 	validate.CountValidParked(r.Profile, &res.Messages, r.load.InvalidParked(res.Messages.Offered))
 	f.UnscaledTimers(res, r.Profile)

@@ -40,7 +40,7 @@ func TestFindErrors(t *testing.T) {
 	} {
 		r, f := &run{
 			servers: serversOf(&Options{Profile: &profile.Profile{}}),
-			Outcome: lifecycle.Outcome{Account: account.Account{Offered: 200, Confirmed: 200, Applied: 200, Publishes: 200}},
+			Facts:   lifecycle.Facts{Account: account.Account{Offered: 200, Confirmed: 200, Applied: 200, Publishes: 200}},
 		}, &validate.Findings{}
 		tt.spoil(r)
 		r.findErrors(f)
@@ -167,7 +167,7 @@ func TestRedriveReport_invalidUnlessInterrupted(t *testing.T) {
 	p := &redriveReport{moved: result.Redrive{Parked: 9, Moved: 4}, err: errors.New("too many came back")}
 	for interrupted, want := range map[bool]int{false: 1, true: 0} {
 		res, f := &result.Result{}, &validate.Findings{}
-		p.Report(&lifecycle.Outcome{Interrupted: interrupted}, res, f)
+		p.Report(&lifecycle.Facts{Interrupted: interrupted}, res, f)
 		if found := f.All(); len(found) != want || res.Redrive == nil || res.Redrive.Moved != 4 {
 			t.Errorf("interrupted %v: findings %v, redrive %+v", interrupted, found, res.Redrive)
 		}

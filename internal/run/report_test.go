@@ -15,7 +15,7 @@ import (
 // message.
 func TestReport_countsIgnoredMessagesAsClaims(t *testing.T) {
 	t.Parallel()
-	r := &run{ledger: ledger.New(nil, 0, 0), Outcome: lifecycle.Outcome{Account: account.Account{Applied: 50, Refused: 10, Ignored: 40}, Commits: 100}}
+	r := &run{ledger: ledger.New(nil, 0, 0), Facts: lifecycle.Facts{Account: account.Account{Applied: 50, Refused: 10, Ignored: 40}, Commits: 100}}
 	r.measured.start, r.measured.end = reading{taken: true, databaseKnown: true}, reading{taken: true, databaseKnown: true, at: time.Second}
 	r.measured.end.counts.Applied, r.measured.end.counts.Refused, r.measured.end.database.Commits = 50, 10, 100
 	r.measured.end.counts.Handled[event.Ignored] = 40

@@ -19,9 +19,9 @@ import (
 // run is one experiment in progress. A single goroutine fills in its fields as the steps proceed.
 // The parts (see lifecycle.Part) do their own synchronisation.
 type run struct {
-	servers           // connections and created resources
-	outputDir         // where the run's files are written
-	lifecycle.Outcome // filled in as the run proceeds
+	servers         // connections and created resources
+	outputDir       // where the run's files are written
+	lifecycle.Facts // filled in as the run proceeds
 
 	secrets  *secret.Set
 	id       result.Run
@@ -119,7 +119,7 @@ func (r *run) measure(ctx context.Context) (*result.Result, error) {
 	}
 	r.steps.Next(ctx, walltime.Audit)
 	r.audit()
-	r.History = r.system.History(&r.Outcome)
+	r.History = r.system.History(&r.Facts)
 	res, err := r.result()
 	if err == nil && r.opts.Judged != nil {
 		r.opts.Judged(context.WithoutCancel(ctx), res, r.leftovers())

@@ -111,8 +111,8 @@ func (t *topUp) stopWhenLevel(ctx context.Context) {
 func (t *topUp) Finish(context.Context) { t.watching.Stop() }
 
 // Report implements lifecycle.Part.
-func (t *topUp) Report(o *lifecycle.Outcome, res *result.Result, _ *validate.Findings) {
-	res.Backlog = &result.Backlog{Messages: o.Account.Confirmed, ToppedUp: true}
+func (t *topUp) Report(facts *lifecycle.Facts, res *result.Result, _ *validate.Findings) {
+	res.Backlog = &result.Backlog{Messages: facts.Account.Confirmed, ToppedUp: true}
 }
 
 // Close implements lifecycle.Part.

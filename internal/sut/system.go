@@ -44,12 +44,12 @@ type System interface {
 	// Pending returns the number of messages in the queues that a drain has to wait for.
 	Pending(ctx context.Context) (int, error)
 	// Stopping is called after the drain, just before the consumers are stopped.
-	Stopping(ctx context.Context, o *lifecycle.Outcome)
+	Stopping(ctx context.Context, facts *lifecycle.Facts)
 	// ReadDatabase and ReadQueues add what the servers hold to truth, for the audit.
-	ReadDatabase(ctx context.Context, o *lifecycle.Outcome, truth *account.Truth)
-	ReadQueues(ctx context.Context, o *lifecycle.Outcome, truth *account.Truth)
+	ReadDatabase(ctx context.Context, facts *lifecycle.Facts, truth *account.Truth)
+	ReadQueues(ctx context.Context, facts *lifecycle.Facts, truth *account.Truth)
 	// History returns when each message completed, or nil if events report completions promptly.
-	History(o *lifecycle.Outcome) *lifecycle.History
+	History(facts *lifecycle.Facts) *lifecycle.History
 	// Close ends the system's processes. It may be called at any time.
 	Close()
 }
@@ -86,7 +86,7 @@ type Wiring struct {
 	Monitor  *monitor.Monitor
 	Traced   bool
 	Usage    *host.Usage
-	Outcome  *lifecycle.Outcome // filled in as the run proceeds
+	Facts    *lifecycle.Facts // filled in as the run proceeds
 
 	Add        func(parts ...lifecycle.Part) // adds parts to the run, which closes them
 	Observer   func() event.WorkObserver     // returns the observers among the parts that were added so far

@@ -16,24 +16,24 @@ import (
 )
 
 // Report implements lifecycle.Part.
-func (ld *Load) Report(o *lifecycle.Outcome, res *result.Result, f *validate.Findings) {
+func (ld *Load) Report(facts *lifecycle.Facts, res *result.Result, f *validate.Findings) {
 	res.Publish.Mode = ld.published.Mode
 	res.Publish.Relay = ld.published.Relay
 	if ld.db != nil {
-		a := &o.Account
+		a := &facts.Account
 		res.Publish.Orders = &a.Orders
 		res.Publish.OrdersWithoutEvent = &a.OrdersWithoutEvent
 		res.Publish.EventsWithoutOrder = &a.EventsWithoutOrder
 	}
 	if ld.sent != nil {
-		res.Publish.SentEachSecond = ld.sent.until(o.OfferedUntil)
+		res.Publish.SentEachSecond = ld.sent.until(facts.OfferedUntil)
 	}
-	ld.reportPunctuality(o.Account.Offered, res, f)
+	ld.reportPunctuality(facts.Account.Offered, res, f)
 	f.Relay(res.Publish.Relay)
-	f.Poison(ld.badKind, ld.truth, &o.Account, res, ld.cfg.Profile)
+	f.Poison(ld.badKind, ld.truth, &facts.Account, res, ld.cfg.Profile)
 	f.MessageVersions(&ld.cfg.Profile.Message, ld.truth, ld.TypeOf, ld.IsBad)
 	f.WarnOf(result.CodeLiteralValues, ld.cfg.Files.bodyWarning(ld.cfg.Profile))
-	ld.rejected.warn(f, o.Account.Offered)
+	ld.rejected.warn(f, facts.Account.Offered)
 }
 
 // Audit implements lifecycle.Part. It reads the tables that the load writes: the orders, the pending

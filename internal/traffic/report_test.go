@@ -62,7 +62,7 @@ func punctual() *Load {
 func wantMachineFinding(t *testing.T, r *Load, code string) {
 	t.Helper()
 	f := &validate.Findings{BusyMachine: true}
-	r.Report(&lifecycle.Outcome{Account: account.Account{Offered: 200}}, &result.Result{}, f)
+	r.Report(&lifecycle.Facts{Account: account.Account{Offered: 200}}, &result.Result{}, f)
 	found := f.All()
 	if len(found) > 0 != (code != "") || len(found) > 0 && (found[0].Code != code || found[0].Severity != result.Warning || !found[0].IsHostIssue()) {
 		t.Errorf("found %v, want %q", found, code)

@@ -159,19 +159,19 @@ func countFailed(runs []*result.Result) (n int) {
 	return n
 }
 
-// Outcome is how a sweep ended.
-type Outcome string
+// Decision is how a sweep ended.
+type Decision string
 
-// Outcomes. The zero value is None, so that an unset report recommends nothing.
+// Decisions. The zero value is None, so that an unset report recommends nothing.
 const (
-	None           Outcome = ""            // no cell is eligible
-	Undecided      Outcome = "undecided"   // the final was too short or too noisy, a finalist failed in it, or no key acted
-	Recommended    Outcome = "recommended" // a clear winner, or the cheaper setting of a tie
-	ConditionsOnly Outcome = "mapped"      // every axis is a condition, so there was nothing to choose
+	None           Decision = ""            // no cell is eligible
+	Undecided      Decision = "undecided"   // the final was too short or too noisy, a finalist failed in it, or no key acted
+	Recommended    Decision = "recommended" // a clear winner, or the cheaper setting of a tie
+	ConditionsOnly Decision = "mapped"      // every axis is a condition, so there was nothing to choose
 )
 
-// Outcome returns how the sweep ended, and the index of the recommended cell if there is one.
-func (r *Report) Outcome() (Outcome, int) {
+// Decision returns how the sweep ended, and the index of the recommended cell if there is one.
+func (r *Report) Decision() (Decision, int) {
 	choice := r.Choice
 	switch {
 	case !slices.ContainsFunc(r.Axes, isSetting):
@@ -205,7 +205,7 @@ func (c *Choice) Winner() int {
 
 // outcomeCell returns the index of the cell that the result is about, or 0 if there is none.
 func (r *Report) outcomeCell() int {
-	_, cell := r.Outcome()
+	_, cell := r.Decision()
 	return cell
 }
 

@@ -16,16 +16,16 @@ func (r *Report) Headline() string { return r.Verdict() + "  " + r.Conclusion() 
 
 // Verdict returns the first word of the headline.
 func (r *Report) Verdict() string {
-	outcome, _ := r.Outcome()
-	word := map[Outcome]string{ConditionsOnly: "MEASURED", Recommended: "RECOMMENDED", Undecided: "UNDECIDED"}[outcome]
+	outcome, _ := r.Decision()
+	word := map[Decision]string{ConditionsOnly: "MEASURED", Recommended: "RECOMMENDED", Undecided: "UNDECIDED"}[outcome]
 	return cmp.Or(word, "NONE")
 }
 
 // Conclusion returns the rest of the headline: the profile's name, and the setting or why there is
 // none.
-func (r *Report) Conclusion() string { return r.Name + ": " + r.conclusionText(r.Outcome()) }
+func (r *Report) Conclusion() string { return r.Name + ": " + r.conclusionText(r.Decision()) }
 
-func (r *Report) conclusionText(outcome Outcome, cell int) string {
+func (r *Report) conclusionText(outcome Decision, cell int) string {
 	switch {
 	case outcome == ConditionsOnly:
 		return "only conditions were varied, so there is no setting to recommend"
@@ -117,7 +117,7 @@ func (r *Report) Reasons() (lines []string) {
 // comparisonLines returns sentences on how the chosen setting compares with the best one in each
 // objective, under the condition in which it is furthest behind.
 func (r *Report) comparisonLines() []string {
-	outcome, cell := r.Outcome()
+	outcome, cell := r.Decision()
 	if outcome != Recommended && outcome != Undecided || r.NothingActed() {
 		return nil
 	}

@@ -69,7 +69,7 @@ func (r *Report) choiceFits() bool {
 // answer is the JSON form of a report, with its outcome.
 type answer struct {
 	*Report
-	Outcome     Outcome           `json:"outcome"`
+	Outcome     Decision          `json:"outcome"`
 	Recommended map[string]string `json:"recommended"` // settings; null when there is nothing to recommend
 }
 
@@ -77,7 +77,7 @@ type answer struct {
 func (r *Report) JSON(w io.Writer) error {
 	a := answer{Report: r}
 	var cell int
-	a.Outcome, cell = r.Outcome()
+	a.Outcome, cell = r.Decision()
 	if a.Outcome == Recommended {
 		a.Recommended = map[string]string{}
 		for _, setting := range r.Settings(cell) {

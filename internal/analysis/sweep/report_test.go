@@ -59,7 +59,7 @@ func TestWhatMayNotBeTakenIsNeverRecommendedAndAlwaysSaid(t *testing.T) {
 	}
 	if r := sweeptest.Report([]profile.Axis{prefetch}, sweeptest.Fails(result.Invalid, 5, ""), good, nil); r.Choice.RunnerUp != nil {
 		t.Errorf("a runner-up that was not measured: %+v", r.Choice)
-	} else if outcome, _ := r.Outcome(); outcome != sweep.Undecided {
+	} else if outcome, _ := r.Decision(); outcome != sweep.Undecided {
 		t.Errorf("with one cell of three measured the outcome is %q", outcome)
 	}
 }
@@ -102,7 +102,7 @@ func TestAFinalWhoseRunBrokeAGuaranteeRecommendsNothing(t *testing.T) {
 			a.Runs, b.Runs = append(a.Runs, sweeptest.Measured(500, 20, 1)), append(b.Runs, sweeptest.Measured(500, 30, 1))
 		}
 		sweeptest.Decide(t, r, a, b, r.Objectives[r.Choice.By])
-		if outcome, _ := r.Outcome(); !r.Broken() || outcome != sweep.Undecided || r.Choice.Final.Pairs != usable {
+		if outcome, _ := r.Decision(); !r.Broken() || outcome != sweep.Undecided || r.Choice.Final.Pairs != usable {
 			t.Errorf("%s: broken %v, %q after %d pairs", name, r.Broken(), outcome, r.Choice.Final.Pairs)
 		}
 		if said := strings.Join(r.FinalLines(), "\n"); !strings.Contains(said, "broke a guarantee") {
@@ -115,7 +115,7 @@ func TestAFinalistThatMissesWhatIsAskedForIsNotTaken(t *testing.T) {
 	t.Parallel()
 	for name, row := range map[string]struct {
 		missed int // index of the side that misses
-		want   sweep.Outcome
+		want   sweep.Decision
 	}{
 		"the best misses it": {0, sweep.Undecided}, "the other one does": {1, sweep.Recommended},
 	} {
@@ -127,7 +127,7 @@ func TestAFinalistThatMissesWhatIsAskedForIsNotTaken(t *testing.T) {
 		run := sides[row.missed].Runs[2]
 		run.Verdict, run.Run.ExitCode = result.Fail, 3
 		sweeptest.Decide(t, r, sides[0], sides[1], r.Objectives[r.Choice.By])
-		if outcome, cell := r.Outcome(); outcome != row.want || cell != 1 {
+		if outcome, cell := r.Decision(); outcome != row.want || cell != 1 {
 			t.Errorf("%s: %q, cell %d", name, outcome, cell+1)
 		}
 		if said := strings.Join(r.FinalLines(), "\n"); !strings.Contains(said, "failed the profile's checks in 1 of 6 runs") {
@@ -140,7 +140,7 @@ func TestTheFinalDecides(t *testing.T) {
 	t.Parallel()
 	for name, row := range map[string]struct {
 		times []float64
-		want  sweep.Outcome
+		want  sweep.Decision
 		cell  int
 	}{
 		"the best stays it":                      {[]float64{1.4, 1.5, 1.3, 1.6, 1.4, 1.5}, sweep.Recommended, 1},
@@ -151,11 +151,11 @@ func TestTheFinalDecides(t *testing.T) {
 	} {
 		r := closeRace()
 		sweeptest.Final(t, r, row.times...)
-		if outcome, cell := r.Outcome(); outcome != row.want || cell != row.cell {
+		if outcome, cell := r.Decision(); outcome != row.want || cell != row.cell {
 			t.Errorf("%s: %q, cell %d", name, outcome, cell+1)
 		}
 	}
-	if outcome, _ := closeRace().Outcome(); outcome != sweep.Undecided {
+	if outcome, _ := closeRace().Decision(); outcome != sweep.Undecided {
 		t.Errorf("without a final: %q", outcome)
 	}
 }
@@ -173,7 +173,7 @@ func TestTheNextMeasureDecidesWhereTheFirstDoesNot(t *testing.T) {
 		a.Runs, b.Runs = append(a.Runs, sweeptest.Measured(500+float64(i%3), 30+float64(i%2), 1)), append(b.Runs, sweeptest.Measured(501-float64(i%2), 20, 1))
 	}
 	sweeptest.Decide(t, r, a, b, r.Contested()...)
-	if outcome, cell := r.Outcome(); outcome != sweep.Recommended || cell != 2 || r.Objectives[r.Choice.By].Name != "sojourn p99" {
+	if outcome, cell := r.Decision(); outcome != sweep.Recommended || cell != 2 || r.Objectives[r.Choice.By].Name != "sojourn p99" {
 		t.Errorf("%s cell %d, by %+v", outcome, cell+1, r.Choice)
 	}
 }

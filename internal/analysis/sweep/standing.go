@@ -15,7 +15,7 @@ func (r *Report) Busy() compare.Busy { return compare.BusyOf(r.Results...) }
 
 // TooBusy reports whether runs that the machine invalidated may be why nothing is recommended.
 func (r *Report) TooBusy() bool {
-	outcome, _ := r.Outcome()
+	outcome, _ := r.Decision()
 	return r.Busy().Invalid > 0 && outcome != Recommended && !r.Broken()
 }
 
@@ -101,7 +101,7 @@ func (r *Report) StandingTexts() (texts []string) {
 
 // TradeOffs says in which objectives the recommended setting is behind another cell, and how far.
 func (r *Report) TradeOffs() []string {
-	if outcome, cell := r.Outcome(); outcome == Recommended {
+	if outcome, cell := r.Decision(); outcome == Recommended {
 		return r.tradeOffs(cell)
 	}
 	return nil
@@ -130,6 +130,6 @@ func (r *Report) MainNotes() (out []string) {
 
 // IsRecommended reports whether a cell has the recommended settings.
 func (r *Report) IsRecommended(cell int) bool {
-	outcome, best := r.Outcome()
+	outcome, best := r.Decision()
 	return outcome == Recommended && r.settingsText(cell) == r.settingsText(best)
 }

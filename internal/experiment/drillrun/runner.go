@@ -94,7 +94,7 @@ func (r *Runner) Prepare(ctx context.Context, p *profile.Profile) (persistent bo
 func (r *Runner) ExitCode(err error) int { return exit.Code(err) }
 
 // Run implements drill.Runner.
-func (r *Runner) Run(ctx context.Context, job drill.Job, dir string) drill.Outcome {
+func (r *Runner) Run(ctx context.Context, job drill.Job, dir string) drill.Result {
 	started := time.Now()
 	files, err := r.options.Files.With(job.Templates)
 	if err != nil {

@@ -33,7 +33,7 @@ func (t *serviceTrial) applyTo(o *run.Options) {
 }
 
 // completeOutcome completes the outcome of the run.
-func (t *serviceTrial) completeOutcome(o *drill.Outcome, secrets *secret.Set) {
+func (t *serviceTrial) completeOutcome(o *drill.Result, secrets *secret.Set) {
 	if t.Result != nil {
 		t.judgement.Apply(o)
 	}

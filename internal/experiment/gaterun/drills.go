@@ -90,17 +90,17 @@ func (g *gateDrills) runOnSide(ctx context.Context, side string, names []string)
 	series.RunSuite(ctx, g.suites[side], drills, rn.Servers.Persistent, derive)
 	stopErr := runner.StopLanes()
 	for _, name := range names { // a consumer has other drills than a producer
-		if !slices.ContainsFunc(series.Outcomes, func(o drill.Outcome) bool { return o.Name == name }) {
-			series.Outcomes = append(series.Outcomes, drill.NewOutcome(name, nil, errNoSuchDrill, 0))
+		if !slices.ContainsFunc(series.Results, func(o drill.Result) bool { return o.Name == name }) {
+			series.Results = append(series.Results, drill.NewOutcome(name, nil, errNoSuchDrill, 0))
 		}
 	}
-	for i := range series.Outcomes {
-		outcomes = append(outcomes, gateOutcome(&series.Outcomes[i]))
+	for i := range series.Results {
+		outcomes = append(outcomes, gateOutcome(&series.Results[i]))
 	}
 	return outcomes, cmp.Or(context.Cause(ctx), stopErr)
 }
 
-func gateOutcome(o *drill.Outcome) gate.DrillOutcome {
+func gateOutcome(o *drill.Result) gate.DrillOutcome {
 	out := gate.DrillOutcome{
 		Name: o.Name, Status: o.Status, ExitCode: o.ExitCode, Summary: o.Line(), Problem: o.Advice(), Details: o.Details,
 		Checks: o.Checks, Stimuli: o.Stimuli, Messages: o.Messages, ChannelErrors: o.ChannelErrors,

@@ -237,8 +237,8 @@ func recommendedDir(dir string) string {
 		return ""
 	}
 	var report struct {
-		Choice  *sweep.Choice `json:"choice"`
-		Outcome sweep.Outcome `json:"outcome"`
+		Choice  *sweep.Choice  `json:"choice"`
+		Outcome sweep.Decision `json:"outcome"`
 	}
 	if json.Unmarshal(data, &report) != nil || report.Choice == nil {
 		return ""

@@ -48,7 +48,7 @@ func countLateReconnects(faults []result.Fault, log reconnectLog) {
 }
 
 // reportAftermath adds to the faults what may show only after they were healed.
-func (r *Runner) reportAftermath(o *lifecycle.Outcome, res *result.Result) {
+func (r *Runner) reportAftermath(facts *lifecycle.Facts, res *result.Result) {
 	faults := res.Faults
 	samples := r.storm.Series().Samples
 	if len(samples) == 0 {
@@ -64,8 +64,8 @@ func (r *Runner) reportAftermath(o *lifecycle.Outcome, res *result.Result) {
 	}
 	for i := range samples {
 		s := &samples[i]
-		if o.History != nil {
-			s.Age = o.History.Age(s.At)
+		if facts.History != nil {
+			s.Age = facts.History.Age(s.At)
 		}
 		if f := causeOfWait(faults, (s.At - s.Age).Seconds(), s.At.Seconds()); f != nil {
 			*f.OldestAgeSeconds = max(*f.OldestAgeSeconds, s.Age.Seconds())

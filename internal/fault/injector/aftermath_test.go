@@ -40,7 +40,7 @@ func TestReportAftermath_countsReconnectsAfterTheFault(t *testing.T) {
 		{Kind: "outage", StartSeconds: 21, EndSeconds: 24, Evidence: result.Evidence{}},
 		{Kind: "kill", StartSeconds: 25, EndSeconds: 30, Evidence: result.Evidence{"reconnects": 0}},
 	}
-	observedRunner(func(int) int { return 0 }, 5, 21, 22, 31, 500).reportAftermath(&lifecycle.Outcome{}, &result.Result{Faults: faults})
+	observedRunner(func(int) int { return 0 }, 5, 21, 22, 31, 500).reportAftermath(&lifecycle.Facts{}, &result.Result{Faults: faults})
 	if faults[0].Evidence["reconnects"] != 4 || len(faults[1].Evidence) != 0 || faults[2].Evidence["reconnects"] != 2 {
 		t.Errorf("got %+v, want 4 reconnects of the restart, 2 of the kill, and no count for the outage", faults)
 	}
@@ -60,7 +60,7 @@ func TestReportAftermath_findsTheFaultOfTheOldestMessage(t *testing.T) {
 		}
 		return second - 97
 	}
-	observedRunner(waitsFrom97To480).reportAftermath(&lifecycle.Outcome{}, res)
+	observedRunner(waitsFrom97To480).reportAftermath(&lifecycle.Facts{}, res)
 	if worst := res.FaultsWorstFirst()[0]; worst.Kind != "outage" || *worst.OldestAgeSeconds != 383 {
 		t.Errorf("the worst fault is %q with an age of %v s, want the outage with 383 s", worst.Kind, *worst.OldestAgeSeconds)
 	}
@@ -81,7 +81,7 @@ func TestReportAftermath_givesTheRunsHighestAgeToItsOnlyCause(t *testing.T) {
 			}
 			return 0
 		}
-		observedRunner(age).reportAftermath(&lifecycle.Outcome{}, res)
+		observedRunner(age).reportAftermath(&lifecycle.Facts{}, res)
 		if first, second := *res.Faults[0].OldestAgeSeconds, *res.Faults[1].OldestAgeSeconds; first != row.want || second != float64(row.secondWait) {
 			t.Errorf("%s: the ages are %v and %v s, want %v and %d s", name, first, second, row.want, row.secondWait)
 		}

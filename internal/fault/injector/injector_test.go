@@ -36,12 +36,12 @@ func of(p *profile.Profile, entries ...fault.Entry) *Runner {
 func TestReport_skippedFaultIsInvalidUnlessStopped(t *testing.T) {
 	t.Parallel()
 	for name, row := range map[string]struct {
-		outcome lifecycle.Outcome
+		outcome lifecycle.Facts
 		invalid bool
 	}{
-		"a run to its end":        {lifecycle.Outcome{}, true},
-		"a run ended by a Ctrl-C": {lifecycle.Outcome{Interrupted: true}, false},
-		"a run out of time":       {lifecycle.Outcome{OutOfTime: true}, false},
+		"a run to its end":        {lifecycle.Facts{}, true},
+		"a run ended by a Ctrl-C": {lifecycle.Facts{Interrupted: true}, false},
+		"a run out of time":       {lifecycle.Facts{OutOfTime: true}, false},
 	} {
 		f := &validate.Findings{}
 		of(&profile.Profile{Faults: []profile.Fault{{Kind: profile.FaultWorkersFail}}}).Report(&row.outcome, &result.Result{}, f)
@@ -56,7 +56,7 @@ func TestReport_explainsLateFault(t *testing.T) {
 	r := of(&profile.Profile{Faults: []profile.Fault{{Kind: profile.FaultMemoryAlarm}}}, fault.Entry{From: time.Nanosecond, Fault: &fault.Repeated{Name: profile.FaultMemoryAlarm}})
 	r.Run(t.Context())
 	f := &validate.Findings{}
-	r.Report(&lifecycle.Outcome{}, &result.Result{}, f)
+	r.Report(&lifecycle.Facts{}, &result.Result{}, f)
 	if found := f.All(); len(found) != 1 || found[0].Code != "fault-missing" || !strings.Contains(found[0].Message(), "broker.memory-alarm was skipped: the load ended") {
 		t.Errorf("findings %+v, want one that names the fault and says why", found)
 	}
@@ -73,7 +73,7 @@ func TestReport_explainsIneffectiveFault(t *testing.T) {
 		}}}, func(string, bool, time.Duration) {})
 		r.Run(t.Context())
 		f := &validate.Findings{}
-		r.Report(&lifecycle.Outcome{}, &result.Result{}, f)
+		r.Report(&lifecycle.Facts{}, &result.Result{}, f)
 		if found := f.All(); len(found) != 1 || found[0].Code != "fault-without-mark" || !strings.HasSuffix(found[0].Message(), "; check that its target is under load (errors 0)") {
 			t.Errorf("findings %+v, want one that says what to look at", found)
 		}
@@ -86,7 +86,7 @@ func TestStorm_peakWithoutFaults(t *testing.T) {
 	r.WorkObservers().Retried(event.Retried{At: time.Second})
 	polled := r.Meter().Poll(time.Minute).Unsmoothed
 	res := &result.Result{}
-	r.Report(&lifecycle.Outcome{}, res, &validate.Findings{})
+	r.Report(&lifecycle.Facts{}, res, &validate.Findings{})
 	if size := res.RetryStorm.SizePerSecond; size == nil || *size != polled || polled == 0 || res.RetryStorm.PeakReturnsPerSecond != nil {
 		t.Errorf("storm = %+v, want the polled peak %v as its size, and no peak of a fault", res.RetryStorm, polled)
 	}
@@ -105,7 +105,7 @@ func TestStorm_peakPendingRetriesWithoutFaults(t *testing.T) {
 		r.ObserveView(ledger.View{RetryDebt: debt})
 	}
 	res := &result.Result{}
-	r.Report(&lifecycle.Outcome{}, res, &validate.Findings{})
+	r.Report(&lifecycle.Facts{}, res, &validate.Findings{})
 	if most := res.RetryStorm.DebtMax; most == nil || *most != 70 {
 		t.Errorf("%+v, want 70 messages in tiers at most", res.RetryStorm)
 	}
@@ -117,24 +117,24 @@ func TestStorm_isNullWithUnknownDeliveries(t *testing.T) {
 	for _, seq := range []int64{0, 0, 1, 1} {
 		r.Messages.(*ledger.Ledger).Delivered(event.Delivered{Seq: seq, Attempt: 1})
 	}
-	if _, s := r.faultsAndWorstStorm(&lifecycle.Outcome{}, &result.Result{}); s.Amplification == nil || *s.Amplification != 2 || s.SizePerSecond == nil {
+	if _, s := r.faultsAndWorstStorm(&lifecycle.Facts{}, &result.Result{}); s.Amplification == nil || *s.Amplification != 2 || s.SizePerSecond == nil {
 		t.Errorf("%+v, want an amplification of 2, and a size", s)
 	}
 	r.Observed = func() result.Observed { return result.SeeAll &^ result.SeeDeliveries }
-	if _, s := r.faultsAndWorstStorm(&lifecycle.Outcome{}, &result.Result{}); s.Amplification != nil || s.SizePerSecond != nil {
+	if _, s := r.faultsAndWorstStorm(&lifecycle.Facts{}, &result.Result{}); s.Amplification != nil || s.SizePerSecond != nil {
 		t.Errorf("%+v, want neither amplification nor size", s)
 	}
 }
 
 func TestStorm_lossIsNotRecovery(t *testing.T) {
 	t.Parallel()
-	r, o := of(&profile.Profile{}), &lifecycle.Outcome{History: lifecycle.NewHistory()}
+	r, o := of(&profile.Profile{}), &lifecycle.Facts{History: lifecycle.NewHistory()}
 	for at := range 10 {
 		r.storm.Sample(storm.Sample{At: time.Duration(at) * time.Second})
 	}
 	o.History.Dropped(time.Second, 3*time.Second)
 	windows := []storm.Window{{Start: time.Second, End: 3 * time.Second, LoadEnd: 5 * time.Second, RunEnd: 10 * time.Second, Drained: true}}
-	for lost, want := range []storm.Outcome{storm.Recovered, storm.Undecided} {
+	for lost, want := range []storm.Stability{storm.Recovered, storm.Undecided} {
 		o.Account.Lost = int64(lost)
 		if got := r.analyseStorms(o, windows)[0].Outcome; got != want {
 			t.Errorf("%d lost: %s, want %s", lost, got, want)

@@ -17,11 +17,11 @@ import (
 
 // Report implements lifecycle.Part. It writes each fault and the worst retry storm into the result, and
 // records faults that tested nothing.
-func (r *Runner) Report(o *lifecycle.Outcome, res *result.Result, f *validate.Findings) {
-	res.Faults, res.RetryStorm = r.faultsAndWorstStorm(o, res)
-	r.reportAftermath(o, res)
+func (r *Runner) Report(facts *lifecycle.Facts, res *result.Result, f *validate.Findings) {
+	res.Faults, res.RetryStorm = r.faultsAndWorstStorm(facts, res)
+	r.reportAftermath(facts, res)
 	orderFaults(r.Profile, res.Faults, f)
-	r.findIneffective(o, f)
+	r.findIneffective(facts, f)
 	noteKafka(r.Profile, f)
 	if res.RetryStorm.Outcome == string(storm.Metastable) {
 		f.Warn(result.CodeMetastable, "goodput did not recover after the fault for as long as the load lasted")
@@ -29,7 +29,7 @@ func (r *Runner) Report(o *lifecycle.Outcome, res *result.Result, f *validate.Fi
 }
 
 // findIneffective has the evidence of the faults judged.
-func (r *Runner) findIneffective(o *lifecycle.Outcome, f *validate.Findings) {
+func (r *Runner) findIneffective(facts *lifecycle.Facts, f *validate.Findings) {
 	var injected []validate.Fault
 	for _, w := range r.timeline.Windows() {
 		injected = append(injected, validate.Fault{
@@ -38,7 +38,7 @@ func (r *Runner) findIneffective(o *lifecycle.Outcome, f *validate.Findings) {
 		})
 	}
 	planned := len(r.Profile.Faults)
-	if o.Interrupted || o.OutOfTime {
+	if facts.Interrupted || facts.OutOfTime {
 		planned = 0
 	}
 	f.Faults(injected, r.timeline.TooLate(), planned)
@@ -58,7 +58,7 @@ func evidenceText(evidence []fault.Evidence) string {
 
 // faultsAndWorstStorm returns the result of each fault, with its retry storm, and the worst of these
 // storms; see compareStorms. The worst storm's amplification and size cover the whole run, and are set even without faults.
-func (r *Runner) faultsAndWorstStorm(o *lifecycle.Outcome, res *result.Result) ([]result.Fault, result.Storm) {
+func (r *Runner) faultsAndWorstStorm(facts *lifecycle.Facts, res *result.Result) ([]result.Fault, result.Storm) {
 	amplification := r.amplification()
 	observed := r.Observed()
 	worst := result.Storm{Amplification: amplification}
@@ -66,9 +66,9 @@ func (r *Runner) faultsAndWorstStorm(o *lifecycle.Outcome, res *result.Result) (
 	faults := make([]result.Fault, len(windows))
 	spans := make([]storm.Window, len(windows))
 	for i, w := range windows {
-		spans[i] = r.stormWindow(w, o, res)
+		spans[i] = r.stormWindow(w, facts, res)
 	}
-	for i, measured := range r.analyseStorms(o, spans) {
+	for i, measured := range r.analyseStorms(facts, spans) {
 		s := stormOf(measured, observed)
 		s.Amplification = amplification
 		s.SizePerSecond = s.PeakReturnsPerSecond
@@ -90,14 +90,14 @@ func (r *Runner) faultsAndWorstStorm(o *lifecycle.Outcome, res *result.Result) (
 	return faults, worst
 }
 
-func (r *Runner) stormWindow(w fault.Window, o *lifecycle.Outcome, res *result.Result) storm.Window {
+func (r *Runner) stormWindow(w fault.Window, facts *lifecycle.Facts, res *result.Result) storm.Window {
 	span := storm.Window{
 		Start:     w.Start,
 		End:       w.End,
 		LoadStart: lifecycle.LeadTime,
-		LoadEnd:   o.OfferedUntil,
-		RunEnd:    drainEnd(o, res),
-		Drained:   o.Drained,
+		LoadEnd:   facts.OfferedUntil,
+		RunEnd:    drainEnd(facts, res),
+		Drained:   facts.Drained,
 		MaxRate:   r.Profile.MaxAttemptRate(),
 	}
 	if r.Profile.Load.BacklogOnly() { // nothing arrives, so the drain is like the load
@@ -125,17 +125,17 @@ func severityOf(s *result.Storm) int {
 // analyseStorms measures the storm of each window. For a user's service it takes the age of the oldest
 // message from o.History. That age also falls when messages are lost, so a run with losses never
 // counts as recovered.
-func (r *Runner) analyseStorms(o *lifecycle.Outcome, windows []storm.Window) []storm.Storm {
+func (r *Runner) analyseStorms(facts *lifecycle.Facts, windows []storm.Window) []storm.Storm {
 	series := r.storm.Series()
-	if o.History == nil {
+	if facts.History == nil {
 		return storm.AnalyseAll(series, windows)
 	}
 	for i, s := range series.Samples {
-		series.Samples[i].Age = o.History.Age(s.At)
+		series.Samples[i].Age = facts.History.Age(s.At)
 	}
 	all := storm.AnalyseAll(series, windows)
 	for i := range all {
-		if o.Account.Lost > 0 && all[i].Outcome != storm.Stable && all[i].Outcome != storm.Metastable {
+		if facts.Account.Lost > 0 && all[i].Outcome != storm.Stable && all[i].Outcome != storm.Metastable {
 			all[i].Outcome = storm.Undecided
 			all[i].LoadEndedFirst = false // more load would not bring the messages back
 		}
@@ -167,13 +167,13 @@ func stormOf(s storm.Storm, observed result.Observed) result.Storm {
 }
 
 // drainEnd returns when the drain ended, or when the load did if there was no drain.
-func drainEnd(o *lifecycle.Outcome, res *result.Result) time.Duration {
+func drainEnd(facts *lifecycle.Facts, res *result.Result) time.Duration {
 	for _, p := range res.Phases {
 		if p.Name == lifecycle.PhaseDrain {
 			return time.Duration(p.EndSeconds * float64(time.Second))
 		}
 	}
-	return o.OfferedUntil
+	return facts.OfferedUntil
 }
 
 // amplification returns the deliveries per distinct delivered message, or nil if there were none or

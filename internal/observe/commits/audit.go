@@ -26,7 +26,7 @@ func (o *Observer) MarkHandled(truth *account.Truth) {
 
 // Reconcile has the commits judged, once truth has the queues. It makes the reference runs that the
 // judgement needs. The reader has stopped by then.
-func (o *Observer) Reconcile(outcome *lifecycle.Outcome, truth *account.Truth) {
+func (o *Observer) Reconcile(outcome *lifecycle.Facts, truth *account.Truth) {
 	if o.gap.Load() != nil {
 		return
 	}
@@ -83,7 +83,7 @@ func (o *Observer) HasUnnamedType() bool {
 	return o.Names() && o.cfg.Profile.Unchecked() && o.tally != nil && len(o.tally.UnnamedTypes) > 0
 }
 
-func (o *Observer) evidence(outcome *lifecycle.Outcome) writes.Evidence {
+func (o *Observer) evidence(outcome *lifecycle.Facts) writes.Evidence {
 	e := writes.Evidence{
 		Profile: o.cfg.Profile, Rules: &o.rules, Messages: o.wiring.Messages, IsBad: o.wiring.IsBad, Rejected: o.wiring.Rejected,
 		LastExposed: o.lastExposed.Load(), Unlogged: o.unlogged, Interrupted: outcome.Interrupted, Asynchronous: o.asynchronous.Load(),
@@ -111,7 +111,7 @@ func (o *Observer) evidence(outcome *lifecycle.Outcome) writes.Evidence {
 }
 
 // Report implements lifecycle.Part. res.Service must be set.
-func (o *Observer) Report(outcome *lifecycle.Outcome, res *result.Result, f *validate.Findings) {
+func (o *Observer) Report(outcome *lifecycle.Facts, res *result.Result, f *validate.Findings) {
 	if err := o.gap.Load(); err != nil {
 		report := f.Info
 		if o.cfg.Profile.ComparesWrites() {
@@ -125,7 +125,7 @@ func (o *Observer) Report(outcome *lifecycle.Outcome, res *result.Result, f *val
 }
 
 // Diagnoses describes the repeated and the missing effects. The observer may be nil.
-func (o *Observer) Diagnoses(outcome *lifecycle.Outcome) []result.Finding {
+func (o *Observer) Diagnoses(outcome *lifecycle.Facts) []result.Finding {
 	if o == nil {
 		return nil
 	}

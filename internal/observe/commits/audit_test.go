@@ -39,7 +39,7 @@ type scenario struct {
 }
 
 // play commits the words, and audits the run.
-func (s *scenario) play(pairing *Pairing) (*Observer, *lifecycle.Outcome) {
+func (s *scenario) play(pairing *Pairing) (*Observer, *lifecycle.Facts) {
 	p := &profile.Profile{Service: profile.UserService{Queue: "work"}}
 	o := &Observer{cfg: Config{Run: "run", Profile: p, Pairing: pairing}, rules: rows.Rules{Effects: []string{"effects"}}}
 	messages, words := ledger.New(nil, 0, 0), strings.Fields(s.words)
@@ -68,7 +68,7 @@ func (s *scenario) play(pairing *Pairing) (*Observer, *lifecycle.Outcome) {
 	if s.change != nil {
 		s.change(o, truth)
 	}
-	outcome := &lifecycle.Outcome{}
+	outcome := &lifecycle.Facts{}
 	o.Reconcile(outcome, truth)
 	outcome.Account = messages.Account(truth)
 	return o, outcome
@@ -249,7 +249,7 @@ func TestEvidence_jobIsOverdueOnlyAfterACompleteDrain(t *testing.T) {
 	o.cfg.JobLimit = time.Minute
 	o.AwaitsJob(time.Minute)
 	for _, drained := range []bool{false, true} {
-		if got := o.evidence(&lifecycle.Outcome{Drained: drained}).TimeIsUp; got != drained {
+		if got := o.evidence(&lifecycle.Facts{Drained: drained}).TimeIsUp; got != drained {
 			t.Errorf("drained = %v: TimeIsUp = %v", drained, got)
 		}
 	}

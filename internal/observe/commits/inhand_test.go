@@ -65,7 +65,7 @@ func playOrders(t *testing.T, words string, pairing *Pairing) (*Observer, accoun
 		}
 	}
 	o.MarkHandled(truth)
-	o.Reconcile(&lifecycle.Outcome{}, truth)
+	o.Reconcile(&lifecycle.Facts{}, truth)
 	return o, messages.Account(truth)
 }
 

@@ -21,7 +21,7 @@ type Done interface {
 	Audit(ctx context.Context, truth *account.Truth) error
 	// Report adds the findings about this source, and adjusts the result to what the source can
 	// measure.
-	Report(o *lifecycle.Outcome, res *result.Result, f *validate.Findings)
+	Report(facts *lifecycle.Facts, res *result.Result, f *validate.Findings)
 	Close()
 }
 
@@ -48,7 +48,7 @@ func (h Handed) Poll(context.Context, bool) (rows []Row, err error) {
 func (Handed) Audit(context.Context, *account.Truth) error { return nil }
 
 // Report implements Done.
-func (Handed) Report(*lifecycle.Outcome, *result.Result, *validate.Findings) {}
+func (Handed) Report(*lifecycle.Facts, *result.Result, *validate.Findings) {}
 
 // Close implements Done.
 func (Handed) Close() {}
@@ -75,7 +75,7 @@ func (c fromCommits) Audit(_ context.Context, truth *account.Truth) error {
 }
 
 // Report implements Done.
-func (fromCommits) Report(*lifecycle.Outcome, *result.Result, *validate.Findings) {}
+func (fromCommits) Report(*lifecycle.Facts, *result.Result, *validate.Findings) {}
 
 // Close implements Done.
 func (fromCommits) Close() {}

@@ -32,7 +32,7 @@ type Counter interface {
 	Count(seq int64) effects.Count
 	// Doubt returns why an effect may have been missed, or the zero value.
 	Doubt() result.Finding
-	Report(o *lifecycle.Outcome, res *result.Result, f *validate.Findings)
+	Report(facts *lifecycle.Facts, res *result.Result, f *validate.Findings)
 	Close()
 }
 
@@ -241,7 +241,7 @@ func (e *Effects) Judgement() *effects.Judgement {
 }
 
 // report adds the counts and the findings of the sources. res.Service must be set.
-func (e *Effects) report(o *lifecycle.Outcome, res *result.Result, f *validate.Findings) {
+func (e *Effects) report(facts *lifecycle.Facts, res *result.Result, f *validate.Findings) {
 	if e == nil {
 		return
 	}
@@ -249,14 +249,14 @@ func (e *Effects) report(o *lifecycle.Outcome, res *result.Result, f *validate.F
 		f.WarnOf(result.CodeEffectNotCompared, doubt)
 	}
 	for i, s := range e.sources {
-		s.Report(o, res, f)
+		s.Report(facts, res, f)
 		totals := e.judgement.Totals(i)
 		if standIn, ok := s.Counter.(StandIn); ok {
 			totals.Unnamed, totals.Absorbed = standIn.Totals().Unnamed, standIn.Totals().Absorbed
 		}
 		res.Service.Effects = append(res.Service.Effects, totals)
 		if totals.Total > 0 && s.evidence.Err == nil {
-			res.Messages.WithoutEffect = &o.Account.WithoutEffect
+			res.Messages.WithoutEffect = &facts.Account.WithoutEffect
 		}
 	}
 }
@@ -301,8 +301,8 @@ func (e fromEffects) Audit(_ context.Context, truth *account.Truth) error {
 	return nil
 }
 
-func (fromEffects) Report(*lifecycle.Outcome, *result.Result, *validate.Findings) {}
-func (fromEffects) Close()                                                        {}
+func (fromEffects) Report(*lifecycle.Facts, *result.Result, *validate.Findings) {}
+func (fromEffects) Close()                                                      {}
 
 type permanentError struct{ error }
 
@@ -344,7 +344,7 @@ func (s StandIn) Doubt() result.Finding {
 const passOnID = "put {{id}}, or a key such as order-{{seq}}, into a field of the message that the service passes on"
 
 // Report implements Counter.
-func (s StandIn) Report(_ *lifecycle.Outcome, _ *result.Result, f *validate.Findings) {
+func (s StandIn) Report(_ *lifecycle.Facts, _ *result.Result, f *validate.Findings) {
 	if s.Totals().TooLarge > 0 {
 		f.WarnOf(result.CodeEffectsUnread, s.Doubt())
 	}

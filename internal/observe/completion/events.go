@@ -219,7 +219,7 @@ func (e *Events) Count(seq int64) effects.Count {
 func (*Events) Doubt() result.Finding { return result.Finding{} }
 
 // Report implements Done.
-func (e *Events) Report(o *lifecycle.Outcome, _ *result.Result, f *validate.Findings) {
+func (e *Events) Report(facts *lifecycle.Facts, _ *result.Result, f *validate.Findings) {
 	from := &e.cfg.From
 	switch {
 	case e.read == 0:
@@ -239,7 +239,7 @@ func (e *Events) Report(o *lifecycle.Outcome, _ *result.Result, f *validate.Find
 	if !e.AllNamed() {
 		f.Warn(result.CodeEventsUnnamed, "%d events of exchange %q have no message_id, so a duplicate event cannot be distinguished from a duplicate effect", e.withoutEventID.Load(), from.Exchange)
 	}
-	if o.Account.DuplicateEffects > 0 && len(e.routingKeys) > 1 {
+	if facts.Account.DuplicateEffects > 0 && len(e.routingKeys) > 1 {
 		f.Warn(result.CodeEventKinds, "messages have events with the routing keys %s, and each counts as an effect: set service.done.event.routing_key to one that occurs once per message",
 			strings.Join(e.routingKeys, ", "))
 	}

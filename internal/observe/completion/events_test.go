@@ -106,7 +106,7 @@ func (x *exchange) end(t *testing.T) (seqs []int64, a account.Account, codes []s
 	must.Do(t, x.events.Audit(t.Context(), truth))
 	a = x.ledger.Account(truth)
 	var f validate.Findings
-	x.events.Report(&lifecycle.Outcome{Account: a}, &result.Result{}, &f)
+	x.events.Report(&lifecycle.Facts{Account: a}, &result.Result{}, &f)
 	for _, found := range f.All() {
 		codes = append(codes, found.Code)
 	}

@@ -253,11 +253,11 @@ func (p *perMessage) add(seq, span, n int64) {
 }
 
 // Report implements Done.
-func (q *Queries) Report(o *lifecycle.Outcome, res *result.Result, f *validate.Findings) {
+func (q *Queries) Report(facts *lifecycle.Facts, res *result.Result, f *validate.Findings) {
 	if q.Effects != "" && q.audited {
-		res.Messages.WithoutEffect = &o.Account.WithoutEffect
+		res.Messages.WithoutEffect = &facts.Account.WithoutEffect
 	}
-	if a := &o.Account; a.Applied == 0 && a.Foreign > 0 {
+	if a := &facts.Account; a.Applied == 0 && a.Foreign > 0 {
 		f.Warn(result.CodeNoKnownID, "service.done.sql returned %d rows, but none with an id that this run sent: %s", a.Foreign, q.keyHint())
 	}
 	if q.timeError != 0 {

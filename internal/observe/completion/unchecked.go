@@ -77,15 +77,15 @@ func (*Unchecked) Audit(_ context.Context, truth *account.Truth) error {
 
 // Report implements Done. If the proxy did not see when each message was settled (o.History is
 // nil), the settled rate comes from the depths of the queues.
-func (u *Unchecked) Report(o *lifecycle.Outcome, res *result.Result, f *validate.Findings) {
+func (u *Unchecked) Report(facts *lifecycle.Facts, res *result.Result, f *validate.Findings) {
 	r := &res.Rates
 	for _, p := range res.Phases {
-		if p.Name == lifecycle.PhaseLoad && o.History == nil {
+		if p.Name == lifecycle.PhaseLoad && facts.History == nil {
 			r.Settled = u.rate(p.StartSeconds, p.EndSeconds)
 		}
 	}
 	f.Warn(result.CodeEffectsNotChecked, "%d messages left the queues, but their effects were not checked, so lost or duplicate effects go undetected: "+
-		"set service.done.sql, event or command", o.Account.Settled)
+		"set service.done.sql, event or command", facts.Account.Settled)
 }
 
 // rate returns how many messages per second left the queues, or nil if the interval has fewer than

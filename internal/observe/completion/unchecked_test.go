@@ -49,7 +49,7 @@ func TestUnchecked_countsDepartures(t *testing.T) {
 		t.Errorf("left on the path %v, held %v; want %v and %v", k.left, k.held, left, held)
 	}
 	res := &result.Result{Phases: []result.Phase{{Name: lifecycle.PhaseLoad, StartSeconds: 0.5, EndSeconds: 4.5}}}
-	u.Report(&lifecycle.Outcome{}, res, &validate.Findings{})
+	u.Report(&lifecycle.Facts{}, res, &validate.Findings{})
 	if r := res.Rates.Settled; r == nil || *r != (58-2)/3.0 {
 		t.Errorf("%v messages a second, want 56 in three seconds", r)
 	}

@@ -56,7 +56,7 @@ func (v *Versions) Audit(ctx context.Context, truth *account.Truth) error {
 }
 
 // Report implements lifecycle.Part.
-func (v *Versions) Report(_ *lifecycle.Outcome, res *result.Result, f *validate.Findings) {
+func (v *Versions) Report(_ *lifecycle.Facts, res *result.Result, f *validate.Findings) {
 	if v.found != nil {
 		res.Messages.OrderViolations = f.Versions(v.found, v.AllowedStale)
 	}

@@ -251,31 +251,31 @@ func (w *Watcher) Reconcile(truth *account.Truth) {
 
 // History resolves the open messages from the audit's outcome, and returns when each message ended,
 // or nil if that is unknown. Call it once.
-func (w *Watcher) History(o *lifecycle.Outcome) *lifecycle.History {
+func (w *Watcher) History(facts *lifecycle.Facts) *lifecycle.History {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	if w.isUnchecked() && !w.seesDeliveries() || !w.pollSucceeded {
 		return nil
 	}
-	for e := range o.Exceptions {
+	for e := range facts.Exceptions {
 		if m := w.unresolved[e.Seq]; m != nil {
-			w.resolve(m, e.Problems, o)
+			w.resolve(m, e.Problems, facts)
 			w.forget(e.Seq)
 		}
 	}
 	for _, m := range w.unresolved {
-		w.resolve(m, 0, o)
+		w.resolve(m, 0, facts)
 	}
 	return w.history
 }
 
 // resolve adds a message without a result to the history, as of when it was last seen. One that
 // vanished without being seen gets the end time 0, so it has no age.
-func (w *Watcher) resolve(m *message, problems account.Problem, o *lifecycle.Outcome) {
+func (w *Watcher) resolve(m *message, problems account.Problem, facts *lifecycle.Facts) {
 	end := cmp.Or(m.settled, m.parked)
-	gone := problems&account.Parked != 0 || problems&account.Lost != 0 && o.Account.Lost > 0
+	gone := problems&account.Parked != 0 || problems&account.Lost != 0 && facts.Account.Lost > 0
 	switch {
-	case problems&(account.Stuck|account.EventPending) != 0, end == 0 && !gone && !o.Drained:
+	case problems&(account.Stuck|account.EventPending) != 0, end == 0 && !gone && !facts.Drained:
 		w.history.Open(m.due)
 	case w.isUnchecked() && end > 0 && m.parked == 0 && !gone:
 		w.history.Done(m.due, end)
@@ -285,7 +285,7 @@ func (w *Watcher) resolve(m *message, problems account.Problem, o *lifecycle.Out
 }
 
 // Report implements lifecycle.Part.
-func (w *Watcher) Report(o *lifecycle.Outcome, res *result.Result, f *validate.Findings) {
+func (w *Watcher) Report(facts *lifecycle.Facts, res *result.Result, f *validate.Findings) {
 	if !w.pollSucceeded && w.firstErr != nil {
 		f.Warn(result.CodeServiceUnseen, "every poll of service.done failed during the run, so the times at which messages were handled are unknown: %v", w.firstErr)
 	}
@@ -295,8 +295,8 @@ func (w *Watcher) Report(o *lifecycle.Outcome, res *result.Result, f *validate.F
 	}
 	res.Service.Attempts = w.attemptsSeen()
 	w.reportTimes(res, f)
-	w.done().Report(o, res, f)
-	w.cfg.Effects.report(o, res, f)
+	w.done().Report(facts, res, f)
+	w.cfg.Effects.report(facts, res, f)
 }
 
 // Close implements lifecycle.Part.

@@ -86,7 +86,7 @@ func (s *scenario) step(t *testing.T, step string) {
 }
 
 func (s *scenario) history(problems account.Problem) *lifecycle.History {
-	return s.History(&lifecycle.Outcome{Drained: true, Exceptions: slices.Values([]account.Exception{{Problems: problems}})})
+	return s.History(&lifecycle.Facts{Drained: true, Exceptions: slices.Values([]account.Exception{{Problems: problems}})})
 }
 
 func TestWatcher_wireCounts(t *testing.T) {

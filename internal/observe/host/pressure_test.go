@@ -90,7 +90,7 @@ func TestReadTotals_ownProcess(t *testing.T) {
 
 func TestUsage_Report(t *testing.T) {
 	t.Parallel()
-	o := &lifecycle.Outcome{Account: account.Account{Offered: 1000}}
+	o := &lifecycle.Facts{Account: account.Account{Offered: 1000}}
 	u, res := NewUsage(), &result.Result{}
 	u.Measure(t.Context(), time.Second)
 	for began := cpuTime(); cpuTime() < began+10*time.Millisecond; { // something to report
@@ -123,7 +123,7 @@ func TestUsage_reportsCPUSaturation(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			u, f := &Usage{loadReadings: []reading{{at: time.Second}, {at: 2 * time.Second, totals: totals{cpu: row.took}}}}, &validate.Findings{BusyMachine: true}
-			u.Report(&lifecycle.Outcome{ClosedLoad: row.closed}, &result.Result{}, f)
+			u.Report(&lifecycle.Facts{ClosedLoad: row.closed}, &result.Result{}, f)
 			found := f.All()
 			if len(found) > 0 != row.want || row.want && (found[0].Code != "own-cpu" || found[0].Severity != result.Warning || !found[0].IsHostIssue()) {
 				t.Errorf("found %v", found)

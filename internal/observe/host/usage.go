@@ -79,7 +79,7 @@ func (u *Usage) CPU() time.Duration { return cpuTime() - u.start.cpu }
 
 // Report implements lifecycle.Part. It writes the CPU time, memory and scheduling delays into the
 // result, and records a finding for each exceeded limit.
-func (u *Usage) Report(o *lifecycle.Outcome, res *result.Result, f *validate.Findings) {
+func (u *Usage) Report(facts *lifecycle.Facts, res *result.Result, f *validate.Findings) {
 	now := readTotals()
 	p := &res.Process
 	cpu := now.cpu - u.start.cpu
@@ -89,7 +89,7 @@ func (u *Usage) Report(o *lifecycle.Outcome, res *result.Result, f *validate.Fin
 	p.CPUSeconds = result.Seconds(cpu)
 	p.MaxRSSBytes = maxRSS()
 	p.GCPauseMaxSeconds = result.Seconds(quantile(&now.pauses, 1))
-	if offered := float64(o.Account.Offered); offered > 0 {
+	if offered := float64(facts.Account.Offered); offered > 0 {
 		p.CPUMicrosecondsPerMessage = result.Number(float64(cpu.Microseconds()) / offered)
 		if u.ChildrenCPU == nil {
 			p.AllocationsPerMessage = result.Number(float64(now.allocations-u.start.allocations) / offered)
@@ -97,7 +97,7 @@ func (u *Usage) Report(o *lifecycle.Outcome, res *result.Result, f *validate.Fin
 	}
 	if measured, ok := u.loadPressure(); ok {
 		measured.Report(p)
-		f.Pressure(&measured, o.ClosedLoad)
+		f.Pressure(&measured, facts.ClosedLoad)
 	}
 }
 

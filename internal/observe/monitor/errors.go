@@ -59,7 +59,7 @@ func (e *Errors) Handled(h event.Handled) {
 }
 
 // Report implements lifecycle.Part. The most frequent error comes first, and the unlisted ones last.
-func (e *Errors) Report(_ *lifecycle.Outcome, res *result.Result, _ *validate.Findings) {
+func (e *Errors) Report(_ *lifecycle.Facts, res *result.Result, _ *validate.Findings) {
 	counts := e.redacted()
 	for i, key := range byFrequency(counts) {
 		if i >= maxListedErrors && key.text != "" {

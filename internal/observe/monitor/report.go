@@ -11,14 +11,14 @@ import (
 
 // Report implements lifecycle.Part. It writes the latencies, ages and signals into the result, and
 // checks the validity limits and the clients' connections.
-func (m *Monitor) Report(o *lifecycle.Outcome, res *result.Result, f *validate.Findings) {
+func (m *Monitor) Report(facts *lifecycle.Facts, res *result.Result, f *validate.Findings) {
 	res.Latency = m.LatencySummaries()
 	observed := m.observed()
 	if !observed.Lacks(result.SeeMessages) {
-		res.OldestAge = m.probe.ages.revised(o.History)
+		res.OldestAge = m.probe.ages.revised(facts.History)
 	}
 	if m.cfg.ReviseSeries {
-		m.series.revise(o.History, observed)
+		m.series.revise(facts.History, observed)
 		m.reviseGauge(res.OldestAge.Unsettled)
 	}
 	now := m.cfg.Base.Now()
@@ -36,8 +36,8 @@ func (m *Monitor) Report(o *lifecycle.Outcome, res *result.Result, f *validate.F
 
 	f.Clock(m.probe.drift, m.probe.ages.longestGap)
 	m.checkLatencies(f)
-	m.findDisconnected(o.MeasuredUntil, f.Invalid)
-	m.warnFailures(f, o.MeasuredUntil, &res.Messages)
+	m.findDisconnected(facts.MeasuredUntil, f.Invalid)
+	m.warnFailures(f, facts.MeasuredUntil, &res.Messages)
 	if len(m.cfg.Profile.Faults) == 0 {
 		m.warnDrops(f)
 	}

@@ -42,7 +42,7 @@ func TestReport_invalidMeasurements(t *testing.T) {
 	} {
 		m, f := validMonitor(), &validate.Findings{}
 		tt.spoil(m)
-		m.Report(&lifecycle.Outcome{}, &result.Result{}, f)
+		m.Report(&lifecycle.Facts{}, &result.Result{}, f)
 		if found := f.All(); (len(found) > 0) != (tt.code != "") || len(found) > 0 && found[0].Code != tt.code {
 			t.Errorf("%s: found %v, want %q", name, found, tt.code)
 		}
@@ -53,7 +53,7 @@ func TestReport_busyMachineOnlyWarns(t *testing.T) {
 	t.Parallel()
 	m, f, res := validMonitor(), &validate.Findings{BusyMachine: true}, &result.Result{}
 	setClock(m, -time.Hour)
-	m.Report(&lifecycle.Outcome{}, res, f)
+	m.Report(&lifecycle.Facts{}, res, f)
 	if f.Decide(res, false); res.Verdict != result.Pass {
 		t.Errorf("%s: %v", res.Verdict, res.Findings)
 	}
@@ -68,7 +68,7 @@ func TestReport_busyMachineOnlyWarns(t *testing.T) {
 		t.Errorf("findings %v, want %v", codes, want)
 	}
 	m.Latencies = latency.NewSet()
-	m.Report(&lifecycle.Outcome{}, res, f)
+	m.Report(&lifecycle.Facts{}, res, f)
 	if f.Decide(res, false); res.Verdict != result.Invalid {
 		t.Error("busy_machine also hides findings that are not about the machine")
 	}

@@ -108,7 +108,7 @@ func (q *Queues) Audit(_ context.Context, truth *account.Truth) error {
 }
 
 // Report implements lifecycle.Part.
-func (q *Queues) Report(_ *lifecycle.Outcome, res *result.Result, f *validate.Findings) {
+func (q *Queues) Report(_ *lifecycle.Facts, res *result.Result, f *validate.Findings) {
 	unseen := res.Messages.Parked // minus those with a reason: messages in queues that were not watched during the load
 	for _, n := range res.Messages.ParkedByReason {
 		unseen -= n

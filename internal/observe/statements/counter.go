@@ -148,16 +148,16 @@ const (
 )
 
 // Stopping takes the last readings of the running service.
-func (c *Counter) Stopping(ctx context.Context, o *lifecycle.Outcome, offered int64) {
+func (c *Counter) Stopping(ctx context.Context, facts *lifecycle.Facts, offered int64) {
 	if !c.underLoad() {
 		c.drained = c.read(ctx)
 	}
-	if !c.cfg.Idle || !o.Drained {
+	if !c.cfg.Idle || !facts.Drained {
 		return
 	}
 	broker.Wait(ctx, idleDelay)
 	c.idle[0] = c.read(ctx)
-	broker.Wait(ctx, min(max(minIdle, idleMessages*o.OfferedUntil/time.Duration(max(1, offered))), maxIdle))
+	broker.Wait(ctx, min(max(minIdle, idleMessages*facts.OfferedUntil/time.Duration(max(1, offered))), maxIdle))
 	c.idle[1] = c.read(ctx)
 }
 

@@ -14,21 +14,21 @@ import (
 )
 
 // Report implements lifecycle.Part. res.Service must be complete.
-func (c *Counter) Report(o *lifecycle.Outcome, res *result.Result, f *validate.Findings) {
+func (c *Counter) Report(facts *lifecycle.Facts, res *result.Result, f *validate.Findings) {
 	c.measuring.Wait()
 	from, to, last := c.span()
 	err := cmp.Or(c.unread, from.err, to.err, last.err)
 	if err != nil {
 		f.Info(result.CodeStatementsUnread, "the service's statements were not counted: %s", err.Error())
 	}
-	if o.History == nil || from.at.IsZero() || to.at.IsZero() {
+	if facts.History == nil || from.at.IsZero() || to.at.IsZero() {
 		return
 	}
 	until := c.Clock.Offset(to.at)
-	if o.Drained && !c.underLoad() { // also the messages that were found done only later
+	if facts.Drained && !c.underLoad() { // also the messages that were found done only later
 		until = math.MaxInt64
 	}
-	messages, _ := o.History.Count(c.Clock.Offset(from.at), until)
+	messages, _ := facts.History.Count(c.Clock.Offset(from.at), until)
 	if messages == 0 {
 		return
 	}

@@ -23,7 +23,7 @@ func reported(load profile.Load, change func(*Counter)) (*result.Work, []result.
 	c.ready, c.load, c.drained, c.idle = at(0, 0), [2]reading{at(1, 50), at(3, 90)}, at(4, 110), [2]reading{at(5, 114), at(7, 122)}
 	c.stopped = c.idle[1]
 	change(c)
-	o := &lifecycle.Outcome{History: lifecycle.NewHistory(), Drained: true}
+	o := &lifecycle.Facts{History: lifecycle.NewHistory(), Drained: true}
 	for i := range 40 {
 		o.History.Done(0, time.Duration(100*i+50)*time.Millisecond)
 	}

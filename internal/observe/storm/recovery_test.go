@@ -84,7 +84,7 @@ func TestRecovery_countsOnlyUnderLoad(t *testing.T) {
 	t.Parallel()
 	for name, c := range map[string]struct {
 		fluid
-		want      storm.Outcome
+		want      storm.Stability
 		estimated bool
 	}{
 		"a backlog that drained under load":                {fluid{rate: 100, capacity: 200, outage: 4 * sec, load: 10 * sec}, storm.Recovered, false},

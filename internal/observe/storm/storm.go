@@ -17,22 +17,22 @@ import (
 	"spillway/internal/result"
 )
 
-// Outcome is how the system under test responded to a fault window.
-type Outcome string
+// Stability is how the system under test responded to a fault window.
+type Stability string
 
-// Outcomes.
+// The kinds of stability.
 const (
 	// Stable: the oldest age and the retry debt (messages in retry tiers) stayed within their
 	// bounds, during and after the fault.
-	Stable Outcome = "stable"
+	Stable Stability = "stable"
 	// Recovered: age and debt returned to their bounds and stayed there. That happened under load, or
 	// only retry delays remained when the load ended.
-	Recovered Outcome = "recovered"
+	Recovered Stability = "recovered"
 	// Metastable: load continued for at least three times the fault's length after it ended, and
 	// goodput did not recover.
-	Metastable Outcome = "metastable"
+	Metastable Stability = "metastable"
 	// Undecided: not recovered, and the load ended too early to call it metastable.
-	Undecided Outcome = "undecided"
+	Undecided Stability = "undecided"
 )
 
 // Parameters of the outcomes' definitions; see docs/reference/measurement.md.
@@ -68,7 +68,7 @@ type Storm struct {
 	DebtMax              int           // maximum number of messages in tiers
 	AreaMessages         float64       // excess over capacity: sum over bins of (arrivals + returns - capacity) where positive
 	Recovery             time.Duration // from the end of the fault until the bounds hold; see HasRecovered
-	Outcome              Outcome
+	Outcome              Stability
 
 	// LoadEndedFirst is set if the outcome is Undecided and the bounds were exceeded, and so are the two times.
 	LoadEndedFirst bool
@@ -227,7 +227,7 @@ func synchronisation(bins []int, peak int) float64 {
 	return float64(peak) * float64(last-first+1) / float64(total)
 }
 
-func (s Series) outcome(w Window, b bounds, r recovery, baseline float64) Outcome {
+func (s Series) outcome(w Window, b bounds, r recovery, baseline float64) Stability {
 	switch {
 	case r.found && r.neverExceeded:
 		return Stable

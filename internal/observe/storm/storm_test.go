@@ -88,7 +88,7 @@ func TestOutcomes(t *testing.T) {
 	t.Parallel()
 	for name, row := range map[string]struct {
 		change   func(*path)
-		outcome  storm.Outcome
+		outcome  storm.Stability
 		recovery time.Duration
 	}{
 		"nothing is felt": {func(*path) {}, storm.Stable, 0},

@@ -34,10 +34,10 @@ func (t *Traces) Audit(_ context.Context, truth *account.Truth) error {
 }
 
 // Report exports the traces that depend on the audit, and lists example traces in the result.
-func (t *Traces) Report(o *lifecycle.Outcome, res *result.Result, f *validate.Findings) {
+func (t *Traces) Report(facts *lifecycle.Facts, res *result.Result, f *validate.Findings) {
 	sum := t.End(func(seq int64, reported bool) string {
 		switch found := t.truth.Found(seq); {
-		case !found && o.Account.Lost > 0:
+		case !found && facts.Account.Lost > 0:
 			return trace.Lost
 		case !found && reported, t.truth.Parked(seq):
 			return trace.Parked

@@ -48,7 +48,7 @@ func TestTraces_markParkedAndLostFromAudit(t *testing.T) {
 			truth.Stored(3, account.InParking)
 			must.Do(t, traces.Audit(t.Context(), truth))
 			var res result.Result
-			traces.Report(&lifecycle.Outcome{Account: account.Account{Lost: row.lost}}, &res, &validate.Findings{})
+			traces.Report(&lifecycle.Facts{Account: account.Account{Lost: row.lost}}, &res, &validate.Findings{})
 			var got []string
 			for _, m := range res.Traces.Messages {
 				got = append(got, fmt.Sprintf("%s %d %s", m.Why, m.Seq, m.Reason))

@@ -194,7 +194,7 @@ func (m *Meter) Finish(context.Context) { m.sampling.Stop() }
 func (m *Meter) Close() { m.sampling.Stop() }
 
 // Report adds the stages and the utilization to the result.
-func (m *Meter) Report(_ *lifecycle.Outcome, res *result.Result, _ *validate.Findings) {
+func (m *Meter) Report(_ *lifecycle.Facts, res *result.Result, _ *validate.Findings) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	res.Stages = m.cfg.Tracker.Totals().Means(m.cfg.Hidden()...)

@@ -10,7 +10,7 @@ import (
 )
 
 // DrillEvidence summarises the evidence of the faults, followed by the message counts.
-func DrillEvidence(o *drill.Outcome) string {
+func DrillEvidence(o *drill.Result) string {
 	var parts []string
 	for name, value := range o.Evidence {
 		parts = append(parts, result.EvidenceLabel(name)+" "+evidenceValue(string(name), value))
@@ -37,7 +37,7 @@ func evidenceValue(name string, value float64) string {
 }
 
 // EarlierAttempts describes the earlier attempts, one per line.
-func EarlierAttempts(o *drill.Outcome) []string {
+func EarlierAttempts(o *drill.Result) []string {
 	all := make([]string, len(o.Earlier))
 	for i, summary := range o.Earlier {
 		all[i] = fmt.Sprintf("attempt %d %s", i+1, summary)

@@ -71,7 +71,7 @@ func suiteFooter(r *drill.Report) (lines []string) {
 	}
 	add("Warning", r.Warnings()...)
 	for _, status := range []drill.Status{drill.Fail, drill.Inconclusive} {
-		if i := slices.IndexFunc(r.Drills, func(o drill.Outcome) bool { return o.Status == status }); i >= 0 {
+		if i := slices.IndexFunc(r.Drills, func(o drill.Result) bool { return o.Status == status }); i >= 0 {
 			add("Details", r.Drills[i].Details)
 			add("Reproduce", r.Drills[i].Reproduce)
 			break
@@ -82,7 +82,7 @@ func suiteFooter(r *drill.Report) (lines []string) {
 }
 
 // Drills writes the outcomes as a text table.
-func Drills(w io.Writer, all []drill.Outcome) error {
+func Drills(w io.Writer, all []drill.Result) error {
 	t := tabwriter.NewWriter(w, 0, 0, 2, ' ', 0)
 	fmt.Fprintln(t, "drill\toutcome\tseconds\tevidence")
 	for i := range all {
@@ -96,7 +96,7 @@ func Drills(w io.Writer, all []drill.Outcome) error {
 }
 
 // statusText returns the status, with the attempt number if it was not the first.
-func statusText(o *drill.Outcome) string {
+func statusText(o *drill.Result) string {
 	if o.Attempts > 1 {
 		return fmt.Sprintf("%s (attempt %d)", o.Status, o.Attempts)
 	}

@@ -40,7 +40,7 @@ func TestTable_printsLargeCountsInFull(t *testing.T) {
 		Faults:     []result.Fault{{Evidence: result.Evidence{"rounds": 11032}}},
 		Thresholds: []result.ThresholdOutcome{{Expression: "a<1", Observed: &observed}},
 	}
-	table := golden.Rendered(t, terminal.Drills, []drill.Outcome{drill.NewOutcome("large", res, nil, 1)})
+	table := golden.Rendered(t, terminal.Drills, []drill.Result{drill.NewOutcome("large", res, nil, 1)})
 	for _, want := range []string{"rounds 11032,", "a<1: observed 10000"} {
 		if !strings.Contains(table, want) {
 			t.Errorf("no %q in\n%s", want, table)
@@ -57,13 +57,13 @@ func TestOutcome_showsEarlierAttempts(t *testing.T) {
 	if want := []string{"inconclusive: broker: refused", "inconclusive: no mark\x1b[31m"}; last.Attempts != 3 || !slices.Equal(last.Earlier, want) {
 		t.Errorf("attempts %d, earlier %q; want 3 and %q", last.Attempts, last.Earlier, want)
 	}
-	for name, write := range map[string]func(io.Writer, []drill.Outcome) error{"table": terminal.Drills, "JSON": drill.JSON, "JUnit": report.DrillsJUnit} {
-		text := golden.Rendered(t, write, []drill.Outcome{last})
+	for name, write := range map[string]func(io.Writer, []drill.Result) error{"table": terminal.Drills, "JSON": drill.JSON, "JUnit": report.DrillsJUnit} {
+		text := golden.Rendered(t, write, []drill.Result{last})
 		if !strings.Contains(text, "inconclusive: broker: refused") || strings.Contains(text, "\x1b") {
 			t.Errorf("%s:\n%s", name, text)
 		}
 	}
-	table := golden.Rendered(t, terminal.Drills, []drill.Outcome{all[0], last})
+	table := golden.Rendered(t, terminal.Drills, []drill.Result{all[0], last})
 	if all[0].Attempts != 1 || !strings.Contains(table, "  pass  ") || !strings.Contains(table, "  pass (attempt 3)  ") {
 		t.Errorf("want the attempt only in the second row:\n%s", table)
 	}
@@ -73,7 +73,7 @@ func TestJSONAndJUnit(t *testing.T) {
 	t.Parallel()
 	var read struct {
 		Schema string
-		Drills []drill.Outcome
+		Drills []drill.Result
 	}
 	if err := json.Unmarshal([]byte(golden.Rendered(t, drill.JSON, outcomes())), &read); err != nil || read.Schema != "spillway.drills/1" || len(read.Drills) != 5 || read.Drills[3].Status != drill.Skipped {
 		t.Errorf("%v: %+v", err, read)
@@ -97,7 +97,7 @@ func TestTable_marksExpectedLoss(t *testing.T) {
 	t.Parallel()
 	for verdict, want := range map[result.Verdict]bool{result.Pass: true, result.Fail: false} {
 		res := &result.Result{Verdict: verdict, Messages: result.Messages{Lost: 14}}
-		table := golden.Rendered(t, terminal.Drills, []drill.Outcome{drill.NewOutcome("early-ack", res, nil, 1)})
+		table := golden.Rendered(t, terminal.Drills, []drill.Result{drill.NewOutcome("early-ack", res, nil, 1)})
 		if got := strings.Contains(table, "14 lost, which this drill expects"); got != want {
 			t.Errorf("%s: marked as expected: %t, want %t\n%s", verdict, got, want, table)
 		}
@@ -109,7 +109,7 @@ func TestReportText(t *testing.T) {
 	warnings := []result.Finding{{Code: result.CodeUnlimitedPrefetch, What: "no prefetch limit"}}
 	skipped := drill.Skip("reordering", "no order")
 	skipped.Title = "reordering"
-	r := &drill.Report{Name: "inventory", Page: "out/drills.html", Drills: []drill.Outcome{
+	r := &drill.Report{Name: "inventory", Page: "out/drills.html", Drills: []drill.Result{
 		{Title: "steady load", Status: drill.Pass, Summary: "200 of 200 applied", Warnings: warnings},
 		{Title: "duplicates", Status: drill.Fail, Summary: "40 applied twice", Remedies: []string{"add an inbox"}, Warnings: warnings, Details: "explain a", Reproduce: "run a"},
 		{Title: "crash", Status: drill.Fail, Summary: "2 applied twice", Remedies: []string{"add an inbox"}, Details: "explain b", Reproduce: "run b"},
@@ -133,7 +133,7 @@ func TestReportText(t *testing.T) {
 	if got.String() != want {
 		t.Errorf("got\n%s\nwant\n%s", got.String(), want)
 	}
-	if r.Drills = []drill.Outcome{skipped}; r.Verdict() != result.Invalid {
+	if r.Drills = []drill.Result{skipped}; r.Verdict() != result.Invalid {
 		t.Errorf("a suite that was skipped has the verdict %s", r.Verdict())
 	}
 }
@@ -148,7 +148,7 @@ func TestSuite_listsEachDefectThatHasAFix(t *testing.T) {
 	o := drill.NewOutcome("poison-message", res, nil, 1)
 	judgement := (&drill.Trial{Drill: &drill.ServiceDrill{Name: o.Name}, Profile: &profile.Profile{}, Result: res}).Judge()
 	judgement.Apply(&o)
-	answer := &drill.Answer{Report: drill.Report{Drills: []drill.Outcome{o}}}
+	answer := &drill.Answer{Report: drill.Report{Drills: []drill.Result{o}}}
 	screen := golden.Rendered(t, terminal.DrillAnswer, answer)
 	for _, text := range []string{screen, golden.Rendered(t, report.DrillsMarkdown, answer), golden.Rendered(t, report.DrillsJUnit, answer.Drills)} {
 		for _, code := range codes {
@@ -162,7 +162,7 @@ func TestSuite_listsEachDefectThatHasAFix(t *testing.T) {
 	}
 }
 
-func outcomes() []drill.Outcome {
+func outcomes() []drill.Result {
 	observed := 3.0
 	failed := &result.Result{
 		Run: result.Run{ID: "r", ExitCode: 3}, Verdict: result.Fail, Dir: "results/x",
@@ -174,7 +174,7 @@ func outcomes() []drill.Outcome {
 		Run: result.Run{ExitCode: 5}, Verdict: result.Invalid,
 		Findings: []result.Finding{{Severity: result.Info, What: "no reason"}, {Severity: result.Error, What: "no mark\x1b[31m"}},
 	}
-	return []drill.Outcome{
+	return []drill.Result{
 		drill.NewOutcome("passes", &result.Result{Verdict: result.Pass}, nil, 1),
 		drill.NewOutcome("fails", failed, nil, 2),
 		drill.NewOutcome("proves nothing", invalid, nil, 3),

@@ -14,7 +14,7 @@ import (
 // SweepScreen returns the answer that fits a screen, without its links. columns is the width of the
 // terminal, or 0.
 func SweepScreen(r *sweep.Report, columns int) Screen {
-	outcome, _ := r.Outcome()
+	outcome, _ := r.Decision()
 	s := Screen{Verdict: r.Verdict(), Headline: clip(r.Conclusion(), maxClause), Fields: sweepTables(r, columns)}
 	if r.Broken() {
 		s.Headline += "; a run BROKE A GUARANTEE"

@@ -251,11 +251,11 @@ func (i *instance) send(r report) error {
 }
 
 // outcome returns the instance's findings about itself.
-func (i *instance) outcome() *outcome {
+func (i *instance) outcome() *finalReport {
 	var res result.Result
 	var f validate.Findings
-	i.usage.Report(&lifecycle.Outcome{ClosedLoad: i.profile.Load.Closed()}, &res, &f)
-	return &outcome{Punctuality: i.share.Punctuality(), Findings: f.All()}
+	i.usage.Report(&lifecycle.Facts{ClosedLoad: i.profile.Load.Closed()}, &res, &f)
+	return &finalReport{Punctuality: i.share.Punctuality(), Findings: f.All()}
 }
 
 func (i *instance) status() *status {

@@ -56,7 +56,7 @@ func TestLead_runsAllShares(t *testing.T) {
 			}
 		}
 		f := &validate.Findings{}
-		x.Report(&lifecycle.Outcome{}, &result.Result{}, f)
+		x.Report(&lifecycle.Facts{}, &result.Result{}, f)
 		if all := x.Instances(); len(all) != 5 || all[1].Name != "load-1" || all[1].Offered != 1 || all[4].Role != RoleWork || len(f.All()) != 0 {
 			t.Errorf("instances %+v, findings %v", all, f.All())
 		}

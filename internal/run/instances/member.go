@@ -27,7 +27,7 @@ type member struct {
 	status         status
 	eventDelay     time.Duration // transit time of the instance's latest events
 	peakEventDelay time.Duration // maximum of eventDelay
-	outcome        outcome
+	outcome        finalReport
 
 	tally tally
 	held  event.Held // messages unacked at the instance's workers; owned by readLoop

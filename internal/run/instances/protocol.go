@@ -75,10 +75,10 @@ type report struct {
 	Verified      bool          // the instance has found the Resources
 	Failed        string        // why the instance cannot do its share
 	Status        *status
-	ClockSet      bool     // the instance has set its copy of the run's clock
-	ScheduleEnded bool     // a load instance has reached the end of its schedule, or was stopped; Done follows
-	Done          *outcome // the instance's share is done, and no event follows
-	Idle          bool     // after EndAndStay: the instance's share has ended
+	ClockSet      bool         // the instance has set its copy of the run's clock
+	ScheduleEnded bool         // a load instance has reached the end of its schedule, or was stopped; Done follows
+	Done          *finalReport // the instance's share is done, and no event follows
+	Idle          bool         // after EndAndStay: the instance's share has ended
 }
 
 // status is a snapshot of an instance's counters.
@@ -89,8 +89,8 @@ type status struct {
 	MaxClockError time.Duration // largest possible error of the instance's clock so far
 }
 
-// outcome is an instance's final report about itself.
-type outcome struct {
+// finalReport is an instance's final report about itself.
+type finalReport struct {
 	Punctuality traffic.Punctuality
 	Findings    []result.Finding // about the instance's process and machine
 }

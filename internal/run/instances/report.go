@@ -51,7 +51,7 @@ func (l *Lead) Metrics() (all []metrics.Instance) {
 }
 
 // Report implements lifecycle.Part. It records lost instances and each instance's findings.
-func (l *Lead) Report(_ *lifecycle.Outcome, res *result.Result, f *validate.Findings) {
+func (l *Lead) Report(_ *lifecycle.Facts, res *result.Result, f *validate.Findings) {
 	l.mu.Lock()
 	for _, lost := range l.losses {
 		f.Invalid(result.CodeInstanceGone, "%v", lost)

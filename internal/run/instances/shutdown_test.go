@@ -45,7 +45,7 @@ func TestLead_lostInstanceInvalidatesRun(t *testing.T) {
 				}
 				over()
 				f := &validate.Findings{}
-				x.Report(&lifecycle.Outcome{}, &result.Result{}, f)
+				x.Report(&lifecycle.Facts{}, &result.Result{}, f)
 				if found := f.All(); len(found) != 1 || found[0].Code != "instance-gone" || !strings.HasPrefix(found[0].Message(), lost.Name+" was lost at ") {
 					t.Errorf("findings %v", found)
 				}
@@ -74,7 +74,7 @@ func TestLead_reportsInstanceFindings(t *testing.T) {
 		"one that is wrong by little of the time": {&member{status: status{MaxClockError: 2 * time.Millisecond}}, slow, ""},
 		"one where nothing was measured":          {&member{status: status{MaxClockError: time.Hour}}, nil, ""},
 		"events that come late":                   {&member{peakEventDelay: 100*time.Millisecond + 1}, slow, "events-late"},
-		"a process that had too little":           {&member{outcome: outcome{Findings: throttled}}, slow, "throttled-cpu"},
+		"a process that had too little":           {&member{outcome: finalReport{Findings: throttled}}, slow, "throttled-cpu"},
 	} {
 		f := &validate.Findings{}
 		row.member.Name = "a"
@@ -149,7 +149,7 @@ func TestJoin_interrupted(t *testing.T) {
 		}
 		<-x.Lost()
 		f := &validate.Findings{}
-		x.Report(&lifecycle.Outcome{}, &result.Result{}, f)
+		x.Report(&lifecycle.Facts{}, &result.Result{}, f)
 		if found := f.All(); len(found) != 1 || !strings.Contains(found[0].Message(), "its last publishes may be missing") {
 			t.Errorf("findings %v", found)
 		}
@@ -172,7 +172,7 @@ func TestLead_slowObserverLosesNoInstance(t *testing.T) {
 		ended, over := x.gathered(event.Load{slowObserver{takes: 2 * readTimeout}}, nil)
 		over()
 		f := &validate.Findings{}
-		x.Report(&lifecycle.Outcome{}, &result.Result{}, f)
+		x.Report(&lifecycle.Facts{}, &result.Result{}, f)
 		for _, found := range f.All() {
 			if found.Code != "events-late" {
 				t.Errorf("finding %s: %s", found.Code, found.Message())

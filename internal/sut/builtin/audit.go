@@ -13,11 +13,11 @@ import (
 )
 
 // ReadDatabase implements sut.System.
-func (s *System) ReadDatabase(ctx context.Context, o *lifecycle.Outcome, truth *account.Truth) {
-	if o.Drained {
+func (s *System) ReadDatabase(ctx context.Context, facts *lifecycle.Facts, truth *account.Truth) {
+	if facts.Drained {
 		s.markQuiescent(ctx)
 	}
-	s.readInbox(ctx, o, truth)
+	s.readInbox(ctx, facts, truth)
 }
 
 // markQuiescent tells the broker driver that no more messages will move between queues, provided
@@ -43,7 +43,7 @@ type effectReader interface{ Effect(e postgres.EffectRow) }
 // readInbox reads the inbox's claims (its deduplication rows) before the effects. A transaction
 // that commits in between then appears as an effect without a claim, and never as a claim without
 // an effect.
-func (s *System) readInbox(ctx context.Context, o *lifecycle.Outcome, truth *account.Truth) {
+func (s *System) readInbox(ctx context.Context, facts *lifecycle.Facts, truth *account.Truth) {
 	var readers []effectReader
 	for _, p := range s.parts {
 		if reader, ok := p.(effectReader); ok {
@@ -68,7 +68,7 @@ func (s *System) readInbox(ctx context.Context, o *lifecycle.Outcome, truth *acc
 		})
 	}
 	if err == nil {
-		o.Commits, err = s.DB.Commits(ctx)
+		facts.Commits, err = s.DB.Commits(ctx)
 	}
 	switch {
 	case errors.Is(err, sut.ErrNoDatabase):
@@ -80,7 +80,7 @@ func (s *System) readInbox(ctx context.Context, o *lifecycle.Outcome, truth *acc
 
 // ReadQueues implements sut.System. It also checks the events queue against the output events
 // that the workers must have published.
-func (s *System) ReadQueues(ctx context.Context, _ *lifecycle.Outcome, truth *account.Truth) {
+func (s *System) ReadQueues(ctx context.Context, _ *lifecycle.Facts, truth *account.Truth) {
 	stored, read := s.ReadPlanQueues(ctx, &s.wiring, truth)
 	if !read || s.events == nil {
 		return

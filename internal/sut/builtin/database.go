@@ -98,7 +98,7 @@ type conflicts struct {
 }
 
 // Report implements lifecycle.Part.
-func (c *conflicts) Report(_ *lifecycle.Outcome, _ *result.Result, f *validate.Findings) {
+func (c *conflicts) Report(_ *lifecycle.Facts, _ *result.Result, f *validate.Findings) {
 	n := c.system.wiring.Messages.Counts().Conflicts
 	if n == 0 {
 		return

@@ -119,7 +119,7 @@ func (s *System) addExternalCalls() error {
 		Command:    func() *effect.Command { return s.workers.Command() }, // the workers are created later
 		ServerDied: s.wiring.ServerDied,
 		OnDrainTimeout: func() {
-			s.wiring.Outcome.Drained = false
+			s.wiring.Facts.Drained = false
 			s.Logf("drain: some external effects did not complete within %v", s.Profile.Drain.Timeout)
 		},
 	})

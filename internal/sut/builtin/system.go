@@ -168,10 +168,10 @@ func (*System) Observes() result.Observed { return result.SeeAll }
 func (s *System) Pending(ctx context.Context) (int, error) { return s.ReadyInPlan(ctx) }
 
 // Stopping implements sut.System.
-func (*System) Stopping(context.Context, *lifecycle.Outcome) {}
+func (*System) Stopping(context.Context, *lifecycle.Facts) {}
 
 // History implements sut.System.
-func (*System) History(*lifecycle.Outcome) *lifecycle.History { return nil }
+func (*System) History(*lifecycle.Facts) *lifecycle.History { return nil }
 
 // Close implements sut.System. The run closes the workers with its other parts.
 func (*System) Close() {}

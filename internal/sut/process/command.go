@@ -284,7 +284,7 @@ func (c *Command) Doubt() result.Finding {
 }
 
 // Report implements Counter.
-func (c *Command) Report(_ *lifecycle.Outcome, _ *result.Result, f *validate.Findings) {
+func (c *Command) Report(_ *lifecycle.Facts, _ *result.Result, f *validate.Findings) {
 	f.WarnOf(result.CodeEffectsUnread, c.Doubt())
 }
 

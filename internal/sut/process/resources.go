@@ -130,7 +130,7 @@ func (r *Resources) Measure(context.Context, time.Duration) {
 func (r *Resources) Finish(context.Context) { r.sampling.Stop() }
 
 // Report implements lifecycle.Part. res.Service must be set.
-func (r *Resources) Report(o *lifecycle.Outcome, res *result.Result, _ *validate.Findings) {
+func (r *Resources) Report(facts *lifecycle.Facts, res *result.Result, _ *validate.Findings) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if !r.connected || r.peak == 0 {
@@ -138,10 +138,10 @@ func (r *Resources) Report(o *lifecycle.Outcome, res *result.Result, _ *validate
 	}
 	s := res.Service
 	s.MemoryPeakBytes = new(float64(r.peak))
-	if o.History == nil || len(r.load) < 2 {
+	if facts.History == nil || len(r.load) < 2 {
 		return
 	}
-	countFinished(r.samples, o.History)
+	countFinished(r.samples, facts.History)
 	steady := steadyIntervals(r.samples, r.load[0])
 	s.CPUSecondsPerMessage = cpuPerMessage(steady)
 	s.CPUCores = cpuCores(steady, r.load[1])

@@ -27,7 +27,7 @@ func sampled(t *testing.T, script string) (*Resources, *result.UserService, stri
 	r := NewResources(ResourcesConfig{Service: begin(t, cfg), Base: event.NewClock(), Ports: []int{port}})
 	r.Sample()
 	res := &result.Result{Service: &result.UserService{}}
-	r.Report(&lifecycle.Outcome{}, res, nil)
+	r.Report(&lifecycle.Facts{}, res, nil)
 	return r, res.Service, cfg.Dir
 }
 

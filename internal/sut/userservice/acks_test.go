@@ -19,7 +19,7 @@ func TestCountAcks_unknownAfterConsumerTimeout(t *testing.T) {
 	u.recorder = deliveries.NewRecorder(true)
 	u.recorder.Observe(&wiretap.Event{Kind: wiretap.Revoked, Queue: "work"})
 	var m result.Messages
-	u.countAcks(&lifecycle.Outcome{Account: account.Account{Unacked: 1}, Exceptions: slices.Values([]account.Exception{{Problems: account.Unacked}})}, &m)
+	u.countAcks(&lifecycle.Facts{Account: account.Account{Unacked: 1}, Exceptions: slices.Values([]account.Exception{{Problems: account.Unacked}})}, &m)
 	if m.NeverAcked != nil {
 		t.Errorf("%d never acked, want unknown", *m.NeverAcked)
 	}
@@ -31,7 +31,7 @@ func TestCountAcks_unackedIsNullAfterIncompleteAudit(t *testing.T) {
 	u.recorder = deliveries.NewRecorder(false)
 	for _, unaudited := range [][]string{nil, {"the queues"}} {
 		var res result.Result
-		u.countAcks(&lifecycle.Outcome{Account: account.Account{Unaudited: unaudited}, Exceptions: slices.Values([]account.Exception{})}, &res.Messages)
+		u.countAcks(&lifecycle.Facts{Account: account.Account{Unaudited: unaudited}, Exceptions: slices.Values([]account.Exception{})}, &res.Messages)
 		if known := res.Messages.Unacked != nil; known != (unaudited == nil) {
 			t.Errorf("unaudited %q: unacked is known: %v", unaudited, known)
 		}

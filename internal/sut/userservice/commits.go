@@ -167,24 +167,24 @@ func (u *System) mayIgnoreRest() bool {
 }
 
 // awaitLateWork waits, up to drain.timeout, for what a job or a relay does after the acks.
-func (u *System) awaitLateWork(ctx context.Context, o *lifecycle.Outcome) {
+func (u *System) awaitLateWork(ctx context.Context, facts *lifecycle.Facts) {
 	const jobPoll = 250 * time.Millisecond
 	ctx, cancel := context.WithTimeout(ctx, u.Profile.Drain.Timeout)
 	defer cancel()
-	for u.commits != nil && u.commits.AwaitsJob(u.wiring.Clock.Now()-o.OfferedUntil) && o.Drained && ctx.Err() == nil {
+	for u.commits != nil && u.commits.AwaitsJob(u.wiring.Clock.Now()-facts.OfferedUntil) && facts.Drained && ctx.Err() == nil {
 		broker.Wait(ctx, jobPoll)
 	}
-	u.effects.Load().Await(ctx, o.Drained)
+	u.effects.Load().Await(ctx, facts.Drained)
 }
 
 // awaitQuiet waits for the writes that follow the acks, if they are to be compared.
-func (u *System) awaitQuiet(ctx context.Context, o *lifecycle.Outcome) {
+func (u *System) awaitQuiet(ctx context.Context, facts *lifecycle.Facts) {
 	if u.commits == nil {
 		return
 	}
 	ctx, cancel := context.WithTimeout(ctx, u.Profile.Drain.Timeout)
 	defer cancel()
-	for drained := time.Now(); !u.commits.Quiet(drained) && o.Drained; {
+	for drained := time.Now(); !u.commits.Quiet(drained) && facts.Drained; {
 		if !broker.Wait(ctx, ackPoll) {
 			return
 		}

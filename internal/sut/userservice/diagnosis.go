@@ -24,14 +24,14 @@ type diagnoser struct {
 }
 
 // Report adds what was observed of the service, and a finding for each diagnosed defect.
-func (d *diagnoser) Report(o *lifecycle.Outcome, res *result.Result, f *validate.Findings) {
+func (d *diagnoser) Report(facts *lifecycle.Facts, res *result.Result, f *validate.Findings) {
 	u := d.system
 	d.Missed(u.wireIncomplete())
 	res.Service = d.Summary()
 	res.Service.Path = u.messagePath()
 	u.reportDelays(res.Service, f)
 	audit := diagnosis.Audit{
-		Exceptions: u.effects.Load().Judgement().Unexplained(o.Exceptions), Bad: u.wiring.Load().IsBad, Failing: diagnosis.Exceeded(&u.Profile.Expect, &o.Account, o.Drain), MaxWithoutEffect: u.Profile.Expect.WithoutEffect,
+		Exceptions: u.effects.Load().Judgement().Unexplained(facts.Exceptions), Bad: u.wiring.Load().IsBad, Failing: diagnosis.Exceeded(&u.Profile.Expect, &facts.Account, facts.Drain), MaxWithoutEffect: u.Profile.Expect.WithoutEffect,
 		Disruptions: diagnosis.Disruptions(u.Profile), HealedAt: d.lastHealedAt(res.Faults), Exits: len(u.service.Exits()), DeadLettering: u.vhost.DeadLettering(),
 	}
 	events := u.followUps.Load().judged()
@@ -51,33 +51,33 @@ func (d *diagnoser) Report(o *lifecycle.Outcome, res *result.Result, f *validate
 	})
 	audit.DeliveryLimits = u.vhost.DeliveryLimits()
 	audit.QueueDeleted = u.Plan.Transient && (audit.Disruptions+audit.Exits > 0 || u.vhost.DroppedWorkQueue())
-	compared := u.commits.Diagnoses(o) // these name the writes, so they replace others with their code
+	compared := u.commits.Diagnoses(facts) // these name the writes, so they replace others with their code
 	var others []result.Finding
 	d.Read(func(w *diagnosis.Wire) { others = w.Diagnose(audit) })
 	others = slices.DeleteFunc(others, func(other result.Finding) bool {
 		return slices.ContainsFunc(compared, func(c result.Finding) bool { return c.Code == other.Code })
 	})
-	hosted := u.diagnoseHosted(o, &audit, u.timers(res, len(logged) > 0))
-	f.Diagnosed(slices.Concat(compared, events.Diagnoses(), u.effects.Load().Judgement().Diagnoses(&o.Account), hosted, others))
+	hosted := u.diagnoseHosted(facts, &audit, u.timers(res, len(logged) > 0))
+	f.Diagnosed(slices.Concat(compared, events.Diagnoses(), u.effects.Load().Judgement().Diagnoses(&facts.Account), hosted, others))
 	u.reportExits(res.Service, f)
 	if u.Plan.InUse {
-		u.warnInUse(&o.Account, f)
+		u.warnInUse(&facts.Account, f)
 	} else {
-		u.countAcks(o, &res.Messages)
+		u.countAcks(facts, &res.Messages)
 	}
 	if u.commitsUnread != "" {
 		f.Info(result.CodeCommitsUnread, "%s", u.commitsUnread)
 	}
 	u.reportRowSecurity(f)
 	u.reportFirstMessages(len(logged) > 0, f)
-	if isStalled(o) && o.Account.Queued > 0 {
+	if isStalled(facts) && facts.Account.Queued > 0 {
 		u.quoteLastException(f)
 	}
-	f.LoggedErrors(logged, u.Profile, o.Account.Offered, u.suspicion == result.CodeSetupSuspect)
+	f.LoggedErrors(logged, u.Profile, facts.Account.Offered, u.suspicion == result.CodeSetupSuspect)
 }
 
 // diagnoseHosted returns the diagnoses that need no wire observer, on brokers other than RabbitMQ.
-func (u *System) diagnoseHosted(o *lifecycle.Outcome, audit *diagnosis.Audit, timers diagnosis.Timers) []result.Finding {
+func (u *System) diagnoseHosted(facts *lifecycle.Facts, audit *diagnosis.Audit, timers diagnosis.Timers) []result.Finding {
 	p := u.Profile
 	if !p.Hosted() {
 		return nil
@@ -85,7 +85,7 @@ func (u *System) diagnoseHosted(o *lifecycle.Outcome, audit *diagnosis.Audit, ti
 	h := diagnosis.Hosted{
 		Broker: p.Broker, Queue: p.Service.Queue, IdleRepeats: u.counted.Load().IdleRepeats(), Timers: timers,
 		BrokerFault: slices.ContainsFunc(p.Faults, func(f profile.Fault) bool { return strings.HasPrefix(f.Kind, "broker.") }),
-		Stalled:     isStalled(o),
+		Stalled:     isStalled(facts),
 	}
 	return h.Diagnose(audit)
 }
@@ -116,8 +116,8 @@ func (u *System) cameLate() func(seq int64) bool {
 }
 
 // isStalled reports whether the service had stopped finishing messages at the end, and waited for no timer.
-func isStalled(o *lifecycle.Outcome) bool {
-	return o.Drain != nil && o.Drain.IdleSeconds >= result.StallTime.Seconds() && !o.Drain.TooShort()
+func isStalled(facts *lifecycle.Facts) bool {
+	return facts.Drain != nil && facts.Drain.IdleSeconds >= result.StallTime.Seconds() && !facts.Drain.TooShort()
 }
 
 // lastHealedAt returns when the last fault ended. faults is complete, because the fault injector reports
@@ -147,16 +147,16 @@ func (u *System) awaitAcks(ctx context.Context) {
 }
 
 // countAcks counts the applied messages that the broker requeued when the run stopped the service.
-func (u *System) countAcks(o *lifecycle.Outcome, m *result.Messages) {
+func (u *System) countAcks(facts *lifecycle.Facts, m *result.Messages) {
 	if u.unchecked() { // the count is then unknown, not 0
 		return
 	}
-	acks := validate.Acks{Account: &o.Account, Drain: o.Drain}
+	acks := validate.Acks{Account: &facts.Account, Drain: facts.Drain}
 	seesWire := u.seesWire()
 	u.recorder.Read(func(w *diagnosis.Wire) {
-		acks.TimedOut = w.TimedOut(o.Exceptions)
+		acks.TimedOut = w.TimedOut(facts.Exceptions)
 		if seesWire {
-			acks.HeldIdle = new(w.NeverAcked(o.Exceptions))
+			acks.HeldIdle = new(w.NeverAcked(facts.Exceptions))
 		}
 	})
 	acks.Count(u.Profile, m)

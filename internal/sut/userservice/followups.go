@@ -99,8 +99,8 @@ func (f *followUps) calmRuns() []*followups.Run {
 const followUpPoll = 100 * time.Millisecond
 
 // await waits for the events that seem to be missing, up to drain.timeout.
-func (f *followUps) await(ctx context.Context, o *lifecycle.Outcome) {
-	if f == nil || o.Interrupted || f.system.PairSeed != 0 || !f.system.seesWire() {
+func (f *followUps) await(ctx context.Context, facts *lifecycle.Facts) {
+	if f == nil || facts.Interrupted || f.system.PairSeed != 0 || !f.system.seesWire() {
 		return
 	}
 	ctx, cancel := context.WithTimeout(ctx, f.system.Profile.Drain.Timeout)
@@ -127,8 +127,8 @@ func (f *followUps) stopping() {
 }
 
 // reconcile has the events judged, once truth has all else, and keeps them for later drills.
-func (f *followUps) reconcile(o *lifecycle.Outcome, truth *account.Truth) {
-	if f == nil || o.Interrupted || f.system.PairSeed != 0 {
+func (f *followUps) reconcile(facts *lifecycle.Facts, truth *account.Truth) {
+	if f == nil || facts.Interrupted || f.system.PairSeed != 0 {
 		return
 	}
 	u := f.system
@@ -160,7 +160,7 @@ func (f *followUps) judged() *followups.Judgement {
 }
 
 // Report implements lifecycle.Part.
-func (f *followUps) Report(_ *lifecycle.Outcome, res *result.Result, findings *validate.Findings) {
+func (f *followUps) Report(_ *lifecycle.Facts, res *result.Result, findings *validate.Findings) {
 	f.judgement.Report(res, findings)
 }
 

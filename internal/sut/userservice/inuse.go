@@ -113,13 +113,13 @@ func (u *System) peekFunc() func(ctx context.Context, queue string) ([]admin.Sto
 
 // readInUse audits the queues of a running service. It peeks only into the parking queue, and
 // compares depths for the others.
-func (u *System) readInUse(ctx context.Context, o *lifecycle.Outcome, truth *account.Truth) {
+func (u *System) readInUse(ctx context.Context, facts *lifecycle.Facts, truth *account.Truth) {
 	parked, err := u.readParking(ctx, truth)
 	if err != nil {
 		truth.Unaudited(fmt.Sprintf("read the parking queue: %v", err))
 		return
 	}
-	truth.Unread(parked, u.inProgress(ctx, o.Drained))
+	truth.Unread(parked, u.inProgress(ctx, facts.Drained))
 }
 
 // readParking records the run's messages in the parking queue, and returns how many more the queue

@@ -43,8 +43,8 @@ func (c *outcomeCounter) committed(tx *attribution.Transaction) {
 }
 
 // await gives the jobs and relays of a gate's service time to reach the last messages, up to drain.timeout.
-func (c *outcomeCounter) await(ctx context.Context, o *lifecycle.Outcome) {
-	if c == nil || c.system.PairSeed == 0 || !o.Drained || o.Interrupted {
+func (c *outcomeCounter) await(ctx context.Context, facts *lifecycle.Facts) {
+	if c == nil || c.system.PairSeed == 0 || !facts.Drained || facts.Interrupted {
 		return
 	}
 	ctx, cancel := context.WithTimeout(ctx, c.system.Profile.Drain.Timeout)
@@ -68,8 +68,8 @@ func (c *outcomeCounter) published(include func(seq int64, m *followups.Message)
 }
 
 // reconcile keeps the evidence of an audit that has read every place.
-func (c *outcomeCounter) reconcile(o *lifecycle.Outcome, truth *account.Truth) {
-	if c == nil || o.Interrupted || !truth.Complete() {
+func (c *outcomeCounter) reconcile(facts *lifecycle.Facts, truth *account.Truth) {
+	if c == nil || facts.Interrupted || !truth.Complete() {
 		return
 	}
 	u := c.system
@@ -84,12 +84,12 @@ func (c *outcomeCounter) reconcile(o *lifecycle.Outcome, truth *account.Truth) {
 }
 
 // Report implements lifecycle.Part.
-func (c *outcomeCounter) Report(o *lifecycle.Outcome, res *result.Result, _ *validate.Findings) {
+func (c *outcomeCounter) Report(facts *lifecycle.Facts, res *result.Result, _ *validate.Findings) {
 	if c.evidence == nil {
 		return
 	}
-	c.evidence.Offered = o.Account.Offered
-	c.evidence.Exceptions = c.system.wiring.Messages.Exceptions(c.evidence.Truth, o.Account)
+	c.evidence.Offered = facts.Account.Offered
+	c.evidence.Exceptions = c.system.wiring.Messages.Exceptions(c.evidence.Truth, facts.Account)
 	c.evidence.KnowsEffects = res.Messages.WithoutEffect != nil
 	res.Service.Outcomes = c.recorder.Count(c.evidence)
 	res.Service.EventsCounted = c.evidence.Published != nil || c.evidence.Queue != ""

@@ -102,14 +102,14 @@ func (u *System) brokerTimer(ctx context.Context) (p admin.Progress, err error) 
 }
 
 // doubtLosses records why messages that the audit has not found need not be lost, and which of them are.
-func (u *System) doubtLosses(o *lifecycle.Outcome, truth *account.Truth) {
+func (u *System) doubtLosses(facts *lifecycle.Facts, truth *account.Truth) {
 	p := u.Profile
 	if u.Unobserved || p.EndsAtQueue() {
 		return
 	}
-	isSuspect := !o.Interrupted && !u.effects.Load().Failing() && validate.SetupIsSuspect(p, u.wiring.Messages.Counts().Confirmed, truth)
+	isSuspect := !facts.Interrupted && !u.effects.Load().Failing() && validate.SetupIsSuspect(p, u.wiring.Messages.Counts().Confirmed, truth)
 	if !u.unchecked() {
-		u.doubtUnreported(o, isSuspect, truth)
+		u.doubtUnreported(facts, isSuspect, truth)
 		return
 	}
 	u.markDropped(diagnosis.Requeued, truth)           // a consumer whose channel closed may have had an unseen effect
@@ -123,11 +123,11 @@ func (u *System) doubtLosses(o *lifecycle.Outcome, truth *account.Truth) {
 }
 
 // doubtUnreported is doubtLosses for a run that knows which messages were handled.
-func (u *System) doubtUnreported(o *lifecycle.Outcome, isSuspect bool, truth *account.Truth) {
+func (u *System) doubtUnreported(facts *lifecycle.Facts, isSuspect bool, truth *account.Truth) {
 	if !isSuspect {
 		u.markDropped(diagnosis.Requeued|diagnosis.Released, truth)
 	}
-	validate.DoubtUnfinished(o.Drain, u.Profile.Drain.Timeout, truth)
+	validate.DoubtUnfinished(facts.Drain, u.Profile.Drain.Timeout, truth)
 	switch {
 	case isSuspect:
 		u.suspicion = result.CodeSetupSuspect

@@ -261,10 +261,10 @@ func (u *System) view() *ledger.View { return new(u.wiring.Messages.View(u.wirin
 
 // Stopping implements sut.System. It gives a drained service time to ack, and then records the
 // state of its consumers for the diagnosis.
-func (u *System) Stopping(ctx context.Context, o *lifecycle.Outcome) {
+func (u *System) Stopping(ctx context.Context, facts *lifecycle.Facts) {
 	u.stoppedAt = u.wiring.Clock.Now()
 	u.drainedAt = time.Now()
-	u.awaitLateWork(ctx, o)
+	u.awaitLateWork(ctx, facts)
 	if u.Plan.InUse {
 		return
 	}
@@ -274,68 +274,68 @@ func (u *System) Stopping(ctx context.Context, o *lifecycle.Outcome) {
 		_, _ = u.vhost.Poll(polling, 0) // the audit reports an unresponsive broker
 		u.vhost.Stopping()
 	}
-	if o.Drained {
+	if facts.Drained {
 		u.awaitAcks(ctx)
 	}
-	u.followUps.Load().await(ctx, o)
-	u.outcomes.await(ctx, o)
-	u.awaitQuiet(ctx, o)
+	u.followUps.Load().await(ctx, facts)
+	u.outcomes.await(ctx, facts)
+	u.awaitQuiet(ctx, facts)
 	u.readHold(ctx)
 	if u.work != nil {
-		u.work.Stopping(ctx, o, u.wiring.Messages.Counts().Offered)
+		u.work.Stopping(ctx, facts, u.wiring.Messages.Counts().Offered)
 	}
 	u.readRowSecurity(ctx)
 	if u.resources != nil {
 		u.resources.Sample()
 	}
-	u.learnIgnoring(o)
+	u.learnIgnoring(facts)
 	u.followUps.Load().stopping()
 	u.recorder.Stopping(time.Now(), result.AckGrace)
 }
 
 // ReadDatabase implements sut.System. It only waits until the database responds. The profile's
 // queries are run afterwards, by the Audit method of completion.Watcher.
-func (u *System) ReadDatabase(ctx context.Context, _ *lifecycle.Outcome, truth *account.Truth) {
+func (u *System) ReadDatabase(ctx context.Context, _ *lifecycle.Facts, truth *account.Truth) {
 	if err := u.AwaitDatabase(ctx); err != nil && !errors.Is(err, sut.ErrNoDatabase) {
 		truth.UnreadDatabase(err.Error())
 	}
 }
 
 // ReadQueues implements sut.System.
-func (u *System) ReadQueues(ctx context.Context, o *lifecycle.Outcome, truth *account.Truth) {
+func (u *System) ReadQueues(ctx context.Context, facts *lifecycle.Facts, truth *account.Truth) {
 	switch {
 	case u.Plan.InUse:
-		u.readInUse(ctx, o, truth)
+		u.readInUse(ctx, facts, truth)
 	case u.Profile.EndsAtQueue():
 		u.readEvents(ctx, truth)
 	case u.vhost != nil:
-		u.markQuiescent(o)
+		u.markQuiescent(facts)
 		u.readVhost(ctx, u.vhost, truth)
 	default:
 		u.setOutputs()
 		u.ReadPlanQueues(ctx, &u.wiring, truth)
 	}
 	if u.producer != nil {
-		u.producer.Reconcile(o, truth, u.seesWire())
+		u.producer.Reconcile(facts, truth, u.seesWire())
 	}
-	u.doubtLosses(o, truth)
+	u.doubtLosses(facts, truth)
 	u.markLate(truth)
 	u.release() // Reconcile may start a nested run
 	if u.commits != nil {
-		u.commits.Reconcile(o, truth)
+		u.commits.Reconcile(facts, truth)
 	}
 	u.watcher.Load().Reconcile(truth)
 	validate.AllowDiscarded(u.Profile, u.wiring.Messages.Counts().Offered, u.wiring.Load().IsBad, truth)
-	u.followUps.Load().reconcile(o, truth)
-	u.outcomes.reconcile(o, truth)
+	u.followUps.Load().reconcile(facts, truth)
+	u.outcomes.reconcile(facts, truth)
 }
 
 // History implements sut.System.
-func (u *System) History(o *lifecycle.Outcome) *lifecycle.History {
+func (u *System) History(facts *lifecycle.Facts) *lifecycle.History {
 	if u.Unobserved {
 		return nil
 	}
-	return u.watcher.Load().History(o)
+	return u.watcher.Load().History(facts)
 }
 
 // Close implements sut.System.

@@ -43,9 +43,9 @@ func (k *valueKeeper) observe(c *envelope.Content) {
 }
 
 // Report implements lifecycle.Part. A service that was stopped at work has no final values.
-func (k *valueKeeper) Report(o *lifecycle.Outcome, _ *result.Result, _ *validate.Findings) {
+func (k *valueKeeper) Report(facts *lifecycle.Facts, _ *result.Result, _ *validate.Findings) {
 	u := k.system
-	if !o.Drained || o.Interrupted {
+	if !facts.Drained || facts.Interrupted {
 		return
 	}
 	writes := &u.Profile.Service.Writes
@@ -60,7 +60,7 @@ func (k *valueKeeper) Report(o *lifecycle.Outcome, _ *result.Result, _ *validate
 		u.commits.AddRows(run)
 	}
 	if orderOf := u.aggregateOf(); orderOf != nil {
-		for seq := range o.Account.Offered {
+		for seq := range facts.Account.Offered {
 			run.OrderOf = append(run.OrderOf, orderOf(seq))
 		}
 	}

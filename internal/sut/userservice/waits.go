@@ -52,13 +52,13 @@ func (u *System) ignoringRun(ignored completion.Ignored) completion.IgnoringRun 
 }
 
 // learnIgnoring tells the later runs of a gate what the waits have shown. Call it just before the service is stopped.
-func (u *System) learnIgnoring(o *lifecycle.Outcome) {
+func (u *System) learnIgnoring(facts *lifecycle.Facts) {
 	watcher := u.watcher.Load()
 	switch {
 	case u.PairSeed == 0:
 	case watcher.FinishesLate(), u.idle != nil && u.idle.activity != watcher.Activity():
 		u.Ignoring.Refute()
-	case !u.mayShortenWaits() || !o.Drained || o.Interrupted:
+	case !u.mayShortenWaits() || !facts.Drained || facts.Interrupted:
 	case u.idle != nil:
 		u.Ignoring.Learn(u.idle.run)
 	default: // the drain had nothing to wait for
@@ -68,9 +68,9 @@ func (u *System) learnIgnoring(o *lifecycle.Outcome) {
 
 // markQuiescent spares the audit the wait for messages in transit between queues, if the service has done nothing
 // at the broker since the drain found them empty.
-func (u *System) markQuiescent(o *lifecycle.Outcome) {
+func (u *System) markQuiescent(facts *lifecycle.Facts) {
 	namespace, ok := u.Namespace.(admin.Quiescer)
-	if ok && o.Drained && u.mayShortenWaits() && u.watcher.Load().Activity().LastOnWire.Before(u.drainedAt) {
+	if ok && facts.Drained && u.mayShortenWaits() && u.watcher.Load().Activity().LastOnWire.Before(u.drainedAt) {
 		namespace.MarkQuiescent(u.drainedAt)
 	}
 }

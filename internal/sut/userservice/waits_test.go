@@ -28,15 +28,15 @@ func (q *quiescer) MarkQuiescent(time.Time) { q.marked = true }
 func TestMarkQuiescent_needsEvidence(t *testing.T) {
 	t.Parallel()
 	const quiet = "nothing since the drain"
-	for name, change := range map[string]func(*System, *lifecycle.Outcome){
-		quiet:                 func(*System, *lifecycle.Outcome) {},
-		"the drain timed out": func(_ *System, o *lifecycle.Outcome) { o.Drained = false },
-		"a fault":             func(u *System, _ *lifecycle.Outcome) { u.Profile.Faults = make([]profile.Fault, 1) },
-		"no wire observer":    func(u *System, _ *lifecycle.Outcome) { u.tap = nil },
-		"the observer missed traffic": func(u *System, _ *lifecycle.Outcome) {
+	for name, change := range map[string]func(*System, *lifecycle.Facts){
+		quiet:                 func(*System, *lifecycle.Facts) {},
+		"the drain timed out": func(_ *System, o *lifecycle.Facts) { o.Drained = false },
+		"a fault":             func(u *System, _ *lifecycle.Facts) { u.Profile.Faults = make([]profile.Fault, 1) },
+		"no wire observer":    func(u *System, _ *lifecycle.Facts) { u.tap = nil },
+		"the observer missed traffic": func(u *System, _ *lifecycle.Facts) {
 			u.watcher.Load().Observe(&wiretap.Event{Kind: wiretap.Blind, Text: "TLS"})
 		},
-		"a publish after the drain": func(u *System, _ *lifecycle.Outcome) {
+		"a publish after the drain": func(u *System, _ *lifecycle.Facts) {
 			u.watcher.Load().Observe(&wiretap.Event{Kind: wiretap.Published, Seq: -1})
 		},
 	} {
@@ -49,7 +49,7 @@ func TestMarkQuiescent_needsEvidence(t *testing.T) {
 			Base: event.NewClock(), Plan: &topology.Plan{Work: "work"}, SettledByService: func(int64, bool) {},
 		}))
 		u.drainedAt = time.Now()
-		outcome := &lifecycle.Outcome{Drained: true}
+		outcome := &lifecycle.Facts{Drained: true}
 		change(u, outcome)
 		u.markQuiescent(outcome)
 		if namespace.marked != (name == quiet) {

@@ -197,7 +197,7 @@ func (g *Group) Pool() postgres.PoolStats {
 
 // Report implements lifecycle.Part. It writes the peak number of workers, the pool wait and the
 // concurrency limit into the result, and records processes that died.
-func (g *Group) Report(_ *lifecycle.Outcome, res *result.Result, f *validate.Findings) {
+func (g *Group) Report(_ *lifecycle.Facts, res *result.Result, f *validate.Findings) {
 	s := &res.Signals
 	s.WorkersMax = g.scaler.report()
 	if g.poolStats != nil { // without a database, the wait is null rather than 0

@@ -41,7 +41,7 @@ func (t *Tracker) all(yield func(int64, *orders.Request) bool) {
 
 // Reconcile has the requests judged, once truth has the queues. sawAll means that the proxy has missed no
 // traffic.
-func (t *Tracker) Reconcile(o *lifecycle.Outcome, truth *account.Truth, sawAll bool) {
+func (t *Tracker) Reconcile(facts *lifecycle.Facts, truth *account.Truth, sawAll bool) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	if t.unreadable != nil {
@@ -54,7 +54,7 @@ func (t *Tracker) Reconcile(o *lifecycle.Outcome, truth *account.Truth, sawAll b
 	end := t.wiring.Clock.Offset(t.readAt)
 	e.Unread, e.SawAll, e.Waited, e.Silent = !t.audited, sawAll, t.readAt.Sub(t.startedAt), end-t.lastPublishAt
 	e.UnnamedRoutes = slices.Collect(maps.Keys(t.unnamed))
-	e.Cut = o.Drain == nil || o.Interrupted || !o.Drained && t.wiring.Clock.Now()-t.progressAt < result.StallTime
+	e.Cut = facts.Drain == nil || facts.Interrupted || !facts.Drained && t.wiring.Clock.Now()-t.progressAt < result.StallTime
 	t.judgement = orders.Judge(e, truth)
 	for seq, r := range t.all {
 		t.settleLedger(t.at(seq), seq)
@@ -105,7 +105,7 @@ func (t *Tracker) settleLedger(r *request, seq int64) {
 }
 
 // Report implements lifecycle.Part.
-func (t *Tracker) Report(_ *lifecycle.Outcome, res *result.Result, f *validate.Findings) {
+func (t *Tracker) Report(_ *lifecycle.Facts, res *result.Result, f *validate.Findings) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	t.judgement.Report(res, f)

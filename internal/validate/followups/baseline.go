@@ -9,8 +9,8 @@ import (
 	"spillway/internal/result"
 )
 
-// Baseline is what a service publishes without a fault.
-type Baseline struct {
+// Reference is what a service publishes without a fault.
+type Reference struct {
 	calm      []*Run
 	routes    map[string]*route // those with traced events, and not with copies
 	shapes    map[string]bool   // of the messages' first commits
@@ -30,8 +30,8 @@ type route struct {
 }
 
 // NewBaseline learns from runs without a fault.
-func NewBaseline(calm []*Run) *Baseline {
-	b := &Baseline{calm: calm, routes: map[string]*route{}, shapes: map[string]bool{}, revisited: map[string]bool{}}
+func NewBaseline(calm []*Run) *Reference {
+	b := &Reference{calm: calm, routes: map[string]*route{}, shapes: map[string]bool{}, revisited: map[string]bool{}}
 	for _, run := range calm {
 		maps.Copy(b.revisited, run.Revisited)
 		for _, m := range run.Messages {
@@ -45,7 +45,7 @@ func NewBaseline(calm []*Run) *Baseline {
 	return b
 }
 
-func (b *Baseline) learnMessage(m *Message) {
+func (b *Reference) learnMessage(m *Message) {
 	b.shapes[m.Shape] = true
 	for name, e := range m.Events {
 		if e.Count == 0 {
@@ -106,7 +106,7 @@ func (r *route) requiredQuietTime() time.Duration { return max(result.StallTime,
 // hasSubstituteEvent reports whether a message has an event on another route, which it does not
 // have without a fault. That event may replace the one on the given route, as a refusal replaces a
 // confirmation.
-func (b *Baseline) hasSubstituteEvent(than *route, content int64, m *Message) bool {
+func (b *Reference) hasSubstituteEvent(than *route, content int64, m *Message) bool {
 	for name, e := range m.Events {
 		r := b.routes[name]
 		switch {
@@ -120,7 +120,7 @@ func (b *Baseline) hasSubstituteEvent(than *route, content int64, m *Message) bo
 
 // untracedPerMessage returns the number of events per message on a route whose events name no
 // message. It returns 0 unless that is the same whole number in every calm run.
-func (b *Baseline) untracedPerMessage(name string) int {
+func (b *Reference) untracedPerMessage(name string) int {
 	each := 0
 	for _, run := range b.calm {
 		n := run.Untraced[name]
@@ -133,7 +133,7 @@ func (b *Baseline) untracedPerMessage(name string) int {
 	return each
 }
 
-func (b *Baseline) untracedRoutes() []string {
+func (b *Reference) untracedRoutes() []string {
 	all := map[string]int{}
 	for _, run := range b.calm {
 		maps.Copy(all, run.Untraced)
@@ -146,7 +146,7 @@ const forEver = time.Duration(math.MaxInt64)
 
 // Wait returns how long a drill's service must have published nothing new before it is stopped.
 // That is 0 unless an event seems to be missing. It may be called before AddRows.
-func (b *Baseline) Wait(drill *Run) (wait time.Duration) {
+func (b *Reference) Wait(drill *Run) (wait time.Duration) {
 	for _, r := range b.routes {
 		wait = max(wait, b.waitOn(r, drill))
 	}
@@ -158,7 +158,7 @@ func (b *Baseline) Wait(drill *Run) (wait time.Duration) {
 	return wait
 }
 
-func (b *Baseline) waitOn(r *route, drill *Run) (wait time.Duration) {
+func (b *Reference) waitOn(r *route, drill *Run) (wait time.Duration) {
 	usual := usualShapes(drill, r.name)
 	for content, m := range drill.Messages {
 		isDue := r.eventsPerMessage[m.Shape] > 0 || !b.shapes[m.Shape] && usual[m.Shape]
@@ -191,7 +191,7 @@ func usualShapes(run *Run, name string) map[string]bool {
 }
 
 // wasCopied reports whether a message without a commit has gone to a retry or parking queue.
-func (b *Baseline) wasCopied(m *Message) bool {
+func (b *Reference) wasCopied(m *Message) bool {
 	for name, e := range m.Events {
 		if b.routes[name] == nil && e.mayBeCopy() && m.Committed.IsZero() {
 			return true
@@ -201,7 +201,7 @@ func (b *Baseline) wasCopied(m *Message) bool {
 }
 
 // hadEvent reports whether a message had an event in a calm run in which its first commit had the same shape.
-func (b *Baseline) hadEvent(name string, content int64, shape string) bool {
+func (b *Reference) hadEvent(name string, content int64, shape string) bool {
 	return slices.ContainsFunc(b.calm, func(run *Run) bool {
 		twin := run.Messages[content]
 		return twin != nil && twin.Shape == shape && twin.Events[name].Count > 0

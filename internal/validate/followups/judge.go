@@ -24,7 +24,7 @@ type Evidence struct {
 
 // Judge adds the messages whose event is lost to truth, which must be complete otherwise.
 func Judge(e Evidence, truth *account.Truth) Judgement {
-	j := &judge{Evidence: e, Baseline: NewBaseline(e.Calm), isComplete: truth.Complete(), job: truth.Job, outOfOrder: e.findOutOfOrder()}
+	j := &judge{Evidence: e, Reference: NewBaseline(e.Calm), isComplete: truth.Complete(), job: truth.Job, outOfOrder: e.findOutOfOrder()}
 	for _, calm := range e.Calm {
 		if calm.hasRows && e.Drill.hasRows {
 			j.pairs = append(j.pairs, newRunPair(e.Drill, calm))
@@ -46,19 +46,19 @@ func Judge(e Evidence, truth *account.Truth) Judgement {
 
 type judge struct {
 	Evidence
-	*Baseline
+	*Reference
 	isComplete bool // the audit has read every place
 	job        account.Job
 	pairs      []*runPair
 	outOfOrder map[int64]bool
 }
 
-// outcome is what the evidence says about the event of one message, or about all that name none.
-type outcome uint8
+// eventState is what the evidence says about the event of one message, or about all that name none.
+type eventState uint8
 
 // The outcomes. Those after lost are reasons for doubt, in the order in which they are reported.
 const (
-	settled outcome = iota // the event was published, or the message needs none
+	settled eventState = iota // the event was published, or the message needs none
 	lost
 
 	// These make a drill inconclusive.
@@ -75,12 +75,12 @@ const (
 	unseen // the proxy has missed some publishes
 )
 
-func (o outcome) isInconclusive() bool { return o > lost && o < varying }
+func (o eventState) isInconclusive() bool { return o > lost && o < varying }
 
 // routeJudgement has the messages of each outcome, on one route.
 type routeJudgement struct {
 	name     string
-	messages map[outcome][]int64
+	messages map[eventState][]int64
 	// got and want count the events that name no message. want is 0 for other routes, and if it varies.
 	got, want int
 }
@@ -94,7 +94,7 @@ type routeJudge struct {
 }
 
 func (j *judge) judgeRoute(r *route) routeJudgement {
-	found := routeJudgement{name: r.name, messages: map[outcome][]int64{}}
+	found := routeJudgement{name: r.name, messages: map[eventState][]int64{}}
 	if j.Missed != "" {
 		found.messages[unseen] = nil
 		return found
@@ -113,7 +113,7 @@ func (j *judge) judgeRoute(r *route) routeJudgement {
 	return found
 }
 
-func (j *routeJudge) judgeMessage(seq int64, m *Message) outcome {
+func (j *routeJudge) judgeMessage(seq int64, m *Message) eventState {
 	if !j.lacksEvents(m) {
 		if m.Events[j.name].Unconfirmed {
 			return unconfirmed
@@ -142,7 +142,7 @@ func (j *routeJudge) judgeMessage(seq int64, m *Message) outcome {
 }
 
 // judgeWithoutRows judges a message of which it is unknown whether it wrote the same as without a fault.
-func (j *routeJudge) judgeWithoutRows(seq int64, m *Message) outcome {
+func (j *routeJudge) judgeWithoutRows(seq int64, m *Message) eventState {
 	isDue := j.eventsPerMessage[m.Shape] > 0
 	switch {
 	case isDue && j.isEqualForAll() && !j.hasSubstituteEvent(j.route, seq, m) && !j.outOfOrder[seq]:
@@ -160,7 +160,7 @@ func (j *routeJudge) isEqualForAll() bool {
 }
 
 // judgeMissing judges a message that lacks an event which it had in a calm run, although it wrote the same.
-func (j *routeJudge) judgeMissing(seq int64, m *Message, p *runPair) outcome {
+func (j *routeJudge) judgeMissing(seq int64, m *Message, p *runPair) eventState {
 	twin := p.calm.Messages[seq]
 	isDue := j.eventsPerMessage[m.Shape] > 0
 	switch {
@@ -248,7 +248,7 @@ func (e *Evidence) findOutOfOrder() map[int64]bool {
 // judgeUntraced judges the events that name no message by their number alone, in which a repeated
 // event can hide a lost one.
 func (j *judge) judgeUntraced(name string) routeJudgement {
-	found := routeJudgement{name: name, messages: map[outcome][]int64{}, got: j.Drill.Untraced[name]}
+	found := routeJudgement{name: name, messages: map[eventState][]int64{}, got: j.Drill.Untraced[name]}
 	found.want = j.untracedPerMessage(name) * len(j.Drill.Messages)
 	switch {
 	case j.Missed != "":

@@ -88,7 +88,7 @@ func (j *Judgement) Report(res *result.Result, f *validate.Findings) {
 const passOnID = "put the id of the message, or a key such as order-{{seq}}, into the event; a key that several messages share names none"
 
 // describeDoubt says why the events of a route were not decided.
-func (j *Judgement) describeDoubt(r *routeJudgement, o outcome) result.Finding {
+func (j *Judgement) describeDoubt(r *routeJudgement, o eventState) result.Finding {
 	shortage := r.shortageText(r.messages[o])
 	doubt := result.Finding{OrFix: r.exemptionAdvice()}
 	switch o {

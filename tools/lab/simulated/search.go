@@ -111,7 +111,7 @@ func (s searchedSystem) profile() (*profile.Profile, error) {
 }
 
 // seriesOf converts a simulated run to a per-second series, as a real run writes it.
-func seriesOf(p *profile.Profile, o *sim.Outcome) *result.Series {
+func seriesOf(p *profile.Profile, o *sim.Result) *result.Series {
 	s := &result.Series{Numbers: map[string][]float64{}, Texts: map[string][]string{}}
 	stepsPerSecond := int(time.Second / o.Step)
 	for i := stepsPerSecond - 1; i < len(o.Steps); i += stepsPerSecond {

@@ -33,7 +33,7 @@ func sweeps() []Question {
 			if err != nil {
 				return Undecided, runs, err
 			}
-			outcome, taken := r.Outcome()
+			outcome, taken := r.Decision()
 			switch alike := special == others; {
 			case outcome != sweep.Recommended:
 				return Undecided, runs, nil

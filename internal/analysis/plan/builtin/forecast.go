@@ -18,7 +18,7 @@ import (
 // in.
 type Forecast struct {
 	Result    *result.Result
-	Outcome   *sim.Outcome      // outcome of the first simulated run
+	Outcome   *sim.Result       // outcome of the first simulated run
 	Missing   []string          // settings and faults of the profile that the model ignores
 	uncertain map[string]string // why a prediction is uncertain, by metric path
 	system    *system           // as simulated in the first run
@@ -133,7 +133,7 @@ func (how simulator) once(p *profile.Profile, c *Calibration, replicate int, eve
 }
 
 // resultOf converts a simulation outcome to a result, using the same definitions as a real run.
-func (s *system) resultOf(p *profile.Profile, o *sim.Outcome) *result.Result {
+func (s *system) resultOf(p *profile.Profile, o *sim.Result) *result.Result {
 	r := &result.Result{}
 	r.Messages = result.Messages{
 		Offered: o.Offered, Applied: o.Applied, Refused: o.Refused, Parked: o.TotalParked(), Delivered: o.Deliveries,
@@ -167,7 +167,7 @@ func (s *system) resultOf(p *profile.Profile, o *sim.Outcome) *result.Result {
 
 // levelsAt returns the step that ends at the given time, for its queue depths and ages. After the
 // last event all queues are empty, and it returns the zero Step.
-func levelsAt(o *sim.Outcome, at time.Duration) sim.Step {
+func levelsAt(o *sim.Result, at time.Duration) sim.Step {
 	if i := max(0, int(at/o.Step)-1); i < len(o.Steps) {
 		return o.Steps[i]
 	}
@@ -175,7 +175,7 @@ func levelsAt(o *sim.Outcome, at time.Duration) sim.Step {
 }
 
 // perSecond returns the mean rate of a count over [from, until).
-func (s *system) perSecond(o *sim.Outcome, from, until time.Duration, count func(*sim.Step) int64) *float64 {
+func (s *system) perSecond(o *sim.Result, from, until time.Duration, count func(*sim.Step) int64) *float64 {
 	sum := int64(0)
 	first := int(from / o.Step)
 	end := min(int(until/o.Step), len(o.Steps))
@@ -186,7 +186,7 @@ func (s *system) perSecond(o *sim.Outcome, from, until time.Duration, count func
 }
 
 // sojournOf returns the distribution of sojourn times, or nil without samples.
-func sojournOf(o *sim.Outcome) *result.Latency {
+func sojournOf(o *sim.Result) *result.Latency {
 	h := o.Sojourn
 	if h.TotalCount() == 0 {
 		return nil
@@ -207,7 +207,7 @@ func sojournOf(o *sim.Outcome) *result.Latency {
 }
 
 // ageOf returns the quantiles of an age over all steps up to the last event.
-func ageOf(o *sim.Outcome, age func(*sim.Step) time.Duration) *result.Age {
+func ageOf(o *sim.Result, age func(*sim.Step) time.Duration) *result.Age {
 	n := min(int(o.End/o.Step)+1, len(o.Steps))
 	ages := make([]time.Duration, n)
 	for i := range ages {
@@ -233,7 +233,7 @@ func (s *system) maxAttemptRate(p *profile.Profile) float64 {
 // worstStorm analyses each outage as a real run does, and returns the one with the longest
 // recovery. See package storm. If the simulated load ended first, the prediction is the estimate under
 // further load, since a production load does not end.
-func (s *system) worstStorm(o *sim.Outcome, loadEnd time.Duration, maxRate float64) result.Storm {
+func (s *system) worstStorm(o *sim.Result, loadEnd time.Duration, maxRate float64) result.Storm {
 	series := seriesOf(o)
 	var worst result.Storm
 	windows := make([]storm.Window, len(s.Outages))
@@ -273,7 +273,7 @@ func (s *system) worstStorm(o *sim.Outcome, loadEnd time.Duration, maxRate float
 }
 
 // seriesOf converts an outcome to the bins and samples of a real run.
-func seriesOf(o *sim.Outcome) storm.Series {
+func seriesOf(o *sim.Result) storm.Series {
 	out := storm.Series{
 		Width:    o.Bin,
 		Arrivals: o.Arrived,

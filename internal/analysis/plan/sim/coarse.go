@@ -15,7 +15,7 @@ const (
 // RunCoarse is like RunSlice, but goes on where one handler is still too much, as for an outage of a
 // day. Each message then stands for a batch, whose attempts take that many times as long. That keeps
 // the utilisation, the backlog and its age. Short latencies are overestimated, so percentiles mean nothing.
-func RunCoarse(c Config, n float64) (*Outcome, error) {
+func RunCoarse(c Config, n float64) (*Result, error) {
 	batch := n / float64(c.Workers*c.Concurrency)
 	if batch <= 1 {
 		return RunSlice(c, n)
@@ -28,7 +28,7 @@ func RunCoarse(c Config, n float64) (*Outcome, error) {
 }
 
 // runBatches simulates one handler, for which each message stands for a batch of real ones.
-func runBatches(c Config, batch float64) (*Outcome, error) {
+func runBatches(c Config, batch float64) (*Result, error) {
 	if err := c.validate(); err != nil {
 		return nil, err
 	}

@@ -5,14 +5,14 @@
 // (loadgen/arrival), what happens after a failure (workers/retry), when handlers may start
 // (workers/breaker), and which attempts fail (workers/service). This package adds the environment:
 // service times, and how the broker delivers and dead-letters messages. It is pure and
-// single-threaded. The same Config gives the same Outcome, byte for byte, on one processor
+// single-threaded. The same Config gives the same Result, byte for byte, on one processor
 // architecture.
 //
 // Formulas cannot show how retries and a breaker interact, and a separate model would drift from
 // the code. In exchange, the decision code must use no clock and no I/O.
 //
 // Invariant: every message that arrives is counted exactly once, as applied, refused, parked or
-// still unsettled at the end (Outcome.Left).
+// still unsettled at the end (Result.Left).
 package sim
 
 import (
@@ -52,7 +52,7 @@ type Config struct {
 	Replicate uint64        // number of the repetition; varies the sampled Times, stalls and retry jitter for one seed
 	Load      arrival.Shape // nil means no arrivals
 	Arrivals  string        // arrival.Constant or arrival.Poisson
-	Warmup    time.Duration // messages due before it are excluded from Outcome.Sojourn
+	Warmup    time.Duration // messages due before it are excluded from Result.Sojourn
 	Backlog   int64         // messages in the work queue at the start, due at 0
 
 	Workers      int
@@ -84,7 +84,7 @@ type Config struct {
 	Return        ReturnMode
 	DeadLetterGap time.Duration // minimum gap between dead letters of one tier queue; see queueing.DeadLetterCeiling
 
-	// ReturnsAtDelivery counts a retry in Outcome.Returned when it is delivered, as a run does for
+	// ReturnsAtDelivery counts a retry in Result.Returned when it is delivered, as a run does for
 	// a user's service.
 	ReturnsAtDelivery bool
 

@@ -18,7 +18,7 @@ import (
 // with the backlog.
 type simulation struct {
 	config *Config
-	out    *Outcome
+	out    *Result
 	now    time.Duration
 
 	arrivals   dueTimes
@@ -48,7 +48,7 @@ type simulation struct {
 	bucketFullAt      time.Duration // when the rate limiter's bucket is full again
 	pool              pool
 	unacked           int
-	deliveriesToEmpty int64   // number of deliveries made when the work queue was first empty; see Outcome.Emptied
+	deliveriesToEmpty int64   // number of deliveries made when the work queue was first empty; see Result.Emptied
 	attempts          int64   // finished attempts
 	inTiers           int     // messages in retry tiers
 	speed             float64 // the last result of Config.Speed; 0 without one
@@ -65,7 +65,7 @@ const rngStream = 0x7669_7274_7561_6c
 
 // Run simulates a configuration until the last message is settled or Config.DrainTimeout expires.
 // Errors wrap ErrConfig or an error of arrival.FromShape.
-func Run(c Config) (*Outcome, error) {
+func Run(c Config) (*Result, error) {
 	if err := c.validate(); err != nil {
 		return nil, err
 	}
@@ -90,7 +90,7 @@ func newSimulation(c *Config, arrivals arrival.Process) *simulation {
 		config: c, arrivals: dueTimes{process: arrivals}, rng: rng,
 		servers: newServers(&c.Stalls, rng), jitterSeed: rng.Uint64(),
 		sampleAt: 1 + time.Duration(rng.Uint64()%uint64(c.Step)), // real sampling is not in phase with the load
-		out: &Outcome{
+		out: &Result{
 			Slices:  1,
 			Step:    c.Step,
 			Bin:     cmp.Or(c.Bin, c.Step),

@@ -78,7 +78,7 @@ func calm(tb testing.TB) sim.Config {
 	}
 }
 
-func run(tb testing.TB, c sim.Config) *sim.Outcome {
+func run(tb testing.TB, c sim.Config) *sim.Result {
 	tb.Helper()
 	return must.Get(sim.Run(c))(tb)
 }
@@ -238,7 +238,7 @@ func TestTheSameSeedGivesTheSameAnswer(t *testing.T) {
 	}
 }
 
-func written(t *testing.T, o *sim.Outcome) []byte {
+func written(t *testing.T, o *sim.Result) []byte {
 	t.Helper()
 	return must.Get(json.Marshal(o))(t)
 }

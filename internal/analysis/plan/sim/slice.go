@@ -14,8 +14,8 @@ import (
 // tiers do not depend on the granularity of the flow, so one message can stand for n. Unlike a pure
 // fluid model, a slice still runs production code for each message. Random queueing does depend on
 // the size: a few handlers queue at a load at which many do not, so short waits are overestimated.
-// At least one handler is kept, and Outcome.Slices reports the actual divisor.
-func RunSlice(c Config, n float64) (*Outcome, error) {
+// At least one handler is kept, and Result.Slices reports the actual divisor.
+func RunSlice(c Config, n float64) (*Result, error) {
 	if err := c.validate(); err != nil {
 		return nil, err
 	}
@@ -87,7 +87,7 @@ func (s scaledShape) Invert(n float64) time.Duration    { return s.Shape.Invert(
 
 // scaleUp scales the outcome of a slice to the full system. Events and the histogram are not
 // scaled.
-func (o *Outcome) scaleUp(parts float64) {
+func (o *Result) scaleUp(parts float64) {
 	o.Slices = parts
 	scale := func(counts ...*int64) {
 		for _, n := range counts {

@@ -10,7 +10,7 @@ import (
 )
 
 // longerThan returns the fraction of messages that took longer than the given time.
-func longerThan(o *sim.Outcome, d time.Duration) float64 {
+func longerThan(o *sim.Result, d time.Duration) float64 {
 	longer := int64(0)
 	for _, bar := range o.Sojourn.Distribution() {
 		if bar.From > int64(d) {

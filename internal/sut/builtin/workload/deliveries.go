@@ -32,7 +32,7 @@ func (c *DeliveryCounts) Delivered(e event.Delivered) {
 }
 
 // Report implements lifecycle.Part. Empty buckets are omitted.
-func (c *DeliveryCounts) Report(_ *lifecycle.Outcome, res *result.Result, _ *validate.Findings) {
+func (c *DeliveryCounts) Report(_ *lifecycle.Facts, res *result.Result, _ *validate.Findings) {
 	res.Messages.ByDeliveryCount = countsOf(&c.byDeliveryCount)
 	res.Messages.ByAcquiredCount = countsOf(&c.byAcquiredCount)
 }

@@ -146,7 +146,7 @@ func (r *EventRelay) QueueRead() { r.queueRead = true }
 
 // Report implements lifecycle.Part. It reconciles refusals, outbox rows and published events. After an
 // incomplete audit it reports nothing, since the run is invalid anyway.
-func (r *EventRelay) Report(_ *lifecycle.Outcome, res *result.Result, f *validate.Findings) {
+func (r *EventRelay) Report(_ *lifecycle.Facts, res *result.Result, f *validate.Findings) {
 	if r.result == nil || !r.queueRead {
 		return
 	}

@@ -164,7 +164,7 @@ func (ec *ExternalCalls) Audit(ctx context.Context, truth *account.Truth) error 
 
 // Report implements lifecycle.Part. It compares the simulated service's record with the applied
 // messages.
-func (ec *ExternalCalls) Report(_ *lifecycle.Outcome, res *result.Result, f *validate.Findings) {
+func (ec *ExternalCalls) Report(_ *lifecycle.Facts, res *result.Result, f *validate.Findings) {
 	e := &ec.cfg.Profile.Effect
 	allowed := &ec.cfg.Profile.Expect
 	res.Effect = &result.Effect{Kind: e.Kind}

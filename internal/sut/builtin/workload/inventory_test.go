@@ -24,7 +24,7 @@ func TestDeliveryCounts(t *testing.T) {
 		c.Delivered(e)
 	}
 	res := &result.Result{}
-	c.Report(&lifecycle.Outcome{}, res, &validate.Findings{})
+	c.Report(&lifecycle.Facts{}, res, &validate.Findings{})
 	m := res.Messages
 	if !maps.Equal(m.ByAcquiredCount, map[string]int64{"0": 1, "1": 1, "2": 2}) || m.ByDeliveryCount["0"] != 2 || m.ByDeliveryCount["1"] != 1 || len(m.ByDeliveryCount) != 3 {
 		t.Errorf("by delivery count %v, by acquired count %v", m.ByDeliveryCount, m.ByAcquiredCount)

@@ -124,7 +124,7 @@ func (o *Order) Audit(ctx context.Context, _ *account.Truth) error {
 }
 
 // Report implements lifecycle.Part.
-func (o *Order) Report(_ *lifecycle.Outcome, res *result.Result, f *validate.Findings) {
+func (o *Order) Report(_ *lifecycle.Facts, res *result.Result, f *validate.Findings) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	out := o.cost

@@ -71,13 +71,13 @@ func (r *Retention) Audit(_ context.Context, truth *account.Truth) error {
 }
 
 // Report implements lifecycle.Part.
-func (r *Retention) Report(o *lifecycle.Outcome, res *result.Result, f *validate.Findings) {
+func (r *Retention) Report(facts *lifecycle.Facts, res *result.Result, f *validate.Findings) {
 	c := r.inbox.Counts()
 	res.Inbox.Retention = &result.Retention{
 		Policy: r.cfg.Policy, Purges: c.Purges, Claims: c.Claims, Postponed: c.Postponed, Failed: c.Failed,
 		BusySeconds: c.Busy.Seconds(), LongestSeconds: c.Longest.Seconds(),
 	}
-	if c.Claims > 0 && o.Account.DuplicateEffects > 0 {
+	if c.Claims > 0 && facts.Account.DuplicateEffects > 0 {
 		f.Info(result.CodeForgotten, "the inbox had purged %d claims: a message that is redelivered more than %s after it was due is applied again", c.Claims, r.cfg.Keep)
 	}
 }

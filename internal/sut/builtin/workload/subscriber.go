@@ -80,7 +80,7 @@ func (s *Subscriber) Finish(ctx context.Context) {
 }
 
 // Report implements lifecycle.Part.
-func (s *Subscriber) Report(_ *lifecycle.Outcome, res *result.Result, _ *validate.Findings) {
+func (s *Subscriber) Report(_ *lifecycle.Facts, res *result.Result, _ *validate.Findings) {
 	res.Subscriber = &result.Subscriber{Deliveries: s.deliveries.Load(), Retries: s.retries.Load()}
 }
 

@@ -9,8 +9,8 @@ import (
 	"spillway/workers/retry"
 )
 
-// Outcome is the result of a simulation. Counts are of messages unless stated otherwise.
-type Outcome struct {
+// Result is the result of a simulation. Counts are of messages unless stated otherwise.
+type Result struct {
 	Events     int64   // events processed
 	Slices     float64 // divisor by which RunSlice scaled the system down; 1 if all of it was simulated
 	Offered    int64
@@ -77,7 +77,7 @@ type Step struct {
 }
 
 // TotalParked returns the number of messages parked for any reason.
-func (o *Outcome) TotalParked() int64 {
+func (o *Result) TotalParked() int64 {
 	sum := int64(0)
 	for _, n := range o.Parked {
 		sum += n

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"time"
 
 	"github.com/jackc/pgx/v5/pgconn"
 
@@ -21,9 +22,10 @@ import (
 type serviceDatabase struct {
 	*postgres.DB // connected to the database in the server's address until Provision, then to the run's own
 
-	env    *sut.Env
-	name   string
-	config postgres.Config
+	env     *sut.Env
+	name    string
+	setUpAt time.Time // when its set-up began
+	config  postgres.Config
 
 	runConfig postgres.Config // for the run's own database; set by Provision
 }
@@ -31,14 +33,13 @@ type serviceDatabase struct {
 // serviceConnections is the size of the run's own pool, for the watcher, statistics and faults.
 const serviceConnections = 3
 
-func (u *System) openServiceDatabase(ctx context.Context, name string) (sut.Database, error) {
-	d := &serviceDatabase{env: u.Env, name: name, config: u.DatabaseConfig("", serviceConnections, "spillway")}
+func openServiceDatabase(ctx context.Context, env *sut.Env, name string) (*serviceDatabase, error) {
+	d := &serviceDatabase{env: env, name: name, setUpAt: time.Now(), config: env.DatabaseConfig("", serviceConnections, "spillway")}
 	d.config.Dial = nil // bypass the fault proxy: network faults apply to the service, not to its watcher
 	var err error
 	if d.DB, err = postgres.Open(ctx, d.config); err != nil {
 		return nil, sut.Errorf("database: %w", err)
 	}
-	u.db = d
 	return d, nil
 }
 
@@ -161,33 +162,11 @@ func (d *serviceDatabase) OrderBreaches(context.Context, func(postgres.OrderBrea
 // Commits returns 0, because the number of the service's commits is unknown.
 func (d *serviceDatabase) Commits(context.Context) (int64, error) { return 0, nil }
 
-// addDatabaseStats adds the part that exports the statistics of the run's own database. They are only
-// metrics, so the run goes on without them.
-func (u *System) addDatabaseStats() {
-	if u.db == nil || u.Plan.InUse || u.Unobserved || !sut.UsesDatabase(u.Profile) {
-		return
-	}
-	stats, err := u.wiring.Monitor.NewDatabaseStats(u.db.DB)
-	if err != nil {
-		u.Logf("database: no metrics: %v", err)
-		return
-	}
-	u.wiring.Add(stats)
-}
-
-// databaseName returns the name of the run's own database, or "" if it has none.
-func (u *System) databaseName() string {
-	if u.db == nil {
-		return ""
-	}
-	return u.db.name
-}
-
 // databaseInUse is the database of a service that is already running. The run only reads from it.
 type databaseInUse struct{ *serviceDatabase }
 
-func (u *System) openDatabaseInUse(ctx context.Context) (sut.Database, error) {
-	d := &serviceDatabase{env: u.Env, config: u.DatabaseConfig("", serviceConnections, "spillway")}
+func openDatabaseInUse(ctx context.Context, env *sut.Env) (*serviceDatabase, error) {
+	d := &serviceDatabase{env: env, config: env.DatabaseConfig("", serviceConnections, "spillway")}
 	var err error
 	if d.DB, err = postgres.Open(ctx, d.config); err != nil {
 		return nil, sut.Errorf("database: %w", err)
@@ -196,8 +175,7 @@ func (u *System) openDatabaseInUse(ctx context.Context) (sut.Database, error) {
 		d.Close()
 		return nil, sut.Errorf("database: %w", err)
 	}
-	u.db = d
-	return databaseInUse{d}, nil
+	return d, nil
 }
 
 // Provision only checks the profile's queries against the tables.

@@ -21,9 +21,9 @@ import (
 func TestServiceDatabase_serviceCreatesTables(t *testing.T) {
 	t.Parallel()
 	for query, want := range map[string]string{"select id, at from made_later": "", "select 1, 2": "must return these columns"} {
-		r := New(&sut.Env{RunID: "20261201t101500-1a2b", Profile: &profile.Profile{}, Plan: &topology.Plan{}})
+		r := &sut.Env{RunID: "20261201t101500-1a2b", Profile: &profile.Profile{}, Plan: &topology.Plan{}}
 		r.PostgresURI, r.Profile.Service.Done.SQL = postgrestest.URI(t), query
-		db := must.Get(r.openServiceDatabase(t.Context(), postgrestest.SchemaName()))(t)
+		db := must.Get(openServiceDatabase(t.Context(), r, postgrestest.SchemaName()))(t)
 		switch err := db.Provision(t.Context(), postgres.Settings{}); {
 		case want != "":
 			if err == nil || !strings.Contains(err.Error(), want) {
@@ -47,10 +47,10 @@ func TestServiceDatabase_searchPath(t *testing.T) {
 	} {
 		file := filepath.Join(t.TempDir(), "schema.sql")
 		must.Do(t, os.WriteFile(file, []byte(text), 0o600))
-		r := New(&sut.Env{Profile: &profile.Profile{Setup: profile.Setup{SQL: []string{file}}}, Files: traffic.Files{}, Plan: &topology.Plan{}})
+		r := &sut.Env{Profile: &profile.Profile{Setup: profile.Setup{SQL: []string{file}}}, Files: traffic.Files{}, Plan: &topology.Plan{}}
 		r.PostgresURI = postgrestest.URI(t)
 		r.Files.Reader(".")(r.Profile, func(path, message string) { t.Fatal(path, message) })
-		db := must.Get(r.openServiceDatabase(t.Context(), postgrestest.SchemaName()))(t)
+		db := must.Get(openServiceDatabase(t.Context(), r, postgrestest.SchemaName()))(t)
 		must.Do(t, db.Provision(t.Context(), postgres.Settings{}))
 		if _, err := db.Pool().Exec(t.Context(), "select from inbox"); err != nil {
 			t.Errorf("%s: %v", text, err)

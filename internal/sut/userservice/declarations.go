@@ -10,52 +10,8 @@ import (
 	"spillway/internal/broker/admin"
 	"spillway/internal/broker/topology"
 	"spillway/internal/profile"
-	"spillway/internal/sut"
 	"spillway/internal/sut/process"
 )
-
-// startAndCheck starts the service and waits until it is ready, the plan has its queues, and the
-// queries match its tables. On error, the service is stopped.
-func (u *System) startAndCheck(ctx context.Context, c process.Config) (*process.Service, error) {
-	start := u.launcher()
-	if u.Plan.SelfDeclared {
-		start = u.startDeclaring
-	} else if u.Plan.Hosted {
-		start = u.startHosted
-	}
-	s, err := start(ctx, c)
-	if err != nil {
-		return nil, sut.Errorf("%w", err)
-	}
-	if err := u.checkQueries(ctx); err != nil {
-		s.Close()
-		return nil, sut.Errorf("%w", err)
-	}
-	return s, nil
-}
-
-func (u *System) launcher() startFunc {
-	if u.producer != nil {
-		return u.producer.start
-	}
-	return process.Start
-}
-
-// checkQueries checks the queries of service.done again, because the service may have created its
-// tables while it started.
-func (u *System) checkQueries(ctx context.Context) error {
-	if u.Plan.InUse || u.Profile.Service.Done.SQL == "" {
-		return nil
-	}
-	err := u.db.queries().Check(ctx)
-	if isUndefinedTable(err) {
-		return fmt.Errorf("%w; create the tables with setup.sql or setup.command, or in the service before it is ready", err)
-	}
-	if err != nil || u.producer != nil { // its first request may have left a key
-		return err
-	}
-	return u.db.queries().CheckNoRunKeys(ctx)
-}
 
 // declaredNamespace is a namespace in which a service declares its own queues.
 type declaredNamespace interface {
@@ -65,20 +21,20 @@ type declaredNamespace interface {
 }
 
 // startDeclaring starts a service that declares its own queues, and completes the plan from them.
-func (u *System) startDeclaring(ctx context.Context, c process.Config) (*process.Service, error) {
-	namespace, ok := u.Namespace.(declaredNamespace)
+func (ln *launcher) startDeclaring(ctx context.Context, c process.Config) (*process.Service, error) {
+	namespace, ok := ln.Namespace.(declaredNamespace)
 	if !ok {
 		return nil, fmt.Errorf("a service that declares its own queues: %w by this broker", errors.ErrUnsupported)
 	}
 	starting, abort := context.WithCancelCause(ctx)
 	defer abort(nil)
-	d := &declarations{namespace: namespace, path: u.serviceQueuePath(), keys: u.Files.RoutingKeys(u.Profile), ready: c.Ready, abort: abort, now: time.Now}
-	d.byConsumers = u.Profile.Service.Ready == profile.ReadyConsumers
-	d.produces = u.producer != nil
+	d := &declarations{namespace: namespace, path: serviceQueuePath(ln.Env), keys: ln.Files.RoutingKeys(ln.Profile), ready: c.Ready, abort: abort, now: time.Now}
+	d.byConsumers = ln.Profile.Service.Ready == profile.ReadyConsumers
+	d.produces = ln.producer != nil
 	c.Ready = d.poll
-	s, err := u.launcher()(starting, c)
+	s, err := ln.processStarter()(starting, c)
 	if err != nil {
-		refused := u.refusal() != "" && starting.Err() == nil // after an abort, the declarations are the cause
+		refused := ln.proxies.refusal() != "" && starting.Err() == nil // after an abort, the declarations are the cause
 		if ctx.Err() != nil || refused || crashedByItself(err, c.Dir) || d.declaredNoQueue() && logsOtherCause(c.Dir) {
 			return nil, err
 		}
@@ -90,16 +46,16 @@ func (u *System) startDeclaring(ctx context.Context, c process.Config) (*process
 			return nil, err
 		}
 	}
-	d.plan.Omitted = u.Plan.Omitted
-	*u.Plan = *d.plan // in place, because the namespace shares the pointer
+	d.plan.Omitted = ln.Plan.Omitted
+	*ln.Plan = *d.plan // in place, because the namespace shares the pointer
 	if err := namespace.DeclareExtraQueues(ctx); err != nil {
 		s.Close()
 		return nil, fmt.Errorf("broker: %w", err)
 	}
-	u.DeclaredAt = time.Now()
-	u.Logf("service: declared %s", d.summary())
+	ln.DeclaredAt = time.Now()
+	ln.Logf("service: declared %s", d.summary())
 	if d.path.Found {
-		u.Logf("service: its work queue is %q (service.queue: %s)", u.Plan.Work, topology.AutoQueue)
+		ln.Logf("service: its work queue is %q (service.queue: %s)", ln.Plan.Work, topology.AutoQueue)
 	}
 	return s, nil
 }

@@ -1,58 +1,65 @@
 package userservice
 
 import (
+	"spillway/internal/broker"
+	"spillway/internal/broker/drivers"
 	"spillway/internal/observe/completion"
 	"spillway/internal/sut"
 )
 
 // doneSource returns the source that reports which messages the user's service has handled.
-func (u *System) doneSource() completion.Done {
-	done := &u.Profile.Service.Done
+func (ev *evidence) doneSource() completion.Done {
+	done := &ev.Profile.Service.Done
 	switch {
-	case u.Profile.EndsAtQueue():
-		return completion.Handed(u.producer.Handed)
+	case ev.Profile.EndsAtQueue():
+		return completion.Handed(ev.service.producer.Handed)
 	case !done.Configured():
-		return &completion.Unchecked{Ledger: u.wiring.Messages}
+		return &completion.Unchecked{Ledger: ev.wiring.Messages}
 	case done.SQL != "":
-		q := u.db.queries()
-		q.Started = u.wiring.Clock.Start()
-		q.Span = u.wiring.Messages.Span
-		if u.producer != nil {
-			q.OfEvent = u.producer.OfEvent
+		q := ev.service.db.queries()
+		q.Started = ev.wiring.Clock.Start()
+		q.Span = ev.wiring.Messages.Span
+		if ev.service.producer != nil {
+			q.OfEvent = ev.service.producer.OfEvent
 		}
 		return q
 	case done.Event.Exchange != "":
-		return u.newEvents()
+		return ev.newEvents()
 	default:
-		return u.effects.Load().Done()
+		return ev.effects.Load().Done()
 	}
 }
 
-func (u *System) newEvents() *completion.Events {
-	queue := u.Plan.Extra.Queues[0].Name
-	u.events.Store(completion.NewEvents(completion.EventsConfig{
-		Run: u.RunID, From: u.Profile.Service.Done.Event, Queue: queue, Driver: u.directDriver(), Header: u.Namespace.Header, Depth: sut.ReadyIn(u.Namespace, queue),
-		Span: u.wiring.Messages.Span, KeepsRunning: u.Plan.InUse,
+func (ev *evidence) newEvents() *completion.Events {
+	queue := ev.Plan.Extra.Queues[0].Name
+	ev.events.Store(completion.NewEvents(completion.EventsConfig{
+		Run: ev.RunID, From: ev.Profile.Service.Done.Event, Queue: queue, Driver: directDriver(ev.Env), Header: ev.Namespace.Header, Depth: sut.ReadyIn(ev.Namespace, queue),
+		Span: ev.wiring.Messages.Span, KeepsRunning: ev.Plan.InUse,
 	}))
-	return u.events.Load()
-}
-
-// seesDuplicates reports whether a second effect would show wherever the run counts effects.
-func (u *System) seesDuplicates() bool {
-	events := u.events.Load()
-	effects := u.effects.Load()
-	counted := (u.Profile.Service.Done.CountsEffects() || effects.Counted()) && (events == nil || events.AllNamed())
-	return (counted || u.commits.Compared()) && !effects.Doubtful()
+	return ev.events.Load()
 }
 
 // addVersions adds the part that checks the order in which a service applied events, if the profile
 // has a query for it.
-func (u *System) addVersions() {
-	if p := u.Profile; p.Service.Done.Versions != "" && p.ChecksOrder() {
-		u.wiring.Add(&completion.Versions{
-			Queries: u.db.queries(), AllowedStale: p.Expect.OrderViolations,
-			OrderVersion: func(seq int64) (int64, int64) { return u.wiring.Load().OrderVersion(seq) },
-			IsBad:        func(seq int64) bool { return u.wiring.Load().IsBad(seq) },
+func (ev *evidence) addVersions() {
+	if p := ev.Profile; p.Service.Done.Versions != "" && p.ChecksOrder() {
+		ev.wiring.Add(&completion.Versions{
+			Queries: ev.service.db.queries(), AllowedStale: p.Expect.OrderViolations,
+			OrderVersion: func(seq int64) (int64, int64) { return ev.wiring.Load().OrderVersion(seq) },
+			IsBad:        func(seq int64) bool { return ev.wiring.Load().IsBad(seq) },
 		})
 	}
+}
+
+// directDriver returns a driver that bypasses the fault proxy. Network faults apply to the service,
+// not to its watcher.
+func directDriver(env *sut.Env) broker.Driver {
+	if env.BrokerLink == nil {
+		return env.Namespace.Driver(0)
+	}
+	driver, err := drivers.Driver(env.BrokerAddress, env.Namespace.Scope(), 0)
+	if err != nil { // not expected: the address was parsed before
+		return env.Namespace.Driver(0)
+	}
+	return driver
 }

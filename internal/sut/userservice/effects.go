@@ -16,107 +16,109 @@ import (
 
 // sources has what counts the service's effects outside PostgreSQL. Each field is nil if the run has no use for it.
 type sources struct {
+	*sut.Env
+
 	dependency *standin.Dependency
 	mail       *standin.Mail
 	command    *process.Command
 }
 
 // startStandIns starts those whose placeholders the service has, and adds their addresses to servers.
-func (u *System) startStandIns(servers *process.Servers) (err error) {
-	p := &u.Profile.Service
+func (src *sources) startStandIns(servers *process.Servers) (err error) {
+	p := &src.Profile.Service
 	if p.Has(profile.SourceHTTP) {
 		c := standin.DependencyConfig{Response: "{}", Headers: p.Dependency.Headers, Slots: p.Dependency.Slots}
 		c.Remote = profile.Remote{Time: p.Dependency.Time, Busy: p.Dependency.Busy, Down: p.Dependency.Down}
 		c.Key, _ = p.Dependency.KeyPlace()
 		if p.Dependency.Response != "" { // validated with the profile
-			c.Response = string(u.Files.Text(p.Dependency.Response))
+			c.Response = string(src.Files.Text(p.Dependency.Response))
 		}
 		dependency, err := standin.StartDependency(c)
 		if err != nil {
 			return sut.Errorf("start the stand-in for {{dependency}}: %w", err)
 		}
-		u.dependency = dependency
+		src.dependency = dependency
 		servers.Dependency = dependency.URL
 	}
 	if p.Has(profile.SourceMail) {
-		if u.mail, err = standin.StartMail(); err != nil {
+		if src.mail, err = standin.StartMail(); err != nil {
 			return sut.Errorf("start the stand-in for {{smtp_port}}: %w", err)
 		}
-		servers.SMTPHost = u.mail.Host
-		servers.SMTPPort = u.mail.Port
+		servers.SMTPHost = src.mail.Host
+		servers.SMTPPort = src.mail.Port
 	}
 	return nil
 }
 
 // checkCommand runs service.done.command, if the profile has one, before the load.
-func (u *System) checkCommand(ctx context.Context, c *process.Config) (err error) {
-	done := &u.Profile.Service.Done
+func (src *sources) checkCommand(ctx context.Context, c *process.Config) (err error) {
+	done := &src.Profile.Service.Done
 	if len(done.Command) == 0 {
 		return nil
 	}
-	if u.Plan.InUse {
+	if src.Plan.InUse {
 		c.Env, _ = process.Environment(&profile.UserService{}, &process.Servers{}) // it has no variable that could be invalid
 	}
-	u.command = &process.Command{Run: u.RunID, Args: done.Command, Key: done.Key, Service: c, Timeout: process.CommandTimeout}
-	if err := u.command.Check(ctx); err != nil {
-		u.service.Close()
+	src.command = &process.Command{Run: src.RunID, Args: done.Command, Key: done.Key, Service: c, Timeout: process.CommandTimeout}
+	if err := src.command.Check(ctx); err != nil {
 		return sut.Errorf("%w", err)
 	}
 	return nil
 }
 
 // dependencyTarget returns what service.lost-response and dependency.down act on.
-func (u *System) dependencyTarget() injector.Dependency {
-	if u.dependency == nil {
+func (src *sources) dependencyTarget() injector.Dependency {
+	if src.dependency == nil {
 		return nil
 	}
-	return u.dependency
+	return src.dependency
 }
 
 // newEffects connects the sources to the run. It returns nil if there are none.
-func (u *System) newEffects() *completion.Effects {
-	w := &u.wiring
+func (ev *evidence) newEffects() *completion.Effects {
+	w := &ev.wiring
 	counters := map[string]completion.Counter{}
-	if u.Profile.Service.Has(profile.SourceEvent) {
-		counters[profile.SourceEvent] = u.newEvents()
+	if ev.Profile.Service.Has(profile.SourceEvent) {
+		counters[profile.SourceEvent] = ev.newEvents()
 	}
-	if u.command != nil {
-		u.command.Span, counters[profile.SourceCommand] = w.Messages.Span, u.command
+	if ev.service.sources.command != nil {
+		ev.service.sources.command.Span = w.Messages.Span
+		counters[profile.SourceCommand] = ev.service.sources.command
 	}
-	if u.dependency != nil {
-		counters[profile.SourceHTTP] = completion.StandIn{Tally: u.dependency.Tally, Source: profile.SourceHTTP}
+	if ev.service.sources.dependency != nil {
+		counters[profile.SourceHTTP] = completion.StandIn{Tally: ev.service.sources.dependency.Tally, Source: profile.SourceHTTP}
 	}
-	if u.mail != nil {
-		counters[profile.SourceMail] = completion.StandIn{Tally: u.mail.Tally, Source: profile.SourceMail}
+	if ev.service.sources.mail != nil {
+		counters[profile.SourceMail] = completion.StandIn{Tally: ev.service.sources.mail.Tally, Source: profile.SourceMail}
 	}
-	if u.dependency != nil || u.mail != nil || u.command != nil {
-		u.teachNames(counters)
+	if ev.service.sources.dependency != nil || ev.service.sources.mail != nil || ev.service.sources.command != nil {
+		ev.teachNames(counters)
 	}
 	return completion.NewEffects(completion.EffectsConfig{
-		Profile: u.Profile, Counters: counters, Messages: w.Messages, IsBad: func(seq int64) bool { return w.Load().IsBad(seq) },
+		Profile: ev.Profile, Counters: counters, Messages: w.Messages, IsBad: func(seq int64) bool { return w.Load().IsBad(seq) },
 		TypeOf:  func(seq int64) int { return w.Load().TypeOf(seq) },
-		Pairing: u.Effects, ContentOf: u.Pairing.Contents().Content,
-		RowsCount: func() bool { return u.Profile.Service.Done.Effects != "" || u.commits.KnowsEffects() },
+		Pairing: ev.Effects, ContentOf: ev.Pairing.Contents().Content,
+		RowsCount: func() bool { return ev.Profile.Service.Done.Effects != "" || ev.commits.KnowsEffects() },
 	})
 }
 
 // teachNames lets the stand-ins and the command recognise a message as commits do.
-func (u *System) teachNames(counters map[string]completion.Counter) {
-	names := attribution.NewNames(u.RunID, u.Files.BusinessKeys(u.Profile), u.wiring.Messages.Span, u.Pairing.Contents())
+func (ev *evidence) teachNames(counters map[string]completion.Counter) {
+	names := attribution.NewNames(ev.RunID, ev.Files.BusinessKeys(ev.Profile), ev.wiring.Messages.Span, ev.Pairing.Contents())
 	for _, c := range counters {
 		if standIn, ok := c.(completion.StandIn); ok {
 			standIn.Watch(names.FindEncoded)
 		}
 	}
-	if u.command != nil {
-		u.command.Find = func(line string) []int64 {
-			if found := names.Find(line); len(found) > 0 || u.producer == nil {
+	if ev.service.sources.command != nil {
+		ev.service.sources.command.Find = func(line string) []int64 {
+			if found := names.Find(line); len(found) > 0 || ev.service.producer == nil {
 				return found
 			}
-			return []int64{u.producer.OfEvent(line)}
+			return []int64{ev.service.producer.OfEvent(line)}
 		}
 	}
-	u.wiring.Add(&uuidLearner{names: names, wiring: &u.wiring})
+	ev.wiring.Add(&uuidLearner{names: names, wiring: &ev.wiring})
 }
 
 // uuidLearner is the part that tells names the values of {{uuid}} in each message before it is sent.
@@ -132,11 +134,11 @@ func (l *uuidLearner) Arrived(e event.Arrival) {
 	l.names.Learn(e.Seq, l.wiring.Load().Text(e.Seq, e.Scheduled))
 }
 
-func (s *sources) close() {
-	if s.dependency != nil {
-		_ = s.dependency.Close() // everything was counted
+func (src *sources) close() {
+	if src.dependency != nil {
+		_ = src.dependency.Close() // everything was counted
 	}
-	if s.mail != nil {
-		_ = s.mail.Close()
+	if src.mail != nil {
+		_ = src.mail.Close()
 	}
 }

@@ -6,6 +6,7 @@ import (
 
 	"spillway/internal/broker"
 	"spillway/internal/broker/admin"
+	"spillway/internal/sut"
 	"spillway/internal/sut/process"
 	"spillway/internal/validate/account"
 )
@@ -14,12 +15,15 @@ import (
 // them at work.
 type faultTarget struct {
 	process.Selection
-	system *System
+	*sut.Env
+	service  *service
+	evidence *evidence
+	drain    *drain
 }
 
 // Committed implements injector.Service.
 func (t faultTarget) Committed(ctx context.Context) (offsets map[int32]int64, commits bool, err error) {
-	p, err := t.system.timer(ctx)
+	p, err := t.drain.timer(ctx)
 	return p.Committed, p.Commits, err
 }
 
@@ -30,40 +34,39 @@ const resultPoll = 10 * time.Millisecond
 // Otherwise it counts the messages before it asks the broker and reads the results, so that whatever
 // changes meanwhile lowers the count.
 func (t faultTarget) InHand(ctx context.Context) (int, error) {
-	u := t.system
 	since := time.Now()
-	unacked := u.exactUnacked()[u.Plan.Work]
-	before := u.wiring.Messages.Counts()
-	if u.Plan.Transient { // the work queue may have a new name
+	unacked := t.evidence.exactUnacked()[t.Plan.Work]
+	before := t.evidence.wiring.Messages.Counts()
+	if t.Plan.Transient { // the work queue may have a new name
 		unacked = 0
-		for _, n := range u.exactUnacked() {
+		for _, n := range t.evidence.exactUnacked() {
 			unacked += n
 		}
 	}
-	if u.producer != nil {
-		return unacked + u.producer.InHand(), nil
+	if t.service.producer != nil {
+		return unacked + t.service.producer.InHand(), nil
 	}
-	if u.unchecked() || u.Unobserved || unacked > 0 {
+	if t.evidence.unchecked() || t.Unobserved || unacked > 0 {
 		return unacked, nil
 	}
-	waiting, err := u.undelivered(ctx)
+	waiting, err := t.undelivered(ctx)
 	if err != nil {
 		return 0, err
 	}
-	for !u.watcher.Load().PolledSince(since) {
+	for !t.evidence.watcher.Load().PolledSince(since) {
 		if !broker.Wait(ctx, resultPoll) {
 			return 0, ctx.Err()
 		}
 	}
-	after := u.wiring.Messages.Counts()
-	return max(0, int(before.Confirmed-before.Repeated-after.Applied-after.Parked)-waiting-u.view().RetryDebt), nil
+	after := t.evidence.wiring.Messages.Counts()
+	return max(0, int(before.Confirmed-before.Repeated-after.Applied-after.Parked)-waiting-t.evidence.view().RetryDebt), nil
 }
 
 // undelivered returns the number of messages that the broker has not handed to the service. Kafka
 // does not know what a consumer has fetched, so there it is 0.
-func (u *System) undelivered(ctx context.Context) (int, error) {
-	if u.vhost != nil {
-		snapshot, err := u.vhost.Poll(ctx, time.Minute)
+func (t faultTarget) undelivered(ctx context.Context) (int, error) {
+	if t.evidence.vhost != nil {
+		snapshot, err := t.evidence.vhost.Poll(ctx, time.Minute)
 		ready := 0
 		for _, q := range snapshot {
 			if q.Role == account.InWork {
@@ -72,12 +75,12 @@ func (u *System) undelivered(ctx context.Context) (int, error) {
 		}
 		return ready, err
 	}
-	depth, err := u.Namespace.Depth(ctx, u.Plan.Work)
-	namespace, timed := u.Namespace.(admin.Timed)
+	depth, err := t.Namespace.Depth(ctx, t.Plan.Work)
+	namespace, timed := t.Namespace.(admin.Timed)
 	if err != nil || !timed {
 		return depth.Ready, err
 	}
-	p, err := namespace.Progress(ctx, u.Plan.Work)
+	p, err := namespace.Progress(ctx, t.Plan.Work)
 	if p.Commits {
 		return 0, err
 	}

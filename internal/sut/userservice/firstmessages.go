@@ -7,6 +7,7 @@ import (
 	"spillway/internal/broker"
 	"spillway/internal/lifecycle"
 	"spillway/internal/result"
+	"spillway/internal/sut"
 	"spillway/internal/validate"
 )
 
@@ -18,13 +19,15 @@ const firstMessagesWait = 3 * time.Second
 // firstMessages is the part that prints the report during the load. It does not end the run, since the service may be slow.
 type firstMessages struct {
 	lifecycle.None
-	system   *System
+	*sut.Env
+	service  *service
+	evidence *evidence
 	watching lifecycle.Background
 }
 
 // Start implements lifecycle.Part.
 func (p *firstMessages) Start(hardStopCtx context.Context) error {
-	p.watching.Start(hardStopCtx, p.system.watchFirstMessages)
+	p.watching.Start(hardStopCtx, p.watchFirstMessages)
 	return nil
 }
 
@@ -34,40 +37,42 @@ func (p *firstMessages) Finish(context.Context) { p.Close() }
 // Close implements lifecycle.Part.
 func (p *firstMessages) Close() { p.watching.Stop() }
 
-// addFirstMessages adds that part, if the run expects to see messages take effect at once.
-func (u *System) addFirstMessages() {
-	p := u.Profile
-	isReference := u.Pairing != nil && u.Pairing.References == nil && (u.Profile.ComparesWrites() || u.Pairing.Order != nil)
-	if !u.Unobserved && !isReference && !p.SendsRequests() && p.Load.Backlog == 0 && validate.IsCalm(p) && (!p.Unchecked() || u.commits != nil) {
-		u.wiring.Add(&firstMessages{system: u})
+// expectsPromptEffects reports whether the run expects to see messages take effect at once.
+func (ev *evidence) expectsPromptEffects() bool {
+	p := ev.Profile
+	isReference := ev.Pairing != nil && ev.Pairing.References == nil && (p.ComparesWrites() || ev.Pairing.Order != nil)
+	if ev.Unobserved || isReference || p.SendsRequests() || p.Load.Backlog != 0 {
+		return false
 	}
+	canSeeEffects := !p.Unchecked() || ev.commits != nil
+	return canSeeEffects && validate.IsCalm(p)
 }
 
-func (u *System) watchFirstMessages(ctx context.Context) {
-	for u.wiring.Messages.Counts().Confirmed == 0 {
+func (p *firstMessages) watchFirstMessages(ctx context.Context) {
+	for p.evidence.wiring.Messages.Counts().Confirmed == 0 {
 		if !broker.Wait(ctx, scalePoll) {
 			return
 		}
 	}
-	if !u.awaitFirstPoll(ctx) || !u.awaitFirstEffect(ctx) || u.watcher.Load().LastHandled() > 0 {
+	if !p.awaitFirstPoll(ctx) || !p.awaitFirstEffect(ctx) || p.evidence.watcher.Load().LastHandled() > 0 {
 		return
 	}
-	e := u.firstEvidence()
-	logged := u.loggedErrors()
-	u.Logf("first messages: none was seen to take effect within %v: %s", firstMessagesWait, e.Fate())
+	e := p.evidence.firstEvidence()
+	logged := p.service.logs.loggedErrors()
+	p.Logf("first messages: none was seen to take effect within %v: %s", firstMessagesWait, e.Fate())
 	for _, l := range logged {
-		u.Logf("first messages: %s", l.Quote)
+		p.Logf("first messages: %s", l.Quote)
 	}
-	u.Logf("first messages: %s", e.Fix(len(logged) > 0))
+	p.Logf("first messages: %s", e.Fix(len(logged) > 0))
 }
 
 // awaitFirstPoll waits until the service has asked for messages, if the run can see that. Until then, the
 // messages are not to blame. It returns false if ctx is done first.
-func (u *System) awaitFirstPoll(ctx context.Context) bool {
-	if u.hasNotAsked() {
-		u.Logf("first messages: the service has not been seen to ask for any; if it starts slowly, set service.ready to an HTTP URL")
+func (p *firstMessages) awaitFirstPoll(ctx context.Context) bool {
+	if p.service.proxies.hasNotAsked() {
+		p.Logf("first messages: the service has not been seen to ask for any; if it starts slowly, set service.ready to an HTTP URL")
 	}
-	for u.hasNotAsked() {
+	for p.service.proxies.hasNotAsked() {
 		if !broker.Wait(ctx, scalePoll) {
 			return false
 		}
@@ -77,12 +82,12 @@ func (u *System) awaitFirstPoll(ctx context.Context) bool {
 
 // awaitFirstEffect waits for firstMessagesWait. The service's first write starts that time again, so that
 // service.done is not blamed for a slow start. It returns false if ctx is done first.
-func (u *System) awaitFirstEffect(ctx context.Context) bool {
+func (p *firstMessages) awaitFirstEffect(ctx context.Context) bool {
 	for deadline := time.Now().Add(firstMessagesWait); time.Now().Before(deadline); {
 		if !broker.Wait(ctx, scalePoll) {
 			return false
 		}
-		if written, _ := u.commits.FirstWrites(); len(written) > 0 {
+		if written, _ := p.evidence.commits.FirstWrites(); len(written) > 0 {
 			return broker.Wait(ctx, firstMessagesWait)
 		}
 	}
@@ -90,29 +95,29 @@ func (u *System) awaitFirstEffect(ctx context.Context) bool {
 }
 
 // firstEvidence collects what the service has done with the messages so far.
-func (u *System) firstEvidence() *validate.FirstMessages {
-	e := &validate.FirstMessages{Profile: u.Profile, Refusal: u.refusal()}
-	for _, key := range u.Files.BusinessKeys(u.Profile) {
+func (ev *evidence) firstEvidence() *validate.FirstMessages {
+	e := &validate.FirstMessages{Profile: ev.Profile, Refusal: ev.service.proxies.refusal()}
+	for _, key := range ev.Files.BusinessKeys(ev.Profile) {
 		if key.Value != "" && !key.Distinctive() {
 			e.NumberKey = key.String()
 		}
 	}
-	if u.seesWire() && u.tapNamesDeliveries() {
-		e.Consumers = u.recorder.Summary().Consumers
+	if ev.seesDeliveries() {
+		e.Consumers = ev.recorder.Summary().Consumers
 	}
-	e.Writes, e.CommitsRead = u.commits.FirstWrites()
+	e.Writes, e.CommitsRead = ev.commits.FirstWrites()
 	return e
 }
 
 // reportFirstMessages records the report, if the audit has not seen a message take effect either.
-func (u *System) reportFirstMessages(logged bool, f *validate.Findings) {
-	if u.suspicion == "" {
+func (d *diagnoser) reportFirstMessages(logged bool, f *validate.Findings) {
+	if d.audit.suspicion == "" {
 		return
 	}
-	e := u.firstEvidence()
-	finding := e.Finding(u.suspicion, logged)
-	if last := u.service.LastOutput(); u.suspicion == result.CodeSetupSuspect && !logged && last != "" {
+	e := d.evidence.firstEvidence()
+	finding := e.Finding(d.audit.suspicion, logged)
+	if last := d.service.processes.LastOutput(); d.audit.suspicion == result.CodeSetupSuspect && !logged && last != "" {
 		finding.WithDetail("the service's last output was: %s", last)
 	}
-	f.WarnOf(u.suspicion, finding)
+	f.WarnOf(d.audit.suspicion, finding)
 }

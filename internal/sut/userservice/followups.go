@@ -8,14 +8,13 @@ import (
 	"time"
 
 	"spillway/internal/broker"
-	"spillway/internal/envelope"
 	"spillway/internal/event"
 	"spillway/internal/lifecycle"
 	"spillway/internal/observe/attribution"
 	"spillway/internal/observe/publishes"
-	"spillway/internal/observe/wiretap"
 	"spillway/internal/profile"
 	"spillway/internal/result"
+	"spillway/internal/sut"
 	"spillway/internal/validate"
 	"spillway/internal/validate/account"
 	"spillway/internal/validate/followups"
@@ -31,46 +30,39 @@ type followUps struct {
 
 	hasReplyTo bool // some type of message has that property
 
-	system    *System
+	evidence  *evidence
 	quiet     time.Duration // see followups.Evidence
 	judgement followups.Judgement
 }
 
-// tracesFollowUps reports whether the proxy, if there is one, must read the service's events.
-func (u *System) tracesFollowUps() bool {
-	return !u.Profile.SendsRequests() && (u.FollowUps != nil || u.Pairing != nil || u.PairSeed != 0)
+// tracesFollowUps reports whether the wire observer, if there is one, must read the service's events.
+func tracesFollowUps(env *sut.Env) bool {
+	isCompared := env.FollowUps != nil || env.Pairing != nil || env.PairSeed != 0
+	return isCompared && !env.Profile.SendsRequests()
 }
 
-// trace implements wiretap.Config.Trace. The proxy starts before the parts are assembled.
-func (u *System) trace(c *envelope.Content) wiretap.Origin {
-	u.values.Load().observe(c)
-	if f := u.followUps.Load(); f != nil {
-		return f.Trace(c)
-	}
-	return wiretap.Origin{}
-}
-
-// addFollowUps must precede addCommits.
-func (u *System) addFollowUps() {
-	if u.tap == nil || !u.tracesFollowUps() {
+// addFollowUps adds that part, if the wire observer reads the service's events.
+func (ev *evidence) addFollowUps() {
+	if ev.service.proxies.tap == nil || !tracesFollowUps(ev.Env) {
 		return
 	}
-	p := u.Profile
-	names := attribution.NewNames(u.RunID, u.Files.BusinessKeys(p), u.wiring.Messages.Span, u.Pairing.Contents())
-	f := &followUps{system: u, Recorder: publishes.NewRecorder(publishes.Config{
-		Names: names, Order: u.Pairing.Contents(), Queue: u.Plan.Work, IsExempt: p.Service.ExemptEvents(),
+	p := ev.Profile
+	names := attribution.NewNames(ev.RunID, ev.Files.BusinessKeys(p), ev.wiring.Messages.Span, ev.Pairing.Contents())
+	f := &followUps{evidence: ev, Recorder: publishes.NewRecorder(publishes.Config{
+		Names: names, Order: ev.Pairing.Contents(), Queue: ev.Plan.Work, IsExempt: p.Service.ExemptEvents(),
 		BrokerFails: slices.ContainsFunc(p.Faults, func(f profile.Fault) bool { return strings.HasPrefix(f.Kind, "broker.") }),
 	})}
 	f.hasReplyTo = slices.ContainsFunc(p.Message.Types(), func(m profile.Message) bool { return m.Properties["reply_to"] != "" })
-	u.followUps.Store(f)
-	u.wiring.Add(&uuidLearner{names: names, wiring: &u.wiring}, f)
+	ev.followUps = f
+	ev.service.proxies.tracer.Store(f)
+	ev.wiring.Add(&uuidLearner{names: names, wiring: &ev.wiring}, f)
 }
 
 // Arrived implements event.LoadObserver.
 func (f *followUps) Arrived(e event.Arrival) {
 	replyTo := ""
-	if u := f.system; f.hasReplyTo {
-		replyTo = u.wiring.Load().Message(e.Seq, e.Scheduled).Extras.ReplyTo
+	if f.hasReplyTo {
+		replyTo = f.evidence.wiring.Load().Message(e.Seq, e.Scheduled).Extras.ReplyTo
 	}
 	f.Expect(e.Seq, replyTo)
 }
@@ -81,18 +73,18 @@ func (f *followUps) committed(tx *attribution.Transaction) {
 	}
 }
 
-// calmRuns returns the runs that the events are compared with. There are none unless the run is a drill with
+// referenceRuns returns the runs that the events are compared with. There are none unless the run is a drill with
 // something to compare.
-func (f *followUps) calmRuns() []*followups.Run {
-	pairing := f.system.FollowUps
+func (f *followUps) referenceRuns() []*followups.Run {
+	pairing := f.evidence.FollowUps
 	if pairing == nil || pairing.IsSteady {
 		return nil
 	}
-	calm := f.system.Pairing.Published()
-	if pairing.Steady != nil && !slices.Contains(calm, pairing.Steady) {
-		calm = append(calm, pairing.Steady)
+	references := f.evidence.Pairing.Published()
+	if pairing.Steady != nil && !slices.Contains(references, pairing.Steady) {
+		references = append(references, pairing.Steady)
 	}
-	return calm
+	return references
 }
 
 // followUpPoll is how often a drill looks for the events that seem to be missing.
@@ -100,13 +92,13 @@ const followUpPoll = 100 * time.Millisecond
 
 // await waits for the events that seem to be missing, up to drain.timeout.
 func (f *followUps) await(ctx context.Context, facts *lifecycle.Facts) {
-	if f == nil || facts.Interrupted || f.system.PairSeed != 0 || !f.system.seesWire() {
+	if f == nil || facts.Interrupted || f.evidence.PairSeed != 0 || !f.evidence.seesWire() {
 		return
 	}
-	ctx, cancel := context.WithTimeout(ctx, f.system.Profile.Drain.Timeout)
+	ctx, cancel := context.WithTimeout(ctx, f.evidence.Profile.Drain.Timeout)
 	defer cancel()
-	baseline := followups.NewBaseline(f.calmRuns())
-	isBad := f.system.wiring.Load().IsBad
+	reference := followups.NewBaseline(f.referenceRuns())
+	isBad := f.evidence.wiring.Load().IsBad
 	for since, announced := time.Now(), 0; f.Overflow() == ""; {
 		run := f.Run(func(seq int64, m *followups.Message) bool { return !m.Acked.IsZero() && !isBad(seq) })
 		if n := run.Announced(); n > announced {
@@ -114,7 +106,7 @@ func (f *followUps) await(ctx context.Context, facts *lifecycle.Facts) {
 			since = time.Now()
 		}
 		f.quiet = time.Since(since)
-		if f.quiet >= baseline.Wait(run) || !broker.Wait(ctx, followUpPoll) {
+		if f.quiet >= reference.Wait(run) || !broker.Wait(ctx, followUpPoll) {
 			return
 		}
 	}
@@ -128,24 +120,24 @@ func (f *followUps) stopping() {
 
 // reconcile has the events judged, once truth has all else, and keeps them for later drills.
 func (f *followUps) reconcile(facts *lifecycle.Facts, truth *account.Truth) {
-	if f == nil || facts.Interrupted || f.system.PairSeed != 0 {
+	if f == nil || facts.Interrupted || f.evidence.PairSeed != 0 {
 		return
 	}
-	u := f.system
-	load := u.wiring.Load()
+	ev := f.evidence
+	load := ev.wiring.Load()
 	run := f.Run(func(seq int64, _ *followups.Message) bool {
 		return (truth.Handled(seq) || truth.Settled(seq)) && !truth.Held(seq) && !load.IsBad(seq)
 	})
-	missed := cmp.Or(u.wireIncomplete(), f.Overflow())
+	missed := cmp.Or(ev.wireIncomplete(), f.Overflow())
 	if missed == "" {
-		u.commits.ShareRows(run)
+		ev.commits.ShareRows(run)
 	}
-	if missed == "" && u.FollowUps != nil && u.FollowUps.IsSteady {
-		u.FollowUps.Steady = run
+	if missed == "" && ev.FollowUps != nil && ev.FollowUps.IsSteady {
+		ev.FollowUps.Steady = run
 	}
-	writes := &u.Profile.Service.Writes
-	e := followups.Evidence{Drill: run, Calm: f.calmRuns(), Rules: &rows.Rules{Effects: writes.Effects, Ignore: writes.Ignore}, Quiet: f.quiet, Missed: missed}
-	if u.Profile.ChecksOrder() {
+	writes := &ev.Profile.Service.Writes
+	e := followups.Evidence{Drill: run, Calm: f.referenceRuns(), Rules: &rows.Rules{Effects: writes.Effects, Ignore: writes.Ignore}, Quiet: f.quiet, Missed: missed}
+	if ev.Profile.ChecksOrder() {
 		e.OrderVersion = load.OrderVersion
 	}
 	f.judgement = followups.Judge(e, truth)
@@ -165,7 +157,7 @@ func (f *followUps) Report(_ *lifecycle.Facts, res *result.Result, findings *val
 }
 
 // awaitsEvent reports whether a message has a commit, and counts as handled only by its event.
-func (u *System) awaitsEvent(seq int64) bool {
-	done := &u.Profile.Service.Done
-	return done.Event.Exchange != "" && done.SQL == "" && u.producer == nil && u.commits.HasCommit(seq)
+func (ev *evidence) awaitsEvent(seq int64) bool {
+	done := &ev.Profile.Service.Done
+	return done.Event.Exchange != "" && done.SQL == "" && ev.service.producer == nil && ev.commits.HasCommit(seq)
 }

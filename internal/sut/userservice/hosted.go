@@ -5,14 +5,12 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"net/url"
 	"slices"
 	"sync/atomic"
 	"time"
 
 	"spillway/internal/broker/admin"
 	"spillway/internal/broker/topology"
-	"spillway/internal/observe/completion"
 	"spillway/internal/profile"
 	"spillway/internal/sut"
 	"spillway/internal/sut/process"
@@ -21,17 +19,17 @@ import (
 // This file starts a service on a broker other than RabbitMQ.
 
 // planHosted plans the service's queues from their names.
-func (u *System) planHosted(path topology.Path) error {
-	p := u.Profile
-	u.Plan = topology.Hosted(path)
+func (pl planner) planHosted(path topology.Path) error {
+	p := pl.Profile
+	pl.Plan = topology.Hosted(path)
 	if p.Broker == profile.BrokerSQS {
-		u.Plan = topology.HostedOnSQS(path, p.Topology.DeliveryLimit)
+		pl.Plan = topology.HostedOnSQS(path, p.Topology.DeliveryLimit)
 	}
 	used := slices.DeleteFunc([]string{"queue", "parking", "retry", "group", "stream", "consumer"}, func(name string) bool { return !p.Service.Uses(name + `\b`) })
 	switch {
-	case u.BrokerAddress.Dedicated:
-		u.Plan.Literal = &topology.Literal{Placeholders: used, Keys: u.Files.RoutingKeys(p)}
-		u.Plan.Literal.Provided = provisions(p, u.Plan.Literal)[0]
+	case pl.BrokerAddress.Dedicated:
+		pl.Plan.Literal = &topology.Literal{Placeholders: used, Keys: pl.Files.RoutingKeys(p)}
+		pl.Plan.Literal.Provided = provisions(p, pl.Plan.Literal)[0]
 	case len(used) == 0:
 		return sut.Errorf("service.env has no {{queue}}, so the service would not find the run's messages; %s", sharedRemedy(p.Broker))
 	}
@@ -75,20 +73,20 @@ var providedText = map[topology.Provided]string{
 
 // startHosted starts the service. On a broker of its own, a service that fails at once is started again
 // with the next of the provisions.
-func (u *System) startHosted(ctx context.Context, c process.Config) (*process.Service, error) {
-	hosting := u.Namespace.(admin.Hosting)
-	if u.Plan.Literal == nil {
-		return u.startShared(ctx, c, hosting)
+func (ln *launcher) startHosted(ctx context.Context, c process.Config) (*process.Service, error) {
+	hosting := ln.Namespace.(admin.Hosting)
+	if ln.Plan.Literal == nil {
+		return ln.startShared(ctx, c, hosting)
 	}
 	s, first := startAdopted(ctx, c, hosting)
 	err := first
 	last := ""
-	for _, what := range provisions(u.Profile, u.Plan.Literal)[1:] {
+	for _, what := range provisions(ln.Profile, ln.Plan.Literal)[1:] {
 		if !mayNotFit(err) {
 			break
 		}
 		last = providedText[what]
-		u.Logf("service: %v; starting it again %s", err, last)
+		ln.Logf("service: %v; starting it again %s", err, last)
 		if err := hosting.Provide(ctx, what); err != nil {
 			return nil, fmt.Errorf("%w; broker: %w", first, err)
 		}
@@ -105,17 +103,17 @@ const missingKafkaLogin = "this Kafka needs a login, but the profile gives the s
 
 // startShared starts the service on a broker that others use. One without the run's login is still started,
 // since it may have a login of its own.
-func (u *System) startShared(ctx context.Context, c process.Config, hosting admin.Hosting) (*process.Service, error) {
+func (ln *launcher) startShared(ctx context.Context, c process.Config, hosting admin.Hosting) (*process.Service, error) {
 	address, _ := hosting.Address()
-	lacksLogin := u.Profile.Broker == profile.BrokerKafka && address.User != nil && !u.Profile.Service.UsesBrokerLogin()
+	lacksLogin := ln.Profile.Broker == profile.BrokerKafka && address.User != nil && !ln.Profile.Service.UsesBrokerLogin()
 	if lacksLogin {
-		u.Logf("warning: %s", missingKafkaLogin)
+		ln.Logf("warning: %s", missingKafkaLogin)
 	}
 	s, err := startAdopted(ctx, c, hosting)
 	_, astray := errors.AsType[admin.AstrayError](err)
 	switch {
-	case astray, u.Profile.Broker == profile.BrokerJetStream && mayNotFit(err) && !crashedByItself(err, c.Dir):
-		return nil, fmt.Errorf("%w; %s", err, sharedRemedy(u.Profile.Broker))
+	case astray, ln.Profile.Broker == profile.BrokerJetStream && mayNotFit(err) && !crashedByItself(err, c.Dir):
+		return nil, fmt.Errorf("%w; %s", err, sharedRemedy(ln.Profile.Broker))
 	case err != nil && lacksLogin && ctx.Err() == nil:
 		return nil, fmt.Errorf("%s; %w", missingKafkaLogin, err)
 	default:
@@ -158,7 +156,8 @@ func (a *adoption) poll(ctx context.Context) error {
 		return a.ready(ctx)
 	}
 	if a.now().Sub(a.polledAt) >= exportInterval {
-		a.lastErr, a.polledAt = a.adopt(ctx), a.now()
+		a.lastErr = a.adopt(ctx)
+		a.polledAt = a.now()
 	}
 	if _, astray := errors.AsType[admin.AstrayError](a.lastErr); !astray {
 		a.astraySince = time.Time{}
@@ -174,39 +173,4 @@ func (a *adoption) poll(ctx context.Context) error {
 	err := a.ready(ctx)
 	a.done.Store(err == nil)
 	return err
-}
-
-// setOutputs tells the audit which places hold the service's output.
-func (u *System) setOutputs() {
-	if namespace, searches := u.Namespace.(admin.Searching); searches {
-		outputs := u.Outputs
-		outputs.Declared = u.Profile.Service.Outputs
-		outputs.BodyBytes = u.Files.BodyBytes(u.Profile)
-		namespace.SetOutputs(outputs)
-	}
-}
-
-// startCounting starts to count deliveries on a broker without a wire observer. It may point address at a proxy.
-func (u *System) startCounting(address *url.URL) (err error) {
-	if u.Profile.Service.Observe == profile.ObserveOutside {
-		address = nil
-	}
-	if namespace, can := u.Namespace.(admin.Counting); can && !u.Unobserved {
-		u.counter, err = namespace.CountDeliveries(address)
-	}
-	return err
-}
-
-// addCounted adds the part that reports those deliveries.
-func (u *System) addCounted() {
-	if w := &u.wiring; u.counter != nil {
-		u.counted.Store(completion.NewCounted(completion.CountedConfig{Counter: u.counter, Base: w.Clock, Counts: w.Messages.Counts, Observer: w.Observer()}))
-		w.Add(u.counted.Load())
-	}
-}
-
-// countsDeliveries reports whether the broker's count of deliveries is complete so far.
-func (u *System) countsDeliveries() bool {
-	counted := u.counted.Load()
-	return u.counter != nil && (counted == nil || counted.Complete())
 }

@@ -17,12 +17,12 @@ const (
 )
 
 // awaitInstances returns when no instance is known to be starting, or after instancesTimeout.
-func (u *System) awaitInstances(ctx context.Context) {
+func (svc *service) awaitInstances(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, instancesTimeout)
 	defer cancel()
-	for u.isAnyStarting(ctx) {
+	for svc.isAnyStarting(ctx) {
 		if !broker.Wait(ctx, instancesPoll) {
-			u.Logf("service: not all %d instances were seen to consume within %v", u.Profile.Service.Count, instancesTimeout)
+			svc.Logf("service: not all %d instances were seen to consume within %v", svc.Profile.Service.Count, instancesTimeout)
 			return
 		}
 	}
@@ -30,14 +30,14 @@ func (u *System) awaitInstances(ctx context.Context) {
 
 // isAnyStarting reports whether an instance has not connected to the broker, or has not subscribed. A count of zero
 // says nothing: a container's connections are not its launcher's, and a client that polls is no listed consumer.
-func (u *System) isAnyStarting(ctx context.Context) bool {
-	isPartial := func(n int) bool { return n > 0 && n < u.Profile.Service.Count }
-	if u.hasNotAsked() || isPartial(u.service.InstancesConnectedTo(u.brokerPort)) {
+func (svc *service) isAnyStarting(ctx context.Context) bool {
+	isPartial := func(n int) bool { return n > 0 && n < svc.Profile.Service.Count }
+	if svc.proxies.hasNotAsked() || isPartial(svc.processes.InstancesConnectedTo(svc.proxies.brokerPort)) {
 		return true
 	}
-	if u.Profile.Broker == profile.BrokerJetStream { // it lists pulls, not instances
+	if svc.Profile.Broker == profile.BrokerJetStream { // it lists pulls, not instances
 		return false
 	}
-	depth, err := u.Namespace.Depth(ctx, u.Profile.Service.Queue)
+	depth, err := svc.Namespace.Depth(ctx, svc.Profile.Service.Queue)
 	return err == nil && isPartial(depth.Consumers)
 }

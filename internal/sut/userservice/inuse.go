@@ -8,7 +8,6 @@ import (
 	"net/url"
 	"strings"
 
-	"spillway/internal/broker"
 	"spillway/internal/broker/admin"
 	"spillway/internal/broker/topology"
 	"spillway/internal/envelope"
@@ -20,10 +19,18 @@ import (
 	"spillway/internal/validate/account"
 )
 
+// sharedQueues reads the queues of a service that is already running. They may hold the messages of
+// others, so the run counts from their depths at its start, and removes nothing.
+type sharedQueues struct {
+	*sut.Env
+
+	initialReady map[string]int // ready messages by queue; empty if the run starts the service
+}
+
 // planInUse finds the queues of a service that is already running, and records their initial
 // depths. It rejects queues that cannot be measured.
-func (u *System) planInUse(ctx context.Context, path topology.Path) (*topology.Plan, error) {
-	namespace := u.Broker.Attach("")
+func (sq *sharedQueues) planInUse(ctx context.Context, path topology.Path) (*topology.Plan, error) {
+	namespace := sq.Broker.Attach("")
 	defer namespace.Close()
 	work, err := lookupDepth(ctx, namespace, "service.queue", path.Work)
 	if err != nil {
@@ -42,17 +49,17 @@ func (u *System) planInUse(ctx context.Context, path topology.Path) (*topology.P
 			return nil, err
 		}
 	}
-	plan, err := u.existingPlan(ctx, path)
+	plan, err := planner{sq.Env}.existingPlan(ctx, path)
 	if err != nil {
 		return nil, err
 	}
-	u.initialReady = map[string]int{}
+	sq.initialReady = map[string]int{}
 	for _, name := range plan.QueueNames() {
 		depth, err := namespace.Depth(ctx, name)
 		if err != nil {
 			return nil, sut.Errorf("broker: %w", err)
 		}
-		u.initialReady[name] = depth.Ready
+		sq.initialReady[name] = depth.Ready
 	}
 	return plan, nil
 }
@@ -73,39 +80,14 @@ func lookupDepth(ctx context.Context, namespace admin.Namespace, key, queue stri
 	}
 }
 
-// existingPlan builds the plan from the broker's definitions. If they cannot be exported, it uses the
-// queue names in the profile.
-func (u *System) existingPlan(ctx context.Context, path topology.Path) (*topology.Plan, error) {
-	exporter, can := u.Broker.(admin.Exporter)
-	if !can {
-		return topology.FromNames(path), nil
-	}
-	text, err := exporter.Definitions(ctx)
-	switch {
-	case errors.Is(err, errors.ErrUnsupported), errors.Is(err, broker.ErrPermissionDenied), errors.Is(err, broker.ErrLoginRefused):
-		u.Logf("using service.retry and service.parking as given, because the broker's definitions cannot be read: %v", err)
-		return topology.FromNames(path), nil
-	case err != nil:
-		return nil, sut.Errorf("broker: %w", err)
-	}
-	if path.Policies, err = u.effectivePolicies(ctx, ""); err != nil {
-		return nil, err
-	}
-	plan, err := topology.Existing(text, path)
-	if err != nil {
-		return nil, sut.Errorf("broker: %w", err)
-	}
-	return plan, nil
-}
-
 // maxPeekDepth is the maximum initial depth of the parking queue at which peeking into it is still
 // fast.
 const maxPeekDepth = 10_000
 
 // peekFunc returns a function that peeks into the parking queue, or nil if that is unsupported or too
 // slow.
-func (u *System) peekFunc() func(ctx context.Context, queue string) ([]admin.Stored, error) {
-	if namespace, can := u.Namespace.(admin.Peeker); can && u.initialReady[u.Plan.Parking] <= maxPeekDepth {
+func (sq *sharedQueues) peekFunc() func(ctx context.Context, queue string) ([]admin.Stored, error) {
+	if namespace, can := sq.Namespace.(admin.Peeker); can && sq.initialReady[sq.Plan.Parking] <= maxPeekDepth {
 		return namespace.Peek
 	}
 	return nil
@@ -113,28 +95,28 @@ func (u *System) peekFunc() func(ctx context.Context, queue string) ([]admin.Sto
 
 // readInUse audits the queues of a running service. It peeks only into the parking queue, and
 // compares depths for the others.
-func (u *System) readInUse(ctx context.Context, facts *lifecycle.Facts, truth *account.Truth) {
-	parked, err := u.readParking(ctx, truth)
+func (sq *sharedQueues) readInUse(ctx context.Context, facts *lifecycle.Facts, truth *account.Truth) {
+	parked, err := sq.readParking(ctx, truth)
 	if err != nil {
 		truth.Unaudited(fmt.Sprintf("read the parking queue: %v", err))
 		return
 	}
-	truth.Unread(parked, u.inProgress(ctx, facts.Drained))
+	truth.Unread(parked, sq.inProgress(ctx, facts.Drained))
 }
 
 // readParking records the run's messages in the parking queue, and returns how many more the queue
 // may hold whose ids were not read.
-func (u *System) readParking(ctx context.Context, truth *account.Truth) (unread int64, err error) {
-	queue := u.Plan.Parking
+func (sq *sharedQueues) readParking(ctx context.Context, truth *account.Truth) (unread int64, err error) {
+	queue := sq.Plan.Parking
 	if queue == "" {
 		return 0, nil
 	}
-	depth, err := u.Namespace.Depth(ctx, queue)
+	depth, err := sq.Namespace.Depth(ctx, queue)
 	if err != nil {
 		return 0, err
 	}
-	added := depth.Ready - u.initialReady[queue]
-	peek := u.peekFunc()
+	added := depth.Ready - sq.initialReady[queue]
+	peek := sq.peekFunc()
 	if peek == nil {
 		return int64(max(0, added)), nil
 	}
@@ -143,7 +125,7 @@ func (u *System) readParking(ctx context.Context, truth *account.Truth) (unread 
 		return int64(max(0, added)), nil
 	}
 	for _, m := range found {
-		if seq := m.Sequence(u.RunID); seq != envelope.NoSeq {
+		if seq := m.Sequence(sq.RunID); seq != envelope.NoSeq {
 			truth.StoredIn(queue, seq, account.InParking)
 			added--
 		}
@@ -157,28 +139,28 @@ func (u *System) readParking(ctx context.Context, truth *account.Truth) (unread 
 // inProgress returns how many messages the service, which keeps running, may still be processing.
 // With service.done, that is 0 if the drain saw all of them complete, and otherwise math.MaxInt64,
 // for any number. Without service.done, it is the growth of the queues plus the unacked messages.
-func (u *System) inProgress(ctx context.Context, drained bool) (n int64) {
-	t := &u.Profile.Topology
-	if u.Profile.Service.Done.Configured() {
+func (sq *sharedQueues) inProgress(ctx context.Context, drained bool) (n int64) {
+	t := &sq.Profile.Topology
+	if sq.Profile.Service.Done.Configured() {
 		if drained && t.Management != topology.ManagementNone { // without the management API, unacked messages are unknown
 			return 0
 		}
 		return math.MaxInt64
 	}
-	for _, name := range u.Plan.QueueNames() {
-		if depth, err := u.Namespace.Depth(ctx, name); err == nil && name != u.Plan.Parking {
-			n += int64(max(0, depth.Ready-u.initialReady[name]))
+	for _, name := range sq.Plan.QueueNames() {
+		if depth, err := sq.Namespace.Depth(ctx, name); err == nil && name != sq.Plan.Parking {
+			n += int64(max(0, depth.Ready-sq.initialReady[name]))
 		}
 	}
-	work, _ := u.Namespace.Traffic(ctx, u.Plan.Work)
+	work, _ := sq.Namespace.Traffic(ctx, sq.Plan.Work)
 	return n + int64(work.Unacked)
 }
 
 // warnInUse warns of messages that the run left, or could not read, in the queues of a running
 // service.
-func (u *System) warnInUse(a *account.Account, f *validate.Findings) {
+func (sq *sharedQueues) warnInUse(a *account.Account, f *validate.Findings) {
 	if a.UnreadParked > 0 {
-		f.Warn(result.CodeNotRead, "%d messages count as parked because queue %q grew by that many during the run", a.UnreadParked, u.Plan.Parking).
+		f.Warn(result.CodeNotRead, "%d messages count as parked because queue %q grew by that many during the run", a.UnreadParked, sq.Plan.Parking).
 			WithDetail("their ids were not read, because peeking counts as a failed delivery before RabbitMQ 4.3, and is slow with more than %d messages in the queue", maxPeekDepth)
 	}
 	if a.UnreadQueued > 0 {
@@ -186,18 +168,18 @@ func (u *System) warnInUse(a *account.Account, f *validate.Findings) {
 			WithDetail("it is unknown whether any of them was lost")
 	}
 	if a.Parked > 0 {
-		f.Warn(result.CodeLeftBehind, "%d messages of this run remain in queue %q, which the run does not own", a.Parked, u.Plan.Parking).
-			WithFix("to remove them: %s", u.removeCommand())
+		f.Warn(result.CodeLeftBehind, "%d messages of this run remain in queue %q, which the run does not own", a.Parked, sq.Plan.Parking).
+			WithFix("to remove them: %s", sq.removeCommand())
 	}
 }
 
 // removeCommand returns the command line that removes the run's messages from the parking queue.
-func (u *System) removeCommand() string {
-	words := []string{"spillway", "redrive", "--remove", "--run", u.RunID, "--from", u.Plan.Parking}
-	if at := u.Profile.Message.ID; at != "message_id" { // the default needs no flag
+func (sq *sharedQueues) removeCommand() string {
+	words := []string{"spillway", "redrive", "--remove", "--run", sq.RunID, "--from", sq.Plan.Parking}
+	if at := sq.Profile.Message.ID; at != "message_id" { // the default needs no flag
 		words = append(words, "--id-at", at)
 	}
-	if namespace, can := u.Namespace.(admin.Addressable); can {
+	if namespace, can := sq.Namespace.(admin.Addressable); can {
 		at, tlsSettings := namespace.Address()
 		at.User = url.User(at.User.Username())
 		words = append(words, "--uri", at.String())
@@ -210,7 +192,7 @@ func (u *System) removeCommand() string {
 			}
 		}
 	}
-	for _, host := range u.AllowHosts {
+	for _, host := range sq.AllowHosts {
 		words = append(words, "--allow-host", host)
 	}
 	for i, word := range words {

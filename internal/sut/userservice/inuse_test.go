@@ -18,7 +18,7 @@ func TestRemoveCommand_targetsSameBroker(t *testing.T) {
 	a := tlstest.New(t)
 	certFile, keyFile := a.Issue(t, "client")
 	p := &profile.Profile{Message: profile.Message{ID: "message_id"}}
-	r := New(&sut.Env{RunID: "r1", Profile: p, AllowHosts: []string{"broker.test"}, Plan: &topology.Plan{Parking: "lot"}})
+	r := &sharedQueues{Env: &sut.Env{RunID: "r1", Profile: p, AllowHosts: []string{"broker.test"}, Plan: &topology.Plan{Parking: "lot"}}}
 	const command = "spillway redrive --remove --run r1 --from lot --uri "
 	for want, at := range map[string]drivers.Address{
 		"amqp://u@broker.test:5672/v":                     {URIs: []string{"amqp://u:secret@broker.test/v"}},

@@ -88,32 +88,32 @@ func (l *liveness) hasAsked(lastPoll time.Time) error {
 }
 
 // activity implements liveness.activity. It is constant if the run can see none of that.
-func (u *System) activity(ctx context.Context) (int64, error) {
-	if u.tap != nil {
-		return u.tap.Gets(), nil // any other client is listed as a consumer
+func (px *proxies) activity(ctx context.Context) (int64, error) {
+	if px.tap != nil {
+		return px.tap.Gets(), nil // any other client is listed as a consumer
 	}
-	if polled, ok := u.counter.(admin.Polled); ok {
+	if polled, ok := px.counter.(admin.Polled); ok {
 		return polled.Polls().Count, nil
 	}
-	if namespace, ok := u.Namespace.(admin.Pulled); ok && namespace.SeesPull(ctx, u.Plan.Work) {
-		u.pullsSeen.Add(1)
+	if namespace, ok := px.Namespace.(admin.Pulled); ok && namespace.SeesPull(ctx, px.Plan.Work) {
+		px.pullsSeen.Add(1)
 	}
-	if namespace, ok := u.Namespace.(admin.Timed); ok {
-		p, err := namespace.Progress(ctx, u.Plan.Work)
-		return p.Moves + u.pullsSeen.Load(), err
+	if namespace, ok := px.Namespace.(admin.Timed); ok {
+		p, err := namespace.Progress(ctx, px.Plan.Work)
+		return p.Moves + px.pullsSeen.Load(), err
 	}
 	return 0, nil
 }
 
 // hasNotAsked reports whether a proxy would have seen the service ask for messages, and has not.
-func (u *System) hasNotAsked() bool {
-	polled, ok := u.counter.(admin.Polled)
+func (px *proxies) hasNotAsked() bool {
+	polled, ok := px.counter.(admin.Polled)
 	return ok && polled.Polls().Count == 0
 }
 
 // awaitOpenPolls implements process.Config.AwaitOpenPolls.
-func (u *System) awaitOpenPolls(ctx context.Context) {
-	if polled, ok := u.counter.(admin.Polled); ok {
+func (px *proxies) awaitOpenPolls(ctx context.Context) {
+	if polled, ok := px.counter.(admin.Polled); ok {
 		polled.AwaitOpenPolls(ctx)
 	}
 }

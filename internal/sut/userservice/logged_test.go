@@ -39,7 +39,7 @@ func TestDatabaseError_skipsSetUp(t *testing.T) {
 	log := "app@a ERROR:  relation \"migration_info\" does not exist\n"
 	p := &profile.Profile{}
 	p.Service.Env = map[string]string{"DATABASE_URL": "{{postgres}}"}
-	u := &System{db: &serviceDatabase{name: "a"}, secrets: new(secret.Set), Env: &sut.Env{Profile: p, OwnDatabase: true}}
+	u := &logs{dbName: "a", secrets: new(secret.Set), Env: &sut.Env{Profile: p, OwnDatabase: true}}
 	u.DatabaseLog = func() (io.ReadCloser, error) { return io.NopCloser(strings.NewReader(log)), nil }
 	log += log
 	u.skipSetUpErrors()
@@ -51,15 +51,15 @@ func TestDatabaseError_skipsSetUp(t *testing.T) {
 
 func TestQuoteFailedStart_showsEndOfLog(t *testing.T) {
 	t.Parallel()
-	u := &System{Env: &sut.Env{}, logDir: t.TempDir()}
-	log := filepath.Join(u.logDir, "service-1.log")
+	u := &logs{Env: &sut.Env{}, dir: t.TempDir()}
+	log := filepath.Join(u.dir, "service-1.log")
 	must.Do(t, os.WriteFile(log, []byte("Traceback:\npsycopg.errors.UniqueViolation: taken\nDETAIL:  Key (name)=(ann) already exists.\n  ^\n"), 0o600))
 	const want = "the end of its output:\n  Traceback:\n  psycopg.errors.UniqueViolation: taken\n    ^"
-	if got := u.quoteFailedStart(log); got != want || !crashedByItself(process.ErrExitedEarly, u.logDir) {
+	if got := u.quoteFailedStart(log); got != want || !crashedByItself(process.ErrExitedEarly, u.dir) {
 		t.Errorf("got %s, want %s, and no advice on the broker", got, want)
 	}
 	must.Do(t, os.WriteFile(log, []byte("pika.exceptions.AMQPConnectionError: no route\n"), 0o600))
-	if crashedByItself(process.ErrExitedEarly, u.logDir) {
+	if crashedByItself(process.ErrExitedEarly, u.dir) {
 		t.Error("an error of the broker's client suppresses the advice on its address")
 	}
 }

@@ -20,20 +20,20 @@ import (
 type outcomeCounter struct {
 	lifecycle.None
 
-	system   *System
+	evidence *evidence
 	recorder *outcomes.Recorder
-	evidence *outcomes.Evidence // set by the audit, unless that is incomplete
+	audited  *outcomes.Evidence // set by the audit, unless that is incomplete
 }
 
-// addOutcomes must follow the watchers, which report whether the effects are known. Drills judge their messages
-// themselves, and the queues of a running service are not read.
-func (u *System) addOutcomes() {
-	if u.Unobserved || u.Plan.InUse || u.Pairing != nil || u.FollowUps != nil {
+// addOutcomes adds that part, unless it has no use: drills judge their messages themselves,
+// and the queues of a running service are not read.
+func (ev *evidence) addOutcomes() {
+	if ev.Unobserved || ev.Plan.InUse || ev.Pairing != nil || ev.FollowUps != nil {
 		return
 	}
-	writes := &u.Profile.Service.Writes
-	u.outcomes = &outcomeCounter{system: u, recorder: outcomes.NewRecorder(rows.Rules{Effects: writes.Effects, Ignore: writes.Ignore})}
-	u.wiring.Add(u.outcomes)
+	writes := &ev.Profile.Service.Writes
+	ev.outcomes = &outcomeCounter{evidence: ev, recorder: outcomes.NewRecorder(rows.Rules{Effects: writes.Effects, Ignore: writes.Ignore})}
+	ev.wiring.Add(ev.outcomes)
 }
 
 func (c *outcomeCounter) committed(tx *attribution.Transaction) {
@@ -44,10 +44,10 @@ func (c *outcomeCounter) committed(tx *attribution.Transaction) {
 
 // await gives the jobs and relays of a gate's service time to reach the last messages, up to drain.timeout.
 func (c *outcomeCounter) await(ctx context.Context, facts *lifecycle.Facts) {
-	if c == nil || c.system.PairSeed == 0 || !facts.Drained || facts.Interrupted {
+	if c == nil || c.evidence.PairSeed == 0 || !facts.Drained || facts.Interrupted {
 		return
 	}
-	ctx, cancel := context.WithTimeout(ctx, c.system.Profile.Drain.Timeout)
+	ctx, cancel := context.WithTimeout(ctx, c.evidence.Profile.Drain.Timeout)
 	defer cancel()
 	isAcked := func(_ int64, m *followups.Message) bool { return !m.Acked.IsZero() }
 	drained := time.Now()
@@ -60,8 +60,8 @@ func (c *outcomeCounter) await(ctx context.Context, facts *lifecycle.Facts) {
 
 // published returns the events about some messages, or nil if one may have been missed.
 func (c *outcomeCounter) published(include func(seq int64, m *followups.Message) bool) *followups.Run {
-	f := c.system.followUps.Load()
-	if f == nil || !c.system.seesWire() || f.Overflow() != "" {
+	f := c.evidence.followUps
+	if f == nil || !c.evidence.seesWire() || f.Overflow() != "" {
 		return nil
 	}
 	return f.Run(include)
@@ -72,25 +72,25 @@ func (c *outcomeCounter) reconcile(facts *lifecycle.Facts, truth *account.Truth)
 	if c == nil || facts.Interrupted || !truth.Complete() {
 		return
 	}
-	u := c.system
-	isBad := u.wiring.Load().IsBad
-	c.evidence = &outcomes.Evidence{
-		Truth: truth, IsBad: isBad, HasCommits: u.commits.Names(), ByCommits: u.Profile.Unchecked(), ListsEach: u.PairSeed != 0,
+	ev := c.evidence
+	isBad := ev.wiring.Load().IsBad
+	c.audited = &outcomes.Evidence{
+		Truth: truth, IsBad: isBad, HasCommits: ev.commits.Names(), ByCommits: ev.Profile.Unchecked(), ListsEach: ev.PairSeed != 0,
 		Published: c.published(func(seq int64, _ *followups.Message) bool { return !truth.Held(seq) && !isBad(seq) }),
 	}
-	if u.producer != nil {
-		c.evidence.Queue = u.Profile.Service.Queue
+	if ev.service.producer != nil {
+		c.audited.Queue = ev.Profile.Service.Queue
 	}
 }
 
 // Report implements lifecycle.Part.
 func (c *outcomeCounter) Report(facts *lifecycle.Facts, res *result.Result, _ *validate.Findings) {
-	if c.evidence == nil {
+	if c.audited == nil {
 		return
 	}
-	c.evidence.Offered = facts.Account.Offered
-	c.evidence.Exceptions = c.system.wiring.Messages.Exceptions(c.evidence.Truth, facts.Account)
-	c.evidence.KnowsEffects = res.Messages.WithoutEffect != nil
-	res.Service.Outcomes = c.recorder.Count(c.evidence)
-	res.Service.EventsCounted = c.evidence.Published != nil || c.evidence.Queue != ""
+	c.audited.Offered = facts.Account.Offered
+	c.audited.Exceptions = c.evidence.wiring.Messages.Exceptions(c.audited.Truth, facts.Account)
+	c.audited.KnowsEffects = res.Messages.WithoutEffect != nil
+	res.Service.Outcomes = c.recorder.Count(c.audited)
+	res.Service.EventsCounted = c.audited.Published != nil || c.audited.Queue != ""
 }

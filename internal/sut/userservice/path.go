@@ -10,32 +10,32 @@ import (
 )
 
 // messagePath returns what a plan needs to know of the load's messages, or nil if the service publishes them.
-func (u *System) messagePath() *result.MessagePath {
-	if u.producer != nil {
+func (ev *evidence) messagePath() *result.MessagePath {
+	if ev.service.producer != nil {
 		return nil
 	}
-	path := &result.MessagePath{BodyBytes: u.Files.BodyBytes(u.Profile), Retry: []string{}, Parking: u.Plan.Parking}
-	for _, q := range u.Plan.TierQueues() {
+	path := &result.MessagePath{BodyBytes: ev.Files.BodyBytes(ev.Profile), Retry: []string{}, Parking: ev.Plan.Parking}
+	for _, q := range ev.Plan.TierQueues() {
 		path.Retry = append(path.Retry, q.Queue)
 	}
-	if q := u.vhost.WorkQueue(); q != nil {
+	if q := ev.vhost.WorkQueue(); q != nil {
 		path.Limits = limitsOf(q)
 	}
 	var shortened []result.ShortenedQueue
-	if u.delays != nil {
-		shortened = u.delays.Summary().Queues
+	if ev.service.proxies.delays != nil {
+		shortened = ev.service.proxies.delays.Summary().Queues
 	}
-	addQueuesOnPath(path, u.vhost.QueuesOnPath(), shortened)
+	addQueuesOnPath(path, ev.vhost.QueuesOnPath(), shortened)
 	return path
 }
 
 // maxQueued implements sut.Consumers.MaxQueued.
-func (u *System) maxQueued(ctx context.Context) int64 {
-	if u.vhost != nil {
-		_, _ = u.vhost.Poll(ctx, 0) // the audit reports an unresponsive broker
+func (ev *evidence) maxQueued(ctx context.Context) int64 {
+	if ev.vhost != nil {
+		_, _ = ev.vhost.Poll(ctx, 0) // the audit reports an unresponsive broker
 	}
-	if q := u.vhost.WorkQueue(); q != nil {
-		return int64(limitsOf(q).MaxMessages(u.Files.BodyBytes(u.Profile)))
+	if q := ev.vhost.WorkQueue(); q != nil {
+		return int64(limitsOf(q).MaxMessages(ev.Files.BodyBytes(ev.Profile)))
 	}
 	return 0
 }

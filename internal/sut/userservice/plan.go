@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 
+	"spillway/internal/broker"
 	"spillway/internal/broker/admin"
 	"spillway/internal/broker/topology"
 	"spillway/internal/profile"
@@ -11,11 +12,14 @@ import (
 	"spillway/internal/sut"
 )
 
+// planner finds the queues through which the service's messages pass.
+type planner struct{ *sut.Env }
+
 // serviceQueuePath returns the queues through which messages pass in the user's service, as the profile
 // names them.
-func (u *System) serviceQueuePath() topology.Path {
-	path := settings.Path(u.Profile)
-	path.Events.Queue = "spillway-" + u.RunID + ".done"
+func serviceQueuePath(env *sut.Env) topology.Path {
+	path := settings.Path(env.Profile)
+	path.Events.Queue = "spillway-" + env.RunID + ".done"
 	return path
 }
 
@@ -23,16 +27,16 @@ func (u *System) serviceQueuePath() topology.Path {
 // their import, after which replanFromPolicies completes the plan. Without definitions the service
 // declares its own queues, and startDeclaring completes the plan. On a broker other than RabbitMQ,
 // the queue names in the profile are enough.
-func (u *System) planStartedService(ctx context.Context) (err error) {
-	path := u.serviceQueuePath()
-	if u.Profile.Hosted() {
-		return u.planHosted(path)
+func (pl planner) planStartedService(ctx context.Context) (err error) {
+	path := serviceQueuePath(pl.Env)
+	if pl.Profile.Hosted() {
+		return pl.planHosted(path)
 	}
-	if u.Profile.Setup.Definitions == "" {
-		u.Plan = topology.Undeclared(path)
+	if pl.Profile.Setup.Definitions == "" {
+		pl.Plan = topology.Undeclared(path)
 		return nil
 	}
-	if importer, ok := u.Broker.(admin.Importer); ok {
+	if importer, ok := pl.Broker.(admin.Importer); ok {
 		switch found, err := importer.Target(ctx); {
 		case err == nil:
 			path.Target = &found
@@ -40,13 +44,13 @@ func (u *System) planStartedService(ctx context.Context) (err error) {
 			return sut.Errorf("broker: %w", err)
 		}
 	}
-	u.Plan, err = u.planFromDefinitions(path)
+	pl.Plan, err = pl.planFromDefinitions(path)
 	return err
 }
 
-func (u *System) planFromDefinitions(path topology.Path) (*topology.Plan, error) {
-	name := u.Profile.Setup.Definitions
-	plan, err := topology.FromDefinitions(u.Files.Text(name), path)
+func (pl planner) planFromDefinitions(path topology.Path) (*topology.Plan, error) {
+	name := pl.Profile.Setup.Definitions
+	plan, err := topology.FromDefinitions(pl.Files.Text(name), path)
 	if err != nil {
 		return nil, sut.Errorf("setup.definitions: %s: %w", profile.Printable(name), err)
 	}
@@ -55,35 +59,60 @@ func (u *System) planFromDefinitions(path topology.Path) (*topology.Plan, error)
 
 // replanFromPolicies finds the retry and parking queues from the policies that the broker has
 // applied to the imported queues.
-func (u *System) replanFromPolicies(ctx context.Context) (err error) {
-	if u.Plan.Definitions == nil || u.Plan.SelfDeclared {
+func (pl planner) replanFromPolicies(ctx context.Context) (err error) {
+	if pl.Plan.Definitions == nil || pl.Plan.SelfDeclared {
 		return nil
 	}
-	path := u.serviceQueuePath()
-	if path.Policies, err = u.effectivePolicies(ctx, u.Namespace.Scope()); err != nil {
+	path := serviceQueuePath(pl.Env)
+	if path.Policies, err = pl.effectivePolicies(ctx, pl.Namespace.Scope()); err != nil {
 		return err
 	}
-	plan, err := u.planFromDefinitions(path)
+	plan, err := pl.planFromDefinitions(path)
 	if err != nil {
 		return err
 	}
-	plan.Definitions = u.Plan.Definitions
-	plan.Omitted = u.Plan.Omitted
-	*u.Plan = *plan // in place, because the namespace shares the pointer
+	plan.Definitions = pl.Plan.Definitions
+	plan.Omitted = pl.Plan.Omitted
+	*pl.Plan = *plan // in place, because the namespace shares the pointer
 	return nil
 }
 
 // effectivePolicies returns the policies that apply to the queues, or nil if the broker does not
 // report them.
-func (u *System) effectivePolicies(ctx context.Context, scope string) (topology.Policies, error) {
-	policies, err := admin.EffectivePolicies(ctx, u.Broker, scope)
+func (pl planner) effectivePolicies(ctx context.Context, scope string) (topology.Policies, error) {
+	policies, err := admin.EffectivePolicies(ctx, pl.Broker, scope)
 	switch {
 	case errors.Is(err, errors.ErrUnsupported):
-		u.Logf("%v; set service.retry and service.parking to name these queues explicitly", err)
+		pl.Logf("%v; set service.retry and service.parking to name these queues explicitly", err)
 		return nil, nil
 	case err != nil:
 		return nil, sut.Errorf("broker: %w", err)
 	default:
 		return policies, nil
 	}
+}
+
+// existingPlan builds the plan from the broker's definitions. If they cannot be exported, it uses the
+// queue names in the profile.
+func (pl planner) existingPlan(ctx context.Context, path topology.Path) (*topology.Plan, error) {
+	exporter, can := pl.Broker.(admin.Exporter)
+	if !can {
+		return topology.FromNames(path), nil
+	}
+	text, err := exporter.Definitions(ctx)
+	switch {
+	case errors.Is(err, errors.ErrUnsupported), errors.Is(err, broker.ErrPermissionDenied), errors.Is(err, broker.ErrLoginRefused):
+		pl.Logf("using service.retry and service.parking as given, because the broker's definitions cannot be read: %v", err)
+		return topology.FromNames(path), nil
+	case err != nil:
+		return nil, sut.Errorf("broker: %w", err)
+	}
+	if path.Policies, err = pl.effectivePolicies(ctx, ""); err != nil {
+		return nil, err
+	}
+	plan, err := topology.Existing(text, path)
+	if err != nil {
+		return nil, sut.Errorf("broker: %w", err)
+	}
+	return plan, nil
 }

@@ -50,10 +50,10 @@ func CheckStandardPorts(p *profile.Profile, startsBroker, startsDatabase bool) e
 	if startsDatabase && p.Service.UsesDatabase() {
 		ports = append(ports, postgresPort)
 	}
-	var u System
-	defer u.closeForwarders()
+	var px proxies
+	defer px.closeForwarders()
 	for _, port := range ports {
-		if err := u.forward(port, route{next: net.JoinHostPort(proxyHost, "0")}); err != nil { // nothing listens at port 0
+		if err := px.forward(port, route{next: net.JoinHostPort(proxyHost, "0")}); err != nil { // nothing listens at port 0
 			return err
 		}
 	}
@@ -62,31 +62,31 @@ func CheckStandardPorts(p *profile.Profile, startsBroker, startsDatabase bool) e
 
 // openStandardPorts forwards the standard ports to the addresses that the placeholders have, so that a
 // connection passes the same proxies either way.
-func (u *System) openStandardPorts(s *process.Servers) error {
-	if !u.Profile.Service.StandardPorts {
+func (px *proxies) openStandardPorts(s *process.Servers) error {
+	if !px.Profile.Service.StandardPorts {
 		return nil
 	}
 	if slices.Contains([]string{"amqps", "tls", "kafka+tls", "https", "sqs+https"}, s.Broker.Scheme) {
 		return sut.Errorf("service.standard_ports: the broker uses TLS, which clients do not expect at its standard port; use its plain address, or omit --uri")
 	}
 	targets := map[int]route{}
-	for _, port := range brokerPorts(u.Profile.Broker) {
-		targets[port] = route{next: s.Broker.Host, server: u.broker}
+	for _, port := range brokerPorts(px.Profile.Broker) {
+		targets[port] = route{next: s.Broker.Host, server: px.broker}
 	}
-	if all := u.BrokerAddress.Management; len(all) > 0 && !u.Profile.Hosted() {
+	if all := px.BrokerAddress.Management; len(all) > 0 && !px.Profile.Hosted() {
 		if api, err := url.Parse(all[0]); err == nil && api.Scheme == "http" && api.Port() != "" {
-			targets[managementPort] = route{next: api.Host, server: u.brokerAt(api.Host)}
+			targets[managementPort] = route{next: api.Host, server: px.brokerAt(api.Host)}
 		}
 	}
-	if u.Profile.Service.UsesDatabase() && s.Postgres.Host != "" {
-		targets[postgresPort] = route{next: s.Postgres.Host, server: u.database}
+	if px.Profile.Service.UsesDatabase() && s.Postgres.Host != "" {
+		targets[postgresPort] = route{next: s.Postgres.Host, server: px.database}
 	}
 	for _, port := range slices.Sorted(maps.Keys(targets)) {
-		if err := u.forward(port, targets[port]); err != nil {
+		if err := px.forward(port, targets[port]); err != nil {
 			return err
 		}
 		if port != managementPort {
-			u.ports = append(u.ports, port)
+			px.ports = append(px.ports, port)
 		}
 	}
 	return nil
@@ -100,7 +100,7 @@ type route struct {
 
 // forward listens on a port of both loopback addresses, since "localhost" may mean either. It does nothing
 // for a server that is there already.
-func (u *System) forward(port int, to route) error {
+func (px *proxies) forward(port int, to route) error {
 	if host, at, _ := net.SplitHostPort(to.next); at == strconv.Itoa(port) && address.IsLoopback(host) {
 		return nil
 	}
@@ -108,8 +108,8 @@ func (u *System) forward(port int, to route) error {
 		proxy, err := wiretap.Listen(wiretap.Config{Host: host, Port: port, Upstream: to.next, Opaque: true})
 		switch {
 		case err == nil:
-			u.forwarders = append(u.forwarders, proxy)
-			u.addFront(proxy, to.server)
+			px.forwarders = append(px.forwarders, proxy)
+			px.addFront(proxy, to.server)
 		case errors.Is(err, syscall.EADDRINUSE):
 			return sut.Errorf("service.standard_ports: port %d is in use, so the service would reach another server; "+
 				"stop what listens there (`lsof -i :%[1]d` names it), or remove the key and pass the addresses in service.env", port)
@@ -120,9 +120,9 @@ func (u *System) forward(port int, to route) error {
 	return nil
 }
 
-func (u *System) closeForwarders() {
-	for _, proxy := range u.forwarders {
+func (px *proxies) closeForwarders() {
+	for _, proxy := range px.forwarders {
 		proxy.Close()
 	}
-	u.forwarders = nil
+	px.forwarders = nil
 }

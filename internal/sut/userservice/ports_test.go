@@ -13,7 +13,7 @@ func TestForward_passesBytesOrNamesPortInUse(t *testing.T) {
 	t.Parallel()
 	server := must.Get(net.Listen("tcp", "127.0.0.1:0"))(t)
 	defer server.Close()
-	var u System
+	var u proxies
 	defer u.closeForwarders()
 	if err := u.forward(server.Addr().(*net.TCPAddr).Port, route{next: "127.0.0.1:0"}); err == nil || !strings.Contains(err.Error(), "is in use") {
 		t.Errorf("a port in use: %v", err)

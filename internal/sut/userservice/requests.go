@@ -5,17 +5,14 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io/fs"
 	"net"
 	"net/url"
-	"os"
 	"path/filepath"
 	"sync/atomic"
 	"time"
 
 	"spillway/internal/broker"
 	"spillway/internal/broker/admin"
-	"spillway/internal/envelope"
 	"spillway/internal/event"
 	"spillway/internal/input/address"
 	"spillway/internal/observe/ledger"
@@ -25,7 +22,6 @@ import (
 	"spillway/internal/sut/process"
 	"spillway/internal/traffic"
 	"spillway/internal/traffic/requests"
-	"spillway/internal/validate/account"
 	"spillway/loadgen/publish"
 )
 
@@ -34,7 +30,7 @@ import (
 // producer implements traffic.Requests and injector.Producer.
 type producer struct {
 	*requests.Tracker
-	system  *System
+	env     *sut.Env
 	port    string
 	address string           // host and port of the URL
 	first   publish.Messages // renders the requests before the load
@@ -45,15 +41,15 @@ type producer struct {
 func (p *producer) Port() string { return p.port }
 
 // newProducer checks the request's host and variables, before anything is started.
-func (u *System) newProducer() (p *producer, err error) {
-	if u.Unobserved {
+func newProducer(env *sut.Env, port string) (p *producer, err error) {
+	if env.Unobserved {
 		return nil, sut.Errorf("request: the account of requests needs the observers; leave them on")
 	}
-	p = &producer{system: u, port: u.port}
+	p = &producer{env: env, port: port}
 	clock := event.NewClock()
 	now := time.Now()
 	clock.Restart(now, now)
-	if p.first, err = traffic.RequestTemplates(traffic.Config{Profile: u.Profile, Run: u.RunID, Files: u.Files, Base: clock}, p.port); err != nil {
+	if p.first, err = traffic.RequestTemplates(traffic.Config{Profile: env.Profile, Run: env.RunID, Files: env.Files, Base: clock}, p.port); err != nil {
 		return nil, sut.Errorf("%w", err)
 	}
 	var m broker.Message
@@ -62,26 +58,26 @@ func (u *System) newProducer() (p *producer, err error) {
 	if err != nil {
 		return nil, sut.Errorf("request.url: %w", errors.Unwrap(err)) // without the URL, which may have a token
 	}
-	if err := sut.CheckHosts([]string{endpoint.Hostname()}, u.AllowHosts); err != nil {
+	if err := sut.CheckHosts([]string{endpoint.Hostname()}, env.AllowHosts); err != nil {
 		return nil, sut.Errorf("request.url: %w", err)
 	}
 	p.address = net.JoinHostPort(endpoint.Hostname(), cmp.Or(endpoint.Port(), endpoint.Scheme))
 	if p.listening(context.Background()) == nil && address.IsLoopback(endpoint.Hostname()) {
 		return nil, sut.Errorf("request.url: something listens at %s before the service has started, and would get its requests; stop it, or use {{port}}", p.address)
 	}
-	login, err := u.login()
+	login, err := loginOf(env, port)
 	if err != nil {
 		return nil, sut.Errorf("request.login: %w", err)
 	}
 	p.Tracker = requests.New(requests.Config{
-		Run: u.RunID, Profile: u.Profile, Keys: u.Files.BusinessKeys(u.Profile), Login: login, Reference: u.Reference, Pool: u.DB.Pool, Redact: u.Redact,
+		Run: env.RunID, Profile: env.Profile, Keys: env.Files.BusinessKeys(env.Profile), Login: login, Reference: env.Reference, Pool: env.DB.Pool, Redact: env.Redact,
 	})
 	return p, nil
 }
 
-// login returns the profile's login, whose host must be allowed like that of the requests.
-func (u *System) login() (profile.Login, error) {
-	login, err := traffic.Login(u.Profile, u.port)
+// loginOf returns the profile's login, whose host must be allowed like that of the requests.
+func loginOf(env *sut.Env, port string) (profile.Login, error) {
+	login, err := traffic.Login(env.Profile, port)
 	if err != nil || login.URL == "" {
 		return login, err
 	}
@@ -89,20 +85,7 @@ func (u *System) login() (profile.Login, error) {
 	if err != nil {
 		return login, errors.Unwrap(err) // without the URL, which may have a secret
 	}
-	return login, sut.CheckHosts([]string{endpoint.Hostname()}, u.AllowHosts)
-}
-
-// redactLogs masks the cookies and tokens that the service has logged before the run knew them.
-func (u *System) redactLogs() {
-	if u.producer == nil || u.Profile.Request.Login.URL == "" {
-		return
-	}
-	logs, _ := fs.Glob(os.DirFS(u.logDir), process.Logs) // the pattern is valid
-	for _, name := range logs {
-		if err := u.secrets.RedactFile(filepath.Join(u.logDir, name)); err != nil {
-			u.Logf("%v", err)
-		}
-	}
+	return login, sut.CheckHosts([]string{endpoint.Hostname()}, env.AllowHosts)
 }
 
 func (p *producer) listening(ctx context.Context) error {
@@ -113,9 +96,6 @@ func (p *producer) listening(ctx context.Context) error {
 	return conn.Close()
 }
 
-// startFunc starts a service, and waits until c.Ready passes.
-type startFunc func(ctx context.Context, c process.Config) (*process.Service, error)
-
 // start is process.Start with a first request as soon as the service is up. The rest of c.Ready follows that,
 // since the request may make the service declare its queue, and then the wait for the request's event. After a
 // fault, the service only has to be up.
@@ -124,7 +104,7 @@ func (p *producer) start(ctx context.Context, c process.Config) (*process.Servic
 	defer abort(nil)
 	up := p.listening
 	declared := c.Ready
-	if ready := p.system.Profile.Service.Ready; ready != profile.ReadyConsumers {
+	if ready := p.env.Profile.Service.Ready; ready != profile.ReadyConsumers {
 		up = func(ctx context.Context) error { return healthy(ctx, ready) }
 	}
 	var accepted, started bool // written only before Start returns
@@ -159,7 +139,7 @@ func (p *producer) start(ctx context.Context, c process.Config) (*process.Servic
 
 // awaitEvent waits for the first request's event, and lets the audit recognise events.
 func (p *producer) awaitEvent(ctx context.Context) error {
-	namespace, ok := p.system.Namespace.(interface {
+	namespace, ok := p.env.Namespace.(interface {
 		admin.Lister
 		admin.Identifier
 	})
@@ -170,29 +150,14 @@ func (p *producer) awaitEvent(ctx context.Context) error {
 	return p.AwaitEvent(ctx, p.first, namespace)
 }
 
-// addProducer adds the part that follows the requests. It must finish before the watcher's last poll.
-func (u *System) addProducer() {
-	w := &u.wiring
-	u.producer.Wire(requests.Wiring{
-		Clock: w.Clock, Enqueued: w.Messages.(*ledger.Ledger).Enqueued, Forget: func(seq int64) { u.watcher.Load().Shed(seq, 0) },
-		Latencies: w.Monitor.Latencies, Responded: w.Monitor.Responded, Timeline: w.Timeline, Commits: u.commits,
+// addProducer adds the part that follows the requests.
+func (ev *evidence) addProducer() {
+	w := &ev.wiring
+	ev.service.producer.Wire(requests.Wiring{
+		Clock: w.Clock, Enqueued: w.Messages.(*ledger.Ledger).Enqueued, Forget: func(seq int64) { ev.watcher.Load().Shed(seq, 0) },
+		Latencies: w.Monitor.Latencies, Responded: w.Monitor.Responded, Timeline: w.Timeline, Commits: ev.commits,
 	})
-	w.Add(u.producer.Tracker)
-}
-
-// readEvents is the audit of a run that ends at the queue: an event there has arrived.
-func (u *System) readEvents(ctx context.Context, truth *account.Truth) {
-	contents, err := u.Namespace.Read(ctx, u.Plan.QueueNames(), func(map[string][]admin.Stored) bool { return false })
-	if err != nil && !errors.Is(err, admin.ErrNotFound) { // a queue that is not durable goes with a restart
-		truth.Unaudited(fmt.Sprintf("read the queues: %v", err))
-	}
-	for _, messages := range contents.Found {
-		for _, m := range messages {
-			if seq := m.Sequence(u.RunID); seq != envelope.NoSeq && !truth.Handled(seq) {
-				truth.Effects(seq, 1, 0)
-			}
-		}
-	}
+	w.Add(ev.service.producer.Tracker)
 }
 
 // Disturb implements injector.Producer.
@@ -204,7 +169,7 @@ func (p *producer) Disturb(ctx context.Context, kind, table string) (*decoding.F
 	case profile.FaultDeadlock:
 		disturb = decoding.FailInserts
 	}
-	failures, err := disturb(ctx, p.system.DB.Pool(), int(p.faults.Add(1)), table)
+	failures, err := disturb(ctx, p.env.DB.Pool(), int(p.faults.Add(1)), table)
 	if err != nil {
 		return nil, err
 	}

@@ -10,27 +10,27 @@ import (
 
 // readRowSecurity finds the tables whose policies do not apply to the service. That must still be running, since
 // its sessions show its role.
-func (u *System) readRowSecurity(ctx context.Context) {
-	if u.work == nil || !u.Profile.Service.UsesDatabase() {
+func (ev *evidence) readRowSecurity(ctx context.Context) {
+	if ev.work == nil || !ev.Profile.Service.UsesDatabase() {
 		return
 	}
 	ctx, cancel := context.WithTimeout(ctx, sut.StepTimeout)
 	defer cancel()
 	var err error
 	for range 2 {
-		if u.bypasses, err = decoding.Bypasses(ctx, u.db.Pool(), u.work.Roles(ctx)); err == nil {
+		if ev.bypasses, err = decoding.Bypasses(ctx, ev.service.db.Pool(), ev.work.Roles(ctx)); err == nil {
 			return
 		}
-		u.db.Pool().Reset() // a fault may have broken its connections
+		ev.service.db.Pool().Reset() // a fault may have broken its connections
 	}
-	u.Logf("row-level security was not checked: %v", err)
+	ev.Logf("row-level security was not checked: %v", err)
 }
 
 // reportRowSecurity warns of the bypassed policies of the tables that the service may have written.
-func (u *System) reportRowSecurity(f *validate.Findings) {
-	e := validate.RowSecurity{OwnServer: u.OwnDatabase}
-	for _, b := range u.bypasses {
-		if u.commits.MayHaveWritten(b.Table) {
+func (d *diagnoser) reportRowSecurity(f *validate.Findings) {
+	e := validate.RowSecurity{OwnServer: d.OwnDatabase}
+	for _, b := range d.evidence.bypasses {
+		if d.evidence.commits.MayHaveWritten(b.Table) {
 			e.Bypasses = append(e.Bypasses, validate.Bypass(b))
 		}
 	}

@@ -4,157 +4,68 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"maps"
 	"net/http"
 	"net/url"
-	"path/filepath"
-	"slices"
-	"strconv"
 	"sync"
-	"time"
 
 	"spillway/internal/broker/admin"
 	"spillway/internal/profile"
-	"spillway/internal/stack"
 	"spillway/internal/sut"
 	"spillway/internal/sut/process"
-	"spillway/internal/sys/walltime"
 )
 
-// withPort fills in {{port}} in a command.
-func (u *System) withPort(command []string) []string {
-	command = slices.Clone(command)
-	for i := range command {
-		command[i] = profile.PortPlaceholder.ReplaceAllLiteralString(command[i], u.port)
-	}
-	return command
+// launcher starts the service's processes, and decides when they are ready or why they never will be.
+type launcher struct {
+	*sut.Env
+	db       *serviceDatabase // nil without a database
+	proxies  *proxies
+	producer *producer // nil unless the load is HTTP requests
 }
 
-// start starts the service, unless it is already running, and waits until it is ready.
-func (u *System) start(ctx context.Context, dir string) (err error) {
-	p := &u.Profile.Service
-	if err := u.Files.CheckEnv(u.Profile); err != nil {
-		return sut.Errorf("%w", err)
+// startAndCheck starts the service and waits until it is ready, the plan has its queues, and the
+// queries match its tables. On error, the service is stopped.
+func (ln *launcher) startAndCheck(ctx context.Context, c process.Config) (*process.Service, error) {
+	start := ln.processStarter()
+	if ln.Plan.SelfDeclared {
+		start = ln.startDeclaring
+	} else if ln.Plan.Hosted {
+		start = ln.startHosted
 	}
-	if u.port, err = stack.FreePort(); err == nil && u.Profile.SendsRequests() {
-		u.producer, err = u.newProducer()
-	}
+	s, err := start(ctx, c)
 	if err != nil {
-		return err
+		return nil, sut.Errorf("%w", err)
 	}
-	c := process.Config{Command: u.withPort(p.Command), Also: map[string][]string{}, Dir: dir, Checkout: u.Checkout.In(p.Dir), Logf: u.Logf}
-	for name, command := range p.Also {
-		if !slices.Contains(p.Companions, name) {
-			c.Also[name] = u.withPort(command)
-		}
+	if err := ln.checkQueries(ctx); err != nil {
+		s.Close()
+		return nil, sut.Errorf("%w", err)
 	}
-	alive := &liveness{activity: u.activity, now: time.Now, mustPass: p.Ready != profile.ReadyConsumers}
-	if alive.check, err = u.readiness(alive); err != nil {
-		return err
-	}
-	c.Ready = alive.ready
-	c.Started = alive.started
-	c.Exited = alive.exited
-	c.AwaitOpenPolls = u.awaitOpenPolls
-	if u.Plan.InUse {
-		u.Logf("service: already running, consuming %s", profile.Printable(p.Queue))
-	} else if err := u.prepareStart(ctx, &c); err != nil {
-		return u.explainRefusal(err)
-	}
-	u.skipSetUpErrors()
-	if u.service, err = u.startInVhost(ctx, c); err != nil {
-		return u.explainRefusal(err)
-	}
-	u.skipSetUpErrors() // the service may have run its own migrations
-	if err := u.shortenDelays(ctx); err != nil {
-		u.service.Close()
-		return err
-	}
-	return u.checkCommand(ctx, &c)
+	return s, nil
 }
 
-// prepareStart runs the steps between provisioning and the start of the service's processes.
-func (u *System) prepareStart(ctx context.Context, c *process.Config) error {
-	defer walltime.Suspend(ctx, walltime.Start)()
-	defer walltime.Begin(ctx, walltime.SetUp)()
-	if err := u.replanFromPolicies(ctx); err != nil {
-		return err
+// startFunc starts a service, and waits until c.Ready passes.
+type startFunc func(ctx context.Context, c process.Config) (*process.Service, error)
+
+func (ln *launcher) processStarter() startFunc {
+	if ln.producer != nil {
+		return ln.producer.start
 	}
-	if err := u.configureProcesses(c); err != nil {
-		return err
-	}
-	if err := u.startCompanions(ctx, c); err != nil {
-		return err
-	}
-	if err := u.runSetupCommand(ctx, c); err != nil {
-		return err
-	}
-	if len(u.Profile.Setup.Seed) > 0 {
-		if err := u.db.seed(ctx); err != nil {
-			return sut.Errorf("%w", err)
-		}
-	}
-	u.Logf("service: starting %d of %s", c.Count, filepath.Base(c.Command[0]))
-	return nil
+	return process.Start
 }
 
-func (u *System) startCompanions(ctx context.Context, c *process.Config) (err error) {
-	commands := map[string][]string{}
-	for _, name := range u.Profile.Service.Companions {
-		commands[name] = u.withPort(u.Profile.Service.Also[name])
-	}
-	if u.companions, err = process.StartCompanions(ctx, c, commands); err != nil {
-		return sut.Errorf("service.companions: %w", err)
-	}
-	return nil
-}
-
-// runSetupCommand runs setup.command, if the profile has one, with the service's environment.
-func (u *System) runSetupCommand(ctx context.Context, c *process.Config) error {
-	command := u.Profile.Setup.Command
-	if len(command) == 0 {
+// checkQueries checks the queries of service.done again, because the service may have created its
+// tables while it started.
+func (ln *launcher) checkQueries(ctx context.Context) error {
+	if ln.Plan.InUse || ln.Profile.Service.Done.SQL == "" {
 		return nil
 	}
-	u.Logf("setup.command: %s", filepath.Base(command[0]))
-	if err := (process.Setup{Command: command, Env: c.Env, Variables: c.Variables, Dir: c.Dir, Timeout: process.SetupTimeout, Checkout: c.Checkout}).Run(ctx); err != nil {
-		return sut.Errorf("%w", err)
+	err := ln.db.queries().Check(ctx)
+	if isUndefinedTable(err) {
+		return fmt.Errorf("%w; create the tables with setup.sql or setup.command, or in the service before it is ready", err)
 	}
-	if pool := u.DB.Pool(); pool != nil {
-		pool.Reset() // reconnect to pick up changed database settings
-	}
-	return nil
-}
-
-// configureProcesses sets the number and the environment of the service's processes, and writes their
-// configuration files.
-func (u *System) configureProcesses(c *process.Config) error {
-	p := &u.Profile.Service
-	servers, err := u.serviceAddresses()
-	if err != nil {
+	if err != nil || ln.producer != nil { // its first request may have left a key
 		return err
 	}
-	servers.Port = u.port
-	if err := u.startStandIns(servers); err != nil {
-		return err
-	}
-	if c.Env, err = process.Environment(p, servers); err != nil {
-		return sut.Errorf("%w", err)
-	}
-	if u.files, err = process.WriteFiles(p, servers, c.Checkout); err != nil {
-		return sut.Errorf("%w", err)
-	}
-	c.Count, c.Variables, u.ports = p.Count, slices.Sorted(maps.Keys(p.Env)), servers.Ports()
-	u.brokerPort, _ = strconv.Atoi(servers.Broker.Port())
-	return u.openStandardPorts(servers)
-}
-
-// release frees what only one run at a time can have: the configuration files and the standard ports.
-func (u *System) release() {
-	u.closeForwarders()
-	if err := u.files.Remove(); err != nil {
-		u.Logf("%v", err)
-	}
-	u.files = nil
+	return ln.db.queries().CheckNoRunKeys(ctx)
 }
 
 var (
@@ -163,26 +74,26 @@ var (
 )
 
 // readiness returns the check of service.ready.
-func (u *System) readiness(alive *liveness) (func(ctx context.Context) error, error) {
-	p := &u.Profile.Service
-	if p.Ready == profile.ReadyConsumers && u.Profile.Broker == profile.BrokerSQS {
+func (ln *launcher) readiness(alive *liveness) (func(ctx context.Context) error, error) {
+	p := &ln.Profile.Service
+	if p.Ready == profile.ReadyConsumers && ln.Profile.Broker == profile.BrokerSQS {
 		warn := sync.OnceFunc(func() {
-			u.Logf("service: SQS does not report consumers, so the load starts immediately; set service.ready to an HTTP URL to wait for the service")
+			ln.Logf("service: SQS does not report consumers, so the load starts immediately; set service.ready to an HTTP URL to wait for the service")
 		})
 		return func(context.Context) error {
-			if polled, ok := u.counter.(admin.Polled); ok {
+			if polled, ok := ln.proxies.counter.(admin.Polled); ok {
 				return alive.hasAsked(polled.Polls().Last)
 			}
 			warn()
 			return nil
 		}, nil
 	}
-	if p.Ready == profile.ReadyConsumers && u.Profile.EndsAtQueue() {
+	if p.Ready == profile.ReadyConsumers && ln.Profile.EndsAtQueue() {
 		return func(context.Context) error { return nil }, nil
 	}
 	if p.Ready == profile.ReadyConsumers {
 		return func(ctx context.Context) error {
-			depth, err := u.Namespace.Depth(ctx, p.Queue)
+			depth, err := ln.Namespace.Depth(ctx, p.Queue)
 			if err == nil && depth.Consumers == 0 {
 				err = fmt.Errorf("%w %s", errNoConsumer, p.Queue)
 			}
@@ -191,7 +102,7 @@ func (u *System) readiness(alive *liveness) (func(ctx context.Context) error, er
 	}
 	address, err := url.Parse(p.Ready)
 	if err == nil {
-		err = sut.CheckHosts([]string{address.Hostname()}, u.AllowHosts)
+		err = sut.CheckHosts([]string{address.Hostname()}, ln.AllowHosts)
 	}
 	if err != nil {
 		return nil, sut.Errorf("service.ready: %w", err)

@@ -13,7 +13,7 @@ import (
 
 func TestWithPort_fillsInTheCommandOfAConsumer(t *testing.T) {
 	t.Parallel()
-	consumer := &System{port: "8123"}
+	consumer := &setup{port: "8123"}
 	if got := strings.Join(consumer.withPort([]string{"uvicorn", "--port={{port}}"}), " "); got != "uvicorn --port=8123" {
 		t.Errorf("got %q", got)
 	}

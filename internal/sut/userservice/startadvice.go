@@ -47,14 +47,14 @@ func lastWords(err error) string {
 
 // refusalFix returns what to do about the broker's refusal during a start that has failed with err, or "" if the
 // refusal says it all. RabbitMQ starts a reply text with the name of its code.
-func (u *System) refusalFix(err error) string {
-	code, _, _ := strings.Cut(u.refusal(), " - ")
+func (ln *launcher) refusalFix(err error) string {
+	code, _, _ := strings.Cut(ln.proxies.refusal(), " - ")
 	switch {
 	case code == "NOT_FOUND":
 		return diagnosis.NotFoundFix
-	case (code == "ACCESS_REFUSED" || code == "NOT_ALLOWED") && u.tap.ShutOut() && errors.Is(err, process.ErrExitedEarly):
-		return u.vhostRemedy()
+	case (code == "ACCESS_REFUSED" || code == "NOT_ALLOWED") && ln.proxies.tap.ShutOut() && errors.Is(err, process.ErrExitedEarly):
+		return ln.vhostRemedy()
 	default:
-		return diagnosis.OlderBrokerFix(u.refusal() + lastWords(err)) // without a proxy, only the service has seen the refusal
+		return diagnosis.OlderBrokerFix(ln.proxies.refusal() + lastWords(err)) // without a proxy, only the service has seen the refusal
 	}
 }

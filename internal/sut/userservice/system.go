@@ -1,359 +1,192 @@
-// Package userservice is the system under test of a profile with a service: the user's own program, which
-// the run starts, or which is already running. It connects the parts of package completion, the wire
-// observer and the diagnosis.
+// Package userservice is the system under test of a profile with a service: the user's own program.
+// One that the run starts gets a namespace and a database of its own. One that is already running
+// (Plan.InUse) shares them, so the run does not modify them.
+//
+// System passes each step of a run to one of these types:
+//
+//	planner    finds the service's queues
+//	service    owns the processes, with their setup, proxies, sources and logs; a launcher starts them
+//	evidence   owns the observers, and knows what they can see
+//	drain      decides what to wait for after the load
+//	audit      finds where each message has ended
+//	diagnoser  reports the service's defects
+//
+// The tap is the wire observer (package wiretap). A service is hosted if its broker is not RabbitMQ
+// (see admin.Hosting). A run is unchecked while it does not know which messages were handled. A
+// message is in hand from its delivery until the service settles it.
+//
+// A new way to learn that a message is done is a case in done.go, and a new source of effects one in
+// effects.go. A new proxy must be among proxies.fronts, or it accepts connections to a stopped server.
 package userservice
 
 import (
 	"context"
 	"errors"
 	"strings"
-	"sync/atomic"
-	"time"
 
-	"spillway/internal/broker/admin"
 	"spillway/internal/fault/injector"
 	"spillway/internal/input/secret"
 	"spillway/internal/lifecycle"
-	"spillway/internal/observe/commits"
 	"spillway/internal/observe/completion"
-	"spillway/internal/observe/deliveries"
-	"spillway/internal/observe/ledger"
-	"spillway/internal/observe/queues"
 	"spillway/internal/observe/stages"
-	"spillway/internal/observe/statements"
-	"spillway/internal/observe/turns"
-	"spillway/internal/observe/wiretap"
-	"spillway/internal/postgres/decoding"
 	"spillway/internal/result"
 	"spillway/internal/sut"
 	"spillway/internal/sut/cleanup"
-	"spillway/internal/sut/delays"
-	"spillway/internal/sut/process"
 	"spillway/internal/sut/workergroup"
-	"spillway/internal/validate"
 	"spillway/internal/validate/account"
 )
 
-// System implements sut.System. A service that the run starts gets a namespace and a database of
-// its own. One that is already running (Plan.InUse) shares them, so the run does not modify them.
+// System implements sut.System.
 type System struct {
-	*sut.Env
+	env    *sut.Env
+	shared *sharedQueues
+	db     *serviceDatabase // nil without a database
 
-	db           *serviceDatabase // nil without a database
-	setUpAt      time.Time        // when that was created
-	initialReady map[string]int   // for a running service: ready messages by queue at the start
-	service      *process.Service
-	companions   *process.Companions
-	logDir       string
-	setUpLogged  int64 // bytes of PostgreSQL's log that belong to the set-up
-	secrets      *secret.Set
-	files        process.Files     // the rendered service.files
-	port         string            // the value of {{port}}
-	producer     *producer         // nil unless the load is HTTP requests
-	ports        []int             // at which a service that the run starts reaches the servers
-	brokerPort   int               // one of them; 0 if it is unknown
-	counter      admin.Counter     // of deliveries on other brokers; nil if there is none
-	pullsSeen    atomic.Int64      // see admin.Pulled
-	tap          *wiretap.Proxy    // nil if the service is observed from outside
-	delays       *delays.Shortener // nil without topology.time_scale
-	forwarders   []*wiretap.Proxy  // at the standard ports, and in front of the fault proxies
-	fronts       []injector.Front  // those and the tap
-	broker       server            // behind all proxies
-	database     server            // likewise
-
-	commits       *commits.Observer   // nil if they are not read
-	turns         *turns.Log          // nil unless their writes are compared
-	work          *statements.Counter // nil if the service's work is not counted
-	commitsUnread string              // why the server does not allow that, or ""
-	bypasses      []decoding.Bypass   // set by Stopping
-
-	wiring    sut.Wiring
-	watcher   atomic.Pointer[completion.Watcher] // atomic because a metrics scrape may read it during Assemble
-	vhost     *queues.Vhost                      // nil if only the plan's queues are watched
-	resources *process.Resources                 // nil if the processes are not sampled
-	counted   atomic.Pointer[completion.Counted]
-	recorder  *deliveries.Recorder
-	hold      time.Duration                     // the ack wait or the visibility timeout when the service was stopped, or 0
-	suspicion string                            // the code of the finding that no message was seen to take effect, or ""; set by the audit
-	values    atomic.Pointer[valueKeeper]       // nil unless a gate compares them
-	stoppedAt time.Duration                     // when the drain ended
-	overdue   map[int64]bool                    // see validate.Stored.Doubt
-	events    atomic.Pointer[completion.Events] // nil without service.done.event
-	followUps atomic.Pointer[followUps]         // nil outside drills and gates, and without the wire observer
-	outcomes  *outcomeCounter                   // nil in drills
-
-	idle      *idleService // nil unless the drain has seen the service idle; see waits.go
-	drainedAt time.Time
-
-	sources
-	effects atomic.Pointer[completion.Effects] // nil without sources
+	// These are nil until Start has created them.
+	service  *service
+	evidence *evidence
+	drain    *drain
+	audit    *audit
 }
 
 // New returns the system.
-func New(env *sut.Env) *System { return &System{Env: env} }
+func New(env *sut.Env) *System { return &System{env: env, shared: &sharedQueues{Env: env}} }
 
 // OpenDatabase implements sut.System.
-func (u *System) OpenDatabase(ctx context.Context) (sut.Database, cleanup.Resource, error) {
-	if u.Profile.ServiceAlreadyRunning() {
-		db, err := u.openDatabaseInUse(ctx)
-		return db, cleanup.Resource{}, err
+func (s *System) OpenDatabase(ctx context.Context) (_ sut.Database, created cleanup.Resource, err error) {
+	if s.env.Profile.ServiceAlreadyRunning() {
+		if s.db, err = openDatabaseInUse(ctx, s.env); err != nil {
+			return nil, created, err
+		}
+		return databaseInUse{s.db}, created, nil
 	}
-	u.setUpAt = time.Now()
-	name := sut.SchemaPrefix + strings.ReplaceAll(u.RunID, "-", "_") // scripts use it without quotes
-	db, err := u.openServiceDatabase(ctx, name)
-	return db, cleanup.Resource{Database: name}, err
+	created.Database = sut.SchemaPrefix + strings.ReplaceAll(s.env.RunID, "-", "_") // scripts use it without quotes
+	if s.db, err = openServiceDatabase(ctx, s.env, created.Database); err != nil {
+		return nil, created, err
+	}
+	return s.db, created, nil
 }
 
 // MakePlan implements sut.System.
-func (u *System) MakePlan(ctx context.Context) (err error) {
-	if u.Profile.ServiceAlreadyRunning() {
-		u.Plan, err = u.planInUse(ctx, u.serviceQueuePath())
+func (s *System) MakePlan(ctx context.Context) (err error) {
+	if s.env.Profile.ServiceAlreadyRunning() {
+		s.env.Plan, err = s.shared.planInUse(ctx, serviceQueuePath(s.env))
 		return err
 	}
-	return u.planStartedService(ctx)
+	return planner{s.env}.planStartedService(ctx)
 }
 
 // Start implements sut.System.
-func (u *System) Start(ctx context.Context, dir string) (sut.Traits, error) {
-	u.logDir = dir
-	u.secrets = secret.From(ctx)
-	if err := u.start(ctx, dir); err != nil {
-		return sut.Traits{}, u.explainStart(err)
+func (s *System) Start(ctx context.Context, dir string) (_ sut.Traits, err error) {
+	if s.service, err = newService(s.env, s.db, dir, secret.From(ctx)); err != nil {
+		return sut.Traits{}, err
 	}
-	if u.AwaitInstances {
-		u.awaitInstances(ctx)
+	if err := s.service.start(ctx); err != nil {
+		return sut.Traits{}, s.service.logs.explainStart(err)
 	}
-	u.openWork(ctx) // first, so that the commit of its extension is not read
-	u.openCommits(ctx)
-	t := sut.Traits{UnseenFor: completion.StatisticsLag, Polled: true, Tap: u.tap, Fronts: u.fronts}
-	t.Service = func(name string) injector.Service { return faultTarget{u.service.Select(name), u} }
-	if u.producer != nil {
-		t.Requests = u.producer
-		t.Producer = u.producer
+	if s.env.AwaitInstances {
+		s.service.awaitInstances(ctx)
 	}
-	t.Stages = stages.Config{UserService: true, Unreported: func() bool { return u.Profile.Unchecked() && !u.commits.MayName() && u.effects.Load() == nil }}
-	t.Commits, t.CommitsUnavailable = u.commitTarget()
-	t.AwaitFinished = u.serialWait()
-	t.Dependency = u.dependencyTarget()
-	return t, nil
+	s.evidence = openEvidence(ctx, s.service, s.shared)
+	s.drain = &drain{Env: s.env, service: s.service, evidence: s.evidence}
+	s.audit = &audit{Env: s.env, service: s.service, evidence: s.evidence, drain: s.drain}
+	return s.traits(), nil
+}
+
+func (s *System) traits() sut.Traits {
+	svc := s.service
+	t := sut.Traits{
+		UnseenFor:     completion.StatisticsLag,
+		Polled:        true,
+		Tap:           svc.proxies.tap,
+		Fronts:        svc.proxies.fronts,
+		Stages:        stages.Config{UserService: true, Unreported: s.evidence.lacksEffectSource},
+		AwaitFinished: s.evidence.serialWait(),
+		Dependency:    svc.sources.dependencyTarget(),
+	}
+	t.Service = func(name string) injector.Service {
+		return faultTarget{Selection: svc.processes.Select(name), Env: s.env, service: svc, evidence: s.evidence, drain: s.drain}
+	}
+	t.Commits, t.CommitsUnavailable = s.evidence.commitTarget()
+	if svc.producer != nil {
+		t.Requests = svc.producer
+		t.Producer = svc.producer
+	}
+	return t
 }
 
 // Assemble implements sut.System.
-func (u *System) Assemble(w sut.Wiring) (sut.Consumers, error) {
-	u.wiring = w
-	u.recorder = deliveries.NewRecorder(u.tap != nil)
-	if !u.Plan.InUse { // a running service shares its virtual host
-		u.vhost = u.newVhostWatcher()
+func (s *System) Assemble(w sut.Wiring) (sut.Consumers, error) {
+	svc := s.service
+	ev := s.evidence
+	w.Add(&diagnoser{Env: s.env, Recorder: ev.recorder, service: svc, evidence: ev, audit: s.audit})
+	ev.assemble(w)
+	c := sut.Consumers{
+		Workers:    workergroup.GroupOf(svc.processes),
+		Pause:      svc.pause,
+		AwaitGrace: svc.processes.AwaitGrace,
+		Meter:      ev.configureMeter,
+		Attach:     ev.attachTap,
+		MaxQueued:  ev.maxQueued,
+		Timer:      s.drain.timer,
 	}
-	w.Add(&diagnoser{Recorder: u.recorder, system: u})
-	u.addFollowUps()
-	u.addValues()
-	u.addCommits()
-	if u.producer != nil {
-		u.addProducer()
-	}
-	u.addWatchers()
-	u.addOutcomes()
-	u.addCounted()
-	u.addResources()
-	u.addDatabaseStats()
-	u.addWork()
-	u.addFirstMessages()
-	c := sut.Consumers{Workers: workergroup.GroupOf(u.service), Meter: u.configureMeter, Attach: u.attachTap, Pause: u.pause, Timer: u.timer}
-	c.AwaitGrace = u.service.AwaitGrace
-	c.MaxQueued = u.maxQueued
 	w.Add(c.Workers)
-	if u.delays != nil {
-		w.Add(wirePart{Observer: u.delays})
-		c.Refusal = u.watchScale
+	if svc.proxies.delays != nil {
+		w.Add(wirePart{Observer: svc.proxies.delays})
+		c.Refusal = svc.proxies.watchScale
 	}
-	u.addVersions()
-	if u.vhost != nil && !u.Profile.EndsAtQueue() {
-		c.Parked = u.parkedInVhost
+	ev.addVersions()
+	if ev.vhost != nil && !s.env.Profile.EndsAtQueue() {
+		c.Parked = s.drain.parkedInVhost
 	}
-	if u.producer != nil {
-		c.Recovered = u.producer.AwaitRecovery
+	if svc.producer != nil {
+		c.Recovered = svc.producer.AwaitRecovery
 	}
-	if (!u.Profile.Unchecked() || u.commits != nil || u.effects.Load() != nil) && !u.Unobserved {
-		c.Missing = u.missing
-		c.IgnoresRest = u.ignoresRest
-		c.LastFinished = u.watcher.Load().LastHandled
+	maySeeEffects := !s.env.Profile.Unchecked() || ev.commits != nil || ev.effects.Load() != nil
+	if maySeeEffects && !s.env.Unobserved {
+		c.Missing = s.drain.missing
+		c.IgnoresRest = s.drain.ignoresRest
+		c.LastFinished = ev.watcher.Load().LastHandled
 	}
 	return c, nil
 }
 
-// addWatchers adds the parts that watch the service's queues and results.
-func (u *System) addWatchers() {
-	w := &u.wiring
-	if !u.Profile.EndsAtQueue() {
-		u.effects.Store(u.newEffects())
-	}
-	c := completion.WatcherConfig{Done: u.doneSource(), Effects: u.effects.Load(), Commits: u.commits, Base: w.Clock, Observer: w.Observer(), Plan: u.Plan, SetDepths: w.Messages.SetDepths}
-	if p := u.Pairing; p != nil && p.References != nil && !p.Refuses && len(u.Profile.Faults) > 0 { // a missing write would fail the drill
-		c.AwaitsRest = func(seq int64) bool { return !w.Load().IsBad(seq) }
-	}
-	if u.producer != nil { // the producer's commits name a request too
-		c.Commits = nil
-	}
-	fullLedger, observed := w.Messages.(*ledger.Ledger)
-	if observed && u.tap != nil && u.tapNamesDeliveries() {
-		c.SettledByService = fullLedger.SettledByService
-	}
-	watcher := completion.NewWatcher(c)
-	if observed {
-		fullLedger.SetPoller(watcher.Polled)
-	}
-	u.watcher.Store(watcher)
-	if u.Profile.EndsAtQueue() {
-		w.Add(watcher)
-		return
-	}
-	queues := queues.New(queues.Config{
-		Run: u.RunID, Plan: u.Plan, Base: w.Clock, Observer: watcher.Parking(), SetDepths: watcher.SetDepths, Stats: u.Namespace, Vhost: u.vhost,
-		Peek: u.peekFunc(), ParkedBefore: u.initialReady[u.Plan.Parking],
-	})
-	w.Add(queues, watcher) // queues must finish first, so that the watcher learns of the last parked messages
-}
-
-// wirePart is a part that only observes the wire.
-type wirePart struct {
-	lifecycle.None
-	wiretap.Observer
-}
-
 // Observes implements sut.System.
-func (u *System) Observes() (seen result.Observed) {
-	seen = result.SeeMessages
-	if u.seesWire() && u.tapNamesDeliveries() && !u.Unobserved {
-		seen |= result.SeeDeliveries | result.SeeAcks | result.SeeUnacked
-	}
-	if u.countsDeliveries() {
-		seen |= result.SeeDeliveries
-	}
-	if !u.unchecked() {
-		seen |= result.SeeEffects
-	}
-	if u.seesDuplicates() {
-		seen |= result.SeeDuplicates
-	}
-	return seen
-}
+func (s *System) Observes() result.Observed { return s.evidence.observed() }
 
-// Pending implements sut.System. Messages that may belong to another producer, or may be the
-// service's output events, count only up to the number of the run's unresolved messages.
-func (u *System) Pending(ctx context.Context) (int, error) {
-	if u.Profile.EndsAtQueue() {
-		return 0, nil
-	}
-	u.watcher.Load().PollSoon() // the drain waits for the last results
-	if u.vhost != nil {
-		onPath, others, err := u.vhost.Pending(ctx)
-		return onPath + min(others, u.view().Unresolved()), err
-	}
-	ready, err := u.ReadyInPlan(ctx)
-	if u.Plan.InUse {
-		ready = min(ready, u.view().Backlog)
-	}
-	return ready, err
-}
+// Pending implements sut.System.
+func (s *System) Pending(ctx context.Context) (int, error) { return s.drain.pending(ctx) }
 
-func (u *System) view() *ledger.View { return new(u.wiring.Messages.View(u.wiring.Clock.Now())) }
-
-// Stopping implements sut.System. It gives a drained service time to ack, and then records the
-// state of its consumers for the diagnosis.
-func (u *System) Stopping(ctx context.Context, facts *lifecycle.Facts) {
-	u.stoppedAt = u.wiring.Clock.Now()
-	u.drainedAt = time.Now()
-	u.awaitLateWork(ctx, facts)
-	if u.Plan.InUse {
-		return
-	}
-	if u.vhost != nil { // count the queues now, because some disappear when the service stops
-		polling, cancel := context.WithTimeout(ctx, sut.StepTimeout)
-		defer cancel()
-		_, _ = u.vhost.Poll(polling, 0) // the audit reports an unresponsive broker
-		u.vhost.Stopping()
-	}
-	if facts.Drained {
-		u.awaitAcks(ctx)
-	}
-	u.followUps.Load().await(ctx, facts)
-	u.outcomes.await(ctx, facts)
-	u.awaitQuiet(ctx, facts)
-	u.readHold(ctx)
-	if u.work != nil {
-		u.work.Stopping(ctx, facts, u.wiring.Messages.Counts().Offered)
-	}
-	u.readRowSecurity(ctx)
-	if u.resources != nil {
-		u.resources.Sample()
-	}
-	u.learnIgnoring(facts)
-	u.followUps.Load().stopping()
-	u.recorder.Stopping(time.Now(), result.AckGrace)
-}
+// Stopping implements sut.System.
+func (s *System) Stopping(ctx context.Context, facts *lifecycle.Facts) { s.drain.finish(ctx, facts) }
 
 // ReadDatabase implements sut.System. It only waits until the database responds. The profile's
 // queries are run afterwards, by the Audit method of completion.Watcher.
-func (u *System) ReadDatabase(ctx context.Context, _ *lifecycle.Facts, truth *account.Truth) {
-	if err := u.AwaitDatabase(ctx); err != nil && !errors.Is(err, sut.ErrNoDatabase) {
+func (s *System) ReadDatabase(ctx context.Context, _ *lifecycle.Facts, truth *account.Truth) {
+	if err := s.env.AwaitDatabase(ctx); err != nil && !errors.Is(err, sut.ErrNoDatabase) {
 		truth.UnreadDatabase(err.Error())
 	}
 }
 
 // ReadQueues implements sut.System.
-func (u *System) ReadQueues(ctx context.Context, facts *lifecycle.Facts, truth *account.Truth) {
-	switch {
-	case u.Plan.InUse:
-		u.readInUse(ctx, facts, truth)
-	case u.Profile.EndsAtQueue():
-		u.readEvents(ctx, truth)
-	case u.vhost != nil:
-		u.markQuiescent(facts)
-		u.readVhost(ctx, u.vhost, truth)
-	default:
-		u.setOutputs()
-		u.ReadPlanQueues(ctx, &u.wiring, truth)
-	}
-	if u.producer != nil {
-		u.producer.Reconcile(facts, truth, u.seesWire())
-	}
-	u.doubtLosses(facts, truth)
-	u.markLate(truth)
-	u.release() // Reconcile may start a nested run
-	if u.commits != nil {
-		u.commits.Reconcile(facts, truth)
-	}
-	u.watcher.Load().Reconcile(truth)
-	validate.AllowDiscarded(u.Profile, u.wiring.Messages.Counts().Offered, u.wiring.Load().IsBad, truth)
-	u.followUps.Load().reconcile(facts, truth)
-	u.outcomes.reconcile(facts, truth)
+func (s *System) ReadQueues(ctx context.Context, facts *lifecycle.Facts, truth *account.Truth) {
+	s.audit.readQueues(ctx, facts, truth)
 }
 
 // History implements sut.System.
-func (u *System) History(facts *lifecycle.Facts) *lifecycle.History {
-	if u.Unobserved {
+func (s *System) History(facts *lifecycle.Facts) *lifecycle.History {
+	if s.env.Unobserved {
 		return nil
 	}
-	return u.watcher.Load().History(facts)
+	return s.evidence.watcher.Load().History(facts)
 }
 
 // Close implements sut.System.
-func (u *System) Close() {
-	if u.service != nil {
-		u.service.Close()
+func (s *System) Close() {
+	if s.service != nil {
+		s.service.close()
 	}
-	u.companions.Close()
-	u.redactLogs()
-	u.sources.close()
-	u.release()
-	if u.commits != nil {
-		u.commits.Close()
-	}
-	if u.tap != nil {
-		u.tap.Close()
-	}
-	if u.counter != nil {
-		u.counter.Close()
+	if s.evidence != nil && s.evidence.commits != nil {
+		s.evidence.commits.Close()
 	}
 }

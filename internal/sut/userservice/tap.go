@@ -6,6 +6,7 @@ import (
 	"net/url"
 	"strings"
 
+	"spillway/internal/broker/admin"
 	"spillway/internal/envelope"
 	"spillway/internal/lifecycle"
 	"spillway/internal/observe/wiretap"
@@ -16,36 +17,36 @@ import (
 // startTap starts the wire observer, a proxy that reads the AMQP traffic between the service and
 // the broker, and points address at the proxy. If the profile or the address rules that out, it counts
 // deliveries where the broker allows it.
-func (u *System) startTap(address *url.URL) error {
-	wire, err := observesWire(u.Profile.Service.Observe, address.Scheme)
-	if !wire && u.producer != nil {
+func (px *proxies) startTap(address *url.URL) error {
+	wire, err := observesWire(px.Profile.Service.Observe, address.Scheme)
+	if !wire && px.producer != nil {
 		return sut.Errorf("request: the run cannot see the service's publishes inside TLS; use the broker's amqp:// address, or omit --uri")
 	}
-	shortener, unshortened := u.newShortener(wire)
+	shortener, unshortened := px.newShortener(wire)
 	if unshortened != nil {
 		return unshortened
 	}
 	if !wire {
-		return cmp.Or(err, u.startCounting(address))
+		return cmp.Or(err, px.startCounting(address))
 	}
-	id, _ := envelope.ParseIDPlace(u.Profile.Message.ID) // validated with the profile
-	c := wiretap.Config{Host: proxyHost, Upstream: address.Host, Run: u.RunID, ID: id, Work: u.Profile.Service.Queue, Shortener: shortener}
-	if !u.BrokerAddress.Dedicated {
+	id, _ := envelope.ParseIDPlace(px.Profile.Message.ID) // validated with the profile
+	c := wiretap.Config{Host: proxyHost, Upstream: address.Host, Run: px.RunID, ID: id, Work: px.Profile.Service.Queue, Shortener: shortener}
+	if !px.BrokerAddress.Dedicated {
 		c.Vhost = strings.TrimPrefix(address.Path, "/")
 	}
-	if u.producer != nil {
+	if px.producer != nil {
 		c.Identify = func(m *envelope.Content) (int64, wiretap.Origin) {
-			u.values.Load().observe(m)
-			return u.producer.Identify(m)
+			px.values.Load().observe(m)
+			return px.producer.Identify(m)
 		}
-	} else if u.tracesFollowUps() {
-		c.Trace = u.trace
+	} else if tracesFollowUps(px.Env) {
+		c.Trace = px.trace
 	}
-	u.tap, err = wiretap.Listen(c)
+	px.tap, err = wiretap.Listen(c)
 	if err != nil {
 		return sut.Errorf("service.observe: %w", err)
 	}
-	address.Host = net.JoinHostPort(proxyHost, u.tap.Port())
+	address.Host = net.JoinHostPort(proxyHost, px.tap.Port())
 	return nil
 }
 
@@ -60,8 +61,8 @@ func observesWire(mode, scheme string) (bool, error) {
 }
 
 // attachTap passes the proxy's events to every part that observes them.
-func (u *System) attachTap(parts []lifecycle.Part) {
-	if u.tap == nil {
+func (ev *evidence) attachTap(parts []lifecycle.Part) {
+	if ev.service.proxies.tap == nil {
 		return
 	}
 	var all wireObservers
@@ -70,34 +71,19 @@ func (u *System) attachTap(parts []lifecycle.Part) {
 			all = append(all, o)
 		}
 	}
-	if u.producer != nil {
-		u.tap.Attach(u.producer.Before(all))
+	if ev.service.producer != nil {
+		ev.service.proxies.tap.Attach(ev.service.producer.Before(all))
 	} else {
-		u.tap.Attach(all)
+		ev.service.proxies.tap.Attach(all)
 	}
-	if u.Profile.Service.Ready == profile.ReadyConsumers {
-		u.watcher.Load().CheckConnected()
+	if ev.Profile.Service.Ready == profile.ReadyConsumers {
+		ev.watcher.Load().CheckConnected()
 	}
 }
 
-// seesWire reports whether a proxy has seen all of the service's traffic so far.
-func (u *System) seesWire() bool { return u.tap != nil && u.wireIncomplete() == "" }
-
-// tapNamesDeliveries reports whether the proxy follows the run's messages to their consumer.
-func (u *System) tapNamesDeliveries() bool {
-	return !u.Profile.EndsAtQueue() && u.Profile.Message.RequestKey == ""
-}
-
-// wireIncomplete returns the reason why the proxy missed some of the service's traffic, or "" if it
-// saw everything or there is no proxy.
-func (u *System) wireIncomplete() string {
-	if u.tap == nil {
-		return ""
-	}
-	if w := u.watcher.Load(); w != nil {
-		return cmp.Or(w.Incomplete(), u.tap.Incomplete())
-	}
-	return u.tap.Incomplete()
+// tapNamesDeliveries reports whether a wire observer follows the run's messages to their consumer.
+func (px *proxies) tapNamesDeliveries() bool {
+	return px.tap != nil && !px.Profile.EndsAtQueue() && px.Profile.Message.RequestKey == ""
 }
 
 // wireObservers fans events out to several observers, in order.
@@ -108,4 +94,38 @@ func (w wireObservers) Observe(e *wiretap.Event) {
 	for _, o := range w {
 		o.Observe(e)
 	}
+}
+
+// trace implements wiretap.Config.Trace. The proxy starts before the parts are assembled.
+func (px *proxies) trace(c *envelope.Content) wiretap.Origin {
+	px.values.Load().observe(c)
+	if f := px.tracer.Load(); f != nil {
+		return f.Trace(c)
+	}
+	return wiretap.Origin{}
+}
+
+// refusal returns the error with which the broker first refused the service, or "".
+func (px *proxies) refusal() string {
+	if px.tap == nil {
+		return ""
+	}
+	return px.tap.Refusal()
+}
+
+// startCounting starts to count deliveries on a broker without a wire observer. It may point address at a proxy.
+func (px *proxies) startCounting(address *url.URL) (err error) {
+	if px.Profile.Service.Observe == profile.ObserveOutside {
+		address = nil
+	}
+	if namespace, can := px.Namespace.(admin.Counting); can && !px.Unobserved {
+		px.counter, err = namespace.CountDeliveries(address)
+	}
+	return err
+}
+
+// wirePart is a part that only observes the wire.
+type wirePart struct {
+	lifecycle.None
+	wiretap.Observer
 }

@@ -16,19 +16,19 @@ import (
 type valueKeeper struct {
 	lifecycle.None
 
-	system   *System
+	evidence *evidence
 	bodies   *attribution.Bodies
 	isExempt func(exchange, key string) bool
 }
 
-func (u *System) addValues() {
-	if u.KeepValues == nil || u.Unobserved {
+func (ev *evidence) addValues() {
+	if ev.KeepValues == nil || ev.Unobserved {
 		return
 	}
-	names := attribution.NewNames(u.RunID, u.Files.BusinessKeys(u.Profile), u.wiring.Messages.Span, nil)
-	keeper := &valueKeeper{system: u, bodies: attribution.NewBodies(names), isExempt: u.Profile.Service.ExemptEvents()}
-	u.values.Store(keeper)
-	u.wiring.Add(&uuidLearner{names: names, wiring: &u.wiring}, keeper)
+	names := attribution.NewNames(ev.RunID, ev.Files.BusinessKeys(ev.Profile), ev.wiring.Messages.Span, nil)
+	keeper := &valueKeeper{evidence: ev, bodies: attribution.NewBodies(names), isExempt: ev.Profile.Service.ExemptEvents()}
+	ev.service.proxies.values.Store(keeper)
+	ev.wiring.Add(&uuidLearner{names: names, wiring: &ev.wiring}, keeper)
 }
 
 // observe keeps a message on the wire if it is an event. The keeper may be nil.
@@ -44,25 +44,25 @@ func (k *valueKeeper) observe(c *envelope.Content) {
 
 // Report implements lifecycle.Part. A service that was stopped at work has no final values.
 func (k *valueKeeper) Report(facts *lifecycle.Facts, _ *result.Result, _ *validate.Findings) {
-	u := k.system
+	ev := k.evidence
 	if !facts.Drained || facts.Interrupted {
 		return
 	}
-	writes := &u.Profile.Service.Writes
+	writes := &ev.Profile.Service.Writes
 	run := &values.Run{Rules: rows.Rules{Effects: writes.Effects, Ignore: writes.Ignore}}
-	if u.seesWire() {
-		run.Events = rows.Run{Start: time.Now().Add(-u.wiring.Clock.Now()), End: time.Now()}
+	if ev.seesWire() {
+		run.Events = rows.Run{Start: time.Now().Add(-ev.wiring.Clock.Now()), End: time.Now()}
 		run.Events.Changes, run.Unseen = k.bodies.Events()
 	} else {
 		run.Unseen = []string{values.AllEvents}
 	}
-	if u.Profile.ReadsCommits() {
-		u.commits.AddRows(run)
+	if ev.Profile.ReadsCommits() {
+		ev.commits.AddRows(run)
 	}
-	if orderOf := u.aggregateOf(); orderOf != nil {
+	if orderOf := ev.aggregateOf(); orderOf != nil {
 		for seq := range facts.Account.Offered {
 			run.OrderOf = append(run.OrderOf, orderOf(seq))
 		}
 	}
-	u.KeepValues(u.RunID, run)
+	ev.KeepValues(ev.RunID, run)
 }

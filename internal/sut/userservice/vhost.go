@@ -14,44 +14,45 @@ import (
 	"spillway/internal/envelope"
 	"spillway/internal/observe/completion"
 	"spillway/internal/observe/queues"
+	"spillway/internal/sut"
 	"spillway/internal/validate/account"
 )
 
 // newVhostWatcher returns the watcher of all queues of a started service, or nil if the broker cannot list
 // queues.
-func (u *System) newVhostWatcher() *queues.Vhost {
-	namespace, ok := u.Namespace.(queues.VhostAdmin)
+func (ev *evidence) newVhostWatcher() *queues.Vhost {
+	namespace, ok := ev.Namespace.(queues.VhostAdmin)
 	if !ok {
 		return nil
 	}
-	c := queues.VhostConfig{Run: u.RunID, Admin: namespace, WorkQueue: u.Plan.Work, Transient: u.Plan.Transient, NamedRoles: u.namedQueues(), LoadRoutes: sync.OnceValue(u.loadRoutes), Unacked: u.exactUnacked}
-	if u.Plan.Extra != nil {
-		c.Ignored = u.Plan.Extra.QueueNames()
+	c := queues.VhostConfig{Run: ev.RunID, Admin: namespace, WorkQueue: ev.Plan.Work, Transient: ev.Plan.Transient, NamedRoles: ev.namedQueues(), LoadRoutes: sync.OnceValue(ev.loadRoutes), Unacked: ev.exactUnacked}
+	if ev.Plan.Extra != nil {
+		c.Ignored = ev.Plan.Extra.QueueNames()
 	}
 	return queues.NewVhost(c)
 }
 
 // namedQueues returns the queue roles that the profile specifies. It omits roles that the plan
 // inferred, so that evidence from the run can override them.
-func (u *System) namedQueues() map[string]account.Place {
-	p := &u.Profile.Service
-	named := map[string]account.Place{u.Plan.Work + completion.DramatiqRetrySuffix: account.InTier} // Dramatiq's delay queue is a retry queue, although the service consumes it
+func (ev *evidence) namedQueues() map[string]account.Place {
+	p := &ev.Profile.Service
+	named := map[string]account.Place{ev.Plan.Work + completion.DramatiqRetrySuffix: account.InTier} // Dramatiq's delay queue is a retry queue, although the service consumes it
 	for _, name := range p.Retry {
 		named[name] = account.InTier
 	}
 	if p.Parking != "" {
 		named[p.Parking] = account.InParking
 	}
-	named[u.Plan.Work] = account.InWork
+	named[ev.Plan.Work] = account.InWork
 	return named
 }
 
 // routeSample is the number of messages sampled to find the routes of the load.
 const routeSample = 500
 
-func (u *System) loadRoutes() (routes []queues.Route) {
-	if u.producer != nil {
-		for _, r := range u.producer.Routes() {
+func (ev *evidence) loadRoutes() (routes []queues.Route) {
+	if ev.service.producer != nil {
+		for _, r := range ev.service.producer.Routes() {
 			routes = append(routes, queues.Route{Exchange: r.Exchange, Key: r.RoutingKey})
 		}
 		return routes
@@ -60,11 +61,11 @@ func (u *System) loadRoutes() (routes []queues.Route) {
 	for seq := range int64(routeSample) {
 		sample = append(sample, seq)
 	}
-	for i := range u.Profile.Message.Versions { // a type may begin later
-		sample = append(sample, int64(i*u.Profile.Load.Aggregates.Open))
+	for i := range ev.Profile.Message.Versions { // a type may begin later
+		sample = append(sample, int64(i*ev.Profile.Load.Aggregates.Open))
 	}
 	for _, seq := range sample {
-		m := u.wiring.Load().Message(seq, 0)
+		m := ev.wiring.Load().Message(seq, 0)
 		if route := (queues.Route{Exchange: m.Exchange, Key: m.RoutingKey}); !slices.Contains(routes, route) {
 			routes = append(routes, route)
 		}
@@ -72,23 +73,14 @@ func (u *System) loadRoutes() (routes []queues.Route) {
 	return routes
 }
 
-// exactUnacked returns the unacked messages by queue as observed on the wire, or nil if they are
-// unknown.
-func (u *System) exactUnacked() map[string]int {
-	if !u.seesWire() || u.Profile.Message.RequestKey != "" {
-		return nil
-	}
-	return u.tap.Unacked()
-}
-
 // readVhost reads the ids in every queue of the run's virtual host.
-func (u *System) readVhost(ctx context.Context, vhost *queues.Vhost, truth *account.Truth) {
+func (au *audit) readVhost(ctx context.Context, vhost *queues.Vhost, truth *account.Truth) {
 	snapshot, err := pollForAudit(ctx, vhost)
 	if err != nil {
 		truth.Unaudited(fmt.Sprintf("read the queues: %v", err))
 		return
 	}
-	reading := &vhostAudit{System: u, truth: truth, queues: map[string]queues.Queue{}, recorded: map[string]int{}, mayHoldEvents: map[string]bool{}}
+	reading := &vhostAudit{Env: au.Env, evidence: au.evidence, truth: truth, queues: map[string]queues.Queue{}, recorded: map[string]int{}, mayHoldEvents: map[string]bool{}}
 	var names []string
 	for _, q := range snapshot {
 		if q.Unreadable == "" && !q.OtherSubscriber {
@@ -96,8 +88,8 @@ func (u *System) readVhost(ctx context.Context, vhost *queues.Vhost, truth *acco
 			reading.queues[q.Name] = q.Queue
 		}
 	}
-	contents, err := u.Namespace.Read(ctx, names, func(found map[string][]admin.Stored) bool {
-		return reading.anyMissing(found) && u.brokerMayHideMissing(truth)
+	contents, err := au.Namespace.Read(ctx, names, func(found map[string][]admin.Stored) bool {
+		return reading.anyMissing(found) && au.drain.brokerMayHideMissing(truth)
 	})
 	if err != nil {
 		truth.Unaudited(fmt.Sprintf("read the queues: %v", err))
@@ -108,11 +100,11 @@ func (u *System) readVhost(ctx context.Context, vhost *queues.Vhost, truth *acco
 		truth.Unaudited(fmt.Sprintf("read the other virtual hosts: %v", err))
 		return
 	}
-	u.doubtWorkQueue(snapshot, truth)
+	au.doubtWorkQueue(snapshot, truth)
 	truth.Unreadable(contents.Unreadable)
 	truth.QueuesRead()
 	places := vhost.Unreadable()
-	if slices.ContainsFunc(snapshot, func(q queues.Count) bool { return q.Stream }) && u.wiring.Messages.Account(truth).Lost > 0 {
+	if slices.ContainsFunc(snapshot, func(q queues.Count) bool { return q.Stream }) && au.evidence.wiring.Messages.Account(truth).Lost > 0 {
 		_, _ = vhost.Poll(ctx, 0) // a stream's depth lags; on error, keep the last poll
 		places = vhost.Unreadable()
 	}
@@ -123,9 +115,9 @@ func (u *System) readVhost(ctx context.Context, vhost *queues.Vhost, truth *acco
 
 // doubtWorkQueue records that the load began too early if the service has declared the profile's queue
 // after all (see serverNamedWait).
-func (u *System) doubtWorkQueue(snapshot queues.Snapshot, truth *account.Truth) {
-	named := u.Profile.Service.Queue
-	if named != u.Plan.Work && slices.ContainsFunc(snapshot, func(q queues.Count) bool { return q.Name == named }) {
+func (au *audit) doubtWorkQueue(snapshot queues.Snapshot, truth *account.Truth) {
+	named := au.Profile.Service.Queue
+	if named != au.Plan.Work && slices.ContainsFunc(snapshot, func(q queues.Count) bool { return q.Name == named }) {
 		truth.Inconclusive(fmt.Sprintf("the service declared queue %q only after the load had begun; declare it before the queue that the broker names", named))
 	}
 }
@@ -150,7 +142,8 @@ const maxListedQueues = 5
 // messages do not pass through (see queues.Queue.OnPath), the id of a handled message is therefore
 // taken for such an event.
 type vhostAudit struct {
-	*System
+	*sut.Env
+	evidence      *evidence
 	truth         *account.Truth
 	queues        map[string]queues.Queue
 	recorded      map[string]int  // number of messages already recorded, by queue
@@ -232,8 +225,8 @@ func (a *vhostAudit) isMessage(q *queues.Queue, seq int64) bool {
 // overlap compares the ids in a queue with those of the handled messages. If the service does not
 // report what it handled, every message counts as handled.
 func (a *vhostAudit) overlap(messages []admin.Stored) queues.Overlap {
-	c := a.wiring.Messages.Counts()
-	unchecked := a.unchecked()
+	c := a.evidence.wiring.Messages.Counts()
+	unchecked := a.evidence.unchecked()
 	o := queues.Overlap{AllHandled: a.truth.HandledCount(), Repeats: c.Republished + c.Redelivered}
 	if unchecked {
 		o.AllHandled = c.Confirmed - c.Repeated
@@ -257,15 +250,5 @@ func (a *vhostAudit) overlap(messages []admin.Stored) queues.Overlap {
 // anyMissing records the messages found so far, and reports whether any are still unaccounted for.
 func (a *vhostAudit) anyMissing(found map[string][]admin.Stored) bool {
 	a.record(found)
-	return a.wiring.Messages.Account(a.truth).Absent > 0
-}
-
-// parkedInVhost returns how many unresolved messages are in the parking queues.
-func (u *System) parkedInVhost(ctx context.Context) (n int) {
-	for seq := range u.vhost.Parked(ctx) {
-		if u.wiring.Messages.Unresolved(seq) {
-			n++
-		}
-	}
-	return n
+	return a.evidence.wiring.Messages.Account(a.truth).Absent > 0
 }

@@ -20,69 +20,69 @@ type idleService struct {
 }
 
 // mayShortenWaits reports whether the run has such evidence.
-func (u *System) mayShortenWaits() bool {
-	return validate.IsCalm(u.Profile) && u.producer == nil && u.vhost != nil && u.seesWire() && u.tapNamesDeliveries() && !u.Unobserved
+func (dr *drain) mayShortenWaits() bool {
+	return validate.IsCalm(dr.Profile) && dr.service.producer == nil && dr.evidence.vhost != nil && dr.evidence.seesDeliveries() && !dr.Unobserved
 }
 
 // ignoresRest implements sut.Consumers.IgnoresRest. Only the pairs of a gate use it. A reference run that had missed a
 // late write would make a sound drill fail.
-func (u *System) ignoresRest() bool {
-	if u.PairSeed == 0 || u.idle != nil || !u.mayShortenWaits() { // a wait that has begun lasts in full
+func (dr *drain) ignoresRest() bool {
+	if dr.PairSeed == 0 || dr.idle != nil || !dr.mayShortenWaits() { // a wait that has begun lasts in full
 		return false
 	}
-	watcher := u.watcher.Load()
+	watcher := dr.evidence.watcher.Load()
 	activity := watcher.Activity()
 	ignored, isIdle := watcher.Ignored()
 	count := int64(len(ignored.Traceless) + len(ignored.Partial))
 	if !isIdle || count == 0 {
 		return false
 	}
-	run := u.ignoringRun(ignored)
-	allowed := u.Profile.Expect.WithoutEffect
-	isAllowed := u.Profile.Service.MayIgnore() && (allowed == nil || count <= *allowed)
-	run.WaitedInFull = !isAllowed || watcher.FinishesLate() || !u.Ignoring.Expects(run)
-	u.idle = &idleService{run: run, activity: activity}
+	run := dr.ignoringRun(ignored)
+	allowed := dr.Profile.Expect.WithoutEffect
+	isAllowed := dr.Profile.Service.MayIgnore() && (allowed == nil || count <= *allowed)
+	run.WaitedInFull = !isAllowed || watcher.FinishesLate() || !dr.Ignoring.Expects(run)
+	dr.idle = &idleService{run: run, activity: activity}
 	return !run.WaitedInFull
 }
 
-func (u *System) ignoringRun(ignored completion.Ignored) completion.IgnoringRun {
+func (dr *drain) ignoringRun(ignored completion.Ignored) completion.IgnoringRun {
 	slices.Sort(ignored.Traceless)
 	slices.Sort(ignored.Partial)
-	return completion.IgnoringRun{Ignored: ignored, Profile: u.Profile, Seed: u.wiring.Seed, Messages: u.wiring.Messages.Counts().Offered}
+	return completion.IgnoringRun{Ignored: ignored, Profile: dr.Profile, Seed: dr.evidence.wiring.Seed, Messages: dr.evidence.wiring.Messages.Counts().Offered}
 }
 
 // learnIgnoring tells the later runs of a gate what the waits have shown. Call it just before the service is stopped.
-func (u *System) learnIgnoring(facts *lifecycle.Facts) {
-	watcher := u.watcher.Load()
+func (dr *drain) learnIgnoring(facts *lifecycle.Facts) {
+	watcher := dr.evidence.watcher.Load()
 	switch {
-	case u.PairSeed == 0:
-	case watcher.FinishesLate(), u.idle != nil && u.idle.activity != watcher.Activity():
-		u.Ignoring.Refute()
-	case !u.mayShortenWaits() || !facts.Drained || facts.Interrupted:
-	case u.idle != nil:
-		u.Ignoring.Learn(u.idle.run)
+	case dr.PairSeed == 0:
+	case watcher.FinishesLate(), dr.idle != nil && dr.idle.activity != watcher.Activity():
+		dr.Ignoring.Refute()
+	case !dr.mayShortenWaits() || !facts.Drained || facts.Interrupted:
+	case dr.idle != nil:
+		dr.Ignoring.Learn(dr.idle.run)
 	default: // the drain had nothing to wait for
-		u.Ignoring.Learn(u.ignoringRun(completion.Ignored{Partial: watcher.Partial()}))
+		dr.Ignoring.Learn(dr.ignoringRun(completion.Ignored{Partial: watcher.Partial()}))
 	}
 }
 
 // markQuiescent spares the audit the wait for messages in transit between queues, if the service has done nothing
 // at the broker since the drain found them empty.
-func (u *System) markQuiescent(facts *lifecycle.Facts) {
-	namespace, ok := u.Namespace.(admin.Quiescer)
-	if ok && facts.Drained && u.mayShortenWaits() && u.watcher.Load().Activity().LastOnWire.Before(u.drainedAt) {
-		namespace.MarkQuiescent(u.drainedAt)
+func (dr *drain) markQuiescent(facts *lifecycle.Facts) {
+	namespace, ok := dr.Namespace.(admin.Quiescer)
+	if ok && facts.Drained && dr.mayShortenWaits() && dr.evidence.watcher.Load().Activity().LastOnWire.Before(dr.drainedAt) {
+		namespace.MarkQuiescent(dr.drainedAt)
 	}
 }
 
 // brokerMayHideMissing reports whether a message that the audit has not found may be one that the broker holds but
 // does not deliver. Only the broker's statistics show those, seconds later. A message that was acked is gone.
-func (u *System) brokerMayHideMissing(truth *account.Truth) bool {
-	if !u.mayShortenWaits() {
+func (dr *drain) brokerMayHideMissing(truth *account.Truth) bool {
+	if !dr.mayShortenWaits() {
 		return true
 	}
-	for seq := range u.wiring.Messages.Counts().Offered {
-		if !truth.Handled(seq) && !truth.Found(seq) && !u.recorder.AckedWithoutCopy(seq) {
+	for seq := range dr.evidence.wiring.Messages.Counts().Offered {
+		if !truth.Handled(seq) && !truth.Found(seq) && !dr.evidence.recorder.AckedWithoutCopy(seq) {
 			return true
 		}
 	}

@@ -19,7 +19,7 @@ func TestProxyDatabase_canRefuseInFrontOfFaultProxy(t *testing.T) {
 	t.Parallel()
 	const direct = "127.0.0.1:0"
 	for kind, want := range map[string]int{profile.FaultPostgresStop: 1, profile.FaultPostgresFreeze: 0} {
-		u := New(&sut.Env{Profile: &profile.Profile{Faults: []profile.Fault{{Kind: kind}}}, DatabaseLink: fault.NewLink()})
+		u := &proxies{Env: &sut.Env{Profile: &profile.Profile{Faults: []profile.Fault{{Kind: kind}}}, DatabaseLink: fault.NewLink()}}
 		t.Cleanup(u.DatabaseLink.Close)
 		t.Cleanup(u.closeForwarders)
 		u.database = server{service: stack.PostgreSQL, address: direct}

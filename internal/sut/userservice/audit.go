@@ -1,0 +1,144 @@
+package userservice
+
+import (
+	"context"
+	"errors"
+	"fmt"
+
+	"spillway/internal/broker/admin"
+	"spillway/internal/envelope"
+	"spillway/internal/lifecycle"
+	"spillway/internal/result"
+	"spillway/internal/sut"
+	"spillway/internal/validate"
+	"spillway/internal/validate/account"
+	"spillway/internal/validate/diagnosis"
+)
+
+// audit finds out where each message has ended, once the service has stopped.
+type audit struct {
+	*sut.Env
+	service  *service
+	evidence *evidence
+	drain    *drain
+
+	suspicion string         // the code of the finding that no message was seen to take effect, or ""
+	overdue   map[int64]bool // see validate.Stored.Doubt
+}
+
+// readQueues adds what the queues hold to truth, and then what each observer concludes from that.
+func (au *audit) readQueues(ctx context.Context, facts *lifecycle.Facts, truth *account.Truth) {
+	switch {
+	case au.Plan.InUse:
+		au.evidence.shared.readInUse(ctx, facts, truth)
+	case au.Profile.EndsAtQueue():
+		au.readEvents(ctx, truth)
+	case au.evidence.vhost != nil:
+		au.drain.markQuiescent(facts)
+		au.readVhost(ctx, au.evidence.vhost, truth)
+	default:
+		au.setOutputs()
+		au.ReadPlanQueues(ctx, &au.evidence.wiring, truth)
+	}
+	if au.service.producer != nil {
+		au.service.producer.Reconcile(facts, truth, au.evidence.seesWire())
+	}
+	au.doubtLosses(facts, truth)
+	au.markLate(truth)
+	au.service.setup.release() // Reconcile may start a nested run
+	if au.evidence.commits != nil {
+		au.evidence.commits.Reconcile(facts, truth)
+	}
+	au.evidence.watcher.Load().Reconcile(truth)
+	validate.AllowDiscarded(au.Profile, au.evidence.wiring.Messages.Counts().Offered, au.evidence.wiring.Load().IsBad, truth)
+	au.evidence.followUps.reconcile(facts, truth)
+	au.evidence.outcomes.reconcile(facts, truth)
+}
+
+// readEvents is the audit of a run that ends at the queue: an event there has arrived.
+func (au *audit) readEvents(ctx context.Context, truth *account.Truth) {
+	contents, err := au.Namespace.Read(ctx, au.Plan.QueueNames(), func(map[string][]admin.Stored) bool { return false })
+	if err != nil && !errors.Is(err, admin.ErrNotFound) { // a queue that is not durable goes with a restart
+		truth.Unaudited(fmt.Sprintf("read the queues: %v", err))
+	}
+	for _, messages := range contents.Found {
+		for _, m := range messages {
+			if seq := m.Sequence(au.RunID); seq != envelope.NoSeq && !truth.Handled(seq) {
+				truth.Effects(seq, 1, 0)
+			}
+		}
+	}
+}
+
+// setOutputs tells the audit which places hold the service's output.
+func (au *audit) setOutputs() {
+	if namespace, searches := au.Namespace.(admin.Searching); searches {
+		outputs := au.Outputs
+		outputs.Declared = au.Profile.Service.Outputs
+		outputs.BodyBytes = au.Files.BodyBytes(au.Profile)
+		namespace.SetOutputs(outputs)
+	}
+}
+
+// doubtLosses records why messages that the audit has not found need not be lost, and which of them are.
+func (au *audit) doubtLosses(facts *lifecycle.Facts, truth *account.Truth) {
+	p := au.Profile
+	if au.Unobserved || p.EndsAtQueue() {
+		return
+	}
+	isSuspect := !facts.Interrupted && !au.evidence.effects.Load().Failing() && validate.SetupIsSuspect(p, au.evidence.wiring.Messages.Counts().Confirmed, truth)
+	if !au.evidence.unchecked() {
+		au.doubtUnreported(facts, isSuspect, truth)
+		return
+	}
+	au.markDropped(diagnosis.Requeued, truth)                    // a consumer whose channel closed may have had an unseen effect
+	switch written, read := au.evidence.commits.FirstWrites(); { // loss is unknown anyway, and the effects may be elsewhere
+	case !isSuspect || !read:
+	case len(written) > 0:
+		au.suspicion = result.CodeNoKnownID
+	case validate.IsCalm(p) && !au.evidence.commits.HasUnlogged():
+		au.suspicion = result.CodeSetupSuspect
+	}
+}
+
+// doubtUnreported is doubtLosses for a run that knows which messages were handled.
+func (au *audit) doubtUnreported(facts *lifecycle.Facts, isSuspect bool, truth *account.Truth) {
+	if !isSuspect {
+		au.markDropped(diagnosis.Requeued|diagnosis.Released, truth)
+	}
+	validate.DoubtUnfinished(facts.Drain, au.Profile.Drain.Timeout, truth)
+	switch {
+	case isSuspect:
+		au.suspicion = result.CodeSetupSuspect
+		truth.Inconclusive(validate.NoEffect)
+	case !au.Profile.Unchecked() && au.service.producer == nil:
+		au.overdue = au.evidence.watcher.Load().Stored(au.evidence.stoppedAt).Doubt(truth, au.JobLimit)
+	}
+}
+
+// markDropped records the messages that no queue has, although their last delivery ended in one of the ways.
+func (au *audit) markDropped(ways diagnosis.Flag, truth *account.Truth) {
+	if !au.evidence.seesDeliveries() || au.service.producer != nil || !truth.Complete() {
+		return
+	}
+	au.evidence.recorder.Read(func(w *diagnosis.Wire) {
+		for seq := range w.Returned(ways) {
+			if !truth.Found(seq) {
+				truth.Dropped(seq)
+			}
+		}
+	})
+}
+
+// markLate records the events of a drill that the service may have skipped as outdated.
+func (au *audit) markLate(truth *account.Truth) {
+	cameLate := au.evidence.cameLate()
+	if cameLate == nil || au.Effects == nil {
+		return
+	}
+	for seq := range truth.Span() {
+		if cameLate(seq) {
+			truth.Late[seq] = true
+		}
+	}
+}

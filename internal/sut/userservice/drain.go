@@ -1,0 +1,193 @@
+package userservice
+
+import (
+	"context"
+	"slices"
+	"time"
+
+	"spillway/internal/broker"
+	"spillway/internal/lifecycle"
+	"spillway/internal/result"
+	"spillway/internal/sut"
+)
+
+// drain decides what the run waits for after the load, so that slow work is never taken for a loss.
+type drain struct {
+	*sut.Env
+	service  *service
+	evidence *evidence
+
+	idle      *idleService // nil unless the service was seen to be idle; see waits.go
+	drainedAt time.Time
+}
+
+// pending counts the queued messages to wait for. Messages that may belong to another producer, or may be the
+// service's output events, count only up to the number of the run's unresolved messages.
+func (dr *drain) pending(ctx context.Context) (int, error) {
+	if dr.Profile.EndsAtQueue() {
+		return 0, nil
+	}
+	dr.evidence.watcher.Load().PollSoon() // the drain waits for the last results
+	if dr.evidence.vhost != nil {
+		onPath, others, err := dr.evidence.vhost.Pending(ctx)
+		return onPath + min(others, dr.evidence.view().Unresolved()), err
+	}
+	ready, err := dr.ReadyInPlan(ctx)
+	if dr.Plan.InUse {
+		ready = min(ready, dr.evidence.view().Backlog)
+	}
+	return ready, err
+}
+
+// missing implements sut.Consumers.Missing.
+func (dr *drain) missing(ctx context.Context) int {
+	if dr.service.producer != nil {
+		if n := dr.service.producer.Outstanding(ctx); n > 0 || dr.Profile.EndsAtQueue() {
+			return n
+		}
+	}
+	if dr.evidence.unchecked() || dr.mayIgnoreRest() || dr.evidence.effects.Load().Failing() {
+		return 0
+	}
+	n := dr.unfinished() - dr.withoutResult()
+	if n > 0 && dr.evidence.vhost != nil {
+		n -= dr.parkedInVhost(ctx)
+	}
+	if dr.mayHaveDiscarded(n) {
+		return 0
+	}
+	return n
+}
+
+// unfinished returns the number of confirmed messages that no event has reported as applied or parked.
+func (dr *drain) unfinished() int {
+	c := dr.evidence.wiring.Messages.Counts()
+	if dr.service.producer != nil { // a confirm does not prove that an event was enqueued
+		_, delivered := dr.service.producer.Traffic()
+		return int(delivered - c.Applied - c.Parked)
+	}
+	return int(c.Confirmed - c.Repeated - c.Applied - c.Parked)
+}
+
+// withoutResult counts the open messages that a drill need not wait for, since no row names their type.
+func (dr *drain) withoutResult() int {
+	if dr.Pairing == nil || len(dr.Pairing.UnnamedTypes) == 0 || !dr.Profile.Unchecked() || !dr.evidence.commits.Names() {
+		return 0
+	}
+	return dr.evidence.watcher.Load().CountUnresolved(func(seq int64) bool {
+		return slices.Contains(dr.Pairing.UnnamedTypes, dr.evidence.wiring.Load().TypeOf(seq))
+	})
+}
+
+// parkedInVhost returns how many unresolved messages are in the parking queues.
+func (dr *drain) parkedInVhost(ctx context.Context) (n int) {
+	for seq := range dr.evidence.vhost.Parked(ctx) {
+		if dr.evidence.wiring.Messages.Unresolved(seq) {
+			n++
+		}
+	}
+	return n
+}
+
+// mayIgnoreRest reports whether a drain need not wait for the messages that no commit has named. The service
+// may mean to ignore them, so a run without faults waits only until it has stopped finishing any.
+func (dr *drain) mayIgnoreRest() bool {
+	p := dr.Profile
+	if !p.Service.MayIgnore() || p.SendsRequests() || len(p.Faults)+len(p.Load.Bad) > 0 || p.Service.Dependency.Refused() > 0 || p.Expect.WithoutEffect != nil {
+		return false
+	}
+	if dr.evidence.watcher.Load().CountUnresolved(dr.Effects.Known().HasEffects) > 0 {
+		return false
+	}
+	last := dr.evidence.watcher.Load().LastHandled()
+	return last > 0 && dr.evidence.wiring.Clock.Now()-last >= result.StallTime
+}
+
+// mayHaveDiscarded reports whether a drain need not wait for n messages, since they may be invalid ones that
+// the service has dropped, and it has stopped finishing any.
+func (dr *drain) mayHaveDiscarded(n int) bool {
+	if !dr.Profile.Service.DiscardsInvalid || len(dr.Profile.Load.Bad) == 0 || dr.evidence.wiring.Clock.Now()-dr.evidence.watcher.Load().LastHandled() < result.StallTime {
+		return false
+	}
+	for seq := range dr.evidence.wiring.Messages.Counts().Offered {
+		if dr.evidence.wiring.Load().IsBad(seq) {
+			n--
+		}
+	}
+	return n <= 0
+}
+
+// finish gives a drained service time to ack, and then records the
+// state of its consumers for the diagnosis.
+func (dr *drain) finish(ctx context.Context, facts *lifecycle.Facts) {
+	dr.evidence.stoppedAt = dr.evidence.wiring.Clock.Now()
+	dr.drainedAt = time.Now()
+	dr.awaitLateWork(ctx, facts)
+	if dr.Plan.InUse {
+		return
+	}
+	if dr.evidence.vhost != nil { // count the queues now, because some disappear when the service stops
+		polling, cancel := context.WithTimeout(ctx, sut.StepTimeout)
+		defer cancel()
+		_, _ = dr.evidence.vhost.Poll(polling, 0) // the audit reports an unresponsive broker
+		dr.evidence.vhost.Stopping()
+	}
+	if facts.Drained {
+		dr.awaitAcks(ctx)
+	}
+	dr.evidence.followUps.await(ctx, facts)
+	dr.evidence.outcomes.await(ctx, facts)
+	dr.awaitQuiet(ctx, facts)
+	dr.readHold(ctx)
+	if dr.evidence.work != nil {
+		dr.evidence.work.Stopping(ctx, facts, dr.evidence.wiring.Messages.Counts().Offered)
+	}
+	dr.evidence.readRowSecurity(ctx)
+	if dr.evidence.resources != nil {
+		dr.evidence.resources.Sample()
+	}
+	dr.learnIgnoring(facts)
+	dr.evidence.followUps.stopping()
+	dr.evidence.recorder.Stopping(time.Now(), result.AckGrace)
+}
+
+// awaitLateWork waits, up to drain.timeout, for what a job or a relay does after the acks.
+func (dr *drain) awaitLateWork(ctx context.Context, facts *lifecycle.Facts) {
+	const jobPoll = 250 * time.Millisecond
+	ctx, cancel := context.WithTimeout(ctx, dr.Profile.Drain.Timeout)
+	defer cancel()
+	for dr.evidence.commits != nil && dr.evidence.commits.AwaitsJob(dr.evidence.wiring.Clock.Now()-facts.OfferedUntil) && facts.Drained && ctx.Err() == nil {
+		broker.Wait(ctx, jobPoll)
+	}
+	dr.evidence.effects.Load().Await(ctx, facts.Drained)
+}
+
+// ackPoll is how often the run checks whether a service has settled what it holds.
+const ackPoll = 20 * time.Millisecond
+
+// awaitAcks waits until a drained service has settled what it holds.
+func (dr *drain) awaitAcks(ctx context.Context) {
+	if !dr.evidence.seesWire() {
+		broker.Wait(ctx, result.AckGrace)
+		return
+	}
+	ctx, cancel := context.WithTimeout(ctx, max(result.AckGrace, dr.Profile.Drain.Timeout))
+	defer cancel()
+	for ctx.Err() == nil && dr.evidence.recorder.Busy(time.Now(), result.AckGrace) {
+		broker.Wait(ctx, ackPoll)
+	}
+}
+
+// awaitQuiet waits for the writes that follow the acks, if they are to be compared.
+func (dr *drain) awaitQuiet(ctx context.Context, facts *lifecycle.Facts) {
+	if dr.evidence.commits == nil {
+		return
+	}
+	ctx, cancel := context.WithTimeout(ctx, dr.Profile.Drain.Timeout)
+	defer cancel()
+	for drained := time.Now(); !dr.evidence.commits.Quiet(drained) && facts.Drained; {
+		if !broker.Wait(ctx, ackPoll) {
+			return
+		}
+	}
+}

@@ -1,0 +1,162 @@
+package userservice
+
+import (
+	"context"
+	"sync/atomic"
+	"time"
+
+	"spillway/internal/observe/commits"
+	"spillway/internal/observe/completion"
+	"spillway/internal/observe/deliveries"
+	"spillway/internal/observe/ledger"
+	"spillway/internal/observe/queues"
+	"spillway/internal/observe/statements"
+	"spillway/internal/observe/turns"
+	"spillway/internal/postgres/decoding"
+	"spillway/internal/sut"
+	"spillway/internal/sut/process"
+)
+
+// evidence owns the observers of a started service, and knows what they can and cannot see. The atomic
+// fields are set by assemble, during which a metrics scrape may already call observed.
+type evidence struct {
+	*sut.Env
+	service *service
+	shared  *sharedQueues
+	wiring  sut.Wiring
+
+	// At the broker.
+	recorder  *deliveries.Recorder
+	vhost     *queues.Vhost                      // nil if only the plan's queues are watched
+	counted   atomic.Pointer[completion.Counted] // nil without proxies.counter
+	followUps *followUps                         // nil outside drills and gates, and without the wire observer
+
+	// In the database.
+	commits       *commits.Observer   // nil if they are not read
+	commitsUnread string              // why the server does not allow that, or ""
+	turns         *turns.Log          // nil unless the writes are compared
+	work          *statements.Counter // nil if the service's work is not counted
+
+	// What became of the messages.
+	watcher  atomic.Pointer[completion.Watcher]
+	events   atomic.Pointer[completion.Events]  // nil without service.done.event
+	effects  atomic.Pointer[completion.Effects] // nil without sources
+	outcomes *outcomeCounter                    // nil in drills
+
+	resources *process.Resources // nil if the processes are not sampled
+
+	// Read at the end of the drain, while the service still runs.
+	stoppedAt time.Duration
+	hold      time.Duration // the ack wait or the visibility timeout, or 0
+	bypasses  []decoding.Bypass
+}
+
+// openEvidence starts to observe the database of a service that is ready.
+func openEvidence(ctx context.Context, svc *service, shared *sharedQueues) *evidence {
+	ev := &evidence{Env: svc.Env, service: svc, shared: shared, recorder: deliveries.NewRecorder(svc.proxies.tap != nil)}
+	ev.openWork(ctx) // first, so that the commit of its extension is not read
+	ev.openCommits(ctx)
+	return ev
+}
+
+// assemble adds the observers to the run. Parts finish and report in the order in which they are added.
+func (ev *evidence) assemble(w sut.Wiring) {
+	ev.wiring = w
+	if !ev.Plan.InUse { // a running service shares its virtual host
+		ev.vhost = ev.newVhostWatcher()
+	}
+	ev.addFollowUps()
+	ev.addValues()
+	ev.addCommits() // passes commits to the follow-ups
+	if ev.service.producer != nil {
+		ev.addProducer()
+	}
+	ev.addWatchers() // their last poll needs all commits and requests
+	ev.addOutcomes() // needs the watchers' report on whether the effects are known
+	ev.addCounted()
+	ev.addResources()
+	ev.addDatabaseStats()
+	ev.addWork() // needs the counts of commits and publishes
+	if ev.expectsPromptEffects() {
+		w.Add(&firstMessages{Env: ev.Env, service: ev.service, evidence: ev})
+	}
+}
+
+// addWatchers adds the parts that watch the service's queues and results.
+func (ev *evidence) addWatchers() {
+	w := &ev.wiring
+	if !ev.Profile.EndsAtQueue() {
+		ev.effects.Store(ev.newEffects())
+	}
+	c := completion.WatcherConfig{Done: ev.doneSource(), Effects: ev.effects.Load(), Commits: ev.commits, Base: w.Clock, Observer: w.Observer(), Plan: ev.Plan, SetDepths: w.Messages.SetDepths}
+	if p := ev.Pairing; p != nil && p.References != nil && !p.Refuses && len(ev.Profile.Faults) > 0 { // a missing write would fail the drill
+		c.AwaitsRest = func(seq int64) bool { return !w.Load().IsBad(seq) }
+	}
+	if ev.service.producer != nil { // the producer's commits name a request too
+		c.Commits = nil
+	}
+	fullLedger, observed := w.Messages.(*ledger.Ledger)
+	if observed && ev.service.proxies.tapNamesDeliveries() {
+		c.SettledByService = fullLedger.SettledByService
+	}
+	watcher := completion.NewWatcher(c)
+	if observed {
+		fullLedger.SetPoller(watcher.Polled)
+	}
+	ev.watcher.Store(watcher)
+	if ev.Profile.EndsAtQueue() {
+		w.Add(watcher)
+		return
+	}
+	queues := queues.New(queues.Config{
+		Run: ev.RunID, Plan: ev.Plan, Base: w.Clock, Observer: watcher.Parking(), SetDepths: watcher.SetDepths, Stats: ev.Namespace, Vhost: ev.vhost,
+		Peek: ev.shared.peekFunc(), ParkedBefore: ev.shared.initialReady[ev.Plan.Parking],
+	})
+	w.Add(queues, watcher) // queues must finish first, so that the watcher learns of the last parked messages
+}
+
+// addCounted adds the part that reports those deliveries.
+func (ev *evidence) addCounted() {
+	if w := &ev.wiring; ev.service.proxies.counter != nil {
+		ev.counted.Store(completion.NewCounted(completion.CountedConfig{Counter: ev.service.proxies.counter, Base: w.Clock, Counts: w.Messages.Counts, Observer: w.Observer()}))
+		w.Add(ev.counted.Load())
+	}
+}
+
+// addDatabaseStats adds the part that exports the statistics of the run's own database. They are only
+// metrics, so the run goes on without them.
+func (ev *evidence) addDatabaseStats() {
+	if ev.service.db == nil || ev.Plan.InUse || ev.Unobserved || !sut.UsesDatabase(ev.Profile) {
+		return
+	}
+	stats, err := ev.wiring.Monitor.NewDatabaseStats(ev.service.db.DB)
+	if err != nil {
+		ev.Logf("database: no metrics: %v", err)
+		return
+	}
+	ev.wiring.Add(stats)
+}
+
+// openWork starts to count the work of a service that the run started. That of a running service cannot be
+// told from the work of other clients.
+func (ev *evidence) openWork(ctx context.Context) {
+	if ev.Plan.InUse || ev.Unobserved {
+		return
+	}
+	c := statements.Config{Load: &ev.Profile.Load, Commits: func() int64 { return ev.commits.Count() }, Redact: ev.Redact, Idle: ev.Counts}
+	if ev.Profile.Service.UsesDatabase() {
+		c.DB = ev.service.db.DB
+	}
+	ev.work = statements.Open(ctx, c)
+}
+
+// addWork adds the part that counts the work.
+func (ev *evidence) addWork() {
+	if ev.work != nil {
+		ev.work.Clock = ev.wiring.Clock
+		ev.work.Publishes = ev.recorder.Publishes
+		ev.wiring.Add(ev.work)
+	}
+}
+
+func (ev *evidence) view() *ledger.View { return new(ev.wiring.Messages.View(ev.wiring.Clock.Now())) }

@@ -27,7 +27,7 @@ all)
 	flags=()
 	left_out=
 	RACE=1
-	stack_life=1h # a busy machine with a cold build cache takes more than the default
+	stack_life=2h # a busy machine with a cold build cache takes more than the default
 	;;
 *)
 	echo "usage: $0 short|all [go test flags]" >&2
@@ -93,6 +93,7 @@ go build -buildvcs=false -o "$testlog" ./tools/testlog
 
 # tests [-FLAG[=VALUE]...] PACKAGE... runs the tests that are not in the log.
 # -count=1: a cached result is worthless, since the servers are part of what is tested. `make lint` vets the code.
+# The timeout only ends a hang: internal/e2e alone takes 20 minutes on two busy CPUs.
 tests() {
 	local own=() packages
 	while [[ $1 = -* ]]; do
@@ -102,7 +103,7 @@ tests() {
 	packages=$(go list "$@" | sed "$left_out" | xargs -r "$testlog" left "$log") || return
 	[ -n "$packages" ] || return 0
 	# shellcheck disable=SC2086 # import paths have no spaces
-	go test -json -vet=off -ldflags='-s -w' -shuffle=on -count=1 -timeout 20m "${flags[@]}" "${own[@]}" $packages |
+	go test -json -vet=off -ldflags='-s -w' -shuffle=on -count=1 -timeout 40m "${flags[@]}" "${own[@]}" $packages |
 		"$testlog" print "$log" "${flags[@]}"
 }
 

@@ -79,7 +79,9 @@ func printEvents(in io.Reader, out, log io.Writer, verbose bool) error {
 // shown returns the lines to print at the end of a test or a package. others holds the output of the
 // package's tests that have not ended.
 func shown(end event, lines []string, others map[string][]string, verbose bool) []string {
-	switch all := verbose || end.Action == "fail"; {
+	// If a package times out just after a test has passed, go test reports the panic as that test's output.
+	hasTimeout := slices.ContainsFunc(lines, func(line string) bool { return strings.HasPrefix(line, "panic: test timed out") })
+	switch all := verbose || end.Action == "fail" || hasTimeout; {
 	case all && end.Test == "":
 		var unfinished []string
 		for _, name := range slices.Sorted(maps.Keys(others)) {

@@ -89,6 +89,14 @@ func TestPrintEvents_showsFailedAndUnfinishedTests(t *testing.T) {
 	}
 }
 
+func TestShown_keepsTimeoutInOutputOfPassedTest(t *testing.T) {
+	t.Parallel()
+	lines := []string{"--- PASS: TestA (1.00s)\n", "panic: test timed out after 20m0s\n", "\trunning tests:\n"}
+	if got := shown(event{Action: "pass", Test: "TestA"}, lines, nil, false); !slices.Equal(got, lines) {
+		t.Errorf("shown %q, want %q", got, lines)
+	}
+}
+
 func TestSlotTimes_leaveOutTheWaitsOfSubtests(t *testing.T) {
 	t.Parallel()
 	slots := slotTimes{}

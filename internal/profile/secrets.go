@@ -103,7 +103,8 @@ func replaceValue(document []byte, name, from, to string) []byte {
 }
 
 // textMapper returns the replacement for a string in a profile. name is the variable, header or
-// flag that the string is the value of, or "" if unknown. For a request's header, it is the whole key.
+// flag that the string is the value of, or "" if unknown. For a request's header, and for a key that
+// only says where a secret is, it is the whole path.
 type textMapper func(path, name, text string) string
 
 // mapTexts returns a copy of the profile with f applied to every string.
@@ -144,16 +145,22 @@ func (m textMapper) applyToMap(v reflect.Value, path string) {
 	mapped := reflect.MakeMap(v.Type())
 	for _, key := range sortedKeys(v) {
 		value := reflect.New(v.Type().Elem()).Elem()
-		name := key.String()
-		if value.Set(v.MapIndex(key)); value.Kind() == reflect.Slice { // a command is not the value of its name
-			name = ""
-		} else if _, isHeader := secret.HeaderName(join(path, name)); isHeader {
-			name = join(path, name)
-		}
-		m.apply(value, join(path, key.String()), name)
+		value.Set(v.MapIndex(key))
+		m.apply(value, join(path, key.String()), entryName(path, key.String(), value))
 		mapped.SetMapIndex(key, value)
 	}
 	v.Set(mapped)
+}
+
+// entryName returns the name that a textMapper gets for an entry of the map at path.
+func entryName(path, key string, value reflect.Value) string {
+	if value.Kind() == reflect.Slice { // a command is not the value of its key
+		return ""
+	}
+	if _, isHeader := secret.HeaderName(join(path, key)); isHeader {
+		return join(path, key)
+	}
+	return key
 }
 
 // applyToList is apply for a slice. It treats an item that follows a flag, as in [migrate,

@@ -102,7 +102,7 @@ func reportOrder(p lifecycle.Part) int {
 
 func (r *run) addMonitor() (err error) {
 	c := monitor.Config{
-		Run: r.id, Profile: r.Profile, Plan: r.Plan, Base: r.clock, Messages: r.ledger, Observed: r.observed, ReviseSeries: r.traits.Polled,
+		Run: r.id, Profile: r.Profile, Plan: r.Plan, Base: r.clock, Messages: r.ledger, Observed: r.observed, ReviseSeries: r.startedSystem.Polled,
 		Endpoint: r.opts.Metrics, Prometheus: r.opts.Servers.Prometheus, Persistent: r.opts.Servers.Persistent, Progress: r.opts.Progress,
 		Logf: (&sut.Env{Log: r.Log}).Logf, // the endpoint keeps it, and r.Logf would keep the whole run
 	}
@@ -132,8 +132,8 @@ func (r *run) addFaults() error {
 	r.faults = injector.New(injector.Config{
 		Profile: r.Profile, Plan: r.Plan, Base: r.clock, Messages: r.ledger, Links: r.monitor, FaultChanged: r.monitor.FaultChanged, Observed: r.observed,
 		UntilHit: r.opts.Drill, Control: r.controlOf, Login: r.Broker.ServerInfo, Depths: r.ReadyDepths, Broker: r.Namespace, DeclaredAt: r.DeclaredAt,
-		Commits: r.traits.Commits, CommitsUnavailable: r.traits.CommitsUnavailable, Dependency: r.traits.Dependency,
-		Processes: r.traits.Service, Producer: r.traits.Producer, Tap: r.traits.Tap, Fronts: r.traits.Fronts,
+		Commits: r.startedSystem.Commits, CommitsUnavailable: r.startedSystem.CommitsUnavailable, Dependency: r.startedSystem.Dependency,
+		Processes: r.startedSystem.Service, Producer: r.startedSystem.Producer, Tap: r.startedSystem.Tap, Fronts: r.startedSystem.Fronts,
 		Database: r.DB, BrokerLink: r.BrokerLink, DatabaseLink: r.DatabaseLink,
 	})
 	r.parts = append(r.parts, r.faults)
@@ -161,8 +161,8 @@ func (r *run) addLoad() (err error) {
 		Profile: r.Profile, Run: r.RunID, Seed: r.id.Seed, Files: r.Files, Base: r.clock, Driver: r.Namespace.Driver(0), Plan: r.Plan,
 		Postgres:  func(conns int) postgres.Config { return r.DatabaseConfig(r.DB.Schema(), conns, "spillway-orders") },
 		Observers: r.loadObserver, Unobserved: r.Unobserved, Links: r.monitor.Links(), Latencies: r.monitor.Latencies, Metrics: r.monitor.Metrics,
-		TraceEvery: r.opts.Traces.sampleInterval(), Requests: r.traits.Requests, Contents: r.Pairing.Contents(),
-		AwaitFinished: r.traits.AwaitFinished,
+		TraceEvery: r.opts.Traces.sampleInterval(), Requests: r.startedSystem.Requests, Contents: r.Pairing.Contents(),
+		AwaitFinished: r.startedSystem.AwaitFinished,
 	}
 	if r.opts.Saturate {
 		part := &topUp{run: r}
@@ -188,7 +188,7 @@ func (r *run) newMessageLog() sut.MessageLog {
 	if r.Unobserved {
 		return &countsOnly{}
 	}
-	return ledger.New(r.Plan.TierNames(), r.Profile.Topology.ParkingRetention, r.traits.UnseenFor).WithLateCounts(admin.CountAge(r.Namespace))
+	return ledger.New(r.Plan.TierNames(), r.Profile.Topology.ParkingRetention, r.startedSystem.UnseenFor).WithLateCounts(admin.CountAge(r.Namespace))
 }
 
 // loadObserver returns all observers of load events, including more, which package traffic supplies.

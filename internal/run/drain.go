@@ -24,7 +24,7 @@ const (
 	drainPollLong  = 100 * time.Millisecond
 )
 
-// drain waits up to drain.timeout for all offered messages to settle. It returns false if
+// drain waits up to drain.timeout for all offered messages to finish. It returns false if
 // Options.Shorten or SkipDrain skipped it.
 func (r *run) drain(ctx context.Context) bool {
 	start := r.OfferedUntil
@@ -33,18 +33,18 @@ func (r *run) drain(ctx context.Context) bool {
 		r.Logf("drain: skipped, because the load phase already decided the result")
 		return false
 	}
-	r.Drained = r.settle(ctx, "drain")
+	r.Drained = r.awaitDrained(ctx, "drain")
 	return true
 }
 
-// settle waits for the queues to empty, and reports whether they did. step is the prefix of its log
+// awaitDrained waits for the queues to empty, and reports whether they did. step is the prefix of its log
 // lines.
-func (r *run) settle(ctx context.Context, step string) bool {
+func (r *run) awaitDrained(ctx context.Context, step string) bool {
 	d := r.newDrainer()
-	status, v := d.settle(ctx)
+	status, v := d.await(ctx)
 	r.Drain = d.watch.result(r.clock.Now(), status != ledger.Draining)
 	switch status {
-	case ledger.Settled:
+	case ledger.Drained:
 	case ledger.Silent:
 		silent := v.Backlog + v.Pending + v.Unreported
 		if d.missing != nil { // the view has given up on them by now
@@ -101,9 +101,9 @@ func (r *run) newDrainer() *drainer {
 	}
 }
 
-// settle polls until the drain is complete, its time is up, ctx is done, or work remains but all
+// await polls until the drain is complete, its time is up, ctx is done, or work remains but all
 // workers have exited.
-func (d *drainer) settle(ctx context.Context) (ledger.DrainStatus, ledger.View) {
+func (d *drainer) await(ctx context.Context) (ledger.DrainStatus, ledger.View) {
 	atTimeout := ledger.Draining
 	for start := d.now(); ; {
 		workersExited := d.workersExited.Load()
@@ -129,9 +129,9 @@ func (d *drainer) step(ctx context.Context) (ledger.DrainStatus, ledger.DrainSta
 	d.watch.observe(ctx, &state, d.messageLog.Counts())
 	switch status := state.Status(); {
 	case state.Ready == 0 && !state.HasWork() && d.ignoresRest != nil && d.ignoresRest():
-		return ledger.Settled, state
+		return ledger.Drained, state
 	case status == ledger.Draining && d.restIsParked(ctx, &state) && !d.awaitsMissing(ctx):
-		return ledger.Settled, state
+		return ledger.Drained, state
 	case status != ledger.Draining && d.awaitsMissing(ctx):
 		return ledger.Draining, state
 	default:
@@ -219,7 +219,7 @@ func (r *run) redriveParked(ctx, hardStopCtx context.Context) {
 		},
 	})
 	r.parts = append(r.parts, &redriveReport{moved: result.Redrive{Parked: sum.Parked, Moved: sum.Moved, Back: sum.NewlyParked, Duplicates: duplicates}, err: err})
-	r.Drained = r.settle(hardStopCtx, "redrive") && r.Drained
+	r.Drained = r.awaitDrained(hardStopCtx, "redrive") && r.Drained
 	r.Logf("redrive: %d of %d parked messages moved back", sum.Moved, sum.Parked)
 }
 

@@ -53,7 +53,7 @@ func TestDrainer_takesNoFailedPollForEmptyQueues(t *testing.T) {
 	t.Parallel()
 	var failure error
 	d := drainer{now: func() time.Duration { return 0 }, messageLog: ledger.New(nil, 0, 0), ready: func(context.Context) (int, error) { return 0, failure }}
-	for want, err := range map[ledger.DrainStatus]error{ledger.Draining: context.DeadlineExceeded, ledger.Settled: nil} {
+	for want, err := range map[ledger.DrainStatus]error{ledger.Draining: context.DeadlineExceeded, ledger.Drained: nil} {
 		failure = err
 		if got, _ := d.step(t.Context()); got != want {
 			t.Errorf("status %d after a poll that returned %v, want %d", got, err, want)
@@ -72,8 +72,8 @@ func TestDrainer_endsSoonAfterLastMessage(t *testing.T) {
 			time.AfterFunc(last, func() { messageLog.Handled(event.Handled{Attempt: 1, Finished: base.Now(), Result: event.Applied}) })
 			synctest.Wait()
 			p := drainer{now: base.Now, messageLog: messageLog, workersExited: new(atomic.Bool), ready: func(context.Context) (int, error) { return 0, nil }}
-			ending, _ := p.settle(t.Context())
-			if ended := base.Now(); ending != ledger.Settled || ended < last || ended > last+within {
+			ending, _ := p.await(t.Context())
+			if ended := base.Now(); ending != ledger.Drained || ended < last || ended > last+within {
 				t.Errorf("%v ended with %v after %v, want it settled within %v", last, ending, ended, within)
 			}
 		})
@@ -96,7 +96,7 @@ func TestDrainer_endsWithoutWorkers(t *testing.T) {
 				}
 				return ready, nil
 			}}
-			ending, _ := p.settle(t.Context())
+			ending, _ := p.await(t.Context())
 			if took := base.Now(); ending != want || took > ledger.MinGracePeriod+time.Second {
 				t.Errorf("with %d at the broker it ended with %v after %v, want %v", ready, ending, took, want)
 			}

@@ -29,7 +29,7 @@ func drainOf(t *testing.T, w *drainWatch, queued int, appliedAt time.Duration) (
 		missing := func(context.Context) int { return int(1 - messages.Counts().Applied) }
 		drainer := drainer{now: clock.Now, messageLog: messages, workersExited: new(atomic.Bool), watch: w, missing: missing,
 			ready: func(ctx context.Context) (int, error) { return queued * missing(ctx), nil }}
-		status, _ := drainer.settle(t.Context())
+		status, _ := drainer.await(t.Context())
 		took, d = clock.Now().Truncate(time.Second), w.result(clock.Now(), status != ledger.Draining)
 	})
 	return took, d

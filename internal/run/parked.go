@@ -234,7 +234,7 @@ func (p *Parking) redriveAndWork(ctx context.Context, o redrive.Options, namespa
 	}
 	sum, err = redrive.Run(ctx, o)
 	d := &drainer{now: clock.Now, messageLog: messageLog, progressAt: clock.Now(), workersExited: new(atomic.Bool), ready: env.ReadyInPlan}
-	if status, _ := d.settle(ctx); status == ledger.Draining {
+	if status, _ := d.await(ctx); status == ledger.Draining {
 		err = errors.Join(err, context.Cause(ctx))
 	}
 	service.Stop()

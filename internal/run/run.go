@@ -23,17 +23,17 @@ type run struct {
 	outputDir       // where the run's files are written
 	lifecycle.Facts // filled in as the run proceeds
 
-	secrets  *secret.Set
-	id       result.Run
-	system   sut.System // nil until the preflight
-	traits   sut.Traits
-	clock    *event.Clock
-	ledger   sut.MessageLog
-	phases   []result.Phase
-	measured measured
-	backlog  *backlog           // nil without load.backlog
-	env      result.Environment // set by the audit
-	steps    walltime.Sequence
+	secrets       *secret.Set
+	id            result.Run
+	system        sut.System // nil until the preflight
+	startedSystem sut.Started
+	clock         *event.Clock
+	ledger        sut.MessageLog
+	phases        []result.Phase
+	measured      measured
+	backlog       *backlog           // nil without load.backlog
+	env           result.Environment // set by the audit
+	steps         walltime.Sequence
 
 	assembly
 }
@@ -94,7 +94,7 @@ func (r *run) prepare(ctx context.Context) error {
 	}
 	r.steps.Next(ctx, walltime.Start)
 	var err error
-	if r.traits, err = r.system.Start(ctx, r.dir); err != nil { // before verifyInstances: a service may declare the queue that the instances look for
+	if r.startedSystem, err = r.system.Start(ctx, r.dir); err != nil { // before verifyInstances: a service may declare the queue that the instances look for
 		return errors.Join(err, r.remove())
 	}
 	if err := r.verifyInstances(ctx); err != nil {

@@ -15,7 +15,7 @@ func (r *run) newTracker() *stages.Tracker {
 	if r.Unobserved {
 		return nil
 	}
-	return stages.New(r.traits.Stages)
+	return stages.New(r.startedSystem.Stages)
 }
 
 // hiddenStages returns the stages that the run is currently known to be unable to observe.

@@ -41,21 +41,26 @@ type Env struct {
 	// DatabaseLog opens what the stack's PostgreSQL has logged during the run.
 	DatabaseLog func() (io.ReadCloser, error)
 
-	BrokerAddress  drivers.Address // as the user gave it
-	PostgresURI    string
-	OwnDatabase    bool                                // spillway has started that server
-	Temporary      bool                                // every server was started for this command
-	Pairing        *commits.Pairing                    // see run.Options
-	Reference      *orders.Reference                   // the same
-	JobLimit       time.Duration                       // the same
-	Effects        *completion.Pairing                 // the same
-	FollowUps      *publishes.Pairing                  // the same
-	Outputs        admin.Outputs                       // what a drill learns or knows of them
-	Counts         bool                                // the same
-	AwaitInstances bool                                // the same
-	KeepValues     func(runID string, run *values.Run) // the same
-	PairSeed       uint64                              // the same
-	Ignoring       *completion.Ignoring                // the same
+	BrokerAddress drivers.Address // as the user gave it
+	PostgresURI   string
+	OwnDatabase   bool // spillway has started that server
+	Temporary     bool // every server was started for this command
+
+	// These connect the run of a drill to its reference runs, and are zero otherwise. See run.Options.
+	Pairing   *commits.Pairing
+	Effects   *completion.Pairing
+	FollowUps *publishes.Pairing
+	Reference *orders.Reference
+	Outputs   admin.Outputs
+	JobLimit  time.Duration
+
+	// These are for the runs of a gate, and are zero otherwise. See run.Options.
+	PairSeed   uint64
+	Counts     bool
+	KeepValues func(runID string, run *values.Run)
+	Ignoring   *completion.Ignoring
+
+	AwaitInstances bool // the load waits until all instances of a service consume
 
 	BrokerLink, DatabaseLink *fault.Link // proxies that inject network faults; nil unless a fault or network delay needs them
 

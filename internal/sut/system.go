@@ -36,7 +36,7 @@ type System interface {
 	MakePlan(ctx context.Context) error
 	// Start starts the system on the provisioned servers, and waits until its parts can be created.
 	// dir receives its logs.
-	Start(ctx context.Context, dir string) (Traits, error)
+	Start(ctx context.Context, dir string) (Started, error)
 	// Assemble adds the system's parts to the run.
 	Assemble(w Wiring) (Consumers, error)
 	// Observes returns what the run can see of the system. The set may change during the run.
@@ -54,8 +54,8 @@ type System interface {
 	Close()
 }
 
-// Traits is what the run's own parts need to know about a started system.
-type Traits struct {
+// Started is what the run's own parts need to know about a started system.
+type Started struct {
 	UnseenFor time.Duration // how long a message that still exists may be missing from all queue counts
 	// Polled means that the run learns of handled messages by polling, and so only after a delay.
 	// The times at which they were really handled then come from System.History.

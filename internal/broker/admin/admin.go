@@ -6,6 +6,11 @@
 // a product. Every driver implements Broker and Namespace; the other interfaces that extend these
 // two are optional, and callers detect them by type assertion. An operation that a broker does not
 // support returns errors.ErrUnsupported.
+//
+// A user's service on a broker other than RabbitMQ is hosted: the run plans its queues from the
+// names in the profile (see Hosting). The plan is literal if the broker was started for that
+// service alone, so that those names get no prefix. A stray is a message in a topic, stream or
+// queue that the profile does not name.
 package admin
 
 import (

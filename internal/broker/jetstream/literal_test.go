@@ -32,12 +32,12 @@ func TestLiteral_streamOfTheService(t *testing.T) {
 	if _, err := api.Stream(ctx, "earlier"); !errors.Is(err, natsjs.ErrStreamNotFound) {
 		t.Errorf("the stream of an earlier run: %v, want it deleted", err)
 	}
-	if err := ns.(admin.Hosting).Adopt(ctx); err == nil || !strings.Contains(err.Error(), `"orders.new"`) {
+	if err := ns.(admin.Hosting).Discover(ctx); err == nil || !strings.Contains(err.Error(), `"orders.new"`) {
 		t.Errorf("without a stream: %v, want an error that names the subject", err)
 	}
 	stream := must.Get(api.CreateStream(ctx, natsjs.StreamConfig{Name: "ORDERS", Subjects: []string{"orders.>"}}))(t)
 	consumer := must.Get(stream.CreateConsumer(ctx, natsjs.ConsumerConfig{Durable: "inventory", FilterSubject: "orders.new"}))(t)
-	must.Do(t, ns.(admin.Hosting).Adopt(ctx))
+	must.Do(t, ns.(admin.Hosting).Discover(ctx))
 
 	var ids []string
 	for seq := range int64(4) {

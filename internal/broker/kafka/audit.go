@@ -3,6 +3,7 @@ package kafka
 import (
 	"context"
 	"fmt"
+	"maps"
 	"slices"
 
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -17,7 +18,8 @@ import (
 // missing, Read looks for them in open transactions and in other topics.
 func (ns *namespace) Read(ctx context.Context, queues []string, missing func(map[string][]admin.Stored) bool) (admin.Contents, error) {
 	a := &audit{idPlace: ns.driver.config.ID, found: map[string][]admin.Stored{}, queueNames: map[string]string{}}
-	s, hosted := newScan(a.add), false
+	s := newScan(a.add)
+	hosted := false
 	for _, name := range queues {
 		l, q, err := ns.driver.scope.queue(ctx, ns.driver, name)
 		if err != nil {
@@ -27,7 +29,9 @@ func (ns *namespace) Read(ctx context.Context, queues []string, missing func(map
 		if err != nil {
 			return admin.Contents{}, fmt.Errorf("audit: %w", err)
 		}
-		a.queueNames[q.topic], a.found[name], hosted = name, nil, l.plan.Hosted
+		a.queueNames[q.topic] = name
+		a.found[name] = nil
+		hosted = l.plan.Hosted
 		for _, b := range partitions {
 			s.include(q.topic, b)
 		}
@@ -43,8 +47,8 @@ func (ns *namespace) Read(ctx context.Context, queues []string, missing func(map
 		admin.LearnOutputs(ctx, ns.Scope(), ns.outputs, ns.searchTopics)
 		return contents, nil
 	}
-	for t := range s.open {
-		return contents, fmt.Errorf("%w: a transaction in %s is still open; make the service commit or abort it before it exits", admin.ErrIncomplete, a.queueNames[t.topic])
+	if open := slices.Collect(maps.Keys(s.open)); len(open) > 0 {
+		return contents, fmt.Errorf("%w: a transaction in %s is still open; make the service commit or abort it before it exits", admin.ErrIncomplete, a.queueNames[open[0].topic])
 	}
 	return admin.FindStrays(ctx, ns.Scope(), contents, ns.outputs, ns.searchTopics)
 }

@@ -114,7 +114,7 @@ func routedGate() *Change {
 
 func TestExplainRoute(t *testing.T) {
 	t.Parallel()
-	noRoute, astray := fmt.Errorf("%w; set the key", topology.ErrNoRoute), admin.AstrayError("another subject")
+	noRoute, mismatch := fmt.Errorf("%w; set the key", topology.ErrNoRoute), admin.MismatchError("another subject")
 	const message = `both sides get the message of the base 1234 (exchange "shop", routing key "order.created")`
 	for name, c := range map[string]struct {
 		err              error
@@ -123,8 +123,8 @@ func TestExplainRoute(t *testing.T) {
 	}{
 		"the candidate has no route": {noRoute, false, false, gate.Unreached + ": " + message + ", and the candidate has no queue for it; " + gate.AcceptBothRoutes},
 		"the base has none":          {noRoute, true, true, noRoute.Error()},
-		"an edited subject":          {astray, false, true, "another subject; " + message + ", so " + gate.AcceptBothRoutes},
-		"astray without an edit":     {astray, false, false, "another subject"},
+		"an edited subject":          {mismatch, false, true, "another subject; " + message + ", so " + gate.AcceptBothRoutes},
+		"mismatch without an edit":   {mismatch, false, false, "another subject"},
 		"another error":              {errors.New("it crashed"), false, true, "it crashed"},
 	} {
 		b := routedGate()

@@ -18,7 +18,7 @@ import (
 // ExplainRoute adds an explanation to the error of the pairs if the base's message cannot reach the
 // candidate. It returns any other error unchanged.
 func (c *Change) ExplainRoute(err error) error {
-	_, astray := errors.AsType[admin.AstrayError](err)
+	_, mismatch := errors.AsType[admin.MismatchError](err)
 	m := &c.Profiles[compare.A].Message
 	route := fmt.Sprintf("exchange %q, routing key %q", m.Exchange, strings.Join(m.RoutingKeys(), ", "))
 	switch {
@@ -27,7 +27,7 @@ func (c *Change) ExplainRoute(err error) error {
 	case errors.Is(err, topology.ErrNoRoute):
 		return exit.New(exit.Code(err), fmt.Errorf("%s: both sides get the message of %s (%s), and the candidate has no queue for it; %s",
 			gate.Unreached, c.baseName, route, gate.AcceptBothRoutes))
-	case astray && c.rerouted: // it has other causes too, so its own text stays
+	case mismatch && c.rerouted: // it has other causes too, so its own text stays
 		return fmt.Errorf("%w; both sides get the message of %s (%s), so %s", err, c.baseName, route, gate.AcceptBothRoutes)
 	default:
 		return err

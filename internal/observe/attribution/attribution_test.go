@@ -129,7 +129,7 @@ func TestTally_keepsWhatMatters(t *testing.T) {
 		"inbox3 [{id <id 3> true}] false", "stock3 [{n 2 false} {large text false}] false",
 		"stock-1 [{tries 2 false} {large text false}] true", "stock-1 [{beat 2 false} {large text false}] true",
 	}
-	if !slices.Equal(got, want) || !tally.Blind["late"] || !tally.AllOwned() || tally.Settled(time.Now(), 0) && len(tally.Busy) > 0 {
+	if !slices.Equal(got, want) || !tally.Blind["late"] || !tally.AllOwned() || tally.IsQuiet(time.Now(), 0) && len(tally.Busy) > 0 {
 		t.Errorf("%q, want %q; blind: %v", got, want, tally.Blind)
 	}
 }
@@ -148,7 +148,7 @@ func TestTally_waitsForCommitsThatNameNoMessage(t *testing.T) {
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			tally, drained := NewTally(&rows.Rules{}, namesOfRun(nil), time.Time{}), time.Now()
-			for settled := false; !settled; settled = tally.Settled(drained, c.messages) {
+			for settled := false; !settled; settled = tally.IsQuiet(drained, c.messages) {
 				tx := tally.NewTransaction()
 				tx.Add(&decoding.Change{Table: "readings", Op: decoding.Insert, New: []decoding.Column{{Name: "n", Type: "integer", Value: "1"}}})
 				tally.Add(tx, time.Now(), true)

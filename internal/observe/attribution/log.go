@@ -145,7 +145,8 @@ func (l *Log) usual() map[int]footprint {
 	usual := map[int]footprint{}
 	for f, n := range l.messages {
 		best := typedFootprint{f.messageType, usual[f.messageType]}
-		if n > l.messages[best] || n == l.messages[best] && f.footprint > best.footprint {
+		winsTie := n == l.messages[best] && f.footprint > best.footprint
+		if n > l.messages[best] || winsTie {
 			usual[f.messageType] = f.footprint
 		}
 	}

@@ -162,7 +162,8 @@ func (n *Names) Find(text string) []int64 {
 
 // find adds the messages that a column names.
 func (n *Names) find(c *decoding.Column, m *mentions) {
-	if len(c.Value) < 2 || isNumber(c.Type) && len(c.Value) < envelope.MinKeyDigits || strings.HasPrefix(c.Type, "timestamp") {
+	isShortNumber := isNumber(c.Type) && len(c.Value) < envelope.MinKeyDigits
+	if len(c.Value) < 2 || isShortNumber || strings.HasPrefix(c.Type, "timestamp") {
 		return // a key that is a number is long
 	}
 	n.findIn(c.Value, m)

@@ -54,7 +54,8 @@ func (k *keptRows) reset() {
 
 // add keeps a change whose row names the given messages.
 func (k *keptRows) add(c *decoding.Change, named []int64) {
-	isBlind := (c.Op == decoding.Update || c.Op == decoding.Delete) && !c.WholeOld
+	hadOldRow := c.Op == decoding.Update || c.Op == decoding.Delete
+	isBlind := hadOldRow && !c.WholeOld
 	switch isIgnored := k.rules.IgnoresTable(c.Table); {
 	case k.bytes > writes.MaxBytes, isIgnored && (isBlind || k.ignoredBytes > maxIgnoredBytes):
 	case isIgnored:

@@ -5,6 +5,11 @@
 //
 // Invariant: without a Tally, the memory for a transaction does not grow with its rows. Only Names and Bodies are safe for
 // concurrent use.
+//
+// A row names a message if it has the message's id or business key; a row that names none is
+// unowned. The shape of a transaction is the list of its operations and tables. A table is blind if
+// PostgreSQL sent its updates or deletes without the old rows. A new way in which a row names a
+// message goes into names.go, and keys.go of package traffic.
 package attribution
 
 import (
@@ -144,10 +149,10 @@ func (t *Tally) Describe(tables map[string]decoding.Table) {
 	}
 }
 
-// Settled reports whether there is no point in waiting for more writes of a service whose queues have
+// IsQuiet reports whether there is no point in waiting for more writes of a service whose queues have
 // been empty since the given time, after it got this many messages. The last call must come just
 // before the service is stopped.
-func (t *Tally) Settled(drained time.Time, messages int64) bool {
+func (t *Tally) IsQuiet(drained time.Time, messages int64) bool {
 	now := time.Now()
 	quietTime := t.QuietTime()
 	t.Busy = nil
@@ -160,5 +165,7 @@ func (t *Tally) Settled(drained time.Time, messages int64) bool {
 	}
 	// With auto-ack, the queues are empty at once. If no commit names a message, only their number shows that work remains.
 	worksOffBuffer := t.lastNamed.IsZero() && int64(t.commits) < messages && t.Quiet < maxWorkPause
-	return len(t.Busy) == 0 || !worksOffBuffer && now.Sub(t.lastNamed) >= quietTime+maxUnnamed && now.Sub(drained) >= maxUnnamed
+	hasWaitedEnough := now.Sub(t.lastNamed) >= quietTime+maxUnnamed && now.Sub(drained) >= maxUnnamed
+	givesUp := !worksOffBuffer && hasWaitedEnough
+	return len(t.Busy) == 0 || givesUp
 }

@@ -31,7 +31,8 @@ func (h handler) holdIfRequested(messageType int, c decoding.Commit) {
 	path := h.tx.Path(messageType)
 	t.skipsLeft--
 	matches := slices.Contains(t.shapes, path)
-	if !matches && t.skipsLeft > 0 || !h.hold.CompareAndSwap(t, nil) {
+	keepsWaiting := !matches && t.skipsLeft > 0
+	if keepsWaiting || !h.hold.CompareAndSwap(t, nil) {
 		return
 	}
 	if !matches {

@@ -272,7 +272,7 @@ func (o *Observer) ClockError(at time.Time) time.Duration { return o.reader.Cloc
 func (o *Observer) Quiet(drained time.Time) bool {
 	o.mu.Lock()
 	defer o.mu.Unlock()
-	return o.tally == nil || o.gap.Load() != nil || o.tally.Settled(drained, o.wiring.Messages.Span())
+	return o.tally == nil || o.gap.Load() != nil || o.tally.IsQuiet(drained, o.wiring.Messages.Span())
 }
 
 // AwaitsJob reports whether rows of a drill still await the service's job, so long after the end of the load.

@@ -44,7 +44,8 @@ func (a *attempts) retry(last *delivery, at time.Duration) {
 	}
 	r := &a.retries[last.failures]
 	r.Messages++
-	r.MinHeldSeconds, r.MinWaitSeconds = min(r.MinHeldSeconds, held.Seconds()), min(r.MinWaitSeconds, wait.Seconds())
+	r.MinHeldSeconds = min(r.MinHeldSeconds, held.Seconds())
+	r.MinWaitSeconds = min(r.MinWaitSeconds, wait.Seconds())
 	a.sincePoll[last.failures] = true
 	last.failures++
 }

@@ -34,24 +34,24 @@ type Row struct {
 	Partial bool
 }
 
-// Handed implements Done for a run that follows a request only until its event is at the broker. It is
-// requests.Tracker.Handed, whose audit also decides which events were really enqueued.
-type Handed func(each func(seq int64, at time.Time))
+// AtBroker implements Done for a run that follows a request only until its event is at the broker. It is
+// requests.Tracker.AtBroker, whose audit also decides which events were really enqueued.
+type AtBroker func(each func(seq int64, at time.Time))
 
 // Poll implements Done.
-func (h Handed) Poll(context.Context, bool) (rows []Row, err error) {
+func (h AtBroker) Poll(context.Context, bool) (rows []Row, err error) {
 	h(func(seq int64, at time.Time) { rows = append(rows, Row{Seq: seq, At: at, End: result.EndEvent}) })
 	return rows, nil
 }
 
 // Audit implements Done.
-func (Handed) Audit(context.Context, *account.Truth) error { return nil }
+func (AtBroker) Audit(context.Context, *account.Truth) error { return nil }
 
 // Report implements Done.
-func (Handed) Report(*lifecycle.Facts, *result.Result, *validate.Findings) {}
+func (AtBroker) Report(*lifecycle.Facts, *result.Result, *validate.Findings) {}
 
 // Close implements Done.
-func (Handed) Close() {}
+func (AtBroker) Close() {}
 
 // fromCommits implements Done by the messages that the service's commits name. It replaces Unchecked from
 // the first such commit on. The observer is a part of its own, which reports and closes itself.

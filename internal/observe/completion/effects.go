@@ -195,7 +195,10 @@ func (e *Effects) awaits(start time.Time) bool {
 			}
 		}
 		stalled := min(time.Since(start), time.Since(s.changedAt)) >= result.StallTime
-		return !s.failing() && (isDue && e.cfg.Profile.Expect.WithoutEffect == nil || (isDue || fewest < most) && !stalled)
+		isRequired := isDue && e.cfg.Profile.Expect.WithoutEffect == nil
+		isIncomplete := isDue || fewest < most
+		mayStillCome := isIncomplete && !stalled
+		return !s.failing() && (isRequired || mayStillCome)
 	})
 }
 

@@ -142,7 +142,8 @@ func (q *Queries) checkTimes(rows []Row, now time.Time) {
 	for i := range rows {
 		at := rows[i].At
 		q.matched = true
-		if q.timeError == 0 && !at.IsZero() && (at.Before(q.Started.Add(-maxSkew)) || at.After(now.Add(maxSkew))) {
+		isOutsideRun := at.Before(q.Started.Add(-maxSkew)) || at.After(now.Add(maxSkew))
+		if q.timeError == 0 && !at.IsZero() && isOutsideRun {
 			q.timeError = at.Sub(now)
 		}
 		switch {

@@ -2,6 +2,10 @@
 //
 // A [Watcher] polls the service's database, events, commits or other effects (see [Done]), and gets the
 // deliveries from the AMQP proxy. It reports both as the same events that the built-in workers emit.
+//
+// A run is unchecked while nothing tells which messages were handled. times.go decides where a
+// message's latency ends. A new source of effects outside PostgreSQL is a [Counter] with a name in
+// effects.go of package profile; package effects judges all sources alike.
 package completion
 
 import (
@@ -254,7 +258,8 @@ func (w *Watcher) Reconcile(truth *account.Truth) {
 func (w *Watcher) History(facts *lifecycle.Facts) *lifecycle.History {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	if w.isUnchecked() && !w.seesDeliveries() || !w.pollSucceeded {
+	seesNoEnds := w.isUnchecked() && !w.seesDeliveries()
+	if seesNoEnds || !w.pollSucceeded {
 		return nil
 	}
 	for e := range facts.Exceptions {
@@ -273,7 +278,8 @@ func (w *Watcher) History(facts *lifecycle.Facts) *lifecycle.History {
 // vanished without being seen gets the end time 0, so it has no age.
 func (w *Watcher) resolve(m *message, problems account.Problem, facts *lifecycle.Facts) {
 	end := cmp.Or(m.settled, m.parked)
-	gone := problems&account.Parked != 0 || problems&account.Lost != 0 && facts.Account.Lost > 0
+	isLost := problems&account.Lost != 0 && facts.Account.Lost > 0
+	gone := problems&account.Parked != 0 || isLost
 	switch {
 	case problems&(account.Stuck|account.EventPending) != 0, end == 0 && !gone && !facts.Drained:
 		w.history.Open(m.due)

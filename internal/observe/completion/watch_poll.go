@@ -108,7 +108,8 @@ func (w *Watcher) catchUp(ctx context.Context) {
 func (w *Watcher) sight(r Row, fromCommit bool) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	if w.unresolved[r.Seq] == nil || w.observations[r.Seq] != nil && !fromCommit {
+	isFurtherRow := w.observations[r.Seq] != nil && !fromCommit
+	if w.unresolved[r.Seq] == nil || isFurtherRow {
 		return
 	}
 	s := &observation{Row: r, seen: w.cfg.Base.Now(), fromCommit: fromCommit}

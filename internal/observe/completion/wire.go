@@ -162,7 +162,8 @@ func (w *Watcher) settled(e *wiretap.Event, m *message, at, delivered time.Durat
 	if isCurrent {
 		m.endDelivery(e, at)
 	}
-	shouldReport := isCurrent || fromInput && w.unresolved[e.Seq] == nil
+	isCopyOfResolved := fromInput && w.unresolved[e.Seq] == nil
+	shouldReport := isCurrent || isCopyOfResolved
 	switch {
 	case e.Kind == wiretap.Released:
 		if shouldReport {
@@ -189,7 +190,8 @@ func (m *message) endDelivery(e *wiretap.Event, at time.Duration) {
 	if e.Kind == wiretap.Rejected {
 		m.handedBack = at
 	}
-	if m.acked == 0 && (e.Kind == wiretap.Acked || e.AutoAck) {
+	isAck := e.Kind == wiretap.Acked || e.AutoAck
+	if m.acked == 0 && isAck {
 		m.acked = at
 		m.autoAcked = e.Kind != wiretap.Acked
 	}
@@ -229,7 +231,9 @@ func (w *Watcher) published(e *wiretap.Event, m *message, at time.Duration) {
 func (w *Watcher) reportRetry(e *wiretap.Event, m *message, at time.Duration) {
 	tier, delay, isRetry := w.wire.routes.retryTier(e.RoutingKey)
 	resolved := w.unresolved[e.Seq] == nil // a service retries even a message that took effect, if it missed the response to its commit
-	if !isRetry || !resolved && (!m.copied || m.retried) {
+	hasNewCopy := m.copied && !m.retried
+	isUnreported := resolved || hasNewCopy
+	if !isRetry || !isUnreported {
 		return
 	}
 	m.retried = true

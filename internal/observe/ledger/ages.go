@@ -138,8 +138,8 @@ type DrainStatus uint8
 const (
 	// Draining: work is left, or it is too early to know.
 	Draining DrainStatus = iota
-	// Settled: every message is settled, and the queues are empty.
-	Settled
+	// Drained: every message is finished, and the queues are empty.
+	Drained
 	// Silent: the queues are empty and no worker holds a message, but some messages were never
 	// reported as finished. The audit determines their state.
 	Silent
@@ -157,7 +157,7 @@ func (s *DrainState) Status() DrainStatus {
 	case s.HasWork(), s.Ready == UnknownCount:
 		return Draining
 	case v.Backlog+v.Pending+v.Unreported == 0:
-		return Settled
+		return Drained
 	case s.IdleFor >= v.GracePeriod:
 		return Silent
 	default:

@@ -63,7 +63,7 @@ func TestSetDepths_gracePeriod(t *testing.T) {
 		{"the statistics have caught up", 8 * time.Second, 1, ledger.Draining},
 		{"the service still holds it", 20 * time.Second, 1, ledger.Draining},
 		{"the service released it, and may have moved it", 22 * time.Second, 0, ledger.Silent},
-		{"no queue has shown it for nine seconds", 30 * time.Second, 0, ledger.Settled},
+		{"no queue has shown it for nine seconds", 30 * time.Second, 0, ledger.Drained},
 	} {
 		b.SetDepths(step.at, ledger.QueueDepths{Held: step.held})
 		if got := signs(step.at); got != step.want {

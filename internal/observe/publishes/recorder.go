@@ -161,7 +161,8 @@ func (m *message) delivered(e *wiretap.Event, isWork bool) {
 	} else if isWork {
 		m.Retried = m.Retried || m.Committed.IsZero() && (e.Redelivered || len(m.events) > 0 || m.Acked.IsZero())
 		for _, p := range m.events {
-			p.CameBack = p.CameBack || (p.SameID || p.SameBody) && !e.Redelivered
+			isCopy := p.SameID || p.SameBody
+			p.CameBack = p.CameBack || isCopy && !e.Redelivered
 		}
 	}
 	if e.AutoAck && m.Acked.IsZero() {

@@ -215,7 +215,10 @@ func (v *Vhost) noteDeleted(counts map[string]Count) {
 	v.wireMu.Lock()
 	defer v.wireMu.Unlock()
 	for _, q := range v.last {
-		if (q.Exclusive || q.AutoDelete) && (q.Ready+q.Unacked > 0 || v.carried[q.Name] && onPath+others > 0) {
+		endsWithService := q.Exclusive || q.AutoDelete
+		mayReceive := v.carried[q.Name] && onPath+others > 0
+		mayHoldMessages := q.Ready+q.Unacked > 0 || mayReceive
+		if endsWithService && mayHoldMessages {
 			v.transient[q.Name] = true
 		}
 	}

@@ -85,7 +85,8 @@ func (d *Dependency) EndLosses(now time.Time) bool {
 	l := &d.losses
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	l.active = now.Sub(l.lastAt) < nextVictim || len(l.victims) == 0 && now.Sub(l.since) < firstVictim
+	awaitsFirst := len(l.victims) == 0 && now.Sub(l.since) < firstVictim
+	l.active = now.Sub(l.lastAt) < nextVictim || awaitsFirst
 	for _, v := range l.victims {
 		l.active = l.active || !v.spared(now)
 	}

@@ -20,9 +20,9 @@ type bounds struct {
 
 func (b bounds) hold(s Sample) bool { return s.Age <= b.age && s.Debt <= b.debt }
 
-// boundsOf derives the bounds from the samples of the calm period, and the arrivals per second.
-func (s Series) boundsOf(calm interval, baseline float64) bounds {
-	samples := s.between(calm.from, calm.until)
+// boundsOf derives the bounds from the samples of the fault-free period, and the arrivals per second.
+func (s Series) boundsOf(faultFree interval, baseline float64) bounds {
+	samples := s.between(faultFree.from, faultFree.until)
 	ages := make([]time.Duration, 0, len(samples))
 	b := bounds{age: ageFloor}
 	for _, sample := range samples {

@@ -99,27 +99,27 @@ func Analyse(s Series, w Window) Storm { return AnalyseAll(s, []Window{w})[0] }
 // interval is a time range of a run.
 type interval struct{ from, until time.Duration }
 
-func calmBefore(w Window) interval { return interval{w.LoadStart, max(w.LoadStart, w.Start)} }
+func faultFreeBefore(w Window) interval { return interval{w.LoadStart, max(w.LoadStart, w.Start)} }
 
 // AnalyseAll measures all fault windows of a run, and returns the storms in the same order. It
-// derives each window's Next itself. All are compared with the calm period before the first fault,
+// derives each window's Next itself. All are compared with the fault-free period before the first fault,
 // because the aftermath of one fault is no baseline for the others. If the first fault started with
 // the load, the period after its recovery is used.
 func AnalyseAll(s Series, windows []Window) []Storm {
 	out := make([]Storm, len(windows))
-	calm := interval{}
+	faultFree := interval{}
 	for nth, i := range byStart(windows) {
 		w := windows[i]
 		if nth == 0 {
-			calm = calmBefore(w)
+			faultFree = faultFreeBefore(w)
 		}
 		w.Next = cmp.Or(nextAfter(w, windows), w.Next)
 		for _, other := range windows {
 			w.lastFaultEnd = max(w.lastFaultEnd, other.End)
 		}
-		out[i] = s.analyse(w, calm)
-		if calm.from == calm.until && out[i].HasRecovered() {
-			calm = interval{w.End + out[i].Recovery, w.Next}
+		out[i] = s.analyse(w, faultFree)
+		if faultFree.from == faultFree.until && out[i].HasRecovered() {
+			faultFree = interval{w.End + out[i].Recovery, w.Next}
 		}
 	}
 	return out
@@ -148,11 +148,11 @@ func nextAfter(w Window, all []Window) (next time.Duration) {
 // HasRecovered reports whether the system ended within its bounds, so that Recovery is meaningful.
 func (s Storm) HasRecovered() bool { return s.Outcome == Stable || s.Outcome == Recovered }
 
-// analyse measures one window against the bounds from the calm period.
-func (s Series) analyse(w Window, calm interval) Storm {
+// analyse measures one window against the bounds from the fault-free period.
+func (s Series) analyse(w Window, faultFree interval) Storm {
 	out := Storm{BaselinePerSecond: s.baseline(w)}
 	out.CapacityPerSecond = max(out.BaselinePerSecond, float64(slices.Max(append([]int{0}, s.Goodput...))))
-	b := s.boundsOf(calm, out.BaselinePerSecond)
+	b := s.boundsOf(faultFree, out.BaselinePerSecond)
 	recovered := s.findRecovery(w, b)
 	out.Recovery = max(0, recovered.at-w.End)
 	out.Outcome = s.outcome(w, b, recovered, out.BaselinePerSecond)

@@ -45,7 +45,8 @@ func (l *Log) InHand(order int64, at time.Time) (seqs []int64) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	for _, h := range l.holds[order] {
-		if l.onWire && !h.from.After(at) && (h.until.IsZero() || !h.until.Before(at)) && !slices.Contains(seqs, h.seq) {
+		isStillHeld := h.until.IsZero() || !h.until.Before(at)
+		if l.onWire && !h.from.After(at) && isStillHeld && !slices.Contains(seqs, h.seq) {
 			seqs = append(seqs, h.seq)
 		}
 	}

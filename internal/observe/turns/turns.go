@@ -2,6 +2,9 @@
 // that for the messages that no commit names, and a serial reference run waits on it between its messages.
 //
 // Its memory grows with the messages, so it is for drills.
+//
+// A message's turn is its place in that order. It is in hand from its delivery until the service
+// settles it.
 package turns
 
 import (

@@ -70,8 +70,8 @@ func (s *System) MakePlan(context.Context) (err error) {
 
 // Start implements sut.System. It starts nothing, because the workers are one of the run's
 // parts, and connect when the publishers do.
-func (s *System) Start(context.Context, string) (sut.Traits, error) {
-	t := sut.Traits{UnseenFor: s.Plan.MaxRedeliveryDelay(), Stages: stages.Config{RetriesSleep: s.Profile.Topology.Strategy == profile.StrategySleep}}
+func (s *System) Start(context.Context, string) (sut.Started, error) {
+	t := sut.Started{UnseenFor: s.Plan.MaxRedeliveryDelay(), Stages: stages.Config{RetriesSleep: s.Profile.Topology.Strategy == profile.StrategySleep}}
 	if namespace, ok := s.Namespace.(admin.Approximate); ok {
 		t.UnseenFor += namespace.HiddenFor()
 	}

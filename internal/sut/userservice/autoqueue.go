@@ -28,7 +28,9 @@ func (d *declarations) findWorkQueue(ctx context.Context) bool {
 		return false
 	}
 	consumed := d.consumed(ctx, d.inputs)
-	if len(consumed) == 0 || !asked && slices.ContainsFunc(consumed, func(queue string) bool { return !topology.IsServerNamed(queue) }) {
+	hasNamedQueue := slices.ContainsFunc(consumed, func(queue string) bool { return !topology.IsServerNamed(queue) })
+	isAmbiguous := !asked && hasNamedQueue
+	if len(consumed) == 0 || isAmbiguous {
 		return false
 	}
 	lasting := slices.IndexFunc(consumed, func(queue string) bool { return !slices.Contains(d.exclusive, queue) })

@@ -14,7 +14,6 @@ import (
 	"spillway/internal/profile"
 	"spillway/internal/stack"
 	"spillway/internal/validate/orders"
-	"spillway/internal/validate/writes"
 )
 
 // openCommits starts to read the commits of a service that uses the run's database. If the server does not
@@ -46,41 +45,6 @@ func (ev *evidence) openCommits(ctx context.Context) {
 	} else if ev.Pairing != nil {
 		ev.turns = turns.NewLog(ev.service.proxies.tapNamesDeliveries())
 	}
-}
-
-// serialWait returns the wait between the messages of a serial reference run, or nil for any other run.
-func (ev *evidence) serialWait() func(ctx context.Context, seq int64) bool {
-	if ev.turns == nil || ev.Pairing.Serial == nil {
-		return nil
-	}
-	serial := ev.Pairing.Serial
-	return func(ctx context.Context, seq int64) bool {
-		inTime := ev.turns.Await(ctx, seq, serial.Committed[ev.Pairing.Order.Content(seq)] != nil)
-		serial.GaveUp = !inTime && ctx.Err() == nil
-		return inTime
-	}
-}
-
-// aggregateOf returns the order that each message is an event of, or nil if each order has one.
-func (ev *evidence) aggregateOf() writes.AggregateOf {
-	if !ev.Profile.ChecksOrder() {
-		return nil
-	}
-	return func(content int64) int64 {
-		order, _ := ev.wiring.Load().OrderVersion(content)
-		return order
-	}
-}
-
-// inHandOfOrder implements commits.Wiring.InHand.
-func (ev *evidence) inHandOfOrder() func(first int64, at time.Time) []int64 {
-	aggregateOf := ev.aggregateOf()
-	if ev.turns == nil || aggregateOf == nil {
-		return nil
-	}
-	orderOf := func(seq int64) int64 { return aggregateOf(ev.Pairing.Order.Content(seq)) }
-	ev.turns.GroupBy(orderOf)
-	return func(first int64, at time.Time) []int64 { return ev.turns.InHand(orderOf(first), at) }
 }
 
 // slotName replaces what the name of a replication slot cannot have.

@@ -35,7 +35,8 @@ func (ln *launcher) startDeclaring(ctx context.Context, c process.Config) (*proc
 	s, err := ln.processStarter()(starting, c)
 	if err != nil {
 		refused := ln.proxies.refusal() != "" && starting.Err() == nil // after an abort, the declarations are the cause
-		if ctx.Err() != nil || refused || crashedByItself(err, c.Dir) || d.declaredNoQueue() && logsOtherCause(c.Dir) {
+		failedEarlier := d.declaredNoQueue() && logsOtherCause(c.Dir)
+		if ctx.Err() != nil || refused || crashedByItself(err, c.Dir) || failedEarlier {
 			return nil, err
 		}
 		return nil, fmt.Errorf("%w%s", err, d.explain())

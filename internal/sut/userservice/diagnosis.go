@@ -31,35 +31,8 @@ func (d *diagnoser) Report(facts *lifecycle.Facts, res *result.Result, f *valida
 	res.Service = d.Summary()
 	res.Service.Path = d.evidence.messagePath()
 	d.reportDelays(res.Service, f)
-	audit := diagnosis.Audit{
-		Exceptions: d.evidence.effects.Load().Judgement().Unexplained(facts.Exceptions), Bad: d.evidence.wiring.Load().IsBad, Failing: diagnosis.Exceeded(&d.Profile.Expect, &facts.Account, facts.Drain), MaxWithoutEffect: d.Profile.Expect.WithoutEffect,
-		Disruptions: diagnosis.Disruptions(d.Profile), HealedAt: d.lastHealedAt(res.Faults), Exits: len(d.service.processes.Exits()), DeadLettering: d.evidence.vhost.DeadLettering(),
-	}
-	events := d.evidence.followUps.judged()
-	audit.Exceptions = events.Unexplained(audit.Exceptions)
-	audit.AwaitsEvent = d.evidence.awaitsEvent
-	audit.HasCommit = d.evidence.commits.HasCommit
-	audit.Crashes = d.service.crashesWithoutFault()
-	audit.LossIsLowerBound = d.evidence.commits.HasUnnamedType()
-	audit.Overdue = d.audit.overdue
-	audit.CameLate = d.evidence.cameLate()
-	audit.LossAllowsForLate = d.Profile.Unchecked()
 	logged := d.service.logs.loggedErrors()
-	audit.ValidMessagesErr = len(logged) > 0 && len(d.Profile.Load.Bad) == 0
-	audit.BrokenDeadLettering = d.evidence.vhost.BrokenDeadLettering()
-	audit.ParkingRefused = slices.ContainsFunc(res.Faults, func(f result.Fault) bool {
-		return f.Kind == profile.FaultParkingUnavailable && f.Evidence[profile.CounterNotEnqueued] > 0
-	})
-	audit.DeliveryLimits = d.evidence.vhost.DeliveryLimits()
-	audit.QueueDeleted = d.Plan.Transient && (audit.Disruptions+audit.Exits > 0 || d.evidence.vhost.DroppedWorkQueue())
-	compared := d.evidence.commits.Diagnoses(facts) // these name the writes, so they replace others with their code
-	var others []result.Finding
-	d.Read(func(w *diagnosis.Wire) { others = w.Diagnose(audit) })
-	others = slices.DeleteFunc(others, func(other result.Finding) bool {
-		return slices.ContainsFunc(compared, func(c result.Finding) bool { return c.Code == other.Code })
-	})
-	hosted := d.diagnoseHosted(facts, &audit, d.timers(res, len(logged) > 0))
-	f.Diagnosed(slices.Concat(compared, events.Diagnoses(), d.evidence.effects.Load().Judgement().Diagnoses(&facts.Account), hosted, others))
+	f.Diagnosed(d.diagnose(facts, res, len(logged) > 0))
 	d.service.reportExits(res.Service, f)
 	if d.Plan.InUse {
 		d.evidence.shared.warnInUse(&facts.Account, f)
@@ -77,6 +50,54 @@ func (d *diagnoser) Report(facts *lifecycle.Facts, res *result.Result, f *valida
 	f.LoggedErrors(logged, d.Profile, facts.Account.Offered, d.audit.suspicion == result.CodeSetupSuspect)
 }
 
+// diagnose collects the diagnoses of all observers. logsErrors means that the service or its
+// database has logged an error.
+func (d *diagnoser) diagnose(facts *lifecycle.Facts, res *result.Result, logsErrors bool) []result.Finding {
+	ev := d.evidence
+	audited := d.summarizeAudit(facts, res.Faults, logsErrors)
+	ofWrites := ev.commits.Diagnoses(facts) // these name the writes, so they replace others with their code
+	var ofWire []result.Finding
+	d.Read(func(w *diagnosis.Wire) { ofWire = w.Diagnose(audited) })
+	ofWire = slices.DeleteFunc(ofWire, func(other result.Finding) bool {
+		return slices.ContainsFunc(ofWrites, func(c result.Finding) bool { return c.Code == other.Code })
+	})
+	hosted := d.diagnoseHosted(facts, &audited, d.timers(res, logsErrors))
+	return slices.Concat(ofWrites, ev.followUps.judged().Diagnoses(), ev.effects.Load().Judgement().Diagnoses(&facts.Account), hosted, ofWire)
+}
+
+func (d *diagnoser) summarizeAudit(facts *lifecycle.Facts, faults []result.Fault, logsErrors bool) diagnosis.Audit {
+	ev := d.evidence
+	p := d.Profile
+	unexplained := ev.effects.Load().Judgement().Unexplained(facts.Exceptions)
+	a := diagnosis.Audit{
+		Exceptions:          ev.followUps.judged().Unexplained(unexplained),
+		Bad:                 ev.wiring.Load().IsBad,
+		Failing:             diagnosis.Exceeded(&p.Expect, &facts.Account, facts.Drain),
+		MaxWithoutEffect:    p.Expect.WithoutEffect,
+		Disruptions:         diagnosis.Disruptions(p),
+		HealedAt:            d.lastHealedAt(faults),
+		Exits:               len(d.service.processes.Exits()),
+		Crashes:             d.service.crashesWithoutFault(),
+		AwaitsEvent:         ev.awaitsEvent,
+		HasCommit:           ev.commits.HasCommit,
+		LossIsLowerBound:    ev.commits.HasUnnamedType(),
+		Overdue:             d.audit.overdue,
+		CameLate:            ev.cameLate(),
+		LossAllowsForLate:   p.Unchecked(),
+		ValidMessagesErr:    logsErrors && len(p.Load.Bad) == 0,
+		DeadLettering:       ev.vhost.DeadLettering(),
+		BrokenDeadLettering: ev.vhost.BrokenDeadLettering(),
+		DeliveryLimits:      ev.vhost.DeliveryLimits(),
+	}
+	a.ParkingRefused = slices.ContainsFunc(faults, func(f result.Fault) bool {
+		return f.Kind == profile.FaultParkingUnavailable && f.Evidence[profile.CounterNotEnqueued] > 0
+	})
+	if d.Plan.Transient {
+		a.QueueDeleted = a.Disruptions+a.Exits > 0 || ev.vhost.DroppedWorkQueue()
+	}
+	return a
+}
+
 // diagnoseHosted returns the diagnoses that need no wire observer, on brokers other than RabbitMQ.
 func (d *diagnoser) diagnoseHosted(facts *lifecycle.Facts, audit *diagnosis.Audit, timers diagnosis.Timers) []result.Finding {
 	p := d.Profile
@@ -89,31 +110,6 @@ func (d *diagnoser) diagnoseHosted(facts *lifecycle.Facts, audit *diagnosis.Audi
 		Stalled:     isStalled(facts),
 	}
 	return h.Diagnose(audit)
-}
-
-// cameLate returns a test for the events that came after a newer one of their order, or nil if each order has one.
-// Only a drill that compares writes knows the order of the acks; other runs go by that of the publishes.
-func (ev *evidence) cameLate() func(seq int64) bool {
-	if !ev.Profile.ChecksOrder() {
-		return nil
-	}
-	aggregates := ev.Profile.Load.Aggregates
-	offered := ev.wiring.Messages.Counts().Offered
-	precedes := func(a, b int64) bool { return a < b }
-	if seen := ev.turns.Turns(); seen != nil {
-		precedes = func(a, b int64) bool { return seen.Of[a].Settled > 0 && seen.Of[a].Settled < seen.Of[b].Settled }
-	}
-	return func(seq int64) bool {
-		order, version := ev.wiring.Load().OrderVersion(seq)
-		step := int64(aggregates.Open)
-		reach := step * int64(aggregates.Versions)
-		for other := max(seq%step, seq-reach); other < min(offered, seq+reach); other += step {
-			if theirOrder, theirVersion := ev.wiring.Load().OrderVersion(other); theirOrder == order && theirVersion > version && precedes(other, seq) {
-				return true
-			}
-		}
-		return false
-	}
 }
 
 // isStalled reports whether the service had stopped finishing messages at the end, and waited for no timer.

@@ -12,7 +12,7 @@ func (ev *evidence) doneSource() completion.Done {
 	done := &ev.Profile.Service.Done
 	switch {
 	case ev.Profile.EndsAtQueue():
-		return completion.Handed(ev.service.producer.Handed)
+		return completion.AtBroker(ev.service.producer.AtBroker)
 	case !done.Configured():
 		return &completion.Unchecked{Ledger: ev.wiring.Messages}
 	case done.SQL != "":
@@ -37,18 +37,6 @@ func (ev *evidence) newEvents() *completion.Events {
 		Span: ev.wiring.Messages.Span, KeepsRunning: ev.Plan.InUse,
 	}))
 	return ev.events.Load()
-}
-
-// addVersions adds the part that checks the order in which a service applied events, if the profile
-// has a query for it.
-func (ev *evidence) addVersions() {
-	if p := ev.Profile; p.Service.Done.Versions != "" && p.ChecksOrder() {
-		ev.wiring.Add(&completion.Versions{
-			Queries: ev.service.db.queries(), AllowedStale: p.Expect.OrderViolations,
-			OrderVersion: func(seq int64) (int64, int64) { return ev.wiring.Load().OrderVersion(seq) },
-			IsBad:        func(seq int64) bool { return ev.wiring.Load().IsBad(seq) },
-		})
-	}
 }
 
 // directDriver returns a driver that bypasses the fault proxy. Network faults apply to the service,

@@ -78,7 +78,7 @@ func (ln *launcher) startHosted(ctx context.Context, c process.Config) (*process
 	if ln.Plan.Literal == nil {
 		return ln.startShared(ctx, c, hosting)
 	}
-	s, first := startAdopted(ctx, c, hosting)
+	s, first := startAndDiscover(ctx, c, hosting)
 	err := first
 	last := ""
 	for _, what := range provisions(ln.Profile, ln.Plan.Literal)[1:] {
@@ -90,7 +90,7 @@ func (ln *launcher) startHosted(ctx context.Context, c process.Config) (*process
 		if err := hosting.Provide(ctx, what); err != nil {
 			return nil, fmt.Errorf("%w; broker: %w", first, err)
 		}
-		s, err = startAdopted(ctx, c, hosting)
+		s, err = startAndDiscover(ctx, c, hosting)
 	}
 	if err != nil && err.Error() != first.Error() {
 		err = fmt.Errorf("%w; started again %s: %w", first, last, err)
@@ -109,10 +109,10 @@ func (ln *launcher) startShared(ctx context.Context, c process.Config, hosting a
 	if lacksLogin {
 		ln.Logf("warning: %s", missingKafkaLogin)
 	}
-	s, err := startAdopted(ctx, c, hosting)
-	_, astray := errors.AsType[admin.AstrayError](err)
+	s, err := startAndDiscover(ctx, c, hosting)
+	_, mismatch := errors.AsType[admin.MismatchError](err)
 	switch {
-	case astray, ln.Profile.Broker == profile.BrokerJetStream && mayNotFit(err) && !crashedByItself(err, c.Dir):
+	case mismatch, ln.Profile.Broker == profile.BrokerJetStream && mayNotFit(err) && !crashedByItself(err, c.Dir):
 		return nil, fmt.Errorf("%w; %s", err, sharedRemedy(ln.Profile.Broker))
 	case err != nil && lacksLogin && ctx.Err() == nil:
 		return nil, fmt.Errorf("%s; %w", missingKafkaLogin, err)
@@ -123,47 +123,47 @@ func (ln *launcher) startShared(ctx context.Context, c process.Config, hosting a
 
 // mayNotFit reports whether a start may have failed because of what the service found on the broker.
 func mayNotFit(err error) bool {
-	_, astray := errors.AsType[admin.AstrayError](err)
-	return astray || errors.Is(err, process.ErrExitedEarly)
+	_, mismatch := errors.AsType[admin.MismatchError](err)
+	return mismatch || errors.Is(err, process.ErrExitedEarly)
 }
 
-func startAdopted(ctx context.Context, c process.Config, hosting admin.Hosting) (*process.Service, error) {
+func startAndDiscover(ctx context.Context, c process.Config, hosting admin.Hosting) (*process.Service, error) {
 	starting, abort := context.WithCancelCause(ctx)
 	defer abort(nil)
-	a := &adoption{adopt: hosting.Adopt, ready: c.Ready, abort: abort, now: time.Now}
+	a := &discovery{discover: hosting.Discover, ready: c.Ready, abort: abort, now: time.Now}
 	c.Ready = a.poll
 	return process.Start(starting, c)
 }
 
-// astrayTimeout is how long a service may be astray. It may have several consumers, of which the
+// mismatchTimeout is how long a service may contradict the plan. It may have several consumers, of which the
 // expected one starts last.
-const astrayTimeout = 5 * time.Second
+const mismatchTimeout = 5 * time.Second
 
-// adoption is the readiness check of a hosted service. One goroutine uses it until done is set.
-type adoption struct {
-	adopt, ready func(ctx context.Context) error
-	abort        context.CancelCauseFunc // aborts the start before its timeout
-	now          func() time.Time
+// discovery is the readiness check of a hosted service. One goroutine uses it until done is set.
+type discovery struct {
+	discover, ready func(ctx context.Context) error
+	abort           context.CancelCauseFunc // aborts the start before its timeout
+	now             func() time.Time
 
-	done        atomic.Bool
-	polledAt    time.Time
-	lastErr     error     // of adopt
-	astraySince time.Time // zero unless lastErr is an admin.AstrayError
+	done          atomic.Bool
+	polledAt      time.Time
+	lastErr       error     // of discover
+	mismatchSince time.Time // zero unless lastErr is an admin.MismatchError
 }
 
-func (a *adoption) poll(ctx context.Context) error {
+func (a *discovery) poll(ctx context.Context) error {
 	if a.done.Load() { // this call checks the recovery from a fault
 		return a.ready(ctx)
 	}
 	if a.now().Sub(a.polledAt) >= exportInterval {
-		a.lastErr = a.adopt(ctx)
+		a.lastErr = a.discover(ctx)
 		a.polledAt = a.now()
 	}
-	if _, astray := errors.AsType[admin.AstrayError](a.lastErr); !astray {
-		a.astraySince = time.Time{}
+	if _, mismatch := errors.AsType[admin.MismatchError](a.lastErr); !mismatch {
+		a.mismatchSince = time.Time{}
 	} else {
-		a.astraySince = cmp.Or(a.astraySince, a.now())
-		if a.now().Sub(a.astraySince) >= astrayTimeout {
+		a.mismatchSince = cmp.Or(a.mismatchSince, a.now())
+		if a.now().Sub(a.mismatchSince) >= mismatchTimeout {
 			a.abort(a.lastErr)
 		}
 	}

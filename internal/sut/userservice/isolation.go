@@ -35,7 +35,8 @@ func (ln *launcher) startInVhost(ctx context.Context, c process.Config) (*proces
 	if ln.proxies.tap != nil {
 		watching.Go(func() { abort(ln.awaitRefusal(starting)) })
 	}
-	if owner, ok := ln.Namespace.(admin.Owner); ok && !ln.Plan.InUse && (ln.proxies.tap == nil || ln.BrokerAddress.Dedicated) {
+	mayGoElsewhere := ln.proxies.tap == nil || ln.BrokerAddress.Dedicated
+	if owner, ok := ln.Namespace.(admin.Owner); ok && !ln.Plan.InUse && mayGoElsewhere {
 		before, _ := owner.ConsumersElsewhere(starting, ln.Profile.Service.Queue) // a user who may not list them gets none later either
 		watching.Go(func() { abort(ln.awaitConsumerElsewhere(starting, owner, before)) })
 	}

@@ -81,7 +81,8 @@ var errNotAsked = errors.New("it has not asked for messages")
 func (l *liveness) hasAsked(lastPoll time.Time) error {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if lastPoll.After(l.changedAt) || l.down == 0 && l.now().Sub(l.changedAt) >= firstPollWait {
+	hasWaitedEnough := l.down == 0 && l.now().Sub(l.changedAt) >= firstPollWait
+	if lastPoll.After(l.changedAt) || hasWaitedEnough {
 		return nil
 	}
 	return errNotAsked

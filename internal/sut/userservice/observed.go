@@ -72,7 +72,9 @@ func (ev *evidence) unchecked() bool {
 func (ev *evidence) seesDuplicates() bool {
 	events := ev.events.Load()
 	effects := ev.effects.Load()
-	counted := (ev.Profile.Service.Done.CountsEffects() || effects.Counted()) && (events == nil || events.AllNamed())
+	hasCounts := ev.Profile.Service.Done.CountsEffects() || effects.Counted()
+	areEventsNamed := events == nil || events.AllNamed()
+	counted := hasCounts && areEventsNamed
 	return (counted || ev.commits.Compared()) && !effects.Doubtful()
 }
 

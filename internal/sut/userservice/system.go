@@ -77,12 +77,12 @@ func (s *System) MakePlan(ctx context.Context) (err error) {
 }
 
 // Start implements sut.System.
-func (s *System) Start(ctx context.Context, dir string) (_ sut.Traits, err error) {
+func (s *System) Start(ctx context.Context, dir string) (_ sut.Started, err error) {
 	if s.service, err = newService(s.env, s.db, dir, secret.From(ctx)); err != nil {
-		return sut.Traits{}, err
+		return sut.Started{}, err
 	}
 	if err := s.service.start(ctx); err != nil {
-		return sut.Traits{}, s.service.logs.explainStart(err)
+		return sut.Started{}, s.service.logs.explainStart(err)
 	}
 	if s.env.AwaitInstances {
 		s.service.awaitInstances(ctx)
@@ -90,12 +90,12 @@ func (s *System) Start(ctx context.Context, dir string) (_ sut.Traits, err error
 	s.evidence = openEvidence(ctx, s.service, s.shared)
 	s.drain = &drain{Env: s.env, service: s.service, evidence: s.evidence}
 	s.audit = &audit{Env: s.env, service: s.service, evidence: s.evidence, drain: s.drain}
-	return s.traits(), nil
+	return s.describe(), nil
 }
 
-func (s *System) traits() sut.Traits {
+func (s *System) describe() sut.Started {
 	svc := s.service
-	t := sut.Traits{
+	t := sut.Started{
 		UnseenFor:     completion.StatisticsLag,
 		Polled:        true,
 		Tap:           svc.proxies.tap,

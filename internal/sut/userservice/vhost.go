@@ -219,7 +219,10 @@ func (a *vhostAudit) classify(queue string, o queues.Overlap) {
 // isMessage reports whether an id found in q stands for a message to account for, rather than for
 // an output event.
 func (a *vhostAudit) isMessage(q *queues.Queue, seq int64) bool {
-	return q.OnPath || seq != envelope.NoSeq && !a.mayHoldEvents[q.Name] && !a.truth.Handled(seq)
+	if q.OnPath {
+		return true
+	}
+	return seq != envelope.NoSeq && !a.mayHoldEvents[q.Name] && !a.truth.Handled(seq)
 }
 
 // overlap compares the ids in a queue with those of the handled messages. If the service does not

@@ -57,7 +57,7 @@ func (t *Tracker) Reconcile(facts *lifecycle.Facts, truth *account.Truth, sawAll
 	e.Cut = facts.Drain == nil || facts.Interrupted || !facts.Drained && t.wiring.Clock.Now()-t.progressAt < result.StallTime
 	t.judgement = orders.Judge(e, truth)
 	for seq, r := range t.all {
-		t.settleLedger(t.at(seq), seq)
+		t.reconcileLedger(t.at(seq), seq)
 		if !r.HasEvent() && truth.Flags(seq)&(account.OrderWithoutEvent|account.EventPending) == 0 {
 			t.wiring.Forget(seq)
 		}
@@ -93,8 +93,8 @@ func (t *Tracker) Period() time.Duration {
 	return t.reference.Period
 }
 
-// settleLedger makes the ledger's account agree with what has reached the queue.
-func (t *Tracker) settleLedger(r *request, seq int64) {
+// reconcileLedger makes the ledger's account agree with what has reached the queue.
+func (t *Tracker) reconcileLedger(r *request, seq int64) {
 	if r.Class == orders.Unsent {
 		return
 	}

@@ -74,7 +74,7 @@ func (t *Tracker) countAwaited(isBusy bool) (n int) {
 // InOutbox returns how many of the outstanding requests service.pending has listed.
 func (t *Tracker) InOutbox() int { return t.inOutbox }
 
-func (r *request) isHanded() bool {
+func (r *request) isAtBroker() bool {
 	return r.DeliveredAt > 0 || slices.ContainsFunc(r.Events, func(e orders.Event) bool { return e.ToQueue && e.IsHanded() })
 }
 
@@ -83,7 +83,7 @@ func (t *Tracker) InHand() (n int) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	for i := range t.requests {
-		if r := &t.requests[i]; (r.Class == orders.InFlight || r.Class == orders.Accepted || len(r.Commits) > 0) && !r.isHanded() {
+		if r := &t.requests[i]; (r.Class == orders.InFlight || r.Class == orders.Accepted || len(r.Commits) > 0) && !r.isAtBroker() {
 			n++
 		}
 	}
@@ -99,7 +99,7 @@ func (t *Tracker) AwaitRecovery(ctx context.Context) {
 	t.mu.Unlock()
 	for recovered := false; !recovered && broker.Wait(ctx, probePoll); {
 		t.mu.Lock()
-		recovered = slices.ContainsFunc(t.requests[first:], func(r request) bool { return r.Class == orders.Accepted && r.isHanded() })
+		recovered = slices.ContainsFunc(t.requests[first:], func(r request) bool { return r.Class == orders.Accepted && r.isAtBroker() })
 		t.mu.Unlock()
 	}
 }

@@ -19,7 +19,7 @@ type wire struct {
 	byEventID   map[string]int64 // the request of the first id that was delivered for it
 	batchIDs    map[string]bool  // those of them that are the first of several requests
 	unnamed     map[string]bool  // the routes of the events that name no request
-	fresh       []int64          // see Handed
+	fresh       []int64          // see AtBroker
 	unreadable  error            // why some event cannot be told
 
 	published, delivered int64         // publishes; requests
@@ -93,7 +93,7 @@ func (t *Tracker) observe(e *wiretap.Event, isMention bool) (own bool) {
 		route := t.routeOf(Route{e.Exchange, e.RoutingKey})
 		r.addOutcome(route, &e.Origin, outcomes[e.Kind].state)
 		if own = t.connection(e.Connection).produces && route.ToQueue && !r.isOnlyMentioned(isMention); own {
-			t.settle(r, e, at)
+			t.reportOutcome(r, e, at)
 		}
 	default:
 	}
@@ -179,7 +179,7 @@ var outcomes = map[wiretap.Kind]struct {
 	wiretap.Returned:  {orders.Returned, broker.Returned},
 }
 
-func (t *Tracker) settle(r *request, e *wiretap.Event, at time.Duration) {
+func (t *Tracker) reportOutcome(r *request, e *wiretap.Event, at time.Duration) {
 	s := event.Settled{
 		Seq: e.Seq, Scheduled: r.Due, Sent: r.sentAt, At: at, Warmup: r.warmup,
 		Replay: r.state == orders.Confirmed, Outcome: outcomes[e.Kind].outcome, Final: e.Kind == wiretap.Confirmed,
@@ -204,8 +204,8 @@ func (t *Tracker) hand(r *request, seq int64, at time.Duration) {
 	r.handedAt = cmp.Or(r.handedAt, at)
 }
 
-// Handed calls each for the requests whose events were handed to the broker since the last call.
-func (t *Tracker) Handed(each func(seq int64, at time.Time)) {
+// AtBroker calls each for the requests whose events were handed to the broker since the last call.
+func (t *Tracker) AtBroker(each func(seq int64, at time.Time)) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	for _, seq := range t.fresh {

@@ -132,22 +132,22 @@ func (q *queue) findStream(ctx context.Context, c *connection, api jetstream.Jet
 	return apiError(c, fmt.Sprintf("find the stream of subject %q", subject), err)
 }
 
-// Adopt implements admin.Hosting.
-func (ns *namespace) Adopt(ctx context.Context) error {
+// Discover implements admin.Hosting.
+func (ns *namespace) Discover(ctx context.Context) error {
 	l := ns.driver.scope.layout
 	var err error
 	if l.plan.Literal != nil {
-		err = ns.adoptLiteral(ctx)
+		err = ns.discoverLiteral(ctx)
 	}
 	if depth, _ := ns.Depth(ctx, l.plan.Work); depth.Consumers == 0 {
 		if refusal := ns.service.refused(); refusal != "" {
-			return admin.AstrayError(refusal)
+			return admin.MismatchError(refusal)
 		}
 	}
 	return err
 }
 
-func (ns *namespace) adoptLiteral(ctx context.Context) error {
+func (ns *namespace) discoverLiteral(ctx context.Context) error {
 	c, api, err := ns.client.open(ctx)
 	if err != nil {
 		return err
@@ -165,7 +165,7 @@ func (ns *namespace) adoptLiteral(ctx context.Context) error {
 	}
 	missing := fmt.Sprintf("no consumer gets the subject %q of the run's messages", subject)
 	if others := consumedSubjects(ctx, api); len(others) > 0 {
-		return admin.AstrayError(fmt.Sprintf("%s, and the service consumes %s: set message.routing_key to such a subject", missing, topology.QuoteNames(others, maxNamed)))
+		return admin.MismatchError(fmt.Sprintf("%s, and the service consumes %s: set message.routing_key to such a subject", missing, topology.QuoteNames(others, maxNamed)))
 	}
 	return fmt.Errorf("%s; if the service expects its stream to exist, pass it {{stream}}", missing)
 }

@@ -19,8 +19,8 @@ const maxNamed = 5
 
 var errNoGroup = errors.New("no consumer group reads the topic")
 
-// Adopt implements admin.Hosting.
-func (ns *namespace) Adopt(ctx context.Context) error {
+// Discover implements admin.Hosting.
+func (ns *namespace) Discover(ctx context.Context) error {
 	c, err := ns.client.open(ctx)
 	if err != nil {
 		return err
@@ -54,7 +54,7 @@ func (ns *namespace) Adopt(ctx context.Context) error {
 	return c.checkJoined(ctx, l.work())
 }
 
-// checkIsolated returns an admin.AstrayError if the service uses another group or other topics than
+// checkIsolated returns an admin.MismatchError if the service uses another group or other topics than
 // the run's. It ignores errors, since the login need not be allowed to describe the groups of others.
 func (c *adminConn) checkIsolated(ctx context.Context, l *layout) error {
 	work := l.work()
@@ -64,18 +64,18 @@ func (c *adminConn) checkIsolated(ctx context.Context, l *layout) error {
 	all, _ := c.subscriptions(ctx)
 	for _, group := range slices.Sorted(maps.Keys(all)) {
 		if group != work.group && slices.Contains(all[group], work.topic) {
-			return admin.AstrayError(fmt.Sprintf("the service reads its topic in the group %q", group))
+			return admin.MismatchError(fmt.Sprintf("the service reads its topic in the group %q", group))
 		}
 	}
 	return nil
 }
 
-// checkTopicsRead returns an admin.AstrayError if the service reads topics, but none of the plan.
+// checkTopicsRead returns an admin.MismatchError if the service reads topics, but none of the plan.
 func (l *layout) checkTopicsRead(topics []string) error {
 	if len(topics) == 0 || slices.ContainsFunc(topics, func(topic string) bool { return l.queueByTopic(topic) != nil }) {
 		return nil
 	}
-	return admin.AstrayError(fmt.Sprintf("service.queue: the messages go to the topic %q, but the service reads %s",
+	return admin.MismatchError(fmt.Sprintf("service.queue: the messages go to the topic %q, but the service reads %s",
 		l.work().topic, topology.QuoteNames(slices.Compact(slices.Sorted(slices.Values(topics))), maxNamed)))
 }
 

@@ -11,13 +11,13 @@ import (
 	"spillway/internal/broker/topology"
 )
 
-func TestAdopt_namesAnotherGroupOnSharedCluster(t *testing.T) {
+func TestDiscover_namesAnotherGroupOnSharedCluster(t *testing.T) {
 	t.Parallel()
 	s := host(t, topology.Path{Work: "orders"})
 	group := s.Scope() + "-inventory"
 	s.client(kgo.ConsumerGroup(group), kgo.ConsumeTopics(s.names["queue"]))
 	eventually(t, "the group is reported", func() bool {
-		astray, ok := errors.AsType[admin.AstrayError](s.Namespace.(admin.Hosting).Adopt(t.Context()))
-		return ok && strings.Contains(astray.Error(), group)
+		mismatch, ok := errors.AsType[admin.MismatchError](s.Namespace.(admin.Hosting).Discover(t.Context()))
+		return ok && strings.Contains(mismatch.Error(), group)
 	})
 }

@@ -15,8 +15,8 @@ import (
 // maxNamed limits the names in an error.
 const maxNamed = 5
 
-// Adopt implements admin.Hosting. SQS does not report consumers, so it only waits for the work queue.
-func (ns *namespace) Adopt(ctx context.Context) error {
+// Discover implements admin.Hosting. SQS does not report consumers, so it only waits for the work queue.
+func (ns *namespace) Discover(ctx context.Context) error {
 	l := ns.driver.scope.layout
 	if l.plan.Literal == nil {
 		return nil
@@ -30,7 +30,7 @@ func (ns *namespace) Adopt(ctx context.Context) error {
 		if len(names) > 0 {
 			missing += ", but " + topology.QuoteNames(names, maxNamed)
 		}
-		return admin.AstrayError(missing)
+		return admin.MismatchError(missing)
 	}
 	return ns.Provide(ctx, topology.ProvideAll)
 }

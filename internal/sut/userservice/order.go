@@ -1,0 +1,84 @@
+package userservice
+
+import (
+	"context"
+	"time"
+
+	"spillway/internal/observe/completion"
+	"spillway/internal/validate/writes"
+)
+
+// This file is for a load with several events for each order. A reference run may send them in another
+// sequence, so a message's content is the sequence number that it has in the drill.
+
+// serialWait returns the wait between the messages of a serial reference run, or nil for any other run.
+func (ev *evidence) serialWait() func(ctx context.Context, seq int64) bool {
+	if ev.turns == nil || ev.Pairing.Serial == nil {
+		return nil
+	}
+	serial := ev.Pairing.Serial
+	return func(ctx context.Context, seq int64) bool {
+		inTime := ev.turns.Await(ctx, seq, serial.Committed[ev.Pairing.Order.Content(seq)] != nil)
+		serial.GaveUp = !inTime && ctx.Err() == nil
+		return inTime
+	}
+}
+
+// aggregateOf returns the order that each message is an event of, or nil if each order has one.
+func (ev *evidence) aggregateOf() writes.AggregateOf {
+	if !ev.Profile.ChecksOrder() {
+		return nil
+	}
+	return func(content int64) int64 {
+		order, _ := ev.wiring.Load().OrderVersion(content)
+		return order
+	}
+}
+
+// inHandOfOrder implements commits.Wiring.InHand.
+func (ev *evidence) inHandOfOrder() func(first int64, at time.Time) []int64 {
+	aggregateOf := ev.aggregateOf()
+	if ev.turns == nil || aggregateOf == nil {
+		return nil
+	}
+	orderOf := func(seq int64) int64 { return aggregateOf(ev.Pairing.Order.Content(seq)) }
+	ev.turns.GroupBy(orderOf)
+	return func(first int64, at time.Time) []int64 { return ev.turns.InHand(orderOf(first), at) }
+}
+
+// cameLate returns a test for the events that came after a newer one of their order, or nil if each order has one.
+// Only a drill that compares writes knows the order of the acks; other runs go by that of the publishes.
+func (ev *evidence) cameLate() func(seq int64) bool {
+	if !ev.Profile.ChecksOrder() {
+		return nil
+	}
+	aggregates := ev.Profile.Load.Aggregates
+	offered := ev.wiring.Messages.Counts().Offered
+	precedes := func(a, b int64) bool { return a < b }
+	if seen := ev.turns.Turns(); seen != nil {
+		precedes = func(a, b int64) bool { return seen.Of[a].Settled > 0 && seen.Of[a].Settled < seen.Of[b].Settled }
+	}
+	return func(seq int64) bool {
+		order, version := ev.wiring.Load().OrderVersion(seq)
+		step := int64(aggregates.Open)
+		reach := step * int64(aggregates.Versions)
+		for other := max(seq%step, seq-reach); other < min(offered, seq+reach); other += step {
+			if theirOrder, theirVersion := ev.wiring.Load().OrderVersion(other); theirOrder == order && theirVersion > version && precedes(other, seq) {
+				return true
+			}
+		}
+		return false
+	}
+}
+
+// addVersions adds the part that checks the order in which a service applied events, if the profile
+// has a query for it.
+func (ev *evidence) addVersions() {
+	if p := ev.Profile; p.Service.Done.Versions != "" && p.ChecksOrder() {
+		ev.wiring.Add(&completion.Versions{
+			Queries: ev.service.db.queries(), AllowedStale: p.Expect.OrderViolations,
+			OrderVersion: func(seq int64) (int64, int64) { return ev.wiring.Load().OrderVersion(seq) },
+			IsBad:        func(seq int64) bool { return ev.wiring.Load().IsBad(seq) },
+		})
+	}
+}

@@ -83,3 +83,19 @@ func TestReader_limitsTotalArrivals(t *testing.T) {
 		}
 	}
 }
+
+func TestKeep_privateFileStaysPrivate(t *testing.T) {
+	t.Parallel()
+	for mode, want := range map[os.FileMode]os.FileMode{0o600: 0o600, 0o640: 0o600, 0o444: 0o644} {
+		home, dir := t.TempDir(), t.TempDir()
+		must.Do(t, os.WriteFile(filepath.Join(home, "day.csv"), []byte("1\n2\n"), 0o600))
+		must.Do(t, os.Chmod(filepath.Join(home, "day.csv"), mode))
+		const text = "name: a\nload: {duration: 10s, shape: [{kind: replay, file: day.csv}]}\n"
+		all := Files{}
+		p := must.Get(profile.Parse(profile.Source{Data: []byte(text)}, nil, all.Reader(home)))(t)
+		must.Get(all.Keep(dir, p))(t)
+		if got := must.Get(os.Stat(filepath.Join(dir, "day.csv")))(t).Mode(); got != want {
+			t.Errorf("the copy of a file with mode %v has %v, want %v", mode, got, want)
+		}
+	}
+}

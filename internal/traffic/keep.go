@@ -89,15 +89,15 @@ func (f *File) keep(dir, name, queue string) (string, error) {
 	case f.isAt(path):
 		return name, nil
 	case f.isDir():
-		return name, writeDir(path, keptScript(f.script))
+		return name, f.writeDir(path, keptScript(f.script))
 	case f.script != nil:
-		return name, writeFile(path, bytes.NewReader(keptScript(f.script)[""]), "")
+		return name, f.writeFile(path, bytes.NewReader(keptScript(f.script)[""]), "")
 	case f.isDefinitions:
 		text, err := f.keptDefinitions(queue)
 		if err != nil {
 			return "", err
 		}
-		return name, writeFile(path, bytes.NewReader(text), "")
+		return name, f.writeFile(path, bytes.NewReader(text), "")
 	default:
 		return name, f.copyTo(path)
 	}
@@ -151,12 +151,12 @@ func (f *File) copyTo(path string) error {
 		return err
 	}
 	defer from.Close()
-	return writeFile(path, from, f.SHA256)
+	return f.writeFile(path, from, f.SHA256)
 }
 
 // writeFile writes a file atomically, through a temporary file. Unless wantSum is empty, the
 // content must have that checksum.
-func writeFile(path string, from io.Reader, wantSum string) (err error) {
+func (f *File) writeFile(path string, from io.Reader, wantSum string) (err error) {
 	if err := os.MkdirAll(filepath.Dir(path), 0o755); err != nil {
 		return err
 	}
@@ -174,14 +174,23 @@ func writeFile(path string, from io.Reader, wantSum string) (err error) {
 	if err == nil && wantSum != "" && hex.EncodeToString(sum.Sum(nil)) != wantSum {
 		err = errChanged
 	}
-	if err = errors.Join(err, to.Chmod(0o644), to.Close()); err != nil {
+	if err = errors.Join(err, to.Chmod(f.modeOfCopy()), to.Close()); err != nil {
 		return err
 	}
 	return os.Rename(to.Name(), path)
 }
 
+// modeOfCopy keeps the copy of a private file private, since a sample or a seed may have secrets.
+func (f *File) modeOfCopy() os.FileMode {
+	const readableByAll = 0o004
+	if info, err := os.Stat(f.path); err == nil && info.Mode()&readableByAll == 0 {
+		return 0o600
+	}
+	return 0o644
+}
+
 // writeDir writes a directory atomically. It fails if the directory exists.
-func writeDir(path string, files map[string][]byte) error {
+func (f *File) writeDir(path string, files map[string][]byte) error {
 	if err := os.MkdirAll(filepath.Dir(path), 0o755); err != nil {
 		return err
 	}
@@ -191,7 +200,7 @@ func writeDir(path string, files map[string][]byte) error {
 	}
 	defer func() { _ = os.RemoveAll(staged) }() // gone after the rename
 	for name, data := range files {
-		if err := writeFile(filepath.Join(staged, name), bytes.NewReader(data), ""); err != nil {
+		if err := f.writeFile(filepath.Join(staged, name), bytes.NewReader(data), ""); err != nil {
 			return err
 		}
 	}

@@ -15,9 +15,10 @@ func TestKeyFormat(t *testing.T) {
 	for _, via := range []string{"handler", "intent"} {
 		t.Run(via, func(t *testing.T) {
 			t.Parallel()
-			var accepted atomic.Int64
+			var accepted, refused atomic.Int64
 			url := serve(t, func(w http.ResponseWriter, r *http.Request) {
 				if strings.Contains(r.Header.Get("Idempotency-Key"), `"`) {
+					refused.Add(1)
 					w.WriteHeader(http.StatusBadRequest)
 					return
 				}
@@ -26,7 +27,10 @@ func TestKeyFormat(t *testing.T) {
 			effect := "effect={kind: http, url: '" + url + "', via: " + via + "}"
 
 			args := short(set(effect, "drain.timeout=1s")...)
-			quoted := spillway(t, sharedServers(t).call(append(args, "--quiet", "-o", t.TempDir())...))
+			quoted := runUntil(t, sharedServers(t).call(args...), func(*process) {
+				const firstBatches = 8 * 16 // of the relay's callers, which report an error after each batch
+				eventually(t, "refused calls", func() bool { return refused.Load() > firstBatches })
+			})
 			if !strings.Contains(quoted.stdout, "set effect.key_format: bare") || accepted.Load() != 0 {
 				t.Errorf("%d calls accepted, want none and a finding that names the setting:\n%s", accepted.Load(), quoted.output())
 			}

@@ -155,7 +155,8 @@ const RepeatedAlone = "it ran beside other drills, so it was repeated alone"
 // mayBeDisturbed reports whether another lane could have caused an outcome. The built-in workers share
 // only the CPUs with other lanes, which excuses neither a broken guarantee nor a wrong count.
 func mayBeDisturbed(job Job, o *Result) bool {
-	isOwnDefect := job.Trial == nil && o.Status == Fail && (o.ExitCode == result.ExitBroken || o.ExitCode == result.ExitInternal)
+	isBrokenOrMiscounted := o.ExitCode == result.ExitBroken || o.ExitCode == result.ExitInternal
+	isOwnDefect := job.Trial == nil && o.Status == Fail && isBrokenOrMiscounted
 	return o.Status != Pass && o.Attempts > 0 && !isOwnDefect
 }
 

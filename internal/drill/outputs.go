@@ -2,6 +2,7 @@ package drill
 
 import (
 	"spillway/internal/broker/admin"
+	"spillway/internal/result"
 	"spillway/internal/validate/trial"
 )
 
@@ -18,7 +19,7 @@ func (s *Suite) outputsOf(d *ServiceDrill) admin.Outputs {
 		return admin.Outputs{}
 	}
 	m := &steady.Messages
-	if m.Applied < m.Offered || m.WithoutEffect != nil && *m.WithoutEffect > 0 {
+	if m.Applied < m.Offered || result.OrZero(m.WithoutEffect) > 0 {
 		return admin.Outputs{}
 	}
 	return admin.Outputs{Steady: s.fills.Filled(m.Offered)}

@@ -207,8 +207,9 @@ func (d *draws) drawOrdering(s *randomSettings) {
 	}
 	s.versions = 5
 	s.order = pickOne(d, profile.OrderNone, profile.OrderIgnoreStale, profile.OrderWaitForGap, profile.OrderSharded)
+	canWaitForGap := s.retriesByCopy() && s.publishMode == "direct"
 	switch {
-	case s.order == profile.OrderWaitForGap && (!s.retriesByCopy() || s.publishMode != "direct"):
+	case s.order == profile.OrderWaitForGap && !canWaitForGap:
 		s.order = profile.OrderIgnoreStale
 	case s.order == profile.OrderWaitForGap:
 		// Avoid parking: a parked event blocks its successors for a minute.

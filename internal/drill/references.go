@@ -55,7 +55,8 @@ func (r *referenceRuns) longestDrill(rate float64) int64 {
 // which calls and mails await a job. longerFollows is set if a later drill may have more messages than steady-load.
 func (s *Series) pairingFor(ctx context.Context, t *task, suite *Suite, d *ServiceDrill, p *profile.Profile, longerFollows bool) *commits.Pairing {
 	mayHaveJob := p.ComparesEffects() && p.ReadsCommits() && !p.SendsRequests()
-	if !p.ComparesWrites() && !mayHaveJob || d.Name == trial.Reordering { // the order decides what its messages write
+	needsRows := p.ComparesWrites() || mayHaveJob
+	if !needsRows || d.Name == trial.Reordering { // the order decides what its messages write
 		return nil
 	}
 	runs := &suite.references

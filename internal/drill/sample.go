@@ -103,7 +103,11 @@ func explainSteady(o *Result, steady *Trial) (mayBeTemplate bool) {
 	if isUseless && o.Status == Inconclusive && !steady.wroteListedEffect() {
 		o.messageProblem = cause.What
 	}
-	return steady.hasDelivered() && (isUseless || steady.onlyFirstWorked()) && steady.mayProbe()
+	if !steady.hasDelivered() {
+		return false
+	}
+	messagesFailed := isUseless || steady.onlyFirstWorked()
+	return messagesFailed && steady.mayProbe()
 }
 
 // uselessMessages returns the finding that the delivered messages took no effect, named no row or violated a constraint.
@@ -122,7 +126,10 @@ func (t *Trial) uselessMessages() (cause result.Finding, found bool) {
 func (t *Trial) provesMessagesUseless() bool {
 	_, isUseless := t.uselessMessages()
 	hasResponded := t.Result.Commits().Count > 0 || len(t.Result.LoggedErrors()) > 0
-	return hasResponded && (isUseless || t.onlyFirstWorked())
+	if !hasResponded {
+		return false
+	}
+	return isUseless || t.onlyFirstWorked()
 }
 
 // hasDelivered reports whether nothing kept the messages of a run from the service.
@@ -150,7 +157,10 @@ func (t *Trial) onlyFirstWorked() bool {
 // service.done, they can only if the service committed nothing.
 func (t *Trial) mayProbe() bool {
 	c := t.Result.Commits()
-	return c != nil && (t.Profile.Unchecked() || c.Count == 0)
+	if c == nil {
+		return false
+	}
+	return t.Profile.Unchecked() || c.Count == 0
 }
 
 // explainFailure replaces the explanation of steady-load, if it finds a better one. It overrides a

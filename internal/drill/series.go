@@ -91,7 +91,8 @@ func (s *Series) Run(ctx context.Context, jobs []Job) (err error) {
 		t := &task{name: job.Name, alone: len(s.Lanes) == 0 || job.Profile.Topology.Nodes > 1} // a cluster for each lane would not fit
 		tasks[i] = t
 		t.run = func() {
-			if ctx.Err() != nil || stopped && !t.awaitsRepeat {
+			isNotReached := stopped && !t.awaitsRepeat
+			if ctx.Err() != nil || isNotReached {
 				return
 			}
 			announce := func() { s.announceTask(tasks, t, job.Name, func(i int) time.Duration { return s.timeOf(jobs[i]) }) }
@@ -172,7 +173,8 @@ func (s *Series) untilConclusive(ctx context.Context, lane Runner, job Job, befo
 		o.RecordPrevious(before)
 	}
 	mayRepeat := func(repeats int) bool {
-		return repeats < s.MaxRepeats || repeats == 0 && s.RepeatMissed && o.faultMissed
+		repeatsFirstMiss := repeats == 0 && s.RepeatMissed && o.faultMissed
+		return repeats < s.MaxRepeats || repeatsFirstMiss
 	}
 	for repeats := 0; o.Status == Inconclusive && !job.IsReference && mayRepeat(repeats) && ctx.Err() == nil; repeats++ {
 		next := s.runOnce(ctx, lane, job)

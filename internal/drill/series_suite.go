@@ -144,8 +144,9 @@ func (s *Series) timeOfTrial(suite *Suite, d *ServiceDrill, setDuration time.Dur
 	}
 	load := cmp.Or(setDuration, planned.duration)
 	hasFaults := len(planned.faults) > 0
-	if d.UntilHealed || hasFaults && suite.lengthIsFree() && setDuration == 0 {
-		load = min(load, longestLoad) // it ends with its faults, or once the service has caught up
+	endsWhenCaughtUp := hasFaults && suite.lengthIsFree() && setDuration == 0
+	if d.UntilHealed || endsWhenCaughtUp {
+		load = min(load, longestLoad)
 	}
 	if hasFaults {
 		load += suite.warmupDuration()

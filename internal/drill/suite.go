@@ -126,8 +126,15 @@ func drillSetting(path, value string) profile.Set {
 // Record stores the outcome of a drill that was run. res is nil if the run has no result.
 func (s *Suite) Record(o *Result, res *result.Result) {
 	s.learnFromRun(o, res)
-	s.reportsSteady = s.reportsSteady || o.Name == trial.SteadyLoad
-	if o.Name == trial.SteadyLoad && o.Status != Pass && (o.constraintViolations != "" || !s.onlyLossUnknown(o) && !onlyWritesUnknown(o, res)) {
+	if o.Name != trial.SteadyLoad {
+		return
+	}
+	s.reportsSteady = true
+	if o.Status == Pass {
+		return
+	}
+	laterDrillsCanTell := s.onlyLossUnknown(o) || onlyWritesUnknown(o, res)
+	if o.constraintViolations != "" || !laterDrillsCanTell {
 		s.failedStart = new(*o)
 	}
 }
@@ -192,7 +199,8 @@ func (s *Suite) needsWire() string {
 		return "it needs the wire observer, which supports only RabbitMQ"
 	}
 	steady := s.results[trial.SteadyLoad]
-	if s.Profile.Service.Observe == profile.ObserveOutside || steady != nil && steady.Observed.Lacks(result.SeeEachDelivery) {
+	missedDeliveries := steady != nil && steady.Observed.Lacks(result.SeeEachDelivery)
+	if s.Profile.Service.Observe == profile.ObserveOutside || missedDeliveries {
 		return trial.NotOnWire
 	}
 	return ""

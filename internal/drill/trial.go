@@ -53,13 +53,14 @@ func (j *Judgement) Apply(o *Result) {
 	o.Reasons = []string{}
 	for i, f := range j.Failures {
 		isSummary := i == 0 && j.SummaryIsFirstFailure
+		explainsFailure := result.IsDiagnosis(f.Code) || isSummary
 		o.Reasons = append(o.Reasons, f.Message())
 		if f.Code == result.CodeWritesDiffer { // each line to paste is a remedy of its own
 			o.Remedies = append(o.Remedies, f.Fix, f.OrFix)
 			if !isSummary { // an inconclusive drill has no Problems to list it
 				o.Notes = append(o.Notes, f.Headline())
 			}
-		} else if remedy := f.Remedy(); remedy != "" && (result.IsDiagnosis(f.Code) || isSummary) {
+		} else if remedy := f.Remedy(); remedy != "" && explainsFailure {
 			o.Remedies = append(o.Remedies, remedy)
 		}
 	}

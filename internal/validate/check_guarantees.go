@@ -210,6 +210,7 @@ func (j checker) checkEffects() result.Check {
 	without := j.messages.WithoutEffect
 	limit := j.profile.Expect.WithoutEffect
 	allHaveCountedEffects := len(j.result.Counted()) > 0 && without != nil && *without == 0 && j.messages.NotAudited == 0
+	wouldShowMissing := j.comparedTables() != "" || allHaveCountedEffects
 	switch {
 	case limit != nil && result.OrZero(without) > *limit:
 		return c.With(result.CheckFail, "%s messages were handled without an effect, allowed %d", result.CountText(*without), *limit)
@@ -217,7 +218,7 @@ func (j checker) checkEffects() result.Check {
 		return c.With(result.CheckUnknown, "%s", j.whyUnknown(j.whyUneven(j.mayLackEffects)))
 	case j.writesLeftOut() && limit == nil:
 		return c.With(result.CheckUnknown, "%s", j.whyNotCounted())
-	case j.messages.MissingEffects == 0 && (j.comparedTables() != "" || allHaveCountedEffects):
+	case j.messages.MissingEffects == 0 && wouldShowMissing:
 		return c.With(result.CheckPass, "%s", j.noDifferenceText("no effect is missing in"))
 	default:
 		return j.checkCountedEffects(c)
@@ -287,5 +288,8 @@ func (j checker) mayLackEffects(e *result.Effects, perMessage int) bool {
 	if e.Fewest == 0 && j.profile.Expect.WithoutEffect != nil {
 		return e.Uneven(perMessage)
 	}
-	return e.Fewest < max(perMessage, e.Most) && (perMessage == 0 || e.Fewest < perMessage && j.messages.MissingEffects == 0)
+	if perMessage == 0 {
+		return e.Fewest < e.Most
+	}
+	return e.Fewest < perMessage && j.messages.MissingEffects == 0
 }

@@ -71,7 +71,8 @@ func (j checker) checkExpectations() (all result.Checks) {
 		{key: "shed", count: "shed", limit: expect.Shed, found: m.Shed}, queued, parked,
 		{key: "confirmed_shortage", count: "offered - confirmed", limit: expect.ConfirmedShortage, found: m.Offered - m.Confirmed}, without,
 	} {
-		isReplaced := j.result.Requests != nil && (candidate.key == "shed" || candidate.key == "confirmed_shortage") // by checkResponses
+		isAboutLoad := candidate.key == "shed" || candidate.key == "confirmed_shortage"
+		isReplaced := j.result.Requests != nil && isAboutLoad // by checkResponses
 		if candidate.limit != nil && !isReplaced {
 			all = append(all, candidate.check())
 		}
@@ -86,10 +87,13 @@ func (e *expectation) check() result.Check {
 		bound = "exactly"
 	}
 	found := result.Finding{What: fmt.Sprintf("%s is %d, expected %s %d", e.count, e.found, bound, *e.limit), Detail: e.where}
-	switch over := e.found > *e.limit; {
-	case e.unknown.What != "" && (!over || !e.atLeast):
+	tooMany := e.found > *e.limit
+	tooFew := e.exact && e.found < *e.limit
+	lowerBoundFails := tooMany && e.atLeast
+	switch {
+	case e.unknown.What != "" && !lowerBoundFails:
 		return c.WithFinding(result.CheckUnknown, e.unknown)
-	case over || e.exact && e.found != *e.limit:
+	case tooMany || tooFew:
 		return c.WithFinding(result.CheckFail, found)
 	default:
 		return c.WithFinding(result.CheckPass, found)

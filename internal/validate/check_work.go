@@ -18,6 +18,7 @@ func (j checker) checkAcks() result.Check {
 	c := result.Check{Name: result.CheckAcks}
 	never := j.messages.NeverAcked
 	limit := j.profile.Expect.Queued
+	neverAckedAtMost := func(n int64) bool { return never != nil && *never <= n }
 	switch {
 	case !j.profile.Service.Configured():
 		return c.With(result.CheckNotApplicable, "the workers are spillway's own")
@@ -27,9 +28,9 @@ func (j checker) checkAcks() result.Check {
 		return c.With(result.CheckUnknown, "%s", j.whyUnknown("the run did not count them"))
 	case j.messages.Unacked == nil:
 		return c.With(result.CheckUnknown, "%s", j.whyUnknown("the broker hides messages that the audit could not read"))
-	case *j.messages.Unacked == 0 || never != nil && *never == 0:
+	case *j.messages.Unacked == 0 || neverAckedAtMost(0):
 		return c.With(result.CheckPass, "the service left no applied message unacked")
-	case limit == nil || *j.messages.Unacked <= *limit || never != nil && *never <= *limit:
+	case limit == nil || *j.messages.Unacked <= *limit || neverAckedAtMost(*limit):
 		return c.With(result.CheckNotApplicable, "%s applied messages are still queued, which expect.queued allows", result.CountText(*j.messages.Unacked))
 	case never == nil:
 		why := cmp.Or(j.result.Drain.Shortfall().Message(), "they may be duplicates that the service had not reached")
@@ -60,6 +61,7 @@ func (j checker) checkLoops() result.Check {
 		return c.FailedBy(f)
 	}
 	provoked := len(j.profile.Faults)+len(j.profile.Load.Bad) > 0 || j.profile.Service.Dependency.Refused() > 0
+	queuedMayLoop := len(j.profile.Load.Bad) > 0 || j.result.Observed.Lacks(result.SeeEachDelivery)
 	switch {
 	case !j.profile.Service.Configured():
 		return c.With(result.CheckNotApplicable, "spillway's own workers stop at retry.attempts")
@@ -70,7 +72,7 @@ func (j checker) checkLoops() result.Check {
 	case j.messages.QueuedAtEnd > 0 && len(j.profile.Load.Bad) > 0 && j.result.HasFinding(result.CodeServiceEnded):
 		return c.With(result.CheckUnknown, "the service exited, and %s messages were still queued; if an invalid message crashes it, catch that error and park the message",
 			result.CountText(j.messages.QueuedAtEnd))
-	case j.messages.QueuedAtEnd > 0 && (len(j.profile.Load.Bad) > 0 || j.result.Observed.Lacks(result.SeeEachDelivery)):
+	case j.messages.QueuedAtEnd > 0 && queuedMayLoop:
 		return c.With(result.CheckUnknown, "%s messages were still queued, and the service may never give up on them; raise drain.timeout",
 			result.CountText(j.messages.QueuedAtEnd))
 	default:
@@ -82,7 +84,9 @@ func (j checker) checkLoops() result.Check {
 func (j checker) checkParking() result.Check {
 	c := result.Check{Name: result.CheckParking}
 	m := j.messages
-	if m.Parked+m.Expired > 0 && (m.ParkedValid == nil || m.Expired > 0 && m.ExpiredValid == nil) {
+	knowsExpired := m.Expired == 0 || m.ExpiredValid != nil
+	knowsValid := m.ParkedValid != nil && knowsExpired
+	if m.Parked+m.Expired > 0 && !knowsValid {
 		return c.With(result.CheckUnknown, "the result does not say which parked messages were valid")
 	}
 	switch valid := result.OrZero(m.ParkedValid) + result.OrZero(m.ExpiredValid); {

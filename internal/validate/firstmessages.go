@@ -111,12 +111,13 @@ func firstNames(names []string, n int) string {
 func (e *FirstMessages) Fix(logged bool) string {
 	p := e.Profile
 	body := result.Plain(cmp.Or(strings.Join(p.Message.Bodies(), ", "), p.Request.Body, "message.body"))
+	mayHaveWritten := !e.CommitsRead || len(e.Writes) > 0
 	switch {
 	case e.namingColumnsText() != "" && !p.Service.Unchecked():
 		return "make service.done return the values of " + e.namingColumnsText() + ", or remove it so that the commits count"
 	case logged && len(e.Writes) == 0:
 		return "fix the logged error, whose cause may be a field of " + body + ", or setup"
-	case !p.Service.Unchecked() && (!e.CommitsRead || len(e.Writes) > 0):
+	case !p.Service.Unchecked() && mayHaveWritten:
 		return "check message, setup and service.done, or raise drain.timeout if the service applies messages later"
 	case len(e.Writes) == 0:
 		return "compare " + body + " with a message that the service accepts: a changed field may refer to a row, or need another form; " +

@@ -125,7 +125,9 @@ func (e *Progress) droppedMessages(res *result.Result, p *profile.Profile) float
 // queueWasFull reports whether a length limit has passed the consumers' backlog on to the producer.
 // A user's service declares its own limit, which shows only as nacks that no fault explains.
 func queueWasFull(res *result.Result, p *profile.Profile) bool {
-	return res.Signals.Nacks > 0 && (p.Topology.MaxLength > 0 || p.Service.Configured() && len(p.Faults) == 0)
+	mayHaveOwnLimit := p.Service.Configured() && len(p.Faults) == 0
+	mayBeLimited := p.Topology.MaxLength > 0 || mayHaveOwnLimit
+	return res.Signals.Nacks > 0 && mayBeLimited
 }
 
 // Backlog invalidates a run whose load.backlog was not published in full.

@@ -70,7 +70,10 @@ func isValidWith(p *profile.Profile, settings []string) bool {
 // strategy may explain the bottleneck. The usual advice would be to shorten the delays.
 func (m *mistake) replaceAdvice(b *result.Bottleneck) {
 	ofRetries := m.Code == result.CodeRequeueLoop || m.Code == result.CodeHeadOfLineBlocking
-	if ofRetries && len(b.Faults) == 0 && (b.Name == result.BottleneckRetries || b.Name == result.BottleneckUnclear) {
+	if !ofRetries || len(b.Faults) > 0 {
+		return
+	}
+	if b.Name == result.BottleneckRetries || b.Name == result.BottleneckUnclear {
 		b.Advice = "Change the retry strategy first. Try " + strings.Join(m.settings, " ") + "."
 		b.Set = m.settings
 	}

@@ -59,7 +59,8 @@ func requeueLoop(res *result.Result, p *profile.Profile) *mistake {
 // excludes the way in which the workers return it (RabbitMQ 4.3).
 func retriesAtOnce(t *profile.Topology) bool {
 	undelayed := map[string]string{"failed": profile.ReturnByNack, "returned": profile.ReturnByReject}[t.DelayedRetryType]
-	return t.Strategy == profile.StrategyRequeue || t.Strategy == profile.StrategyDelayedRetry && t.ReturnBy == undelayed
+	bypassesDelay := t.Strategy == profile.StrategyDelayedRetry && t.ReturnBy == undelayed
+	return t.Strategy == profile.StrategyRequeue || bypassesDelay
 }
 
 // parkedByLoop returns the number of messages that were parked after their last immediate retry.

@@ -92,5 +92,9 @@ func (f *Findings) Poison(kindOf func(seq int64) string, truth *account.Truth, a
 // wronglyApplied reports whether an invalid message took effect, or may have, since it left the queues. A
 // service that can apply a NUL character has not failed.
 func wronglyApplied(seq int64, kind string, truth *account.Truth, m *result.Messages) bool {
-	return kind != profile.BadNULCharacter && (truth.TookEffect(seq) || truth.Settled(seq) && m.WithoutEffect == nil)
+	if kind == profile.BadNULCharacter {
+		return false
+	}
+	mayHaveTakenEffect := truth.Settled(seq) && m.WithoutEffect == nil
+	return truth.TookEffect(seq) || mayHaveTakenEffect
 }

@@ -97,7 +97,8 @@ func (f *Findings) Pressure(pr *Pressure, closedLoop bool) {
 	if !closedLoop {
 		f.checkCPUStarvation(pr)
 	}
-	if pr.Pauses >= minPauses && pr.PauseP99 > maxPauseP99 || pr.PauseMax > maxPause {
+	p99TooLong := pr.Pauses >= minPauses && pr.PauseP99 > maxPauseP99
+	if p99TooLong || pr.PauseMax > maxPause {
 		f.HostIssue(result.CodeGCPauses, "garbage collection paused spillway for %v at p99 (limit %v) and for %v at most (limit %v), "+
 			"and each pause added to every latency in progress", pr.PauseP99, maxPauseP99, pr.PauseMax, maxPause)
 	}

@@ -54,7 +54,8 @@ func (s *Stored) Add(f Finish) {
 
 // HasJob reports whether the service was seen to finish messages that it had stored.
 func (s *Stored) HasJob() bool {
-	return s.afterAck > 0 || s.delayed > 0 && s.delayed*delayedOneIn >= s.finished
+	oftenDelayed := s.delayed > 0 && s.delayed*delayedOneIn >= s.finished
+	return s.afterAck > 0 || oftenDelayed
 }
 
 // Doubt records that the unfinished messages need not be lost, if they may await a job. It returns those that have

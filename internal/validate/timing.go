@@ -23,7 +23,8 @@ func (f *Findings) Punctuality(instance string, lag []time.Duration, slow *float
 	if instance != "" {
 		ofInstance = " of " + instance
 	}
-	if len(lag) > 0 && (lag[0] > maxLagP50 || lag[1] > maxLagP99) {
+	isPunctual := func(p50, p99 time.Duration) bool { return p50 <= maxLagP50 && p99 <= maxLagP99 }
+	if len(lag) > 0 && !isPunctual(lag[0], lag[1]) {
 		f.HostIssue(result.CodeGeneratorLagged, "the generator%s woke up late by %v at p50 (limit %v) and %v at p99 (limit %v)",
 			ofInstance, lag[0].Round(time.Microsecond), maxLagP50, lag[1].Round(time.Microsecond), maxLagP99).
 			WithFix("it had too little CPU, so these numbers do not describe the broker: give it more CPU or a lower rate")

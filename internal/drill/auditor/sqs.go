@@ -64,7 +64,10 @@ func (ev evidence) readAllSQS(ctx context.Context, r Run, client *sqs.Client) (h
 	for _, queueURL := range listed.QueueUrls {
 		name := strings.TrimSuffix(queueURL[strings.LastIndex(queueURL, "_")+1:], ".fifo")
 		i := slices.IndexFunc(r.Queues, func(queue string) bool {
-			return queue == r.Parking && name == "parking" || queue != r.Parking && strings.ReplaceAll(queue, ".", "-") == name
+			if queue == r.Parking {
+				return name == "parking"
+			}
+			return name == strings.ReplaceAll(queue, ".", "-")
 		})
 		if i < 0 {
 			continue

@@ -66,7 +66,8 @@ func connectToNATS(r Run) (*nats.Conn, error) {
 // natsLogin reads a .creds file or an nkey seed.
 func natsLogin(file string) (nats.Option, error) {
 	text, err := os.ReadFile(file)
-	if err != nil || bytes.Contains(text, []byte("JWT")) && bytes.Contains(text, []byte("---")) {
+	isCredsFile := bytes.Contains(text, []byte("JWT")) && bytes.Contains(text, []byte("---"))
+	if err != nil || isCredsFile {
 		return nats.UserCredentialBytes(text), err
 	}
 	return nats.NkeyOptionFromSeed(file)

@@ -74,7 +74,8 @@ func finishedBy(ctx context.Context, admin *kadm.Client, r Run, ends map[string]
 			return described.Offsets, cmp.Or(err, described.Err, described.Offsets.Error())
 		})
 		// A permanent error without any offsets is taken to mean that there is no share group.
-		if err != nil && (len(shared) > 0 || kerr.IsRetriable(err)) {
+		mayHaveShareGroup := len(shared) > 0 || kerr.IsRetriable(err)
+		if err != nil && mayHaveShareGroup {
 			return nil, fmt.Errorf("share group of %s: %w", queue, err)
 		}
 		if len(shared) > 0 { // otherwise the queue has no share group, but may have a consumer group

@@ -287,7 +287,8 @@ func (a *Account) countAnomalies(seq int64, m mark) {
 
 // lacksEffect reports whether a message has a missing effect.
 func (m mark) lacksEffect() bool {
-	return m&markIncomplete != 0 || m&markClaimed != 0 && m&markEffect == 0
+	isOnlyClaimed := m&markClaimed != 0 && m&markEffect == 0
+	return m&markIncomplete != 0 || isOnlyClaimed
 }
 
 // distinctPlaces reduces a mark to one bit per distinct place: done, parked, queued.

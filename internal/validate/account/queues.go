@@ -47,7 +47,9 @@ func (t *Truth) queueCounts() []QueueCount {
 		q := t.queues[name]
 		c := QueueCount{Name: name, Role: q.role}
 		for seq := range q.has.All() {
-			if m := t.marks.At(seq); m&markHandled == 0 && (q.role == InParking || m&markParked == 0) {
+			m := t.marks.At(seq)
+			isParkedElsewhere := q.role != InParking && m&markParked != 0
+			if m&markHandled == 0 && !isParkedElsewhere {
 				c.Messages++
 			}
 		}

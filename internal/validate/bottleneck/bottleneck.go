@@ -98,27 +98,30 @@ func (r *run) applyRules() (found []*finding, unexplained string) {
 	}
 	longest := max(r.wait.publish, r.wait.consume, retryDelay)
 	waitMatters := func(wait float64, behind bool) bool {
-		return wait >= max(minWait, significant*longest) && (behind || wait >= significant*r.work)
+		slowsRun := behind || wait >= significant*r.work
+		return wait >= max(minWait, significant*longest) && slowsRun
 	}
 	consumersMatter := waitMatters(r.wait.consume, r.backlogged)
+	// A closed-loop load publishes as fast as it can, so if the consumers keep up, its limit is
+	// before the queue.
+	publisherSetsPace := r.profile.Load.Closed() && !consumersMatter
 	for _, path := range []struct {
 		name    string
 		wait    float64
 		applies bool
 		rules   []rule
 	}{
-		// A closed-loop load publishes as fast as it can, so if the consumers keep up, its limit is
-		// before the queue.
-		{"before the queue", r.wait.publish, waitMatters(r.wait.publish, r.behind) || r.profile.Load.Closed() && !consumersMatter, producer},
+		{"before the queue", r.wait.publish, waitMatters(r.wait.publish, r.behind) || publisherSetsPace, producer},
 		{"for the consumers", r.wait.consume, consumersMatter, r.consumerRules()},
 		{"in retry delays", retryDelay, waitMatters(retryDelay, r.behind), []rule{retryDelays}},
 	} {
 		if !path.applies {
 			continue
 		}
+		isMainWait := path.wait == longest && path.wait >= r.work
 		if f := firstFinding(r, path.rules); f != nil {
 			found = append(found, f)
-		} else if path.wait == longest && path.wait >= r.work || r.profile.Load.Closed() {
+		} else if isMainWait || r.profile.Load.Closed() {
 			unexplained = path.name
 		}
 	}

@@ -14,7 +14,8 @@ func serviceCPU(r *run) *finding {
 	cores := r.serviceCores()
 	fillsFastest := r.split.fastest > 0 && cores/r.attemptRate >= dominant*r.split.fastest
 	computes := r.mayFillCPU() && fillsFastest && cores*r.cpuStretch() >= dominant*min(r.split.working, r.hostCPUs())
-	if !computes && !(r.mainThreadFull() && cores >= significant) {
+	fillsMainThread := r.mainThreadFull() && cores >= significant
+	if !computes && !fillsMainThread {
 		return nil
 	}
 	f := &finding{
@@ -36,11 +37,15 @@ func serviceCPU(r *run) *finding {
 func (r *run) doubtCPU(f *finding) {
 	const aboutOne = 1.5
 	cores := r.serviceCores()
-	mayLimit := r.mainThreadFull() && cores > 0 || r.mayFillCPU() && (cores <= aboutOne*r.activeInstances() || cores >= dominant*r.freeCPUs())
+	fillsMainThread := r.mainThreadFull() && cores > 0
+	isNearCap := cores <= aboutOne*r.activeInstances() || cores >= dominant*r.freeCPUs()
+	fillsCores := r.mayFillCPU() && isNearCap
+	mayLimit := fillsMainThread || fillsCores
 	if f.coversCPU || !mayLimit {
 		return
 	}
-	if !f.shared && (slices.Contains(f.names, result.BottleneckPrefetch) || slices.Contains(f.names, result.BottleneckConcurrency)) {
+	advisesMoreAtOnce := slices.Contains(f.names, result.BottleneckPrefetch) || slices.Contains(f.names, result.BottleneckConcurrency)
+	if !f.shared && advisesMoreAtOnce {
 		f.advice = advice{text: "More handlers or prefetch help only if it has CPU to spare."}
 	}
 	f.names = append(f.names, result.BottleneckCPU)

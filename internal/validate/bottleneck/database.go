@@ -116,7 +116,8 @@ func (r *run) poolTime() float64 { return r.serviceTime * orZero(r.util.PoolWait
 func (r *run) databaseDistance() float64 {
 	const nearby = 0.001 // seconds
 	trip := orZero(r.util.DatabaseRoundTripSeconds)
-	if trip < nearby || r.result.Environment.Colocated && r.injectedDelay(profile.TargetDatabase) < significant*trip {
+	isWaitForCPU := r.result.Environment.Colocated && r.injectedDelay(profile.TargetDatabase) < significant*trip
+	if trip < nearby || isWaitForCPU {
 		return 0
 	}
 	return trip

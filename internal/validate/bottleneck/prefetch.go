@@ -113,8 +113,9 @@ func (r *run) acksItsWindow() bool {
 func serviceBatch(r *run) *finding {
 	batch := orNaN(r.util.AckBatchMean)
 	work := r.result.Work
-	if !r.prefetchMayLimit() || !r.acksItsWindow() || work == nil ||
-		!(orNaN(work.CommitsPerMessage) <= dominant && r.sessions.Busy < dominant*r.activeInstances()) {
+	commitsBatches := work != nil && orNaN(work.CommitsPerMessage) <= dominant
+	databaseIsIdle := r.sessions.Busy < dominant*r.activeInstances()
+	if !r.prefetchMayLimit() || !r.acksItsWindow() || !commitsBatches || !databaseIsIdle {
 		return nil
 	}
 	return &finding{
@@ -130,7 +131,8 @@ func serviceBatch(r *run) *finding {
 func servicePrefetchFull(r *run) *finding {
 	const most = 2.0 / 3 // enough for a lower bound
 	s := &r.split
-	if !r.prefetchMayLimit() || !(orNaN(r.util.Prefetch) >= dominant && s.proven >= most*s.unacked) {
+	worksOnMost := orNaN(r.util.Prefetch) >= dominant && s.proven >= most*s.unacked
+	if !r.prefetchMayLimit() || !worksOnMost {
 		return nil
 	}
 	f := &finding{

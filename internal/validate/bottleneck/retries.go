@@ -18,7 +18,9 @@ func metastableRetries(r *run) *finding {
 		return nil
 	}
 	a := advice{text: "Set a retry budget that all messages share."}
-	if ratio := r.profile.Retry.Tokens.Ratio; !r.profile.Service.Configured() && (ratio == 0 || ratio > retryBudget) {
+	ratio := r.profile.Retry.Tokens.Ratio
+	allowsTooMany := ratio == 0 || ratio > retryBudget
+	if !r.profile.Service.Configured() && allowsTooMany {
 		a.addSetting("retry.tokens.ratio", retryBudget)
 		a.addSetting("retry.tokens.floor", 1)
 	}

@@ -49,7 +49,10 @@ func (r *run) fastestWasSlow() bool { return orNaN(r.util.FastestAckSeconds) >= 
 
 // doubtSplit adds concurrency as a candidate if the database may be only a small part of the time.
 func (r *run) doubtSplit(f *finding) {
-	if r.split.disputed && !f.shared && (f.names[0] == result.BottleneckSlowStatement || f.names[0] == result.BottleneckOpenTransaction) {
+	if !r.split.disputed || f.shared {
+		return
+	}
+	if f.names[0] == result.BottleneckSlowStatement || f.names[0] == result.BottleneckOpenTransaction {
 		f.names = append(f.names, result.BottleneckConcurrency)
 		f.evidence += fmt.Sprintf(" But even the fastest message took %s, after a cold start or in work outside the database.", formatSeconds(r.split.fastest))
 	}
@@ -75,7 +78,8 @@ func serviceLock(r *run) *finding {
 
 // doubtLock adds a lock as a candidate if it takes a significant share of the time.
 func (r *run) doubtLock(f *finding) {
-	if r.sessions.LockContended() || !(r.sessions.AnyLock >= dominant && r.split.locks >= significant*r.split.total) {
+	locksMatter := r.sessions.AnyLock >= dominant && r.split.locks >= significant*r.split.total
+	if r.sessions.LockContended() || !locksMatter {
 		return
 	}
 	name, waits := r.sessions.Lock()
@@ -170,7 +174,8 @@ func openTransaction(r *run) *finding {
 // near it on average. Without a cap, it is at its peak only now and then.
 func (r *run) sessionsCapped() bool {
 	atPeak := orNaN(r.util.SessionsAtPeak)
-	return atPeak >= saturated || atPeak >= dominant && r.sessions.Busy >= saturated*orNaN(r.util.InProgressMean)
+	staysNearPeak := atPeak >= dominant && r.sessions.Busy >= saturated*orNaN(r.util.InProgressMean)
+	return atPeak >= saturated || staysNearPeak
 }
 
 func (r *run) doubtPool(f *finding) {
@@ -190,6 +195,7 @@ func serviceCapacity(r *run) *finding {
 	if s.total > 0 && r.util.DatabaseWaits != nil && s.unacked > 0 {
 		f.evidence = joinSentences(f.evidence, s.String())
 	}
+	usesItsPrefetch := s.working > dominant*s.unacked || r.acksItsWindow()
 	switch {
 	case r.result.Stages.Ready == nil:
 		f.names = append(f.names, result.BottleneckPrefetch, result.BottleneckDatabase)
@@ -204,7 +210,7 @@ func serviceCapacity(r *run) *finding {
 		f.advice.text = "The database may be saturated. Reduce its work before you add handlers or instances."
 	case r.sessionsCapped() || s.outside < dominant*s.total || r.sessions.Busy > dominant*s.proven:
 		r.doubtPool(f)
-	case r.prefetchMayLimit() && (s.working > dominant*s.unacked || r.acksItsWindow()):
+	case r.prefetchMayLimit() && usesItsPrefetch:
 		f.names = append(f.names, result.BottleneckPrefetch)
 		f.advice.text = r.prefetchAdvice() + " Or run more instances."
 	}

@@ -13,7 +13,8 @@ import (
 // that for failures, or for a lack of capacity.
 func brokerTimer(r *run) *finding {
 	timeout, found := r.result.Finding(result.CodeConsumerTimeout)
-	if !found || !r.profile.Hosted() || !r.backlogged && r.retriedShare < significant {
+	isNegligible := !r.backlogged && r.retriedShare < significant
+	if !found || !r.profile.Hosted() || isNegligible {
 		return nil
 	}
 	return &finding{

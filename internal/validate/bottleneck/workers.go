@@ -36,7 +36,8 @@ func rateLimit(r *run) *finding {
 	atLimit := handlersWait && r.attemptRate >= saturated*limit
 	beyondBreaker := r.handlerAdmissionShare() - orZero(r.result.Signals.BreakerOpenSeconds)/r.loadSeconds
 	onlyCause := !r.profile.Workers.Adaptive.Enabled && beyondBreaker >= significant
-	if limit > 0 && (atLimit || onlyCause) {
+	explainsWait := atLimit || onlyCause
+	if limit > 0 && explainsWait {
 		a := r.sizeWorkers(r.serviceTime)
 		a.text = "Raise the limit, unless a downstream needs it."
 		share := ""
@@ -207,8 +208,12 @@ func awaitingAdmission(r *run) *finding {
 // phase to fill up, which lowers their mean utilization. For those it compares the demand (attempt
 // rate x service time) with the number of handlers instead.
 func (r *run) handlersFull() bool {
-	return r.handlerBusyShare() >= saturated ||
-		r.handlerBusyShare() >= dominant && r.serviceTime >= significant*r.loadSeconds && r.offeredRate*r.serviceTime/(1-r.retriedShare) >= r.totalHandlers()
+	if r.handlerBusyShare() >= saturated {
+		return true
+	}
+	areVerySlow := r.serviceTime >= significant*r.loadSeconds
+	demand := r.offeredRate * r.serviceTime / (1 - r.retriedShare)
+	return r.handlerBusyShare() >= dominant && areVerySlow && demand >= r.totalHandlers()
 }
 
 // whileWaitingText returns a clause with the number of messages that wait for a handler, or "".

@@ -151,7 +151,10 @@ func (d *diagnoser) countOutputs() {
 // publishedCopy reports whether the service's publish after the message's last delivery was a copy of the
 // message, as for a retry, and not an output event.
 func (d *diagnoser) publishedCopy(history *History) bool {
-	return history.Copy == CopyNacked || history.Copy != NoCopy && d.healthyByRoute[history.Route] < outputThreshold
+	if history.Copy == NoCopy {
+		return false
+	}
+	return history.Copy == CopyNacked || d.healthyByRoute[history.Route] < outputThreshold
 }
 
 // addToGroup counts a message in the group of cause c, and returns the group. The group keeps the
@@ -167,7 +170,8 @@ func (d *diagnoser) addToGroup(c cause, seq int64, history *History) *group {
 		g.queue = q
 		g.route = r
 	}
-	g.several = g.several || r != g.route || r == nil && q.ID != g.queue.ID
+	isOtherQueue := r == nil && q.ID != g.queue.ID
+	g.several = g.several || r != g.route || isOtherQueue
 	g.addMessage(d.audit.Bad(seq))
 	return g
 }

@@ -48,7 +48,9 @@ func (h *Hosted) Diagnose(audit *Audit) (all []result.Finding) {
 		case e.Problems&account.Lost != 0:
 			lost.addMessage(audit.Bad(e.Seq))
 		case e.Problems&account.Stuck != 0:
-			blockedByBad = blockedByBad || stuck.messages == 0 && audit.Bad(e.Seq)
+			if stuck.messages == 0 {
+				blockedByBad = audit.Bad(e.Seq)
+			}
 			stuck.addMessage(audit.Bad(e.Seq))
 		}
 		if e.Problems&(account.Stuck|account.Unacked) != 0 {

@@ -46,7 +46,8 @@ func (r *Refusals) asClosedChannels() []result.Finding {
 // be their effect: a node that restarts has no queues yet, and a lost connection still holds its
 // exclusive ones.
 func (r *Refusals) asFindings(audit *Audit) []result.Finding {
-	if r.Count == 0 || audit.Disruptions > 0 && !r.Last.After(audit.HealedAt) {
+	endedWithFaults := audit.Disruptions > 0 && !r.Last.After(audit.HealedAt)
+	if r.Count == 0 || endedWithFaults {
 		return nil
 	}
 	times := "once"

@@ -34,8 +34,9 @@ func (e *Evidence) settledMessages(truth *account.Truth) iter.Seq[int64] {
 	offered := e.Messages.Account(truth).Offered
 	return func(yield func(int64) bool) {
 		for seq := range offered {
-			isSettled := (e.Leading || truth.TookEffect(seq)) && !truth.Held(seq)
-			if isSettled && !e.IsBad(seq) && !yield(seq) {
+			mayBeHandled := e.Leading || truth.TookEffect(seq)
+			isFinished := mayBeHandled && !truth.Held(seq)
+			if isFinished && !e.IsBad(seq) && !yield(seq) {
 				return
 			}
 		}
@@ -62,7 +63,8 @@ func (e *Evidence) Needs(truth *account.Truth) *Request {
 
 // isOpen reports whether the expectation neither confirms nor refutes a number, and a further run might.
 func (want Expectation) isOpen(got int) bool {
-	return want.Certainty == Unknown || want.Certainty == Likely && got != want.Effects
+	isUnexpected := want.Certainty == Likely && got != want.Effects
+	return want.Certainty == Unknown || isUnexpected
 }
 
 // AsReference returns the records of a run without faults, or nil if a source failed. Call it before Judge.

@@ -86,10 +86,12 @@ func Judge(e Evidence, truth *account.Truth) Judgement {
 		s.expect = e.Expectations(&s.Source, s.isExempt)
 		s.countTotals(truth, e.IsBad)
 		s.noteCompared(&e, truth)
+		auditReportsErr := e.Leading && s.Leads
+		isUsed := s.totals.Total > 0 || e.Reference.hasEffectsIn(s.Name)
 		switch {
-		case s.Err != nil && !(e.Leading && s.Leads): // the audit has reported the others
+		case s.Err != nil && !auditReportsErr:
 			truth.Unaudited(s.Err.Error())
-		case s.Err == nil && (s.totals.Total > 0 || e.Reference.hasEffectsIn(s.Name)):
+		case s.Err == nil && isUsed:
 			counted = append(counted, s)
 		}
 		if s.Err != nil || s.totals.Uneven(s.PerMessage) {
@@ -205,7 +207,8 @@ func (j *Judgement) maySkip(seq int64) bool {
 
 func (s *source) hasSecondEffect(seq int64, c Count) bool {
 	want := s.expect(seq)
-	return c.Repeats > s.usualRepeats || want.Certainty == Certain && want.Effects > 0 && c.Effects > want.Effects
+	exceedsExpected := want.Certainty == Certain && want.Effects > 0 && c.Effects > want.Effects
+	return c.Repeats > s.usualRepeats || exceedsExpected
 }
 
 func (j *Judgement) markRepeated(s *source, seq int64, c Count, truth *account.Truth) {

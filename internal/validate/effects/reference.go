@@ -126,14 +126,17 @@ func (r *Reference) expect(source string, content int64, messageType int) Expect
 	inOrder := func(reversed bool) bool {
 		return slices.ContainsFunc(r.runs, func(run *Run) bool { return run.Reversed == reversed && run.Records[content].Effects != nil })
 	}
+	isEqualForType := p.fewest == p.most
+	ranInBothOrders := inOrder(false) && inOrder(true)
+	isReproducible := isEqualForType || ranInBothOrders
 	switch {
 	case p.varies:
 		return Expectation{Certainty: Varying}
-	case isRecorded && (p.fewest == p.most || inOrder(false) && inOrder(true)):
+	case isRecorded && isReproducible:
 		return Expectation{n, Certain}
 	case isRecorded:
 		return Expectation{n, Likely}
-	case hasType && p.fewest == p.most:
+	case hasType && isEqualForType:
 		return Expectation{p.most, Likely}
 	default:
 		return Expectation{}

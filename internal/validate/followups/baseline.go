@@ -83,7 +83,10 @@ func (r *route) learnEventCounts(calm []*Run) {
 	for _, run := range calm {
 		for _, m := range run.Messages {
 			n := m.Events[r.name].Count
-			if fewest, found := r.eventsPerMessage[m.Shape]; (!found || n < fewest) && (n > 0 || r.isAbsent(m, run)) {
+			isFinal := n > 0 || r.isAbsent(m, run)
+			fewest, found := r.eventsPerMessage[m.Shape]
+			isFewest := !found || n < fewest
+			if isFinal && isFewest {
 				r.eventsPerMessage[m.Shape] = n
 			}
 		}
@@ -92,7 +95,8 @@ func (r *route) learnEventCounts(calm []*Run) {
 
 // isAbsent reports whether a message of a calm run has no event, although it had the time to get one.
 func (r *route) isAbsent(m *Message, run *Run) bool {
-	return m.Events[r.name].Count == 0 && (r.isDirect || run.End.Sub(m.Began()) > 2*r.maxLag)
+	hadTime := r.isDirect || run.End.Sub(m.Began()) > 2*r.maxLag
+	return m.Events[r.name].Count == 0 && hadTime
 }
 
 // lacksEvents reports whether a message of a drill has fewer events than it may need.
@@ -109,9 +113,12 @@ func (r *route) requiredQuietTime() time.Duration { return max(result.StallTime,
 func (b *Reference) hasSubstituteEvent(than *route, content int64, m *Message) bool {
 	for name, e := range m.Events {
 		r := b.routes[name]
-		switch {
-		case r == than, e.Count == 0:
-		case r == nil && !e.mayBeCopy(), r != nil && r.eventsPerMessage[m.Shape] == 0 && !b.hadEvent(name, content, m.Shape):
+		if r == than || e.Count == 0 {
+			continue
+		}
+		isNewRoute := r == nil && !e.mayBeCopy()
+		isNewForMessage := r != nil && r.eventsPerMessage[m.Shape] == 0 && !b.hadEvent(name, content, m.Shape)
+		if isNewRoute || isNewForMessage {
 			return true
 		}
 	}
@@ -125,7 +132,9 @@ func (b *Reference) untracedPerMessage(name string) int {
 	for _, run := range b.calm {
 		n := run.Untraced[name]
 		messages := len(run.Messages)
-		if messages == 0 || n == 0 || n%messages != 0 || each > 0 && n != each*messages {
+		isWholeNumber := messages > 0 && n > 0 && n%messages == 0
+		differsFromEarlier := each > 0 && n != each*messages
+		if !isWholeNumber || differsFromEarlier {
 			return 0
 		}
 		each = n / messages
@@ -161,10 +170,14 @@ func (b *Reference) Wait(drill *Run) (wait time.Duration) {
 func (b *Reference) waitOn(r *route, drill *Run) (wait time.Duration) {
 	usual := usualShapes(drill, r.name)
 	for content, m := range drill.Messages {
-		isDue := r.eventsPerMessage[m.Shape] > 0 || !b.shapes[m.Shape] && usual[m.Shape]
+		if !r.lacksEvents(m) || b.hasSubstituteEvent(r, content, m) || b.wasCopied(m) {
+			continue
+		}
+		isUsualForNewShape := !b.shapes[m.Shape] && usual[m.Shape]
+		isDue := r.eventsPerMessage[m.Shape] > 0 || isUsualForNewShape
+		mayHaveRelay := !r.isDirect || len(m.outboxTables(b.revisited)) > 0
 		switch {
-		case !r.lacksEvents(m), b.hasSubstituteEvent(r, content, m), b.wasCopied(m):
-		case isDue && (!r.isDirect || len(m.outboxTables(b.revisited)) > 0):
+		case isDue && mayHaveRelay:
 			return forEver
 		case isDue, b.hadEvent(r.name, content, m.Shape):
 			wait = r.requiredQuietTime()

@@ -163,8 +163,10 @@ func (j *routeJudge) isEqualForAll() bool {
 func (j *routeJudge) judgeMissing(seq int64, m *Message, p *runPair) eventState {
 	twin := p.calm.Messages[seq]
 	isDue := j.eventsPerMessage[m.Shape] > 0
+	isReproducible := j.isStable && foundSameNumbers(m, twin)
+	isExpected := isDue || isReproducible
 	switch {
-	case j.outOfOrder[seq], !isDue && (!j.isStable || !foundSameNumbers(m, twin)):
+	case j.outOfOrder[seq], !isExpected:
 		return varying
 	case j.job.IsOverdue(seq) && j.isComplete:
 		return lost
@@ -184,7 +186,8 @@ func (j *routeJudge) judgeMissing(seq int64, m *Message, p *runPair) eventState 
 // isFinal reports whether the service has had the time to publish an event. A relay must also have gone on to
 // later ones, since it may only have paused.
 func (j *routeJudge) isFinal(m *Message) bool {
-	return j.isComplete && j.Quiet >= j.requiredQuietTime() && (j.isDirect || j.newest.After(m.Began()))
+	relayMayHavePaused := !j.isDirect && !j.newest.After(m.Began())
+	return j.isComplete && j.Quiet >= j.requiredQuietTime() && !relayMayHavePaused
 }
 
 // calmRunsAgree reports whether several calm runs had events on a route for the same messages.

@@ -141,7 +141,9 @@ func newRunPair(drill, calm *Run) *runPair {
 func (p *runPair) isEqual(f field, m, twin *Message) bool {
 	ours, inOurs := m.written[f]
 	theirs, inTheirs := twin.written[f]
-	return inOurs == inTheirs && (ours == theirs || ours == "" || theirs == "" || p.noise[f])
+	isComparable := ours != "" && theirs != "" && !p.noise[f]
+	valuesDiffer := isComparable && ours != theirs
+	return inOurs == inTheirs && !valuesDiffer
 }
 
 // wroteAlike reports whether a message has made the same decision as its twin, the same message in
@@ -151,12 +153,15 @@ func (p *runPair) isEqual(f field, m, twin *Message) bool {
 func (p *runPair) wroteAlike(m, twin *Message, rules *rows.Rules) bool {
 	outboxes := twin.outboxTables(p.calm.Revisited)
 	for f := range twin.written {
+		if f.kind == replaced || p.isEqual(f, m, twin) {
+			continue
+		}
 		isEffect := rules.HasEffectIn(f.table)
-		switch {
-		case f.kind == replaced, p.isEqual(f, m, twin):
-		case slices.Contains(outboxes, f.table) && (f.kind != inserted || !isEffect && !slices.Contains(m.Inserted, f.table)):
-		case !isEffect && m.written.extendsValues(twin.written, f):
-		default:
+		isOutbox := slices.Contains(outboxes, f.table)
+		isWriteOfRelay := isOutbox && f.kind != inserted
+		isMissingOutboxRow := isOutbox && !isEffect && !slices.Contains(m.Inserted, f.table)
+		isFurtherWrite := !isEffect && m.written.extendsValues(twin.written, f)
+		if !isWriteOfRelay && !isMissingOutboxRow && !isFurtherWrite {
 			return false
 		}
 	}

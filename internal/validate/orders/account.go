@@ -80,11 +80,13 @@ func (j *Judgement) classifyRequest(r *Request, tally commitTally, strays *int64
 	if slices.Contains([]state{published, withoutEvent, lacksEvent, mayLackEvent, extraEvent, unfinished, eventAhead, mayBeSwallowed}, s) {
 		j.orders++
 	}
+	mayOwnStrayEvent := s == lacksEvent && *strays > 0
+	dependsOnKey := s == onlyAccepted || mayOwnStrayEvent
 	switch {
 	case j.Unread:
 		j.counts.NotAudited++
 		return account.NotAudited
-	case r.Keyless && (s == onlyAccepted || s == lacksEvent && *strays > 0):
+	case r.Keyless && dependsOnKey:
 		*strays = max(0, *strays-1)
 		return j.countUndecided(doubtKey)
 	case s == lacksEvent || s == mayLackEvent:
@@ -154,6 +156,7 @@ func (j *Judgement) classifyOnlyAccepted(r *Request) account.Problem {
 // need.
 func (j *Judgement) classifyMissingEvent(r *Request, tally commitTally, s state) account.Problem {
 	timeout := j.Profile.Service.PendingTimeout
+	isOverdue := timeout != 0 && j.Waited >= timeout && j.auditComplete
 	j.hasPartialOrder = j.hasPartialOrder || j.countEvents(r, (*Event).existsAtAudit) > 0
 	switch {
 	case !r.Pending && !j.auditComplete:
@@ -162,7 +165,7 @@ func (j *Judgement) classifyMissingEvent(r *Request, tally commitTally, s state)
 	case j.Cut:
 		j.counts.Pending++
 		return account.EventPending
-	case r.Pending && (timeout == 0 || j.Waited < timeout || !j.auditComplete):
+	case r.Pending && !isOverdue:
 		j.counts.Pending++
 		j.stuck[j.causeOfStuck(r, tally)]++
 		return account.EventPending

@@ -59,7 +59,16 @@ func (c *counter) learnEvent(r *Request, e *Event) {
 
 // isOwed reports whether an event is one that the producer owes.
 func (c *counter) isOwed(e *Event) bool {
-	return (e.ToQueue && !e.Foreign || c.otherRoutes[e.Name]) && (!e.Mention || !c.mentioning[e.Name])
+	if e.Mention && c.mentioning[e.Name] { // it belongs to a later request
+		return false
+	}
+	isOwnForQueue := e.ToQueue && !e.Foreign
+	return isOwnForQueue || c.otherRoutes[e.Name]
+}
+
+// isCopyByID reports whether two events have the same id, and ids tell events apart.
+func (c *counter) isCopyByID(a, b *Event) bool {
+	return a.ID == b.ID && a.ID != 0 && !c.sharesIDs
 }
 
 // countEvents returns the number of a request's events that meet a condition. A copy does not count, even if it has
@@ -68,7 +77,8 @@ func (c *counter) countEvents(r *Request, has func(*Event) bool) (n int) {
 	for i := range r.Events {
 		e := &r.Events[i]
 		isCopy := func(earlier Event) bool {
-			return c.isOwed(&earlier) && has(&earlier) && earlier.Name == e.Name && (c.batched[e.Name] || earlier.ID == e.ID && e.ID != 0 && !c.sharesIDs)
+			countsOnce := c.batched[e.Name] || c.isCopyByID(&earlier, e)
+			return c.isOwed(&earlier) && has(&earlier) && earlier.Name == e.Name && countsOnce
 		}
 		if c.isOwed(e) && has(e) && !slices.ContainsFunc(r.Events[:i], isCopy) {
 			n++
@@ -85,7 +95,8 @@ func (c *counter) missingEvent(r *Request) *Event {
 	for i := range slices.Backward(r.Events) {
 		e := &r.Events[i]
 		replacesIt := func(other Event) bool {
-			return other.existsAtAudit() && other.Name == e.Name && (other.Body == e.Body || other.ID == e.ID && e.ID != 0 && !c.sharesIDs)
+			isCopy := other.Body == e.Body || c.isCopyByID(&other, e)
+			return other.existsAtAudit() && other.Name == e.Name && isCopy
 		}
 		if c.isOwed(e) && !slices.ContainsFunc(r.Events, replacesIt) {
 			return e

@@ -131,10 +131,11 @@ func causeOfPhantom(outboxRows int) cause {
 func (j *Judgement) causeOfLoss(r *Request, tally commitTally) cause {
 	e := j.missingEvent(r)
 	rowsLeft := j.lacksOutboxEvent(r, tally)
+	leftBeforeConfirm := rowsLeft && e != nil && e.State == Unconfirmed
 	switch uncommitted := j.causeOfMissingRow(r, tally); {
 	case rowsLeft && j.failedAttempts(r, tally) > 0:
 		return gaveUp
-	case e != nil && (e.State != Unconfirmed || !rowsLeft):
+	case e != nil && !leftBeforeConfirm:
 		return j.causeAfterPublish(e)
 	case uncommitted.code != "":
 		return uncommitted
@@ -152,8 +153,10 @@ func (j *Judgement) causeOfLoss(r *Request, tally commitTally) cause {
 // causeOfMissingRow is the cause for an order whose event never had an outbox row, or else the zero value.
 func (j *Judgement) causeOfMissingRow(r *Request, tally commitTally) cause {
 	c := j.compareWithSequences(r, j.countEvents(r, (*Event).existsAtAudit))
+	showsOutboxRows := j.HasOutbox() && j.HasCommits && len(r.Commits) > 0
+	hasOwedRows := tally.rows > 0 && c.progress != lacksRow
 	switch {
-	case !j.HasOutbox() || !j.HasCommits || len(r.Commits) == 0 || tally.rows > 0 && c.progress != lacksRow:
+	case !showsOutboxRows || hasOwedRows:
 		return cause{}
 	case j.Swallowed > 0:
 		return swallowed
@@ -200,6 +203,7 @@ func (j *Judgement) causeAfterPublish(e *Event) cause {
 
 // causeOfStuck is the cause for an event that is still in the outbox, although the relay is not merely behind.
 func (j *Judgement) causeOfStuck(r *Request, tally commitTally) cause {
+	wouldShowUpdates := j.HasOutbox() && j.HasCommits
 	switch overtaken := j.lastPublishedDue > r.Due; {
 	case !overtaken && j.Silent >= result.StallTime:
 		return noReconnect
@@ -211,7 +215,7 @@ func (j *Judgement) causeOfStuck(r *Request, tally commitTally) cause {
 		return staleClaim
 	case j.missingEvent(r) != nil:
 		return j.causeAfterPublish(j.missingEvent(r))
-	case j.HasOutbox() && j.HasCommits || r.Overtaken:
+	case wouldShowUpdates || r.Overtaken:
 		return skippedByCursor
 	default:
 		return cause{}

@@ -119,12 +119,16 @@ type Route struct {
 
 // IsHanded reports whether the producer has no reason to publish the event again.
 func (e *Event) IsHanded() bool {
-	return e.Arrived || e.State == Confirmed || e.State == WithoutConfirms && !e.Doubtful
+	seemsSent := e.State == WithoutConfirms && !e.Doubtful
+	return e.Arrived || e.State == Confirmed || seemsSent
 }
 
 // existsAtAudit reports whether the event counts in the audit. On other routes, the run sees only that the broker took it.
 func (e *Event) existsAtAudit() bool {
-	return e.Arrived || !e.ToQueue && (e.State == Confirmed || e.State == WithoutConfirms)
+	if e.ToQueue {
+		return e.Arrived
+	}
+	return e.Arrived || e.State == Confirmed || e.State == WithoutConfirms
 }
 
 // HasEvent reports whether some event of the request has reached the queue.

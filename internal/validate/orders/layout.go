@@ -74,7 +74,8 @@ func LearnLayout(p *profile.Profile, requests iter.Seq[*Request]) *Layout {
 	for _, s := range all {
 		onlyUpdates := len(s.Inserts) == 0 // as a relay does, to the rows that the producer has inserted
 		isOfRelay := onlyUpdates && slices.ContainsFunc(s.Tables, func(table string) bool { return inserted[table] })
-		isTooLate := !s.precedesResponse() && (onlyUpdates || !s.precedesPublish())
+		insertsBeforePublish := !onlyUpdates && s.precedesPublish()
+		isTooLate := !s.precedesResponse() && !insertsBeforePublish
 		if isOfRelay || isTooLate {
 			continue
 		}
@@ -158,8 +159,11 @@ func isResource(url, table string) bool {
 
 // isProducerTransaction reports whether a transaction is the producer's. A fault may have given it a new shape.
 func (l *Layout) isProducerTransaction(t *Transaction) bool {
+	if slices.ContainsFunc(l.shapes, func(s *shape) bool { return s.Shape == t.Shape }) {
+		return true
+	}
 	isForeign := func(table string) bool { _, known := l.tables[table]; return !known }
-	return slices.ContainsFunc(l.shapes, func(s *shape) bool { return s.Shape == t.Shape }) || len(t.Inserts) > 0 && !slices.ContainsFunc(t.Tables, isForeign)
+	return len(t.Inserts) > 0 && !slices.ContainsFunc(t.Tables, isForeign)
 }
 
 // isAsynchronous reports whether some order is committed after its response.
@@ -174,7 +178,10 @@ func hasAny(tables, wanted []string) bool {
 // significantTables returns the tables of a transaction, apart from bookkeeping.
 func (l *Layout) significantTables(t *Transaction) []string {
 	return slices.DeleteFunc(slices.Clone(t.Tables), func(table string) bool {
-		return !slices.Contains(l.order, table) && !slices.Contains(l.outbox, table) && (!l.tables[table] || bookkeepingName.MatchString(table))
+		if slices.Contains(l.order, table) || slices.Contains(l.outbox, table) {
+			return false
+		}
+		return !l.tables[table] || bookkeepingName.MatchString(table)
 	})
 }
 

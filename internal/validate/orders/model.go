@@ -81,7 +81,8 @@ func Learn(e *Evidence) *Model {
 		if r.Class == Accepted {
 			m.addSequence(m.stepsOf(r), m.countEvents(r, (*Event).IsHanded))
 		}
-		if r.Class == Accepted && (r.Listed || len(r.Events) > 0) {
+		hasOrder := r.Listed || len(r.Events) > 0
+		if r.Class == Accepted && hasOrder {
 			m.redirects.addRedirect(r.Redirect)
 		}
 	}
@@ -232,7 +233,9 @@ func (m *Model) estimateOwedEvents(f form, class Class) (fewest, most int) {
 	fewest = math.MaxInt
 	surplus := map[int]bool{} // each difference between a kind's events and its outbox rows
 	for other, kind := range m.kinds {
-		if other.refused && class == Accepted || other.listed != f.listed || f.rows > 0 && other.rows == 0 {
+		differsInResponse := other.refused && class == Accepted
+		differsInOutbox := f.rows > 0 && other.rows == 0
+		if differsInResponse || differsInOutbox || other.listed != f.listed {
 			continue
 		}
 		fewest = min(fewest, kind.fewestEvents)

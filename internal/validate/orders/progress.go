@@ -43,7 +43,8 @@ type comparison struct {
 // sequence. Only the sequences in which it reaches the most steps count. The result is complete if
 // it follows none.
 func (m *Model) compareWithSequences(r *Request, events int) (c comparison) {
-	if r.Class == Refused || len(m.Profile.Faults) == 0 && r.Class == Accepted { // without faults, an accepted request is its own reference
+	isOwnReference := len(m.Profile.Faults) == 0 && r.Class == Accepted
+	if r.Class == Refused || isOwnReference {
 		return c
 	}
 	steps := m.stepsOf(r)
@@ -88,7 +89,9 @@ func (m *Model) progressIn(usual *sequence, pos position, outbox outboxCount, ev
 	hasOtherEvents := len(m.batched) == 0 && events-outbox.rows > usual.events-usual.rows
 	// The request is short of rows if it lacks a commit that only writes to the outbox, and no
 	// other commit makes up for it. After a swallowed error, any missing row counts.
-	isShort := outbox.separate < pos.owed.separate && outbox.commits < pos.owed.commits || m.Swallowed > 0 && outbox.rows < pos.owed.rows
+	lacksOutboxCommit := outbox.separate < pos.owed.separate && outbox.commits < pos.owed.commits
+	lacksRowAfterError := m.Swallowed > 0 && outbox.rows < pos.owed.rows
+	isShort := lacksOutboxCommit || lacksRowAfterError
 	switch {
 	case isShort && !hasOtherEvents:
 		return lacksRow
@@ -108,12 +111,15 @@ func (usual *sequence) progressOfPart(pos position, outbox outboxCount) progress
 	recordsFailure := pos.reached > 1 && outbox.commits < pos.owed.commits
 	// The sequence has further outbox rows in steps that the request has not reached.
 	awaitsRow := usual.rows > pos.owed.rows
+	owesNoRowYet := pos.awaitsStep && pos.owed.rows == 0
+	mayBeUnconfirmed := recordsFailure || owesNoRowYet
+	hasAllRows := !recordsFailure && !awaitsRow
 	switch {
-	case outbox.rows == 0 && (recordsFailure || pos.awaitsStep && pos.owed.rows == 0):
+	case outbox.rows == 0 && mayBeUnconfirmed:
 		return unsettled
 	case outbox.rows == 0 && pos.owed.rows > 0:
 		return otherKind
-	case outbox.rows == 0 || !recordsFailure && !awaitsRow:
+	case outbox.rows == 0 || hasAllRows:
 		return complete
 	case awaitsRow && pos.endsWithoutRow:
 		return unsettled
@@ -133,8 +139,10 @@ func (m *Model) stateOf(r *Request, tally commitTally, events int) state {
 	s = m.stateOfSteps(r, c, s, events)
 	// A request that looks sound is in doubt if the service has swallowed a failed outbox insert,
 	// since that insert may have been this request's.
-	mayLackRow := c.mayLackRow || s == withoutEvent && !m.HasOutbox()
-	if (s == published || s == withoutEvent) && mayLackRow && m.Swallowed > 0 && !m.isUnlisted(r) {
+	looksSound := s == published || s == withoutEvent
+	mayHaveUnseenOutbox := s == withoutEvent && !m.HasOutbox()
+	mayLackRow := c.mayLackRow || mayHaveUnseenOutbox
+	if looksSound && mayLackRow && m.Swallowed > 0 && !m.isUnlisted(r) {
 		return mayBeSwallowed
 	}
 	return s
@@ -147,9 +155,9 @@ func (m *Model) isUnlisted(r *Request) bool { return m.HasQuery && !r.Listed }
 func (m *Model) stateOfSteps(r *Request, c comparison, s state, events int) state {
 	switch c.progress {
 	case lacksRow:
-		// A request needs no event if service.committed leaves it out, or if it has neither an
-		// outbox row nor a whole order.
-		if !m.isUnlisted(r) && (c.hasRows || s != lacksOrder && s != partOfOrder) {
+		hasWholeOrder := s != lacksOrder && s != partOfOrder
+		needsEvent := c.hasRows || hasWholeOrder
+		if needsEvent && !m.isUnlisted(r) {
 			return lacksEvent
 		}
 	case rowAhead:
@@ -186,5 +194,6 @@ func (m *Model) stateOfPart(r *Request, c comparison, events int) state {
 // mayBeDraft reports whether a request's commits are the only sign that it has an order. Neither
 // its response nor a query of the profile says so.
 func (m *Model) mayBeDraft(r *Request, s state) bool {
-	return (s == lacksEvent || s == partOfOrder) && r.Class != Accepted && !m.HasQuery && !r.Pending
+	looksIncomplete := s == lacksEvent || s == partOfOrder
+	return looksIncomplete && r.Class != Accepted && !m.HasQuery && !r.Pending
 }

@@ -30,7 +30,8 @@ func (known redirects) showsSuccess(r Redirect) bool {
 		return r == Redirect{}
 	}
 	t, ok := known[r.Pattern]
-	return ok && (t.varies || t.first == r.Target)
+	matchesTarget := t.varies || t.first == r.Target
+	return ok && matchesTarget
 }
 
 // mayHaveFailed reports whether only its status suggests that a request was taken, while its

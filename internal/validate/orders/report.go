@@ -70,11 +70,12 @@ func (j *Judgement) reportPending(res *result.Result, f *validate.Findings) {
 		f.Invalid(result.CodeAccount, "%s could not be audited, since a queue or some of the service's traffic was not read",
 			countText(j.counts.NotAudited, "request"))
 	}
+	isAllowed := p.Expect.Queued == nil || j.counts.Pending <= *p.Expect.Queued
 	record := f.Invalid
 	switch behind := j.Cut && len(p.Faults) == 0; {
 	case j.counts.Pending == 0:
 		return
-	case res.Drain == nil, behind && (p.Expect.Queued == nil || j.counts.Pending <= *p.Expect.Queued):
+	case res.Drain == nil, behind && isAllowed:
 		record = f.Warn
 	case behind:
 		record = f.Missed

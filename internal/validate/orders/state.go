@@ -30,8 +30,10 @@ const (
 
 // finalState is stateOf for the audit. It adds the doubts that must not end a drain.
 func (m *Model) finalState(r *Request, tally commitTally) state {
-	switch s := m.stateOf(r, tally, m.countEvents(r, (*Event).existsAtAudit)); {
-	case (s == onlyAccepted || s == lacksEvent) && m.mayHaveFailed(r, tally):
+	s := m.stateOf(r, tally, m.countEvents(r, (*Event).existsAtAudit))
+	looksLost := s == onlyAccepted || s == lacksEvent
+	switch {
+	case looksLost && m.mayHaveFailed(r, tally):
 		return unclearResponse
 	case s == published && m.mayHavePhantom(r, tally):
 		return extraEvent
@@ -42,10 +44,11 @@ func (m *Model) finalState(r *Request, tally commitTally) state {
 
 // stateOfKind is stateOf, by the kind of the request alone.
 func (m *Model) stateOfKind(r *Request, tally commitTally, events int) state {
+	acceptedWithoutEvent := r.Class == Accepted && events == 0
 	switch some, all := m.orderCommitted(r, tally.form, events); {
 	case all:
 		return m.stateOfOrder(r, tally.form, events)
-	case some && !m.orderIsCertain && (events > 0 || r.Class != Accepted):
+	case some && !m.orderIsCertain && !acceptedWithoutEvent:
 		return partOfOrder
 	case events > 0:
 		return lacksOrder
@@ -62,7 +65,7 @@ func (m *Model) stateOfKind(r *Request, tally commitTally, events int) state {
 
 // orderCommitted reports whether some of the commits of a request's order were made, and whether all.
 func (m *Model) orderCommitted(r *Request, f form, events int) (some, all bool) {
-	if kind := m.kinds[f]; kind != nil && kind.fewestEvents > 0 && (f.refused || f.rows > 0 && !m.HasQuery) { // its kind has an event instead of an order
+	if m.hasEventInsteadOfOrder(f) {
 		return true, true
 	}
 	switch m.ordersFrom {
@@ -83,6 +86,16 @@ func (m *Model) orderCommitted(r *Request, f form, events int) (some, all bool) 
 	return own != 0, own != 0 && !isPart
 }
 
+// hasEventInsteadOfOrder reports whether requests of a form always have an event without faults,
+// and need no order for it: they are refused, or their outbox row is the only evidence.
+func (m *Model) hasEventInsteadOfOrder(f form) bool {
+	if kind := m.kinds[f]; kind == nil || kind.fewestEvents == 0 {
+		return false
+	}
+	outboxDecides := f.rows > 0 && !m.HasQuery
+	return f.refused || outboxDecides
+}
+
 // isLeftOut reports whether service.committed leaves out the orders of a kind, which has no event.
 func (m *Model) isLeftOut(f form) bool {
 	return f.transactions&m.orderBits != 0 && m.kinds[f] != nil && m.kinds[f].mostEvents == 0 && m.publishesAny()
@@ -91,7 +104,8 @@ func (m *Model) isLeftOut(f form) bool {
 // stateOfOrder is stateOfKind for a request whose order is committed.
 func (m *Model) stateOfOrder(r *Request, f form, events int) state {
 	fewest, most := m.owedEvents(f, r.Class)
-	isReference := len(m.Profile.Faults) == 0 && (r.Class == Accepted || r.Class == Refused)
+	hasClearResponse := r.Class == Accepted || r.Class == Refused
+	isReference := len(m.Profile.Faults) == 0 && hasClearResponse
 	switch {
 	case isReference && r.Pending && m.PendingClears: // what it has so far would be taken for all
 		return lacksEvent
@@ -113,7 +127,8 @@ func (m *Model) stateOfOrder(r *Request, f form, events int) state {
 // isPromised reports whether a request itself shows that it must have more events.
 func (m *Model) isPromised(r *Request, f form, events, most int) bool {
 	lacksRowsEvent := len(m.batched) == 0 && events < min(f.rows, most) // one batch may have all its rows
-	return lacksRowsEvent || events == 0 && r.Listed || m.missingEvent(r) != nil
+	listedWithoutEvent := r.Listed && events == 0
+	return lacksRowsEvent || listedWithoutEvent || m.missingEvent(r) != nil
 }
 
 // mayHavePhantom reports whether the service has repeated a commit to the outbox that is separate
@@ -143,8 +158,9 @@ func (m *Model) WaitFor(r *Request) Wait {
 	s := m.stateOf(r, tally, events)
 	_, most := m.owedEvents(tally.form, r.Class)
 	awaitsCommit := slices.Contains([]state{partOfOrder, draft, unfinished, eventAhead}, s)
+	mayBeInOutbox := r.Pending || m.Profile.Service.Pending == ""
 	switch lacks := s == lacksEvent || s == mayLackEvent; {
-	case lacks && !r.Keyless && (r.Pending || m.Profile.Service.Pending == ""), s == onlyAccepted && m.isAsynchronous():
+	case lacks && !r.Keyless && mayBeInOutbox, s == onlyAccepted && m.isAsynchronous():
 		return UntilDeadline
 	case lacks, r.Pending: // its relay may have missed the confirm, and publish again
 		return WhileBusy

@@ -28,13 +28,20 @@ const maxSequences = 256
 // stepOf returns the step that a transaction is, or the zero value for that of a relay, a consumer or a log.
 func (l *Layout) stepOf(t *Transaction) step {
 	known := l.reference[t.Shape] // nil if a fault has given it a new shape
-	isOfRelay := slices.ContainsFunc(t.Tables, l.isOnlyOutbox) || known != nil && !known.precedesResponse()
-	s := l.describeWrites(t)
-	if !l.isProducerTransaction(t) && (len(t.Inserts) > 0 || isOfRelay) || s.isBookkeeping && s.rows == 0 {
+	followsResponse := known != nil && !known.precedesResponse()
+	isOfRelay := slices.ContainsFunc(t.Tables, l.isOnlyOutbox) || followsResponse
+	mayBeProducersUpdate := len(t.Inserts) == 0 && !isOfRelay
+	if !l.isProducerTransaction(t) && !mayBeProducersUpdate {
 		return step{}
 	}
-	precedesEvent := s.rows > 0 || known != nil && known.precedesPublish()
-	s.mayConfirm = precedesEvent && !s.isBookkeeping && (!l.hasEffects || hasAny(t.Tables, l.order))
+	s := l.describeWrites(t)
+	if s.isBookkeeping && s.rows == 0 {
+		return step{}
+	}
+	precedesPublish := known != nil && known.precedesPublish()
+	precedesEvent := s.rows > 0 || precedesPublish
+	mayWriteOrder := !l.hasEffects || hasAny(t.Tables, l.order)
+	s.mayConfirm = precedesEvent && !s.isBookkeeping && mayWriteOrder
 	return s
 }
 
@@ -146,7 +153,8 @@ func (usual *sequence) positionOf(own []step) (pos position) {
 			pos.reachStep(s, times)
 		} else if s.writes != "" {
 			pos.awaitsStep = pos.awaitsStep || s.mayConfirm
-			pos.rowIsAhead = pos.rowIsAhead || afterRow && s.rows == 0
+			followsItsRow := afterRow && s.rows == 0
+			pos.rowIsAhead = pos.rowIsAhead || followsItsRow
 		}
 		afterRow = isReached && s.writes == ""
 	}

@@ -45,7 +45,10 @@ func (t *table) unmatchedCells(want, got []cell, eq equality) (lost, spare []cel
 	others := sorted(got)
 	for _, w := range sorted(want) {
 		isEqual := func(g sortable) bool {
-			return g.text == w.text && (eq.isExact() || t.sidesAgree(&mismatch{got: []cell{g.cell}, want: []cell{w.cell}}, eq))
+			if g.text != w.text {
+				return false
+			}
+			return eq.isExact() || t.sidesAgree(&mismatch{got: []cell{g.cell}, want: []cell{w.cell}}, eq)
 		}
 		for len(others) > 0 && compare(others[0], w) < 0 && !isEqual(others[0]) {
 			spare = append(spare, others[0].cell)

@@ -51,7 +51,8 @@ func (c Cause) IsLate() bool { return c == SkippedLate || c == AppliedLate }
 // Overlaps reports whether another difference is about the same column, or about the rows of the
 // same table.
 func (d *Difference) Overlaps(other Difference) bool {
-	return other.Table == d.Table && (other.Column == d.Column || other.Column == "")
+	coversColumn := other.Column == d.Column || other.Column == ""
+	return other.Table == d.Table && coversColumn
 }
 
 // Name returns the table or column as the rules list it.
@@ -88,9 +89,10 @@ func (t *table) findDifferences(variation *Variation, comparison *Comparison) (f
 	for _, f := range t.fields {
 		known := variation.behaviourOf(t.name, f.fieldID)
 		eq := t.equalityOf(f, variation)
+		isUnstableValue := known.Stability != Stable && !f.identifies
 		switch {
 		case known.Stability == noise || t.isRedundant(f, variation):
-		case !eq.isExact() || known.Stability != Stable && !f.identifies:
+		case !eq.isExact() || isUnstableValue:
 			inexact = append(inexact, f)
 		case f.identifies:
 			t.divideGroups(f, eq)

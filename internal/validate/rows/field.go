@@ -158,6 +158,7 @@ func (t *table) divideGroups(f *field, eq equality) {
 		text  string
 	}
 	const maxLabel = 2
+	isReadable := f.part != layout && !eq.masksUUIDs
 	ids := map[subgroup]int{}
 	for _, c := range f.cells {
 		s := subgroup{c.group, t.canonicalText(c, eq)}
@@ -167,7 +168,9 @@ func (t *table) divideGroups(f *field, eq equality) {
 		}
 		c.group = ids[s]
 		isShown := len(c.label) > 0 && c.label[0].name == f.column+f.path // a key, and then the row that it refers to
-		if f.part != layout && !eq.masksUUIDs && !isShown && (len(c.label) == 0 || f.identifies && len(c.label) < maxLabel) {
+		refinesLabel := f.identifies && len(c.label) < maxLabel
+		fitsLabel := len(c.label) == 0 || refinesLabel
+		if isReadable && !isShown && fitsLabel {
 			c.label = append(c.label, labelPart{f.column + f.path, cellsText([]cell{c})})
 		}
 	}

@@ -35,7 +35,7 @@ func (t *table) findCancelledEffects(variation *Variation) (found []Difference) 
 		wrote := t.countCommits(got, column)
 		d.blameCommits(wrote, t.countCommits(want, column), t.isCountable(column, variation))
 		d.Missing = slices.DeleteFunc(d.Missing, func(message int64) bool { return wrote.byOwner[message] > 0 })
-		if len(d.Missing) == 0 || len(d.Repeated) == 0 && d.UnnamedRepeats == 0 {
+		if len(d.Missing) == 0 || !d.HasRepeats() {
 			continue
 		}
 		if len(d.Repeated) == 0 {
@@ -72,5 +72,8 @@ func (t *table) findWriteCountDifferences(variation *Variation) (found []Differe
 func (t *table) mayDifferUnseen(f *field, variation *Variation) bool {
 	eq := t.equalityOf(f, variation)
 	isNoise := variation.behaviourOf(t.name, f.fieldID).Stability == noise && f.part != layout
-	return isNoise || eq.masksUUIDs || eq.maxError > 0 && t.findMismatches(f, equality{}) != nil
+	if isNoise || eq.masksUUIDs {
+		return true
+	}
+	return eq.maxError > 0 && t.findMismatches(f, equality{}) != nil
 }

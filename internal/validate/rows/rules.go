@@ -36,7 +36,8 @@ func (r *Rules) Lists(table, column string) bool { return isListed(r.Effects, Na
 
 // Ignores reports whether a column is bookkeeping. An entry for a column outranks that for its table.
 func (r *Rules) Ignores(table, column string) bool {
-	return isListed(r.Ignore, Name(table, column)) || isListed(r.Ignore, table) && !r.Lists(table, column)
+	ignoredWithTable := isListed(r.Ignore, table) && !r.Lists(table, column)
+	return ignoredWithTable || isListed(r.Ignore, Name(table, column))
 }
 
 // IgnoresPath reports whether a path in a document, such as /lines/*/price, is ignored or lies within one that is.
@@ -59,7 +60,8 @@ func (r *Rules) HasEffectIn(table string) bool { return r.Position(table) < len(
 func (r *Rules) Position(table string) int {
 	for i, entry := range r.Effects {
 		dot := strings.LastIndex(entry, ".")
-		if isListed([]string{entry}, table) || dot > 0 && isListed([]string{entry[:dot]}, table) {
+		isColumnOfTable := dot > 0 && isListed([]string{entry[:dot]}, table)
+		if isColumnOfTable || isListed([]string{entry}, table) {
 			return i
 		}
 	}

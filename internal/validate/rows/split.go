@@ -119,7 +119,8 @@ func (s *splitter) addArray(path, key string, items []any, depth int) {
 // name of a member. All keys share one path, since each would otherwise make a field of its own.
 func isMapKey(name string) bool {
 	isData := strings.LastIndexAny(name, "@ /") > 0 // such as an address
-	return isData || strings.ContainsAny(name, "0123456789") && !memberName.MatchString(name)
+	looksLikeID := strings.ContainsAny(name, "0123456789") && !memberName.MatchString(name)
+	return isData || looksLikeID
 }
 
 var memberName = regexp.MustCompile(`^[A-Za-z_]+\d[A-Za-z_]*$`) // such as line2 or utf8Name
@@ -204,7 +205,8 @@ func arrayItems(text string) (items []any) {
 
 // parseDocument parses a JSON object or array.
 func parseDocument(text string) (document any, ok bool) {
-	if text == "" || text[0] != '{' && text[0] != '[' || !json.Valid([]byte(text)) {
+	opensDocument := strings.HasPrefix(text, "{") || strings.HasPrefix(text, "[")
+	if !opensDocument || !json.Valid([]byte(text)) {
 		return nil, false
 	}
 	decoder := json.NewDecoder(strings.NewReader(text))

@@ -173,7 +173,9 @@ func (t *table) addCell(id fieldID, it *item, names bool, atoms []atom) {
 		t.byID[id] = f
 	}
 	f.cells = append(f.cells, cell{it, atoms})
-	f.namesMessage = f.namesMessage || names && id.path == ""
+	if names && id.path == "" {
+		f.namesMessage = true
+	}
 }
 
 // parentLabel identifies a new row without its generated key: by another key, by the values that name a
@@ -220,14 +222,16 @@ func (t *table) isEffect(column string) bool {
 	}
 	onlyUpdated := !slices.ContainsFunc(t.want.tables[t.name], func(r *row) bool { return !r.isSeeded() || r.after == nil })
 	mayBeSum := !IsBookkeeping(column) && t.schema.Columns[column].Parent == ""
-	for _, r := range t.want.tables[t.name] {
-		if slices.ContainsFunc(r.changes, func(c *Change) bool {
-			return slices.Contains(c.Updated, column) && (onlyUpdated && c.amountAdded(column) != 1 || mayBeSum && c.addsToSum(column))
-		}) {
+	isCovered := func(c *Change) bool {
+		if !slices.Contains(c.Updated, column) {
+			return false
+		}
+		if onlyUpdated && c.amountAdded(column) != 1 {
 			return true
 		}
+		return mayBeSum && c.addsToSum(column)
 	}
-	return false
+	return slices.ContainsFunc(t.want.tables[t.name], func(r *row) bool { return slices.ContainsFunc(r.changes, isCovered) })
 }
 
 // amountAdded returns what an update has added to a column, or NaN if that is no number.

@@ -125,7 +125,9 @@ func (t *table) learnInexact(f *field) behaviour {
 func (f *field) isRandomSeed() bool {
 	runOf := map[atom]*Run{}
 	for _, c := range f.cells {
-		if first := runOf[c.atoms[0]]; f.part != seededKey || first != nil && first != c.run {
+		first := runOf[c.atoms[0]]
+		isInBothRuns := first != nil && first != c.run
+		if f.part != seededKey || isInBothRuns {
 			return false
 		}
 		runOf[c.atoms[0]] = c.run
@@ -142,7 +144,9 @@ func (f *field) hasUUID() bool {
 // update, and a field that names messages shows which of them have a row.
 func (t *table) varyingBehaviour(f *field) behaviour {
 	inPlace := t.updated[f.column] && f.part == content && f.allAtoms(func(a atom) bool { return a.isNumber })
-	if f.part != layout && (f.isEffect || inPlace || f.namesMessage && f.identifies && t.rules.Lists(t.name, "")) {
+	identifiesListedRow := f.namesMessage && f.identifies && t.rules.Lists(t.name, "")
+	mayBeEffect := f.isEffect || inPlace || identifiesListedRow
+	if f.part != layout && mayBeEffect {
 		return behaviour{Stability: Varies}
 	}
 	return behaviour{Stability: noise}

@@ -22,8 +22,11 @@ func TooWeak(res *result.Result, drill *profile.Profile) bool {
 	}
 	own := drill.ParsedThresholds()
 	for _, outcome := range res.Thresholds {
+		if outcome.OK {
+			continue
+		}
 		i := slices.IndexFunc(own, func(t profile.Threshold) bool { return t.Text == outcome.Expression })
-		if !outcome.OK && (i < 0 || !measuresStimulus(own[i], res, drill)) {
+		if i < 0 || !measuresStimulus(own[i], res, drill) {
 			return false
 		}
 	}

@@ -10,19 +10,22 @@ import (
 	"spillway/internal/validate/diagnosis"
 )
 
-// makeChecks makes the checks of a trial: those of its run, with a stricter one for loops, and with
-// progress in place of expect.queued, since messages may still wait for a retry. A load that was not
-// confirmed is no fault of the service (see invalidReason), and effects covers expect.without_effect.
+// makeChecks returns the checks of the run, adapted to a drill, and then those that only a drill has.
 func (t *Trial) makeChecks() (all result.Checks) {
 	for _, c := range validate.CheckRun(t.Result, t.Profile) {
 		switch c.Name {
 		case result.CheckLoops:
 			all = append(all, t.checkCallLoops(t.checkLoops(c)))
 		case result.CheckDuplicates:
-			all = append(all, t.unlessReference(t.checkDuplicates(c)))
+			all = append(all, t.waiveInReferenceRun(t.checkDuplicates(c)))
 		case result.CheckEffects:
-			all = append(all, t.unlessReference(c))
-		case result.CheckQueued, "expect.shed", "expect.confirmed_shortage", "expect.without_effect":
+			all = append(all, t.waiveInReferenceRun(c))
+		case result.CheckQueued:
+		// The check of progress replaces it, since messages may still wait for a retry.
+		case "expect.shed", "expect.confirmed_shortage":
+		// A load that was not confirmed is no fault of the service; see invalidReason.
+		case "expect.without_effect":
+			// The check of effects covers it.
 		default:
 			all = append(all, c)
 		}
@@ -36,11 +39,14 @@ func (t *Trial) isReferenceRun() bool {
 	return t.Name == SteadyLoad && t.Profile.ComparesWrites() && t.Result.Commits() != nil && t.Result.Known("messages.applied")
 }
 
-// unlessReference replaces a check that is unknown because the run has no reference run. It stays unknown if the
-// run differs from one.
-func (t *Trial) unlessReference(c result.Check) result.Check {
-	isUneven := t.Name == SteadyLoad && slices.ContainsFunc(t.Result.Counted(), func(e result.Effects) bool { return e.Fewest < e.Most })
-	if c.Status == result.CheckUnknown && (t.isReferenceRun() || isUneven && t.Profile.ComparesEffects()) && t.Result.Messages.NotAudited == 0 && !t.Result.HasFinding(result.CodeWritesDiffer) {
+// waiveInReferenceRun returns an unknown check as not applicable if the run is the reference, which
+// has nothing to be compared with. It returns any other check unchanged.
+func (t *Trial) waiveInReferenceRun(c result.Check) result.Check {
+	hasUnevenEffects := slices.ContainsFunc(t.Result.Counted(), func(e result.Effects) bool { return e.Fewest < e.Most })
+	isReferenceForEffects := t.Name == SteadyLoad && hasUnevenEffects && t.Profile.ComparesEffects()
+	isReference := t.isReferenceRun() || isReferenceForEffects
+	hasOtherCause := t.Result.Messages.NotAudited > 0 || t.Result.HasFinding(result.CodeWritesDiffer)
+	if c.Status == result.CheckUnknown && isReference && !hasOtherCause {
 		return c.With(result.CheckNotApplicable, "this is the reference run, whose writes the other drills are compared with")
 	}
 	return c
@@ -48,8 +54,8 @@ func (t *Trial) unlessReference(c result.Check) result.Check {
 
 // checkDuplicates is unknown while the second delivery that the drill provoked may still be waiting.
 func (t *Trial) checkDuplicates(c result.Check) result.Check {
-	res := t.Result
-	if c.Status == result.CheckPass && t.Name == LostRetryAck && (res.Messages.QueuedAtEnd > 0 || res.HasFinding(result.CodeNotDrained)) {
+	retriesMayWait := t.Result.Messages.QueuedAtEnd > 0 || t.Result.HasFinding(result.CodeNotDrained)
+	if c.Status == result.CheckPass && t.Name == LostRetryAck && retriesMayWait {
 		return c.With(result.CheckUnknown, "retries were still waiting at the end, so a duplicate effect could not be detected yet: raise drain.timeout")
 	}
 	return c
@@ -59,20 +65,27 @@ func (t *Trial) checkDuplicates(c result.Check) result.Check {
 // that circle through a retry queue. A drill tolerates a requeue loop only while a queue is blocked,
 // since the service then has nowhere else to put the message.
 func (t *Trial) checkLoops(c result.Check) result.Check {
-	res := t.Result
-	m := &t.Result.Messages
-	if i := slices.IndexFunc(res.Findings, func(f result.Finding) bool { return f.Code == result.CodeRequeueLoop }); i >= 0 && !t.blocksQueue {
-		return c.FailedBy(res.Findings[i])
+	if loop, found := t.Result.Finding(result.CodeRequeueLoop); found && !t.blocksQueue {
+		return c.FailedBy(loop)
 	}
-	if c.Status == result.CheckFail || !t.poisons || m.QueuedAtEnd == 0 || len(t.Profile.Faults) > 0 || res.Observed.Lacks(result.SeeEachDelivery) {
-		return c
-	}
-	if each := 1 + (m.Delivered-m.Offered)/(m.QueuedAtEnd+m.Parked); each >= diagnosis.MaxPoisonDeliveries {
+	if each := t.deliveriesPerPoisonMessage(); c.Status != result.CheckFail && each >= diagnosis.MaxPoisonDeliveries {
 		return c.With(result.CheckFail, "%s still retried after about %s deliveries each: the service does not give up on poison messages",
-			countText(m.QueuedAtEnd, "message"), numberText(each)).
+			countText(t.Result.Messages.QueuedAtEnd, "message"), numberText(each)).
 			WithFix("limit the attempts, and park the messages that fail")
 	}
 	return c
+}
+
+// deliveriesPerPoisonMessage estimates how often each poison message was delivered. It returns 0 if
+// none is still queued, or if the run cannot tell.
+func (t *Trial) deliveriesPerPoisonMessage() int64 {
+	m := &t.Result.Messages
+	onlyPoisonIsRetried := t.poisons && len(t.Profile.Faults) == 0
+	if !onlyPoisonIsRetried || m.QueuedAtEnd == 0 || t.Result.Observed.Lacks(result.SeeEachDelivery) {
+		return 0
+	}
+	redeliveries := m.Delivered - m.Offered
+	return 1 + redeliveries/(m.QueuedAtEnd+m.Parked)
 }
 
 // checkProgress fails if messages are stuck: they wait for no retry and no timer of the broker, and the
@@ -81,8 +94,9 @@ func (t *Trial) checkProgress() result.Check {
 	c := result.Check{Name: result.CheckProgress}
 	drain := t.Result.Drain
 	stuck := t.stuckCount()
+	stallCodes := []string{result.CodePrefetchStalled, result.CodeNoReconnect, result.CodeConsumerTimeout}
 	for _, f := range t.Result.Findings {
-		if f.Severity == result.Error && slices.Contains([]string{result.CodePrefetchStalled, result.CodeNoReconnect, result.CodeConsumerTimeout}, f.Code) {
+		if f.Severity == result.Error && slices.Contains(stallCodes, f.Code) {
 			return c.FailedBy(f)
 		}
 	}
@@ -119,8 +133,7 @@ func (t *Trial) whyUnfinished(stuck int64) string {
 
 // mayLackAcks reports whether applied messages are left that the service is not known to have acked.
 func mayLackAcks(m *result.Messages) bool {
-	n := cmp.Or(m.NeverAcked, m.Unacked)
-	return n != nil && *n > 0
+	return result.OrZero(cmp.Or(m.NeverAcked, m.Unacked)) > 0
 }
 
 // stuckCount returns the number of queued messages that are not waiting for a retry. In a drill without
@@ -128,7 +141,8 @@ func mayLackAcks(m *result.Messages) bool {
 // the end of the drain limits it, since a retry can fall due after the service has been stopped.
 func (t *Trial) stuckCount() (n int64) {
 	m := &t.Result.Messages
-	if m.Queues == nil || len(t.Profile.Faults) == 0 && !t.poisons {
+	provokesRetries := len(t.Profile.Faults) > 0 || t.poisons
+	if m.Queues == nil || !provokesRetries {
 		return m.QueuedAtEnd
 	}
 	for _, q := range m.Queues {
@@ -168,13 +182,17 @@ func (t *Trial) prefetchOfRetries() int {
 	return 0
 }
 
-// minRecoveryLoadSeconds is how many seconds of load must follow a fault for a service to show its
-// recovery.
-const minRecoveryLoadSeconds = 3
+const (
+	// minRecoveryLoadSeconds is how many seconds of load must follow a fault for a service to show
+	// its recovery.
+	minRecoveryLoadSeconds = 3
+	// recoveredShare is the share of the messages after a fault that a service must handle.
+	recoveredShare = 0.25
+)
 
 // checkRecovery fails for a service that keeps failing messages after the fault has ended. A service has
-// recovered if it applied as many messages as arrived before the fault, plus a quarter of those that
-// arrived after it.
+// recovered if it handled as many messages as arrived before the fault, plus recoveredShare of those
+// that arrived after it.
 func (t *Trial) checkRecovery() result.Check {
 	c := result.Check{Name: result.CheckRecovery}
 	res := t.Result
@@ -189,25 +207,27 @@ func (t *Trial) checkRecovery() result.Check {
 	if t.CatchUp { // an early end does not lower the bar
 		load.EndSeconds = load.StartSeconds + t.Profile.Load.Duration.Seconds()
 	}
-	before := res.Faults[0].StartSeconds - load.StartSeconds
-	after := load.EndSeconds - res.Faults[0].EndSeconds
+	secondsBefore := t.Profile.Load.Warmup.Seconds() + (res.Faults[0].StartSeconds - load.StartSeconds)
+	secondsAfter := load.EndSeconds - res.Faults[0].EndSeconds
+	secondsToRecover := secondsAfter * (1 - recoveredShare)
+	required := t.Profile.Load.Rate * (secondsBefore + secondsAfter*recoveredShare)
+	handled := float64(res.Messages.Applied + res.Messages.Ignored)
 	switch {
 	case res.Messages.Settled > 0 && res.Known("messages.applied"):
 		return c.With(result.CheckUnknown, "it is unknown whether the service meant to ignore the messages without a commit")
 	case !res.Known("messages.applied"):
 		return c.With(result.CheckUnknown, "%s", validate.SetDone(res))
-	case after < minRecoveryLoadSeconds:
-		return c.With(result.CheckUnknown, "only %.1f s of load followed the outage", max(0, after))
-	case float64(res.Messages.Applied+res.Messages.Ignored) >= t.Profile.Load.Rate*(t.Profile.Load.Warmup.Seconds()+before+after/4):
+	case secondsAfter < minRecoveryLoadSeconds:
+		return c.With(result.CheckUnknown, "only %.1f s of load followed the outage", max(0, secondsAfter))
+	case handled >= required:
 		return c.With(result.CheckPass, "%s", summaryApplied(t))
 	case res.Messages.NotAudited > 0 || t.allowPendingRetries(t.checkProgress()).Status == result.CheckUnknown:
 		return c.With(result.CheckUnknown, "the service may not have had the time to apply the rest")
 	case t.Name == DependencyOutage:
-		return c.With(result.CheckFail, "only %s: the service still failed %.0f s after the dependency was back", summaryApplied(t), after*3/4).
+		return c.With(result.CheckFail, "only %s: the service still failed %.0f s after the dependency was back", summaryApplied(t), secondsToRecover).
 			WithFix("while its circuit breaker is open, let messages wait or retry them")
 	default:
-		return c.With(result.CheckFail, "only %s: the service still failed %.0f s after the database was back",
-			summaryApplied(t), after*3/4).
+		return c.With(result.CheckFail, "only %s: the service still failed %.0f s after the database was back", summaryApplied(t), secondsToRecover).
 			WithFix("make it replace broken connections")
 	}
 }

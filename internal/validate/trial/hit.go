@@ -99,7 +99,8 @@ func hitRestart(res *result.Result) result.Check {
 func hitPoison(res *result.Result) result.Check {
 	m := &res.Messages
 	seen := m.Parked + m.QueuedAtEnd + m.Lost + m.Ignored + result.OrZero(m.WithoutEffect)
-	if seen == 0 && (res.HasFinding(result.CodeBadNotJudged) || m.InvalidApplied != nil && *m.InvalidApplied > 0) {
+	handledInvalid := res.HasFinding(result.CodeBadNotJudged) || result.OrZero(m.InvalidApplied) > 0
+	if seen == 0 && handledInvalid {
 		return faultCheck.With(result.CheckPass, "the service handled invalid messages")
 	}
 	return hitIf(res, seen, "messages without an effect", "no invalid message was seen")

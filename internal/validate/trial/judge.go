@@ -57,14 +57,16 @@ func Judge(t Trial) Judgement {
 	j.Checks = checks
 	j.Notes = t.nextStepNotes(j.Status)
 	j.Warnings = t.findingsWhere(func(f result.Finding) bool {
-		return f.Severity == result.Warning && !slices.Contains(j.Failures, f) && (result.IsDiagnosis(f.Code) || slices.Contains(setupWarnings, f.Code))
+		mattersToDrill := result.IsDiagnosis(f.Code) || slices.Contains(setupWarnings, f.Code)
+		return f.Severity == result.Warning && mattersToDrill && !slices.Contains(j.Failures, f)
 	})
 	return j
 }
 
 // nextStepNotes returns what helps with the next step after a status.
 func (t *Trial) nextStepNotes(status Status) (notes []string) {
-	if status == Fail && !t.onlyDeadLettersLost() || status == Inconclusive || t.Result.LogsManyErrors() {
+	logMayExplainFailure := status == Fail && !t.onlyDeadLettersLost()
+	if logMayExplainFailure || status == Inconclusive || t.Result.LogsManyErrors() {
 		notes = t.Result.LoggedErrors()
 	}
 	if c := t.Result.Commits(); status == Pass && c != nil && c.Draft != "" {
@@ -180,7 +182,9 @@ func (t *Trial) findingsWhere(keep func(result.Finding) bool) []result.Finding {
 // failureDiagnoses returns the diagnoses that explain a failure.
 func (t *Trial) failureDiagnoses() []result.Finding {
 	return t.findingsWhere(func(f result.Finding) bool {
-		return f.Severity == result.Error && result.IsDiagnosis(f.Code) || f.Code == result.CodeRequeueLoop && !t.blocksQueue
+		isDiagnosedError := f.Severity == result.Error && result.IsDiagnosis(f.Code)
+		isAvoidableLoop := f.Code == result.CodeRequeueLoop && !t.blocksQueue
+		return isDiagnosedError || isAvoidableLoop
 	})
 }
 
@@ -303,8 +307,8 @@ func DropFaultOrder(res *result.Result) {
 // Status is the result of one drill.
 type Status string
 
-// Statuses of a drill. Inconclusive means that the fault left no evidence or the measurement is
-// invalid: the drill proves nothing, and counts as failed.
+// Statuses of a drill. Inconclusive means that the fault left no evidence, the measurement is
+// invalid, or a required check is unknown. Such a drill is no failure, but its series cannot pass.
 const (
 	Pass         Status = "pass"
 	Fail         Status = "fail"

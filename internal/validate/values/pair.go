@@ -147,7 +147,9 @@ func (c *comparison) isExempt(table string) bool {
 // noteUnwritten adds the loss of a route, or of a table that is still there, if it names no message. Any other is
 // an outcome.
 func (c *comparison) noteUnwritten(table string, theirs *progress, inEvents bool) {
-	if _, exists := c.got.Rows.Tables[table]; theirs.namesNone(table) && (exists || inEvents) {
+	_, exists := c.got.Rows.Tables[table]
+	isDroppedTable := !exists && !inEvents
+	if theirs.namesNone(table) && !isDroppedTable {
 		all := rows.Loss{Field: rows.Field{Name: table, IsWholeRow: true}, Rows: map[string][]int64{"": nil}, IsEverywhere: true}
 		all.Count = theirs.changes[table]
 		all.Of = all.Count

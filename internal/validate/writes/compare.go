@@ -86,8 +86,10 @@ func (c *comparison) compareInOwnOrder() (verdict, *Request, error) {
 // had a race.
 func (c *comparison) candidateRuns(ordered *Tally) []*Tally {
 	onlySerial := ordered != nil && ordered.Serial
-	return slices.DeleteFunc(slices.Clone(c.References.Runs),
-		func(reference *Tally) bool { return !c.isCoveredBy(reference) || onlySerial && !reference.Serial })
+	return slices.DeleteFunc(slices.Clone(c.References.Runs), func(reference *Tally) bool {
+		mayHaveRaced := onlySerial && !reference.Serial
+		return mayHaveRaced || !c.isCoveredBy(reference)
+	})
 }
 
 // explainDifferences takes steps 3 and 4, for a drill that differs from a reference run in the same
@@ -121,7 +123,10 @@ func (c *comparison) isCoveredBy(reference *Tally) bool {
 		theirs, sent := reference.sent[m]
 		return !sent || theirs != c.Tally.sent[m]
 	}
-	return !reference.Overflow && !slices.ContainsFunc(c.applied, differs) && (len(reference.Order) == len(c.applied) || reference.AllOwned())
+	if reference.Overflow || slices.ContainsFunc(c.applied, differs) {
+		return false
+	}
+	return len(reference.Order) == len(c.applied) || reference.AllOwned()
 }
 
 func whyIncomplete(reference *Tally, messages Order) error {
@@ -142,7 +147,8 @@ func (c *comparison) tryKnownRuns(candidates []*Tally) (best verdict, decided bo
 		if d.Stability == rows.Varies {
 			return c.mayLearnMore(varies)
 		}
-		return d.IsEffect || d.Stability != rows.Stable || d.IsCounter && d.Writes <= d.ReferenceWrites // it may be a lost update
+		mayBeLostUpdate := d.IsCounter && d.Writes <= d.ReferenceWrites
+		return d.IsEffect || d.Stability != rows.Stable || mayBeLostUpdate
 	}
 	for _, candidate := range slices.Backward(candidates) {
 		if len(c.stateOfApplied(candidate).Mixed) > 0 || c.needsOwnOrder(candidate) {
@@ -176,7 +182,8 @@ func (c *comparison) needsOwnOrder(reference *Tally) bool {
 func (c *comparison) compareWith(reference *Tally, varies variation) verdict {
 	v := verdict{rows.Compare(c.state, c.stateOfApplied(reference), c.Rules, varies.Variation), reference}
 	v.Differences = slices.DeleteFunc(v.Differences, func(d rows.Difference) bool {
-		return c.isSteadyNoise(d) && !d.IsCounter || c.Tally.Blind[d.Table] || reference.Blind[d.Table]
+		isNoise := c.isSteadyNoise(d) && !d.IsCounter
+		return isNoise || c.Tally.Blind[d.Table] || reference.Blind[d.Table]
 	})
 	for i := range v.Differences {
 		d := &v.Differences[i]
@@ -199,8 +206,9 @@ const doubtUnfinished = "some messages were not applied, and their writes cannot
 func (c *comparison) doubtOfDifference(d *rows.Difference, reference *Tally) string {
 	busy := slices.Concat(c.Tally.Busy, reference.Busy)
 	validLeft := slices.Contains(slices.Collect(maps.Values(c.Tally.sent)), messageStatus{unfinished: true})
+	unfinishedMayHaveWritten := validLeft && c.mayHaveWrittenUnnamed(d.Table, reference)
 	switch {
-	case c.state.Mixed[d.Table] || validLeft && c.mayHaveWrittenUnnamed(d.Table, reference):
+	case c.state.Mixed[d.Table] || unfinishedMayHaveWritten:
 		return doubtUnfinished
 	case d.Stability == rows.Varies && c.References.TooSlowForSerial:
 		return "that also varies without a fault, and the service is too slow for a run with one message at a time"

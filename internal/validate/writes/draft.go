@@ -32,7 +32,9 @@ func (t *Tally) draftWrites() string {
 		for _, name := range c.Updated {
 			column := t.Tables[c.Table].Columns[name]
 			isCounter := counterType.MatchString(column.Type) && column.Parent == ""
-			if !strings.HasPrefix(column.Type, "timestamp") && !rows.IsBookkeeping(name) && (isCounter || !entries[c.Table]) {
+			isBookkeeping := strings.HasPrefix(column.Type, "timestamp") || rows.IsBookkeeping(name)
+			needsOwnEntry := isCounter || !entries[c.Table]
+			if needsOwnEntry && !isBookkeeping {
 				entries[rows.Name(c.Table, name)] = true
 			}
 		}

@@ -81,7 +81,8 @@ func Judge(e Evidence, truth *account.Truth) Judgement {
 		e.endTally(a.Offered, unfinished)
 		handled, _ := e.Tally.handledOrder(e.Tally.Order)
 		maps.Copy(truth.Late, e.AggregateOf.lateEvents(handled))
-		j.IsReference = truth.Complete() && (e.References == nil || e.IsSteady)
+		mayBeReference := e.References == nil || e.IsSteady
+		j.IsReference = truth.Complete() && mayBeReference
 		lossKnown = e.References != nil && j.judgeTally(absent, truth)
 	}
 	if j.Needs == nil && !lossKnown && len(absent) > 0 {
@@ -131,7 +132,8 @@ func (j *Judgement) judgeTally(absent []int64, truth *account.Truth) (lossKnown 
 		}
 		judged.ignored = slices.DeleteFunc(judged.ignored, c.lostInHand(reference, j.doubts))
 	}
-	if j.Needs != nil || e.IsSteady && len(judged.lost) == 0 || j.mayBeOverwritten {
+	isSteadyWithoutLoss := e.IsSteady && len(judged.lost) == 0
+	if j.Needs != nil || isSteadyWithoutLoss || j.mayBeOverwritten {
 		return false
 	}
 	for _, seq := range judged.ignored {
@@ -171,7 +173,8 @@ func (j *Judgement) compareRows(c *comparison, truth *account.Truth) *Tally {
 	if complete && len(j.proofs) == 0 {
 		j.equal = &v.Comparison
 	}
-	j.Compared = complete && (!e.IsSteady || len(j.proofs) > 0)
+	isSteadyWithoutDefect := e.IsSteady && len(j.proofs) == 0
+	j.Compared = complete && !isSteadyWithoutDefect
 	return v.reference
 }
 
@@ -185,6 +188,7 @@ func (j *Judgement) recordDifference(d *rows.Difference, truth *account.Truth) {
 		j.gap = gapOfJob(d)
 		return
 	}
+	mayBeUnfinished := d.Doubt == doubtUnfinished || d.Doubt == doubtHeld
 	switch {
 	case d.IsEffect && d.Doubt == "":
 		j.proofs = append(j.proofs, *d)
@@ -195,7 +199,7 @@ func (j *Judgement) recordDifference(d *rows.Difference, truth *account.Truth) {
 			truth.Incomplete(seq)
 		}
 		truth.Unattributed(d.UnnamedRepeats, d.UnnamedMissing)
-	case !d.IsEffect && (d.Doubt == doubtUnfinished || d.Doubt == doubtHeld): // no entry in service.writes would settle it
+	case !d.IsEffect && mayBeUnfinished: // no entry in service.writes would decide it
 		if j.gap.why == "" {
 			j.gap.why = d.Name() + " was not compared: " + d.Doubt
 		}

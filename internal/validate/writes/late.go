@@ -71,7 +71,9 @@ func (c *comparison) hasPublishedEffects(reference *Tally) bool {
 // the event that created a row. If the profile lists no effect, any row or updated column may be one.
 func (c *comparison) stableEffects(differences []rows.Difference) []rows.Difference {
 	return slices.DeleteFunc(differences, func(d rows.Difference) bool {
-		mayBeEffect := d.IsEffect || len(c.Rules.Effects) == 0 && (d.Column == "" || d.InPlace)
+		isRowOrUpdate := d.Column == "" || d.InPlace
+		isDefaultEffect := len(c.Rules.Effects) == 0 && isRowOrUpdate
+		mayBeEffect := d.IsEffect || isDefaultEffect
 		return !mayBeEffect || d.IsLayout || d.OnlyWriters || d.Stability != rows.Stable
 	})
 }

@@ -117,7 +117,8 @@ func (c *comparison) excuseBySequence(judged *absences) (unsure []int64, needs *
 func (c *comparison) disturbedAggregates() map[int64]bool {
 	disturbed := map[int64]bool{}
 	for content, m := range c.Tally.sent {
-		if c.AggregateOf != nil && (c.late[content] || m != messageStatus{}) {
+		isIrregular := c.late[content] || m.invalid || m.unfinished
+		if c.AggregateOf != nil && isIrregular {
 			disturbed[c.AggregateOf(content)] = true
 		}
 	}
@@ -150,7 +151,8 @@ func (e *Evidence) wouldHaveWritten(messages []int64, reference, reversed *Tally
 
 // anyRun reports whether a test holds for a run without faults.
 func (e *Evidence) anyRun(test func(*Tally) bool) bool {
-	return slices.ContainsFunc(e.References.Runs, test) || e.References.Steady != nil && test(e.References.Steady)
+	holdsForSteady := e.References.Steady != nil && test(e.References.Steady)
+	return holdsForSteady || slices.ContainsFunc(e.References.Runs, test)
 }
 
 // nameSameMessages reports whether the order of the messages has no bearing on which of them write.

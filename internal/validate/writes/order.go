@@ -106,7 +106,10 @@ func (t *Tally) commitOrder(messages Order) (order Order, known bool) {
 	hasEffect := map[int64]bool{}
 	for i := range t.Changes {
 		c := &t.Changes[i]
-		if _, seen := position[c.Owner]; c.Bookkeeping || hasEffect[c.Owner] || seen && !t.Rules.HasEffectIn(c.Table) {
+		if c.Bookkeeping || hasEffect[c.Owner] {
+			continue
+		}
+		if _, seen := position[c.Owner]; seen && !t.Rules.HasEffectIn(c.Table) {
 			continue
 		}
 		position[c.Owner] = i
@@ -162,7 +165,8 @@ func (t *Tally) successorOfSkipped(m int64, events Order) int {
 	}
 	settled := t.turns[m].Settled
 	return slices.IndexFunc(events, func(other int64) bool {
-		return other > m && t.Named[other] != nil && (settled == 0 || t.turns[other].Delivered < settled)
+		mayHaveComeFirst := settled == 0 || t.turns[other].Delivered < settled
+		return other > m && t.Named[other] != nil && mayHaveComeFirst
 	})
 }
 

@@ -97,7 +97,9 @@ func (j *Judgement) Diagnoses(a *account.Account) (all []result.Finding) {
 		}
 		// A column that falls short without any fault, or although it was written as often as in
 		// the reference run, points to lost updates rather than to a missing commit.
-		if d.Column != "" && (j.evidence.IsSteady || d.Writes == d.ReferenceWrites && !d.HasRepeats()) {
+		writtenAsOften := d.Writes == d.ReferenceWrites && !d.HasRepeats()
+		suggestsLostUpdate := j.evidence.IsSteady || writtenAsOften
+		if d.Column != "" && suggestsLostUpdate {
 			missing.Fix = "if handlers read and then write that row, they lose updates: change it in one statement, lock it, or retry on a conflict"
 		}
 		all = append(all, j.withCause(missing, d))

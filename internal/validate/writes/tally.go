@@ -127,7 +127,9 @@ func (t *Tally) AllOwned() bool {
 // changedRows counts the changes that have altered a row, apart from bookkeeping.
 func (t *Tally) changedRows() (n int) {
 	for i := range t.Changes {
-		if c := &t.Changes[i]; !c.Bookkeeping && (c.Old == nil || c.New == nil || len(c.Updated) > 0) {
+		c := &t.Changes[i]
+		altersRow := c.Old == nil || c.New == nil || len(c.Updated) > 0
+		if altersRow && !c.Bookkeeping {
 			n++
 		}
 	}

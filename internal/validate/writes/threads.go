@@ -12,17 +12,20 @@ import (
 
 // canBeSerial reports whether a serial run can tell when a message is finished, and would end in time.
 func (c *comparison) canBeSerial() bool {
-	return !c.References.TooSlowForSerial && (c.Turns != nil || len(c.Tally.Named) > 0)
+	seesFinish := c.Turns != nil || len(c.Tally.Named) > 0
+	return seesFinish && !c.References.TooSlowForSerial
 }
 
 // nextRepetition returns a further run in the drill's order if that could change the verdict, or nil.
 func (c *comparison) nextRepetition(v *verdict, varies variation) *Request {
 	effectVaries := slices.ContainsFunc(v.Differences, func(d rows.Difference) bool { return d.Stability == rows.Varies })
 	outOfSequence := len(v.Differences) > 0 && !v.reference.Serial && !v.reference.keepsSequences(c.applied)
+	mayExplainVariation := effectVaries && c.mayLearnMore(varies)
+	serialMayHelp := outOfSequence || mayExplainVariation
 	switch {
-	case c.canBeSerial() && (outOfSequence || effectVaries && c.mayLearnMore(varies)):
+	case serialMayHelp && c.canBeSerial():
 		return c.Tally.requestSerial(c.applied)
-	case effectVaries && c.mayLearnMore(varies):
+	case mayExplainVariation:
 		return c.Tally.requestRun(c.applied)
 	default:
 		return nil
@@ -41,9 +44,12 @@ func (c *comparison) mayShareRace(equal *Tally, candidates []*Tally) bool {
 		return true
 	}
 	varies := c.References.knownVariation(func(*Tally) bool { return true })
+	mayBeLostUpdate := func(d rows.Difference) bool {
+		isUpdatedEffect := d.IsEffect && d.InPlace
+		return isUpdatedEffect || d.IsCounter
+	}
 	return slices.ContainsFunc(candidates, func(t *Tally) bool {
-		return t != equal && slices.ContainsFunc(c.compareWith(t, varies).Differences,
-			func(d rows.Difference) bool { return d.IsEffect && d.InPlace || d.IsCounter })
+		return t != equal && slices.ContainsFunc(c.compareWith(t, varies).Differences, mayBeLostUpdate)
 	})
 }
 
@@ -72,7 +78,10 @@ func (t *Tally) mayOverlap() func(earlier, later int64) bool {
 // mayLearnMore reports whether a further run could show that a varying field depends only on the
 // order of the messages, and not on chance or on a race.
 func (c *comparison) mayLearnMore(varies variation) bool {
-	return varies.repeated == nil || !varies.repeated.Serial && c.canBeSerial()
+	if varies.repeated == nil {
+		return true
+	}
+	return !varies.repeated.Serial && c.canBeSerial()
 }
 
 // proveLostUpdate reports whether stale writes (see rows.StaleWrite) explain a difference. If so,
@@ -86,13 +95,14 @@ func (c *comparison) proveLostUpdate(d *rows.Difference, reference, repeated *Ta
 		repeated = reference
 	}
 	overlap := c.Tally.mayOverlap()
-	isRace := reference.Serial && c.wasConcurrent()
+	isRaceInEffect := d.IsEffect && reference.Serial && c.wasConcurrent()
+	overlapIsProof := d.IsEffect || c.Turns != nil
 	var messages []int64
 	for _, w := range c.state.StaleWrites(&reference.Run, &repeated.Run, d.Table, d.Column) {
 		// A counter also goes back to an older value when a restart resets it. Only a race undoes
 		// the change of a concurrent message.
-		undoesNeighbour := w.Overwritten != rows.Unowned && overlap(w.Overwritten, w.Message)
-		if undoesNeighbour && (d.IsEffect || c.Turns != nil) || d.IsEffect && isRace {
+		undoesNeighbour := overlapIsProof && w.Overwritten != rows.Unowned && overlap(w.Overwritten, w.Message)
+		if undoesNeighbour || isRaceInEffect {
 			messages = append(messages, w.Message)
 		}
 	}
@@ -107,24 +117,22 @@ func (c *comparison) proveLostUpdate(d *rows.Difference, reference, repeated *Ta
 
 // wasConcurrent reports whether the service has handled messages side by side, in the drill or in a reference run.
 func (c *comparison) wasConcurrent() bool {
-	if c.Turns != nil && c.Turns.Concurrent || c.Turns == nil && c.Profile.Service.Count > 1 {
-		return true
-	}
-	runs := c.References.runsInOrder(c.applied, c.Tally.isInvalid)
+	isOutOfOrder := func(t *Tally) bool { return !t.committedInOrder(t.Order) }
 	if c.Turns == nil { // commits are then the only sign, and threads can keep the order of one run by chance
-		runs = c.References.Runs
+		return c.Profile.Service.Count > 1 || slices.ContainsFunc(c.References.Runs, isOutOfOrder)
 	}
-	return slices.ContainsFunc(runs, func(t *Tally) bool { return !t.committedInOrder(t.Order) })
+	return c.Turns.Concurrent || slices.ContainsFunc(c.References.runsInOrder(c.applied, c.Tally.isInvalid), isOutOfOrder)
 }
 
 const doubtConcurrent = "concurrent handlers may have decided in another order than they committed"
 
 // doubtOfOrder returns why the order of the commits may explain a difference, or "".
 func (c *comparison) doubtOfOrder(d *rows.Difference, reference, repeated *Tally) string {
+	mayHaveSkipped := d.HasMissing() || len(c.late) > 0
 	switch {
 	// No reference run changes the sequence within an aggregate, so a field that depends on that
 	// sequence looks stable.
-	case c.AggregateOf != nil && c.stateOfApplied(reference).HasUnowned(d.Table) && (d.HasMissing() || len(c.late) > 0):
+	case c.AggregateOf != nil && c.stateOfApplied(reference).HasUnowned(d.Table) && mayHaveSkipped:
 		return "its commits name no message, and the service may have skipped events that came late"
 	case !reference.keepsSequences(c.applied):
 		return "the reference run handled the events of an order in another sequence"
@@ -150,7 +158,10 @@ func (c *comparison) mayHaveDecidedEarly(d *rows.Difference, reference *Tally) b
 func (c *comparison) isOrderRepeated(table string, reference, repeated *Tally) bool {
 	inBatch := slices.ContainsFunc(c.Tally.Changes, func(change rows.Change) bool { return change.Table == table && change.InBatch })
 	isKnown := c.orderKnown && !c.state.HasUnowned(table) && !inBatch
-	return isKnown && reference.committedInOrder(c.applied) && (reference.Serial || repeated.committedInOrder(c.applied))
+	if !isKnown || !reference.committedInOrder(c.applied) {
+		return false
+	}
+	return reference.Serial || repeated.committedInOrder(c.applied)
 }
 
 // isUnnamedRepeat reports whether the drill wrote a table in more commits than it has messages,

@@ -16,11 +16,11 @@ import (
 const poisonShare = 0.06
 
 // poisonKinds returns the kinds in the profile, or else a truncated body and one that PostgreSQL refuses.
-func (s *Suite) poisonKinds() []profile.Bad {
-	kinds := s.Profile.Load.Bad
+func (l loadSizer) poisonKinds() []profile.Bad {
+	kinds := l.profile.Load.Bad
 	if len(kinds) == 0 {
 		kinds = []profile.Bad{{Kind: "bad-json"}}
-		if s.HasJSONText && s.Profile.Service.UsesDatabase() {
+		if l.hasJSONText && l.profile.Service.UsesDatabase() {
 			kinds = append(kinds, profile.Bad{Kind: profile.BadNULCharacter})
 		}
 	}
@@ -34,11 +34,11 @@ func shareOfKind(share float64, kinds int) float64 {
 }
 
 // poisonSetting returns the setting for invalid messages.
-func (s *Suite) poisonSetting() profile.Set {
-	kinds := s.poisonKinds()
+func (l loadSizer) poisonSetting() profile.Set {
+	kinds := l.poisonKinds()
 	items := make([]string, len(kinds))
 	for i, bad := range kinds {
-		items[i] = fmt.Sprintf("{kind: %s, field: %q, share: %.4f}", bad.Kind, bad.Field, shareOfKind(s.affectedShare(poisonShare), len(kinds)))
+		items[i] = fmt.Sprintf("{kind: %s, field: %q, share: %.4f}", bad.Kind, bad.Field, shareOfKind(l.affectedShare(poisonShare), len(kinds)))
 	}
 	return drillSetting("load.bad", "["+strings.Join(items, ", ")+"]")
 }

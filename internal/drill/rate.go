@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"spillway/internal/profile"
+	"spillway/internal/result"
 	"spillway/internal/validate/trial"
 )
 
@@ -26,12 +27,26 @@ const (
 	minDrain = 30 * time.Second
 )
 
+// loadSizer fits the load of a drill to a service: its rate, its warm-up and drain, and its shares
+// of invalid and duplicated messages.
+type loadSizer struct {
+	profile     *profile.Profile
+	steady      *result.Result // of steady-load; nil until that has run
+	startup     time.Duration  // see Suite.startup
+	hasJSONText bool           // see Suite.HasJSONText
+}
+
+// sizer returns a loadSizer with what the suite has learned so far.
+func (s *Suite) sizer() loadSizer {
+	return loadSizer{profile: s.Profile, steady: s.results[trial.SteadyLoad], startup: s.startup, hasJSONText: s.HasJSONText}
+}
+
 // sustainedRate returns a rate that the service can keep up with. That is the profile's rate, up to
 // maxRate, unless steady-load has shown otherwise. The rate is lowered if most messages waited for
 // longer than the load lasted, and raised to usualRate if they took almost no time.
-func (s *Suite) sustainedRate() float64 {
-	rate := min(cmp.Or(s.Profile.Load.Rate, maxRate), maxRate) // a closed-loop load or a replay has none
-	switch steady := s.results[trial.SteadyLoad]; {
+func (l loadSizer) sustainedRate() float64 {
+	rate := min(cmp.Or(l.profile.Load.Rate, maxRate), maxRate) // a closed-loop load or a replay has none
+	switch steady := l.steady; {
 	case steady == nil || steady.Latency.Sojourn == nil:
 		return rate
 	case steady.Latency.Sojourn.P50 > steadyDuration.Seconds():
@@ -44,8 +59,8 @@ func (s *Suite) sustainedRate() float64 {
 }
 
 // drillRate returns the rate of a drill whose load lasts for the duration.
-func (s *Suite) drillRate(duration time.Duration) float64 {
-	return float64(int(100*max(s.sustainedRate(), s.lowestRate(duration)))) / 100
+func (l loadSizer) drillRate(duration time.Duration) float64 {
+	return float64(int(100*max(l.sustainedRate(), l.lowestRate(duration)))) / 100
 }
 
 // lengthIsFree reports whether a drill may have any number of messages. Otherwise each number needs a reference run of its own,
@@ -64,18 +79,40 @@ func (s *Suite) endsWhenCaughtUp(d *ServiceDrill, p *profile.Profile) bool {
 
 // affectedShare returns the share of messages to make invalid: usual, or more if the shortest drill
 // would otherwise have fewer than minAffected of them.
-func (s *Suite) affectedShare(usual float64) float64 {
-	return shareAmong(s.drillRate(steadyDuration)*steadyDuration.Seconds(), usual)
+func (l loadSizer) affectedShare(usual float64) float64 {
+	return shareAmong(l.drillRate(steadyDuration)*steadyDuration.Seconds(), usual)
 }
 
 func shareAmong(messages, usual float64) float64 { return max(usual, minAffected/messages) }
 
 // drainTimeout returns a drill's drain.timeout. It leaves time for a restart of the service, and for a slow
 // one to handle all messages.
-func (s *Suite) drainTimeout(messages float64) time.Duration {
-	timeout := minDrain + 2*s.startup
-	if rate := s.sustainedRate(); rate < usualRate {
+func (l loadSizer) drainTimeout(messages float64) time.Duration {
+	timeout := minDrain + 2*l.startup
+	if rate := l.sustainedRate(); rate < usualRate {
 		timeout += time.Duration(messages / max(rate, 0.1) * float64(time.Second))
 	}
 	return timeout.Round(time.Second)
+}
+
+// maxWarmup limits the time that a slow service adds to each drill.
+const maxWarmup = 10 * time.Second
+
+// warmupDuration returns the duration of the load before the faults: the longest time that a message took
+// to be applied in the steady-load drill, rounded down to seconds. A service that is still warming
+// up would miss a short fault.
+func (l loadSizer) warmupDuration() time.Duration {
+	if l.steady == nil || l.steady.Latency.Sojourn == nil {
+		return 0
+	}
+	return min(time.Duration(l.steady.Latency.Sojourn.Max)*time.Second, maxWarmup)
+}
+
+// outageLoad returns the duration of a load that shows the recovery from an outage.
+func (l loadSizer) outageLoad() time.Duration {
+	// The outage is extended to outlast the pauses of a slow service, and so is the load. With a
+	// longer extension, a load that ends early would have too few messages to pass the check of
+	// recovery.
+	const maxExtension = 6 * time.Second
+	return longestLoad + min(l.warmupDuration(), maxExtension)
 }

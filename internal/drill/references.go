@@ -135,7 +135,9 @@ func (r *referenceRuns) dropShared() {
 
 // mayBeLonger reports whether one of the drills may have more messages than steady-load.
 func (s *Suite) mayBeLonger(drills []ServiceDrill) bool {
-	return slices.ContainsFunc(drills, func(d ServiceDrill) bool { return s.warmupDuration() > 0 || d.plan(s).duration > steadyDuration })
+	return slices.ContainsFunc(drills, func(d ServiceDrill) bool {
+		return s.sizer().warmupDuration() > 0 || d.plan(s).duration > steadyDuration
+	})
 }
 
 // addSteady keeps the last attempt of steady-load. With one instance, it is a reference run too.

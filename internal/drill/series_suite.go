@@ -149,7 +149,7 @@ func (s *Series) timeOfTrial(suite *Suite, d *ServiceDrill, setDuration time.Dur
 		load = min(load, longestLoad)
 	}
 	if hasFaults {
-		load += suite.warmupDuration()
+		load += suite.sizer().warmupDuration()
 	}
 	return load + s.overheads.Damped(series.DefaultOverhead)
 }

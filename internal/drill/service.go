@@ -116,7 +116,7 @@ func ServiceDrills() []ServiceDrill {
 }
 
 func (s *Suite) planDuplicates() plan {
-	replay := fmt.Sprintf("{share: %.4g, after: 500ms, immediate: 0.5}", s.duplicateShare())
+	replay := fmt.Sprintf("{share: %.4g, after: 500ms, immediate: 0.5}", s.sizer().duplicateShare())
 	return plan{duration: 4 * time.Second, sets: []profile.Set{drillSetting("publish.replay", replay)}}
 }
 
@@ -163,7 +163,7 @@ func (s *Suite) slowDatabase(from string) []string {
 }
 
 func (s *Suite) planPoison() plan {
-	p := plan{duration: 4 * time.Second, sets: []profile.Set{s.poisonSetting()}}
+	p := plan{duration: 4 * time.Second, sets: []profile.Set{s.sizer().poisonSetting()}}
 	if len(s.Profile.Load.Bad) == 0 && s.Profile.ServiceAlreadyRunning() {
 		p.skip = "a service that is already running gets only the invalid messages that you choose: set load.bad"
 	}
@@ -171,20 +171,11 @@ func (s *Suite) planPoison() plan {
 }
 
 func (s *Suite) planOutage() plan {
-	return plan{skip: cmp.Or(s.needsStarted(), s.needsDatabase()), duration: s.outageLoad(), faults: []string{"{kind: postgres.stop, from: 1s, for: 3s}"}}
+	return plan{skip: cmp.Or(s.needsStarted(), s.needsDatabase()), duration: s.sizer().outageLoad(), faults: []string{"{kind: postgres.stop, from: 1s, for: 3s}"}}
 }
 
 func (s *Suite) planDependencyOutage() plan {
-	return plan{skip: cmp.Or(s.needsStarted(), s.needsDependency()), duration: s.outageLoad(), faults: []string{"{kind: dependency.down, from: 1s, for: 3s}"}}
-}
-
-// outageLoad returns the duration of a load that shows the recovery from an outage.
-func (s *Suite) outageLoad() time.Duration {
-	// The outage is extended to outlast the pauses of a slow service, and so is the load. With a
-	// longer extension, a load that ends early would have too few messages to pass the check of
-	// recovery.
-	const maxExtension = 6 * time.Second
-	return longestLoad + min(s.warmupDuration(), maxExtension)
+	return plan{skip: cmp.Or(s.needsStarted(), s.needsDependency()), duration: s.sizer().outageLoad(), faults: []string{"{kind: dependency.down, from: 1s, for: 3s}"}}
 }
 
 func (s *Suite) planBrokerRestart() plan {
@@ -223,7 +214,7 @@ func (s *Suite) planRetryUnavailable() plan {
 
 func (s *Suite) planParkingUnavailable() plan {
 	p := plan{
-		skip: cmp.Or(s.needsStarted(), s.needsWire()), duration: 5 * time.Second, sets: []profile.Set{s.poisonSetting()},
+		skip: cmp.Or(s.needsStarted(), s.needsWire()), duration: 5 * time.Second, sets: []profile.Set{s.sizer().poisonSetting()},
 		faults: []string{"{kind: topology.parking-unavailable, from: 0s, for: 4500ms}"},
 	}
 	poisoned := s.results[trial.PoisonMessage]

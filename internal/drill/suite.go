@@ -63,25 +63,26 @@ func (s *Suite) Settings(d *ServiceDrill) (sets []profile.Set, skip string) {
 	if p.skip != "" {
 		return nil, p.skip
 	}
+	sizer := s.sizer()
 	var warmup time.Duration
 	if len(p.faults) > 0 {
-		warmup = s.warmupDuration()
+		warmup = sizer.warmupDuration()
 	}
-	rate := s.drillRate(p.duration)
+	rate := sizer.drillRate(p.duration)
 	sets = append(s.resetSettings(),
 		drillSetting("description", d.Doc), drillSetting("load.warmup", warmup.String()), drillSetting("load.rate", strconv.FormatFloat(rate, 'f', -1, 64)),
 		drillSetting("load.duration", p.duration.String()),
 		drillSetting("faults", "["+strings.Join(p.faults, ", ")+"]"), drillSetting("expect", s.expectSection(d)))
 	if s.SharedSeed != 0 || s.Profile.ComparesWrites() || s.Profile.ComparesEffects() || d.Name == trial.PoisonMessage {
 		if s.seed = cmp.Or(s.seed, s.Profile.Seed); s.seed == 0 {
-			s.seed = seedWithEveryKind(cmp.Or(s.SharedSeed, uint64(time.Now().UnixMicro())), len(s.poisonKinds()))
+			s.seed = seedWithEveryKind(cmp.Or(s.SharedSeed, uint64(time.Now().UnixMicro())), len(sizer.poisonKinds()))
 		}
 		sets = append(sets, drillSetting("seed", strconv.FormatUint(s.seed, 10)))
 	}
 	if s.DefaultDrain {
-		sets = append(sets, drillSetting("drain.timeout", s.drainTimeout(rate*(warmup+p.duration).Seconds()).String()))
+		sets = append(sets, drillSetting("drain.timeout", sizer.drainTimeout(rate*(warmup+p.duration).Seconds()).String()))
 	}
-	return slices.Concat(sets, s.openOrdersSetting(), p.sets), ""
+	return slices.Concat(sets, sizer.openOrdersSetting(), p.sets), ""
 }
 
 // expectSection returns what a drill allows: of the profile's expectations, only those that describe the service.
@@ -169,20 +170,6 @@ func (s *Suite) onlyLossUnknown(o *Result) bool {
 func onlyWritesUnknown(o *Result, res *result.Result) bool {
 	return o.Status == Inconclusive && res != nil && o.Checks.Named(result.CheckProgress).Status == result.CheckPass &&
 		res.HasFinding(result.CodeWritesDiffer, result.CodeEffectNotCompared, result.CodeReferenceFailed)
-}
-
-// maxWarmup limits the time that a slow service adds to each drill.
-const maxWarmup = 10 * time.Second
-
-// warmupDuration returns the duration of the load before the faults: the longest time that a message took
-// to be applied in the steady-load drill, rounded down to seconds. A service that is still warming
-// up would miss a short fault.
-func (s *Suite) warmupDuration() time.Duration {
-	steady := s.results[trial.SteadyLoad]
-	if steady == nil || steady.Latency.Sojourn == nil {
-		return 0
-	}
-	return min(time.Duration(steady.Latency.Sojourn.Max)*time.Second, maxWarmup)
 }
 
 // The methods below return why a drill is skipped, or "" if the service meets the condition.

@@ -25,36 +25,36 @@ func openOrdersFor(versions int) int { return max(1, min(maxOpen, usualMessages/
 
 // openOrderCount returns load.aggregates.open for a profile with message.versions. It is the same in all drills, since they
 // share reference runs.
-func (s *Suite) openOrderCount() int {
-	return min(s.Profile.Load.Aggregates.Open, openOrdersFor(len(s.Profile.Message.Versions)))
+func (l loadSizer) openOrderCount() int {
+	return min(l.profile.Load.Aggregates.Open, openOrdersFor(len(l.profile.Message.Versions)))
 }
 
 // openOrdersSetting returns the setting that lets even a short drill send every type of message.
-func (s *Suite) openOrdersSetting() []profile.Set {
-	if len(s.Profile.Message.Versions) == 0 {
+func (l loadSizer) openOrdersSetting() []profile.Set {
+	if len(l.profile.Message.Versions) == 0 {
 		return nil
 	}
-	return []profile.Set{drillSetting("load.aggregates.open", strconv.Itoa(s.openOrderCount()))}
+	return []profile.Set{drillSetting("load.aggregates.open", strconv.Itoa(l.openOrderCount()))}
 }
 
 // lowestRate returns the lowest rate at which a drill sends minMessages, and can make every type of
 // message invalid in every way.
-func (s *Suite) lowestRate(duration time.Duration) float64 {
-	types := len(s.Profile.Message.Versions)
+func (l loadSizer) lowestRate(duration time.Duration) float64 {
+	types := len(l.profile.Message.Versions)
 	if types == 0 {
 		return minMessages / duration.Seconds()
 	}
-	spoiledOrders := len(s.poisonKinds()) * types // see publish.Factory.SpoilsOrders
-	rounds := (spoiledOrders + s.openOrderCount() - 1) / s.openOrderCount()
-	messages := max(minMessages, rounds*s.openOrderCount()*types)
+	spoiledOrders := len(l.poisonKinds()) * types // see publish.Factory.SpoilsOrders
+	rounds := (spoiledOrders + l.openOrderCount() - 1) / l.openOrderCount()
+	messages := max(minMessages, rounds*l.openOrderCount()*types)
 	return min(maxRate, math.Ceil(4*float64(messages)/duration.Seconds())/4) // a multiple of 0.25, which drillRate does not round down
 }
 
 // duplicateShare returns the share of messages that are sent twice. A short drill has about minAffected of each type.
-func (s *Suite) duplicateShare() float64 {
+func (l loadSizer) duplicateShare() float64 {
 	const usual = 0.2
-	types := float64(max(1, len(s.Profile.Message.Versions)))
-	return min(1, shareAmong(s.drillRate(steadyDuration)*steadyDuration.Seconds()/types, usual))
+	types := float64(max(1, len(l.profile.Message.Versions)))
+	return min(1, shareAmong(l.drillRate(steadyDuration)*steadyDuration.Seconds()/types, usual))
 }
 
 // planReordering sends the last two events of each order in reverse. Without message.versions, an order has three. The

@@ -59,14 +59,14 @@ func (r *run) targetAttempts() float64 { return r.targetRate() / (1 - r.retriedS
 // sizeWorkers advises raising every worker limit that is too low for the target rate, given the service
 // time of an attempt in seconds. Raising only the bottleneck would often just move it to the next
 // limit.
-func (r *run) sizeWorkers(service float64) advice {
+func (r *workerRun) sizeWorkers(service float64) advice {
 	return r.sizeWorkersWith(service, finiteOrZero(r.roundTrip)+r.profile.Workers.AckInterval.Seconds())
 }
 
 // sizeWorkersWith applies Little's law to each limit: slots = rate x holding time. A prefetch slot is held
 // for the service time plus the transit time, which runs from the end of a handler to the slot's
 // next delivery. Both are in seconds.
-func (r *run) sizeWorkersWith(service, transit float64) (a advice) {
+func (r *workerRun) sizeWorkersWith(service, transit float64) (a advice) {
 	w := &r.profile.Workers
 	rate := r.targetAttempts()
 	workers := r.activeWorkers()
@@ -98,7 +98,7 @@ func (r *run) sizeWorkersWith(service, transit float64) (a advice) {
 
 // connectionLimit returns how many database connections advice may use: half of max_connections,
 // because the server has other clients.
-func (r *run) connectionLimit() float64 {
+func (r *workerRun) connectionLimit() float64 {
 	n, err := strconv.Atoi(r.result.Environment.Postgres.Settings["max_connections"])
 	if err != nil {
 		n = 100 // PostgreSQL's default
@@ -106,7 +106,7 @@ func (r *run) connectionLimit() float64 {
 	return float64(n / 2)
 }
 
-func (r *run) lowerPrefetch(n int) (a advice) {
+func (r *workerRun) lowerPrefetch(n int) (a advice) {
 	a.addSetting("workers.prefetch", n)
 	if r.profile.Workers.AckBatch > n {
 		a.addSetting("workers.ack_batch", n)

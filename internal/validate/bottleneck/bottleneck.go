@@ -54,8 +54,9 @@ type finding struct {
 	coversCPU       bool // the finding also explains the CPU time of a service
 }
 
-// rule tests for one bottleneck. It returns nil if that bottleneck does not fit the run.
-type rule func(*run) *finding
+// rule tests for one bottleneck. It returns nil if that bottleneck does not fit the run. R is the
+// kind of run that the rule needs: *run, *workerRun or *serviceRun.
+type rule[R any] func(R) *finding
 
 // Find returns what limited a run of the profile. It never returns nil. r.Findings must already
 // contain the run's warnings, because some of them, such as a CPU shortage, affect the answer.
@@ -88,10 +89,6 @@ func (r *run) applyRules() (found []*finding, unexplained string) {
 	if f := cmp.Or(metastableRetries(r), brokerTimer(r)); f != nil { // work is repeated, so the stages are unreliable
 		return []*finding{f}, ""
 	}
-	producer := publisherRules
-	if r.profile.SendsRequests() {
-		producer = []rule{slowProducer}
-	}
 	retryDelay := r.wait.retry
 	if r.retriedShare < significant { // a few retries are normal, however long their delay
 		retryDelay = 0
@@ -109,17 +106,17 @@ func (r *run) applyRules() (found []*finding, unexplained string) {
 		name    string
 		wait    float64
 		applies bool
-		rules   []rule
+		explain rule[*run]
 	}{
-		{"before the queue", r.wait.publish, waitMatters(r.wait.publish, r.behind) || publisherSetsPace, producer},
-		{"for the consumers", r.wait.consume, consumersMatter, r.consumerRules()},
-		{"in retry delays", retryDelay, waitMatters(retryDelay, r.behind), []rule{retryDelays}},
+		{"before the queue", r.wait.publish, waitMatters(r.wait.publish, r.behind) || publisherSetsPace, explainPublishWait},
+		{"for the consumers", r.wait.consume, consumersMatter, explainConsumeWait},
+		{"in retry delays", retryDelay, waitMatters(retryDelay, r.behind), retryDelays},
 	} {
 		if !path.applies {
 			continue
 		}
 		isMainWait := path.wait == longest && path.wait >= r.work
-		if f := firstFinding(r, path.rules); f != nil {
+		if f := path.explain(r); f != nil {
 			found = append(found, f)
 		} else if isMainWait || r.profile.Load.Closed() {
 			unexplained = path.name
@@ -128,23 +125,25 @@ func (r *run) applyRules() (found []*finding, unexplained string) {
 	return found, unexplained
 }
 
-// consumerRules returns the rules for the wait for the consumers. They all rest on the rate of finished messages.
-func (r *run) consumerRules() []rule {
+func explainPublishWait(r *run) *finding {
+	if r.profile.SendsRequests() {
+		return slowProducer(r)
+	}
+	return firstFinding(r, publisherRules)
+}
+
+func explainConsumeWait(r *run) *finding {
 	switch {
-	case math.IsNaN(r.finishedRate):
-		return []rule{rateUnknown}
+	case math.IsNaN(r.finishedRate): // every rule rests on that rate
+		return &finding{unsure: true, evidence: "Messages wait for the consumers, whose rate was not observed.", advice: advice{text: r.askForDone()}}
 	case r.profile.Service.Configured():
-		return serviceRules
+		return firstFinding(newServiceRun(r), serviceRules)
 	default:
-		return workerRules
+		return firstFinding(newWorkerRun(r), workerRules)
 	}
 }
 
-func rateUnknown(r *run) *finding {
-	return &finding{unsure: true, evidence: "Messages wait for the consumers, whose rate was not observed.", advice: advice{text: r.askForDone()}}
-}
-
-func firstFinding(r *run, rules []rule) *finding {
+func firstFinding[R any](r R, rules []rule[R]) *finding {
 	for _, apply := range rules {
 		if f := apply(r); f != nil {
 			return f

@@ -10,7 +10,7 @@ import (
 
 // serviceCPU applies if the service uses all the CPU that it can get: a main thread, such as an
 // event loop, is never idle and does not merely wait for its turn, or CPU time is most of even the fastest message.
-func serviceCPU(r *run) *finding {
+func serviceCPU(r *serviceRun) *finding {
 	cores := r.serviceCores()
 	fillsFastest := r.split.fastest > 0 && cores/r.attemptRate >= dominant*r.split.fastest
 	computes := r.mayFillCPU() && fillsFastest && cores*r.cpuStretch() >= dominant*min(r.split.working, r.hostCPUs())
@@ -34,7 +34,7 @@ func serviceCPU(r *run) *finding {
 // doubtCPU adds the CPU as a candidate if the service uses half of the machine, or about one CPU for
 // each instance, which is all that threads with a global interpreter lock can use. It then withdraws
 // any advice to do more at once.
-func (r *run) doubtCPU(f *finding) {
+func (r *serviceRun) doubtCPU(f *finding) {
 	const aboutOne = 1.5
 	cores := r.serviceCores()
 	fillsMainThread := r.mainThreadFull() && cores > 0
@@ -53,35 +53,35 @@ func (r *run) doubtCPU(f *finding) {
 	f.advice.text = joinSentences(f.advice.text, "Profile the service.")
 }
 
-func (r *run) mainThreadFull() bool { return orNaN(r.util.MainThread) >= saturated }
+func (r *serviceRun) mainThreadFull() bool { return orNaN(r.util.MainThread) >= saturated }
 
 // mayFillCPU reports whether each instance, or as many as there are CPUs, may have used all of one.
-func (r *run) mayFillCPU() bool {
+func (r *serviceRun) mayFillCPU() bool {
 	return r.serviceCores()*r.cpuStretch() >= saturated*min(r.activeInstances(), r.hostCPUs())
 }
 
 // cpuStretch returns how much longer than its CPU time a computation may take, because other
 // programs keep the machine busy. Its cap keeps a mostly idle service from being suspected.
-func (r *run) cpuStretch() float64 {
+func (r *serviceRun) cpuStretch() float64 {
 	const maxStretch = 3
 	return min(maxStretch, r.hostCPUs()/r.freeCPUs())
 }
 
-func (r *run) hostCPUs() float64 { return float64(max(1, r.result.Environment.Host.CPUs)) }
+func (r *serviceRun) hostCPUs() float64 { return float64(max(1, r.result.Environment.Host.CPUs)) }
 
-func (r *run) freeCPUs() float64 {
+func (r *serviceRun) freeCPUs() float64 {
 	return r.hostCPUs() * max(0, 1-orZero(r.result.Process.OthersShareOfMachine))
 }
 
 // serviceCores returns the mean number of CPUs that the service used, or NaN.
-func (r *run) serviceCores() float64 {
+func (r *serviceRun) serviceCores() float64 {
 	if r.result.Service == nil || r.attemptRate == 0 {
 		return math.NaN()
 	}
 	return orNaN(r.result.Service.CPUCores)
 }
 
-func (r *run) cpuEvidence() string {
+func (r *serviceRun) cpuEvidence() string {
 	text := fmt.Sprintf("The service uses %s of CPU time per message, %s CPUs in all",
 		formatSeconds(r.serviceCores()/r.attemptRate), numberText(r.serviceCores()))
 	if others := orZero(r.result.Process.OthersShareOfMachine); others >= significant {

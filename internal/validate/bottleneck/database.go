@@ -10,7 +10,7 @@ import (
 )
 
 // rowLock applies if most sessions wait for a row lock.
-func rowLock(r *run) *finding {
+func rowLock(r *workerRun) *finding {
 	if !r.rowsContended() {
 		return nil
 	}
@@ -43,11 +43,11 @@ func rowLock(r *run) *finding {
 
 // rowsContended reports whether, on average, at least one session and most busy sessions wait for a
 // row lock.
-func (r *run) rowsContended() bool {
+func (r *workerRun) rowsContended() bool {
 	return r.sessions.RowLock >= 1 && r.sessions.RowLock >= dominant*r.sessions.Busy
 }
 
-func (r *run) lockEvidence() string {
+func (r *workerRun) lockEvidence() string {
 	return fmt.Sprintf("On average %s of %s busy database sessions wait for a row lock.", numberText(r.sessions.RowLock), numberText(r.sessions.Busy))
 }
 
@@ -57,7 +57,7 @@ const queueingRatio = 4
 
 // databaseServer applies if handlers spend their time in the database, and more sessions are active
 // than it can run, so they slow each other down.
-func databaseServer(r *run) *finding {
+func databaseServer(r *workerRun) *finding {
 	if orNaN(r.util.Database) >= dominant && r.result.DatabaseContended() && r.databaseTime() >= queueingRatio*latencyOrNaN(r.result.Latency.Service).Min {
 		f := &finding{
 			names: []string{result.BottleneckDatabase},
@@ -81,7 +81,7 @@ func (r *run) topWait() string {
 }
 
 // connectionPool applies if all connections are in use, and handlers wait for one.
-func connectionPool(r *run) *finding {
+func connectionPool(r *workerRun) *finding {
 	if orNaN(r.util.Pool) >= saturated && orNaN(r.util.PoolWait) >= significant && r.serviceTime > 0 && r.poolIsLimit() {
 		f := &finding{
 			names: []string{result.BottleneckPool}, advice: r.sizeWorkers(r.serviceTime - r.poolTime()),
@@ -101,14 +101,14 @@ func connectionPool(r *run) *finding {
 // poolIsLimit reports whether more connections would raise throughput. With inbox.strategy "batch",
 // the lanes (batches written concurrently) are always busy under load, so they are a limit only if
 // the batches are full.
-func (r *run) poolIsLimit() bool {
+func (r *workerRun) poolIsLimit() bool {
 	if b := &r.profile.Inbox.Batch; r.profile.Inbox.Strategy == strategyBatch {
 		return r.attemptRate*r.databaseTime() >= saturated*float64(b.Lanes*b.Size)
 	}
 	return true
 }
 
-func (r *run) poolTime() float64 { return r.serviceTime * orZero(r.util.PoolWait) }
+func (r *workerRun) poolTime() float64 { return r.serviceTime * orZero(r.util.PoolWait) }
 
 // databaseDistance returns the round-trip time to a remote database, or 0 for a nearby one. A
 // database on the same machine as spillway counts as nearby unless a delay is injected: a long
@@ -124,7 +124,7 @@ func (r *run) databaseDistance() float64 {
 }
 
 // distantDatabase applies if all handlers are busy, mostly with round trips to the database.
-func distantDatabase(r *run) *finding {
+func distantDatabase(r *workerRun) *finding {
 	trip := r.databaseDistance()
 	trips := r.databaseTrips()
 	if trip > 0 && r.handlersFull() && trips*trip >= dominant*(r.serviceTime-r.poolTime()) {
@@ -145,7 +145,7 @@ func distantDatabase(r *run) *finding {
 
 // doubtDatabase adds the database as a candidate to a finding whose advice would increase the
 // database's load, unless the database is known to have spare capacity.
-func (r *run) doubtDatabase(f *finding) {
+func (r *workerRun) doubtDatabase(f *finding) {
 	const caveat = "More concurrency helps only if the database has spare capacity."
 	switch {
 	case r.databaseTrips()*r.databaseDistance() > dominant*r.databaseTime(): // the time is network latency

@@ -11,7 +11,7 @@ import (
 // serviceDependency applies if those slots are full. The other rules would take the handlers that
 // wait for a slot for busy ones, and advise more of them. Like serviceSlots, it reports the
 // bottleneck as concurrency.
-func serviceDependency(r *run) *finding {
+func serviceDependency(r *serviceRun) *finding {
 	busy := orNaN(r.util.DependencySlots)
 	if !(busy >= saturated) {
 		return nil
@@ -31,13 +31,13 @@ func serviceDependency(r *run) *finding {
 }
 
 // dependencyCalls returns the dependency's capacity in calls per second.
-func (r *run) dependencyCalls() float64 {
+func (r *serviceRun) dependencyCalls() float64 {
 	d := &r.profile.Service.Dependency
 	return float64(d.Slots) / d.Time.Seconds()
 }
 
 // reachableRate returns the target rate, or the rate that fills the dependency if that is lower.
-func (r *run) reachableRate() float64 {
+func (r *serviceRun) reachableRate() float64 {
 	if full := r.finishedRate / orNaN(r.util.DependencySlots); full < r.targetRate() {
 		return full
 	}
@@ -45,7 +45,7 @@ func (r *run) reachableRate() float64 {
 }
 
 // nextLimitText returns a sentence if the dependency will be full before the target rate, or "".
-func (r *run) nextLimitText() string {
+func (r *serviceRun) nextLimitText() string {
 	if rate := r.reachableRate(); rate > 0 && rate < r.targetRate() {
 		return fmt.Sprintf("The dependency's %s calls/s allow at most about %s msg/s.", numberText(r.dependencyCalls()), numberText(rate))
 	}

@@ -12,7 +12,7 @@ import (
 const minTimeout = 0.5
 
 // failureTime returns the shortest time for which the service held a message before a retry, or 0 if it retried none.
-func (r *run) failureTime() float64 {
+func (r *serviceRun) failureTime() float64 {
 	if s := r.result.Service; s != nil && s.Attempts != nil && len(s.Attempts.Retries) > 0 {
 		return s.Attempts.Retries[0].MinHeldSeconds
 	}
@@ -20,7 +20,7 @@ func (r *run) failureTime() float64 {
 }
 
 // failedShare returns the share of the attempts that were retried, also by publishing the message again.
-func (r *run) failedShare() float64 {
+func (r *serviceRun) failedShare() float64 {
 	var retried int64
 	if s := r.result.Service; s != nil && s.Attempts != nil {
 		for _, retry := range s.Attempts.Retries {
@@ -36,7 +36,7 @@ func (r *run) failedShare() float64 {
 // Handlers that each hold a connection of a pool and wait for a second one do that. The pool is named if its
 // connections are all idle in a transaction, and more attempts wait than it has. One that is held without a
 // transaction cannot be seen.
-func serviceSlowFailures(r *run) *finding {
+func serviceSlowFailures(r *serviceRun) *finding {
 	held := r.failureTime()
 	share := r.failedShare()
 	if !r.saturatesService() || share < significant || held < minTimeout || r.sessions.Active+r.sessions.AnyLock >= dominant {
@@ -60,7 +60,7 @@ func serviceSlowFailures(r *run) *finding {
 }
 
 // retrySleepText returns a sentence if a few failed attempts take much of the service's time, or "".
-func (r *run) retrySleepText() string {
+func (r *serviceRun) retrySleepText() string {
 	held := r.failureTime()
 	share := r.failedShare()
 	if held < minTimeout || share/(1-share)*held < significant*r.split.total/(1-r.retriedShare) {

@@ -9,7 +9,7 @@ import (
 // consumer, and an instance is taken to be one consumer.
 
 // activeInstances returns the number of instances that could receive messages.
-func (r *run) activeInstances() float64 {
+func (r *serviceRun) activeInstances() float64 {
 	n := max(1, r.profile.Service.Count)
 	if partitions := r.partitionLimit(); partitions > 0 {
 		n = min(n, partitions)
@@ -26,7 +26,7 @@ func (r *run) partitionLimit() int {
 }
 
 // idleInstancesText returns a sentence if some instances have no partition, or "".
-func (r *run) idleInstancesText() string {
+func (r *serviceRun) idleInstancesText() string {
 	if count := r.profile.Service.Count; float64(count) > r.activeInstances() {
 		return fmt.Sprintf("Only %d of its %d instances can have a partition.", r.partitionLimit(), count)
 	}
@@ -34,7 +34,7 @@ func (r *run) idleInstancesText() string {
 }
 
 // adviseInstances advises the instances for the reachable rate, and the partitions that they need.
-func (r *run) adviseInstances(f *finding) {
+func (r *serviceRun) adviseInstances(f *finding) {
 	needed := int(math.Ceil(finiteOrZero(r.activeInstances() * r.reachableRate() / r.finishedRate)))
 	count := max(1, r.profile.Service.Count)
 	partitions := r.partitionLimit()

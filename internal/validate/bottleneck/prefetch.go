@@ -13,7 +13,7 @@ import (
 
 // serviceTimeout applies if the broker took deliveries back. The other rules would count the repeated
 // work as a lack of capacity, and advise more prefetch, which makes it worse.
-func serviceTimeout(r *run) *finding {
+func serviceTimeout(r *serviceRun) *finding {
 	if !r.timedOut() || r.profile.Hosted() { // see brokerTimer
 		return nil
 	}
@@ -36,7 +36,7 @@ func (r *run) timedOut() bool {
 }
 
 // serviceHoarding applies if messages wait in one instance while others have none.
-func serviceHoarding(r *run) *finding {
+func serviceHoarding(r *serviceRun) *finding {
 	wait := r.hoardedWait()
 	if wait < dominant*r.wait.consume {
 		return nil
@@ -50,7 +50,7 @@ func serviceHoarding(r *run) *finding {
 
 // hoardedWait returns the mean wait in the service's buffer, if half of its instances are idle under an
 // even load; otherwise 0. Each instance that holds a message has one in progress.
-func (r *run) hoardedWait() float64 {
+func (r *serviceRun) hoardedWait() float64 {
 	s := &r.split
 	load := &r.profile.Load
 	even := len(load.Shape) == 0 && !r.saturatesService() // with a backlog, idle instances are not allowed to consume
@@ -62,7 +62,7 @@ func (r *run) hoardedWait() float64 {
 
 // servicePrefetchTrip applies if a prefetch slot spends more time on the round trip to the broker than
 // in the service.
-func servicePrefetchTrip(r *run) *finding {
+func servicePrefetchTrip(r *serviceRun) *finding {
 	inside := orNaN(r.result.Stages.Unseen) * (1 - r.retriedShare)
 	if r.prefetchMayLimit() && r.roundTrip >= inside {
 		return r.windowOrBroker(r.attemptRate*r.roundTrip, &finding{
@@ -77,17 +77,17 @@ func servicePrefetchTrip(r *run) *finding {
 
 // prefetchMayLimit reports whether a prefetch limit keeps messages in the queue, while the database
 // could take more.
-func (r *run) prefetchMayLimit() bool {
+func (r *serviceRun) prefetchMayLimit() bool {
 	return r.servicePrefetch() > 0 && r.finishedRate > 0 && r.meanReady >= 1 && !r.result.DatabaseContended()
 }
 
-func (r *run) neededPrefetch() float64 {
+func (r *serviceRun) neededPrefetch() float64 {
 	return math.Ceil(float64(r.servicePrefetch()) * max(r.reachableRate()/r.finishedRate, 1/targetUtilization))
 }
 
 // servicePrefetch returns the prefetch of the service's work queue, or 0 if it is unknown or
 // unlimited.
-func (r *run) servicePrefetch() int {
+func (r *serviceRun) servicePrefetch() int {
 	if c := r.workQueueConsumer(); c != nil && !c.AutoAck {
 		return c.Prefetch
 	}
@@ -95,7 +95,7 @@ func (r *run) servicePrefetch() int {
 }
 
 // workQueueConsumer returns the service's consumers of the work queue, or nil if they were not observed.
-func (r *run) workQueueConsumer() *result.ServiceConsumer {
+func (r *serviceRun) workQueueConsumer() *result.ServiceConsumer {
 	if s := r.result.Service; s != nil {
 		if i := slices.IndexFunc(s.Consumers, func(c result.ServiceConsumer) bool { return c.Queue == r.profile.Service.Queue }); i >= 0 {
 			return &s.Consumers[i]
@@ -105,12 +105,12 @@ func (r *run) workQueueConsumer() *result.ServiceConsumer {
 }
 
 // acksItsWindow reports whether the service acks most of its prefetch at once, and so gets nothing new before that.
-func (r *run) acksItsWindow() bool {
+func (r *serviceRun) acksItsWindow() bool {
 	return orNaN(r.util.Prefetch) >= saturated && orNaN(r.util.AckBatchMean) >= max(2, dominant*float64(r.servicePrefetch()))
 }
 
 // serviceBatch applies if the service commits and acks its whole prefetch at once, while the database is mostly idle.
-func serviceBatch(r *run) *finding {
+func serviceBatch(r *serviceRun) *finding {
 	batch := orNaN(r.util.AckBatchMean)
 	work := r.result.Work
 	commitsBatches := work != nil && orNaN(work.CommitsPerMessage) <= dominant
@@ -128,7 +128,7 @@ func serviceBatch(r *run) *finding {
 
 // servicePrefetchFull applies if the service is proven to work on most of what its prefetch allows. Its handlers
 // may be just as few, so the advice covers them.
-func servicePrefetchFull(r *run) *finding {
+func servicePrefetchFull(r *serviceRun) *finding {
 	const most = 2.0 / 3 // enough for a lower bound
 	s := &r.split
 	worksOnMost := orNaN(r.util.Prefetch) >= dominant && s.proven >= most*s.unacked
@@ -145,6 +145,6 @@ func servicePrefetchFull(r *run) *finding {
 	return f
 }
 
-func (r *run) prefetchAdvice() string {
+func (r *serviceRun) prefetchAdvice() string {
 	return fmt.Sprintf("Try a prefetch of %.0f in the service, with as many handlers.", r.neededPrefetch())
 }

@@ -9,7 +9,7 @@ import (
 )
 
 // publisherRules explain waits before the queue. The first that applies wins.
-var publisherRules = []rule{brokerAlarm, brokerFlow, confirmWindow, pausedGenerator, outboxRelay, outboxWriters, lateProducer}
+var publisherRules = []rule[*run]{brokerAlarm, brokerFlow, confirmWindow, pausedGenerator, outboxRelay, outboxWriters, lateProducer}
 
 // brokerAlarm applies if the broker blocked the publishers.
 func brokerAlarm(r *run) *finding {

@@ -30,31 +30,36 @@ func metastableRetries(r *run) *finding {
 	}
 }
 
-// orRetries wraps the rule for a resource, for runs with many retries. If the resource would
-// suffice without the retries, the finding names them instead of it; otherwise it names both.
-func orRetries(resource rule) rule {
-	return func(r *run) *finding {
+// orRetries wraps the rule for a resource of the built-in workers with addRetries.
+func orRetries(resource rule[*workerRun]) rule[*workerRun] {
+	return func(r *workerRun) *finding {
 		f := resource(r)
-		if f == nil || r.retriedShare < significant {
-			return f
-		}
-		f.evidence = joinSentences(fmt.Sprintf("%s, so a message takes %s attempts.",
-			r.retriedAttemptsText(), numberText(1/(1-r.retriedShare))), f.evidence)
-		fix := r.retryRemedy() + ", or add capacity for the retries."
-		if f.shared {
-			fix = r.retryRemedy() + "."
-		}
-		f.advice.text = joinSentences(fix, f.advice.text)
-		if r.attemptRate >= r.offeredRate && r.profile.Load.Backlog == 0 {
-			f.names = nil
-		}
-		f.names = append(f.names, result.BottleneckRetries)
+		r.addRetries(f)
 		return f
 	}
 }
 
+// addRetries amends the finding about a resource, which may be nil, if the run has many retries. If
+// the resource would suffice without them, the finding names them instead of it, and otherwise both.
+func (r *run) addRetries(f *finding) {
+	if f == nil || r.retriedShare < significant {
+		return
+	}
+	f.evidence = joinSentences(fmt.Sprintf("%s, so a message takes %s attempts.",
+		r.retriedAttemptsText(), numberText(1/(1-r.retriedShare))), f.evidence)
+	fix := r.retryRemedy() + ", or add capacity for the retries."
+	if f.shared {
+		fix = r.retryRemedy() + "."
+	}
+	f.advice.text = joinSentences(fix, f.advice.text)
+	if r.attemptRate >= r.offeredRate && r.profile.Load.Backlog == 0 {
+		f.names = nil
+	}
+	f.names = append(f.names, result.BottleneckRetries)
+}
+
 // sleepingRetries applies if the handlers are full because they sleep through the retry delays.
-func sleepingRetries(r *run) *finding {
+func sleepingRetries(r *workerRun) *finding {
 	if r.profile.Topology.Strategy == "sleep" && r.handlerOccupiedShare() >= saturated && orNaN(r.util.Retries) >= dominant && r.wait.retry >= r.work {
 		a := advice{text: "Fix the failures, or let messages wait for their retry in the broker."}
 		a.addSetting("topology.strategy", "ttl-tiers")

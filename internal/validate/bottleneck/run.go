@@ -11,7 +11,8 @@ import (
 
 // run holds the measurements of a result that the rules use. Times are in seconds, and rates per
 // second. An unknown value is NaN, for which every comparison is false, so a rule must test for
-// what it needs, never for the negation.
+// what it needs, never for the negation. workerRun and serviceRun add what is known of the
+// consumers.
 type run struct {
 	result  *result.Result
 	util    *result.Utilization
@@ -26,11 +27,9 @@ type run struct {
 	behind       bool    // the backlog grew, or messages were shed
 	backlogged   bool    // behind, and not just because the producer was
 
-	serviceTime   float64 // how long an attempt holds its handler
 	roundTrip     float64 // median confirm latency, taken as the round trip to the broker
 	roundTripMean float64
 	sessions      result.Sessions
-	split         timeSplit // only for a user's service
 
 	work float64                                   // processing time per message, without waits
 	wait struct{ publish, consume, retry float64 } // mean waits: before the queue, for the consumers, in retry delays
@@ -53,12 +52,8 @@ func newRun(res *result.Result, p *profile.Profile) *run {
 	}
 	measured.behind = res.FellBehind() || measured.shedUnderLoad()
 	measured.backlogged = measured.behind && res.Signals.FellBehind != result.BehindProducer
-	measured.serviceTime = latencyOrNaN(res.Latency.Service).Mean
 	measured.roundTrip = latencyOrNaN(res.Latency.Confirm).P50
 	measured.roundTripMean = latencyOrNaN(res.Latency.Confirm).Mean
-	if p.Service.Configured() {
-		measured.split = measured.splitService()
-	}
 	measured.splitTime()
 	if p.Load.BacklogOnly() { // a backlog is published at full speed, so only the fastest confirm is a plain round trip
 		fastest := latencyOrNaN(res.Latency.Confirm).Min
@@ -94,11 +89,12 @@ func (r *run) splitTime() {
 		hiddenWait += max(0, handler-p.SimulatedWork()/(1-r.retriedShare))
 	}
 	if p.Service.Configured() {
+		service := newServiceRun(r)
 		handler = orZero(s.Unseen)
 		if r.backlogged || p.Load.Backlog > 0 { // time in the service's prefetch buffer is indistinguishable from work
-			hiddenWait = max(0, handler-r.split.fastest)
+			hiddenWait = max(0, handler-service.split.fastest)
 		}
-		hiddenWait = max(hiddenWait, min(handler, max(r.split.locks, r.hoardedWait())))
+		hiddenWait = max(hiddenWait, min(handler, max(service.split.locks, service.hoardedWait())))
 	}
 	producing := 0.0 // work before the publish: the producer's transaction and the relay's claim, as the fastest message took them
 	if r.result.Publish.Orders != nil {
@@ -122,56 +118,6 @@ func (r *run) splitTime() {
 		r.wait.publish = 0
 	}
 }
-
-// activeWorkers returns the peak number of built-in workers that could receive messages. In a Kafka
-// consumer group, that is at most one per partition.
-func (r *run) activeWorkers() float64 {
-	n := r.profile.Workers.Count
-	if scaled := r.result.Signals.WorkersMax; scaled != nil {
-		n = max(n, int(*scaled))
-	}
-	if partitions := r.partitionLimit(); partitions > 0 {
-		n = min(n, partitions)
-	}
-	return float64(n)
-}
-
-func (r *run) totalHandlers() float64 {
-	return r.activeWorkers() * float64(r.profile.Workers.Concurrency)
-}
-
-// These are shares of the time of the handlers, over the workers that received messages. A handler
-// works, or holds a message while it waits for admission, or is idle.
-
-func (r *run) handlerBusyShare() float64 { return r.ofActiveHandlers(orNaN(r.util.Handlers)) }
-
-func (r *run) handlerAdmissionShare() float64 { return r.ofActiveHandlers(orNaN(r.util.Admission)) }
-
-func (r *run) handlerOccupiedShare() float64 {
-	return r.ofActiveHandlers(orNaN(r.util.Handlers) + orZero(r.util.Admission))
-}
-
-func (r *run) ofActiveHandlers(share float64) float64 {
-	return min(1, share*max(1, float64(r.profile.Workers.Count)/r.activeWorkers()))
-}
-
-// databaseTime returns the time that an attempt spends in the database.
-func (r *run) databaseTime() float64 { return r.serviceTime * orZero(r.util.Database) }
-
-// databaseTrips returns the number of database round trips per attempt.
-func (r *run) databaseTrips() float64 {
-	if r.profile.Inbox.Strategy == strategyTransaction {
-		return 3
-	}
-	return 1
-}
-
-// Values of inbox.strategy.
-const (
-	strategyTransaction = "transaction"
-	strategyStatement   = "statement"
-	strategyBatch       = "batch"
-)
 
 // injectedDelay returns the latency that the profile adds, throughout the load, to each round trip to the
 // target: the broker or the database.

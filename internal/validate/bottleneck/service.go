@@ -8,16 +8,28 @@ import (
 	"spillway/internal/result"
 )
 
-// serviceRules explain waits for a user's service, which is observed only from outside. The first
-// that applies wins.
-var serviceRules = []rule{
+// serviceRun is a run of a user's service. That is observed only from outside, so where it spends
+// its time is inferred.
+type serviceRun struct {
+	*run
+	split timeSplit
+}
+
+func newServiceRun(r *run) *serviceRun {
+	service := &serviceRun{run: r}
+	service.split = service.splitService()
+	return service
+}
+
+// serviceRules explain waits for a user's service. The first that applies wins.
+var serviceRules = []rule[*serviceRun]{
 	serviceLimit(serviceLock), serviceTimeout, serviceDependency, serviceSlowFailures,
 	serviceLimit(serviceHoarding), serviceLimit(servicePrefetchTrip), serviceLimit(serviceWork),
 }
 
 // workRules explain where a saturated service spends its time. A lack of CPU also keeps transactions
 // open, so it comes before them; a repeated statement also costs CPU, so it comes first.
-var workRules = []rule{repeatedStatement, serviceCPU, slowStatement, serviceDatabase, openTransaction, serviceBatch, servicePrefetchFull, serviceCapacity}
+var workRules = []rule[*serviceRun]{repeatedStatement, serviceCPU, slowStatement, serviceDatabase, openTransaction, serviceBatch, servicePrefetchFull, serviceCapacity}
 
 const (
 	// slowSeconds is the time per message, in seconds, from which a statement or a transaction is worth
@@ -29,8 +41,8 @@ const (
 
 // serviceLimit completes the finding of a rule: it adds the causes that the rule cannot exclude, and
 // where the messages wait.
-func serviceLimit(limit rule) rule {
-	return orRetries(func(r *run) *finding {
+func serviceLimit(limit rule[*serviceRun]) rule[*serviceRun] {
+	return func(r *serviceRun) *finding {
 		f := limit(r)
 		if f == nil {
 			return nil
@@ -41,14 +53,15 @@ func serviceLimit(limit rule) rule {
 		f.evidence = joinSentences(f.evidence, r.retrySleepText(), r.prefetchText(), r.idleInstancesText())
 		f.advice.text = joinSentences(f.advice.text, r.nextLimitText())
 		f.fastestWasSlow = r.fastestWasSlow()
+		r.addRetries(f)
 		return f
-	})
+	}
 }
 
-func (r *run) fastestWasSlow() bool { return orNaN(r.util.FastestAckSeconds) >= slowSeconds }
+func (r *serviceRun) fastestWasSlow() bool { return orNaN(r.util.FastestAckSeconds) >= slowSeconds }
 
 // doubtSplit adds concurrency as a candidate if the database may be only a small part of the time.
-func (r *run) doubtSplit(f *finding) {
+func (r *serviceRun) doubtSplit(f *finding) {
 	if !r.split.disputed || f.shared {
 		return
 	}
@@ -59,7 +72,7 @@ func (r *run) doubtSplit(f *finding) {
 }
 
 // serviceLock applies if most of the service's sessions wait for a lock.
-func serviceLock(r *run) *finding {
+func serviceLock(r *serviceRun) *finding {
 	if !r.sessions.LockContended() {
 		return nil
 	}
@@ -77,7 +90,7 @@ func serviceLock(r *run) *finding {
 }
 
 // doubtLock adds a lock as a candidate if it takes a significant share of the time.
-func (r *run) doubtLock(f *finding) {
+func (r *serviceRun) doubtLock(f *finding) {
 	locksMatter := r.sessions.AnyLock >= dominant && r.split.locks >= significant*r.split.total
 	if r.sessions.LockContended() || !locksMatter {
 		return
@@ -90,19 +103,19 @@ func (r *run) doubtLock(f *finding) {
 }
 
 // serviceWork applies if the service takes no more messages than it does.
-func serviceWork(r *run) *finding {
+func serviceWork(r *serviceRun) *finding {
 	if !r.saturatesService() {
 		return nil
 	}
 	return firstFinding(r, workRules)
 }
 
-func (r *run) saturatesService() bool {
+func (r *serviceRun) saturatesService() bool {
 	return r.backlogged || r.profile.Load.Backlog > 0 || orNaN(r.util.Prefetch) >= saturated
 }
 
 // repeatedStatement applies if most of the time goes to a statement in a loop, such as an N+1 query.
-func repeatedStatement(r *run) *finding {
+func repeatedStatement(r *serviceRun) *finding {
 	s := r.costliestStatement()
 	if s.calls < loopCalls || !r.split.isDominant(min(s.seconds, r.split.statements)) {
 		return nil
@@ -114,7 +127,7 @@ func repeatedStatement(r *run) *finding {
 }
 
 // slowStatement applies if most of the time goes to one statement.
-func slowStatement(r *run) *finding {
+func slowStatement(r *serviceRun) *finding {
 	s := r.costliestStatement()
 	if !r.split.isDominant(r.split.statements) || !r.split.isDominant(s.executing-r.split.locks) {
 		return nil
@@ -130,7 +143,7 @@ func slowStatement(r *run) *finding {
 }
 
 // serviceDatabase applies if most of the time goes to the database, but not to one statement.
-func serviceDatabase(r *run) *finding {
+func serviceDatabase(r *serviceRun) *finding {
 	s := &r.split
 	switch {
 	case s.statements < dominant*s.total:
@@ -159,7 +172,7 @@ func serviceDatabase(r *run) *finding {
 
 // openTransaction applies if the service mostly does other work while a transaction is open. Its pool
 // and its handlers then run out at the same number of busy sessions, so the advice names both.
-func openTransaction(r *run) *finding {
+func openTransaction(r *serviceRun) *finding {
 	if !r.split.isDominant(r.split.transaction) {
 		return nil
 	}
@@ -172,13 +185,13 @@ func openTransaction(r *run) *finding {
 
 // sessionsCapped reports whether the number of busy sessions stays at its peak, or mostly does and is
 // near it on average. Without a cap, it is at its peak only now and then.
-func (r *run) sessionsCapped() bool {
+func (r *serviceRun) sessionsCapped() bool {
 	atPeak := orNaN(r.util.SessionsAtPeak)
 	staysNearPeak := atPeak >= dominant && r.sessions.Busy >= saturated*orNaN(r.util.InProgressMean)
 	return atPeak >= saturated || staysNearPeak
 }
 
-func (r *run) doubtPool(f *finding) {
+func (r *serviceRun) doubtPool(f *finding) {
 	f.names = append(f.names, result.BottleneckPool)
 	f.evidence += fmt.Sprintf(" It keeps %s connections busy, which may be its whole pool.", numberText(r.sessions.Busy))
 	f.advice.text = joinSentences(f.advice.text, "Raise its pool too.")
@@ -186,7 +199,7 @@ func (r *run) doubtPool(f *finding) {
 
 // serviceCapacity is the last resort, and unsure unless there is evidence for concurrency: messages wait inside the
 // service for a handler, and its handlers spend their time outside the database.
-func serviceCapacity(r *run) *finding {
+func serviceCapacity(r *serviceRun) *finding {
 	s := &r.split
 	f := &finding{
 		names: []string{result.BottleneckConcurrency}, evidence: r.rateEvidence(),
@@ -223,14 +236,14 @@ func serviceCapacity(r *run) *finding {
 }
 
 // rateEvidence states the rate of finished messages as far as the run has seen it.
-func (r *run) rateEvidence() string {
+func (r *serviceRun) rateEvidence() string {
 	if r.result.Rates.Applied == nil {
 		return fmt.Sprintf("The service settles %s msg/s.", numberText(r.finishedRate))
 	}
 	return fmt.Sprintf("The service handles %s msg/s.", numberText(r.finishedRate))
 }
 
-func (r *run) whyNoStages() string {
+func (r *serviceRun) whyNoStages() string {
 	if r.result.Rates.Applied == nil && r.util.UnackedMean != nil { // only the proxy counts unacked deliveries
 		return "Its effects were not observed"
 	}

@@ -31,7 +31,7 @@ type timeSplit struct {
 // acks prove the minimum. The estimate assumes that every message takes as long as the fastest. It
 // may be too high: once the service's buffer is full, the fastest message is one of the first,
 // which a cold start slows down.
-func (r *run) splitService() timeSplit {
+func (r *serviceRun) splitService() timeSplit {
 	s := timeSplit{fastest: cmp.Or(orZero(r.util.FastestAckSeconds), fastestWork(r.result)), unacked: orNaN(r.util.UnackedMean)}
 	s.proven = max(cmp.Or(orZero(r.util.InProgressMean), r.activeInstances()), finiteOrZero(r.sessions.Busy))
 	estimate := r.attemptRate * s.fastest
@@ -98,10 +98,12 @@ type statement struct {
 }
 
 // statementsKnown reports whether the run has read pg_stat_statements.
-func (r *run) statementsKnown() bool { return r.result.Work != nil && r.result.Work.Statements != nil }
+func (r *serviceRun) statementsKnown() bool {
+	return r.result.Work != nil && r.result.Work.Statements != nil
+}
 
 // roundTrips returns the time per attempt that statements spend on the way to the database and back.
-func (r *run) roundTrips() float64 {
+func (r *serviceRun) roundTrips() float64 {
 	if !r.statementsKnown() {
 		return 0
 	}
@@ -109,7 +111,7 @@ func (r *run) roundTrips() float64 {
 }
 
 // costliestStatement returns the statement that takes the most time; the zero value if none is known.
-func (r *run) costliestStatement() (costliest statement) {
+func (r *serviceRun) costliestStatement() (costliest statement) {
 	if !r.statementsKnown() {
 		return costliest
 	}
@@ -133,7 +135,7 @@ func (s statement) String() string {
 }
 
 // prefetchText returns one sentence on the service's prefetch and on where messages wait, or "".
-func (r *run) prefetchText() string {
+func (r *serviceRun) prefetchText() string {
 	var parts []string
 	switch c := r.workQueueConsumer(); {
 	case c == nil:

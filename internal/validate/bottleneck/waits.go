@@ -66,10 +66,10 @@ func fastestWork(r *result.Result) float64 {
 // keptUpEvidence returns the evidence for a run without a bottleneck.
 func (r *run) keptUpEvidence() string {
 	if r.profile.Service.Configured() {
-		return joinSentences(r.prefetchText(), "The service kept up: "+Waits(r.result)+".")
+		return joinSentences(newServiceRun(r).prefetchText(), "The service kept up: "+Waits(r.result)+".")
 	}
 	text := "No queue built up: " + Waits(r.result) + "."
-	if busy := r.handlerBusyShare(); busy >= 0 {
+	if busy := newWorkerRun(r).handlerBusyShare(); busy >= 0 {
 		text += " Handlers are busy " + percentText(busy) + " of the time."
 	}
 	return text

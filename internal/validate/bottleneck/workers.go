@@ -10,7 +10,7 @@ import (
 
 // workerRules explain waits between the queue and the commit, for the built-in workers. The first
 // that applies wins.
-var workerRules = []rule{
+var workerRules = []rule[*workerRun]{
 	orRetries(rateLimit),
 	orRetries(rowLock),
 	orRetries(databaseServer),
@@ -30,7 +30,7 @@ var workerRules = []rule{
 
 // rateLimit applies if handlers wait for the rate limit. The breaker and the adaptive limit cause the
 // same kind of wait, so either they cannot explain it, or attempts start as fast as the limit allows.
-func rateLimit(r *run) *finding {
+func rateLimit(r *workerRun) *finding {
 	limit := r.profile.Workers.RateLimit
 	handlersWait := r.handlerAdmissionShare() >= significant || orZero(r.result.Stages.Admission) >= dominant*r.wait.consume
 	atLimit := handlersWait && r.attemptRate >= saturated*limit
@@ -53,7 +53,7 @@ func rateLimit(r *run) *finding {
 }
 
 // serviceSlots applies if the simulated downstream that the handlers call is at capacity.
-func serviceSlots(r *run) *finding {
+func serviceSlots(r *workerRun) *finding {
 	slots := r.profile.Workers.Service.Slots
 	call := r.profile.SimulatedWork()
 	if slots == 0 || r.attemptRate*call < saturated*float64(slots) {
@@ -71,7 +71,7 @@ func serviceSlots(r *run) *finding {
 
 // openBreaker applies if the circuit breaker was open for a significant share of the load. That is a
 // symptom of failures, not a limit in itself, so the finding names no bottleneck.
-func openBreaker(r *run) *finding {
+func openBreaker(r *workerRun) *finding {
 	open := orZero(r.result.Signals.BreakerOpenSeconds)
 	if open < significant*r.loadSeconds {
 		return nil
@@ -84,7 +84,7 @@ func openBreaker(r *run) *finding {
 
 // serialShards applies to any sharded run. Each shard is processed serially and so may be the limit, but
 // its utilization is not measured, so the finding is unsure.
-func serialShards(r *run) *finding {
+func serialShards(r *workerRun) *finding {
 	if !r.profile.Sharded() {
 		return nil
 	}
@@ -99,7 +99,7 @@ func serialShards(r *run) *finding {
 
 // prefetchTooLow applies if handlers are idle while messages are ready, and the round trip from an
 // ack to the next delivery explains it.
-func prefetchTooLow(r *run) *finding {
+func prefetchTooLow(r *workerRun) *finding {
 	w := &r.profile.Workers
 	s := r.result.Stages
 	slots := r.activeWorkers() * float64(w.Prefetch)
@@ -121,7 +121,7 @@ func prefetchTooLow(r *run) *finding {
 
 // prefetchHidesBacklog applies if the scaler, which counts ready messages, misses a backlog in the
 // prefetch buffers.
-func prefetchHidesBacklog(r *run) *finding {
+func prefetchHidesBacklog(r *workerRun) *finding {
 	w := &r.profile.Workers
 	ready := finiteOrZero(r.meanReady)
 	buffered := r.attemptRate * orZero(r.result.Stages.Prefetch)
@@ -142,7 +142,7 @@ func prefetchHidesBacklog(r *run) *finding {
 
 // prefetchTooHigh applies if service times vary, and messages wait in one worker's buffer while
 // another worker is idle.
-func prefetchTooHigh(r *run) *finding {
+func prefetchTooHigh(r *workerRun) *finding {
 	w := &r.profile.Workers
 	buffered := orZero(r.result.Stages.Prefetch)
 	uneven := w.Service.Distribution != "fixed" && len(r.profile.Load.Shape) == 0 && r.profile.Load.Backlog == 0
@@ -160,7 +160,7 @@ func prefetchTooHigh(r *run) *finding {
 
 // adaptiveLimit applies if the adaptive limit throttles handlers because calls exceed its target
 // even without contention.
-func adaptiveLimit(r *run) *finding {
+func adaptiveLimit(r *workerRun) *finding {
 	w := &r.profile.Workers
 	if w.Adaptive.Enabled && r.handlerAdmissionShare() >= significant && r.serviceTime >= dominant*w.Adaptive.Target.Seconds() {
 		a := r.sizeWorkers(r.serviceTime)
@@ -175,7 +175,7 @@ func adaptiveLimit(r *run) *finding {
 }
 
 // handlerConcurrency applies if all handlers are busy, and none of their dependencies is saturated.
-func handlerConcurrency(r *run) *finding {
+func handlerConcurrency(r *workerRun) *finding {
 	if !r.handlersFull() {
 		return nil
 	}
@@ -196,7 +196,7 @@ func handlerConcurrency(r *run) *finding {
 
 // awaitingAdmission applies if the handlers are occupied, but partly by a wait that no other rule
 // explains. More handlers might only wait longer, so the finding names no bottleneck.
-func awaitingAdmission(r *run) *finding {
+func awaitingAdmission(r *workerRun) *finding {
 	if r.handlerOccupiedShare() >= saturated {
 		return &finding{unsure: true, evidence: fmt.Sprintf("Handlers are busy %s of the time, and wait %s of it for a limit or the breaker%s.",
 			percentText(r.handlerBusyShare()), percentText(r.handlerAdmissionShare()), r.whileWaitingText())}
@@ -207,7 +207,7 @@ func awaitingAdmission(r *run) *finding {
 // handlersFull reports whether there are too few handlers. Very slow handlers take much of the load
 // phase to fill up, which lowers their mean utilization. For those it compares the demand (attempt
 // rate x service time) with the number of handlers instead.
-func (r *run) handlersFull() bool {
+func (r *workerRun) handlersFull() bool {
 	if r.handlerBusyShare() >= saturated {
 		return true
 	}
@@ -217,7 +217,7 @@ func (r *run) handlersFull() bool {
 }
 
 // whileWaitingText returns a clause with the number of messages that wait for a handler, or "".
-func (r *run) whileWaitingText() string {
+func (r *workerRun) whileWaitingText() string {
 	if n := math.Round(finiteOrZero(r.meanReady) + r.attemptRate*orZero(r.result.Stages.Prefetch)); n >= 2 {
 		return " while " + numberText(n) + " messages wait"
 	}

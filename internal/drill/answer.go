@@ -26,15 +26,15 @@ const answerSchema = "spillway.drills/1"
 type Answer struct {
 	Report
 	BuiltIn    bool   // the drills are those of the built-in workers
-	Incomplete string // why some drills may have no outcome; "" if all have one
+	Incomplete string // why some drills may have no result; "" if all have one
 }
 
-// BuiltInAnswer returns the answer of built-in drills. The jobs without an outcome were not reached.
-func BuiltInAnswer(outcomes []Result, jobs []Job) *Answer {
-	a := &Answer{Report: Report{Name: "built-in workers", Drills: outcomes}, BuiltIn: true}
+// BuiltInAnswer returns the answer of built-in drills. The jobs without a result were not reached.
+func BuiltInAnswer(results []Result, jobs []Job) *Answer {
+	a := &Answer{Report: Report{Name: "built-in workers", Drills: results}, BuiltIn: true}
 	var missing []string
 	for _, job := range jobs {
-		if !slices.ContainsFunc(outcomes, func(o Result) bool { return o.Name == job.Name }) {
+		if !slices.ContainsFunc(results, func(o Result) bool { return o.Name == job.Name }) {
 			missing = append(missing, job.Name)
 		}
 	}
@@ -124,7 +124,7 @@ func ReadAnswer(data []byte) (*Answer, error) {
 	return &Answer{Report: Report{Name: saved.Name, Drills: saved.Drills}, BuiltIn: saved.BuiltIn, Incomplete: saved.Incomplete}, nil
 }
 
-// checkSaved validates an outcome that was read from a file. Its status must be known, and its name
+// checkSaved validates a result that was read from a file. Its status must be known, and its name
 // must be usable as a directory next to that file.
 func (o *Result) checkSaved() error {
 	switch {

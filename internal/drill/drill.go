@@ -2,6 +2,14 @@
 // conditions for passing. It also generates random drills, derives drills from the profile of a
 // user's service, and judges those. A Series executes drills through a Runner; the package itself
 // connects to no server.
+//
+// Terms:
+//   - A trial is one run of a drill of a user's service. Package trial judges it.
+//   - A lane is a Runner with servers of its own, so that drills can run side by side.
+//   - A pairing connects an observer of one run to the reference runs of its suite. Through it, a
+//     reference run stores what it saw, and a drill reads that or asks for another run.
+//   - A tally is all that one run has written to the database; see writes.Tally.
+//   - A run's stimuli are the situations that it provoked, such as a duplicate delivery.
 package drill
 
 import (
@@ -92,7 +100,7 @@ func (o Result) MarshalJSON() ([]byte, error) {
 	}{plain(o), messages})
 }
 
-// Skip returns the outcome of a drill that was not run.
+// Skip returns the result of a drill that was not run.
 func Skip(name, reason string) Result {
 	o := NewOutcome(name, nil, nil, 0)
 	o.Status = Skipped
@@ -101,7 +109,7 @@ func Skip(name, reason string) Result {
 	return o
 }
 
-// notRun returns the outcome of a drill that applies to the service, but could not be run.
+// notRun returns the result of a drill that applies to the service, but could not be run.
 func notRun(name, reason string, exitCode int) Result {
 	o := Skip(name, reason)
 	o.Status = Inconclusive
@@ -109,7 +117,7 @@ func notRun(name, reason string, exitCode int) Result {
 	return o
 }
 
-// NewOutcome builds the outcome of a drill from its run's result, or from the error that prevented
+// NewOutcome builds the Result of a drill from that of its run, or from the error that prevented
 // a result.
 func NewOutcome(name string, res *result.Result, err error, seconds float64) Result {
 	o := Result{
@@ -203,11 +211,11 @@ func (o *Result) fillFromResult(res *result.Result) {
 			o.Reasons = append(o.Reasons, missedThresholdText(t))
 		}
 	}
-	o.excuseWeakStimulus(res)
+	o.excuseIfTooWeak(res)
 }
 
-// excuseWeakStimulus makes a built-in drill inconclusive if it failed only because too little happened.
-func (o *Result) excuseWeakStimulus(res *result.Result) {
+// excuseIfTooWeak makes a built-in drill inconclusive if it failed only because too little happened.
+func (o *Result) excuseIfTooWeak(res *result.Result) {
 	if tooWeak(o.Name, res) {
 		o.Status = Inconclusive
 		o.ExitCode = result.ExitInvalid
@@ -216,7 +224,7 @@ func (o *Result) excuseWeakStimulus(res *result.Result) {
 	}
 }
 
-// tooWeak reports whether res is the run of a built-in drill that failed only for lack of stimulus.
+// tooWeak reports whether res is the run of a built-in drill that failed only because too little happened.
 func tooWeak(name string, res *result.Result) bool {
 	source, err := profiles.Drill(name)
 	if err != nil || res.Verdict != result.Fail {
@@ -259,7 +267,7 @@ func ValueText(x float64) string {
 	return fmt.Sprintf("%.4g", x)
 }
 
-// JSON writes the outcomes as JSON.
+// JSON writes the results as JSON.
 func JSON(w io.Writer, all []Result) error {
 	e := json.NewEncoder(w)
 	e.SetIndent("", "  ")

@@ -9,7 +9,7 @@ import (
 	"spillway/internal/result"
 )
 
-func outcomes() []Result {
+func results() []Result {
 	observed := 3.0
 	failed := &result.Result{
 		Run: result.Run{ID: "r", ExitCode: 3}, Verdict: result.Fail, Dir: "results/x",
@@ -32,7 +32,7 @@ func outcomes() []Result {
 
 func TestNewOutcome_status(t *testing.T) {
 	t.Parallel()
-	all := outcomes()
+	all := results()
 	for i, want := range []struct {
 		status Status
 		why    string

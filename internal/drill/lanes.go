@@ -9,24 +9,24 @@ import (
 	"spillway/internal/result"
 )
 
-// This file decides when and on which lane a drill runs. A lane is a Runner with servers of its
-// own.
+// This file decides when and on which lane a drill runs.
 //
 // Lanes still share the machine, and a service may own a port or a file that spillway does not know
-// of. So a drill that does not pass beside other drills is repeated alone; see mayBeDisturbed.
+// of. So a drill that does not pass beside other drills is repeated alone; see
+// mayBeCausedByOtherLane.
 
 // task is a drill of a series. Series.mu guards it.
 type task struct {
 	name    string
-	after   []*task // the tasks whose final outcomes it is derived from
+	after   []*task // the tasks whose final results it is derived from
 	alone   bool    // no other drill may run beside it
-	unnamed bool    // its outcome is not reported
-	run     func()  // sets outcome, unless the drill is not reached
+	unnamed bool    // its result is not reported
+	run     func()  // sets result, unless the drill is not reached
 
 	lane         Runner // nil unless it is running
 	done         bool
-	awaitsRepeat bool // the outcome is from a run beside other drills, and is not final
-	outcome      *Result
+	awaitsRepeat bool // the result is from a run beside other drills, and is not final
+	result       *Result
 }
 
 // runTasks runs the tasks until all are done. They run with s.mu held.
@@ -98,13 +98,13 @@ func (s *Series) runTask(ctx context.Context, t *task) {
 	}
 	if t.awaitsRepeat && ctx.Err() != nil {
 		t.awaitsRepeat = false
-		t.outcome.withdrawVerdict()
+		t.result.withdrawVerdict()
 	}
 	t.lane = nil
 	t.done = !t.awaitsRepeat
 }
 
-// withdrawVerdict makes an outcome inconclusive because an interrupt has prevented its repeat
+// withdrawVerdict makes a result inconclusive because an interrupt has prevented its repeat
 // alone.
 func (o *Result) withdrawVerdict() {
 	reason := "interrupted"
@@ -121,18 +121,18 @@ func (o *Result) withdrawVerdict() {
 	o.Checks = result.Checks{}
 }
 
-// attemptJob runs the job of a task. It reports whether the outcome is final.
+// attemptJob runs the job of a task. It reports whether the result is final.
 func (s *Series) attemptJob(ctx context.Context, t *task, job Job) (final bool) {
 	if t.alone {
 		var before *Result
 		if t.awaitsRepeat {
-			before = &Result{Status: t.outcome.Status, Attempts: 1, Reasons: []string{fmt.Sprintf("%s (%s)", RepeatedAlone, t.outcome.Line())}}
+			before = &Result{Status: t.result.Status, Attempts: 1, Reasons: []string{fmt.Sprintf("%s (%s)", RepeatedAlone, t.result.Line())}}
 		}
-		brokeGuarantee := t.awaitsRepeat && t.outcome.Status == Fail && t.outcome.ExitCode == result.ExitBroken
-		t.outcome = new(s.untilConclusive(ctx, t.lane, job, before))
-		t.outcome.RepeatedAlone = t.awaitsRepeat
+		brokeGuarantee := t.awaitsRepeat && t.result.Status == Fail && t.result.ExitCode == result.ExitBroken
+		t.result = new(s.untilConclusive(ctx, t.lane, job, before))
+		t.result.RepeatedAlone = t.awaitsRepeat
 		t.awaitsRepeat = false
-		if o := t.outcome; brokeGuarantee && o.Status == Pass {
+		if o := t.result; brokeGuarantee && o.Status == Pass {
 			o.Status = Inconclusive
 			o.ExitCode = result.ExitInvalid
 			o.Summary = ""
@@ -140,8 +140,8 @@ func (s *Series) attemptJob(ctx context.Context, t *task, job Job) (final bool) 
 		}
 		return true
 	}
-	t.outcome = new(s.runOnce(ctx, t.lane, job))
-	t.awaitsRepeat = mayBeDisturbed(job, t.outcome)
+	t.result = new(s.runOnce(ctx, t.lane, job))
+	t.awaitsRepeat = mayBeCausedByOtherLane(job, t.result)
 	t.alone = t.awaitsRepeat
 	return !t.awaitsRepeat
 }
@@ -152,9 +152,10 @@ const passedOnlyAlone = "it broke a guarantee beside other drills, but not alone
 // RepeatedAlone is the reason that Result.Earlier gives for an attempt beside other drills.
 const RepeatedAlone = "it ran beside other drills, so it was repeated alone"
 
-// mayBeDisturbed reports whether another lane could have caused an outcome. The built-in workers share
-// only the CPUs with other lanes, which excuses neither a broken guarantee nor a wrong count.
-func mayBeDisturbed(job Job, o *Result) bool {
+// mayBeCausedByOtherLane reports whether another lane could have caused a result. The built-in
+// workers share only the CPUs with other lanes, which excuses neither a broken guarantee nor a
+// wrong count.
+func mayBeCausedByOtherLane(job Job, o *Result) bool {
 	isBrokenOrMiscounted := o.ExitCode == result.ExitBroken || o.ExitCode == result.ExitInternal
 	isOwnDefect := job.Trial == nil && o.Status == Fail && isBrokenOrMiscounted
 	return o.Status != Pass && o.Attempts > 0 && !isOwnDefect

@@ -37,15 +37,15 @@ func TestRunSuite_afterTooManyRows(t *testing.T) {
 				}
 				return Result{Status: Pass}
 			}}
-			outcomes := m.drill(t.Context(), t, 1, suite, row.names...)
-			o := outcomes[len(outcomes)-2]
+			results := m.drill(t.Context(), t, 1, suite, row.names...)
+			o := results[len(results)-2]
 			if slices.Contains(m.runs, o.Name) != (row.notRun == "") || !slices.Contains(m.runs, trial.Reordering) {
 				t.Errorf("%s: ran %q", name, m.runs)
 			}
 			if !strings.Contains(o.Line(), row.notRun) || len(o.Remedies) != row.remedies {
 				t.Errorf("%s: %s says %q, with the remedies %q", name, o.Name, o.Line(), o.Remedies)
 			}
-			if code := ExitCode(outcomes); (code == result.ExitInvalid) != (row.notRun != "") {
+			if code := ExitCode(results); (code == result.ExitInvalid) != (row.notRun != "") {
 				t.Errorf("%s: exit code %d", name, code)
 			}
 		})

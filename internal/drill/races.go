@@ -8,7 +8,7 @@ import (
 	"spillway/internal/validate/trial"
 )
 
-// checkRaces repeats a passed drill with two instances, and adds what that shows to its outcome.
+// checkRaces repeats a passed drill with two instances, and adds what that shows to its result.
 func (s *Series) checkRaces(ctx context.Context, t *task, job Job) {
 	job.Name += "-2-instances"
 	job.IsReference = true
@@ -19,7 +19,7 @@ func (s *Series) checkRaces(ctx context.Context, t *task, job Job) {
 	pair := s.runOn(ctx, t.lane, job, filepath.Join(s.Dir, DirReferences, job.Name))
 
 	check, warnings := trial.JudgeRaces(pair.Status, pair.Line(), job.Trial.Result)
-	o := t.outcome
+	o := t.result
 	o.Seconds += pair.Seconds
 	o.Checks = append(o.Checks, check)
 	o.Warnings = append(warnings, o.Warnings...)

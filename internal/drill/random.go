@@ -317,7 +317,7 @@ func replayCommand(name string) string {
 // Build identifies a build of spillway, as results record it.
 type Build struct{ Version, Revision string }
 
-// passedBefore returns the earlier outcome of a random drill if s.Dir holds a pass by the build
+// passedBefore returns the earlier result of a random drill if s.Dir holds a pass by the build
 // s.Resume, with the same profile.
 func (s *Series) passedBefore(job Job) (Result, bool) {
 	if s.Resume == nil || !IsRandom(job.Name) {

@@ -43,7 +43,7 @@ func RecoverSuite(dir, page string) (*Answer, error) {
 	}
 	a := &Answer{Report: Report{Name: headline[1]}}
 	for _, section := range sections {
-		o, err := recoverOutcome(dir, section, html.UnescapeString(page))
+		o, err := recoverResult(dir, section, html.UnescapeString(page))
 		if err != nil {
 			return nil, err
 		}
@@ -52,8 +52,8 @@ func RecoverSuite(dir, page string) (*Answer, error) {
 	return a, nil
 }
 
-// recoverOutcome returns the outcome in a section of the page, whose unescaped text is pageText.
-func recoverOutcome(dir, section, pageText string) (Result, error) {
+// recoverResult returns the result in a section of the page, whose unescaped text is pageText.
+func recoverResult(dir, section, pageText string) (Result, error) {
 	title := unescapedGroups(pageTitle, section)
 	about := unescapedGroups(pageAbout, section)
 	o := Skip(strings.ReplaceAll(title[2], " ", "-"), "")
@@ -66,7 +66,7 @@ func recoverOutcome(dir, section, pageText string) (Result, error) {
 		if err != nil {
 			return o, fmt.Errorf("drill %s: %w", o.Name, err)
 		}
-		o = outcomeOfRun(o.Name, res)
+		o = resultOfRun(o.Name, res)
 		o.Status = Status(title[1])
 		o.RunID = runID
 		o.recoverFindings(res, title[2], pageText)
@@ -134,7 +134,7 @@ func RecoverBuiltIn(dir string) (*Answer, error) {
 	if len(files) == 0 || slices.ContainsFunc(files, isOther) {
 		return nil, nil
 	}
-	var outcomes []Result
+	var results []Result
 	for _, file := range files {
 		res, err := stored.Read(filepath.Join(dir, file))
 		if err != nil {
@@ -143,13 +143,13 @@ func RecoverBuiltIn(dir string) (*Answer, error) {
 		if res.Service != nil { // some drills of a service have the names of built-in ones
 			return nil, nil
 		}
-		outcomes = append(outcomes, outcomeOfRun(filepath.Dir(file), res))
+		results = append(results, resultOfRun(filepath.Dir(file), res))
 	}
-	a := BuiltInAnswer(outcomes, nil)
+	a := BuiltInAnswer(results, nil)
 	a.Incomplete = "the directory has only runs, so drills that were skipped or not run are missing"
 	return a, nil
 }
 
-func outcomeOfRun(name string, res *result.Result) Result {
+func resultOfRun(name string, res *result.Result) Result {
 	return NewOutcome(name, res, nil, res.Run.FinishedAt.Sub(res.Run.StartedAt).Seconds())
 }

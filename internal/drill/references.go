@@ -127,7 +127,7 @@ func (r *referenceRuns) isMaking(want *writes.Request) bool {
 	})
 }
 
-// dropShared drops the runs that another lane may have disturbed, so that no failure rests on them.
+// dropShared drops the runs that another lane may have affected, so that no failure rests on them.
 func (r *referenceRuns) dropShared() {
 	r.Runs = slices.DeleteFunc(r.Runs, func(t *writes.Tally) bool { return slices.Contains(r.shared, t) })
 	r.shared = nil

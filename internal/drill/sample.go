@@ -59,7 +59,7 @@ func (s *Series) newSampleSearch(t *task, suite *Suite, steady *Trial) (*sampleS
 	return &sampleSearch{series: s, lane: t.lane, steady: steady, kept: kept}, nil
 }
 
-// checkTemplate sends the sample before the first load, and returns the outcome of steady-load if the template is
+// checkTemplate sends the sample before the first load, and returns the result of steady-load if the template is
 // proven wrong, or else nil. That takes rows that speak against it, a short run in which it fails, and either a template that
 // works or a row that each message needs. So a sample whose effect is late or missing stops nothing.
 func (s *sampleSearch) checkTemplate(ctx context.Context) *Result {

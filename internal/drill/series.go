@@ -104,30 +104,30 @@ func (s *Series) Run(ctx context.Context, jobs []Job) (err error) {
 	}
 	s.runTasks(ctx, tasks)
 	for i, t := range tasks {
-		if t.outcome == nil {
+		if t.result == nil {
 			continue
 		}
-		s.Results = append(s.Results, *t.outcome)
-		if t.outcome.Status == Pass || t.outcome.Status == Fail {
+		s.Results = append(s.Results, *t.result)
+		if t.result.Status == Pass || t.result.Status == Fail {
 			s.Coverage.Cover(jobs[i].Profile)
 		}
 	}
 	return err
 }
 
-// runJob runs a built-in drill, unless its outcome is known. It fails if the servers do not start.
+// runJob runs a built-in drill, unless its result is known. It fails if the servers do not start.
 func (s *Series) runJob(ctx context.Context, t *task, job Job, announce func()) (err error) {
 	if job.Unsupported != nil {
-		t.outcome = new(NewOutcome(job.Name, nil, job.Unsupported, 0))
+		t.result = new(NewOutcome(job.Name, nil, job.Unsupported, 0))
 		return nil //nolint:nilerr // the drill is skipped
 	}
 	if before, ok := s.passedBefore(job); ok && !t.awaitsRepeat {
-		t.outcome = &before
+		t.result = &before
 		return nil
 	}
 	announce()
 	if s.persistent, err = t.lane.Prepare(ctx, job.Profile); errors.Is(err, fault.ErrUnavailable) {
-		t.outcome = new(NewOutcome(job.Name, nil, err, 0))
+		t.result = new(NewOutcome(job.Name, nil, err, 0))
 		t.awaitsRepeat = false
 		return nil
 	}
@@ -147,7 +147,7 @@ func (s *Series) timeOf(job Job) time.Duration {
 // notStarted records a drill whose servers did not start, which also cancels the remaining drills.
 // If it is the first, it returns the error instead.
 func (s *Series) notStarted(tasks []*task, t *task, err error) error {
-	remaining := len(slices.DeleteFunc(slices.Clone(tasks), func(other *task) bool { return other == t || other.outcome != nil }))
+	remaining := len(slices.DeleteFunc(slices.Clone(tasks), func(other *task) bool { return other == t || other.result != nil }))
 	if remaining == len(tasks)-1 && !t.awaitsRepeat {
 		return err
 	}
@@ -160,7 +160,7 @@ func (s *Series) notStarted(tasks []*task, t *task, err error) error {
 	case remaining > 1:
 		o.Reasons = append(o.Reasons, fmt.Sprintf("%d later drills were not run for the same reason", remaining))
 	}
-	t.outcome = &o
+	t.result = &o
 	t.awaitsRepeat = false
 	return nil
 }

@@ -26,9 +26,9 @@ func (s *Series) RunSuite(ctx context.Context, suite *Suite, drills []ServiceDri
 	for i, t := range tasks {
 		d := &drills[i]
 		t.run = func() {
-			p, notRunOutcome := suite.profileOf(ctx, d, drills[i+1:], derive)
+			p, notRunResult := suite.profileOf(ctx, d, drills[i+1:], derive)
 			if p == nil {
-				t.outcome = &notRunOutcome
+				t.result = &notRunResult
 				t.awaitsRepeat = false
 			} else {
 				if p.Load.Duration != d.plan(suite).duration {
@@ -45,9 +45,9 @@ func (s *Series) RunSuite(ctx context.Context, suite *Suite, drills []ServiceDri
 	s.runTasks(ctx, tasks)
 	for i, t := range tasks {
 		if d := &drills[i]; !d.unnamed {
-			t.outcome.Title = d.Title()
-			t.outcome.Description = d.Doc
-			s.Results = append(s.Results, *t.outcome)
+			t.result.Title = d.Title()
+			t.result.Description = d.Doc
+			s.Results = append(s.Results, *t.result)
 		}
 	}
 }
@@ -61,7 +61,7 @@ func (s *Series) tasksOf(drills []ServiceDrill) (tasks []*task) {
 	return tasks
 }
 
-// profileOf returns the profile of a drill, or nil and the outcome of one that is not run.
+// profileOf returns the profile of a drill, or nil and the result of one that is not run.
 func (s *Suite) profileOf(ctx context.Context, d *ServiceDrill, later []ServiceDrill, derive Derive) (*profile.Profile, Result) {
 	if ctx.Err() != nil {
 		return nil, Skip(d.Name, interrupted)
@@ -107,14 +107,14 @@ func (s *Series) runTrial(ctx context.Context, t *task, suite *Suite, d *Service
 	} else {
 		final = s.attemptJob(ctx, t, job)
 	}
-	if d.Name == trial.DuplicateDelivery && t.outcome.Status == Pass && suite.DefaultCount && !p.ServiceAlreadyRunning() {
+	if d.Name == trial.DuplicateDelivery && t.result.Status == Pass && suite.DefaultCount && !p.ServiceAlreadyRunning() {
 		s.checkRaces(ctx, t, job)
 	}
 	switch {
 	case final && d.unnamed:
-		suite.learnFromRun(t.outcome, job.Trial.Result)
+		suite.learnFromRun(t.result, job.Trial.Result)
 	case final:
-		suite.Record(t.outcome, job.Trial.Result)
+		suite.Record(t.result, job.Trial.Result)
 	}
 }
 
@@ -122,16 +122,16 @@ func (s *Series) runTrial(ctx context.Context, t *task, suite *Suite, d *Service
 func (s *Series) runSteady(ctx context.Context, t *task, suite *Suite, job Job) {
 	search, err := s.newSampleSearch(t, suite, job.Trial)
 	if search != nil {
-		if t.outcome = search.checkTemplate(ctx); t.outcome != nil {
+		if t.result = search.checkTemplate(ctx); t.result != nil {
 			return
 		}
 	}
 	s.attemptJob(ctx, t, job)
-	switch mayBeTemplate := explainSteady(t.outcome, job.Trial); {
+	switch mayBeTemplate := explainSteady(t.result, job.Trial); {
 	case mayBeTemplate && err != nil:
-		t.outcome.Notes = append(t.outcome.Notes, "the sample was not sent: "+err.Error())
+		t.result.Notes = append(t.result.Notes, "the sample was not sent: "+err.Error())
 	case mayBeTemplate && search != nil:
-		search.explainFailure(ctx, t.outcome)
+		search.explainFailure(ctx, t.result)
 	}
 }
 

@@ -30,7 +30,7 @@ type ServiceDrill struct {
 
 // Select returns the named drills in the order of the suite, or all drills if names is empty. It
 // adds the drills that the named ones learn from, so that no verdict depends on which other drills
-// are named. The added drills have no outcome.
+// are named. The added drills have no result.
 func Select(p *profile.Profile, drills []ServiceDrill, names []string) (selected []ServiceDrill) {
 	needed := []string{trial.SteadyLoad}
 	for _, d := range drills {
@@ -66,7 +66,7 @@ func Essential(p *profile.Profile) []string {
 	}
 }
 
-// IsNamed reports whether the drill has an outcome.
+// IsNamed reports whether the drill has a result.
 func (d *ServiceDrill) IsNamed() bool { return !d.unnamed }
 
 func findsRetryQueues(s *profile.UserService) []string {

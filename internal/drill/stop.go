@@ -53,7 +53,7 @@ func (o *Result) wasLeftOut() bool { return o.Attempts == 0 && o.Summary == "" }
 
 // joinLeftOut returns the row of drills that did not run. Their advice is the same, so it has that of the worst.
 func joinLeftOut(left []Result) Result {
-	row := worstOutcome(left)
+	row := worstResult(left)
 	row.Summary = "not run"
 	if len(left) > 1 {
 		row.Title = result.Plural(len(left), "drill")
@@ -62,8 +62,8 @@ func joinLeftOut(left []Result) Result {
 	return row
 }
 
-// notRunAfter returns the outcome of a drill that is not run because steady-load did not pass. If
-// steady-load is not reported itself, this outcome states the cause.
+// notRunAfter returns the result of a drill that is not run because steady-load did not pass. If
+// steady-load is not reported itself, this result states the cause.
 func (s *Suite) notRunAfter(name string, steady *Result) Result {
 	o := notRun(name, "not run: steady load did not pass", steady.ExitCode)
 	o.stopReason = cmp.Or(steady.messageProblem, steady.Line())
@@ -79,9 +79,9 @@ func (s *Suite) notRunAfter(name string, steady *Result) Result {
 // the suite does not pass.
 func markInterrupted(t *task, tasks []*task) {
 	isMarked := func(other *task) bool {
-		return other.done && !other.unnamed && other.outcome.ExitCode == result.ExitInterrupted
+		return other.done && !other.unnamed && other.result.ExitCode == result.ExitInterrupted
 	}
-	if o := t.outcome; o.Status != Pass && o.Status != Fail && !slices.ContainsFunc(tasks, isMarked) {
+	if o := t.result; o.Status != Pass && o.Status != Fail && !slices.ContainsFunc(tasks, isMarked) {
 		o.Status = Inconclusive
 		o.ExitCode = result.ExitInterrupted
 	}

@@ -39,14 +39,14 @@ type Suite struct {
 
 	results     map[string]*result.Result // by drill name
 	startup     time.Duration             // time that the steady-load drill spent outside its phases; estimates the service's start-up time
-	failedStart *Result                   // the outcome of steady-load, if it makes the other drills pointless
+	failedStart *Result                   // the result of steady-load, if it makes the other drills pointless
 	references  referenceRuns
 	followUps   *publishes.Pairing // of steady-load
 	fills       admin.Fills        // of steady-load
 	requests    orders.Reference   // of a producer
 	seed        uint64             // of poison-message, and of all drills if their writes or counts are compared
 
-	reportsSteady bool // the steady-load drill has an outcome
+	reportsSteady bool // the steady-load drill has a result
 }
 
 // plan is what a drill adds to the profile, or why it is skipped.
@@ -124,7 +124,7 @@ func drillSetting(path, value string) profile.Set {
 	return profile.Set{Path: path, Value: value, Origin: "the drill"}
 }
 
-// Record stores the outcome of a drill that was run. res is nil if the run has no result.
+// Record stores the result of a drill that was run. res is that of its run, or nil.
 func (s *Suite) Record(o *Result, res *result.Result) {
 	s.learnFromRun(o, res)
 	if o.Name != trial.SteadyLoad {

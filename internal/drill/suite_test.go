@@ -257,10 +257,10 @@ func TestSuite_endsWhenCaughtUp(t *testing.T) {
 // scripted is a Runner whose drills end as its function says.
 type scripted struct {
 	Runner
-	outcome func(name string) Result
+	result func(name string) Result
 }
 
-func (r scripted) Run(_ context.Context, job Job, _ string) Result { return r.outcome(job.Name) }
+func (r scripted) Run(_ context.Context, job Job, _ string) Result { return r.result(job.Name) }
 
 func TestRunSuite_whatDidNotHappenIsInconclusive(t *testing.T) {
 	t.Parallel()
@@ -278,7 +278,7 @@ func TestRunSuite_whatDidNotHappenIsInconclusive(t *testing.T) {
 		"steady load keeps its exit code": {Result{Status: Fail, ExitCode: 3}, Result{}, nil, true, 0, 3},
 	} {
 		suite := newSuite(t)
-		s := &Series{RepeatMissed: row.byDefault, Runner: scripted{outcome: func(name string) Result {
+		s := &Series{RepeatMissed: row.byDefault, Runner: scripted{result: func(name string) Result {
 			o := map[bool]Result{true: row.steady, false: row.restart}[name == trial.SteadyLoad]
 			o.Name, o.Attempts = name, 1
 			return o

@@ -10,7 +10,7 @@ import (
 	"spillway/internal/validate/trial"
 )
 
-// Report is the outcome of a service's suite.
+// Report is the result of a service's suite.
 type Report struct {
 	Name   string // name of the profile
 	Drills []Result

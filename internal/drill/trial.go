@@ -46,7 +46,7 @@ func (o *Result) Advice() (advice result.Problem) {
 	return advice
 }
 
-// Apply writes the judgement into the outcome of the run.
+// Apply writes the judgement into the result of the drill.
 func (j *Judgement) Apply(o *Result) {
 	o.Status = j.Status
 	o.Summary = j.Summary

@@ -7,11 +7,11 @@ import (
 	"spillway/internal/result"
 )
 
-// This file has the one ranking of outcomes. The worst one gives a series both its verdict and its exit code.
+// This file has the one ranking of results. The worst one gives a series both its verdict and its exit code.
 
 // Verdict is Pass only if a drill passed, and none failed or was inconclusive.
 func (r *Report) Verdict() result.Verdict {
-	switch worstOutcome(r.Drills).Status {
+	switch worstResult(r.Drills).Status {
 	case Fail:
 		return result.Fail
 	case Pass:
@@ -21,9 +21,9 @@ func (r *Report) Verdict() result.Verdict {
 	}
 }
 
-// ExitCode returns the exit code of the worst outcome. It is that of an invalid run if no drill has a verdict.
-func ExitCode(outcomes []Result) int {
-	switch o := worstOutcome(outcomes); o.Status {
+// ExitCode returns the exit code of the worst result. It is that of an invalid run if no drill has a verdict.
+func ExitCode(results []Result) int {
+	switch o := worstResult(results); o.Status {
 	case Pass, Fail:
 		return o.ExitCode
 	case Inconclusive:
@@ -33,12 +33,12 @@ func ExitCode(outcomes []Result) int {
 	}
 }
 
-// worstOutcome returns the outcome that decides a series, or the zero value if there is none.
-func worstOutcome(outcomes []Result) Result {
-	if len(outcomes) == 0 {
+// worstResult returns the result that decides a series, or the zero value if there is none.
+func worstResult(results []Result) Result {
+	if len(results) == 0 {
 		return Result{}
 	}
-	return slices.MaxFunc(outcomes, func(a, b Result) int {
+	return slices.MaxFunc(results, func(a, b Result) int {
 		return cmp.Or(cmp.Compare(statusRank(a.Status), statusRank(b.Status)), cmp.Compare(exitCodeRank(&a), exitCodeRank(&b)))
 	})
 }
@@ -47,7 +47,7 @@ func worstOutcome(outcomes []Result) Result {
 // about one do not weaken what another has shown.
 func statusRank(s Status) int { return slices.Index([]Status{Skipped, Pass, Inconclusive, Fail}, s) }
 
-// exitCodeRank orders the outcomes of one status. A failure has ExitInternal only if the auditor disagrees
+// exitCodeRank orders the results of one status. A failure has ExitInternal only if the auditor disagrees
 // with the run, which discredits every other count.
 func exitCodeRank(o *Result) int {
 	if o.Status == Fail {

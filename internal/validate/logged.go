@@ -19,7 +19,8 @@ func IsCalm(p *profile.Profile) bool {
 }
 
 // LoggedErrors records the logged errors. A service may well log a few, so an error is a warning
-// only if no message took effect, or if a calm run logs it for at least half of the messages.
+// only if no message took effect, or if a run that breaks nothing on purpose logs it for at least
+// half of the messages.
 func (f *Findings) LoggedErrors(all []LoggedError, p *profile.Profile, offered int64, noEffect bool) {
 	for _, logged := range all {
 		record := f.Info

@@ -16,7 +16,7 @@ const (
 	// minDelayToHandler is the lowest ratio of a delay to the handler's time. The handler is not shortened, so at
 	// this ratio it adds a fifth to the production time of a retry.
 	minDelayToHandler = 5
-	// maxUnshortenedShare is the share of the retries that may keep their delay, as after a stray requeue.
+	// maxUnshortenedShare is the share of the retries that may keep their delay, as after an occasional requeue.
 	maxUnshortenedShare = 0.05
 )
 

@@ -2,9 +2,10 @@
 // findings and checks: they have no clock, socket or goroutine. The parts of a run record the evidence,
 // and pass it to the methods of [Findings]. [Findings.Conclude] then derives the verdict and the exit code.
 //
-// What became of each message is decided in account, from the servers' contents. For a user's service,
-// writes adds what its commits show, effects its calls and mails, and orders the requests to a producer.
-// diagnosis names the defect behind a violation, and trial judges a run as a drill.
+// What became of each message is decided in account, from the truth: what the audit read from the
+// servers, as opposed to what the workers reported. For a user's service, writes adds what its commits
+// show, effects its calls and mails, and orders the requests to a producer. diagnosis names the defect
+// behind a violation, and trial judges a run as a drill.
 //
 // The most severe kind of finding decides: a violated guarantee outranks an invalid measurement,
 // which outranks a missed threshold, and that an undecided one. In any other order, a slow load

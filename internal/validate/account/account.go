@@ -115,24 +115,24 @@ func (a *Account) creditUnreadable(waiting *absentWaiting, truth *Truth) {
 	minLost := max(0, waiting.confirmed-a.Unreadable)
 	maxLost := min(waiting.confirmed, unmatched)
 	surplus := min(truth.unreadable-a.Unreadable, a.Lost-waiting.confirmed)
-	doubtful := maxLost - minLost + surplus
+	undecided := maxLost - minLost + surplus
 	if truth.unreadable > a.Unreadable+surplus {
 		a.Unreadable -= waiting.confirmed
-		doubtful += waiting.confirmed
+		undecided += waiting.confirmed
 	}
 	a.Queued += a.Unreadable
 	a.NeverSent += unmatched - maxLost - waiting.unconfirmed
 	a.Lost += minLost - waiting.confirmed - surplus
-	a.NotAudited += doubtful
+	a.NotAudited += undecided
 	switch {
 	case truth.unreadable == 0:
 		a.LostSamples = append(a.LostSamples, waiting.samples...)[:min(maxSamples, len(a.LostSamples)+len(waiting.samples))]
 	case surplus > 0: // any sample could be an unreadable message
 		a.LostSamples = nil
 	}
-	if doubtful > 0 {
+	if undecided > 0 {
 		a.Unaudited = append(slices.Clip(a.Unaudited), fmt.Sprintf("%d messages that were not found: the broker holds %d that cannot be read, "+
-			"so their ids are unknown", doubtful, truth.unreadable))
+			"so their ids are unknown", undecided, truth.unreadable))
 	}
 }
 

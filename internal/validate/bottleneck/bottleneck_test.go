@@ -12,11 +12,11 @@ import (
 	"spillway/internal/validate/bottleneck"
 )
 
-// A change modifies the calm result.
+// A change modifies the healthy result.
 type change func(r *result.Result)
 
-// calm is 100 msg/s for 10 s through 16 handlers of 10 ms.
-func calm() *result.Result {
+// healthy is 100 msg/s for 10 s through 16 handlers of 10 ms.
+func healthy() *result.Result {
 	return &result.Result{
 		Environment: result.Environment{Colocated: true, Host: result.Host{CPUs: 4}},
 		Messages:    result.Messages{Applied: 1000},
@@ -117,7 +117,7 @@ func TestFind(t *testing.T) {
 		set     string
 		says    string
 	}{
-		"a calm run":                    {want: "none", says: "No queue built up: of a mean 12.0 ms, messages spent 67 % in the handler. Handlers are busy 6 % of the time."},
+		"a healthy run":                 {want: "none", says: "No queue built up: of a mean 12.0 ms, messages spent 67 % in the handler. Handlers are busy 6 % of the time."},
 		"busy handlers without a queue": {"", []change{func(r *result.Result) { r.Utilization.Handlers = new(0.9) }}, "none", "", ""},
 		"a short wait before slow handlers": {"", []change{func(r *result.Result) {
 			r.Utilization.Handlers, r.Stages.Handler, r.Stages.Prefetch = new(0.9), new(8.0), new(0.5)
@@ -339,7 +339,7 @@ func checkWithoutEachMeasure(t *testing.T, r *result.Result, p *profile.Profile)
 }
 
 func resultOf(changes []change) *result.Result {
-	r := calm()
+	r := healthy()
 	for _, c := range changes {
 		c(r)
 	}

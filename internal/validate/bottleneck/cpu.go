@@ -31,10 +31,10 @@ func serviceCPU(r *serviceRun) *finding {
 	return f
 }
 
-// doubtCPU adds the CPU as a candidate if the service uses half of the machine, or about one CPU for
+// suspectCPU adds the CPU as a candidate if the service uses half of the machine, or about one CPU for
 // each instance, which is all that threads with a global interpreter lock can use. It then withdraws
 // any advice to do more at once.
-func (r *serviceRun) doubtCPU(f *finding) {
+func (r *serviceRun) suspectCPU(f *finding) {
 	const aboutOne = 1.5
 	cores := r.serviceCores()
 	fillsMainThread := r.mainThreadFull() && cores > 0

@@ -92,7 +92,7 @@ func connectionPool(r *workerRun) *finding {
 		if b := &r.profile.Inbox.Batch; r.profile.Inbox.Strategy == strategyBatch {
 			f.advice.raiseSetting("inbox.batch.lanes", b.Lanes, r.targetAttempts()*r.databaseTime()/float64(b.Size))
 		}
-		r.doubtDatabase(f)
+		r.suspectDatabase(f)
 		return f
 	}
 	return nil
@@ -143,9 +143,9 @@ func distantDatabase(r *workerRun) *finding {
 	return nil
 }
 
-// doubtDatabase adds the database as a candidate to a finding whose advice would increase the
+// suspectDatabase adds the database as a candidate to a finding whose advice would increase the
 // database's load, unless the database is known to have spare capacity.
-func (r *workerRun) doubtDatabase(f *finding) {
+func (r *workerRun) suspectDatabase(f *finding) {
 	const caveat = "More concurrency helps only if the database has spare capacity."
 	switch {
 	case r.databaseTrips()*r.databaseDistance() > dominant*r.databaseTime(): // the time is network latency

@@ -140,7 +140,7 @@ func servicePrefetchFull(r *serviceRun) *finding {
 		advice: advice{text: r.prefetchAdvice()},
 	}
 	if r.sessionsCapped() && r.sessions.Busy < saturated*s.working {
-		r.doubtPool(f)
+		r.suspectPool(f)
 	}
 	return f
 }

@@ -47,9 +47,9 @@ func serviceLimit(limit rule[*serviceRun]) rule[*serviceRun] {
 		if f == nil {
 			return nil
 		}
-		r.doubtSplit(f)
-		r.doubtCPU(f)
-		r.doubtLock(f)
+		r.suspectConcurrency(f)
+		r.suspectCPU(f)
+		r.suspectLock(f)
 		f.evidence = joinSentences(f.evidence, r.retrySleepText(), r.prefetchText(), r.idleInstancesText())
 		f.advice.text = joinSentences(f.advice.text, r.nextLimitText())
 		f.fastestWasSlow = r.fastestWasSlow()
@@ -60,8 +60,8 @@ func serviceLimit(limit rule[*serviceRun]) rule[*serviceRun] {
 
 func (r *serviceRun) fastestWasSlow() bool { return orNaN(r.util.FastestAckSeconds) >= slowSeconds }
 
-// doubtSplit adds concurrency as a candidate if the database may be only a small part of the time.
-func (r *serviceRun) doubtSplit(f *finding) {
+// suspectConcurrency adds concurrency as a candidate if the database may be only a small part of the time.
+func (r *serviceRun) suspectConcurrency(f *finding) {
 	if !r.split.disputed || f.shared {
 		return
 	}
@@ -89,8 +89,8 @@ func serviceLock(r *serviceRun) *finding {
 	return f
 }
 
-// doubtLock adds a lock as a candidate if it takes a significant share of the time.
-func (r *serviceRun) doubtLock(f *finding) {
+// suspectLock adds a lock as a candidate if it takes a significant share of the time.
+func (r *serviceRun) suspectLock(f *finding) {
 	locksMatter := r.sessions.AnyLock >= dominant && r.split.locks >= significant*r.split.total
 	if r.sessions.LockContended() || !locksMatter {
 		return
@@ -191,7 +191,7 @@ func (r *serviceRun) sessionsCapped() bool {
 	return atPeak >= saturated || staysNearPeak
 }
 
-func (r *serviceRun) doubtPool(f *finding) {
+func (r *serviceRun) suspectPool(f *finding) {
 	f.names = append(f.names, result.BottleneckPool)
 	f.evidence += fmt.Sprintf(" It keeps %s connections busy, which may be its whole pool.", numberText(r.sessions.Busy))
 	f.advice.text = joinSentences(f.advice.text, "Raise its pool too.")
@@ -222,7 +222,7 @@ func serviceCapacity(r *serviceRun) *finding {
 		f.evidence += fmt.Sprintf(" On average %s sessions are active (%s).", numberText(r.sessions.Active), r.topWait())
 		f.advice.text = "The database may be saturated. Reduce its work before you add handlers or instances."
 	case r.sessionsCapped() || s.outside < dominant*s.total || r.sessions.Busy > dominant*s.proven:
-		r.doubtPool(f)
+		r.suspectPool(f)
 	case r.prefetchMayLimit() && usesItsPrefetch:
 		f.names = append(f.names, result.BottleneckPrefetch)
 		f.advice.text = r.prefetchAdvice() + " Or run more instances."

@@ -189,7 +189,7 @@ func handlerConcurrency(r *workerRun) *finding {
 			r.profile.Workers.Concurrency, numberText(r.totalHandlers()), formatSeconds(r.serviceTime), numberText(r.totalHandlers()/r.serviceTime))
 	}
 	if orZero(r.util.Database)+orZero(r.util.PoolWait) >= dominant {
-		r.doubtDatabase(f)
+		r.suspectDatabase(f)
 	}
 	return f
 }

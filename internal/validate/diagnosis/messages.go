@@ -233,9 +233,9 @@ func (g *group) discardAdvice() string {
 	return textIf(g.bad == g.messages, ", or, if it drops invalid messages on purpose, "+discardsInvalid)
 }
 
-// subjectText returns the start of a message, such as "3 messages were". If the group was harmed, and
-// not only at risk, it adds how many of them were invalid on purpose.
-func (g *group) subjectText(harmed bool) string {
+// subjectText returns the start of a message, such as "3 messages were". If they were affected,
+// and not only at risk, it adds how many of them were invalid on purpose.
+func (g *group) subjectText(affected bool) string {
 	noun := " messages"
 	verb := " were"
 	if g.messages == 1 {
@@ -243,7 +243,7 @@ func (g *group) subjectText(harmed bool) string {
 		verb = " was"
 	}
 	switch {
-	case !harmed || g.bad == 0:
+	case !affected || g.bad == 0:
 	case g.bad == g.messages:
 		noun = " deliberately invalid" + noun
 	default:

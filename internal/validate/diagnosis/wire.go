@@ -1,6 +1,8 @@
-// Package diagnosis identifies the defects of a user's service. It joins what a proxy saw between the service
-// and the broker, the [Wire], with the messages that were lost, duplicated or stuck, so each diagnosis rests
-// on evidence about its own messages.
+// Package diagnosis identifies the defects of a user's service. It joins what a proxy saw between
+// the service and the broker, the [Wire], with the messages that were lost, duplicated or stuck, so
+// each diagnosis rests on evidence about its own messages. A service on a broker other than
+// RabbitMQ is called hosted, since the run creates its queues. It has no wire observer, so [Hosted]
+// diagnoses from the audit and the broker's counts.
 //
 // The package decides no verdict. If the proxy missed traffic, it concludes nothing from the absence of an
 // event.

@@ -29,8 +29,8 @@ func (e *Evidence) typeOf(seq int64) int {
 	return e.TypeOf(seq)
 }
 
-// settledMessages yields the valid messages with which the service has finished, also those without any effect.
-func (e *Evidence) settledMessages(truth *account.Truth) iter.Seq[int64] {
+// finishedMessages yields the valid messages with which the service has finished, also those without any effect.
+func (e *Evidence) finishedMessages(truth *account.Truth) iter.Seq[int64] {
 	offered := e.Messages.Account(truth).Offered
 	return func(yield func(int64) bool) {
 		for seq := range offered {
@@ -49,7 +49,7 @@ func (e *Evidence) Needs(truth *account.Truth) *Request {
 		return nil
 	}
 	offered := e.Messages.Account(truth).Offered
-	for seq := range e.settledMessages(truth) {
+	for seq := range e.finishedMessages(truth) {
 		isOpen := func(s Source) bool {
 			want := e.Reference.expect(s.Name, seq, e.typeOf(seq))
 			return s.PerMessage == 0 && s.Err == nil && want.isOpen(s.Number(s.Count(seq)))
@@ -68,19 +68,19 @@ func (want Expectation) isOpen(got int) bool {
 }
 
 // AsReference returns the records of a run without faults, or nil if a source failed. Call it before Judge.
-func (e *Evidence) AsReference(truth *account.Truth, contentOf func(seq int64) int64) *Run {
+func (e *Evidence) AsReference(truth *account.Truth, drillSeqOf func(seq int64) int64) *Run {
 	if slices.ContainsFunc(e.Sources, func(s Source) bool { return s.Err != nil }) {
 		return nil
 	}
 	run := &Run{Records: map[int64]Record{}}
-	for seq := range e.settledMessages(truth) {
+	for seq := range e.finishedMessages(truth) {
 		record := Record{Type: e.typeOf(seq), Effects: map[string]int{}}
 		for _, s := range e.Sources {
 			record.Effects[s.Name] = s.Number(s.Count(seq))
 		}
-		run.Records[contentOf(seq)] = record
+		run.Records[drillSeqOf(seq)] = record
 	}
-	for offered := e.Messages.Account(truth).Offered; run.Sent < offered && contentOf(run.Sent) == run.Sent; {
+	for offered := e.Messages.Account(truth).Offered; run.Sent < offered && drillSeqOf(run.Sent) == run.Sent; {
 		run.Sent++
 	}
 	return run
@@ -91,7 +91,7 @@ func (s *source) noteCompared(e *Evidence, truth *account.Truth) {
 	if e.Reference == nil || s.PerMessage > 0 {
 		return
 	}
-	for seq := range e.settledMessages(truth) {
+	for seq := range e.finishedMessages(truth) {
 		got := s.Number(s.Count(seq))
 		switch want := s.expect(seq); {
 		case want.Certainty == Varying:

@@ -1,6 +1,9 @@
 // Package effects judges what a user's service did outside PostgreSQL: its HTTP calls, mails and events, and
 // what service.done.command lists. Each source is judged by itself: a message must not repeat an effect in
 // any, and a handled one must have its effects in all.
+//
+// [Judge] adds what it proves to the truth, the audit's record of each message (see account.Truth).
+// A doubt is a reason why a missing or further effect proves nothing.
 package effects
 
 import (
@@ -291,7 +294,7 @@ func (j *Judgement) judgeAbsent(truth *account.Truth) {
 	}
 	valid := slices.DeleteFunc(absent, j.evidence.IsBad)
 	valid = slices.DeleteFunc(valid, j.mustHaveEffect)
-	if j.doubtSilentType(valid, truth) {
+	if j.excuseSilentType(valid, truth) {
 		return
 	}
 	if len(valid) > 0 && p.Expect.WithoutEffect == nil && p.Service.MayIgnore() {

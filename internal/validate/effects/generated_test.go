@@ -21,12 +21,12 @@ const (
 var callPatterns = []struct {
 	name   string
 	varies bool
-	calls  func(content, position int64, r *rand.Rand) int
+	calls  func(drillSeq, position int64, r *rand.Rand) int
 }{
 	{"one each", false, func(int64, int64, *rand.Rand) int { return 1 }},
-	{"a fan-out", false, func(content, _ int64, _ *rand.Rand) int { return 1 + int(content%4) }},
-	{"only some types", false, func(content, _ int64, _ *rand.Rand) int { return int(content % messageTypes) }},
-	{"a rare second call", false, func(content, _ int64, _ *rand.Rand) int { return 1 + int(content/(drillMessages-1)) }},
+	{"a fan-out", false, func(drillSeq, _ int64, _ *rand.Rand) int { return 1 + int(drillSeq%4) }},
+	{"only some types", false, func(drillSeq, _ int64, _ *rand.Rand) int { return int(drillSeq % messageTypes) }},
+	{"a rare second call", false, func(drillSeq, _ int64, _ *rand.Rand) int { return 1 + int(drillSeq/(drillMessages-1)) }},
 	{"at random", true, func(_, _ int64, r *rand.Rand) int { return 1 + r.IntN(2) }},
 	{"an alert for the last of the stock", true, func(_, position int64, _ *rand.Rand) int { return 1 + int(min(1, position/20)) }},
 }
@@ -47,10 +47,10 @@ type caller struct {
 func (c *caller) run(order []int64, defects map[int64]int, r *rand.Rand) (Evidence, *account.Truth) {
 	calls := make([]int, len(order))
 	truth := account.NewTruth(int64(len(order)))
-	for position, content := range order {
-		calls[content] = callPatterns[c.pattern].calls(content, int64(position), r) + defects[content]
-		if !c.leads || calls[content] > 0 {
-			truth.Effects(content, 1, 0)
+	for position, drillSeq := range order {
+		calls[drillSeq] = callPatterns[c.pattern].calls(drillSeq, int64(position), r) + defects[drillSeq]
+		if !c.leads || calls[drillSeq] > 0 {
+			truth.Effects(drillSeq, 1, 0)
 		}
 	}
 	source := Source{Name: profile.SourceHTTP, Count: func(seq int64) Count { return Count{Effects: calls[seq]} }, Leads: c.leads, Quiet: time.Minute}
@@ -65,8 +65,8 @@ func (c *caller) run(order []int64, defects map[int64]int, r *rand.Rand) (Eviden
 }
 
 func firstMessages(n int64) (order []int64) {
-	for content := range n {
-		order = append(order, content)
+	for drillSeq := range n {
+		order = append(order, drillSeq)
 	}
 	return order
 }

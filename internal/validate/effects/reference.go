@@ -7,7 +7,7 @@ import (
 
 // This file learns from runs without a fault how many effects each message has.
 
-// Run has the valid messages that a run without faults has finished, by their content (see writes.Order).
+// Run has the valid messages that a run without faults has finished, by their drillSeq (see writes.Order).
 type Run struct {
 	Records  map[int64]Record
 	Sent     int64 // it had the first so many messages of a drill
@@ -50,13 +50,13 @@ func (r *Reference) With(run *Run) *Reference {
 		next.runs = append(slices.Clone(r.runs), run)
 		maps.Copy(next.patterns, r.patterns)
 	}
-	for content, record := range run.Records {
+	for drillSeq, record := range run.Records {
 		for source, n := range record.Effects {
 			p, found := next.patterns[typeInSource{record.Type, source}]
 			if !found {
 				p.fewest = n
 			}
-			first, _ := next.recorded(source, content)
+			first, _ := next.recorded(source, drillSeq)
 			next.patterns[typeInSource{record.Type, source}] = pattern{min(p.fewest, n), max(p.most, n), p.varies || n != first}
 		}
 	}
@@ -64,9 +64,9 @@ func (r *Reference) With(run *Run) *Reference {
 }
 
 // recorded returns the number of a message in the first run that has finished it.
-func (r *Reference) recorded(source string, content int64) (n int, found bool) {
+func (r *Reference) recorded(source string, drillSeq int64) (n int, found bool) {
 	for _, run := range r.runs {
-		if n, found = run.Records[content].Effects[source]; found {
+		if n, found = run.Records[drillSeq].Effects[source]; found {
 			return n, true
 		}
 	}
@@ -74,12 +74,12 @@ func (r *Reference) recorded(source string, content int64) (n int, found bool) {
 }
 
 // HasEffects reports whether a message had an effect without a fault.
-func (r *Reference) HasEffects(content int64) bool {
+func (r *Reference) HasEffects(drillSeq int64) bool {
 	if r == nil {
 		return false
 	}
 	for kind := range r.patterns {
-		if n, _ := r.recorded(kind.source, content); n > 0 {
+		if n, _ := r.recorded(kind.source, drillSeq); n > 0 {
 			return true
 		}
 	}
@@ -117,14 +117,14 @@ const (
 
 // expect returns the expectation for a message. If others of its type have other numbers, those may depend on their
 // order or on chance, which a reversed run rules out.
-func (r *Reference) expect(source string, content int64, messageType int) Expectation {
+func (r *Reference) expect(source string, drillSeq int64, messageType int) Expectation {
 	if r == nil {
 		return Expectation{}
 	}
 	p, hasType := r.patterns[typeInSource{messageType, source}]
-	n, isRecorded := r.recorded(source, content)
+	n, isRecorded := r.recorded(source, drillSeq)
 	inOrder := func(reversed bool) bool {
-		return slices.ContainsFunc(r.runs, func(run *Run) bool { return run.Reversed == reversed && run.Records[content].Effects != nil })
+		return slices.ContainsFunc(r.runs, func(run *Run) bool { return run.Reversed == reversed && run.Records[drillSeq].Effects != nil })
 	}
 	isEqualForType := p.fewest == p.most
 	ranInBothOrders := inOrder(false) && inOrder(true)
@@ -144,9 +144,9 @@ func (r *Reference) expect(source string, content int64, messageType int) Expect
 }
 
 // nextRun returns the run that would tell more about one of a drill's messages, or nil if both orders had it.
-func (r *Reference) nextRun(content, messages int64) *Request {
+func (r *Reference) nextRun(drillSeq, messages int64) *Request {
 	for _, reversed := range []bool{false, true} {
-		if !slices.ContainsFunc(r.runs, func(run *Run) bool { return run.Reversed == reversed && content < run.Sent }) {
+		if !slices.ContainsFunc(r.runs, func(run *Run) bool { return run.Reversed == reversed && drillSeq < run.Sent }) {
 			return &Request{Messages: messages, Reversed: reversed}
 		}
 	}

@@ -32,9 +32,9 @@ func (e *Evidence) validMessages(truth *account.Truth) iter.Seq[int64] {
 	}
 }
 
-// doubtSilentType records that loss is unknown if an absent message is of a type that no source shows, and
+// excuseSilentType records that loss is unknown if an absent message is of a type that no source shows, and
 // reports whether it did.
-func (j *Judgement) doubtSilentType(absent []int64, truth *account.Truth) bool {
+func (j *Judgement) excuseSilentType(absent []int64, truth *account.Truth) bool {
 	for _, seq := range absent {
 		mayShow := func(s *source) bool { return s.totals.Total > 0 && !s.isExempt(seq) }
 		isExempt := func(s *source) bool { return s.isExempt(seq) }

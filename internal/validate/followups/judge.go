@@ -9,7 +9,7 @@ import (
 	"spillway/internal/validate/rows"
 )
 
-// Evidence is what a drill and its calm runs have published.
+// Evidence is what a drill and its reference runs have published.
 type Evidence struct {
 	Drill *Run
 	Calm  []*Run
@@ -25,9 +25,9 @@ type Evidence struct {
 // Judge adds the messages whose event is lost to truth, which must be complete otherwise.
 func Judge(e Evidence, truth *account.Truth) Judgement {
 	j := &judge{Evidence: e, Reference: NewBaseline(e.Calm), isComplete: truth.Complete(), job: truth.Job, outOfOrder: e.findOutOfOrder()}
-	for _, calm := range e.Calm {
-		if calm.hasRows && e.Drill.hasRows {
-			j.pairs = append(j.pairs, newRunPair(e.Drill, calm))
+	for _, reference := range e.Calm {
+		if reference.hasRows && e.Drill.hasRows {
+			j.pairs = append(j.pairs, newRunPair(e.Drill, reference))
 		}
 	}
 	all := Judgement{job: truth.Job}
@@ -56,15 +56,15 @@ type judge struct {
 // eventState is what the evidence says about the event of one message, or about all that name none.
 type eventState uint8
 
-// The outcomes. Those after lost are reasons for doubt, in the order in which they are reported.
+// The states after lost leave the event undecided. They are in the order in which they are reported.
 const (
-	settled eventState = iota // the event was published, or the message needs none
+	notMissing eventState = iota // the event was published, or the message needs none
 	lost
 
 	// These make a drill inconclusive.
 	pending       // its row may still be in an outbox
 	stillComing   // the service was not waited for long enough
-	doubtful      // the service may have meant to publish something else, or nothing
+	maybeIntended // the service may have meant to publish something else, or nothing
 	notCompared   // it is unknown whether the message wrote the same as without a fault
 	fewerUntraced // of the events that name no message
 
@@ -75,9 +75,9 @@ const (
 	unseen // the proxy has missed some publishes
 )
 
-func (o eventState) isInconclusive() bool { return o > lost && o < varying }
+func (state eventState) isInconclusive() bool { return state > lost && state < varying }
 
-// routeJudgement has the messages of each outcome, on one route.
+// routeJudgement has the messages of each state, on one route.
 type routeJudgement struct {
 	name     string
 	messages map[eventState][]int64
@@ -99,15 +99,15 @@ func (j *judge) judgeRoute(r *route) routeJudgement {
 		found.messages[unseen] = nil
 		return found
 	}
-	rj := routeJudge{judge: j, route: r, isStable: j.calmRunsAgree(r) && !j.hasSurplus(r)}
+	rj := routeJudge{judge: j, route: r, isStable: j.referencesAgree(r) && !j.hasSurplus(r)}
 	for _, m := range j.Drill.Messages {
 		if m.Events[r.name].Count > 0 && m.Began().After(rj.newest) {
 			rj.newest = m.Began()
 		}
 	}
 	for _, seq := range slices.Sorted(maps.Keys(j.Drill.Messages)) {
-		if o := rj.judgeMessage(seq, j.Drill.Messages[seq]); o != settled {
-			found.messages[o] = append(found.messages[o], seq)
+		if state := rj.judgeMessage(seq, j.Drill.Messages[seq]); state != notMissing {
+			found.messages[state] = append(found.messages[state], seq)
 		}
 	}
 	return found
@@ -118,26 +118,26 @@ func (j *routeJudge) judgeMessage(seq int64, m *Message) eventState {
 		if m.Events[j.name].Unconfirmed {
 			return unconfirmed
 		}
-		return settled
+		return notMissing
 	}
 	compared := slices.DeleteFunc(slices.Clone(j.pairs), func(p *runPair) bool {
-		twin := p.calm.Messages[seq]
-		return twin == nil || len(twin.written)+len(m.written) == 0
+		inReference := p.reference.Messages[seq]
+		return inReference == nil || len(inReference.written)+len(m.written) == 0
 	})
 	if len(compared) == 0 {
 		return j.judgeWithoutRows(seq, m)
 	}
-	alike := slices.DeleteFunc(compared, func(p *runPair) bool { return !p.wroteAlike(m, p.calm.Messages[seq], j.Rules) })
-	witness := slices.IndexFunc(alike, func(p *runPair) bool { return p.calm.Messages[seq].Events[j.name].Count > 0 })
+	alike := slices.DeleteFunc(compared, func(p *runPair) bool { return !p.wroteAlike(m, p.reference.Messages[seq], j.Rules) })
+	withEvent := slices.IndexFunc(alike, func(p *runPair) bool { return p.reference.Messages[seq].Events[j.name].Count > 0 })
 	switch {
-	case slices.ContainsFunc(alike, func(p *runPair) bool { return j.isAbsent(p.calm.Messages[seq], p.calm) }):
-		return settled
-	case witness >= 0:
-		return j.judgeMissing(seq, m, alike[witness])
+	case slices.ContainsFunc(alike, func(p *runPair) bool { return j.isAbsent(p.reference.Messages[seq], p.reference) }):
+		return notMissing
+	case withEvent >= 0:
+		return j.judgeMissing(seq, m, alike[withEvent])
 	case j.eventsPerMessage[m.Shape] > 0 && !j.hasSubstituteEvent(j.route, seq, m):
 		return varying
 	default: // it has decided otherwise, as when a version is stale or the stock is sold out
-		return settled
+		return notMissing
 	}
 }
 
@@ -148,7 +148,7 @@ func (j *routeJudge) judgeWithoutRows(seq int64, m *Message) eventState {
 	case isDue && j.isEqualForAll() && !j.hasSubstituteEvent(j.route, seq, m) && !j.outOfOrder[seq]:
 		return notCompared
 	case m.Committed.IsZero() && !j.shapes[m.Shape]: // the service has ignored it
-		return settled
+		return notMissing
 	default:
 		return varying
 	}
@@ -159,21 +159,22 @@ func (j *routeJudge) isEqualForAll() bool {
 	return len(slices.Compact(slices.Collect(maps.Values(j.eventsPerMessage)))) == 1
 }
 
-// judgeMissing judges a message that lacks an event which it had in a calm run, although it wrote the same.
+// judgeMissing judges a message that lacks an event which it had in a reference run, although it
+// wrote the same.
 func (j *routeJudge) judgeMissing(seq int64, m *Message, p *runPair) eventState {
-	twin := p.calm.Messages[seq]
+	inReference := p.reference.Messages[seq]
 	isDue := j.eventsPerMessage[m.Shape] > 0
-	isReproducible := j.isStable && foundSameNumbers(m, twin)
+	isReproducible := j.isStable && foundSameNumbers(m, inReference)
 	isExpected := isDue || isReproducible
 	switch {
 	case j.outOfOrder[seq], !isExpected:
 		return varying
 	case j.job.IsOverdue(seq) && j.isComplete:
 		return lost
-	case j.job.Awaits(seq), slices.ContainsFunc(m.outboxTables(j.revisited), func(table string) bool { return !p.wasRelayed(table, m, twin) }):
+	case j.job.Awaits(seq), slices.ContainsFunc(m.outboxTables(j.revisited), func(table string) bool { return !p.wasRelayed(table, m, inReference) }):
 		return pending
-	case m.Retried, twin.Events[j.name].Shared, j.Drill.Untraced[j.name] > 0, j.hasSubstituteEvent(j.route, seq, m):
-		return doubtful
+	case m.Retried, inReference.Events[j.name].Shared, j.Drill.Untraced[j.name] > 0, j.hasSubstituteEvent(j.route, seq, m):
+		return maybeIntended
 	case j.isFinal(m):
 		return lost
 	case isDue:
@@ -190,22 +191,22 @@ func (j *routeJudge) isFinal(m *Message) bool {
 	return j.isComplete && j.Quiet >= j.requiredQuietTime() && !relayMayHavePaused
 }
 
-// calmRunsAgree reports whether several calm runs had events on a route for the same messages.
-func (j *judge) calmRunsAgree(r *route) bool {
+// referencesAgree reports whether several reference runs had events on a route for the same messages.
+func (j *judge) referencesAgree(r *route) bool {
 	with := map[int64]int{}
 	without := map[int64]bool{}
 	for _, run := range j.Calm {
-		for content, m := range run.Messages {
+		for drillSeq, m := range run.Messages {
 			if m.Events[r.name].Count > 0 {
-				with[content]++
+				with[drillSeq]++
 			} else if r.isAbsent(m, run) {
-				without[content] = true
+				without[drillSeq] = true
 			}
 		}
 	}
 	isRepeated := false
-	for content, runs := range with {
-		if without[content] {
+	for drillSeq, runs := range with {
+		if without[drillSeq] {
 			return false
 		}
 		isRepeated = isRepeated || runs > 1
@@ -216,8 +217,8 @@ func (j *judge) calmRunsAgree(r *route) bool {
 // hasSurplus reports whether a message has an event that it does not have without a fault. A
 // missing event, such as an alert about low stock, may then only have moved to another message.
 func (j *judge) hasSurplus(r *route) bool {
-	for content, m := range j.Drill.Messages {
-		lacksIt := func(run *Run) bool { return run.Messages[content] != nil && r.isAbsent(run.Messages[content], run) }
+	for drillSeq, m := range j.Drill.Messages {
+		lacksIt := func(run *Run) bool { return run.Messages[drillSeq] != nil && r.isAbsent(run.Messages[drillSeq], run) }
 		if m.Events[r.name].Count > 0 && slices.ContainsFunc(j.Calm, lacksIt) {
 			return true
 		}

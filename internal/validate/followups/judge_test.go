@@ -145,10 +145,10 @@ var (
 
 func withoutRows(e *Evidence) { e.Drill.hasRows = false }
 
-func untracedCounts(drill int, calm ...int) func(*Evidence) {
+func untracedCounts(drill int, reference ...int) func(*Evidence) {
 	return func(e *Evidence) {
 		e.Drill.Untraced["shop/tick"] = drill
-		for i, n := range calm {
+		for i, n := range reference {
 			e.Calm[i].Untraced["shop/tick"] = n
 		}
 	}
@@ -180,24 +180,24 @@ func TestJudge(t *testing.T) {
 	type edits = []edit
 	lowStock := alertAt(victim, Events{})
 	for name, test := range map[string]struct {
-		calm, drill   edits
-		change        func(*Evidence)
-		verdict, text string
+		reference, drill edits
+		change           func(*Evidence)
+		verdict, text    string
 	}{
 		"equal events":           {verdict: "pass", text: reserved},
 		"a repeated event":       {drill: edits{twice}, verdict: "pass"},
-		"nothing is published":   {calm: edits{silentFrom(0)}, verdict: "no events"},
+		"nothing is published":   {reference: edits{silentFrom(0)}, verdict: "no events"},
 		"a lost event":           {drill: edits{loses}, verdict: "1 lost", text: "on shop/reserved, starting with message 7"},
 		"and repeats of others":  {drill: edits{loses, twice}, verdict: "1 lost", text: "best_effort: [shop/reserved]"},
 		"and another stock":      {drill: edits{silentAnd(func(s *step) { s.stock = 50 })}, verdict: "1 lost"},
-		"one of two":             {calm: edits{twice}, drill: edits{twice, only(victim, func(s *step) { s.Events[reserved] = Events{Count: 1} })}, verdict: "1 lost"},
+		"one of two":             {reference: edits{twice}, drill: edits{twice, only(victim, func(s *step) { s.Events[reserved] = Events{Count: 1} })}, verdict: "1 lost"},
 		"all after a fault":      {drill: edits{silentFrom(15)}, verdict: "5 lost"},
-		"a forwarded message":    {calm: edits{forward}, drill: edits{forward, loses}, verdict: "1 lost"},
+		"a forwarded message":    {reference: edits{forward}, drill: edits{forward, loses}, verdict: "1 lost"},
 		"a retry copy instead":   {drill: edits{loses, alertAt(victim, Events{SameID: true})}, verdict: "1 lost"},
 		"a short wait":           {drill: edits{loses}, change: func(e *Evidence) { e.Quiet = time.Second }, verdict: "inconclusive", text: "raise drain.timeout"},
 		"another event instead":  {drill: edits{loses, lowStock}, verdict: "inconclusive", text: "in another form"},
 		"a retry before":         {drill: edits{silentAnd(func(s *step) { s.Retried = true })}, verdict: "inconclusive"},
-		"a digest":               {calm: edits{shared}, drill: edits{shared, loses}, verdict: "inconclusive"},
+		"a digest":               {reference: edits{shared}, drill: edits{shared, loses}, verdict: "inconclusive"},
 		"a repeat without names": {drill: edits{loses}, change: func(e *Evidence) { e.Drill.Untraced[reserved] = 1 }, verdict: "inconclusive"},
 		"no confirm":             {drill: edits{changeEvent(func(e *Events) { e.Unconfirmed = true })}, verdict: "not checked", text: "may not have taken"},
 		"unseen publishes":       {drill: edits{loses}, change: func(e *Evidence) { e.Missed = "TLS" }, verdict: "not checked", text: "TLS"},
@@ -209,39 +209,39 @@ func TestJudge(t *testing.T) {
 		"sold out in a later commit": {
 			drill: edits{silentAnd(func(s *step) { s.skipped = true })}, change: func(e *Evidence) { e.Calm[0].Revisited["stock"] = true }, verdict: "not checked",
 		},
-		"none without a fault": {calm: edits{loses}, drill: edits{loses}, verdict: "pass"},
+		"none without a fault": {reference: edits{loses}, drill: edits{loses}, verdict: "pass"},
 		"an overtaken version": {
 			drill:  edits{silentAnd(func(s *step) { s.Committed = at(9) })},
 			change: func(e *Evidence) { e.OrderVersion = func(seq int64) (int64, int64) { return seq / 3, seq % 3 } }, verdict: "not checked",
 		},
 
-		"a lost alert":             {calm: edits{lowStock}, verdict: "1 lost", text: alert},
-		"an alert that moved":      {calm: edits{lowStock}, drill: edits{alertAt(9, Events{})}, verdict: "not checked"},
-		"an alert at other stock":  {calm: edits{lowStock}, drill: edits{only(victim, func(s *step) { s.stock = 50 })}, verdict: "not checked"},
-		"an alert in a single run": {calm: edits{lowStock}, change: func(e *Evidence) { e.Calm = e.Calm[:1] }, verdict: "not checked"},
+		"a lost alert":             {reference: edits{lowStock}, verdict: "1 lost", text: alert},
+		"an alert that moved":      {reference: edits{lowStock}, drill: edits{alertAt(9, Events{})}, verdict: "not checked"},
+		"an alert at other stock":  {reference: edits{lowStock}, drill: edits{only(victim, func(s *step) { s.stock = 50 })}, verdict: "not checked"},
+		"an alert in a single run": {reference: edits{lowStock}, change: func(e *Evidence) { e.Calm = e.Calm[:1] }, verdict: "not checked"},
 		"an alert by chance": {
-			calm: edits{lowStock}, change: func(e *Evidence) { e.Calm[1] = play(lowStock, alertAt(3, Events{})) }, verdict: "not checked",
+			reference: edits{lowStock}, change: func(e *Evidence) { e.Calm[1] = play(lowStock, alertAt(3, Events{})) }, verdict: "not checked",
 		},
-		"a retry copy":  {calm: edits{alertAt(victim, Events{SameID: true, CameBack: true})}, verdict: "pass"},
-		"a parked copy": {calm: edits{alertAt(victim, Events{SameBody: true})}, verdict: "pass"},
+		"a retry copy":  {reference: edits{alertAt(victim, Events{SameID: true, CameBack: true})}, verdict: "pass"},
+		"a parked copy": {reference: edits{alertAt(victim, Events{SameBody: true})}, verdict: "pass"},
 
-		"a pending row":          {calm: edits{outbox("deleted")}, drill: edits{outbox("deleted"), silentAnd(func(s *step) { s.outbox = "new" })}, verdict: "inconclusive", text: "still be in an outbox"},
-		"a failed attempt":       {calm: edits{outbox("sent")}, drill: edits{outbox("sent"), silentAnd(func(s *step) { s.outbox = "attempts" })}, verdict: "inconclusive"},
-		"a row that is marked":   {calm: edits{outbox("sent")}, drill: edits{outbox("sent"), loses}, verdict: "1 lost"},
-		"no outbox row":          {calm: edits{outbox("sent")}, drill: edits{outbox("sent"), silentAnd(func(s *step) { s.outbox, s.Inserted = "", nil })}, verdict: "1 lost"},
-		"a relay that skips":     {calm: edits{relayed}, drill: edits{relayed, loses}, verdict: "1 lost"},
-		"a relay that pauses":    {calm: edits{relayed}, drill: edits{relayed, silentFrom(15)}, verdict: "inconclusive", text: "may yet have come"},
-		"a relay stopped early":  {calm: edits{relayed, silentFrom(18)}, drill: edits{relayed, loses}, verdict: "1 lost"},
-		"late in every run":      {calm: edits{relayed, silentFrom(18)}, drill: edits{relayed, silentFrom(18)}, verdict: "not checked"},
+		"a pending row":          {reference: edits{outbox("deleted")}, drill: edits{outbox("deleted"), silentAnd(func(s *step) { s.outbox = "new" })}, verdict: "inconclusive", text: "still be in an outbox"},
+		"a failed attempt":       {reference: edits{outbox("sent")}, drill: edits{outbox("sent"), silentAnd(func(s *step) { s.outbox = "attempts" })}, verdict: "inconclusive"},
+		"a row that is marked":   {reference: edits{outbox("sent")}, drill: edits{outbox("sent"), loses}, verdict: "1 lost"},
+		"no outbox row":          {reference: edits{outbox("sent")}, drill: edits{outbox("sent"), silentAnd(func(s *step) { s.outbox, s.Inserted = "", nil })}, verdict: "1 lost"},
+		"a relay that skips":     {reference: edits{relayed}, drill: edits{relayed, loses}, verdict: "1 lost"},
+		"a relay that pauses":    {reference: edits{relayed}, drill: edits{relayed, silentFrom(15)}, verdict: "inconclusive", text: "may yet have come"},
+		"a relay stopped early":  {reference: edits{relayed, silentFrom(18)}, drill: edits{relayed, loses}, verdict: "1 lost"},
+		"late in every run":      {reference: edits{relayed, silentFrom(18)}, drill: edits{relayed, silentFrom(18)}, verdict: "not checked"},
 		"no rows, one each":      {drill: edits{loses}, change: withoutRows, verdict: "inconclusive", text: "service.writes.effects"},
-		"no rows, some have one": {calm: edits{lowStock}, change: withoutRows, verdict: "not checked"},
+		"no rows, some have one": {reference: edits{lowStock}, change: withoutRows, verdict: "not checked"},
 
 		"too few untraced":   {change: untracedCounts(39, 40, 40), verdict: "inconclusive", text: "shop/tick has 39 events instead of 40"},
 		"enough untraced":    {change: untracedCounts(40, 40, 40), verdict: "not checked", text: "name no message"},
 		"a heartbeat":        {change: untracedCounts(3, 7, 7), verdict: "not checked"},
 		"counts that differ": {change: untracedCounts(3, 20, 40), verdict: "not checked"},
 	} {
-		e := Evidence{Drill: play(test.drill...), Calm: []*Run{play(test.calm...), play(test.calm...)}, Rules: &rules, Quiet: time.Minute}
+		e := Evidence{Drill: play(test.drill...), Calm: []*Run{play(test.reference...), play(test.reference...)}, Rules: &rules, Quiet: time.Minute}
 		if test.change != nil {
 			test.change(&e)
 		}
@@ -269,7 +269,7 @@ func TestJudgement_Unexplained(t *testing.T) {
 	}
 }
 
-func TestBaseline_Wait(t *testing.T) {
+func TestReference_Wait(t *testing.T) {
 	t.Parallel()
 	newShape := func(_ int64, s *step) { s.Shape = "new" }
 	fewTicks := play()
@@ -277,8 +277,8 @@ func TestBaseline_Wait(t *testing.T) {
 	ticks := play()
 	ticks.Untraced["shop/tick"] = messages
 	for name, test := range map[string]struct {
-		calm, drill *Run
-		want        time.Duration
+		reference, drill *Run
+		want             time.Duration
 	}{
 		"all have come":       {play(), play(), 0},
 		"of a handler":        {play(), play(loses), result.StallTime},
@@ -291,7 +291,7 @@ func TestBaseline_Wait(t *testing.T) {
 		"of a parked message": {play(), play(alertAt(victim, Events{SameID: true}), silentAnd(func(s *step) { s.Committed = time.Time{} })), 0},
 		"untraced":            {ticks, fewTicks, result.StallTime},
 	} {
-		if got := NewBaseline([]*Run{test.calm}).Wait(test.drill); got != test.want {
+		if got := NewBaseline([]*Run{test.reference}).Wait(test.drill); got != test.want {
 			t.Errorf("%s: %v, want %v", name, got, test.want)
 		}
 	}

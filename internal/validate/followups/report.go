@@ -71,15 +71,15 @@ func (j *Judgement) Report(res *result.Result, f *validate.Findings) {
 			summary.Checked = append(summary.Checked, r.name)
 		}
 	}
-	for o := lost + 1; o <= unseen; o++ {
-		i := slices.IndexFunc(j.routes, func(r routeJudgement) bool { _, has := r.messages[o]; return has })
+	for state := lost + 1; state <= unseen; state++ {
+		i := slices.IndexFunc(j.routes, func(r routeJudgement) bool { _, has := r.messages[state]; return has })
 		if i < 0 {
 			continue
 		}
-		doubt := j.describeDoubt(&j.routes[i], o)
-		summary.NotChecked = doubt.Message()
-		if o.isInconclusive() {
-			f.WarnOf(result.CodeFollowUpUndecided, doubt)
+		finding := j.describeUndecided(&j.routes[i], state)
+		summary.NotChecked = finding.Message()
+		if state.isInconclusive() {
+			f.WarnOf(result.CodeFollowUpUndecided, finding)
 		}
 		return
 	}
@@ -87,37 +87,37 @@ func (j *Judgement) Report(res *result.Result, f *validate.Findings) {
 
 const passOnID = "put the id of the message, or a key such as order-{{seq}}, into the event; a key that several messages share names none"
 
-// describeDoubt says why the events of a route were not decided.
-func (j *Judgement) describeDoubt(r *routeJudgement, o eventState) result.Finding {
-	shortage := r.shortageText(r.messages[o])
-	doubt := result.Finding{OrFix: r.exemptionAdvice()}
-	switch o {
+// describeUndecided says why the events of a route were not decided.
+func (j *Judgement) describeUndecided(r *routeJudgement, state eventState) result.Finding {
+	shortage := r.shortageText(r.messages[state])
+	finding := result.Finding{OrFix: r.exemptionAdvice()}
+	switch state {
 	case pending:
-		doubt.What = shortage + ", but the event may still be in an outbox"
-		doubt.Fix = "raise drain.timeout until the relay has tried again, and check that it does"
+		finding.What = shortage + ", but the event may still be in an outbox"
+		finding.Fix = "raise drain.timeout until the relay has tried again, and check that it does"
 	case stillComing:
-		doubt.What = shortage + ", but the event may yet have come"
-		doubt.Fix = "raise drain.timeout, and check that a relay goes on after the fault"
-	case doubtful:
-		doubt.What = shortage + ", but the service may have meant that, or have published it in another form"
-		doubt.Fix = "if each message must have that event, " + result.UseOutbox
+		finding.What = shortage + ", but the event may yet have come"
+		finding.Fix = "raise drain.timeout, and check that a relay goes on after the fault"
+	case maybeIntended:
+		finding.What = shortage + ", but the service may have meant that, or have published it in another form"
+		finding.Fix = "if each message must have that event, " + result.UseOutbox
 	case notCompared:
-		doubt.What = shortage + ", although every message had one without a fault"
-		doubt.Fix = "list the effects in service.writes.effects, so that the drill compares what the message wrote, or require the event with service.done.event"
+		finding.What = shortage + ", although every message had one without a fault"
+		finding.Fix = "list the effects in service.writes.effects, so that the drill compares what the message wrote, or require the event with service.done.event"
 	case fewerUntraced:
-		doubt.What = fmt.Sprintf("%s has %s instead of %s, but they name no message", r.name, result.Plural(r.got, "event"), result.CountText(int64(r.want)))
-		doubt.Fix = passOnID
+		finding.What = fmt.Sprintf("%s has %s instead of %s, but they name no message", r.name, result.Plural(r.got, "event"), result.CountText(int64(r.want)))
+		finding.Fix = passOnID
 	case varying:
 		return result.Finding{What: "which messages have an event on " + r.name + " may depend on their order or on time"}
 	case unconfirmed:
 		return result.Finding{What: "the broker may not have taken an event on " + r.name, Fix: "publish with confirms, and repeat a publish that has none"}
 	case untraced:
-		doubt.What = "the events on " + r.name + " name no message"
-		doubt.Fix = passOnID
+		finding.What = "the events on " + r.name + " name no message"
+		finding.Fix = passOnID
 	default:
 		return result.Finding{What: j.missed}
 	}
-	return doubt
+	return finding
 }
 
 func (r *routeJudgement) shortageText(seqs []int64) string {

@@ -1,8 +1,13 @@
-// Package followups judges the events that a consumer publishes about its messages. It compares the [Run] of a
-// drill with calm runs, which had no fault: steady-load and the reference runs.
+// Package followups judges the events that a consumer publishes about its messages. It compares the
+// [Run] of a drill with reference runs, which had no fault. Steady-load counts as one.
 //
-// Invariants: an event is called lost only if its message wrote the same as in a calm run, had the event there,
-// and nothing suggests that it is still to come. A repeated event is no defect.
+// Terms:
+//   - The shape of a commit is the tables that it changed, with their operations.
+//   - An event is untraced if it names no message, so that it can only be counted.
+//   - A table is revisited if later commits update or delete its rows, as a relay does in an outbox.
+//
+// Invariants: an event is called lost only if its message wrote the same as in a reference run, had
+// the event there, and nothing suggests that it is still to come. A repeated event is no defect.
 package followups
 
 import (
@@ -13,12 +18,11 @@ import (
 // Run is what a service has published in one run. A route is an exchange and a routing key, as
 // "shop/order.reserved".
 type Run struct {
-	// Messages has the valid messages that the service has finished, by their content (see writes.Order).
-	Messages map[int64]*Message
-	Untraced map[string]int // by route: the events that name no message
-	// Revisited has the tables whose rows a later commit has updated or deleted, as a relay does in an outbox.
-	Revisited map[string]bool
-	End       time.Time // when the service was stopped
+	// Messages has the valid messages that the service has finished, by their drillSeq (see writes.Order).
+	Messages  map[int64]*Message
+	Untraced  map[string]int  // by route: the events that name no message
+	Revisited map[string]bool // by table
+	End       time.Time       // when the service was stopped
 
 	hasRows bool // see AddRows
 }

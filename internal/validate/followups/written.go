@@ -108,21 +108,21 @@ func (r *Run) blankIdentifiers() {
 
 // runPair compares the messages of two runs.
 type runPair struct {
-	drill, calm *Run
-	noise       map[field]bool // its value differs for every message, as that of a process id does
+	drill, reference *Run
+	noise            map[field]bool // its value differs for every message, as that of a process id does
 }
 
-func newRunPair(drill, calm *Run) *runPair {
-	p := &runPair{drill: drill, calm: calm, noise: map[field]bool{}}
+func newRunPair(drill, reference *Run) *runPair {
+	p := &runPair{drill: drill, reference: reference, noise: map[field]bool{}}
 	wasEqual := map[field]bool{}
 	differing := map[field]int{}
-	for content, m := range drill.Messages {
-		twin := calm.Messages[content]
-		if twin == nil {
+	for drillSeq, m := range drill.Messages {
+		inReference := reference.Messages[drillSeq]
+		if inReference == nil {
 			continue
 		}
 		for f, text := range m.written {
-			theirs, found := twin.written[f]
+			theirs, found := inReference.written[f]
 			if found && text == theirs {
 				wasEqual[f] = true
 			} else if found {
@@ -138,34 +138,33 @@ func newRunPair(drill, calm *Run) *runPair {
 }
 
 // isEqual reports whether two messages have written the same to a field.
-func (p *runPair) isEqual(f field, m, twin *Message) bool {
+func (p *runPair) isEqual(f field, m, inReference *Message) bool {
 	ours, inOurs := m.written[f]
-	theirs, inTheirs := twin.written[f]
+	theirs, inTheirs := inReference.written[f]
 	isComparable := ours != "" && theirs != "" && !p.noise[f]
 	valuesDiffer := isComparable && ours != theirs
 	return inOurs == inTheirs && !valuesDiffer
 }
 
-// wroteAlike reports whether a message has made the same decision as its twin, the same message in
-// the calm run. It ignores what a relay writes, and further writes to tables without an effect, as
-// after a redelivery. It also ignores a missing outbox row, since that row is the event that was
-// lost.
-func (p *runPair) wroteAlike(m, twin *Message, rules *rows.Rules) bool {
-	outboxes := twin.outboxTables(p.calm.Revisited)
-	for f := range twin.written {
-		if f.kind == replaced || p.isEqual(f, m, twin) {
+// wroteAlike reports whether a message has made the same decision as in the reference run. It
+// ignores what a relay writes, and further writes to tables without an effect, as after a
+// redelivery. It also ignores a missing outbox row, since that row is the event that was lost.
+func (p *runPair) wroteAlike(m, inReference *Message, rules *rows.Rules) bool {
+	outboxes := inReference.outboxTables(p.reference.Revisited)
+	for f := range inReference.written {
+		if f.kind == replaced || p.isEqual(f, m, inReference) {
 			continue
 		}
 		isEffect := rules.HasEffectIn(f.table)
 		isOutbox := slices.Contains(outboxes, f.table)
 		isWriteOfRelay := isOutbox && f.kind != inserted
 		isMissingOutboxRow := isOutbox && !isEffect && !slices.Contains(m.Inserted, f.table)
-		isFurtherWrite := !isEffect && m.written.extendsValues(twin.written, f)
+		isFurtherWrite := !isEffect && m.written.extendsValues(inReference.written, f)
 		if !isWriteOfRelay && !isMissingOutboxRow && !isFurtherWrite {
 			return false
 		}
 	}
-	return len(m.written) > 0 && !hasFurtherEffect(m, twin, rules, outboxes)
+	return len(m.written) > 0 && !hasFurtherEffect(m, inReference, rules, outboxes)
 }
 
 // extendsValues reports whether the values of a field in w start with its values in other.
@@ -173,18 +172,19 @@ func (w written) extendsValues(other written, f field) bool {
 	return w[f] != "" && strings.HasPrefix(w[f], other[f])
 }
 
-func hasFurtherEffect(m, twin *Message, rules *rows.Rules, outboxes []string) bool {
+func hasFurtherEffect(m, inReference *Message, rules *rows.Rules, outboxes []string) bool {
 	for f := range m.written {
-		if _, inTwin := twin.written[f]; !inTwin && rules.HasEffectIn(f.table) && !slices.Contains(outboxes, f.table) {
+		if _, found := inReference.written[f]; !found && rules.HasEffectIn(f.table) && !slices.Contains(outboxes, f.table) {
 			return true
 		}
 	}
 	return false
 }
 
-// foundSameNumbers reports whether a message has found the same numbers as its twin in the rows that it updated.
-func foundSameNumbers(m, twin *Message) bool {
-	for f, text := range twin.written {
+// foundSameNumbers reports whether a message has found the same numbers as in the reference run in
+// the rows that it updated.
+func foundSameNumbers(m, inReference *Message) bool {
+	for f, text := range inReference.written {
 		if f.kind == replaced && m.written[f] != text {
 			return false
 		}
@@ -192,10 +192,11 @@ func foundSameNumbers(m, twin *Message) bool {
 	return true
 }
 
-// wasRelayed reports whether a message's row in a table was updated or deleted just as that of its twin.
-func (p *runPair) wasRelayed(table string, m, twin *Message) bool {
-	fields := slices.DeleteFunc(slices.Collect(maps.Keys(twin.written)), func(f field) bool {
+// wasRelayed reports whether a message's row in a table was updated or deleted just as in the
+// reference run.
+func (p *runPair) wasRelayed(table string, m, inReference *Message) bool {
+	fields := slices.DeleteFunc(slices.Collect(maps.Keys(inReference.written)), func(f field) bool {
 		return f.table != table || f.kind == inserted || f.kind == replaced
 	})
-	return len(fields) > 0 && !slices.ContainsFunc(fields, func(f field) bool { return !p.isEqual(f, m, twin) })
+	return len(fields) > 0 && !slices.ContainsFunc(fields, func(f field) bool { return !p.isEqual(f, m, inReference) })
 }

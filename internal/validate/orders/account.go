@@ -38,7 +38,7 @@ func Judge(e *Evidence, truth *account.Truth) *Judgement {
 		j.counts.OrdersFrom = j.ordersFrom
 	}
 	for _, r := range e.Requests {
-		if j.stateOf(r, j.tallyOf(r), j.countEvents(r, (*Event).existsAtAudit)) == published {
+		if j.stateOf(r, j.summarizeCommits(r), j.countEvents(r, (*Event).existsAtAudit)) == published {
 			j.lastPublishedDue = r.Due
 			j.counts.LastPublishedDueSeconds = result.Seconds(r.Due)
 		}
@@ -49,8 +49,8 @@ func Judge(e *Evidence, truth *account.Truth) *Judgement {
 			truth.Effects(seq, 1, 0)
 		}
 		j.countResponse(r.Class)
-		tally := j.tallyOf(r)
-		truth.Flag(seq, j.classifyRequest(r, tally, &strays)|j.compareCopies(r, tally))
+		summary := j.summarizeCommits(r)
+		truth.Flag(seq, j.classifyRequest(r, summary, &strays)|j.compareCopies(r, summary))
 	}
 	j.countStrays(strays)
 	j.counts.UncheckedRoutes = slices.Compact(slices.Sorted(slices.Values(slices.AppendSeq(e.UnnamedRoutes, maps.Keys(j.otherRoutes)))))
@@ -75,8 +75,8 @@ func (j *Judgement) countResponse(c Class) {
 
 // classifyRequest counts a request under its final state, and returns its problem. A request whose key is unknown
 // takes one of the stray events, which may be its own.
-func (j *Judgement) classifyRequest(r *Request, tally commitTally, strays *int64) account.Problem {
-	s := j.finalState(r, tally)
+func (j *Judgement) classifyRequest(r *Request, summary commitSummary, strays *int64) account.Problem {
+	s := j.finalState(r, summary)
 	if slices.Contains([]state{published, withoutEvent, lacksEvent, mayLackEvent, extraEvent, unfinished, eventAhead, mayBeSwallowed}, s) {
 		j.orders++
 	}
@@ -90,37 +90,37 @@ func (j *Judgement) classifyRequest(r *Request, tally commitTally, strays *int64
 		*strays = max(0, *strays-1)
 		return j.countUndecided(doubtKey)
 	case s == lacksEvent || s == mayLackEvent:
-		return j.classifyMissingEvent(r, tally, s)
+		return j.classifyMissingEvent(r, summary, s)
 	case doubtOf[s] != noDoubt:
 		return j.countUndecided(doubtOf[s])
 	case s == lacksOrder:
 		j.withoutOrder++
-		j.causes[causeOfPhantom(tally.rows)]++
+		j.causes[causeOfPhantom(summary.rows)]++
 		return account.EventWithoutOrder
 	case s == onlyAccepted:
 		return j.classifyOnlyAccepted(r)
 	}
-	j.countSound(r, tally, s)
+	j.countSound(r, summary, s)
 	return 0
 }
 
-func (j *Judgement) countSound(r *Request, tally commitTally, s state) {
+func (j *Judgement) countSound(r *Request, summary commitSummary, s state) {
 	switch s {
 	case published:
 		j.counts.Published++
-		j.counts.FailedAttempts = max(j.counts.FailedAttempts, j.failedAttempts(r, tally))
+		j.counts.FailedAttempts = max(j.counts.FailedAttempts, j.failedAttempts(r, summary))
 	case withoutEvent:
 		j.counts.WithoutEvent++
 	default:
 		j.counts.NotTaken++
-		j.orphanRows += tally.rows
+		j.orphanRows += summary.rows
 	}
 }
 
 // failedAttempts returns a lower bound of the relay's failed attempts to publish a request's
 // events. It counts the refused publishes, or the surplus commits to the outbox row, in units of
 // the commits that one successful attempt makes.
-func (j *Judgement) failedAttempts(r *Request, tally commitTally) (n int) {
+func (j *Judgement) failedAttempts(r *Request, summary commitSummary) (n int) {
 	if len(j.Profile.Faults) == 0 {
 		return 0
 	}
@@ -129,7 +129,7 @@ func (j *Judgement) failedAttempts(r *Request, tally commitTally) (n int) {
 			n = max(n, min(int(e.Publishes)-1, max(1, int(e.Refusals)))) // a relay may also repeat what has succeeded
 		}
 	}
-	return max(n, tally.updates/max(1, j.referenceMaxima().updates)-1)
+	return max(n, summary.updates/max(1, j.referenceMaxima().updates)-1)
 }
 
 func (j *Judgement) countUndecided(d doubt) account.Problem {
@@ -154,7 +154,7 @@ func (j *Judgement) classifyOnlyAccepted(r *Request) account.Problem {
 
 // classifyMissingEvent is the part of classifyRequest for an order with fewer events than it may
 // need.
-func (j *Judgement) classifyMissingEvent(r *Request, tally commitTally, s state) account.Problem {
+func (j *Judgement) classifyMissingEvent(r *Request, summary commitSummary, s state) account.Problem {
 	timeout := j.Profile.Service.PendingTimeout
 	isOverdue := timeout != 0 && j.Waited >= timeout && j.auditComplete
 	j.hasPartialOrder = j.hasPartialOrder || j.countEvents(r, (*Event).existsAtAudit) > 0
@@ -167,14 +167,14 @@ func (j *Judgement) classifyMissingEvent(r *Request, tally commitTally, s state)
 		return account.EventPending
 	case r.Pending && !isOverdue:
 		j.counts.Pending++
-		j.stuck[j.causeOfStuck(r, tally)]++
+		j.stuck[j.causeOfStuck(r, summary)]++
 		return account.EventPending
 	case r.Pending:
-		j.causes[j.causeOfStuck(r, tally)]++
+		j.causes[j.causeOfStuck(r, summary)]++
 	case s == mayLackEvent:
 		return j.countUndecided(doubtEvents)
 	default:
-		j.causes[j.causeOfLoss(r, tally)]++
+		j.causes[j.causeOfLoss(r, summary)]++
 	}
 	j.withoutEvent++
 	return account.OrderWithoutEvent
@@ -198,17 +198,17 @@ func (j *Judgement) countStrays(events int64) {
 		j.doubts[doubtEvents] += j.Strays.Orders
 	default:
 		j.withoutEvent += j.Strays.Orders
-		j.causes[j.causeOfLoss(&Request{}, commitTally{})] += j.Strays.Orders
+		j.causes[j.causeOfLoss(&Request{}, commitSummary{})] += j.Strays.Orders
 	}
 }
 
 // compareCopies counts a request that has more commits or publishes than usual, and returns its problem.
-func (j *Judgement) compareCopies(r *Request, tally commitTally) account.Problem {
-	if r.Resent && j.Profile.Request.Idempotent && tally.commits > cmp.Or(j.referenceMaxima().commits, 1) {
+func (j *Judgement) compareCopies(r *Request, summary commitSummary) account.Problem {
+	if r.Resent && j.Profile.Request.Idempotent && summary.commits > cmp.Or(j.referenceMaxima().commits, 1) {
 		j.secondOrders++
 		return account.Duplicated
 	}
-	fewest, most := j.owedEvents(tally.form, r.Class)
+	fewest, most := j.owedEvents(summary.form, r.Class)
 	publishes, ids := j.countPublishes(r)
 	if publishes <= most {
 		return 0

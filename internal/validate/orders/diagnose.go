@@ -128,20 +128,20 @@ func causeOfPhantom(outboxRows int) cause {
 }
 
 // causeOfLoss is the cause for an order whose event is nowhere.
-func (j *Judgement) causeOfLoss(r *Request, tally commitTally) cause {
+func (j *Judgement) causeOfLoss(r *Request, summary commitSummary) cause {
 	e := j.missingEvent(r)
-	rowsLeft := j.lacksOutboxEvent(r, tally)
+	rowsLeft := j.lacksOutboxEvent(r, summary)
 	leftBeforeConfirm := rowsLeft && e != nil && e.State == Unconfirmed
-	switch uncommitted := j.causeOfMissingRow(r, tally); {
-	case rowsLeft && j.failedAttempts(r, tally) > 0:
+	switch uncommitted := j.causeOfMissingRow(r, summary); {
+	case rowsLeft && j.failedAttempts(r, summary) > 0:
 		return gaveUp
 	case e != nil && !leftBeforeConfirm:
 		return j.causeAfterPublish(e)
 	case uncommitted.code != "":
 		return uncommitted
-	case !j.disturbsPublishing() && r.Overtaken:
+	case !j.mayInterruptPublishing() && r.Overtaken:
 		return skippedByCursor
-	case !j.disturbsPublishing():
+	case !j.mayInterruptPublishing():
 		return cause{}
 	case rowsLeft:
 		return markedFirst
@@ -151,18 +151,18 @@ func (j *Judgement) causeOfLoss(r *Request, tally commitTally) cause {
 }
 
 // causeOfMissingRow is the cause for an order whose event never had an outbox row, or else the zero value.
-func (j *Judgement) causeOfMissingRow(r *Request, tally commitTally) cause {
+func (j *Judgement) causeOfMissingRow(r *Request, summary commitSummary) cause {
 	c := j.compareWithSequences(r, j.countEvents(r, (*Event).existsAtAudit))
 	showsOutboxRows := j.HasOutbox() && j.HasCommits && len(r.Commits) > 0
-	hasOwedRows := tally.rows > 0 && c.progress != lacksRow
+	hasOwedRows := summary.rows > 0 && c.progress != lacksRow
 	switch {
 	case !showsOutboxRows || hasOwedRows:
 		return cause{}
 	case j.Swallowed > 0:
 		return swallowed
-	case tally.rows > 0:
+	case summary.rows > 0:
 		return changeFirst
-	case c.progress == unsettled && r.Listed && r.Class != Accepted:
+	case c.progress == lastWithoutRow && r.Listed && r.Class != Accepted:
 		return listedDraft
 	default:
 		return orderFirst
@@ -171,15 +171,15 @@ func (j *Judgement) causeOfMissingRow(r *Request, tally commitTally) cause {
 
 // lacksOutboxEvent reports whether an event that is missing has had a row in the outbox. If the service also
 // publishes directly, the relay's success at the row shows that it has not.
-func (j *Judgement) lacksOutboxEvent(r *Request, tally commitTally) bool {
+func (j *Judgement) lacksOutboxEvent(r *Request, summary commitSummary) bool {
 	if !j.HasOutbox() {
 		return j.hasOutbox() && len(j.shapes) == 0
 	}
 	c := j.counter
-	if kind := j.kinds[tally.form]; kind != nil && kind.mostEvents > tally.rows {
+	if kind := j.kinds[summary.form]; kind != nil && kind.mostEvents > summary.rows {
 		c.mentioning = nil // beside a direct event on its route, a batch of the relay looks like a mere mention
 	}
-	return c.countEvents(r, (*Event).existsAtAudit) < tally.rows
+	return c.countEvents(r, (*Event).existsAtAudit) < summary.rows
 }
 
 func (j *Judgement) causeAfterPublish(e *Event) cause {
@@ -202,16 +202,16 @@ func (j *Judgement) causeAfterPublish(e *Event) cause {
 }
 
 // causeOfStuck is the cause for an event that is still in the outbox, although the relay is not merely behind.
-func (j *Judgement) causeOfStuck(r *Request, tally commitTally) cause {
+func (j *Judgement) causeOfStuck(r *Request, summary commitSummary) cause {
 	wouldShowUpdates := j.HasOutbox() && j.HasCommits
 	switch overtaken := j.lastPublishedDue > r.Due; {
 	case !overtaken && j.Silent >= result.StallTime:
 		return noReconnect
 	case !overtaken:
 		return cause{}
-	case tally.updates > 1 || j.failedAttempts(r, tally) > 0:
+	case summary.updates > 1 || j.failedAttempts(r, summary) > 0:
 		return gaveUp
-	case tally.updates == 1:
+	case summary.updates == 1:
 		return staleClaim
 	case j.missingEvent(r) != nil:
 		return j.causeAfterPublish(j.missingEvent(r))
@@ -226,8 +226,8 @@ func (e *Evidence) hadFault(kinds ...string) bool {
 	return slices.ContainsFunc(e.Profile.Faults, func(f profile.Fault) bool { return slices.Contains(kinds, f.Kind) })
 }
 
-// disturbsPublishing reports whether a fault may have come between a commit and its publish.
-func (e *Evidence) disturbsPublishing() bool {
+// mayInterruptPublishing reports whether a fault may have come between a commit and its publish.
+func (e *Evidence) mayInterruptPublishing() bool {
 	return slices.ContainsFunc(e.Profile.Faults, func(f profile.Fault) bool {
 		return !strings.HasPrefix(f.Kind, "postgres.") && f.Target != profile.TargetDatabase && f.Kind != profile.FaultRepeatedRequest
 	})

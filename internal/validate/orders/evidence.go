@@ -8,6 +8,9 @@
 // commits come with an event. [Judge] compares every request with the model, and progress.go
 // decides which events a request owes if it has only some of its commits.
 //
+// The shape of a commit is the tables that it changed, with their operations. A stray order or event
+// has a key that no request is known to have. A doubt is the reason why a request is undecided.
+//
 // Invariant: a confirm is no proof. An event for service.queue exists only if it was delivered, or
 // found in a queue.
 package orders

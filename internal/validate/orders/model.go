@@ -37,7 +37,7 @@ type form struct {
 // kindRange is the range of what the reference requests of a kind have.
 type kindRange struct {
 	fewestEvents, mostEvents   int // events
-	commits, updates, separate int // the maximum of each; see commitTally
+	commits, updates, separate int // the maximum of each; see commitSummary
 }
 
 // role is what a transaction means for a request.
@@ -48,9 +48,9 @@ type role struct {
 	step    step
 }
 
-// commitTally is the form of a request, with the number of the producer's commits and of the
+// commitSummary is the form of a request, with the number of the producer's commits and of the
 // relay's updates.
-type commitTally struct {
+type commitSummary struct {
 	form
 	commits, updates int
 	separate         int  // commits that insert into the outbox, and do not write the order
@@ -60,7 +60,7 @@ type commitTally struct {
 // Learn returns the model of a run's requests.
 func Learn(e *Evidence) *Model {
 	all := requestsOf(e.Requests)
-	sample := e.undisturbedRequests()
+	sample := e.requestsBeforeFaults()
 	if e.Reference != nil && len(e.Reference.Requests) > 0 {
 		sample = e.Reference.All
 	}
@@ -76,7 +76,7 @@ func Learn(e *Evidence) *Model {
 	}
 	for r := range sample {
 		if r.Class == Accepted || r.Class == Refused {
-			m.addToKind(m.tallyOf(r), m.countEvents(r, (*Event).IsHanded))
+			m.addToKind(m.summarizeCommits(r), m.countEvents(r, (*Event).IsHanded))
 		}
 		if r.Class == Accepted {
 			m.addSequence(m.stepsOf(r), m.countEvents(r, (*Event).IsHanded))
@@ -110,12 +110,12 @@ func requestsOf(requests iter.Seq2[int64, *Request]) iter.Seq[*Request] {
 	}
 }
 
-// settleTime is how much longer than a later request an earlier one may take to be complete.
-const settleTime = 200 * time.Millisecond
+// completionMargin is how much longer than a later request an earlier one may take to be complete.
+const completionMargin = 200 * time.Millisecond
 
-// undisturbedRequests yields the requests that no fault can have reached: those that were due at
-// least settleTime before the last request that was published before the first fault.
-func (e *Evidence) undisturbedRequests() iter.Seq[*Request] {
+// requestsBeforeFaults yields the requests that no fault can have reached: those that were due at
+// least completionMargin before the last request that was published before the first fault.
+func (e *Evidence) requestsBeforeFaults() iter.Seq[*Request] {
 	if len(e.Profile.Faults) == 0 {
 		return requestsOf(e.Requests)
 	}
@@ -126,7 +126,7 @@ func (e *Evidence) undisturbedRequests() iter.Seq[*Request] {
 	}
 	for _, r := range e.Requests {
 		if r.PublishedAt > 0 && r.PublishedAt < firstFault {
-			until = r.Due - settleTime
+			until = r.Due - completionMargin
 		}
 	}
 	return func(yield func(*Request) bool) {
@@ -134,42 +134,42 @@ func (e *Evidence) undisturbedRequests() iter.Seq[*Request] {
 	}
 }
 
-func (m *Model) addToKind(tally commitTally, events int) {
-	if tally.rows > 0 { // a row in the outbox is a promise, also in the reference
+func (m *Model) addToKind(summary commitSummary, events int) {
+	if summary.rows > 0 { // a row in the outbox is a promise, also in the reference
 		events = max(1, events)
 	}
-	kind := m.kinds[tally.form]
+	kind := m.kinds[summary.form]
 	if kind == nil {
 		kind = &kindRange{fewestEvents: events}
-		m.kinds[tally.form] = kind
+		m.kinds[summary.form] = kind
 	}
 	kind.fewestEvents = min(kind.fewestEvents, events)
 	kind.mostEvents = max(kind.mostEvents, events)
-	kind.commits = max(kind.commits, tally.commits)
-	kind.updates = max(kind.updates, tally.updates)
-	kind.separate = max(kind.separate, tally.separate)
+	kind.commits = max(kind.commits, summary.commits)
+	kind.updates = max(kind.updates, summary.updates)
+	kind.separate = max(kind.separate, summary.separate)
 }
 
-func (m *Model) tallyOf(r *Request) commitTally {
-	tally := commitTally{form: form{listed: r.Listed, refused: r.Class == Refused}}
+func (m *Model) summarizeCommits(r *Request) commitSummary {
+	summary := commitSummary{form: form{listed: r.Listed, refused: r.Class == Refused}}
 	for i := 0; i < len(r.Commits) && m.HasCommits; i++ {
 		role := m.roleOf(r.Commits[i].Transaction)
 		times := int(r.Commits[i].Times)
 		switch {
 		case role.bit != 0:
-			tally.transactions |= role.bit
-			tally.rows += role.rows * times
-			tally.commits += times
+			summary.transactions |= role.bit
+			summary.rows += role.rows * times
+			summary.commits += times
 			if role.rows > 0 && role.bit&m.orderBits == 0 {
-				tally.separate += times
+				summary.separate += times
 			} else if role.rows > 0 {
-				tally.isAtomic = true
+				summary.isAtomic = true
 			}
 		case role.isRelay:
-			tally.updates += times
+			summary.updates += times
 		}
 	}
-	return tally
+	return summary
 }
 
 // maxSignatures is the number of bits in a form. Further transactions share the last.

@@ -16,9 +16,9 @@ const (
 	// stopped means that the request ended early. It has the outbox rows of the commits that it
 	// made, and lacks later commits together with their rows.
 	stopped
-	// unsettled means that the last commit has no outbox row. Either the order is still a draft, or
+	// lastWithoutRow means that the last commit has no outbox row. Either the order is still a draft, or
 	// it needs the event that a later commit would have added.
-	unsettled
+	lastWithoutRow
 	// otherKind means that the request has no outbox row, although its first commit has one in the
 	// sequence. It is taken for a different kind of request.
 	otherKind
@@ -116,13 +116,13 @@ func (usual *sequence) progressOfPart(pos position, outbox outboxCount) progress
 	hasAllRows := !recordsFailure && !awaitsRow
 	switch {
 	case outbox.rows == 0 && mayBeUnconfirmed:
-		return unsettled
+		return lastWithoutRow
 	case outbox.rows == 0 && pos.owed.rows > 0:
 		return otherKind
 	case outbox.rows == 0 || hasAllRows:
 		return complete
 	case awaitsRow && pos.endsWithoutRow:
-		return unsettled
+		return lastWithoutRow
 	default:
 		return stopped
 	}
@@ -130,9 +130,9 @@ func (usual *sequence) progressOfPart(pos position, outbox outboxCount) progress
 
 // stateOf judges a request that has the given number of events. It first compares the request with
 // others of its kind. If the request has written to its order, its steps may correct that state.
-func (m *Model) stateOf(r *Request, tally commitTally, events int) state {
-	s := m.stateOfKind(r, tally, events)
-	if tally.transactions&m.orderBits == 0 {
+func (m *Model) stateOf(r *Request, summary commitSummary, events int) state {
+	s := m.stateOfKind(r, summary, events)
+	if summary.transactions&m.orderBits == 0 {
 		return s
 	}
 	c := m.compareWithSequences(r, events)
@@ -164,7 +164,7 @@ func (m *Model) stateOfSteps(r *Request, c comparison, s state, events int) stat
 		if s == published {
 			return eventAhead
 		}
-	case stopped, unsettled:
+	case stopped, lastWithoutRow:
 		if c.hasRows {
 			return m.stateOfPart(r, c, events)
 		}
@@ -184,7 +184,7 @@ func (m *Model) stateOfPart(r *Request, c comparison, events int) state {
 		return lacksEvent
 	case r.Class == Accepted:
 		return unfinished
-	case c.progress == unsettled && !m.isUnlisted(r):
+	case c.progress == lastWithoutRow && !m.isUnlisted(r):
 		return draft
 	default:
 		return published

@@ -36,12 +36,12 @@ func (known redirects) showsSuccess(r Redirect) bool {
 
 // mayHaveFailed reports whether only its status suggests that a request was taken, while its
 // response may have told the client otherwise.
-func (m *Model) mayHaveFailed(r *Request, tally commitTally) bool {
+func (m *Model) mayHaveFailed(r *Request, summary commitSummary) bool {
 	if r.Class != Accepted || m.redirects.showsSuccess(r.Redirect) {
 		return false
 	}
 	failed := *r
 	failed.Class = Unknown
-	s := m.stateOf(&failed, tally, m.countEvents(r, (*Event).existsAtAudit))
+	s := m.stateOf(&failed, summary, m.countEvents(r, (*Event).existsAtAudit))
 	return s == notTaken || s == partOfOrder || s == draft
 }

@@ -19,7 +19,7 @@ const (
 	partOfOrder  // some of its commits are missing, which may be bookkeeping
 	mayLackEvent // the reference has requests of its kind with as few events, and with more
 
-	draft          // see unsettled
+	draft          // see lastWithoutRow
 	unfinished     // it was accepted, although a later commit is missing, or has no outbox row
 	eventAhead     // see rowAhead
 	mayBeSwallowed // an error of the outbox was swallowed, and others with its commits have more outbox rows
@@ -29,13 +29,13 @@ const (
 )
 
 // finalState is stateOf for the audit. It adds the doubts that must not end a drain.
-func (m *Model) finalState(r *Request, tally commitTally) state {
-	s := m.stateOf(r, tally, m.countEvents(r, (*Event).existsAtAudit))
+func (m *Model) finalState(r *Request, summary commitSummary) state {
+	s := m.stateOf(r, summary, m.countEvents(r, (*Event).existsAtAudit))
 	looksLost := s == onlyAccepted || s == lacksEvent
 	switch {
-	case looksLost && m.mayHaveFailed(r, tally):
+	case looksLost && m.mayHaveFailed(r, summary):
 		return unclearResponse
-	case s == published && m.mayHavePhantom(r, tally):
+	case s == published && m.mayHavePhantom(r, summary):
 		return extraEvent
 	default:
 		return s
@@ -43,11 +43,11 @@ func (m *Model) finalState(r *Request, tally commitTally) state {
 }
 
 // stateOfKind is stateOf, by the kind of the request alone.
-func (m *Model) stateOfKind(r *Request, tally commitTally, events int) state {
+func (m *Model) stateOfKind(r *Request, summary commitSummary, events int) state {
 	acceptedWithoutEvent := r.Class == Accepted && events == 0
-	switch some, all := m.orderCommitted(r, tally.form, events); {
+	switch some, all := m.orderCommitted(r, summary.form, events); {
 	case all:
-		return m.stateOfOrder(r, tally.form, events)
+		return m.stateOfOrder(r, summary.form, events)
 	case some && !m.orderIsCertain && !acceptedWithoutEvent:
 		return partOfOrder
 	case events > 0:
@@ -56,7 +56,7 @@ func (m *Model) stateOfKind(r *Request, tally commitTally, events int) state {
 		return lacksEvent
 	case r.Class != Accepted:
 		return notTaken
-	case m.isLeftOut(tally.form):
+	case m.isLeftOut(summary.form):
 		return withoutEvent
 	default:
 		return onlyAccepted
@@ -133,11 +133,11 @@ func (m *Model) isPromised(r *Request, f form, events, most int) bool {
 
 // mayHavePhantom reports whether the service has repeated a commit to the outbox that is separate
 // from the order. The event of a failed attempt then hides behind the order of a later one.
-func (m *Model) mayHavePhantom(r *Request, tally commitTally) bool {
-	if r.Resent || tally.isAtomic || tally.separate < 2 || tally.transactions&m.orderBits == 0 {
+func (m *Model) mayHavePhantom(r *Request, summary commitSummary) bool {
+	if r.Resent || summary.isAtomic || summary.separate < 2 || summary.transactions&m.orderBits == 0 {
 		return false
 	}
-	return tally.separate > m.referenceMaxima().separate && len(m.kinds) > 0
+	return summary.separate > m.referenceMaxima().separate && len(m.kinds) > 0
 }
 
 // Wait says how long a drain must wait for a request.
@@ -153,10 +153,10 @@ const (
 // WaitFor returns how long a drain must wait for a request. With service.pending, an event that is not in the
 // outbox can only be on its way.
 func (m *Model) WaitFor(r *Request) Wait {
-	tally := m.tallyOf(r)
+	summary := m.summarizeCommits(r)
 	events := m.countEvents(r, (*Event).IsHanded)
-	s := m.stateOf(r, tally, events)
-	_, most := m.owedEvents(tally.form, r.Class)
+	s := m.stateOf(r, summary, events)
+	_, most := m.owedEvents(summary.form, r.Class)
 	awaitsCommit := slices.Contains([]state{partOfOrder, draft, unfinished, eventAhead}, s)
 	mayBeInOutbox := r.Pending || m.Profile.Service.Pending == ""
 	switch lacks := s == lacksEvent || s == mayLackEvent; {

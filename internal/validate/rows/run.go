@@ -6,7 +6,9 @@
 //
 // In a comparison, "got" is the state that is judged, and "want" that of the reference run. A
 // seeded row is one that existed before the run. The owner of a change is the message that caused
-// it.
+// it; a change that belongs to no message, or to several, is unowned. A difference blames the
+// messages whose effects are repeated or missing in it. Its doubt, if any, says how a sound service
+// could have caused it.
 //
 // Invariants: no value is reduced to a sum or a hash, and whatever is left out of a comparison is
 // named in its result. Only Difference.Lines and Loss.Example have the values of rows.

@@ -26,14 +26,14 @@ func TooWeak(res *result.Result, drill *profile.Profile) bool {
 			continue
 		}
 		i := slices.IndexFunc(own, func(t profile.Threshold) bool { return t.Text == outcome.Expression })
-		if i < 0 || !measuresStimulus(own[i], res, drill) {
+		if i < 0 || !measuresLoadOrFault(own[i], res, drill) {
 			return false
 		}
 	}
 	return slices.ContainsFunc(res.Thresholds, func(t result.ThresholdOutcome) bool { return !t.OK })
 }
 
-func measuresStimulus(t profile.Threshold, res *result.Result, drill *profile.Profile) bool {
+func measuresLoadOrFault(t profile.Threshold, res *result.Result, drill *profile.Profile) bool {
 	switch t.Path {
 	case "messages.applied": // under the drill's full load, too few mean that the workers parked or ignored valid messages
 		return float64(res.Messages.Offered) < drill.Load.Rate*(drill.Load.Warmup+drill.Load.Duration).Seconds()

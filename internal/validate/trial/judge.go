@@ -113,21 +113,21 @@ func (t *Trial) decideStatus(checks result.Checks) Judgement {
 	if why := t.invalidReason(); why != "" {
 		return Judgement{Status: Inconclusive, Summary: why}
 	}
-	harm := t.findingsWhere(func(f result.Finding) bool { return f.Severity == result.Error && f.Code == result.CodeThreshold })
-	if len(failed)+len(harm) > 0 {
-		return t.failWith(append(harm, t.asFindings(failed)...))
+	failures := t.findingsWhere(func(f result.Finding) bool { return f.Severity == result.Error && f.Code == result.CodeThreshold })
+	if len(failed)+len(failures) > 0 {
+		return t.failWith(append(failures, t.asFindings(failed)...))
 	}
-	return t.passOrDoubt(checks)
+	return t.decideWithoutFailure(checks)
 }
 
-// passOrDoubt decides a valid run in which no check has failed. An unknown check does not keep a
-// drill from passing, unless the drill exists to make that check: loss, progress, the hit of its
-// fault, the listed effects, the end of a poison message's retries, and the order of events.
-func (t *Trial) passOrDoubt(checks result.Checks) Judgement {
+// decideWithoutFailure decides a valid run in which no check has failed. An unknown check does not
+// keep a drill from passing, unless the drill exists to make that check: loss, progress, the hit of
+// its fault, the listed effects, the end of a poison message's retries, and the order of events.
+func (t *Trial) decideWithoutFailure(checks result.Checks) Judgement {
 	progress := checks.Named(result.CheckProgress)
 	loss := checks.Named(result.CheckLoss)
 	hit := checks.Named(result.CheckFault)
-	differing := t.doubtsOfWrites()
+	differing := t.undecidedWrites()
 	required := t.unknownRequiredCheck(checks)
 	order := checks.Named(result.CheckOrder)
 	loops := checks.Named(result.CheckLoops)
@@ -161,8 +161,8 @@ func (t *Trial) unknownLoss(loss result.Check) Judgement {
 	return Judgement{Status: Inconclusive, Summary: "a lost message could not be detected: " + loss.Evidence}
 }
 
-// doubtsOfWrites returns the findings that a write differs, or that a listed effect was not compared.
-func (t *Trial) doubtsOfWrites() []result.Finding {
+// undecidedWrites returns the findings that a write differs, or that a listed effect was not compared.
+func (t *Trial) undecidedWrites() []result.Finding {
 	codes := []string{result.CodeWritesDiffer, result.CodeEffectNotCompared, result.CodeFollowUpUndecided}
 	if t.Profile.ComparesWrites() && len(t.Profile.Service.Writes.Effects) > 0 && t.Name != SteadyLoad && t.Name != Reordering {
 		codes = append(codes, result.CodeCommitsUnread)
@@ -202,8 +202,8 @@ func (t *Trial) asFindings(failed result.Checks) (all []result.Finding) {
 	return all
 }
 
-func (t *Trial) failWith(harm []result.Finding) Judgement {
-	j := judgementFor(Fail, append(t.failureDiagnoses(), harm...)...)
+func (t *Trial) failWith(failures []result.Finding) Judgement {
+	j := judgementFor(Fail, append(t.failureDiagnoses(), failures...)...)
 	j.Problems = t.problemsOf(j.Failures)
 	if len(t.failureDiagnoses()) == 0 && t.Result.BrokeGuarantee() && !t.Result.HasFinding(result.CodeOrderViolations) && t.Result.Requests == nil {
 		j.Summary = t.Result.OutcomeSentence()

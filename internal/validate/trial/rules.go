@@ -1,5 +1,6 @@
-// Package trial judges a run of a user's service as a drill. That is stricter than a run: the fault must have
-// hit, no message may be stuck, and the service must recover. The judgement depends only on what the run saves.
+// Package trial judges a trial, which is one run of a drill of a user's service. Its rules are
+// stricter than those of a plain run: the fault must have hit, no message may be stuck, and the
+// service must recover. The judgement depends only on what the run saves.
 package trial
 
 import (

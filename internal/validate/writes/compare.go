@@ -232,8 +232,8 @@ func (c *comparison) mayHaveWrittenUnnamed(table string, reference *Tally) bool 
 	if !c.state.HasUnowned(table) {
 		return false
 	}
-	for content, m := range c.Tally.sent {
-		if m.unfinished && c.Tally.Named[content] != nil {
+	for drillSeq, m := range c.Tally.sent {
+		if m.unfinished && c.Tally.Named[drillSeq] != nil {
 			return true
 		}
 	}

@@ -5,6 +5,14 @@
 // applied to one instance, without faults. Package rows compares the rows; this one chooses the runs, and
 // decides what a difference proves.
 //
+// Terms:
+//   - A tally is all that one run has written.
+//   - A message's turn lasts from its delivery to its ack or reject. Turns show which messages the
+//     service handled at the same time.
+//   - A difference is a proof if it is in an effect and only a defect explains it, and otherwise a
+//     doubt. Package rows defines blame and unowned changes.
+//   - The truth is what the audit knows of each message; see account.Truth.
+//
 // Invariants: only Judgement.Diff has the values of rows, and what the evidence does not decide is unknown.
 package writes
 

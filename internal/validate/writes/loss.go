@@ -58,7 +58,7 @@ func (c *comparison) lostInHand(reference *Tally, differences []rows.Difference)
 	if reference == nil || c.AggregateOf == nil || c.Tally.Unheld || reference.Unheld {
 		return func(int64) bool { return false }
 	}
-	disturbed := c.disturbedAggregates()
+	irregular := c.irregularAggregates()
 	differs := map[int64]bool{}
 	for i := range differences {
 		for _, seq := range slices.Concat(differences[i].Missing, differences[i].Repeated) {
@@ -67,7 +67,7 @@ func (c *comparison) lostInHand(reference *Tally, differences []rows.Difference)
 	}
 	return func(seq int64) bool {
 		_, mayHaveCommitted := c.Tally.InHand[seq]
-		return reference.InHand[seq] && !mayHaveCommitted && differs[c.AggregateOf(seq)] && !disturbed[c.AggregateOf(seq)]
+		return reference.InHand[seq] && !mayHaveCommitted && differs[c.AggregateOf(seq)] && !irregular[c.AggregateOf(seq)]
 	}
 }
 
@@ -88,9 +88,9 @@ func (c *comparison) runWith(messages []int64) *Tally {
 // in the drill's order ignores it too, and stays undecided if that run kept the sequence and wrote
 // it. The rest are removed from judged.undecided, and returned as unsure.
 func (c *comparison) excuseBySequence(judged *absences) (unsure []int64, needs *Request) {
-	disturbed := c.disturbedAggregates()
-	isDisturbed := func(seq int64) bool { return len(disturbed) > 0 && disturbed[c.AggregateOf(seq)] }
-	if !slices.ContainsFunc(judged.undecided, isDisturbed) {
+	irregular := c.irregularAggregates()
+	inIrregularAggregate := func(seq int64) bool { return len(irregular) > 0 && irregular[c.AggregateOf(seq)] }
+	if !slices.ContainsFunc(judged.undecided, inIrregularAggregate) {
 		return nil, nil
 	}
 	ordered := firstOther(c.References.runsInOrder(c.applied, c.Tally.isInvalid), nil)
@@ -101,7 +101,7 @@ func (c *comparison) excuseBySequence(judged *absences) (unsure []int64, needs *
 	var rest []int64
 	for _, seq := range judged.undecided {
 		switch {
-		case !isDisturbed(seq), keptSequences && ordered.Named[seq] != nil:
+		case !inIrregularAggregate(seq), keptSequences && ordered.Named[seq] != nil:
 			rest = append(rest, seq)
 		case ordered.ignoresMessage(seq):
 			judged.ignored = append(judged.ignored, seq)
@@ -113,16 +113,16 @@ func (c *comparison) excuseBySequence(judged *absences) (unsure []int64, needs *
 	return unsure, nil
 }
 
-// disturbedAggregates returns the aggregates that have a late, invalid or unfinished event.
-func (c *comparison) disturbedAggregates() map[int64]bool {
-	disturbed := map[int64]bool{}
-	for content, m := range c.Tally.sent {
-		isIrregular := c.late[content] || m.invalid || m.unfinished
+// irregularAggregates returns the aggregates that have a late, invalid or unfinished event.
+func (c *comparison) irregularAggregates() map[int64]bool {
+	irregular := map[int64]bool{}
+	for drillSeq, m := range c.Tally.sent {
+		isIrregular := c.late[drillSeq] || m.invalid || m.unfinished
 		if c.AggregateOf != nil && isIrregular {
-			disturbed[c.AggregateOf(content)] = true
+			irregular[c.AggregateOf(drillSeq)] = true
 		}
 	}
-	return disturbed
+	return irregular
 }
 
 // decideRest counts the undecided messages as lost, unless a run without faults has ignored them.

@@ -10,12 +10,12 @@ import (
 // This file finds the order in which a run has handled its messages. The events of one customer order
 // (load.aggregates) are called an aggregate here.
 
-// Order is the order in which a run sends its messages. Each element is the "content" of a message:
-// the sequence number that the same message has in a drill. It identifies a message across runs.
+// Order is the order in which a run sends its messages. Each element is the sequence number that
+// the same message has in a drill (drillSeq), which identifies the message across runs.
 type Order []int64
 
-// Content returns the content of the message with a sequence number. For an empty Order, that is
-// the number itself.
+// Content returns the sequence number in a drill of the message that this run sends as seq. For
+// an empty Order, that is seq itself.
 func (order Order) Content(seq int64) int64 {
 	if seq >= 0 && seq < int64(len(order)) {
 		return order[seq]
@@ -33,7 +33,7 @@ func FirstMessages(n int64) Order {
 }
 
 // AggregateOf returns the aggregate of a message. It is nil if each aggregate has one event.
-type AggregateOf func(content int64) int64
+type AggregateOf func(drillSeq int64) int64
 
 // eventsByAggregate returns the events of each aggregate, in the given order.
 func (aggregateOf AggregateOf) eventsByAggregate(order Order) map[int64]Order {

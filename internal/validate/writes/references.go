@@ -32,7 +32,7 @@ type Request struct {
 
 // runsInOrder returns the runs that have sent exactly these messages in this order, the serial runs
 // first. A run must also agree with invalid on which of the messages were invalid.
-func (r *References) runsInOrder(order Order, invalid func(content int64) bool) []*Tally {
+func (r *References) runsInOrder(order Order, invalid func(drillSeq int64) bool) []*Tally {
 	var serial, parallel []*Tally
 	for _, t := range r.Runs {
 		switch {
@@ -63,7 +63,7 @@ func firstOther(runs []*Tally, than *Tally) *Tally {
 	return nil
 }
 
-func (t *Tally) isInvalid(content int64) bool { return t.sent[content].invalid }
+func (t *Tally) isInvalid(drillSeq int64) bool { return t.sent[drillSeq].invalid }
 
 // requestRun asks for a run of some messages of t.
 func (t *Tally) requestRun(order Order) *Request {

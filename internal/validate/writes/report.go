@@ -179,7 +179,7 @@ func describeDifference(d *rows.Difference, messages []int64) string {
 	return text
 }
 
-// doubtText describes the first difference that is no proof, preferring one that the user can settle.
+// doubtText describes the first difference that is no proof, preferring one that the user can resolve.
 func doubtText(doubts []rows.Difference) string {
 	d := &doubts[max(0, slices.IndexFunc(doubts, func(d rows.Difference) bool { return d.Doubt == "" }))]
 	text := describeDifference(d, slices.Concat(d.Repeated, d.Missing))
@@ -194,7 +194,7 @@ const (
 	lookForRaces = "look for handlers that read and then write the same row"
 )
 
-// fixesForDoubts returns two alternative fixes that would settle the doubts. Neither advises
+// fixesForDoubts returns two alternative fixes that would resolve the doubts. Neither advises
 // ignoring a listed effect, and the first never advises ignoring a counter.
 func (j *Judgement) fixesForDoubts() (fix, orFix string) {
 	// unlisted names the differences that service.writes.effects does not list. provable names

@@ -8,7 +8,7 @@ import (
 	"spillway/internal/validate/rows"
 )
 
-// Tally is what a run has written. It numbers the messages by their contents (see Order), so that runs in
+// Tally is what a run has written. It numbers the messages as a drill does (see Order), so that runs in
 // different orders compare directly. Its memory grows with the changed rows, so it is for drills.
 type Tally struct {
 	Rules *rows.Rules
@@ -39,7 +39,7 @@ type Tally struct {
 	Published *followups.Run // the events of the run; nil if they were not seen
 
 	aggregateOf AggregateOf
-	turns       map[int64]Turn // by content; empty without a proxy
+	turns       map[int64]Turn // by drillSeq; empty without a proxy
 	sent        map[int64]messageStatus
 	cachedState *rows.State
 }
@@ -100,11 +100,11 @@ func (e *Evidence) endTally(n int64, unfinished map[int64]bool) {
 	t.sent = map[int64]messageStatus{}
 	t.turns = map[int64]Turn{}
 	for seq := range n {
-		content := t.Order.Content(seq)
-		order[seq] = content
-		t.sent[content] = messageStatus{invalid: e.IsBad(seq), unfinished: unfinished[seq]}
+		drillSeq := t.Order.Content(seq)
+		order[seq] = drillSeq
+		t.sent[drillSeq] = messageStatus{invalid: e.IsBad(seq), unfinished: unfinished[seq]}
 		if e.Turns != nil {
-			t.turns[content] = e.Turns.Of[seq]
+			t.turns[drillSeq] = e.Turns.Of[seq]
 		}
 	}
 	t.Order = order
@@ -136,15 +136,15 @@ func (t *Tally) changedRows() (n int) {
 	return n
 }
 
-func (t *Tally) hasSent(content int64) bool {
-	_, sent := t.sent[content]
+func (t *Tally) hasSent(drillSeq int64) bool {
+	_, sent := t.sent[drillSeq]
 	return sent
 }
 
 // ignoresMessage reports whether the run has finished a valid message without a commit that names it.
-func (t *Tally) ignoresMessage(content int64) bool {
-	m, sent := t.sent[content]
-	return sent && m == messageStatus{} && t.Named[content] == nil
+func (t *Tally) ignoresMessage(drillSeq int64) bool {
+	m, sent := t.sent[drillSeq]
+	return sent && m == messageStatus{} && t.Named[drillSeq] == nil
 }
 
 // withEffect returns the messages that have written a table with a listed effect.

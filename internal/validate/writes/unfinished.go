@@ -22,9 +22,9 @@ func (t *Tally) JobEndings() rows.Endings {
 		return nil
 	}
 	var stored validate.Stored
-	for content, commits := range t.Named {
-		f := validate.Finish{FirstCommit: commits.First.Sub(t.Start), StillOpen: t.LastCommit[content].Sub(t.Start) - clockError}
-		if ack := t.turns[content].SettledAt; !ack.IsZero() {
+	for drillSeq, commits := range t.Named {
+		f := validate.Finish{FirstCommit: commits.First.Sub(t.Start), StillOpen: t.LastCommit[drillSeq].Sub(t.Start) - clockError}
+		if ack := t.turns[drillSeq].SettledAt; !ack.IsZero() {
 			f.AcksSeen = true
 			f.Ack = ack.Sub(t.Start)
 		}

@@ -11,13 +11,13 @@ import (
 
 // Reference is what a service publishes without a fault.
 type Reference struct {
-	calm      []*Run
+	runs      []*Run
 	routes    map[string]*route // those with traced events, and not with copies
 	shapes    map[string]bool   // of the messages' first commits
 	revisited map[string]bool
 }
 
-// route is what the calm runs show of one route.
+// route is what the reference runs show of one route.
 type route struct {
 	name   string
 	maxLag time.Duration // the longest time from a commit to its event
@@ -30,31 +30,31 @@ type route struct {
 }
 
 // NewBaseline learns from runs without a fault.
-func NewBaseline(calm []*Run) *Reference {
-	b := &Reference{calm: calm, routes: map[string]*route{}, shapes: map[string]bool{}, revisited: map[string]bool{}}
-	for _, run := range calm {
-		maps.Copy(b.revisited, run.Revisited)
+func NewBaseline(runs []*Run) *Reference {
+	ref := &Reference{runs: runs, routes: map[string]*route{}, shapes: map[string]bool{}, revisited: map[string]bool{}}
+	for _, run := range runs {
+		maps.Copy(ref.revisited, run.Revisited)
 		for _, m := range run.Messages {
-			b.learnMessage(m)
+			ref.learnMessage(m)
 		}
 	}
-	maps.DeleteFunc(b.routes, func(_ string, r *route) bool { return r.hasCopies(calm) })
-	for _, r := range b.routes {
-		r.learnEventCounts(calm)
+	maps.DeleteFunc(ref.routes, func(_ string, r *route) bool { return r.hasCopies(runs) })
+	for _, r := range ref.routes {
+		r.learnEventCounts(runs)
 	}
-	return b
+	return ref
 }
 
-func (b *Reference) learnMessage(m *Message) {
-	b.shapes[m.Shape] = true
+func (ref *Reference) learnMessage(m *Message) {
+	ref.shapes[m.Shape] = true
 	for name, e := range m.Events {
 		if e.Count == 0 {
 			continue
 		}
-		if b.routes[name] == nil {
-			b.routes[name] = &route{name: name, isDirect: true, eventsPerMessage: map[string]int{}}
+		if ref.routes[name] == nil {
+			ref.routes[name] = &route{name: name, isDirect: true, eventsPerMessage: map[string]int{}}
 		}
-		r := b.routes[name]
+		r := ref.routes[name]
 		r.maxLag = max(r.maxLag, e.First.Sub(m.Began()))
 		r.isDirect = r.isDirect && !e.First.After(m.Acked)
 	}
@@ -63,10 +63,10 @@ func (b *Reference) learnMessage(m *Message) {
 // hasCopies reports whether a route leads to a retry or parking queue: a message came back through
 // it, or only some messages were published there, and unchanged. If all of them were, and none came
 // back, the service forwards them, and the copies count as events.
-func (r *route) hasCopies(calm []*Run) bool {
+func (r *route) hasCopies(runs []*Run) bool {
 	someUnchanged := false
 	someWithout := false
-	for _, run := range calm {
+	for _, run := range runs {
 		for _, m := range run.Messages {
 			e := m.Events[r.name]
 			if e.CameBack {
@@ -79,8 +79,8 @@ func (r *route) hasCopies(calm []*Run) bool {
 	return someUnchanged && someWithout
 }
 
-func (r *route) learnEventCounts(calm []*Run) {
-	for _, run := range calm {
+func (r *route) learnEventCounts(runs []*Run) {
+	for _, run := range runs {
 		for _, m := range run.Messages {
 			n := m.Events[r.name].Count
 			isFinal := n > 0 || r.isAbsent(m, run)
@@ -93,7 +93,8 @@ func (r *route) learnEventCounts(calm []*Run) {
 	}
 }
 
-// isAbsent reports whether a message of a calm run has no event, although it had the time to get one.
+// isAbsent reports whether a message of a reference run has no event, although it had the time to
+// get one.
 func (r *route) isAbsent(m *Message, run *Run) bool {
 	hadTime := r.isDirect || run.End.Sub(m.Began()) > 2*r.maxLag
 	return m.Events[r.name].Count == 0 && hadTime
@@ -110,14 +111,14 @@ func (r *route) requiredQuietTime() time.Duration { return max(result.StallTime,
 // hasSubstituteEvent reports whether a message has an event on another route, which it does not
 // have without a fault. That event may replace the one on the given route, as a refusal replaces a
 // confirmation.
-func (b *Reference) hasSubstituteEvent(than *route, content int64, m *Message) bool {
+func (ref *Reference) hasSubstituteEvent(missing *route, drillSeq int64, m *Message) bool {
 	for name, e := range m.Events {
-		r := b.routes[name]
-		if r == than || e.Count == 0 {
+		r := ref.routes[name]
+		if r == missing || e.Count == 0 {
 			continue
 		}
 		isNewRoute := r == nil && !e.mayBeCopy()
-		isNewForMessage := r != nil && r.eventsPerMessage[m.Shape] == 0 && !b.hadEvent(name, content, m.Shape)
+		isNewForMessage := r != nil && r.eventsPerMessage[m.Shape] == 0 && !ref.hadEvent(name, drillSeq, m.Shape)
 		if isNewRoute || isNewForMessage {
 			return true
 		}
@@ -126,10 +127,10 @@ func (b *Reference) hasSubstituteEvent(than *route, content int64, m *Message) b
 }
 
 // untracedPerMessage returns the number of events per message on a route whose events name no
-// message. It returns 0 unless that is the same whole number in every calm run.
-func (b *Reference) untracedPerMessage(name string) int {
+// message. It returns 0 unless that is the same whole number in every reference run.
+func (ref *Reference) untracedPerMessage(name string) int {
 	each := 0
-	for _, run := range b.calm {
+	for _, run := range ref.runs {
 		n := run.Untraced[name]
 		messages := len(run.Messages)
 		isWholeNumber := messages > 0 && n > 0 && n%messages == 0
@@ -142,9 +143,9 @@ func (b *Reference) untracedPerMessage(name string) int {
 	return each
 }
 
-func (b *Reference) untracedRoutes() []string {
+func (ref *Reference) untracedRoutes() []string {
 	all := map[string]int{}
-	for _, run := range b.calm {
+	for _, run := range ref.runs {
 		maps.Copy(all, run.Untraced)
 	}
 	return slices.Sorted(maps.Keys(all))
@@ -155,31 +156,31 @@ const forEver = time.Duration(math.MaxInt64)
 
 // Wait returns how long a drill's service must have published nothing new before it is stopped.
 // That is 0 unless an event seems to be missing. It may be called before AddRows.
-func (b *Reference) Wait(drill *Run) (wait time.Duration) {
-	for _, r := range b.routes {
-		wait = max(wait, b.waitOn(r, drill))
+func (ref *Reference) Wait(drill *Run) (wait time.Duration) {
+	for _, r := range ref.routes {
+		wait = max(wait, ref.waitOn(r, drill))
 	}
-	for _, name := range b.untracedRoutes() {
-		if drill.Untraced[name] < b.untracedPerMessage(name)*len(drill.Messages) {
+	for _, name := range ref.untracedRoutes() {
+		if drill.Untraced[name] < ref.untracedPerMessage(name)*len(drill.Messages) {
 			wait = max(wait, result.StallTime)
 		}
 	}
 	return wait
 }
 
-func (b *Reference) waitOn(r *route, drill *Run) (wait time.Duration) {
+func (ref *Reference) waitOn(r *route, drill *Run) (wait time.Duration) {
 	usual := usualShapes(drill, r.name)
-	for content, m := range drill.Messages {
-		if !r.lacksEvents(m) || b.hasSubstituteEvent(r, content, m) || b.wasCopied(m) {
+	for drillSeq, m := range drill.Messages {
+		if !r.lacksEvents(m) || ref.hasSubstituteEvent(r, drillSeq, m) || ref.wasCopied(m) {
 			continue
 		}
-		isUsualForNewShape := !b.shapes[m.Shape] && usual[m.Shape]
+		isUsualForNewShape := !ref.shapes[m.Shape] && usual[m.Shape]
 		isDue := r.eventsPerMessage[m.Shape] > 0 || isUsualForNewShape
-		mayHaveRelay := !r.isDirect || len(m.outboxTables(b.revisited)) > 0
+		mayHaveRelay := !r.isDirect || len(m.outboxTables(ref.revisited)) > 0
 		switch {
 		case isDue && mayHaveRelay:
 			return forEver
-		case isDue, b.hadEvent(r.name, content, m.Shape):
+		case isDue, ref.hadEvent(r.name, drillSeq, m.Shape):
 			wait = r.requiredQuietTime()
 		}
 	}
@@ -204,19 +205,20 @@ func usualShapes(run *Run, name string) map[string]bool {
 }
 
 // wasCopied reports whether a message without a commit has gone to a retry or parking queue.
-func (b *Reference) wasCopied(m *Message) bool {
+func (ref *Reference) wasCopied(m *Message) bool {
 	for name, e := range m.Events {
-		if b.routes[name] == nil && e.mayBeCopy() && m.Committed.IsZero() {
+		if ref.routes[name] == nil && e.mayBeCopy() && m.Committed.IsZero() {
 			return true
 		}
 	}
 	return false
 }
 
-// hadEvent reports whether a message had an event in a calm run in which its first commit had the same shape.
-func (b *Reference) hadEvent(name string, content int64, shape string) bool {
-	return slices.ContainsFunc(b.calm, func(run *Run) bool {
-		twin := run.Messages[content]
-		return twin != nil && twin.Shape == shape && twin.Events[name].Count > 0
+// hadEvent reports whether a message had an event in a reference run in which its first commit had
+// the same shape.
+func (ref *Reference) hadEvent(name string, drillSeq int64, shape string) bool {
+	return slices.ContainsFunc(ref.runs, func(run *Run) bool {
+		inReference := run.Messages[drillSeq]
+		return inReference != nil && inReference.Shape == shape && inReference.Events[name].Count > 0
 	})
 }

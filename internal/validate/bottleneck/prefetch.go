@@ -31,9 +31,7 @@ func serviceTimeout(r *serviceRun) *finding {
 	return f
 }
 
-func (r *run) timedOut() bool {
-	return slices.ContainsFunc(r.result.Findings, func(f result.Finding) bool { return f.Code == result.CodeConsumerTimeout })
-}
+func (r *run) timedOut() bool { return r.result.HasFinding(result.CodeConsumerTimeout) }
 
 // serviceHoarding applies if messages wait in one instance while others have none.
 func serviceHoarding(r *serviceRun) *finding {

@@ -96,13 +96,15 @@ func (r *run) splitTime() {
 		}
 		hiddenWait = max(hiddenWait, min(handler, max(service.split.locks, service.hoardedWait())))
 	}
+	fastestConfirm := latencyOrNaN(r.result.Latency.Confirm).Min
 	producing := 0.0 // work before the publish: the producer's transaction and the relay's claim, as the fastest message took them
 	if r.result.Publish.Orders != nil {
-		producing = min(orZero(s.BeforePublish), max(0, finiteOrZero(latencyOrNaN(r.result.Latency.Acceptance).Min-latencyOrNaN(r.result.Latency.Confirm).Min)))
+		fastest := finiteOrZero(latencyOrNaN(r.result.Latency.Acceptance).Min - fastestConfirm)
+		producing = min(orZero(s.BeforePublish), max(0, fastest))
 	}
 	r.work = producing + handler + database - hiddenWait
 
-	distance := max(finiteOrZero(latencyOrNaN(r.result.Latency.Confirm).Min), r.injectedDelay(profile.TargetBroker))
+	distance := max(finiteOrZero(fastestConfirm), r.injectedDelay(profile.TargetBroker))
 	inBroker := max(0, orZero(s.Broker)-2*distance) // excluding the network round trip
 	blocked := orZero(r.util.BrokerBlocked)
 	// The blocked share of the messages waits, on average, for half of the blocked time.

@@ -136,16 +136,12 @@ func (s statement) String() string {
 
 // prefetchText returns one sentence on the service's prefetch and on where messages wait, or "".
 func (r *serviceRun) prefetchText() string {
-	var parts []string
-	switch c := r.workQueueConsumer(); {
-	case c == nil:
-	case c.AutoAck || c.Prefetch == 0:
-		parts = append(parts, "Its prefetch is unlimited")
-	default:
-		parts = append(parts, "Its prefetch is "+countText(float64(c.Prefetch)))
-	}
-	if len(parts) == 0 {
+	if r.workQueueConsumer() == nil {
 		return ""
+	}
+	parts := []string{"Its prefetch is unlimited"}
+	if prefetch := r.servicePrefetch(); prefetch != 0 {
+		parts[0] = "Its prefetch is " + countText(float64(prefetch))
 	}
 	working := r.split.proven
 	if !r.saturatesService() { // some messages found it idle and warm, so the estimate holds

@@ -106,7 +106,9 @@ func prefetchTooLow(r *workerRun) *finding {
 	cycle := slots / r.attemptRate // Little's law: from one delivery of a prefetch slot to its next
 	transit := cycle - r.serviceTime - (orZero(s.Prefetch)+orZero(s.Admission))*(1-r.retriedShare)
 	expected := r.roundTripMean + w.AckInterval.Seconds()
-	if w.Ack != profile.AckAuto && r.handlerOccupiedShare() < saturated && r.meanReady >= 1 && transit >= significant*cycle && transit <= 2*expected {
+	handlersStarve := r.handlerOccupiedShare() < saturated && r.meanReady >= 1
+	transitExplainsIt := transit >= significant*cycle && transit <= 2*expected
+	if w.Ack != profile.AckAuto && handlersStarve && transitExplainsIt {
 		f := &finding{
 			names:           []string{result.BottleneckPrefetch},
 			advice:          r.sizeWorkersWith(r.serviceTime, transit),
@@ -147,8 +149,9 @@ func prefetchTooHigh(r *workerRun) *finding {
 	buffered := orZero(r.result.Stages.Prefetch)
 	uneven := w.Service.Distribution != "fixed" && len(r.profile.Load.Shape) == 0 && r.profile.Load.Backlog == 0
 	enough := max(w.Concurrency, int(math.Round(finiteOrZero(float64(w.Concurrency)*(r.serviceTime+r.roundTrip)/r.serviceTime))))
-	if uneven && r.activeWorkers() > 1 && r.handlerOccupiedShare() < saturated &&
-		buffered >= saturated*r.wait.consume && buffered >= dominant*r.work && w.Prefetch > enough {
+	othersAreIdle := r.activeWorkers() > 1 && r.handlerOccupiedShare() < saturated
+	waitIsInBuffer := buffered >= saturated*r.wait.consume && buffered >= dominant*r.work
+	if uneven && othersAreIdle && waitIsInBuffer && w.Prefetch > enough {
 		return &finding{
 			names: []string{result.BottleneckPrefetch}, advice: r.lowerPrefetch(enough), causedByProfile: r.profile.SimulatedWork() >= dominant*r.serviceTime,
 			evidence: fmt.Sprintf("The prefetch is too high: messages wait %s in a worker's buffer behind slow ones, while handlers are idle %s of the time.",

@@ -166,12 +166,13 @@ func (j *routeJudge) judgeMissing(seq int64, m *Message, p *runPair) eventState 
 	isDue := j.eventsPerMessage[m.Shape] > 0
 	isReproducible := j.isStable && foundSameNumbers(m, inReference)
 	isExpected := isDue || isReproducible
+	awaitsRelay := func(table string) bool { return !p.wasRelayed(table, m, inReference) }
 	switch {
 	case j.outOfOrder[seq], !isExpected:
 		return varying
 	case j.job.IsOverdue(seq) && j.isComplete:
 		return lost
-	case j.job.Awaits(seq), slices.ContainsFunc(m.outboxTables(j.revisited), func(table string) bool { return !p.wasRelayed(table, m, inReference) }):
+	case j.job.Awaits(seq), slices.ContainsFunc(m.outboxTables(j.revisited), awaitsRelay):
 		return pending
 	case m.Retried, inReference.Events[j.name].Shared, j.Drill.Untraced[j.name] > 0, j.hasSubstituteEvent(j.route, seq, m):
 		return maybeIntended

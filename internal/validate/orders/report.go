@@ -66,7 +66,8 @@ func (j *Judgement) reportViolations(f *validate.Findings) {
 // backlog, like queued messages. Otherwise the run cannot tell late from lost.
 func (j *Judgement) reportPending(res *result.Result, f *validate.Findings) {
 	p := j.Profile
-	if reported := slices.ContainsFunc(f.All(), func(x result.Finding) bool { return x.Code == result.CodeAccount }); j.counts.NotAudited > 0 && !reported {
+	reported := slices.ContainsFunc(f.All(), func(x result.Finding) bool { return x.Code == result.CodeAccount })
+	if j.counts.NotAudited > 0 && !reported {
 		f.Invalid(result.CodeAccount, "%s could not be audited, since a queue or some of the service's traffic was not read",
 			countText(j.counts.NotAudited, "request"))
 	}

@@ -95,8 +95,8 @@ var setupWarnings = []string{
 // in a drill without faults. What follows from that says nothing about the service.
 func (t *Trial) suspectedSetup() *result.Finding {
 	for _, code := range []string{result.CodeBrokerRefused, result.CodeSetupSuspect, result.CodeConstraintViolations} {
-		if found := t.findingsWhere(func(f result.Finding) bool { return f.Code == code }); len(found) > 0 && len(t.Profile.Faults) == 0 {
-			return &found[0]
+		if f, found := t.Result.Finding(code); found && len(t.Profile.Faults) == 0 {
+			return &f
 		}
 	}
 	return nil

@@ -45,8 +45,7 @@ func unnamedMessagesText(res *result.Result) string {
 }
 
 func summaryDuplicates(t *Trial) string {
-	res := t.Result
-	return countText(res.Messages.Republished, "duplicate") + ": nothing lost"
+	return countText(t.Result.Messages.Republished, "duplicate") + ": nothing lost"
 }
 
 func summaryCrash(t *Trial) string {

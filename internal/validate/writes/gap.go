@@ -88,13 +88,13 @@ func (c *comparison) gapAfterComparing(v *verdict) gap {
 
 // gapOfUnseenTable returns a table whose rows the commits do not show, preferring one with a listed effect.
 func (c *comparison) gapOfUnseenTable(reference *Tally, tooWide []string) (found gap) {
-	blind := slices.Concat(slices.Sorted(maps.Keys(c.Tally.Blind)), slices.Sorted(maps.Keys(reference.Blind)))
+	withoutOldRows := slices.Concat(slices.Sorted(maps.Keys(c.Tally.Blind)), slices.Sorted(maps.Keys(reference.Blind)))
 	for _, kind := range []struct {
 		tables   []string
 		why, fix string
 	}{
 		{c.Unlogged, "the commits do not show the writes to the unlogged table %s", "make it a logged table"},
-		{blind, "the commits do not show what changed in %s", "create that table before the service is ready, or with replica identity full"},
+		{withoutOldRows, "the commits do not show what changed in %s", "create that table before the service is ready, or with replica identity full"},
 		{tooWide, fmt.Sprintf("the documents in %%s have more than %d paths", rows.MaxFields), "send simpler messages"},
 	} {
 		for _, table := range kind.tables {

@@ -99,3 +99,18 @@ func TestJudge_listedEffectNeedsTheCommits(t *testing.T) {
 		}
 	}
 }
+
+func TestJudge_poisonThatIsStillRetriedDoesNotPass(t *testing.T) {
+	t.Parallel()
+	p, res := soundRun(false)
+	p.Load.Bad = []profile.Bad{{Kind: "bad-json"}}
+	// One message waits for a retry, after too few deliveries to prove a loop.
+	res.Messages.Delivered = res.Messages.Offered + 1
+	res.Messages.QueuedAtEnd = 1
+	res.Messages.Queues = []result.QueueAtEnd{{Name: "retry", Role: result.RoleRetry, Messages: 1}}
+
+	j := trial.Judge(trial.Trial{Name: trial.PoisonMessage, Profile: p, Result: res})
+	if j.Status != trial.Inconclusive || !strings.Contains(j.Summary, "may never give up") {
+		t.Errorf("%s, %q; want inconclusive, since the retries may never end", j.Status, j.Summary)
+	}
+}

@@ -19,7 +19,8 @@ func (c *Check) isSlowdown() bool {
 		return isSpeed(c.Name) || costPaths.MatchString(c.Name)
 	}
 	t, err := profile.ParseThreshold(c.Name)
-	return c.Name == checkCapacity || err == nil && isSpeed(t.Path)
+	isSpeedThreshold := err == nil && isSpeed(t.Path)
+	return isSpeedThreshold || c.Name == checkCapacity
 }
 
 // isSpeed reports whether a metric is a time, a rate or a service's cost. The rate of parked

@@ -169,10 +169,11 @@ func relativeRegression(row *compare.Row) float64 {
 // 1982). From defaultPairs on, every pass and failure is final.
 func (r *Report) CanStop() bool {
 	pairs := len(r.Comparison.A.Runs)
+	isDecided := r.Status == Pass || r.Status == Fail // with too few pairs, it is invalid
 	switch {
 	case r.Status == Broken, r.Comparison.Paired && r.StaysUndecided():
 		return true
-	case !r.Comparison.Paired || r.Status != Pass && r.Status != Fail: // with too few pairs, it is invalid
+	case !r.Comparison.Paired || !isDecided:
 		return false
 	case pairs >= defaultPairs:
 		return true

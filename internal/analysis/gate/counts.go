@@ -66,8 +66,8 @@ func (p Policy) withCounts(c *compare.Comparison, checks []Check) []Check {
 // comparabilityFor is checkComparability, except that a cost or the low percentile needs no more runs once it has failed.
 func (p Policy) comparabilityFor(c *compare.Comparison, metrics []Check) Check {
 	hasRepeated := func(m Check) bool {
-		isCost := slices.ContainsFunc(costs, func(k cost) bool { return k.path == m.Name })
-		return m.Status == Fail && (isCost || m.Name == pathLowLatency)
+		resistsNoise := m.Name == pathLowLatency || slices.ContainsFunc(costs, func(k cost) bool { return k.path == m.Name })
+		return m.Status == Fail && resistsNoise
 	}
 	if p.judgesCosts && slices.ContainsFunc(metrics, hasRepeated) && whyIncomparable(c) == "" {
 		return Check{Name: checkComparable, Status: Pass, Conclusive: true}
@@ -131,7 +131,8 @@ func (p Policy) checkLowLatency(c *compare.Comparison) []Check {
 // significant too, once there are enough pairs to fail; with fewer, confirmFailure asks for more.
 func pairsShowSlowdown(c *compare.Comparison, paired *Check, limit float64) bool {
 	needsTest := c.Busy().Noisy > 0 && len(paired.Row.ValuesA) >= minBusyPairs
-	return paired.Worse > limit && (paired.Significant || !needsTest)
+	isCredible := paired.Significant || !needsTest
+	return paired.Worse > limit && isCredible
 }
 
 // minBusyPairs is the number of pairs that a time needs to fail on a busy machine. With fewer, all
@@ -156,6 +157,7 @@ func (p Policy) confirmFailure(c *compare.Comparison, check *Check) {
 // explain its change.
 func (p Policy) allowForNoise(c *compare.Comparison, check *Check) {
 	busy := c.Busy().Noisy > 0
+	exceedsMaxNoise := !check.IsTailMetric && check.Row.Noise > p.MaxNoise
 	pairs := len(c.A.Runs)
 	switch {
 	case check.Status == Pass && check.Conclusive:
@@ -164,7 +166,7 @@ func (p Policy) allowForNoise(c *compare.Comparison, check *Check) {
 	case busy && p.bestRunsAgree(check):
 		check.markNoisy(pairs, true)
 	case check.Worse > check.Allowed: // it has failed, or needs more pairs
-	case busy || !check.IsTailMetric && check.Row.Noise > p.MaxNoise:
+	case busy || exceedsMaxNoise:
 		check.markNoisy(pairs, check.IsTailMetric || check.Worse <= coarseEffect)
 	}
 }

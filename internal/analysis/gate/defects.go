@@ -71,10 +71,16 @@ func checkChannels(c *compare.Comparison) []Check {
 // does.
 func observedAlike(c *compare.Comparison) bool {
 	return len(c.AllA) > 0 && !slices.ContainsFunc(c.AllA, func(r *result.Result) bool {
-		candidate := c.AllB[0]
-		otherRelease := r.Run.Version != candidate.Run.Version || r.Run.Revision != candidate.Run.Revision
-		return otherRelease || r.Observed.Lacks(result.SeeEachDelivery) || r.Commits() == nil && candidate.Commits() != nil
+		return r.Observed.Lacks(result.SeeEachDelivery) || maySeeLess(r, c.AllB[0])
 	})
+}
+
+// maySeeLess reports whether a run of the baseline may have missed what one of the candidate saw.
+func maySeeLess(baseline, candidate *result.Result) bool {
+	isOtherRelease := baseline.Run.Version != candidate.Run.Version || baseline.Run.Revision != candidate.Run.Revision
+	lacksDeliveries := baseline.Observed.Lacks(result.SeeEachDelivery) && !candidate.Observed.Lacks(result.SeeEachDelivery)
+	lacksCommits := baseline.Commits() == nil && candidate.Commits() != nil
+	return isOtherRelease || lacksDeliveries || lacksCommits
 }
 
 func onlyInCandidate(n int, c *compare.Comparison) string {
@@ -137,14 +143,15 @@ func (g Gate) errorOf(r *result.Result) string {
 }
 
 func allWork(runs []*result.Result) bool {
-	return len(runs) > 0 && !slices.ContainsFunc(runs, func(r *result.Result) bool { return r.Messages.Applied == 0 || r.Crashed() })
+	isBroken := func(r *result.Result) bool { return r.Messages.Applied == 0 || r.Crashed() }
+	return len(runs) > 0 && !slices.ContainsFunc(runs, isBroken)
 }
 
 // completedNothing reports whether a service got messages, and neither applied one nor made a
 // commit that might be one.
 func completedNothing(r *result.Result) bool {
-	commits := r.Commits()
-	isSure := r.Known("messages.applied") || commits != nil && commits.Count == 0
+	neverCommitted := r.Commits() != nil && r.Commits().Count == 0
+	isSure := r.Known("messages.applied") || neverCommitted
 	return isSure && r.Messages.Applied == 0 && r.Messages.Offered > 0 && r.Messages.Returned == 0 && !r.Interrupted()
 }
 

@@ -97,10 +97,11 @@ func failureSeverity(o *DrillOutcome) int {
 func nextToRepeat(drills []*drillRounds) (next *drillRounds) {
 	misses := func(d *drillRounds) int { return len(d.candidate) - len(withOutcome(d.candidate, trial.Fail)) }
 	for _, d := range drills {
+		failsMoreReliably := next == nil || misses(d) < misses(next)
 		switch check := d.judgeRounds(); {
 		case isDefect(check):
 			return nil
-		case !check.Conclusive && (next == nil || misses(d) < misses(next)):
+		case !check.Conclusive && failsMoreReliably:
 			next = d
 		}
 	}
@@ -247,7 +248,10 @@ func isClean(o DrillOutcome) bool { return o.Status == trial.Pass || o.Status ==
 // that check was unknown. Any other run does if its fault hit and that check passed.
 func survivesFault(o *DrillOutcome, check string) bool {
 	status := o.Checks.Named(check).Status
-	return isClean(*o) && status != result.CheckUnknown || status == result.CheckPass && o.Checks.Named(result.CheckFault).Status != result.CheckUnknown
+	if isClean(*o) {
+		return status != result.CheckUnknown
+	}
+	return status == result.CheckPass && o.Checks.Named(result.CheckFault).Status != result.CheckUnknown
 }
 
 func withOutcome(all []DrillOutcome, status trial.Status) []DrillOutcome {

@@ -121,6 +121,12 @@ type Check struct {
 // HasDefect reports whether anything but a metric or a threshold has failed the gate.
 func (r *Report) HasDefect() bool { return slices.ContainsFunc(r.Checks, isDefect) }
 
+// isUnjudgedMetric reports whether the check is a metric that lacks data, or is too noisy to judge.
+func (c *Check) isUnjudgedMetric() bool {
+	isUnjudged := c.Status == Unknown || c.Status == Noisy
+	return c.Row != nil && isUnjudged
+}
+
 // IsDrill reports whether the check is one of Gate.Drills.
 func (c *Check) IsDrill() bool { return strings.HasPrefix(c.Name, drillPrefix) }
 
@@ -302,18 +308,28 @@ func (r *Report) StaysUndecided() bool {
 // valid.
 func (r *Report) LacksPairs() bool {
 	c := r.Comparison
-	tooFew := c.Paired && len(c.A.Runs) < minPairsToJudge || !c.Paired && c.TooFewRunsText() != ""
-	return r.Status == Invalid && whyIncomparable(c) == "" && !isUnreached(c) && (c.CheckUsable() != nil || tooFew)
+	switch {
+	case r.Status != Invalid || whyIncomparable(c) != "" || isUnreached(c):
+		return false
+	case c.CheckUsable() != nil:
+		return true
+	case c.Paired:
+		return len(c.A.Runs) < minPairsToJudge
+	default:
+		return c.TooFewRunsText() != ""
+	}
 }
 
 // TooBusy reports whether the gate lacks valid runs, and a busy machine invalidated some.
 func (r *Report) TooBusy() bool {
-	return (r.LacksPairs() || r.LacksData()) && r.Comparison.Busy().Invalid > 0
+	lacksValidRuns := r.LacksPairs() || r.LacksData()
+	return lacksValidRuns && r.Comparison.Busy().Invalid > 0
 }
 
 // LacksQuiet reports whether a quieter machine might have given the gate a verdict.
 func (r *Report) LacksQuiet() bool {
-	return r.Status == Undecided && !r.StaysUndecided() || r.TooBusy()
+	needsMorePairs := r.Status == Undecided && !r.StaysUndecided()
+	return needsMorePairs || r.TooBusy()
 }
 
 // ErrNoDoneSignal explains that a gate has nothing to judge because a user's service does not

@@ -124,7 +124,8 @@ func (r *Report) passedUndecided() (names []string) {
 // apart from tails that no run has measured.
 func (r *Report) undecidedMetrics() (names []string) {
 	for _, c := range r.Checks {
-		if r.judgesCosts && c.Row != nil && (c.Status == Unknown || c.Status == Noisy) && (!c.IsTailMetric || c.Row.NoData == "") {
+		isUnmeasuredTail := c.IsTailMetric && c.Row != nil && c.Row.NoData != ""
+		if r.judgesCosts && c.isUnjudgedMetric() && !isUnmeasuredTail {
 			names = append(names, result.NameOf(c.Name))
 		}
 	}
@@ -137,9 +138,7 @@ func (r *Report) Reason() string {
 		return r.acceptedText()
 	}
 	if r.Status == Pass {
-		if c := r.worstMetric(func(c *Check) bool {
-			return c.Status == Pass && c.Worse >= minMentionedRegression && (c.Significant || c.scale == 0 && c.Worse > c.Row.Noise)
-		}); c != nil {
+		if c := r.worstMetric((*Check).isToleratedRegression); c != nil {
 			return fmt.Sprintf("%s is worse by %s, within the %s allowed", c.Name, c.FormatShare(c.Worse), c.FormatShare(c.Allowed))
 		}
 		if i := slices.IndexFunc(r.Checks, func(c Check) bool { return c.Row == nil && !c.Conclusive }); i >= 0 {
@@ -160,9 +159,17 @@ func (r *Report) Reason() string {
 	return strings.Join(why, "; ")
 }
 
+// isToleratedRegression reports whether a metric has passed although it is measurably worse.
+func (c *Check) isToleratedRegression() bool {
+	exceedsNoise := c.scale == 0 && c.Worse > c.Row.Noise
+	isMeasurable := c.Significant || exceedsNoise
+	return c.Status == Pass && c.Worse >= minMentionedRegression && isMeasurable
+}
+
 // isDecidedBy reports whether a check is a reason for a status other than a pass.
 func (r *Report) isDecidedBy(c *Check) bool {
-	return c.Status == r.Status && (c.Row == nil || r.Status != Fail || r.Comparable())
+	isMeaninglessMetric := c.Row != nil && r.Status == Fail && !r.Comparable()
+	return c.Status == r.Status && !isMeaninglessMetric
 }
 
 // Text returns a check's reason, after its name unless the reason stands by itself.
@@ -180,7 +187,9 @@ func (c *Check) Text() string {
 // worstMetric returns the matching metric with the largest regression, or nil.
 func (r *Report) worstMetric(match func(*Check) bool) (found *Check) {
 	for i := range r.Checks {
-		if c := &r.Checks[i]; c.Row != nil && match(c) && (found == nil || c.Worse > found.Worse) {
+		c := &r.Checks[i]
+		isWorst := found == nil || c.Worse > found.Worse
+		if c.Row != nil && match(c) && isWorst {
 			found = c
 		}
 	}
@@ -224,7 +233,7 @@ func (r *Report) failureEvidence(sample string) string {
 	}
 	worsePairs := 0
 	for _, ratio := range top.Row.Ratios {
-		if ratio != 1 && ratio > 1 != top.Row.Metric.HigherIsBetter() {
+		if isHigher := ratio > 1; ratio != 1 && isHigher != top.Row.Metric.HigherIsBetter() {
 			worsePairs++
 		}
 	}
@@ -279,7 +288,8 @@ func (c *Check) Change() string {
 func (r *Report) allNotes() (out []string) {
 	out = append(r.adviceNotes(), r.changeNotes()...)
 	for _, c := range r.Checks {
-		if c.Reason != "" && (c.Status == Pass || !r.isDecidedBy(&c)) {
+		isInHeadline := c.Status != Pass && r.isDecidedBy(&c)
+		if c.Reason != "" && !isInHeadline {
 			out = append(out, fmt.Sprintf("%s (%s): %s", c.Name, c.Status, c.Reason))
 		}
 	}

@@ -166,8 +166,12 @@ func (h *history) containsRow(head, row []string) bool {
 	}
 	timeColumn := columnIndex(h.head, "time")
 	return slices.ContainsFunc(h.rows, func(cells []string) bool {
+		if timeColumn >= len(cells) {
+			return false
+		}
 		for i := range want {
-			if (h.isMetric[i] || i == timeColumn) && i >= len(cells) || h.isMetric[i] && !sameNumber(cells[i], want[i]) {
+			matches := i < len(cells) && sameNumber(cells[i], want[i])
+			if h.isMetric[i] && !matches {
 				return false
 			}
 		}

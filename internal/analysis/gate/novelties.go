@@ -39,12 +39,7 @@ func (r *Report) Novelties() string {
 // the diagnosis. It also does for the cause of a broken guarantee, which the headline describes
 // already.
 func diagnosisNovelty(c *compare.Comparison, f result.Finding, n int) string {
-	candidate := c.AllB[0]
-	mayLackIt := func(r *result.Result) bool {
-		return r.Run.Version != candidate.Run.Version || r.Run.Revision != candidate.Run.Revision ||
-			r.Observed.Lacks(result.SeeEachDelivery) && !candidate.Observed.Lacks(result.SeeEachDelivery) ||
-			r.Commits() == nil && candidate.Commits() != nil
-	}
+	mayLackIt := func(r *result.Result) bool { return maySeeLess(r, c.AllB[0]) }
 	isCause := f.Severity == result.Error && c.BrokeGuarantee(c.B)
 	if 2*n <= len(c.AllB) || isCause || countRuns(c.AllA, mayLackIt) == len(c.AllA) {
 		return ""

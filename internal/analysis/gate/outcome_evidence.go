@@ -154,8 +154,14 @@ func (s *outcomeSamples) compareShares() worsening {
 	standardErrors := w.share / math.Sqrt(pooled*(1-pooled)*(1/baseline.messages+1/candidate.messages))
 	risk := stats.MannWhitney(baseline.runShares, candidate.runShares) / 2
 	isSeparated := min(len(s.baseline), len(s.candidate)) >= minSeparatedRuns && slices.Min(candidate.runShares) > slices.Max(baseline.runShares)
-	w.proven = standardErrors >= provingErrors && (risk < provingRisk || isSeparated && !s.baseline[0].hadFault)
-	w.suspected = standardErrors >= suspiciousErrors && risk < suspiciousRisk || baseline.harmed == 0 && candidate.harmedRuns > 1
+	// Timing decides how many messages a fault hits, so a few such runs may be separated by chance.
+	isSeparatedWithoutFault := isSeparated && !s.baseline[0].hadFault
+	runsDiffer := risk < provingRisk || isSeparatedWithoutFault
+	w.proven = standardErrors >= provingErrors && runsDiffer
+
+	isNearlyProven := standardErrors >= suspiciousErrors && risk < suspiciousRisk
+	isNewAndRepeated := baseline.harmed == 0 && candidate.harmedRuns > 1
+	w.suspected = isNearlyProven || isNewAndRepeated
 	return w
 }
 

@@ -146,11 +146,11 @@ func (s *outcomeSamples) samplesOf(runs []countedRun) (samples []sample) {
 // wouldHaveSeen reports whether a run recorded all outcomes of a kind. Only then does a table or a
 // route that the run does not list count as reached by no message.
 func (r countedRun) wouldHaveSeen(kind result.OutcomeKind, name string) bool {
-	if kind == result.OutcomeEvent {
-		return r.Service.EventsCounted
+	if kind != result.OutcomeTable {
+		return kind == result.OutcomeEvent && r.Service.EventsCounted
 	}
 	isUnwritten := r.Commits() != nil && !slices.Contains(r.Commits().Tables, name)
-	return kind == result.OutcomeTable && (isUnwritten || slices.ContainsFunc(r.outcomes, func(o result.Outcome) bool { return o.Kind == kind }))
+	return isUnwritten || slices.ContainsFunc(r.outcomes, func(o result.Outcome) bool { return o.Kind == kind })
 }
 
 // followsMessages reports whether the outcome can be attributed to the messages. Events that name

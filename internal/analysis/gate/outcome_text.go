@@ -116,7 +116,8 @@ func percentText(share float64) string {
 // OutcomeNotes returns the changes of outcomes and values that do not affect the verdict.
 func (r *Report) OutcomeNotes() (notes []string) {
 	for _, c := range r.Checks {
-		if c.Status == Info && (c.outcome != nil || c.Name == checkNewValues) {
+		isOutcomeOrValue := c.outcome != nil || c.Name == checkNewValues
+		if c.Status == Info && isOutcomeOrValue {
 			notes = append(notes, c.Reason)
 		}
 	}

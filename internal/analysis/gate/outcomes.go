@@ -116,7 +116,9 @@ func keepsAllEffects(all []*outcomeSamples) bool {
 	for _, s := range all {
 		knowsEffects = knowsEffects || s.kind == result.OutcomeEffect
 		isEffect := s.listed || s.kind == result.OutcomeEffect || s.kind == result.OutcomeEvent
-		if w := s.findWorsening(); isEffect && s.successor == "" && (w.proven || w.suspected) {
+		w := s.findWorsening()
+		mayBeWorse := w.proven || w.suspected
+		if isEffect && s.successor == "" && mayBeWorse {
 			return false
 		}
 		if s.kind == result.OutcomeParked && shareWith(s.candidate) < shareWith(s.baseline) {

@@ -47,11 +47,13 @@ func (r *Report) Cause() (cause Cause) {
 // only counted.
 func (r *Report) reasons() (texts []string, regressions int) {
 	for _, c := range WorstFirst(r.Checks) {
+		lacksVerdict := c.Status == Invalid || c.Status == Undecided
+		needsValidRuns := c.Name == checkComparable || c.Name == checkValidity
 		switch {
 		case slices.Index(statusOrder, c.Status) <= 0: // it passed, or does not count
 		case c.Row != nil && !r.Comparable():
-		case (c.Status == Invalid || c.Status == Undecided) && r.HasDefect(): // it may follow from the defect
-		case r.TooBusy() && (c.Name == checkComparable || c.Name == checkValidity):
+		case lacksVerdict && r.HasDefect(): // it may follow from the defect
+		case r.TooBusy() && needsValidRuns:
 			texts = append(texts, "the machine was too busy")
 		case c.Status == Fail && c.Row != nil && len(texts) > 0:
 			regressions++
@@ -86,7 +88,8 @@ func WorstFirst(checks []Check) []Check {
 // shows an affected message. Each may be "".
 func (r *Report) Advice() (why, fix, command string) {
 	for _, c := range WorstFirst(r.Checks) {
-		if r.Status != Pass && r.isDecidedBy(&c) && (c.problem != result.Problem{} || c.details != "") {
+		hasAdvice := c.problem != result.Problem{} || c.details != ""
+		if r.Status != Pass && r.isDecidedBy(&c) && hasAdvice {
 			return c.problem.Why, c.problem.Fix, c.details
 		}
 	}
@@ -141,7 +144,8 @@ func (r *Report) NotJudged() (out []string) {
 		out = r.Unchecked()
 	}
 	for _, c := range r.Checks {
-		if c.Status == Unknown && (c.IsDrill() || c.isValue() || c.Name == checkCapacity) {
+		showsReason := c.IsDrill() || c.isValue() || c.Name == checkCapacity
+		if c.Status == Unknown && showsReason {
 			out = append(slices.DeleteFunc(out, func(name string) bool { return name == c.Name }), c.Name+" ("+c.Reason+")")
 		}
 	}
@@ -153,7 +157,7 @@ func (r *Report) metricsNotJudged() (out []string) {
 	var open []Check
 	for _, c := range r.Checks {
 		switch {
-		case c.Row == nil || c.Status != Unknown && c.Status != Noisy || c.Reason == noFault || c.Reason == compare.NoCommonEnd:
+		case !c.isUnjudgedMetric() || c.Reason == noFault || c.Reason == compare.NoCommonEnd:
 		case c.Reason == notMeasured:
 			unmeasured = append(unmeasured, c.Name)
 		default:
@@ -189,7 +193,8 @@ func byReason(checks []Check) (out []string) {
 }
 
 func (c *Check) isCoverage() bool {
-	return c.Status == Pass && (c.Name == checkValues || c.Name == checkCapacity)
+	describesCoverage := c.Name == checkValues || c.Name == checkCapacity
+	return c.Status == Pass && describesCoverage
 }
 
 // Covered says which values were compared, and how fast a backlog drained.
@@ -206,7 +211,9 @@ func (r *Report) Covered() (out []string) {
 // covers.
 func (r *Report) Reservations() (out []string) {
 	for _, c := range r.Checks {
-		if c.Status == Pass && c.Reason != "" && !c.IsDrill() && !c.isCoverage() && (r.Status != Pass || c.Text() != r.Reason()) {
+		isReservation := c.Status == Pass && c.Reason != "" && !c.IsDrill() && !c.isCoverage()
+		isInHeadline := isReservation && r.Status == Pass && c.Text() == r.Reason()
+		if isReservation && !isInHeadline {
 			out = append(out, c.Text())
 		}
 	}

@@ -87,7 +87,10 @@ func worstStatus(checks []Check) Status {
 // isBehaviour reports whether the check is a difference in anything but a metric or a threshold.
 func (c *Check) isBehaviour() bool { return c.difference != nil && !c.difference.isMeasured }
 
-func isDefect(c Check) bool { return c.isBehaviour() && (c.Status == Fail || c.Status == Broken) }
+func isDefect(c Check) bool {
+	hasFailed := c.Status == Fail || c.Status == Broken
+	return c.isBehaviour() && hasFailed
+}
 
 // withDifferences marks the metrics and thresholds that their statistical tests have found worse. skipped is the
 // share of the messages that the change parks or ignores on purpose, which lowers its goodput.

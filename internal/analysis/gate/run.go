@@ -110,10 +110,8 @@ func (g Gate) addFurtherRuns(ctx context.Context, r *Report) error {
 // needsDrills reports whether drills can add to the verdict. They cannot if it is the worst one
 // already, or if a side does not work.
 func (r *Report) needsDrills() bool {
-	if r.Status == Broken || slices.ContainsFunc(r.Checks, func(c Check) bool { return c.Name == checkWorks && c.Status == Fail }) {
-		return false
-	}
-	return r.Comparison.CheckUsable() == nil
+	candidateWorks := !slices.ContainsFunc(r.Checks, func(c Check) bool { return c.Name == checkWorks && c.Status == Fail })
+	return r.Status != Broken && candidateWorks && r.Comparison.CheckUsable() == nil
 }
 
 // RunSeries is like Run for a series that stores its runs. It also returns the errors of
@@ -135,12 +133,18 @@ func (g Gate) canStop(baseline, candidate compare.Side) bool {
 		return false
 	}
 	r, err := g.Judge(baseline, candidate, true)
-	return err == nil && (r.CanStop() || g.cannotSeeCompletions(r) || r.Status == Invalid && (staysInvalid(baseline.Runs) || isUnreached(r.Comparison)))
+	if err != nil {
+		return false
+	}
+	cannotBecomeValid := staysInvalid(baseline.Runs) || isUnreached(r.Comparison)
+	isInvalidForGood := r.Status == Invalid && cannotBecomeValid
+	return r.CanStop() || g.cannotSeeCompletions(r) || isInvalidForGood
 }
 
 // staysInvalid reports whether enough runs were all invalid, and not just because the machine was busy.
 func staysInvalid(runs []*result.Result) bool {
-	return len(runs) >= minPairsToJudge && !slices.ContainsFunc(runs, func(r *result.Result) bool { return r.Measured() || r.InvalidOnlyByHost() })
+	couldBeValid := func(r *result.Result) bool { return r.Measured() || r.InvalidOnlyByHost() }
+	return len(runs) >= minPairsToJudge && !slices.ContainsFunc(runs, couldBeValid)
 }
 
 // cannotSeeCompletions reports whether the default metrics are missing because the commits of a

@@ -62,8 +62,8 @@ func (c *Check) suggestedBound() (bound float64, relative bool) {
 	case c.Name == checkCapacity:
 		return c.difference.share + timeMargin*(1-c.difference.share), true
 	}
-	isCount := strings.HasPrefix(c.Name, "work.") && !strings.Contains(c.Name, "seconds") || c.Name == pathDeliveries
-	relative = !isCount && c.Row.A > 0
+	countsWork := strings.HasPrefix(c.Name, "work.") && !strings.Contains(c.Name, "seconds")
+	relative = !countsWork && c.Name != pathDeliveries && c.Row.A > 0
 	change := c.amountOf(c.Worse, relative)
 	if relative && !c.Row.Metric.HigherIsBetter() {
 		return change + max(c.amountOf(c.Allowed, true), timeMargin*(1+change)), true
@@ -110,10 +110,14 @@ func (r *Report) boundedTrailers() (lines []string) {
 }
 
 func (c *Check) needsTrailer() bool {
-	if c.Row == nil {
-		return c.Status == Fail || c.Status == Undecided && c.Conclusive
+	switch {
+	case c.Status == Fail:
+		return true
+	case c.Row == nil:
+		return c.Status == Undecided && c.Conclusive
+	default:
+		return c.Status != Accepted && c.Status != Info && c.isAlwaysBeyondLimit()
 	}
-	return c.Status == Fail || c.Status != Accepted && c.Status != Info && c.isAlwaysBeyondLimit()
 }
 
 // isAlwaysBeyondLimit reports whether every pair has exceeded the limit of a metric.

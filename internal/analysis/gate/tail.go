@@ -116,7 +116,8 @@ func (p Policy) checkTail(c *compare.Comparison, t tailMetric) Check {
 		return check
 	}
 	low, high := shifted.MeanBounds(tailMeanRisk, passRisk)
-	check.Significant = check.Worse > 0 && (low > 1 || shifted.P/2 < tailSignRisk)
+	eitherTestShowsIt := low > 1 || shifted.P/2 < tailSignRisk
+	check.Significant = check.Worse > 0 && eitherTestShowsIt
 	if check.Worse <= check.Allowed {
 		check.Conclusive = high-1 < check.Allowed
 		if t.path == pathRecovery && unrecoveredShare(c.B.Runs) > unrecoveredShare(c.A.Runs) { // their times are only lower bounds

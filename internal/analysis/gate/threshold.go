@@ -113,7 +113,8 @@ func unknownChecks(c *compare.Comparison, ignoresSome bool) (checks []Check) {
 		known := len(withStatus(c.A.Runs, name, result.CheckPass, result.CheckFail))
 		check := Check{Name: name, Status: Unknown, Conclusive: true}
 		isMostlyLost := 2*known > len(c.A.Runs) && 2*len(unknown) > len(c.B.Runs)
-		if (known == len(c.A.Runs) || isMostlyLost) && !ignoresSome {
+		baselineMadeIt := known == len(c.A.Runs) || isMostlyLost
+		if baselineMadeIt && !ignoresSome {
 			check.Status = Invalid
 		}
 		check.Reason = fmt.Sprintf("not checked in %d of %d runs, and checked in %d of %d of the baseline: %s",

@@ -104,7 +104,8 @@ func (t *trailers) allowanceFor(d *difference) (found *allowance) {
 // names reports whether the allowance has a label. That of a document also has those of the paths within it.
 func (a *allowance) names(label string) bool {
 	isColumn := strings.HasPrefix(a.name, valuePrefix) && strings.Contains(a.name, ".")
-	return label == a.name || isColumn && strings.HasPrefix(label, a.name+"/")
+	isPathInColumn := isColumn && strings.HasPrefix(label, a.name+"/")
+	return label == a.name || isPathInColumn
 }
 
 // covers reports whether a difference is within the bound. The allowance may be nil.

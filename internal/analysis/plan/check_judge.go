@@ -129,8 +129,10 @@ func (check *Check) implicitMisses(r *result.Result, first Comparison, exhausted
 	switch {
 	case check.Request.Backlog > 0:
 		misses = append(misses, MissedDrain(check.fullDrain(r, first), check.Request.Within)...)
-	case first.Path == goodputPath && first.Predicted != nil && (first.Measured == nil || *first.Measured < minGoodputRatio**first.Predicted):
-		misses = append(misses, fmt.Sprintf("the run did not keep up: goodput was %s/s, not %s/s", first.measuredText(), first.predictedText()))
+	case first.Path == goodputPath && first.Predicted != nil:
+		if first.Measured == nil || *first.Measured < minGoodputRatio**first.Predicted {
+			misses = append(misses, fmt.Sprintf("the run did not keep up: goodput was %s/s, not %s/s", first.measuredText(), first.predictedText()))
+		}
 	}
 	for _, leftover := range []struct {
 		messages int64
@@ -149,7 +151,10 @@ func (check *Check) implicitMisses(r *result.Result, first Comparison, exhausted
 // fullDrain extrapolates the drain time of the full backlog from the part that was run. It returns
 // nil if that part did not drain under load.
 func (check *Check) fullDrain(r *result.Result, row Comparison) *float64 {
-	if row.Measured == nil || row.Predicted == nil || r.Backlog.OutlastedLoad && *row.Measured > drainReserve**row.Predicted {
+	if row.Measured == nil || row.Predicted == nil {
+		return nil
+	}
+	if r.Backlog.OutlastedLoad && *row.Measured > drainReserve**row.Predicted {
 		return nil
 	}
 	if check.BacklogShare == 1 {

@@ -84,8 +84,9 @@ func IgnoredKeys(p, measured *profile.Profile) (out []string) {
 	for _, path := range slices.Sorted(maps.Keys(values)) {
 		t := treatmentOf(path)
 		value := values[path]
-		needsDefault := t != calibrated
-		if t != modelled && t != irrelevant && (value != measuredValues[path] || needsDefault && value != defaults[path]) {
+		lacksNeededDefault := t != calibrated && value != defaults[path]
+		differs := value != measuredValues[path] || lacksNeededDefault
+		if t != modelled && t != irrelevant && differs {
 			out = append(out, path+"="+value)
 		}
 	}
@@ -136,7 +137,8 @@ func valuesByPath(p *profile.Profile) map[string]string {
 	var walk func(path string, value json.RawMessage)
 	walk = func(path string, value json.RawMessage) {
 		var keys map[string]json.RawMessage
-		if path != "" && !sections[path] || json.Unmarshal(value, &keys) != nil {
+		isLeaf := path != "" && !sections[path]
+		if isLeaf || json.Unmarshal(value, &keys) != nil {
 			out[path] = strings.Trim(string(value), `"`)
 			return
 		}

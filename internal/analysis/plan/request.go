@@ -80,8 +80,10 @@ const maxOutage = 24 * time.Hour
 
 // Check returns an error that wraps ErrRequest if no profile could be planned for the request.
 func (r *Request) Check() error {
+	isBacklogOnly := r.Rate == 0 && r.Backlog != 0
+	hasLoad := r.Rate > 0 || isBacklogOnly // false for NaN
 	switch {
-	case !(r.Rate > 0 || r.Rate == 0 && r.Backlog != 0) || math.IsInf(r.Rate, 0):
+	case !hasLoad || math.IsInf(r.Rate, 0):
 		return fmt.Errorf("%w: invalid rate of %v messages per second", ErrRequest, r.Rate)
 	case r.Outage < 0 || r.Size < 0 || r.Stacks < 1 || r.Queues < 1:
 		return fmt.Errorf("%w: --outage must not be negative, and --brokers and --queues must be 1 or more", ErrRequest)
@@ -93,12 +95,14 @@ func (r *Request) Check() error {
 }
 
 func (r *Request) checkBacklog() error {
+	hasOutageInTraffic := r.Outage != 0 && r.HasTraffic()
+	hasOtherQuestion := r.Outage > 0 || r.HasTraffic() || len(r.SLOs) > 0
 	switch {
 	case r.Backlog < 0 || r.Within < 0:
 		return fmt.Errorf("%w: --backlog and --within must not be negative", ErrRequest)
-	case r.Within > 0 && r.Backlog == 0 && (r.Outage == 0 || !r.HasTraffic()):
+	case r.Within > 0 && r.Backlog == 0 && !hasOutageInTraffic:
 		return fmt.Errorf("%w: --within needs --backlog, or an --outage in varying traffic", ErrRequest)
-	case r.Backlog > 0 && (r.Outage > 0 || r.HasTraffic() || len(r.SLOs) > 0):
+	case r.Backlog > 0 && hasOtherQuestion:
 		return fmt.Errorf("%w: --backlog cannot be combined with --outage, --slo or varying traffic; use --within as its objective", ErrRequest)
 	default:
 		return nil
@@ -125,15 +129,17 @@ const maxPeakFor = 32 * Day
 const maxPlannedRate = 10_000_000
 
 func (r *Request) checkTraffic() error {
+	isPeakForInRange := r.PeakFor >= time.Second && r.PeakFor <= maxPeakFor
+	hasPeakOrDay := r.Peak > 0 || r.Day != nil
 	switch {
 	case (r.Peak != 0) != (r.PeakFor != 0):
 		return fmt.Errorf("%w: --peak and --peak-for need each other, as in --peak 500 --peak-for 2h", ErrRequest)
 	case r.Peak != 0 && !(r.Peak >= r.Rate && r.Peak <= maxPlannedRate):
 		return fmt.Errorf("%w: --peak %s must be from --rate %s to %s: both are messages per second, so five times the rate is --peak %s",
 			ErrRequest, format.Exact(r.Peak), format.Exact(r.Rate), format.Count(maxPlannedRate), format.Exact(5*r.Rate))
-	case r.PeakFor != 0 && (r.PeakFor < time.Second || r.PeakFor > maxPeakFor):
+	case r.PeakFor != 0 && !isPeakForInRange:
 		return fmt.Errorf("%w: --peak-for must be from 1 s to %d days", ErrRequest, maxPeakFor/Day)
-	case r.Peak > 0 && r.Day != nil, r.Traffic != nil && (r.Peak > 0 || r.Day != nil):
+	case r.Peak > 0 && r.Day != nil, r.Traffic != nil && hasPeakOrDay:
 		return fmt.Errorf("%w: give only one of --peak, --day and --traffic", ErrRequest)
 	default:
 		return nil
@@ -151,7 +157,8 @@ func (r *Request) LimitsParked() bool {
 // AgeObjective returns the lowest limit on the oldest age, in seconds, or 0.
 func (r *Request) AgeObjective() (limit float64) {
 	for _, t := range r.SLOs {
-		if t.Path == OldestPath && (t.Op == "<" || t.Op == "<=") {
+		isUpperLimit := t.Op == "<" || t.Op == "<="
+		if t.Path == OldestPath && isUpperLimit {
 			limit = min(cmp.Or(limit, t.Value), t.Value)
 		}
 	}

@@ -56,7 +56,8 @@ func (c Comparison) measuredText() string { return c.Cells()[2] }
 
 // Verifiable reports whether the plan recommends settings that a run can confirm.
 func (p *Plan) Verifiable() bool {
-	return len(p.Misses) == 0 && len(p.Settings) > 0 && (p.Asked.Backlog == 0 || p.Simulated.DrainSeconds != nil)
+	neverDrains := p.Asked.Backlog != 0 && p.Simulated.DrainSeconds == nil
+	return len(p.Misses) == 0 && len(p.Settings) > 0 && !neverDrains
 }
 
 // IsUntried reports whether the plan recommends settings that no run had under its load.

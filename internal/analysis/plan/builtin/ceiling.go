@@ -37,7 +37,8 @@ func (c *Calibration) fitCurve() {
 	for _, t := range c.throughputs {
 		bottleneck := t.Result.Bottleneck
 		workers := &t.Profile.Workers
-		limited := bottleneck.ServerSaturated() || bottleneck.Identified() && bottleneck.Name == result.BottleneckConcurrency
+		lacksHandlers := bottleneck.Identified() && bottleneck.Name == result.BottleneckConcurrency
+		limited := bottleneck.ServerSaturated() || lacksHandlers
 		if !limited || !t.Backlogged || workers.Service.Slots > 0 || t.Profile.Network != c.throughputs[0].Profile.Network {
 			continue
 		}

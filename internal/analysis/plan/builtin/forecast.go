@@ -1,7 +1,9 @@
 package builtin
 
 import (
+	"cmp"
 	"fmt"
+	"math"
 	"slices"
 	"strings"
 	"time"
@@ -41,7 +43,9 @@ var predictedPrefixes = []string{
 // Predicts reports whether forecasts include the metric at a path in result.json.
 func Predicts(path string) bool {
 	return slices.ContainsFunc(predictedPrefixes, func(prefix string) bool {
-		return path == prefix || strings.HasPrefix(path, prefix) && (strings.HasSuffix(prefix, ".") || path[len(prefix)] == '.' || path[len(prefix)] == '_')
+		rest, hasPrefix := strings.CutPrefix(path, prefix)
+		endsAtWord := rest == "" || strings.HasSuffix(prefix, ".") || rest[0] == '.' || rest[0] == '_'
+		return hasPrefix && endsAtWord
 	})
 }
 
@@ -265,7 +269,9 @@ func (s *system) worstStorm(o *sim.Result, loadEnd time.Duration, maxRate float6
 			found.RecoverySeconds = result.Seconds(m.Estimate)
 			found.Outcome = result.StormRecovered
 		}
-		if worst.Outcome == "" || worst.RecoverySeconds != nil && (found.RecoverySeconds == nil || *found.RecoverySeconds > *worst.RecoverySeconds) {
+		never := new(math.Inf(1))
+		recoversLater := *cmp.Or(found.RecoverySeconds, never) > *cmp.Or(worst.RecoverySeconds, never)
+		if worst.Outcome == "" || recoversLater {
 			worst = found
 		}
 	}

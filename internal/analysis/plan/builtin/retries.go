@@ -26,13 +26,14 @@ func (c retryChoice) isPlain() bool { return c.delays == nil && !c.keepsAttempts
 // retryChoices returns the choices to try, the smallest change first: none, more attempts, other delays, the breaker.
 func retryChoices(req *plan.Request, p *profile.Profile) (choices []retryChoice) {
 	lists := [][]time.Duration{nil}
-	hasFailures := req.Outage > 0 || p.Workers.Fail.Transient > 0 && len(req.SLOs) > 0
-	if hasFailures && !req.SetByUser("topology.tiers") && p.Topology.Strategy != profile.StrategyRequeue {
+	judgesChanceFailures := p.Workers.Fail.Transient > 0 && len(req.SLOs) > 0
+	delaysMatter := req.Outage > 0 || judgesChanceFailures
+	if delaysMatter && !req.SetByUser("topology.tiers") && p.Topology.Strategy != profile.StrategyRequeue {
 		lists = append(lists, plan.AlternativeDelays(p.Topology.Tiers)[1:]...)
 	}
 	// Calls that are held back or slow use few attempts.
-	sparesAttempts := p.Workers.Breaker.Enabled || holdsCalls(req)
-	if maySuffice := sparesAttempts || allowsSomeParked(req); req.Outage > 0 && maySuffice {
+	attemptsMaySuffice := p.Workers.Breaker.Enabled || holdsCalls(req) || allowsSomeParked(req)
+	if req.Outage > 0 && attemptsMaySuffice {
 		choices = append(choices, retryChoice{keepsAttempts: true})
 	}
 	for _, delays := range lists {

@@ -36,8 +36,9 @@ func (pl *planner) addScenario() error {
 	}
 	s.OutageFromSeconds = new(f.start + f.system.Outages[0].From.Seconds())
 	current, err := pl.addRetryRows()
-	if current != nil && (current.start != f.start || current.outageEnd() != f.outageEnd()) {
-		current = nil // its worst moment is another
+	hasSameWorstMoment := current != nil && current.start == f.start && current.outageEnd() == f.outageEnd()
+	if !hasSameWorstMoment {
+		current = nil // one chart cannot show both
 	}
 	s.Timeline = f.timeline(pl.chartSeconds(), pl.totalQueues(), current)
 	pl.noteIdleBreaker()

@@ -177,7 +177,8 @@ func shorteningSets(check *plan.Check, planned *profile.Profile) (sets []string)
 	}
 	for _, timer := range outageTimers(check, planned, scale) {
 		inPlan := slices.ContainsFunc(check.Plan.Sets(), func(set string) bool { return strings.HasPrefix(set, timer.Key+"=") })
-		if !userSetScale || !inPlan && !check.Request.SetByUser(timer.Key) {
+		isUnset := !inPlan && !check.Request.SetByUser(timer.Key)
+		if !userSetScale || isUnset {
 			sets = append(sets, timer.Set(scale))
 		}
 	}

@@ -314,7 +314,9 @@ func (pl *planner) addWorkerSettings(reason string) {
 	} else {
 		add("workers.prefetch", workers.Prefetch, "one message per handler, plus enough to cover an ack's round trip")
 	}
-	if workers.AckBatch != original.AckBatch || pl.calibration.measuredProfile != nil && workers.AckBatch < pl.calibration.measuredProfile.Workers.AckBatch {
+	measured := pl.calibration.measuredProfile
+	isBelowMeasured := measured != nil && workers.AckBatch < measured.Workers.AckBatch
+	if workers.AckBatch != original.AckBatch || isBelowMeasured {
 		add("workers.ack_batch", workers.AckBatch, "must not exceed the prefetch")
 	}
 	if workers.PoolSize != original.PoolSize {

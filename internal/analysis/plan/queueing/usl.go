@@ -49,7 +49,8 @@ func (u USL) divisor(n float64) float64 { return 1 + u.Contention*(n-1) + u.Cohe
 func FitUSL(points []Point) (USL, error) {
 	levels := make(map[float64]bool)
 	for _, p := range points {
-		if !(p.Concurrency > 0 && p.Throughput > 0) || math.IsInf(p.Concurrency+p.Throughput, 0) {
+		isPositive := p.Concurrency > 0 && p.Throughput > 0 // false for NaN
+		if !isPositive || math.IsInf(p.Concurrency+p.Throughput, 0) {
 			return USL{}, fmt.Errorf("%w: %v at %v", ErrBadPoint, p.Throughput, p.Concurrency)
 		}
 		levels[p.Concurrency] = true

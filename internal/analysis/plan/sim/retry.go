@@ -58,12 +58,15 @@ const noFailure retry.Class = 0
 // failureClass returns the failure class of the attempt. down specifies whether the database is
 // down now.
 func (s *slot) failureClass(down bool) retry.Class {
-	switch {
-	case !s.databaseDown && !down && (s.result == service.None || s.result == service.Refused):
+	switch s.result {
+	case service.None, service.Refused:
+		if s.databaseDown || down {
+			return retry.Transient
+		}
 		return noFailure
-	case s.result == service.Permanent:
+	case service.Permanent:
 		return retry.Permanent
-	case s.result == service.Unknown:
+	case service.Unknown:
 		return retry.Unknown
 	default:
 		return retry.Transient

@@ -202,7 +202,9 @@ func (s *simulation) watchBacklog() {
 	if s.out.Drained > 0 || s.unsettled.first < s.config.Backlog {
 		return
 	}
-	if s.ready.len() == 0 || s.config.Load != nil && float64(s.ready.len()) <= caughtUpWithin*s.config.Load.Rate(s.now) {
+	ready := float64(s.ready.len())
+	hasOnlyNewArrivals := ready > 0 && s.config.Load != nil && ready <= caughtUpWithin*s.config.Load.Rate(s.now)
+	if ready == 0 || hasOnlyNewArrivals {
 		s.out.Drained = s.now
 	}
 }

@@ -83,7 +83,8 @@ func searchCountsAndRetries(m *Model, req *plan.Request) (best candidate, err er
 		return best, err
 	}
 	withMostInstances, err := search(slices.Max(counts))
-	if err != nil || withMostInstances.grade == missedThroughout && best.grade == missedThroughout {
+	bothMiss := withMostInstances.grade == missedThroughout && best.grade == missedThroughout
+	if err != nil || bothMiss {
 		return withMostInstances, err
 	}
 	for _, n := range counts[1:] {
@@ -124,7 +125,8 @@ func retriesToTry(m *Model, req *plan.Request) (settings []plan.Retries) {
 	// A service that retries by rejecting has one dead-letter route, and so cannot add a delay.
 	oneDelay := m.queues.onlyRejects && len(plan.DistinctDelays(current.Delays)) == 1
 	for _, delays := range lists {
-		if len(delays) == 1 || !oneDelay && !m.queues.blocksDelays(delays) {
+		allowsSeveral := !oneDelay && !m.queues.blocksDelays(delays)
+		if len(delays) == 1 || allowsSeveral {
 			settings = append(settings, withEnoughAttempts(m, req, delays))
 		}
 	}
@@ -145,7 +147,7 @@ func searchRetries(m *Model, req *plan.Request, scenario Scenario) (best candida
 		if err != nil || tried.grade == metThroughout {
 			return tried, err
 		}
-		if i == 0 || tried.grade > best.grade || best.grade == missedThroughout && isCloser(&tried.Median, &best.Median) {
+		if i == 0 || tried.isBetterThan(&best) {
 			best = tried
 		}
 	}
@@ -175,8 +177,14 @@ func nearlyMeets(req *plan.Request, p Prediction) bool {
 	return meetsObjectives(req, &p) || meetsObjectives(req, &better)
 }
 
-// isCloser reports whether a parks fewer messages than b, or as many with a lower oldest age.
-func isCloser(a, b *Prediction) bool {
+// isBetterThan reports whether c meets the objectives in more of its range. Of two candidates that
+// miss throughout, the better one parks fewer messages, or as many with a lower oldest age.
+func (c *candidate) isBetterThan(other *candidate) bool {
+	if c.grade != missedThroughout || other.grade != missedThroughout {
+		return c.grade > other.grade
+	}
+	a := &c.Median
+	b := &other.Median
 	return cmp.Or(cmp.Compare(*a.Parked, *b.Parked), cmp.Compare(*a.OldestAgeMaxSeconds, *b.OldestAgeMaxSeconds)) < 0
 }
 

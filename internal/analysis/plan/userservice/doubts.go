@@ -64,7 +64,8 @@ func isPartlyShortened(r *result.Result) bool {
 		return false
 	}
 	s := r.Service.Shortened
-	return s.Incomplete != "" && (len(s.Queues) > 0 || s.Expirations > 0)
+	shortenedSome := len(s.Queues) > 0 || s.Expirations > 0
+	return shortenedSome && s.Incomplete != ""
 }
 
 // outageSlackSeconds is how much shorter or longer an outage may be from the service's point of
@@ -93,9 +94,9 @@ func predictRealRun(m *Model, s Scenario) (Range, error) {
 func (r *Range) differenceFrom(run *result.Result) string {
 	outside := func(x float64, least, greatest *float64, noise float64) bool {
 		isComplete := run.Messages.QueuedAtEnd == 0 // otherwise x may have grown further
-		tooLow := x < *least*(1-plan.PredictionTolerance)-noise
+		tooLow := isComplete && x < *least*(1-plan.PredictionTolerance)-noise
 		tooHigh := x > *greatest*(1+plan.PredictionTolerance)+noise
-		return isComplete && tooLow || tooHigh
+		return tooLow || tooHigh
 	}
 	parkedNoise := r.Median.Scenario.Peak*outageSlackSeconds/10 + 1
 	if parked := plan.ParkedValid(run); outside(float64(parked), r.Least.Parked, r.Greatest.Parked, parkedNoise) {

@@ -18,10 +18,12 @@ import (
 // addQueueDoubts adds the doubts and caveats that concern the service's queues on RabbitMQ.
 func (a *Answer) addQueueDoubts() {
 	m := a.model
-	if m.profile.Broker != profile.BrokerRabbitMQ || a.req.Outage == 0 && !a.req.HasTraffic() && a.req.Backlog == 0 {
+	queuesMayGrow := a.req.Outage != 0 || a.req.HasTraffic() || a.req.Backlog != 0
+	if m.profile.Broker != profile.BrokerRabbitMQ || !queuesMayGrow {
 		return
 	}
-	if delays := m.retries.current.Delays; a.Fleet != nil && m.queues.blocksDelays(delays) && (a.req.Outage > 0 || m.attempts.failShare > 0) {
+	hasRetries := a.req.Outage > 0 || m.attempts.failShare > 0
+	if delays := m.retries.current.Delays; a.Fleet != nil && m.queues.blocksDelays(delays) && hasRetries {
 		a.addLastingDoubt(blockedDelaysText(delays) + "; use one delay, or a queue for each")
 	}
 	if !m.queues.limitsKnown {
@@ -45,12 +47,14 @@ func blockedDelaysText(delays []time.Duration) string {
 func (a *Answer) addWarningsOf(r plan.Run) {
 	scale, _ := r.Result.TimeScale()
 	for _, f := range r.Result.Findings {
-		if f.Code != result.CodeUnscaledTimer && f.Code != result.CodeDeliveryLimit || a.req.Outage == 0 {
+		concernsOutage := f.Code == result.CodeUnscaledTimer || f.Code == result.CodeDeliveryLimit
+		if !concernsOutage || a.req.Outage == 0 {
 			continue
 		}
 		warning := fmt.Sprintf("run %s warns: %s", r.Result.Run.ID, f.Headline())
 		wasLonger := outageOf(r) != "" && r.Profile.Faults[0].For.Seconds()/scale > (1+plan.MinMargin)*a.req.Outage.Seconds()
-		if f.Code == result.CodeDeliveryLimit || wasLonger && a.model.queues.limitsKnown {
+		isCoveredByRun := wasLonger && a.model.queues.limitsKnown
+		if f.Code == result.CodeDeliveryLimit || isCoveredByRun {
 			a.Certainty.AddCaveat("%s", warning)
 		} else {
 			a.addLastingDoubt(warning)

@@ -200,8 +200,8 @@ func predictWorst(m *Model, req *plan.Request, scenarios []Scenario) (Prediction
 		if p.Scenario.hasShortBursts() { // these ages do not come from samples
 			resolution = 0
 		}
-		clearlyOlder := *p.OldestAgeMaxSeconds > *worst.OldestAgeMaxSeconds+resolution
-		if moreMisses > 0 || moreMisses == 0 && clearlyOlder {
+		losesTieByAge := moreMisses == 0 && *p.OldestAgeMaxSeconds > *worst.OldestAgeMaxSeconds+resolution
+		if moreMisses > 0 || losesTieByAge {
 			worst = p
 		}
 	}

@@ -39,7 +39,8 @@ func findMisses(req *plan.Request, p *Prediction) []string {
 	if parked > 0 && !req.LimitsParked() {
 		misses = append(misses, format.Count(parked)+" messages are parked after their last retry")
 	}
-	if req.Within > 0 && (scenario.Outage.For > 0 || scenario.Backlog > 0) {
+	hasBacklog := scenario.Outage.For > 0 || scenario.Backlog > 0
+	if req.Within > 0 && hasBacklog {
 		misses = append(misses, plan.MissedDrain(p.DrainSeconds, req.Within)...)
 	}
 	return misses

@@ -126,7 +126,8 @@ func countFailures(runs []plan.Throughput) (counts failureCounts) {
 		for _, p := range run.Result.Service.Publishes {
 			published += p.Published
 		}
-		counts.mayBeMore = counts.mayBeMore || run.Result.Messages.QueuedAtEnd > 0 && published > failed
+		mayHideRetries := run.Result.Messages.QueuedAtEnd > 0 && published > failed
+		counts.mayBeMore = counts.mayBeMore || mayHideRetries
 	}
 	counts.failed = min(counts.failed, counts.messages)
 	return counts
@@ -151,5 +152,6 @@ func failedAttempts(r plan.Run, c *result.ServiceConsumer) int64 {
 func (c failureCounts) contradictProfile() bool {
 	const deviations = 4
 	chance := deviations * math.Sqrt(c.expected)
-	return c.failed > c.expected+chance || c.failed < c.expected-chance && !c.mayBeMore
+	tooFew := c.failed < c.expected-chance && !c.mayBeMore
+	return tooFew || c.failed > c.expected+chance
 }

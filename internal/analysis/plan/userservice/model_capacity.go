@@ -78,7 +78,8 @@ func (c *capacityCurve) findSurprises(runs []plan.Throughput) (capacities, bound
 		hasSlowed := row.Saturated && len(capacities) > 0 && isSlowerThan(capacities[len(capacities)-1])
 		isOutrun := row.Saturated && slices.ContainsFunc(c.rows[i+1:], isSlowerThan)
 		repeated := c.saturatedRuns(runs, row.Count, row.Count)
-		if isSurprise := hasSlowed || isOutrun; isSurprise && len(repeated) < 2 {
+		isSurprise := hasSlowed || isOutrun
+		if isSurprise && len(repeated) < 2 {
 			c.surprises = append(c.surprises, row)
 		}
 		hadCPU := slices.ContainsFunc(repeated, func(t plan.Throughput) bool {
@@ -131,7 +132,8 @@ func withRow(rows []plan.InstanceRow, row plan.InstanceRow) []plan.InstanceRow {
 	if slower.RatePerSecond > faster.RatePerSecond {
 		faster, slower = slower, faster
 	}
-	faster.Saturated = faster.Saturated || slower.Saturated && faster.RatePerSecond < (1+plan.MinMargin)*slower.RatePerSecond
+	isNearSaturation := slower.Saturated && faster.RatePerSecond < (1+plan.MinMargin)*slower.RatePerSecond
+	faster.Saturated = faster.Saturated || isNearSaturation
 	rows[i] = faster
 	return rows
 }

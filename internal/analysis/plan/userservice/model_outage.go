@@ -121,8 +121,8 @@ func recoveredFromOutage(r plan.Run) bool {
 // retriesWaitedAtBroker reports whether a run's retries waited at the broker, or still did at its end.
 func retriesWaitedAtBroker(r plan.Run) bool {
 	seen := attemptsOf(r).Retries
-	return len(seen) > 0 && seen[0].MinWaitSeconds >= returnTime.Seconds() && seen[0].QueueEmpty ||
-		slices.ContainsFunc(r.Result.Messages.Queues, func(q result.QueueAtEnd) bool { return q.Role == result.RoleRetry })
+	firstRetryWaited := len(seen) > 0 && seen[0].MinWaitSeconds >= returnTime.Seconds() && seen[0].QueueEmpty
+	return firstRetryWaited || slices.ContainsFunc(r.Result.Messages.Queues, func(q result.QueueAtEnd) bool { return q.Role == result.RoleRetry })
 }
 
 // retriesByRepublishing reports whether most retries of a run were new copies, which go to the end

@@ -156,7 +156,8 @@ func (q *queueModel) findUnsimulatedLimit(p *Prediction) string {
 			if isCut := queue.cutsAt > 0 && delay > queue.cutsAt; isCut && hasNoQueue && waiting >= plan.BadLuck {
 				return fmt.Sprintf("the TTL of queue %q ends a delay of %s after %s", queue.name, plan.RoundText(delay.Seconds()), plan.RoundText(queue.cutsAt.Seconds()))
 			}
-			if mayHold := isUnused && hasNoQueue; mayHold || queue.hasDelay(delay) {
+			mayHold := isUnused && hasNoQueue
+			if mayHold || queue.hasDelay(delay) {
 				messages += waiting
 			}
 		}

@@ -83,7 +83,8 @@ func observedRetries(runs []plan.Throughput) (observed plan.Retries, mostRetries
 		seen := attemptsOf(t.Run)
 		parked := plan.ParkedValid(t.Result)
 		retryCount := len(seen.Retries)
-		if len(t.Result.Faults) > 0 && seen.Retries != nil && parked > 0 && (retryCount == 0 || seen.Retries[retryCount-1].Messages >= parked) {
+		parkedHadEveryRetry := retryCount == 0 || seen.Retries[retryCount-1].Messages >= parked
+		if len(t.Result.Faults) > 0 && seen.Retries != nil && parked > 0 && parkedHadEveryRetry {
 			observed.Attempts = max(observed.Attempts, retryCount+1)
 		}
 		for i, w := range observedWaits(t.Run) {

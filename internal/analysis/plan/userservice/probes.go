@@ -138,7 +138,9 @@ func (m *Model) warmupOf(n int, rate float64) time.Duration {
 func (a *Answer) probedOutage() *plan.Request {
 	m := a.model
 	req := a.req
-	if m.attempts.failShare == 0 || !m.retries.delaysAreMeasured || !m.retriesAtBroker() || req.Outage == 0 && !req.HasTraffic() {
+	needsDelaysFromRun := m.attempts.failShare != 0 && m.retries.delaysAreMeasured && m.retriesAtBroker()
+	simulatesRetries := req.Outage != 0 || req.HasTraffic()
+	if !needsDelaysFromRun || !simulatesRetries {
 		return &req
 	}
 	if req.Outage == 0 && m.profile.Service.Has(profile.SourceHTTP) {

@@ -43,7 +43,8 @@ func trialsOf(m *Model, req *plan.Request) (all trials) {
 			next.Sampled = plan.Sampled{Fails: true}
 		}
 		hasMetMore := next.Holds && plan.RateTolerance*t.Rate >= req.Rate
-		if isEvidence := isAsAsked || hasMetMore; isEvidence && isRandomEnough {
+		isEvidence := isAsAsked || hasMetMore
+		if isEvidence && isRandomEnough {
 			all = append(all, next)
 		}
 	}

@@ -45,6 +45,11 @@ func (f *Fleet) Size() *FleetSize {
 	return &f.Sizes[len(f.Sizes)-1]
 }
 
+// AddAssumption formats a sentence, and appends it to the assumptions.
+func (f *Fleet) AddAssumption(sentence string, args ...any) {
+	f.Assumptions = append(f.Assumptions, fmt.Sprintf(sentence, args...))
+}
+
 // Scaler is an autoscaling rule: one instance for every Target messages in the work queue, unacked
 // ones included.
 type Scaler struct {

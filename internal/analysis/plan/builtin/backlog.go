@@ -18,15 +18,15 @@ const (
 )
 
 // fitBacklog sets the part of the backlog that is simulated, and a load that outlasts it.
-func (pl *planner) fitBacklog() {
-	load := &pl.planned.Load
-	totalPrefetch := pl.planned.Workers.Count * pl.planned.Workers.Prefetch
+func (m *model) fitBacklog() {
+	load := &m.profile.Load
+	totalPrefetch := m.profile.Workers.Count * m.profile.Workers.Prefetch
 	limit := max(simulatedBacklogMessages, float64(simulatedBacklogBuffers*totalPrefetch))
-	simulated := math.Ceil(min(float64(pl.req.Backlog)/pl.totalQueues(), limit))
+	simulated := math.Ceil(min(float64(m.req.Backlog)/m.totalQueues(), limit))
 	load.Backlog = int64(simulated)
 	load.Warmup = 0
 	load.Duration = plan.ExtraLoadTime
-	for _, scenario := range []*planner{pl.pessimisticCase(), pl} {
+	for _, scenario := range []*model{m.pessimisticCase(), m} {
 		if drain := scenario.fluidDrain(simulated); !math.IsInf(drain, 1) {
 			load.Duration += seconds(min(maxLoadDuration.Seconds(), 2*drain))
 			break
@@ -39,18 +39,18 @@ func (pl *planner) fitBacklog() {
 
 // fluidDrain returns the seconds that one queue needs to drain a backlog if messages flow in and
 // out at constant rates (the fluid approximation). It is infinite if the workers do not keep up.
-func (pl *planner) fluidDrain(backlog float64) float64 {
-	return queueing.DrainTime(pl.attemptRate(backlog), pl.attemptCapacity(), pl.attemptRate(pl.planned.Load.Rate))
+func (m *model) fluidDrain(backlog float64) float64 {
+	return queueing.DrainTime(m.attemptRate(backlog), m.attemptCapacity(), m.attemptRate(m.profile.Load.Rate))
 }
 
 // drainTime returns the seconds needed to drain the full backlog, or nil if it does not drain while
 // new messages arrive.
-func (pl *planner) drainTime(f *Forecast) *float64 {
-	if f.Outcome.Drained == 0 || pl.utilisationAt(pl.planned.Load.Rate) >= 1 {
+func (m *model) drainTime(f *Forecast) *float64 {
+	if f.Outcome.Drained == 0 || m.utilisationAt(m.profile.Load.Rate) >= 1 {
 		return nil
 	}
-	total := float64(pl.req.Backlog) / pl.totalQueues()
-	if total <= float64(pl.planned.Load.Backlog) {
+	total := float64(m.req.Backlog) / m.totalQueues()
+	if total <= float64(m.profile.Load.Backlog) {
 		return result.Seconds(f.Outcome.Drained)
 	}
 	// Only the time to empty the queue scales with the backlog; the wait for the last retries does
@@ -58,45 +58,46 @@ func (pl *planner) drainTime(f *Forecast) *float64 {
 	// after the simulated part has ended.
 	emptied := f.Outcome.Emptied.Seconds()
 	retries := max(0, f.Outcome.Drained.Seconds()-emptied)
-	return result.Number(max(pl.fluidDrain(total), emptied*total/float64(pl.planned.Load.Backlog)) + retries)
+	return result.Number(max(m.fluidDrain(total), emptied*total/float64(m.profile.Load.Backlog)) + retries)
 }
 
 // backlogFigures returns the figures of a backlog plan. Latencies are omitted because only part of
 // the backlog is simulated.
-func (pl *planner) backlogFigures(drain *float64) plan.Figures {
-	backlog := float64(pl.req.Backlog)
+func (m *model) backlogFigures(drain *float64) plan.Figures {
+	backlog := float64(m.req.Backlog)
 	return plan.Figures{
-		Utilisation:     result.Number(pl.utilisationAt(pl.planned.Load.Rate)),
+		Utilisation:     result.Number(m.utilisationAt(m.profile.Load.Rate)),
 		DrainSeconds:    drain,
 		BacklogMessages: &backlog,
-		DiskBytes:       pl.diskBytes(backlog),
+		DiskBytes:       m.diskBytes(backlog),
 	}
 }
 
 // addDrainTable adds the drain time for other worker counts, up to the first count at which the
 // workers are no longer the bottleneck.
 func (pl *planner) addDrainTable() error {
+	m := pl.model
 	if pl.req.Backlog == 0 {
 		return nil
 	}
-	for _, workers := range plan.DrainTableCounts(pl.original.Workers.Count, pl.planned.Workers.Count, plan.MaximumOf("workers.count")) {
-		resized := *pl.planned
-		other := pl.copyWith(pl.calibration, &resized)
-		other.applySizing(sizing{workers, resized.Workers.Concurrency, pl.prefetchHeadroom})
-		f, err := Simulate(&resized, pl.calibration, 0, plan.SearchEvents)
+	for _, workers := range plan.DrainTableCounts(pl.original.Workers.Count, m.profile.Workers.Count, plan.MaximumOf("workers.count")) {
+		resized := *m.profile
+		other := m.withProfile(&resized)
+		pl.sizerOf(other).applySizing(sizing{workers, pl.size.concurrency, pl.size.prefetchHeadroom})
+		f, err := Simulate(&resized, m.calibration, 0, plan.SearchEvents)
 		if err != nil {
 			return err
 		}
 		tightest := other.tightestBound()
-		rate := tightest.rate / pl.attemptRate(1)
+		rate := tightest.rate / m.attemptRate(1)
 		pl.plan.Drain = append(pl.plan.Drain, plan.DrainRow{
 			Workers:       workers,
 			Seconds:       other.drainTime(f),
-			RatePerSecond: rate * pl.totalQueues(),
+			RatePerSecond: rate * m.totalQueues(),
 			LimitedBy:     tightest.name,
-			Measured:      !pl.calibration.isUntestedRate(rate * float64(pl.req.Queues)),
+			Measured:      !m.calibration.isUntestedRate(rate * float64(pl.req.Queues)),
 		})
-		if tightest != other.workerBound() && workers >= pl.planned.Workers.Count {
+		if tightest != other.workerBound() && workers >= m.profile.Workers.Count {
 			break
 		}
 	}

@@ -13,16 +13,16 @@ import (
 // This file says why a plan is missed.
 
 // parkedText says how many messages run out of retries, and why.
-func (pl *planner) parkedText(f *Forecast) string {
-	p := pl.planned
+func (m *model) parkedText(f *Forecast) string {
+	p := m.profile
 	cause := "raise retry.attempts, retry.max_age or retry.tokens"
 	switch timeout := p.Workers.HandlerTimeout; {
 	case meanWorkTime(p) >= timeout.Seconds()/2:
 		cause = "handlers exceed workers.handler_timeout=" + timeout.String()
-	case pl.req.Outage > 0 && f.Result.Messages.ParkedByReason["attempts-exhausted"] > 0:
+	case m.req.Outage > 0 && f.Result.Messages.ParkedByReason["attempts-exhausted"] > 0:
 		cause = retriesOf(p).String() + " add up to " + result.DurationText(sumOfDelays(p))
 	}
-	if parked := pl.parkedByOutage(f); parked > 0 {
+	if parked := m.parkedByOutage(f); parked > 0 {
 		return fmt.Sprintf("the outage parks %s messages after their last retry: %s", format.Count(parked), cause)
 	}
 	share := float64(plan.Exhausted(f.Result)) / float64(max(1, f.Result.Messages.Offered))
@@ -32,16 +32,16 @@ func (pl *planner) parkedText(f *Forecast) string {
 // whyMissed returns the cause of missed objectives that no other miss explains.
 func (pl *planner) whyMissed() string {
 	f := pl.forecast
-	p := pl.planned
+	p := pl.model.profile
 	age := pl.req.AgeObjective()
 	misses := func(path string) bool {
 		return slices.ContainsFunc(pl.plan.Objectives, func(o result.ThresholdOutcome) bool { return !o.OK && strings.HasPrefix(o.Expression, path) })
 	}
 	switch longest := f.Outcome.LongestAttempt.Seconds(); {
-	case misses(plan.OldestPath) && pl.outageFailsEveryCall() && age <= pl.req.Outage.Seconds():
+	case misses(plan.OldestPath) && pl.model.outageFailsEveryCall() && age <= pl.req.Outage.Seconds():
 		return "a message that arrives as the outage begins waits " + plan.RoundText(pl.req.Outage.Seconds()) + " with any settings"
 	case misses(plan.ParkedPath) && plan.Exhausted(f.Result) > 0:
-		return pl.parkedText(f)
+		return pl.model.parkedText(f)
 	case f.Outcome.Timeouts > 0 && pl.req.Outage == 0:
 		return fmt.Sprintf("1 call in %s exceeds workers.handler_timeout=%s, and is retried; if yours never take so long, describe them by percentiles and a max",
 			format.Count(f.Outcome.Deliveries/f.Outcome.Timeouts), p.Workers.HandlerTimeout)
@@ -73,7 +73,7 @@ func (pl *planner) triedText() string {
 		}
 	}
 	text := fmt.Sprintf("a call takes %s on average, and the limit of %s is %s",
-		result.DurationText(pl.handlerSeconds()), pl.tightestBound().name, format.Rate(pl.capacity()))
+		result.DurationText(pl.model.handlerSeconds()), pl.model.tightestBound().name, format.Rate(pl.model.capacity()))
 	if len(fixed) > 0 {
 		text += "; --set fixes " + strings.Join(fixed, ", ")
 	}

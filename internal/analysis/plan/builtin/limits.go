@@ -15,30 +15,31 @@ import (
 
 // addLimits lists the rates above which a component no longer keeps up, in ascending order.
 func (pl *planner) addLimits() error {
-	queues := pl.totalQueues()
-	attemptsPerMessage := pl.attemptRate(1)
+	m := pl.model
+	queues := m.totalQueues()
+	attemptsPerMessage := m.attemptRate(1)
 	add := func(what string, rate float64) {
 		if what != "" && rate > 0 && !math.IsInf(rate, 1) {
 			pl.plan.Limits = append(pl.plan.Limits, plan.Limit{What: what, RatePerSecond: rate})
 		}
 	}
-	for _, b := range pl.throughputBounds() {
+	for _, b := range m.throughputBounds() {
 		add(b.whenReached, queues*b.rate/attemptsPerMessage)
 	}
-	if !pl.calibration.hasMeasuredCeiling() {
-		add(plan.UntestedLimit, pl.calibration.MaxRate*float64(pl.plan.Asked.Stacks))
+	if !m.calibration.hasMeasuredCeiling() {
+		add(plan.UntestedLimit, m.calibration.MaxRate*float64(pl.plan.Asked.Stacks))
 	}
-	if pl.outageUsesTiers() && pl.maxFailureRate() > pl.maxDeadLetterRate() {
-		returns := retryPatternOf(pl.planned, pl.req.Outage).lastTierRetries
-		add("a retry tier dead-letters messages more slowly than they expire", queues*pl.maxDeadLetterRate()/float64(returns))
+	if m.outageUsesTiers() && m.maxFailureRate() > m.maxDeadLetterRate() {
+		returns := retryPatternOf(m.profile, pl.req.Outage).lastTierRetries
+		add("a retry tier dead-letters messages more slowly than they expire", queues*m.maxDeadLetterRate()/float64(returns))
 	}
 	if pl.plan.Met && len(pl.req.SLOs) > 0 && !varies(&pl.req) {
-		rate, err := pl.lowestMissedRate()
+		rate, err := m.lowestMissedRate()
 		if err != nil {
 			return err
 		}
 		what := "an objective is missed with these settings"
-		if pl.calibration.ceilingIsLowerBound {
+		if m.calibration.ceilingIsLowerBound {
 			what = "an objective is missed, unless the servers are faster than in any run"
 		}
 		add(what, rate*queues)
@@ -53,17 +54,17 @@ const bisections = 4
 
 // lowestMissedRate returns the lowest tested per-queue rate, between the planned rate and the capacity,
 // at which an objective is missed.
-func (pl *planner) lowestMissedRate() (float64, error) {
-	good := pl.planned.Load.Rate
-	bad := pl.attemptCapacity() / pl.attemptRate(1)
+func (m *model) lowestMissedRate() (float64, error) {
+	good := m.profile.Load.Rate
+	bad := m.attemptCapacity() / m.attemptRate(1)
 	for range bisections {
-		other := *pl.planned
+		other := *m.profile
 		other.Load.Rate = (good + bad) / 2
-		f, err := pl.copyWith(pl.calibration, &other).simulate(plan.SearchEvents, 1)
+		f, err := m.withProfile(&other).simulate(plan.SearchEvents, 1)
 		if err != nil {
 			return 0, err
 		}
-		if len(pl.copyWith(pl.calibration, &other).findMisses(f)) == 0 {
+		if len(m.withProfile(&other).findMisses(f)) == 0 {
 			good = other.Load.Rate
 		} else {
 			bad = other.Load.Rate
@@ -79,7 +80,7 @@ const metadataBytes = 32
 // addAlarms computes when a growing backlog triggers the broker's disk and memory alarms. The load is
 // divided evenly among the stacks (broker and database pairs).
 func (pl *planner) addAlarms() {
-	rate := pl.highestRate() / float64(pl.plan.Asked.Stacks)
+	rate := pl.model.highestRate() / float64(pl.plan.Asked.Stacks)
 	if pl.req.Disk > 0 {
 		pl.plan.Alarms.DiskSeconds = result.Number(max(0, pl.req.Disk-plan.BrokerLogBytes) / (rate * float64(pl.req.Size+plan.MessageOverheadBytes)))
 	}
@@ -91,25 +92,26 @@ func (pl *planner) addAlarms() {
 // addVariants simulates the plan with one worker fewer, with a breaker, and, if there are several
 // brokers, with one fewer.
 func (pl *planner) addVariants() error {
+	m := pl.model
 	if !pl.plan.Met || pl.req.Backlog > 0 {
 		return nil
 	}
-	if pl.planned.Workers.Count > pl.minWorkers() {
-		fewer := *pl.planned
+	if m.profile.Workers.Count > m.minWorkers() {
+		fewer := *m.profile
 		fewer.Workers.Count--
 		if err := pl.addVariant("with one worker fewer", &fewer); err != nil {
 			return err
 		}
 	}
-	if pl.outageUsesTiers() && !pl.req.SetByUser("workers.breaker.enabled") {
-		withBreaker := *pl.planned
+	if m.outageUsesTiers() && !pl.req.SetByUser("workers.breaker.enabled") {
+		withBreaker := *m.profile
 		withBreaker.Workers.Breaker.Enabled = true
 		if err := pl.addVariant("with workers.breaker.enabled=true", &withBreaker); err != nil {
 			return err
 		}
 	}
-	if n := pl.plan.Asked.Stacks; n > 1 && !varies(&pl.req) && pl.calibration.hasMeasuredCeiling() { // otherwise the broker's limit is unknown
-		higherRate := *pl.planned
+	if n := pl.plan.Asked.Stacks; n > 1 && !varies(&pl.req) && m.calibration.hasMeasuredCeiling() { // otherwise the broker's limit is unknown
+		higherRate := *m.profile
 		higherRate.Load.Rate *= float64(n) / float64(n-1)
 		return pl.addVariant("with one broker fewer", &higherRate)
 	}
@@ -118,7 +120,7 @@ func (pl *planner) addVariants() error {
 
 // addVariant simulates the plan with other settings, using the same criteria as the worker search.
 func (pl *planner) addVariant(name string, p *profile.Profile) error {
-	other := pl.copyWith(pl.calibration, p)
+	other := pl.model.withProfile(p)
 	f, err := other.simulate(plan.SearchEvents, minRuns)
 	if err != nil {
 		return err
@@ -134,7 +136,7 @@ func (pl *planner) addVariant(name string, p *profile.Profile) error {
 		variant.Outcome = misses[0]
 	} else if misses, err = other.pessimisticCase().simulateMisses(plan.SearchEvents); len(misses) > 0 {
 		variant.Outcome = fmt.Sprintf("every objective is met at the measured speed, but if %s slower, %s",
-			format.Percent(pl.calibration.safetyMargin()), misses[0])
+			format.Percent(pl.model.calibration.safetyMargin()), misses[0])
 	}
 	pl.plan.Variants = append(pl.plan.Variants, variant)
 	return err
@@ -142,14 +144,15 @@ func (pl *planner) addVariant(name string, p *profile.Profile) error {
 
 // addDay simulates the daily load curve, without an outage.
 func (pl *planner) addDay() error {
+	m := pl.model
 	if pl.req.Day == nil {
 		return nil
 	}
-	p := *pl.planned
+	p := *m.profile
 	p.Faults = nil
 	p.Load.Duration = 24 * time.Hour
 	p.Load.Shape = []profile.ShapePart{{Kind: "steps", Share: 1, Levels: pl.req.Day}}
-	f, err := Simulate(&p, pl.calibration, 0, plan.FinalEvents)
+	f, err := Simulate(&p, m.calibration, 0, plan.FinalEvents)
 	if err != nil {
 		return err
 	}
@@ -160,13 +163,13 @@ func (pl *planner) addDay() error {
 		for at := from + f.Outcome.Step; at <= from+interval; at += f.Outcome.Step {
 			oldest = max(oldest, levelsAt(f.Outcome, at).Age)
 		}
-		rate := level * pl.planned.Load.Rate
+		rate := level * m.profile.Load.Rate
 		pl.plan.Day = append(pl.plan.Day, plan.DayInterval{
 			FromSeconds:   from.Seconds(),
-			RatePerSecond: rate * pl.totalQueues(),
-			Utilisation:   pl.utilisationAt(rate),
+			RatePerSecond: rate * m.totalQueues(),
+			Utilisation:   m.utilisationAt(rate),
 			OldestSeconds: oldest.Seconds(),
-			Workers:       pl.pessimisticCase().workersFor(rate),
+			Workers:       m.pessimisticCase().workersFor(rate),
 		})
 	}
 	return nil

@@ -38,7 +38,7 @@ func (c *Calibration) safetyMargin() float64 {
 
 // addCertainty collects the plan's caveats and grades it. doubts are those that the formulas raise.
 func (pl *planner) addCertainty(f *Forecast, doubts []string) {
-	c := pl.calibration
+	c := pl.model.calibration
 	certainty := plan.Certainty{
 		Margin:      c.safetyMargin(),
 		Reasons:     append([]string{}, pl.plan.Certainty.Reasons...),
@@ -46,11 +46,11 @@ func (pl *planner) addCertainty(f *Forecast, doubts []string) {
 		Excluded:    append([]string{}, c.Excluded...),
 		Hardware:    c.Hardware,
 		Bottlenecks: plan.Bottlenecks(c.throughputs),
-		Ignored:     append(append([]string{}, f.Missing...), plan.IgnoredKeys(pl.planned, c.measuredProfile)...),
+		Ignored:     append(append([]string{}, f.Missing...), plan.IgnoredKeys(pl.model.profile, c.measuredProfile)...),
 	}
 	certainty.Reasons = append(certainty.Reasons, doubts...)
 	addRunCaveats(&certainty, c.throughputs)
-	if c.Spread > maxMargin && c.Spread*c.Database.Mean().Seconds() > plan.MinMargin*meanWorkTime(pl.planned) {
+	if c.Spread > maxMargin && c.Spread*c.Database.Mean().Seconds() > plan.MinMargin*meanWorkTime(pl.model.profile) {
 		certainty.AddCaveat("database time differs by %s between the runs: some ran near saturation or on a busy machine", format.Percent(c.Spread))
 	}
 	requested := float64(pl.req.Size)
@@ -59,7 +59,7 @@ func (pl *planner) addCertainty(f *Forecast, doubts []string) {
 		certainty.AddCaveat("the runs used bodies of %d bytes: the requested %d bytes affect only the disk estimate, not the speed of handlers and servers",
 			c.Size, pl.req.Size)
 	}
-	if windowFills(pl.planned, c) {
+	if windowFills(pl.model.profile, c) {
 		certainty.AddCaveat("%s", windowCaveat)
 	}
 	for _, objective := range f.borderlineObjectives(pl.req.SLOs) {

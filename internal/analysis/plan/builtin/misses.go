@@ -16,60 +16,60 @@ import (
 // findMisses returns the reasons why the settings are insufficient. Besides the explicit objectives,
 // they must keep up with the load, recover from the outage, and park no message for lack of
 // retries.
-func (pl *planner) findMisses(f *Forecast) []string {
-	misses := append(pl.missesByFormula(), plan.MissedObjectives(pl.judgeObjectives(f), "expected")...)
-	overloaded := pl.utilisationAt(pl.planned.Load.Rate) >= 1
-	if pl.req.Backlog > 0 && !overloaded {
-		misses = append(misses, plan.MissedDrain(pl.drainTime(f), pl.req.Within)...)
+func (m *model) findMisses(f *Forecast) []string {
+	misses := append(m.missesByFormula(), plan.MissedObjectives(m.judgeObjectives(f), "expected")...)
+	overloaded := m.utilisationAt(m.profile.Load.Rate) >= 1
+	if m.req.Backlog > 0 && !overloaded {
+		misses = append(misses, plan.MissedDrain(m.drainTime(f), m.req.Within)...)
 	}
-	if pl.req.Within > 0 && pl.req.Outage > 0 {
-		misses = append(misses, plan.MissedDrain(pl.outageDrain(f), pl.req.Within)...)
+	if m.req.Within > 0 && m.req.Outage > 0 {
+		misses = append(misses, plan.MissedDrain(m.outageDrain(f), m.req.Within)...)
 	}
-	if plan.Exhausted(f.Result) > 0 && !pl.req.AllowsParkedInOutage() {
-		misses = append(misses, pl.parkedText(f))
+	if plan.Exhausted(f.Result) > 0 && !m.req.AllowsParkedInOutage() {
+		misses = append(misses, m.parkedText(f))
 	}
 	end := levelsAt(f.Outcome, f.loadEnd())
 	switch {
 	case overloaded:
 	case f.Result.Messages.QueuedAtEnd > 0:
 		misses = append(misses, fmt.Sprintf("messages are still queued %s after the load has ended",
-			result.DurationText(pl.planned.Drain.Timeout.Seconds())))
+			result.DurationText(m.profile.Drain.Timeout.Seconds())))
 	// With few messages, a low goodput may be noise, so there must be a backlog too.
-	case f.Result.RetryStorm.Outcome == result.StormMetastable && end.Ready+end.Unacked > int64(pl.handlerCount()):
+	case f.Result.RetryStorm.Outcome == result.StormMetastable && end.Ready+end.Unacked > int64(m.handlerCount()):
 		misses = append(misses, "goodput does not recover after the outage while the load lasts")
 	}
 	return misses
 }
 
 // judgeObjectives evaluates the objectives against a forecast, with the parked messages of a day.
-func (pl *planner) judgeObjectives(f *Forecast) []result.ThresholdOutcome {
-	return evaluatePredicted(pl.req.SLOs, plan.WithParkedOfADay(f.Result, pl.totalQueues()*pl.parkedPerDay()))
+func (m *model) judgeObjectives(f *Forecast) []result.ThresholdOutcome {
+	return evaluatePredicted(m.req.SLOs, plan.WithParkedOfADay(f.Result, m.totalQueues()*m.parkedPerDay()))
 }
 
 // parkedPerDay returns how many messages of one queue fail every attempt by chance in a day.
-func (pl *planner) parkedPerDay() float64 {
-	return plan.ParkedIn(plan.Day, pl.req.Rate/pl.totalQueues(), pl.planned.Workers.Fail.Transient, pl.planned.Retry.Attempts)
+func (m *model) parkedPerDay() float64 {
+	return plan.ParkedIn(plan.Day, m.req.Rate/m.totalQueues(), m.profile.Workers.Fail.Transient, m.profile.Retry.Attempts)
 }
 
 // missesByFormula returns the misses that need no simulation.
-func (pl *planner) missesByFormula() []string {
+func (m *model) missesByFormula() []string {
 	misses := []string{}
-	if b := pl.tightestBound(); pl.attemptRate(pl.planned.Load.Rate) >= b.rate {
+	if b := m.tightestBound(); m.attemptRate(m.profile.Load.Rate) >= b.rate {
 		how := "without bound"
-		if varies(&pl.req) {
+		if varies(&m.req) {
 			how = "too fast in the peak"
 		}
 		misses = append(misses, fmt.Sprintf("the queue grows %s: the limit of %s is %s",
-			how, b.name, format.Rate(pl.totalQueues()*b.rate/pl.attemptRate(1))))
+			how, b.name, format.Rate(m.totalQueues()*b.rate/m.attemptRate(1))))
 	}
-	timeout := cmp.Or(pl.planned.Topology.ConsumerTimeout, defaultConsumerTimeout)
-	if held := pl.longestUnacked(); held >= timeout.Seconds() {
+	timeout := cmp.Or(m.profile.Topology.ConsumerTimeout, defaultConsumerTimeout)
+	if held := m.longestUnacked(); held >= timeout.Seconds() {
 		misses = append(misses, fmt.Sprintf("a delivery can stay unacked for %s with workers.prefetch=%d, and the consumer timeout is %s",
-			result.DurationText(held), pl.planned.Workers.Prefetch, result.DurationText(timeout.Seconds())))
+			result.DurationText(held), m.profile.Workers.Prefetch, result.DurationText(timeout.Seconds())))
 	}
-	if free := pl.calibration.freeConnections(); pl.planned.NeedsDatabase() && free > 0 && pl.databaseConnections() > free {
+	if free := m.calibration.freeConnections(); m.profile.NeedsDatabase() && free > 0 && m.databaseConnections() > free {
 		misses = append(misses, fmt.Sprintf("handlers open %d database connections, too many for max_connections=%d: lower workers.pool_size",
-			pl.databaseConnections(), pl.calibration.maxConnections))
+			m.databaseConnections(), m.calibration.maxConnections))
 	}
 	return misses
 }
@@ -79,13 +79,13 @@ const defaultConsumerTimeout = 30 * time.Minute
 
 // longestUnacked estimates how many seconds a delivery stays unacked when the prefetch buffer is
 // full: the wait in the buffer plus a slow handler.
-func (pl *planner) longestUnacked() float64 {
-	workers := &pl.planned.Workers
-	times, err := pl.handlerTimes()
+func (m *model) longestUnacked() float64 {
+	workers := &m.profile.Workers
+	times, err := m.handlerTimes()
 	if err != nil {
 		return 0 // the simulation reports the error
 	}
-	waiting := max(0, float64(workers.Count*workers.Prefetch)/pl.attemptCapacity()-pl.handlerSeconds())
+	waiting := max(0, float64(workers.Count*workers.Prefetch)/m.attemptCapacity()-m.handlerSeconds())
 	return waiting + min(slices.Max(times), workers.HandlerTimeout).Seconds()
 }
 

@@ -43,14 +43,14 @@ func FaultItem(req *plan.Request, from, length time.Duration) string {
 }
 
 // outageFailsEveryCall reports whether no attempt succeeds in the outage.
-func (pl *planner) outageFailsEveryCall() bool {
-	switch fault := outageFault(&pl.req); fault.Kind {
+func (m *model) outageFailsEveryCall() bool {
+	switch fault := outageFault(&m.req); fault.Kind {
 	case profile.FaultWorkersSlow:
-		return fault.Delay >= pl.planned.Workers.HandlerTimeout
+		return fault.Delay >= m.profile.Workers.HandlerTimeout
 	case profile.FaultWorkersFail:
 		return fault.Fail.Transient >= 1
 	default:
-		return pl.req.Outage > 0
+		return m.req.Outage > 0
 	}
 }
 
@@ -60,34 +60,34 @@ func holdsCalls(req *plan.Request) bool {
 }
 
 // callSecondsInOutage returns the mean time of a call that the outage hits.
-func (pl *planner) callSecondsInOutage() float64 {
-	fault := outageFault(&pl.req)
+func (m *model) callSecondsInOutage() float64 {
+	fault := outageFault(&m.req)
 	call := fault.CallTime().Seconds()
 	if fault.Fail.Time == 0 {
-		call += meanWorkTime(pl.planned)
+		call += meanWorkTime(m.profile)
 	}
-	return min(call, pl.planned.Workers.HandlerTimeout.Seconds())
+	return min(call, m.profile.Workers.HandlerTimeout.Seconds())
 }
 
 // outageText describes the outage, or returns "".
-func (pl *planner) outageText() string {
-	fault := outageFault(&pl.req)
+func (m *model) outageText() string {
+	fault := outageFault(&m.req)
 	calls := "every call fails"
-	if !pl.outageFailsEveryCall() {
+	if !m.outageFailsEveryCall() {
 		calls = "with a chance of " + format.Percent(fault.Fail.Transient) + ", a call fails"
 	}
 	source := " (" + fault.Kind + ")"
 	switch {
-	case pl.req.Outage == 0:
+	case m.req.Outage == 0:
 		return ""
-	case fault.HitsHandlers() && pl.req.Dependency == nil:
+	case fault.HitsHandlers() && m.req.Dependency == nil:
 		return "every call fails at once (assumed; the fault workers.slow describes a hang or a slowdown)"
-	case fault.Kind == profile.FaultWorkersSlow && pl.outageFailsEveryCall():
-		return "every call hangs until its timeout of " + plan.RoundText(pl.planned.Workers.HandlerTimeout.Seconds()) + source
+	case fault.Kind == profile.FaultWorkersSlow && m.outageFailsEveryCall():
+		return "every call hangs until its timeout of " + plan.RoundText(m.profile.Workers.HandlerTimeout.Seconds()) + source
 	case fault.Kind == profile.FaultWorkersSlow:
 		return "every call takes " + plan.RoundText(fault.Delay.Seconds()) + " longer" + source
 	case fault.Fail.Time > 0:
-		return calls + " after " + result.DurationText(pl.callSecondsInOutage()) + source
+		return calls + " after " + result.DurationText(m.callSecondsInOutage()) + source
 	default:
 		return calls + " after its usual work" + source
 	}

@@ -6,6 +6,9 @@
 // the simulation in package sim and the formulas in package queueing, and disagreements are
 // reported. docs/reference/plan.md lists what the model ignores.
 //
+// Build has three parts. A model predicts one choice of settings, a sizer searches for the workers
+// with which a model meets the objectives, and the planner chooses the rest and writes the plan.
+//
 // Invariant: only a run that saturated a server shows that server's limit.
 package builtin
 
@@ -22,22 +25,17 @@ import (
 	"spillway/internal/profile"
 )
 
-// planner holds the state for building one plan.
+// planner chooses the settings, and writes them to a plan with their reasons and predictions.
 type planner struct {
-	req             plan.Request
-	workload        *plan.Workload
-	calibration     *Calibration
-	slowCalibration *Calibration     // calibration, slowed by its safetyMargin
-	original        *profile.Profile // the profile before the plan's changes
-	current         *profile.Profile // original under the planned load
-	planned         *profile.Profile // the planned profile of one queue
-	plan            *plan.Plan
+	req      plan.Request
+	original *profile.Profile // the profile before the plan's changes
+	current  *profile.Profile // original under the planned load
+	model    *model           // has the settings chosen so far
+	plan     *plan.Plan
 
-	forecast *Forecast // forecast for the chosen settings
-	// prefetchHeadroom is the prefetch beyond one message per handler. Its unit is the number of
-	// messages that a worker finishes during the round trip of an ack.
-	prefetchHeadroom int
-	skippedDelays    bool // the search gave up before it had tried all that were promising
+	size          sizing    // the chosen workers
+	forecast      *Forecast // forecast for the chosen settings
+	skippedDelays bool      // the search gave up before it had tried all that were promising
 }
 
 // Build returns the plan for a request. p holds the initial settings, usually those of a measured
@@ -81,25 +79,13 @@ func chooseSettings(req plan.Request, p *profile.Profile, c *Calibration) (pl *p
 	switch {
 	case err != nil, c.hasMeasuredCeiling():
 		return pl, true, err
-	case cappedFirst, c.isUntestedRate(pl.peakRate() * float64(req.Queues)):
+	case cappedFirst, c.isUntestedRate(pl.model.peakRate() * float64(req.Queues)):
 		return pl, false, nil
 	case req.Outage == 0:
 		return pl, true, nil
 	}
-	misses, err := pl.copyWith(c.cappedAtMaxRate().sharedBy(req.Queues), pl.planned).simulateMisses(plan.SearchEvents)
+	misses, err := pl.model.copyWith(c.cappedAtMaxRate().sharedBy(req.Queues), pl.model.profile).simulateMisses(plan.SearchEvents)
 	return pl, len(misses) == 0, err
-}
-
-// peakRate returns the highest rate, in messages per second, that the plan needs from one queue. A
-// backlog drains at the queue's full capacity.
-func (pl *planner) peakRate() float64 {
-	if pl.req.Backlog > 0 {
-		return pl.attemptCapacity() / pl.attemptRate(1)
-	}
-	if varies(&pl.req) {
-		return min(pl.highestRate(), pl.capacity()) / pl.totalQueues()
-	}
-	return pl.planned.Load.Rate * slices.Max(append([]float64{1}, pl.req.Day...))
 }
 
 // findSettings searches for settings within the calibration's server limit. Without a limit, the
@@ -118,7 +104,7 @@ func findSettings(req plan.Request, p *profile.Profile, c *Calibration) (*planne
 		if !choice.isPlain() {
 			pl = base.withRetries(choice)
 		}
-		req.ReportStep(retriesOf(pl.planned).String())
+		req.ReportStep(retriesOf(pl.model.profile).String())
 		promising, err := pl.isPromising(choice)
 		if promising && searches[choice.addsBreaker] == maxSearches {
 			skipped = true
@@ -140,27 +126,27 @@ func findSettings(req plan.Request, p *profile.Profile, c *Calibration) (*planne
 
 // newPlanner returns a planner for the request's load, with the current workers and retries.
 func newPlanner(req plan.Request, p *profile.Profile, c *Calibration) *planner {
-	pl := &planner{
+	m := &model{
 		req:             req,
 		workload:        plan.WorkloadOf(&req),
+		stacks:          req.Stacks,
 		calibration:     c,
 		slowCalibration: c.slowedBy(1 + c.safetyMargin()),
-		original:        p,
-		planned:         new(*p),
-		plan:            plan.New(req),
+		profile:         new(*p),
 	}
-	rate := neededRate(&req, pl.workload)
+	pl := &planner{req: req, original: p, current: m.profile, model: m, plan: plan.New(req)}
+	rate := neededRate(&req, m.workload)
 	pl.planStacks(rate)
-	pl.calibration = pl.calibration.sharedBy(req.Queues)
-	pl.slowCalibration = pl.slowCalibration.sharedBy(req.Queues)
+	m.calibration = m.calibration.sharedBy(req.Queues)
+	m.slowCalibration = m.slowCalibration.sharedBy(req.Queues)
 	pl.planLoad(rate)
-	pl.current = pl.planned
 	return pl
 }
 
 // withRetries returns a planner with a profile and a plan of its own.
 func (pl *planner) withRetries(choice retryChoice) *planner {
-	other := pl.copyWith(pl.calibration, new(*pl.planned))
+	other := new(*pl)
+	other.model = pl.model.withProfile(new(*pl.model.profile))
 	other.plan = new(*pl.plan)
 	other.plan.Settings = slices.Clone(pl.plan.Settings)
 	other.planRetries(choice)
@@ -172,69 +158,55 @@ func (pl *planner) search() error {
 	if err := pl.planWorkers(); err != nil {
 		return err
 	}
-	pl.plan.Misses = append(pl.findMisses(pl.forecast), validationErrors(pl.original, pl.plan)...)
+	pl.plan.Misses = append(pl.model.findMisses(pl.forecast), validationErrors(pl.original, pl.plan)...)
 	pl.plan.Met = len(pl.plan.Misses) == 0
 	return nil
-}
-
-// copyWith returns a planner for the same request with another calibration or other settings.
-func (pl *planner) copyWith(c *Calibration, p *profile.Profile) *planner {
-	other := *pl
-	other.calibration = c
-	other.planned = p
-	return &other
-}
-
-// pessimisticCase returns the planner with handlers and servers slowed by the margin.
-func (pl *planner) pessimisticCase() *planner {
-	return pl.copyWith(pl.slowCalibration, slowerWork(pl.planned, 1+pl.calibration.safetyMargin()))
 }
 
 // planStacks determines how many broker and database pairs the load needs. It adds stacks only if a run
 // saturated a server.
 func (pl *planner) planStacks(rate float64) {
-	if !pl.calibration.hasMeasuredCeiling() {
+	if !pl.model.calibration.hasMeasuredCeiling() {
 		return
 	}
-	need := int(math.Ceil(pl.attemptRate(rate) / (plan.MaxUtilisation * pl.slowCalibration.Ceiling)))
+	need := int(math.Ceil(pl.model.attemptRate(rate) / (plan.MaxUtilisation * pl.model.slowCalibration.Ceiling)))
 	if need > pl.req.Stacks && pl.req.Backlog == 0 { // a backlog stays on the broker that has it
+		pl.model.stacks = need
 		pl.plan.Asked.Stacks = need
-		pl.addSetting("", strconv.Itoa(need)+" brokers, each with a database", "one was saturated at "+format.Rate(pl.calibration.Ceiling))
+		pl.addSetting("", strconv.Itoa(need)+" brokers, each with a database", "one was saturated at "+format.Rate(pl.model.calibration.Ceiling))
 	}
 }
 
-// totalQueues returns the number of work queues that share the load.
-func (pl *planner) totalQueues() float64 { return float64(pl.plan.Asked.Stacks * pl.plan.Asked.Queues) }
-
 // planLoad sets the profile to one queue's share of the load, including the outage.
 func (pl *planner) planLoad(rate float64) {
-	if pl.planned.Topology.TimeScale != 1 && !pl.req.SetByUser("topology.time_scale") {
-		pl.planned.Topology.TimeScale = 1
+	m := pl.model
+	if m.profile.Topology.TimeScale != 1 && !pl.req.SetByUser("topology.time_scale") {
+		m.profile.Topology.TimeScale = 1
 		pl.addSetting("topology.time_scale", "1", "the measured run had shortened retry delays")
 	}
-	load := &pl.planned.Load
+	load := &m.profile.Load
 	load.Mode = "open"
 	load.Shape = nil
 	load.Backlog = 0
-	pl.plan.Asked.Arrivals = cmp.Or(pl.workload.Arrivals, pl.plan.Asked.Arrivals)
+	pl.plan.Asked.Arrivals = cmp.Or(m.workload.Arrivals, pl.plan.Asked.Arrivals)
 	load.Arrivals = pl.plan.Asked.Arrivals
-	load.Rate = rate / pl.totalQueues()
-	pl.planned.Faults = nil
+	load.Rate = rate / m.totalQueues()
+	m.profile.Faults = nil
 	if pl.req.Outage > 0 {
-		pl.planned.Faults = []profile.Fault{outageFault(&pl.req)}
+		m.profile.Faults = []profile.Fault{outageFault(&pl.req)}
 	}
 	if !pl.req.SetByUser("load.warmup") {
 		load.Warmup = 0
 	}
 	if !pl.req.SetByUser("load.duration") {
-		load.Duration = pl.loadDuration()
+		load.Duration = m.loadDuration()
 	}
 	if !pl.req.SetByUser("drain.timeout") {
-		pl.planned.Drain.Timeout = plan.DrainTimeoutFor(pl.planned.Topology.LongestDelay())
+		m.profile.Drain.Timeout = plan.DrainTimeoutFor(m.profile.Topology.LongestDelay())
 	}
 	if !pl.req.SetByUser("seed") {
 		// A plan must hold for any messages, so each simulated run gets a seed of its own.
-		pl.planned.Seed = 0
+		m.profile.Seed = 0
 	}
 }
 
@@ -246,12 +218,12 @@ const (
 	maxLoadDuration     = 7 * 24 * time.Hour
 )
 
-func (pl *planner) loadDuration() time.Duration {
-	aroundOutage := outageFault(&pl.req).From + (1+plan.LoadAfterFactor)*pl.req.Outage + plan.ExtraLoadTime
-	if pl.req.Outage > 0 || pl.req.Backlog > 0 {
+func (m *model) loadDuration() time.Duration {
+	aroundOutage := outageFault(&m.req).From + (1+plan.LoadAfterFactor)*m.req.Outage + plan.ExtraLoadTime
+	if m.req.Outage > 0 || m.req.Backlog > 0 {
 		return aroundOutage
 	}
-	return max(aroundOutage, seconds(min(maxLoadDuration.Seconds(), max(minLoadMessages/pl.planned.Load.Rate, minLoadHandlerTimes*pl.handlerSeconds()))))
+	return max(aroundOutage, seconds(min(maxLoadDuration.Seconds(), max(minLoadMessages/m.profile.Load.Rate, minLoadHandlerTimes*m.handlerSeconds()))))
 }
 
 func (pl *planner) addSetting(path, value, reason string) {

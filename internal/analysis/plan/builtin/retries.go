@@ -75,11 +75,11 @@ func shortestRetries(p *profile.Profile) plan.Retries {
 // planRetries applies a choice, apart from the breaker's window, which depends on the workers.
 func (pl *planner) planRetries(choice retryChoice) {
 	if choice.delays != nil {
-		pl.planned.Topology.Tiers = choice.delays
-		pl.addSetting("topology.tiers", retriesOf(pl.planned).TiersValue(), "the closest to the current delays that meet every objective")
+		pl.model.profile.Topology.Tiers = choice.delays
+		pl.addSetting("topology.tiers", retriesOf(pl.model.profile).TiersValue(), "the closest to the current delays that meet every objective")
 	}
 	if choice.addsBreaker {
-		pl.planned.Workers.Breaker.Enabled = true
+		pl.model.profile.Workers.Breaker.Enabled = true
 		pl.addSetting("workers.breaker.enabled", "true", "it holds messages back in the outage; without it, no retry settings meet every objective")
 	}
 	if pl.req.Outage == 0 || choice.keepsAttempts {
@@ -93,9 +93,9 @@ func (pl *planner) planRetries(choice retryChoice) {
 }
 
 func (pl *planner) planAttemptsForOutage() {
-	p := pl.planned
+	p := pl.model.profile
 	outage := pl.req.Outage + min(pl.req.Outage, p.Topology.LongestDelay()) // a server takes time to return
-	attempts := plan.EnoughAttempts(shortestRetries(p).Delays, outage, pl.highestRate(), p.Workers.Fail.Transient)
+	attempts := plan.EnoughAttempts(shortestRetries(p).Delays, outage, pl.model.highestRate(), p.Workers.Fail.Transient)
 	if attempts > p.Retry.Attempts && !pl.req.SetByUser("retry.attempts") {
 		p.Retry.Attempts = attempts
 		pl.addSetting("retry.attempts", strconv.Itoa(attempts), fmt.Sprintf("enough to outlast an outage of %s, with a margin",
@@ -104,7 +104,7 @@ func (pl *planner) planAttemptsForOutage() {
 }
 
 func (pl *planner) planMaxAge() {
-	p := pl.planned
+	p := pl.model.profile
 	age := pl.req.Outage + 2*p.Topology.LongestDelay()
 	if p.Workers.Fail.Transient > 0 { // a message may also fail at the end of the backlog
 		age += pl.req.Outage
@@ -117,48 +117,28 @@ func (pl *planner) planMaxAge() {
 
 // planAttemptsForChance raises retry.attempts if chance failures would park messages every day.
 func (pl *planner) planAttemptsForChance() {
-	perDay := pl.totalQueues() * pl.parkedPerDay()
+	m := pl.model
+	perDay := m.totalQueues() * m.parkedPerDay()
 	if math.Round(perDay) == 0 || pl.req.SetByUser("retry.attempts") {
 		return
 	}
-	pl.planned.Retry.Attempts = plan.AttemptsFor(pl.req.Rate, pl.planned.Workers.Fail.Transient)
-	pl.addSetting("retry.attempts", strconv.Itoa(pl.planned.Retry.Attempts), format.Count(perDay)+" messages a day would fail all of their attempts by chance")
+	m.profile.Retry.Attempts = plan.AttemptsFor(pl.req.Rate, m.profile.Workers.Fail.Transient)
+	pl.addSetting("retry.attempts", strconv.Itoa(m.profile.Retry.Attempts), format.Count(perDay)+" messages a day would fail all of their attempts by chance")
 }
 
 // breakerWindow returns a window in which the outage fails twice the calls that the breaker needs to open.
 // Handlers that hang fail rarely.
-func (pl *planner) breakerWindow() time.Duration {
-	original := &pl.original.Workers.Breaker
-	needed := 2 * float64(original.MinSamples) / min(pl.planned.Load.Rate, pl.maxFailureRate())
-	return max(original.Window, seconds(math.Ceil(needed)))
+func (m *model) breakerWindow(original *profile.Profile) time.Duration {
+	breaker := &original.Workers.Breaker
+	needed := 2 * float64(breaker.MinSamples) / min(m.profile.Load.Rate, m.maxFailureRate())
+	return max(breaker.Window, seconds(math.Ceil(needed)))
 }
 
-// fitBreaker sets the window of a breaker that the plan adds.
-func (pl *planner) fitBreaker() {
-	if pl.planned.Workers.Breaker.Enabled && !pl.original.Workers.Breaker.Enabled && !pl.req.SetByUser("workers.breaker.window") {
-		pl.planned.Workers.Breaker.Window = pl.breakerWindow()
-	}
-}
-
-// isPromising reports whether few, more or plenty of workers meet the objectives in a small simulation. That
-// costs far less than a search for them.
+// isPromising reports whether a choice is worth a search for its workers.
 func (pl *planner) isPromising(choice retryChoice) (bool, error) {
-	const events = plan.SearchEvents / 8
-	const growth = 4
-	if choice.delays != nil && pl.outageUsesTiers() && shortestRetries(pl.planned).FailuresIn(pl.req.Outage) >= plan.MaxAttempts {
+	m := pl.model
+	if choice.delays != nil && m.outageUsesTiers() && shortestRetries(m.profile).FailuresIn(pl.req.Outage) >= plan.MaxAttempts {
 		return false, nil // no number of attempts outlasts the outage
 	}
-	trial := pl.copyWith(pl.calibration, new(*pl.planned))
-	size := trial.initialSizing(func(same *planner) *planner { return same })
-	size.prefetchHeadroom = trial.headroomCandidates(size.concurrency)[0]
-	trial.applySizing(size)
-	fewest := trial.initialWorkers()
-	counts := []int{trial.clampWorkers(trial.workersFactor() * fewest), trial.clampWorkers(growth * fewest), trial.clampWorkers(fewest)}
-	for _, size.workers = range slices.Compact(counts) {
-		trial.applySizing(size)
-		if misses, err := trial.simulateMisses(events); err != nil || len(misses) == 0 {
-			return err == nil, err
-		}
-	}
-	return false, nil
+	return pl.sizerOf(m.withProfile(new(*m.profile))).anyCountMaySuffice()
 }

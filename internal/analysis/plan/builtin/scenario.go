@@ -14,24 +14,25 @@ import (
 
 // addScenario says what was simulated, and sets the current settings beside the planned ones.
 func (pl *planner) addScenario() error {
+	m := pl.model
 	f := pl.forecast
 	s := &plan.Scenario{
 		Name:              pl.original.Name,
 		Handler:           handlerText(pl.original),
-		Outage:            pl.outageText(),
+		Outage:            m.outageText(),
 		ObjectiveSeconds:  pl.req.AgeObjective(),
-		CapacityPerSecond: pl.capacity(),
+		CapacityPerSecond: m.capacity(),
 		Timeline:          []plan.Moment{},
 	}
 	pl.plan.Scenario = s
 	if varies(&pl.req) {
-		s.Traffic = pl.workload.Description
+		s.Traffic = m.workload.Description
 	}
 	switch {
 	case pl.req.Backlog > 0 || pl.req.Day != nil: // they have tables of their own
 		return nil
 	case pl.req.Outage == 0:
-		s.Timeline = f.timeline(f.loadEnd().Seconds(), pl.totalQueues(), nil)
+		s.Timeline = f.timeline(f.loadEnd().Seconds(), m.totalQueues(), nil)
 		return nil
 	}
 	s.OutageFromSeconds = new(f.start + f.system.Outages[0].From.Seconds())
@@ -40,7 +41,7 @@ func (pl *planner) addScenario() error {
 	if !hasSameWorstMoment {
 		current = nil // one chart cannot show both
 	}
-	s.Timeline = f.timeline(pl.chartSeconds(), pl.totalQueues(), current)
+	s.Timeline = f.timeline(pl.chartSeconds(), m.totalQueues(), current)
 	pl.noteIdleBreaker()
 	return err
 }
@@ -48,30 +49,31 @@ func (pl *planner) addScenario() error {
 // addRetryRows adds the table of retries. It returns the forecast of the current settings, or nil if the plan keeps
 // them, or if they do not keep up.
 func (pl *planner) addRetryRows() (current *Forecast, err error) {
-	if len(plan.DifferingKeys(pl.planned, pl.current)) == 0 {
-		pl.addRetryRow("current", pl.forecast)
+	m := pl.model
+	if len(plan.DifferingKeys(m.profile, pl.current)) == 0 {
+		pl.addRetryRow("current", m, pl.forecast)
 		return nil, nil
 	}
-	before := pl.copyWith(pl.calibration, pl.current)
-	if before.capacity() > pl.workload.RateAfter {
+	before := m.withProfile(pl.current)
+	if before.capacity() > m.workload.RateAfter {
 		current, err = before.simulate(plan.FinalEvents, maxRuns)
 	}
-	before.addRetryRow("current", current)
+	pl.addRetryRow("current", before, current)
 	if pl.plan.Met {
-		pl.addRetryRow("recommended", pl.forecast)
+		pl.addRetryRow("recommended", m, pl.forecast)
 	} else {
-		pl.addRetryRow("tried", pl.forecast)
+		pl.addRetryRow("tried", m, pl.forecast)
 	}
 	return current, err
 }
 
-// addRetryRow adds the planner's settings to the table, without figures if f is nil.
-func (pl *planner) addRetryRow(name string, f *Forecast) {
-	row := retriesOf(pl.planned).Row(name, pl.planned.Workers.Count)
-	row.SurvivesSeconds = sumOfDelays(pl.planned)
-	row.Breaker = pl.planned.Workers.Breaker.Enabled
+// addRetryRow adds a model's settings to the table, without figures if f is nil.
+func (pl *planner) addRetryRow(name string, m *model, f *Forecast) {
+	row := retriesOf(m.profile).Row(name, m.profile.Workers.Count)
+	row.SurvivesSeconds = sumOfDelays(m.profile)
+	row.Breaker = m.profile.Workers.Breaker.Enabled
 	if f != nil {
-		row.Simulated, row.Least, row.Greatest = pl.figureRange(f)
+		row.Simulated, row.Least, row.Greatest = m.figureRange(f)
 	}
 	pl.plan.Retries = append(pl.plan.Retries, row)
 }
@@ -92,9 +94,10 @@ func (pl *planner) chartSeconds() float64 {
 
 // noteIdleBreaker says so if the breaker stays closed although every call fails.
 func (pl *planner) noteIdleBreaker() {
-	b := &pl.planned.Workers.Breaker
-	if b.Enabled && pl.outageFailsEveryCall() && pl.forecast.Result.Signals.BreakerOpens == 0 && pl.breakerWindow() > b.Window {
-		note := fmt.Sprintf("the breaker never opens: fewer than %d calls end within %s; set workers.breaker.window=%s", b.MinSamples, b.Window, pl.breakerWindow())
+	b := &pl.model.profile.Workers.Breaker
+	window := pl.model.breakerWindow(pl.original)
+	if b.Enabled && pl.model.outageFailsEveryCall() && pl.forecast.Result.Signals.BreakerOpens == 0 && window > b.Window {
+		note := fmt.Sprintf("the breaker never opens: fewer than %d calls end within %s; set workers.breaker.window=%s", b.MinSamples, b.Window, window)
 		pl.plan.Notes = append(pl.plan.Notes, note)
 	}
 }

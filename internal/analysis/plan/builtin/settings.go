@@ -15,8 +15,8 @@ import (
 
 // outageUsesTiers reports whether an outage sends messages through the retry tiers. With a breaker they
 // stay in the work queue.
-func (pl *planner) outageUsesTiers() bool {
-	return pl.outageFailsEveryCall() && !pl.planned.Workers.Breaker.Enabled
+func (m *model) outageUsesTiers() bool {
+	return m.outageFailsEveryCall() && !m.profile.Workers.Breaker.Enabled
 }
 
 // retryPattern describes how the messages of an outage return from the tiers if there is no
@@ -78,14 +78,15 @@ func longestRetryWait(p *profile.Profile) time.Duration {
 
 // planBatchSize raises the batch size to the number of messages that arrive during one commit.
 func (pl *planner) planBatchSize() {
-	if pl.planned.Inbox.Strategy != plan.InboxBatch || pl.req.SetByUser("inbox.batch.size") {
+	m := pl.model
+	if m.profile.Inbox.Strategy != plan.InboxBatch || pl.req.SetByUser("inbox.batch.size") {
 		return
 	}
 	// Up to inbox.batch.lanes batches commit concurrently, so each takes only its share of the
 	// messages.
-	perLane := pl.attemptCapacity() * pl.calibration.Database.Mean().Seconds() / float64(pl.planned.Inbox.Batch.Lanes)
-	size := min(pl.handlerCount(), plan.MaximumOf("inbox.batch.size"), int(math.Ceil(perLane)))
-	if size > pl.planned.Inbox.Batch.Size { // a higher limit is harmless: a batch takes only what is waiting
+	perLane := m.attemptCapacity() * m.calibration.Database.Mean().Seconds() / float64(m.profile.Inbox.Batch.Lanes)
+	size := min(m.handlerCount(), plan.MaximumOf("inbox.batch.size"), int(math.Ceil(perLane)))
+	if size > m.profile.Inbox.Batch.Size { // a higher limit is harmless: a batch takes only what is waiting
 		pl.addSetting("inbox.batch.size", strconv.Itoa(size), "as many messages as arrive during one commit")
 	}
 }
@@ -96,12 +97,13 @@ const tierLoad = 0.8
 // planTierShards raises topology.shards, which splits each retry tier into several queues, if a
 // tier cannot dead-letter messages as fast as handlers fail them.
 func (pl *planner) planTierShards() {
-	topo := &pl.planned.Topology
-	if !pl.outageUsesTiers() || topo.Strategy != topology.TTLTiers || pl.req.SetByUser("topology.shards") {
+	m := pl.model
+	topo := &m.profile.Topology
+	if !m.outageUsesTiers() || topo.Strategy != topology.TTLTiers || pl.req.SetByUser("topology.shards") {
 		return
 	}
-	returns := min(pl.maxFailureRate(), pl.highestRate()/pl.totalQueues()*float64(retryPatternOf(pl.planned, pl.req.Outage).lastTierRetries))
-	perShard := tierLoad * pl.maxDeadLetterRate() / float64(topo.Shards)
+	returns := min(m.maxFailureRate(), m.highestRate()/m.totalQueues()*float64(retryPatternOf(m.profile, pl.req.Outage).lastTierRetries))
+	perShard := tierLoad * m.maxDeadLetterRate() / float64(topo.Shards)
 	if need := min(plan.MaximumOf("topology.shards"), int(math.Ceil(returns/perShard))); need > topo.Shards {
 		topo.Shards = need
 		pl.addSetting("topology.shards", strconv.Itoa(need), format.Rate(returns)+" return from the longest retry tier")

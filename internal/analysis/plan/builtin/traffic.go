@@ -32,16 +32,16 @@ func neededRate(req *plan.Request, w *plan.Workload) float64 {
 }
 
 // highestRate returns the rate of all queues in the busiest minute.
-func (pl *planner) highestRate() float64 {
-	if varies(&pl.req) {
-		return pl.workload.PeakRate
+func (m *model) highestRate() float64 {
+	if varies(&m.req) {
+		return m.workload.PeakRate
 	}
-	return pl.req.Rate
+	return m.req.Rate
 }
 
 // capacity returns the messages per second that the workers of all queues can handle.
-func (pl *planner) capacity() float64 {
-	return pl.totalQueues() * pl.attemptCapacity() / pl.attemptRate(1)
+func (m *model) capacity() float64 {
+	return m.totalQueues() * m.attemptCapacity() / m.attemptRate(1)
 }
 
 // course is varying traffic at some capacity, followed by enough normal load to drain its backlog.
@@ -86,49 +86,49 @@ func (c *course) periodAround(moment, minLength float64) (from, to float64) {
 	return from, min(c.End(), max(to+margin, from+minLength))
 }
 
-// simulate returns the forecast for the planner's settings: in varying traffic, that of the hardest moment. Of long
+// simulate returns the forecast for the model's settings: in varying traffic, that of the hardest moment. Of long
 // traffic, it simulates as much around each moment as the events allow.
-func (pl *planner) simulate(events, runs float64) (*Forecast, error) {
-	if pl.req.Outage >= plan.LongOutage {
+func (m *model) simulate(events, runs float64) (*Forecast, error) {
+	if m.req.Outage >= plan.LongOutage {
 		events /= 4
 	}
-	needsPercentiles := slices.ContainsFunc(pl.req.SLOs, func(slo profile.Threshold) bool { return needsFullLength(slo) && slo.Path != plan.StormPath })
-	if !varies(&pl.req) {
-		return simulator{coarse: pl.req.Outage > 0 && !needsPercentiles}.repeat(pl.planned, pl.calibration, events, runs)
+	needsPercentiles := slices.ContainsFunc(m.req.SLOs, func(slo profile.Threshold) bool { return needsFullLength(slo) && slo.Path != plan.StormPath })
+	if !varies(&m.req) {
+		return simulator{coarse: m.req.Outage > 0 && !needsPercentiles}.repeat(m.profile, m.calibration, events, runs)
 	}
-	c := newCourse(&pl.req, pl.workload, pl.planned, pl.capacity())
+	c := newCourse(&m.req, m.workload, m.profile, m.capacity())
 	moments := c.hardestMoments()
 	worst := moments[0]
 	if len(moments) > 1 {
 		var all []*Forecast
 		for _, moment := range moments {
-			f, err := pl.simulateAround(&c, moment, min(events, plan.SearchEvents)/float64(len(moments)), 1)
+			f, err := m.simulateAround(&c, moment, min(events, plan.SearchEvents)/float64(len(moments)), 1)
 			if err != nil {
 				return nil, err
 			}
 			all = append(all, f)
 		}
-		worst = moments[slices.Index(all, slices.MaxFunc(all, pl.compareHarm))]
+		worst = moments[slices.Index(all, slices.MaxFunc(all, m.compareHarm))]
 	}
-	return pl.simulateAround(&c, worst, events, runs)
+	return m.simulateAround(&c, worst, events, runs)
 }
 
-func (pl *planner) compareHarm(a, b *Forecast) int {
+func (m *model) compareHarm(a, b *Forecast) int {
 	return cmp.Or(
-		cmp.Compare(len(pl.findMisses(a)), len(pl.findMisses(b))),
+		cmp.Compare(len(m.findMisses(a)), len(m.findMisses(b))),
 		cmp.Compare(plan.Exhausted(a.Result), plan.Exhausted(b.Result)),
 		cmp.Compare(a.Result.OldestAge.Unsettled.Max, b.Result.OldestAge.Unsettled.Max))
 }
 
-func (pl *planner) simulateAround(c *course, moment, events, runs float64) (*Forecast, error) {
-	affordable := events / plan.EventsPerMessage / (pl.highestRate() / pl.totalQueues())
+func (m *model) simulateAround(c *course, moment, events, runs float64) (*Forecast, error) {
+	affordable := events / plan.EventsPerMessage / (m.highestRate() / m.totalQueues())
 	from, to := c.periodAround(moment, max(plan.ExtraLoadTime.Seconds(), math.Floor(affordable)))
-	p := *pl.planned
+	p := *m.profile
 	p.Load.Warmup = 0
 	p.Load.Duration = seconds(to - from)
 	if c.outage > 0 {
-		p.Faults = []profile.Fault{outageFault(&pl.req)}
+		p.Faults = []profile.Fault{outageFault(&m.req)}
 		p.Faults[0].From = seconds(moment - from)
 	}
-	return simulator{coarse: true, traffic: c.Cut(from, to).Times(1 / pl.totalQueues()), start: from}.repeat(&p, pl.calibration, events, runs)
+	return simulator{coarse: true, traffic: c.Cut(from, to).Times(1 / m.totalQueues()), start: from}.repeat(&p, m.calibration, events, runs)
 }

@@ -3,33 +3,55 @@ package builtin
 import (
 	"fmt"
 	"math"
+	"slices"
 	"strconv"
 
 	"spillway/internal/analysis/format"
 	"spillway/internal/analysis/plan"
+	"spillway/internal/profile"
 )
 
 // sizing holds the variables of the worker search.
 type sizing struct {
-	workers          int
-	concurrency      int
-	prefetchHeadroom int // see planner.prefetchHeadroom
+	workers     int
+	concurrency int
+	// prefetchHeadroom is the prefetch beyond one message per handler. Its unit is the number of
+	// messages that a worker finishes during the round trip of an ack.
+	prefetchHeadroom int
+}
+
+// sizer searches for the workers of a model. It writes each sizing that it tries to that model.
+type sizer struct {
+	model       *model
+	original    *profile.Profile // has the values of the keys that the user has set
+	pessimistic bool             // a sizing must hold with slower handlers and servers
+}
+
+func (pl *planner) sizerOf(m *model) *sizer { return &sizer{model: m, original: pl.original} }
+
+// judgedModel returns the model at the speed at which a sizing must hold.
+func (s *sizer) judgedModel() *model {
+	if s.pessimistic {
+		return s.model.pessimisticCase()
+	}
+	return s.model
 }
 
 // planWorkers finds the minimum number of workers, and their prefetch, that meets every objective in
 // the pessimistic case or, failing that, at the measured speed.
 func (pl *planner) planWorkers() error {
-	asMeasured := func(w *planner) *planner { return w }
+	search := &sizer{model: pl.model, original: pl.original, pessimistic: true}
 	reason := fmt.Sprintf("the minimum that meets every objective at no more than %s utilization, even if handlers and servers are %s slower",
-		format.Percent(plan.MaxUtilisation), format.Percent(pl.calibration.safetyMargin()))
-	best, found, err := pl.searchSizing((*planner).pessimisticCase)
+		format.Percent(plan.MaxUtilisation), format.Percent(pl.model.calibration.safetyMargin()))
+	best, found, err := search.searchSizing()
 	if err == nil && !found {
 		reason = fmt.Sprintf("the minimum that meets every objective at the measured speed and no more than %s utilization",
 			format.Percent(plan.MaxUtilisation))
-		best, found, err = pl.searchSizing(asMeasured)
+		search.pessimistic = false
+		best, found, err = search.searchSizing()
 		if found {
 			pl.plan.Certainty.Reasons = []string{fmt.Sprintf("there is no margin: an objective is missed if handlers and servers are %s slower",
-				format.Percent(pl.calibration.safetyMargin()))}
+				format.Percent(pl.model.calibration.safetyMargin()))}
 		}
 	}
 	if err != nil {
@@ -38,14 +60,15 @@ func (pl *planner) planWorkers() error {
 	if !found {
 		reason = "more workers do not help"
 	}
-	pl.applySizing(best)
+	search.applySizing(best)
+	pl.size = best
 	pl.addWorkerSettings(reason)
-	if window := pl.planned.Workers.Breaker.Window; window != pl.original.Workers.Breaker.Window {
+	if window := pl.model.profile.Workers.Breaker.Window; window != pl.original.Workers.Breaker.Window {
 		pl.addSetting("workers.breaker.window", window.String(), "a shorter one may see fewer failures than workers.breaker.min_samples")
 	}
 	pl.planBatchSize()
 	pl.planTierShards()
-	pl.forecast, err = pl.simulate(plan.FinalEvents, maxRuns)
+	pl.forecast, err = pl.model.simulate(plan.FinalEvents, maxRuns)
 	return err
 }
 
@@ -54,59 +77,78 @@ func (pl *planner) planWorkers() error {
 const maxWorkersFactor = 16
 
 // workersFactor returns maxWorkersFactor, or more if a peak, slow calls or a short drain need more handlers than that.
-func (pl *planner) workersFactor() int {
+func (m *model) workersFactor() int {
 	const spare = 2
 	factor := 1.0
-	if varies(&pl.req) {
-		factor = pl.highestRate() / pl.totalQueues() / pl.planned.Load.Rate
+	if varies(&m.req) {
+		factor = m.highestRate() / m.totalQueues() / m.profile.Load.Rate
 	}
-	if !pl.outageFailsEveryCall() {
-		factor *= max(1, pl.callSecondsInOutage()/pl.handlerSeconds())
-	} else if toDrain := pl.req.AgeObjective() - pl.req.Outage.Seconds(); toDrain > 0 {
-		factor *= max(1, pl.req.Outage.Seconds()/max(1, toDrain))
+	if !m.outageFailsEveryCall() {
+		factor *= max(1, m.callSecondsInOutage()/m.handlerSeconds())
+	} else if toDrain := m.req.AgeObjective() - m.req.Outage.Seconds(); toDrain > 0 {
+		factor *= max(1, m.req.Outage.Seconds()/max(1, toDrain))
 	}
 	return max(maxWorkersFactor, int(spare*factor))
 }
 
 // initialSizing returns one worker with the concurrency at which the search starts.
-func (pl *planner) initialSizing(scenario func(*planner) *planner) sizing {
-	size := sizing{1, pl.original.Workers.Concurrency, 1}
-	pl.applySizing(size)
+func (s *sizer) initialSizing() sizing {
+	size := sizing{1, s.original.Workers.Concurrency, 1}
+	s.applySizing(size)
 	limit := plan.MaximumOf("workers.count")
-	neededHandlers := scenario(pl).initialWorkers() * size.concurrency
-	size.concurrency = max(size.concurrency, min(pl.maxConcurrency(), (neededHandlers+limit-1)/limit))
+	neededHandlers := s.initialWorkers(s.judgedModel()) * size.concurrency
+	size.concurrency = max(size.concurrency, min(s.maxConcurrency(), (neededHandlers+limit-1)/limit))
 	return size
 }
 
-// searchSizing returns the sizing with the fewest workers that meets every objective. scenario selects
-// the speed of handlers and servers: pessimistic or as measured. If no sizing meets them, found is
-// false and best keeps up with the load, if possible. Concurrency is raised only when the maximum
-// of workers.count is not enough.
-func (pl *planner) searchSizing(scenario func(*planner) *planner) (best sizing, found bool, err error) {
-	best = pl.initialSizing(scenario)
+// anyCountMaySuffice reports whether few, more or plenty of workers meet the objectives in a small
+// simulation. That costs far less than a search for them.
+func (s *sizer) anyCountMaySuffice() (bool, error) {
+	const events = plan.SearchEvents / 8
+	const growth = 4
+	size := s.initialSizing()
+	size.prefetchHeadroom = s.headroomCandidates(size.concurrency)[0]
+	s.applySizing(size)
+	fewest := s.initialWorkers(s.model)
+	counts := []int{s.clampWorkers(s.model.workersFactor() * fewest), s.clampWorkers(growth * fewest), s.clampWorkers(fewest)}
+	for _, count := range slices.Compact(counts) {
+		size.workers = count
+		s.applySizing(size)
+		if misses, err := s.model.simulateMisses(events); err != nil || len(misses) == 0 {
+			return err == nil, err
+		}
+	}
+	return false, nil
+}
+
+// searchSizing returns the sizing with the fewest workers that meets every objective. If there is
+// none, found is false and best keeps up with the load, if possible. Concurrency is raised only when
+// the maximum of workers.count is not enough.
+func (s *sizer) searchSizing() (best sizing, found bool, err error) {
+	best = s.initialSizing()
 	limit := plan.MaximumOf("workers.count")
-	mostHandlers := pl.workersFactor() * scenario(pl).initialWorkers() * pl.original.Workers.Concurrency
-	for concurrency := best.concurrency; concurrency <= pl.maxConcurrency(); concurrency *= 2 {
-		if s, ok, err := pl.searchPrefetch(scenario, concurrency); ok || err != nil {
-			return s, ok, err
+	mostHandlers := s.model.workersFactor() * s.initialWorkers(s.judgedModel()) * s.original.Workers.Concurrency
+	for concurrency := best.concurrency; concurrency <= s.maxConcurrency(); concurrency *= 2 {
+		if size, ok, err := s.searchPrefetch(concurrency); ok || err != nil {
+			return size, ok, err
 		}
 		if concurrency*limit >= mostHandlers {
 			break
 		}
 	}
-	best.prefetchHeadroom = pl.headroomCandidates(best.concurrency)[0]
-	pl.applySizing(best)
-	best.workers = pl.clampWorkers(max(pl.pessimisticCase().initialWorkers(), pl.original.Workers.Count))
+	best.prefetchHeadroom = s.headroomCandidates(best.concurrency)[0]
+	s.applySizing(best)
+	best.workers = s.clampWorkers(max(s.initialWorkers(s.model.pessimisticCase()), s.original.Workers.Count))
 	return best, false, nil
 }
 
 // maxConcurrency returns the maximum number of handlers that the plan may give a worker.
-func (pl *planner) maxConcurrency() int {
-	original := &pl.original.Workers
+func (s *sizer) maxConcurrency() int {
+	original := &s.original.Workers
 	switch {
-	case pl.req.SetByUser("workers.concurrency"), pl.req.SetByUser("workers.count"), pl.original.Sharded():
+	case s.model.req.SetByUser("workers.concurrency"), s.model.req.SetByUser("workers.count"), s.original.Sharded():
 		return original.Concurrency
-	case pl.req.SetByUser("workers.prefetch"):
+	case s.model.req.SetByUser("workers.prefetch"):
 		return original.Prefetch
 	default:
 		return plan.MaximumOf("workers.concurrency")
@@ -115,14 +157,14 @@ func (pl *planner) maxConcurrency() int {
 
 // searchPrefetch tries each candidate prefetch in order. A later one wins only if it needs fewer
 // workers.
-func (pl *planner) searchPrefetch(scenario func(*planner) *planner, concurrency int) (best sizing, found bool, err error) {
-	for _, headroom := range pl.headroomCandidates(concurrency) {
+func (s *sizer) searchPrefetch(concurrency int) (best sizing, found bool, err error) {
+	for _, headroom := range s.headroomCandidates(concurrency) {
 		candidate := sizing{1, concurrency, headroom}
 		limit := plan.MaximumOf("workers.count")
 		if found {
 			limit = best.workers - 1
 		}
-		if candidate.workers, err = pl.searchCount(scenario, candidate, limit); err != nil {
+		if candidate.workers, err = s.searchCount(candidate, limit); err != nil {
 			return best, false, err
 		}
 		if candidate.workers > 0 {
@@ -133,15 +175,15 @@ func (pl *planner) searchPrefetch(scenario func(*planner) *planner, concurrency 
 	return best, found, nil
 }
 
-// headroomCandidates returns the values of planner.prefetchHeadroom to try, the preferred one
+// headroomCandidates returns the values of sizing.prefetchHeadroom to try, the preferred one
 // first. A larger prefetch keeps fast handlers busy. With slow handlers it only makes messages wait
 // behind a slow job while other workers are idle.
-func (pl *planner) headroomCandidates(concurrency int) []int {
-	pl.applySizing(sizing{1, concurrency, 0})
+func (s *sizer) headroomCandidates(concurrency int) []int {
+	s.applySizing(sizing{1, concurrency, 0})
 	switch {
-	case pl.req.SetByUser("workers.prefetch"):
+	case s.model.req.SetByUser("workers.prefetch"):
 		return []int{0}
-	case pl.refillSeconds() <= idleShare*pl.handlerSeconds():
+	case s.model.refillSeconds() <= idleShare*s.model.handlerSeconds():
 		return []int{0}
 	default:
 		return []int{2, 0}
@@ -150,19 +192,19 @@ func (pl *planner) headroomCandidates(concurrency int) []int {
 
 // searchCount returns the minimum sufficient number of workers up to limit, or 0 if there is none.
 // It doubles the count and then bisects.
-func (pl *planner) searchCount(scenario func(*planner) *planner, candidate sizing, limit int) (n int, err error) {
+func (s *sizer) searchCount(candidate sizing, limit int) (n int, err error) {
 	enough := func(workers int) bool {
 		var misses []string
 		candidate.workers = workers
 		if err == nil {
-			pl.applySizing(candidate)
-			misses, err = scenario(pl).simulateMisses(plan.SearchEvents)
+			s.applySizing(candidate)
+			misses, err = s.judgedModel().simulateMisses(plan.SearchEvents)
 		}
 		return err == nil && len(misses) == 0
 	}
-	pl.applySizing(candidate)
-	start := pl.clampWorkers(scenario(pl).initialWorkers())
-	limit = min(limit, pl.clampWorkers(pl.workersFactor()*start))
+	s.applySizing(candidate)
+	start := s.clampWorkers(s.initialWorkers(s.judgedModel()))
+	limit = min(limit, s.clampWorkers(s.model.workersFactor()*start))
 	tooFew := start - 1
 	for n = start; n <= limit && !enough(n); n = min(2*n, limit) {
 		tooFew = n
@@ -183,47 +225,47 @@ func (pl *planner) searchCount(scenario func(*planner) *planner, candidate sizin
 	return n, err
 }
 
-// initialWorkers returns the number of workers at which the search starts.
-func (pl *planner) initialWorkers() int {
-	if pl.req.Within > 0 && pl.req.Backlog > 0 {
-		draining := float64(pl.req.Backlog) / pl.totalQueues() / pl.req.Within.Seconds()
-		return max(pl.workersFor(pl.planned.Load.Rate), pl.workersFor(plan.MaxUtilisation*(pl.planned.Load.Rate+draining)))
+// initialWorkers returns the number of workers at which the search starts, at the speed of m.
+func (s *sizer) initialWorkers(m *model) int {
+	if m.req.Within > 0 && m.req.Backlog > 0 {
+		draining := float64(m.req.Backlog) / m.totalQueues() / m.req.Within.Seconds()
+		return max(m.workersFor(m.profile.Load.Rate), m.workersFor(plan.MaxUtilisation*(m.profile.Load.Rate+draining)))
 	}
-	if pl.keepsWorkers() {
-		return max(pl.workersFor(pl.planned.Load.Rate), pl.original.Workers.Count)
+	if m.keepsWorkers() {
+		return max(m.workersFor(m.profile.Load.Rate), s.original.Workers.Count)
 	}
-	return pl.workersFor(pl.planned.Load.Rate)
+	return m.workersFor(m.profile.Load.Rate)
 }
 
 // keepsWorkers reports whether the question is about the present workers, so that the plan removes none: how long
 // they take for a backlog, or which retries they need when their dependency is down.
-func (pl *planner) keepsWorkers() bool {
-	if pl.req.Backlog > 0 {
-		return pl.req.Within == 0
+func (m *model) keepsWorkers() bool {
+	if m.req.Backlog > 0 {
+		return m.req.Within == 0
 	}
-	return pl.req.OutageOf == plan.OfDependency && !varies(&pl.req)
+	return m.req.OutageOf == plan.OfDependency && !varies(&m.req)
 }
 
 // workersFor returns the number of workers that a rate needs at MaxUtilisation.
-func (pl *planner) workersFor(rate float64) int {
-	perWorker := pl.workerBound().rate / float64(pl.planned.Workers.Count)
-	return max(1, int(math.Ceil(min(pl.attemptRate(rate)/(plan.MaxUtilisation*perWorker), math.MaxInt32))))
+func (m *model) workersFor(rate float64) int {
+	perWorker := m.workerBound().rate / float64(m.profile.Workers.Count)
+	return max(1, int(math.Ceil(min(m.attemptRate(rate)/(plan.MaxUtilisation*perWorker), math.MaxInt32))))
 }
 
 // minWorkers returns the minimum number of workers that the profile's other keys allow.
-func (pl *planner) minWorkers() int {
-	if pl.planned.Sharded() {
-		return max(pl.planned.Order.Shards, pl.planned.Workers.Processes)
+func (m *model) minWorkers() int {
+	if m.profile.Sharded() {
+		return max(m.profile.Order.Shards, m.profile.Workers.Processes)
 	}
-	return max(1, pl.planned.Workers.Processes)
+	return max(1, m.profile.Workers.Processes)
 }
 
 // clampWorkers returns the nearest number of workers that the plan may recommend.
-func (pl *planner) clampWorkers(workers int) int {
-	if pl.req.SetByUser("workers.count") {
-		return pl.original.Workers.Count
+func (s *sizer) clampWorkers(workers int) int {
+	if s.model.req.SetByUser("workers.count") {
+		return s.original.Workers.Count
 	}
-	return min(max(workers, pl.minWorkers()), plan.MaximumOf("workers.count"))
+	return min(max(workers, s.model.minWorkers()), plan.MaximumOf("workers.count"))
 }
 
 // fewEvents is the number of simulation events below which random variation matters, so that the
@@ -231,61 +273,69 @@ func (pl *planner) clampWorkers(workers int) int {
 const fewEvents = 30_000
 
 // simulateMisses simulates the settings and returns the reasons why they are insufficient.
-func (pl *planner) simulateMisses(events float64) ([]string, error) {
-	if u := pl.attemptRate(pl.planned.Load.Rate) / pl.workerBound().rate; u > plan.MaxUtilisation {
+func (m *model) simulateMisses(events float64) ([]string, error) {
+	if u := m.attemptRate(m.profile.Load.Rate) / m.workerBound().rate; u > plan.MaxUtilisation {
 		return []string{fmt.Sprintf("utilization is %s, above %s", format.Percent(u), format.Percent(plan.MaxUtilisation))}, nil
 	}
-	if misses := pl.missesByFormula(); len(misses) > 0 {
+	if misses := m.missesByFormula(); len(misses) > 0 {
 		return misses, nil
 	}
-	f, err := pl.simulate(events, 1)
-	if err == nil && f.Outcome.Events < fewEvents && len(pl.req.SLOs) > 0 {
-		f, err = pl.simulate(events, minRuns)
+	f, err := m.simulate(events, 1)
+	if err == nil && f.Outcome.Events < fewEvents && len(m.req.SLOs) > 0 {
+		f, err = m.simulate(events, minRuns)
 	}
 	if err != nil {
 		return nil, err
 	}
-	return pl.findMisses(f), nil
+	return m.findMisses(f), nil
 }
 
 // applySizing applies a sizing and derives prefetch, ack batch and pool size from it.
-func (pl *planner) applySizing(size sizing) {
-	workers := &pl.planned.Workers
-	original := &pl.original.Workers
+func (s *sizer) applySizing(size sizing) {
+	m := s.model
+	workers := &m.profile.Workers
+	original := &s.original.Workers
 	workers.Count = size.workers
 	workers.Concurrency = size.concurrency
-	pl.prefetchHeadroom = size.prefetchHeadroom
-	if !pl.req.SetByUser("workers.prefetch") {
+	if !m.req.SetByUser("workers.prefetch") {
 		// The buffer must cover the messages that a worker finishes while an ack is batched and in
 		// transit.
-		inFlight := float64(workers.Concurrency) / pl.handlerSeconds() * (pl.calibration.Confirm + workers.AckInterval).Seconds()
+		inFlight := float64(workers.Concurrency) / m.handlerSeconds() * (m.calibration.Confirm + workers.AckInterval).Seconds()
 		workers.Prefetch = min(plan.MaximumOf("workers.prefetch"), workers.Concurrency+int(math.Ceil(float64(size.prefetchHeadroom)*inFlight)))
-		if pl.req.SetByUser("workers.ack_batch") {
+		if m.req.SetByUser("workers.ack_batch") {
 			workers.Prefetch = max(workers.Prefetch, original.AckBatch)
 		}
 	}
 	workers.AckBatch = min(original.AckBatch, workers.Prefetch)
 	workers.PoolSize = original.PoolSize
-	free := pl.calibration.freeConnections()
-	if workers.PoolSize == 0 && free > 0 && pl.databaseConnections() > free && !pl.req.SetByUser("workers.pool_size") {
-		workers.PoolSize = max(1, min(free/pl.req.Queues, pl.poolNeeded())/max(1, workers.Processes))
+	free := m.calibration.freeConnections()
+	if workers.PoolSize == 0 && free > 0 && m.databaseConnections() > free && !m.req.SetByUser("workers.pool_size") {
+		workers.PoolSize = max(1, min(free/m.req.Queues, m.poolNeeded())/max(1, workers.Processes))
 	}
-	if pl.req.Backlog > 0 {
-		pl.fitBacklog()
+	if m.req.Backlog > 0 {
+		m.fitBacklog()
 	}
-	pl.fitBreaker()
+	s.fitBreaker()
+}
+
+// fitBreaker sets the window of a breaker that the plan adds.
+func (s *sizer) fitBreaker() {
+	if s.model.profile.Workers.Breaker.Enabled && !s.original.Workers.Breaker.Enabled && !s.model.req.SetByUser("workers.breaker.window") {
+		s.model.profile.Workers.Breaker.Window = s.model.breakerWindow(s.original)
+	}
 }
 
 // poolNeeded returns a pool size at which handlers rarely wait: twice the mean use when all are
 // busy, plus an allowance for bursts.
-func (pl *planner) poolNeeded() int {
+func (m *model) poolNeeded() int {
 	const bursts = 8
-	return bursts + int(math.Ceil(2*float64(pl.handlerCount())*pl.calibration.Database.Mean().Seconds()/pl.handlerSeconds()))
+	return bursts + int(math.Ceil(2*float64(m.handlerCount())*m.calibration.Database.Mean().Seconds()/m.handlerSeconds()))
 }
 
 // addWorkerSettings adds the workers' settings to the plan.
 func (pl *planner) addWorkerSettings(reason string) {
-	workers := &pl.planned.Workers
+	m := pl.model
+	workers := &m.profile.Workers
 	original := &pl.original.Workers
 	add := func(path string, value int, reason string) {
 		if pl.req.SetByUser(path) {
@@ -293,13 +343,13 @@ func (pl *planner) addWorkerSettings(reason string) {
 		}
 		pl.addSetting(path, strconv.Itoa(value), reason)
 	}
-	if pl.keepsWorkers() && workers.Count == original.Count {
+	if m.keepsWorkers() && workers.Count == original.Count {
 		reason = "as measured"
 		if pl.req.Backlog > 0 {
 			reason += "; use --within to size the workers for a drain time"
 		}
 	}
-	if pl.totalQueues() > 1 {
+	if m.totalQueues() > 1 {
 		reason = "for each work queue: " + reason
 	}
 	add("workers.count", workers.Count, reason)
@@ -309,19 +359,19 @@ func (pl *planner) addWorkerSettings(reason string) {
 		add("workers.concurrency", workers.Concurrency, fmt.Sprintf("raised from %d, since a profile has at most %d workers",
 			original.Concurrency, plan.MaximumOf("workers.count")))
 	}
-	if pl.prefetchHeadroom == 0 {
+	if pl.size.prefetchHeadroom == 0 {
 		add("workers.prefetch", workers.Prefetch, "one message per handler, so that none waits behind a slow one")
 	} else {
 		add("workers.prefetch", workers.Prefetch, "one message per handler, plus enough to cover an ack's round trip")
 	}
-	measured := pl.calibration.measuredProfile
+	measured := m.calibration.measuredProfile
 	isBelowMeasured := measured != nil && workers.AckBatch < measured.Workers.AckBatch
 	if workers.AckBatch != original.AckBatch || isBelowMeasured {
 		add("workers.ack_batch", workers.AckBatch, "must not exceed the prefetch")
 	}
 	if workers.PoolSize != original.PoolSize {
 		add("workers.pool_size", workers.PoolSize, fmt.Sprintf("one connection per handler would exceed max_connections=%d",
-			pl.calibration.maxConnections))
+			m.calibration.maxConnections))
 	}
 	if limit := original.Scale.Max; limit > 0 && limit < workers.Count && !pl.req.SetByUser("workers.scale.most") {
 		add("workers.scale.most", workers.Count, "must not be below workers.count")

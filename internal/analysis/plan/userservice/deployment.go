@@ -1,7 +1,6 @@
 package userservice
 
 import (
-	"fmt"
 	"math"
 
 	"spillway/internal/analysis/format"
@@ -11,42 +10,50 @@ import (
 	"spillway/internal/result"
 )
 
-// addDeployment adds the timeline, the scaler, the prefetch, the queues and the assumptions of the
-// chosen fleet.
-func (a *Answer) addDeployment(w *workload, size sizing) (err error) {
-	scenario := a.chosenPrediction.Scenario
-	end := max(scenario.Until, scenario.Outage.end()+result.OrZero(a.chosenPrediction.DrainSeconds))
-	if a.req.Peak > 0 { // show some of the normal load after it
+// deployment describes how to run the chosen fleet. It writes only plan.Fleet, never the verdict.
+type deployment struct {
+	model  *Model
+	req    *plan.Request
+	chosen *Prediction
+	fleet  *plan.Fleet
+}
+
+// fill adds the timeline, the prefetch, the queues and the assumptions to the fleet, and the scaler
+// unless the plan has misses.
+func (d *deployment) fill(w *workload, size sizing, misses []string) (err error) {
+	scenario := d.chosen.Scenario
+	end := max(scenario.Until, scenario.Outage.end()+result.OrZero(d.chosen.DrainSeconds))
+	if d.req.Peak > 0 { // show some of the normal load after it
 		end = min(scenario.Traffic.End(), end+scenario.Until/8)
 	}
 	width := end / plan.TimelineMoments
-	for i, state := range timelineOf(&a.chosenPrediction, width) {
+	for i, state := range timelineOf(d.chosen, width) {
 		from := float64(i) * width
-		a.Fleet.Timeline = append(a.Fleet.Timeline, plan.Moment{
+		d.fleet.Timeline = append(d.fleet.Timeline, plan.Moment{
 			Seconds:       from,
 			RatePerSecond: scenario.Traffic.Between(from, from+width),
 			Fixed:         state,
 		})
 	}
 	if scenario.Outage.For > 0 {
-		a.Fleet.OutageFromSeconds = &scenario.Outage.From
+		d.fleet.OutageFromSeconds = &scenario.Outage.From
 	}
-	a.Fleet.Queues = queuesOf(a.model, &scenario)
-	if a.Fleet.ObjectiveSeconds > 0 {
-		a.addPrefetch(scenario.Instances)
-		if a.model.profile.Broker == profile.BrokerRabbitMQ && len(a.Misses) == 0 {
-			err = a.addScaler(w, size, width)
+	d.fleet.Queues = queuesOf(d.model, &scenario)
+	if d.fleet.ObjectiveSeconds > 0 {
+		d.addPrefetch(scenario.Instances)
+		if d.model.profile.Broker == profile.BrokerRabbitMQ && len(misses) == 0 {
+			err = d.addScaler(w, size, width)
 		}
 	}
-	a.addAssumptions(size)
+	d.addAssumptions(size)
 	return err
 }
 
 // addScaler adds the autoscaling rule, and its states to the timeline, whose moments are width
 // seconds apart. The rule is chosen with the same safety margin as the fixed fleet. Its oldest age
 // and its timeline are predicted at the measured speed.
-func (a *Answer) addScaler(w *workload, size sizing, width float64) error {
-	m := a.model
+func (d *deployment) addScaler(w *workload, size sizing, width float64) error {
+	m := d.model
 	speed := 1 - m.curve.noise
 	if size.hasMargin {
 		speed = 1 / (1 + m.curve.margin)
@@ -55,15 +62,15 @@ func (a *Answer) addScaler(w *workload, size sizing, width float64) error {
 	if err != nil {
 		return err
 	}
-	scenario := a.chosenPrediction.Scenario
+	scenario := d.chosen.Scenario
 	scenario.Scaler = &rule
 	predictions, err := predictAll(m, append([]Scenario{scenario}, scalerScenarios(m, w, &rule, rule.Min, 1)...)...)
 	for i, state := range timelineOf(&predictions[0], width) {
-		a.Fleet.Timeline[i].Scaled = &state
+		d.fleet.Timeline[i].Scaled = &state
 		rule.MeanInstances += float64(state.Instances) / plan.TimelineMoments
 	}
 	rule.OldestSeconds = max(*rule.EverydaySeconds, result.OrZero(figuresAtRank(predictions, len(predictions)-1).OldestAgeMaxSeconds))
-	a.Fleet.Scaler = &rule
+	d.fleet.Scaler = &rule
 	return err
 }
 
@@ -80,28 +87,28 @@ func timelineOf(p *Prediction, width float64) []plan.State {
 
 // addPrefetch recommends a prefetch. It keeps the measured one, unless that lets the running
 // instances take so much of a backlog that new instances get nothing.
-func (a *Answer) addPrefetch(n int) {
-	m := a.model
+func (d *deployment) addPrefetch(n int) {
+	m := d.model
 	consumer := m.workQueueConsumer()
 	if consumer == nil {
 		return
 	}
 	const divisor = 10 // an instance may hold a tenth of the wait that the objective allows
-	spareSeconds := a.Fleet.ObjectiveSeconds - a.req.Outage.Seconds()
+	spareSeconds := d.fleet.ObjectiveSeconds - d.req.Outage.Seconds()
 	prefetch := int(math.Ceil(plan.RoundedUp(m.curve.busiestInstanceRate(n) * max(2*m.attempts.latency, spareSeconds/divisor))))
 	switch bottleneck := m.runs[0].Result.Bottleneck; {
 	case consumer.AutoAck:
-		a.Fleet.PrefetchReason = "with manual acks: under auto-ack, neither an autoscaler nor an alert sees the backlog"
+		d.fleet.PrefetchReason = "with manual acks: under auto-ack, neither an autoscaler nor an alert sees the backlog"
 	case consumer.Prefetch == 0 || consumer.Prefetch > prefetch:
-		a.Fleet.PrefetchReason = "less than now, so that a few instances cannot hold the whole backlog"
+		d.fleet.PrefetchReason = "less than now, so that a few instances cannot hold the whole backlog"
 	case bottleneck.Identified() && bottleneck.Name == result.BottleneckPrefetch && m.runs[0].Backlogged:
 		prefetch = consumer.Prefetch
-		a.Fleet.PrefetchReason = "as measured, and the limit of each instance: with more, fewer instances may be enough"
+		d.fleet.PrefetchReason = "as measured, and the limit of each instance: with more, fewer instances may be enough"
 	default:
 		prefetch = consumer.Prefetch
-		a.Fleet.PrefetchReason = "as measured"
+		d.fleet.PrefetchReason = "as measured"
 	}
-	a.Fleet.Prefetch = &prefetch
+	d.fleet.Prefetch = &prefetch
 }
 
 // queuesOf returns the service's queues, and the mean number of messages in its retry queues at the
@@ -121,33 +128,29 @@ func queuesOf(m *Model, s *Scenario) plan.Queues {
 
 // addAssumptions completes Fleet.Assumptions. The assumptions about the outage are there already,
 // and the general ones go before and after them.
-func (a *Answer) addAssumptions(size sizing) {
-	fleet := a.Fleet
+func (d *deployment) addAssumptions(size sizing) {
+	fleet := d.fleet
 	aboutOutage := fleet.Assumptions
 	fleet.Assumptions = nil
 	margin := ""
 	if size.hasMargin {
-		margin = ", and the plan still holds if it is " + format.Percent(a.model.curve.margin) + " slower"
+		margin = ", and the plan still holds if it is " + format.Percent(d.model.curve.margin) + " slower"
 	}
-	a.addAssumption("An instance handles %s in production, as on the test machine%s.",
-		format.Rate(a.model.curve.busiestInstanceRate(size.count)), margin)
-	a.addAssumption("The production broker and database can take the demand below, and the messages cost as much as those of the runs.")
+	fleet.AddAssumption("An instance handles %s in production, as on the test machine%s.",
+		format.Rate(d.model.curve.busiestInstanceRate(size.count)), margin)
+	fleet.AddAssumption("The production broker and database can take the demand below, and the messages cost as much as those of the runs.")
 	if fleet.OutageFromSeconds != nil {
-		a.addAssumption("The outage comes at the worst moment, %s into the chart.", result.DurationText(*fleet.OutageFromSeconds))
+		fleet.AddAssumption("The outage comes at the worst moment, %s into the chart.", result.DurationText(*fleet.OutageFromSeconds))
 	}
 	fleet.Assumptions = append(fleet.Assumptions, aboutOutage...)
-	if margin := a.chosenPrediction.Scenario.AgeMargin; margin > 0 {
-		a.addAssumption("The arrivals are counted per second, so the oldest age includes %s for shorter bursts.", plan.RoundText(margin))
+	if margin := d.chosen.Scenario.AgeMargin; margin > 0 {
+		fleet.AddAssumption("The arrivals are counted per second, so the oldest age includes %s for shorter bursts.", plan.RoundText(margin))
 	}
-	if a.model.hasPartitions() {
-		a.addAssumption("Each instance is one consumer, and the keys are spread over the partitions as in the runs.")
+	if d.model.hasPartitions() {
+		fleet.AddAssumption("Each instance is one consumer, and the keys are spread over the partitions as in the runs.")
 	}
 	if fleet.Scaler != nil {
-		a.addAssumption("A new instance consumes %s after the autoscaler adds it (--start-time), and none starts during an outage.",
+		fleet.AddAssumption("A new instance consumes %s after the autoscaler adds it (--start-time), and none starts during an outage.",
 			plan.RoundText(fleet.Scaler.StartSeconds))
 	}
-}
-
-func (a *Answer) addAssumption(sentence string, args ...any) {
-	a.Fleet.Assumptions = append(a.Fleet.Assumptions, fmt.Sprintf(sentence, args...))
 }

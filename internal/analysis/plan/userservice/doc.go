@@ -15,5 +15,5 @@
 //   - A plan is met only if the bad end of its Range is.
 //   - A disturbance only slows a run down. So the fastest run at a count gives its capacity, a run that kept up
 //     gives a lower bound, and no miss rests on the rate of a single run.
-//   - A search returns its result. Only the methods of Answer write the plan.
+//   - A search returns its result. Only the methods of Answer and deployment write the plan.
 package userservice

@@ -157,7 +157,7 @@ func (a *Answer) assessDelays() (doubt string, err error) {
 			failures, m.retries.maxRetriesSeen, attemptsKey, plan.MaxAttempts), nil
 	}
 	if len(retries.Delays) > 0 {
-		a.addAssumption("In the outage, the service retries through the broker, with delays of %s.", plan.DelayNames(retries.Delays))
+		a.Fleet.AddAssumption("In the outage, the service retries through the broker, with delays of %s.", plan.DelayNames(retries.Delays))
 	}
 	if m.attempts.successTime == 0 {
 		return "no run timed the service's attempts", nil
@@ -188,7 +188,7 @@ func (a *Answer) assessOutageRun() (doubt string) {
 	if outage.behaviour == returnsAtOnce {
 		behaviour = "publishes its messages again at once"
 	}
-	a.addAssumption("In the outage, the service %s, gives none up, and continues within %s after it. A run shows that for an outage of %s only.",
+	a.Fleet.AddAssumption("In the outage, the service %s, gives none up, and continues within %s after it. A run shows that for an outage of %s only.",
 		behaviour, result.DurationText(max(1, outage.resumeSeconds)), length)
 	if (1+plan.MinMargin)*outage.runSeconds >= a.req.Outage.Seconds() {
 		return ""

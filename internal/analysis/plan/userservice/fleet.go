@@ -87,7 +87,8 @@ func (a *Answer) sizeFleet(w *workload) error {
 	err := a.addHeadroom(size.count, func(n int, outage float64) (Prediction, error) {
 		return predictWorst(m, w.req, w.unluckyScenarios(m, (1-m.curve.noise)*m.curve.capacityOf(n), outage))
 	})
-	return cmp.Or(err, a.addDeployment(w, size))
+	d := deployment{model: m, req: &a.req, chosen: &a.chosenPrediction, fleet: a.Fleet}
+	return cmp.Or(err, d.fill(w, size, a.Misses))
 }
 
 // explainNoFleet says why no number of instances is enough, or asks for the run that would tell.

@@ -6,7 +6,6 @@ import (
 
 	"spillway/internal/analysis/format"
 	"spillway/internal/analysis/plan"
-	"spillway/internal/result"
 )
 
 // This file plans the instances for a constant rate, with or without a backlog.
@@ -37,7 +36,7 @@ func (a *Answer) planInstances() error {
 	}
 	a.adoptRange(&predicted)
 	a.Pessimistic = predictSteady(m, &a.req, n, 1/(1+m.curve.margin)).Figures
-	a.Objectives = a.measuredOutcomes(n)
+	a.Objectives = a.trials.measuredOutcomes(&a.req, n)
 	if a.req.Backlog > 0 {
 		a.addDrainTable(n)
 	} else if tried := a.trials.between(n, n); len(tried) > 0 {
@@ -127,20 +126,6 @@ func chooseCount(m *Model, req *plan.Request) (size sizing, reason string) {
 	}
 	size = curve.sizeFor(needed)
 	return size, curve.sizingReason(size, "keeps up at no more than "+format.Percent(plan.MaxUtilisation)+" utilization")
-}
-
-// measuredOutcomes returns the outcomes of a passing run with at most n instances, or outcomes
-// without values if there is no such run.
-func (a *Answer) measuredOutcomes(n int) []result.ThresholdOutcome {
-	req := &a.req
-	if passing := a.trials.passing(); passing != nil && passing.count <= n {
-		return result.Evaluate(req.SLOs, passing.Result)
-	}
-	out := make([]result.ThresholdOutcome, len(req.SLOs))
-	for i, t := range req.SLOs {
-		out[i].Expression = t.Text
-	}
-	return out
 }
 
 func (a *Answer) addDrainTable(planned int) {

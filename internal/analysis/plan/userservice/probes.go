@@ -47,7 +47,7 @@ func NextProbe(p *profile.Profile, runs []plan.Run, answer *Answer) *plan.Probe 
 	if count > 0 && !m.curve.showsScaling() && answer.Fleet != nil {
 		return capacityProbe(m, count)
 	}
-	if req := answer.probedOutage(); req.Outage > 0 && !slices.ContainsFunc(runs, func(r plan.Run) bool { return hadOutage(req, r) }) {
+	if req := probedOutage(m, answer.req); req.Outage > 0 && !slices.ContainsFunc(runs, func(r plan.Run) bool { return hadOutage(req, r) }) {
 		return &plan.Probe{Purpose: "an outage", Sets: outageProbeSets(m, req)}
 	}
 	if count > 0 { // after the outage, which may change the planned count
@@ -84,7 +84,7 @@ func (m *Model) wasSaturated(n int) bool {
 
 // nextTrial returns a run at the requested constant rate, or nil.
 func (a *Answer) nextTrial() *plan.Probe {
-	most := a.mostToRun()
+	most := a.model.mostToRun()
 	if !a.hasTrials() || a.plannedCount == 0 || a.fewestToTry > most || len(a.Misses) > 0 {
 		return nil
 	}
@@ -135,9 +135,7 @@ func (m *Model) warmupOf(n int, rate float64) time.Duration {
 //
 // The exception is a service that fails by chance, and whose retry delays only a run can reveal.
 // Its probe needs an outage as long as the age objective, to show every delay that matters.
-func (a *Answer) probedOutage() *plan.Request {
-	m := a.model
-	req := a.req
+func probedOutage(m *Model, req plan.Request) *plan.Request {
 	needsDelaysFromRun := m.attempts.failShare != 0 && m.retries.delaysAreMeasured && m.retriesAtBroker()
 	simulatesRetries := req.Outage != 0 || req.HasTraffic()
 	if !needsDelaysFromRun || !simulatesRetries {
@@ -162,9 +160,9 @@ func runSets(n int, load plan.Load, more ...string) []string {
 // replaces the run of a count between two measured ones.
 func (a *Answer) nextCount() int {
 	curve := &a.model.curve
-	n := curve.busyInstances(min(a.plannedCount, a.mostToRun()))
+	n := curve.busyInstances(min(a.plannedCount, a.model.mostToRun()))
 	switch {
-	case a.countToMeasure > 0 && a.countToMeasure <= max(a.mostToRun(), 2*curve.rows[0].Count):
+	case a.countToMeasure > 0 && a.countToMeasure <= max(a.model.mostToRun(), 2*curve.rows[0].Count):
 		return a.countToMeasure
 	case a.model.wasSaturated(n), len(a.Misses) > 0:
 		return 0
@@ -176,12 +174,12 @@ func (a *Answer) nextCount() int {
 }
 
 // mostToRun returns the most instances that a probe may have: those that fit on this machine, or that have run.
-func (a *Answer) mostToRun() int {
-	curve := &a.model.curve
+func (m *Model) mostToRun() int {
+	curve := &m.curve
 	if curve.outOfCPU.Count > 0 {
 		return curve.largestCount()
 	}
-	return max(maxCountOnThisMachine(a.model), a.Instances[len(a.Instances)-1].Count)
+	return max(maxCountOnThisMachine(m), curve.measured[len(curve.measured)-1].Count)
 }
 
 // secondCount returns the number of instances to measure after runs at only one count.

@@ -75,6 +75,19 @@ func (all trials) passing() *trial {
 	return nil
 }
 
+// measuredOutcomes returns the outcomes of a passing run with at most n instances, or outcomes
+// without values if there is no such run.
+func (all trials) measuredOutcomes(req *plan.Request, n int) []result.ThresholdOutcome {
+	if passing := all.passing(); passing != nil && passing.count <= n {
+		return result.Evaluate(req.SLOs, passing.Result)
+	}
+	out := make([]result.ThresholdOutcome, len(req.SLOs))
+	for i, t := range req.SLOs {
+		out[i].Expression = t.Text
+	}
+	return out
+}
+
 // bestFrom returns the count that the trials support best, with the reason. Unless one has passed, it is not below fewest.
 func (all trials) bestFrom(fewest int) (count int, reason string) {
 	if passing := all.passing(); passing != nil {

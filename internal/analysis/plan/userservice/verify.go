@@ -56,12 +56,13 @@ func (a *Answer) NewCheck(length time.Duration) (*plan.Check, error) {
 		return nil, fmt.Errorf("%w: %s", plan.ErrRequest, why)
 	}
 	check := &plan.Check{Plan: a.Plan, Request: a.req, TimeScale: 1, StaysUndecided: a.lastingDoubt}
+	v := verifier{model: a.model, req: &a.req, chosen: &a.chosenPrediction}
 	var sets []string
 	switch {
 	case a.Fleet != nil:
-		sets = a.scaleDownFleet(check, length)
+		sets = v.scaleDownFleet(check, length)
 	case len(a.Retries) > 0:
-		sets = a.shortenOutage(check, length)
+		sets = v.shortenOutage(check, length)
 	default:
 		load := check.SteadyLoad(a.model.profile, length, plan.CheckDuration)
 		if load.Backlog == 0 && a.plannedCount > 0 {
@@ -94,28 +95,35 @@ func (a *Answer) steadyRows(check *plan.Check, r *result.Result) []plan.Comparis
 	return rows
 }
 
+// verifier scales the chosen scenario down to a run, and compares that run with its prediction.
+type verifier struct {
+	model  *Model
+	req    *plan.Request
+	chosen *Prediction
+}
+
 // shortenOutage returns the settings of a run with the full rate and fleet, in which the outage and
 // the delays are shortened alike.
-func (a *Answer) shortenOutage(check *plan.Check, after time.Duration) []string {
-	m := a.model
-	scenario := a.chosenPrediction.Scenario
-	drain := *cmp.Or(a.chosenPrediction.DrainSeconds, new(plan.LoadAfterFactor*scenario.Outage.For))
+func (v *verifier) shortenOutage(check *plan.Check, after time.Duration) []string {
+	m := v.model
+	scenario := v.chosen.Scenario
+	drain := *cmp.Or(v.chosen.DrainSeconds, new(plan.LoadAfterFactor*scenario.Outage.For))
 	scale := min(1, plan.RoundedUp(max(outageCheckLength/(scenario.Outage.For+drain), minCheckOutage/scenario.Outage.For, minTimeScale(m, scenario.Retries))))
-	if a.req.SetByUser("topology.time_scale") {
+	if v.req.SetByUser("topology.time_scale") {
 		scale = m.profile.Topology.TimeScale
 	}
 	outage := seconds(scale * scenario.Outage.For)
 	load := plan.Load{
-		Rate:         a.req.Rate,
+		Rate:         v.req.Rate,
 		Arrivals:     scenario.Arrivals,
 		Warmup:       plan.CheckWarmup,
-		Fault:        outageFault(&a.req, plan.CheckWarmup, outage),
+		Fault:        outageFault(v.req, plan.CheckWarmup, outage),
 		Duration:     (plan.CheckWarmup + outage + cmp.Or(after, seconds(scale*drain)+plan.CheckWarmup)).Round(time.Second),
 		DrainTimeout: max(m.profile.Drain.Timeout, seconds(scale*scenario.Retries.LongestSurvivedOutage().Seconds())+plan.CheckDuration).Round(time.Second),
 	}
 	check.TimeScale = scale
 	check.Compare = func(r *result.Result) (string, []plan.Comparison, error) {
-		return a.compareOutage(plan.Run{Result: r, Profile: check.Profile}, scale)
+		return v.compareOutage(plan.Run{Result: r, Profile: check.Profile}, scale)
 	}
 	return runSets(scenario.Instances, load, append([]string{timeScaleSet(scale)}, retrySets(scenario.Retries, m.profile)...)...)
 }
@@ -133,12 +141,12 @@ func minTimeScale(m *Model, r plan.Retries) float64 {
 // compareOutage compares the shortened run with a prediction made for that very run. The plan's own
 // prediction would not fit: a shorter outage has fewer messages, and so fewer that fail again by
 // chance.
-func (a *Answer) compareOutage(run plan.Run, scale float64) (description string, rows []plan.Comparison, err error) {
+func (v *verifier) compareOutage(run plan.Run, scale float64) (description string, rows []plan.Comparison, err error) {
 	r := run.Result
 	if ranAt, _ := r.TimeScale(); outageOf(run) == "" || ranAt != scale {
 		return "", nil, errors.New("the verification run could not shorten the service's delays; add --set topology.time_scale=1")
 	}
-	scenario := a.model.scenarioOfRun(run, a.chosenPrediction.Scenario.Retries)
+	scenario := v.model.scenarioOfRun(run, v.chosen.Scenario.Retries)
 	description = fmt.Sprintf("%s with an outage of %s", format.Rate(scenario.Peak), result.DurationText(scenario.Outage.For/scale))
 	if scale < 1 {
 		description += fmt.Sprintf(", shortened to %s; in production time", result.DurationText(scenario.Outage.For))
@@ -148,7 +156,7 @@ func (a *Answer) compareOutage(run plan.Run, scale float64) (description string,
 		{Name: "storm peak", Path: plan.StormPath, Measured: plan.NumberAt(r, plan.StormPath)},
 		{Name: "parked", Path: plan.ParkedPath, Measured: result.Number(float64(plan.ParkedValid(r)))},
 	}
-	return description, rows, predictRows(a.model, scenario, rows)
+	return description, rows, predictRows(v.model, scenario, rows)
 }
 
 // predictRows fills in the predictions for a run's scenario, and flags those with a wide range.
@@ -177,11 +185,11 @@ func predictRows(m *Model, s Scenario, rows []plan.Comparison) error {
 
 // scaleDownFleet returns the settings of a run that replays the part of the scenario around its
 // oldest message. The run has fewer instances and less time, but the same utilization.
-func (a *Answer) scaleDownFleet(check *plan.Check, length time.Duration) []string {
-	m := a.model
-	full := a.chosenPrediction.Scenario
+func (v *verifier) scaleDownFleet(check *plan.Check, length time.Duration) []string {
+	m := v.model
+	full := v.chosen.Scenario
 	n := min(full.Instances, verificationCount(m))
-	from, to := backlogSpan(&a.chosenPrediction)
+	from, to := backlogSpan(v.chosen)
 	scale := length.Seconds() / (to - from)
 	if length == 0 && full.Outage.For > 0 {
 		scale = min(maxFleetCheck/(to-from), minCheckOutage/full.Outage.For)
@@ -198,7 +206,7 @@ func (a *Answer) scaleDownFleet(check *plan.Check, length time.Duration) []strin
 	}
 	load.Levels = full.Traffic.Levels(from, to, full.Peak)
 	if full.Outage.For > 0 {
-		load.Fault = outageFault(&a.req, seconds(scale*(full.Outage.From-from)), seconds(scale*full.Outage.For))
+		load.Fault = outageFault(v.req, seconds(scale*(full.Outage.From-from)), seconds(scale*full.Outage.For))
 	}
 	sets := runSets(n, load, "expect.queued=any")
 	if m.outage.behaviour == returnsAfterDelays && len(full.Retries.Delays) > 0 {

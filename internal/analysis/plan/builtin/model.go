@@ -1,0 +1,50 @@
+package builtin
+
+import (
+	"slices"
+
+	"spillway/internal/analysis/plan"
+	"spillway/internal/profile"
+)
+
+// model predicts what one choice of settings does under the request's load, by formula or by
+// simulation. It never writes the plan.
+type model struct {
+	req             plan.Request
+	workload        *plan.Workload
+	stacks          int // broker and database pairs that share the load
+	calibration     *Calibration
+	slowCalibration *Calibration     // calibration, slowed by its safetyMargin
+	profile         *profile.Profile // the settings and the load of one queue
+}
+
+// withProfile returns the model with other settings.
+func (m *model) withProfile(p *profile.Profile) *model { return m.copyWith(m.calibration, p) }
+
+// copyWith returns a model for the same request with another calibration or other settings.
+func (m *model) copyWith(c *Calibration, p *profile.Profile) *model {
+	other := *m
+	other.calibration = c
+	other.profile = p
+	return &other
+}
+
+// pessimisticCase returns the model with handlers and servers slowed by the margin.
+func (m *model) pessimisticCase() *model {
+	return m.copyWith(m.slowCalibration, slowerWork(m.profile, 1+m.calibration.safetyMargin()))
+}
+
+// totalQueues returns the number of work queues that share the load.
+func (m *model) totalQueues() float64 { return float64(m.stacks * m.req.Queues) }
+
+// peakRate returns the highest rate, in messages per second, that the plan needs from one queue. A
+// backlog drains at the queue's full capacity.
+func (m *model) peakRate() float64 {
+	if m.req.Backlog > 0 {
+		return m.attemptCapacity() / m.attemptRate(1)
+	}
+	if varies(&m.req) {
+		return min(m.highestRate(), m.capacity()) / m.totalQueues()
+	}
+	return m.profile.Load.Rate * slices.Max(append([]float64{1}, m.req.Day...))
+}

@@ -15,9 +15,9 @@ import (
 const (
 	checkCapacity = "capacity"
 	capacityPairs = 3 // for a failure
-	// The capacity may be lower by these shares. The second holds if other programs have disturbed every run of the
+	// The capacity may be lower by these shares. The second holds if other programs have slowed every run of the
 	// candidate, since they can take half of a machine.
-	maxCapacityLoss, maxDisturbedLoss = 1.0 / 3, 2.0 / 3
+	maxCapacityLoss, maxNoisyLoss = 1.0 / 3, 2.0 / 3
 )
 
 // ErrNoBacklog is wrapped by Gate.Drain if the profile allows no backlog.
@@ -94,16 +94,16 @@ func (p pairedRuns) capacityCheck() Check {
 	if len(was) < len(p.baseline) || len(now) < len(p.candidate) || slices.Min(was) == 0 {
 		return notChecked(checkCapacity, "a drain could not be timed, as when it ends before all instances work")
 	}
-	isDisturbed := func(runs []*result.Result) bool { return compare.BusyOf(runs...).Noisy == len(runs) }
+	allNoisy := func(runs []*result.Result) bool { return compare.BusyOf(runs...).Noisy == len(runs) }
 	loss := 1 - slices.Max(now)/slices.Min(was)
 	check := Check{Name: checkCapacity, Status: Pass, Conclusive: loss < maxCapacityLoss || len(now) == capacityPairs}
 	check.Reason = fmt.Sprintf("a backlog drains at %s msg/s, and in the base at %s", rangeText(path, now), rangeText(path, was))
 	switch {
-	case loss >= maxDisturbedLoss, loss >= maxCapacityLoss && !isDisturbed(p.candidate):
+	case loss >= maxNoisyLoss, loss >= maxCapacityLoss && !allNoisy(p.candidate):
 		check.difference = &difference{harm: slowdown, evidence: proven, label: checkCapacity, share: loss}
 		check.Reason = percentText(loss) + " lower, as " + check.Reason
 		check.problem.Fix = "look for fewer handlers, a lower prefetch, a smaller pool or a new lock"
-	case 1-slices.Max(now)/slices.Max(was) >= maxCapacityLoss, isDisturbed(p.baseline):
+	case 1-slices.Max(now)/slices.Max(was) >= maxCapacityLoss, allNoisy(p.baseline):
 		check.Status = Unknown
 		check.Reason += ", but the runs were noisy"
 	}

@@ -136,7 +136,7 @@ func pairsShowSlowdown(c *compare.Comparison, paired *Check, limit float64) bool
 }
 
 // minBusyPairs is the number of pairs that a time needs to fail on a busy machine. With fewer, all
-// disturbances may have hit the same side by chance.
+// the noise may have hit the same side by chance.
 const minBusyPairs = 6
 
 // confirmFailure decides whether the failure of a time stands on a busy machine. It is Noisy if the

@@ -34,7 +34,7 @@ func newDiagnoses(c *compare.Comparison) (checks []Check) {
 				Reason:      f.Headline() + onlyInCandidate(runsWithIt, c),
 				isDiagnosis: true,
 			}
-			check.novelty = diagnosisNovelty(c, f, runsWithIt)
+			check.newFinding = newDiagnosisName(c, f, runsWithIt)
 			if runsWithIt == len(c.AllB) && slices.Contains(unsafeDiagnoses, f.Code) && observedAlike(c) {
 				check.difference = provenDefect()
 				check.Conclusive = runsWithIt >= minPairsToJudge
@@ -57,7 +57,7 @@ func checkChannels(c *compare.Comparison) []Check {
 	if failed == 0 || slices.ContainsFunc(c.AllA, mayHaveFailed) {
 		return nil
 	}
-	check := Check{Name: "channel errors", difference: provenDefect(), Conclusive: failed >= roundsToBlame, standsAlone: true}
+	check := Check{Name: "channel errors", difference: provenDefect(), Conclusive: failed >= roundsToProve, standsAlone: true}
 	check.Reason = "an error closed a channel with unsettled deliveries" + onlyInCandidate(failed, c)
 	check.problem.Fix = fixChannelErrors
 	if !check.Conclusive {

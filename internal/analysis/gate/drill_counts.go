@@ -53,7 +53,7 @@ var drillCounts = []drillCount{
 	},
 }
 
-// If the baseline harms messages too, the candidate must exceed its worst run by minExcess, and by
+// If the baseline's count is above 0, the candidate must exceed its worst run by minExcess, and by
 // spreadsApart times the spread of its runs.
 const (
 	minExcess    = 3
@@ -63,29 +63,29 @@ const (
 // compareCounts returns a difference if the candidate's count is clearly above the baseline's.
 func (dc *drillCount) compareCounts(rounds *drillRounds) []Check {
 	baseline := slices.DeleteFunc(slices.Clone(rounds.baseline), func(o DrillOutcome) bool { return !dc.isKnownIn(&o) })
-	blamed := dc.excessiveRuns(rounds, baseline)
-	if len(blamed) == 0 {
+	excessive := dc.excessiveRuns(rounds, baseline)
+	if len(excessive) == 0 {
 		return nil
 	}
 	roundCount := len(rounds.candidate)
-	c := Check{difference: &difference{harm: dc.harm, evidence: incomparable}, Conclusive: true, problem: blamed[0].Problem, details: blamed[0].Details}
+	c := Check{difference: &difference{harm: dc.harm, evidence: incomparable}, Conclusive: true, problem: excessive[0].Problem, details: excessive[0].Details}
 	c.problem.Fix = cmp.Or(dc.fix, c.problem.Fix)
-	c.Reason = "the candidate " + dc.verb + " " + dc.countsText(blamed)
+	c.Reason = "the candidate " + dc.verb + " " + dc.countsText(excessive)
 	switch {
 	case len(rounds.baseline) < roundCount:
 		c.Conclusive = false
 		c.Reason += ", which was not compared with the baseline"
-	case len(baseline) == 0 && roundCount >= maxBlindRounds:
+	case len(baseline) == 0 && roundCount >= maxInconclusiveRounds:
 		c.Reason += ", but the baseline cannot be drilled: " + rounds.baseline[0].Summary
-	case len(blamed) >= roundsToBlame && len(baseline) >= roundsToBlame:
+	case len(excessive) >= roundsToProve && len(baseline) >= roundsToProve:
 		c.difference.evidence = proven
-		c.Reason += fmt.Sprintf(", and the baseline %s (in %d of %d runs)", dc.rangeIn(baseline), len(blamed), roundCount)
-	case len(blamed)+maxRounds-roundCount >= roundsToBlame && roundCount < maxRounds:
+		c.Reason += fmt.Sprintf(", and the baseline %s (in %d of %d runs)", dc.rangeIn(baseline), len(excessive), roundCount)
+	case len(excessive)+maxRounds-roundCount >= roundsToProve && roundCount < maxRounds:
 		c.difference.evidence = unrepeated
 		c.Conclusive = false
 	default:
 		c.difference.harm = harmless
-		c.Reason = fmt.Sprintf("in %d of %d runs the candidate %s more %ss than the baseline, which may be chance", len(blamed), roundCount, dc.verb, dc.noun)
+		c.Reason = fmt.Sprintf("in %d of %d runs the candidate %s more %ss than the baseline, which may be chance", len(excessive), roundCount, dc.verb, dc.noun)
 	}
 	return []Check{c}
 }

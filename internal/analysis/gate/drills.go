@@ -11,7 +11,7 @@ import (
 	"spillway/internal/validate/trial"
 )
 
-// This file decides which failures of a drill the change is to blame for.
+// This file decides which failures of a drill the change has caused.
 
 // Drills are the drills that a gate adds to its pairs.
 type Drills struct {
@@ -39,14 +39,14 @@ type DrillOutcome struct {
 }
 
 const (
-	// To blame the change, the candidate must fail a check roundsToBlame times, and the baseline
+	// To prove a regression, the candidate must fail a check roundsToProve times, and the baseline
 	// must survive it as often and never fail it. If both sides have the same race condition, the
 	// chance of that within maxRounds is at most 3 %.
-	roundsToBlame = 3
+	roundsToProve = 3
 	maxRounds     = 5
-	// maxBlindRounds is how often a side may be inconclusive before it counts as one that cannot be
-	// drilled.
-	maxBlindRounds = 2
+	// maxInconclusiveRounds is how often a side may be inconclusive before it counts as one that
+	// cannot be drilled.
+	maxInconclusiveRounds = 2
 )
 
 // drillPrefix starts the name of a drill's check.
@@ -92,8 +92,8 @@ func failureSeverity(o *DrillOutcome) int {
 }
 
 // nextToRepeat returns the drill to run again: among those without a conclusive check, the one that
-// the candidate fails most reliably. It returns nil if all are conclusive, or if one is already
-// blamed on the change.
+// the candidate fails most reliably. It returns nil if all are conclusive, or if one has already
+// proven a regression.
 func nextToRepeat(drills []*drillRounds) (next *drillRounds) {
 	misses := func(d *drillRounds) int { return len(d.candidate) - len(withOutcome(d.candidate, trial.Fail)) }
 	for _, d := range drills {
@@ -109,7 +109,7 @@ func nextToRepeat(drills []*drillRounds) (next *drillRounds) {
 }
 
 // runRound runs a drill once more on each side. It skips the candidate if the baseline has had
-// fewer runs, and skips the baseline if the candidate's run has settled the check.
+// fewer runs, and skips the baseline if the candidate's run has decided the check.
 func (d Drills) runRound(ctx context.Context, rounds *drillRounds) error {
 	names := []string{rounds.candidate[0].Name}
 	if len(rounds.baseline) == len(rounds.candidate) {
@@ -178,7 +178,7 @@ func (d *drillRounds) checkStatuses() (all []Check) {
 		c.Reason = "inconclusive, and the baseline did not pass either: " + last.Summary
 	default:
 		c.difference = &difference{harm: behaviour, evidence: suspected}
-		c.Conclusive = len(d.candidate) > maxBlindRounds
+		c.Conclusive = len(d.candidate) > maxInconclusiveRounds
 		c.Reason = fmt.Sprintf("inconclusive in %d of %d runs, although the baseline passes: %s", len(d.candidate), len(d.candidate), last.Summary)
 		c.problem = last.Problem
 		c.details = last.Details
@@ -189,15 +189,15 @@ func (d *drillRounds) checkStatuses() (all []Check) {
 // compareCheck compares the sides in a check that the candidate has failed.
 func (d *drillRounds) compareCheck(name string) Check {
 	failsIt := func(o DrillOutcome) bool { return slices.Contains(failedChecks(&o), name) }
-	blamed := slices.DeleteFunc(slices.Clone(d.candidate), func(o DrillOutcome) bool { return !failsIt(o) })
+	failed := slices.DeleteFunc(slices.Clone(d.candidate), func(o DrillOutcome) bool { return !failsIt(o) })
 	survived := len(slices.DeleteFunc(slices.Clone(d.baseline), func(o DrillOutcome) bool { return !survivesFault(&o, name) }))
 	rounds := len(d.candidate)
-	worst := slices.MaxFunc(blamed, func(a, b DrillOutcome) int { return cmp.Compare(failureSeverity(&a), failureSeverity(&b)) })
+	worst := slices.MaxFunc(failed, func(a, b DrillOutcome) int { return cmp.Compare(failureSeverity(&a), failureSeverity(&b)) })
 	c := Check{difference: &difference{harm: behaviour}, Conclusive: true, problem: worst.Problem, details: worst.Details}
 	if worst.ExitCode == result.ExitBroken {
 		c.difference.harm = brokenGuarantee
 	}
-	counts := fmt.Sprintf("in %d of %d runs, and in none of the baseline", len(blamed), rounds)
+	counts := fmt.Sprintf("in %d of %d runs, and in none of the baseline", len(failed), rounds)
 	if len(failedChecks(&worst)) > 1 { // the summary may be about another one
 		counts = "the check of " + name + " fails " + counts
 	}
@@ -205,10 +205,10 @@ func (d *drillRounds) compareCheck(name string) Check {
 	switch {
 	case slices.ContainsFunc(d.baseline, failsIt):
 		c.difference.evidence = inBaseToo
-		c.Reason = "the baseline fails it too: " + blamed[0].Summary
-	case len(blamed) >= roundsToBlame && survived >= roundsToBlame:
+		c.Reason = "the baseline fails it too: " + failed[0].Summary
+	case len(failed) >= roundsToProve && survived >= roundsToProve:
 		c.difference.evidence = proven
-	case survived == 0 && rounds >= maxBlindRounds:
+	case survived == 0 && rounds >= maxInconclusiveRounds:
 		why := d.baseline[0].Summary
 		if d.baseline[0].Status == trial.Pass {
 			why = name + " not checked"

@@ -51,7 +51,7 @@ func outcomeOf(name string, letter byte) gate.DrillOutcome {
 	return o
 }
 
-// gated runs a gate of a calm service whose runs make the check for duplicates. change may be nil.
+// gated runs a gate of a steady service whose runs make the check for duplicates. change may be nil.
 func gated(t *testing.T, g gate.Gate, change func(compare.Step, *result.Result) error) (*gate.Report, error) {
 	t.Helper()
 	source := rand.New(rand.NewPCG(1, 1))

@@ -9,9 +9,9 @@ const (
 )
 
 var (
-	IsSlowdown = (*Check).isSlowdown
-	CanStop    = Gate.canStop
-	IsBlind    = Gate.cannotSeeCompletions
+	IsSlowdown           = (*Check).isSlowdown
+	CanStop              = Gate.canStop
+	CannotSeeCompletions = Gate.cannotSeeCompletions
 )
 
 // CheckTails returns the check of each tail metric.

@@ -8,6 +8,10 @@
 // since adjacent runs of one side differ only by chance. Unlike in the verdict of a single run, a
 // noisy metric does not invalidate another that is clearly worse.
 //
+// A side is the baseline or the candidate. An outcome is something that becomes of a message: it
+// writes a table, has an effect, publishes an event, is parked or vanishes. For one outcome, a
+// message is affected if it is parked or vanishes, or if it lacks that table, effect or event.
+//
 // Invariants: missing data never passes, an undecided result is never reported as a pass, and a
 // broken guarantee overrides everything else.
 package gate
@@ -111,7 +115,7 @@ type Check struct {
 	scale       float64 // if above 0, Worse and Allowed are fractions of it, and are shown in the metric's unit
 	standsAlone bool    // Reason needs no name before it
 	isDiagnosis bool
-	novelty     string // how the headline names it among what is new; see Report.Novelties
+	newFinding  string // how the headline names it among what is new; see Report.Novelties
 
 	problem result.Problem // the cause and the fix of a failure, if known
 	row     string         // an example of a changed value
@@ -226,7 +230,7 @@ func (p Policy) metricChecks(c *compare.Comparison) (checks []Check) {
 			continue
 		}
 		check.markInfo("this is spillway's own cost, and affects the verdict only with --own-cost")
-		if IsUserService(c.B.Runs) { // a change of the service is not to blame
+		if IsUserService(c.B.Runs) { // a change of the service does not cause it
 			check.Reason = ""
 		}
 		ownCosts = append(ownCosts, check)

@@ -252,7 +252,7 @@ func ownService(runs []*result.Result, wait, share float64, up string) []*result
 
 func TestAWaitIsWorseByAShareAndByATime(t *testing.T) {
 	t.Parallel()
-	const calm, apart = 0, 0.045 // consecutive runs of a side differ by 9 %
+	const steady, apart = 0, 0.045 // consecutive runs of a side differ by 9 %
 	for name, row := range map[string]struct {
 		least          time.Duration
 		was, now, runs float64
@@ -261,13 +261,13 @@ func TestAWaitIsWorseByAShareAndByATime(t *testing.T) {
 	}{
 		"the same":                        {500 * time.Microsecond, 1.6, 1.6, apart, gate.Pass, "no worse than its baseline in 5 metrics (latency_seconds.sojourn.p50 may increase by 500 µs)"},
 		"the same, by shares alone":       {0, 1.6, 1.6, apart, gate.Undecided, "run-to-run noise is 9.2 %, above the 4.0 %"},
-		"0.4 ms longer":                   {500 * time.Microsecond, 1.6, 2, calm, gate.Pass, "latency_seconds.sojourn.p50 is worse by 400 µs, within the 500 µs allowed"},
+		"0.4 ms longer":                   {500 * time.Microsecond, 1.6, 2, steady, gate.Pass, "latency_seconds.sojourn.p50 is worse by 400 µs, within the 500 µs allowed"},
 		"0.4 ms longer, and as far apart": {500 * time.Microsecond, 1.6, 2, apart, gate.Pass, "is worse by 400 µs, within the 500 µs allowed"},
-		"0.4 ms longer, by shares alone":  {0, 1.6, 2, calm, gate.Fail, "worse by 25.0 % (limit 5.0 %)"},
+		"0.4 ms longer, by shares alone":  {0, 1.6, 2, steady, gate.Fail, "worse by 25.0 % (limit 5.0 %)"},
 		"1 ms longer":                     {500 * time.Microsecond, 1.6, 2.6, apart, gate.Fail, "worse by 1.00 ms (limit 500 µs)"},
-		"a long wait, a tenth longer":     {500 * time.Microsecond, 20, 22, calm, gate.Fail, "worse by 10.0 % (limit 5.0 %)"},
-		"a wait that was none":            {500 * time.Microsecond, 0, 2, calm, gate.Fail, "worse by"},
-		"a long wait, 0.8 ms longer":      {500 * time.Microsecond, 20, 20.8, calm, gate.Pass, "is worse by 4.0 %, within the 5.0 % allowed"},
+		"a long wait, a tenth longer":     {500 * time.Microsecond, 20, 22, steady, gate.Fail, "worse by 10.0 % (limit 5.0 %)"},
+		"a wait that was none":            {500 * time.Microsecond, 0, 2, steady, gate.Fail, "worse by"},
+		"a long wait, 0.8 ms longer":      {500 * time.Microsecond, 20, 20.8, steady, gate.Pass, "is worse by 4.0 %, within the 5.0 % allowed"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -293,7 +293,7 @@ func TestWhatSpillwayItselfTakesDecidesNothingAboutAService(t *testing.T) {
 		}
 		r := gatetest.Judged(t, was, now, true)
 		if r.Status != gate.Pass || !r.CanStop() {
-			t.Errorf("%s: %s, settled %v after %d pairs: %s\n%s", name, r.Status, r.CanStop(), pairs, r.Headline(), strings.Join(r.Answer("").Notes, "\n"))
+			t.Errorf("%s: %s, decided %v after %d pairs: %s\n%s", name, r.Status, r.CanStop(), pairs, r.Headline(), strings.Join(r.Answer("").Notes, "\n"))
 		}
 		policy := gate.Default()
 		policy.MetricsChosen = true
@@ -445,10 +445,10 @@ func TestAGateEndsWhenMorePairsWouldHardlyChangeIt(t *testing.T) {
 		pairs   int
 		handler float64
 		change  func(now []*result.Result)
-		settled bool
+		decided bool
 		want    gate.Status
 	}{
-		"nothing is settled before the fourth pair":     {3, 60, nil, false, gate.Invalid},
+		"nothing is decided before the fourth pair":     {3, 60, nil, false, gate.Invalid},
 		"a handler half as slow again":                  {4, 60, nil, true, gate.Fail},
 		"no change, after seven":                        {7, 40, nil, true, gate.Pass},
 		"a broken guarantee, at once":                   {1, 40, func(now []*result.Result) { gatetest.Loses(now[0]) }, true, gate.Broken},
@@ -463,11 +463,11 @@ func TestAGateEndsWhenMorePairsWouldHardlyChangeIt(t *testing.T) {
 			row.change(now)
 		}
 		r := gatetest.Judged(t, was, now, true)
-		if r.CanStop() != row.settled || r.Status != row.want {
-			t.Errorf("%s: settled %v, %s\n%s", name, r.CanStop(), r.Status, r.Headline())
+		if r.CanStop() != row.decided || r.Status != row.want {
+			t.Errorf("%s: decided %v, %s\n%s", name, r.CanStop(), r.Status, r.Headline())
 		}
 		if notes := strings.Join(r.Answer("").Notes, "\n"); r.CanStop() && r.Status != gate.Broken && strings.Contains(notes, "too few") {
-			t.Errorf("%s: settled, and too few: %s", name, notes)
+			t.Errorf("%s: decided, and too few: %s", name, notes)
 		}
 	}
 }

@@ -56,7 +56,7 @@ func TestAGateStopsOnceCommitsNameNoMessage(t *testing.T) {
 	}
 	b.Runs[0].Observed = result.SeeAll &^ result.SeeEffects
 	b.Runs[0].OmitUnobserved()
-	if !gate.CanStop(g, a, b) || !gate.IsBlind(g, must.Get(g.Judge(a, b, true))(t)) {
+	if !gate.CanStop(g, a, b) || !gate.CannotSeeCompletions(g, must.Get(g.Judge(a, b, true))(t)) {
 		t.Error("the gate goes on without knowing what was applied")
 	}
 	if g.Metrics = []compare.Metric{{Path: "latency_seconds.sojourn.p50"}}; gate.CanStop(g, a, b) {

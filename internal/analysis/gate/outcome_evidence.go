@@ -8,27 +8,26 @@ import (
 	"spillway/internal/result"
 )
 
-// This file decides whether an outcome is worse in the candidate, or differs by chance. A message
-// is harmed if it is parked or vanishes, or if it lacks a table, an effect or an event.
+// This file decides whether an outcome is worse in the candidate, or differs by chance.
 
-// worsening is the evidence that the candidate harms more messages than the baseline, or other ones.
-type worsening struct {
+// regression is the evidence that the candidate affects more messages than the baseline, or other ones.
+type regression struct {
 	proven    bool
 	suspected bool    // more pairs may prove it
-	share     float64 // of the messages that only the candidate harms
+	share     float64 // of the messages that only the candidate affects
 	messages  float64 // the number of distinct messages behind share
-	// repeatSeed is the seed of a pair whose runs harmed different messages. A second pair with
+	// repeatSeed is the seed of a pair whose runs affected different messages. A second pair with
 	// that seed would show whether that was chance. It is 0 if no repeat is needed.
 	repeatSeed uint64
 }
 
-func (s *outcomeSamples) findWorsening() worsening { return s.addMessageEvidence(s.compareShares()) }
+func (s *outcomeSamples) findRegression() regression { return s.addMessageEvidence(s.compareShares()) }
 
-// addMessageEvidence refines w by comparing, message by message, the runs that had the same seed
+// addMessageEvidence refines found by comparing, message by message, the runs that had the same seed
 // and so the same messages.
-func (s *outcomeSamples) addMessageEvidence(w worsening) worsening {
+func (s *outcomeSamples) addMessageEvidence(found regression) regression {
 	if slices.ContainsFunc(s.baseline, func(x sample) bool { return x.hadFault }) { // timing decides which messages a fault hits
-		return w
+		return found
 	}
 	var repeated messageComparison
 	var unrepeated uint64
@@ -37,43 +36,43 @@ func (s *outcomeSamples) addMessageEvidence(w worsening) worsening {
 		switch {
 		case same.pairs > 1:
 			repeated.add(same)
-		case same.newlyHarmed > 0:
+		case same.newlyAffected > 0:
 			unrepeated = seed
 		}
 	}
-	byChance := repeated.spared+repeated.unstable > 0
+	byChance := repeated.improved+repeated.unstable > 0
 	switch {
-	case repeated.newlyHarmed > 0 && !byChance, repeated.newlyHarmed >= minHarmedAmidChance+repeated.unstable:
-		w.proven = true
-		// Other messages were spared, so the totals understate the share that is newly harmed.
-		if repeated.spared > 0 {
-			w.share = float64(repeated.newlyHarmed) / float64(repeated.compared)
+	case repeated.newlyAffected > 0 && !byChance, repeated.newlyAffected >= minAffectedAmidChance+repeated.unstable:
+		found.proven = true
+		// Other messages have improved, so the totals understate the newly affected share.
+		if repeated.improved > 0 {
+			found.share = float64(repeated.newlyAffected) / float64(repeated.compared)
 		}
 	case unrepeated != 0 && !byChance:
-		w.suspected = true
-		w.repeatSeed = unrepeated
+		found.suspected = true
+		found.repeatSeed = unrepeated
 	}
-	return w
+	return found
 }
 
-// minHarmedAmidChance is the number of newly harmed messages that a proof needs if the outcome of
+// minAffectedAmidChance is the number of newly affected messages that a proof needs if the outcome of
 // other messages varies by chance. Two messages that race for one row can swap their outcomes in
 // the same way twice.
-const minHarmedAmidChance = 5
+const minAffectedAmidChance = 5
 
 // messageComparison compares the runs with one seed, message by message.
 type messageComparison struct {
-	pairs       int
-	compared    int // messages that all runs have finished
-	newlyHarmed int // harmed in every run of the candidate, and in none of the baseline
-	spared      int // the reverse
-	unstable    int // harmed in only some runs of a side
+	pairs         int
+	compared      int // messages that all runs have finished
+	newlyAffected int // affected in every run of the candidate, and in none of the baseline
+	improved      int // the reverse
+	unstable      int // affected in only some runs of a side
 }
 
 func (m *messageComparison) add(other messageComparison) {
 	m.compared += other.compared
-	m.newlyHarmed += other.newlyHarmed
-	m.spared += other.spared
+	m.newlyAffected += other.newlyAffected
+	m.improved += other.improved
 	m.unstable += other.unstable
 }
 
@@ -96,31 +95,31 @@ func (s *outcomeSamples) compareMessages(seed uint64) messageComparison {
 		return same
 	}
 	for seq := range len(baseline[0].Each) {
-		harmedInBaseline, knownA := s.runsThatHarm(baseline, seq)
-		harmedInCandidate, knownB := s.runsThatHarm(candidate, seq)
+		inBaseline, knownA := s.runsThatAffect(baseline, seq)
+		inCandidate, knownB := s.runsThatAffect(candidate, seq)
 		if !knownA || !knownB {
 			continue
 		}
 		same.compared++
 		switch {
-		case harmedInBaseline%len(baseline) != 0 || harmedInCandidate%len(candidate) != 0:
+		case inBaseline%len(baseline) != 0 || inCandidate%len(candidate) != 0:
 			same.unstable++
-		case harmedInBaseline == 0 && harmedInCandidate > 0:
-			same.newlyHarmed++
-		case harmedInBaseline > 0 && harmedInCandidate == 0:
-			same.spared++
+		case inBaseline == 0 && inCandidate > 0:
+			same.newlyAffected++
+		case inBaseline > 0 && inCandidate == 0:
+			same.improved++
 		}
 	}
 	return same
 }
 
-// runsThatHarm counts the runs that harm one message, and reports whether all have finished it.
-func (s *outcomeSamples) runsThatHarm(samples []sample, seq int) (n int, known bool) {
+// runsThatAffect counts the runs that affect one message, and reports whether all have finished it.
+func (s *outcomeSamples) runsThatAffect(samples []sample, seq int) (n int, known bool) {
 	for _, x := range samples {
 		if seq >= len(x.Each) || x.Each[seq] == result.OutcomeUnknown {
 			return 0, false
 		}
-		if (x.Each[seq] == result.OutcomeHas) == s.isMishap() {
+		if (x.Each[seq] == result.OutcomeHas) == s.isSkip() {
 			n++
 		}
 	}
@@ -138,64 +137,64 @@ const (
 	minSeparatedRuns = 3
 )
 
-// compareShares compares the shares of harmed messages. Both the totals over all runs and the
-// individual runs must differ, because one fault or stall can harm many messages of a single run.
-func (s *outcomeSamples) compareShares() worsening {
-	baseline := s.harmOf(s.baseline)
-	candidate := s.harmOf(s.candidate)
-	w := worsening{
-		share:    max(0, candidate.harmedShare()-baseline.harmedShare()),
+// compareShares compares the shares of affected messages. Both the totals over all runs and the
+// individual runs must differ, because one fault or stall can affect many messages of a single run.
+func (s *outcomeSamples) compareShares() regression {
+	baseline := s.countAffected(s.baseline)
+	candidate := s.countAffected(s.candidate)
+	found := regression{
+		share:    max(0, candidate.affectedShare()-baseline.affectedShare()),
 		messages: candidate.messages * float64(len(s.candidateSeeds())) / float64(len(s.candidate)),
 	}
-	if w.share == 0 {
-		return w
+	if found.share == 0 {
+		return found
 	}
-	pooled := (baseline.harmed + candidate.harmed) / (baseline.messages + candidate.messages)
-	standardErrors := w.share / math.Sqrt(pooled*(1-pooled)*(1/baseline.messages+1/candidate.messages))
+	pooled := (baseline.affected + candidate.affected) / (baseline.messages + candidate.messages)
+	standardErrors := found.share / math.Sqrt(pooled*(1-pooled)*(1/baseline.messages+1/candidate.messages))
 	risk := stats.MannWhitney(baseline.runShares, candidate.runShares) / 2
 	isSeparated := min(len(s.baseline), len(s.candidate)) >= minSeparatedRuns && slices.Min(candidate.runShares) > slices.Max(baseline.runShares)
 	// Timing decides how many messages a fault hits, so a few such runs may be separated by chance.
 	isSeparatedWithoutFault := isSeparated && !s.baseline[0].hadFault
 	runsDiffer := risk < provingRisk || isSeparatedWithoutFault
-	w.proven = standardErrors >= provingErrors && runsDiffer
+	found.proven = standardErrors >= provingErrors && runsDiffer
 
 	isNearlyProven := standardErrors >= suspiciousErrors && risk < suspiciousRisk
-	isNewAndRepeated := baseline.harmed == 0 && candidate.harmedRuns > 1
-	w.suspected = isNearlyProven || isNewAndRepeated
-	return w
+	isNewAndRepeated := baseline.affected == 0 && candidate.affectedRuns > 1
+	found.suspected = isNearlyProven || isNewAndRepeated
+	return found
 }
 
-// harmCounts counts the harmed messages of a side.
-type harmCounts struct {
-	harmed, messages float64
-	harmedRuns       int
-	runShares        []float64
+// affectedCounts counts the affected messages of a side.
+type affectedCounts struct {
+	affected, messages float64
+	affectedRuns       int
+	runShares          []float64
 }
 
-func (h *harmCounts) harmedShare() float64 { return h.harmed / max(1, h.messages) }
+func (h *affectedCounts) affectedShare() float64 { return h.affected / max(1, h.messages) }
 
-func (s *outcomeSamples) harmOf(samples []sample) (h harmCounts) {
+func (s *outcomeSamples) countAffected(samples []sample) (h affectedCounts) {
 	for _, x := range samples {
-		harmed := max(0, x.Of-x.Messages)
-		if s.isMishap() {
-			harmed = x.Messages
+		affected := max(0, x.Of-x.Messages)
+		if s.isSkip() {
+			affected = x.Messages
 		}
-		if harmed > 0 {
-			h.harmedRuns++
+		if affected > 0 {
+			h.affectedRuns++
 		}
-		h.harmed += float64(harmed)
+		h.affected += float64(affected)
 		h.messages += float64(x.Of)
-		h.runShares = append(h.runShares, float64(harmed)/float64(max(1, x.Of)))
+		h.runShares = append(h.runShares, float64(affected)/float64(max(1, x.Of)))
 	}
 	return h
 }
 
 // shareBound returns the share plus z standard errors, by Wilson's score interval. A negative z
 // gives a lower bound.
-func (w *worsening) shareBound(z float64) float64 {
-	n := max(1, w.messages)
-	spread := z * math.Sqrt(w.share*(1-w.share)/n+z*z/(4*n*n))
-	return min(1, (w.share+z*z/(2*n)+spread)/(1+z*z/n))
+func (r *regression) shareBound(z float64) float64 {
+	n := max(1, r.messages)
+	spread := z * math.Sqrt(r.share*(1-r.share)/n+z*z/(4*n*n))
+	return min(1, (r.share+z*z/(2*n)+spread)/(1+z*z/n))
 }
 
 // stoppedShare detects a candidate that stops producing the outcome partway through every run,

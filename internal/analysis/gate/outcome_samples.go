@@ -157,8 +157,8 @@ func (r countedRun) wouldHaveSeen(kind result.OutcomeKind, name string) bool {
 // no message may come from a timer, so they count only if the baseline always published one for
 // each message.
 func (s *outcomeSamples) followsMessages() bool {
-	isUntraced := func(x sample) bool { return x.Untraced }
-	if !slices.ContainsFunc(slices.Concat(s.baseline, s.candidate), isUntraced) {
+	namesNoMessage := func(x sample) bool { return x.Untraced }
+	if !slices.ContainsFunc(slices.Concat(s.baseline, s.candidate), namesNoMessage) {
 		return true
 	}
 	return !slices.ContainsFunc(s.baseline, func(x sample) bool { return x.Messages != x.Of })
@@ -167,8 +167,9 @@ func (s *outcomeSamples) followsMessages() bool {
 // outcomeLabel names the outcome in a check and in a trailer.
 func (s *outcomeSamples) outcomeLabel() string { return result.Joined(" ", string(s.kind), s.name) }
 
-// isMishap reports whether it is worse for a message to have the outcome than to lack it.
-func (s *outcomeSamples) isMishap() bool {
+// isSkip reports whether the outcome is that a message is parked or vanishes. Unlike the other
+// outcomes, it is worse to have it than to lack it.
+func (s *outcomeSamples) isSkip() bool {
 	return s.kind == result.OutcomeParked || s.kind == result.OutcomeVanished
 }
 
@@ -179,18 +180,18 @@ func (s *outcomeSamples) withSidesSwapped() *outcomeSamples {
 	return &other
 }
 
-// withoutMishaps returns a copy in which the messages that the candidate parked or let vanish have
+// withoutSkipped returns a copy in which the messages that the candidate parked or let vanish have
 // an unknown outcome. It changes only Outcome.Each.
-func (s *outcomeSamples) withoutMishaps(all []*outcomeSamples) *outcomeSamples {
+func (s *outcomeSamples) withoutSkipped(all []*outcomeSamples) *outcomeSamples {
 	rest := *s
 	rest.candidate = slices.Clone(s.candidate)
-	for _, mishap := range all {
-		if !mishap.isMishap() {
+	for _, other := range all {
+		if !other.isSkip() {
 			continue
 		}
-		for _, harmed := range mishap.candidate {
-			if i := slices.IndexFunc(rest.candidate, func(x sample) bool { return x.runID == harmed.runID }); i >= 0 {
-				rest.candidate[i].Each = unknownWhere(rest.candidate[i].Each, harmed.Each)
+		for _, skipped := range other.candidate {
+			if i := slices.IndexFunc(rest.candidate, func(x sample) bool { return x.runID == skipped.runID }); i >= 0 {
+				rest.candidate[i].Each = unknownWhere(rest.candidate[i].Each, skipped.Each)
 			}
 		}
 	}

@@ -12,7 +12,7 @@ import (
 
 func (o *outcomeChange) asCheck() Check {
 	check := Check{Name: outcomePrefix + o.outcomeLabel(), difference: o.asDifference(), outcome: o, standsAlone: true}
-	check.Conclusive = o.how != worsened || o.proven
+	check.Conclusive = o.how != regressed || o.proven
 	check.Reason, check.problem.Fix = o.describe()
 	return check
 }
@@ -39,15 +39,15 @@ func (o *outcomeChange) describe() (what, fix string) {
 		return fmt.Sprintf("the last %s of the messages did not %s before the run ended, unlike in the base", percentText(o.share), o.verbPhrase()),
 			"check that the service does not stop doing so; if a timer is merely slow, shorten its interval in service.env"
 	}
-	if o.how == worsened && !o.proven {
-		return o.worseningText() + ", which may be chance", ""
+	if o.how == regressed && !o.proven {
+		return o.regressionText() + ", which may be chance", ""
 	}
-	return o.worseningText(), o.fixAdvice()
+	return o.regressionText(), o.fixAdvice()
 }
 
-func (o *outcomeChange) worseningText() string {
+func (o *outcomeChange) regressionText() string {
 	switch {
-	case o.isMishap():
+	case o.isSkip():
 		return fmt.Sprintf("%s now %s; in the base %s", messagesText(o.share), o.verbPhrase(), o.baseText())
 	case o.isGone():
 		return fmt.Sprintf("the messages no longer %s at all; in the base %s", o.verbPhrase(), o.baseText())
@@ -83,7 +83,7 @@ func (s *outcomeSamples) baseText() string {
 	}
 }
 
-// fixAdvice returns what to do about a worsening that is not intended.
+// fixAdvice returns what to do about a regression that is not intended.
 func (s *outcomeSamples) fixAdvice() string {
 	switch {
 	case s.kind == result.OutcomeParked:

@@ -18,7 +18,7 @@ const (
 // outcomeChange is an outcome in which the sides differ.
 type outcomeChange struct {
 	*outcomeSamples
-	worsening
+	regression
 	how outcomeShift
 }
 
@@ -35,7 +35,7 @@ const (
 	exempted       // the profile of one side leaves it out
 	stillListed    // a renamed table is listed by its old name
 	stopped        // the last messages of every run lack it
-	worsened
+	regressed
 )
 
 func (o *outcomeChange) asDifference() *difference {
@@ -44,7 +44,7 @@ func (o *outcomeChange) asDifference() *difference {
 	case exempted:
 		d.evidence = incomparable
 	case stillListed: // the remedy is to edit the profile
-	case stopped, worsened:
+	case stopped, regressed:
 		d.label = o.outcomeLabel()
 		d.share = o.share
 		if o.proven {
@@ -85,7 +85,7 @@ func notChecked(name, why string) Check {
 }
 
 func (s *outcomeSamples) findChange(c *compare.Comparison, all []*outcomeSamples) *outcomeChange {
-	o := &outcomeChange{outcomeSamples: s, worsening: s.findWorsening()}
+	o := &outcomeChange{outcomeSamples: s, regression: s.findRegression()}
 	switch {
 	case s.isExempted(c):
 		o.how = exempted
@@ -100,11 +100,11 @@ func (s *outcomeSamples) findChange(c *compare.Comparison, all []*outcomeSamples
 	case o.proven && s.kind == result.OutcomeVanished && keepsAllEffects(all):
 		o.how = ignoredEarlier
 	case o.proven, o.suspected, s.isOnlyInBaseline():
-		o.how = worsened
+		o.how = regressed
 	case s.stoppedShare() > 0:
 		o.how = stopped
 		o.share = s.stoppedShare()
-	case s.withSidesSwapped().findWorsening().proven:
+	case s.withSidesSwapped().findRegression().proven:
 		o.how = improved
 	}
 	return o
@@ -116,8 +116,8 @@ func keepsAllEffects(all []*outcomeSamples) bool {
 	for _, s := range all {
 		knowsEffects = knowsEffects || s.kind == result.OutcomeEffect
 		isEffect := s.listed || s.kind == result.OutcomeEffect || s.kind == result.OutcomeEvent
-		w := s.findWorsening()
-		mayBeWorse := w.proven || w.suspected
+		found := s.findRegression()
+		mayBeWorse := found.proven || found.suspected
 		if isEffect && s.successor == "" && mayBeWorse {
 			return false
 		}
@@ -134,7 +134,7 @@ func (o *outcomeChange) followsFrom(changes []*outcomeChange, all []*outcomeSamp
 	var skipped, lostTables float64
 	for _, other := range changes {
 		switch {
-		case other.isMishap() && other.how >= ignoredEarlier:
+		case other.isSkip() && other.how >= ignoredEarlier:
 			skipped += other.share
 		case other.listed && other.how >= stopped:
 			lostTables = max(lostTables, other.share)
@@ -142,12 +142,12 @@ func (o *outcomeChange) followsFrom(changes []*outcomeChange, all []*outcomeSamp
 	}
 	const tolerance = 1.1 // the shares may be of slightly different messages
 	switch {
-	case o.isMishap() || o.how < stopped || o.share == 0:
+	case o.isSkip() || o.how < stopped || o.share == 0:
 		return false
 	case o.kind == result.OutcomeEffect && o.share <= tolerance*lostTables:
 		return true
 	default:
-		return o.share <= tolerance*skipped && !o.withoutMishaps(all).addMessageEvidence(worsening{}).proven
+		return o.share <= tolerance*skipped && !o.withoutSkipped(all).addMessageEvidence(regression{}).proven
 	}
 }
 

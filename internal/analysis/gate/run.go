@@ -53,7 +53,7 @@ func (g Gate) Run(ctx context.Context, loop compare.Loop) (*Report, error) {
 		loop.CanStop = g.canStop
 	}
 	runs := map[string][]*result.Result{} // by side
-	loop.Run = g.pairing(loop.Run, runs)
+	loop.Run = g.withPairSeeds(loop.Run, runs)
 	baseline, candidate, err := loop.Go(ctx)
 	if failed, ok := errors.AsType[*StartError](err); ok && len(runs[compare.B]) == 0 && allWork(runs[compare.A]) { // the baseline runs first
 		return notStarted(runs[compare.A][0], failed.Cause), nil
@@ -76,8 +76,9 @@ func (g Gate) Run(ctx context.Context, loop compare.Loop) (*Report, error) {
 
 type runFunc = func(ctx context.Context, step compare.Step) (*result.Result, error)
 
-// pairing returns a run that has the seed of its pair, adds itself to runs, and compares the values of a complete pair.
-func (g Gate) pairing(run runFunc, runs map[string][]*result.Result) runFunc {
+// withPairSeeds wraps run, so that both runs of a pair have the same seed. The wrapper also adds
+// each result to runs, and compares the values of a complete pair.
+func (g Gate) withPairSeeds(run runFunc, runs map[string][]*result.Result) runFunc {
 	return func(ctx context.Context, step compare.Step) (*result.Result, error) {
 		step.Seed = nextSeed(runs[compare.A], runs[compare.B], g.values != nil && g.values.NeedsRepeat())
 		r, err := run(ctx, step)

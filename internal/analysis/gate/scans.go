@@ -77,7 +77,7 @@ func scanCheck(was, now tableUses) Check {
 	}
 	check.Reason += "; check that an index serves the query"
 	check.isDiagnosis = true
-	check.novelty = name
+	check.newFinding = name
 	return check
 }
 

@@ -20,8 +20,8 @@ func nextSeed(baseline, candidate []*result.Result, valuesDiffer bool) uint64 {
 		return candidate[len(candidate)-1].Run.Seed
 	}
 	for _, s := range collectOutcomes(baseline, candidate) {
-		if w := s.findWorsening(); w.repeatSeed != 0 && !w.proven {
-			return w.repeatSeed
+		if found := s.findRegression(); found.repeatSeed != 0 && !found.proven {
+			return found.repeatSeed
 		}
 	}
 	return 1 + rand.Uint64N(maxSeed)

@@ -21,7 +21,7 @@ func (c *Check) isValue() bool { return strings.HasPrefix(c.Name, valuePrefix) }
 // valueProofs has the evidence that each proof gives, and what limits it.
 var valueProofs = map[values.Proof]struct {
 	evidence evidence
-	doubt    string
+	caveat   string
 }{
 	values.Suspected:  {suspected, ", which may be chance"},
 	values.Unrepeated: {unrepeated, ", which has not repeated in the same rows"},
@@ -39,7 +39,7 @@ func valueChecks(found *values.Findings) (checks []Check) {
 	for _, v := range found.Changed {
 		name := valuePrefix + v.Name
 		proof := valueProofs[v.Proof]
-		check := Check{Name: name, Reason: valueText(&v) + proof.doubt, Conclusive: v.Proof != values.Suspected, standsAlone: true}
+		check := Check{Name: name, Reason: valueText(&v) + proof.caveat, Conclusive: v.Proof != values.Suspected, standsAlone: true}
 		check.difference = &difference{harm: behaviour, evidence: proof.evidence, label: name}
 		check.row = v.Example
 		check.problem.Fix = "if it may differ between any two builds, add " + v.Name + " to service.writes.ignore"

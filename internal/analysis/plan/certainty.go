@@ -34,9 +34,9 @@ func (c *Certainty) AddCaveat(format string, args ...any) {
 
 const ignoresPrefix = "the plan ignores "
 
-// Grade sets the confidence level. An ignored setting can invalidate every figure, so it always
+// SetLevel sets the confidence level. An ignored setting can invalidate every figure, so it always
 // gives Poor.
-func (c *Certainty) Grade() {
+func (c *Certainty) SetLevel() {
 	switch {
 	case len(c.Ignored) > 0:
 		c.AddCaveat(ignoresPrefix+"%s", strings.Join(c.Ignored, ", "))
@@ -65,7 +65,7 @@ func (c *Certainty) AddCPUCaveat(runs []Throughput) {
 // Plan.Undecided.
 func (p *Plan) Caveats() []string {
 	reasons := slices.DeleteFunc(slices.Clone(p.Certainty.Reasons), func(reason string) bool { return reason == p.Undecided })
-	// Grade appends the caveat about ignored settings last, but that caveat decides the level.
+	// SetLevel appends the caveat about ignored settings last, but that caveat decides the level.
 	if len(p.Certainty.Ignored) > 0 {
 		slices.SortStableFunc(reasons, func(a, b string) int {
 			return strings.Count(b, ignoresPrefix) - strings.Count(a, ignoresPrefix)

@@ -103,7 +103,7 @@ func (check *Check) judgeObjectives(verification *Verification, r *result.Result
 		verification.Bottleneck = (&result.Bottleneck{Name: r.Bottleneck.Name, Evidence: r.Bottleneck.Evidence}).String()
 	}
 	undecided := check.Plan.Undecided
-	check.Plan.adoptVerification(verification, outcomes)
+	check.Plan.applyVerification(verification, outcomes)
 	open := slices.IndexFunc(outcomes, func(o result.ThresholdOutcome) bool { return o.Undecided })
 	switch {
 	case verification.Met && open >= 0:
@@ -163,8 +163,8 @@ func (check *Check) fullDrain(r *result.Result, row Comparison) *float64 {
 	return result.Number(*check.Plan.Simulated.DrainSeconds * *row.Measured / *row.Predicted)
 }
 
-// adoptVerification sets the verdict and the confidence from a verification run.
-func (p *Plan) adoptVerification(verification *Verification, outcomes []result.ThresholdOutcome) {
+// applyVerification sets the verdict and the confidence from a verification run.
+func (p *Plan) applyVerification(verification *Verification, outcomes []result.ThresholdOutcome) {
 	certainty := &p.Certainty
 	certainty.Reasons = slices.DeleteFunc(certainty.Reasons, func(reason string) bool { return reason == p.Undecided })
 	p.Met = verification.Met

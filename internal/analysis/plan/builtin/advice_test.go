@@ -21,7 +21,7 @@ func single(t *testing.T, sets ...string) *profile.Profile {
 	return settings(t, append([]string{"inbox.strategy=transaction", "workers.count=4", "workers.concurrency=1", "workers.prefetch=10", "workers.ack_batch=10"}, sets...)...)
 }
 
-// planSingle plans for those consumers from two calm runs. sets uses the syntax of --set.
+// planSingle plans for those consumers from two light runs. sets uses the syntax of --set.
 func planSingle(t *testing.T, req plan.Request, sets ...string) *plan.Plan {
 	t.Helper()
 	for _, set := range sets {
@@ -87,7 +87,7 @@ func TestMake_starvedRunIsADoubt(t *testing.T) {
 	t.Parallel()
 	r, p := plantest.Measured("starved"), single(t)
 	r.Findings = []result.Finding{{Severity: result.Warning, Code: "generator-lagged"}}
-	c := calibrated(t, plan.Run{Result: plantest.Measured("calm"), Profile: p}, plan.Run{Result: r, Profile: p})
+	c := calibrated(t, plan.Run{Result: plantest.Measured("light"), Profile: p}, plan.Run{Result: r, Profile: p})
 	plantest.WantText(t, planned(t, plan.Request{Rate: 20}, p, c), "Confidence: fair", "short of CPU in 1 run")
 }
 

@@ -41,7 +41,7 @@ func TestAPlanSaysWhatARunShows(t *testing.T) {
 				told[m.Path] = m
 			}
 			if from, to := told["oldest_age_seconds.unsettled.max"].Range(); len(p.Faults) == 0 && from == to {
-				t.Errorf("the oldest message of a calm load is told to be %v s old, although chance decides", from)
+				t.Errorf("the oldest message of a light load is told to be %v s old, although chance decides", from)
 			}
 			others := otherRuns(t, p, c)
 			for _, path := range []string{
@@ -131,7 +131,7 @@ func TestStallsAreFoundInTheLogsOfARun(t *testing.T) {
 		plantest.Near(t, name+": seconds between the two", c.Stalls.Between.Seconds(), 4.95, 0.001)
 		plantest.Near(t, name+": the longer one, ms", float64(c.Stalls.Lengths[1].Microseconds())/1000, 100, 0.01)
 		if short := c.Stalls.Lengths[0]; short > time.Millisecond {
-			t.Errorf("%s: a stall of %s in the calm interval", name, short)
+			t.Errorf("%s: a stall of %s in the light interval", name, short)
 		}
 		again := *r
 		again.Run.ID = "two"

@@ -28,7 +28,7 @@ func (pl *planner) fillPlan() error {
 	}
 	answer.Simulated, answer.Least, answer.Greatest = m.figureRange(pl.forecast)
 	answer.Formulas = formulas
-	doubts := addDisagreements(answer)
+	disagreements := addDisagreements(answer)
 	if m.profile.NeedsDatabase() {
 		answer.Connections = new(m.databaseConnections())
 	}
@@ -38,7 +38,7 @@ func (pl *planner) fillPlan() error {
 		return err
 	}
 	answer.Pessimistic = slow.simulatedFigures(worse)
-	pl.addCertainty(pl.forecast, doubts)
+	pl.addCertainty(pl.forecast, disagreements)
 	pl.addAlarms()
 	return errors.Join(pl.addScenario(), pl.addLimits(), pl.addVariants(), pl.addDay(), pl.addDrainTable())
 }
@@ -215,7 +215,7 @@ const disagreementFactor = 1.3
 
 // addDisagreements lists the figures for which the formulas disagree with the whole simulated
 // range. It returns those in which the formulas are the worse, since the plan rests on the simulation.
-func addDisagreements(p *plan.Plan) (doubts []string) {
+func addDisagreements(p *plan.Plan) (disagreements []string) {
 	for _, row := range []struct {
 		what  string
 		value func(*plan.Figures) *float64
@@ -237,9 +237,9 @@ func addDisagreements(p *plan.Plan) (doubts []string) {
 		if isWorse || from > disagreementFactor**formula {
 			p.Differences = append(p.Differences, text)
 		}
-		if isWorse && *formula-to > 1 { // less than a second or a message is no reason for doubt
-			doubts = append(doubts, text)
+		if isWorse && *formula-to > 1 { // less than a second or a message is not worth a caveat
+			disagreements = append(disagreements, text)
 		}
 	}
-	return doubts
+	return disagreements
 }

@@ -36,8 +36,9 @@ func (c *Calibration) safetyMargin() float64 {
 	return math.Min(maxMargin, math.Max(plan.MinMargin, spread/2))
 }
 
-// addCertainty collects the plan's caveats and grades it. doubts are those that the formulas raise.
-func (pl *planner) addCertainty(f *Forecast, doubts []string) {
+// addCertainty collects the plan's caveats and sets its confidence. disagreements are the caveats
+// that the formulas raise.
+func (pl *planner) addCertainty(f *Forecast, disagreements []string) {
 	c := pl.model.calibration
 	certainty := plan.Certainty{
 		Margin:      c.safetyMargin(),
@@ -48,7 +49,7 @@ func (pl *planner) addCertainty(f *Forecast, doubts []string) {
 		Bottlenecks: plan.Bottlenecks(c.throughputs),
 		Ignored:     append(append([]string{}, f.Missing...), plan.IgnoredKeys(pl.model.profile, c.measuredProfile)...),
 	}
-	certainty.Reasons = append(certainty.Reasons, doubts...)
+	certainty.Reasons = append(certainty.Reasons, disagreements...)
 	addRunCaveats(&certainty, c.throughputs)
 	if c.Spread > maxMargin && c.Spread*c.Database.Mean().Seconds() > plan.MinMargin*meanWorkTime(pl.model.profile) {
 		certainty.AddCaveat("database time differs by %s between the runs: some ran near saturation or on a busy machine", format.Percent(c.Spread))
@@ -65,7 +66,7 @@ func (pl *planner) addCertainty(f *Forecast, doubts []string) {
 	for _, objective := range f.borderlineObjectives(pl.req.SLOs) {
 		certainty.AddCaveat("%s holds in some simulated runs and not in others", objective)
 	}
-	certainty.Grade()
+	certainty.SetLevel()
 	pl.plan.Certainty = certainty
 }
 

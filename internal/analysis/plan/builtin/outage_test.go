@@ -127,9 +127,9 @@ func TestPlan_outageOfADay(t *testing.T) {
 // The workers handle 40 msg/s, and the only run had 15. At that rate, the backlog takes 80 s.
 func TestPlan_untestedDrainIsUndecidedOnlyIfItMatters(t *testing.T) {
 	t.Parallel()
-	calm := plantest.Measured("calm")
-	calm.Rates.Applied = new(15.0)
-	c := calibrated(t, plan.Run{Result: calm, Profile: single(t)})
+	light := plantest.Measured("light")
+	light.Rates.Applied = new(15.0)
+	c := calibrated(t, plan.Run{Result: light, Profile: single(t)})
 	for age, want := range map[string]string{"170s": "UNDECIDED", "5m": "MET"} {
 		req := dependencyDown(time.Minute)
 		req.SLOs = plantest.SLO(t, plan.OldestPath+"<"+age)

@@ -39,7 +39,7 @@ func calibrated(t *testing.T, runs ...plan.Run) *builtin.Calibration {
 	return must.Get(builtin.Calibrate(runs))(t)
 }
 
-// from returns a calibration from calm runs of a profile.
+// from returns a calibration from light runs of a profile.
 func from(t *testing.T, p *profile.Profile, ids ...string) *builtin.Calibration {
 	t.Helper()
 	runs := make([]plan.Run, len(ids))
@@ -159,7 +159,7 @@ func TestTheFormulasCountTheHandlersOwnWork(t *testing.T) {
 	plantest.Near(t, "the oldest age by the formulas", *made.Formulas.OldestAgeMaxSeconds, *made.Simulated.OldestAgeMaxSeconds, 0.05)
 }
 
-// Under a calm load, the oldest message is the one that failed most often and so waited in the
+// Under a light load, the oldest message is the one that failed most often and so waited in the
 // retry tiers.
 func TestTheFormulasCountTheWaitForRetries(t *testing.T) {
 	t.Parallel()
@@ -196,9 +196,9 @@ func TestWhatWasNotMeasuredDecidesNothing(t *testing.T) {
 	t.Parallel()
 	plantest.Long(t)
 	p := settings(t, "workers.breaker.enabled=true")
-	calm := plantest.Measured("calm")
-	calm.Rates.Applied = result.Number(120)
-	c := calibrated(t, plan.Run{Result: calm, Profile: p})
+	light := plantest.Measured("light")
+	light.Rates.Applied = result.Number(120)
+	c := calibrated(t, plan.Run{Result: light, Profile: p})
 	made := planned(t, plan.Request{Rate: 90, Outage: time.Minute, SLOs: plantest.SLO(t, "retry_storm.recovery_seconds<45s")}, p, c)
 	if made.Met || made.Objectives[0].OK || made.Certainty.Level != plan.Poor {
 		t.Errorf("met %v, objectives %+v, %s", made.Met, made.Objectives, made.Certainty.Level)
@@ -211,8 +211,8 @@ func TestWhatWasNotMeasuredDecidesNothing(t *testing.T) {
 	}
 }
 
-// TestWhatWasNeverPressedToItsLimitBoundsNothing requests a higher rate than a calm run was
-// offered. A run with a backlog had a lower throughput than the calm one, for an unrelated reason.
+// TestWhatWasNeverPressedToItsLimitBoundsNothing requests a higher rate than a light run was
+// offered. A run with a backlog had a lower throughput than the light one, for an unrelated reason.
 func TestWhatWasNeverPressedToItsLimitBoundsNothing(t *testing.T) {
 	t.Parallel()
 	plantest.Long(t)
@@ -220,8 +220,8 @@ func TestWhatWasNeverPressedToItsLimitBoundsNothing(t *testing.T) {
 	held := plantest.Measured("held back")
 	held.Rates.Offered, held.Rates.Confirmed, held.Rates.Applied = result.Number(900), result.Number(700), result.Number(700)
 	for name, runs := range map[string][]plan.Run{
-		"a calm run alone":                  {{Result: plantest.Measured("calm"), Profile: p}},
-		"one that did less under more load": {{Result: plantest.Measured("calm"), Profile: p}, {Result: held, Profile: p}},
+		"a light run alone":                 {{Result: plantest.Measured("light"), Profile: p}},
+		"one that did less under more load": {{Result: plantest.Measured("light"), Profile: p}, {Result: held, Profile: p}},
 	} {
 		made := planned(t, plan.Request{Rate: 1400, Size: p.Load.Size}, p, calibrated(t, runs...))
 		if made.Met || made.Asked.Stacks != 1 || made.Certainty.Level != plan.Poor || !strings.Contains(made.Undecided, "more than 1,200 msg/s from one broker") {
@@ -234,10 +234,10 @@ func TestBodiesOfAnotherSizeAreADoubt(t *testing.T) {
 	t.Parallel()
 	p := settings(t)
 	c := from(t, p, "one", "two")
-	for size, doubts := range map[int]int{p.Load.Size: 0, 5 * p.Load.Size / 4: 0, 4 * p.Load.Size: 1} {
+	for size, disagreements := range map[int]int{p.Load.Size: 0, 5 * p.Load.Size / 4: 0, 4 * p.Load.Size: 1} {
 		made := planned(t, plan.Request{Rate: 100, Size: size}, p, c)
-		if got := made.Certainty.Reasons; len(got) != doubts {
-			t.Errorf("%d bytes where %d were measured: %q, want %d doubts", size, p.Load.Size, got, doubts)
+		if got := made.Certainty.Reasons; len(got) != disagreements {
+			t.Errorf("%d bytes where %d were measured: %q, want %d doubts", size, p.Load.Size, got, disagreements)
 		}
 	}
 }
@@ -249,7 +249,7 @@ func TestACeilingComesFromABacklog(t *testing.T) {
 	full := plantest.Measured("full")
 	full.Bottleneck.Name = result.BottleneckDatabase
 	full.Dir = plantest.SeriesDir(t, "1,900,0,0,closed,", "2,2500,0,900,closed,", "3,3010,0,900,closed,", "4,2990,0,800,closed,", "5,3000,0,700,closed,", "6,10,0,700,closed,postgres.stop")
-	c := calibrated(t, plan.Run{Result: plantest.Measured("calm"), Profile: p}, plan.Run{Result: full, Profile: p})
+	c := calibrated(t, plan.Run{Result: plantest.Measured("light"), Profile: p}, plan.Run{Result: full, Profile: p})
 	plantest.Near(t, "ceiling", c.Ceiling, 3000, 0)
 	made := planned(t, plan.Request{Rate: 4000}, p, c)
 	if made.Asked.Stacks != 2 || len(made.Limits) != 2 || made.Limits[0].RatePerSecond != 6000 {

@@ -108,12 +108,12 @@ func (m *model) simulate(events, runs float64) (*Forecast, error) {
 			}
 			all = append(all, f)
 		}
-		worst = moments[slices.Index(all, slices.MaxFunc(all, m.compareHarm))]
+		worst = moments[slices.Index(all, slices.MaxFunc(all, m.compareSeverity))]
 	}
 	return m.simulateAround(&c, worst, events, runs)
 }
 
-func (m *model) compareHarm(a, b *Forecast) int {
+func (m *model) compareSeverity(a, b *Forecast) int {
 	return cmp.Or(
 		cmp.Compare(len(m.findMisses(a)), len(m.findMisses(b))),
 		cmp.Compare(plan.Exhausted(a.Result), plan.Exhausted(b.Result)),

@@ -12,7 +12,7 @@ import (
 // busy is 10,000 msg/s for an hour, with a database outage of ten minutes.
 func busy(b *testing.B, span time.Duration) sim.Config {
 	b.Helper()
-	c := calm(b)
+	c := halfLoaded(b)
 	c.Load, c.Arrivals, c.Database = flat(b, 10_000, span), arrival.Poisson, exponential(5*time.Millisecond)
 	c.Workers, c.Concurrency, c.Prefetch, c.AckBatch = 10, 8, 100, 32
 	c.Outages = []sim.Outage{{From: span / 6, For: span / 6}}
@@ -23,14 +23,14 @@ func busy(b *testing.B, span time.Duration) sim.Config {
 // BenchmarkEvents reports how many events per second one core processes.
 func BenchmarkEvents(b *testing.B) {
 	cases := map[string]func(*sim.Config){
-		"calm":   func(c *sim.Config) { c.Outages = nil },
+		"steady": func(c *sim.Config) { c.Outages = nil },
 		"even":   func(c *sim.Config) { c.Outages, c.Arrivals = nil, arrival.Constant },
 		"outage": func(*sim.Config) {},
 		"breaker": func(c *sim.Config) {
 			c.Breaker = &breaker.Settings{FailureRatio: 0.5, Window: 5 * time.Second, MinSamples: 20, OpenFor: time.Second, Probes: 3}
 		},
 	}
-	for _, name := range []string{"calm", "even", "outage", "breaker"} {
+	for _, name := range []string{"steady", "even", "outage", "breaker"} {
 		b.Run(name, func(b *testing.B) {
 			c := busy(b, time.Minute)
 			cases[name](&c)

@@ -12,7 +12,7 @@
 // the code. In exchange, the decision code must use no clock and no I/O.
 //
 // Invariant: every message that arrives is counted exactly once, as applied, refused, parked or
-// still unsettled at the end (Result.Left).
+// still unfinished at the end (Result.Left).
 package sim
 
 import (
@@ -94,7 +94,7 @@ type Config struct {
 	Speed func(now time.Duration, queued int) float64
 
 	DrainTimeout time.Duration // how long the simulation may continue after the load
-	Step         time.Duration // sampling interval of the outcome's series, above 0
+	Step         time.Duration // sampling interval of the result's series, above 0
 	Bin          time.Duration // bin width for arrivals and returns; 0 means Step
 
 	stretch float64 // factor on the time of a handler's work, set by RunCoarse; 0 means none

@@ -17,7 +17,7 @@ type Result struct {
 	Applied    int64
 	Refused    int64
 	Parked     map[retry.Reason]int64
-	Left       int64 // still unsettled at the end
+	Left       int64 // still unfinished at the end
 	Deliveries int64
 	Retries    int64
 	Timeouts   int64 // attempts that reached Config.Timeout
@@ -73,7 +73,7 @@ type Step struct {
 	Unacked int64         // messages held by workers
 	Waiting int64         // messages in retry tiers
 	WorkAge time.Duration // time in the work queue of the message at its head
-	Age     time.Duration // age of the oldest unsettled message, since it was due
+	Age     time.Duration // age of the oldest unfinished message, since it was due
 }
 
 // TotalParked returns the number of messages parked for any reason.
@@ -141,7 +141,7 @@ func (s *simulation) sampleUntil(until time.Duration) {
 		if s.ready.len() > 0 {
 			step.WorkAge = s.sampleAt - s.ready.first().at
 		}
-		due, ok := s.unsettled.oldestDueTime()
+		due, ok := s.unfinished.oldestDueTime()
 		if !ok {
 			due = s.nextDue // the next message may be due but not yet queued
 		}

@@ -81,7 +81,7 @@ func (s *simulation) retryOrPark(slotIndex int32, handler *slot, class retry.Cla
 	decision := s.config.Budget.Decide(retry.Failure{
 		Class:   class,
 		Attempt: attempt,
-		Born:    s.unsettled.dueTime(handler.message),
+		Born:    s.unfinished.dueTime(handler.message),
 		Now:     s.now,
 		Spread:  retry.Spread("", seq, attempt, s.jitterSeed),
 	})
@@ -90,7 +90,7 @@ func (s *simulation) retryOrPark(slotIndex int32, handler *slot, class retry.Cla
 	}
 	if decision.Park {
 		s.out.Parked[decision.Reason]++
-		s.unsettled.settle(handler.message)
+		s.unfinished.finish(handler.message)
 		return false
 	}
 	s.out.Retries++

@@ -67,19 +67,19 @@ type queued struct {
 	message
 }
 
-// unsettledMessages tracks the due time of each unsettled message, and the oldest one. Messages arrive
-// in order and settle nearly in order, so a sliding window over sequence numbers holds them at
+// unfinishedMessages tracks the due time of each unfinished message, and the oldest one. Messages arrive
+// in order and finish nearly in order, so a sliding window over sequence numbers holds them at
 // eight bytes each.
-type unsettledMessages struct {
-	dues  []time.Duration // ring indexed by sequence number; the constant settled marks finished entries
-	first int64           // lowest sequence number that may be unsettled
+type unfinishedMessages struct {
+	dues  []time.Duration // ring indexed by sequence number; finishedMark marks finished entries
+	first int64           // lowest sequence number that may be unfinished
 	next  int64
 }
 
-const settled = time.Duration(-1)
+const finishedMark = time.Duration(-1)
 
 // add registers the next message, and returns it at its first attempt.
-func (u *unsettledMessages) add(due time.Duration) message {
+func (u *unfinishedMessages) add(due time.Duration) message {
 	if u.next-u.first == int64(len(u.dues)) {
 		u.grow()
 	}
@@ -88,7 +88,7 @@ func (u *unsettledMessages) add(due time.Duration) message {
 	return message((u.next-1)<<attemptBits | 1)
 }
 
-func (u *unsettledMessages) grow() {
+func (u *unfinishedMessages) grow() {
 	dues := make([]time.Duration, max(minRing, 2*len(u.dues)))
 	for seq := u.first; seq < u.next; seq++ {
 		dues[seq&int64(len(dues)-1)] = u.dues[seq&int64(len(u.dues)-1)]
@@ -96,19 +96,19 @@ func (u *unsettledMessages) grow() {
 	u.dues = dues
 }
 
-func (u *unsettledMessages) dueTime(m message) time.Duration {
+func (u *unfinishedMessages) dueTime(m message) time.Duration {
 	return u.dues[m.seq()&int64(len(u.dues)-1)]
 }
 
-func (u *unsettledMessages) settle(m message) {
-	u.dues[m.seq()&int64(len(u.dues)-1)] = settled
-	for u.first < u.next && u.dues[u.first&int64(len(u.dues)-1)] == settled {
+func (u *unfinishedMessages) finish(m message) {
+	u.dues[m.seq()&int64(len(u.dues)-1)] = finishedMark
+	for u.first < u.next && u.dues[u.first&int64(len(u.dues)-1)] == finishedMark {
 		u.first++
 	}
 }
 
-// oldestDueTime returns when the oldest unsettled message was due, and false when all are settled.
-func (u *unsettledMessages) oldestDueTime() (time.Duration, bool) {
+// oldestDueTime returns when the oldest unfinished message was due, and false when all are finished.
+func (u *unfinishedMessages) oldestDueTime() (time.Duration, bool) {
 	if u.first == u.next {
 		return 0, false
 	}

@@ -29,7 +29,7 @@ type simulation struct {
 	rng        *rand.PCG
 	jitterSeed uint64 // seed of retry jitter; a real run derives it from its unique message ids
 
-	unsettled  unsettledMessages
+	unfinished unfinishedMessages
 	ready      ring[queued]
 	roundRobin ring[int32] // indexes of the workers with credit (unused prefetch), in round-robin order
 	workers    []worker
@@ -63,7 +63,7 @@ const never = time.Duration(1<<63 - 1)
 // The value is arbitrary.
 const rngStream = 0x7669_7274_7561_6c
 
-// Run simulates a configuration until the last message is settled or Config.DrainTimeout expires.
+// Run simulates a configuration until the last message is finished or Config.DrainTimeout expires.
 // Errors wrap ErrConfig or an error of arrival.FromShape.
 func Run(c Config) (*Result, error) {
 	if err := c.validate(); err != nil {
@@ -118,7 +118,7 @@ func newSimulation(c *Config, arrivals arrival.Process) *simulation {
 	}
 	s.pool.free = c.Pool
 	for range c.Backlog {
-		s.ready.push(queued{0, s.unsettled.add(0)})
+		s.ready.push(queued{0, s.unfinished.add(0)})
 	}
 	s.out.Offered = c.Backlog
 	s.deliverReady()
@@ -183,7 +183,7 @@ func (s *simulation) enqueueArrival() {
 	s.out.Offered++
 	s.stepAt(s.nextDue).Arrived++
 	s.out.Arrived.increment(s.nextDue / s.out.Bin)
-	s.ready.push(queued{s.now, s.unsettled.add(s.nextDue)})
+	s.ready.push(queued{s.now, s.unfinished.add(s.nextDue)})
 	s.scheduleNextArrival()
 	s.deliverReady()
 }
@@ -209,7 +209,7 @@ func (s *simulation) databaseDown() bool {
 	return o != nil && !isSet(&o.Fail) && !o.Blocks
 }
 
-// computeTotals computes the totals of the outcome.
+// computeTotals computes the totals of the result.
 func (s *simulation) computeTotals() {
 	s.sampleUntil(s.now + s.config.Step)
 	o := s.out

@@ -58,7 +58,7 @@ func TestPoolAndRateLimitBoundThroughput(t *testing.T) {
 		}, 25},
 		"new messages take half of the handlers": {func(c *sim.Config) { c.Load = flat(t, 400, time.Minute) }, 5},
 	} {
-		c := calm(t)
+		c := halfLoaded(t)
 		c.Load, c.Backlog, c.Prefetch, c.AckBatch = nil, 2000, 8, 1
 		row.change(&c)
 		if o := run(t, c); math.Abs(o.Drained.Seconds()/row.seconds-1) > 0.05 || o.Left != 0 {
@@ -67,8 +67,8 @@ func TestPoolAndRateLimitBoundThroughput(t *testing.T) {
 	}
 }
 
-// calm is 400 msg/s for eight handlers of 10 ms: half their capacity.
-func calm(tb testing.TB) sim.Config {
+// halfLoaded is 400 msg/s for eight handlers of 10 ms: half their capacity.
+func halfLoaded(tb testing.TB) sim.Config {
 	tb.Helper()
 	return sim.Config{
 		Seed: 1, Load: flat(tb, 400, time.Minute), Arrivals: arrival.Constant,
@@ -90,9 +90,9 @@ func within(t *testing.T, what string, got, want, share float64) {
 	}
 }
 
-func TestACalmPathAppliesEveryMessageAtOnce(t *testing.T) {
+func TestHalfLoadAppliesEveryMessageAtOnce(t *testing.T) {
 	t.Parallel()
-	o := run(t, calm(t))
+	o := run(t, halfLoaded(t))
 	if o.Offered != 24_000 || o.Applied != 24_000 || o.Deliveries != 24_000 || o.Left != 0 || o.Retries != 0 {
 		t.Errorf("offered %d, applied %d, delivered %d, left %d, retries %d; want 24000 applied at the first attempt",
 			o.Offered, o.Applied, o.Deliveries, o.Left, o.Retries)
@@ -103,7 +103,7 @@ func TestACalmPathAppliesEveryMessageAtOnce(t *testing.T) {
 
 func TestRandomArrivalsWaitAsErlangSays(t *testing.T) {
 	t.Parallel()
-	c := calm(t)
+	c := halfLoaded(t)
 	c.Load, c.Arrivals, c.Database = flat(t, 680, 5*time.Minute), arrival.Poisson, exponential(10*time.Millisecond)
 	c.Workers, c.Concurrency, c.Prefetch, c.AckBatch = 1, 8, 5000, 1 // one queue for eight handlers: M/M/8
 	o := run(t, c)
@@ -118,7 +118,7 @@ func TestAMessageHasOneFate(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			c := calm(t)
+			c := halfLoaded(t)
 			c.Return = way
 			c.Fail = service.Shares{Transient: 0.05, Permanent: 0.01, Refused: 0.02, Unknown: 0.01}
 			c.Budget.Tiers = c.Budget.Tiers[:1]
@@ -139,7 +139,7 @@ func TestAMessageHasOneFate(t *testing.T) {
 
 func TestAnOutageBehindABreakerIsABacklog(t *testing.T) {
 	t.Parallel()
-	c := calm(t)
+	c := halfLoaded(t)
 	c.Load = flat(t, 400, 4*time.Minute)
 	c.Outages = []sim.Outage{{From: time.Minute, For: time.Minute}}
 	c.Breaker = &breaker.Settings{FailureRatio: 0.5, Window: 5 * time.Second, MinSamples: 20, OpenFor: time.Second, Probes: 3}
@@ -161,7 +161,7 @@ func TestAnOutageBehindABreakerIsABacklog(t *testing.T) {
 
 func TestAnOutageWithoutABreakerComesBackFromTheTiers(t *testing.T) {
 	t.Parallel()
-	c := calm(t)
+	c := halfLoaded(t)
 	c.Load = flat(t, 100, 20*time.Minute) // an eighth of the handlers' capacity, so nothing queues
 	c.Outages = []sim.Outage{{From: time.Minute, For: 10 * time.Minute}}
 	o := run(t, c)
@@ -181,7 +181,7 @@ func TestAnOutageWithoutABreakerComesBackFromTheTiers(t *testing.T) {
 
 func TestTiersGiveBackNoFasterThanDeadLettersTravel(t *testing.T) {
 	t.Parallel()
-	c := calm(t)
+	c := halfLoaded(t)
 	c.Outages = []sim.Outage{{From: 0, For: 10 * time.Second}}
 	c.Budget.Tiers = c.Budget.Tiers[1:2]
 	c.Budget.Tiers[0].Routes = c.Budget.Tiers[0].Routes[1:2]
@@ -193,7 +193,7 @@ func TestTiersGiveBackNoFasterThanDeadLettersTravel(t *testing.T) {
 
 func TestALowPrefetchStarvesHandlers(t *testing.T) {
 	t.Parallel()
-	c := calm(t)
+	c := halfLoaded(t)
 	c.Load, c.AckRoundTrip = flat(t, 780, time.Minute), 5*time.Millisecond
 	ample := run(t, c)
 	c.Prefetch, c.AckBatch = 4, 4
@@ -205,7 +205,7 @@ func TestALowPrefetchStarvesHandlers(t *testing.T) {
 
 func TestTheCapacityBoundsWhatHandlersGetThrough(t *testing.T) {
 	t.Parallel()
-	c := calm(t)
+	c := halfLoaded(t)
 	c.Capacity = 200
 	o := run(t, c)
 	within(t, "seconds for 24000 messages", o.End.Seconds(), 120, 0.01)
@@ -213,7 +213,7 @@ func TestTheCapacityBoundsWhatHandlersGetThrough(t *testing.T) {
 
 func TestATokenBudgetParksWhatIsOverIt(t *testing.T) {
 	t.Parallel()
-	c := calm(t)
+	c := halfLoaded(t)
 	c.Outages = []sim.Outage{{From: 20 * time.Second, For: 10 * time.Second}}
 	c.Tokens = retry.TokenSettings{Ratio: 0.1}
 	o := run(t, c)
@@ -224,7 +224,7 @@ func TestATokenBudgetParksWhatIsOverIt(t *testing.T) {
 
 func TestTheSameSeedGivesTheSameAnswer(t *testing.T) {
 	t.Parallel()
-	c := calm(t)
+	c := halfLoaded(t)
 	c.Arrivals, c.Database = arrival.Poisson, exponential(10*time.Millisecond)
 	c.Outages = []sim.Outage{{From: 20 * time.Second, For: 5 * time.Second}}
 	c.Fail = service.Shares{Transient: 0.1}
@@ -257,7 +257,7 @@ func TestWhatCannotBeIsRefused(t *testing.T) {
 		"no service time":      func(c *sim.Config) { c.Database = nil },
 		"unknown arrivals":     func(c *sim.Config) { c.Arrivals = "uneven" },
 	} {
-		c := calm(t)
+		c := halfLoaded(t)
 		spoil(&c)
 		if _, err := sim.Run(c); !errors.Is(err, sim.ErrConfig) {
 			t.Errorf("%s: %v, want ErrConfig", name, err)
@@ -267,7 +267,7 @@ func TestWhatCannotBeIsRefused(t *testing.T) {
 
 func TestASliceTellsOfTheWhole(t *testing.T) {
 	t.Parallel()
-	c := calm(t)
+	c := halfLoaded(t)
 	c.Load, c.Workers = flat(t, 2_000, 100*time.Second), 10 // a capacity of 4,000/s
 	c.Outages = []sim.Outage{{From: 20 * time.Second, For: 20 * time.Second}}
 	whole := run(t, c)
@@ -289,7 +289,7 @@ func TestASliceTellsOfTheWhole(t *testing.T) {
 // one database.
 func TestASliceHasItsShareOfWhatIsShared(t *testing.T) {
 	t.Parallel()
-	c := calm(t)
+	c := halfLoaded(t)
 	c.Load, c.Workers = flat(t, 2_000, 40*time.Second), 10
 	c.Outages = []sim.Outage{{From: 0, For: 40 * time.Second}}
 	c.Tokens = retry.TokenSettings{Ratio: 1e-9, Floor: 100}
@@ -307,7 +307,7 @@ func TestASliceHasItsShareOfWhatIsShared(t *testing.T) {
 // work on their requests is wasted.
 func TestImpatientHandlersKeepAnOverloadAlive(t *testing.T) {
 	t.Parallel()
-	c := calm(t)
+	c := halfLoaded(t)
 	work := must.Get(service.NewTime(service.Fixed, 10*time.Millisecond, 0, 0, 0, 1))(t)
 	c.Load, c.Workers, c.Concurrency = flat(t, 380, time.Minute), 4, 16
 	c.Work, c.WorkSlots, c.Database = work, 4, sim.Constant(time.Millisecond)

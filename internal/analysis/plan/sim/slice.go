@@ -8,7 +8,7 @@ import (
 )
 
 // RunSlice is like Run for systems with too many events. It simulates about 1/n of the system, with
-// all shared resources scaled down to match, and scales the outcome back up.
+// all shared resources scaled down to match, and scales the result back up.
 //
 // This is a fluid approximation. With many messages, the backlog, its age and the flow through the
 // tiers do not depend on the granularity of the flow, so one message can stand for n. Unlike a pure
@@ -85,7 +85,7 @@ func (s scaledShape) Rate(at time.Duration) float64     { return s.Shape.Rate(at
 func (s scaledShape) Integral(to time.Duration) float64 { return s.Shape.Integral(to) / s.by }
 func (s scaledShape) Invert(n float64) time.Duration    { return s.Shape.Invert(n * s.by) }
 
-// scaleUp scales the outcome of a slice to the full system. Events and the histogram are not
+// scaleUp scales the result of a slice to the full system. Events and the histogram are not
 // scaled.
 func (o *Result) scaleUp(parts float64) {
 	o.Slices = parts

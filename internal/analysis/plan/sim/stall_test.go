@@ -25,7 +25,7 @@ func longerThan(o *sim.Result, d time.Duration) float64 {
 func TestServersThatStandStillHoldUpWhoNeedsThem(t *testing.T) {
 	t.Parallel()
 	for work, share := range map[time.Duration]float64{0: 0.025, 200 * time.Millisecond: 0.05} {
-		c := calm(t)
+		c := halfLoaded(t)
 		c.Load, c.Concurrency, c.Prefetch = flat(t, 400, 20*time.Minute), 100, 200 // enough for all arrivals during a stall
 		c.Stalls = sim.Stalls{Lengths: sim.Constant(100 * time.Millisecond), Between: 1900 * time.Millisecond}
 		var err error
@@ -42,7 +42,7 @@ func TestServersThatStandStillHoldUpWhoNeedsThem(t *testing.T) {
 
 func TestAMessageIsOldBeforeTheBrokerHasWrittenIt(t *testing.T) {
 	t.Parallel()
-	c := calm(t)
+	c := halfLoaded(t)
 	c.Load = flat(t, 5, 2*time.Minute) // the handlers rarely have anything to commit
 	c.Stalls = sim.Stalls{Lengths: sim.Constant(time.Second), Between: 9 * time.Second}
 	oldest := time.Duration(0)
@@ -58,7 +58,7 @@ func TestAMessageIsOldBeforeTheBrokerHasWrittenIt(t *testing.T) {
 
 func TestRunsOfOneSeedHaveTheirMessagesInCommonAndNothingElse(t *testing.T) {
 	t.Parallel()
-	c := calm(t)
+	c := halfLoaded(t)
 	c.Arrivals, c.Database = "poisson", exponential(10*time.Millisecond)
 	c.Outages = []sim.Outage{{From: 20 * time.Second, For: 5 * time.Second}}
 	first := run(t, c)

@@ -12,7 +12,7 @@ type worker struct {
 	buffered      ring[message] // delivered, but not yet started
 	busy          int32         // running handlers
 	credit        int32         // deliveries that the broker may still send
-	finished      int32         // messages that are settled but not yet acked
+	finished      int32         // messages that are handled but not yet acked
 	inRoundRobin  bool          // the worker is in simulation.roundRobin
 	ackTimerArmed bool          // an acksDue event is pending
 }
@@ -179,7 +179,7 @@ func (s *simulation) endHandler(slotIndex int32) {
 	class := handler.failureClass(s.databaseDown())
 	s.reportToBreaker(handler.ticket, class)
 	if class == noFailure {
-		s.settleApplied(handler)
+		s.finishApplied(handler)
 	} else if s.retryOrPark(slotIndex, handler, class) {
 		return
 	}
@@ -199,7 +199,7 @@ func (s *simulation) watchBacklog() {
 	if s.attempts++; s.attempts == s.deliveriesToEmpty {
 		s.out.Emptied = s.now
 	}
-	if s.out.Drained > 0 || s.unsettled.first < s.config.Backlog {
+	if s.out.Drained > 0 || s.unfinished.first < s.config.Backlog {
 		return
 	}
 	ready := float64(s.ready.len())
@@ -209,19 +209,19 @@ func (s *simulation) watchBacklog() {
 	}
 }
 
-// settleApplied settles a message whose effect, or refusal, is in the database.
-func (s *simulation) settleApplied(handler *slot) {
+// finishApplied finishes a message whose effect, or refusal, is in the database.
+func (s *simulation) finishApplied(handler *slot) {
 	if handler.result == service.Refused {
 		s.out.Refused++
 	} else {
 		s.out.Applied++
 	}
 	s.stepAt(s.now).Applied++
-	if due := s.unsettled.dueTime(handler.message); due >= s.config.Warmup {
+	if due := s.unfinished.dueTime(handler.message); due >= s.config.Warmup {
 		_ = s.out.Sojourn.RecordValue(int64(s.now - due)) // out-of-range values are dropped
 		s.out.LongestSojourn = max(s.out.LongestSojourn, s.now-due)
 	}
-	s.unsettled.settle(handler.message)
+	s.unfinished.finish(handler.message)
 }
 
 // freeSlot frees a handler's slot, acks its message and starts the worker's next one.

@@ -23,7 +23,7 @@ type Answer struct {
 	plannedCount     int        // the recommended service.count; 0 if there is none
 	extrapolated     bool       // no run had as many instances as plannedCount
 	countToMeasure   int        // a service.count whose run would improve the plan; 0 if there is none
-	trials           trials     // at a constant rate without an outage
+	loadTests        loadTests  // at a constant rate without an outage
 	fewestToTry      int        // the instances that have the capacity for that rate
 	doubt            string     // why the plan is undecided, unless it misses an objective
 	lastingDoubt     string     // like doubt, but a successful verification does not remove it
@@ -50,7 +50,7 @@ func Build(req plan.Request, p *profile.Profile, runs []plan.Run) (*Answer, erro
 		return a, err
 	}
 	for _, weak := range m.weakPoints(givenCount(&req, p)) {
-		if weak.isBeside(req) {
+		if weak.cannotChangeMiss(req) {
 			continue
 		}
 		open := newAnswer(req, m)
@@ -107,7 +107,7 @@ func (a *Answer) decideVerdict() {
 	a.addQueueDoubts()
 	a.addCapacityDoubts()
 	a.Certainty.AddCPUCaveat(a.model.runs)
-	a.Certainty.Grade()
+	a.Certainty.SetLevel()
 	if ignored := a.Certainty.Ignored; len(ignored) > 0 && len(a.MissingRunSets) == 0 {
 		a.distrustModel("no run had " + strings.Join(ignored, ", ") + ", which the plan cannot simulate")
 	}
@@ -167,7 +167,7 @@ func (a *Answer) addCapacityDoubts() {
 		switch subject := "the run of " + plan.InstancesText(row.Count); {
 		case run.Level.Change <= -plan.MinMargin:
 			a.doubtFallingRate(subject + " did not reach a level rate, and was still getting slower at " + format.Rate(run.Rate))
-		case a.model.hasPartitions() && a.model.profile.Message.Key != "" && !run.FollowsSlowest && a.trials.passing() == nil:
+		case a.model.hasPartitions() && a.model.profile.Message.Key != "" && !run.FollowsSlowest && a.loadTests.passing() == nil:
 			a.doubt = cmp.Or(a.doubt, subject+" does not show whether message.key makes one partition fall behind first")
 		}
 	}
@@ -196,8 +196,8 @@ func (a *Answer) addCapacityCaveats() {
 	if a.plannedCount > 0 && !hasRun && !a.model.curve.isUntested(a.plannedCount) {
 		a.Certainty.AddCaveat("the capacity of %s is interpolated", plan.InstancesText(a.plannedCount))
 	}
-	for _, row := range a.model.curve.surprises {
-		a.Certainty.AddCaveat("%s, so fewer instances may be enough", surpriseText(row))
+	for _, row := range a.model.curve.outliers {
+		a.Certainty.AddCaveat("%s, so fewer instances may be enough", outlierText(row))
 	}
 }
 

@@ -29,7 +29,7 @@ func (a *Answer) planRetries() error {
 	if err := a.addCurrentRow(); err != nil {
 		return err
 	}
-	if best.grade > missedThroughout {
+	if best.verdict > missedThroughout {
 		err = a.recommendRetries(&best.Range)
 	} else {
 		err = a.explainMissedRetries(&best.Median)
@@ -60,17 +60,17 @@ func outageScenario(m *Model, req *plan.Request, n int, outage time.Duration) Sc
 	return s
 }
 
-// candidate is the prediction for one choice of instances and retry settings, with its grade. The
+// candidate is the prediction for one choice of instances and retry settings, with its verdict. The
 // zero value means that there is no such choice.
 type candidate struct {
 	Range
 
-	grade grade
+	verdict rangeVerdict
 }
 
 // searchCountsAndRetries finds the fewest instances, and their retry settings, that meet the
-// objectives as well as possible. It grades the smallest and the largest instance count first, and
-// then returns the first count that does at least as well as the largest. If both have the grade
+// objectives as well as possible. It judges the smallest and the largest instance count first, and
+// then returns the first count that does at least as well as the largest. If both have the verdict
 // missedThroughout, it returns the closest miss of the largest count. It returns the zero candidate
 // if no count keeps up with the rate.
 func searchCountsAndRetries(m *Model, req *plan.Request) (best candidate, err error) {
@@ -79,16 +79,16 @@ func searchCountsAndRetries(m *Model, req *plan.Request) (best candidate, err er
 		return best, nil
 	}
 	search := func(n int) (candidate, error) { return searchRetries(m, req, outageScenario(m, req, n, req.Outage)) }
-	if best, err = search(counts[0]); err != nil || best.grade == metThroughout || len(counts) == 1 {
+	if best, err = search(counts[0]); err != nil || best.verdict == metThroughout || len(counts) == 1 {
 		return best, err
 	}
 	withMostInstances, err := search(slices.Max(counts))
-	bothMiss := withMostInstances.grade == missedThroughout && best.grade == missedThroughout
+	bothMiss := withMostInstances.verdict == missedThroughout && best.verdict == missedThroughout
 	if err != nil || bothMiss {
 		return withMostInstances, err
 	}
 	for _, n := range counts[1:] {
-		if err != nil || best.grade >= withMostInstances.grade {
+		if err != nil || best.verdict >= withMostInstances.verdict {
 			break
 		}
 		best, err = search(n)
@@ -134,7 +134,7 @@ func retriesToTry(m *Model, req *plan.Request) (settings []plan.Retries) {
 }
 
 // searchRetries tries each of retriesToTry in a scenario, and returns the first with the best
-// grade. If all miss throughout, it returns the closest miss.
+// verdict. If all miss throughout, it returns the closest miss.
 func searchRetries(m *Model, req *plan.Request, scenario Scenario) (best candidate, err error) {
 	for i, retries := range retriesToTry(m, req) {
 		req.ReportStep(retries.String())
@@ -142,9 +142,9 @@ func searchRetries(m *Model, req *plan.Request, scenario Scenario) (best candida
 		var tried candidate
 		if tried.Median, err = Predict(m, scenario); err == nil && nearlyMeets(req, tried.Median) {
 			tried.Range, err = PredictRange(m, scenario)
-			tried.grade = gradeOf(req, &tried.Range)
+			tried.verdict = judgeRange(req, &tried.Range)
 		}
-		if err != nil || tried.grade == metThroughout {
+		if err != nil || tried.verdict == metThroughout {
 			return tried, err
 		}
 		if i == 0 || tried.isBetterThan(&best) {
@@ -157,7 +157,7 @@ func searchRetries(m *Model, req *plan.Request, scenario Scenario) (best candida
 // withEnoughAttempts returns retry settings with the given delays, and enough attempts to outlast
 // the outage.
 func withEnoughAttempts(m *Model, req *plan.Request, delays []time.Duration) plan.Retries {
-	failShare := m.withBadLuck(Scenario{FailShare: m.attempts.failShare}).FailShare
+	failShare := m.worstCaseOf(Scenario{FailShare: m.attempts.failShare}).FailShare
 	current := min(plan.MaxAttempts, m.retries.currentWithKnownAttempts().Attempts)
 	return plan.Retries{Delays: delays, Attempts: max(current, plan.EnoughAttempts(delays, req.Outage, req.Rate, failShare))}
 }
@@ -180,8 +180,8 @@ func nearlyMeets(req *plan.Request, p Prediction) bool {
 // isBetterThan reports whether c meets the objectives in more of its range. Of two candidates that
 // miss throughout, the better one parks fewer messages, or as many with a lower oldest age.
 func (c *candidate) isBetterThan(other *candidate) bool {
-	if c.grade != missedThroughout || other.grade != missedThroughout {
-		return c.grade > other.grade
+	if c.verdict != missedThroughout || other.verdict != missedThroughout {
+		return c.verdict > other.verdict
 	}
 	a := &c.Median
 	b := &other.Median
@@ -235,7 +235,7 @@ func (a *Answer) recommendRetries(best *Range) error {
 	scenario := best.Median.Scenario
 	current := m.retries.currentWithKnownAttempts()
 	moreInstances := scenario.Instances != m.profile.Service.Count
-	a.adoptRange(best)
+	a.setPrediction(best)
 	if scenario.Retries.Equal(current) {
 		a.doubtUnseenDelays()
 	}
@@ -286,7 +286,7 @@ func (a *Answer) explainMissedRetries(closest *Prediction) error {
 	if !m.curve.anySaturated() {
 		scenario := outageScenario(m, &a.req, m.profile.Service.Count, a.req.Outage)
 		scenario.Capacity = m.bestCapacity(scenario.Instances)
-		if best, err := searchRetries(m, &a.req, scenario); best.grade > missedThroughout || err != nil {
+		if best, err := searchRetries(m, &a.req, scenario); best.verdict > missedThroughout || err != nil {
 			a.requestCapacityRun()
 			return err
 		}

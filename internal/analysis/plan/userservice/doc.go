@@ -5,15 +5,21 @@
 //	                            ├──Predict──► Prediction ──searches──► Answer ──NewCheck──► a run
 //	request ─────────► Scenario ┘
 //
-// The searches are in instances.go and trials.go (a constant rate), delays.go (an outage at a constant rate),
-// fleet.go and scaler.go (varying traffic). sizing.go turns a capacity into instances, and judge.go a
-// range into a verdict. NextProbe says which run an answer lacks.
+// The searches are in instances.go and loadtests.go (a constant rate), delays.go (an outage at a
+// constant rate), fleet.go and scaler.go (varying traffic). sizing.go turns a capacity into
+// instances, and judge.go a range into a verdict. NextProbe says which run an answer lacks.
+//
+// Terms:
+//   - A probe is a run that the plan asks for. A load test is a run at the requested constant rate.
+//   - A miss is a reason why a plan is MISSED, and a doubt one why it is UNDECIDED. A successful
+//     verification run removes a doubt, unless it is a lasting doubt.
+//   - The everyday wait is how long messages wait under an autoscaler without a peak or an outage.
 //
 // Invariants:
 //   - A Model does not change after Calibrate.
 //   - Only Predict calls the simulator, and only findMisses judges a prediction.
 //   - A plan is met only if the bad end of its Range is.
-//   - A disturbance only slows a run down. So the fastest run at a count gives its capacity, a run that kept up
-//     gives a lower bound, and no miss rests on the rate of a single run.
+//   - Noise only slows a run down. So the fastest run at a count gives its capacity, a run that
+//     kept up gives a lower bound, and no miss rests on the rate of a single run.
 //   - A search returns its result. Only the methods of Answer and deployment write the plan.
 package userservice

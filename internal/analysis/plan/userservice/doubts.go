@@ -77,14 +77,14 @@ const outageSlackSeconds = 1.0
 // attempts.
 func predictRealRun(m *Model, s Scenario) (Range, error) {
 	const moreFailures = 3
-	lucky := s
-	lucky.Outage.For = max(s.Outage.For/2, s.Outage.For-outageSlackSeconds)
-	unlucky := s
-	unlucky.Outage.For += outageSlackSeconds
-	unlucky.FailShare = min(1, moreFailures*s.FailShare)
+	best := s
+	best.Outage.For = max(s.Outage.For/2, s.Outage.For-outageSlackSeconds)
+	worst := s
+	worst.Outage.For += outageSlackSeconds
+	worst.FailShare = min(1, moreFailures*s.FailShare)
 	r, err := PredictRange(m, s)
 	if err == nil {
-		err = r.widenTo(m, lucky, unlucky)
+		err = r.widenTo(m, best, worst)
 	}
 	return r, err
 }
@@ -127,7 +127,7 @@ func doubtWithoutOutage(m *Model, req *plan.Request) string {
 // no run has shown.
 func (a *Answer) doubtUnseenDelays() {
 	model := &a.model.retries
-	scenario := a.model.withBadLuck(a.chosenPrediction.Scenario)
+	scenario := a.model.worstCaseOf(a.chosenPrediction.Scenario)
 	if !model.delaysAreMeasured || len(model.current.Delays) == 0 || model.maxRetriesSeen >= len(model.current.Delays)+plateauLength-1 {
 		return
 	}

@@ -85,7 +85,7 @@ func (a *Answer) sizeFleet(w *workload) error {
 	}
 	a.recommendFleet(size, &predicted)
 	err := a.addHeadroom(size.count, func(n int, outage float64) (Prediction, error) {
-		return predictWorst(m, w.req, w.unluckyScenarios(m, (1-m.curve.noise)*m.curve.capacityOf(n), outage))
+		return predictWorst(m, w.req, w.worstCaseScenarios(m, (1-m.curve.noise)*m.curve.capacityOf(n), outage))
 	})
 	d := deployment{model: m, req: &a.req, chosen: &a.chosenPrediction, fleet: a.Fleet}
 	return cmp.Or(err, d.fill(w, size, a.Misses))
@@ -105,7 +105,7 @@ func (a *Answer) explainNoFleet(size sizing) {
 }
 
 func (a *Answer) recommendFleet(size sizing, r *Range) {
-	a.adoptRange(r)
+	a.setPrediction(r)
 	a.doubtUnseenDelays()
 	reason := givenReason
 	if size.neededCapacity > 0 {
@@ -119,7 +119,7 @@ func (a *Answer) recommendFleet(size sizing, r *Range) {
 	}
 }
 
-// searchFleet returns the fewest instances that meet the objectives with bad luck, and even if they
+// searchFleet returns the fewest instances that meet the objectives in the worst case, even if they
 // are slower by the margin. If no number does, it returns those that come closest. outage is in
 // seconds, and may be 0.
 func searchFleet(m *Model, w *workload, outage float64) (sizing, error) {
@@ -128,13 +128,13 @@ func searchFleet(m *Model, w *workload, outage float64) (sizing, error) {
 		if (1+curve.noise)*curve.capacityOf(n) <= w.RateAfter {
 			return sizing{shortfall: curve.whyTooFew(n, w.RateAfter)}, nil
 		}
-		hasMargin, err := allMeet(m, w.req, w.unluckyScenarios(m, curve.capacityOf(n)/(1+curve.margin), outage))
+		hasMargin, err := allMeet(m, w.req, w.worstCaseScenarios(m, curve.capacityOf(n)/(1+curve.margin), outage))
 		return sizing{count: n, hasMargin: hasMargin}, err
 	}
 	const plenty = 100 // times the peak
 	highest := plenty * max(w.PeakRate, 1)
 	var closest Prediction
-	for _, scenarios := range []func(*Model, float64, float64) []Scenario{w.unluckyScenarios, w.usualScenarios, w.luckyScenarios} {
+	for _, scenarios := range []func(*Model, float64, float64) []Scenario{w.worstCaseScenarios, w.usualScenarios, w.bestCaseScenarios} {
 		var err error
 		if closest, err = predictWorst(m, w.req, scenarios(m, highest, outage)); err != nil {
 			return sizing{}, err
@@ -167,13 +167,13 @@ func predictFleet(m *Model, w *workload, n int, outage float64) (Range, error) {
 	if err != nil {
 		return Range{}, err
 	}
-	best, err := predictWorst(m, w.req, w.luckyScenarios(m, (1+m.curve.noise)*capacity, outage))
+	best, err := predictWorst(m, w.req, w.bestCaseScenarios(m, (1+m.curve.noise)*capacity, outage))
 	if err != nil {
 		return Range{}, err
 	}
 	worst.Scenario.Instances = n
 	predicted := Range{Median: worst, Least: figuresAtRank([]Prediction{worst, best}, 0)}
-	badEnd, err := predictAll(m, w.unluckyScenarios(m, (1-m.curve.noise)*capacity, outage)...)
+	badEnd, err := predictAll(m, w.worstCaseScenarios(m, (1-m.curve.noise)*capacity, outage)...)
 	predicted.Greatest = figuresAtRank(append([]Prediction{worst}, badEnd...), len(badEnd))
 	return predicted, err
 }

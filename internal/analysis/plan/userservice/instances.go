@@ -16,7 +16,7 @@ func (a *Answer) planInstances() error {
 		a.requestSecondCount()
 		return nil
 	}
-	a.trials = trialsOf(m, &a.req)
+	a.loadTests = loadTestsOf(m, &a.req)
 	size, reason := chooseCount(m, &a.req)
 	a.fewestToTry = size.count
 	if size.countToMeasure > 0 {
@@ -24,7 +24,7 @@ func (a *Answer) planInstances() error {
 		return nil
 	}
 	isFound := size.neededCapacity > 0 && size.shortfall == ""
-	if tried, why := a.trials.bestFrom(size.count); isFound && tried > size.count && a.needsTrial() {
+	if tried, why := a.loadTests.bestFrom(size.count); isFound && tried > size.count && a.needsLoadTest() {
 		size = sizing{count: m.curve.busyInstances(tried)}
 		reason = why
 	}
@@ -34,12 +34,12 @@ func (a *Answer) planInstances() error {
 	if err != nil {
 		return err
 	}
-	a.adoptRange(&predicted)
+	a.setPrediction(&predicted)
 	a.Pessimistic = predictSteady(m, &a.req, n, 1/(1+m.curve.margin)).Figures
-	a.Objectives = a.trials.measuredOutcomes(&a.req, n)
+	a.Objectives = a.loadTests.measuredOutcomes(&a.req, n)
 	if a.req.Backlog > 0 {
 		a.addDrainTable(n)
-	} else if tried := a.trials.between(n, n); len(tried) > 0 {
+	} else if tried := a.loadTests.between(n, n); len(tried) > 0 {
 		a.RunOfSettings = cmp.Or(tried.passing(), &tried[0]).Result.Run.ID
 	}
 	a.qualifySteadyVerdict(size, &predicted)
@@ -57,7 +57,7 @@ func (a *Answer) planInstances() error {
 func (a *Answer) qualifySteadyVerdict(size sizing, r *Range) {
 	m := a.model
 	n := size.count
-	passing := a.trials.passing()
+	passing := a.loadTests.passing()
 	hasPassed := passing != nil && passing.count <= n
 	switch missed := len(a.Misses) > 0; {
 	case missed && !m.curve.largestRow().Saturated && m.curve.ceiling.count == 0:
@@ -66,11 +66,11 @@ func (a *Answer) qualifySteadyVerdict(size sizing, r *Range) {
 		a.Misses = []string{cmp.Or(size.shortfall, m.curve.whyTooFew(n, steadyCapacity(m, &a.req)))}
 	case missed:
 	case !hasPassed && objectiveBelow(&a.req, m.attempts.latency) != "":
-		a.judgeTrials()
+		a.judgeLoadTests()
 	case m.curve.isUntested(n) && a.needsUnmeasuredRate(hasPassed):
 		a.noteExtrapolation(n)
-	case !hasPassed && a.needsTrial():
-		a.judgeTrials()
+	case !hasPassed && a.needsLoadTest():
+		a.judgeLoadTests()
 	}
 }
 
@@ -81,10 +81,10 @@ func (a *Answer) needsUnmeasuredRate(hasPassed bool) bool {
 	return a.req.Backlog > 0 || isAboveRuns
 }
 
-// needsTrial reports whether the capacity is not enough evidence: there are objectives, or the instances that have
+// needsLoadTest reports whether the capacity is not enough evidence: there are objectives, or the instances that have
 // it were tried at the rate.
-func (a *Answer) needsTrial() bool {
-	return len(a.req.SLOs) > 0 || len(a.trials.between(a.fewestToTry, a.fewestToTry)) > 0
+func (a *Answer) needsLoadTest() bool {
+	return len(a.req.SLOs) > 0 || len(a.loadTests.between(a.fewestToTry, a.fewestToTry)) > 0
 }
 
 // steadyScenario returns the request's rate and backlog for n instances.

@@ -48,17 +48,17 @@ func findMisses(req *plan.Request, p *Prediction) []string {
 
 func meetsObjectives(req *plan.Request, p *Prediction) bool { return len(findMisses(req, p)) == 0 }
 
-// grade says how much of a range meets the objectives.
-type grade int
+// rangeVerdict says how much of a range meets the objectives.
+type rangeVerdict int
 
 const (
-	missedThroughout grade = iota
+	missedThroughout rangeVerdict = iota
 	metAtGoodEnd
 	metUsually
 	metThroughout
 )
 
-func gradeOf(req *plan.Request, r *Range) grade {
+func judgeRange(req *plan.Request, r *Range) rangeVerdict {
 	switch usually := meetsObjectives(req, &r.Median); {
 	case usually && meetsObjectives(req, &r.Greatest):
 		return metThroughout
@@ -71,9 +71,9 @@ func gradeOf(req *plan.Request, r *Range) grade {
 	}
 }
 
-// adoptRange makes a range the plan's prediction. The plan is missed if the whole range misses an
+// setPrediction makes a range the plan's prediction. The plan is missed if the whole range misses an
 // objective, and undecided if only a part does, or if it reaches a limit that is not simulated.
-func (a *Answer) adoptRange(r *Range) {
+func (a *Answer) setPrediction(r *Range) {
 	a.chosenPrediction = r.Median
 	a.Simulated = r.Median.Figures
 	a.Least = r.Least.Figures
@@ -82,7 +82,7 @@ func (a *Answer) adoptRange(r *Range) {
 	if limit := r.Greatest.unsimulatedLimit; limit != "" {
 		a.addLastingDoubt(limit + ", which the plan does not simulate; raise that limit")
 	}
-	switch gradeOf(&a.req, r) {
+	switch judgeRange(&a.req, r) {
 	case missedThroughout:
 		a.Misses = append(a.Misses, findMisses(&a.req, &r.Median)...)
 	case metThroughout:

@@ -23,10 +23,10 @@ type capacityCurve struct {
 	// outOfCPU is the run of the fewest instances that this machine has slowed down, or has the count 0. In production,
 	// they share no CPUs with each other or with the servers, so its rate is only a lower bound.
 	outOfCPU plan.InstanceRow
-	// surprises have lowered the rate per instance in a single run, which may have been disturbed.
-	surprises []plan.InstanceRow
+	// outliers have lowered the rate per instance in a single run, which may have been noisy.
+	outliers []plan.InstanceRow
 
-	timeVariance float64 // see the function
+	timeVariance float64 // variance of a handler's time, as a share of its squared mean
 
 	noise  float64 // share by which the capacity may differ from the measured one
 	margin float64 // share by which a recommended fleet may be slower than measured
@@ -37,8 +37,8 @@ const (
 	// machine. Near full utilization, even this changes an age or a drain time a lot.
 	minNoise = 0.04
 	maxNoise = 0.5
-	// A rate per instance below this share of a neighbour's is a surprise.
-	surpriseShare = 0.8
+	// A rate per instance below this share of a neighbour's is an outlier.
+	outlierShare = 0.8
 )
 
 // calibrateCurve takes the noise from the runs near the wanted rate.
@@ -56,7 +56,7 @@ func calibrateCurve(p *profile.Profile, runs []plan.Throughput, wanted float64) 
 		c.rows = withRow(c.rows, row)
 	}
 	c.ceiling = c.findCeiling(runs)
-	c.rows = c.withLowerBounds(c.findSurprises(runs))
+	c.rows = c.withLowerBounds(c.findOutliers(runs))
 	c.timeVariance = timeVariance(runs, c.rows)
 	nearest := c.largestRow()
 	if i := slices.IndexFunc(c.rows, func(r plan.InstanceRow) bool { return r.RatePerSecond >= wanted }); i >= 0 {
@@ -71,19 +71,19 @@ func runOf(runs []plan.Throughput, row plan.InstanceRow) *plan.Throughput {
 	return &runs[slices.IndexFunc(runs, func(t plan.Throughput) bool { return t.Result.Run.ID == row.Run })]
 }
 
-// findSurprises sets surprises and outOfCPU. It returns the rows that are capacities, and those that are lower bounds.
-func (c *capacityCurve) findSurprises(runs []plan.Throughput) (capacities, bounds []plan.InstanceRow) {
+// findOutliers sets outliers and outOfCPU. It returns the rows that are capacities, and those that are lower bounds.
+func (c *capacityCurve) findOutliers(runs []plan.Throughput) (capacities, bounds []plan.InstanceRow) {
 	for i, row := range c.rows {
-		isSlowerThan := func(other plan.InstanceRow) bool { return ratePerInstance(row) < surpriseShare*ratePerInstance(other) }
+		isSlowerThan := func(other plan.InstanceRow) bool { return ratePerInstance(row) < outlierShare*ratePerInstance(other) }
 		hasSlowed := row.Saturated && len(capacities) > 0 && isSlowerThan(capacities[len(capacities)-1])
 		isOutrun := row.Saturated && slices.ContainsFunc(c.rows[i+1:], isSlowerThan)
 		repeated := c.saturatedRuns(runs, row.Count, row.Count)
-		isSurprise := hasSlowed || isOutrun
-		if isSurprise && len(repeated) < 2 {
-			c.surprises = append(c.surprises, row)
+		isOutlier := hasSlowed || isOutrun
+		if isOutlier && len(repeated) < 2 {
+			c.outliers = append(c.outliers, row)
 		}
 		hadCPU := slices.ContainsFunc(repeated, func(t plan.Throughput) bool {
-			return !wasOutOfCPU(t.Result) && t.Rate > surpriseShare*runOf(runs, row).Rate
+			return !wasOutOfCPU(t.Result) && t.Rate > outlierShare*runOf(runs, row).Rate
 		})
 		if hasSlowed && !hadCPU && !c.ceiling.isReachedBy(row) {
 			c.outOfCPU = cmp.Or(c.outOfCPU, row)

@@ -59,7 +59,7 @@ func (c *capacityCurve) dependencyCeiling(runs []plan.Throughput) ceiling {
 	}
 	for _, t := range runs {
 		if u := t.Result.Utilization; u != nil && len(t.Result.Faults) == 0 && result.OrZero(u.DependencySlots) > 0 {
-			measured = max(measured, result.OrZero(t.Result.Handled()) / *u.DependencySlots) // a disturbed run holds the slots longer
+			measured = max(measured, result.OrZero(t.Result.Handled()) / *u.DependencySlots) // a noisy run holds the slots longer
 			rate = measured
 		}
 	}

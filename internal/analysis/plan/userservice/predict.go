@@ -20,7 +20,7 @@ type Scenario struct {
 	Backlog   int64 // messages that wait at the start, for a constant rate without an outage
 	Outage    Outage
 	FailShare float64 // share of the attempts that fail outside the outage
-	Unlucky   bool    // count chance failures and slow messages as in the worst of 100 such scenarios
+	WorstCase bool    // count chance failures and slow messages as in the worst of 100 such scenarios
 
 	Instances int
 	Capacity  float64 // messages per second that they handle together

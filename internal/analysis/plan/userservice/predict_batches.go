@@ -62,13 +62,13 @@ func simulateBatches(m *Model, s Scenario) (p Prediction, err error) {
 			return m.curve.capacityOf(scaler.readyInstances(now.Seconds(), float64(queued)*p.batchSize)) / m.curve.capacityOf(s.Instances)
 		}
 	}
-	outcome, err := sim.Run(config)
+	simulated, err := sim.Run(config)
 	if err != nil {
 		return p, err
 	}
-	p.samples = slices.DeleteFunc(outcome.Steps, func(sample sim.Step) bool { return sample.At == 0 })
+	p.samples = slices.DeleteFunc(simulated.Steps, func(sample sim.Step) bool { return sample.At == 0 })
 	p.replicas = scaler.replicas
-	p.retrying = outcome.MostWaiting
+	p.retrying = simulated.MostWaiting
 	p.measureQueue(p.samples)
 	ageByChance, parkedByChance := outcomeByChance(s, p.samples)
 	age := max(sim.OldestAge(p.samples).Seconds(), ageByChance)
@@ -81,7 +81,7 @@ func simulateBatches(m *Model, s Scenario) (p Prediction, err error) {
 		calculated := s.Traffic.BacklogAt(s.Capacity)
 		*p.queueWait = max(*p.queueWait, burstWait(s, calculated, outage))
 		*p.queueLength = max(*p.queueLength, calculated.Largest)
-		age = max(age, outcome.LongestSojourn.Seconds()-batchSeconds, *p.queueWait)
+		age = max(age, simulated.LongestSojourn.Seconds()-batchSeconds, *p.queueWait)
 		backlog = max(backlog, calculated.Largest)
 	}
 	age += m.attempts.latency + waitBySlowMessages(m, s, backlog)
@@ -96,7 +96,7 @@ func simulateBatches(m *Model, s Scenario) (p Prediction, err error) {
 		p.DrainSeconds = drainTime(p.samples, s.Outage.end(), max(idleBatches*batchSeconds, s.DrainedShare*age))
 	}
 	if retriesInOutage {
-		p.Parked = result.Number(math.Round(float64(outcome.TotalParked())*p.batchSize) + parkedByChance)
+		p.Parked = result.Number(math.Round(float64(simulated.TotalParked())*p.batchSize) + parkedByChance)
 	}
 	return p, nil
 }

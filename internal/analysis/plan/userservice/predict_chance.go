@@ -22,18 +22,18 @@ func outcomeByChance(s Scenario, samples []sim.Step) (age, parked float64) {
 	if s.FailShare == 0 || len(s.Retries.Delays) == 0 {
 		return 0, 0
 	}
-	var fates []cohortOutcome
+	var outcomes []cohortOutcome
 	times := cohortTimes(s)
 	for i, due := range times[:len(times)-1] {
-		fates = followCohort(fates, s, samples, due, s.Traffic.Before(times[i+1])-s.Traffic.Before(due))
+		outcomes = followCohort(outcomes, s, samples, due, s.Traffic.Before(times[i+1])-s.Traffic.Before(due))
 	}
 	threshold := 1.0
-	if s.Unlucky {
+	if s.WorstCase {
 		threshold = plan.BadLuck
 	}
-	slices.SortFunc(fates, func(a, b cohortOutcome) int { return cmp.Compare(b.age, a.age) })
+	slices.SortFunc(outcomes, func(a, b cohortOutcome) int { return cmp.Compare(b.age, a.age) })
 	older := 0.0
-	for _, f := range fates {
+	for _, f := range outcomes {
 		if older < threshold {
 			age = f.age
 		}
@@ -71,7 +71,7 @@ func cohortTimes(s Scenario) (times []float64) {
 
 // followCohort follows a number of messages that are due together through their attempts, and
 // appends an outcome for each attempt at which some of them end.
-func followCohort(fates []cohortOutcome, s Scenario, samples []sim.Step, due, messages float64) []cohortOutcome {
+func followCohort(outcomes []cohortOutcome, s Scenario, samples []sim.Step, due, messages float64) []cohortOutcome {
 	const negligible = 1e-7
 	var failedInOutage, failedByChance bool
 	at := due
@@ -80,16 +80,16 @@ func followCohort(fates []cohortOutcome, s Scenario, samples []sim.Step, due, me
 		if at >= s.Outage.From && at < s.Outage.end() {
 			failedInOutage = true
 		} else {
-			fates = append(fates, cohortOutcome{age: at - due, messages: messages * (1 - s.FailShare)})
+			outcomes = append(outcomes, cohortOutcome{age: at - due, messages: messages * (1 - s.FailShare)})
 			messages *= s.FailShare
 			failedByChance = true
 		}
 		if attempt >= s.Retries.Attempts {
-			return append(fates, cohortOutcome{at - due, messages, failedInOutage && failedByChance})
+			return append(outcomes, cohortOutcome{at - due, messages, failedInOutage && failedByChance})
 		}
 		at += s.Retries.DelayAfter(attempt).Seconds()
 	}
-	return fates
+	return outcomes
 }
 
 // deliveredAt returns when a message that enters the work queue at queuedAt is delivered, in
@@ -123,11 +123,11 @@ func (p *Prediction) mostRetrying(delay time.Duration) float64 {
 	return max(float64(p.retrying[delay])*p.batchSize, mean+deviations*math.Sqrt(mean))
 }
 
-// waitBySlowMessages returns what handlers of varying speed add to the oldest age, with bad luck. That is the time of the
+// waitBySlowMessages returns what handlers of varying speed add to the oldest age, in the worst case. That is the time of the
 // slowest message, if times are lognormal, or else that by which the largest backlog takes longer than on average.
 func waitBySlowMessages(m *Model, s Scenario, backlog float64) float64 {
 	const deviations = 3
-	if !s.Unlucky || m.curve.timeVariance == 0 {
+	if !s.WorstCase || m.curve.timeVariance == 0 {
 		return 0
 	}
 	sigma := math.Sqrt(math.Log1p(m.curve.timeVariance))

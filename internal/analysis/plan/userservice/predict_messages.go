@@ -31,7 +31,7 @@ func simulateMessages(m *Model, s Scenario) (p Prediction, err error) {
 		events /= 8 // all attempts take equally long, so batches lose little
 	}
 	longestDelay := slices.Max(append([]time.Duration{0}, s.Retries.Delays...))
-	outcome, err := run(sim.Config{
+	simulated, err := run(sim.Config{
 		Seed:              s.Seed + 1,
 		Load:              s.Traffic,
 		Arrivals:          s.Arrivals,
@@ -52,18 +52,18 @@ func simulateMessages(m *Model, s Scenario) (p Prediction, err error) {
 	if err != nil {
 		return p, err
 	}
-	samples := slices.DeleteFunc(outcome.Steps, func(sample sim.Step) bool { return sample.At == 0 })
+	samples := slices.DeleteFunc(simulated.Steps, func(sample sim.Step) bool { return sample.At == 0 })
 	var ageByChance, parkedByChance float64
-	// The simulation shows only typical luck, so calculate the unlucky case.
-	if s.Unlucky {
+	// The simulation shows only typical luck, so calculate the worst case.
+	if s.WorstCase {
 		ageByChance, parkedByChance = outcomeByChance(s, samples)
 	}
 	p.batchSize = 1
-	p.retrying = outcome.MostWaiting
+	p.retrying = simulated.MostWaiting
 	p.measureQueue(samples)
-	p.Parked = result.Number(max(float64(outcome.TotalParked()), parkedByChance))
+	p.Parked = result.Number(max(float64(simulated.TotalParked()), parkedByChance))
 	p.OldestAgeMaxSeconds = result.Number(max(sim.OldestAge(samples).Seconds(), ageByChance))
-	p.PeakReturnsPerSecond = result.Number(float64(slices.Max(append(outcome.Returned, 0))) / outcome.Bin.Seconds())
+	p.PeakReturnsPerSecond = result.Number(float64(slices.Max(append(simulated.Returned, 0))) / simulated.Bin.Seconds())
 	end := outage.From + outage.For
 	if i := slices.IndexFunc(samples, func(x sim.Step) bool { return x.At-x.Age > end }); i >= 0 {
 		p.DrainSeconds = result.Seconds(samples[i].At - end)

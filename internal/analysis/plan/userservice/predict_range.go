@@ -32,31 +32,31 @@ func PredictRange(m *Model, s Scenario) (Range, error) {
 	}
 	r := Range{figuresAtRank(all, len(all)/2), figuresAtRank(all, 0), figuresAtRank(all, len(all)-1)}
 	if usual := r.Median.PeakReturnsPerSecond; usual != nil && s.Arrivals == arrival.Poisson {
-		r.Greatest.PeakReturnsPerSecond = new(max(*r.Greatest.PeakReturnsPerSecond, unluckyPeak(*usual)))
+		r.Greatest.PeakReturnsPerSecond = new(max(*r.Greatest.PeakReturnsPerSecond, worstCasePeak(*usual)))
 	}
 	err = r.widenTo(m, goodEnd, m.atBadEnd(s))
 	return r, err
 }
 
-// unluckyPeak returns the count of the busiest second in about the worst of 100 outages, given the usual one. A few
+// worstCasePeak returns the count of the busiest second in about the worst of 100 outages, given the usual one. A few
 // seeds miss that. The highest of many Poisson counts has a Gumbel distribution, whose scale grows with their root.
-func unluckyPeak(usual float64) float64 {
+func worstCasePeak(usual float64) float64 {
 	const roots = 1.25
 	return math.Round(usual + roots*math.Sqrt(usual))
 }
 
-// atBadEnd returns a scenario with the lowest capacity that the runs allow, and with bad luck.
-func (m *Model) atBadEnd(s Scenario) Scenario { return m.withBadLuck(s.withSpeed(1 - m.curve.noise)) }
+// atBadEnd returns a scenario with the lowest capacity that the runs allow, in its worst case.
+func (m *Model) atBadEnd(s Scenario) Scenario { return m.worstCaseOf(s.withSpeed(1 - m.curve.noise)) }
 
-// withBadLuck returns an unlucky version of a scenario. It has the highest failure share that the
+// worstCaseOf returns the worst case of a scenario. It has the highest failure share that the
 // runs allow, and counts rare sequences of failures. For a service with retry delays, the outage is
 // also slightly longer, so that a retry that is due just as it ends fails too.
-func (m *Model) withBadLuck(s Scenario) Scenario {
+func (m *Model) worstCaseOf(s Scenario) Scenario {
 	if s.Outage.For > 0 && m.outage.behaviour == returnsAfterDelays {
 		s.Outage.For += outageSlackSeconds
 	}
 	s.FailShare = min(1, s.FailShare*(1+m.attempts.failShareError))
-	s.Unlucky = true
+	s.WorstCase = true
 	return s
 }
 

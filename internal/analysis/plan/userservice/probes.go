@@ -38,8 +38,8 @@ func NextProbe(p *profile.Profile, runs []plan.Run, answer *Answer) *plan.Probe 
 		return saturatingProbe(p, p.Service.Count, probeMessages)
 	}
 	m := answer.model
-	if surprises := m.curve.surprises; len(surprises) > 0 {
-		probe := capacityProbe(m, surprises[0].Count)
+	if outliers := m.curve.outliers; len(outliers) > 0 {
+		probe := capacityProbe(m, outliers[0].Count)
 		probe.Purpose += " again"
 		return probe
 	}
@@ -57,13 +57,13 @@ func NextProbe(p *profile.Profile, runs []plan.Run, answer *Answer) *plan.Probe 
 		sets := slices.Concat(answer.MissingRunSets, []string{"thresholds=[]", "load.shape=[]", "expect.queued=any"})
 		return &plan.Probe{Purpose: "what the runs do not show", Sets: sets}
 	}
-	return answer.nextTrial()
+	return answer.nextLoadTest()
 }
 
 // MarkUnfinished withdraws a MET whose instances have not been run, for lack of a probe.
 func (a *Answer) MarkUnfinished(probe *plan.Probe) {
 	wasRun := a.plannedCount == 0 || a.model.wasSaturated(a.plannedCount)
-	if a.hasTrials() {
+	if a.hasLoadTests() {
 		wasRun = a.RunOfSettings != ""
 	}
 	if a.Met && !wasRun {
@@ -71,8 +71,8 @@ func (a *Answer) MarkUnfinished(probe *plan.Probe) {
 	}
 }
 
-// hasTrials reports whether the plan is one for a constant rate alone, which a run can have.
-func (a *Answer) hasTrials() bool { return a.fewestToTry > 0 && a.req.Backlog == 0 }
+// hasLoadTests reports whether the plan is one for a constant rate alone, which a run can have.
+func (a *Answer) hasLoadTests() bool { return a.fewestToTry > 0 && a.req.Backlog == 0 }
 
 // wasSaturated reports whether a run has tried to saturate n instances.
 func (m *Model) wasSaturated(n int) bool {
@@ -82,22 +82,22 @@ func (m *Model) wasSaturated(n int) bool {
 	})
 }
 
-// nextTrial returns a run at the requested constant rate, or nil.
-func (a *Answer) nextTrial() *plan.Probe {
+// nextLoadTest returns a run at the requested constant rate, or nil.
+func (a *Answer) nextLoadTest() *plan.Probe {
 	most := a.model.mostToRun()
-	if !a.hasTrials() || a.plannedCount == 0 || a.fewestToTry > most || len(a.Misses) > 0 {
+	if !a.hasLoadTests() || a.plannedCount == 0 || a.fewestToTry > most || len(a.Misses) > 0 {
 		return nil
 	}
-	if a.lastingDoubt != "" { // no trial would remove it
+	if a.lastingDoubt != "" { // no load test would remove it
 		return nil
 	}
 	isGiven := givenCount(&a.req, a.model.profile) > 0
 	if isGiven {
 		most = a.plannedCount
 	}
-	n, length := a.trials.next(a.fewestToTry, a.model.curve.busyInstances(min(most, maxOversize*a.fewestToTry)))
+	n, length := a.loadTests.next(a.fewestToTry, a.model.curve.busyInstances(min(most, maxOversize*a.fewestToTry)))
 	purpose := " at " + format.Rate(a.req.Rate)
-	switch tried := a.trials.between(a.plannedCount, a.plannedCount); {
+	switch tried := a.loadTests.between(a.plannedCount, a.plannedCount); {
 	case n > 0:
 	case a.Met && len(tried) == 0:
 		n = a.plannedCount
@@ -107,7 +107,7 @@ func (a *Answer) nextTrial() *plan.Probe {
 	default:
 		return nil
 	}
-	enough := min(maxTrialLength, seconds(plan.MinCheckMessages/a.req.Rate)).Round(time.Second)
+	enough := min(maxLoadTestLength, seconds(plan.MinCheckMessages/a.req.Rate)).Round(time.Second)
 	load := plan.Load{Rate: a.req.Rate, Arrivals: a.req.Arrivals, Warmup: a.model.warmupOf(n, a.req.Rate), Duration: max(length, enough, plan.CheckDuration)}
 	load.DrainTimeout = probeLength
 	return &plan.Probe{Purpose: plan.InstancesText(n) + purpose, Sets: runSets(n, load, "expect.queued=any")}
@@ -156,7 +156,7 @@ func runSets(n int, load plan.Load, more ...string) []string {
 }
 
 // nextCount returns the number of instances whose capacity is to be measured next, or 0. That is the count that the
-// plan asks for, or else the planned one, or as many of those as fit on this machine. At a constant rate, a trial
+// plan asks for, or else the planned one, or as many of those as fit on this machine. At a constant rate, a load test
 // replaces the run of a count between two measured ones.
 func (a *Answer) nextCount() int {
 	curve := &a.model.curve
@@ -166,7 +166,7 @@ func (a *Answer) nextCount() int {
 		return a.countToMeasure
 	case a.model.wasSaturated(n), len(a.Misses) > 0:
 		return 0
-	case a.hasTrials() && !a.extrapolated, a.hasTrials() && a.plannedCount != a.fewestToTry:
+	case a.hasLoadTests() && !a.extrapolated, a.hasLoadTests() && a.plannedCount != a.fewestToTry:
 		return 0
 	default:
 		return n
@@ -207,7 +207,7 @@ func maxCountOnThisMachine(m *Model) int {
 // capacityProbe returns a run that saturates n instances.
 func capacityProbe(m *Model, n int) *plan.Probe {
 	probe := saturatingProbe(m.profile, n, m.curve.capacityOf(n)*probeLength.Seconds())
-	probe.ExpectedRate = surpriseShare * m.curve.bestRatePerInstance() * m.curve.effectiveInstances(n)
+	probe.ExpectedRate = outlierShare * m.curve.bestRatePerInstance() * m.curve.effectiveInstances(n)
 	return probe
 }
 

@@ -47,7 +47,7 @@ func (a *autoscaler) readyInstances(now, queued float64) int {
 	return slices.Min(a.replicas[int(addedBy/plan.ScalerPeriod):])
 }
 
-// everydayShare is the share of the objective that a message may wait on an ordinary day.
+// everydayShare is the share of the objective that a message may wait on an everydaySamples day.
 const everydayShare = 0.1
 
 // searchScaler returns the cheapest autoscaling rule with up to n instances that meets the
@@ -95,9 +95,9 @@ func searchScaler(m *Model, w *workload, n int, speed float64) (plan.Scaler, err
 // scalerScenarios returns the scenarios that a rule must meet. The first has no outage.
 func scalerScenarios(m *Model, w *workload, rule *plan.Scaler, fewest int, speed float64) []Scenario {
 	capacity := speed * m.curve.capacityOf(rule.Max)
-	scenarios := w.unluckyScenarios(m, capacity, 0)
+	scenarios := w.worstCaseScenarios(m, capacity, 0)
 	if outage := w.req.Outage.Seconds(); outage > 0 {
-		worst := w.unluckyScenarios(m, capacity, outage)
+		worst := w.worstCaseScenarios(m, capacity, outage)
 		// With an autoscaler, an outage may do the most harm before the instances have followed the
 		// load.
 		beforeScaling := atWorstMoments(worst[0], max(m.curve.capacityOf(fewest), w.RateAfter))
@@ -112,26 +112,26 @@ func scalerScenarios(m *Model, w *workload, rule *plan.Scaler, fewest int, speed
 
 // everydayWaitPredictor predicts how long messages wait under a rule while nothing is wrong.
 type everydayWaitPredictor struct {
-	model *Model
-	speed float64
-	calm  Scenario // without an outage
-	// ordinary holds the indexes of the samples at which even the fixed fleet has hardly any
+	model    *Model
+	speed    float64
+	noOutage Scenario // without an outage
+	// everydaySamples holds the indexes of the samples at which even the fixed fleet has hardly any
 	// backlog. It is set only for a daily curve or a recording, since a peak is not everyday
 	// traffic.
-	ordinary []int
+	everydaySamples []int
 }
 
-func newEverydayWaitPredictor(m *Model, w *workload, calm Scenario, speed float64) (*everydayWaitPredictor, error) {
-	calm.FailShare = 0 // the rule has no influence on retry delays
-	calm.Scaler = nil
-	e := &everydayWaitPredictor{model: m, speed: speed, calm: calm}
+func newEverydayWaitPredictor(m *Model, w *workload, noOutage Scenario, speed float64) (*everydayWaitPredictor, error) {
+	noOutage.FailShare = 0 // the rule has no influence on retry delays
+	noOutage.Scaler = nil
+	e := &everydayWaitPredictor{model: m, speed: speed, noOutage: noOutage}
 	if w.req.Day == nil && w.req.Traffic == nil {
 		return e, nil
 	}
-	fixed, err := Predict(m, calm)
+	fixed, err := Predict(m, noOutage)
 	for i, sample := range fixed.samples {
 		if sample.At.Seconds() <= w.Traffic.End() && sample.Age.Seconds() < everydayShare*w.req.AgeObjective()/2 {
-			e.ordinary = append(e.ordinary, i)
+			e.everydaySamples = append(e.everydaySamples, i)
 		}
 	}
 	return e, err
@@ -140,21 +140,21 @@ func newEverydayWaitPredictor(m *Model, w *workload, calm Scenario, speed float6
 // predictFor returns the everyday wait under a rule, in seconds. It is the larger of two waits,
 // plus the time to handle a message. First, a rule that scales keeps Target messages queued for
 // each instance, and a steady load waits behind those. Second, there is the p99 of the oldest age
-// in the ordinary samples.
+// in the everydaySamples samples.
 func (e *everydayWaitPredictor) predictFor(rule *plan.Scaler) (wait float64, err error) {
 	const quantile = 0.99
 	if rule.Min < rule.Max {
 		wait = (1 + plan.ScalerTolerance) * rule.TargetSeconds / e.speed
 	}
-	if len(e.ordinary) > 0 {
-		s := e.calm
+	if len(e.everydaySamples) > 0 {
+		s := e.noOutage
 		s.Scaler = rule
 		p, err := Predict(e.model, s)
 		if err != nil {
 			return 0, err
 		}
-		ages := make([]float64, len(e.ordinary))
-		for i, sample := range e.ordinary {
+		ages := make([]float64, len(e.everydaySamples))
+		for i, sample := range e.everydaySamples {
 			ages[i] = p.samples[min(sample, len(p.samples)-1)].Age.Seconds()
 		}
 		slices.Sort(ages)

@@ -18,8 +18,8 @@ type weakPoint struct {
 	raised     *Model // with the curve that such a run may give; nil if nothing bounds that
 }
 
-// isBeside reports whether a request is missed whatever a further run shows.
-func (w *weakPoint) isBeside(req plan.Request) bool {
+// cannotChangeMiss reports whether a request is missed whatever a further run shows.
+func (w *weakPoint) cannotChangeMiss(req plan.Request) bool {
 	if w.raised == nil {
 		return false
 	}
@@ -27,19 +27,19 @@ func (w *weakPoint) isBeside(req plan.Request) bool {
 	return err == nil && len(a.Misses) > 0
 }
 
-// weakPoints returns the last surprise, the only run that has reached a limit, and a given count that no run had. That
+// weakPoints returns the last outlier, the only run that has reached a limit, and a given count that no run had. That
 // count is 0 if there is none.
 func (m *Model) weakPoints(given int) (all []weakPoint) {
-	const disturbed = "; a single run may have been disturbed"
+	const mayBeNoise = "; a single run may have been disturbed"
 	c := &m.curve
-	if len(c.surprises) > 0 {
-		last := c.surprises[len(c.surprises)-1]
-		all = append(all, weakPoint{surpriseText(last) + disturbed, last.Count, m.withoutRateOf(runOf(m.runs, last))})
+	if len(c.outliers) > 0 {
+		last := c.outliers[len(c.outliers)-1]
+		all = append(all, weakPoint{outlierText(last) + mayBeNoise, last.Count, m.withoutRateOf(runOf(m.runs, last))})
 	}
 	if atLimit := c.saturatedRuns(m.runs, c.ceiling.count, maxInstances); len(atLimit) == 1 {
 		count := atLimit[0].Profile.Service.Count
 		why := cmp.Or(c.ceiling.text, "the service reached "+format.Rate(atLimit[0].Rate)+" with "+plan.InstancesText(count))
-		all = append(all, weakPoint{why + disturbed, c.busyInstances(secondCount(count)), m.withoutRateOf(&atLimit[0])})
+		all = append(all, weakPoint{why + mayBeNoise, c.busyInstances(secondCount(count)), m.withoutRateOf(&atLimit[0])})
 	}
 	if given > 0 && given <= MaxRunInstances() && !m.wasSaturated(given) {
 		all = append(all, weakPoint{"no run shows the capacity of " + plan.InstancesText(given), c.busyInstances(given), m.withLinearGainUpTo(given)})
@@ -77,6 +77,6 @@ func (m *Model) withLinearGainUpTo(n int) *Model {
 	return &raised
 }
 
-func surpriseText(row plan.InstanceRow) string {
+func outlierText(row plan.InstanceRow) string {
 	return fmt.Sprintf("the only run of %s was clearly slower per instance than another", plan.InstancesText(row.Count))
 }

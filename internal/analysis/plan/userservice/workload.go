@@ -41,8 +41,8 @@ func (w *workload) usualScenarios(m *Model, capacity, outage float64) []Scenario
 	return atWorstMoments(s, capacity)
 }
 
-// luckyScenarios returns the scenarios without their AgeMargin. A plan is missed only if these are.
-func (w *workload) luckyScenarios(m *Model, capacity, outage float64) []Scenario {
+// bestCaseScenarios returns the scenarios without their AgeMargin. A plan is missed only if these are.
+func (w *workload) bestCaseScenarios(m *Model, capacity, outage float64) []Scenario {
 	all := w.usualScenarios(m, capacity, outage)
 	for i := range all {
 		all[i].AgeMargin = 0
@@ -50,11 +50,11 @@ func (w *workload) luckyScenarios(m *Model, capacity, outage float64) []Scenario
 	return all
 }
 
-// unluckyScenarios returns the scenarios with bad luck.
-func (w *workload) unluckyScenarios(m *Model, capacity, outage float64) []Scenario {
+// worstCaseScenarios returns the usual scenarios in their worst case.
+func (w *workload) worstCaseScenarios(m *Model, capacity, outage float64) []Scenario {
 	all := w.usualScenarios(m, capacity, outage)
 	for i := range all {
-		all[i] = m.withBadLuck(all[i])
+		all[i] = m.worstCaseOf(all[i])
 	}
 	return all
 }

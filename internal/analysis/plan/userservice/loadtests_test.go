@@ -90,8 +90,8 @@ func TestLatency_isThatOfASuccess(t *testing.T) {
 }
 
 // search makes the probes of a service with 10 msg/s for each instance up to a ceiling, whose p99 meets the objective
-// from so many instances on. The trial with the number disturbed misses it anyway.
-func search(t *testing.T, req plan.Request, ceiling float64, enough, disturbed int) (made *userservice.Answer, tried []string) {
+// from so many instances on. The load test with the number noisy misses it anyway.
+func search(t *testing.T, req plan.Request, ceiling float64, enough, noisy int) (made *userservice.Answer, tried []string) {
 	t.Helper()
 	base := fleetRun(t, 1, 10).Profile
 	var runs []plan.Run
@@ -106,7 +106,7 @@ func search(t *testing.T, req plan.Request, ceiling float64, enough, disturbed i
 			run.Profile = p
 			run.Result.Rates = result.Rates{Confirmed: &req.Rate, Applied: &req.Rate}
 			run.Result.Latency.Sojourn = &result.Latency{Count: int64(req.Rate * p.Load.Duration.Seconds()), Min: 0.1, P50: 0.1, P90: 0.2, P95: 0.3, P99: 0.5, P999: 0.7, Max: 0.8}
-			if p.Service.Count < enough || len(tried) == disturbed {
+			if p.Service.Count < enough || len(tried) == noisy {
 				*run.Result.Latency.Sojourn = result.Latency{Count: 1200, Min: 0.1, P50: 1, P90: 3, P95: 3, P99: 3, P999: 3, Max: 3}
 			}
 		}
@@ -117,7 +117,7 @@ func search(t *testing.T, req plan.Request, ceiling float64, enough, disturbed i
 	return made, tried
 }
 
-func TestTrials(t *testing.T) {
+func TestLoadTests(t *testing.T) {
 	t.Parallel()
 	steady := plan.Request{Rate: 40, Stacks: 1, Queues: 1}
 	quick := steady
@@ -125,9 +125,9 @@ func TestTrials(t *testing.T) {
 	given := quick
 	given.Instances = 6
 	for name, row := range map[string]struct {
-		req               plan.Request
-		enough, disturbed int
-		want              string
+		req           plan.Request
+		enough, noisy int
+		want          string
 	}{
 		"no objective":      {steady, 0, 0, "MET service.count=5: 5 for 30s"},
 		"a longer run":      {quick, 0, 0, "MET service.count=5: 5 for 30s, 5 for 1m30s"},
@@ -137,7 +137,7 @@ func TestTrials(t *testing.T) {
 		"too few as given":  {given, 8, 0, "MISSED service.count=6: 6 for 30s, 6 for 30s"},
 		"enough as given":   {given, 6, 1, "MET service.count=6: 6 for 30s, 6 for 30s, 6 for 1m18s"},
 	} {
-		made, tried := search(t, row.req, math.Inf(1), row.enough, row.disturbed)
+		made, tried := search(t, row.req, math.Inf(1), row.enough, row.noisy)
 		if text := plantest.Text(t, made.Plan); made.Met && strings.Contains(text, "have not been run") {
 			t.Errorf("%s: it denies its runs:\n%s", name, text)
 		}
@@ -148,12 +148,12 @@ func TestTrials(t *testing.T) {
 }
 
 // A rate of 40 msg/s has its margin only from a capacity of 46 msg/s on.
-func TestTrials_belowACeiling(t *testing.T) {
+func TestLoadTests_belowACeiling(t *testing.T) {
 	t.Parallel()
 	req := plan.Request{Rate: 40, SLOs: plantest.SLO(t, "latency_seconds.sojourn.p99<2s"), Stacks: 1, Queues: 1}
 	for ceiling, want := range map[float64]string{
 		44: "MET service.count=7: 6 for 30s, 7 for 30s, 7 for 1m10s",
-		41: "UNDECIDED service.count=5: ", // no trial could tell
+		41: "UNDECIDED service.count=5: ", // no load test could tell
 	} {
 		made, tried := search(t, req, ceiling, 7, 0)
 		if got := made.Verdict() + " " + made.Sets()[0] + ": " + strings.Join(tried, ", "); got != want {
@@ -189,7 +189,7 @@ func TestPlateau_isConfirmedByTheSmallestRun(t *testing.T) {
 }
 
 // With 3 instances, a fifth of the capacity is spare, so 4 s of lost work take 20 s to make up.
-func TestTrial_outwaitsASlowStart(t *testing.T) {
+func TestLoadTest_outwaitsASlowStart(t *testing.T) {
 	t.Parallel()
 	for want, starts := range map[string][2]int{"load.warmup=32s": {5, 5}, "load.warmup=2s": {0, 5}} {
 		var runs []plan.Run

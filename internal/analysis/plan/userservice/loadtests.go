@@ -15,30 +15,30 @@ import (
 // This file searches service.count by runs at the requested constant rate, since latencies are not predicted.
 
 const (
-	// maxTrialLength is the longest load that a plan runs by itself. Beyond it, it tries more instances.
-	maxTrialLength = 3 * time.Minute
+	// maxLoadTestLength is the longest load that a plan runs by itself. Beyond it, it tries more instances.
+	maxLoadTestLength = 3 * time.Minute
 	// With maxOversize times the instances that keep up, hardly a message waits, so more are not tried.
 	maxOversize = 4
 )
 
-// trial is what a run shows of the requested rate and objectives.
-type trial struct {
+// loadTest is what a run shows of the requested rate and objectives.
+type loadTest struct {
 	plan.Throughput
 	plan.Sampled // of all objectives, and of keeping up
 
 	count int
 }
 
-// trials are in ascending order of count.
-type trials []trial
+// loadTests are in ascending order of count.
+type loadTests []loadTest
 
-// trialsOf returns the runs that have met the request at its rate or above, and those that have not at that very rate.
-func trialsOf(m *Model, req *plan.Request) (all trials) {
+// loadTestsOf returns the runs that have met the request at its rate or above, and those that have not at that very rate.
+func loadTestsOf(m *Model, req *plan.Request) (all loadTests) {
 	for _, t := range m.runs {
 		load := &t.Profile.Load
 		isRandomEnough := load.Arrivals == arrival.Poisson || req.Arrivals != arrival.Poisson
 		isAsAsked := isConstantLoad(t.Run) && load.Rate == req.Rate && t.Result.Messages.Shed == 0
-		next := trial{Throughput: t, Sampled: sampleAll(m, req, t.Run), count: t.Profile.Service.Count}
+		next := loadTest{Throughput: t, Sampled: sampleAll(m, req, t.Run), count: t.Profile.Service.Count}
 		if t.Backlogged {
 			next.Sampled = plan.Sampled{Fails: true}
 		}
@@ -48,7 +48,7 @@ func trialsOf(m *Model, req *plan.Request) (all trials) {
 			all = append(all, next)
 		}
 	}
-	slices.SortStableFunc(all, func(a, b trial) int { return a.count - b.count })
+	slices.SortStableFunc(all, func(a, b loadTest) int { return a.count - b.count })
 	return all
 }
 
@@ -67,9 +67,9 @@ func sampleAll(m *Model, req *plan.Request, r plan.Run) plan.Sampled {
 	return all
 }
 
-// passing returns the trial with the fewest instances that has met everything, or nil.
-func (all trials) passing() *trial {
-	if i := slices.IndexFunc(all, func(t trial) bool { return t.Holds }); i >= 0 {
+// passing returns the load test with the fewest instances that has met everything, or nil.
+func (all loadTests) passing() *loadTest {
+	if i := slices.IndexFunc(all, func(t loadTest) bool { return t.Holds }); i >= 0 {
 		return &all[i]
 	}
 	return nil
@@ -77,7 +77,7 @@ func (all trials) passing() *trial {
 
 // measuredOutcomes returns the outcomes of a passing run with at most n instances, or outcomes
 // without values if there is no such run.
-func (all trials) measuredOutcomes(req *plan.Request, n int) []result.ThresholdOutcome {
+func (all loadTests) measuredOutcomes(req *plan.Request, n int) []result.ThresholdOutcome {
 	if passing := all.passing(); passing != nil && passing.count <= n {
 		return result.Evaluate(req.SLOs, passing.Result)
 	}
@@ -88,8 +88,8 @@ func (all trials) measuredOutcomes(req *plan.Request, n int) []result.ThresholdO
 	return out
 }
 
-// bestFrom returns the count that the trials support best, with the reason. Unless one has passed, it is not below fewest.
-func (all trials) bestFrom(fewest int) (count int, reason string) {
+// bestFrom returns the count that the load tests support best, with the reason. Unless one has passed, it is not below fewest.
+func (all loadTests) bestFrom(fewest int) (count int, reason string) {
 	if passing := all.passing(); passing != nil {
 		return passing.count, "the minimum with which a run met every objective at this rate"
 	}
@@ -103,21 +103,21 @@ func (all trials) bestFrom(fewest int) (count int, reason string) {
 	return count, "one more than in the runs that missed an objective at this rate"
 }
 
-func (all trials) between(low, high int) trials {
-	return slices.DeleteFunc(slices.Clone(all), func(t trial) bool { return t.count < low || t.count > high })
+func (all loadTests) between(low, high int) loadTests {
+	return slices.DeleteFunc(slices.Clone(all), func(t loadTest) bool { return t.count < low || t.count > high })
 }
 
 // next returns the count to try, from fewest to most, and the length of its load. It returns 0 if the search is over.
-// One failure may be a disturbance, so it does not rule out the counts below it.
-func (all trials) next(fewest, most int) (count int, length time.Duration) {
+// One failure may be noise, so it does not rule out the counts below it.
+func (all loadTests) next(fewest, most int) (count int, length time.Duration) {
 	passing := all.passing()
 	if passing != nil {
 		most = passing.count - 1
 	}
 	failed := all.between(fewest, most)
 	for _, t := range slices.Backward(failed) {
-		wasProlonged := slices.ContainsFunc(all.between(t.count, t.count), func(other trial) bool { return other.Profile.Load.Duration >= t.Needs })
-		if t.Needs > 0 && t.Needs <= maxTrialLength && !wasProlonged {
+		wasProlonged := slices.ContainsFunc(all.between(t.count, t.count), func(other loadTest) bool { return other.Profile.Load.Duration >= t.Needs })
+		if t.Needs > 0 && t.Needs <= maxLoadTestLength && !wasProlonged {
 			return t.count, t.Needs
 		}
 	}
@@ -133,8 +133,8 @@ func (all trials) next(fewest, most int) (count int, length time.Duration) {
 	return 0, 0
 }
 
-// middleOfUntried returns a count that has no trial, and lies above the second highest failure, or 0.
-func (all trials) middleOfUntried(low, high int) int {
+// middleOfUntried returns a count that has no load test, and lies above the second highest failure, or 0.
+func (all loadTests) middleOfUntried(low, high int) int {
 	if len(all) > 1 {
 		low = all[len(all)-2].count
 	}
@@ -150,11 +150,11 @@ func (all trials) middleOfUntried(low, high int) int {
 	return untried[len(untried)/2]
 }
 
-// judgeTrials says why no run supports the plan. It misses the plan only for an objective that no
+// judgeLoadTests says why no run supports the plan. It misses the plan only for an objective that no
 // message can meet, or if two runs of the given instances have failed.
-func (a *Answer) judgeTrials() {
-	tried := a.trials.between(a.fewestToTry, maxInstances)
-	failures := slices.DeleteFunc(slices.Clone(tried), func(t trial) bool { return !t.Fails })
+func (a *Answer) judgeLoadTests() {
+	tried := a.loadTests.between(a.fewestToTry, maxInstances)
+	failures := slices.DeleteFunc(slices.Clone(tried), func(t loadTest) bool { return !t.Fails })
 	isGiven := givenCount(&a.req, a.model.profile) > 0
 	switch impossible := objectiveBelow(&a.req, a.model.attempts.latency); {
 	case impossible != "":
@@ -180,8 +180,8 @@ func objectiveBelow(req *plan.Request, seconds float64) string {
 	return ""
 }
 
-// describe says why a trial has not met the request.
-func (t *trial) describe(req *plan.Request) string {
+// describe says why a load test has not met the request.
+func (t *loadTest) describe(req *plan.Request) string {
 	subject := "in a run of " + plan.InstancesText(t.count) + ", "
 	switch {
 	case t.Backlogged:

@@ -11,8 +11,8 @@ import (
 // This file builds the clause of the headline that names the diagnoses and scans that only the
 // candidate has. The clause appears whatever the verdict.
 
-// maxNovelties is the number of diagnoses and scans that a headline names. It counts the others.
-const maxNovelties = 4
+// maxNewFindings is the number of diagnoses and scans that a headline names. It counts the others.
+const maxNewFindings = 4
 
 // Novelties returns a clause with the new diagnoses and sequential scans, or "". It is short, so that a
 // screen need not cut it.
@@ -20,25 +20,25 @@ func (r *Report) Novelties() string {
 	var names []string
 	for i, c := range WorstFirst(r.Checks) {
 		isReason := i == 0 && c.Status == r.Status
-		if c.novelty != "" && !isReason {
-			names = append(names, c.novelty)
+		if c.newFinding != "" && !isReason {
+			names = append(names, c.newFinding)
 		}
 	}
-	switch more := len(names) - maxNovelties; {
+	switch more := len(names) - maxNewFindings; {
 	case len(names) == 0:
 		return ""
 	case more > 0:
-		return fmt.Sprintf("; new: %s and %d more", strings.Join(names[:maxNovelties], ", "), more)
+		return fmt.Sprintf("; new: %s and %d more", strings.Join(names[:maxNewFindings], ", "), more)
 	default:
 		return "; new: " + strings.Join(names, ", ")
 	}
 }
 
-// diagnosisNovelty returns the headline's name for a diagnosis that n runs of the candidate have,
+// newDiagnosisName returns the headline's name for a diagnosis that n runs of the candidate have,
 // and no run of the baseline. It returns "" if chance or a difference in observation may explain
 // the diagnosis. It also does for the cause of a broken guarantee, which the headline describes
 // already.
-func diagnosisNovelty(c *compare.Comparison, f result.Finding, n int) string {
+func newDiagnosisName(c *compare.Comparison, f result.Finding, n int) string {
 	mayLackIt := func(r *result.Result) bool { return maySeeLess(r, c.AllB[0]) }
 	isCause := f.Severity == result.Error && c.BrokeGuarantee(c.B)
 	if 2*n <= len(c.AllB) || isCause || countRuns(c.AllA, mayLackIt) == len(c.AllA) {

@@ -15,8 +15,8 @@ import (
 const (
 	checkCapacity = "capacity"
 	capacityPairs = 3 // for a failure
-	// The capacity may be lower by these shares. The second holds if other programs have slowed every run of the
-	// candidate, since they can take half of a machine.
+	// The capacity may be lower by these shares. The second holds if other programs have slowed
+	// every run of the candidate, since they can take half of a machine.
 	maxCapacityLoss, maxNoisyLoss = 1.0 / 3, 2.0 / 3
 )
 

@@ -37,32 +37,17 @@ const (
 // whole run.
 var costs = []cost{
 	{path: "work.statements_per_message", floor: 0.5, minPairs: 2, counter: &callCounter},
-	{
-		path:     "work.blocks_per_message",
-		share:    0.2,
-		floor:    10,
-		minPairs: 3,
-		counter:  &blockCounter,
-	}, // allows for another index
+	// The floor allows for another index.
+	{path: "work.blocks_per_message", share: 0.2, floor: 10, minPairs: 3, counter: &blockCounter},
 	{path: "work.rows_per_message", share: 0.1, floor: 0.5, minPairs: 3, counter: &rowCounter},
 	{path: "work.commits_per_message", floor: 0.5, minPairs: 2, includesTimers: true},
 	{path: pathPublishes, floor: 0.5, minPairs: 2},
 	{path: pathDeliveries, floor: 0.05, minPairs: 2},
-	{
-		path:     "service.memory_growth_bytes_per_message",
-		share:    0.5,
-		floor:    48 * mebibyte,
-		minPairs: 3,
-		perRun:   true,
-	}, // heaps grow in large steps
+	// Heaps grow in large steps.
+	{path: "service.memory_growth_bytes_per_message", share: 0.5, floor: 48 * mebibyte, minPairs: 3, perRun: true},
 	{path: "service.memory_peak_bytes", share: 0.25, floor: 64 * mebibyte, minPairs: 3},
-	{
-		path:           "service.cpu_seconds_per_message",
-		share:          0.25,
-		floor:          0.00025,
-		minPairs:       3,
-		includesTimers: true,
-	}, // shared cores and caches inflate it
+	// Shared cores and caches inflate the CPU time.
+	{path: "service.cpu_seconds_per_message", share: 0.25, floor: 0.00025, minPairs: 3, includesTimers: true},
 	{path: pathWAL, share: 0.25, floor: 256, minPairs: 3, includesTimers: true},
 }
 

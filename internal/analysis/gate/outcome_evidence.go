@@ -10,7 +10,8 @@ import (
 
 // This file decides whether an outcome is worse in the candidate, or differs by chance.
 
-// regression is the evidence that the candidate affects more messages than the baseline, or other ones.
+// regression is the evidence that the candidate affects more messages than the baseline, or other
+// ones.
 type regression struct {
 	proven    bool
 	suspected bool    // more pairs may prove it
@@ -102,7 +103,7 @@ func (s *outcomeSamples) compareMessages(seed uint64) messageComparison {
 		}
 		same.compared++
 		switch {
-		case inBaseline%len(baseline) != 0 || inCandidate%len(candidate) != 0:
+		case inBaseline%len(baseline) != 0 || inCandidate%len(candidate) != 0: // neither none nor all
 			same.unstable++
 		case inBaseline == 0 && inCandidate > 0:
 			same.newlyAffected++

@@ -22,7 +22,7 @@ type outcomeChange struct {
 	how outcomeShift
 }
 
-// outcomeShift is how an outcome has changed.
+// outcomeShift is how an outcome has changed. The order matters: followsFrom compares the values.
 type outcomeShift uint8
 
 const (

@@ -37,7 +37,7 @@ const (
 	proven
 )
 
-// statusOf is the rule.
+// statusOf returns the status that the gate's rule gives a difference. The first case wins.
 func statusOf(d *difference, t *trailers) Status {
 	switch {
 	case d.harm == harmless:

@@ -11,11 +11,23 @@ import (
 	"spillway/internal/result"
 )
 
-// Headline summarises the request and the recommendation in one line.
+// Headline summarises the request and the recommendation in one line. A stored plan does not name
+// its kind, so that follows from its fields:
+//   - Fleet is set for a user's service in varying traffic, or in an outage without retry delays.
+//   - Retries without a Scenario are those of a user's service in an outage at a constant rate.
+//   - Any other plan recommends a number of workers or instances.
 func (p *Plan) Headline() string {
 	if p.Fleet != nil {
 		return p.fleetHeadline()
 	}
+	if p.ChoosesServiceRetries() && len(p.Settings) > 0 {
+		return p.questionText() + ": " + p.retryAdvice()
+	}
+	return p.questionText() + ": " + p.settingsAdvice()
+}
+
+// questionText describes the requested load and outage.
+func (p *Plan) questionText() string {
 	asked := &p.Asked
 	question := format.Rate(asked.RatePerSecond)
 	if asked.SizeBytes > 0 {
@@ -36,10 +48,7 @@ func (p *Plan) Headline() string {
 	if asked.OutageSeconds > 0 {
 		question += ", with a " + cmp.Or(asked.OutageOf, OfDatabase) + " outage of " + result.DurationText(asked.OutageSeconds)
 	}
-	if p.ChoosesServiceRetries() && len(p.Settings) > 0 {
-		return question + ": " + p.retryAdvice()
-	}
-	return question + ": " + p.settingsAdvice()
+	return question
 }
 
 // countText returns the setting for the workers or instances, with the drain time of a backlog.
@@ -72,6 +81,7 @@ func (p *Plan) retryChanges() (text string) {
 }
 
 func (p *Plan) settingsAdvice() string {
+	isUserService := len(p.Instances) > 0
 	switch advice := p.countText(); {
 	case p.Met:
 		return p.metAdvice()
@@ -79,7 +89,7 @@ func (p *Plan) settingsAdvice() string {
 		return "another run is needed"
 	case p.Undecided != "" && p.Assumption != "":
 		return advice + " may be enough, if " + p.Assumption
-	case p.Undecided != "" && len(p.Instances) > 0:
+	case p.Undecided != "" && isUserService:
 		return advice + " may be enough"
 	case p.Undecided != "":
 		return advice + " (predicted; only a run can confirm it)"
@@ -125,10 +135,12 @@ func (p *Plan) retryAdvice() string {
 	}
 }
 
-// OtherMisses returns the misses that the objectives do not show.
+// OtherMisses returns the misses that the objectives do not show. A stored plan has its misses only
+// as sentences, in which that of an objective starts with its expression (see MissedObjectives).
 func (p *Plan) OtherMisses() []string {
 	return slices.DeleteFunc(slices.Clone(p.Misses), func(miss string) bool {
-		return p.Verification == nil && slices.ContainsFunc(p.Objectives, func(o result.ThresholdOutcome) bool { return strings.HasPrefix(miss, o.Expression) })
+		showsIt := func(o result.ThresholdOutcome) bool { return strings.HasPrefix(miss, o.Expression) }
+		return p.Verification == nil && slices.ContainsFunc(p.Objectives, showsIt)
 	})
 }
 

@@ -143,7 +143,7 @@ func (m *model) formulaFigures(f *Forecast) (plan.Figures, error) {
 	station := queueing.Station{
 		Arrivals:         m.attemptRate(rate),
 		Service:          m.handlerSeconds(),
-		Handlers:         m.profile.Workers.Count * m.profile.Workers.Concurrency,
+		Handlers:         m.handlerCount(),
 		ServiceVariation: times.Variation(),
 	}
 	if m.profile.Load.Arrivals == "poisson" {
@@ -177,10 +177,11 @@ func (m *model) formulaFigures(f *Forecast) (plan.Figures, error) {
 // formulasApply reports whether the rate is constant, and an outage delays every message, without holding
 // its handler or parking it.
 func (m *model) formulasApply(f *Forecast) bool {
-	if varies(&m.req) || m.req.Outage == 0 {
-		return !varies(&m.req)
+	if varies(&m.req) {
+		return false
 	}
-	return m.outageFailsEveryCall() && !holdsCalls(&m.req) && m.parkedByOutage(f) == 0
+	outageOnlyDelays := m.outageFailsEveryCall() && !holdsCalls(&m.req) && m.parkedByOutage(f) == 0
+	return m.req.Outage == 0 || outageOnlyDelays
 }
 
 // handlerTimes returns the distribution of service times: handler work plus database time.

@@ -58,16 +58,17 @@ func (m *model) lowestMissedRate() (float64, error) {
 	good := m.profile.Load.Rate
 	bad := m.attemptCapacity() / m.attemptRate(1)
 	for range bisections {
-		other := *m.profile
-		other.Load.Rate = (good + bad) / 2
-		f, err := m.withProfile(&other).simulate(plan.SearchEvents, 1)
+		rate := (good + bad) / 2
+		other := m.withProfile(new(*m.profile))
+		other.profile.Load.Rate = rate
+		f, err := other.simulate(plan.SearchEvents, 1)
 		if err != nil {
 			return 0, err
 		}
-		if len(m.withProfile(&other).findMisses(f)) == 0 {
-			good = other.Load.Rate
+		if len(other.findMisses(f)) == 0 {
+			good = rate
 		} else {
-			bad = other.Load.Rate
+			bad = rate
 		}
 	}
 	return bad, nil

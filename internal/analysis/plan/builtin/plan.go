@@ -94,8 +94,8 @@ func chooseSettings(req plan.Request, p *profile.Profile, c *Calibration) (pl *p
 // It returns the first of retryChoices that meets every objective. If none does, other delays would
 // only add retries, so it keeps the current ones.
 func findSettings(req plan.Request, p *profile.Profile, c *Calibration) (*planner, error) {
-	const maxSearches = 4 // without the breaker, and with it; a promising choice that fails is rare and costly
-	searches := map[bool]int{}
+	const maxSearches = 4      // without the breaker, and with it; a promising choice that fails is rare and costly
+	searches := map[bool]int{} // by retryChoice.addsBreaker
 	skipped := false
 	base := newPlanner(req, p, c)
 	plain := base.withRetries(retryChoice{})
@@ -223,7 +223,8 @@ func (m *model) loadDuration() time.Duration {
 	if m.req.Outage > 0 || m.req.Backlog > 0 {
 		return aroundOutage
 	}
-	return max(aroundOutage, seconds(min(maxLoadDuration.Seconds(), max(minLoadMessages/m.profile.Load.Rate, minLoadHandlerTimes*m.handlerSeconds()))))
+	needed := max(minLoadMessages/m.profile.Load.Rate, minLoadHandlerTimes*m.handlerSeconds())
+	return max(aroundOutage, seconds(min(maxLoadDuration.Seconds(), needed)))
 }
 
 func (pl *planner) addSetting(path, value, reason string) {

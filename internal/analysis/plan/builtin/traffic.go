@@ -86,8 +86,8 @@ func (c *course) periodAround(moment, minLength float64) (from, to float64) {
 	return from, min(c.End(), max(to+margin, from+minLength))
 }
 
-// simulate returns the forecast for the model's settings: in varying traffic, that of the hardest moment. Of long
-// traffic, it simulates as much around each moment as the events allow.
+// simulate returns the forecast for the model's settings: in varying traffic, that of the hardest
+// moment. Of long traffic, it simulates as much around each moment as the events allow.
 func (m *model) simulate(events, runs float64) (*Forecast, error) {
 	if m.req.Outage >= plan.LongOutage {
 		events /= 4

@@ -50,7 +50,7 @@ func TestWaitsAtTheEdges(t *testing.T) {
 	even := queueing.Station{Arrivals: 5, Service: 1, Handlers: 10}
 	near(t, "wait when everything is even", even.Wait(), 0, 0)
 	idle := queueing.Station{Arrivals: 1, Service: 1, Handlers: 10, ArrivalVariation: 1, ServiceVariation: 1}
-	near(t, "median wait of a idle queue", idle.WaitQuantile(0.5), 0, 0)
+	near(t, "median wait of an idle queue", idle.WaitQuantile(0.5), 0, 0)
 	regular, random := full, full
 	regular.Handlers, random.Handlers = 12, 12
 	regular.ArrivalVariation = 0

@@ -67,9 +67,9 @@ type queued struct {
 	message
 }
 
-// unfinishedMessages tracks the due time of each unfinished message, and the oldest one. Messages arrive
-// in order and finish nearly in order, so a sliding window over sequence numbers holds them at
-// eight bytes each.
+// unfinishedMessages tracks the due time of each unfinished message, and the oldest one. Messages
+// arrive in order and finish nearly in order, so a sliding window over sequence numbers holds them
+// at eight bytes each.
 type unfinishedMessages struct {
 	dues  []time.Duration // ring indexed by sequence number; finishedMark marks finished entries
 	first int64           // lowest sequence number that may be unfinished

@@ -81,8 +81,8 @@ func (a *Answer) needsUnmeasuredRate(hasPassed bool) bool {
 	return a.req.Backlog > 0 || isAboveRuns
 }
 
-// needsLoadTest reports whether the capacity is not enough evidence: there are objectives, or the instances that have
-// it were tried at the rate.
+// needsLoadTest reports whether the capacity is not enough evidence: there are objectives, or the
+// instances that have it were tried at the rate.
 func (a *Answer) needsLoadTest() bool {
 	return len(a.req.SLOs) > 0 || len(a.loadTests.between(a.fewestToTry, a.fewestToTry)) > 0
 }

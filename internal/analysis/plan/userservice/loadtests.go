@@ -15,7 +15,8 @@ import (
 // This file searches service.count by runs at the requested constant rate, since latencies are not predicted.
 
 const (
-	// maxLoadTestLength is the longest load that a plan runs by itself. Beyond it, it tries more instances.
+	// maxLoadTestLength is the longest load that a plan runs by itself. Beyond it, it tries more
+	// instances.
 	maxLoadTestLength = 3 * time.Minute
 	// With maxOversize times the instances that keep up, hardly a message waits, so more are not tried.
 	maxOversize = 4
@@ -32,7 +33,8 @@ type loadTest struct {
 // loadTests are in ascending order of count.
 type loadTests []loadTest
 
-// loadTestsOf returns the runs that have met the request at its rate or above, and those that have not at that very rate.
+// loadTestsOf returns the runs that have met the request at its rate or above, and those that have
+// not at that very rate.
 func loadTestsOf(m *Model, req *plan.Request) (all loadTests) {
 	for _, t := range m.runs {
 		load := &t.Profile.Load
@@ -88,7 +90,8 @@ func (all loadTests) measuredOutcomes(req *plan.Request, n int) []result.Thresho
 	return out
 }
 
-// bestFrom returns the count that the load tests support best, with the reason. Unless one has passed, it is not below fewest.
+// bestFrom returns the count that the load tests support best, with the reason. Unless one has
+// passed, it is not below fewest.
 func (all loadTests) bestFrom(fewest int) (count int, reason string) {
 	if passing := all.passing(); passing != nil {
 		return passing.count, "the minimum with which a run met every objective at this rate"
@@ -133,7 +136,8 @@ func (all loadTests) next(fewest, most int) (count int, length time.Duration) {
 	return 0, 0
 }
 
-// middleOfUntried returns a count that has no load test, and lies above the second highest failure, or 0.
+// middleOfUntried returns a count that has no load test, and lies above the second highest failure,
+// or 0.
 func (all loadTests) middleOfUntried(low, high int) int {
 	if len(all) > 1 {
 		low = all[len(all)-2].count

@@ -132,7 +132,7 @@ func TestLoadTests(t *testing.T) {
 		"no objective":      {steady, 0, 0, "MET service.count=5: 5 for 30s"},
 		"a longer run":      {quick, 0, 0, "MET service.count=5: 5 for 30s, 5 for 1m30s"},
 		"more instances":    {quick, 8, 0, "MET service.count=8: 5 for 30s, 6 for 30s, 7 for 30s, 9 for 30s, 9 for 59s, 8 for 59s"},
-		"a disturbed trial": {quick, 8, 4, "MET service.count=8: 5 for 30s, 6 for 30s, 7 for 30s, 9 for 30s, 13 for 30s, 13 for 48s, 11 for 48s, 10 for 48s, 8 for 48s, 8 for 1m4s"},
+		"a noisy load test": {quick, 8, 4, "MET service.count=8: 5 for 30s, 6 for 30s, 7 for 30s, 9 for 30s, 13 for 30s, 13 for 48s, 11 for 48s, 10 for 48s, 8 for 48s, 8 for 1m4s"},
 		"none that fit":     {quick, 17, 0, "UNDECIDED service.count=17: 5 for 30s, 6 for 30s, 7 for 30s, 9 for 30s, 13 for 30s, 16 for 30s"},
 		"too few as given":  {given, 8, 0, "MISSED service.count=6: 6 for 30s, 6 for 30s"},
 		"enough as given":   {given, 6, 1, "MET service.count=6: 6 for 30s, 6 for 30s, 6 for 1m18s"},

@@ -71,7 +71,8 @@ func runOf(runs []plan.Throughput, row plan.InstanceRow) *plan.Throughput {
 	return &runs[slices.IndexFunc(runs, func(t plan.Throughput) bool { return t.Result.Run.ID == row.Run })]
 }
 
-// findOutliers sets outliers and outOfCPU. It returns the rows that are capacities, and those that are lower bounds.
+// findOutliers sets outliers and outOfCPU. It returns the rows that are capacities, and those that
+// are lower bounds.
 func (c *capacityCurve) findOutliers(runs []plan.Throughput) (capacities, bounds []plan.InstanceRow) {
 	for i, row := range c.rows {
 		isSlowerThan := func(other plan.InstanceRow) bool { return ratePerInstance(row) < outlierShare*ratePerInstance(other) }

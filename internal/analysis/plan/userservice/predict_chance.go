@@ -123,8 +123,9 @@ func (p *Prediction) mostRetrying(delay time.Duration) float64 {
 	return max(float64(p.retrying[delay])*p.batchSize, mean+deviations*math.Sqrt(mean))
 }
 
-// waitBySlowMessages returns what handlers of varying speed add to the oldest age, in the worst case. That is the time of the
-// slowest message, if times are lognormal, or else that by which the largest backlog takes longer than on average.
+// waitBySlowMessages returns what handlers of varying speed add to the oldest age, in the worst
+// case. That is the time of the slowest message, if times are lognormal, or else that by which the
+// largest backlog takes longer than on average.
 func waitBySlowMessages(m *Model, s Scenario, backlog float64) float64 {
 	const deviations = 3
 	if !s.WorstCase || m.curve.timeVariance == 0 {

@@ -12,25 +12,42 @@ import (
 	"spillway/workers/service"
 )
 
+// maxSimulatedPrefetch is the largest prefetch count of AMQP 0-9-1, which has 16 bits.
 const maxSimulatedPrefetch = 1<<16 - 1
 
 // simulateMessages simulates an outage at a constant rate. All instances are one worker, which has
 // as many handlers as their capacity needs.
+//
+// With a capacity of C messages per second, and T seconds for the shortest successful attempt,
+// H = C·T handlers are busy (Little's law). H is rounded, so a simulated success takes H/C seconds,
+// which keeps the capacity at C. The difference H/C - T counts as time outside the handler, such as
+// the ack, and is added to a failed attempt too.
 func simulateMessages(m *Model, s Scenario) (p Prediction, err error) {
-	attempts := &m.attempts
+	measured := &m.attempts
 	outage := sim.Outage{From: seconds(s.Outage.From), For: seconds(s.Outage.For)}
-	handlers := min(maxSimulatedPrefetch, max(1, int(math.Round(s.Capacity*attempts.successTime.Seconds()))))
-	prefetch := min(maxSimulatedPrefetch, max(handlers, cmp.Or(m.totalPrefetch(s.Instances), maxSimulatedPrefetch)))
-	success := seconds(float64(handlers) / s.Capacity)
-	overhead := success - attempts.successTime // time outside the handler, such as the ack; failures have it too
-	failures := s.Peak * s.Outage.For * float64(min(s.Retries.Attempts, s.Retries.FailuresIn(outage.For)))
+	handlers := int(math.Round(s.Capacity * measured.successTime.Seconds()))
+	handlers = min(max(1, handlers), maxSimulatedPrefetch)
+	prefetch := cmp.Or(m.totalPrefetch(s.Instances), maxSimulatedPrefetch)
+	prefetch = min(max(handlers, prefetch), maxSimulatedPrefetch)
+	successTime := seconds(float64(handlers) / s.Capacity)
+	overhead := successTime - measured.successTime
+	// The overhead is negative if H was rounded down. Half the measured time is a chosen floor.
+	failureTime := max(measured.failureTime+overhead, measured.failureTime/2, plan.MinCallTime)
+
+	// The simulator scales the system down by the ratio of its events to the budget. The estimate
+	// lets every message of the outage fail as often as the first.
+	failuresPerMessage := min(s.Retries.Attempts, s.Retries.FailuresIn(outage.For))
+	failedAttempts := s.Peak * s.Outage.For * float64(failuresPerMessage)
+	estimatedEvents := plan.EventsPerMessage * (s.Traffic.Messages() + failedAttempts)
 	run := sim.RunSlice
-	events := plan.SearchEvents
+	eventBudget := plan.SearchEvents
 	if outage.For >= plan.LongOutage {
 		run = sim.RunCoarse
-		events /= 8 // all attempts take equally long, so batches lose little
+		eventBudget /= 8 // a chosen factor; all attempts take equally long, so batches lose little
 	}
 	longestDelay := slices.Max(append([]time.Duration{0}, s.Retries.Delays...))
+	// The number of samples is bounded, also if a retry delay far outlasts the load.
+	shortestStep := max(s.Traffic.Span(), longestDelay/2) / plan.MaxSteps
 	simulated, err := run(sim.Config{
 		Seed:              s.Seed + 1,
 		Load:              s.Traffic,
@@ -39,16 +56,16 @@ func simulateMessages(m *Model, s Scenario) (p Prediction, err error) {
 		Concurrency:       handlers,
 		Prefetch:          prefetch,
 		AckBatch:          1,
-		Database:          sim.Constant(success),
-		FailedAttempt:     sim.Constant(max(plan.MinCallTime, attempts.failureTime/2, attempts.failureTime+overhead)),
+		Database:          sim.Constant(successTime),
+		FailedAttempt:     sim.Constant(failureTime),
 		Fail:              service.Shares{Transient: s.FailShare},
 		Outages:           []sim.Outage{outage},
 		Budget:            s.Retries.AsBudget(),
 		ReturnsAtDelivery: true,
 		DrainTimeout:      plan.DrainTimeoutFor(longestDelay),
-		Step:              max(seconds(s.Step), max(s.Traffic.Span(), longestDelay/2)/plan.MaxSteps),
+		Step:              max(seconds(s.Step), shortestStep),
 		Bin:               time.Second,
-	}, plan.EventsPerMessage*(s.Traffic.Messages()+failures)/events)
+	}, estimatedEvents/eventBudget)
 	if err != nil {
 		return p, err
 	}
@@ -64,6 +81,7 @@ func simulateMessages(m *Model, s Scenario) (p Prediction, err error) {
 	p.Parked = result.Number(max(float64(simulated.TotalParked()), parkedByChance))
 	p.OldestAgeMaxSeconds = result.Number(max(sim.OldestAge(samples).Seconds(), ageByChance))
 	p.PeakReturnsPerSecond = result.Number(float64(slices.Max(append(simulated.Returned, 0))) / simulated.Bin.Seconds())
+	// The outage has drained once the oldest message is one that arrived after its end.
 	end := outage.From + outage.For
 	if i := slices.IndexFunc(samples, func(x sim.Step) bool { return x.At-x.Age > end }); i >= 0 {
 		p.DrainSeconds = result.Seconds(samples[i].At - end)

@@ -38,8 +38,9 @@ func PredictRange(m *Model, s Scenario) (Range, error) {
 	return r, err
 }
 
-// worstCasePeak returns the count of the busiest second in about the worst of 100 outages, given the usual one. A few
-// seeds miss that. The highest of many Poisson counts has a Gumbel distribution, whose scale grows with their root.
+// worstCasePeak returns the count of the busiest second in about the worst of 100 outages, given
+// the usual one. A few seeds miss that. The highest of many Poisson counts has a Gumbel
+// distribution, whose scale grows with their root.
 func worstCasePeak(usual float64) float64 {
 	const roots = 1.25
 	return math.Round(usual + roots*math.Sqrt(usual))

@@ -155,9 +155,9 @@ func runSets(n int, load plan.Load, more ...string) []string {
 	return slices.Concat([]string{countKey + "=" + strconv.Itoa(n)}, load.Sets(), more)
 }
 
-// nextCount returns the number of instances whose capacity is to be measured next, or 0. That is the count that the
-// plan asks for, or else the planned one, or as many of those as fit on this machine. At a constant rate, a load test
-// replaces the run of a count between two measured ones.
+// nextCount returns the number of instances whose capacity is to be measured next, or 0. That is
+// the count that the plan asks for, or else the planned one, or as many of those as fit on this
+// machine. At a constant rate, a load test replaces the run of a count between two measured ones.
 func (a *Answer) nextCount() int {
 	curve := &a.model.curve
 	n := curve.busyInstances(min(a.plannedCount, a.model.mostToRun()))

@@ -25,19 +25,9 @@ type autoscaler struct {
 func (a *autoscaler) readyInstances(now, queued float64) int {
 	rule := a.rule
 	for len(a.replicas) <= int(now/plan.ScalerPeriod) {
-		current := rule.Min
-		if n := len(a.replicas); n > 0 {
-			current = a.replicas[n-1]
-		}
-		wanted := int(min(float64(rule.Max), math.Ceil(queued/float64(rule.Target))))
-		if math.Abs(queued/float64(rule.Target*current)-1) <= plan.ScalerTolerance {
-			wanted = current
-		}
-		a.wanted = append(a.wanted, max(rule.Min, wanted))
-		kept := slices.Max(a.wanted[max(0, len(a.wanted)-int(plan.ScalerWindow/plan.ScalerPeriod)):])
-		a.replicas = append(a.replicas, max(min(current, kept), min(wanted, plan.MostInstancesAfter(current))))
+		a.scale(queued)
 	}
-	addedBy := now - rule.StartSeconds
+	addedBy := now - rule.StartSeconds // an instance consumes if it was added by then
 	if a.outage.For > 0 && now >= a.outage.From && addedBy <= a.outage.end() {
 		addedBy = a.outage.From - rule.StartSeconds
 	}
@@ -47,7 +37,28 @@ func (a *autoscaler) readyInstances(now, queued float64) int {
 	return slices.Min(a.replicas[int(addedBy/plan.ScalerPeriod):])
 }
 
-// everydayShare is the share of the objective that a message may wait on an everydaySamples day.
+// scale sets the replicas of the next period, as Kubernetes does. It scales up at once but by a
+// limited step, and down only to the most that it has wanted within plan.ScalerWindow.
+func (a *autoscaler) scale(queued float64) {
+	rule := a.rule
+	current := rule.Min
+	if n := len(a.replicas); n > 0 {
+		current = a.replicas[n-1]
+	}
+	wanted := int(min(float64(rule.Max), math.Ceil(queued/float64(rule.Target))))
+	if ratio := queued / float64(rule.Target*current); math.Abs(ratio-1) <= plan.ScalerTolerance {
+		wanted = current
+	}
+	a.wanted = append(a.wanted, max(rule.Min, wanted))
+	if wanted > current {
+		a.replicas = append(a.replicas, min(wanted, plan.MostInstancesAfter(current)))
+		return
+	}
+	windowStart := max(0, len(a.wanted)-int(plan.ScalerWindow/plan.ScalerPeriod))
+	a.replicas = append(a.replicas, min(current, slices.Max(a.wanted[windowStart:])))
+}
+
+// everydayShare is the share of the age objective that the everyday wait must stay below.
 const everydayShare = 0.1
 
 // searchScaler returns the cheapest autoscaling rule with up to n instances that meets the
@@ -59,29 +70,24 @@ func searchScaler(m *Model, w *workload, n int, speed float64) (plan.Scaler, err
 		return k == n || plan.MaxUtilisation*m.curve.capacityOf(k) >= (1+m.curve.margin)*w.LowestRate
 	})
 	rule := plan.Scaler{Max: n, StartSeconds: cmp.Or(w.req.StartTime, defaultStartTime).Seconds()}
-	scenarios := scalerScenarios(m, w, &rule, fewest, speed)
+	scenarios := scalerScenarios(m, w, &rule, fewest, speed) // they see each later change of rule
 	everyday, err := newEverydayWaitPredictor(m, w, scenarios[0], speed)
 	if err != nil {
 		return rule, err
 	}
-	const inProgress = 4 // the target must exceed what a busy instance holds, or the fleet never shrinks
 	instanceRate := m.curve.busiestInstanceRate(n)
-	objective := w.req.AgeObjective()
-	longestTarget := min((objective-w.req.Outage.Seconds())/4, everydayShare*objective/2)
-	var targets []int
-	for _, divisor := range []float64{1, 3, 9} {
-		targets = append(targets, int(math.Ceil(plan.RoundedUp(instanceRate*max(inProgress*m.attempts.latency, longestTarget/divisor)))))
-	}
-	targets = slices.Compact(targets)
-	for _, rule.Min = range slices.Compact([]int{fewest, (3*fewest + n) / 4, (fewest + n) / 2, (fewest + 3*n) / 4, n}) {
-		for _, rule.Target = range targets {
-			rule.TargetSeconds = float64(rule.Target) / instanceRate
+	// The minimum rises from fewest to n in four equal steps.
+	for _, minimum := range slices.Compact([]int{fewest, (3*fewest + n) / 4, (fewest + n) / 2, (fewest + 3*n) / 4, n}) {
+		for _, target := range targetsToTry(m, w.req, instanceRate) {
+			rule.Min = minimum
+			rule.Target = target
+			rule.TargetSeconds = float64(target) / instanceRate
 			wait, err := everyday.predictFor(&rule)
 			rule.EverydaySeconds = &wait
 			if err != nil || rule.Min == n {
 				return rule, err
 			}
-			if wait >= everydayShare*objective {
+			if wait >= everydayShare*w.req.AgeObjective() {
 				continue
 			}
 			if met, err := allMeet(m, w.req, scenarios); met || err != nil {
@@ -90,6 +96,22 @@ func searchScaler(m *Model, w *workload, n int, speed float64) (plan.Scaler, err
 		}
 	}
 	return rule, nil
+}
+
+// targetsToTry returns values for Scaler.Target, the largest first. A target is what one instance
+// handles in a certain wait, at instanceRate messages per second. The factors are chosen, not
+// derived; searchScaler simulates each target.
+func targetsToTry(m *Model, req *plan.Request, instanceRate float64) (targets []int) {
+	// The target must exceed what a busy instance holds, or the fleet never shrinks.
+	shortestWait := 4 * m.attempts.latency
+	leftAfterOutage := req.AgeObjective() - req.Outage.Seconds()
+	everydayLimit := everydayShare * req.AgeObjective()
+	longestWait := min(leftAfterOutage/4, everydayLimit/2)
+	for _, wait := range []float64{longestWait, longestWait / 3, longestWait / 9} {
+		messages := instanceRate * max(shortestWait, wait)
+		targets = append(targets, int(math.Ceil(plan.RoundedUp(messages))))
+	}
+	return slices.Compact(targets)
 }
 
 // scalerScenarios returns the scenarios that a rule must meet. The first has no outage.
@@ -114,10 +136,9 @@ func scalerScenarios(m *Model, w *workload, rule *plan.Scaler, fewest int, speed
 type everydayWaitPredictor struct {
 	model    *Model
 	speed    float64
-	noOutage Scenario // without an outage
-	// everydaySamples holds the indexes of the samples at which even the fixed fleet has hardly any
-	// backlog. It is set only for a daily curve or a recording, since a peak is not everyday
-	// traffic.
+	noOutage Scenario
+	// everydaySamples holds the indexes of the samples at which even the fixed fleet has hardly
+	// any backlog. It is set only for a daily curve or a recording, and not for a peak.
 	everydaySamples []int
 }
 
@@ -140,7 +161,7 @@ func newEverydayWaitPredictor(m *Model, w *workload, noOutage Scenario, speed fl
 // predictFor returns the everyday wait under a rule, in seconds. It is the larger of two waits,
 // plus the time to handle a message. First, a rule that scales keeps Target messages queued for
 // each instance, and a steady load waits behind those. Second, there is the p99 of the oldest age
-// in the everydaySamples samples.
+// in everydaySamples.
 func (e *everydayWaitPredictor) predictFor(rule *plan.Scaler) (wait float64, err error) {
 	const quantile = 0.99
 	if rule.Min < rule.Max {

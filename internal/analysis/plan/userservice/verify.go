@@ -108,7 +108,9 @@ func (v *verifier) shortenOutage(check *plan.Check, after time.Duration) []strin
 	m := v.model
 	scenario := v.chosen.Scenario
 	drain := *cmp.Or(v.chosen.DrainSeconds, new(plan.LoadAfterFactor*scenario.Outage.For))
-	scale := min(1, plan.RoundedUp(max(outageCheckLength/(scenario.Outage.For+drain), minCheckOutage/scenario.Outage.For, minTimeScale(m, scenario.Retries))))
+	wantedScale := outageCheckLength / (scenario.Outage.For + drain)
+	lowestScale := max(minCheckOutage/scenario.Outage.For, minTimeScale(m, scenario.Retries))
+	scale := min(1, plan.RoundedUp(max(wantedScale, lowestScale)))
 	if v.req.SetByUser("topology.time_scale") {
 		scale = m.profile.Topology.TimeScale
 	}

@@ -27,8 +27,8 @@ func (w *weakPoint) cannotChangeMiss(req plan.Request) bool {
 	return err == nil && len(a.Misses) > 0
 }
 
-// weakPoints returns the last outlier, the only run that has reached a limit, and a given count that no run had. That
-// count is 0 if there is none.
+// weakPoints returns the last outlier, the only run that has reached a limit, and a given count
+// that no run had. That count is 0 if there is none.
 func (m *Model) weakPoints(given int) (all []weakPoint) {
 	const mayBeNoise = "; a single run may have been disturbed"
 	c := &m.curve

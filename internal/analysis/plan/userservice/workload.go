@@ -41,7 +41,8 @@ func (w *workload) usualScenarios(m *Model, capacity, outage float64) []Scenario
 	return atWorstMoments(s, capacity)
 }
 
-// bestCaseScenarios returns the scenarios without their AgeMargin. A plan is missed only if these are.
+// bestCaseScenarios returns the scenarios without their AgeMargin. A plan is missed only if these
+// are.
 func (w *workload) bestCaseScenarios(m *Model, capacity, outage float64) []Scenario {
 	all := w.usualScenarios(m, capacity, outage)
 	for i := range all {

@@ -460,3 +460,12 @@ func TestOutcomes_needFivePairsWithAFault(t *testing.T) {
 		}
 	}
 }
+
+func TestOutcomes_vanishingFailsIfItLosesEvents(t *testing.T) {
+	t.Parallel()
+	publishesWithoutEffect := handler(bills).unless(everyTwentieth, inbox, billed)
+	r := gatedHandlers(t, 1, publishesWithoutEffect, handler(bills).unless(everyTwentieth, "vanished"), nil)
+	if r.Status != gate.Fail || !strings.Contains(r.Headline(), "without a trace") {
+		t.Error(r.Headline())
+	}
+}

@@ -259,3 +259,19 @@ func TestInstances_aTrueRunNeverRaisesTheCount(t *testing.T) {
 		}
 	}
 }
+
+func TestLoadTest_evenArrivalsProveNothingForRandomOnes(t *testing.T) {
+	t.Parallel()
+	request := func(arrivals string) plan.Request {
+		return plan.Request{Rate: 50, Arrivals: arrivals, SLOs: plantest.SLO(t, "latency_seconds.sojourn.p99<2s")}
+	}
+	runs := func(arrivals string) []plan.Run {
+		atRate := serviceRun(t, 1, 50, 50, profile.Set{Path: "load.arrivals", Value: arrivals})
+		return []plan.Run{serviceRun(t, 1, 500, 100), serviceRun(t, 4, 500, 400), atRate}
+	}
+	checkCases(t, map[string]planCase{
+		"an even run for random arrivals":  {request("poisson"), runs("constant"), []string{"UNDECIDED", "no run at this rate and arrival pattern"}},
+		"an even run for even arrivals":    {request("constant"), runs("constant"), []string{"MET"}},
+		"a random run for random arrivals": {request("poisson"), runs("poisson"), []string{"MET"}},
+	})
+}

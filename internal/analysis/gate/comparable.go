@@ -1,6 +1,7 @@
 package gate
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strconv"
@@ -8,6 +9,7 @@ import (
 	"time"
 
 	"spillway/internal/analysis/compare"
+	"spillway/internal/analysis/stats"
 	"spillway/internal/result"
 )
 
@@ -98,4 +100,29 @@ func WorkloadDifference(settings []compare.Difference) *compare.Difference {
 		}
 	}
 	return nil
+}
+
+// validityChecks returns a check if runs of the candidate are invalid. The comparison excludes
+// them, but the change may be their cause, and the remaining runs would then flatter it.
+func validityChecks(c *compare.Comparison) []Check {
+	counts := thresholdCounts{checkValidity, invalidRuns(c.AllA), invalidRuns(c.AllB)}
+	if !counts.missedMoreOften() || len(c.B.Runs) == 0 {
+		return nil
+	}
+	check := Check{Name: checkValidity, Status: Pass, Reason: counts.summaryText("invalid")}
+	if counts.pValue() < stats.Alpha || counts.candidate.majorityMissed() {
+		check.Status = Undecided
+	}
+	return []Check{check}
+}
+
+func invalidRuns(runs []*result.Result) missCounts {
+	counts := missCounts{runs: len(runs)}
+	for _, r := range runs {
+		if !r.Measured() {
+			counts.missed++
+			counts.example = cmp.Or(counts.example, r.FirstError())
+		}
+	}
+	return counts
 }

@@ -26,7 +26,6 @@ import (
 	"time"
 
 	"spillway/internal/analysis/compare"
-	"spillway/internal/analysis/stats"
 	"spillway/internal/profile"
 	"spillway/internal/result"
 )
@@ -255,31 +254,6 @@ func guaranteesCheck(c *compare.Comparison) Check {
 		reason += fmt.Sprintf(", and %d more", more)
 	}
 	return Check{Name: checkGuarantees, Status: Broken, Reason: reason + ")"}
-}
-
-// validityChecks returns a check if runs of the candidate are invalid. The comparison excludes
-// them, but the change may be their cause, and the remaining runs would then flatter it.
-func validityChecks(c *compare.Comparison) []Check {
-	counts := thresholdCounts{checkValidity, invalidRuns(c.AllA), invalidRuns(c.AllB)}
-	if !counts.missedMoreOften() || len(c.B.Runs) == 0 {
-		return nil
-	}
-	check := Check{Name: checkValidity, Status: Pass, Reason: counts.summaryText("invalid")}
-	if counts.pValue() < stats.Alpha || counts.candidate.majorityMissed() {
-		check.Status = Undecided
-	}
-	return []Check{check}
-}
-
-func invalidRuns(runs []*result.Result) missCounts {
-	counts := missCounts{runs: len(runs)}
-	for _, r := range runs {
-		if !r.Measured() {
-			counts.missed++
-			counts.example = cmp.Or(counts.example, r.FirstError())
-		}
-	}
-	return counts
 }
 
 // AllowsMerge reports whether the change may be merged.

@@ -230,12 +230,12 @@ func sweepText(r *sweep.Report) answerText {
 }
 
 func sweepExit(r *sweep.Report) error {
-	switch outcome, _ := r.Decision(); {
+	switch decision, _ := r.Decision(); {
 	case r.Broken():
 		return exit.Silent(result.ExitBroken)
-	case outcome == sweep.Recommended:
+	case decision == sweep.Recommended:
 		return nil
-	case outcome == sweep.Undecided || r.Unmeasured() > 0 || r.UndecidedCells() > 0:
+	case decision == sweep.Undecided || r.Unmeasured() > 0 || r.UndecidedCells() > 0:
 		return exit.Silent(result.ExitInvalid)
 	case r.Ineligible() > 0:
 		return exit.Silent(result.ExitMissed)

@@ -15,20 +15,23 @@ import (
 
 // suggestAfterSweep returns the command that follows a sweep.
 func suggestAfterSweep(s *sweep.Series, report *sweep.Report, typed commandLine) []series.Next {
-	outcome, cell := report.Decision()
+	decision, cell := report.Decision()
 	again := typed.withFlag("out", s.Dir).withoutFlags("budget")
-	switch c := report.Choice; {
-	case outcome == sweep.Recommended:
+	needsMorePairs := decision == sweep.Undecided && !report.Broken()
+	needsFinal := needsMorePairs && !report.Choice.HasFinalPairs()
+	moreRunsAreFutile := report.NothingActed() || report.BothLackHeadroom()
+	switch {
+	case decision == sweep.Recommended:
 		return []series.Next{suggestAfterRecommendation(s, report, cell, typed)}
-	case outcome == sweep.Undecided && (report.NothingActed() || report.BothLackHeadroom()): // more runs would not help
+	case decision == sweep.Undecided && moreRunsAreFutile:
 	case report.TooBusy():
 		return []series.Next{
 			{Why: acceptNoise, Command: typed.withSets(compare.SetBusyMachine).formatAs("sweep")},
 			{Why: "Or repeat the invalid runs when the machine is less busy", Command: again.formatAs("sweep")},
 		}
-	case report.Unmeasured() > 0 || outcome == sweep.Undecided && (c.Final == nil || c.Final.Pairs == 0) && !report.Broken():
+	case report.Unmeasured() > 0 || needsFinal:
 		return []series.Next{{Why: "Repeat the runs that are missing or invalid", Command: again.formatAs("sweep")}}
-	case outcome == sweep.Undecided && !report.Broken() && len(c.Final.Missed) == 0:
+	case needsMorePairs && len(report.Choice.Final.Missed) == 0:
 		morePairs := max(2*s.Pairs, defaultFinalPairs())
 		return []series.Next{{Why: "Continue the final with more pairs", Command: again.withFlag("pairs", strconv.Itoa(morePairs)).formatAs("sweep")}}
 	}

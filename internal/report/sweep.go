@@ -155,8 +155,8 @@ func (v *sweepView) addHeatMaps(r *sweep.Report, heat heatLayout) {
 }
 
 func sweepClass(r *sweep.Report) string {
-	outcome, _ := r.Decision()
-	return map[sweep.Decision]string{sweep.Recommended: "good", sweep.Undecided: "warn", sweep.None: "bad"}[outcome]
+	decision, _ := r.Decision()
+	return map[sweep.Decision]string{sweep.Recommended: "good", sweep.Undecided: "warn", sweep.None: "bad"}[decision]
 }
 
 // cellRuns returns links to the reports of the runs of one cell, which is a combination of

@@ -15,7 +15,7 @@ const SetBusyMachine = "expect.busy_machine=true"
 // invalidates no run. It is half the noise that a gate tolerates by default.
 const minSteal = 0.02
 
-// Busy describes how other work on the machine disturbed some runs.
+// Busy describes the runs whose timings are noisy because of other work on the machine.
 type Busy struct {
 	Runs    int    // all runs
 	Noisy   int    // those that show a cause
@@ -32,7 +32,8 @@ func BusyOf(runs ...*result.Result) Busy {
 		if steal := r.Process.StealRatio; cause == "" && steal != nil && *steal >= minSteal {
 			cause = "the hypervisor took " + format.Share(*steal) + " of the CPU time"
 		}
-		if b.Cause == "" || invalid && b.Invalid == 0 {
+		isFirstInvalid := invalid && b.Invalid == 0
+		if b.Cause == "" || isFirstInvalid {
 			b.Cause = cause
 		}
 		if cause != "" {
@@ -48,7 +49,7 @@ func BusyOf(runs ...*result.Result) Busy {
 // Busy returns what the runs of both sides, the excluded ones too, show of a busy machine.
 func (c *Comparison) Busy() Busy { return BusyOf(slices.Concat(c.AllA, c.AllB)...) }
 
-// Text returns the number of disturbed runs and the cause, or "" if there is none.
+// Text returns the number of invalid or noisy runs and the cause, or "" if there is none.
 func (b Busy) Text() string {
 	switch {
 	case b.Invalid > 0:

@@ -212,13 +212,15 @@ func (c *Comparison) excludeInvalid() error {
 	c.A.Runs = nil
 	c.B.Runs = nil
 	for i, r := range a {
-		if r.Measured() && (!c.Paired || b[i].Measured()) {
+		partnerIsInvalid := c.Paired && !b[i].Measured()
+		if r.Measured() && !partnerIsInvalid {
 			c.A.Runs = append(c.A.Runs, r)
 			c.usedPairs = append(c.usedPairs, i)
 		}
 	}
 	for i, r := range b {
-		if r.Measured() && (!c.Paired || a[i].Measured()) {
+		partnerIsInvalid := c.Paired && !a[i].Measured()
+		if r.Measured() && !partnerIsInvalid {
 			c.B.Runs = append(c.B.Runs, r)
 		}
 	}

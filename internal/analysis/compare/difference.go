@@ -130,7 +130,8 @@ func environmentDifferences(a, b []*result.Result) []Difference {
 	envA := environmentOf(a)
 	envB := environmentOf(b)
 	out := differingPaths(intersectPaths(envA, envB), intersectPaths(envB, envA), "host.steal_ratio", "host.fsync_seconds")
-	out = slices.DeleteFunc(out, func(d Difference) bool { return d.Path == pathMemory && similarMemory(a, b) })
+	isNegligible := func(d Difference) bool { return d.Path == pathMemory && similarMemory(a, b) }
+	out = slices.DeleteFunc(out, isNegligible)
 	if i := slices.IndexFunc(out, func(d Difference) bool { return d.Path == pathProduct }); i >= 0 { // versions of different products are not comparable
 		out[i] = Difference{Path: pathProduct, A: brokersText(a), B: brokersText(b)}
 		out = slices.DeleteFunc(out, func(d Difference) bool { return d.Path == pathBrokerVersion })
@@ -139,7 +140,7 @@ func environmentDifferences(a, b []*result.Result) []Difference {
 	for _, path := range slices.Sorted(maps.Keys(envA)) {
 		d := Difference{Path: path, A: envA.textAt(path), B: envB.textAt(path)}
 		bothAreMixed := d.A == d.B && len(envA[path]) > 1
-		if bothAreMixed && d.OtherMachine() && !(path == pathMemory && similarMemory(a, b)) {
+		if bothAreMixed && d.OtherMachine() && !isNegligible(d) {
 			out = append(out, d)
 		}
 	}
@@ -181,7 +182,10 @@ func environmentOf(runs []*result.Result) pathValues {
 		}
 	}
 	for path, found := range out {
-		out[path] = slices.DeleteFunc(found, func(v string) bool { return v == "" || v == "null" || v == "0" && path == pathMemory })
+		out[path] = slices.DeleteFunc(found, func(v string) bool {
+			isUnknownMemory := path == pathMemory && v == "0"
+			return v == "" || v == "null" || isUnknownMemory
+		})
 		if len(out[path]) == 0 {
 			delete(out, path)
 		}

@@ -152,7 +152,10 @@ const (
 )
 
 func shouldGiveUp(attempts int, r *result.Result) bool {
-	return attempts >= maxAttemptsCPUSteal || attempts >= maxAttempts && !r.InvalidOnlyByCPUSteal()
+	if r.InvalidOnlyByCPUSteal() {
+		return attempts >= maxAttemptsCPUSteal
+	}
+	return attempts >= maxAttempts
 }
 
 // ReadOrRun returns the stored result in dir if it is valid. Otherwise it performs the run, and
@@ -162,7 +165,8 @@ func shouldGiveUp(attempts int, r *result.Result) bool {
 func ReadOrRun(ctx context.Context, dir, objective string, run func(ctx context.Context, dir string) (*result.Result, error)) (r *result.Result, err error) {
 	if r, err := stored.Read(dir); err == nil {
 		fitsObjective := r.Run.Shortened == nil || r.Run.Shortened.Objective == objective
-		if r.Measured() && fitsObjective || r.BrokeGuarantee() {
+		isReusable := r.Measured() && fitsObjective
+		if isReusable || r.BrokeGuarantee() {
 			return r, nil
 		}
 	}

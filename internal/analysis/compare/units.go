@@ -67,7 +67,9 @@ func withUnits(all []Difference) (out []Difference) {
 	for _, d := range all {
 		path := listIndex.ReplaceAllString(d.Path, "[]$1")
 		if field, found := profile.FieldAt(path); found {
-			if path != d.Path && !field.Required && (d.A == absent || d.B == absent) {
+			isInList := path != d.Path
+			isOneSided := d.A == absent || d.B == absent
+			if isInList && isOneSided && !field.Required {
 				continue
 			}
 			d.Unit = field.Unit

@@ -106,7 +106,7 @@ func (s *Search) detailLines() []string {
 	if low == 0 && !s.HitOwnLimit(high) {
 		lines = append(lines, fmt.Sprintf("At %s: %s.", s.ValueText(high), s.FailureReason(high)))
 	}
-	lines = append(lines, s.Doubts()...)
+	lines = append(lines, s.Caveats()...)
 	if !s.IsRate() {
 		return lines
 	}
@@ -126,8 +126,8 @@ func (s *Summary) DetailsWithoutBottleneck() []string {
 	return slices.DeleteFunc(slices.Clone(s.Details), func(line string) bool { return strings.HasPrefix(line, "Bottleneck at ") })
 }
 
-// Doubts returns sentences on why the system's limit may differ from the result.
-func (s *Search) Doubts() (lines []string) {
+// Caveats returns sentences on why the system's limit may differ from the result.
+func (s *Search) Caveats() (lines []string) {
 	_, high := s.Answer()
 	if i := slices.IndexFunc(s.Probes, func(p Probe) bool { return p.Value == high && !p.Holds && !p.OwnLimit && p.CPUShortage != "" }); i >= 0 {
 		lines = append(lines, fmt.Sprintf("spillway was short of CPU at %s (%s), so the system's limit may be higher.",

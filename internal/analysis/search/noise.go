@@ -34,5 +34,7 @@ func (s *Search) failedOnlyInNoise(value float64) bool {
 // too.
 func (s *Search) noiseJustBegan() bool {
 	n := len(s.Probes)
-	return n > 0 && s.Probes[n-1].Noisy && (n == 1 || !s.Probes[n-2].Noisy)
+	isNoisy := n > 0 && s.Probes[n-1].Noisy
+	wasNoisy := n > 1 && s.Probes[n-2].Noisy
+	return isNoisy && !wasNoisy
 }

@@ -61,7 +61,9 @@ func (o Outage) ProfileFor(seconds float64) *profile.Profile {
 	fault.From = leadIn
 	fault.For = time.Duration(seconds * float64(time.Second))
 	p.Faults = []profile.Fault{fault}
-	p.Load.Duration = leadIn + fault.For + restartTime + max(loadAfterFactor*(fault.For+restartTime), o.longestWait(fault.For), o.recoveryLimit()) + recoveryHold
+	downtime := fault.For + restartTime
+	timeToRecover := max(loadAfterFactor*downtime, o.longestWait(fault.For), o.recoveryLimit())
+	p.Load.Duration = leadIn + downtime + timeToRecover + recoveryHold
 	return &p
 }
 

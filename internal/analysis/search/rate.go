@@ -25,7 +25,7 @@ type Rate struct {
 // rate. It tries no rate at which even the longest run would have too few messages.
 func ForRate(p *profile.Profile, fixed Fixed) *Search {
 	goal := Rate{Profile: p, Fixed: fixed}
-	minRate := new(Search).Clamp(minMessages / goal.longestDuration().Seconds())
+	minRate := new(Search).Clamp(minMessages / goal.longestDuration().Seconds()) // without bounds, this only rounds
 	return &Search{
 		Goal:       goal,
 		First:      max(p.Load.Rate, minRate),
@@ -133,7 +133,9 @@ func (rt Rate) Judge(r *result.Result, s *result.Series, slos []profile.Threshol
 	if message, found := r.FindingMessage(result.CodeExpectation); found {
 		probe.markFailed("%s", message)
 	}
-	probe.Decisive = r.Run.Shortened != nil || trend.Low > decisiveGrowth || probe.Holds && len(slos) == 0 && trend.High < maxGrowth
+	clearlyFails := r.Run.Shortened != nil || trend.Low > decisiveGrowth
+	clearlyHolds := probe.Holds && len(slos) == 0 && trend.High < maxGrowth
+	probe.Decisive = clearlyFails || clearlyHolds
 	return probe, nil
 }
 

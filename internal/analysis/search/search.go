@@ -60,7 +60,7 @@ type Probe struct {
 	RecoverySeconds       *float64 // outage: seconds from the end of the outage to recovery; nil if not observed
 	CPUShortage           string   // code of a CPU shortage finding in an otherwise valid run, or ""
 	FellBehind            bool     // rate: the backlog grew
-	Noisy                 bool     // the machine disturbed the run; see compare.Busy
+	Noisy                 bool     // other work on the machine affected its timings; see compare.Busy
 
 	Dir           string   // directory of the run, relative to Series.Dir
 	Goodput       *float64 // messages per second; nil without samples, as are the percentiles
@@ -84,7 +84,8 @@ type Search struct {
 func (s *Search) Next() (value float64, more bool) {
 	low, high := s.Answer()
 	value, more = s.narrowInterval(low, high)
-	if s.restsOnOneNoisyRun(high) && (!more || s.noiseJustBegan()) {
+	isTimeToRepeat := !more || s.noiseJustBegan()
+	if s.restsOnOneNoisyRun(high) && isTimeToRepeat {
 		return high, true
 	}
 	return value, more

@@ -80,7 +80,10 @@ func (s *Series) Busy() compare.Busy { return compare.BusyOf(s.Results...) }
 // TooBusy reports whether the search ended on a run that the machine invalidated, before it was
 // complete or had found a value that holds.
 func (s *Series) TooBusy() bool {
-	return len(s.Results) > 0 && s.Results[len(s.Results)-1].InvalidOnlyByHost() && (s.Stopped != "" || !s.Found())
+	if len(s.Results) == 0 || !s.Results[len(s.Results)-1].InvalidOnlyByHost() {
+		return false
+	}
+	return s.Stopped != "" || !s.Found()
 }
 
 // Found reports whether any search found a value that holds.

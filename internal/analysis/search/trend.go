@@ -36,8 +36,9 @@ const minOverloadSeconds = 5
 // its time.
 func Overload(p *profile.Profile, s *result.Series) string {
 	times, _ := loadSamples(s, result.ElapsedColumn, 0)
-	if l := &p.Load; l.Closed() || l.Backlog > 0 || len(l.Shape)+len(p.Faults) > 0 || // with such a load, a backlog may still shrink
-		len(times) < minOverloadSeconds || 3*float64(len(times)) < l.Duration.Seconds() || appliedDuringLoad(s) < minMessages {
+	backlogMayShrink := p.Load.Closed() || p.Load.Backlog > 0 || len(p.Load.Shape) > 0 || len(p.Faults) > 0
+	isTooEarly := len(times) < minOverloadSeconds || 3*float64(len(times)) < p.Load.Duration.Seconds()
+	if backlogMayShrink || isTooEarly || appliedDuringLoad(s) < minMessages {
 		return ""
 	}
 	rt := Rate{Profile: p}

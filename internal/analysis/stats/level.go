@@ -5,17 +5,17 @@ import (
 	"slices"
 )
 
-// Level is the part of a series of rates that follows its start.
+// Level is the steady state of a series of rates: the part that follows its warm-up.
 type Level struct {
 	Rate    float64 // the mean
 	Error   float64 // the standard error of Rate, as a share of it
-	Seconds int
+	Seconds int     // the length of that part
 	// Change is the share by which the rate still rises, or falls if it is negative. It is 0 if the rate is level.
 	Change float64
-	// Lost is the work that the start lacked, in seconds at Rate. It is 0 unless the rate is level.
+	// Lost is the work that was not done during the warm-up, in seconds at Rate. It is 0 unless the rate is level.
 	Lost float64
 
-	batches int
+	batches int // the number of groups of seconds from which Error is estimated
 }
 
 const (
@@ -27,40 +27,44 @@ const (
 	levelErrors    = 2
 )
 
-// LevelOf returns the level part of the messages that were finished in consecutive seconds. That is an end of the
-// series whose halves agree, with between a half and four fifths of the seconds since the first message. Of several, it
-// is the one with the smallest error (White 1997). If there is none, it returns the last quarter, with its Change.
+// LevelOf returns the steady state of rates, which has the messages finished in each second. It
+// drops a warm-up of 20 % to 50 % of the time since the first message. The rest is level if its two
+// halves agree, and the level rest with the smallest error wins (White 1997). If none is level, it
+// returns the last quarter of the series, with its Change.
 func LevelOf(rates []float64) Level {
 	first := slices.IndexFunc(rates, func(rate float64) bool { return rate > 0 })
 	if first < 0 {
 		return Level{}
 	}
 	rates = rates[first:]
-	const starts = 6 // to try
+	const steps = 6 // from the shortest warm-up to the longest
 	var level, best Level
-	for i := range starts + 1 {
-		share := 0.2 + 0.3*float64(i)/starts
-		level = describeLevel(rates[int(share*float64(len(rates))):])
+	for i := range steps + 1 {
+		warmUpShare := 0.2 + 0.3*float64(i)/steps
+		level = describeLevel(rates[int(warmUpShare*float64(len(rates))):])
 		isBetter := level.batches >= minBatches && level.Error < best.Error
-		if isBest := best.Seconds == 0 || isBetter; isBest && level.Change == 0 {
+		isBest := best.Seconds == 0 || isBetter
+		if isBest && level.Change == 0 {
 			best = level
 		}
 	}
-	if start := rates[:len(rates)-best.Seconds]; best.Seconds > 0 {
-		if len(start) > 0 && best.Rate > 0 {
-			best.Lost = float64(len(start)) * max(0, 1-Mean(start)/best.Rate)
+	if best.Seconds > 0 {
+		warmUp := rates[:len(rates)-best.Seconds]
+		if len(warmUp) > 0 && best.Rate > 0 {
+			best.Lost = float64(len(warmUp)) * max(0, 1-Mean(warmUp)/best.Rate)
 		}
 		return best
 	}
-	level.Seconds -= level.Seconds / 2
+	level.Seconds -= level.Seconds / 2 // the last attempt covered half of the series
 	level.Rate = Mean(rates[len(rates)-level.Seconds:])
 	return level
 }
 
-// Growth returns by how much a wait that is sampled each second has grown per second, over the last so many samples. It
-// is 0 unless that is significant, and more than consumers that keep up can cause.
+// Growth returns the slope of waits, which has a sample for each second, over its last seconds. It
+// is 0 unless the slope is significantly above what consumers that keep up can cause.
 func Growth(waits []float64, seconds int) float64 {
-	const minSamples, maxKeptUp = 6, 0.03
+	const minSamples = 6
+	const maxKeptUp = 0.03 // seconds per second
 	waits = waits[max(0, len(waits)-seconds):]
 	times := make([]float64, len(waits))
 	for i := range times {
@@ -77,9 +81,10 @@ func Growth(waits []float64, seconds int) float64 {
 // expected gets more time, since some instances may still be warming up.
 func HasLevelled(rates, waits []float64, expected float64) bool {
 	const (
-		minSeconds, enoughSeconds = 10, 30
-		enoughPrecision           = 0.02
-		warmUpSeconds             = 40
+		minSeconds      = 10
+		enoughSeconds   = 30
+		enoughPrecision = 0.02
+		warmUpSeconds   = 40
 	)
 	level := LevelOf(rates)
 	isLevel := level.Change == 0 && level.Seconds >= minSeconds && level.batches >= minBatches

@@ -60,7 +60,7 @@ type Modes struct {
 // Criteria for a bimodal sample.
 const (
 	minBimodalValues = 8   // minimum number of values; smaller samples often split by chance
-	minGroupDivisor  = 3   // the smaller group holds at least 1/minGroupDivisor of the values; a noisy neighbour disturbs fewer runs
+	minGroupDivisor  = 3   // the smaller group holds at least 1/minGroupDivisor of the values; a noisy neighbour slows fewer runs
 	minGap           = 2   // the gap between the groups must exceed this multiple of the wider group's width, on a log scale
 	minModeRatio     = 1.1 // the ratio of the groups' medians must exceed this
 )

@@ -82,7 +82,7 @@ func MedianLevel(n int) float64 {
 }
 
 // SignTest returns the two-sided p-value of the sign test. It assumes no distribution, and a run
-// disturbed by a noisy neighbour affects only one sign, however large the error. Zero differences
+// slowed by a noisy neighbour affects only one sign, however large the error. Zero differences
 // are ignored, and it returns 1 if there are no others. If no difference is 0, MedianInterval
 // excludes 0 exactly when the p-value is below Alpha.
 func SignTest(differences []float64) float64 {

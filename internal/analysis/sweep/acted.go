@@ -26,7 +26,7 @@ const (
 
 // trigger is the event without which some keys do nothing.
 type trigger struct {
-	keys   string // as in feature
+	keys   string // keys or whole sections, separated by spaces
 	reason string // says that the event never happened
 	// absent reports whether a run of the built-in workers shows that the event did not happen. It is
 	// false if that was not measured.
@@ -65,23 +65,27 @@ func isZero(r *result.Result, paths ...string) bool {
 	})
 }
 
-// noRetry also counts a message that was parked in place of a retry, an event that waited in the
-// retry tiers, and a redelivery that the broker may have delayed.
+// noRetry reports whether nothing was retried. A message that was parked instead, an event that
+// waited in the retry tiers and a redelivery that the broker may have delayed all count as retries.
 func noRetry(r *result.Result) bool {
 	topology := &profile.Recorded(r.Profile).Topology
 	delaysRedeliveries := !topology.RetriesByCopy() || topology.DeliveryLimitTo != "parking"
-	return isZero(r, "messages.retries_scheduled") && r.Messages.ParkedByReason[string(retry.BudgetExhausted)] == 0 &&
-		(r.Order == nil || r.Order.Waits+r.Order.Blocks == 0) && (!delaysRedeliveries || isZero(r, "messages.redelivered"))
+	mayBeDelayed := delaysRedeliveries && !isZero(r, "messages.redelivered")
+	parkedInstead := r.Messages.ParkedByReason[string(retry.BudgetExhausted)] != 0
+	waitedForOrder := r.Order != nil && r.Order.Waits+r.Order.Blocks != 0
+	return isZero(r, "messages.retries_scheduled") && !parkedInstead && !waitedForOrder && !mayBeDelayed
 }
 
 // noneExhausted reports whether only poison messages were parked. A redrive hides the reasons.
 func noneExhausted(r *result.Result) bool {
-	return r.Known("messages.parked") && r.Messages.Parked+r.Messages.Expired <= countPoisonMessages(r) && (r.Redrive == nil || r.Redrive.Parked == 0)
+	return r.Known("messages.parked") && r.Messages.Parked+r.Messages.Expired <= countPoisonMessages(r) && !parkedBeforeRedrive(r)
 }
 
 func noneParked(r *result.Result) bool {
-	return isZero(r, "messages.parked", "messages.expired") && (r.Redrive == nil || r.Redrive.Parked == 0)
+	return isZero(r, "messages.parked", "messages.expired") && !parkedBeforeRedrive(r)
 }
+
+func parkedBeforeRedrive(r *result.Result) bool { return r.Redrive != nil && r.Redrive.Parked != 0 }
 
 // minAdmissionWait is the mean wait, in seconds, below which handlers only passed through the rate
 // limiter: that takes microseconds.
@@ -112,9 +116,10 @@ func (r *Report) whyNeverActed(key string) string {
 	if t == nil || len(validRuns(r.Results)) == 0 {
 		return ""
 	}
-	for cell, runs := range r.runs {
+	for _, runs := range r.runs {
 		for _, run := range runs {
-			if (!showsHandlers(run) || !t.absent(run)) && !r.isOff(cell, key) {
+			mayHaveActed := !showsHandlers(run) || !t.absent(run)
+			if mayHaveActed && !isFeatureOff(runs, key) {
 				return ""
 			}
 		}
@@ -122,9 +127,8 @@ func (r *Report) whyNeverActed(key string) string {
 	return t.reason
 }
 
-// isOff reports whether the runs of a cell had the feature of a key turned off.
-func (r *Report) isOff(cell int, key string) bool {
-	runs := r.runs[cell]
+// isFeatureOff reports whether the runs of a cell had the feature of a key turned off.
+func isFeatureOff(runs []*result.Result, key string) bool {
 	return len(runs) > 0 && len(runs[0].Profile) > 0 && SetsToEnable(profile.Recorded(runs[0].Profile), key) != nil
 }
 
@@ -141,7 +145,8 @@ func (r *Report) findUnusedKeys() {
 			r.NeverActed = append(r.NeverActed, IdleKey{key, reason})
 		}
 		for _, rows := range settings {
-			if reason == "" && slices.ContainsFunc(rows, func(cell int) bool { return !r.isOff(cell, key) }) {
+			isOn := slices.ContainsFunc(rows, func(cell int) bool { return !isFeatureOff(r.runs[cell], key) })
+			if isOn && reason == "" {
 				continue
 			}
 			for _, cell := range rows {
@@ -195,11 +200,20 @@ func (r *Report) NeverActedText() string {
 
 // UncheckedKeys returns a clause for each varied key of which the runs cannot show whether it acted.
 func (r *Report) UncheckedKeys() (clauses []string) {
-	unknown := len(r.Results) > 0 && !slices.ContainsFunc(r.Results, func(run *result.Result) bool { return run.Service == nil || serviceRetried(run) })
+	showsRetries := func(run *result.Result) bool { return run.Service == nil || serviceRetried(run) }
+	unknown := len(r.Results) > 0 && !slices.ContainsFunc(r.Results, showsRetries)
 	for _, a := range r.Axes {
 		if unknown && triggerOf(a.Key) != nil {
 			clauses = append(clauses, "whether "+a.Key+" acted: no retry was seen")
 		}
 	}
 	return clauses
+}
+
+// IdleKeysText names the keys that never acted, unless the headline does. It may return "".
+func (r *Report) IdleKeysText() string {
+	if r.Choice != nil && r.NothingActed() {
+		return ""
+	}
+	return r.NeverActedText()
 }

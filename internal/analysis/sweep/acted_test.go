@@ -54,7 +54,7 @@ func TestNeverActed(t *testing.T) {
 	} {
 		axes := []profile.Axis{twoValues(key)}
 		r := sweeptest.Report(axes, uneventful(500), uneventful(400))
-		if outcome, _ := r.Decision(); outcome != sweep.Undecided || !strings.Contains(r.Headline(), key+" never acted, since") {
+		if decision, _ := r.Decision(); decision != sweep.Undecided || !strings.Contains(r.Headline(), key+" never acted, since") {
 			t.Errorf("without the event: %s", r.Headline())
 		}
 		eventful := uneventful(400)

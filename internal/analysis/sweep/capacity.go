@@ -87,7 +87,7 @@ func (r *Report) finalistsDifferInCapacity() bool {
 // measureCapacities sets the capacities of the finalists.
 func (s *Series) measureCapacities(ctx context.Context, report *Report) error {
 	choice := report.Choice
-	for _, finalist := range []int{choice.Best, *choice.RunnerUp} {
+	for _, finalist := range choice.finalists() {
 		var lowest Capacity
 		for i, cell := range report.optionOf(finalist).rows {
 			c, err := s.measureCapacity(ctx, report, cell)

@@ -9,16 +9,38 @@ import (
 	"spillway/internal/profile"
 )
 
-// Choice is the best setting and its challenger, with the result of their final: a paired
+// Choice is the best setting and the runner-up, with the result of their final: a paired
 // comparison of the two.
 type Choice struct {
 	Best     int    `json:"best"`      // index of the best cell
-	RunnerUp *int   `json:"runner_up"` // index of the challenger's cell; null if no other setting is eligible
+	RunnerUp *int   `json:"runner_up"` // index of the runner-up's cell; null if no other setting is eligible
 	By       int    `json:"by"`        // index of the objective that separates the two most
 	Final    *Final `json:"final"`     // null until the final has run
 	// Capacities has those of Best and RunnerUp, if they differ in prefetch or concurrency and the
 	// final found no difference.
 	Capacities []Capacity `json:"capacities,omitempty"`
+}
+
+// HasRunnerUp reports whether there are two settings for a final. c may be nil.
+func (c *Choice) HasRunnerUp() bool { return c != nil && c.RunnerUp != nil }
+
+// HasFinalPairs reports whether the final has run, and had a valid pair of runs.
+func (c *Choice) HasFinalPairs() bool { return c.Final != nil && c.Final.Pairs > 0 }
+
+// finalists returns the best cell, followed by the runner-up if there is one.
+func (c *Choice) finalists() []int {
+	if c.RunnerUp == nil {
+		return []int{c.Best}
+	}
+	return []int{c.Best, *c.RunnerUp}
+}
+
+// tie returns nil unless a final has ended in a tie. c may be nil.
+func (c *Choice) tie() *Tie {
+	if c == nil || c.Final == nil {
+		return nil
+	}
+	return c.Final.Tie
 }
 
 // option is one combination of settings, across all conditions (see IsCondition).
@@ -27,7 +49,7 @@ type option struct {
 	// regrets has, for each objective, the largest factor by which one of the rows is behind the
 	// best cell; see Objective.regretOf.
 	regrets []float64
-	loss    float64 // weighted sum of the regrets, in tolerances; the lowest wins
+	penalty float64 // weighted sum of the regrets, in tolerances; the lowest wins
 }
 
 // groupRows groups the row indices by their values on the selected axes.
@@ -111,7 +133,7 @@ func (r *Report) chooseFinalists() {
 		r.Choice = nil
 		return
 	}
-	slices.SortStableFunc(options, func(a, b option) int { return cmp.Compare(a.loss, b.loss) })
+	slices.SortStableFunc(options, func(a, b option) int { return cmp.Compare(a.penalty, b.penalty) })
 	first := options[0]
 	r.Choice = &Choice{Best: first.rows[0]}
 	// An option that differs from the first only in unused keys is the same setting.
@@ -119,7 +141,7 @@ func (r *Report) chooseFinalists() {
 	if len(others) == 0 {
 		return
 	}
-	second := r.pickChallenger(append([]option{first}, others...))
+	second := r.pickRunnerUp(append([]option{first}, others...))
 	by := r.decisiveObjective(first, second)
 	condition := r.widestGap(first, second, by)
 	r.Choice = &Choice{Best: first.rows[condition], RunnerUp: &second.rows[condition], By: by}
@@ -154,7 +176,7 @@ func (r *Report) eligibleOptions() (all []option) {
 			}
 		}
 		for k, objective := range r.Objectives {
-			o.loss += objective.Weight * objective.inTolerances(o.regrets[k])
+			o.penalty += objective.Weight * objective.inTolerances(o.regrets[k])
 		}
 		all = append(all, o)
 	}

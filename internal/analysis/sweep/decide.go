@@ -43,7 +43,7 @@ func (r *Report) Decide(c *compare.Comparison) {
 	// The advice in the warning about too few runs applies only to the compare command.
 	final.Warnings = slices.DeleteFunc(final.Warnings, func(warning string) bool { return warning == c.TooFewRunsText() })
 	r.Choice.Final = final
-	cells := []int{r.Choice.Best, *r.Choice.RunnerUp}
+	cells := r.Choice.finalists()
 	for i, side := range []compare.Side{c.A, c.B} {
 		if missed := countFailed(side.Runs); missed > 0 {
 			final.Missed = append(final.Missed, cells[i])
@@ -98,25 +98,26 @@ const earlyRisk = 0.01
 // first row and Undecided.
 func (r *Report) finalVerdict(c *compare.Comparison) (compare.Row, compare.Change) {
 	sum := 0.0
-	losses := make([]float64, len(c.Rows)) // weighted losses of the runner-up against the best
+	penalties := make([]float64, len(c.Rows)) // by how much the runner-up's penalty exceeds the best's
 	for i, row := range c.Rows {
 		risk := earlyRisk / float64(2*len(c.Rows))
 		low, high := row.MeanBounds(risk, risk)
-		if row.NoData != "" || row.Change() == compare.Undecided && low <= 1 && high >= 1 {
+		mayBeEqual := row.Change() == compare.Undecided && low <= 1 && high >= 1
+		if row.NoData != "" || mayBeEqual {
 			continue
 		}
 		o := r.Objectives[r.objectiveIndex(row.Metric)]
-		losses[i] = o.Weight * o.inTolerances(min(maxRegret, max(1/maxRegret, row.Ratio.Mid)))
+		penalties[i] = o.Weight * o.inTolerances(min(maxRegret, max(1/maxRegret, row.Ratio.Mid)))
 		if o.Metric().HigherIsBetter() {
-			losses[i] = -losses[i]
+			penalties[i] = -penalties[i]
 		}
-		sum += losses[i]
+		sum += penalties[i]
 	}
 	switch {
 	case sum > 0:
-		return c.Rows[slices.Index(losses, slices.Max(losses))], compare.Worse
+		return c.Rows[slices.Index(penalties, slices.Max(penalties))], compare.Worse
 	case sum < 0:
-		return c.Rows[slices.Index(losses, slices.Min(losses))], compare.Better
+		return c.Rows[slices.Index(penalties, slices.Min(penalties))], compare.Better
 	default:
 		return c.Rows[0], compare.Undecided
 	}
@@ -182,31 +183,33 @@ func (r *Report) Decision() (Decision, int) {
 		return Undecided, choice.Best
 	case choice.RunnerUp == nil && r.Unmeasured() == 0:
 		return Recommended, choice.Best
-	case choice.Final == nil || choice.Final.Broken || r.brokeUnderOverload(),
-		choice.Final.Verdict == compare.Undecided && choice.Final.Tie == nil,
-		slices.Contains(choice.Final.Missed, choice.Winner()):
+	case !choice.hasValidWinner() || r.brokeUnderOverload():
 		return Undecided, choice.Best
 	default:
 		return Recommended, choice.Winner()
 	}
 }
 
+// hasValidWinner reports whether the final ended in a win or a tie, without a broken guarantee, and
+// whether its winner passed the profile's checks in it.
+func (c *Choice) hasValidWinner() bool {
+	if c.Final == nil || c.Final.Broken {
+		return false
+	}
+	isDecided := c.Final.Verdict != compare.Undecided || c.Final.Tie != nil
+	return isDecided && !slices.Contains(c.Final.Missed, c.Winner())
+}
+
 // Winner returns the index of the cell that won the final, or Best if there was no winner.
 func (c *Choice) Winner() int {
 	switch {
-	case c.Final != nil && c.Final.Tie != nil:
+	case c.tie() != nil:
 		return c.Final.Tie.Cheaper
 	case c.Final != nil && c.Final.Verdict == compare.Better:
 		return *c.RunnerUp
 	default:
 		return c.Best
 	}
-}
-
-// outcomeCell returns the index of the cell that the result is about, or 0 if there is none.
-func (r *Report) outcomeCell() int {
-	_, cell := r.Decision()
-	return cell
 }
 
 // Settings returns a cell's settings, with the adjusted ones and without its conditions and unused
@@ -217,7 +220,8 @@ func (r *Report) Settings(cell int) []string {
 
 // Broken reports whether any run broke a guarantee.
 func (r *Report) Broken() bool {
-	return r.Choice != nil && r.Choice.Final != nil && r.Choice.Final.Broken || r.countRows(func(row Row) bool { return row.Broken }) > 0
+	brokenInFinal := r.Choice != nil && r.Choice.Final != nil && r.Choice.Final.Broken
+	return brokenInFinal || r.countRows(func(row Row) bool { return row.Broken }) > 0
 }
 
 // Unmeasured returns the number of cells without a valid run.

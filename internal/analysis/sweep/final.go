@@ -21,7 +21,10 @@ func (s *Series) runFinal(ctx context.Context, report *Report) error {
 	if err := s.runFinalPairs(ctx, report); err != nil {
 		return err
 	}
-	if report.Choice != choice || choice.Final == nil || !choice.Final.foundNoDifference() || !report.finalistsDifferInCapacity() {
+	if report.Choice != choice { // a finalist was withdrawn
+		return nil
+	}
+	if choice.Final == nil || !choice.Final.foundNoDifference() || !report.finalistsDifferInCapacity() {
 		return nil
 	}
 	if err := s.measureCapacities(ctx, report); err != nil {

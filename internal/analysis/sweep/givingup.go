@@ -90,7 +90,7 @@ func (r *Report) withdrawIneligibleFinalists(best, runnerUp *result.Result) bool
 	before := r.Ineligible()
 	r.Rows[choice.Best].countGivenUp(best)
 	r.Rows[*choice.RunnerUp].countGivenUp(runnerUp)
-	r.excludeGivingUp([]int{choice.Best, *choice.RunnerUp})
+	r.excludeGivingUp(choice.finalists())
 	if r.Ineligible() == before {
 		return false
 	}

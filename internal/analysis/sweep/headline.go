@@ -16,8 +16,8 @@ func (r *Report) Headline() string { return r.Verdict() + "  " + r.Conclusion() 
 
 // Verdict returns the first word of the headline.
 func (r *Report) Verdict() string {
-	outcome, _ := r.Decision()
-	word := map[Decision]string{ConditionsOnly: "MEASURED", Recommended: "RECOMMENDED", Undecided: "UNDECIDED"}[outcome]
+	decision, _ := r.Decision()
+	word := map[Decision]string{ConditionsOnly: "MEASURED", Recommended: "RECOMMENDED", Undecided: "UNDECIDED"}[decision]
 	return cmp.Or(word, "NONE")
 }
 
@@ -25,19 +25,19 @@ func (r *Report) Verdict() string {
 // none.
 func (r *Report) Conclusion() string { return r.Name + ": " + r.conclusionText(r.Decision()) }
 
-func (r *Report) conclusionText(outcome Decision, cell int) string {
+func (r *Report) conclusionText(decision Decision, cell int) string {
 	switch {
-	case outcome == ConditionsOnly:
+	case decision == ConditionsOnly:
 		return "only conditions were varied, so there is no setting to recommend"
-	case outcome == None:
+	case decision == None:
 		return r.whyNone()
 	case r.NothingActed():
 		return r.NeverActedText()
-	case outcome == Undecided && r.Choice.RunnerUp == nil:
+	case decision == Undecided && r.Choice.RunnerUp == nil:
 		return r.settingsText(cell) + " is the only setting that was measured and passed"
-	case outcome == Undecided:
+	case decision == Undecided:
 		return r.undecidedText(r.settingsText(cell) + " or " + r.settingsText(*r.Choice.RunnerUp))
-	case r.Choice.Final != nil && r.Choice.Final.Tie != nil:
+	case r.Choice.tie() != nil:
 		return r.recommendationText(cell) + " (a tie with " + r.settingsText(r.Choice.otherFinalist(cell)) + ")"
 	default:
 		return r.recommendationText(cell)
@@ -68,7 +68,9 @@ func (r *Report) whyNone() string {
 // undecidedText appends the reason why neither finalist is recommended.
 func (r *Report) undecidedText(both string) string {
 	switch f := r.Choice.Final; {
-	case f == nil || f.Pairs == 0 && !f.Broken:
+	case f == nil:
+		return both
+	case f.Pairs == 0 && !f.Broken:
 		return both
 	case f.Broken || r.brokeUnderOverload():
 		return both + ", of which one broke a guarantee"
@@ -94,7 +96,7 @@ func (r *Report) commonFailure() string {
 
 // Reasons returns sentences on the cells that gave up, and on the chosen setting.
 func (r *Report) Reasons() (lines []string) {
-	if text := r.NeverActedText(); text != "" && (r.Choice == nil || !r.NothingActed()) { // otherwise it is the headline
+	if text := r.IdleKeysText(); text != "" {
 		lines = append(lines, text+".")
 	}
 	if text := r.AdjustedText(); text != "" {
@@ -108,7 +110,8 @@ func (r *Report) Reasons() (lines []string) {
 	for _, why := range r.WhyParked() {
 		lines = append(lines, "Parked in "+why+".")
 	}
-	if lines = append(lines, r.comparisonLines()...); r.RealTime != "" {
+	lines = append(lines, r.comparisonLines()...)
+	if r.RealTime != "" {
 		lines = append(lines, r.RealTime)
 	}
 	return lines
@@ -117,8 +120,8 @@ func (r *Report) Reasons() (lines []string) {
 // comparisonLines returns sentences on how the chosen setting compares with the best one in each
 // objective, under the condition in which it is furthest behind.
 func (r *Report) comparisonLines() []string {
-	outcome, cell := r.Decision()
-	if outcome != Recommended && outcome != Undecided || r.NothingActed() {
+	decision, cell := r.Decision()
+	if decision == None || decision == ConditionsOnly || r.NothingActed() {
 		return nil
 	}
 	chosen := r.optionOf(cell)
@@ -147,7 +150,7 @@ func (r *Report) comparisonLines() []string {
 
 // FinalLines describes the result of the final, the paired comparison of the two finalists.
 func (r *Report) FinalLines() []string {
-	if r.Choice == nil || r.Choice.RunnerUp == nil {
+	if !r.Choice.HasRunnerUp() {
 		return nil
 	}
 	first := r.Choice.Best

@@ -1,7 +1,6 @@
 package sweep
 
 import (
-	"bytes"
 	"encoding/json"
 	"errors"
 	"io"
@@ -17,7 +16,7 @@ var ErrNotReport = errors.New("not the report of a sweep")
 // Read decodes what Report.JSON wrote, as far as its full text needs it. It returns ErrNotReport or
 // an error of the decoder.
 func Read(data []byte) (*Report, error) {
-	r := &Report{lacksGivenUp: !bytes.Contains(data, []byte(`"given_up"`))}
+	r := &Report{lacksGivenUp: !recordsGivenUp(data)}
 	if err := textfile.JSON(data, r); err != nil {
 		return nil, err
 	}
@@ -27,19 +26,31 @@ func Read(data []byte) (*Report, error) {
 	if slices.ContainsFunc(r.Adjusted, func(a Adjusted) bool { return len(a.Values) != len(r.Rows) }) {
 		return nil, ErrNotReport
 	}
+	// How far each cell is behind the best is not stored, since it follows from the medians.
 	for _, group := range r.groupRows(IsCondition) {
 		r.computeRegrets(group)
 	}
-	if r.Choice != nil && !r.choiceFits() {
+	if r.Choice != nil && !r.hasValidFinalists() {
 		return nil, ErrNotReport
 	}
 	return r, nil
 }
 
+// recordsGivenUp reports whether the cells have the key given_up, which earlier releases did not
+// write. Row.GivenUp cannot show that, because it is also nil if the value is null.
+func recordsGivenUp(data []byte) bool {
+	var report struct {
+		Cells []map[string]json.RawMessage `json:"cells"`
+	}
+	err := textfile.JSON(data, &report)
+	return err == nil && len(report.Cells) > 0 && report.Cells[0]["given_up"] != nil
+}
+
 // isMalformedRow reports whether a row does not match the axes, the objectives or the first row.
 func (r *Report) isMalformedRow(row Row) bool {
 	wrongLength := len(row.Cell) != len(r.Axes) || len(row.Medians) != len(r.Objectives) || len(row.Measures) != len(r.Measures)
-	if wrongLength || row.Eligible && slices.Contains(row.Medians, nil) {
+	eligibleWithoutData := row.Eligible && slices.Contains(row.Medians, nil)
+	if wrongLength || eligibleWithoutData {
 		return true
 	}
 	for axis, v := range row.Cell {
@@ -50,42 +61,45 @@ func (r *Report) isMalformedRow(row Row) bool {
 	return (row.Retries == nil) != (r.Rows[0].Retries == nil)
 }
 
-// choiceFits reports whether the choice refers to eligible settings and to an objective.
-func (r *Report) choiceFits() bool {
+// hasValidFinalists reports whether the indices in r.Choice, which holds the two best cells and the
+// result of their final, refer to eligible settings and to an objective.
+func (r *Report) hasValidFinalists() bool {
 	choice := r.Choice
-	switch {
-	case r.optionOf(choice.Best) == nil,
-		slices.ContainsFunc(choice.Capacities, func(c Capacity) bool { return r.optionOf(c.Cell) == nil }):
-		return false
-	case choice.RunnerUp == nil:
-		return choice.Final == nil && choice.Capacities == nil
-	case choice.Final != nil && choice.Final.Tie != nil && choice.Final.Tie.Cheaper != choice.Best && choice.Final.Tie.Cheaper != *choice.RunnerUp:
-		return false
-	default:
-		return r.optionOf(*choice.RunnerUp) != nil && choice.By >= 0 && choice.By < len(r.Objectives)
+	cells := choice.finalists()
+	for _, capacity := range choice.Capacities {
+		cells = append(cells, capacity.Cell)
 	}
+	if slices.ContainsFunc(cells, func(cell int) bool { return r.optionOf(cell) == nil }) {
+		return false
+	}
+	if choice.RunnerUp == nil { // a single setting has no final
+		return choice.Final == nil && choice.Capacities == nil
+	}
+	if tie := choice.tie(); tie != nil && !slices.Contains(choice.finalists(), tie.Cheaper) {
+		return false
+	}
+	return choice.By >= 0 && choice.By < len(r.Objectives)
 }
 
-// answer is the JSON form of a report, with its outcome.
-type answer struct {
+// storedReport is the JSON form of a report, with its decision.
+type storedReport struct {
 	*Report
-	Outcome     Decision          `json:"outcome"`
+	Decision    Decision          `json:"outcome"`
 	Recommended map[string]string `json:"recommended"` // settings; null when there is nothing to recommend
 }
 
 // JSON writes the report as JSON.
 func (r *Report) JSON(w io.Writer) error {
-	a := answer{Report: r}
-	var cell int
-	a.Outcome, cell = r.Decision()
-	if a.Outcome == Recommended {
-		a.Recommended = map[string]string{}
+	decision, cell := r.Decision()
+	stored := storedReport{Report: r, Decision: decision}
+	if decision == Recommended {
+		stored.Recommended = map[string]string{}
 		for _, setting := range r.Settings(cell) {
 			key, value, _ := strings.Cut(setting, "=")
-			a.Recommended[key] = value
+			stored.Recommended[key] = value
 		}
 	}
 	e := json.NewEncoder(w)
 	e.SetIndent("", "  ")
-	return e.Encode(a)
+	return e.Encode(stored)
 }

@@ -55,24 +55,22 @@ func validRuns(runs []*result.Result) []*result.Result {
 	return slices.DeleteFunc(slices.Clone(runs), func(r *result.Result) bool { return !r.Measured() })
 }
 
-// cellsInDoubt marks the cells whose place rests on one noisy run.
-func (r *Report) cellsInDoubt() []bool {
-	doubts := make([]bool, len(r.Rows))
-	limit := r.lowestLoss() + farBehind
+// uncertainCells marks the cells whose place rests on one noisy run.
+func (r *Report) uncertainCells() []bool {
+	uncertain := make([]bool, len(r.Rows))
+	limit := r.lowestPenalty() + farBehind
 	for _, group := range r.groupRows(IsCondition) {
 		for _, cell := range group {
-			contends := func(run *result.Result) bool { return r.lossOf(run, group) <= limit }
-			doubts[cell] = r.mayBeHurtByNoise(cell) && r.restsOnOneRun(r.runs[cell], contends)
+			contends := func(run *result.Result) bool { return r.penaltyOf(run, group) <= limit }
+			mayBeHurt := slices.ContainsFunc(r.runs[cell], isNoisy) && r.couldImprove(&r.Rows[cell])
+			uncertain[cell] = mayBeHurt && r.restsOnOneRun(r.runs[cell], contends)
 		}
 	}
-	return doubts
+	return uncertain
 }
 
-// mayBeHurtByNoise reports whether a cell has a noisy run, and would gain from better ones.
-func (r *Report) mayBeHurtByNoise(cell int) bool {
-	row := &r.Rows[cell]
-	return slices.ContainsFunc(r.runs[cell], isNoisy) && (!row.Eligible || !r.matchesBest(row))
-}
+// couldImprove reports whether a cell would gain from better runs.
+func (r *Report) couldImprove(row *Row) bool { return !row.Eligible || !r.matchesBest(row) }
 
 // restsOnOneRun reports whether a cell's result depends on a single run, so that another run could
 // change it. contends reports whether a run is good enough for the cell to have a chance.
@@ -99,13 +97,16 @@ func (r *Report) isWorse(a, b *result.Result) bool {
 	return slices.ContainsFunc(r.Objectives, func(o Objective) bool {
 		x := objectiveMedian(o, []*result.Result{a})
 		y := objectiveMedian(o, []*result.Result{b})
-		return y != nil && (x == nil || !o.WithinTolerance(o.regretOf(*x, *y)))
+		if y == nil {
+			return false
+		}
+		return x == nil || !o.WithinTolerance(o.regretOf(*x, *y))
 	})
 }
 
-// lossOf returns the option.loss that a single run would have in comparison with the cells of
+// penaltyOf returns the penalty that a single run would have in comparison with the cells of
 // group.
-func (r *Report) lossOf(run *result.Result, group []int) (loss float64) {
+func (r *Report) penaltyOf(run *result.Result, group []int) (penalty float64) {
 	for k, o := range r.Objectives {
 		x := objectiveMedian(o, []*result.Result{run})
 		if x == nil {
@@ -117,15 +118,15 @@ func (r *Report) lossOf(run *result.Result, group []int) (loss float64) {
 				values = append(values, *row.Medians[k])
 			}
 		}
-		loss += o.Weight * o.inTolerances(o.regretOf(*x, o.bestValue(values)))
+		penalty += o.Weight * o.inTolerances(o.regretOf(*x, o.bestValue(values)))
 	}
-	return loss
+	return penalty
 }
 
 // cellsToRepeat returns the cells that one noisy run would keep out of the final.
 func (r *Report) cellsToRepeat() (cells []int) {
-	for cell, doubt := range r.cellsInDoubt() {
-		if doubt && !r.hasChosenSetting(cell) {
+	for cell, isUncertain := range r.uncertainCells() {
+		if isUncertain && !r.hasChosenSetting(cell) {
 			cells = append(cells, cell)
 		}
 	}
@@ -143,7 +144,7 @@ func (r *Report) spoilsFinal(cell int, run *result.Result, maxPairs int) bool {
 		return false
 	}
 	repeats := slices.DeleteFunc(slices.Clone(r.finalDirs[cell]), func(dir string) bool { return !strings.HasSuffix(dir, repeatSuffix) })
-	return run.Measured() && isNoisy(run) && len(repeats) < votesAgainstNoise && r.lossOf(run, []int{cell}) > maxTieTolerances
+	return run.Measured() && isNoisy(run) && len(repeats) < votesAgainstNoise && r.penaltyOf(run, []int{cell}) > maxTieTolerances
 }
 
 // skipRepeats records that the budget had no room to repeat these cells.
@@ -156,11 +157,10 @@ func (r *Report) skipRepeats(cells []int) {
 	}
 }
 
-// hasChosenSetting reports whether a cell has the setting of the best cell or of its challenger.
+// hasChosenSetting reports whether a cell has the setting of the best cell or of the runner-up.
 func (r *Report) hasChosenSetting(cell int) bool {
 	same := func(other int) bool { return r.settingsText(cell) == r.settingsText(other) }
-	choice := r.Choice
-	return choice != nil && (same(choice.Best) || choice.RunnerUp != nil && same(*choice.RunnerUp))
+	return r.Choice != nil && slices.ContainsFunc(r.Choice.finalists(), same)
 }
 
 // NoiseText names the cells that fell behind without a single quiet run, or returns "".
@@ -168,7 +168,8 @@ func (r *Report) NoiseText() string {
 	var cells []int
 	for cell := range r.Rows {
 		row := &r.Rows[cell]
-		if row.Runs > 0 && row.NoisyRuns == row.Runs && !row.Broken && !r.hasChosenSetting(cell) && (!row.Eligible || !r.matchesBest(row)) {
+		allNoisy := row.Runs > 0 && row.NoisyRuns == row.Runs
+		if allNoisy && !row.Broken && !r.hasChosenSetting(cell) && r.couldImprove(row) {
 			cells = append(cells, cell)
 		}
 	}

@@ -30,7 +30,7 @@ type Objective struct {
 // Paths of the objectives that depend on what is under test.
 const (
 	goodputPath   = "rates.applied_per_second"
-	settledPath   = "rates.settled_per_second"
+	settledPath   = "rates.settled_per_second" // messages that left the queues, whatever their effect
 	ownMemoryPath = "process.max_rss_bytes"
 )
 

@@ -43,7 +43,7 @@ type Report struct {
 type Row struct {
 	Cell      Cell       `json:"values"`     // value index per axis
 	Runs      int        `json:"runs"`       // number of valid runs, the final's included
-	NoisyRuns int        `json:"noisy_runs"` // those of them that the machine disturbed
+	NoisyRuns int        `json:"noisy_runs"` // those of them whose timings are noisy; see compare.Busy
 	Measures  []*float64 `json:"measures"`   // median of each of Report.Measures; null without samples
 	Medians   []*float64 `json:"medians"`    // per objective; null without samples
 	Eligible  bool       `json:"eligible"`   // the cell may be recommended
@@ -125,38 +125,45 @@ func (r *Report) rankCells() {
 	r.chooseFinalists()
 }
 
-// farBehind is how much a setting's option.loss may exceed the best one's before the setting is not
+// farBehind is how much a setting's penalty may exceed the best one's before the setting is not
 // repeated. Its unit is the tolerance of goodput, so it equals 16 % of goodput, or the same weight
 // in other objectives.
 const farBehind = 5
 
 // Behind marks the cells that can no longer win, because their setting is far behind the best, or
-// because one of its runs failed or gave up. It spares a setting if noise puts one of its cells in
-// doubt.
+// because one of its runs failed or gave up. It marks no setting with a cell whose place rests on
+// one noisy run.
 func (r *Report) Behind() []bool {
-	out := make([]bool, len(r.Rows))
-	minLoss := r.lowestLoss()
-	doubts := r.cellsInDoubt()
+	behind := make([]bool, len(r.Rows))
+	limit := r.lowestPenalty() + farBehind
 	for _, o := range r.eligibleOptions() {
 		for _, i := range o.rows {
-			out[i] = o.loss > minLoss+farBehind
+			behind[i] = o.penalty > limit
 		}
 	}
+	uncertain := r.uncertainCells()
 	for _, setting := range r.groupRows(isSetting) {
-		failed := slices.ContainsFunc(setting, func(i int) bool { return r.Rows[i].failed || r.Rows[i].gaveUp() && !r.Rows[i].Eligible })
-		spared := slices.ContainsFunc(setting, func(i int) bool { return doubts[i] })
+		isRuledOut := slices.ContainsFunc(setting, func(i int) bool { return r.Rows[i].isRuledOut() })
+		isUncertain := slices.ContainsFunc(setting, func(i int) bool { return uncertain[i] })
 		for _, i := range setting {
-			out[i] = (out[i] || failed) && !spared
+			cannotWin := behind[i] || isRuledOut
+			behind[i] = cannotWin && !isUncertain
 		}
 	}
-	return out
+	return behind
 }
 
-// lowestLoss returns the option.loss of the best setting, or infinity if none is eligible.
-func (r *Report) lowestLoss() float64 {
+// isRuledOut reports whether a run counts against the cell, so that it lacks more than data.
+func (r *Row) isRuledOut() bool {
+	excludedForGivingUp := r.gaveUp() && !r.Eligible
+	return r.failed || excludedForGivingUp
+}
+
+// lowestPenalty returns the penalty of the best setting, or infinity if none is eligible.
+func (r *Report) lowestPenalty() float64 {
 	lowest := math.Inf(1)
 	for _, o := range r.eligibleOptions() {
-		lowest = min(lowest, o.loss)
+		lowest = min(lowest, o.penalty)
 	}
 	return lowest
 }
@@ -164,15 +171,15 @@ func (r *Report) lowestLoss() float64 {
 // judgeEligibility decides from a cell's runs and medians whether it is eligible, and notes its
 // problems.
 func (r *Report) judgeEligibility(row *Row, runs []*result.Result) {
-	excused := findOutvotedRun(runs)
+	outvoted := findOutvotedRun(runs)
 	for _, run := range runs {
-		if run == excused {
+		if run == outvoted {
 			row.addOutvoted(run)
 			continue
 		}
 		row.addRun(run)
 	}
-	row.undecided = row.failed && !anyFailed(runs, excused)
+	row.undecided = row.failed && !anyFailed(runs, outvoted)
 	row.tooBusy = len(runs) > 0 && compare.BusyOf(runs...).Invalid == len(runs)
 	for i, o := range r.Objectives {
 		if row.Medians[i] == nil && row.Runs > 0 {
@@ -198,9 +205,9 @@ func (r *Row) addRun(run *result.Result) {
 	r.failed = r.failed || run.Unmet()
 }
 
-// anyFailed reports whether a run other than the excused one has failed.
-func anyFailed(runs []*result.Result, excused *result.Result) bool {
-	return slices.ContainsFunc(runs, func(run *result.Result) bool { return run != excused && run.Verdict == result.Fail })
+// anyFailed reports whether a run other than the outvoted one has failed.
+func anyFailed(runs []*result.Result, outvoted *result.Result) bool {
+	return slices.ContainsFunc(runs, func(run *result.Result) bool { return run != outvoted && run.Verdict == result.Fail })
 }
 
 // addOutvoted counts and notes a run that does not rule out its cell.

@@ -59,8 +59,8 @@ func TestWhatMayNotBeTakenIsNeverRecommendedAndAlwaysSaid(t *testing.T) {
 	}
 	if r := sweeptest.Report([]profile.Axis{prefetch}, sweeptest.Fails(result.Invalid, 5, ""), good, nil); r.Choice.RunnerUp != nil {
 		t.Errorf("a runner-up that was not measured: %+v", r.Choice)
-	} else if outcome, _ := r.Decision(); outcome != sweep.Undecided {
-		t.Errorf("with one cell of three measured the outcome is %q", outcome)
+	} else if decision, _ := r.Decision(); decision != sweep.Undecided {
+		t.Errorf("with one cell of three measured the outcome is %q", decision)
 	}
 }
 
@@ -102,8 +102,8 @@ func TestAFinalWhoseRunBrokeAGuaranteeRecommendsNothing(t *testing.T) {
 			a.Runs, b.Runs = append(a.Runs, sweeptest.Measured(500, 20, 1)), append(b.Runs, sweeptest.Measured(500, 30, 1))
 		}
 		sweeptest.Decide(t, r, a, b, r.Objectives[r.Choice.By])
-		if outcome, _ := r.Decision(); !r.Broken() || outcome != sweep.Undecided || r.Choice.Final.Pairs != usable {
-			t.Errorf("%s: broken %v, %q after %d pairs", name, r.Broken(), outcome, r.Choice.Final.Pairs)
+		if decision, _ := r.Decision(); !r.Broken() || decision != sweep.Undecided || r.Choice.Final.Pairs != usable {
+			t.Errorf("%s: broken %v, %q after %d pairs", name, r.Broken(), decision, r.Choice.Final.Pairs)
 		}
 		if said := strings.Join(r.FinalLines(), "\n"); !strings.Contains(said, "broke a guarantee") {
 			t.Errorf("%s: %s", name, said)
@@ -127,8 +127,8 @@ func TestAFinalistThatMissesWhatIsAskedForIsNotTaken(t *testing.T) {
 		run := sides[row.missed].Runs[2]
 		run.Verdict, run.Run.ExitCode = result.Fail, 3
 		sweeptest.Decide(t, r, sides[0], sides[1], r.Objectives[r.Choice.By])
-		if outcome, cell := r.Decision(); outcome != row.want || cell != 1 {
-			t.Errorf("%s: %q, cell %d", name, outcome, cell+1)
+		if decision, cell := r.Decision(); decision != row.want || cell != 1 {
+			t.Errorf("%s: %q, cell %d", name, decision, cell+1)
 		}
 		if said := strings.Join(r.FinalLines(), "\n"); !strings.Contains(said, "failed the profile's checks in 1 of 6 runs") {
 			t.Errorf("%s: %s", name, said)
@@ -151,12 +151,12 @@ func TestTheFinalDecides(t *testing.T) {
 	} {
 		r := closeRace()
 		sweeptest.Final(t, r, row.times...)
-		if outcome, cell := r.Decision(); outcome != row.want || cell != row.cell {
-			t.Errorf("%s: %q, cell %d", name, outcome, cell+1)
+		if decision, cell := r.Decision(); decision != row.want || cell != row.cell {
+			t.Errorf("%s: %q, cell %d", name, decision, cell+1)
 		}
 	}
-	if outcome, _ := closeRace().Decision(); outcome != sweep.Undecided {
-		t.Errorf("without a final: %q", outcome)
+	if decision, _ := closeRace().Decision(); decision != sweep.Undecided {
+		t.Errorf("without a final: %q", decision)
 	}
 }
 
@@ -173,8 +173,8 @@ func TestTheNextMeasureDecidesWhereTheFirstDoesNot(t *testing.T) {
 		a.Runs, b.Runs = append(a.Runs, sweeptest.Measured(500+float64(i%3), 30+float64(i%2), 1)), append(b.Runs, sweeptest.Measured(501-float64(i%2), 20, 1))
 	}
 	sweeptest.Decide(t, r, a, b, r.Contested()...)
-	if outcome, cell := r.Decision(); outcome != sweep.Recommended || cell != 2 || r.Objectives[r.Choice.By].Name != "sojourn p99" {
-		t.Errorf("%s cell %d, by %+v", outcome, cell+1, r.Choice)
+	if decision, cell := r.Decision(); decision != sweep.Recommended || cell != 2 || r.Objectives[r.Choice.By].Name != "sojourn p99" {
+		t.Errorf("%s cell %d, by %+v", decision, cell+1, r.Choice)
 	}
 }
 

@@ -73,9 +73,10 @@ func (r *Report) Shortened() bool {
 // aboutRetries reports whether a sweep varies how messages are retried, or has a fault that causes
 // retries.
 func aboutRetries(axes []profile.Axis, runs []*result.Result) bool {
-	return slices.ContainsFunc(axes, func(a profile.Axis) bool {
+	variesRetries := slices.ContainsFunc(axes, func(a profile.Axis) bool {
 		return slices.Contains([]string{keyTiers, "topology.strategy", "topology.jitter"}, a.Key) || strings.HasPrefix(a.Key, "retry.")
-	}) || slices.ContainsFunc(runs, func(r *result.Result) bool {
+	})
+	return variesRetries || slices.ContainsFunc(runs, func(r *result.Result) bool {
 		return len(r.Faults) > 0 || r.RetryStorm.Outcome != "" || serviceRetried(r)
 	})
 }

@@ -84,7 +84,8 @@ func (s *Series) Go(ctx context.Context) (*Report, error) {
 	s.pace = NewPace(s.Profiles)
 	s.start = time.Now()
 	report, err := s.runRoundsAndFinal(ctx)
-	if err == nil && s.leader != nil && !report.Rows[*s.leader].Eligible && compare.ShortenedNotes(report.Results) != nil {
+	leaderIsRuledOut := err == nil && s.leader != nil && !report.Rows[*s.leader].Eligible
+	if leaderIsRuledOut && compare.ShortenedNotes(report.Results) != nil {
 		s.Logf("the setting that kept up is ruled out; repeating the shortened runs in full")
 		s.runsInFull = true
 		return s.runRoundsAndFinal(ctx)
@@ -100,15 +101,16 @@ func (s *Series) runRoundsAndFinal(ctx context.Context) (*Report, error) {
 	}
 	report.Dir = s.Dir
 	report.Adjusted = adjustedKeys(s.Axes, s.Profiles)
-	var last *Choice
-	for err == nil && report.Choice != last && report.Choice != nil && report.Choice.RunnerUp != nil {
-		// If a finalist gives up, the final withdraws it for good and makes a new choice, which
-		// needs another final.
-		last = report.Choice
+	// If a finalist gives up, the final withdraws it for good and replaces report.Choice. The new
+	// finalists need another final.
+	var tested *Choice
+	for err == nil && report.Choice != tested && report.Choice.HasRunnerUp() {
+		tested = report.Choice
 		err = s.runFinal(ctx, report)
 	}
 	report.countFinal()
-	report.RealTime = report.realTimeText(s.Profiles[report.outcomeCell()])
+	_, cell := report.Decision()
+	report.RealTime = report.realTimeText(s.Profiles[cell])
 	return report, err
 }
 
@@ -122,7 +124,7 @@ func (s *Series) runRounds(ctx context.Context) (*Report, error) {
 		if s.StopEarly && step.Round > round {
 			behind = NewReport(s.Name, s.Axes, round, s.Cells, runs, behind).Behind()
 			round = step.Round
-			steps = dropBehind(steps, behind)
+			steps = slices.DeleteFunc(steps, func(later Step) bool { return behind[later.Cell] })
 			continue
 		}
 		if !s.pace.Fits(step, time.Since(s.start), s.Budget, s.Pairs) {
@@ -193,16 +195,6 @@ func (s *Series) earlyStopObjective(cell int) string {
 		return ""
 	}
 	return "keep up with the load, as another setting does"
-}
-
-// dropBehind returns the steps whose cells are not behind.
-func dropBehind(steps []Step, behind []bool) (rest []Step) {
-	for _, step := range steps {
-		if !behind[step.Cell] {
-			rest = append(rest, step)
-		}
-	}
-	return rest
 }
 
 func (s *Series) runJob(ctx context.Context, job Job) (*result.Result, error) {

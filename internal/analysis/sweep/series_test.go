@@ -106,10 +106,10 @@ func TestRunsAreShortenedOnlyBehindAnEligibleSetting(t *testing.T) {
 			return r
 		})
 		r := must.Get(s.Go(t.Context()))(t)
-		outcome, cell := r.Decision()
+		decision, cell := r.Decision()
 		noted := strings.Contains(terminal.SweepScreen(r, 0).Text(0), "1 run ended early")
-		if outcome != sweep.Recommended || (cell == first) == failsLater || shortened != 1 || noted == failsLater {
-			t.Errorf("the first cell fails later: %t; %s cell %d after %d shortened runs:\n%s", failsLater, outcome, cell, shortened, terminal.SweepScreen(r, 0).Text(0))
+		if decision != sweep.Recommended || (cell == first) == failsLater || shortened != 1 || noted == failsLater {
+			t.Errorf("the first cell fails later: %t; %s cell %d after %d shortened runs:\n%s", failsLater, decision, cell, shortened, terminal.SweepScreen(r, 0).Text(0))
 		}
 	}
 }

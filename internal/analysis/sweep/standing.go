@@ -15,8 +15,8 @@ func (r *Report) Busy() compare.Busy { return compare.BusyOf(r.Results...) }
 
 // TooBusy reports whether runs that the machine invalidated may be why nothing is recommended.
 func (r *Report) TooBusy() bool {
-	outcome, _ := r.Decision()
-	return r.Busy().Invalid > 0 && outcome != Recommended && !r.Broken()
+	decision, _ := r.Decision()
+	return r.Busy().Invalid > 0 && decision != Recommended && !r.Broken()
 }
 
 // Ranked returns the indices of the cells in display order: the finalists, the other eligible
@@ -25,7 +25,7 @@ func (r *Report) TooBusy() bool {
 // table shows it.
 func (r *Report) Ranked() (order []int) {
 	options := r.eligibleOptions()
-	slices.SortStableFunc(options, func(a, b option) int { return cmp.Compare(a.loss, b.loss) })
+	slices.SortStableFunc(options, func(a, b option) int { return cmp.Compare(a.penalty, b.penalty) })
 	for _, o := range options {
 		order = append(order, o.rows...)
 	}
@@ -75,7 +75,7 @@ func (r *Report) Standing(cell int) string {
 		return ""
 	case r.IsRecommended(cell):
 		return recommended
-	case choice.RunnerUp != nil && (cell == choice.Best || cell == *choice.RunnerUp):
+	case choice.RunnerUp != nil && slices.Contains(choice.finalists(), cell):
 		return finalist
 	default:
 		return ""
@@ -101,7 +101,7 @@ func (r *Report) StandingTexts() (texts []string) {
 
 // TradeOffs says in which objectives the recommended setting is behind another cell, and how far.
 func (r *Report) TradeOffs() []string {
-	if outcome, cell := r.Decision(); outcome == Recommended {
+	if decision, cell := r.Decision(); decision == Recommended {
 		return r.tradeOffs(cell)
 	}
 	return nil
@@ -117,7 +117,10 @@ func (r *Report) MainNotes() (out []string) {
 	order := r.Ranked()
 	broken := slices.DeleteFunc(slices.Clone(order), func(i int) bool { return !r.Rows[i].Broken }) // their rows may be cut off
 	for _, i := range slices.Concat(broken, order) {
-		if row := &r.Rows[i]; !row.Eligible && !row.tooBusy && (row.failed || !row.gaveUp()) && len(row.Notes) > 0 && !seen[row.Notes[0]] {
+		row := &r.Rows[i]
+		onlyGaveUp := row.gaveUp() && !row.failed
+		hasOwnRemark := row.tooBusy || onlyGaveUp
+		if !row.Eligible && !hasOwnRemark && len(row.Notes) > 0 && !seen[row.Notes[0]] {
 			seen[row.Notes[0]] = true
 			out = append(out, fmt.Sprintf("cell %d: %s", i+1, row.Notes[0]))
 		}
@@ -130,6 +133,6 @@ func (r *Report) MainNotes() (out []string) {
 
 // IsRecommended reports whether a cell has the recommended settings.
 func (r *Report) IsRecommended(cell int) bool {
-	outcome, best := r.Decision()
-	return outcome == Recommended && r.settingsText(cell) == r.settingsText(best)
+	decision, best := r.Decision()
+	return decision == Recommended && r.settingsText(cell) == r.settingsText(best)
 }

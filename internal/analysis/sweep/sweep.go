@@ -8,7 +8,17 @@
 // A weighted sum of the objectives ranks the settings. The Pareto front usually has several
 // members, so the table only marks it. A setting is ranked by its worst condition, because an
 // average would hide a setting that starves at one network delay. The best of many cells is partly
-// the luckiest, so it runs again in a final against one challenger, with new seeds.
+// the luckiest, so it runs again in a final against a runner-up, with new seeds.
+//
+// Terms:
+//   - A cell's regret in an objective is the factor by which it is worse than the best cell under
+//     the same conditions, as in decision theory. The best has 1; twice its latency gives 2.
+//   - An option is one combination of settings, with its cell for each condition. Its penalty is
+//     the weighted sum of its worst regrets, and the lowest penalty ranks first.
+//   - The Choice holds the two finalists and the result of their final. The Decision says whether
+//     that is enough for a recommendation.
+//   - A cell gave up if one of its runs lost or parked a valid message.
+//   - A key acted if the event that it governs happened in a run, such as a retry for a delay.
 //
 // Invariants:
 //   - A cell that has no valid run, broke a guarantee or failed the profile's checks is never

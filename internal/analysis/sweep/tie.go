@@ -64,7 +64,8 @@ func (r *Report) byResource(a, b *Row) (order int, why string) {
 	for _, res := range resourceKeys() {
 		x, errA := strconv.ParseFloat(r.axisValue(a, res.key), 64)
 		y, errB := strconv.ParseFloat(r.axisValue(b, res.key), 64)
-		if errA != nil || errB != nil || x == y || res.key == "workers.pool_size" && min(x, y) == 0 { // a pool size of 0 means one connection per handler
+		isAutomatic := res.key == "workers.pool_size" && min(x, y) == 0 // one connection per handler
+		if errA != nil || errB != nil || x == y || isAutomatic {
 			continue
 		}
 		return cmp.Compare(x, y), fmt.Sprintf("a lower %s means %s", res.key, res.saves)
@@ -119,10 +120,10 @@ func (r *Report) axisValue(row *Row, key string) string {
 	return ""
 }
 
-// pickChallenger returns the option that meets the best one, options[0], in the final. That is the
+// pickRunnerUp returns the option that meets the best one, options[0], in the final. That is the
 // cheapest option within tolerance of the best, if it is cheaper than the best, because among many
 // equal settings the second best is merely another lucky one. Otherwise it is the second best.
-func (r *Report) pickChallenger(options []option) option {
+func (r *Report) pickRunnerUp(options []option) option {
 	best := options[0]
 	cheapest := 0
 	for i, o := range options {
@@ -155,7 +156,8 @@ const maxTieTolerances = 2
 func (f *Final) foundNoDifference() bool {
 	// Unless the finalists are shown to be equivalent, a tie needs enough pairs that a difference
 	// could have been significant.
-	tooFewPairs := f.Pairs < compare.MinMeanPairs || !f.equivalent && f.Pairs < stats.MinPairs(1)
+	mayHideDifference := !f.equivalent && f.Pairs < stats.MinPairs(1)
+	tooFewPairs := f.Pairs < compare.MinMeanPairs || mayHideDifference
 	return f.Verdict == compare.Undecided && !f.Broken && len(f.Missed) == 0 && !tooFewPairs
 }
 
@@ -185,15 +187,21 @@ func (r *Report) BothLackHeadroom() bool {
 	return !slices.ContainsFunc(r.Choice.Capacities, func(c Capacity) bool { return c.PerSecond == nil || c.AtLeast || c.headroom() >= minHeadroom })
 }
 
-func (c *Choice) otherFinalist(cell int) int { return c.Best + *c.RunnerUp - cell }
+func (c *Choice) otherFinalist(cell int) int {
+	if cell == c.Best {
+		return *c.RunnerUp
+	}
+	return c.Best
+}
 
 // TieText says why a tie went to the recommended setting, or returns "" if there is no tie.
 func (r *Report) TieText() string {
-	if r.Choice == nil || r.Choice.Final == nil || r.Choice.Final.Tie == nil {
+	tie := r.Choice.tie()
+	if tie == nil {
 		return ""
 	}
 	need := fmt.Sprintf("a capacity of %v times the rate", minHeadroom)
-	switch tie := r.Choice.Final.Tie; {
+	switch {
 	case tie.LacksHeadroom && r.capacityOf(tie.Cheaper).headroom() < minHeadroom:
 		return "the larger setting wins, since neither has shown " + need
 	case tie.LacksHeadroom:

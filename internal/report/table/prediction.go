@@ -10,14 +10,14 @@ import (
 
 // Prediction returns the main figures of a prediction as labels and texts, the four measures first.
 func Prediction(p *plan.Prediction) [][]string {
-	var doubts []string
+	var caveats []string
 	figure := func(before, path, after string) string {
 		m, has := p.Measure(path)
 		if !has {
 			return ""
 		}
-		if from, to := m.Range(); from == to && m.Unsure != "" && !slices.Contains(doubts, m.Unsure) { // a range says so itself
-			doubts = append(doubts, m.Unsure)
+		if from, to := m.Range(); from == to && m.Unsure != "" && !slices.Contains(caveats, m.Unsure) { // a range says so itself
+			caveats = append(caveats, m.Unsure)
 		}
 		return before + m.Text() + after
 	}
@@ -44,6 +44,6 @@ func Prediction(p *plan.Prediction) [][]string {
 		{"Backlog", figure("drained in ", plan.DrainPath, "")},
 		{"Breaker", unlessZero("open for ", "signals.breaker_open_seconds", "")},
 	}
-	rows = append(rows, []string{"Uncertain", result.Joined("; ", doubts...)})
+	rows = append(rows, []string{"Uncertain", result.Joined("; ", caveats...)})
 	return slices.DeleteFunc(rows, func(row []string) bool { return row[1] == "" })
 }

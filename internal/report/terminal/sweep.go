@@ -14,21 +14,19 @@ import (
 // SweepScreen returns the answer that fits a screen, without its links. columns is the width of the
 // terminal, or 0.
 func SweepScreen(r *sweep.Report, columns int) Screen {
-	outcome, _ := r.Decision()
+	decision, _ := r.Decision()
 	s := Screen{Verdict: r.Verdict(), Headline: clip(r.Conclusion(), maxClause), Fields: sweepTables(r, columns)}
 	if r.Broken() {
 		s.Headline += "; a run BROKE A GUARANTEE"
 	}
-	if text := r.NeverActedText(); text != "" && (outcome == sweep.None || !r.NothingActed()) { // otherwise it is the headline
-		s.Fields = append(s.Fields, wholeField("No effect", 3, text))
-	}
+	s.Fields = append(s.Fields, wholeField("No effect", 3, r.IdleKeysText()))
 	s.Fields = append(s.Fields, listField("Adjusted", 2, r.AdjustedText()), listField("Gave up", 2, r.GivingUpText()))
 	if why := r.WhyParked(); len(why) > 0 {
 		s.Fields = append(s.Fields, Field{Label: "Parked", Text: why[0], Lines: 4})
 	}
 	s.Fields = append(s.Fields, finalFields(r)...)
 	s.Fields = append(s.Fields, listField("Trade-off", 2, r.TradeOffs()...))
-	s.Fields = append(s.Fields, busyFields(r.Busy(), (outcome == sweep.Undecided || r.TooBusy()) && !r.NothingActed())...)
+	s.Fields = append(s.Fields, busyFields(r.Busy(), (decision == sweep.Undecided || r.TooBusy()) && !r.NothingActed())...)
 	unchecked := append(compare.Unchecked(r.Results...), r.UncheckedKeys()...)
 	if r.LeftOut > 0 {
 		unchecked = append(unchecked, result.RunsText(r.LeftOut)+" beyond --budget")

@@ -45,9 +45,9 @@ func (s *service) profile(passesRetries bool) (*profile.Profile, error) {
 	return profile.Parse(profile.Source{Name: "drawn", Data: []byte(text)}, parsed)
 }
 
-// measureAndPlan makes runs until they give a plan, as `spillway plan PROFILE` does. The run with the number disturbed
+// measureAndPlan makes runs until they give a plan, as `spillway plan PROFILE` does. The run with the number noisyRun
 // is slowed down.
-func (s *service) measureAndPlan(req plan.Request, p *profile.Profile, disturbed int, source *rand.Rand) (answer *userservice.Answer, runs []plan.Run, err error) {
+func (s *service) measureAndPlan(req plan.Request, p *profile.Profile, noisyRun int, source *rand.Rand) (answer *userservice.Answer, runs []plan.Run, err error) {
 	var made []string
 	for probe := userservice.NextProbe(p, nil, nil); probe != nil; probe = userservice.NextProbe(p, runs, answer) {
 		if len(made) >= userservice.MaxProbes || slices.Contains(made, probe.Key()) {
@@ -56,7 +56,7 @@ func (s *service) measureAndPlan(req plan.Request, p *profile.Profile, disturbed
 		}
 		made = append(made, probe.Key())
 		speed := 1 + speedError*(2*source.Float64()-1)
-		if len(made) == disturbed {
+		if len(made) == noisyRun {
 			speed = between(source, 0.3, 0.7)
 		}
 		run, err := s.run(p, probe, speed, source)

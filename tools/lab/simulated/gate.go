@@ -23,10 +23,10 @@ const (
 // change describes how a gate's candidate differs from the baseline, and how noisy the machine is.
 // Increases are shares of the baseline's value.
 type change struct {
-	handler   float64 // increase in handler time
-	wal, cpu  float64 // increase in WAL bytes and CPU time per message
-	noise     float64 // noise as a multiple of a quiet machine's
-	disturbed float64 // probability that another process slows a run by neighbourSlowdown
+	handler  float64 // increase in handler time
+	wal, cpu float64 // increase in WAL bytes and CPU time per message
+	noise    float64 // noise as a multiple of a quiet machine's
+	slowRuns float64 // probability that another process slows a run by neighbourSlowdown
 }
 
 // neighbourSlowdown is the factor by which another busy process lengthens the handler time.
@@ -54,10 +54,10 @@ func gates() []Question {
 	return []Question{
 		ask("no change", change{noise: 1}, gate.Pass, 0.99),
 		ask("no change, twice the noise", change{noise: 2}, gate.Pass, 0.95),
-		ask("no change, each tenth run disturbed", change{noise: 1, disturbed: 0.1}, gate.Pass, 0.95),
+		ask("no change, each tenth run disturbed", change{noise: 1, slowRuns: 0.1}, gate.Pass, 0.95),
 		ask("handler 10 % slower", change{handler: 0.1, noise: 1}, gate.Fail, 0.95),
 		ask("handler 7 % slower", change{handler: 0.07, noise: 1}, gate.Fail, 0.95),
-		ask("handler 10 % slower, each tenth run disturbed", change{handler: 0.1, noise: 1, disturbed: 0.1}, gate.Fail, 0.95),
+		ask("handler 10 % slower, each tenth run disturbed", change{handler: 0.1, noise: 1, slowRuns: 0.1}, gate.Fail, 0.95),
 		ask("handler 4 times slower, ten times the noise", change{handler: 3, noise: 10}, gate.Fail, 0.99),
 		ask("own service with waits of 1.6 ms, no change", service{0.0016, 0.0016}, gate.Pass, 0.99),
 		ask("own service with waits of 1.6 ms, 1 ms slower", service{0.0016, 0.0026}, gate.Fail, 0.95),
@@ -76,7 +76,7 @@ func (c change) generate(source *rand.Rand, candidate bool) *result.Result {
 		wal *= 1 + c.wal
 		cpu *= 1 + c.cpu
 	}
-	if source.Float64() < c.disturbed {
+	if source.Float64() < c.slowRuns {
 		handler *= neighbourSlowdown
 	}
 	return &result.Result{

@@ -1,5 +1,5 @@
 // Package simulated tests gate, sweep, search and plan on simulated runs with a known truth: a limit, a
-// best setting, a slowdown or none. The runs have the noise, disturbances and ties of real
+// best setting, a slowdown or none. The runs have the noise, outliers and ties of real
 // machines; the answers come from the commands' own code.
 package simulated
 

@@ -33,9 +33,9 @@ func sweeps() []Question {
 			if err != nil {
 				return Undecided, runs, err
 			}
-			outcome, taken := r.Decision()
+			decision, taken := r.Decision()
 			switch alike := special == others; {
-			case outcome != sweep.Recommended:
+			case decision != sweep.Recommended:
 				return Undecided, runs, nil
 			case alike && r.Choice.Final.Tie != nil, !alike && taken == best:
 				return Right, runs, nil
